@@ -13,7 +13,7 @@ static void test_apply_writes_every_kind_of_change(void **state)
 		"delete 5; put 5,it's \\ back\n; move 6>60,-; move 7>70,moved");
 	sink_expect_rows(
 		"1=row 1,2=again,3=null,5=it's \\ back\n,60=row 6,70=moved");
-	suite_expect_checkpoint("1");
+	sink_expect_checkpoint("1");
 	suite_write(SUITE_WHOLE, "truncate; put 8,");
 	sink_expect_rows("8=");
 	suite_write(SUITE_WHOLE, "truncate");
@@ -85,7 +85,7 @@ static void test_apply_says_when_the_table_changed(void **state)
 	suite_expect_in(sink.why.text, rig_kind.says.table);
 	assert_int_equal(sink_open_apply(11, &again), ERR_SCHEMA);
 	rig_run(rig, "alter table t add column a text");
-	suite_reopen(12);
+	sink_reopen(12);
 	suite_write(SUITE_WHOLE, "put 1,x");
 	rig_run(rig, "alter table t rename column a to b");
 	assert_int_equal(suite_try(SUITE_WHOLE, "put 2,x"), ERR_SCHEMA);
@@ -109,20 +109,20 @@ static void test_apply_pieces_are_seen_at_the_end_and_together(void **state)
 	sink_open(NULL, "");
 	suite_write(SUITE_FIRST, "fill 1>100");
 	expect_sum("0=0");
-	suite_expect_checkpoint("0");
+	sink_expect_checkpoint("0");
 	suite_write(SUITE_NEXT, "fill 101>103");
 	suite_write(SUITE_NEXT, "fill 50>149"); /* the same rows again */
 	expect_sum("0=0");
-	suite_expect_checkpoint("0");
+	sink_expect_checkpoint("0");
 	suite_write(SUITE_LAST, "put 200,last");
 	expect_sum("150=11375");
-	suite_expect_checkpoint("1");
+	sink_expect_checkpoint("1");
 	/* And what follows is a transaction like any other. */
 	suite_write(SUITE_FIRST, "put 1000,one");
 	suite_write(SUITE_NEXT, "fill 1001>1020");
 	suite_write(SUITE_LAST, "");
 	expect_sum("171=32585");
-	suite_expect_checkpoint("2");
+	sink_expect_checkpoint("2");
 }
 
 static void test_apply_pieces_are_undone_with_one_of_them(void **state)
@@ -146,7 +146,7 @@ static void test_apply_pieces_are_undone_with_one_of_them(void **state)
 		     "29 data; 31 data");
 	suite_expect_in(suite_rejects.list[1].text, "not there");
 	expect_sum("0=0");
-	suite_expect_checkpoint("0");
+	sink_expect_checkpoint("0");
 	/* The session is whole: without them it is written. */
 	suite_write(SUITE_FIRST, "fill 1>10");
 	suite_write(SUITE_LAST, "fill 11>20");
@@ -173,7 +173,7 @@ static void test_apply_pieces_may_be_given_up(void **state)
 	suite_write(SUITE_FIRST, "fill 500>509");
 	suite_write(SUITE_LAST, "fill 510>519");
 	expect_sum("20=10190");
-	suite_expect_checkpoint("1");
+	sink_expect_checkpoint("1");
 }
 
 const struct CMUnitTest suite_apply[] = {

@@ -48,7 +48,7 @@ static void test_fence_lets_no_place_be_left_out_or_written_twice(void **state)
 	/* A file may be an older copy by now, which is to be opened anew. */
 	assert_int_equal(suite_try(SUITE_WHOLE, "put 2,hole"),
 			 suite_has(RIG_SERVER) ? ERR_FENCED : ERR_NETWORK);
-	suite_reopen(12);
+	sink_reopen(12);
 	assert_int_equal(sink.applied, 1);
 	sink_expect_rows("1=once");
 }
@@ -96,7 +96,7 @@ static void test_fence_pieces_go_with_their_owner(void **state)
 	sink_open(NULL, "");
 	suite_write(SUITE_FIRST, "put 1,a");
 	sink.applied = 99;
-	suite_reopen(11);
+	sink_reopen(11);
 	assert_int_equal(sink.applied, 0);
 	sink_expect_rows("");
 }
@@ -158,7 +158,7 @@ static void test_fence_outlasts_a_crash_of_the_server(void **state)
 	rig_kind.revive(rig);
 	assert_int_equal(error, ERR_NETWORK);
 	assert_int_equal(open_error, ERR_NETWORK);
-	suite_reopen(11);
+	sink_reopen(11);
 	suite_write(SUITE_WHOLE, "put 1,x");
 	sink_expect_rows("1=x");
 }

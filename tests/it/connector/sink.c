@@ -31,6 +31,13 @@ void sink_close_apply(struct apply_handle *h)
 	rig_kind.connector->apply.close(h);
 }
 
+void sink_reopen(uint64_t epoch)
+{
+	sink_close_apply(sink.apply);
+	sink.apply = NULL;
+	sink_must(sink_open_apply(epoch, &sink.apply));
+}
+
 static void make_move(struct change *c)
 {
 	c->op = CHANGE_MOVE;
@@ -96,7 +103,21 @@ void sink_close(void)
 {
 	sink_close_apply(sink.apply);
 	sink.apply = NULL;
+	apply_rejects_clear(&sink.rejects);
 	rig_close(&sink.target);
+}
+
+struct value sink_int(int64_t n)
+{
+	return (struct value){
+		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
+}
+
+struct value sink_text(const char *text)
+{
+	return (struct value){.state = VALUE_SET,
+			      .type = VALUE_TEXT,
+			      .bytes = {(const uint8_t *)text, strlen(text)}};
 }
 
 void sink_begin(struct change_writer *w)
@@ -149,6 +170,21 @@ int sink_write(struct apply_handle *h, struct change_writer *w,
 	return error;
 }
 
+void sink_accept(struct change_writer *w, bool is_authority)
+{
+	struct apply_rejects rejects;
+
+	sink_must(sink_write(sink.apply, w, is_authority, &rejects));
+}
+
+void sink_refuse(struct change_writer *w, bool is_authority, size_t n)
+{
+	apply_rejects_clear(&sink.rejects);
+	assert_int_equal(sink_write(sink.apply, w, is_authority, &sink.rejects),
+			 ERR_DATA);
+	assert_int_equal(sink.rejects.n, n);
+}
+
 int sink_write_piece(struct apply_handle *h, struct change_writer *w,
 		     enum sink_piece piece, struct apply_rejects *rejects)
 {
@@ -168,6 +204,15 @@ int sink_write_piece(struct apply_handle *h, struct change_writer *w,
 void sink_expect(const char *sql, const char *text)
 {
 	assert_string_equal(rig_text(&sink.target, sql), text);
+}
+
+void sink_expect_checkpoint(const char *index)
+{
+	char sql[96];
+
+	snprintf(sql, sizeof sql, "select applied_index from %s",
+		 rig_kind.sql.checkpoint);
+	sink_expect(sql, index);
 }
 
 void sink_expect_rows(const char *rows)

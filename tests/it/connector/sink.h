@@ -20,12 +20,15 @@ struct sink {
 	int per_txn;   /* so many rows were one transaction; 0: nobody knows */
 	size_t middle; /* an entry ends behind so many rows; 0: none does */
 	struct err why;
+	struct apply_rejects rejects; /* of the last sink_refuse */
 };
 extern struct sink sink;
 
 void sink_must(int error); /* with the text in sink.why */
 int sink_open_apply(uint64_t epoch, struct apply_handle **out);
 void sink_close_apply(struct apply_handle *h);
+/* The sink gets a new owner. */
+void sink_reopen(uint64_t epoch);
 /* All of a batch as one group. */
 int sink_write_bytes(struct apply_handle *h, struct bytes changes,
 		     bool is_authority, struct apply_rejects *rejects);
@@ -36,6 +39,9 @@ int sink_write_bytes(struct apply_handle *h, struct bytes changes,
  */
 void sink_open(const char *name, const char *more);
 void sink_close(void);
+/* The integer and the text as values. */
+struct value sink_int(int64_t n);
+struct value sink_text(const char *text);
 /* Rows by hand: begin, add, and write, which takes them. */
 void sink_begin(struct change_writer *w);
 void sink_add(struct change_writer *w, enum change_op op, int64_t id,
@@ -48,6 +54,9 @@ void sink_add_values(struct change_writer *w, uint32_t table_id,
 		     enum change_op op, const struct value *values, uint32_t n);
 int sink_write(struct apply_handle *h, struct change_writer *w,
 	       bool is_authority, struct apply_rejects *rejects);
+/* Likewise by the sink's own handle: all are written; so many are refused. */
+void sink_accept(struct change_writer *w, bool is_authority);
+void sink_refuse(struct change_writer *w, bool is_authority, size_t n);
 /* A call of a transaction of several; or one that is not committed yet (the
  * caller moves `applied` when it is). */
 enum sink_piece { SINK_FIRST, SINK_NEXT, SINK_LAST, SINK_WAITING };
@@ -55,6 +64,7 @@ int sink_write_piece(struct apply_handle *h, struct change_writer *w,
 		     enum sink_piece piece, struct apply_rejects *rejects);
 /* The first value of the answer is this. */
 void sink_expect(const char *sql, const char *text);
+void sink_expect_checkpoint(const char *index);
 /* What t has: "1=first,2=null". */
 void sink_expect_rows(const char *rows);
 

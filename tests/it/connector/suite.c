@@ -55,10 +55,7 @@ void suite_whole_rows(void)
 void suite_where(struct connector_table *t, const char *text)
 {
 	static Synod__Definition__Comparison where, *list = &where;
-	const struct value value = {
-		.state = VALUE_SET,
-		.type = VALUE_TEXT,
-		.bytes = {(const uint8_t *)text, strlen(text)}};
+	const struct value value = sink_text(text);
 	struct value_buf buf = {0};
 
 	value_write(&buf, &value);

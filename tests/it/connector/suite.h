@@ -51,8 +51,5 @@ void suite_write(enum suite_call call, const char *rows);
  * that is there: `1 data; 2 exists 9,"x"`. Also: differs, newer, orphan, busy,
  * rule. */
 void suite_refuse(enum suite_call call, const char *rows, const char *rejects);
-/* The sink gets a new owner. */
-void suite_reopen(uint64_t epoch);
-void suite_expect_checkpoint(const char *index);
 
 #endif

@@ -19,11 +19,8 @@ static struct value value_of(const char *text)
 	if (strcmp(text, "-") == 0)
 		return (struct value){.state = VALUE_UNCHANGED};
 	if (*text && !*end)
-		return (struct value){
-			.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-	return (struct value){.state = VALUE_SET,
-			      .type = VALUE_TEXT,
-			      .bytes = {(const uint8_t *)text, strlen(text)}};
+		return sink_int(n);
+	return sink_text(text);
 }
 
 static void add_fill(struct change_writer *w, int64_t first, int64_t last)
@@ -168,20 +165,4 @@ void suite_refuse(enum suite_call call, const char *rows, const char *rejects)
 	for (size_t i = 0; i < suite_rejects.n; i++)
 		print_reject(text, sizeof text, &suite_rejects.list[i]);
 	assert_string_equal(text, rejects);
-}
-
-void suite_reopen(uint64_t epoch)
-{
-	sink_close_apply(sink.apply);
-	sink.apply = NULL;
-	sink_must(sink_open_apply(epoch, &sink.apply));
-}
-
-void suite_expect_checkpoint(const char *index)
-{
-	char sql[96];
-
-	snprintf(sql, sizeof sql, "select applied_index from %s",
-		 rig_kind.sql.checkpoint);
-	sink_expect(sql, index);
 }

@@ -4,7 +4,6 @@
 #include "tests/it/connector/suite.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define TYPES_BYTES(text) .bytes = {(const uint8_t *)(text), sizeof(text) - 1}
 
@@ -63,8 +62,7 @@ static void expect_row(const char *head, const struct value *values)
 
 static void test_types_come_back_as_they_were_written(void **state)
 {
-	struct value values[1 + TYPES_N] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1}};
+	struct value values[1 + TYPES_N] = {sink_int(1)};
 	struct change_writer w;
 
 	rig_open(rig, NULL);
@@ -80,7 +78,7 @@ static void test_types_come_back_as_they_were_written(void **state)
 			arena_strdup(&rig->arena, columns[i].native);
 	}
 
-	suite_reopen(10);
+	sink_reopen(10);
 	sink_begin(&w);
 	sink_add_values(&w, 1, CHANGE_PUT, values, 1 + TYPES_N);
 	sink_must(sink_write(sink.apply, &w, true, &suite_rejects));

@@ -18,7 +18,6 @@
 static void test_apply_waits_while_a_table_is_emptied(void **state)
 {
 	const struct change_row all = {.op = CHANGE_TRUNCATE, .table_id = 1};
-	struct apply_rejects rejects;
 	struct change_writer w;
 	char trigger[128];
 
@@ -31,7 +30,7 @@ static void test_apply_waits_while_a_table_is_emptied(void **state)
 	rig_run(&sink.target, trigger);
 	sink_begin(&w);
 	change_add(&w, &all);
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect_rows("");
 	sink_close();
 }
@@ -39,20 +38,16 @@ static void test_apply_waits_while_a_table_is_emptied(void **state)
 /* ON DUPLICATE KEY UPDATE alone would write over row 1. */
 static void refuse_second(void)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 2, "x");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_non_null(strstr(rejects.list[0].text, "by_name"));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_non_null(strstr(sink.rejects.list[0].text, "by_name"));
 }
 
 static void test_apply_never_writes_over_another_row(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("d_unique", ", unique key by_name (a)");
@@ -62,7 +57,7 @@ static void test_apply_never_writes_over_another_row(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "y");
 	sink_add(&w, CHANGE_PUT, 2, "x");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect_rows("1=y,2=x");
 	sink_close();
 }
@@ -83,10 +78,7 @@ static void test_apply_never_writes_over_a_row_of_a_moment(void **state)
 	const struct value values[2] = {{.state = VALUE_SET,
 					 .type = VALUE_TIMESTAMP,
 					 .i64 = 86400000000},
-					{.state = VALUE_SET,
-					 .type = VALUE_TEXT,
-					 .bytes = {(const uint8_t *)"x", 1}}};
-	struct apply_rejects rejects;
+					sink_text("x")};
 	struct change_writer w;
 	struct value_buf key = {0};
 
@@ -104,10 +96,8 @@ static void test_apply_never_writes_over_a_row_of_a_moment(void **state)
 					    .key = {key.data, key.len},
 					    .values = values,
 					    .n_values = 2});
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_non_null(strstr(rejects.list[0].text, "by_name"));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_non_null(strstr(sink.rejects.list[0].text, "by_name"));
 	sink_expect_rows("2020-01-01 00:00:00.000000=x");
 	value_buf_free(&key);
 	sink_close();
@@ -116,7 +106,6 @@ static void test_apply_never_writes_over_a_row_of_a_moment(void **state)
 static void test_apply_fails_of_values_are_told(void **state)
 {
 	static const uint8_t long_text[101] = {0};
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("d_values", "");
@@ -124,21 +113,17 @@ static void test_apply_fails_of_values_are_told(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "good");
 	sink_add_text(&w, CHANGE_PUT, 2, (struct bytes){long_text, 101});
 	sink_add_text(&w, CHANGE_PUT, 3, (struct bytes){long_text, 100});
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_non_null(strstr(rejects.list[0].text, "column a"));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, 1);
+	assert_non_null(strstr(sink.rejects.list[0].text, "column a"));
 	/* What the plan does not know: a trigger of the customer's. */
 	rig_run(&sink.target, "create trigger no before insert on t for each "
 			      "row if new.a = 'no' then signal sqlstate "
 			      "'45000' set message_text = 'never'; end if");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 4, "no");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_non_null(strstr(rejects.list[0].text, "never"));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_non_null(strstr(sink.rejects.list[0].text, "never"));
 	sink_expect_rows("");
 	sink_close();
 }
@@ -159,10 +144,8 @@ static void test_apply_parts_a_bad_row_from_a_bad_server(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "good");
 	sink_add(&w, CHANGE_PUT, 2, "odd");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, 1);
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 3, "full");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
@@ -177,17 +160,14 @@ static void test_apply_parts_a_bad_row_from_a_bad_server(void **state)
 static void test_apply_knows_a_column_that_was_made_wider(void **state)
 {
 	static const uint8_t long_text[120] = "long";
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("widened", "");
 	rig_run(&sink.target, "alter table t modify a varchar(200) not null");
 	sink_begin(&w);
 	sink_add_text(&w, CHANGE_PUT, 1, (struct bytes){long_text, 120});
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_true(rejects.list[0].is_remembered);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, false, 1);
+	assert_true(sink.rejects.list[0].is_remembered);
 	sink_close();
 }
 
@@ -195,23 +175,19 @@ static void test_apply_knows_a_column_that_was_made_wider(void **state)
  * column wait; those of other tables do not. */
 static void test_apply_refuses_rows_without_a_new_column(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("grown", "");
 	rig_run(&sink.target, "alter table t add column b int not null");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, false, 1);
 	sink_close();
 }
 
 /* A warning that is not about values stops nothing. */
 static void test_apply_lives_with_warnings(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("warned", "");
@@ -221,7 +197,7 @@ static void test_apply_lives_with_warnings(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "a");
 	sink_add(&w, CHANGE_PUT, 2, "b");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect_rows("1=a,2=b");
 	sink_close();
 }
@@ -258,11 +234,11 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
 	assert_int_equal(insert_three(), 1);
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 4, "before anybody parted them");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	assert_int_equal(insert_three(), 5);
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, LOW, "of a sequence");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	int64_t first = insert_three();
 	assert_true(first > 1000000000);
 	sink_begin(&w);
@@ -276,7 +252,7 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
 	/* It has seen that, and went on. */
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, first + 100, "in turn");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	int64_t last = first;
 	first = insert_three();
 	assert_true(first > last + 110);
@@ -285,11 +261,11 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
 	sink.are_updates = true;
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, first + 2, "changed there");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	assert_int_equal(insert_three(), first + 3);
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, first + 100, "changed before it was here");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	sink.are_updates = false;
 	assert_true(insert_three() > first + 110);
 	assert_string_equal(
@@ -303,7 +279,6 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
  * not let it in; what is wrong beside it is refused all the same. */
 static void test_apply_writes_enums_without_a_label(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	rig_open_with(&sink.target, "labels",
@@ -315,22 +290,21 @@ static void test_apply_writes_enums_without_a_label(void **state)
 	sink_add(&w, CHANGE_PUT, 2, "");
 	sink_add(&w, CHANGE_PUT, 3, "");
 	sink_add(&w, CHANGE_READ, 4, "");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "");
 	sink_add(&w, CHANGE_PUT, 2, "y");
 	sink_add(&w, CHANGE_PATCH, 3, "x");
 	sink_add(&w, CHANGE_PATCH, 3, "");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	sink_expect_rows("1=,2=y,3=,4=");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 5, "");
 	sink_add(&w, CHANGE_PUT, 6, "z");
 	sink_add(&w, CHANGE_PUT, 9, "");
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 2);
-	assert_int_equal(rejects.list[0].row + rejects.list[1].row, 1 + 2);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, false, 2);
+	assert_int_equal(sink.rejects.list[0].row + sink.rejects.list[1].row,
+			 1 + 2);
 	sink_close();
 }
 
@@ -338,7 +312,6 @@ static void test_apply_writes_enums_without_a_label(void **state)
 static void test_apply_writes_many_and_large_rows(void **state)
 {
 	enum { ROWS = 5000, LARGE = 3 << 20 };
-	struct apply_rejects rejects;
 	struct change_writer w;
 	uint8_t *text = mem_alloc(LARGE);
 
@@ -352,7 +325,7 @@ static void test_apply_writes_many_and_large_rows(void **state)
 	for (int64_t id = 1; id <= ROWS; id++)
 		sink_add_text(&w, id % 3 ? CHANGE_PUT : CHANGE_READ, id,
 			      (struct bytes){text, id % 1000 ? 20 : 1 << 20});
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	assert_string_equal(
 		rig_text(&sink.target,
 			 "select concat_ws(' ', count(*), "
@@ -361,15 +334,14 @@ static void test_apply_writes_many_and_large_rows(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "small");
 	sink_add_text(&w, CHANGE_PUT, 2, (struct bytes){text, LARGE});
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_non_null(strstr(rejects.list[0].text, "max_allowed_packet"));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, false, 1);
+	assert_int_equal(sink.rejects.list[0].row, 1);
+	assert_non_null(
+		strstr(sink.rejects.list[0].text, "max_allowed_packet"));
 	sink_begin(&w);
 	for (int64_t id = 1; id <= ROWS; id++)
 		sink_add(&w, CHANGE_DELETE, id, NULL);
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	sink_expect_rows("");
 	rig_run(&sink.target, "set global max_allowed_packet = 16 << 20");
 	free(text);

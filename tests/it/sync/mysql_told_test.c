@@ -81,14 +81,13 @@ static void test_what_others_committed_has_to_be_told(void **state)
 
 static void test_another_write_gives_up_the_one_that_waits(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("given_up", "");
 	write_waiting("first");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 2, "second");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect_rows("2=second");
 	sink_close();
 }

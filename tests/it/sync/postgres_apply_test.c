@@ -13,7 +13,6 @@
 
 static void test_apply_names_rows_of_deferred_constraints(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("deferred",
@@ -24,12 +23,10 @@ static void test_apply_names_rows_of_deferred_constraints(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "known");
 	sink_add(&w, CHANGE_PUT, 2, "unknown");
 	sink_add(&w, CHANGE_PUT, 3, "known");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_int_equal(rejects.list[0].code, ERR_NOTFOUND);
-	assert_non_null(strstr(rejects.list[0].text, "\"unknown\" of "));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, 1);
+	assert_int_equal(sink.rejects.list[0].code, ERR_NOTFOUND);
+	assert_non_null(strstr(sink.rejects.list[0].text, "\"unknown\" of "));
 	sink_close();
 }
 
@@ -68,7 +65,7 @@ static void test_apply_says_what_to_grant(void **state)
 	postgres_rig_super(&sink.target, strstr(sink.why.text, "GRANT"));
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "a");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect("select count(*) from t", "1");
 	sink_close();
 }
@@ -77,7 +74,6 @@ static void test_apply_says_what_to_grant(void **state)
 static void test_apply_refuses_what_breaks_a_rule_together(void **state)
 {
 	static const char *const texts[] = {"a", "a", "b", "c", "d", "d"};
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("pairs", "");
@@ -93,16 +89,13 @@ static void test_apply_refuses_what_breaks_a_rule_together(void **state)
 		sink_begin(&w);
 		for (int64_t i = 0; i < 6; i++)
 			sink_add(&w, CHANGE_PUT, i, texts[i]);
-		assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
-				 ERR_DATA);
-		assert_int_equal(rejects.n, 2);
+		sink_refuse(&w, true, 2);
 		for (size_t i = 0; i < 2; i++) {
-			assert_int_equal(rejects.list[i].row, 2 + i);
-			assert_int_equal(rejects.list[i].code, ERR_RULE);
-			assert_non_null(
-				strstr(rejects.list[i].text, "no pair of"));
+			assert_int_equal(sink.rejects.list[i].row, 2 + i);
+			assert_int_equal(sink.rejects.list[i].code, ERR_RULE);
+			assert_non_null(strstr(sink.rejects.list[i].text,
+					       "no pair of"));
 		}
-		apply_rejects_clear(&rejects);
 		sink_expect("select count(*) from t", "0");
 	}
 	sink.per_txn = 0;
@@ -112,33 +105,28 @@ static void test_apply_refuses_what_breaks_a_rule_together(void **state)
 /* What cannot even be sent is refused like what the server refuses. */
 static void test_apply_refuses_a_text_with_a_nul(void **state)
 {
-	struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 5},
-		{.state = VALUE_SET,
-		 .type = VALUE_TEXT,
-		 .bytes = {(const uint8_t *)"a\0b", 3}}};
-	struct apply_rejects rejects;
+	struct value values[2] = {sink_int(5),
+				  {.state = VALUE_SET,
+				   .type = VALUE_TEXT,
+				   .bytes = {(const uint8_t *)"a\0b", 3}}};
 	struct change_writer w;
 
 	sink_open("nul", "");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "good");
 	sink_add_values(&w, 1, CHANGE_PUT, values, 2);
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_non_null(strstr(rejects.list[0].text, "NUL"));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, 1);
+	assert_non_null(strstr(sink.rejects.list[0].text, "NUL"));
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "good");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_close();
 }
 
 /* One that inherits has rows and keys of its own. */
 static void test_apply_leaves_tables_that_inherit_alone(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("inherited", "");
@@ -147,11 +135,11 @@ static void test_apply_leaves_tables_that_inherit_alone(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "ours");
 	sink_add(&w, CHANGE_PUT, 2, "ours");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "new");
 	sink_add(&w, CHANGE_DELETE, 2, NULL);
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect("select string_agg(a, ',' order by a) from t", "its,new");
 	sink_close();
 }
@@ -161,7 +149,6 @@ static void test_apply_leaves_tables_that_inherit_alone(void **state)
  */
 static void test_apply_writes_a_table_with_rules(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("rules", "); create table seen(id int, was text); create "
@@ -175,7 +162,7 @@ static void test_apply_writes_a_table_with_rules(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "won");
 	sink_add(&w, CHANGE_PATCH, 2, "too");
 	sink_add(&w, CHANGE_DELETE, 1, NULL);
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	sink_expect("select string_agg(id || a, ',') from t", "2too");
 	sink_expect("select string_agg(id || coalesce(was, '!'), ',' order by "
 		    "id, was nulls first) from seen",
@@ -184,20 +171,16 @@ static void test_apply_writes_a_table_with_rules(void **state)
 	sink_add(&w, CHANGE_PUT, 3, "three");
 	sink_add(&w, CHANGE_PATCH, 9, "not there");
 	sink_add(&w, CHANGE_READ, 2, "mine");
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 2);
-	assert_non_null(strstr(rejects.list[0].text, "not there"));
-	assert_int_equal(rejects.list[1].verdict, APPLY_DIFFERS);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, false, 2);
+	assert_non_null(strstr(sink.rejects.list[0].text, "not there"));
+	assert_int_equal(sink.rejects.list[1].verdict, APPLY_DIFFERS);
 	sink_close();
 }
 
 static void test_apply_keeps_few_statements(void **state)
 {
 	enum { COLUMNS = 10, SETS = 1 << COLUMNS, EACH = 64 };
-	struct value values[1 + COLUMNS] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1}};
-	struct apply_rejects rejects;
+	struct value values[1 + COLUMNS] = {sink_int(1)};
 	struct change_writer w;
 
 	sink_open("many", ", b text, c text, d text, e text, f text, g text, "
@@ -215,7 +198,7 @@ static void test_apply_keeps_few_statements(void **state)
 			sink_add_values(&w, 1, CHANGE_PATCH, values,
 					1 + COLUMNS);
 		}
-		sink_must(sink_write(sink.apply, &w, true, &rejects));
+		sink_accept(&w, true);
 		assert_true(map_count(sink.apply->statements) < 600);
 	}
 	sink_expect("select a || e || j from t", "xxx");
@@ -292,12 +275,11 @@ static void test_apply_gives_way_to_the_application(void **state)
 
 static void write_one(int64_t id)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, id, "x");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 }
 
 /* The server is killed, and the task opens it anew. */
@@ -334,19 +316,17 @@ static void test_apply_keeps_what_was_flushed(void **state)
 /* The key of the definition need not be the primary one. */
 static void test_a_row_keeps_the_key_by_which_it_is_found(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("found", " not null unique");
 	rig_run(&sink.target, "alter table t drop constraint t_pkey, "
 			      "add unique (id), add n serial primary key; "
 			      "insert into t values (1, 'x'), (2, 'y')");
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
+	sink_reopen(11);
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "y");
 	sink_add(&w, CHANGE_PUT, 2, "x");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect("select string_agg(n || ':' || id || a, ',' order by n) "
 		    "from t",
 		    "1:1y,2:2x");

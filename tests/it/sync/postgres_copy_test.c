@@ -44,7 +44,6 @@ static void test_copy_keeps_every_character(void **state)
 		{"\xe2\x82\xac \xf0\x9f\x98\x80", "U&'\\20AC \\+01F600'"},
 	};
 	enum { N = sizeof texts / sizeof *texts, EACH = MANY / N };
-	struct apply_rejects rejects;
 	struct change_writer w;
 	char sql[128], n[16];
 
@@ -53,7 +52,7 @@ static void test_copy_keeps_every_character(void **state)
 	for (int i = 0; i < N * EACH; i++)
 		sink_add(&w, CHANGE_READ, i, texts[i % N].text);
 	sink_add(&w, CHANGE_READ, N * EACH, NULL);
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	expect_copied(N * EACH + 1, 0);
 	snprintf(n, sizeof n, "%d", EACH);
 	for (int i = 0; i < N; i++) {
@@ -116,11 +115,10 @@ static void test_copy_waits_where_rows_were_met(void **state)
  */
 static void test_copy_names_the_rows_that_are_refused(void **state)
 {
-	struct value nul[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1000},
-		{.state = VALUE_SET,
-		 .type = VALUE_TEXT,
-		 .bytes = {(const uint8_t *)"a\0b", 3}}};
+	struct value nul[2] = {sink_int(1000),
+			       {.state = VALUE_SET,
+				.type = VALUE_TEXT,
+				.bytes = {(const uint8_t *)"a\0b", 3}}};
 	struct apply_rejects rejects;
 	struct change_writer w;
 
@@ -132,24 +130,19 @@ static void test_copy_names_the_rows_that_are_refused(void **state)
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_READ, i, i == 123 ? "bad" : "known");
 	sink_add_values(&w, 1, CHANGE_READ, nul, 2);
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 2);
-	assert_int_equal(rejects.list[0].row, 123);
-	assert_int_equal(rejects.list[1].row, MANY);
-	assert_non_null(strstr(rejects.list[0].text, "check constraint"));
-	assert_non_null(strstr(rejects.list[1].text, "NUL"));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 2);
+	assert_int_equal(sink.rejects.list[0].row, 123);
+	assert_int_equal(sink.rejects.list[1].row, MANY);
+	assert_non_null(strstr(sink.rejects.list[0].text, "check constraint"));
+	assert_non_null(strstr(sink.rejects.list[1].text, "NUL"));
 
 	/* What only the commit says. */
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
+	sink_reopen(11);
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_READ, i, i == 77 ? "unknown" : "known");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 77);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, 77);
 	sink_expect("select count(*) from t", "0");
 	sink_must(write_reads(0, "known", true, &rejects));
 	sink_expect("select count(*) from t", "250");
@@ -160,18 +153,14 @@ static void test_copy_names_the_rows_that_are_refused(void **state)
  */
 static void test_copy_keeps_its_place_among_other_rows(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("place", "); create table names(name text primary key); "
 			   "alter table t add foreign key (a) references "
 			   "names; insert into names values ('known'");
 	rig_plan(&sink.target, 2, "names", false);
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
-	const struct value name = {.state = VALUE_SET,
-				   .type = VALUE_TEXT,
-				   .bytes = {(const uint8_t *)"new", 3}};
+	sink_reopen(11);
+	const struct value name = sink_text("new");
 	sink_begin(&w);
 	sink_add_values(&w, 2, CHANGE_PUT, &name, 1);
 	for (int i = 0; i < MANY; i++)
@@ -180,7 +169,7 @@ static void test_copy_keeps_its_place_among_other_rows(void **state)
 	sink_add(&w, CHANGE_DELETE, 8, NULL);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_READ, 1000 + i, "new");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	expect_copied(2 * MANY, 0);
 	sink_expect("select count(*) || ',' || count(*) filter (where a = "
 		    "'known') from t",
@@ -215,7 +204,6 @@ static void test_copy_may_be_part_of_several_calls(void **state)
 /* The bytes of the one are a value of the other, too, and another one. */
 static void test_copy_notices_that_a_column_has_another_type(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("altered", ", n bigint");
@@ -223,16 +211,12 @@ static void test_copy_notices_that_a_column_has_another_type(void **state)
 	for (int round = 0; round < 2; round++) {
 		sink_begin(&w);
 		for (int i = 0; i < MANY; i++) {
-			const struct value v[3] = {{.state = VALUE_SET,
-						    .type = VALUE_INT64,
-						    .i64 = round * 1000 + i},
+			const struct value v[3] = {sink_int(round * 1000 + i),
 						   {.state = VALUE_NULL},
-						   {.state = VALUE_SET,
-						    .type = VALUE_INT64,
-						    .i64 = i}};
+						   sink_int(i)};
 			sink_add_values(&w, 1, CHANGE_READ, v, 3);
 		}
-		sink_must(sink_write(sink.apply, &w, true, &rejects));
+		sink_accept(&w, true);
 		sink_expect("select sum(n) from t", round ? "62250" : "31125");
 		assert_int_equal(sink.apply->n_again, 1);
 	}
@@ -253,8 +237,7 @@ static void test_copy_that_breaks_off_leaves_nothing(void **state)
 		"t add constraint fatal check (public.fatal(id))");
 	assert_int_equal(write_reads(0, "x", true, &rejects), ERR_NETWORK);
 	assert_int_equal(rejects.n, 0);
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
+	sink_reopen(11);
 	assert_int_equal(sink.applied, 0);
 	sink_expect("select count(*) from t", "0");
 	rig_run(&sink.target, "alter table t drop constraint fatal");

@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { HALF = 1000 };
 
@@ -30,13 +29,6 @@ static void add_rows(struct change_writer *w, int64_t first, int n,
 		sink_add(w, CHANGE_PUT, first + i, a);
 }
 
-static void write_well(struct change_writer *w)
-{
-	struct apply_rejects rejects;
-
-	sink_must(sink_write(sink.apply, w, true, &rejects));
-}
-
 /* The place in the log that the target has. */
 static void expect_applied(void)
 {
@@ -53,7 +45,7 @@ static void test_halves_are_two_transactions_in_order(void **state)
 	open_halves("halves", "");
 	sink_begin(&w);
 	add_rows(&w, 1, 2 * HALF, "new");
-	write_well(&w);
+	sink_accept(&w, true);
 	sink_expect(TRANSACTIONS, "2");
 	expect_applied();
 	/* Again, with what is there. */
@@ -61,7 +53,7 @@ static void test_halves_are_two_transactions_in_order(void **state)
 	add_rows(&w, 1, HALF, "newer");
 	for (int i = 0; i < HALF; i++)
 		sink_add(&w, CHANGE_DELETE, HALF + 1 + i, NULL);
-	write_well(&w);
+	sink_accept(&w, true);
 	sink_expect("select count(*) from t where a = 'newer'", "1000");
 	sink_expect("select count(*) from t", "1000");
 	expect_applied();
@@ -79,7 +71,7 @@ static void test_a_key_in_both_halves_ends_as_its_last_change(void **state)
 	add_rows(&w, HALF / 2 + 1, HALF - 2, "last");
 	sink_add(&w, CHANGE_DELETE, 1, NULL);
 	sink_add(&w, CHANGE_DELETE, HALF, NULL);
-	write_well(&w);
+	sink_accept(&w, true);
 	sink_expect(TRANSACTIONS, "2");
 	sink_expect("select count(*) from t where a = 'first'", "499");
 	sink_expect("select count(*) from t where a = 'last'", "997");
@@ -89,7 +81,6 @@ static void test_a_key_in_both_halves_ends_as_its_last_change(void **state)
 
 static void test_a_refused_row_undoes_both(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	for (int i = 0; i < 2; i++) {
@@ -99,11 +90,8 @@ static void test_a_refused_row_undoes_both(void **state)
 		add_rows(&w, 1, i ? HALF + 5 : 5, "good");
 		sink_add(&w, CHANGE_PUT, 5000, "bad");
 		add_rows(&w, 5001, i ? HALF - 6 : 2 * HALF - 6, "good");
-		assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
-				 ERR_DATA);
-		assert_int_equal(rejects.n, 1);
-		assert_int_equal(rejects.list[0].row, i ? HALF + 5 : 5);
-		apply_rejects_clear(&rejects);
+		sink_refuse(&w, true, 1);
+		assert_int_equal(sink.rejects.list[0].row, i ? HALF + 5 : 5);
 		sink_expect("select count(*) from t", "0");
 		expect_applied();
 		close_halves();
@@ -124,8 +112,7 @@ static void test_a_half_that_is_lost_comes_again(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "bad");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
 			 ERR_NETWORK);
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
+	sink_reopen(11);
 	assert_int_equal(sink.applied, 1);
 	expect_applied();
 	sink_expect("select count(*) from t where a = 'first'", "1000");
@@ -135,10 +122,8 @@ static void test_a_half_that_is_lost_comes_again(void **state)
 	sink_begin(&w);
 	add_rows(&w, HALF + 1, HALF - 1, "last");
 	sink_add(&w, CHANGE_PUT, 1, "bad");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, HALF - 1);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, HALF - 1);
 	close_halves();
 }
 
@@ -151,7 +136,7 @@ static void test_dependent_rows_go_in_one(void **state)
 	open_halves("dependent", ", b serial unique");
 	sink_begin(&w);
 	add_rows(&w, 1, 2 * HALF, "new");
-	write_well(&w);
+	sink_accept(&w, true);
 	sink_expect(TRANSACTIONS, "1");
 	close_halves();
 
@@ -160,7 +145,7 @@ static void test_dependent_rows_go_in_one(void **state)
 			      "synod.checkpoint");
 	sink_begin(&w);
 	add_rows(&w, 1, 2 * HALF, "new");
-	write_well(&w);
+	sink_accept(&w, true);
 	sink_expect(TRANSACTIONS, "1");
 	expect_applied();
 	close_halves();

@@ -6,8 +6,6 @@
 
 #include <stdlib.h>
 
-#include <stdio.h>
-
 #include "proto/omitted.h"
 
 enum { IN_SETS = 40 };
@@ -19,8 +17,7 @@ static void open_watching(const char *name)
 	rig_run(&sink.target, "insert into t select i, 'old' from "
 			      "generate_series(1, 100) i");
 	rig_start(&sink.target, 1);
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
+	sink_reopen(11);
 	assert_true(connector_postgres.apply.has_marks(sink.apply));
 }
 

@@ -4,7 +4,6 @@
 #include "tests/it/connector/sink.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/postgres/apply.h"
@@ -37,17 +36,12 @@ static int write_piece(int64_t first, int n, enum sink_piece piece)
 	return error;
 }
 
-static void expect_checkpoint(const char *index)
-{
-	sink_expect("select applied_index from synod.checkpoint", index);
-}
-
 /* What cannot be sent is refused without the rows of the calls before being
  * lost in the search. */
 static void test_pieces_refuse_a_text_with_a_nul(void **state)
 {
 	const struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 5},
+		sink_int(5),
 		{.state = VALUE_SET,
 		 .type = VALUE_TEXT,
 		 .bytes = {(const uint8_t *)"a\0b", 3}}};
@@ -82,9 +76,7 @@ static void test_pieces_leave_deferred_constraints_to_the_end(void **state)
 	sink_open("deferred_piece", ", up bigint references t deferrable");
 	for (int round = 0; round < 2; round++) {
 		const struct value child[3] = {
-			{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
-			{.state = VALUE_NULL},
-			{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 77}};
+			sink_int(1), {.state = VALUE_NULL}, sink_int(77)};
 		sink_begin(&w);
 		sink_add_values(&w, 1, CHANGE_PUT, child, 3);
 		sink_must(
@@ -95,11 +87,11 @@ static void test_pieces_leave_deferred_constraints_to_the_end(void **state)
 					 ERR_DATA);
 			assert_non_null(strstr(sink.why.text, "foreign key"));
 			sink_expect(all_rows, "0,0");
-			expect_checkpoint("0");
+			sink_expect_checkpoint("0");
 		} else {
 			sink_must(write_piece(70, 20, SINK_LAST));
 			sink_expect("select count(*) from t", "41");
-			expect_checkpoint("1");
+			sink_expect_checkpoint("1");
 		}
 	}
 	sink_close();
@@ -142,8 +134,7 @@ static void test_pieces_are_gone_when_the_connection_breaks(void **state)
 	assert_int_equal(write_piece(201, 100, SINK_NEXT), ERR_NETWORK);
 	assert_int_equal(write_piece(301, 100, SINK_LAST), ERR_NETWORK);
 	sink_expect(all_rows, "0,0");
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(10, &sink.apply));
+	sink_reopen(10);
 	assert_int_equal(sink.applied, 0);
 	sink_must(write_piece(1, 100, SINK_FIRST));
 	sink_must(write_piece(101, 100, SINK_LAST));

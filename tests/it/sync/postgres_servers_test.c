@@ -67,12 +67,6 @@ static int put(int64_t id, const char *a)
 	return error;
 }
 
-static void open_apply_anew(void)
-{
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
-}
-
 static void restart(void)
 {
 	sink_must(pg_server_stop(rig->server, &sink.why));
@@ -411,7 +405,7 @@ static void test_a_function_in_an_index_finds_its_names(void **state)
 		     "outer_f(text) returns text immutable language plpgsql as "
 		     "'begin return inner_f($1); end'; create index on t "
 		     "(outer_f(a))");
-	open_apply_anew();
+	sink_reopen(11);
 
 	sink_must(put(1, "x"));
 

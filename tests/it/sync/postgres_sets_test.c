@@ -12,19 +12,6 @@
 
 enum { MANY = 3 * APPLY_SET_ROWS_MIN };
 
-static struct value int_value(int64_t i)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
-}
-
-static struct value text_value(const char *text)
-{
-	return (struct value){.state = VALUE_SET,
-			      .type = VALUE_TEXT,
-			      .bytes = {(const uint8_t *)text, strlen(text)}};
-}
-
 /* How the rows would be written: sets, and how many rows they have. */
 static struct sets plan_of(struct change_writer *w)
 {
@@ -87,22 +74,21 @@ static void test_sets_gather_rows_of_parents_and_children(void **s)
 	rig_plan(&sink.target, 2, "child", false);
 	sink_must(sink_open_apply(10, &sink.apply));
 	for (int round = 0; round < 2; round++) {
-		struct apply_rejects rejects;
 		sink_begin(&w);
 		for (int i = 0; i < MANY; i++) {
-			const struct value v[2] = {int_value(i), int_value(i)};
+			const struct value v[2] = {sink_int(i), sink_int(i)};
 			sink_add_values(&w, 1, CHANGE_PUT, v, 1);
 			sink_add_values(&w, 2, CHANGE_PUT, v, 2);
 		}
 		for (int i = 0; i < MANY / 2; i++) {
-			const struct value v[1] = {int_value(1000 + i)};
+			const struct value v[1] = {sink_int(1000 + i)};
 			sink_add_values(&w, 2, CHANGE_DELETE, v, 1);
 			sink_add_values(&w, 1, CHANGE_DELETE, v, 1);
 		}
 		if (round == 0)
 			assert_int_equal(plan_of(&w).n, 4);
 		else
-			sink_must(sink_write(sink.apply, &w, true, &rejects));
+			sink_accept(&w, true);
 	}
 	assert_int_equal(sink.apply->n_again, 0);
 	sink_expect("select count(*) from child join parent on up = parent.id",
@@ -129,9 +115,9 @@ static void add_random(struct model *m, struct change_writer *w)
 	bool *is_there = &m->is_there[table - 1][id];
 	static const uint8_t raw[] = {0, 255, '\\', '"', 10};
 	struct value v[5] = {
-		int_value(id),
-		text_value(texts[rng_below(&m->rng, 8)]),
-		int_value((int64_t)rng_below(&m->rng, 1000)),
+		sink_int(id),
+		sink_text(texts[rng_below(&m->rng, 8)]),
+		sink_int((int64_t)rng_below(&m->rng, 1000)),
 		{.state = VALUE_SET,
 		 .type = VALUE_BYTES,
 		 .bytes = {raw, (size_t)rng_below(&m->rng, 6)}},
@@ -161,7 +147,6 @@ static void write_random(uint64_t seed, int n_rows, const char *name,
 			 char *digest, size_t cap)
 {
 	static struct model m;
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	m = (struct model){.is_there = {{false}}};
@@ -187,7 +172,7 @@ static void write_random(uint64_t seed, int n_rows, const char *name,
 		sink_begin(&w);
 		for (int j = 0; j < n_rows; j++)
 			add_random(&m, &w);
-		sink_must(sink_write(sink.apply, &w, true, &rejects));
+		sink_accept(&w, true);
 	}
 	assert_int_equal(sink.apply->n_again, 0);
 	snprintf(
@@ -217,7 +202,6 @@ static void test_sets_do_what_the_rows_in_order_do(void **state)
  */
 static void test_sets_give_way_where_rows_exchange_what_is_unique(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 	char text[32];
 
@@ -227,7 +211,7 @@ static void test_sets_give_way_where_rows_exchange_what_is_unique(void **state)
 		snprintf(text, sizeof text, "%d", i);
 		sink_add(&w, CHANGE_PUT, i, text);
 	}
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	/* Each takes the text of the next, which has let go of it: the last
 	 * first. One statement would meet the old ones. */
 	sink_begin(&w);
@@ -237,7 +221,7 @@ static void test_sets_give_way_where_rows_exchange_what_is_unique(void **state)
 		sink_add(&w, CHANGE_PATCH, i, text);
 	}
 	sink_add(&w, CHANGE_PATCH, MANY - 1, "0");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	assert_int_equal(sink.apply->n_again, 1);
 	sink_expect("select count(*) from t where a = ((id + 1) % 48)::text",
 		    "48");
@@ -248,7 +232,6 @@ static void test_sets_name_the_rows_that_are_refused(void **state)
 {
 	/* Of a larger group a slow target names only the first. */
 	enum { GOOD = 24, MISSING = 8 };
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("bad_sets", " check (a <> 'bad')");
@@ -257,13 +240,11 @@ static void test_sets_name_the_rows_that_are_refused(void **state)
 		sink_add(&w, CHANGE_PUT, i, i == 7 || i == 20 ? "bad" : "good");
 	for (int i = 0; i < MISSING; i++)
 		sink_add(&w, CHANGE_PATCH, i == 3 ? 999 : 500 + i, "not there");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 2 + MISSING);
-	assert_int_equal(rejects.list[0].row, 7);
-	assert_int_equal(rejects.list[1].row, 20);
-	assert_non_null(strstr(rejects.list[0].text, "check constraint"));
-	assert_non_null(strstr(rejects.list[2].text, "not there"));
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 2 + MISSING);
+	assert_int_equal(sink.rejects.list[0].row, 7);
+	assert_int_equal(sink.rejects.list[1].row, 20);
+	assert_non_null(strstr(sink.rejects.list[0].text, "check constraint"));
+	assert_non_null(strstr(sink.rejects.list[2].text, "not there"));
 	sink_expect("select count(*) from t", "0");
 
 	/* One that is missing among many that are there. */
@@ -272,10 +253,8 @@ static void test_sets_name_the_rows_that_are_refused(void **state)
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_PATCH, i, "changed");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 5);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, 5);
 	sink_expect("select count(*) from t where a = 'changed'", "0");
 	sink_close();
 }
@@ -284,7 +263,6 @@ static void test_sets_name_the_rows_that_are_refused(void **state)
  * become one change with it, nor with a PUT behind it. */
 static void test_sets_refuse_a_patch_behind_a_delete(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("behind", "");
@@ -297,17 +275,14 @@ static void test_sets_refuse_a_patch_behind_a_delete(void **state)
 		sink_add(&w, CHANGE_PATCH, i + MANY - 1, "changed");
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_PUT, i, "new");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, MANY);
-	apply_rejects_clear(&rejects);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, MANY);
 	sink_close();
 }
 
 /* A trigger of the application sees every change of a row, in order. */
 static void test_sets_hide_nothing_from_triggers(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("watched", "");
@@ -317,12 +292,11 @@ static void test_sets_hide_nothing_from_triggers(void **state)
 		"insert into seen(id, a) values (new.id, new.a); return "
 		"null; end $$; create trigger see after insert or update on t "
 		"for each row execute function see()");
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
+	sink_reopen(11);
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_PUT, 1 + i % 2, i % 3 ? "x" : "y");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect("select count(*) || ',' || sum(id * n) from seen",
 		    "48,1776");
 	/* Its names are looked for where they are looked for there. */
@@ -330,11 +304,10 @@ static void test_sets_hide_nothing_from_triggers(void **state)
 		"create schema aside; create table aside.seen(like "
 		"seen including defaults); alter database watched set "
 		"search_path = aside, public");
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(12, &sink.apply));
+	sink_reopen(12);
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 7, "z");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect("select string_agg(id || a, ' ') from aside.seen", "7z");
 	sink_close();
 }
@@ -342,7 +315,6 @@ static void test_sets_hide_nothing_from_triggers(void **state)
 /* What a deletion takes with it depends on its place. */
 static void test_sets_keep_deletions_that_spread_in_their_place(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	rig_open(&sink.target, "cascade");
@@ -359,17 +331,17 @@ static void test_sets_keep_deletions_that_spread_in_their_place(void **state)
 	sink_must(sink_open_apply(10, &sink.apply));
 	sink_begin(&w);
 	for (int i = 1; i <= MANY; i++) { /* these go to the other one */
-		const struct value v[2] = {int_value(i), int_value(2)};
+		const struct value v[2] = {sink_int(i), sink_int(2)};
 		sink_add_values(&w, 2, CHANGE_PUT, v, 2);
 	}
-	const struct value one[1] = {int_value(1)};
+	const struct value one[1] = {sink_int(1)};
 	sink_add_values(&w, 1, CHANGE_DELETE, one, 1);
 	sink_add_values(&w, 1, CHANGE_PUT, one, 1);
 	for (int i = 60; i < 60 + MANY; i++) { /* these come anew */
-		const struct value v[2] = {int_value(i), int_value(1)};
+		const struct value v[2] = {sink_int(i), sink_int(1)};
 		sink_add_values(&w, 2, CHANGE_PUT, v, 2);
 	}
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect("select string_agg(s, ' ') from (select up || ':' || kept "
 		    "|| ':' || count(*) as s from child group by up, kept "
 		    "order by 1) x",
@@ -380,7 +352,6 @@ static void test_sets_keep_deletions_that_spread_in_their_place(void **state)
 /* Two encodings that are one key to the server. */
 static void test_sets_do_not_part_keys_that_are_equal(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 	char text[32];
 
@@ -392,14 +363,14 @@ static void test_sets_do_not_part_keys_that_are_equal(void **state)
 	sink_begin(&w);
 	for (int i = 0; i < 2 * MANY; i++) {
 		snprintf(text, sizeof text, i % 2 ? "%d.0" : "%d.00", i / 2);
-		struct value v[2] = {text_value(text), int_value(i)};
+		struct value v[2] = {sink_text(text), sink_int(i)};
 		v[0].type = VALUE_DECIMAL;
 		if (i == 0)
 			sink_add_values(&w, 1, CHANGE_PUT, v, 2);
 		sink_add_values(&w, 1, i % 2 ? CHANGE_PUT : CHANGE_DELETE, v,
 				2);
 	}
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect("select count(*) from t", "48");
 	sink_close();
 }
@@ -408,7 +379,6 @@ static void test_sets_do_not_part_keys_that_are_equal(void **state)
  */
 static void test_sets_tell_reads_that_differ(void **state)
 {
-	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("reads", "");
@@ -420,27 +390,25 @@ static void test_sets_tell_reads_that_differ(void **state)
 	sink_begin(&w);
 	for (int i = MANY; i-- > 0;) /* the set has them in another order */
 		sink_add(&w, CHANGE_READ, i, "same");
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 3);
-	assert_int_equal(rejects.list[0].row, MANY - 41);
-	assert_int_equal(rejects.list[1].row, MANY - 5);
-	assert_int_equal(rejects.list[2].row, MANY - 4);
-	for (size_t i = 0; i < rejects.n; i++) {
-		assert_int_equal(rejects.list[i].verdict, APPLY_DIFFERS);
-		assert_true(rejects.list[i].existing.len > 0);
+	sink_refuse(&w, false, 3);
+	assert_int_equal(sink.rejects.list[0].row, MANY - 41);
+	assert_int_equal(sink.rejects.list[1].row, MANY - 5);
+	assert_int_equal(sink.rejects.list[2].row, MANY - 4);
+	for (size_t i = 0; i < sink.rejects.n; i++) {
+		assert_int_equal(sink.rejects.list[i].verdict, APPLY_DIFFERS);
+		assert_true(sink.rejects.list[i].existing.len > 0);
 	}
-	apply_rejects_clear(&rejects);
 	sink_expect("select count(*) from t", "51");
 
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		if (i != 3 && i != 4 && i != 40)
 			sink_add(&w, CHANGE_READ, i, "same");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
+	sink_accept(&w, false);
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_READ, i, "theirs");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_accept(&w, true);
 	sink_expect("select count(*) filter (where a = 'theirs') || ',' || "
 		    "count(*) from t",
 		    "48,74");

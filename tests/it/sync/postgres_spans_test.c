@@ -383,8 +383,7 @@ static void test_spans_are_tried_again_behind_a_lock(void **state)
 		connector_postgres.apply.span(sink.apply, &s, &n, &sink.why),
 		ERR_BUSY);
 	PQfinish(c);
-	connector_postgres.apply.close(sink.apply);
-	sink_must(sink_open_apply(11, &sink.apply));
+	sink_reopen(11);
 	write_span();
 	load_all();
 	assert_int_equal(flow.n_refused, 0);
