@@ -86,9 +86,9 @@ static uint64_t wait_open(size_t n)
 
 static Synod__Admin__Response *show(uint64_t id)
 {
-	Synod__Admin__ConflictsRequest body =
-		SYNOD__ADMIN__CONFLICTS_REQUEST__INIT;
+	Synod__Admin__ConflictsRequest body;
 
+	synod__admin__conflicts_request__init(&body);
 	body.id = id;
 	return acts_conflicts(stage, &body);
 }
@@ -118,9 +118,9 @@ static void test_four_versions_are_decided_once(void **state)
 static void test_values_leave_what_a_third_side_changed(void **state)
 {
 	static char field[] = "name", text[] = "mine";
-	Synod__Admin__FieldValue value = SYNOD__ADMIN__FIELD_VALUE__INIT;
+	Synod__Admin__FieldValue value;
 	Synod__Admin__FieldValue *values[] = {&value};
-	Synod__Admin__ResolveRequest set = SYNOD__ADMIN__RESOLVE_REQUEST__INIT;
+	Synod__Admin__ResolveRequest set;
 
 	link_once(a, "INSERT INTO item VALUES (2, 'x', 10)");
 	wait_rows("item WHERE id = 2", 1);
@@ -132,6 +132,8 @@ static void test_values_leave_what_a_third_side_changed(void **state)
 	link_once(c, "UPDATE item SET stock = stock - 1 WHERE id = 2");
 	wait_rows("item WHERE id = 2 AND stock = 9", 1);
 
+	synod__admin__field_value__init(&value);
+	synod__admin__resolve_request__init(&set);
 	value.field = field;
 	value.value = text;
 	set.values = values;
@@ -161,7 +163,7 @@ static void wait_moved(uint64_t id)
 
 static void test_a_row_that_went_on_is_kept(void **state)
 {
-	Synod__Admin__ResolveRequest keep = SYNOD__ADMIN__RESOLVE_REQUEST__INIT;
+	Synod__Admin__ResolveRequest keep;
 
 	hold(true);
 	link_once(a, "INSERT INTO item VALUES (3, 'of a', 1)");
@@ -173,6 +175,7 @@ static void test_a_row_that_went_on_is_kept(void **state)
 	wait_rows("item WHERE name = 'later'", 1);
 
 	wait_moved(id);
+	synod__admin__resolve_request__init(&keep);
 	keep.is_kept = true;
 	acts_resolve_by(stage, id, keep);
 	wait_open(0);
