@@ -82,8 +82,7 @@ int fleet_status(struct fleet *f, unsigned i, Synod__Admin__Response **answer,
 /* The node that answered last: who may ask any of them begins there. */
 unsigned *fleet_asked(struct fleet *f);
 
-/* -- facts, each with a deadline; ERR_TIMEOUT says what was seen last --------
- */
+/* -- facts, each with a deadline; ERR_TIMEOUT says what was seen last ------ */
 /* Some running node says it leads and a majority agrees. */
 int fleet_wait_leader(struct fleet *f, int timeout_ms, unsigned *leader,
 		      struct err *e);

@@ -146,8 +146,7 @@ int pg_server_crash(struct pg_server *s, struct err *e)
 	return service_end(&s->service, SIGQUIT, e);
 }
 
-/* -- backups ---------------------------------------------------------------
- */
+/* -- backups --------------------------------------------------------------- */
 static int copy_data(struct pg_server *s, bool is_back, struct err *e)
 {
 	int error = pg_server_stop(s, e);

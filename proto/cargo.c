@@ -83,8 +83,7 @@ static void add_item(struct cargo_list *l, const uint8_t *digest,
 	l->bytes += content.len;
 }
 
-/* -- taking values out ------------------------------------------------------
- */
+/* -- taking values out ----------------------------------------------------- */
 static size_t size_of(const struct value *v)
 {
 	return v->state == VALUE_SET && value_may_be_cargo(v->type)

@@ -37,8 +37,7 @@ void outcome_writer_free(struct outcome_writer *w);
 void outcome_images(struct bytes outcome,
 		    void (*visit)(void *ctx, struct bytes change), void *ctx);
 
-/* -- deliveries: what one connection gets of an entry -----------------------
- */
+/* -- deliveries: what one connection gets of an entry ---------------------- */
 struct delivery {
 	uint32_t ordinal;
 	uint32_t txn; /* number of the source's transaction in the entry, from

@@ -4,8 +4,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/comparison.h"
 
-/* -- why a row differs -------------------------------------------------------
- */
+/* -- why a row differs ----------------------------------------------------- */
 enum { LETTERS_MAX = 5000 }; /* that are looked at */
 
 /* A row that was refused, waits or cannot be read stands in a letter. */
@@ -30,8 +29,7 @@ static void read_letters(const struct kv *kv, void *ctx)
 	}
 }
 
-/* -- the answer --------------------------------------------------------------
- */
+/* -- the answer ------------------------------------------------------------ */
 static bool reaches_all(const struct view *view,
 			const Synod__Definition__Sync *sync, uint64_t node_id)
 {
@@ -114,8 +112,7 @@ static void look_at_comparison(struct admin *admin,
 		comparison_end(admin, id);
 }
 
-/* -- the request -------------------------------------------------------------
- */
+/* -- the request ----------------------------------------------------------- */
 void admin_compare(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__Request *asked)
 {

@@ -147,8 +147,7 @@ void admin_letters(struct admin *admin, struct door_request *request,
 	admin_reply(request, &body.base);
 }
 
-/* -- replay, discard ---------------------------------------------------------
- */
+/* -- replay, discard ------------------------------------------------------- */
 /* One round of --all: as many letters as one command takes. */
 struct round {
 	struct door_request *request;

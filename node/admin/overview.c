@@ -26,8 +26,7 @@ void *overview_list(struct overview *o, size_t n, size_t size)
 	return p;
 }
 
-/* -- what the ledger knows ---------------------------------------------------
- */
+/* -- what the ledger knows ------------------------------------------------- */
 /* Enough for a screen; beyond it the count stops. */
 enum { COUNT_MAX = 10000 };
 
@@ -90,8 +89,7 @@ static void count_ledger(const struct kv *kv, void *ctx)
 	}
 }
 
-/* -- the answer ---------------------------------------------------------------
- */
+/* -- the answer ------------------------------------------------------------ */
 static void fill_all(struct overview *o, Synod__Admin__OverviewResponse *body,
 		     const char *only)
 {

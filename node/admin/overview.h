@@ -23,15 +23,13 @@ __attribute__((format(printf, 2, 3))) char *overview_text(struct overview *o,
 /* n and one more, all zeros. */
 void *overview_list(struct overview *o, size_t n, size_t size);
 
-/* -- overview_task.c --------------------------------------------------
- */
+/* -- overview_task.c ------------------------------------------------------- */
 Synod__Admin__TaskInfo *overview_task(struct overview *o, const struct task *t);
 
 /* "running", "healing", ... */
 const char *overview_task_state(const struct overview *o, const struct task *t);
 
-/* -- overview_table.c -------------------------------------------------
- */
+/* -- overview_table.c ------------------------------------------------------ */
 Synod__Admin__TableInfo *overview_table(struct overview *o,
 					const Synod__Definition__Sync *sync,
 					const Synod__Definition__Table *t);
@@ -39,13 +37,11 @@ Synod__Admin__TableInfo *overview_table(struct overview *o,
 const char *overview_pause(const struct overview *o, uint32_t sync_id,
 			   uint32_t table_id);
 
-/* -- overview_sync.c --------------------------------------------------
- */
+/* -- overview_sync.c ------------------------------------------------------- */
 /* at: place in all->syncs. */
 Synod__Admin__SyncInfo *overview_sync(struct overview *o, size_t at);
 
-/* -- overview_connection.c --------------------------------------------
- */
+/* -- overview_connection.c ------------------------------------------------- */
 Synod__Admin__ConnectionInfo *
 overview_connection(struct overview *o, const Synod__Definition__Connection *c);
 

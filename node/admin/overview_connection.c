@@ -4,8 +4,7 @@
 #include "cluster/core/command.h"
 #include "node/admin/overview.h"
 
-/* -- connections -------------------------------------------------------------
- */
+/* -- connections ----------------------------------------------------------- */
 /* Where it is, without secrets: what the type's table calls secret, and what
  * refers to one, is left out. */
 static char *address_text(struct overview *o,

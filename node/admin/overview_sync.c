@@ -5,8 +5,7 @@
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/admin/overview.h"
 
-/* -- syncs -------------------------------------------------------------------
- */
+/* -- syncs ----------------------------------------------------------------- */
 static bool is_source(const Synod__Definition__Sync *sync, uint32_t id)
 {
 	for (size_t i = 0; i < sync->n_tables; i++) {

@@ -5,8 +5,7 @@
 #include "node/run/evolve.h"
 #include "node/run/rate.h"
 
-/* -- tables ------------------------------------------------------------------
- */
+/* -- tables ---------------------------------------------------------------- */
 const char *overview_pause(const struct overview *o, uint32_t sync_id,
 			   uint32_t table_id)
 {
@@ -28,8 +27,7 @@ static const char *connection_name(const struct overview *o, uint32_t id)
 	return c ? c->name : "?";
 }
 
-/* -- how far it is ----------------------------------------------------------
- */
+/* -- how far it is --------------------------------------------------------- */
 static bool is_healing(const struct capture_figures *c, uint32_t table_id)
 {
 	for (size_t i = 0; i < c->n_tables_healing && i < CAPTURE_LOADING_MAX;

@@ -2,8 +2,7 @@
 #include "node/admin/overview.h"
 #include "node/run/rate.h"
 
-/* -- tasks -------------------------------------------------------------------
- */
+/* -- tasks ----------------------------------------------------------------- */
 /* A capture that reads and has a problem has lost its place: its tables are
  * compared, or something stands in the way of that. Or its load waits. */
 static const char *running_word(struct admin *admin, const struct task *t)

@@ -54,8 +54,7 @@ void admin_tell_effects(struct door_request *request,
 	admin_reply_at(request, told->index, &body.base);
 }
 
-/* -- several conflicts, one answer ------------------------------------------
- */
+/* -- several conflicts, one answer ----------------------------------------- */
 /* Until the fate of the last of them is known. */
 struct resolve_call {
 	struct door_request *request;

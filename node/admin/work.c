@@ -47,8 +47,7 @@ void admin_pause(struct admin *admin, struct door_request *request,
 	admin_do(admin, request, &body.base, text, "synodctl sync list");
 }
 
-/* -- move --------------------------------------------------------------------
- */
+/* -- move ------------------------------------------------------------------ */
 static const struct task *task_named(struct admin *admin, const char *name)
 {
 	const struct tasks *tasks = &admin->run->runner.view->tasks;
@@ -106,8 +105,7 @@ void admin_move(struct admin *admin, struct door_request *request,
 	admin_do(admin, request, &body.base, text, "synodctl status");
 }
 
-/* -- drain -------------------------------------------------------------------
- */
+/* -- drain ----------------------------------------------------------------- */
 void admin_drain(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__Request *asked)
 {

@@ -14,8 +14,7 @@
 
 enum { EFFECTS_MAX = 10 };
 
-/* -- what would be written --------------------------------------------------
- */
+/* -- what would be written ------------------------------------------------- */
 
 static void put_version_key(const Synod__Admin__Version *v, FILE *out)
 {

@@ -170,8 +170,7 @@ static void tell_promoted(const struct capture *c)
 		name_of_source(c));
 }
 
-/* -- tables, one after the other --------------------------------------------
- */
+/* -- tables, one after the other ------------------------------------------- */
 void capture_gap_begin(struct capture *c)
 {
 	const struct connector *k = c->spec->connector;

@@ -181,8 +181,7 @@ bool capture_batch_send(struct capture *c);
 /* Forget what was never sent. */
 void capture_batch_drop_unsent(struct capture *c);
 
-/* -- capture_clock.c: may the source's times decide? ------------------------
- */
+/* -- capture_clock.c: may the source's times decide? ----------------------- */
 /* False: they may. Said as an event when it changes. */
 bool capture_clock_is_off(struct capture *c);
 
@@ -225,8 +224,7 @@ int capture_gap_step(struct capture *c, struct err *e);
 void capture_gap_judge(struct capture *c);
 void capture_gap_figures(const struct capture *c, struct capture_figures *out);
 
-/* -- capture_turn.c: several sides heal one table ---------------------------
- */
+/* -- capture_turn.c: several sides heal one table -------------------------- */
 struct capture_turn {
 	bool is_first;  /* it is the elder */
 	bool is_behind; /* others have just told their rows */
@@ -252,8 +250,7 @@ enum capture_missing capture_turn_missing(const struct capture *c,
 					  const Synod__Definition__Table *t,
 					  int64_t waited_ms);
 
-/* -- capture_healed.c: the state hears of it --------------------------------
- */
+/* -- capture_healed.c: the state hears of it ------------------------------- */
 /* Between two polls. */
 void capture_healed_step(struct capture *c);
 

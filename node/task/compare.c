@@ -89,8 +89,7 @@ struct compare *compare_new(const struct compare_spec *spec)
 	return c;
 }
 
-/* -- sides ------------------------------------------------------------------
- */
+/* -- sides ----------------------------------------------------------------- */
 static void close_side(struct compare *c, size_t i)
 {
 	struct reader_handle *h = c->open[i];
@@ -158,8 +157,7 @@ uint64_t compare_rows(const struct compare *c, size_t side)
 	return c->rows[side];
 }
 
-/* -- before it --------------------------------------------------------------
- */
+/* -- before it ------------------------------------------------------------- */
 /* A row that was told, and whose delete was not, is missing on all sides while
  * it is on its way, and on one of them from then on. So all of that has to be
  * there first, however long it takes; then what came into the log meanwhile:
@@ -177,8 +175,7 @@ static int step_settle(struct compare *c, int64_t *wait_us)
 	return 1;
 }
 
-/* -- scan -------------------------------------------------------------------
- */
+/* -- scan ------------------------------------------------------------------ */
 static size_t bucket_of(const struct compare *c, const uint8_t *key_digest)
 {
 	return (size_t)(get_u64(key_digest) % c->n_buckets);
@@ -280,8 +277,7 @@ static int step_scan(struct compare *c, struct err *e)
 	return 1;
 }
 
-/* -- join -------------------------------------------------------------------
- */
+/* -- join ------------------------------------------------------------------ */
 static const uint8_t *key_digest_of(const struct entry *e)
 {
 	return e->record + 6;
@@ -435,8 +431,7 @@ static int step_join(struct compare *c, struct err *e)
 	return 1;
 }
 
-/* -- again ------------------------------------------------------------------
- */
+/* -- again ----------------------------------------------------------------- */
 /* Candidates stand in the order of their buckets; a key is found by looking at
  * all of those that were asked for. */
 struct asking {
@@ -572,8 +567,7 @@ static int step_again(struct compare *c, int64_t *wait_us, struct err *e)
 	return 1;
 }
 
-/* -- giving -----------------------------------------------------------------
- */
+/* -- giving ---------------------------------------------------------------- */
 /* Of one way a row that takes no part is as good as none. */
 static bool is_missing(const struct compare *c, size_t i)
 {

@@ -38,8 +38,7 @@ struct heal {
 	struct err problem;
 };
 
-/* -- the spec ---------------------------------------------------------------
- */
+/* -- the spec -------------------------------------------------------------- */
 static uint64_t take_watermark(void *ctx)
 {
 	struct heal *h = ctx;
@@ -137,8 +136,7 @@ static int compare_on(struct heal *h, int64_t *wait_us, struct err *e)
 	return rc ? rc : 1;
 }
 
-/* -- its thread -------------------------------------------------------------
- */
+/* -- its thread ------------------------------------------------------------ */
 /* With the lock held. */
 static void sleep_heal(struct heal *h, int64_t wait_us)
 {
@@ -212,8 +210,7 @@ static void *heal_main(void *ctx)
 	return NULL;
 }
 
-/* -- life -------------------------------------------------------------------
- */
+/* -- life ------------------------------------------------------------------ */
 static void free_all(struct heal *h)
 {
 	end_comparison(h);
@@ -271,8 +268,7 @@ void heal_end(struct heal *h)
 	free_all(h);
 }
 
-/* -- what it found ----------------------------------------------------------
- */
+/* -- what it found --------------------------------------------------------- */
 void heal_look(struct heal *h, struct heal_look *out)
 {
 	if (!h->has_thread && !h->is_done && h->n_box == 0)

@@ -238,8 +238,7 @@ struct task_fate {
 	uint64_t index;
 };
 
-/* -- what both kinds do with an error ---------------------------------------
- */
+/* -- what both kinds do with an error -------------------------------------- */
 struct task_retry {
 	struct rng rng;
 	unsigned n; /* failures in a row */

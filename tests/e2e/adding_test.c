@@ -19,8 +19,7 @@ static const char ITEMS[] = "SELECT id,uid,n FROM item ORDER BY id";
 static const char EXTRAS[] = "SELECT id,v FROM extra ORDER BY id";
 static const char WIDER[] = "SELECT id,v,w FROM extra ORDER BY id";
 
-/* -- facts ------------------------------------------------------------------
- */
+/* -- facts ----------------------------------------------------------------- */
 /* Changes that the log took of this side, loads included, on all nodes. */
 static int64_t captured(struct stage *s, const char *side)
 {
@@ -31,8 +30,7 @@ static int64_t captured(struct stage *s, const char *side)
 	return acts_metric(s, series);
 }
 
-/* -- the flow beside --------------------------------------------------------
- */
+/* -- the flow beside ------------------------------------------------------- */
 static uint32_t slowest(struct watch_flow *w)
 {
 	uint32_t most = 0;
@@ -85,8 +83,7 @@ static void act_end(struct act *x, const char *what, int64_t loaded)
 		stage_fail(&x->rig->stage, "%s loaded more than is new", what);
 }
 
-/* -- the acts ---------------------------------------------------------------
- */
+/* -- the acts -------------------------------------------------------------- */
 static void add_table(struct act *x)
 {
 	struct rig *r = x->rig;

@@ -46,8 +46,7 @@ struct storm {
 	size_t n_names;
 };
 
-/* -- statements --------------------------------------------------------------
- */
+/* -- statements ------------------------------------------------------------ */
 /* Every row gets another value, and nothing tells of it. That is a version of
  * its own, too: it may win over who deletes the row without having seen it. Its
  * uid says so, or what it saw, which is a note then. */
@@ -147,8 +146,7 @@ static void alter_for(struct storm *x, int64_t ms)
 	}
 }
 
-/* -- nodes -------------------------------------------------------------------
- */
+/* -- nodes ----------------------------------------------------------------- */
 static void kill_one(struct storm *x)
 {
 	struct stage *s = &x->pair.rig.stage;
@@ -192,8 +190,7 @@ static void rage(struct storm *x, enum storm_when when, int64_t ms)
 	}
 }
 
-/* -- what is left ------------------------------------------------------------
- */
+/* -- what is left ---------------------------------------------------------- */
 /* Columns that both have, in one order. */
 static void common(struct storm *x, char *sql, size_t cap)
 {
@@ -298,8 +295,7 @@ static void check_rows(struct storm *x)
 		stage_fail(&x->pair.rig.stage, "%u rows are stale", n_stale);
 }
 
-/* -- the whole ---------------------------------------------------------------
- */
+/* -- the whole ------------------------------------------------------------- */
 static void load_rows(const struct side *s)
 {
 	struct side_link *link = link_dial(s);
@@ -358,8 +354,7 @@ static void storm(enum side_kind a, enum side_kind b, enum storm_when when,
 	free(x);
 }
 
-/* -- tests ------------------------------------------------------------------
- */
+/* -- tests ----------------------------------------------------------------- */
 static void test_postgres_loading(void **state)
 {
 	storm(SIDE_POSTGRES, SIDE_POSTGRES, STORM_LOADING, STORM_ONE_SIDE);

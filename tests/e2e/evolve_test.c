@@ -15,8 +15,7 @@ static void open_pair(struct altered *p, enum side_kind a, enum side_kind b)
 	stage_wait_running(&p->rig.stage);
 }
 
-/* -- one change after the other ----------------------------------------------
- */
+/* -- one change after the other -------------------------------------------- */
 static void wait_column(struct stage *s, const struct side *at,
 			const char *column)
 {
@@ -269,8 +268,7 @@ static void rewritten(enum side_kind a, const char *alter, const char *wanted)
 static const char SWAPPED[] = "SELECT count(*) FROM item WHERE uid LIKE 's%' "
 			      "AND saw LIKE 'u%'";
 
-/* -- tests ------------------------------------------------------------------
- */
+/* -- tests ----------------------------------------------------------------- */
 static void test_sqlite_postgres_both_ways(void **state)
 {
 	both_ways(SIDE_SQLITE, SIDE_POSTGRES);

@@ -80,8 +80,7 @@ static void pause_item(struct rig *r, bool is_paused)
 		   is_paused);
 }
 
-/* -- both sides are written to ----------------------------------------------
- */
+/* -- both sides are written to --------------------------------------------- */
 static void by_a_person(struct rig *r)
 {
 	pause_item(r, true);
@@ -154,8 +153,7 @@ static void two_way(enum side_kind a, enum side_kind b)
 	finish(&r);
 }
 
-/* -- one source -------------------------------------------------------------
- */
+/* -- one source ------------------------------------------------------------ */
 static void one_way(enum side_kind a, enum side_kind b)
 {
 	struct rig r;
@@ -168,8 +166,7 @@ static void one_way(enum side_kind a, enum side_kind b)
 	finish(&r);
 }
 
-/* -- a right is missing ------------------------------------------------------
- */
+/* -- a right is missing ---------------------------------------------------- */
 static void await_denied(struct rig *r, const char *hint)
 {
 	acts_wait_view(&r->stage, &(struct acts_view){.sync = "pair",

@@ -169,8 +169,7 @@ void turn_consume(struct ledger_turn *t, struct row *r, struct bytes key);
 uint64_t turn_drain(struct ledger_turn *t, uint32_t sync_id, uint32_t seen_by,
 		    uint64_t n_max);
 
-/* -- conflict/verdict.c: who is the head -------------------------------------
- */
+/* -- conflict/verdict.c: who is the head ----------------------------------- */
 /* Load the row into m->row, with what is seen by now. */
 struct row *verdict_load(struct ledger_turn *t, struct bytes key);
 void verdict_claim(struct ledger_turn *t, struct row *r,
@@ -218,8 +217,7 @@ bool fight_is_sum(struct ledger_turn *t, const struct row *r,
 bool authority_take(struct ledger_turn *t, struct row *r,
 		    const struct ledger_claim *c);
 
-/* -- row/base.c: rows at rest, for syncs that keep them -------------------
- */
+/* -- row/base.c: rows at rest, for syncs that keep them -------------------- */
 /* Nothing of the row is in flight any more: what it is stays known. */
 void base_keep(struct ledger_turn *t, const struct row *r);
 /* The same again, for a row of which nothing is in flight. */
@@ -277,8 +275,7 @@ void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen);
 void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id);
 void difference_images(struct bytes record, image_visit visit, void *ctx);
 
-/* -- conflict/journal.c ------------------------------------------------------
- */
+/* -- conflict/journal.c ---------------------------------------------------- */
 struct merge_outcome;
 struct journal_verdict {
 	enum conflict_kind kind; /* none: by what the two versions are */
@@ -326,8 +323,7 @@ bool journal_is_head(const struct journal_record *j, const struct row *r);
  * conflict of that row says so now. False: there is no such conflict. */
 bool amend_rival(struct ledger_turn *t, const struct ledger_claim *c);
 
-/* -- conflict/settle.c: what a decision closes besides -----------------------
- */
+/* -- conflict/settle.c: what a decision closes besides --------------------- */
 struct question;
 struct settle {
 	uint64_t id;            /* of the conflict that was decided; closed */
@@ -354,8 +350,7 @@ void letter_remove(struct ledger *l, const struct kv *kv, uint64_t id);
 bool letter_find(const struct kv *kv, uint64_t id, struct value_buf *buf,
 		 struct ledger_letter *out);
 
-/* -- letter/unread.c: rows that their source cannot tell --------------------
- */
+/* -- letter/unread.c: rows that their source cannot tell ------------------- */
 uint64_t unread_count(const struct kv *kv);
 void unread_take(struct ledger_turn *t, uint32_t source_id,
 		 const struct change *c);
@@ -375,8 +370,7 @@ void refuge_take(struct ledger *l, const struct ledger_world *w,
 void refuge_write_down(struct ledger_turn *t, const struct row *r,
 		       const struct ledger_claim *c, const char *reason);
 
-/* -- conflict/clash.c: rows of different keys that want one value -------------
- */
+/* -- conflict/clash.c: rows of different keys that want one value ---------- */
 /* The target refused this row, for it has another one with a value that must be
  * unique. Of a two-way table a person decides. */
 void clash_take(struct ledger *l, const struct ledger_world *w,
@@ -402,8 +396,7 @@ bool clash_has_moved(struct ledger_turn *t, const struct ledger_conflict *c);
 /* It is over, and holds its rows no more. c: not lent by the kv. */
 void clash_release(struct ledger_turn *t, const struct ledger_conflict *c);
 
-/* -- conflict/clash_resolve.c: a person decides one --------------------------
- */
+/* -- conflict/clash_resolve.c: a person decides one ------------------------ */
 /* A target has refused the one for the other. True: a person had picked one of
  * them, and that is done now. */
 bool clash_carry_out(struct ledger_turn *t, const Synod__Command__DeadLetter *c,

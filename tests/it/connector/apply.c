@@ -94,8 +94,7 @@ static void test_apply_says_when_the_table_changed(void **state)
 	assert_int_equal(suite_try(SUITE_WHOLE, "put 2,x"), ERR_SCHEMA);
 }
 
-/* -- pieces: a transaction that is too large for one call ---------------------
- */
+/* -- pieces: a transaction that is too large for one call ------------------ */
 /* Their number, and the sum of their keys. */
 static void expect_sum(const char *text)
 {

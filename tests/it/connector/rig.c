@@ -68,8 +68,7 @@ int rig_tear_down(void **state)
 	return 0;
 }
 
-/* -- statements ------------------------------------------------------------
- */
+/* -- statements ------------------------------------------------------------ */
 void rig_answer_add(struct rig_answer *a, int column, const char *value)
 {
 	if (column || a->n_rows)
@@ -159,8 +158,7 @@ const char *rig_rows(struct rig *r, const char *sql)
 	return (const char *)ask(r, NULL, sql)->text.data;
 }
 
-/* -- tables ----------------------------------------------------------------
- */
+/* -- tables ---------------------------------------------------------------- */
 static Synod__Definition__Field *field_of(struct rig *r,
 					  const struct connector_column *c)
 {

@@ -44,8 +44,7 @@ struct rig {
 	struct value_buf kept, writers; /* and beside them, all of it */
 };
 
-/* -- a kind -----------------------------------------------------------------
- */
+/* -- a kind ---------------------------------------------------------------- */
 /* What a kind may lack, and conform all the same. */
 enum rig_trait {
 	RIG_SERVER = 1 << 0,   /* a process that may die, and ends sessions */
@@ -147,8 +146,7 @@ extern const struct rig_kind rig_kind;
 	"(with recursive s(seq) as (select FIRST union all select seq + 1 " \
 	"from s where seq < LAST) select seq from s) q"
 
-/* -- the database -----------------------------------------------------------
- */
+/* -- the database ---------------------------------------------------------- */
 void rig_must(int error, const struct err *e);
 int64_t rig_now_ms(void);
 /* A database of its own; NULL: of any name, and only one such at a time. */
@@ -175,8 +173,7 @@ struct connector_table *rig_open_with(struct rig *r, const char *database,
 /* For the end of the program. */
 int rig_tear_down(void **state);
 
-/* -- preflight --------------------------------------------------------------
- */
+/* -- preflight ------------------------------------------------------------- */
 /* Check the connection with its tables. How many findings are fatal. */
 size_t rig_preflight(struct rig *r);
 /* The first finding of it that has this in its text, or NULL; one that there
@@ -185,8 +182,7 @@ const struct connector_finding *rig_said(const struct rig *r, const char *part);
 const struct connector_finding *rig_finding(const struct rig *r,
 					    const char *part);
 
-/* -- capture ----------------------------------------------------------------
- */
+/* -- capture --------------------------------------------------------------- */
 /* From the position that the rig holds (none: the first time). */
 void rig_start(struct rig *r, uint64_t epoch);
 int rig_try_start(struct rig *r, uint64_t epoch, struct err *e);
@@ -213,8 +209,7 @@ struct capture_figures rig_figures(struct rig *r);
 /* Until every table that wants it is loaded, and the position says so. */
 void rig_await_loaded(struct rig *r);
 
-/* -- gaps -------------------------------------------------------------------
- */
+/* -- gaps ------------------------------------------------------------------ */
 /* A new capture is refused, or soon its poll; the text says what was lost. */
 void rig_expect_gap(struct rig *r, uint64_t epoch, const char *text);
 /* The position becomes the one behind the gap. */
@@ -235,8 +230,7 @@ void rig_probe(struct rig *r, uint32_t table_id, const int64_t *ids, size_t n,
 /* Nothing more of it is to be looked up: until it has healed. */
 void rig_heal(struct rig *r, uint32_t table_id);
 
-/* -- apply ------------------------------------------------------------------
- */
+/* -- apply ----------------------------------------------------------------- */
 /* A group of all changes of a batch; is_authority for its READs. The caller
  * frees the rows. */
 struct rig_group {

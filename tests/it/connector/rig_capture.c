@@ -48,8 +48,7 @@ void rig_stop(struct rig *r)
 	r->capture = NULL;
 }
 
-/* -- lines -----------------------------------------------------------------
- */
+/* -- lines ----------------------------------------------------------------- */
 static void add_text(char *line, size_t cap, const char *text)
 {
 	size_t len = strlen(line);
@@ -137,8 +136,7 @@ void rig_clear(struct rig *r)
 	r->n_lines = 0;
 }
 
-/* -- polls -----------------------------------------------------------------
- */
+/* -- polls ----------------------------------------------------------------- */
 int rig_poll_into(struct rig *r, size_t bytes_max, int wait_ms,
 		  struct change_writer *w, struct err *e)
 {
@@ -283,8 +281,7 @@ void rig_await_loaded(struct rig *r)
 		continue;
 }
 
-/* -- gaps ------------------------------------------------------------------
- */
+/* -- gaps ------------------------------------------------------------------ */
 void rig_expect_gap(struct rig *r, uint64_t epoch, const char *text)
 {
 	struct err e = {0};

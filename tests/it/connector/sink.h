@@ -33,8 +33,7 @@ void sink_reopen(uint64_t epoch);
 int sink_write_bytes(struct apply_handle *h, struct bytes changes,
 		     bool is_authority, struct apply_rejects *rejects);
 
-/* -- a table t(id bigint primary key, a text, ...) as number 1 --------------
- */
+/* -- a table t(id bigint primary key, a text, ...) as number 1 ------------- */
 /* In a database of this name; `more` follows in its definition. Opens epoch 10.
  */
 void sink_open(const char *name, const char *more);

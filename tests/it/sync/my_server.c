@@ -210,8 +210,7 @@ int my_server_crash(struct my_server *s, struct err *e)
 	return service_end(&s->service, SIGKILL, e);
 }
 
-/* -- as the administrator --------------------------------------------------
- */
+/* -- as the administrator -------------------------------------------------- */
 static MYSQL *dial(struct my_server *s, const char *database, struct err *e)
 {
 	unsigned wait_s = 10;
@@ -312,8 +311,7 @@ int my_server_text(struct my_server *s, const char *database, const char *sql,
 	return error;
 }
 
-/* -- backups ---------------------------------------------------------------
- */
+/* -- backups --------------------------------------------------------------- */
 static int copy(struct my_server *s, bool is_back, struct err *e)
 {
 	int error = my_server_stop(s, e);

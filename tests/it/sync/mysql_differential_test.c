@@ -27,8 +27,7 @@ enum {
 static struct rig rig;
 static struct rng rng;
 
-/* -- the workload ----------------------------------------------------------
- */
+/* -- the workload ---------------------------------------------------------- */
 static const char create[] =
 	"create table t(id int primary key auto_increment, c1 tinyint, c2 "
 	"smallint, c3 mediumint, c4 int, c5 bigint, c6 float, c7 double, c8 "
@@ -181,8 +180,7 @@ static void write_rows(void)
 	}
 }
 
-/* -- as the tool prints it -------------------------------------------------
- */
+/* -- as the tool prints it ------------------------------------------------- */
 static void print_int(const struct binlog_column *c, struct bytes data,
 		      FILE *out)
 {
@@ -373,8 +371,7 @@ static void print_rows(const struct binlog_map *m,
 	assert_int_equal(n, 0);
 }
 
-/* -- both ------------------------------------------------------------------
- */
+/* -- both ------------------------------------------------------------------ */
 static struct bytes slurp(const char *path)
 {
 	struct value_buf buf = {0};

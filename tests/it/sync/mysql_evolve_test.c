@@ -9,8 +9,7 @@
 
 static struct rig rig;
 
-/* -- types -----------------------------------------------------------------
- */
+/* -- types ----------------------------------------------------------------- */
 static void test_types_hold_what_other_columns_have(void **state)
 {
 	static const struct {
@@ -60,8 +59,7 @@ static void test_types_hold_what_other_columns_have(void **state)
 	}
 }
 
-/* -- alter -----------------------------------------------------------------
- */
+/* -- alter ----------------------------------------------------------------- */
 static int alter(const char *column, const char *native, const char *preset,
 		 bool is_new, struct err *e)
 {
@@ -213,8 +211,7 @@ static void test_a_locked_table_is_not_waited_for(void **state)
 	rig_close(&rig);
 }
 
-/* -- capture ---------------------------------------------------------------
- */
+/* -- capture --------------------------------------------------------------- */
 static void begin(const char *database)
 {
 	rig_open(&rig, database);

@@ -125,8 +125,7 @@ static void nap(void)
 	nanosleep(&(struct timespec){.tv_nsec = 500000}, NULL);
 }
 
-/* -- a writer ---------------------------------------------------------------
- */
+/* -- a writer -------------------------------------------------------------- */
 struct writer {
 	pthread_t thread;
 	pthread_mutex_t lock; /* of at, held while it writes */

@@ -66,8 +66,7 @@ static void test_copy_keeps_every_character(void **state)
 	sink_close();
 }
 
-/* -- rows that are there ---------------------------------------------------
- */
+/* -- rows that are there --------------------------------------------------- */
 static void test_copy_tells_reads_that_differ(void **state)
 {
 	struct apply_rejects rejects;
@@ -111,8 +110,7 @@ static void test_copy_waits_where_rows_were_met(void **state)
 	sink_close();
 }
 
-/* -- rows that are refused -------------------------------------------------
- */
+/* -- rows that are refused ------------------------------------------------- */
 static void test_copy_names_the_rows_that_are_refused(void **state)
 {
 	struct value nul[2] = {sink_int(1000),
@@ -149,8 +147,7 @@ static void test_copy_names_the_rows_that_are_refused(void **state)
 	sink_close();
 }
 
-/* -- its place in a group --------------------------------------------------
- */
+/* -- its place in a group -------------------------------------------------- */
 static void test_copy_keeps_its_place_among_other_rows(void **state)
 {
 	struct change_writer w;
@@ -223,8 +220,7 @@ static void test_copy_notices_that_a_column_has_another_type(void **state)
 	sink_close();
 }
 
-/* -- all or nothing --------------------------------------------------------
- */
+/* -- all or nothing -------------------------------------------------------- */
 static void test_copy_that_breaks_off_leaves_nothing(void **state)
 {
 	struct apply_rejects rejects;

@@ -28,8 +28,7 @@ static struct pg_server *server;
 static PGconn *db;
 static struct rng rng;
 
-/* -- the workload ------------------------------------------------------------
- */
+/* -- the workload ---------------------------------------------------------- */
 /* A column of each type, and its value made of the number n. */
 static const struct column {
 	const char *type, *value;
@@ -255,8 +254,7 @@ static void write_all(void)
 	}
 }
 
-/* -- as test_decoding prints it ----------------------------------------------
- */
+/* -- as test_decoding prints it -------------------------------------------- */
 enum type_oid {
 	OID_BOOL = 16,
 	OID_INT8 = 20,
@@ -468,8 +466,7 @@ static bool print_one(struct value_buf *out, struct bytes message)
 	}
 }
 
-/* -- both --------------------------------------------------------------------
- */
+/* -- both ------------------------------------------------------------------ */
 /* With the end of a commit and its time to the microsecond. */
 static PGresult *theirs(void)
 {

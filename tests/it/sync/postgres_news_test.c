@@ -119,8 +119,7 @@ static void test_a_column_made_anew_is_gone(void **state)
 	rig_close(&rig);
 }
 
-/* -- columns of others -----------------------------------------------------
- */
+/* -- columns of others ----------------------------------------------------- */
 static void expect_type(const char *kind, enum value_type type,
 			const char *native, const char *own)
 {

@@ -57,8 +57,7 @@ static void restart(void)
 	must(pg_server_start(rig.server, &why));
 }
 
-/* -- the server ------------------------------------------------------------
- */
+/* -- the server ------------------------------------------------------------ */
 /* First of all: the server begins like this. */
 static void test_repairs_of_settings_that_need_a_restart(void **state)
 {
@@ -108,8 +107,7 @@ static void test_repairs_of_settings_that_will_hurt(void **state)
 	rig_close(&rig);
 }
 
-/* -- tables ----------------------------------------------------------------
- */
+/* -- tables ---------------------------------------------------------------- */
 /* A case: what makes the trap, what is said, and whether it is fatal. */
 static const struct trap {
 	const char *name, *sql, *part;

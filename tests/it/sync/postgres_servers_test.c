@@ -73,8 +73,7 @@ static void restart(void)
 	sink_must(pg_server_start(rig->server, &sink.why));
 }
 
-/* -- versions --------------------------------------------------------------
- */
+/* -- versions -------------------------------------------------------------- */
 /* From 18 on the server looks whether all of an identity is published. */
 static void test_a_stored_column_stops_no_application(void **state)
 {
@@ -288,8 +287,7 @@ static void test_a_publication_of_partitions_is_repaired(void **state)
 	rig_close(rig);
 }
 
-/* -- played ----------------------------------------------------------------
- */
+/* -- played ---------------------------------------------------------------- */
 /* Nothing is asked of it that it does not know. */
 static void test_a_server_that_is_too_old_is_called_so(void **state)
 {
@@ -376,8 +374,7 @@ static void test_a_wrong_password_is_one_in_any_language(void **state)
 	rig_close(rig);
 }
 
-/* -- databases -------------------------------------------------------------
- */
+/* -- databases ------------------------------------------------------------- */
 static void test_a_byte_without_an_encoding_stops_nothing(void **state)
 {
 	rig_open(rig, "bytes");

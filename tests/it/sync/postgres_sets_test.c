@@ -36,8 +36,7 @@ static size_t n_planned(const struct sets *plan)
 	return n;
 }
 
-/* -- how rows come together ------------------------------------------------
- */
+/* -- how rows come together ------------------------------------------------ */
 static void test_sets_have_the_net_change_of_each_row(void **state)
 {
 	struct change_writer w;
@@ -96,8 +95,7 @@ static void test_sets_gather_rows_of_parents_and_children(void **s)
 	sink_close();
 }
 
-/* -- the result is that of the rows in order -------------------------------
- */
+/* -- the result is that of the rows in order ------------------------------- */
 enum { KEYS = 60, GROUPS = 30 };
 
 struct model {
@@ -198,8 +196,7 @@ static void test_sets_do_what_the_rows_in_order_do(void **state)
 	}
 }
 
-/* -- where a set does not do -----------------------------------------------
- */
+/* -- where a set does not do ----------------------------------------------- */
 static void test_sets_give_way_where_rows_exchange_what_is_unique(void **state)
 {
 	struct change_writer w;
@@ -375,8 +372,7 @@ static void test_sets_do_not_part_keys_that_are_equal(void **state)
 	sink_close();
 }
 
-/* -- the initial load ------------------------------------------------------
- */
+/* -- the initial load ------------------------------------------------------ */
 static void test_sets_tell_reads_that_differ(void **state)
 {
 	struct change_writer w;

@@ -78,8 +78,7 @@ static int code_of(int rc, const struct err *e)
 	return PIPE_FAILED;
 }
 
-/* -- capture ---------------------------------------------------------------
- */
+/* -- capture --------------------------------------------------------------- */
 static void take_log(sqlite3 *log, uint64_t epoch)
 {
 	char sql[128];
@@ -187,8 +186,7 @@ static int capture(struct pipe_files *p, uint64_t epoch)
 	return code_of(rc, &e);
 }
 
-/* -- apply -----------------------------------------------------------------
- */
+/* -- apply ----------------------------------------------------------------- */
 struct gathered {
 	struct apply_row rows[4096];
 	size_t n;
@@ -316,8 +314,7 @@ static int apply(struct pipe_files *p, uint64_t epoch)
 	return code_of(rc, &e);
 }
 
-/* -- processes -------------------------------------------------------------
- */
+/* -- processes ------------------------------------------------------------- */
 /* A test that fails leaves nobody behind. */
 static void die_with_parent(void)
 {
@@ -384,8 +381,7 @@ int pipe_wait(pid_t pid, int wait_ms)
 	return WIFEXITED(status) ? WEXITSTATUS(status) : PIPE_FAILED;
 }
 
-/* -- looking ---------------------------------------------------------------
- */
+/* -- looking --------------------------------------------------------------- */
 int64_t pipe_entries(struct pipe_files *p)
 {
 	sqlite3 *log = open_file(p->log);

@@ -11,8 +11,7 @@
 #include "tests/it/sync/my_server.h"
 #include "tests/it/types/edges.h"
 
-/* -- columns ---------------------------------------------------------------
- */
+/* -- columns --------------------------------------------------------------- */
 static const char *const postgres[] = {"boolean",
 				       "smallint",
 				       "integer",
@@ -139,8 +138,7 @@ const char *draw_setup(enum native_kind kind)
 		       : "create table unused(a integer)";
 }
 
-/* -- random values ---------------------------------------------------------
- */
+/* -- random values --------------------------------------------------------- */
 __attribute__((format(printf, 2, 3))) static void print(struct value_buf *buf,
 							const char *fmt, ...)
 {
@@ -450,8 +448,7 @@ void draw_text(struct rng *rng, enum value_type type, const char *native,
 		draw_random(rng, type, buf);
 }
 
-/* -- SQL -------------------------------------------------------------------
- */
+/* -- SQL ------------------------------------------------------------------- */
 static void quote(struct bytes text, struct value_buf *sql)
 {
 	value_buf_put(sql, "'", 1);

@@ -39,8 +39,7 @@ static void option(struct end *end, const char *name, const char *value)
 	end->option_list[n] = &end->options[n];
 }
 
-/* -- PostgreSQL ------------------------------------------------------------
- */
+/* -- PostgreSQL ------------------------------------------------------------ */
 static int open_postgres(struct end *end)
 {
 	char text[256];
@@ -102,8 +101,7 @@ static void read_postgres(struct end *end, const char *sql,
 	PQclear(r);
 }
 
-/* -- MariaDB ---------------------------------------------------------------
- */
+/* -- MariaDB --------------------------------------------------------------- */
 static int open_mariadb(struct end *end)
 {
 	char text[512];
@@ -163,8 +161,7 @@ static void read_mariadb(struct end *end, const char *sql, struct end_cell *out,
 	mysql_free_result(r);
 }
 
-/* -- SQLite ----------------------------------------------------------------
- */
+/* -- SQLite ---------------------------------------------------------------- */
 static int open_sqlite(struct end *end)
 {
 	const char *tmp = getenv("TMPDIR");
@@ -247,8 +244,7 @@ static void close_sqlite(struct end *end)
 	rmdir(end->dir);
 }
 
-/* -- either ----------------------------------------------------------------
- */
+/* -- either ---------------------------------------------------------------- */
 int end_open(struct end *end, enum native_kind kind, const char *name)
 {
 	*end = (struct end){.kind = kind};

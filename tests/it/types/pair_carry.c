@@ -29,8 +29,7 @@ static void must(int error, const struct err *e)
 		fail_msg("%s: %s", err_name(error), e->text);
 }
 
-/* -- opening ---------------------------------------------------------------
- */
+/* -- opening --------------------------------------------------------------- */
 static void open_connectors(struct pair *p)
 {
 	const struct capture_setup capture = {.target = p->ends[0].target,
@@ -86,8 +85,7 @@ const struct pair_counts *pair_count(const struct pair *p)
 	return &p->counts;
 }
 
-/* -- writing, as the application -------------------------------------------
- */
+/* -- writing, as the application ------------------------------------------- */
 struct rows {
 	struct value_buf
 		text; /* "(1, 'x')" one behind the other, NUL between */
@@ -214,8 +212,7 @@ static void write_spec(struct pair *p, size_t i)
 	value_buf_free(&text);
 }
 
-/* -- carrying --------------------------------------------------------------
- */
+/* -- carrying -------------------------------------------------------------- */
 static size_t id_of(const struct pair_spec *s, const struct value *key)
 {
 	char text[24];
@@ -348,8 +345,7 @@ void pair_carry(struct pair *p)
 	wait_through(p, p->n_specs);
 }
 
-/* -- comparing -------------------------------------------------------------
- */
+/* -- comparing ------------------------------------------------------------- */
 /* A text as the target writes it, by its own type. */
 static struct bytes as_native(struct pair *p, const struct pair_spec *s,
 			      struct bytes text)

@@ -125,8 +125,7 @@ static void find(struct pair *p)
 	}
 }
 
-/* -- tables ----------------------------------------------------------------
- */
+/* -- tables ---------------------------------------------------------------- */
 static Synod__Definition__Field *field(struct pair *p, const char *name,
 				       enum value_type type, bool is_key)
 {

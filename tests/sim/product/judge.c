@@ -115,8 +115,7 @@ bool judge_is_quiet(struct world *w)
 	return judge_open(w) == NULL;
 }
 
-/* -- the end ---------------------------------------------------------------
- */
+/* -- the end --------------------------------------------------------------- */
 enum { KEYS = 16 };
 static size_t key_number(struct bytes key)
 {

@@ -65,8 +65,7 @@ struct counts {
 #undef COUNT
 };
 
-/* -- databases --------------------------------------------------------------
- */
+/* -- databases ------------------------------------------------------------- */
 struct op {
 	enum change_op op;
 	uint32_t table_id;
@@ -99,8 +98,7 @@ struct database {
 	bool is_poisoned;
 };
 
-/* -- nodes ------------------------------------------------------------------
- */
+/* -- nodes ----------------------------------------------------------------- */
 struct world;
 struct member;
 struct runner {
@@ -135,8 +133,7 @@ struct member {
 	struct runner runners[WORLD_RUNNERS];
 };
 
-/* -- the log ----------------------------------------------------------------
- */
+/* -- the log --------------------------------------------------------------- */
 struct entry {
 	struct blob *payload; /* with the proposal id */
 	struct command_view view;

@@ -353,8 +353,7 @@ static void test_check_options_are_checked(void **state)
 	fixture_close(&f);
 }
 
-/* -- threads ---------------------------------------------------------------
- */
+/* -- threads --------------------------------------------------------------- */
 struct waiting {
 	struct fixture *f;
 	struct capture_handle *h;

@@ -84,8 +84,7 @@ static void test_drop_not_but_rename(void **state)
 	fixture_end(&f, h);
 }
 
-/* -- dropped and made again ------------------------------------------------
- */
+/* -- dropped and made again ------------------------------------------------ */
 static const char again[] = "BEGIN; ALTER TABLE p DROP COLUMN name;"
 			    "ALTER TABLE p ADD COLUMN name TEXT; COMMIT";
 

@@ -12,8 +12,7 @@
 
 static const char cluster[] = "0123456789abcdef0123456789abcdef";
 
-/* -- the file --------------------------------------------------------------
- */
+/* -- the file -------------------------------------------------------------- */
 void fixture_open(struct fixture *f, const char *sql)
 {
 	*f = (struct fixture){0};
@@ -93,8 +92,7 @@ int64_t fixture_number(struct fixture *f, const char *sql)
 	return strtoll(fixture_query(f, sql), NULL, 10);
 }
 
-/* -- definitions -----------------------------------------------------------
- */
+/* -- definitions ----------------------------------------------------------- */
 static void add_field(struct fixture *f, struct connector_table *ct,
 		      const struct connector_column *c)
 {
@@ -180,8 +178,7 @@ void fixture_where(struct fixture *f, struct connector_table *t, uint32_t field,
 	side->where = list;
 }
 
-/* -- capture ---------------------------------------------------------------
- */
+/* -- capture --------------------------------------------------------------- */
 struct capture_setup fixture_capture_setup(const struct fixture *f,
 					   uint64_t epoch)
 {
@@ -371,8 +368,7 @@ void assert_poll_fails(struct fixture *f, struct capture_handle *h, int code,
 	assert_contains(e.text, part);
 }
 
-/* -- apply -----------------------------------------------------------------
- */
+/* -- apply ----------------------------------------------------------------- */
 struct apply_handle *fixture_apply(struct fixture *f, uint64_t epoch,
 				   uint64_t *applied)
 {

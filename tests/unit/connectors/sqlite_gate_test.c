@@ -41,8 +41,7 @@ static void test_gate_is_shut_when_nobody_is_in_a_transaction(void **state)
 	close_db(&f, &db);
 }
 
-/* -- many transactions ------------------------------------------------------
- */
+/* -- many transactions ----------------------------------------------------- */
 enum { TIMES = 300 };
 
 /* As a framework writes it: any error is one that its user sees. */
@@ -88,8 +87,7 @@ static void test_gate_lets_no_transaction_fail(void **state)
 	close_db(&f, &db);
 }
 
-/* -- somebody who stays in one ----------------------------------------------
- */
+/* -- somebody who stays in one --------------------------------------------- */
 static void test_gate_waits_for_nobody_for_ever(void **state)
 {
 	struct fixture f;

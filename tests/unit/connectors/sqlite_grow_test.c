@@ -135,8 +135,7 @@ static void test_grow_with_a_load_is_loaded(void **state)
 	fixture_end(&f, h);
 }
 
-/* -- columns of another system ---------------------------------------------
- */
+/* -- columns of another system --------------------------------------------- */
 static void assert_type(const char *kind, enum value_type type,
 			const char *native, const char *expected)
 {

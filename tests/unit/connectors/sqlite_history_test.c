@@ -92,8 +92,7 @@ static void test_history_retyped_column_is_noticed(void **state)
 	fixture_end(&f, h);
 }
 
-/* -- columns that nobody planned for ---------------------------------------
- */
+/* -- columns that nobody planned for --------------------------------------- */
 static void grow(struct fixture *f, const char *column)
 {
 	Synod__Definition__Side *side = fixture_side(&f->tables[0]);
@@ -248,8 +247,7 @@ static void test_history_older_copy_is_a_gap(void **state)
 	fixture_end(&f, h);
 }
 
-/* -- an apply whose file becomes another one -------------------------------
- */
+/* -- an apply whose file becomes another one ------------------------------- */
 static int write_to(struct apply_handle *a, uint64_t from, uint64_t to,
 		    struct err *e)
 {

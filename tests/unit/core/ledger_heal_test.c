@@ -89,8 +89,7 @@ static void assert_journal(struct rig *r, const char *kind, const char *rule)
 	assert_int_equal(c.state, CONFLICT_DECIDED);
 }
 
-/* -- what goes on wins ------------------------------------------------------
- */
+/* -- what goes on wins ----------------------------------------------------- */
 static void test_heal_goes_out_as_it_was_found(void **state)
 {
 	struct rig *r = *state;
@@ -263,8 +262,7 @@ static void test_a_row_that_every_side_refuses_and_lacks_is_gone(void **state)
 	assert_int_equal(sent_op(r, r->index, EAST), CHANGE_DELETE);
 }
 
-/* -- what became older gives way --------------------------------------------
- */
+/* -- what became older gives way ------------------------------------------- */
 static void test_restore_gets_what_the_others_have(void **state)
 {
 	struct rig *r = *state;
@@ -297,8 +295,7 @@ static void test_restore_of_who_had_the_head_gets_it_back(void **state)
 	assert_int_equal(sent_op(r, r->index, EAST), 0);
 }
 
-/* -- two that heal ----------------------------------------------------------
- */
+/* -- two that heal --------------------------------------------------------- */
 static void test_a_row_that_is_there_wins_over_none(void **state)
 {
 	struct rig *r = *state;
@@ -321,8 +318,7 @@ static void test_two_that_healed_are_decided_by_order(void **state)
 	assert_journal(r, "gap", "order");
 }
 
-/* -- all of it survives a restart -------------------------------------------
- */
+/* -- all of it survives a restart ------------------------------------------ */
 static void test_heal_is_decided_after_a_restart_alike(void **state)
 {
 	struct rig *r = *state;

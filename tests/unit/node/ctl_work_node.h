@@ -69,15 +69,13 @@ struct work {
 	unsigned n_acts;
 };
 
-/* -- ctl_work_node.c --------------------------------------------------------
- */
+/* -- ctl_work_node.c ------------------------------------------------------- */
 void work_init(struct work *w);
 void work_clear(struct work *w);
 /* Put a constant into a field of a message. */
 void work_text(char **field, const char *value);
 
-/* -- ctl_work_answer.c ------------------------------------------------------
- */
+/* -- ctl_work_answer.c ----------------------------------------------------- */
 /* Its fake_node; the fake's ctx is the work. Endpoints end with the node's
  * number: ipc:///n1. */
 void work_answer(struct fake *f, const char *url,

@@ -243,8 +243,7 @@ static void test_a_connection_is_asked_once_for_all(void **state)
 	fake_plan_clear(&p);
 }
 
-/* -- tables that come -------------------------------------------------------
- */
+/* -- tables that come ------------------------------------------------------ */
 
 static int join(const Synod__Definition__Definition *current,
 		struct evolution *out, struct err *e)

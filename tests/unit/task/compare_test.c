@@ -16,8 +16,7 @@
 
 enum { SIDES = 2, ROWS_MAX = 300000 };
 
-/* -- tables in memory -------------------------------------------------------
- */
+/* -- tables in memory ------------------------------------------------------ */
 /* Row k of a side: its value; 0: it is not there. */
 static int64_t *rows[SIDES];
 static bool *is_out[SIDES];
@@ -110,8 +109,7 @@ static const struct connector fake = {
 	.read.close = fake_close,
 };
 
-/* -- a comparison -----------------------------------------------------------
- */
+/* -- a comparison ---------------------------------------------------------- */
 struct rig {
 	Synod__Definition__Field fields[2], *field_list[2];
 	Synod__Definition__Side sides[SIDES];
@@ -259,8 +257,7 @@ static void assert_given(const struct rig *r, size_t n, const int64_t *keys)
 		assert_int_equal(r->given[i], keys[i]);
 }
 
-/* -- what it finds ----------------------------------------------------------
- */
+/* -- what it finds --------------------------------------------------------- */
 static void test_equal_tables_give_nothing(void **state)
 {
 	struct rig r;
@@ -337,8 +334,7 @@ static void test_a_row_that_takes_no_part_is_none(void **state)
 	rig_free(&r);
 }
 
-/* -- while changes are on their way -----------------------------------------
- */
+/* -- while changes are on their way ---------------------------------------- */
 static void arrive_late(void)
 {
 	rows[1][3] = rows[0][3];
@@ -395,8 +391,7 @@ static void test_a_row_that_never_rests_is_given_at_last(void **state)
 	rig_free(&r);
 }
 
-/* -- for people -------------------------------------------------------------
- */
+/* -- for people ------------------------------------------------------------ */
 static struct compare_figures run_still(struct rig *r)
 {
 	struct compare_figures f;
@@ -464,8 +459,7 @@ static void test_it_waits_for_arrivals_only_so_long(void **state)
 	rig_free(&r);
 }
 
-/* -- errors -----------------------------------------------------------------
- */
+/* -- errors ---------------------------------------------------------------- */
 static void test_it_goes_on_behind_an_error(void **state)
 {
 	for (int at = 1; at < 12; at++) {
@@ -502,8 +496,7 @@ static void test_no_folder_is_said(void **state)
 	rig_free(&r);
 }
 
-/* -- the spool --------------------------------------------------------------
- */
+/* -- the spool ------------------------------------------------------------- */
 static void test_spool_gives_back_what_it_got(void **state)
 {
 	enum { LISTS = 3, RECORDS = 3000 };

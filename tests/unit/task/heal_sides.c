@@ -25,8 +25,7 @@ void sides_clear(struct sides *s)
 	pthread_cond_destroy(&s->changed);
 }
 
-/* -- reading a side ---------------------------------------------------------
- */
+/* -- reading a side -------------------------------------------------------- */
 struct reader_handle {
 	struct sides *sides;
 	size_t side, at;
@@ -139,8 +138,7 @@ static void reader_close(struct reader_handle *h)
 	free(h);
 }
 
-/* -- the source -------------------------------------------------------------
- */
+/* -- the source ------------------------------------------------------------ */
 struct capture_handle {
 	struct sides *sides;
 };

@@ -49,8 +49,7 @@ static void say(struct rig *r, const char *what, const char *text)
 	snprintf(r->texts + n, sizeof r->texts - n, "%s %s\n", what, text);
 }
 
-/* -- the node ---------------------------------------------------------------
- */
+/* -- the node -------------------------------------------------------------- */
 static int node_propose(void *ctx, struct blob *command, uint64_t ticket)
 {
 	struct rig *r = ctx;
@@ -159,8 +158,7 @@ static void step(struct rig *r)
 	nanosleep(&nap, NULL);
 }
 
-/* -- facts ------------------------------------------------------------------
- */
+/* -- facts ----------------------------------------------------------------- */
 static bool is_healed(struct rig *r)
 {
 	return strstr(r->texts, "gap_healed") &&
@@ -257,8 +255,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* -- tests ------------------------------------------------------------------
- */
+/* -- tests ----------------------------------------------------------------- */
 static void test_heal_gives_what_differs_and_no_more(void **state)
 {
 	struct rig *r = *state;

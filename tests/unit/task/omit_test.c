@@ -200,8 +200,7 @@ static void test_row_that_changes_all_the_time_is_written_at_last(void **state)
 	assert_omitted(r, at, 2);
 }
 
-/* -- rows that do not say who wrote them ------------------------------------
- */
+/* -- rows that do not say who wrote them ----------------------------------- */
 static void test_group_waits_for_the_log(void **state)
 {
 	struct rig *r = *state;

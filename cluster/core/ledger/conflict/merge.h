@@ -78,8 +78,7 @@ void merge_again(const struct catalog *catalog, const struct catalog_table *t,
 bool merge_was_unmet(const struct catalog_table *t,
 		     const struct ledger_conflict *c);
 
-/* -- merge_value.c: a value of two -------------------------------------------
- */
+/* -- merge_value.c: a value of two ----------------------------------------- */
 /* Field.native of a column that all sides, SQLite files, declare as JSON. */
 #define MERGE_TAGGED "sqlite:numeric"
 /* What each of them made of was; false: there is no such value, for a NULL, a

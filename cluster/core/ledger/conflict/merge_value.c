@@ -88,8 +88,7 @@ static bool add_deltas(const struct merge_values *v, struct arena *arena,
 	}
 }
 
-/* -- union: a, with what b put in and without what it took out ---------------
- */
+/* -- union: a, with what b put in and without what it took out ------------- */
 /* A list as text: a JSON array, an array of PostgreSQL, or labels with commas
  * between them. Elements are told apart by their bytes. */
 struct list {

@@ -40,8 +40,7 @@ static bool is_emptied_behind(const struct kv *kv, const struct chain_key *link)
 		chain_link_ordinal(link) < get_u32(v.data + 8));
 }
 
-/* -- what a chain comes to --------------------------------------------------
- */
+/* -- what a chain comes to ------------------------------------------------- */
 /* The changes of a one-way chain that are still worth writing. */
 struct essence {
 	struct value_buf done; /* each b; nothing of them can go any more */

@@ -42,8 +42,7 @@ void credits_set(struct credits *m, const struct credit *credit);
 void credits_add(struct ledger_turn *t, struct row *r,
 		 const struct credit *credit);
 
-/* -- conflict/stranger.c: versions that are other rows of the key ------------
- */
+/* -- conflict/stranger.c: versions that are other rows of the key ---------- */
 /* The claim is an update of one. base: what it was made from, not empty. */
 bool stranger_is(struct ledger_turn *t, const struct row *r,
 		 const struct ledger_claim *c, struct bytes base);
