@@ -12,12 +12,6 @@ static inline struct bytes bytes_of(const char *text)
 	return (struct bytes){(const uint8_t *)text, strlen(text)};
 }
 
-/* What the buffer has now. */
-static inline struct bytes bytes_in(const struct value_buf *buf)
-{
-	return (struct bytes){buf->data, buf->len};
-}
-
 static inline struct value int_value(int64_t n)
 {
 	return (struct value){

@@ -471,7 +471,7 @@ static void test_position_is_read_as_it_was_written(void **state)
 	position_reach(&p.tables.list[0], bytes_of("key"));
 	p.tables.list[0].is_missed = true;
 	my_position_write(&p, &a);
-	assert_int_equal(my_position_read(&q, bytes_in(&a), NULL), 0);
+	assert_int_equal(my_position_read(&q, value_buf_view(&a), NULL), 0);
 	my_position_write(&q, &b);
 	assert_int_equal(a.len, b.len);
 	assert_memory_equal(a.data, b.data, a.len);

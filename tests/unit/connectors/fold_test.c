@@ -96,7 +96,7 @@ static void test_fold_key_leaves_the_values_alone(void **state)
 	table.fields = list;
 	table.n_fields = 2;
 	fold_key(&table, values, &key);
-	struct value_reader r = value_reader(bytes_in(&key));
+	struct value_reader r = value_reader(value_buf_view(&key));
 	assert_true(value_read(&r, &got) && r.at == r.end);
 	assert_int_equal(got.bytes.len, 2);
 	assert_memory_equal(got.bytes.data, "ab", 2);

@@ -33,7 +33,7 @@ static void count(struct batches *b, const struct change_writer *w)
 	struct change c;
 	struct value key;
 
-	change_reader_init(&r, bytes_in(&w->buf));
+	change_reader_init(&r, value_buf_view(&w->buf));
 	while (change_next_txn(&r, &txn) == 1)
 		while (change_next(&r, &c) == 1) {
 			assert_int_equal(change_key_values(c.key, &key, 1), 1);
@@ -51,7 +51,7 @@ static void note(struct batches *b, const struct capture_handle *h,
 	my_position_write(&h->at, &now);
 	if (w->buf.len) {
 		assert_int_not_equal(
-			bytes_compare(bytes_in(&now),
+			bytes_compare(value_buf_view(&now),
 				      (struct bytes){b->position.data,
 						     b->position.len}),
 			0);
@@ -181,7 +181,7 @@ static int64_t stamp_of(int64_t commit_us, int64_t origin_us)
 	change_writer_init(&w);
 	struct capture_handle *h = events_capture(&s, (struct bytes){0});
 	events_poll(h, &s, &next, &room);
-	change_reader_init(&r, bytes_in(&w.buf));
+	change_reader_init(&r, value_buf_view(&w.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	events_capture_free(h);
 	change_writer_free(&w);

@@ -39,7 +39,7 @@ static void test_span_is_the_same_again(void **state)
 	struct span s;
 
 	pg_span_write(&sample, &buf);
-	assert_int_equal(pg_span_read(&s, bytes_in(&buf), NULL), 0);
+	assert_int_equal(pg_span_read(&s, value_buf_view(&buf), NULL), 0);
 	assert_true(s.run == sample.run && s.number == sample.number);
 	assert_int_equal(bytes_compare(s.token, sample.token), 0);
 	assert_int_equal(bytes_compare(s.snapshot, sample.snapshot), 0);
@@ -112,9 +112,9 @@ static void test_span_asks_for_keys_of_any_text(void **state)
 	side.n_columns = 4;
 	put_key(&after, "it's \\", 5);
 	put_key(&key, "a\"'\\", -1);
-	value_buf_bytes(&without, bytes_in(&key));
-	const struct span span = {.after = bytes_in(&after),
-				  .without = bytes_in(&without)};
+	value_buf_bytes(&without, value_buf_view(&key));
+	const struct span span = {.after = value_buf_view(&after),
+				  .without = value_buf_view(&without)};
 	arena_init(&arena, 1024);
 	sql_init(&sql);
 	const struct span_query q = {&table, &side, names, &arena};
@@ -145,7 +145,7 @@ static enum span_state state_at(const struct position *p, uint32_t run,
 	pg_position_write(p, &position);
 	pg_span_write(&span, &buf);
 	enum span_state state = connector_postgres.capture.span(
-		bytes_in(&position), TABLE, bytes_in(&buf));
+		value_buf_view(&position), TABLE, value_buf_view(&buf));
 	value_buf_free(&position);
 	value_buf_free(&buf);
 	return state;

@@ -109,7 +109,7 @@ static void test_position_comes_back_whole(void **state)
 	position_reach(position_put(&p.tables, 8, POSITION_LOADING),
 		       (struct bytes){(const uint8_t *)"key", 3});
 	pg_position_write(&p, &buf);
-	assert_int_equal(pg_position_read(&q, bytes_in(&buf), NULL), 0);
+	assert_int_equal(pg_position_read(&q, value_buf_view(&buf), NULL), 0);
 	assert_true(q.system_id == UINT64_MAX && q.lsn == p.lsn);
 	assert_int_equal(q.n_cut, 77);
 	assert_int_equal(q.tables.n, 2);

@@ -9,7 +9,7 @@ static void learn(struct writers *w, uint64_t id)
 	struct value_buf ids = {0};
 
 	value_buf_varint(&ids, (uint32_t)id);
-	pg_writers_learn(w, bytes_in(&ids));
+	pg_writers_learn(w, value_buf_view(&ids));
 	value_buf_free(&ids);
 }
 

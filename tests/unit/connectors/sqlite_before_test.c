@@ -144,7 +144,7 @@ static void test_before_gives_each_change_its_time(void **state)
 		    " WHERE at > 5000000 AND op % 8 <> 5",
 		    "[put 1 (1, \"a\", 10) was 2:1 delete 1 {2} put 1 (3, "
 		    "\"c\", 30)]");
-	change_reader_init(&r, bytes_in(&f.writer.buf));
+	change_reader_init(&r, value_buf_view(&f.writer.buf));
 	assert_int_equal(change_next_txn(&r, &t), 1);
 	assert_int_equal(t.stamp_us, 5000 * INT64_C(1000000));
 	for (size_t i = 0; i < 3; i++) {

@@ -168,7 +168,7 @@ static void test_capture_misfit_names_row_and_not_the_value(void **state)
 
 	fixture_exec(&f, "INSERT INTO n VALUES (7, 'many'), (8, 8)");
 	(void)fixture_poll(&f, h, 1000);
-	change_reader_init(&r, bytes_in(&f.writer.buf));
+	change_reader_init(&r, value_buf_view(&f.writer.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(change_next(&r, &c), 1);
 	assert_int_equal(change_why_unread(&c, &why), 0);
@@ -273,8 +273,8 @@ static void test_capture_endless_group_is_cut(void **state)
 	}
 	assert_int_equal(fixture_poll_bytes(&f, h, 1000, 150)[0], '<');
 	/* As if very much of it had gone out already. */
-	assert_int_equal(sqlite_position_read(&at, bytes_in(&f.position), &e),
-			 0);
+	assert_int_equal(
+		sqlite_position_read(&at, value_buf_view(&f.position), &e), 0);
 	assert_true(at.part_bytes > 0);
 	at.part_bytes = CAPTURE_GROUP_BYTES;
 	sqlite_position_write(&at, &full);
@@ -320,7 +320,7 @@ static void test_capture_names_a_text_that_is_not_utf8(void **state)
 
 	fixture_exec(&f, "INSERT INTO n VALUES (7, CAST(x'47fc' AS TEXT))");
 	(void)fixture_poll(&f, h, 1000);
-	change_reader_init(&r, bytes_in(&f.writer.buf));
+	change_reader_init(&r, value_buf_view(&f.writer.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(change_next(&r, &c), 1);
 	assert_int_equal(change_why_unread(&c, &why), 0);

@@ -205,7 +205,8 @@ struct capture_handle *fixture_capture(struct fixture *f, uint64_t epoch,
 				       const struct value_buf *position)
 {
 	struct capture_handle *h = fixture_capture_open(f, epoch);
-	struct bytes at = position ? bytes_in(position) : (struct bytes){0};
+	struct bytes at =
+		position ? value_buf_view(position) : (struct bytes){0};
 	struct err e = {0};
 
 	if (connector_sqlite.capture.start(h, at, &e))
@@ -232,12 +233,14 @@ void fixture_end(struct fixture *f, struct capture_handle *h)
 
 int fixture_start(struct fixture *f, struct capture_handle *h, struct err *e)
 {
-	return connector_sqlite.capture.start(h, bytes_in(&f->position), e);
+	return connector_sqlite.capture.start(h, value_buf_view(&f->position),
+					      e);
 }
 
 int fixture_confirm(struct fixture *f, struct capture_handle *h, struct err *e)
 {
-	return connector_sqlite.capture.confirm(h, bytes_in(&f->position), e);
+	return connector_sqlite.capture.confirm(h, value_buf_view(&f->position),
+						e);
 }
 
 static void print_values(FILE *out, const struct value *v, int n)
@@ -325,7 +328,7 @@ const char *fixture_poll_bytes(struct fixture *f, struct capture_handle *h,
 		f->position = position;
 	}
 	free(f->text);
-	f->text = fixture_text(bytes_in(&f->writer.buf));
+	f->text = fixture_text(value_buf_view(&f->writer.buf));
 	return f->text;
 }
 

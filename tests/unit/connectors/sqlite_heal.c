@@ -43,9 +43,9 @@ const char *heal_leave(struct fixture *f, struct capture_handle *h,
 	struct err e = {0};
 	size_t n = 0;
 
-	if (connector_sqlite.capture.leave_gap(h, bytes_in(&f->position), &to,
-					       is_restore, &e) ||
-	    connector_sqlite.capture.start(h, bytes_in(&to), &e))
+	if (connector_sqlite.capture.leave_gap(h, value_buf_view(&f->position),
+					       &to, is_restore, &e) ||
+	    connector_sqlite.capture.start(h, value_buf_view(&to), &e))
 		fail_msg("%s", e.text);
 	value_buf_free(&f->position);
 	f->position = to;
@@ -67,7 +67,7 @@ int heal_ask(struct capture_handle *h, uint32_t table_id, int64_t key,
 	struct err e = {0};
 
 	change_key(&buf, &v, 1);
-	struct bytes list[1] = {bytes_in(&buf)};
+	struct bytes list[1] = {value_buf_view(&buf)};
 	const struct capture_probe probe = {.table_id = table_id,
 					    .keys = list,
 					    .n = key ? 1 : 0,

@@ -85,16 +85,16 @@ static void test_heal_a_paused_table_heals_when_it_comes_back(void **state)
 	assert_int_equal(connector_sqlite.capture.healing(again, list, 2), 0);
 	fixture_exec(&f, "DELETE FROM q; INSERT INTO p VALUES (3, 'c')");
 	assert_string_equal(fixture_poll(&f, again, 0), "[put 1 (3, \"c\")]");
-	assert_false(
-		connector_sqlite.capture.has_loaded(bytes_in(&f.position), 3));
+	assert_false(connector_sqlite.capture.has_loaded(
+		value_buf_view(&f.position), 3));
 	connector_sqlite.capture.close(again);
 	f.n_tables = 2;
 	h = fixture_capture(&f, 3, &f.position);
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 1);
 	assert_int_equal(list[0].table_id, 2);
 	assert_false(list[0].is_restore);
-	assert_true(
-		connector_sqlite.capture.has_loaded(bytes_in(&f.position), 2));
+	assert_true(connector_sqlite.capture.has_loaded(
+		value_buf_view(&f.position), 2));
 	assert_int_equal(heal_ask(h, 2, 1, true), 0);
 	assert_string_equal(fixture_poll(&f, h, 0), "+absent 2 {1}+");
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 0);
@@ -146,8 +146,8 @@ static void test_heal_dies_between_leaving_and_starting(void **state)
 	connector_sqlite.capture.close(h);
 	h = fixture_capture_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture.leave_gap(h, bytes_in(&f.position),
-						   &to, &is_restore, &e),
+		connector_sqlite.capture.leave_gap(
+			h, value_buf_view(&f.position), &to, &is_restore, &e),
 		0);
 	connector_sqlite.capture.close(h);
 	/* Twice: triggers that are installed and not yet told of, too. */
@@ -179,8 +179,8 @@ static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
 	f.tables[0].wants_load = false;
 	h = fixture_capture_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture.leave_gap(h, bytes_in(&f.position),
-						   &to, &is_restore, &e),
+		connector_sqlite.capture.leave_gap(
+			h, value_buf_view(&f.position), &to, &is_restore, &e),
 		ERR_SCHEMA);
 	assert_contains(e.text, "\"p\"");
 	assert_int_equal(to.len, 0);

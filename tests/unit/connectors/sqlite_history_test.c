@@ -190,8 +190,9 @@ static void test_history_purges_what_is_confirmed(void **state)
 	assert_int_equal(
 		fixture_number(&f, "SELECT count(*) FROM _synod_1_change"), 1);
 	/* Where we stood before can no more be gone on from. */
-	assert_int_equal(connector_sqlite.capture.start(h, bytes_in(&old), &e),
-			 ERR_GAP);
+	assert_int_equal(
+		connector_sqlite.capture.start(h, value_buf_view(&old), &e),
+		ERR_GAP);
 	assert_int_equal(fixture_start(&f, h, &e), 0);
 	value_buf_free(&old);
 	fixture_end(&f, h);

@@ -30,8 +30,9 @@ static void test_heal_last_one_ends_it(void **state)
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 1);
 	value_buf_put(&before, f.position.data, f.position.len);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
-	assert_int_not_equal(
-		bytes_compare(bytes_in(&before), bytes_in(&f.position)), 0);
+	assert_int_not_equal(bytes_compare(value_buf_view(&before),
+					   value_buf_view(&f.position)),
+			     0);
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 0);
 	assert_int_equal(heal_ask(h, 1, 0, true), ERR_INVALID);
 	connector_sqlite.capture.close(h);
@@ -83,7 +84,7 @@ static void test_heal_takes_only_so_many_keys(void **state)
 		struct change_txn t;
 
 		(void)fixture_poll_bytes(&f, h, 0, 64 << 10);
-		change_reader_init(&r, bytes_in(&f.writer.buf));
+		change_reader_init(&r, value_buf_view(&f.writer.buf));
 		while (change_next_txn(&r, &t) == 1)
 			n_given += t.n_changes;
 	}

@@ -137,7 +137,7 @@ static void round_trip(struct fixture *f, struct connector_table *t,
 	struct change c;
 	struct value got[2];
 	size_t n = 0;
-	change_reader_init(&r, bytes_in(&f->writer.buf));
+	change_reader_init(&r, value_buf_view(&f->writer.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	for (; change_next(&r, &c) == 1; n++) {
 		assert_int_equal(change_values(&c, got), 0);
@@ -412,7 +412,7 @@ static void test_types_dynamic_columns_keep_everything(void **state)
 		struct apply_row row = {.table = t};
 		struct value v[2];
 		uint64_t at = 0;
-		change_reader_init(&r, bytes_in(&f.writer.buf));
+		change_reader_init(&r, value_buf_view(&f.writer.buf));
 		assert_int_equal(change_next_txn(&r, &txn), 1);
 		while (change_next(&r, &row.change) == 1) {
 			assert_int_equal(change_values(&row.change, v), 0);

@@ -131,13 +131,13 @@ static void check_bits(double d)
 	float short_back;
 
 	text_write_f64(&buf, d);
-	assert_int_equal(text_read_f64(bytes_in(&buf), &back), 0);
+	assert_int_equal(text_read_f64(value_buf_view(&buf), &back), 0);
 	if (!isnan(d))
 		assert_memory_equal(&back, &d, sizeof d);
 	float f = (float)d;
 	buf.len = 0;
 	text_write_f32(&buf, f);
-	assert_int_equal(text_read_f32(bytes_in(&buf), &short_back), 0);
+	assert_int_equal(text_read_f32(value_buf_view(&buf), &short_back), 0);
 	if (!isnan(f))
 		assert_memory_equal(&short_back, &f, sizeof f);
 	value_buf_free(&buf);

@@ -15,8 +15,8 @@ static uint64_t count_names(const struct kv *kv, const uint8_t *digest)
 	for (const char *c = "ERB"; *c; c++) {
 		struct value_buf at = {0};
 		value_buf_put(&at, c, 1);
-		while (kv->seek(kv->ctx, bytes_in(&at), at.len > 1, &found,
-				&v) &&
+		while (kv->seek(kv->ctx, value_buf_view(&at), at.len > 1,
+				&found, &v) &&
 		       found.data[0] == (uint8_t)*c) {
 			for (size_t i = 0; i < v.len; i += F)
 				n += memcmp(v.data + i, digest, F) == 0;

@@ -48,9 +48,9 @@ static void check(const struct overlay *o)
 	image(&under, o->under_op, o->under);
 	image(&over, o->over_op, o->over);
 	image(&expected, o->op, o->expected);
-	struct bytes found =
-		image_overlay(&buf, bytes_in(&under), bytes_in(&over));
-	if (bytes_compare(found, bytes_in(&expected)) != 0)
+	struct bytes found = image_overlay(&buf, value_buf_view(&under),
+					   value_buf_view(&over));
+	if (bytes_compare(found, value_buf_view(&expected)) != 0)
 		fail_msg("%s over %s is not %s", o->over, o->under,
 			 o->expected);
 	value_buf_free(&under);

@@ -15,7 +15,7 @@ static struct ledger_place place(uint32_t sync_id, uint64_t index,
 	struct change c;
 
 	rig_encode(&change, CHANGE_PUT, 1, &w);
-	assert_int_equal(change_decode(bytes_in(&change), &c), 0);
+	assert_int_equal(change_decode(value_buf_view(&change), &c), 0);
 	key->len = 0;
 	value_buf_put(key, c.key.data, c.key.len);
 	value_buf_free(&change);
@@ -49,7 +49,7 @@ static int64_t replayed(struct rig *r, uint64_t index, unsigned n)
 	bool has_note;
 
 	ledger_replay(&r->kv, &p, &list);
-	struct value_reader in = value_reader(bytes_in(&list));
+	struct value_reader in = value_reader(value_buf_view(&list));
 	for (; in.at != in.end; n--) {
 		assert_int_equal(change_decode(value_read_bytes(&in), &c), 0);
 		rig_decode(&c, &got, &has_note);

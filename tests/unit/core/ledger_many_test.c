@@ -159,7 +159,7 @@ static void name_of(struct row_key *out, int64_t n)
 	struct value_buf key = {0};
 
 	change_key(&key, &v, 1);
-	row_key_of(out, 1, bytes_in(&key));
+	row_key_of(out, 1, value_buf_view(&key));
 	out->whole = (struct bytes){0};
 	value_buf_free(&key);
 }
@@ -198,7 +198,7 @@ static void test_keys_of_other_types_and_lengths_have_names(void **state)
 		struct value_buf key = {0};
 		v[1].bytes = (struct bytes){text, len};
 		change_key(&key, v, 2);
-		row_key_of(&name, 1, bytes_in(&key));
+		row_key_of(&name, 1, value_buf_view(&key));
 		assert_in_range(name.len, ROW_KEY_HEAD + 1, LIMIT_KEY_BYTES);
 		assert_true(bytes_compare(row_key_bytes(&last),
 					  row_key_bytes(&name)));

@@ -107,11 +107,11 @@ static void tell_omitted(struct model *m, unsigned id, const struct event *e)
 		struct value_buf key = {0};
 		change_key(&key, &v, 1);
 		if (e->omitted >> i & 1)
-			mark_add(&mark, 1, bytes_in(&key));
+			mark_add(&mark, 1, value_buf_view(&key));
 		value_buf_free(&key);
 	}
 	omitted_list_add(&m->rig.omitted, task_apply_id(RIG_PAIR, id), e->index,
-			 bytes_in(&mark));
+			 value_buf_view(&mark));
 	value_buf_free(&mark);
 }
 

@@ -135,7 +135,7 @@ void add_update(struct change_writer *w, const struct two *was, struct two now)
 	change_key(&key, values, 1);
 	change_add(w, &(struct change_row){.op = CHANGE_PUT,
 					   .table_id = 1,
-					   .key = bytes_in(&key),
+					   .key = value_buf_view(&key),
 					   .values = values,
 					   .before = was ? before : NULL,
 					   .n_values = 3});

@@ -73,7 +73,7 @@ static void test_ledger_older_change_of_a_later_transaction_loses(void **state)
 	newer.key = 2;
 	put(r, WEST, 7, 200);
 	rig_encode(&encoded, CHANGE_PUT, 1, &older);
-	assert_int_equal(change_decode(bytes_in(&encoded), &change), 0);
+	assert_int_equal(change_decode(value_buf_view(&encoded), &change), 0);
 	change.stamp_us = 100;
 	change_writer_init(&w);
 	change_begin(&w, TXN_LOCAL, 300);

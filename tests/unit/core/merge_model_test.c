@@ -130,9 +130,9 @@ static void tell_omitted(struct model *m, unsigned id, const struct event *e)
 	values_of(&m->sides[id].row, now);
 	change_key(&key, now, 1);
 	mark_begin(&credit, e->index);
-	mark_add(&credit, 1, bytes_in(&key));
+	mark_add(&credit, 1, value_buf_view(&key));
 	omitted_list_add(&m->rig.omitted, task_apply_id(RIG_PAIR, id), e->index,
-			 bytes_in(&credit));
+			 value_buf_view(&credit));
 	value_buf_free(&key);
 	value_buf_free(&credit);
 }

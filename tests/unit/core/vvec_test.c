@@ -91,7 +91,7 @@ static void test_vvec_reads_what_it_wrote(void **state)
 		draw(&rng, &a);
 		buf.len = 0;
 		vvec_write(&buf, &a);
-		struct value_reader r = value_reader(bytes_in(&buf));
+		struct value_reader r = value_reader(value_buf_view(&buf));
 		assert_true(vvec_read(&r, &b));
 		assert_ptr_equal(r.at, r.end);
 		assert_int_equal(vvec_compare(&a, &b), VVEC_EQUAL);

@@ -43,7 +43,7 @@ static void read_one(const struct change_writer *w, struct change *c,
 	struct change_reader r;
 	struct change_txn txn;
 
-	change_reader_init(&r, bytes_in(&w->buf));
+	change_reader_init(&r, value_buf_view(&w->buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(change_next(&r, c), 1);
 	assert_int_equal(change_values(c, values), 0);

@@ -27,7 +27,7 @@ static void add(struct change_writer *w, enum change_op op, int64_t key)
 
 static struct bytes written(const struct change_writer *w)
 {
-	return bytes_in(&w->buf);
+	return value_buf_view(&w->buf);
 }
 
 /* As change_check, on a copy of just that size. */
@@ -136,7 +136,7 @@ static void test_change_tells_what_it_changed(void **state)
 	row.before = was;
 	row.is_insert = true;
 	change_encode(&told, &row);
-	assert_int_equal(change_decode(bytes_in(&told), &c), 0);
+	assert_int_equal(change_decode(value_buf_view(&told), &c), 0);
 	assert_int_equal(c.op, CHANGE_PUT);
 	assert_int_equal(change_op_of(c.whole), CHANGE_PUT);
 	assert_true(c.is_insert && c.has_before && !c.is_key_changed);
@@ -362,8 +362,8 @@ static void test_change_row_that_cannot_be_read_is_unread(void **state)
 	add_pair(&w, CHANGE_READ, &unread);
 	change_end(&w);
 	assert_int_equal(w.n_unread, 1);
-	assert_int_equal(change_check(bytes_in(&w.buf)), 0);
-	change_reader_init(&r, bytes_in(&w.buf));
+	assert_int_equal(change_check(value_buf_view(&w.buf)), 0);
+	change_reader_init(&r, value_buf_view(&w.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(change_next(&r, &c), 1);
 	assert_int_equal(c.op, CHANGE_UNREAD);
@@ -498,7 +498,7 @@ static void test_change_one_alone_is_whole(void **state)
 	assert_int_equal(c.op, CHANGE_PATCH);
 	assert_int_equal(bytes_compare(c.whole, whole), 0);
 	value_buf_put(&buf, "", 1);
-	whole = bytes_in(&buf);
+	whole = value_buf_view(&buf);
 	assert_int_equal(change_decode(whole, &c), ERR_CORRUPT);
 	assert_int_equal(change_decode((struct bytes){0}, &c), ERR_CORRUPT);
 	value_buf_free(&buf);

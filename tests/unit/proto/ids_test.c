@@ -21,7 +21,7 @@ static void test_a_set_comes_back_in_both_forms(void **state)
 		assert_int_equal(connection_set_get(fixed, &back), len);
 		assert_true(back == set);
 		connection_set_write(&buf, set);
-		struct value_reader in = value_reader(bytes_in(&buf));
+		struct value_reader in = value_reader(value_buf_view(&buf));
 		assert_true(connection_set_read(&in) == set);
 		assert_ptr_equal(in.at, in.end);
 		assert_int_equal(connection_first(set), (id + 1) / 2);

@@ -24,20 +24,22 @@ static void test_rows_are_found_by_their_echo(void **state)
 	mark_begin(&mark, 300);
 	mark_add(&mark, 7, bytes_of("one"));
 	mark_add(&mark, 8, bytes_of("two"));
-	omitted_list_add(&list, 65, 300, bytes_in(&mark));
+	omitted_list_add(&list, 65, 300, value_buf_view(&mark));
 	mark_begin(&mark, 301);
 	mark_add(&mark, 7, bytes_of("three"));
-	omitted_list_add(&list, 65, 301, bytes_in(&mark));
-	assert_true(omitted_list_check(bytes_in(&list)));
+	omitted_list_add(&list, 65, 301, value_buf_view(&mark));
+	assert_true(omitted_list_check(value_buf_view(&list)));
 
-	struct bytes rows = omitted_list_rows(bytes_in(&list), 65, 300);
+	struct bytes rows = omitted_list_rows(value_buf_view(&list), 65, 300);
 	assert_next(&rows, 7, "one");
 	assert_next(&rows, 8, "two");
 	assert_false(omitted_next(&rows, &id, &key));
-	rows = omitted_list_rows(bytes_in(&list), 65, 301);
+	rows = omitted_list_rows(value_buf_view(&list), 65, 301);
 	assert_next(&rows, 7, "three");
-	assert_int_equal(omitted_list_rows(bytes_in(&list), 66, 300).len, 0);
-	assert_int_equal(omitted_list_rows(bytes_in(&list), 65, 302).len, 0);
+	assert_int_equal(omitted_list_rows(value_buf_view(&list), 66, 300).len,
+			 0);
+	assert_int_equal(omitted_list_rows(value_buf_view(&list), 65, 302).len,
+			 0);
 	value_buf_free(&mark);
 	value_buf_free(&list);
 }
@@ -48,11 +50,12 @@ static void test_marks_of_other_entries_say_nothing(void **state)
 
 	omitted_list_add(&list, 65, 300, (struct bytes){0});
 	mark_begin(&mark, 300);
-	omitted_list_add(&list, 65, 300, bytes_in(&mark)); /* no row */
+	omitted_list_add(&list, 65, 300, value_buf_view(&mark)); /* no row */
 	mark_add(&mark, 7, bytes_of("one"));
-	omitted_list_add(&list, 65, 299, bytes_in(&mark)); /* an old one */
+	omitted_list_add(&list, 65, 299,
+			 value_buf_view(&mark)); /* an old one */
 	value_buf_put(&mark, "\xff", 1);
-	omitted_list_add(&list, 65, 300, bytes_in(&mark)); /* not ours */
+	omitted_list_add(&list, 65, 300, value_buf_view(&mark)); /* not ours */
 	assert_int_equal(list.len, 0);
 	value_buf_free(&mark);
 }
@@ -64,12 +67,12 @@ static void test_lists_are_whole_or_none(void **state)
 
 	mark_begin(&mark, 300);
 	mark_add(&mark, 7, bytes_of("one"));
-	omitted_list_add(&list, 65, 300, bytes_in(&mark));
+	omitted_list_add(&list, 65, 300, value_buf_view(&mark));
 	assert_true(omitted_list_check((struct bytes){0}));
 	for (size_t i = 1; i < list.len; i++)
 		assert_false(omitted_list_check((struct bytes){list.data, i}));
 	list.data[list.len - 4]++; /* the key's length */
-	assert_false(omitted_list_check(bytes_in(&list)));
+	assert_false(omitted_list_check(value_buf_view(&list)));
 	value_buf_free(&mark);
 	value_buf_free(&list);
 }

@@ -41,13 +41,14 @@ static void test_value_reads_what_it_wrote(void **state)
 		struct value v = draw_any(&rng, &arena), got;
 		value_write(&buf, &v);
 		assert_true(buf.len <= value_size(&v));
-		struct value_reader r = value_reader(bytes_in(&buf));
+		struct value_reader r = value_reader(value_buf_view(&buf));
 		assert_true(value_read(&r, &got));
 		assert_ptr_equal(r.at, r.end);
 		assert_true(value_equal(&v, &got));
 		value_write(&again, &got);
-		assert_int_equal(
-			bytes_compare(bytes_in(&buf), bytes_in(&again)), 0);
+		assert_int_equal(bytes_compare(value_buf_view(&buf),
+					       value_buf_view(&again)),
+				 0);
 		value_buf_free(&buf);
 		value_buf_free(&again);
 		arena_clear(&arena);
@@ -91,7 +92,8 @@ static void test_value_equal_is_equal_bytes(void **state)
 		struct value b = draw_set(&rng, &arena, type);
 		value_write(&x, &a);
 		value_write(&y, &b);
-		bool is_same = bytes_compare(bytes_in(&x), bytes_in(&y)) == 0;
+		bool is_same = bytes_compare(value_buf_view(&x),
+					     value_buf_view(&y)) == 0;
 		assert_int_equal(is_same, value_equal(&a, &b));
 		int order = value_compare(&a, &b);
 		int back = value_compare(&b, &a);
@@ -178,7 +180,7 @@ static void test_value_odd_is_kept_as_it_is(void **state)
 	char shown[64];
 
 	value_write(&buf, &odd);
-	struct value_reader r = value_reader(bytes_in(&buf));
+	struct value_reader r = value_reader(value_buf_view(&buf));
 	assert_true(value_read(&r, &got) && r.at == r.end);
 	assert_true(value_equal(&odd, &got) && !value_equal(&odd, &other));
 	assert_true(value_is_told(&got) && buf.len <= value_size(&odd));

@@ -439,7 +439,7 @@ static void rig_told(void *ctx, uint64_t after, uint64_t upto,
 					    .table_id = RIG_TWO_WAY,
 					    .key = {key.data, key.len}});
 	change_end(&w);
-	take(arg, bytes_in(&w.buf));
+	take(arg, value_buf_view(&w.buf));
 	change_writer_free(&w);
 	value_buf_free(&key);
 }

@@ -518,7 +518,7 @@ static void test_spool_gives_back_what_it_got(void **state)
 	for (size_t l = 0; l < LISTS; l++) {
 		out.len = 0;
 		assert_int_equal(spool_read(s, l, &out, NULL), 0);
-		struct value_reader in = value_reader(bytes_in(&out));
+		struct value_reader in = value_reader(value_buf_view(&out));
 		for (; in.at != in.end; count[l]--) {
 			sum -= value_read_bytes(&in).len;
 			assert_false(in.is_bad);

@@ -132,7 +132,7 @@ static void write_rows(struct change_writer *w, const struct value *second)
 		.op = CHANGE_PUT, .table_id = 7, .n_values = 2};
 
 	change_key(&key, &one, 1);
-	row.key = bytes_in(&key);
+	row.key = value_buf_view(&key);
 	change_writer_init(w);
 	change_echo(w, 5, 9);
 	change_begin(w, TXN_LOCAL, 11);
@@ -159,7 +159,7 @@ static void test_convert_writes_changes_anew(void **state)
 
 	write_rows(&w, &yes);
 	assert_int_equal(convert_changes(f->convert, &w, &table_id, &f->e), 0);
-	change_reader_init(&r, bytes_in(&w.buf));
+	change_reader_init(&r, value_buf_view(&w.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(txn.applied_index, 9);
 	assert_int_equal(change_next_txn(&r, &txn), 1);

@@ -227,7 +227,7 @@ static void add_row(struct sides *s, struct change_writer *w, enum change_op op,
 		row.n_values = 2;
 	}
 	change_key(&key, v, 1);
-	row.key = bytes_in(&key);
+	row.key = value_buf_view(&key);
 	change_add(w, &row);
 	value_buf_free(&key);
 }

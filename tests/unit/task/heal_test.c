@@ -124,7 +124,7 @@ static void apply(struct rig *r, const struct change *c)
 /* The log takes what was proposed, if it follows; it is applied at once. */
 static void commit(struct rig *r)
 {
-	Synod__Command__Command *c = ports_unpack(bytes_in(&r->proposal));
+	Synod__Command__Command *c = ports_unpack(value_buf_view(&r->proposal));
 	struct change_reader in;
 	struct change_txn txn;
 	struct change change;

@@ -264,7 +264,7 @@ static void add_replayed(struct rig *r, int64_t key)
 				       .values = values,
 				       .n_values = 2,
 			       });
-	value_buf_bytes(&r->replayed, bytes_in(&change));
+	value_buf_bytes(&r->replayed, value_buf_view(&change));
 	value_buf_free(&name);
 	value_buf_free(&change);
 }

@@ -18,7 +18,7 @@ static void assert_omitted(struct rig *r, uint64_t index, int64_t wanted)
 	omitted_list_add(&list, r->spec.id, index,
 			 (struct bytes){r->mark.data, r->mark.len});
 	struct bytes rows =
-		omitted_list_rows(bytes_in(&list), r->spec.id, index);
+		omitted_list_rows(value_buf_view(&list), r->spec.id, index);
 	assert_int_equal(omitted_next(&rows, &table_id, &key), wanted != 0);
 	if (wanted) {
 		assert_int_equal(table_id, RIG_TWO_WAY);

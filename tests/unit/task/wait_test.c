@@ -37,7 +37,7 @@ rig_waiting(void *ctx, uint64_t from_id,
 						   .key = {keys.data, keys.len},
 						   .values = v,
 						   .n_values = 2});
-		value_buf_bytes(&list, bytes_in(&change));
+		value_buf_bytes(&list, value_buf_view(&change));
 		take(arg,
 		     &(struct task_waiting){.id = id,
 					    .is_early = waiting.are_early,
