@@ -203,7 +203,8 @@ static bool is_wanted(const struct settling *x, uint32_t table_id)
 	return false;
 }
 
-/* 1: some rows have let go of values that others may want. */
+/* 1: some rows have let go of values that others may want. A removal keeps its
+ * own, for rows may refer to it by them. */
 static int yield_waiting(struct settling *x, struct err *e)
 {
 	bool has_any = false;
@@ -211,6 +212,7 @@ static int yield_waiting(struct settling *x, struct err *e)
 	for (size_t i = 0; i < x->n; i++) {
 		size_t row = x->waiting[i];
 		if (x->rows[row].has_yielded ||
+		    change_is_removal(&x->s->g->rows[row].change) ||
 		    !is_wanted(x, x->s->g->rows[row].change.table_id))
 			continue;
 		int rc = x->s->yield(x->s->ctx, row, e);

@@ -87,7 +87,7 @@ struct change {
 	bool is_key_changed; /* DELETE or PUT: half of a change of the key */
 	/* PATCH, MOVE: told while the table is loaded or heals. A target that
 	 * lacks the row gets it whole, later; until then this is nothing to it.
-	 */
+	 * DELETE (level 3): see change_is_removal. */
 	bool is_early;
 	struct bytes heir;   /* DELETE, half of a change of the key: the other
 				key, encoded; or the source did not tell it */
@@ -269,6 +269,12 @@ enum change_op change_op_of(struct bytes whole);
 static inline struct bytes change_other_key(const struct change *c)
 {
 	return c->op == CHANGE_MOVE ? c->old_key : c->heir;
+}
+/* The row is not deleted, it only leaves the target (Side.holds), perhaps ahead
+ * of rows that refer to it. No foreign key may delete or change these. */
+static inline bool change_is_removal(const struct change *c)
+{
+	return c->op == CHANGE_DELETE && c->is_early;
 }
 /* The values of a key; returns how many, or ERR_CORRUPT, ERR_LIMIT. */
 int change_key_values(struct bytes key, struct value *out, uint32_t max);

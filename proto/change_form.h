@@ -46,7 +46,7 @@ static inline bool has_no_key(enum change_op op)
 
 static inline bool may_be_early(enum change_op op)
 {
-	return op == CHANGE_PATCH || op == CHANGE_MOVE;
+	return op == CHANGE_PATCH || op == CHANGE_MOVE || op == CHANGE_DELETE;
 }
 
 #endif

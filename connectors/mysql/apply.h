@@ -57,6 +57,7 @@ struct my_apply_target {
 	bool is_lossy;      /* some field may be rounded */
 	bool reads_doubles; /* in JSON, as they are written: no json_spell.h */
 	struct my_apply_heirs heirs;
+	const char *bound; /* my_apply_is_bound; NULL: not read yet */
 	const char *
 		*spares;    /* one a field, apply_yield.c; NULL: not read yet */
 	bool gives_numbers; /* to keys, by AUTO_INCREMENT */
@@ -199,6 +200,10 @@ int my_apply_sql_find(const struct my_apply_target *t, struct bytes key,
  * is the key ("1"). */
 int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
 		     struct sql *sql, struct err *e);
+static inline bool my_apply_sql_has_list(const struct my_apply_target *t)
+{
+	return t->n_keys == 1 && !t->has_folds;
+}
 /* " WHERE k IN (", to be followed by values; false: the key is of several
  * columns, or folds. */
 bool my_apply_sql_in(const struct my_apply_target *t, struct sql *sql);
@@ -212,6 +217,10 @@ int my_apply_sql_key_part(const struct my_apply_target *t, struct bytes key,
  * connection, or of a value. */
 int my_apply_heir(struct my_apply_writing *w, struct my_apply_target *t,
 		  size_t row, struct err *e);
+/* Of these n rows from the first on, which are DELETEs, the removals are
+ * locked. 1: other rows refer to one of them; 0: none do. */
+int my_apply_is_bound(struct my_apply_writing *w, struct my_apply_target *t,
+		      size_t first, size_t n, struct err *e);
 
 /* -- apply_run.c ----------------------------------------------------------- */
 /* A statement is about to be added to the packet. */

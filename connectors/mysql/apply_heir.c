@@ -261,3 +261,100 @@ int my_apply_heir(struct my_apply_writing *w, struct my_apply_target *t,
 		return error;
 	return delete_row(&x, is_rename, e);
 }
+
+/* -- what a DELETE would take along ---------------------------------------- */
+#define NAME_SQL(name) "'`', REPLACE(" name ", '`', '``'), '`'"
+
+/* The condition of a row p; "": nothing refers to the table. Not every account
+ * sees what a foreign key does, so all count. A row that refers to itself binds
+ * nothing. */
+static int read_bound(struct apply_handle *h, struct my_apply_target *t,
+		      struct err *e)
+{
+	struct sql sql;
+	MYSQL_RES *rows;
+
+	sql_init(&sql);
+	sql_add(&sql,
+		"SELECT CONCAT(%s, '.', %s), GROUP_CONCAT('c.', %s ORDER BY "
+		"ordinal_position), GROUP_CONCAT('p.', %s ORDER BY "
+		"ordinal_position), IF(MIN(table_schema = "
+		"referenced_table_schema AND BINARY table_name = "
+		"referenced_table_name), GROUP_CONCAT('c.', %s ORDER BY "
+		"ordinal_position), NULL) FROM "
+		"information_schema.key_column_usage WHERE "
+		"referenced_table_schema = ",
+		NAME_SQL("table_schema"), NAME_SQL("table_name"),
+		NAME_SQL("column_name"), NAME_SQL("referenced_column_name"),
+		NAME_SQL("referenced_column_name"));
+	my_sql_text(&sql, t->schema.database);
+	sql_add(&sql, " AND BINARY referenced_table_name = ");
+	my_sql_text(&sql, t->schema.name);
+	sql_add(&sql, " GROUP BY table_schema, table_name, constraint_name");
+	int error = my_session_query(&h->session, sql.text, &rows, e);
+	sql_clear(&sql);
+	for (MYSQL_ROW row; !error && (row = mysql_fetch_row(rows));) {
+		sql_add(&sql, "%sEXISTS (SELECT 1 FROM %s c WHERE (%s) = (%s)",
+			sql.len ? " OR " : "", row[0], row[1], row[2]);
+		if (row[3])
+			sql_add(&sql, " AND NOT ((%s) <=> (%s))", row[3],
+				row[2]);
+		sql_add(&sql, ")");
+	}
+	if (!error) {
+		t->bound = arena_strdup(&h->schema_arena, sql.text);
+		mysql_free_result(rows);
+	}
+	sql_free(&sql);
+	return error;
+}
+
+/* Behind the lock nobody begins to refer to them, and the session reads what is
+ * committed. */
+static int ask_bound(const struct heir *x, const char *keys, struct err *e)
+{
+	struct sql *sql = begin_step(x), question;
+	char found[4];
+
+	my_sql_add(sql,
+		   "SELECT COUNT(*) INTO @synod_heir FROM {%s.%s} WHERE %s FOR "
+		   "UPDATE",
+		   x->t->schema.database, x->t->schema.name, keys);
+	int error = my_apply_run_flush(x->w, e);
+	if (error)
+		return error;
+	sql_init(&question);
+	my_sql_add(&question,
+		   "SELECT COUNT(*) > 0 FROM {%s.%s} p WHERE (%s) AND (%s)",
+		   x->t->schema.database, x->t->schema.name, keys, x->t->bound);
+	error = my_session_text(&x->w->h->session, question.text, found,
+				sizeof found, e);
+	sql_free(&question);
+	return error ? error : found[0] == '1';
+}
+
+/* A key that no column holds is left to the DELETE, which refuses it. */
+int my_apply_is_bound(struct my_apply_writing *w, struct my_apply_target *t,
+		      size_t first, size_t n, struct err *e)
+{
+	struct sql keys = {0};
+	int rc = 0;
+
+	for (size_t i = first; i < first + n; i++) {
+		const struct change *c = &w->g->rows[i].change;
+		const size_t len = keys.len;
+
+		if (!change_is_removal(c))
+			continue;
+		sql_add(&keys, "%s", len ? " OR " : "");
+		if (my_apply_sql_key(t, c->key, &keys, e))
+			sql_cut(&keys, len);
+	}
+	if (keys.len && !t->bound)
+		rc = read_bound(w->h, t, e);
+	if (keys.len && rc == 0 && t->bound[0])
+		rc = ask_bound(&(struct heir){.w = w, .t = t, .row = first},
+			       keys.text, e);
+	sql_free(&keys);
+	return rc;
+}

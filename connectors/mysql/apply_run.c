@@ -337,14 +337,26 @@ static int apart_run(struct my_apply_writing *w,
 
 /* -- other runs ------------------------------------------------------------ */
 
-static int delete_run(struct my_apply_writing *w,
-		      const struct my_apply_target *t, size_t from,
-		      struct err *e)
+/* A removal that others refer to fails with the number that RESTRICT has. */
+static int delete_run(struct my_apply_writing *w, struct my_apply_target *t,
+		      size_t from, struct err *e)
 {
 	struct apply_handle *h = w->h;
-	size_t n = 0, most = count_alike(w, t, from, RUN_KEYS);
-	size_t begin = h->packet.len;
+	size_t n = 0,
+	       most = count_alike(w, t, from,
+				  my_apply_sql_has_list(t) ? RUN_KEYS : 1);
+	int rc = my_apply_is_bound(w, t, from, most, e);
 
+	if (rc > 0) {
+		rc = err_set(e, ERR_DATA, APPLY_REMOVAL_WAITS " (1451)");
+		note_failure(w,
+			     &(struct my_apply_sent){.step = MY_STEP_ROWS,
+						     .row = from},
+			     rc, e);
+	}
+	if (rc)
+		return rc;
+	size_t begin = h->packet.len;
 	my_apply_run_step(h, &(struct my_apply_sent){.step = MY_STEP_ROWS,
 						     .row = from,
 						     .may_warn = t->is_lossy});

@@ -295,7 +295,7 @@ int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
 
 bool my_apply_sql_in(const struct my_apply_target *t, struct sql *sql)
 {
-	if (t->n_keys != 1 || t->has_folds)
+	if (!my_apply_sql_has_list(t))
 		return false;
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (is_key_field(t, i))

@@ -47,6 +47,7 @@ enum apply_op {
 	APPLY_SELECT,    /* what is there; of CHANGE_ABSENT: nothing is */
 	APPLY_WRITER,    /* who wrote it */
 	APPLY_KNOWN,     /* fails if the log does not have that */
+	APPLY_UNBOUND,   /* fails if its DELETE would take others along */
 	APPLY_YIELD,     /* it lets go of its unique values */
 	/* Of a table with rules: pg_apply_steps. */
 	APPLY_LOOK, /* is the row there? */
@@ -101,6 +102,12 @@ struct apply_target {
 	/* One a field, for the unique ones; NULL: not read yet. */
 	const char **spares;
 };
+
+static inline bool pg_apply_may_be_bound(const struct apply_target *t,
+					 const struct apply_row *row)
+{
+	return t->heirs.bound && change_is_removal(&row->change);
+}
 
 struct apply_handle {
 	struct apply_setup setup;

@@ -109,13 +109,20 @@ static bool lacks_partition(const PGresult *r)
 	       !PQresultErrorField(r, PG_DIAG_CONSTRAINT_NAME);
 }
 
+/* It lacks what it refers to, or others refer to it. */
+static bool is_reference(const struct apply_row *row, const PGresult *r)
+{
+	return pg_session_has_state(r, "23503") ||
+	       (is_missed(r) && change_is_removal(&row->change));
+}
+
 /* Another row may let it pass: that one, or something that it refers to is not
  * there, or something refers to it. enum settle_stop; 0: no. */
-static int stop_of(const PGresult *r)
+static int stop_of(const struct apply_row *row, const PGresult *r)
 {
 	if (is_unique(r))
 		return SETTLE_WANTS_VALUE;
-	return pg_session_has_state(r, "23503") ? SETTLE_WAITS : 0;
+	return is_reference(row, r) ? SETTLE_WAITS : 0;
 }
 
 static const char *text_of_refusal(const struct err *why, const PGresult *r,
@@ -127,7 +134,8 @@ static const char *text_of_refusal(const struct err *why, const PGresult *r,
 		       "have them refer to the other row";
 	if ((op == APPLY_PATCH || op == APPLY_MOVE) && is_missed(r))
 		return "the row to be changed is not there";
-	return why->text;
+	return op == APPLY_DELETE && is_missed(r) ? APPLY_REMOVAL_WAITS
+						  : why->text;
 }
 
 /* The server refuses the row. */
@@ -141,7 +149,7 @@ static void explain_refusal(const struct apply_sending *s,
 	out->is_remembered = !r;
 	if (is_unique(r))
 		out->code = ERR_EXISTS;
-	else if (pg_session_has_state(r, "23503"))
+	else if (is_reference(s->row, r))
 		out->code = s->op == APPLY_DELETE ? ERR_BUSY : ERR_NOTFOUND;
 	else
 		out->code = lacks_partition(r) ? ERR_UNFIT : ERR_DATA;
@@ -175,7 +183,7 @@ static int try_row(void *ctx, size_t i, bool is_last, struct err *e)
 	if (error)
 		return error;
 	error = pg_apply_run(&s, &r, &why);
-	int stop = !is_last && error == ERR_DATA ? stop_of(r) : 0;
+	int stop = !is_last && error == ERR_DATA ? stop_of(row, r) : 0;
 	if (error == 0 && pg_apply_met(&s, r))
 		error = pg_apply_compare(h, row, &reject.existing, &why);
 	if (error == 1) {

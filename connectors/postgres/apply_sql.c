@@ -227,6 +227,11 @@ size_t pg_apply_steps(const struct apply_target *t,
 
 	if (pg_apply_has_heir(op) && s->row->may_stay && t->tells_writers)
 		out[n++] = APPLY_KNOWN;
+	/* Behind the lock nobody begins to refer to the row. */
+	if (op == APPLY_DELETE && pg_apply_may_be_bound(t, s->row)) {
+		out[n++] = APPLY_KNOWN;
+		out[n++] = APPLY_UNBOUND;
+	}
 	if (t->schema.has_rules) {
 		if (op == APPLY_PATCH || op == APPLY_MOVE)
 			out[n++] = APPLY_MUST;
@@ -364,6 +369,12 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		where_key(t, 0, out);
 		known_writer(t, " and", "", out);
 		sql_add(out, " for update");
+		break;
+	case APPLY_UNBOUND:
+		put_rows(t, "select 1 / (count(*) = 0)::int from ", out);
+		sql_add(out, " p");
+		where_key(t, 0, out);
+		sql_add(out, " and (%s)", t->heirs.bound);
 		break;
 	case APPLY_WRITER:
 		put_rows(t,

@@ -18,6 +18,24 @@ static const char references_sql[] =
 	"where c.contype = 'f' and c.confrelid = $1::oid and c.conparentid = 0 "
 	"order by c.oid, k.at";
 
+/* heir_table.bound. A row that refers to itself binds nothing. */
+static const char bound_sql[] =
+	"select string_agg(format('exists (select from %s%I.%I c where (%s) = "
+	"(%s)%s)', case when r.relkind <> 'p' then 'only ' end, n.nspname, "
+	"r.relname, theirs, mine, case when c.conrelid = c.confrelid then "
+	"' and (c.tableoid, c.ctid) <> (p.tableoid, p.ctid)' end), ' or ') "
+	"from "
+	"pg_constraint c join pg_class r on r.oid = c.conrelid join "
+	"pg_namespace n on n.oid = r.relnamespace, lateral (select "
+	"string_agg(format('c.%I', a.attname), ', ') as mine, "
+	"string_agg(format('p.%I', f.attname), ', ') as theirs, "
+	"bool_and(has_column_privilege(c.conrelid, a.attnum, 'SELECT')) as "
+	"can_see from unnest(c.conkey, c.confkey) as k(x, y) join pg_attribute "
+	"a on a.attrelid = c.conrelid and a.attnum = x join pg_attribute f on "
+	"f.attrelid = c.confrelid and f.attnum = y) s where c.contype = 'f' "
+	"and c.confrelid = $1::oid and c.conparentid = 0 and c.confdeltype in "
+	"('c', 'n', 'd') and can_see and has_schema_privilege(n.oid, 'USAGE')";
+
 enum reference_column {
 	COLUMN_ID,
 	COLUMN_TABLE,
@@ -127,6 +145,14 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 	}
 	PQclear(r);
 	out->list = list;
+	if (!t->has_delete_action || !p->planned->side->n_holds)
+		return 0;
+	error = pg_session_look(s, bound_sql, t->oid, &r, e);
+	if (error)
+		return error;
+	if (!PQgetisnull(r, 0, 0))
+		out->bound = arena_strdup(arena, PQgetvalue(r, 0, 0));
+	PQclear(r);
 	return 0;
 }
 

@@ -26,6 +26,9 @@ struct heir_table {
 	const char **key;
 	const struct heir_reference *list;
 	size_t n;
+	/* A condition: deleting the row p would delete or change others, as far
+	 * as our role sees them. NULL: no foreign key does that. */
+	const char *bound;
 	bool has_rules; /* then only the server can */
 	bool is_always; /* a column of the key takes no UPDATE */
 	bool is_kept;   /* deletes: keep */

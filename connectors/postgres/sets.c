@@ -302,6 +302,7 @@ static struct sets_row *add_to_set(struct sorter *p, const struct item *item,
 		s->first = row;
 	s->last = row;
 	s->n++;
+	s->may_be_bound |= pg_apply_may_be_bound(item->target, item->row);
 	s->n_bytes += weight_of_row(item->row);
 	return row;
 }
@@ -432,8 +433,9 @@ static void sort_set(struct sorter *p, struct apply_set *s)
 bool pg_apply_set_pays(const struct apply_set *s)
 {
 	return s->target->has_sets && s->n >= APPLY_SET_ROWS_MIN &&
-	       !pg_apply_is_move(s->op) && !pg_apply_has_heir(s->op) &&
-	       s->op != APPLY_TRUNCATE && s->op != APPLY_SELECT;
+	       !s->may_be_bound && !pg_apply_is_move(s->op) &&
+	       !pg_apply_has_heir(s->op) && s->op != APPLY_TRUNCATE &&
+	       s->op != APPLY_SELECT;
 }
 
 bool pg_apply_set_copies(const struct apply_set *s)

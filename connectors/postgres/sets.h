@@ -50,6 +50,7 @@ struct apply_set {
 	struct sets_row *first, *last;
 	size_t n, n_bytes; /* without those that are gone */
 	bool is_fixed;     /* nothing passes it */
+	bool may_be_bound; /* some row: each is asked for by itself */
 	bool may_copy;     /* then it is as large as it likes */
 };
 

@@ -78,6 +78,8 @@ enum apply_verdict {
 	/* Somebody changed the row there, and the log does not have it yet. */
 	APPLY_NEWER
 };
+#define APPLY_REMOVAL_WAITS \
+	"it has left this side, and goes when no row refers to it here"
 /* Why a row was not written. */
 struct apply_reject {
 	size_t row; /* place in the group */
@@ -185,7 +187,8 @@ struct connector_apply {
 	 * group of several calls, where the text alone says what is broken).
 	 * PUT writes over what is there or inserts; PATCH of a row that is not
 	 * there is a reject, or nothing if it is early; DELETE of one that is
-	 * not there is nothing.
+	 * not there is nothing. A removal (change_is_removal) is refused while
+	 * rows refer to it, as under RESTRICT, whatever their foreign key says.
 	 * MOVE with is_key_changed has no values, a PUT of its key is under
 	 * way: the row gets another key, and what refers to it goes along; one
 	 * that has the key by now takes that over, and the row goes. So it is

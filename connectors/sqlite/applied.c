@@ -186,6 +186,24 @@ static int write_delete(struct writing *x, enum statement_kind kind,
 	return run_statement(x, stmt, e);
 }
 
+static int write_removal(struct writing *x, struct err *e)
+{
+	const struct change *c = &x->row->change;
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_heir_bound(
+		x->h, sqlite_applied_table(x->h, c->table_id), &stmt, e);
+
+	if (rc || (stmt && bind_key(x, stmt, c->key, 1)))
+		return rc;
+	rc = stmt ? sqlite_db_step(x->h->db, stmt, e) : 0;
+	(void)sqlite3_reset(stmt);
+	if (rc <= 0)
+		return rc ? rc : write_delete(x, STATEMENT_DELETE, e);
+	refuse_row(x, APPLIED_REFUSED, APPLY_REMOVAL_WAITS);
+	x->why->code = ERR_BUSY;
+	return 0;
+}
+
 /* -- another key ----------------------------------------------------------- */
 /* Statement number i of those that it takes; NULL: there are no more. */
 static int heir_statement(struct writing *x, bool is_rename, uint32_t i,
@@ -331,6 +349,8 @@ static int write_applied_row(struct writing *x, struct err *e)
 	case CHANGE_ABSENT:
 		return write_absent(x, e);
 	case CHANGE_DELETE:
+		if (change_is_removal(&x->row->change))
+			return write_removal(x, e);
 		return x->row->change.heir.len
 			       ? write_heir(x, e)
 			       : write_delete(x, STATEMENT_DELETE, e);
@@ -396,7 +416,8 @@ int sqlite_applied_yield(struct apply_handle *h, const struct apply_row *row,
 
 	for (uint32_t i = 0; rc == 0 && i < x.t->n; i++)
 		has_unique |= sqlite_applied_yields(x.t, row, i);
-	if (rc || !has_unique || row->change.op == CHANGE_TRUNCATE)
+	if (rc || !has_unique || row->change.op == CHANGE_TRUNCATE ||
+	    change_is_removal(&row->change))
 		return rc;
 	x.why = &why;
 	rc = get_statement(&x, STATEMENT_YIELD, &stmt, e);

@@ -21,6 +21,7 @@
 #include "base/map.h"
 #include "connectors/numbers.h"
 #include "connectors/refs.h"
+#include "connectors/sql/sql.h"
 #include "connectors/sqlite/bookkeeping.h"
 #include "connectors/sqlite/types.h"
 #include "connectors/sqlite/writer.h"
@@ -52,6 +53,7 @@ struct applied {
 	bool has_references;
 	struct applied_reference *references;
 	size_t n_references;
+	struct sql bound; /* sqlite_heir_bound; it lasts for one call */
 };
 
 struct apply_handle {
@@ -133,9 +135,12 @@ int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e);
 /* Statement number i, from 0, with the places 1 to n_key for the new key and
  * those behind them for the old one. False: there are no more. is_rename:
  * unless another row has it, the row gets the new key; else it goes. */
-struct sql;
 bool sqlite_heir_sql(const struct applied *t, bool is_rename, size_t i,
 		     struct sql *s);
+/* A statement that gives a row if deleting the one whose key has the places 1
+ * to n_key would delete or change others. NULL: no foreign key does that. */
+int sqlite_heir_bound(struct apply_handle *h, struct applied *t,
+		      sqlite3_stmt **out, struct err *e);
 
 /* -- orphans.c ------------------------------------------------------------- */
 /* Foreign keys of the tables, and what is unique, into h->refs. */

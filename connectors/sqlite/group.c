@@ -378,6 +378,8 @@ int sqlite_group_write(struct apply_handle *h, const struct apply_group *g,
 	bonds_free(x.bonds);
 	free(x.waiting);
 	free(x.steps);
+	for (size_t i = 0; i < h->n_tables; i++)
+		sql_free(&h->tables[i].bound);
 	if (rc == 0 && rejects->n)
 		rc = err_set(e, ERR_DATA, "%.400s", rejects->list[0].text);
 	return rc;

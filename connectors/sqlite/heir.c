@@ -140,3 +140,54 @@ bool sqlite_heir_sql(const struct applied *t, bool is_rename, size_t i,
 	sqlite_applied_where(s, t, t->n_key + 1);
 	return true;
 }
+
+/* -- what a DELETE would take along ---------------------------------------- */
+/* The condition of a row p. One that refers to itself binds nothing. */
+static const char bound_sql[] =
+	"SELECT group_concat(one, ' OR ') FROM (SELECT printf('EXISTS (SELECT 1"
+	" FROM \"%w\" c WHERE (%s) = (%s)%s)', name, group_concat('p.' || b),"
+	" group_concat('c.' || a), iif(name = ?1 COLLATE NOCASE, printf(' AND"
+	" (%s) IS NOT (%s)', group_concat('p.' || b), group_concat('c.' || b)),"
+	" '')) AS one FROM (SELECT m.name, f.id, printf('\"%w\"', f.\"from\")"
+	" AS a, printf('\"%w\"', coalesce(f.\"to\", (SELECT name FROM"
+	" pragma_table_info(?1) WHERE pk = f.seq + 1))) AS b FROM sqlite_schema"
+	" m, pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND"
+	" f.\"table\" = ?1 COLLATE NOCASE AND f.on_delete NOT IN ('NO ACTION',"
+	" 'RESTRICT')) GROUP BY name, id)";
+
+static int read_bound(struct apply_handle *h, struct applied *t, struct err *e)
+{
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_statement_of(h, bound_sql, &stmt, e);
+
+	if (rc)
+		return rc;
+	sqlite3_bind_text(stmt, 1, t->ct->side->table, -1, SQLITE_STATIC);
+	rc = sqlite_db_step(h->db, stmt, e);
+	if (rc < 0)
+		return rc;
+	const char *condition = (const char *)sqlite3_column_text(stmt, 0);
+	sql_init(&t->bound);
+	if (condition) {
+		sql_add(&t->bound, "SELECT 1 FROM ");
+		sqlite_sql_name(&t->bound, t->ct->side->table);
+		sql_add(&t->bound, " p");
+		sqlite_applied_where(&t->bound, t, 1);
+		sql_add(&t->bound, " AND (%s)", condition);
+	}
+	(void)sqlite3_reset(stmt);
+	return 0;
+}
+
+int sqlite_heir_bound(struct apply_handle *h, struct applied *t,
+		      sqlite3_stmt **out, struct err *e)
+{
+	int rc = t->bound.text || !h->db->options.has_foreign_keys
+			 ? 0
+			 : read_bound(h, t, e);
+
+	*out = NULL;
+	return rc || !t->bound.len
+		       ? rc
+		       : sqlite_statement_of(h, t->bound.text, out, e);
+}

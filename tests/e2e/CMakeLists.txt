@@ -31,6 +31,7 @@ foreach(test
     keys
     large
     leave
+    leftover
     locks
     join
     mapping

@@ -439,7 +439,7 @@ static void test_a_till_that_is_away_holds_up_no_review(void **state)
 	wait_count(&s, 0, "sale WHERE id = 'one'", 0);
 	run(&s, 1, "INSERT INTO sale VALUES ('one', 1, 0)");
 	run(&s, 0, "UPDATE sale SET till = 1 WHERE id = 'two'");
-	wait_count(&s, 2, "sale WHERE id = 'two'", 0);
+	wait_count(&s, 1, "sale WHERE id = 'two'", 1);
 	run(&s, 0, "UPDATE sale SET till = 2 WHERE id = 'two'");
 
 	wait_count(&s, 2, "line WHERE id = 2", 1);
@@ -447,6 +447,36 @@ static void test_a_till_that_is_away_holds_up_no_review(void **state)
 	/* The hub has not forgotten to look at the one that it left out. */
 	set_away(&s, 3, false);
 	wait_count(&s, 0, "line", 3);
+	close_shop(&s);
+}
+
+/* While it is out, till 2 sells for till 1. The sales leave it long before all
+ * their lines are read. */
+static void test_a_till_that_returns_loses_no_line(void **state)
+{
+	static const char lines[] =
+		", { table: line, holds: { tills: till = $site } }";
+	struct shop s;
+
+	open_shop(&s, 2);
+	for (unsigned at = 0; at <= s.n; at++)
+		run(&s, at, LINE CASCADES);
+	run(&s, 0, "ALTER TABLE line REPLICA IDENTITY FULL");
+	define_with(&s, "till = $site", lines);
+	wait_parts(&s);
+	s.n = 1;
+	define_with(&s, "till = $site", lines);
+	run(&s, 2,
+	    "INSERT INTO sale VALUES ('out', 1, 0); WITH RECURSIVE c(i) AS "
+	    "(SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 8000) INSERT "
+	    "INTO line SELECT i, 1, 'out' FROM c");
+	s.n = 2;
+	define_with(&s, "till = $site", lines);
+
+	wait_count(&s, 0, "line", 8000);
+	wait_count(&s, 1, "line", 8000);
+	wait_parts(&s);
+	acts_wait_letters(&s.rig.stage, 0);
 	close_shop(&s);
 }
 
@@ -514,6 +544,7 @@ int main(void)
 			test_tills_come_back_from_further_than_the_log),
 		cmocka_unit_test(test_another_filter_is_made_right),
 		cmocka_unit_test(test_a_till_that_is_away_holds_up_no_review),
+		cmocka_unit_test(test_a_till_that_returns_loses_no_line),
 		cmocka_unit_test(
 			test_a_leftover_goes_late_and_takes_nothing_along),
 		cmocka_unit_test(

@@ -46,7 +46,8 @@ static struct part_ways divide(struct ledger_turn *t, const struct change *c,
 	return ways;
 }
 
-/* op: a DELETE; or ABSENT, to which a side answers with what it has. */
+/* op: a DELETE, which is a removal (change_is_removal); or ABSENT, to which a
+ * side answers with what it has. */
 static void emit_gone(struct ledger_turn *t, connection_set mask,
 		      enum change_op op, struct bytes key)
 {
@@ -57,7 +58,8 @@ static void emit_gone(struct ledger_turn *t, connection_set mask,
 	change_encode(&buf,
 		      &(struct change_row){.op = op,
 					   .table_id = t->table->table->id,
-					   .key = key});
+					   .key = key,
+					   .is_early = op == CHANGE_DELETE});
 	turn_emit_aside(t, mask, (struct bytes){buf.data, buf.len});
 	value_buf_free(&buf);
 }
