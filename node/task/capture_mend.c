@@ -136,6 +136,30 @@ static bool take_turn(struct mend *m, const struct due *d,
 	return !m->has_children || !is_filled(x, it->copy);
 }
 
+/* Is it a site that has returned, and has yet to tell rows of any table? A
+ * delete would take them along, by a foreign key that only the site may have.
+ */
+static bool is_still_telling(const struct capture *c, struct ledger_copy copy)
+{
+	const struct catalog *catalog = c->spec->catalog;
+	const struct catalog_table *t = catalog_table(catalog, copy.table_id);
+	const Synod__Definition__Side *side =
+		catalog_side(t, copy.connection_id);
+
+	for (size_t i = 0; side && side->inventory_id && i < c->tables.n; i++) {
+		const struct connector_table *other = &c->tables.list[i];
+		const struct ledger_copy its = {.table_id = other->table->id,
+						.connection_id =
+							copy.connection_id};
+
+		if (is_copy_written(c, its) &&
+		    !capture_is_loaded(c, other,
+				       ~catalog_bit(copy.connection_id)))
+			return true;
+	}
+	return false;
+}
+
 /* In turns, so that one which cannot be read holds up no other. Where the
  * foreign keys cannot be had, rows wait for each other as letters. */
 static bool choose_copy(struct capture *c, struct mend *m)
@@ -152,6 +176,7 @@ static bool choose_copy(struct capture *c, struct mend *m)
 		if (!is_later_copy(it->copy, x->last) ||
 		    !is_copy_written(c, it->copy) ||
 		    !capture_is_loaded(c, m->table, 0) ||
+		    is_still_telling(c, it->copy) ||
 		    task_owes(c->spec, c->ports, it->copy.table_id,
 			      m->table->side))
 			continue;

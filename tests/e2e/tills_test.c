@@ -18,6 +18,7 @@
 #include "tests/e2e/rig.h"
 
 enum { TILLS = 10, PRICES = 40, WRITES = 12, SQL_MAX = 1024, QUIET_MS = 1500 };
+enum { LINES = 2000 };
 
 #define TABLES                                                             \
 	"CREATE TABLE sale (id text PRIMARY KEY, till bigint NOT NULL, n " \
@@ -34,6 +35,7 @@ struct shop {
 	struct side_link *hub;
 	struct till *tills; /* by number, from 1 */
 	unsigned n;
+	unsigned chunk; /* of the load of sales; 0: as usual */
 	struct rng rng;
 	int64_t n_sales; /* that nobody deletes */
 	int64_t n_voids; /* that somebody may */
@@ -241,17 +243,20 @@ static void kill_owner(struct shop *s, const char *task)
 /* -- the whole ------------------------------------------------------------- */
 static void define_with(struct shop *s, const char *holds, const char *more)
 {
-	char text[4 * SQL_MAX];
+	char text[4 * SQL_MAX], initial[48] = "";
 
+	if (s->chunk)
+		(void)snprintf(initial, sizeof initial,
+			       "    initial: { chunk: %u }\n", s->chunk);
 	(void)snprintf(text, sizeof text,
 		       "synod: 1\nconnections:\n%s"
 		       "  tills: { type: sqlite, path: %s/$site/till.db, "
 		       "sites: [1..%u] }\n"
 		       "syncs:\n"
-		       "  sales:\n    between: [a, tills]\n"
+		       "  sales:\n    between: [a, tills]\n%s"
 		       "    tables: [{ table: sale, holds: { tills: %s } }%s]\n"
 		       "  prices: { from: a, to: tills, tables: [price] }\n",
-		       s->rig.a.yaml, s->rig.dir, s->n, holds, more);
+		       s->rig.a.yaml, s->rig.dir, s->n, initial, holds, more);
 	stage_define(&s->rig.stage, text);
 	stage_wait_running(&s->rig.stage);
 }
@@ -450,32 +455,57 @@ static void test_a_till_that_is_away_holds_up_no_review(void **state)
 	close_shop(&s);
 }
 
-/* While it is out, till 2 sells for till 1. The sales leave it long before all
- * their lines are read. */
-static void test_a_till_that_returns_loses_no_line(void **state)
+/* Till 2 is removed, gives a sale so many lines, and returns. Small chunks make
+ * their load last. Only the tills have a cascade. */
+static void return_with_lines(struct shop *s, const char *at_hub,
+			      const char *sale, unsigned till)
 {
 	static const char lines[] =
 		", { table: line, holds: { tills: till = $site } }";
+
+	open_shop(s, 2);
+	s->chunk = 2;
+	run(s, 0, LINE "); ALTER TABLE line REPLICA IDENTITY FULL");
+	for (unsigned at = 1; at <= s->n; at++)
+		run(s, at, LINE CASCADES);
+	define_with(s, "till = $site", lines);
+	wait_rest(s);
+	s->n = 1;
+	define_with(s, "till = $site", lines);
+	run(s, 0, "%s", at_hub);
+	run(s, 2,
+	    "INSERT OR IGNORE INTO sale VALUES ('%s', %u, 0); WITH RECURSIVE "
+	    "c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < %d) "
+	    "INSERT INTO line SELECT i, %u, '%s' FROM c",
+	    sale, till, LINES, till, sale);
+	s->n = 2;
+	define_with(s, "till = $site", lines);
+}
+
+static void test_a_till_that_returns_loses_no_line_of_another(void **state)
+{
 	struct shop s;
 
-	open_shop(&s, 2);
-	for (unsigned at = 0; at <= s.n; at++)
-		run(&s, at, LINE CASCADES);
-	run(&s, 0, "ALTER TABLE line REPLICA IDENTITY FULL");
-	define_with(&s, "till = $site", lines);
-	wait_parts(&s);
-	s.n = 1;
-	define_with(&s, "till = $site", lines);
-	run(&s, 2,
-	    "INSERT INTO sale VALUES ('out', 1, 0); WITH RECURSIVE c(i) AS "
-	    "(SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 8000) INSERT "
-	    "INTO line SELECT i, 1, 'out' FROM c");
-	s.n = 2;
-	define_with(&s, "till = $site", lines);
+	return_with_lines(&s, "SELECT 1", "out", 1);
 
-	wait_count(&s, 0, "line", 8000);
-	wait_count(&s, 1, "line", 8000);
+	wait_count(&s, 0, "line", LINES);
+	wait_count(&s, 1, "line", LINES);
 	wait_parts(&s);
+	acts_wait_letters(&s.rig.stage, 0);
+	close_shop(&s);
+}
+
+static void test_a_till_that_returns_tells_lines_before_a_delete(void **state)
+{
+	struct shop s;
+
+	return_with_lines(&s, "DELETE FROM sale WHERE id = 'sale-1'", "sale-1",
+			  2);
+
+	wait_count(&s, 2, "sale WHERE id = 'sale-1'", 0);
+	wait_count(&s, 0, "line", LINES);
+	run(&s, 0, "INSERT INTO sale VALUES ('sale-1', 2, 0)");
+	wait_count(&s, 2, "line", LINES);
 	acts_wait_letters(&s.rig.stage, 0);
 	close_shop(&s);
 }
@@ -544,7 +574,10 @@ int main(void)
 			test_tills_come_back_from_further_than_the_log),
 		cmocka_unit_test(test_another_filter_is_made_right),
 		cmocka_unit_test(test_a_till_that_is_away_holds_up_no_review),
-		cmocka_unit_test(test_a_till_that_returns_loses_no_line),
+		cmocka_unit_test(
+			test_a_till_that_returns_loses_no_line_of_another),
+		cmocka_unit_test(
+			test_a_till_that_returns_tells_lines_before_a_delete),
 		cmocka_unit_test(
 			test_a_leftover_goes_late_and_takes_nothing_along),
 		cmocka_unit_test(
