@@ -5,12 +5,12 @@
 
 #include "base/log.h"
 
-void check_failed(const char *file, int line, const char *claim)
+void check_failed(const char *file, int line, const char *invariant)
 {
 	char text[512];
 
 	if (snprintf(text, sizeof text, "%s:%d: %s does not hold\n", file, line,
-		     claim) > 0)
+		     invariant) > 0)
 		log_last_words(text);
 	abort();
 }

@@ -149,7 +149,7 @@ void connector_find(struct connector_findings *f, bool is_fatal,
 void connector_find_label(struct connector_findings *f, unsigned labels)
 {
 	CHECK(f->n > 0);
-	f->list[f->n - 1].marks |= labels;
+	f->list[f->n - 1].labels |= labels;
 }
 
 struct connector_schema

@@ -64,7 +64,7 @@ struct connector_traits {
 	/* The checkpoint stands in the target, which refuses an older owner.
 	 * Without: it stands in our log, a moment late, and what was written
 	 * in that moment is written again behind a failure. */
-	bool keeps_checkpoint;
+	bool stores_checkpoint;
 	/* It has no schema of its own: columns and key are the source's. */
 	bool takes_what_comes;
 	/* Its sources are asked for connector_table.wants_history. */

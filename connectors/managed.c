@@ -46,5 +46,5 @@ void managed_repair(struct connector_findings *f, enum managed provider,
 		    strcmp(others[i].name, name) == 0)
 			repair = others[i].words;
 	f->list[f->n - 1].repair = arena_strdup(f->arena, repair);
-	f->list[f->n - 1].marks |= FINDING_BY_HAND;
+	f->list[f->n - 1].labels |= FINDING_BY_HAND;
 }

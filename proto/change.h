@@ -8,8 +8,8 @@
  *                       changes, at least one
  *     flag 16: times stand there: runs of varint n changes and zigzag how long
  *     before stamp_us they were written; together n_changes
- *   A transaction too large for one entry is cut: parts (TXN_SEGMENT), each the
- *   last of its entry, and the rest as TXN_LOCAL, first in the next batch of
+ *   A transaction too large for one entry is cut: segments (TXN_SEGMENT), each
+ * the last of its entry, and the rest as TXN_LOCAL, first in the next batch of
  *   the same task. Targets get them as one.
  *   change       u8 op and flags, varint table id, key, [old key], varint
  *                n_values, the values in the order of the table's fields,
@@ -145,7 +145,7 @@ struct change_writer {
 	/* Of it, what is of transactions in front of the open one. */
 	size_t n_cargo_before, cargo_bytes_before;
 	/* What the source tells beside its changes: Batch.kept and writers. */
-	struct value_buf kept, writers;
+	struct value_buf omitted, writers;
 	bool is_unchecked;   /* a row went while foreign keys rested */
 	uint64_t n_left_out; /* changes that are for no other side (`where`) */
 	/* May the log hold UNREAD? Stays when it is cleared. Where it may not,
@@ -184,9 +184,9 @@ void change_add_again(struct change_writer *w, const struct change *c);
 void change_end(struct change_writer *w);
 /* Forget the open transaction. */
 void change_abort(struct change_writer *w);
-/* Close the open LOCAL transaction as a part, only in front of a further change
- * of it: the rest must not be empty. Nothing may follow in this buffer; the
- * same transaction goes on (change_begin) in another writer, or in this one
+/* Close the open LOCAL transaction as a segment, only in front of a further
+ * change of it: the rest must not be empty. Nothing may follow in this buffer;
+ * the same transaction goes on (change_begin) in another writer, or in this one
  * once it is cleared. */
 void change_segment(struct change_writer *w);
 /* About what values take, and may a change of that size follow here, or is it
@@ -197,7 +197,8 @@ bool change_has_room(const struct change_writer *w, size_t size);
 /* Our own apply, seen again: that task's checkpoint moved to this index. */
 void change_echo(struct change_writer *w, uint32_t task_id,
 		 uint64_t applied_index);
-/* Bytes so far, with the open transaction, what was kept and what goes apart.
+/* Bytes so far, with the open transaction, what was omitted and what goes
+ * apart.
  */
 size_t change_writer_bytes(const struct change_writer *w);
 /* Likewise of the open transaction alone. */

@@ -41,7 +41,7 @@ enum {
 	LEVEL_EARLY = 2,
 	LEVEL_SPANS = 2,
 	LEVEL_GROWN = 2,
-	LEVEL_PARTS = 2,
+	LEVEL_SHARES = 2,
 	LEVEL_LEAVES = 3,
 	/* Events say as data what they are about. */
 	LEVEL_SUBJECTS = 3,

@@ -211,7 +211,7 @@ enum {
 
 /* -- tasks ----------------------------------------------------------------- */
 /* Changes of one batch: capture closes it here, at the end of a transaction; a
- * larger one is cut into parts. */
+ * larger one is cut into segments. */
 #define LIMIT_BATCH_BYTES ((size_t)256 << 10)
 /* Batches of one capture that are under way. Beyond: it waits. */
 #define LIMIT_CAPTURE_WINDOW_BYTES ((size_t)4 << 20)

@@ -16,7 +16,7 @@
 
 #include "proto/value.h"
 
-/* A mark that would be longer keeps no more rows: it is written once more by
+/* A mark that would be longer names no more rows: it is written once more by
  * every copy of the target's own log. */
 enum { MARK_MAX = 32 << 10 };
 

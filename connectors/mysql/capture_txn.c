@@ -220,7 +220,8 @@ void my_capture_commit(struct capture_handle *h, struct change_writer *w)
 		change_end(w);
 	if (h->txn.is_echo && h->txn.echo_index) {
 		change_echo(w, h->txn.echo_task, h->txn.echo_index);
-		omitted_list_add(&w->kept, h->txn.echo_task, h->txn.echo_index,
+		omitted_list_add(&w->omitted, h->txn.echo_task,
+				 h->txn.echo_index,
 				 (struct bytes){h->mark.data, h->mark.len});
 	}
 	h->txn.is_open = false;

@@ -1,7 +1,7 @@
 /* Checkpoint: our one table in a database. Each apply task has a row: which
  * epoch may write, up to which entry of the log it has, and the server's id of
  * its owner's connection. The row moves in the same transaction as the data,
- * first, so it is fence, progress and, seen by a capture, the mark of our own
+ * first, so it is fence, progress and, seen by a capture, the sign of our own
  * writes. One thread. */
 #ifndef CONNECTORS_MYSQL_CHECKPOINT_H
 #define CONNECTORS_MYSQL_CHECKPOINT_H

@@ -284,7 +284,7 @@ static int mysql_run(const struct connector_target *t,
 		.apply.is_referred = my_apply_is_referred,                    \
 		.apply.referrers = my_apply_referrers,                        \
 		.traits = {.has_transactions = true,                          \
-			   .keeps_checkpoint = true,                          \
+			   .stores_checkpoint = true,                         \
 			   .tells_inserts = true,                             \
 			   .locks_in_order = true},                           \
 		.apply.has_marks = my_apply_has_marks,                        \

@@ -75,7 +75,8 @@ static void commit_txn(struct capture_handle *h,
 		change_end(w);
 	if (h->txn.is_echo && h->txn.echo_index) {
 		change_echo(w, h->txn.echo_task, h->txn.echo_index);
-		omitted_list_add(&w->kept, h->txn.echo_task, h->txn.echo_index,
+		omitted_list_add(&w->omitted, h->txn.echo_task,
+				 h->txn.echo_index,
 				 (struct bytes){h->mark.data, h->mark.len});
 	}
 	if (h->has_two_way && h->txn.n_rows &&

@@ -1,7 +1,7 @@
 /* Checkpoint: our one table in a database. Each apply task has a row: which
  * epoch may write, and up to which entry of the log it has. The row moves in
  * the same transaction as the data, first, so it is fence, progress and, seen
- * by a capture, the mark of our own writes. One thread. */
+ * by a capture, the sign of our own writes. One thread. */
 #ifndef CONNECTORS_POSTGRES_CHECKPOINT_H
 #define CONNECTORS_POSTGRES_CHECKPOINT_H
 

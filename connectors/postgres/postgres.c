@@ -267,7 +267,7 @@ const struct connector connector_postgres = {
 	.type = "postgresql",
 	.kind = NATIVE_POSTGRES,
 	.traits = {.has_transactions = true,
-		   .keeps_checkpoint = true,
+		   .stores_checkpoint = true,
 		   .tells_inserts = true,
 		   .tells_cascades = true,
 		   .locks_in_order = true},

@@ -241,7 +241,8 @@ struct connector_apply {
 	/* A statement of ours, however long it takes. */
 	int (*run)(struct apply_handle *h, const char *sql, struct err *e);
 	/* Does the checkpoint of this handle take marks, which a capture of the
-	 * connection finds there and adds to the writer's `kept`? NULL: no. */
+	 * connection finds there and adds to the writer's `omitted`? NULL: no.
+	 */
 	bool (*has_marks)(const struct apply_handle *h);
 	/* The log has what these did in the target: the `writers` of one poll
 	 * of its capture, in the order of the log; some of them again when it

@@ -108,7 +108,7 @@ struct connector_capture {
 	 * proposal. */
 	int (*start)(struct capture_handle *h, struct bytes position,
 		     struct err *e);
-	/* Whole transactions, echoes and parts of the load, about bytes_max of
+	/* Whole transactions, echoes and chunks of the load, about bytes_max of
 	 * them, into w. A transaction in which a checkpoint of ours moved is an
 	 * echo of that task and nothing else of it counts. One that is larger
 	 * than bytes_max is cut (change_segment), and position then stands

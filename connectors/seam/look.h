@@ -67,7 +67,7 @@ struct connector_finding {
 	/* The text with "..." for what is of this table alone: those of one
 	 * kind have one. */
 	const char *shape;
-	unsigned marks; /* enum finding_label */
+	unsigned labels; /* enum finding_label */
 	/* A fact about the tables (connectors/references.h), or NULL.
 	 * needs_fact: nothing is wrong where each side that the table is
 	 * written to has it, too; else it is told for that, and not for a

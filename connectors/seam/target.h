@@ -33,7 +33,7 @@ struct connector_secrets {
  * handle is open. */
 struct connector_target {
 	const Synod__Definition__Connection *connection;
-	const char *cluster; /* 32 hex digits: names of slots and marks */
+	const char *cluster; /* 32 hex digits: names of slots and checkpoints */
 	const struct connector_secrets *secrets;
 	const char *base_dir; /* for relative paths of files; or NULL */
 };

@@ -106,7 +106,7 @@ struct applied *sqlite_applied_table(struct apply_handle *h, uint32_t table_id)
 	return NULL;
 }
 
-static int set_applying(struct apply_handle *h, const char *mark, struct err *e)
+static int set_applying(struct apply_handle *h, const char *tag, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_statement_of(
@@ -114,7 +114,7 @@ static int set_applying(struct apply_handle *h, const char *mark, struct err *e)
 
 	if (rc)
 		return rc;
-	(void)sqlite3_bind_text(stmt, 1, mark, -1, SQLITE_STATIC);
+	(void)sqlite3_bind_text(stmt, 1, tag, -1, SQLITE_STATIC);
 	return sqlite_db_step(h->db, stmt, e);
 }
 
@@ -161,7 +161,7 @@ int sqlite_apply_open(const struct apply_setup *setup,
 	}
 	h->keys = mem_zero(n_fields_max, sizeof(*h->keys));
 	h->statements = map_new();
-	sqlite_bookkeeping_name(&h->target, h->mark);
+	sqlite_bookkeeping_name(&h->target, h->tag);
 	int rc = sqlite_writer_join(&setup->target, &h->seat, &h->db, e);
 	if (rc == 0)
 		rc = set_up_apply(h, &index, e);
@@ -212,7 +212,7 @@ static int begin_group(struct apply_handle *h, const struct apply_group *g,
 	if (rc == 0)
 		rc = sqlite_newer_mark(h, g, e);
 	if (rc == 0)
-		rc = set_applying(h, h->mark, e);
+		rc = set_applying(h, h->tag, e);
 	if (rc == 0 && h->db->options.has_foreign_keys)
 		rc = sqlite_db_exec(h->db, "PRAGMA defer_foreign_keys=ON", e);
 	return rc;

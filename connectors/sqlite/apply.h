@@ -1,8 +1,8 @@
 /* Apply to a SQLite file: what its parts share.
  *
  * One BEGIN IMMEDIATE transaction: the checkpoint moves by a conditional
- * update, the mark of bookkeeping.h is set, the rows are written in their
- * order, the mark is cleared, COMMIT, which is on the disk when the call
+ * update, the tag of bookkeeping.h is set, the rows are written in their
+ * order, the tag is cleared, COMMIT, which is on the disk when the call
  * returns. Foreign keys are enforced, all of them at the commit
  * (defer_foreign_keys), unless the connection says foreign_keys: off.
  *
@@ -60,7 +60,7 @@ struct apply_handle {
 	struct writer_seat *seat;
 	struct db *db; /* within a turn of the seat */
 	struct connector_target target;
-	char mark[BOOKKEEPING_NAME_MAX];
+	char tag[BOOKKEEPING_NAME_MAX];
 	uint32_t task_id;
 	uint64_t epoch;
 	const struct connector_table *setup_tables;

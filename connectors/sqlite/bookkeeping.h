@@ -7,7 +7,7 @@
  *   _synod_capture     a row for each capture: its epoch (the fence), the life
  *                      of this set-up (incarnation), what was purged
  *
- * A mark "cluster/connection" names a side: its own rows are not captured by
+ * A tag "cluster/connection" names a side: its own rows are not captured by
  * that connection, only by others. Within a transaction of the caller. */
 #ifndef CONNECTORS_SQLITE_BOOKKEEPING_H
 #define CONNECTORS_SQLITE_BOOKKEEPING_H

@@ -64,7 +64,7 @@ static int let_others_in(struct capture_handle *h, struct slices *s,
 			 struct err *e)
 {
 	int64_t was = 0, before = 0, behind = 0;
-	struct bookkeeping_capture mark = {0};
+	struct bookkeeping_capture record = {0};
 	int rc = read_version(h, &was, e);
 
 	if (rc == 0)
@@ -78,8 +78,8 @@ static int let_others_in(struct capture_handle *h, struct slices *s,
 		rc = sqlite_db_begin(&h->db, e);
 	if (rc == 0)
 		rc = sqlite_bookkeeping_take(&h->db, &h->target, h->epoch,
-					     &mark, e);
-	if (rc == 0 && mark.incarnation != h->mark.incarnation)
+					     &record, e);
+	if (rc == 0 && record.incarnation != h->record.incarnation)
 		rc = err_set(e, ERR_NETWORK, "%s: our set-up was removed",
 			     h->db.options.path);
 	if (rc == 0)
@@ -132,8 +132,8 @@ static int set_up_capture(struct capture_handle *h, struct err *e)
 		list[i] = h->tables[i].ct;
 	if (rc == 0)
 		rc = sqlite_bookkeeping_take(&h->db, &h->target, h->epoch,
-					     &h->mark, e);
-	h->triggers.id = h->mark.id;
+					     &h->record, e);
+	h->triggers.id = h->record.id;
 	if (rc == 0)
 		rc = sqlite_triggers_prepare(&h->triggers, h->n_fields_max,
 					     h->n_before_max, e);
@@ -156,7 +156,7 @@ static int set_up_capture(struct capture_handle *h, struct err *e)
 static int prepare_all(struct capture_handle *h, struct err *e)
 {
 	struct sql s = {0};
-	long long id = (long long)h->mark.id;
+	long long id = (long long)h->record.id;
 
 	sql_add(&s,
 		"SELECT (SELECT max(seq) FROM \"_synod_%lld_change\"), epoch,"
@@ -290,7 +290,7 @@ static int step_head(struct capture_handle *h, struct err *e)
 	if (epoch > h->epoch)
 		return err_set(e, ERR_FENCED, "a newer owner captures %s",
 			       h->db.options.path);
-	if (incarnation != h->mark.incarnation || !is_there)
+	if (incarnation != h->record.incarnation || !is_there)
 		return older_copy(h, e);
 	/* Nothing that was read is lost, but what we set up at the opening. */
 	if (epoch < h->epoch)
@@ -515,7 +515,7 @@ int sqlite_capture_confirm(struct capture_handle *h, struct bytes position,
 	struct position p = {0};
 	int rc = sqlite_position_read(&p, position, e);
 
-	if (rc == 0 && p.incarnation == (uint64_t)h->mark.incarnation &&
+	if (rc == 0 && p.incarnation == (uint64_t)h->record.incarnation &&
 	    p.seq > h->confirmed) {
 		h->confirmed = p.seq;
 		h->confirmed_at = p.at;

@@ -46,7 +46,7 @@ struct capture_handle {
 	struct db db;
 	struct triggers triggers;
 	struct connector_target target;
-	struct bookkeeping_capture mark;
+	struct bookkeeping_capture record;
 	uint64_t epoch;
 	struct captured *tables;
 	size_t *load_order; /* places, once there is something to load */

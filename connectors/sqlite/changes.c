@@ -387,7 +387,7 @@ static void on_echo(struct reading *x, const struct record *r)
 	if (!has_room(x, r, 0))
 		return;
 	change_echo(x->w, (uint32_t)r->tab, index);
-	omitted_list_add(&x->w->kept, (uint32_t)r->tab, index, mark);
+	omitted_list_add(&x->w->omitted, (uint32_t)r->tab, index, mark);
 }
 
 /* Does the record belong to what is held? */

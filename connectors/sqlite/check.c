@@ -360,7 +360,7 @@ static void label_unfit(struct connector_findings *out, size_t from)
 {
 	for (size_t i = from; i < out->n; i++)
 		if (out->list[i].is_fatal && !out->list[i].repair)
-			out->list[i].marks |= FINDING_UNFIT;
+			out->list[i].labels |= FINDING_UNFIT;
 }
 
 /* INSERT ... ON CONFLICT of another program fires triggers, and needs no

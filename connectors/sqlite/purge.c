@@ -21,7 +21,7 @@ enum {
  */
 static int delete_step(struct capture_handle *h, int64_t upto, struct err *e)
 {
-	long long id = (long long)h->mark.id;
+	long long id = (long long)h->record.id;
 
 	int rc = sqlite_db_execf(&h->db, e,
 				 "UPDATE \"_synod_capture\" SET purged = %lld "
@@ -77,7 +77,7 @@ static int find_first(struct capture_handle *h, struct err *e)
 	int rc =
 		sqlite_db_numberf(&h->db, &first, e,
 				  "SELECT min(seq) FROM \"_synod_%lld_change\"",
-				  (long long)h->mark.id);
+				  (long long)h->record.id);
 	if (rc == 0 && first > 0)
 		h->purged = first - 1;
 	return rc;

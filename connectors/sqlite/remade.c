@@ -43,7 +43,7 @@ int sqlite_remade_store(struct capture_handle *h, struct err *e)
 		&h->db, e,
 		"INSERT OR REPLACE INTO \"_synod_%lld_table\"(tab, generation) "
 		"VALUES (0, %lld)",
-		(long long)h->mark.id, (long long)h->remade.n);
+		(long long)h->record.id, (long long)h->remade.n);
 	if (rc == 0)
 		h->remade.kept = h->remade.n;
 	return rc;
@@ -69,7 +69,7 @@ int sqlite_remade_look(struct capture_handle *h, const struct captured *t,
 {
 	const struct table_column *c = last_of(table);
 	struct sql s = {0};
-	long long id = (long long)h->mark.id;
+	long long id = (long long)h->record.id;
 	int64_t is_old = 0;
 
 	*is = false;

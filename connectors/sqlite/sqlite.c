@@ -185,14 +185,14 @@ static int forget_checkpoint(struct db *db, const struct connector_target *t,
 static int forget_capture(struct db *db, const struct connector_target *t,
 			  struct err *e)
 {
-	struct bookkeeping_capture mark;
-	int rc = sqlite_bookkeeping_find(db, t, &mark, e);
+	struct bookkeeping_capture record;
+	int rc = sqlite_bookkeeping_find(db, t, &record, e);
 
 	if (rc == ERR_NOTFOUND)
 		return 0;
 	if (rc)
 		return rc;
-	struct triggers g = {.db = db, .target = t, .id = mark.id};
+	struct triggers g = {.db = db, .target = t, .id = record.id};
 	return sqlite_triggers_drop(&g, e);
 }
 
@@ -261,7 +261,7 @@ const struct connector connector_sqlite = {
 	.type = "sqlite",
 	.kind = NATIVE_SQLITE,
 	.traits = {.has_transactions = true,
-		   .keeps_checkpoint = true,
+		   .stores_checkpoint = true,
 		   .tells_cascades = true,
 		   .joins_txns = true,
 		   .is_on_one_host = true},

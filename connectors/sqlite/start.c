@@ -11,7 +11,7 @@ static int time_of(struct capture_handle *h, int64_t seq, int64_t *at,
 	struct sql s = {0};
 
 	sql_add(&s, "SELECT at FROM \"_synod_%lld_change\" WHERE seq = %lld",
-		(long long)h->mark.id, (long long)seq);
+		(long long)h->record.id, (long long)seq);
 	int rc = sqlite_db_number(&h->db, s.text, INT64_MIN, at, e);
 	sql_free(&s);
 	if (rc == 0 && *at == INT64_MIN)
@@ -22,7 +22,7 @@ static int time_of(struct capture_handle *h, int64_t seq, int64_t *at,
 int sqlite_start_behind(struct capture_handle *h, int64_t time,
 			struct position *p, struct err *e)
 {
-	const long long id = (long long)h->mark.id;
+	const long long id = (long long)h->record.id;
 	int64_t seq = 0, at = 0;
 
 	int rc = sqlite_db_numberf(
@@ -35,7 +35,7 @@ int sqlite_start_behind(struct capture_handle *h, int64_t time,
 		rc = time_of(h, seq, &at, e);
 	if (rc)
 		return rc;
-	*p = (struct position){.incarnation = (uint64_t)h->mark.incarnation,
+	*p = (struct position){.incarnation = (uint64_t)h->record.incarnation,
 			       .seq = seq,
 			       .until = seq,
 			       .at = at};
@@ -64,7 +64,7 @@ static int is_purged(struct capture_handle *h, int64_t seq, bool *is,
 	int rc = sqlite_db_numberf(
 		&h->db, &purged, e,
 		"SELECT purged FROM \"_synod_capture\" WHERE id = %lld",
-		(long long)h->mark.id);
+		(long long)h->record.id);
 	if (rc == 0)
 		*is = purged >= seq;
 	return rc;
@@ -76,7 +76,7 @@ int sqlite_start_check(struct capture_handle *h, const struct position *p,
 	bool is_ours = false, is_there = false;
 
 	*is_older = true;
-	if (p->incarnation != (uint64_t)h->mark.incarnation)
+	if (p->incarnation != (uint64_t)h->record.incarnation)
 		return err_set(e, ERR_GAP,
 			       "%s: it was set up anew, or is another file",
 			       h->db.options.path);

@@ -197,7 +197,7 @@ static void fill_findings(struct connection_job *j,
 		to->table = command_text(from->table ? from->table : "");
 		to->text = command_text(from->text);
 		to->repair = command_text(from->repair ? from->repair : "");
-		to->marks = from->marks;
+		to->marks = from->labels;
 		body->findings[body->n_findings++] = to;
 	}
 }

@@ -192,7 +192,7 @@ static void fill_change(const struct define_change *from, char mark[2],
 	out->table = command_text(from->table ? from->table : "");
 	if (!is_shape_told(from))
 		out->shape = command_text(from->shape ? from->shape : "");
-	out->marks = from->marks;
+	out->marks = from->labels;
 	out->likewise = command_text(from->likewise ? from->likewise : "");
 	out->is_repeated = from->is_repeated;
 }

@@ -150,7 +150,7 @@ static void take_findings(struct compile *c, size_t i,
 		change->repair = f->repair;
 		change->table = f->table;
 		change->shape = f->shape;
-		change->marks = f->marks;
+		change->labels = f->labels;
 	}
 }
 

@@ -76,7 +76,7 @@ struct define_change {
 	/* Of a finding: the table, and what all of its kind say, so that they
 	 * can be told as one. NULL: there are no others. */
 	const char *table, *shape;
-	unsigned marks; /* of the repair: enum finding_label */
+	unsigned labels; /* of the repair: enum finding_label */
 	/* The same is said of other sites: which ones, or NULL; of those: it
 	 * was said already. */
 	const char *likewise;

@@ -477,7 +477,7 @@ static int check_tables(struct doing *d, struct err *e)
 		to->text = lend(found.list[i].text);
 		to->repair = lend(found.list[i].repair);
 		to->shape = lend(found.list[i].shape);
-		to->marks = found.list[i].marks;
+		to->marks = found.list[i].labels;
 		to->fact = lend(found.list[i].fact);
 		to->needs_fact = found.list[i].needs_fact;
 		to->lacks = lend(found.list[i].lacks);

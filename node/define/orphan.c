@@ -62,7 +62,7 @@ static bool follow_finding(struct orphans *o,
 {
 	struct reference_fact fact;
 
-	if (f->lacks || (f->marks & FINDING_UNFIT)) {
+	if (f->lacks || (f->labels & FINDING_UNFIT)) {
 		const struct connector_table *t = table_called(k, f->table);
 		return t &&
 		       (f->lacks ? orphan_table(o, t->table->id, f->lacks, k)

@@ -251,7 +251,7 @@ static int rank_of(const struct define_change *c)
 	       (is_failed     ? 0
 		: is_left_out ? 2
 			      : 3) +
-	       (c->table != NULL || c->marks & FINDING_LAST);
+	       (c->table != NULL || c->labels & FINDING_LAST);
 }
 
 void define_order(struct define_plan *p)

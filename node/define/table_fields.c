@@ -379,7 +379,7 @@ static void warn_null(struct table_work *w, const struct table_field *f)
 		change->repair = create_nullable(
 			w->sides[i].connection->connector,
 			w->sides[i].schema.table, f->columns[i], w->c->arena);
-		change->marks = FINDING_CHOICE;
+		change->labels = FINDING_CHOICE;
 	}
 }
 

@@ -32,7 +32,7 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 		return "cannot be written to: it can only stand behind 'from'";
 	/* Our own changes are known by the checkpoint that moves with them, and
 	 * sides that lost track of each other are compared. */
-	if (s->is_two_way && (!t->has_transactions || !t->keeps_checkpoint ||
+	if (s->is_two_way && (!t->has_transactions || !t->stores_checkpoint ||
 			      t->takes_what_comes || !k->read.open))
 		return "cannot be synced both ways: write 'from' and 'to'";
 	if (t->takes_what_comes && define_has_pattern(s))

@@ -201,7 +201,7 @@ static int64_t open_target(struct apply *a)
 	if (a->spec->connector->apply.open(&setup, &h, &applied, &e))
 		return apply_fail(a, &e);
 	/* A new owner has it from the last Checkpoint of the log. */
-	if (!a->spec->connector->traits.keeps_checkpoint)
+	if (!a->spec->connector->traits.stores_checkpoint)
 		applied = a->applied;
 	pthread_mutex_lock(&a->lock);
 	a->handle = h;

@@ -65,7 +65,7 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 		batch.n_restoring_ids = c->n_restoring;
 	}
 	/* Marks are only where every node can read them. */
-	batch.kept = codec_lend(value_buf_view(&c->writer.kept));
+	batch.kept = codec_lend(value_buf_view(&c->writer.omitted));
 	if (c->spec->level >= LEVEL_OMITTED)
 		batch.writers = codec_lend(value_buf_view(&c->writer.writers));
 	for (size_t i = 0; i < c->cargo.n; i++)

@@ -118,7 +118,7 @@ void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
  * to nobody; the row that all shall end with goes to who lacks it behind the
  * pause, by ledger_tidy. */
 void ledger_paused(struct ledger *l, const struct ledger_world *w,
-		   uint32_t table_id, bool is_held);
+		   uint32_t table_id, bool is_paused);
 /* Some of the rows that are due are looked at. */
 void ledger_tidy(struct ledger *l, const struct ledger_world *w);
 /* There may be rows that are due. Only a hint: a node that has just started

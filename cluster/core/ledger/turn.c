@@ -150,7 +150,7 @@ void turn_consume(struct ledger_turn *t, struct row *r, struct bytes key)
 		size_t n = r->n_sides;
 		uint32_t id = r->sides[i].connection_id;
 		row_consume(r, id, seen_of_row(t, id, key));
-		row_consume_part(r, id, turn_seen(t, id));
+		row_consume_partly(r, id, turn_seen(t, id));
 		i += n == r->n_sides; /* else another stands there now */
 	}
 }

@@ -164,7 +164,7 @@ int rig_poll(struct rig *r, size_t bytes_max, int wait_ms, struct err *e)
 	int n = rig_poll_into(r, bytes_max, wait_ms, &w, e);
 	if (n == 0)
 		n = render(r, (struct bytes){w.buf.data, w.buf.len});
-	value_buf_put(&r->kept, w.kept.data, w.kept.len);
+	value_buf_put(&r->kept, w.omitted.data, w.omitted.len);
 	value_buf_put(&r->writers, w.writers.data, w.writers.len);
 	change_writer_free(&w);
 	return n;

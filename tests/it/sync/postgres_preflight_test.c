@@ -391,7 +391,7 @@ static void test_preflight_knows_the_role_of_a_managed_server(void **state)
 	rig_preflight(&rig);
 	f = rig_finding(&rig, "max_slot_wal_keep_size is");
 	assert_non_null(strstr(f->repair, "in the parameter group of the RDS"));
-	assert_true(f->marks & FINDING_BY_HAND);
+	assert_true(f->labels & FINDING_BY_HAND);
 	postgres_rig_super(&rig, "alter system reset max_slot_wal_keep_size");
 	postgres_rig_super(&rig, "select pg_reload_conf()");
 	postgres_rig_super(&rig, "drop role rds_replication");

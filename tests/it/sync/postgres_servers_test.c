@@ -160,7 +160,7 @@ static void test_a_slot_of_another_cluster_is_named(void **state)
 	const struct connector_finding *f =
 		find("slot synod_0badc0de_crm of another cluster");
 	assert_false(f->is_fatal);
-	assert_true(f->marks & FINDING_CHOICE);
+	assert_true(f->labels & FINDING_CHOICE);
 	postgres_rig_super(rig, f->repair);
 
 	assert_null(said("of another cluster"));

@@ -115,8 +115,8 @@ static bool read_commit(struct capture_handle *h, struct change_writer *w)
 	if (c->echo_task && !sim->off.echo) {
 		change_echo(w, c->echo_task, c->echo_index);
 		if (!sim->off.mark)
-			omitted_list_add(&w->kept, c->echo_task, c->echo_index,
-					 c->mark);
+			omitted_list_add(&w->omitted, c->echo_task,
+					 c->echo_index, c->mark);
 		h->seq++;
 		return false;
 	}

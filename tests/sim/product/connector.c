@@ -40,7 +40,7 @@ void link_add(struct change_writer *w, const struct op *op, enum change_op as)
 
 const struct connector connector_sim = {
 	.type = "sim",
-	.traits = {.has_transactions = true, .keeps_checkpoint = true},
+	.traits = {.has_transactions = true, .stores_checkpoint = true},
 	.capture.open = sim_capture_open,
 	.capture.start = sim_capture_start,
 	.capture.poll = sim_capture_poll,

@@ -122,7 +122,7 @@ static void test_marks_come_with_the_echo(void **state)
 	assert_int_equal(write_both(&p, &(struct apply_group){0}, &rejects), 0);
 	assert_string_equal(fixture_poll(&p.f, p.capture, 1000),
 			    "@69:1 @69:2 @69:3");
-	const struct value_buf *kept = &p.f.writer.kept;
+	const struct value_buf *kept = &p.f.writer.omitted;
 	struct bytes rows = omitted_list_rows(
 		(struct bytes){kept->data, kept->len}, FIXTURE_APPLY, 2);
 	assert_true(omitted_next(&rows, &table_id, &key));

@@ -77,7 +77,7 @@ static void test_entries_of_an_older_level_are_decided_as_ever(void **state)
 {
 	struct rig *r = *state;
 
-	r->level = LEVEL_PARTS - 1;
+	r->level = LEVEL_SHARES - 1;
 	change_note(r, 200);
 	change_and_delete(r, 300);
 	assert_int_equal(sent(r, r->index, WEST), 11);

@@ -382,7 +382,7 @@ static int fake_apply_open(const struct apply_setup *setup,
 	{                                                                     \
 		.type = (of), .options = (list),                              \
 		.traits = {.has_transactions = true,                          \
-			   .keeps_checkpoint = true,                          \
+			   .stores_checkpoint = true,                         \
 			   __VA_ARGS__},                                      \
 		.capture = {.open = fake_capture_open,                        \
 			    .leave_gap = fake_leave_gap},                     \

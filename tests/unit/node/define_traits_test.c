@@ -124,9 +124,9 @@ static void test_kind_without_apply_is_no_target(void **state)
 static void test_two_ways_need_a_checkpoint_and_a_comparison(void **state)
 {
 	expect("other", BOTH, "");
-	other.traits.keeps_checkpoint = false;
+	other.traits.stores_checkpoint = false;
 	expect("other", BOTH, "cannot be synced both ways");
-	other.traits.keeps_checkpoint = true;
+	other.traits.stores_checkpoint = true;
 	other.read = (struct connector_read){0};
 	expect("other", BOTH, "cannot be synced both ways");
 	expect("other", TO, "");

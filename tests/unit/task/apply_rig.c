@@ -261,7 +261,7 @@ void rig_latch(struct rig *r)
 
 static const struct connector rig_connector = {
 	.type = "rig",
-	.traits = {.has_transactions = true, .keeps_checkpoint = true},
+	.traits = {.has_transactions = true, .stores_checkpoint = true},
 	.apply.has_marks = rig_has_marks,
 	.apply.open = rig_apply_open,
 	.apply.write = rig_apply_write,

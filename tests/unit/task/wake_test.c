@@ -139,7 +139,7 @@ static void fake_apply_close(struct apply_handle *h)
 
 static const struct connector fake = {
 	.type = "fake",
-	.traits = {.has_transactions = true, .keeps_checkpoint = true},
+	.traits = {.has_transactions = true, .stores_checkpoint = true},
 	.capture.open = fake_capture_open,
 	.capture.start = fake_capture_start,
 	.capture.poll = fake_capture_poll,

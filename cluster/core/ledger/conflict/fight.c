@@ -84,12 +84,12 @@ static void set_credit(struct credits *m, uint32_t field,
 }
 
 /* The claim takes the place of all parts. */
-static void drop_parts(struct credits *m)
+static void drop_shares(struct credits *m)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < m->n; i++)
-		if (m->list[i].field != CREDIT_PART)
+		if (m->list[i].field != CREDIT_SHARE)
 			m->list[n++] = m->list[i];
 	m->n = n;
 }
@@ -108,7 +108,7 @@ static struct bytes credit_claim(struct ledger_turn *t, const struct row *r,
 	struct value_reader a = value_reader(was.values);
 	struct value_reader b = value_reader(now.values);
 	credits_read(t, r, n, &m);
-	drop_parts(&m);
+	drop_shares(&m);
 	for (uint32_t i = 0; i < n; i++) {
 		const uint8_t *a_at = a.at, *b_at = b.at;
 		struct value x, y;
@@ -177,11 +177,11 @@ static struct bytes credit_both(struct ledger_turn *t, const struct row *r,
 		if (choice->from != LEDGER_A)
 			set_credit(&m, choice->field, c, false);
 	}
-	if (t->w->level >= LEVEL_PARTS) {
-		if (!find_credit(&m, CREDIT_PART))
-			credits_set(&m, &(struct credit){CREDIT_PART, r->maker,
+	if (t->w->level >= LEVEL_SHARES) {
+		if (!find_credit(&m, CREDIT_SHARE))
+			credits_set(&m, &(struct credit){CREDIT_SHARE, r->maker,
 							 r->stamp_us});
-		credits_set(&m, &(struct credit){CREDIT_PART, c->maker,
+		credits_set(&m, &(struct credit){CREDIT_SHARE, c->maker,
 						 c->stamp_us});
 	}
 	return credits_write(t, &m);
@@ -254,12 +254,12 @@ static struct credit rival_of(const struct ledger_turn *t, const struct row *r,
 			      const struct credits *m,
 			      const struct ledger_claim *c)
 {
-	struct credit head = {CREDIT_PART, r->maker, r->stamp_us};
+	struct credit head = {CREDIT_SHARE, r->maker, r->stamp_us};
 	const struct credit *rival = NULL;
 
 	for (size_t i = 0; i < m->n; i++) {
 		const struct credit *part = &m->list[i];
-		if (part->field != CREDIT_PART ||
+		if (part->field != CREDIT_SHARE ||
 		    part->connection_id == c->maker)
 			continue;
 		if (!rival || is_stronger(t, part, rival))
@@ -350,7 +350,7 @@ static void decide_fight(struct ledger_turn *t, struct row *r,
 	struct credits credits;
 
 	credits_read(t, r, 0, &credits);
-	if (t->w->level >= LEVEL_PARTS) {
+	if (t->w->level >= LEVEL_SHARES) {
 		struct credit rival = rival_of(t, r, &credits, c);
 		in.a.connection_id = rival.connection_id;
 		in.a.stamp_us = rival.stamp_us;

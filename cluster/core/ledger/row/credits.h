@@ -12,7 +12,7 @@
 #include "cluster/core/ledger/internal.h"
 
 /* Of a row that is made of both: when the connection last changed it. */
-#define CREDIT_PART UINT32_MAX
+#define CREDIT_SHARE UINT32_MAX
 /* In place of the stamp the digest of a version that is another row than the
  * head (conflict/stranger.c): one that lost, and that its maker alone has; one
  * that was the head, and that anybody may have. */

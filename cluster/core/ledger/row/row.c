@@ -138,7 +138,7 @@ static void read_side(struct value_reader *in, struct row_side *s)
 	s->gap_from = value_read_varint(in);
 	s->gap_to = value_read_varint(in);
 	s->read_upto = value_read_varint(in);
-	s->part_at = value_read_varint(in);
+	s->partly_at = value_read_varint(in);
 	s->n = (uint32_t)value_read_varint(in);
 	CHECK(s->n <= LIMIT_ROW_DELIVERIES);
 	for (uint32_t i = 0; i < s->n; i++) {
@@ -274,7 +274,7 @@ static void write_side(struct value_buf *buf, const struct row_side *s)
 	value_buf_varint(buf, s->gap_from);
 	value_buf_varint(buf, s->gap_to);
 	value_buf_varint(buf, s->read_upto);
-	value_buf_varint(buf, s->part_at);
+	value_buf_varint(buf, s->partly_at);
 	value_buf_varint(buf, s->n);
 	for (uint32_t i = 0; i < s->n; i++) {
 		const struct row_step *step = &s->list[i];

@@ -53,7 +53,7 @@ struct row_side {
 	uint32_t n;                /* under way */
 	uint64_t gap_from, gap_to; /* some are missing in between; or 0 */
 	uint64_t read_upto; /* up to there READs: they write over nothing */
-	uint64_t part_at;   /* the entry of which it takes only a part */
+	uint64_t partly_at; /* the entry of which it takes only a part */
 	struct row_step list[LIMIT_ROW_DELIVERIES];
 };
 
@@ -181,6 +181,6 @@ bool row_is_doubted(const struct row *r, uint32_t connection_id);
 /* The head goes to nobody: what its entry delivers is older. */
 void row_withhold(struct row *r);
 /* It is seen at this entry, whatever of the row is parked. */
-void row_consume_part(struct row *r, uint32_t connection_id, uint64_t seen);
+void row_consume_partly(struct row *r, uint32_t connection_id, uint64_t seen);
 
 #endif

@@ -54,17 +54,17 @@ static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
 {
 	connection_set bit = catalog_bit(s->connection_id);
 	uint64_t last = s->list[n - 1].index;
-	bool is_head = last != s->part_at && last >= r->index;
+	bool is_head = last != s->partly_at && last >= r->index;
 
 	/* A row that is there stays as it is under a READ. */
-	if (!is_head && last != s->part_at && last <= s->read_upto &&
+	if (!is_head && last != s->partly_at && last <= s->read_upto &&
 	    !image_is_delete(r->image))
 		return;
 	bool is_spared = (r->has & bit) && last < r->index &&
-			 last != s->part_at && s->list[n - 1].is_delete;
+			 last != s->partly_at && s->list[n - 1].is_delete;
 	row_note(r, is_spared ? ROW_SPARED : ROW_UNSPARED, bit);
 	row_note(r, is_head ? ROW_GOT : ROW_LACKS, bit);
-	if (is_head || last == s->part_at)
+	if (is_head || last == s->partly_at)
 		row_remember(r, &(struct row_old){.mask = bit});
 	else
 		row_recall(r, bit, last);
@@ -78,8 +78,8 @@ bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen)
 
 	if (n > 0) {
 		take_applied(r, s, n);
-		if (s->part_at <= s->list[n - 1].index)
-			s->part_at = 0;
+		if (s->partly_at <= s->list[n - 1].index)
+			s->partly_at = 0;
 		memmove(s->list, s->list + n, (s->n - n) * sizeof(s->list[0]));
 		s->n -= n;
 	}
@@ -100,8 +100,8 @@ uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto)
 	uint64_t last = s->list[n - 1].index;
 	memmove(s->list, s->list + n, (s->n - n) * sizeof(s->list[0]));
 	s->n -= n;
-	if (s->part_at <= upto)
-		s->part_at = 0;
+	if (s->partly_at <= upto)
+		s->partly_at = 0;
 	if (upto >= s->gap_to)
 		s->gap_from = s->gap_to = 0;
 	else if (s->gap_from && upto > s->gap_from)
@@ -157,7 +157,7 @@ static struct row_side *open_side(struct row *r, uint32_t connection_id)
 	s->n = 0;
 	s->gap_from = s->gap_to = 0;
 	s->read_upto = 0;
-	s->part_at = 0;
+	s->partly_at = 0;
 	return s;
 }
 
@@ -206,7 +206,8 @@ void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index)
 	struct row_side *s = side_of_row(r, connection_id);
 	uint32_t i = s ? row_step_from(s, index) : 0;
 
-	if (!s || i == s->n || s->list[i].index != index || s->part_at == index)
+	if (!s || i == s->n || s->list[i].index != index ||
+	    s->partly_at == index)
 		return;
 	memmove(s->list + i, s->list + i + 1,
 		(s->n - i - 1) * sizeof(s->list[0]));
@@ -223,7 +224,7 @@ void row_doubt(struct row *r, uint32_t connection_id, uint64_t index,
 		const struct row_step *step = &s->list[i];
 		if (step->index == index && step->is_double &&
 		    step->ordinal < ordinal)
-			s->part_at = index;
+			s->partly_at = index;
 	}
 }
 
@@ -232,14 +233,14 @@ void row_doubt_last(struct row *r, uint32_t connection_id)
 	struct row_side *s = side_of_row(r, connection_id);
 
 	if (s)
-		s->part_at = s->list[s->n - 1].index;
+		s->partly_at = s->list[s->n - 1].index;
 }
 
 bool row_is_doubted(const struct row *r, uint32_t connection_id)
 {
 	const struct row_side *s = side_of_row(r, connection_id);
 
-	return s && s->part_at == s->list[s->n - 1].index;
+	return s && s->partly_at == s->list[s->n - 1].index;
 }
 
 void row_withhold(struct row *r)
@@ -247,17 +248,17 @@ void row_withhold(struct row *r)
 	for (size_t i = 0; i < r->n_sides; i++) {
 		struct row_side *s = &r->sides[i];
 		if (s->list[s->n - 1].index == r->index)
-			s->part_at = r->index;
+			s->partly_at = r->index;
 	}
 }
 
-void row_consume_part(struct row *r, uint32_t connection_id, uint64_t seen)
+void row_consume_partly(struct row *r, uint32_t connection_id, uint64_t seen)
 {
 	struct row_side *s = side_of_row(r, connection_id);
 
-	if (!s || s->part_at == 0 || seen < s->part_at)
+	if (!s || s->partly_at == 0 || seen < s->partly_at)
 		return;
-	s->part_at = 0;
+	s->partly_at = 0;
 	/* Something was written there, whatever became of a delete before. */
 	row_note(r, ROW_LACKS, catalog_bit(connection_id));
 	row_note(r, ROW_UNSPARED, catalog_bit(connection_id));
