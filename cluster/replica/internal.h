@@ -19,9 +19,9 @@
  *   conf.c       the payload of a configuration entry
  *
  * One turn works off what waits, event by event. libraft sees one event at a
- * time; after each one after_event() runs the callbacks that it left, hears
- * what changed and hands on what was committed. Nothing leaves the node (frame
- * or disk write) before the hard state of the event is durable. */
+ * time; after each one replica_after_event() runs the callbacks that it left,
+ * hears what changed and hands on what was committed. Nothing leaves the node
+ * (frame or disk write) before the hard state of the event is durable. */
 #ifndef CLUSTER_REPLICA_INTERNAL_H
 #define CLUSTER_REPLICA_INTERNAL_H
 

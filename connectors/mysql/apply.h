@@ -1,4 +1,4 @@
-/* Apply: what the handle of connector.h holds, shared by its files.
+/* Apply: what the handle of seam/apply.h holds, shared by its files.
  *
  *   apply.c         open (the fence), close, and how a group is written
  *   apply_sql.c     the statements
@@ -11,7 +11,7 @@
  *   apply_told.c    what others committed there: does the log have it?
  *   apply_numbers.c AUTO_INCREMENT keeps to numbers of this side
  *
- * One thread, save apply_interrupt. */
+ * One thread, save my_apply_interrupt. */
 #ifndef CONNECTORS_MYSQL_APPLY_H
 #define CONNECTORS_MYSQL_APPLY_H
 
@@ -122,7 +122,7 @@ struct my_apply_failure {
 	struct err why;
 };
 
-/* One call of apply_write. */
+/* One call of apply.write. */
 struct my_apply_writing {
 	struct apply_handle *h;
 	const struct apply_group *g;
@@ -258,10 +258,11 @@ void my_apply_told_free(struct my_apply_told *t);
  * Before the rows of a call are written. */
 int my_apply_numbers_pass(struct apply_handle *h, const struct apply_group *g,
 			  struct err *e);
-/* As connector.h says. */
+/* As seam/apply.h says. */
 int my_apply_numbers(struct apply_handle *h, struct err *e);
 
-/* -- look.c: as connector.h says ------------------------------------------- */
+/* -- look.c: as seam/apply.h says -------------------------------------------
+ */
 int my_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e);
 int my_apply_find(struct apply_handle *h, const struct apply_row *row,
 		  uint64_t *digest, struct err *e);
@@ -296,7 +297,7 @@ int my_apply_there(struct apply_handle *h, const struct apply_row *row,
 int my_apply_yield(struct my_apply_writing *w, size_t i, struct err *e);
 
 /* -- apply_refs.c -----------------------------------------------------------
- * As connector.h says. */
+ * As seam/apply.h says. */
 int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		   size_t n, struct refs *r, struct err *e);
 int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,

@@ -1,4 +1,4 @@
-/* Capture: what the handle of connector.h holds, shared by its files.
+/* Capture: what the handle of seam/capture.h holds, shared by its files.
  *
  *   capture.c        open, confirm, figures, close
  *   capture_start.c  the tables, and how it begins
@@ -14,7 +14,7 @@
  *   capture_poll.c   the loop over stream, load and clock
  *   capture_heal.c   behind a gap: go on from now, look rows up
  *
- * One thread, save capture_interrupt. */
+ * One thread, save my_capture_interrupt. */
 #ifndef CONNECTORS_MYSQL_CAPTURE_H
 #define CONNECTORS_MYSQL_CAPTURE_H
 

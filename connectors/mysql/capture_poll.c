@@ -9,7 +9,7 @@ enum {
 	 * written anything at all since the last one. */
 	CAPTURE_IDLE_MS = 5000,
 	/* So soon, where an apply task of ours wrote there within the last
-	 * second: it waits for it (apply_is_told). */
+	 * second: it waits for it (my_apply_is_told). */
 	CAPTURE_WAITED_MS = 3,
 	CAPTURE_WAITER_MS = 1000,
 	/* While a chunk waits for the stream: how often we look. */

@@ -1,5 +1,5 @@
 /* Reader: a table as it stands, in the order of its key, for a comparison. See
- * connector.h; one thread, save my_reader_interrupt. */
+ * seam/read.h; one thread, save my_reader_interrupt. */
 #ifndef CONNECTORS_MYSQL_READER_H
 #define CONNECTORS_MYSQL_READER_H
 

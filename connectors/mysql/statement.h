@@ -48,7 +48,8 @@ struct statement {
 	bool is_ignoring;
 	/* It ends with MY_STATEMENT_WIDENS: one of ours. */
 	bool is_widening;
-	struct bytes names; /* what is behind the words, see next_name */
+	struct bytes names; /* what is behind the words, see
+			       my_statement_next_name */
 };
 /* Behind an ALTER of ours that makes a column wider: all values stay. */
 #define MY_STATEMENT_WIDENS " /* synod: wider */"

@@ -95,7 +95,7 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 		t->columns[j] =
 			pg_schema_find(&t->schema, t->table->side->columns[j]);
 		bool is_retired = t->table->table->fields[j]->is_retired;
-		CHECK(t->columns[j] || is_retired); /* schema_match */
+		CHECK(t->columns[j] || is_retired); /* pg_schema_match */
 		if (!is_retired)
 			error = pg_apply_limit(t, j, e);
 	}

@@ -1,4 +1,4 @@
-/* Apply: what the handle of connector.h holds, shared by its files.
+/* Apply: what the handle of seam/apply.h holds, shared by its files.
  *
  *   apply.c         open and close
  *   checkpoint.c    the fence, and where the checkpoint moves
@@ -19,7 +19,7 @@
  *   apply_yield.c   rows that exchange unique values
  *   apply_newer.c   which rows somebody has just changed
  *
- * One thread, save apply_interrupt. */
+ * One thread, save pg_apply_interrupt. */
 #ifndef CONNECTORS_POSTGRES_APPLY_H
 #define CONNECTORS_POSTGRES_APPLY_H
 
@@ -367,7 +367,7 @@ struct span_source;
 void pg_apply_close_source(struct apply_handle *h); /* if there is one */
 
 /* -- apply_refs.c ----------------------------------------------------------
- * As connector.h says; outside of a pipeline. */
+ * As seam/apply.h says; outside of a pipeline. */
 int pg_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		   size_t n, struct refs *r, struct err *e);
 int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,

@@ -1,4 +1,4 @@
-/* Capture: what the handle of connector.h holds, shared by its files.
+/* Capture: what the handle of seam/capture.h holds, shared by its files.
  *
  *   capture.c        open, confirm, figures, close
  *   capture_start.c  where to begin, and may we
@@ -9,7 +9,7 @@
  *   capture_spans.c  a load whose rows targets read from the source
  *   capture_poll.c   the loop over stream, load and clock
  *
- * One thread, save capture_interrupt. */
+ * One thread, save pg_capture_interrupt. */
 #ifndef CONNECTORS_POSTGRES_CAPTURE_H
 #define CONNECTORS_POSTGRES_CAPTURE_H
 
@@ -77,7 +77,7 @@ struct capture_handle {
 	struct capture_txn txn;
 	struct moved moved;
 	struct value_buf mark; /* of the echo at hand: proto/omitted.h */
-	/* Ids of transactions since the last position, for apply_learn. */
+	/* Ids of transactions since the last position, for pg_apply_learn. */
 	struct value_buf writers;
 	bool has_two_way; /* somebody listens */
 	struct capture_figures figures;

@@ -20,7 +20,7 @@ extern const struct connector_option pg_options_list[];
 struct options {
 	char host[OPTIONS_TEXT_MAX], port[8];
 	char database[OPTIONS_NAME_MAX], user[OPTIONS_NAME_MAX];
-	char *password; /* or NULL; wiped by options_clear */
+	char *password; /* or NULL; wiped by pg_options_clear */
 	char sslmode[16], ca[OPTIONS_TEXT_MAX];
 	char slot[OPTIONS_NAME_MAX], publication[OPTIONS_NAME_MAX];
 	bool is_own_publication; /* named by us: we may change it */

@@ -1,5 +1,5 @@
 /* Reader: a table as it stands, in the order of its key, over a session of its
- * own. As connector.h says. */
+ * own. As seam/read.h says. */
 #ifndef CONNECTORS_POSTGRES_READER_H
 #define CONNECTORS_POSTGRES_READER_H
 

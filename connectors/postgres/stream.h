@@ -45,7 +45,7 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e);
 /* The next call gives the same frame again. */
 void pg_stream_unread(struct stream *s);
-/* Wait until there is something to read; as session_wait. */
+/* Wait until there is something to read; as pg_session_wait. */
 int pg_stream_wait(struct stream *s, int64_t wait_ms, struct err *e);
 /* The server may forget what ends at or before lsn. Told soon. */
 void pg_stream_confirm(struct stream *s, uint64_t lsn);

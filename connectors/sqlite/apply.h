@@ -145,7 +145,7 @@ int sqlite_heir_bound(struct apply_handle *h, struct applied *t,
 /* -- orphans.c ------------------------------------------------------------- */
 /* Foreign keys of the tables, and what is unique, into h->refs. */
 int sqlite_orphans_read(struct apply_handle *h, struct err *e);
-/* As connector.h says. */
+/* As seam/apply.h says. */
 int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		       size_t n, struct refs *r, struct err *e);
 int sqlite_apply_referrers(struct apply_handle *h,

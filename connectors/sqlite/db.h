@@ -1,12 +1,12 @@
 /* One connection to a SQLite file, with our deadlines and our errors.
  *
  * Waits for another process's write at most as long as the options say, in
- * small steps, so that db_interrupt ends them soon. An interrupt counts for the
- * call under way, or else for the next one, and is used up by the ERR_CLOSED
- * that it causes. Short work is finished all the same: a task that is woken
- * often still gets on.
+ * small steps, so that sqlite_db_interrupt ends them soon. An interrupt counts
+ * for the call under way, or else for the next one, and is used up by the
+ * ERR_CLOSED that it causes. Short work is finished all the same: a task that
+ * is woken often still gets on.
  *
- * Owned by one thread; only db_interrupt may be called by others. */
+ * Owned by one thread; only sqlite_db_interrupt may be called by others. */
 #ifndef CONNECTORS_SQLITE_DB_H
 #define CONNECTORS_SQLITE_DB_H
 

@@ -22,7 +22,7 @@ int sqlite_numbers_look(struct db *db, const struct numbers *n,
 /* Before the rows of this call are written, in their transaction. */
 int sqlite_numbers_pass(struct apply_handle *h, const struct apply_group *g,
 			struct err *e);
-/* As connector.h says. */
+/* As seam/apply.h says. */
 int sqlite_apply_numbers(struct apply_handle *h, struct err *e);
 
 #endif

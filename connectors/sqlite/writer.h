@@ -11,7 +11,8 @@
  * it; outside, it may only call sqlite_db_sync and sqlite_db_check, and read
  * the options.
  *
- * A seat is owned by one thread; only writer_interrupt may be called by others.
+ * A seat is owned by one thread; only sqlite_writer_interrupt may be called by
+ * others.
  */
 #ifndef CONNECTORS_SQLITE_WRITER_H
 #define CONNECTORS_SQLITE_WRITER_H

@@ -11,7 +11,7 @@
  * that is paused needs no name. */
 int healing_begin(struct position_table *t, const struct capture_setup *setup,
 		  enum position_heal how, const char *name, struct err *e);
-/* As capture_healing of connector.h, but for is_numbered. */
+/* As capture_healing of seam/capture.h, but for is_numbered. */
 size_t healing_list(const struct position_tables *p,
 		    const struct capture_setup *setup,
 		    struct capture_healing *out, size_t max);

@@ -83,7 +83,7 @@ void position_reach(struct position_table *t, struct bytes key);
 void position_renew(struct position_table *t);
 /* Are its rows compared with the other sides, now or behind its load? */
 bool position_heals(const struct position_table *t);
-/* As capture_owes and capture_has_loaded of connector.h; t may be NULL. */
+/* As owes and has_loaded of seam/capture.h; t may be NULL. */
 bool position_owes(const struct position_table *t, uint32_t load);
 bool position_has_loaded(const struct position_table *t);
 

@@ -92,7 +92,7 @@ void slices_close(struct slices *p);
 /* Rows as the connector takes them, until the next call. */
 const struct apply_row *slices_rows(struct apply *a,
 				    const struct apply_row *rows, size_t n);
-/* The connector's apply_write, of rows and rejects as the task has them. */
+/* The connector's apply.write, of rows and rejects as the task has them. */
 int slices_write(struct apply *a, const struct apply_group *g,
 		 struct apply_rejects *rejects, struct err *e);
 

@@ -34,7 +34,7 @@ struct tail_answer {
 	struct change_writer *changes; /* likewise; empty before */
 	uint64_t *n_changes;           /* that the source lacks */
 };
-/* As capture_leave_tail. */
+/* As capture.leave_tail. */
 int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	      struct err *e);
 

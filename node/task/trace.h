@@ -38,7 +38,7 @@ struct trace {
 	int64_t counted_us;
 };
 
-/* The table, as the connector's apply_find and apply_count ask it. */
+/* The table, as the connector's apply.find and apply.count ask it. */
 struct trace_table {
 	void *ctx;
 	int (*find)(void *ctx, struct bytes key, uint64_t *digest);
