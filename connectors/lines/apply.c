@@ -100,15 +100,7 @@ static bool is_held_up(const struct apply_group *g, size_t at,
 	return false;
 }
 
-static void reject_line(struct apply_rejects *rejects, size_t at)
-{
-	rejects->list = mem_grow(rejects->list,
-				 (rejects->n + 1) * sizeof *rejects->list);
-	rejects->list[rejects->n++] =
-		(struct apply_reject){.row = at,
-				      .code = ERR_DATA,
-				      .text = "a value is too long for a line"};
-}
+#define TOO_LONG "a value is too long for a line"
 
 int lines_apply_write(struct apply_handle *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e)
@@ -131,7 +123,10 @@ int lines_apply_write(struct apply_handle *h, const struct apply_group *g,
 		if (g->is_written[i])
 			print_row(out, &g->rows[i]);
 		else
-			reject_line(rejects, i);
+			apply_rejects_add(rejects, &(struct apply_reject){
+							   .row = i,
+							   .code = ERR_DATA,
+							   .text = TOO_LONG});
 	}
 	CHECK(fclose(out) == 0);
 	/* The log will say that they are there: they have to stay. */
