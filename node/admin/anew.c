@@ -89,11 +89,12 @@ static void compare_images(struct bytes was, struct bytes now,
 }
 
 /* -- the verdict ----------------------------------------------------------- */
-/* Rules judge versions of one row that were made. */
+/* Rules judge versions of one row that were made, and had not seen each other.
+ */
 static bool is_made(const struct ledger_conflict *c)
 {
 	return c->kind != CONFLICT_INITIAL && c->kind != CONFLICT_GAP &&
-	       c->kind != CONFLICT_UNIQUE;
+	       c->kind != CONFLICT_UNIQUE && c->kind != CONFLICT_AUTHORITY;
 }
 
 /* Somebody had to decide it: only what is open can be resolved. */

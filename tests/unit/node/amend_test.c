@@ -194,6 +194,9 @@ static void test_other_rules_come_out_otherwise(void **state)
 	r.c.kind = CONFLICT_INITIAL;
 	anew_decide(r.catalog, &r.c, &r.arena, &v);
 	assert_true(v.is_passed_over);
+	r.c.kind = CONFLICT_AUTHORITY;
+	anew_decide(r.catalog, &r.c, &r.arena, &v);
+	assert_true(v.is_passed_over);
 	rig_close(&r);
 }
 
