@@ -249,6 +249,8 @@ void my_apply_interrupt(struct apply_handle *h)
 /* Into the packet: it goes with the first rows. */
 static void begin_call(struct apply_handle *h, const struct apply_group *g)
 {
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		h->targets[i].is_bound_fresh = false;
 	sql_clear(&h->packet);
 	h->n_sent = 0;
 	if (!g->has_begun) {

@@ -57,7 +57,9 @@ struct my_apply_target {
 	bool is_lossy;      /* some field may be rounded */
 	bool reads_doubles; /* in JSON, as they are written: no json_spell.h */
 	struct my_apply_heirs heirs;
-	const char *bound; /* my_apply_is_bound; NULL: not read yet */
+	const char *bound;   /* my_apply_is_bound; NULL: not read yet */
+	bool is_bound_fresh; /* in this call: a migration may add a foreign key
+			      */
 	const char *
 		*spares;    /* one a field, apply_yield.c; NULL: not read yet */
 	bool gives_numbers; /* to keys, by AUTO_INCREMENT */

@@ -302,7 +302,9 @@ static int read_bound(struct apply_handle *h, struct my_apply_target *t,
 		sql_add(&sql, ")");
 	}
 	if (!error) {
-		t->bound = arena_strdup(&h->schema_arena, sql.text);
+		if (!t->bound || strcmp(t->bound, sql.text) != 0)
+			t->bound = arena_strdup(&h->schema_arena, sql.text);
+		t->is_bound_fresh = true;
 		mysql_free_result(rows);
 	}
 	sql_free(&sql);
@@ -350,7 +352,7 @@ int my_apply_is_bound(struct my_apply_writing *w, struct my_apply_target *t,
 		if (my_apply_sql_key(t, c->key, &keys, e))
 			sql_cut(&keys, len);
 	}
-	if (keys.len && !t->bound)
+	if (keys.len && !t->is_bound_fresh)
 		rc = read_bound(w->h, t, e);
 	if (keys.len && rc == 0 && t->bound[0])
 		rc = ask_bound(&(struct heir){.w = w, .t = t, .row = first},

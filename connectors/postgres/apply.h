@@ -101,6 +101,7 @@ struct apply_target {
 	bool tells_writers;
 	/* One a field, for the unique ones; NULL: not read yet. */
 	const char **spares;
+	uint64_t bound_call; /* in which heirs.bound was read last */
 };
 
 static inline bool pg_apply_may_be_bound(const struct apply_target *t,

@@ -333,6 +333,32 @@ static int find_place(struct apply_handle *h, const struct apply_group *g,
 	return error ? error : pg_apply_limit_statements(h, e);
 }
 
+/* A migration may have made a foreign key since the last removal. */
+static int read_bounds(struct apply_handle *h, const struct apply_group *g,
+		       struct err *e)
+{
+	for (size_t i = 0; i < g->n; i++) {
+		if (!change_is_removal(&g->rows[i].change))
+			continue;
+		struct apply_target *t;
+		int rc = pg_apply_target_of(h, &g->rows[i], &t, e);
+
+		if (rc)
+			return rc;
+		if (t->bound_call == h->n_calls)
+			continue;
+		const struct heir_place place = {&t->schema, t->table,
+						 &h->schema_arena};
+		rc = pg_heir_read_bound(&h->session, &place, &t->heirs, e);
+		if (rc < 0)
+			return rc;
+		if (rc)
+			pg_apply_forget_statements(h);
+		t->bound_call = h->n_calls;
+	}
+	return 0;
+}
+
 int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 		   struct apply_rejects *rejects, struct err *e)
 {
@@ -341,13 +367,15 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 	*rejects = (struct apply_rejects){0};
 	if (!pg_session_is_open(&h->session))
 		return err_set(e, ERR_NETWORK, "the connection is broken");
+	h->n_calls++;
 	int error = find_place(h, g, e);
+	if (!error)
+		error = read_bounds(h, g, e);
 	if (error) {
 		pg_session_close(&h->session);
 		return error;
 	}
 	arena_clear(&h->arena);
-	h->n_calls++;
 	h->session.silent_ms = apply_group_silent_ms(g);
 	error = pg_apply_halves(h, g, e);
 	if (error == 0)

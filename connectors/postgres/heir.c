@@ -145,15 +145,24 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 	}
 	PQclear(r);
 	out->list = list;
-	if (!t->has_delete_action || !p->planned->side->n_holds)
-		return 0;
-	error = pg_session_look(s, bound_sql, t->oid, &r, e);
+	return 0;
+}
+
+int pg_heir_read_bound(struct session *s, const struct heir_place *p,
+		       struct heir_table *out, struct err *e)
+{
+	PGresult *r;
+	int error = pg_session_look(s, bound_sql, p->schema->oid, &r, e);
+
 	if (error)
 		return error;
-	if (!PQgetisnull(r, 0, 0))
-		out->bound = arena_strdup(arena, PQgetvalue(r, 0, 0));
+	const char *now = PQgetvalue(r, 0, 0); /* "" of NULL */
+	const bool is_another = strcmp(now, out->bound ? out->bound : "") != 0;
+
+	if (is_another)
+		out->bound = now[0] ? arena_strdup(p->arena, now) : NULL;
 	PQclear(r);
-	return 0;
+	return is_another;
 }
 
 /* -- the statement --------------------------------------------------------- */

@@ -41,6 +41,9 @@ struct heir_place {
 };
 int pg_heir_read(struct session *s, const struct heir_place *p,
 		 struct heir_table *out, struct err *e);
+/* Reads `bound` anew. 1: it has become another one. */
+int pg_heir_read_bound(struct session *s, const struct heir_place *p,
+		       struct heir_table *out, struct err *e);
 
 /* Parameters: the new key, then the old one. A row of the new key takes over
  * what refers to the old one, and that goes. Else, is_rename: the row gets the

@@ -1,11 +1,7 @@
 /* A row that only leaves a site takes nothing along there, and changes nothing,
  * whatever the foreign keys say: it waits until what refers to it has gone. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -81,6 +77,17 @@ static void leave(enum side_kind kind)
 	wait_rows(&rig.a, "line WHERE till = 2", 39);
 	wait_rows(&rig.b, "sale", 0);
 	wait_rows(&rig.b, "client", 2);
+	acts_wait_letters(&rig.stage, 0);
+
+	/* So it is with a table that the site has made meanwhile. */
+	link_once(&rig.b, "CREATE TABLE note (id bigint PRIMARY KEY, client "
+			  "bigint, FOREIGN KEY (client) REFERENCES client (id) "
+			  "ON DELETE CASCADE); INSERT INTO note VALUES (1, 2)");
+	link_once(&rig.a, "UPDATE client SET till = 2 WHERE id = 2");
+	acts_wait_letters(&rig.stage, 1);
+	wait_rows(&rig.b, "note", 1);
+	link_once(&rig.b, "DELETE FROM note");
+	wait_rows(&rig.b, "client", 1);
 	acts_wait_letters(&rig.stage, 0);
 	rig_check(&rig);
 	rig_close(&rig);
