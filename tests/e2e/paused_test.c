@@ -3,6 +3,7 @@
  * comes back. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -194,6 +195,10 @@ static void test_postgres_and_rights(void **state)
 		"work_all()");
 	link_once(&r.a, "INSERT INTO item (id,uid,n) VALUES (500,'a',0)");
 	await_denied(&r, "repair it; behind that: synodctl sync resume pair");
+	struct acts_said said =
+		acts_synodctl(&r.stage, SYNODCTL_PATH, "sync resume pair 2>&1");
+	assert_non_null(strstr(said.text, "resume it with --table"));
+	free(said.text);
 	check_calm(&r, 1);
 	link_once(&r.b, "DELETE FROM item WHERE id = 1");
 	rig_run_as_admin(&r, 1, "grant select, delete on queue to synod");
