@@ -295,6 +295,7 @@ struct replica {
 	uint64_t assign_id;
 	int assign_role;
 	raft_term barrier_term; /* of the newest barrier we proposed */
+	raft_term led_term;     /* the newest in which a leader was heard */
 
 	uint64_t n_elections, n_recreated, n_fed_entries, n_installs;
 	uint64_t n_backfilled;

@@ -179,6 +179,10 @@ static bool submit_there(struct replica *r)
 	uint64_t leader = r->raft.follower_state.current_leader.id;
 	bool any = false;
 
+	/* Behind its vote in a new term, libraft still names the old leader.
+	 * That one would drop the proposal, and no later term would say so. */
+	if (r->led_term != r->raft.current_term)
+		return false;
 	while (leader != 0 && ps->waiting.n > 0) {
 		struct proposal p = proposals_pop(&ps->waiting);
 

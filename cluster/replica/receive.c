@@ -242,6 +242,8 @@ static void receive_append(struct replica *r, struct peer *p,
 		cut_and_recreate(r, cut);
 		return; /* the leader sends it again */
 	}
+	if (a->term >= r->raft.current_term)
+		r->led_term = a->term;
 	/* What a success may confirm: the end of this message, or what is
 	 * committed here, which every later leader has. */
 	r->verified = last > r->raft.commit_index ? last : r->raft.commit_index;
