@@ -10,6 +10,9 @@ synod_room(synod_connectors
     stream/position.c stream/rows.c
   NEEDS synod_base synod_proto)
 
+add_subdirectory(clerk)
+add_subdirectory(http)
+
 include(kinds.cmake)
 synod_kind(sqlite sqlite)
 synod_kind(postgres postgres)

@@ -72,6 +72,10 @@ struct connector_traits {
 	/* Rows of a group are written, and locked, one after the other. */
 	bool locks_in_order;
 
+	/* It can keep nothing of ours, so the cluster keeps a book for it
+	 * (proto/book.h). It has a capture also where it is only written, which
+	 * does all the work; its apply tasks run on the same node. */
+	bool has_book;
 	/* It is a file: that the nodes of other hosts do not reach it is no
 	 * fault. */
 	bool is_on_one_host;

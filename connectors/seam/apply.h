@@ -198,6 +198,14 @@ struct connector_apply {
 	 * opens anew and reads it. */
 	int (*write)(struct apply_handle *h, const struct apply_group *g,
 		     struct apply_rejects *rejects, struct err *e);
+	/* Not NULL: write only takes a copy of the group, and returns 1. This
+	 * waits up to wait_ms for what comes of it: as write, with is_written
+	 * in place of the group's; or 1, not yet, and a code in e says what
+	 * stands in the way meanwhile. Nothing else but close is called in
+	 * between. Rows up to the target's checkpoint are passed over, so
+	 * from_index may be an older one. */
+	int (*await)(struct apply_handle *h, int wait_ms, bool *is_written,
+		     struct apply_rejects *rejects, struct err *e);
 	/* Write the rows of a span and move the checkpoint, in one target
 	 * transaction. 1: they cannot be had so, e says why, and nothing was
 	 * written; errors as of write, save ERR_DATA. NULL: its capture gives

@@ -7,6 +7,24 @@
 
 struct capture_handle;
 
+/* What the task does for a kind that has a book. On its thread, within a call
+ * of the handle. */
+struct capture_desk {
+	void *ctx;
+	/* Within confirm: the entry of the batch that is confirmed. */
+	uint64_t (*confirmed_index)(void *ctx);
+	/* Does the table take part as a target here, in any sync? */
+	bool (*is_written)(void *ctx, const char *table);
+	/* Have the loads of the other sides arrived here? Of sides that have a
+	 * book, too, only those count that stand in front of this one. */
+	bool (*have_loads_arrived)(void *ctx, uint32_t table_id);
+	/* What stands in the way, while the handle stays open and tries again
+	 * by itself; NULL: nothing any more. hint may be NULL. */
+	void (*report)(void *ctx, const struct err *e, const char *hint);
+	/* For operators; it may be lost. */
+	void (*event)(void *ctx, const char *type, const struct err *e);
+};
+
 struct capture_setup {
 	struct connector_target target;
 	const struct connector_table *tables; /* is_source */
@@ -20,6 +38,7 @@ struct capture_setup {
 	uint32_t task_id;
 	uint64_t epoch;
 	uint32_t level; /* what changes may tell: proto/level.h */
+	struct capture_desk desk;
 };
 bool capture_is_paused(const struct capture_setup *s, uint32_t table_id);
 /* A table that is loaded, or waits for it. */
@@ -28,7 +47,15 @@ struct capture_loading {
 	uint64_t n_loaded, n_to_load; /* rows; an estimate, 0: not known yet */
 };
 enum { CAPTURE_LOADING_MAX = 16 };
+/* Of a system that is asked by requests; counted since the process began. */
+struct capture_requests {
+	uint64_t n_sent, n_failed;
+	uint64_t n_limited; /* it said that they were too many */
+	bool is_circuit_open;
+	int64_t rest_us; /* so long nothing is sent, for either reason */
+};
 struct capture_figures {
+	struct capture_requests requests;
 	bool is_connected;
 	bool is_promoted;        /* it began at a server that took over */
 	int64_t position_us;     /* commit time of the newest change read */

@@ -4,6 +4,7 @@
 #define CONNECTORS_SEAM_TARGET_H
 
 #include "base/arena.h"
+#include "connectors/seam/node.h"
 #include "proto/change.h"
 #include "proto/ids.h"
 
@@ -36,6 +37,7 @@ struct connector_target {
 	const char *cluster; /* 32 hex digits: names of slots and checkpoints */
 	const struct connector_secrets *secrets;
 	const char *base_dir; /* for relative paths of files; or NULL */
+	const struct connector_node *node; /* NULL: no node runs it */
 };
 
 /* Asks Side.condition about a row that tells all fields that it looks at: 1, it

@@ -1,0 +1,4 @@
+synod_room(synod_clerk
+  SOURCES
+    book.c
+  NEEDS synod_connectors synod_base synod_proto)

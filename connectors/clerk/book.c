@@ -1,0 +1,1 @@
+#include "connectors/clerk/clerk.h"

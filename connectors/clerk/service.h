@@ -1,0 +1,202 @@
+/* Service: a system of records that has neither transactions nor a log, as the
+ * clerk sees it (clerk.h). A service only asks and reports: it repeats no
+ * write, remembers no record and draws no conclusion.
+ *
+ * Calls block for the budget of the connection and for answers. What is to be
+ * done for several records is begun in their order, and nothing is begun behind
+ * call.until_us; what was not begun says so, and that is no error.
+ *
+ * Errors are those of connector.h. One that concerns a table alone names it
+ * (err_about). ERR_BUSY: the system wants a rest, of figures.rest_us.
+ *
+ * A service belongs to one thread, but for interrupt. */
+#ifndef CONNECTORS_CLERK_SERVICE_H
+#define CONNECTORS_CLERK_SERVICE_H
+
+#include "connectors/connector.h"
+
+/* Longer ids and keys are refused. */
+enum { SERVICE_ID_MAX = 400 };
+
+/* -- tables ---------------------------------------------------------------- */
+/* Where our key of a record stands, beside the register. */
+enum service_key {
+	SERVICE_KEY_ID,    /* it is their id */
+	SERVICE_KEY_FIELD, /* in a field of theirs */
+	SERVICE_KEY_MARK,  /* hidden in a text of the records that we create */
+	SERVICE_KEY_OURS   /* nowhere */
+};
+enum service_writes { SERVICE_ALWAYS, SERVICE_AT_CREATE, SERVICE_NEVER };
+
+struct service_field {
+	const char *name;
+	enum value_type type;
+	enum service_writes writes;
+	bool is_matched; /* it pairs records that both sides had before */
+};
+
+struct service_table {
+	const char *name;
+	/* The first one is our key. None: a push that takes what comes. */
+	const struct service_field *fields;
+	size_t n_fields;
+	enum service_key key;
+	bool gives_numbers; /* new keys are numbers, else UUIDs */
+
+	bool can_list, can_list_deleted, can_get, can_find;
+	bool can_create, can_update, can_delete;
+	bool has_history;
+	/* A create that is sent twice with one token makes one record. */
+	bool is_create_safe;
+	bool is_guarded;  /* an update of an older version is refused */
+	bool is_whole;    /* an update needs the record as it was read */
+	bool is_push;     /* it has no records: each change is a message */
+	size_t n_at_once; /* writes that one call sends without a wait */
+
+	int64_t every_us, deleted_every_us; /* between two listings */
+	int64_t compare_us; /* between two comparisons of all ids; 0: never */
+	/* So long behind a request whose answer was lost it may still show. */
+	int64_t settle_us;
+	int64_t max_deletes; /* an hour; -1: as by default */
+};
+
+/* -- records --------------------------------------------------------------- */
+enum record_state {
+	RECORD_UNASKED, /* the call did not come to it */
+	RECORD_NAMED,   /* id, and perhaps version and sign; no values */
+	RECORD_WHOLE,
+	RECORD_MISSING, /* there is none of this id, or we may not see it */
+	RECORD_DELETED  /* the system says so */
+};
+
+/* All of it lives in call.arena. */
+struct record {
+	enum record_state state;
+	struct bytes id;
+	/* One a field, of its type: NULL, set or VALUE_UNREAD. The first is the
+	 * key that the record carries; NULL where it carries none. */
+	struct value *values;
+	struct bytes version; /* for a guard; empty: not known */
+	/* The same in a listing and by id for as long as the record is not
+	 * changed; 0: not known. */
+	uint64_t sign;
+	/* Its next change will have another sign: by the system's clock the
+	 * second (or minute) of the last one was over when it was read. */
+	bool is_ripe;
+	int64_t changed_us; /* by the system's clock; 0: not known */
+	struct bytes raw;   /* as it was read, where the table is_whole */
+};
+
+/* A cursor is the service's own, of a few KiB at most, and may be used again by
+ * any later owner. From an empty one on all records are listed; behind the page
+ * that is_last, those that were changed since that listing began. Of deleted
+ * ones an empty cursor lists what the system still remembers. */
+struct service_page {
+	struct record *records; /* NAMED, WHOLE or DELETED */
+	size_t n;
+	struct bytes cursor;
+	bool is_last;
+};
+
+/* -- writes ---------------------------------------------------------------- */
+enum service_op {
+	SERVICE_CREATE,
+	SERVICE_UPDATE,
+	SERVICE_DELETE,
+	SERVICE_PUSH
+};
+
+enum service_outcome {
+	SERVICE_UNSENT, /* it has not left, or was turned away unseen (429) */
+	SERVICE_DONE,
+	SERVICE_REFUSED, /* for what it says */
+	SERVICE_STALE,   /* another version is there, or a record of that id */
+	SERVICE_MISSING, /* there is no such record */
+	SERVICE_LOST     /* it has left, and may have had its effect */
+};
+
+/* One change, for a table that is_push. */
+struct service_message {
+	enum change_op op;
+	bool is_insert;
+	int64_t commit_us;
+	const char *const *names;
+	/* n of each; before and old_key may be NULL. Those of the key stand
+	 * first, and are told also by a DELETE. */
+	const struct value *values, *before, *old_key;
+	size_t n, n_keys;
+};
+
+struct service_write {
+	enum service_op op;
+	struct bytes id; /* not of a create */
+	struct value key;
+	/* One a field; VALUE_ABSENT: it is not sent. The first is the key, if
+	 * the record is to carry it from now on. */
+	const struct value *values;
+	struct bytes version, raw; /* of the record as it is expected */
+	/* The same at each attempt, and for no other write of any cluster. */
+	uint8_t token[16];
+	const struct service_message *message;
+
+	/* -- what came of it -- */
+	enum service_outcome outcome;
+	/* DONE: WHOLE, if the answer was the record; else NAMED, with as much
+	 * as it told, and of a create with the id. */
+	struct record record;
+	const char *why; /* REFUSED, STALE, LOST: as the system said it */
+};
+
+/* -- the service ----------------------------------------------------------- */
+struct service_call {
+	size_t table;     /* its place */
+	int64_t until_us; /* by service.now_us */
+	struct arena *arena;
+};
+
+struct service {
+	void *ctx;
+	const struct service_table *tables;
+	size_t n_tables;
+
+	/* Never goes back, and goes on while the host sleeps. */
+	int64_t (*now_us)(void *ctx);
+	int64_t (*wall_us)(void *ctx);
+	/* One page. 1: here it is; 0: not begun. ERR_GAP: the cursor is too
+	 * old. */
+	int (*list)(void *ctx, const struct service_call *call,
+		    struct bytes cursor, struct service_page *out,
+		    struct err *e);
+	int (*list_deleted)(void *ctx, const struct service_call *call,
+			    struct bytes cursor, struct service_page *out,
+			    struct err *e);
+	/* Each comes UNASKED with its id, and becomes WHOLE, MISSING or
+	 * DELETED; one that answers under another id is DELETED. Those that
+	 * are filled count also beside an error. */
+	int (*get)(void *ctx, const struct service_call *call,
+		   struct record *records, size_t n, struct err *e);
+	/* Records that may carry this key, as a page without a cursor. Returns
+	 * as list. */
+	int (*find)(void *ctx, const struct service_call *call,
+		    const struct value *key, struct service_page *out,
+		    struct err *e);
+	/* One a field: what it was in front of its last change, or
+	 * VALUE_ABSENT. Returns as list. */
+	int (*history)(void *ctx, const struct service_call *call,
+		       struct bytes id, struct value *before, struct err *e);
+	/* All have one op and no record stands twice. Each comes UNSENT; the
+	 * outcomes count also beside an error. The last look at until_us is
+	 * taken right before the first byte of a request. */
+	int (*write)(void *ctx, const struct service_call *call,
+		     struct service_write *writes, size_t n, struct err *e);
+	/* The record that a webhook brought: WHOLE or DELETED. ERR_DATA. */
+	int (*unpack)(void *ctx, const struct service_call *call,
+		      struct bytes payload, struct record *out, struct err *e);
+
+	void (*figures)(void *ctx, struct capture_requests *out);
+	/* The call under way, or else the next one, returns ERR_CLOSED. */
+	void (*interrupt)(void *ctx);
+	void (*close)(void *ctx);
+};
+
+#endif

@@ -1,0 +1,5 @@
+synod_room(synod_http
+  SOURCES
+    api.c
+  NEEDS synod_clerk synod_connectors synod_base synod_proto PkgConfig::CURL
+    PkgConfig::CRYPTO)

@@ -1,0 +1,1 @@
+#include "connectors/http/remote.h"

@@ -1,0 +1,165 @@
+/* API: what a definition says of an HTTP connection (docs/HTTP.md), read and
+ * checked. Each option of the connection that is more than a word is stored as
+ * JSON, with what a known API brings laid under it and `vars` put in: every
+ * node reads the same, whatever texts its program knows.
+ *
+ * Texts that are not given are NULL. A path names a place in a JSON value
+ * (path.h), a template is a text or a JSON value with names in braces
+ * (template.h). Pure; any thread; all of it lives in the caller's arena. */
+#ifndef CONNECTORS_HTTP_API_H
+#define CONNECTORS_HTTP_API_H
+
+#include "connectors/clerk/service.h"
+
+struct api_header {
+	const char *name, *value;
+};
+
+/* Where the records of an answer stand, and the parts of one. A request has
+ * those of its table, unless it says others. */
+struct api_shape {
+	const char *row;  /* one record; NULL: the whole answer */
+	const char *rows; /* several; NULL: the answer is the list */
+	const char *id;   /* within a record */
+	const char *at;   /* its fields; NULL: the record itself */
+};
+
+enum api_reply { API_REPLY_RECORD, API_REPLY_ID, API_REPLY_NONE };
+
+/* Not described: method is NULL. */
+struct api_request {
+	const char *method, *path; /* path: a template, with its query */
+	const char *body;          /* a JSON template */
+	struct api_shape shape;
+	size_t max; /* records a request; 1: it is no batch */
+
+	/* -- of writes -- */
+	const char *with; /* JSON object: fixed fields beside the values */
+	const char *guard_header; /* carries the version */
+	const char *guard_fields; /* JSON template: likewise, beside values */
+	const char *once;         /* header that carries the token */
+	bool is_whole;
+	enum api_reply reply;
+	/* Path, in an answer or in its item of a batch: where something stands
+	 * there the write was refused, whatever the status says. */
+	const char *error;
+};
+
+enum api_next {
+	API_NEXT_NONE,
+	/* next_path holds a token for {page}, or a link where the request has
+	 * no {page}. */
+	API_NEXT_PATH,
+	API_NEXT_LINK,  /* the header */
+	API_NEXT_COUNT, /* {page} counts from 1 */
+	API_NEXT_OFFSET /* {page} is the number of rows so far */
+};
+
+struct api_listing {
+	struct api_request request;
+	struct api_request first; /* in its place, while there is no cursor */
+	enum api_next next;
+	const char *next_path;
+	const char *cursor; /* path of what {cursor} is from then on */
+	const char *last;   /* path of what is true on the last page */
+	uint64_t cap;       /* rows that one query gives at most; 0: any */
+	int64_t overlap_us;
+};
+
+/* "PATH = 'text'", "PATH = true", "PATH != …", or "PATH": it is neither absent,
+ * null nor false. */
+struct api_condition {
+	const char *path;  /* NULL: it never holds */
+	const char *value; /* JSON */
+	bool is_negated;
+};
+
+struct api_field {
+	const char *path; /* below shape.at; from the record on behind a "/" */
+	const char *to;   /* where it is written; the path, unless it is said */
+	/* JSON that is sent for NULL: an object stands in place of the field,
+	 * anything else as its value. */
+	const char *clear;
+	bool is_quoted; /* numbers and truths are sent as texts */
+};
+
+struct api_webhook {
+	const char
+		*secrets[2]; /* references; the second while one is changed */
+	const char *header;  /* NULL: it has no webhook */
+	const char *sign;    /* of {body} {time} {event} {method} {url} */
+	const char *form;    /* of the header: with {hex} or {base64} */
+	const char *time;    /* header */
+	int64_t age_us;
+	/* A header, or behind a "/" a path in a row. */
+	const char *event;
+	const char *rows; /* path; NULL: the body is one, or a list of them */
+	const char *id;   /* path in a row */
+	const char *url;  /* as the sender calls us, for {url} */
+	bool takes_payload;
+};
+
+struct api_table {
+	struct api_shape shape;
+	const struct api_field *fields; /* as service_table.fields */
+	size_t mark_field;              /* with SERVICE_KEY_MARK */
+	const char *version;            /* path in a record, or "ETag" */
+	/* Path of the time of its last change; without the word, `version`,
+	 * which counts for that where its values are times. */
+	const char *changed;
+	int64_t step_us;           /* of these times; 0: as they are written */
+	int32_t zone_s;            /* of times that name none */
+	struct api_condition skip; /* no record of this table */
+	struct api_condition deleted_where; /* a record, or a row of changes */
+	struct api_listing changes, deleted;
+	struct api_request get, find, create, update, upsert, remove, push;
+	struct api_request history;
+	const char *history_before; /* path in its answer, with {name} */
+	const char *push_secret;    /* reference */
+	struct api_webhook webhook;
+};
+
+/* At most so many requests in so long. */
+struct api_limit {
+	const char *part; /* of the paths that it counts; NULL: all */
+	uint32_t n;
+	int64_t span_us;
+};
+
+enum api_auth_kind {
+	API_AUTH_NONE,
+	API_AUTH_BEARER,
+	API_AUTH_BASIC,
+	API_AUTH_HEADER,
+	API_AUTH_CLIENT /* OAuth 2: client credentials */
+};
+struct api_auth {
+	enum api_auth_kind kind;
+	const char *name;   /* the user, the header or the client */
+	const char *secret; /* a reference */
+	const char *prefix; /* in front of a header's value: "token " */
+	const char *token_url, *scope;
+};
+
+struct api {
+	const char *known; /* `api` */
+	const char *url, *ca, *proxy;
+	struct api_auth auth;
+	const struct api_header *headers;
+	size_t n_headers;
+	int64_t timeout_us;
+	const struct api_limit *limits;
+	size_t n_limits;
+	/* The same tables twice: what the clerk has to know, and the rest. */
+	const struct service_table *services;
+	const struct api_table *tables;
+	size_t n_tables;
+};
+
+/* ERR_INVALID names the first problem. */
+int api_read(const Synod__Definition__Connection *connection,
+	     struct arena *arena, struct api *out, struct err *e);
+/* The place of a table; api->n_tables: it has none of this name. */
+size_t api_find(const struct api *api, const char *table);
+
+#endif

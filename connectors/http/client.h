@@ -1,0 +1,62 @@
+/* Client: requests to the one origin of a connection, on libcurl. It logs in,
+ * keeps to the budget and to where requests may go, never sends a write twice,
+ * and says of each request whether it may have arrived. It knows nothing of
+ * records.
+ *
+ * Budget and circuit belong to the connection: all its clients in a process
+ * share them, and they outlive each. A client belongs to one thread, but for
+ * client_interrupt. */
+#ifndef CONNECTORS_HTTP_CLIENT_H
+#define CONNECTORS_HTTP_CLIENT_H
+
+#include "connectors/http/api.h"
+
+enum { CLIENT_AT_ONCE = 4, CLIENT_HEADERS_MAX = 8 };
+
+enum client_fate {
+	CLIENT_UNSENT,   /* no byte left, or the API turned it away unseen */
+	CLIENT_ANSWERED, /* with 2xx, or a 4xx that is about this request */
+	CLIENT_LOST      /* it left; no answer came, or a 5xx */
+};
+
+struct client_request {
+	const char *method;
+	/* Behind `url`, encoded; or a link that an answer gave (is_link), which
+	 * has to stay on the origin. */
+	const char *path;
+	bool is_link;
+	struct bytes body;                             /* JSON */
+	struct api_header headers[CLIENT_HEADERS_MAX]; /* up to a NULL name */
+	bool is_write;
+
+	/* -- the answer, in the arena -- */
+	enum client_fate fate;
+	int status;
+	struct bytes answer;
+	const char *etag, *next_link, *location; /* or NULL */
+	int64_t date_us;                         /* 0: it told none */
+	/* Unless it was a 2xx: for people, without secrets and queries. */
+	const char *why;
+};
+
+struct client;
+
+/* Borrows both. Connects nowhere yet. */
+int client_open(const struct connector_target *t, const struct api *api,
+		struct client **out, struct err *e);
+/* Begins them in their order, as the budget lets it and none behind until_us;
+ * up to CLIENT_AT_ONCE are under way. Returns when all that were begun have
+ * their fate, which counts also beside an error. Nothing more is begun behind
+ * an error: 401, 403 (ERR_PERMISSION), a limit or an open circuit (ERR_BUSY), a
+ * read without an answer, a write that could not leave. A write that is LOST is
+ * no error. */
+int client_send(struct client *c, struct client_request *requests, size_t n,
+		int64_t until_us, struct arena *arena, struct err *e);
+/* The clock of until_us. It goes on while the host sleeps. */
+int64_t client_now_us(void);
+void client_figures(struct client *c, struct capture_requests *out);
+/* The call under way, or else the next one, returns ERR_CLOSED. */
+void client_interrupt(struct client *c);
+void client_close(struct client *c); /* NULL is allowed */
+
+#endif

@@ -1,0 +1,25 @@
+/* Path: a place in a JSON value. Names are parted by points; a number names an
+ * item of a list, "[name=text]" the first item whose member is that text:
+ * "fields.status.name", "CustomFields[name=key].values.0". A name that has a
+ * point or a bracket stands in double quotes. NULL and "" name the whole.
+ *
+ * Pure; any thread; lends from the JSON. */
+#ifndef CONNECTORS_HTTP_PATH_H
+#define CONNECTORS_HTTP_PATH_H
+
+#include "proto/value.h"
+
+/* NULL: it is one; else why not. */
+const char *path_flaw(const char *path);
+/* What stands there, as JSON. False: nothing does. */
+bool path_find(struct bytes json, const char *path, struct bytes *out);
+/* Likewise a text, a number or a truth, as plain text, which may live in the
+ * arena. False also for null, a list and an object. */
+bool path_text(struct bytes json, const char *path, struct arena *arena,
+	       struct bytes *out);
+/* Appends json (empty: nothing yet) with this JSON value at the path, and
+ * whatever has to be made on the way there. */
+void path_put(struct value_buf *out, struct bytes json, const char *path,
+	      struct bytes value);
+
+#endif

@@ -1,0 +1,44 @@
+/* Template: the path and the body of a request, with values in place of the
+ * names in braces. Whatever a value holds, it stays one value: in a path it is
+ * percent-encoded, in a body it is JSON. Braces around other words stay.
+ *
+ *   {id} {key} {version} {values}   of a record; {name}: of a field
+ *   {page} {cursor}                 of a listing
+ *   {since} {now}                   times, as RFC 3339 in UTC; or with :ms, :s,
+ *                                   :minute, :sql, :local (no zone), :http
+ *   {id:number} and the like        in a body: without quotes
+ *
+ * The only item of a list is repeated for each record, or field, that it names;
+ * within a text they are joined by commas. A member of an object, or a
+ * parameter of a query, that is nothing but an empty {page} or {cursor} is left
+ * out.
+ *
+ * Pure; any thread. */
+#ifndef CONNECTORS_HTTP_TEMPLATE_H
+#define CONNECTORS_HTTP_TEMPLATE_H
+
+#include "connectors/http/client.h"
+
+struct template_record {
+	struct bytes id, key, version; /* plain texts */
+	struct bytes values;           /* a JSON object */
+};
+struct template_values {
+	const struct template_record *records;
+	size_t n_records;
+	const char *const *names;
+	size_t n_names;
+	struct bytes page, cursor;
+	int64_t since_us, now_us;
+	int32_t zone_s; /* of the forms that name none */
+};
+
+/* Does the path or the body have this name, in whatever form? */
+bool template_names(const struct api_request *r, const char *name);
+/* Sets method, path and body of out, which live in the arena. ERR_DATA: an id
+ * or a key cannot stand in a path (it is empty, "." or ".."). */
+int template_request(const struct api_request *r,
+		     const struct template_values *v, struct arena *arena,
+		     struct client_request *out, struct err *e);
+
+#endif

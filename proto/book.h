@@ -1,0 +1,39 @@
+/* Book: what the cluster keeps for a system that can keep nothing of ours. Each
+ * such connection has an ordered map in the replicated state. Its capture
+ * changes it with its batches (Batch.book), so an edit counts exactly when the
+ * changes beside it do, and never under an older epoch.
+ *
+ *   edits   n times: varint length, key; varint length, value (empty: it goes)
+ *
+ * What keys and values mean is the connector's business, save for the inbox,
+ * which the state fills from Inbox entries and the capture empties:
+ *
+ *   key     BOOK_INBOX, u64 entry, u32 place in it; big-endian
+ *   value   u8 1 for a payload, else 0; varint length, name of the table; the
+ *           id of a record, or its payload
+ *
+ * Pure; any thread; lends from its input and trusts no length in it. */
+#ifndef PROTO_BOOK_H
+#define PROTO_BOOK_H
+
+#include "proto/value.h"
+
+enum { BOOK_KEY_MAX = 480, BOOK_INBOX = 'n' };
+
+void book_edit_add(struct value_buf *edits, struct bytes key,
+		   struct bytes value);
+/* The next one, which goes off the front. False: that was all, or what is left
+ * is no edit. */
+bool book_edit_next(struct bytes *edits, struct bytes *key,
+		    struct bytes *value);
+/* Are all of them whole, with keys of 1 to BOOK_KEY_MAX bytes? */
+bool book_edits_check(struct bytes edits);
+
+struct book_post {
+	bool is_payload;
+	struct bytes table, content;
+};
+void book_post_write(struct value_buf *buf, const struct book_post *post);
+bool book_post_read(struct bytes value, struct book_post *out);
+
+#endif

@@ -1,0 +1,1 @@
+# connectors/http, part by part.
