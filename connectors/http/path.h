@@ -18,7 +18,8 @@ bool path_find(struct bytes json, const char *path, struct bytes *out);
 bool path_text(struct bytes json, const char *path, struct arena *arena,
 	       struct bytes *out);
 /* Appends json (empty: nothing yet) with this JSON value at the path, and
- * whatever has to be made on the way there. */
+ * whatever has to be made on the way there. The path has no flaw, and json does
+ * not lie in out. */
 void path_put(struct value_buf *out, struct bytes json, const char *path,
 	      struct bytes value);
 
