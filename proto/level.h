@@ -75,6 +75,8 @@ enum {
 	LEVEL_TAIL = 3,
 	/* A connection says what its changes do not tell. */
 	LEVEL_UNTOLD = 3,
+	/* The state keeps a book for a connection (proto/book.h). */
+	LEVEL_BOOKS = 3,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

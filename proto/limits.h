@@ -209,6 +209,17 @@ enum {
 /* All that is compiled in one state. Refused beyond. */
 #define LIMIT_SCRIPT_CODE_BYTES ((size_t)32 << 20)
 
+/* -- books ----------------------------------------------------------------- */
+/* What waits in the inbox of one connection. From there on: more is refused,
+ * and its sender tries again. */
+#define LIMIT_POSTS_BYTES ((size_t)64 << 20)
+enum {
+	LIMIT_POSTS = 100000,
+	/* An event that comes again within so long is passed over. Beyond: it
+	 * counts as a new one. */
+	LIMIT_EVENT_ID_S = 3 * 24 * 3600,
+};
+
 /* -- tasks ----------------------------------------------------------------- */
 /* Changes of one batch: capture closes it here, at the end of a transaction; a
  * larger one is cut into segments. */

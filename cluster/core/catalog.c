@@ -275,6 +275,14 @@ bool catalog_tells_cascades(const struct catalog *c, uint32_t connection_id)
 	return from && !(catalog_untold(from) & UNTOLD_CASCADES);
 }
 
+bool catalog_has_book(const struct catalog *c, uint32_t connection_id)
+{
+	const Synod__Definition__Connection *k =
+		catalog_connection(c, connection_id);
+
+	return k && k->has_book;
+}
+
 const Synod__Definition__Connection *
 catalog_connection_named(const struct catalog *c, const char *name)
 {

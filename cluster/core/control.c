@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "cluster/core/books.h"
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/key.h"
@@ -45,6 +46,7 @@ static void load_control(struct control *c, const struct kv *kv)
 	c->n_old_tables = catalog_old_tables(c->catalog);
 	tasks_load(&c->tasks, kv);
 	depot_load(&c->depot, kv);
+	c->has_left_books = books_are_behind(kv);
 	c->is_loaded = true;
 }
 
@@ -123,6 +125,9 @@ static void take_work(struct control_turn *t, const Synod__Command__Command *in)
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_MENDED:
 		control_take_mended(t, in->mended);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_INBOX:
+		control_take_inbox(t, in->inbox);
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_CARGO:
 		control_take_cargo(t, in->cargo);

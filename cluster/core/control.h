@@ -88,10 +88,11 @@ struct control {
 	struct depot depot;
 	uint64_t floor;
 	size_t n_old_tables;
-	uint32_t level;     /* of the cluster: what its entries may hold */
-	uint32_t speaks;    /* of this program; kept by control_reset */
-	struct err refusal; /* of the last entry; code 0: it was not refused */
-	bool has_outcome;   /* the last entry was the ledger's */
+	uint32_t level;      /* of the cluster: what its entries may hold */
+	uint32_t speaks;     /* of this program; kept by control_reset */
+	struct err refusal;  /* of the last entry; code 0: it was not refused */
+	bool has_outcome;    /* the last entry was the ledger's */
+	bool has_left_books; /* entries Tidy are wanted: books_are_behind */
 	/* The last entry is beyond what this program speaks, refusal says how:
 	 * nothing may be committed any more, the process has to end. */
 	bool is_beyond;

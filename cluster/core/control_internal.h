@@ -89,6 +89,8 @@ void control_take_mended(struct control_turn *t,
 			 const Synod__Command__Mended *in);
 void control_take_healed(struct control_turn *t,
 			 const Synod__Command__Healed *in);
+void control_take_inbox(struct control_turn *t,
+			const Synod__Command__Inbox *in);
 void control_take_tidy(struct control_turn *t);
 void control_take_cargo(struct control_turn *t,
 			const Synod__Command__Cargo *in);

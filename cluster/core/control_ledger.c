@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/core/books.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/heal/doubt.h"
 #include "cluster/core/ledger/heal/elder.h"
@@ -131,12 +132,26 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 	t->c->has_outcome = true;
 	if (note_decision(t, ledger_batch(&t->c->ledger, &world, in),
 			  "another epoch or another position")) {
+		books_take_batch(t->kv, in);
 		depot_pin(depot, t->kv, t->index, codec_bytes(in->cargo));
 		depot_release(depot, t->kv, in->task_id);
 		say_conflicts(t, was.n_conflicts_open, in->time_us);
 		say_unread(t, was.n_letters, in);
 	}
 	control_forget(t);
+}
+
+void control_take_inbox(struct control_turn *t, const Synod__Command__Inbox *in)
+{
+	struct err e = {0};
+
+	if (!catalog_has_book(t->c->catalog, in->connection_id) ||
+	    !tasks_find(&t->c->tasks, task_capture_id(in->connection_id)))
+		control_refuse(
+			t, ERR_NOTFOUND,
+			"no sync uses the connection, or it has no inbox");
+	else if (books_take_inbox(t->kv, t->index, in, &e))
+		control_refuse(t, e.code, "%s", e.text);
 }
 
 void control_take_cargo(struct control_turn *t, const Synod__Command__Cargo *in)
@@ -292,6 +307,8 @@ void control_take_tidy(struct control_turn *t)
 	struct ledger_world world = control_world(t);
 
 	ledger_tidy(&t->c->ledger, &world);
+	books_tidy(t->kv);
+	t->c->has_left_books = books_are_behind(t->kv);
 	t->c->has_outcome = true; /* of tables that were paused */
 	control_forget(t);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/books.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/heal/copy.h"
@@ -96,6 +97,8 @@ void control_take_revision(struct control_turn *t,
 	forget_reach(t, c->catalog, after);
 	tasks_follow(&c->tasks, t->kv, after, t->index);
 	follow_cargo(t);
+	books_follow(t->kv, after, t->index);
+	c->has_left_books = books_are_behind(t->kv);
 	catalog_free(after);
 	reload_catalog(t);
 	t->changed |= CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;

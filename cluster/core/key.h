@@ -39,6 +39,10 @@ enum key_letter {
 	KEY_CARGO_OF_RECORD = 'R',
 	KEY_CARGO_OF_CONFLICT = 'J',
 
+	KEY_BOOK = 'L',
+	KEY_SEEN = 'M', /* an event id */
+	KEY_SEEN_AT = 'Q',
+
 	KEY_POSITION = 'v', /* of a capture; how far a target is seen */
 	KEY_FIGURES = 'i',
 	KEY_OUTCOME = 'x',

@@ -251,7 +251,8 @@ static uint32_t *wanted_ids(const struct catalog *catalog, size_t *n)
 		for (size_t j = 0; j < t->table->n_sides; j++) {
 			const Synod__Definition__Side *s = t->table->sides[j];
 
-			if (s->is_source)
+			if (s->is_source ||
+			    catalog_has_book(catalog, s->connection_id))
 				ids[n_ids++] =
 					task_capture_id(s->connection_id);
 			if (s->is_target)

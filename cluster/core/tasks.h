@@ -3,9 +3,9 @@
  * which syncs are paused. Part of the control state: changed by committed
  * entries only, the same on every node.
  *
- * A capture task exists for every connection that is a source, an apply task
- * for every target of every sync; their ids: proto/ids.h. Apply tasks of a
- * paused sync have an owner and do not run.
+ * A capture task exists for every connection that is a source, or a target
+ * with a book; an apply task for every target of every sync; their ids:
+ * proto/ids.h. Apply tasks of a paused sync have an owner and do not run.
  *
  * Keys: "t" u32 task, "h" u64 node u32 connection (Reach), "n" u64 node
  * (Drain), "z" u32 sync u32 table (Pause), values: tasks.c, tasks_obstacle.c.

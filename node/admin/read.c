@@ -38,6 +38,19 @@ static const char *text_of_command(struct tail *t,
 	case SYNOD__COMMAND__COMMAND__BODY_CLUSTER:
 		snprintf(text, sizeof(text), "%s", c->cluster->name);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_INBOX:
+		snprintf(text, sizeof(text),
+			 "connection %u table %.200s: %zu %s",
+			 (unsigned)c->inbox->connection_id, c->inbox->table,
+			 c->inbox->n_items,
+			 c->inbox->is_payload ? "payloads" : "hints");
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_BATCH:
+		if (c->batch->book.len == 0)
+			return "";
+		snprintf(text, sizeof(text), "%zu bytes for the book",
+			 c->batch->book.len);
+		break;
 	default:
 		return "";
 	}

@@ -10,7 +10,9 @@ void compile_untold(struct compile *c, const struct define_connection *k,
 			  (t->tells_cascades ? 0u : UNTOLD_CASCADES);
 
 	out->untold = untold & ~catalog_untold(out);
-	if (out->untold && c->env->level < LEVEL_UNTOLD)
+	out->has_book = t->has_book;
+	if ((out->untold && c->env->level < LEVEL_UNTOLD) ||
+	    (out->has_book && c->env->level < LEVEL_BOOKS))
 		config_problem_add(c->problems, k->key->place, PROBLEM_CONFLICT,
 				   "connection '%.64s': type %s needs a "
 				   "cluster whose nodes are all upgraded",
@@ -31,9 +33,11 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	if (!k->apply.open)
 		return "cannot be written to: it can only stand behind 'from'";
 	/* Our own changes are known by the checkpoint that moves with them, and
-	 * sides that lost track of each other are compared. */
-	if (s->is_two_way && (!t->has_transactions || !t->stores_checkpoint ||
-			      t->takes_what_comes || !k->read.open))
+	 * sides that lost track of each other are compared. With a book, the
+	 * capture itself says where the checkpoint moved. */
+	if (s->is_two_way &&
+	    ((!t->has_transactions && !t->has_book) || !t->stores_checkpoint ||
+	     t->takes_what_comes || !k->read.open))
 		return "cannot be synced both ways: write 'from' and 'to'";
 	if (t->takes_what_comes && define_has_pattern(s))
 		return "has no tables that 'all' or a pattern could mean: name "

@@ -61,7 +61,7 @@ void decided_reset(struct decided *d, uint64_t index, struct view *view)
 	pthread_mutex_lock(&d->lock);
 	drop_all(d);
 	d->view = view;
-	d->low = d->durable = index;
+	d->low = d->durable = d->forgotten = index;
 	d->n_refusals = 0;
 	pthread_mutex_unlock(&d->lock);
 	atomic_store(&d->index, index);
@@ -125,6 +125,8 @@ void decided_refuse(struct decided *d, uint64_t index, int code,
 	pthread_mutex_lock(&d->lock);
 	struct decided_refusal *r =
 		&d->refusals[d->n_refusals++ % DECIDED_REFUSALS];
+	if (r->index > d->forgotten)
+		d->forgotten = r->index;
 	r->index = index;
 	r->code = code;
 	snprintf(r->text, sizeof(r->text), "%s", text);
@@ -243,4 +245,12 @@ bool decided_refusal(struct decided *d, uint64_t index,
 	}
 	pthread_mutex_unlock(&d->lock);
 	return is_refused;
+}
+
+bool decided_is_forgotten(struct decided *d, uint64_t index)
+{
+	pthread_mutex_lock(&d->lock);
+	bool is_forgotten = index <= d->forgotten;
+	pthread_mutex_unlock(&d->lock);
+	return is_forgotten;
 }

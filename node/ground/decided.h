@@ -48,6 +48,7 @@ struct decided {
 	uint64_t low, durable;
 	struct decided_refusal refusals[DECIDED_REFUSALS];
 	size_t n_refusals;
+	uint64_t forgotten; /* up to this entry refusals may be missing */
 };
 
 void decided_init(struct decided *d, size_t bytes_max);
@@ -88,5 +89,8 @@ bool decided_wait(struct decided *d, uint64_t index, int64_t wait_us);
 /* Was this entry refused? True: code and text. */
 bool decided_refusal(struct decided *d, uint64_t index,
 		     struct decided_refusal *out);
+/* Asked behind that: may it have been refused all the same? Too many were since
+ * then, or an image took the place of the entry. */
+bool decided_is_forgotten(struct decided *d, uint64_t index);
 
 #endif

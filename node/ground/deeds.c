@@ -80,7 +80,14 @@ void deeds_turn(struct ground *ground)
 			at = &call->next;
 			continue;
 		}
-		decided_refusal(&ground->machine.decided, call->index, &r);
+		struct decided *d = &ground->machine.decided;
+		if (!decided_refusal(d, call->index, &r) &&
+		    decided_is_forgotten(d, call->index))
+			r = (struct decided_refusal){
+				.code = ERR_UNKNOWN_FATE,
+				.text = "it is in the log, but this node "
+					"cannot tell any more whether it "
+					"counted"};
 		finish_deed(ground, at, r.code, r.text);
 	}
 }

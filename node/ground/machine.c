@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "cluster/core/books.h"
 #include "cluster/core/command.h"
 #include "proto/codec.h"
 
@@ -172,7 +173,8 @@ static void on_applied(void *ctx, uint64_t index)
 	if (m->control.ledger.is_loaded) {
 		show_letters(d, &m->control.ledger.figures);
 		atomic_store(&m->is_behind,
-			     ledger_is_behind(&m->control.ledger));
+			     ledger_is_behind(&m->control.ledger) ||
+				     m->control.has_left_books);
 	}
 	decided_publish(d, index);
 	if (changed) {
@@ -254,7 +256,7 @@ static void load_decided(const struct kv *kv, void *ctx)
 				     ledger_position(kv, task_capture_id(id)));
 	atomic_store(&d->floor, control_floor(kv));
 	show_letters(d, &figures);
-	atomic_store(&m->is_behind, figures.n_rows > 0);
+	atomic_store(&m->is_behind, figures.n_rows > 0 || books_are_behind(kv));
 	atomic_store(&d->letters_index, 0);
 }
 

@@ -410,7 +410,7 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 			 bytes_compare(value_buf_view(&c->position),
 				       value_buf_view(&c->proposed)) != 0;
 	/* The ledger could not tell them from those that it has. */
-	if (c->writer.buf.len && !has_moved) {
+	if ((c->writer.buf.len || c->writer.book.len) && !has_moved) {
 		err_set(&e, ERR_SYSTEM, "changes without a new position");
 		return handle_error(c, &e);
 	}

@@ -68,6 +68,7 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	batch.kept = codec_lend(value_buf_view(&c->writer.omitted));
 	if (c->spec->level >= LEVEL_OMITTED)
 		batch.writers = codec_lend(value_buf_view(&c->writer.writers));
+	batch.book = codec_lend(value_buf_view(&c->writer.book));
 	for (size_t i = 0; i < c->cargo.n; i++)
 		value_buf_put(&names, c->cargo.items[i].digest,
 			      FINGERPRINT_BYTES);

@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/book.h"
 #include "proto/codec.h"
 #include "proto/omitted.h"
 
@@ -336,6 +337,14 @@ static bool is_next_batch(const struct ledger_world *w,
 	       bytes_compare(at, codec_bytes(c->from)) == 0;
 }
 
+static bool is_book_right(const struct ledger_world *w,
+			  const Synod__Command__Batch *c)
+{
+	return c->book.len == 0 ||
+	       (catalog_has_book(w->catalog, task_connection(c->task_id)) &&
+		book_edits_check(codec_bytes(c->book)));
+}
+
 static void move_position(const struct ledger_world *w,
 			  const Synod__Command__Batch *c)
 {
@@ -362,7 +371,7 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 	struct survey s = {0};
 
 	if (!is_next_batch(w, c) || !omitted_list_check(turn.omitted) ||
-	    !depot_has(w->kv, codec_bytes(c->cargo)) ||
+	    !is_book_right(w, c) || !depot_has(w->kv, codec_bytes(c->cargo)) ||
 	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
 		return false;
 	move_position(w, c);
