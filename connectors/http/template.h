@@ -6,12 +6,16 @@
  *   {page} {cursor}                 of a listing
  *   {since} {now}                   times, as RFC 3339 in UTC; or with :ms, :s,
  *                                   :minute, :sql, :local (no zone), :http
- *   {id:number} and the like        in a body: without quotes
+ *   {id:number}, {since:s:number}   in a body: without quotes
  *
  * The only item of a list is repeated for each record, or field, that it names;
  * within a text they are joined by commas. A member of an object, or a
  * parameter of a query, that is nothing but an empty {page} or {cursor} is left
- * out.
+ * out. A member is repeated, too, for each one that its name names.
+ *
+ * Between quotes within a text, as query languages have them, a value is
+ * escaped so that it cannot end them. In ('{id}') and ["{id}"] each record gets
+ * quotes of its own.
  *
  * Pure; any thread. */
 #ifndef CONNECTORS_HTTP_TEMPLATE_H
@@ -36,9 +40,18 @@ struct template_values {
 /* Does the path or the body have this name, in whatever form? */
 bool template_names(const struct api_request *r, const char *name);
 /* Sets method, path and body of out, which live in the arena. ERR_DATA: an id
- * or a key cannot stand in a path (it is empty, "." or ".."). */
+ * or a key cannot stand in a path (it is empty, "." or ".."), or a value is
+ * not the number that the template asks for. */
 int template_request(const struct api_request *r,
 		     const struct template_values *v, struct arena *arena,
 		     struct client_request *out, struct err *e);
+/* Appends a JSON template that stands by itself. Fails likewise. */
+int template_json(const char *json, const struct template_values *v,
+		  struct value_buf *out, struct err *e);
+
+/* Appends a plain text as JSON. */
+void template_quote(struct value_buf *out, struct bytes text);
+/* Appends a time as {now:http} has it. */
+void template_http_date(struct value_buf *out, int64_t us);
 
 #endif
