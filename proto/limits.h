@@ -350,6 +350,14 @@ enum { LIMIT_UNREAD = 10000 };
 /* What one command replays; the rest of its letters stays. */
 #define LIMIT_REPLAY_BYTES ((size_t)16 << 20)
 
+/* -- requests to an API ---------------------------------------------------- */
+enum {
+	/* Of an answer, unpacked; the request fails. */
+	LIMIT_API_ANSWER_BYTES = 16 << 20,
+	/* Whatever longer rest an API asks for, it is tried again then. */
+	LIMIT_API_REST_S = 3600,
+};
+
 /* -- the HTTP door --------------------------------------------------------- */
 enum {
 	LIMIT_HTTP_CONNECTIONS = 64,

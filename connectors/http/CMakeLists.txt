@@ -1,5 +1,7 @@
 synod_room(synod_http
   SOURCES
+    budget.c circuit.c gate.c hush.c reach.c rest.c
+    client.c client_answer.c client_login.c client_transfer.c client_url.c
     api.c
     template.c
     path.c

@@ -49,9 +49,18 @@ int client_open(const struct connector_target *t, const struct api *api,
  * their fate, which counts also beside an error. Nothing more is begun behind
  * an error: 401, 403 (ERR_PERMISSION), a limit or an open circuit (ERR_BUSY), a
  * read without an answer, a write that could not leave. A write that is LOST is
- * no error. */
+ * no error.
+ *
+ * Where the budget has no room before until_us it waits until then. A write
+ * that is not on its way by until_us stays UNSENT; a read that was begun goes
+ * on. 401 and 403 are UNSENT with their status. A redirect that is not followed
+ * is ERR_INVALID, an address out of reach (reach.h) ERR_PERMISSION, too large
+ * an answer to a read ERR_LIMIT. */
 int client_send(struct client *c, struct client_request *requests, size_t n,
 		int64_t until_us, struct arena *arena, struct err *e);
+/* A piece of an answer as it may be shown: short, one line, without secrets. */
+const char *client_quote(struct client *c, struct bytes text,
+			 struct arena *arena);
 /* The clock of until_us. It goes on while the host sleeps. */
 int64_t client_now_us(void);
 void client_figures(struct client *c, struct capture_requests *out);

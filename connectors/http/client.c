@@ -1,0 +1,330 @@
+#include "connectors/http/client.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "connectors/http/client_inner.h"
+
+enum {
+	TIMEOUT_US = 30 * 1000 * 1000, /* unless the definition says another */
+	/* The clock of a wait stands still while the host sleeps. */
+	WAIT_MAX_US = 1000 * 1000,
+	N_SLOTS = CLIENT_AT_ONCE + 1,
+};
+
+struct call {
+	struct client_request *requests;
+	size_t n, n_taken;
+	int64_t until_us;
+};
+
+int64_t client_now_us(void)
+{
+	struct timespec t;
+
+	clock_gettime(CLOCK_BOOTTIME, &t);
+	return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
+}
+
+/* -- opening --------------------------------------------------------------- */
+static CURLcode library_result;
+
+static void library_init(void)
+{
+	library_result = curl_global_init(CURL_GLOBAL_DEFAULT);
+}
+
+static int read_url(struct client *c, const char *word, const char *given,
+		    struct client_url *out, struct err *e)
+{
+	struct hush whole = {0};
+	const char *text = given ? given : "";
+	bool is_secret = !strncmp(text, "secret://", strlen("secret://"));
+	int rc = is_secret ? client_login_secret(c, text, &whole, &text, e) : 0;
+
+	if (!rc && !client_url_read(NULL, text, &c->arena, out))
+		rc = err_set(e, ERR_INVALID,
+			     "`%s` is no URL like https://host/path", word);
+	if (!rc && is_secret && strlen(out->path) > 1)
+		hush_keep(&c->hush, out->path);
+	if (!rc && is_secret && strchr(text, '?'))
+		hush_keep(&c->hush, strchr(text, '?') + 1);
+	hush_clear(&whole);
+	return rc;
+}
+
+static int read_places(struct client *c, struct err *e)
+{
+	const struct api *api = c->api;
+	const char *dir = c->target.base_dir;
+
+	if (read_url(c, "url", api->url, &c->base, e))
+		return e->code;
+	if (api->proxy && *api->proxy &&
+	    read_url(c, "proxy", api->proxy, &c->proxy, e))
+		return e->code;
+	if (api->auth.kind == API_AUTH_CLIENT) {
+		const char *url = api->auth.token_url;
+
+		if (!(url && url[0] == '/' &&
+		      client_url_read(c->base.text, url, &c->arena,
+				      &c->token.url)) &&
+		    read_url(c, "token_url", url, &c->token.url, e))
+			return e->code;
+	}
+	c->ca = api->ca && *api->ca ? api->ca : NULL;
+	if (c->ca && c->ca[0] != '/' && dir) {
+		size_t cap = strlen(dir) + strlen(c->ca) + 2;
+		char *path = arena_alloc(&c->arena, cap);
+
+		snprintf(path, cap, "%s/%s", dir, c->ca);
+		c->ca = path;
+	}
+	return 0;
+}
+
+int client_open(const struct connector_target *t, const struct api *api,
+		struct client **out, struct err *e)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	struct client *c = mem_zero(1, sizeof *c);
+
+	pthread_once(&once, library_init);
+	c->target = *t;
+	c->api = api;
+	c->timeout_us = api->timeout_us > 0 ? api->timeout_us : TIMEOUT_US;
+	arena_init(&c->arena, 1024);
+	c->multi = library_result ? NULL : curl_multi_init();
+	if (!c->multi)
+		err_set(&c->error, ERR_SYSTEM, "libcurl cannot be started");
+	if (!c->multi || read_places(c, &c->error)) {
+		int rc = err_copy(e, &c->error);
+
+		client_close(c);
+		return rc;
+	}
+	/* Else libcurl closes those that a moment has no transfer for. */
+	curl_multi_setopt(c->multi, CURLMOPT_MAXCONNECTS, (long)N_SLOTS);
+	c->gate = gate_open(t, api, client_now_us());
+	*out = c;
+	return 0;
+}
+
+void client_close(struct client *c)
+{
+	if (!c)
+		return;
+	if (c->multi)
+		curl_multi_cleanup(c->multi);
+	gate_close(c->gate);
+	hush_clear(&c->token.hush);
+	hush_clear(&c->hush);
+	arena_free(&c->arena);
+	free(c);
+}
+
+/* -- a call ---------------------------------------------------------------- */
+/* Of several the one whose request stands first. */
+static struct client_slot *slot_in(struct client *c, enum client_stage stage)
+{
+	struct client_slot *first = NULL;
+
+	for (struct client_slot *s = c->slots; s < c->slots + CLIENT_AT_ONCE;
+	     s++)
+		if (s->stage == stage &&
+		    (!first ||
+		     (stage == CLIENT_READY && s->request < first->request)))
+			first = s;
+	return first;
+}
+
+static bool is_running(struct client *c)
+{
+	return slot_in(c, CLIENT_RUNNING) ||
+	       c->slots[CLIENT_AT_ONCE].stage == CLIENT_RUNNING;
+}
+
+/* The request whose turn it is; NULL: none, for now. */
+static struct client_slot *next_slot(struct client *c, struct call *call)
+{
+	struct client_slot *s = slot_in(c, CLIENT_READY);
+	struct err e;
+
+	if (s || call->n_taken == call->n || !(s = slot_in(c, CLIENT_FREE)))
+		return s;
+	*s = (struct client_slot){.client = c,
+				  .request = &call->requests[call->n_taken++],
+				  .until_us = call->until_us};
+	if (client_url_aim(s, &e)) {
+		client_answer_say(s, e.code, "%s", e.text);
+		return NULL;
+	}
+	s->stage = CLIENT_READY;
+	return s;
+}
+
+/* What goes in front of a request that needs a token; NULL: it is under way. */
+static struct client_slot *login_slot(struct client *c)
+{
+	struct client_slot *s = &c->slots[CLIENT_AT_ONCE];
+
+	if (s->stage == CLIENT_FREE) {
+		c->token.request = (struct client_request){.method = "POST"};
+		*s = (struct client_slot){.client = c,
+					  .stage = CLIENT_READY,
+					  .request = &c->token.request,
+					  .url = c->token.url};
+	}
+	return s->stage == CLIENT_READY ? s : NULL;
+}
+
+static void start(struct client_slot *s)
+{
+	struct client *c = s->client;
+	struct err e;
+
+	if (!client_login_dress(s, &e) && !client_transfer_start(s, &e)) {
+		s->stage = CLIENT_RUNNING;
+		c->token.is_used = c->token.is_used || !client_is_login(s);
+		return;
+	}
+	client_answer_say(s, e.code, "%s", e.text);
+	gate_end(c->gate, &s->pass, &(struct gate_news){0}, client_now_us());
+	client_transfer_stop(s);
+	s->stage = CLIENT_FREE;
+}
+
+/* Begins what may begin. Returns how long the next one has to wait; 0: none
+ * does, or only for those that are under way. */
+static int64_t begin(struct client *c, struct call *call)
+{
+	struct client_slot *s;
+	struct err e;
+
+	while (!c->error.code && (s = next_slot(c, call))) {
+		int64_t now_us = client_now_us(),
+			left_us = s->until_us - now_us;
+
+		if (left_us <= 0) {
+			client_answer_say(s, 0,
+					  "not sent: the time was over before "
+					  "`limit` let it go");
+			s->stage = CLIENT_FREE;
+			call->n_taken = call->n;
+			continue;
+		}
+		if (client_login_is_due(c) && !(s = login_slot(c)))
+			return 0;
+		s->pass.path =
+			client_url_is_home(c, &s->url) ? s->url.path : NULL;
+		int64_t wait_us = gate_begin(c->gate, &s->pass, now_us, &e);
+
+		if (wait_us > 0)
+			return wait_us < left_us ? wait_us : left_us;
+		/* One that is under way may be the probe that ends this. */
+		if (wait_us < 0 && is_running(c))
+			return 0;
+		if (wait_us < 0)
+			err_copy(&c->error, &e);
+		else
+			start(s);
+	}
+	return 0;
+}
+
+/* True: a transfer has ended. */
+static bool collect(struct client *c)
+{
+	bool has_ended = false;
+	const CURLMsg *m;
+	int n;
+
+	if (curl_multi_perform(c->multi, &n) && !c->error.code)
+		err_set(&c->error, ERR_SYSTEM, "libcurl cannot go on");
+	while ((m = curl_multi_info_read(c->multi, &n))) {
+		struct client_slot *s = c->slots;
+
+		while (s->easy != m->easy_handle)
+			s++;
+		client_answer_take(s, m->data.result);
+		has_ended = true;
+	}
+	return has_ended;
+}
+
+static void run(struct client *c, struct call *call)
+{
+	while (!atomic_exchange(&c->is_interrupted, false)) {
+		int64_t wait_us = begin(c, call);
+
+		if (!wait_us && !is_running(c))
+			return;
+		if (collect(c))
+			continue;
+		if (!wait_us || wait_us > WAIT_MAX_US)
+			wait_us = WAIT_MAX_US;
+		if (curl_multi_poll(c->multi, NULL, 0,
+				    (int)((wait_us + 999) / 1000), NULL))
+			err_set(&c->error, ERR_SYSTEM, "libcurl cannot wait");
+		if (c->error.code == ERR_SYSTEM)
+			return;
+	}
+	err_set(&c->error, ERR_CLOSED, "the call was interrupted");
+}
+
+int client_send(struct client *c, struct client_request *requests, size_t n,
+		int64_t until_us, struct arena *arena, struct err *e)
+{
+	struct call call = {.requests = requests, .n = n, .until_us = until_us};
+
+	for (struct client_request *r = requests; r < requests + n; r++) {
+		r->fate = CLIENT_UNSENT;
+		r->status = 0;
+		r->answer = bytes_of_text("");
+		r->etag = r->next_link = r->location = NULL;
+		r->date_us = 0;
+		r->why = "not sent";
+	}
+	c->answers = arena;
+	c->error.code = 0;
+	run(c, &call);
+	for (struct client_slot *s = c->slots; s < c->slots + N_SLOTS; s++) {
+		if (s->stage == CLIENT_RUNNING)
+			client_answer_take(s, CURLE_AGAIN);
+		s->stage = CLIENT_FREE;
+	}
+	for (size_t i = 0; i < n; i++)
+		if (requests[i].fate != CLIENT_ANSWERED && !requests[i].why)
+			requests[i].why = "not sent";
+	return c->error.code ? err_copy(e, &c->error) : 0;
+}
+
+const char *client_quote(struct client *c, struct bytes text,
+			 struct arena *arena)
+{
+	struct client_request r = {0};
+	struct client_slot s = {.client = c, .request = &r};
+	char once[2 * CLIENT_QUOTE_MAX];
+	char *out = arena_alloc(arena, CLIENT_QUOTE_MAX);
+	struct err e;
+
+	if (client_login_dress(&s, &e))
+		text = bytes_of_text("(not shown: a secret cannot be read)");
+	hush_quote(&s.hush, text, once, sizeof once);
+	hush_quote(&c->hush, bytes_of_text(once), out, CLIENT_QUOTE_MAX);
+	client_login_undress(&s);
+	return out;
+}
+
+void client_figures(struct client *c, struct capture_requests *out)
+{
+	gate_figures(c->gate, client_now_us(), out);
+}
+
+void client_interrupt(struct client *c)
+{
+	atomic_store(&c->is_interrupted, true);
+	curl_multi_wakeup(c->multi);
+}

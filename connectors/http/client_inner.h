@@ -1,0 +1,136 @@
+/* What the files of the client share: client.c runs a call, client_url.c says
+ * where a request goes, client_login.c what it carries, client_transfer.c hands
+ * it to libcurl, and client_answer.c says what came of it. */
+#ifndef CONNECTORS_HTTP_CLIENT_INNER_H
+#define CONNECTORS_HTTP_CLIENT_INNER_H
+
+#include <stdatomic.h>
+
+#include "connectors/http/client.h"
+#include "connectors/http/gate.h"
+#include "connectors/http/hush.h"
+#include "connectors/http/reach.h"
+
+#include <curl/curl.h>
+
+enum { CLIENT_SECRET_MAX = 8192, CLIENT_QUOTE_MAX = 200 };
+
+struct client_url {
+	const char *text; /* whole */
+	const char *path; /* without the query */
+	struct reach_place place;
+};
+
+/*   FREE --a request--> READY --the gate lets it--> RUNNING --its fate--> FREE
+ *   RUNNING --a redirect, a new token, a read on a dead connection--> READY */
+enum client_stage { CLIENT_FREE, CLIENT_READY, CLIENT_RUNNING };
+
+/* One request, over all its transfers. */
+struct client_slot {
+	struct client *client;
+	enum client_stage stage;
+	struct client_request *request;
+	struct client_url url;
+	int64_t until_us;
+	unsigned n_redirects;
+	bool was_repeated, was_unauthorized;
+
+	/* -- of the transfer at hand -- */
+	CURL *easy;
+	struct curl_slist *headers;
+	struct hush hush;
+	struct hush form; /* holds the body that asks for a token */
+	struct gate_pass pass;
+	uint64_t token_number;
+	struct bytes unsent; /* of the body */
+	struct value_buf answer;
+	bool is_late, is_too_large;
+	bool is_resend_stopped; /* libcurl wanted to send it again */
+	bool has_socket;
+	struct err refusal; /* of an address */
+	char problem[CURL_ERROR_SIZE];
+};
+
+/* Of client credentials. */
+struct client_token {
+	struct client_url url;
+	struct client_request request;
+	struct hush hush;
+	const char *text; /* in hush; NULL: there is none */
+	uint64_t number;
+	int64_t renew_us;
+	bool is_used;
+	/* The one before it got a 401, and nothing was let in since. */
+	bool is_doubted;
+	bool goes_by_basic; /* the way that the credentials are sent */
+};
+
+/* It belongs to the thread of its caller, but for is_interrupted and the wakeup
+ * of multi. */
+struct client {
+	struct connector_target target;
+	const struct api *api;
+	int64_t timeout_us;
+	struct arena arena;
+	struct hush hush; /* of url and proxy, where these are secrets */
+	struct client_url base, proxy; /* proxy.text: NULL without one */
+	const char *ca;
+	struct gate *gate;
+	CURLM *multi;
+	atomic_bool is_interrupted;
+	struct client_token token;
+	/* The last one fetches tokens. */
+	struct client_slot slots[CLIENT_AT_ONCE + 1];
+
+	/* -- of the call at hand -- */
+	struct arena *answers;
+	struct err error; /* the first */
+};
+
+static inline bool client_is_login(const struct client_slot *s)
+{
+	return s->request == &s->client->token.request;
+}
+
+/* -- client_url.c -- */
+/* text may be relative to `from`, unless that is NULL. False: it is no URL of
+ * http or https. */
+bool client_url_read(const char *from, const char *text, struct arena *arena,
+		     struct client_url *out);
+bool client_url_is_home(const struct client *c, const struct client_url *u);
+/* Fills s->url from its request. */
+int client_url_aim(struct client_slot *s, struct err *e);
+/* Scheme, host, port and path, for people. */
+const char *client_url_show(const struct client_url *u, struct arena *arena);
+
+/* -- client_login.c -- */
+/* Resolves a reference; the result is kept in h. */
+int client_login_secret(const struct client *c, const char *reference,
+			struct hush *h, const char **out, struct err *e);
+/* Makes s->headers, and the body of a request for a token; notes their secrets
+ * in s->hush. */
+int client_login_dress(struct client_slot *s, struct err *e);
+/* Wipes all that. */
+void client_login_undress(struct client_slot *s);
+bool client_login_is_due(const struct client *c);
+/* Takes the token out of the answer. */
+int client_login_take(struct client_slot *s, struct err *e);
+/* Behind a 401. True: it is worth another try, with a new token. */
+bool client_login_doubt(struct client_slot *s);
+
+/* -- client_transfer.c -- */
+/* Of a dressed slot. Behind an error nothing is under way. */
+int client_transfer_start(struct client_slot *s, struct err *e);
+/* Closes what is under way, and wipes what it leaves. */
+void client_transfer_stop(struct client_slot *s);
+
+/* -- client_answer.c -- */
+/* Gives the request its fate, or the slot another turn; tells the gate.
+ * CURLE_AGAIN: it has not ended, and is given up. */
+void client_answer_take(struct client_slot *s, CURLcode result);
+/* Sets the request's `why`: its method and path, and this. With a code it is
+ * the error of the call, unless that has one. */
+__attribute__((format(printf, 3, 4))) void
+client_answer_say(struct client_slot *s, int code, const char *fmt, ...);
+
+#endif

@@ -1,0 +1,198 @@
+#include "connectors/http/client_inner.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <sys/socket.h>
+
+#include "proto/limits.h"
+
+enum { CONNECT_MS = 5000 };
+
+static size_t give_body(char *dst, size_t size, size_t n, void *ctx)
+{
+	struct client_slot *s = ctx;
+	size_t len = size * n < s->unsent.len ? size * n : s->unsent.len;
+
+	if (!len)
+		return 0;
+	memcpy(dst, s->unsent.data, len);
+	s->unsent.data += len;
+	s->unsent.len -= len;
+	return len;
+}
+
+/* libcurl sends a request again when a connection that it had used before dies
+ * without an answer. For one with a body it has to come by here. */
+static int refuse_rewind(void *ctx, curl_off_t offset, int origin)
+{
+	struct client_slot *s = ctx;
+
+	(void)offset;
+	(void)origin;
+	s->is_resend_stopped = true;
+	return CURL_SEEKFUNC_FAIL;
+}
+
+/* The connection stands, and the first byte is next. libcurl gives it this
+ * type, without const. */
+/* NOLINTNEXTLINE(readability-non-const-parameter) */
+static int last_look(void *ctx, char *to, char *from, int to_port,
+		     int from_port)
+{
+	struct client_slot *s = ctx;
+	int64_t now_us = client_now_us();
+
+	(void)to;
+	(void)from;
+	(void)to_port;
+	(void)from_port;
+	/* One without a body, a DELETE, is stopped only here. */
+	if (s->pass.has_left) {
+		s->is_resend_stopped = true;
+		return CURL_PREREQFUNC_ABORT;
+	}
+	s->is_late = s->request->is_write && now_us >= s->until_us;
+	if (s->is_late)
+		return CURL_PREREQFUNC_ABORT;
+	gate_leave(s->client->gate, &s->pass, now_us);
+	return CURL_PREREQFUNC_OK;
+}
+
+/* Counted here, because only here it is unpacked. */
+static size_t take_answer(char *src, size_t size, size_t n, void *ctx)
+{
+	struct client_slot *s = ctx;
+
+	s->is_too_large = s->answer.len + size * n > LIMIT_API_ANSWER_BYTES;
+	if (s->is_too_large)
+		return 0;
+	value_buf_put(&s->answer, src, size * n);
+	return size * n;
+}
+
+/* The address that is judged is the one that is connected to: a name cannot
+ * point elsewhere in between. */
+static curl_socket_t open_socket(void *ctx, curlsocktype purpose,
+				 struct curl_sockaddr *to)
+{
+	struct client_slot *s = ctx;
+	const struct client *c = s->client;
+	struct reach_place place = s->url.place;
+	char address[INET6_ADDRSTRLEN] = "";
+	size_t at = to->family == AF_INET
+			    ? offsetof(struct sockaddr_in, sin_addr)
+			    : offsetof(struct sockaddr_in6, sin6_addr);
+
+	(void)purpose;
+	if (c->proxy.text) {
+		place = c->proxy.place;
+		place.is_plain = false; /* what goes through it was judged */
+	}
+	inet_ntop(to->family,
+		  (char *)to + offsetof(struct curl_sockaddr, addr) + at,
+		  address, sizeof address);
+	if (reach_judge(c->target.node, &place, address, &s->refusal))
+		return CURL_SOCKET_BAD;
+	s->has_socket = true;
+	return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+}
+
+static bool set_way(struct client_slot *s)
+{
+	const struct client *c = s->client;
+	CURL *h = s->easy;
+
+	if (c->ca && (curl_easy_setopt(h, CURLOPT_CAINFO, c->ca) ||
+		      curl_easy_setopt(h, CURLOPT_CAPATH, NULL)))
+		return false;
+	/* Nothing is taken from the environment. With HTTP/2 one broken
+	 * connection would put several writes in doubt. */
+	return !(curl_easy_setopt(h, CURLOPT_URL, s->url.text) ||
+		 curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L) ||
+		 curl_easy_setopt(h, CURLOPT_PROTOCOLS_STR,
+				  s->url.place.is_plain ? "http" : "https") ||
+		 curl_easy_setopt(h, CURLOPT_PROXY,
+				  c->proxy.text ? c->proxy.text : "") ||
+		 curl_easy_setopt(h, CURLOPT_NOPROXY, "") ||
+		 curl_easy_setopt(h, CURLOPT_HTTP_VERSION,
+				  (long)CURL_HTTP_VERSION_1_1) ||
+		 curl_easy_setopt(h, CURLOPT_SSLVERSION,
+				  (long)CURL_SSLVERSION_TLSv1_2) ||
+		 curl_easy_setopt(h, CURLOPT_PROXY_SSLVERSION,
+				  (long)CURL_SSLVERSION_TLSv1_2) ||
+		 curl_easy_setopt(h, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L) ||
+		 curl_easy_setopt(h, CURLOPT_FRESH_CONNECT,
+				  (long)s->was_repeated) ||
+		 curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L) ||
+		 curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS,
+				  (long)CONNECT_MS) ||
+		 curl_easy_setopt(h, CURLOPT_TIMEOUT_MS,
+				  (long)((c->timeout_us + 999) / 1000)) ||
+		 curl_easy_setopt(h, CURLOPT_OPENSOCKETFUNCTION, open_socket) ||
+		 curl_easy_setopt(h, CURLOPT_OPENSOCKETDATA, s) ||
+		 curl_easy_setopt(h, CURLOPT_PREREQFUNCTION, last_look) ||
+		 curl_easy_setopt(h, CURLOPT_PREREQDATA, s));
+}
+
+static bool set_content(struct client_slot *s)
+{
+	const struct client_request *r = s->request;
+	CURL *h = s->easy;
+
+	/* POST, PUT and PATCH tell their length also when it is 0. */
+	if ((r->body.len || r->method[0] == 'P') &&
+	    (curl_easy_setopt(h, CURLOPT_POST, 1L) ||
+	     curl_easy_setopt(h, CURLOPT_POSTFIELDSIZE_LARGE,
+			      (curl_off_t)r->body.len)))
+		return false;
+	if (!strcmp(r->method, "HEAD") &&
+	    curl_easy_setopt(h, CURLOPT_NOBODY, 1L))
+		return false;
+	return !(curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, r->method) ||
+		 curl_easy_setopt(h, CURLOPT_HTTPHEADER, s->headers) ||
+		 curl_easy_setopt(h, CURLOPT_ACCEPT_ENCODING, "gzip") ||
+		 curl_easy_setopt(h, CURLOPT_READFUNCTION, give_body) ||
+		 curl_easy_setopt(h, CURLOPT_READDATA, s) ||
+		 curl_easy_setopt(h, CURLOPT_SEEKFUNCTION, refuse_rewind) ||
+		 curl_easy_setopt(h, CURLOPT_SEEKDATA, s) ||
+		 curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, take_answer) ||
+		 curl_easy_setopt(h, CURLOPT_WRITEDATA, s) ||
+		 curl_easy_setopt(h, CURLOPT_ERRORBUFFER, s->problem));
+}
+
+int client_transfer_start(struct client_slot *s, struct err *e)
+{
+	const struct client *c = s->client;
+	const char *method = s->request->method;
+
+	if (!*method || method[strspn(method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")])
+		return err_set(e, ERR_INVALID, "that is no method of HTTP");
+	if (c->proxy.text &&
+	    reach_judge(c->target.node, &s->url.place, NULL, e))
+		return e->code;
+	s->unsent = s->request->body;
+	s->is_late = s->is_too_large = false;
+	s->is_resend_stopped = s->has_socket = false;
+	s->refusal.code = 0;
+	s->problem[0] = 0;
+	s->easy = curl_easy_init();
+	if (!s->easy || !set_way(s) || !set_content(s) ||
+	    curl_multi_add_handle(c->multi, s->easy))
+		return err_set(e, ERR_SYSTEM,
+			       "libcurl refuses the request; it has to be 7.85 "
+			       "or newer, with TLS and zlib");
+	return 0;
+}
+
+void client_transfer_stop(struct client_slot *s)
+{
+	if (s->easy) {
+		curl_multi_remove_handle(s->client->multi, s->easy);
+		curl_easy_cleanup(s->easy);
+		s->easy = NULL;
+	}
+	if (s->answer.len && client_is_login(s))
+		explicit_bzero(s->answer.data, s->answer.len);
+	value_buf_free(&s->answer);
+	client_login_undress(s);
+}
