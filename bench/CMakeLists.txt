@@ -29,3 +29,5 @@ synod_program(synod-bench
     run_scale.c run_snapshot.c run_soak.c run_twoway.c target.c
   NEEDS synod_bench_core)
 install(TARGETS synod-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+
+add_subdirectory(api)

@@ -6,6 +6,7 @@ foreach(noun ports process scratch)
   synod_test(bench.${noun} LABELS unit
     SOURCES ${noun}_test.c NEEDS synod_fleet)
 endforeach()
+synod_test(bench.mock LABELS unit SOURCES mock_test.c NEEDS synod_mock_api)
 
 # The program itself, with real nodes.
 add_test(NAME bench.cli COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/cli_test.sh
