@@ -126,6 +126,8 @@ void control_take_assign(struct control_turn *t,
 			"the task was assigned by another one meanwhile");
 		return;
 	}
+	if (catalog_has_book(t->c->catalog, task_connection(in->task_id)))
+		tasks_take_along(&t->c->tasks, t->kv, t->index, in);
 	t->changed |= CONTROL_CHANGED_TASKS;
 	if (from && control_member(t->kv, from, &m))
 		snprintf(old, sizeof(old), " from %s", m.name);

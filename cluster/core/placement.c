@@ -17,6 +17,7 @@ struct placing {
 	struct seat *seats;
 	struct placement_move *moves;
 	size_t n_moves;
+	connection_set moved; /* a task of each in this round */
 };
 
 static const char disk_full[] = "disk_full";
@@ -112,14 +113,46 @@ static struct seat *seat_find(const struct placing *p, uint32_t connection_id,
 	return best;
 }
 
+static bool is_tied(const struct placing *p, const struct task *t)
+{
+	return p->in->catalog &&
+	       catalog_has_book(p->in->catalog, task_connection(t->id));
+}
+
+/* Does the entry that moves t move the other one? */
+static bool takes_along(const struct placing *p, const struct task *t,
+			const struct task *other)
+{
+	return other == t ||
+	       (task_connection(other->id) == task_connection(t->id) &&
+		task_kind(t->id) == TASK_CAPTURE && is_tied(p, t));
+}
+
+static size_t weight_of(const struct placing *p, const struct task *t)
+{
+	size_t n = 0;
+
+	if (!is_tied(p, t))
+		return 1;
+	for (size_t i = 0; i < p->in->tasks->n; i++)
+		n += takes_along(p, t, &p->in->tasks->list[i]);
+	return n;
+}
+
 static void move_task(struct placing *p, const struct task *t, struct seat *to,
 		      const char *reason)
 {
-	struct seat *from = seat_of_task(p, t);
+	for (size_t i = 0; i < p->in->tasks->n; i++) {
+		const struct task *other = &p->in->tasks->list[i];
 
-	if (from)
-		from->n_tasks--;
-	to->n_tasks++;
+		if (!takes_along(p, t, other))
+			continue;
+		struct seat *from = seat_of_task(p, other);
+		if (from)
+			from->n_tasks--;
+		to->n_tasks++;
+	}
+	p->moved |= catalog_bit(task_connection(t->id));
 	to->connections |= catalog_bit(task_connection(t->id));
 	p->moves[p->n_moves++] =
 		(struct placement_move){.task_id = t->id,
@@ -165,6 +198,25 @@ static void place_task(struct placing *p, const struct task *t)
 		move_task(p, t, to, reason);
 }
 
+/* moved: connections whose capture takes it along anyway. */
+static void join_capture(struct placing *p, const struct task *t,
+			 connection_set moved)
+{
+	const uint32_t connection = task_connection(t->id);
+	const struct task *capture =
+		tasks_find(p->in->tasks, task_capture_id(connection));
+	struct seat *to = capture ? seat_of_task(p, capture) : NULL;
+
+	if (to && to->node->id != t->node_id &&
+	    !(moved & catalog_bit(connection)))
+		move_task(p, t, to, "new");
+}
+
+static bool follows_capture(const struct placing *p, const struct task *t)
+{
+	return task_kind(t->id) == TASK_APPLY && is_tied(p, t);
+}
+
 /* -- balance --------------------------------------------------------------- */
 /* The task of a node that the least loaded one takes best: with a connection
  * that it has already, else the first. Only where it surely gets through. */
@@ -178,10 +230,12 @@ task_to_give(const struct placing *p, const struct seat *from, struct seat **to)
 		const struct task *t = &p->in->tasks->list[i];
 		uint32_t connection = task_connection(t->id);
 
-		if (t->node_id != from->node->id || best_is_warm)
+		if (t->node_id != from->node->id || best_is_warm ||
+		    follows_capture(p, t))
 			continue;
 		struct seat *s = seat_find(p, connection, REACH_YES);
-		if (!s || s->node->is_full || s->n_tasks + 2 > from->n_tasks)
+		if (!s || s->node->is_full ||
+		    s->n_tasks + weight_of(p, t) >= from->n_tasks)
 			continue;
 		bool is_warm = s->connections & catalog_bit(connection);
 		if (best && !is_warm)
@@ -230,7 +284,12 @@ size_t placement_moves(const struct placement_input *in,
 
 	seats_init(&p);
 	for (size_t i = 0; i < in->tasks->n; i++)
-		place_task(&p, &in->tasks->list[i]);
+		if (!follows_capture(&p, &in->tasks->list[i]))
+			place_task(&p, &in->tasks->list[i]);
+	const connection_set moved = p.moved;
+	for (size_t i = 0; i < in->tasks->n; i++)
+		if (follows_capture(&p, &in->tasks->list[i]))
+			join_capture(&p, &in->tasks->list[i], moved);
 	if (p.n_moves == 0 && is_calm(in))
 		balance_seats(&p);
 	free(p.seats);

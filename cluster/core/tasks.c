@@ -172,6 +172,23 @@ bool tasks_take_assign(struct tasks *t, const struct kv *kv, uint64_t index,
 	return true;
 }
 
+void tasks_take_along(struct tasks *t, const struct kv *kv, uint64_t index,
+		      const Synod__Command__Assign *c)
+{
+	Synod__Command__Assign along = *c;
+
+	for (size_t i = 0; i < t->n; i++) {
+		const struct task *task = &t->list[i];
+
+		if (task_connection(task->id) != task_connection(c->task_id) ||
+		    task->node_id == c->node_id)
+			continue;
+		along.task_id = task->id;
+		along.expected_epoch = task->epoch;
+		CHECK(tasks_take_assign(t, kv, index, &along));
+	}
+}
+
 bool tasks_take_checkpoint(struct tasks *t, const struct kv *kv, uint64_t index,
 			   const Synod__Command__Checkpoint *c)
 {

@@ -114,6 +114,10 @@ void tasks_follow(struct tasks *t, const struct kv *kv,
 /* The connection is declared otherwise now: every node may try it again. */
 void tasks_forget_reach(struct tasks *t, const struct kv *kv,
 			uint32_t connection_id);
+/* Behind an assignment that was taken: all other tasks of its connection that
+ * are elsewhere go to that node, under the same epoch. */
+void tasks_take_along(struct tasks *t, const struct kv *kv, uint64_t index,
+		      const Synod__Command__Assign *c);
 /* One command; false: refused, nothing changed. */
 bool tasks_take_assign(struct tasks *t, const struct kv *kv, uint64_t index,
 		       const Synod__Command__Assign *c);

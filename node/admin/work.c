@@ -101,7 +101,11 @@ void admin_move(struct admin *admin, struct door_request *request,
 	body.expected_epoch = task->epoch;
 	body.reason = command_text("move");
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	snprintf(text, sizeof(text), "%s runs on %s now", in->task, in->node);
+	snprintf(text, sizeof(text), "%s runs on %s now%s", in->task, in->node,
+		 catalog_has_book(runner_catalog(admin->run),
+				  task_connection(task->id))
+			 ? ", and so do the other tasks of its connection"
+			 : "");
 	admin_do(admin, request, &body.base, text, "synodctl status");
 }
 

@@ -74,6 +74,7 @@ struct placement_input assign_input(struct running *run,
 	qsort(nodes, m->n, sizeof(nodes[0]), by_id);
 	return (struct placement_input){
 		.tasks = &run->runner.view->tasks,
+		.catalog = run->runner.view->catalog,
 		.nodes = nodes,
 		.n_nodes = m->n,
 		.now_wall_us = clock_wall_us(&run->ground->clock),

@@ -256,6 +256,7 @@ static void plan(struct world *w)
 		};
 	struct placement_input in = {
 		.tasks = &m->control.tasks,
+		.catalog = m->control.catalog,
 		.nodes = nodes,
 		.n_nodes = WORLD_NODES,
 		.now_wall_us = world_wall(w),
