@@ -80,6 +80,7 @@ synod_room(synod_node
     run/referee_call.c
     run/regain.c
     run/runner.c
+    run/runner_book.c
     run/runner_cargo.c
     run/runner_forget.c
     run/runner_log.c

@@ -63,6 +63,9 @@ struct apply_row {
 	/* For apply.refer: another row had a value that it wants; a column did
 	 * not hold one of its own. */
 	bool lacks_value, is_unfit;
+	/* The task's own note, of a row that is not given again: a target
+	 * without transactions has it. */
+	bool is_written;
 };
 /* Was it read elsewhere, and do the target's users change its table? Where they
  * have just deleted it, a connector that can tell calls it APPLY_NEWER, also in

@@ -126,6 +126,7 @@ static int ask_connector(struct connection_job *j)
 		.connection = j->connection,
 		.cluster = j->cluster,
 		.secrets = &j->admin->run->runner.secrets_port,
+		.node = &j->admin->run->runner.node,
 		.base_dir = ground_base_dir(j->admin->ground)};
 
 	if (!c)

@@ -132,6 +132,7 @@ static void run_plan(struct job *job)
 	const struct define_others others = errands_port(j->admin->run);
 	struct define_env env = {.connector = connectors_at,
 				 .secrets = &j->admin->run->runner.secrets_port,
+				 .node = &j->admin->run->runner.node,
 				 .cluster = j->cluster,
 				 .base_dir = ground_base_dir(j->admin->ground),
 				 .current = j->current,

@@ -4,6 +4,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/admin/overview.h"
+#include "proto/lookup.h"
 
 /* -- syncs ----------------------------------------------------------------- */
 static bool is_source(const Synod__Definition__Sync *sync, uint32_t id)
@@ -60,10 +61,14 @@ static char *sides_text(struct overview *o, const Synod__Definition__Sync *sync)
 	return arena_strdup(o->arena, buf);
 }
 
-static bool is_task_of(const Synod__Definition__Sync *sync, uint32_t task_id)
+/* The capture of a connection with a book does the writing, too. */
+static bool is_task_of(const struct catalog *catalog,
+		       const Synod__Definition__Sync *sync, uint32_t task_id)
 {
 	if (task_kind(task_id) == TASK_APPLY)
 		return task_sync(task_id) == sync->id;
+	if (catalog_has_book(catalog, task_connection(task_id)))
+		return lookup_takes_part(sync, task_connection(task_id));
 	return is_source(sync, task_connection(task_id));
 }
 
@@ -243,7 +248,7 @@ static void add_tasks(struct overview *o, const Synod__Definition__Sync *sync,
 
 	out->tasks = overview_list(o, tasks->n, sizeof(out->tasks[0]));
 	for (size_t i = 0; i < tasks->n; i++) {
-		if (!is_task_of(sync, tasks->list[i].id))
+		if (!is_task_of(o->view->catalog, sync, tasks->list[i].id))
 			continue;
 		Synod__Admin__TaskInfo *t = overview_task(o, &tasks->list[i]);
 		out->tasks[out->n_tasks++] = t;

@@ -50,6 +50,7 @@ struct stocktaking *stocktaking_new(struct admin *admin, const char *cluster,
 	s->spec = (struct task_spec){
 		.target = {.cluster = cluster,
 			   .secrets = &admin->run->runner.secrets_port,
+			   .node = &admin->run->runner.node,
 			   .base_dir = ground_base_dir(admin->ground)},
 		.level = level,
 		.scripts = &admin->ground->stats.scripts,

@@ -109,6 +109,7 @@ static int look_on(struct undo_job *j, const Synod__Definition__Side *side)
 		.connection = k,
 		.cluster = j->cluster,
 		.secrets = &j->admin->run->runner.secrets_port,
+		.node = &j->admin->run->runner.node,
 		.base_dir = ground_base_dir(j->admin->ground)};
 	struct connector_table table = {
 		.table = j->table->table,

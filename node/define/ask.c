@@ -11,6 +11,7 @@ struct connector_target define_target(const struct define_env *env,
 	return (struct connector_target){.connection = k,
 					 .cluster = env->cluster,
 					 .secrets = env->secrets,
+					 .node = env->node,
 					 .base_dir = env->base_dir};
 }
 

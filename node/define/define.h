@@ -58,7 +58,8 @@ struct define_inventories {
 struct define_env {
 	connector_list connector;
 	const struct connector_secrets *secrets;
-	const char *cluster; /* hex id */
+	const struct connector_node *node; /* NULL: none */
+	const char *cluster;               /* hex id */
 	const char *base_dir;
 	/* In force; NULL: nothing was ever declared. */
 	const Synod__Definition__Definition *current;

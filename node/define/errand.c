@@ -526,6 +526,7 @@ void errand_do(const Synod__Peer__ErrandQuestion *question,
 			  .target = {.connection = connection,
 				     .cluster = question->cluster,
 				     .secrets = env->secrets,
+				     .node = env->node,
 				     .base_dir = env->base_dir},
 			  .arena = arena,
 			  .out = out};

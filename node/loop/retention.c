@@ -54,13 +54,38 @@ static bool is_of_capture(struct bytes command)
 	return task_kind((uint32_t)value_read_varint(&in)) == TASK_CAPTURE;
 }
 
+/* The writes to a connection with a book wait for such batches. Whose are let
+ * through while the log is full is decided by the node of the task. */
+static bool edits_book(struct bytes command)
+{
+	enum { WIRE_BYTES = 2, WIRE_MASK = 7, TAG_BOOK = 15 << 3 | WIRE_BYTES };
+	struct value_reader in =
+		value_reader((struct bytes){command.data + CODEC_HEADER_BYTES,
+					    command.len - CODEC_HEADER_BYTES});
+
+	value_read_varint(&in); /* tag and length of the body */
+	value_read_varint(&in);
+	while (!in.is_bad && in.at != in.end) {
+		const uint64_t tag = value_read_varint(&in);
+
+		if (tag == TAG_BOOK)
+			return true;
+		if ((tag & WIRE_MASK) == WIRE_BYTES)
+			value_read_bytes(&in);
+		else
+			value_read_varint(&in);
+	}
+	return false;
+}
+
 bool retention_is_vital(struct bytes command)
 {
 	enum {
 		TAG_FIELD_SHIFT = 3,
 		FIELD_APPEND = 3,
 		FIELD_BATCH = 9,
-		FIELD_CARGO = 21
+		FIELD_CARGO = 21,
+		FIELD_INBOX = 27
 	};
 
 	if (command.len <= CODEC_HEADER_BYTES)
@@ -69,7 +94,9 @@ bool retention_is_vital(struct bytes command)
 	unsigned field = command.data[CODEC_HEADER_BYTES] >> TAG_FIELD_SHIFT;
 	if (field == FIELD_CARGO)
 		return !is_of_capture(command);
-	return field != FIELD_APPEND && field != FIELD_BATCH;
+	if (field == FIELD_BATCH)
+		return edits_book(command);
+	return field != FIELD_APPEND && field != FIELD_INBOX;
 }
 
 static void say_full(struct node *n, bool is_full)

@@ -151,6 +151,7 @@ static void do_errand(struct job *job)
 	struct errand_job *j = (struct errand_job *)job;
 	const struct define_env env = {.connector = connectors_at,
 				       .secrets = &j->run->runner.secrets_port,
+				       .node = &j->run->runner.node,
 				       .base_dir =
 					       ground_base_dir(j->run->ground)};
 	Synod__Peer__ErrandAnswer answer;

@@ -113,6 +113,7 @@ static void run_evolution(struct job *job)
 	struct evolve_work *w = (struct evolve_work *)job;
 	struct define_env env = {.connector = connectors_at,
 				 .secrets = &w->run->runner.secrets_port,
+				 .node = &w->run->runner.node,
 				 .cluster = w->cluster,
 				 .base_dir = ground_base_dir(w->run->ground),
 				 .current = w->current,

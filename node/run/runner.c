@@ -35,6 +35,7 @@ int runner_open(struct running *run, struct err *e)
 		     run->ground->config_path, run->ground->config.data);
 	r->view = decided_view(&run->ground->machine.decided);
 	r->secrets_port = secrets_port(&r->secrets);
+	r->node = (struct connector_node){.books = runner_books(run)};
 	r->is_open = true;
 	return 0;
 }
@@ -207,6 +208,7 @@ static void start_task(struct running *run, const struct view *before,
 		.target = {.connection = connection,
 			   .cluster = r->cluster,
 			   .secrets = &r->secrets_port,
+			   .node = &r->node,
 			   .base_dir = ground_base_dir(run->ground)},
 		.start_index = task->born_index,
 		.hint_applied = task->applied,

@@ -40,7 +40,8 @@ struct runner {
 	uint32_t goals_level;
 	struct secrets secrets;
 	struct connector_secrets secrets_port;
-	char cluster[33]; /* hex */
+	struct connector_node node; /* for each connector_target; any thread */
+	char cluster[33];           /* hex */
 
 	/* Held to change the list, and by other threads that walk it. */
 	pthread_mutex_t lock;

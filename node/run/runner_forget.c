@@ -125,6 +125,7 @@ static void add_forget(struct running *run, struct view *before,
 		.connection = c,
 		.cluster = run->runner.cluster,
 		.secrets = &run->runner.secrets_port,
+		.node = &run->runner.node,
 		.base_dir = ground_base_dir(run->ground),
 	};
 	if (!f->connector) {

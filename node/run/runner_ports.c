@@ -522,7 +522,8 @@ static int port_propose(void *ctx, struct blob *command, uint64_t ticket)
 	struct runner_task *t = ctx;
 
 	/* Apply tasks make room: theirs must get through. */
-	if (t->capture && atomic_load(&t->run->runner.is_full))
+	if (t->capture && atomic_load(&t->run->runner.is_full) &&
+	    !runner_is_awaited(t))
 		return ERR_FULL;
 	return runner_offer(t, command, ticket);
 }
@@ -738,6 +739,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.connector = port_connector,
 		.arrived = port_arrived,
 		.reached = port_reached,
+		.beside = runner_beside,
 		.is_hindered = port_is_hindered,
 		.count = port_count,
 		.now_us = port_now_us,

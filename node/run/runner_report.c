@@ -354,6 +354,10 @@ static void consider_reach(struct running *run, struct runner_task *t,
 	bool is_known = tasks_is_reachable(&run->runner.view->tasks,
 					   run->ground->config.id, id);
 
+	/* It runs without a word to the system: its capture alone can tell. */
+	if (task_kind(t->id) == TASK_APPLY &&
+	    t->spec.connector->traits.has_book)
+		return;
 	if (said->state == TASK_RUNNING)
 		t->failing_us = 0;
 	else if (is_out_of_reach(said) && !t->failing_us)

@@ -164,6 +164,14 @@ uint64_t runner_state(void *ctx, void (*read)(const struct kv *kv, void *arg),
 /* Propose from the task's thread: the port, and for the runner itself. */
 int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket);
 
+/* -- runner_book.c: connections that have a book --------------------------- */
+struct connector_books runner_books(struct running *run);
+/* task_ports.beside */
+uint64_t runner_beside(void *ctx, uint32_t task_id);
+/* Does an apply task wait for this capture to write its rows? Then a full log
+ * gets room only by the capture's batches. The task's thread. */
+bool runner_is_awaited(struct runner_task *t);
+
 /* -- runner_log.c: what it reads of the log; task_ports -------------------- */
 uint64_t runner_decided(void *ctx);
 int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,

@@ -5,6 +5,7 @@ synod_room(synod_task
     apply.c
     apply_announce.c
     apply_arrange.c
+    apply_await.c
     apply_convert.c
     apply_copy.c
     apply_emptied.c
@@ -23,6 +24,7 @@ synod_room(synod_task
     capture.c
     capture_batch.c
     capture_clock.c
+    capture_desk.c
     capture_form.c capture_full.c
     capture_gap.c
     capture_healed.c

@@ -1,13 +1,14 @@
 /* Apply as a machine. A step walks from phase to phase, until one of them has
  * to wait or has written. The next step begins at the top again, for what was
  * true of the target may not be so any more; only an open transaction (LATCH)
- * comes first. An error in any phase closes the target, and OPEN follows.
+ * or a group that was handed over (AWAIT) comes first. An error in any phase
+ * closes the target, and OPEN follows.
  *
  *   closed:  OPEN
  *   open:    ANNOUNCE ─▶ CHECK ─▶ PARK ◀─▶ GATHER
  *                                  │
  *                                  ▼
- *                      SPAN ◀── REPLAY ─▶ WRITE ─▶ LATCH
+ *                      SPAN ◀── REPLAY ─▶ WRITE ─▶ LATCH or AWAIT
  *
  * A transaction that is too large for memory is no machine of its own: GATHER
  * gives it piece by piece, and WRITE leaves the target's transaction open. */
@@ -39,7 +40,9 @@ static const struct {
 	[APPLY_SPAN] = {"span", "it copies rows of a load from their source",
 			0},
 	[APPLY_WRITE] = {"write", "it writes rows to the target",
-			 1U << APPLY_LATCH},
+			 1U << APPLY_AWAIT | 1U << APPLY_LATCH},
+	[APPLY_AWAIT] = {"await",
+			 "it waits until its capture has written the rows", 0},
 	[APPLY_LATCH] = {"latch",
 			 "it waits for the target's capture before it commits",
 			 0},
@@ -59,6 +62,9 @@ struct apply *apply_new(const struct task_spec *spec,
 	group_init(&a->group);
 	a->applied = spec->hint_applied;
 	a->upto = spec->hint_upto;
+	/* Without transactions nothing is gained by waiting for the end of one,
+	 * and what begins again would be written twice. */
+	a->cut_upto = apply_has_book(a) ? UINT64_MAX : 0;
 	rebuild_init(a);
 	return a;
 }
@@ -122,6 +128,11 @@ void apply_fate(struct apply *a, const struct task_fate *fate)
 	proposal_fate(&a->waits.replay, fate);
 	for (size_t i = 0; i < a->letters.n; i++)
 		proposal_fate(&a->letters.list[i].proposal, fate);
+}
+
+bool apply_is_awaiting(struct apply *a)
+{
+	return atomic_load(&a->phase) == APPLY_AWAIT;
 }
 
 bool apply_is_stuck(struct apply *a, struct apply_stuck *out)
@@ -203,7 +214,7 @@ static struct apply_turn fail_to_read(struct apply *a, const struct err *e)
 
 /* What is written to a source that nobody watches yet, and then written over by
  * its own users, would never be told: the ledger needs our echo in front of
- * their change. So its capture comes first. */
+ * their change. So its capture comes first; with a book it does the writing. */
 static bool is_watched(struct apply *a)
 {
 	struct value_buf position = {0};
@@ -212,7 +223,7 @@ static bool is_watched(struct apply *a)
 	for (size_t i = 0; i < a->tables.n; i++)
 		is_source |= a->tables.list[i].is_two_way &&
 			     a->tables.list[i].side->is_source;
-	if (!is_source)
+	if (!is_source || apply_has_book(a))
 		return true;
 	task_position(a->ports, apply_connection(a), &position);
 	bool is_there = position.len > 0;
@@ -309,6 +320,8 @@ static struct apply_turn run_phase(struct apply *a, enum apply_phase phase)
 		return phase_span(a);
 	case APPLY_WRITE:
 		return phase_write(a);
+	case APPLY_AWAIT:
+		return phase_await(a);
 	case APPLY_LATCH:
 		return phase_latch(a);
 	case APPLY__PHASES:
@@ -330,7 +343,8 @@ static int64_t walk_from(struct apply *a, enum apply_phase phase)
 	/* Rows that wait are looked at in GATHER. Where the way there is shut,
 	 * that they are due is no reason to come back at once. */
 	if (phase == APPLY_OPEN || phase == APPLY_ANNOUNCE ||
-	    phase == APPLY_CHECK || phase == APPLY_LATCH)
+	    phase == APPLY_CHECK || phase == APPLY_AWAIT ||
+	    phase == APPLY_LATCH)
 		return turn.wait_us;
 	return waits_due_us(a, turn.wait_us);
 }
@@ -341,6 +355,8 @@ int64_t apply_step(struct apply *a, int wait_ms)
 		return (int64_t)TASK_IDLE_MS * 1000;
 	if (!atomic_load(&a->busy_us))
 		atomic_store(&a->busy_us, apply_now(a));
+	if (a->state == TASK_RUNNING && a->await.is_on)
+		return walk_from(a, APPLY_AWAIT);
 	if (a->state == TASK_RUNNING)
 		return walk_from(a,
 				 a->latch.is_on ? APPLY_LATCH : APPLY_ANNOUNCE);

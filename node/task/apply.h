@@ -43,5 +43,7 @@ struct apply_stuck {
 bool apply_is_stuck(struct apply *a, struct apply_stuck *out);
 /* Any thread: make a step that blocks in the connector return: a stop. */
 void apply_wake(struct apply *a);
+/* Has it handed a group over, and waits for what comes of it? Any thread. */
+bool apply_is_awaiting(struct apply *a);
 
 #endif

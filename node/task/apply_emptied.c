@@ -64,15 +64,22 @@ static int read_target_keys(struct reading *x,
 			 table->side->table, NULL);
 }
 
-/* And of those that the group itself writes in front of that. */
+/* And of those that the group itself writes in front of that. Not of those that
+ * a target without transactions has written behind it. */
 static void add_written(struct reading *x, size_t at)
 {
 	const struct group *g = &x->a->group;
 
 	for (size_t i = 0; i < at; i++) {
 		const struct change *c = &g->rows[i].change;
-		if (!g->is_out[i] && c->table_id == x->table_id && c->key.len)
+		if ((!g->is_out[i] || g->rows[i].is_written) &&
+		    c->table_id == x->table_id && c->key.len)
 			map_put(x->keys, c->key, (struct bytes){0});
+	}
+	for (size_t i = at + 1; i < g->n_whole; i++) {
+		const struct change *c = &g->rows[i].change;
+		if (g->rows[i].is_written && c->table_id == x->table_id)
+			map_delete(x->keys, c->key);
 	}
 }
 
@@ -121,6 +128,20 @@ static int expand_truncate(struct apply *a, size_t at, struct err *e)
 	return rc ? rc : 1;
 }
 
+static void read_no_key(const struct kv *kv, void *arg)
+{
+}
+
+/* Its keys are read from the state, which may lack what was written just now.
+ */
+static bool is_book_behind(const struct apply *a)
+{
+	const struct task_ports *p = a->ports;
+
+	return a->await.written_by && p->state &&
+	       p->state(p->ctx, read_no_key, NULL) < a->await.written_by;
+}
+
 int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
 		   struct err *e)
 {
@@ -130,7 +151,8 @@ int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
 		size_t at = a->sent_row[rejects->list[i].row];
 
 		if (a->group.rows[at].change.op == CHANGE_TRUNCATE)
-			return expand_truncate(a, at, e);
+			return is_book_behind(a) ? 1
+						 : expand_truncate(a, at, e);
 	}
 	return 0;
 }

@@ -67,6 +67,12 @@ void group_make_room(struct group *g, size_t at, size_t n)
 	memmove(g->is_out + at + n, g->is_out + at,
 		(g->n - at) * sizeof(*g->is_out));
 	g->n = g->n_whole = g->n + n;
+	if (!g->omitted)
+		return;
+	size_t *omitted = arena_alloc(&g->arena, g->n * sizeof *omitted);
+	for (size_t i = 0; i < g->n_omitted; i++)
+		omitted[i] = g->omitted[i] + (g->omitted[i] >= at ? n : 0);
+	g->omitted = omitted;
 }
 
 static int by_digest_and_row(const void *a, const void *b)
@@ -363,8 +369,8 @@ bool group_may_grow(struct apply *a, const struct apply_rejects *rejects,
 	for (size_t i = 0; i < rejects->n; i++)
 		has_orphan |= rejects->list[i].code == ERR_NOTFOUND;
 	if (!has_orphan || took_us > (int64_t)LIMIT_APPLY_GROUP_MS * 1000 ||
-	    a->large.is_on || a->rebuild.n_open || g->is_expanded ||
-	    g->n_changes >= LIMIT_APPLY_GROUP_ROWS ||
+	    a->large.is_on || apply_has_book(a) || a->rebuild.n_open ||
+	    g->is_expanded || g->n_changes >= LIMIT_APPLY_GROUP_ROWS ||
 	    group_bytes(g) >= LIMIT_APPLY_GROUP_BYTES ||
 	    g->orphans_at == g->n_whole || apply_decided(a) <= g->whole_index)
 		return false;

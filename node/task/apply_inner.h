@@ -12,6 +12,11 @@ static inline uint32_t apply_connection(const struct apply *a)
 	return task_connection(a->spec->id);
 }
 
+static inline bool apply_has_book(const struct apply *a)
+{
+	return a->spec->connector->traits.has_book;
+}
+
 static inline int64_t apply_now(const struct apply *a)
 {
 	return a->ports->now_us(a->ports->ctx);
@@ -95,6 +100,8 @@ const struct apply_row *slices_rows(struct apply *a,
 /* The connector's apply.write, of rows and rejects as the task has them. */
 int slices_write(struct apply *a, const struct apply_group *g,
 		 struct apply_rejects *rejects, struct err *e);
+/* Rejects of that write which came later, likewise. */
+void slices_narrow(struct apply *a, struct apply_rejects *rejects);
 
 /* -- ANNOUNCE, apply_proposal.c: what the task wants in the log ------------ */
 /* Proposes the command that has this body. False: the node does not take it
@@ -275,8 +282,9 @@ bool span_is(const struct task_entry *entry);
  * the group is over, *wait_us. */
 int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e);
 
-/* -- WRITE, apply_write.c: the last three phases --------------------------- */
+/* -- WRITE, apply_write.c: the last four phases ---------------------------- */
 struct apply_turn phase_write(struct apply *a);
+struct apply_turn phase_await(struct apply *a);
 struct apply_turn phase_latch(struct apply *a);
 struct apply_turn phase_span(struct apply *a);
 
@@ -293,6 +301,9 @@ void omit_look(struct apply *a);
 /* The group was not written. True: it goes again, without the rows that the
  * target has newer ones of, or with all that were omitted. */
 bool omit_again(struct apply *a, const struct apply_rejects *rejects);
+/* Likewise of a target with a book. False: rejects that are no such rows are
+ * left, and they alone. */
+bool omit_newer(struct apply *a, struct apply_rejects *rejects);
 
 /* These rows of the group have newer changes in the target. True: there are
  * any, and the group goes again, without them or with all that were omitted. */
@@ -343,6 +354,12 @@ bool pairs_meets_omitted(const struct apply *a, const struct apply_reject *r);
  * it is part of a large transaction. */
 int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
 		   struct err *e);
+
+/* -- AWAIT, apply_await.c: handed over, and not written yet ---------------- */
+/* The group was refused, and these of the n rows that were sent are written. */
+void await_take_written(struct apply *a, const bool *is_written, size_t n);
+/* As slices_write; 1: not yet. */
+int await_step(struct apply *a, struct apply_rejects *rejects, struct err *e);
 
 /* -- LATCH, apply_latch.c: written, and not committed yet ------------------ */
 /* Is the group to be written and not yet committed? */

@@ -134,8 +134,10 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 
 /* All that the group has of the row are changes, and are to be written. What
  * refers to a row that gets another key goes along, and has another key, too,
- * where that names it: whoever deletes such a one later would not find it. */
-static bool has_only_changes(const struct apply *a, const struct apply_row *row)
+ * where that names it: whoever deletes such a one later would not find it.
+ * is_newer: the target says so, of a change behind all that we wrote of it. */
+static bool has_only_changes(const struct apply *a, const struct apply_row *row,
+			     bool is_newer)
 {
 	const struct group *g = &a->group;
 
@@ -148,19 +150,20 @@ static bool has_only_changes(const struct apply *a, const struct apply_row *row)
 			continue;
 		if (r->change.op == CHANGE_TRUNCATE)
 			return false;
-		if (apply_is_same_row(r, row) &&
+		if (apply_is_same_row(r, row) && !(is_newer && r->is_written) &&
 		    (g->is_out[i] || !is_change(r)))
 			return false;
 	}
 	return true;
 }
 
-static bool omit_row(struct apply *a, const struct apply_row *row)
+static bool omit_row(struct apply *a, const struct apply_row *row,
+		     bool is_newer)
 {
 	struct group *g = &a->group;
 
 	if (!omit_may(a, row) || g->mark.len > MARK_MAX ||
-	    !has_only_changes(a, row) || !is_patient(a, row))
+	    !has_only_changes(a, row, is_newer) || !is_patient(a, row))
 		return false;
 	if (!g->omitted)
 		g->omitted =
@@ -169,7 +172,8 @@ static bool omit_row(struct apply *a, const struct apply_row *row)
 		mark_begin(&g->mark, g->whole_index);
 	mark_add(&g->mark, row->change.table_id, row->change.key);
 	for (size_t i = 0; i < g->n_whole; i++) {
-		if (!apply_is_same_row(&g->rows[i], row))
+		if (!apply_is_same_row(&g->rows[i], row) ||
+		    g->rows[i].is_written)
 			continue;
 		g->is_out[i] = true;
 		g->omitted[g->n_omitted++] = i;
@@ -199,6 +203,10 @@ void omit_look(struct apply *a)
 	pairs_look(a);
 	if (!omit_is_on(a) || g->n_whole == 0 || !a->ports->overtaken)
 		return;
+	/* An earlier attempt may have gone over the change that the log knows,
+	 * and the mark would say that the target still has it. */
+	if (a->upto < a->await.unsure_upto)
+		return;
 	struct ledger_place *places =
 		arena_alloc(&g->arena, g->n_whole * sizeof *places);
 	size_t *rows = arena_alloc(&g->arena, g->n_whole * sizeof *rows);
@@ -222,7 +230,7 @@ void omit_look(struct apply *a)
 	a->latch.looked = is_late ? looked : 0;
 	for (size_t i = 0; i < n; i++)
 		if (is_newer[i] && !g->is_out[rows[i]])
-			omit_row(a, &g->rows[rows[i]]);
+			omit_row(a, &g->rows[rows[i]], false);
 }
 
 /* -- what the target knows ------------------------------------------------- */
@@ -258,8 +266,8 @@ bool omit_rows(struct apply *a, const size_t *rows, size_t n)
 		return false;
 	bool is_omitted = g->n_newer++ < OMIT_NEWER;
 	for (size_t i = 0; is_omitted && i < n; i++)
-		is_omitted =
-			g->is_out[rows[i]] || omit_row(a, &g->rows[rows[i]]);
+		is_omitted = g->is_out[rows[i]] ||
+			     omit_row(a, &g->rows[rows[i]], true);
 	if (!is_omitted)
 		omit_nothing(g);
 	return true;
@@ -283,4 +291,26 @@ bool omit_again(struct apply *a, const struct apply_rejects *rejects)
 	for (size_t i = 0; i < rejects->n; i++)
 		rows[i] = a->sent_row[rejects->list[i].row];
 	return omit_rows(a, rows, rejects->n);
+}
+
+/* What is written over there may never be seen by anybody. So a refusal is no
+ * reason to write all: the rows that the target calls newer stay. */
+bool omit_newer(struct apply *a, struct apply_rejects *rejects)
+{
+	size_t *rows =
+		arena_alloc(&a->group.arena, (rejects->n + 1) * sizeof *rows);
+	size_t n = 0, n_left = 0;
+
+	for (size_t i = 0; i < rejects->n; i++) {
+		struct apply_reject *r = &rejects->list[i];
+
+		if (r->verdict != APPLY_NEWER) {
+			rejects->list[n_left++] = *r;
+			continue;
+		}
+		rows[n++] = a->sent_row[r->row];
+		value_buf_free(&r->existing);
+	}
+	rejects->n = n_left;
+	return omit_rows(a, rows, n) && n_left == 0;
 }

@@ -23,6 +23,7 @@ void apply_close_target(struct apply *a)
 	letters_clear(&a->letters);
 	a->announcement = (struct proposal){0};
 	a->latch.is_on = false;
+	a->await = (struct await){0};
 }
 
 int64_t apply_retry_wait_us(const struct apply *a)
@@ -174,6 +175,16 @@ static void is_slow(void *ctx, const char *table)
 	task_report(a->ports, &e, slow_hint);
 }
 
+/* A book is read from a state that may be a moment old, and never loses
+ * anything. Gives the checkpoint. */
+static uint64_t begin_with_book(struct apply *a, uint64_t applied)
+{
+	a->await.written_by = a->await.unsure_upto = apply_decided(a);
+	if (applied < a->applied)
+		applied = a->applied;
+	return applied < a->lost ? a->lost : applied;
+}
+
 static int64_t open_target(struct apply *a)
 {
 	struct err e = {0};
@@ -208,6 +219,8 @@ static int64_t open_target(struct apply *a)
 	pthread_mutex_unlock(&a->lock);
 	if (a->ports->seen)
 		a->lost = a->ports->seen(a->ports->ctx);
+	if (apply_has_book(a))
+		applied = begin_with_book(a, applied);
 	const bool skips = copy_begin(a, applied);
 	older_begin(a, applied);
 	if (!skips)

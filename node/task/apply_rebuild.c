@@ -79,8 +79,9 @@ void rebuild_begin(struct apply *a)
 	struct rebuild *r = &a->rebuild;
 	const Synod__Definition__Sync *sync = apply_sync(a);
 
+	/* Windows begin anew, which takes a transaction. */
 	if (!sync || sync->is_two_way || !a->spec->scratch ||
-	    !a->spec->connector->read.open) {
+	    apply_has_book(a) || !a->spec->connector->read.open) {
 		r->has_floor = false;
 		return;
 	}

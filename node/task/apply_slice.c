@@ -56,20 +56,23 @@ int slices_write(struct apply *a, const struct apply_group *g,
 {
 	struct apply_group wide = *g;
 
-	wide.rows = slices_rows(a, g->rows, g->n);
+	wide.rows = a->slices.sent = slices_rows(a, g->rows, g->n);
 	if (!a->spec->connector->traits.has_transactions)
 		wide.is_written = mem_zero(g->n + 1, sizeof *wide.is_written);
 	int rc = a->spec->connector->apply.write(a->handle, &wide, rejects, e);
-	for (size_t i = 0; wide.is_written && rc == ERR_DATA && i < g->n; i++) {
-		a->group.is_out[a->sent_row[i]] |= wide.is_written[i];
-		a->group.n_written += wide.is_written[i];
-	}
+	if (wide.is_written && rc == ERR_DATA)
+		await_take_written(a, wide.is_written, g->n);
 	free(wide.is_written);
+	slices_narrow(a, rejects);
+	return rc;
+}
+
+void slices_narrow(struct apply *a, struct apply_rejects *rejects)
+{
 	for (size_t i = 0; i < rejects->n; i++) {
 		struct apply_reject *r = &rejects->list[i];
 
-		slice_narrow_change(wide.rows[r->row].table, &r->existing,
+		slice_narrow_change(a->slices.sent[r->row].table, &r->existing,
 				    &a->slices.rows);
 	}
-	return rc;
 }

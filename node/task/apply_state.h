@@ -23,6 +23,7 @@ enum apply_phase {
 	APPLY_REPLAY,
 	APPLY_SPAN,
 	APPLY_WRITE,
+	APPLY_AWAIT,
 	APPLY_LATCH,
 	APPLY__PHASES
 };
@@ -220,6 +221,19 @@ struct copy {
 	struct err problem, told; /* of this round, and of the last */
 };
 
+/* -- apply_await.c: handed over, and not written yet ----------------------- */
+struct await {
+	bool is_on;
+	struct apply_group group; /* as it was sent */
+	int64_t from_us;
+	struct err told; /* that stands in the way */
+	/* The book has all groups before this one by that entry. */
+	uint64_t written_by;
+	/* Of entries up to here rows may have been written before the target
+	 * was opened, behind its checkpoint. */
+	uint64_t unsure_upto;
+};
+
 /* -- apply_latch.c: written, and not committed yet ------------------------- */
 struct latch {
 	bool is_on;
@@ -246,7 +260,8 @@ enum {
 /* The tables as the target has them, with their constants: apply_slice.c. */
 struct slices {
 	const struct connector_table *tables;
-	struct arena arena, rows; /* of the tables; of one call */
+	const struct apply_row *sent; /* of the last write */
+	struct arena arena, rows;     /* of the tables; of one call */
 };
 
 struct apply {
@@ -279,6 +294,7 @@ struct apply {
 	struct apply_row *sent; /* rows of the group without those left out */
 	size_t *sent_row, sent_cap;
 	struct omit *omits; /* OMIT_ROWS of them, once a row was omitted */
+	struct await await;
 	struct latch latch;
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;

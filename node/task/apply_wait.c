@@ -405,7 +405,9 @@ int64_t waits_due_us(const struct apply *a, int64_t wait_us)
 {
 	int64_t left_us = a->waits.due_us - apply_now(a);
 
-	if (!a->waits.is_on || left_us >= wait_us)
+	/* What nobody looks at is due for ever. */
+	if (!a->waits.is_on || !a->spec->connector->apply.refer ||
+	    left_us >= wait_us)
 		return wait_us;
 	return left_us > 0 ? left_us : 0;
 }

@@ -58,6 +58,16 @@ static void count_replayed(const struct apply *a)
 		task_count(a->ports, TASK_COUNT_REPLAYED, n);
 }
 
+/* A target with a book holds no locks meanwhile, and each group costs it turns
+ * of the log: there they may take so many times as long. */
+static void pace_group(struct apply *a, size_t n, int64_t took_us)
+{
+	enum { BOOK_PATIENCE = 10 };
+
+	group_pace(&a->group, n,
+		   apply_has_book(a) ? took_us / BOOK_PATIENCE : took_us);
+}
+
 /* Rows that stand in the way go to the ledger first; then the group is written
  * without them. */
 static int64_t take_refusal(struct apply *a,
@@ -78,7 +88,7 @@ static int64_t take_refusal(struct apply *a,
 	if (a->large.is_on && !a->large.is_refused)
 		large_undone(a);
 	else if (!a->large.is_on && rejects->list[0].code != ERR_RULE)
-		group_pace(&a->group, a->group.n_whole, took_us);
+		pace_group(a, a->group.n_whole, took_us);
 	int rc = emptied_expand(a, rejects, e);
 	if (rc < 0)
 		return apply_fail(a, e);
@@ -103,7 +113,7 @@ static void end_written_group(struct apply *a, size_t n, int64_t from_us)
 	if (l->is_on)
 		from_us = l->from_us;
 	else
-		group_pace(&a->group, n, apply_now(a) - from_us);
+		pace_group(a, n, apply_now(a) - from_us);
 	a->is_fresh = false;
 	task_retry_succeeded(&a->retry);
 	count_applied(a, &count, apply_now(a) - from_us);
@@ -150,13 +160,49 @@ static bool opens_again(struct apply *a, const struct apply_rejects *rejects)
 	return false;
 }
 
+/* What came of a write. */
+struct answer {
+	int code;
+	struct apply_rejects rejects;
+	struct err e;
+};
+
+/* Gives the wait until the next step, and clears the rejects. */
+static int64_t take_answer(struct apply *a, const struct apply_group *group,
+			   int64_t from_us, struct answer *answer)
+{
+	struct apply_rejects *rejects = &answer->rejects;
+	struct err *e = &answer->e;
+	int rc = answer->code;
+	int64_t wait_us = 0;
+
+	if (rc == 0 && large_goes_on(a))
+		rc = piece_written(a, group->n, e);
+	else if (rc == 0)
+		end_written_group(a, group->n, from_us);
+	rejects_convert(a, rejects);
+	if (rc == ERR_DATA && group->is_arranged && rejects->n == 0)
+		a->group.is_order_fixed = true;
+	else if (rc == ERR_DATA &&
+		 (past_take(a, rejects) ||
+		  (apply_has_book(a) ? omit_newer(a, rejects)
+				     : omit_again(a, rejects)) ||
+		  opens_again(a, rejects)))
+		wait_us = 0;
+	else if (rc == ERR_DATA && !whole_begins(a, rejects) &&
+		 !group_may_grow(a, rejects, apply_now(a) - from_us))
+		wait_us = take_refusal(a, rejects, apply_now(a) - from_us, e);
+	else if (rc && rc != ERR_DATA)
+		wait_us = apply_fail(a, e);
+	apply_rejects_clear(rejects);
+	return wait_us;
+}
+
 struct apply_turn phase_write(struct apply *a)
 {
-	struct err e = {0};
-	struct apply_rejects rejects = {0};
+	struct answer answer = {0};
 	struct apply_group group;
 	int64_t from_us = apply_now(a);
-	int64_t wait_us = 0;
 
 	if (!a->large.is_on)
 		a->converted_us = 0; /* of an attempt that failed */
@@ -165,42 +211,47 @@ struct apply_turn phase_write(struct apply *a)
 	omit_look(a);
 	fill_sent(a, &group);
 	group.is_arranged = arrange(a, group.n);
-	int rc = large_refuse(a, group.n, &rejects);
+	int rc = large_refuse(a, group.n, &answer.rejects);
 	if (rc == 0)
-		rc = sent_ask(a, group.n, &rejects, &e);
-	if (rc && rejects.n == 0)
-		return apply_waits(apply_fail_with(a, &e, stop_hint));
+		rc = sent_ask(a, group.n, &answer.rejects, &answer.e);
+	if (rc && answer.rejects.n == 0)
+		return apply_waits(apply_fail_with(a, &answer.e, stop_hint));
 	if (rc == 0)
-		rc = sent_convert(a, group.n, &rejects, &e);
+		rc = sent_convert(a, group.n, &answer.rejects, &answer.e);
 	a->converted_us += apply_now(a) - from_us;
 	group.n = rc ? group.n : pairs_join(a, group.n);
 	rebuild_spare(a, group.n);
 	if (rc == 0)
 		copy_send(a, &group);
 	if (rc == 0)
-		rc = slices_write(a, &group, &rejects, &e);
+		rc = slices_write(a, &group, &answer.rejects, &answer.e);
+	if (rc > 0) {
+		CHECK(a->spec->connector->apply.await);
+		a->await.is_on = true;
+		a->await.group = group;
+		a->await.from_us = from_us;
+		return apply_goes_to(APPLY_AWAIT);
+	}
 	if (rc == 0 && group.waits) {
 		latch_begin(a, group.n, from_us);
 		return apply_goes_to(APPLY_LATCH);
 	}
-	if (rc == 0 && large_goes_on(a))
-		rc = piece_written(a, group.n, &e);
-	else if (rc == 0)
-		end_written_group(a, group.n, from_us);
-	rejects_convert(a, &rejects);
-	if (rc == ERR_DATA && group.is_arranged && rejects.n == 0)
-		a->group.is_order_fixed = true;
-	else if (rc == ERR_DATA &&
-		 (past_take(a, &rejects) || omit_again(a, &rejects) ||
-		  opens_again(a, &rejects)))
-		wait_us = 0;
-	else if (rc == ERR_DATA && !whole_begins(a, &rejects) &&
-		 !group_may_grow(a, &rejects, apply_now(a) - from_us))
-		wait_us = take_refusal(a, &rejects, apply_now(a) - from_us, &e);
-	else if (rc && rc != ERR_DATA)
-		wait_us = apply_fail(a, &e);
-	apply_rejects_clear(&rejects);
-	return apply_waits(wait_us);
+	answer.code = rc;
+	return apply_waits(take_answer(a, &group, from_us, &answer));
+}
+
+/* On a thread the connector has waited already. */
+struct apply_turn phase_await(struct apply *a)
+{
+	enum { AWAIT_AGAIN_US = 1000 };
+	struct answer answer = {0};
+
+	answer.code = await_step(a, &answer.rejects, &answer.e);
+	if (answer.code > 0)
+		return apply_waits(a->spec->is_inline ? APPLY_WAIT_US
+						      : AWAIT_AGAIN_US);
+	return apply_waits(
+		take_answer(a, &a->await.group, a->await.from_us, &answer));
 }
 
 struct apply_turn phase_latch(struct apply *a)

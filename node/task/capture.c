@@ -37,6 +37,7 @@ static void close_handle(struct capture *c)
 	pthread_mutex_unlock(&c->lock);
 	if (h)
 		c->spec->connector->capture.close(h);
+	capture_desk_end(c);
 	convert_free(c->convert);
 	c->convert = NULL;
 	c->n_spans = 0;
@@ -58,6 +59,7 @@ void capture_free(struct capture *c)
 		value_buf_free(&c->spans[i].to);
 	change_writer_free(&c->writer);
 	free(c->pauses);
+	free(c->desk.loaded);
 	free(c->restoring_ids);
 	pthread_mutex_destroy(&c->lock);
 	free(c);
@@ -183,6 +185,29 @@ static bool is_flight_decided(const struct flight *f, uint64_t decided)
 	return f->is_known && f->code == 0 && f->index <= decided;
 }
 
+/* The first n batches were taken. A kind with a book hears of each one and of
+ * its entry, which the fate tells: that may be a moment behind the ledger. */
+static int confirm_each(struct capture *c, size_t n, struct err *e)
+{
+	struct window *w = &c->window;
+	int rc = 0;
+
+	for (; rc == 0 && n > 0; n--) {
+		const struct flight *f = window_at(w, 0);
+
+		if (!f->is_known || f->code)
+			break;
+		count_taken(c, f);
+		c->n_torn = 0;
+		c->desk.confirmed_index = f->index;
+		if (c->handle && f->to.len)
+			rc = c->spec->connector->capture.confirm(
+				c->handle, value_buf_view(&f->to), e);
+		window_pop(w, 1);
+	}
+	return rc;
+}
+
 /* What the ledger has taken is confirmed; a batch that it has decided about and
  * not taken tears the chain, and so does one that did not get into the log. */
 static int settle_window(struct capture *c, struct err *e)
@@ -197,7 +222,11 @@ static int settle_window(struct capture *c, struct err *e)
 		return 0;
 	uint64_t decided = read_ledger(c);
 	size_t n = window_taken(w, value_buf_view(&c->ledger));
-	if (n) {
+	if (capture_has_book(c)) {
+		rc = confirm_each(c, n, e);
+		if (rc)
+			return rc;
+	} else if (n) {
 		for (size_t i = 0; i < n; i++) {
 			count_taken(c, window_at(w, i));
 			capture_spans_taken(c, window_at(w, i));
@@ -249,8 +278,9 @@ static int open_handle(struct capture *c, struct err *e)
 		.task_id = c->spec->id,
 		.epoch = c->spec->epoch,
 		.level = c->spec->level,
+		.desk = capture_desk(c),
 	};
-	if (c->tables.n == 0 && c->proposed.len == 0)
+	if (c->tables.n == 0 && c->proposed.len == 0 && !capture_has_book(c))
 		return err_set(e, ERR_INVALID,
 			       "no table to begin with: all are paused");
 	CHECK(!c->convert);
@@ -307,7 +337,8 @@ static int64_t start_source(struct capture *c)
 	if (c->is_gap)
 		return leave_gap(c);
 	if (!c->handle && open_handle(c, &e)) {
-		if (e.code == ERR_INVALID && c->tables.n == 0)
+		if (e.code == ERR_INVALID && c->tables.n == 0 &&
+		    !capture_has_book(c))
 			return fail_and_retry(
 				c, &e,
 				capture_pause_hint(c, hint, sizeof hint));
@@ -328,7 +359,7 @@ static int64_t start_source(struct capture *c)
 	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
 	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
 	if (c->state != TASK_RUNNING || c->is_stalled)
-		task_report(c->ports, NULL, NULL);
+		capture_report(c, NULL, NULL);
 	c->is_stalled = false;
 	c->state = TASK_RUNNING;
 	return 0;
@@ -392,6 +423,9 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 
 	if ((c->window.n || c->n_spans) && wait_ms > CAPTURE_POLL_MS)
 		wait_ms = CAPTURE_POLL_MS;
+	if (c->window.n && capture_has_book(c) &&
+	    wait_ms > CAPTURE_BOOK_POLL_MS)
+		wait_ms = CAPTURE_BOOK_POLL_MS;
 	if (capture_mend_is_busy(c) && wait_ms > CAPTURE_MEND_POLL_MS)
 		wait_ms = CAPTURE_MEND_POLL_MS;
 	change_writer_clear(&c->writer);
@@ -446,12 +480,13 @@ static bool wants_reopen(struct capture *c)
  * little is in it. So where the source ran dry behind the last batch, what
  * comes next gathers while enough is under way: nothing of it would be there
  * sooner. When it has become more than one batch holds, batches follow at once
- * again. */
+ * again. A kind with a book writes within its polls, and is not kept from them.
+ */
 static bool may_gather(struct capture *c)
 {
 	size_t n = c->window.n;
 
-	return n >= CAPTURE_GATHER_COUNT &&
+	return n >= CAPTURE_GATHER_COUNT && !capture_has_book(c) &&
 	       window_at(&c->window, n - 1)->bytes < c->batch_bytes / 2;
 }
 
@@ -485,7 +520,7 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 	return poll_source(c, wait_ms);
 }
 
-int64_t capture_step(struct capture *c, int wait_ms)
+static int64_t step_by_state(struct capture *c, int wait_ms)
 {
 	int64_t wait_us;
 
@@ -510,4 +545,12 @@ int64_t capture_step(struct capture *c, int wait_ms)
 	default:
 		return (int64_t)TASK_IDLE_MS * 1000;
 	}
+}
+
+int64_t capture_step(struct capture *c, int wait_ms)
+{
+	int64_t wait_us = step_by_state(c, wait_ms);
+
+	capture_desk_step(c);
+	return wait_us;
 }

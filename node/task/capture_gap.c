@@ -244,8 +244,8 @@ static const char *hint_of_healing(const struct capture_healing *table)
 
 static void report_healing(struct capture *c, const struct err *e)
 {
-	task_report(c->ports, e,
-		    e ? hint_of_healing(&c->gap->list[c->gap->at]) : NULL);
+	capture_report(c, e,
+		       e ? hint_of_healing(&c->gap->list[c->gap->at]) : NULL);
 }
 
 static const struct connector_table *table_at_hand(const struct capture *c)

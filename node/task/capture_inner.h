@@ -85,6 +85,24 @@ struct capture_sift {
 	uint64_t awaited; /* the state has to know this entry first; or 0 */
 };
 
+/* What a kind with a book asks and says: capture_desk.c. */
+struct capture_asked {
+	uint64_t confirmed_index;
+	/* What it says to stand in the way, and what the task itself said last.
+	 */
+	struct capture_word {
+		struct err e;
+		char hint[TASK_TEXT_MAX];
+	} problem, own;
+	bool has_news;
+	/* By this entry the other sides had told their rows. */
+	struct capture_loaded {
+		uint32_t table_id;
+		uint64_t index;
+	} * loaded;
+	size_t n_loaded;
+};
+
 enum {
 	CAPTURE_SPANS = 8,
 	/* A stamp further ahead of our clock is set back to it. */
@@ -93,6 +111,8 @@ enum {
 	CAPTURE_BUSY_US = 5 * 1000,
 	/* While batches are under way their fates come between short polls. */
 	CAPTURE_POLL_MS = 10,
+	/* Likewise where there is a book: writes wait for those fates. */
+	CAPTURE_BOOK_POLL_MS = 2,
 	/* A comparison of a copy takes one step between two polls. */
 	CAPTURE_MEND_POLL_MS = 50,
 	/* Small batches under way at once. */
@@ -152,6 +172,7 @@ struct capture {
 	struct capture_review review;
 	struct capture_mend mend;
 	struct capture_sift sift;
+	struct capture_asked desk;
 };
 
 static inline uint32_t capture_connection(const struct capture *c)
@@ -168,6 +189,20 @@ static inline uint64_t capture_decided(const struct capture *c)
 {
 	return c->ports->decided(c->ports->ctx);
 }
+
+static inline bool capture_has_book(const struct capture *c)
+{
+	return c->spec->connector->traits.has_book;
+}
+
+/* -- capture_desk.c: for kinds that have a book ---------------------------- */
+struct capture_desk capture_desk(struct capture *c);
+/* As task_report. It is put off while the connector says what is in its way. */
+void capture_report(struct capture *c, const struct err *e, const char *hint);
+/* Behind calls of the handle: tell what it has said. */
+void capture_desk_step(struct capture *c);
+/* The handle is closed: what it said holds no more. */
+void capture_desk_end(struct capture *c);
 
 /* -- capture_batch.c: what was read becomes a proposal --------------------- */
 /* Seal what stands in writer and position behind proposed, and propose it. */

@@ -219,7 +219,6 @@ bool capture_names_copy(const char *text, const char *connection)
 /* why: what stands in the way; NULL: nothing. */
 static void report_mend(const struct mend *m, const struct err *why)
 {
-	const struct task_ports *p = m->c->ports;
 	struct err e = {0};
 
 	err_set(&e, why ? why->code : ERR_GAP,
@@ -228,7 +227,7 @@ static void report_mend(const struct mend *m, const struct err *why)
 		name_of_copy(m), m->table->table->name,
 		why ? "cannot be compared yet: " : "is compared with it",
 		TASK_TEXT_MAX / 2, why ? why->text : "");
-	task_report(p, &e, why ? task_hint(why->code) : hint);
+	capture_report(m->c, &e, why ? task_hint(why->code) : hint);
 	m->c->mend.is_told = true;
 }
 
@@ -301,7 +300,7 @@ static void end_round(struct capture *c)
 	struct capture_mend *x = &c->mend;
 
 	if (x->is_told && !x->is_left) {
-		task_report(c->ports, NULL, NULL);
+		capture_report(c, NULL, NULL);
 		x->is_told = false;
 		capture_mend_end(c);
 	}

@@ -25,5 +25,5 @@ void capture_stall_step(struct capture *c)
 			"table %s: its load waits for a row that a transaction "
 			"has changed and not committed",
 			t->side->table);
-	task_report(c->ports, t ? &e : NULL, t ? figures.load_held_hint : NULL);
+	capture_report(c, t ? &e : NULL, t ? figures.load_held_hint : NULL);
 }

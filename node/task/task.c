@@ -40,6 +40,11 @@ static enum task_state state_after(int code)
 	}
 }
 
+enum task_state task_state_hindered(int code)
+{
+	return state_after(code) == TASK_BLOCKED ? TASK_BLOCKED : TASK_RETRYING;
+}
+
 static bool is_transient(int code)
 {
 	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_BUSY ||

@@ -212,6 +212,9 @@ struct task_ports {
 	/* The same of one apply task; 0: it does not run. NULL: nobody can
 	 * tell. */
 	uint64_t (*reached)(void *ctx, uint32_t task_id);
+	/* The same of one that runs on this node, as of now. NULL: nobody can
+	 * tell. */
+	uint64_t (*beside)(void *ctx, uint32_t task_id);
 	/* Does an apply task of the sync run, and say that something is in its
 	 * way? */
 	bool (*is_hindered)(void *ctx, uint32_t sync_id);
@@ -262,6 +265,9 @@ void task_retry_succeeded(struct task_retry *r);
 /* The state that follows from an error, and when to try again. */
 enum task_state task_retry_failed(struct task_retry *r, int code,
 				  int64_t now_us);
+/* RETRYING or BLOCKED: what is said of a task that this holds up, while its
+ * handle stays open. */
+enum task_state task_state_hindered(int code);
 /* Stands for a row where two that are taken for one do no harm, or are told
  * apart afterwards. */
 static inline uint64_t task_row_digest(uint32_t table_id, struct bytes key)
