@@ -4,6 +4,7 @@ synod_room(synod_http
     client.c client_answer.c client_login.c client_transfer.c client_url.c
     api.c
     template.c
+    signature.c
     path.c
   NEEDS synod_clerk synod_connectors synod_base synod_proto PkgConfig::CURL
     PkgConfig::CRYPTO)

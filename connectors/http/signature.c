@@ -1,0 +1,170 @@
+#include "connectors/http/signature.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+
+static const char KEY_PREFIX[] = "whsec_";
+static const char HEX[] = "0123456789abcdef";
+static const char BASE64[] =
+	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+/* -- texts ----------------------------------------------------------------- */
+/* The worth of a digit; -1: it is none of these. */
+static int digit_of(const char *digits, uint8_t c)
+{
+	const char *at = c ? strchr(digits, c) : NULL;
+	return at ? (int)(at - digits) : -1;
+}
+
+/* The number of bytes; 0: it is no base64, or has more than cap. The decoder
+ * of the library skips blanks and counts the padding as bytes. */
+static size_t base64_read(struct bytes text, uint8_t *out, size_t cap)
+{
+	for (int i = 0; i < 2 && text.len && text.data[text.len - 1] == '=';
+	     i++)
+		text.len--;
+	if (text.len % 4 == 1)
+		return 0;
+	size_t n = 0;
+	uint32_t bits = 0, n_bits = 0;
+	for (size_t i = 0; i < text.len; i++) {
+		int digit = digit_of(BASE64, text.data[i]);
+		if (digit < 0)
+			return 0;
+		bits = (bits & 0xff) << 6 | (uint32_t)digit;
+		n_bits += 6;
+		if (n_bits < 8)
+			continue;
+		if (n == cap)
+			return 0;
+		n_bits -= 8;
+		out[n++] = (uint8_t)(bits >> n_bits);
+	}
+	return n;
+}
+
+void signature_write_hex(const struct signature *s,
+			 char out[SIGNATURE_TEXT_MAX])
+{
+	for (size_t i = 0; i < SIGNATURE_BYTES; i++) {
+		out[2 * i] = HEX[s->bytes[i] >> 4];
+		out[2 * i + 1] = HEX[s->bytes[i] & 15];
+	}
+	out[SIGNATURE_HEX_LEN] = '\0';
+}
+
+void signature_write_base64(const struct signature *s,
+			    char out[SIGNATURE_TEXT_MAX])
+{
+	int len = EVP_EncodeBlock((uint8_t *)out, s->bytes, SIGNATURE_BYTES);
+	CHECK(len == SIGNATURE_BASE64_LEN);
+}
+
+bool signature_read_hex(struct bytes text, struct signature *out)
+{
+	if (text.len != SIGNATURE_HEX_LEN)
+		return false;
+	struct signature s = {{0}};
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = text.data[i];
+		int digit =
+			c >= 'A' && c <= 'F' ? c - 'A' + 10 : digit_of(HEX, c);
+		if (digit < 0)
+			return false;
+		s.bytes[i / 2] = (uint8_t)(s.bytes[i / 2] << 4 | digit);
+	}
+	*out = s;
+	return true;
+}
+
+bool signature_read_base64(struct bytes text, struct signature *out)
+{
+	struct signature s = {{0}};
+	if (base64_read(text, s.bytes, sizeof s.bytes) != sizeof s.bytes)
+		return false;
+	*out = s;
+	return true;
+}
+
+/* -- signing --------------------------------------------------------------- */
+struct signature signature_make(struct bytes key, const struct bytes *pieces,
+				size_t n)
+{
+	char digest[] = "SHA256";
+	OSSL_PARAM params[] = {
+		OSSL_PARAM_construct_utf8_string("digest", digest, 0),
+		OSSL_PARAM_construct_end()};
+	/* These fail only where memory is out. A key of NULL would mean "the
+	 * one from before". */
+	EVP_MAC *mac = EVP_MAC_fetch(NULL, "HMAC", NULL);
+	CHECK(mac);
+	EVP_MAC_CTX *ctx = EVP_MAC_CTX_new(mac);
+	CHECK(ctx);
+	int is_done = EVP_MAC_init(
+		ctx, key.len ? key.data : (const uint8_t *)"", key.len, params);
+	for (size_t i = 0; is_done && i < n; i++)
+		if (pieces[i].len)
+			is_done = EVP_MAC_update(ctx, pieces[i].data,
+						 pieces[i].len);
+	struct signature s = {{0}};
+	size_t len = 0;
+	is_done = is_done && EVP_MAC_final(ctx, s.bytes, &len, sizeof s.bytes);
+	EVP_MAC_CTX_free(ctx);
+	EVP_MAC_free(mac);
+	CHECK(is_done && len == sizeof s.bytes);
+	return s;
+}
+
+int signature_with_secret(struct bytes secret, const struct bytes *pieces,
+			  size_t n, struct signature *out, struct err *e)
+{
+	size_t skip = sizeof KEY_PREFIX - 1;
+	if (!secret.len)
+		return err_set(e, ERR_INVALID,
+			       "the secret of a webhook is empty, so that "
+			       "anybody could sign: give it a value");
+	if (secret.len < skip || memcmp(secret.data, KEY_PREFIX, skip) != 0) {
+		*out = signature_make(secret, pieces, n);
+		return 0;
+	}
+	uint8_t key[SIGNATURE_KEY_MAX];
+	struct bytes text = {secret.data + skip, secret.len - skip};
+	size_t len = base64_read(text, key, sizeof key);
+	if (len)
+		*out = signature_make((struct bytes){key, len}, pieces, n);
+	OPENSSL_cleanse(key, sizeof key);
+	return len ? 0
+		   : err_set(e, ERR_INVALID,
+			     "the secret of a webhook begins with %s, but no "
+			     "key of 1 to %d bytes follows in base64: copy it "
+			     "again",
+			     KEY_PREFIX, SIGNATURE_KEY_MAX);
+}
+
+bool signature_equal(const struct signature *a, const struct signature *b)
+{
+	return CRYPTO_memcmp(a->bytes, b->bytes, SIGNATURE_BYTES) == 0;
+}
+
+int signature_standard(struct bytes secret, const struct signature_message *m,
+		       char out[SIGNATURE_TEXT_MAX], struct err *e)
+{
+	char time[24];
+	(void)snprintf(time, sizeof time, ".%" PRId64 ".", m->time_s);
+	const struct bytes pieces[] = {bytes_of_text(m->id),
+				       bytes_of_text(time), m->body};
+	struct signature s = {{0}};
+	int rc = signature_with_secret(secret, pieces, 3, &s, e);
+	if (rc)
+		return rc;
+	char text[SIGNATURE_TEXT_MAX];
+	signature_write_base64(&s, text);
+	(void)snprintf(out, SIGNATURE_TEXT_MAX, "v1,%.*s", SIGNATURE_BASE64_LEN,
+		       text);
+	return 0;
+}
