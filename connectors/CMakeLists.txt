@@ -4,6 +4,7 @@ synod_room(synod_connectors
     fold.c json.c json_walk.c limit.c limit_check.c limit_compare.c managed.c mapping.c native.c numbers.c odd.c preset.c
     slice.c references.c refs.c settle.c bonds.c
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
+    tree.c
     unique.c where.c worth.c
     fence/fence.c session/option.c session/wait.c sql/create.c sql/sql.c
     stream/align.c stream/healing.c stream/history.c stream/load.c

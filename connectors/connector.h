@@ -31,6 +31,7 @@
 #include "connectors/seam/capture.h"
 #include "connectors/seam/look.h"
 #include "connectors/seam/read.h"
+#include "connectors/seam/tree.h"
 
 struct contract_row;
 
@@ -43,6 +44,17 @@ struct connector_option {
 	bool is_path; /* of a file; relative to base_dir */
 	const char *const *words; /* allowed values; NULL: any */
 	uint32_t level; /* of a cluster whose nodes all know it; 0: any */
+
+	/* -- of a kind with connector_trees -- */
+	bool is_tree;  /* it may be a mapping, and is stored as JSON then */
+	bool is_whole; /* it replaces that of a known text, and is not merged */
+	/* The first word of a mapping, whose value may stand in its place. */
+	bool is_main;
+	const char *form; /* how it is written, for people: "DURATION" */
+	/* The words of its mapping; "*" stands for names that people choose. */
+	const struct connector_option *below;
+	unsigned how; /* these two are for the kind's own reader */
+	size_t place;
 };
 
 /* What a kind of system is like. Nobody outside of its folder asks for its
@@ -84,6 +96,7 @@ struct connector_traits {
 struct connector {
 	const char *type; /* as a definition names it */
 	const struct connector_option *options;
+	struct connector_trees trees;
 
 	/* Reach it: log in, ask its version. text: one line for people. */
 	int (*test)(const struct connector_target *t, char *text, size_t cap,

@@ -1,3 +1,4 @@
+include(api_known.cmake)
 synod_room(synod_http
   SOURCES
     budget.c circuit.c gate.c hush.c reach.c rest.c
@@ -5,6 +6,8 @@ synod_room(synod_http
     api.c
     template.c
     signature.c
+    api.c api_check.c api_table.c api_vet.c api_word.c api_words.c
+    ${CMAKE_CURRENT_BINARY_DIR}/api_known.c
     path.c
   NEEDS synod_clerk synod_connectors synod_base synod_proto PkgConfig::CURL
     PkgConfig::CRYPTO)

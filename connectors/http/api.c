@@ -1,1 +1,266 @@
-#include "connectors/http/remote.h"
+#include "connectors/http/api.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/phrase.h"
+#include "connectors/http/api_draft.h"
+
+/* Digits of the number of requests in a limit. */
+enum { RATE_DIGITS_MAX = 9 };
+
+/* -- auth ------------------------------------------------------------------ */
+/* By enum api_auth_kind: the words that each needs, and the one that it may
+ * have. */
+static const struct {
+	const char *needs[4], *may;
+} auth_kinds[] = {
+	[API_AUTH_BEARER] = {{"bearer"}, NULL},
+	[API_AUTH_BASIC] = {{"user", "password"}, NULL},
+	[API_AUTH_HEADER] = {{"header", "value"}, "prefix"},
+	[API_AUTH_CLIENT] = {{"token_url", "client", "secret"}, "scope"},
+};
+
+static enum api_auth_kind auth_kind_of(const char *word)
+{
+	for (int k = API_AUTH_BEARER; k <= API_AUTH_CLIENT; k++) {
+		if (auth_kinds[k].may && strcmp(auth_kinds[k].may, word) == 0)
+			return (enum api_auth_kind)k;
+		for (size_t i = 0; auth_kinds[k].needs[i]; i++)
+			if (strcmp(auth_kinds[k].needs[i], word) == 0)
+				return (enum api_auth_kind)k;
+	}
+	return API_AUTH_NONE;
+}
+
+static enum api_auth_kind read_auth_kind(const struct api_reader *r,
+					 const struct connector_tree *t)
+{
+	const char *ways = api_word(api_options, "auth")->doc;
+	enum api_auth_kind kind = API_AUTH_NONE;
+
+	for (const struct connector_tree *m = t->first; m; m = m->next) {
+		enum api_auth_kind own = auth_kind_of(m->name);
+		if (kind == API_AUTH_NONE)
+			kind = own;
+		else if (own != API_AUTH_NONE && own != kind)
+			api_report(r, m, CONNECTOR_CONFLICT,
+				   api_say(r,
+					   "'%s' belongs to another way to "
+					   "log in",
+					   m->name),
+				   ways);
+	}
+	for (const char *const *w = auth_kinds[kind].needs; *w; w++)
+		if (!connector_tree_at(t, *w))
+			api_report(r, t, CONNECTOR_MISSING_KEY,
+				   api_say(r, "'auth' has no '%s'", *w), ways);
+	return kind;
+}
+
+static struct api_auth read_auth(const struct api_reader *r,
+				 const struct connector_tree *t)
+{
+	const struct connector_option *w = api_word(api_options, "auth");
+	struct api_draft_auth d = {0};
+
+	if (t && t->kind == CONNECTOR_TREE_TEXT)
+		api_report(r, t, CONNECTOR_SECRET, "'auth' takes a mapping",
+			   w->doc);
+	if (!t || t->kind == CONNECTOR_TREE_TEXT || !api_is_mapping(r, t))
+		return (struct api_auth){0};
+	api_read_words(r, w->below, t, &d);
+	return (struct api_auth){
+		.kind = read_auth_kind(r, t),
+		.name = d.user ? d.user : (d.header ? d.header : d.client),
+		.secret = d.bearer     ? d.bearer
+			  : d.password ? d.password
+			  : d.value    ? d.value
+				       : d.secret,
+		.prefix = d.prefix,
+		.token_url = d.token_url,
+		.scope = d.scope};
+}
+
+/* -- headers and limits ---------------------------------------------------- */
+static void read_headers(const struct api_reader *r,
+			 const struct connector_tree *t, struct api *out)
+{
+	if (!t || !api_is_mapping(r, t))
+		return;
+	struct api_header *list =
+		arena_zero(r->arena, connector_tree_count(t), sizeof *list);
+	out->headers = list;
+	for (const struct connector_tree *m = t->first; m; m = m->next) {
+		const char *value = api_text_as(r, API_HOW_TEXT, m);
+		if (!api_is_header(m->name))
+			api_report(r, m, CONNECTOR_UNKNOWN_KEY,
+				   api_say(r, "'%.64s' is no name of a header",
+					   m->name),
+				   "write letters, digits and '-'");
+		else if (value)
+			list[out->n_headers++] =
+				(struct api_header){m->name, value};
+	}
+}
+
+static struct api_limit read_rate(const struct api_reader *r,
+				  const struct connector_tree *t)
+{
+	struct api_limit out = {0};
+	const char *text = api_text(r, t);
+	if (!text)
+		return out;
+	size_t n = strspn(text, "0123456789");
+	if (n <= RATE_DIGITS_MAX && text[n] == '/') {
+		out.n = (uint32_t)strtoul(text, NULL, 10);
+		if (!api_duration(text + n + 1, &out.span_us))
+			api_duration(api_say(r, "1%s", text + n + 1),
+				     &out.span_us);
+	}
+	if (out.n == 0 || out.span_us == 0)
+		api_report(r, t, CONNECTOR_BAD_VALUE,
+			   api_say(r, "'%.64s' is no limit", text),
+			   "write how many requests in how long: 100/10s, 4/s, "
+			   "5000/h");
+	return out;
+}
+
+static void read_limits(const struct api_reader *r,
+			const struct connector_tree *t, struct api *out)
+{
+	if (!t)
+		return;
+	struct api_limit *list =
+		arena_zero(r->arena, connector_tree_count(t) + 1, sizeof *list);
+	out->limits = list;
+	if (t->kind != CONNECTOR_TREE_MAPPING) {
+		list[out->n_limits++] = read_rate(r, t);
+		return;
+	}
+	for (const struct connector_tree *m = t->first; m; m = m->next) {
+		struct api_limit *l = &list[out->n_limits++];
+		*l = read_rate(r, m);
+		l->part = strcmp(m->name, "all") == 0 ? NULL : m->name;
+	}
+}
+
+/* -- the whole ------------------------------------------------------------- */
+static void read_tables(const struct api_reader *r,
+			const struct connector_tree *t, struct api *out)
+{
+	if (!t || !api_is_mapping(r, t))
+		return;
+	size_t n = connector_tree_count(t);
+	struct service_table *services =
+		arena_zero(r->arena, n, sizeof *services);
+	struct api_table *tables = arena_zero(r->arena, n, sizeof *tables);
+
+	out->services = services;
+	out->tables = tables;
+	for (const struct connector_tree *m = t->first; m; m = m->next) {
+		size_t i = out->n_tables++;
+		api_read_table(r, m, &services[i], &tables[i]);
+	}
+}
+
+void api_read_tree(const struct api_reader *r,
+		   const struct connector_tree *options, struct api *out)
+{
+	*out = (struct api){0};
+	api_read_words(r, api_options, options, out);
+	size_t len = out->url ? strlen(out->url) : 0;
+	if (len > 0 && out->url[len - 1] == '/')
+		out->url = arena_text(r->arena, out->url, len - 1);
+	out->auth = read_auth(r, connector_tree_at(options, "auth"));
+	read_headers(r, connector_tree_at(options, "headers"), out);
+	read_limits(r, connector_tree_at(options, "limit"), out);
+	read_tables(r, connector_tree_at(options, "tables"), out);
+}
+
+static void keep_first(void *ctx, const struct connector_problem *p)
+{
+	struct err *first = ctx;
+	if (!first->code)
+		err_set(first, ERR_INVALID, "%s; %s", p->text, p->note);
+}
+
+static bool is_tree(const char *name)
+{
+	for (const struct connector_option *o = api_options; o->name; o++)
+		if (strcmp(o->name, name) == 0)
+			return o->is_tree;
+	return false;
+}
+
+int api_read(const Synod__Definition__Connection *connection,
+	     struct arena *arena, struct api *out, struct err *e)
+{
+	struct err first = {0};
+	struct connector_problems problems = {.ctx = &first, .add = keep_first};
+	struct api_reader r = {.arena = arena, .problems = &problems};
+	struct connector_tree *options =
+		connector_tree_add(NULL, "the connection", arena);
+	struct api api;
+
+	options->kind = CONNECTOR_TREE_MAPPING;
+	for (size_t i = 0; i < connection->n_options; i++) {
+		const Synod__Definition__Option *o = connection->options[i];
+		struct connector_tree *t = connector_tree_add(
+			options, arena_strdup(arena, o->name), arena);
+		if (!is_tree(o->name) || strspn(o->value, "{[\" \n") == 0) {
+			t->kind = CONNECTOR_TREE_TEXT;
+			t->text = arena_strdup(arena, o->value);
+		} else if (!connector_tree_read(t, bytes_of_text(o->value),
+						arena)) {
+			return err_set(e, ERR_INVALID,
+				       "the option '%s' is no JSON", o->name);
+		}
+	}
+	api_read_tree(&r, options, &api);
+	if (first.code)
+		return err_set(e, ERR_INVALID, "%s", first.text);
+	*out = api;
+	return 0;
+}
+
+size_t api_find(const struct api *api, const char *table)
+{
+	size_t i = 0;
+	while (i < api->n_tables && strcmp(api->services[i].name, table) != 0)
+		i++;
+	return i;
+}
+
+int api_describe(const struct api *api, const char *name, struct arena *arena,
+		 struct connector_schema *out, struct err *e)
+{
+	size_t at = api_find(api, name);
+	if (at == api->n_tables) {
+		char all[CONNECTOR_TEXT_MAX / 2] = "";
+		for (size_t i = 0; i < api->n_tables; i++)
+			phrase_add(all, sizeof all, "%s%s", i ? ", " : "",
+				   api->services[i].name);
+		return err_set(e, ERR_NOTFOUND,
+			       "there is no table '%.64s': its `tables` are %s",
+			       name, all);
+	}
+	const struct service_table *s = &api->services[at];
+	struct connector_column *columns =
+		arena_zero(arena, s->n_fields, sizeof *columns);
+	for (size_t i = 0; i < s->n_fields; i++)
+		columns[i] = (struct connector_column){
+			.name = arena_strdup(arena, s->fields[i].name),
+			.type = s->fields[i].type,
+			.native = value_type_name(s->fields[i].type),
+			.is_key = i == 0,
+			.is_nullable = i > 0,
+			.is_theirs =
+				i > 0 && s->fields[i].writes == SERVICE_NEVER};
+	*out = (struct connector_schema){.table = arena_strdup(arena, s->name),
+					 .columns = columns,
+					 .n = s->n_fields,
+					 .takes_what_comes = s->n_fields == 0,
+					 .wants_history = s->is_push};
+	return 0;
+}

@@ -162,4 +162,19 @@ int api_read(const Synod__Definition__Connection *connection,
 /* The place of a table; api->n_tables: it has none of this name. */
 size_t api_find(const struct api *api, const char *table);
 
+/* -- for struct connector -------------------------------------------------- */
+extern const struct connector_option api_options[];
+extern const struct connector_known api_known[];
+void api_vet(const struct connector_tree *options, struct arena *arena,
+	     const struct connector_problems *problems);
+#define API_MEMBERS \
+	.options = api_options, .trees = {"api", "vars", api_known, api_vet}
+
+/* A table as its fields say; out borrows nothing from api. ERR_NOTFOUND. */
+int api_describe(const struct api *api, const char *name, struct arena *arena,
+		 struct connector_schema *out, struct err *e);
+/* All findings of connector.check. It asks nobody. */
+void api_check(const struct api *api, const struct connector_table *tables,
+	       size_t n, struct connector_findings *out);
+
 #endif

@@ -16,8 +16,10 @@ struct connector_column {
 	const char *declared;
 	bool is_key, is_nullable;
 	bool is_generated; /* cannot be written */
-	bool is_large;     /* may be left out of a change (TOAST) */
-	bool is_counted;   /* new rows get a number that this system gives */
+	/* Only its system gives it values, and these are synced. */
+	bool is_theirs;
+	bool is_large;   /* may be left out of a change (TOAST) */
+	bool is_counted; /* new rows get a number that this system gives */
 	uint32_t tie; /* the same for those that belong together (ties.h); or 0
 		       */
 	/* What a row gets that does not name it, as the system writes it: an
@@ -34,6 +36,8 @@ struct connector_schema {
 	size_t n;
 	bool tells_before; /* a capture of it says what updates changed */
 	bool is_unlogged;  /* no log has its changes, and a crash empties it */
+	/* As the traits of these names, of this table alone. */
+	bool takes_what_comes, wants_history;
 	/* Its foreign keys, and values that are unique beside its key: those
 	 * have no parent_name. Only where connector_look asks for them. */
 	const struct reference *keys;

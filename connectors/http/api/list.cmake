@@ -1,0 +1,3 @@
+# The APIs that Synod knows: each has its NAME.yaml here.
+set(api_known
+)

@@ -1,0 +1,110 @@
+/* Between the files of api.h. The table of words (api_words.c) says how each
+ * word is read, and into which member of a draft; api_word.c does so, and what
+ * remains is put together by api.c and api_table.c. What only a new text is
+ * asked stands in api_vet.c: a stored one stays readable when that grows. */
+#ifndef CONNECTORS_HTTP_API_DRAFT_H
+#define CONNECTORS_HTTP_API_DRAFT_H
+
+#include "connectors/http/api.h"
+
+/* connector_option.how; in brackets what stands at its place. */
+enum api_how {
+	API_HOW_OWN, /* whoever reads its mapping does it */
+	API_HOW_TEXT,
+	API_HOW_PATH,
+	API_HOW_HEADER, /* the name of one */
+	API_HOW_SECRET,
+	API_HOW_URL,
+	API_HOW_JSON,
+	API_HOW_OBJECT,    /* JSON, too */
+	API_HOW_DURATION,  /* [int64_t] microseconds; `never` is 0 */
+	API_HOW_COUNT,     /* [int64_t] */
+	API_HOW_TRUTH,     /* [bool] */
+	API_HOW_CHOICE,    /* [int] which of its words */
+	API_HOW_TYPE,      /* [int] enum value_type */
+	API_HOW_ZONE,      /* [int32_t] seconds */
+	API_HOW_CALL,      /* [struct api_request] method and path */
+	API_HOW_CONDITION, /* [struct api_condition] */
+	API_HOW_BLOCK      /* [a draft] of the words below */
+};
+
+struct api_draft_request {
+	struct api_request r;
+	struct api_listing listing; /* but for its request */
+	struct api_condition where;
+	const char *next, *before, *secret;
+	int64_t max, cap, every_us, compare_us, settle_us;
+	int reply;
+};
+struct api_draft_field {
+	struct api_field f;
+	int type, writes;
+};
+struct api_draft_key {
+	const char *field, *mark, *name;
+	int gives_numbers;
+};
+struct api_draft_webhook {
+	struct api_webhook w;
+	int takes_payload;
+};
+struct api_draft_table {
+	struct api_table t;
+	struct api_draft_request changes, deleted, get, find, create, update,
+		upsert, remove, push, history;
+	struct api_draft_webhook webhook;
+	int64_t settle_us, max_deletes;
+};
+struct api_draft_auth {
+	const char *bearer, *user, *password, *header, *value, *prefix,
+		*token_url, *client, *secret, *scope;
+};
+
+struct api_reader {
+	struct arena *arena;
+	const struct connector_problems *problems;
+	bool is_new; /* a person has just written it */
+};
+
+/* -- api_word.c ------------------------------------------------------------ */
+__attribute__((format(printf, 2, 3))) const char *
+api_say(const struct api_reader *r, const char *fmt, ...);
+void api_report(const struct api_reader *r, const struct connector_tree *at,
+		enum connector_problem_kind kind, const char *text,
+		const char *note);
+/* "did you mean …?", of words that end with NULL; else `otherwise`. */
+const char *api_guess(const struct api_reader *r, const char *typed,
+		      const char *const *words, const char *otherwise);
+/* The one of that name, which is there. */
+const struct connector_option *api_word(const struct connector_option *words,
+					const char *name);
+/* Reads t as the word says, into what stands at its place in the draft. */
+void api_read_word(const struct api_reader *r, const struct connector_option *w,
+		   const struct connector_tree *t, void *draft);
+/* Reads a mapping of words, with their presets; t NULL: only these. Where t is
+ * a single value and the first word is the main one, it is that word's. */
+void api_read_words(const struct api_reader *r,
+		    const struct connector_option *words,
+		    const struct connector_tree *t, void *draft);
+/* Each reports what is not so, and gives NULL or false then. */
+const char *api_text(const struct api_reader *r,
+		     const struct connector_tree *t);
+const char *api_text_as(const struct api_reader *r, enum api_how how,
+			const struct connector_tree *t);
+bool api_is_mapping(const struct api_reader *r, const struct connector_tree *t);
+bool api_is_header(const char *name);
+/* "10s"; false: it is none. */
+bool api_duration(const char *text, int64_t *us);
+
+/* -- api_table.c ----------------------------------------------------------- */
+void api_read_table(const struct api_reader *r, const struct connector_tree *t,
+		    struct service_table *service, struct api_table *out);
+/* Does its path or its body have {name}, in whatever form? */
+bool api_names(const struct api_request *request, const char *name);
+
+/* -- api.c ----------------------------------------------------------------- */
+/* out->tables are in the order of the tree. */
+void api_read_tree(const struct api_reader *r,
+		   const struct connector_tree *options, struct api *out);
+
+#endif

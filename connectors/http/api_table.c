@@ -1,0 +1,340 @@
+/* Puts one table together from what its words say. */
+#include <string.h>
+
+#include "connectors/http/api_draft.h"
+#include "connectors/http/client.h"
+#include "connectors/http/path.h"
+
+#define COMPARE_US ((int64_t)24 * 3600 * 1000 * 1000)
+
+struct table {
+	const struct api_reader *r;
+	const struct connector_option *words;
+	const struct connector_tree *tree;
+	struct api_draft_table d;
+	struct service_table *s;
+	/* The key has the first place. */
+	struct service_field *columns;
+	struct api_field *fields;
+	size_t n;
+};
+
+static bool text_names(const char *text, const char *name)
+{
+	size_t len = strlen(name);
+	for (const char *at = text ? strchr(text, '{') : NULL; at;
+	     at = strchr(at + 1, '{'))
+		if (strncmp(at + 1, name, len) == 0 &&
+		    (at[len + 1] == '}' || at[len + 1] == ':'))
+			return true;
+	return false;
+}
+
+bool api_names(const struct api_request *request, const char *name)
+{
+	return text_names(request->path, name) ||
+	       text_names(request->body, name);
+}
+
+/* -- requests -------------------------------------------------------------- */
+/* An empty path says "the whole" also where the table says something else. */
+static const char *path_or(const char *own, const char *otherwise)
+{
+	const char *path = own ? own : otherwise;
+	return path && *path ? path : NULL;
+}
+
+static struct api_shape shape_or(struct api_shape own, struct api_shape table)
+{
+	return (struct api_shape){
+		path_or(own.row, table.row), path_or(own.rows, table.rows),
+		path_or(own.id, table.id), path_or(own.at, table.at)};
+}
+
+static struct api_request request_of(const struct table *t,
+				     const struct api_draft_request *d,
+				     const char *word)
+{
+	const struct connector_tree *guard =
+		connector_tree_at(connector_tree_at(t->tree, word), "guard");
+	struct api_request out = d->r;
+
+	out.shape = shape_or(out.shape, t->d.t.shape);
+	out.max = d->max > 1 ? (size_t)d->max : 1;
+	out.reply = (enum api_reply)d->reply;
+	if (guard && guard->kind == CONNECTOR_TREE_MAPPING)
+		out.guard_fields = connector_tree_json(guard, t->r->arena);
+	else if (guard)
+		out.guard_header = api_text_as(t->r, API_HOW_HEADER, guard);
+	return out;
+}
+
+static struct api_listing listing_of(const struct table *t,
+				     const struct api_draft_request *d,
+				     const char *word)
+{
+	struct api_listing out = d->listing;
+
+	out.request = request_of(t, d, word);
+	out.first = out.request;
+	out.first.method = d->listing.first.method;
+	out.first.path = d->listing.first.path;
+	out.cap = (uint64_t)d->cap;
+	if (!d->next)
+		return out;
+	out.next = strcmp(d->next, "Link") == 0     ? API_NEXT_LINK
+		   : strcmp(d->next, "count") == 0  ? API_NEXT_COUNT
+		   : strcmp(d->next, "offset") == 0 ? API_NEXT_OFFSET
+						    : API_NEXT_PATH;
+	const struct connector_tree *next =
+		connector_tree_at(connector_tree_at(t->tree, word), "next");
+	if (out.next == API_NEXT_PATH && next)
+		out.next_path = api_text_as(t->r, API_HOW_PATH, next);
+	return out;
+}
+
+static struct api_webhook webhook_of(const struct table *t)
+{
+	const struct connector_tree *secret = connector_tree_at(
+		connector_tree_at(t->tree, "webhook"), "secret");
+	struct api_webhook out = t->d.webhook.w;
+	size_t n = connector_tree_count(secret);
+
+	out.takes_payload = t->d.webhook.takes_payload != 0;
+	out.id = path_or(out.id, t->d.t.shape.id);
+	out.rows = path_or(out.rows, NULL);
+	if (!secret)
+		return out;
+	if (secret->kind != CONNECTOR_TREE_LIST) {
+		out.secrets[0] = api_text_as(t->r, API_HOW_SECRET, secret);
+		return out;
+	}
+	if (n < 1 || n > 2)
+		api_report(t->r, secret, CONNECTOR_BAD_VALUE,
+			   "a webhook has one secret, or two",
+			   "name the new one, and the old one while it is "
+			   "still in use");
+	n = 0;
+	for (const struct connector_tree *m = secret->first; m; m = m->next)
+		out.secrets[n++ % 2] = api_text_as(t->r, API_HOW_SECRET, m);
+	return out;
+}
+
+/* -- fields and the key ---------------------------------------------------- */
+static size_t find_column(const struct table *t, const char *name)
+{
+	size_t i = 0;
+	while (i < t->n && strcmp(t->columns[i].name, name) != 0)
+		i++;
+	return i;
+}
+
+/* The place of the field that `at` names; t->n, and reported: none. */
+static size_t named_column(const struct table *t,
+			   const struct connector_tree *at)
+{
+	const char *name = at ? api_text(t->r, at) : NULL;
+	size_t i = name ? find_column(t, name) : t->n;
+	if (!name || i < t->n)
+		return i;
+	const char **names = arena_zero(t->r->arena, t->n + 1, sizeof *names);
+	for (size_t j = 0; j < t->n; j++)
+		names[j] = t->columns[j].name;
+	api_report(t->r, at, CONNECTOR_REFERENCE,
+		   api_say(t->r, "'%.64s' has no field '%.64s'", t->tree->name,
+			   name),
+		   api_guess(t->r, name, names, "add it to `fields`"));
+	return t->n;
+}
+
+/* Gives the key its name, and its type and path for when no field says them. */
+static void read_key(struct table *t)
+{
+	const struct connector_tree *key = connector_tree_at(t->tree, "key");
+	const struct api_shape *shape = &t->d.t.shape;
+	struct api_draft_key d = {0};
+
+	if (key && key->kind == CONNECTOR_TREE_MAPPING) {
+		api_read_words(t->r, api_word(t->words, "key")->below, key, &d);
+		t->s->key = d.field  ? SERVICE_KEY_FIELD
+			    : d.mark ? SERVICE_KEY_MARK
+				     : SERVICE_KEY_OURS;
+		t->s->gives_numbers = d.gives_numbers != 0;
+		t->columns[0].name = d.field  ? d.field
+				     : d.name ? d.name
+					      : "synod_key";
+		t->columns[0].type = d.gives_numbers ? VALUE_INT64 : VALUE_UUID;
+		t->fields[0].path = d.field;
+		if (d.field && (d.mark || d.name))
+			api_report(t->r, key, CONNECTOR_CONFLICT,
+				   "a key that stands in a field has neither "
+				   "a mark nor another name",
+				   "keep `field`, or the others");
+		return;
+	}
+	if (key && api_text(t->r, key) && strcmp(key->text, "id") != 0)
+		api_report(
+			t->r, key, CONNECTOR_BAD_VALUE,
+			api_say(t->r, "'%.64s' is no kind of key", key->text),
+			"write id (`id:` says where it stands), { field: "
+			"NAME }, { mark: FIELD } or { new: uuid }");
+	const char *id = shape->id ? shape->id : "id";
+	const char *point = strrchr(id, '.');
+	size_t len = shape->at ? strlen(shape->at) : 0;
+	t->columns[0].name = point ? point + 1 : id;
+	t->columns[0].type = VALUE_TEXT;
+	if (len == 0)
+		t->fields[0].path = id;
+	else if (strncmp(id, shape->at, len) == 0 && id[len] == '.')
+		t->fields[0].path = id + len + 1;
+	else
+		t->fields[0].path = api_say(t->r, "/%s", id);
+}
+
+static void read_field(struct table *t, const struct connector_tree *tree)
+{
+	struct api_draft_field d = {.type = VALUE_TEXT};
+	bool is_key = strcmp(tree->name, t->columns[0].name) == 0;
+	size_t i = is_key ? 0 : t->n++;
+
+	api_read_word(t->r, api_word(t->words, "fields")->below, tree, &d);
+	if (!d.f.path && !is_key && (!*tree->name || path_flaw(tree->name)))
+		api_report(t->r, tree, CONNECTOR_MISSING_KEY,
+			   api_say(t->r, "the name '%.64s' is no path",
+				   tree->name),
+			   "say where the field stands: { type: TYPE, path: "
+			   "PATH }");
+	if (!d.f.path)
+		d.f.path = is_key ? t->fields[0].path : tree->name;
+	if (is_key && tree->kind == CONNECTOR_TREE_MAPPING &&
+	    !connector_tree_at(tree, "type"))
+		d.type = (int)t->columns[0].type;
+	t->fields[i] = d.f;
+	t->columns[i] =
+		(struct service_field){.name = tree->name,
+				       .type = (enum value_type)d.type,
+				       .writes = (enum service_writes)d.writes};
+}
+
+static void read_match(struct table *t)
+{
+	const struct connector_tree *match =
+		connector_tree_at(t->tree, "match");
+	bool is_list = match && match->kind == CONNECTOR_TREE_LIST;
+
+	for (const struct connector_tree *m = is_list ? match->first : match; m;
+	     m = is_list ? m->next : NULL) {
+		size_t i = named_column(t, m);
+		if (i < t->n)
+			t->columns[i].is_matched = true;
+	}
+}
+
+static void read_fields(struct table *t)
+{
+	const struct connector_tree *all = connector_tree_at(t->tree, "fields");
+	size_t n = connector_tree_count(all) + 1;
+
+	t->columns = arena_zero(t->r->arena, n, sizeof *t->columns);
+	t->fields = arena_zero(t->r->arena, n, sizeof *t->fields);
+	t->n = 1;
+	read_key(t);
+	if (all && api_is_mapping(t->r, all))
+		for (const struct connector_tree *m = all->first; m;
+		     m = m->next)
+			read_field(t, m);
+	for (size_t i = 0; i < t->n; i++)
+		if (!t->fields[i].to)
+			t->fields[i].to = t->fields[i].path;
+	read_match(t);
+	if (t->s->key == SERVICE_KEY_MARK) {
+		size_t i = named_column(
+			t, connector_tree_at(connector_tree_at(t->tree, "key"),
+					     "mark"));
+		t->d.t.mark_field = i < t->n ? i : 0;
+	}
+	t->d.t.fields = t->fields;
+	t->s->fields = t->columns;
+	t->s->n_fields = !all && t->d.push.r.method ? 0 : t->n;
+}
+
+/* -- what the clerk has to know -------------------------------------------- */
+static size_t larger(size_t a, size_t b)
+{
+	return a > b ? a : b;
+}
+
+static void tell_service(const struct table *t, const struct api_table *a)
+{
+	const struct api_draft_table *d = &t->d;
+	const struct api_request *update =
+		a->update.method ? &a->update : &a->upsert;
+	struct service_table *s = t->s;
+	size_t max =
+		larger(larger(a->update.max, a->create.max), a->upsert.max);
+
+	s->name = t->tree->name;
+	s->can_list = a->changes.request.method != NULL;
+	s->can_list_deleted = a->deleted.request.method != NULL;
+	s->can_get = a->get.method != NULL;
+	s->can_find = a->find.method != NULL;
+	s->can_create = a->create.method || a->upsert.method;
+	s->can_update = a->update.method ||
+			(a->upsert.method && (s->key == SERVICE_KEY_FIELD ||
+					      s->key == SERVICE_KEY_ID));
+	s->can_delete = a->remove.method != NULL;
+	s->has_history = a->history.method != NULL;
+	s->is_create_safe =
+		s->key == SERVICE_KEY_ID || a->upsert.method || a->create.once;
+	s->is_guarded = update->guard_header || update->guard_fields ||
+			api_names(update, "version");
+	s->is_whole = update->is_whole;
+	s->is_push = a->push.method != NULL;
+	s->n_at_once = max > 1 ? max : CLIENT_AT_ONCE;
+	s->every_us = d->changes.every_us;
+	s->deleted_every_us = d->deleted.every_us;
+	s->compare_us = d->deleted.compare_us;
+	if (s->compare_us < 0)
+		s->compare_us = s->can_list && !s->can_list_deleted &&
+						!a->deleted_where.path
+					? COMPARE_US
+					: 0;
+	s->settle_us = s->can_find ? d->find.settle_us : d->settle_us;
+	s->max_deletes = d->max_deletes;
+}
+
+void api_read_table(const struct api_reader *r, const struct connector_tree *t,
+		    struct service_table *service, struct api_table *out)
+{
+	struct table all = {
+		.r = r,
+		.words = api_word(api_options, "tables")->below->below,
+		.tree = t,
+		.d = {.max_deletes = -1, .deleted.compare_us = -1},
+		.s = service};
+	struct api_draft_table *d = &all.d;
+
+	api_read_word(r, api_word(all.words, "changes"), NULL, d);
+	api_read_word(r, api_word(all.words, "deleted"), NULL, d);
+	api_read_words(r, all.words, t, d);
+	d->t.shape = shape_or(d->t.shape, d->t.shape);
+	read_fields(&all);
+	*out = d->t;
+	if (!out->changed && out->version && strcmp(out->version, "ETag") != 0)
+		out->changed = out->version;
+	out->changes = listing_of(&all, &d->changes, "changes");
+	out->deleted = listing_of(&all, &d->deleted, "deleted");
+	out->deleted_where = d->deleted.where;
+	out->get = request_of(&all, &d->get, "get");
+	out->find = request_of(&all, &d->find, "find");
+	out->create = request_of(&all, &d->create, "create");
+	out->update = request_of(&all, &d->update, "update");
+	out->upsert = request_of(&all, &d->upsert, "upsert");
+	out->remove = request_of(&all, &d->remove, "delete");
+	out->push = request_of(&all, &d->push, "push");
+	out->push_secret = d->push.secret;
+	out->history = request_of(&all, &d->history, "history");
+	out->history_before = d->history.before;
+	out->webhook = webhook_of(&all);
+	tell_service(&all, out);
+}
