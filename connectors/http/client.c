@@ -208,9 +208,10 @@ static int64_t begin(struct client *c, struct call *call)
 			left_us = s->until_us - now_us;
 
 		if (left_us <= 0) {
-			client_answer_say(s, 0,
-					  "not sent: the time was over before "
-					  "`limit` let it go");
+			client_answer_say(
+				s, 0,
+				"not sent: its time was over; `limit` "
+				"may have held it back");
 			s->stage = CLIENT_FREE;
 			call->n_taken = call->n;
 			continue;

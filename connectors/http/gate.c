@@ -1,11 +1,11 @@
 #include "connectors/http/gate.h"
 
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/rng.h"
+#include "base/thread.h"
 #include "connectors/http/budget.h"
 #include "connectors/http/rest.h"
 
@@ -115,12 +115,12 @@ struct gate *gate_open(const struct connector_target *t, const struct api *api,
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		value_buf_bytes(&key, bytes_of_text(names[i] ? names[i] : ""));
-	pthread_mutex_lock(&lock);
+	thread_lock(&lock);
 	g->shared = shared_take(key);
 	g->n_buckets = api->n_limits;
 	for (size_t i = 0; i < api->n_limits; i++)
 		g->buckets[i] = bucket_take(g->shared, &api->limits[i], now_us);
-	pthread_mutex_unlock(&lock);
+	thread_unlock(&lock);
 	return g;
 }
 
@@ -128,7 +128,7 @@ void gate_close(struct gate *g)
 {
 	if (!g)
 		return;
-	pthread_mutex_lock(&lock);
+	thread_lock(&lock);
 	for (size_t i = 0; i < g->n_buckets; i++)
 		g->buckets[i]->n_users--;
 	for (struct bucket **at = &g->shared->buckets; *at;) {
@@ -144,7 +144,7 @@ void gate_close(struct gate *g)
 	}
 	g->shared->n_users--;
 	forget_oldest();
-	pthread_mutex_unlock(&lock);
+	thread_unlock(&lock);
 	free(g);
 }
 
@@ -185,7 +185,7 @@ static int64_t wait_us(const struct gate *g, const struct gate_pass *p,
 int64_t gate_begin(struct gate *g, struct gate_pass *p, int64_t now_us,
 		   struct err *e)
 {
-	pthread_mutex_lock(&lock);
+	thread_lock(&lock);
 	int64_t us = wait_us(g, p, now_us, e);
 
 	if (!us) {
@@ -195,18 +195,18 @@ int64_t gate_begin(struct gate *g, struct gate_pass *p, int64_t now_us,
 			if (counts(g->buckets[i], p))
 				budget_hold(&g->buckets[i]->budget);
 	}
-	pthread_mutex_unlock(&lock);
+	thread_unlock(&lock);
 	return us;
 }
 
 void gate_leave(struct gate *g, struct gate_pass *p, int64_t now_us)
 {
-	pthread_mutex_lock(&lock);
+	thread_lock(&lock);
 	for (size_t i = 0; i < g->n_buckets; i++)
 		if (counts(g->buckets[i], p))
 			budget_spend(&g->buckets[i]->budget, now_us);
 	p->has_left = true;
-	pthread_mutex_unlock(&lock);
+	thread_unlock(&lock);
 }
 
 static void rest(struct shared *s, const struct gate_news *news, int64_t now_us)
@@ -231,7 +231,7 @@ void gate_end(struct gate *g, const struct gate_pass *p,
 {
 	struct shared *s = g->shared;
 
-	pthread_mutex_lock(&lock);
+	thread_lock(&lock);
 	for (size_t i = 0; !p->has_left && i < g->n_buckets; i++)
 		if (counts(g->buckets[i], p))
 			budget_release(&g->buckets[i]->budget);
@@ -245,18 +245,18 @@ void gate_end(struct gate *g, const struct gate_pass *p,
 	s->counts.n_sent += p->has_left || news->is_failed;
 	s->counts.n_failed += news->is_failed;
 	s->counts.n_limited += news->is_limited;
-	pthread_mutex_unlock(&lock);
+	thread_unlock(&lock);
 }
 
 void gate_figures(struct gate *g, int64_t now_us, struct capture_requests *out)
 {
 	const struct shared *s = g->shared;
 
-	pthread_mutex_lock(&lock);
+	thread_lock(&lock);
 	*out = s->counts;
 	out->is_circuit_open = s->circuit.is_open;
 	out->rest_us = circuit_wait_us(&s->circuit, now_us);
 	if (s->rest_until_us - now_us > out->rest_us)
 		out->rest_us = s->rest_until_us - now_us;
-	pthread_mutex_unlock(&lock);
+	thread_unlock(&lock);
 }

@@ -5,6 +5,9 @@
 #include <stdlib.h>
 
 enum {
+	/* To blank a shorter one, as the "X" that some APIs want for a
+	 * password, would spoil the text and tell it all the same. */
+	WORD_MIN = 4,
 	PIECE_MIN = 8,      /* shorter pieces are there by chance */
 	LOOKED_AT = 4096,   /* bytes of a text */
 	ROOM_AT_THE_END = 8 /* a character, "..." and the NUL */
@@ -64,6 +67,8 @@ static size_t covered(const struct hush_word *w, const uint8_t *at, size_t len)
 {
 	size_t least = w->len < PIECE_MIN ? w->len : PIECE_MIN, most = 0;
 
+	if (w->len < WORD_MIN)
+		return 0;
 	if (w->len <= len && !memcmp(at, w->text, w->len))
 		return w->len;
 	for (size_t from = 0; from + least <= w->len; from++) {

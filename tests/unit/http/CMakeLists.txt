@@ -1,3 +1,7 @@
 # connectors/http, part by part.
 synod_test(http.signature LABELS unit
   SOURCES signature_test.c NEEDS synod_http)
+pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl)
+synod_test(http.client LABELS unit SOURCES client_test.c peer.c
+  NEEDS synod_http PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::ZLIB)
+synod_test(http.gate LABELS unit SOURCES gate_test.c NEEDS synod_http)
