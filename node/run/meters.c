@@ -222,6 +222,8 @@ enum {
 	GAUGE_HEAL_DIFFERING,
 	GAUGE_HEAL_LEFT,
 	GAUGE_CLOCK,
+	GAUGE_CIRCUIT,
+	GAUGE_REST,
 	GAUGE__N
 };
 static const struct gauge_kind of_source[GAUGE__N] = {
@@ -260,6 +262,12 @@ static const struct gauge_kind of_source[GAUGE__N] = {
 	[GAUGE_CLOCK] = {"synod_capture_clock_off",
 			 "1 if the source's clock is too far from that of "
 			 "most nodes: its times decide no conflict."},
+	[GAUGE_CIRCUIT] = {"synod_api_circuit_open",
+			   "1 if the API has failed so often in a row that "
+			   "only probes are sent."},
+	[GAUGE_REST] = {"synod_api_rest_seconds",
+			"So long nothing is sent: the API has asked for it, or "
+			"the circuit is open."},
 	[GAUGE_HEAL_LEFT] = {"synod_heal_left_seconds",
 			     "Until the table at hand is compared; 0: nobody "
 			     "knows."},
@@ -321,6 +329,33 @@ static void show_age(struct stats *s, const struct runner_figures *f,
 				   : 0);
 }
 
+static void show_count(struct stats *s, const char *name, const char *help,
+		       const char *label, uint64_t n)
+{
+	struct metric *m = stats_series(s, METRIC_COUNTER, name, help, label);
+
+	metric_set(m, (int64_t)n);
+}
+
+/* A task that has not asked yet tells zeros, which are no counts. */
+static void show_requests(struct stats *s, const struct capture_requests *r,
+			  const char *label)
+{
+	if (!r->n_sent)
+		return;
+	show_count(s, "synod_api_requests_total",
+		   "Requests of this node to the API.", label, r->n_sent);
+	show_count(s, "synod_api_failures_total",
+		   "Requests that got no answer, a 5xx or no access.", label,
+		   r->n_failed);
+	show_count(s, "synod_api_limited_total",
+		   "Requests that the API turned away as too many.", label,
+		   r->n_limited);
+	show_gauge(s, GAUGE_CIRCUIT, label, r->is_circuit_open);
+	show_gauge(s, GAUGE_REST, label,
+		   (uint64_t)(r->rest_us + SECOND_US - 1) / SECOND_US);
+}
+
 static void refresh_capture(struct running *run, struct runner_task *t)
 {
 	struct runner_figures f = {0};
@@ -335,6 +370,7 @@ static void refresh_capture(struct running *run, struct runner_task *t)
 	show_age(s, &f, label, clock_wall_us(&run->ground->clock));
 	show_load(s, &f, label);
 	show_heal(s, &f, label);
+	show_requests(s, &f.capture.requests, label);
 	pthread_mutex_lock(&t->lock);
 	bool is_stuck = t->state == TASK_RUNNING && t->code &&
 			t->code != ERR_GAP && t->code != ERR_LOCKED;
