@@ -8,6 +8,7 @@ synod_room(synod_config
     field.c
     man.c
     nearest.c
+    outbound.c
     print.c
     problem.c
     schema.c

@@ -50,6 +50,26 @@ static const struct config_field http_fields[] = {
 	{0},
 };
 
+static const struct config_field place_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "HOST, HOST:PORT or ADDRESS/BITS."},
+	{0},
+};
+
+static const struct config_field outbound_fields[] = {
+	{.name = "allow",
+	 .kind = FIELD_LIST,
+	 .doc = "Where requests may go by http://, and although it is a "
+		"loopback, link-local or metadata address: HOST, HOST:PORT or "
+		"ADDRESS/BITS; a change needs a restart.",
+	 .offset = offsetof(struct node_outbound, allow),
+	 .fields = place_fields,
+	 .item_bytes = sizeof(const char *),
+	 .n_offset = offsetof(struct node_outbound, n_allow)},
+	{0},
+};
+
 static const struct config_field tls_fields[] = {
 	{.name = "ca",
 	 .kind = FIELD_FILE,
@@ -159,6 +179,11 @@ static const struct config_field node_fields[] = {
 		"/leader, /syncz/NAME.",
 	 .offset = offsetof(struct node_config, http),
 	 .fields = http_fields},
+	{.name = "outbound",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Requests of this node to HTTP APIs.",
+	 .offset = offsetof(struct node_config, outbound),
+	 .fields = outbound_fields},
 	{.name = "secrets",
 	 .kind = FIELD_FILE,
 	 .doc = "Folder of the files that secret://NAME means; default: "

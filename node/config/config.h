@@ -32,6 +32,11 @@ struct node_http {
 	struct config_address listen; /* host NULL: no HTTP */
 };
 
+struct node_outbound {
+	const char *const *allow; /* HOST, HOST:PORT or ADDRESS/BITS */
+	size_t n_allow;
+};
+
 /* All set or all NULL. */
 struct node_tls {
 	const char *ca, *cert, *key;
@@ -55,6 +60,7 @@ struct node_config {
 	struct config_address listen;   /* of Raft; bulk is port + 1 */
 	struct node_admin admin;
 	struct node_http http;
+	struct node_outbound outbound;
 	const char *secrets; /* folder; NULL: the usual ones */
 	struct node_tls tls;
 	bool is_insecure;
@@ -88,6 +94,10 @@ const struct config_field *node_config_fields(void);
 
 /* The id of a node is made of its name; never 0. */
 uint64_t node_config_id(const char *name);
+
+/* -- outbound.c ----------------------------------------------------- */
+void node_config_check_outbound(const struct node_config *cfg,
+				struct config_problems *problems);
 
 /* -- derive.c ------------------------------------------------------- */
 /* Fill in what follows from other settings (own address, file paths, ids) and

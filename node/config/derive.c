@@ -276,6 +276,7 @@ void node_config_derive(struct node_config *cfg, const char *path,
 	check_http(cfg, problems);
 	check_admin_port(cfg, problems);
 	check_raft(cfg, problems);
+	node_config_check_outbound(cfg, problems);
 }
 
 void node_config_print(const struct node_config *cfg, FILE *out)

@@ -17,7 +17,8 @@ static bool is_below(const char *path, const char *above)
 
 static bool is_header(const struct config_setting *s)
 {
-	return s->field->kind == FIELD_BLOCK || s->field->kind == FIELD_NAMES;
+	return s->field->kind == FIELD_BLOCK || s->field->kind == FIELD_NAMES ||
+	       s->field->kind == FIELD_LIST;
 }
 
 /* A block shows when something in it is set. */
@@ -63,7 +64,9 @@ static int put_quoted(const char *text, FILE *out)
 static int put_line(const struct config_setting *s, size_t depth,
 		    const char *name, FILE *out)
 {
-	int n = fprintf(out, "%*s%s:", (int)depth * 2, "", name);
+	bool is_item = strcmp(name, "*") == 0;
+	int n = fprintf(out, "%*s%s%s", (int)depth * 2, "", is_item ? "" : name,
+			is_item ? "-" : ":");
 	if (!s->value)
 		return n;
 	fputc(' ', out);

@@ -29,6 +29,18 @@ static bool members_differ(const struct node_config *a,
 	return false;
 }
 
+static bool outbound_differs(const struct node_outbound *a,
+			     const struct node_outbound *b)
+{
+	if (a->n_allow != b->n_allow)
+		return true;
+	for (size_t i = 0; i < a->n_allow; i++) {
+		if (!is_same_text(a->allow[i], b->allow[i]))
+			return true;
+	}
+	return false;
+}
+
 static void needs_restart(const char *setting)
 {
 	log_event(LOG_WARN, "reload_ignored",
@@ -57,6 +69,8 @@ static void tell_ignored(const struct node_config *old,
 	if (!is_same_text(old->http.listen.host, new->http.listen.host) ||
 	    old->http.listen.port != new->http.listen.port)
 		needs_restart("http");
+	if (outbound_differs(&old->outbound, &new->outbound))
+		needs_restart("outbound");
 	if (!is_same_text(old->secrets, new->secrets))
 		needs_restart("secrets");
 	if (old->is_insecure != new->is_insecure)

@@ -389,6 +389,28 @@ static void test_the_origin_of_each_value_is_printed(void **state)
 	clear(&s);
 }
 
+static void test_outbound_is_checked_and_reads_back(void **state)
+{
+	struct scene s, again;
+
+	parse(&s, GOOD "outbound: { allow: [127.0.0.1, 10.1.0.0/16, "
+		       "\"erp:8080\", \"::1\", \"[::1]:80\"] }\n");
+	assert_int_equal(s.rc, 0);
+	char *text = print(&s.cfg);
+	parse(&again, text);
+	assert_int_equal(again.rc, 0);
+	assert_int_equal(again.cfg.outbound.n_allow, 5);
+	assert_string_equal(again.cfg.outbound.allow[4], "[::1]:80");
+	free(text);
+	clear(&s);
+	clear(&again);
+	assert_problem(GOOD "outbound:\n  allow:\n  - erp\n  - http://erp\n",
+		       PROBLEM_BAD_VALUE, 12,
+		       "'http://erp' is no host or network");
+	assert_problem(GOOD "outbound: { allow: \"*.corp\" }\n",
+		       PROBLEM_BAD_VALUE, 9, "'*.corp' is no host or network");
+}
+
 static void assert_documented(const struct config_field *fields)
 {
 	for (const struct config_field *f = fields; f && f->name; f++) {
@@ -407,6 +429,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_short_file_is_enough),
+		cmocka_unit_test(test_outbound_is_checked_and_reads_back),
 		cmocka_unit_test(test_every_setting_can_be_written),
 		cmocka_unit_test(
 			test_a_file_in_this_folder_keeps_relative_paths),
