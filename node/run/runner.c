@@ -35,7 +35,10 @@ int runner_open(struct running *run, struct err *e)
 		     run->ground->config_path, run->ground->config.data);
 	r->view = decided_view(&run->ground->machine.decided);
 	r->secrets_port = secrets_port(&r->secrets);
-	r->node = (struct connector_node){.books = runner_books(run)};
+	r->node = (struct connector_node){
+		.books = runner_books(run),
+		.allowed = run->ground->config.outbound.allow,
+		.n_allowed = run->ground->config.outbound.n_allow};
 	r->is_open = true;
 	return 0;
 }
