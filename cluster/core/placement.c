@@ -198,9 +198,8 @@ static void place_task(struct placing *p, const struct task *t)
 		move_task(p, t, to, reason);
 }
 
-/* moved: connections whose capture takes it along anyway. */
-static void join_capture(struct placing *p, const struct task *t,
-			 connection_set moved)
+/* One entry a connection: it takes the others along. */
+static void join_capture(struct placing *p, const struct task *t)
 {
 	const uint32_t connection = task_connection(t->id);
 	const struct task *capture =
@@ -208,7 +207,7 @@ static void join_capture(struct placing *p, const struct task *t,
 	struct seat *to = capture ? seat_of_task(p, capture) : NULL;
 
 	if (to && to->node->id != t->node_id &&
-	    !(moved & catalog_bit(connection)))
+	    !(p->moved & catalog_bit(connection)))
 		move_task(p, t, to, "new");
 }
 
@@ -286,10 +285,9 @@ size_t placement_moves(const struct placement_input *in,
 	for (size_t i = 0; i < in->tasks->n; i++)
 		if (!follows_capture(&p, &in->tasks->list[i]))
 			place_task(&p, &in->tasks->list[i]);
-	const connection_set moved = p.moved;
 	for (size_t i = 0; i < in->tasks->n; i++)
 		if (follows_capture(&p, &in->tasks->list[i]))
-			join_capture(&p, &in->tasks->list[i], moved);
+			join_capture(&p, &in->tasks->list[i]);
 	if (p.n_moves == 0 && is_calm(in))
 		balance_seats(&p);
 	free(p.seats);
