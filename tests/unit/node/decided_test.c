@@ -111,6 +111,8 @@ static void test_refusals_are_told_by_index(void **state)
 	for (uint64_t i = 1; i <= DECIDED_REFUSALS + 3; i++)
 		decided_refuse(&d, i, ERR_CHANGED, "no");
 	assert_false(decided_refusal(&d, 3, &r)); /* overwritten */
+	assert_true(decided_is_forgotten(&d, 3));
+	assert_false(decided_is_forgotten(&d, 4));
 	assert_true(decided_refusal(&d, 4, &r));
 	assert_int_equal(r.code, ERR_CHANGED);
 	assert_string_equal(r.text, "no");

@@ -72,6 +72,18 @@ static void test_way_down_gets_through_and_changes_do_not(void **state)
 	c.batch = &batch;
 	assert_false(retention_is_vital(sealed(&c, &blob)));
 	blob_unref(blob);
+	batch.changes = (ProtobufCBinaryData){1, (uint8_t[]){15 << 3 | 2}};
+	assert_false(retention_is_vital(sealed(&c, &blob)));
+	blob_unref(blob);
+	batch.book = batch.changes;
+	assert_true(retention_is_vital(sealed(&c, &blob)));
+	blob_unref(blob);
+	Synod__Command__Inbox inbox;
+	synod__command__inbox__init(&inbox);
+	c.body_case = SYNOD__COMMAND__COMMAND__BODY_INBOX;
+	c.inbox = &inbox;
+	assert_false(retention_is_vital(sealed(&c, &blob)));
+	blob_unref(blob);
 	synod__command__append__init(&append);
 	c.body_case = SYNOD__COMMAND__COMMAND__BODY_APPEND;
 	c.append = &append;

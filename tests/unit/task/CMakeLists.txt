@@ -7,7 +7,7 @@ add_library(test_task_fixture STATIC ../core/declare.c heal_sides.c ports.c)
 target_include_directories(test_task_fixture PUBLIC . ../core)
 target_link_libraries(test_task_fixture
   PUBLIC synod_task PkgConfig::CMOCKA PRIVATE synod_strict)
-foreach(test alike capture convert halt hint tail)
+foreach(test alike capture convert desk halt hint tail)
   synod_test(task.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS test_task_fixture)
 endforeach()
@@ -20,7 +20,7 @@ endforeach()
 add_library(test_apply_rig STATIC apply_rig.c)
 target_link_libraries(test_apply_rig
   PUBLIC test_task_fixture PRIVATE synod_strict)
-foreach(test apply cargo large letter numbers omit pair quality span wait)
+foreach(test apply await cargo large letter numbers omit pair quality span wait)
   synod_test(task.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS test_apply_rig)
 endforeach()
