@@ -7,7 +7,7 @@
 #define CONNECTORS_HTTP_REACH_H
 
 #include "base/err.h"
-#include "connectors/seam/node.h"
+#include "connectors/connector.h"
 
 struct reach_place {
 	const char *host; /* as a URL has it: IPv6 in brackets */

@@ -303,10 +303,13 @@ static void test_loopback_needs_the_node_file(void **state)
 	assert_count(0);
 }
 
+/* The threads of the peer never look at the environment. */
 static void test_a_proxy_is_only_that_of_the_definition(void **state)
 {
 	given(SCRIPT("200"));
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	setenv("http_proxy", peer_url(s.peer), 1);
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	setenv("no_proxy", "*", 1);
 	assert_int_equal(ask("GET", "/a"), 0);
 	assert_asked(0, "GET /v1/a ");
@@ -314,7 +317,9 @@ static void test_a_proxy_is_only_that_of_the_definition(void **state)
 	reopen();
 	assert_int_equal(ask("GET", "/a"), 0);
 	assert_asked(1, "GET http://127.0.0.1:");
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	unsetenv("http_proxy");
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	unsetenv("no_proxy");
 }
 
