@@ -132,10 +132,11 @@ static size_t count_entries(struct world *w)
 static int post(struct world *w, const char *table, const char *event_id,
 		struct bytes content, int64_t time_us)
 {
-	Synod__Command__Inbox in = SYNOD__COMMAND__INBOX__INIT;
+	Synod__Command__Inbox in;
 	Synod__Command__Inbox__Item item = SYNOD__COMMAND__INBOX__ITEM__INIT;
 	Synod__Command__Inbox__Item *items[] = {&item};
 
+	synod__command__inbox__init(&in);
 	item.event_id = codec_lend(text(event_id));
 	item.content = codec_lend(content);
 	in.connection_id = CRM;
