@@ -186,6 +186,30 @@ bool path_find(struct bytes json, const char *path, struct bytes *out)
 	return true;
 }
 
+bool path_reach(struct bytes json, const char *path, struct bytes *out)
+{
+	struct path_steps steps;
+
+	if (read_steps(path, &steps) || steps.n == 0)
+		return path_find(json, path, out);
+	json = without_blanks(json);
+	for (size_t i = 0; i < steps.n; i++) {
+		if (begins(json, 'n') || begins(json, 'f')) {
+			json = bytes_of_text("null");
+			break;
+		}
+		if (!enter(&json, &steps.list[i]))
+			return false;
+	}
+	*out = json;
+	return true;
+}
+
+bool path_head(const char *path, struct bytes *out)
+{
+	return path && !take_word(&path, ".[]", out);
+}
+
 bool path_text(struct bytes json, const char *path, struct arena *arena,
 	       struct bytes *out)
 {

@@ -13,8 +13,13 @@
 const char *path_flaw(const char *path);
 /* What stands there, as JSON. False: nothing does. */
 bool path_find(struct bytes json, const char *path, struct bytes *out);
-/* Likewise a text, a number or a truth, as plain text, which may live in the
- * arena. False also for null, a list and an object. */
+/* As path_find, but a null or a false on the way there stands for all that is
+ * below it, as null. */
+bool path_reach(struct bytes json, const char *path, struct bytes *out);
+/* The name that it begins with. False: it begins with none. */
+bool path_head(const char *path, struct bytes *out);
+/* As path_find a text, a number or a truth, as plain text, which may live in
+ * the arena. False also for null, a list and an object. */
 bool path_text(struct bytes json, const char *path, struct arena *arena,
 	       struct bytes *out);
 /* Appends json (empty: nothing yet) with this JSON value at the path, and

@@ -23,11 +23,39 @@ struct remote_source {
 	/* It was asked for by id, or is the answer to a write: a field that it
 	 * lacks is NULL. In a listing it is only NAMED then. */
 	bool is_complete;
+	/* How long the request took: so much older than the Date of its answer
+	 * may the record be. */
+	int64_t took_us;
 };
 /* row: one record, below shape->row or rows. 1: *out; 0: `skip` says that it is
- * none of this table; ERR_DATA: it has no id. */
+ * none of this table, and *out is MISSING; ERR_DATA: it has no id. */
 int remote_record(const struct remote_source *from, struct bytes row,
 		  struct arena *arena, struct record *out, struct err *e);
+/* JSON as the value of a field, without a mark that it carries. */
+struct value remote_value(const struct remote_source *from, size_t field,
+			  struct bytes json, struct arena *arena);
+
+/* -- ask.c: what all reads share ------------------------------------------- */
+struct template_values;
+/* What every request of the table may name: its fields, and its zone. */
+struct template_values remote_names(const struct remote *r,
+				    const struct service_call *call);
+/* client_send, with the table named where it alone is forbidden. */
+int remote_send(const struct remote *r, const struct service_call *call,
+		struct client_request *requests, size_t n, struct err *e);
+bool remote_is_good(const struct client_request *request);
+/* The error of an answer that is no 2xx; what: the word of the definition. */
+int remote_refused(const struct remote_source *from, const char *what,
+		   struct err *e);
+/* The list that stands at `rows` of the answer; else an error. */
+int remote_rows(const struct remote_source *from, const char *what,
+		struct bytes *out, struct err *e);
+/* The records of such a list, in its order. Those that `skip` passes over are
+ * MISSING, until remote_drop_skipped takes them out. */
+int remote_records(const struct remote_source *from, struct bytes rows,
+		   struct arena *arena, struct service_page *out,
+		   struct err *e);
+void remote_drop_skipped(struct service_page *page);
 
 /* -- list.c ---------------------------------------------------------------- */
 int remote_list(void *ctx, const struct service_call *call, struct bytes cursor,

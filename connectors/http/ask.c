@@ -1,0 +1,161 @@
+#include "connectors/http/remote.h"
+
+#include <string.h>
+
+#include "connectors/http/path.h"
+#include "connectors/http/template.h"
+#include "connectors/json_walk.h"
+
+/* Beside the fields: id, version, changed, skip and deleted. */
+enum { NAMES_MORE = 5 };
+
+struct names {
+	const char **list;
+	size_t n;
+	struct arena *arena;
+};
+
+static void add_name(struct names *names, const char *path)
+{
+	struct bytes head;
+
+	if (!path_head(path, &head))
+		return;
+	for (size_t i = 0; i < names->n; i++)
+		if (bytes_compare(bytes_of_text(names->list[i]), head) == 0)
+			return;
+	names->list[names->n++] = arena_text(names->arena, head.data, head.len);
+}
+
+/* Of a path from the record on, if it leads among the fields. */
+static void add_below(struct names *names, const char *at, const char *path)
+{
+	size_t len = at ? strlen(at) : 0;
+
+	if (!path || strcmp(path, "ETag") == 0)
+		return;
+	path += path[0] == '/';
+	if (len == 0)
+		add_name(names, path);
+	else if (strncmp(path, at, len) == 0 && path[len] == '.')
+		add_name(names, path + len + 1);
+}
+
+struct template_values remote_names(const struct remote *r,
+				    const struct service_call *call)
+{
+	const struct service_table *s = &r->api.services[call->table];
+	const struct api_table *t = &r->api.tables[call->table];
+	const char *more[NAMES_MORE] = {t->shape.id, t->version, t->changed,
+					t->skip.path, t->deleted_where.path};
+	struct names names = {.arena = call->arena};
+
+	names.list = arena_zero(call->arena, s->n_fields + NAMES_MORE,
+				sizeof *names.list);
+	for (size_t i = s->key != SERVICE_KEY_FIELD; i < s->n_fields; i++) {
+		if (t->fields[i].path[0] == '/')
+			add_below(&names, t->shape.at, t->fields[i].path);
+		else
+			add_name(&names, t->fields[i].path);
+	}
+	for (size_t i = 0; i < NAMES_MORE; i++)
+		add_below(&names, t->shape.at, more[i]);
+	return (struct template_values){
+		.names = names.list, .n_names = names.n, .zone_s = t->zone_s};
+}
+
+int remote_send(const struct remote *r, const struct service_call *call,
+		struct client_request *requests, size_t n, struct err *e)
+{
+	int rc = client_send(r->client, requests, n, call->until_us,
+			     call->arena, e);
+
+	for (size_t i = 0; rc == ERR_PERMISSION && i < n; i++)
+		if (requests[i].status == 403)
+			return err_about(
+				e, rc, r->api.services[call->table].name, NULL);
+	return rc;
+}
+
+bool remote_is_good(const struct client_request *request)
+{
+	return request->fate == CLIENT_ANSWERED && request->status / 100 == 2;
+}
+
+int remote_refused(const struct remote_source *from, const char *what,
+		   struct err *e)
+{
+	const char *table = from->remote->api.services[from->table].name;
+	const struct client_request *q = from->request;
+	const char *why = q->why ? q->why : "no reason was given";
+
+	if (q->fate != CLIENT_ANSWERED)
+		return err_set(e, ERR_NETWORK, "`%s` of %s got no answer: %s",
+			       what, table, why);
+	/* Many systems hide what one may not see behind a 404. */
+	if (q->status == 404 || q->status == 403)
+		return err_set_about(e, ERR_PERMISSION, table, NULL,
+				     "`%s` of %s is not there, or not for this "
+				     "login; check its path and the rights: %s",
+				     what, table, why);
+	return err_set_about(e, ERR_DATA, table, NULL,
+			     "`%s` of %s is refused; check its request: %s",
+			     what, table, why);
+}
+
+int remote_rows(const struct remote_source *from, const char *what,
+		struct bytes *out, struct err *e)
+{
+	const char *table = from->remote->api.services[from->table].name;
+	const char *rows = from->shape->rows;
+	struct bytes all, found;
+
+	if (!json_walk_whole(from->request->answer, &all))
+		return err_set_about(e, ERR_DATA, table, NULL,
+				     "`%s` of %s is answered with something "
+				     "that is no JSON; check `url` and `auth`",
+				     what, table);
+	found = all;
+	if (all.data[0] != '[' &&
+	    (!path_find(all, rows, &found) || found.data[0] != '['))
+		return err_set_about(e, ERR_DATA, table, NULL,
+				     "the answer to `%s` of %s has no list at "
+				     "%s; `rows` says where the records stand",
+				     what, table, rows ? rows : "its top");
+	/* A list around the whole answer is the rows, unless `rows` leads into
+	 * it. */
+	if (all.data[0] == '[' && rows && path_find(all, rows, &all) &&
+	    all.data[0] == '[')
+		found = all;
+	*out = found;
+	return 0;
+}
+
+int remote_records(const struct remote_source *from, struct bytes rows,
+		   struct arena *arena, struct service_page *out, struct err *e)
+{
+	struct service_page page = {0};
+	size_t n = 0;
+
+	for (struct json_walk w = json_walk(rows); json_walk_next(&w);)
+		n++;
+	page.records = arena_zero(arena, n, sizeof *page.records);
+	for (struct json_walk w = json_walk(rows); json_walk_next(&w);) {
+		int rc = remote_record(from, w.value, arena,
+				       &page.records[page.n++], e);
+		if (rc < 0)
+			return rc;
+	}
+	*out = page;
+	return 0;
+}
+
+void remote_drop_skipped(struct service_page *page)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < page->n; i++)
+		if (page->records[i].state != RECORD_MISSING)
+			page->records[n++] = page->records[i];
+	page->n = n;
+}

@@ -1,0 +1,303 @@
+#include "connectors/http/remote.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/clock.h"
+#include "base/digest.h"
+#include "connectors/http/listing.h"
+#include "connectors/http/path.h"
+#include "connectors/http/template.h"
+#include "connectors/text_scan.h"
+
+enum { SECOND_US = 1000000 };
+/* Not 0, which some take for "not given", and in no zone before 1970. */
+static const int64_t FIRST_SINCE_US = 86400LL * SECOND_US;
+/* Systems refuse to be asked for deletes that they have forgotten. */
+static const int64_t DELETED_BACK_US = 14 * 86400LL * SECOND_US;
+
+/* One call. */
+struct lister {
+	const struct service_call *call;
+	bool is_deleted;
+	struct listing_rules rules;
+	struct listing listing;
+	const struct api_request *request;
+	struct client_request sent;
+	struct remote_source from;
+};
+
+/* -- the request ----------------------------------------------------------- */
+/* The number behind a word for the size of a page; 0: there is none. */
+static int64_t size_in(const char *text)
+{
+	static const char *const words[] = {
+		"limit",      "per_page",   "perPage",           "page_size",
+		"pageSize",   "maxResults", "limit_page_length", "$top",
+		"page[size]", "size"};
+
+	for (const char *at = text; at && *at; at++) {
+		if (!strchr("?&\"", *at))
+			continue;
+		for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+			size_t len = strlen(words[i]);
+			int64_t size;
+			if (strncasecmp(at + 1, words[i], len) != 0)
+				continue;
+			const char *rest = at + 1 + len;
+			len = strspn(rest, "\":= ");
+			struct text_scan s =
+				text_scan(bytes_of_text(rest + len));
+			if (len && text_scan_number(&s, 1, 9, &size))
+				return size;
+		}
+	}
+	return 0;
+}
+
+static int64_t form_of(const struct api_listing *api)
+{
+	const char *parts[] = {api->request.path, api->request.body,
+			       api->first.path, api->first.body,
+			       api->next_path};
+	uint64_t digest = api->cap * 8 + (uint64_t)api->next;
+
+	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+		if (parts[i])
+			digest = digest64_seed(parts[i], strlen(parts[i]),
+					       digest);
+	return (int64_t)(digest >> 33);
+}
+
+static int open_listing(struct lister *x, struct bytes cursor, struct err *e)
+{
+	struct listing_rules *rules = &x->rules;
+	const struct api_listing *api = rules->api;
+	struct listing *l = &x->listing;
+	int64_t form = form_of(api);
+
+	if (cursor.len == 0)
+		l->since_us = x->is_deleted ? rules->wall_us - DELETED_BACK_US
+					    : FIRST_SINCE_US;
+	else if (!listing_read(cursor, l))
+		return err_set_about(e, ERR_GAP, rules->table, NULL,
+				     "the cursor of `%s` of %s is none that "
+				     "this program can read",
+				     rules->word, rules->table);
+	/* The pages of another request say nothing of this one. */
+	if (l->form != form)
+		*l = (struct listing){.form = form,
+				      .since_us = l->since_us,
+				      .is_later = l->is_later,
+				      .feed = l->feed};
+	listing_begin(l, rules);
+
+	bool is_first = api->first.method &&
+			(api->cursor ? l->feed.len == 0 : !l->is_later);
+	if (is_first && listing_page(l).len &&
+	    !template_names(&api->first, "page") &&
+	    template_names(&api->request, "page"))
+		is_first = false;
+	x->request = is_first ? &api->first : &api->request;
+	x->from.shape = &api->request.shape;
+	if (is_first && api->first.shape.rows)
+		x->from.shape = &api->first.shape;
+	rules->has_since = template_names(&api->request, "since");
+	rules->has_now = template_names(x->request, "now");
+	rules->size = size_in(x->request->path);
+	if (!rules->size)
+		rules->size = size_in(x->request->body);
+	return 0;
+}
+
+static int make_request(struct lister *x, struct err *e)
+{
+	const struct listing *l = &x->listing;
+	struct template_values v = remote_names(x->from.remote, x->call);
+	enum api_next next = x->rules.api->next;
+	struct bytes link = {0};
+
+	v.page = listing_page(l);
+	v.cursor = l->feed;
+	v.since_us = l->run.from_us;
+	v.now_us = l->run.ends_us[l->run.n_ends - 1];
+	if (next == API_NEXT_LINK ||
+	    (next == API_NEXT_PATH && !template_names(x->request, "page"))) {
+		link = v.page;
+		v.page.len = 0;
+	}
+	if (!link.len && !v.page.len && !template_names(x->request, "cursor"))
+		link = l->feed;
+	if (!v.page.len && (next == API_NEXT_COUNT || next == API_NEXT_OFFSET))
+		v.page = bytes_of_text(next == API_NEXT_COUNT ? "1" : "0");
+	int rc = template_request(x->request, &v, x->call->arena, &x->sent, e);
+	if (rc == 0 && link.len) {
+		x->sent.path = arena_text(x->call->arena, link.data, link.len);
+		x->sent.is_link = true;
+	}
+	return rc;
+}
+
+/* -- the answer ------------------------------------------------------------ */
+/* Empty where nothing stands, or what says "none". */
+static struct bytes token_at(const struct lister *x, const char *path)
+{
+	struct bytes json, text = {0};
+
+	if (path && path_find(x->sent.answer, path, &json) &&
+	    json.data[0] != 'f')
+		(void)path_text(json, NULL, x->call->arena, &text);
+	return text;
+}
+
+static int read_answer(const struct lister *x, struct listing_answer *a,
+		       struct err *e)
+{
+	const struct api_listing *api = x->rules.api;
+	struct bytes rows = bytes_of_text("[]"), last;
+	int rc = x->sent.status == 204
+			 ? 0
+			 : remote_rows(&x->from, x->rules.word, &rows, e);
+
+	if (rc == 0)
+		rc = remote_records(&x->from, rows, x->call->arena, &a->rows,
+				    e);
+	if (rc)
+		return rc;
+	if (api->next == API_NEXT_PATH)
+		a->next = token_at(x, api->next_path);
+	if (api->next == API_NEXT_LINK && x->sent.next_link)
+		a->next = bytes_of_text(x->sent.next_link);
+	a->feed = token_at(x, api->cursor);
+	a->tells_last = api->last && path_text(x->sent.answer, api->last,
+					       x->call->arena, &last);
+	a->is_last = a->tells_last &&
+		     (text_is_word(last, "true") || text_is_word(last, "1"));
+	if (a->next.len > LISTING_TOKEN_MAX || a->feed.len > LISTING_TOKEN_MAX)
+		return err_set_about(
+			e, ERR_LIMIT, x->rules.table, NULL,
+			"`next` or `cursor` of `%s` of %s has more "
+			"than %d bytes; check where it stands",
+			x->rules.word, x->rules.table, LISTING_TOKEN_MAX);
+	return 0;
+}
+
+/* Some systems have no empty page behind the last one. A 404 that means a lost
+ * right shows when the page before it is read again. */
+static bool is_behind_end(const struct lister *x)
+{
+	enum api_next next = x->rules.api->next;
+
+	return (next == API_NEXT_COUNT || next == API_NEXT_OFFSET) &&
+	       x->sent.fate == CLIENT_ANSWERED && !x->rules.api->cursor &&
+	       listing_page(&x->listing).len &&
+	       (x->sent.status == 404 || x->sent.status == 416);
+}
+
+/* 0: the listing goes on. */
+static int take_refusal(struct lister *x, struct err *e)
+{
+	const struct listing *l = &x->listing;
+	int status = x->sent.fate == CLIENT_ANSWERED ? x->sent.status : 0;
+	bool is_bad = status == 400 || status == 410 || status == 422;
+	bool is_forgotten = x->is_deleted && x->rules.has_since &&
+			    l->since_us < x->rules.wall_us - DELETED_BACK_US;
+
+	if (listing_page(l).len && (is_bad || status == 404)) {
+		int rc = listing_refused(&x->listing, &x->rules, e);
+		if (rc)
+			return rc < 0 ? rc : 0;
+		return err_set_about(e, ERR_DATA, x->rules.table, NULL,
+				     "`%s` of %s is refused a further page "
+				     "each time; check `next`, or give `cap` "
+				     "if a query has a limit: %s",
+				     x->rules.word, x->rules.table,
+				     x->sent.why ? x->sent.why : "");
+	}
+	if (is_bad &&
+	    (l->feed.len || (l->is_later && (status == 410 || is_forgotten))))
+		return err_set_about(e, ERR_GAP, x->rules.table, NULL,
+				     "`%s` of %s no longer goes back to where "
+				     "it was left: %s",
+				     x->rules.word, x->rules.table,
+				     x->sent.why ? x->sent.why : "");
+	return remote_refused(&x->from, x->rules.word, e);
+}
+
+static int take_answer(struct lister *x, struct service_page *out,
+		       struct err *e)
+{
+	struct listing_answer a = {0};
+	int rc = 0;
+
+	/* The rows are as old as the request, whenever the Date was written. */
+	if (x->sent.date_us)
+		a.date_us = x->sent.date_us -
+			    x->from.took_us / SECOND_US * SECOND_US;
+	if (remote_is_good(&x->sent))
+		rc = read_answer(x, &a, e);
+	else if (!is_behind_end(x))
+		return take_refusal(x, e);
+	if (rc == 0)
+		rc = listing_take(&x->listing, &x->rules, &a, x->call->arena,
+				  e);
+	if (rc)
+		return rc;
+	remote_drop_skipped(&a.rows);
+	for (size_t i = 0; x->is_deleted && i < a.rows.n; i++) {
+		a.rows.records[i].state = RECORD_DELETED;
+		a.rows.records[i].values = NULL;
+	}
+	*out = a.rows;
+	return 0;
+}
+
+static int list_page(struct lister *x, struct bytes cursor,
+		     struct service_page *out, struct err *e)
+{
+	const struct api *api = &x->from.remote->api;
+	const struct api_table *t = &api->tables[x->call->table];
+	struct clock clock = clock_system();
+	struct service_page page = {0};
+
+	x->from.table = x->call->table;
+	x->from.request = &x->sent;
+	x->rules = (struct listing_rules){
+		.table = api->services[x->call->table].name,
+		.word = x->is_deleted ? "deleted" : "changes",
+		.api = x->is_deleted ? &t->deleted : &t->changes,
+		.wall_us = clock_wall_us(&clock)};
+	int64_t began_us = client_now_us();
+	int rc = open_listing(x, cursor, e);
+	if (rc == 0)
+		rc = make_request(x, e);
+	if (rc == 0)
+		rc = remote_send(x->from.remote, x->call, &x->sent, 1, e);
+	if (rc || x->sent.fate == CLIENT_UNSENT)
+		return rc;
+	x->from.took_us = client_now_us() - began_us;
+	rc = take_answer(x, &page, e);
+	if (rc)
+		return rc;
+	page.cursor = listing_write(&x->listing, x->call->arena);
+	*out = page;
+	return 1;
+}
+
+int remote_list(void *ctx, const struct service_call *call, struct bytes cursor,
+		struct service_page *out, struct err *e)
+{
+	struct lister x = {.call = call, .from.remote = ctx};
+
+	return list_page(&x, cursor, out, e);
+}
+
+int remote_list_deleted(void *ctx, const struct service_call *call,
+			struct bytes cursor, struct service_page *out,
+			struct err *e)
+{
+	struct lister x = {
+		.call = call, .from.remote = ctx, .is_deleted = true};
+
+	return list_page(&x, cursor, out, e);
+}
