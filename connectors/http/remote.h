@@ -6,11 +6,16 @@
 
 #include "connectors/http/client.h"
 
+enum { REMOTE_SECRET_MAX = 8192 }; /* A longer secret is refused. */
+
 struct remote {
 	struct arena arena; /* of api */
 	struct api api;
 	struct connector_target target;
 	struct client *client;
+	/* One a table: how far a batch had to be halved, or 0. Made by the
+	 * first write. */
+	size_t *halved;
 };
 
 /* -- record.c: records out of JSON ----------------------------------------- */
@@ -78,6 +83,9 @@ int remote_unpack(void *ctx, const struct service_call *call,
 /* -- write.c --------------------------------------------------------------- */
 int remote_write(void *ctx, const struct service_call *call,
 		 struct service_write *writes, size_t n, struct err *e);
+/* push.c: what remote_write does with SERVICE_PUSH. */
+int remote_push(struct remote *r, const struct service_call *call,
+		struct service_write *writes, size_t n, struct err *e);
 
 /* With SERVICE_KEY_MARK: what stands around the key, behind the text. */
 #define REMOTE_MARK_HEAD "\n\n<!-- synod:"

@@ -1,0 +1,199 @@
+/* Parts the writes of a call into requests, and halves a batch that is refused
+ * until the record that is at fault stands alone. */
+#include "connectors/http/outcome.h"
+
+struct writing {
+	struct remote *remote;
+	const struct service_call *call;
+	struct payload_form form;
+	/* Those that can be sent. */
+	struct service_write **writes;
+	struct template_record *records;
+	size_t n;
+	/* Of the batch that begins here, as long as it is still to be sent. */
+	size_t *sizes;
+	size_t n_halved; /* the smallest half that was made; 0: none */
+	bool has_sent;
+};
+
+static const struct api_request *request_of(const struct api_table *t,
+					    enum service_op op)
+{
+	if (op == SERVICE_CREATE)
+		return t->upsert.method ? &t->upsert : &t->create;
+	if (op == SERVICE_UPDATE)
+		return t->update.method ? &t->update : &t->upsert;
+	return &t->remove;
+}
+
+static void refuse(struct service_write *w, const struct err *why,
+		   struct arena *arena)
+{
+	w->outcome = SERVICE_REFUSED;
+	w->why = arena_strdup(arena, why->text);
+}
+
+static void prepare(struct writing *g, struct service_write *writes, size_t n)
+{
+	struct arena *arena = g->call->arena;
+	const struct api_request *r = g->form.request;
+	size_t max = g->remote->halved[g->call->table];
+
+	if (!max || max > r->max)
+		max = r->max;
+	/* A header carries the version, or the token, of one record. */
+	if (!max || r->guard_header || r->once)
+		max = 1;
+	g->writes = arena_zero(arena, n, sizeof(struct service_write *));
+	g->records = arena_zero(arena, n, sizeof *g->records);
+	g->sizes = arena_zero(arena, n, sizeof *g->sizes);
+	for (size_t i = 0; i < n; i++) {
+		struct err why = {0};
+
+		if (payload_record(&g->form, &writes[i], &g->records[g->n],
+				   &why))
+			refuse(&writes[i], &why, arena);
+		else
+			g->writes[g->n++] = &writes[i];
+	}
+	for (size_t i = 0; i < g->n; i += max)
+		g->sizes[i] = g->n - i < max ? g->n - i : max;
+}
+
+static void halve(struct writing *g, size_t first, size_t n)
+{
+	size_t half = (n + 1) / 2;
+
+	g->sizes[first] = half;
+	g->sizes[first + half] = n - half;
+}
+
+/* 1: out is the request for the batch that begins there; 0: there is none. */
+static int make(struct writing *g, size_t first, struct client_request *out,
+		struct err *e)
+{
+	while (g->sizes[first]) {
+		struct template_values v = {.records = &g->records[first],
+					    .n_records = g->sizes[first],
+					    .now_us = connector_wall_us(),
+					    .zone_s = g->form.table->zone_s};
+		const char **names =
+			arena_zero(g->call->arena, g->form.service->n_fields,
+				   sizeof *names);
+		struct err why = {0};
+
+		for (size_t i = 1; i < g->form.service->n_fields; i++)
+			names[v.n_names++] = g->form.service->fields[i].name;
+		v.names = names;
+		if (!payload_request(&g->form, g->writes[first], &v, out, &why))
+			return 1;
+		if (why.code != ERR_DATA)
+			return err_about(e, err_copy(e, &why),
+					 g->form.service->name, NULL);
+		if (v.n_records > 1) {
+			halve(g, first, v.n_records);
+			continue;
+		}
+		refuse(g->writes[first], &why, g->call->arena);
+		g->sizes[first] = 0;
+	}
+	return 0;
+}
+
+/* Sends the first batches that are left. 1: there may be more to do. */
+static int send_some(struct writing *g, struct err *e)
+{
+	struct client_request requests[CLIENT_AT_ONCE];
+	size_t firsts[CLIENT_AT_ONCE], n = 0;
+
+	for (size_t i = 0; i < g->n && n < CLIENT_AT_ONCE; i++) {
+		int made = make(g, i, &requests[n], e);
+
+		if (made < 0)
+			return made;
+		if (made)
+			firsts[n++] = i;
+	}
+	if (n == 0)
+		return 0;
+
+	int rc = client_send(g->remote->client, requests, n, g->call->until_us,
+			     g->call->arena, e);
+	bool are_all_sent = true;
+	for (size_t k = 0; k < n; k++) {
+		size_t i = firsts[k];
+		struct outcome_batch b = {
+			g->remote,     g->call->table, &g->form,   &requests[k],
+			&g->writes[i], &g->records[i], g->sizes[i]};
+
+		/* To the client it is a redirect. To an upsert it says that
+		 * several records have this key, which is no fault of others. */
+		if (requests[k].status == 300) {
+			requests[k].fate = CLIENT_ANSWERED;
+			are_all_sent = false;
+			rc = rc == ERR_INVALID ? 0 : rc;
+		}
+		if (requests[k].fate == CLIENT_UNSENT) {
+			are_all_sent = false;
+			continue;
+		}
+		g->sizes[i] = 0;
+		g->has_sent = true;
+		int read = outcome_read(&b, rc ? NULL : e);
+		if (read < 0 && !rc)
+			rc = read;
+		if (read != 1)
+			continue;
+		halve(g, i, b.n);
+		if (!g->n_halved || g->sizes[i] < g->n_halved)
+			g->n_halved = g->sizes[i];
+	}
+	return rc ? rc : are_all_sent;
+}
+
+/* A call may have time for one request only. If each began with a full batch,
+ * the same one would be refused for ever. */
+static void remember(const struct writing *g)
+{
+	size_t *max = &g->remote->halved[g->call->table];
+	bool is_left = false;
+
+	for (size_t i = 0; i < g->n; i++)
+		is_left = is_left || g->sizes[i];
+	if (g->n_halved && is_left)
+		*max = g->n_halved;
+	else if (g->has_sent)
+		*max = *max * 2 < g->form.request->max ? *max * 2 : 0;
+}
+
+int remote_write(void *ctx, const struct service_call *call,
+		 struct service_write *writes, size_t n, struct err *e)
+{
+	struct remote *r = ctx;
+	const struct api_table *t = &r->api.tables[call->table];
+	const struct service_table *s = &r->api.services[call->table];
+
+	if (n == 0)
+		return 0;
+	if (writes[0].op == SERVICE_PUSH)
+		return remote_push(r, call, writes, n, e);
+
+	struct writing g = {
+		.remote = r,
+		.call = call,
+		.form = {s, t, request_of(t, writes[0].op), call->arena}};
+	if (!g.form.request->method)
+		return err_set_about(e, ERR_INVALID, s->name, NULL,
+				     "%s has no request for this change; "
+				     "describe `create`, `update` and `delete`",
+				     s->name);
+	if (!r->halved)
+		r->halved = arena_zero(&r->arena, r->api.n_tables,
+				       sizeof *r->halved);
+	prepare(&g, writes, n);
+	int rc = 1;
+	while (rc == 1)
+		rc = send_some(&g, e);
+	remember(&g);
+	return rc;
+}
