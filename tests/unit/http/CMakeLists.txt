@@ -5,3 +5,6 @@ pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl)
 synod_test(http.client LABELS unit SOURCES client_test.c peer.c
   NEEDS synod_http PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::ZLIB)
 synod_test(http.gate LABELS unit SOURCES gate_test.c NEEDS synod_http)
+synod_test(http.template LABELS unit SOURCES template_test.c NEEDS synod_http)
+synod_test(http.write LABELS unit SOURCES write_test.c write_rig.c NEEDS synod_http)
+synod_test(http.push LABELS unit SOURCES push_test.c write_rig.c NEEDS synod_http)
