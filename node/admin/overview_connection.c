@@ -11,7 +11,8 @@ static char *address_text(struct overview *o,
 			  const Synod__Definition__Connection *c)
 {
 	static const char *const shown[] = {"path", "host",     "port",
-					    "user", "database", "dbname"};
+					    "user", "database", "dbname",
+					    "api",  "url"};
 	char buf[512] = "";
 
 	for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {

@@ -104,7 +104,8 @@ const char *config_combine_take_scripts(struct config_combine *m)
 	const char *missing = NULL;
 
 	for (size_t i = 0; i < m->n_taken && !missing; i++)
-		missing = take_scripts(m, m->taken[i].key->value, 0);
+		if (strcmp(m->taken[i].section, "connections") != 0)
+			missing = take_scripts(m, m->taken[i].key->value, 0);
 	return missing;
 }
 

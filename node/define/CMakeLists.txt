@@ -52,6 +52,7 @@ synod_room(synod_define
     table_fields.c
     text.c
     traits.c
+    trees.c
     type.c
     use.c
     used.c

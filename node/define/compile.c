@@ -30,16 +30,18 @@ static void take_options(struct compile *c, const struct define_connection *k,
 			 Synod__Definition__Connection *out)
 {
 	const struct connector_option *o = k->connector->options;
-	size_t n = k->options.n;
+	size_t n = 0;
+	while (o && o[n].name)
+		n++;
 	if (n == 0)
 		return;
 	out->options = arena_alloc(c->arena, n * sizeof(out->options[0]));
 	/* In the order of the connector: how they were written does not count.
 	 */
 	for (; o && o->name; o++) {
-		const char *value = define_option(k, o);
+		const char *value = define_given(k, o);
 
-		if (!value || !define_key(&k->options, o->name))
+		if (!value)
 			continue;
 		if (o->level > c->env->level)
 			config_problem_add(

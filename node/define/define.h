@@ -131,6 +131,13 @@ void define_create(const struct define_env *env, struct define_plan *p);
  * path. */
 bool define_explain(const char *path, connector_list kinds, FILE *out);
 
+/* -- trees.c -------------------------------------------------------- */
+/* The text of that name which the kind brings. NULL: none; *meant is set if one
+ * is called nearly so. */
+const struct connector_known *define_known(const struct connector *kind,
+					   const char *name,
+					   const char **meant);
+
 /* -- single.c ------------------------------------------------------- */
 /* Does this reason for a table that is left out end by saying that it belongs
  * to one installation? Then there is nothing to repair. */

@@ -7,6 +7,7 @@
 #include "node/define/text.h"
 
 struct check {
+	struct define_text *text;
 	struct config_problems *problems;
 	connector_list kinds;
 };
@@ -95,6 +96,21 @@ static void check_secret(struct check *c, const struct connector_option *o,
 	}
 }
 
+/* It may have to be written anew, in its place. */
+static void check_paths(struct check *c, const struct define_connection *k)
+{
+	for (size_t i = 0; i < k->options.n; i++) {
+		const struct yaml_node *key = k->options.keys[i];
+		const struct connector_option *o =
+			find_option(k->connector, key->text);
+		if (o && o->is_path && key->value && key->value->is_block)
+			config_problem_add(c->problems, key->value->place,
+					   PROBLEM_BAD_VALUE,
+					   "'%s' must stand behind its key",
+					   o->name);
+	}
+}
+
 static void check_option(struct check *c, const struct connector *k,
 			 const struct yaml_node *key)
 {
@@ -108,10 +124,6 @@ static void check_option(struct check *c, const struct connector *k,
 	if (!node)
 		return;
 	check_secret(c, o, node);
-	/* It may have to be written anew, in its place. */
-	if (o->is_path && node->is_block)
-		config_problem_add(c->problems, node->place, PROBLEM_BAD_VALUE,
-				   "'%s' must stand behind its key", o->name);
 	if (o->words)
 		check_word(c, o, node);
 	if (o->is_number && !config_value_integer(node->text, &number)) {
@@ -129,7 +141,7 @@ static void check_option(struct check *c, const struct connector *k,
 
 static void report_type(struct check *c, const struct define_connection *k)
 {
-	static const char *const later[] = {"http", "redis", "nats", "kafka"};
+	static const char *const later[] = {"redis", "nats", "kafka"};
 	const struct yaml_node *node = k->type_key->value;
 	struct config_nearest near = config_nearest_init(k->type);
 	char types[128];
@@ -184,6 +196,11 @@ static void check_connection(struct check *c, struct define_connection *k)
 		report_type(c, k);
 		return;
 	}
+	check_paths(c, k);
+	if (k->connector->trees.vet) {
+		define_check_trees(c->text, k, c->problems);
+		return;
+	}
 	for (size_t i = 0; i < k->options.n; i++)
 		check_option(c, k->connector, k->options.keys[i]);
 	for (const struct connector_option *o = k->connector->options;
@@ -212,7 +229,8 @@ static bool is_same_option(const struct define_connection *a,
 static void check_twins(struct check *c, const struct define_connection *a,
 			const struct define_connection *b)
 {
-	if (!a->connector || a->connector != b->connector)
+	if (!a->connector || a->connector != b->connector ||
+	    (a->stored && !a->is_stored))
 		return;
 	for (const struct connector_option *o = a->connector->options;
 	     o && o->name; o++)
@@ -231,7 +249,7 @@ static void check_twins(struct check *c, const struct define_connection *a,
 void define_check_connections(struct define_text *d, connector_list kinds,
 			      struct config_problems *problems)
 {
-	struct check c = {problems, kinds};
+	struct check c = {d, problems, kinds};
 
 	for (size_t i = 0; i < d->n_connections; i++) {
 		check_connection(&c, &d->connections[i]);

@@ -137,10 +137,17 @@ static const char *text_of(const struct yaml_node *key)
 								: NULL;
 }
 
+const char *define_given(const struct define_connection *c,
+			 const struct connector_option *option)
+{
+	return c->stored ? c->stored[option - c->connector->options]
+			 : text_of(define_key(&c->options, option->name));
+}
+
 const char *define_option(const struct define_connection *c,
 			  const struct connector_option *option)
 {
-	const char *text = text_of(define_key(&c->options, option->name));
+	const char *text = define_given(c, option);
 	return text ? text : option->preset;
 }
 
@@ -313,7 +320,7 @@ static const struct yaml_node *relative_path(const struct define_connection *c)
 		o++;
 	const struct yaml_node *key =
 		o && o->name ? define_key(&c->options, o->name) : NULL;
-	const char *text = text_of(key);
+	const char *text = text_of(key) ? define_given(c, o) : NULL;
 	if (!text || text[0] == '/')
 		return NULL;
 	return key->value->origin ? key->value->origin : key->value;

@@ -39,6 +39,10 @@ struct define_connection {
 	struct define_name *sites;
 	size_t n_sites;
 	const struct connector *connector; /* NULL: unknown, reported */
+	/* Of a kind with trees: by the place of each option what the cluster
+	 * keeps, or NULL. is_stored: the text was whole enough for that. */
+	const char **stored;
+	bool is_stored;
 };
 
 /* Of a field, of its table, or of the sync: the widest one counts. */
@@ -262,6 +266,11 @@ void define_report_name(struct config_problems *problems,
 const struct yaml_node *define_value(struct config_problems *problems,
 				     const struct yaml_node *key);
 
+/* -- trees.c -------------------------------------------------------- */
+/* The options of a kind with trees; sets k->stored. */
+void define_check_trees(struct define_text *d, struct define_connection *k,
+			struct config_problems *problems);
+
 /* -- text.c --------------------------------------------------------- */
 /* NULL: there is none of that name, or no text. */
 const struct define_sync *define_sync_named(const struct define_text *d,
@@ -278,7 +287,10 @@ bool define_is_all(const char *text, const struct yaml_node *node);
 /* Where the byte at an offset of a text stands in the file; the start of the
  * text when that cannot be told. */
 struct config_place define_place(const struct yaml_node *node, size_t at);
-/* The value of an option: as written, else its preset; NULL: none. */
+/* The value of an option as it is kept; NULL: nothing is said of it. */
+const char *define_given(const struct define_connection *c,
+			 const struct connector_option *option);
+/* That, else its preset; NULL: none. */
 const char *define_option(const struct define_connection *c,
 			  const struct connector_option *option);
 /* What the table is called on that connection; NULL: it does not say. node,
