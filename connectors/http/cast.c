@@ -256,6 +256,8 @@ struct value cast_value(enum value_type type, struct bytes json, int32_t zone_s,
 
 	if (first == 'n')
 		return null;
+	if (!text_is_utf8(json))
+		return value_unread("it is no UTF-8");
 	if (type == VALUE_JSON)
 		return cast_json(json, arena);
 	/* Odoo says false of every field that is empty. */

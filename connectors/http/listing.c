@@ -170,11 +170,15 @@ static int end_query(struct listing *l, const struct listing_rules *rules,
 		     struct service_page *rows, struct err *e)
 {
 	struct listing_run *run = &l->run;
+	bool is_doubted = run->query.is_shaken ||
+			  (run->query.has_moved && run->query.is_unsorted &&
+			   run->n_passes == 0);
 
-	if (run->query.is_shaken && ++run->n_passes < PASSES_MAX) {
+	if (is_doubted && ++run->n_passes < PASSES_MAX) {
 		begin_query(l);
 		return 0;
 	}
+	run->n_passes = 0;
 	run->is_unsure |= run->query.is_shaken;
 	if (run->query.turn == LISTING_CAPPED)
 		return pass_cap(l, rules, e);
@@ -257,12 +261,20 @@ static bool is_counted(struct bytes page)
 
 static void check_page(struct listing_query *q, struct service_page *rows)
 {
-	if (note_page(rows).ids == q->doubted.ids)
+	bool is_same = note_page(rows).ids == q->doubted.ids;
+
+	q->has_moved |= !is_same;
+	if (is_same)
 		rows->n = 0;
-	else if (!joins(&q->doubted, rows))
+	else if (q->doubted.anchors[0] && !joins(&q->doubted, rows))
 		q->is_shaken = true;
 	q->is_checking = false;
 	q->doubted = (struct listing_page){0};
+	if (q->turn != LISTING_ON && q->is_loose && !q->is_shaken) {
+		q->is_loose = false;
+		q->is_checking = true;
+		q->doubted = q->last;
+	}
 }
 
 /* -- the next page --------------------------------------------------------- */
@@ -368,9 +380,10 @@ static int take_page(struct listing *l, const struct listing_rules *rules,
 		next.len = 0;
 	if (is_counted(q->page))
 		q->last.page = q->page;
-	if (may_shift && !q->is_shaken && is_counted(earlier.page) &&
-	    (q->n_pages == 2 || earlier.page.len) && earlier.anchors[0] &&
-	    !joins(&earlier, &a->rows)) {
+	bool was_loose = q->is_loose;
+	may_shift = may_shift && (q->n_pages == 2 || earlier.page.len);
+	q->is_loose = may_shift && !joins(&earlier, &a->rows);
+	if (may_shift && !q->is_shaken && (q->is_loose || was_loose)) {
 		q->is_checking = true;
 		q->doubted = earlier;
 	}

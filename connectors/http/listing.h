@@ -6,7 +6,13 @@
  * of them goes, and then a row that nobody changed slips between two of them.
  * So each such page has to join the one before it: it has a row of that one
  * again, or that one is read once more and still has one of its rows. Where
- * neither holds, the query is made again.
+ * neither holds, the query is made again. A page of the second kind is itself
+ * read twice, since a new row may have undone the shift before the look back.
+ *
+ * Three shifts, to, fro and to again, each between two of these requests, look
+ * like none. That takes new rows in front, so a query that is not sorted with
+ * the oldest first is made twice if its pages moved at all. Open: what slips
+ * through both times is found by `compare` alone.
  *
  * Between list.c and the files of this name. Pure; any thread. */
 #ifndef CONNECTORS_HTTP_LISTING_H
@@ -36,6 +42,8 @@ struct listing_query {
 	struct listing_page last, doubted;
 	int64_t is_checking; /* doubted is read again; then comes turn */
 	int64_t turn;
+	int64_t has_moved; /* a page was another one at the second look */
+	int64_t is_loose;  /* last has no row of the page before it */
 	int64_t is_shaken; /* two pages did not join */
 	int64_t n_pages, n_rows, n_empty;
 	int64_t oldest_us, newest_us, is_unsorted;

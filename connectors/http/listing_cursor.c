@@ -31,6 +31,8 @@ static const struct {
 	{AT(run.query.doubted.anchors), LISTING_ANCHORS},
 	{AT(run.query.is_checking), 1},
 	{AT(run.query.turn), 1},
+	{AT(run.query.has_moved), 1},
+	{AT(run.query.is_loose), 1},
 	{AT(run.query.is_shaken), 1},
 	{AT(run.query.n_pages), 1},
 	{AT(run.query.n_rows), 1},
