@@ -43,6 +43,7 @@ synod_fuzz(config SOURCES config_fuzz.c NEEDS synod_config)
 synod_fuzz(define SOURCES define_fuzz.c NEEDS synod_define)
 synod_fuzz(hello SOURCES hello_fuzz.c NEEDS synod_wire)
 synod_fuzz(messages SOURCES messages_fuzz.c message_types.c NEEDS synod_proto)
+synod_fuzz(path ROUNDS 20000 SOURCES path_fuzz.c NEEDS synod_http)
 synod_fuzz(pgoutput ROUNDS 50000 SOURCES pgoutput_fuzz.c NEEDS synod_postgres)
 synod_fuzz(script SOURCES script_fuzz.c NEEDS synod_script)
 

@@ -8,3 +8,9 @@ synod_test(http.gate LABELS unit SOURCES gate_test.c NEEDS synod_http)
 synod_test(http.template LABELS unit SOURCES template_test.c NEEDS synod_http)
 synod_test(http.write LABELS unit SOURCES write_test.c write_rig.c NEEDS synod_http)
 synod_test(http.push LABELS unit SOURCES push_test.c write_rig.c NEEDS synod_http)
+synod_test(http.path LABELS unit SOURCES path_test.c NEEDS synod_http)
+# These bring a client_send of their own, so that the library's is not linked.
+foreach(noun get list)
+  synod_test(http.${noun} LABELS unit
+    SOURCES ${noun}_test.c scripted.c NEEDS synod_http)
+endforeach()
