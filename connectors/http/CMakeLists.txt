@@ -4,7 +4,8 @@ synod_room(synod_http
     budget.c circuit.c gate.c hush.c reach.c rest.c
     client.c client_answer.c client_login.c client_transfer.c client_url.c
     api.c
-    template.c
+    template.c template_time.c
+    http.c trial.c
     signature.c
     api.c api_check.c api_table.c api_vet.c api_word.c api_words.c
     ${CMAKE_CURRENT_BINARY_DIR}/api_known.c

@@ -110,7 +110,8 @@ static bool is_record(const struct outcome_batch *b, struct bytes item)
 	const struct service_table *s = b->form->service;
 	size_t first = s->key != SERVICE_KEY_FIELD;
 
-	return b->form->request->reply == API_REPLY_RECORD && s->n_fields > first &&
+	return b->form->request->reply == API_REPLY_RECORD &&
+	       s->n_fields > first &&
 	       count_fields(b, item, first) == s->n_fields - first;
 }
 
@@ -121,7 +122,8 @@ static bool is_refusal(const struct outcome_batch *b, struct bytes item,
 {
 	const struct payload_form *f = b->form;
 	const char *path = f->request->error;
-	bool is_guessed = !path && f->request->max > 1 && !count_fields(b, item, 1);
+	bool is_guessed =
+		!path && f->request->max > 1 && !count_fields(b, item, 1);
 
 	if (is_guessed)
 		path = is_something(found(item, "error")) ? "error" : "errors";
@@ -230,7 +232,12 @@ static struct record record_of(const struct outcome_batch *b, struct bytes id,
 {
 	const struct payload_form *f = b->form;
 	struct client_request q = *b->request;
-	struct remote_source from = {.remote = b->remote, .table = b->table, .shape = &f->request->shape, .request = &q, .is_complete = true};
+	struct remote_source from = {.remote = b->remote,
+				     .table = b->table,
+				     .shape = &f->request->shape,
+				     .request = &q,
+				     .is_complete = true,
+				     .took_us = b->took_us};
 	struct record whole = {0};
 
 	if (f->request->max > 1)
@@ -374,8 +381,7 @@ static void take_missed(const struct outcome_batch *b, size_t i,
 		return;
 	for (struct json_walk w = json_walk(errors); json_walk_next(&w);)
 		if (mentions(w.value, &b->records[i], arena))
-			settle(b->writes[i], SERVICE_REFUSED,
-			       said(b, w.value));
+			settle(b->writes[i], SERVICE_REFUSED, said(b, w.value));
 }
 
 static int take_batch(const struct outcome_batch *b)

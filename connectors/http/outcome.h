@@ -17,6 +17,7 @@ struct outcome_batch {
 	struct service_write **writes;
 	const struct template_record *records;
 	size_t n;
+	int64_t took_us; /* at most */
 };
 
 /* 0: the writes have their outcomes. 1: several were refused as a whole, and
@@ -24,7 +25,8 @@ struct outcome_batch {
 int outcome_read(const struct outcome_batch *b, struct err *e);
 /* What stands at the path `error` (which may be NULL), for people. NULL: the
  * JSON tells of no error there. */
-const char *outcome_error(const struct outcome_batch *b, struct bytes json, const char *path);
+const char *outcome_error(const struct outcome_batch *b, struct bytes json,
+			  const char *path);
 /* What the API said of a request that was no success. Never NULL. */
 const char *outcome_why(const struct client_request *q, struct arena *arena);
 

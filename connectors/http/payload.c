@@ -4,6 +4,7 @@
 
 #include "connectors/http/path.h"
 #include "connectors/http/remote.h"
+#include "connectors/http/template_time.h"
 #include "connectors/text.h"
 #include "proto/calendar.h"
 
@@ -273,7 +274,7 @@ static const char *guard_of(const struct payload_form *f, struct bytes version)
 	if (strcasecmp(header, "If-Unmodified-Since") == 0) {
 		if (!read_time(version, f->table->zone_s, &us))
 			return NULL;
-		template_http_date(&text, us);
+		template_time_write(&text, us, TEMPLATE_TIME_HTTP);
 	} else {
 		size_t n_quotes = strcasecmp(header, "If-Match") == 0 &&
 				  !memchr(version.data, '"', version.len);

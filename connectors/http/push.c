@@ -225,8 +225,7 @@ static int send_some(struct pushing *p, struct service_write *writes, size_t n,
 	if (n_sent == 0)
 		return 1;
 
-	int rc = client_send(p->remote->client, requests, n_sent,
-			     p->call->until_us, p->form.arena, e);
+	int rc = remote_send(p->remote, p->call, requests, n_sent, e);
 	bool are_all_sent = true;
 	for (size_t i = 0; i < n_sent; i++) {
 		int taken = take(p, &requests[i], sent[i], rc ? NULL : e);

@@ -80,6 +80,10 @@ int remote_history(void *ctx, const struct service_call *call, struct bytes id,
 int remote_unpack(void *ctx, const struct service_call *call,
 		  struct bytes payload, struct record *out, struct err *e);
 
+/* -- trial.c --------------------------------------------------------------- */
+/* As connector.test: looks at the secrets, and makes the shortest read. */
+int remote_test(struct remote *r, char *text, size_t cap, struct err *e);
+
 /* -- write.c --------------------------------------------------------------- */
 int remote_write(void *ctx, const struct service_call *call,
 		 struct service_write *writes, size_t n, struct err *e);

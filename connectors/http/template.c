@@ -1,9 +1,9 @@
 #include "connectors/http/template.h"
 
 #include <ctype.h>
-#include <inttypes.h>
 #include <stdio.h>
 
+#include "connectors/http/template_time.h"
 #include "connectors/json.h"
 #include "connectors/json_walk.h"
 #include "proto/calendar.h"
@@ -26,24 +26,15 @@ static const char *const words[WORD__N] = {"id",     "key",   "version",
 					   "cursor", "since", "now"};
 enum { OF_RECORD = (1 << WORD_NAME) - 1, OF_FIELD = 1 << WORD_NAME };
 
-enum form {
-	FORM_MS,
-	FORM_S,
-	FORM_MINUTE,
-	FORM_SQL,
-	FORM_LOCAL,
-	FORM_HTTP,
-	FORM__N /* RFC 3339 */
-};
-static const char *const forms[FORM__N] = {":ms",  ":s",     ":minute",
-					   ":sql", ":local", ":http"};
+static const char *const forms[TEMPLATE_TIME__N] = {":ms",  ":s",     ":minute",
+						    ":sql", ":local", ":http"};
 
 enum place { PLACE_PATH, PLACE_QUERY, PLACE_BODY };
 
 /* A name in its braces. */
 struct slot {
 	enum word word;
-	enum form form;
+	enum template_time form;
 	bool is_number;
 	size_t len;
 };
@@ -106,7 +97,7 @@ static bool take(struct bytes text, size_t *at, const char *word)
 /* Does the text begin with a slot? */
 static bool slot_at(struct bytes text, struct slot *out)
 {
-	struct slot s = {.form = FORM__N};
+	struct slot s = {.form = TEMPLATE_TIME__N};
 
 	if (!take(text, &s.len, "{"))
 		return false;
@@ -114,9 +105,9 @@ static bool slot_at(struct bytes text, struct slot *out)
 		if (++s.word == WORD__N)
 			return false;
 	/* From the end, since ":s" is how ":sql" begins. */
-	for (int i = FORM__N - 1; s.word >= WORD_SINCE && i >= 0; i--)
-		if (s.form == FORM__N && take(text, &s.len, forms[i]))
-			s.form = (enum form)i;
+	for (int i = TEMPLATE_TIME__N - 1; s.word >= WORD_SINCE && i >= 0; i--)
+		if (s.form == TEMPLATE_TIME__N && take(text, &s.len, forms[i]))
+			s.form = (enum template_time)i;
 	s.is_number = take(text, &s.len, ":number");
 	if (!take(text, &s.len, "}"))
 		return false;
@@ -157,48 +148,6 @@ static bool is_left_out(const struct filling *f, struct bytes text)
 }
 
 /* -- values ---------------------------------------------------------------- */
-static int64_t floor_of(int64_t n, int64_t unit)
-{
-	return n / unit - (n % unit < 0);
-}
-
-static void put_time(struct value_buf *out, int64_t us, enum form form)
-{
-	int64_t days = floor_of(us, CALENDAR_DAY_US);
-	int ms = (int)((us - days * CALENDAR_DAY_US) / 1000), s = ms / 1000;
-	struct calendar_date d = calendar_date_of(days);
-	char text[96];
-
-	if (form == FORM_MS || form == FORM_S)
-		(void)snprintf(text, sizeof text, "%" PRId64,
-			       floor_of(us, form == FORM_S ? 1000000 : 1000));
-	else if (form == FORM_HTTP)
-		(void)snprintf(
-			text, sizeof text,
-			"%.3s, %02d %.3s %04" PRId64 " %02d:%02d:%02d GMT",
-			&"ThuFriSatSunMonTueWed"[(days % 7 + 7) % 7 * 3], d.day,
-			&"JanFebMarAprMayJunJulAugSepOctNovDec"
-				[(size_t)(d.month - 1) * 3],
-			d.year, s / 3600, s / 60 % 60, s % 60);
-	else
-		(void)snprintf(text, sizeof text,
-			       "%04" PRId64 "-%02d-%02d%c%02d:%02d:%02d",
-			       d.year, d.month, d.day,
-			       form >= FORM_LOCAL ? 'T' : ' ', s / 3600,
-			       s / 60 % 60, s % 60);
-	value_buf_put(out, text, strlen(text) - (form == FORM_MINUTE ? 3 : 0));
-	if (form != FORM__N)
-		return;
-	/* Many APIs take no more than three digits of a second. */
-	(void)snprintf(text, sizeof text, ".%03dZ", ms % 1000);
-	put(out, ms % 1000 ? text : "Z");
-}
-
-void template_http_date(struct value_buf *out, int64_t us)
-{
-	put_time(out, us, FORM_HTTP);
-}
-
 static size_t count_of(const struct filling *f, unsigned bits)
 {
 	if (bits & OF_RECORD)
@@ -246,9 +195,9 @@ static struct bytes value_of(const struct template_values *v,
 		break;
 	}
 	int64_t us = s->word == WORD_NOW ? v->now_us : v->since_us;
-	if (s->form >= FORM_MINUTE && s->form <= FORM_LOCAL)
+	if (s->form >= TEMPLATE_TIME_MINUTE && s->form <= TEMPLATE_TIME_LOCAL)
 		us += v->zone_s * CALENDAR_SECOND_US;
-	put_time(room, us, s->form);
+	template_time_write(room, us, s->form);
 	return value_buf_view(room);
 }
 

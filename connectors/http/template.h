@@ -51,7 +51,5 @@ int template_json(const char *json, const struct template_values *v,
 
 /* Appends a plain text as JSON. */
 void template_quote(struct value_buf *out, struct bytes text);
-/* Appends a time as {now:http} has it. */
-void template_http_date(struct value_buf *out, int64_t us);
 
 #endif

@@ -6,6 +6,7 @@ struct writing {
 	struct remote *remote;
 	const struct service_call *call;
 	struct payload_form form;
+	struct template_values values; /* but for the records */
 	/* Those that can be sent. */
 	struct service_write **writes;
 	struct template_record *records;
@@ -73,18 +74,12 @@ static int make(struct writing *g, size_t first, struct client_request *out,
 		struct err *e)
 {
 	while (g->sizes[first]) {
-		struct template_values v = {.records = &g->records[first],
-					    .n_records = g->sizes[first],
-					    .now_us = connector_wall_us(),
-					    .zone_s = g->form.table->zone_s};
-		const char **names =
-			arena_zero(g->call->arena, g->form.service->n_fields,
-				   sizeof *names);
+		struct template_values v = g->values;
 		struct err why = {0};
 
-		for (size_t i = 1; i < g->form.service->n_fields; i++)
-			names[v.n_names++] = g->form.service->fields[i].name;
-		v.names = names;
+		v.records = &g->records[first];
+		v.n_records = g->sizes[first];
+		v.now_us = connector_wall_us();
 		if (!payload_request(&g->form, g->writes[first], &v, out, &why))
 			return 1;
 		if (why.code != ERR_DATA)
@@ -117,17 +112,20 @@ static int send_some(struct writing *g, struct err *e)
 	if (n == 0)
 		return 0;
 
-	int rc = client_send(g->remote->client, requests, n, g->call->until_us,
-			     g->call->arena, e);
+	int64_t start_us = connector_now_us();
+	int rc = remote_send(g->remote, g->call, requests, n, e);
 	bool are_all_sent = true;
 	for (size_t k = 0; k < n; k++) {
 		size_t i = firsts[k];
 		struct outcome_batch b = {
-			g->remote,     g->call->table, &g->form,   &requests[k],
-			&g->writes[i], &g->records[i], g->sizes[i]};
+			g->remote,     g->call->table,
+			&g->form,      &requests[k],
+			&g->writes[i], &g->records[i],
+			g->sizes[i],   connector_now_us() - start_us};
 
 		/* To the client it is a redirect. To an upsert it says that
-		 * several records have this key, which is no fault of others. */
+		 * several records have this key, which is no fault of others.
+		 */
 		if (requests[k].status == 300) {
 			requests[k].fate = CLIENT_ANSWERED;
 			are_all_sent = false;

@@ -14,3 +14,5 @@ foreach(noun get list)
   synod_test(http.${noun} LABELS unit
     SOURCES ${noun}_test.c scripted.c NEEDS synod_http)
 endforeach()
+synod_test(http.trial LABELS unit SOURCES trial_test.c peer.c
+  NEEDS synod_http PkgConfig::SSL PkgConfig::CRYPTO)

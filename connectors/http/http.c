@@ -1,0 +1,251 @@
+/* The kind "http": an API, as the clerk shows it. */
+#include <stdlib.h>
+
+#include "connectors/clerk/clerk.h"
+#include "connectors/contract.h"
+#include "connectors/http/remote.h"
+
+enum { ARENA_BLOCK_BYTES = 16384 };
+
+/* -- the service ----------------------------------------------------------- */
+static void close_remote(void *ctx)
+{
+	struct remote *r = ctx;
+
+	client_close(r->client);
+	arena_free(&r->arena);
+	free(r);
+}
+
+static int open_remote(const struct connector_target *t, struct remote **out,
+		       struct err *e)
+{
+	struct remote *r = mem_zero(1, sizeof *r);
+
+	r->target = *t;
+	arena_init(&r->arena, ARENA_BLOCK_BYTES);
+	int rc = api_read(t->connection, &r->arena, &r->api, e);
+	if (!rc)
+		rc = client_open(&r->target, &r->api, &r->client, e);
+	if (rc) {
+		close_remote(r);
+		return rc;
+	}
+	*out = r;
+	return 0;
+}
+
+static int64_t now_us(void *ctx)
+{
+	return client_now_us();
+}
+
+static int64_t wall_us(void *ctx)
+{
+	return connector_wall_us();
+}
+
+static void figures(void *ctx, struct capture_requests *out)
+{
+	client_figures(((struct remote *)ctx)->client, out);
+}
+
+static void interrupt(void *ctx)
+{
+	client_interrupt(((struct remote *)ctx)->client);
+}
+
+static int open_service(const struct connector_target *t, struct service *out,
+			struct err *e)
+{
+	struct remote *r;
+	int rc = open_remote(t, &r, e);
+
+	if (rc)
+		return rc;
+	*out = (struct service){.ctx = r,
+				.tables = r->api.services,
+				.n_tables = r->api.n_tables,
+				.now_us = now_us,
+				.wall_us = wall_us,
+				.list = remote_list,
+				.list_deleted = remote_list_deleted,
+				.get = remote_get,
+				.find = remote_find,
+				.history = remote_history,
+				.write = remote_write,
+				.unpack = remote_unpack,
+				.figures = figures,
+				.interrupt = interrupt,
+				.close = close_remote};
+	return 0;
+}
+
+static int http_capture_open(const struct capture_setup *setup,
+			     struct capture_handle **out, struct err *e)
+{
+	struct service service;
+	int rc = open_service(&setup->target, &service, e);
+
+	return rc ? rc : clerk_open(setup, &service, out, e);
+}
+
+static int http_reader_open(const struct connector_target *t,
+			    const struct connector_table *table,
+			    struct reader_handle **out, struct err *e)
+{
+	struct service service;
+	int rc = open_service(t, &service, e);
+
+	return rc ? rc : clerk_reader_open(t, table, &service, out, e);
+}
+
+static int http_test(const struct connector_target *t, char *text, size_t cap,
+		     struct err *e)
+{
+	struct remote *r;
+	int rc = open_remote(t, &r, e);
+
+	if (rc)
+		return rc;
+	rc = remote_test(r, text, cap, e);
+	close_remote(r);
+	return rc;
+}
+
+/* -- tables, as the definition has them ------------------------------------ */
+static int http_describe(const struct connector_target *t, const char *name,
+			 struct arena *arena, struct connector_schema *out,
+			 struct err *e)
+{
+	struct api api;
+	int rc = api_read(t->connection, arena, &api, e);
+
+	return rc ? rc : api_describe(&api, name, arena, out, e);
+}
+
+static int http_describe_all(const struct connector_target *t,
+			     struct connector_look *looks, size_t n,
+			     struct arena *arena, struct err *e)
+{
+	struct api api;
+	int rc = api_read(t->connection, arena, &api, e);
+
+	for (size_t i = 0; !rc && i < n; i++) {
+		struct err why = {0};
+
+		(void)api_describe(&api, looks[i].name, arena, &looks[i].schema,
+				   &why);
+		if (connector_looked(&looks[i], arena, &why))
+			rc = err_copy(e, &why);
+	}
+	return rc;
+}
+
+static int http_tables(const struct connector_target *t, struct arena *arena,
+		       const char **names, size_t max, struct err *e)
+{
+	struct api api;
+	int rc = api_read(t->connection, arena, &api, e);
+	size_t n = 0;
+
+	for (; !rc && n < max && n < api.n_tables; n++)
+		names[n] = api.services[n].name;
+	return rc ? rc : (int)n;
+}
+
+static int http_check(const struct connector_target *t,
+		      const struct connector_table *tables, size_t n,
+		      struct connector_findings *out, struct err *e)
+{
+	struct api api;
+	int rc = api_read(t->connection, out->arena, &api, e);
+
+	if (!rc)
+		api_check(&api, tables, n, out);
+	return rc;
+}
+
+/* Nothing of ours stands there: the book goes with the connection. */
+static int http_forget(const struct connector_target *t, uint32_t task_id,
+		       struct err *e)
+{
+	return 0;
+}
+
+/* -- types ----------------------------------------------------------------- */
+static bool is_integer(enum value_type type)
+{
+	return type == VALUE_INT64 || type == VALUE_UINT64;
+}
+
+static bool is_moment(enum value_type type)
+{
+	return type == VALUE_DATETIME || type == VALUE_TIMESTAMP;
+}
+
+/* The clerk converts through text, and refuses each value that does not fit. */
+static const char *http_refuses(const struct connector_column *column,
+				enum value_type type, const char *native)
+{
+	enum value_type to = column->type;
+
+	if (to == type || to == VALUE_TEXT ||
+	    (type == VALUE_TEXT &&
+	     (to == VALUE_UUID || to == VALUE_ENUM || to == VALUE_JSON)) ||
+	    (is_integer(type) &&
+	     (is_integer(to) || to == VALUE_DECIMAL || to == VALUE_BOOL)) ||
+	    (type == VALUE_BOOL && is_integer(to)) ||
+	    (is_moment(type) && is_moment(to)))
+		return NULL;
+	return "the field has another type; in `fields` of the connection, "
+	       "give "
+	       "it the type of the other side, or text";
+}
+
+#define SAME(of, name)                          \
+	{                                       \
+		.type = (of), .natives = (name) \
+	}
+#define IF(of, name, what)                                                    \
+	{                                                                     \
+		.type = (of), .natives = (name), .write = CONTRACT_CONDITION, \
+		.condition = (what)                                           \
+	}
+static const struct contract_row types[] = {
+	SAME(VALUE_BOOL, "bool"),
+	SAME(VALUE_INT64, "int64"),
+	SAME(VALUE_UINT64, "uint64"),
+	IF(VALUE_DECIMAL, "decimal", "no NaN, no infinity"),
+	IF(VALUE_F32, "f32", "no NaN, no infinity"),
+	IF(VALUE_F64, "f64", "no NaN, no infinity"),
+	SAME(VALUE_TEXT, "text"),
+	SAME(VALUE_BYTES, "bytes"),
+	IF(VALUE_DATE, "date", "of the years 1 to 9999"),
+	SAME(VALUE_TIME, "time"),
+	IF(VALUE_DATETIME, "datetime", "of the years 1 to 9999"),
+	IF(VALUE_TIMESTAMP, "timestamp", "of the years 1 to 9999"),
+	SAME(VALUE_INTERVAL, "interval"),
+	SAME(VALUE_UUID, "uuid"),
+	SAME(VALUE_JSON, "json"),
+	SAME(VALUE_ENUM, "enum"),
+	SAME(VALUE_BIT, "bit"),
+};
+
+const struct connector connector_http = {
+	.type = "http",
+	API_MEMBERS,
+	.types = types,
+	.n_types = sizeof types / sizeof types[0],
+	.traits = {.tells_inserts = true,
+		   .stores_checkpoint = true,
+		   .has_book = true},
+	.test = http_test,
+	.describe = http_describe,
+	.describe_all = http_describe_all,
+	.tables = http_tables,
+	.refuses = http_refuses,
+	.check = http_check,
+	.forget = http_forget,
+	CLERK_GROUPS(http_capture_open, http_reader_open),
+};
