@@ -67,6 +67,10 @@ const char *connector_flaw(const struct connector *c)
 		 !r->open + !r->next + !r->find + !r->estimate + !r->interrupt +
 			 !r->close,
 		 6, true},
+		{"hook",
+		 !c->hook.open + !c->hook.table + !c->hook.judge +
+			 !c->hook.close,
+		 4, c->traits.has_book},
 		{"alter",
 		 !c->alter.column_type + !c->alter.column + !c->alter.run, 3,
 		 true},

@@ -29,6 +29,7 @@
 #include "connectors/seam/alter.h"
 #include "connectors/seam/apply.h"
 #include "connectors/seam/capture.h"
+#include "connectors/seam/hook.h"
 #include "connectors/seam/look.h"
 #include "connectors/seam/read.h"
 #include "connectors/seam/tree.h"
@@ -137,6 +138,7 @@ struct connector {
 	struct connector_apply apply;
 	struct connector_read read;
 	struct connector_altering alter;
+	struct connector_hook hook;
 
 	struct connector_traits traits;
 	/* The dialect of SQL whose types it has: contract.h knows their limits,

@@ -358,6 +358,20 @@ enum {
 	LIMIT_API_REST_S = 3600,
 };
 
+/* -- webhooks that come in ------------------------------------------------- */
+enum {
+	/* Of one request; beyond: 413. */
+	LIMIT_HOOK_BYTES = 1 << 20,
+	LIMIT_HOOK_EVENTS = 10000,
+	LIMIT_HOOK_EVENT_BYTES = 256, /* its id in a header; beyond: 400 */
+	/* In all, and from one address; one more is cut. */
+	LIMIT_HOOK_CONNECTIONS = 128,
+	LIMIT_HOOK_CONNECTIONS_EACH = 32,
+	LIMIT_HOOK_READ_S = 10, /* for a whole request; then it is cut */
+	/* For a quorum, then 503: less than most senders wait. */
+	LIMIT_HOOK_WAIT_S = 8,
+};
+
 /* -- the HTTP door --------------------------------------------------------- */
 enum {
 	LIMIT_HTTP_CONNECTIONS = 64,

@@ -7,6 +7,7 @@ synod_room(synod_http
     template.c template_time.c
     http.c trial.c
     signature.c
+    hook.c
     api.c api_check.c api_table.c api_vet.c api_word.c api_words.c
     ${CMAKE_CURRENT_BINARY_DIR}/api_known.c
     ask.c cast.c get.c list.c listing.c listing_cursor.c record.c

@@ -3,6 +3,7 @@
 
 #include "connectors/clerk/clerk.h"
 #include "connectors/contract.h"
+#include "connectors/http/hook.h"
 #include "connectors/http/remote.h"
 
 enum { ARENA_BLOCK_BYTES = 16384 };
@@ -235,6 +236,7 @@ static const struct contract_row types[] = {
 const struct connector connector_http = {
 	.type = "http",
 	API_MEMBERS,
+	HOOK_MEMBERS,
 	.types = types,
 	.n_types = sizeof types / sizeof types[0],
 	.traits = {.tells_inserts = true,
