@@ -52,9 +52,11 @@ synod_room(synod_node
     loop/gauges.c
     loop/gauges_ledger.c
     loop/gauges_limits.c
+    loop/hooks.c
     loop/http.c
     loop/http_answer.c
     loop/lead.c
+    loop/listener.c
     loop/loop.c
     loop/notify.c
     loop/peers.c

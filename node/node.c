@@ -87,6 +87,7 @@ static int64_t turn_replica(struct node *n)
 	for (int i = 0; i < ROUNDS_MAX && n->ground.phase != NODE_STOPPING;
 	     i++) {
 		bool any = node_take_notes(n);
+		any |= hooks_turn(n->hooks);
 		if (!n->ground.replica || n->ground.phase == NODE_STOPPING)
 			break;
 		if (i > 0 && !any)
@@ -310,7 +311,8 @@ int node_open(struct node *n, const char *config_path, struct err *e)
 	    worker_open(&n->ground.definer, "definer", &n->ground.mailbox, e) ||
 	    errands_open(&n->run, e) || evolver_open(&n->run, e) ||
 	    referee_open(&n->run, e) || runner_open(&n->run, e) ||
-	    open_members(n, e) || open_door(n, e) || http_open(&n->http, n, e))
+	    open_members(n, e) || open_door(n, e) ||
+	    http_open(&n->http, n, e) || hooks_open(&n->hooks, &n->ground, e))
 		return e->code;
 	n->watchdog_us = notify_watchdog_us();
 	return 0;
@@ -343,7 +345,9 @@ void node_close(struct node *n)
 	alarm(LIMIT_STOP_MS / 1000);
 	n->is_closing = true;
 	http_close(n->http);
+	hooks_stop(n->hooks);
 	admin_close(&n->admin);
+	hooks_close(n->hooks);
 	door_close(n->door);
 	wire_close(n->ground.wire);
 	if (!runner_stop(&n->run) || !comparisons_close(&n->admin)) {

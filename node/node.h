@@ -18,6 +18,7 @@
 #include "cluster/store/hard_state.h"
 #include "node/admin/admin.h"
 #include "node/loop/gauges.h"
+#include "node/loop/hooks.h"
 #include "node/loop/http.h"
 #include "node/loop/loop.h"
 #include "node/loop/peers.h"
@@ -52,6 +53,7 @@ struct node {
 	struct images images;
 	struct lead lead;
 	struct http *http; /* NULL: off */
+	struct hooks *hooks;
 
 	struct blob *first_entry; /* borrowed by the log while NODE_STARTING */
 	bool is_founder;

@@ -50,6 +50,30 @@ static const struct config_field http_fields[] = {
 	{0},
 };
 
+static const struct config_field hooks_fields[] = {
+	{.name = "listen",
+	 .kind = FIELD_ADDRESS,
+	 .doc = "Where webhooks are taken; default: nowhere.",
+	 .offset = offsetof(struct node_hooks, listen),
+	 .min = 1,
+	 .max = PORT_MAX},
+	{.name = "cert",
+	 .kind = FIELD_FILE,
+	 .doc = "Certificate that the senders trust, with its chain, PEM; a "
+		"new one needs a restart.",
+	 .offset = offsetof(struct node_hooks, cert)},
+	{.name = "key",
+	 .kind = FIELD_FILE,
+	 .doc = "Its key, PEM, without a pass phrase.",
+	 .offset = offsetof(struct node_hooks, key)},
+	{.name = "proxied",
+	 .kind = FIELD_BOOL,
+	 .doc = "A proxy stands in front: allows plain HTTP beyond loopback, "
+		"and all connections from one address; default: false.",
+	 .offset = offsetof(struct node_hooks, is_proxied)},
+	{0},
+};
+
 static const struct config_field place_fields[] = {
 	{.name = "",
 	 .kind = FIELD_TEXT,
@@ -179,6 +203,11 @@ static const struct config_field node_fields[] = {
 		"/leader, /syncz/NAME.",
 	 .offset = offsetof(struct node_config, http),
 	 .fields = http_fields},
+	{.name = "hooks",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Webhooks of HTTP APIs: POST /hook/CONNECTION/TABLE.",
+	 .offset = offsetof(struct node_config, hooks),
+	 .fields = hooks_fields},
 	{.name = "outbound",
 	 .kind = FIELD_BLOCK,
 	 .doc = "Requests of this node to HTTP APIs.",

@@ -37,6 +37,12 @@ struct node_outbound {
 	size_t n_allow;
 };
 
+struct node_hooks {
+	struct config_address listen; /* host NULL: no webhooks come in */
+	const char *cert, *key;       /* both or none */
+	bool is_proxied;
+};
+
 /* All set or all NULL. */
 struct node_tls {
 	const char *ca, *cert, *key;
@@ -60,6 +66,7 @@ struct node_config {
 	struct config_address listen;   /* of Raft; bulk is port + 1 */
 	struct node_admin admin;
 	struct node_http http;
+	struct node_hooks hooks;
 	struct node_outbound outbound;
 	const char *secrets; /* folder; NULL: the usual ones */
 	struct node_tls tls;

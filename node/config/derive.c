@@ -232,6 +232,35 @@ static void check_http(const struct node_config *cfg,
 			    "on a network you trust");
 }
 
+/* `insecure` speaks of a network that is trusted, and senders are not in it. */
+static void check_hooks(const struct node_config *cfg,
+			struct config_problems *problems)
+{
+	const struct node_hooks *h = &cfg->hooks;
+	const struct config_settings *s = &cfg->settings;
+
+	if (!h->cert != !h->key) {
+		config_problem_add(
+			problems,
+			config_settings_place(s, h->cert ? "hooks.cert"
+							 : "hooks.key"),
+			PROBLEM_CONFLICT, "hooks.%s is not set",
+			h->cert ? "key" : "cert");
+		config_problem_note(problems, "set both cert and key, or none");
+		return;
+	}
+	if (!h->listen.host || wire_is_loopback(h->listen.host) || h->cert ||
+	    h->is_proxied)
+		return;
+	config_problem_add(problems, config_settings_place(s, "hooks.listen"),
+			   PROBLEM_CONFLICT,
+			   "'%s' is beyond loopback and hooks.cert is not set",
+			   h->listen.host);
+	config_problem_note(problems,
+			    "set cert and key, or 'proxied: true' if a proxy "
+			    "in front of it does the encryption");
+}
+
 static void check_admin_port(const struct node_config *cfg,
 			     struct config_problems *problems)
 {
@@ -274,6 +303,7 @@ void node_config_derive(struct node_config *cfg, const char *path,
 	check_socket(cfg, problems);
 	check_reach(cfg, problems);
 	check_http(cfg, problems);
+	check_hooks(cfg, problems);
 	check_admin_port(cfg, problems);
 	check_raft(cfg, problems);
 	node_config_check_outbound(cfg, problems);

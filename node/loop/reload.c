@@ -69,6 +69,12 @@ static void tell_ignored(const struct node_config *old,
 	if (!is_same_text(old->http.listen.host, new->http.listen.host) ||
 	    old->http.listen.port != new->http.listen.port)
 		needs_restart("http");
+	if (!is_same_text(old->hooks.listen.host, new->hooks.listen.host) ||
+	    old->hooks.listen.port != new->hooks.listen.port ||
+	    old->hooks.is_proxied != new->hooks.is_proxied)
+		needs_restart("hooks");
+	if (old->hooks.cert || new->hooks.cert)
+		needs_restart("hooks.cert");
 	if (outbound_differs(&old->outbound, &new->outbound))
 		needs_restart("outbound");
 	if (!is_same_text(old->secrets, new->secrets))

@@ -45,6 +45,8 @@ endforeach()
 foreach(test figures goal http pulse rate retention stats)
   synod_test(node.${test} LABELS unit SOURCES ${test}_test.c NEEDS synod_node)
 endforeach()
+synod_test(node.listener LABELS unit threads SOURCES listener_test.c
+  NEEDS synod_node wire_rig PkgConfig::CURL)
 synod_test(node.admin_newest LABELS unit SOURCES admin_newest_test.c
   NEEDS synod_node)
 synod_test(node.config_combine LABELS unit SOURCES config_combine_test.c

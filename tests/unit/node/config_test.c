@@ -381,6 +381,10 @@ static void test_the_origin_of_each_value_is_printed(void **state)
 		"durability: fsync                       # default\n"
 		"# not set: admin.listen\n"
 		"# not set: http.listen\n"
+		"# not set: hooks.listen\n"
+		"# not set: hooks.cert\n"
+		"# not set: hooks.key\n"
+		"# not set: hooks.proxied\n"
 		"# not set: secrets\n"
 		"# not set: tls.ca\n"
 		"# not set: tls.cert\n"
@@ -409,6 +413,19 @@ static void test_outbound_is_checked_and_reads_back(void **state)
 		       "'http://erp' is no host or network");
 	assert_problem(GOOD "outbound: { allow: \"*.corp\" }\n",
 		       PROBLEM_BAD_VALUE, 9, "'*.corp' is no host or network");
+}
+
+static void test_hooks_beyond_loopback_need_tls_or_a_proxy(void **state)
+{
+	struct scene s;
+
+	parse(&s, GOOD "hooks: { listen: 0.0.0.0:8443, proxied: true }\n");
+	assert_int_equal(s.rc, 0);
+	assert_true(s.cfg.hooks.is_proxied);
+	clear(&s);
+	assert_problem(
+		GOOD "hooks: { listen: 0.0.0.0:8443 }\n", PROBLEM_CONFLICT, 9,
+		"'0.0.0.0' is beyond loopback and hooks.cert is not set");
 }
 
 static void assert_documented(const struct config_field *fields)
@@ -447,6 +464,8 @@ int main(void)
 			test_the_cluster_hash_is_of_names_in_any_order),
 		cmocka_unit_test(test_what_is_printed_reads_back_as_the_same),
 		cmocka_unit_test(test_the_origin_of_each_value_is_printed),
+		cmocka_unit_test(
+			test_hooks_beyond_loopback_need_tls_or_a_proxy),
 		cmocka_unit_test(test_every_setting_has_a_sentence),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,409 @@
+#include "node/loop/listener.h"
+
+#include <errno.h>
+#include <microhttpd.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include "base/thread.h"
+#include "proto/limits.h"
+
+enum {
+	PEM_BYTES = 64 << 10,
+	HEAD_BYTES = 32 << 10, /* of a request; beyond: 431 */
+	NAME_BYTES = 128,
+	/* Beyond the seats: those who are being sent away. */
+	SPARE_CONNECTIONS = 16,
+	FAREWELL_US = 500 * 1000,
+};
+static const char PREFIX[] = "/hook/";
+static const char RETRY_AFTER_S[] = "5";
+
+static const struct {
+	unsigned status;
+	const char *word;
+} RESULTS[] = {
+#define LISTENER_ROW(name, status, word) {status, word},
+	LISTENER_RESULTS(LISTENER_ROW)
+#undef LISTENER_ROW
+};
+
+enum seat_state { SEAT_FREE, SEAT_READING, SEAT_SERVED, SEAT_CUT };
+
+/* A connection. */
+struct seat {
+	enum seat_state state;
+	int fd;
+	struct in6_addr from;
+	int64_t came_us;
+};
+
+struct listener {
+	struct listener_config cfg;
+	struct MHD_Daemon *daemon;
+	char *cert, *key;     /* PEM */
+	pthread_mutex_t lock; /* of the seats */
+	pthread_cond_t left;
+	struct seat seats[LIMIT_HOOK_CONNECTIONS];
+};
+
+/* A request. The thread of its connection. */
+struct upload {
+	struct value_buf body;
+	bool is_large;
+};
+
+const char *listener_word(enum listener_result result)
+{
+	return RESULTS[result].word;
+}
+
+/* -- connections ----------------------------------------------------------- */
+/* Whoever has one address of IPv6 has all 2^64 of its network. */
+static struct in6_addr address_of(struct MHD_Connection *c)
+{
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(c, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+	struct in6_addr out = {0};
+
+	if (!info)
+		return out;
+	const void *from = info->client_addr;
+	if (info->client_addr->sa_family == AF_INET6)
+		memcpy(&out, &((const struct sockaddr_in6 *)from)->sin6_addr,
+		       8);
+	else
+		memcpy(&out, &((const struct sockaddr_in *)from)->sin_addr, 4);
+	return out;
+}
+
+/* NULL: there is none for him. */
+static struct seat *take_seat(struct listener *l, int fd, struct in6_addr from)
+{
+	struct seat *mine = NULL;
+	size_t n_alike = 0;
+
+	thread_lock(&l->lock);
+	for (size_t i = 0; i < LIMIT_HOOK_CONNECTIONS; i++) {
+		if (l->seats[i].state == SEAT_FREE)
+			mine = &l->seats[i];
+		else
+			n_alike +=
+				!memcmp(&l->seats[i].from, &from, sizeof from);
+	}
+	if (!l->cfg.is_proxied && n_alike >= LIMIT_HOOK_CONNECTIONS_EACH)
+		mine = NULL;
+	if (mine)
+		*mine = (struct seat){SEAT_READING, fd, from, thread_now_us()};
+	thread_unlock(&l->lock);
+	return mine;
+}
+
+/* The end is told before the descriptor is closed, so that of a seat is never
+ * somebody else's. */
+static void on_connection(void *ctx, struct MHD_Connection *c, void **seat,
+			  enum MHD_ConnectionNotificationCode what)
+{
+	struct listener *l = ctx;
+
+	if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
+		thread_lock(&l->lock);
+		if (*seat)
+			((struct seat *)*seat)->state = SEAT_FREE;
+		pthread_cond_broadcast(&l->left);
+		thread_unlock(&l->lock);
+		return;
+	}
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD);
+	CHECK(info);
+	const int fd = info->connect_fd;
+	*seat = take_seat(l, fd, address_of(c));
+	if (*seat)
+		return;
+	l->cfg.tell(l->cfg.ctx, LISTENER_CROWDED, "",
+		    "too many connections, in all or from one address; behind "
+		    "a proxy set hooks.proxied");
+	shutdown(fd, SHUT_RDWR);
+}
+
+/* False: it was cut, and nobody would hear the answer. */
+static bool begin_serving(struct listener *l, struct MHD_Connection *c)
+{
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(c, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
+	struct seat *s = info ? info->socket_context : NULL;
+
+	thread_lock(&l->lock);
+	bool is_there = s && s->state == SEAT_READING;
+	if (is_there)
+		s->state = SEAT_SERVED;
+	thread_unlock(&l->lock);
+	return is_there;
+}
+
+/* The library's own deadline begins anew with each byte. */
+void listener_sweep(struct listener *l, int64_t now_us)
+{
+	size_t n = 0;
+
+	thread_lock(&l->lock);
+	for (size_t i = 0; i < LIMIT_HOOK_CONNECTIONS; i++) {
+		struct seat *s = &l->seats[i];
+		if (s->state != SEAT_READING ||
+		    now_us - s->came_us < (int64_t)LIMIT_HOOK_READ_S * 1000000)
+			continue;
+		s->state = SEAT_CUT;
+		shutdown(s->fd, SHUT_RDWR);
+		n++;
+	}
+	thread_unlock(&l->lock);
+	for (; n; n--)
+		l->cfg.tell(l->cfg.ctx, LISTENER_SLOW, "",
+			    "no whole request came in time");
+}
+
+/* -- requests -------------------------------------------------------------- */
+static const char *header_of(void *ctx, const char *name)
+{
+	return MHD_lookup_connection_value(ctx, MHD_HEADER_KIND, name);
+}
+
+/* The name of the table; NULL: it is no such path. */
+static const char *split_path(const char *path, char connection[NAME_BYTES])
+{
+	if (strncmp(path, PREFIX, sizeof PREFIX - 1) != 0)
+		return NULL;
+	path += sizeof PREFIX - 1;
+	size_t len = strcspn(path, "/");
+	if (!len || len >= NAME_BYTES || !path[len] || !path[len + 1])
+		return NULL;
+	memcpy(connection, path, len);
+	connection[len] = '\0';
+	return path + len + 1;
+}
+
+static enum MHD_Result answer(struct listener *l, struct MHD_Connection *c,
+			      enum listener_result result, const char *path,
+			      const char *why)
+{
+	const unsigned status = RESULTS[result].status;
+	struct MHD_Response *r = MHD_create_response_from_buffer(
+		0, NULL, MHD_RESPMEM_PERSISTENT);
+
+	l->cfg.tell(l->cfg.ctx, result, path, why);
+	if (!r)
+		return MHD_NO;
+	/* A connection that we cut while it rests might just have been given a
+	 * request, and some senders never try again. */
+	MHD_add_response_header(r, MHD_HTTP_HEADER_CONNECTION, "close");
+	if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
+		MHD_add_response_header(r, MHD_HTTP_HEADER_ALLOW, "POST");
+	if (status == MHD_HTTP_SERVICE_UNAVAILABLE)
+		MHD_add_response_header(r, MHD_HTTP_HEADER_RETRY_AFTER,
+					RETRY_AFTER_S);
+	enum MHD_Result rc = MHD_queue_response(c, status, r);
+	MHD_destroy_response(r);
+	return rc;
+}
+
+/* up: NULL while there is only the head. */
+static enum MHD_Result consider(struct listener *l, struct MHD_Connection *c,
+				struct hook_request *r, const struct upload *up)
+{
+	const char *length = header_of(c, MHD_HTTP_HEADER_CONTENT_LENGTH);
+	char connection[NAME_BYTES];
+	struct err why = {0};
+
+	r->table = split_path(r->path, connection);
+	if (!r->table)
+		return answer(l, c, LISTENER_PATH, r->path,
+			      "webhooks come to /hook/CONNECTION/TABLE");
+	if (strcmp(r->method, MHD_HTTP_METHOD_POST) != 0)
+		return answer(l, c, LISTENER_METHOD, r->path,
+			      "webhooks come by POST");
+	if (up ? up->is_large
+	       : length && strtoull(length, NULL, 10) > LIMIT_HOOK_BYTES)
+		return answer(l, c, LISTENER_LARGE, r->path,
+			      "its body has more than 1 MiB");
+	if (!up)
+		return MHD_YES;
+	if (!begin_serving(l, c))
+		return MHD_NO;
+	r->body = up->body.len ? value_buf_view(&up->body) : bytes_of_text("");
+	enum listener_result result =
+		l->cfg.serve(l->cfg.ctx, connection, r, &why);
+	return answer(l, c, result, r->path, why.text);
+}
+
+static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c,
+				  const char *url, const char *method,
+				  const char *version, const char *data,
+				  size_t *data_size, void **upload)
+{
+	struct hook_request r = {
+		.method = method, .path = url, .header = header_of, .ctx = c};
+	struct upload *up = *upload;
+
+	if (!up)
+		*upload = mem_zero(1, sizeof *up);
+	if (!up || !*data_size)
+		return consider(ctx, c, &r, up);
+	/* In the middle of a body the library takes no answer. */
+	up->is_large |= up->body.len + *data_size > LIMIT_HOOK_BYTES;
+	if (!up->is_large)
+		value_buf_put(&up->body, data, *data_size);
+	*data_size = 0;
+	return MHD_YES;
+}
+
+static void on_completed(void *ctx, struct MHD_Connection *c, void **upload,
+			 enum MHD_RequestTerminationCode how)
+{
+	struct upload *up = *upload;
+
+	if (up)
+		value_buf_free(&up->body);
+	free(up);
+	*upload = NULL;
+}
+
+/* -- life ------------------------------------------------------------------ */
+static int read_pem(const char *path, char **out, struct err *e)
+{
+	FILE *f = fopen(path, "re");
+
+	if (!f)
+		return err_set(e, ERR_TLS, "hooks: %s: %s", path,
+			       strerror(errno));
+	*out = mem_zero(1, PEM_BYTES + 1);
+	size_t len = fread(*out, 1, PEM_BYTES, f);
+	(void)fclose(f);
+	if (len && len < PEM_BYTES)
+		return 0;
+	return err_set(e, ERR_TLS,
+		       "hooks: %s is no PEM file of at most %d bytes", path,
+		       PEM_BYTES);
+}
+
+static struct MHD_Daemon *start_daemon(struct listener *l,
+				       const struct addrinfo *at)
+{
+	static char versions[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
+	struct MHD_OptionItem options[] = {
+		{MHD_OPTION_HTTPS_MEM_CERT, 0, l->cert},
+		{MHD_OPTION_HTTPS_MEM_KEY, 0, l->key},
+		{MHD_OPTION_HTTPS_PRIORITIES, 0, versions},
+		{MHD_OPTION_SOCK_ADDR, 0, at->ai_addr},
+		{MHD_OPTION_CONNECTION_LIMIT,
+		 LIMIT_HOOK_CONNECTIONS + SPARE_CONNECTIONS, NULL},
+		{MHD_OPTION_CONNECTION_TIMEOUT,
+		 LIMIT_HOOK_READ_S + LIMIT_HOOK_WAIT_S, NULL},
+		{MHD_OPTION_CONNECTION_MEMORY_LIMIT, HEAD_BYTES, NULL},
+		{MHD_OPTION_END, 0, NULL}};
+	enum { N_TLS_OPTIONS = 3 };
+	unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_POLL |
+			 MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC;
+	sigset_t all, before;
+
+	if (at->ai_family == AF_INET6)
+		flags |= MHD_USE_IPv6;
+	if (l->cert)
+		flags |= MHD_USE_TLS;
+	/* Signals are the loop's: these threads inherit what is blocked here.
+	 */
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	struct MHD_Daemon *daemon = MHD_start_daemon(
+		flags, 0, NULL, NULL, on_request, l, MHD_OPTION_ARRAY,
+		l->cert ? options : options + N_TLS_OPTIONS,
+		MHD_OPTION_NOTIFY_CONNECTION, on_connection, l,
+		MHD_OPTION_NOTIFY_COMPLETED, on_completed, l, MHD_OPTION_END);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return daemon;
+}
+
+static int start_listening(struct listener *l, struct err *e)
+{
+	const struct config_address *address = &l->cfg.address;
+	struct addrinfo *at, hints = {.ai_flags = AI_NUMERICSERV | AI_PASSIVE,
+				      .ai_socktype = SOCK_STREAM};
+	char port[8];
+
+	if (l->cfg.cert && (read_pem(l->cfg.cert, &l->cert, e) ||
+			    read_pem(l->cfg.key, &l->key, e)))
+		return ERR_TLS;
+	(void)snprintf(port, sizeof port, "%u", (unsigned)address->port);
+	int rc = getaddrinfo(address->host, port, &hints, &at);
+	if (rc)
+		return err_set(e, ERR_NETWORK, "hooks.listen %s: %s",
+			       address->host, gai_strerror(rc));
+	l->daemon = start_daemon(l, at);
+	freeaddrinfo(at);
+	if (l->daemon)
+		return 0;
+	return err_set(e, ERR_NETWORK,
+		       "hooks.listen %s:%s cannot be used: is another process "
+		       "there%s?",
+		       address->host, port,
+		       l->cert ? ", or is hooks.key not the key of hooks.cert, "
+				 "in PEM and without a pass phrase"
+			       : "");
+}
+
+int listener_open(struct listener **out, const struct listener_config *cfg,
+		  struct err *e)
+{
+	struct listener *l = mem_zero(1, sizeof *l);
+
+	l->cfg = *cfg;
+	CHECK(pthread_mutex_init(&l->lock, NULL) == 0);
+	thread_cond_init(&l->left);
+	int rc = start_listening(l, e);
+	if (rc)
+		listener_close(l);
+	else
+		*out = l;
+	return rc;
+}
+
+uint16_t listener_port(const struct listener *l)
+{
+	const union MHD_DaemonInfo *info =
+		MHD_get_daemon_info(l->daemon, MHD_DAEMON_INFO_BIND_PORT);
+
+	return info ? info->port : 0;
+}
+
+static bool is_serving(const struct listener *l)
+{
+	for (size_t i = 0; i < LIMIT_HOOK_CONNECTIONS; i++)
+		if (l->seats[i].state == SEAT_SERVED)
+			return true;
+	return false;
+}
+
+void listener_close(struct listener *l)
+{
+	const int64_t until_us = thread_now_us() + FAREWELL_US;
+
+	if (!l)
+		return;
+	thread_lock(&l->lock);
+	for (bool has_time = true; has_time && is_serving(l);)
+		has_time = thread_wait_until(&l->left, &l->lock, until_us);
+	thread_unlock(&l->lock);
+	if (l->daemon)
+		MHD_stop_daemon(l->daemon);
+	if (l->key)
+		explicit_bzero(l->key, PEM_BYTES);
+	free(l->key);
+	free(l->cert);
+	pthread_cond_destroy(&l->left);
+	pthread_mutex_destroy(&l->lock);
+	free(l);
+}
