@@ -2,6 +2,7 @@
 #include "node/loop/listener.h"
 
 #include <arpa/inet.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -29,7 +30,7 @@ static enum listener_result serve(void *ctx, const char *connection,
 
 	n_served++;
 	while (is_held)
-		usleep(1000);
+		poll(NULL, 0, 1);
 	if (strcmp(connection, "crm") != 0 || strcmp(r->table, "people") != 0 ||
 	    !sign || bytes_compare(r->body, bytes_of_text("body")))
 		return LISTENER_UNREADABLE;
@@ -104,7 +105,7 @@ static void wait_for(atomic_int *count, int n)
 {
 	const int64_t until_us = thread_now_us() + WAIT_S * INT64_C(1000000);
 
-	for (; *count < n; usleep(1000))
+	for (; *count < n; poll(NULL, 0, 1))
 		assert_true(thread_now_us() < until_us);
 }
 
