@@ -216,7 +216,9 @@ add_test(NAME e2e.demo
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/demo_test.sh)
 add_test(NAME e2e.demo_postgres
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/demo_test.sh --postgres)
-set_tests_properties(e2e.demo e2e.demo_postgres PROPERTIES
+add_test(NAME e2e.demo_api
+  COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/demo_test.sh --api)
+set_tests_properties(e2e.demo e2e.demo_postgres e2e.demo_api PROPERTIES
   LABELS it TIMEOUT 900 RUN_SERIAL ON)
 
 # So are the commands of the pages for a newcomer.
@@ -269,3 +271,25 @@ add_test(NAME e2e.lines_told
     $<TARGET_FILE:synodctl> $<TARGET_FILE:synodctl_testing>)
 set_tests_properties(e2e.lines_told PROPERTIES LABELS it TIMEOUT 180)
 synod_runs(it synodctl synodctl_testing)
+
+# An HTTP API as a side: the mock of bench/api, in the test's own process.
+add_library(e2e_api_rig STATIC api_rig.c)
+target_link_libraries(e2e_api_rig
+  PUBLIC e2e_rig synod_mock_api PRIVATE synod_strict)
+e2e_at_once(api_create it "test_u*" "test_o*" "test_f*" "test_i*" "test_m*")
+e2e_at_once(api_edit it "test_g*" "test_w*" "test_r*")
+e2e_at_once(api_rules it "test_c*" "test_f*" "test_h*" "test_i*" "test_m*"
+  "test_r*")
+e2e_at_once(api_push it "test_o*" "test_r*")
+foreach(noun create edit rules push)
+  target_link_libraries(test_e2e_api_${noun} PRIVATE e2e_api_rig)
+  synod_runs(it test_e2e_api_${noun})
+endforeach()
+synod_test(e2e.api_limit LABELS it SOURCES api_limit_test.c NEEDS e2e_api_rig)
+set_tests_properties(e2e.api_limit PROPERTIES RUN_SERIAL ON)
+foreach(noun create edit)
+  add_test(NAME e2e.api_${noun}_nightly COMMAND test_e2e_api_${noun})
+  set_tests_properties(e2e.api_${noun}_nightly PROPERTIES
+    LABELS "it;nightly" TIMEOUT 3600 RUN_SERIAL ON
+    ENVIRONMENT "SYNOD_ROWS=1000;SYNOD_KILLS=20;SYNOD_STORM_S=60")
+endforeach()
