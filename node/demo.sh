@@ -1,5 +1,5 @@
 #!/bin/sh
-# sh node/demo.sh [up] [-y] [-o json] [--postgres] [--no-install] [--port-base N]
+# sh node/demo.sh [up] [-y] [-o json] [--postgres | --api] [--no-install] [--port-base N]
 # sh node/demo.sh down
 #
 # From a fresh Debian 12 to two databases that are kept equal: installs what is
@@ -10,6 +10,7 @@
 # nothing was lost, nothing was written twice and both are equal. Leaves all of
 # it running; `down` stops and removes it. Writes only to ./build and to
 # ${XDG_STATE_HOME:-~/.local/state}/synod-demo. Safe to run twice.
+# --api tells of an issue tracker and a help desk in place of the databases.
 set -eu
 cd "$(dirname "$0")/.."
 . tests/packages.sh
@@ -26,9 +27,10 @@ while [ $# -gt 0 ]; do
 	-y | --yes) ask=no ;;
 	-o) output=$2; shift ;;
 	--postgres) kind=postgres ;;
+	--api) kind=api ;;
 	--no-install) install=no ;;
 	--port-base) port_base=$2; shift ;;
-	*) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 2 ;;
+	*) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 2 ;;
 	esac
 	shift
 done
@@ -41,6 +43,7 @@ preset=demo
 bin=$PWD/build/$preset/node
 ctl=$bin/ctl/synodctl
 . node/demo_lib.sh
+. node/demo_api.sh
 trap finish EXIT
 trap 'exit 130' INT TERM HUP
 
@@ -48,18 +51,23 @@ if [ "$command" = down ]; then
 	for i in 1 2 3; do stop_node $i; done
 	stop_postgres berlin
 	stop_postgres paris
+	stop_api tracker
+	stop_api desk
 	rm -rf "$home"
 	say "The demo is stopped and removed."
 	exit 0
 fi
 
-say "synod demo — builds Synod, starts three nodes on 127.0.0.1 and keeps two databases
-equal: a change each way, a conflict, a kill -9, and the proof from the databases.
+story="two databases
+equal: a change each way, a conflict, a kill -9, and the proof from the databases."
+[ $kind != api ] || story="two HTTP APIs
+equal: an incident is opened, edited in both, and outlasts a kill -9."
+say "synod demo — builds Synod, starts three nodes on 127.0.0.1 and keeps $story
 Installs nothing outside apt, writes only to ./build and $home"
 
 # -- packages, build ------------------------------------------------------------
 kinds=build
-[ $kind = sqlite ] || kinds="build postgres"
+[ $kind != postgres ] || kinds="build postgres"
 # shellcheck disable=SC2086 # a list of words
 missing=$(packages_missing $kinds)
 if [ -n "$missing" ] && [ "$install" = no ]; then
@@ -80,7 +88,7 @@ begin=$(now_ms)
 mkdir -p build
 if ! { cmake --preset $preset &&
 	cmake --build --preset $preset \
-		--target synodd synodctl synod-bench; } >build/demo.log 2>&1
+		--target synodd synodctl synod-bench synod-mock-api; } >build/demo.log 2>&1
 then
 	tail -n 40 build/demo.log >&2
 	fail "the build failed: build/demo.log"
@@ -92,6 +100,8 @@ say "[3/3] demo"
 for i in 1 2 3; do stop_node $i; done
 stop_postgres berlin
 stop_postgres paris
+stop_api tracker
+stop_api desk
 rm -rf "$home"
 mkdir -p "$home"
 chmod 711 "$home"
@@ -103,6 +113,10 @@ for i in 1 2 3; do
 		has_leader $i
 done
 step 1 "Three nodes on this machine, leader $(leader_of 1)" "$(since "$begin")"
+if [ $kind = api ]; then
+	tell_api_story
+	exit 0
+fi
 
 # -- 2 two databases -----------------------------------------------------------------
 start_databases

@@ -82,6 +82,8 @@ admin: { socket: $home/n$1.sock }
 http: { listen: "127.0.0.1:$((port_base + 10 * ($1 - 1) + 5))" }
 limits: { log: 4GiB, state: 1GiB }
 YAML
+	[ "$kind" != api ] ||
+		echo "outbound: { allow: [127.0.0.1] }" >>"$home/n$1.yaml"
 }
 
 # Only what this script started: the pid must still be that very program (which
@@ -119,7 +121,8 @@ leader_of() {
 has_leader() { [ -n "$(leader_of "$1")" ]; }
 
 # Tasks, one a line: name, node, state.
-tasks() { on_any sync show stock -o tsv --no-headers 2>/dev/null; }
+sync=stock
+tasks() { on_any sync show "$sync" -o tsv --no-headers 2>/dev/null; }
 all_run() {
 	tasks >"$home/tasks" && [ -s "$home/tasks" ] &&
 		! awk -F '\t' '$3 != "running" { bad = 1 } END { exit !bad }' "$home/tasks"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# sh tests/e2e/demo_test.sh [--postgres]   runs node/demo.sh as a newcomer would
-# and reads its claim and the databases that it leaves behind.
+# sh tests/e2e/demo_test.sh [--postgres | --api]   runs node/demo.sh as a newcomer
+# would and reads its claim and the systems that it leaves behind.
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -28,9 +28,9 @@ sh node/demo.sh -y -o json --no-install --port-base "$port_base" "$@" \
 	die "the demo failed: $(cat "$scratch/err" "$scratch/out")"
 line=$(tail -n 1 "$scratch/out")
 echo "$line"
-for claim in '"ok":true' '"lost":0' '"twice":0' '"differences":0' \
-	'"written":400' '"arrived":400' '"winner":"paris"' '"value":"Amboss"'
-do
+claims='"lost":0 "twice":0 "written":400 "arrived":400 "winner":"paris" "value":"Amboss"'
+[ "${1:-}" != --api ] || claims='"opened":40 "issues":40 "tickets":40'
+for claim in '"ok":true' '"differences":0' $claims; do
 	case $line in
 	*"$claim"*) ;;
 	*) die "the last line does not say $claim" ;;
@@ -43,6 +43,12 @@ rows() { sqlite3 "$scratch/synod-demo/$1.db" \
 if [ $# -eq 0 ]; then
 	[ "$(rows berlin)" = "$(rows paris)" ] || die "the files differ"
 	[ "$(rows berlin | wc -l)" -eq 403 ] || die "rows are missing"
+fi
+if [ "${1:-}" = --api ]; then
+	mock=build/release/bench/api/synod-mock-api
+	[ -x build/release/node/synodd ] || mock=build/demo/bench/api/synod-mock-api
+	"$mock" ask $((port_base + 70)) GET /mock/truth | grep -q '"n_created":40,' ||
+		die "the desk was not given each ticket once"
 fi
 
 # Whatever goes wrong: who reads JSON gets an object. Here a program that the
