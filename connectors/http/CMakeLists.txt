@@ -9,6 +9,7 @@ synod_room(synod_http
     signature.c
     hook.c
     api.c api_check.c api_table.c api_vet.c api_word.c api_words.c
+    api.c api_check.c api_sample.c api_table.c api_vet.c api_word.c api_words.c
     ${CMAKE_CURRENT_BINARY_DIR}/api_known.c
     ask.c cast.c get.c list.c listing.c listing_cursor.c record.c
     outcome.c payload.c payload_value.c push.c write.c

@@ -167,8 +167,11 @@ extern const struct connector_option api_options[];
 extern const struct connector_known api_known[];
 void api_vet(const struct connector_tree *options, struct arena *arena,
 	     const struct connector_problems *problems);
-#define API_MEMBERS \
-	.options = api_options, .trees = {"api", "vars", api_known, api_vet}
+void api_sample(const char *name, const struct connector_tree *known,
+		struct arena *arena, FILE *out);
+#define API_MEMBERS             \
+	.options = api_options, \
+	.trees = {"api", "vars", api_known, api_vet, api_sample}
 
 /* A table as its fields say; out borrows nothing from api. ERR_NOTFOUND. */
 int api_describe(const struct api *api, const char *name, struct arena *arena,

@@ -1,12 +1,180 @@
 /* What stands in the way of a sync, and what it is promised, by the text alone.
  */
+#include <string.h>
+
 #include "connectors/http/api.h"
+
+struct use {
+	const struct connector_table *on;
+	const struct service_table *s;
+	const struct api_table *t;
+	struct connector_findings *out;
+};
+
+static void say(const struct use *u, bool is_fatal, const char *text)
+{
+	connector_find(u->out, is_fatal, u->s->name, NULL, "%s", text);
+}
+
+static void check_source(const struct use *u)
+{
+	const struct service_table *s = u->s;
+
+	if (s->is_push)
+		say(u, true,
+		    "it has `push`, and no records to read: it can only stand "
+		    "behind 'to'");
+	else if (!s->can_list && !u->t->webhook.header)
+		say(u, true,
+		    "nothing tells its changes: describe `changes`, or a "
+		    "`webhook`");
+	else if (!s->can_list && !u->t->webhook.takes_payload)
+		say(u, false,
+		    "it has no `changes`: records that are there already, and "
+		    "those whose webhook is lost, are not found");
+}
+
+static void check_target(const struct use *u)
+{
+	const struct service_table *s = u->s;
+	bool is_two_way = u->on->is_two_way;
+
+	if (!s->can_create && !s->can_update) {
+		say(u, true,
+		    "it cannot be written: describe `create` and `update`, "
+		    "`upsert` or `push`; or let it stand behind 'from'");
+		return;
+	}
+	if (!s->can_get)
+		say(u, is_two_way,
+		    "it has no `get`: what the API made of a write cannot be "
+		    "read back; describe how a record is read by its id");
+	if (!s->can_create)
+		say(u, is_two_way,
+		    "new rows cannot be made there: describe `create` or "
+		    "`upsert`");
+	if (!s->can_update)
+		say(u, is_two_way,
+		    "rows cannot be changed there: describe `update`");
+	if (!s->can_delete && !u->on->table->keeps_deleted)
+		say(u, false,
+		    is_two_way
+			    ? "rows cannot be deleted there: describe `delete`"
+			    : "rows cannot be deleted there: describe "
+			      "`delete`, or write deletes: keep");
+}
+
+/* The register finds a record by one key, and that is the table's. */
+static void check_key(const struct use *u)
+{
+	const Synod__Definition__Table *t = u->on->table;
+	const char *key = u->s->fields[0].name;
+	bool is_same = true;
+
+	for (size_t i = 0; i < t->n_fields && i < u->on->side->n_columns; i++)
+		is_same &= (t->fields[i]->is_key != 0) ==
+			   (strcmp(u->on->side->columns[i], key) == 0);
+	if (!is_same)
+		connector_find(u->out, true, u->s->name, NULL,
+			       "the key of the sync is not its key '%.64s': "
+			       "pair that with a primary key of one column, as "
+			       "key: { db: id, api: %.64s }",
+			       key, key);
+}
+
+/* A field stays in a sync for the sake of its other targets. */
+static void check_unwritten(const struct use *u)
+{
+	const Synod__Definition__Side *side = u->on->side;
+
+	for (size_t i = 1; i < u->s->n_fields; i++) {
+		const struct service_field *f = &u->s->fields[i];
+		for (size_t j = 0;
+		     f->writes == SERVICE_NEVER && j < side->n_columns; j++)
+			if (strcmp(side->columns[j], f->name) == 0)
+				connector_find(
+					u->out, false, u->s->name, NULL,
+					"'%.64s' has `write: never`: only "
+					"the other targets get it",
+					f->name);
+	}
+}
+
+/* Behind a lost answer nothing could show whether the record was made. */
+static bool may_need_person(const struct service_table *s)
+{
+	bool is_listed = s->can_list && (s->key == SERVICE_KEY_FIELD ||
+					 s->key == SERVICE_KEY_MARK);
+	return s->can_create && !s->is_create_safe && !s->can_find &&
+	       !is_listed;
+}
+
+static const char *promise_of(const struct use *u)
+{
+	if (u->s->is_push)
+		return "at least once, with one id: a message may come again, "
+		       "and has the same webhook-id then";
+	if (!u->on->side->is_target)
+		return "read only: nothing but a new record's key is ever "
+		       "written there";
+	if (u->s->is_guarded)
+		return "guarded: the API refuses a write over an edit that "
+		       "was not seen";
+	return "window: an edit of the same field between our read and our "
+	       "write is written over";
+}
+
+static void tell_promise(const struct use *u)
+{
+	const struct service_table *s = u->s;
+	bool is_target = u->on->side->is_target;
+	bool gives_keys = s->key == SERVICE_KEY_FIELD && s->can_update;
+
+	connector_find(u->out, false, s->name, NULL, "%s%s",
+		       is_target || gives_keys
+			       ? promise_of(u)
+			       : "read only: nothing is written there",
+		       is_target && may_need_person(s)
+			       ? "; a create whose answer is lost may need a "
+				 "person"
+			       : "");
+	connector_find_label(u->out, FINDING_NOTE);
+}
+
+static void check_table(const struct use *u)
+{
+	const Synod__Definition__Side *side = u->on->side;
+	size_t from = u->out->n;
+
+	if (side->is_source)
+		check_source(u);
+	if (side->is_target && !u->s->is_push)
+		check_target(u);
+	if (!u->s->is_push)
+		check_key(u);
+	if (!side->is_source)
+		check_unwritten(u);
+	if (side->n_holds > 0)
+		say(u, true,
+		    "an API cannot hold a part of a table: take `holds` out, "
+		    "and choose its records by `changes` or `skip`");
+	for (size_t i = from; i < u->out->n; i++)
+		if (u->out->list[i].is_fatal)
+			return;
+	tell_promise(u);
+}
 
 void api_check(const struct api *api, const struct connector_table *tables,
 	       size_t n, struct connector_findings *out)
 {
-	for (size_t i = 0; i < n; i++)
-		if (api_find(api, tables[i].side->table) == api->n_tables)
+	for (size_t i = 0; i < n; i++) {
+		size_t at = api_find(api, tables[i].side->table);
+		if (at == api->n_tables)
 			connector_find(out, true, tables[i].side->table, NULL,
 				       "`tables` does not describe it");
+		else
+			check_table(&(struct use){&tables[i],
+						  &api->services[at],
+						  &api->tables[at], out});
+	}
 }

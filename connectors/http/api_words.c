@@ -30,11 +30,12 @@
 	{OF_REQUEST("call", CALL, r, "METHOD /path", \
 		"The request, with its path behind the url. Names in braces " \
 		"are put in: {id} {key} {version} {name} {page} {cursor} " \
-		"{since} {now}."), .is_main = true, .is_required = (required)}, \
+		"{since} {now}."), \
+		.is_main = true, .is_required = (required)}, \
 	{OF_REQUEST("body", JSON, r.body, "JSON", \
-		"What is sent, written as YAML, with names in braces; {values} " \
-		"is the fields of a record. A list with one item that names a " \
-		"record is repeated for each.")}
+		"What is sent, written as YAML, with names in braces; " \
+		"{values} is the fields of a record. A list with one item " \
+		"that names a record is repeated for each.")}
 #define SHAPE \
 	{OF_REQUEST("row", PATH, r.shape.row, "PATH", \
 		"As the table's `row`, for this request alone.")}, \
@@ -57,9 +58,9 @@
 	{OF_REQUEST("first", CALL, listing.first, "METHOD /path", \
 		"The request in place of `call` while there is no cursor.")}, \
 	{OF_REQUEST("next", TEXT, next, "Link | count | offset | PATH", \
-		"How the next page is found: by the header Link; {page} counts " \
-		"pages from 1, or rows from 0; or the answer has a token for " \
-		"{page}, or a link, at that path.")}, \
+		"How the next page is found: by the header Link; {page} " \
+		"counts pages from 1, or rows from 0; or the answer has a " \
+		"token for {page}, or a link, at that path.")}, \
 	{OF_REQUEST("cursor", PATH, listing.cursor, "PATH", \
 		"Where the answer has what {cursor} is from then on, also in " \
 		"the next poll.")}, \
@@ -306,7 +307,8 @@ const struct connector_option api_options[] = {
 		.is_tree = true},
 	{OF_API("url", URL, url, "URL",
 		"What stands in front of all paths; no request leaves its "
-		"origin. https, unless the node file allows the address.")},
+		"origin. https, unless the node file allows the address."),
+		.is_address = true},
 	{OWN("auth", "{bearer} | {user, ...}",
 		"How Synod logs in: {bearer}, {user, password}, {header, "
 		"value} or {token_url, client, secret}."),

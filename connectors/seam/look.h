@@ -94,7 +94,9 @@ enum finding_label {
 	FINDING_LAST = 8,
 	/* There is none: the table cannot take part as it is made, and a
 	 * pattern leaves it out. */
-	FINDING_UNFIT = 16
+	FINDING_UNFIT = 16,
+	/* Nothing is wrong: it says what the table is promised. */
+	FINDING_NOTE = 32
 };
 struct connector_findings {
 	struct arena *arena; /* the caller's: every text lives there */

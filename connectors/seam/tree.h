@@ -6,6 +6,8 @@
 #ifndef CONNECTORS_SEAM_TREE_H
 #define CONNECTORS_SEAM_TREE_H
 
+#include <stdio.h>
+
 #include "proto/value.h"
 
 enum connector_tree_kind {
@@ -83,6 +85,9 @@ struct connector_trees {
 	 * done. NULL: no option of this kind is a tree. */
 	void (*vet)(const struct connector_tree *options, struct arena *arena,
 		    const struct connector_problems *problems);
+	/* Prints a whole definition that begins with the known text. */
+	void (*sample)(const char *name, const struct connector_tree *known,
+		       struct arena *arena, FILE *out);
 };
 
 #endif

@@ -75,7 +75,7 @@ static int test_connection(struct connection_job *j, const struct connector *c,
 	struct err why = {0};
 	size_t n = 0;
 
-	if (c->test(target, j->text, sizeof(j->text), &j->e))
+	if (secrets_test(c, target, j->text, sizeof(j->text), &j->e))
 		return j->e.code;
 	if (!j->with_check || !c->check)
 		return 0;

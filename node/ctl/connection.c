@@ -4,6 +4,7 @@
 #include "base/phrase.h"
 #include "node/ctl/ask_connection.h"
 #include "node/ctl/command.h"
+#include "node/define/define.h"
 
 /* A database is asked meanwhile. */
 enum { ASK_TIMEOUT_MS = 30000 };
@@ -100,6 +101,8 @@ static const struct column finding_columns[] = {
 
 static const char *level_of(const Synod__Admin__Finding *f)
 {
+	if (f->marks & FINDING_NOTE)
+		return "promise";
 	return f->is_fatal ? "fatal" : "warning";
 }
 

@@ -228,6 +228,8 @@ static void take_findings(const Synod__Admin__ConnectionResponse *r,
 	out->list = mem_zero(r->n_findings + 1, sizeof(out->list[0]));
 	for (size_t i = 0; i < r->n_findings; i++) {
 		const Synod__Admin__Finding *f = r->findings[i];
+		if (f->marks & FINDING_NOTE)
+			continue;
 		out->list[out->n++] = (struct item){.table = f->table,
 						    .text = f->text,
 						    .repair = f->repair,

@@ -51,6 +51,7 @@ synod_room(synod_define
     table.c
     table_fields.c
     text.c
+    theirs.c
     traits.c
     trees.c
     type.c

@@ -59,7 +59,7 @@ static int reach_connection(struct compile *c, struct compile_connection *k,
 	char line[CONNECTOR_TEXT_MAX], all[ERR_TEXT_MAX + 32];
 	struct err theirs = {0};
 
-	int error = k->connector->test(&target, line, sizeof line, e);
+	int error = secrets_test(k->connector, &target, line, sizeof line, e);
 	if (!error || !c->env->others)
 		return error;
 	if (errand_test(&errand, &theirs)) {
@@ -143,14 +143,16 @@ static void take_findings(struct compile *c, size_t i,
 		const struct connector_finding *f = &found[i].list[j];
 		if (compile_refer(c, i, f, found))
 			continue;
+		enum line_kind kind =
+			f->labels & FINDING_NOTE ? LINE_NOTE : LINE_WARNING;
 		struct define_change *change = line_add(
-			c->plan, f->is_fatal ? LINE_FAILED : LINE_WARNING,
+			c->plan, f->is_fatal ? LINE_FAILED : kind,
 			of_connection(c->connections[i].definition->name),
 			"%s%s%s", f->table ? f->table : "",
 			f->table ? ": " : "", f->text);
 		change->repair = f->repair;
 		change->table = f->table;
-		change->shape = f->shape;
+		change->shape = kind == LINE_NOTE ? NULL : f->shape;
 		change->labels = f->labels;
 	}
 }

@@ -95,6 +95,8 @@ static void take_connection(struct compile *c,
 		out->id = old->id;
 	else
 		out->id = list ? compile_site_id(c) : free_id(c);
+	if (old && old->id == out->id)
+		compile_check_address(c, k, old);
 	if (out->id == 0) {
 		config_problem_add(c->problems, k->key->place, PROBLEM_LIMIT,
 				   "no place for connection '%.64s': at most "
@@ -400,7 +402,7 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	out->initial = make_initial(c, s);
 	out->refill = s->is_two_way ? NULL : make_refill(c, &s->refill);
 	out->schema = (Synod__Definition__Sync__Schema)s->schema;
-	out->keeps_base = s->base == BASE_KEEP;
+	out->keeps_base = compile_keeps_base(c, s);
 	*w = (struct sync_work){.text = s, .old = old, .out = out};
 }
 

@@ -137,6 +137,12 @@ bool define_explain(const char *path, connector_list kinds, FILE *out);
 const struct connector_known *define_known(const struct connector *kind,
 					   const char *name,
 					   const char **meant);
+/* A definition that begins with it. */
+void define_sample(const struct connector *kind,
+		   const struct connector_known *known, FILE *out);
+/* The word of that name, or the one for any name; NULL: none. */
+const struct connector_option *define_word(const struct connector_option *words,
+					   const char *name);
 
 /* -- single.c ------------------------------------------------------- */
 /* Does this reason for a table that is left out end by saying that it belongs
@@ -175,5 +181,9 @@ struct secrets {
 void secrets_init(struct secrets *s, const char *folder,
 		  const char *config_file, const char *data);
 struct connector_secrets secrets_port(struct secrets *s);
+/* connector.test; but first each secret within an option that is a tree has to
+ * be there, also one that only a later request needs. */
+int secrets_test(const struct connector *kind, const struct connector_target *t,
+		 char *text, size_t cap, struct err *e);
 
 #endif

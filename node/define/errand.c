@@ -67,6 +67,7 @@ static struct connector_column take_column(struct arena *arena,
 		.is_nullable = c->is_nullable,
 		.is_generated = c->is_generated,
 		.is_large = c->is_large,
+		.is_theirs = c->is_theirs,
 		.is_counted = c->is_counted,
 		.tie = c->tie,
 		.preset = c->has_preset ? arena_strdup(arena, c->preset) : NULL,
@@ -100,6 +101,8 @@ int errand_describe(struct errand *q, const char *name,
 		.table = arena_strdup(q->arena, answer->table),
 		.tells_before = answer->tells_before,
 		.is_unlogged = answer->is_unlogged,
+		.takes_what_comes = answer->takes_what_comes,
+		.wants_history = answer->wants_history,
 	};
 	take_columns(q->arena, answer->columns, answer->n_columns, out);
 	synod__peer__errand_answer__free_unpacked(answer, NULL);
@@ -148,6 +151,8 @@ static void take_schema(struct arena *arena,
 		.table = arena_strdup(arena, from->table),
 		.tells_before = from->tells_before,
 		.is_unlogged = from->is_unlogged,
+		.takes_what_comes = from->takes_what_comes,
+		.wants_history = from->wants_history,
 	};
 	take_columns(arena, from->columns, from->n_columns, &l->schema);
 	take_keys(arena, from, &l->schema);
@@ -318,6 +323,7 @@ tell_columns(struct arena *arena, const struct connector_schema *schema)
 		to->is_nullable = c->is_nullable;
 		to->is_generated = c->is_generated;
 		to->is_large = c->is_large;
+		to->is_theirs = c->is_theirs;
 		to->is_counted = c->is_counted;
 		to->tie = c->tie;
 		to->has_preset = c->preset != NULL;
@@ -340,6 +346,8 @@ static int describe_table(struct doing *d, struct err *e)
 	out->table = lend(schema.table);
 	out->tells_before = schema.tells_before;
 	out->is_unlogged = schema.is_unlogged;
+	out->takes_what_comes = schema.takes_what_comes;
+	out->wants_history = schema.wants_history;
 	out->columns = tell_columns(d->arena, &schema);
 	out->n_columns = schema.n;
 	return 0;
@@ -425,6 +433,8 @@ static int describe_all(struct doing *d, struct err *e)
 		tell_keys(d->arena, &l->schema, to);
 		to->tells_before = l->schema.tells_before;
 		to->is_unlogged = l->schema.is_unlogged;
+		to->takes_what_comes = l->schema.takes_what_comes;
+		to->wants_history = l->schema.wants_history;
 	}
 	return 0;
 }
@@ -495,7 +505,8 @@ static int answer_question(struct doing *d, struct err *e)
 			       "this node has no connector of its type");
 	switch (d->question->what) {
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__TEST:
-		return d->connector->test(&d->target, line, sizeof(line), e);
+		return secrets_test(d->connector, &d->target, line,
+				    sizeof(line), e);
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE:
 		return describe_table(d, e);
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE_ALL:

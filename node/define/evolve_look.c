@@ -24,7 +24,13 @@ static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 		return err_set(e, ERR_INVALID,
 			       "this node has no connector for a side");
 	s->target = define_target(v->env, s->connection);
-	if (s->was->is_target && s->connector->traits.takes_what_comes) {
+	bool takes = s->was->is_target && s->connector->traits.takes_what_comes;
+	rc = takes ? 0
+		   : s->connector->describe(&s->target, s->was->table,
+					    &v->out->arena, &s->schema, e);
+	if (rc)
+		return err_wrap(e, s->connection->name);
+	if (takes || s->schema.takes_what_comes) {
 		s->schema = connector_schema_like(
 			&v->sides[0].schema, s->was->table, &v->out->arena);
 		return v->sides[0].is_down
@@ -32,10 +38,6 @@ static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 					 "its source is out of reach")
 			       : 0;
 	}
-	rc = s->connector->describe(&s->target, s->was->table, &v->out->arena,
-				    &s->schema, e);
-	if (rc)
-		return err_wrap(e, s->connection->name);
 	slice_hide(s->was, &s->schema, &v->out->arena);
 	return 0;
 }

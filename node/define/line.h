@@ -36,6 +36,7 @@ enum line_kind {
 	LINE_KEPT,     /* it stays without being named */
 	LINE_LONE,     /* not all sides have it */
 	LINE_LEFT_OUT, /* a pattern means it, and it cannot take part */
+	LINE_NOTE,     /* what it is promised */
 	LINE_WARNING,
 	LINE_FAILED, /* it stands in the way, and counts in n_failed */
 	LINE__N

@@ -4,16 +4,22 @@
 #include "node/config/man.h"
 #include "node/define/text.h"
 
-static void put_option(const struct connector_option *o, FILE *out)
+static void put_option(const struct connector_option *o, const char *path,
+		       FILE *out)
 {
 	fputs(".It Ic ", out);
-	config_man_word(o->name, out);
-	fprintf(out, " : No %s\n",
-		o->is_secret   ? "secret://NAME"
-		: o->is_number ? "a whole number"
-		: o->is_path   ? "a file name"
-		: o->words     ? "an allowed value"
-			       : "a text");
+	config_man_word(path, out);
+	fputs(" : No ", out);
+	if (o->form)
+		config_man_word(o->form, out);
+	else
+		fputs(o->is_secret   ? "secret://NAME"
+		      : o->is_number ? "a whole number"
+		      : o->is_path   ? "a file name"
+		      : o->words     ? "an allowed value"
+				     : "a text",
+		      out);
+	fputc('\n', out);
 	config_man_text(o->doc, out);
 	if (o->words) {
 		fputs("Allowed: ", out);
@@ -27,12 +33,32 @@ static void put_option(const struct connector_option *o, FILE *out)
 		fprintf(out, "Default: %s.\n", o->preset);
 }
 
+/* Words that several mappings share are told once, with the first of them.
+ * NOLINTNEXTLINE(misc-no-recursion): as deep as the kind's table of words. */
+static void put_options(const struct connector_option *words, const char *above,
+			FILE *out)
+{
+	for (const struct connector_option *o = words; o && o->name; o++) {
+		const struct connector_option *first = words;
+		char path[CONNECTOR_TEXT_MAX];
+
+		snprintf(path, sizeof path, "%s%s%s", above, *above ? "." : "",
+			 o->name[0] == '*' ? "NAME" : o->name);
+		put_option(o, path, out);
+		while (first->below != o->below)
+			first++;
+		if (o->below && first != o)
+			fprintf(out, "It has the words of %s.\n", first->name);
+		else
+			put_options(o->below, path, out);
+	}
+}
+
 static void put_kind(const struct connector *c, FILE *out)
 {
 	fprintf(out, ".Ss Connections of type %s\n", c->type);
 	fputs(".Bl -tag -width Ds\n", out);
-	for (const struct connector_option *o = c->options; o && o->name; o++)
-		put_option(o, out);
+	put_options(c->options, "", out);
 	fputs(".El\n", out);
 }
 

@@ -28,33 +28,67 @@ static void put_members(struct line *l, const Synod__Definition__Definition *d,
 
 /* -- connections ----------------------------------------------------------- */
 
-static const Synod__Definition__Option *
-find_option(const Synod__Definition__Connection *c, const char *name)
+/* An option that is a mapping is one here, too. */
+static const struct connector_tree *
+options_of(const Synod__Definition__Connection *c, struct arena *arena)
 {
-	for (size_t i = 0; i < c->n_options; i++)
-		if (strcmp(c->options[i]->name, name) == 0)
-			return c->options[i];
-	return NULL;
+	struct connector_tree *all = connector_tree_add(NULL, "", arena);
+
+	all->kind = CONNECTOR_TREE_MAPPING;
+	for (size_t i = 0; i < c->n_options; i++) {
+		const char *value = c->options[i]->value;
+		struct connector_tree *t =
+			connector_tree_add(all, c->options[i]->name, arena);
+		if (value[0] == '{' &&
+		    connector_tree_read(t, bytes_of_text(value), arena))
+			continue;
+		t->kind = CONNECTOR_TREE_TEXT;
+		t->text = value;
+		t->first = NULL;
+	}
+	return all;
 }
 
-/* "path /a -> /b, user - -> synod" */
-static void put_options(struct line *l, const Synod__Definition__Connection *a,
-			const Synod__Definition__Connection *b)
+/* Of a mapping only its names: a whole API would fill pages. */
+static const char *shown_value(struct define_plan *p,
+			       const struct connector_tree *t)
 {
-	for (size_t i = 0; i < b->n_options; i++) {
-		const Synod__Definition__Option *was =
-			find_option(a, b->options[i]->name);
-		if (was && strcmp(was->value, b->options[i]->value) == 0)
-			continue;
-		line_put_item(l, "%s %s -> %s", b->options[i]->name,
-			      was ? was->value : "(default)",
-			      b->options[i]->value);
+	struct line l = {0};
+
+	if (!t)
+		return "(default)";
+	if (t->kind != CONNECTOR_TREE_MAPPING)
+		return t->kind == CONNECTOR_TREE_TEXT
+			       ? t->text
+			       : connector_tree_json(t, &p->arena);
+	for (const struct connector_tree *m = t->first; m; m = m->next)
+		line_put_item(&l, "%s", m->name);
+	return line_format(p, "{%s}", l.text);
+}
+
+/* "path /a -> /b, tables.issues.changes.every (default) -> 1s".
+ * NOLINTNEXTLINE(misc-no-recursion): as deep as a definition. */
+static void put_options(struct define_plan *p, struct line *l,
+			const char *above, const struct connector_tree *a,
+			const struct connector_tree *b)
+{
+	for (const struct connector_tree *m = b->first; m; m = m->next) {
+		const struct connector_tree *was =
+			connector_tree_at(a, m->name);
+		if (was && was->kind == CONNECTOR_TREE_MAPPING &&
+		    m->kind == CONNECTOR_TREE_MAPPING)
+			put_options(p, l,
+				    line_format(p, "%s%s.", above, m->name),
+				    was, m);
+		else if (!was || strcmp(connector_tree_json(was, &p->arena),
+					connector_tree_json(m, &p->arena)) != 0)
+			line_put_item(l, "%s%s %s -> %s", above, m->name,
+				      shown_value(p, was), shown_value(p, m));
 	}
-	for (size_t i = 0; i < a->n_options; i++)
-		if (!find_option(b, a->options[i]->name))
-			line_put_item(l, "%s %s -> (default)",
-				      a->options[i]->name,
-				      a->options[i]->value);
+	for (const struct connector_tree *m = a->first; m; m = m->next)
+		if (!connector_tree_at(b, m->name))
+			line_put_item(l, "%s%s %s -> (default)", above, m->name,
+				      shown_value(p, m));
 }
 
 static void compare_connection(struct compare *k,
@@ -64,18 +98,23 @@ static void compare_connection(struct compare *k,
 		lookup_connection_named(k->old, c->name);
 	const struct line_subject what = of_connection(c->name);
 	struct line l = {0};
+	const struct connector_tree *options = options_of(c, &k->plan->arena);
 
 	if (!was) {
-		for (size_t i = 0; i < c->n_options; i++)
-			line_put(&l, " %s=%s", c->options[i]->name,
-				 c->options[i]->value);
+		for (const struct connector_tree *m = options->first; m;
+		     m = m->next)
+			line_put(&l, " %s=%s", m->name,
+				 shown_value(k->plan, m));
 		line_add(k->plan, LINE_NEW, what, "%s%s", c->type, l.text);
 	} else if (was->id != c->id) {
 		line_add(k->plan, LINE_REPLACED, what,
 			 "type %s -> %s: another system", was->type, c->type);
 	} else if (!definition_same(&was->base, &c->base)) {
-		put_options(&l, was, c);
-		if (l.len == 0)
+		put_options(k->plan, &l, "", options_of(was, &k->plan->arena),
+			    options);
+		if (l.len == 0 && strcmp(was->list, c->list) == 0)
+			line_put(&l, "its settings stand in another order");
+		else if (l.len == 0)
 			line_put(&l, c->list[0] ? "it is a site now"
 						: "it is no site any more");
 		line_add(k->plan, LINE_RESTART, what, "%s", l.text);

@@ -226,7 +226,7 @@ static void take_field_rules(struct work *w, const struct define_conflicts *own,
 /* It has to be known what each side counted from. */
 static bool is_counted(const struct work *w)
 {
-	if (w->sync->base == BASE_KEEP)
+	if (compile_keeps_base(w->c, w->sync))
 		return true;
 	for (size_t i = 0; i < w->table->n_sides; i++)
 		if (!w->table->sides[i]->tells_before)

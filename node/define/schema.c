@@ -474,9 +474,9 @@ static const struct config_field sync_fields[] = {
 		"remembered, for merges: while a change of it is under way "
 		"(in-flight), or for as long as the row is there (keep). "
 		"Where every source tells the old values of an update, it is "
-		"not needed.",
+		"not needed. Two ways with an API have keep by default.",
 	 .preset = "in-flight",
-	 .offset = offsetof(struct define_sync, base),
+	 KEYED(define_sync, base, base_key),
 	 .words = bases},
 	{.name = "quality",
 	 .kind = FIELD_LIST,
@@ -593,7 +593,10 @@ const struct config_field *define_fields(void)
 
 static void explain_option(const struct connector_option *o, FILE *out)
 {
-	fprintf(out, "  %-18s %s", o->name, o->doc);
+	fprintf(out, "  %-18s %s", o->name[0] == '*' ? "NAME" : o->name,
+		o->doc);
+	if (o->form && !o->is_secret)
+		fprintf(out, " Written: %s.", o->form);
 	for (size_t i = 0; o->words && o->words[i]; i++)
 		fprintf(out, "%s%s", i > 0 ? "|" : " Allowed: ", o->words[i]);
 	if (o->words)
@@ -607,19 +610,60 @@ static void explain_option(const struct connector_option *o, FILE *out)
 	fputc('\n', out);
 }
 
-/* "connections.sqlite": the options of a kind. */
+/* The word at ".tables.issues.changes"; a name that people choose may be left
+ * out, unless it is the last. NULL: there is none. */
+static const struct connector_option *
+word_at(const struct connector_option *words, const char *path)
+{
+	const struct connector_option *w = NULL;
+
+	while (*path == '.' && words) {
+		char name[LIMIT_NAME_BYTES + 1];
+		size_t len = strcspn(++path, ".");
+		snprintf(name, sizeof name, "%.*s", (int)len, path);
+		w = define_word(words, name);
+		if (!w)
+			return NULL;
+		if (w->name[0] == '*' && define_word(w->below, name))
+			w = define_word(w->below, name);
+		words = w->below;
+		path += len;
+	}
+	return *path ? NULL : w;
+}
+
+/* "connections.sqlite": the options of a kind; or one of them, and all words
+ * right below it. */
 static bool explain_kind(const char *path, connector_list kinds, FILE *out)
 {
 	static const char prefix[] = "connections.";
-	size_t len = sizeof prefix - 1;
-	const struct connector *c = strncmp(path, prefix, len) == 0
-					    ? connector_in(kinds, path + len)
-					    : NULL;
-	if (!c)
+	char type[LIMIT_NAME_BYTES + 1];
+
+	if (strncmp(path, prefix, sizeof prefix - 1) != 0)
 		return false;
-	fprintf(out, "%s: settings of a connection of type %s\n", path,
-		c->type);
-	for (const struct connector_option *o = c->options; o && o->name; o++)
+	const char *from = path + sizeof prefix - 1;
+	size_t len = strcspn(from, ".");
+	snprintf(type, sizeof type, "%.*s", (int)len, from);
+	const struct connector *c = connector_in(kinds, type);
+	const struct connector_option *w =
+		c ? word_at(c->options, from + len) : NULL;
+	if (!c || (from[len] && !w))
+		return false;
+	const struct connector_option *below = w ? w->below : c->options;
+	if (w) {
+		fprintf(out, "%s:\n", path);
+		explain_option(w, out);
+	} else {
+		fprintf(out, "%s: settings of a connection of type %s\n", path,
+			c->type);
+	}
+	if (below && below->name && below->name[0] == '*')
+		below = below->below;
+	if (w && below)
+		fputs(below == w->below ? "Its words:\n"
+					: "The words of each:\n",
+		      out);
+	for (const struct connector_option *o = below; o && o->name; o++)
 		explain_option(o, out);
 	return true;
 }

@@ -135,3 +135,47 @@ struct connector_secrets secrets_port(struct secrets *s)
 {
 	return (struct connector_secrets){.ctx = s, .get = get_secret};
 }
+
+/* -- within trees ---------------------------------------------------------- */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the kind's table of words. */
+static int find_secrets(const struct connector_secrets *secrets,
+			const struct connector_option *word,
+			const struct connector_tree *t, struct err *e)
+{
+	int rc = 0;
+
+	if (word && word->is_secret && t->kind == CONNECTOR_TREE_TEXT) {
+		char buf[LIMIT_SECRET_BYTES + 1];
+		rc = secrets->get(secrets->ctx, t->text, buf, sizeof buf, e);
+		explicit_bzero(buf, sizeof buf);
+	}
+	for (const struct connector_tree *m = t->first; word && m && !rc;
+	     m = m->next)
+		rc = find_secrets(secrets,
+				  t->kind == CONNECTOR_TREE_LIST
+					  ? word
+					  : define_word(word->below, m->name),
+				  m, e);
+	return rc;
+}
+
+int secrets_test(const struct connector *kind, const struct connector_target *t,
+		 char *text, size_t cap, struct err *e)
+{
+	const Synod__Definition__Connection *k = t->connection;
+	struct arena arena;
+	int rc = 0;
+
+	arena_init(&arena, 16384);
+	for (size_t i = 0; t->secrets && i < k->n_options && !rc; i++) {
+		const struct connector_option *word =
+			define_word(kind->options, k->options[i]->name);
+		struct connector_tree tree = {.name = "", .text = ""};
+		if (word && word->is_tree &&
+		    connector_tree_read(
+			    &tree, bytes_of_text(k->options[i]->value), &arena))
+			rc = find_secrets(t->secrets, word, &tree, e);
+	}
+	arena_free(&arena);
+	return rc ? rc : kind->test(t, text, cap, e);
+}

@@ -55,6 +55,37 @@ static void report_table(struct table_work *w, const struct table_side *s,
 		is_elsewhere(w) ? "; --create makes it there" : "");
 }
 
+/* Of a side whose columns are those of the source. */
+static void describe_like(struct table_work *w, struct table_side *s,
+			  const char *table)
+{
+	bool wants_history = s->schema.wants_history;
+
+	if (s == w->sides || w->sync->is_two_way) {
+		table_report(w, s->node->place, PROBLEM_CONFLICT,
+			     "table '%.64s' of '%.64s' has no rows to read",
+			     table, s->name);
+		config_problem_note(
+			w->c->problems,
+			"it takes what comes, and can only stand behind 'to'");
+		return;
+	}
+	/* What is wrong with the source is told of that one. */
+	if (!w->sides[0].is_described)
+		return;
+	s->schema =
+		connector_schema_like(&w->sides[0].schema, table, w->c->arena);
+	s->schema.wants_history = wants_history;
+	s->is_described = table_take_constants(w, (size_t)(s - w->sides));
+}
+
+static bool is_to_be_altered(const struct table_work *w,
+			     const struct table_side *s)
+{
+	return w->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
+	       (w->sync->is_two_way || s > w->sides);
+}
+
 static void describe_side(struct table_work *w, struct table_side *s,
 			  const char *member)
 {
@@ -68,13 +99,7 @@ static void describe_side(struct table_work *w, struct table_side *s,
 		return;
 	}
 	if (s > w->sides && s->connection->connector->traits.takes_what_comes) {
-		/* What is wrong with the source is told of that one. */
-		if (!w->sides[0].is_described)
-			return;
-		s->schema = connector_schema_like(&w->sides[0].schema, table,
-						  c->arena);
-		s->is_described =
-			table_take_constants(w, (size_t)(s - w->sides));
+		describe_like(w, s, table);
 		return;
 	}
 	int rc = compile_describe(c, s->connection, table, &s->schema, &e);
@@ -87,6 +112,14 @@ static void describe_side(struct table_work *w, struct table_side *s,
 	} else if (rc) {
 		compile_down(c, s->connection, &e);
 		w->is_bad = true;
+	} else if (s->schema.takes_what_comes) {
+		describe_like(w, s, s->schema.table);
+	} else if (is_to_be_altered(w, s) &&
+		   !s->connection->connector->alter.column) {
+		table_report(w, s->node->place, PROBLEM_CONFLICT,
+			     "table '%.64s' of '%.64s' cannot be given "
+			     "columns: leave 'schema: evolve' out",
+			     table, s->name);
 	} else if (s->schema.is_unlogged && w->text->called) {
 		/* Who names it gets the repair from the check. */
 		table_report(w, s->node->place, PROBLEM_BAD_VALUE,
@@ -185,6 +218,7 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	out->is_source = w->sync->is_two_way || i == 0;
 	out->is_target = w->sync->is_two_way || i > 0;
 	out->tells_before = w->sync->is_two_way && s->schema.tells_before;
+	out->wants_history = s->schema.wants_history;
 	out->n_columns = w->n_fields;
 	out->columns = arena_zero(arena, w->n_fields, sizeof(out->columns[0]));
 	for (size_t j = 0; j < w->n_fields; j++)
@@ -254,6 +288,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 			   !compile_rules(w->c, w->sync, w->text, t) ||
 			   !compile_quality(w->c, w->sync, w->text, t)))
 		w->is_bad = true;
+	table_take_authorities(w, t);
 	take_ties(w, t);
 	return t;
 }
@@ -274,6 +309,7 @@ Synod__Definition__Table *compile_table(struct compile *c,
 	w.was = lookup_table_named(lookup_sync_named(c->env->current, s->name),
 				   w.sides[0].schema.table);
 	table_take_fields(&w);
+	table_drop_theirs(&w);
 	if (!w.is_bad)
 		table_adopt_key(&w);
 	if (!w.is_bad)

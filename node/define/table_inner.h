@@ -76,6 +76,12 @@ void table_look_alone(struct table_work *w, const struct table_side *s,
  * here on. */
 void table_adopt_key(struct table_work *w);
 
+/* -- theirs.c ------------------------------------------------------- */
+/* Of one way: fields go that no target could be given. */
+void table_drop_theirs(struct table_work *w);
+/* Of two ways, behind the rules that are written. */
+void table_take_authorities(struct table_work *w, Synod__Definition__Table *t);
+
 /* -- loss.c --------------------------------------------------------- */
 /* What the expressions of its sides lose, where that hurts. */
 void table_check_loss(struct table_work *w, const Synod__Definition__Table *t);

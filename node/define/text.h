@@ -182,7 +182,8 @@ struct define_sync {
 	const struct yaml_node *except_key;
 	int names; /* enum define_names */
 	struct define_conflicts conflicts;
-	int base;    /* enum define_base */
+	int base; /* enum define_base */
+	const struct yaml_node *base_key;
 	int deletes; /* enum define_deletes */
 	const struct yaml_node *deletes_key;
 	struct define_quality *quality;

@@ -1,4 +1,6 @@
 /* What the kind of a connection is like, as far as a plan has to know it. */
+#include <string.h>
+
 #include "node/define/compile.h"
 #include "proto/level.h"
 
@@ -42,8 +44,9 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	if (t->takes_what_comes && define_has_pattern(s))
 		return "has no tables that 'all' or a pattern could mean: name "
 		       "each table";
+	/* Where the text describes the tables, each of them is asked. */
 	if (s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
-	    !t->takes_what_comes && !k->alter.column)
+	    !t->takes_what_comes && !k->trees.vet && !k->alter.column)
 		return "cannot be given columns: leave 'schema: evolve' out";
 	return NULL;
 }
@@ -75,5 +78,37 @@ void compile_check_kind(struct compile *c, const struct define_sync *s,
 			"misses, as behind a gap or a pause of their table, "
 			"may stay missing",
 			k->definition->name, k->connector->type);
+	}
+}
+
+/* A system without a log tells no old values, so fields would never merge. */
+bool compile_keeps_base(struct compile *c, const struct define_sync *s)
+{
+	for (size_t i = 0; s->is_two_way && !s->base_key && i < s->n_members;
+	     i++) {
+		const struct compile_connection *k =
+			compile_connection(c, s->members[i].text);
+		if (k && k->definition->has_book)
+			return true;
+	}
+	return s->base == BASE_KEEP;
+}
+
+void compile_check_address(struct compile *c, const struct define_connection *k,
+			   const Synod__Definition__Connection *old)
+{
+	for (size_t i = 0; old->has_book && i < old->n_options; i++) {
+		const struct connector_option *o = define_word(
+			k->connector->options, old->options[i]->name);
+		const char *now =
+			o && o->is_address ? define_given(k, o) : NULL;
+
+		if (now && strcmp(now, old->options[i]->value) != 0)
+			line_add(c->plan, LINE_WARNING, of_connection(k->name),
+				 "it keeps its register at the new %s: if that "
+				 "is another system, all its records count as "
+				 "deleted; give the connection another name "
+				 "then",
+				 o->name);
 	}
 }

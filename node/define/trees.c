@@ -157,6 +157,25 @@ const struct connector_known *define_known(const struct connector *kind,
 	return NULL;
 }
 
+/* NULL: it is broken. */
+static struct connector_tree *read_known(struct trees *t,
+					 const struct connector_known *known)
+{
+	struct connector_tree *out = NULL;
+	struct config_problems own;
+	struct yaml_tree yaml;
+
+	config_problems_init(&own);
+	yaml_tree_read(&yaml, bytes_of_text(known->text), &own);
+	if (own.n == 0 && yaml.root && yaml.root->kind == TREE_MAPPING) {
+		out = tree_of(t, yaml.root, false, true);
+		take_out(out, "type");
+	}
+	yaml_tree_clear(&yaml);
+	config_problems_clear(&own);
+	return out;
+}
+
 /* NULL: there is none, which is reported. */
 static struct connector_tree *known_tree(struct trees *t,
 					 const struct yaml_node *name)
@@ -164,35 +183,33 @@ static struct connector_tree *known_tree(struct trees *t,
 	const char *meant = NULL;
 	const struct connector_known *known =
 		define_known(t->k->connector, name->text, &meant);
-	struct connector_tree *out = NULL;
-	struct config_problems own;
-	struct yaml_tree yaml;
+	struct connector_tree *out = known ? read_known(t, known) : NULL;
 
-	if (!known) {
-		config_problem_add(t->problems, name->place, PROBLEM_REFERENCE,
-				   "Synod knows no API '%.64s'", name->text);
-		config_problem_guess(t->problems, meant,
-				     "see them: synodctl connection types");
-		return NULL;
-	}
-	config_problems_init(&own);
-	yaml_tree_read(&yaml, bytes_of_text(known->text), &own);
-	if (own.n == 0 && yaml.root && yaml.root->kind == TREE_MAPPING) {
-		out = tree_of(t, yaml.root, false, true);
-		take_out(out, "type");
-	} else {
-		config_problem_add(t->problems, name->place, PROBLEM_SYNTAX,
-				   "the text of '%s' is broken in its line %u",
-				   known->name,
-				   own.n > 0 ? own.items[0].place.line : 1);
-	}
-	yaml_tree_clear(&yaml);
-	config_problems_clear(&own);
-	return out;
+	if (out)
+		return out;
+	config_problem_add(t->problems, name->place, PROBLEM_REFERENCE,
+			   known ? "the text of '%.64s' is no YAML"
+				 : "Synod knows no API '%.64s'",
+			   name->text);
+	config_problem_guess(t->problems, meant,
+			     "see them: synodctl connection types");
+	return NULL;
 }
 
-static const struct connector_option *
-word_among(const struct connector_option *words, const char *name)
+void define_sample(const struct connector *kind,
+		   const struct connector_known *known, FILE *out)
+{
+	struct arena arena;
+
+	arena_init(&arena, 16384);
+	kind->trees.sample(known->name,
+			   read_known(&(struct trees){.arena = &arena}, known),
+			   &arena, out);
+	arena_free(&arena);
+}
+
+const struct connector_option *define_word(const struct connector_option *words,
+					   const char *name)
 {
 	for (const struct connector_option *w = words; w && w->name; w++)
 		if (strcmp(w->name, name) == 0 || strcmp(w->name, "*") == 0)
@@ -234,7 +251,7 @@ static void lay_over(struct trees *t, const struct connector_option *words,
 
 	base->origin = over->origin;
 	for (struct connector_tree *m = over->first; m; m = next) {
-		const struct connector_option *w = word_among(words, m->name);
+		const struct connector_option *w = define_word(words, m->name);
 		const struct connector_option *below = w ? w->below : NULL;
 		struct connector_tree *b = connector_tree_at(base, m->name);
 		bool merges = m->kind == CONNECTOR_TREE_MAPPING &&

@@ -96,7 +96,8 @@ static bool wants_history(const struct task_spec *spec,
 		const struct connector *k =
 			task_connector(spec, ports, t->sides[i]->connection_id);
 
-		if (k && t->sides[i]->is_target && k->traits.wants_history)
+		if (t->sides[i]->wants_history ||
+		    (k && t->sides[i]->is_target && k->traits.wants_history))
 			return true;
 	}
 	return false;

@@ -14,6 +14,8 @@ endforeach()
 synod_test(node.define_traits LABELS unit
   SOURCES define_traits_test.c define_fake.c
   NEEDS synod_define synod_kinds synod_kinds_testing)
+synod_test(node.define_api LABELS unit SOURCES define_api_test.c define_fake.c
+  NEEDS synod_define synod_http)
 synod_test(node.secrets LABELS unit SOURCES secrets_test.c NEEDS synod_define)
 synod_test(node.define_docs LABELS unit SOURCES define_docs_test.c
   NEEDS synod_define synod_kinds)

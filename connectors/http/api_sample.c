@@ -1,0 +1,67 @@
+/* The definition that `synodctl config new` prints. */
+#include <string.h>
+
+#include "connectors/http/api.h"
+
+/* What a person has to fill in is valid as it stands, so that the rest can be
+ * tried at once. */
+static void put_var(const struct connector_tree *var, const char *url,
+		    struct arena *arena, FILE *out)
+{
+	size_t len = strlen(var->name);
+	bool is_url = url[0] == '{' && strncmp(url + 1, var->name, len) == 0 &&
+		      url[len + 1] == '}';
+
+	fprintf(out, "      %s: %s\n", var->name,
+		*var->text ? connector_tree_json(var, arena)
+		: is_url   ? "https://CHANGE-ME.example.org"
+			   : "CHANGE-ME");
+}
+
+static void put_auth(const struct connector_tree *auth, const char *name,
+		     struct arena *arena, FILE *out)
+{
+	if (!auth) {
+		fprintf(out, "    auth: { bearer: secret://%s }\n", name);
+		return;
+	}
+	fputs("    auth:\n", out);
+	for (const struct connector_tree *m = auth->first; m; m = m->next)
+		fprintf(out, "      %s: %s\n", m->name,
+			strncmp(m->text, "secret://", 9) == 0
+				? m->text
+				: connector_tree_json(m, arena));
+}
+
+void api_sample(const char *name, const struct connector_tree *known,
+		struct arena *arena, FILE *out)
+{
+	const struct connector_tree *vars = connector_tree_at(known, "vars");
+	const struct connector_tree *url = connector_tree_at(known, "url");
+	const struct connector_tree *tables =
+		connector_tree_at(known, "tables");
+
+	fprintf(out,
+		"# Replace each CHANGE-ME, and put each secret://NAME into the "
+		"file NAME in the\n# folder 'secrets' of each node. Then: "
+		"synodctl config apply --create -f FILE\n"
+		"synod: 1\nconnections:\n  %s:\n    type: http\n    api: %s\n",
+		name, name);
+	if (!url)
+		fputs("    url: https://CHANGE-ME.example.org\n", out);
+	if (vars && vars->first)
+		fputs("    vars:\n", out);
+	for (const struct connector_tree *m = vars ? vars->first : NULL; m;
+	     m = m->next)
+		put_var(m, url ? url->text : "", arena, out);
+	put_auth(connector_tree_at(known, "auth"), name, arena, out);
+	fprintf(out,
+		"  copy: { type: sqlite, path: %s.db }\nsyncs:\n  %s:\n"
+		"    # Both ways: between: [%s, copy]\n"
+		"    from: %s\n    to: copy\n    tables:\n",
+		name, name, name, name);
+	for (const struct connector_tree *m = tables ? tables->first : NULL; m;
+	     m = m->next)
+		if (!connector_tree_at(m, "push"))
+			fprintf(out, "      - %s\n", m->name);
+}
