@@ -62,6 +62,7 @@ struct ctl_command {
 	X(command_schema_show)          \
 	X(command_schema_approve)       \
 	X(command_schema_reject)        \
+	X(command_config_new)           \
 	X(command_config_validate)      \
 	X(command_config_plan)          \
 	X(command_config_apply)         \

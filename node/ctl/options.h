@@ -48,6 +48,7 @@ struct ctl_options {
 	int64_t watch_ms; /* 0: once */
 	const char *to, *file;
 	const char *plan, *message; /* config apply */
+	const char *api;            /* config new */
 	bool is_prune, is_create;
 	const char *table, *reason; /* sync pause, resume */
 	const char *pick, *sync;    /* conflict resolve; dlq replay --all */

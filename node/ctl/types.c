@@ -1,4 +1,6 @@
 /* synodctl connection types: which types each kind of system carries. */
+#include <stdio.h>
+#include <string.h>
 
 #include "connectors/contract.h"
 #include "node/ctl/command.h"
@@ -29,6 +31,26 @@ static void put_type_row(struct ctl *c, const char *system,
 		cell_text(r->condition),
 	};
 	output_row(&c->output, cells);
+}
+
+/* The first line of its text is a comment that says what it is. */
+static void put_known_rows(struct ctl *c, const struct connector *kind)
+{
+	for (const struct connector_known *k = kind->trees.known; k && k->name;
+	     k++) {
+		const char *line = k->text + strspn(k->text, "# ");
+		char about[160];
+
+		snprintf(about, sizeof about, "%.*s", (int)strcspn(line, "\n"),
+			 line);
+		struct cell cells[] = {cell_text(kind->trees.known_option),
+				       cell_text(kind->type),
+				       cell_text(k->name),
+				       cell_text(""),
+				       cell_text(""),
+				       cell_text(about)};
+		output_row(&c->output, cells);
+	}
 }
 
 /* Of a connection: the cluster knows which it is. */
@@ -72,6 +94,9 @@ static int run_connection_types(struct ctl *c)
 		for (size_t i = 0; (!kind || kind == *k) && i < (*k)->n_types;
 		     i++)
 			put_type_row(c, (*k)->type, &(*k)->types[i]);
+	for (const struct connector *const *k = connectors_all; *k; k++)
+		if (!kind || kind == *k)
+			put_known_rows(c, *k);
 	return EXIT_DONE;
 }
 
@@ -83,7 +108,8 @@ const struct ctl_command command_connection_types = {
 	.detail = "For each logical type the types of a system that carry it, "
 		  "as a source and as a target: lossless, or under a condition "
 		  "(all else is refused, value by value, and never changed). A "
-		  "type that is not listed is refused when it is planned.",
+		  "type that is not listed is refused when it is planned. The "
+		  "rows of the type api are the APIs that Synod knows.",
 	.examples = {"synodctl connection types",
 		     "synodctl connection types postgresql",
 		     "synodctl connection types crm"},
