@@ -17,3 +17,6 @@ foreach(noun get list)
 endforeach()
 synod_test(http.trial LABELS unit SOURCES trial_test.c peer.c
   NEEDS synod_http PkgConfig::SSL PkgConfig::CRYPTO)
+synod_test(http.api LABELS unit SOURCES api_test.c NEEDS synod_http synod_define)
+target_compile_definitions(test_http_api PRIVATE
+  SYNOD_DOCS="${PROJECT_SOURCE_DIR}/docs")
