@@ -11,11 +11,14 @@ static void put_var(const struct connector_tree *var, const char *url,
 	size_t len = strlen(var->name);
 	bool is_url = url[0] == '{' && strncmp(url + 1, var->name, len) == 0 &&
 		      url[len + 1] == '}';
+	const char *value =
+		is_url ? "https://CHANGE-ME.example.org" : "CHANGE-ME";
 
-	fprintf(out, "      %s: %s\n", var->name,
-		*var->text ? connector_tree_json(var, arena)
-		: is_url   ? "https://CHANGE-ME.example.org"
-			   : "CHANGE-ME");
+	if (*var->text)
+		value = connector_tree_json(var, arena);
+	else if (strcmp(var->name, "zone") == 0)
+		value = "'+00:00' # CHANGE-ME";
+	fprintf(out, "      %s: %s\n", var->name, value);
 }
 
 static void put_auth(const struct connector_tree *auth, const char *name,

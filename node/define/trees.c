@@ -280,6 +280,35 @@ static void lay_over(struct trees *t, const struct connector_option *words,
 	*tail = added;
 }
 
+static bool lacks_secret(const struct connector_option *words,
+			 const struct connector_tree *t)
+{
+	for (const struct connector_option *w = words; w && w->name; w++)
+		if (w->is_secret && w->is_required &&
+		    !connector_tree_at(t, w->name))
+			return true;
+	return false;
+}
+
+/* What a known text describes without its secret, as a webhook, is off until
+ * the operator says something of it. NOLINTNEXTLINE(misc-no-recursion): as deep
+ * as the kind's table of words. */
+static void drop_dormant(const struct connector_option *words,
+			 struct connector_tree *t)
+{
+	for (struct connector_tree **at = &t->first; words && *at;) {
+		const struct connector_option *w =
+			define_word(words, (*at)->name);
+		const struct connector_option *below = w ? w->below : NULL;
+		if (!(*at)->origin && lacks_secret(below, *at)) {
+			*at = (*at)->next;
+			continue;
+		}
+		drop_dormant(below, *at);
+		at = &(*at)->next;
+	}
+}
+
 /* -- vars ------------------------------------------------------------------ */
 static void take_vars(struct trees *t, const struct connector_tree *vars)
 {
@@ -421,6 +450,7 @@ static struct connector_tree *whole_tree(struct trees *t)
 			return NULL;
 		base->name = options->name;
 		lay_over(t, kind->options, base, options);
+		drop_dormant(kind->options, base);
 		options = base;
 	}
 	use_vars(t, options);
