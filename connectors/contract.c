@@ -291,6 +291,10 @@ void contract_judge(const struct contract_pair *p, struct contract_answer *out)
 	if (!why && natives[0].kind == natives[1].kind &&
 	    strcmp(natives[0].text, natives[1].text) == 0)
 		return;
+	/* A system without a dialect has the logical types, and no limits that
+	 * could be compared. */
+	if (!why && p->from.kind == NATIVE_NONE && p->type != VALUE_NATIVE)
+		return;
 	if (!why && p->type != VALUE_NATIVE &&
 	    !contract_find(&natives[0], p->type))
 		why = "the other side does not carry this type";

@@ -19,6 +19,12 @@ enum {
 	GRID = 1000000,
 };
 
+bool numbers_may_meet(const struct connector_table *t)
+{
+	return t->is_two_way &&
+	       !(t->table->n_fields > 0 && t->table->fields[0]->is_apart);
+}
+
 static bool is_shared(const Synod__Definition__Table *t, uint32_t step)
 {
 	for (size_t i = 0; i < t->n_sides; i++)

@@ -29,6 +29,8 @@ struct numbers {
 	bool has_sites;
 };
 
+/* May another side of the table give the numbers that this one gives? */
+bool numbers_may_meet(const struct connector_table *t);
 /* max: the largest number that the key's column takes. False: too few to part.
  */
 bool numbers_of(const struct connector_table *t, uint64_t max,

@@ -255,6 +255,7 @@ int api_describe(const struct api *api, const char *name, struct arena *arena,
 			.native = value_type_name(s->fields[i].type),
 			.is_key = i == 0,
 			.is_nullable = i > 0,
+			.is_apart = i == 0 && s->key != SERVICE_KEY_ID,
 			.is_theirs =
 				i > 0 && s->fields[i].writes == SERVICE_NEVER};
 	*out = (struct connector_schema){.table = arena_strdup(arena, s->name),

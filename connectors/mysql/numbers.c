@@ -47,7 +47,7 @@ bool my_numbers_of(const struct connector_table *planned,
 {
 	const struct my_schema_column *key = numbered_key(t);
 
-	return planned->is_two_way && key && key->is_auto &&
+	return numbers_may_meet(planned) && key && key->is_auto &&
 	       numbers_of(planned, largest_of_type(key->native), out);
 }
 
@@ -235,7 +235,7 @@ int my_numbers_read(struct my_session *s, const struct connector_table *planned,
 {
 	const struct my_schema_column *key = numbered_key(t);
 
-	if (!planned->is_two_way || !key)
+	if (!numbers_may_meet(planned) || !key)
 		return 0;
 	out->key = key;
 	sql_init(&out->repair);

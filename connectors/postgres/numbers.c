@@ -221,7 +221,7 @@ int pg_numbers_read(struct session *s, const struct pg_numbers_place *places,
 	sql_init(&oids);
 	for (size_t i = 0; i < n; i++)
 		sql_add(&oids, "%s%u", i ? "," : "{",
-			places[i].table->is_two_way ? places[i].oid : 0);
+			numbers_may_meet(places[i].table) ? places[i].oid : 0);
 	sql_add(&oids, n ? "}" : "{}");
 	int error = pg_session_query_with(s, find_sql, oids.text, &r, e);
 	sql_free(&oids);

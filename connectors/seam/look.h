@@ -18,6 +18,8 @@ struct connector_column {
 	bool is_generated; /* cannot be written */
 	/* Only its system gives it values, and these are synced. */
 	bool is_theirs;
+	/* Of a key: new rows get one that no database gives. */
+	bool is_apart;
 	bool is_large;   /* may be left out of a change (TOAST) */
 	bool is_counted; /* new rows get a number that this system gives */
 	uint32_t tie; /* the same for those that belong together (ties.h); or 0

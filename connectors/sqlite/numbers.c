@@ -27,7 +27,7 @@ bool sqlite_numbers_are(struct db *db, const struct table *t)
 bool sqlite_numbers_of(struct db *db, const struct connector_table *ct,
 		       const struct table *t, struct numbers *out)
 {
-	return ct->is_two_way && sqlite_numbers_are(db, t) &&
+	return numbers_may_meet(ct) && sqlite_numbers_are(db, t) &&
 	       numbers_of(ct, INT64_MAX, out);
 }
 

@@ -152,7 +152,7 @@ static void take_findings(struct compile *c, size_t i,
 			f->table ? ": " : "", f->text);
 		change->repair = f->repair;
 		change->table = f->table;
-		change->shape = kind == LINE_NOTE ? NULL : f->shape;
+		change->shape = kind == LINE_NOTE ? change->text : f->shape;
 		change->labels = f->labels;
 	}
 }

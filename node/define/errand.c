@@ -68,6 +68,7 @@ static struct connector_column take_column(struct arena *arena,
 		.is_generated = c->is_generated,
 		.is_large = c->is_large,
 		.is_theirs = c->is_theirs,
+		.is_apart = c->is_apart,
 		.is_counted = c->is_counted,
 		.tie = c->tie,
 		.preset = c->has_preset ? arena_strdup(arena, c->preset) : NULL,
@@ -324,6 +325,7 @@ tell_columns(struct arena *arena, const struct connector_schema *schema)
 		to->is_generated = c->is_generated;
 		to->is_large = c->is_large;
 		to->is_theirs = c->is_theirs;
+		to->is_apart = c->is_apart;
 		to->is_counted = c->is_counted;
 		to->tie = c->tie;
 		to->has_preset = c->preset != NULL;

@@ -489,6 +489,7 @@ static void find_numbers(const struct table_work *w,
 {
 	int64_t max = INT64_MAX;
 	size_t n = 0; /* sides that number rows */
+	size_t n_apart = 0;
 
 	if (w->c->env->level < LEVEL_NUMBERS || !w->sync->is_two_way ||
 	    (out->type != VALUE_INT64 && out->type != VALUE_UINT64))
@@ -499,7 +500,9 @@ static void find_numbers(const struct table_work *w,
 				   f->columns[i]->native);
 		max = own < max ? own : max;
 		n += f->columns[i]->is_counted;
+		n_apart += f->columns[i]->is_apart;
 	}
+	out->is_apart = n_apart > 0 && n_apart + 1 >= w->n_sides;
 	out->is_counted = n > 1;
 	out->is_long = max == INT64_MAX;
 	out->short_max = n > 0 && max < INT32_MAX ? (uint32_t)max : 0;

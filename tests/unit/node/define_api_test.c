@@ -14,6 +14,7 @@ static const struct fake_column columns[] = {
 	{"db", "items", "id", "uuid", VALUE_UUID, .is_key = true},
 	{"db", "items", "name", "text", VALUE_TEXT, .is_nullable = true},
 	{"db", "items", "state", "text", VALUE_TEXT, .is_nullable = true},
+	{"db", "counted", "id", "int", VALUE_INT64, .is_key = true},
 	{.table = NULL},
 };
 
@@ -31,6 +32,7 @@ static const struct connector_known known[] = {
 	 "    changes: { call: 'GET /t?since={since}', every: 9s }\n"
 	 "    get: GET /t/{id}\n"
 	 "    create: { call: POST /t, with: { q: '{queue:number}' } }\n"
+	 "    webhook: { header: X-Sign }\n"
 	 "    update: PUT /t/{id}\n"
 	 "    delete: DELETE /t/{id}\n"},
 	{0},
@@ -233,6 +235,18 @@ static void test_operator_writes_over_a_known_text(void **state)
 	assert_true(api.services->is_guarded && !api.services->can_delete);
 	assert_int_equal(api.services->every_us, 1000000);
 	assert_int_equal(api.services->n_fields, 4);
+}
+
+static void test_known_webhook_is_off_without_a_secret(void **state)
+{
+	struct api off = api_of(text_of(DESK, NULL));
+	struct api on = api_of(text_of(
+		DESK
+		"\n    tables: { items: { webhook: { secret: secret://h } } }",
+		NULL));
+
+	assert_null(off.tables->webhook.header);
+	assert_string_equal(on.tables->webhook.header, "X-Sign");
 }
 
 static void test_trees_stay_what_they_are_when_texts_are_combined(void **state)
@@ -464,6 +478,28 @@ static void test_two_apis_cannot_both_be_the_authority(void **state)
 	fake_plan_clear(&p);
 }
 
+static void test_only_keys_of_ours_never_meet_those_of_a_database(void **state)
+{
+	static const char *const keys[] = {
+		URL "tables: { counted: { key: { new: number, name: id }, "
+		    "fields: { id: int64 } } }",
+		URL "tables: { counted: { key: id, fields: { id: int64 } } }"};
+
+	for (size_t i = 0; i < 2; i++) {
+		struct fake_plan p;
+
+		fake_first(&p, text_of(keys[i],
+				       "between: [db, a], tables: [counted]"));
+
+		assert_int_equal(p.plan.definition->syncs[0]
+					 ->tables[0]
+					 ->fields[0]
+					 ->is_apart,
+				 i == 0);
+		fake_plan_clear(&p);
+	}
+}
+
 static void test_push_takes_what_comes(void **state)
 {
 	static const char push[] = URL "tables: { items: { push: POST /x } }";
@@ -531,6 +567,7 @@ int main(void)
 		TEST(test_words_become_what_the_clerk_is_told),
 		TEST(test_key_is_the_first_field_of_every_kind),
 		TEST(test_operator_writes_over_a_known_text),
+		TEST(test_known_webhook_is_off_without_a_secret),
 		TEST(test_trees_stay_what_they_are_when_texts_are_combined),
 		TEST(test_each_site_has_its_own_tree),
 		TEST(test_definition_to_begin_with_is_one),
@@ -540,6 +577,7 @@ int main(void)
 		TEST(test_plan_says_what_holds_and_what_is_in_the_way),
 		TEST(test_api_is_the_authority_of_what_is_never_written),
 		TEST(test_two_apis_cannot_both_be_the_authority),
+		TEST(test_only_keys_of_ours_never_meet_those_of_a_database),
 		TEST(test_push_takes_what_comes),
 		TEST(test_plan_names_the_word_that_changed),
 		TEST(test_explain_knows_the_words_below),
