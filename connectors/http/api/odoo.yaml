@@ -1,0 +1,61 @@
+# Odoo 19 and later: partners and products
+vars: { key_field: x_synod_key }
+auth: { bearer: secret://odoo }
+limit: 60/1m
+tables:
+  partners:
+    key: { field: '{key_field}', new: uuid }
+    version: write_date
+    step: 1s
+    fields:
+      name: text
+      email: text
+      phone: text
+      city: text
+      is_company: bool
+      active: bool
+    changes:
+      call: POST /json/2/res.partner/search_read
+      body: { domain: [[write_date, '>=', '{since:sql}']], fields: [write_date], order: id, limit: 500, offset: '{page:number}', context: { active_test: false } }
+      next: offset
+      overlap: 5m
+      every: 15s
+    get:
+      call: POST /json/2/res.partner/search_read
+      body: { domain: [[id, in, ['{id:number}']]], context: { active_test: false }, fields: [write_date, '{key_field}', name, email, phone, city, is_company, active] }
+      max: 100
+    create: { call: POST /json/2/res.partner/create, body: { vals_list: ['{values}'] }, reply: id, id: '0' }
+    find:
+      call: POST /json/2/res.partner/search_read
+      body: { domain: [['{key_field}', '=', '{key}']], fields: [write_date], context: { active_test: false } }
+      settle: 2m
+    update: { call: POST /json/2/res.partner/write, body: { ids: ['{id:number}'], vals: '{values}' }, reply: none }
+    delete: { call: POST /json/2/res.partner/unlink, body: { ids: ['{id:number}'] } }
+    deleted: { compare: 6h }
+  products:
+    key: { field: '{key_field}', new: uuid }
+    version: write_date
+    step: 1s
+    fields:
+      name: text
+      default_code: text
+      list_price: decimal
+      active: bool
+    changes:
+      call: POST /json/2/product.template/search_read
+      body: { domain: [[write_date, '>=', '{since:sql}']], fields: [write_date], order: id, limit: 500, offset: '{page:number}', context: { active_test: false } }
+      next: offset
+      overlap: 5m
+      every: 15s
+    get:
+      call: POST /json/2/product.template/search_read
+      body: { domain: [[id, in, ['{id:number}']]], context: { active_test: false }, fields: [write_date, '{key_field}', name, default_code, list_price, active] }
+      max: 100
+    create: { call: POST /json/2/product.template/create, body: { vals_list: ['{values}'] }, reply: id, id: '0' }
+    find:
+      call: POST /json/2/product.template/search_read
+      body: { domain: [['{key_field}', '=', '{key}']], fields: [write_date], context: { active_test: false } }
+      settle: 2m
+    update: { call: POST /json/2/product.template/write, body: { ids: ['{id:number}'], vals: '{values}' }, reply: none }
+    delete: { call: POST /json/2/product.template/unlink, body: { ids: ['{id:number}'] } }
+    deleted: { compare: 6h }
