@@ -20,3 +20,7 @@ synod_test(http.trial LABELS unit SOURCES trial_test.c peer.c
 synod_test(http.api LABELS unit SOURCES api_test.c NEEDS synod_http synod_define)
 target_compile_definitions(test_http_api PRIVATE
   SYNOD_DOCS="${PROJECT_SOURCE_DIR}/docs")
+synod_test(http.known LABELS unit SOURCES known_test.c peer.c
+  NEEDS synod_define synod_http PkgConfig::SSL PkgConfig::CRYPTO)
+target_compile_definitions(test_http_known PRIVATE
+  SYNOD_SCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/known")
