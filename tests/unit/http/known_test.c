@@ -167,6 +167,17 @@ static struct value value_of(enum value_type type, const char *text)
 	return v;
 }
 
+static int find(void)
+{
+	struct value key = value_of(VALUE_UUID, KEY);
+	struct service_page page = {0};
+	int rc = remote_find(&remote, &call, &key, &page, &e);
+
+	for (size_t i = 0; i < page.n; i++)
+		tell(&page.records[i]);
+	return rc;
+}
+
 /* The words: verb, id, a field that is set to "new", the version. */
 static int put(const char *const *words)
 {
@@ -281,6 +292,7 @@ static void play(struct step *s, const char *wanted, size_t n_logins)
 	came[0] = 0;
 	int rc = strcmp(verb, "list") == 0   ? list()
 		 : strcmp(verb, "get") == 0  ? get(s->words[1])
+		 : strcmp(verb, "find") == 0 ? find()
 		 : strcmp(verb, "hook") == 0 ? hook(s)
 					     : put(s->words);
 	if (rc < 0)
