@@ -1,0 +1,316 @@
+/* The clerk as a capture: its life, and whose turn it is. */
+#include "connectors/clerk/clerk.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "connectors/clerk/inner.h"
+#include "connectors/stream/healing.h"
+
+enum {
+	/* A poll ends behind so many turns, or so long a time. */
+	POLL_TURNS = 64,
+	POLL_US = 50 * 1000,
+	STATE_LOOK_US = 2 * 1000,
+	/* Edits that the state does not show yet; then the clerk waits. */
+	UNSETTLED_MAX = 20000
+};
+
+struct capture_handle {
+	struct clerk clerk;
+};
+
+/* -- its life -------------------------------------------------------------- */
+int clerk_open(const struct capture_setup *setup, const struct service *service,
+	       struct capture_handle **out, struct err *e)
+{
+	struct capture_handle *h = mem_zero(1, sizeof *h);
+	struct clerk *c = &h->clerk;
+
+	CHECK(setup->target.node);
+	c->setup = *setup;
+	c->service = *service;
+	c->tray = clerk_tray_open(&setup->target);
+	arena_init(&c->life, 4096);
+	arena_init(&c->turn, 16384);
+	arena_init(&c->pass.arena, 4096);
+	const int rc = clerk_shelves_open(c, e);
+
+	if (rc)
+		clerk_close(h);
+	else
+		*out = h;
+	return rc;
+}
+
+/* All that the log may not have. */
+static void forget_all(struct clerk *c)
+{
+	clerk_orders_give_back(c);
+	clerk_doubts_free(c);
+	clerk_tell_forget(c);
+	clerk_sweep_end(c);
+	clerk_book_clear(&c->book);
+	value_buf_free(&c->probes);
+	c->probes_at = c->n_writers = 0;
+	c->pass.shelf = NULL;
+	arena_clear(&c->pass.arena);
+}
+
+void clerk_close(struct capture_handle *h)
+{
+	if (!h)
+		return;
+	struct clerk *c = &h->clerk;
+
+	forget_all(c);
+	clerk_shelves_close(c);
+	clerk_tray_close(c->tray);
+	c->service.close(c->service.ctx);
+	position_free(&c->tables);
+	value_buf_free(&c->begun_at);
+	free(c->writers);
+	arena_free(&c->pass.arena);
+	arena_free(&c->turn);
+	arena_free(&c->life);
+	free(h);
+}
+
+/* Where only webhooks tell of records there is nothing to load, and what came
+ * during a pause has waited in the inbox. */
+static void spare_unlisted(struct clerk *c, const struct shelf *s)
+{
+	for (const struct source *to = s->sources; to; to = to->next) {
+		struct position_table *at =
+			position_find(&c->tables, to->table->table->id);
+
+		if (at && at->state == POSITION_LOADING && !s->table->can_list)
+			at->state = POSITION_LOADED;
+		if (at && !s->table->can_list && !s->table->can_get)
+			at->heal = POSITION_WHOLE;
+	}
+}
+
+int clerk_start(struct capture_handle *h, struct bytes position, struct err *e)
+{
+	struct clerk *c = &h->clerk;
+	struct value_buf aligned = {0};
+
+	forget_all(c);
+	clerk_book_init(&c->book, &c->setup.target);
+	const int rc = clerk_position_read(c, position, e);
+
+	if (rc)
+		return rc;
+	align_tables(&c->tables, &c->setup);
+	for (size_t i = 0; i < c->n_shelves; i++)
+		spare_unlisted(c, &c->shelves[i]);
+	clerk_position_write(c, &aligned);
+	c->has_moved = bytes_compare(value_buf_view(&aligned), position) != 0;
+	value_buf_free(&aligned);
+	value_buf_set(&c->begun_at, position);
+	c->confirmed = c->settled = c->batch;
+	c->is_ready = false;
+	c->reported.code = 0;
+	if (c->rest_wall_us > clerk_wall(c))
+		c->rest_us = clerk_now(c) + c->rest_wall_us - clerk_wall(c);
+	return 0;
+}
+
+int clerk_confirm(struct capture_handle *h, struct bytes position,
+		  struct err *e)
+{
+	struct clerk *c = &h->clerk;
+
+	c->confirmed = clerk_position_batch(position);
+	clerk_tell_confirmed(c,
+			     c->setup.desk.confirmed_index(c->setup.desk.ctx));
+	return 0;
+}
+
+void clerk_interrupt(struct capture_handle *h)
+{
+	clerk_tray_wake(h->clerk.tray, &h->clerk.is_woken);
+	h->clerk.service.interrupt(h->clerk.service.ctx);
+}
+
+/* -- turns ----------------------------------------------------------------- */
+/* False: the state is too far behind for the book to be read. */
+static bool follow_state(struct clerk *c)
+{
+	const struct connector_books *state = c->book.state;
+	struct value_buf position = {0};
+
+	if (c->is_ready && c->settled == c->batch)
+		return true;
+	state->position(state->ctx, c->book.connection_id, &position);
+	const uint64_t batch = clerk_position_batch(value_buf_view(&position));
+	const bool is_begun = !bytes_compare(value_buf_view(&position),
+					     value_buf_view(&c->begun_at));
+
+	value_buf_free(&position);
+	if (!c->is_ready && is_begun) {
+		clerk_shelves_read(c);
+		clerk_doubts_read(c);
+		c->is_ready = true;
+	}
+	/* Beyond what we know to be ours it may be another owner's. */
+	const uint64_t shown = batch < c->confirmed ? batch : c->confirmed;
+
+	if (c->is_ready && shown > c->settled) {
+		clerk_book_settle(&c->book, shown);
+		c->settled = shown;
+	}
+	return c->is_ready && map_count(c->book.own) < UNSETTLED_MAX;
+}
+
+static bool read_turn(struct clerk *c)
+{
+	static bool (*const readers[])(struct clerk *) = {
+		clerk_doubt_turn,   clerk_inbox_turn, clerk_due_turn,
+		clerk_listing_turn, clerk_probe_turn, clerk_sweep_turn};
+	const size_t n = sizeof readers / sizeof readers[0];
+
+	for (size_t i = 0; i < n && !c->is_stopping; i++)
+		if (readers[c->next_reader++ % n](c))
+			return true;
+	return false;
+}
+
+/* Writes and reads share the time, and so the budget. Nothing that may block
+ * comes between a batch and those who wait for the log to have it. */
+static bool take_turn(struct clerk *c)
+{
+	arena_clear(&c->turn);
+	if (clerk_orders_turn(c))
+		return true;
+	if (c->round.job)
+		return clerk_round_turn(c);
+	if (clerk_orders_await_log(c))
+		return false;
+	if (clerk_now(c) < c->round.reads_us)
+		return read_turn(c) || clerk_plan_turn(c);
+	return clerk_plan_turn(c) || read_turn(c);
+}
+
+static bool has_batch(const struct clerk *c)
+{
+	return c->has_moved || c->w->is_open || change_writer_bytes(c->w) > 0;
+}
+
+/* False: there was nothing to do. */
+static bool take_turns(struct clerk *c)
+{
+	const int64_t until_us = clerk_now(c) + POLL_US;
+	int n = 0;
+
+	c->due_us = INT64_MAX;
+	if (!follow_state(c)) {
+		c->due_us = clerk_now(c) + STATE_LOOK_US;
+		return false;
+	}
+	while (n < POLL_TURNS && clerk_now(c) <= until_us &&
+	       clerk_has_room(c) && !c->is_stopping && take_turn(c))
+		n++;
+	clerk_shelves_save(c);
+	clerk_trouble_report(c);
+	return n > 0;
+}
+
+static void wait_for_work(struct clerk *c, int wait_ms)
+{
+	int64_t wait_us = (int64_t)wait_ms * 1000;
+
+	if (c->due_us - clerk_now(c) < wait_us)
+		wait_us = c->due_us - clerk_now(c);
+	c->is_stopping = !clerk_tray_wait(c->tray, wait_us, &c->is_woken);
+}
+
+int clerk_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
+	       struct change_writer *w, struct value_buf *position,
+	       struct err *e)
+{
+	struct clerk *c = &h->clerk;
+
+	c->w = w;
+	c->bytes_max = bytes_max;
+	c->book.edits = &w->book;
+	c->book.batch = c->batch + 1;
+	c->is_stopping = false;
+	if (!take_turns(c) && !(c->is_ready && has_batch(c)))
+		wait_for_work(c, wait_ms);
+	const bool has_moved = c->is_ready && has_batch(c);
+
+	if (w->is_open)
+		change_end(w);
+	arena_clear(&c->turn);
+	c->book.edits = NULL;
+	c->w = NULL;
+	if (!has_moved)
+		return c->is_stopping
+			       ? err_set(e, ERR_CLOSED, "it was told to stop")
+			       : 0;
+	c->batch++;
+	c->has_moved = false;
+	clerk_position_write(c, position);
+	return 0;
+}
+
+/* -- healing --------------------------------------------------------------- */
+int clerk_leave_gap(struct capture_handle *h, struct bytes position,
+		    struct value_buf *out, bool *is_restore, struct err *e)
+{
+	struct clerk *c = &h->clerk;
+	int rc = clerk_position_read(c, position, e);
+
+	for (size_t i = 0; rc == 0 && i < c->setup.n_tables; i++) {
+		const struct connector_table *t = &c->setup.tables[i];
+		struct position_table *at =
+			position_find(&c->tables, t->table->id);
+
+		if (at)
+			rc = healing_begin(at, &c->setup, POSITION_HEALING,
+					   t->side->table, e);
+	}
+	c->batch++;
+	*is_restore = false;
+	if (rc == 0)
+		clerk_position_write(c, out);
+	return rc;
+}
+
+size_t clerk_healing(struct capture_handle *h, struct capture_healing *out,
+		     size_t max)
+{
+	return healing_list(&h->clerk.tables, &h->clerk.setup, out, max);
+}
+
+int clerk_probe(struct capture_handle *h, const struct capture_probe *probe,
+		struct err *e)
+{
+	return clerk_probe_add(&h->clerk, probe, e);
+}
+
+void clerk_figures(struct capture_handle *h, struct capture_figures *out)
+{
+	const struct clerk *c = &h->clerk;
+
+	*out = (struct capture_figures){0};
+	c->service.figures(c->service.ctx, &out->requests);
+	out->is_connected = !out->requests.is_circuit_open;
+	for (size_t i = 0; i < c->n_shelves; i++) {
+		const struct shelf *s = &c->shelves[i];
+
+		for (const struct source *to = s->sources; to; to = to->next) {
+			const uint32_t id = to->table->table->id;
+
+			if (position_has_loaded(position_find(&c->tables, id)))
+				continue;
+			capture_figures_loading(
+				out,
+				&(struct capture_loading){id, s->n_loaded, 0});
+			out->table_loading = out->loading[0].table_id;
+			out->n_loaded += s->n_loaded;
+		}
+	}
+}

@@ -1,0 +1,150 @@
+/* Echoes. The ledger takes all rows of a group for written where the echo
+ * stands in our stream, but they are written one after the other in front of
+ * it. So what somebody does to such a record meanwhile waits for the echo; and
+ * where it cannot, the echo names the row as omitted, and the ledger sends it
+ * again. */
+#include "base/check.h"
+#include "base/endian.h"
+#include "connectors/clerk/inner.h"
+#include "proto/omitted.h"
+
+/* Nothing waits for an apply task that has not been heard of for so long. */
+enum { WRITER_SILENT_US = 5 * 1000 * 1000 };
+
+uint64_t clerk_checkpoint_read(struct clerk_book *book, uint32_t task_id,
+			       struct arena *arena)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_CHECKPOINT, task_id, (struct bytes){0});
+	struct bytes value;
+
+	return clerk_book_get(book, &name, arena, &value) ? get_u64(value.data)
+							  : 0;
+}
+
+struct writer *clerk_echo_writer(struct clerk *c, uint32_t task_id)
+{
+	for (size_t i = 0; i < c->n_writers; i++)
+		if (c->writers[i].task_id == task_id)
+			return &c->writers[i];
+	c->writers =
+		mem_grow(c->writers, (c->n_writers + 1) * sizeof *c->writers);
+	c->writers[c->n_writers] = (struct writer){
+		task_id, clerk_checkpoint_read(&c->book, task_id, &c->turn),
+		clerk_now(c)};
+	return &c->writers[c->n_writers++];
+}
+
+static bool is_ahead(struct clerk *c, const struct clerk_entry *entry)
+{
+	return entry->written.task_id &&
+	       entry->written.index >
+		       clerk_echo_writer(c, entry->written.task_id)->checkpoint;
+}
+
+bool clerk_echo_is_awaited(struct clerk *c, const struct clerk_entry *entry)
+{
+	return is_ahead(c, entry) &&
+	       clerk_now(c) <
+		       clerk_echo_writer(c, entry->written.task_id)->heard_us +
+			       WRITER_SILENT_US;
+}
+
+/* -- omitted rows ---------------------------------------------------------- */
+static struct clerk_name name_omitted(uint32_t task_id, uint32_t table_id,
+				      struct bytes row_key)
+{
+	struct clerk_name name =
+		clerk_name(CLERK_OMITTED, task_id, (struct bytes){0});
+
+	CHECK(name.len + 4 + row_key.len <= BOOK_KEY_MAX);
+	put_u32(name.data + name.len, table_id);
+	memcpy(name.data + name.len + 4, row_key.data, row_key.len);
+	name.len += 4 + row_key.len;
+	return name;
+}
+
+void clerk_echo_omit(struct clerk *c, const struct order *o)
+{
+	const struct clerk_name name =
+		name_omitted(o->place.task_id, o->table->id, o->row_key);
+
+	clerk_book_put(&c->book, &name, bytes_of_text("1"));
+}
+
+bool clerk_echo_omits(struct clerk *c, const struct order *o)
+{
+	const struct clerk_name name =
+		name_omitted(o->place.task_id, o->table->id, o->row_key);
+	struct bytes value;
+
+	return clerk_book_get(&c->book, &name, &c->turn, &value);
+}
+
+void clerk_echo_forgo(struct clerk *c, const struct shelf *s,
+		      struct clerk_entry *entry)
+{
+	if (!is_ahead(c, entry))
+		return;
+	for (const struct source *to = s->sources; to; to = to->next) {
+		const Synod__Definition__Table *t = to->table->table;
+		struct value key = clerk_key_value(
+			entry->key, t->fields[0]->type, &c->turn);
+		struct value_buf row_key = {0};
+
+		change_key_read(&row_key, &key, 1);
+		if (to->table->is_two_way && row_key.len) {
+			const struct clerk_name name =
+				name_omitted(entry->written.task_id, t->id,
+					     value_buf_view(&row_key));
+
+			clerk_book_put(&c->book, &name, bytes_of_text("1"));
+		}
+		value_buf_free(&row_key);
+	}
+	entry->written = (struct clerk_place){0};
+}
+
+/* With those that the apply task has left out itself. */
+static void tell_omitted(struct clerk *c, const struct job *job)
+{
+	struct clerk_name at =
+		clerk_name(CLERK_OMITTED, job->task_id, (struct bytes){0});
+	struct value_buf mark = {0};
+	struct bytes value;
+
+	value_buf_set(&mark, job->mark);
+	while (clerk_book_next(&c->book, &at, CLERK_NAME_HEAD, &c->turn,
+			       &value)) {
+		const struct bytes rest = clerk_name_rest(&at);
+
+		if (mark.len == 0)
+			mark_begin(&mark, job->to_index);
+		mark_add(&mark, get_u32(rest.data),
+			 (struct bytes){rest.data + 4, rest.len - 4});
+		clerk_book_delete(&c->book, &at);
+	}
+	if (mark.len)
+		omitted_list_add(&c->w->omitted, job->task_id, job->to_index,
+				 value_buf_view(&mark));
+	value_buf_free(&mark);
+}
+
+void clerk_echo(struct clerk *c, const struct job *job)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_CHECKPOINT, job->task_id, (struct bytes){0});
+	struct writer *writer = clerk_echo_writer(c, job->task_id);
+	uint8_t index[8];
+
+	if (job->to_index <= writer->checkpoint)
+		return;
+	writer->checkpoint = job->to_index;
+	put_u64(index, job->to_index);
+	clerk_book_put(&c->book, &name, (struct bytes){index, sizeof index});
+	clerk_doubts_pass(c, job->task_id, job->to_index);
+	tell_omitted(c, job);
+	if (c->w->is_open)
+		change_end(c->w);
+	change_echo(c->w, job->task_id, job->to_index);
+}

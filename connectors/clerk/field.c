@@ -1,0 +1,248 @@
+#include "connectors/clerk/field.h"
+
+#include <math.h>
+
+#include "base/digest.h"
+#include "connectors/json.h"
+#include "connectors/text.h"
+
+enum {
+	UUID_BYTES = 16,
+	/* No system cuts a text that is shorter. */
+	CUT_MIN = 20
+};
+
+size_t clerk_field_find(const struct service_table *t, const char *name)
+{
+	size_t i = 0;
+
+	while (i < t->n_fields && strcmp(t->fields[i].name, name) != 0)
+		i++;
+	return i;
+}
+
+static struct bytes text_of(const struct value *v, struct arena *arena)
+{
+	struct value_buf buf = {0};
+
+	if (v->state == VALUE_SET && v->type == VALUE_TEXT)
+		return v->bytes;
+	if (v->state == VALUE_SET || v->state == VALUE_ODD)
+		(void)value_to_text(v, &buf, NULL);
+	return value_buf_end(&buf, arena);
+}
+
+struct value clerk_field_convert(const struct value *v, enum value_type type,
+				 struct arena *arena)
+{
+	struct value out;
+
+	if (v->state != VALUE_ODD && (v->state != VALUE_SET || v->type == type))
+		return *v;
+	if (v->state == VALUE_SET && v->type == VALUE_TIMESTAMP &&
+	    type == VALUE_DATETIME)
+		return (struct value){
+			.state = VALUE_SET, .type = type, .i64 = v->i64};
+	bool is_truth = v->state == VALUE_SET && v->type == VALUE_BOOL;
+	const char *truth = type == VALUE_TEXT ? "false" : "0";
+
+	if (is_truth && v->boolean)
+		truth = type == VALUE_TEXT ? "true" : "1";
+	text_read_value(type,
+			is_truth ? bytes_of_text(truth) : text_of(v, arena),
+			arena, &out);
+	return out;
+}
+
+/* -- forms in which values are compared ------------------------------------ */
+/* Systems give numbers back with as many zeros as they like, and objects in any
+ * order. */
+static struct bytes plain_form(const struct value *v, struct arena *arena)
+{
+	struct bytes text =
+		v->state == VALUE_UNREAD ? v->bytes : text_of(v, arena);
+	struct bytes canonical;
+
+	if (v->state != VALUE_SET)
+		return text;
+	if (v->type == VALUE_JSON && json_canonical(text, arena, &canonical))
+		return canonical;
+	if (v->type != VALUE_DECIMAL || !memchr(text.data, '.', text.len))
+		return text;
+	while (text.data[text.len - 1] == '0')
+		text.len--;
+	text.len -= text.data[text.len - 1] == '.';
+	return text;
+}
+
+static bool is_blank(uint8_t c)
+{
+	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
+/* Without blanks around it, and with one for each run of them within. */
+static struct bytes tidy_form(const struct value *v, bool is_folded,
+			      struct arena *arena)
+{
+	const struct bytes text = plain_form(v, arena);
+	uint8_t *out = arena_alloc(arena, text.len + 1);
+	size_t n = 0;
+
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = text.data[i];
+
+		if (is_blank(c))
+			continue;
+		if (n && is_blank(text.data[i - 1]))
+			out[n++] = ' ';
+		out[n++] = is_folded && c >= 'A' && c <= 'Z'
+				   ? (uint8_t)(c - 'A' + 'a')
+				   : c;
+	}
+	return (struct bytes){out, n};
+}
+
+static uint64_t digest_form(const struct service_field *f, struct bytes form,
+			    uint64_t salt)
+{
+	const uint64_t seed = digest64(f->name, strlen(f->name)) + salt;
+	const uint64_t digest = digest64_seed(form.data, form.len, seed) >> 16 &
+				~(uint64_t)CLERK_BENT;
+
+	return digest ? digest : 2;
+}
+
+uint64_t clerk_field_digest(const struct service_field *f,
+			    const struct value *v, struct arena *arena)
+{
+	return digest_form(f, plain_form(v, arena), v->state);
+}
+
+uint64_t clerk_field_gist(const struct service_field *f, const struct value *v,
+			  struct arena *arena)
+{
+	return digest_form(f, tidy_form(v, true, arena), 0);
+}
+
+bool clerk_field_is_empty(const struct value *v)
+{
+	if (v->state != VALUE_SET || v->type != VALUE_TEXT)
+		return v->state == VALUE_NULL;
+	for (size_t i = 0; i < v->bytes.len; i++)
+		if (!is_blank(v->bytes.data[i]))
+			return false;
+	return true;
+}
+
+/* -- what a system makes of a value ---------------------------------------- */
+static size_t count_scale(struct bytes number)
+{
+	const uint8_t *point = memchr(number.data, '.', number.len);
+
+	return point ? (size_t)(number.data + number.len - point - 1) : 0;
+}
+
+/* It has fewer digits, and is less than the last of them away. */
+static bool is_rounded_number(struct bytes sent, struct bytes there)
+{
+	double a, b, step = 1;
+
+	if (count_scale(there) >= count_scale(sent) ||
+	    text_read_f64(sent, &a) || text_read_f64(there, &b))
+		return false;
+	for (size_t i = count_scale(there); i > 0; i--)
+		step /= 10;
+	return fabs(a - b) < step;
+}
+
+static bool is_rounded_time(int64_t sent_us, int64_t there_us)
+{
+	static const int64_t steps_us[] = {1000, 1000000, 60 * 1000000LL,
+					   86400 * 1000000LL};
+
+	for (size_t i = 0; i < sizeof steps_us / sizeof steps_us[0]; i++)
+		if (there_us % steps_us[i] == 0 &&
+		    fabs((double)sent_us - (double)there_us) <
+			    (double)steps_us[i])
+			return true;
+	return false;
+}
+
+static bool is_rounded(const struct value *sent, const struct value *there,
+		       struct arena *arena)
+{
+	const struct bytes a = tidy_form(sent, true, arena),
+			   b = tidy_form(there, true, arena);
+
+	if (sent->state != VALUE_SET || there->state != VALUE_SET)
+		return false;
+	switch (sent->type) {
+	case VALUE_DECIMAL:
+	case VALUE_F32:
+	case VALUE_F64:
+		return is_rounded_number(a, b);
+	case VALUE_TIME:
+	case VALUE_DATETIME:
+	case VALUE_TIMESTAMP:
+		return is_rounded_time(sent->i64, there->i64);
+	default:
+		return (b.len == a.len ||
+			(b.len >= CUT_MIN && b.len < a.len)) &&
+		       memcmp(a.data, b.data, b.len) == 0;
+	}
+}
+
+enum clerk_likeness clerk_field_compare(const struct value *sent,
+					const struct value *there,
+					struct arena *arena)
+{
+	if (sent->state == there->state &&
+	    !bytes_compare(plain_form(sent, arena), plain_form(there, arena)))
+		return CLERK_SAME;
+	if (!bytes_compare(tidy_form(sent, false, arena),
+			   tidy_form(there, false, arena)))
+		return CLERK_TIDIED;
+	return is_rounded(sent, there, arena) ? CLERK_ROUNDED : CLERK_OTHER;
+}
+
+/* -- keys ------------------------------------------------------------------ */
+static struct bytes uuid_text(const uint8_t *uuid, struct arena *arena)
+{
+	struct value_buf buf = {0};
+
+	text_write_uuid(&buf, uuid);
+	return value_buf_end(&buf, arena);
+}
+
+struct bytes clerk_key_pack(const struct value *key, struct arena *arena)
+{
+	uint8_t packed[1 + UUID_BYTES] = {0};
+
+	if (key->state != VALUE_SET)
+		return (struct bytes){0};
+	const struct bytes text = plain_form(key, arena);
+
+	if (text.len == 0 || text.len > SERVICE_ID_MAX || text.data[0] == 0)
+		return (struct bytes){0};
+	if (text_read_uuid(text, packed + 1) ||
+	    bytes_compare(text, uuid_text(packed + 1, arena)) != 0)
+		return text;
+	return (struct bytes){arena_copy(arena, packed, sizeof packed),
+			      sizeof packed};
+}
+
+struct bytes clerk_key_text(struct bytes key, struct arena *arena)
+{
+	return key.len == 1 + UUID_BYTES && key.data[0] == 0
+		       ? uuid_text(key.data + 1, arena)
+		       : key;
+}
+
+struct value clerk_key_value(struct bytes key, enum value_type type,
+			     struct arena *arena)
+{
+	struct value out;
+
+	text_read_value(type, clerk_key_text(key, arena), arena, &out);
+	return out;
+}

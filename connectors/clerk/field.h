@@ -1,0 +1,49 @@
+/* Fields of records: their values in the types of the other sides, and whether
+ * two of them are the same, or the same as far as a system that tidies its
+ * input lets them be.
+ *
+ * Pure; any thread. What comes out lives in the arena, or lends from the input.
+ */
+#ifndef CONNECTORS_CLERK_FIELD_H
+#define CONNECTORS_CLERK_FIELD_H
+
+#include "connectors/clerk/service.h"
+
+/* A digest has 47 bits and is never 0. In the register the lowest one says that
+ * the other sides have the value in the form in which we sent it. */
+enum { CLERK_DIGEST_BYTES = 6, CLERK_BENT = 1 };
+
+/* The place of the field of this name; t->n_fields: there is none. */
+size_t clerk_field_find(const struct service_table *t, const char *name);
+/* VALUE_UNREAD where the type does not hold it. */
+struct value clerk_field_convert(const struct value *v, enum value_type type,
+				 struct arena *arena);
+/* Of the value, and of the field's name: a set of them says which fields are as
+ * they were, also when the table has got other fields since. */
+uint64_t clerk_field_digest(const struct service_field *f,
+			    const struct value *v, struct arena *arena);
+/* Likewise, but for blanks, line ends and case; NULL is the empty text. */
+uint64_t clerk_field_gist(const struct service_field *f, const struct value *v,
+			  struct arena *arena);
+/* NULL, or a text of nothing but blanks. */
+bool clerk_field_is_empty(const struct value *v);
+
+enum clerk_likeness {
+	CLERK_OTHER,
+	CLERK_ROUNDED, /* cut, rounded, or in another case */
+	CLERK_TIDIED,  /* but for blanks and line ends */
+	CLERK_SAME
+};
+/* What has become of the value `sent`, where the system has `there`. */
+enum clerk_likeness clerk_field_compare(const struct value *sent,
+					const struct value *there,
+					struct arena *arena);
+
+/* A key as the book has it: its text, or a zero and the bytes of the UUID that
+ * the text is. Empty: it is none, or too long. */
+struct bytes clerk_key_pack(const struct value *key, struct arena *arena);
+struct bytes clerk_key_text(struct bytes key, struct arena *arena);
+struct value clerk_key_value(struct bytes key, enum value_type type,
+			     struct arena *arena);
+
+#endif

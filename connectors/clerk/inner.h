@@ -1,0 +1,406 @@
+/* What the files of the clerk share. All of it belongs to the capture's thread.
+ *
+ * A poll is some turns. Each does one bit of work, mostly one call of the
+ * service, and writes what follows from it into the batch at hand: changes for
+ * the other sides, and edits of the book. So both count together, or neither.
+ * Functions that end in _turn return whether there was something to do. */
+#ifndef CONNECTORS_CLERK_INNER_H
+#define CONNECTORS_CLERK_INNER_H
+
+#include "connectors/clerk/job.h"
+#include "connectors/stream/position.h"
+
+enum {
+	/* A read waits so long for the budget; then others get their turn. */
+	CLERK_SLICE_US = 100 * 1000,
+	CLERK_READS_MAX = 100, /* records that one turn asks for */
+	CLERK_ROUND_MAX = 200  /* writes behind one batch of intents */
+};
+
+/* A table of a sync that is captured here. */
+struct source {
+	const struct connector_table *table;
+	size_t *fields; /* one a column: of the service's; SIZE_MAX: retired */
+	struct source *next;
+};
+
+enum trouble_kind { TROUBLE_READS, TROUBLE_WRITES, TROUBLE_GONE, TROUBLE__N };
+struct trouble {
+	struct err err; /* code 0: nothing worth telling */
+	unsigned n_failures;
+	int64_t due_us;
+};
+
+/* A listing that comes again and again. */
+struct lister {
+	struct value_buf cursor;
+	int64_t due_us;
+	int64_t begun_us; /* the one under way; 0: none is */
+	int64_t done_us;  /* when the last whole one began */
+};
+
+/* A table of the service. */
+struct shelf {
+	const struct service_table *table;
+	size_t place;
+	struct clerk_register entries;
+	struct source *sources;
+	bool is_written, is_two_way;
+	bool pairs; /* it is written, and has fields that match */
+
+	/* -- in the book -- */
+	bool is_surveyed; /* all records were listed once */
+	struct lister changes, deleted;
+	uint64_t n_records, n_numbers;
+	int64_t swept_us;   /* wall clock */
+	int64_t deletes_us; /* likewise: the hour of n_deletes began */
+	uint64_t n_deletes;
+	bool is_dirty;
+	int64_t saved_us;
+
+	struct trouble troubles[TROUBLE__N];
+	bool has_due; /* the book may have records that are to be read */
+	int64_t due_us;
+	struct clerk_name due_at, witness_at;
+	uint64_t n_loaded;
+};
+
+/* An intent without an outcome. */
+enum doubt_state {
+	DOUBT_OPEN,
+	DOUBT_REPEATS, /* a create that may be sent again, with its token */
+	DOUBT_ASKS     /* a create of which nobody can tell: a person has to */
+};
+struct doubt {
+	struct doubt *next;
+	struct shelf *shelf;
+	struct bytes key;
+	enum service_op action;
+	struct clerk_place place;
+	uint8_t token[16];
+	const uint64_t *gists; /* of the fields that were to change */
+	size_t n_gists;
+	int64_t lease_us;
+	bool is_suspect; /* a record has come that may be its own */
+
+	enum doubt_state state;
+	int64_t until_us; /* it may show until then */
+	int64_t look_us;
+	struct arena arena;
+};
+
+/* An apply task. */
+struct writer {
+	uint32_t task_id;
+	uint64_t checkpoint;
+	int64_t heard_us;
+};
+
+/* Writes whose intents stand in one batch. */
+struct round {
+	struct job *job; /* NULL: there is none */
+	struct order *orders[CLERK_ROUND_MAX];
+	size_t n, at, n_sent;
+	uint64_t batch;
+	int64_t begun_us, until_us;
+	/* Of the next one. */
+	size_t n_max;
+	int64_t lease_us;
+	int64_t reads_us; /* until then reads come first */
+};
+
+enum pass_kind { PASS_LOAD, PASS_CHANGES, PASS_DELETED, PASS_SWEEP, PASS__N };
+/* The one page of a listing that is at hand. */
+struct pass {
+	struct shelf *shelf; /* NULL: there is none */
+	enum pass_kind kind;
+	const struct source *load;
+	struct service_page page;
+	size_t at;
+	struct arena arena;
+	size_t next; /* of all kinds of all shelves: who is asked first */
+};
+
+/* Keys of two-way tables that were told of late, with the entry of that. */
+struct recent {
+	struct map *young, *old;
+	struct value_buf waiting; /* u64 batch, u64 digest */
+};
+
+struct sweep;
+
+struct clerk {
+	struct capture_setup setup;
+	struct service service;
+	struct clerk_tray *tray;
+	bool is_woken; /* under the lock of the tray */
+	struct arena life, turn;
+	struct shelf *shelves;
+	size_t n_shelves;
+	struct clerk_book book;
+
+	/* -- the position -- */
+	uint64_t batch; /* number of the last one */
+	struct position_tables tables;
+	int64_t rest_wall_us; /* the system wants no request before */
+	bool has_moved;
+
+	struct value_buf begun_at; /* the position of start */
+	bool is_ready;             /* the state has come so far */
+	uint64_t confirmed, settled;
+	struct change_writer *w; /* within a poll */
+	size_t bytes_max;
+	bool is_stopping;
+	int64_t due_us; /* of the next turn that has something to do */
+	int64_t rest_us;
+	struct err resting, reported;
+	int64_t event_us;
+	unsigned n_events;
+
+	struct job *jobs, *keying;
+	struct writer *writers;
+	size_t n_writers;
+	struct round round;
+	struct doubt *doubts;
+	struct recent recent;
+	struct pass pass;
+	struct sweep *sweep;
+	size_t next_reader;
+	int64_t inbox_us;
+	struct value_buf probes; /* table id, kind of transaction, key */
+	size_t probes_at;
+};
+
+static inline int64_t clerk_now(const struct clerk *c)
+{
+	return c->service.now_us(c->service.ctx);
+}
+
+static inline int64_t clerk_wall(const struct clerk *c)
+{
+	return c->service.wall_us(c->service.ctx);
+}
+
+/* Has that time come? Else the poll wakes for it. */
+static inline bool clerk_is_due(struct clerk *c, int64_t at_us)
+{
+	if (at_us <= clerk_now(c))
+		return true;
+	if (at_us < c->due_us)
+		c->due_us = at_us;
+	return false;
+}
+
+static inline bool clerk_has_room(const struct clerk *c)
+{
+	return change_writer_bytes(c->w) < c->bytes_max;
+}
+
+/* -- position.c ------------------------------------------------------------ */
+void clerk_position_write(const struct clerk *c, struct value_buf *out);
+/* ERR_FORMAT. */
+int clerk_position_read(struct clerk *c, struct bytes position, struct err *e);
+uint64_t clerk_position_batch(struct bytes position);
+
+/* -- shelf.c --------------------------------------------------------------- */
+int clerk_shelves_open(struct clerk *c, struct err *e);
+/* As the book has them. */
+void clerk_shelves_read(struct clerk *c);
+void clerk_shelves_save(struct clerk *c);
+void clerk_shelves_close(struct clerk *c);
+struct shelf *clerk_shelf_find(const struct clerk *c, struct bytes name);
+/* Places of the service's fields, one a column. ERR_SCHEMA. */
+int clerk_shelf_fields(const struct service_table *of,
+		       const struct connector_table *t, struct arena *arena,
+		       size_t **out, struct err *e);
+uint64_t clerk_shelf_count(const struct clerk_register *r);
+void clerk_shelf_add(struct shelf *s, const struct clerk_entry *entry);
+void clerk_shelf_delete(struct shelf *s, const struct clerk_entry *entry);
+/* So many records may go within an hour. */
+uint64_t clerk_shelf_allowance(const struct shelf *s, uint64_t n_gone);
+
+/* -- trouble.c: calls of the service, and what goes wrong with them -------- */
+struct service_call clerk_call(struct clerk *c, const struct shelf *s);
+/* Takes what a call has returned. False: it failed. */
+bool clerk_trouble_take(struct clerk *c, struct trouble *t, int rc,
+			const struct err *e);
+bool clerk_may_read(struct clerk *c, const struct shelf *s);
+/* One call of get. False: it failed; what it has filled counts. */
+bool clerk_read(struct clerk *c, struct shelf *s, struct record *records,
+		size_t n);
+/* Likewise, until all were asked for. */
+bool clerk_read_all(struct clerk *c, struct shelf *s, struct record *records,
+		    size_t n);
+/* What stands in the way of the table, or of any (NULL); NULL: nothing. */
+const struct err *clerk_trouble_of(const struct clerk *c,
+				   const struct shelf *s);
+void clerk_trouble_report(struct clerk *c);
+__attribute__((format(printf, 5, 6))) void
+clerk_event(struct clerk *c, const char *type, const struct shelf *s,
+	    struct bytes key, const char *fmt, ...);
+
+/* -- tell.c: records as changes -------------------------------------------- */
+struct telling {
+	struct bytes key;
+	const struct record *record; /* NULL: it is gone */
+	/* One a field, as by clerk_register_knows; NULL: the record is new. */
+	const uint64_t *known;
+	bool is_part;   /* it has only some values, for two-way tables alone */
+	bool is_listed; /* by a load: loads to come will list it, too */
+	const struct source *without;
+};
+void clerk_tell_change(struct clerk *c, const struct shelf *s,
+		       const struct telling *t);
+/* As it was read; record may be NULL. */
+void clerk_tell_read(struct clerk *c, const struct source *to,
+		     enum txn_kind kind, const struct telling *t);
+/* One a column. */
+struct value *clerk_tell_row(const struct source *to, const struct telling *t,
+			     struct arena *arena);
+/* Has the log a change of the record behind this entry, or is about to? */
+bool clerk_tell_is_newer(const struct clerk *c, const struct shelf *s,
+			 struct bytes key, uint64_t index);
+void clerk_tell_confirmed(struct clerk *c, uint64_t index);
+void clerk_tell_forget(struct clerk *c);
+
+/* -- echo.c: checkpoints, and what waits for them -------------------------- */
+uint64_t clerk_checkpoint_read(struct clerk_book *book, uint32_t task_id,
+			       struct arena *arena);
+struct writer *clerk_echo_writer(struct clerk *c, uint32_t task_id);
+/* We wrote it, and the echo of that is still to come. */
+bool clerk_echo_is_awaited(struct clerk *c, const struct clerk_entry *entry);
+/* A change of it is told now: if that is in front of the echo, what we wrote
+ * counts as omitted. */
+void clerk_echo_forgo(struct clerk *c, const struct shelf *s,
+		      struct clerk_entry *entry);
+void clerk_echo_omit(struct clerk *c, const struct order *o);
+bool clerk_echo_omits(struct clerk *c, const struct order *o);
+void clerk_echo(struct clerk *c, const struct job *job);
+
+/* -- see.c: a record against the register ---------------------------------- */
+struct sighting {
+	struct shelf *shelf;
+	const struct record *record; /* WHOLE, MISSING or DELETED */
+	const struct source *load;   /* it is told to that one as it is */
+	bool is_survey;              /* that it is there is no news */
+	bool cannot_wait;            /* for an echo */
+	int64_t asked_us;            /* by id; 0: that is not known */
+};
+/* False: it is read again later. */
+bool clerk_see(struct clerk *c, const struct sighting *seen);
+/* Does the entry say all of it? */
+bool clerk_see_is_known(const struct shelf *s, const struct clerk_entry *entry,
+			const struct record *record);
+/* Is an outcome or an echo awaited? */
+bool clerk_see_is_busy(struct clerk *c, const struct shelf *s,
+		       const struct clerk_entry *entry);
+/* Those that are MISSING become DELETED, if we may see the table. */
+void clerk_see_missing(struct clerk *c, struct shelf *s, struct record *records,
+		       size_t n);
+
+/* -- stranger.c: records that the register lacks --------------------------- */
+bool clerk_stranger_see(struct clerk *c, const struct sighting *seen);
+/* One a field. */
+uint64_t *clerk_stranger_digests(struct clerk *c, const struct shelf *s,
+				 const struct record *record);
+/* It is to carry its key, where it can and does not. */
+void clerk_stranger_check_key(struct clerk *c, struct shelf *s,
+			      struct clerk_entry *entry,
+			      const struct record *record);
+/* How many wait to be paired with such a row: 0, 1 (*id), or 2 for more. */
+int clerk_stranger_match(struct clerk *c, const struct shelf *s,
+			 const struct value *values, struct bytes *id);
+/* The record that waited for it is the order's, if it still fits. */
+void clerk_stranger_pair(struct clerk *c, const struct order *o,
+			 const struct record *record);
+
+/* -- listing.c, sweep.c, due.c, probe.c: what is read ---------------------- */
+bool clerk_listing_turn(struct clerk *c);
+/* Is the table to be listed whole before anything is written? */
+bool clerk_listing_is_owed(const struct shelf *s);
+
+/* The cursor of its listing, if it is time for one; else NULL. */
+struct value_buf *clerk_sweep_cursor(struct clerk *c, struct shelf *s);
+void clerk_sweep_note(struct clerk *c, const struct shelf *s, struct bytes id);
+void clerk_sweep_listed(struct clerk *c);
+void clerk_sweep_ask(struct shelf *s);
+bool clerk_sweep_turn(struct clerk *c);
+void clerk_sweep_end(struct clerk *c);
+
+void clerk_due_add(struct clerk *c, struct shelf *s, struct bytes id);
+bool clerk_due_turn(struct clerk *c);
+bool clerk_inbox_turn(struct clerk *c);
+
+bool clerk_probe_turn(struct clerk *c);
+int clerk_probe_add(struct clerk *c, const struct capture_probe *probe,
+		    struct err *e);
+
+/* -- doubt.c: intents ------------------------------------------------------ */
+void clerk_doubts_read(struct clerk *c);
+void clerk_doubts_free(struct clerk *c);
+struct doubt *clerk_doubt_find(const struct clerk *c, const struct shelf *s,
+			       struct bytes key);
+/* Of a planned order; entry: NULL for a create. */
+void clerk_intent_write(struct clerk *c, const struct order *o,
+			const struct clerk_entry *entry);
+void clerk_intent_delete(struct clerk *c, const struct order *o);
+/* The intent of the order has no outcome, and may show for so long. */
+void clerk_doubt_begin(struct clerk *c, const struct order *o, int64_t wait_us);
+void clerk_doubt_end(struct clerk *c, struct doubt *d);
+/* Of the task up to this entry, as far as nobody looks for them any more. */
+void clerk_doubts_pass(struct clerk *c, uint32_t task_id, uint64_t index);
+/* True: it is settled, and the register says what we did. */
+bool clerk_doubt_see(struct clerk *c, struct doubt *d,
+		     const struct sighting *seen);
+/* Of a stranger, which carries this key or none. 1: it is ours, and registered;
+ * 0: it is not; -1: nobody knows yet. */
+int clerk_doubt_claims(struct clerk *c, const struct sighting *seen,
+		       struct bytes key);
+bool clerk_doubt_has_create(const struct clerk *c, const struct shelf *s);
+bool clerk_doubt_turn(struct clerk *c);
+
+/* -- orders.c, plan.c, round.c, outcome.c, readback.c: what is written ----- */
+/* Takes jobs, ends those that are done, and answers them. */
+bool clerk_orders_turn(struct clerk *c);
+bool clerk_orders_await_log(const struct clerk *c);
+void clerk_orders_give_back(struct clerk *c);
+/* What the register says of a record that has got it. */
+struct clerk_place clerk_order_stamp(const struct order *o);
+/* entry: NULL, or that of its record, which is stored. */
+void clerk_order_done(struct order *o, struct clerk_entry *entry);
+__attribute__((format(printf, 3, 4))) void
+clerk_order_reject(struct job *job, struct order *o, const char *fmt, ...);
+/* Does it only say what its source had, and write over nothing? */
+static inline bool clerk_order_is_read(const struct order *o)
+{
+	return (o->op == CHANGE_READ || o->op == CHANGE_ABSENT) &&
+	       !o->is_authority;
+}
+static inline bool clerk_order_is_final(const struct order *o)
+{
+	return o->state >= ORDER_DONE;
+}
+/* Would it send this field, if that differed? */
+bool clerk_order_writes(const struct order *o, size_t field);
+/* True: the record has changed since, and the order is left out. */
+bool clerk_order_gives_way(struct clerk *c, struct order *o);
+
+bool clerk_plan_turn(struct clerk *c);
+bool clerk_round_turn(struct clerk *c);
+void clerk_round_end(struct clerk *c);
+
+/* A write with what was known in front of it. */
+struct attempt {
+	struct order *order;
+	struct clerk_entry entry; /* not of a create */
+	struct service_write *write;
+};
+/* All of one table and action. */
+void clerk_outcomes_take(struct clerk *c, struct attempt *list, size_t n);
+/* The system will not have it. */
+void clerk_outcome_refuse(struct clerk *c, struct attempt *a, const char *why);
+/* The record behind an attempt that was DONE, or had nothing to send. */
+void clerk_readback(struct clerk *c, struct attempt *a,
+		    const struct record *record);
+
+#endif

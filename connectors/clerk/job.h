@@ -1,0 +1,133 @@
+/* Job: a group of an apply task, copied, on its way to the clerk and back. The
+ * tray is where the two meet: one for each connection of a node.
+ *
+ * Who made a job does not touch its orders between clerk_tray_put and the
+ * answer of clerk_tray_await; the clerk does not behind clerk_tray_answer. */
+#ifndef CONNECTORS_CLERK_JOB_H
+#define CONNECTORS_CLERK_JOB_H
+
+#include "connectors/clerk/register.h"
+
+struct shelf;
+
+/* A table of a sync as the apply task has it. */
+struct job_table {
+	uint32_t id;
+	const char *name;
+	const char **columns; /* "": the field is retired */
+	enum value_type *types;
+	size_t n_columns, n_keys;
+	bool is_two_way;
+	struct job_table *next;
+};
+
+/*   WAITS ◀─▶ PLANNED ─▶ DONE, REJECTED
+ *     ├─▶ PUT_OFF ─▶ WAITS   it was refused, and is tried behind the others
+ *     └─▶ LEFT               one in front of it was rejected */
+enum order_state {
+	ORDER_WAITS,
+	ORDER_PLANNED,
+	ORDER_PUT_OFF,
+	ORDER_DONE,
+	ORDER_REJECTED,
+	ORDER_LEFT,
+	ORDER_REPLACED /* a later one says all of the row */
+};
+
+/* One row. */
+struct order {
+	const struct job_table
+		*table; /* NULL: it only gives a record its key */
+	struct clerk_place place;
+	enum change_op op;
+	struct bytes row_key, old_row_key;    /* as in the log */
+	const struct value *row, *row_before; /* one a column */
+	int64_t commit_us;
+	bool is_insert, is_key_changed, is_early, is_authority, is_replay;
+
+	/* -- the clerk's -- */
+	enum order_state state;
+	struct shelf *shelf;
+	struct bytes key;     /* as in the register */
+	struct value *values; /* one a field of the service's table */
+	/* Of its key: the one in front of it; the one that replaces it. */
+	struct order *behind, *heir;
+	bool shares_place; /* with the next one of its key */
+	/* -- of its attempts -- */
+	enum service_op action;
+	struct bytes pair_id; /* of a record that may be its own */
+	uint8_t token[16];
+	bool must_look, was_put_off;
+	bool *is_theirs; /* one a field: the system has set it; or NULL */
+	struct bytes refused_version;
+	unsigned n_stale, n_lost;
+	int64_t due_us;
+	/* The record behind the write, where it has news; else NULL. */
+	const struct record *news;
+	/* -- REJECTED -- */
+	const char *why;
+	const struct value *existing; /* one a column: the row differs */
+};
+
+struct job {
+	struct arena arena; /* of all that it points to */
+	uint32_t task_id;
+	uint64_t from_index, to_index;
+	bool goes_on;
+	struct bytes mark;
+	struct job_table *tables;
+	struct order *orders;
+	size_t n_orders;
+
+	/* -- the clerk's -- */
+	struct job *next_taken;
+	size_t n_final;        /* all orders in front of this one are */
+	uint64_t answer_batch; /* it is answered when the log has this one */
+
+	/* -- under the lock of the tray -- */
+	struct job *next;
+	unsigned n_refs;
+	bool is_answered;
+	struct err
+		trouble; /* what stands in its way; answered: why it failed */
+};
+
+/* -- job.c ----------------------------------------------------------------- */
+struct job *clerk_job_new(size_t n_orders);
+struct job *clerk_job_of_group(uint32_t task_id, const struct apply_group *g);
+void clerk_job_free(struct job *job);
+/* A copy in the job's arena. */
+struct bytes clerk_job_keep(struct job *job, struct bytes b);
+struct value *clerk_job_keep_values(struct job *job, const struct value *values,
+				    size_t n);
+/* What came of it, as apply.write says it. */
+int clerk_job_result(const struct job *job, bool *is_written,
+		     struct apply_rejects *rejects, struct err *e);
+
+/* -- tray.c; any thread ---------------------------------------------------- */
+struct clerk_tray;
+struct clerk_tray *clerk_tray_open(const struct connector_target *t);
+void clerk_tray_close(struct clerk_tray *tray);
+/* Ends the waits on it, where *flag is set from now on. */
+void clerk_tray_wake(struct clerk_tray *tray, bool *flag);
+
+/* Of an apply task. 1: not yet; 0: the job has its result; ERR_CLOSED: it was
+ * woken; or why the clerk gave it back. */
+void clerk_tray_put(struct clerk_tray *tray, struct job *job);
+int clerk_tray_await(struct clerk_tray *tray, struct job *job, int wait_ms,
+		     bool *is_woken, struct err *e);
+/* It has no more use for the job, answered or not. */
+void clerk_tray_withdraw(struct clerk_tray *tray, struct job *job);
+
+/* Of the clerk. NULL: none waits. */
+struct job *clerk_tray_take(struct clerk_tray *tray);
+/* Until a job comes. False: it was woken. */
+bool clerk_tray_wait(struct clerk_tray *tray, int64_t wait_us, bool *is_woken);
+/* Says what stands in its way (NULL: nothing). False: it was withdrawn. */
+bool clerk_tray_tell(struct clerk_tray *tray, struct job *job,
+		     const struct err *trouble);
+/* Gives it back; failure: NULL, if it has its result. */
+void clerk_tray_answer(struct clerk_tray *tray, struct job *job,
+		       const struct err *failure);
+
+#endif

@@ -1,0 +1,358 @@
+/* A job's life with the clerk: its rows become orders for the service, of which
+ * each key's stand in a line; when all are final the echo is told, and when the
+ * log has that, the job is answered. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/digest.h"
+#include "base/endian.h"
+#include "connectors/clerk/inner.h"
+
+#define HOUR_US (3600 * 1000000LL)
+
+/* -- one order ------------------------------------------------------------- */
+struct clerk_place clerk_order_stamp(const struct order *o)
+{
+	struct clerk_place place = o->place;
+
+	/* Right in front of it: the other row of that place is still to come.
+	 */
+	if (o->shares_place && place.ordinal-- == 0)
+		place.index--;
+	return place;
+}
+
+void clerk_order_done(struct order *o, struct clerk_entry *entry)
+{
+	o->state = ORDER_DONE;
+	if (!entry)
+		return;
+	if (o->table)
+		entry->written = clerk_order_stamp(o);
+	clerk_register_put(&o->shelf->entries, entry);
+}
+
+void clerk_order_reject(struct job *job, struct order *o, const char *fmt, ...)
+{
+	char why[CONNECTOR_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(why, sizeof why, fmt, args);
+	va_end(args);
+	o->why = arena_strdup(&job->arena, why);
+	o->state = ORDER_REJECTED;
+}
+
+bool clerk_order_writes(const struct order *o, size_t field)
+{
+	const enum service_writes writes =
+		o->shelf->table->fields[field].writes;
+
+	return value_is_told(&o->values[field]) &&
+	       !(o->is_theirs && o->is_theirs[field]) &&
+	       (writes == SERVICE_ALWAYS ||
+		(writes == SERVICE_AT_CREATE && o->action == SERVICE_CREATE));
+}
+
+bool clerk_order_gives_way(struct clerk *c, struct order *o)
+{
+	struct clerk_entry entry;
+
+	if (!o->table || !o->table->is_two_way)
+		return false;
+	if (o->op == CHANGE_READ || o->op == CHANGE_ABSENT) {
+		/* What was read elsewhere brings no deleted record back. */
+		if (!clerk_tell_is_newer(c, o->shelf, o->key, o->place.index) ||
+		    clerk_register_get(&o->shelf->entries, o->key, &entry))
+			return false;
+	} else if (clerk_tell_is_newer(c, o->shelf, o->key, o->place.index)) {
+		clerk_echo_omit(c, o);
+	} else if (!clerk_echo_omits(c, o)) {
+		return false;
+	}
+	o->state = ORDER_DONE;
+	return true;
+}
+
+/* -- from rows to orders --------------------------------------------------- */
+static void make_token(const struct clerk *c, struct order *o,
+		       struct value_buf *buf)
+{
+	const char *cluster = c->setup.target.cluster;
+
+	value_buf_set(buf, bytes_of_text(cluster));
+	clerk_place_write(buf, &o->place);
+	value_buf_varint(buf, o->table->id);
+	value_buf_varint(buf, o->op);
+	value_buf_bytes(buf, o->row_key);
+	for (size_t i = 0; i < o->table->n_columns; i++)
+		value_write(buf, &o->row[i]);
+	put_u64(o->token, digest64(buf->data, buf->len));
+	put_u64(o->token + 8, digest64_seed(buf->data, buf->len, 1));
+}
+
+/* Into the types and the order of the service's fields. */
+static void convert_order(struct job *job, struct order *o)
+{
+	const struct service_table *t = o->shelf->table;
+
+	o->values = arena_zero(&job->arena, t->n_fields, sizeof *o->values);
+	for (size_t i = 0; i < o->table->n_columns; i++) {
+		const size_t at = clerk_field_find(t, o->table->columns[i]);
+
+		if (at == t->n_fields)
+			continue;
+		o->values[at] = clerk_field_convert(
+			&o->row[i], t->fields[at].type, &job->arena);
+		if (o->values[at].state == VALUE_UNREAD)
+			clerk_order_reject(
+				job, o, "field %s: %.*s", t->fields[at].name,
+				(int)o->values[at].bytes.len,
+				(const char *)o->values[at].bytes.data);
+	}
+	o->key = clerk_key_pack(&o->values[0], &job->arena);
+	if (o->key.len == 0 && o->op != CHANGE_TRUNCATE && !o->why)
+		clerk_order_reject(job, o,
+				   "its key is empty, or longer than %d bytes",
+				   SERVICE_ID_MAX);
+}
+
+static void take_order(struct clerk *c, struct job *job, struct order *o,
+		       uint64_t checkpoint)
+{
+	o->shelf = clerk_shelf_find(c, bytes_of_text(o->table->name));
+	/* The apply task began at an older hint. */
+	if (job->from_index < checkpoint && o->place.index <= checkpoint)
+		o->state = ORDER_DONE;
+	else if (!o->shelf)
+		clerk_order_reject(job, o, "the connection has no table %s",
+				   o->table->name);
+	else if (!o->shelf->table->is_push)
+		convert_order(job, o);
+}
+
+static bool says_all(const struct order *o)
+{
+	return (o->op == CHANGE_PUT || o->op == CHANGE_DELETE) &&
+	       o->state == ORDER_WAITS && !o->shelf->table->is_push;
+}
+
+/* last: by table and key, the place of the last order of each. */
+static void line_up(struct job *job, struct order *o, struct map *last,
+		    struct value_buf *buf)
+{
+	const size_t place = (size_t)(o - job->orders);
+	struct bytes found;
+	size_t before;
+
+	buf->len = 0;
+	value_buf_varint(buf, o->table->id);
+	value_buf_put(buf, o->row_key.data, o->row_key.len);
+	if (map_get(last, value_buf_view(buf), &found)) {
+		memcpy(&before, found.data, sizeof before);
+		o->behind = &job->orders[before];
+		o->behind->shares_place =
+			o->behind->place.index == o->place.index &&
+			o->behind->place.ordinal == o->place.ordinal;
+	}
+	for (; o->behind && says_all(o); o->behind = o->behind->behind) {
+		o->behind->state = ORDER_REPLACED;
+		o->behind->heir = o;
+		o->is_replay |= o->behind->is_replay;
+	}
+	map_put(last, value_buf_view(buf),
+		(struct bytes){(const uint8_t *)&place, sizeof place});
+}
+
+/* -- too many deletes ------------------------------------------------------ */
+static bool is_counted_delete(const struct order *o, const struct shelf *s)
+{
+	struct clerk_entry entry;
+
+	return o->shelf == s && o->state == ORDER_WAITS && !o->is_replay &&
+	       (o->op == CHANGE_DELETE ||
+		(o->op == CHANGE_ABSENT && o->is_authority)) &&
+	       !s->table->is_push &&
+	       (s->table->key == SERVICE_KEY_ID ||
+		clerk_register_get(&s->entries, o->key, &entry));
+}
+
+/* Of a flood none goes, not even the first few. */
+static void count_deletes(struct clerk *c, struct job *job, struct shelf *s)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < job->n_orders; i++)
+		n += is_counted_delete(&job->orders[i], s);
+	if (n && clerk_wall(c) - s->deletes_us > HOUR_US) {
+		s->deletes_us = clerk_wall(c);
+		s->n_deletes = 0;
+	}
+	const uint64_t n_max = clerk_shelf_allowance(s, s->n_deletes);
+
+	for (size_t i = 0; n && s->n_deletes + n > n_max && i < job->n_orders;
+	     i++)
+		if (is_counted_delete(&job->orders[i], s))
+			clerk_order_reject(
+				job, &job->orders[i],
+				"more than %" PRIu64
+				" records would be deleted "
+				"within an hour (max_deletes): synodctl dlq "
+				"replay deletes them, dlq discard keeps them",
+				n_max);
+}
+
+static void take_job(struct clerk *c, struct job *job)
+{
+	const uint64_t checkpoint =
+		clerk_echo_writer(c, job->task_id)->checkpoint;
+	struct map *last = map_new();
+	struct value_buf buf = {0};
+	struct job **at = &c->jobs;
+
+	for (size_t i = 0; i < job->n_orders; i++) {
+		struct order *o = &job->orders[i];
+
+		take_order(c, job, o, checkpoint);
+		make_token(c, o, &buf);
+		if (o->op == CHANGE_TRUNCATE || o->op == CHANGE_MOVE) {
+			map_free(last);
+			last = map_new();
+		} else if (o->state != ORDER_DONE) {
+			line_up(job, o, last, &buf);
+		}
+	}
+	map_free(last);
+	value_buf_free(&buf);
+	for (size_t i = 0; i < c->n_shelves; i++)
+		count_deletes(c, job, &c->shelves[i]);
+	while (*at)
+		at = &(*at)->next_taken;
+	*at = job;
+}
+
+/* -- the end of a job ------------------------------------------------------ */
+static bool is_over(struct job *job)
+{
+	while (job->n_final < job->n_orders &&
+	       clerk_order_is_final(&job->orders[job->n_final]))
+		job->n_final++;
+	return job->n_final == job->n_orders;
+}
+
+/* What the system added to our writes goes out right behind the echo, or the
+ * next write of the record would take it for somebody's change. */
+static void tell_news(struct clerk *c, struct job *job)
+{
+	for (size_t i = 0; i < job->n_orders; i++)
+		if (job->orders[i].behind)
+			job->orders[i].behind->news = NULL;
+	for (size_t i = 0; i < job->n_orders && clerk_has_room(c); i++) {
+		const struct order *o = &job->orders[i];
+		struct clerk_entry entry;
+
+		if (o->news &&
+		    clerk_register_get(&o->shelf->entries, o->key, &entry) &&
+		    entry.written.task_id == job->task_id &&
+		    !clerk_register_is_whole(&o->shelf->entries, &entry))
+			clerk_see(c, &(struct sighting){.shelf = o->shelf,
+							.record = o->news});
+	}
+}
+
+static void end_job(struct clerk *c, struct job *job)
+{
+	bool is_whole = !job->goes_on;
+
+	for (size_t i = 0; i < job->n_orders; i++)
+		is_whole &= job->orders[i].state != ORDER_REJECTED;
+	if (is_whole) {
+		clerk_echo(c, job);
+		tell_news(c, job);
+	}
+	for (size_t i = 0; i < c->n_shelves; i++)
+		c->shelves[i].due_us = 0;
+	c->has_moved = true;
+	job->answer_batch = c->book.batch;
+}
+
+static const struct err *trouble_of_job(const struct clerk *c,
+					const struct job *job)
+{
+	const struct err *e =
+		job->n_final < job->n_orders
+			? clerk_trouble_of(c, job->orders[job->n_final].shelf)
+			: NULL;
+
+	return e && e->code != ERR_CHANGED ? e : NULL;
+}
+
+/* False: it has gone. */
+static bool look_after(struct clerk *c, struct job **at, bool *has_worked)
+{
+	struct job *job = *at;
+	const bool is_wanted =
+		clerk_tray_tell(c->tray, job, trouble_of_job(c, job));
+
+	if (c->round.job == job && is_wanted)
+		return true;
+	if (c->round.job == job)
+		clerk_round_end(c);
+	if (is_wanted && !job->answer_batch && is_over(job)) {
+		end_job(c, job);
+		*has_worked = true;
+	}
+	if (is_wanted &&
+	    (!job->answer_batch || job->answer_batch > c->confirmed))
+		return true;
+	*at = job->next_taken;
+	clerk_tray_answer(c->tray, job, NULL);
+	return false;
+}
+
+bool clerk_orders_turn(struct clerk *c)
+{
+	bool has_worked = false;
+
+	for (struct job *job; (job = clerk_tray_take(c->tray));)
+		take_job(c, job);
+	for (struct job **at = &c->jobs; *at;) {
+		clerk_echo_writer(c, (*at)->task_id)->heard_us = clerk_now(c);
+		if (look_after(c, at, &has_worked))
+			at = &(*at)->next_taken;
+	}
+	if (c->keying && c->round.job != c->keying && is_over(c->keying)) {
+		clerk_job_free(c->keying);
+		c->keying = NULL;
+		for (size_t i = 0; i < c->n_shelves; i++)
+			c->shelves[i].due_us = 0;
+	}
+	return has_worked;
+}
+
+bool clerk_orders_await_log(const struct clerk *c)
+{
+	for (const struct job *job = c->jobs; job; job = job->next_taken)
+		if (job->answer_batch)
+			return true;
+	return false;
+}
+
+/* Their tasks open anew, and the register says what was written. */
+void clerk_orders_give_back(struct clerk *c)
+{
+	struct err e = {0};
+
+	err_set(&e, ERR_CLOSED, "its capture begins anew");
+	while (c->jobs) {
+		struct job *job = c->jobs;
+
+		c->jobs = job->next_taken;
+		clerk_tray_answer(c->tray, job, &e);
+	}
+	if (c->keying)
+		clerk_job_free(c->keying);
+	c->keying = c->round.job = NULL;
+}

@@ -1,0 +1,233 @@
+/* What follows from the answer to a write. A status says little: what was done
+ * is read back (readback.c), and what may have been done is looked for
+ * (doubt.c). */
+#include "connectors/clerk/inner.h"
+
+enum {
+	/* Then it is the row, and no accident: it becomes a dead letter. */
+	STALE_MAX = 50,
+	LOST_MAX = 10,
+	LOST_TOLD = 3,
+	LOST_WAIT_US = 25 * 1000, /* doubled each time */
+	LOST_DOUBLINGS = 9
+};
+
+static const char *why_of(const struct service_write *w)
+{
+	return w->why ? w->why : "the API refuses it";
+}
+
+static void give_key_up(struct clerk *c, struct attempt *a, const char *why)
+{
+	struct shelf *s = a->order->shelf;
+
+	clerk_event(
+		c, "key_not_taken", s, a->entry.key,
+		"record %.*s does not take its key into the field %s, which "
+		"only the register has now: %s",
+		(int)a->entry.id.len, (const char *)a->entry.id.data,
+		s->table->fields[0].name, why);
+	a->entry.lacks_key = false;
+	a->entry.is_keyless = true;
+	clerk_order_done(a->order, &a->entry);
+}
+
+/* A child may have come in front of its parent. */
+void clerk_outcome_refuse(struct clerk *c, struct attempt *a, const char *why)
+{
+	struct order *o = a->order;
+	struct job *job = c->round.job;
+
+	o->refused_version.len = 0;
+	if (!o->table) {
+		give_key_up(c, a, why);
+	} else if (!o->was_put_off && job->n_orders > 1 &&
+		   o->action != SERVICE_PUSH) {
+		o->was_put_off = true;
+		o->state = ORDER_PUT_OFF;
+	} else {
+		clerk_order_reject(job, o, "%s", why);
+	}
+}
+
+/* Some systems refuse a stale write as they do a bad one: the version tells. */
+static void take_refused(struct clerk *c, struct attempt *a)
+{
+	struct order *o = a->order;
+	const struct service_table *t = o->shelf->table;
+
+	clerk_intent_delete(c, o);
+	if (o->action != SERVICE_UPDATE || !t->is_guarded || !t->can_get ||
+	    a->write->version.len == 0 || ++o->n_stale > STALE_MAX) {
+		clerk_outcome_refuse(c, a, why_of(a->write));
+		return;
+	}
+	o->refused_version = clerk_job_keep(c->round.job, a->write->version);
+	o->why = arena_strdup(&c->round.job->arena, why_of(a->write));
+	o->must_look = true;
+	o->state = ORDER_WAITS;
+}
+
+/* It may be a repetition of our own request that was refused. */
+static void take_stale(struct clerk *c, struct attempt *a)
+{
+	struct order *o = a->order;
+	const struct service_table *t = o->shelf->table;
+	const bool is_create = o->action == SERVICE_CREATE;
+	const bool can_look = is_create && t->key != SERVICE_KEY_ID
+				      ? t->can_find
+				      : t->can_get;
+
+	if (o->action == SERVICE_PUSH || !can_look ||
+	    ++o->n_stale > (is_create ? 2 : STALE_MAX)) {
+		clerk_intent_delete(c, o);
+		clerk_outcome_refuse(c, a, why_of(a->write));
+		return;
+	}
+	clerk_doubt_begin(c, o, 0);
+	o->must_look = true;
+	o->state = ORDER_WAITS;
+}
+
+static void tell_lost(struct order *o, const struct service_write *w)
+{
+	struct trouble *t = &o->shelf->troubles[TROUBLE_WRITES];
+
+	if (o->n_lost >= LOST_TOLD)
+		err_set_about(&t->err, ERR_NETWORK, o->shelf->table->name, NULL,
+			      "table %s: a write gets no answer: %s",
+			      o->shelf->table->name, why_of(w));
+}
+
+/* A message is sent until it arrives. Behind a guard a late write does no harm.
+ */
+static void take_lost(struct clerk *c, struct attempt *a)
+{
+	struct order *o = a->order;
+	const struct service_table *t = o->shelf->table;
+	const bool is_guarded = o->action == SERVICE_UPDATE && t->is_guarded;
+	const unsigned n = ++o->n_lost;
+
+	o->due_us =
+		clerk_now(c) + ((int64_t)LOST_WAIT_US
+				<< (n < LOST_DOUBLINGS ? n : LOST_DOUBLINGS));
+	o->state = ORDER_WAITS;
+	tell_lost(o, a->write);
+	if (o->action == SERVICE_PUSH)
+		return;
+	clerk_doubt_begin(c, o, is_guarded ? 0 : t->settle_us);
+	if (n >= LOST_MAX && o->table)
+		clerk_order_reject(c->round.job, o,
+				   "%u attempts got no answer: %s", n,
+				   why_of(a->write));
+	else if (n >= LOST_MAX)
+		give_key_up(c, a, why_of(a->write));
+}
+
+static void take_deleted(struct clerk *c, struct attempt *a)
+{
+	struct order *o = a->order;
+
+	clerk_intent_delete(c, o);
+	clerk_shelf_delete(o->shelf, &a->entry);
+	o->shelf->n_deletes += !o->is_replay;
+	o->state = ORDER_DONE;
+}
+
+static void take_missing(struct clerk *c, struct attempt *a)
+{
+	struct order *o = a->order;
+
+	clerk_intent_delete(c, o);
+	if (o->action != SERVICE_UPDATE || ++o->n_stale > 2) {
+		clerk_outcome_refuse(c, a,
+				     a->write->why
+					     ? a->write->why
+					     : "the API finds no such record");
+		return;
+	}
+	if (!o->shelf->table->can_get)
+		clerk_shelf_delete(o->shelf, &a->entry);
+	o->must_look = true;
+	o->state = ORDER_WAITS;
+}
+
+/* From now on the register has its id, whatever becomes of the rest. */
+static void take_created(struct clerk *c, struct attempt *a)
+{
+	struct shelf *s = a->order->shelf;
+	struct clerk_entry other;
+
+	a->entry = (struct clerk_entry){.key = a->order->key,
+					.id = a->write->record.id};
+	if (s->table->key != SERVICE_KEY_ID &&
+	    clerk_register_by_id(&s->entries, a->entry.id, &other)) {
+		clerk_tell_change(c, s, &(struct telling){.key = other.key});
+		clerk_shelf_delete(s, &other);
+	}
+	clerk_shelf_add(s, &a->entry);
+	clerk_sweep_note(c, s, a->entry.id);
+}
+
+/* True: the record is to be read back. */
+static bool take_outcome(struct clerk *c, struct attempt *a)
+{
+	struct order *o = a->order;
+	const enum service_outcome outcome = a->write->outcome;
+
+	if (outcome == SERVICE_UNSENT)
+		return false;
+	if (outcome == SERVICE_REFUSED)
+		take_refused(c, a);
+	else if (outcome == SERVICE_STALE)
+		take_stale(c, a);
+	else if (outcome == SERVICE_LOST)
+		take_lost(c, a);
+	else if (o->action == SERVICE_DELETE)
+		take_deleted(c, a);
+	else if (outcome == SERVICE_MISSING)
+		take_missing(c, a);
+	else if (o->action == SERVICE_PUSH)
+		o->state = ORDER_DONE;
+	else if (o->action == SERVICE_CREATE)
+		take_created(c, a);
+	return o->state == ORDER_PLANNED;
+}
+
+void clerk_outcomes_take(struct clerk *c, struct attempt *list, size_t n)
+{
+	struct shelf *s = list[0].order->shelf;
+	struct record *asked = arena_zero(&c->turn, n, sizeof *asked);
+	size_t *places = arena_zero(&c->turn, n, sizeof *places), n_asked = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct record *answer = &list[i].write->record;
+
+		if (!take_outcome(c, &list[i]))
+			continue;
+		if (answer->state != RECORD_WHOLE && s->table->can_get) {
+			places[n_asked] = i;
+			asked[n_asked++].id = list[i].entry.id;
+			continue;
+		}
+		clerk_intent_delete(c, list[i].order);
+		clerk_readback(c, &list[i],
+			       answer->state == RECORD_WHOLE ? answer : NULL);
+	}
+	if (n_asked && !c->is_stopping)
+		clerk_read_all(c, s, asked, n_asked);
+	for (size_t i = 0; i < n_asked; i++) {
+		struct attempt *a = &list[places[i]];
+
+		if (asked[i].state == RECORD_WHOLE) {
+			clerk_intent_delete(c, a->order);
+			clerk_readback(c, a, &asked[i]);
+			continue;
+		}
+		clerk_doubt_begin(c, a->order,
+				  a->write->op == SERVICE_CREATE
+					  ? s->table->settle_us
+					  : 0);
+		a->order->state = ORDER_WAITS;
+	}
+}

@@ -1,0 +1,341 @@
+/* Which orders make the next round. Those that need no request are done with
+ * here; each of the others gets an intent, and waits until the log has it. */
+#include "connectors/clerk/inner.h"
+
+enum {
+	ROUND_MIN = 8,
+	LEASE_US = 1500 * 1000,
+	PLAN_STEPS_MAX = 1000 /* orders that one turn is done with */
+};
+
+/* -- orders that are about more than one record ---------------------------- */
+static bool is_barrier(const struct order *o)
+{
+	return o->op == CHANGE_TRUNCATE || o->op == CHANGE_MOVE;
+}
+
+/* The apply task reads the table then, and deletes row by row. */
+static void plan_truncate(struct job *job, struct order *o)
+{
+	if (o->shelf->n_records == 0)
+		o->state = ORDER_DONE;
+	else
+		clerk_order_reject(job, o,
+				   "an API cannot be emptied at once: synodctl "
+				   "sync compare --repair deletes its records");
+}
+
+/* The record stays, with all that hangs on it there, and gets another key. */
+static void plan_move(struct clerk *c, struct job *job, struct order *o)
+{
+	struct shelf *s = o->shelf;
+	struct clerk_entry old, other;
+	struct value v = {0};
+
+	change_key_values(o->old_row_key, &v, 1);
+	v = clerk_field_convert(&v, s->table->fields[0].type, &job->arena);
+	const struct bytes old_key = clerk_key_pack(&v, &job->arena);
+	const bool is_there = clerk_register_get(&s->entries, old_key, &old);
+
+	if (clerk_doubt_find(c, s, old_key))
+		return;
+	if (s->table->key != SERVICE_KEY_ID &&
+	    !(is_there && clerk_register_get(&s->entries, o->key, &other))) {
+		if (is_there) {
+			clerk_shelf_delete(s, &old);
+			old.key = o->key;
+			old.written = (struct clerk_place){0};
+			clerk_shelf_add(s, &old);
+			o->must_look = true;
+		}
+		o->op = CHANGE_PATCH;
+		o->is_early |= o->is_key_changed;
+	} else if (o->is_key_changed) {
+		o->op = CHANGE_DELETE;
+		o->key = old_key;
+		o->row_key = o->old_row_key;
+	} else {
+		clerk_order_reject(job, o, "its record cannot get that key");
+	}
+	o->old_row_key.len = 0;
+}
+
+/* -- one order ------------------------------------------------------------- */
+static bool is_delete(const struct order *o)
+{
+	return o->op == CHANGE_DELETE || o->op == CHANGE_ABSENT;
+}
+
+static bool has_got(const struct clerk_entry *entry, const struct order *o,
+		    const struct job *job)
+{
+	const struct clerk_place *at = &entry->written;
+
+	return o->table && at->task_id == o->place.task_id &&
+	       at->index > job->from_index &&
+	       (at->index > o->place.index ||
+		(at->index == o->place.index &&
+		 at->ordinal >= o->place.ordinal));
+}
+
+/* Only where changes are followed does the register say what is there. */
+static bool is_as_wanted(const struct order *o, const struct clerk_entry *entry)
+{
+	const struct shelf *s = o->shelf;
+
+	if (!o->table || !o->table->is_two_way || o->must_look || is_delete(o))
+		return false;
+	for (size_t i = 1; i < s->table->n_fields; i++)
+		if (value_is_told(&o->values[i]) &&
+		    !clerk_register_knows(&s->entries, entry, i, &o->values[i]))
+			return false;
+	return true;
+}
+
+static void plan_registered(struct job *job, struct order *o,
+			    struct clerk_entry *entry)
+{
+	const struct service_table *t = o->shelf->table;
+
+	o->action = is_delete(o) ? SERVICE_DELETE : SERVICE_UPDATE;
+	if (has_got(entry, o, job) || (clerk_order_is_read(o) && !t->can_get))
+		o->state = ORDER_DONE;
+	else if (is_as_wanted(o, entry))
+		clerk_order_done(o, entry);
+	else
+		o->state = ORDER_PLANNED;
+}
+
+/* Where our key is their id, the record may be there all the same. */
+static void plan_unregistered(struct clerk *c, struct job *job, struct order *o)
+{
+	const struct service_table *t = o->shelf->table;
+	const bool may_be_there = t->key == SERVICE_KEY_ID && t->can_get;
+	const bool is_whole = o->op == CHANGE_PUT || o->op == CHANGE_READ;
+	struct bytes id = {0};
+	const int n_matches =
+		is_whole ? clerk_stranger_match(c, o->shelf, o->values, &id)
+			 : 0;
+
+	o->action = SERVICE_CREATE;
+	o->pair_id =
+		clerk_job_keep(job, n_matches == 1 ? id : (struct bytes){0});
+	if (n_matches > 1 && !o->is_replay)
+		clerk_order_reject(
+			job, o,
+			"several records match it: merge them there; "
+			"synodctl dlq replay makes one more");
+	else if (is_whole || may_be_there)
+		o->state = ORDER_PLANNED;
+	else if (is_delete(o) || o->is_early || !o->table)
+		o->state = ORDER_DONE;
+	else
+		clerk_order_reject(job, o,
+				   "it changes a record that is not there");
+}
+
+/* False: it has to wait, or is rejected. */
+static bool passes_doubt(struct clerk *c, struct job *job, struct order *o)
+{
+	struct doubt *d = clerk_doubt_find(c, o->shelf, o->key);
+
+	if (!d)
+		return true;
+	if (d->state == DOUBT_OPEN ||
+	    (d->state == DOUBT_REPEATS && is_delete(o) &&
+	     !clerk_is_due(c, d->until_us)))
+		return false;
+	if (d->state == DOUBT_ASKS && !o->is_replay) {
+		clerk_order_reject(
+			job, o,
+			"the answer to its create was lost: look "
+			"whether the record is there; if not, synodctl "
+			"dlq replay makes it");
+		return false;
+	}
+	if (d->state == DOUBT_REPEATS) {
+		memcpy(o->token, d->token, sizeof o->token);
+		o->n_lost += o->n_lost == 0;
+	}
+	clerk_doubt_end(c, d);
+	return true;
+}
+
+static bool may_write(struct clerk *c, const struct order *o)
+{
+	return !clerk_listing_is_owed(o->shelf) && clerk_is_due(c, o->due_us) &&
+	       clerk_is_due(c, o->shelf->troubles[TROUBLE_WRITES].due_us) &&
+	       clerk_is_due(c, c->rest_us);
+}
+
+static void plan_order(struct clerk *c, struct job *job, struct order *o)
+{
+	struct shelf *s = o->shelf;
+	struct clerk_entry entry;
+
+	if (s->table->is_push) {
+		o->action = SERVICE_PUSH;
+		o->state = ORDER_PLANNED;
+		return;
+	}
+	if (o->op == CHANGE_TRUNCATE)
+		plan_truncate(job, o);
+	if (o->op == CHANGE_MOVE)
+		plan_move(c, job, o);
+	if (is_barrier(o) || !passes_doubt(c, job, o))
+		return;
+	const bool is_registered =
+		clerk_register_get(&s->entries, o->key, &entry);
+
+	if (!(is_registered && has_got(&entry, o, job)) &&
+	    clerk_order_gives_way(c, o))
+		return;
+	if (is_registered)
+		plan_registered(job, o, &entry);
+	else
+		plan_unregistered(c, job, o);
+	if (o->state == ORDER_PLANNED)
+		clerk_intent_write(c, o, is_registered ? &entry : NULL);
+}
+
+/* -- a job ----------------------------------------------------------------- */
+static bool has_failed(const struct order *o)
+{
+	return o->state == ORDER_REJECTED || o->state == ORDER_LEFT;
+}
+
+/* Nothing passes an order that is about several records, nor does that pass
+ * anything. */
+static void leave_rest(struct job *job, size_t from)
+{
+	for (size_t i = from; i < job->n_orders; i++)
+		if (job->orders[i].state < ORDER_DONE || job->orders[i].why)
+			job->orders[i].state = ORDER_LEFT;
+}
+
+static bool has_reject_before(const struct job *job, size_t at)
+{
+	for (size_t i = 0; i < at; i++)
+		if (job->orders[i].state == ORDER_REJECTED)
+			return true;
+	return false;
+}
+
+static bool is_in_round(const struct round *r, const struct order *o)
+{
+	for (size_t i = 0; i < r->n; i++)
+		if (r->orders[i]->shelf == o->shelf && o->key.len &&
+		    bytes_compare(r->orders[i]->key, o->key) == 0)
+			return true;
+	return false;
+}
+
+/* What a walk has met. */
+struct walk {
+	size_t n_steps;
+	bool is_open;     /* an order is not final */
+	bool has_waiting; /* one that may get on by itself */
+};
+
+static void step_order(struct clerk *c, struct job *job, struct order *o,
+		       struct walk *walk)
+{
+	struct round *r = &c->round;
+
+	if (o->behind && has_failed(o->behind)) {
+		o->state = ORDER_LEFT;
+	} else if (o->behind && !clerk_order_is_final(o->behind)) {
+		return;
+	} else if (may_write(c, o) && !is_in_round(r, o)) {
+		plan_order(c, job, o);
+	}
+	if (o->state == ORDER_PLANNED)
+		r->orders[r->n++] = o;
+	walk->n_steps += o->state != ORDER_WAITS;
+	walk->has_waiting |= !clerk_order_is_final(o);
+}
+
+static size_t size_round(const struct round *r, const struct job *job)
+{
+	const struct shelf *s = job->orders[job->n_final].shelf;
+	size_t n = r->n_max > ROUND_MIN ? r->n_max : ROUND_MIN;
+
+	if (s && n < s->table->n_at_once)
+		n = s->table->n_at_once;
+	return n < CLERK_ROUND_MAX ? n : CLERK_ROUND_MAX;
+}
+
+/* True: it has got on. */
+static bool plan_job(struct clerk *c, struct job *job)
+{
+	const size_t n_max = size_round(&c->round, job);
+	struct walk walk = {0};
+	size_t at = job->n_final;
+
+	for (; at < job->n_orders && c->round.n < n_max &&
+	       walk.n_steps < PLAN_STEPS_MAX && clerk_has_room(c);
+	     at++) {
+		struct order *o = &job->orders[at];
+
+		if (is_barrier(o) && o->state != ORDER_DONE && walk.is_open)
+			break;
+		if (is_barrier(o) && has_reject_before(job, at)) {
+			leave_rest(job, at);
+			return true;
+		}
+		const bool was_barrier = is_barrier(o);
+
+		if (o->state == ORDER_WAITS)
+			step_order(c, job, o, &walk);
+		if (was_barrier && o->state == ORDER_REJECTED)
+			leave_rest(job, at + 1);
+		walk.is_open |= !clerk_order_is_final(o);
+		if (was_barrier && walk.is_open)
+			break;
+	}
+	/* What it refers to may be there by now. */
+	for (size_t i = job->n_final;
+	     !walk.has_waiting && !walk.n_steps && i < at; i++)
+		if (job->orders[i].state == ORDER_PUT_OFF)
+			job->orders[i].state = ORDER_WAITS;
+	return walk.n_steps || (walk.is_open && !walk.has_waiting);
+}
+
+static bool begin_round(struct clerk *c, struct job *job)
+{
+	struct round *r = &c->round;
+
+	if (!job || job->n_final == job->n_orders)
+		return false;
+	r->n = r->at = r->n_sent = 0;
+	if (r->lease_us < LEASE_US)
+		r->lease_us = LEASE_US;
+	const bool has_got_on = plan_job(c, job);
+
+	if (r->n == 0)
+		return has_got_on;
+	r->job = job;
+	r->batch = c->book.batch;
+	r->begun_us = clerk_now(c);
+	r->until_us = r->begun_us + r->lease_us;
+	c->has_moved = true;
+	return true;
+}
+
+/* The job that has had a round goes behind the others. */
+bool clerk_plan_turn(struct clerk *c)
+{
+	for (struct job **at = &c->jobs; *at; at = &(*at)->next_taken) {
+		struct job *job = *at;
+
+		if (!begin_round(c, job))
+			continue;
+		*at = job->next_taken;
+		while (*at)
+			at = &(*at)->next_taken;
+		*at = job;
+		job->next_taken = NULL;
+		return true;
+	}
+	return begin_round(c, c->keying);
+}

@@ -1,0 +1,178 @@
+/* Rows that the capture wants looked up, for its tables heal or a copy is
+ * mended. c->probes is their queue: varints table id and kind of transaction,
+ * then the key with its length; an empty one says that the table is healed. */
+#include "base/check.h"
+#include "connectors/clerk/inner.h"
+#include "connectors/stream/healing.h"
+#include "proto/limits.h"
+
+struct probe {
+	uint32_t table_id;
+	enum txn_kind kind;
+	struct bytes key; /* as in the register; empty: see above */
+	size_t end;       /* in the queue */
+};
+
+static void queue_probe(struct clerk *c, uint32_t table_id, enum txn_kind kind,
+			struct bytes key)
+{
+	value_buf_varint(&c->probes, table_id);
+	value_buf_varint(&c->probes, kind);
+	value_buf_bytes(&c->probes, key);
+}
+
+int clerk_probe_add(struct clerk *c, const struct capture_probe *probe,
+		    struct err *e)
+{
+	bool is_restore = false;
+	const int rc = healing_check_probe(&c->tables, &c->setup, probe,
+					   &is_restore, e);
+	const enum txn_kind kind = is_restore ? TXN_RESTORE : TXN_HEAL;
+	struct value v;
+
+	if (rc)
+		return rc;
+	if (c->probes.len >= (probe->n ? LIMIT_PROBE_BYTES : 1))
+		return err_set(e, ERR_BUSY, "rows are being looked up");
+	for (size_t i = 0; i < probe->n; i++) {
+		const struct bytes key =
+			change_key_values(probe->keys[i], &v, 1) == 1
+				? clerk_key_pack(&v, &c->turn)
+				: (struct bytes){0};
+
+		if (key.len)
+			queue_probe(c, probe->table_id, kind, key);
+	}
+	if (probe->is_last)
+		queue_probe(c, probe->table_id, kind, (struct bytes){0});
+	return 0;
+}
+
+static struct probe read_probe(const struct clerk *c, size_t at)
+{
+	struct value_reader in = value_reader(
+		(struct bytes){c->probes.data + at, c->probes.len - at});
+	struct probe p = {.table_id = (uint32_t)value_read_varint(&in)};
+
+	p.kind = (enum txn_kind)value_read_varint(&in);
+	p.key = value_read_bytes(&in);
+	p.end = (size_t)(in.at - c->probes.data);
+	return p;
+}
+
+static const struct source *find_source(const struct clerk *c,
+					uint32_t table_id, struct shelf **shelf)
+{
+	for (size_t i = 0; i < c->n_shelves; i++) {
+		*shelf = &c->shelves[i];
+		for (const struct source *to = (*shelf)->sources; to;
+		     to = to->next)
+			if (to->table->table->id == table_id)
+				return to;
+	}
+	return NULL;
+}
+
+/* Empty: there is no record to ask for. Where none can be, the next listing of
+ * all tells it as a change. */
+static struct bytes id_of_probe(struct clerk *c, struct shelf *s,
+				const struct probe *p, bool *is_told_later)
+{
+	struct clerk_entry entry;
+	const bool is_registered =
+		clerk_register_get(&s->entries, p->key, &entry);
+
+	*is_told_later = is_registered && !s->table->can_get;
+	if (*is_told_later) {
+		entry.n_digests = 0;
+		clerk_register_put(&s->entries, &entry);
+		clerk_sweep_ask(s);
+	}
+	if (is_registered && s->table->can_get)
+		return entry.id;
+	return s->table->can_get && s->table->key == SERVICE_KEY_ID
+		       ? clerk_key_text(p->key, &c->turn)
+		       : (struct bytes){0};
+}
+
+/* That a record of the register is gone only a sweep may say: it counts them.
+ */
+static void tell_probed(struct clerk *c, const struct probe *p,
+			const struct record *r)
+{
+	struct shelf *s = NULL;
+	const struct source *to = find_source(c, p->table_id, &s);
+	struct clerk_entry entry;
+
+	if (r->state == RECORD_WHOLE) {
+		if (clerk_see(c, &(struct sighting){.shelf = s, .record = r}))
+			clerk_tell_read(
+				c, to, p->kind,
+				&(struct telling){.key = p->key, .record = r});
+	} else if (clerk_register_get(&s->entries, p->key, &entry)) {
+		clerk_sweep_ask(s);
+	} else if (!clerk_doubt_find(c, s, p->key)) {
+		clerk_tell_read(c, to, p->kind,
+				&(struct telling){.key = p->key});
+	}
+}
+
+/* Those at the head of the queue that are of this table and can be asked for;
+ * or the first one alone. */
+static void look_up(struct clerk *c, struct shelf *s, uint32_t table_id)
+{
+	struct probe list[CLERK_READS_MAX];
+	struct record *records =
+		arena_zero(&c->turn, CLERK_READS_MAX, sizeof *records);
+	bool is_told_later = false;
+	size_t n = 0;
+
+	for (size_t at = c->probes_at;
+	     at < c->probes.len && n < CLERK_READS_MAX; at = list[n++].end) {
+		list[n] = read_probe(c, at);
+		if (list[n].table_id != table_id || list[n].key.len == 0)
+			break;
+		records[n].id = id_of_probe(c, s, &list[n], &is_told_later);
+		if (records[n].id.len)
+			continue;
+		if (n == 0 && !is_told_later)
+			tell_probed(c, &list[0], &records[0]);
+		if (n == 0)
+			c->probes_at = list[0].end;
+		break;
+	}
+	if (n)
+		clerk_read(c, s, records, n);
+	for (size_t i = 0; i < n && records[i].state != RECORD_UNASKED &&
+			   (i == 0 || clerk_has_room(c));
+	     i++) {
+		tell_probed(c, &list[i], &records[i]);
+		c->probes_at = list[i].end;
+	}
+}
+
+bool clerk_probe_turn(struct clerk *c)
+{
+	struct shelf *s = NULL;
+
+	if (c->probes.len == 0)
+		return false;
+	const struct probe first = read_probe(c, c->probes_at);
+
+	CHECK(find_source(c, first.table_id, &s));
+	if (first.key.len == 0) {
+		position_find(&c->tables, first.table_id)->heal =
+			POSITION_WHOLE;
+		c->has_moved = true;
+		c->probes_at = first.end;
+	} else if (clerk_listing_is_owed(s) || !clerk_may_read(c, s)) {
+		return false;
+	} else {
+		look_up(c, s, first.table_id);
+	}
+	if (c->probes_at == c->probes.len) {
+		value_buf_free(&c->probes);
+		c->probes_at = 0;
+	}
+	return true;
+}

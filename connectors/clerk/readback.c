@@ -1,0 +1,272 @@
+/* What a system did with a write is what the record says behind it, field by
+ * field:
+ *
+ *   as it was sent             the register has it
+ *   tidied, rounded or cut     the register has it, and the others are not told
+ *   as it was before           not taken: a dead letter
+ *   anything else              news, for the others: it is told behind the echo
+ */
+#include "connectors/clerk/inner.h"
+
+struct readback {
+	struct attempt *attempt;
+	const struct record *record;
+	/* Nobody can have changed the record since our write. */
+	bool is_certain;
+	uint64_t *digests;  /* one a field; 0: news */
+	size_t not_taken;   /* such a field; 0: none */
+	bool is_unfinished; /* an update may do what the create did not */
+};
+
+static const struct value *sent_value(const struct attempt *a, size_t field)
+{
+	const struct value *sent = a->write->values;
+
+	return sent && value_is_told(&sent[field]) ? &sent[field] : NULL;
+}
+
+static void tell_bent(struct clerk *c, const struct readback *b, size_t field,
+		      const char *what)
+{
+	const struct order *o = b->attempt->order;
+
+	clerk_event(c, "value_bent", o->shelf, o->key,
+		    "the API has %s field %s of record %.*s", what,
+		    o->shelf->table->fields[field].name, (int)b->record->id.len,
+		    (const char *)b->record->id.data);
+}
+
+/* Of a field that was sent, and is no such thing there. */
+static void judge_other(struct clerk *c, struct readback *b, size_t field,
+			bool is_as_before)
+{
+	const struct order *o = b->attempt->order;
+	const struct service_table *t = o->shelf->table;
+
+	if (o->action == SERVICE_CREATE && b->is_certain && t->can_update &&
+	    t->fields[field].writes == SERVICE_ALWAYS) {
+		b->is_unfinished = true;
+	} else if (o->action == SERVICE_CREATE ? b->is_certain : is_as_before) {
+		b->not_taken = field;
+	} else {
+		b->digests[field] = 0;
+		if (b->is_certain)
+			tell_bent(c, b, field, "put a value of its own into");
+	}
+}
+
+static void judge_field(struct clerk *c, struct readback *b, size_t field)
+{
+	const struct attempt *a = b->attempt;
+	const struct order *o = a->order;
+	const struct value *there = &b->record->values[field];
+	const struct value *wanted = &o->values[field];
+	const uint64_t known = clerk_register_knows(&o->shelf->entries,
+						    &a->entry, field, there);
+	const enum clerk_likeness likeness =
+		value_is_told(wanted)
+			? clerk_field_compare(wanted, there, &c->turn)
+			: CLERK_OTHER;
+
+	if (likeness == CLERK_SAME)
+		return;
+	if (likeness == CLERK_TIDIED ||
+	    (likeness == CLERK_ROUNDED && sent_value(a, field))) {
+		b->digests[field] |= CLERK_BENT;
+		if (likeness == CLERK_ROUNDED && !(known & CLERK_BENT))
+			tell_bent(c, b, field, "rounded or cut");
+	} else if (sent_value(a, field)) {
+		judge_other(c, b, field, known != 0);
+	} else if (value_is_told(wanted)) {
+		b->digests[field] = 0; /* it is theirs to say */
+	} else if (o->action != SERVICE_CREATE) {
+		b->digests[field] = known;
+	}
+}
+
+/* The update that follows leaves alone what the system has set by itself. */
+static void go_on_as_update(struct clerk *c, struct readback *b)
+{
+	struct order *o = b->attempt->order;
+	const size_t n = o->shelf->table->n_fields;
+	const uint64_t *all = clerk_stranger_digests(c, o->shelf, b->record);
+
+	o->is_theirs =
+		arena_zero(&c->round.job->arena, n, sizeof *o->is_theirs);
+	for (size_t i = 1; i < n; i++) {
+		o->is_theirs[i] = b->digests[i] == 0;
+		if (o->is_theirs[i])
+			b->digests[i] = all[i];
+	}
+	o->is_authority = true; /* the record is its own */
+	o->state = ORDER_WAITS;
+}
+
+static const struct record *keep_record(struct job *job, const struct record *r,
+					size_t n_fields)
+{
+	struct record *copy = arena_copy(&job->arena, r, sizeof *r);
+
+	copy->id = clerk_job_keep(job, r->id);
+	copy->values = clerk_job_keep_values(job, r->values, n_fields);
+	copy->version = clerk_job_keep(job, r->version);
+	copy->raw = (struct bytes){0};
+	return copy;
+}
+
+/* -- what the window has cost ------------------------------------------------
+ * Somebody changed a field between our look and our write, and the system's
+ * history knows. His version is told now, in front of our echo, so the journal
+ * has it as one that had not seen ours; and the row counts as omitted, so that
+ * whichever wins is written. */
+static bool tell_written_over(struct clerk *c, struct readback *b)
+{
+	struct attempt *a = b->attempt;
+	struct shelf *s = a->order->shelf;
+	const size_t n = s->table->n_fields;
+	struct value *before = arena_zero(&c->turn, n, sizeof *before);
+	uint64_t *known = arena_zero(&c->turn, n, sizeof *known);
+	struct record lost = *b->record;
+	struct err e = {0};
+	bool is_lost = false;
+	int rc = 0;
+
+	while (rc == 0) {
+		const struct service_call call = clerk_call(c, s);
+
+		rc = c->service.history(c->service.ctx, &call, a->entry.id,
+					before, &e);
+	}
+	if (!clerk_trouble_take(c, &s->troubles[TROUBLE_READS], rc, &e))
+		return false;
+	for (size_t i = 1; i < n; i++) {
+		const struct value *sent = sent_value(a, i);
+
+		if (!sent || !value_is_told(&before[i]) ||
+		    clerk_field_compare(sent, &before[i], &c->turn) !=
+			    CLERK_OTHER) {
+			known[i] = CLERK_BENT;
+			before[i] = (struct value){.state = VALUE_UNCHANGED};
+			continue;
+		}
+		known[i] = clerk_register_knows(&s->entries, &a->entry, i,
+						&before[i]);
+		is_lost |= !known[i];
+	}
+	lost.values = before;
+	if (is_lost)
+		clerk_tell_change(c, s,
+				  &(struct telling){.key = a->entry.key,
+						    .record = &lost,
+						    .known = known,
+						    .is_part = true});
+	return is_lost;
+}
+
+/* -- the record ------------------------------------------------------------ */
+static void take_key(struct clerk *c, struct readback *b)
+{
+	struct attempt *a = b->attempt;
+	struct shelf *s = a->order->shelf;
+
+	clerk_stranger_check_key(c, s, &a->entry, b->record);
+	if (!a->entry.lacks_key || !sent_value(a, 0) ||
+	    a->write->op == SERVICE_CREATE)
+		return;
+	clerk_event(c, "key_not_taken", s, a->entry.key,
+		    "the API has passed over the field %s of record %.*s: is "
+		    "there such a field? Only the register has its key now",
+		    s->table->fields[0].name, (int)a->entry.id.len,
+		    (const char *)a->entry.id.data);
+	a->entry.lacks_key = false;
+	a->entry.is_keyless = true;
+}
+
+static void conclude_order(struct clerk *c, struct readback *b)
+{
+	struct attempt *a = b->attempt;
+	struct order *o = a->order;
+	struct shelf *s = o->shelf;
+	char text[64];
+
+	if (b->is_unfinished && !b->not_taken)
+		go_on_as_update(c, b);
+	clerk_register_renew(&s->entries, &a->entry, b->record, b->digests);
+	take_key(c, b);
+	if (!clerk_register_is_whole(&s->entries, &a->entry) && s->sources) {
+		clerk_due_add(c, s, a->entry.id);
+		o->news = keep_record(c->round.job, b->record,
+				      s->table->n_fields);
+	}
+	if (b->not_taken)
+		clerk_order_reject(
+			c->round.job, o,
+			"the API has not taken the value of field %s, "
+			"though it answered that it had: it has %s",
+			s->table->fields[b->not_taken].name,
+			b->record->values[b->not_taken].state == VALUE_UNREAD
+				? "another"
+				: value_print(&b->record->values[b->not_taken],
+					      text, sizeof text));
+	if (o->state == ORDER_PLANNED)
+		clerk_order_done(o, &a->entry);
+	else
+		clerk_register_put(&s->entries, &a->entry);
+}
+
+/* Without a record: nothing was sent behind a guard, or it cannot be read. */
+static void take_unseen(struct clerk *c, struct attempt *a)
+{
+	struct order *o = a->order;
+	struct shelf *s = o->shelf;
+
+	if (!s->table->can_get) {
+		const struct record wanted = {.values = o->values,
+					      .version =
+						      a->write->record.version};
+
+		clerk_register_renew(&s->entries, &a->entry, &wanted,
+				     clerk_stranger_digests(c, s, &wanted));
+		clerk_order_done(o, &a->entry);
+		return;
+	}
+	/* It differs in what we may not write: the others get the record's. */
+	o->must_look = true;
+	o->state = ORDER_WAITS;
+}
+
+static bool is_certain(const struct attempt *a, const struct record *record)
+{
+	const struct record *answer = &a->write->record;
+
+	if (record == answer)
+		return true;
+	return answer->version.len && record->version.len
+		       ? bytes_compare(answer->version, record->version) == 0
+		       : a->write->op == SERVICE_CREATE;
+}
+
+void clerk_readback(struct clerk *c, struct attempt *a,
+		    const struct record *record)
+{
+	struct order *o = a->order;
+	const struct service_table *t = o->shelf->table;
+
+	if (!record) {
+		take_unseen(c, a);
+		return;
+	}
+	struct readback b = {
+		.attempt = a,
+		.record = record,
+		.is_certain = is_certain(a, record),
+		.digests = clerk_stranger_digests(c, o->shelf, record)};
+
+	for (size_t i = 1; i < t->n_fields; i++)
+		judge_field(c, &b, i);
+	if (t->has_history && !t->is_guarded && o->table &&
+	    o->table->is_two_way && a->write->outcome == SERVICE_DONE &&
+	    a->write->op == SERVICE_UPDATE && tell_written_over(c, &b))
+		clerk_echo_omit(c, o);
+	conclude_order(c, &b);
+}

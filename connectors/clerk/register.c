@@ -1,0 +1,242 @@
+#include "connectors/clerk/register.h"
+
+#include "base/check.h"
+#include "base/endian.h"
+
+/* An entry: these flags, then id, [sign], [version], [place], digests. */
+enum {
+	HAS_SIGN = 1,
+	HAS_VERSION = 2,
+	HAS_PLACE = 4,
+	LACKS_KEY = 8,
+	IS_KEYLESS = 16
+};
+
+/* -- the form -------------------------------------------------------------- */
+void clerk_digests_write(struct value_buf *buf, const uint64_t *list, size_t n)
+{
+	uint8_t bytes[8];
+
+	for (size_t i = 0; i < n; i++) {
+		put_u64(bytes, list[i]);
+		value_buf_put(buf, bytes, list[i] ? CLERK_DIGEST_BYTES : 0);
+	}
+}
+
+static uint64_t read_digest(struct value_reader *in)
+{
+	uint8_t bytes[8] = {0};
+
+	CHECK(in->end - in->at >= CLERK_DIGEST_BYTES);
+	memcpy(bytes, in->at, CLERK_DIGEST_BYTES);
+	in->at += CLERK_DIGEST_BYTES;
+	return get_u64(bytes);
+}
+
+const uint64_t *clerk_digests_read(struct value_reader *in, struct arena *arena,
+				   size_t *n)
+{
+	*n = (size_t)(in->end - in->at) / CLERK_DIGEST_BYTES;
+	uint64_t *list = arena_zero(arena, *n, sizeof *list);
+
+	for (size_t i = 0; i < *n; i++)
+		list[i] = read_digest(in);
+	return list;
+}
+
+void clerk_place_write(struct value_buf *buf, const struct clerk_place *place)
+{
+	value_buf_varint(buf, place->task_id);
+	value_buf_varint(buf, place->index);
+	value_buf_varint(buf, place->ordinal);
+}
+
+struct clerk_place clerk_place_read(struct value_reader *in)
+{
+	struct clerk_place place = {.task_id = (uint32_t)value_read_varint(in)};
+
+	place.index = value_read_varint(in);
+	place.ordinal = (uint32_t)value_read_varint(in);
+	return place;
+}
+
+static struct bytes write_entry(const struct clerk_register *r,
+				const struct clerk_entry *entry)
+{
+	const bool is_id_key =
+		!bytes_compare(entry->id, clerk_key_text(entry->key, r->arena));
+	struct value_buf buf = {0};
+
+	value_buf_varint(&buf,
+			 (entry->sign ? HAS_SIGN : 0U) |
+				 (entry->version.len ? HAS_VERSION : 0U) |
+				 (entry->written.task_id ? HAS_PLACE : 0U) |
+				 (entry->lacks_key ? LACKS_KEY : 0U) |
+				 (entry->is_keyless ? IS_KEYLESS : 0U));
+	value_buf_bytes(&buf, is_id_key ? (struct bytes){0} : entry->id);
+	clerk_digests_write(&buf, &entry->sign, 1);
+	if (entry->version.len)
+		value_buf_bytes(&buf, entry->version);
+	if (entry->written.task_id)
+		clerk_place_write(&buf, &entry->written);
+	clerk_digests_write(&buf, entry->digests, entry->n_digests);
+	return value_buf_end(&buf, r->arena);
+}
+
+static void read_entry(const struct clerk_register *r, struct bytes key,
+		       struct bytes value, struct clerk_entry *out)
+{
+	struct value_reader in = value_reader(value);
+	const uint64_t flags = value_read_varint(&in);
+
+	*out = (struct clerk_entry){
+		.key = {arena_copy(r->arena, key.data, key.len), key.len},
+		.id = value_read_bytes(&in),
+		.lacks_key = flags & LACKS_KEY,
+		.is_keyless = flags & IS_KEYLESS};
+	if (out->id.len == 0)
+		out->id = clerk_key_text(out->key, r->arena);
+	if (flags & HAS_SIGN)
+		out->sign = read_digest(&in);
+	if (flags & HAS_VERSION)
+		out->version = value_read_bytes(&in);
+	if (flags & HAS_PLACE)
+		out->written = clerk_place_read(&in);
+	CHECK(!in.is_bad);
+	out->digests = clerk_digests_read(&in, r->arena, &out->n_digests);
+}
+
+/* -- entries --------------------------------------------------------------- */
+bool clerk_register_get(const struct clerk_register *r, struct bytes key,
+			struct clerk_entry *out)
+{
+	const struct clerk_name name = clerk_name(CLERK_RECORD, r->number, key);
+	struct bytes value;
+
+	if (!clerk_book_get(r->book, &name, r->arena, &value))
+		return false;
+	read_entry(r, key, value, out);
+	return true;
+}
+
+/* Where the id is the key, nothing has to lead from the one to the other. */
+bool clerk_register_by_id(const struct clerk_register *r, struct bytes id,
+			  struct clerk_entry *out)
+{
+	const struct clerk_name name = clerk_name(CLERK_ID, r->number, id);
+	struct bytes key = {0};
+
+	if (r->table->key == SERVICE_KEY_ID) {
+		const struct value v =
+			clerk_key_value(id, r->table->fields[0].type, r->arena);
+
+		key = clerk_key_pack(&v, r->arena);
+	} else if (!clerk_book_get(r->book, &name, r->arena, &key)) {
+		return false;
+	}
+	return key.len && clerk_register_get(r, key, out);
+}
+
+struct clerk_name clerk_register_begin(const struct clerk_register *r)
+{
+	return clerk_name(CLERK_RECORD, r->number, (struct bytes){0});
+}
+
+bool clerk_register_next(const struct clerk_register *r, struct clerk_name *at,
+			 struct clerk_entry *out)
+{
+	struct bytes value;
+
+	if (!clerk_book_next(r->book, at, CLERK_NAME_HEAD, r->arena, &value))
+		return false;
+	read_entry(r, clerk_name_rest(at), value, out);
+	return true;
+}
+
+void clerk_register_put(const struct clerk_register *r,
+			const struct clerk_entry *entry)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_RECORD, r->number, entry->key);
+	const struct bytes value = write_entry(r, entry);
+	struct bytes was;
+
+	if (!clerk_book_get(r->book, &name, r->arena, &was) ||
+	    bytes_compare(was, value) != 0)
+		clerk_book_put(r->book, &name, value);
+}
+
+void clerk_register_add(const struct clerk_register *r,
+			const struct clerk_entry *entry)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_ID, r->number, entry->id);
+
+	clerk_register_put(r, entry);
+	if (r->table->key != SERVICE_KEY_ID)
+		clerk_book_put(r->book, &name, entry->key);
+}
+
+void clerk_register_delete(const struct clerk_register *r,
+			   const struct clerk_entry *entry)
+{
+	struct clerk_name name =
+		clerk_name(CLERK_RECORD, r->number, entry->key);
+
+	clerk_book_delete(r->book, &name);
+	name = clerk_name(CLERK_ID, r->number, entry->id);
+	if (r->table->key != SERVICE_KEY_ID)
+		clerk_book_delete(r->book, &name);
+}
+
+/* -- what an entry knows --------------------------------------------------- */
+uint64_t clerk_register_knows(const struct clerk_register *r,
+			      const struct clerk_entry *entry, size_t field,
+			      const struct value *v)
+{
+	const uint64_t digest =
+		clerk_field_digest(&r->table->fields[field], v, r->arena);
+
+	/* Mostly they stand in the order of the fields, without the key. */
+	for (size_t i = 0; i < entry->n_digests; i++) {
+		const uint64_t known =
+			entry->digests[(field - 1 + i) % entry->n_digests];
+
+		if ((known & ~(uint64_t)CLERK_BENT) == digest)
+			return known;
+	}
+	return 0;
+}
+
+bool clerk_register_is_whole(const struct clerk_register *r,
+			     const struct clerk_entry *entry)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < entry->n_digests; i++)
+		n += entry->digests[i] != 0;
+	return n + 1 == r->table->n_fields;
+}
+
+static uint64_t shorten_sign(uint64_t sign)
+{
+	return sign ? sign >> 16 | 1 : 0;
+}
+
+void clerk_register_renew(const struct clerk_register *r,
+			  struct clerk_entry *entry,
+			  const struct record *record, const uint64_t *digests)
+{
+	entry->digests = digests + 1;
+	entry->n_digests = r->table->n_fields - 1;
+	entry->sign = record->is_ripe && clerk_register_is_whole(r, entry)
+			      ? shorten_sign(record->sign)
+			      : 0;
+	entry->version =
+		r->table->is_guarded ? record->version : (struct bytes){0};
+}
+
+bool clerk_register_has_sign(const struct clerk_entry *entry, uint64_t sign)
+{
+	return sign && entry->sign == shorten_sign(sign);
+}

@@ -1,0 +1,75 @@
+/* Register: for each record of a table their id, our key, and digests of its
+ * fields as the log knows them. A field without a digest there is news.
+ *
+ * One thread; what comes out lives in the register's arena. */
+#ifndef CONNECTORS_CLERK_REGISTER_H
+#define CONNECTORS_CLERK_REGISTER_H
+
+#include "connectors/clerk/book.h"
+#include "connectors/clerk/field.h"
+
+struct clerk_register {
+	struct clerk_book *book;
+	const struct service_table *table;
+	uint32_t number; /* clerk_name_table */
+	struct arena *arena;
+};
+
+/* A row of the log, on its way here. */
+struct clerk_place {
+	uint32_t task_id; /* 0: none */
+	uint64_t index;
+	uint32_t ordinal;
+};
+
+struct clerk_entry {
+	struct bytes key, id;
+	/* Of a record that was ripe when it was read by id; else 0. */
+	uint64_t sign;
+	struct bytes version;       /* where the table is guarded */
+	struct clerk_place written; /* the last one that it has got */
+	bool lacks_key;             /* the record is yet to carry it */
+	bool is_keyless;            /* the system did not take it */
+	const uint64_t *digests;    /* those that are 0 are not kept */
+	size_t n_digests;
+};
+
+bool clerk_register_get(const struct clerk_register *r, struct bytes key,
+			struct clerk_entry *out);
+bool clerk_register_by_id(const struct clerk_register *r, struct bytes id,
+			  struct clerk_entry *out);
+/* The next one, in the order of keys; at: clerk_register_begin at first. */
+struct clerk_name clerk_register_begin(const struct clerk_register *r);
+bool clerk_register_next(const struct clerk_register *r, struct clerk_name *at,
+			 struct clerk_entry *out);
+void clerk_register_add(const struct clerk_register *r,
+			const struct clerk_entry *entry);
+/* Of one that is there; nothing is written where it stays as it is. */
+void clerk_register_put(const struct clerk_register *r,
+			const struct clerk_entry *entry);
+void clerk_register_delete(const struct clerk_register *r,
+			   const struct clerk_entry *entry);
+
+/* The digest of this value of a field as the entry has it, with CLERK_BENT or
+ * without; 0: it has another value. */
+uint64_t clerk_register_knows(const struct clerk_register *r,
+			      const struct clerk_entry *entry, size_t field,
+			      const struct value *v);
+/* Does it know every field of the table? */
+bool clerk_register_is_whole(const struct clerk_register *r,
+			     const struct clerk_entry *entry);
+/* The entry gets the record's version and sign, and these digests, one a field.
+ */
+void clerk_register_renew(const struct clerk_register *r,
+			  struct clerk_entry *entry,
+			  const struct record *record, const uint64_t *digests);
+bool clerk_register_has_sign(const struct clerk_entry *entry, uint64_t sign);
+
+/* Digests and places as the book holds them. */
+void clerk_digests_write(struct value_buf *buf, const uint64_t *list, size_t n);
+const uint64_t *clerk_digests_read(struct value_reader *in, struct arena *arena,
+				   size_t *n);
+void clerk_place_write(struct value_buf *buf, const struct clerk_place *place);
+struct clerk_place clerk_place_read(struct value_reader *in);
+
+#endif

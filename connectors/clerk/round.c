@@ -1,0 +1,372 @@
+/* A round: orders whose intents the log has, under our epoch. Their requests
+ * may leave until the lease is over, which the next owner waits for. They go a
+ * few at a time, so that little can happen between the look at a record and its
+ * write. */
+#include "connectors/clerk/inner.h"
+
+enum { LEASE_MAX_US = 120 * 1000 * 1000 };
+
+static void send_back(struct clerk *c, struct order *o)
+{
+	o->state = ORDER_WAITS;
+	/* The token of a create that was lost stays in the book. */
+	if (o->action == SERVICE_CREATE && o->n_lost &&
+	    o->shelf->table->is_create_safe)
+		clerk_doubt_begin(c, o, 0);
+	else
+		clerk_intent_delete(c, o);
+}
+
+void clerk_round_end(struct clerk *c)
+{
+	struct round *r = &c->round;
+	const int64_t now_us = clerk_now(c), took_us = now_us - r->begun_us;
+	const bool is_late = now_us >= r->until_us;
+
+	for (size_t i = 0; i < r->n; i++)
+		if (r->orders[i]->state == ORDER_PLANNED)
+			send_back(c, r->orders[i]);
+	if (is_late)
+		r->n_max = r->n_sent;
+	else if (r->n >= r->n_max && r->n_sent == r->n)
+		r->n_max = 2 * r->n;
+	/* The log, the budget or the system is slower than the lease. */
+	if (is_late && r->n_sent == 0 && r->lease_us < LEASE_MAX_US)
+		r->lease_us *= 2;
+	else if (took_us < r->lease_us / 4)
+		r->lease_us /= 2;
+	r->reads_us = now_us + took_us;
+	r->job = NULL;
+}
+
+/* -- the look in front of a write ------------------------------------------ */
+/* Empty: it needs none. A guard does it for a whole record of the register. */
+static struct bytes id_to_look_at(struct clerk *c, const struct order *o)
+{
+	const struct shelf *s = o->shelf;
+	const struct service_table *t = s->table;
+	struct clerk_entry entry;
+
+	if (o->action == SERVICE_PUSH || !t->can_get)
+		return (struct bytes){0};
+	if (o->action == SERVICE_CREATE)
+		return t->key == SERVICE_KEY_ID
+			       ? clerk_key_text(o->key, &c->turn)
+			       : o->pair_id;
+	if (!clerk_register_get(&s->entries, o->key, &entry))
+		return (struct bytes){0};
+	const bool is_guarded = t->is_guarded && !t->is_whole &&
+				entry.version.len &&
+				clerk_register_is_whole(&s->entries, &entry);
+
+	return is_guarded && o->action == SERVICE_UPDATE && o->table &&
+			       o->table->is_two_way && o->op != CHANGE_READ &&
+			       !o->must_look
+		       ? (struct bytes){0}
+		       : entry.id;
+}
+
+/* One a planned order; without an id where none was needed. */
+static struct record *look_at(struct clerk *c, struct order **orders, size_t n)
+{
+	struct shelf *s = orders[0]->shelf;
+	struct record *all = arena_zero(&c->turn, n, sizeof *all);
+	struct record *asked = arena_zero(&c->turn, n, sizeof *asked);
+	struct service_call call = clerk_call(c, s);
+	struct err e = {0};
+	size_t n_asked = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		all[i].id = id_to_look_at(c, orders[i]);
+		if (all[i].id.len)
+			asked[n_asked++] = all[i];
+	}
+	if (n_asked == 0)
+		return all;
+	call.until_us = clerk_now(c) + (c->round.until_us - clerk_now(c)) / 2;
+	const int rc =
+		c->service.get(c->service.ctx, &call, asked, n_asked, &e);
+
+	if (rc)
+		clerk_trouble_take(c, &s->troubles[TROUBLE_WRITES], rc, &e);
+	clerk_see_missing(c, s, asked, n_asked);
+	for (size_t i = n; i-- > 0;)
+		if (all[i].id.len)
+			all[i] = asked[--n_asked];
+	return all;
+}
+
+/* -- what is sent ---------------------------------------------------------- */
+static void tell_difference(struct clerk *c, struct order *o,
+			    const struct record *there)
+{
+	struct job *job = c->round.job;
+	const size_t n = o->table->n_columns;
+	struct value *row = arena_zero(&c->turn, n, sizeof *row);
+
+	for (size_t i = 0; i < n; i++) {
+		const size_t at =
+			clerk_field_find(o->shelf->table, o->table->columns[i]);
+
+		if (at == 0)
+			row[i] = o->row[i];
+		else if (at == o->shelf->table->n_fields)
+			row[i].state = VALUE_NULL;
+		else
+			row[i] = clerk_field_convert(&there->values[at],
+						     o->table->types[i],
+						     &c->turn);
+	}
+	clerk_order_reject(job, o, "the record there is another");
+	o->existing = clerk_job_keep_values(job, row, n);
+}
+
+/* Fields that it may not write are the system's to say: the sides get them by
+ * its changes. */
+static bool differs(struct clerk *c, const struct order *o,
+		    const struct record *there)
+{
+	for (size_t i = 1; i < o->shelf->table->n_fields; i++)
+		if (clerk_order_writes(o, i) &&
+		    clerk_field_compare(&o->values[i], &there->values[i],
+					&c->turn) < CLERK_TIDIED)
+			return true;
+	return o->op == CHANGE_ABSENT;
+}
+
+static bool is_to_send(struct clerk *c, const struct attempt *a,
+		       const struct record *there, size_t field)
+{
+	const struct order *o = a->order;
+	const struct clerk_register *entries = &o->shelf->entries;
+	const struct value *v = &o->values[field];
+
+	if (!clerk_order_writes(o, field))
+		return false;
+	if (o->action == SERVICE_CREATE)
+		return v->state != VALUE_NULL;
+	if (!there)
+		return !o->shelf->table->can_get ||
+		       !clerk_register_knows(entries, &a->entry, field, v);
+	const enum clerk_likeness likeness =
+		clerk_field_compare(v, &there->values[field], &c->turn);
+
+	return likeness < CLERK_TIDIED ||
+	       (likeness == CLERK_TIDIED && o->op != CHANGE_READ &&
+		!(clerk_register_knows(entries, &a->entry, field,
+				       &there->values[field]) &
+		  CLERK_BENT));
+}
+
+/* Only what changes: what others do to other fields meanwhile stays. False:
+ * that is nothing. */
+static bool fill_values(struct clerk *c, const struct attempt *a,
+			const struct record *there)
+{
+	const struct service_table *t = a->order->shelf->table;
+	struct value *values =
+		arena_zero(&c->turn, t->n_fields, sizeof *values);
+	bool has_any = a->order->action == SERVICE_CREATE || a->entry.lacks_key;
+
+	if (has_any && t->key != SERVICE_KEY_OURS)
+		values[0] = a->write->key;
+	for (size_t i = 1; i < t->n_fields; i++) {
+		if (!is_to_send(c, a, there, i))
+			continue;
+		values[i] = a->order->values[i];
+		has_any = true;
+	}
+	a->write->values = values;
+	return has_any;
+}
+
+static void fill_message(struct clerk *c, const struct attempt *a)
+{
+	const struct order *o = a->order;
+	const size_t n = o->table->n_columns;
+	struct service_message *m = arena_alloc(&c->turn, sizeof *m);
+	struct value *old_key = arena_zero(&c->turn, n, sizeof *old_key);
+
+	*m = (struct service_message){.op = o->op,
+				      .is_insert = o->is_insert,
+				      .commit_us = o->commit_us,
+				      .names = o->table->columns,
+				      .values = o->row,
+				      .before = o->row_before,
+				      .n = n,
+				      .n_keys = o->table->n_keys};
+	if (o->old_row_key.len &&
+	    change_key_values(o->old_row_key, old_key, (uint32_t)n) > 0)
+		m->old_key = old_key;
+	a->write->message = m;
+	a->write->key = o->row[0];
+}
+
+/* -- in front of a write; true: it is to be sent --------------------------- */
+static bool prepare_create(struct clerk *c, struct attempt *a,
+			   const struct record *there)
+{
+	struct order *o = a->order;
+	struct clerk_entry entry;
+
+	if (there && o->pair_id.len)
+		clerk_stranger_pair(c, o, there);
+	else if (there)
+		clerk_see(c, &(struct sighting){.shelf = o->shelf,
+						.record = there});
+	if (o->pair_id.len ||
+	    clerk_register_get(&o->shelf->entries, o->key, &entry))
+		o->state = ORDER_WAITS;
+	else if (o->op == CHANGE_PATCH && !o->is_early)
+		clerk_order_reject(c->round.job, o,
+				   "it changes a record that is not there");
+	else if (o->op != CHANGE_PUT && o->op != CHANGE_READ)
+		o->state = ORDER_DONE;
+	else if (!o->shelf->table->can_create)
+		clerk_order_reject(
+			c->round.job, o,
+			"its record is not there, and the table has no "
+			"'create'");
+	return o->state == ORDER_PLANNED && fill_values(c, a, NULL);
+}
+
+static bool is_refused_rightly(const struct order *o,
+			       const struct record *there)
+{
+	return o->refused_version.len && there &&
+	       bytes_compare(o->refused_version, there->version) == 0;
+}
+
+static bool prepare_change(struct clerk *c, struct attempt *a,
+			   const struct record *there)
+{
+	struct order *o = a->order;
+	const struct service_table *t = o->shelf->table;
+
+	a->write->id = a->entry.id;
+	a->write->version = there ? there->version : a->entry.version;
+	a->write->raw = there ? there->raw : (struct bytes){0};
+	if (is_refused_rightly(o, there))
+		clerk_outcome_refuse(c, a, o->why);
+	else if (clerk_order_is_read(o) && there && differs(c, o, there))
+		tell_difference(c, o, there);
+	else if (o->action == SERVICE_UPDATE && !fill_values(c, a, there))
+		clerk_readback(c, a, there);
+	else if (o->action == SERVICE_UPDATE ? !t->can_update : !t->can_delete)
+		clerk_order_reject(c->round.job, o, "the table has no '%s'",
+				   o->action == SERVICE_UPDATE ? "update"
+							       : "delete");
+	return o->state == ORDER_PLANNED;
+}
+
+static bool prepare(struct clerk *c, struct attempt *a,
+		    const struct record *there)
+{
+	struct order *o = a->order;
+	struct shelf *s = o->shelf;
+
+	*a->write = (struct service_write){.op = o->action};
+	memcpy(a->write->token, o->token, sizeof o->token);
+	if (o->action == SERVICE_PUSH) {
+		fill_message(c, a);
+		return true;
+	}
+	a->write->key =
+		clerk_key_value(o->key, s->table->fields[0].type, &c->turn);
+	if (o->action == SERVICE_CREATE)
+		return prepare_create(c, a, there);
+	if (there && !clerk_see(c, &(struct sighting){.shelf = s,
+						      .record = there,
+						      .cannot_wait = true})) {
+		o->due_us = s->troubles[TROUBLE_READS].due_us;
+		o->state = ORDER_WAITS;
+	} else if (!clerk_register_get(&s->entries, o->key, &a->entry)) {
+		o->state = ORDER_WAITS;
+	}
+	return o->state == ORDER_PLANNED && !clerk_order_gives_way(c, o) &&
+	       prepare_change(c, a, there);
+}
+
+/* -- a few orders ---------------------------------------------------------- */
+/* The next ones of one table and action. */
+static size_t cut_slice(struct round *r)
+{
+	struct order **orders = r->orders + r->at;
+	const size_t n_max = orders[0]->shelf->table->n_at_once;
+	size_t n = 1;
+
+	for (size_t i = 1; i < r->n - r->at && n < n_max; i++) {
+		struct order *o = orders[i];
+
+		if (o->shelf != orders[0]->shelf)
+			break;
+		if (o->action != orders[0]->action)
+			continue;
+		for (size_t k = i; k > n; k--)
+			orders[k] = orders[k - 1];
+		orders[n++] = o;
+	}
+	return n;
+}
+
+static void send_slice(struct clerk *c, struct attempt *list, size_t n)
+{
+	struct shelf *s = list[0].order->shelf;
+	const struct service_call call = {s->place, c->round.until_us,
+					  &c->turn};
+	struct err e = {0};
+	const int rc =
+		c->service.write(c->service.ctx, &call, list[0].write, n, &e);
+
+	if (rc || list[0].write->outcome != SERVICE_UNSENT)
+		clerk_trouble_take(c, &s->troubles[TROUBLE_WRITES], rc, &e);
+	clerk_outcomes_take(c, list, n);
+}
+
+/* False: some could not be begun. */
+static bool work_slice(struct clerk *c)
+{
+	struct round *r = &c->round;
+	const size_t n = cut_slice(r);
+	struct order **orders = r->orders + r->at;
+	const struct record *records = look_at(c, orders, n);
+	struct attempt *list = arena_zero(&c->turn, n, sizeof *list);
+	struct service_write *writes = arena_zero(&c->turn, n, sizeof *writes);
+	size_t n_list = 0, n_left = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct record *there =
+			records[i].id.len ? &records[i] : NULL;
+
+		if (there && there->state == RECORD_UNASKED)
+			continue;
+		list[n_list] = (struct attempt){.order = orders[i],
+						.write = &writes[n_list]};
+		if (prepare(c, &list[n_list], there))
+			n_list++;
+		else
+			clerk_intent_delete(c, orders[i]);
+	}
+	if (n_list && !c->is_stopping)
+		send_slice(c, list, n_list);
+	for (size_t i = 0; i < n; i++)
+		n_left += orders[i]->state == ORDER_PLANNED;
+	r->n_sent += n - n_left;
+	r->at += n;
+	/* Only a slow budget leaves all of them, without a word. */
+	if (n_left == n && !c->is_stopping && clerk_now(c) >= c->rest_us &&
+	    clerk_now(c) >= orders[0]->shelf->troubles[TROUBLE_WRITES].due_us)
+		r->until_us = 0;
+	return n_left == 0;
+}
+
+bool clerk_round_turn(struct clerk *c)
+{
+	struct round *r = &c->round;
+
+	if (r->batch > c->confirmed)
+		return false;
+	if (clerk_now(c) >= r->until_us || !work_slice(c) || r->at == r->n)
+		clerk_round_end(c);
+	return true;
+}

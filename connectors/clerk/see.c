@@ -1,0 +1,186 @@
+/* A record as it was just read, against the register. What differs from that is
+ * somebody's change, whatever its version says: our own writes are in the
+ * register before anybody looks again. */
+#include "connectors/clerk/inner.h"
+
+enum {
+	/* Other records of which one has to be there. Of a table that has no
+	 * more, nobody can be asked. */
+	WITNESSES = 3,
+	UNSEEN_US = 1000 * 1000
+};
+
+bool clerk_see_is_known(const struct shelf *s, const struct clerk_entry *entry,
+			const struct record *record)
+{
+	for (size_t i = 1; i < s->table->n_fields; i++)
+		if (!clerk_register_knows(&s->entries, entry, i,
+					  &record->values[i]))
+			return false;
+	return true;
+}
+
+bool clerk_see_is_busy(struct clerk *c, const struct shelf *s,
+		       const struct clerk_entry *entry)
+{
+	return clerk_doubt_find(c, s, entry->key) ||
+	       clerk_echo_is_awaited(c, entry);
+}
+
+static bool put_off(struct clerk *c, const struct sighting *seen)
+{
+	clerk_due_add(c, seen->shelf, seen->record->id);
+	return false;
+}
+
+static bool must_wait(struct clerk *c, const struct sighting *seen,
+		      const struct clerk_entry *entry)
+{
+	return !seen->cannot_wait && seen->shelf->table->can_get &&
+	       clerk_echo_is_awaited(c, entry);
+}
+
+static bool see_gone(struct clerk *c, const struct sighting *seen,
+		     struct clerk_entry *entry)
+{
+	if (must_wait(c, seen, entry))
+		return put_off(c, seen);
+	clerk_echo_forgo(c, seen->shelf, entry);
+	clerk_tell_change(c, seen->shelf, &(struct telling){.key = entry->key});
+	clerk_shelf_delete(seen->shelf, entry);
+	return true;
+}
+
+static bool see_there(struct clerk *c, const struct sighting *seen,
+		      struct clerk_entry *entry)
+{
+	struct shelf *s = seen->shelf;
+	const struct record *r = seen->record;
+	const size_t n = s->table->n_fields;
+	uint64_t *known = arena_zero(&c->turn, n, sizeof *known);
+	bool has_changed = false;
+
+	for (size_t i = 1; i < n; i++) {
+		known[i] = clerk_register_knows(&s->entries, entry, i,
+						&r->values[i]);
+		has_changed |= !known[i];
+	}
+	if (has_changed && must_wait(c, seen, entry))
+		return put_off(c, seen);
+	if (has_changed) {
+		clerk_echo_forgo(c, s, entry);
+		clerk_tell_change(c, s,
+				  &(struct telling){.key = entry->key,
+						    .record = r,
+						    .known = known});
+	}
+	for (size_t i = 1; i < n; i++)
+		if (!known[i])
+			known[i] = clerk_field_digest(&s->table->fields[i],
+						      &r->values[i], &c->turn);
+	clerk_register_renew(&s->entries, entry, r, known);
+	clerk_stranger_check_key(c, s, entry, r);
+	clerk_register_put(&s->entries, entry);
+	return true;
+}
+
+static bool see_registered(struct clerk *c, const struct sighting *seen,
+			   struct clerk_entry *entry)
+{
+	struct shelf *s = seen->shelf;
+	struct doubt *d = clerk_doubt_find(c, s, entry->key);
+
+	if (seen->record->state == RECORD_MISSING ||
+	    (d && !clerk_doubt_see(c, d, seen)))
+		return put_off(c, seen);
+	if (d && !clerk_register_get(&s->entries, entry->key, entry))
+		return true;
+	return seen->record->state == RECORD_WHOLE ? see_there(c, seen, entry)
+						   : see_gone(c, seen, entry);
+}
+
+bool clerk_see(struct clerk *c, const struct sighting *seen)
+{
+	const struct clerk_register *entries = &seen->shelf->entries;
+	const struct record *r = seen->record;
+	struct clerk_entry entry;
+	bool is_seen = true;
+
+	if (clerk_register_by_id(entries, r->id, &entry))
+		is_seen = see_registered(c, seen, &entry);
+	else if (r->state == RECORD_WHOLE)
+		is_seen = clerk_stranger_see(c, seen);
+	if (seen->load && r->state == RECORD_WHOLE &&
+	    clerk_register_by_id(entries, r->id, &entry)) {
+		clerk_tell_read(
+			c, seen->load, TXN_LOAD,
+			&(struct telling){.key = entry.key, .record = r});
+		seen->shelf->n_loaded++;
+	}
+	return is_seen;
+}
+
+/* -- gone, or hidden from us ----------------------------------------------- */
+static bool is_among(struct bytes id, const struct record *records, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (bytes_compare(records[i].id, id) == 0)
+			return true;
+	return false;
+}
+
+/* Others each time: those before may be gone, too. */
+static size_t find_witnesses(struct shelf *s, const struct record *missing,
+			     size_t n, struct record *out)
+{
+	struct clerk_entry entry;
+	size_t n_found = 0;
+
+	for (size_t i = 0; i <= n + WITNESSES && n_found < WITNESSES; i++) {
+		if (!clerk_register_next(&s->entries, &s->witness_at, &entry))
+			s->witness_at = clerk_register_begin(&s->entries);
+		else if (!is_among(entry.id, missing, n))
+			out[n_found++] = (struct record){.id = entry.id};
+	}
+	return n_found;
+}
+
+/* Most systems say "not found" of what an account may not see. */
+static bool is_table_seen(struct clerk *c, struct shelf *s,
+			  const struct record *missing, size_t n)
+{
+	struct record witnesses[WITNESSES];
+
+	if (s->n_records <= WITNESSES ||
+	    (s->table->max_deletes >= 0 &&
+	     (uint64_t)s->table->max_deletes >= s->n_records))
+		return true;
+	const size_t n_found = find_witnesses(s, missing, n, witnesses);
+
+	for (size_t i = 0; i < n_found; i++) {
+		if (!clerk_read_all(c, s, &witnesses[i], 1))
+			return false;
+		if (witnesses[i].state != RECORD_MISSING)
+			return true;
+	}
+	clerk_sweep_ask(s);
+	s->troubles[TROUBLE_READS].due_us = clerk_now(c) + UNSEEN_US;
+	return false;
+}
+
+void clerk_see_missing(struct clerk *c, struct shelf *s, struct record *records,
+		       size_t n)
+{
+	struct clerk_entry entry;
+	bool needs_witness = false;
+
+	for (size_t i = 0; i < n; i++)
+		needs_witness |= records[i].state == RECORD_MISSING &&
+				 clerk_register_by_id(&s->entries,
+						      records[i].id, &entry);
+	if (needs_witness && !is_table_seen(c, s, records, n))
+		return;
+	for (size_t i = 0; i < n; i++)
+		if (records[i].state == RECORD_MISSING)
+			records[i].state = RECORD_DELETED;
+}

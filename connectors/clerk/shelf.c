@@ -1,0 +1,197 @@
+/* Shelves: the tables of the service, which syncs they take part in, and what
+ * the book has of each as a whole:
+ *
+ *   varints n_records, is_surveyed, n_numbers, n_deletes; zigzags deletes_us,
+ *   swept_us; with their lengths the cursors of changes and of deleted ones */
+#include "base/check.h"
+#include "connectors/clerk/inner.h"
+
+enum {
+	/* By default, within an hour. */
+	DELETES_PERCENT = 5,
+	DELETES_MIN = 20
+};
+
+struct shelf *clerk_shelf_find(const struct clerk *c, struct bytes name)
+{
+	for (size_t i = 0; i < c->n_shelves; i++)
+		if (!bytes_compare(name,
+				   bytes_of_text(c->shelves[i].table->name)))
+			return &c->shelves[i];
+	return NULL;
+}
+
+int clerk_shelf_fields(const struct service_table *of,
+		       const struct connector_table *t, struct arena *arena,
+		       size_t **out, struct err *e)
+{
+	size_t *fields = arena_zero(arena, t->side->n_columns, sizeof *fields);
+
+	for (size_t i = 0; i < t->side->n_columns; i++) {
+		const char *column = t->side->columns[i];
+
+		fields[i] = column[0] ? clerk_field_find(of, column) : SIZE_MAX;
+		if (fields[i] == of->n_fields)
+			return connector_column_gone(of->name, column, e);
+		if ((fields[i] == 0) != (t->table->fields[i]->is_key != 0))
+			return err_set_about(
+				e, ERR_SCHEMA, of->name, column,
+				"table %s: its key is %s, and that of the sync "
+				"is another",
+				of->name, of->fields[0].name);
+	}
+	*out = fields;
+	return 0;
+}
+
+static int add_source(struct clerk *c, const struct connector_table *t,
+		      struct err *e)
+{
+	struct shelf *s = clerk_shelf_find(c, bytes_of_text(t->side->table));
+
+	if (!s)
+		return connector_table_gone(t, e);
+	struct source *source = arena_alloc(&c->life, sizeof *source);
+
+	*source = (struct source){.table = t, .next = s->sources};
+	s->sources = source;
+	s->is_two_way |= t->is_two_way;
+	return clerk_shelf_fields(s->table, t, &c->life, &source->fields, e);
+}
+
+static void open_shelf(struct clerk *c, size_t place)
+{
+	const struct service_table *t = &c->service.tables[place];
+	struct shelf *s = &c->shelves[place];
+
+	s->table = t;
+	s->place = place;
+	s->entries = (struct clerk_register){
+		&c->book, t, clerk_name_table(t->name), &c->turn};
+	s->is_written = c->setup.desk.is_written(c->setup.desk.ctx, t->name);
+	for (size_t i = 0; i < t->n_fields; i++)
+		s->pairs |= t->fields[i].is_matched && s->is_written &&
+			    t->key != SERVICE_KEY_ID && t->can_get;
+}
+
+int clerk_shelves_open(struct clerk *c, struct err *e)
+{
+	int rc = 0;
+
+	c->n_shelves = c->service.n_tables;
+	c->shelves = arena_zero(&c->life, c->n_shelves, sizeof *c->shelves);
+	for (size_t i = 0; i < c->n_shelves; i++)
+		open_shelf(c, i);
+	for (size_t i = c->setup.n_tables; rc == 0 && i-- > 0;)
+		rc = add_source(c, &c->setup.tables[i], e);
+	return rc;
+}
+
+void clerk_shelves_close(struct clerk *c)
+{
+	for (size_t i = 0; i < c->n_shelves; i++) {
+		value_buf_free(&c->shelves[i].changes.cursor);
+		value_buf_free(&c->shelves[i].deleted.cursor);
+	}
+}
+
+/* -- in the book ----------------------------------------------------------- */
+static struct value_reader find_shelf(const struct clerk_register *r)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_TABLE, r->number, (struct bytes){0});
+	struct bytes value = bytes_of_text("");
+
+	clerk_book_get(r->book, &name, r->arena, &value);
+	return value_reader(value);
+}
+
+uint64_t clerk_shelf_count(const struct clerk_register *r)
+{
+	struct value_reader in = find_shelf(r);
+
+	return value_read_varint(&in);
+}
+
+static void read_lister(struct lister *l, struct value_reader *in)
+{
+	*l = (struct lister){.cursor = l->cursor};
+	value_buf_set(&l->cursor, value_read_bytes(in));
+}
+
+/* Of one that the book lacks each read gives nothing. */
+static void read_shelf(struct shelf *s, int64_t now_us)
+{
+	struct value_reader in = find_shelf(&s->entries);
+
+	s->n_records = value_read_varint(&in);
+	s->is_surveyed = value_read_varint(&in) != 0;
+	s->n_numbers = value_read_varint(&in);
+	s->n_deletes = value_read_varint(&in);
+	s->deletes_us = value_read_zigzag(&in);
+	s->swept_us = value_read_zigzag(&in);
+	read_lister(&s->changes, &in);
+	read_lister(&s->deleted, &in);
+	s->is_dirty = false;
+	s->saved_us = now_us;
+	s->has_due = true;
+	s->due_at = clerk_name(CLERK_DUE, s->entries.number, (struct bytes){0});
+	s->witness_at = clerk_register_begin(&s->entries);
+}
+
+void clerk_shelves_read(struct clerk *c)
+{
+	for (size_t i = 0; i < c->n_shelves; i++)
+		read_shelf(&c->shelves[i], clerk_now(c));
+}
+
+static void save_shelf(struct clerk *c, struct shelf *s)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_TABLE, s->entries.number, (struct bytes){0});
+	struct value_buf buf = {0};
+
+	value_buf_varint(&buf, s->n_records);
+	value_buf_varint(&buf, s->is_surveyed);
+	value_buf_varint(&buf, s->n_numbers);
+	value_buf_varint(&buf, s->n_deletes);
+	value_buf_zigzag(&buf, s->deletes_us);
+	value_buf_zigzag(&buf, s->swept_us);
+	value_buf_bytes(&buf, value_buf_view(&s->changes.cursor));
+	value_buf_bytes(&buf, value_buf_view(&s->deleted.cursor));
+	clerk_book_put(&c->book, &name, value_buf_view(&buf));
+	value_buf_free(&buf);
+	s->is_dirty = false;
+	s->saved_us = clerk_now(c);
+}
+
+void clerk_shelves_save(struct clerk *c)
+{
+	for (size_t i = 0; i < c->n_shelves; i++)
+		if (c->shelves[i].is_dirty)
+			save_shelf(c, &c->shelves[i]);
+}
+
+/* -- counts ---------------------------------------------------------------- */
+void clerk_shelf_add(struct shelf *s, const struct clerk_entry *entry)
+{
+	clerk_register_add(&s->entries, entry);
+	s->n_records++;
+	s->is_dirty = true;
+}
+
+void clerk_shelf_delete(struct shelf *s, const struct clerk_entry *entry)
+{
+	clerk_register_delete(&s->entries, entry);
+	s->n_records -= s->n_records > 0;
+	s->is_dirty = true;
+}
+
+uint64_t clerk_shelf_allowance(const struct shelf *s, uint64_t n_gone)
+{
+	const uint64_t share = (s->n_records + n_gone) * DELETES_PERCENT / 100;
+
+	if (s->table->max_deletes >= 0)
+		return (uint64_t)s->table->max_deletes;
+	return share > DELETES_MIN ? share : DELETES_MIN;
+}

@@ -1,0 +1,248 @@
+/* Strangers: records that the register lacks. One is ours, of a create whose
+ * answer was lost; or it carries a key; or it waits to be paired with a row
+ * that the other sides had before; or it is new, and gets a key. */
+#include "base/digest.h"
+#include "base/endian.h"
+#include "connectors/clerk/inner.h"
+
+/* Numbers of two connections never meet. */
+enum { NUMBERS_STEP = 128 };
+
+uint64_t *clerk_stranger_digests(struct clerk *c, const struct shelf *s,
+				 const struct record *record)
+{
+	uint64_t *list = arena_zero(&c->turn, s->table->n_fields, sizeof *list);
+
+	for (size_t i = 1; i < s->table->n_fields; i++)
+		list[i] = clerk_field_digest(&s->table->fields[i],
+					     &record->values[i], &c->turn);
+	return list;
+}
+
+/* -- keys ------------------------------------------------------------------ */
+/* The same for the same record, whoever owns the connection. */
+static struct value make_uuid(const struct clerk *c, const struct shelf *s,
+			      struct bytes id, uint64_t attempt)
+{
+	const struct connector_target *t = &c->setup.target;
+	struct value v = {.state = VALUE_SET, .type = VALUE_UUID};
+	uint64_t seed = digest64_seed(
+		t->cluster, strlen(t->cluster),
+		((uint64_t)t->connection->id << 32 | s->entries.number) +
+			attempt);
+
+	seed = digest64_seed(id.data, id.len, seed);
+	put_u64(v.uuid, seed);
+	put_u64(v.uuid + 8, digest64_seed(id.data, id.len, ~seed));
+	/* RFC 9562: version 8, which leaves the rest to its maker. */
+	v.uuid[6] = (uint8_t)((v.uuid[6] & 0x0f) | 0x80);
+	v.uuid[8] = (uint8_t)((v.uuid[8] & 0x3f) | 0x80);
+	return v;
+}
+
+/* Below zero, where no sequence of a database comes, nor follows. */
+static struct value make_number(const struct clerk *c, struct shelf *s)
+{
+	const uint64_t n =
+		s->n_numbers++ * NUMBERS_STEP + c->setup.target.connection->id;
+
+	s->is_dirty = true;
+	return (struct value){
+		.state = VALUE_SET, .type = VALUE_INT64, .i64 = -(int64_t)n};
+}
+
+static struct bytes make_key(struct clerk *c, struct shelf *s, struct bytes id)
+{
+	struct clerk_entry other;
+
+	for (uint64_t attempt = 0;; attempt++) {
+		const struct value v = s->table->gives_numbers
+					       ? make_number(c, s)
+					       : make_uuid(c, s, id, attempt);
+		const struct bytes key = clerk_key_pack(&v, &c->turn);
+
+		if (!clerk_register_get(&s->entries, key, &other))
+			return (struct bytes){
+				arena_copy(&c->turn, key.data, key.len),
+				key.len};
+	}
+}
+
+/* A system that is only read is never written, not even a key. */
+void clerk_stranger_check_key(struct clerk *c, struct shelf *s,
+			      struct clerk_entry *entry,
+			      const struct record *record)
+{
+	const struct service_table *t = s->table;
+
+	entry->lacks_key =
+		t->key == SERVICE_KEY_FIELD && s->is_written && t->can_update &&
+		t->can_get && !entry->is_keyless &&
+		bytes_compare(clerk_key_pack(&record->values[0], &c->turn),
+			      entry->key) != 0;
+	if (entry->lacks_key)
+		clerk_due_add(c, s, entry->id);
+}
+
+static void enrol(struct clerk *c, struct shelf *s, struct bytes key,
+		  const struct record *record)
+{
+	struct clerk_entry entry = {.key = key, .id = record->id};
+
+	clerk_register_renew(&s->entries, &entry, record,
+			     clerk_stranger_digests(c, s, record));
+	clerk_stranger_check_key(c, s, &entry, record);
+	clerk_shelf_add(s, &entry);
+	clerk_sweep_note(c, s, record->id);
+}
+
+/* -- pairs ------------------------------------------------------------------
+ * The book has under the digest of the fields that match the id of the record
+ * that has them, behind a "1"; or a "2", where there are more. */
+static bool name_match(struct clerk *c, const struct shelf *s,
+		       const struct value *values, struct clerk_name *out)
+{
+	uint8_t digest[8] = {0};
+
+	for (size_t i = 1; i < s->table->n_fields; i++) {
+		const struct service_field *f = &s->table->fields[i];
+
+		if (!f->is_matched)
+			continue;
+		if (values[i].state != VALUE_SET ||
+		    clerk_field_is_empty(&values[i]))
+			return false;
+		put_u64(digest, digest64_seed(digest, sizeof digest,
+					      clerk_field_gist(f, &values[i],
+							       &c->turn)));
+	}
+	*out = clerk_name(CLERK_MATCH, s->entries.number,
+			  (struct bytes){digest, sizeof digest});
+	return s->pairs;
+}
+
+int clerk_stranger_match(struct clerk *c, const struct shelf *s,
+			 const struct value *values, struct bytes *id)
+{
+	struct clerk_name name;
+	struct bytes value;
+
+	if (!name_match(c, s, values, &name) ||
+	    !clerk_book_get(&c->book, &name, &c->turn, &value))
+		return 0;
+	*id = (struct bytes){value.data + 1, value.len - 1};
+	return value.data[0] - '0';
+}
+
+static void offer_match(struct clerk *c, const struct shelf *s,
+			const struct record *r)
+{
+	struct value_buf value = {0};
+	struct clerk_name name;
+	struct bytes id = {0};
+	const int n = clerk_stranger_match(c, s, r->values, &id);
+
+	if (!name_match(c, s, r->values, &name) || n > 1 ||
+	    (n == 1 && bytes_compare(id, r->id) == 0))
+		return;
+	value_buf_set(&value, bytes_of_text(n ? "2" : "1"));
+	value_buf_put(&value, r->id.data, r->id.len);
+	clerk_book_put(&c->book, &name, value_buf_view(&value));
+	value_buf_free(&value);
+}
+
+static void withdraw_match(struct clerk *c, const struct shelf *s,
+			   const struct value *values)
+{
+	struct clerk_name name;
+	struct bytes value;
+
+	if (name_match(c, s, values, &name) &&
+	    clerk_book_get(&c->book, &name, &c->turn, &value))
+		clerk_book_delete(&c->book, &name);
+}
+
+void clerk_stranger_pair(struct clerk *c, const struct order *o,
+			 const struct record *record)
+{
+	struct shelf *s = o->shelf;
+	struct clerk_entry other;
+	struct bytes id = {0};
+	const bool fits =
+		record->state == RECORD_WHOLE &&
+		clerk_stranger_match(c, s, record->values, &id) == 1 &&
+		bytes_compare(id, record->id) == 0 &&
+		!clerk_register_by_id(&s->entries, id, &other);
+
+	withdraw_match(c, s, o->values);
+	if (fits)
+		enrol(c, s, o->key, record);
+}
+
+/* Until the rows of the other sides have come, and our own load begins. */
+static bool is_pairing(const struct clerk *c, const struct sighting *seen)
+{
+	const struct shelf *s = seen->shelf;
+	bool is_loaded = s->sources && s->is_surveyed;
+
+	for (const struct source *to = s->sources; to; to = to->next)
+		is_loaded &= !to->table->is_two_way ||
+			     position_has_loaded(position_find(
+				     &c->tables, to->table->table->id));
+	return s->pairs && !seen->load && !is_loaded;
+}
+
+/* -- who it is ------------------------------------------------------------- */
+/* Empty: none that is free. */
+static struct bytes free_key(struct clerk *c, const struct shelf *s,
+			     const struct record *r, struct bytes key)
+{
+	struct clerk_entry other;
+
+	if (key.len == 0 || !clerk_register_get(&s->entries, key, &other))
+		return key;
+	clerk_event(c, "record_twin", s, key,
+		    "record %.*s carries the key of record %.*s, as a copy "
+		    "does: it is a row of its own",
+		    (int)r->id.len, (const char *)r->id.data, (int)other.id.len,
+		    (const char *)other.id.data);
+	return (struct bytes){0};
+}
+
+bool clerk_stranger_see(struct clerk *c, const struct sighting *seen)
+{
+	struct shelf *s = seen->shelf;
+	const struct record *r = seen->record;
+	struct bytes key = clerk_key_pack(&r->values[0], &c->turn);
+
+	if (clerk_doubt_claims(c, seen, key)) {
+		clerk_due_add(c, s, r->id);
+		return false;
+	}
+	key = free_key(c, s, r, key);
+	if (key.len == 0 && s->table->key == SERVICE_KEY_ID) {
+		clerk_event(c, "record_unread", s, r->id,
+			    "a record is left out, for its id is no %s: give "
+			    "the field %s another type",
+			    value_type_name(s->table->fields[0].type),
+			    s->table->fields[0].name);
+		return true;
+	}
+	if (key.len == 0 && is_pairing(c, seen)) {
+		offer_match(c, s, r);
+		return true;
+	}
+	if (key.len == 0 && !s->sources)
+		return true;
+	if (key.len == 0)
+		key = make_key(c, s, r->id);
+	withdraw_match(c, s, r->values);
+	enrol(c, s, key, r);
+	if (!seen->is_survey)
+		clerk_tell_change(c, s,
+				  &(struct telling){.key = key,
+						    .record = r,
+						    .is_listed = seen->load,
+						    .without = seen->load});
+	return true;
+}

@@ -1,0 +1,235 @@
+/* Records as changes of the tables that are captured. */
+#include "base/check.h"
+#include "base/digest.h"
+#include "base/endian.h"
+#include "connectors/clerk/inner.h"
+#include "connectors/where.h"
+
+/* Of older ones the apply task hears from the ledger (apply_omit.c). */
+enum { RECENT_MAX = 4096 };
+
+/* -- what was told of late ------------------------------------------------- */
+static void name_recent(const struct shelf *s, struct bytes key, uint8_t out[8])
+{
+	put_u64(out, digest64_seed(key.data, key.len, s->entries.number));
+}
+
+static void put_recent(struct recent *r, const uint8_t name[8], uint64_t index)
+{
+	uint8_t value[8];
+
+	if (!r->young || map_count(r->young) >= RECENT_MAX) {
+		if (r->old)
+			map_free(r->old);
+		r->old = r->young;
+		r->young = map_new();
+	}
+	put_u64(value, index);
+	map_put(r->young, (struct bytes){name, 8}, (struct bytes){value, 8});
+}
+
+static void note_recent(struct clerk *c, const struct shelf *s,
+			struct bytes key)
+{
+	uint8_t item[16];
+
+	put_u64(item, c->book.batch);
+	name_recent(s, key, item + 8);
+	put_recent(&c->recent, item + 8, UINT64_MAX);
+	value_buf_put(&c->recent.waiting, item, sizeof item);
+}
+
+bool clerk_tell_is_newer(const struct clerk *c, const struct shelf *s,
+			 struct bytes key, uint64_t index)
+{
+	const struct recent *r = &c->recent;
+	uint8_t name[8];
+	const struct bytes sought = {name, sizeof name};
+	struct bytes value;
+
+	name_recent(s, key, name);
+	return ((r->young && map_get(r->young, sought, &value)) ||
+		(r->old && map_get(r->old, sought, &value))) &&
+	       get_u64(value.data) > index;
+}
+
+/* In their order, so that one which was told again since still waits. */
+void clerk_tell_confirmed(struct clerk *c, uint64_t index)
+{
+	struct value_buf *waiting = &c->recent.waiting;
+	size_t n_left = 0;
+
+	for (size_t at = 0; at < waiting->len; at += 16) {
+		const uint8_t *item = waiting->data + at;
+		const bool is_confirmed = get_u64(item) <= c->confirmed;
+
+		put_recent(&c->recent, item + 8,
+			   is_confirmed ? index : UINT64_MAX);
+		if (is_confirmed)
+			continue;
+		memmove(waiting->data + n_left, item, 16);
+		n_left += 16;
+	}
+	waiting->len = n_left;
+}
+
+void clerk_tell_forget(struct clerk *c)
+{
+	if (c->recent.young)
+		map_free(c->recent.young);
+	if (c->recent.old)
+		map_free(c->recent.old);
+	value_buf_free(&c->recent.waiting);
+	c->recent = (struct recent){0};
+}
+
+/* -- rows ------------------------------------------------------------------ */
+struct value *clerk_tell_row(const struct source *to, const struct telling *t,
+			     struct arena *arena)
+{
+	const Synod__Definition__Table *table = to->table->table;
+	struct value *row = arena_zero(arena, table->n_fields, sizeof *row);
+
+	for (size_t i = 0; i < table->n_fields; i++) {
+		const enum value_type type = table->fields[i]->type;
+
+		if (to->fields[i] == 0)
+			row[i] = clerk_key_value(t->key, type, arena);
+		else if (t->record && to->fields[i] != SIZE_MAX)
+			row[i] = clerk_field_convert(
+				&t->record->values[to->fields[i]], type, arena);
+		else
+			row[i].state = VALUE_NULL;
+	}
+	return row;
+}
+
+/* An expression that fails for it costs this row alone. */
+static bool takes_part(struct clerk *c, const struct source *to,
+		       struct value *row)
+{
+	const uint32_t n = (uint32_t)to->table->table->n_fields;
+	struct err e = {0};
+	const int rc = where_is_met(to->table, row, n, &e);
+
+	if (rc < 0)
+		row[n - 1] = value_unread(arena_strdup(&c->turn, e.text));
+	return rc != WHERE_FALSE;
+}
+
+static void add_change(struct clerk *c, const struct source *to,
+		       struct change_row *change, struct value *row)
+{
+	const bool has_values =
+		change->op != CHANGE_DELETE && change->op != CHANGE_ABSENT;
+	struct value_buf key = {0};
+
+	change_key_read(&key, row, 1);
+	change->table_id = to->table->table->id;
+	change->key = value_buf_view(&key);
+	change->values = has_values ? row : NULL;
+	change->n_values =
+		has_values ? (uint32_t)to->table->table->n_fields : 0;
+	if (has_values || key.len)
+		change_add(c->w, change);
+	value_buf_free(&key);
+}
+
+void clerk_tell_read(struct clerk *c, const struct source *to,
+		     enum txn_kind kind, const struct telling *t)
+{
+	struct value *row = clerk_tell_row(to, t, &c->turn);
+	const bool is_in = t->record && takes_part(c, to, row);
+
+	if (!is_in &&
+	    (kind == TXN_LOAD || (t->record && to->table->side->keeps_left)))
+		return;
+	change_turn(c->w, kind, clerk_wall(c));
+	add_change(
+		c, to,
+		&(struct change_row){.op = is_in ? CHANGE_READ : CHANGE_ABSENT},
+		row);
+}
+
+/* -- changes --------------------------------------------------------------- */
+static bool has_news(const struct source *to, const struct telling *t)
+{
+	if (!t->record || !t->known)
+		return true;
+	for (size_t i = 1; i < to->table->table->n_fields; i++)
+		if (to->fields[i] != SIZE_MAX && !t->known[to->fields[i]])
+			return true;
+	return false;
+}
+
+/* What the system made of a value of ours is not for the other sides. */
+static bool leave_bent_out(const struct source *to, const struct telling *t,
+			   struct value *row)
+{
+	bool has_hole = false;
+
+	for (size_t i = 1; t->known && i < to->table->table->n_fields; i++) {
+		if (to->fields[i] == SIZE_MAX ||
+		    !(t->known[to->fields[i]] & CLERK_BENT))
+			continue;
+		row[i] = (struct value){.state = VALUE_UNCHANGED};
+		has_hole = true;
+	}
+	return has_hole;
+}
+
+static void tell_source(struct clerk *c, const struct source *to,
+			const struct telling *t)
+{
+	const struct connector_table *table = to->table;
+	const struct position_table *at =
+		position_find(&c->tables, table->table->id);
+	struct value *row = clerk_tell_row(to, t, &c->turn);
+	struct change_row change = {.op = CHANGE_DELETE};
+	const bool is_bare =
+		!table->side->n_where && !table->side->condition[0];
+
+	if (t->is_part) {
+		change.op = CHANGE_PATCH;
+	} else if (t->record && takes_part(c, to, row)) {
+		change.op = CHANGE_PUT;
+		change.is_insert = !t->known &&
+				   (table->is_two_way || table->wants_history);
+	} else if (t->record && (!t->known || table->side->keeps_left)) {
+		c->w->n_left_out++;
+		return;
+	}
+	/* Who lacks the row, as by a `where` or a load, needs all of it. */
+	if (change.op == CHANGE_PUT && table->is_two_way && is_bare &&
+	    position_has_loaded(at) && leave_bent_out(to, t, row))
+		change.op = CHANGE_PATCH;
+	if (c->w->is_open)
+		change_end(c->w);
+	change_begin(c->w, TXN_LOCAL,
+		     t->record && t->record->changed_us ? t->record->changed_us
+							: clerk_wall(c));
+	add_change(c, to, &change, row);
+	change_end(c->w);
+}
+
+static bool is_yet_to_load(const struct clerk *c, const struct source *to)
+{
+	const struct position_table *at =
+		position_find(&c->tables, to->table->table->id);
+
+	return at && at->state == POSITION_LOADING && at->key_len == 0;
+}
+
+void clerk_tell_change(struct clerk *c, const struct shelf *s,
+		       const struct telling *t)
+{
+	for (const struct source *to = s->sources; to; to = to->next) {
+		if (to == t->without || !has_news(to, t) ||
+		    (t->is_part && !to->table->is_two_way) ||
+		    (t->is_listed && is_yet_to_load(c, to)))
+			continue;
+		tell_source(c, to, t);
+		if (to->table->is_two_way)
+			note_recent(c, s, t->key);
+	}
+}

@@ -1,0 +1,180 @@
+#include <stdlib.h>
+
+#include "base/thread.h"
+#include "connectors/clerk/job.h"
+
+struct clerk_tray {
+	/* Under the lock of the list. */
+	struct clerk_tray *next;
+	const struct connector_node *node;
+	uint32_t connection_id;
+	unsigned n_users;
+
+	pthread_mutex_t lock;
+	pthread_cond_t stir;
+	struct job *first; /* that nobody has taken yet */
+	bool has_news;     /* one has come since the clerk last waited */
+};
+
+static pthread_mutex_t trays_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct clerk_tray *trays;
+
+struct clerk_tray *clerk_tray_open(const struct connector_target *t)
+{
+	thread_lock(&trays_lock);
+	struct clerk_tray *tray = trays;
+
+	while (tray && (tray->node != t->node ||
+			tray->connection_id != t->connection->id))
+		tray = tray->next;
+	if (!tray) {
+		tray = mem_alloc(sizeof *tray);
+		*tray = (struct clerk_tray){.next = trays,
+					    .node = t->node,
+					    .connection_id = t->connection->id};
+		CHECK(pthread_mutex_init(&tray->lock, NULL) == 0);
+		thread_cond_init(&tray->stir);
+		trays = tray;
+	}
+	tray->n_users++;
+	thread_unlock(&trays_lock);
+	return tray;
+}
+
+void clerk_tray_close(struct clerk_tray *tray)
+{
+	struct clerk_tray **at = &trays;
+
+	thread_lock(&trays_lock);
+	if (--tray->n_users == 0) {
+		while (*at != tray)
+			at = &(*at)->next;
+		*at = tray->next;
+		pthread_cond_destroy(&tray->stir);
+		pthread_mutex_destroy(&tray->lock);
+		free(tray);
+	}
+	thread_unlock(&trays_lock);
+}
+
+static void stir_and_unlock(struct clerk_tray *tray)
+{
+	pthread_cond_broadcast(&tray->stir);
+	thread_unlock(&tray->lock);
+}
+
+void clerk_tray_wake(struct clerk_tray *tray, bool *flag)
+{
+	thread_lock(&tray->lock);
+	*flag = true;
+	stir_and_unlock(tray);
+}
+
+static void unref_job(struct job *job)
+{
+	if (--job->n_refs == 0)
+		clerk_job_free(job);
+}
+
+/* -- an apply task --------------------------------------------------------- */
+void clerk_tray_put(struct clerk_tray *tray, struct job *job)
+{
+	struct job **at = &tray->first;
+
+	thread_lock(&tray->lock);
+	while (*at)
+		at = &(*at)->next;
+	*at = job;
+	job->n_refs = 1;
+	tray->has_news = true;
+	stir_and_unlock(tray);
+}
+
+int clerk_tray_await(struct clerk_tray *tray, struct job *job, int wait_ms,
+		     bool *is_woken, struct err *e)
+{
+	const int64_t until_us = thread_now_us() + (int64_t)wait_ms * 1000;
+	bool has_time = wait_ms > 0;
+	int rc = 1;
+
+	thread_lock(&tray->lock);
+	while (has_time && !job->is_answered && !*is_woken)
+		has_time =
+			thread_wait_until(&tray->stir, &tray->lock, until_us);
+	err_copy(e, &job->trouble);
+	if (job->is_answered)
+		rc = job->trouble.code;
+	else if (*is_woken)
+		rc = err_set(e, ERR_CLOSED, "it was told to stop");
+	*is_woken = false;
+	thread_unlock(&tray->lock);
+	return rc;
+}
+
+void clerk_tray_withdraw(struct clerk_tray *tray, struct job *job)
+{
+	struct job **at = &tray->first;
+
+	thread_lock(&tray->lock);
+	while (*at && *at != job)
+		at = &(*at)->next;
+	if (*at)
+		*at = job->next;
+	unref_job(job);
+	thread_unlock(&tray->lock);
+}
+
+/* -- the clerk ------------------------------------------------------------- */
+struct job *clerk_tray_take(struct clerk_tray *tray)
+{
+	thread_lock(&tray->lock);
+	struct job *job = tray->first;
+
+	if (job) {
+		tray->first = job->next;
+		job->n_refs++;
+	}
+	thread_unlock(&tray->lock);
+	return job;
+}
+
+bool clerk_tray_wait(struct clerk_tray *tray, int64_t wait_us, bool *is_woken)
+{
+	const int64_t until_us = thread_now_us() + wait_us;
+	bool has_time = wait_us > 0;
+
+	thread_lock(&tray->lock);
+	while (has_time && !tray->has_news && !*is_woken)
+		has_time =
+			thread_wait_until(&tray->stir, &tray->lock, until_us);
+	const bool was_woken = *is_woken;
+
+	*is_woken = tray->has_news = false;
+	thread_unlock(&tray->lock);
+	return !was_woken;
+}
+
+bool clerk_tray_tell(struct clerk_tray *tray, struct job *job,
+		     const struct err *trouble)
+{
+	thread_lock(&tray->lock);
+	job->trouble.code = 0;
+	if (trouble)
+		job->trouble = *trouble;
+	const bool is_wanted = job->n_refs > 1;
+
+	thread_unlock(&tray->lock);
+	return is_wanted;
+}
+
+void clerk_tray_answer(struct clerk_tray *tray, struct job *job,
+		       const struct err *failure)
+{
+	thread_lock(&tray->lock);
+	job->trouble.code = 0;
+	if (failure)
+		job->trouble = *failure;
+	job->is_answered = true;
+	unref_job(job);
+	stir_and_unlock(tray);
+}

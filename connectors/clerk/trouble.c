@@ -1,0 +1,171 @@
+/* What goes wrong with a call costs its table, and there only reads or writes.
+ * The clerk tries again by itself, slower and slower, and says so meanwhile: to
+ * close it would put every write under way in doubt. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "connectors/clerk/inner.h"
+
+enum {
+	RETRY_MIN_US = 50 * 1000,
+	RETRY_DOUBLINGS = 7,
+	FAILURES_TOLD = 3, /* of those that mostly pass by themselves */
+	/* A rest that is longer is kept for the next owner; and is told. */
+	REST_KEPT_US = 200 * 1000,
+	REST_TOLD_US = 3 * 1000 * 1000,
+	/* Events within so long; a load may have one for each record. */
+	EVENTS_MAX = 10,
+	EVENTS_US = 60 * 1000 * 1000
+};
+
+struct service_call clerk_call(struct clerk *c, const struct shelf *s)
+{
+	return (struct service_call){s->place, clerk_now(c) + CLERK_SLICE_US,
+				     &c->turn};
+}
+
+/* Of the whole connection: the system has asked for it, or does not answer. */
+static void begin_rest(struct clerk *c, const struct err *e)
+{
+	struct capture_requests figures = {0};
+
+	c->service.figures(c->service.ctx, &figures);
+	const int64_t rest_us =
+		figures.rest_us > RETRY_MIN_US ? figures.rest_us : RETRY_MIN_US;
+
+	c->rest_us = clerk_now(c) + rest_us;
+	if (rest_us > REST_KEPT_US && !figures.is_circuit_open) {
+		c->rest_wall_us = clerk_wall(c) + rest_us;
+		c->has_moved = true;
+	}
+	if (rest_us > REST_TOLD_US || figures.is_circuit_open)
+		c->resting = *e;
+}
+
+bool clerk_trouble_take(struct clerk *c, struct trouble *t, int rc,
+			const struct err *e)
+{
+	if (rc >= 0) {
+		t->n_failures = 0;
+		t->err.code = c->resting.code = 0;
+		return true;
+	}
+	if (rc == ERR_CLOSED) {
+		c->is_stopping = true;
+		return false;
+	}
+	if (rc == ERR_BUSY) {
+		begin_rest(c, e);
+		return false;
+	}
+	const unsigned n = ++t->n_failures;
+
+	t->due_us =
+		clerk_now(c) + ((int64_t)RETRY_MIN_US
+				<< (n < RETRY_DOUBLINGS ? n : RETRY_DOUBLINGS));
+	if (n >= FAILURES_TOLD || (rc != ERR_NETWORK && rc != ERR_TIMEOUT))
+		t->err = *e;
+	return false;
+}
+
+bool clerk_may_read(struct clerk *c, const struct shelf *s)
+{
+	return clerk_is_due(c, c->rest_us) &&
+	       clerk_is_due(c, s->troubles[TROUBLE_READS].due_us);
+}
+
+bool clerk_read(struct clerk *c, struct shelf *s, struct record *records,
+		size_t n)
+{
+	const struct service_call call = clerk_call(c, s);
+	struct err e = {0};
+	const int rc = c->service.get(c->service.ctx, &call, records, n, &e);
+
+	/* A call that came to nothing says nothing of the system. */
+	return (rc == 0 && records[0].state == RECORD_UNASKED) ||
+	       clerk_trouble_take(c, &s->troubles[TROUBLE_READS], rc, &e);
+}
+
+bool clerk_read_all(struct clerk *c, struct shelf *s, struct record *records,
+		    size_t n)
+{
+	for (size_t at = 0, end; at < n; at++) {
+		while (records[at].state == RECORD_UNASKED) {
+			for (end = at; end < n && !records[end].state;)
+				end++;
+			if (!clerk_read(c, s, records + at, end - at))
+				return false;
+		}
+	}
+	return true;
+}
+
+/* -- what people hear ------------------------------------------------------ */
+const struct err *clerk_trouble_of(const struct clerk *c, const struct shelf *s)
+{
+	if (c->resting.code)
+		return &c->resting;
+	for (size_t i = 0; i < c->n_shelves; i++) {
+		const struct trouble *list = c->shelves[i].troubles;
+
+		for (size_t k = 0; k < TROUBLE__N; k++)
+			if (list[k].err.code && (!s || s == &c->shelves[i]))
+				return &list[k].err;
+	}
+	return NULL;
+}
+
+static const char *hint_of_trouble(const struct err *e)
+{
+	if (e->code == ERR_BUSY)
+		return "nothing has to be done: it goes on by itself; if that "
+		       "comes often, lower the connection's limit";
+	if (e->code == ERR_CHANGED)
+		return "nothing is deleted meanwhile. If the account has lost "
+		       "a right, give it back; if they are gone for good, let "
+		       "the table's max_deletes say so many: synodctl config "
+		       "apply";
+	if (e->code == ERR_PERMISSION)
+		return "check the token and its rights: synodctl connection "
+		       "test NAME; then it goes on by itself";
+	return "it is tried again by itself; synodctl connection test NAME";
+}
+
+void clerk_trouble_report(struct clerk *c)
+{
+	static const struct err none;
+	const struct err *e = clerk_trouble_of(c, NULL);
+	const struct capture_desk *desk = &c->setup.desk;
+
+	if (!e)
+		e = &none;
+	if (e->code == c->reported.code &&
+	    (e->code == 0 || strcmp(e->text, c->reported.text) == 0))
+		return;
+	c->reported = *e;
+	desk->report(desk->ctx, e->code ? e : NULL,
+		     e->code ? hint_of_trouble(e) : NULL);
+}
+
+void clerk_event(struct clerk *c, const char *type, const struct shelf *s,
+		 struct bytes key, const char *fmt, ...)
+{
+	const struct bytes name = clerk_key_text(key, &c->turn);
+	char text[ERR_TEXT_MAX];
+	struct err e = {0};
+	va_list args;
+
+	if (clerk_now(c) >= c->event_us) {
+		c->event_us = clerk_now(c) + EVENTS_US;
+		c->n_events = 0;
+	}
+	if (c->n_events++ >= EVENTS_MAX)
+		return;
+	va_start(args, fmt);
+	vsnprintf(text, sizeof text, fmt, args);
+	va_end(args);
+	err_set_about(&e, ERR_DATA, s->table->name, NULL, "table %s: %s",
+		      s->table->name, text);
+	err_about_row(&e, ERR_DATA, arena_text(&c->turn, name.data, name.len));
+	c->setup.desk.event(c->setup.desk.ctx, type, &e);
+}
