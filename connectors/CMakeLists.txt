@@ -12,11 +12,11 @@ synod_room(synod_connectors
   NEEDS synod_base synod_proto)
 
 add_subdirectory(clerk)
-add_subdirectory(http)
 
 include(kinds.cmake)
 synod_kind(sqlite sqlite)
 synod_kind(postgres postgres)
 synod_kind(mysql mariadb mysql)
+synod_kind(http http)
 synod_kind(lines lines FOR_TESTS)
 synod_kinds_end()

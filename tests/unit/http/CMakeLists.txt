@@ -24,3 +24,4 @@ synod_test(http.known LABELS unit SOURCES known_test.c peer.c
   NEEDS synod_define synod_http PkgConfig::SSL PkgConfig::CRYPTO)
 target_compile_definitions(test_http_known PRIVATE
   SYNOD_SCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/known")
+synod_test(http.kind LABELS unit SOURCES kind_test.c NEEDS synod_http)
