@@ -1,18 +1,14 @@
 include(api_known.cmake)
 synod_room(synod_http
   SOURCES
-    budget.c circuit.c gate.c hush.c reach.c rest.c
-    client.c client_answer.c client_login.c client_transfer.c client_url.c
-    api.c
-    template.c template_time.c
-    http.c trial.c
-    signature.c
-    hook.c
-    api.c api_check.c api_table.c api_vet.c api_word.c api_words.c
     api.c api_check.c api_sample.c api_table.c api_vet.c api_word.c api_words.c
     ${CMAKE_CURRENT_BINARY_DIR}/api_known.c
+    budget.c circuit.c gate.c hush.c reach.c rest.c
+    client.c client_answer.c client_login.c client_transfer.c client_url.c
+    path.c template.c template_time.c
     ask.c cast.c get.c list.c listing.c listing_cursor.c record.c
     outcome.c payload.c payload_value.c push.c write.c
-    path.c
+    hook.c signature.c
+    http.c trial.c
   NEEDS synod_clerk synod_connectors synod_base synod_proto PkgConfig::CURL
     PkgConfig::CRYPTO)

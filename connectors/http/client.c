@@ -60,7 +60,7 @@ static int read_places(struct client *c, struct err *e)
 	const struct api *api = c->api;
 	const char *dir = c->target.base_dir;
 
-	if (read_url(c, "url", api->url, &c->base, e))
+	if (api->url && read_url(c, "url", api->url, &c->base, e))
 		return e->code;
 	if (api->proxy && *api->proxy &&
 	    read_url(c, "proxy", api->proxy, &c->proxy, e))

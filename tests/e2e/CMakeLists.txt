@@ -285,6 +285,8 @@ foreach(noun create edit rules push)
   target_link_libraries(test_e2e_api_${noun} PRIVATE e2e_api_rig)
   synod_runs(it test_e2e_api_${noun})
 endforeach()
+synod_test(e2e.hooks LABELS it SOURCES hooks_test.c
+  NEEDS e2e_rig wire_rig synod_http PkgConfig::CURL)
 synod_test(e2e.api_limit LABELS it SOURCES api_limit_test.c NEEDS e2e_api_rig)
 set_tests_properties(e2e.api_limit PROPERTIES RUN_SERIAL ON)
 foreach(noun create edit)
