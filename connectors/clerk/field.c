@@ -168,6 +168,13 @@ static bool is_rounded_time(int64_t sent_us, int64_t there_us)
 	return false;
 }
 
+static bool is_cut(struct bytes sent, struct bytes there)
+{
+	return (there.len == sent.len ||
+		(there.len >= CUT_MIN && there.len < sent.len)) &&
+	       memcmp(sent.data, there.data, there.len) == 0;
+}
+
 static bool is_rounded(const struct value *sent, const struct value *there,
 		       struct arena *arena)
 {
@@ -186,9 +193,7 @@ static bool is_rounded(const struct value *sent, const struct value *there,
 	case VALUE_TIMESTAMP:
 		return is_rounded_time(sent->i64, there->i64);
 	default:
-		return (b.len == a.len ||
-			(b.len >= CUT_MIN && b.len < a.len)) &&
-		       memcmp(a.data, b.data, b.len) == 0;
+		return is_rounded_number(a, b) || is_cut(a, b);
 	}
 }
 
