@@ -18,6 +18,7 @@ enum clerk_letter {
 	CLERK_DUE = 'd',        /* table, their id: it is to be read */
 	CLERK_INTENT = 'i',     /* table, our key: a write without an outcome */
 	CLERK_CHECKPOINT = 'c', /* apply task */
+	CLERK_TOKEN = 'p',      /* apply task, digest: of a refused message */
 	CLERK_OMITTED = 'o' /* apply task, table id, key: for its next echo */
 };
 

@@ -359,7 +359,7 @@ int clerk_doubt_claims(struct clerk *c, const struct sighting *seen,
 bool clerk_doubt_has_create(const struct clerk *c, const struct shelf *s);
 bool clerk_doubt_turn(struct clerk *c);
 
-/* -- orders.c, plan.c, round.c, outcome.c, readback.c: what is written ----- */
+/* -- orders.c: what is written --------------------------------------------- */
 /* Takes jobs, ends those that are done, and answers them. */
 bool clerk_orders_turn(struct clerk *c);
 bool clerk_orders_await_log(const struct clerk *c);
@@ -385,6 +385,13 @@ bool clerk_order_writes(const struct order *o, size_t field);
 /* True: the record has changed since, and the order is left out. */
 bool clerk_order_gives_way(struct clerk *c, struct order *o);
 
+/* -- token.c --------------------------------------------------------------- */
+void clerk_token_make(struct clerk *c, struct order *o);
+void clerk_token_keep(struct clerk *c, const struct order *o);
+/* Of the messages that the job has replayed. */
+void clerk_tokens_drop(struct clerk *c, const struct job *job);
+
+/* -- plan.c, round.c, outcome.c, readback.c: how it is written ------------- */
 bool clerk_plan_turn(struct clerk *c);
 bool clerk_round_turn(struct clerk *c);
 void clerk_round_end(struct clerk *c);

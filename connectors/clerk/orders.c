@@ -5,8 +5,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/digest.h"
-#include "base/endian.h"
 #include "connectors/clerk/inner.h"
 
 #define HOUR_US (3600 * 1000000LL)
@@ -77,22 +75,6 @@ bool clerk_order_gives_way(struct clerk *c, struct order *o)
 }
 
 /* -- from rows to orders --------------------------------------------------- */
-static void make_token(const struct clerk *c, struct order *o,
-		       struct value_buf *buf)
-{
-	const char *cluster = c->setup.target.cluster;
-
-	value_buf_set(buf, bytes_of_text(cluster));
-	clerk_place_write(buf, &o->place);
-	value_buf_varint(buf, o->table->id);
-	value_buf_varint(buf, o->op);
-	value_buf_bytes(buf, o->row_key);
-	for (size_t i = 0; i < o->table->n_columns; i++)
-		value_write(buf, &o->row[i]);
-	put_u64(o->token, digest64(buf->data, buf->len));
-	put_u64(o->token + 8, digest64_seed(buf->data, buf->len, 1));
-}
-
 /* Into the types and the order of the service's fields. */
 static void convert_order(struct job *job, struct order *o)
 {
@@ -216,7 +198,7 @@ static void take_job(struct clerk *c, struct job *job)
 		struct order *o = &job->orders[i];
 
 		take_order(c, job, o, checkpoint);
-		make_token(c, o, &buf);
+		clerk_token_make(c, o);
 		if (o->op == CHANGE_TRUNCATE || o->op == CHANGE_MOVE) {
 			map_free(last);
 			last = map_new();
@@ -271,6 +253,7 @@ static void end_job(struct clerk *c, struct job *job)
 	if (is_whole) {
 		clerk_echo(c, job);
 		tell_news(c, job);
+		clerk_tokens_drop(c, job);
 	}
 	for (size_t i = 0; i < c->n_shelves; i++)
 		c->shelves[i].due_us = 0;

@@ -39,6 +39,8 @@ void clerk_outcome_refuse(struct clerk *c, struct attempt *a, const char *why)
 	struct job *job = c->round.job;
 
 	o->refused_version.len = 0;
+	if (o->action == SERVICE_PUSH)
+		clerk_token_keep(c, o);
 	if (!o->table) {
 		give_key_up(c, a, why);
 	} else if (!o->was_put_off && job->n_orders > 1 &&
