@@ -212,6 +212,9 @@ static bool take_turns(struct clerk *c)
 	while (n < POLL_TURNS && clerk_now(c) <= until_us &&
 	       clerk_has_room(c) && !c->is_stopping && take_turn(c))
 		n++;
+	/* A full log takes only such batches, and writes have to go on. */
+	if (c->has_moved && c->jobs && c->w->book.len == 0 && c->n_shelves)
+		c->shelves[0].is_dirty = true;
 	clerk_shelves_save(c);
 	clerk_trouble_report(c);
 	return n > 0;
