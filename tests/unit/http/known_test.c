@@ -361,7 +361,7 @@ static void test_known_api(void **state)
 
 int main(void)
 {
-	enum { N_KNOWN = 12 };
+	enum { N_KNOWN = 14 };
 	static char names[N_KNOWN][32];
 	struct CMUnitTest tests[N_KNOWN];
 
