@@ -67,8 +67,7 @@ struct template_values remote_names(const struct remote *r,
 int remote_send(const struct remote *r, const struct service_call *call,
 		struct client_request *requests, size_t n, struct err *e)
 {
-	int rc = client_send(r->client, requests, n, call->until_us,
-			     call->arena, e);
+	int rc = client_send(r->client, requests, n, call, e);
 
 	for (size_t i = 0; rc == ERR_PERMISSION && i < n; i++)
 		if (requests[i].status == 403)

@@ -276,9 +276,10 @@ static void run(struct client *c, struct call *call)
 }
 
 int client_send(struct client *c, struct client_request *requests, size_t n,
-		int64_t until_us, struct arena *arena, struct err *e)
+		const struct service_call *call, struct err *e)
 {
-	struct call call = {.requests = requests, .n = n, .until_us = until_us};
+	struct call sending = {
+		.requests = requests, .n = n, .until_us = call->until_us};
 
 	for (struct client_request *r = requests; r < requests + n; r++) {
 		r->fate = CLIENT_UNSENT;
@@ -288,9 +289,9 @@ int client_send(struct client *c, struct client_request *requests, size_t n,
 		r->date_us = 0;
 		r->why = "not sent";
 	}
-	c->answers = arena;
+	c->answers = call->arena;
 	c->error.code = 0;
-	run(c, &call);
+	run(c, &sending);
 	for (struct client_slot *s = c->slots; s < c->slots + N_SLOTS; s++) {
 		if (s->stage == CLIENT_RUNNING)
 			client_answer_take(s, CURLE_AGAIN);

@@ -57,7 +57,7 @@ int client_open(const struct connector_target *t, const struct api *api,
  * is ERR_INVALID, an address out of reach (reach.h) ERR_PERMISSION, too large
  * an answer to a read ERR_LIMIT. */
 int client_send(struct client *c, struct client_request *requests, size_t n,
-		int64_t until_us, struct arena *arena, struct err *e);
+		const struct service_call *call, struct err *e);
 /* A piece of an answer as it may be shown: short, one line, without secrets. */
 const char *client_quote(struct client *c, struct bytes text,
 			 struct arena *arena);

@@ -99,9 +99,13 @@ static int test_read(struct remote *r, char *text, size_t cap, struct err *e)
 	int64_t start_us = client_now_us();
 	int rc = make_read(r, table, read, &q, e);
 	if (!rc)
-		rc = client_send(r->client, &q, 1,
-				 start_us + CONNECTOR_CALL_MS * INT64_C(1000),
-				 &r->arena, e);
+		rc = client_send(
+			r->client, &q, 1,
+			&(struct service_call){table,
+					       start_us + CONNECTOR_CALL_MS *
+								  INT64_C(1000),
+					       &r->arena},
+			e);
 	/* Behind a 401 the client has said what to do. */
 	if (rc)
 		return rc;

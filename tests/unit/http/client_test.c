@@ -77,8 +77,10 @@ static int send_within(struct client_request r, int64_t us)
 	if (!s.client)
 		reopen();
 	s.r = r;
-	return client_send(s.client, &s.r, 1, client_now_us() + us, &s.arena,
-			   &s.e);
+	return client_send(
+		s.client, &s.r, 1,
+		&(struct service_call){0, client_now_us() + us, &s.arena},
+		&s.e);
 }
 
 static struct client_request request(const char *method, const char *path)
@@ -398,8 +400,10 @@ static void test_an_interrupt_leaves_each_its_fate(void **state)
 	for (size_t i = 0; i <= CLIENT_AT_ONCE; i++)
 		r[i] = request("POST", "/a");
 	thread_start(&other, "other", interrupt_when_asked, NULL, NULL);
-	int rc = client_send(s.client, r, CLIENT_AT_ONCE + 1,
-			     client_now_us() + LONG_US, &s.arena, &s.e);
+	int rc = client_send(
+		s.client, r, CLIENT_AT_ONCE + 1,
+		&(struct service_call){0, client_now_us() + LONG_US, &s.arena},
+		&s.e);
 
 	thread_join(&other);
 	assert_int_equal(rc, ERR_CLOSED);
@@ -425,9 +429,11 @@ static void test_the_budget_is_waited_for(void **state)
 	reopen();
 	for (size_t i = 0; i < 6; i++)
 		r[i] = request("POST", "/a?search");
-	assert_int_equal(
-		client_send(s.client, r, 6, began_us + LONG_US, &s.arena, &s.e),
-		0);
+	assert_int_equal(client_send(s.client, r, 6,
+				     &(struct service_call){
+					     0, began_us + LONG_US, &s.arena},
+				     &s.e),
+			 0);
 	assert_true(client_now_us() - began_us >= 120 * MS);
 	began_us = client_now_us();
 	assert_ends(send_within(request("GET", "/search"), 50 * MS), 0,
@@ -453,9 +459,12 @@ static void test_the_circuit_opens_and_closes(void **state)
 		poll(NULL, 0, 10);
 	for (size_t i = 0; i < 3; i++)
 		r[i] = request("POST", "/a");
-	assert_int_equal(client_send(s.client, r, 3, client_now_us() + LONG_US,
-				     &s.arena, &s.e),
-			 0);
+	assert_int_equal(
+		client_send(s.client, r, 3,
+			    &(struct service_call){0, client_now_us() + LONG_US,
+						   &s.arena},
+			    &s.e),
+		0);
 	assert_count(9);
 	assert_false(figures().is_circuit_open);
 }

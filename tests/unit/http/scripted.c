@@ -62,11 +62,10 @@ int64_t client_now_us(void)
 }
 
 int client_send(struct client *c, struct client_request *requests, size_t n,
-		int64_t until_us, struct arena *arena, struct err *e)
+		const struct service_call *call, struct err *e)
 {
 	(void)c;
-	(void)until_us;
-	(void)arena;
+	(void)call;
 	CHECK(n <= CLIENT_AT_ONCE);
 	for (size_t i = 0; i < n && scripted.n_requests < scripted.n_allowed;
 	     i++) {

@@ -45,7 +45,7 @@ const char *client_quote(struct client *c, struct bytes text,
 }
 
 int client_send(struct client *c, struct client_request *requests, size_t n,
-		int64_t until_us, struct arena *arena, struct err *e)
+		const struct service_call *call, struct err *e)
 {
 	assert_in_range(n, 1, CLIENT_AT_ONCE);
 	for (struct client_request *q = requests; q < requests + n && n_left;
