@@ -161,6 +161,18 @@ static bool is_mended(const struct kv *kv, struct ledger_letter *l)
 	       change_op_of(l->change) != CHANGE_UNREAD;
 }
 
+/* A target that wants each change would be sent the refused one again. */
+static bool takes_last_state(const struct runner_task *t,
+			     const struct ledger_letter *l)
+{
+	const struct catalog_table *table =
+		catalog_table(t->spec.catalog, l->table_id);
+	const Synod__Definition__Side *side =
+		table ? catalog_side(table, l->connection_id) : NULL;
+
+	return !side || !side->wants_history;
+}
+
 /* One that is being replayed is on its way. */
 static bool does_wait(const struct runner_task *t, const struct kv *kv,
 		      struct ledger_letter *l)
@@ -169,7 +181,7 @@ static bool does_wait(const struct runner_task *t, const struct kv *kv,
 			    l->code == ERR_BUSY || l->code == ERR_UNFIT ||
 			    l->code == ERR_REFERRED) &&
 			   l->behind_id == 0) ||
-			  is_mended(kv, l);
+			  (takes_last_state(t, l) && is_mended(kv, l));
 
 	return is_waiting && is_own_letter(t, l) && is_parked(kv, l);
 }

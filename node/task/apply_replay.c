@@ -52,6 +52,7 @@ int replay_expand(struct apply *a, struct err *e)
 		struct ledger_place place =
 			apply_place(a, row, row->change.key);
 
+		place.wants_history = row->table->side->wants_history;
 		changes.len = 0;
 		a->ports->replay(a->ports->ctx, &place, &changes);
 		rc = expand_chain(a, at, value_buf_view(&changes), &n, e);

@@ -228,6 +228,9 @@ struct ledger_place {
 	struct bytes key;
 	uint64_t index;
 	uint32_t ordinal;
+	/* For ledger_replay: each change counts, and not only the last state.
+	 */
+	bool wants_history;
 };
 enum ledger_parking {
 	PARKING_NONE,  /* it is written */

@@ -47,6 +47,7 @@ struct essence {
 	struct value_buf last; /* the change behind them */
 	struct value_buf merged;
 	bool has_moved;
+	bool takes_all;
 };
 
 /* It takes along what refers to its row. */
@@ -63,6 +64,10 @@ static void essence_add(struct essence *e, struct bytes change)
 {
 	struct bytes next = change;
 
+	if (e->takes_all) {
+		value_buf_bytes(&e->done, change);
+		return;
+	}
 	e->has_moved |= image_op(change) == CHANGE_MOVE;
 	if (!e->has_moved && image_is_whole(change)) {
 		e->done.len = e->last.len = 0;
@@ -106,7 +111,7 @@ void ledger_replay(const struct kv *kv, const struct ledger_place *p,
 		   struct value_buf *out)
 {
 	struct chain_key key = chain_of(p->connection_id, p->table_id, p->key);
-	struct essence e = {0};
+	struct essence e = {.takes_all = p->wants_history};
 
 	essence_of(kv, &key, p->index, &e);
 	value_buf_put(out, e.done.data, e.done.len);
