@@ -19,6 +19,7 @@ enum clerk_letter {
 	CLERK_INTENT = 'i',     /* table, our key: a write without an outcome */
 	CLERK_CHECKPOINT = 'c', /* apply task */
 	CLERK_TOKEN = 'p',      /* apply task, digest: of a refused message */
+	CLERK_SENT = 's',       /* apply task, token: in front of its echo */
 	CLERK_OMITTED = 'o' /* apply task, table id, key: for its next echo */
 };
 

@@ -388,7 +388,10 @@ bool clerk_order_gives_way(struct clerk *c, struct order *o);
 /* -- token.c --------------------------------------------------------------- */
 void clerk_token_make(struct clerk *c, struct order *o);
 void clerk_token_keep(struct clerk *c, const struct order *o);
-/* Of the messages that the job has replayed. */
+/* Its message has arrived. */
+void clerk_token_spend(struct clerk *c, const struct order *o);
+bool clerk_token_is_spent(struct clerk *c, const struct order *o);
+/* At the echo: of the job's messages. */
 void clerk_tokens_drop(struct clerk *c, const struct job *job);
 
 /* -- plan.c, round.c, outcome.c, readback.c: how it is written ------------- */

@@ -171,6 +171,12 @@ static void take_created(struct clerk *c, struct attempt *a)
 	clerk_sweep_note(c, s, a->entry.id);
 }
 
+static void take_sent(struct clerk *c, struct order *o)
+{
+	clerk_token_spend(c, o);
+	o->state = ORDER_DONE;
+}
+
 /* True: the record is to be read back. */
 static bool take_outcome(struct clerk *c, struct attempt *a)
 {
@@ -190,7 +196,7 @@ static bool take_outcome(struct clerk *c, struct attempt *a)
 	else if (outcome == SERVICE_MISSING)
 		take_missing(c, a);
 	else if (o->action == SERVICE_PUSH)
-		o->state = ORDER_DONE;
+		take_sent(c, o);
 	else if (o->action == SERVICE_CREATE)
 		take_created(c, a);
 	return o->state == ORDER_PLANNED;

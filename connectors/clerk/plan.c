@@ -175,7 +175,8 @@ static void plan_order(struct clerk *c, struct job *job, struct order *o)
 
 	if (s->table->is_push) {
 		o->action = SERVICE_PUSH;
-		o->state = ORDER_PLANNED;
+		o->state =
+			clerk_token_is_spent(c, o) ? ORDER_DONE : ORDER_PLANNED;
 		return;
 	}
 	if (o->op == CHANGE_TRUNCATE)

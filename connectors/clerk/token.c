@@ -1,7 +1,8 @@
 /* Tokens: what a write is known by at each attempt. One is made of the row and
  * its place in the log. A dead letter is replayed at another place, so the
  * token of a message that was refused stays in the book, under a digest of the
- * row. */
+ * row. That of one which has arrived stays until the echo, or the next owner
+ * would send the whole group again. */
 #include "base/digest.h"
 #include "base/endian.h"
 #include "connectors/clerk/inner.h"
@@ -52,9 +53,39 @@ void clerk_token_keep(struct clerk *c, const struct order *o)
 		       (struct bytes){o->token, sizeof o->token});
 }
 
-/* Not in front of the echo: until then another owner sends them again. */
+static struct clerk_name name_sent(const struct order *o)
+{
+	return clerk_name(CLERK_SENT, o->place.task_id,
+			  (struct bytes){o->token, sizeof o->token});
+}
+
+void clerk_token_spend(struct clerk *c, const struct order *o)
+{
+	const struct clerk_name name = name_sent(o);
+	uint8_t index[8];
+
+	put_u64(index, o->place.index);
+	clerk_book_put(&c->book, &name, (struct bytes){index, sizeof index});
+}
+
+bool clerk_token_is_spent(struct clerk *c, const struct order *o)
+{
+	const struct clerk_name name = name_sent(o);
+	struct bytes index;
+
+	return clerk_book_get(&c->book, &name, &c->turn, &index);
+}
+
 void clerk_tokens_drop(struct clerk *c, const struct job *job)
 {
+	struct clerk_name at =
+		clerk_name(CLERK_SENT, job->task_id, (struct bytes){0});
+	struct bytes index;
+
+	while (clerk_book_next(&c->book, &at, CLERK_NAME_HEAD, &c->turn,
+			       &index))
+		if (get_u64(index.data) <= job->to_index)
+			clerk_book_delete(&c->book, &at);
 	for (size_t i = 0; i < job->n_orders; i++) {
 		const struct order *o = &job->orders[i];
 
