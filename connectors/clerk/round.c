@@ -168,7 +168,8 @@ static bool fill_values(struct clerk *c, const struct attempt *a,
 		arena_zero(&c->turn, t->n_fields, sizeof *values);
 	bool has_any = a->order->action == SERVICE_CREATE || a->entry.lacks_key;
 
-	if (has_any && t->key != SERVICE_KEY_OURS)
+	/* An upsert by a key that the record lacks would make a twin. */
+	if ((has_any || a->entry.is_keyless) && t->key != SERVICE_KEY_OURS)
 		values[0] = a->write->key;
 	for (size_t i = 1; i < t->n_fields; i++) {
 		if (!is_to_send(c, a, there, i))
