@@ -1,9 +1,9 @@
 # The whole product over a simulated log and simulated databases.
 synod_program(synod-sim-product
-  SOURCES apply.c capture.c connector.c database.c judge.c log.c main.c member.c people.c runner.c world.c
+  SOURCES api.c api_judge.c apply.c capture.c connector.c database.c judge.c log.c main.c member.c people.c runner.c service.c world.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/depot_audit.c
-  NEEDS synod_task synod_core)
+  NEEDS synod_task synod_clerk synod_core)
 target_include_directories(synod-sim-product
   PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/core)
 
@@ -17,8 +17,12 @@ sim_test(sim.product LABEL sim TIMEOUT 900
   COMMAND synod-sim-product --seeds 5000 --covered)
 sim_test(sim.product_rules LABEL sim TIMEOUT 900
   COMMAND sh ${here}/rules.sh $<TARGET_FILE:synod-sim-product> ${here}/rules.txt)
+sim_test(sim.product_api_smoke LABEL unit TIMEOUT 300
+  COMMAND synod-sim-product --api --seeds 60 --covered)
 # One thread each: something else may run beside them.
 set_tests_properties(sim.product sim.product_rules PROPERTIES PROCESSORS 1)
 sim_test(sim.product_night LABEL nightly TIMEOUT 14400
   COMMAND synod-sim-product --seeds 500000 --from 1000000
     --covered)
+sim_test(sim.product_api_night LABEL nightly TIMEOUT 14400
+  COMMAND synod-sim-product --api --seeds 50000 --from 1000000 --covered)

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/endian.h"
-#include "tests/sim/product/world.h"
+#include "tests/sim/product/api.h"
 
 /* What was brought into the log of the world that runs, for who looks on: the
  * systems themselves get it from the log. */
@@ -54,21 +54,38 @@ struct bytes database_key(struct world *w, int64_t key)
 	return keep(w, &buf);
 }
 
+struct value database_value(const struct image *i, uint8_t raw[IMAGE_BYTES])
+{
+	put_u64(raw, i->uid);
+	put_u64(raw + 8, i->saw);
+	put_u64(raw + 16, (uint64_t)i->amount);
+	return (struct value){.state = VALUE_SET,
+			      .type = VALUE_BYTES,
+			      .bytes = {raw, IMAGE_BYTES}};
+}
+
+bool database_value_image(const struct value *v, struct image *out)
+{
+	if (v->bytes.len != IMAGE_BYTES)
+		return false;
+	*out = (struct image){
+		.uid = get_u64(v->bytes.data),
+		.saw = get_u64(v->bytes.data + 8),
+		.amount = (int64_t)get_u64(v->bytes.data + 16),
+	};
+	return true;
+}
+
 struct bytes database_values(struct world *w, int64_t key,
 			     const struct image *i)
 {
 	struct value_buf buf = {0};
-	uint8_t raw[24];
+	uint8_t raw[IMAGE_BYTES];
 	struct value v[2] = {
 		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = key},
-		{.state = VALUE_SET,
-		 .type = VALUE_BYTES,
-		 .bytes = {raw, sizeof raw}},
+		database_value(i, raw),
 	};
 
-	put_u64(raw, i->uid);
-	put_u64(raw + 8, i->saw);
-	put_u64(raw + 16, (uint64_t)i->amount);
 	value_write(&buf, &v[0]);
 	value_write(&buf, &v[1]);
 	return keep(w, &buf);
@@ -86,14 +103,7 @@ bool database_image(struct bytes values, struct image *out)
 	    !map_get(contents, (struct bytes){name.digest, FINGERPRINT_BYTES},
 		     &v.bytes))
 		return false;
-	if (v.bytes.len != 24)
-		return false;
-	*out = (struct image){
-		.uid = get_u64(v.bytes.data),
-		.saw = get_u64(v.bytes.data + 8),
-		.amount = (int64_t)get_u64(v.bytes.data + 16),
-	};
-	return true;
+	return database_value_image(&v, out);
 }
 
 bool database_get(const struct database *d, uint32_t table_id, struct bytes key,
@@ -162,10 +172,30 @@ static void remember(struct world *w, uint64_t uid, uint64_t saw)
 	map_put(w->saw, (struct bytes){key, 8}, (struct bytes){value, 8});
 }
 
+struct image database_next_image(struct world *w, uint64_t saw)
+{
+	remember(w, ++w->next_uid, saw);
+	return (struct image){.uid = w->next_uid, .saw = saw};
+}
+
+/* Rows that came from an API have keys that no user here would think of. */
+static int64_t choose_key(struct world *w, const struct map *rows)
+{
+	struct value v = {.i64 = (int64_t)rng_below(&w->rng, 6)};
+	struct bytes key = {0}, values;
+
+	if (!w->api || map_count(rows) == 0 || world_chance(w, 0.6))
+		return v.i64;
+	for (uint64_t n = 1 + rng_below(&w->rng, map_count(rows)); n; n--)
+		CHECK(map_seek(rows, key, key.len > 0, &key, &values));
+	CHECK(change_key_values(key, &v, 1) == 1);
+	return v.i64;
+}
+
 static void write_one(struct world *w, struct database *d, struct commit *c)
 {
 	uint32_t table = world_chance(w, 0.6) ? TABLE_REGISTER : TABLE_CHURN;
-	int64_t key = (int64_t)rng_below(&w->rng, 6);
+	int64_t key = choose_key(w, d->tables[table]);
 	struct image now, next;
 
 	for (size_t i = 0; i < c->n; i++)
@@ -180,8 +210,7 @@ static void write_one(struct world *w, struct database *d, struct commit *c)
 					     .key = database_key(w, key)};
 		return;
 	}
-	next = (struct image){.uid = ++w->next_uid, .saw = now.uid};
-	remember(w, next.uid, next.saw);
+	next = database_next_image(w, now.uid);
 	put(w, c, table, key, next);
 	world_trace(w, "user of %u: table %u key %lld uid %llu saw %llu", d->id,
 		    table, (long long)key, (unsigned long long)next.uid,
@@ -244,7 +273,11 @@ void database_users(struct world *w)
 					       rng_range(&w->rng, -200, 200),
 				   .ops = NULL};
 
-		if (d->down_until_us > w->now_us || !world_chance(w, 0.03))
+		if (world_is_api(w, id)) {
+			api_users(w);
+			continue;
+		}
+		if (d->down_until_us > w->now_us || !world_chance(w, w->pace))
 			continue;
 		c.ops = database_ops(w, 4);
 		if (!w->is_lossy && world_chance(w, 0.01)) {

@@ -4,7 +4,7 @@
 
 #include "base/endian.h"
 #include "depot_audit.h"
-#include "tests/sim/product/world.h"
+#include "tests/sim/product/api.h"
 
 /* A target that has the bank has all of it, whatever moment it is. */
 void judge_bank(struct world *w, const struct database *d)
@@ -80,6 +80,10 @@ const char *judge_open(struct world *w)
 	struct ledger_letter letter;
 	bool is_running;
 
+	const char *of_api = w->api ? api_judge_open(w) : NULL;
+
+	if (of_api)
+		return of_api;
 	for (uint64_t id = 1; id <= WORLD_NODES; id++)
 		if (!w->members[id].is_up || w->members[id].applied != w->n_log)
 			return "a node is behind the log";
@@ -95,7 +99,7 @@ const char *judge_open(struct world *w)
 			 is_running ? "" : ", one is not at its end");
 		return text;
 	}
-	for (uint32_t id = 1; id <= WORLD_DBS; id++) {
+	for (uint32_t id = 1; id <= WORLD_DBS && !world_is_api(w, id); id++) {
 		struct bytes p = ledger_position(&w->members[1].kv, id);
 
 		if (p.len && get_u64(p.data) == w->dbs[id].n &&
@@ -117,15 +121,20 @@ bool judge_is_quiet(struct world *w)
 
 /* -- the end --------------------------------------------------------------- */
 enum { KEYS = 16 };
-static size_t key_number(struct bytes key)
+static int64_t key_value(struct bytes key)
 {
 	struct value v;
 
-	return change_key_values(key, &v, 1) == 1 ? (size_t)v.i64 % KEYS : 0;
+	return change_key_values(key, &v, 1) == 1 ? v.i64 : 0;
+}
+
+static size_t key_number(struct bytes key)
+{
+	return (size_t)key_value(key) % KEYS;
 }
 
 /* For whoever looks for the reason: all that was ever done to a row. */
-static void trace_key(struct world *w, uint32_t table_id, size_t key)
+static void trace_key(struct world *w, uint32_t table_id, int64_t key)
 {
 	struct change_reader r;
 	struct change_txn txn;
@@ -149,7 +158,7 @@ static void trace_key(struct world *w, uint32_t table_id, size_t key)
 					(unsigned long long)txn.applied_index);
 			while (change_next(&r, &c) > 0) {
 				if (world_physical(c.table_id) != table_id ||
-				    key_number(c.key) != key)
+				    key_value(c.key) != key)
 					continue;
 				database_image(c.values, &i);
 				world_trace(w, "%llu by %u: %s %llu saw %llu",
@@ -173,7 +182,8 @@ static bool is_same_map(const struct map *a, const struct map *b,
 		bool has_a = map_seek(a, ka, after, &ka, &va);
 		bool has_b = map_seek(b, kb, after, &kb, &vb);
 
-		*where = has_a ? ka : kb;
+		*where = has_a && (!has_b || bytes_compare(ka, kb) < 0) ? ka
+									: kb;
 		if (!has_a || !has_b)
 			return has_a == has_b;
 		if (bytes_compare(ka, kb) != 0 || bytes_compare(va, vb) != 0)
@@ -189,9 +199,9 @@ static void judge_table(struct world *w, uint32_t id, uint32_t table_id)
 			&where))
 		return;
 	if (!w->is_bad)
-		trace_key(w, table_id, key_number(where));
-	world_bad(w, "table %u of 1 and %u differ at key %zu", table_id, id,
-		  key_number(where));
+		trace_key(w, table_id, key_value(where));
+	world_bad(w, "table %u of 1 and %u differ at key %lld", table_id, id,
+		  (long long)key_value(where));
 }
 
 static void judge_equal(struct world *w)
@@ -315,7 +325,7 @@ static void judge_pair(struct oracle *o, uint64_t index, uint64_t head,
 	if (rival == o->maker)
 		is_expected = is_there;
 	if (is_there != is_expected)
-		trace_key(o->w, TABLE_REGISTER, k);
+		trace_key(o->w, TABLE_REGISTER, (int64_t)k);
 	if (is_there != is_expected)
 		world_bad(o->w, "entry %llu: %llu against %llu %s",
 			  (unsigned long long)index,
@@ -417,8 +427,10 @@ static void judge_depots(struct world *w)
 
 void judge_end(struct world *w)
 {
+	if (w->api)
+		api_judge_end(w);
 	judge_equal(w);
 	judge_depots(w);
-	if (!w->is_bad && !w->is_lossy)
+	if (!w->is_bad && !w->is_lossy && !w->api)
 		judge_journal(w);
 }

@@ -12,20 +12,22 @@
 
 static const char help[] =
 	"usage: synod-sim-product [--seeds K] [--from S] [--without RULE]...\n"
-	"                         [--until-bad] [--covered]\n"
-	"       synod-sim-product --seed S [--without RULE]... [--trace]\n"
+	"                         [--until-bad] [--covered] [--api]\n"
+	"       synod-sim-product --seed S [--without RULE]... [--trace] "
+	"[--api]\n"
 	"       synod-sim-product --rules\n"
 	"\n"
 	"Runs control state, ledger, placement and tasks of three nodes over "
 	"a\n"
 	"simulated log and three simulated databases; one seed is one run.\n"
+	"--api: the third side is an API, behind the clerk.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"exit code: 0 no violation, 1 violations, 64 usage\n";
 
 struct args {
 	uint64_t from, seeds;
 	struct rules_off off;
-	bool is_traced, is_until_bad, is_covered;
+	bool is_traced, is_until_bad, is_covered, has_api;
 };
 
 struct sum {
@@ -51,6 +53,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 
 #define COUNT(name) to->name += from->name;
 	WORLD_COUNTS(COUNT)
+	WORLD_API_COUNTS(COUNT)
 #undef COUNT
 	to->drain_ms_max = most;
 }
@@ -62,6 +65,7 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->seed = seed;
 	w->off = a->off;
 	w->is_traced = a->is_traced;
+	w->has_api = a->has_api;
 	world_run(w);
 	if (w->is_bad) {
 		fprintf(stderr, "violation seed=%llu %s\n",
@@ -83,12 +87,15 @@ static void print_sum(const struct args *a, const struct sum *sum)
 #define COUNT(name) \
 	printf(",\"" #name "\":%llu", (unsigned long long)sum->counts.name);
 	WORLD_COUNTS(COUNT)
+	if (a->has_api) {
+		WORLD_API_COUNTS(COUNT)
+	}
 #undef COUNT
 	printf("}\n");
 }
 
 /* A campaign in which nothing of a kind happened has proved nothing of it. */
-static bool is_covered(const struct counts *c)
+static bool is_covered(const struct counts *c, bool has_api)
 {
 	bool is_good = true;
 
@@ -97,7 +104,13 @@ static bool is_covered(const struct counts *c)
 		fprintf(stderr, "never happened: " #name "\n"); \
 		is_good = false;                                \
 	}
-	WORLD_COUNTS(COVERED)
+	if (has_api) {
+		WORLD_API_COUNTS(COVERED)
+		COVERED(crashes)
+		COVERED(freezes)
+	} else {
+		WORLD_COUNTS(COVERED)
+	}
 #undef COVERED
 	return is_good;
 }
@@ -136,6 +149,8 @@ static bool parse(int option, struct args *a)
 		return a->is_until_bad = true;
 	case 'c':
 		return a->is_covered = true;
+	case 'a':
+		return a->has_api = true;
 	default:
 		return false;
 	}
@@ -151,6 +166,7 @@ int main(int argc, char **argv)
 		{"trace", no_argument, NULL, 't'},
 		{"until-bad", no_argument, NULL, 'u'},
 		{"covered", no_argument, NULL, 'c'},
+		{"api", no_argument, NULL, 'a'},
 		{"rules", no_argument, NULL, 'r'},
 		{0},
 	};
@@ -173,7 +189,7 @@ int main(int argc, char **argv)
 			break;
 	}
 	print_sum(&a, &sum);
-	if (a.is_covered && !is_covered(&sum.counts))
+	if (a.is_covered && !is_covered(&sum.counts, a.has_api))
 		return 1;
 	return sum.violations ? 1 : 0;
 }

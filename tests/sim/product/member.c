@@ -1,6 +1,6 @@
 /* A node: the real control state over a map, behind the log. */
 #include "base/check.h"
-#include "tests/sim/product/world.h"
+#include "tests/sim/product/api.h"
 
 void member_init(struct world *w, uint64_t id)
 {
@@ -10,6 +10,7 @@ void member_init(struct world *w, uint64_t id)
 	m->id = id;
 	m->map = map_new();
 	m->kv = kv_mem(m->map);
+	m->node = service_node(m);
 	m->is_up = true;
 	control_init(&m->control);
 }

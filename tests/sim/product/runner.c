@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "proto/level.h"
-#include "tests/sim/product/world.h"
+#include "tests/sim/product/api.h"
 
 /* -- ports ----------------------------------------------------------------- */
 static int port_propose(void *ctx, struct blob *command, uint64_t ticket)
@@ -192,6 +192,23 @@ static void port_report(void *ctx, enum task_state state, const struct err *e,
 		    task_state_name(state), e ? e->text : "");
 }
 
+static void port_event(void *ctx, const char *type, const char *text,
+		       const struct err_subject *about)
+{
+	world_trace(((struct runner *)ctx)->w, "event %s: %s", type, text);
+}
+
+static uint64_t port_beside(void *ctx, uint32_t task_id)
+{
+	const struct member *m = ((struct runner *)ctx)->m;
+	uint64_t applied = 0, upto = 0;
+
+	for (size_t i = 0; i < WORLD_RUNNERS; i++)
+		if (m->runners[i].apply && m->runners[i].spec.id == task_id)
+			apply_progress(m->runners[i].apply, &applied, &upto);
+	return upto;
+}
+
 static void port_count(void *ctx, const struct task_count *c)
 {
 	struct runner *r = ctx;
@@ -233,6 +250,10 @@ static struct task_ports *ports_of(struct runner *r)
 		.now_us = port_now,
 		.wall_us = port_wall,
 	};
+	if (world_is_api(r->w, r->spec.id)) {
+		p->event = port_event;
+		p->beside = port_beside;
+	}
 	return p;
 }
 
@@ -265,6 +286,8 @@ static uint64_t paused_tables(const struct member *m)
 static void runner_start(struct runner *r, struct member *m,
 			 const struct task *t)
 {
+	const bool is_api = world_is_api(m->w, task_connection(t->id));
+
 	*r = (struct runner){
 		.w = m->w,
 		.m = m,
@@ -280,10 +303,13 @@ static void runner_start(struct runner *r, struct member *m,
 		.id = t->id,
 		.epoch = t->epoch,
 		.catalog = r->catalog,
-		.connector = &connector_sim,
+		.connector = is_api ? &connector_api : &connector_sim,
 		.target = {.connection = catalog_connection(
 				   r->catalog, task_connection(t->id)),
-			   .secrets = &r->secrets},
+			   .cluster = "00000000000000000000000000000001",
+			   .secrets = &r->secrets,
+			   .node = &m->node},
+		.is_inline = is_api,
 		.start_index = t->born_index,
 		.hint_applied = t->applied,
 		.hint_upto = t->upto,
@@ -377,7 +403,8 @@ void runner_step(struct runner *r)
 	int64_t wait_us, busy_us = rng_range(&w->rng, 200, 3000);
 
 	if (r->capture) {
-		wait_us = capture_step(r->capture, 10);
+		/* The clerk would wait by the clock of the host. */
+		wait_us = capture_step(r->capture, r->spec.is_inline ? 0 : 10);
 		r->state = capture_state(r->capture);
 	} else {
 		wait_us = apply_step(r->apply, 0);

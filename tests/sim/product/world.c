@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "tests/sim/product/api.h"
 #include "tests/unit/core/declare.h"
 
 enum {
@@ -72,7 +73,7 @@ static void declare_tables(struct world *w, struct declare *a,
 
 	declare_connection(a, 1, "one");
 	declare_connection(a, 2, "two");
-	declare_connection(a, 3, "three");
+	declare_connection(a, API_SIDE, "three")->has_book = w->has_api;
 	pair = declare_sync(a, SYNC_PAIR, "pair", 0x0e, true);
 	declare_policy(w, a, pair);
 	declare_table(a, pair, TABLE_REGISTER + generation * WORLD_TABLES,
@@ -153,7 +154,8 @@ static void init(struct world *w)
 	rng_init(&w->rng, w->seed);
 	arena_init(&w->arena, 64 * 1024);
 	w->saw = map_new();
-	w->is_lossy = world_chance(w, 0.25);
+	w->is_lossy = world_chance(w, 0.25) && !w->has_api;
+	w->pace = 0.03;
 	w->has_cargo = w->seed % 4 == 3; /* seeds mean what they meant */
 	w->now_us = 1000 * 1000;
 	for (uint32_t id = 1; id <= WORLD_DBS; id++)
@@ -164,6 +166,8 @@ static void init(struct world *w)
 	raise_level(w);
 	world_declare(w, 0, 0);
 	database_first_rows(w);
+	if (w->has_api)
+		api_init(w);
 }
 
 void world_free(struct world *w)
@@ -172,6 +176,7 @@ void world_free(struct world *w)
 		member_free(&w->members[id]);
 	for (uint32_t id = 1; id <= WORLD_DBS; id++)
 		database_free(&w->dbs[id]);
+	api_free(w->api);
 	log_free(w);
 	map_free(w->saw);
 	arena_free(&w->arena);
@@ -378,6 +383,8 @@ static void tick(struct world *w)
 	if (w->n_log > LOG_MAX || w->counts.rows > ROWS_MAX)
 		world_bad(w, "it goes round without end");
 	log_turn(w);
+	if (w->api)
+		api_turn(w);
 	elect(w);
 	for (uint64_t id = 1; id <= WORLD_NODES; id++) {
 		run_member(&w->members[id]);
@@ -418,6 +425,9 @@ void world_run(struct world *w)
 {
 	init(w);
 	int64_t end_us = w->now_us + rng_range(&w->rng, 1500, 5000) * 1000;
+	/* Each new owner of an API waits for a lease: its worlds take longer.
+	 */
+	end_us += w->api ? end_us : 0;
 	/* Half of the worlds come to know Synod under load. */
 	int64_t users_us = world_chance(w, 0.5) ? 0 : w->now_us + 600 * 1000;
 

@@ -57,11 +57,16 @@ struct rules_off {
 	X(resolves) X(revisions) X(truncates) X(gaps) X(table_pauses) \
 	X(replays) X(one_way_replays) X(kept) X(pieces) \
 	X(drain_ms_max)
+/* Those of worlds with an API. */
+#define WORLD_API_COUNTS(X) \
+	X(api_edits) X(api_lost) X(api_late) X(api_stale) X(api_old) \
+	X(api_finds) X(api_repeats)
 /* clang-format on */
 
 struct counts {
 #define COUNT(name) uint64_t name;
 	WORLD_COUNTS(COUNT)
+	WORLD_API_COUNTS(COUNT)
 #undef COUNT
 };
 
@@ -101,6 +106,7 @@ struct database {
 /* -- nodes ----------------------------------------------------------------- */
 struct world;
 struct member;
+struct api;
 struct runner {
 	struct world *w;
 	struct member *m;
@@ -125,6 +131,7 @@ struct member {
 	struct control control;
 	struct map *map;
 	struct kv kv;
+	struct connector_node node;
 	uint64_t applied, revision_at; /* entries */
 	bool is_up;
 	int64_t down_until_us, frozen_until_us, cut_until_us;
@@ -160,6 +167,10 @@ struct world {
 	bool is_lossy;
 	/* Rows are so large that all values but the key stand apart. */
 	bool has_cargo;
+	/* The third side is no database: api.h. */
+	bool has_api;
+	struct api *api;
+	double pace; /* the chance of a side to be written in a millisecond */
 	int64_t now_us;
 	struct arena arena;
 	struct database dbs[WORLD_DBS + 1];
@@ -206,6 +217,12 @@ struct image {
 	uint64_t uid, saw;
 	int64_t amount;
 };
+enum { IMAGE_BYTES = 24 };
+/* As the value of a column, which lends from raw. */
+struct value database_value(const struct image *i, uint8_t raw[IMAGE_BYTES]);
+bool database_value_image(const struct value *v, struct image *out);
+/* What somebody writes who saw that uid. */
+struct image database_next_image(struct world *w, uint64_t saw);
 void database_init(struct world *w, uint32_t id);
 void database_free(struct database *d);
 struct bytes database_key(struct world *w, int64_t key);

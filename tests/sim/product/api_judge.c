@@ -1,0 +1,165 @@
+/* What must hold of the API, beside that it ends equal to the databases: no row
+ * has two records (api.c looks at each create, too); in the end nothing is
+ * asked but listings, and the book has no work left; and what a person wrote is
+ * in the log, if we wrote over it.
+ *
+ * Three rules for databases cannot hold here:
+ * - The bank is not whole at each moment, for rows are written one by one.
+ * - The journal is not exact. A person may write over a write of ours whose
+ *   answer was lost, and then nobody can tell that he saw it.
+ * - For the same reason a row may be written again, so none is counted.
+ * And a late request without a guard writes over whatever came meanwhile. */
+#include "cluster/core/books.h"
+#include "connectors/clerk/clerk.h"
+#include "connectors/clerk/register.h"
+#include "tests/sim/product/api.h"
+
+/* Longer than a lease, the lag of a listing and its second together. */
+enum { QUIET_US = 3500 * 1000 };
+
+static bool has_letter(const struct kv *kv, uint8_t letter)
+{
+	struct value_buf key = {0}, value = {0};
+
+	value_buf_put(&key, &letter, 1);
+	const bool has =
+		books_seek(kv, API_SIDE, &key, &value) && key.data[0] == letter;
+
+	value_buf_free(&key);
+	value_buf_free(&value);
+	return has;
+}
+
+const char *api_judge_open(struct world *w)
+{
+	const struct api *a = w->api;
+	const struct kv *kv = &w->members[1].kv;
+
+	if (w->now_us < a->busy_us + QUIET_US + a->tables[0].compare_us)
+		return "the API is asked for more than listings";
+	for (uint32_t id = TABLE_REGISTER; id <= TABLE_CHURN; id++)
+		if (!clerk_has_loaded(ledger_position(kv, API_SIDE), id))
+			return "the API is not loaded";
+	if (has_letter(kv, CLERK_INTENT))
+		return "an intent is left in the book";
+	return has_letter(kv, CLERK_DUE) ? "a record is still due" : NULL;
+}
+
+/* -- records as rows ------------------------------------------------------- */
+static void lay_down(struct world *w, const struct clerk_register *entries,
+		     const struct api_version *v)
+{
+	struct map *rows = w->dbs[API_SIDE].tables[v->table_id];
+	const struct value id = {
+		.state = VALUE_SET, .type = VALUE_INT64, .i64 = v->id};
+	struct clerk_entry entry;
+	struct bytes there;
+
+	if (!clerk_register_by_id(entries, clerk_key_pack(&id, &w->arena),
+				  &entry)) {
+		world_bad(w, "table %u: the register lacks record %lld",
+			  v->table_id, (long long)v->id);
+		return;
+	}
+	const int64_t key =
+		clerk_key_value(entry.key, VALUE_INT64, &w->arena).i64;
+
+	if (v->has_key ? v->key != key
+		       : entries->table->key != SERVICE_KEY_MARK)
+		world_bad(w, "table %u: record %lld does not carry key %lld",
+			  v->table_id, (long long)v->id, (long long)key);
+	if (map_get(rows, database_key(w, key), &there))
+		world_bad(w, "twin: table %u has key %lld twice", v->table_id,
+			  (long long)key);
+	map_put(rows, database_key(w, key), database_values(w, key, &v->image));
+}
+
+static void lay_down_table(struct world *w, struct clerk_book *book,
+			   uint32_t table_id)
+{
+	const struct service_table *t = &w->api->tables[table_id - 1];
+	const struct clerk_register entries = {
+		book, t, clerk_name_table(t->name), &w->arena};
+
+	for (int64_t id = 0; id < w->api->n_ids[table_id]; id++) {
+		const struct api_version *v = api_record(w, table_id, id, 0);
+
+		if (v && !v->is_deleted)
+			lay_down(w, &entries, v);
+	}
+}
+
+/* -- nothing goes in silence ----------------------------------------------- */
+static void note_change(bool *is_told, const struct change *c)
+{
+	struct image image;
+
+	if (c->n_values && database_image(c->values, &image))
+		is_told[image.uid] = true;
+}
+
+/* By uid: in a batch of the API's capture, or in a difference. */
+static bool *find_told(struct world *w)
+{
+	bool *is_told = arena_zero(&w->arena, w->next_uid + 1, sizeof *is_told);
+	struct ledger_conflict x;
+	struct change_reader r;
+	struct change_txn txn;
+	struct change c;
+
+	for (size_t i = 1; i <= w->n_log; i++) {
+		const Synod__Command__Batch *b = &w->log[i].view.batch;
+
+		if (w->log[i].view.kind != COMMAND_BATCH ||
+		    w->log[i].is_refused || b->task_id != API_SIDE)
+			continue;
+		change_reader_init(
+			&r, (struct bytes){b->changes.data, b->changes.len});
+		while (change_next_txn(&r, &txn) > 0)
+			while (change_next(&r, &c) > 0)
+				note_change(is_told, &c);
+	}
+	for (uint64_t id = 1; ledger_next_conflict(&w->members[1].kv, id, &x);
+	     id = x.id + 1) {
+		if (change_decode(x.a.change, &c) == 0)
+			note_change(is_told, &c);
+		if (change_decode(x.b.change, &c) == 0)
+			note_change(is_told, &c);
+	}
+	return is_told;
+}
+
+static void judge_told(struct world *w)
+{
+	const struct api *a = w->api;
+	const bool *is_told = find_told(w);
+
+	for (size_t i = 1; i <= a->n_versions; i++) {
+		if (!a->versions[i].is_looked_for)
+			continue;
+		const struct api_version *v =
+			&a->versions[a->versions[i].before];
+
+		if (v->is_theirs && !is_told[v->image.uid])
+			world_bad(w,
+				  "silence: table %u record %lld had uid %llu, "
+				  "which the log has not",
+				  v->table_id, (long long)v->id,
+				  (unsigned long long)v->image.uid);
+	}
+}
+
+void api_judge_end(struct world *w)
+{
+	const struct member *m = &w->members[1];
+	const struct connector_target target = {
+		.connection = catalog_connection(m->control.catalog, API_SIDE),
+		.node = &m->node};
+	struct clerk_book book;
+
+	clerk_book_init(&book, &target);
+	for (uint32_t id = 1; id <= WORLD_TABLES; id++)
+		lay_down_table(w, &book, id);
+	clerk_book_clear(&book);
+	judge_told(w);
+}
