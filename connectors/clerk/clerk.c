@@ -109,6 +109,7 @@ int clerk_start(struct capture_handle *h, struct bytes position, struct err *e)
 	c->has_moved = bytes_compare(value_buf_view(&aligned), position) != 0;
 	value_buf_free(&aligned);
 	value_buf_set(&c->begun_at, position);
+	c->run_us = clerk_wall(c);
 	c->confirmed = c->settled = c->batch;
 	c->is_ready = false;
 	c->reported.code = 0;

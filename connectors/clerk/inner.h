@@ -141,6 +141,7 @@ struct clerk {
 
 	/* -- the position -- */
 	uint64_t batch; /* number of the last one */
+	int64_t run_us; /* wall clock: tells the batches of two starts apart */
 	struct position_tables tables;
 	int64_t rest_wall_us; /* the system wants no request before */
 	bool has_moved;

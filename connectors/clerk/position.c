@@ -1,8 +1,11 @@
 /* The position of a clerk. Where its listings stand is in the book.
  *
- *   u8 1; varint batch; zigzag end of a rest, by the wall clock; then for each
- *   table varints id, state, load, heal, and with its length the cursor of its
- *   load */
+ *   u8 1; varint batch; zigzags start of its run and end of a rest, by the wall
+ *   clock; then for each table varints id, state, load, heal, and with its
+ *   length the cursor of its load
+ *
+ * A batch of an earlier run of the same owner may still come in. It has the
+ * number of one of ours, and must not pass for that one. */
 #include "connectors/clerk/clerk.h"
 #include "connectors/clerk/inner.h"
 
@@ -10,7 +13,7 @@ enum { POSITION_FORM = 1 };
 
 struct position {
 	uint64_t batch;
-	int64_t rest_wall_us;
+	int64_t run_us, rest_wall_us;
 	struct position_tables tables;
 };
 
@@ -18,6 +21,7 @@ void clerk_position_write(const struct clerk *c, struct value_buf *out)
 {
 	value_buf_varint(out, POSITION_FORM);
 	value_buf_varint(out, c->batch);
+	value_buf_zigzag(out, c->run_us);
 	value_buf_zigzag(out, c->rest_wall_us);
 	for (size_t i = 0; i < c->tables.n; i++) {
 		const struct position_table *t = &c->tables.list[i];
@@ -60,6 +64,7 @@ static bool read_position(struct bytes from, struct position *out)
 	bool is_good = value_read_varint(&in) == POSITION_FORM;
 
 	out->batch = value_read_varint(&in);
+	out->run_us = value_read_zigzag(&in);
 	out->rest_wall_us = value_read_zigzag(&in);
 	while (is_good && !in.is_bad && in.at < in.end)
 		is_good = read_table(&in, &out->tables);
@@ -74,6 +79,7 @@ int clerk_position_read(struct clerk *c, struct bytes position, struct err *e)
 	position_free(&c->tables);
 	c->tables = p.tables;
 	c->batch = p.batch;
+	c->run_us = p.run_us;
 	c->rest_wall_us = p.rest_wall_us;
 	return is_good ? 0
 		       : err_set(e, ERR_FORMAT,
