@@ -285,6 +285,12 @@ foreach(noun create edit rules push)
   target_link_libraries(test_e2e_api_${noun} PRIVATE e2e_api_rig)
   synod_runs(it test_e2e_api_${noun})
 endforeach()
+e2e_at_once(api_cases it "test_c*" "test_i*" "test_e*")
+target_sources(test_e2e_api_cases PRIVATE world.c)
+target_link_libraries(test_e2e_api_cases PRIVATE e2e_api_rig)
+target_compile_definitions(test_e2e_api_cases PRIVATE
+  CASES_DIR="${CMAKE_CURRENT_SOURCE_DIR}/cases")
+synod_runs(it test_e2e_api_cases)
 synod_test(e2e.hooks LABELS it SOURCES hooks_test.c
   NEEDS e2e_rig wire_rig synod_http PkgConfig::CURL)
 synod_test(e2e.api_limit LABELS it SOURCES api_limit_test.c NEEDS e2e_api_rig)

@@ -41,11 +41,11 @@ static const char *or_empty(const char *text)
 	return text ? text : "";
 }
 
-static void give_secret(struct api_rig *r, const char *name, const char *text)
+void api_rig_give_secret(struct stage *s, const char *name, const char *text)
 {
 	for (unsigned i = 0; i < STAGE_NODES; i++) {
 		char path[2 * FLEET_PATH_MAX];
-		const char *data = fleet_data(r->stage->fleet, i);
+		const char *data = fleet_data(s->fleet, i);
 		(void)snprintf(path, sizeof path, "%s/secrets", data);
 		mkdir(path, 0700);
 		(void)snprintf(path, sizeof path, "%s/secrets/%s", data, name);
@@ -71,8 +71,8 @@ void api_rig_open(struct api_rig *r, enum side_kind kind, enum api_way way)
 	stage_wait_ready(r->stage);
 	if (mock_open(&r->mock, &cfg, &e))
 		stage_fail(r->stage, "%s", e.text);
-	give_secret(r, "token", cfg.token);
-	give_secret(r, "signing", cfg.receiver_secret);
+	api_rig_give_secret(r->stage, "token", cfg.token);
+	api_rig_give_secret(r->stage, "signing", cfg.receiver_secret);
 	r->link = link_dial(&r->rig.a);
 	link_mustf(r->link,
 		   "CREATE TABLE item (%s text NOT NULL PRIMARY KEY, "

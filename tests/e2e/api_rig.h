@@ -47,6 +47,8 @@ void api_rig_sync(struct api_rig *r, struct api_words words);
 void api_rig_push(struct api_rig *r);
 /* rig_finish; and no log has a secret. */
 void api_rig_finish(struct api_rig *r);
+/* To each node, as secret://NAME. */
+void api_rig_give_secret(struct stage *s, const char *name, const char *text);
 
 /* In one transaction, the rows "k<i>" with the title "row <i>". */
 void api_rig_insert(struct api_rig *r, int first, int n);
