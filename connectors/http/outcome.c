@@ -417,6 +417,16 @@ static int take_batch(const struct outcome_batch *b)
 	return 0;
 }
 
+/* To a request that names no version, and no id that must be free, 412 says
+ * that a value is wrong: so Gitea answers to a state that it does not know. */
+static bool has_condition(const struct outcome_batch *b)
+{
+	const struct api_request *r = b->form->request;
+
+	return b->writes[0]->op == SERVICE_CREATE || r->guard_header ||
+	       r->guard_fields || r->is_whole || template_names(r, "version");
+}
+
 int outcome_read(const struct outcome_batch *b, struct err *e)
 {
 	const struct client_request *q = b->request;
@@ -445,7 +455,7 @@ int outcome_read(const struct outcome_batch *b, struct err *e)
 				     table, why);
 	if (b->n > 1)
 		return 1;
-	if (q->status == 409 || q->status == 412)
+	if (q->status == 409 || (q->status == 412 && has_condition(b)))
 		settle(b->writes[0], SERVICE_STALE, why);
 	else
 		settle(b->writes[0],

@@ -154,13 +154,24 @@ static void test_write_reads_each_status(void **state)
 	for (size_t i = 0; i < sizeof statuses / sizeof statuses[0]; i++)
 		rig_answer(statuses[i], "{'errors':[]}");
 
-	assert_outcomes(UPDATE, "RDSSMMRLUU");
+	assert_outcomes(UPDATE, "RDSRMMRLUU");
 	assert_int_equal(rig.e.code, ERR_BUSY);
 	assert_contains(rig.writes[0].why, "too long");
 	assert_outcomes(UPDATE, "R");
 	assert_int_equal(rig.e.code, 0);
 	assert_outcomes(CREATE, "U");
 	assert_true(rig.e.code && err_is_about(&rig.e, "people"));
+}
+
+static void test_write_is_stale_by_412_only_behind_a_guard(void **state)
+{
+	rig_answer(412, "{'message':'unknown state: x'}");
+	rig_answer(412, "{}");
+	rig.writes[0].version = bytes_of_text("9");
+
+	assert_outcomes(UPDATE, "R");
+	rig.table.update.guard_header = "If-Match";
+	assert_outcomes(UPDATE, "S");
 }
 
 static void test_write_create_without_an_id_is_lost(void **state)
@@ -271,6 +282,7 @@ int main(void)
 		RIG_TEST(test_write_upsert_makes_no_twin),
 		RIG_TEST(test_write_is_never_blind_where_it_is_guarded),
 		RIG_TEST(test_write_reads_each_status),
+		RIG_TEST(test_write_is_stale_by_412_only_behind_a_guard),
 		RIG_TEST(test_write_create_without_an_id_is_lost),
 		RIG_TEST(test_write_part_of_a_record_is_not_whole),
 		RIG_TEST(test_write_batch_has_an_outcome_for_each),
