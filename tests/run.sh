@@ -80,6 +80,7 @@ if [ "$*" != unit ]; then
 	mysql_install 8.4 mysql
 	mariadb_install
 	postgres_install 13 18
+	apis_install
 fi
 if [ "$*" = nightly ]; then
 	mysql_install 8.0 mysql80

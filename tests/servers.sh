@@ -1,6 +1,7 @@
 # shellcheck shell=sh
-# Sourced by tests/run.sh from the top folder: puts the database servers that
-# Debian 12 lacks below build/. The tests of one that cannot be had are skipped.
+# Sourced by tests/run.sh from the top folder: puts the servers that Debian 12
+# lacks, or would start, below build/. The tests of one that cannot be had are
+# skipped.
 
 # server_install NAME FOLDER TOOL COMMAND...: the command fills $home, with the
 # help of that tool.
@@ -25,7 +26,7 @@ server_install() {
 }
 
 conda_make() {
-	micromamba create -y -p "$home" --override-channels -c conda-forge "$1"
+	micromamba create -y -p "$home" --override-channels -c conda-forge "$@"
 }
 
 # postgres_install VERSION...: each into build/postgresVERSION.
@@ -53,8 +54,16 @@ mariadb_install() {
 	server_install "MariaDB 11.8" mariadb11 apt-get mariadb_make
 }
 
-# apt-get with lists and a cache of its own.
-mariadb_apt() {
+# own_apt_open RELEASE: lists and a cache below $home, for that Debian.
+own_apt_open() {
+	mkdir -p "$home/apt/lists/partial" "$home/apt/cache/archives/partial" \
+		"$home/bin"
+	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]" \
+		"http://deb.debian.org/debian $1 main" >"$home/apt/sources.list"
+	own_apt update
+}
+
+own_apt() {
 	apt-get -q -o Dir::Etc::SourceList="$home/apt/sources.list" \
 		-o Dir::Etc::SourceParts=/dev/null \
 		-o Dir::State::Lists="$home/apt/lists" \
@@ -66,13 +75,9 @@ mariadb_apt() {
 # and installed nowhere.
 mariadb_make() (
 	set -e
-	mkdir -p "$home/apt/lists/partial" "$home/apt/cache/archives/partial" \
-		"$home/bin"
-	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]" \
-		"http://deb.debian.org/debian trixie main" >"$home/apt/sources.list"
-	mariadb_apt update
+	own_apt_open trixie
 	cd "$home/apt"
-	mariadb_apt download mariadb-server-core libaio1t64 libc6 libcap2 \
+	own_apt download mariadb-server-core libaio1t64 libc6 libcap2 \
 		libcrypt1 libgcc-s1 libnuma1 libpcre2-8-0 libssl3t64 libstdc++6 \
 		libsystemd0 liburing2 libzstd1 zlib1g
 	for package in *.deb; do
@@ -90,4 +95,69 @@ mariadb_make() (
 	END
 	chmod 755 "$home/bin/mariadbd"
 	"$home/bin/mariadbd" --no-defaults --version
+)
+
+# The three with an HTTP API, which tests/e2e/api_real.sh starts.
+apis_install() {
+	server_install "Gitea 1.25" gitea micromamba \
+		conda_make --no-deps gitea=1.25
+	server_install "CouchDB 3.3" couchdb micromamba conda_make couchdb=3.3
+	server_install "Request Tracker 5" rt apt-get rt_make
+}
+
+# Installed, it would bring a mail server, a cron job and a service. So it is
+# unpacked, with those of its Perl modules that the host lacks. bin/perl runs
+# its programs; RT_HOME names a folder with their rtdb, for all that they write.
+# Each step is chained, for `set -e` does not hold within a condition.
+rt_make() (
+	rt=$home/root/usr/share/request-tracker5
+	own_apt_open bookworm &&
+		own_apt install -y --download-only --no-install-recommends \
+			-o Debug::NoLocking=1 request-tracker5 rt5-db-sqlite \
+			rt5-standalone &&
+		cd "$home/apt/cache/archives" &&
+		own_apt download request-tracker5 || exit
+	for package in *.deb; do
+		dpkg-deb -x "$package" "$home/root" || exit
+	done
+	cd "$home" && rm -rf apt && mkdir data || exit
+	sed -i -e "s|'/usr/share/|'$home/root/usr/share/|" \
+		-e "s|'/\(var\|etc\|usr/local\)/|\$ENV{RT_HOME} . '/\1/|" \
+		"$rt/lib/RT/Generated.pm" &&
+		sed -i "s|\"/usr/share/|\"$home/root/usr/share/|" \
+			"$rt/libexec/standalone_httpd" \
+			root/usr/sbin/rt-setup-database-5 || exit
+	cat >site.pm <<-'END'
+		Set($rtname, 'localhost');
+		Set($Organization, 'localhost');
+		Set($WebDomain, 'localhost');
+		Set($Timezone, 'UTC');
+		Set($DatabaseType, 'SQLite');
+		Set($DatabaseName, "$ENV{RT_HOME}/rtdb");
+		Set($LogToSyslog, undef);
+		Set($LogToSTDERR, 'warning');
+		Set($BcryptCost, 4); # paid with each request
+		Set(@LexiconLanguages, 'en');
+		Set(%GnuPG, Enable => 0);
+		Set(%SMIME, Enable => 0);
+		1;
+	END
+	lib=$home/root/usr/lib/$(uname -m)-linux-gnu
+	cat >bin/perl <<-END
+		#!/bin/sh
+		export RT_SITE_CONFIG="$home/site.pm" RT_SITE_CONFIG_DIR="$home/none"
+		export PERL5LIB="$rt/lib:$home/root/usr/share/perl5:$lib/perl5/5.36"
+		export LD_LIBRARY_PATH="$lib"
+		exec /usr/bin/perl "\$@"
+	END
+	chmod 755 bin/perl
+	export RT_HOME="$home/data"
+	bin/perl root/usr/sbin/rt-setup-database-5 --action init --dba-password '' &&
+		bin/perl -MRT=-init -e '
+			my $root = RT::CurrentUser->new("root");
+			my ($id, $why, $token) = RT::AuthToken->new($root)->Create(
+				Owner => $root->Id, Description => "tests");
+			$id or die $why;
+			$RT::Handle->dbh->do("UPDATE Scrips SET Disabled = 1"); # mails
+			print $token' >data/token
 )

@@ -272,6 +272,25 @@ add_test(NAME e2e.lines_told
 set_tests_properties(e2e.lines_told PROPERTIES LABELS it TIMEOUT 180)
 synod_runs(it synodctl synodctl_testing)
 
+# Real servers with an HTTP API; skipped where one cannot be had.
+add_executable(test_e2e_api_real api_real_test.c party.c)
+target_link_libraries(test_e2e_api_real
+  PRIVATE e2e_rig PkgConfig::CURL PkgConfig::JANSSON synod_strict)
+synod_runs(it test_e2e_api_real)
+function(e2e_api_real server)
+  foreach(name e2e.api_${server} e2e.api_${server}_nightly)
+    add_test(NAME ${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/api_real.sh
+      ${PROJECT_SOURCE_DIR}/build $<TARGET_FILE:test_e2e_api_real> ${ARGV})
+    set_tests_properties(${name} PROPERTIES LABELS it TIMEOUT 3600
+      SKIP_RETURN_CODE 77 ENVIRONMENT "SYNOD_TEST=test_${server}_*")
+  endforeach()
+  set_tests_properties(e2e.api_${server}_nightly PROPERTIES LABELS "it;nightly"
+    ENVIRONMENT "SYNOD_TEST=test_${server}_*;SYNOD_STEPS=600;SYNOD_KILLS=12")
+endfunction()
+e2e_api_real(couchdb)
+e2e_api_real(gitea)
+e2e_api_real(rt gitea)
+
 # An HTTP API as a side: the mock of bench/api, in the test's own process.
 add_library(e2e_api_rig STATIC api_rig.c)
 target_link_libraries(e2e_api_rig
