@@ -165,6 +165,20 @@ static bool follow_state(struct clerk *c)
 	return c->is_ready && map_count(c->book.own) < UNSETTLED_MAX;
 }
 
+/* A batch of an earlier run has come in behind our start: the state will never
+ * show the position that we wait for. */
+static bool is_overtaken(const struct clerk *c)
+{
+	const struct connector_books *state = c->book.state;
+	struct value_buf position = {0};
+
+	state->position(state->ctx, c->book.connection_id, &position);
+	const uint64_t batch = clerk_position_batch(value_buf_view(&position));
+
+	value_buf_free(&position);
+	return batch > c->batch;
+}
+
 static bool read_turn(struct clerk *c)
 {
 	static bool (*const readers[])(struct clerk *) = {
@@ -236,6 +250,10 @@ int clerk_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 {
 	struct clerk *c = &h->clerk;
 
+	if (!c->is_ready && is_overtaken(c))
+		return err_set(e, ERR_BUSY,
+			       "an earlier batch has come in late: it begins "
+			       "anew behind that");
 	c->w = w;
 	c->bytes_max = bytes_max;
 	c->book.edits = &w->book;
