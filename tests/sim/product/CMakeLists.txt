@@ -19,6 +19,9 @@ sim_test(sim.product_rules LABEL sim TIMEOUT 900
   COMMAND sh ${here}/rules.sh $<TARGET_FILE:synod-sim-product> ${here}/rules.txt)
 sim_test(sim.product_api_smoke LABEL unit TIMEOUT 300
   COMMAND synod-sim-product --api --seeds 60 --covered)
+sim_test(sim.product_api_seeds LABEL unit TIMEOUT 180
+  COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
+    ${here}/api_seeds.txt --api)
 # One thread each: something else may run beside them.
 set_tests_properties(sim.product sim.product_rules PROPERTIES PROCESSORS 1)
 sim_test(sim.product_night LABEL nightly TIMEOUT 14400

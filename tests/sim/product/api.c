@@ -201,7 +201,8 @@ void api_edit(struct world *w, uint32_t table_id, int64_t id)
 		return;
 	struct api_version v = *now;
 
-	v.is_deleted = table_id == TABLE_CHURN && world_chance(w, 0.4);
+	v.is_deleted =
+		table_id == TABLE_CHURN && !w->is_lossy && world_chance(w, 0.4);
 	write_version(w, v);
 }
 
@@ -269,6 +270,8 @@ static struct service_table choose_table(struct world *w)
 	t.every_us = t.deleted_every_us = rng_range(&w->rng, 50, 400) * 1000;
 	t.can_list_deleted = w->api->gone == API_GONE_APART;
 	t.compare_us = w->api->gone == API_GONE_UNTOLD ? API_COMPARE_US : 0;
+	if (w->api->gone != API_GONE_UNTOLD && world_chance(w, 0.3))
+		t.max_deletes = -1;
 	t.settle_us =
 		API_FLIGHT_US + (t.key == SERVICE_KEY_ID ? 0 : w->api->lag_us);
 	return t;
@@ -295,6 +298,7 @@ void api_init(struct world *w)
 	}
 	/* What the next write of a record would hide shows where few come. */
 	w->pace = world_chance(w, 0.5) ? w->pace : w->pace / 6;
+	w->has_good_log = world_chance(w, 0.6);
 	world_trace(w,
 		    "API: key %d guarded %d safe %d find %d gone %d answers "
 		    "whole %d lists whole %d lag %lld us",

@@ -5,8 +5,9 @@
  *
  * Three rules for databases cannot hold here:
  * - The bank is not whole at each moment, for rows are written one by one.
- * - The journal is not exact. A person may write over a write of ours whose
- *   answer was lost, and then nobody can tell that he saw it.
+ * - The journal has each concurrent pair, but may have more. A person may write
+ *   over a write of ours whose answer was lost, and nobody can tell that he saw
+ *   it.
  * - For the same reason a row may be written again, so none is counted.
  * And a late request without a guard writes over whatever came meanwhile. */
 #include "cluster/core/books.h"
@@ -34,12 +35,17 @@ const char *api_judge_open(struct world *w)
 {
 	const struct api *a = w->api;
 	const struct kv *kv = &w->members[1].kv;
+	const struct catalog *catalog = w->members[1].control.catalog;
 
 	if (w->now_us < a->busy_us + QUIET_US + a->tables[0].compare_us)
 		return "the API is asked for more than listings";
-	for (uint32_t id = TABLE_REGISTER; id <= TABLE_CHURN; id++)
-		if (!clerk_has_loaded(ledger_position(kv, API_SIDE), id))
+	for (uint32_t id = 1; catalog && id <= WORLD_IDS; id++) {
+		const struct catalog_table *t = catalog_table(catalog, id);
+
+		if (t && t->is_current && t->is_two_way &&
+		    !clerk_has_loaded(ledger_position(kv, API_SIDE), id))
 			return "the API is not loaded";
+	}
 	if (has_letter(kv, CLERK_INTENT))
 		return "an intent is left in the book";
 	return has_letter(kv, CLERK_DUE) ? "a record is still due" : NULL;

@@ -120,7 +120,8 @@ bool judge_is_quiet(struct world *w)
 }
 
 /* -- the end --------------------------------------------------------------- */
-enum { KEYS = 16 };
+/* The keys that the clerk makes are below zero, and so far apart. */
+enum { OWN_KEYS = 16, KEYS = OWN_KEYS + API_IDS, CLERK_KEY_STEP = 128 };
 static int64_t key_value(struct bytes key)
 {
 	struct value v;
@@ -130,7 +131,9 @@ static int64_t key_value(struct bytes key)
 
 static size_t key_number(struct bytes key)
 {
-	return (size_t)key_value(key) % KEYS;
+	const int64_t n = key_value(key);
+
+	return (size_t)(n < 0 ? OWN_KEYS - n / CLERK_KEY_STEP : n) % KEYS;
 }
 
 /* For whoever looks for the reason: all that was ever done to a row. */
@@ -319,13 +322,13 @@ static void judge_pair(struct oracle *o, uint64_t index, uint64_t head,
 	}
 	o->heads[k] = made.uid;
 	o->makers[k] = o->maker;
-	if (is_there && o->is_doubtful[k])
+	if (is_there && (o->is_doubtful[k] || o->w->api))
 		is_expected = true;
 	/* Nobody is his own rival, save for what others had a part in. */
 	if (rival == o->maker)
 		is_expected = is_there;
 	if (is_there != is_expected)
-		trace_key(o->w, TABLE_REGISTER, (int64_t)k);
+		trace_key(o->w, TABLE_REGISTER, key_value(c->key));
 	if (is_there != is_expected)
 		world_bad(o->w, "entry %llu: %llu against %llu %s",
 			  (unsigned long long)index,
@@ -431,6 +434,6 @@ void judge_end(struct world *w)
 		api_judge_end(w);
 	judge_equal(w);
 	judge_depots(w);
-	if (!w->is_bad && !w->is_lossy && !w->api)
+	if (!w->is_bad && !w->is_lossy)
 		judge_journal(w);
 }

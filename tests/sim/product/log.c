@@ -34,6 +34,8 @@ static void decide_fate(struct world *w, struct proposal *p, bool is_cut)
 {
 	double x = (double)rng_below(&w->rng, 1000) / 1000;
 
+	if (w->has_good_log && world_chance(w, 0.9))
+		x = 0;
 	if (w->is_calm || (!is_cut && x < 0.93)) {
 		p->commit_us = after_ms(w, 1, w->is_calm ? 3 : 8);
 	} else if (is_cut || x < 0.95) {

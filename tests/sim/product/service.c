@@ -152,6 +152,8 @@ static int list(void *ctx, const struct service_call *call, struct bytes cursor,
 {
 	const int rc = reach(ctx, e);
 
+	if (!rc && cursor.len && is_hurt(ctx, 0.01))
+		return err_set(e, ERR_GAP, "the cursor is too old");
 	return rc ? rc : list_page(ctx, call, cursor, false, out);
 }
 

@@ -154,7 +154,7 @@ static void init(struct world *w)
 	rng_init(&w->rng, w->seed);
 	arena_init(&w->arena, 64 * 1024);
 	w->saw = map_new();
-	w->is_lossy = world_chance(w, 0.25) && !w->has_api;
+	w->is_lossy = world_chance(w, 0.25);
 	w->pace = 0.03;
 	w->has_cargo = w->seed % 4 == 3; /* seeds mean what they meant */
 	w->now_us = 1000 * 1000;

@@ -170,6 +170,9 @@ struct world {
 	/* The third side is no database: api.h. */
 	bool has_api;
 	struct api *api;
+	/* Each proposal that fails makes a capture begin anew: where few do, it
+	 * gets much further. */
+	bool has_good_log;
 	double pace; /* the chance of a side to be written in a millisecond */
 	int64_t now_us;
 	struct arena arena;
