@@ -102,7 +102,11 @@ dir=$SYNOD_SERVERS
 chmod 711 "$dir"
 ip link set lo up
 for server; do
-	"start_$server" >"$dir/$server.log" 2>&1 &
+	case $server in
+	gitea) start_gitea ;;
+	couchdb) start_couchdb ;;
+	rt) start_rt ;;
+	esac >"$dir/$server.log" 2>&1 &
 done
 "$program" && exit
 tail -n 15 "$dir"/*.log

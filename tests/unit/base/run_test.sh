@@ -9,7 +9,7 @@ trap 'rm -rf "$dir"' EXIT
 mkdir -p "$dir/tests"
 cp "$top/tests/run.sh" "$dir/tests"
 echo 'packages_install() { :; }' >"$dir/tests/packages.sh"
-printf '%s_install() { :; }\n' mysql mariadb postgres >"$dir/tests/servers.sh"
+printf '%s_install() { :; }\n' mysql mariadb postgres apis >"$dir/tests/servers.sh"
 cat >"$dir/CMakePresets.json" <<'END'
 { "version": 6,
   "configurePresets": [ { "name": "release", "generator": "Ninja",
