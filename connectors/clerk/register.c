@@ -1,6 +1,7 @@
 #include "connectors/clerk/register.h"
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "base/endian.h"
 
 /* An entry: these flags, then id, [sign], [version], [place], digests. */
@@ -106,6 +107,64 @@ static void read_entry(const struct clerk_register *r, struct bytes key,
 	out->digests = clerk_digests_read(&in, r->arena, &out->n_digests);
 }
 
+/* -- keys that follow from ids --------------------------------------------- */
+static struct value uuid_of(uint64_t seed, struct bytes id)
+{
+	struct value v = {.state = VALUE_SET, .type = VALUE_UUID};
+
+	seed = digest64_seed(id.data, id.len, seed);
+	put_u64(v.uuid, seed);
+	put_u64(v.uuid + 8, digest64_seed(id.data, id.len, ~seed));
+	/* RFC 9562: version 8, which leaves the rest to its maker. */
+	v.uuid[6] = (uint8_t)((v.uuid[6] & 0x0f) | 0x80);
+	v.uuid[8] = (uint8_t)((v.uuid[8] & 0x3f) | 0x80);
+	return v;
+}
+
+struct value clerk_register_make_uuid(const struct clerk_register *r,
+				      uint64_t seed, struct bytes id)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_SEED, r->number, (struct bytes){0});
+	struct bytes kept;
+	uint8_t bytes[8];
+
+	put_u64(bytes, seed);
+	if (!clerk_book_get(r->book, &name, r->arena, &kept))
+		clerk_book_put(r->book, &name,
+			       (struct bytes){bytes, sizeof bytes});
+	return uuid_of(seed, id);
+}
+
+/* Empty: the table has no seed. */
+static struct bytes made_key(const struct clerk_register *r, struct bytes id)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_SEED, r->number, (struct bytes){0});
+	struct bytes seed;
+
+	if (!clerk_book_get(r->book, &name, r->arena, &seed))
+		return (struct bytes){0};
+	CHECK(seed.len == sizeof(uint64_t));
+	const struct value v = uuid_of(get_u64(seed.data), id);
+
+	return clerk_key_pack(&v, r->arena);
+}
+
+/* Another record may carry the key that would be made for this id. */
+static bool get_made(const struct clerk_register *r, struct bytes id,
+		     struct clerk_entry *out)
+{
+	const struct bytes key = made_key(r, id);
+	struct clerk_entry entry;
+
+	if (!key.len || !clerk_register_get(r, key, &entry) ||
+	    bytes_compare(entry.id, id) != 0)
+		return false;
+	*out = entry;
+	return true;
+}
+
 /* -- entries --------------------------------------------------------------- */
 bool clerk_register_get(const struct clerk_register *r, struct bytes key,
 			struct clerk_entry *out)
@@ -132,7 +191,7 @@ bool clerk_register_by_id(const struct clerk_register *r, struct bytes id,
 
 		key = clerk_key_pack(&v, r->arena);
 	} else if (!clerk_book_get(r->book, &name, r->arena, &key)) {
-		return false;
+		return get_made(r, id, out);
 	}
 	return key.len && clerk_register_get(r, key, out);
 }
@@ -171,9 +230,13 @@ void clerk_register_add(const struct clerk_register *r,
 {
 	const struct clerk_name name =
 		clerk_name(CLERK_ID, r->number, entry->id);
+	struct bytes older;
 
 	clerk_register_put(r, entry);
-	if (r->table->key != SERVICE_KEY_ID)
+	if (r->table->key == SERVICE_KEY_ID)
+		return;
+	if (bytes_compare(entry->key, made_key(r, entry->id)) != 0 ||
+	    clerk_book_get(r->book, &name, r->arena, &older))
 		clerk_book_put(r->book, &name, entry->key);
 }
 

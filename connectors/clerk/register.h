@@ -38,6 +38,10 @@ bool clerk_register_get(const struct clerk_register *r, struct bytes key,
 			struct clerk_entry *out);
 bool clerk_register_by_id(const struct clerk_register *r, struct bytes id,
 			  struct clerk_entry *out);
+/* A key that follows from the id. The book keeps the table's first seed, so
+ * that nothing else has to lead from an id to a key that was made of it. */
+struct value clerk_register_make_uuid(const struct clerk_register *r,
+				      uint64_t seed, struct bytes id);
 /* The next one, in the order of keys; at: clerk_register_begin at first. */
 struct clerk_name clerk_register_begin(const struct clerk_register *r);
 bool clerk_register_next(const struct clerk_register *r, struct clerk_name *at,

@@ -25,19 +25,12 @@ static struct value make_uuid(const struct clerk *c, const struct shelf *s,
 			      struct bytes id, uint64_t attempt)
 {
 	const struct connector_target *t = &c->setup.target;
-	struct value v = {.state = VALUE_SET, .type = VALUE_UUID};
-	uint64_t seed = digest64_seed(
+	const uint64_t seed = digest64_seed(
 		t->cluster, strlen(t->cluster),
 		((uint64_t)t->connection->id << 32 | s->entries.number) +
 			attempt);
 
-	seed = digest64_seed(id.data, id.len, seed);
-	put_u64(v.uuid, seed);
-	put_u64(v.uuid + 8, digest64_seed(id.data, id.len, ~seed));
-	/* RFC 9562: version 8, which leaves the rest to its maker. */
-	v.uuid[6] = (uint8_t)((v.uuid[6] & 0x0f) | 0x80);
-	v.uuid[8] = (uint8_t)((v.uuid[8] & 0x3f) | 0x80);
-	return v;
+	return clerk_register_make_uuid(&s->entries, seed, id);
 }
 
 /* Below zero, where no sequence of a database comes, nor follows. */
