@@ -235,6 +235,7 @@ static void take_unseen(struct clerk *c, struct attempt *a)
 	o->state = ORDER_WAITS;
 }
 
+/* A create that is repeated may answer for a record that is old by now. */
 static bool is_certain(const struct attempt *a, const struct record *record)
 {
 	const struct record *answer = &a->write->record;
@@ -243,7 +244,7 @@ static bool is_certain(const struct attempt *a, const struct record *record)
 		return true;
 	return answer->version.len && record->version.len
 		       ? bytes_compare(answer->version, record->version) == 0
-		       : a->write->op == SERVICE_CREATE;
+		       : a->write->op == SERVICE_CREATE && !a->order->n_lost;
 }
 
 void clerk_readback(struct clerk *c, struct attempt *a,
