@@ -429,6 +429,7 @@ bool clerk_doubt_turn(struct clerk *c)
 
 	for (struct doubt *d = c->doubts; d; d = d->next)
 		if (d->state == DOUBT_OPEN && clerk_is_due(c, d->look_us) &&
+		    clerk_is_due(c, d->shelf->unseen_us) &&
 		    clerk_may_read(c, d->shelf) &&
 		    (!next || d->look_us < next->look_us))
 			next = d;

@@ -133,7 +133,8 @@ bool clerk_due_turn(struct clerk *c)
 		struct shelf *s = &c->shelves[(c->batch + i) % c->n_shelves];
 
 		if (s->has_due && s->table->can_get &&
-		    clerk_is_due(c, s->due_us) && clerk_may_read(c, s) &&
+		    clerk_is_due(c, s->due_us) &&
+		    clerk_is_due(c, s->unseen_us) && clerk_may_read(c, s) &&
 		    read_due(c, s))
 			return true;
 	}

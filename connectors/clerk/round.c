@@ -280,6 +280,8 @@ static bool prepare(struct clerk *c, struct attempt *a,
 						      .record = there,
 						      .cannot_wait = true})) {
 		o->due_us = s->troubles[TROUBLE_READS].due_us;
+		if (o->due_us < s->unseen_us)
+			o->due_us = s->unseen_us;
 		o->state = ORDER_WAITS;
 	} else if (!clerk_register_get(&s->entries, o->key, &a->entry)) {
 		o->state = ORDER_WAITS;

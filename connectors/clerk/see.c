@@ -164,7 +164,7 @@ static bool is_table_seen(struct clerk *c, struct shelf *s,
 			return true;
 	}
 	clerk_sweep_ask(s);
-	s->troubles[TROUBLE_READS].due_us = clerk_now(c) + UNSEEN_US;
+	s->unseen_us = clerk_now(c) + UNSEEN_US;
 	return false;
 }
 
