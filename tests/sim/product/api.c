@@ -240,6 +240,12 @@ static void work(struct world *w, uint32_t table_id)
 	}
 }
 
+void api_allow_deletes(struct api *a)
+{
+	for (size_t i = 0; i < WORLD_TABLES; i++)
+		a->tables[i].max_deletes = DELETES_MAX;
+}
+
 void api_users(struct world *w)
 {
 	if (world_chance(w, w->pace))

@@ -79,6 +79,8 @@ enum service_outcome api_take(struct world *w, const struct api_request *r,
 void api_take_later(struct world *w, const struct api_request *r);
 /* A person changes this record, if it is there and theirs to change. */
 void api_edit(struct world *w, uint32_t table_id, int64_t id);
+/* What an operator does who is told that too many records are gone. */
+void api_allow_deletes(struct api *a);
 /* The people of one millisecond. */
 void api_users(struct world *w);
 

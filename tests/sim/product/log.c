@@ -199,6 +199,12 @@ static uint64_t append(struct world *w, struct blob *command)
 		e->view = (struct command_view){.kind = COMMAND_OTHER};
 		world_bad(w, "entry %zu has %zu bytes", w->n_log, payload->len);
 	}
+	const Synod__Command__Command *c = e->view.tree;
+	if (c && c->body_case == SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER)
+		world_trace(w, "entry %zu: letter of task %u for %llu/%u: %s",
+			    w->n_log, c->dead_letter->task_id,
+			    (unsigned long long)c->dead_letter->index,
+			    c->dead_letter->ordinal, c->dead_letter->text);
 	return w->n_log;
 }
 

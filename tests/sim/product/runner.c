@@ -73,6 +73,11 @@ static int port_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		if (!concerns(x))
 			continue;
 		*out = (struct task_entry){.index = i, .is_batch = is_batch};
+		/* Only the clerk is told: the other seeds mean what they meant.
+		 */
+		out->is_replay = r->spec.is_inline && x->view.tree &&
+				 x->view.tree->body_case ==
+					 SYNOD__COMMAND__COMMAND__BODY_LETTERS;
 		if (is_batch) {
 			out->source_id = x->view.batch.task_id;
 			out->changes =
@@ -187,6 +192,8 @@ static void port_report(void *ctx, enum task_state state, const struct err *e,
 	struct runner *r = ctx;
 
 	r->problem = e ? *e : (struct err){0};
+	if (world_is_api(r->w, r->spec.id) && r->problem.code == ERR_CHANGED)
+		api_allow_deletes(r->w->api);
 	world_trace(r->w, "node %llu task %u %s %s",
 		    (unsigned long long)r->m->id, r->spec.id,
 		    task_state_name(state), e ? e->text : "");
