@@ -57,6 +57,10 @@ struct order {
 	enum service_op action;
 	struct bytes pair_id; /* of a record that may be its own */
 	uint8_t token[16];
+	/* It has the token of another order's create, which was lost: the gists
+	 * of that one. NULL: the token is its own. */
+	const uint64_t *inherited;
+	size_t n_inherited;
 	bool must_look, was_put_off;
 	bool *is_theirs; /* one a field: the system has set it; or NULL */
 	struct bytes refused_version;

@@ -153,6 +153,16 @@ static bool passes_doubt(struct clerk *c, struct job *job, struct order *o)
 			"dlq replay makes it");
 		return false;
 	}
+	if (d->state == DOUBT_REPEATS &&
+	    memcmp(o->token, d->token, sizeof o->token) != 0) {
+		uint64_t *gists =
+			arena_zero(&job->arena, d->n_gists + 1, sizeof *gists);
+
+		for (size_t i = 0; i < d->n_gists; i++)
+			gists[i] = d->gists[i];
+		o->inherited = gists;
+		o->n_inherited = d->n_gists;
+	}
 	if (d->state == DOUBT_REPEATS) {
 		memcpy(o->token, d->token, sizeof o->token);
 		o->n_lost += o->n_lost == 0;

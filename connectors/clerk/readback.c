@@ -84,6 +84,32 @@ static void judge_field(struct clerk *c, struct readback *b, size_t field)
 	}
 }
 
+/* The record may be as the lost create of another order made it. So this one
+ * goes on as an update, whose look finds what neither has sent to be somebody's
+ * change, and tells it in front of the echo. */
+static void judge_inherited(struct clerk *c, struct readback *b)
+{
+	struct order *o = b->attempt->order;
+	const struct service_table *t = o->shelf->table;
+
+	for (size_t i = 1; i < t->n_fields; i++) {
+		const struct value *there = &b->record->values[i];
+		const uint64_t gist =
+			clerk_field_gist(&t->fields[i], there, &c->turn);
+		bool is_ours = !value_is_told(&o->values[i]) ||
+			       clerk_field_is_empty(there) ||
+			       clerk_field_compare(&o->values[i], there,
+						   &c->turn) != CLERK_OTHER;
+
+		for (size_t k = 0; k < o->n_inherited; k++)
+			is_ours |= o->inherited[k] == gist;
+		if (!is_ours)
+			b->digests[i] = 0;
+	}
+	o->must_look = true;
+	o->state = ORDER_WAITS;
+}
+
 /* The update that follows leaves alone what the system has set by itself. */
 static void go_on_as_update(struct clerk *c, struct readback *b)
 {
@@ -263,8 +289,11 @@ void clerk_readback(struct clerk *c, struct attempt *a,
 		.is_certain = is_certain(a, record),
 		.digests = clerk_stranger_digests(c, o->shelf, record)};
 
-	for (size_t i = 1; i < t->n_fields; i++)
-		judge_field(c, &b, i);
+	if (o->inherited && o->action == SERVICE_CREATE)
+		judge_inherited(c, &b);
+	else
+		for (size_t i = 1; i < t->n_fields; i++)
+			judge_field(c, &b, i);
 	if (t->has_history && !t->is_guarded && o->table &&
 	    o->table->is_two_way && a->write->outcome == SERVICE_DONE &&
 	    a->write->op == SERVICE_UPDATE && tell_written_over(c, &b))
