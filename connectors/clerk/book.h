@@ -21,6 +21,7 @@ enum clerk_letter {
 	CLERK_CHECKPOINT = 'c', /* apply task */
 	CLERK_TOKEN = 'p',      /* apply task, digest: of a refused message */
 	CLERK_SENT = 's',       /* apply task, token: in front of its echo */
+	CLERK_EMPTIED = 'e',    /* table id: a TRUNCATE in front of its echo */
 	CLERK_OMITTED = 'o' /* apply task, table id, key: for its next echo */
 };
 

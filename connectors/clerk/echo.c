@@ -105,6 +105,52 @@ void clerk_echo_forgo(struct clerk *c, const struct shelf *s,
 	entry->written = (struct clerk_place){0};
 }
 
+void clerk_echo_empty(struct clerk *c, const struct order *o)
+{
+	const struct clerk_name name =
+		clerk_name(CLERK_EMPTIED, o->table->id, (struct bytes){0});
+	struct value_buf place = {0};
+
+	if (!o->table->is_two_way)
+		return;
+	clerk_place_write(&place, &o->place);
+	clerk_book_put(&c->book, &name, value_buf_view(&place));
+	value_buf_free(&place);
+}
+
+static struct clerk_place read_emptied(struct bytes value)
+{
+	struct value_reader in = value_reader(value);
+
+	return clerk_place_read(&in);
+}
+
+void clerk_echo_told(struct clerk *c, uint32_t table_id, struct bytes row_key)
+{
+	struct clerk_name name =
+		clerk_name(CLERK_EMPTIED, table_id, (struct bytes){0});
+	struct bytes value;
+
+	if (!clerk_book_get(&c->book, &name, &c->turn, &value))
+		return;
+	name = name_omitted(read_emptied(value).task_id, table_id, row_key);
+	clerk_book_put(&c->book, &name, bytes_of_text("1"));
+}
+
+static void end_emptied(struct clerk *c, const struct job *job)
+{
+	struct clerk_name at = {.data = {CLERK_EMPTIED}, .len = 1};
+	struct bytes value;
+
+	while (clerk_book_next(&c->book, &at, 1, &c->turn, &value)) {
+		const struct clerk_place place = read_emptied(value);
+
+		if (place.task_id == job->task_id &&
+		    place.index <= job->to_index)
+			clerk_book_delete(&c->book, &at);
+	}
+}
+
 /* With those that the apply task has left out itself. */
 static void tell_omitted(struct clerk *c, const struct job *job)
 {
@@ -143,6 +189,7 @@ void clerk_echo(struct clerk *c, const struct job *job)
 	put_u64(index, job->to_index);
 	clerk_book_put(&c->book, &name, (struct bytes){index, sizeof index});
 	clerk_doubts_pass(c, job->task_id, job->to_index);
+	end_emptied(c, job);
 	tell_omitted(c, job);
 	if (c->w->is_open)
 		change_end(c->w);

@@ -279,6 +279,11 @@ void clerk_echo_forgo(struct clerk *c, const struct shelf *s,
 		      struct clerk_entry *entry);
 void clerk_echo_omit(struct clerk *c, const struct order *o);
 bool clerk_echo_omits(struct clerk *c, const struct order *o);
+/* A TRUNCATE is begun. Until its echo each change that is told of the table
+ * counts as omitted: the ledger takes it for gone, and the rows that are
+ * deleted were read before. */
+void clerk_echo_empty(struct clerk *c, const struct order *o);
+void clerk_echo_told(struct clerk *c, uint32_t table_id, struct bytes row_key);
 void clerk_echo(struct clerk *c, const struct job *job);
 
 /* -- see.c: a record against the register ---------------------------------- */

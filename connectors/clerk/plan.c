@@ -15,8 +15,9 @@ static bool is_barrier(const struct order *o)
 }
 
 /* The apply task reads the table then, and deletes row by row. */
-static void plan_truncate(struct job *job, struct order *o)
+static void plan_truncate(struct clerk *c, struct job *job, struct order *o)
 {
+	clerk_echo_empty(c, o);
 	if (o->shelf->n_records == 0)
 		o->state = ORDER_DONE;
 	else
@@ -190,7 +191,7 @@ static void plan_order(struct clerk *c, struct job *job, struct order *o)
 		return;
 	}
 	if (o->op == CHANGE_TRUNCATE)
-		plan_truncate(job, o);
+		plan_truncate(c, job, o);
 	if (o->op == CHANGE_MOVE)
 		plan_move(c, job, o);
 	if (is_barrier(o) || !passes_doubt(c, job, o))

@@ -132,6 +132,8 @@ static void add_change(struct clerk *c, const struct source *to,
 		has_values ? (uint32_t)to->table->table->n_fields : 0;
 	if (has_values || key.len)
 		change_add(c->w, change);
+	if (to->table->is_two_way && key.len)
+		clerk_echo_told(c, change->table_id, change->key);
 	value_buf_free(&key);
 }
 
