@@ -31,6 +31,7 @@ int clerk_open(const struct capture_setup *setup, const struct service *service,
 	c->setup = *setup;
 	c->service = *service;
 	c->tray = clerk_tray_open(&setup->target);
+	clerk_tray_serve(c->tray, 1);
 	arena_init(&c->life, 4096);
 	arena_init(&c->turn, 16384);
 	arena_init(&c->pass.arena, 4096);
@@ -65,6 +66,7 @@ void clerk_close(struct capture_handle *h)
 
 	forget_all(c);
 	clerk_shelves_close(c);
+	clerk_tray_serve(c->tray, -1);
 	clerk_tray_close(c->tray);
 	c->service.close(c->service.ctx);
 	position_free(&c->tables);

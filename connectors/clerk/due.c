@@ -174,13 +174,19 @@ static bool take_post(struct clerk *c, struct bytes value)
 				  ? clerk_shelf_find(c, post.table)
 				  : NULL;
 
+	if (s && !post.is_payload && post.content.len == 0) {
+		if (c->service.share)
+			c->service.share(c->service.ctx,
+					 clerk_now(c) + CLERK_SHARED_US);
+		return true;
+	}
 	if (!s || !s->sources)
 		return !s || !post.is_payload;
 	if (post.is_payload)
 		take_payload(c, s, post.content);
 	else if (!s->table->can_get)
 		s->changes.due_us = 0;
-	else if (post.content.len && post.content.len <= SERVICE_ID_MAX)
+	else if (post.content.len <= SERVICE_ID_MAX)
 		clerk_due_add(c, s, post.content);
 	s->due_us = 0;
 	return true;

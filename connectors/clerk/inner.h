@@ -13,6 +13,10 @@
 enum {
 	/* A read waits so long for the budget; then others get their turn. */
 	CLERK_SLICE_US = 100 * 1000,
+	/* A reader on another node knocks so often, and for so long behind each
+	 * knock the budget is shared with it. */
+	CLERK_KNOCK_US = 2 * 1000 * 1000,
+	CLERK_SHARED_US = 5 * 1000 * 1000,
 	CLERK_READS_MAX = 100, /* records that one turn asks for */
 	CLERK_ROUND_MAX = 200  /* writes behind one batch of intents */
 };

@@ -123,7 +123,15 @@ int clerk_tray_await(struct clerk_tray *tray, struct job *job, int wait_ms,
 /* It has no more use for the job, answered or not. */
 void clerk_tray_withdraw(struct clerk_tray *tray, struct job *job);
 
-/* Of the clerk. NULL: none waits. */
+/* Does a clerk serve it on this node? */
+bool clerk_tray_is_served(struct clerk_tray *tray);
+/* Until that time has passed, or it is woken. */
+void clerk_tray_rest(struct clerk_tray *tray, int64_t wait_us,
+		     const bool *is_woken);
+
+/* Of the clerk: 1, it comes; -1, it goes. */
+void clerk_tray_serve(struct clerk_tray *tray, int n);
+/* NULL: none waits. */
 struct job *clerk_tray_take(struct clerk_tray *tray);
 /* Until a job comes. False: it was woken. */
 bool clerk_tray_wait(struct clerk_tray *tray, int64_t wait_us, bool *is_woken);

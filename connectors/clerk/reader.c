@@ -9,7 +9,14 @@
 #include "connectors/clerk/inner.h"
 #include "connectors/where.h"
 
+/* Until the owner has heard a knock. */
+enum { KNOCK_HEARD_US = 500 * 1000 };
+
 struct reader_handle {
+	const struct connector_node *node;
+	struct clerk_tray *tray;
+	bool is_woken;    /* under the lock of the tray */
+	int64_t knock_us; /* the last one; 0: none */
 	struct service service;
 	struct clerk_book book;
 	struct clerk_register entries;
@@ -30,6 +37,8 @@ int clerk_reader_open(const struct connector_target *t,
 	int rc = 0;
 
 	CHECK(t->node);
+	h->node = t->node;
+	h->tray = clerk_tray_open(t);
 	h->service = *service;
 	h->source.table = table;
 	arena_init(&h->life, 1024);
@@ -61,12 +70,26 @@ int clerk_reader_open(const struct connector_target *t,
 	return 0;
 }
 
+/* The budget is the cluster's. Where another node owns the connection, both
+ * take a share for as long as this one knocks. */
 static struct service_call call_of(struct reader_handle *h)
 {
-	return (struct service_call){h->place,
-				     h->service.now_us(h->service.ctx) +
-					     (int64_t)CONNECTOR_CALL_MS * 1000,
-				     &h->turn};
+	const struct service *s = &h->service;
+	const int64_t now_us = s->now_us(s->ctx);
+	const bool is_new =
+		!h->knock_us || now_us > h->knock_us + CLERK_SHARED_US;
+
+	if (s->share && h->node->knock && !clerk_tray_is_served(h->tray) &&
+	    (is_new || now_us >= h->knock_us + CLERK_KNOCK_US)) {
+		h->knock_us = now_us;
+		h->node->knock(h->node->ctx, h->book.connection_id,
+			       h->entries.table->name);
+		s->share(s->ctx, now_us + CLERK_SHARED_US);
+		if (is_new)
+			clerk_tray_rest(h->tray, KNOCK_HEARD_US, &h->is_woken);
+	}
+	return (struct service_call){
+		h->place, s->now_us(s->ctx) + CLERK_KNOCK_US, &h->turn};
 }
 
 static void give_record(struct reader_handle *h, struct bytes key,
@@ -226,6 +249,7 @@ uint64_t clerk_reader_estimate(struct reader_handle *h)
 void clerk_reader_interrupt(struct reader_handle *h)
 {
 	h->service.interrupt(h->service.ctx);
+	clerk_tray_wake(h->tray, &h->is_woken);
 }
 
 void clerk_reader_close(struct reader_handle *h)
@@ -233,6 +257,7 @@ void clerk_reader_close(struct reader_handle *h)
 	if (!h)
 		return;
 	h->service.close(h->service.ctx);
+	clerk_tray_close(h->tray);
 	clerk_book_clear(&h->book);
 	value_buf_free(&h->cursor);
 	arena_free(&h->life);

@@ -193,6 +193,9 @@ struct service {
 	int (*unpack)(void *ctx, const struct service_call *call,
 		      struct bytes payload, struct record *out, struct err *e);
 
+	/* Until then it leaves other nodes their share of the budget. NULL:
+	 * there is no budget. */
+	void (*share)(void *ctx, int64_t until_us);
 	void (*figures)(void *ctx, struct capture_requests *out);
 	/* The call under way, or else the next one, returns ERR_CLOSED. */
 	void (*interrupt)(void *ctx);

@@ -13,7 +13,8 @@ struct clerk_tray {
 	pthread_mutex_t lock;
 	pthread_cond_t stir;
 	struct job *first; /* that nobody has taken yet */
-	bool has_news;     /* one has come since the clerk last waited */
+	int n_clerks;
+	bool has_news; /* one has come since the clerk last waited */
 };
 
 static pthread_mutex_t trays_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -124,7 +125,37 @@ void clerk_tray_withdraw(struct clerk_tray *tray, struct job *job)
 	thread_unlock(&tray->lock);
 }
 
+/* -- a reader -------------------------------------------------------------- */
+bool clerk_tray_is_served(struct clerk_tray *tray)
+{
+	thread_lock(&tray->lock);
+	const bool is_served = tray->n_clerks > 0;
+
+	thread_unlock(&tray->lock);
+	return is_served;
+}
+
+void clerk_tray_rest(struct clerk_tray *tray, int64_t wait_us,
+		     const bool *is_woken)
+{
+	const int64_t until_us = thread_now_us() + wait_us;
+	bool has_time = true;
+
+	thread_lock(&tray->lock);
+	while (has_time && !*is_woken)
+		has_time =
+			thread_wait_until(&tray->stir, &tray->lock, until_us);
+	thread_unlock(&tray->lock);
+}
+
 /* -- the clerk ------------------------------------------------------------- */
+void clerk_tray_serve(struct clerk_tray *tray, int n)
+{
+	thread_lock(&tray->lock);
+	tray->n_clerks += n;
+	thread_unlock(&tray->lock);
+}
+
 struct job *clerk_tray_take(struct clerk_tray *tray)
 {
 	thread_lock(&tray->lock);

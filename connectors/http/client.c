@@ -320,6 +320,11 @@ const char *client_quote(struct client *c, struct bytes text,
 	return out;
 }
 
+void client_share(struct client *c, int64_t until_us)
+{
+	gate_share(c->gate, until_us);
+}
+
 void client_figures(struct client *c, struct capture_requests *out)
 {
 	gate_figures(c->gate, client_now_us(), out);

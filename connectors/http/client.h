@@ -63,6 +63,8 @@ const char *client_quote(struct client *c, struct bytes text,
 			 struct arena *arena);
 /* The clock of until_us. It goes on while the host sleeps. */
 int64_t client_now_us(void);
+/* Until then other nodes use the budget, too. */
+void client_share(struct client *c, int64_t until_us);
 void client_figures(struct client *c, struct capture_requests *out);
 /* The call under way, or else the next one, returns ERR_CLOSED. */
 void client_interrupt(struct client *c);

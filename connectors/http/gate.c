@@ -27,7 +27,7 @@ struct shared {
 	struct value_buf key;
 	struct bucket *buckets;
 	struct circuit circuit;
-	int64_t rest_until_us;
+	int64_t rest_until_us, share_until_us;
 	uint32_t n_rests; /* in a row */
 	struct capture_requests counts;
 	char failure[ERR_TEXT_MAX], rest_why[ERR_TEXT_MAX];
@@ -199,13 +199,33 @@ int64_t gate_begin(struct gate *g, struct gate_pass *p, int64_t now_us,
 	return us;
 }
 
+static void spend(struct budget *b, unsigned n_times, int64_t now_us)
+{
+	budget_spend(b, now_us);
+	while (--n_times) {
+		budget_hold(b);
+		budget_spend(b, now_us);
+	}
+}
+
 void gate_leave(struct gate *g, struct gate_pass *p, int64_t now_us)
 {
 	thread_lock(&lock);
+	const unsigned n_times =
+		now_us < g->shared->share_until_us ? GATE_SHARES : 1;
+
 	for (size_t i = 0; i < g->n_buckets; i++)
 		if (counts(g->buckets[i], p))
-			budget_spend(&g->buckets[i]->budget, now_us);
+			spend(&g->buckets[i]->budget, n_times, now_us);
 	p->has_left = true;
+	thread_unlock(&lock);
+}
+
+void gate_share(struct gate *g, int64_t until_us)
+{
+	thread_lock(&lock);
+	if (g->shared->share_until_us < until_us)
+		g->shared->share_until_us = until_us;
 	thread_unlock(&lock);
 }
 

@@ -11,7 +11,11 @@
 #include "connectors/http/api.h"
 #include "connectors/http/circuit.h"
 
-enum { GATE_KEPT = 256 };
+enum {
+	GATE_KEPT = 256,
+	/* Nodes that may share a budget: its owner, and two that compare. */
+	GATE_SHARES = 3
+};
 
 struct gate;
 
@@ -41,6 +45,8 @@ int64_t gate_begin(struct gate *g, struct gate_pass *p, int64_t now_us,
 void gate_leave(struct gate *g, struct gate_pass *p, int64_t now_us);
 void gate_end(struct gate *g, const struct gate_pass *p,
 	      const struct gate_news *news, int64_t now_us);
+/* Until then this process has one of GATE_SHARES of the budgets. */
+void gate_share(struct gate *g, int64_t until_us);
 void gate_figures(struct gate *g, int64_t now_us, struct capture_requests *out);
 
 #endif

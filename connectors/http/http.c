@@ -51,6 +51,11 @@ static void figures(void *ctx, struct capture_requests *out)
 	client_figures(((struct remote *)ctx)->client, out);
 }
 
+static void share(void *ctx, int64_t until_us)
+{
+	client_share(((struct remote *)ctx)->client, until_us);
+}
+
 static void interrupt(void *ctx)
 {
 	client_interrupt(((struct remote *)ctx)->client);
@@ -76,6 +81,7 @@ static int open_service(const struct connector_target *t, struct service *out,
 				.history = remote_history,
 				.write = remote_write,
 				.unpack = remote_unpack,
+				.share = r->api.n_limits ? share : NULL,
 				.figures = figures,
 				.interrupt = interrupt,
 				.close = close_remote};

@@ -37,6 +37,8 @@ int runner_open(struct running *run, struct err *e)
 	r->secrets_port = secrets_port(&r->secrets);
 	r->node = (struct connector_node){
 		.books = runner_books(run),
+		.knock = runner_knock,
+		.ctx = run,
 		.allowed = run->ground->config.outbound.allow,
 		.n_allowed = run->ground->config.outbound.n_allow};
 	r->is_open = true;

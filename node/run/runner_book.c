@@ -1,6 +1,7 @@
 /* What the node does for connections that have a book: it shows them the book,
  * and shows their capture the apply tasks beside it. */
 #include "cluster/core/books.h"
+#include "cluster/core/command.h"
 #include "node/run/runner_task.h"
 
 /* -- the books ------------------------------------------------------------- */
@@ -71,6 +72,25 @@ struct connector_books runner_books(struct running *run)
 					.get = port_book_get,
 					.seek = port_book_seek,
 					.position = port_book_position};
+}
+
+void runner_knock(void *ctx, uint32_t connection_id, const char *table)
+{
+	struct running *run = ctx;
+	Synod__Command__Inbox__Item item, *items = &item;
+	Synod__Command__Inbox inbox;
+
+	synod__command__inbox__item__init(&item);
+	synod__command__inbox__init(&inbox);
+	inbox.connection_id = connection_id;
+	inbox.table = command_text(table);
+	inbox.time_us = clock_wall_us(&run->ground->clock);
+	inbox.items = &items;
+	inbox.n_items = 1;
+	struct blob *sealed = command_seal_body(&inbox.base);
+
+	(void)runner_post(run, sealed, 0, 0);
+	blob_unref(sealed);
 }
 
 /* -- the tasks beside a capture -------------------------------------------- */

@@ -15,7 +15,13 @@ enum { TAG_PLACE_BITS = 20, TAG_LIFE_MASK = 0xffffff };
 /* -- the task's side ------------------------------------------------------- */
 int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket)
 {
-	struct runner *r = &t->run->runner;
+	return runner_post(t->run, command, t->serial, ticket);
+}
+
+int runner_post(struct running *run, struct blob *command, uint64_t serial,
+		uint64_t ticket)
+{
+	struct runner *r = &run->runner;
 	size_t bytes = command->len + sizeof(struct runner_proposal);
 
 	if (atomic_fetch_add(&r->queue_bytes, bytes) + bytes >
@@ -26,12 +32,12 @@ int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket)
 	struct runner_proposal *p = mem_zero(1, sizeof(*p));
 	*p = (struct runner_proposal){
 		.note = {.size_bytes = bytes, .kind = NOTE_TASK_PROPOSAL},
-		.serial = t->serial,
+		.serial = serial,
 		.ticket = ticket,
 		.command = blob_ref(command),
 	};
 	/* Bounded by the count above, not by what the wire left of the box. */
-	if (mailbox_post_always(&t->run->ground->mailbox, &p->note))
+	if (mailbox_post_always(&run->ground->mailbox, &p->note))
 		return 0;
 	atomic_fetch_sub(&r->queue_bytes, bytes);
 	blob_unref(p->command);
@@ -172,7 +178,7 @@ static bool try_head(struct running *run, struct runner_proposal *p)
 
 	/* Nobody waits for it any more: under its epoch it may be refused or
 	 * count, both are right. */
-	if (!runner_find(r, p->serial))
+	if (p->serial && !runner_find(r, p->serial))
 		return true;
 	int rc = propose_sealed(run, blob_bytes(p->command), p->serial,
 				p->ticket);

@@ -163,9 +163,13 @@ uint64_t runner_state(void *ctx, void (*read)(const struct kv *kv, void *arg),
 		      void *arg);
 /* Propose from the task's thread: the port, and for the runner itself. */
 int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket);
+/* Likewise from any thread, for the task of this serial; 0: for none. */
+int runner_post(struct running *run, struct blob *command, uint64_t serial,
+		uint64_t ticket);
 
 /* -- runner_book.c: connections that have a book --------------------------- */
 struct connector_books runner_books(struct running *run);
+void runner_knock(void *ctx, uint32_t connection_id, const char *table);
 /* task_ports.beside */
 uint64_t runner_beside(void *ctx, uint32_t task_id);
 /* Does an apply task wait for this capture to write its rows? Then a full log

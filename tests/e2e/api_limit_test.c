@@ -1,5 +1,6 @@
 /* The budget of a connection, by the times at which requests arrive: never
  * exceeded, also across a fail-over, and used while work waits. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/thread.h"
@@ -30,10 +31,40 @@ static void test_limit_is_kept_and_used(void **state)
 	api_rig_finish(&r);
 }
 
+/* Comparisons of all ids keep the owner busy, while each node reads the table.
+ */
+static void test_readers_on_other_nodes_share_the_limit(void **state)
+{
+	struct api_rig r;
+	char words[FLEET_PATH_MAX + 64];
+
+	api_rig_open(&r, SIDE_SQLITE, API_BY_ONCE);
+	api_rig_insert(&r, 0, 20);
+	api_rig_sync(
+		&r, (struct api_words){.connection = "limit: 50/1s",
+				       .table = {"deleted: { compare: 1ms }"}});
+	api_rig_wait_equal(&r);
+
+	for (unsigned i = 0; i < 3; i++) {
+		(void)snprintf(words, sizeof words,
+			       "sync compare pair --endpoint %s #",
+			       fleet_url(r.stage->fleet, i));
+		struct acts_said said =
+			acts_synodctl(r.stage, SYNODCTL_PATH, words);
+
+		assert_int_equal(said.code, 0);
+		free(said.text);
+	}
+
+	assert_in_range(mock_busiest(r.mock, SPAN_US), LIMIT / 2, LIMIT);
+	api_rig_finish(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_limit_is_kept_and_used),
+		cmocka_unit_test(test_readers_on_other_nodes_share_the_limit),
 	};
 
 	return cmocka_run_group_tests_name("e2e.api_limit", tests, NULL, NULL);
