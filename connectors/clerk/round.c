@@ -117,6 +117,16 @@ static void tell_difference(struct clerk *c, struct order *o,
 						     o->table->types[i],
 						     &c->turn);
 	}
+	for (size_t i = 0; i < n; i++) {
+		if (value_is_told(&row[i]))
+			continue;
+		clerk_order_reject(job, o,
+				   "the record there is another, and its field "
+				   "%s cannot be read: %.*s",
+				   o->table->columns[i], (int)row[i].bytes.len,
+				   (const char *)row[i].bytes.data);
+		return;
+	}
 	clerk_order_reject(job, o, "the record there is another");
 	o->existing = clerk_job_keep_values(job, row, n);
 }
