@@ -152,7 +152,9 @@ static const struct order *last_heir(const struct order *o)
 static void add_reject(struct apply_rejects *rejects, size_t row,
 		       const struct order *o)
 {
-	struct apply_reject reject = {.row = row, .code = ERR_DATA};
+	struct apply_reject reject = {.row = row,
+				      .code = o->is_question ? ERR_UNKNOWN_FATE
+							     : ERR_DATA};
 
 	snprintf(reject.text, sizeof reject.text, "%s", o->why);
 	if (o->existing) {

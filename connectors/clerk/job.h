@@ -61,7 +61,7 @@ struct order {
 	 * of that one. NULL: the token is its own. */
 	const uint64_t *inherited;
 	size_t n_inherited;
-	bool must_look, was_put_off;
+	bool must_look, was_put_off, was_created;
 	bool *is_theirs; /* one a field: the system has set it; or NULL */
 	struct bytes refused_version;
 	unsigned n_stale, n_lost;
@@ -70,6 +70,7 @@ struct order {
 	const struct record *news;
 	/* -- REJECTED -- */
 	const char *why;
+	bool is_question;             /* another attempt might make a twin */
 	const struct value *existing; /* one a column: the row differs */
 };
 

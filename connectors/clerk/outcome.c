@@ -169,6 +169,7 @@ static void take_created(struct clerk *c, struct attempt *a)
 	}
 	clerk_shelf_add(s, &a->entry);
 	clerk_sweep_note(c, s, a->entry.id);
+	a->order->was_created = true;
 }
 
 static void take_sent(struct clerk *c, struct order *o)

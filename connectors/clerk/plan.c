@@ -107,6 +107,13 @@ static void plan_registered(struct job *job, struct order *o,
 		o->state = ORDER_PLANNED;
 }
 
+/* Unlike other letters it is not tried again when its row changes. */
+static void ask_person(struct job *job, struct order *o, const char *question)
+{
+	clerk_order_reject(job, o, "%s", question);
+	o->is_question = true;
+}
+
 /* Where our key is their id, the record may be there all the same. */
 static void plan_unregistered(struct clerk *c, struct job *job, struct order *o)
 {
@@ -121,11 +128,15 @@ static void plan_unregistered(struct clerk *c, struct job *job, struct order *o)
 	o->action = SERVICE_CREATE;
 	o->pair_id =
 		clerk_job_keep(job, n_matches == 1 ? id : (struct bytes){0});
-	if (n_matches > 1 && !o->is_replay)
-		clerk_order_reject(
-			job, o,
-			"several records match it: merge them there; "
-			"synodctl dlq replay makes one more");
+	if (o->was_created)
+		ask_person(job, o,
+			   "its record was made, and cannot be read: is the "
+			   "account allowed to? synodctl dlq replay makes "
+			   "another one");
+	else if (n_matches > 1 && !o->is_replay)
+		ask_person(job, o,
+			   "several records match it: merge them there; "
+			   "synodctl dlq replay makes one more");
 	else if (is_whole || may_be_there)
 		o->state = ORDER_PLANNED;
 	else if (is_delete(o) || o->is_early || !o->table)
@@ -147,11 +158,10 @@ static bool passes_doubt(struct clerk *c, struct job *job, struct order *o)
 	     !clerk_is_due(c, d->until_us)))
 		return false;
 	if (d->state == DOUBT_ASKS && !o->is_replay) {
-		clerk_order_reject(
-			job, o,
-			"the answer to its create was lost: look "
-			"whether the record is there; if not, synodctl "
-			"dlq replay makes it");
+		ask_person(job, o,
+			   "the answer to its create was lost: look "
+			   "whether the record is there; if not, synodctl "
+			   "dlq replay makes it");
 		return false;
 	}
 	if (d->state == DOUBT_REPEATS &&
