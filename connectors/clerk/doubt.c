@@ -217,7 +217,10 @@ static bool take_effect(struct clerk *c, const struct doubt *d,
 			digests[i] |= CLERK_BENT;
 	}
 	clerk_register_renew(&s->entries, entry, r, digests);
-	if (n_there < d->n_gists || (n_there == 0 && !is_create))
+	/* Under an id of ours it may have been there before. */
+	if (n_there < d->n_gists || n_there == 0 ||
+	    (is_create && s->table->key == SERVICE_KEY_ID &&
+	     !clerk_register_is_whole(&s->entries, entry)))
 		return false;
 	entry->written = d->place;
 	return true;
@@ -379,7 +382,7 @@ static enum search search_for(struct clerk *c, const struct doubt *d,
 		return t->can_get ? search_by_id(c, s, &r, 1) : SEARCH_CANNOT;
 	if (t->can_find && t->key != SERVICE_KEY_OURS)
 		return search_by_key(c, s, key);
-	if (s->is_surveyed && !t->is_create_safe)
+	if (s->is_surveyed && (!t->is_create_safe || d->must_know))
 		return search_by_listing(s, d->until_us);
 	return SEARCH_CANNOT;
 }
@@ -391,7 +394,7 @@ static void conclude(struct clerk *c, struct doubt *d, enum search search,
 	if (!lacks_record(d, d->shelf)) {
 		if (search == SEARCH_CANNOT && is_late)
 			clerk_doubt_end(c, d);
-	} else if (d->shelf->table->is_create_safe) {
+	} else if (d->shelf->table->is_create_safe && !d->must_know) {
 		d->state = DOUBT_REPEATS;
 	} else if (is_late && search == SEARCH_DONE && !d->is_suspect) {
 		clerk_doubt_end(c, d);

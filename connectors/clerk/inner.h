@@ -91,6 +91,7 @@ struct doubt {
 	bool is_suspect; /* a record has come that may be its own */
 
 	enum doubt_state state;
+	bool must_know;   /* its row is deleted, so it will not be repeated */
 	int64_t until_us; /* it may show until then */
 	int64_t look_us;
 	struct arena arena;

@@ -153,9 +153,11 @@ static bool passes_doubt(struct clerk *c, struct job *job, struct order *o)
 
 	if (!d)
 		return true;
-	if (d->state == DOUBT_OPEN ||
-	    (d->state == DOUBT_REPEATS && is_delete(o) &&
-	     !clerk_is_due(c, d->until_us)))
+	if (d->state == DOUBT_REPEATS && is_delete(o)) {
+		d->state = DOUBT_OPEN;
+		d->must_know = true;
+	}
+	if (d->state == DOUBT_OPEN)
 		return false;
 	if (d->state == DOUBT_ASKS && !o->is_replay) {
 		ask_person(job, o,
