@@ -378,6 +378,8 @@ bool clerk_doubt_turn(struct clerk *c);
 bool clerk_orders_turn(struct clerk *c);
 bool clerk_orders_await_log(const struct clerk *c);
 void clerk_orders_give_back(struct clerk *c);
+/* Those from this place on are not written, and come again. */
+void clerk_orders_leave(struct job *job, size_t from);
 /* What the register says of a record that has got it. */
 struct clerk_place clerk_order_stamp(const struct order *o);
 /* entry: NULL, or that of its record, which is stored. */

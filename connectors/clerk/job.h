@@ -52,6 +52,7 @@ struct order {
 	struct value *values; /* one a field of the service's table */
 	/* Of its key: the one in front of it; the one that replaces it. */
 	struct order *behind, *heir;
+	bool is_barrier; /* it is about more than one key: nothing passes it */
 	bool shares_place; /* with the next one of its key */
 	/* -- of its attempts -- */
 	enum service_op action;

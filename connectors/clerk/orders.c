@@ -31,6 +31,14 @@ void clerk_order_done(struct order *o, struct clerk_entry *entry)
 	clerk_register_put(&o->shelf->entries, entry);
 }
 
+void clerk_orders_leave(struct job *job, size_t from)
+{
+	for (size_t i = from; i < job->n_orders; i++)
+		if (job->orders[i].state < ORDER_DONE ||
+		    job->orders[i].state == ORDER_REJECTED)
+			job->orders[i].state = ORDER_LEFT;
+}
+
 void clerk_order_reject(struct job *job, struct order *o, const char *fmt, ...)
 {
 	char why[CONNECTOR_TEXT_MAX];
@@ -41,6 +49,8 @@ void clerk_order_reject(struct job *job, struct order *o, const char *fmt, ...)
 	va_end(args);
 	o->why = arena_strdup(&job->arena, why);
 	o->state = ORDER_REJECTED;
+	if (o->is_barrier)
+		clerk_orders_leave(job, (size_t)(o - job->orders) + 1);
 }
 
 bool clerk_order_writes(const struct order *o, size_t field)
@@ -199,7 +209,9 @@ static void take_job(struct clerk *c, struct job *job)
 
 		take_order(c, job, o, checkpoint);
 		clerk_token_make(c, o);
-		if (o->op == CHANGE_TRUNCATE || o->op == CHANGE_MOVE) {
+		o->is_barrier =
+			o->op == CHANGE_TRUNCATE || o->op == CHANGE_MOVE;
+		if (o->is_barrier) {
 			map_free(last);
 			last = map_new();
 		} else if (o->state != ORDER_DONE) {

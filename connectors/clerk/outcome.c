@@ -43,7 +43,7 @@ void clerk_outcome_refuse(struct clerk *c, struct attempt *a, const char *why)
 		clerk_token_keep(c, o);
 	if (!o->table) {
 		give_key_up(c, a, why);
-	} else if (!o->was_put_off && job->n_orders > 1 &&
+	} else if (!o->was_put_off && job->n_orders > 1 && !o->is_barrier &&
 		   o->action != SERVICE_PUSH) {
 		o->was_put_off = true;
 		o->state = ORDER_PUT_OFF;

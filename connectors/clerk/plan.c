@@ -9,10 +9,6 @@ enum {
 };
 
 /* -- orders that are about more than one record ---------------------------- */
-static bool is_barrier(const struct order *o)
-{
-	return o->op == CHANGE_TRUNCATE || o->op == CHANGE_MOVE;
-}
 
 /* The apply task reads the table then, and deletes row by row. */
 static void plan_truncate(struct clerk *c, struct job *job, struct order *o)
@@ -206,7 +202,8 @@ static void plan_order(struct clerk *c, struct job *job, struct order *o)
 		plan_truncate(c, job, o);
 	if (o->op == CHANGE_MOVE)
 		plan_move(c, job, o);
-	if (is_barrier(o) || !passes_doubt(c, job, o))
+	if (o->op == CHANGE_TRUNCATE || o->op == CHANGE_MOVE ||
+	    !passes_doubt(c, job, o))
 		return;
 	const bool is_registered =
 		clerk_register_get(&s->entries, o->key, &entry);
@@ -226,15 +223,6 @@ static void plan_order(struct clerk *c, struct job *job, struct order *o)
 static bool has_failed(const struct order *o)
 {
 	return o->state == ORDER_REJECTED || o->state == ORDER_LEFT;
-}
-
-/* Nothing passes an order that is about several records, nor does that pass
- * anything. */
-static void leave_rest(struct job *job, size_t from)
-{
-	for (size_t i = from; i < job->n_orders; i++)
-		if (job->orders[i].state < ORDER_DONE || job->orders[i].why)
-			job->orders[i].state = ORDER_LEFT;
 }
 
 static bool has_reject_before(const struct job *job, size_t at)
@@ -301,20 +289,19 @@ static bool plan_job(struct clerk *c, struct job *job)
 	     at++) {
 		struct order *o = &job->orders[at];
 
-		if (is_barrier(o) && o->state != ORDER_DONE && walk.is_open)
+		if (o->is_barrier && o->state != ORDER_DONE && walk.is_open)
 			break;
-		if (is_barrier(o) && has_reject_before(job, at)) {
-			leave_rest(job, at);
+		if (o->is_barrier && o->state != ORDER_DONE &&
+		    has_reject_before(job, at)) {
+			clerk_orders_leave(job, at);
 			return true;
 		}
-		const bool was_barrier = is_barrier(o);
 
 		if (o->state == ORDER_WAITS)
 			step_order(c, job, o, &walk);
-		if (was_barrier && o->state == ORDER_REJECTED)
-			leave_rest(job, at + 1);
+
 		walk.is_open |= !clerk_order_is_final(o);
-		if (was_barrier && walk.is_open)
+		if (o->is_barrier && walk.is_open)
 			break;
 	}
 	/* What it refers to may be there by now. */
