@@ -238,7 +238,7 @@ static void fetch_page(struct clerk *c, struct bytes cursor)
 		l->begun_us = now_us;
 	if (rc == ERR_GAP && cursor.len)
 		lose_cursor(c, p);
-	else if (rc)
+	else if (rc < 0)
 		clerk_trouble_take(c, &s->troubles[TROUBLE_READS], rc, &e);
 	if (rc <= 0)
 		drop_page(p);
@@ -356,7 +356,8 @@ bool clerk_listing_turn(struct clerk *c)
 	struct bytes cursor = {0};
 
 	if (p->shelf &&
-	    p->shelf->troubles[TROUBLE_READS].n_failures > FAILURES_KEPT)
+	    p->shelf->troubles[TROUBLE_READS].n_failures > FAILURES_KEPT &&
+	    p->shelf->troubles[TROUBLE_READS].due_us > clerk_now(c))
 		drop_page(p);
 	if (p->shelf && !clerk_may_read(c, p->shelf))
 		return false;
@@ -368,6 +369,8 @@ bool clerk_listing_turn(struct clerk *c)
 	if (p->shelf)
 		work_page(c);
 	if (p->shelf && p->at == p->page.n) {
+		clerk_trouble_take(c, &p->shelf->troubles[TROUBLE_READS], 0,
+				   NULL);
 		move_cursor(c, p);
 		drop_page(p);
 	}

@@ -324,6 +324,8 @@ bool clerk_orders_turn(struct clerk *c)
 		for (size_t i = 0; i < c->n_shelves; i++)
 			c->shelves[i].due_us = 0;
 	}
+	for (size_t i = 0; !c->jobs && !c->keying && i < c->n_shelves; i++)
+		c->shelves[i].troubles[TROUBLE_WRITES].err.code = 0;
 	return has_worked;
 }
 

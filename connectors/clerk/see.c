@@ -1,6 +1,8 @@
 /* A record as it was just read, against the register. What differs from that is
  * somebody's change, whatever its version says: our own writes are in the
  * register before anybody looks again. */
+#include <inttypes.h>
+
 #include "connectors/clerk/inner.h"
 
 enum {
@@ -163,7 +165,15 @@ static bool is_table_seen(struct clerk *c, struct shelf *s,
 		if (witnesses[i].state != RECORD_MISSING)
 			return true;
 	}
-	clerk_sweep_ask(s);
+	if (s->sources && s->table->can_list)
+		clerk_sweep_ask(s);
+	else
+		err_set_about(&s->troubles[TROUBLE_GONE].err, ERR_CHANGED,
+			      s->table->name, NULL,
+			      "table %s: of its %" PRIu64
+			      " records none that was asked for is to be seen; "
+			      "that is mostly a right that was lost",
+			      s->table->name, s->n_records);
 	s->unseen_us = clerk_now(c) + UNSEEN_US;
 	return false;
 }

@@ -81,6 +81,9 @@ bool clerk_read(struct clerk *c, struct shelf *s, struct record *records,
 	struct err e = {0};
 	const int rc = c->service.get(c->service.ctx, &call, records, n, &e);
 
+	if (records[0].state == RECORD_WHOLE &&
+	    !(s->sources && s->table->can_list))
+		s->troubles[TROUBLE_GONE].err.code = 0;
 	/* A call that came to nothing says nothing of the system. */
 	return (rc == 0 && records[0].state == RECORD_UNASKED) ||
 	       clerk_trouble_take(c, &s->troubles[TROUBLE_READS], rc, &e);
