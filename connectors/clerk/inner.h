@@ -66,7 +66,8 @@ struct shelf {
 	/* No witness was there: until then nobody asks again for a record that
 	 * is missing. Listings go on, for only they can tell more. */
 	int64_t unseen_us;
-	bool has_due; /* the book may have records that are to be read */
+	bool is_sweep_asked; /* since the last one began */
+	bool has_due;        /* the book may have records that are to be read */
 	int64_t due_us;
 	struct clerk_name due_at, witness_at;
 	uint64_t n_loaded;

@@ -85,6 +85,7 @@ void clerk_sweep_ask(struct shelf *s)
 {
 	s->is_dirty |= s->swept_us != 0;
 	s->swept_us = 0;
+	s->is_sweep_asked = true;
 }
 
 static bool is_sweep_due(struct clerk *c, const struct shelf *s)
@@ -104,6 +105,7 @@ struct value_buf *clerk_sweep_cursor(struct clerk *c, struct shelf *s)
 	if (!c->sweep && is_sweep_due(c, s)) {
 		c->sweep = mem_zero(1, sizeof *c->sweep);
 		c->sweep->shelf = s;
+		s->is_sweep_asked = false;
 		c->sweep->seed = (uint64_t)clerk_wall(c);
 		size_slots(c->sweep, s->n_records);
 	}
@@ -140,7 +142,7 @@ static void finish(struct clerk *c)
 	struct shelf *s = c->sweep->shelf;
 
 	s->troubles[TROUBLE_GONE] = (struct trouble){0};
-	s->swept_us = clerk_wall(c);
+	s->swept_us = s->is_sweep_asked ? 0 : clerk_wall(c);
 	s->is_dirty = true;
 	clerk_sweep_end(c);
 }
