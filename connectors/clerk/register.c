@@ -286,6 +286,27 @@ static uint64_t shorten_sign(uint64_t sign)
 	return sign ? sign >> 16 | 1 : 0;
 }
 
+/* Of a table that cannot be read by id, the time stands for the version. */
+static struct bytes write_time(const struct clerk_register *r, int64_t time_us)
+{
+	struct value_buf buf = {0};
+
+	value_buf_zigzag(&buf, time_us);
+	return value_buf_end(&buf, r->arena);
+}
+
+bool clerk_register_is_later(const struct clerk_register *r,
+			     const struct clerk_entry *entry,
+			     const struct record *record)
+{
+	if (r->table->can_get || r->table->is_guarded || !record->changed_us ||
+	    entry->version.len == 0)
+		return false;
+	struct value_reader in = value_reader(entry->version);
+
+	return value_read_zigzag(&in) > record->changed_us;
+}
+
 void clerk_register_renew(const struct clerk_register *r,
 			  struct clerk_entry *entry,
 			  const struct record *record, const uint64_t *digests)
@@ -297,6 +318,8 @@ void clerk_register_renew(const struct clerk_register *r,
 			      : 0;
 	entry->version =
 		r->table->is_guarded ? record->version : (struct bytes){0};
+	if (!r->table->can_get && !r->table->is_guarded && record->changed_us)
+		entry->version = write_time(r, record->changed_us);
 }
 
 bool clerk_register_has_sign(const struct clerk_entry *entry, uint64_t sign)

@@ -67,6 +67,10 @@ bool clerk_register_is_whole(const struct clerk_register *r,
 void clerk_register_renew(const struct clerk_register *r,
 			  struct clerk_entry *entry,
 			  const struct record *record, const uint64_t *digests);
+/* Is it known to be newer than this record, which cannot be read by id? */
+bool clerk_register_is_later(const struct clerk_register *r,
+			     const struct clerk_entry *entry,
+			     const struct record *record);
 bool clerk_register_has_sign(const struct clerk_entry *entry, uint64_t sign);
 
 /* Digests and places as the book holds them. */

@@ -92,6 +92,8 @@ static bool see_registered(struct clerk *c, const struct sighting *seen,
 	struct shelf *s = seen->shelf;
 	struct doubt *d = clerk_doubt_find(c, s, entry->key);
 
+	if (clerk_register_is_later(&s->entries, entry, seen->record))
+		return true;
 	if (seen->record->state == RECORD_MISSING ||
 	    (d && !clerk_doubt_see(c, d, seen)))
 		return put_off(c, seen);
