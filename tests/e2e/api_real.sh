@@ -26,6 +26,7 @@ start_gitea() {
 		[server]
 		HTTP_ADDR = 127.0.0.1
 		HTTP_PORT = 3000
+		ROOT_URL = http://127.0.0.1:3000/
 		OFFLINE_MODE = true
 		DISABLE_SSH = true
 		[database]

@@ -124,10 +124,13 @@ static void declare(const char *of_a, const char *of_b, const char *table)
 				       pair.rig.a.yaml);
 			continue;
 		}
+		/* RT takes one request at a time, and a create that gets no
+		 * answer in time needs a person. */
+		bool is_rt = pair.sides[i].kind == PARTY_RT;
 		party_describe(&pair.sides[i], keys, sizeof keys);
 		(void)snprintf(texts[i], TEXT_MAX,
-			       "  %c: { %s, timeout: 3s, tables: { %s } }\n",
-			       'a' + i, keys, tables[i]);
+			       "  %c: { %s, timeout: %ds, tables: { %s } }\n",
+			       'a' + i, keys, is_rt ? 20 : 3, tables[i]);
 	}
 	stage_definef(pair.stage,
 		      "synod: 1\nconnections:\n%s%s"
