@@ -310,6 +310,12 @@ target_link_libraries(test_e2e_api_cases PRIVATE e2e_api_rig)
 target_compile_definitions(test_e2e_api_cases PRIVATE
   CASES_DIR="${CMAKE_CURRENT_SOURCE_DIR}/cases")
 synod_runs(it test_e2e_api_cases)
+synod_test(e2e.api_cost LABELS it SOURCES api_cost_test.c NEEDS e2e_api_rig)
+set_tests_properties(e2e.api_cost PROPERTIES RUN_SERIAL ON)
+add_test(NAME e2e.api_cost_nightly COMMAND test_e2e_api_cost)
+set_tests_properties(e2e.api_cost_nightly PROPERTIES
+  LABELS "it;nightly" TIMEOUT 3600 RUN_SERIAL ON
+  ENVIRONMENT "SYNOD_RECORDS=1000000")
 synod_test(e2e.hooks LABELS it SOURCES hooks_test.c
   NEEDS e2e_rig wire_rig synod_http PkgConfig::CURL)
 synod_test(e2e.api_limit LABELS it SOURCES api_limit_test.c NEEDS e2e_api_rig)
