@@ -55,6 +55,8 @@ struct shelf {
 	/* -- in the book -- */
 	bool is_surveyed; /* all records were listed once */
 	struct lister changes, deleted;
+	struct value_buf
+		names; /* u32 each: digests of all that its fields had */
 	uint64_t n_records, n_numbers;
 	int64_t swept_us;   /* wall clock */
 	int64_t deletes_us; /* likewise: the hour of n_deletes began */

@@ -63,8 +63,11 @@ int clerk_reader_open(const struct connector_target *t,
 		clerk_reader_close(h);
 		return rc;
 	}
-	h->entries = (struct clerk_register){
-		&h->book, of, clerk_name_table(of->name), &h->turn};
+	h->entries =
+		(struct clerk_register){.book = &h->book,
+					.table = of,
+					.number = clerk_name_table(of->name),
+					.arena = &h->turn};
 	h->at = clerk_register_begin(&h->entries);
 	*out = h;
 	return 0;

@@ -4,7 +4,8 @@
 #include "base/digest.h"
 #include "base/endian.h"
 
-/* An entry: these flags, then id, [sign], [version], [place], digests. */
+/* An entry: these flags, then id, n_ranks, [sign], [version], [place], digests.
+ */
 enum {
 	HAS_SIGN = 1,
 	HAS_VERSION = 2,
@@ -75,6 +76,7 @@ static struct bytes write_entry(const struct clerk_register *r,
 				 (entry->lacks_key ? LACKS_KEY : 0U) |
 				 (entry->is_keyless ? IS_KEYLESS : 0U));
 	value_buf_bytes(&buf, is_id_key ? (struct bytes){0} : entry->id);
+	value_buf_varint(&buf, entry->n_ranks);
 	clerk_digests_write(&buf, &entry->sign, 1);
 	if (entry->version.len)
 		value_buf_bytes(&buf, entry->version);
@@ -95,6 +97,7 @@ static void read_entry(const struct clerk_register *r, struct bytes key,
 		.id = value_read_bytes(&in),
 		.lacks_key = flags & LACKS_KEY,
 		.is_keyless = flags & IS_KEYLESS};
+	out->n_ranks = (uint32_t)value_read_varint(&in);
 	if (out->id.len == 0)
 		out->id = clerk_key_text(out->key, r->arena);
 	if (flags & HAS_SIGN)
@@ -271,6 +274,12 @@ uint64_t clerk_register_knows(const struct clerk_register *r,
 	return 0;
 }
 
+bool clerk_register_is_new_field(const struct clerk_register *r,
+				 const struct clerk_entry *entry, size_t field)
+{
+	return entry->n_ranks && r->ranks[field] >= entry->n_ranks;
+}
+
 bool clerk_register_is_whole(const struct clerk_register *r,
 			     const struct clerk_entry *entry)
 {
@@ -312,6 +321,7 @@ void clerk_register_renew(const struct clerk_register *r,
 			  const struct record *record, const uint64_t *digests)
 {
 	entry->digests = digests + 1;
+	entry->n_ranks = r->n_ranks;
 	entry->n_digests = r->table->n_fields - 1;
 	entry->sign = record->is_ripe && clerk_register_is_whole(r, entry)
 			      ? shorten_sign(record->sign)

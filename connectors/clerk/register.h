@@ -13,6 +13,10 @@ struct clerk_register {
 	const struct service_table *table;
 	uint32_t number; /* clerk_name_table */
 	struct arena *arena;
+	/* One a field: how many the table had had when it got this one. NULL
+	 * for who only reads. */
+	uint32_t *ranks;
+	uint32_t n_ranks; /* fields that it ever had */
 };
 
 /* A row of the log, on its way here. */
@@ -32,6 +36,7 @@ struct clerk_entry {
 	bool is_keyless;            /* the system did not take it */
 	const uint64_t *digests;    /* those that are 0 are not kept */
 	size_t n_digests;
+	uint32_t n_ranks; /* of the table, when they were taken */
 };
 
 bool clerk_register_get(const struct clerk_register *r, struct bytes key,
@@ -59,6 +64,9 @@ void clerk_register_delete(const struct clerk_register *r,
 uint64_t clerk_register_knows(const struct clerk_register *r,
 			      const struct clerk_entry *entry, size_t field,
 			      const struct value *v);
+/* The table has got the field since: whatever it holds is nobody's change. */
+bool clerk_register_is_new_field(const struct clerk_register *r,
+				 const struct clerk_entry *entry, size_t field);
 /* Does it know every field of the table? */
 bool clerk_register_is_whole(const struct clerk_register *r,
 			     const struct clerk_entry *entry);

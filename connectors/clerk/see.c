@@ -65,6 +65,10 @@ static bool see_there(struct clerk *c, const struct sighting *seen,
 	for (size_t i = 1; i < n; i++) {
 		known[i] = clerk_register_knows(&s->entries, entry, i,
 						&r->values[i]);
+		if (!known[i] &&
+		    clerk_register_is_new_field(&s->entries, entry, i))
+			known[i] = clerk_field_digest(&s->table->fields[i],
+						      &r->values[i], &c->turn);
 		has_changed |= !known[i];
 	}
 	if (has_changed && must_wait(c, seen, entry))

@@ -2,8 +2,9 @@
  * the book has of each as a whole:
  *
  *   varints n_records, is_surveyed, n_numbers, n_deletes; zigzags deletes_us,
- *   swept_us; with their lengths the cursors of changes and of deleted ones */
-#include "base/check.h"
+ *   swept_us; with their lengths the cursors of changes and of deleted ones,
+ *   and the names */
+#include "base/endian.h"
 #include "connectors/clerk/inner.h"
 
 enum {
@@ -67,7 +68,11 @@ static void open_shelf(struct clerk *c, size_t place)
 	s->table = t;
 	s->place = place;
 	s->entries = (struct clerk_register){
-		&c->book, t, clerk_name_table(t->name), &c->turn};
+		.book = &c->book,
+		.table = t,
+		.number = clerk_name_table(t->name),
+		.arena = &c->turn,
+		.ranks = arena_zero(&c->life, t->n_fields, sizeof(uint32_t))};
 	s->is_written = c->setup.desk.is_written(c->setup.desk.ctx, t->name);
 	for (size_t i = 0; i < t->n_fields; i++)
 		s->pairs |= t->fields[i].is_matched && s->is_written &&
@@ -92,6 +97,7 @@ void clerk_shelves_close(struct clerk *c)
 	for (size_t i = 0; i < c->n_shelves; i++) {
 		value_buf_free(&c->shelves[i].changes.cursor);
 		value_buf_free(&c->shelves[i].deleted.cursor);
+		value_buf_free(&c->shelves[i].names);
 	}
 }
 
@@ -119,6 +125,26 @@ static void read_lister(struct lister *l, struct value_reader *in)
 	value_buf_set(&l->cursor, value_read_bytes(in));
 }
 
+/* A field keeps its rank, wherever the text puts it. */
+static void rank_fields(struct shelf *s)
+{
+	for (size_t i = 0; i < s->table->n_fields; i++) {
+		uint8_t name[4];
+		size_t at = 0;
+
+		put_u32(name, clerk_name_table(s->table->fields[i].name));
+		while (at < s->names.len &&
+		       memcmp(s->names.data + at, name, sizeof name) != 0)
+			at += sizeof name;
+		if (at == s->names.len) {
+			value_buf_put(&s->names, name, sizeof name);
+			s->is_dirty = true;
+		}
+		s->entries.ranks[i] = (uint32_t)(at / sizeof name);
+	}
+	s->entries.n_ranks = (uint32_t)(s->names.len / 4);
+}
+
 /* Of one that the book lacks each read gives nothing. */
 static void read_shelf(struct shelf *s, int64_t now_us)
 {
@@ -132,7 +158,9 @@ static void read_shelf(struct shelf *s, int64_t now_us)
 	s->swept_us = value_read_zigzag(&in);
 	read_lister(&s->changes, &in);
 	read_lister(&s->deleted, &in);
+	value_buf_set(&s->names, value_read_bytes(&in));
 	s->is_dirty = false;
+	rank_fields(s);
 	s->saved_us = now_us;
 	s->has_due = true;
 	s->due_at = clerk_name(CLERK_DUE, s->entries.number, (struct bytes){0});
@@ -159,6 +187,7 @@ static void save_shelf(struct clerk *c, struct shelf *s)
 	value_buf_zigzag(&buf, s->swept_us);
 	value_buf_bytes(&buf, value_buf_view(&s->changes.cursor));
 	value_buf_bytes(&buf, value_buf_view(&s->deleted.cursor));
+	value_buf_bytes(&buf, value_buf_view(&s->names));
 	clerk_book_put(&c->book, &name, value_buf_view(&buf));
 	value_buf_free(&buf);
 	s->is_dirty = false;

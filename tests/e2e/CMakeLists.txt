@@ -298,7 +298,7 @@ target_link_libraries(e2e_api_rig
 e2e_at_once(api_create it "test_u*" "test_o*" "test_f*" "test_i*" "test_m*")
 e2e_at_once(api_edit it "test_g*" "test_w*" "test_r*")
 e2e_at_once(api_rules it "test_c*" "test_f*" "test_h*" "test_i*" "test_m*"
-  "test_r*")
+  "test_n*" "test_r*")
 e2e_at_once(api_push it "test_o*" "test_r*")
 foreach(noun create edit rules push)
   target_link_libraries(test_e2e_api_${noun} PRIVATE e2e_api_rig)

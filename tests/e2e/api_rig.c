@@ -100,8 +100,7 @@ void api_rig_sync(struct api_rig *r, struct api_words words)
 		"        changed: updated_at\n"
 		"        rows: rows\n"
 		"        settle: 200ms\n"
-		"        fields: { %s: text, title: text, note: text, "
-		"qty: int64, body: text }\n"
+		"        fields: { %s: text, %s }\n"
 		"        changes:\n"
 		"          call: GET /api/item?since={since}&after={page}\n"
 		"          next: next\n"
@@ -113,7 +112,12 @@ void api_rig_sync(struct api_rig *r, struct api_words words)
 		"        %s\n        %s\n        %s\n"
 		"syncs:\n  pair: { between: [a, api], tables: [item] }\n",
 		r->rig.a.yaml, mock_port(r->mock), or_empty(words.connection),
-		r->key, API_EVERY_MS, way[0], way[1], or_empty(way[2]),
+		r->key,
+		words.fields
+			? words.fields
+			: "title: text, note: text, qty: int64, body: text",
+		API_EVERY_MS, words.key ? words.key : way[0], way[1],
+		or_empty(way[2]),
 		words.update ? words.update : "update: PATCH /api/item/{id}",
 		or_empty(words.table[0]), or_empty(words.table[1]));
 	stage_wait_running(r->stage);

@@ -38,6 +38,8 @@ struct api_words {
 	const char *connection;
 	const char *update;
 	const char *table[2];
+	/* In place of those of its way; and of all fields beside the key. */
+	const char *key, *fields;
 };
 
 void api_rig_open(struct api_rig *r, enum side_kind kind, enum api_way way);

@@ -198,6 +198,24 @@ static void test_match_pairs_what_both_had(void **state)
 	api_rig_finish(&r);
 }
 
+static void test_new_field_erases_no_value(void **state)
+{
+	struct api_rig r;
+
+	api_rig_open(&r, SIDE_SQLITE, API_BY_ONCE);
+	api_rig_insert(&r, 1, 4);
+	api_rig_sync(&r,
+		     (struct api_words){.fields = "title: text, note: text"});
+	api_rig_wait_records(&r, 4);
+	api_rig_wait_polls(&r, 3);
+
+	api_rig_sync(&r, (struct api_words){0});
+	api_rig_wait_rest(&r);
+
+	assert_int_equal(link_number(r.link, "SELECT sum(qty) FROM item"), 10);
+	api_rig_finish(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -209,6 +227,7 @@ int main(void)
 		cmocka_unit_test(test_ignored_field_is_a_letter),
 		cmocka_unit_test(test_rounded_value_starts_no_ping_pong),
 		cmocka_unit_test(test_match_pairs_what_both_had),
+		cmocka_unit_test(test_new_field_erases_no_value),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

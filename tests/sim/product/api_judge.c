@@ -85,7 +85,10 @@ static void lay_down_table(struct world *w, struct clerk_book *book,
 {
 	const struct service_table *t = &w->api->tables[table_id - 1];
 	const struct clerk_register entries = {
-		book, t, clerk_name_table(t->name), &w->arena};
+		.book = book,
+		.table = t,
+		.number = clerk_name_table(t->name),
+		.arena = &w->arena};
 
 	for (int64_t id = 0; id < w->api->n_ids[table_id]; id++) {
 		const struct api_version *v = api_record(w, table_id, id, 0);
