@@ -50,7 +50,9 @@ struct shelf {
 	struct clerk_register entries;
 	struct source *sources;
 	bool is_written, is_two_way;
-	bool pairs; /* it is written, and has fields that match */
+	/* Its strangers wait for the rows of the other sides: these may match
+	 * them, or have numbers that were given before. */
+	bool pairs;
 
 	/* -- in the book -- */
 	bool is_surveyed; /* all records were listed once */

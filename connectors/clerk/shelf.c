@@ -75,8 +75,9 @@ static void open_shelf(struct clerk *c, size_t place)
 		.ranks = arena_zero(&c->life, t->n_fields, sizeof(uint32_t))};
 	s->is_written = c->setup.desk.is_written(c->setup.desk.ctx, t->name);
 	for (size_t i = 0; i < t->n_fields; i++)
-		s->pairs |= t->fields[i].is_matched && s->is_written &&
-			    t->key != SERVICE_KEY_ID && t->can_get;
+		s->pairs |= (t->fields[i].is_matched || t->gives_numbers) &&
+			    s->is_written && t->key != SERVICE_KEY_ID &&
+			    t->can_get;
 }
 
 int clerk_shelves_open(struct clerk *c, struct err *e)

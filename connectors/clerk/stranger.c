@@ -96,6 +96,7 @@ static bool name_match(struct clerk *c, const struct shelf *s,
 		       const struct value *values, struct clerk_name *out)
 {
 	uint8_t digest[8] = {0};
+	bool has_any = false;
 
 	for (size_t i = 1; i < s->table->n_fields; i++) {
 		const struct service_field *f = &s->table->fields[i];
@@ -105,13 +106,14 @@ static bool name_match(struct clerk *c, const struct shelf *s,
 		if (values[i].state != VALUE_SET ||
 		    clerk_field_is_empty(&values[i]))
 			return false;
+		has_any = true;
 		put_u64(digest, digest64_seed(digest, sizeof digest,
 					      clerk_field_gist(f, &values[i],
 							       &c->turn)));
 	}
 	*out = clerk_name(CLERK_MATCH, s->entries.number,
 			  (struct bytes){digest, sizeof digest});
-	return s->pairs;
+	return s->pairs && has_any;
 }
 
 int clerk_stranger_match(struct clerk *c, const struct shelf *s,

@@ -216,6 +216,23 @@ static void test_new_field_erases_no_value(void **state)
 	api_rig_finish(&r);
 }
 
+static void test_numbers_of_rows_are_not_given_again(void **state)
+{
+	struct api_rig r;
+
+	api_rig_open(&r, SIDE_SQLITE, API_BY_ONCE);
+	api_rig_insert(&r, 1, 3);
+	link_must(r.link, "UPDATE item SET ref = -qty");
+	api_rig_create(&r, 1, 2);
+
+	api_rig_sync(&r, (struct api_words){
+				 .key = "key: { field: ref, new: number }"});
+	api_rig_wait_rest(&r);
+
+	assert_int_equal(api_rig_rows(&r), 5);
+	api_rig_finish(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -228,6 +245,7 @@ int main(void)
 		cmocka_unit_test(test_rounded_value_starts_no_ping_pong),
 		cmocka_unit_test(test_match_pairs_what_both_had),
 		cmocka_unit_test(test_new_field_erases_no_value),
+		cmocka_unit_test(test_numbers_of_rows_are_not_given_again),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
