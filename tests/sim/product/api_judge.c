@@ -138,6 +138,16 @@ static bool *find_told(struct world *w)
 	return is_told;
 }
 
+/* Where a load is put off, a row that it has not told yet is written over, as
+ * in a database. Such a one was there before our first write to its table. */
+static bool may_await_load(const struct world *w, const struct api_version *v)
+{
+	for (const struct api_version *x = w->api->versions + 1; x < v; x++)
+		if (x->table_id == v->table_id && !x->is_theirs)
+			return false;
+	return w->is_lossy;
+}
+
 static void judge_told(struct world *w)
 {
 	const struct api *a = w->api;
@@ -149,7 +159,8 @@ static void judge_told(struct world *w)
 		const struct api_version *v =
 			&a->versions[a->versions[i].before];
 
-		if (v->is_theirs && !is_told[v->image.uid])
+		if (v->is_theirs && !is_told[v->image.uid] &&
+		    !may_await_load(w, v))
 			world_bad(w,
 				  "silence: table %u record %lld had uid %llu, "
 				  "which the log has not",
