@@ -83,11 +83,21 @@ static bool wants_changes(struct clerk *c, const struct shelf *s)
 	       (s->is_surveyed && (s->sources || clerk_doubt_has_create(c, s)));
 }
 
+/* Of a pass of changes, or of deleted records. */
 static struct lister *lister_of(const struct pass *p)
 {
+	return p->kind == PASS_DELETED ? &p->shelf->deleted
+				       : &p->shelf->changes;
+}
+
+static bool wants_lister(struct clerk *c, const struct pass *p)
+{
+	const struct shelf *s = p->shelf;
+
 	if (p->kind == PASS_CHANGES)
-		return &p->shelf->changes;
-	return p->kind == PASS_DELETED ? &p->shelf->deleted : NULL;
+		return wants_changes(c, s);
+	return p->kind == PASS_DELETED && s->sources && s->is_surveyed &&
+	       s->table->can_list_deleted;
 }
 
 /* False: it is not time for this one. */
@@ -105,13 +115,8 @@ static bool find_cursor(struct clerk *c, struct pass *p, struct bytes *out)
 	}
 	if (p->kind == PASS_SWEEP)
 		cursor = clerk_sweep_cursor(c, s);
-	else if (p->kind == PASS_CHANGES
-			 ? wants_changes(c, s)
-			 : p->kind == PASS_DELETED && s->sources &&
-				   s->is_surveyed && s->table->can_list_deleted)
-		cursor = clerk_is_due(c, lister_of(p)->due_us)
-				 ? &lister_of(p)->cursor
-				 : NULL;
+	else if (wants_lister(c, p) && clerk_is_due(c, lister_of(p)->due_us))
+		cursor = &lister_of(p)->cursor;
 	if (cursor)
 		*out = value_buf_view(cursor);
 	return cursor != NULL;
@@ -234,7 +239,8 @@ static void fetch_page(struct clerk *c, struct bytes cursor)
 						: c->service.list)(
 		c->service.ctx, &call, cursor, &p->page, &e);
 
-	if (rc > 0 && l && !l->begun_us)
+	if (rc > 0 && !l->begun_us &&
+	    (p->kind == PASS_CHANGES || p->kind == PASS_DELETED))
 		l->begun_us = now_us;
 	if (rc == ERR_GAP && cursor.len)
 		lose_cursor(c, p);
