@@ -116,7 +116,7 @@ rt_make() (
 			-o Debug::NoLocking=1 request-tracker5 rt5-db-sqlite \
 			rt5-standalone &&
 		cd "$home/apt/cache/archives" &&
-		own_apt download request-tracker5 || exit
+		own_apt download request-tracker5/bookworm || exit
 	for package in *.deb; do
 		dpkg-deb -x "$package" "$home/root" || exit
 	done
