@@ -1,6 +1,8 @@
 /* What follows from the answer to a write. A status says little: what was done
  * is read back (readback.c), and what may have been done is looked for
  * (doubt.c). */
+#include "base/digest.h"
+#include "base/endian.h"
 #include "connectors/clerk/inner.h"
 
 enum {
@@ -8,6 +10,7 @@ enum {
 	STALE_MAX = 50,
 	LOST_MAX = 10,
 	LOST_TOLD = 3,
+	SPENT_AFTER = 2,
 	LOST_WAIT_US = 25 * 1000, /* doubled each time */
 	LOST_DOUBLINGS = 9
 };
@@ -203,6 +206,14 @@ static bool take_outcome(struct clerk *c, struct attempt *a)
 	return o->state == ORDER_PLANNED;
 }
 
+/* A create was answered, and its record is not there. If that goes on, the
+ * answer is an old one for a record that has gone since: the token is spent. */
+static void spend_token(struct order *o)
+{
+	if (++o->n_stale > SPENT_AFTER)
+		put_u64(o->token, digest64(o->token, sizeof o->token));
+}
+
 void clerk_outcomes_take(struct clerk *c, struct attempt *list, size_t n)
 {
 	struct shelf *s = list[0].order->shelf;
@@ -238,5 +249,8 @@ void clerk_outcomes_take(struct clerk *c, struct attempt *list, size_t n)
 					  ? s->table->settle_us
 					  : 0);
 		a->order->state = ORDER_WAITS;
+		if (a->write->op == SERVICE_CREATE &&
+		    asked[i].state != RECORD_UNASKED)
+			spend_token(a->order);
 	}
 }
