@@ -8,7 +8,8 @@
  * - The journal has each concurrent pair, but may have more. A person may write
  *   over a write of ours whose answer was lost, and nobody can tell that he saw
  *   it.
- * - For the same reason a row may be written again, so none is counted.
+ * - A row may be written again, so none is counted: for the same reason, and
+ *   where a group begins anew that had deleted its record.
  * And a late request without a guard writes over whatever came meanwhile. */
 #include "cluster/core/books.h"
 #include "connectors/clerk/clerk.h"
