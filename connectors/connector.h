@@ -49,7 +49,6 @@ struct connector_option {
 	/* -- of a kind with connector_trees -- */
 	bool is_tree;  /* it may be a mapping, and is stored as JSON then */
 	bool is_whole; /* it replaces that of a known text, and is not merged */
-	bool is_address; /* another value may be another system */
 	/* The first word of a mapping, whose value may stand in its place. */
 	bool is_main;
 	const char *form; /* how it is written, for people: "DURATION" */

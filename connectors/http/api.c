@@ -232,6 +232,25 @@ size_t api_find(const struct api *api, const char *table)
 	return i;
 }
 
+bool api_is_unreadable(const Synod__Definition__Connection *connection,
+		       const char *table)
+{
+	struct arena arena;
+	struct api api = {0};
+	struct err e = {0};
+	bool is_unreadable = false;
+
+	arena_init(&arena, 16384);
+	if (api_read(connection, &arena, &api, &e) == 0)
+		for (size_t i = 0; i < api.n_tables; i++)
+			is_unreadable |=
+				strcmp(api.services[i].name, table) == 0 &&
+				!api.services[i].can_get &&
+				!api.services[i].can_list;
+	arena_free(&arena);
+	return is_unreadable;
+}
+
 int api_describe(const struct api *api, const char *name, struct arena *arena,
 		 struct connector_schema *out, struct err *e)
 {

@@ -143,7 +143,7 @@ struct api_auth {
 
 struct api {
 	const char *known; /* `api` */
-	const char *url, *ca, *proxy;
+	const char *url, *ca, *proxy, *moved;
 	struct api_auth auth;
 	const struct api_header *headers;
 	size_t n_headers;
@@ -169,9 +169,15 @@ void api_vet(const struct connector_tree *options, struct arena *arena,
 	     const struct connector_problems *problems);
 void api_sample(const char *name, const struct connector_tree *known,
 		struct arena *arena, FILE *out);
-#define API_MEMBERS             \
-	.options = api_options, \
-	.trees = {"api", "vars", api_known, api_vet, api_sample}
+const char *api_refuse_move(const Synod__Definition__Connection *old,
+			    const Synod__Definition__Connection *now,
+			    struct arena *arena);
+bool api_is_unreadable(const Synod__Definition__Connection *connection,
+		       const char *table);
+#define API_MEMBERS                                                       \
+	.options = api_options,                                           \
+	.trees = {"api",      "vars",          api_known,        api_vet, \
+		  api_sample, api_refuse_move, api_is_unreadable}
 
 /* A table as its fields say; out borrows nothing from api. ERR_NOTFOUND. */
 int api_describe(const struct api *api, const char *name, struct arena *arena,

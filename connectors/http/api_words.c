@@ -307,8 +307,11 @@ const struct connector_option api_options[] = {
 		.is_tree = true},
 	{OF_API("url", URL, url, "URL",
 		"What stands in front of all paths; no request leaves its "
-		"origin. https, unless the node file allows the address."),
-		.is_address = true},
+		"origin. https, unless the node file allows the address.")},
+	{OF_API("moved", TEXT, moved, "WORD",
+		"Says that the records at a new address are the same ones, "
+		"with the same ids. The plan that asks for it gives the word, "
+		"which holds for that one move.")},
 	{OWN("auth", "{bearer} | {user, ...}",
 		"How Synod logs in: {bearer}, {user, password}, {header, "
 		"value} or {token_url, client, secret}."),

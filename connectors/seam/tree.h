@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "proto/definition.pb-c.h"
 #include "proto/value.h"
 
 enum connector_tree_kind {
@@ -88,6 +89,14 @@ struct connector_trees {
 	/* Prints a whole definition that begins with the known text. */
 	void (*sample)(const char *name, const struct connector_tree *known,
 		       struct arena *arena, FILE *out);
+	/* Why the book that was kept under `old` must not be used under `now`,
+	 * with the ways out; NULL: it may. */
+	const char *(*refuse_move)(const Synod__Definition__Connection *old,
+				   const Synod__Definition__Connection *now,
+				   struct arena *arena);
+	/* Is the table only written, so that its reader gives no rows? */
+	bool (*is_unreadable)(const Synod__Definition__Connection *connection,
+			      const char *table);
 };
 
 #endif

@@ -96,7 +96,7 @@ static void take_connection(struct compile *c,
 	else
 		out->id = list ? compile_site_id(c) : free_id(c);
 	if (old && old->id == out->id)
-		compile_check_address(c, k, old);
+		compile_check_move(c, k, old, out);
 	if (out->id == 0) {
 		config_problem_add(c->problems, k->key->place, PROBLEM_LIMIT,
 				   "no place for connection '%.64s': at most "

@@ -1,6 +1,4 @@
 /* What the kind of a connection is like, as far as a plan has to know it. */
-#include <string.h>
-
 #include "node/define/compile.h"
 #include "proto/level.h"
 
@@ -94,21 +92,16 @@ bool compile_keeps_base(struct compile *c, const struct define_sync *s)
 	return s->base == BASE_KEEP;
 }
 
-void compile_check_address(struct compile *c, const struct define_connection *k,
-			   const Synod__Definition__Connection *old)
+void compile_check_move(struct compile *c, const struct define_connection *k,
+			const Synod__Definition__Connection *old,
+			const Synod__Definition__Connection *now)
 {
-	for (size_t i = 0; old->has_book && i < old->n_options; i++) {
-		const struct connector_option *o = define_word(
-			k->connector->options, old->options[i]->name);
-		const char *now =
-			o && o->is_address ? define_given(k, o) : NULL;
+	const struct connector_trees *trees = &k->connector->trees;
+	const char *why = trees->refuse_move
+				  ? trees->refuse_move(old, now, c->arena)
+				  : NULL;
 
-		if (now && strcmp(now, old->options[i]->value) != 0)
-			line_add(c->plan, LINE_WARNING, of_connection(k->name),
-				 "it keeps its register at the new %s: if that "
-				 "is another system, all its records count as "
-				 "deleted; give the connection another name "
-				 "then",
-				 o->name);
-	}
+	if (why)
+		line_add(c->plan, LINE_FAILED, of_connection(k->name), "%s",
+			 why);
 }

@@ -525,16 +525,67 @@ static void test_plan_names_the_word_that_changed(void **state)
 	struct fake_plan first, p;
 
 	fake_next(&first, text_of(DESK, BOTH), NULL, false);
-	fake_next(&p,
-		  text_of("api: desk\n    " URL
-			  "tables: { items: { changes: { every: 1s } } }",
-			  BOTH),
-		  &first, false);
+	fake_next(&p, text_of(OVER("changes: { every: 1s }"), BOTH), &first,
+		  false);
 
 	assert_has(first.lines, " tables={items}");
 	assert_has(p.lines, "tables.items.changes.every 9s -> 1s");
-	assert_has(p.lines, "keeps its register at the new url");
 	fake_plan_clear(&p);
+	fake_plan_clear(&first);
+}
+
+#define GET(path) OVER("get: 'GET " path "'")
+
+static void test_register_goes_to_no_other_records(void **state)
+{
+	static const struct {
+		const char *options;
+		size_t n_failed;
+	} cases[] = {
+		{"api: desk\n    vars: { site: other }", 1},
+		{GET("/other/{id}"), 1},
+		{OVER("id: number"), 1},
+		{OVER("key: { field: ~, name: ref }"), 1},
+		{GET("/t/{id}?full=1"), 0},
+		{OVER("changes: { call: 'GET /u?since={since}' }"), 0},
+	};
+	struct fake_plan first, p;
+
+	fake_next(&first, text_of(DESK, BOTH), NULL, false);
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		fake_plan(&p, text_of(cases[i].options, BOTH),
+			  first.plan.definition, false);
+
+		assert_string_equal(p.shown, "");
+		assert_int_equal(p.plan.n_failed, cases[i].n_failed);
+		if (cases[i].n_failed)
+			assert_has(p.lines, "another name");
+		fake_plan_clear(&p);
+	}
+	fake_plan_clear(&first);
+}
+
+static void test_word_of_a_move_holds_for_that_one(void **state)
+{
+	struct fake_plan first, refused, moved, again;
+	char options[256];
+
+	fake_next(&first, text_of(DESK, BOTH), NULL, false);
+	fake_plan(&refused, text_of(GET("/u/{id}"), BOTH),
+		  first.plan.definition, false);
+	const char *word = strstr(refused.lines, "moved: ");
+	assert_non_null(word);
+	snprintf(options, sizeof options, GET("/u/{id}") "\n    %.16s", word);
+	fake_next(&moved, text_of(options, BOTH), &first, false);
+	snprintf(options, sizeof options, GET("/v/{id}") "\n    %.16s", word);
+	fake_plan(&again, text_of(options, BOTH), moved.plan.definition, false);
+
+	assert_has(refused.lines, "/t/{id} -> https://acme.desk.test/u/{id}");
+	assert_int_equal(moved.plan.n_failed, 0);
+	assert_int_equal(again.plan.n_failed, 1);
+	fake_plan_clear(&again);
+	fake_plan_clear(&moved);
+	fake_plan_clear(&refused);
 	fake_plan_clear(&first);
 }
 
@@ -580,6 +631,8 @@ int main(void)
 		TEST(test_only_keys_of_ours_never_meet_those_of_a_database),
 		TEST(test_push_takes_what_comes),
 		TEST(test_plan_names_the_word_that_changed),
+		TEST(test_register_goes_to_no_other_records),
+		TEST(test_word_of_a_move_holds_for_that_one),
 		TEST(test_explain_knows_the_words_below),
 	};
 

@@ -1,0 +1,128 @@
+/* A register names records by their ids. Where these come to mean other
+ * records, rows are written over and strangers' records are deleted. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/digest.h"
+#include "connectors/http/api.h"
+
+enum { PLACE_BYTES = 4096, MOVE_TEXT_BYTES = 768 };
+
+/* One table, as one of the two definitions has it. */
+struct placed {
+	const char *url;
+	const struct service_table *s;
+	const struct api_table *t;
+};
+
+static struct placed placed_at(const struct api *api, size_t i)
+{
+	return (struct placed){api->url ? api->url : "", &api->services[i],
+			       &api->tables[i]};
+}
+
+/* The first that both describe: one that is added moves nothing. */
+static const char *path_in_both(const struct api_table *t,
+				const struct api_table *other)
+{
+	if (t->get.method && other->get.method)
+		return t->get.path;
+	if (t->changes.request.method && other->changes.request.method)
+		return t->changes.request.path;
+	return t->update.method && other->update.method ? t->update.path : "";
+}
+
+static const char *place_text(const struct placed *p,
+			      const struct placed *other, struct arena *arena)
+{
+	const char *path = path_in_both(p->t, other->t);
+	char text[PLACE_BYTES];
+
+	snprintf(text, sizeof text, "%s%.*s", p->url, (int)strcspn(path, "?"),
+		 path);
+	return arena_strdup(arena, text);
+}
+
+static const char *naming_text(const struct placed *p, struct arena *arena)
+{
+	static const char *const kinds[] = {
+		[SERVICE_KEY_ID] = "their id",
+		[SERVICE_KEY_FIELD] = "in a field",
+		[SERVICE_KEY_MARK] = "behind a mark",
+		[SERVICE_KEY_OURS] = "in the register"};
+	char text[PLACE_BYTES];
+
+	snprintf(text, sizeof text, "id at '%s', key %s (%s)",
+		 p->t->shape.id ? p->t->shape.id : "id", kinds[p->s->key],
+		 value_type_name(p->s->fields[0].type));
+	return arena_strdup(arena, text);
+}
+
+struct move {
+	const char *table, *from, *to; /* of the first one; NULL: none */
+	size_t n;
+	uint64_t digest; /* of all, in any order */
+};
+
+static void note_move(struct move *m, const char *table, const char *from,
+		      const char *to)
+{
+	if (strcmp(from, to) == 0)
+		return;
+	m->digest += digest64_seed(to, strlen(to),
+				   digest64_seed(from, strlen(from), 0));
+	if (m->n++ > 0)
+		return;
+	m->table = table;
+	m->from = from;
+	m->to = to;
+}
+
+static struct move find_move(const struct api *old, const struct api *now,
+			     struct arena *arena)
+{
+	struct move m = {0};
+
+	for (size_t i = 0; i < old->n_tables; i++) {
+		size_t at = api_find(now, old->services[i].name);
+		if (at == now->n_tables || old->services[i].is_push ||
+		    now->services[at].is_push)
+			continue;
+		const struct placed a = placed_at(old, i),
+				    b = placed_at(now, at);
+		note_move(&m, a.s->name, place_text(&a, &b, arena),
+			  place_text(&b, &a, arena));
+		note_move(&m, a.s->name, naming_text(&a, arena),
+			  naming_text(&b, arena));
+	}
+	return m;
+}
+
+/* The word is made of the move, so one that was left in the text does not let
+ * the next move through. */
+const char *api_refuse_move(const Synod__Definition__Connection *old,
+			    const Synod__Definition__Connection *now,
+			    struct arena *arena)
+{
+	struct api was = {0}, is = {0};
+	struct err e = {0};
+	char word[16], text[MOVE_TEXT_BYTES];
+
+	/* Nothing runs by a text that cannot be read; it has to be mended. */
+	if (api_read(old, arena, &was, &e) || api_read(now, arena, &is, &e))
+		return NULL;
+	const struct move m = find_move(&was, &is, arena);
+	snprintf(word, sizeof word, "m%08" PRIx32, (uint32_t)m.digest);
+	if (!m.table || (is.moved && strstr(is.moved, word)))
+		return NULL;
+	snprintf(text, sizeof text,
+		 "the ids in its register may name other records now. For "
+		 "other records, "
+		 "or other keys, give the connection another name; for the "
+		 "same records at a new "
+		 "address write `moved: %s` beside its `type`. Table %.64s%s: "
+		 "%.200s -> %.200s",
+		 word, m.table, m.n > 1 ? ", among others" : "", m.from, m.to);
+	return arena_strdup(arena, text);
+}
