@@ -64,6 +64,29 @@ static void check_target(const struct use *u)
 			      "`delete`, or write deletes: keep");
 }
 
+/* How a row and a record that was made there come to be one. */
+static void check_pairing(const struct use *u)
+{
+	const struct service_table *s = u->s;
+	bool pairs = s->key == SERVICE_KEY_ID || s->key == SERVICE_KEY_FIELD;
+
+	for (size_t i = 0; i < s->n_fields; i++)
+		pairs |= s->fields[i].is_matched;
+	if (!pairs && s->can_create) {
+		say(u, false,
+		    "its records carry no key, so what both sides have already "
+		    "will be doubled: name the fields that pair them, as "
+		    "match: [email]");
+		connector_find_label(u->out, FINDING_FIRST);
+	}
+	if (s->key == SERVICE_KEY_FIELD && u->t->upsert.method &&
+	    !u->t->update.method)
+		say(u, false,
+		    "records that were made there cannot be given their key, "
+		    "without which `upsert` does not find them: describe "
+		    "`update`");
+}
+
 /* The register finds a record by one key, and that is the table's. */
 static void check_key(const struct use *u)
 {
@@ -148,8 +171,10 @@ static void check_table(const struct use *u)
 
 	if (side->is_source)
 		check_source(u);
-	if (side->is_target && !u->s->is_push)
+	if (side->is_target && !u->s->is_push) {
 		check_target(u);
+		check_pairing(u);
+	}
 	if (!u->s->is_push)
 		check_key(u);
 	if (!side->is_source)

@@ -98,7 +98,9 @@ enum finding_label {
 	 * pattern leaves it out. */
 	FINDING_UNFIT = 16,
 	/* Nothing is wrong: it says what the table is promised. */
-	FINDING_NOTE = 32
+	FINDING_NOTE = 32,
+	/* It is said only until the table is written by a sync in force. */
+	FINDING_FIRST = 64
 };
 struct connector_findings {
 	struct arena *arena; /* the caller's: every text lives there */

@@ -1,9 +1,11 @@
 /* What the databases say of a definition: can they be reached, and what stands
  * in the way. */
 #include <stdio.h>
+#include <string.h>
 
 #include "node/define/compile.h"
 #include "node/define/errand.h"
+#include "proto/lookup.h"
 
 struct connector_target define_target(const struct define_env *env,
 				      const Synod__Definition__Connection *k)
@@ -136,12 +138,32 @@ int compile_tables(struct compile *c, const struct compile_connection *k,
 				    e);
 }
 
+static bool is_written_already(const struct compile *c, uint32_t connection_id,
+			       const char *table)
+{
+	const Synod__Definition__Definition *d = c->env->current;
+
+	for (size_t i = 0; d && table && i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
+			const Synod__Definition__Side *side = lookup_side(
+				d->syncs[i]->tables[j], connection_id);
+			if (side && side->is_target &&
+			    strcmp(side->table, table) == 0)
+				return true;
+		}
+	return false;
+}
+
 static void take_findings(struct compile *c, size_t i,
 			  const struct connector_findings *found)
 {
 	for (size_t j = 0; j < found[i].n; j++) {
 		const struct connector_finding *f = &found[i].list[j];
 		if (compile_refer(c, i, f, found))
+			continue;
+		if (f->labels & FINDING_FIRST &&
+		    is_written_already(c, c->connections[i].definition->id,
+				       f->table))
 			continue;
 		enum line_kind kind =
 			f->labels & FINDING_NOTE ? LINE_NOTE : LINE_WARNING;

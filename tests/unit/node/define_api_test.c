@@ -421,6 +421,8 @@ static void test_plan_says_what_holds_and_what_is_in_the_way(void **state)
 		{OVER("changes: ~"), BOTH, "failed | items: nothing tells"},
 		{OVER("get: ~"), BOTH, "failed | items: it has no `get`"},
 		{OVER("delete: ~"), TO, "warning | items: rows cannot be del"},
+		{OVER("update: ~, upsert: 'PUT /k/{key}'"), BOTH,
+		 "warning | items: records that were made there cannot"},
 		{OVER("fields: { other: uuid }"),
 		 "from: db, to: a, tables: [{ table: items, key: { db: id, a: "
 		 "other } }]",
@@ -589,6 +591,25 @@ static void test_word_of_a_move_holds_for_that_one(void **state)
 	fake_plan_clear(&first);
 }
 
+#define KEYLESS "key: { field: ~, name: ref }"
+
+static void test_first_plan_warns_of_doubles(void **state)
+{
+	struct fake_plan first, next, matched;
+
+	fake_next(&first, text_of(OVER(KEYLESS), BOTH), NULL, false);
+	fake_next(&next, text_of(OVER(KEYLESS), BOTH), &first, false);
+	fake_next(&matched, text_of(OVER(KEYLESS ", match: [name]"), BOTH),
+		  NULL, false);
+
+	assert_has(first.lines, "will be doubled");
+	assert_null(strstr(next.lines, "doubled"));
+	assert_null(strstr(matched.lines, "doubled"));
+	fake_plan_clear(&matched);
+	fake_plan_clear(&next);
+	fake_plan_clear(&first);
+}
+
 static void test_explain_knows_the_words_below(void **state)
 {
 	char *text = NULL;
@@ -633,6 +654,7 @@ int main(void)
 		TEST(test_plan_names_the_word_that_changed),
 		TEST(test_register_goes_to_no_other_records),
 		TEST(test_word_of_a_move_holds_for_that_one),
+		TEST(test_first_plan_warns_of_doubles),
 		TEST(test_explain_knows_the_words_below),
 	};
 
