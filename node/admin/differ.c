@@ -78,9 +78,35 @@ static void differ_alike(void *ctx, size_t side, struct reader_row *row)
 }
 
 /* -- life ------------------------------------------------------------------ */
+/* Healing takes such a side for an empty one; to people that would be rows
+ * that differ. */
+static int refuse_unreadable(const struct differ_spec *spec, struct err *e)
+{
+	const Synod__Definition__Table *t = spec->table->table;
+
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Connection *c = catalog_connection(
+			spec->spec->catalog, t->sides[i]->connection_id);
+		const struct connector *k =
+			c ? spec->ports->connector(spec->ports->ctx, c->type)
+			  : NULL;
+
+		if (k && k->trees.is_unreadable &&
+		    k->trees.is_unreadable(c, t->sides[i]->table))
+			return err_set(e, ERR_INVALID,
+				       "%s: a table that cannot be read back "
+				       "cannot be compared: it has neither "
+				       "`get` nor `changes`",
+				       c->name);
+	}
+	return 0;
+}
+
 int differ_new(const struct differ_spec *spec, struct differ **out,
 	       struct err *e)
 {
+	if (refuse_unreadable(spec, e))
+		return ERR_INVALID;
 	struct differ *d = mem_zero(1, sizeof *d);
 
 	d->spec = *spec;

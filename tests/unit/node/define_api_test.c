@@ -452,6 +452,7 @@ static void test_api_is_the_authority_of_what_is_never_written(void **state)
 
 	assert_null(strchr(p.lines, '!'));
 	assert_true(d->syncs[0]->keeps_base);
+	assert_false(api_is_unreadable(d->connections[0], "items"));
 	assert_int_equal(fields[1]->authority_id, 0);
 	assert_int_equal(fields[2]->authority_id, d->connections[0]->id);
 	fake_plan_clear(&p);
@@ -515,6 +516,7 @@ static void test_push_takes_what_comes(void **state)
 	assert_int_equal(d->syncs[0]->tables[0]->n_fields, 3);
 	assert_true(d->syncs[0]->tables[0]->sides[1]->wants_history);
 	assert_has(p.lines, "at least once, with one id");
+	assert_true(api_is_unreadable(d->connections[0], "items"));
 	assert_refused(text_of(push, "from: a, to: db, tables: [items]"),
 		       "has no rows to read");
 	assert_refused(text_of(DESK, TO ", schema: evolve"),

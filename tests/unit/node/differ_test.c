@@ -206,6 +206,36 @@ static void test_a_side_that_is_away_is_named(void **state)
 	assert_int_equal(differ_failed(r->differ), 2);
 }
 
+static bool is_unreadable(const Synod__Definition__Connection *c,
+			  const char *table)
+{
+	return strcmp(c->name, "rome") == 0;
+}
+
+static const struct connector *find_unreadable(void *ctx, const char *type)
+{
+	static struct connector kind;
+
+	kind = sides_connector;
+	kind.trees.is_unreadable = is_unreadable;
+	return &kind;
+}
+
+static void test_a_side_that_is_only_written_is_not_compared(void **state)
+{
+	struct rig *r = *state;
+	const struct differ_spec spec = {.spec = &r->spec,
+					 .ports = &r->ports,
+					 .table = catalog_table(r->catalog, 1),
+					 .report = &r->report};
+	struct err e = {0};
+
+	r->ports.connector = find_unreadable;
+
+	assert_int_equal(differ_new(&spec, &r->differ, &e), ERR_INVALID);
+	assert_non_null(strstr(e.text, "rome: a table that cannot be read"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -216,6 +246,7 @@ int main(void)
 		TEST(test_rows_beyond_the_limit_are_counted),
 		TEST(test_what_arrives_late_is_no_difference),
 		TEST(test_a_side_that_is_away_is_named),
+		TEST(test_a_side_that_is_only_written_is_not_compared),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
