@@ -313,7 +313,11 @@ static void put_kept(struct ctl *c, const struct group *g)
 	FILE *out = open_memstream(&text, &len);
 
 	CHECK(out);
-	fputs("stay: they are not named here (--prune removes them): ", out);
+	fputs(c->options.is_prune ? "stay: the text has no `connections` (with "
+				    "`connections: {}` they go): "
+				  : "stay: they are not named here (--prune "
+				    "removes them): ",
+	      out);
 	for (; n < g->n && used < NAMES_BYTES; n++) {
 		used += strlen(g->list[n]->what) + 2;
 		fprintf(out, "%s%s", n ? ", " : "", g->list[n]->what);

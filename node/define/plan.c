@@ -204,6 +204,14 @@ static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 
 /* -- the whole ------------------------------------------------------------- */
 
+static bool is_in_a_sync(const Synod__Definition__Definition *d, uint32_t id)
+{
+	for (size_t i = 0; i < d->n_syncs; i++)
+		if (lookup_takes_part(d->syncs[i], id))
+			return true;
+	return false;
+}
+
 /* What stays without being named: nobody shall wonder. */
 static void add_kept(struct compare *k)
 {
@@ -221,6 +229,11 @@ static void add_kept(struct compare *k)
 		if (d->connections_key && !define_has_connection(d, name))
 			line_add(k->plan, LINE_KEPT, of_connection(name),
 				 stays);
+		else if (!d->connections_key && k->compile->env->prune &&
+			 !is_in_a_sync(k->new, k->new->connections[i]->id))
+			line_add(k->plan, LINE_KEPT, of_connection(name),
+				 "stays: the text has no `connections` (with "
+				 "`connections: {}` it goes)");
 	}
 }
 
@@ -237,8 +250,13 @@ static void add_gone(struct compare *k)
 		const char *name = k->old->connections[i]->name;
 		if (!lookup_connection_named(k->new, name))
 			line_add(k->plan, LINE_GONE, of_connection(name),
-				 "what was kept there for Synod is no longer "
-				 "read");
+				 k->old->connections[i]->has_book
+					 ? "its register goes: which record is "
+					   "which row is forgotten; the "
+					   "records stay"
+					 : "what was kept there for Synod is "
+					   "no longer "
+					   "read");
 	}
 }
 

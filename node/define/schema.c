@@ -553,7 +553,6 @@ static const struct config_field fields[] = {
 	 .doc = "The systems, by name.",
 	 ITEMS(define_text, connections, define_connection, key),
 	 .key_offset = offsetof(struct define_text, connections_key),
-	 .min = 1,
 	 .max = LIMIT_CONNECTIONS,
 	 .fields = connection_fields},
 	{.name = "syncs",

@@ -314,6 +314,23 @@ static void test_what_is_not_named_stays_or_is_pruned(void **state)
 	fake_plan_clear(&a);
 }
 
+static void test_last_connections_go_when_the_text_says_so(void **state)
+{
+	struct fake_plan a, b, c;
+
+	plan_next(&a, &b, TWO STOCK, "synod: 1\n", true);
+	fake_plan(&c, "synod: 1\nconnections: {}\n", a.plan.definition, true);
+
+	assert_int_equal(b.plan.definition->n_connections, 2);
+	assert_contains(b.lines, "with `connections: {}` it goes");
+	assert_string_equal(c.shown, "");
+	assert_int_equal(c.plan.definition->n_connections, 0);
+	assert_contains(c.lines, "- connection a | destructive");
+	fake_plan_clear(&c);
+	fake_plan_clear(&b);
+	fake_plan_clear(&a);
+}
+
 static void test_kept_sync_holds_its_tables(void **state)
 {
 	struct fake_plan a, b;
@@ -424,6 +441,7 @@ int main(void)
 		TEST(test_columns_beside_are_known_unless_follow),
 		TEST(test_added_and_removed_tables),
 		TEST(test_what_is_not_named_stays_or_is_pruned),
+		TEST(test_last_connections_go_when_the_text_says_so),
 		TEST(test_kept_sync_holds_its_tables),
 		TEST(test_syncs_alone_use_connections_in_force),
 		TEST(test_connection_changes_restart),
