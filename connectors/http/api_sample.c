@@ -36,6 +36,22 @@ static void put_auth(const struct connector_tree *auth, const char *name,
 				: connector_tree_json(m, arena));
 }
 
+static void put_key_hint(const struct connector_tree *tables, FILE *out)
+{
+	for (const struct connector_tree *m = tables ? tables->first : NULL; m;
+	     m = m->next) {
+		const struct connector_tree *key = connector_tree_at(m, "key");
+		if (!key || key->kind != CONNECTOR_TREE_MAPPING)
+			continue;
+		fprintf(out,
+			"    # Keys are UUIDs. For a table of yours whose key "
+			"is a whole number:\n"
+			"    # tables: { %s: { key: { new: number } } }\n",
+			m->name);
+		return;
+	}
+}
+
 void api_sample(const char *name, const struct connector_tree *known,
 		struct arena *arena, FILE *out)
 {
@@ -58,6 +74,7 @@ void api_sample(const char *name, const struct connector_tree *known,
 	     m = m->next)
 		put_var(m, url ? url->text : "", arena, out);
 	put_auth(connector_tree_at(known, "auth"), name, arena, out);
+	put_key_hint(tables, out);
 	fprintf(out,
 		"  copy: { type: sqlite, path: %s.db }\nsyncs:\n  %s:\n"
 		"    # Both ways: between: [%s, copy]\n"

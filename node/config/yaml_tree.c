@@ -254,11 +254,11 @@ static struct config_place place_of_byte(struct bytes text, size_t offset)
 }
 
 /* A mark counts characters. */
-static bool is_tab_at(struct bytes text, size_t index)
+static bool is_one_of_at(struct bytes text, size_t index, const char *set)
 {
 	for (size_t i = 0; i < text.len; i++)
 		if ((text.data[i] & 0xc0) != 0x80 && index-- == 0)
-			return text.data[i] == '\t';
+			return text.data[i] && strchr(set, text.data[i]);
 	return false;
 }
 
@@ -277,9 +277,15 @@ static void on_syntax_error(struct reader *r, struct bytes text)
 	}
 	config_problem_add(r->problems, place_of(p->problem_mark),
 			   PROBLEM_SYNTAX, "%s", what);
-	if (is_tab_at(text, p->problem_mark.index))
+	if (is_one_of_at(text, p->problem_mark.index, "\t"))
 		config_problem_note(r->problems,
 				    "indent with spaces; YAML knows no tabs");
+	else if (p->context && strstr(p->context, "flow") &&
+		 is_one_of_at(text, p->problem_mark.index, "{[?"))
+		config_problem_note(r->problems,
+				    "%s that begins on line %zu; there, quote "
+				    "a text that has braces, brackets or a '?'",
+				    p->context, p->context_mark.line + 1);
 	else if (p->context)
 		config_problem_note(r->problems, "%s that begins on line %zu",
 				    p->context, p->context_mark.line + 1);

@@ -1,5 +1,6 @@
 /* synodctl config: definitions, looked at. What changes them: config_apply.c */
 #include <stdlib.h>
+#include <string.h>
 
 #include "node/config/combine.h"
 #include "node/ctl/act.h"
@@ -18,10 +19,36 @@ static const struct column validate_columns[] = {
 	{"tables", "TABLES", COLUMN_NUMBER, 0},
 };
 
+/* What `config new` leaves for a person to fill in, outside of comments. */
+static int refuse_unfilled(struct ctl *c, const struct config_file *f)
+{
+	static const char mark[] = "CHANGE-ME";
+	const size_t len = sizeof mark - 1;
+	bool is_comment = false;
+	size_t line = 1;
+
+	for (size_t i = 0; i + len <= f->len; i++) {
+		const char *at = f->text + i;
+		if (*at == '\n') {
+			line++;
+			is_comment = false;
+		}
+		is_comment |= *at == '#' && (i == 0 || strchr(" \t\n", at[-1]));
+		if (!is_comment && memcmp(at, mark, len) == 0)
+			return ctl_error(c, ERR_INVALID,
+					 "put your own value in its place",
+					 "%.200s:%zu: %s is still there",
+					 f->name, line, mark);
+	}
+	return 0;
+}
+
 static int run_validate(struct ctl *c)
 {
 	struct config_file f;
 	int rc = config_file_read(c, &f);
+	if (rc == 0)
+		rc = refuse_unfilled(c, &f);
 	if (rc == 0) {
 		struct cell cells[] = {
 			cell_text(f.name), cell_number(f.n_connections),

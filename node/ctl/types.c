@@ -73,6 +73,19 @@ static int ask_kind(struct ctl *c, const char *name,
 			 name);
 }
 
+/* The name of an API is easily taken for that of a kind. */
+static void point_to_kind(struct ctl *c, const char *name)
+{
+	const char *meant = NULL;
+
+	for (const struct connector *const *k = connectors_all; *k; k++)
+		if (define_known(*k, name, &meant))
+			ctl_note(c,
+				 "%s is an API that Synod knows: synodctl "
+				 "connection types %s",
+				 name, (*k)->type);
+}
+
 static int run_connection_types(struct ctl *c)
 {
 	const struct connector *kind = NULL;
@@ -82,8 +95,10 @@ static int run_connection_types(struct ctl *c)
 	if (c->n_args > 0) {
 		kind = connectors_find(c->args[0]);
 		int rc = kind ? 0 : ask_kind(c, c->args[0], &kind);
-		if (rc)
+		if (rc) {
+			point_to_kind(c, c->args[0]);
 			return rc;
+		}
 	}
 	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0; i < n; i++)

@@ -168,6 +168,22 @@ static const char *say_type(const struct compile_field *f, size_t into,
 	return arena_strdup(f->arena, text);
 }
 
+/* The side whose keys are UUIDs that Synod makes, where another has whole
+ * numbers; NULL: there is none. */
+static const char *could_give_numbers(const struct compile_field *f)
+{
+	const char *name = NULL;
+	bool has_numbers = false;
+
+	for (size_t i = 0; f->is_key && i < f->n; i++) {
+		const struct connector_column *c = f->columns[i].column;
+		has_numbers |= c->type == VALUE_INT64;
+		if (c->is_apart && c->type == VALUE_UUID)
+			name = f->columns[i].connection;
+	}
+	return has_numbers ? name : NULL;
+}
+
 const char *compile_advice(const struct compile_field *f, size_t into,
 			   const struct compile_types *types)
 {
@@ -177,7 +193,15 @@ const char *compile_advice(const struct compile_field *f, size_t into,
 	bool may_lose = false;
 	char text[3 * NATIVE_MAX] = "";
 	int len = 0;
+	const char *giver = could_give_numbers(f);
 
+	if (giver) {
+		snprintf(text, sizeof text,
+			 "; write key: { new: number } into the table of "
+			 "'%.60s'",
+			 giver);
+		return arena_strdup(f->arena, text);
+	}
 	try_side(f, into, &best);
 	for (size_t i = 0; i < f->n && !best.native[0]; i++)
 		if (i != into)

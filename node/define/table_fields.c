@@ -271,6 +271,17 @@ size_t table_count_keys(const struct connector_schema *schema)
 	return n;
 }
 
+static bool has_made_uuids(const struct table_work *w)
+{
+	for (size_t i = 0; i < w->n_sides; i++) {
+		const struct connector_schema *s = &w->sides[i].schema;
+		if (s->n > 0 && s->columns[0].is_apart &&
+		    s->columns[0].type == VALUE_UUID)
+			return true;
+	}
+	return false;
+}
+
 static void report_key(struct table_work *w, const struct table_side *s)
 {
 	char text[256] = "";
@@ -291,11 +302,14 @@ static void report_key(struct table_work *w, const struct table_side *s)
 		     "the primary keys do not match: (%s) of '%.64s' is "
 		     "not that of the other sides",
 		     text, s->name);
-	config_problem_note(w->c->problems,
-			    "pair columns of other names, such as key: { %s: "
-			    "id, %s: other_id }",
-			    w->sides[0].name,
-			    w->sides[w->n_sides > 1 ? 1 : 0].name);
+	config_problem_note(
+		w->c->problems,
+		"pair columns of other names, such as key: { %s: "
+		"id, %s: other_id }%s",
+		w->sides[0].name, w->sides[w->n_sides > 1 ? 1 : 0].name,
+		has_made_uuids(w) ? "; for whole numbers the API's table needs "
+				    "key: { new: number }"
+				  : "");
 }
 
 bool table_has_key(struct table_work *w, const struct table_side *s)

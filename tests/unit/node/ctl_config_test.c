@@ -276,6 +276,17 @@ static void test_validate_shows_every_problem(void **state)
 	assert_out(&s->fake, "");
 }
 
+static void test_validate_finds_what_was_not_filled_in(void **state)
+{
+	struct scene *s = *state;
+
+	write_file(s, "# Replace each CHANGE-ME\nsynod: 1\nconnections:\n"
+		      "  a: { type: sqlite, path: /CHANGE-ME }\n");
+
+	assert_int_equal(run(s, "config validate @"), EXIT_USAGE);
+	assert_contains(s->fake.err, ":4: CHANGE-ME is still there");
+}
+
 /* As Windows writes them, and with capitals. */
 static void test_a_mark_and_capitals_are_no_mistakes(void **state)
 {
@@ -523,6 +534,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_validate_counts_and_asks_no_node),
 		TEST(test_validate_shows_every_problem),
+		TEST(test_validate_finds_what_was_not_filled_in),
 		TEST(test_a_mark_and_capitals_are_no_mistakes),
 		TEST(test_file_that_is_not_there),
 		TEST(test_plan_is_a_screen),

@@ -290,6 +290,7 @@ static void test_definition_to_begin_with_is_one(void **state)
 	fclose(out);
 
 	define_text_free(fake_read(text));
+	assert_has(text, "{ items: { key: { new: number } } }");
 	free(text);
 }
 
@@ -309,6 +310,7 @@ static const struct {
 	{TABLE("changes: 'GET /x?a={since:mms}'"), "no form 'mms'", "ms"},
 	{TABLE("changes: { call: POST /x, body: { a: {since} } }"),
 	 "reads {since} as a mapping", "quote it"},
+	{TABLE("changes: { call: GET /x?s={since} }"), "did not find", "quote"},
 	{TABLE("changes: 'GET /x?p={page}'"), "has no 'next'", "count"},
 	{TABLE("changes: { call: GET /x, next: count }"), "{page}", "?page="},
 	{TABLE("changes: { call: GET /x, every: 5 }"), "no duration", "5s"},
@@ -612,6 +614,19 @@ static void test_first_plan_warns_of_doubles(void **state)
 	fake_plan_clear(&first);
 }
 
+#define COUNTED \
+	URL "tables: { counted: { key: { new: uuid }, fields: { n: text } } }"
+
+static void test_key_of_whole_numbers_is_shown_its_way(void **state)
+{
+	assert_shows(text_of(COUNTED, "between: [db, a], tables: [counted]"),
+		     "key: { new: number }");
+	assert_shows(
+		text_of(COUNTED, "between: [db, a], tables: [{ table: counted, "
+				 "key: { db: id, a: synod_key } }]"),
+		"write key: { new: number }");
+}
+
 static void test_explain_knows_the_words_below(void **state)
 {
 	char *text = NULL;
@@ -657,6 +672,7 @@ int main(void)
 		TEST(test_register_goes_to_no_other_records),
 		TEST(test_word_of_a_move_holds_for_that_one),
 		TEST(test_first_plan_warns_of_doubles),
+		TEST(test_key_of_whole_numbers_is_shown_its_way),
 		TEST(test_explain_knows_the_words_below),
 	};
 

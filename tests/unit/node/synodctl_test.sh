@@ -68,6 +68,10 @@ is_empty err
 check 0 explain -o table
 holds out 'CODE'
 
+"$ctl" connection types gitea --endpoint "ipc://$work/none.sock" \
+	>"$work/out" 2>"$work/err" </dev/null
+holds err 'synodctl connection types http'
+
 if [ -w /dev/full ]; then
 	"$ctl" explain >/dev/full 2>"$work/err"
 	[ $? -eq 1 ] || { echo 'a full disk is no error'; n_failed=$((n_failed + 1)); }
