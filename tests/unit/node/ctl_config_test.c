@@ -262,7 +262,7 @@ static void test_validate_shows_every_problem(void **state)
 		 "    3 |   a: { type: sqlit, path: a.db }\n"
 		 "      |              ^\n"
 		 "      = did you mean 'sqlite'? allowed: "
-		 "sqlite|postgresql|mariadb|mysql\n"
+		 "sqlite|postgresql|mariadb|mysql|http\n"
 		 "%s:4:1: error: unknown key 'synks' [config.unknown_key]\n"
 		 "    4 | synks: {}\n"
 		 "      | ^\n"
