@@ -138,7 +138,7 @@ static void wait_server(struct party *p)
 void party_open(struct party *p, enum party_kind kind, struct stage *stage)
 {
 	static int n_places;
-	char name[16];
+	char name[20];
 	json_t *made;
 
 	*p = (struct party){.kind = kind, .stage = stage};
