@@ -621,10 +621,10 @@ static void test_key_of_whole_numbers_is_shown_its_way(void **state)
 {
 	assert_shows(text_of(COUNTED, "between: [db, a], tables: [counted]"),
 		     "key: { new: number }");
-	assert_shows(
-		text_of(COUNTED, "between: [db, a], tables: [{ table: counted, "
-				 "key: { db: id, a: synod_key } }]"),
-		"write key: { new: number }");
+	assert_shows(text_of(COUNTED,
+			     "between: [db, a], tables: [{ table: counted, "
+			     "key: { db: id, a: synod_key } }]"),
+		     "write key: { new: number }");
 }
 
 static void test_explain_knows_the_words_below(void **state)
