@@ -120,9 +120,10 @@ rt_make() (
 	for package in *.deb; do
 		dpkg-deb -x "$package" "$home/root" || exit
 	done
-	cd "$home" && rm -rf apt && mkdir data || exit
+	cd "$home" && rm -rf apt &&
+		mkdir -p data/var/cache/request-tracker5/session_data || exit
 	sed -i -e "s|'/usr/share/|'$home/root/usr/share/|" \
-		-e "s|'/\(var\|etc\|usr/local\)/|\$ENV{RT_HOME} . '/\1/|" \
+		-e "s#'/\(var\|etc\|usr/local\)/#\$ENV{RT_HOME} . '/\1/#" \
 		"$rt/lib/RT/Generated.pm" &&
 		sed -i "s|\"/usr/share/|\"$home/root/usr/share/|" \
 			"$rt/libexec/standalone_httpd" \
