@@ -151,10 +151,11 @@ static int pass_cap(struct listing *l, const struct listing_rules *rules,
 		begin_query(l);
 		return 0;
 	}
-	/* Rows may look sorted by chance, so that only chooses the cut. */
-	if (high_us - low_us <= 2LL * MILLI_US ||
+	/* Halves overlap by a millisecond, so they never get down to two. */
+	if (high_us - low_us <= 3LL * MILLI_US ||
 	    run->n_ends == LISTING_SPANS_MAX)
 		return too_many(rules, one_time, e);
+	/* Rows may look sorted by chance, so that only chooses the cut. */
 	if (!q->is_unsorted &&
 	    least(high_us, q->newest_us) - most(low_us, q->oldest_us) >
 		    2LL * SECOND_US) {
