@@ -21,8 +21,8 @@ enum client_fate {
 
 struct client_request {
 	const char *method;
-	/* Behind `url`, encoded; or a link that an answer gave (is_link), which
-	 * has to stay on the origin. */
+	/* Behind `url`, encoded; or a link that an answer gave (is_link), of
+	 * which only path and query count. */
 	const char *path;
 	bool is_link;
 	struct bytes body;                             /* JSON */

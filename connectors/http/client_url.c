@@ -88,6 +88,25 @@ static const char *joined(const char *base, const char *path,
 	return text;
 }
 
+/* How much of a URL stands in front of its path. */
+static size_t origin_len(const char *url)
+{
+	const char *host = strstr(url, "://") + strlen("://");
+
+	return (size_t)(host - url) + strcspn(host, "/?#");
+}
+
+/* A server behind a proxy seldom knows the name under which it is asked. */
+static bool bring_home(const struct client *c, struct client_url *link)
+{
+	const char *rest = link->text + origin_len(link->text);
+	size_t len = origin_len(c->base.text), cap = len + strlen(rest) + 1;
+	char *text = arena_alloc(c->answers, cap);
+
+	snprintf(text, cap, "%.*s%s", (int)len, c->base.text, rest);
+	return client_url_read(NULL, text, c->answers, link);
+}
+
 int client_url_aim(struct client_slot *s, struct err *e)
 {
 	const struct client *c = s->client;
@@ -98,14 +117,15 @@ int client_url_aim(struct client_slot *s, struct err *e)
 		    r->is_link ? c->base.text : NULL,
 		    r->is_link ? r->path
 			       : joined(c->base.text, r->path, c->answers),
-		    c->answers, &url))
+		    c->answers, &url) ||
+	    (r->is_link && !bring_home(c, &url)))
 		return err_set(e, ERR_INVALID,
 			       "that is no URL; blanks and the like have to be "
 			       "encoded");
 	if (!client_url_is_home(c, &url))
 		return err_set(e, ERR_INVALID,
-			       "the API gave a link to %s, and requests go "
-			       "only where `url` says; make the two agree",
+			       "that leads to %s, and requests go only where "
+			       "`url` says",
 			       client_url_show(&url, c->answers));
 	s->url = url;
 	return 0;

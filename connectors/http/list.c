@@ -16,10 +16,31 @@ static const int64_t FIRST_SINCE_US = 86400LL * SECOND_US;
 /* Systems refuse to be asked for deletes that they have forgotten. */
 static const int64_t DELETED_BACK_US = 14 * 86400LL * SECOND_US;
 
+enum {
+	SNAGS_MAX = 4, /* listings of one table that are under way at once */
+	SNAG_FAILURES = 8
+};
+
+/* A cursor whose page fails. From SNAG_FAILURES on the first page is tried in
+ * turns with it. Only where that one is answered twice in a row is the cursor
+ * at fault: a server that was down is not to cost a long listing its place. */
+struct snag {
+	uint64_t digest;
+	unsigned n_failures;
+	bool is_first_due, was_first_good;
+};
+struct remote_snags {
+	struct snag list[SNAGS_MAX];
+	size_t n_made;
+};
+
 /* One call. */
 struct lister {
 	const struct service_call *call;
 	bool is_deleted;
+	bool is_anew; /* the first page is asked for, whatever the cursor says
+		       */
+	bool has_token, has_feed; /* of the cursor as it came */
 	struct listing_rules rules;
 	struct listing listing;
 	const struct api_request *request;
@@ -90,6 +111,12 @@ static int open_listing(struct lister *x, struct bytes cursor, struct err *e)
 				      .since_us = l->since_us,
 				      .is_later = l->is_later,
 				      .feed = l->feed};
+	x->has_feed = l->feed.len > 0;
+	x->has_token = x->has_feed || listing_page(l).len > 0;
+	if (x->is_anew && x->has_feed)
+		*l = (struct listing){.form = form, .since_us = l->since_us};
+	else if (x->is_anew)
+		l->run.query = (struct listing_query){0};
 	listing_begin(l, rules);
 
 	bool is_first = api->first.method &&
@@ -284,20 +311,81 @@ static int list_page(struct lister *x, struct bytes cursor,
 	return 1;
 }
 
+/* -- a cursor that keeps failing ------------------------------------------- */
+static struct snag *find_snag(struct remote_snags *snags, uint64_t digest)
+{
+	for (size_t i = 0; i < SNAGS_MAX; i++)
+		if (snags->list[i].digest == digest)
+			return &snags->list[i];
+	return NULL;
+}
+
+static int take_first(const struct lister *x, struct snag *snag, int rc,
+		      struct err *e)
+{
+	bool is_proven = rc == 1 && snag->was_first_good;
+
+	snag->is_first_due = false;
+	snag->was_first_good = rc == 1;
+	if (!is_proven)
+		return rc == 1 ? 0 : rc;
+	*snag = (struct snag){0};
+	if (!x->has_feed)
+		return 1;
+	return err_set_about(e, ERR_GAP, x->rules.table, NULL,
+			     "`%s` of %s keeps failing where it was left",
+			     x->rules.word, x->rules.table);
+}
+
+static int list_on(struct remote *r, struct lister *x, struct bytes cursor,
+		   struct service_page *out, struct err *e)
+{
+	if (!r->snags)
+		r->snags = arena_zero(&r->arena, r->api.n_tables,
+				      sizeof *r->snags);
+	struct remote_snags *snags = &r->snags[x->call->table];
+	uint64_t digest =
+		cursor.len ? digest64(cursor.data, cursor.len) | 1 : 2;
+	struct snag *snag = find_snag(snags, digest);
+
+	x->from.remote = r;
+	x->is_anew = snag && snag->is_first_due;
+	struct service_page page = {0};
+	int rc = list_page(x, cursor, &page, e);
+
+	/* These say nothing of the page. */
+	if (rc == 0 || rc == ERR_CLOSED ||
+	    (rc == ERR_BUSY && x->sent.status != 503))
+		return rc;
+	if (snag && x->is_anew)
+		rc = take_first(x, snag, rc, e);
+	if (rc == 1)
+		*out = page;
+	if (rc == 1 && snag)
+		*snag = (struct snag){0};
+	if (rc == 1 || rc == ERR_GAP || x->is_anew || !x->has_token)
+		return rc;
+	if (!snag) {
+		snag = &snags->list[snags->n_made++ % SNAGS_MAX];
+		*snag = (struct snag){.digest = digest};
+	}
+	snag->is_first_due = ++snag->n_failures >= SNAG_FAILURES;
+	return rc;
+}
+
 int remote_list(void *ctx, const struct service_call *call, struct bytes cursor,
 		struct service_page *out, struct err *e)
 {
-	struct lister x = {.call = call, .from.remote = ctx};
+	struct lister x = {.call = call};
 
-	return list_page(&x, cursor, out, e);
+	return list_on(ctx, &x, cursor, out, e);
 }
 
 int remote_list_deleted(void *ctx, const struct service_call *call,
 			struct bytes cursor, struct service_page *out,
 			struct err *e)
 {
-	struct lister x = {
-		.call = call, .from.remote = ctx, .is_deleted = true};
+	struct lister x = {.call = call, .is_deleted = true};
 
-	return list_page(&x, cursor, out, e);
+	return list_on(ctx, &x, cursor, out, e);
 }

@@ -16,6 +16,8 @@ struct remote {
 	/* One a table: how far a batch had to be halved, or 0. Made by the
 	 * first write. */
 	size_t *halved;
+	/* One a table; made by the first listing. */
+	struct remote_snags *snags;
 };
 
 /* -- record.c: records out of JSON ----------------------------------------- */

@@ -145,11 +145,16 @@ static void test_a_request_and_its_answer(void **state)
 	assert_int_equal(follow(s.r.next_link), 0);
 	assert_asked(1, "GET /v1/b?ids=1,2 ");
 	assert_asked(1, "Bearer changed");
-	assert_int_equal(follow("http://127.0.0.1:1/v1?k=hidden"), ERR_INVALID);
-	assert_lacks(s.e.text, "hidden");
+	struct peer *other = peer_start(SCRIPT("200"));
+	char link[96];
+	snprintf(link, sizeof link, "%s/v1/c?page=2", peer_url(other));
+	assert_int_equal(follow(link), 0);
+	assert_int_equal(peer_count(other), 0);
+	peer_stop(other);
+	assert_asked(2, "GET /v1/c?page=2 ");
 	s.secret = "a\r\nX-More: 1";
 	assert_ends(ask("GET", "/a"), ERR_INVALID, CLIENT_UNSENT);
-	assert_count(2);
+	assert_count(3);
 }
 
 static void test_a_write_is_never_sent_again(void **state)

@@ -291,6 +291,73 @@ static void test_list_begins_again_behind_a_refused_token(void **state)
 	assert_string_equal(s->asked[3], "/t?p=y");
 }
 
+/* Its token "old" fails for good; while it is down, so does all else. */
+static bool is_down;
+static const char *token;
+
+static void serve_tokens(struct client_request *q)
+{
+	char text[80];
+
+	snprintf(text, sizeof text, "{\"rows\":[],\"next\":\"%s\"}", token);
+	q->answer = bytes_of_text(strchr(q->path, '=')
+					  ? "{\"rows\":[{\"id\":1}],\"next\":"
+					    "\"new\",\"end\":true}"
+					  : arena_strdup(&s->arena, text));
+	if (is_down || strstr(q->path, "=old"))
+		q->status = 500;
+}
+
+/* Goes on behind errors, for so many calls; gives what the last one gave. */
+static int insist(int n_calls)
+{
+	struct service_page page = {0};
+	int rc = 0;
+
+	while (n_calls-- && !page.is_last && rc != ERR_GAP) {
+		rc = remote_list(&s->remote, &s->call, cursor, &page, &s->e);
+		cursor = rc == 1 ? page.cursor : cursor;
+	}
+	return rc == 1 ? page.is_last : rc;
+}
+
+static void given_a_token(const char *first, bool is_feed)
+{
+	describe(is_feed ? "/t?c={cursor}" : "/t?p={page}",
+		 is_feed ? API_NEXT_NONE : API_NEXT_PATH);
+	s->table.changes.cursor = is_feed ? "next" : NULL;
+	s->table.changes.last = "end";
+	s->serve = serve_tokens;
+	is_down = false;
+	token = first;
+	assert_in_range(insist(1), 0, 1);
+}
+
+static void test_list_leaves_a_token_that_keeps_failing(void **state)
+{
+	(void)state;
+	given_a_token("old", false);
+	token = "new";
+	assert_int_equal(insist(8), ERR_DATA);
+	assert_int_equal(insist(4), 1);
+
+	given_a_token("old", true);
+	assert_int_equal(insist(12), ERR_GAP);
+}
+
+static void test_list_keeps_its_place_while_the_server_is_down(void **state)
+{
+	(void)state;
+	for (int n_calls = 20; n_calls < 22; n_calls++) {
+		given_a_token("new", false);
+		token = "old";
+		is_down = true;
+		assert_int_equal(insist(n_calls), ERR_DATA);
+		is_down = false;
+		assert_int_equal(insist(2), 1);
+	}
+}
+
 static void serve_the_same(struct client_request *q)
 {
 	q->answer = bytes_of_text("{\"rows\":[{\"id\":1}],\"next\":\"x\"}");
@@ -366,6 +433,8 @@ int main(void)
 		TEST(test_list_goes_by_their_clock),
 		TEST(test_list_follows_a_feed_until_its_gap),
 		TEST(test_list_begins_again_behind_a_refused_token),
+		TEST(test_list_leaves_a_token_that_keeps_failing),
+		TEST(test_list_keeps_its_place_while_the_server_is_down),
 		TEST(test_list_never_loops),
 		TEST(test_list_takes_no_bad_answer_for_an_empty_page),
 		TEST(test_list_of_deleted_goes_two_weeks_back),

@@ -27,6 +27,7 @@ int scripted_setup(void **state)
 		.call = {.until_us = INT64_MAX, .arena = &s->arena},
 		.n_allowed = SIZE_MAX};
 	arena_init(&s->arena, 65536);
+	arena_init(&s->remote.arena, 1024);
 	return 0;
 }
 
@@ -34,6 +35,7 @@ int scripted_teardown(void **state)
 {
 	(void)state;
 	arena_free(&scripted.arena);
+	arena_free(&scripted.remote.arena);
 	return 0;
 }
 
