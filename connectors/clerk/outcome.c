@@ -239,9 +239,11 @@ void clerk_outcomes_take(struct clerk *c, struct attempt *list, size_t n)
 	for (size_t i = 0; i < n_asked; i++) {
 		struct attempt *a = &list[places[i]];
 
-		if (asked[i].state == RECORD_WHOLE) {
+		if (asked[i].state == RECORD_WHOLE ||
+		    asked[i].state == RECORD_NAMED) {
 			clerk_intent_delete(c, a->order);
-			clerk_readback(c, a, &asked[i]);
+			clerk_readback(c, a,
+				       asked[i].values ? &asked[i] : NULL);
 			continue;
 		}
 		clerk_doubt_begin(c, a->order,

@@ -104,6 +104,8 @@ static void tell_probed(struct clerk *c, const struct probe *p,
 	const struct source *to = find_source(c, p->table_id, &s);
 	struct clerk_entry entry;
 
+	if (r->state == RECORD_NAMED)
+		return;
 	if (r->state == RECORD_WHOLE) {
 		if (clerk_see(c, &(struct sighting){.shelf = s, .record = r}))
 			clerk_tell_read(

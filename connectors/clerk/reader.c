@@ -114,11 +114,23 @@ static void give_record(struct reader_handle *h, struct bytes key,
 	value_buf_free(&row_key);
 }
 
+/* To leave it out would say that it is gone. */
+static void make_unread(struct reader_handle *h, struct record *r)
+{
+	const size_t n = h->entries.table->n_fields;
+
+	r->state = RECORD_WHOLE;
+	r->values = arena_zero(&h->turn, n, sizeof *r->values);
+	for (size_t i = 0; i < n; i++)
+		r->values[i] = value_unread("`get` cannot ask for its id");
+}
+
 static int give_by_id(struct reader_handle *h,
 		      const struct clerk_entry *entries, size_t n,
 		      const struct reader_sink *sink, struct err *e)
 {
 	struct record *records = arena_zero(&h->turn, n, sizeof *records);
+	struct clerk_entry known;
 
 	for (size_t i = 0; i < n; i++)
 		records[i].id = entries[i].id;
@@ -134,6 +146,9 @@ static int give_by_id(struct reader_handle *h,
 			if (rc)
 				return rc;
 		}
+		if (records[i].state == RECORD_NAMED &&
+		    clerk_register_by_id(&h->entries, records[i].id, &known))
+			make_unread(h, &records[i]);
 		if (records[i].state == RECORD_WHOLE)
 			give_record(h, entries[i].key, &records[i], sink);
 	}

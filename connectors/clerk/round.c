@@ -282,6 +282,13 @@ static bool prepare(struct clerk *c, struct attempt *a,
 		fill_message(c, a);
 		return true;
 	}
+	if (there && there->state == RECORD_NAMED) {
+		clerk_order_reject(
+			c->round.job, o,
+			"`get` cannot ask for its id, as for \"..\" in "
+			"a path; give the record another one");
+		return false;
+	}
 	a->write->key =
 		clerk_key_value(o->key, s->table->fields[0].type, &c->turn);
 	if (o->action == SERVICE_CREATE)

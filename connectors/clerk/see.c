@@ -107,6 +107,24 @@ static bool see_registered(struct clerk *c, const struct sighting *seen,
 						   : see_gone(c, seen, entry);
 }
 
+/* No request can name it, so no later look would tell more. */
+static void see_nameless(struct clerk *c, const struct sighting *seen)
+{
+	struct shelf *s = seen->shelf;
+	const struct bytes id = seen->record->id;
+	struct clerk_entry entry;
+	struct doubt *d = clerk_register_by_id(&s->entries, id, &entry)
+				  ? clerk_doubt_find(c, s, entry.key)
+				  : NULL;
+
+	if (d)
+		clerk_doubt_end(c, d);
+	clerk_event(c, "record_unreadable", s, (struct bytes){0},
+		    "`get` cannot ask for the id \"%.*s\": that record is not "
+		    "kept in step until it has another one",
+		    (int)id.len, (const char *)id.data);
+}
+
 bool clerk_see(struct clerk *c, const struct sighting *seen)
 {
 	const struct clerk_register *entries = &seen->shelf->entries;
@@ -114,7 +132,9 @@ bool clerk_see(struct clerk *c, const struct sighting *seen)
 	struct clerk_entry entry;
 	bool is_seen = true;
 
-	if (clerk_register_by_id(entries, r->id, &entry))
+	if (r->state == RECORD_NAMED)
+		see_nameless(c, seen);
+	else if (clerk_register_by_id(entries, r->id, &entry))
 		is_seen = see_registered(c, seen, &entry);
 	else if (r->state == RECORD_WHOLE)
 		is_seen = clerk_stranger_see(c, seen);
@@ -168,7 +188,8 @@ static bool is_table_seen(struct clerk *c, struct shelf *s,
 	for (size_t i = 0; i < n_found; i++) {
 		if (!clerk_read_all(c, s, &witnesses[i], 1))
 			return false;
-		if (witnesses[i].state != RECORD_MISSING)
+		if (witnesses[i].state != RECORD_MISSING &&
+		    witnesses[i].state != RECORD_NAMED)
 			return true;
 	}
 	if (s->sources && s->table->can_list)

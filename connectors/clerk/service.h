@@ -171,8 +171,9 @@ struct service {
 			    struct bytes cursor, struct service_page *out,
 			    struct err *e);
 	/* Each comes UNASKED with its id, and becomes WHOLE, MISSING or
-	 * DELETED; one that answers under another id is DELETED. Those that
-	 * are filled count also beside an error. */
+	 * DELETED; one that answers under another id is DELETED. One whose id
+	 * no request can name is NAMED: nothing is known of it. Those that are
+	 * filled count also beside an error. */
 	int (*get)(void *ctx, const struct service_call *call,
 		   struct record *records, size_t n, struct err *e);
 	/* Records that may carry this key, as a page without a cursor. Returns

@@ -214,7 +214,7 @@ static void count_unlisted(struct clerk *c, const struct record *r)
 
 	if (r->state == RECORD_WHOLE) {
 		clerk_sweep_note(c, w->shelf, r->id);
-	} else if (w->n_gone++ == 0) {
+	} else if (r->state != RECORD_NAMED && w->n_gone++ == 0) {
 		const size_t len = r->id.len < sizeof w->first_gone
 					   ? r->id.len
 					   : sizeof w->first_gone - 1;

@@ -214,9 +214,9 @@ static size_t plan_round(const struct remote *r,
 			asked.n = 1;
 			rc = add_request(r, call, *v, asked, round);
 		}
-		/* No record has an id that no path can name. */
+		/* It may well be there: to say MISSING would delete its row. */
 		if (rc)
-			asked.records->state = RECORD_MISSING;
+			asked.records->state = RECORD_NAMED;
 		done += asked.n;
 	}
 	return done;

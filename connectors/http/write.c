@@ -34,6 +34,22 @@ static void refuse(struct service_write *w, const struct err *why,
 	w->why = arena_strdup(arena, why->text);
 }
 
+/* A record that can never be read again is not to be made. */
+static int check_id(const struct writing *g, const struct service_write *w,
+		    struct err *e)
+{
+	const struct api_request *get = &g->form.table->get;
+	struct template_record record = {0};
+	struct template_values v = {.records = &record, .n_records = 1};
+	struct client_request q = {0};
+
+	if (w->op != SERVICE_CREATE || g->form.service->key != SERVICE_KEY_ID ||
+	    !get->method)
+		return 0;
+	record.id = record.key = payload_key(&w->key, g->call->arena);
+	return template_request(get, &v, g->call->arena, &q, e);
+}
+
 static void prepare(struct writing *g, struct service_write *writes, size_t n)
 {
 	struct arena *arena = g->call->arena;
@@ -51,7 +67,8 @@ static void prepare(struct writing *g, struct service_write *writes, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		struct err why = {0};
 
-		if (payload_record(&g->form, &writes[i], &g->records[g->n],
+		if (check_id(g, &writes[i], &why) ||
+		    payload_record(&g->form, &writes[i], &g->records[g->n],
 				   &why))
 			refuse(&writes[i], &why, arena);
 		else

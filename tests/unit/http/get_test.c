@@ -154,6 +154,19 @@ static void test_get_tells_each_fate(void **state)
 	assert_int_equal(got[5].state, RECORD_UNASKED);
 }
 
+static void test_get_takes_no_odd_id_for_a_missing_record(void **state)
+{
+	(void)state;
+	s->table.get = request("/t/{id}", 1);
+	s->answers[0] = "{\"id\":\"a\"}";
+
+	assert_int_equal(get(".a"), 0);
+
+	assert_int_equal(got[0].state, RECORD_NAMED);
+	assert_int_equal(got[1].state, RECORD_WHOLE);
+	assert_int_equal(s->n_requests, 1);
+}
+
 static void test_get_asks_in_batches(void **state)
 {
 	(void)state;
@@ -250,6 +263,7 @@ int main(void)
 		TEST(test_record_loses_its_mark_and_nothing_else),
 		TEST(test_record_has_the_key_of_its_field),
 		TEST(test_get_tells_each_fate),
+		TEST(test_get_takes_no_odd_id_for_a_missing_record),
 		TEST(test_get_asks_in_batches),
 		TEST(test_get_takes_no_bad_answer_for_a_missing_record),
 		TEST(test_find_takes_no_lost_search_for_none),

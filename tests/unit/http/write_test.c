@@ -272,6 +272,20 @@ static void test_write_halving_gets_on_from_call_to_call(void **state)
 	assert_int_equal(n_refused, 1);
 }
 
+static void test_write_makes_no_record_that_cannot_be_read(void **state)
+{
+	rig.service.key = SERVICE_KEY_ID;
+	rig.table.get =
+		(struct api_request){.method = "GET", .path = "/p/{id}"};
+	rig.table.create = (struct api_request){.method = "POST", .path = "/p"};
+	rig.writes[0].key = rig_value(VALUE_TEXT, "..");
+	rig_answer(201, "{'id':'k2'}");
+
+	assert_string_equal(rig_write(SERVICE_CREATE, 2), "RD");
+	assert_contains(rig.writes[0].why, "\"..\"");
+	assert_int_equal(rig.n_sent, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -281,6 +295,7 @@ int main(void)
 		RIG_TEST(test_write_puts_the_key_in_its_place),
 		RIG_TEST(test_write_upsert_makes_no_twin),
 		RIG_TEST(test_write_is_never_blind_where_it_is_guarded),
+		RIG_TEST(test_write_makes_no_record_that_cannot_be_read),
 		RIG_TEST(test_write_reads_each_status),
 		RIG_TEST(test_write_is_stale_by_412_only_behind_a_guard),
 		RIG_TEST(test_write_create_without_an_id_is_lost),
