@@ -53,6 +53,11 @@ static struct change_row *add_change(struct rows_out *out,
 	return row;
 }
 
+static bool tells_history(const struct rows_table *t)
+{
+	return t->table->is_two_way || t->table->wants_history;
+}
+
 /* What the update did, as far as the source said it. A row that came into
  * `where` is new to the others, unless they kept it when it left. */
 static void tell_update(const struct rows_table *t,
@@ -65,7 +70,8 @@ static void tell_update(const struct rows_table *t,
 		row->is_insert =
 			is_put && (is_moved || !t->table->side->keeps_left);
 	else if (is_moved)
-		row->is_insert = row->is_key_changed = is_put;
+		row->is_insert = row->is_key_changed =
+			is_put && t->table->is_two_way;
 	else if (old->is_there && !old->is_key_only)
 		before_tell(row, old->values, t->table);
 }
@@ -86,7 +92,7 @@ void rows_insert(const struct rows_table *t, const struct rows_image *now,
 	if (now->where == WHERE_FALSE)
 		return;
 	struct change_row *row = add_change(out, t, CHANGE_PUT, now);
-	row->is_insert = t->table->is_two_way && row->op == CHANGE_PUT;
+	row->is_insert = tells_history(t) && row->op == CHANGE_PUT;
 }
 
 void rows_update(const struct rows_table *t, const struct rows_image *old,
@@ -111,7 +117,7 @@ void rows_update(const struct rows_table *t, const struct rows_image *old,
 		leave_key(t, add_change(out, t, CHANGE_DELETE, old), now->key);
 	struct change_row *row = add_change(
 		out, t, now->is_whole ? CHANGE_PUT : CHANGE_PATCH, now);
-	if (t->table->is_two_way)
+	if (tells_history(t))
 		tell_update(t, old, row);
 }
 

@@ -2,6 +2,8 @@
  * behind a gap, and the size of chunks. */
 #include "connectors/stream/healing.h"
 #include "connectors/stream/load.h"
+#include "connectors/stream/rows.h"
+#include "connectors/where.h"
 #include "tests/unit/unit.h"
 
 enum { TABLE = 7, PAUSED = 8, GONE = 9 };
@@ -63,11 +65,40 @@ static void test_chunks_grow_by_steps_and_shrink_at_once(void **state)
 	assert_int_equal(load_next_limit(12, 1000, 0, 0), 48);
 }
 
+static void test_one_way_tells_history_where_it_is_wanted(void **state)
+{
+	struct connector_table ct = {.table = &table, .side = &side};
+	const struct rows_table t = {.table = &ct};
+	struct value was = {.state = VALUE_NULL}, is = was;
+	struct rows_image old = {.values = &was,
+				 .n_told = 1,
+				 .is_there = true,
+				 .is_whole = true,
+				 .key = bytes_of_text("k"),
+				 .where = WHERE_TRUE};
+	struct rows_image now = old;
+	struct rows_out out;
+
+	now.values = &is;
+	for (int i = 0; i < 2; i++) {
+		ct.wants_history = i;
+		rows_insert(&t, &now, &out);
+		assert_int_equal(out.list[0].is_insert, i);
+		rows_update(&t, &old, &now, &out);
+		assert_false(out.list[0].is_insert);
+		assert_ptr_equal(out.list[0].before, i ? &was : NULL);
+	}
+	old.is_key_only = true;
+	rows_update(&t, &old, &now, &out);
+	assert_null(out.list[0].before);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_start_names_what_is_set_up_or_paused),
 		cmocka_unit_test(test_once_the_others_win_they_go_on_winning),
+		cmocka_unit_test(test_one_way_tells_history_where_it_is_wanted),
 		cmocka_unit_test(test_chunks_grow_by_steps_and_shrink_at_once),
 	};
 
