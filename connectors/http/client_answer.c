@@ -7,7 +7,7 @@
 #include "connectors/http/rest.h"
 #include "proto/limits.h"
 
-enum { REDIRECTS_MAX = 3, PATH_SHOWN = 120 };
+enum { REDIRECTS_MAX = 3, PATH_SHOWN = 80 };
 
 /* What stands behind `url`, whose own path may be the secret of a webhook. */
 static struct bytes shown_path(const struct client_slot *s)
@@ -278,6 +278,20 @@ static bool may_have_arrived(const struct client_slot *s, CURLcode result)
 	       (size > 0 || result != CURLE_SEND_ERROR || s->is_resend_stopped);
 }
 
+/* The text of libcurl is long, and lacks the cause. */
+static void say_unconnected(struct client_slot *s)
+{
+	const struct client_url *proxy = &s->client->proxy;
+	const struct reach_place *to =
+		proxy->text ? &proxy->place : &s->url.place;
+	long cause = 0;
+
+	curl_easy_getinfo(s->easy, CURLINFO_OS_ERRNO, &cause);
+	client_answer_say(s, ERR_NETWORK, "not sent: %s:%u: %s", to->host,
+			  to->port,
+			  cause ? strerror((int)cause) : "no connection");
+}
+
 static void unanswered(struct client_slot *s, CURLcode result,
 		       struct gate_news *news)
 {
@@ -306,6 +320,9 @@ static void unanswered(struct client_slot *s, CURLcode result,
 		 * second try goes by the budget, unlike that of libcurl. */
 		s->was_repeated = true;
 		again(s);
+	} else if (result == CURLE_COULDNT_CONNECT && !is_lost) {
+		news->circuit = CIRCUIT_FAILURE;
+		say_unconnected(s);
 	} else {
 		news->circuit = CIRCUIT_FAILURE;
 		client_answer_say(

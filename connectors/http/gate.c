@@ -170,8 +170,7 @@ static int64_t wait_us(const struct gate *g, const struct gate_pass *p,
 			       seconds(s->rest_until_us - now_us), s->rest_why);
 	if (longest_us)
 		return err_set(e, ERR_BUSY,
-			       "the circuit is open, next try in %" PRId64
-			       " s; the last failure: %s",
+			       "the circuit is open for %" PRId64 " s: %s",
 			       seconds(longest_us), s->failure);
 	for (size_t i = 0; i < g->n_buckets; i++) {
 		int64_t us = budget_wait_us(&g->buckets[i]->budget, now_us);

@@ -43,7 +43,7 @@ static void judge_connection(struct health *h, const struct overview *o,
 	snprintf(next, sizeof next, "synodctl connection test %.63s", k->name);
 	health_about(h, "connection %s", k->name);
 	health_add(h, HEALTH_WARN, next,
-		   "%.63s is not reached from %.100s%s%.140s", k->name, nodes,
+		   "%.63s is not reached from %.100s%s%.255s", k->name, nodes,
 		   cause[0] ? ": " : "", cause);
 	free(nodes);
 }

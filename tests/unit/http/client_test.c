@@ -480,6 +480,8 @@ static void test_a_write_that_finds_nobody_is_unsent(void **state)
 	peer_stop(s.peer);
 	s.peer = NULL;
 	assert_ends(ask("POST", "/a"), ERR_NETWORK, CLIENT_UNSENT);
+	assert_contains(s.e.text, "not sent: 127.0.0.1:");
+	assert_contains(s.e.text, "refused");
 }
 
 int main(void)
