@@ -99,8 +99,8 @@ static void tell_lost(struct order *o, const struct service_write *w)
 	struct trouble *t = &o->shelf->troubles[TROUBLE_WRITES];
 
 	if (o->n_lost >= LOST_TOLD)
-		err_set_about(&t->err, ERR_NETWORK, o->shelf->table->name, NULL,
-			      "table %s: a write gets no answer: %s",
+		err_set_about(&t->err, w->is_answered ? ERR_BUSY : ERR_NETWORK,
+			      o->shelf->table->name, NULL, "table %s: %s",
 			      o->shelf->table->name, why_of(w));
 }
 

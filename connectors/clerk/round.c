@@ -200,6 +200,7 @@ static void fill_message(struct clerk *c, const struct attempt *a)
 
 	*m = (struct service_message){.op = o->op,
 				      .is_insert = o->is_insert,
+				      .is_key_changed = o->is_key_changed,
 				      .commit_us = o->commit_us,
 				      .names = o->table->columns,
 				      .values = o->row,

@@ -119,6 +119,7 @@ enum service_outcome {
 struct service_message {
 	enum change_op op;
 	bool is_insert;
+	bool is_key_changed; /* of a MOVE: it has no values but its key */
 	int64_t commit_us;
 	const char *const *names;
 	/* n of each; before and old_key may be NULL. Those of the key stand
@@ -144,7 +145,9 @@ struct service_write {
 	/* DONE: WHOLE, if the answer was the record; else NAMED, with as much
 	 * as it told, and of a create with the id. */
 	struct record record;
-	const char *why; /* REFUSED, STALE, LOST: as the system said it */
+	const char *why;  /* REFUSED, STALE, LOST: as the system said it */
+	bool is_answered; /* LOST: the system is there, and said that it failed
+			   */
 };
 
 /* -- the service ----------------------------------------------------------- */

@@ -19,8 +19,16 @@ static void put(struct value_buf *out, const char *text)
 	value_buf_put(out, text, strlen(text));
 }
 
+/* It tells nothing but its two keys; the row follows under the new one. */
+static bool is_bare_move(const struct service_message *m)
+{
+	return m->op == CHANGE_MOVE && m->is_key_changed;
+}
+
 static const char *verb_of(const struct service_message *m)
 {
+	if (is_bare_move(m))
+		return ".moved";
 	switch (m->op) {
 	case CHANGE_DELETE:
 	case CHANGE_ABSENT:
@@ -92,8 +100,10 @@ static int envelope_of(const struct payload_form *f,
 	put(&body, ",\"timestamp\":");
 	int rc =
 		payload_value(&body, &time, false, "the time of the commit", e);
-	put(&body, ",\"data\":");
-	value_buf_put(&body, data.data, data.len);
+	if (!is_bare_move(m)) {
+		put(&body, ",\"data\":");
+		value_buf_put(&body, data.data, data.len);
+	}
 	for (size_t i = 0; !rc && i < sizeof parts / sizeof parts[0]; i++) {
 		struct bytes object;
 
@@ -197,6 +207,7 @@ static int take(struct pushing *p, const struct client_request *q,
 				     outcome_why(q, f->arena));
 	w->why = outcome_why(q, f->arena);
 	w->outcome = q->fate == CLIENT_LOST ? SERVICE_LOST : SERVICE_REFUSED;
+	w->is_answered = q->status != 0;
 	p->has_lost = p->has_lost || q->fate == CLIENT_LOST;
 	return 0;
 }
@@ -212,6 +223,12 @@ static int send_some(struct pushing *p, struct service_write *writes, size_t n,
 	for (size_t i = 0; i < n; i++) {
 		struct err why = {0};
 
+		/* A `body` has no place for the old key, and its {values} would
+		 * blank the row. */
+		if (p->form.request->body && is_bare_move(writes[i].message)) {
+			writes[i].outcome = SERVICE_DONE;
+			continue;
+		}
 		if (!make(p, &writes[i], &requests[n_sent], &why)) {
 			sent[n_sent++] = &writes[i];
 			continue;

@@ -52,6 +52,39 @@ static void test_push_tells_the_change(void **state)
 			    "POST /h/7 {'row':{'id':7,'a.b':1.10}}");
 }
 
+static void test_push_of_a_new_key_blanks_no_row(void **state)
+{
+	given_messages();
+	rig_answer(204, "");
+	messages[0].op = CHANGE_MOVE;
+	messages[0].is_insert = false;
+	messages[0].is_key_changed = true;
+	messages[0].old_key = before;
+
+	assert_string_equal(rig_write(SERVICE_PUSH, 1), "D");
+	assert_string_equal(
+		rig_last(),
+		"POST /h "
+		"{'type':'people.moved','timestamp':'1970-01-01T00:00:01.5Z',"
+		"'key':{'id':7},'old_key':{'id':6}}");
+
+	size_t n_sent = rig.n_sent;
+	rig.table.push.body = rig_json("{'row':'{values}'}");
+	assert_string_equal(rig_write(SERVICE_PUSH, 1), "D");
+	assert_int_equal(rig.n_sent, n_sent);
+}
+
+static void test_push_tells_a_failure_from_silence(void **state)
+{
+	given_messages();
+	rig_answer(503, "");
+	rig_answer(0, "");
+
+	assert_string_equal(rig_write(SERVICE_PUSH, 2), "LL");
+	assert_true(rig.writes[0].is_answered);
+	assert_false(rig.writes[1].is_answered);
+}
+
 static void test_push_is_signed_under_one_id(void **state)
 {
 	char expected[SIGNATURE_TEXT_MAX];
@@ -108,6 +141,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		RIG_TEST(test_push_tells_the_change),
+		RIG_TEST(test_push_of_a_new_key_blanks_no_row),
+		RIG_TEST(test_push_tells_a_failure_from_silence),
 		RIG_TEST(test_push_is_signed_under_one_id),
 		RIG_TEST(test_push_to_a_wrong_address_loses_nothing),
 		RIG_TEST(test_push_nothing_passes_an_emptying),

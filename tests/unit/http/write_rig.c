@@ -64,7 +64,8 @@ int client_send(struct client *c, struct client_request *requests, size_t n,
 			return err_set(e,
 				       a.status == 300 ? ERR_INVALID : ERR_BUSY,
 				       "no");
-		q->fate = a.status ? CLIENT_ANSWERED : CLIENT_LOST;
+		q->fate = a.status && a.status < 500 ? CLIENT_ANSWERED
+						     : CLIENT_LOST;
 		q->answer = bytes_of_text(rig_json(a.body));
 		q->why = a.status / 100 == 2 ? NULL : a.body;
 		q->etag = a.etag;
