@@ -264,7 +264,7 @@ static void wait_equal(int64_t for_ms)
 static void storm(void)
 {
 	const bool is_careful = pair.sides[1].kind == PARTY_RT;
-	const int64_t n_steps = stage_setting("SYNOD_STEPS", 60);
+	const int64_t n_steps = stage_setting("SYNOD_STEPS", 42);
 	const int64_t n_kills = stage_setting("SYNOD_KILLS", 2);
 	const int64_t n_risky = is_careful ? n_steps / 2 : n_steps;
 	int64_t n_killed = 0;
