@@ -14,7 +14,7 @@ enum clerk_letter {
 	CLERK_TABLE = 't',  /* table: cursors and counts */
 	CLERK_RECORD = 'k', /* table, our key: the register */
 	CLERK_ID = 'r',     /* table, their id: our key */
-	CLERK_SEED = 's',   /* table: spares that for the UUIDs made of it */
+	CLERK_SEED = 'u',   /* table: spares that for the UUIDs made of it */
 	CLERK_MATCH = 'm',  /* table, digest: who waits to be paired */
 	CLERK_DUE = 'd',    /* table, their id: it is to be read */
 	CLERK_INTENT = 'i', /* table, our key: a write without an outcome */
