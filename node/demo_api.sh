@@ -160,6 +160,7 @@ TEXT
 }
 
 tell_api_story() {
+	# shellcheck disable=SC2034 # demo_lib.sh reads it
 	sync=incidents
 	opened=40
 	start_api tracker
