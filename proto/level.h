@@ -57,6 +57,8 @@ enum {
 	LEVEL_OVER = 3,
 	LEVEL_FILLED = 3,
 	LEVEL_SHED = 3,
+	/* Whose read row lost, and who reads another, is sent the winner. */
+	LEVEL_REREAD = 3,
 	/* A table goes on under another name (Side.former). */
 	LEVEL_MOVED = 3,
 	LEVEL_NUMBERS = 3,

@@ -5,6 +5,7 @@
 
 #include "commands.h"
 #include "ledger_pair.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
@@ -318,6 +319,49 @@ static void test_two_that_healed_are_decided_by_order(void **state)
 	assert_journal(r, "gap", "order");
 }
 
+/* Both load the row, and east's loses. Its users write over the winner; the gap
+ * takes that and the echo. The last entry is what east reads behind it. */
+static void lose_and_read_anew(struct rig *r, enum txn_kind kind)
+{
+	struct rig_row loser = row_or_none(7), later = row_or_none(9);
+
+	found(r, TXN_LOAD, 3);
+	assert_true(rig_read(r, EAST, TXN_LOAD, &loser));
+	assert_sent(r, EAST, CHANGE_PUT, 3);
+	assert_true(rig_read(r, EAST, kind, &later));
+}
+
+static void test_a_loser_that_loads_another_row_gets_the_head(void **state)
+{
+	struct rig *r = *state;
+	struct rig_row head = row_or_none(3);
+
+	lose_and_read_anew(r, TXN_LOAD);
+	assert_sent(r, EAST, CHANGE_PUT, 3);
+	assert_int_equal(sent_op(r, r->index, WEST), 0);
+	assert_true(rig_read(r, EAST, TXN_LOAD, &head));
+	assert_int_equal(sent_op(r, r->index, EAST), 0);
+}
+
+static void test_a_loser_that_heals_another_row_gets_the_head(void **state)
+{
+	struct rig *r = *state;
+
+	lose_and_read_anew(r, TXN_HEAL);
+	assert_sent(r, EAST, CHANGE_PUT, 3);
+	assert_int_equal(sent_op(r, r->index, WEST), 0);
+}
+
+static void test_a_loser_of_an_older_level_is_decided_as_ever(void **state)
+{
+	struct rig *r = *state;
+
+	r->level = LEVEL_REREAD - 1;
+	lose_and_read_anew(r, TXN_HEAL);
+	assert_int_equal(sent_op(r, r->index, EAST), 0);
+	assert_int_equal(sent_op(r, r->index, WEST), 0);
+}
+
 /* -- all of it survives a restart ------------------------------------------ */
 static void test_heal_is_decided_after_a_restart_alike(void **state)
 {
@@ -363,6 +407,9 @@ int main(void)
 		TEST(test_restore_of_who_had_the_head_gets_it_back),
 		TEST(test_a_row_that_is_there_wins_over_none),
 		TEST(test_two_that_healed_are_decided_by_order),
+		TEST(test_a_loser_that_loads_another_row_gets_the_head),
+		TEST(test_a_loser_that_heals_another_row_gets_the_head),
+		TEST(test_a_loser_of_an_older_level_is_decided_as_ever),
 		TEST(test_heal_is_decided_after_a_restart_alike),
 		TEST(test_what_a_side_has_replaces_a_head_that_all_refuse),
 	};

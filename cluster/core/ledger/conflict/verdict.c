@@ -292,6 +292,16 @@ static bool is_head_short(const struct ledger_turn *t, const struct row *r,
 	       head.n_values < there.n_values;
 }
 
+/* The head was read, too, but has won against the row of the claim's maker: it
+ * is under way there as a change is, and no difference will be told of it. */
+static bool has_lost_to_head(const struct ledger_turn *t, const struct row *r,
+			     const struct ledger_claim *c)
+{
+	return t->w->level >= LEVEL_REREAD &&
+	       (r->judged & ~r->has & maker_bit(c->maker)) &&
+	       row_last(r, c->maker) && !row_is_only_read(r, c->maker);
+}
+
 /* A real change wins over it. What is under way to its maker may be there
  * already and be written over, and the echo lost in a gap: another row there
  * gets the head once more. */
@@ -300,7 +310,8 @@ static void drop_read(struct ledger_turn *t, struct row *r,
 {
 	connection_set mask = who_lacks_head(t, r, c);
 
-	if (!r->is_read && is_target(t, c->maker) && !is_head(t, r, c))
+	if ((!r->is_read || has_lost_to_head(t, r, c)) &&
+	    is_target(t, c->maker) && !is_head(t, r, c))
 		mask |= maker_bit(c->maker);
 	/* The table got columns since the head was made, of which nobody told:
 	 * no side may take it without them. */
