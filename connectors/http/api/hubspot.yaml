@@ -30,7 +30,7 @@ tables:
       overlap: 5m
       every: 10s
     get: { call: POST /crm/v3/objects/contacts/batch/read, max: 100, body: { properties: ['{name}'], inputs: [{ id: '{id}' }] } }
-    upsert: { call: POST /crm/v3/objects/contacts/batch/upsert, reply: id, body: { inputs: [{ idProperty: '{key_field}', id: '{key}', properties: '{values}' }] }, row: results.0 }
+    upsert: { call: POST /crm/v3/objects/contacts/batch/upsert, reply: id, body: { inputs: [{ idProperty: '{key_field}', id: '{key}', properties: '{values}' }] }, row: results.0, error: errors }
     update: { call: 'PATCH /crm/v3/objects/contacts/{id}', reply: none }
     delete: 'DELETE /crm/v3/objects/contacts/{id}'
     deleted: { call: 'GET /crm/v3/objects/contacts?archived=true&limit=100&after={page}', next: paging.next.after, every: 10m, compare: 24h }
@@ -59,7 +59,7 @@ tables:
       overlap: 5m
       every: 10s
     get: { call: POST /crm/v3/objects/companies/batch/read, max: 100, body: { properties: ['{name}'], inputs: [{ id: '{id}' }] } }
-    upsert: { call: POST /crm/v3/objects/companies/batch/upsert, reply: id, body: { inputs: [{ idProperty: '{key_field}', id: '{key}', properties: '{values}' }] }, row: results.0 }
+    upsert: { call: POST /crm/v3/objects/companies/batch/upsert, reply: id, body: { inputs: [{ idProperty: '{key_field}', id: '{key}', properties: '{values}' }] }, row: results.0, error: errors }
     update: { call: 'PATCH /crm/v3/objects/companies/{id}', reply: none }
     delete: 'DELETE /crm/v3/objects/companies/{id}'
     deleted: { call: 'GET /crm/v3/objects/companies?archived=true&limit=100&after={page}', next: paging.next.after, every: 10m, compare: 24h }
