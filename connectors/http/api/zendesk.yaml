@@ -25,6 +25,7 @@ tables:
       every: 30s
     get: { call: 'GET /api/v2/tickets/show_many.json?ids={id}', max: 100 }
     create: { call: POST /api/v2/tickets.json, once: Idempotency-Key, with: { comment: { body: Created by Synod. } } }
+    find: 'GET /api/v2/tickets.json?external_id={key}'
     update: { call: 'PUT /api/v2/tickets/{id}.json', guard: { safe_update: true, updated_stamp: '{version}' } }
     delete: 'DELETE /api/v2/tickets/{id}.json'
     deleted: { where: status = 'deleted' }
