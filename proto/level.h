@@ -59,6 +59,8 @@ enum {
 	LEVEL_SHED = 3,
 	/* Whose read row lost, and who reads another, is sent the winner. */
 	LEVEL_REREAD = 3,
+	/* A change ends the letter that a TRUNCATE has left of its row. */
+	LEVEL_OVERTAKEN = 3,
 	/* A table goes on under another name (Side.former). */
 	LEVEL_MOVED = 3,
 	LEVEL_NUMBERS = 3,

@@ -133,6 +133,29 @@ static void test_many_deletes_wait_for_a_person(void **state)
 	api_rig_finish(&r);
 }
 
+static void test_many_deletes_of_a_truncate_spare_a_later_edit(void **state)
+{
+	struct api_rig r;
+
+	api_rig_open(&r, SIDE_POSTGRES, API_BY_ONCE);
+	api_rig_insert(&r, 1, 6);
+	api_rig_sync(&r, (struct api_words){.table = {"max_deletes: 5"}});
+	api_rig_wait_rest(&r);
+	link_must(r.link, "TRUNCATE item");
+	acts_wait_letters(r.stage, 6);
+	api_rig_wait_polls(&r, 3);
+
+	mock_edit(r.mock, "item", "1", "{\"note\":\"still wanted\"}");
+	acts_wait_number(r.stage, &r.rig.a, "SELECT count(*) FROM item", 1);
+	api_rig_wait_polls(&r, 3);
+	acts_on_letters(r.stage, "pair", true);
+	acts_wait_letters(r.stage, 0);
+
+	api_rig_wait_rest(&r);
+	assert_int_equal(api_rig_rows(&r), 1);
+	api_rig_finish(&r);
+}
+
 /* -- values ---------------------------------------------------------------- */
 static void test_ignored_field_is_a_letter(void **state)
 {
@@ -241,6 +264,8 @@ int main(void)
 		cmocka_unit_test(test_forbidden_comparison_deletes_nothing),
 		cmocka_unit_test(test_hidden_records_are_not_deleted),
 		cmocka_unit_test(test_many_deletes_wait_for_a_person),
+		cmocka_unit_test(
+			test_many_deletes_of_a_truncate_spare_a_later_edit),
 		cmocka_unit_test(test_ignored_field_is_a_letter),
 		cmocka_unit_test(test_rounded_value_starts_no_ping_pong),
 		cmocka_unit_test(test_match_pairs_what_both_had),

@@ -133,6 +133,8 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		claim.image = image_of(&t->m->image, c);
 	}
 	struct row *r = verdict_load(t, c->key);
+	if (!claim.is_read)
+		replay_overtake(t, r, source_id, c->key);
 	/* A part of the row may leave out what cannot be told. */
 	bool is_told = c->op != CHANGE_PATCH &&
 		       unread_end(t, source_id, c->table_id, c->key);

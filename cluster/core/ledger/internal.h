@@ -419,6 +419,10 @@ void replay_withdraw(struct ledger_turn *t, struct row *r,
 		     uint32_t connection_id, struct bytes key);
 void replay_end(struct ledger_turn *t, uint32_t connection_id,
 		struct bytes key);
+/* The connection has changed the row: a delete that waits there, and is not
+ * under way as far as the row knows, is over. */
+void replay_overtake(struct ledger_turn *t, const struct row *r,
+		     uint32_t connection_id, struct bytes key);
 /* What is parked of the row, for whomever, goes out once more. */
 void replay_row(struct ledger_turn *t, uint32_t table_id, struct bytes key);
 void replay_row_to(struct ledger_turn *t, uint32_t connection_id,

@@ -212,6 +212,27 @@ void replay_end(struct ledger_turn *t, uint32_t connection_id, struct bytes key)
 		end_chain(t, &name, &c);
 }
 
+/* A TRUNCATE that a target writes row by row may leave letters of which no row
+ * in flight knows. They would outlive the row's next version, and delete it on
+ * that side alone. */
+void replay_overtake(struct ledger_turn *t, const struct row *r,
+		     uint32_t connection_id, struct bytes key)
+{
+	struct ledger_letter letter;
+
+	if (t->w->level < LEVEL_OVERTAKEN || t->l->figures.n_parked_keys == 0 ||
+	    (r->is_known && row_last(r, connection_id)))
+		return;
+	const uint64_t first = ledger_parked(t->w->kv, connection_id,
+					     t->table->table->id, key);
+
+	if (!first)
+		return;
+	letter_get(t->w->kv, first, &letter);
+	if (change_op_of(letter.change) == CHANGE_DELETE)
+		replay_end(t, connection_id, key);
+}
+
 static void emit_replayed(struct ledger_turn *t, uint32_t target_id,
 			  struct bytes change)
 {
