@@ -104,6 +104,7 @@ static void open_remote(const char *options, struct define_plan *plan)
 		fail_msg("%s: %s", text, problems.items[0].text);
 	assert_int_equal(define_plan(d, &env, plan, &problems, &e), 0);
 	assert_non_null(plan->definition);
+	remote.snags = NULL; /* they are of the API before */
 	remote.target = (struct connector_target){
 		.connection = plan->definition->connections[0],
 		.cluster = cluster,
