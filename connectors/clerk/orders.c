@@ -192,7 +192,8 @@ static void count_deletes(struct clerk *c, struct job *job, struct shelf *s)
 				"more than %" PRIu64
 				" records would be deleted "
 				"within an hour (max_deletes): synodctl dlq "
-				"replay deletes them, dlq discard keeps them",
+				"replay deletes them, dlq discard keeps them, "
+				"and drops later changes that wait behind",
 				n_max);
 }
 
