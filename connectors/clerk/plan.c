@@ -17,9 +17,10 @@ static void plan_truncate(struct clerk *c, struct job *job, struct order *o)
 	if (o->shelf->n_records == 0)
 		o->state = ORDER_DONE;
 	else
-		clerk_order_reject(job, o,
-				   "an API cannot be emptied at once: synodctl "
-				   "sync compare --repair deletes its records");
+		clerk_order_reject(
+			job, o,
+			"an API cannot be emptied at once: delete its "
+			"records there");
 }
 
 /* The record stays, with all that hangs on it there, and gets another key. */
