@@ -119,7 +119,7 @@ static void see_nameless(struct clerk *c, const struct sighting *seen)
 
 	if (d)
 		clerk_doubt_end(c, d);
-	clerk_event(c, "record_unreadable", s, (struct bytes){0},
+	clerk_event(c, "record_unread", s, (struct bytes){0},
 		    "`get` cannot ask for the id \"%.*s\": that record is not "
 		    "kept in step until it has another one",
 		    (int)id.len, (const char *)id.data);
