@@ -16,7 +16,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 27}},
+	{COMMAND(command), {19, 20, 33}},
 	{COMMAND(append), {1, 1, 1}},
 	{COMMAND(event), {8, 8, 14}},
 	{COMMAND(member), {4, 4, 4}},
@@ -38,6 +38,12 @@ static const struct highest table[] = {
 	{COMMAND(tidy), {0, 0, 0}},
 	{COMMAND(level), {-1, 2, 2}},
 	{COMMAND(cargo), {-1, -1, 6}},
+	{COMMAND(envelope), {-1, -1, 2}},
+	{COMMAND(secret), {-1, -1, 6}},
+	{COMMAND(secret__action), {-1, -1, 2}},
+	{COMMAND(shadow), {-1, -1, 2}},
+	{COMMAND(recipient), {-1, -1, 4}},
+	{COMMAND(veil), {-1, -1, 2}},
 	{COMMAND(review), {-1, -1, 5}},
 	{COMMAND(inventory), {-1, -1, 4}},
 	{COMMAND(healed), {-1, -1, 4}},

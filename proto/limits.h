@@ -164,6 +164,8 @@ enum {
 	LIMIT_MESSAGE_BYTES = 1024,
 	/* A resolved secret. Refused beyond. */
 	LIMIT_SECRET_BYTES = 4096,
+	/* Secrets that the cluster keeps. Refused beyond. */
+	LIMIT_SECRETS = 1024,
 };
 /* A packed definition, and its text. Refused beyond. */
 #define LIMIT_DEFINITION_BYTES ((size_t)1 << 20)

@@ -22,6 +22,10 @@ enum key_letter {
 	KEY_MEMBER = 'm',
 	KEY_EVENT = 'e',
 
+	KEY_SECRET = 'X',
+	KEY_RECIPIENT = '0',
+	KEY_VEIL = 'Y',
+
 	KEY_DEFINITION = 'd', /* the one in force */
 	KEY_OLD_TABLE = 'o',  /* that the log may still name */
 	KEY_REVISION = 'r',
