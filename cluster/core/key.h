@@ -20,6 +20,7 @@ enum key_letter {
 	KEY_SUMMARY = 's',
 	KEY_CLUSTER = 'c',
 	KEY_MEMBER = 'm',
+	KEY_ROSTER = 'G',
 	KEY_EVENT = 'e',
 
 	KEY_SECRET = 'X',

@@ -63,6 +63,7 @@ struct node_config {
 	struct node_member *members; /* sorted by name */
 	size_t n_members;
 	const struct node_member *self; /* one of members */
+	bool must_join;                 /* it never founds a cluster */
 	struct config_address listen;   /* of Raft; bulk is port + 1 */
 	struct node_admin admin;
 	struct node_http http;

@@ -58,8 +58,9 @@ struct ctl_options {
 	int64_t since_ms;               /* 0: whenever */
 	struct ctl_texts values, nulls; /* conflict resolve */
 	bool is_force, is_all, is_open, is_keep;
-	bool is_sql;     /* connection setup */
-	int64_t wait_ms; /* 0: do not wait */
+	bool is_standby, no_wait; /* node add */
+	bool is_sql;              /* connection setup */
+	int64_t wait_ms;          /* 0: do not wait */
 	uint64_t from, count, limit;
 };
 
