@@ -30,6 +30,11 @@ static void take_wire(struct node *n, struct wire_note *w)
 	case NOTE_WIRE_HELLO:
 		peers_heard(n, &w->hello);
 		break;
+	case NOTE_WIRE_STRANGER:
+		log_event(LOG_WARN, "wire_refused",
+			  "peer=%s reason=node text=%s", w->stranger.name,
+			  LOG_Q("it is not a member"));
+		break;
 	default:
 		log_event(LOG_WARN, "wire_refused", "peer=%s reason=%s text=%s",
 			  members_find(&n->ground.members, w->peer)

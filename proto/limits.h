@@ -7,6 +7,9 @@
 enum {
 	/* Members of a cluster. A definition beyond it is refused. */
 	LIMIT_NODES = 9,
+	/* Others that a node speaks with: members, and guests that wait to
+	 * become one or to hear that they are none. More are refused. */
+	LIMIT_PEERS = 2 * LIMIT_NODES,
 	/* Bytes of a node, cluster or user name. Refused beyond. */
 	LIMIT_NAME_BYTES = 63,
 	/* Bytes of an address or URL. Refused beyond. */

@@ -14,6 +14,10 @@
  *   "<node name>.<cluster name>.synod"; the listener demands a certificate of
  *   the same CA and a token that it sent over the connection it dialed itself:
  *   so a node cannot pose as another one.
+ * - Peers come and go. A node of this cluster that is none is refused, and the
+ *   owner is told where it says it is. Where founding lists differ, only a
+ * blank node is heard without the cluster's id: a newcomer takes the id that it
+ *   hears before it ceases to be blank.
  * - A peer's name is looked up before each dial, and holds up no other peer.
  * - A connection that breaks is reported at once: fail-over waits for it. One
  *   that is idle repeats its hello, so that a silent peer is known as dead.
@@ -38,7 +42,27 @@ enum wire_note_kind {
 	NOTE_WIRE_UP,          /* we can send to the peer; hello is filled */
 	NOTE_WIRE_DOWN,        /* a connection to or from the peer broke */
 	NOTE_WIRE_HELLO,       /* the peer said hello to us; hello is filled */
-	NOTE_WIRE_REFUSED      /* we refused a hello; text says why */
+	NOTE_WIRE_REFUSED,     /* we refused a hello; text says why */
+	/* A node of this cluster's name, and of no other id, that is no peer
+	 * has knocked, once a second. stranger and hello are what it says, and
+	 * nothing of it is proven; it dials again. */
+	NOTE_WIRE_STRANGER
+};
+
+/* What a node is to another one. */
+enum wire_standing {
+	WIRE_UNSAID,
+	WIRE_MEMBER,
+	WIRE_GUEST,   /* is heard, and has no say */
+	WIRE_REMOVED, /* was a member */
+	WIRE__STANDINGS
+};
+
+struct wire_peer {
+	uint64_t id;
+	char name[64];
+	char host[256];
+	uint16_t port; /* RAFT; BULK is port + 1 */
 };
 
 /* What a peer says of itself. */
@@ -50,6 +74,7 @@ struct wire_hello {
 	/* That it speaks, and the cluster's as it knows it: proto/level.h. 0: a
 	 * program that knows of no levels. */
 	uint32_t level, cluster_level;
+	enum wire_standing standing; /* ours, see wire_set_standing */
 };
 
 /* Free with wire_note_free. */
@@ -61,22 +86,18 @@ struct wire_note {
 	struct wire_hello hello;
 	const char *reason; /* NOTE_WIRE_REFUSED: one word, a constant */
 	char text[256];
+	struct wire_peer stranger; /* NOTE_WIRE_STRANGER */
 };
 void wire_note_free(struct wire_note *n);
-
-struct wire_peer {
-	uint64_t id;
-	char name[64];
-	char host[256];
-	uint16_t port; /* RAFT; BULK is port + 1 */
-};
 
 struct wire_tls {
 	const char *ca_file, *cert_file, *key_file; /* PEM; NULL: no TLS */
 };
 
 struct wire_config {
-	struct wire_peer self;
+	struct wire_peer self; /* with the address to listen at */
+	/* Host and port at which others reach us; without a host: as self. */
+	struct wire_peer advertised;
 	const struct wire_peer *peers; /* without self; copied */
 	size_t n_peers;
 	const char *cluster_name;
@@ -101,6 +122,16 @@ void wire_close(struct wire *w); /* NULL is allowed */
 int wire_check_tls(const struct wire_tls *tls, const char *node,
 		   const char *cluster, struct err *e);
 
+/* Speak with this one from now on, or at this address; nothing happens when it
+ * is so already. ERR_INVALID as of wire_open, ERR_LIMIT (LIMIT_PEERS). */
+int wire_add_peer(struct wire *w, const struct wire_peer *peer, struct err *e);
+/* Its connections end, each with its NOTE_WIRE_DOWN; notes about it may still
+ * wait in the mailbox. One that is no peer is allowed. */
+void wire_remove_peer(struct wire *w, uint64_t peer);
+/* ERR_INVALID: wire_add_peer would refuse this address. */
+int wire_check_address(const struct wire *w, const struct wire_peer *peer,
+		       struct err *e);
+
 /* Takes the frame. False: no connection or queue full; it was dropped. */
 bool wire_send(struct wire *w, uint64_t peer, enum wire_channel channel,
 	       struct blob *frame);
@@ -119,6 +150,9 @@ bool wire_is_hidden(const struct wire *w);
 void wire_set_hello(struct wire *w, const struct wire_hello *hello);
 /* Later hellos to this peer say which incarnation of it is on record here. */
 void wire_set_recorded(struct wire *w, uint64_t peer, uint64_t incarnation);
+/* And what it is to us. */
+void wire_set_standing(struct wire *w, uint64_t peer,
+		       enum wire_standing standing);
 /* Close the connections of a peer whose hello was admitted and no longer is. */
 void wire_drop_peer(struct wire *w, uint64_t peer);
 /* New certificates for new connections (SIGHUP); the old ones stay open. */

@@ -58,14 +58,13 @@ static void learn_token(struct arrival *a)
 	struct wire_link *link = a->link;
 
 	if (!g->has_token ||
-	    (link->has_echo && is_same_token(link->echo, g->token)))
+	    (link->known.has_echo && is_same_token(link->known.echo, g->token)))
 		return;
 	if (!a->in->is_accepted && find_living(a))
 		return;
-	memcpy(link->echo, g->token, sizeof link->echo);
-	link->has_echo = true;
-	for (int c = 0; c < WIRE__CHANNELS; c++)
-		wire_out_say_hello(&link->out[c]);
+	memcpy(link->known.echo, g->token, sizeof link->known.echo);
+	link->known.has_echo = true;
+	wire_link_say_hello(link);
 }
 
 /* Under TLS a node must show the token that we sent over the connection which
@@ -77,7 +76,7 @@ static bool is_proven(struct arrival *a)
 	if (!a->wire->is_tls)
 		return true;
 	learn_token(a);
-	return g->has_echo && is_same_token(g->echo, a->link->token);
+	return g->has_echo && is_same_token(g->echo, a->link->known.token);
 }
 
 /* A second process with the identity of a first one that lives. After a quick
@@ -93,11 +92,11 @@ static bool is_clone(struct arrival *a)
 		return false;
 	/* The second process dials again and again: a pause means that this
 	 * is another story. */
-	if (a->now_us - link->clone_last_us >
+	if (a->now_us - link->known.clone_last_us >
 	    (int64_t)LIMIT_ALIVE_MS * WIRE_US_PER_MS)
-		link->clone_first_us = a->now_us;
-	link->clone_last_us = a->now_us;
-	if (a->now_us - link->clone_first_us <
+		link->known.clone_first_us = a->now_us;
+	link->known.clone_last_us = a->now_us;
+	if (a->now_us - link->known.clone_first_us <
 	    (int64_t)LIMIT_CLONE_MS * WIRE_US_PER_MS) {
 		wire_in_lose(a->in, false);
 		return true;
@@ -135,9 +134,9 @@ static void break_stale(struct arrival *a)
 {
 	struct wire_link *link = a->link;
 
-	if (link->boot && link->boot != a->greeting->hello.boot)
+	if (link->known.boot && link->known.boot != a->greeting->hello.boot)
 		for (int c = 0; c < WIRE__CHANNELS; c++)
-			wire_out_break(&link->out[c], link->heard_us);
+			wire_out_break(&link->out[c], link->known.heard_us);
 }
 
 static void take_in(struct arrival *a)
@@ -149,15 +148,15 @@ static void take_in(struct arrival *a)
 
 	replace_older(a);
 	break_stale(a);
-	if (link->boot != hello->boot)
-		link->clone_first_us = link->clone_last_us = 0;
+	if (link->known.boot != hello->boot)
+		link->known.clone_first_us = link->known.clone_last_us = 0;
 	a->in->is_accepted = true;
 	a->in->awaits_proof = false;
 	a->in->heard_us = a->now_us;
 	a->in->hello = *hello;
-	link->boot = hello->boot;
-	link->heard_us = a->now_us;
-	link->hello = *hello;
+	link->known.boot = hello->boot;
+	link->known.heard_us = a->now_us;
+	link->known.hello = *hello;
 	if (is_news)
 		wire_post(a->wire, NOTE_WIRE_HELLO, link->peer.id,
 			  a->in->channel, hello);
@@ -174,6 +173,7 @@ static void weigh_hello(struct arrival *a, bool admitted)
 	struct wire_verdict v;
 	struct wire_judge judge = {
 		.self = &a->wire->hello,
+		.cluster = a->wire->cluster_name,
 		.peer = a->link ? &a->link->peer : NULL,
 	};
 
@@ -185,6 +185,8 @@ static void weigh_hello(struct arrival *a, bool admitted)
 		return;
 	}
 	if (!wire_greeting_judge(a->greeting, &judge, &v)) {
+		if (v.is_stranger)
+			wire_report_stranger(a->wire, a->greeting);
 		refuse_hello(a, &v);
 		return;
 	}

@@ -33,6 +33,10 @@ struct blob *wire_greeting_pack(const struct wire_greeting *g)
 	m.recorded = copy.hello.recorded;
 	m.level = copy.hello.level;
 	m.cluster_level = copy.hello.cluster_level;
+	m.cluster_name = copy.cluster;
+	m.host = copy.host;
+	m.port = copy.port;
+	m.standing = copy.hello.standing;
 	if (copy.has_token) {
 		m.token.data = copy.token;
 		m.token.len = sizeof copy.token;
@@ -56,11 +60,11 @@ static int take_fixed(const ProtobufCBinaryData *field, uint8_t *out,
 	return 0;
 }
 
-static bool is_node_name(const char *s)
+static bool is_word(const char *s, size_t len_max)
 {
 	size_t len = strlen(s);
 
-	if (len == 0 || len > LIMIT_NAME_BYTES)
+	if (len > len_max)
 		return false;
 	/* It goes into log lines and notes: printable ASCII only. */
 	for (size_t i = 0; i < len; i++)
@@ -85,10 +89,19 @@ static int take_fields(const Synod__Peer__Hello *m, struct wire_greeting *g,
 	h->recorded = m->recorded;
 	h->level = m->level;
 	h->cluster_level = m->cluster_level;
-	if (!is_node_name(m->node_name))
+	if (!m->node_name[0] || !is_word(m->node_name, LIMIT_NAME_BYTES))
 		return err_set(e, ERR_CORRUPT,
 			       "a hello without a proper node name");
 	snprintf(g->name, sizeof g->name, "%s", m->node_name);
+	if (!is_word(m->cluster_name, sizeof g->cluster - 1) ||
+	    !is_word(m->host, sizeof g->host - 1) || m->port > UINT16_MAX)
+		return err_set(e, ERR_CORRUPT,
+			       "a hello without a proper cluster or address");
+	snprintf(g->cluster, sizeof g->cluster, "%s", m->cluster_name);
+	snprintf(g->host, sizeof g->host, "%s", m->host);
+	g->port = (uint16_t)m->port;
+	if (m->standing < WIRE__STANDINGS)
+		h->standing = (enum wire_standing)m->standing;
 	if (take_fixed(&m->cluster_id, h->cluster_id, sizeof h->cluster_id,
 		       &h->has_cluster_id) ||
 	    take_fixed(&m->token, g->token, sizeof g->token, &g->has_token) ||
@@ -127,6 +140,7 @@ bool wire_hello_equal(const struct wire_hello *a, const struct wire_hello *b)
 	       a->is_blank == b->is_blank && a->is_admitted == b->is_admitted &&
 	       a->recorded == b->recorded && a->level == b->level &&
 	       a->cluster_level == b->cluster_level &&
+	       a->standing == b->standing &&
 	       a->has_cluster_id == b->has_cluster_id &&
 	       memcmp(a->cluster_id, b->cluster_id, sizeof a->cluster_id) == 0;
 }
@@ -137,20 +151,28 @@ void wire_verdict_set(struct wire_verdict *v, enum wire_refused reason,
 	va_list ap;
 
 	v->reason = reason;
+	v->is_stranger = false;
 	va_start(ap, fmt);
 	vsnprintf(v->text, sizeof v->text, fmt, ap);
 	va_end(ap);
 }
 
-/* Two ids decide. Where one side has none yet, the founding member list must be
- * the same: its hash does not change while a cluster has no id. */
-static bool is_other_cluster(const struct wire_hello *a,
-			     const struct wire_hello *b)
+/* Two ids decide. A blank node may come to a cluster of its name, whatever its
+ * file lists. Else the founding members must be the same: logs that begin with
+ * different ones must never meet. */
+static bool is_other_cluster(const struct wire_greeting *g,
+			     const struct wire_judge *j)
 {
+	const struct wire_hello *a = &g->hello, *b = j->self;
+
 	if (a->has_cluster_id && b->has_cluster_id)
 		return memcmp(a->cluster_id, b->cluster_id,
 			      sizeof a->cluster_id) != 0;
-	return a->cluster_hash != b->cluster_hash;
+	if (a->cluster_hash == b->cluster_hash)
+		return false;
+	return strcmp(g->cluster, j->cluster) != 0 ||
+	       !((a->has_cluster_id && b->is_blank) ||
+		 (b->has_cluster_id && a->is_blank));
 }
 
 bool wire_greeting_judge(const struct wire_greeting *g,
@@ -178,21 +200,21 @@ bool wire_greeting_judge(const struct wire_greeting *g,
 				 "this node: two nodes share a name, or a "
 				 "member's address points back here",
 				 g->name);
-	} else if (!j->peer) {
-		wire_verdict_set(out, WIRE_REFUSED_NODE,
-				 "%s (id %" PRIu64 ") is not a member in this "
-				 "node's file",
-				 g->name, h->node_id);
-	} else if (strcmp(g->name, j->peer->name) != 0) {
-		wire_verdict_set(out, WIRE_REFUSED_NODE,
-				 "%s claims the id of %s", g->name,
-				 j->peer->name);
-	} else if (is_other_cluster(h, j->self)) {
+	} else if (is_other_cluster(g, j)) {
 		wire_verdict_set(out, WIRE_REFUSED_CLUSTER,
 				 "%s belongs to another cluster: compare "
 				 "`cluster` and `members` in both node files, "
 				 "and the data directories",
 				 g->name);
+	} else if (!j->peer) {
+		wire_verdict_set(out, WIRE_REFUSED_NODE,
+				 "%s (id %" PRIu64 ") is not a member", g->name,
+				 h->node_id);
+		out->is_stranger = h->node_id && g->host[0];
+	} else if (strcmp(g->name, j->peer->name) != 0) {
+		wire_verdict_set(out, WIRE_REFUSED_NODE,
+				 "%s claims the id of %s", g->name,
+				 j->peer->name);
 	} else {
 		*out = (struct wire_verdict){0};
 		return true;

@@ -19,6 +19,9 @@ struct wire_greeting {
 	uint32_t protocol;
 	struct wire_hello hello;
 	char name[LIMIT_NAME_BYTES + 1];
+	/* Its cluster and its address; empty: an older program. */
+	char cluster[LIMIT_NAME_BYTES + 1], host[LIMIT_ADDRESS_BYTES + 1];
+	uint16_t port;
 	uint8_t token[WIRE_TOKEN_BYTES], echo[WIRE_TOKEN_BYTES];
 	bool has_token, has_echo;
 };
@@ -30,7 +33,7 @@ enum wire_refused {
 	WIRE_REFUSED_PROTOCOL,    /* another protocol version */
 	WIRE_REFUSED_LEVEL,       /* older than what the log may hold */
 	WIRE_REFUSED_CLUSTER,     /* another cluster */
-	WIRE_REFUSED_NODE,        /* not a configured peer, or ourselves */
+	WIRE_REFUSED_NODE,        /* no peer, or ourselves */
 	WIRE_REFUSED_INCARNATION, /* the owner does not admit it */
 	WIRE_REFUSED_CLONE,       /* its node speaks already, another boot */
 	WIRE_REFUSED_PROOF,       /* TLS: it never showed our token */
@@ -41,6 +44,7 @@ enum wire_refused {
 
 struct wire_verdict {
 	enum wire_refused reason;
+	bool is_stranger; /* nothing is wrong with it, but that it is no peer */
 	char text[256];
 };
 
@@ -53,6 +57,7 @@ int wire_greeting_read(struct bytes frame, struct wire_greeting *out,
 /* What we compare a greeting with. */
 struct wire_judge {
 	const struct wire_hello *self;
+	const char *cluster; /* our name */
 	const struct wire_peer
 		*peer; /* who has the id it claims; NULL: nobody */
 };

@@ -36,19 +36,18 @@ static void refuse_frame(struct wire_in *in)
 	wire_in_lose(in, true);
 }
 
-/* Who sent it; NULL when nobody who may. */
-static struct wire_link *identify_sender(struct wire_in *in,
-					 struct wire_stream *s,
-					 enum wire_channel *channel)
+/* Who sent it; 0 when nobody who may. */
+static uint64_t identify_sender(struct wire_in *in, struct wire_stream *s,
+				enum wire_channel *channel)
 {
 	struct wire *w = in->wire;
-	struct wire_link *link = NULL;
+	uint64_t peer = 0;
 
 	thread_lock(&w->lock);
 	if (in->stream == s && in->is_accepted) {
-		link = in->link;
+		peer = in->link->peer.id;
 		*channel = in->channel;
-		in->heard_us = link->heard_us = wire_now_us(w);
+		in->heard_us = in->link->known.heard_us = wire_now_us(w);
 	} else if (in->stream == s && in->awaits_proof) {
 		/* The peer is right to send: it has shown the token it knows.
 		 * The one we gave it is under way. Raft repeats. */
@@ -57,7 +56,7 @@ static struct wire_link *identify_sender(struct wire_in *in,
 		refuse_frame(in);
 	}
 	thread_unlock(&w->lock);
-	return link;
+	return peer;
 }
 
 /* Takes frame. */
@@ -97,9 +96,9 @@ static bool on_received(void *ctx, struct wire_stream *s, struct bytes prefix,
 		blob_unref(frame);
 		return true;
 	}
-	struct wire_link *link = identify_sender(in, s, &channel);
-	if (link)
-		post_frame(in->wire, link->peer.id, channel, frame);
+	uint64_t peer = identify_sender(in, s, &channel);
+	if (peer)
+		post_frame(in->wire, peer, channel, frame);
 	else
 		blob_unref(frame);
 	return true;

@@ -1,6 +1,7 @@
 /* Inside the wire: what its files share and nobody else sees.
  *
  *   wire.c          open, close, and the owner's questions
+ *   wire_link.c     the places of peers, who come and go
  *   wire_out.c      what we dial: one connection per peer and channel
  *   wire_dialer.c   nng's dialer for it, made anew when it is worn
  *   wire_name.c     the threads that look up names
@@ -12,6 +13,7 @@
  *   wire_listener.c one listening address
  *   wire_reaper.c   the thread that frees broken streams
  *   wire_tls.c      certificates, checked before nng gets them
+ *   wire_trust.c    those in use, as nng wants them
  *   wire_cert.c     the few facts of a certificate that we tell (pure)
  *   wire_address.c  urls and loopback (pure)
  *
@@ -38,6 +40,7 @@
 #include "cluster/wire/wire_name.h"
 #include "cluster/wire/wire_reaper.h"
 #include "cluster/wire/wire_stream.h"
+#include "cluster/wire/wire_trust.h"
 #include "proto/codec.h"
 #include "proto/limits.h"
 
@@ -51,14 +54,16 @@ struct wire_queued {
 /* What we dial: owner, watch and nng threads, under lock. */
 struct wire_out {
 	struct wire *wire;
-	size_t peer; /* index in wire.peers */
+	struct wire_link *link;
 	enum wire_channel channel;
 	nng_aio *dial_aio;
 	bool has_lock;
 
 	pthread_mutex_t lock; /* guards what follows */
 	struct wire_dialer dialer;
+	uint64_t peer; /* who is dialed; 0: nobody */
 	bool is_dialing;
+	bool is_stale;     /* that dial goes where the link led before */
 	int64_t asked_us;  /* for the address of this dial; 0: not yet */
 	int64_t redial_us; /* not before */
 	struct wire_stream *stream; /* the connection, NULL: none */
@@ -76,11 +81,8 @@ struct wire_out {
 	int backoff_ms;
 };
 
-/* Under wire.lock, except for what never changes and for out. */
-struct wire_link {
-	struct wire_peer peer;
-	struct wire_name *name; /* of its host */
-	struct wire_out out[WIRE__CHANNELS];
+/* What is known of a peer. Under wire.lock. */
+struct wire_known {
 	uint8_t token[WIRE_TOKEN_BYTES]; /* ours for this peer, this boot */
 	uint8_t echo[WIRE_TOKEN_BYTES];  /* theirs for us */
 	bool has_echo;
@@ -90,6 +92,16 @@ struct wire_link {
 	int64_t clone_first_us, clone_last_us; /* two boots claimed this peer */
 	struct wire_hello hello;
 	uint64_t recorded; /* its incarnation, as the owner has it */
+	enum wire_standing standing;
+	int64_t refused_us[WIRE_REFUSED__N]; /* the last report, by reason */
+};
+
+/* The place of a peer. Only the owner writes peer and name, under wire.lock. */
+struct wire_link {
+	struct wire_peer peer;  /* id 0: the place is free */
+	struct wire_name *name; /* of its host */
+	struct wire_known known;
+	struct wire_out out[WIRE__CHANNELS];
 };
 
 /* An incoming connection. Under wire.lock. stream NULL: the place is free. */
@@ -118,10 +130,10 @@ struct wire_counters {
 };
 
 struct wire {
-	struct wire_peer self;
+	struct wire_peer self, advertised;
 	char address[WIRE_ADDRESS_MAX]; /* of its host: where we listen */
 	char cluster_name[LIMIT_NAME_BYTES + 1];
-	bool is_tls;
+	bool is_tls, is_insecure;
 	struct mailbox *owner;
 	bool (*admit)(void *ctx, const struct wire_hello *hello);
 	void *admit_ctx;
@@ -129,23 +141,17 @@ struct wire {
 	struct wire_counters counters;
 
 	struct wire_port ports[WIRE__CHANNELS];
-	struct wire_link *links; /* one a peer */
-	size_t n_links;
-
-	/* Owner's thread: every TLS configuration that nng was ever given.
-	 * nng 1.5.2 reads the pointer of a dialer or listener without a lock
-	 * while it connects: so an old one lives until wire_close. */
-	nng_tls_config **tls_configs;
-	size_t n_tls_configs;
-	int64_t ca_until_s, cert_until_s; /* of the newest; see wire_stats */
+	struct wire_link links[LIMIT_PEERS];
+	struct wire_trust trust;
 
 	pthread_mutex_t lock;
 	pthread_cond_t changed; /* is_closing, redial_us: for the watch */
 	atomic_bool is_closing; /* written under lock */
 	struct wire_hello hello;
 	struct wire_in ins[LIMIT_WIRE_CONNECTIONS];
-	/* [link or one past the last for strangers][reason]: last report */
-	int64_t (*refused_us)[WIRE_REFUSED__N];
+	int64_t refused_us[WIRE_REFUSED__N]; /* of those that have no link */
+	/* When strangers were told of last; some share a place, by their id. */
+	int64_t stranger_us[LIMIT_PEERS];
 	struct thread watch;
 	struct wire_reaper reaper;
 };
@@ -161,7 +167,6 @@ static inline void wire_count(atomic_uint_fast64_t *counter, uint64_t n)
 }
 
 /* -- wire.c ---------------------------------------------------------------- */
-struct wire_link *wire_link_find(struct wire *w, uint64_t id);
 /* A fact about a peer, to the owner. Never refused: their number is bounded by
  * the connections that came and went. Under the lock that guards the fact. */
 void wire_post(struct wire *w, enum wire_note_kind kind, uint64_t peer,
@@ -172,8 +177,24 @@ void wire_report_refused(struct wire *w, struct wire_link *link, uint64_t id,
 			 enum wire_channel channel,
 			 const struct wire_verdict *verdict);
 
+/* Tell of a stranger, once a second. Under wire.lock. */
+void wire_report_stranger(struct wire *w, const struct wire_greeting *g);
+
+/* -- wire_link.c ----------------------------------------------------------- */
+int wire_links_open(struct wire *w, struct err *e);
+/* As wire_out_stop and wire_out_close, for all. */
+void wire_links_stop(struct wire *w);
+void wire_links_close(struct wire *w);
+/* NULL: it is no peer. Owner's thread, or under wire.lock. */
+struct wire_link *wire_link_find(struct wire *w, uint64_t id);
+/* On all channels. Under wire.lock. */
+void wire_link_say_hello(struct wire_link *link);
+
 /* -- wire_out.c ------------------------------------------------------------ */
-int wire_out_open(struct wire_out *o, nng_tls_config *tls, struct err *e);
+int wire_out_open(struct wire_out *o, struct err *e);
+/* Its link leads elsewhere now: what it has ends, and it dials this peer at
+ * once; 0: nobody. Under wire.lock. */
+void wire_out_aim(struct wire_out *o, uint64_t peer, nng_tls_config *tls);
 /* Ends dialing: no stream comes to be any more. Then close, when the reaper has
  * nothing to get from it. */
 void wire_out_stop(struct wire_out *o);

@@ -22,11 +22,6 @@ enum { SHORT_LIFE_US = 1000 * WIRE_US_PER_MS };
 /* So often a dial looks whether its name has been looked up. */
 enum { LOOK_AGAIN_US = 2 * WIRE_US_PER_MS };
 
-static struct wire_link *link_of(const struct wire_out *o)
-{
-	return &o->wire->links[o->peer];
-}
-
 static struct blob *pop_frame(struct wire_out *o)
 {
 	struct wire_queued *q = o->head;
@@ -95,8 +90,9 @@ static void on_ready(void *ctx, struct wire_stream *s)
 
 	thread_lock(&o->wire->lock);
 	thread_lock(&o->lock);
-	bool is_mine = o->stream == s;
-	o->is_ready = is_mine;
+	bool is_mine = o->stream == s && !o->is_stale;
+	if (is_mine)
+		o->is_ready = true;
 	thread_unlock(&o->lock);
 	if (is_mine)
 		wire_out_say_hello(o);
@@ -113,7 +109,7 @@ static void note_sent(struct wire_out *o, const struct wire_hello *peer_hello)
 	if (!o->is_hello_sent || o->is_up || (w->is_tls && !o->is_proven))
 		return;
 	o->is_up = true;
-	wire_post(w, NOTE_WIRE_UP, link_of(o)->peer.id, o->channel, peer_hello);
+	wire_post(w, NOTE_WIRE_UP, o->peer, o->channel, peer_hello);
 }
 
 static void on_sent(void *ctx, struct wire_stream *s)
@@ -122,7 +118,7 @@ static void on_sent(void *ctx, struct wire_stream *s)
 
 	/* wire.lock comes before ours. */
 	thread_lock(&o->wire->lock);
-	struct wire_hello peer_hello = link_of(o)->hello;
+	struct wire_hello peer_hello = o->link->known.hello;
 	thread_unlock(&o->wire->lock);
 
 	thread_lock(&o->lock);
@@ -164,8 +160,7 @@ static void lose_stream(struct wire_out *o)
 	int64_t now_us = wire_now_us(w);
 
 	if (o->is_up)
-		wire_post(w, NOTE_WIRE_DOWN, link_of(o)->peer.id, o->channel,
-			  NULL);
+		wire_post(w, NOTE_WIRE_DOWN, o->peer, o->channel, NULL);
 	if (o->sending_bytes)
 		wire_count(&w->counters.frames_dropped, 1);
 	wire_reaper_give(&w->reaper, o->stream);
@@ -236,13 +231,20 @@ static void dial_done(void *arg)
 	o->stream = s;
 	o->added_us = o->sent_us = wire_now_us(o->wire);
 	wire_stream_start(s);
+	if (o->is_stale)
+		wire_stream_break(s);
 	thread_unlock(&o->lock);
+}
+
+static bool is_unconnected(const struct wire_out *o)
+{
+	return o->peer && !o->stream && !o->is_dialing;
 }
 
 int64_t wire_out_dial_us(struct wire_out *o)
 {
 	thread_lock(&o->lock);
-	int64_t at_us = o->stream || o->is_dialing ? INT64_MAX : o->redial_us;
+	int64_t at_us = is_unconnected(o) ? o->redial_us : INT64_MAX;
 	thread_unlock(&o->lock);
 	return at_us;
 }
@@ -250,7 +252,7 @@ int64_t wire_out_dial_us(struct wire_out *o)
 /* A host may have moved, so its name is asked for before each dial. */
 static bool awaits_name(struct wire_out *o, int64_t now_us)
 {
-	struct wire_name *name = link_of(o)->name;
+	struct wire_name *name = o->link->name;
 
 	if (!o->asked_us) {
 		o->asked_us = now_us;
@@ -267,11 +269,12 @@ static void dial_peer(struct wire_out *o, int64_t now_us)
 {
 	char address[WIRE_ADDRESS_MAX], url[WIRE_URL_MAX];
 
+	o->is_stale = false;
 	if (awaits_name(o, now_us))
 		o->redial_us = now_us + LOOK_AGAIN_US;
-	else if (wire_name_address(link_of(o)->name, address) &&
+	else if (wire_name_address(o->link->name, address) &&
 		 !wire_url(url, o->wire->is_tls, address,
-			   link_of(o)->peer.port + o->channel, NULL) &&
+			   o->link->peer.port + o->channel, NULL) &&
 		 wire_dialer_dial(&o->dialer, url, o->dial_aio))
 		o->is_dialing = true;
 	else
@@ -281,7 +284,7 @@ static void dial_peer(struct wire_out *o, int64_t now_us)
 void wire_out_dial(struct wire_out *o)
 {
 	thread_lock(&o->lock);
-	if (!o->stream && !o->is_dialing)
+	if (is_unconnected(o))
 		dial_peer(o, wire_now_us(o->wire));
 	thread_unlock(&o->lock);
 }
@@ -296,16 +299,20 @@ void wire_out_sweep(struct wire_out *o)
 void wire_out_say_hello(struct wire_out *o)
 {
 	struct wire *w = o->wire;
-	const struct wire_link *link = link_of(o);
+	const struct wire_link *link = o->link;
 	struct wire_greeting g = {.protocol = PROTO_VERSION, .hello = w->hello};
 
-	g.hello.recorded = link->recorded;
+	g.hello.recorded = link->known.recorded;
+	g.hello.standing = link->known.standing;
 	memcpy(g.name, w->self.name, sizeof g.name);
+	memcpy(g.cluster, w->cluster_name, sizeof g.cluster);
+	memcpy(g.host, w->advertised.host, sizeof g.host);
+	g.port = w->advertised.port;
 	if (w->is_tls) {
-		memcpy(g.token, link->token, sizeof g.token);
-		memcpy(g.echo, link->echo, sizeof g.echo);
+		memcpy(g.token, link->known.token, sizeof g.token);
+		memcpy(g.echo, link->known.echo, sizeof g.echo);
 		g.has_token = true;
-		g.has_echo = link->has_echo;
+		g.has_echo = link->known.has_echo;
 	}
 	thread_lock(&o->lock);
 	if (o->is_ready) {
@@ -384,26 +391,35 @@ bool wire_out_is_up(struct wire_out *o)
 
 /* -- opening and closing --------------------------------------------------- */
 
-int wire_out_open(struct wire_out *o, nng_tls_config *tls, struct err *e)
+int wire_out_open(struct wire_out *o, struct err *e)
 {
-	const struct wire_peer *peer = &link_of(o)->peer;
-	char url[WIRE_URL_MAX];
-
 	o->tail = &o->head;
-	o->backoff_ms = LIMIT_RECONNECT_MS_MIN;
 	CHECK(pthread_mutex_init(&o->lock, NULL) == 0);
 	o->has_lock = true;
-	wire_dialer_init(&o->dialer, tls);
-	if (wire_url(url, tls != NULL, peer->host, peer->port + o->channel, e))
-		return e->code;
+	wire_dialer_init(&o->dialer, NULL);
 	int rv = nng_aio_alloc(&o->dial_aio, dial_done, o);
 	if (rv)
-		return err_set(e, ERR_NETWORK, "dial %s at %s: %s", peer->name,
-			       url, nng_strerror(rv));
+		return err_set(e, ERR_NETWORK, "prepare to dial: %s",
+			       nng_strerror(rv));
 	/* The kernel would try for two minutes with growing pauses, long after
 	 * the network has healed. */
 	nng_aio_set_timeout(o->dial_aio, LIMIT_DIAL_MS);
 	return 0;
+}
+
+void wire_out_aim(struct wire_out *o, uint64_t peer, nng_tls_config *tls)
+{
+	thread_lock(&o->lock);
+	if (o->stream) {
+		wire_stream_break(o->stream);
+		lose_stream(o);
+	}
+	o->peer = peer;
+	o->is_stale = o->is_dialing;
+	o->asked_us = o->redial_us = o->ready_us = 0;
+	o->backoff_ms = LIMIT_RECONNECT_MS_MIN;
+	wire_dialer_set_tls(&o->dialer, tls);
+	thread_unlock(&o->lock);
 }
 
 void wire_out_set_tls(struct wire_out *o, nng_tls_config *tls)

@@ -32,7 +32,7 @@ static void refuse_stranger(struct wire *w, struct wire_in *in)
 		wire_verdict_set(
 			&v, WIRE_REFUSED_PROOF,
 			"%s never showed the token that we sent to "
-			"it: is it at %.100s:%u, as this node's file says?",
+			"it: is it at %.100s:%u, as this node was told?",
 			in->link->peer.name, in->link->peer.host,
 			in->link->peer.port);
 	else
@@ -69,9 +69,9 @@ static void look_at_link(struct wire *w, struct wire_link *link, int64_t now_us)
 {
 	if (peer_speaks(w, link) ||
 	    !wire_out_was_answered(&link->out[WIRE_RAFT], now_us - ANSWERED_US))
-		link->mute_us = 0;
-	else if (!link->mute_us)
-		link->mute_us = now_us;
+		link->known.mute_us = 0;
+	else if (!link->known.mute_us)
+		link->known.mute_us = now_us;
 	for (int c = 0; c < WIRE__CHANNELS; c++)
 		wire_out_probe(&link->out[c], now_us);
 }
@@ -81,8 +81,8 @@ bool wire_is_shunned(struct wire *w, uint64_t peer)
 	const struct wire_link *link = wire_link_find(w, peer);
 
 	thread_lock(&w->lock);
-	bool is = link && link->mute_us &&
-		  wire_now_us(w) - link->mute_us > SHUNS_US;
+	bool is = link && link->known.mute_us &&
+		  wire_now_us(w) - link->known.mute_us > SHUNS_US;
 	thread_unlock(&w->lock);
 	return is;
 }
@@ -92,7 +92,7 @@ static void look_at_ins(struct wire *w, int64_t now_us)
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		if (w->ins[i].stream)
 			look_at_in(w, &w->ins[i], now_us);
-	for (size_t i = 0; i < w->n_links; i++)
+	for (size_t i = 0; i < LIMIT_PEERS; i++)
 		look_at_link(w, &w->links[i], now_us);
 }
 
@@ -109,7 +109,7 @@ static int64_t dial_due(struct wire *w, int64_t now_us)
 {
 	int64_t next_us = INT64_MAX;
 
-	for (size_t i = 0; i < w->n_links; i++)
+	for (size_t i = 0; i < LIMIT_PEERS; i++)
 		for (int c = 0; c < WIRE__CHANNELS; c++) {
 			struct wire_out *o = &w->links[i].out[c];
 
@@ -126,7 +126,7 @@ static int64_t dial_due(struct wire *w, int64_t now_us)
 static void sweep_dialers(struct wire *w)
 {
 	thread_unlock(&w->lock);
-	for (size_t i = 0; i < w->n_links; i++)
+	for (size_t i = 0; i < LIMIT_PEERS; i++)
 		for (int c = 0; c < WIRE__CHANNELS; c++)
 			wire_out_sweep(&w->links[i].out[c]);
 	thread_lock(&w->lock);

@@ -113,7 +113,7 @@ static enum wire_refused judge(const struct wire_greeting *g,
 			       const struct wire_hello *self,
 			       const struct wire_peer *peer)
 {
-	struct wire_judge j = {.self = self, .peer = peer};
+	struct wire_judge j = {.self = self, .cluster = "demo", .peer = peer};
 	struct wire_verdict v;
 
 	bool is_good = wire_greeting_judge(g, &j, &v);

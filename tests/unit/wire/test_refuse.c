@@ -72,7 +72,13 @@ static void test_unknown_node_is_refused(void **state)
 	open_two(nodes);
 	nodes[2].self.id = nodes[2].cfg.hello.node_id = 9;
 	rig_open(&nodes[2]);
-	expect_refused(&nodes[0], 9, "not a member");
+	struct wire_note *n =
+		rig_wait(&nodes[0], NOTE_WIRE_STRANGER, 9, WIRE__CHANNELS);
+	assert_string_equal(n->stranger.name, "n3");
+	assert_string_equal(n->stranger.host, "127.0.0.1");
+	assert_int_equal(n->stranger.port, nodes[2].self.port);
+	wire_note_free(n);
+	assert_false(rig_has(&nodes[0], NOTE_WIRE_HELLO, 9));
 	close_three(nodes);
 }
 
