@@ -89,13 +89,27 @@ enum {
 #define LIMIT_DISK_LOW_BYTES ((uint64_t)128 << 20)
 
 /* -- the door (synodctl, synod-bench) ------------------------------------- */
-/* Requests a node works on at once; more wait inside nng. */
+/* Requests a node works on at once; more wait in the kernel. */
 #define LIMIT_DOOR_REQUESTS 64
 /* Clients connected to a door. Beyond: the new one is closed. */
 #define LIMIT_DOOR_CLIENTS 256
 /* Requests that wait for news (--follow), beside those that are worked on.
  * Fewer than clients, so that others still get in. Beyond: refused. */
 #define LIMIT_DOOR_WAITING 224
+/* Clients of a local door whose user is in none of its groups. Beyond: the new
+ * one is closed. */
+#define LIMIT_DOOR_STRANGERS 8
+/* Records of the audit trail that the state retains. Beyond: the oldest goes.
+ * All nodes must agree on it: another number needs another level. */
+#define LIMIT_AUDIT_RECORDS 50000
+/* One record, packed; longer arguments are cut. */
+#define LIMIT_AUDIT_BYTES 1536
+/* Refusals of one caller that get a record each, within so many seconds. More
+ * of them, and all appends, are summed up in one record when that time ends. */
+#define LIMIT_AUDIT_REFUSALS 5
+#define LIMIT_AUDIT_SUM_S 600
+/* Revoked certificates. Refused beyond. */
+#define LIMIT_REVOKED 4096
 /* Values in one append request. Refused beyond. */
 #define LIMIT_APPEND_VALUES 1024
 /* Entries in one answer of `log tail` or `events`. Clamped. */

@@ -22,6 +22,8 @@ enum key_letter {
 	KEY_MEMBER = 'm',
 	KEY_ROSTER = 'G',
 	KEY_EVENT = 'e',
+	KEY_AUDIT = 'A',
+	KEY_REVOKED = '1',
 
 	KEY_SECRET = 'X',
 	KEY_RECIPIENT = '0',

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/mailbox.h"
 #include "cluster/wire/wire.h"
+#include "proto/caller.h"
 
 enum { NOTE_DOOR_REQUEST = 300 };
 
@@ -24,7 +25,8 @@ struct door_request {
 	struct blob *frame;     /* sealed; the note owns it */
 	struct door_slot *slot; /* where the answer goes */
 	bool is_local;          /* came through the ipc socket */
-	void *mark;             /* the owner's; NULL when it comes */
+	struct caller caller;
+	void *mark, *trail; /* the owner's; NULL when it comes */
 };
 
 struct door_config {

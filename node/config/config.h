@@ -23,9 +23,16 @@ struct node_member {
 	uint64_t id;
 };
 
+/* Groups of this host; NULL: none has that role. */
+struct node_groups {
+	const char *viewer, *operator, * admin;
+};
+
 struct node_admin {
 	const char *socket;           /* path of the unix socket, never NULL */
 	struct config_address listen; /* host NULL: no remote door */
+	int needs_roles;              /* 0: optional, 1: required */
+	struct node_groups groups;
 };
 
 struct node_http {

@@ -1,0 +1,36 @@
+/* Caller: who stands behind a request at the door, as his certificate or the
+ * kernel says it, and never as he says it himself. */
+#ifndef PROTO_CALLER_H
+#define PROTO_CALLER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/limits.h"
+
+/* Each may do what those before it may. */
+enum role { ROLE_NONE, ROLE_VIEWER, ROLE_OPERATOR, ROLE_ADMIN, ROLE__N };
+
+enum caller_kind {
+	CALLER_NOBODY, /* plain TCP */
+	CALLER_USER,   /* of this host */
+	CALLER_CERTIFICATE,
+	CALLER__N
+};
+
+/* Digits of a serial number: RFC 5280 allows 20 bytes, some take more. */
+enum { CALLER_SERIAL_MAX = 64, CALLER_ADDRESS_MAX = 63 };
+
+struct caller {
+	enum caller_kind kind;
+	enum role role;
+	/* A user without a role who is not in the socket's group either. */
+	bool is_stranger;
+	uint32_t uid;    /* CALLER_USER */
+	int64_t until_s; /* the end of the certificate, since 1970 */
+	char name[LIMIT_NAME_BYTES + 1];
+	char serial[CALLER_SERIAL_MAX + 1]; /* capitals, no zeros in front */
+	char address[CALLER_ADDRESS_MAX + 1];
+};
+
+#endif
