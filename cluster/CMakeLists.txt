@@ -1,4 +1,5 @@
 add_subdirectory(core)
+add_subdirectory(seal)
 add_subdirectory(store)
 add_subdirectory(wire)
 add_subdirectory(replica)

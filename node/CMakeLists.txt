@@ -65,6 +65,7 @@ synod_room(synod_node
     loop/port_net.c
     loop/reload.c
     loop/retention.c
+    loop/sealing.c
     loop/start.c
     loop/stop.c
     run/assign.c

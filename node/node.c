@@ -305,7 +305,7 @@ int node_open(struct node *n, const char *config_path, struct err *e)
 	log_event(LOG_INFO, "start", "version=%s config=%s data=%s pid=%d",
 		  SYNOD_VERSION, LOG_Q(config_path),
 		  LOG_Q(n->ground.config.data), (int)getpid());
-	if (open_loop(n, e) || open_stores(n, e) ||
+	if (open_loop(n, e) || sealing_open(n, e) || open_stores(n, e) ||
 	    worker_open(&n->ground.reader, "reader", &n->ground.mailbox, e) ||
 	    worker_open(&n->imager, "imager", &n->ground.mailbox, e) ||
 	    worker_open(&n->ground.definer, "definer", &n->ground.mailbox, e) ||
@@ -374,6 +374,7 @@ void node_close(struct node *n)
 	runner_close(&n->run); /* it heard of the proposals that were left */
 	blob_unref(n->first_entry);
 	hard_state_close(n->hard);
+	sealing_close(n->sealing);
 	if (n->has_mailbox) {
 		mailbox_close(&n->ground.mailbox);
 		struct note *note = mailbox_take(&n->ground.mailbox);

@@ -23,6 +23,7 @@
 #include "node/loop/loop.h"
 #include "node/loop/peers.h"
 #include "node/loop/port_image.h"
+#include "node/loop/sealing.h"
 
 /* Completion of what start.c gave to the log; Raft counts its own from 1. */
 #define NODE_TICKET_START UINT64_MAX
@@ -51,6 +52,7 @@ struct node {
 	struct hard_state *hard;
 	struct door *door;
 	struct images images;
+	struct sealing *sealing;
 	struct lead lead;
 	struct http *http; /* NULL: off */
 	struct hooks *hooks;

@@ -23,11 +23,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/arena.h"
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/histogram.h"
 #include "base/mailbox.h"
+#include "cluster/seal/keyring.h"
 
 /* LIMIT_COMMIT_BYTES, LIMIT_COMMIT_RECORDS, LIMIT_FORGET_RECORDS and
  * LIMIT_READER_MS of proto/limits.h, which this room may not include: one
@@ -72,6 +74,12 @@ struct log_config {
 	struct mailbox *owner; /* completions */
 	struct clock clock;
 	struct histogram *commit_us; /* duration of commits, may be NULL */
+	/* Payloads are sealed with it; a log in clear is written anew when it
+	 * is opened. NULL: in clear. It must outlive the store. */
+	const struct keyring *keyring;
+	/* The other way round: a sealed log is written anew in clear. */
+	bool is_decrypting;
+	void (*alive)(void); /* called while it is written anew; may be NULL */
 };
 
 struct log_bounds {
@@ -86,6 +94,7 @@ struct log_bounds {
 
 struct log_store;
 
+/* ERR_IDENTITY names a key that it needs and the ring lacks. */
 int log_open(struct log_store **out, const struct log_config *cfg,
 	     struct err *e);
 /* Waits for the queue to drain, then ends the thread. Nobody may be reading.
@@ -122,6 +131,11 @@ void log_bounds(struct log_store *s, struct log_bounds *out);
 /* The quota is filled beyond LIMIT_LOG_FULL_PERCENT, or the disk has no room
  * for the next step of the reserve: refuse proposals. */
 bool log_is_full(struct log_store *s);
+/* The keys without which it could not be opened again; none: it is in clear. */
+struct key_ids log_keys(struct log_store *s);
+/* The ring was replaced: seal with its first key from now on, and in the
+ * background what is there. */
+void log_reseal(struct log_store *s);
 /* What was read of the file counts as our memory no more. Any thread. */
 void log_let_go(struct log_store *s);
 
@@ -136,6 +150,7 @@ struct log_reader {
 	uint64_t first_index;       /* of this view */
 	uint64_t next_index;        /* where the cursor goes by itself */
 	int64_t since_us;
+	struct arena opened; /* payloads of a sealed log */
 };
 
 int log_read_begin(struct log_store *s, struct log_reader *r, struct err *e);
@@ -148,6 +163,9 @@ int log_read(struct log_reader *r, uint64_t index, struct log_entry *out,
  */
 int log_read_start(struct log_reader *r, uint64_t last, size_t bytes,
 		   uint64_t *out, struct err *e);
+/* What was lent so far is not looked at any more. For who walks far: a sealed
+ * log lends copies. */
+void log_read_release(struct log_reader *r);
 void log_read_end(struct log_reader *r);
 
 #endif

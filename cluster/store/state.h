@@ -77,6 +77,10 @@ struct state_config {
 	struct mailbox *owner;
 	struct state_machine machine;
 	struct clock clock;
+	/* As in struct log_config, for the values. */
+	const struct keyring *keyring;
+	bool is_decrypting;
+	void (*alive)(void);
 };
 
 struct state_store;
@@ -104,6 +108,12 @@ void state_point(struct state_store *s, struct state_point *out);
 bool state_is_full(struct state_store *s);
 /* Bytes of the quota that are in use, and the quota. */
 void state_bytes(struct state_store *s, size_t *used, size_t *max);
+/* As log_keys and log_reseal. */
+struct key_ids state_keys(struct state_store *s);
+void state_reseal(struct state_store *s);
+/* The next state_open writes the state into a new file, so that what was
+ * deleted is gone from its free pages, too. Durable on return. */
+int state_ask_rewrite(struct state_store *s, struct err *e);
 /* As log_let_go. */
 void state_let_go(struct state_store *s);
 
@@ -121,6 +131,11 @@ int state_image_digest(const char *path, uint64_t *size, uint64_t *digest,
  * than said). Takes as long as it is large, changes nothing; any thread. */
 int state_image_check(const char *path, uint64_t index, uint64_t term,
 		      struct err *e);
+/* Make an image that has passed that check fit for this store: sealed if the
+ * store is, and else in clear. ERR_IDENTITY names a key that it needs and the
+ * ring lacks. Takes as long as it is large if it does not fit yet; any thread.
+ */
+int state_image_fit(struct state_store *s, const char *path, struct err *e);
 /* Replace state and log by an image that has passed that check: afterwards the
  * state stands at its point and the log is empty behind it; the image file is
  * gone (it became the state). Crash-safe: a marker file names what is under

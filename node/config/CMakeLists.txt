@@ -4,7 +4,7 @@ synod_room(synod_config
   SOURCES
     combine.c
     config.c
-    derive.c
+    derive.c encryption.c
     field.c
     man.c
     nearest.c
@@ -15,4 +15,4 @@ synod_room(synod_config
     settings.c
     value.c
     yaml_tree.c
-  NEEDS synod_base synod_proto synod_wire PkgConfig::YAML)
+  NEEDS synod_base synod_seal synod_proto synod_wire PkgConfig::YAML)

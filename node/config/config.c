@@ -113,6 +113,28 @@ static const struct config_field tls_fields[] = {
 	{0},
 };
 
+static const struct config_field encryption_fields[] = {
+	{.name = "key",
+	 .kind = FIELD_FILE,
+	 .doc = "File of the key ring: one key a line, the first encrypts; can "
+		"be reloaded.",
+	 .offset = offsetof(struct node_encryption, source.file)},
+	{.name = "credential",
+	 .kind = FIELD_TEXT,
+	 .doc = "Instead: name of the systemd credential that holds the ring.",
+	 .offset = offsetof(struct node_encryption, source.credential)},
+	{.name = "command",
+	 .kind = FIELD_TEXT,
+	 .doc = "Instead: a shell command that prints the ring.",
+	 .offset = offsetof(struct node_encryption, source.command)},
+	{.name = "decrypt",
+	 .kind = FIELD_BOOL,
+	 .doc = "Switches encryption off: the next start writes the data anew "
+		"in clear; default: false.",
+	 .offset = offsetof(struct node_encryption, is_decrypting)},
+	{0},
+};
+
 static const struct config_field limit_fields[] = {
 	{.name = "log",
 	 .kind = FIELD_SIZE,
@@ -224,6 +246,12 @@ static const struct config_field node_fields[] = {
 		"served, unless insecure is true.",
 	 .offset = offsetof(struct node_config, tls),
 	 .fields = tls_fields},
+	{.name = "encryption",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Keys for log, state, images and backups, the same on every "
+		"node; without them these rest in clear.",
+	 .offset = offsetof(struct node_config, encryption),
+	 .fields = encryption_fields},
 	{.name = "insecure",
 	 .kind = FIELD_BOOL,
 	 .doc = "Allow plain TCP beyond loopback: everybody on the way can "

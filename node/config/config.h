@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "cluster/seal/keyring.h"
 #include "node/config/problem.h"
 #include "node/config/schema.h"
 
@@ -55,6 +56,11 @@ struct node_tls {
 	const char *ca, *cert, *key;
 };
 
+struct node_encryption {
+	struct keyring_source source; /* all NULL: no key is given */
+	bool is_decrypting;
+};
+
 struct node_limits {
 	int64_t log_bytes, state_bytes;
 };
@@ -78,6 +84,7 @@ struct node_config {
 	struct node_outbound outbound;
 	const char *secrets; /* folder; NULL: the usual ones */
 	struct node_tls tls;
+	struct node_encryption encryption;
 	bool is_insecure;
 	int log_level; /* enum log_level */
 	struct node_limits limits;
@@ -109,6 +116,14 @@ const struct config_field *node_config_fields(void);
 
 /* The id of a node is made of its name; never 0. */
 uint64_t node_config_id(const char *name);
+
+/* -- encryption.c --------------------------------------------------- */
+void node_config_check_encryption(const struct node_config *cfg,
+				  struct config_problems *problems);
+/* The ring that the file names, NULL when it names none; as keyring_load. Who
+ * opens a store gives it that and encryption.is_decrypting. */
+int node_config_keyring(const struct node_config *cfg, struct keyring **out,
+			struct err *e);
 
 /* -- outbound.c ----------------------------------------------------- */
 void node_config_check_outbound(const struct node_config *cfg,

@@ -65,6 +65,7 @@ static void derive_files(struct node_config *cfg, const char *path)
 	resolve_file(cfg, path, "tls.ca", &cfg->tls.ca);
 	resolve_file(cfg, path, "tls.cert", &cfg->tls.cert);
 	resolve_file(cfg, path, "tls.key", &cfg->tls.key);
+	resolve_file(cfg, path, "encryption.key", &cfg->encryption.source.file);
 	if (cfg->admin.socket || !cfg->data)
 		return;
 	char text[FILE_NAME_MAX];
@@ -306,6 +307,7 @@ void node_config_derive(struct node_config *cfg, const char *path,
 	check_hooks(cfg, problems);
 	check_admin_port(cfg, problems);
 	check_raft(cfg, problems);
+	node_config_check_encryption(cfg, problems);
 	node_config_check_outbound(cfg, problems);
 }
 

@@ -9,7 +9,7 @@ add_library(synod_ctl STATIC
   sync.c sync_act.c sync_compare.c tail.c types.c view.c watch.c work.c)
 target_link_libraries(synod_ctl
   PUBLIC synod_base synod_proto synod_wire synod_config synod_define synod_kinds
-    PkgConfig::JANSSON
+    synod_seal PkgConfig::JANSSON
   PRIVATE PkgConfig::SMARTCOLS synod_strict)
 
 synod_program(synodctl SOURCES main.c NEEDS synod_ctl)

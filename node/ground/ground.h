@@ -60,6 +60,7 @@ struct ground {
 	struct mailbox mailbox;
 	struct worker reader;  /* the log, for followers and operators */
 	struct worker definer; /* databases, for plans and people */
+	const struct keyring *keyring; /* NULL: data rests in clear */
 	struct log_store *log;
 	struct state_store *state;
 	uint64_t state_done; /* durable in the state, as far as we were told */

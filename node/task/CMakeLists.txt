@@ -58,4 +58,5 @@ synod_room(synod_task
     window.c
     trace.c
     witness.c
-  NEEDS synod_base synod_proto synod_core synod_connectors synod_script)
+  NEEDS synod_base synod_proto synod_core synod_connectors synod_script
+    synod_seal)

@@ -1,0 +1,7 @@
+synod_room(synod_seal
+  SOURCES
+    cipher.c
+    keyring.c
+    keyring_source.c
+    keyring_text.c
+  NEEDS synod_base PkgConfig::CRYPTO)
