@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "bench/args_option.h"
+#include "cluster/wire/profile.h"
 
 static const struct {
 	const char *name, *line;
@@ -140,6 +141,29 @@ static int read_environment(struct args *a, struct err *e)
 	return 0;
 }
 
+/* Who names no endpoint means the context of synodctl. */
+static int read_profile(struct args *a, int argc, char **argv, struct err *e)
+{
+	static struct profile p; /* a borrows its texts */
+	const char *name = getenv("SYNODCTL_CONTEXT");
+	const char *exported = getenv("SYNODCTL_ENDPOINT");
+	bool is_named = exported && exported[0];
+
+	for (int i = 0; i < argc; i++)
+		is_named |= strncmp(argv[i], "--endpoint", 10) == 0;
+	if (is_named)
+		return 0;
+	int rc = profile_read(name && name[0] ? name : NULL, &p, e);
+	for (int i = 0; !rc && i < PROFILE__N; i++) {
+		char flag[32];
+		snprintf(flag, sizeof flag, "--%s", profile_flag(i));
+		if (p.values[i][0])
+			rc = option_find(a->scenario, flag, strlen(flag))
+				     ->set(a, p.values[i], e);
+	}
+	return rc;
+}
+
 void args_server_name(const struct args *a, unsigned i,
 		      char name[LIMIT_ADDRESS_BYTES + 1])
 {
@@ -213,7 +237,8 @@ int args_parse(struct args *a, int argc, char **argv, struct err *e)
 			       "no scenario %s; see synod-bench --help",
 			       argv[1]);
 	args_defaults(a);
-	if (a->scenario == SCENARIO_LOAD && read_environment(a, e))
+	if (a->scenario == SCENARIO_LOAD &&
+	    (read_profile(a, argc, argv, e) || read_environment(a, e)))
 		return ERR_INVALID;
 	for (int i = 2; i < argc; i++) {
 		int rc = option_read(a, argc, argv, &i, e);

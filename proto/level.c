@@ -16,11 +16,12 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 33}},
+	{COMMAND(command), {19, 20, 36}},
 	{COMMAND(append), {1, 1, 1}},
 	{COMMAND(event), {8, 8, 14}},
 	{COMMAND(member), {4, 4, 4}},
 	{COMMAND(cluster), {3, 3, 3}},
+	{COMMAND(quota), {-1, -1, 3}},
 	{COMMAND(revision), {6, 6, 6}},
 	{COMMAND(assign), {7, 7, 8}},
 	{COMMAND(batch), {6, 9, 15}},

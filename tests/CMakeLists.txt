@@ -34,6 +34,14 @@ foreach(dir unit fuzz sim it chaos e2e apps)
   endif()
 endforeach()
 
+# No test may find the contexts of who runs it: they name real clusters. ctest
+# reads this file, and its tests inherit the environment.
+file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/home.cmake
+  "set(ENV{XDG_CONFIG_HOME} \"${CMAKE_CURRENT_BINARY_DIR}/home\")\n"
+  "unset(ENV{SYNODCTL_CONTEXT})\n")
+set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
+  ${CMAKE_CURRENT_BINARY_DIR}/home.cmake)
+
 add_test(NAME tidy COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/tidy.sh)
 set_tests_properties(tidy PROPERTIES LABELS unit TIMEOUT 180
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

@@ -38,6 +38,7 @@ enum key_letter {
 	KEY_DRAINED = 'n',
 	KEY_PAUSE = 'z',
 	KEY_FLOOR = 'f',
+	KEY_QUOTA = 'Z',
 
 	KEY_CARGO = 'C',
 	KEY_CARGO_PIECE = 'D',

@@ -6,3 +6,4 @@ synod_room(synod_wire
     wire_dialer.c wire_name.c wire_watch.c
     door_client.c door_dial.c door_server.c door_why.c
   NEEDS synod_base synod_proto nng::nng)
+target_sources(synod_wire PRIVATE profile.c)

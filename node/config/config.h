@@ -38,6 +38,8 @@ struct node_admin {
 
 struct node_http {
 	struct config_address listen; /* host NULL: no HTTP */
+	bool is_tls;
+	const char *cert, *key; /* both or none; with is_tls both */
 };
 
 struct node_outbound {

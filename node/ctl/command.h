@@ -80,6 +80,10 @@ struct ctl_command {
 	X(command_node_transfer_leader) \
 	X(command_events)               \
 	X(command_metrics)              \
+	X(command_context_add)          \
+	X(command_context_list)         \
+	X(command_context_use)          \
+	X(command_context_remove)       \
 	X(command_log_append)           \
 	X(command_log_tail)             \
 	X(command_explain)              \

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/phrase.h"
 #include "node/ctl/command.h"
+#include "node/ctl/context.h"
 
 /* -- what went wrong ------------------------------------------------------- */
 
@@ -315,13 +316,17 @@ static int setup_link(struct ctl *c)
 {
 	const struct ctl_options *o = &c->options;
 	struct err e = {0};
+	if (context_fill(c))
+		return EXIT_USAGE;
 	c->link.ops = c->world->link;
 	c->link.ops_ctx = c->world->link_ctx;
 	c->link.timeout_ms = (int)o->timeout_ms;
 	c->link.tls = (struct wire_tls){o->ca, o->cert, o->key};
 	if (!o->cert != !o->key)
 		return ctl_usage(c, "--cert and --key go together");
-	if (link_init(&c->link, o->endpoint, o->server_name, &e))
+	if (link_init(&c->link,
+		      o->endpoint ? o->endpoint : LINK_DEFAULT_ENDPOINT,
+		      o->server_name, &e))
 		return ctl_usage(c, "%s", e.text);
 	return 0;
 }

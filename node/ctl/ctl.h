@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "cluster/wire/profile.h"
 #include "node/ctl/link.h"
 #include "node/ctl/options.h"
 #include "node/ctl/output.h"
@@ -55,7 +56,8 @@ struct ctl {
 	const struct ctl_command *command; /* NULL: none was found yet */
 	const char *help_noun;             /* `synodctl node --help` */
 	struct ctl_options options;
-	char **args; /* what is no flag, behind noun and verb */
+	struct profile profile; /* options may borrow from it */
+	char **args;            /* what is no flag, behind noun and verb */
 	int n_args;
 	char line[CTL_LINE_MAX]; /* as typed, for "type this"; may be cut */
 	struct link link;

@@ -24,6 +24,8 @@ static const char *const formats[] = {"auto",  "table", "wide", "json",
 static const char *const colors[] = {"auto", "always", "never", NULL};
 
 const struct ctl_flag options_global[] = {
+	OPTION_TEXT("context", 0, "NAME", context,
+		    "the cluster to ask, as `context add` remembered it"),
 	OPTION_TEXT("endpoint", 0, "URL[,URL]", endpoint,
 		    "nodes to ask, the first that answers is used "
 		    "(default " LINK_DEFAULT_ENDPOINT ")"),
@@ -269,8 +271,7 @@ static void env_name(const struct ctl_flag *f, char *buf, size_t len)
 
 int options_init(struct ctl_options *o, struct err *e)
 {
-	*o = (struct ctl_options){.endpoint = LINK_DEFAULT_ENDPOINT,
-				  .timeout_ms = 5000};
+	*o = (struct ctl_options){.timeout_ms = 5000};
 	for (const struct ctl_flag *f = options_global; f->name; f++) {
 		char name[64];
 		env_name(f, name, sizeof name);

@@ -40,8 +40,10 @@ struct ctl_texts {
 /* Flags of all commands; each command's table says which it takes. */
 struct ctl_options {
 	const char *endpoint, *ca, *cert, *key, *server_name;
-	int output; /* enum output_format */
-	int color;  /* enum color_mode */
+	const char *context;
+	const char *warn, *crit; /* check */
+	int output;              /* enum output_format */
+	int color;               /* enum color_mode */
 	bool is_quiet, is_verbose, no_headers, is_yes, is_help, is_version;
 	int64_t timeout_ms;
 	bool is_follow, has_exit_code;

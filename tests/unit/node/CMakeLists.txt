@@ -27,7 +27,7 @@ foreach(test ctl_output ctl_lines man)
 endforeach()
 
 # Whole runs of synodctl. It asks several endpoints by threads, and follows.
-foreach(test ctl_line ctl_status ctl_node ctl_config ctl_plan)
+foreach(test ctl_context ctl_line ctl_status ctl_node ctl_config ctl_plan)
   synod_test(node.${test} LABELS unit threads
     SOURCES ${test}_test.c ctl_fixture.c NEEDS synod_ctl)
 endforeach()

@@ -1,0 +1,222 @@
+#include "node/ctl/context.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/phrase.h"
+#include "node/ctl/command.h"
+
+static const char **option_of(struct ctl_options *o, enum profile_setting which)
+{
+	const char **const all[PROFILE__N] = {&o->endpoint, &o->server_name,
+					      &o->ca, &o->cert, &o->key};
+	return all[which];
+}
+
+/* Who names a context and forgot an export would talk to another cluster. */
+static void warn_of_export(struct ctl *c)
+{
+	const char *exported = getenv("SYNODCTL_ENDPOINT");
+
+	if (c->options.context && exported && c->options.endpoint == exported &&
+	    strcmp(exported, c->profile.values[PROFILE_ENDPOINT]) != 0)
+		ctl_note(c,
+			 "SYNODCTL_ENDPOINT is set, and wins over the endpoint "
+			 "of context '%s'",
+			 c->profile.name);
+}
+
+int context_fill(struct ctl *c)
+{
+	struct profile *p = &c->profile;
+	struct err e = {0};
+
+	/* A context that is broken must not stand in the way of its repair. */
+	if (strcmp(c->command->noun, "context") == 0 ||
+	    c->command == &command_help)
+		return 0;
+	if (profile_read(c->options.context, p, &e))
+		return ctl_usage_hint(c, "synodctl help context", "%s", e.text);
+	if (!p->name[0])
+		return 0;
+	ctl_detail(c, "context %s", p->name);
+	warn_of_export(c);
+	if (c->options.endpoint)
+		profile_narrow(p, c->options.endpoint);
+	for (int i = 0; i < PROFILE__N; i++)
+		if (!*option_of(&c->options, i) && p->values[i][0])
+			*option_of(&c->options, i) = p->values[i];
+	return 0;
+}
+
+/* -- commands -------------------------------------------------------------- */
+static const struct column columns[] = {
+	{"name", "NAME", COLUMN_TEXT, 0},
+	{"default", "DEFAULT", COLUMN_BOOL, 0},
+	{"endpoint", "ENDPOINT", COLUMN_TEXT, 0},
+	{"server_name", "SERVER-NAME", COLUMN_TEXT, COLUMN_IS_WIDE},
+	{"ca", "CA", COLUMN_TEXT, COLUMN_IS_WIDE},
+	{"cert", "CERT", COLUMN_TEXT, COLUMN_IS_WIDE},
+	{"key", "KEY", COLUMN_TEXT, COLUMN_IS_WIDE},
+};
+
+static void put_context(void *ctx, const char *name)
+{
+	struct ctl *c = ctx;
+	char usual[PROFILE_NAME_MAX];
+	struct err e = {0};
+
+	profile_default(usual);
+	if (profile_read(name, &c->profile, &e))
+		ctl_note(c, "%s", e.text);
+	struct cell cells[N_OF(columns)] = {
+		cell_text(name), cell_bool(strcmp(name, usual) == 0)};
+	for (int i = 0; i < PROFILE__N; i++)
+		cells[2 + i] = cell_filled(c->profile.values[i]);
+	output_row(&c->output, cells);
+}
+
+static int show_context(struct ctl *c)
+{
+	output_begin(&c->output, columns, N_OF(columns));
+	put_context(c, c->args[0]);
+	return 0;
+}
+
+/* Paths hold in any folder. Links stay links: a renewal may turn them. */
+static int take_setting(struct ctl *c, enum profile_setting which)
+{
+	const char *value = *option_of(&c->options, which);
+	char folder[PROFILE_VALUE_MAX] = "";
+
+	if (!value)
+		return 0;
+	if (which >= PROFILE_CA &&
+	    (access(value, R_OK) ||
+	     (value[0] != '/' && !getcwd(folder, sizeof folder))))
+		return ctl_usage(c, "--%s %.200s: %s", profile_flag(which),
+				 value, strerror(errno));
+	if (phrase_add(c->profile.values[which], PROFILE_VALUE_MAX, "%s%s%s",
+		       folder, folder[0] ? "/" : "", value))
+		return 0;
+	return ctl_usage(c, "--%s is too long", profile_flag(which));
+}
+
+static void count_context(void *ctx, const char *name)
+{
+	(*(size_t *)ctx)++;
+}
+
+static int run_context_add(struct ctl *c)
+{
+	const char *name = c->args[0];
+	struct err e = {0};
+	size_t n_before = 0;
+
+	if (!c->options.endpoint)
+		return ctl_usage(c, "a context needs --endpoint");
+	if (!phrase_add(c->profile.name, PROFILE_NAME_MAX, "%s", name))
+		return ctl_usage(c, "the name is too long");
+	if (profile_exists(name) && !c->options.is_force)
+		return ctl_error(c, ERR_EXISTS, "--force replaces it",
+				 "there is a context '%s' already", name);
+	for (int i = 0; i < PROFILE__N; i++)
+		if (take_setting(c, i))
+			return EXIT_USAGE;
+	profile_each(count_context, &n_before);
+	if (profile_write(&c->profile, &e) ||
+	    (!n_before && profile_set_default(name, &e)))
+		return ctl_fail(c, &e, NULL);
+	return show_context(c);
+}
+
+static int run_context_list(struct ctl *c)
+{
+	output_begin(&c->output, columns, N_OF(columns));
+	profile_each(put_context, c);
+	return 0;
+}
+
+static int run_context_use(struct ctl *c)
+{
+	struct err e = {0};
+
+	if (profile_read(c->args[0], &c->profile, &e) ||
+	    profile_set_default(c->args[0], &e))
+		return ctl_fail(c, &e, NULL);
+	if (getenv("SYNODCTL_ENDPOINT") || getenv("SYNODCTL_CONTEXT"))
+		ctl_note(c, "SYNODCTL_ENDPOINT or SYNODCTL_CONTEXT is set, and "
+			    "wins over the default");
+	return show_context(c);
+}
+
+static int run_context_remove(struct ctl *c)
+{
+	const struct cell removed = cell_text(c->args[0]);
+	struct err e = {0};
+
+	if (profile_remove(c->args[0], &e))
+		return ctl_fail(c, &e, NULL);
+	output_begin(&c->output, columns, 1);
+	output_row(&c->output, &removed);
+	return 0;
+}
+
+static const struct ctl_flag add_flags[] = {
+	OPTION_SWITCH("force", 0, is_force, "replace one of that name"),
+	{0},
+};
+
+const struct ctl_command command_context_add = {
+	.noun = "context",
+	.verb = "add",
+	.args = "NAME",
+	.summary = "remember how a cluster is reached",
+	.detail = "Takes --endpoint, --server-name, --ca, --cert and --key; of "
+		  "files it stores the paths, below ~/.config/synod or "
+		  "XDG_CONFIG_HOME. The first context becomes the default. "
+		  "Flags win over the environment, and that over a context.",
+	.flags = add_flags,
+	.examples = {"synodctl context add lab --endpoint ipc:///run/n1.sock"},
+	.risk = RISK_SAFE,
+	.args_max = 1,
+	.without_args = "what shall the context be called?",
+	.run = run_context_add,
+};
+
+const struct ctl_command command_context_list = {
+	.noun = "context",
+	.verb = "list",
+	.args = "",
+	.summary = "the contexts, and which one is the default",
+	.examples = {"synodctl context list -o wide"},
+	.risk = RISK_READ,
+	.run = run_context_list,
+};
+
+const struct ctl_command command_context_use = {
+	.noun = "context",
+	.verb = "use",
+	.args = "NAME",
+	.summary = "make a context the default",
+	.examples = {"synodctl context use lab"},
+	.risk = RISK_SAFE,
+	.args_max = 1,
+	.without_args = "which context?",
+	.run = run_context_use,
+};
+
+const struct ctl_command command_context_remove = {
+	.noun = "context",
+	.verb = "remove",
+	.args = "NAME",
+	.summary = "forget a context; its certificates stay",
+	.detail = "If it was the default, no other one takes its place.",
+	.examples = {"synodctl context remove lab"},
+	.risk = RISK_SAFE,
+	.args_max = 1,
+	.without_args = "which context?",
+	.run = run_context_remove,
+};
