@@ -445,6 +445,8 @@ enum {
 	LIMIT_HANDOVER_MS = 2000,
 	/* Closing sockets and threads at a stop, then the process just ends. */
 	LIMIT_STOP_MS = 10000,
+	/* A backup of which nobody fetches a piece is given up. */
+	LIMIT_BACKUP_IDLE_MS = 60000,
 	/* A read transaction of the log that is older is counted and logged. */
 	LIMIT_READER_MS = 1000,
 };

@@ -51,6 +51,9 @@ const struct role_line role_lines[] = {
 	{"schema", "SHOW", ROLE_VIEWER, TRACE_NONE, "id"},
 	{"schema", "APPROVE", ROLE_ADMIN, TRACE_BEFORE, "id"},
 	{"schema", "REJECT", ROLE_ADMIN, TRACE_BEFORE, "id"},
+	/* Only who began a backup knows its id. */
+	{"backup", "id", ROLE_ADMIN, TRACE_NONE, ""},
+	{"backup", NULL, ROLE_ADMIN, TRACE_ANYWAY, ""},
 	{"revoke", "LIST", ROLE_VIEWER, TRACE_NONE, ""},
 	{"revoke", "REVOKE", ROLE_ADMIN, TRACE_BEFORE, "serial name reason"},
 	{"secret", "LIST", ROLE_ADMIN, TRACE_NONE, ""},
