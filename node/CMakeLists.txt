@@ -1,3 +1,4 @@
+add_subdirectory(cert)
 add_subdirectory(config)
 add_subdirectory(define)
 

@@ -78,6 +78,10 @@ struct ctl_command {
 	X(command_node_drain)           \
 	X(command_node_undrain)         \
 	X(command_node_transfer_leader) \
+	X(command_cert_ca)              \
+	X(command_cert_node)            \
+	X(command_cert_user)            \
+	X(command_cert_check)           \
 	X(command_events)               \
 	X(command_metrics)              \
 	X(command_context_add)          \

@@ -49,8 +49,13 @@ struct ctl_options {
 	bool is_follow, has_exit_code;
 	int64_t watch_ms; /* 0: once */
 	const char *to, *file;
-	const char *plan, *message; /* config apply */
-	const char *api;            /* config new */
+	const char *plan, *message;       /* config apply */
+	const char *api;                  /* config new */
+	const char *dir, *cluster, *role; /* cert */
+	uint64_t days;
+	bool is_renew, wants_new_key;
+	const char *members, *data, *owner; /* init */
+	bool is_join, is_start;
 	bool is_prune, is_create;
 	const char *table, *reason; /* sync pause, resume */
 	const char *pick, *sync;    /* conflict resolve; dlq replay --all */

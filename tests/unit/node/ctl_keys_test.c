@@ -1,5 +1,6 @@
 /* Every command with -o json: the keys are a promise to scripts. They stand in
  * ctl_keys.txt, a line a key; whoever changes them changes that file. */
+#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +37,9 @@ static const struct {
 	{"connection test", "paris"},
 	{"connection schema", "paris items"},
 	{"connection setup", "paris"},
+	{"cert ca", "prod"},
+	{"cert node", "n1=127.0.0.1"},
+	{"cert user", "alice --role admin"},
 	{"node drain", "n1"},
 	{"node undrain", "n1"},
 	{"log append", "x"},
@@ -244,11 +248,34 @@ static void test_every_command_has_jsonl(void **state)
 	unlink(file);
 }
 
+/* Some commands write files where they are called. */
+static char folder[40];
+
+static int enter_folder(void **state)
+{
+	snprintf(folder, sizeof folder, "/tmp/synod-ctl-keys-XXXXXX");
+	return mkdtemp(folder) ? chdir(folder) : -1;
+}
+
+static int remove_one(const char *path, const struct stat *facts, int kind,
+		      struct FTW *place)
+{
+	return remove(path);
+}
+
+static int leave_folder(void **state)
+{
+	return chdir("/") || nftw(folder, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_command_keeps_its_keys),
-		cmocka_unit_test(test_every_command_has_jsonl),
+		cmocka_unit_test_setup_teardown(
+			test_every_command_keeps_its_keys, enter_folder,
+			leave_folder),
+		cmocka_unit_test_setup_teardown(test_every_command_has_jsonl,
+						enter_folder, leave_folder),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

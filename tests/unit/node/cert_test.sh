@@ -1,0 +1,152 @@
+#!/bin/sh
+# sh cert_test.sh SYNODCTL SYNODD   `cert` and `init` as people call them. The
+# program openssl is the second opinion, and makes what is wrong.
+set -eu
+PATH=$(dirname "$1"):$(dirname "$2"):$PATH
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+cd "$scratch"
+export XDG_CONFIG_HOME="$scratch/config"
+umask 022
+
+fail() {
+	echo "FAILED: $*" >&2
+	cat said >&2
+	exit 1
+}
+
+# ends CODE ARGUMENT...: synodctl ends so.
+ends() {
+	wanted=$1
+	shift
+	code=0
+	synodctl "$@" >said 2>&1 </dev/null || code=$?
+	[ $code -eq "$wanted" ] || fail "synodctl $*: $code, not $wanted"
+}
+says() { grep -qE -e "$1" said || fail "it does not say '$1'"; }
+is() { [ "$1" = "$2" ] || fail "'$1' is not '$2'"; }
+same() { cmp -s "$1" "$2" || fail "$1 and $2 differ"; }
+differ() { ! cmp -s "$1" "$2" || fail "$1 is still $2"; }
+ssl() { openssl "$@" >said 2>&1 || fail "openssl $*"; }
+
+# finds FAULTS: in the folder bad, these and no others; then it is as new.
+finds() {
+	ends 5 cert check bad
+	is "$(awk -F'\t' '$5 == "fail" { print $6 }' said | xargs)" "$1"
+	rm -r bad
+	cp -a certs/n1 bad
+}
+
+# resign DAYS EXTENSION: bad/node.crt, as openssl makes it.
+resign() {
+	ssl req -new -key bad/node.key -subj /CN=n1.prod.synod -out csr
+	printf '%s\n' subjectAltName=DNS:n1.prod.synod "$2" >ext
+	ssl x509 -req -in csr -CA certs/ca.crt -CAkey certs/ca.key -days "$1" \
+		-extfile ext -out bad/node.crt
+}
+
+echo "what is made is right, and its keys are private"
+ends 1 cert node n1
+says 'no authority'
+ends 0 cert ca prod
+ends 0 cert node n1=10.0.0.1 'n2=[fd00::2]:7500'
+ends 0 cert node n3=db3.example.com
+ends 0 cert user alice --role operator
+ssl verify -x509_strict -CAfile certs/ca.crt -purpose sslserver \
+	-verify_hostname n2.prod.synod certs/n2/node.crt
+ssl verify -x509_strict -CAfile certs/ca.crt -purpose sslclient \
+	certs/alice.crt certs/n1/node.crt
+ssl x509 -in certs/alice.crt -noout -text
+says 'OU = operator, CN = alice'
+says 'P-256'
+is "$(stat -c %a certs/*.key certs/*/*.key | sort -u)" 600
+ends 0 cert check
+says '5 certificates, 0 faults'
+
+echo "nothing is overwritten unasked"
+cp -a certs before
+ends 1 cert ca prod
+ends 2 cert node n1 --new-key
+ends 2 cert user ca --role admin
+ends 2 cert user n1.prod.synod --role admin
+ends 2 cert user bob
+ends 2 cert user bob --role root
+ends 2 cert node n7 ../n8
+ends 2 cert node n7=10.0.0.7:99999
+ends 1 cert node n1 --cluster other
+diff -r before certs >said || fail "a refusal has changed something"
+
+echo "a renewal keeps key, role, address and the older certificate"
+ends 0 cert node n1
+ends 0 cert user alice
+says 'operator.*renewed'
+same before/n1/node.key certs/n1/node.key
+same before/n1/seed certs/n1/seed
+differ before/n1/node.crt certs/n1/node.crt
+same before/alice.crt "certs/issued/$(basename before/issued/alice-*)"
+ends 0 cert user alice --new-key --yes
+differ before/alice.key certs/alice.key
+ends 0 cert ca --renew --days 4000
+same before/ca.key certs/ca.key
+differ before/ca.crt certs/ca.crt
+ssl verify -CAfile certs/ca.crt before/n1/node.crt
+ends 0 cert check
+
+echo "nothing outlasts its authority; a key left by a death is used"
+mkdir short
+cp before/ca.key short
+ends 0 cert ca prod --dir short --days 2
+same before/ca.key short/ca.key
+ends 0 cert node n1 --dir short
+says 'ends sooner'
+ends 0 cert check short/n1
+says 'warn.end'
+
+echo "the longest names"
+long=$(printf '%063d' 1)
+ends 0 cert ca "$long" --dir long
+ends 0 cert node "$long" --dir long
+ends 0 cert check long
+
+echo "an authority of openssl"
+mkdir old
+ssl ecparam -name prime256v1 -genkey -noout -out old/ca.key
+ssl req -x509 -new -key old/ca.key -sha256 -days 3650 -subj "/CN=prod synod CA" \
+	-addext "basicConstraints=critical,CA:TRUE,pathlen:0" \
+	-addext "keyUsage=critical,keyCertSign,cRLSign" -out old/ca.crt
+ends 0 cert node n1=10.0.0.1 --dir old
+says n1.prod.synod
+ends 0 cert check old
+mkdir rsa
+ssl req -x509 -newkey rsa:2048 -nodes -keyout rsa/ca.key -subj /CN=Ours -out rsa/ca.crt
+ends 2 cert node n1 --dir rsa
+says 'give --cluster'
+ends 0 cert node n1 --dir rsa --cluster prod
+ends 0 cert check rsa
+ssl pkey -in before/ca.key -aes128 -passout pass:secret -out rsa/ca.key
+ends 3 cert user bob --role admin --dir rsa
+says 'pass phrase'
+
+echo "check names each fault"
+cp -a certs/n1 bad
+cp old/ca.crt bad
+finds chain
+cp certs/n2/node.* bad
+finds name
+cp certs/n2/node.key bad
+finds key
+rm bad/node.key
+finds key
+resign 99 extendedKeyUsage=serverAuth
+finds use
+resign -1 extendedKeyUsage=serverAuth,clientAuth
+finds end
+chmod 644 bad/node.key
+finds rights
+resign -1 extendedKeyUsage=clientAuth
+cp old/ca.crt old/n1/node.key bad
+chmod 604 bad/node.key
+finds 'chain rights key use end'
+echo garbage >bad/node.crt
+finds chain
+ends 1 cert check nowhere
