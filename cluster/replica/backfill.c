@@ -75,12 +75,10 @@ static struct blob *pack_records(const struct log_entry *entries, size_t n)
 void replica_fetched_before(struct replica *r, uint64_t join, uint64_t peer,
 			    const struct log_entry *entries, size_t n)
 {
-	struct peer *p = replica_peer(r, peer);
+	struct peer *p = peers_get(r, peer);
 	Synod__Peer__BackfillChunk c = SYNOD__PEER__BACKFILL_CHUNK__INIT;
 	struct blob *records = NULL;
 
-	if (!p)
-		return;
 	p->is_read_for = false;
 	c.join = join;
 	if (n > 0) {

@@ -57,8 +57,8 @@ static void feed_stop(struct peer *p)
 
 void feed_stop_all(struct replica *r)
 {
-	for (size_t i = 0; i < REPLICA_PEERS; i++)
-		feed_stop(&r->peers[i]);
+	for (size_t i = 0; i < r->n_peers; i++)
+		feed_stop(r->peers[i]);
 }
 
 /* -- sending -- */
@@ -221,10 +221,10 @@ static void fetch_next_chunk(struct replica *r, struct peer *p)
 
 static struct peer *fetched_for(struct replica *r, uint64_t ticket)
 {
-	for (size_t i = 0; i < REPLICA_PEERS; i++) {
-		if (r->peers[i].id && r->peers[i].feed.mode != FEED_OFF &&
-		    r->peers[i].feed.ticket == ticket)
-			return &r->peers[i];
+	for (size_t i = 0; i < r->n_peers; i++) {
+		if (r->peers[i]->feed.mode != FEED_OFF &&
+		    r->peers[i]->feed.ticket == ticket)
+			return r->peers[i];
 	}
 	return NULL;
 }
@@ -238,6 +238,8 @@ static void send_fetched(struct replica *r, struct peer *p,
 	unsigned count = 0;
 
 	for (size_t i = 0; i < n && count < AT_ONCE; i++) {
+		if (entries[i].index > send_limit(r, p))
+			break;
 		if (entries[i].index != f->next + count)
 			return; /* the feed has moved on: fetched again */
 		list[count++] = (struct raft_entry){
@@ -303,7 +305,11 @@ static bool feed_peer(struct replica *r, struct peer *p, int64_t now)
 		return false;
 	/* Up to what is on our disk; all of it sent and confirmed, and memory
 	 * still does not reach: ask again, memory may have moved. */
-	if (f->next > r->raft.last_stored + (f->mode == FEED_PROBE))
+	raft_index limit = send_limit(r, p);
+	if (limit > r->raft.last_stored)
+		limit = r->raft.last_stored;
+	if (f->mode == FEED_PROBE ? f->next > r->raft.last_stored + 1
+				  : f->next > limit)
 		return false;
 	if (f->in_flight_bytes >= LIMIT_FEED_WINDOW_BYTES ||
 	    f->n_chunks >= FEED_CHUNKS)
@@ -319,10 +325,10 @@ bool feed_turn(struct replica *r)
 
 	if (!is_leader(r))
 		return false;
-	for (size_t i = 0; i < REPLICA_PEERS; i++) {
-		struct peer *p = &r->peers[i];
+	for (size_t i = 0; i < r->n_peers; i++) {
+		struct peer *p = r->peers[i];
 
-		if (p->id == 0 || p->feed.mode == FEED_OFF)
+		if (p->feed.mode == FEED_OFF)
 			continue;
 		if (p->is_quarantined)
 			feed_stop(p);

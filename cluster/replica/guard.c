@@ -70,6 +70,29 @@ unsigned guard_server(const struct raft *r, raft_id id)
 	return i;
 }
 
+bool guard_is_member(const struct raft *r, raft_id id)
+{
+	return guard_server(r, id) < r->configuration.n;
+}
+
+bool guard_is_voter(const struct raft *r, raft_id id)
+{
+	unsigned at = guard_server(r, id);
+
+	return at < r->configuration.n &&
+	       r->configuration.servers[at].role == RAFT_VOTER;
+}
+
+int guard_compare_log(const struct raft *r, const struct raft_request_vote *v)
+{
+	raft_index last = guard_last_index(r);
+	raft_term term = guard_term_of(r, last);
+
+	if (v->last_log_term != term)
+		return v->last_log_term > term ? 1 : -1;
+	return (v->last_log_index > last) - (v->last_log_index < last);
+}
+
 /* libraft counts votes at the leader's newest stored entry only, whatever its
  * term. So entries of an earlier term can be committed by counting (Raft paper,
  * figure 8: a later leader may overwrite them), and as long as new entries keep

@@ -44,7 +44,17 @@
 	X(GUARD_RETRY, "retry-at-once",                                     \
 	  "a lost message costs a heartbeat, a diverged log one per entry") \
 	X(GUARD_STRANGER, "ignore-strangers",                               \
-	  "a node that is no member campaigns and deposes leaders")
+	  "a node that is no member campaigns and deposes leaders")         \
+	X(GUARD_NEWCOMER, "hear-newcomers",                                 \
+	  "a voter that is not known as one yet gets no votes")             \
+	X(GUARD_PRE_VOTE, "pre-vote",                                       \
+	  "a follower that was cut off deposes a healthy leader")           \
+	X(GUARD_LEARN, "learn-committed",                                   \
+	  "a member that may not stand has the newest log: nobody leads")   \
+	X(GUARD_ALONE, "new-term-alone",                                    \
+	  "the only voter leads one term twice")                            \
+	X(GUARD_START, "start-as-follower",                                 \
+	  "a founder that lost its disk leads a second cluster")
 
 enum guard_rule {
 #define GUARD_ENUM(rule, name, without) rule,
@@ -62,6 +72,10 @@ raft_term guard_term_of(const struct raft *r, raft_index index);
 const struct raft_entry *guard_entry(const struct raft *r, raft_index index);
 /* Position of a server in the configuration; r->configuration.n: none. */
 unsigned guard_server(const struct raft *r, raft_id id);
+bool guard_is_member(const struct raft *r, raft_id id);
+bool guard_is_voter(const struct raft *r, raft_id id);
+/* Above 0: the candidate's log is newer than ours; 0: they end alike. */
+int guard_compare_log(const struct raft *r, const struct raft_request_vote *v);
 
 /* GUARD_COMMIT: the index that a quorum of voters has, counting a peer at
  * peer_last, and that may be committed by this leader. */

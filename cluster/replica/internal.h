@@ -3,6 +3,8 @@
  *   replica.c    life, and what follows each event
  *   turn.c       the turn, and what the owner reports
  *   wants.c      transfer and membership, as the owner asks for them
+ *   election.c   when this node stands; the pre-vote
+ *   peers.c      what is kept for each peer
  *   view.c       what the owner may know
  *   io.c         raft_io: what libraft calls
  *   receive.c    messages on their way to libraft, through the guard
@@ -35,7 +37,6 @@
 #include "proto/peer.pb-c.h"
 
 enum {
-	REPLICA_PEERS = LIMIT_NODES + 1,
 	REPLICA_PROPOSAL_ID_BYTES = 16, /* boot, seq */
 	REPLICA_ENTRY_HEAD_BYTES = 13,  /* in a block: term, type, len */
 	REPLICA_TICK_US = 10 * 1000,
@@ -102,7 +103,7 @@ struct round_trip {
 };
 
 struct peer {
-	uint64_t id; /* 0: free slot */
+	uint64_t id;
 	bool is_quarantined;
 	struct outbox outbox[2]; /* [1]: bulk */
 	struct feed feed;
@@ -222,6 +223,18 @@ struct backfill {
 	uint64_t run_entries, run_bytes;
 };
 
+/* -- a round of the pre-vote (election.c) -- */
+struct election {
+	uint64_t round; /* 0: none is under way */
+	raft_term term; /* it began in this one, and with this timer: */
+	raft_time timer_start;
+	unsigned willing; /* bits by position in the configuration */
+	raft_time again_ms;
+	unsigned pause_ms;
+};
+
+enum change_kind { CHANGE_NONE, CHANGE_ADD, CHANGE_ASSIGN, CHANGE_REMOVE };
+
 struct inbox_item {
 	struct inbox_item *next;
 	uint64_t peer;
@@ -263,6 +276,7 @@ struct replica {
 	unsigned short seen_state;
 	raft_term seen_term;
 	uint64_t seen_leader;
+	bool seen_asking;
 	raft_index seen_applied, durable_applied;
 	struct lag lag;
 	raft_index seen_commit; /* and since when; see turn.c, tell_commit */
@@ -274,7 +288,9 @@ struct replica {
 	struct inbox_item *inbox, **inbox_tail;
 	size_t inbox_bytes;
 	int64_t next_tick_us;
-	struct peer peers[REPLICA_PEERS];
+	struct peer **peers; /* each stays where it is until the turn ends */
+	size_t n_peers;
+	struct election election;
 	struct proposals proposals;
 	struct image_server server;
 	struct image_client client;
@@ -291,9 +307,9 @@ struct replica {
 	} transfer_state;
 	uint64_t transfer_to;
 	struct raft_change change;
-	bool is_assign_wanted, is_changing;
-	uint64_t assign_id;
-	int assign_role;
+	enum change_kind wanted_change;
+	struct replica_member wanted_member;
+	bool is_changing;
 	raft_term barrier_term; /* of the newest barrier we proposed */
 	raft_term led_term;     /* the newest in which a leader was heard */
 
@@ -312,8 +328,7 @@ static inline bool is_leader(const struct replica *r)
 }
 
 /* -- replica.c -- */
-int64_t replica_now(struct replica *r);                    /* monotonic, us */
-struct peer *replica_peer(struct replica *r, uint64_t id); /* NULL: no slot */
+int64_t replica_now(struct replica *r); /* monotonic, us */
 /* Nothing may reach libraft now: a write is under way or it is being made anew.
  * GUARD_HOLD: libraft 0.15 mixes up terms, votes and indexes when messages and
  * ticks come between a write and its completion. Waiting costs nothing: what
@@ -326,6 +341,26 @@ bool replica_propose_barrier(struct replica *r);
 void replica_recreate(struct replica *r);
 /* Write the hard state if it changed: before anything leaves the node. */
 void replica_harden(struct replica *r);
+
+/* -- peers.c -- */
+struct peer *peers_get(struct replica *r, uint64_t id); /* made if need be */
+/* What a leader knows of how far the peer is. */
+void peers_forget_progress(struct peer *p);
+/* At the end of a turn, when all is sent. */
+void peers_sweep(struct replica *r);
+void peers_clear(struct replica *r);
+
+/* -- election.c -- */
+/* libraft has started: the only voter leads at once. */
+void election_start(struct replica *r);
+/* In place of libraft's tick. */
+void election_tick(struct replica *r);
+/* After an event: ends a round that has lost its reason. */
+void election_review(struct replica *r);
+void election_take_answer(struct replica *r, const struct peer *p,
+			  const Synod__Peer__VoteResult *answer);
+/* Another node asks for pre-votes, too. */
+void election_give_way(struct replica *r, const struct raft_request_vote *v);
 
 /* -- io.c -- */
 void io_init(struct replica *r);
@@ -343,6 +378,8 @@ void send_message(struct replica *r, uint64_t peer, bool bulk,
 		  const ProtobufCMessage *body);
 void send_append(struct replica *r, uint64_t peer, bool bulk,
 		 const struct send_entries *s);
+/* Leader: the newest entry that this peer may be sent. */
+raft_index send_limit(const struct replica *r, const struct peer *p);
 /* What libraft wants to send. */
 void send_raft(struct replica *r, const struct raft_message *m);
 /* After the event: AppendEntries cut short are not sent as far as libraft
@@ -381,7 +418,10 @@ void proposals_trim(struct proposal_queue *q);
 
 /* -- wants.c -- */
 void wants_start_transfer(struct replica *r);
-void wants_start_assign(struct replica *r);
+void wants_start_change(struct replica *r);
+/* A configuration entry that this leader has made, before it is written or
+ * sent. */
+void wants_finish_entry(struct replica *r, const struct raft_entry *entry);
 
 /* -- lag.c -- */
 /* Entries up to an index are on their way to the state machine. */

@@ -265,6 +265,8 @@ static int io_method_append(struct raft_io *io, struct raft_io_append *req,
 	struct log_entry *list = n <= 64 ? few : mem_zero(n, sizeof(*list));
 	int64_t now_us = clock_wall_us(&r->cfg.clock);
 
+	if (is_leader(r) && entries[0].type == RAFT_CHANGE)
+		wants_finish_entry(r, &entries[0]);
 	for (unsigned i = 0; i < n; i++) {
 		list[i] = (struct log_entry){
 			.index = r->append_next + i,

@@ -101,6 +101,8 @@ void proposals_take_forward(struct replica *r, struct peer *p,
 
 	if (!is_leader(r) || f->term != r->raft.current_term)
 		return;
+	if (!guard_is_member(&r->raft, p->id))
+		return; /* removed: it has no say any more */
 	if (!forward_watermarks_take(&p->forwards, f->boot, f->seq))
 		return;
 	struct proposals *ps = &r->proposals;
@@ -232,8 +234,8 @@ void proposals_new_term(struct replica *r)
 	struct proposals *ps = &r->proposals;
 
 	drop_forwards(r);
-	for (size_t i = 0; i < REPLICA_PEERS; i++)
-		r->peers[i].forwards = (struct forward_watermarks){0};
+	for (size_t i = 0; i < r->n_peers; i++)
+		r->peers[i]->forwards = (struct forward_watermarks){0};
 	while (ps->appended.n > 0) {
 		struct proposal p = proposals_pop(&ps->appended);
 		if (p.origin == 0 && !p.is_decided)

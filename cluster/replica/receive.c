@@ -283,6 +283,9 @@ static void receive_result(struct replica *r, struct peer *p,
 	res->term = in->term;
 	res->rejected = in->rejected;
 	res->last_log_index = in->last_index;
+	/* libraft would take over its term before it looks who it is. */
+	if (rule_on(r, GUARD_STRANGER) && at == r->raft.configuration.n)
+		return;
 	end_trip(r, p, res);
 	if (is_leader(r) && res->term == r->raft.current_term &&
 	    p->feed.mode != FEED_OFF && feed_result(r, p, res))
@@ -304,12 +307,24 @@ static void receive_result(struct replica *r, struct peer *p,
 	r->raft.last_stored = stored;
 }
 
+/* A node that was removed never hears of it, and one that was to take over may
+ * wake up long after and demand the lead. Its log lacks the entry that took its
+ * vote. One with a newer log than ours knows better who the voters are. */
+static bool is_stranger(const struct replica *r,
+			const struct raft_request_vote *v)
+{
+	if (!rule_on(r, GUARD_STRANGER) ||
+	    guard_is_voter(&r->raft, v->candidate_id))
+		return false;
+	return !rule_on(r, GUARD_NEWCOMER) ||
+	       guard_compare_log(&r->raft, v) <= 0;
+}
+
 static void receive_vote_request(struct replica *r, struct peer *p,
 				 const Synod__Peer__RequestVote *in)
 {
 	struct raft_message m = {.type = RAFT_IO_REQUEST_VOTE};
 	struct raft_request_vote *v = &m.request_vote;
-	unsigned candidate = guard_server(&r->raft, in->candidate_id);
 	unsigned self = guard_server(&r->raft, r->raft.id);
 	unsigned n = r->raft.configuration.n;
 
@@ -321,9 +336,10 @@ static void receive_vote_request(struct replica *r, struct peer *p,
 	v->pre_vote = in->pre_vote;
 	if (r->is_self_quarantined || v->candidate_id != p->id)
 		return;
-	/* A node that was removed never hears of it and campaigns for ever. */
-	if (rule_on(r, GUARD_STRANGER) && n > 0 && candidate == n)
+	if (is_stranger(r, v))
 		return;
+	if (v->pre_vote)
+		election_give_way(r, v);
 	if (rule_on(r, GUARD_VOTE) && guard_is_second_vote(&r->raft, v))
 		return;
 	if (rule_on(r, GUARD_FORGET))
@@ -344,10 +360,13 @@ static void receive_vote(struct replica *r, struct peer *p,
 {
 	struct raft_message m = {.type = RAFT_IO_REQUEST_VOTE_RESULT};
 
+	if (in->pre_vote == raft_tribool_true) {
+		election_take_answer(r, p, in);
+		return;
+	}
 	m.request_vote_result.term = in->term;
 	m.request_vote_result.vote_granted = in->granted;
-	m.request_vote_result.pre_vote =
-		in->pre_vote == 1 ? raft_tribool_true : raft_tribool_false;
+	m.request_vote_result.pre_vote = raft_tribool_false;
 	hand_to_raft(r, p, &m);
 }
 
@@ -434,9 +453,9 @@ bool receive_one(struct replica *r)
 {
 	while (r->inbox) {
 		struct inbox_item *item = r->inbox;
-		struct peer *p = replica_peer(r, item->peer);
+		struct peer *p = peers_get(r, item->peer);
 
-		if (!p || (!item->envelope && !item_open(item)) ||
+		if ((!item->envelope && !item_open(item)) ||
 		    item->at == item->envelope->n_messages) {
 			inbox_drop_first(r);
 			continue;

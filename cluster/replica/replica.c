@@ -14,21 +14,6 @@ int64_t replica_now(struct replica *r)
 	return clock_mono_us(&r->cfg.clock);
 }
 
-struct peer *replica_peer(struct replica *r, uint64_t id)
-{
-	struct peer *free_slot = NULL;
-
-	for (size_t i = 0; i < REPLICA_PEERS; i++) {
-		if (r->peers[i].id == id)
-			return &r->peers[i];
-		if (!free_slot && r->peers[i].id == 0)
-			free_slot = &r->peers[i];
-	}
-	if (free_slot)
-		free_slot->id = id;
-	return free_slot;
-}
-
 static void replica_fatal(struct replica *r, const char *why)
 {
 	if (r->is_fatal)
@@ -77,6 +62,7 @@ static void hand_on_committed(struct replica *r)
 		bytes += e ? e->buf.len : 0;
 	}
 	r->seen_applied = to;
+	replica_harden(r); /* the only voter commits as it is elected */
 	proposals_resolve(r, from, to);
 	lag_add(r, to, bytes);
 	r->cfg.disk.commit(r->cfg.disk.ctx, to);
@@ -139,26 +125,26 @@ static void hear_changes(struct replica *r)
 	uint64_t leader = replica_leader(r);
 	bool led = r->seen_state == RAFT_LEADER;
 	bool leads = r->raft.state == RAFT_LEADER;
+	bool is_asking = r->election.round != 0;
 
-	if (r->raft.state == r->seen_state &&
+	if (r->raft.state == r->seen_state && is_asking == r->seen_asking &&
 	    r->raft.current_term == r->seen_term && leader == r->seen_leader)
 		return;
 	bool is_new_term = r->raft.current_term != r->seen_term;
 	r->seen_state = r->raft.state;
 	r->seen_term = r->raft.current_term;
 	r->seen_leader = leader;
+	r->seen_asking = is_asking;
 	if (led && (!leads || is_new_term)) {
 		proposals_new_term(r);
 		feed_stop_all(r);
 		r->is_changing = false;
+		r->wanted_change = CHANGE_NONE;
 	}
 	if (leads && (!led || is_new_term)) {
 		r->n_elections++;
-		feed_stop_all(r);
-		for (size_t i = 0; i < REPLICA_PEERS; i++) {
-			r->peers[i].told_commit = 0;
-			r->peers[i].trip = (struct round_trip){0};
-		}
+		for (size_t i = 0; i < r->n_peers; i++)
+			peers_forget_progress(r->peers[i]);
 	}
 	r->cfg.events.changed(r->cfg.events.ctx);
 }
@@ -185,6 +171,7 @@ void replica_after_event(struct replica *r)
 		replica_fatal(r, raft_errmsg(&r->raft));
 		return;
 	}
+	election_review(r);
 	hear_changes(r);
 	hear_transfer(r);
 	bound_memory(r);
@@ -234,17 +221,19 @@ static int start_raft(struct replica *r)
 	raft_set_snapshot_trailing(&r->raft, r->cfg.cache_entries);
 	/* Feeds have their own deadlines; see also feed.c. */
 	raft_set_install_snapshot_timeout(&r->raft, NEVER_MS);
-	/* Replies to a pre-vote echo the term of the request: a node with a
-	 * longer log and an older term never learns the newer one, and nobody
-	 * is ever elected. Stickiness (a follower with a leader does not vote)
-	 * does most of what pre-vote is for. */
-	raft_set_pre_vote(&r->raft, false);
-	if (raft_start(&r->raft))
+	raft_set_pre_vote(&r->raft, false); /* election.c has its own */
+	/* raft_start makes the only voter the leader, unasked. Under an id that
+	 * no member has it leaves that to election_start. */
+	r->raft.id = 0;
+	int rc = raft_start(&r->raft);
+	r->raft.id = r->cfg.id;
+	if (rc)
 		return -1;
 	if (rule_on(r, GUARD_CONF))
 		guard_mark_uncommitted_conf(&r->raft, r->conf_committed);
 	r->compacted_at = r->raft.log.snapshot.last_index;
 	r->uncompacted_bytes = 0;
+	election_start(r);
 	return 0;
 }
 
@@ -303,6 +292,7 @@ void replica_close(struct replica *r)
 	send_clear(r);
 	image_clear(r);
 	backfill_clear(r);
+	peers_clear(r);
 	free(r->ops);
 	free(r->deferred.items);
 	free(r);

@@ -22,7 +22,7 @@ enum replica_role { REPLICA_STANDBY, REPLICA_VOTER, REPLICA_SPARE };
 enum replica_state {
 	REPLICA_STOPPED,
 	REPLICA_FOLLOWER,
-	REPLICA_CANDIDATE,
+	REPLICA_CANDIDATE, /* or asks whether it would be elected */
 	REPLICA_LEADER
 };
 
@@ -84,7 +84,9 @@ int replica_open(struct replica **out, const struct replica_config *cfg,
  * back with blob_unref. */
 struct blob *replica_first_entry(const struct replica_member *members,
 				 size_t n);
-/* Load from disk and run. */
+/* Load from disk and run. The log may be empty: such a node knows no members,
+ * neither stands nor votes, and takes log or image from whoever leads. The only
+ * voter leads on return, in a new term, unless it is in quarantine. */
 int replica_start(struct replica *r, struct err *e);
 /* Flushes nothing: pending proposals end with ERR_UNKNOWN_FATE. The disk must
  * have finished what was queued. NULL is allowed. */
@@ -131,14 +133,29 @@ void replica_need_log(struct replica *r, uint64_t need, uint64_t first);
 void replica_set_full(struct replica *r, bool is_full);
 /* Hand leadership to a member, 0: to the best one. Ends with transferred(). */
 int replica_transfer(struct replica *r, uint64_t to, struct err *e);
-/* Change a member's role; leader only, one at a time, after the first entry of
- * its term is committed. ERR_BUSY: try again. */
+
+/* Changes of the membership: on the leader, never of the leader itself
+ * (ERR_INVALID), one at a time, after the first entry of its term is committed.
+ * ERR_BUSY: try again. 0: it is begun, and may still come to nothing; when
+ * is_changing of the view is false again, replica_members tells.
+ *
+ * A new member is a standby, whatever m->role says: it gets what is committed
+ * and has no vote. ERR_INVALID: its id or name is taken; ERR_LIMIT: no room. */
+int replica_add(struct replica *r, const struct replica_member *m,
+		struct err *e);
+/* A promotion waits for the member to catch up, for some seconds. Promote only
+ * a member that says itself that its quarantine is over: until then it does not
+ * vote, and where its vote is needed no leader would come to end that. */
 int replica_assign(struct replica *r, uint64_t id, enum replica_role role,
 		   struct err *e);
+/* The member is sent nothing from then on, not even the entry that removes it:
+ * the owner has to tell it. */
+int replica_remove(struct replica *r, uint64_t id, struct err *e);
 
 /* A peer whose incarnation is not the recorded one: its votes and confirmations
  * do not count until this is lifted (docs/why/rebuild.md). For this node
- * itself: it neither votes nor stands for election. */
+ * itself: it neither votes nor stands for election. It holds for members and
+ * others alike, and outlasts a removal. */
 void replica_quarantine(struct replica *r, uint64_t peer, bool is_on);
 
 /* -- what it knows -- */
@@ -152,6 +169,8 @@ struct replica_view {
 	 * changes are safe. */
 	bool is_settled;
 	bool is_changing; /* a membership change is under way */
+	/* What replica_members says is not known to be committed. */
+	bool is_conf_open;
 	uint64_t n_elections, n_recreated, n_fed_entries, n_installs;
 	uint64_t n_backfilled; /* entries fetched for the log's front */
 	uint64_t log_missing;  /* entries that replica_need_log lacks */

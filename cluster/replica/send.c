@@ -71,9 +71,7 @@ static uint8_t *outbox_reserve(struct replica *r, struct peer *p, bool bulk,
 /* A peer that may be sent to, or NULL. */
 static struct peer *find_recipient(struct replica *r, uint64_t id)
 {
-	struct peer *p = replica_peer(r, id);
-
-	return p && id != r->cfg.id ? p : NULL;
+	return id != r->cfg.id ? peers_get(r, id) : NULL;
 }
 
 void send_message(struct replica *r, uint64_t peer, bool bulk,
@@ -222,6 +220,16 @@ static size_t unconfirmed_bytes(struct replica *r, raft_index match,
 	return bytes;
 }
 
+/* GUARD_LEARN: a member without a vote does not stand, but its vote may still
+ * be asked for by those who have not seen it lose it. With entries that no
+ * voter has it would refuse them all. What is committed, a voter has too. */
+raft_index send_limit(const struct replica *r, const struct peer *p)
+{
+	if (rule_on(r, GUARD_LEARN) && !guard_is_voter(&r->raft, p->id))
+		return r->raft.commit_index;
+	return guard_last_index(&r->raft);
+}
+
 /* libraft sends everything from next_index to the end in one message, without
  * a limit, again with every probe. So: messages of a bounded size, a window of
  * unconfirmed bytes, one message while probing; what was not sent is put right
@@ -233,6 +241,7 @@ static void send_log(struct replica *r, struct peer *p,
 	const struct raft_progress *pr = &r->raft.leader_state.progress[at];
 	bool is_probe = pr->state == 0;
 	size_t window = 4 * r->cfg.chunk_bytes, sent = 0;
+	raft_index limit = send_limit(r, p);
 	struct send_entries s = {
 		.prev = a->prev_log_index,
 		.prev_term = a->prev_log_term,
@@ -246,8 +255,8 @@ static void send_log(struct replica *r, struct peer *p,
 	do {
 		unsigned n = 0;
 		size_t bytes = 0;
-		while (i + n < a->n_entries && sent + bytes < window &&
-		       bytes < r->cfg.chunk_bytes)
+		while (i + n < a->n_entries && s.prev + n < limit &&
+		       sent + bytes < window && bytes < r->cfg.chunk_bytes)
 			bytes += block_size(&a->entries[i + n++], 1);
 		s.entries = n > 0 ? a->entries + i : NULL;
 		s.n = n;
@@ -259,7 +268,7 @@ static void send_log(struct replica *r, struct peer *p,
 			s.prev_term = a->entries[i - 1].term;
 		if (n == 0 || is_probe)
 			break;
-	} while (i < a->n_entries && sent < window);
+	} while (i < a->n_entries && s.prev < limit && sent < window);
 	if (i < a->n_entries) {
 		p->is_cut = true;
 		p->cut = s.prev;
@@ -268,8 +277,8 @@ static void send_log(struct replica *r, struct peer *p,
 
 void send_correct_progress(struct replica *r)
 {
-	for (size_t i = 0; i < REPLICA_PEERS; i++) {
-		struct peer *p = &r->peers[i];
+	for (size_t i = 0; i < r->n_peers; i++) {
+		struct peer *p = r->peers[i];
 
 		if (!p->is_cut)
 			continue;
@@ -285,10 +294,8 @@ void send_correct_progress(struct replica *r)
 
 static void send_entries_of(struct replica *r, const struct raft_message *m)
 {
-	struct peer *p = replica_peer(r, m->server_id);
+	struct peer *p = peers_get(r, m->server_id);
 
-	if (!p)
-		return;
 	if (p->feed.mode != FEED_OFF)
 		feed_heartbeat(r, p); /* it has no use for anything else */
 	else
@@ -369,9 +376,9 @@ void send_raft(struct replica *r, const struct raft_message *m)
 		break;
 	case RAFT_IO_INSTALL_SNAPSHOT:
 		/* Memory does not reach back far enough for this follower. */
-		p = replica_peer(r, m->server_id);
+		p = peers_get(r, m->server_id);
 		at = guard_server(&r->raft, m->server_id);
-		if (p && at < r->raft.configuration.n)
+		if (at < r->raft.configuration.n)
 			feed_start(
 				r, p,
 				r->raft.leader_state.progress[at].next_index);
@@ -393,19 +400,19 @@ static void drop_shared(struct replica *r)
 void send_flush(struct replica *r)
 {
 	drop_shared(r);
-	for (size_t i = 0; i < REPLICA_PEERS; i++) {
-		outbox_seal(r, &r->peers[i], false);
-		outbox_seal(r, &r->peers[i], true);
+	for (size_t i = 0; i < r->n_peers; i++) {
+		outbox_seal(r, r->peers[i], false);
+		outbox_seal(r, r->peers[i], true);
 	}
 }
 
 void send_clear(struct replica *r)
 {
 	drop_shared(r);
-	for (size_t i = 0; i < REPLICA_PEERS; i++) {
+	for (size_t i = 0; i < r->n_peers; i++) {
 		for (int bulk = 0; bulk < 2; bulk++) {
-			blob_unref(r->peers[i].outbox[bulk].frame);
-			r->peers[i].outbox[bulk] = (struct outbox){0};
+			blob_unref(r->peers[i]->outbox[bulk].frame);
+			r->peers[i]->outbox[bulk] = (struct outbox){0};
 		}
 	}
 }

@@ -22,9 +22,7 @@ static bool tick_if_due(struct replica *r)
 	if (now < r->next_tick_us || replica_is_writing(r))
 		return false;
 	r->next_tick_us = now + REPLICA_TICK_US;
-	if (r->is_self_quarantined && r->raft.state != RAFT_LEADER)
-		return false; /* it may not stand */
-	r->tick(&r->io);
+	election_tick(r);
 	replica_after_event(r);
 	return true;
 }
@@ -43,7 +41,7 @@ static bool work_once(struct replica *r)
 	if (!replica_is_writing(r))
 		any |= replica_propose_barrier(r);
 	wants_start_transfer(r);
-	wants_start_assign(r);
+	wants_start_change(r);
 	if (!replica_is_writing(r))
 		any |= proposals_submit(r);
 	any |= feed_turn(r);
@@ -89,7 +87,7 @@ static int64_t tell_commit(struct replica *r, int64_t now)
 		uint64_t id = r->raft.configuration.servers[i].id;
 		const struct raft_progress *pr =
 			&r->raft.leader_state.progress[i];
-		struct peer *p = id == r->cfg.id ? NULL : replica_peer(r, id);
+		struct peer *p = id == r->cfg.id ? NULL : peers_get(r, id);
 		raft_index known = pr->match_index;
 
 		if (known > commit)
@@ -119,6 +117,7 @@ int64_t replica_turn(struct replica *r)
 	int64_t tell = tell_commit(r, now);
 	replica_harden(r);
 	send_flush(r);
+	peers_sweep(r);
 	r->is_turning = false;
 	if (replica_is_writing(r)) /* the disk's completion comes first */
 		return tell;
@@ -152,14 +151,11 @@ void replica_applied(struct replica *r, uint64_t index)
 void replica_peer_up(struct replica *r, uint64_t peer)
 {
 	unsigned at = guard_server(&r->raft, peer);
-	struct peer *p;
 
 	if (!is_leader(r) || at == r->raft.configuration.n)
 		return;
 	r->raft.leader_state.progress[at].last_send = 0;
-	p = replica_peer(r, peer);
-	if (p)
-		p->trip.waited = 0; /* not the time that it was away */
+	peers_get(r, peer)->trip.waited = 0; /* not the time that it was away */
 }
 
 /* Raft's safety does not depend on time. When the connection to the leader
@@ -198,13 +194,14 @@ void replica_quarantine(struct replica *r, uint64_t peer, bool is_on)
 		r->is_self_quarantined = is_on;
 		return;
 	}
-	p = replica_peer(r, peer);
-	if (!p || p->is_quarantined == is_on)
+	p = peers_get(r, peer);
+	if (p->is_quarantined == is_on)
 		return;
 	p->is_quarantined = is_on;
 	if (!is_leader(r) || at == r->raft.configuration.n)
 		return;
 	/* What its old disk had confirmed says nothing about the new one. */
+	peers_forget_progress(p);
 	struct raft_progress *pr = &r->raft.leader_state.progress[at];
 	*pr = (struct raft_progress){
 		.next_index = guard_last_index(&r->raft) + 1,

@@ -12,7 +12,7 @@ static enum replica_state view_state(const struct replica *r)
 	case RAFT_CANDIDATE:
 		return REPLICA_CANDIDATE;
 	case RAFT_FOLLOWER:
-		return REPLICA_FOLLOWER;
+		return r->election.round ? REPLICA_CANDIDATE : REPLICA_FOLLOWER;
 	default:
 		return REPLICA_STOPPED;
 	}
@@ -34,6 +34,7 @@ void replica_view(const struct replica *r, struct replica_view *out)
 		.lag_bytes = r->lag.total - r->lag.applied,
 		.is_settled = r->is_running && guard_is_settled(&r->raft),
 		.is_changing = r->is_changing,
+		.is_conf_open = r->raft.configuration_uncommitted_index != 0,
 		.n_elections = r->n_elections,
 		.n_recreated = r->n_recreated,
 		.n_fed_entries = r->n_fed_entries,
