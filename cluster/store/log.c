@@ -36,10 +36,7 @@ int log_open(struct log_store **out, const struct log_config *cfg,
 	CHECK(pthread_mutex_init(&s->lock, NULL) == 0);
 	thread_cond_init(&s->wake);
 	CHECK(pthread_cond_init(&s->done, NULL) == 0);
-	struct env_config env = log_env_config(cfg->path, cfg->bytes_max);
-	int rc = env_open(&s->env, &env, e);
-	if (!rc)
-		rc = log_load(s, cfg->path, e);
+	int rc = log_seal_open(s, cfg, e);
 	if (rc)
 		goto fail;
 	log_settle(s);

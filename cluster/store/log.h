@@ -139,8 +139,8 @@ void log_reseal(struct log_store *s);
 /* What was read of the file counts as our memory no more. Any thread. */
 void log_let_go(struct log_store *s);
 
-/* A read transaction: a consistent view, zero copy; what it lends is valid
- * until log_read_end. Keep it short: it pins free pages. */
+/* A read transaction: a consistent view, zero copy unless it is sealed; what it
+ * lends is valid until log_read_end. Keep it short: it pins free pages. */
 struct log_reader {
 	struct log_store *store;
 	void *txn, *cursor;

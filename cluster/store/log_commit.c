@@ -12,6 +12,7 @@ struct commit {
 	MDB_txn *txn;
 	MDB_cursor *cursor;
 	struct log_meta meta;
+	struct log_sealer sealer;
 	uint64_t last_index, forget_index;
 	size_t n_records;
 	bool is_meta_changed;
@@ -46,15 +47,16 @@ static void put_runs(struct commit *c, const struct log_entry *entries,
 		const struct log_entry *first = &entries[i];
 		size_t n = 0, bytes = 0;
 		while (i < count && n < LOG_RUN_RECORDS) {
-			size_t size = LOG_HEADER_BYTES + entries[i].len;
+			size_t size =
+				log_record_extra(&c->sealer) + entries[i].len;
 			if (n && bytes + size > LOG_RUN_BYTES)
 				break;
 			bytes += size;
 			n++;
 			i++;
 		}
-		log_run_write(reserve_run(c, first->index, bytes, flags), first,
-			      n);
+		log_run_seal(reserve_run(c, first->index, bytes, flags), first,
+			     n, &c->sealer);
 	}
 	c->n_records += count;
 }
@@ -273,6 +275,7 @@ static void take_over_intake(struct commit *c, const struct intake_runs *runs)
 static void commit_begin(struct log_store *s, struct commit *c)
 {
 	*c = (struct commit){.meta = s->meta,
+			     .sealer = log_sealer_of(s),
 			     .last_index = s->last_index,
 			     .forget_index = s->forget_index};
 	int rc = mdb_txn_begin(s->env.mdb, NULL, 0, &c->txn);

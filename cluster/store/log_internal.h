@@ -36,7 +36,15 @@ struct log_request {
 	struct log_entry entries[];
 };
 
+/* How far the runs are sealed anew. */
+struct log_reseal {
+	uint64_t next_index; /* runs that begin before it are done */
+	uint64_t last_index; /* and those behind it never had another key */
+	int64_t due_us;      /* of the next step */
+};
+
 struct log_store {
+	const struct keyring *keyring; /* NULL: in clear */
 	struct mailbox *owner;
 	struct clock clock;
 	struct histogram *commit_us;
@@ -53,13 +61,21 @@ struct log_store {
 	bool is_closing, is_writer_waiting;
 	struct log_bounds bounds;
 	bool is_full;
+	struct key_ids keys; /* env_keys.h; only the writer changes them */
 
 	/* -- the writer's own; set before it starts -- */
 	struct env env;
 	struct intake intake; /* its runs: also under lock */
 	struct log_meta meta;
 	uint64_t last_index, forget_index;
+	struct log_reseal reseal;
 };
+
+/* The writer. */
+static inline struct log_sealer log_sealer_of(const struct log_store *s)
+{
+	return (struct log_sealer){s->keyring, s->keys.id[0]};
+}
 
 /* Why the process ends when the disk does not do as it is told. */
 #define LOG_WRITE_FAILED "log_write_failed"
@@ -87,6 +103,16 @@ int log_meta_get(MDB_txn *txn, MDB_dbi dbi, struct log_meta *out,
 
 /* log_load.c: find out what there is, the intake's runs included. */
 int log_load(struct log_store *s, const char *path, struct err *e);
+
+/* log_seal.c. Open and load the environment, sealed or in clear as is wanted.
+ */
+int log_seal_open(struct log_store *s, const struct log_config *cfg,
+		  struct err *e);
+/* The writer, between commits: follow the ring, and make a step if it is due.
+ */
+void log_seal_turn(struct log_store *s);
+/* When that has something to do; INT64_MAX: not before the ring changes. */
+int64_t log_seal_due_us(const struct log_store *s);
 
 /* log.c: what env_open needs to know about the log. */
 struct env_config log_env_config(const char *path, size_t quota_bytes);

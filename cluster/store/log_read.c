@@ -6,6 +6,8 @@
 #include "base/log.h"
 #include "cluster/store/log_internal.h"
 
+enum { OPENED_BLOCK_BYTES = 32 << 10 };
+
 static void pin_intake(struct log_reader *r)
 {
 	struct log_store *s = r->store;
@@ -55,6 +57,7 @@ int log_read_begin(struct log_store *s, struct log_reader *r, struct err *e)
 {
 	*r = (struct log_reader){.store = s,
 				 .since_us = clock_mono_us(&s->clock)};
+	arena_init(&r->opened, OPENED_BLOCK_BYTES);
 	pin_intake(r);
 	int rc = begin_reader(r, e);
 	if (rc) {
@@ -178,7 +181,9 @@ int log_read(struct log_reader *r, uint64_t index, struct log_entry *out,
 		return err_set(e, ERR_CORRUPT,
 			       "log entry %" PRIu64 " has a wrong length",
 			       index);
-	rc = log_record_read((struct bytes){r->rest.data, size}, index, out, e);
+	const struct log_opener opener = {r->store->keyring, &r->opened};
+	rc = log_record_open((struct bytes){r->rest.data, size}, index, &opener,
+			     out, e);
 	if (rc)
 		return rc;
 	log_run_skip(&r->rest, 1);
@@ -226,10 +231,16 @@ int log_read_start(struct log_reader *r, uint64_t last, size_t bytes,
 	return 0;
 }
 
+void log_read_release(struct log_reader *r)
+{
+	arena_clear(&r->opened);
+}
+
 void log_read_end(struct log_reader *r)
 {
 	if (!r->txn)
 		return;
+	arena_free(&r->opened);
 	mdb_cursor_close(r->cursor);
 	mdb_txn_abort(r->txn);
 	drop_intake(r);

@@ -31,12 +31,14 @@ static void complete_requests(struct log_store *s, struct log_request *batch)
 static size_t intake_bytes(const struct log_store *s,
 			   const struct log_request *batch)
 {
+	const struct log_sealer sealer = log_sealer_of(s);
 	size_t bytes = 0, n = 0;
 	for (const struct log_request *r = batch; r; r = r->next) {
 		if (r->kind != REQUEST_APPEND)
 			return 0;
 		n += r->n_entries;
-		bytes += r->payload_bytes + r->n_entries * LOG_HEADER_BYTES;
+		bytes += r->payload_bytes +
+			 r->n_entries * log_record_extra(&sealer);
 	}
 	return n <= LOG_RUN_RECORDS && intake_has_room(&s->intake, bytes)
 		       ? bytes
@@ -46,11 +48,12 @@ static size_t intake_bytes(const struct log_store *s,
 static void write_intake(struct log_store *s, const struct log_request *batch,
 			 size_t bytes)
 {
+	const struct log_sealer sealer = log_sealer_of(s);
 	uint64_t last = s->last_index;
 	uint8_t *at = intake_begin(&s->intake, last + 1, bytes);
 	for (const struct log_request *r = batch; r; r = r->next) {
 		CHECK(r->entries[0].index == last + 1);
-		at = log_run_write(at, r->entries, r->n_entries);
+		at = log_run_seal(at, r->entries, r->n_entries, &sealer);
 		last += r->n_entries;
 	}
 	int rc = intake_commit(&s->intake);
@@ -104,10 +107,14 @@ static struct log_request *take_requests(struct log_store *s)
 	return batch;
 }
 
-/* Under lock. False: it is time to look for room on the disk. While it is short
- * proposals are refused, so perhaps nothing is appended any more. */
+/* Under lock. False: it is time to seal anew, or to look for room on the disk.
+ * While that is short proposals are refused, so perhaps nothing is appended any
+ * more. */
 static bool wait_for_request(struct log_store *s)
 {
+	int64_t seal_us = log_seal_due_us(s);
+	if (seal_us != INT64_MAX)
+		return thread_wait_until(&s->wake, &s->lock, seal_us);
 	if (!s->env.is_short) {
 		pthread_cond_wait(&s->wake, &s->lock);
 		return true;
@@ -146,6 +153,7 @@ void *log_writer_main(void *ctx)
 			write_batch(s, batch);
 		else
 			look_for_room(s);
+		log_seal_turn(s);
 	}
 	log_leave(s);
 	return NULL;

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "cluster/store/env_keys.h"
 #include "cluster/store/state_internal.h"
 
 static const char EVENT[] = "state_write_failed";
@@ -47,7 +48,9 @@ static void batch_begin(struct state_store *s)
 	int rc = mdb_txn_begin(s->env.mdb, NULL, 0, &b->txn);
 	if (rc)
 		env_stop_rc(EVENT, rc, "begin");
-	state_kv_init(&b->kv, b->txn, s->env.dbi[STATE_DBI_KV], s->path);
+	state_seal_follow(s, b->txn);
+	state_kv_init(&b->kv, b->txn, s);
+	b->kv.key_id = s->keys.id[0];
 	b->kv.is_writable = true;
 	b->kv.env = &s->env;
 }
@@ -194,20 +197,29 @@ static bool is_commit_due(const struct state_store *s)
 		b->bytes >= STATE_COMMIT_BYTES / 4 || late_us >= 0);
 }
 
-enum work { WORK_END, WORK_APPLY, WORK_COMMIT };
+enum work { WORK_END, WORK_APPLY, WORK_COMMIT, WORK_RESEAL };
+
+/* Between two transactions, however much waits: else it would never end. */
+static bool is_reseal_due(const struct state_store *s)
+{
+	return !s->batch.txn && state_seal_due_us(s) <= thread_now_us();
+}
 
 static enum work wait_for_work(struct state_store *s, uint64_t *target)
 {
 	enum work work = WORK_APPLY;
 	pthread_mutex_lock(&s->lock);
 	while (!s->is_closing && s->target <= applied_index(s) &&
-	       !is_commit_due(s)) {
+	       !is_commit_due(s) && !is_reseal_due(s)) {
 		s->wake_at = applied_index(s) + 1;
 		if (s->batch.txn)
 			(void)thread_wait_until(&s->wake, &s->lock,
 						s->batch.due_us);
 		else if (s->is_short)
 			wait_for_room(s);
+		else if (state_seal_due_us(s) != INT64_MAX)
+			(void)thread_wait_until(&s->wake, &s->lock,
+						s->reseal_due_us);
 		else
 			pthread_cond_wait(&s->wake, &s->lock);
 	}
@@ -217,6 +229,8 @@ static enum work wait_for_work(struct state_store *s, uint64_t *target)
 		work = WORK_END;
 	else if (is_commit_due(s))
 		work = WORK_COMMIT;
+	else if (is_reseal_due(s))
+		work = WORK_RESEAL;
 	*target = s->target;
 	pthread_mutex_unlock(&s->lock);
 	return work;
@@ -229,6 +243,10 @@ static void *state_main(void *ctx)
 	for (uint64_t target; (work = wait_for_work(s, &target));) {
 		if (work == WORK_COMMIT) {
 			batch_commit(s);
+			continue;
+		}
+		if (work == WORK_RESEAL) {
+			state_seal_step(s);
 			continue;
 		}
 		if (!s->batch.txn)
@@ -260,14 +278,25 @@ int state_load(struct state_store *s, struct err *e)
 {
 	MDB_txn *txn;
 	struct state_point point = {0};
+	struct key_ids keys = {0};
 	int rc = mdb_txn_begin(s->env.mdb, NULL, MDB_RDONLY, &txn);
 	if (rc)
 		return env_error(e, rc, s->path);
 	rc = state_point_read(txn, s->env.dbi[STATE_DBI_META], &point, e);
+	if (!rc &&
+	    (rc = env_keys_get(txn, s->env.dbi[STATE_DBI_META], &keys, e)))
+		blob_unref(point.conf);
 	mdb_txn_abort(txn);
-	if (!rc)
-		publish_point(s, &point);
-	return rc;
+	if (rc)
+		return rc;
+	CHECK(!s->keyring == !keys.n);
+	s->reseal.len = 0;
+	pthread_mutex_lock(&s->lock);
+	s->keys = keys;
+	pthread_mutex_unlock(&s->lock);
+	publish_point(s, &point);
+	state_reseal(s); /* an image may have come with other keys */
+	return 0;
 }
 
 int state_open(struct state_store **out, const struct state_config *cfg,
@@ -283,8 +312,7 @@ int state_open(struct state_store **out, const struct state_config *cfg,
 	}
 	snprintf(s->path, sizeof(s->path), "%s", cfg->path);
 	s->cfg.path = s->path;
-	struct env_config env = state_env_config(s->path, cfg->bytes_max);
-	if ((rc = env_open(&s->env, &env, e)) || (rc = state_load(s, e)) ||
+	if ((rc = state_seal_open(s, e)) || (rc = state_load(s, e)) ||
 	    (rc = thread_start(&s->thread, "state", state_main, s, e)))
 		goto fail;
 	*out = s;
@@ -339,7 +367,7 @@ void state_read(struct state_store *s, void (*fn)(const struct kv *, void *),
 	if (rc)
 		env_stop_rc("state_read_failed", rc, s->path);
 	struct state_kv k;
-	state_kv_init(&k, txn, s->env.dbi[STATE_DBI_KV], s->path);
+	state_kv_init(&k, txn, s);
 	struct kv kv = state_kv_of(&k);
 	fn(&kv, ctx);
 	state_kv_clear(&k);

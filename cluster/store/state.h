@@ -131,19 +131,22 @@ int state_image_digest(const char *path, uint64_t *size, uint64_t *digest,
  * than said). Takes as long as it is large, changes nothing; any thread. */
 int state_image_check(const char *path, uint64_t index, uint64_t term,
 		      struct err *e);
+/* The keys that an image needs; none: it is in clear. Quick; any thread. */
+int state_image_keys(const char *path, struct key_ids *out, struct err *e);
 /* Make an image that has passed that check fit for this store: sealed if the
  * store is, and else in clear. ERR_IDENTITY names a key that it needs and the
  * ring lacks. Takes as long as it is large if it does not fit yet; any thread.
  */
 int state_image_fit(struct state_store *s, const char *path, struct err *e);
-/* Replace state and log by an image that has passed that check: afterwards the
- * state stands at its point and the log is empty behind it; the image file is
- * gone (it became the state). Crash-safe: a marker file names what is under
- * way, and store_install_finish (called before the environments are opened)
- * completes it. The image must lie on the disk of the data directory. Both
- * threads must be idle, the state's with nothing applied that is not durable;
- * nobody may be reading the log. Readers of the state are waited for, and wait.
- * Owner's thread. Blocks: before loop start or with Raft stopped. */
+/* Replace state and log by an image that has passed that check and fits:
+ * afterwards the state stands at its point and the log is empty behind it; the
+ * image file is gone (it became the state). Crash-safe: a marker file names
+ * what is under way, and store_install_finish (called before the environments
+ * are opened) completes it. The image must lie on the disk of the data
+ * directory. Both threads must be idle, the state's with nothing applied that
+ * is not durable; nobody may be reading the log. Readers of the state are
+ * waited for, and wait. Owner's thread. Blocks: before loop start or with Raft
+ * stopped. */
 int state_image_adopt(struct state_store *s, const char *path, uint64_t index,
 		      uint64_t term, struct err *e);
 int store_install_finish(const char *dir, struct err *e);

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "cluster/store/env_keys.h"
 #include "cluster/store/state_internal.h"
 
 enum { CHUNK_BYTES = 1 << 20 };
@@ -109,7 +110,7 @@ static int verify_size(MDB_env *mdb, const char *path, struct err *e)
 	return 0;
 }
 
-int state_image_verify(const char *path, struct state_point *out, struct err *e)
+static int open_image(const char *path, MDB_env **out, struct err *e)
 {
 	MDB_env *mdb;
 	int rc = mdb_env_create(&mdb);
@@ -125,6 +126,42 @@ int state_image_verify(const char *path, struct state_point *out, struct err *e)
 		mdb_env_close(mdb);
 		return env_error(e, rc, path);
 	}
+	*out = mdb;
+	return 0;
+}
+
+static int read_keys(MDB_env *mdb, struct key_ids *out, struct err *e)
+{
+	MDB_txn *txn;
+	MDB_dbi meta;
+	int rc = mdb_txn_begin(mdb, NULL, MDB_RDONLY, &txn);
+	if (rc)
+		return env_error(e, rc, "image");
+	rc = mdb_dbi_open(txn, "meta", 0, &meta);
+	rc = rc ? env_error(e, rc, "image") : env_keys_get(txn, meta, out, e);
+	mdb_txn_abort(txn);
+	return rc;
+}
+
+int state_image_keys(const char *path, struct key_ids *out, struct err *e)
+{
+	MDB_env *mdb = NULL;
+	int rc = open_image(path, &mdb, e);
+	if (rc)
+		return rc;
+	rc = verify_size(mdb, path, e);
+	if (!rc)
+		rc = read_keys(mdb, out, e);
+	mdb_env_close(mdb);
+	return rc;
+}
+
+int state_image_verify(const char *path, struct state_point *out, struct err *e)
+{
+	MDB_env *mdb = NULL;
+	int rc = open_image(path, &mdb, e);
+	if (rc)
+		return rc;
 	rc = verify_size(mdb, path, e);
 	if (!rc)
 		rc = verify_env(mdb, out, e);
@@ -150,7 +187,9 @@ int state_image_write(struct state_store *s, const char *path,
 		      struct state_point *point, struct err *e)
 {
 	pthread_rwlock_rdlock(&s->readers);
+	atomic_fetch_add(&s->n_copying, 1);
 	int rc = copy_env(s, path, e);
+	atomic_fetch_sub(&s->n_copying, 1);
 	pthread_rwlock_unlock(&s->readers);
 	/* The copy took its own read transaction: only it knows its point. A
 	 * rotten value must not reach a node that is to be rebuilt by it. */

@@ -26,20 +26,93 @@ int state_kv_check(struct bytes key, struct bytes stored, struct err *e)
 		       stored.len, key.len);
 }
 
+struct bytes state_kv_body(struct bytes stored)
+{
+	return (struct bytes){stored.data + STATE_CHECK_BYTES,
+			      stored.len - STATE_CHECK_BYTES};
+}
+
+int state_kv_open(const struct keyring *ring, struct bytes key,
+		  struct bytes *body, struct arena *arena, struct err *e)
+{
+	uint8_t *clear = arena_alloc(arena, body->len);
+
+	/* Its key was there at the start, so it is the value that is wrong. */
+	if (cipher_open(ring, key, *body, clear, NULL))
+		return err_set(e, ERR_CORRUPT,
+			       "a value of the state was changed after it was "
+			       "encrypted");
+	*body = (struct bytes){clear, body->len - CIPHER_EXTRA_BYTES};
+	return 0;
+}
+
+size_t state_kv_store(const struct keyring *ring, uint32_t id, struct bytes key,
+		      struct bytes value, uint8_t *dst)
+{
+	uint8_t *body = dst + STATE_CHECK_BYTES;
+	size_t len = value.len + (id ? CIPHER_EXTRA_BYTES : 0);
+
+	if (id)
+		cipher_seal_with(ring, id, key, value, body);
+	else if (value.len)
+		memcpy(body, value.data, value.len);
+	put_u64(dst, value_checksum(key, body, len));
+	return STATE_CHECK_BYTES + len;
+}
+
+/* Never served: what the machine decided from it would be served too, and would
+ * differ from the other nodes. */
+void state_kv_stop(const char *path, const struct err *e)
+{
+	env_stop("state_corrupt",
+		 "%s: %s; move the data directory away and start again: the "
+		 "node is rebuilt from its peers",
+		 path, e->text);
+}
+
+/* No two sealed forms have the same head. */
+static struct bytes opened_value(struct state_kv *k, struct bytes key,
+				 struct bytes body)
+{
+	struct state_known *known =
+		&k->known[(uintptr_t)body.data / 2 % STATE_KNOWN];
+	struct bytes value = body;
+	struct err e;
+
+	if (known->stored == body.data && body.len >= CIPHER_EXTRA_BYTES &&
+	    memcmp(known->head, body.data, CIPHER_HEAD_BYTES) == 0)
+		return known->clear;
+	if (state_kv_open(k->keyring, key, &value, &k->opened, &e))
+		state_kv_stop(k->path, &e);
+	*known = (struct state_known){.stored = body.data, .clear = value};
+	memcpy(known->head, body.data, CIPHER_HEAD_BYTES);
+	return value;
+}
+
 static struct bytes verified_value(struct state_kv *k, struct bytes key,
 				   MDB_val v)
 {
 	struct bytes stored = {v.mv_data, v.mv_size};
-	struct err e = {0};
-	/* Never served: what the machine decided from it would be served too,
-	 * and would differ from the other nodes. */
+	struct err e;
+
 	if (state_kv_check(key, stored, &e))
-		env_stop("state_corrupt",
-			 "%s: %s; move the data directory away and start "
-			 "again: the node is rebuilt from its peers",
-			 k->path, e.text);
-	return (struct bytes){stored.data + STATE_CHECK_BYTES,
-			      stored.len - STATE_CHECK_BYTES};
+		state_kv_stop(k->path, &e);
+	return k->keyring ? opened_value(k, key, state_kv_body(stored))
+			  : state_kv_body(stored);
+}
+
+enum { OPENED_BLOCK_BYTES = 16 << 10, OPENED_BYTES = 4 << 20 };
+
+/* A write ends what was lent. It is given back one round later still, as a page
+ * of LMDB outlives the write that moves another one. */
+static void forget_opened(struct state_kv *k)
+{
+	if (k->opened.used_bytes < OPENED_BYTES)
+		return;
+	arena_free(&k->opened_before);
+	k->opened_before = k->opened;
+	arena_init(&k->opened, OPENED_BLOCK_BYTES);
+	memset(k->known, 0, sizeof(k->known));
 }
 
 static void key_check(struct bytes key)
@@ -87,7 +160,7 @@ static void kv_put(void *ctx, struct bytes key, struct bytes value)
 	k->n_writes++;
 	count_touch(k);
 	key_check(key);
-	size_t len = STATE_CHECK_BYTES + value.len;
+	size_t len = STATE_EXTRA_BYTES_MAX + value.len;
 	if (len > k->scratch_bytes) {
 		k->scratch = mem_grow(k->scratch, len);
 		k->scratch_bytes = len;
@@ -96,10 +169,8 @@ static void kv_put(void *ctx, struct bytes key, struct bytes value)
 	 * very put moves. */
 	uint8_t key_copy[STATE_KEY_BYTES_MAX];
 	memcpy(key_copy, key.data, key.len);
-	if (value.len)
-		memcpy(k->scratch + STATE_CHECK_BYTES, value.data, value.len);
-	put_u64(k->scratch,
-		value_checksum(key, k->scratch + STATE_CHECK_BYTES, value.len));
+	len = state_kv_store(k->keyring, k->key_id, key, value, k->scratch);
+	forget_opened(k);
 	MDB_val mk = {key.len, key_copy}, v = {len, k->scratch};
 	int rc = mdb_put(k->txn, k->dbi, &mk, &v, 0);
 	if (rc)
@@ -115,6 +186,7 @@ static void kv_del(void *ctx, struct bytes key)
 	key_check(key);
 	uint8_t key_copy[STATE_KEY_BYTES_MAX];
 	memcpy(key_copy, key.data, key.len);
+	forget_opened(k);
 	MDB_val mk = {key.len, key_copy};
 	int rc = mdb_del(k->txn, k->dbi, &mk, NULL);
 	if (rc && rc != MDB_NOTFOUND)
@@ -148,10 +220,14 @@ static bool kv_seek(void *ctx, struct bytes from, bool after, struct bytes *key,
 	return true;
 }
 
-void state_kv_init(struct state_kv *k, MDB_txn *txn, MDB_dbi dbi,
-		   const char *path)
+void state_kv_init(struct state_kv *k, MDB_txn *txn,
+		   const struct state_store *s)
 {
-	*k = (struct state_kv){.txn = txn, .dbi = dbi, .path = path};
+	*k = (struct state_kv){.txn = txn,
+			       .dbi = s->env.dbi[STATE_DBI_KV],
+			       .path = s->path,
+			       .keyring = s->keyring};
+	arena_init(&k->opened, OPENED_BLOCK_BYTES);
 }
 
 struct kv state_kv_of(struct state_kv *k)
@@ -164,6 +240,8 @@ void state_kv_clear(struct state_kv *k)
 	if (k->cursor)
 		mdb_cursor_close(k->cursor);
 	free(k->scratch);
+	arena_free(&k->opened);
+	arena_free(&k->opened_before);
 	k->cursor = NULL;
 	k->scratch = NULL;
 	k->scratch_bytes = 0;

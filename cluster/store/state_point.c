@@ -5,12 +5,23 @@
 
 #include "base/check.h"
 #include "base/endian.h"
+#include "cluster/store/env_keys.h"
 #include "cluster/store/state_internal.h"
 
 enum { HEAD_BYTES = 40 };
 #define NO_CONF UINT32_MAX
 
 static char KEY[] = "point";
+
+/* A program that knows no keys must not take sealed values for values. */
+static uint32_t format_of(MDB_txn *txn, MDB_dbi meta)
+{
+	struct key_ids keys;
+
+	return !env_keys_get(txn, meta, &keys, NULL) && keys.n == 0
+		       ? STATE_FORMAT
+		       : STATE_FORMAT_SEALED;
+}
 
 int state_point_read(MDB_txn *txn, MDB_dbi meta, struct state_point *out,
 		     struct err *e)
@@ -28,11 +39,16 @@ int state_point_read(MDB_txn *txn, MDB_dbi meta, struct state_point *out,
 			       "the state's own record fails its checksum");
 	uint32_t conf_len = v.mv_size < HEAD_BYTES ? 0 : get_u32(p + 12);
 	size_t len = HEAD_BYTES + (conf_len == NO_CONF ? 0 : conf_len);
-	if (get_u32(p + 8) != STATE_FORMAT || v.mv_size != len)
+	uint32_t format = get_u32(p + 8);
+	if ((format != STATE_FORMAT && format != STATE_FORMAT_SEALED) ||
+	    v.mv_size != len)
 		return err_set(e, ERR_FORMAT,
 			       "the state has format %" PRIu32
 			       ", this program knows %d",
-			       get_u32(p + 8), STATE_FORMAT);
+			       format, STATE_FORMAT_SEALED);
+	if (format != format_of(txn, meta))
+		return err_set(e, ERR_CORRUPT,
+			       "the state's list of keys is damaged");
 	*out = (struct state_point){.index = get_u64(p + 16),
 				    .term = get_u64(p + 24),
 				    .conf_index = get_u64(p + 32)};
@@ -47,7 +63,7 @@ int state_point_write(MDB_txn *txn, MDB_dbi meta, const struct state_point *p)
 	CHECK(conf_len < NO_CONF);
 	size_t len = HEAD_BYTES + conf_len;
 	uint8_t *buf = mem_alloc(len);
-	put_u32(buf + 8, STATE_FORMAT);
+	put_u32(buf + 8, format_of(txn, meta));
 	put_u32(buf + 12, p->conf ? (uint32_t)conf_len : NO_CONF);
 	put_u64(buf + 16, p->index);
 	put_u64(buf + 24, p->term);

@@ -88,6 +88,8 @@ void fixture_open_log(struct fixture *f)
 	struct err e = {0};
 	struct log_config cfg = {.path = f->log_path,
 				 .bytes_max = f->quota_bytes,
+				 .keyring = f->keyring,
+				 .is_decrypting = f->is_decrypting,
 				 .owner = &f->owner,
 				 .clock = clock_system()};
 	if (log_open(&f->log, &cfg, &e))
@@ -117,6 +119,8 @@ void fixture_open_state(struct fixture *f)
 				   .log = f->log,
 				   .owner = &f->owner,
 				   .machine = f->machine,
+				   .keyring = f->keyring,
+				   .is_decrypting = f->is_decrypting,
 				   .clock = clock_system()};
 	if (state_open(&f->state, &cfg, &e))
 		fail_msg("state_open: %s", e.text);

@@ -22,6 +22,8 @@ struct fixture {
 	pthread_cond_t wake;
 	bool is_woken;
 	size_t quota_bytes, state_quota_bytes;
+	const struct keyring *keyring;
+	bool is_decrypting;
 	struct log_store *log;
 	struct state_store *state;
 	struct state_machine machine;
