@@ -8,9 +8,10 @@
 
 #include "base/check.h"
 #include "base/endian.h"
+#include "cluster/seal/cipher.h"
 
-/* A block in the file: where the one before it ends, how long this one is, and
- * then its records. A list is known by the end of its last block. */
+/* A block in the file: its records, sealed; then where the one before it ends,
+ * and how long this one is. A list is known by the end of its last block. */
 enum { FOOT_BYTES = 8 + 8 };
 
 struct list {
@@ -20,6 +21,7 @@ struct list {
 
 struct spool {
 	int fd;
+	struct keyring *ring;
 	uint64_t len;
 	struct list *lists;
 	size_t n;
@@ -43,6 +45,7 @@ int spool_open(struct spool **out, const char *folder, size_t n_lists,
 			       strerror(errno));
 	struct spool *s = mem_zero(1, sizeof *s);
 	s->fd = fd;
+	s->ring = keyring_new_random();
 	s->n = n_lists;
 	s->lists = mem_zero(n_lists, sizeof *s->lists);
 	*out = s;
@@ -57,6 +60,7 @@ void spool_close(struct spool *s)
 		value_buf_free(&s->lists[i].block);
 	free(s->lists);
 	close(s->fd);
+	keyring_free(s->ring);
 	free(s);
 }
 
@@ -80,12 +84,15 @@ static int append_bytes(struct spool *s, const uint8_t *data, size_t len,
 /* What was written in vain lies behind no end, and is never read. */
 static int flush_list(struct spool *s, struct list *l, struct err *e)
 {
-	uint8_t foot[FOOT_BYTES];
+	size_t len = l->block.len + CIPHER_EXTRA_BYTES;
+	uint8_t *data = mem_alloc(len + FOOT_BYTES), *foot = data + len;
 
 	put_u64(foot, l->end);
-	put_u64(foot + 8, l->block.len);
-	value_buf_put(&l->block, foot, sizeof foot);
-	int rc = append_bytes(s, l->block.data, l->block.len, e);
+	put_u64(foot + 8, len);
+	cipher_seal(s->ring, (struct bytes){foot, FOOT_BYTES},
+		    (struct bytes){l->block.data, l->block.len}, data);
+	int rc = append_bytes(s, data, len + FOOT_BYTES, e);
+	free(data);
 	if (rc == 0)
 		l->end = s->len;
 	l->block.len = 0;
@@ -139,10 +146,13 @@ static int read_block(struct spool *s, uint64_t *end, struct value_buf *out,
 		return rc;
 	uint64_t len = get_u64(foot + 8);
 	CHECK(len + FOOT_BYTES <= *end);
-	uint8_t *data = mem_alloc(len + 1);
+	uint8_t *data = mem_alloc(2 * len + 1), *clear = data + len;
 	rc = read_at(s, *end - FOOT_BYTES - len, data, len, e);
 	if (rc == 0)
-		value_buf_put(out, data, len);
+		rc = cipher_open(s->ring, (struct bytes){foot, FOOT_BYTES},
+				 (struct bytes){data, len}, clear, e);
+	if (rc == 0)
+		value_buf_put(out, clear, len - CIPHER_EXTRA_BYTES);
 	free(data);
 	*end = get_u64(foot);
 	return rc;

@@ -3,6 +3,8 @@
  * Each list has a small block in memory; full blocks go to the file, each
  * pointing at the one before it. What is read back is in blocks of the order of
  * their writing, backwards; records keep their order within a block.
+ * Blocks are sealed with a key that never leaves memory, for the disk keeps
+ * them when the file is gone.
  *
  * One thread. ERR_FULL when the device is full, ERR_IO. */
 #ifndef NODE_TASK_SPOOL_H
