@@ -85,7 +85,8 @@ static int set_rival(struct args *a, const char *value, struct err *e)
 		return 0;
 	}
 	return err_set(e, ERR_INVALID,
-		       "--vs %s: native, pglogical, or synod for the noise of "
+		       "--vs %s: native, pglogical, encrypted, or synod for "
+		       "the noise of "
 		       "the machine",
 		       value);
 }
@@ -343,7 +344,8 @@ const struct option args_options[] = {
 	{"--vs", "etcd", IN(SCENARIO_LOG), set_vs,
 	 "same load against three etcd processes, runs alternate"},
 	{"--vs", "RELAY", IN_CONTESTS, set_rival,
-	 "native (CREATE SUBSCRIPTION) or pglogical, runs alternate"},
+	 "native (CREATE SUBSCRIPTION), pglogical, or encrypted (synod with a "
+	 "key), runs alternate"},
 	{"--changes", "N", IN(SCENARIO_DRAIN), set_changes,
 	 "how many wait (1000000)"},
 	{"--changes", "N", IN(SCENARIO_TWOWAY), set_changes,

@@ -106,7 +106,7 @@ int heat_take(struct heat *h, struct reading *out, struct err *e)
 	out->v[GAUGE_ALL_CPU] =
 		out->v[GAUGE_SOURCE_CPU] + out->v[GAUGE_TARGET_CPU];
 	/* The others are processes of the servers. */
-	if (h->relay.spec.kind == RELAY_SYNOD)
+	if (h->relay.fleet)
 		out->v[GAUGE_ALL_CPU] += use.cpu_s;
 	if (use.own_mib > 0) {
 		out->v[GAUGE_OWN_MIB] = use.own_mib;

@@ -29,6 +29,10 @@ static const struct {
 		 "track_commit_timestamp = on\n"
 		 "pglogical.conflict_resolution = last_update_wins\n",
 		 &relay_pglogical},
+	[RELAY_ENCRYPTED] =
+		{"encrypted",
+		 "fsync on 2 of 3 nodes, then the source is confirmed", "",
+		 &relay_synod},
 };
 
 const char *relay_name(enum relay_kind kind)

@@ -20,6 +20,7 @@ enum relay_kind {
 	RELAY_SYNOD,
 	RELAY_NATIVE,
 	RELAY_PGLOGICAL,
+	RELAY_ENCRYPTED, /* Synod with a key for its data at rest */
 	RELAY__N,
 };
 

@@ -4,11 +4,16 @@
 #include "bench/relay_internal.h"
 #include "bench/work.h"
 
+/* Nothing here is secret, and any key costs the same. */
+#define KEY_LINE "encryption: { command: 'printf %064d 1' }"
+
 static int open_fleet(struct relay *r, struct err *e)
 {
-	const struct fleet_config cfg = {.synodd = r->spec.synodd,
-					 .n_nodes = RELAY_NODES,
-					 .keep_files = r->spec.keep_files};
+	const struct fleet_config cfg = {
+		.synodd = r->spec.synodd,
+		.n_nodes = RELAY_NODES,
+		.node_lines = r->spec.kind == RELAY_ENCRYPTED ? KEY_LINE : NULL,
+		.keep_files = r->spec.keep_files};
 	unsigned leader;
 	int rc = fleet_open(&r->fleet, &cfg, e);
 

@@ -86,7 +86,7 @@ static int judge_match(struct heat *h, struct reading *out, struct err *e)
 	int rc = churn_differing(h->relay.links[0], h->relay.links[1], &n, e);
 
 	out->v[GAUGE_DIFFERING] = (double)n;
-	if (rc == 0 && n && h->relay.spec.kind == RELAY_SYNOD)
+	if (rc == 0 && n && h->relay.fleet)
 		rc = err_set(e, ERR_CORRUPT, "%" PRIu64 " rows differ", n);
 	return rc;
 }
@@ -117,7 +117,7 @@ static int twoway(struct heat *h, struct reading *out, struct err *e)
 		return rc;
 	out->v[GAUGE_TO_ONE_WAY] = out->v[GAUGE_RATE] / out->v[GAUGE_ONE_WAY];
 	double seconds = (double)(both->n_changes * SIDES) / out->v[GAUGE_RATE];
-	if (h->relay.spec.kind == RELAY_SYNOD)
+	if (h->relay.fleet)
 		out->v[GAUGE_CONFLICTS] =
 			(double)(n_conflicts - n_before) / seconds;
 	return judge_match(h, out, e);
