@@ -36,6 +36,7 @@ static void housekeeping(struct node *n)
 	n->housekeeping_us = now_us + NODE_HOUSEKEEPING_US;
 	start_consider(n);
 	watchdog_turn(n, now_us);
+	sealing_turn(n->sealing);
 	fitness_turn(&n->run, n->admin.transfer != NULL, now_us);
 	if (n->ground.replica)
 		images_turn(n);
@@ -172,6 +173,9 @@ static int open_stores(struct node *n, struct err *e)
 				 .bytes_max = (size_t)cfg->limits.log_bytes,
 				 .owner = &n->ground.mailbox,
 				 .clock = n->ground.clock,
+				 .keyring = sealing_ring(n->sealing),
+				 .is_decrypting = cfg->encryption.is_decrypting,
+				 .alive = notify_busy,
 				 .commit_us = n->ground.stats.fsync_us};
 	if (log_open(&n->ground.log, &log, e))
 		return e->code;
@@ -184,12 +188,16 @@ static int open_stores(struct node *n, struct err *e)
 		.bytes_max = (size_t)cfg->limits.state_bytes,
 		.log = n->ground.log,
 		.owner = &n->ground.mailbox,
+		.keyring = sealing_ring(n->sealing),
+		.is_decrypting = cfg->encryption.is_decrypting,
+		.alive = notify_busy,
 		.machine = machine_hooks(&n->ground.machine),
 		.clock = n->ground.clock};
 	if (state_open(&n->ground.state, &state, e))
 		return e->code;
 	machine_load(&n->ground.machine, n->ground.state);
 	gauges_read_ledger(n);
+	sealing_turn(n->sealing);
 	return 0;
 }
 

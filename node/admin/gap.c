@@ -151,6 +151,7 @@ static void scan_log(struct gap_job *j, struct log_reader *reader)
 	if (last - j->from_index >= GAP_SCAN)
 		last = j->from_index + GAP_SCAN - 1;
 	for (j->at = j->from_index; j->at <= last; j->at++) {
+		log_read_release(reader);
 		if (log_read(reader, j->at, &entry, &j->e))
 			break;
 		if (!take_gap_entry(j, &entry)) {

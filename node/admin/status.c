@@ -49,6 +49,9 @@ static void fill_fitness(struct admin *admin, const struct member *m,
 	s->is_disk_full = c->is_disk_full;
 	s->file_adds = c->file_adds;
 	s->file_lacks = c->file_lacks;
+	s->keys = c->keys;
+	s->keys_needed = c->keys_needed;
+	s->key_problem = c->key_problem;
 	s->refuses_certificates = c->refuses_certificates;
 }
 

@@ -82,6 +82,8 @@ struct ctl_command {
 	X(command_cert_node)            \
 	X(command_cert_user)            \
 	X(command_cert_check)           \
+	X(command_encryption_status)    \
+	X(command_encryption_keygen)    \
 	X(command_events)               \
 	X(command_metrics)              \
 	X(command_context_add)          \

@@ -459,6 +459,7 @@ void health_judge(struct health *h, const struct view *v)
 		judge_names(h, v, v->nodes[i].status);
 		judge_reach(h, v, &v->nodes[i]);
 		judge_disk(h, &v->nodes[i]);
+		health_judge_keys(h, v, &v->nodes[i]);
 		judge_file(h, &v->nodes[i]);
 		if (!v->nodes[i].is_own)
 			continue;

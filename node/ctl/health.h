@@ -45,6 +45,10 @@ void health_silent_endpoint(struct health *h, const char *reason,
 			    const char *next);
 const char *health_name(enum health_level level); /* "OK", "WARN", "CRIT" */
 
+/* -- encryption.c: a node's keys against those of the others. ------------- */
+void health_judge_keys(struct health *h, const struct view *v,
+		       const struct view_node *n);
+
 /* -- health_work.c: syncs, tasks, connections. After health_judge. -------- */
 struct overview;
 void health_judge_work(struct health *h, const struct overview *o);

@@ -43,3 +43,9 @@ void notify_alive(void)
 {
 	sd_notify(0, "WATCHDOG=1");
 }
+
+void notify_busy(void)
+{
+	sd_notify(0, "EXTEND_TIMEOUT_USEC=600000000\n"
+		     "STATUS=writing the data directory anew");
+}

@@ -15,5 +15,7 @@ __attribute__((format(printf, 1, 2))) void notify_status(const char *fmt, ...);
 /* Half the watchdog's period in microseconds; 0: no watchdog. */
 int64_t notify_watchdog_us(void);
 void notify_alive(void);
+/* The start takes long, and gets on. */
+void notify_busy(void);
 
 #endif

@@ -77,6 +77,7 @@ struct image_job {
 	char path[IMAGES_PATH_MAX], old_path[IMAGES_PATH_MAX];
 	struct blob *data;
 	struct replica_image image;
+	struct key_ids keys;
 	bool is_good;
 	struct err e;
 };
@@ -109,6 +110,7 @@ static void make_run(struct job *job)
 	if (j->old_path[0])
 		unlink(j->old_path); /* a newer one takes its place */
 	if (state_image_write(j->node->ground.state, j->path, &point, &j->e) ||
+	    state_image_keys(j->path, &j->keys, &j->e) ||
 	    state_image_digest(j->path, &j->image.size, &j->image.digest,
 			       &j->e)) {
 		blob_unref(point.conf);
@@ -131,6 +133,7 @@ static void make_done(struct job *job)
 	n->images.is_making = false;
 	if (j->is_good) {
 		n->images.made_id = j->id;
+		n->images.keys = j->keys;
 		n->images.used_us = ground_now_us(&n->ground);
 		log_event(LOG_INFO, "image_made", "index=%llu bytes=%llu",
 			  (unsigned long long)j->image.index,
@@ -274,9 +277,9 @@ static void check_run(struct job *job)
 
 	j->is_good = !state_image_digest(j->path, &size, &digest, &j->e) &&
 		     size == j->image.size && digest == j->image.digest;
-	if (j->is_good)
-		state_image_check(j->path, j->image.index, j->image.term,
-				  &j->e);
+	if (j->is_good &&
+	    !state_image_check(j->path, j->image.index, j->image.term, &j->e))
+		state_image_fit(j->node->ground.state, j->path, &j->e);
 }
 
 /* Nothing else may touch the stores: their threads are idle (ports.h), the
@@ -300,7 +303,15 @@ static int install_image(struct node *n, const struct image_job *j,
 
 static void finish_install(struct node *n, struct image_job *j)
 {
-	if (j->is_good && (j->e.code || install_image(n, j, &j->e))) {
+	bool has_failed =
+		j->is_good && (j->e.code || install_image(n, j, &j->e));
+
+	/* A key is missing: no start would bring it, and a reload may. */
+	if (j->e.code == ERR_IDENTITY)
+		has_failed = j->is_good = false;
+	sealing_note_image(n->sealing,
+			   j->e.code == ERR_IDENTITY ? &j->e : NULL);
+	if (has_failed) {
 		/* Half an install is finished at the next start. */
 		ground_fail(&n->ground, &j->e);
 	} else {
@@ -360,13 +371,25 @@ static void remove_run(struct job *job)
 	unlink(((struct image_job *)job)->path);
 }
 
+/* Others are told that they may drop a key when no state needs it. */
+static bool has_old_key(const struct node *n)
+{
+	struct key_ids keys = state_keys(n->ground.state);
+
+	for (size_t i = 0; i < n->images.keys.n; i++)
+		if (!key_ids_has(&keys, n->images.keys.id[i]))
+			return true;
+	return false;
+}
+
 void images_turn(struct node *n)
 {
 	struct images *im = &n->images;
 
 	if (!im->made_id || im->is_making ||
-	    ground_now_us(&n->ground) - im->used_us <
-		    (int64_t)IMAGES_RETAIN_S * 1000000)
+	    (ground_now_us(&n->ground) - im->used_us <
+		     (int64_t)IMAGES_RETAIN_S * 1000000 &&
+	     !has_old_key(n)))
 		return;
 	struct image_job *j = job_new(n, remove_run, job_drop);
 	image_path(n, im->made_id, j->path, sizeof(j->path));

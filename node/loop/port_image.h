@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/err.h"
+#include "cluster/seal/keyring.h"
 
 struct image_job;
 struct node;
@@ -18,8 +19,9 @@ enum { IMAGES_RETAIN_S = 600, IMAGES_PATH_MAX = 4096 };
 
 struct images {
 	char made_dir[IMAGES_PATH_MAX], incoming_path[IMAGES_PATH_MAX];
-	uint64_t made_id; /* the newest one, 0: none */
-	int64_t used_us;  /* made or read */
+	uint64_t made_id;    /* the newest one, 0: none */
+	int64_t used_us;     /* made or read */
+	struct key_ids keys; /* that it needs */
 	bool is_making;
 	struct image_job *checked; /* waits for the state to be idle */
 };

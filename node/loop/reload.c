@@ -121,6 +121,7 @@ void reload_config(struct node *n)
 	} else {
 		log_set_level((enum log_level) new.log_level);
 		reload_tls(n, &new);
+		sealing_reload(n->sealing, &new);
 		tell_ignored(&n->ground.config, &new);
 		log_event(LOG_INFO, "reloaded", "log_level=%s",
 			  log_level_name((enum log_level) new.log_level));

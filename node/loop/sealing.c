@@ -1,25 +1,185 @@
 #include "node/loop/sealing.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/log.h"
 #include "node/node.h"
 
 struct sealing {
+	struct node *node;
+	struct keyring *ring; /* NULL: no key is given */
+	struct worker loader; /* open when there is a ring */
+	/* What the node's fitness borrows. */
+	char keys[KEY_IDS_TEXT_BYTES], needed[KEY_IDS_TEXT_BYTES];
+	char problem[ERR_TEXT_MAX];
+	char reload_problem[ERR_TEXT_MAX], image_problem[ERR_TEXT_MAX];
+};
+
+struct load_job {
+	struct job job;
+	struct sealing *sealing;
+	char *file, *credential, *command;
 	struct keyring *ring;
+	struct err e;
 };
 
 int sealing_open(struct node *n, struct err *e)
 {
-	n->sealing = mem_zero(1, sizeof(*n->sealing));
-	int rc = node_config_keyring(&n->ground.config, &n->sealing->ring, e);
-	if (!n->ground.config.encryption.is_decrypting)
-		n->ground.keyring = n->sealing->ring;
-	return rc;
+	struct sealing *s = n->sealing = mem_zero(1, sizeof(*s));
+	bool is_decrypting = n->ground.config.encryption.is_decrypting;
+	int rc = node_config_keyring(&n->ground.config, &s->ring, e);
+
+	s->node = n;
+	if (rc || !s->ring)
+		return rc;
+	n->ground.keyring = is_decrypting ? NULL : s->ring;
+	struct key_ids ids = keyring_ids(s->ring);
+	log_event(LOG_INFO, "keys_loaded", "keys=%s encrypts=%s",
+		  LOG_Q(key_ids_text(&ids, s->keys)),
+		  is_decrypting ? "no" : "yes");
+	return worker_open(&s->loader, "keys", &n->ground.mailbox, e);
 }
 
 void sealing_close(struct sealing *s)
 {
-	if (s)
-		keyring_free(s->ring);
+	if (!s)
+		return;
+	worker_close(&s->loader);
+	keyring_free(s->ring);
 	free(s);
+}
+
+const struct keyring *sealing_ring(const struct sealing *s)
+{
+	return s->ring;
+}
+
+/* The first key is among them: a store may take it up at any moment. */
+static struct key_ids needed_keys(const struct sealing *s)
+{
+	const struct ground *ground = &s->node->ground;
+	struct key_ids needed = {0};
+
+	if (!ground->keyring)
+		return needed;
+	const struct key_ids used[] = {log_keys(ground->log),
+				       state_keys(ground->state)};
+	key_ids_add(&needed, keyring_first(s->ring));
+	for (size_t i = 0; i < sizeof(used) / sizeof(used[0]); i++)
+		for (size_t k = 0; k < used[i].n; k++)
+			key_ids_add(&needed, used[i].id[k]);
+	return needed;
+}
+
+void sealing_turn(struct sealing *s)
+{
+	Synod__Peer__Fitness *told = &s->node->run.fitness.told;
+	struct key_ids ids = keyring_ids(s->ring), needed = needed_keys(s);
+	const char *problem =
+		s->image_problem[0] ? s->image_problem : s->reload_problem;
+	char text[KEY_IDS_TEXT_BYTES];
+
+	if (strcmp(key_ids_text(&needed, text), s->needed) != 0 ||
+	    strcmp(problem, s->problem) != 0)
+		atomic_store(&s->node->run.figures.has_news, true);
+	snprintf(s->problem, sizeof(s->problem), "%s", problem);
+	told->keys = key_ids_text(&ids, s->keys);
+	told->keys_needed = key_ids_text(&needed, s->needed);
+	told->key_problem = s->problem;
+}
+
+void sealing_note_image(struct sealing *s, const struct err *why)
+{
+	s->image_problem[0] = '\0';
+	if (!why)
+		return;
+	log_event(LOG_ERROR, "image_refused", "why=%s", LOG_Q(why->text));
+	snprintf(s->image_problem, sizeof(s->image_problem),
+		 "it cannot catch up: %.400s", why->text);
+}
+
+/* -- reload ---------------------------------------------------------------- */
+static void refuse_reload(struct sealing *s, const char *why)
+{
+	log_event(LOG_ERROR, "reload_failed", "setting=encryption why=%s",
+		  LOG_Q(why));
+	snprintf(s->reload_problem, sizeof(s->reload_problem),
+		 "a reload left its keys as they were: %.400s", why);
+}
+
+static void load_drop(struct job *job)
+{
+	struct load_job *j = (struct load_job *)job;
+
+	keyring_free(j->ring);
+	free(j->file);
+	free(j->credential);
+	free(j->command);
+	free(j);
+}
+
+static void load_run(struct job *job)
+{
+	struct load_job *j = (struct load_job *)job;
+	const struct keyring_source source = {j->file, j->credential,
+					      j->command};
+
+	(void)keyring_load(&j->ring, &source, &j->e);
+}
+
+static void load_done(struct job *job)
+{
+	struct load_job *j = (struct load_job *)job;
+	struct sealing *s = j->sealing;
+	struct key_ids needed = needed_keys(s);
+
+	if (j->e.code ||
+	    keyring_check(j->ring, &needed, "its data directory", &j->e)) {
+		refuse_reload(s, j->e.text);
+	} else {
+		keyring_replace(s->ring, j->ring);
+		log_reseal(s->node->ground.log);
+		state_reseal(s->node->ground.state);
+		s->reload_problem[0] = '\0';
+		sealing_turn(s);
+		atomic_store(&s->node->run.figures.has_news, true);
+		log_event(LOG_INFO, "keys_reloaded", "keys=%s", LOG_Q(s->keys));
+	}
+	load_drop(job);
+}
+
+static char *copy_text(const char *text)
+{
+	return text ? mem_strdup(text) : NULL;
+}
+
+void sealing_reload(struct sealing *s, const struct node_config *cfg)
+{
+	const struct keyring_source *source = &cfg->encryption.source;
+	const struct ground *ground = &s->node->ground;
+	bool is_given = source->file || source->credential || source->command;
+
+	if (!is_given && ground->keyring) {
+		refuse_reload(s, "the node file names no key, and the next "
+				 "start needs one; to switch encryption off, "
+				 "keep it and set `decrypt: true`");
+		return;
+	}
+	if (is_given &&
+	    (!s->ring || cfg->encryption.is_decrypting != !ground->keyring))
+		log_event(LOG_WARN, "reload_ignored",
+			  "setting=encryption why=\"it is switched on or off "
+			  "at the next start\"");
+	if (!is_given || !s->ring)
+		return;
+	struct load_job *j = mem_alloc(sizeof(*j));
+	*j = (struct load_job){
+		.job = {.run = load_run, .done = load_done, .drop = load_drop},
+		.sealing = s,
+		.file = copy_text(source->file),
+		.credential = copy_text(source->credential),
+		.command = copy_text(source->command)};
+	worker_give(&s->loader, &j->job);
 }

@@ -165,6 +165,7 @@ static int fill_window(struct runner_task *t, uint64_t after, uint64_t limit,
 		if (rc)
 			break;
 		take_entry(t, &entry);
+		log_read_release(&reader);
 		w->to++;
 	}
 	log_read_end(&reader);

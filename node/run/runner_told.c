@@ -28,8 +28,10 @@ void runner_told(void *ctx, uint64_t after, uint64_t upto,
 	pthread_rwlock_rdlock(&t->run->runner.stores);
 	if (log_read_begin(t->run->ground->log, &reader, NULL) == 0) {
 		while (after < upto &&
-		       log_read(&reader, ++after, &entry, NULL) == 0)
+		       log_read(&reader, ++after, &entry, NULL) == 0) {
 			show_batch(t, &entry, take, arg);
+			log_read_release(&reader);
+		}
 		log_read_end(&reader);
 	}
 	pthread_rwlock_unlock(&t->run->runner.stores);
