@@ -127,7 +127,7 @@ static void test_keys_sort_as_their_indexes(void **state)
 
 static void test_meta_is_sealed_and_versioned(void **state)
 {
-	struct log_meta meta = {7, 6, 3, 9}, out;
+	struct log_meta meta = {7, 6, 3, 9, false}, out;
 	uint8_t buf[LOG_META_BYTES];
 	log_meta_write(buf, &meta);
 	assert_int_equal(
@@ -150,7 +150,7 @@ static void test_meta_is_sealed_and_versioned(void **state)
 /* What a node has that was not upgraded yet, and may have again. */
 static void test_a_log_without_an_intake_is_of_the_first_format(void **state)
 {
-	struct log_meta meta = {7, 6, 3, 0}, out;
+	struct log_meta meta = {7, 6, 3, 0, false}, out;
 	uint8_t buf[LOG_META_BYTES];
 	assert_int_equal(log_meta_write(buf, &meta), 40);
 	assert_int_equal(get_u32(buf + 8), 1);
