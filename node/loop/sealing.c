@@ -15,6 +15,7 @@ struct sealing {
 	char keys[KEY_IDS_TEXT_BYTES], needed[KEY_IDS_TEXT_BYTES];
 	char problem[ERR_TEXT_MAX];
 	char reload_problem[ERR_TEXT_MAX], image_problem[ERR_TEXT_MAX];
+	uint64_t image_index; /* the state's, when an image was refused */
 };
 
 struct load_job {
@@ -77,8 +78,10 @@ void sealing_turn(struct sealing *s)
 {
 	Synod__Peer__Fitness *told = &s->node->run.fitness.told;
 	struct key_ids ids = keyring_ids(s->ring), needed = needed_keys(s);
-	const char *problem =
-		s->image_problem[0] ? s->image_problem : s->reload_problem;
+	/* Another leader may have the entries, and need no image. */
+	bool is_stuck = s->image_problem[0] &&
+			s->image_index == s->node->ground.state_done;
+	const char *problem = is_stuck ? s->image_problem : s->reload_problem;
 	char text[KEY_IDS_TEXT_BYTES];
 
 	if (strcmp(key_ids_text(&needed, text), s->needed) != 0 ||
@@ -95,6 +98,7 @@ void sealing_note_image(struct sealing *s, const struct err *why)
 	s->image_problem[0] = '\0';
 	if (!why)
 		return;
+	s->image_index = s->node->ground.state_done;
 	log_event(LOG_ERROR, "image_refused", "why=%s", LOG_Q(why->text));
 	snprintf(s->image_problem, sizeof(s->image_problem),
 		 "it cannot catch up: %.400s", why->text);
