@@ -388,7 +388,11 @@ static void test_the_origin_of_each_value_is_printed(void **state)
 		"# not set: secrets\n"
 		"# not set: tls.ca\n"
 		"# not set: tls.cert\n"
-		"# not set: tls.key\n");
+		"# not set: tls.key\n"
+		"# not set: encryption.key\n"
+		"# not set: encryption.credential\n"
+		"# not set: encryption.command\n"
+		"# not set: encryption.decrypt\n");
 	free(text);
 	clear(&s);
 }

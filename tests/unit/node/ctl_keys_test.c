@@ -40,6 +40,7 @@ static const struct {
 	{"cert ca", "prod"},
 	{"cert node", "n1=127.0.0.1"},
 	{"cert user", "alice --role admin"},
+	{"encryption keygen", "data.key"},
 	{"node drain", "n1"},
 	{"node undrain", "n1"},
 	{"log append", "x"},
@@ -124,6 +125,14 @@ static void call_line(const struct ctl_command *command, const char *file,
 		 strcmp(args, "FILE") == 0 ? file : args);
 }
 
+/* All nodes have told how they are. */
+static void init_told(struct work *w)
+{
+	work_init(w);
+	for (size_t i = 0; i < WORK_NODES; i++)
+		work_text(&w->nodes[i].data, "/var/lib/synod");
+}
+
 static void describe(const struct ctl_command *command, const char *file,
 		     FILE *out)
 {
@@ -132,7 +141,7 @@ static void describe(const struct ctl_command *command, const char *file,
 	char name[COMMAND_NAME_MAX];
 	char line[512];
 
-	work_init(&w);
+	init_told(&w);
 	w.sync.letters = 1; /* so that a problem has keys */
 	fake_init(&f, work_answer);
 	f.ctx = &w;
@@ -226,7 +235,7 @@ static void test_every_command_has_jsonl(void **state)
 		json_error_t error;
 		if (commands[i] == &command_help)
 			continue;
-		work_init(&w);
+		init_told(&w);
 		fake_init(&f, work_answer);
 		f.ctx = &w;
 		call_line(commands[i], file, line, sizeof line);

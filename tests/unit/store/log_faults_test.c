@@ -186,12 +186,12 @@ static void test_an_unknown_format_is_refused(void **state)
 	log_meta_key(key);
 	log_meta_write(value,
 		       &(struct log_meta){.first_index = 1, .generation = 1});
-	put_u32(value + 8, 3);
+	put_u32(value + 8, 4);
 	put_u64(value, digest64(value + 8, sizeof(value) - 8));
 	fixture_tamper(f->log_path, "meta", (MDB_val){sizeof(key), key},
 		       &(MDB_val){sizeof(value), value});
 	assert_int_equal(open_code(f, &e), ERR_FORMAT);
-	assert_contains(e.text, "format 3");
+	assert_contains(e.text, "format 4");
 	value[30] ^= 1;
 	fixture_tamper(f->log_path, "meta", (MDB_val){sizeof(key), key},
 		       &(MDB_val){sizeof(value), value});

@@ -132,7 +132,8 @@ static void test_meta_is_sealed_and_versioned(void **state)
 	log_meta_write(buf, &meta);
 	assert_int_equal(
 		log_meta_read((struct bytes){buf, sizeof(buf)}, &out, NULL), 0);
-	assert_memory_equal(&meta, &out, sizeof(meta));
+	assert_memory_equal(&meta, &out, offsetof(struct log_meta, is_sealed));
+	assert_false(out.is_sealed);
 	for (size_t i = 0; i < sizeof(buf) * 8; i++) {
 		buf[i / 8] ^= (uint8_t)(1U << i % 8);
 		assert_int_equal(log_meta_read((struct bytes){buf, sizeof(buf)},
@@ -140,7 +141,7 @@ static void test_meta_is_sealed_and_versioned(void **state)
 				 ERR_CORRUPT);
 		buf[i / 8] ^= (uint8_t)(1U << i % 8);
 	}
-	put_u32(buf + 8, 3);
+	put_u32(buf + 8, 4);
 	put_u64(buf, digest64(buf + 8, sizeof(buf) - 8));
 	assert_int_equal(
 		log_meta_read((struct bytes){buf, sizeof(buf)}, &out, NULL),
@@ -155,7 +156,8 @@ static void test_a_log_without_an_intake_is_of_the_first_format(void **state)
 	assert_int_equal(log_meta_write(buf, &meta), 40);
 	assert_int_equal(get_u32(buf + 8), 1);
 	assert_int_equal(log_meta_read((struct bytes){buf, 40}, &out, NULL), 0);
-	assert_memory_equal(&meta, &out, sizeof(meta));
+	assert_memory_equal(&meta, &out, offsetof(struct log_meta, is_sealed));
+	assert_false(out.is_sealed);
 }
 
 int main(void)
