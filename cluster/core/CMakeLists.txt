@@ -12,6 +12,8 @@ synod_room(synod_core
     control_member.c
     control_read.c
     control_task.c
+    control_vault.c
+    control_veil.c
     definition.c
     definition_grow.c
     definition_rule.c
@@ -21,6 +23,10 @@ synod_room(synod_core
     revision.c
     tasks.c
     tasks_obstacle.c
+    vault.c
+    vault_use.c
+    veil.c
+    veil_order.c
     vvec.c
     ledger/batch.c
     ledger/cargo.c

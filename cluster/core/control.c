@@ -15,7 +15,8 @@
 
 void control_init(struct control *c)
 {
-	*c = (struct control){.speaks = LEVEL_NOW};
+	*c = (struct control){.speaks = LEVEL_NOW,
+			      .veil_step = VEIL_STEP_RECORDS};
 	ledger_init(&c->ledger);
 }
 
@@ -39,6 +40,8 @@ void control_reset(struct control *c)
 
 static void load_control(struct control *c, const struct kv *kv)
 {
+	veil_load(&c->veil, kv);
+	kv = veil_over(&c->veil, kv);
 	control_summary(kv, &c->summary);
 	c->floor = control_floor(kv);
 	c->level = control_level(kv);
@@ -157,6 +160,15 @@ static void take_other(struct control_turn *t,
 	case SYNOD__COMMAND__COMMAND__BODY_REVISION:
 		control_take_revision(t, in->revision);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_SECRET:
+		control_take_secret(t, in->secret);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_RECIPIENT:
+		control_take_recipient(t, in->recipient);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_VEIL:
+		control_take_veil(t, in->veil);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_DRAIN:
 		control_take_drain(t, in->drain);
 		break;
@@ -216,7 +228,7 @@ unsigned control_apply(struct control *c, const struct kv *kv,
 
 	if (!c->is_loaded)
 		load_control(c, kv);
-	t.kv = ledger_watch(&watch, &c->depot, kv);
+	t.kv = ledger_watch(&watch, &c->depot, veil_over(&c->veil, kv));
 	CHECK(entry->index == c->summary.applied_index + 1);
 	c->summary.applied_index = entry->index;
 	c->summary.digest = chain_digest(c->summary.digest, entry);
@@ -247,7 +259,7 @@ void control_flush(struct control *c, const struct kv *kv)
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
 		put_u64(buf + 8 * i, fields[i]);
 	key_put(kv, key_table(KEY_SUMMARY), (struct bytes){buf, sizeof(buf)});
-	ledger_flush(&c->ledger, kv);
+	ledger_flush(&c->ledger, veil_over(&c->veil, kv));
 	c->is_dirty = false;
 }
 

@@ -39,6 +39,7 @@
 #include "cluster/core/depot.h"
 #include "cluster/core/ledger/ledger.h"
 #include "cluster/core/tasks.h"
+#include "cluster/core/veil.h"
 #include "proto/limits.h"
 
 enum {
@@ -86,6 +87,8 @@ struct control {
 	struct tasks tasks;
 	struct ledger ledger;
 	struct depot depot;
+	struct veil veil;
+	size_t veil_step; /* records that an entry moves; less in simulations */
 	uint64_t floor;
 	size_t n_old_tables;
 	uint32_t level;      /* of the cluster: what its entries may hold */
@@ -119,7 +122,7 @@ void control_free(struct control *c);
 void control_reset(struct control *c);
 
 /* Apply the entry behind the last one (a gap stops the process: it would be
- * there for ever). Returns what it changed. */
+ * there for ever). The kv is the store's own. Returns what it changed. */
 unsigned control_apply(struct control *c, const struct kv *kv,
 		       const struct control_entry *entry);
 /* Before the transaction commits. */
@@ -133,7 +136,7 @@ struct bytes control_outcome(struct control *c);
  * Valid until the next entry. */
 const struct err *control_refusal(const struct control *c);
 
-/* -- readers: any kv with a flushed state ---------------------------------- */
+/* -- readers: any kv with a flushed state, through its veil ---------------- */
 /* Of entries up to here outcomes are forgotten: an apply task must not read
  * them any more, it would write what had lost. Every task that goes by its hint
  * or by its target's checkpoint begins behind it. */

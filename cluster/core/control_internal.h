@@ -95,6 +95,14 @@ void control_take_tidy(struct control_turn *t);
 void control_take_cargo(struct control_turn *t,
 			const Synod__Command__Cargo *in);
 
+void control_take_secret(struct control_turn *t,
+			 const Synod__Command__Secret *in);
+void control_take_recipient(struct control_turn *t,
+			    const Synod__Command__Recipient *in);
+void control_take_veil(struct control_turn *t, const Synod__Command__Veil *in);
+/* One step, and the last thing that an entry does with the kv. */
+void control_move_veil(struct control_turn *t);
+
 /* What no target reads any more is let go of. */
 void control_forget(struct control_turn *t);
 

@@ -311,4 +311,6 @@ void control_take_tidy(struct control_turn *t)
 	t->c->has_left_books = books_are_behind(t->kv);
 	t->c->has_outcome = true; /* of tables that were paused */
 	control_forget(t);
+	if (t->c->veil.is_moving)
+		control_move_veil(t);
 }

@@ -369,7 +369,10 @@ void state_read(struct state_store *s, void (*fn)(const struct kv *, void *),
 	struct state_kv k;
 	state_kv_init(&k, txn, s);
 	struct kv kv = state_kv_of(&k);
-	fn(&kv, ctx);
+	if (s->cfg.machine.read)
+		s->cfg.machine.read(&kv, fn, ctx);
+	else
+		fn(&kv, ctx);
 	state_kv_clear(&k);
 	mdb_txn_abort(txn);
 	pthread_rwlock_unlock(&s->readers);

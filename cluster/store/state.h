@@ -68,6 +68,10 @@ struct state_machine {
 	 * are applied, and not yet durable. State thread, inside the
 	 * transaction. May be NULL. */
 	void (*applied)(void *ctx, uint64_t index);
+	/* Calls fn for state_read, with the kv as the machine's readers are to
+	 * see it. Any thread. NULL: as it is stored. */
+	void (*read)(const struct kv *kv, void (*fn)(const struct kv *, void *),
+		     void *fn_ctx);
 };
 
 struct state_config {

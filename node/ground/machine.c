@@ -176,6 +176,9 @@ static void on_applied(void *ctx, uint64_t index)
 			     ledger_is_behind(&m->control.ledger) ||
 				     m->control.has_left_books);
 	}
+	/* Also where the ledger has had no entry since the start. */
+	if (m->control.veil.is_moving)
+		atomic_store(&m->is_behind, true);
 	decided_publish(d, index);
 	if (changed) {
 		atomic_fetch_or(&m->live, changed);
@@ -233,6 +236,7 @@ struct state_machine machine_hooks(struct machine *m)
 		.flush = on_flush,
 		.committed = on_committed,
 		.applied = on_applied,
+		.read = veil_read,
 	};
 }
 
@@ -243,7 +247,9 @@ static void load_decided(const struct kv *kv, void *ctx)
 	struct control_summary summary;
 	struct ledger_figures figures;
 	struct tasks tasks = {0};
+	struct veil veil;
 
+	veil_load(&veil, kv);
 	control_summary(kv, &summary);
 	ledger_figures(kv, &figures);
 	tasks_load(&tasks, kv);
@@ -256,7 +262,9 @@ static void load_decided(const struct kv *kv, void *ctx)
 				     ledger_position(kv, task_capture_id(id)));
 	atomic_store(&d->floor, control_floor(kv));
 	show_letters(d, &figures);
-	atomic_store(&m->is_behind, figures.n_rows > 0 || books_are_behind(kv));
+	atomic_store(&m->is_behind, figures.n_rows > 0 ||
+					    books_are_behind(kv) ||
+					    veil.is_moving);
 	atomic_store(&d->letters_index, 0);
 }
 

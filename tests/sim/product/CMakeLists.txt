@@ -22,6 +22,10 @@ sim_test(sim.product_api_smoke LABEL unit TIMEOUT 300
 sim_test(sim.product_api_seeds LABEL unit TIMEOUT 180
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/api_seeds.txt --api)
+sim_test(sim.product_veil LABEL unit TIMEOUT 300
+  COMMAND synod-sim-product --veil --seeds 30)
+sim_test(sim.product_api_veil LABEL unit TIMEOUT 300
+  COMMAND synod-sim-product --api --veil --seeds 10)
 # One thread each: something else may run beside them.
 set_tests_properties(sim.product sim.product_rules PROPERTIES PROCESSORS 1)
 sim_test(sim.product_night LABEL nightly TIMEOUT 14400

@@ -12,7 +12,7 @@
 
 static const char help[] =
 	"usage: synod-sim-product [--seeds K] [--from S] [--without RULE]...\n"
-	"                         [--until-bad] [--covered] [--api]\n"
+	"                         [--until-bad] [--covered] [--api] [--veil]\n"
 	"       synod-sim-product --seed S [--without RULE]... [--trace] "
 	"[--api]\n"
 	"       synod-sim-product --rules\n"
@@ -21,13 +21,14 @@ static const char help[] =
 	"a\n"
 	"simulated log and three simulated databases; one seed is one run.\n"
 	"--api: the third side is an API, behind the clerk.\n"
+	"--veil: on the way, the state begins to hide the keys of rows.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"exit code: 0 no violation, 1 violations, 64 usage\n";
 
 struct args {
 	uint64_t from, seeds;
 	struct rules_off off;
-	bool is_traced, is_until_bad, is_covered, has_api;
+	bool is_traced, is_until_bad, is_covered, has_api, has_veil;
 };
 
 struct sum {
@@ -66,6 +67,7 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->off = a->off;
 	w->is_traced = a->is_traced;
 	w->has_api = a->has_api;
+	w->has_veil = a->has_veil;
 	world_run(w);
 	if (w->is_bad) {
 		fprintf(stderr, "violation seed=%llu %s\n",
@@ -149,6 +151,8 @@ static bool parse(int option, struct args *a)
 		return a->is_until_bad = true;
 	case 'c':
 		return a->is_covered = true;
+	case 'v':
+		return a->has_veil = true;
 	case 'a':
 		return a->has_api = true;
 	default:
@@ -167,6 +171,7 @@ int main(int argc, char **argv)
 		{"until-bad", no_argument, NULL, 'u'},
 		{"covered", no_argument, NULL, 'c'},
 		{"api", no_argument, NULL, 'a'},
+		{"veil", no_argument, NULL, 'v'},
 		{"rules", no_argument, NULL, 'r'},
 		{0},
 	};

@@ -2,6 +2,13 @@
 #include "base/check.h"
 #include "tests/sim/product/api.h"
 
+static void look_anew(struct member *m)
+{
+	m->stored = kv_mem(m->map);
+	veil_load(&m->veil, &m->stored);
+	m->kv = *veil_over(&m->veil, &m->stored);
+}
+
 void member_init(struct world *w, uint64_t id)
 {
 	struct member *m = &w->members[id];
@@ -9,7 +16,7 @@ void member_init(struct world *w, uint64_t id)
 	m->w = w;
 	m->id = id;
 	m->map = map_new();
-	m->kv = kv_mem(m->map);
+	look_anew(m);
 	m->node = service_node(m);
 	m->is_up = true;
 	control_init(&m->control);
@@ -41,7 +48,7 @@ void member_crash(struct member *m, int64_t for_us)
 	if (world_chance(m->w, 0.5)) {
 		map_free(m->map);
 		m->map = map_new();
-		m->kv = kv_mem(m->map);
+		look_anew(m);
 		m->applied = m->revision_at = 0;
 	}
 	control_init(&m->control);
@@ -108,7 +115,9 @@ static void apply_next(struct member *m)
 		.payload = blob_bytes(m->w->log[index].payload),
 	};
 
-	control_apply(&m->control, &m->kv, &entry);
+	m->control.veil_step = 2;
+	control_apply(&m->control, &m->stored, &entry);
+	look_anew(m);
 	compare(m, index);
 	const struct command_view *v = &m->w->log[index].view;
 	if (v->kind == COMMAND_OTHER && v->tree &&
@@ -145,7 +154,7 @@ void member_turn(struct member *m)
 		return;
 	while (m->applied < w->n_log)
 		apply_next(m);
-	control_flush(&m->control, &m->kv);
+	control_flush(&m->control, &m->stored);
 	m->entry_due_us = w->now_us + rng_range(&w->rng, 0, 4000);
 	for (size_t i = 0; i < WORLD_RUNNERS; i++)
 		m->runners[i].due_us = w->now_us;

@@ -242,6 +242,18 @@ static void tidy(struct world *w)
 	log_command(w, &c);
 }
 
+static void draw_veil(struct world *w)
+{
+	Synod__Command__Veil v = SYNOD__COMMAND__VEIL__INIT;
+	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
+	uint64_t key[] = {rng_u64(&w->rng), rng_u64(&w->rng)};
+
+	v.key = (ProtobufCBinaryData){sizeof key, (uint8_t *)key};
+	c.body_case = SYNOD__COMMAND__COMMAND__BODY_VEIL;
+	c.veil = &v;
+	log_command(w, &c);
+}
+
 static void plan(struct world *w)
 {
 	static struct placement_move moves[LIMIT_TASKS]; /* large */
@@ -251,7 +263,9 @@ static void plan(struct world *w)
 	if (w->leader == 0 || w->plan_us > w->now_us)
 		return;
 	w->plan_us = w->now_us + PLAN_US;
-	if (ledger_is_behind(&m->control.ledger))
+	if (w->has_veil && !m->veil.is_on && world_chance(w, 0.03))
+		draw_veil(w);
+	if (ledger_is_behind(&m->control.ledger) || m->veil.is_moving)
 		tidy(w);
 	for (uint64_t id = 1; id <= WORLD_NODES; id++)
 		nodes[id - 1] = (struct placement_node){

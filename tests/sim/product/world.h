@@ -130,7 +130,8 @@ struct member {
 	uint64_t id, boot;
 	struct control control;
 	struct map *map;
-	struct kv kv;
+	struct kv stored, kv; /* the map, and the same through the veil */
+	struct veil veil;
 	struct connector_node node;
 	uint64_t applied, revision_at; /* entries */
 	bool is_up;
@@ -169,6 +170,8 @@ struct world {
 	bool has_cargo;
 	/* The third side is no database: api.h. */
 	bool has_api;
+	/* At some time the veil is drawn, and moves two records an entry. */
+	bool has_veil;
 	struct api *api;
 	/* Each proposal that fails makes a capture begin anew: where few do, it
 	 * gets much further. */

@@ -8,7 +8,7 @@ target_include_directories(test_core_fixture
   PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(test_core_fixture
   PUBLIC synod_core PkgConfig::CMOCKA PRIVATE synod_strict)
-foreach(test books placement catalog definition revision tasks control control_work inventory merge)
+foreach(test books placement catalog definition revision tasks control control_work inventory merge vault veil)
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS test_core_fixture)
 endforeach()
@@ -41,5 +41,11 @@ endif()
 foreach(test depot ledger ledger_authority ledger_clash ledger_doubt ledger_heal ledger_join ledger_omitted ledger_letter ledger_many ledger_merge ledger_part ledger_resolve ledger_restored ledger_settle ledger_unread vvec)
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS core_ledger_rig)
+endforeach()
+# The same through the veil, where rows come in another order.
+foreach(test depot ledger_letter ledger_many ledger_part ledger_resolve ledger_unread)
+  add_test(NAME core.${test}_veiled COMMAND test_core_${test})
+  set_tests_properties(core.${test}_veiled PROPERTIES LABELS unit TIMEOUT 720
+    ENVIRONMENT SYNOD_VEIL=1)
 endforeach()
 synod_test(core.row_life LABELS unit SOURCES row_life_test.c NEEDS synod_core)

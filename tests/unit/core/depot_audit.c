@@ -28,20 +28,19 @@ static uint64_t count_names(const struct kv *kv, const uint8_t *digest)
 	return n;
 }
 
+/* Behind the veil the pieces of a value are no neighbours. */
 static uint64_t piece_bytes(const struct kv *kv, const uint8_t *digest)
 {
-	uint8_t from[1 + F] = {'D'};
-	struct bytes key = {from, sizeof from}, found, v;
-	uint8_t last[1 + F + 4];
+	uint8_t last[1 + F + 4] = {'D'};
+	struct bytes key = {last, 1}, found, v;
 	uint64_t bytes = 0;
 
-	memcpy(from + 1, digest, F);
-	while (kv->seek(kv->ctx, key, key.len > sizeof from, &found, &v) &&
-	       found.len == sizeof last &&
-	       memcmp(found.data, from, sizeof from) == 0) {
-		bytes += v.len;
+	while (kv->seek(kv->ctx, key, true, &found, &v) &&
+	       found.len == sizeof last && found.data[0] == 'D') {
+		if (memcmp(found.data + 1, digest, F) == 0)
+			bytes += v.len;
 		memcpy(last, found.data, sizeof last);
-		key = (struct bytes){last, sizeof last};
+		key.len = sizeof last;
 	}
 	return bytes;
 }

@@ -37,7 +37,13 @@ void rig_init(struct rig *r, unsigned n_connections)
 			  .has_cargo = uses_cargo};
 	CHECK(n_connections >= 2 && n_connections <= 4);
 	r->map = map_new();
-	r->kv = kv_mem(r->map);
+	r->stored = kv_mem(r->map);
+	veil_over(&r->veil, &r->stored);
+	if (getenv("SYNOD_VEIL")) {
+		veil_start(&r->veil, (const uint8_t[SIPHASH_KEY_BYTES]){7});
+		veil_move(&r->veil, 1);
+	}
+	r->kv = *veil_over(&r->veil, &r->stored);
 	declare_init(&r->declare);
 	for (uint32_t id = 1; id <= n_connections; id++) {
 		declare_connection(&r->declare, id, names[id - 1]);

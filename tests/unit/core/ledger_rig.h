@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/ledger.h"
+#include "cluster/core/veil.h"
 #include "declare.h"
 
 enum { RIG_PAIR = 1, RIG_COPY = 2 };
@@ -20,7 +21,9 @@ struct rig_entry {
 
 struct rig {
 	struct map *map;
-	struct kv kv;
+	struct kv kv; /* with SYNOD_VEIL=1 through the veil */
+	struct kv stored;
+	struct veil veil;
 	struct declare declare;
 	Synod__Definition__Sync *pair;
 	Synod__Definition__Sync *copy;

@@ -229,6 +229,21 @@ uint64_t paused_release(struct ledger_turn *t, uint64_t n_max)
 	return n;
 }
 
+/* A row that is looked at twice is sent once. */
+void ledger_reordered(const struct kv *kv)
+{
+	struct key at = key_table(KEY_PAUSED_HEADS);
+	struct row_key first;
+	struct bytes v;
+
+	while (key_next(kv, &at, TABLE_BYTES, &v)) {
+		if (v.len <= ROW_KEY_HEAD)
+			continue;
+		row_key_of(&first, key_id(&at), (struct bytes){0});
+		key_put(kv, at, row_key_bytes(&first));
+	}
+}
+
 /* -- the pause ------------------------------------------------------------- */
 void ledger_paused(struct ledger *l, const struct ledger_world *w,
 		   uint32_t table_id, bool is_paused)

@@ -1,0 +1,33 @@
+/* The entries that draw the veil (veil.h) and move the records behind it. */
+#include "cluster/core/control_internal.h"
+
+void control_move_veil(struct control_turn *t)
+{
+	struct veil *v = &t->c->veil;
+
+	/* Up to there, this step can change the order of rows in flight. */
+	if (v->front[0] <= KEY_ROW)
+		ledger_reordered(t->kv);
+	veil_move(v, t->c->veil_step);
+}
+
+void control_take_veil(struct control_turn *t, const Synod__Command__Veil *in)
+{
+	struct control_note note = {.type = "row_keys_hidden",
+				    .time_us = in->time_us};
+	struct veil *v = &t->c->veil;
+
+	if (in->key.len != SIPHASH_KEY_BYTES) {
+		control_refuse(t, ERR_INVALID, "no proper key");
+		return;
+	}
+	if (v->is_on)
+		return; /* proposed twice: the first one counts */
+	control_say(t, &note,
+		    "a node encrypts its data: the state keeps the keys of "
+		    "rows as keyed digests");
+	v->has_past = catalog_revision(t->c->catalog) > 0;
+	veil_start(v, in->key.data);
+	control_move_veil(t);
+	t->changed |= CONTROL_CHANGED_CLUSTER;
+}

@@ -1,0 +1,371 @@
+#include "cluster/core/veil.h"
+
+#include <stdlib.h>
+
+#include "cluster/core/key.h"
+#include "cluster/core/veil_order.h"
+
+enum {
+	/* The key of the digests, and whether it has a past. */
+	RECORD_HEAD = SIPHASH_KEY_BYTES + 1,
+	ALL = LIMIT_KEY_BYTES,
+	SMALL_VALUE_BYTES = 2048,
+};
+
+/* The first bytes of a key stay, because walks begin and end by them. Those up
+ * to the end of its stem become a digest. What is behind the stem stays too, so
+ * that the records of one row follow each other as before. */
+struct cut {
+	uint16_t n_kept, n_stem;
+};
+
+static const struct cut cuts[UINT8_MAX + 1] = {
+	[KEY_ROW] = {6, ALL},
+	[KEY_BASE] = {6, ALL},
+	[KEY_REGISTER] = {6, ALL},
+	[KEY_BOOK] = {1, ALL},
+	[KEY_CHAIN] = {9, 25},
+	[KEY_CHAIN_PASSED] = {17, ALL},
+	[KEY_UNREAD] = {9, ALL},
+	[KEY_OPEN_CONFLICT] = {5, 13},
+	[KEY_SEEN] = {1, ALL},
+	[KEY_SEEN_AT] = {9, ALL},
+	[KEY_CARGO] = {1, ALL},
+	[KEY_CARGO_PIECE] = {1, ALL},
+	[KEY_CARGO_OF_RECORD] = {1, ALL},
+};
+
+struct name {
+	uint8_t data[LIMIT_KEY_BYTES];
+};
+
+/* -- where a record stands ------------------------------------------------- */
+static struct bytes stem_of(struct bytes key)
+{
+	if (key.len > cuts[key.data[0]].n_stem)
+		key.len = cuts[key.data[0]].n_stem;
+	return key;
+}
+
+/* It follows from the key alone, also of a record that is not there: a walk may
+ * go on behind one that it has just deleted. */
+static bool is_hidden(const struct veil *v, struct bytes key)
+{
+	if (key.len == 0 || cuts[key.data[0]].n_kept == 0)
+		return false;
+	return !v->is_moving ||
+	       bytes_compare(stem_of(key),
+			     (struct bytes){v->front, v->front_len}) < 0;
+}
+
+static struct bytes hidden_name(const struct veil *v, struct bytes key,
+				struct name *out)
+{
+	const size_t n_kept = cuts[key.data[0]].n_kept;
+	const struct bytes stem = stem_of(key);
+
+	out->data[0] = KEY_VEIL;
+	if (key.len <= n_kept) {
+		memcpy(out->data + 1, key.data, key.len);
+		return (struct bytes){out->data, 1 + key.len};
+	}
+	const size_t at = 1 + n_kept + SIPHASH_BYTES;
+
+	CHECK(at + key.len - stem.len <= sizeof out->data);
+	memcpy(out->data + 1, key.data, n_kept);
+	siphash(v->key, stem.data, stem.len, out->data + 1 + n_kept);
+	memcpy(out->data + at, key.data + stem.len, key.len - stem.len);
+	return (struct bytes){out->data, at + key.len - stem.len};
+}
+
+static struct bytes copy_name(struct bytes key, struct name *out)
+{
+	CHECK(key.len <= sizeof out->data);
+	memcpy(out->data, key.data, key.len);
+	return (struct bytes){out->data, key.len};
+}
+
+/* -- records behind the veil ----------------------------------------------- */
+static void split_stored(struct bytes stored, struct bytes *key,
+			 struct bytes *value)
+{
+	CHECK(stored.len >= 2);
+	const size_t len = get_u16(stored.data);
+
+	CHECK(len > 0 && stored.len >= 2 + len);
+	*key = (struct bytes){stored.data + 2, len};
+	*value = (struct bytes){stored.data + 2 + len, stored.len - 2 - len};
+}
+
+static bool hidden_get(const struct veil *v, struct bytes key,
+		       struct bytes *value)
+{
+	struct bytes stored, found;
+	struct name name;
+
+	if (!v->under->get(v->under->ctx, hidden_name(v, key, &name), &stored))
+		return false;
+	split_stored(stored, &found, value);
+	/* Nobody can look for two keys with one digest. */
+	CHECK(bytes_compare(found, key) == 0);
+	return true;
+}
+
+static void hidden_put(const struct veil *v, struct bytes key,
+		       struct bytes value)
+{
+	const size_t len = 2 + key.len + value.len;
+	uint8_t small[SMALL_VALUE_BYTES];
+	uint8_t *stored = len <= sizeof small ? small : mem_alloc(len);
+	struct name name;
+	struct bytes old;
+
+	put_u16(stored, (uint16_t)key.len);
+	memcpy(stored + 2, key.data, key.len);
+	if (value.len)
+		memcpy(stored + 2 + key.len, value.data, value.len);
+	key.data = stored + 2;
+	if (key.data[0] == KEY_BOOK && !hidden_get(v, key, &old))
+		veil_order_add(v, key);
+	v->under->put(v->under->ctx, hidden_name(v, key, &name),
+		      (struct bytes){stored, len});
+	if (stored != small)
+		free(stored);
+}
+
+static void hidden_del(const struct veil *v, struct bytes key)
+{
+	struct name name, copy;
+	struct bytes old;
+
+	if (key.data[0] == KEY_BOOK && hidden_get(v, key, &old)) {
+		key = copy_name(key, &copy);
+		veil_order_remove(v, key);
+	}
+	v->under->del(v->under->ctx, hidden_name(v, key, &name));
+}
+
+/* -- walks ----------------------------------------------------------------- */
+struct hit {
+	struct bytes key, value;
+};
+
+static bool seek_book(const struct veil *v, struct bytes from, bool after,
+		      struct hit *out)
+{
+	if (!veil_order_seek(v, from, after, &out->key))
+		return false;
+	CHECK(hidden_get(v, out->key, &out->value));
+	return true;
+}
+
+/* By a name in the store. It never stands amid the books. */
+static bool seek_stored(const struct veil *v, struct bytes name, bool after,
+			struct hit *out)
+{
+	struct bytes found, stored;
+
+	if (!v->under->seek(v->under->ctx, name, after, &found, &stored) ||
+	    found.data[0] != KEY_VEIL)
+		return false;
+	if (found.data[1] == KEY_BOOK)
+		return seek_book(v, (struct bytes){0}, false, out);
+	split_stored(stored, &out->key, &out->value);
+	return true;
+}
+
+static bool seek_hidden(const struct veil *v, struct bytes from, bool after,
+			struct hit *out)
+{
+	const uint8_t letter = from.len ? from.data[0] : 0;
+	const uint8_t next[] = {KEY_VEIL, (uint8_t)(letter + 1)};
+	struct name name;
+
+	if (is_hidden(v, from) && letter != KEY_BOOK)
+		return seek_stored(v, hidden_name(v, from, &name), after, out);
+	if (is_hidden(v, from) && seek_book(v, from, after, out))
+		return true;
+	return letter < UINT8_MAX &&
+	       seek_stored(v, (struct bytes){next, sizeof next}, false, out);
+}
+
+static bool seek_plain(const struct veil *v, struct bytes from, bool after,
+		       struct hit *out)
+{
+	static const uint8_t behind = KEY_VEIL + 1;
+	const struct kv *kv = v->under;
+
+	if (!kv->seek(kv->ctx, from, after, &out->key, &out->value))
+		return false;
+	return out->key.data[0] != KEY_VEIL ||
+	       kv->seek(kv->ctx, (struct bytes){&behind, 1}, false, &out->key,
+			&out->value);
+}
+
+/* Of one letter, those behind the veil come first. */
+static bool seek_either(const struct veil *v, struct bytes from, bool after,
+			struct hit *out)
+{
+	struct hit hidden, plain;
+	const bool is_near = is_hidden(v, from);
+	bool has_hidden = is_near && seek_hidden(v, from, after, &hidden);
+
+	if (has_hidden && hidden.key.data[0] == from.data[0]) {
+		*out = hidden;
+		return true;
+	}
+	const bool has_plain = seek_plain(v, from, after, &plain);
+
+	if (!is_near &&
+	    !(has_plain && from.len && plain.key.data[0] == from.data[0]))
+		has_hidden = seek_hidden(v, from, after, &hidden);
+	if (has_hidden &&
+	    (!has_plain || hidden.key.data[0] <= plain.key.data[0]))
+		*out = hidden;
+	else if (has_plain)
+		*out = plain;
+	return has_hidden || has_plain;
+}
+
+/* -- the kv ---------------------------------------------------------------- */
+static bool veil_get(void *ctx, struct bytes key, struct bytes *value)
+{
+	const struct veil *v = ctx;
+
+	return is_hidden(v, key) ? hidden_get(v, key, value)
+				 : v->under->get(v->under->ctx, key, value);
+}
+
+static void veil_put(void *ctx, struct bytes key, struct bytes value)
+{
+	const struct veil *v = ctx;
+
+	if (is_hidden(v, key))
+		hidden_put(v, key, value);
+	else
+		v->under->put(v->under->ctx, key, value);
+}
+
+static void veil_del(void *ctx, struct bytes key)
+{
+	const struct veil *v = ctx;
+
+	if (is_hidden(v, key))
+		hidden_del(v, key);
+	else
+		v->under->del(v->under->ctx, key);
+}
+
+static bool veil_seek(void *ctx, struct bytes from, bool after,
+		      struct bytes *key, struct bytes *value)
+{
+	struct hit hit = {0};
+
+	if (!seek_either(ctx, from, after, &hit))
+		return false;
+	*key = hit.key;
+	*value = hit.value;
+	return true;
+}
+
+void veil_load(struct veil *v, const struct kv *kv)
+{
+	struct bytes record;
+
+	v->is_on = key_get(kv, key_table(KEY_VEIL), &record);
+	v->is_moving = false;
+	v->has_past = false;
+	if (!v->is_on)
+		return;
+	CHECK(record.len >= RECORD_HEAD &&
+	      record.len <= RECORD_HEAD + sizeof v->front);
+	memcpy(v->key, record.data, sizeof v->key);
+	v->has_past = record.data[sizeof v->key];
+	v->front_len = record.len - RECORD_HEAD;
+	memcpy(v->front, record.data + RECORD_HEAD, v->front_len);
+	v->is_moving = v->front_len > 0;
+}
+
+const struct kv *veil_over(struct veil *v, const struct kv *under)
+{
+	v->under = under;
+	if (!v->is_on || under->get == veil_get)
+		return under;
+	v->kv = (struct kv){v, veil_get, veil_put, veil_del, veil_seek};
+	return &v->kv;
+}
+
+void veil_read(const struct kv *under, void (*fn)(const struct kv *, void *),
+	       void *ctx)
+{
+	struct veil v;
+
+	veil_load(&v, under);
+	fn(veil_over(&v, under), ctx);
+}
+
+/* -- moving what was there before ------------------------------------------ */
+static void save_veil(const struct veil *v)
+{
+	uint8_t record[RECORD_HEAD + sizeof v->front];
+
+	memcpy(record, v->key, sizeof v->key);
+	record[sizeof v->key] = v->has_past;
+	memcpy(record + RECORD_HEAD, v->front, v->front_len);
+	key_put(v->under, key_table(KEY_VEIL),
+		(struct bytes){record, RECORD_HEAD + v->front_len});
+}
+
+/* To the next letter that is to be hidden; behind the last one all is done. */
+static void pass_letter(struct veil *v, uint8_t letter)
+{
+	unsigned next = letter + 1U;
+
+	while (next <= UINT8_MAX && cuts[next].n_kept == 0)
+		next++;
+	v->is_moving = next <= UINT8_MAX;
+	v->front[0] = (uint8_t)next;
+	v->front_len = v->is_moving;
+}
+
+void veil_start(struct veil *v, const uint8_t key[SIPHASH_KEY_BYTES])
+{
+	CHECK(!v->is_on);
+	v->is_on = true;
+	memcpy(v->key, key, sizeof v->key);
+	pass_letter(v, 0);
+	save_veil(v);
+}
+
+void veil_move(struct veil *v, size_t n_max)
+{
+	const struct kv *kv = v->under;
+	struct bytes key, value;
+	size_t n = 0, n_bytes = 0;
+	struct name copy;
+
+	CHECK(v->is_moving && kv->get != veil_get);
+	while (v->is_moving) {
+		const struct bytes front = {v->front, v->front_len};
+		const bool is_found =
+			kv->seek(kv->ctx, front, false, &key, &value);
+
+		if (!is_found || cuts[key.data[0]].n_kept == 0) {
+			pass_letter(v, is_found ? key.data[0] : UINT8_MAX);
+			continue;
+		}
+		const struct bytes stem = stem_of(key);
+		const bool is_same_stem = bytes_compare(stem, front) == 0;
+
+		memcpy(v->front, stem.data, stem.len);
+		v->front_len = stem.len;
+		if (!is_same_stem && (n >= n_max || n_bytes >= VEIL_STEP_BYTES))
+			break;
+		n++;
+		n_bytes += value.len;
+		key = copy_name(key, &copy);
+		hidden_put(v, key, value);
+		kv->del(kv->ctx, key);
+	}
+	save_veil(v);
+}

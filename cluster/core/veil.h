@@ -1,0 +1,50 @@
+/* Veil: a kv over another one that keeps what rows are called out of its keys.
+ * The store encrypts values, and cannot encrypt keys. So a record whose key
+ * tells of a row or a value stands there under a keyed digest, with its true
+ * key in the value. Who looks through the veil sees true keys only.
+ *
+ * What changes for him is the order: the rows of one table come in the order of
+ * their digests, which is the same on all nodes. Tables, the letters of a
+ * chain, and all of a book keep theirs. While records are being moved behind
+ * the veil, each step changes that order: a walk may not last beyond one entry
+ * or one read. docs/why/veil.md has the reasons, docs/STATE.md the bytes.
+ *
+ * Pure. One thread at a time. */
+#ifndef CLUSTER_CORE_VEIL_H
+#define CLUSTER_CORE_VEIL_H
+
+#include "base/kv.h"
+#include "base/siphash.h"
+#include "proto/limits.h"
+
+/* One step moves so many records, or bytes, and the rest of a chain. */
+enum { VEIL_STEP_RECORDS = 2048, VEIL_STEP_BYTES = 4 << 20 };
+
+struct veil {
+	bool is_on;
+	bool is_moving; /* the records from front on are not behind it yet */
+	uint8_t key[SIPHASH_KEY_BYTES];
+	bool has_past; /* rows may once have stood under their true keys */
+	uint8_t front[LIMIT_KEY_BYTES];
+	size_t front_len;
+	const struct kv *under;
+	struct kv kv;
+};
+
+/* How it is in this state. The kv may be the store's, or one through a veil. */
+void veil_load(struct veil *v, const struct kv *kv);
+/* The kv to work with, for as long as v and under live: under itself where
+ * there is no veil, or where that looks through it already. */
+const struct kv *veil_over(struct veil *v, const struct kv *under);
+/* Both, for the length of fn. */
+void veil_read(const struct kv *under, void (*fn)(const struct kv *, void *),
+	       void *ctx);
+
+/* -- the thread that applies, behind veil_over ----------------------------- */
+/* It is on from now, and everything has still to be moved. has_past is kept
+ * as it is. Ask veil_over again before the kv is used. */
+void veil_start(struct veil *v, const uint8_t key[SIPHASH_KEY_BYTES]);
+/* One step, of about n_max records. */
+void veil_move(struct veil *v, size_t n_max);
+
+#endif
