@@ -34,12 +34,15 @@ synod_room(synod_node
     admin/read.c
     admin/resolve.c
     admin/schema.c
+    admin/secret.c
     admin/status.c
     admin/stocktaking.c
     admin/test.c
     admin/transfer.c
     admin/undo.c
     admin/work.c
+    ground/custody.c
+    ground/custody_look.c
     ground/decided.c
     ground/deeds.c
     ground/ground.c

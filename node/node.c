@@ -41,6 +41,7 @@ static void housekeeping(struct node *n)
 	if (n->ground.replica)
 		images_turn(n);
 	comparisons_turn(&n->admin, now_us);
+	custody_turn(&n->ground, false);
 }
 
 static void on_command(void *ctx, const struct delivery_source *batch)
@@ -201,6 +202,16 @@ static int open_stores(struct node *n, struct err *e)
 	return 0;
 }
 
+/* The runner knows where the files are before anybody looks for one. */
+static int open_custody(struct node *n, struct err *e)
+{
+	return custody_open(&n->ground, store_dir_identity(n->dir)->incarnation,
+			    sealing_ring(n->sealing),
+			    (struct custody_files){&n->run.runner.secrets,
+						   secrets_find_file},
+			    e);
+}
+
 static void fill_peer(const struct node_member *from, struct wire_peer *to)
 {
 	to->id = from->id;
@@ -314,6 +325,7 @@ int node_open(struct node *n, const char *config_path, struct err *e)
 		  SYNOD_VERSION, LOG_Q(config_path),
 		  LOG_Q(n->ground.config.data), (int)getpid());
 	if (open_loop(n, e) || sealing_open(n, e) || open_stores(n, e) ||
+	    open_custody(n, e) ||
 	    worker_open(&n->ground.reader, "reader", &n->ground.mailbox, e) ||
 	    worker_open(&n->imager, "imager", &n->ground.mailbox, e) ||
 	    worker_open(&n->ground.definer, "definer", &n->ground.mailbox, e) ||
@@ -394,6 +406,7 @@ void node_close(struct node *n)
 		mailbox_destroy(&n->ground.mailbox);
 	}
 	runner_forget_close(&n->run); /* one may have been among the notes */
+	custody_close(&n->ground.custody);
 	store_dir_close(n->dir);
 	members_clear(&n->ground.members);
 	figures_clear(&n->run.figures);

@@ -48,6 +48,7 @@ enum {
 	/* Events say as data what they are about. */
 	LEVEL_SUBJECTS = 3,
 	LEVEL_CARGO = 3,
+	LEVEL_SECRETS = 3, /* the vault and the veil */
 	/* A row that its source cannot tell is CHANGE_UNREAD. */
 	LEVEL_UNREAD = 3,
 	/* Values that their column's type does not describe (VALUE_ODD). */

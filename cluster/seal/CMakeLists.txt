@@ -1,6 +1,7 @@
 synod_room(synod_seal
   SOURCES
     cipher.c
+    envelope.c
     keyring.c
     keyring_source.c
     keyring_text.c

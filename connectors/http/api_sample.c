@@ -61,8 +61,8 @@ void api_sample(const char *name, const struct connector_tree *known,
 		connector_tree_at(known, "tables");
 
 	fprintf(out,
-		"# Replace each CHANGE-ME, and put each secret://NAME into the "
-		"file NAME in the\n# folder 'secrets' of each node. Then: "
+		"# Replace each CHANGE-ME, and give each secret://NAME its "
+		"value with\n# synodctl secret set NAME. Then: "
 		"synodctl config apply --create -f FILE\n"
 		"synod: 1\nconnections:\n  %s:\n    type: http\n    api: %s\n",
 		name, name);

@@ -114,8 +114,8 @@ static bool is_secret(const struct api_reader *r,
 	if (strncmp(t->text, prefix, sizeof prefix - 1) != 0) {
 		api_report(r, t, CONNECTOR_SECRET,
 			   "a secret must not stand here in plain",
-			   "write secret://NAME and put it into the file NAME "
-			   "in the folder 'secrets' of each node");
+			   "write secret://NAME and give it its value: "
+			   "synodctl secret set NAME");
 		return false;
 	}
 	const char *name = t->text + sizeof prefix - 1;

@@ -191,6 +191,7 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_RESOLVE] = admin_resolve,
 		[SYNOD__ADMIN__REQUEST__BODY_LETTERS] = admin_letters,
 		[SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT] = admin_letters_act,
+		[SYNOD__ADMIN__REQUEST__BODY_SECRET] = admin_secret,
 		[SYNOD__ADMIN__REQUEST__BODY_GAP] = admin_gap,
 		[SYNOD__ADMIN__REQUEST__BODY_COMPARE] = admin_compare,
 	};

@@ -38,6 +38,10 @@ static const char *text_of_command(struct tail *t,
 	case SYNOD__COMMAND__COMMAND__BODY_CLUSTER:
 		snprintf(text, sizeof(text), "%s", c->cluster->name);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_SECRET:
+		snprintf(text, sizeof(text), "%s for %zu nodes",
+			 c->secret->name, c->secret->n_envelopes);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_INBOX:
 		snprintf(text, sizeof(text),
 			 "connection %u table %.200s: %zu %s",

@@ -74,6 +74,9 @@ struct ctl_command {
 	X(command_connection_schema)    \
 	X(command_connection_setup)     \
 	X(command_connection_types)     \
+	X(command_secret_set)           \
+	X(command_secret_list)          \
+	X(command_secret_remove)        \
 	X(command_node_list)            \
 	X(command_node_drain)           \
 	X(command_node_undrain)         \

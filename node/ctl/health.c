@@ -439,6 +439,35 @@ static void judge_digests(struct health *h, const struct view *v)
 	}
 }
 
+/* Each node that answers says the same. */
+static void judge_secrets(struct health *h, const struct view *v)
+{
+	for (size_t i = 0; i < v->n_nodes; i++) {
+		const char *lost = v->nodes[i].status->secrets_lost;
+		if (!lost[0])
+			continue;
+		health_about(h, "secrets");
+		health_add(h, HEALTH_WARN,
+			   "synodctl secret set NAME   (for each)",
+			   "no member can open these secrets, which have to be "
+			   "set again: %.300s",
+			   lost);
+		return;
+	}
+}
+
+static void judge_rewrite(struct health *h, const Synod__Admin__NodeStatus *s)
+{
+	if (s->is_rewrite_due)
+		health_add(h, HEALTH_WARN,
+			   "systemctl restart synodd   (there; one node at a "
+			   "time)",
+			   "%s may still have keys of rows from before the "
+			   "encryption in free pages of its state; its next "
+			   "start wipes them",
+			   s->name);
+}
+
 void health_judge(struct health *h, const struct view *v)
 {
 	*h = (struct health){0};
@@ -453,6 +482,7 @@ void health_judge(struct health *h, const struct view *v)
 	judge_leader(h, v);
 	health_about(h, "digests");
 	judge_digests(h, v);
+	judge_secrets(h, v);
 	for (size_t i = 0; i < v->n_nodes; i++) {
 		health_about(h, "node %s", v->nodes[i].status->name);
 		judge_shunned(h, v->nodes[i].status);
@@ -464,6 +494,7 @@ void health_judge(struct health *h, const struct view *v)
 		if (!v->nodes[i].is_own)
 			continue;
 		judge_log(h, v->nodes[i].status);
+		judge_rewrite(h, v->nodes[i].status);
 		judge_tls(h, v->nodes[i].status);
 		judge_speed(h, v->nodes[i].status);
 	}

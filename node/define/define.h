@@ -171,16 +171,24 @@ const struct connector *connectors_at(size_t i); /* a connector_list */
 /* secret://NAME is the file NAME in the folder that systemd gave
  * ($CREDENTIALS_DIRECTORY), else in each of dirs in turn: `secrets` beside the
  * node file, `secrets` in the data directory. A file that others than its owner
- * and group may read is refused. A newline at its end is not part of it. */
+ * and group may read is refused. A newline at its end is not part of it.
+ * Without a file it is the cluster's. */
 enum { SECRETS_DIRS = 2, SECRETS_DIR_MAX = 1024 };
 struct secrets {
 	char dirs[SECRETS_DIRS][SECRETS_DIR_MAX]; /* "": none */
+	/* ERR_NOTFOUND without a text: it has none. NULL: there is no cluster.
+	 */
+	int (*ask_cluster)(void *ctx, const char *name, char *buf, size_t cap,
+			   struct err *e);
+	void *ctx;
 };
 /* folder: instead of the one beside config_file; data: the data directory of
  * the node. Each may be NULL. */
 void secrets_init(struct secrets *s, const char *folder,
 		  const char *config_file, const char *data);
 struct connector_secrets secrets_port(struct secrets *s);
+/* The file that would be read for that name, if there is one; it may be cut. */
+bool secrets_find_file(void *secrets, const char *name, char *path, size_t cap);
 /* connector.test; but first each secret within an option that is a tree has to
  * be there, also one that only a later request needs. */
 int secrets_test(const struct connector *kind, const struct connector_target *t,

@@ -78,9 +78,8 @@ static void check_secret(struct check *c, const struct connector_option *o,
 				   "'%s' must not stand here in plain",
 				   o->name);
 		config_problem_note(c->problems,
-				    "write secret://NAME and put it into the "
-				    "file NAME in the folder 'secrets' of "
-				    "each node");
+				    "write secret://NAME and give it its "
+				    "value: synodctl secret set NAME");
 		config_problems_hide(c->problems, node->place, node->end);
 	} else if (!o->is_secret && is_reference) {
 		config_problem_add(c->problems, node->place, PROBLEM_SECRET,

@@ -118,12 +118,15 @@ static int get_secret(void *ctx, const char *reference, char *buf, size_t cap,
 	int rc = read_secret(given ? given : "", name, buf, cap, e);
 	for (size_t i = 0; i < SECRETS_DIRS && rc == ERR_NOTFOUND; i++)
 		rc = read_secret(s->dirs[i], name, buf, cap, e);
+	if (rc == ERR_NOTFOUND && s->ask_cluster)
+		rc = s->ask_cluster(s->ctx, name, buf, cap, e);
 	if (rc == ERR_NOTFOUND)
 		return err_set(e, ERR_NOTFOUND,
-			       "secret '%s' is not on this node: put it into "
-			       "%.150s%s%.150s (mode 600) or give it by "
+			       "secret '%s' is not on this node: synodctl "
+			       "secret set %s; or put it into "
+			       "%.120s%s%.120s (mode 600) or give it by "
 			       "LoadCredential=",
-			       name, s->dirs[0],
+			       name, name, s->dirs[0],
 			       s->dirs[0][0] && s->dirs[1][0] ? " or " : "",
 			       s->dirs[1]);
 	if (rc)
@@ -134,6 +137,25 @@ static int get_secret(void *ctx, const char *reference, char *buf, size_t cap,
 struct connector_secrets secrets_port(struct secrets *s)
 {
 	return (struct connector_secrets){.ctx = s, .get = get_secret};
+}
+
+bool secrets_find_file(void *secrets, const char *name, char *path, size_t cap)
+{
+	const struct secrets *s = secrets;
+	const char *const dirs[] = {getenv("CREDENTIALS_DIRECTORY"), s->dirs[0],
+				    s->dirs[1]};
+	char whole[SECRETS_DIR_MAX + LIMIT_NAME_BYTES + 2];
+
+	for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++) {
+		if (!dirs[i] || !dirs[i][0] ||
+		    snprintf(whole, sizeof whole, "%s/%s", dirs[i], name) < 0 ||
+		    (access(whole, F_OK) &&
+		     (errno == ENOENT || errno == ENOTDIR)))
+			continue;
+		snprintf(path, cap, "%.*s", (int)cap - 1, whole);
+		return true;
+	}
+	return false;
 }
 
 /* -- within trees ---------------------------------------------------------- */

@@ -10,6 +10,7 @@
 #include "cluster/store/state.h"
 #include "cluster/wire/wire.h"
 #include "node/config/config.h"
+#include "node/ground/custody.h"
 #include "node/ground/deeds.h"
 #include "node/ground/machine.h"
 #include "node/ground/mapped.h"
@@ -72,6 +73,7 @@ struct ground {
 	struct members members;
 	struct election election;
 	struct deeds deeds;
+	struct custody custody;
 	struct stats stats;
 	bool is_full;        /* as the replica was told */
 	bool has_new_events; /* in the state, since the last look */

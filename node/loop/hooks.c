@@ -420,6 +420,8 @@ int hooks_open(struct hooks **out, struct ground *ground, struct err *e)
 	thread_cond_init(&h->done);
 	secrets_init(&h->secrets, ground->config.secrets, ground->config_path,
 		     ground->config.data);
+	h->secrets.ask_cluster = custody_get;
+	h->secrets.ctx = ground;
 	h->secrets_port = secrets_port(&h->secrets);
 	open_metrics(h);
 	if (!cfg->listen.host)

@@ -34,6 +34,8 @@ int runner_open(struct running *run, struct err *e)
 	secrets_init(&r->secrets, run->ground->config.secrets,
 		     run->ground->config_path, run->ground->config.data);
 	r->view = decided_view(&run->ground->machine.decided);
+	r->secrets.ask_cluster = custody_get;
+	r->secrets.ctx = run->ground;
 	r->secrets_port = secrets_port(&r->secrets);
 	r->node = (struct connector_node){
 		.books = runner_books(run),

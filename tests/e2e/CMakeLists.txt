@@ -316,6 +316,13 @@ add_test(NAME e2e.api_cost_nightly COMMAND test_e2e_api_cost)
 set_tests_properties(e2e.api_cost_nightly PROPERTIES
   LABELS "it;nightly" TIMEOUT 3600 RUN_SERIAL ON
   ENVIRONMENT "SYNOD_RECORDS=1000000")
+foreach(noun secrets planted)
+  synod_test(e2e.${noun} LABELS it SOURCES ${noun}_test.c teller.c teller.h
+    NEEDS e2e_api_rig)
+  target_compile_definitions(test_e2e_${noun}
+    PRIVATE SYNODCTL="$<TARGET_FILE:synodctl>")
+  add_dependencies(test_e2e_${noun} synodctl)
+endforeach()
 synod_test(e2e.hooks LABELS it SOURCES hooks_test.c
   NEEDS e2e_rig wire_rig synod_http PkgConfig::CURL)
 synod_test(e2e.api_limit LABELS it SOURCES api_limit_test.c NEEDS e2e_api_rig)

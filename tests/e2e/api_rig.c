@@ -9,7 +9,6 @@
 
 #include <jansson.h>
 
-#define TOKEN "token-of-the-api-rig"
 #define SIGNING_KEY "a2V5LW9mLXRoZS1hcGktcmlnLTAxMjM0"
 #define FIND "find: { call: 'GET /api/item/find?"
 
@@ -59,7 +58,7 @@ void api_rig_give_secret(struct stage *s, const char *name, const char *text)
 void api_rig_open(struct api_rig *r, enum side_kind kind, enum api_way way)
 {
 	const struct mock_config cfg = {.seed = rig_seed(),
-					.token = TOKEN,
+					.token = API_RIG_TOKEN,
 					.receiver_secret =
 						"whsec_" SIGNING_KEY};
 	struct err e = {0};
@@ -144,7 +143,7 @@ void api_rig_push(struct api_rig *r)
 void api_rig_finish(struct api_rig *r)
 {
 	for (unsigned i = 0; i < STAGE_NODES; i++)
-		if (stage_log_says(r->stage, i, TOKEN) ||
+		if (stage_log_says(r->stage, i, API_RIG_TOKEN) ||
 		    stage_log_says(r->stage, i, SIGNING_KEY))
 			stage_fail(r->stage, "a log has a secret");
 	side_hang_up(r->link);

@@ -9,6 +9,7 @@
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
+#define API_RIG_TOKEN "token-of-the-api-rig"
 #define API_TASK "api/capture"
 #define API_GUARDED "update: { call: 'PATCH /api/item/{id}', guard: If-Match }"
 enum { API_EVERY_MS = 200 };

@@ -34,6 +34,8 @@ static const struct {
 	{"config plan", "FILE"},
 	{"config apply", "FILE"},
 	{"config rollback", "2"},
+	{"secret set", "paris"},
+	{"secret remove", "paris"},
 	{"connection test", "paris"},
 	{"connection schema", "paris items"},
 	{"connection setup", "paris"},
@@ -147,7 +149,7 @@ static void describe(const struct ctl_command *command, const char *file,
 	f.ctx = &w;
 	command_name(command, '.', name);
 	call_line(command, file, line, sizeof line);
-	int rc = fake_run(&f, line);
+	int rc = fake_run_with_answer(&f, line, "input");
 	if (rc != EXIT_DONE && rc != EXIT_DIFFERENT)
 		fail_msg("%s: %s", line, f.err);
 	json_t *all = fake_json(&f);
@@ -241,7 +243,7 @@ static void test_every_command_has_jsonl(void **state)
 		call_line(commands[i], file, line, sizeof line);
 		char *format = strstr(line, "-o json ");
 		memcpy(format, "-ojsonl ", 8);
-		int rc = fake_run(&f, line);
+		int rc = fake_run_with_answer(&f, line, "input");
 		assert_true(rc == EXIT_DONE || rc == EXIT_DIFFERENT);
 		char *rest = NULL;
 		for (char *at = strtok_r(f.out, "\n", &rest); at;

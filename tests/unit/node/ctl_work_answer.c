@@ -513,6 +513,20 @@ static void answer_rest(const Synod__Admin__Request *request,
 	response->transfer = &transfer;
 }
 
+static void answer_secrets(Synod__Admin__Response *response)
+{
+	static Synod__Admin__SecretInfo one = SYNOD__ADMIN__SECRET_INFO__INIT;
+	static Synod__Admin__SecretInfo *list = &one;
+	static Synod__Admin__SecretResponse all =
+		SYNOD__ADMIN__SECRET_RESPONSE__INIT;
+
+	work_text(&one.name, "paris");
+	all.secrets = &list;
+	all.n_secrets = 1;
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_SECRET;
+	response->secret = &all;
+}
+
 void work_answer(struct fake *f, const char *url,
 		 const Synod__Admin__Request *request,
 		 Synod__Admin__Response *response)
@@ -560,6 +574,9 @@ void work_answer(struct fake *f, const char *url,
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_EVENTS:
 		answer_events(response);
+		break;
+	case SYNOD__ADMIN__REQUEST__BODY_SECRET:
+		answer_secrets(response);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_GAP:
 		answer_gap(request->gap, response);

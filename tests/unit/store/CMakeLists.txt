@@ -13,3 +13,4 @@ foreach(noun log log_faults log_prepend log_run readers state state_faults
   synod_test(store.${noun} LABELS unit threads
     SOURCES ${noun}_test.c NEEDS test_store_fixture)
 endforeach()
+synod_test(store.key_pair LABELS unit SOURCES key_pair_test.c NEEDS synod_store)

@@ -1,0 +1,313 @@
+/* synodctl secret: values that definitions name, set once for all nodes. */
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "node/config/value.h"
+#include "node/ctl/command.h"
+#include "node/ctl/stop.h"
+#include "proto/value.h"
+
+/* A cluster that has just started records its keys within a moment. */
+enum { RETRY_MS = 100, LINE_ENDS_MAX = 8 };
+
+static const struct ctl_due secrets_due = {
+	.body_case = SYNOD__ADMIN__RESPONSE__BODY_SECRET,
+	.otherwise = "not about secrets",
+};
+
+/* -- list ------------------------------------------------------------------ */
+static const struct column secret_columns[] = {
+	{"name", "NAME", COLUMN_TEXT, 0},
+	{"state", "STATE", COLUMN_TEXT, COLUMN_IS_STATE},
+	{"nodes", "NODES", COLUMN_LIST, 0},
+	{"lacking", "LACKING", COLUMN_LIST, COLUMN_IS_SPARSE},
+	{"used_by", "USED BY", COLUMN_LIST, 0},
+	{"files", "FILES READ FIRST", COLUMN_LIST, COLUMN_IS_SPARSE},
+	{"set", "SET", COLUMN_TIME, 0},
+};
+
+static const char *secret_state(const Synod__Admin__SecretInfo *s)
+{
+	if (!s->time_us)
+		return s->n_shadows ? "file" : "unset";
+	if (s->n_nodes == 0)
+		return "lost";
+	if (s->n_shadows)
+		return "shadowed";
+	return s->n_lacking ? "spreading" : "ok";
+}
+
+static struct cell cell_of_texts(struct value_buf *buf, char **list, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		value_buf_put(buf, list[i], strlen(list[i]));
+		value_buf_put(buf, i + 1 < n ? "\n" : "", 1);
+	}
+	return n ? cell_text((const char *)buf->data) : cell_none();
+}
+
+static void show_secret(struct ctl *c, const Synod__Admin__SecretInfo *s)
+{
+	struct value_buf texts[4] = {0};
+	const struct cell cells[] = {
+		cell_text(s->name),
+		cell_text(secret_state(s)),
+		cell_of_texts(&texts[0], s->nodes, s->n_nodes),
+		cell_of_texts(&texts[1], s->lacking, s->n_lacking),
+		cell_of_texts(&texts[2], s->users, s->n_users),
+		cell_of_texts(&texts[3], s->shadows, s->n_shadows),
+		cell_time(s->time_us),
+	};
+
+	output_row(&c->output, cells);
+	for (size_t i = 0; i < N_OF(texts); i++)
+		value_buf_free(&texts[i]);
+	if (s->time_us && s->n_nodes == 0)
+		ctl_note(c, "no member can open '%s': synodctl secret set %s",
+			 s->name, s->name);
+	else if (s->time_us && s->n_shadows)
+		ctl_note(c,
+			 "%s is read instead of '%s'; remove the file for the "
+			 "cluster's value to count there",
+			 s->shadows[0], s->name);
+}
+
+static void show_secrets(struct ctl *c)
+{
+	const Synod__Admin__SecretResponse *r = c->response->secret;
+
+	output_begin(&c->output, secret_columns, N_OF(secret_columns));
+	for (size_t i = 0; i < r->n_secrets; i++)
+		show_secret(c, r->secrets[i]);
+}
+
+static int run_secret_list(struct ctl *c)
+{
+	Synod__Admin__SecretRequest ask = SYNOD__ADMIN__SECRET_REQUEST__INIT;
+	int rc = ctl_ask(c, &ask.base, &secrets_due);
+
+	if (rc == 0)
+		show_secrets(c);
+	return rc;
+}
+
+const struct ctl_command command_secret_list = {
+	.noun = "secret",
+	.verb = "list",
+	.args = "",
+	.summary = "which secrets there are, who has them and who uses them",
+	.detail = "No command shows a value. A secret is 'spreading' while a "
+		  "member lacks it, 'shadowed' where a node reads a file of "
+		  "that name instead, and 'lost' when no member can open it. "
+		  "One that only the definition names is 'file' or 'unset', as "
+		  "the node that answers sees it.",
+	.examples = {"synodctl secret list", "synodctl secret list -o json"},
+	.risk = RISK_READ,
+	.run = run_secret_list,
+};
+
+/* -- set ------------------------------------------------------------------- */
+struct typed {
+	char text[LIMIT_SECRET_BYTES + LINE_ENDS_MAX];
+	size_t len;
+};
+
+/* Up to the end, or of a terminal up to the first end of a line. stop_fd is
+ * readable at Ctrl-C; -1: that ends the process. */
+static int read_value(struct ctl *c, int stop_fd, struct typed *t)
+{
+	struct pollfd fds[] = {{.fd = c->world->in_fd, .events = POLLIN},
+			       {.fd = stop_fd, .events = POLLIN}};
+
+	while (t->len < sizeof t->text) {
+		if (stop_fd >= 0 && poll(fds, N_OF(fds), -1) < 0)
+			continue;
+		if (fds[1].revents)
+			return ctl_error(c, ERR_REFUSED, NULL,
+					 "interrupted; nothing was set");
+		ssize_t n = read(c->world->in_fd, t->text + t->len,
+				 sizeof t->text - t->len);
+
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return ctl_error(c, ERR_IO, NULL, "standard input: %s",
+					 strerror(errno));
+		t->len += (size_t)n;
+		if (n == 0 || (stop_fd >= 0 && t->text[t->len - 1] == '\n'))
+			return 0;
+	}
+	return ctl_usage(c, "a secret has at most %d bytes",
+			 LIMIT_SECRET_BYTES);
+}
+
+static int read_unseen(struct ctl *c, struct termios before, struct typed *t)
+{
+	const int fd = c->world->in_fd;
+	struct pollfd more = {.fd = fd, .events = POLLIN};
+	struct termios quiet = before;
+	struct err e = {0};
+	struct stop stop;
+
+	if (stop_begin(&stop, &e))
+		return ctl_fail(c, &e, NULL);
+	quiet.c_lflag &= ~(tcflag_t)ECHO;
+	tcsetattr(fd, TCSANOW, &quiet);
+	fprintf(c->world->err, "Value of %s (not shown): ", c->args[0]);
+	fflush(c->world->err);
+	int rc = read_value(c, stop.fd, t);
+
+	if (rc == 0 && poll(&more, 1, RETRY_MS) > 0 &&
+	    !(more.revents & POLLHUP))
+		rc = ctl_usage_hint(c, "synodctl secret set NAME < FILE",
+				    "a terminal gives one line, and more was "
+				    "pasted; nothing was set");
+	/* What is left over must not reach the shell. */
+	tcsetattr(fd, TCSAFLUSH, &before);
+	fputc('\n', c->world->err);
+	stop_end(&stop);
+	return rc;
+}
+
+static int take_value(struct ctl *c, struct typed *t)
+{
+	struct termios before;
+	int rc = tcgetattr(c->world->in_fd, &before) == 0
+			 ? read_unseen(c, before, t)
+			 : read_value(c, -1, t);
+
+	if (rc)
+		return rc;
+	while (t->len &&
+	       (t->text[t->len - 1] == '\n' || t->text[t->len - 1] == '\r'))
+		t->len--;
+	if (t->len == 0)
+		return ctl_usage_hint(c, "synodctl secret set NAME < FILE",
+				      "standard input is empty");
+	if (t->len > LIMIT_SECRET_BYTES)
+		return ctl_usage(c, "a secret has at most %d bytes",
+				 LIMIT_SECRET_BYTES);
+	if (memchr(t->text, '\0', t->len))
+		return ctl_usage(c, "a secret is text, and this holds a NUL "
+				    "byte");
+	return 0;
+}
+
+/* Busy means that nothing was set. */
+static int send_value(struct ctl *c, const Synod__Admin__SecretRequest *ask)
+{
+	for (int64_t left_ms = c->options.timeout_ms;; left_ms -= RETRY_MS) {
+		int rc = ctl_ask(c, &ask->base, &secrets_due);
+
+		if (rc == 0 || left_ms <= RETRY_MS ||
+		    strcmp(c->failure.code, err_name(ERR_BUSY)) != 0)
+			return rc;
+		c->failure = (struct ctl_failure){0};
+		poll(NULL, 0, RETRY_MS);
+	}
+}
+
+/* What is no name may be a value in the wrong place, and is not repeated. */
+static int check_secret_name(struct ctl *c)
+{
+	if (config_value_name(c->args[0]))
+		return 0;
+	return ctl_usage(c,
+			 "the name of a secret has up to %d letters, digits, "
+			 "'-', '_' and '.', without secret://",
+			 LIMIT_NAME_BYTES);
+}
+
+static int run_secret_set(struct ctl *c)
+{
+	Synod__Admin__SecretRequest ask = SYNOD__ADMIN__SECRET_REQUEST__INIT;
+	struct typed t = {0};
+
+	if (c->n_args > 1)
+		return ctl_usage_hint(c, "synodctl secret set NAME < FILE",
+				      "the value comes from standard input: "
+				      "others can see a command line");
+	int rc = check_secret_name(c);
+
+	rc = rc ? rc : take_value(c, &t);
+	ask.action = SYNOD__ADMIN__SECRET_REQUEST__ACTION__SET;
+	ask.name = c->args[0];
+	ask.value = (ProtobufCBinaryData){t.len, (uint8_t *)t.text};
+	rc = rc ? rc : send_value(c, &ask);
+	explicit_bzero(&t, sizeof t);
+	if (rc == 0)
+		show_secrets(c);
+	return rc;
+}
+
+const struct ctl_command command_secret_set = {
+	.noun = "secret",
+	.verb = "set",
+	.args = "NAME",
+	.summary = "give secret://NAME a value on all nodes",
+	.detail = "The value comes from standard input, without the ends of "
+		  "lines behind it; a terminal asks for it and does not show "
+		  "it. It is sealed for each member before it enters the log. "
+		  "A task uses it when it next logs in.",
+	.examples = {"synodctl secret set shop"},
+	.risk = RISK_SAFE,
+	.args_max = -1,
+	.without_args = "which secret?",
+	.run = run_secret_set,
+};
+
+/* -- remove ---------------------------------------------------------------- */
+static int run_secret_remove(struct ctl *c)
+{
+	static const struct column columns[] = {
+		{"name", "NAME", COLUMN_TEXT, 0},
+		{"action", "DONE", COLUMN_TEXT, 0},
+		{"index", "INDEX", COLUMN_NUMBER, 0},
+	};
+	Synod__Admin__SecretRequest ask = SYNOD__ADMIN__SECRET_REQUEST__INIT;
+	int rc = check_secret_name(c);
+
+	ask.action = SYNOD__ADMIN__SECRET_REQUEST__ACTION__REMOVE;
+	ask.name = c->args[0];
+	ask.force = c->options.is_force;
+	rc = rc ? rc
+		: ctl_confirm_name(c,
+				   "The value goes from all nodes, and cannot "
+				   "be brought back.",
+				   c->args[0]);
+	rc = rc ? rc : ctl_ask(c, &ask.base, &secrets_due);
+	if (rc)
+		return rc;
+	const struct cell cells[] = {cell_text(c->args[0]),
+				     cell_text("removed"),
+				     cell_some(c->response->index)};
+
+	output_begin(&c->output, columns, N_OF(columns));
+	output_row(&c->output, cells);
+	return 0;
+}
+
+static const struct ctl_flag remove_flags[] = {
+	OPTION_SWITCH("force", 0, is_force, "although the definition uses it"),
+	{0},
+};
+
+const struct ctl_command command_secret_remove = {
+	.noun = "secret",
+	.verb = "remove",
+	.args = "NAME",
+	.summary = "take a secret from all nodes",
+	.detail = "It is refused while the definition uses the secret. Files "
+		  "of that name stay.",
+	.flags = remove_flags,
+	.examples = {"synodctl secret remove shop",
+		     "synodctl secret remove shop --force --yes"},
+	.risk = RISK_DESTRUCTIVE,
+	.args_max = 1,
+	.without_args = "which secret?",
+	.run = run_secret_remove,
+};

@@ -1,0 +1,85 @@
+/* Custody: this node's part in the secrets of the cluster
+ * (cluster/core/vault.h). It has the key pair of the data directory, opens what
+ * is sealed for it, and works towards what should be: its public key is on
+ * record, each member has each secret that this one has, nothing is kept for
+ * who is no member. A node that encrypts its data also asks for the veil
+ * (cluster/core/veil.h).
+ *
+ * Loop thread, unless said otherwise. What it finds to do is found on the
+ * reader's thread. */
+#ifndef NODE_GROUND_CUSTODY_H
+#define NODE_GROUND_CUSTODY_H
+
+#include "base/arena.h"
+#include "cluster/core/vault.h"
+#include "cluster/replica/replica.h"
+#include "cluster/store/key_pair.h"
+
+struct ground;
+
+enum { CUSTODY_LOST_MAX = 256 };
+
+/* The files of this node that are read first. Any thread. */
+struct custody_files {
+	void *ctx;
+	bool (*find)(void *ctx, const char *name, char *path, size_t cap);
+};
+
+struct custody {
+	struct key_pair pair; /* its keys never change: any thread */
+	uint32_t sealed_by;   /* that of the pair, as of the last look */
+	uint64_t incarnation;
+	/* The state's file is from before the veil was whole; and since then it
+	 * is whole, so that the next start wipes what rows were called. */
+	bool is_file_older, is_rewrite_due;
+	struct custody_files files;
+	size_t n_busy; /* the look that runs, and the proposals of the last */
+	int64_t due_us;
+	char lost[CUSTODY_LOST_MAX]; /* "a, b": those that no member can open */
+	/* Members that alone can open some secret, as of the last look. */
+	uint64_t sole_ids[LIMIT_NODES];
+	size_t n_sole;
+};
+
+/* ring: also where the node is decrypting. The stores are open. */
+int custody_open(struct ground *ground, uint64_t incarnation,
+		 const struct keyring *ring, struct custody_files files,
+		 struct err *e);
+/* When no thread asks any more. */
+void custody_close(struct custody *c);
+/* Time has passed; with is_news: members or secrets have changed. */
+void custody_turn(struct ground *ground, bool is_news);
+
+/* The value of a secret; ctx is the ground. ERR_NOTFOUND without a text: the
+ * cluster has none of that name. Any thread, but not within state_read. */
+int custody_get(void *ctx, const char *name, char *buf, size_t cap,
+		struct err *e);
+
+/* -- for who sets and lists secrets ---------------------------------------- */
+/* The members in force, by name. */
+struct custody_members {
+	struct replica_member list[LIMIT_NODES];
+	size_t n;
+	/* Of each: what it has on record; NULL: nothing yet. */
+	const struct vault_recipient *recipients[LIMIT_NODES];
+	struct vault_recipient all[VAULT_RECIPIENTS];
+	size_t n_all;
+};
+void custody_list_members(const struct ground *ground,
+			  struct custody_members *out);
+/* Finds the recipients of those that are listed. Any thread. */
+void custody_read_members(const struct kv *kv, struct custody_members *m);
+/* Can the member at this place open it? Any thread. */
+bool custody_has(const struct custody_members *m, size_t i,
+		 const struct vault_secret *s);
+/* The command that gives the value to each recipient that lacks it; its action
+ * is SET. It lives in the arena. Any thread. */
+Synod__Command__Secret *custody_seal(const struct custody_members *m,
+				     const struct vault_secret *s,
+				     struct bytes value, struct arena *arena);
+/* As envelope_open, of what is sealed for this node; ERR_NOTFOUND: nothing is.
+ * Any thread. */
+int custody_unseal(const struct custody *c, const struct vault_secret *s,
+		   char value[LIMIT_SECRET_BYTES + 1]);
+
+#endif
