@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -87,7 +87,8 @@ int process_start(struct process *p, const struct process_spec *spec,
 	close(log_fd);
 	if (pid < 0)
 		return err_set(e, ERR_SYSTEM, "fork: %s", strerror(fork_errno));
-	int pidfd = pidfd_open(pid, 0);
+	/* Its wrapper alone would make the tarball need glibc 2.36. */
+	int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
 	if (pidfd < 0) {
 		int open_errno = errno;
 		kill(pid, SIGKILL);
