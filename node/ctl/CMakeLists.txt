@@ -11,7 +11,7 @@ add_library(synod_ctl STATIC
   sync.c sync_act.c sync_compare.c tail.c types.c view.c watch.c work.c)
 target_sources(synod_ctl PRIVATE context.c)
 # What works without a cluster, on the first day.
-target_sources(synod_ctl PRIVATE cert.c cert_check.c)
+target_sources(synod_ctl PRIVATE cert.c cert_check.c completion.c init.c)
 target_link_libraries(synod_ctl PUBLIC synod_cert)
 target_link_libraries(synod_ctl
   PUBLIC synod_base synod_proto synod_wire synod_config synod_define synod_kinds

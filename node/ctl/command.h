@@ -87,6 +87,7 @@ struct ctl_command {
 	X(command_cert_check)           \
 	X(command_encryption_status)    \
 	X(command_encryption_keygen)    \
+	X(command_init)                 \
 	X(command_events)               \
 	X(command_metrics)              \
 	X(command_context_add)          \
@@ -95,6 +96,7 @@ struct ctl_command {
 	X(command_context_remove)       \
 	X(command_log_append)           \
 	X(command_log_tail)             \
+	X(command_completion)           \
 	X(command_explain)              \
 	X(command_help)
 

@@ -79,6 +79,9 @@ synod_runs(unit synodctl synodd synod_manual)
 add_test(NAME node.cert COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/cert_test.sh
   $<TARGET_FILE:synodctl> $<TARGET_FILE:synodd>)
 set_tests_properties(node.cert PROPERTIES LABELS unit TIMEOUT 180)
+add_test(NAME node.completion COMMAND sh
+  ${CMAKE_CURRENT_SOURCE_DIR}/completion_test.sh $<TARGET_FILE:synodctl>)
+set_tests_properties(node.completion PROPERTIES LABELS unit TIMEOUT 180)
 add_test(NAME node.synodctl COMMAND sh
   ${CMAKE_CURRENT_SOURCE_DIR}/synodctl_test.sh $<TARGET_FILE:synodctl>)
 set_tests_properties(node.synodctl PROPERTIES LABELS unit TIMEOUT 180)

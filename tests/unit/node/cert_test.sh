@@ -150,3 +150,50 @@ finds 'chain rights key use end'
 echo garbage >bad/node.crt
 finds chain
 ends 1 cert check nowhere
+
+echo "init writes what the daemon takes"
+ends 0 init certs/n2 --dir etc
+says 'next: synodd'
+synodd --config etc/node.yaml --check-config >said 2>&1 || fail "the node file"
+cp etc/node.yaml said
+says 'n1: "10.0.0.1:7400"'
+says 'n3: "db3.example.com:7400"'
+says 'listen: "\[fd00::2\]:7510"'
+says 'roles: required'
+! grep -q join said || fail "a founder joins"
+is "$(stat -c %a etc etc/* | xargs)" '750 640 640 600 640'
+ends 0 cert check etc
+cp certs/ca.key etc
+ends 5 cert check etc
+says 'ca.key lies on a node'
+rm etc/ca.key
+
+echo "init again renews, keeps the node file, and asks for a key"
+echo 'log_level: debug' >>etc/node.yaml
+cp -a etc etc.before
+ends 1 init certs/n1 --dir etc
+says 'is of n2 in prod'
+ends 1 init certs/n2 --dir etc --join
+ends 0 cert node n2 --new-key --yes
+ends 2 init certs/n2 --dir etc
+says 'replaces .*node.key'
+diff -r etc.before etc >said || fail "a refusal has changed something"
+ends 0 init certs/n2 --dir etc --yes
+same certs/n2/node.key etc/node.key
+same certs/n2/node.crt etc/node.crt
+same etc.before/node.yaml etc/node.yaml
+
+echo "init refuses before it writes; a node that joins"
+ends 0 cert node n4
+ends 2 init certs/n4 --dir new
+says 'address of n4 is not known'
+ends 2 init certs/n4 --dir new --join --members n4=10.0.0.4
+ends 2 init certs/n4 --dir new --members n1=10.0.0.4,n4=10.0.0.4
+ends 1 init certs --dir new
+cp certs/n2/node.key bad
+ends 3 init bad --dir new
+[ ! -e new ] || fail "a refusal has written something"
+ends 0 init certs/n4 --dir new --join --members n1=10.0.0.1,n4=10.0.0.4
+says 'synodctl node add n4 10.0.0.4:7400'
+synodd --config new/node.yaml --print-config >said 2>&1 || fail "the node file"
+says '^join: true'

@@ -43,6 +43,8 @@ static const struct {
 	{"cert node", "n1=127.0.0.1"},
 	{"cert user", "alice --role admin"},
 	{"encryption keygen", "data.key"},
+	{"init", "certs/n1 --dir etc"},
+	{"completion", "bash"},
 	{"node drain", "n1"},
 	{"node undrain", "n1"},
 	{"log append", "x"},

@@ -1,0 +1,435 @@
+/* synodctl init: from the folder that `cert node` made to a host that is ready
+ * to start. All is checked before anything is written, and the node file comes
+ * last: so the same command finishes what a death left. */
+#include <errno.h>
+#include <pwd.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "cluster/wire/wire.h"
+#include "node/cert/folder.h"
+#include "node/cert/seed.h"
+#include "node/config/config.h"
+#include "node/ctl/cert.h"
+#include "node/ctl/command.h"
+
+#define HOST_DIR "/etc/synod"
+#define HOST_DATA "/var/lib/synod/data"
+
+enum { DOOR_ABOVE_PORT = 10 };
+
+enum part { PART_CA, PART_KEY, PART_CERT, PART__N };
+static const char *const part_names[] = {"ca.crt", "node.key", "node.crt"};
+
+static const struct column columns[] = {
+	{"file", "FILE", COLUMN_TEXT, 0},
+	{"done", "DONE", COLUMN_TEXT, 0},
+};
+
+struct setup {
+	struct ctl *c;
+	const char *from, *dir;
+	struct seed seed;
+	struct folder_path node_file;
+	struct folder_rights shared, private;
+	char *parts[PART__N];
+	char *text; /* of the node file; NULL: the one that is there stays */
+	struct node_config cfg;
+	int lock_fd;
+};
+
+static void setup_clear(struct setup *s)
+{
+	for (int i = 0; i < PART__N; i++)
+		folder_forget(s->parts[i]);
+	free(s->text);
+	node_config_clear(&s->cfg);
+	if (s->lock_fd >= 0)
+		close(s->lock_fd);
+}
+
+static int find_owner(struct setup *s)
+{
+	const struct ctl_options *o = &s->c->options;
+	const char *name = o->owner || o->dir ? o->owner : CTL_NODE_ACCOUNT;
+
+	s->shared.mode = 0640;
+	s->private.mode = 0600;
+	if (!name)
+		return 0;
+	const struct passwd *account = getpwnam(name);
+
+	if (!account)
+		return ctl_error(s->c, ERR_NOTFOUND,
+				 "the package makes it; else: useradd --system "
+				 "--user-group --shell /usr/sbin/nologin NAME",
+				 "this host has no account '%.64s'", name);
+	if (geteuid() != 0)
+		return ctl_error(s->c, ERR_PERMISSION, "run it with sudo",
+				 "only root can give files to '%.64s'", name);
+	s->shared = (struct folder_rights){0640, true, 0, account->pw_gid};
+	s->private = (struct folder_rights){0600, true, account->pw_uid,
+					    account->pw_gid};
+	return 0;
+}
+
+static int read_folder(struct setup *s)
+{
+	static const char hint[] = "give the folder that `synodctl cert node` "
+				   "made for this node";
+	struct folder_path paths[PART__N];
+	struct err e = {0};
+
+	if (seed_read(s->from, &s->seed, &e))
+		return ctl_fail(s->c, &e, hint);
+	for (int i = 0; i < PART__N; i++) {
+		paths[i] = folder_path(s->from, part_names[i]);
+		if (folder_read(paths[i].text, &s->parts[i], &e))
+			return ctl_fail(s->c, &e, hint);
+	}
+	const struct wire_tls tls = {paths[PART_CA].text, paths[PART_CERT].text,
+				     paths[PART_KEY].text};
+
+	if (wire_check_tls(&tls, s->seed.name, s->seed.cluster, &e))
+		return ctl_fail(s->c, &e, "synodctl cert check DIR");
+	return 0;
+}
+
+/* -- the node file --------------------------------------------------------- */
+
+static int put_members(struct setup *s, struct ctl_member *self, FILE *out)
+{
+	const struct ctl_options *o = &s->c->options;
+	char list[SEED_MEMBERS_MAX];
+	char *rest = NULL;
+	int n = 0;
+
+	snprintf(list, sizeof list, "%s",
+		 o->members ? o->members : s->seed.members);
+	fputs("members:\n", out);
+	for (const char *one = strtok_r(list, ",", &rest); one;
+	     one = strtok_r(NULL, ",", &rest), n++) {
+		struct ctl_member m = {0};
+		int rc = cert_take_member(s->c, one, &m);
+
+		if (rc)
+			return rc;
+		if (!m.address[0])
+			return ctl_usage(s->c, "%s has no address", m.name);
+		fprintf(out, "  %s: \"%s\"\n", m.name, m.address);
+		if (strcmp(m.name, s->seed.name) == 0)
+			*self = m;
+	}
+	if (!self->address[0])
+		return ctl_usage(s->c,
+				 "the address of %.64s is not known: give "
+				 "--members NAME=HOST,... with all nodes",
+				 s->seed.name);
+	if (o->is_join && n < 2)
+		return ctl_usage(s->c,
+				 "there is nobody to join: give "
+				 "--members NAME=HOST,... with all nodes");
+	return 0;
+}
+
+static int put_node_file(struct setup *s, FILE *out)
+{
+	const struct ctl_options *o = &s->c->options;
+	struct ctl_member self = {0};
+	char door[CONFIG_VALUE_TEXT_MAX];
+
+	if (o->data && (o->data[0] != '/' || strpbrk(o->data, "\"\\\n")))
+		return ctl_usage(s->c, "--data must begin with / and have no "
+				       "quote or backslash");
+	fprintf(out,
+		"# Yours to change: man synod-node.yaml.\n"
+		"synod: 1\nname: %s\ncluster: %s\ndata: \"%s\"\n",
+		s->seed.name, s->seed.cluster, o->data ? o->data : HOST_DATA);
+	if (o->is_join)
+		fputs("join: true\n", out);
+	int rc = put_members(s, &self, out);
+
+	if (rc)
+		return rc;
+	if (self.port > UINT16_MAX - DOOR_ABOVE_PORT)
+		return ctl_usage(s->c, "above port %u is no room for the door",
+				 self.port);
+	config_value_put_address(
+		&(struct config_address){
+			self.host, (uint16_t)(self.port + DOOR_ABOVE_PORT)},
+		door);
+	fprintf(out,
+		"admin:\n%s  listen: \"%s\"\n"
+		"tls:\n  ca: ca.crt\n  cert: node.crt\n  key: node.key\n",
+		o->dir && o->data ? "" : "  socket: /run/synod/admin.sock\n",
+		door);
+	return 0;
+}
+
+static int compose_node_file(struct setup *s)
+{
+	size_t len = 0;
+	FILE *out = open_memstream(&s->text, &len);
+
+	CHECK(out);
+	int rc = put_node_file(s, out);
+
+	CHECK(fclose(out) == 0);
+	return rc;
+}
+
+/* The daemon's own reader judges it, the new one like the one that is there. */
+static int read_node_file(struct setup *s)
+{
+	const char *path = s->node_file.text;
+	struct config_problems problems;
+
+	config_problems_init(&problems);
+	int rc = s->text ? node_config_parse(path, bytes_of_text(s->text),
+					     &s->cfg, &problems)
+			 : node_config_load(path, &s->cfg, &problems);
+
+	if (rc) {
+		config_problems_print(&problems, s->c->world->err);
+		rc = ctl_error(s->c, rc, NULL,
+			       "%.300s %s wrong; nothing was written", path,
+			       s->text ? "would be" : "is");
+	}
+	config_problems_clear(&problems);
+	return rc;
+}
+
+static int check_kept_file(struct setup *s)
+{
+	static const char hint[] = "change it by hand, or move it away to get "
+				   "a new one";
+	const struct ctl_options *o = &s->c->options;
+	const char *path = s->node_file.text;
+
+	if (strcmp(s->cfg.name, s->seed.name) != 0 ||
+	    strcmp(s->cfg.cluster, s->seed.cluster) != 0)
+		return ctl_error(s->c, ERR_EXISTS,
+				 "is this the right host and folder?",
+				 "%.200s is of %s in %s, not of %.64s in %.64s",
+				 path, s->cfg.name, s->cfg.cluster,
+				 s->seed.name, s->seed.cluster);
+	if (!s->cfg.tls.ca)
+		return ctl_error(s->c, ERR_EXISTS, hint,
+				 "%.300s names no tls files", path);
+	/* Who asked for --join must not be left with a founder. */
+	if (o->is_join && !s->cfg.must_join)
+		return ctl_error(s->c, ERR_EXISTS, hint,
+				 "%.300s is there, without `join: true`", path);
+	if (o->members || o->data)
+		ctl_note(s->c, "%s is there and stays: %s", path, hint);
+	return 0;
+}
+
+/* -- writing --------------------------------------------------------------- */
+
+static const char *place_of(const struct setup *s, enum part part)
+{
+	const char *places[] = {s->cfg.tls.ca, s->cfg.tls.key, s->cfg.tls.cert};
+
+	return places[part];
+}
+
+static bool would_replace(const struct setup *s, enum part part)
+{
+	char *old = NULL;
+	int rc = folder_read(place_of(s, part), &old, NULL);
+	bool differs =
+		rc ? rc != ERR_NOTFOUND : strcmp(old, s->parts[part]) != 0;
+
+	folder_forget(old);
+	return differs;
+}
+
+static int confirm_replacing(struct setup *s)
+{
+	const bool has_other_ca = would_replace(s, PART_CA);
+	const bool has_other_key = would_replace(s, PART_KEY);
+	char effect[ERR_TEXT_MAX];
+
+	if (!has_other_ca && !has_other_key)
+		return 0;
+	snprintf(effect, sizeof effect, "This replaces %.200s%s%.200s.",
+		 has_other_ca ? place_of(s, PART_CA) : "",
+		 has_other_ca && has_other_key ? " and " : "",
+		 has_other_key ? place_of(s, PART_KEY) : "");
+	return ctl_confirm(s->c, effect);
+}
+
+static void put_file_row(struct setup *s, const char *path, const char *done)
+{
+	struct cell cells[] = {cell_text(path), cell_text(done)};
+
+	output_row(&s->c->output, cells);
+}
+
+static int write_files(struct setup *s, struct err *e)
+{
+	struct folder_rights folder = s->shared;
+
+	folder.mode = 0750;
+	if (folder_make(s->dir, folder, e) ||
+	    folder_lock(s->dir, &s->lock_fd, e))
+		return e->code;
+	output_begin(&s->c->output, columns, N_OF(columns));
+	for (enum part i = 0; i < PART__N; i++) {
+		const bool is_other = would_replace(s, i);
+
+		if (folder_write(place_of(s, i), s->parts[i],
+				 i == PART_KEY ? s->private : s->shared, e))
+			return e->code;
+		put_file_row(s, place_of(s, i),
+			     is_other ? "replaced" : "written");
+	}
+	if (s->text && folder_write(s->node_file.text, s->text, s->shared, e))
+		return e->code;
+	put_file_row(s, s->node_file.text, s->text ? "written" : "kept");
+	output_flush(&s->c->output);
+	return 0;
+}
+
+/* flag may be NULL. What systemctl says is no data of ours. */
+static int call_systemctl(struct ctl *c, const char *verb, const char *flag)
+{
+	char *argv[] = {ctl_text("systemctl"), ctl_text(verb),
+			ctl_text("synodd"), flag ? ctl_text(flag) : NULL, NULL};
+	posix_spawn_file_actions_t actions;
+	pid_t pid = 0;
+	int status = 0;
+
+	CHECK(posix_spawn_file_actions_init(&actions) == 0);
+	posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO,
+					 STDOUT_FILENO);
+	int rv = posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ);
+
+	posix_spawn_file_actions_destroy(&actions);
+	if (rv)
+		return ctl_error(
+			c, ERR_SYSTEM,
+			"start it as its account: synodd --config " HOST_DIR
+			"/node.yaml",
+			"the files are written, but systemctl: %s",
+			strerror(rv));
+	if (waitpid(pid, &status, 0) != pid || status != 0)
+		return ctl_error(c, ERR_SYSTEM, "journalctl -u synodd",
+				 "the files are written, but `systemctl %s "
+				 "synodd` failed",
+				 verb);
+	return 0;
+}
+
+static int start_service(struct setup *s)
+{
+	/* It reloads a node that runs, and leaves alone one that does not. */
+	int rc = s->text ? 0
+			 : call_systemctl(s->c, "try-reload-or-restart", NULL);
+
+	return rc ? rc : call_systemctl(s->c, "enable", "--now");
+}
+
+static void say_next(struct setup *s)
+{
+	const struct ctl_options *o = &s->c->options;
+	char address[CONFIG_VALUE_TEXT_MAX];
+
+	ctl_note(s->c, "%s has a copy of the key and is needed here no more",
+		 s->from);
+	if (o->dir)
+		ctl_note(s->c,
+			 "next: synodd --config %s (if it runs: kill -HUP)",
+			 s->node_file.text);
+	else if (!o->is_start)
+		ctl_note(s->c, "next: systemctl %s synodd",
+			 s->text ? "enable --now" : "reload");
+	config_value_put_address(&s->cfg.self->address, address);
+	if (o->is_join)
+		ctl_note(s->c, "next, to the cluster: synodctl node add %s %s",
+			 s->cfg.name, address);
+	else
+		ctl_note(s->c, "next, when all nodes run: synodctl status");
+}
+
+static int set_up(struct setup *s)
+{
+	struct err e = {0};
+	int rc = find_owner(s);
+
+	if (rc == 0)
+		rc = read_folder(s);
+	if (rc == 0 && !folder_has(s->node_file.text))
+		rc = compose_node_file(s);
+	if (rc == 0)
+		rc = read_node_file(s);
+	if (rc == 0 && !s->text)
+		rc = check_kept_file(s);
+	if (rc == 0)
+		rc = confirm_replacing(s);
+	if (rc == 0 && write_files(s, &e))
+		rc = ctl_fail(s->c, &e, NULL);
+	if (rc == 0 && s->c->options.is_start)
+		rc = start_service(s);
+	if (rc == 0)
+		say_next(s);
+	return rc;
+}
+
+static int run_init(struct ctl *c)
+{
+	struct setup s = {.c = c,
+			  .from = c->args[0],
+			  .dir = c->options.dir ? c->options.dir : HOST_DIR,
+			  .lock_fd = -1};
+
+	if (c->options.dir && c->options.is_start)
+		return ctl_usage(c, "the service reads " HOST_DIR
+				    ": --start does not go with --dir");
+	s.node_file = folder_path(s.dir, "node.yaml");
+	int rc = set_up(&s);
+
+	setup_clear(&s);
+	return rc;
+}
+
+static const struct ctl_flag flags[] = {
+	OPTION_SWITCH("start", 0, is_start,
+		      "enable and start the service; reload one that runs"),
+	OPTION_SWITCH("join", 0, is_join,
+		      "the cluster runs already: never found one"),
+	OPTION_TEXT("members", 0, "NAME=HOST,...", members,
+		    "all nodes (default: those that `cert node` was told)"),
+	OPTION_TEXT("data", 0, "DIR", data,
+		    "data directory (default " HOST_DATA ")"),
+	OPTION_TEXT("dir", 0, "DIR", dir,
+		    "where the files go (default " HOST_DIR ")"),
+	OPTION_TEXT("owner", 0, "ACCOUNT", owner,
+		    "who runs the node (default " CTL_NODE_ACCOUNT
+		    "; with --dir: you)"),
+	{0},
+};
+
+const struct ctl_command command_init = {
+	.noun = "init",
+	.args = "FOLDER",
+	.summary = "set this host up as a node, or renew its certificate",
+	.detail = "FOLDER is what `cert node` made for it. Writes certificates "
+		  "and node file, with their owners and rights; the remote "
+		  "door is 10 above the node's port. A node file that is there "
+		  "stays as it is; before another key or authority is "
+		  "replaced, it asks.",
+	.flags = flags,
+	.examples = {"synodctl init n1 --start",
+		     "synodctl init n4 --join --start"},
+	.risk = RISK_DISRUPTIVE,
+	.args_max = 1,
+	.without_args = "from which folder? `synodctl cert node` makes one",
+	.run = run_init,
+};
