@@ -83,6 +83,7 @@ if [ "$*" != unit ]; then
 	apis_install
 fi
 if [ "$*" = nightly ]; then
+	packages_install nightly
 	mysql_install 8.0 mysql80
 	mysql_install 9 mysql9
 	postgres_install 14 16 17 17.4

@@ -14,7 +14,8 @@ target_compile_definitions(test_it_refuse PRIVATE
 
 add_test(NAME it.unit COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/unit_test.sh
   ${CMAKE_COMMAND} ${PROJECT_BINARY_DIR}/node)
-set_tests_properties(it.unit PROPERTIES LABELS it TIMEOUT 60)
+set_tests_properties(it.unit PROPERTIES LABELS it TIMEOUT 60
+  RESOURCE_LOCK installing)
 
 # Preloaded into a node: like the shim of tests/it/powercut.
 add_library(image_shim SHARED image_shim.c)
