@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/log_recent.h"
 
 enum {
 	/* What a pipe takes in one piece: lines of two threads never mix. */
@@ -204,6 +205,7 @@ void log_event(enum log_level level, const char *event, const char *fmt, ...)
 		line_add_args(&l, fmt, args);
 		va_end(args);
 	}
+	log_recent_add(l.text, l.len);
 	line_give(&l);
 	errno = errno_before;
 }

@@ -20,9 +20,11 @@ synod_room(synod_node
     admin/conflicts.c
     admin/connection.c
     admin/define.c
+    admin/debug.c
     admin/differ.c
     admin/gap.c
     admin/letters.c
+    admin/limit.c
     admin/named.c
     admin/newest.c
     admin/overview.c
@@ -59,6 +61,7 @@ synod_room(synod_node
     loop/hooks.c
     loop/http.c
     loop/http_answer.c
+    loop/https.c
     loop/lead.c
     loop/listener.c
     loop/loop.c
@@ -72,6 +75,7 @@ synod_room(synod_node
     loop/sealing.c
     loop/start.c
     loop/stop.c
+    loop/supply.c
     run/assign.c
     run/errands.c
     run/evolve.c
@@ -98,7 +102,7 @@ synod_room(synod_node
     run/runner_told.c
     run/runner_wake.c
   NEEDS synod_config synod_core synod_define synod_kinds synod_replica
-    synod_store synod_task synod_wire PkgConfig::MHD
+    synod_store synod_task synod_wire PkgConfig::MHD PkgConfig::GNUTLS
     PkgConfig::UV PkgConfig::SYSTEMD)
 
 set_source_files_properties(ground/stats.c PROPERTIES COMPILE_DEFINITIONS

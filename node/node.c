@@ -37,6 +37,7 @@ static void housekeeping(struct node *n)
 	start_consider(n);
 	watchdog_turn(n, now_us);
 	sealing_turn(n->sealing);
+	supply_turn(n, now_us);
 	fitness_turn(&n->run, n->admin.transfer != NULL, now_us);
 	if (n->ground.replica)
 		images_turn(n);
@@ -172,6 +173,7 @@ static int open_stores(struct node *n, struct err *e)
 	snprintf(path, sizeof(path), "%s/log", cfg->data);
 	struct log_config log = {.path = path,
 				 .bytes_max = (size_t)cfg->limits.log_bytes,
+				 .may_grow = true,
 				 .owner = &n->ground.mailbox,
 				 .clock = n->ground.clock,
 				 .keyring = sealing_ring(n->sealing),
@@ -187,6 +189,7 @@ static int open_stores(struct node *n, struct err *e)
 	struct state_config state = {
 		.path = path,
 		.bytes_max = (size_t)cfg->limits.state_bytes,
+		.may_grow = true,
 		.log = n->ground.log,
 		.owner = &n->ground.mailbox,
 		.keyring = sealing_ring(n->sealing),
@@ -197,6 +200,7 @@ static int open_stores(struct node *n, struct err *e)
 	if (state_open(&n->ground.state, &state, e))
 		return e->code;
 	machine_load(&n->ground.machine, n->ground.state);
+	supply_open(n);
 	gauges_read_ledger(n);
 	sealing_turn(n->sealing);
 	return 0;

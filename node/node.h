@@ -20,10 +20,12 @@
 #include "node/loop/gauges.h"
 #include "node/loop/hooks.h"
 #include "node/loop/http.h"
+#include "node/loop/https.h"
 #include "node/loop/loop.h"
 #include "node/loop/peers.h"
 #include "node/loop/port_image.h"
 #include "node/loop/sealing.h"
+#include "node/loop/supply.h"
 
 /* Completion of what start.c gave to the log; Raft counts its own from 1. */
 #define NODE_TICKET_START UINT64_MAX
@@ -56,6 +58,7 @@ struct node {
 	struct lead lead;
 	struct http *http; /* NULL: off */
 	struct hooks *hooks;
+	struct supply supply;
 
 	struct blob *first_entry; /* borrowed by the log while NODE_STARTING */
 	bool is_founder;

@@ -66,6 +66,24 @@ groups:
             the state of {{ $labels.instance }} is
             {{ $value | humanizePercentage }} full; at 90% changes are refused
           runbook: synodctl status
+      - alert: SynodStoreFull
+        expr: synod_store_full == 1 unless ignoring(store) synod_store_disk_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            the {{ $labels.store }} of {{ $labels.instance }} is at its limit: it
+            refuses changes
+          runbook: synodctl limit list
+      - alert: SynodDiskFilling
+        expr: synod_store_volume_free_bytes / synod_store_volume_bytes < 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            less than a tenth of the {{ $labels.store }} disk of
+            {{ $labels.instance }} is free
+          runbook: synodctl limit list
       - alert: SynodDiskNearlyFull
         expr: synod_store_disk_low == 1 unless synod_store_disk_full == 1
         for: 1m
@@ -112,9 +130,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            a certificate of {{ $labels.instance }} ends in less than 30 days:
-            without new ones its nodes do not find each other again
-          runbook: synodctl status
+            the {{ $labels.role }} certificate of {{ $labels.instance }} ends in
+            less than 30 days: then nobody can connect
+          runbook: synodctl check cert
       - alert: SynodStateBehind
         expr: synod_raft_commit_index - synod_decided_index > 10000
         for: 1m

@@ -12,6 +12,8 @@ enum { SHOWN_ITEMS = 16, SHOWN_BYTES = 120, FIELD_NAME_MAX = 32 };
 const struct role_line role_lines[] = {
 	{"status", NULL, ROLE_VIEWER, TRACE_NONE, ""},
 	{"metrics", NULL, ROLE_VIEWER, TRACE_NONE, ""},
+	{"debug", NULL, ROLE_VIEWER, TRACE_NONE, ""},
+	{"limit", NULL, ROLE_ADMIN, TRACE_BEFORE, "store bytes"},
 	{"overview", NULL, ROLE_VIEWER, TRACE_NONE, "sync"},
 	{"events", NULL, ROLE_VIEWER, TRACE_NONE, ""},
 	{"revisions", NULL, ROLE_VIEWER, TRACE_NONE, "revision"},

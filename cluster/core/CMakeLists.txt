@@ -20,6 +20,7 @@ synod_room(synod_core
     depot.c
     outcome.c
     placement.c
+    quota.c
     revision.c
     tasks.c
     tasks_obstacle.c

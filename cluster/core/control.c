@@ -11,6 +11,7 @@
 #include "cluster/core/control_internal.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
+#include "cluster/core/quota.h"
 #include "proto/level.h"
 
 void control_init(struct control *c)
@@ -168,6 +169,9 @@ static void take_other(struct control_turn *t,
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_VEIL:
 		control_take_veil(t, in->veil);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_QUOTA:
+		quota_take(t, in->quota);
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_DRAIN:
 		control_take_drain(t, in->drain);

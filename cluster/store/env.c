@@ -22,6 +22,14 @@
  * its struct, not to a thread. */
 #define ENV_FLAGS (MDB_NOTLS | MDB_NORDAHEAD)
 
+/* Sanitizers keep most addresses for themselves, and shadow the rest. */
+#if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
+#define MAP_ROOM_BYTES ((size_t)4 << 30)
+#else
+#define MAP_ROOM_BYTES ((size_t)4 << 40)
+#endif
+enum { MAP_ROOM_SHARE = 8 };
+
 int env_error(struct err *e, int rc, const char *what)
 {
 	int code = ERR_IO;
@@ -88,17 +96,55 @@ void env_commit(struct env *v, MDB_txn *txn, const char *event)
 		env_stop_rc(event, rc, "commit");
 }
 
+/* A power of two of which the process could map several. Under `ulimit -v`, and
+ * where addresses have fewer bits, that is less than MAP_ROOM_BYTES. */
+static size_t map_room_bytes(void)
+{
+	size_t bytes = MAP_ROOM_BYTES;
+
+	for (; bytes > ENV_SLACK_BYTES; bytes /= 2) {
+		void *at = mmap(NULL, bytes * MAP_ROOM_SHARE, PROT_NONE,
+				MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1,
+				0);
+		if (at == MAP_FAILED)
+			continue;
+		munmap(at, bytes * MAP_ROOM_SHARE);
+		break;
+	}
+	return bytes;
+}
+
 static size_t map_bytes(const struct env_config *cfg)
 {
 	if (!cfg->quota_bytes)
 		return 0;
 	size_t bytes =
 		cfg->quota_bytes + cfg->quota_bytes / 4 + ENV_SLACK_BYTES;
-	return bytes & ~(size_t)0xffff;
+	size_t room = cfg->may_grow ? map_room_bytes() : 0;
+	return room > bytes ? room : bytes & ~(size_t)0xffff;
 }
 
-static int mdb_start(MDB_env **out, const struct env_config *cfg,
-		     const char *path, struct err *e)
+struct env_config env_config_over(const struct env_config *cfg,
+				  const char *file)
+{
+	struct env_config over = *cfg;
+	struct stat st;
+
+	if (cfg->quota_bytes && stat(file, &st) == 0 &&
+	    (size_t)st.st_size > cfg->quota_bytes)
+		over.quota_bytes = (size_t)st.st_size;
+	return over;
+}
+
+size_t env_quota_most(const struct env *v)
+{
+	size_t most = (v->map_bytes - ENV_SLACK_BYTES) / 5 * 4;
+
+	return most > v->quota_bytes ? most : v->quota_bytes;
+}
+
+static int mdb_start(MDB_env **out, size_t bytes, const char *path,
+		     struct err *e)
 {
 	MDB_env *mdb;
 	int rc = env_file_reserve_lock(path, e);
@@ -107,7 +153,7 @@ static int mdb_start(MDB_env **out, const struct env_config *cfg,
 	rc = mdb_env_create(&mdb);
 	if (rc)
 		return env_error(e, rc, "LMDB");
-	rc = mdb_env_set_mapsize(mdb, map_bytes(cfg));
+	rc = mdb_env_set_mapsize(mdb, bytes);
 	if (!rc)
 		rc = mdb_env_set_maxdbs(mdb, ENV_DBI_MAX);
 	if (!rc)
@@ -166,7 +212,7 @@ static int env_create(const struct env_config *cfg, struct err *e)
 		return file_error(e, "create", tmp);
 	MDB_env *mdb;
 	MDB_dbi dbi[ENV_DBI_MAX];
-	rc = mdb_start(&mdb, cfg, tmp, e);
+	rc = mdb_start(&mdb, map_bytes(cfg), tmp, e);
 	if (rc)
 		return rc;
 	rc = dbis_open(mdb, cfg, dbi, true, e);
@@ -272,7 +318,6 @@ static void find_map(struct env *v)
 int env_open(struct env *v, const struct env_config *cfg, struct err *e)
 {
 	*v = (struct env){.quota_bytes = cfg->quota_bytes,
-			  .map_bytes = map_bytes(cfg),
 			  .step_bytes = step_bytes(cfg->quota_bytes)};
 	struct err local = {0};
 	if (!e)
@@ -281,8 +326,11 @@ int env_open(struct env *v, const struct env_config *cfg, struct err *e)
 	int rc = file_path(data, cfg->path, "data.mdb", e);
 	if (!rc && !file_exists(data))
 		rc = blame_disk(env_create(cfg, e), cfg->path, e);
-	if (!rc)
-		rc = mdb_start(&v->mdb, cfg, cfg->path, e);
+	if (!rc) {
+		const struct env_config over = env_config_over(cfg, data);
+		v->map_bytes = map_bytes(&over);
+		rc = mdb_start(&v->mdb, v->map_bytes, cfg->path, e);
+	}
 	if (!rc)
 		rc = env_file_check_length(v->mdb, cfg->path, e);
 	if (rc)
@@ -337,6 +385,7 @@ void env_reserve(struct env *v, int64_t now_us)
 	mdb_filehandle_t fd;
 	CHECK(mdb_env_info(v->mdb, &info) == 0);
 	CHECK(mdb_env_get_fd(v->mdb, &fd) == 0);
+	v->step_bytes = step_bytes(v->quota_bytes);
 	size_t end = (info.me_last_pgno + 1) * v->page_bytes;
 	if (v->reserved_bytes < end)
 		v->reserved_bytes = end;
@@ -371,8 +420,12 @@ void env_let_go(const struct env *v)
 		(void)madvise(v->map, v->mapped_bytes, MADV_DONTNEED);
 }
 
+bool env_exceeds(const struct env *v, size_t used_bytes)
+{
+	return used_bytes >= v->quota_bytes / 100 * ENV_FULL_PERCENT;
+}
+
 bool env_is_full(const struct env *v)
 {
-	return v->is_short ||
-	       v->used_bytes >= v->quota_bytes / 100 * ENV_FULL_PERCENT;
+	return v->is_short || env_exceeds(v, v->used_bytes);
 }

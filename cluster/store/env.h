@@ -7,6 +7,10 @@
  * ahead of the used pages, so that a full disk shows as env_is_full() while
  * there is still room for many commits, not as an error inside one.
  *
+ * LMDB moves its map to make it larger, which no reader survives. So where the
+ * quota may grow the map is far larger from the start: that takes addresses,
+ * and neither memory nor disk.
+ *
  * Owned by the one thread that writes; used by the rooms of the store only. */
 #ifndef CLUSTER_STORE_ENV_H
 #define CLUSTER_STORE_ENV_H
@@ -35,6 +39,7 @@ enum { ENV_FULL_PERCENT = 90 };
 struct env_config {
 	const char *path;   /* directory */
 	size_t quota_bytes; /* 0: as it was made, and nothing is reserved */
+	bool may_grow;      /* the quota, while it is open */
 	const char *dbi[ENV_DBI_MAX];
 	/* Writes the first records of a new environment. */
 	int (*create)(MDB_txn *txn, const MDB_dbi *dbi, struct err *e);
@@ -43,9 +48,10 @@ struct env_config {
 struct env {
 	MDB_env *mdb;
 	MDB_dbi dbi[ENV_DBI_MAX];
-	size_t page_bytes, quota_bytes, map_bytes;
-	size_t used_bytes;     /* pages that hold something; env_measure */
-	size_t reserved_bytes; /* allocated on the disk */
+	size_t page_bytes, map_bytes;
+	_Atomic size_t quota_bytes; /* the owner of the store may set it */
+	size_t used_bytes;          /* pages that hold something; env_measure */
+	size_t reserved_bytes;      /* allocated on the disk */
 	size_t step_bytes;
 	void *map; /* the file in memory; NULL: not known */
 	size_t mapped_bytes;
@@ -63,6 +69,14 @@ void env_measure(struct env *v, MDB_txn *txn);
 void env_commit(struct env *v, MDB_txn *txn, const char *event);
 /* Reserve the next step when it is time. Between transactions. */
 void env_reserve(struct env *v, int64_t now_us);
+/* cfg, for the size of a map over that file: under a quota that was raised
+ * while it was open, it may have outgrown the one that its opener knows. */
+struct env_config env_config_over(const struct env_config *cfg,
+				  const char *file);
+/* The highest quota that the map has room for. */
+size_t env_quota_most(const struct env *v);
+/* Is that much beyond ENV_FULL_PERCENT of the quota? Any thread. */
+bool env_exceeds(const struct env *v, size_t used_bytes);
 bool env_is_full(const struct env *v);
 /* Unmap what of the file was read; the page cache keeps it. Any thread, while
  * it is open; readers and the writer go on. */

@@ -69,6 +69,20 @@ void log_close(struct log_store *s)
 	free(s);
 }
 
+void log_set_quota(struct log_store *s, size_t bytes)
+{
+	pthread_mutex_lock(&s->lock);
+	s->env.quota_bytes = bytes;
+	s->bounds.bytes_max = bytes;
+	s->is_full = s->is_short || env_exceeds(&s->env, s->bounds.bytes_used);
+	pthread_mutex_unlock(&s->lock);
+}
+
+size_t log_quota_most(struct log_store *s)
+{
+	return env_quota_most(&s->env);
+}
+
 /* -- the queue --------------------------------------------------------- */
 
 static struct log_request *request_new(enum request_kind kind, size_t n,

@@ -71,6 +71,7 @@ struct log_done {
 struct log_config {
 	const char *path;      /* directory of the environment, created */
 	size_t bytes_max;      /* quota; the map is a little larger (env.h) */
+	bool may_grow;         /* by log_set_quota */
 	struct mailbox *owner; /* completions */
 	struct clock clock;
 	struct histogram *commit_us; /* duration of commits, may be NULL */
@@ -121,6 +122,9 @@ void log_truncate(struct log_store *s, uint64_t index, uint64_t ticket);
 /* Delete everything; the next append is index + 1. */
 void log_reset(struct log_store *s, uint64_t index, uint64_t term,
 	       uint64_t ticket);
+/* Another quota, at once; at most log_quota_most. */
+void log_set_quota(struct log_store *s, size_t bytes);
+size_t log_quota_most(struct log_store *s);
 /* Retention: delete the records up to index, in small steps between commits.
  * No completion; never deletes the newest record. */
 void log_forget(struct log_store *s, uint64_t index);

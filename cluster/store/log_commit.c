@@ -328,6 +328,7 @@ void log_publish(struct log_store *s)
 		.bytes_max = s->env.quota_bytes,
 	};
 	s->is_full = env_is_full(&s->env);
+	s->is_short = s->env.is_short;
 	pthread_mutex_unlock(&s->lock);
 }
 

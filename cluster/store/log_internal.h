@@ -60,8 +60,8 @@ struct log_store {
 	struct log_request *head, **tail;
 	bool is_closing, is_writer_waiting;
 	struct log_bounds bounds;
-	bool is_full;
 	struct key_ids keys; /* env_keys.h; only the writer changes them */
+	bool is_full, is_short;
 
 	/* -- the writer's own; set before it starts -- */
 	struct env env;

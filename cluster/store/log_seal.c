@@ -61,6 +61,7 @@ static int open_as_found(struct log_store *s, const struct log_config *cfg,
 	struct env_config env = log_env_config(cfg->path, cfg->bytes_max);
 	int rc;
 
+	env.may_grow = cfg->may_grow;
 	if ((rc = env_open(&s->env, &env, e)) ||
 	    (rc = env_keys_load(&s->env, s->env.dbi[LOG_DBI_META], &s->keys,
 				e)) ||

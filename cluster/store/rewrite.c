@@ -153,11 +153,12 @@ static int copy_records(struct copy *c, struct err *e)
 static int copy_all(struct copy *c, const char *fresh, struct err *e)
 {
 	const struct rewrite *r = c->r;
-	int rc = open_side(&c->src, &r->env, c->path, false);
+	const struct env_config env = env_config_over(&r->env, c->path);
+	int rc = open_side(&c->src, &env, c->path, false);
 
 	if (rc)
 		return env_error(e, rc, c->path);
-	if ((rc = open_side(&c->dst, &r->env, fresh, true)) ||
+	if ((rc = open_side(&c->dst, &env, fresh, true)) ||
 	    (r->id && (rc = env_keys_put(c->dst.table.txn, c->dst.table.meta,
 					 &(struct key_ids){1, {r->id}}))))
 		return fail_write(c, rc, e);

@@ -400,8 +400,22 @@ void state_bytes(struct state_store *s, size_t *used, size_t *max)
 {
 	pthread_mutex_lock(&s->lock);
 	*used = s->bytes_used;
-	pthread_mutex_unlock(&s->lock);
 	*max = s->cfg.bytes_max;
+	pthread_mutex_unlock(&s->lock);
+}
+
+void state_set_quota(struct state_store *s, size_t bytes)
+{
+	pthread_mutex_lock(&s->lock);
+	s->env.quota_bytes = bytes;
+	s->cfg.bytes_max = bytes;
+	s->is_full = s->is_short || env_exceeds(&s->env, s->bytes_used);
+	pthread_mutex_unlock(&s->lock);
+}
+
+size_t state_quota_most(struct state_store *s)
+{
+	return env_quota_most(&s->env);
 }
 
 bool state_is_full(struct state_store *s)

@@ -77,6 +77,7 @@ struct state_machine {
 struct state_config {
 	const char *path;
 	size_t bytes_max;
+	bool may_grow; /* by state_set_quota */
 	struct log_store *log;
 	struct mailbox *owner;
 	struct state_machine machine;
@@ -99,6 +100,10 @@ void state_close(struct state_store *s);
 /* -- owner's thread ---------------------------------------------------- */
 /* Entries up to index are committed and durable in the log: apply them. */
 void state_commit(struct state_store *s, uint64_t index);
+/* As log_set_quota. */
+void state_set_quota(struct state_store *s, size_t bytes);
+size_t state_quota_most(struct state_store *s);
+
 /* -- any thread -------------------------------------------------------- */
 /* Read-only kv of the last durable state for the length of fn, on the caller's
  * thread; any number of threads at a time (up to ENV_READERS_MAX). fn must not

@@ -117,6 +117,9 @@ static int open_image(const char *path, MDB_env **out, struct err *e)
 	if (rc)
 		return env_error(e, rc, path);
 	rc = mdb_env_set_maxdbs(mdb, ENV_DBI_MAX);
+	/* As small as the file allows, whatever map its maker had. */
+	if (!rc)
+		rc = mdb_env_set_mapsize(mdb, ENV_STEP_BYTES_MIN);
 	if (!rc)
 		rc = mdb_env_open(mdb, path,
 				  MDB_NOSUBDIR | MDB_RDONLY | MDB_NOLOCK |

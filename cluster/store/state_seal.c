@@ -63,6 +63,7 @@ int state_seal_open(struct state_store *s, struct err *e)
 	struct key_ids keys;
 	int rc;
 
+	env.may_grow = s->cfg.may_grow;
 	s->keyring = s->cfg.is_decrypting ? NULL : s->cfg.keyring;
 	if ((rc = env_open(&s->env, &env, e)) ||
 	    (rc = env_keys_load(&s->env, s->env.dbi[STATE_DBI_META], &keys,

@@ -216,6 +216,7 @@ static int dir_of_state(char *buf, const struct state_store *s, struct err *e)
 static int replace_state(struct state_store *s, const char *dir, struct err *e)
 {
 	struct env_config cfg = state_env_config(s->path, s->env.quota_bytes);
+	cfg.may_grow = s->cfg.may_grow;
 	pthread_rwlock_wrlock(&s->readers);
 	env_close(&s->env);
 	int rc = install_swap(dir, e);

@@ -149,6 +149,8 @@ admin_handler admin_letters, admin_letters_act;     /* letters.c */
 admin_handler admin_secret;                         /* secret.c */
 admin_handler admin_gap;                            /* gap.c */
 admin_handler admin_compare;                        /* compare.c */
+admin_handler admin_limit;                          /* limit.c */
+admin_handler admin_debug;                          /* debug.c */
 
 /* About definitions and connections. What may block in a database runs as a job
  * on the worker `definer`, one after the other; the answer, or the proposal of

@@ -156,7 +156,7 @@ static void add_full(struct overview *o, Synod__Admin__SyncInfo *out)
 		out->state = command_text("degraded");
 	if (!t) {
 		out->problem = command_text("the log is full");
-		out->hint = command_text("raise limits.log in the node files");
+		out->hint = command_text("synodctl limit set log SIZE");
 		return;
 	}
 	const Synod__Admin__TaskInfo *info = overview_task(o, t);
@@ -169,8 +169,7 @@ static void add_full(struct overview *o, Synod__Admin__SyncInfo *out)
 	out->hint = info->hint[0] ? info->hint
 				  : overview_text(o,
 						  "synodctl sync lag %s, or "
-						  "raise limits.log in the "
-						  "node files",
+						  "synodctl limit set log SIZE",
 						  info->sync);
 }
 

@@ -44,6 +44,7 @@ static void fill_fitness(struct admin *admin, const struct member *m,
 	if (!c)
 		return;
 	s->data = c->data;
+	s->supply = c->supply;
 	s->disk_free_bytes = c->disk_free_bytes;
 	s->is_disk_low = c->is_disk_low;
 	s->is_disk_full = c->is_disk_full;

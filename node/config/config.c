@@ -41,12 +41,25 @@ static const struct config_field admin_fields[] = {
 static const struct config_field http_fields[] = {
 	{.name = "listen",
 	 .kind = FIELD_ADDRESS,
-	 .doc = "Where metrics and health are served by HTTP, without "
-		"encryption and for everybody who gets there; default: "
-		"nowhere.",
+	 .doc = "Where metrics and health are served, for everybody who gets "
+		"there; default: nowhere.",
 	 .offset = offsetof(struct node_http, listen),
 	 .min = 1,
 	 .max = PORT_MAX},
+	{.name = "tls",
+	 .kind = FIELD_BOOL,
+	 .doc = "Serve them by HTTPS, which allows an address beyond loopback; "
+		"default: false.",
+	 .offset = offsetof(struct node_http, is_tls)},
+	{.name = "cert",
+	 .kind = FIELD_FILE,
+	 .doc = "Certificate for that, with its chain, PEM; can be reloaded; "
+		"default: tls.cert.",
+	 .offset = offsetof(struct node_http, cert)},
+	{.name = "key",
+	 .kind = FIELD_FILE,
+	 .doc = "Its key, PEM, without a pass phrase; default: tls.key.",
+	 .offset = offsetof(struct node_http, key)},
 	{0},
 };
 
@@ -59,8 +72,8 @@ static const struct config_field hooks_fields[] = {
 	 .max = PORT_MAX},
 	{.name = "cert",
 	 .kind = FIELD_FILE,
-	 .doc = "Certificate that the senders trust, with its chain, PEM; a "
-		"new one needs a restart.",
+	 .doc = "Certificate that the senders trust, with its chain, PEM; can "
+		"be reloaded.",
 	 .offset = offsetof(struct node_hooks, cert)},
 	{.name = "key",
 	 .kind = FIELD_FILE,
@@ -267,7 +280,8 @@ static const struct config_field node_fields[] = {
 	 .words = levels},
 	{.name = "limits",
 	 .kind = FIELD_BLOCK,
-	 .doc = "Quotas on disk; space is taken when it is used.",
+	 .doc = "Quotas on disk; space is taken when it is used. Can be "
+		"reloaded; `synodctl limit set` wins over them.",
 	 .offset = offsetof(struct node_config, limits),
 	 .fields = limit_fields},
 	{.name = "raft",

@@ -65,6 +65,10 @@ static void derive_files(struct node_config *cfg, const char *path)
 	resolve_file(cfg, path, "tls.ca", &cfg->tls.ca);
 	resolve_file(cfg, path, "tls.cert", &cfg->tls.cert);
 	resolve_file(cfg, path, "tls.key", &cfg->tls.key);
+	resolve_file(cfg, path, "http.cert", &cfg->http.cert);
+	resolve_file(cfg, path, "http.key", &cfg->http.key);
+	resolve_file(cfg, path, "hooks.cert", &cfg->hooks.cert);
+	resolve_file(cfg, path, "hooks.key", &cfg->hooks.key);
 	resolve_file(cfg, path, "encryption.key", &cfg->encryption.source.file);
 	if (cfg->admin.socket || !cfg->data)
 		return;
@@ -216,21 +220,45 @@ static void check_reach(const struct node_config *cfg,
 		    config_settings_place(s, "admin.listen"), problems);
 }
 
-/* HTTP is plain in any case: tls: does not help here. */
+static void derive_http(struct node_config *cfg,
+			struct config_problems *problems)
+{
+	struct node_http *h = &cfg->http;
+
+	if (h->is_tls && !h->cert && !h->key) {
+		h->cert = cfg->tls.cert;
+		h->key = cfg->tls.key;
+	}
+	if (h->is_tls ? h->cert && h->key : !h->cert && !h->key)
+		return;
+	config_problem_add(
+		problems,
+		config_settings_place(&cfg->settings, h->is_tls ? "http.tls"
+						      : h->cert ? "http.cert"
+								: "http.key"),
+		PROBLEM_CONFLICT, "%s",
+		h->is_tls ? "http.tls needs a certificate and its key"
+			  : "http.tls is not true");
+	config_problem_note(problems,
+			    "set 'tls: true' in http, with both cert and key, "
+			    "or with neither to use those of the node's tls");
+}
+
+/* The node's tls: alone does not encrypt it: who scrapes must know. */
 static void check_http(const struct node_config *cfg,
 		       struct config_problems *problems)
 {
 	const char *host = cfg->http.listen.host;
 
-	if (!host || wire_is_loopback(host) || cfg->is_insecure)
+	if (!host || wire_is_loopback(host) || cfg->is_insecure ||
+	    cfg->http.is_tls)
 		return;
 	config_problem_add(problems,
 			   config_settings_place(&cfg->settings, "http.listen"),
 			   PROBLEM_CONFLICT, "'%s' is beyond loopback", host);
 	config_problem_note(problems,
-			    "HTTP is not encrypted: listen on 127.0.0.1 and "
-			    "put a proxy in front of it, or 'insecure: true' "
-			    "on a network you trust");
+			    "HTTP is not encrypted: set 'tls: true' in http, "
+			    "or 'insecure: true' on a network you trust");
 }
 
 /* `insecure` speaks of a network that is trusted, and senders are not in it. */
@@ -303,6 +331,7 @@ void node_config_derive(struct node_config *cfg, const char *path,
 	derive_listen(cfg);
 	check_socket(cfg, problems);
 	check_reach(cfg, problems);
+	derive_http(cfg, problems);
 	check_http(cfg, problems);
 	check_hooks(cfg, problems);
 	check_admin_port(cfg, problems);

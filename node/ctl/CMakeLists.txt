@@ -9,10 +9,11 @@ add_library(synod_ctl STATIC
   node.c options.c output.c output_cell.c output_text.c overview.c pages.c schema.c status.c stop.c
   secret.c
   sync.c sync_act.c sync_compare.c tail.c types.c view.c watch.c work.c)
-target_sources(synod_ctl PRIVATE context.c)
 # What works without a cluster, on the first day.
 target_sources(synod_ctl PRIVATE cert.c cert_check.c completion.c init.c)
 target_link_libraries(synod_ctl PUBLIC synod_cert)
+target_sources(synod_ctl PRIVATE amount.c bundle.c check.c context.c limit.c
+  health_supply.c plugin.c redact.c)
 target_link_libraries(synod_ctl
   PUBLIC synod_base synod_proto synod_wire synod_config synod_define synod_kinds
     synod_seal PkgConfig::JANSSON

@@ -90,6 +90,14 @@ struct ctl_command {
 	X(command_init)                 \
 	X(command_events)               \
 	X(command_metrics)              \
+	X(command_check_cluster)        \
+	X(command_check_sync)           \
+	X(command_check_cert)           \
+	X(command_check_disk)           \
+	X(command_limit_list)           \
+	X(command_limit_set)            \
+	X(command_limit_reset)          \
+	X(command_debug_bundle)         \
 	X(command_context_add)          \
 	X(command_context_list)         \
 	X(command_context_use)          \

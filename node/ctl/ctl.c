@@ -12,6 +12,7 @@
 #include "base/phrase.h"
 #include "node/ctl/command.h"
 #include "node/ctl/context.h"
+#include "node/ctl/plugin.h"
 
 /* -- what went wrong ------------------------------------------------------- */
 
@@ -484,7 +485,7 @@ int ctl_main(const struct ctl_world *w, int argc, char **argv)
 	setup_output(&c);
 	if (rc == 0)
 		rc = run_line(&c);
-	rc = finish_run(&c, rc);
+	rc = finish_run(&c, plugin_take_failure(&c, rc));
 	synod__admin__response__free_unpacked(c.response, NULL);
 	link_close(&c.link);
 	output_clear(&c.output);

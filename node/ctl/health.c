@@ -9,8 +9,6 @@
 #include "proto/limits.h"
 
 enum {
-	LOG_WARN_PERCENT = 75,
-	TLS_WARN_DAYS = 30,
 	/* More than ever is in flight: the follower does not keep up. */
 	BEHIND_WARN = LIMIT_WINDOW_COUNT,
 	/* A disk or loop this slow costs more than it should. */
@@ -332,26 +330,6 @@ static void judge_handshakes(struct health *h, const struct view *v)
 	}
 }
 
-static void judge_quota(struct health *h, const Synod__Admin__NodeStatus *s,
-			const char *what, uint64_t used, uint64_t max)
-{
-	char next[HEALTH_TEXT_MAX];
-	if (max == 0)
-		return;
-	uint64_t percent = (uint64_t)((double)used * 100 / (double)max);
-	snprintf(next, sizeof next,
-		 "raise limits.%s in the node file and restart the node", what);
-	if (percent >= LIMIT_LOG_FULL_PERCENT)
-		health_add(h, HEALTH_CRITICAL, next,
-			   "the %s of %s is %" PRIu64
-			   " %% full: changes are refused",
-			   what, s->name, percent);
-	else if (percent >= LOG_WARN_PERCENT)
-		health_add(h, HEALTH_WARN, next,
-			   "the %s of %s is %" PRIu64 " %% full", what, s->name,
-			   percent);
-}
-
 static void judge_log(struct health *h, const Synod__Admin__NodeStatus *s)
 {
 	if (s->log_missing > 0)
@@ -360,33 +338,6 @@ static void judge_log(struct health *h, const Synod__Admin__NodeStatus *s)
 			   " older entries that targets have still to get: "
 			   "they are on fewer nodes until it has fetched them",
 			   s->name, s->log_missing);
-	judge_quota(h, s, "log", s->log_bytes, s->log_limit_bytes);
-	judge_quota(h, s, "state", s->state_bytes, s->state_limit_bytes);
-}
-
-/* Nodes whose certificates have ended do not find each other again. */
-static void judge_tls(struct health *h, const Synod__Admin__NodeStatus *s)
-{
-	const int64_t day_us = INT64_C(86400) * 1000000;
-	const char *next = "new certificates, then systemctl reload synodd   "
-			   "(restart, if it has admin.listen)";
-	char left[OUTPUT_TEXT_MAX];
-	int64_t days = (s->tls_until_us - s->time_us) / day_us;
-	if (!s->tls_until_us || !s->time_us || days >= TLS_WARN_DAYS)
-		return;
-	if (days >= 2)
-		snprintf(left, sizeof left, "%" PRId64 " days", days);
-	else
-		output_put_duration((uint64_t)(s->tls_until_us - s->time_us),
-				    left);
-	if (s->tls_until_us <= s->time_us)
-		health_add(h, HEALTH_CRITICAL, next,
-			   "a certificate of %s has ended: who has to connect "
-			   "to it again cannot",
-			   s->name);
-	else
-		health_add(h, HEALTH_WARN, next,
-			   "a certificate of %s ends in %s", s->name, left);
 }
 
 static void judge_speed(struct health *h, const Synod__Admin__NodeStatus *s)
@@ -491,11 +442,11 @@ void health_judge(struct health *h, const struct view *v)
 		judge_disk(h, &v->nodes[i]);
 		health_judge_keys(h, v, &v->nodes[i]);
 		judge_file(h, &v->nodes[i]);
+		health_judge_supply(h, v, &v->nodes[i]);
 		if (!v->nodes[i].is_own)
 			continue;
 		judge_log(h, v->nodes[i].status);
 		judge_rewrite(h, v->nodes[i].status);
-		judge_tls(h, v->nodes[i].status);
 		judge_speed(h, v->nodes[i].status);
 	}
 }

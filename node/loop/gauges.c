@@ -81,6 +81,7 @@ void gauges_read(struct node *n)
 	refresh_clocks(n);
 	meters_refresh(&n->run);
 	gauges_read_limits(n);
+	supply_show(n);
 	gauges_read_ledger(n);
 	log_bounds(n->ground.log, &bounds);
 	metric_set(s->log_bytes, (int64_t)bounds.bytes_used);

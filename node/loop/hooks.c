@@ -444,6 +444,11 @@ int hooks_open(struct hooks **out, struct ground *ground, struct err *e)
 	return rc;
 }
 
+struct https *hooks_https(struct hooks *h)
+{
+	return h && h->listener ? listener_https(h->listener) : NULL;
+}
+
 void hooks_stop(struct hooks *h)
 {
 	if (!h)

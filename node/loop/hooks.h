@@ -11,12 +11,15 @@
 
 struct ground;
 struct hooks;
+struct https;
 
 /* Also where the node file has no listener: then it says in the log which
  * tables would need one. Half open on failure: stop and close it anyway. */
 int hooks_open(struct hooks **out, struct ground *ground, struct err *e);
 /* True: something was proposed. */
 bool hooks_turn(struct hooks *h);
+/* The certificate of its listener. NULL: there is none, or h is NULL. */
+struct https *hooks_https(struct hooks *h);
 /* Who waits is told to come again, and the port is closed. NULL is allowed. */
 void hooks_stop(struct hooks *h);
 /* Behind hooks_stop and deeds_close. NULL is allowed. */

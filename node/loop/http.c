@@ -22,10 +22,12 @@ struct seat {
 	bool is_taken;
 	int fd;
 	int64_t served_us; /* when it came, or last made a whole request */
+	struct https_pair *pair;
 };
 
 struct http {
 	struct MHD_Daemon *daemon;
+	struct https *https; /* NULL: plain */
 	struct clock clock;
 	int64_t due_us; /* loop */
 	pthread_mutex_t lock;
@@ -161,7 +163,7 @@ static struct seat *take_seat(struct http *h, int fd)
 	if (n_free <= 1 && oldest)
 		shutdown(oldest->fd, SHUT_RDWR);
 	if (mine)
-		*mine = (struct seat){true, fd, clock_mono_us(&h->clock)};
+		*mine = (struct seat){true, fd, clock_mono_us(&h->clock), NULL};
 	return mine;
 }
 
@@ -169,14 +171,21 @@ static struct seat *take_seat(struct http *h, int fd)
 static void on_connection(void *ctx, struct MHD_Connection *c, void **seat,
 			  enum MHD_ConnectionNotificationCode what)
 {
+	struct http *h = ctx;
+	struct seat *s = *seat;
+
 	if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
-		if (*seat)
-			((struct seat *)*seat)->is_taken = false;
+		if (s) {
+			https_leave(s->pair);
+			s->is_taken = false;
+		}
 		return;
 	}
 	const union MHD_ConnectionInfo *info =
 		MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD);
-	*seat = info ? take_seat(ctx, info->connect_fd) : NULL;
+	*seat = s = info ? take_seat(h, info->connect_fd) : NULL;
+	if (s)
+		s->pair = https_greet(h->https, c);
 }
 
 static void note_served(struct http *h, struct MHD_Connection *c)
@@ -267,7 +276,8 @@ static int resolve_address(const struct config_address *at,
 static struct MHD_Daemon *start_daemon(struct http *h,
 				       const struct addrinfo *at)
 {
-	unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL;
+	unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL |
+			 https_flags(h->https);
 
 	if (at->ai_family == AF_INET6)
 		flags |= MHD_USE_IPv6;
@@ -277,21 +287,25 @@ static struct MHD_Daemon *start_daemon(struct http *h,
 		(unsigned)LIMIT_HTTP_CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT,
 		(unsigned)LIMIT_HTTP_TIMEOUT_S,
 		MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)16384,
-		MHD_OPTION_NOTIFY_CONNECTION, on_connection, h, MHD_OPTION_END);
+		MHD_OPTION_NOTIFY_CONNECTION, on_connection, h,
+		MHD_OPTION_ARRAY, https_options(h->https), MHD_OPTION_END);
 }
 
 int http_open(struct http **out, struct node *n, struct err *e)
 {
-	const struct config_address *address = &n->ground.config.http.listen;
+	const struct node_http *cfg = &n->ground.config.http;
+	const struct config_address *address = &cfg->listen;
 	struct addrinfo *at;
 
 	if (!address->host)
 		return 0;
-	if (resolve_address(address, &at, e))
-		return e->code;
-	struct http *h = mem_zero(1, sizeof(*h));
+	struct http *h = *out = mem_zero(1, sizeof(*h));
 	h->clock = n->ground.clock;
 	CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
+	if (cfg->is_tls && https_open(&h->https, cfg->cert, cfg->key, e))
+		return err_wrap(e, "http");
+	if (resolve_address(address, &at, e))
+		return e->code;
 	/* Signals are the loop's: its thread inherits what is blocked here. */
 	sigset_t all, before;
 	sigfillset(&all);
@@ -299,15 +313,19 @@ int http_open(struct http **out, struct node *n, struct err *e)
 	h->daemon = start_daemon(h, at);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	freeaddrinfo(at);
-	*out = h;
 	if (!h->daemon)
 		return err_set(e, ERR_NETWORK,
 			       "http.listen %s:%u cannot be used: is another "
 			       "process there?",
 			       address->host, (unsigned)address->port);
-	log_event(LOG_INFO, "http", "address=%s:%u", address->host,
-		  (unsigned)address->port);
+	log_event(LOG_INFO, "http", "address=%s:%u tls=%s", address->host,
+		  (unsigned)address->port, h->https ? "yes" : "no");
 	return 0;
+}
+
+struct https *http_https(struct http *h)
+{
+	return h ? h->https : NULL;
 }
 
 void http_close(struct http *h)
@@ -316,6 +334,7 @@ void http_close(struct http *h)
 		return;
 	if (h->daemon)
 		MHD_stop_daemon(h->daemon);
+	https_close(h->https);
 	if (h->newest)
 		snapshot_free(h->newest);
 	pthread_mutex_destroy(&h->lock);

@@ -10,7 +10,7 @@
  *   GET /leader            200 on the leader only
  *   GET /syncz/NAME[?lag=5s]  200 while that sync runs (and its lag is below)
  *
- * No encryption, no authentication: loopback, or a network that is trusted. */
+ * No authentication; encrypted with http.tls. */
 #ifndef NODE_LOOP_HTTP_H
 #define NODE_LOOP_HTTP_H
 
@@ -22,6 +22,7 @@
 #include "base/err.h"
 
 struct http;
+struct https;
 struct metrics_reading;
 struct node;
 
@@ -70,6 +71,8 @@ bool http_parse_duration(const char *text, uint64_t *us);
 int http_open(struct http **out, struct node *n, struct err *e);
 /* Leave a new snapshot when it is time. */
 void http_turn(struct node *n);
+/* Its certificate. NULL: it is plain, or h is NULL. */
+struct https *http_https(struct http *h);
 void http_close(struct http *h); /* NULL is allowed */
 
 #endif

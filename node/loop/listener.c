@@ -1,6 +1,5 @@
 #include "node/loop/listener.h"
 
-#include <errno.h>
 #include <microhttpd.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -10,10 +9,10 @@
 #include <sys/socket.h>
 
 #include "base/thread.h"
+#include "node/loop/https.h"
 #include "proto/limits.h"
 
 enum {
-	PEM_BYTES = 64 << 10,
 	HEAD_BYTES = 32 << 10, /* of a request; beyond: 431 */
 	NAME_BYTES = 128,
 	/* Beyond the seats: those who are being sent away. */
@@ -40,12 +39,13 @@ struct seat {
 	int fd;
 	struct in6_addr from;
 	int64_t came_us;
+	struct https_pair *pair;
 };
 
 struct listener {
 	struct listener_config cfg;
 	struct MHD_Daemon *daemon;
-	char *cert, *key;     /* PEM */
+	struct https *https;  /* NULL: plain */
 	pthread_mutex_t lock; /* of the seats */
 	pthread_cond_t left;
 	struct seat seats[LIMIT_HOOK_CONNECTIONS];
@@ -98,7 +98,8 @@ static struct seat *take_seat(struct listener *l, int fd, struct in6_addr from)
 	if (!l->cfg.is_proxied && n_alike >= LIMIT_HOOK_CONNECTIONS_EACH)
 		mine = NULL;
 	if (mine)
-		*mine = (struct seat){SEAT_READING, fd, from, thread_now_us()};
+		*mine = (struct seat){SEAT_READING, fd, from, thread_now_us(),
+				      NULL};
 	thread_unlock(&l->lock);
 	return mine;
 }
@@ -109,11 +110,14 @@ static void on_connection(void *ctx, struct MHD_Connection *c, void **seat,
 			  enum MHD_ConnectionNotificationCode what)
 {
 	struct listener *l = ctx;
+	struct seat *s = *seat;
 
 	if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
 		thread_lock(&l->lock);
-		if (*seat)
-			((struct seat *)*seat)->state = SEAT_FREE;
+		if (s) {
+			https_leave(s->pair);
+			s->state = SEAT_FREE;
+		}
 		pthread_cond_broadcast(&l->left);
 		thread_unlock(&l->lock);
 		return;
@@ -122,9 +126,11 @@ static void on_connection(void *ctx, struct MHD_Connection *c, void **seat,
 		MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD);
 	CHECK(info);
 	const int fd = info->connect_fd;
-	*seat = take_seat(l, fd, address_of(c));
-	if (*seat)
+	*seat = s = take_seat(l, fd, address_of(c));
+	if (s) {
+		s->pair = https_greet(l->https, c);
 		return;
+	}
 	l->cfg.tell(l->cfg.ctx, LISTENER_CROWDED, "",
 		    "too many connections, in all or from one address; behind "
 		    "a proxy set hooks.proxied");
@@ -273,31 +279,10 @@ static void on_completed(void *ctx, struct MHD_Connection *c, void **upload,
 }
 
 /* -- life ------------------------------------------------------------------ */
-static int read_pem(const char *path, char **out, struct err *e)
-{
-	FILE *f = fopen(path, "re");
-
-	if (!f)
-		return err_set(e, ERR_TLS, "hooks: %s: %s", path,
-			       strerror(errno));
-	*out = mem_zero(1, PEM_BYTES + 1);
-	size_t len = fread(*out, 1, PEM_BYTES, f);
-	(void)fclose(f);
-	if (len && len < PEM_BYTES)
-		return 0;
-	return err_set(e, ERR_TLS,
-		       "hooks: %s is no PEM file of at most %d bytes", path,
-		       PEM_BYTES);
-}
-
 static struct MHD_Daemon *start_daemon(struct listener *l,
 				       const struct addrinfo *at)
 {
-	static char versions[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
 	struct MHD_OptionItem options[] = {
-		{MHD_OPTION_HTTPS_MEM_CERT, 0, l->cert},
-		{MHD_OPTION_HTTPS_MEM_KEY, 0, l->key},
-		{MHD_OPTION_HTTPS_PRIORITIES, 0, versions},
 		{MHD_OPTION_SOCK_ADDR, 0, at->ai_addr},
 		{MHD_OPTION_CONNECTION_LIMIT,
 		 LIMIT_HOOK_CONNECTIONS + SPARE_CONNECTIONS, NULL},
@@ -305,22 +290,20 @@ static struct MHD_Daemon *start_daemon(struct listener *l,
 		 LIMIT_HOOK_READ_S + LIMIT_HOOK_WAIT_S, NULL},
 		{MHD_OPTION_CONNECTION_MEMORY_LIMIT, HEAD_BYTES, NULL},
 		{MHD_OPTION_END, 0, NULL}};
-	enum { N_TLS_OPTIONS = 3 };
 	unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_POLL |
 			 MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC;
 	sigset_t all, before;
 
 	if (at->ai_family == AF_INET6)
 		flags |= MHD_USE_IPv6;
-	if (l->cert)
-		flags |= MHD_USE_TLS;
+	flags |= https_flags(l->https);
 	/* Signals are the loop's: these threads inherit what is blocked here.
 	 */
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
 	struct MHD_Daemon *daemon = MHD_start_daemon(
-		flags, 0, NULL, NULL, on_request, l, MHD_OPTION_ARRAY,
-		l->cert ? options : options + N_TLS_OPTIONS,
+		flags, 0, NULL, NULL, on_request, l, MHD_OPTION_ARRAY, options,
+		MHD_OPTION_ARRAY, https_options(l->https),
 		MHD_OPTION_NOTIFY_CONNECTION, on_connection, l,
 		MHD_OPTION_NOTIFY_COMPLETED, on_completed, l, MHD_OPTION_END);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -334,9 +317,10 @@ static int start_listening(struct listener *l, struct err *e)
 				      .ai_socktype = SOCK_STREAM};
 	char port[8];
 
-	if (l->cfg.cert && (read_pem(l->cfg.cert, &l->cert, e) ||
-			    read_pem(l->cfg.key, &l->key, e)))
+	if (l->cfg.cert && https_open(&l->https, l->cfg.cert, l->cfg.key, e)) {
+		err_wrap(e, "hooks");
 		return ERR_TLS;
+	}
 	(void)snprintf(port, sizeof port, "%u", (unsigned)address->port);
 	int rc = getaddrinfo(address->host, port, &hints, &at);
 	if (rc)
@@ -348,11 +332,8 @@ static int start_listening(struct listener *l, struct err *e)
 		return 0;
 	return err_set(e, ERR_NETWORK,
 		       "hooks.listen %s:%s cannot be used: is another process "
-		       "there%s?",
-		       address->host, port,
-		       l->cert ? ", or is hooks.key not the key of hooks.cert, "
-				 "in PEM and without a pass phrase"
-			       : "");
+		       "there?",
+		       address->host, port);
 }
 
 int listener_open(struct listener **out, const struct listener_config *cfg,
@@ -379,6 +360,11 @@ uint16_t listener_port(const struct listener *l)
 	return info ? info->port : 0;
 }
 
+struct https *listener_https(struct listener *l)
+{
+	return l->https;
+}
+
 static bool is_serving(const struct listener *l)
 {
 	for (size_t i = 0; i < LIMIT_HOOK_CONNECTIONS; i++)
@@ -399,10 +385,7 @@ void listener_close(struct listener *l)
 	thread_unlock(&l->lock);
 	if (l->daemon)
 		MHD_stop_daemon(l->daemon);
-	if (l->key)
-		explicit_bzero(l->key, PEM_BYTES);
-	free(l->key);
-	free(l->cert);
+	https_close(l->https);
 	pthread_cond_destroy(&l->left);
 	pthread_mutex_destroy(&l->lock);
 	free(l);

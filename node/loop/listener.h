@@ -35,6 +35,7 @@ enum listener_result {
 		LISTENER__N
 };
 
+struct https;
 struct listener;
 
 struct listener_config {
@@ -58,6 +59,8 @@ struct listener_config {
 int listener_open(struct listener **out, const struct listener_config *cfg,
 		  struct err *e);
 uint16_t listener_port(const struct listener *l);
+/* Its certificate; NULL: it is plain. */
+struct https *listener_https(struct listener *l);
 /* Cuts who has not sent a whole request in time. now_us: of thread_now_us.
  * Does not block. */
 void listener_sweep(struct listener *l, int64_t now_us);

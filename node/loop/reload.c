@@ -67,13 +67,14 @@ static void tell_ignored(const struct node_config *old,
 	    old->admin.listen.port != new->admin.listen.port)
 		needs_restart("admin");
 	if (!is_same_text(old->http.listen.host, new->http.listen.host) ||
-	    old->http.listen.port != new->http.listen.port)
+	    old->http.listen.port != new->http.listen.port ||
+	    old->http.is_tls != new->http.is_tls)
 		needs_restart("http");
 	if (!is_same_text(old->hooks.listen.host, new->hooks.listen.host) ||
 	    old->hooks.listen.port != new->hooks.listen.port ||
 	    old->hooks.is_proxied != new->hooks.is_proxied)
 		needs_restart("hooks");
-	if (old->hooks.cert || new->hooks.cert)
+	if (!old->hooks.cert != !new->hooks.cert)
 		needs_restart("hooks.cert");
 	if (outbound_differs(&old->outbound, &new->outbound))
 		needs_restart("outbound");
@@ -81,9 +82,6 @@ static void tell_ignored(const struct node_config *old,
 		needs_restart("secrets");
 	if (old->is_insecure != new->is_insecure)
 		needs_restart("insecure");
-	if (old->limits.log_bytes != new->limits.log_bytes ||
-	    old->limits.state_bytes != new->limits.state_bytes)
-		needs_restart("limits");
 	if (old->raft.election_ms != new->raft.election_ms ||
 	    old->raft.heartbeat_ms != new->raft.heartbeat_ms)
 		needs_restart("raft");
@@ -107,6 +105,21 @@ static void reload_tls(struct node *n, const struct node_config *new)
 		needs_restart("tls of admin.listen");
 }
 
+static void reload_https(struct https *https, const char *setting,
+			 const char *cert, const char *key)
+{
+	struct err e = {0};
+
+	if (!https || !cert)
+		return;
+	if (https_renew(https, cert, key, &e))
+		log_event(LOG_ERROR, "reload_failed", "setting=%s why=%s",
+			  setting, LOG_Q(e.text));
+	else
+		log_event(LOG_INFO, "tls_reloaded", "setting=%s cert=%s",
+			  setting, LOG_Q(cert));
+}
+
 void reload_config(struct node *n)
 {
 	struct node_config new = {0};
@@ -122,6 +135,11 @@ void reload_config(struct node *n)
 		log_set_level((enum log_level) new.log_level);
 		reload_tls(n, &new);
 		sealing_reload(n->sealing, &new);
+		reload_https(http_https(n->http), "http", new.http.cert,
+			     new.http.key);
+		reload_https(hooks_https(n->hooks), "hooks", new.hooks.cert,
+			     new.hooks.key);
+		supply_reload(n, &new.limits);
 		tell_ignored(&n->ground.config, &new);
 		log_event(LOG_INFO, "reloaded", "log_level=%s",
 			  log_level_name((enum log_level) new.log_level));

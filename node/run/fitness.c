@@ -37,21 +37,25 @@ const Synod__Peer__Fitness *fitness_of(struct running *run,
 }
 
 /* -- the disk -------------------------------------------------------------- */
+/* The directory and its stores may be on three disks: the fullest counts. */
 static void look_at_disk(struct running *run)
 {
 	Synod__Peer__Fitness *told = &run->fitness.told;
-	uint64_t low_bytes =
-		(uint64_t)(run->ground->config.limits.log_bytes +
-			   run->ground->config.limits.state_bytes) /
-		RESERVE_SHARE;
+	uint64_t low_bytes = 0;
 	struct statvfs disk;
 
 	/* Some file systems have no figures. */
 	if (statvfs(run->ground->config.data, &disk) || disk.f_blocks == 0)
 		return;
+	told->disk_free_bytes = (uint64_t)disk.f_frsize * disk.f_bavail;
+	for (size_t i = 0; told->supply && i < told->supply->n_stores; i++) {
+		const Synod__Supply__Store *s = told->supply->stores[i];
+		low_bytes += s->limit_bytes / RESERVE_SHARE;
+		if (s->disk_bytes && s->disk_free_bytes < told->disk_free_bytes)
+			told->disk_free_bytes = s->disk_free_bytes;
+	}
 	if (low_bytes > LIMIT_DISK_LOW_BYTES)
 		low_bytes = LIMIT_DISK_LOW_BYTES;
-	told->disk_free_bytes = (uint64_t)disk.f_frsize * disk.f_bavail;
 	told->is_disk_low = told->disk_free_bytes < low_bytes;
 }
 

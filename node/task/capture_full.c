@@ -5,7 +5,8 @@
 
 const char capture_full_hint[] =
 	"synodctl sync lag shows which target is behind: bring it back, or "
-	"raise limits.log in the node files; status names a disk that is full";
+	"raise limits.log (synodctl limit set); status names a disk that is "
+	"full";
 
 void capture_full_note(struct capture *c, int code)
 {

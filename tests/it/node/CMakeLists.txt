@@ -72,7 +72,7 @@ target_compile_definitions(test_it_upgrade
 add_dependencies(test_it_upgrade synodd)
 
 # What an operator is told, by the real synodctl.
-foreach(test encryption status commands)
+foreach(test encryption monitor status commands)
   synod_test(it.${test} LABELS it TIMEOUT 600
     SOURCES ${test}_test.c operator.c operator.h ${support}
     NEEDS synod_fleet wire_rig PkgConfig::SQLITE3)
@@ -82,3 +82,4 @@ foreach(test encryption status commands)
   set_tests_properties(it.${test} PROPERTIES ENVIRONMENT
     "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp")
 endforeach()
+target_link_libraries(test_it_monitor PRIVATE PkgConfig::CURL)

@@ -5,6 +5,33 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: synod_store_full{instance="n1",store="log"}
+        values: 1x9
+      - series: synod_store_full{instance="n2",store="log"}
+        values: 1x9
+      - series: synod_store_disk_full{instance="n2"}
+        values: 1x9
+      - series: synod_store_volume_bytes{instance="n2",store="state"}
+        values: 100x9
+      - series: synod_store_volume_free_bytes{instance="n2",store="state"}
+        values: 50 9x8
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SynodStoreFull
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1, store: log }
+            exp_annotations:
+              summary: "the log of n1 is at its limit: it refuses changes"
+              runbook: synodctl limit list
+      - eval_time: 7m
+        alertname: SynodDiskFilling
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n2, store: state }
+            exp_annotations:
+              summary: less than a tenth of the state disk of n2 is free
+              runbook: synodctl limit list
+  - interval: 1m
+    input_series:
       - series: synod_store_disk_low{instance="n1"}
         values: 0 1x5
       - series: synod_store_disk_full{instance="n1"}
@@ -38,9 +65,9 @@ tests:
           - exp_labels: { severity: warning, role: node }
             exp_annotations:
               summary: >-
-                a certificate of  ends in less than 30 days: without new ones
-                its nodes do not find each other again
-              runbook: synodctl status
+                the node certificate of  ends in less than 30 days: then nobody
+                can connect
+              runbook: synodctl check cert
   - interval: 1m
     input_series:
       - series: synod_capture_gaps_total{side="crm"}

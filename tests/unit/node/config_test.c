@@ -122,6 +122,38 @@ static void test_a_file_in_this_folder_keeps_relative_paths(void **state)
 	clear(&s);
 }
 
+static void test_http_beyond_loopback_needs_a_certificate(void **state)
+{
+	static const struct {
+		const char *lines, *cert; /* NULL: refused */
+	} cases[] = {
+		{"http: { listen: 0.0.0.0:9 }\n", NULL},
+		{"http: { listen: 0.0.0.0:9, tls: true }\n", NULL},
+		{"http: { tls: true, cert: c }\n", NULL},
+		{"http: { cert: c, key: k }\n", NULL},
+		{"http: { listen: 0.0.0.0:9, tls: true, cert: c, key: k }\n",
+		 "/etc/c"},
+		{"http: { listen: 0.0.0.0:9, tls: true }\n"
+		 "tls: { ca: a, cert: n, key: k }\n",
+		 "/etc/n"},
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct scene s;
+		char text[256];
+
+		snprintf(text, sizeof text,
+			 "synod: 1\nname: n1\ncluster: c\ndata: /d\n"
+			 "members: { n1: 127.0.0.1:41001 }\n%s",
+			 cases[i].lines);
+		parse_as(&s, "/etc/node.yaml", text);
+		assert_int_equal(s.problems.n, cases[i].cert ? 0 : 1);
+		if (cases[i].cert)
+			assert_string_equal(s.cfg.http.cert, cases[i].cert);
+		clear(&s);
+	}
+}
+
 static void test_all_problems_come_in_one_pass(void **state)
 {
 	struct scene s;
@@ -381,6 +413,9 @@ static void test_the_origin_of_each_value_is_printed(void **state)
 		"durability: fsync                       # default\n"
 		"# not set: admin.listen\n"
 		"# not set: http.listen\n"
+		"# not set: http.tls\n"
+		"# not set: http.cert\n"
+		"# not set: http.key\n"
 		"# not set: hooks.listen\n"
 		"# not set: hooks.cert\n"
 		"# not set: hooks.key\n"
@@ -454,6 +489,7 @@ int main(void)
 		cmocka_unit_test(test_every_setting_can_be_written),
 		cmocka_unit_test(
 			test_a_file_in_this_folder_keeps_relative_paths),
+		cmocka_unit_test(test_http_beyond_loopback_needs_a_certificate),
 		cmocka_unit_test(test_all_problems_come_in_one_pass),
 		cmocka_unit_test(test_settings_must_fit_each_other),
 		cmocka_unit_test(test_plain_tcp_stays_on_loopback),

@@ -48,6 +48,11 @@ static const struct {
 	{"node drain", "n1"},
 	{"node undrain", "n1"},
 	{"log append", "x"},
+	{"limit set", "log 1GiB"},
+	{"debug bundle", "bundle.tar"},
+	{"context add", "lab"},
+	{"context use", "lab"},
+	{"context remove", "lab"},
 };
 
 static const char definition[] = "synod: 1\n"
@@ -137,6 +142,25 @@ static void init_told(struct work *w)
 		work_text(&w->nodes[i].data, "/var/lib/synod");
 }
 
+/* A check ends with the code of its finding. */
+static bool has_answered(const struct ctl_command *command, int rc)
+{
+	return rc == EXIT_DONE || rc == EXIT_DIFFERENT ||
+	       strcmp(command->noun, "check") == 0;
+}
+
+/* So that limits have keys. */
+static void add_supply(struct work *w)
+{
+	static Synod__Supply__Store store = SYNOD__SUPPLY__STORE__INIT;
+	static Synod__Supply__Store *stores[] = {&store};
+	static Synod__Supply__Supply supply = SYNOD__SUPPLY__SUPPLY__INIT;
+
+	supply.n_stores = 1;
+	supply.stores = stores;
+	w->status[0].self->supply = &supply;
+}
+
 static void describe(const struct ctl_command *command, const char *file,
 		     FILE *out)
 {
@@ -147,12 +171,13 @@ static void describe(const struct ctl_command *command, const char *file,
 
 	init_told(&w);
 	w.sync.letters = 1; /* so that a problem has keys */
+	add_supply(&w);
 	fake_init(&f, work_answer);
 	f.ctx = &w;
 	command_name(command, '.', name);
 	call_line(command, file, line, sizeof line);
 	int rc = fake_run_with_answer(&f, line, "input");
-	if (rc != EXIT_DONE && rc != EXIT_DIFFERENT)
+	if (!has_answered(command, rc))
 		fail_msg("%s: %s", line, f.err);
 	json_t *all = fake_json(&f);
 	assert_true(json_is_true(json_object_get(all, "ok")));
@@ -246,7 +271,7 @@ static void test_every_command_has_jsonl(void **state)
 		char *format = strstr(line, "-o json ");
 		memcpy(format, "-ojsonl ", 8);
 		int rc = fake_run_with_answer(&f, line, "input");
-		assert_true(rc == EXIT_DONE || rc == EXIT_DIFFERENT);
+		assert_true(has_answered(commands[i], rc));
 		char *rest = NULL;
 		for (char *at = strtok_r(f.out, "\n", &rest); at;
 		     at = strtok_r(NULL, "\n", &rest)) {
@@ -267,7 +292,9 @@ static char folder[40];
 static int enter_folder(void **state)
 {
 	snprintf(folder, sizeof folder, "/tmp/synod-ctl-keys-XXXXXX");
-	return mkdtemp(folder) ? chdir(folder) : -1;
+	if (!mkdtemp(folder) || setenv("XDG_CONFIG_HOME", folder, 1))
+		return -1;
+	return chdir(folder);
 }
 
 static int remove_one(const char *path, const struct stat *facts, int kind,

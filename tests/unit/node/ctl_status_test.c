@@ -361,7 +361,7 @@ static void test_each_sickness_has_its_sentence(void **state)
 	c.own[1].state_limit_bytes = 100;
 	assert_critical(&c, line,
 			"problem  the state of n2 is 95 % full: changes are "
-			"refused\nnext     raise limits.state");
+			"refused\nnext     synodctl limit set state");
 	cluster_init(&c);
 	c.own[1].time_us = 1;
 	c.own[1].tls_until_us = INT64_C(86400000000) * 12 + 5;

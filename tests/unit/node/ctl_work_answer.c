@@ -544,6 +544,7 @@ void work_answer(struct fake *f, const char *url,
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_PAUSE:
 	case SYNOD__ADMIN__REQUEST__BODY_MOVE:
+	case SYNOD__ADMIN__REQUEST__BODY_LIMIT:
 	case SYNOD__ADMIN__REQUEST__BODY_DRAIN:
 	case SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT:
 		answer_done(w, request, response);
@@ -577,6 +578,9 @@ void work_answer(struct fake *f, const char *url,
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_SECRET:
 		answer_secrets(response);
+		break;
+	case SYNOD__ADMIN__REQUEST__BODY_DEBUG: /* as an older node */
+		fake_problem(response, ERR_INVALID, "unknown request", "");
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_GAP:
 		answer_gap(request->gap, response);

@@ -1,0 +1,69 @@
+/* Limits for all nodes. How full a store is differs from node to node and is no
+ * fact of the log, so it is looked at here, before the proposal. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "cluster/core/quota.h"
+#include "node/admin/admin.h"
+
+static int judge_store(const char *node, const Synod__Supply__Store *s,
+		       uint64_t bytes, struct err *e)
+{
+	const uint64_t wanted = bytes ? bytes : s->file_bytes;
+
+	if (wanted > s->most_bytes)
+		return err_set(e, ERR_REFUSED,
+			       "%s has addresses for a %s of %" PRIu64
+			       " MiB only: for more, raise limits.%s in its "
+			       "node file and restart it",
+			       node, s->name, s->most_bytes >> 20, s->name);
+	if (wanted >= s->limit_bytes ||
+	    s->bytes < wanted / 100 * LIMIT_LOG_FULL_PERCENT)
+		return 0;
+	return err_set(e, ERR_REFUSED,
+		       "the %s of %s has %" PRIu64
+		       " MiB in use, and would be full at once with a limit of "
+		       "%" PRIu64 " MiB%s",
+		       s->name, node, s->bytes >> 20, wanted >> 20,
+		       strcmp(s->name, quota_name(QUOTA_LOG)) == 0
+			       ? "; go down in steps: a log shrinks to half of "
+				 "its limit"
+			       : "");
+}
+
+static int judge_limit(struct admin *admin,
+		       const Synod__Admin__LimitRequest *in, struct err *e)
+{
+	const struct members *members = &admin->ground->members;
+
+	for (size_t i = 0; i < members->n; i++) {
+		const struct member *m = &members->list[i];
+		const Synod__Peer__Fitness *told = fitness_of(admin->run, m);
+		if (!told || !told->supply || !assign_is_heard(admin->run, m))
+			continue;
+		for (size_t j = 0; j < told->supply->n_stores; j++) {
+			const Synod__Supply__Store *s = told->supply->stores[j];
+			if ((!in->store[0] ||
+			     strcmp(in->store, s->name) == 0) &&
+			    judge_store(m->name, s, in->bytes, e))
+				return e->code;
+		}
+	}
+	return 0;
+}
+
+void admin_limit(struct admin *admin, struct door_request *request,
+		 const Synod__Admin__Request *asked)
+{
+	Synod__Command__Quota body = SYNOD__COMMAND__QUOTA__INIT;
+	struct err e = {0};
+
+	if (judge_limit(admin, asked->limit, &e)) {
+		admin_refuse(request, e.code, e.text, "synodctl limit list");
+		return;
+	}
+	body.store = asked->limit->store;
+	body.bytes = asked->limit->bytes;
+	body.time_us = clock_wall_us(&admin->ground->clock);
+	admin_do(admin, request, &body.base, "", "synodctl limit list");
+}

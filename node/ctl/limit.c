@@ -1,0 +1,164 @@
+/* synodctl limit: the quotas of log and state, for all nodes at once. */
+#include <string.h>
+#include <time.h>
+
+#include "base/thread.h"
+#include "node/ctl/act.h"
+#include "node/ctl/amount.h"
+#include "node/ctl/ask.h"
+#include "node/ctl/command.h"
+
+enum { LOOK_NS = 100 * 1000 * 1000 };
+
+static const struct column columns[] = {
+	{"node", "NODE", COLUMN_TEXT, 0},
+	{"store", "STORE", COLUMN_TEXT, 0},
+	{"used_bytes", "USED", COLUMN_BYTES, 0},
+	{"limit_bytes", "LIMIT", COLUMN_BYTES, 0},
+	{"set_by", "SET-BY", COLUMN_TEXT, 0},
+	{"disk_free_bytes", "DISK-FREE", COLUMN_BYTES, 0},
+	{"full", "FULL", COLUMN_BOOL, 0},
+	{"file_bytes", "NODE-FILE", COLUMN_BYTES, COLUMN_IS_WIDE},
+	{"most_bytes", "MOST", COLUMN_BYTES, COLUMN_IS_WIDE},
+};
+
+static const Synod__Supply__Supply *heard_supply(const struct view_node *n)
+{
+	return n->is_own || view_is_reachable(n) ? n->status->supply : NULL;
+}
+
+static void show_limits(struct ctl *c, const struct view *v)
+{
+	output_begin(&c->output, columns, N_OF(columns));
+	for (size_t i = 0; i < v->n_nodes; i++) {
+		const Synod__Supply__Supply *all = heard_supply(&v->nodes[i]);
+		const char *node = v->nodes[i].status->name;
+		if (!all)
+			ctl_note(c, "%s is not reached, or does not tell",
+				 node);
+		for (size_t j = 0; all && j < all->n_stores; j++) {
+			const Synod__Supply__Store *s = all->stores[j];
+			const struct cell cells[] = {
+				cell_text(node),
+				cell_text(s->name),
+				cell_number(s->bytes),
+				cell_number(s->limit_bytes),
+				cell_text(s->cluster_bytes ? "cluster"
+							   : "file"),
+				s->disk_bytes ? cell_number(s->disk_free_bytes)
+					      : cell_none(),
+				cell_bool(s->is_full),
+				cell_number(s->file_bytes),
+				cell_number(s->most_bytes)};
+			output_row(&c->output, cells);
+		}
+	}
+}
+
+static int run_limit_list(struct ctl *c)
+{
+	struct ask a;
+	const int rc = ask_status(c, &a);
+
+	if (!rc)
+		show_limits(c, &a.view);
+	ask_clear(&a);
+	return rc;
+}
+
+static bool is_in_effect(const struct view *v,
+			 const Synod__Admin__LimitRequest *set)
+{
+	for (size_t i = 0; i < v->n_nodes; i++) {
+		const Synod__Supply__Supply *all = heard_supply(&v->nodes[i]);
+		for (size_t j = 0; all && j < all->n_stores; j++)
+			if ((!set->store[0] ||
+			     strcmp(set->store, all->stores[j]->name) == 0) &&
+			    all->stores[j]->cluster_bytes != set->bytes)
+				return false;
+	}
+	return true;
+}
+
+/* Each node takes it when its own state has the entry. */
+static int change_limit(struct ctl *c, uint64_t bytes)
+{
+	Synod__Admin__LimitRequest body = SYNOD__ADMIN__LIMIT_REQUEST__INIT;
+	struct ask a = {0};
+
+	body.store = ctl_text(c->n_args ? c->args[0] : "");
+	body.bytes = bytes;
+	if (c->n_args && strcmp(body.store, "log") != 0 &&
+	    strcmp(body.store, "state") != 0)
+		return ctl_usage(c, "'%.40s' has no limit: say log or state",
+				 body.store);
+	int rc = act_ask(c, &body.base);
+	const int64_t until_us = thread_now_us() + c->options.timeout_ms * 1000;
+	while (!rc) {
+		rc = ask_status(c, &a);
+		if (rc || is_in_effect(&a.view, &body) ||
+		    thread_now_us() >= until_us)
+			break;
+		ask_clear(&a);
+		nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+	}
+	if (!rc)
+		show_limits(c, &a.view);
+	if (!rc && !is_in_effect(&a.view, &body))
+		rc = ctl_pending(c, "synodctl limit list",
+				 "it is decided, and not in effect on every "
+				 "node yet");
+	ask_clear(&a);
+	return rc;
+}
+
+static int run_limit_set(struct ctl *c)
+{
+	struct amount a = {0};
+
+	if (c->n_args < 2 || !amount_read(c->args[1], &a) ||
+	    a.kind != AMOUNT_BYTES || a.value < 0x1p24 || a.value > 0x1p44)
+		return ctl_usage(c, "give log or state, and a size from 16MiB "
+				    "to 16TiB");
+	return change_limit(c, (uint64_t)a.value);
+}
+
+static int run_limit_reset(struct ctl *c)
+{
+	return change_limit(c, 0);
+}
+
+const struct ctl_command command_limit_list = {
+	.noun = "limit",
+	.verb = "list",
+	.args = "",
+	.summary = "how full log and state are on each node",
+	.examples = {"synodctl limit list"},
+	.risk = RISK_READ,
+	.run = run_limit_list,
+};
+
+const struct ctl_command command_limit_set = {
+	.noun = "limit",
+	.verb = "set",
+	.args = "log|state SIZE",
+	.summary = "another quota on all nodes, without a restart",
+	.detail = "It wins over the node files, and works while a store is "
+		  "full. One with which a store would be full at once is "
+		  "refused.",
+	.examples = {"synodctl limit set log 128GiB"},
+	.risk = RISK_SAFE,
+	.args_max = 2,
+	.run = run_limit_set,
+};
+
+const struct ctl_command command_limit_reset = {
+	.noun = "limit",
+	.verb = "reset",
+	.args = "[log|state]",
+	.summary = "the quotas of the node files count again",
+	.examples = {"synodctl limit reset", "synodctl limit reset log"},
+	.risk = RISK_SAFE,
+	.args_max = 1,
+	.run = run_limit_reset,
+};

@@ -1,0 +1,39 @@
+/* Supply: what this node can run out of, room and the time of its certificates.
+ * Gives the stores their quotas (that of the cluster, else that of the node
+ * file), and tells how it stands: to peers and the door by the fitness, and as
+ * metrics. Loop thread. */
+#ifndef NODE_LOOP_SUPPLY_H
+#define NODE_LOOP_SUPPLY_H
+
+#include "cluster/core/quota.h"
+#include "proto/supply.pb-c.h"
+
+struct node;
+struct node_limits;
+
+enum supply_use {
+	SUPPLY_NODE,
+	SUPPLY_CA,
+	SUPPLY_HTTP,
+	SUPPLY_HOOKS,
+	SUPPLY__N
+};
+
+struct supply {
+	Synod__Supply__Supply told; /* points to what follows */
+	Synod__Supply__Store stores[QUOTA__N], *store_list[QUOTA__N];
+	Synod__Supply__Certificate certificates[SUPPLY__N];
+	Synod__Supply__Certificate *certificate_list[SUPPLY__N];
+	uint64_t read_index;  /* of the state, when its quotas were read */
+	int64_t disk_look_us; /* not before */
+};
+
+/* Once the stores are open, and before they are given anything. */
+void supply_open(struct node *n);
+/* Several times a second. */
+void supply_turn(struct node *n, int64_t now_us);
+/* The node file was read again. A limit below what is in use is not taken. */
+void supply_reload(struct node *n, const struct node_limits *limits);
+void supply_show(struct node *n);
+
+#endif
