@@ -50,5 +50,8 @@ void role_put_arguments(const Synod__Admin__Request *request, char *buf,
 const char *role_name(enum role role);
 /* ROLE_NONE: that is no role. */
 enum role role_named(const char *name);
+/* A serial number as struct caller has it, of one as people and programs write
+ * it ("0x0a1f", "0A:1F"). False: it is none. */
+bool role_read_serial(const char *text, char out[CALLER_SERIAL_MAX + 1]);
 
 #endif

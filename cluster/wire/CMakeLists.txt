@@ -5,5 +5,6 @@ synod_room(synod_wire
   wire_listener.c wire_out.c wire_reaper.c wire_stream.c wire_tls.c
     wire_dialer.c wire_name.c wire_watch.c
     door_client.c door_dial.c door_server.c door_why.c
-  NEEDS synod_base synod_proto nng::nng)
+    door_line.c door_port.c door_slot.c door_tls.c door_user.c
+  NEEDS synod_base synod_proto nng::nng PkgConfig::SSL PkgConfig::CRYPTO)
 target_sources(synod_wire PRIVATE profile.c)

@@ -4,7 +4,8 @@
  * one connection. No request is ever sent twice: an append must not happen
  * twice.
  *
- * Server side: requests are notes for the owner; answer each one exactly once.
+ * Server side: a thread of its own, on plain sockets. Requests are notes for
+ * the owner, and say who calls; answer each one exactly once.
  * Client side: any threads. */
 #ifndef CLUSTER_WIRE_DOOR_H
 #define CLUSTER_WIRE_DOOR_H
@@ -52,6 +53,30 @@ void door_close(struct door *d); /* NULL is allowed */
 /* Clients that ended before they could ask, because certificates were not
  * believed. Any thread. */
 uint64_t door_auth_failures(struct door *d);
+/* New clients of the remote door meet these files; after a failure, the old
+ * ones. Nothing happens to a door without TLS. Any thread. */
+int door_reload_tls(struct door *d, const struct wire_tls *tls, struct err *e);
+/* When the certificate that it shows ends, or its authority; 0: it shows none.
+ * Any thread. */
+int64_t door_tls_until_s(struct door *d);
+
+/* The group of this host that has each role. */
+struct door_groups {
+	bool has[ROLE__N];
+	uint32_t ids[ROLE__N];
+};
+/* Of names by role, of which any may be NULL. ERR_NOTFOUND: the host has no
+ * such group. ERR_PERMISSION: a folder keeps it from the socket at that path;
+ * folders that are not there yet are passed over. */
+int door_find_groups(const char *const names[ROLE__N], const char *ipc_path,
+		     struct door_groups *out, struct err *e);
+/* For the next request of each local client. A file has one group only: with
+ * any of these everybody may connect, and who is in none of them, nor in that
+ * of the socket, comes as a stranger. Any thread. */
+int door_set_groups(struct door *d, const struct door_groups *groups,
+		    struct err *e);
+/* The caller that the first certificate of a PEM file would be. */
+int door_read_certificate(const char *path, struct caller *out, struct err *e);
 
 /* -- client ---------------------------------------------------------------- */
 struct door_client;

@@ -1,391 +1,271 @@
-/* The node's side of the door.
- *
- *             request came          door_reply           answer went
- *   free ───────────────▶ working ─────────▶ sending ─────────────▶ free
- *
- * A client that has vanished leaves its slots: at once those that send, with
- * their answer those that work. When all slots are taken a connection is read
- * no further: its next request is parked until one is free, and what comes
- * behind it waits in the kernel. A request that is set aside keeps its slot,
- * and a spare one is free in its place until it is answered. */
-#include <pthread.h>
-#include <stdatomic.h>
+/* The node's side of the door: one thread that lets clients in, reads their
+ * requests and writes the answers. It holds the lock only between calls to the
+ * system, so the owner never waits for a client. */
+#include "cluster/wire/door_server.h"
+
+#include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
-#include "base/check.h"
-#include "cluster/wire/door.h"
-#include "cluster/wire/wire_address.h"
-#include "cluster/wire/wire_listener.h"
-#include "cluster/wire/wire_reaper.h"
-#include "cluster/wire/wire_stream.h"
-#include "cluster/wire/wire_tls.h"
-#include "proto/limits.h"
+#include "cluster/wire/door_port.h"
 
-/* The number of a request, chosen by the client, that its answer carries. In
- * the REQ protocol its highest bit is set: without it a frame would be one that
- * passed a device, and there are none here. */
-enum { ID_BYTES = 4, ID_MARK = 0x80 };
-enum { DOOR_MODE = 0660, SLOTS = LIMIT_DOOR_REQUESTS + LIMIT_DOOR_WAITING };
+/* Requests of one client, and new clients, before the others get their turn. */
+enum { TURN_MAX = 16 };
+/* Without file descriptors: others may give some back meanwhile. */
+enum { PAUSE_US = 20000, US_PER_MS = 1000 };
+enum { AT_WAKE, AT_IPC, AT_REMOTE, AT_CLIENTS };
 
-enum slot_state { SLOT_FREE, SLOT_WORKING, SLOT_SENDING };
-
-struct door_slot {
-	struct door *door; /* never changes */
-	enum slot_state state;
-	bool is_aside;
-	struct door_conn *conn; /* NULL: the client has gone */
-	uint8_t id[ID_BYTES];
-	struct blob *response;  /* until the stream takes it */
-	struct door_slot *next; /* free, or the next answer of conn */
+/* What one turn waits for. */
+struct watch {
+	struct pollfd fds[AT_CLIENTS + LIMIT_DOOR_CLIENTS];
+	struct door_conn *conns[AT_CLIENTS + LIMIT_DOOR_CLIENTS];
+	bool is_due[AT_CLIENTS + LIMIT_DOOR_CLIENTS]; /* whatever poll says */
+	size_t n;
+	int64_t until_us, pause_until_us;
 };
 
-struct door_conn {
-	struct door *door;          /* never changes */
-	struct wire_stream *stream; /* NULL: the place is free */
-	bool is_local, is_ready;
-	struct door_slot *sending; /* whose answer is on its way */
-	struct door_slot *head, **tail;
-	struct blob *parked;
-	uint8_t parked_id[ID_BYTES];
-	struct door_conn *next_parked;
-};
-
-struct door_port {
-	struct door *door;
-	struct wire_listener listener;
-	bool is_local;
-};
-
-struct door {
-	struct mailbox *owner;
-	nng_tls_config *tls;
-	struct door_port ipc, remote;
-	struct wire_reaper reaper;
-	/* One for the door, one for each request that the owner holds: who
-	 * takes the last one away frees the door. */
-	atomic_uint refs;
-
-	pthread_mutex_t lock; /* guards what follows */
-	bool is_closed;
-	struct door_slot slots[SLOTS];
-	struct door_slot *free, *spare;
-	struct door_conn conns[LIMIT_DOOR_CLIENTS];
-	struct door_conn *parked, **parked_tail;
-	uint64_t n_auth_failures;
-};
-
-static void unref_door(struct door *d)
+void door_rouse(struct door *d)
 {
-	if (atomic_fetch_sub(&d->refs, 1) > 1)
-		return;
-	CHECK(pthread_mutex_destroy(&d->lock) == 0);
-	free(d);
+	if (!d->is_woken && d->wake_fd >= 0)
+		CHECK(eventfd_write(d->wake_fd, 1) == 0);
+	d->is_woken = true;
 }
 
-/* -- slots: under lock ----------------------------------------------------- */
-
-/* Give the request to the owner. False when its mailbox is full: only the owner
- * can write an answer, so the client is told in the one way that is left. */
-static bool hand_to_owner(struct door_slot *s, struct door_conn *c,
-			  const uint8_t id[ID_BYTES], struct blob *frame)
+/* -- clients come and go --------------------------------------------------- */
+/* Under lock. NULL: there is no room for him. */
+static struct door_conn *place_for(struct door *d, const struct door_line *l)
 {
-	struct door *d = s->door;
-	struct door_request *rq = mem_zero(1, sizeof *rq);
+	struct door_conn *place = NULL;
+	bool is_stranger = door_user_caller(d, l).is_stranger;
+	size_t n_strangers = 0;
 
-	rq->note.kind = NOTE_DOOR_REQUEST;
-	rq->note.size_bytes = sizeof *rq + frame->len;
-	rq->frame = frame;
-	rq->slot = s;
-	rq->is_local = c->is_local;
-	s->state = SLOT_WORKING;
-	s->conn = c;
-	memcpy(s->id, id, ID_BYTES);
-	atomic_fetch_add(&d->refs, 1);
-	if (mailbox_post(d->owner, &rq->note))
-		return true;
-	atomic_fetch_sub(&d->refs, 1); /* never the last: the door has one */
-	blob_unref(frame);
-	free(rq);
-	s->state = SLOT_FREE;
-	s->conn = NULL;
-	wire_stream_break(c->stream);
-	return false;
-}
+	for (size_t i = LIMIT_DOOR_CLIENTS; i-- > 0;) {
+		const struct door_line *other = d->conns[i].line;
 
-static struct door_conn *unpark_conn(struct door *d)
-{
-	struct door_conn *c = d->parked;
-
-	d->parked = c->next_parked;
-	if (!d->parked)
-		d->parked_tail = &d->parked;
-	c->next_parked = NULL;
-	return c;
-}
-
-/* The slot is free: who waits longest gets it. */
-static void free_slot(struct door_slot *s)
-{
-	struct door *d = s->door;
-
-	s->state = SLOT_FREE;
-	s->conn = NULL;
-	if (s->is_aside) {
-		s->next = d->spare;
-		d->spare = s;
-		return;
+		if (!other)
+			place = &d->conns[i];
+		else if (is_stranger && other->caller.kind == CALLER_USER)
+			n_strangers += door_user_caller(d, other).is_stranger;
 	}
-	while (d->parked && !d->is_closed) {
-		struct door_conn *c = unpark_conn(d);
-		struct blob *frame = c->parked;
+	return n_strangers < LIMIT_DOOR_STRANGERS ? place : NULL;
+}
 
-		c->parked = NULL;
-		bool is_taken = hand_to_owner(s, c, c->parked_id, frame);
-		wire_stream_resume(c->stream);
-		if (is_taken)
+static struct door_line *new_remote_line(struct door *d, int fd)
+{
+	thread_lock(&d->lock);
+	SSL *ssl = d->tls.context ? SSL_new(d->tls.context) : NULL;
+	CHECK(ssl || !d->tls.context);
+	thread_unlock(&d->lock);
+	return door_line_new_remote(fd, ssl);
+}
+
+static void let_in(struct door *d, struct door_line *l)
+{
+	thread_lock(&d->lock);
+	struct door_conn *c = place_for(d, l);
+	if (c)
+		*c = (struct door_conn){.door = d, .line = l, .tail = &c->head};
+	thread_unlock(&d->lock);
+	if (!c)
+		door_line_free(l);
+}
+
+static void accept_clients(struct door *d, struct watch *w, int port_fd)
+{
+	for (int i = 0; i < TURN_MAX; i++) {
+		int fd = accept4(port_fd, NULL, NULL,
+				 SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+		if (fd < 0) {
+			if (errno != EAGAIN && errno != ECONNABORTED)
+				w->pause_until_us = thread_now_us() + PAUSE_US;
 			return;
+		}
+		struct door_line *l = port_fd == d->ipc_fd
+					      ? door_line_new_local(fd)
+					      : new_remote_line(d, fd);
+		if (l)
+			let_in(d, l);
 	}
-	s->next = d->free;
-	d->free = s;
-}
-
-static void send_next_answer(struct door_conn *c)
-{
-	struct door_slot *s = c->head;
-
-	if (!c->is_ready || c->sending || !s)
-		return;
-	c->head = s->next;
-	if (!c->head)
-		c->tail = &c->head;
-	struct blob *response = s->response;
-	s->response = NULL;
-	c->sending = s;
-	wire_stream_send(c->stream, (struct bytes){s->id, ID_BYTES}, response);
-}
-
-static void forget_parked(struct door_conn *c)
-{
-	struct door *d = c->door;
-	struct door_conn **at = &d->parked;
-
-	if (!c->parked)
-		return;
-	while (*at != c)
-		at = &(*at)->next_parked;
-	*at = c->next_parked;
-	if (!*at)
-		d->parked_tail = at;
-	c->next_parked = NULL;
-	blob_unref(c->parked);
-	c->parked = NULL;
 }
 
 static void lose_conn(struct door_conn *c)
 {
-	struct door *d = c->door;
-
-	forget_parked(c);
-	wire_reaper_give(&d->reaper, c->stream);
-	c->stream = NULL;
-	c->is_ready = false;
-	c->sending = c->head = NULL;
-	for (size_t i = 0; i < SLOTS; i++) {
-		struct door_slot *s = &d->slots[i];
-
-		if (s->conn != c)
-			continue;
-		s->conn = NULL;
-		if (s->state != SLOT_SENDING)
-			continue;
-		blob_unref(s->response);
-		s->response = NULL;
-		free_slot(s);
-	}
-}
-
-/* -- events of a stream: nng threads --------------------------------------- */
-
-static void on_ready(void *ctx, struct wire_stream *stream)
-{
-	struct door_conn *c = ctx;
+	struct door_line *l = c->line;
 
 	thread_lock(&c->door->lock);
-	if (c->stream == stream) {
-		c->is_ready = true;
-		send_next_answer(c);
-	}
+	door_slot_leave(c);
+	c->line = NULL;
 	thread_unlock(&c->door->lock);
+	door_line_free(l);
 }
 
-static void park_request(struct door_conn *c, const uint8_t *id,
-			 struct blob *frame)
+/* -- one client ------------------------------------------------------------ */
+static bool may_read(struct door_conn *c)
+{
+	thread_lock(&c->door->lock);
+	bool may = !c->parked && !c->is_breaking && !c->door->is_closed;
+	thread_unlock(&c->door->lock);
+	return may;
+}
+
+/* False: the client has gone. */
+static bool read_requests(struct door_conn *c)
 {
 	struct door *d = c->door;
 
-	CHECK(!c->parked);
-	c->parked = frame;
-	memcpy(c->parked_id, id, ID_BYTES);
-	*d->parked_tail = c;
-	d->parked_tail = &c->next_parked;
-}
+	c->may_have_more = true;
+	for (int i = 0; i < TURN_MAX && may_read(c); i++) {
+		struct blob *frame = NULL;
+		enum line_step step = door_line_read(c->line, &frame);
 
-/* Takes frame. False: it is parked. */
-static bool take_request(struct door_conn *c, const uint8_t *id,
-			 struct blob *frame)
-{
-	struct door *d = c->door;
-	struct door_slot *s = d->free;
-
-	if (!s) {
-		park_request(c, id, frame);
-		return false;
+		thread_lock(&d->lock);
+		d->n_auth_failures += step == LINE_UNBELIEVED;
+		if (frame)
+			door_slot_take(c, frame);
+		thread_unlock(&d->lock);
+		if (step != LINE_DONE) {
+			c->may_have_more = false;
+			return step != LINE_BROKEN;
+		}
 	}
-	d->free = s->next;
-	s->next = NULL;
-	if (!hand_to_owner(s, c, id, frame))
-		free_slot(s);
 	return true;
 }
 
-static bool on_received(void *ctx, struct wire_stream *stream, struct bytes id,
-			struct blob *frame)
+/* The answer before has gone. NULL: there is no other. */
+static struct blob *next_answer(struct door_conn *c)
 {
-	struct door_conn *c = ctx;
-	bool goes_on = true;
+	struct blob *response = NULL;
 
-	if (!(id.data[0] & ID_MARK)) {
-		blob_unref(frame);
-		wire_stream_break(stream);
-		return true;
-	}
 	thread_lock(&c->door->lock);
-	if (c->stream == stream && !c->door->is_closed)
-		goes_on = take_request(c, id.data, frame);
-	else
-		blob_unref(frame);
+	if (c->sending)
+		door_slot_free(c->sending);
+	c->sending = c->head;
+	if (c->sending) {
+		response = c->sending->response;
+		c->sending->response = NULL;
+		c->head = c->sending->next;
+	}
+	if (!c->head)
+		c->tail = &c->head;
 	thread_unlock(&c->door->lock);
-	return goes_on;
+	return response;
 }
 
-static void on_sent(void *ctx, struct wire_stream *stream)
+static bool write_answers(struct door_conn *c)
 {
-	struct door_conn *c = ctx;
+	enum line_step step;
+	struct blob *response;
 
-	thread_lock(&c->door->lock);
-	if (c->stream == stream) {
-		struct door_slot *s = c->sending;
-
-		c->sending = NULL;
-		free_slot(s);
-		send_next_answer(c);
-	}
-	thread_unlock(&c->door->lock);
+	while ((step = door_line_write(c->line)) == LINE_DONE &&
+	       (response = next_answer(c)))
+		door_line_send(c->line, c->sending->id, response);
+	return step != LINE_BROKEN;
 }
 
-static void on_broken(void *ctx, struct wire_stream *stream, int rv)
+static void serve_conn(struct door_conn *c, const struct pollfd *p)
 {
-	struct door_conn *c = ctx;
+	bool is_heard = (p->revents & ~POLLOUT) || c->may_have_more ||
+			c->line->read_wants_room;
+	/* One that is not read would else be reported for ever. */
+	bool is_gone =
+		!(p->events & POLLIN) && (p->revents & (POLLHUP | POLLERR));
 
-	thread_lock(&c->door->lock);
-	if (c->stream == stream && !c->is_ready && wire_tls_is_refusal(rv))
-		c->door->n_auth_failures++;
-	if (c->stream == stream)
+	if (is_gone || (is_heard && !read_requests(c)) || !write_answers(c) ||
+	    door_line_deadline_us(c->line) <= thread_now_us())
 		lose_conn(c);
-	thread_unlock(&c->door->lock);
 }
 
-static const struct wire_stream_events events = {
-	.ready = on_ready,
-	.received = on_received,
-	.sent = on_sent,
-	.broken = on_broken,
-};
-
-static struct door_conn *free_conn(struct door *d)
+/* -- the thread ------------------------------------------------------------ */
+static void watch_conn(struct watch *w, struct door_conn *c, int64_t now_us)
 {
+	int64_t until_us = door_line_deadline_us(c->line);
+	bool wants_room = door_line_wants_room(c->line);
+
+	if (c->is_breaking)
+		(void)shutdown(c->line->fd, SHUT_RDWR);
+	bool is_read = !c->parked && !c->is_breaking;
+	if ((is_read && c->may_have_more) || (c->head && !c->sending))
+		until_us = now_us;
+	w->conns[w->n] = c;
+	w->is_due[w->n] = until_us <= now_us;
+	w->fds[w->n++] = (struct pollfd){
+		.fd = c->line->fd,
+		.events = (short)((is_read ? POLLIN : 0) |
+				  (wants_room ? POLLOUT : 0))};
+	if (until_us < w->until_us)
+		w->until_us = until_us;
+}
+
+/* False: the door closes. */
+static bool fill_watch(struct door *d, struct watch *w, int64_t now_us)
+{
+	bool is_pausing = now_us < w->pause_until_us;
+
+	w->fds[AT_WAKE] = (struct pollfd){d->wake_fd, POLLIN, 0};
+	w->fds[AT_IPC] =
+		(struct pollfd){is_pausing ? -1 : d->ipc_fd, POLLIN, 0};
+	w->fds[AT_REMOTE] =
+		(struct pollfd){is_pausing ? -1 : d->remote_fd, POLLIN, 0};
+	w->n = AT_CLIENTS;
+	w->until_us = is_pausing ? w->pause_until_us : INT64_MAX;
+	thread_lock(&d->lock);
+	d->is_woken = false;
 	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++)
-		if (!d->conns[i].stream)
-			return &d->conns[i];
+		if (d->conns[i].line)
+			watch_conn(w, &d->conns[i], now_us);
+	bool is_open = !d->is_closed;
+	thread_unlock(&d->lock);
+	return is_open;
+}
+
+static bool make_turn(struct door *d, struct watch *w)
+{
+	int64_t now_us = thread_now_us();
+	eventfd_t count;
+
+	if (!fill_watch(d, w, now_us))
+		return false;
+	int wait_ms = w->until_us == INT64_MAX ? -1
+		      : w->until_us <= now_us
+			      ? 0
+			      : (int)((w->until_us - now_us) / US_PER_MS) + 1;
+	if (poll(w->fds, w->n, wait_ms) < 0)
+		return true;
+	if (w->fds[AT_WAKE].revents)
+		(void)eventfd_read(d->wake_fd, &count);
+	for (size_t i = AT_CLIENTS; i < w->n; i++)
+		if (w->fds[i].revents || w->is_due[i])
+			serve_conn(w->conns[i], &w->fds[i]);
+	for (size_t i = AT_IPC; i < AT_CLIENTS; i++)
+		if (w->fds[i].revents)
+			accept_clients(d, w, w->fds[i].fd);
+	return true;
+}
+
+static void *door_main(void *arg)
+{
+	struct door *d = arg;
+	struct watch w = {0};
+
+	while (make_turn(d, &w))
+		;
+	/* The last answers go as far as the kernel takes them at once. */
+	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++) {
+		if (!d->conns[i].line)
+			continue;
+		(void)write_answers(&d->conns[i]);
+		lose_conn(&d->conns[i]);
+	}
 	return NULL;
 }
 
-static void on_accepted(void *ctx, nng_stream *raw)
-{
-	struct door_port *p = ctx;
-	struct door *d = p->door;
-	struct wire_stream_config cfg = {
-		.events = &events,
-		.role = WIRE_ROLE_REP,
-		.peer_role = WIRE_ROLE_REQ,
-		.is_ipc = p->is_local,
-		.prefix_bytes = ID_BYTES,
-		.len_max = LIMIT_FRAME_BYTES,
-	};
-
-	thread_lock(&d->lock);
-	struct door_conn *c = free_conn(d);
-	if (c) {
-		cfg.ctx = c;
-		c->is_local = p->is_local;
-		c->tail = &c->head;
-		c->stream = wire_stream_new(raw, &cfg);
-		wire_stream_start(c->stream);
-	}
-	thread_unlock(&d->lock);
-	if (!c) {
-		nng_stream_close(raw);
-		nng_stream_free(raw);
-	}
-}
-
 /* -- the owner ------------------------------------------------------------- */
-
-void door_reply(struct door_request *rq, struct blob *response)
-{
-	struct door_slot *s = rq->slot;
-	struct door *d = s->door;
-	struct door_conn *c;
-
-	thread_lock(&d->lock);
-	CHECK(s->state == SLOT_WORKING);
-	c = s->conn;
-	if (c && response && !d->is_closed) {
-		s->state = SLOT_SENDING;
-		s->response = response;
-		s->next = NULL;
-		*c->tail = s;
-		c->tail = &s->next;
-		send_next_answer(c);
-	} else {
-		blob_unref(response);
-		free_slot(s);
-	}
-	thread_unlock(&d->lock);
-	blob_unref(rq->frame);
-	free(rq);
-	unref_door(d);
-}
-
-bool door_set_aside(struct door_request *rq)
-{
-	struct door_slot *s = rq->slot;
-	struct door *d = s->door;
-
-	thread_lock(&d->lock);
-	CHECK(s->state == SLOT_WORKING && !s->is_aside);
-	struct door_slot *spare = d->spare;
-	if (spare) {
-		d->spare = spare->next;
-		s->is_aside = true;
-		spare->is_aside = false;
-		free_slot(spare);
-	}
-	thread_unlock(&d->lock);
-	return spare != NULL;
-}
-
 uint64_t door_auth_failures(struct door *d)
 {
 	thread_lock(&d->lock);
@@ -394,74 +274,32 @@ uint64_t door_auth_failures(struct door *d)
 	return n;
 }
 
-/* -- opening and closing --------------------------------------------------- */
-
-static int ipc_failed(const char *path, int rv, struct err *e)
+int64_t door_tls_until_s(struct door *d)
 {
-	int code = rv == NNG_EADDRINUSE ? ERR_LOCKED
-		   : rv == NNG_EPERM    ? ERR_PERMISSION
-					: ERR_NETWORK;
-
-	return err_set(e, code, "listen at %s: %s", path, nng_strerror(rv));
+	thread_lock(&d->lock);
+	int64_t until_s = d->tls.until_s;
+	thread_unlock(&d->lock);
+	return until_s;
 }
 
-static int open_ipc(struct door *d, const char *path, struct err *e)
+int door_reload_tls(struct door *d, const struct wire_tls *tls, struct err *e)
 {
-	char url[WIRE_URL_MAX];
-	struct wire_listener_config cfg = {
-		.url = url,
-		.ipc_mode = DOOR_MODE,
-		.accepted = on_accepted,
-		.ctx = &d->ipc,
-	};
-	int rc = wire_ipc_url(url, path, e);
+	struct door_tls new;
 
-	if (rc == 0)
-		rc = wire_listener_check_path(path, e);
+	thread_lock(&d->lock);
+	bool has_tls = d->tls.context != NULL;
+	thread_unlock(&d->lock);
+	if (!has_tls)
+		return 0;
+	int rc = door_tls_open(&new, tls, e);
 	if (rc)
 		return rc;
-	d->ipc.is_local = true;
-	int rv = wire_listener_open(&d->ipc.listener, &cfg);
-	return rv ? ipc_failed(path, rv, e) : 0;
-}
-
-static int make_tls(struct door *d, const struct wire_tls *tls, struct err *e)
-{
-	struct wire_pem pem;
-	int rc = wire_pem_load(&pem, tls, NULL, e);
-
-	if (rc)
-		return rc;
-	rc = wire_pem_server(&pem, &d->tls, e);
-	wire_pem_clear(&pem);
-	return rc;
-}
-
-static int open_remote(struct door *d, const struct door_config *cfg,
-		       struct err *e)
-{
-	char url[WIRE_URL_MAX];
-	bool is_tls = cfg->tls.ca_file != NULL;
-
-	if (!is_tls && !cfg->is_insecure && !wire_is_loopback(cfg->remote_host))
-		return err_set(e, ERR_INVALID,
-			       "the door at %s is open to other machines and "
-			       "there is no TLS: give `tls` in the node file, "
-			       "or `insecure: true` to let everybody in",
-			       cfg->remote_host);
-	int rc = wire_url(url, is_tls, cfg->remote_host, cfg->remote_port, e);
-	if (rc == 0 && is_tls)
-		rc = make_tls(d, &cfg->tls, e);
-	if (rc)
-		return rc;
-	int rv = wire_listener_open(&d->remote.listener,
-				    &(struct wire_listener_config){
-					    .url = url,
-					    .tls = d->tls,
-					    .accepted = on_accepted,
-					    .ctx = &d->remote,
-				    });
-	return rv ? wire_listener_why(url, rv, e) : 0;
+	thread_lock(&d->lock);
+	struct door_tls old = d->tls;
+	d->tls = new;
+	thread_unlock(&d->lock);
+	door_tls_close(&old);
+	return 0;
 }
 
 static struct door *new_door(struct mailbox *owner)
@@ -469,29 +307,50 @@ static struct door *new_door(struct mailbox *owner)
 	struct door *d = mem_zero(1, sizeof *d);
 
 	d->owner = owner;
-	d->ipc.door = d->remote.door = d;
+	d->ipc_fd = d->remote_fd = d->wake_fd = -1;
 	d->parked_tail = &d->parked;
 	atomic_init(&d->refs, 1);
 	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
-	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++)
-		d->conns[i].door = d;
-	for (size_t i = 0; i < SLOTS; i++) {
+	for (size_t i = 0; i < DOOR_SLOTS; i++) {
 		d->slots[i].door = d;
 		d->slots[i].is_aside = i >= LIMIT_DOOR_REQUESTS;
-		free_slot(&d->slots[i]);
+		door_slot_free(&d->slots[i]);
 	}
 	return d;
+}
+
+static int open_ipc(struct door *d, const char *path, struct err *e)
+{
+	struct stat st;
+
+	if (door_port_open_local(path, &d->ipc_fd, e))
+		return e->code;
+	d->ipc_path = mem_strdup(path);
+	d->ipc_group = stat(path, &st) == 0 ? st.st_gid : getegid();
+	return 0;
+}
+
+static int open_parts(struct door *d, const struct door_config *cfg,
+		      struct err *e)
+{
+	d->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+	if (d->wake_fd < 0)
+		return err_set(e, ERR_SYSTEM, "eventfd: %s", strerror(errno));
+	if (cfg->ipc_path && open_ipc(d, cfg->ipc_path, e))
+		return e->code;
+	if (cfg->remote_host &&
+	    ((cfg->tls.ca_file && door_tls_open(&d->tls, &cfg->tls, e)) ||
+	     door_port_open_remote(cfg, &d->remote_fd, e)))
+		return e->code;
+	return thread_start(&d->thread, "door", door_main, d, e);
 }
 
 int door_open(struct door **out, const struct door_config *cfg, struct err *e)
 {
 	struct door *d = new_door(cfg->owner);
-	int rc = wire_reaper_start(&d->reaper, e);
+	struct err unread;
+	int rc = open_parts(d, cfg, e ? e : &unread);
 
-	if (rc == 0 && cfg->ipc_path)
-		rc = open_ipc(d, cfg->ipc_path, e);
-	if (rc == 0 && cfg->remote_host)
-		rc = open_remote(d, cfg, e);
 	if (rc) {
 		door_close(d);
 		return rc;
@@ -504,16 +363,18 @@ void door_close(struct door *d)
 {
 	if (!d)
 		return;
-	wire_listener_close(&d->ipc.listener);
-	wire_listener_close(&d->remote.listener);
+	if (d->ipc_path)
+		(void)unlink(d->ipc_path);
 	thread_lock(&d->lock);
 	d->is_closed = true;
-	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++)
-		if (d->conns[i].stream)
-			lose_conn(&d->conns[i]);
+	door_rouse(d);
 	thread_unlock(&d->lock);
-	wire_reaper_stop(&d->reaper);
-	if (d->tls)
-		nng_tls_config_free(d->tls);
-	unref_door(d);
+	thread_join(&d->thread);
+	const int fds[] = {d->ipc_fd, d->remote_fd, d->wake_fd};
+	for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
+		if (fds[i] >= 0)
+			close(fds[i]);
+	door_tls_close(&d->tls);
+	free(d->ipc_path);
+	door_unref(d);
 }

@@ -2,7 +2,6 @@
 synod_test(http.signature LABELS unit
   SOURCES signature_test.c NEEDS synod_http)
 synod_test(http.hook LABELS unit SOURCES hook_test.c NEEDS synod_http)
-pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl)
 synod_test(http.client LABELS unit SOURCES client_test.c peer.c
   NEEDS synod_http PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::ZLIB)
 synod_test(http.gate LABELS unit SOURCES gate_test.c NEEDS synod_http)
