@@ -10,6 +10,7 @@ synod_room(synod_node
   SOURCES
     node.c
     node_notes.c
+    admin/access.c
     admin/admin.c
     admin/amend.c
     admin/anew.c
@@ -39,7 +40,9 @@ synod_room(synod_node
     admin/secret.c
     admin/status.c
     admin/stocktaking.c
+    admin/tally.c
     admin/test.c
+    admin/trail.c
     admin/transfer.c
     admin/undo.c
     admin/work.c
@@ -55,6 +58,7 @@ synod_room(synod_node
     ground/stats.c
     ground/view.c
     ground/worker.c
+    loop/doors.c
     loop/gauges.c
     loop/gauges_ledger.c
     loop/gauges_limits.c

@@ -9,6 +9,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "node/loop/doors.h"
 #include "node/node.h"
 
 static const char usage[] =
@@ -79,6 +80,15 @@ static int check_tls(const char *path, const struct node_config *cfg)
 	return rc;
 }
 
+static int check_groups(const char *path, const struct node_config *cfg)
+{
+	struct err e = {0};
+
+	if (doors_check(cfg, &e))
+		fprintf(stderr, "%s: %s\n", path, e.text);
+	return e.code;
+}
+
 static int check_config(const char *path, enum action action)
 {
 	struct config_problems problems;
@@ -90,7 +100,8 @@ static int check_config(const char *path, enum action action)
 		config_problems_print(&problems, stderr);
 	else if (action == ACTION_PRINT)
 		node_config_print(&cfg, stdout);
-	else if ((rc = check_tls(path, &cfg)) == 0)
+	else if ((rc = check_groups(path, &cfg)) == 0 &&
+		 (rc = check_tls(path, &cfg)) == 0)
 		printf("%s: no problems\n", path);
 	node_config_clear(&cfg);
 	config_problems_clear(&problems);

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/rng.h"
+#include "node/loop/doors.h"
 #include "node/loop/notify.h"
 #include "node/run/runner_forget.h"
 
@@ -262,7 +263,10 @@ static int open_door(struct node *n, struct err *e)
 		.owner = &n->ground.mailbox,
 	};
 
-	return door_open(&n->door, &door, e);
+	if (door_open(&n->door, &door, e))
+		return e->code;
+	n->admin.door = n->door;
+	return doors_follow(n, cfg, e);
 }
 
 static int open_members(struct node *n, struct err *e)

@@ -2,6 +2,7 @@
 synod_room(synod_core
   SOURCES
     admission.c
+    audit.c
     books.c
     catalog.c
     command.c

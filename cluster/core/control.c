@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "cluster/core/audit.h"
 #include "cluster/core/books.h"
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
@@ -172,6 +173,12 @@ static void take_other(struct control_turn *t,
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_QUOTA:
 		quota_take(t, in->quota);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_AUDIT:
+		audit_take(t, in->audit);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_REVOKE:
+		audit_take_revoke(t, in->revoke);
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_DRAIN:
 		control_take_drain(t, in->drain);

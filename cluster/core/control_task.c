@@ -137,8 +137,9 @@ void control_take_assign(struct control_turn *t,
 				    .detect_us = in->detect_us,
 				    .elect_us = in->elect_us};
 	task_name(t->c->catalog, in->task_id, name, sizeof(name));
-	control_say(t, &note, "%s%s: %s, epoch %" PRIu64, name, old,
-		    in->reason[0] ? in->reason : "?", t->index);
+	control_say(t, &note, "%s%s: %s%s%s, epoch %" PRIu64, name, old,
+		    in->reason[0] ? in->reason : "?",
+		    in->author[0] ? " by " : "", in->author, t->index);
 }
 
 void control_take_checkpoint(struct control_turn *t,
@@ -233,7 +234,8 @@ void control_take_drain(struct control_turn *t, const Synod__Command__Drain *in)
 							   : "node_undrained",
 				    .node_id = in->node_id,
 				    .time_us = in->time_us};
-	control_say(t, &note, "%s",
+	control_say(t, &note, "%s%s%s%s", in->author[0] ? "by " : "",
+		    in->author, in->author[0] ? ": " : "",
 		    in->is_drained ? "its tasks go to other nodes"
 				   : "it may be given tasks again");
 }
@@ -273,7 +275,8 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 	if (in->connection_id)
 		note.about.connection =
 			catalog_name(t->c->catalog, in->connection_id, "?");
-	control_say(t, &note, "%s%s%s%s%s", note.about.sync,
+	control_say(t, &note, "%s%s%s%s%s%s%s", note.about.sync,
 		    table ? ", table " : "", table ? table->table->name : "",
+		    in->author[0] ? " by " : "", in->author,
 		    in->reason[0] ? ": " : "", in->reason);
 }

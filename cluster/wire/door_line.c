@@ -24,8 +24,7 @@ enum { PASSWD_BYTES = 4096, PORT_DIGITS = 8, HOST_DIGITS = 48 };
 /* -- life ------------------------------------------------------------------ */
 static void move_send_deadline(struct door_line *l)
 {
-	l->send_until_us =
-		thread_now_us() + (int64_t)LIMIT_SEND_MS * US_PER_MS;
+	l->send_until_us = thread_now_us() + (int64_t)LIMIT_SEND_MS * US_PER_MS;
 }
 
 static void begin_greeting(struct door_line *l)
@@ -61,7 +60,8 @@ static bool read_groups(struct door_line *l, gid_t primary)
 	/* Without room it fails, and says how much it needs. */
 	(void)getsockopt(l->fd, SOL_SOCKET, SO_PEERGROUPS, NULL, &len);
 	l->groups = mem_alloc(len + sizeof(gid_t));
-	if (len && getsockopt(l->fd, SOL_SOCKET, SO_PEERGROUPS, l->groups, &len))
+	if (len &&
+	    getsockopt(l->fd, SOL_SOCKET, SO_PEERGROUPS, l->groups, &len))
 		return false;
 	l->n_groups = len / sizeof(gid_t);
 	l->groups[l->n_groups++] = primary;
@@ -151,7 +151,8 @@ static enum line_step step_of_socket(ssize_t got, size_t *n)
 
 static enum line_step step_of_tls(int why)
 {
-	ERR_clear_error(); /* it is the thread's, and would be the next line's */
+	ERR_clear_error(); /* it is the thread's, and would be the next line's
+			    */
 	if (why == SSL_ERROR_NONE)
 		return LINE_DONE;
 	return why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE

@@ -194,10 +194,10 @@ static void watch_conn(struct watch *w, struct door_conn *c, int64_t now_us)
 		until_us = now_us;
 	w->conns[w->n] = c;
 	w->is_due[w->n] = until_us <= now_us;
-	w->fds[w->n++] = (struct pollfd){
-		.fd = c->line->fd,
-		.events = (short)((is_read ? POLLIN : 0) |
-				  (wants_room ? POLLOUT : 0))};
+	w->fds[w->n++] =
+		(struct pollfd){.fd = c->line->fd,
+				.events = (short)((is_read ? POLLIN : 0) |
+						  (wants_room ? POLLOUT : 0))};
 	if (until_us < w->until_us)
 		w->until_us = until_us;
 }

@@ -36,8 +36,9 @@ static enum role role_of_subject(const X509_NAME *subject)
 	enum role least = ROLE_NONE;
 	char unit[LIMIT_NAME_BYTES + 1];
 
-	for (int at = -1; (at = X509_NAME_get_index_by_NID(
-				   subject, NID_organizationalUnitName, at)) >= 0;) {
+	for (int at = -1;
+	     (at = X509_NAME_get_index_by_NID(
+		      subject, NID_organizationalUnitName, at)) >= 0;) {
 		put_entry(subject, at, unit, sizeof(unit));
 		enum role role = role_named(unit);
 		if (role && (!least || role < least))
@@ -119,7 +120,8 @@ static bool trust_authorities(SSL_CTX *context, const char *pem)
 	}
 	BIO_free(in);
 	/* As between nodes: each of the file counts, not only a root. */
-	return is_good && X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+	return is_good &&
+	       X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
 }
 
 /* Authorities in between stand behind the certificate, in its file. */

@@ -72,11 +72,12 @@ static int check_way(const char *path, const char *name, gid_t group,
 	while ((end = strrchr(folder, '/')) && end != folder) {
 		*end = '\0';
 		if (keeps_out(folder, group))
-			return err_set(e, ERR_PERMISSION,
-				       "admin.groups: the group %s cannot enter "
-				       "%s: put admin.socket into a folder that "
-				       "it can, as /run/synod",
-				       name, folder);
+			return err_set(
+				e, ERR_PERMISSION,
+				"admin.groups: the group %s cannot enter "
+				"%s: put admin.socket into a folder that "
+				"it can, as /run/synod",
+				name, folder);
 	}
 	return 0;
 }
@@ -90,10 +91,11 @@ int door_find_groups(const char *const names[ROLE__N], const char *ipc_path,
 		if (!names[role])
 			continue;
 		if (!find_group(names[role], &all.ids[role]))
-			return err_set(e, ERR_NOTFOUND,
-				       "admin.groups.%s: this host has no group "
-				       "%s: make it with groupadd",
-				       role_name(role), names[role]);
+			return err_set(
+				e, ERR_NOTFOUND,
+				"admin.groups.%s: this host has no group "
+				"%s: make it with groupadd",
+				role_name(role), names[role]);
 		int rc = check_way(ipc_path, names[role], all.ids[role], e);
 		if (rc)
 			return rc;

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "cluster/core/command.h"
+#include "node/admin/trail.h"
 #include "proto/codec.h"
 
 enum { ARENA_BLOCK_BYTES = 64 << 10 };
@@ -12,11 +13,13 @@ void admin_open(struct admin *a, struct running *run, struct admin_ports ports)
 {
 	*a = (struct admin){.ground = run->ground, .run = run, .ports = ports};
 	arena_init(&a->arena, ARENA_BLOCK_BYTES);
+	a->trail = trail_new(a);
 }
 
 void admin_close(struct admin *admin)
 {
 	deeds_close(admin->ground);
+	trail_free(admin->trail);
 	for (size_t i = 0; i < ADMIN_APPENDS; i++) {
 		struct append_call *call = &admin->appends[i];
 		if (call->is_used && call->request)
@@ -49,6 +52,7 @@ static void send_answer(struct door_request *request, struct blob *frame,
 
 	if (of)
 		metric_add(is_refused ? of->refused : of->answered, 1);
+	trail_end(request, frame);
 	door_reply(request, frame);
 }
 
@@ -194,6 +198,8 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_LETTERS] = admin_letters,
 		[SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT] = admin_letters_act,
 		[SYNOD__ADMIN__REQUEST__BODY_SECRET] = admin_secret,
+		[SYNOD__ADMIN__REQUEST__BODY_AUDIT] = admin_audit,
+		[SYNOD__ADMIN__REQUEST__BODY_REVOKE] = admin_revoke,
 		[SYNOD__ADMIN__REQUEST__BODY_GAP] = admin_gap,
 		[SYNOD__ADMIN__REQUEST__BODY_COMPARE] = admin_compare,
 	};
@@ -227,10 +233,23 @@ void admin_request(struct admin *admin, struct door_request *request)
 	Synod__Admin__Request *r = open_request(admin, request->frame, &e);
 
 	request->mark = counters_of_request(&admin->ground->stats, r);
-	if (r)
-		dispatch_request(admin, request, r);
-	else
+	if (!r)
 		admin_refuse(request, e.code, e.text, NULL);
+	else if (admin_allows(admin, request, r) &&
+		 trail_begin(admin->trail, request, r))
+		dispatch_request(admin, request, r);
+	arena_clear(&admin->arena);
+}
+
+/* The caller is looked at again: the state has the request's record now, and
+ * so every revocation before it, however far this node was behind. */
+void admin_carry_out(struct admin *admin, struct door_request *request)
+{
+	Synod__Admin__Request *r = open_request(admin, request->frame, NULL);
+
+	CHECK(r);
+	if (admin_allows(admin, request, r))
+		dispatch_request(admin, request, r);
 	arena_clear(&admin->arena);
 }
 
@@ -239,6 +258,7 @@ void admin_turn(struct admin *admin)
 	int64_t now_us = ground_now_us(admin->ground);
 
 	deeds_turn(admin->ground);
+	trail_turn(admin->trail, now_us);
 	admin_append_turn(admin, now_us);
 	admin_read_turn(admin, now_us);
 }

@@ -68,7 +68,10 @@ struct admin {
 	struct arena arena;            /* of the request that is being read */
 	uint8_t *scratch;              /* a command that is being packed */
 	size_t scratch_cap;
-	int64_t look_us; /* for deadlines: not before */
+	struct door *door;
+	struct trail *trail; /* NULL once it is closed */
+	bool needs_roles;    /* who has none may do nothing */
+	int64_t look_us;     /* for deadlines: not before */
 };
 
 void admin_open(struct admin *a, struct running *run, struct admin_ports ports);
@@ -104,6 +107,18 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 void *admin_messages(const ProtobufCMessageDescriptor *type, size_t n);
 /* A copy that lives on its own, until protobuf_c_message_free_unpacked. */
 void *admin_copy_message(const ProtobufCMessage *m);
+
+/* Takes a request that the trail has held back. */
+void admin_carry_out(struct admin *admin, struct door_request *request);
+
+/* -- access.c: who may do what -----------------------------------------------
+ */
+/* False: it was refused. Else its field `author`, if it has one, has become the
+ * name of the caller, and lives as long as the request. */
+bool admin_allows(struct admin *admin, struct door_request *request,
+		  const Synod__Admin__Request *asked);
+/* That name for a command that may say it only from LEVEL_AUDIT on. */
+char *admin_author(const struct admin *admin, struct door_request *request);
 
 /* -- named.c: what a request names ----------------------------------- */
 
@@ -147,6 +162,7 @@ admin_handler admin_conflicts;                      /* conflicts.c */
 admin_handler admin_resolve;                        /* resolve.c */
 admin_handler admin_letters, admin_letters_act;     /* letters.c */
 admin_handler admin_secret;                         /* secret.c */
+admin_handler admin_audit, admin_revoke;            /* access.c */
 admin_handler admin_gap;                            /* gap.c */
 admin_handler admin_compare;                        /* compare.c */
 admin_handler admin_limit;                          /* limit.c */

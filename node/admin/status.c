@@ -122,6 +122,10 @@ static int64_t tls_until_us(struct admin *admin)
 	int64_t until_s = w.cert_until_s;
 	if (!until_s || (w.ca_until_s && w.ca_until_s < until_s))
 		until_s = w.ca_until_s;
+	/* It may have refused a file that the wire has taken. */
+	int64_t door_s = door_tls_until_s(admin->door);
+	if (door_s && door_s < until_s)
+		until_s = door_s;
 	return until_s * 1000000;
 }
 

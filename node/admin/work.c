@@ -36,6 +36,7 @@ void admin_pause(struct admin *admin, struct door_request *request,
 	body.table_id = table ? table->id : 0;
 	body.is_paused = in->is_paused;
 	body.reason = in->reason;
+	body.author = admin_author(admin, request);
 	body.time_us = clock_wall_us(&admin->ground->clock);
 	const char *left =
 		table || in->is_paused ? NULL : find_paused_table(admin, sync);
@@ -100,6 +101,7 @@ void admin_move(struct admin *admin, struct door_request *request,
 	body.node_id = to->facts.id;
 	body.expected_epoch = task->epoch;
 	body.reason = command_text("move");
+	body.author = admin_author(admin, request);
 	body.time_us = clock_wall_us(&admin->ground->clock);
 	snprintf(text, sizeof(text), "%s runs on %s now%s", in->task, in->node,
 		 catalog_has_book(runner_catalog(admin->run),
@@ -125,6 +127,7 @@ void admin_drain(struct admin *admin, struct door_request *request,
 	}
 	body.node_id = member->facts.id;
 	body.is_drained = in->is_drained;
+	body.author = admin_author(admin, request);
 	body.time_us = clock_wall_us(&admin->ground->clock);
 	snprintf(text, sizeof(text),
 		 in->is_drained ? "%s gives its tasks away and gets no more"

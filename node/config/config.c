@@ -9,6 +9,7 @@
 #include "proto/limits.h"
 
 static const char *const levels[] = {"debug", "info", "warn", "error", NULL};
+static const char *const needs[] = {"optional", "required", NULL};
 static const char *const durabilities[] = {"fsync", NULL};
 
 #define PORT_MAX 65534 /* bulk takes the next one */
@@ -25,6 +26,22 @@ static const struct config_field member_fields[] = {
 	{0},
 };
 
+static const struct config_field group_fields[] = {
+	{.name = "viewer",
+	 .kind = FIELD_TEXT,
+	 .doc = "Its members may look, but at no values of rows.",
+	 .offset = offsetof(struct node_groups, viewer)},
+	{.name = "operator",
+	 .kind = FIELD_TEXT,
+	 .doc = "Its members run syncs, conflicts and letters.",
+	 .offset = offsetof(struct node_groups, operator)},
+	{.name = "admin",
+	 .kind = FIELD_TEXT,
+	 .doc = "Its members may do everything.",
+	 .offset = offsetof(struct node_groups, admin)},
+	{0},
+};
+
 static const struct config_field admin_fields[] = {
 	{.name = "socket",
 	 .kind = FIELD_FILE,
@@ -35,6 +52,19 @@ static const struct config_field admin_fields[] = {
 	 .kind = FIELD_ADDRESS,
 	 .doc = "Where synodctl on other hosts may connect; default: nowhere.",
 	 .offset = offsetof(struct node_admin, listen)},
+	{.name = "roles",
+	 .kind = FIELD_WORD,
+	 .doc = "Who comes in without a role may do everything (optional) or "
+		"nothing (required); a reload is enough.",
+	 .preset = "optional",
+	 .words = needs,
+	 .offset = offsetof(struct node_admin, needs_roles)},
+	{.name = "groups",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Groups of this host that have a role at the socket; a reload "
+		"is enough.",
+	 .offset = offsetof(struct node_admin, groups),
+	 .fields = group_fields},
 	{0},
 };
 

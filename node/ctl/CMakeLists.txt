@@ -1,6 +1,7 @@
 # synodctl: one file per noun, driven by one command table. The library is what
 # the tests link; the program is its main().
 add_library(synod_ctl STATIC
+  audit.c audit_verify.c needs.c revoke.c
   act.c append.c ask.c command.c config.c config_apply.c config_file.c
   config_new.c config_plan.c conflict.c conflict_advice.c conflict_export.c conflict_resolve.c conflict_show.c
   conflict_test.c connection.c connection_setup.c ctl.c dlq.c doctor.c drain.c events.c gap.c

@@ -85,9 +85,13 @@ struct ctl_command {
 	X(command_cert_node)            \
 	X(command_cert_user)            \
 	X(command_cert_check)           \
+	X(command_cert_revoke)          \
+	X(command_cert_revoked)         \
 	X(command_encryption_status)    \
 	X(command_encryption_keygen)    \
 	X(command_init)                 \
+	X(command_audit_list)           \
+	X(command_audit_verify)         \
 	X(command_events)               \
 	X(command_metrics)              \
 	X(command_check_cluster)        \
@@ -123,6 +127,13 @@ const char *command_nearest(const char *noun, const char *verb);
 /* "node.list", as json calls it; buf has COMMAND_NAME_MAX. */
 enum { COMMAND_NAME_MAX = 64 };
 void command_name(const struct ctl_command *command, char separator, char *buf);
+
+/* -- needs.c --------------------------------------------------------------- */
+/* The least role with which a node lets it do its work; ROLE_NONE: it asks no
+ * node. False: the table has no line for it. */
+bool needs_role(const struct ctl_command *command, enum role *out);
+/* The same as a sentence of help; "" without a line. */
+const char *needs_sentence(const struct ctl_command *command);
 
 /* -- help.c ---------------------------------------------------------------- */
 void help_overview(FILE *out);

@@ -120,6 +120,7 @@ void help_command(const struct ctl_command *command, FILE *out)
 		fputc('\n', out);
 		put_words(command->detail, 0, 0, out);
 	}
+	fprintf(out, "\n%s\n", needs_sentence(command));
 	if (command->risk == RISK_DISRUPTIVE)
 		fprintf(out, "\nDisruptive: it moves work and loses nothing. "
 			     "It asks first; --yes does not.\n");

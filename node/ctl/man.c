@@ -51,6 +51,7 @@ static void put_command(const struct ctl_command *command, FILE *out)
 		fputs(".Pp\n", out);
 		config_man_text(command->detail, out);
 	}
+	config_man_text(needs_sentence(command), out);
 	if (command->risk == RISK_DISRUPTIVE)
 		config_man_text("It moves work, loses nothing, and asks first "
 				"unless --yes is given.",

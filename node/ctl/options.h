@@ -49,6 +49,7 @@ struct ctl_options {
 	bool is_follow, has_exit_code;
 	int64_t watch_ms; /* 0: once */
 	const char *to, *file;
+	const char *head;                 /* audit verify */
 	const char *plan, *message;       /* config apply */
 	const char *api;                  /* config new */
 	const char *dir, *cluster, *role; /* cert */

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "node/loop/doors.h"
 #include "node/loop/notify.h"
 #include "node/node.h"
 
@@ -96,13 +97,12 @@ static void reload_tls(struct node *n, const struct node_config *new)
 
 	if (!n->ground.config.tls.ca || !new->tls.ca)
 		return;
-	if (wire_reload_tls(n->ground.wire, &tls, &e))
+	if (wire_reload_tls(n->ground.wire, &tls, &e) ||
+	    door_reload_tls(n->door, &tls, &e))
 		log_event(LOG_ERROR, "reload_failed", "why=%s", LOG_Q(e.text));
 	else
 		log_event(LOG_INFO, "tls_reloaded", "cert=%s",
 			  LOG_Q(new->tls.cert));
-	if (n->ground.config.admin.listen.host)
-		needs_restart("tls of admin.listen");
 }
 
 static void reload_https(struct https *https, const char *setting,
@@ -140,6 +140,7 @@ void reload_config(struct node *n)
 		reload_https(hooks_https(n->hooks), "hooks", new.hooks.cert,
 			     new.hooks.key);
 		supply_reload(n, &new.limits);
+		doors_reload(n, &new);
 		tell_ignored(&n->ground.config, &new);
 		log_event(LOG_INFO, "reloaded", "log_level=%s",
 			  log_level_name((enum log_level) new.log_level));

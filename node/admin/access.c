@@ -1,0 +1,270 @@
+/* Who may do what: each request is held against its caller before anything else
+ * looks at it. And the requests that read the trail and revoke certificates. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/audit.h"
+#include "cluster/core/command.h"
+#include "node/admin/admin.h"
+#include "node/admin/trail.h"
+#include "proto/codec.h"
+#include "proto/level.h"
+
+enum { US_PER_S = 1000000, WHY_MAX = 48, WHAT_MAX = 64 };
+
+/* -- the caller ------------------------------------------------------------ */
+struct revoked_read {
+	const char *serial;
+	bool is_revoked;
+};
+
+static void read_is_revoked(const struct kv *kv, void *ctx)
+{
+	struct revoked_read *r = ctx;
+
+	r->is_revoked = audit_is_revoked(kv, r->serial);
+}
+
+/* With each request: a connection may be older than either. NULL: it is good.
+ */
+static const char *fault_of_certificate(struct admin *admin,
+					const struct caller *c)
+{
+	struct revoked_read r = {.serial = c->serial};
+
+	if (c->kind != CALLER_CERTIFICATE)
+		return NULL;
+	if (clock_wall_us(&admin->ground->clock) / US_PER_S > c->until_s)
+		return "has ended";
+	state_read(admin->ground->state, read_is_revoked, &r);
+	return r.is_revoked ? "is revoked" : NULL;
+}
+
+static enum role role_in_force(const struct admin *admin,
+			       const struct caller *c)
+{
+	if (c->role || c->is_stranger || admin->needs_roles)
+		return c->role;
+	return ROLE_ADMIN;
+}
+
+static void refuse_role(struct door_request *request,
+			const Synod__Admin__Request *asked, enum role needed)
+{
+	const struct caller *c = &request->caller;
+	char what[WHAT_MAX], text[ERR_TEXT_MAX], hint[ERR_TEXT_MAX];
+
+	role_put_request(asked, what, sizeof(what));
+	snprintf(text, sizeof(text),
+		 "%s has %s%s, and \"%s\" needs the role %s", c->name,
+		 c->role ? "the role " : "no role", role_name(c->role), what,
+		 role_name(needed));
+	snprintf(hint, sizeof(hint),
+		 c->kind == CALLER_USER
+			 ? "join the group that admin.groups.%s of the node "
+			   "file names, or use sudo"
+		 : c->kind == CALLER_CERTIFICATE
+			 ? "ask for a certificate of that role: synodctl cert "
+			   "user NAME --role %s"
+			 : "plain TCP says of nobody that he is %s: use the "
+			   "local door, or TLS",
+		 role_name(needed));
+	admin_refuse(request, ERR_PERMISSION, text, hint);
+}
+
+/* Whatever the client has written there. */
+static void name_author(struct door_request *request,
+			const Synod__Admin__Request *asked)
+{
+	ProtobufCMessage *body = role_body_of(asked);
+	const ProtobufCFieldDescriptor *f =
+		body ? protobuf_c_message_descriptor_get_field_by_name(
+			       body->descriptor, "author")
+		     : NULL;
+
+	if (f)
+		*(char **)(void *)((char *)body + f->offset) =
+			request->caller.name;
+}
+
+bool admin_allows(struct admin *admin, struct door_request *request,
+		  const Synod__Admin__Request *asked)
+{
+	const struct caller *c = &request->caller;
+	const char *fault = fault_of_certificate(admin, c);
+	enum role needed = role_line_of(asked)->role;
+	char why[WHY_MAX], text[ERR_TEXT_MAX];
+
+	if (fault) {
+		snprintf(why, sizeof(why), "the certificate %s", fault);
+		trail_refusal(admin->trail, request, asked, why);
+		snprintf(text, sizeof(text),
+			 "the certificate of %s (serial %s) %s", c->name,
+			 c->serial, fault);
+		admin_refuse(request, ERR_PERMISSION, text,
+			     "ask for a new one: synodctl cert user NAME");
+		return false;
+	}
+	if (role_in_force(admin, c) < needed) {
+		snprintf(why, sizeof(why), "needs %s", role_name(needed));
+		trail_refusal(admin->trail, request, asked, why);
+		refuse_role(request, asked, needed);
+		return false;
+	}
+	name_author(request, asked);
+	return true;
+}
+
+char *admin_author(const struct admin *admin, struct door_request *request)
+{
+	return admin->ground->members.level >= LEVEL_AUDIT
+		       ? request->caller.name
+		       : command_text("");
+}
+
+/* -- the trail ------------------------------------------------------------- */
+struct trail_read {
+	struct arena *arena;
+	uint64_t from_number;
+	size_t max;
+	struct audit_head head;
+	Synod__Admin__AuditResponse body;
+};
+
+static void read_trail(const struct kv *kv, void *ctx)
+{
+	struct trail_read *r = ctx;
+	struct control_summary summary;
+	uint64_t number = r->from_number;
+	size_t bytes = 0;
+	struct bytes stored;
+
+	control_summary(kv, &summary);
+	r->body.applied_index = summary.applied_index;
+	audit_head(kv, &r->head);
+	if (!number && r->head.number > r->max)
+		number = r->head.number - r->max + 1;
+	for (; audit_next(kv, &number, &stored); number++) {
+		if (r->body.n_records == r->max || bytes > LIMIT_TAIL_BYTES) {
+			r->body.next_number = number;
+			return;
+		}
+		/* One that somebody has made longer fails all the same. */
+		if (stored.len > AUDIT_CHAIN_FRONT_BYTES + LIMIT_AUDIT_BYTES)
+			stored.len = AUDIT_CHAIN_FRONT_BYTES - 1;
+		Synod__Admin__AuditRecord *to =
+			r->body.records[r->body.n_records++];
+		to->number = number;
+		to->stored.len = stored.len;
+		if (stored.len)
+			to->stored.data =
+				arena_copy(r->arena, stored.data, stored.len);
+		bytes += stored.len;
+	}
+}
+
+void admin_audit(struct admin *admin, struct door_request *request,
+		 const Synod__Admin__Request *asked)
+{
+	const Synod__Admin__AuditRequest *in = asked->audit;
+	struct trail_read r = {.arena = &admin->arena,
+			       .from_number = in->from_number,
+			       .max = in->count,
+			       .body = SYNOD__ADMIN__AUDIT_RESPONSE__INIT};
+
+	if (admin->ground->members.level < LEVEL_AUDIT) {
+		admin_refuse(
+			request, ERR_REFUSED,
+			"the cluster has no audit trail until all nodes "
+			"are upgraded; each node's own log has its records "
+			"(event=audit)",
+			ground_propose_hint(ERR_REFUSED));
+		return;
+	}
+	if (r.max == 0 || r.max > LIMIT_TAIL_ENTRIES)
+		r.max = LIMIT_TAIL_ENTRIES;
+	r.body.records =
+		admin_messages(&synod__admin__audit_record__descriptor, r.max);
+	state_read(admin->ground->state, read_trail, &r);
+	r.body.head_number = r.head.number;
+	r.body.head_hash =
+		(ProtobufCBinaryData){sizeof(r.head.hash), r.head.hash};
+	r.body.node = command_text(admin->ground->config.name);
+	admin_reply(request, &r.body.base);
+	free(r.body.records);
+}
+
+/* -- revoked certificates -------------------------------------------------- */
+struct list_read {
+	struct arena *arena;
+	Synod__Admin__RevokedResponse body;
+};
+
+static void read_revoked(const struct kv *kv, void *ctx)
+{
+	struct list_read *r = ctx;
+	char serial[CALLER_SERIAL_MAX + 1] = "";
+	struct bytes packed;
+
+	while (r->body.n_revoked < LIMIT_REVOKED &&
+	       audit_next_revoked(kv, serial, sizeof(serial), &packed)) {
+		Synod__Admin__RevokedInfo *to =
+			r->body.revoked[r->body.n_revoked++];
+		Synod__Command__Revoke *from = synod__command__revoke__unpack(
+			NULL, packed.len, packed.data);
+
+		to->serial = arena_strdup(r->arena, serial);
+		if (!from)
+			continue;
+		to->name = arena_strdup(r->arena, from->name);
+		to->reason = arena_strdup(r->arena, from->reason);
+		to->author = arena_strdup(r->arena, from->author);
+		to->time_us = from->time_us;
+		synod__command__revoke__free_unpacked(from, NULL);
+	}
+}
+
+static void list_revoked(struct admin *admin, struct door_request *request)
+{
+	struct list_read r = {&admin->arena,
+			      SYNOD__ADMIN__REVOKED_RESPONSE__INIT};
+
+	r.body.revoked = admin_messages(&synod__admin__revoked_info__descriptor,
+					LIMIT_REVOKED);
+	state_read(admin->ground->state, read_revoked, &r);
+	admin_reply(request, &r.body.base);
+	free(r.body.revoked);
+}
+
+void admin_revoke(struct admin *admin, struct door_request *request,
+		  const Synod__Admin__Request *asked)
+{
+	const Synod__Admin__RevokeRequest *in = asked->revoke;
+	Synod__Command__Revoke body = SYNOD__COMMAND__REVOKE__INIT;
+	char serial[CALLER_SERIAL_MAX + 1], text[ERR_TEXT_MAX];
+
+	if (in->action != SYNOD__ADMIN__REVOKE_REQUEST__ACTION__REVOKE) {
+		list_revoked(admin, request);
+		return;
+	}
+	if (!role_read_serial(in->serial, serial) ||
+	    strlen(in->name) > LIMIT_NAME_BYTES ||
+	    strlen(in->reason) > AUDIT_REASON_MAX) {
+		snprintf(
+			text, sizeof(text),
+			"it takes a serial number in hexadecimal, and a reason "
+			"of at most %d bytes",
+			AUDIT_REASON_MAX);
+		admin_refuse(request, ERR_INVALID, text, NULL);
+		return;
+	}
+	body.serial = serial;
+	body.name = in->name;
+	body.reason = in->reason;
+	body.author = request->caller.name;
+	body.time_us = clock_wall_us(&admin->ground->clock);
+	snprintf(text, sizeof(text), "the certificate %s%s%s is revoked",
+		 serial, in->name[0] ? " of " : "", in->name);
+	admin_do(admin, request, &body.base, text, "synodctl cert revoked");
+}

@@ -1,0 +1,383 @@
+#include "node/admin/trail.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "cluster/core/command.h"
+#include "node/admin/admin.h"
+#include "node/admin/tally.h"
+#include "proto/codec.h"
+#include "proto/level.h"
+
+enum {
+	/* With the caller's texts these stay below LIMIT_AUDIT_BYTES. */
+	REQUEST_MAX = 48,
+	ARGUMENTS_MAX = 900,
+	OUTCOME_MAX = 96,
+	CREDENTIAL_MAX = CALLER_SERIAL_MAX + 8,
+	/* Records that wait for a leader. Beyond: in the node's log only. */
+	WAITING_MAX = 1024,
+	UNDER_WAY_MAX = 64,
+	RETRY_US = 200000,
+	/* A leader whose disk hangs must still be able to hand over. */
+	ANYWAY_WAIT_US = 1000000,
+	/* A node learns of a raised level a moment after others, and a new
+	 * cluster begins at the first: so long a record waits for it. */
+	LEVEL_WAIT_US = 10000000
+};
+
+enum record_state {
+	RECORD_WAITS,
+	RECORD_UNDER_WAY,
+	RECORD_BACK, /* code and index say how it went */
+};
+
+struct record {
+	struct record *next;
+	struct admin *admin;
+	enum record_state state;
+	struct door_request *held; /* that waits for it */
+	bool goes_anyway;
+	int code;
+	uint64_t index;
+	int64_t made_us; /* monotonic */
+
+	struct caller caller;
+	int64_t time_us;
+	char request[REQUEST_MAX], arguments[ARGUMENTS_MAX];
+	char outcome[OUTCOME_MAX];
+	uint64_t asked_index, done_index, n_requests;
+};
+
+struct trail {
+	struct admin *admin;
+	struct record *first, **last; /* oldest first */
+	size_t n_records;
+	int64_t retry_us;
+	struct tally refusals, appends;
+};
+
+struct trail *trail_new(struct admin *admin)
+{
+	struct trail *t = mem_zero(1, sizeof(*t));
+
+	t->admin = admin;
+	t->last = &t->first;
+	t->refusals.n_single = LIMIT_AUDIT_REFUSALS;
+	return t;
+}
+
+/* -- a record -------------------------------------------------------------- */
+static struct record *new_record(struct admin *admin,
+				 const struct caller *caller,
+				 const Synod__Admin__Request *asked)
+{
+	struct record *r = mem_zero(1, sizeof(*r));
+
+	r->admin = admin;
+	r->caller = *caller;
+	if (asked) {
+		role_put_request(asked, r->request, sizeof(r->request));
+		role_put_arguments(asked, r->arguments, sizeof(r->arguments));
+	}
+	return r;
+}
+
+static char *put_credential(const struct caller *c, char buf[CREDENTIAL_MAX])
+{
+	buf[0] = '\0';
+	if (c->kind == CALLER_USER)
+		snprintf(buf, CREDENTIAL_MAX, "uid %" PRIu32, c->uid);
+	else if (c->kind == CALLER_CERTIFICATE)
+		snprintf(buf, CREDENTIAL_MAX, "serial %s", c->serial);
+	return buf;
+}
+
+/* It gets its time, and its line in the node's log. */
+static void finish_record(struct record *r)
+{
+	char credential[CREDENTIAL_MAX];
+
+	r->made_us = ground_now_us(r->admin->ground);
+	r->time_us = clock_wall_us(&r->admin->ground->clock);
+	log_event(LOG_INFO, "audit",
+		  "who=%s credential=%s from=%s request=%s outcome=%s "
+		  "n=%" PRIu64 " arguments=%s",
+		  LOG_Q(r->caller.name),
+		  LOG_Q(put_credential(&r->caller, credential)),
+		  LOG_Q(r->caller.address), LOG_Q(r->request),
+		  LOG_Q(r->outcome[0] ? r->outcome : "asked"),
+		  r->n_requests ? r->n_requests : 1, LOG_Q(r->arguments));
+}
+
+static void hear_fate(void *room, void *ctx, int code, uint64_t index)
+{
+	struct record *r = ctx;
+
+	r->state = RECORD_BACK;
+	r->code = code;
+	r->index = index;
+	ground_wake(r->admin->ground);
+}
+
+static int propose_record(struct record *r, struct err *e)
+{
+	Synod__Command__Audit body = SYNOD__COMMAND__AUDIT__INIT;
+	char credential[CREDENTIAL_MAX];
+
+	body.time_us = r->time_us;
+	body.node = command_text(r->admin->ground->config.name);
+	body.who = r->caller.name;
+	body.role = command_text(role_name(r->caller.role));
+	body.credential = put_credential(&r->caller, credential);
+	body.address = r->caller.address;
+	body.request = r->request;
+	body.arguments = r->arguments;
+	body.outcome = r->outcome;
+	body.asked_index = r->asked_index;
+	body.done_index = r->done_index;
+	body.n_requests = r->n_requests;
+	int rc = admin_propose(r->admin, &body.base,
+			       (struct deed){hear_fate, NULL, r}, e);
+	r->state = rc ? RECORD_WAITS : RECORD_UNDER_WAY;
+	return rc;
+}
+
+static bool has_trail(const struct trail *t)
+{
+	return t->admin->ground->members.level >= LEVEL_AUDIT;
+}
+
+static void append_record(struct trail *t, struct record *r)
+{
+	r->next = NULL;
+	*t->last = r;
+	t->last = &r->next;
+	t->n_records++;
+}
+
+static void tell_unrecorded(const struct record *r, const char *why)
+{
+	log_event(LOG_WARN, "audit_unrecorded", "who=%s request=%s why=%s",
+		  LOG_Q(r->caller.name), LOG_Q(r->request), LOG_Q(why));
+}
+
+/* Takes one for which nobody waits. t: NULL when the node stops. */
+static void send_later(struct trail *t, struct record *r)
+{
+	r->state = RECORD_WAITS;
+	finish_record(r);
+	if (t && t->n_records < WAITING_MAX) {
+		append_record(t, r);
+		ground_wake(r->admin->ground);
+		return;
+	}
+	if (t && has_trail(t))
+		tell_unrecorded(r, "too many records wait for a leader");
+	free(r);
+}
+
+/* -- requests -------------------------------------------------------------- */
+/* The request has not been carried out, whatever became of its record. */
+static void refuse_unrecorded(struct door_request *request, int code,
+			      const char *why)
+{
+	char text[ERR_TEXT_MAX];
+
+	snprintf(text, sizeof(text), "nothing was done: %s", why);
+	admin_refuse(request, code == ERR_UNKNOWN_FATE ? ERR_NO_LEADER : code,
+		     text, ground_propose_hint(code));
+}
+
+bool trail_begin(struct trail *t, struct door_request *request,
+		 const Synod__Admin__Request *asked)
+{
+	enum role_trace trace = role_line_of(asked)->trace;
+	struct ground *ground = t->admin->ground;
+	struct err e = {0};
+
+	if (trace == TRACE_SUM)
+		tally_add(&t->appends, &request->caller, ground_now_us(ground));
+	if (trace == TRACE_SUM || trace == TRACE_NONE || !role_body_of(asked))
+		return true;
+	struct record *r = new_record(t->admin, &request->caller, asked);
+	request->trail = new_record(t->admin, &request->caller, asked);
+	r->goes_anyway = trace == TRACE_ANYWAY;
+	if (!has_trail(t) || (r->goes_anyway && !ground->view.leader_id)) {
+		send_later(t, r);
+		return true;
+	}
+	finish_record(r);
+	if (propose_record(r, &e) && !r->goes_anyway) {
+		refuse_unrecorded(request, e.code, e.text);
+		free(r);
+		return false;
+	}
+	r->held = r->state == RECORD_UNDER_WAY ? request : NULL;
+	append_record(t, r);
+	return !r->held;
+}
+
+void trail_refusal(struct trail *t, struct door_request *request,
+		   const Synod__Admin__Request *asked, const char *why)
+{
+	struct record *r = request->trail;
+
+	if (!r && tally_add(&t->refusals, &request->caller,
+			    ground_now_us(t->admin->ground)))
+		return;
+	if (!r)
+		r = new_record(t->admin, &request->caller, asked);
+	request->trail = NULL;
+	snprintf(r->outcome, sizeof(r->outcome), "denied: %s", why);
+	send_later(t, r);
+}
+
+/* Of a problem only its name: its text may quote a value. */
+static void read_outcome(struct record *r, const struct blob *frame)
+{
+	Synod__Admin__Response *answer = NULL;
+	const char *word = "done";
+	struct bytes body;
+
+	if (!codec_open(CODEC_RESPONSE, blob_bytes(frame), frame->len, &body,
+			NULL))
+		answer = (Synod__Admin__Response *)codec_unpack(
+			&synod__admin__response__descriptor, body, NULL);
+	if (!answer)
+		word = "unknown";
+	else if (answer->body_case == SYNOD__ADMIN__RESPONSE__BODY_DEFINE &&
+		 !answer->index)
+		word = "nothing changed";
+	else if (answer->problem)
+		word = answer->problem->code == ERR_UNKNOWN_FATE ? "unknown"
+								 : NULL;
+	snprintf(r->outcome, sizeof(r->outcome), "%s%s",
+		 word ? "" : "failed: ", word ? word : answer->problem->name);
+	r->done_index = answer ? answer->index : 0;
+	if (answer)
+		synod__admin__response__free_unpacked(answer, NULL);
+}
+
+void trail_end(struct door_request *request, const struct blob *frame)
+{
+	struct record *r = request->trail;
+
+	if (!r)
+		return;
+	request->trail = NULL;
+	read_outcome(r, frame);
+	send_later(r->admin->trail, r);
+}
+
+/* -- turns ----------------------------------------------------------------- */
+static void release_request(struct record *r)
+{
+	struct door_request *request = r->held;
+	struct record *outcome = request->trail;
+
+	r->held = NULL;
+	outcome->asked_index = r->code ? 0 : r->index;
+	if (!r->code || r->goes_anyway)
+		admin_carry_out(r->admin, request);
+	else
+		refuse_unrecorded(request, r->code,
+				  r->code == ERR_UNKNOWN_FATE
+					  ? "the leader was lost"
+					  : err_sentence(r->code));
+	ground_wake(r->admin->ground);
+}
+
+/* True: it is done with. One whose fate is unknown goes again: twice the same
+ * record is better than none. */
+static bool advance_record(struct trail *t, struct record *r, int64_t now_us,
+			   size_t *n_under_way)
+{
+	if (r->state == RECORD_UNDER_WAY && r->held && r->goes_anyway &&
+	    now_us - r->made_us > ANYWAY_WAIT_US)
+		release_request(r);
+	if (r->state == RECORD_BACK) {
+		bool was_refused = r->held && !r->goes_anyway;
+
+		if (r->held)
+			release_request(r);
+		if (!r->code || was_refused)
+			return true;
+		r->state = RECORD_WAITS;
+		t->retry_us = now_us + RETRY_US;
+	}
+	if (r->state == RECORD_WAITS && !has_trail(t))
+		return now_us - r->made_us > LEVEL_WAIT_US;
+	if (r->state == RECORD_WAITS && now_us >= t->retry_us &&
+	    *n_under_way < UNDER_WAY_MAX && t->admin->ground->view.leader_id) {
+		if (propose_record(r, NULL))
+			t->retry_us = now_us + RETRY_US;
+		else
+			ground_wake(t->admin->ground);
+	}
+	*n_under_way += r->state == RECORD_UNDER_WAY;
+	return false;
+}
+
+static void send_sums(struct trail *t, struct tally *tally, int64_t now_us)
+{
+	bool is_appends = tally == &t->appends;
+	struct tally_sum sum;
+
+	while (tally_take(tally, now_us, &sum)) {
+		struct record *r = new_record(t->admin, &sum.caller, NULL);
+
+		snprintf(r->request, sizeof(r->request), "%s",
+			 is_appends ? "append" : "various");
+		snprintf(r->outcome, sizeof(r->outcome), "%s",
+			 is_appends ? "allowed" : "denied");
+		r->n_requests = sum.n_summed;
+		send_later(t->admin->trail, r);
+	}
+}
+
+void trail_turn(struct trail *t, int64_t now_us)
+{
+	struct record **at = &t->first;
+	size_t n_under_way = 0;
+
+	send_sums(t, &t->refusals, now_us);
+	send_sums(t, &t->appends, now_us);
+	/* A request that is carried out here may add records at the end. */
+	while (*at) {
+		struct record *r = *at;
+
+		if (!advance_record(t, r, now_us, &n_under_way)) {
+			at = &r->next;
+			continue;
+		}
+		*at = r->next;
+		if (!*at)
+			t->last = at;
+		t->n_records--;
+		free(r);
+	}
+}
+
+void trail_free(struct trail *t)
+{
+	if (!t)
+		return;
+	t->admin->trail = NULL;
+	send_sums(t, &t->refusals, INT64_MAX);
+	send_sums(t, &t->appends, INT64_MAX);
+	while (t->first) {
+		struct record *r = t->first;
+
+		t->first = r->next;
+		if (r->held)
+			admin_refuse(r->held, ERR_CLOSED,
+				     "nothing was done: the node stops", NULL);
+		else if (has_trail(t) && (r->state != RECORD_BACK || r->code))
+			tell_unrecorded(r, "the node stops");
+		free(r);
+	}
+	free(t);
+}

@@ -1,0 +1,117 @@
+/* synodctl cert revoke and cert revoked. */
+#include <stdio.h>
+#include <unistd.h>
+
+#include "node/ctl/act.h"
+#include "node/ctl/command.h"
+#include "proto/role.h"
+
+/* A file first: "cafe" may be both. */
+static int read_victim(struct ctl *c, struct caller *out)
+{
+	const char *word = c->args[0];
+	struct err e = {0};
+
+	if (access(word, F_OK) == 0)
+		return door_read_certificate(word, out, &e)
+			       ? ctl_fail(c, &e, NULL)
+			       : 0;
+	if (role_read_serial(word, out->serial))
+		return 0;
+	return ctl_usage_hint(c, "synodctl audit list -o wide shows serials",
+			      "'%.200s' is no file, and no serial number in "
+			      "hexadecimal",
+			      word);
+}
+
+static int run_revoke(struct ctl *c)
+{
+	Synod__Admin__RevokeRequest body = SYNOD__ADMIN__REVOKE_REQUEST__INIT;
+	struct caller victim = {0};
+	char effect[CTL_LINE_MAX];
+	int rc = read_victim(c, &victim);
+
+	if (rc)
+		return rc;
+	snprintf(effect, sizeof effect,
+		 "No door takes a request of the certificate %s%s%s any more. "
+		 "That cannot be undone.",
+		 victim.serial, victim.name[0] ? " of " : "", victim.name);
+	rc = ctl_confirm_name(c, effect,
+			      victim.name[0] ? victim.name : victim.serial);
+	if (rc)
+		return rc;
+	body.action = SYNOD__ADMIN__REVOKE_REQUEST__ACTION__REVOKE;
+	body.serial = victim.serial;
+	body.name = victim.name;
+	body.reason = ctl_text(c->options.reason);
+	return act_run(c, &body.base, victim.serial, "revoked");
+}
+
+static const struct ctl_flag revoke_flags[] = {
+	OPTION_TEXT("reason", 0, "TEXT", reason,
+		    "why, for those who look at it"),
+	{0},
+};
+
+const struct ctl_command command_cert_revoke = {
+	.noun = "cert",
+	.verb = "revoke",
+	.args = "FILE|SERIAL",
+	.summary = "shut a certificate out, at all nodes",
+	.detail = "It holds for connections that are open, too. A node that is "
+		  "down or cut off learns of it when it is back, and changes "
+		  "nothing for that certificate before. Between nodes it does "
+		  "not count: a node is shut out by removing it.",
+	.flags = revoke_flags,
+	.examples = {"synodctl cert revoke alice.crt --reason 'laptop lost'",
+		     "synodctl cert revoke 4F2A9C -y"},
+	.risk = RISK_DESTRUCTIVE,
+	.args_max = 1,
+	.without_args = "which certificate? Give its file or its serial number",
+	.run = run_revoke,
+};
+
+static const struct column revoked_columns[] = {
+	{"serial", "SERIAL", COLUMN_TEXT, 0},
+	{"name", "NAME", COLUMN_TEXT, 0},
+	{"time", "WHEN", COLUMN_TIME, 0},
+	{"author", "BY", COLUMN_TEXT, 0},
+	{"reason", "REASON", COLUMN_TEXT, COLUMN_IS_LONG},
+};
+
+static int run_revoked(struct ctl *c)
+{
+	Synod__Admin__RevokeRequest body = SYNOD__ADMIN__REVOKE_REQUEST__INIT;
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_REVOKED,
+		.otherwise = "not a list of certificates"};
+	int rc = ctl_ask(c, &body.base, &due);
+
+	if (rc)
+		return rc;
+	const Synod__Admin__RevokedResponse *all = c->response->revoked;
+	output_begin(&c->output, revoked_columns, N_OF(revoked_columns));
+	for (size_t i = 0; i < all->n_revoked; i++) {
+		const Synod__Admin__RevokedInfo *r = all->revoked[i];
+		struct cell cells[] = {
+			cell_text(r->serial), cell_filled(r->name),
+			cell_time(r->time_us), cell_text(r->author),
+			cell_filled(r->reason)};
+
+		output_row(&c->output, cells);
+	}
+	if (all->n_revoked == 0)
+		ctl_note(c, "no certificate is revoked");
+	return 0;
+}
+
+const struct ctl_command command_cert_revoked = {
+	.noun = "cert",
+	.verb = "revoked",
+	.args = "",
+	.summary = "the certificates that are shut out",
+	.examples = {"synodctl cert revoked"},
+	.risk = RISK_READ,
+	.run = run_revoked,
+};
