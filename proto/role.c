@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/phrase.h"
 
@@ -213,6 +214,8 @@ void role_put_request(const Synod__Admin__Request *request, char *buf,
 	else if (strcmp(name, "letters_act") == 0)
 		name = request->letters_act->is_replay ? "letters replay"
 						       : "letters discard";
+	if (strcasecmp(name, action) == 0)
+		action = "";
 	buf[0] = '\0';
 	phrase_add(buf, cap, "%s%s", name, action[0] ? " " : "");
 	for (; *action; action++)

@@ -3,6 +3,8 @@
 #ifndef NODE_ADMIN_TALLY_H
 #define NODE_ADMIN_TALLY_H
 
+#include <stddef.h>
+
 #include "proto/caller.h"
 
 /* Callers that are told apart; all others are counted as one. */

@@ -21,8 +21,6 @@ int doors_check(const struct node_config *cfg, struct err *e)
 
 int doors_follow(struct node *n, const struct node_config *cfg, struct err *e)
 {
-	const struct node_groups *g = &cfg->admin.groups;
-	const char *names[ROLE__N] = {NULL, g->viewer, g->operator, g->admin };
 	struct door_groups groups;
 
 	n->admin.needs_roles = cfg->admin.needs_roles;

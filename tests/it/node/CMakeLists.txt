@@ -58,6 +58,17 @@ target_compile_definitions(test_it_figures
   PRIVATE SYNODD="$<TARGET_FILE:synodd>")
 add_dependencies(test_it_figures synodd)
 
+# Who may do what, and who did.
+foreach(test roles audit)
+  synod_test(it.${test} LABELS it TIMEOUT 600
+    SOURCES ${test}_test.c callers.c operator.c ${support}
+    NEEDS synod_fleet wire_rig PkgConfig::SQLITE3)
+  target_compile_definitions(test_it_${test}
+    PRIVATE SYNODD="$<TARGET_FILE:synodd>" SYNODCTL="$<TARGET_FILE:synodctl>")
+  add_dependencies(test_it_${test} synodd synodctl)
+endforeach()
+target_link_libraries(test_it_audit PRIVATE PkgConfig::LMDB)
+
 # A node that is alive and cut off.
 synod_test(it.lease LABELS it TIMEOUT 300
   SOURCES lease_test.c ${support} NEEDS synod_fleet synod_sides)

@@ -110,6 +110,21 @@ void certs_issue(const struct certs *c, const char *name, const char *dns_name,
 	sign(c, name, ca, days);
 }
 
+void certs_issue_subject(const struct certs *c, const char *name,
+			 const char *subject)
+{
+	char key[80], csr[80];
+
+	snprintf(key, sizeof key, "%s.key", name);
+	snprintf(csr, sizeof csr, "%s.csr", name);
+	write_extensions(c, name);
+	run(c, (const char *const[]){"openssl", "req", "-newkey", "ec",
+				     "-pkeyopt", "ec_paramgen_curve:P-256",
+				     "-nodes", "-keyout", key, "-out", csr,
+				     "-subj", subject, NULL});
+	sign(c, name, "ca", 30);
+}
+
 void certs_issue_rsa(const struct certs *c, const char *name,
 		     const char *dns_name, const char *ca)
 {

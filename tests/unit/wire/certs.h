@@ -21,6 +21,9 @@ void certs_issue(const struct certs *c, const char *name, const char *dns_name,
 		 const char *ca, int days);
 void certs_issue_rsa(const struct certs *c, const char *name,
 		     const char *dns_name, const char *ca);
+/* The same of "ca" for a person: subject is as "/OU=admin/CN=ada". */
+void certs_issue_subject(const struct certs *c, const char *name,
+			 const char *subject);
 /* The path of a file in it; lives in a static buffer for the next 8 calls. */
 const char *certs_path(const struct certs *c, const char *file);
 /* ca.pem, NAME.pem and NAME.key; the strings live as long as the test. */
