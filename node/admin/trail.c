@@ -187,8 +187,9 @@ static void refuse_unrecorded(struct door_request *request, int code,
 	char text[ERR_TEXT_MAX];
 
 	snprintf(text, sizeof(text), "nothing was done: %s", why);
-	admin_refuse(request, code == ERR_UNKNOWN_FATE ? ERR_NO_LEADER : code,
-		     text, ground_propose_hint(code));
+	if (code == ERR_UNKNOWN_FATE || code == ERR_NOT_LEADER)
+		code = ERR_NO_LEADER;
+	admin_refuse(request, code, text, ground_propose_hint(code));
 }
 
 bool trail_begin(struct trail *t, struct door_request *request,

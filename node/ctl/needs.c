@@ -46,6 +46,8 @@ static const struct need needs[] = {
 	{"cert revoke", ROLE_ADMIN},
 	{"cert revoked", ROLE_VIEWER},
 	{"cert", ROLE_NONE},
+	{"encryption status", ROLE_VIEWER},
+	{"encryption keygen", ROLE_NONE},
 	{"secret", ROLE_ADMIN},
 	{"backup verify", ROLE_NONE},
 	{"backup", ROLE_ADMIN},

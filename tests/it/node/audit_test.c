@@ -38,7 +38,7 @@ static void test_the_trail_says_who_asked_and_what_came_of_it(void **state)
 	operator_expect("\totto\t127.0.0.1:");
 	operator_expect("\tn1\tundrain\tasked\t\tnode=n1\n");
 	operator_expect("\tn1\tundrain\tdone\t");
-	operator_expect("\tresume\tfailed: not_found\t\tsync=none\n");
+	operator_expect("\tresume\tfailed: notfound\t\tsync=none\n");
 	operator_expect("serial=A\n");
 	assert_int_equal(count_seen("denied: needs operator"),
 			 LIMIT_AUDIT_REFUSALS);
@@ -71,9 +71,10 @@ static void test_the_record_stands_in_the_log_before_the_change(void **state)
 	unsigned last = 3 - leader - other;
 	assert_int_equal(operator_run(f, last, "audit list"), 0);
 	assert_int_equal(operator_run(f, last, "cert revoked"), 0);
-	assert_int_equal(
-		operator_run(f, last, "cert revoke 1 -y --timeout 100s"), 3);
+	assert_int_not_equal(
+		operator_run(f, last, "cert revoke 1 -y --timeout 100s"), 0);
 	operator_expect("nothing was done");
+	operator_expect("[no_leader]");
 	fleet_close(f);
 }
 

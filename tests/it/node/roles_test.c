@@ -28,8 +28,9 @@ static const char pair[] =
 
 /* Arguments with which a command gets as far as its highest request, where it
  * needs any. A word that begins with @ is a file in the fleet's folder; # is
- * the number of the change of schema that waits. */
-static const char *const calls[][2] = {
+ * the number of the change of schema that waits. Third: with what synodctl
+ * itself stops it in a cluster of one, before it asks for the change. */
+static const char *const calls[][3] = {
 	{"sync show", "one"},
 	{"sync compare", "one"},
 	{"sync pause", "one"},
@@ -40,7 +41,7 @@ static const char *const calls[][2] = {
 	{"conflict undo", "1"},
 	{"conflict export", "@conflicts.jsonl"},
 	{"conflict policy-test", "@pair.yaml"},
-	{"gap show", "a"},
+	{"gap show", "a --from 1"},
 	{"dlq show", "1"},
 	{"dlq replay", "1"},
 	{"dlq discard", "1"},
@@ -53,9 +54,11 @@ static const char *const calls[][2] = {
 	{"connection test", "a"},
 	{"connection schema", "a"},
 	{"connection setup", "a --sql -f @pair.yaml"},
-	{"node drain", "n1"},
+	{"node drain", "n1", "no other node can take"},
 	{"node undrain", "n1"},
 	{"cert revoke", "ABCDEF"},
+	{"secret set", "s"},
+	{"secret remove", "s"},
 	{"log append", "x"},
 };
 
@@ -147,6 +150,14 @@ static unsigned declare_pair(struct fleet *f)
 				 NULL, 10);
 }
 
+static bool has_stopped_early(const char *line)
+{
+	for (size_t i = 0; i < N_CALLS; i++)
+		if (calls[i][2] && strstr(line, calls[i][0]) == line)
+			return strstr(operator_seen(), calls[i][2]) != NULL;
+	return false;
+}
+
 /* 1: the node does otherwise than help says, or calls[] lacks the command. */
 static int count_wrong(struct callers *c, const char *line, enum role has,
 		       enum role needed)
@@ -160,7 +171,7 @@ static int count_wrong(struct callers *c, const char *line, enum role has,
 		 has ? "the role " : "no role", role_name(has));
 	bool is_refused = strstr(operator_seen(), refusal) &&
 			  strstr(operator_seen(), "needs the role");
-	if (has < needed ? is_refused && rc != 0
+	if (has < needed ? (is_refused || has_stopped_early(line)) && rc != 0
 			 : !is_refused && rc != USAGE_CODE)
 		return 0;
 	print_error("%s needs %s by its help; %s gets %d: %.300s\n", line,
@@ -171,7 +182,7 @@ static int count_wrong(struct callers *c, const char *line, enum role has,
 static void test_each_command_needs_the_role_that_its_help_names(void **state)
 {
 	struct callers c;
-	char line[TEXT_SIZE];
+	char line[TEXT_SIZE], input[TEXT_SIZE];
 	struct command all[COMMANDS_MAX];
 	int n_wrong = 0;
 
@@ -179,10 +190,13 @@ static void test_each_command_needs_the_role_that_its_help_names(void **state)
 	unsigned change = declare_pair(c.fleet);
 	size_t n = read_commands(c.fleet, all);
 	assert_true(n > N_CALLS);
+	join(input, sizeof(input), fleet_dir(c.fleet), "/pair.yaml");
 
 	for (enum role has = ROLE_NONE; has < ROLE__N; has++) {
 		for (size_t i = 0; i < n; i++) {
 			put_call(c.fleet, all[i].name, change, line);
+			/* Who reads his input finds some. */
+			assert_non_null(freopen(input, "re", stdin));
 			if (all[i].needed)
 				n_wrong += count_wrong(&c, line, has,
 						       all[i].needed);
@@ -262,6 +276,58 @@ static int call_code(struct door_client *client, const ProtobufCMessage *body)
 	blob_unref(response);
 	blob_unref(frame);
 	return e.code;
+}
+
+/* An empty request of that line; the caller frees it. */
+static ProtobufCMessage *request_of_line(const struct role_line *l)
+{
+	const ProtobufCMessageDescriptor *d =
+		protobuf_c_message_descriptor_get_field_by_name(
+			&synod__admin__request__descriptor, l->request)
+			->descriptor;
+	char *body = calloc(1, d->sizeof_message);
+	int value = 1;
+
+	protobuf_c_message_init(d, body);
+	if (!l->action)
+		return (void *)body;
+	const ProtobufCFieldDescriptor *f =
+		protobuf_c_message_descriptor_get_field_by_name(d, l->action);
+	if (!f) {
+		f = protobuf_c_message_descriptor_get_field_by_name(d,
+								    "action");
+		value = protobuf_c_enum_descriptor_get_value_by_name(
+				f->descriptor, l->action)
+				->value;
+	}
+	memcpy(body + f->offset, &value, sizeof(value));
+	return (void *)body;
+}
+
+/* A client of one's own makes none of the checks of synodctl. */
+static void test_each_request_is_refused_below_its_role(void **state)
+{
+	static const char *const below[ROLE__N] = {NULL, "nora", "vera",
+						   "otto"};
+	struct callers c;
+
+	callers_up(&c, "  roles: required\n");
+	for (enum role role = ROLE_VIEWER; role < ROLE__N; role++) {
+		struct door_client *client = dial_as(&c, below[role]);
+
+		for (const struct role_line *l = role_lines; l->request; l++) {
+			Synod__Admin__Request r = SYNOD__ADMIN__REQUEST__INIT;
+			ProtobufCMessage *body = request_of_line(l);
+
+			codec_wrap(&r.base, body);
+			if (role_line_of(&r)->role >= role &&
+			    call_code(client, body) != ERR_PERMISSION)
+				fail_msg("%s may %s", below[role], l->request);
+			free(body);
+		}
+		door_hang_up(client);
+	}
+	callers_close(&c);
 }
 
 static void test_revocation_holds_when_open_and_after_a_restart(void **state)
@@ -405,6 +471,7 @@ int main(void)
 			test_each_command_needs_the_role_that_its_help_names),
 		cmocka_unit_test(
 			test_no_role_is_every_role_until_roles_are_required),
+		cmocka_unit_test(test_each_request_is_refused_below_its_role),
 		cmocka_unit_test(test_the_door_shows_the_renewed_certificate),
 		cmocka_unit_test(
 			test_revocation_holds_when_open_and_after_a_restart),

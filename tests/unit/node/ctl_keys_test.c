@@ -45,6 +45,7 @@ static const struct {
 	{"encryption keygen", "data.key"},
 	{"init", "certs/n1 --dir etc"},
 	{"completion", "bash"},
+	{"cert revoke", "4F"},
 	{"node drain", "n1"},
 	{"node undrain", "n1"},
 	{"log append", "x"},

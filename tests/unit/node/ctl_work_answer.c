@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "ctl_work_access.h"
 #include "ctl_work_node.h"
 #include "tests/unit/unit.h"
 
@@ -581,6 +582,10 @@ void work_answer(struct fake *f, const char *url,
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_DEBUG: /* as an older node */
 		fake_problem(response, ERR_INVALID, "unknown request", "");
+		break;
+	case SYNOD__ADMIN__REQUEST__BODY_AUDIT:
+	case SYNOD__ADMIN__REQUEST__BODY_REVOKE:
+		work_answer_access(request, response);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_GAP:
 		answer_gap(request->gap, response);

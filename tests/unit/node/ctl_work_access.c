@@ -1,0 +1,50 @@
+#include "ctl_work_access.h"
+
+#include "proto/audit_chain.h"
+#include "proto/codec.h"
+
+static const ProtobufCMessage *trail_of_one(void)
+{
+	static _Thread_local Synod__Admin__AuditResponse body;
+	static _Thread_local Synod__Admin__AuditRecord record, *records[1];
+	static _Thread_local uint8_t stored[AUDIT_CHAIN_FRONT_BYTES];
+
+	audit_chain_add(&(struct audit_head){0}, 7, stored, sizeof(stored));
+	synod__admin__audit_record__init(&record);
+	record.number = 1;
+	record.stored = (ProtobufCBinaryData){sizeof(stored), stored};
+	records[0] = &record;
+	synod__admin__audit_response__init(&body);
+	body.n_records = 1;
+	body.records = records;
+	body.head_number = 1;
+	body.head_hash = (ProtobufCBinaryData){FINGERPRINT_BYTES, stored};
+	return &body.base;
+}
+
+static const ProtobufCMessage *list_of_one(void)
+{
+	static _Thread_local Synod__Admin__RevokedResponse body;
+	static _Thread_local Synod__Admin__RevokedInfo info, *infos[1];
+
+	synod__admin__revoked_info__init(&info);
+	infos[0] = &info;
+	synod__admin__revoked_response__init(&body);
+	body.n_revoked = 1;
+	body.revoked = infos;
+	return &body.base;
+}
+
+void work_answer_access(const Synod__Admin__Request *request,
+			Synod__Admin__Response *response)
+{
+	static const Synod__Admin__DoneResponse done =
+		SYNOD__ADMIN__DONE_RESPONSE__INIT;
+
+	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_AUDIT)
+		codec_wrap(&response->base, trail_of_one());
+	else
+		codec_wrap(&response->base, request->revoke->action
+						    ? &done.base
+						    : list_of_one());
+}
