@@ -21,6 +21,8 @@ enum {
 	WAITING_MAX = 1024,
 	UNDER_WAY_MAX = 64,
 	RETRY_US = 200000,
+	/* So long a change of leader does not fail a request that is held. */
+	AGAIN_US = 2000000,
 	/* A leader whose disk hangs must still be able to hand over. */
 	ANYWAY_WAIT_US = 1000000,
 	/* A node learns of a raised level a moment after others, and a new
@@ -187,8 +189,6 @@ static void refuse_unrecorded(struct door_request *request, int code,
 	char text[ERR_TEXT_MAX];
 
 	snprintf(text, sizeof(text), "nothing was done: %s", why);
-	if (code == ERR_UNKNOWN_FATE || code == ERR_NOT_LEADER)
-		code = ERR_NO_LEADER;
 	admin_refuse(request, code, text, ground_propose_hint(code));
 }
 
@@ -274,6 +274,12 @@ void trail_end(struct door_request *request, const struct blob *frame)
 }
 
 /* -- turns ----------------------------------------------------------------- */
+static bool has_lost_leader(const struct record *r)
+{
+	return r->code == ERR_UNKNOWN_FATE || r->code == ERR_REFUSED ||
+	       r->code == ERR_NOT_LEADER;
+}
+
 static void release_request(struct record *r)
 {
 	struct door_request *request = r->held;
@@ -283,11 +289,10 @@ static void release_request(struct record *r)
 	outcome->asked_index = r->code ? 0 : r->index;
 	if (!r->code || r->goes_anyway)
 		admin_carry_out(r->admin, request);
+	else if (has_lost_leader(r))
+		refuse_unrecorded(request, ERR_NO_LEADER, "the leader was lost");
 	else
-		refuse_unrecorded(request, r->code,
-				  r->code == ERR_UNKNOWN_FATE
-					  ? "the leader was lost"
-					  : err_sentence(r->code));
+		refuse_unrecorded(request, r->code, err_sentence(r->code));
 	ground_wake(r->admin->ground);
 }
 
@@ -299,6 +304,12 @@ static bool advance_record(struct trail *t, struct record *r, int64_t now_us,
 	if (r->state == RECORD_UNDER_WAY && r->held && r->goes_anyway &&
 	    now_us - r->made_us > ANYWAY_WAIT_US)
 		release_request(r);
+	if (r->state == RECORD_BACK && r->held && has_lost_leader(r) &&
+	    now_us - r->made_us < AGAIN_US) {
+		r->code = propose_record(r, NULL);
+		r->state = r->code ? RECORD_BACK : RECORD_UNDER_WAY;
+		ground_wake(t->admin->ground);
+	}
 	if (r->state == RECORD_BACK) {
 		bool was_refused = r->held && !r->goes_anyway;
 

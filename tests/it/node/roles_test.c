@@ -41,7 +41,7 @@ static const char *const calls[][3] = {
 	{"conflict undo", "1"},
 	{"conflict export", "@conflicts.jsonl"},
 	{"conflict policy-test", "@pair.yaml"},
-	{"gap show", "a --from 1"},
+	{"gap show", "a", "no gap of a is known"},
 	{"dlq show", "1"},
 	{"dlq replay", "1"},
 	{"dlq discard", "1"},
