@@ -59,6 +59,8 @@ static const char *const calls[][3] = {
 	{"cert revoke", "ABCDEF"},
 	{"secret set", "s"},
 	{"secret remove", "s"},
+	{"limit set", "log 1GiB"},
+	{"debug bundle", "@bundle"},
 	{"log append", "x"},
 };
 
