@@ -168,11 +168,16 @@ void election_take_answer(struct replica *r, const struct peer *p,
 }
 
 /* Two that ask at the same moment would both be told yes, and split the vote.
- * The newer log goes first, and of equal ones the lower id. */
-void election_give_way(struct replica *r, const struct raft_request_vote *v)
+ * The newer log goes first, and of equal ones the lower id. But one that asks
+ * again after our answer may be deaf, and must not hold us back for ever. */
+void election_give_way(struct replica *r, struct peer *p,
+		       const struct raft_request_vote *v)
 {
 	int order = guard_compare_log(&r->raft, v);
 
+	if (replica_leader(r) != 0 || p->answered_round == v->term)
+		return;
+	p->answered_round = v->term;
 	if (order > 0 || (order == 0 && v->candidate_id < r->cfg.id))
 		r->election.round = 0;
 }

@@ -109,6 +109,7 @@ struct peer {
 	struct feed feed;
 	raft_index told_commit; /* what we told it in this term */
 	struct round_trip trip;
+	uint64_t answered_round; /* of its pre-vote, while we had no leader */
 	/* AppendEntries were cut short: the last entry really sent. */
 	raft_index cut;
 	bool is_cut;
@@ -360,7 +361,8 @@ void election_review(struct replica *r);
 void election_take_answer(struct replica *r, const struct peer *p,
 			  const Synod__Peer__VoteResult *answer);
 /* Another node asks for pre-votes, too. */
-void election_give_way(struct replica *r, const struct raft_request_vote *v);
+void election_give_way(struct replica *r, struct peer *p,
+		       const struct raft_request_vote *v);
 
 /* -- io.c -- */
 void io_init(struct replica *r);

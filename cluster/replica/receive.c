@@ -338,12 +338,12 @@ static void receive_vote_request(struct replica *r, struct peer *p,
 		return;
 	if (is_stranger(r, v))
 		return;
-	if (v->pre_vote)
-		election_give_way(r, v);
 	if (rule_on(r, GUARD_VOTE) && guard_is_second_vote(&r->raft, v))
 		return;
 	if (rule_on(r, GUARD_FORGET))
 		guard_forget_silent_leader(&r->raft);
+	if (v->pre_vote)
+		election_give_way(r, p, v);
 	/* Whoever is asked may vote: the candidate's configuration, which is
 	 * the newer one, says whose votes count. */
 	int role = self < n ? r->raft.configuration.servers[self].role : -1;
