@@ -8,7 +8,7 @@ endif()
 
 synod_program(synod-sim
   SOURCES campaign.c disk.c disk_backfill.c disk_image.c drain.c fates.c faults.c heap.c machine.c
-    main.c net.c oracle.c plan.c trace.c work.c world.c
+    main.c members.c net.c oracle.c peace.c plan.c trace.c work.c world.c
   NEEDS synod_core synod_replica)
 set_source_files_properties(main.c PROPERTIES
   COMPILE_DEFINITIONS SIM_COMMIT="${SIM_COMMIT}")
@@ -27,6 +27,8 @@ sim_test(sim.smoke LABEL unit TIMEOUT 300
   COMMAND synod-sim --nodes 3 --seeds 200)
 sim_test(sim.smoke5 LABEL unit TIMEOUT 300
   COMMAND synod-sim --nodes 5 --seeds 100)
+sim_test(sim.smoke_members LABEL unit TIMEOUT 300
+  COMMAND synod-sim --members --nodes 6 --seeds 500)
 sim_test(sim.replay LABEL unit TIMEOUT 180
   COMMAND sh ${here}/replay.sh $<TARGET_FILE:synod-sim>)
 sim_test(sim.seeds LABEL unit TIMEOUT 180
@@ -39,6 +41,8 @@ sim_test(sim.four LABEL sim TIMEOUT 900
   COMMAND synod-sim --nodes 4 --seeds 1200)
 sim_test(sim.seven LABEL sim TIMEOUT 900
   COMMAND synod-sim --nodes 7 --seeds 600)
+sim_test(sim.members LABEL sim TIMEOUT 900
+  COMMAND synod-sim --members --nodes 6 --seeds 10000 --covered)
 sim_test(sim.rules LABEL sim TIMEOUT 900
   COMMAND sh ${here}/rules.sh $<TARGET_FILE:synod-sim> ${here}/rules.txt)
 
@@ -52,5 +56,8 @@ sim_test(sim.night5 LABEL nightly TIMEOUT 14400
   COMMAND synod-sim --nodes 5 --seeds 250000 ${night} --covered)
 sim_test(sim.night7 LABEL nightly TIMEOUT 14400
   COMMAND synod-sim --nodes 7 --seeds 50000 ${night} --covered)
+# And a million in which members come and go.
+sim_test(sim.night_members LABEL nightly TIMEOUT 14400
+  COMMAND synod-sim --members --nodes 6 --seeds 1000000 ${night} --covered)
 
 add_subdirectory(product)

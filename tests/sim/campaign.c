@@ -40,6 +40,7 @@ static void counts_add(struct counts *to, const struct counts *from)
 
 #define ADD(name) to->name += from->name;
 	WORLD_COUNTS(ADD)
+	WORLD_MEMBER_COUNTS(ADD)
 #undef ADD
 	to->drain_ms_max = most;
 }
@@ -52,6 +53,7 @@ static void run_seed(const struct campaign *c, struct slot *s)
 		.nodes = c->nodes,
 		.rules_off = c->rules_off,
 		.is_trusting = c->is_trusting,
+		.has_members = c->has_members,
 	};
 
 	CHECK(w != NULL);

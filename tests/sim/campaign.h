@@ -14,6 +14,7 @@ struct campaign {
 	unsigned jobs;
 	uint64_t rules_off;
 	bool is_trusting;  /* see world.h */
+	bool has_members;  /* likewise */
 	bool is_until_bad; /* stop at the first violation */
 };
 

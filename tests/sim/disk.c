@@ -49,7 +49,7 @@ static void records_cut(struct disk *d, size_t n)
 		blob_unref(d->records[--d->n_records].data);
 }
 
-void disk_init(struct machine *m, uint64_t incarnation)
+void disk_init(struct machine *m, uint64_t incarnation, bool has_first)
 {
 	const struct blob *conf = m->world->founding;
 	struct disk *d = &m->disk;
@@ -61,16 +61,19 @@ void disk_init(struct machine *m, uint64_t incarnation)
 		.len = conf->len,
 	};
 
-	*d = (struct disk){.incarnation = incarnation, .term = 1};
+	*d = (struct disk){.incarnation = incarnation, .term = has_first};
 	d->first_index = 1;
-	d->next_index = 2;
-	record_push(d, &first);
+	d->next_index = 1 + has_first;
+	if (has_first)
+		record_push(d, &first);
 }
 
-void disk_wipe(struct machine *m, uint64_t incarnation)
+void disk_wipe(struct machine *m, bool has_first)
 {
+	uint64_t incarnation = m->disk.incarnation + 1;
+
 	disk_free(&m->disk);
-	disk_init(m, incarnation);
+	disk_init(m, incarnation, has_first);
 }
 
 /* -- the queue of log jobs -- */

@@ -85,13 +85,13 @@ struct disk {
 	int64_t batch_at;            /* when what is in flight is done */
 };
 
-/* An empty disk holding entry 1, the founding configuration, in term 1. */
-void disk_init(struct machine *m, uint64_t incarnation);
+/* A new disk, in term 1 with entry 1, the founding configuration, or empty. */
+void disk_init(struct machine *m, uint64_t incarnation, bool has_first);
 void disk_free(struct disk *d);
 /* The power is cut: what was on its way is torn. Nothing is answered. */
 void disk_cut(struct machine *m);
-/* Everything is gone: a blank disk of another incarnation that joins. */
-void disk_wipe(struct machine *m, uint64_t incarnation);
+/* Everything is gone: a blank disk of a higher incarnation that joins. */
+void disk_wipe(struct machine *m, bool has_first);
 
 struct replica_disk disk_ports(struct machine *m);
 /* An event of kinds EVENT_DISK .. EVENT_INSTALL, for a machine that is up. */

@@ -22,28 +22,32 @@ static bool has_majority(unsigned voters, unsigned present)
 	       __builtin_popcount(voters);
 }
 
-/* Is there a majority without them, beyond doubt? Not while a membership change
- * is under way: libraft lets no member stand that its own, uncommitted
- * configuration demotes, though its vote may be needed (Raft thesis, 4.2.2). */
+/* Is there a majority without them, beyond doubt? While a membership change is
+ * under way it takes one of the old voters and one of the new. */
 static bool is_enough(const struct world *w, unsigned present)
 {
-	if (!has_majority(w->oracle.voters, present))
+	const struct oracle *o = &w->oracle;
+	unsigned voters = o->voters;
+
+	if (!has_majority(o->voters, present))
 		return false;
-	for (unsigned i = 0; i < w->plan.nodes; i++) {
-		const struct machine *m = &w->machines[i];
-		uint64_t last = disk_last_index(&m->disk);
-		if (m->disk.n_jobs > 0 || m->view.is_changing)
+	for (size_t i = 0; i < o->n_changes; i++) {
+		if (o->changes[i].index <= oracle_last(o))
+			continue;
+		if (!has_majority(o->changes[i].voters, present))
 			return false;
-		for (unsigned k = 0; k < w->plan.nodes; k++)
-			if (!machine_trusts(m, k))
-				return false;
-		for (uint64_t k = oracle_last(&w->oracle) + 1; k <= last; k++) {
-			const struct record *r = disk_record(&m->disk, k);
-			if (r && r->type == LOG_CHANGE)
-				return false;
-		}
+		voters |= o->changes[i].voters;
 	}
-	return true;
+	/* A change that is wanted and not yet appended. */
+	for (unsigned i = 0; i < w->plan.nodes; i++)
+		if ((present >> i & 1) && machine_is_changing(&w->machines[i]))
+			return false;
+	return members_are_trusted(w, voters);
+}
+
+static bool is_member(const struct world *w, unsigned number)
+{
+	return w->oracle.members >> number & 1;
 }
 
 /* first: the one to go before all others. */
@@ -86,7 +90,7 @@ static bool is_probed(struct world *w)
 
 	for (unsigned i = 0; i < w->plan.nodes; i++) {
 		struct machine *m = &w->machines[i];
-		if (!m->is_away && !work_probe(m))
+		if (is_member(w, i) && !m->is_away && !work_probe(m))
 			is_good = false;
 	}
 	return is_good;
@@ -99,7 +103,8 @@ static bool is_log_short(const struct world *w, const struct machine *m)
 
 	for (unsigned i = 0; i < w->plan.nodes; i++) {
 		const struct machine *other = &w->machines[i];
-		if (other->replica && other->disk.first_index < oldest)
+		if (is_member(w, i) && other->replica &&
+		    other->disk.first_index < oldest)
 			oldest = other->disk.first_index;
 	}
 	if (oldest <= w->low)
@@ -113,7 +118,7 @@ static bool is_at_rest(struct world *w, const struct machine *leader,
 	uint64_t last = oracle_last(&w->oracle);
 
 	for (unsigned k = 0; k < w->plan.nodes; k++)
-		if (m->is_quarantined[k])
+		if (is_member(w, k) && m->is_quarantined[k])
 			return false;
 	if (is_log_short(w, m))
 		return false;
@@ -136,7 +141,7 @@ static bool is_drained(struct world *w)
 	if (leader->view.is_changing || !fates_is_quiet(&w->oracle.fates))
 		return false;
 	for (unsigned i = 0; i < w->plan.nodes; i++)
-		if (!is_at_rest(w, leader, &w->machines[i]))
+		if (is_member(w, i) && !is_at_rest(w, leader, &w->machines[i]))
 			return false;
 	return true;
 }
@@ -219,6 +224,34 @@ static void begin(struct world *w)
 		end_farewell(w);
 }
 
+/* The leader goes with a change that only the one who loses its vote can have
+ * heard of. The others are a majority of the voters that they know. */
+static void leave_unseen(struct world *w)
+{
+	for (unsigned i = 0; i < w->plan.nodes; i++) {
+		struct machine *m = &w->machines[i];
+
+		for (unsigned k = 0; k < w->plan.nodes; k++)
+			m->is_away |= w->net.links[i][k].cut_until == INT64_MAX;
+		if (m->is_away)
+			machine_crash(m, -1);
+	}
+	net_mend(w);
+	w->counts.unseen++;
+	w->phase = PHASE_SHORT;
+	w->heal_at = w->moved_at = w->now;
+}
+
+static void farewell_members(struct world *w)
+{
+	if (w->is_demoting)
+		leave_unseen(w);
+	else if (members_demote_unseen(w))
+		w->is_demoting = true;
+	else if (w->now - w->heal_at > FAREWELL_US / w->plan.haste)
+		end_farewell(w);
+}
+
 /* A promotion that the promoted one has not seen when its leader goes. */
 static void farewell(struct world *w)
 {
@@ -240,7 +273,8 @@ static void rest(struct world *w)
 		if (took > w->counts.drain_ms_max)
 			w->counts.drain_ms_max = took;
 		if (w->phase == PHASE_REST) {
-			w->is_done = true;
+			w->phase = PHASE_PEACE;
+			w->is_done = !w->plan.has_peace || !peace_begin(w);
 			return;
 		}
 		w->counts.absences++;
@@ -257,7 +291,13 @@ void drain_step(struct world *w)
 		begin(w);
 		break;
 	case PHASE_FAREWELL:
-		farewell(w);
+		if (w->cfg.has_members)
+			farewell_members(w);
+		else
+			farewell(w);
+		break;
+	case PHASE_PEACE:
+		w->is_done = !peace_step(w);
 		break;
 	default:
 		rest(w);

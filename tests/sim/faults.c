@@ -4,7 +4,7 @@
 
 static int64_t until(struct world *w, int64_t min_us, int64_t max_us)
 {
-	return w->now + rng_range(&w->rng, min_us, max_us);
+	return w->now + rng_range(&w->rng, min_us, max_us) / w->plan.haste;
 }
 
 static struct machine *any(struct world *w)
@@ -20,13 +20,14 @@ static void crash(struct world *w, struct machine *m)
 	if (rng_chance(&w->rng, 0.6)) /* between two calls of a turn */
 		m->fuse = 1 + (unsigned)rng_below(&w->rng, 12);
 	else
-		machine_crash(m, world_delay(w, 300000));
+		machine_crash(m, world_delay(w, 300000 / w->plan.haste));
 }
 
 static void crash_all(struct world *w)
 {
 	for (unsigned i = 0; i < w->plan.nodes; i++)
-		machine_crash(&w->machines[i], world_delay(w, 100000));
+		machine_crash(&w->machines[i],
+			      world_delay(w, 100000 / w->plan.haste));
 }
 
 /* Every member's disk is the one that the cluster has recorded, as every member
@@ -46,7 +47,7 @@ static bool may_lose(const struct world *w, unsigned number)
 			if (r && r->type == LOG_CHANGE)
 				return false;
 		}
-		if (m->view.is_changing)
+		if (machine_is_changing(m))
 			return false;
 		for (unsigned k = 0; k < w->plan.nodes; k++) {
 			const struct disk *o = &w->machines[k].disk;
@@ -65,7 +66,7 @@ static void lose_disk(struct world *w)
 	if (!may_lose(w, m->number))
 		return;
 	machine_crash(m, world_delay(w, 100000));
-	disk_wipe(m, rng_u64(&w->rng) | 1);
+	disk_wipe(m, rng_chance(&w->rng, 0.5));
 	w->oracle.n_lost++;
 	w->counts.disks_lost++;
 	world_trace(w, m, "its disk is lost");
@@ -124,7 +125,7 @@ static void storm(struct world *w, struct weather *t, int64_t delay_max_us)
 {
 	t->until = until(w, 50000, 1500000);
 	t->chance = (double)rng_range(&w->rng, 2, 40) / 100;
-	t->delay_us = rng_range(&w->rng, 1000, delay_max_us);
+	t->delay_us = rng_range(&w->rng, 1000, delay_max_us) / w->plan.haste;
 }
 
 static void false_alarm(struct world *w)
@@ -142,7 +143,7 @@ static void slow_disk(struct world *w)
 	struct disk *d = &any(w)->disk;
 
 	d->slow_until = until(w, 50000, 2000000);
-	d->slow_us = rng_range(&w->rng, 5000, 300000);
+	d->slow_us = rng_range(&w->rng, 5000, 300000) / w->plan.haste;
 }
 
 static void slow_state(struct world *w)
@@ -150,7 +151,7 @@ static void slow_state(struct world *w)
 	struct disk *d = &any(w)->disk;
 
 	d->lag_until = until(w, 100000, 3000000);
-	d->lag_us = rng_range(&w->rng, 20000, 500000);
+	d->lag_us = rng_range(&w->rng, 20000, 500000) / w->plan.haste;
 }
 
 static void slow_node(struct world *w)
@@ -222,11 +223,7 @@ static void transfer(struct world *w)
 
 static bool is_rebuilding(const struct world *w)
 {
-	for (unsigned i = 0; i < w->plan.nodes; i++)
-		for (unsigned k = 0; k < w->plan.nodes; k++)
-			if (!machine_trusts(&w->machines[i], k))
-				return true;
-	return false;
+	return !members_are_trusted(w, w->oracle.members);
 }
 
 void faults_change_role(struct world *w)
@@ -236,6 +233,10 @@ void faults_change_role(struct world *w)
 	struct err e = {0};
 	unsigned n_voters = 0;
 
+	if (w->cfg.has_members) {
+		members_step(w);
+		return;
+	}
 	/* A rebuilt disk counts for nothing yet: fewer voters might be too few.
 	 */
 	if (!m || m->blocked_until > w->now ||
@@ -252,7 +253,6 @@ void faults_change_role(struct world *w)
 		return;
 	int rc = replica_assign(m->replica, pick->id,
 				is_voter ? REPLICA_STANDBY : REPLICA_VOTER, &e);
-	w->counts.roles += rc == 0;
 	world_trace(w, m, "%u becomes %s: %s",
 		    (unsigned)oracle_number(w, pick->id),
 		    is_voter ? "standby" : "voter", rc ? e.text : "begun");
@@ -335,7 +335,7 @@ static void race_handover(struct world *w)
 		return;
 	m->transfer_since = machine_mono(m);
 	int64_t election_us = (int64_t)w->plan.election_ms * 1000;
-	int64_t end = until(w, election_us, 4 * election_us);
+	int64_t end = w->now + rng_range(&w->rng, election_us, 4 * election_us);
 	for (unsigned i = 0; i < n; i++) {
 		if (i == m->number || i == to)
 			continue;
@@ -447,7 +447,10 @@ static void strike_machine(struct world *w, enum fault f)
 		set_full(w);
 		break;
 	case FAULT_DISK_LOST:
-		lose_disk(w);
+		if (w->cfg.has_members)
+			members_lose_disk(w);
+		else
+			lose_disk(w);
 		break;
 	default:
 		strike_network(w, f);

@@ -27,8 +27,9 @@ enum event_kind {
 	EVENT_START,
 	EVENT_FAULT,
 	EVENT_PROPOSE,
-	EVENT_TRAP, /* node: has just been elected */
-	EVENT_ROLE, /* the leader changes a role */
+	EVENT_TRAP,    /* node: has just been elected */
+	EVENT_ROLE,    /* the leader changes a role */
+	EVENT_MEMBERS, /* the next step of members.h */
 	EVENT_DRAIN,
 	EVENT__N
 };

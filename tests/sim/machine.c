@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "cluster/core/admission.h"
+#include "cluster/replica/guard.h"
 #include "tests/sim/world.h"
 
 /* Turns at once, one behind the other, with no news between them. */
@@ -93,7 +94,8 @@ void machine_crash(struct machine *m, int64_t down_us)
 static void crash_if_cut(struct machine *m)
 {
 	if (m->is_cut && m->replica)
-		machine_crash(m, world_delay(m->world, 200000));
+		machine_crash(m, world_delay(m->world,
+					     200000 / m->world->plan.haste));
 }
 
 /* -- what the replica says -- */
@@ -135,7 +137,10 @@ static struct replica_config config_of(struct machine *m)
 	const struct plan *p = &m->world->plan;
 	uint64_t boot = rng_u64(&m->world->rng);
 	uint64_t seed = rng_u64(&m->world->rng);
+	uint64_t rules_off = m->world->cfg.rules_off;
 
+	if (p->older >> m->number & 1)
+		rules_off |= (uint64_t)1 << GUARD_PRE_VOTE;
 	return (struct replica_config){
 		.id = m->id,
 		.boot = boot,
@@ -151,7 +156,7 @@ static struct replica_config config_of(struct machine *m)
 			   .changed = on_changed,
 			   .transferred = on_transferred,
 			   .fatal = on_fatal},
-		.rules_off = m->world->cfg.rules_off,
+		.rules_off = rules_off,
 		.cache_bytes = p->cache_bytes,
 		.chunk_bytes = p->chunk_bytes,
 		.group_bytes = p->group_bytes,
@@ -165,7 +170,7 @@ void machine_start(struct machine *m)
 	struct err e = {0};
 	struct replica_config cfg = config_of(m);
 
-	if (m->replica || m->is_away)
+	if (m->replica || m->is_away || m->is_off)
 		return;
 	world_trace(w, m, "start");
 	m->is_cut = m->is_full = false;
@@ -272,6 +277,15 @@ static struct admission_member member_of(const struct machine *m, unsigned i)
 	};
 }
 
+bool machine_is_changing(const struct machine *m)
+{
+	struct replica_view view = {0};
+
+	if (m->replica)
+		replica_view(m->replica, &view);
+	return view.is_changing;
+}
+
 bool machine_trusts(const struct machine *m, unsigned number)
 {
 	struct admission_member member = member_of(m, number);
@@ -371,8 +385,10 @@ static void postpone(struct machine *m, const struct event *e)
 void machine_event(struct machine *m, const struct event *e)
 {
 	bool is_of_life = e->kind != EVENT_FRAME;
+	bool is_late = e->seq < m->world->peace.first_seq &&
+		       (e->kind == EVENT_FRAME || e->kind == EVENT_PEER_DOWN);
 
-	if (!m->replica || (is_of_life && e->life != m->life)) {
+	if (!m->replica || (is_of_life && e->life != m->life) || is_late) {
 		blob_unref(e->p);
 		return;
 	}

@@ -41,6 +41,7 @@ struct machine {
 	unsigned fuse; /* calls to the outside until the power is cut; 0: no */
 	bool is_cut, is_full;
 	bool is_away;  /* it does not start */
+	bool is_off;   /* nor does it, until it is made a member */
 	bool has_news; /* since its last turn */
 	unsigned n_idle;
 
@@ -76,6 +77,8 @@ void machine_event(struct machine *m, const struct event *e);
 /* False: the power is cut. Called at each call to the outside; it may cut it.
  */
 bool machine_is_powered(struct machine *m);
+/* It leads and was asked for a change, perhaps since its last turn. */
+bool machine_is_changing(const struct machine *m);
 /* The disk of a member is the one that this machine has on record. */
 bool machine_trusts(const struct machine *m, unsigned number);
 /* Quarantine by what is recorded and what hellos have said. */

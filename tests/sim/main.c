@@ -15,6 +15,7 @@
 
 enum {
 	OPT_NODES = 1,
+	OPT_MEMBERS,
 	OPT_SEEDS,
 	OPT_FROM,
 	OPT_JOBS,
@@ -29,6 +30,7 @@ enum {
 
 static const struct option options[] = {
 	{"nodes", required_argument, NULL, OPT_NODES},
+	{"members", no_argument, NULL, OPT_MEMBERS},
 	{"seeds", required_argument, NULL, OPT_SEEDS},
 	{"from", required_argument, NULL, OPT_FROM},
 	{"jobs", required_argument, NULL, OPT_JOBS},
@@ -46,14 +48,17 @@ static const struct option options[] = {
 static const char help[] =
 	"usage: synod-sim [--nodes N] [--seeds K] [--from S] [--jobs J]\n"
 	"                 [--without RULE]... [--until-bad] [--covered]\n"
-	"                 [-o json]\n"
+	"                 [--members] [-o json]\n"
 	"       synod-sim [--nodes N] --seed S [--without RULE]... [--trace]\n"
+	"                 [--members]\n"
 	"       synod-sim --rules\n"
 	"\n"
 	"Runs the real replica over simulated disks, network and clocks; one\n"
 	"seed is one run. The last line is one JSON object.\n"
 	"\n"
 	"  --nodes N       3 to 7 members (3)\n"
+	"  --members       short runs in which members are added and removed;\n"
+	"                  N is the number of machines\n"
 	"  --seeds K       how many runs (1000)\n"
 	"  --from S        the first seed (1)\n"
 	"  --jobs J        processes (one per processor)\n"
@@ -124,6 +129,9 @@ static bool parse_option(struct args *a, int option)
 			return false;
 		c->nodes = (unsigned)n;
 		return true;
+	case OPT_MEMBERS:
+		c->has_members = true;
+		return true;
 	case OPT_SEEDS:
 		return parse_number(optarg, 1, UINT32_MAX, &c->seeds);
 	case OPT_FROM:
@@ -162,7 +170,7 @@ static const char *commit(void)
 	return given ? given : SIM_COMMIT;
 }
 
-static bool is_covered(const struct counts *c)
+static bool is_covered(const struct counts *c, bool has_members)
 {
 	bool is_good = true;
 
@@ -172,6 +180,9 @@ static bool is_covered(const struct counts *c)
 		is_good = false;                                \
 	}
 	WORLD_COUNTS(COVERED)
+	if (has_members) {
+		WORLD_MEMBER_COUNTS(COVERED)
+	}
 #undef COVERED
 	return is_good;
 }
@@ -207,6 +218,7 @@ static void print_outcome(const struct args *a, const struct outcome *o,
 	printf("%s\"" #name "\":%llu", comma, (unsigned long long)c->name); \
 	comma = ",";
 	WORLD_COUNTS(COUNT)
+	WORLD_MEMBER_COUNTS(COUNT)
 #undef COUNT
 	printf("}}\n");
 }
@@ -224,7 +236,7 @@ static int run_many(const struct args *a)
 		       (unsigned long long)a->campaign.from);
 	campaign_run(&a->campaign, &o);
 	print_outcome(a, &o, seconds_since(&from));
-	if (a->is_covered && !is_covered(&o.counts))
+	if (a->is_covered && !is_covered(&o.counts, a->campaign.has_members))
 		return 1;
 	return o.violations ? 1 : 0;
 }
@@ -241,6 +253,7 @@ static int run_one(const struct args *a)
 		.nodes = a->campaign.nodes,
 		.rules_off = a->campaign.rules_off,
 		.is_trusting = a->campaign.is_trusting,
+		.has_members = a->campaign.has_members,
 		.is_traced = a->is_traced,
 	};
 

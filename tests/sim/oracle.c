@@ -35,7 +35,8 @@ int oracle_number(const struct world *w, uint64_t id)
 }
 
 /* Written apart from the replica's own reader on purpose. */
-unsigned oracle_voters(const struct world *w, struct bytes conf)
+static unsigned read_conf(const struct world *w, struct bytes conf,
+			  bool only_voters)
 {
 	unsigned voters = 0;
 	size_t at = 9;
@@ -52,7 +53,7 @@ unsigned oracle_voters(const struct world *w, struct bytes conf)
 		at++;
 		if (at >= conf.len)
 			return 0;
-		if (number >= 0 && conf.data[at] == 1)
+		if (number >= 0 && (conf.data[at] == 1 || !only_voters))
 			voters |= 1u << number;
 		at++;
 	}
@@ -78,7 +79,7 @@ void oracle_append(struct machine *m, const struct log_entry *e)
 				      o->changes_cap * sizeof(*o->changes));
 	}
 	o->changes[o->n_changes++] = (struct change){
-		e->index, oracle_voters(m->world, conf), m->number};
+		e->index, read_conf(m->world, conf, true), m->number};
 }
 
 /* Who leads the term that the machine is in. */
@@ -125,6 +126,19 @@ static void judge_quorum(struct machine *m, uint64_t index,
 			U(index), U(r->term), o->voters, have);
 }
 
+static void take_conf(struct world *w, struct bytes conf)
+{
+	struct oracle *o = &w->oracle;
+	unsigned members = read_conf(w, conf, false);
+	unsigned voters = read_conf(w, conf, true);
+
+	w->counts.added += (members & ~o->members) != 0;
+	w->counts.removed += (o->members & ~members) != 0;
+	w->counts.roles += members == o->members && voters != o->voters;
+	o->members = members;
+	o->voters = voters;
+}
+
 /* The first node that calls an entry committed makes it the truth. */
 static void truth_push(struct machine *m, uint64_t index,
 		       const struct record *r)
@@ -147,7 +161,7 @@ static void truth_push(struct machine *m, uint64_t index,
 		.type = r->type,
 	};
 	if (r->type == LOG_CHANGE)
-		o->voters = oracle_voters(m->world, blob_bytes(r->data));
+		take_conf(m->world, blob_bytes(r->data));
 	fates_commit(m, index, r);
 	m->world->counts.committed++;
 }

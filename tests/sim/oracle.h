@@ -46,6 +46,7 @@ struct oracle {
 	size_t leaders_cap;
 	/* Voters by the newest committed configuration, bits by number. */
 	unsigned voters;
+	unsigned members; /* with a vote or without */
 	struct change *changes;
 	size_t n_changes, changes_cap;
 	unsigned n_lost; /* disks lost so far */
@@ -74,7 +75,5 @@ void oracle_turn(struct machine *m);
 
 /* Number of a member by its id; -1: nobody. */
 int oracle_number(const struct world *w, uint64_t id);
-/* Voters of a configuration entry, bits by number. */
-unsigned oracle_voters(const struct world *w, struct bytes conf);
 
 #endif

@@ -118,7 +118,10 @@ static void draw_calm(struct plan *p, struct rng *r)
 void plan_draw(struct plan *p, unsigned nodes, struct rng *r)
 {
 	static const unsigned elections[] = {100, 150, 200, 300};
-	*p = (struct plan){.nodes = nodes, .n_voters = nodes};
+	*p = (struct plan){.nodes = nodes,
+			   .n_founders = nodes,
+			   .n_voters = nodes,
+			   .haste = 1};
 	if (nodes > 3 && rng_chance(r, 0.3))
 		p->n_voters = (unsigned)rng_range(r, 3, nodes);
 	if (nodes == 3 && rng_chance(r, 0.1))
@@ -143,6 +146,40 @@ void plan_draw(struct plan *p, unsigned nodes, struct rng *r)
 		draw_churn(p, r);
 	else if (rng_chance(r, 0.04))
 		draw_calm(p, r);
+	for (int f = 0; f < FAULT__N; f++)
+		p->weight_sum += p->weight[f];
+}
+
+void plan_draw_members(struct plan *p, struct rng *r)
+{
+	static const unsigned founders[] = {1, 1, 2, 3, 3, 3, 4, 5};
+
+	p->n_founders = founders[rng_below(r, 8)];
+	if (p->n_founders > p->nodes)
+		p->n_founders = p->nodes;
+	p->n_voters = p->n_founders;
+	p->older = rng_chance(r, 0.15) ? (unsigned)rng_below(r, 128) : 0;
+	p->haste = 8;
+	p->election_ms = (unsigned)rng_range(r, 50, 70);
+	p->heartbeat_ms = 18;
+	p->proposal_ms = (unsigned)rng_range(r, 60, 200);
+	p->value_max = 60;
+	p->image_max = 400;
+	p->chunk_bytes = (size_t)rng_range(r, 200, 3000);
+	p->fault_us = rng_range(r, 250000, 700000);
+	p->fault_gap_us = rng_range(r, 10000, 100000);
+	p->propose_gap_us = rng_range(r, 20000, 100000);
+	p->step_gap_us = rng_range(r, 3000, 20000);
+	p->disk_us = rng_range(r, 50, 1000);
+	p->state_us = rng_range(r, 50, 3000);
+	p->link_us = rng_range(r, 30, 1000);
+	p->is_calm = p->is_steady = false;
+	p->has_peace = rng_chance(r, 0.25);
+	draw_faults(p, r);
+	p->voters_min = 1;
+	p->weight[FAULT_SPLIT_CHANGE] = rng_chance(r, 0.5) ? 10 : 0;
+	p->weight[FAULT_DISK_LOST] = rng_chance(r, 0.4) ? 10 : 0;
+	p->weight_sum = 0;
 	for (int f = 0; f < FAULT__N; f++)
 		p->weight_sum += p->weight[f];
 }

@@ -42,6 +42,10 @@ enum fault {
 
 struct plan {
 	unsigned nodes;
+	unsigned n_founders; /* the first machines; the others begin empty */
+	unsigned older;      /* bits: machines that know no pre-vote */
+	int64_t haste;       /* faults last that many times shorter */
+	int64_t step_gap_us; /* mean time between two steps of members.h */
 	unsigned n_voters, voters_min;
 	unsigned election_ms, heartbeat_ms, proposal_ms;
 	size_t cache_bytes, chunk_bytes, group_bytes;
@@ -59,11 +63,14 @@ struct plan {
 	bool is_steady;    /* proposals come evenly, without a pause */
 	bool has_farewell; /* a promotion, then its leader goes away */
 	bool has_absent;   /* afterwards a minority stays away for a while */
+	bool has_peace;    /* ends with the trial of peace.h */
 	unsigned weight[FAULT__N]; /* 0: not in this seed */
 	unsigned weight_sum;
 };
 
 void plan_draw(struct plan *p, unsigned nodes, struct rng *r);
+/* Makes a short world of it, dense in changes of the membership. */
+void plan_draw_members(struct plan *p, struct rng *r);
 const char *plan_fault_name(enum fault f);
 
 #endif

@@ -14,13 +14,13 @@ for rule in $("$sim" --rules); do
 	fi
 done
 
-while read -r rule nodes seeds from; do
+while read -r rule nodes seeds from mode; do
 	case $rule in '' | '#'*) continue ;; esac
 	if [ "$seeds" = none ]; then
 		echo "$rule: nothing to be shown"
 		continue
 	fi
-	"$sim" --nodes "$nodes" --seeds "$seeds" --from "$from" \
+	"$sim" ${mode:+"--$mode"} --nodes "$nodes" --seeds "$seeds" --from "$from" \
 		--without "$rule" --until-bad -o json 2>/dev/null >"rules.$$"
 	code=$?
 	if [ $code -ne 1 ]; then
@@ -30,7 +30,7 @@ while read -r rule nodes seeds from; do
 	fi
 	# The rule must be what makes the difference.
 	first=$(sed 's/.*"first_bad":\([0-9]*\).*/\1/' "rules.$$")
-	if ! "$sim" --nodes "$nodes" --seed "$first" >/dev/null; then
+	if ! "$sim" ${mode:+"--$mode"} --nodes "$nodes" --seed "$first" >/dev/null; then
 		echo "$rule: seed $first fails with it too" >&2
 		bad=1
 	else

@@ -33,7 +33,9 @@ void work_apply(struct sim_state *s, struct bytes entry)
 	    get_u64(value + 8) != KIND_MEMBER)
 		return;
 	uint64_t member = get_u64(value + 16);
-	if (member < SIM_NODES_MAX)
+	/* An incarnation that was replaced never comes back. */
+	if (member < SIM_NODES_MAX &&
+	    get_u64(value + 24) > s->incarnation[member])
 		s->incarnation[member] = get_u64(value + 24);
 }
 
@@ -125,12 +127,14 @@ void work_rebuild(struct world *w)
 {
 	struct machine *m = world_leader(w);
 
-	if (!is_able(m) || !m->view.is_settled || !rng_chance(&w->rng, 0.1))
+	if (!is_able(m) || !m->view.is_settled ||
+	    !rng_chance(&w->rng, w->cfg.has_members ? 0.7 : 0.1))
 		return;
 	for (unsigned i = 0; i < w->plan.nodes; i++) {
 		uint64_t heard =
 			i == m->number ? m->disk.incarnation : m->hello[i];
-		if (heard && heard != m->disk.state.incarnation[i])
+		if ((w->oracle.members >> i & 1) &&
+		    heard > m->disk.state.incarnation[i])
 			propose(m, KIND_MEMBER, i, heard);
 	}
 }

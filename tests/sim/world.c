@@ -98,22 +98,26 @@ static void found(struct world *w)
 						     : REPLICA_STANDBY,
 		};
 		snprintf(members[i].name, sizeof(members[i].name), "n%u", i);
-		incarnations[i] = rng_u64(&w->rng) | 1;
+		incarnations[i] = (rng_u64(&w->rng) >> 1) | 1;
 	}
-	w->founding = replica_first_entry(members, w->plan.nodes);
+	w->founding = replica_first_entry(members, w->plan.n_founders);
 	for (unsigned i = 0; i < w->plan.nodes; i++) {
 		struct machine *m = &w->machines[i];
 		machine_init(w, i, members[i].id);
-		disk_init(m, incarnations[i]);
-		for (unsigned k = 0; k < w->plan.nodes; k++)
+		m->is_off = i >= w->plan.n_founders;
+		disk_init(m, incarnations[i], !m->is_off);
+		for (unsigned k = 0; k < w->plan.n_founders && !m->is_off; k++)
 			m->disk.pins[k] = incarnations[k];
 		int64_t drift = (int64_t)w->plan.drift_ppm;
 		machine_set_clock(m, 0, rng_range(&w->rng, -drift, drift));
-		world_push(w, (struct event){.at = rng_range(&w->rng, 0, 50000),
-					     .kind = EVENT_START,
-					     .node = (uint8_t)i});
+		world_push(w,
+			   (struct event){.at = rng_range(&w->rng, 0, 50000) /
+						w->plan.haste,
+					  .kind = EVENT_START,
+					  .node = (uint8_t)i});
 	}
 	w->oracle.voters = (1u << w->plan.n_voters) - 1;
+	w->oracle.members = (1u << w->plan.n_founders) - 1;
 }
 
 static void step(struct world *w, const struct event *e)
@@ -138,6 +142,16 @@ static void step(struct world *w, const struct event *e)
 		if (!w->is_healing)
 			faults_change_role(w);
 		break;
+	case EVENT_MEMBERS:
+		if (w->is_healing)
+			break;
+		members_step(w);
+		work_rebuild(w);
+		world_push(w, (struct event){
+				      .at = w->now +
+					    world_delay(w, w->plan.step_gap_us),
+				      .kind = EVENT_MEMBERS});
+		break;
 	case EVENT_DRAIN:
 		drain_step(w);
 		break;
@@ -154,7 +168,11 @@ void world_run(struct world *w, const struct world_config *cfg)
 	/* Seeds of different group sizes are different worlds. */
 	rng_init(&w->rng, cfg->seed * 16 + cfg->nodes);
 	plan_draw(&w->plan, cfg->nodes, &w->rng);
+	if (cfg->has_members)
+		plan_draw_members(&w->plan, &w->rng);
 	found(w);
+	if (cfg->has_members)
+		world_push(w, (struct event){.kind = EVENT_MEMBERS});
 	world_push(w, (struct event){.at = 100000, .kind = EVENT_FAULT});
 	world_push(w, (struct event){.at = 100000, .kind = EVENT_PROPOSE});
 	world_push(w,

@@ -5,8 +5,10 @@
 #define TESTS_SIM_WORLD_H
 
 #include "tests/sim/machine.h"
+#include "tests/sim/members.h"
 #include "tests/sim/net.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/peace.h"
 #include "tests/sim/plan.h"
 
 /* What happened in a run, or in many: a simulator that never saw an image
@@ -37,9 +39,20 @@
 	X(drain_ms)     \
 	X(drain_ms_max)
 
+/* The same, of what happens only where members come and go. */
+#define WORLD_MEMBER_COUNTS(X) \
+	X(added)               \
+	X(removed)             \
+	X(grown)               \
+	X(shrunk)              \
+	X(replaced)            \
+	X(unseen)              \
+	X(returns)
+
 struct counts {
 #define WORLD_COUNT(name) uint64_t name;
 	WORLD_COUNTS(WORLD_COUNT)
+	WORLD_MEMBER_COUNTS(WORLD_COUNT)
 #undef WORLD_COUNT
 };
 
@@ -47,7 +60,8 @@ enum phase {
 	PHASE_FAULTS,   /* the bad times */
 	PHASE_FAREWELL, /* healed; perhaps one last promotion */
 	PHASE_SHORT,    /* a minority stays away */
-	PHASE_REST      /* all are back */
+	PHASE_REST,     /* all are back */
+	PHASE_PEACE     /* see peace.h */
 };
 
 struct world_config {
@@ -56,6 +70,7 @@ struct world_config {
 	uint64_t rules_off;
 	bool is_trusting; /* nobody is quarantined: must go wrong */
 	bool is_traced;
+	bool has_members; /* they come and go: see members.h */
 };
 
 struct world {
@@ -68,6 +83,8 @@ struct world {
 	struct blob *founding; /* payload of entry 1 */
 	struct net net;
 	struct oracle oracle;
+	struct members members;
+	struct peace peace;
 	struct counts counts;
 	uint64_t digest; /* of all events: two runs can be compared */
 	bool is_healing, is_done, is_bad;
@@ -77,7 +94,7 @@ struct world {
 	enum phase phase;
 	/* Nobody reads entries up to here any more. */
 	uint64_t low;
-	bool is_promoting;
+	bool is_promoting, is_demoting;
 	/* A leader was cut off with a change of its own; its successor walks
 	 * into the trap of faults.h. */
 	bool has_trap;

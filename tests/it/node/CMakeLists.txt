@@ -1,6 +1,6 @@
 # Real processes on loopback.
 set(support support.c support.h)
-foreach(test cluster http rebuild refuse signals)
+foreach(test cluster election http rebuild refuse signals)
   synod_test(it.${test} LABELS it TIMEOUT 600
     SOURCES ${test}_test.c ${support} NEEDS synod_fleet)
   target_compile_definitions(test_it_${test}
