@@ -245,8 +245,9 @@ void admin_secret(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__Request *asked)
 {
 	const Synod__Admin__SecretRequest *in = asked->secret;
-	Synod__Command__Secret gone = SYNOD__COMMAND__SECRET__INIT;
+	Synod__Command__Secret gone;
 
+	synod__command__secret__init(&gone);
 	gone.action = SYNOD__COMMAND__SECRET__ACTION__REMOVE;
 	gone.name = in->name;
 	gone.is_forced = in->force;

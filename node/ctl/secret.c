@@ -87,7 +87,9 @@ static void show_secrets(struct ctl *c)
 
 static int run_secret_list(struct ctl *c)
 {
-	Synod__Admin__SecretRequest ask = SYNOD__ADMIN__SECRET_REQUEST__INIT;
+	Synod__Admin__SecretRequest ask;
+
+	synod__admin__secret_request__init(&ask);
 	int rc = ctl_ask(c, &ask.base, &secrets_due);
 
 	if (rc == 0)
@@ -224,9 +226,10 @@ static int check_secret_name(struct ctl *c)
 
 static int run_secret_set(struct ctl *c)
 {
-	Synod__Admin__SecretRequest ask = SYNOD__ADMIN__SECRET_REQUEST__INIT;
+	Synod__Admin__SecretRequest ask;
 	struct typed t = {0};
 
+	synod__admin__secret_request__init(&ask);
 	if (c->n_args > 1)
 		return ctl_usage_hint(c, "synodctl secret set NAME < FILE",
 				      "the value comes from standard input: "
@@ -268,9 +271,10 @@ static int run_secret_remove(struct ctl *c)
 		{"action", "DONE", COLUMN_TEXT, 0},
 		{"index", "INDEX", COLUMN_NUMBER, 0},
 	};
-	Synod__Admin__SecretRequest ask = SYNOD__ADMIN__SECRET_REQUEST__INIT;
+	Synod__Admin__SecretRequest ask;
 	int rc = check_secret_name(c);
 
+	synod__admin__secret_request__init(&ask);
 	ask.action = SYNOD__ADMIN__SECRET_REQUEST__ACTION__REMOVE;
 	ask.name = c->args[0];
 	ask.force = c->options.is_force;

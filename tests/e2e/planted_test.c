@@ -53,6 +53,7 @@ static void ask_everything(struct stage *s)
 
 	for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
 		teller_wait(s, commands[i], "");
+	teller_expect(s, "debug bundle bundle.tar", 0, "bundle.tar");
 }
 
 static void test_forty_secrets_are_found_nowhere(void **state)

@@ -21,8 +21,9 @@ static int give(struct machine *m, const ProtobufCMessage *body)
 
 static void record(struct machine *m, uint64_t id, uint64_t incarnation)
 {
-	Synod__Command__Member c = SYNOD__COMMAND__MEMBER__INIT;
+	Synod__Command__Member c;
 
+	synod__command__member__init(&c);
 	c.node_id = id;
 	c.incarnation = incarnation;
 	c.name = command_text("n");
@@ -46,11 +47,12 @@ static int announce(struct machine *m, uint64_t id, uint64_t incarnation,
 static int send_secret(struct machine *m, Synod__Command__Secret__Action action,
 		       uint8_t value, const char *letters)
 {
-	Synod__Command__Secret c = SYNOD__COMMAND__SECRET__INIT;
+	Synod__Command__Secret c;
 	Synod__Command__Envelope envelopes[4], *list[4];
 	uint8_t keys[4][VAULT_KEY_BYTES] = {0};
 	uint8_t id[VAULT_VALUE_ID_BYTES] = {value};
 
+	synod__command__secret__init(&c);
 	for (size_t i = 0; letters[i]; i++) {
 		list[c.n_envelopes++] = &envelopes[i];
 		synod__command__envelope__init(list[i]);

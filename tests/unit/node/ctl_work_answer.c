@@ -516,11 +516,12 @@ static void answer_rest(const Synod__Admin__Request *request,
 
 static void answer_secrets(Synod__Admin__Response *response)
 {
-	static Synod__Admin__SecretInfo one = SYNOD__ADMIN__SECRET_INFO__INIT;
+	static Synod__Admin__SecretInfo one;
 	static Synod__Admin__SecretInfo *list = &one;
 	static Synod__Admin__SecretResponse all =
 		SYNOD__ADMIN__SECRET_RESPONSE__INIT;
 
+	synod__admin__secret_info__init(&one);
 	work_text(&one.name, "paris");
 	all.secrets = &list;
 	all.n_secrets = 1;
