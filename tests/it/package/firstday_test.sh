@@ -183,6 +183,24 @@ check_renewal() {
 	shows tls_reloaded on 2 'cat /run/journal'
 }
 
+# The steps of docs/CERTIFICATES.md. A restart makes the nodes shake hands anew.
+check_authority() {
+	must at_desk 'synodctl cert ca prod --dir new; cp new/ca.crt only.crt
+		cat certs/ca.crt >>new/ca.crt; cp new/ca.crt certs/ca.crt
+		synodctl cert node n1 n2 n3 --dir new
+		synodctl cert user alice --role admin --dir new'
+	for step in 'cat only.crt >>/etc/synod/ca.crt' 'synodctl init nX --start -y' \
+		'cat only.crt >/etc/synod/ca.crt'; do
+		for i in 1 2 3; do
+			must at_desk "scp -r only.crt new/n$i root@10.0.0.$i:"
+			must on $i "$(echo "$step" | sed s/nX/n$i/); systemctl restart synodd"
+			is_well
+		done
+		must at_desk 'cp new/alice.* certs'
+	done
+	rows_flow authority
+}
+
 check_removal() {
 	must on 3 'dpkg -r synod; test ! -e /usr/sbin/synodd
 		! systemctl is-active synodd'
@@ -215,9 +233,10 @@ n_commands=$(count_commands)
 follow_handbook
 rows_flow first
 echo "the first day took $n_commands commands"
-for check in installed upgrade renewal removal; do
+checks="installed upgrade renewal removal"
+[ "$kind" = here ] || checks="installed upgrade renewal authority removal tarball"
+for check in $checks; do
 	echo "$check"
 	"check_$check"
 done
-[ "$kind" = here ] || check_tarball
 echo "all is well"
