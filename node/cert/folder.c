@@ -53,6 +53,8 @@ static int sync_parent(const char *path, struct err *e)
 	struct folder_path copy;
 
 	snprintf(copy.text, sizeof copy.text, "%s", path);
+	/* That of glibc writes to its argument alone. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	const char *parent = dirname(copy.text);
 	int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int rc = fd >= 0 && fsync(fd) == 0 ? 0 : report("sync", parent, e);

@@ -94,6 +94,8 @@ static int survey_host(struct survey *s, const char *dir,
 		       const struct node_config *cfg)
 {
 	const struct node_tls *tls = &cfg->tls;
+	/* This command has one thread. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	const struct passwd *account = getpwnam(CTL_NODE_ACCOUNT);
 	struct folder_path ca_key = folder_path(dir, "ca.key");
 	struct cert_check k = {.ca_file = tls->ca,

@@ -62,6 +62,8 @@ static int find_owner(struct setup *s)
 	s->private.mode = 0600;
 	if (!name)
 		return 0;
+	/* This command has one thread. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	const struct passwd *account = getpwnam(name);
 
 	if (!account)
@@ -164,7 +166,7 @@ static int put_node_file(struct setup *s, FILE *out)
 			self.host, (uint16_t)(self.port + DOOR_ABOVE_PORT)},
 		door);
 	fprintf(out,
-		"admin:\n%s  listen: \"%s\"\n"
+		"admin:\n%s  listen: \"%s\"\n  roles: required\n"
 		"tls:\n  ca: ca.crt\n  cert: node.crt\n  key: node.key\n",
 		o->dir && o->data ? "" : "  socket: /run/synod/admin.sock\n",
 		door);
