@@ -71,12 +71,17 @@ struct command {
 	enum role needed;
 };
 
-static enum role role_in_help(struct fleet *f, const char *name)
+static enum role role_in_help(struct fleet *f, char *name)
 {
 	char line[TEXT_SIZE], word[NAME_SIZE] = "";
 
 	join(line, sizeof(line), "help ", name);
-	assert_int_equal(operator_run(f, 0, line), 0);
+	if (operator_run(f, 0, line)) {
+		/* Its second word is an argument. */
+		name[strcspn(name, " ")] = '\0';
+		join(line, sizeof(line), "help ", name);
+		assert_int_equal(operator_run(f, 0, line), 0);
+	}
 	const char *at = strstr(operator_seen(), "\nRole: ");
 	if (!at || sscanf(at, " Role: %15[a-z]", word) != 1)
 		fail_msg("synodctl %s needs a line in node/ctl/needs.c", name);
