@@ -290,7 +290,8 @@ static void release_request(struct record *r)
 	if (!r->code || r->goes_anyway)
 		admin_carry_out(r->admin, request);
 	else if (has_lost_leader(r))
-		refuse_unrecorded(request, ERR_NO_LEADER, "the leader was lost");
+		refuse_unrecorded(request, ERR_NO_LEADER,
+				  "the leader was lost");
 	else
 		refuse_unrecorded(request, r->code, err_sentence(r->code));
 	ground_wake(r->admin->ground);
