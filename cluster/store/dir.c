@@ -242,6 +242,20 @@ int store_dir_set_cluster(struct store_dir *d,
 	return replace_identity(d, &next, e);
 }
 
+int store_dir_begin_anew(struct store_dir *d,
+			 const uint8_t id[CLUSTER_ID_BYTES], struct err *e)
+{
+	struct store_identity next = d->id;
+
+	memcpy(next.cluster_id, id, CLUSTER_ID_BYTES);
+	while (!next.incarnation || next.incarnation == d->id.incarnation)
+		rng_entropy(&next.incarnation, sizeof(next.incarnation));
+	d->pins[0] = (struct peer_pin){next.node_id, next.incarnation};
+	d->n_pins = 1;
+	int rc = peers_write(d->path, d->pins, d->n_pins, e);
+	return rc ? rc : replace_identity(d, &next, e);
+}
+
 int store_dir_set_in_use(struct store_dir *d, struct err *e)
 {
 	if (!d->id.is_blank)

@@ -11,6 +11,7 @@
  *   DIR/state/    LMDB: the state machine (state.h)
  *   DIR/incoming/ a state image on its way in; DIR/images/ those made for
  * others; DIR/installing: the marker of an install under way
+ *   DIR/refounding the marker of node/rescue/refound.h
  *
  * A directory of another node, another cluster or an unknown format is refused;
  * so is a copy: a copied identity file has another inode or birth than it says,
@@ -49,6 +50,10 @@ const struct store_identity *store_dir_identity(const struct store_dir *d);
 /* Durable on return. The id can be set once; another one is ERR_IDENTITY. */
 int store_dir_set_cluster(struct store_dir *d,
 			  const uint8_t id[CLUSTER_ID_BYTES], struct err *e);
+/* It belongs to that cluster from now on, as another incarnation that has
+ * founded it alone. Durable on return. */
+int store_dir_begin_anew(struct store_dir *d,
+			 const uint8_t id[CLUSTER_ID_BYTES], struct err *e);
 /* The directory holds a log now; durable on return. Hard state and log must
  * have been opened before: from now on a directory without them is refused. */
 int store_dir_set_in_use(struct store_dir *d, struct err *e);

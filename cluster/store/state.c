@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "cluster/store/env_keys.h"
+#include "cluster/store/log_internal.h"
 #include "cluster/store/state_internal.h"
 
 static const char EVENT[] = "state_write_failed";
@@ -356,6 +357,30 @@ void state_commit(struct state_store *s, uint64_t index)
 	pthread_mutex_unlock(&s->lock);
 	if (is_wanted)
 		pthread_cond_signal(&s->wake);
+}
+
+void state_begin_anew(struct state_store *s, const struct state_point *point,
+		      void (*fn)(const struct kv *, void *), void *ctx)
+{
+	struct state_batch *b = &s->batch;
+
+	/* The thread would take the transaction for its own. */
+	pthread_mutex_lock(&s->lock);
+	CHECK(s->target == s->point.index);
+	CHECK(point->index > s->point.index);
+	s->is_closing = true;
+	pthread_cond_signal(&s->wake);
+	pthread_mutex_unlock(&s->lock);
+	thread_join(&s->thread);
+
+	batch_begin(s);
+	const struct kv kv = state_kv_of(&b->kv);
+	fn(&kv, ctx);
+	blob_unref(b->point.conf);
+	b->point = *point;
+	blob_ref(b->point.conf);
+	batch_commit(s);
+	log_reset_wait(s->cfg.log, point->index, point->term);
 }
 
 void state_read(struct state_store *s, void (*fn)(const struct kv *, void *),

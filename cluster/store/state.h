@@ -103,6 +103,13 @@ void state_commit(struct state_store *s, uint64_t index);
 /* As log_set_quota. */
 void state_set_quota(struct state_store *s, size_t bytes);
 size_t state_quota_most(struct state_store *s);
+/* In one transaction fn changes the kv and the state comes to stand at point,
+ * which is beyond all that it had; then the log is emptied, and goes on behind
+ * that. Durable on return; in between a crash leaves a state that is ahead of
+ * its log. All that was committed must be durable. Afterwards the state can
+ * only be read and closed. */
+void state_begin_anew(struct state_store *s, const struct state_point *point,
+		      void (*fn)(const struct kv *, void *), void *ctx);
 
 /* -- any thread -------------------------------------------------------- */
 /* Read-only kv of the last durable state for the length of fn, on the caller's
