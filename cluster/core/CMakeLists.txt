@@ -22,6 +22,7 @@ synod_room(synod_core
     outcome.c
     placement.c
     quota.c
+    refounding.c
     revision.c
     tasks.c
     tasks_obstacle.c
@@ -58,9 +59,12 @@ synod_room(synod_core
     ledger/heal/difference.c
     ledger/heal/doubt.c
     ledger/heal/elder.c
+    ledger/heal/estate.c
     ledger/heal/inventory.c
     ledger/heal/lost.c
     ledger/heal/restored.c
+    ledger/heal/testimony.c
+    ledger/heal/testimony_verdict.c
     ledger/letter/chain.c
     ledger/letter/letter.c
     ledger/letter/replay.c

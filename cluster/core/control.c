@@ -40,7 +40,7 @@ void control_reset(struct control *c)
 	c->speaks = speaks;
 }
 
-static void load_control(struct control *c, const struct kv *kv)
+void control_load(struct control *c, const struct kv *kv)
 {
 	veil_load(&c->veil, kv);
 	kv = veil_over(&c->veil, kv);
@@ -238,7 +238,7 @@ unsigned control_apply(struct control *c, const struct kv *kv,
 	struct ledger_watch watch;
 
 	if (!c->is_loaded)
-		load_control(c, kv);
+		control_load(c, kv);
 	t.kv = ledger_watch(&watch, &c->depot, veil_over(&c->veil, kv));
 	CHECK(entry->index == c->summary.applied_index + 1);
 	c->summary.applied_index = entry->index;

@@ -147,6 +147,10 @@ uint32_t control_level(const struct kv *kv);
 
 struct control_cluster {
 	uint8_t id[CONTROL_ID_BYTES];
+	/* By which the databases know it: of the cluster that it was founded
+	 * anew from, if it was (refounding.h). */
+	uint8_t origin_id[CONTROL_ID_BYTES];
+	bool is_refounded; /* its log begins behind index */
 	uint64_t index;
 	char name[LIMIT_NAME_BYTES + 1];
 };

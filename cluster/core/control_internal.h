@@ -24,6 +24,8 @@ struct control_turn {
 	unsigned changed; /* bits of enum control_change */
 };
 
+/* Reads what it keeps in memory. */
+void control_load(struct control *c, const struct kv *kv);
 /* Count it as refused and say why. */
 __attribute__((format(printf, 3, 4))) void
 control_refuse(struct control_turn *t, int code, const char *fmt, ...);

@@ -8,6 +8,7 @@
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/heal/doubt.h"
 #include "cluster/core/ledger/heal/elder.h"
+#include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
 #include "proto/codec.h"
@@ -298,6 +299,7 @@ void control_take_healed(struct control_turn *t,
 	}
 	ledger_elder_end(&world, in->table_id, task_connection(in->task_id));
 	ledger_join_serve(&world, in->table_id, task_connection(in->task_id));
+	ledger_estate_end(&world, in->table_id, task_connection(in->task_id));
 	ledger_inventory_end(&world, in->table_id,
 			     task_connection(in->task_id));
 }

@@ -9,6 +9,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/elder.h"
+#include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/revision.h"
@@ -27,6 +28,7 @@ static void reload_catalog(struct control_turn *t)
 	ledger_elder_follow(&world, before);
 	ledger_copy_follow(&world, before);
 	ledger_join_follow(&world, before);
+	ledger_estate_follow(&world);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);
 	catalog_free(before);
@@ -256,8 +258,10 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 	t->changed |= CONTROL_CHANGED_TASKS;
 	if (was == (in->is_paused != 0))
 		return;
+	const struct ledger_world world = control_world(t);
+
+	ledger_estate_follow(&world);
 	if (in->table_id) {
-		struct ledger_world world = control_world(t);
 		ledger_paused(&t->c->ledger, &world, in->table_id,
 			      in->is_paused);
 		if (in->is_paused)

@@ -70,6 +70,7 @@ enum key_letter {
 	KEY_SERVED = 'K',     /* who has had a whole load */
 	KEY_INVENTORY = 'N',
 	KEY_PUT_BACK = 'I',
+	KEY_ESTATE = '2',
 	KEY_CONFLICT = 'j',
 	KEY_OPEN_CONFLICT = 'O',
 	KEY_LETTER = 'q',

@@ -228,6 +228,15 @@ bool tasks_take_report(struct tasks *t, const struct kv *kv,
 	return true;
 }
 
+void tasks_begin_anew(struct tasks *t, const struct kv *kv, uint64_t index)
+{
+	for (size_t i = 0; i < t->n; i++) {
+		t->list[i] =
+			(struct task){.id = t->list[i].id, .born_index = index};
+		task_put(kv, &t->list[i]);
+	}
+}
+
 uint64_t tasks_low_index(const struct tasks *t)
 {
 	uint64_t low = UINT64_MAX;

@@ -111,6 +111,9 @@ uint64_t tasks_low_index(const struct tasks *t);
 /* The definition changed: tasks come and go. index: of that entry. */
 void tasks_follow(struct tasks *t, const struct kv *kv,
 		  const struct catalog *catalog, uint64_t index);
+/* The log begins anew behind index: nobody owns a task, and none has done
+ * anything. */
+void tasks_begin_anew(struct tasks *t, const struct kv *kv, uint64_t index);
 /* The connection is declared otherwise now: every node may try it again. */
 void tasks_forget_reach(struct tasks *t, const struct kv *kv,
 			uint32_t connection_id);

@@ -5,6 +5,7 @@
 #include "cluster/core/depot.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/heal/testimony.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/part/part.h"
@@ -103,6 +104,37 @@ void batch_claim(struct ledger_turn *t, struct row *r,
 	t->table = table;
 }
 
+/* The old cluster may have delivered it (heal/estate.h). What a pause would
+ * hold back is found by the same comparison, as long as that has not begun. */
+static bool is_past(const struct ledger_turn *t, uint32_t source_id,
+		    const struct change_txn *txn)
+{
+	struct ledger_estate_table table;
+
+	if (!t->estate || (txn->kind != TXN_LOCAL && txn->kind != TXN_SEGMENT))
+		return false;
+	return (t->estate->unseen & catalog_bit(source_id)) ||
+	       (paused_is_on(t) &&
+		ledger_estate_table(t->w->kv, t->table->table->id, &table) &&
+		table.owing == t->table->sources);
+}
+
+static void take_past(struct ledger_turn *t, struct ledger_claim *c)
+{
+	struct ledger_estate_table table;
+
+	turn_emit(t, 0, (struct bytes){0});
+	if (!ledger_estate_table(t->w->kv, t->table->table->id, &table))
+		return;
+	if (c->told->op == CHANGE_TRUNCATE) {
+		testimony_take_emptied(t, c);
+		return;
+	}
+	t->m->image.len = 0;
+	c->image = image_of(&t->m->image, c->told);
+	testimony_take(t, verdict_load(t, c->told->key), c);
+}
+
 static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 			   const struct change *c, const struct change_txn *txn)
 {
@@ -117,6 +149,10 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		.told = c,
 	};
 
+	if (is_past(t, source_id, txn)) {
+		take_past(t, &claim);
+		return;
+	}
 	if (c->op == CHANGE_TRUNCATE &&
 	    (t->table->parts & catalog_bit(source_id))) {
 		rival_empty(t, &claim);
@@ -173,6 +209,10 @@ static void emit_early(struct ledger_turn *t, const struct change *c)
 static void take_plain(struct ledger_turn *t, uint32_t source_id,
 		       const struct change *c, const struct change_txn *txn)
 {
+	if (is_past(t, source_id, txn)) {
+		turn_emit(t, 0, (struct bytes){0});
+		return;
+	}
 	if (c->op == CHANGE_TRUNCATE)
 		replay_emptied(t);
 	if (c->op == CHANGE_PATCH && t->l->figures.n_unread &&
@@ -195,15 +235,20 @@ static void take_plain(struct ledger_turn *t, uint32_t source_id,
 }
 
 /* Its load would bring back what the others have deleted: the heal behind it
- * tells what this side did. */
+ * tells what this side did. Behind a refounding it only fills the register. */
 static bool is_loaded_in_vain(const struct ledger_turn *t, uint32_t source_id,
 			      const struct change *c,
 			      const struct change_txn *txn)
 {
-	return txn->kind == TXN_LOAD && c->op == CHANGE_READ &&
-	       t->table->is_two_way &&
-	       (ledger_put_back_of(t->w->kv, c->table_id).owing &
-		catalog_bit(source_id));
+	struct ledger_estate_table table = {0};
+
+	if (txn->kind != TXN_LOAD || c->op != CHANGE_READ ||
+	    !t->table->is_two_way)
+		return false;
+	if (t->estate && t->table->parts)
+		ledger_estate_table(t->w->kv, c->table_id, &table);
+	return (table.owing | ledger_put_back_of(t->w->kv, c->table_id).owing) &
+	       catalog_bit(source_id);
 }
 
 static void take_in_vain(struct ledger_turn *t, uint32_t source_id,
@@ -272,6 +317,10 @@ static void take_echo(struct ledger_turn *t, uint32_t source_id,
 	    !tasks_find(t->w->tasks, txn->task_id) ||
 	    txn->applied_index >= t->w->index)
 		return;
+	if (t->estate && txn->applied_index < t->estate->index)
+		return;
+	if (t->estate)
+		t->estate->unseen &= ~catalog_bit(source_id);
 	t->l->figures.n_echoes++;
 	if (txn->applied_index > memory_seen(t->m, txn->task_id))
 		omitted_take(t, txn->task_id, txn->applied_index);
@@ -383,11 +432,20 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 	l->figures.n_batches++;
 	l->figures.n_changes += s.n_changes;
 	l->figures.n_reads += s.n_reads;
+	struct ledger_estate estate = ledger_estate_of(w->kv);
+
+	turn.estate = estate.index ? &estate : NULL;
+	estate.untaken &= ~catalog_bit(source_id);
+	if (c->is_behind_gap || c->to.len == 0)
+		estate.unseen &= ~catalog_bit(source_id);
 	/* A row of a letter may be told now. */
-	if (s.has_more || (s.n_changes && l->figures.n_unread)) {
+	if (s.has_more || estate.unseen ||
+	    (s.n_changes && l->figures.n_unread)) {
 		take_all(&turn, c);
 		drain_syncs(&turn, source_id);
 	}
+	if (turn.estate)
+		estate_save(w, &estate);
 	return true;
 }
 

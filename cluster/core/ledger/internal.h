@@ -8,6 +8,8 @@
 #include "cluster/core/ledger/ledger.h"
 #include "cluster/core/ledger/row/row_life.h"
 
+struct ledger_estate;
+
 struct ledger_seen {
 	uint32_t task_id;
 	uint64_t index;
@@ -98,6 +100,7 @@ struct ledger_turn {
 	bool has_lost;     /* TXN_LOST came in this entry */
 	struct bytes omitted; /* of the batch: proto/omitted.h */
 	struct doubt_notes notes;
+	struct ledger_estate *estate; /* NULL: nothing is being taken over */
 };
 
 /* A version that wants to become the head. */

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/restored.h"
+#include "cluster/core/ledger/heal/testimony.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
@@ -534,7 +535,7 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 	row_note(r, ROW_UNSPARED, maker_bit(c->maker));
 	if (authority_take(t, r, c))
 		return;
-	if (restored_take(t, r, c)) {
+	if (testimony_claim(t, r, c) || restored_take(t, r, c)) {
 		turn_save(t, r);
 		return;
 	}

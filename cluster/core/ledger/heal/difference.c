@@ -11,6 +11,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/heal/restored.h"
+#include "cluster/core/ledger/heal/testimony.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
@@ -73,7 +74,8 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 	if (!r->is_read || r->maker == target_id || (r->judged & bit))
 		return;
 	/* What a heal found, and a mere question, go in front of any offer. */
-	if (restored_answer(t, r, &claim,
+	if (testimony_answer(t, r, &claim) ||
+	    restored_answer(t, r, &claim,
 			    d->origin == ORIGIN_LOAD &&
 				    !image_is_delete(d->came))) {
 		turn_save(t, r);

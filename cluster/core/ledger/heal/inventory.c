@@ -11,6 +11,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/heal/estate.h"
 #include "proto/limits.h"
 
 enum {
@@ -99,23 +100,50 @@ int ledger_inventory_order(const void *a, const void *b)
 	return memcmp(a, b, INVENTORY_DIGEST_BYTES);
 }
 
+bool ledger_inventory_is_there(const struct kv *kv, uint32_t inventory_id)
+{
+	struct key at = key_of_u32(KEY_INVENTORY, inventory_id);
+	struct bytes digests;
+
+	return next_piece(kv, &at, inventory_id, &digests);
+}
+
+bool ledger_inventory_has_number(const struct kv *kv, uint32_t inventory_id,
+				 struct bytes key)
+{
+	uint8_t number[INVENTORY_DIGEST_BYTES];
+	uint32_t low = 0,
+		 high = LIMIT_INVENTORY_ROWS / LIMIT_INVENTORY_PIECE_ROWS;
+	struct bytes digests;
+
+	put_u64(number, ledger_inventory_number(key));
+	/* The pieces follow each other in the order of their digests. */
+	while (low < high) {
+		const uint32_t piece = low + (high - low) / 2;
+		struct key at = key_of_u32(KEY_INVENTORY, inventory_id);
+
+		key_u32(&at, piece);
+		if (!key_get(kv, at, &digests) ||
+		    ledger_inventory_order(number, digests.data) < 0)
+			high = piece;
+		else if (bsearch(number, digests.data,
+				 digests.len / sizeof number, sizeof number,
+				 ledger_inventory_order))
+			return true;
+		else
+			low = piece + 1;
+	}
+	return false;
+}
+
 bool ledger_inventory_is_new_number(const struct kv *kv,
 				    const Synod__Definition__Table *t,
 				    struct bytes key)
 {
 	const uint32_t id = ledger_put_back_of(kv, t->id).inventory_id;
-	struct key at = key_of_u32(KEY_INVENTORY, id);
-	uint8_t number[INVENTORY_DIGEST_BYTES];
-	struct bytes digests;
 
-	if (!id || !definition_is_numbered(t))
-		return false;
-	put_u64(number, ledger_inventory_number(key));
-	while (next_piece(kv, &at, id, &digests))
-		if (bsearch(number, digests.data, digests.len / sizeof number,
-			    sizeof number, ledger_inventory_order))
-			return false;
-	return true;
+	return id && definition_is_numbered(t) &&
+	       !ledger_inventory_has_number(kv, id, key);
 }
 
 static void save_put_back(const struct kv *kv, uint32_t table_id,
@@ -155,6 +183,7 @@ static void drop_unnamed(const struct ledger_world *w)
 {
 	const Synod__Definition__Definition *d = catalog_definition(w->catalog);
 	struct map *named = map_new();
+	const struct catalog_table *t;
 	struct key at = key_table(KEY_PUT_BACK);
 	struct bytes v;
 
@@ -163,6 +192,10 @@ static void drop_unnamed(const struct ledger_world *w)
 	for (size_t i = 0; d && i < d->n_departures; i++)
 		name_inventory(named, d->departures[i]->inventory_id);
 	name_returned(w, named);
+	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
+		if (t->is_current && t->is_two_way)
+			name_inventory(named,
+				       ledger_estate_stock(t->table->id));
 	while (key_next(w->kv, &at, TABLE_KEY, &v))
 		name_inventory(named, get_u32(v.data));
 	at = key_table(KEY_INVENTORY);

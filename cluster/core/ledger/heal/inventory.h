@@ -29,12 +29,15 @@ void ledger_inventory_follow(const struct ledger_world *w,
 void ledger_inventory_end(const struct ledger_world *w, uint32_t table_id,
 			  uint32_t connection_id);
 
+bool ledger_inventory_is_there(const struct kv *kv, uint32_t inventory_id);
 /* Appends the digests of an inventory to out. */
 void ledger_inventory_read(const struct kv *kv, uint32_t inventory_id,
 			   struct value_buf *out);
 
 /* Of a table whose rows servers number it has a digest of each key, too. */
 uint64_t ledger_inventory_number(struct bytes key);
+bool ledger_inventory_has_number(const struct kv *kv, uint32_t inventory_id,
+				 struct bytes key);
 /* That of sites that left has one of each key whose version there is not known.
  */
 uint64_t ledger_inventory_unsure(struct bytes key);

@@ -49,9 +49,7 @@ static struct bytes encode(struct ledger_turn *t, const struct change *like,
 	return out;
 }
 
-/* The claim's row, with the old values that it tells. */
-static struct bytes find_base(struct ledger_turn *t,
-			      const struct ledger_claim *c)
+struct bytes restored_base(struct ledger_turn *t, const struct ledger_claim *c)
 {
 	struct change now;
 
@@ -70,8 +68,7 @@ static struct bytes find_base(struct ledger_turn *t,
 		      (struct change_row){.op = now.op, .values = values});
 }
 
-/* Are the rows equal in all fields that both tell, and the table still has? */
-static bool is_alike(struct ledger_turn *t, struct bytes a, struct bytes b)
+bool restored_is_alike(struct ledger_turn *t, struct bytes a, struct bytes b)
 {
 	const Synod__Definition__Table *table = t->table->table;
 	struct change x, y;
@@ -96,7 +93,7 @@ static struct edit edit_of_claim(struct ledger_turn *t,
 	return (struct edit){.maker = c->maker,
 			     .stamp_us = c->stamp_us,
 			     .image = c->image,
-			     .base = find_base(t, c),
+			     .base = restored_base(t, c),
 			     .first = c->image,
 			     .is_new = fight_is_insert(t, c)};
 }
@@ -298,13 +295,13 @@ static void decide(struct ledger_turn *t, struct row *r,
 
 	/* The other side has got the new row, and changed that. */
 	if (e.is_new && there->told &&
-	    is_alike(t, find_base(t, there), e.first)) {
+	    restored_is_alike(t, restored_base(t, there), e.first)) {
 		e.base = e.first;
 		e.is_new = false;
 	}
-	if (is_alike(t, e.base.len ? e.base : e.image, there->image) ||
+	if (restored_is_alike(t, e.base.len ? e.base : e.image, there->image) ||
 	    ((may_be_own || !e.base.len) &&
-	     is_alike(t, e.first, there->image)) ||
+	     restored_is_alike(t, e.first, there->image)) ||
 	    (image_is_delete(there->image) &&
 	     (e.is_new || image_is_delete(e.image)))) {
 		verdict_crown(t, r, &c, verdict_audience(t, r, &c));
@@ -402,8 +399,8 @@ static void offer_again(struct ledger_turn *t, struct row *r,
 			const struct ledger_claim *c)
 {
 	const connection_set bit = catalog_bit(c->maker);
-	const struct bytes base = find_base(t, c);
-	const bool is_torn = base.len && !is_alike(t, base, r->image);
+	const struct bytes base = restored_base(t, c);
+	const bool is_torn = base.len && !restored_is_alike(t, base, r->image);
 	const bool has_own = (r->has & bit) && !is_torn;
 	struct edit e = edit_of_head(r);
 
@@ -416,6 +413,12 @@ static void offer_again(struct ledger_turn *t, struct row *r,
 	offer(t, r, c, &e);
 	if (!has_own)
 		row_note(r, ROW_LACKS, bit);
+}
+
+void restored_ask(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c)
+{
+	ask(t, r, c, find_asked(t, c));
 }
 
 void restored_offer(struct ledger_turn *t, struct row *r,
@@ -443,13 +446,19 @@ bool restored_answer(struct ledger_turn *t, struct row *r,
 /* -- a claim --------------------------------------------------------------- */
 /* A READ cannot bring a part of a row, nor what refers to it to another key. A
  * site's new row has been held against the register. */
+bool restored_may_offer(const struct ledger_turn *t,
+			const struct ledger_claim *c)
+{
+	return find_asked(t, c) && image_is_whole(c->image) &&
+	       !c->told->is_key_changed &&
+	       !(fight_is_insert(t, c) &&
+		 (t->table->parts & catalog_bit(c->maker)));
+}
+
 static bool take_at_rest(struct ledger_turn *t, struct row *r,
 			 const struct ledger_claim *c)
 {
-	if (!find_asked(t, c) || !image_is_whole(c->image) ||
-	    c->told->is_key_changed ||
-	    (fight_is_insert(t, c) &&
-	     (t->table->parts & catalog_bit(c->maker))))
+	if (!restored_may_offer(t, c))
 		return false;
 	restored_offer(t, r, c);
 	return true;
@@ -463,7 +472,7 @@ static bool take_in_flight(struct ledger_turn *t, struct row *r,
 	const bool has_head = r->has & catalog_bit(c->maker);
 
 	if (image_is_delete(r->image) || row_is_only_read(r, c->maker) ||
-	    is_alike(t, e.base, r->image) ||
+	    restored_is_alike(t, e.base, r->image) ||
 	    (!e.base.len && image_is_same(r->image, c->image)))
 		return false;
 	if (e.is_new)

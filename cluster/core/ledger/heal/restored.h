@@ -27,4 +27,15 @@ bool restored_answer(struct ledger_turn *t, struct row *r,
  * there, what it does under that key is done to the other row. */
 void restored_note_rival(struct row *r, uint32_t maker, struct bytes image);
 
+/* Can the claim be offered, and is there a side to answer? */
+bool restored_may_offer(const struct ledger_turn *t,
+			const struct ledger_claim *c);
+/* The other sides are to tell the claim's row, whatever it is there. */
+void restored_ask(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c);
+/* The claim's row, with the old values that it tells; empty: it tells none. */
+struct bytes restored_base(struct ledger_turn *t, const struct ledger_claim *c);
+/* Are the rows equal in all fields that both tell, and the table still has? */
+bool restored_is_alike(struct ledger_turn *t, struct bytes a, struct bytes b);
+
 #endif

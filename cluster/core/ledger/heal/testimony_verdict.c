@@ -1,0 +1,275 @@
+/* Two sides of a table that is taken over have different rows. Which one counts
+ * follows from what each is known to have done (docs/why/restore.md). */
+#include "base/check.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/heal/restored.h"
+#include "cluster/core/ledger/heal/testimony.h"
+#include "cluster/core/ledger/row/image.h"
+
+/* The row of one side. */
+struct version {
+	struct ledger_claim claim;
+	bool is_told; /* its own applications made it */
+	struct testimony told;
+};
+
+static struct version version_of(struct ledger_turn *t, const struct row *r,
+				 uint32_t maker, struct bytes image)
+{
+	/* The head's own bytes go when another one takes its place. */
+	struct version v = {
+		.claim = {.maker = maker,
+			  .ordinal = t->ordinal,
+			  .image = {arena_copy(&t->m->arena, image.data,
+					       image.len),
+				    image.len}}};
+
+	v.is_told = testimony_find(t, r, &v.claim, &v.told);
+	v.claim.stamp_us = v.is_told ? v.told.last_us : 0;
+	return v;
+}
+
+static bool is_absent(const struct version *v)
+{
+	return image_is_delete(v->claim.image);
+}
+
+/* As a change that has gone to nobody yet. */
+static void set_head(struct ledger_turn *t, struct row *r,
+		     const struct version *v)
+{
+	row_crown(r,
+		  &(struct row_head){.index = t->w->index,
+				     .ordinal = t->ordinal,
+				     .maker = v->claim.maker,
+				     .stamp_us = v->claim.stamp_us,
+				     .is_insert = v->is_told && v->told.is_new,
+				     .image = v->claim.image});
+	r->n_olds = r->vector.n = 0;
+	r->credits = (struct bytes){0};
+	vvec_raise(&r->vector, v->claim.maker, t->w->index);
+}
+
+/* -- one row counts as it is ----------------------------------------------- */
+static const struct policy_verdict kept = {
+	.rule = "kept",
+	.reason = "the cluster was founded anew, did not know this row, and "
+		  "found it on one side only"};
+static const struct policy_verdict deleted = {
+	.rule = "deleted",
+	.reason = "the cluster was founded anew, and one side had deleted this "
+		  "row meanwhile"};
+static const struct policy_verdict changed = {
+	.rule = "changed",
+	.reason = "the cluster was founded anew, and only one side is known to "
+		  "have changed this row meanwhile"};
+static const struct policy_verdict ordered = {
+	.rule = "order",
+	.reason = "the cluster was founded anew, and no database tells who "
+		  "wrote last: the first side counts whose row is not that of "
+		  "the backup"};
+
+/* why: NULL where the winner was made from the loser. */
+static void prevail(struct ledger_turn *t, struct row *r,
+		    const struct version *winner, const struct version *loser,
+		    const struct policy_verdict *why)
+{
+	const struct ledger_claim *c = &winner->claim;
+	const connection_set audience = verdict_audience(t, r, c);
+	struct vvec vector = {.n = 0};
+
+	set_head(t, r, loser);
+	vvec_raise(&vector, c->maker, t->w->index);
+	if (why)
+		journal_add(t, r, c,
+			    &(struct journal_verdict){.kind = CONFLICT_GAP,
+						      .verdict = why,
+						      .vector = &vector});
+	verdict_crown(t, r, c, audience);
+}
+
+/* A new row under a key that the backup knew is another row. */
+static void settle_absence(struct ledger_turn *t, struct row *r,
+			   const struct version *gone,
+			   const struct version *there)
+{
+	const bool is_known = ledger_inventory_has_number(
+		t->w->kv, ledger_estate_stock(t->table->table->id),
+		image_decode(there->claim.image).key);
+
+	if (gone->is_told ||
+	    (is_known && !(there->is_told && there->told.is_new)))
+		prevail(t, r, gone, there, &deleted);
+	else
+		prevail(t, r, there, gone, &kept);
+}
+
+static void follow_writer(struct ledger_turn *t, struct row *r,
+			  const struct version *writer,
+			  const struct version *other)
+{
+	const bool is_older =
+		testimony_has_passed(t, &writer->told, other->claim.image);
+
+	prevail(t, r, writer, other, is_older ? NULL : &changed);
+}
+
+/* -- both sides have written ----------------------------------------------- */
+/* Whatever had arrived from the other side has cut a side's changes in two, and
+ * only the last part is known. So of those that began later none has arrived,
+ * and they alone can be laid over the other row without counting twice. */
+static bool began_later(struct ledger_turn *t, const struct version *a,
+			const struct version *b)
+{
+	const bool is_from_b = testimony_has_passed(t, &b->told, a->told.base);
+	const bool is_from_a = testimony_has_passed(t, &a->told, b->told.base);
+
+	return is_from_a != is_from_b ? is_from_b
+				      : a->told.first_us > b->told.first_us;
+}
+
+/* All of its changes as one. False: nothing is known of them but the row. */
+static bool tell(struct ledger_turn *t, const struct version *v,
+		 struct change *out)
+{
+	if (is_absent(v))
+		return false;
+	const struct change now = image_decode(v->claim.image);
+	struct value *values = arena_alloc(
+		&t->m->arena, 2 * (now.n_values + 1) * sizeof *values);
+	struct change_row row = {.op = CHANGE_PUT,
+				 .table_id = now.table_id,
+				 .key = now.key,
+				 .values = values,
+				 .n_values = now.n_values,
+				 .is_insert = v->told.is_new};
+
+	CHECK(!change_values(&now, values));
+	if (!row.is_insert) {
+		if (!v->told.base.len || !image_is_whole(v->told.base))
+			return false;
+		const struct change was = image_decode(v->told.base);
+
+		if (was.n_values != now.n_values)
+			return false;
+		CHECK(!change_values(&was, values + now.n_values));
+		row.before = values + now.n_values;
+	}
+	return image_is_whole(v->claim.image) &&
+	       !change_decode(image_encode(&row, &t->m->arena), out);
+}
+
+static void fight(struct ledger_turn *t, struct row *r,
+		  const struct version *early, const struct version *late)
+{
+	struct ledger_claim c = late->claim;
+	struct change told;
+
+	c.told = tell(t, late, &told) ? &told : NULL;
+	if (restored_is_alike(t, late->told.base, early->claim.image)) {
+		prevail(t, r, late, early, NULL);
+		return;
+	}
+	set_head(t, r, early);
+	if (image_is_same(r->image, c.image) && !fight_is_sum(t, r, &c)) {
+		verdict_crown(t, r, &c, verdict_audience(t, r, &c));
+		return;
+	}
+	/* A READ that is under way may bring the other row back to it. */
+	if (is_absent(early))
+		row_note(r, ROW_OWED, r->sent);
+	fight_head(t, r, &c);
+}
+
+/* False: there is nothing to decide, for the rows are the same. */
+static bool decide(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *there)
+{
+	const struct version head = version_of(t, r, r->maker, r->image);
+	const struct version other =
+		version_of(t, r, there->maker, there->image);
+	const bool are_both_told = head.is_told && other.is_told;
+
+	if (image_is_same(head.claim.image, other.claim.image) &&
+	    (!are_both_told || is_absent(&head)))
+		return false;
+	if (there->is_own)
+		turn_emit(t, 0, (struct bytes){0});
+	if (are_both_told && began_later(t, &head, &other))
+		fight(t, r, &other, &head);
+	else if (are_both_told)
+		fight(t, r, &head, &other);
+	else if (is_absent(&head))
+		settle_absence(t, r, &head, &other);
+	else if (is_absent(&other))
+		settle_absence(t, r, &other, &head);
+	else if (other.is_told)
+		follow_writer(t, r, &other, &head);
+	else if (head.is_told)
+		follow_writer(t, r, &head, &other);
+	else
+		prevail(t, r, &head, &other, &ordered);
+	testimony_forget(t, r);
+	return true;
+}
+
+/* -- claims ---------------------------------------------------------------- */
+static bool is_taken_over(const struct ledger_turn *t,
+			  struct ledger_estate_table *out)
+{
+	return t->estate && t->table->is_two_way && !t->is_emptied &&
+	       ledger_estate_table(t->w->kv, t->table->table->id, out);
+}
+
+static bool awaits_answer(const struct row *r)
+{
+	return r->is_known && r->is_read && r->origin == ORIGIN_HEAL &&
+	       !r->judged;
+}
+
+bool testimony_answer(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *there)
+{
+	struct ledger_estate_table table;
+
+	return awaits_answer(r) && is_taken_over(t, &table) &&
+	       decide(t, r, there);
+}
+
+/* The other sides may have changes of the row that its maker has not seen, so
+ * it must not be written over them. */
+static bool take_change(struct ledger_turn *t, struct row *r,
+			const struct ledger_claim *c)
+{
+	testimony_take(t, r, c);
+	if (r->is_known && r->maker != c->maker && image_is_whole(c->image))
+		return decide(t, r, c);
+	if (!restored_may_offer(t, c))
+		return false;
+	restored_offer(t, r, c);
+	r->origin = ORIGIN_HEAL;
+	r->n_olds = 0;
+	return true;
+}
+
+bool testimony_claim(struct ledger_turn *t, struct row *r,
+		     const struct ledger_claim *c)
+{
+	struct ledger_estate_table table;
+
+	if (!c->told || (r->is_known && !awaits_answer(r)) ||
+	    !is_taken_over(t, &table) || (!r->is_known && !table.owing))
+		return false;
+	if (!c->is_read)
+		return take_change(t, r, c);
+	if (c->origin != ORIGIN_HEAL)
+		return false;
+	if (r->is_known)
+		return r->maker != c->maker && decide(t, r, c);
+	/* Nobody answers to a READ of the row that he has; but where both added
+	 * the same to a number, it counts twice. */
+	if (!image_is_delete(c->image) &&
+	    testimony_is_contested(t, r, c->maker))
+		restored_ask(t, r, c);
+	return false;
+}
