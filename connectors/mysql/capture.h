@@ -137,6 +137,8 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		    struct err *e);
 int my_capture_confirm(struct capture_handle *h, struct bytes position,
 		       struct err *e);
+int my_capture_take_over(struct capture_handle *h, struct bytes position,
+			 bool wants_past, struct value_buf *out, struct err *e);
 int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 			 struct value_buf *out, bool *is_restore,
 			 struct err *e);

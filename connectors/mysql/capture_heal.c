@@ -176,6 +176,46 @@ int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	return error;
 }
 
+/* The binlog does not forget for us, so the past begins at the position. */
+static int take_over(struct capture_handle *h, struct position *p,
+		     bool wants_past, struct err *e)
+{
+	bool is_restore = false;
+	int error = wants_past ? my_capture_find_place(h, p, e) : ERR_GAP;
+	const bool has_past = error == 0;
+
+	if (has_past)
+		error = my_capture_heal_all(h, p, POSITION_HEALING, e);
+	else if (error == ERR_GAP)
+		error = leave_all(h, p, &is_restore, e);
+	if (error)
+		return error;
+	if (is_restore)
+		return err_set(e, ERR_GAP,
+			       "it is another server, or an older state");
+	healing_reload_parts(&p->tables, &h->setup);
+	my_position_fold(p);
+	return has_past;
+}
+
+int my_capture_take_over(struct capture_handle *h, struct bytes position,
+			 bool wants_past, struct value_buf *out, struct err *e)
+{
+	struct position p = {0};
+
+	int rc = my_capture_side(h, e);
+	if (!rc)
+		rc = my_position_read(&p, position, e);
+	if (!rc)
+		rc = take_over(h, &p, wants_past, e);
+	if (rc >= 0)
+		my_position_write(&p, out);
+	else
+		my_session_close(&h->side);
+	my_position_free(&p);
+	return rc;
+}
+
 static bool is_auto_numbered(const struct capture_handle *h, uint32_t table_id)
 {
 	const size_t i = align_place(&h->setup, table_id);

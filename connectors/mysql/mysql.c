@@ -270,6 +270,7 @@ static int mysql_run(const struct connector_target *t,
 		.capture.interrupt = my_capture_interrupt,                    \
 		.capture.close = my_capture_close,                            \
 		.capture.leave_tail = my_capture_leave_tail,                  \
+		.capture.take_over = my_capture_take_over,                    \
 		.capture.leave_gap = my_capture_leave_gap,                    \
 		.capture.healing = my_capture_healing,                        \
 		.capture.owes = my_capture_owes,                              \

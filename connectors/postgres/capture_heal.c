@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "connectors/postgres/gap.h"
+#include "connectors/postgres/slot.h"
 #include "proto/limits.h"
 
 /* -- behind a gap ---------------------------------------------------------- */
@@ -100,6 +101,74 @@ int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	return error;
 }
 
+/* -- from an old cluster --------------------------------------------------- */
+/* Where the slot stands; 0: it tells nothing. It cannot be read across a
+ * publication that is another one. */
+static int find_past(struct capture_handle *h, const struct position *p,
+		     uint64_t *lsn, struct err *e)
+{
+	const struct publication_spec spec = {.options = &h->options,
+					      .tables = h->schemas,
+					      .n = h->setup.n_tables};
+	struct publication_members now;
+	struct slot_state slot;
+
+	int error =
+		pg_publication_look(&h->side, &spec, &h->schema_arena, &now, e);
+	if (!error)
+		error = pg_slot_look(&h->side, &h->options, &slot, e);
+	if (!error && slot.is_there && !slot.is_lost && !slot.is_foreign &&
+	    now.oid && now.oid == p->publication)
+		*lsn = slot.confirmed_lsn;
+	return error;
+}
+
+static int take_over(struct capture_handle *h, struct position *p,
+		     bool wants_past, struct err *e)
+{
+	struct stream_identity now;
+	uint64_t lsn = 0;
+
+	int error = pg_slot_free(&h->side, &h->options, h->setup.epoch, e);
+	if (!error)
+		error = pg_capture_identify(h, p, &now, e);
+	const int kind =
+		error || !p->lsn ? error : pg_capture_look_gap(h, p, &now, e);
+
+	if (kind < 0 || kind == GAP_OTHER)
+		return kind < 0 ? kind : ERR_GAP;
+	if (wants_past && p->system_id == now.system_id)
+		error = find_past(h, p, &lsn, e);
+	if (error)
+		return error;
+	pg_position_rewind(p, lsn);
+	if (lsn)
+		p->timeline = now.timeline;
+	error = pg_capture_heal_all(h, p, POSITION_HEALING, e);
+	healing_reload_parts(&p->tables, &h->setup);
+	return error ? error : lsn != 0;
+}
+
+int pg_capture_take_over(struct capture_handle *h, struct bytes position,
+			 bool wants_past, struct value_buf *out, struct err *e)
+{
+	struct position p = {0};
+
+	h->is_streaming = false;
+	int rc = pg_capture_side(h, e);
+	if (!rc)
+		rc = pg_position_read(&p, position, e);
+	if (!rc)
+		rc = take_over(h, &p, wants_past, e);
+	if (rc >= 0)
+		pg_position_write(&p, out);
+	else
+		pg_session_close(&h->side);
+	pg_position_free(&p);
+	return rc;
+}
+
+/* -- tables that heal ------------------------------------------------------ */
 static bool is_counted_key(const struct capture_handle *h, uint32_t table_id)
 {
 	const size_t i = align_place(&h->setup, table_id);

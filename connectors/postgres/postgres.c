@@ -284,6 +284,7 @@ const struct connector connector_postgres = {
 	.capture.start = pg_capture_start,
 	.capture.poll = pg_capture_poll,
 	.capture.confirm = pg_capture_confirm,
+	.capture.take_over = pg_capture_take_over,
 	.capture.leave_gap = pg_capture_leave_gap,
 	.capture.leave_tail = pg_capture_leave_tail,
 	.capture.healing = pg_capture_healing,

@@ -165,6 +165,14 @@ struct connector_capture {
 	int (*leave_tail)(struct capture_handle *h, struct bytes position,
 			  struct capture_past *past, struct value_buf *out,
 			  struct err *e);
+	/* The position is that of an old cluster, which read on behind it and
+	 * let the source forget. Appends to out where to go on, and each table
+	 * heals; one of which sides hold parts is loaded in front of that. 1:
+	 * at the oldest place that the source still tells, if that is wanted;
+	 * 0: now. ERR_GAP: it is another source, or an older state; leave_gap
+	 * follows. NULL: this kind goes on from the position. */
+	int (*take_over)(struct capture_handle *h, struct bytes position,
+			 bool wants_past, struct value_buf *out, struct err *e);
 	/* Tables that heal, as the position says; at most max. Between start
 	 * and close. */
 	size_t (*healing)(struct capture_handle *h, struct capture_healing *out,

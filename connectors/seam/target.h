@@ -99,6 +99,15 @@ static inline bool connector_is_put_back(const struct connector_table *t)
 	       connector_is_compared(0, t->side->load);
 }
 
+/* Does one of its sides hold only a part of the rows? */
+static inline bool connector_has_parts(const struct connector_table *t)
+{
+	for (size_t i = 0; i < t->table->n_sides; i++)
+		if (t->table->sides[i]->n_holds)
+			return true;
+	return false;
+}
+
 /* ERR_SCHEMA: the system has no such table any more. */
 int connector_table_gone(const struct connector_table *t, struct err *e);
 /* Likewise, the table of this path has no such column. */

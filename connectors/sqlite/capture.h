@@ -157,6 +157,8 @@ int sqlite_capture_start(struct capture_handle *h, struct bytes position,
 int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 			struct change_writer *w, struct value_buf *position,
 			struct err *e);
+int sqlite_gap_take_over(struct capture_handle *h, struct bytes position,
+			 bool wants_past, struct value_buf *out, struct err *e);
 int sqlite_gap_leave(struct capture_handle *h, struct bytes position,
 		     struct value_buf *out, bool *is_restore, struct err *e);
 size_t sqlite_gap_healing(struct capture_handle *h, struct capture_healing *out,

@@ -146,6 +146,54 @@ int sqlite_gap_leave(struct capture_handle *h, struct bytes position,
 	return rc;
 }
 
+static void reload_parts(struct capture_handle *h, struct position *p)
+{
+	for (size_t i = 0; i < p->n; i++) {
+		struct position_table *at = &p->tables[i];
+		const struct captured *t =
+			sqlite_capture_table(h, at->table_id);
+
+		if (!t || !connector_has_parts(&t->ct))
+			continue;
+		at->is_loaded = false;
+		at->n_loaded = at->key.len = 0;
+	}
+}
+
+/* The oldest record is the last one that was confirmed. */
+static int take_over(struct capture_handle *h, struct position *old,
+		     bool wants_past, struct position *new, struct err *e)
+{
+	bool is_older = false;
+	int rc = sqlite_start_check(h, old, &is_older, e);
+
+	if (rc && (rc != ERR_GAP || is_older))
+		return rc;
+	rc = sqlite_start_behind(h, wants_past ? 0 : INT64_MAX, new, e);
+	new->wants_echoes = !wants_past;
+	if (rc == 0)
+		rc = leave_tables(h, old, POSITION_HEALING, new, e);
+	reload_parts(h, new);
+	return rc ? rc : wants_past;
+}
+
+int sqlite_gap_take_over(struct capture_handle *h, struct bytes position,
+			 bool wants_past, struct value_buf *out, struct err *e)
+{
+	struct position old = {0}, new = {0};
+
+	sqlite_db_call(&h->db, 0);
+	h->is_started = false;
+	int rc = sqlite_position_read(&old, position, e);
+	if (rc == 0)
+		rc = take_over(h, &old, wants_past, &new, e);
+	if (rc >= 0)
+		sqlite_position_write(&new, out);
+	sqlite_position_free(&old);
+	sqlite_position_free(&new);
+	return rc;
+}
+
 size_t sqlite_gap_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max)
 {

@@ -277,6 +277,7 @@ const struct connector connector_sqlite = {
 	.capture.start = sqlite_capture_start,
 	.capture.poll = sqlite_capture_poll,
 	.capture.confirm = sqlite_capture_confirm,
+	.capture.take_over = sqlite_gap_take_over,
 	.capture.leave_gap = sqlite_gap_leave,
 	.capture.healing = sqlite_gap_healing,
 	.capture.owes = sqlite_gap_owes,

@@ -30,6 +30,19 @@ int healing_begin(struct position_table *t, const struct capture_setup *setup,
 	return 0;
 }
 
+void healing_reload_parts(struct position_tables *p,
+			  const struct capture_setup *setup)
+{
+	for (size_t i = 0; i < setup->n_tables; i++) {
+		struct position_table *t =
+			position_find(p, setup->tables[i].table->id);
+
+		if (t && position_heals(t) &&
+		    connector_has_parts(&setup->tables[i]))
+			t->state = POSITION_LOADING;
+	}
+}
+
 size_t healing_list(const struct position_tables *p,
 		    const struct capture_setup *setup,
 		    struct capture_healing *out, size_t max)

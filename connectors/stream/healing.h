@@ -27,5 +27,9 @@ int healing_check_probe(const struct position_tables *p,
 int healing_row(const struct connector_table *t, struct bytes key,
 		const struct value *values, struct change_row *out,
 		struct err *e);
+/* Of the tables that heal, those with parts are loaded first:
+ * capture.take_over. */
+void healing_reload_parts(struct position_tables *p,
+			  const struct capture_setup *setup);
 
 #endif
