@@ -1,6 +1,7 @@
 add_subdirectory(cert)
 add_subdirectory(config)
 add_subdirectory(define)
+add_subdirectory(rescue)
 
 # The kinds of systems that there are.
 synod_room(synod_kinds SOURCES connectors.c NEEDS synod_kinds_list)
@@ -39,6 +40,7 @@ synod_room(synod_node
     admin/schema.c
     admin/secret.c
     admin/status.c
+    admin/stock.c
     admin/stocktaking.c
     admin/tally.c
     admin/test.c
@@ -106,7 +108,7 @@ synod_room(synod_node
     run/runner_told.c
     run/runner_wake.c
   NEEDS synod_config synod_core synod_define synod_kinds synod_replica
-    synod_store synod_task synod_wire PkgConfig::MHD PkgConfig::GNUTLS
+    synod_rescue synod_store synod_task synod_wire PkgConfig::MHD PkgConfig::GNUTLS
     PkgConfig::UV PkgConfig::SYSTEMD)
 
 set_source_files_properties(ground/stats.c PROPERTIES COMPILE_DEFINITIONS

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "node/loop/doors.h"
 #include "node/node.h"
+#include "node/rescue/refound.h"
 
 static const char usage[] =
 	"Usage: synodd --config FILE [--check-config | --print-config]\n"
@@ -20,6 +21,10 @@ static const char usage[] =
 	"  -c, --config FILE   the node file (YAML)\n"
 	"      --check-config  check node file and certificates, then stop\n"
 	"      --print-config  print every setting in effect and its origin\n"
+	"      --recover       a majority is gone for good: say how far this "
+	"node's\n"
+	"                      log is; with --yes, found a new cluster from "
+	"it\n"
 	"  -V, --version       print the versions of synodd and its libraries\n"
 	"  -h, --help          print this\n"
 	"\n"
@@ -34,14 +39,16 @@ static const char usage[] =
 	"70 internal, 71 system, 74 disk, 75 disk full, 77 permission,\n"
 	"78 node file or data directory does not fit.\n";
 
-enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT };
+enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT, ACTION_RECOVER };
 
-enum { OPT_CHECK = 256, OPT_PRINT };
+enum { OPT_CHECK = 256, OPT_PRINT, OPT_RECOVER, OPT_YES };
 
 static const struct option options[] = {
 	{"config", required_argument, NULL, 'c'},
 	{"check-config", no_argument, NULL, OPT_CHECK},
 	{"print-config", no_argument, NULL, OPT_PRINT},
+	{"recover", no_argument, NULL, OPT_RECOVER},
+	{"yes", no_argument, NULL, OPT_YES},
 	{"version", no_argument, NULL, 'V'},
 	{"help", no_argument, NULL, 'h'},
 	{NULL, 0, NULL, 0},
@@ -108,6 +115,27 @@ static int check_config(const char *path, enum action action)
 	return rc == ERR_PERMISSION ? EX_NOPERM : rc ? EX_CONFIG : EX_OK;
 }
 
+static int recover(const char *path, bool is_sure)
+{
+	struct config_problems problems;
+	struct node_config cfg = {0};
+	struct err e = {0};
+
+	config_problems_init(&problems);
+	int rc = node_config_load(path, &cfg, &problems);
+	if (rc)
+		config_problems_print(&problems, stderr);
+	else if (is_sure)
+		rc = refound(&cfg, REFOUND_RECOVER, stdout, &e);
+	else
+		rc = refound_look(&cfg, stdout, &e);
+	if (e.code)
+		fprintf(stderr, "synodd: error: %s\n", e.text);
+	node_config_clear(&cfg);
+	config_problems_clear(&problems);
+	return ground_exit_code(rc);
+}
+
 static int run(const char *path)
 {
 	struct node *n = mem_zero(1, sizeof(*n));
@@ -139,6 +167,7 @@ int main(int argc, char **argv)
 {
 	enum action action = ACTION_RUN;
 	const char *path = NULL;
+	bool is_sure = false;
 	int opt;
 
 	while ((opt = getopt_long(argc, argv, "c:Vh", options, NULL)) != -1) {
@@ -151,6 +180,12 @@ int main(int argc, char **argv)
 			break;
 		case OPT_PRINT:
 			action = ACTION_PRINT;
+			break;
+		case OPT_RECOVER:
+			action = ACTION_RECOVER;
+			break;
+		case OPT_YES:
+			is_sure = true;
 			break;
 		case 'V':
 			printf("synodd %s\n%s\n", SYNOD_VERSION,
@@ -168,5 +203,7 @@ int main(int argc, char **argv)
 		return usage_error("it takes options only");
 	if (!path)
 		return usage_error("--config is missing");
+	if (action == ACTION_RECOVER)
+		return recover(path, is_sure);
 	return action == ACTION_RUN ? run(path) : check_config(path, action);
 }

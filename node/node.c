@@ -13,6 +13,7 @@
 #include "base/rng.h"
 #include "node/loop/doors.h"
 #include "node/loop/notify.h"
+#include "node/rescue/refound.h"
 #include "node/run/runner_forget.h"
 
 /* -- the turn -------------------------------------------------------------- */
@@ -165,7 +166,8 @@ static int open_stores(struct node *n, struct err *e)
 	snprintf(want.node_name, sizeof(want.node_name), "%s", cfg->name);
 	snprintf(want.cluster_name, sizeof(want.cluster_name), "%s",
 		 cfg->cluster);
-	if (store_dir_open(&n->dir, cfg->data, &want, e) ||
+	if (refound_check(cfg->data, e) ||
+	    store_dir_open(&n->dir, cfg->data, &want, e) ||
 	    store_install_finish(cfg->data, e) || images_open(n, e))
 		return e->code;
 	snprintf(path, sizeof(path), "%s/hard", cfg->data);

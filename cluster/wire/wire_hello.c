@@ -204,7 +204,8 @@ bool wire_greeting_judge(const struct wire_greeting *g,
 		wire_verdict_set(out, WIRE_REFUSED_CLUSTER,
 				 "%s belongs to another cluster: compare "
 				 "`cluster` and `members` in both node files, "
-				 "and the data directories",
+				 "and the data directories; a node from before "
+				 "a restore or a recovery needs an empty one",
 				 g->name);
 	} else if (!j->peer) {
 		wire_verdict_set(out, WIRE_REFUSED_NODE,

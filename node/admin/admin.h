@@ -69,9 +69,10 @@ struct admin {
 	uint8_t *scratch;              /* a command that is being packed */
 	size_t scratch_cap;
 	struct door *door;
-	struct trail *trail; /* NULL once it is closed */
-	bool needs_roles;    /* who has none may do nothing */
-	int64_t look_us;     /* for deadlines: not before */
+	struct trail *trail;   /* NULL once it is closed */
+	bool needs_roles;      /* who has none may do nothing */
+	int64_t look_us;       /* for deadlines: not before */
+	struct err stock_note; /* see admin_take_stock */
 };
 
 void admin_open(struct admin *a, struct running *run, struct admin_ports ports);
@@ -147,6 +148,13 @@ const char *admin_why(const struct admin *admin, int code);
  * for a refusal. */
 void admin_do(struct admin *admin, struct door_request *request,
 	      const ProtobufCMessage *body, const char *text, const char *hint);
+
+/* -- stock.c --------------------------------------------------------------- */
+/* Puts into the state which rows the two-way tables have, for a backup; that
+ * takes about LIMIT_INVENTORY_MS at most. done is called with code 0, perhaps
+ * within this call, and not when the node stops while the tables are read.
+ * Within done, a stock_note with a code says what the state lacks, and why. */
+void admin_take_stock(struct admin *admin, struct deed deed);
 
 /* -- the requests, one file a noun ----------------------------------------- */
 

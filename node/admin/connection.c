@@ -289,6 +289,6 @@ void admin_connection(struct admin *admin, struct door_request *request,
 	arena_init(&j->arena, 16384);
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
 		snprintf(j->cluster + 2 * i, 3, "%02x",
-			 admin->ground->members.cluster.id[i]);
+			 admin->ground->members.cluster.origin_id[i]);
 	worker_give(&admin->ground->definer, &j->job);
 }

@@ -77,7 +77,7 @@ static void read_cluster(const struct kv *kv, void *ctx)
 		return;
 	j->level = control_level(kv);
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
-		snprintf(j->cluster + 2 * i, 3, "%02x", cluster.id[i]);
+		snprintf(j->cluster + 2 * i, 3, "%02x", cluster.origin_id[i]);
 }
 
 /* What we leave in a database carries the id of the cluster. A new cluster gets

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
 #include "node/admin/admin.h"
@@ -31,7 +32,8 @@ struct stocktaking {
 	connection_set silent; /* connections that did not answer: asked once */
 	struct taken *taken;
 	size_t n_taken, n_rows;
-	size_t next; /* of them, and its piece: what goes into the log */
+	bool is_stock; /* keys count, whatever their rows are */
+	size_t next;   /* of them, and its piece: what goes into the log */
 	uint32_t next_piece;
 };
 
@@ -80,6 +82,7 @@ struct count {
 	const struct inventory *parts;
 	uint64_t *n_due;
 	connection_set held_by; /* only rows that one of these holds; 0: all */
+	bool is_stock;
 	struct inventory found;
 	uint64_t n_rows; /* that take part */
 	struct value_buf buf;
@@ -104,6 +107,15 @@ static bool count_parts(struct count *c, const struct reader_row *row,
 	return true;
 }
 
+/* A row that is being changed is not alike on all sides, and yet known. */
+static void count_key(struct count *c, const struct reader_row *row,
+		      uint64_t number)
+{
+	if ((!c->among || inventory_has(c->among, number)) &&
+	    (!c->parts || count_parts(c, row, number)))
+		inventory_add(&c->found, number);
+}
+
 static void count_row(void *ctx, const struct reader_row *row)
 {
 	struct count *c = ctx;
@@ -121,13 +133,15 @@ static void count_row(void *ctx, const struct reader_row *row)
 	uint64_t digest = compare_digest(t, &alike, &c->buf);
 	uint64_t number = ledger_inventory_number(row->key);
 	c->n_rows++;
+	if (c->is_stock)
+		count_key(c, row, number);
 	if (c->among && (!inventory_has(c->among, digest) ||
 			 (is_numbered && !inventory_has(c->among, number))))
 		return;
 	if ((c->parts || c->n_due) && !count_parts(c, row, digest))
 		return;
 	inventory_add(&c->found, digest);
-	if (is_numbered)
+	if (is_numbered && !c->is_stock)
 		inventory_add(&c->found, number);
 }
 
@@ -174,6 +188,7 @@ static int count_side(struct stocktaking *s, struct count *c, struct err *e)
 
 	if (s->silent & catalog_bit(k->id))
 		return err_set(e, ERR_NETWORK, "%s does not answer", k->name);
+	c->is_stock = s->is_stock;
 	int rc = read_whole_side(s, c, e);
 	value_buf_free(&c->buf);
 	if (rc == ERR_NETWORK || rc == ERR_TIMEOUT)
@@ -469,6 +484,75 @@ static void take_departure(struct stocktaking *s,
 		add_taken(s, &taken);
 	else
 		inventory_clear(&taken.inventory);
+}
+
+/* -- the stock of a backup ------------------------------------------------- */
+struct stock_look {
+	uint32_t table_id;
+	bool is_taken_over;
+};
+
+static void read_taken_over(const struct kv *kv, void *ctx)
+{
+	struct stock_look *l = ctx;
+	struct ledger_estate_table table;
+
+	l->is_taken_over = ledger_estate_table(kv, l->table_id, &table);
+}
+
+/* A table with a book is not compared by it, and to list an API is dear. One
+ * that is still being taken over needs the stock that it has. */
+static bool wants_stock(struct stocktaking *s, const struct catalog_table *t)
+{
+	struct stock_look l = {.table_id = t->table->id};
+
+	for (connection_set rest = t->members; rest; rest &= rest - 1)
+		if (catalog_has_book(s->spec.catalog, connection_first(rest)))
+			return false;
+	state_read(s->admin->ground->state, read_taken_over, &l);
+	return t->is_two_way && !l.is_taken_over;
+}
+
+static int take_stock(struct stocktaking *s, const struct catalog_table *t,
+		      struct err *e)
+{
+	struct taken taken = {.table_id = t->table->id,
+			      .inventory_id =
+				      ledger_estate_stock(t->table->id)};
+
+	int rc = find_common(s, t, &taken.inventory, e);
+	/* That of an empty table takes the place of an older one, too. */
+	inventory_add(&taken.inventory, 0);
+	inventory_sort(&taken.inventory);
+	if (!rc && s->n_rows + inventory_count(&taken.inventory) >
+			   LIMIT_INVENTORY_ROWS)
+		rc = err_set(e, ERR_LIMIT, "more than %d digests",
+			     LIMIT_INVENTORY_ROWS);
+	if (rc)
+		inventory_clear(&taken.inventory);
+	else
+		add_taken(s, &taken);
+	return rc ? err_wrap(e, t->table->name) : 0;
+}
+
+size_t stocktaking_take_stock(struct stocktaking *s,
+			      const Synod__Definition__Definition *d,
+			      struct err *why)
+{
+	struct catalog *catalog = catalog_of(d);
+	const struct catalog_table *t;
+	size_t n_lacking = 0;
+
+	s->spec.catalog = catalog;
+	s->is_stock = true;
+	for (size_t i = 0; (t = catalog_at(catalog, i)); i++) {
+		struct err e = {0};
+
+		if (wants_stock(s, t) && take_stock(s, t, &e) && !n_lacking++)
+			*why = e;
+	}
+	catalog_free(catalog);
+	return n_lacking;
 }
 
 /* -- all of them ----------------------------------------------------------- */

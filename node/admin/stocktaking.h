@@ -25,6 +25,11 @@ struct define_inventories stocktaking_port(struct stocktaking *s);
 void stocktaking_take(struct stocktaking *s,
 		      const Synod__Definition__Definition *current,
 		      Synod__Definition__Definition *next);
+/* Instead of that, the stock of a backup: of each two-way table. Gives how many
+ * have none, and why the first of these has not. */
+size_t stocktaking_take_stock(struct stocktaking *s,
+			      const Synod__Definition__Definition *d,
+			      struct err *why);
 /* One more piece of those, lent; they go into the log in front of the revision.
  * False: that was all. */
 bool stocktaking_next(struct stocktaking *s, Synod__Command__Inventory *out);

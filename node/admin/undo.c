@@ -263,7 +263,7 @@ void admin_undo(struct admin *admin, struct door_request *request,
 	snprintf(j->author, sizeof(j->author), "%s", in->author);
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
 		snprintf(j->cluster + 2 * i, 3, "%02x",
-			 admin->ground->members.cluster.id[i]);
+			 admin->ground->members.cluster.origin_id[i]);
 	j->view = decided_view(&admin->ground->machine.decided);
 	arena_init(&j->arena, 16384);
 	state_read(admin->ground->state, read_conflict, j);

@@ -188,9 +188,9 @@ static void judge_leader(struct health *h, const struct view *v)
 		snprintf(next, sizeof next, "%s", ask_the_refuser);
 	if (is_past_repair(v)) {
 		health_add(h, HEALTH_CRITICAL,
-			   "bring back a lost data directory; else synodctl "
-			   "config export --all   (on a node that has its "
-			   "data), and found the cluster anew",
+			   "bring back a lost data directory; else stop all "
+			   "nodes, and synodd --config FILE --recover   (on "
+			   "each that has its data)",
 			   "no leader can be elected: half of the voters or "
 			   "more have lost their data");
 		return;

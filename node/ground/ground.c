@@ -36,7 +36,8 @@ void ground_cluster_hex(const struct ground *ground,
 			char out[2 * CONTROL_ID_BYTES + 1])
 {
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
-		snprintf(out + 2 * i, 3, "%02x", ground->members.cluster.id[i]);
+		snprintf(out + 2 * i, 3, "%02x",
+			 ground->members.cluster.origin_id[i]);
 }
 
 Synod__Command__Event ground_event(const struct ground *ground,

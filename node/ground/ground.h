@@ -84,7 +84,7 @@ int64_t ground_now_us(const struct ground *ground);
 bool ground_leads(const struct ground *ground);
 /* Does that member get nothing of the log? So does one that is none. */
 bool ground_is_spare(const struct ground *ground, uint64_t id);
-/* The id of the cluster, as connectors are told it. */
+/* The id by which the databases know the cluster, as connectors are told it. */
 void ground_cluster_hex(const struct ground *ground,
 			char out[2 * CONTROL_ID_BYTES + 1]);
 /* Of this node, now; it borrows the texts. Any thread. */

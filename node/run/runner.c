@@ -192,6 +192,7 @@ static void start_task(struct running *run, const struct view *before,
 		catalog_connection(c, task_connection(goal->task_id));
 	const struct task *task = tasks_find(&r->view->tasks, goal->task_id);
 	const struct connector *connector = connectors_find(connection->type);
+	const struct control_cluster *cluster = &run->ground->members.cluster;
 	struct err e = {0};
 
 	if (!connector)
@@ -220,6 +221,7 @@ static void start_task(struct running *run, const struct view *before,
 		.start_index = task->born_index,
 		.hint_applied = task->applied,
 		.hint_upto = task->upto,
+		.refounded_index = cluster->is_refounded ? cluster->index : 0,
 		.scratch = run->ground->config.data,
 		.level = run->ground->members.level,
 		.scripts = &run->ground->stats.scripts,

@@ -44,7 +44,7 @@ void older_begin(struct apply *a, uint64_t applied)
 	tell_older(a, applied);
 	o->writer = 0; /* it says nothing of the next server */
 	o->until_us = 0;
-	o->looked = a->lost;
+	o->looked = max_of(a->lost, a->spec->refounded_index);
 	if (is_older && o->gap_index < a->lost && a->ports->batch &&
 	    a->spec->connector->apply.learn && a->spec->level >= LEVEL_TAIL)
 		o->until_us = apply_now(a) + OLDER_WAIT_US;

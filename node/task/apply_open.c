@@ -185,6 +185,29 @@ static uint64_t begin_with_book(struct apply *a, uint64_t applied)
 	return applied < a->lost ? a->lost : applied;
 }
 
+/* The checkpoint of a cluster that was founded anew leaves the old one's
+ * entries at once: its echo ends what the target tells of that time. */
+static int leave_old_log(struct apply *a, uint64_t *applied, struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	const struct apply_group group = {.from_index = *applied,
+					  .to_index = a->spec->refounded_index};
+	struct apply_rejects rejects = {0};
+
+	if (*applied >= group.to_index || !k->traits.stores_checkpoint ||
+	    apply_has_book(a))
+		return 0;
+	/* A target that has lost our changes since is known by its old index.
+	 */
+	if (a->applied > group.to_index || a->lost > group.to_index)
+		return 0;
+	int rc = k->apply.write(a->handle, &group, &rejects, e);
+	apply_rejects_clear(&rejects);
+	if (rc == 0)
+		*applied = group.to_index;
+	return rc;
+}
+
 static int64_t open_target(struct apply *a)
 {
 	struct err e = {0};
@@ -219,6 +242,8 @@ static int64_t open_target(struct apply *a)
 	pthread_mutex_unlock(&a->lock);
 	if (a->ports->seen)
 		a->lost = a->ports->seen(a->ports->ctx);
+	if (leave_old_log(a, &applied, &e))
+		return apply_fail(a, &e);
 	if (apply_has_book(a))
 		applied = begin_with_book(a, applied);
 	const bool skips = copy_begin(a, applied);

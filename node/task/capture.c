@@ -327,6 +327,19 @@ static int64_t leave_gap(struct capture *c)
 	return CAPTURE_POLL_MS * 1000;
 }
 
+/* Behind a gap within its past, a source must not go on with that: the ledger
+ * would take the rest for news. */
+static int64_t take_over(struct capture *c, bool wants_past)
+{
+	struct err e = {0};
+
+	if ((!c->handle && open_handle(c, &e)) ||
+	    capture_estate_take(c, wants_past, &e))
+		return handle_error(c, &e);
+	c->is_gap = false;
+	return CAPTURE_POLL_MS * 1000;
+}
+
 static int64_t start_source(struct capture *c)
 {
 	struct err e = {0};
@@ -334,6 +347,12 @@ static int64_t start_source(struct capture *c)
 
 	if (!is_ledger_ready(c))
 		return CAPTURE_POLL_MS * 1000;
+	const enum capture_estate estate = capture_estate_of(c);
+
+	if (estate == ESTATE_UNKNOWN)
+		return CAPTURE_POLL_MS * 1000;
+	if (estate != ESTATE_TAKEN && (estate != ESTATE_UNSEEN || c->is_gap))
+		return take_over(c, estate == ESTATE_WITH_PAST && !c->is_gap);
 	if (c->is_gap)
 		return leave_gap(c);
 	if (!c->handle && open_handle(c, &e)) {

@@ -139,6 +139,14 @@ void capture_batch_reset(struct capture *c, const struct value_buf *to,
 	launch_batch(c, to, &tail);
 }
 
+/* That it is no gap tells the ledger that the past follows. */
+void capture_batch_take_over(struct capture *c, const struct value_buf *to,
+			     bool tells_past)
+{
+	change_writer_clear(&c->writer);
+	launch_batch(c, to, tells_past ? NULL : &(struct bytes){0});
+}
+
 /* What the batch names goes in front of it. */
 static int bring_batch_cargo(struct capture *c)
 {

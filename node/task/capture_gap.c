@@ -30,6 +30,7 @@ struct capture_gap {
 	struct family *family;
 	bool *is_deferred;
 	bool is_told; /* what stands in its way */
+	bool is_wait_told;
 	/* What was on its way to any of the tables has arrived, or will have
 	 * when the one at hand is healed. */
 	bool is_settled, settles_all;
@@ -224,6 +225,7 @@ void capture_gap_end(struct capture *c)
 	heal_end(c->gap->heal);
 	tail_free(c->gap->tail);
 	inventory_clear(&c->gap->turn.inventory);
+	inventory_clear(&c->gap->turn.contested);
 	family_close(c->gap->family);
 	free(c->gap->is_deferred);
 	free(c->gap->list);
@@ -337,6 +339,24 @@ static void give_way(struct capture *c)
 	g->due_us = capture_now(c) + GAP_LOOK_US;
 }
 
+static void tell_waiting(struct capture *c)
+{
+	struct capture_gap *g = c->gap;
+	struct err e = {0};
+
+	if (!g->turn.awaits_past || g->is_wait_told ||
+	    capture_now(c) - g->begun_us < GAP_RETRY_US)
+		return;
+	g->is_wait_told = true;
+	err_set(&e, ERR_GAP,
+		"the cluster was founded anew: table %s waits until its "
+		"sources have told their past",
+		table_at_hand(c)->side->table);
+	capture_report(c, &e,
+		       "it goes on when each of them is reached, and a two-way "
+		       "sync that writes there is not paused");
+}
+
 static void begin_healing(struct capture *c)
 {
 	struct capture_gap *g = c->gap;
@@ -352,6 +372,7 @@ static void begin_healing(struct capture *c)
 	bool *is_deferred = &g->is_deferred[place_of_table(c, g->at)];
 	if ((*is_deferred && has_children(c)) ||
 	    !capture_turn_take(c, &g->list[g->at], g->begun_index, &g->turn)) {
+		tell_waiting(c);
 		give_way(c);
 		return;
 	}
@@ -366,8 +387,12 @@ static void begin_healing(struct capture *c)
 			  .is_settled = g->is_settled,
 			  .is_parted =
 				  t->is_two_way && !g->list[g->at].is_restore,
-			  .inventory = inventory_count(inventory) ? inventory
-								  : NULL}};
+			  .inventory =
+				  inventory_count(inventory) ? inventory : NULL,
+			  .leaves_lacking = g->turn.has_followers &&
+					    !g->list[g->at].is_restore &&
+					    !t->table->keeps_deleted,
+			  .contested = &g->turn.contested}};
 	if (heal_begin(&spec, &g->heal, &e)) {
 		put_off_healing(c, &e);
 		return;

@@ -5,6 +5,7 @@
  * is said again. */
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/elder.h"
+#include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
 #include "node/task/capture_inner.h"
@@ -29,7 +30,11 @@ static bool is_awaited(const struct kv *kv, const struct catalog *catalog,
 	if (!t->is_two_way)
 		return false;
 	const struct ledger_elder elder = ledger_elder_of(kv, t->table->id);
+	struct ledger_estate_table estate;
 
+	if (ledger_estate_table(kv, t->table->id, &estate) &&
+	    (estate.owing & catalog_bit(id)))
+		return true;
 	return (elder.connection_id == id && !elder.has_healed) ||
 	       (ledger_put_back_of(kv, t->table->id).owing & catalog_bit(id));
 }

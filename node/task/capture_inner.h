@@ -266,6 +266,11 @@ struct capture_turn {
 	/* Not empty: only what this side did since then counts. The caller
 	 * clears it. */
 	struct inventory inventory;
+	/* -- of a table that is taken over from an old cluster -- */
+	bool is_of_estate;
+	bool has_followers;         /* other sides heal it behind this one */
+	bool awaits_past;           /* why it is not its turn */
+	struct inventory contested; /* as in compare.h; likewise cleared */
 };
 /* False: another side has to heal it first. index: the gap was known there. */
 bool capture_turn_take(const struct capture *c,
@@ -347,5 +352,24 @@ void capture_pause_all(struct capture *c, const struct err *e);
 bool capture_pause_step(struct capture *c);
 /* Words for the way out of a gap, in buf. */
 const char *capture_pause_hint(const struct capture *c, char *buf, size_t cap);
+
+/* -- capture_estate.c: behind a refounding --------------------------------- */
+enum capture_estate {
+	ESTATE_TAKEN,     /* or there is nothing to take over */
+	ESTATE_UNKNOWN,   /* the state does not say yet */
+	ESTATE_WITH_PAST, /* the ledger's position is the old cluster's */
+	ESTATE_FROM_NOW,  /* likewise, and no echo would end its past */
+	ESTATE_UNSEEN,    /* it tells its past */
+};
+/* Of c->proposed, with no batch under way. */
+enum capture_estate capture_estate_of(const struct capture *c);
+/* Proposes where to go on instead of there. The handle is open. */
+int capture_estate_take(struct capture *c, bool wants_past, struct err *e);
+/* False: the table has to wait. Else out says whether it is taken over. */
+bool capture_estate_turn(const struct capture *c, const struct catalog_table *t,
+			 struct capture_turn *out);
+/* In capture_batch.c: a batch without changes that leads there. */
+void capture_batch_take_over(struct capture *c, const struct value_buf *to,
+			     bool tells_past);
 
 #endif

@@ -72,6 +72,12 @@ bool capture_turn_take(const struct capture *c,
 	/* The state may not know yet. */
 	if (p->state && p->state(p->ctx, read_turns, &x) < index)
 		return false;
+	if (!capture_estate_turn(c, t, out))
+		return false;
+	if (out->is_of_estate) {
+		out->is_behind = out->is_first = true;
+		return true;
+	}
 	connection_set before = x.put_back.owing
 					? sides_before(t, id)
 					: catalog_bit(x.elder.connection_id);

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/endian.h"
+#include "cluster/core/ledger/heal/inventory.h"
 #include "connectors/odd.h"
 #include "node/task/compare_part.h"
 #include "node/task/inventory.h"
@@ -309,11 +310,26 @@ static struct bytes candidate_key(const struct compare *c,
 	return (struct bytes){c->keys.data + k->key_at, k->key_len};
 }
 
-static bool cells_differ(const struct compare *c,
+static bool is_anywhere_lacking(const struct compare_cell *cells, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (!cells[i].is_there)
+			return true;
+	return false;
+}
+
+static bool cells_differ(const struct compare *c, struct bytes key,
 			 const struct compare_cell *cells)
 {
 	const struct compare_spec *p = &c->spec;
 
+	if (p->leaves_lacking && is_anywhere_lacking(cells, p->n_sides))
+		return !cells[0].is_there &&
+		       compare_differs(cells, p->n_sides, p->sides[0].table);
+	if (p->contested && inventory_count(p->contested) &&
+	    cells[0].is_there && cells[0].is_in &&
+	    inventory_has(p->contested, ledger_inventory_number(key)))
+		return true;
 	if (p->spares_others &&
 	    (!cells[0].is_there ||
 	     (!cells[0].is_in && p->sides[0].table->is_two_way)))
@@ -366,7 +382,7 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 	}
 	free(attempts);
 	compare_parts(cells, c->spec.sides, n_sides);
-	if (!cells_differ(c, cells))
+	if (!cells_differ(c, key, cells))
 		return;
 	c->list[c->n++] =
 		(struct candidate){.key_at = c->keys.len, .key_len = key.len};
@@ -515,7 +531,7 @@ static void sift_candidates(struct compare *c, bool has_arrived)
 
 		compare_parts(now, c->spec.sides, n_sides);
 		bool is_given = k.is_real && !c->spec.still_us;
-		if (!is_given && !cells_differ(c, now)) {
+		if (!is_given && !cells_differ(c, candidate_key(c, &k), now)) {
 			c->figures.n_differing--;
 			continue;
 		}

@@ -75,6 +75,12 @@ struct compare_spec {
 	bool lacks_values; /* with refers: any other value is a loss, too */
 	/* Not NULL: only what the first side has done since then counts. */
 	const struct inventory *inventory;
+	/* Each side tells the rows that it lacks itself, whatever the inventory
+	 * says: those that only others lack do not count. */
+	bool leaves_lacking;
+	/* Not NULL: keys (ledger_inventory_number) of rows that count even
+	 * where they are equal. */
+	const struct inventory *contested;
 };
 
 struct compare_figures {

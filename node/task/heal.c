@@ -111,6 +111,8 @@ static int begin_comparison(struct heal *h, const struct heal_table *t,
 		.refers = t->refers,
 		.lacks_values = t->lacks_values,
 		.inventory = t->inventory,
+		.contested = t->contested,
+		.leaves_lacking = t->leaves_lacking,
 	};
 	struct compare *compare = compare_new(&spec);
 	pthread_mutex_lock(&h->lock);

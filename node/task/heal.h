@@ -26,7 +26,8 @@ struct heal_table {
 	int64_t still_us;
 	const bool *refers;
 	bool lacks_values;
-	const struct inventory *inventory;
+	const struct inventory *inventory, *contested;
+	bool leaves_lacking;
 };
 /* Borrowed as long as the comparison lives. */
 struct heal_spec {

@@ -40,6 +40,8 @@ struct task_spec {
 	struct connector_target target;
 	uint64_t start_index; /* apply: see Checkpoint */
 	uint64_t hint_applied, hint_upto;
+	/* The cluster was founded anew behind this entry; 0: it never was. */
+	uint64_t refounded_index;
 	uint64_t seed;       /* for jitter */
 	const char *scratch; /* folder for files that nobody else sees */
 	bool is_inline;      /* no thread of its own: a simulation */

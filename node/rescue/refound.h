@@ -1,0 +1,32 @@
+/* Refound: a stopped data directory becomes that of a new cluster whose only
+ * member is this node, and which takes over what the old one left in the
+ * databases (docs/why/restore.md). It reaches neither a peer nor a database.
+ *
+ * From its first write to its last the directory is marked, and no node starts
+ * on it; whatever ends it in between, another call finishes it.
+ *
+ * The main thread of a process that runs no node. Blocks. */
+#ifndef NODE_RESCUE_REFOUND_H
+#define NODE_RESCUE_REFOUND_H
+
+#include <stdio.h>
+
+#include "base/err.h"
+#include "node/config/config.h"
+
+enum refound_cause { REFOUND_RESTORE, REFOUND_RECOVER, REFOUND__N };
+
+/* All of the log counts as committed. What a person should know goes to say.
+ * ERR_LOCKED: a node runs there; ERR_NOTFOUND: it holds no cluster. */
+int refound(const struct node_config *cfg, enum refound_cause cause, FILE *say,
+	    struct err *e);
+/* Only says how far the log is, and what REFOUND_RECOVER may lose. */
+int refound_look(const struct node_config *cfg, FILE *say, struct err *e);
+
+/* Marks a folder that exists; durable on return. For whoever fills one that
+ * must never start as it is. */
+int refound_mark(const char *data, struct err *e);
+/* ERR_IDENTITY, with the way out: it is marked. */
+int refound_check(const char *data, struct err *e);
+
+#endif
