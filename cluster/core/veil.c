@@ -10,6 +10,7 @@ enum {
 	RECORD_HEAD = SIPHASH_KEY_BYTES + 1,
 	ALL = LIMIT_KEY_BYTES,
 	SMALL_VALUE_BYTES = 2048,
+	GROUP_BYTES = 8,
 };
 
 /* The first bytes of a key stay, because walks begin and end by them. Those up
@@ -52,6 +53,27 @@ static bool is_hidden(const struct veil *v, struct bytes key)
 			     (struct bytes){v->front, v->front_len}) < 0;
 }
 
+/* Rows that are numbered one by one are written together. Each in a page of its
+ * own, they would cost many times the writing. So those whose keys differ only
+ * in the last byte stay neighbours, behind a digest of what they share. */
+static bool is_grouped(uint8_t letter)
+{
+	return letter == KEY_ROW || letter == KEY_BASE ||
+	       letter == KEY_REGISTER;
+}
+
+/* No key begins with that byte, so it is the digest of no record. */
+static void group_digest(const struct veil *v, struct bytes stem,
+			 uint8_t out[SIPHASH_BYTES])
+{
+	uint8_t shared[LIMIT_KEY_BYTES];
+
+	CHECK(stem.len <= sizeof shared);
+	shared[0] = UINT8_MAX;
+	memcpy(shared + 1, stem.data, stem.len - 1);
+	siphash(v->key, shared, stem.len, out);
+}
+
 static struct bytes hidden_name(const struct veil *v, struct bytes key,
 				struct name *out)
 {
@@ -63,11 +85,17 @@ static struct bytes hidden_name(const struct veil *v, struct bytes key,
 		memcpy(out->data + 1, key.data, key.len);
 		return (struct bytes){out->data, 1 + key.len};
 	}
-	const size_t at = 1 + n_kept + SIPHASH_BYTES;
+	const size_t n_group = is_grouped(key.data[0]) ? GROUP_BYTES : 0;
+	const size_t at = 1 + n_kept + n_group + SIPHASH_BYTES;
+	uint8_t group[SIPHASH_BYTES];
 
 	CHECK(at + key.len - stem.len <= sizeof out->data);
 	memcpy(out->data + 1, key.data, n_kept);
-	siphash(v->key, stem.data, stem.len, out->data + 1 + n_kept);
+	if (n_group) {
+		group_digest(v, stem, group);
+		memcpy(out->data + 1 + n_kept, group, n_group);
+	}
+	siphash(v->key, stem.data, stem.len, out->data + at - SIPHASH_BYTES);
 	memcpy(out->data + at, key.data + stem.len, key.len - stem.len);
 	return (struct bytes){out->data, at + key.len - stem.len};
 }
