@@ -55,6 +55,7 @@ enum fail_kind {
 	FAIL_OWNER_CUT,
 	FAIL_LEADER_CUT,
 	FAIL_DRAIN,
+	FAIL_REPLACE,
 	FAIL__N
 };
 

@@ -13,7 +13,7 @@ static const char *const election_kind_names[ELECTION__N] = {
 
 static const char *const fail_kind_names[FAIL__N] = {
 	"owner-kill", "leader-kill", "owner-stop", "leader-stop",
-	"owner-cut",  "leader-cut",  "drain"};
+	"owner-cut",  "leader-cut",  "drain",      "replace"};
 
 const char *election_kind_name(enum election_kind k)
 {
@@ -383,7 +383,7 @@ const struct option args_options[] = {
 	 "of leader-kill,follower-kill,leader-stop,transfer,term (all)"},
 	{"--kind", "LIST", IN(SCENARIO_FAILOVER), set_kind,
 	 "of owner-kill,leader-kill,owner-stop,leader-stop,owner-cut,"
-	 "leader-cut,drain (all)"},
+	 "leader-cut,drain,replace (all)"},
 	{"--sqlite", NULL, IN(SCENARIO_FAILOVER), set_sqlite,
 	 "two files instead of two databases of a PostgreSQL"},
 	{"--bytes", "SIZE", IN(SCENARIO_MEMORY), set_bytes,

@@ -49,8 +49,11 @@ static int node_file_write(struct fleet *f, unsigned i, struct err *e)
 		node->name, node->data);
 	fprintf(out, "members:\n");
 	for (unsigned k = 0; k < f->cfg.n_nodes; k++)
-		fprintf(out, "  %s: 127.0.0.1:%u\n", f->nodes[k].name,
-			fleet_links_port(f, i, k));
+		if (!f->nodes[k].is_gone)
+			fprintf(out, "  %s: 127.0.0.1:%u\n", f->nodes[k].name,
+				fleet_links_port(f, i, k));
+	if (node->is_joiner)
+		fprintf(out, "join: true\n");
 	fprintf(out, "admin:\n  socket: %s\n", node->url + strlen("ipc://"));
 	if (f->cfg.node_lines)
 		fprintf(out, "%s\n", f->cfg.node_lines);
@@ -107,6 +110,20 @@ fail:
 	return err_set(e, why.code, "%s", why.text);
 }
 
+int fleet_grow(struct fleet *f, unsigned *out, struct err *e)
+{
+	unsigned i = f->cfg.n_nodes;
+
+	CHECK(i < FLEET_NODES_MAX && !f->links);
+	int rc = node_plan(f, i, e);
+	if (rc)
+		return rc;
+	f->nodes[i].is_joiner = true;
+	f->cfg.n_nodes++;
+	*out = i;
+	return node_file_write(f, i, e);
+}
+
 void fleet_close(struct fleet *f)
 {
 	if (!f)
@@ -161,6 +178,19 @@ const char *fleet_log(const struct fleet *f, unsigned i)
 	return fleet_node(f, i)->log;
 }
 
+void fleet_address(const struct fleet *f, unsigned i,
+		   char out[FLEET_ADDRESS_MAX])
+{
+	snprintf(out, FLEET_ADDRESS_MAX, "127.0.0.1:%u",
+		 fleet_node(f, i)->port);
+}
+
+void fleet_forget(struct fleet *f, unsigned i)
+{
+	fleet_node(f, i)->is_gone = true;
+	fleet_node(f, i)->should_run = false;
+}
+
 pid_t fleet_pid(const struct fleet *f, unsigned i)
 {
 	return fleet_node(f, i)->process.pid;
@@ -181,13 +211,14 @@ int fleet_start(struct fleet *f, unsigned i, struct err *e)
 	if (process_start(&node->process, &spec, e))
 		return err_wrap(e, node->name);
 	node->should_run = true;
+	node->is_gone = false;
 	return 0;
 }
 
 int fleet_start_all(struct fleet *f, struct err *e)
 {
 	for (unsigned i = 0; i < f->cfg.n_nodes; i++)
-		if (f->nodes[i].process.pid == 0) {
+		if (f->nodes[i].process.pid == 0 && !f->nodes[i].is_gone) {
 			int rc = fleet_start(f, i, e);
 			if (rc)
 				return rc;

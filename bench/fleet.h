@@ -17,6 +17,7 @@
 enum {
 	FLEET_NODES_MAX = 9,
 	FLEET_PATH_MAX = 160,
+	FLEET_ADDRESS_MAX = 24,
 	/* A node that does not answer within it is taken for gone. */
 	FLEET_ASK_MS = 2000,
 	/* Start of a node, election of a leader. */
@@ -51,6 +52,18 @@ pid_t fleet_pid(const struct fleet *f, unsigned i);        /* 0: does not run */
 /* What the node runs from its next start on: another version of synodd, or NULL
  * for that of the config. Borrowed. */
 void fleet_set_program(struct fleet *f, unsigned i, const char *synodd);
+
+/* -- members that come and go (not with links) ------------------------------
+ */
+/* One more node, whose file names those that are there and says `join: true`.
+ * It is not started, and no member until somebody adds it. */
+int fleet_grow(struct fleet *f, unsigned *i, struct err *e);
+/* As `synodctl node add` takes it. */
+void fleet_address(const struct fleet *f, unsigned i,
+		   char out[FLEET_ADDRESS_MAX]);
+/* It is being removed: it may end by itself, and no fact waits for it, until it
+ * is started again. */
+void fleet_forget(struct fleet *f, unsigned i);
 
 /* -- processes ------------------------------------------------------------- */
 /* The node must not run. Returns when the process exists, not when it

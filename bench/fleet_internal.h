@@ -14,6 +14,8 @@ struct fleet_node {
 	uint16_t port;            /* raft; bulk is the next one */
 	const char *synodd;       /* NULL: the fleet's */
 	struct process process;
+	bool is_joiner;            /* came by fleet_grow */
+	bool is_gone;              /* see fleet_forget */
 	bool should_run;           /* started, and not ended by us */
 	struct door_client *asked; /* for fleet_status; NULL until first */
 };

@@ -11,6 +11,7 @@ enum { WAIT_STEP_MS = 5 };
 
 /* What one round of questions has shown. */
 struct view {
+	unsigned n_nodes;                /* without those that are gone */
 	unsigned n_answers, n_followers; /* of them, who name the leader */
 	unsigned leader;
 	uint64_t leader_id;
@@ -73,7 +74,7 @@ static void view_judge(struct view *v, unsigned n_nodes,
 		v->is_equal &=
 			s->digest_index == v->index && s->digest == v->digest;
 	}
-	v->has_leader = v->n_followers * 2 > n_nodes;
+	v->has_leader = v->n_followers * 2 > v->n_nodes;
 }
 
 /* Ask every running node once. Dead and frozen ones do not answer. */
@@ -85,6 +86,9 @@ static void view_take(struct fleet *f, struct view *v)
 	for (unsigned i = 0; i < f->cfg.n_nodes; i++) {
 		struct process *p = &f->nodes[i].process;
 		struct err ignored;
+		if (f->nodes[i].is_gone)
+			continue;
+		v->n_nodes++;
 		if (!p->is_frozen && process_is_running(p) &&
 		    fleet_status(f, i, &answers[i], &ignored) == 0)
 			v->n_answers++;
@@ -108,8 +112,8 @@ static bool view_has_leader(const struct fleet *f, const struct view *v,
 static bool view_is_ready(const struct fleet *f, const struct view *v,
 			  uint64_t goal)
 {
-	return v->has_leader && v->n_answers == f->cfg.n_nodes &&
-	       v->n_followers == f->cfg.n_nodes && v->applied_min >= goal;
+	return v->has_leader && v->n_answers == v->n_nodes &&
+	       v->n_followers == v->n_nodes && v->applied_min >= goal;
 }
 
 static bool view_is_equal(const struct fleet *f, const struct view *v,

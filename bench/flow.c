@@ -12,6 +12,7 @@
 enum { FLOW_ROWS_MAX = 4 << 20, FLOW_CATCH_UP_MS = 30000, FLOW_LOOK_US = 500 };
 
 struct flow {
+	int64_t grown_us; /* flow_longest_gap last saw something new */
 	const struct side *from;
 	struct side_link *writer, *reader;
 	struct clock clock;
@@ -135,7 +136,8 @@ int flow_wait(struct flow *f, int64_t since_us, int timeout_ms, int64_t *at_us,
 int flow_longest_gap(struct flow *f, int64_t from_us, int64_t to_us,
 		     int64_t *gap_us, struct err *e)
 {
-	int64_t last_us = from_us, longest = 0, now = 0;
+	int64_t last_us = f->grown_us > from_us ? f->grown_us : from_us;
+	int64_t longest = 0, now = 0;
 
 	while (now < to_us) {
 		int64_t before = f->n_arrived;
@@ -146,7 +148,7 @@ int flow_longest_gap(struct flow *f, int64_t from_us, int64_t to_us,
 		if (now - last_us > longest)
 			longest = now - last_us;
 		if (f->n_arrived > before)
-			last_us = now;
+			last_us = f->grown_us = now;
 		nap_us(FLOW_LOOK_US);
 	}
 	*gap_us = longest;

@@ -20,7 +20,8 @@ int flow_start(struct flow **out, const struct side *from,
 int flow_wait(struct flow *f, int64_t since_us, int timeout_ms, int64_t *at_us,
 	      struct err *e);
 /* The longest time between two moments at which something new had arrived,
- * between from_us and to_us (to_us in the future: looks until then). */
+ * between from_us and to_us (to_us in the future: looks until then). A call
+ * with the same from_us goes on where the last one ended. */
 int flow_longest_gap(struct flow *f, int64_t from_us, int64_t to_us,
 		     int64_t *gap_us, struct err *e);
 /* Stops writing, waits for the rest and counts: rows confirmed, rows arrived,

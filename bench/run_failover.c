@@ -1,5 +1,6 @@
 /* synod-bench failover: what an application sees when the node that reads its
- * database dies, freezes, is cut off, or is drained. */
+ * database dies, freezes, is cut off, or is drained; and while all nodes are
+ * replaced by others. */
 #include <stdio.h>
 #include <string.h>
 
@@ -18,6 +19,9 @@ enum {
 	/* Steady flow before the fault; and while the gap is looked for. */
 	FAILOVER_BEFORE_MS = 300,
 	FAILOVER_AFTER_MS = 1000,
+	/* A fleet has room for so many replacements: all nodes, twice. */
+	FAILOVER_REPLACEMENTS = FLEET_NODES_MAX - FAILOVER_NODES,
+	FAILOVER_LOOK_MS = 100,
 };
 
 #define FAILOVER_TASK "a/capture"
@@ -45,6 +49,7 @@ static const struct {
 	[FAIL_OWNER_CUT] = {"owner cut off", false},
 	[FAIL_LEADER_CUT] = {"owner = leader cut off", true},
 	[FAIL_DRAIN] = {"drain of the owner", false},
+	[FAIL_REPLACE] = {"each node replaced", false},
 };
 
 static bool is_cut(enum fail_kind kind)
@@ -127,6 +132,52 @@ static int measure_failover(struct failover *f, struct err *e)
 	return 0;
 }
 
+/* From the wish until a while after the old node is out. */
+static int watch_replacement(struct failover *f, uint64_t index,
+			     int64_t from_us, struct err *e)
+{
+	int64_t end_us = from_us + FAILOVER_WAIT_MS * 1000LL, longest_us = 0;
+	struct work_change change = {0};
+
+	for (int64_t now_us = from_us; now_us < end_us;) {
+		int64_t gap_us;
+		int rc = flow_longest_gap(f->flow, from_us,
+					  now_us + FAILOVER_LOOK_MS * 1000LL,
+					  &gap_us, e);
+		if (rc)
+			return rc;
+		longest_us = gap_us > longest_us ? gap_us : longest_us;
+		now_us = clock_mono_us(&f->clock);
+		if (change.has_ended)
+			continue;
+		rc = work_change(f->fleet, index, &change, e);
+		if (rc)
+			return rc;
+		if (change.has_ended)
+			end_us = now_us + FAILOVER_AFTER_MS * 1000LL;
+	}
+	if (!change.has_ended)
+		return err_set(e, ERR_TIMEOUT, "it stays at: %s", change.step);
+	latency_add(&f->time, (uint64_t)longest_us * 1000);
+	return 0;
+}
+
+static int measure_replacement(struct failover *f, unsigned old, struct err *e)
+{
+	int64_t from_us;
+	uint64_t index;
+	unsigned new, leader;
+
+	if (fleet_grow(f->fleet, &new, e) || fleet_start(f->fleet, new, e) ||
+	    flow_wait(f->flow, clock_mono_us(&f->clock), FAILOVER_WAIT_MS,
+		      &from_us, e) ||
+	    work_replace(f->fleet, old, new, &index, e) ||
+	    watch_replacement(f, index, from_us, e))
+		return e->code;
+	fleet_kill(f->fleet, old); /* it has ended, or is about to */
+	return fleet_wait_ready(f->fleet, FLEET_START_MS, &leader, e);
+}
+
 /* -- the stage ------------------------------------------------------------- */
 static int make_side(struct failover *f, int i, struct pg_server *server,
 		     struct err *e)
@@ -176,7 +227,13 @@ static int run_kind(struct failover *f, const struct args *a,
 	unsigned runs = a->runs ? a->runs : FAILOVER_RUNS;
 	int rc = set_stage(f, a, server, e);
 
+	if (f->kind == FAIL_REPLACE && runs > FAILOVER_REPLACEMENTS)
+		runs = FAILOVER_REPLACEMENTS;
 	for (unsigned i = 0; i < runs && rc == 0; i++) {
+		if (f->kind == FAIL_REPLACE) {
+			rc = measure_replacement(f, i, e);
+			continue;
+		}
 		rc = place_owner(f, e);
 		if (rc == 0)
 			rc = measure_failover(f, e);
@@ -221,8 +278,9 @@ static int run_kinds(const struct args *a, struct pg_server *server,
 
 	fprintf(out,
 		"One row every %d ms into one %s; from the fault to the first "
-		"row,\nconfirmed after it, that stands in the other one "
-		"(drain: the longest pause).\nROWS were written, and all "
+		"row,\nconfirmed after it, that stands in the other one\n"
+		"(drain, replace: the longest pause). ROWS were written, and "
+		"all "
 		"arrived.\n\n%-26s %3s %8s %8s %8s %8s %8s\n",
 		FLOW_STEP_US / 1000, server ? "PostgreSQL" : "SQLite", "FAULT",
 		"N", "P50 ms", "P95", "P99", "MAX", "ROWS");

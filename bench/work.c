@@ -220,3 +220,52 @@ int work_drain(struct fleet *f, unsigned i, bool is_drained, struct err *e)
 		answer_free(answer);
 	return rc;
 }
+
+/* -- members --------------------------------------------------------------- */
+static int ask_members(struct fleet *f, Synod__Admin__MembersRequest *body,
+		       Synod__Admin__Response **answer, struct err *e)
+{
+	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
+
+	question.body_case = SYNOD__ADMIN__REQUEST__BODY_MEMBERS;
+	question.members = body;
+	return work_ask(f, &question, answer, e);
+}
+
+int work_replace(struct fleet *f, unsigned old, unsigned new, uint64_t *index,
+		 struct err *e)
+{
+	Synod__Admin__MembersRequest body = SYNOD__ADMIN__MEMBERS_REQUEST__INIT;
+	Synod__Admin__Response *answer;
+	char address[FLEET_ADDRESS_MAX];
+
+	fleet_address(f, new, address);
+	body.action = SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__REPLACE;
+	body.old_name = text_of(fleet_name(f, old));
+	body.name = text_of(fleet_name(f, new));
+	body.address = address;
+	int rc = ask_members(f, &body, &answer, e);
+	if (rc)
+		return rc;
+	*index = answer->members->index;
+	answer_free(answer);
+	fleet_forget(f, old);
+	return 0;
+}
+
+int work_change(struct fleet *f, uint64_t index, struct work_change *out,
+		struct err *e)
+{
+	Synod__Admin__MembersRequest body = SYNOD__ADMIN__MEMBERS_REQUEST__INIT;
+	Synod__Admin__Response *answer;
+	int rc = ask_members(f, &body, &answer, e);
+
+	if (rc)
+		return rc;
+	const Synod__Admin__MembersResponse *r = answer->members;
+	bool knows = r->index >= index;
+	out->has_ended = knows && (!r->is_changing || r->is_removed);
+	snprintf(out->step, sizeof(out->step), "%s", knows ? r->step : "");
+	answer_free(answer);
+	return 0;
+}

@@ -24,4 +24,16 @@ int work_owner(struct fleet *f, const char *task, unsigned *out, struct err *e);
 int work_move(struct fleet *f, const char *task, unsigned to, struct err *e);
 int work_drain(struct fleet *f, unsigned i, bool is_drained, struct err *e);
 
+/* Have one node replaced by another, of fleet_grow; the fleet forgets the old
+ * one. Returns when the wish is recorded, with its index. */
+int work_replace(struct fleet *f, unsigned old, unsigned new, uint64_t *index,
+		 struct err *e);
+/* How far the change of that wish is. */
+struct work_change {
+	bool has_ended;
+	char step[256]; /* "": the node that answered does not know yet */
+};
+int work_change(struct fleet *f, uint64_t index, struct work_change *out,
+		struct err *e);
+
 #endif

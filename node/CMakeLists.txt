@@ -27,6 +27,7 @@ synod_room(synod_node
     admin/gap.c
     admin/letters.c
     admin/limit.c
+    admin/members.c
     admin/named.c
     admin/newest.c
     admin/overview.c
@@ -69,6 +70,8 @@ synod_room(synod_node
     loop/http_answer.c
     loop/https.c
     loop/lead.c
+    loop/lead_roster.c
+    loop/muster.c
     loop/listener.c
     loop/loop.c
     loop/notify.c
@@ -107,6 +110,7 @@ synod_room(synod_node
     run/runner_task.c
     run/runner_told.c
     run/runner_wake.c
+    run/seats.c
   NEEDS synod_config synod_core synod_define synod_kinds synod_replica
     synod_rescue synod_store synod_task synod_wire PkgConfig::MHD PkgConfig::GNUTLS
     PkgConfig::UV PkgConfig::SYSTEMD)

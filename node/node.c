@@ -36,6 +36,7 @@ static void housekeeping(struct node *n)
 	if (now_us < n->housekeeping_us)
 		return;
 	n->housekeeping_us = now_us + NODE_HOUSEKEEPING_US;
+	peers_turn(n);
 	start_consider(n);
 	watchdog_turn(n, now_us);
 	sealing_turn(n->sealing);
@@ -113,6 +114,8 @@ static int64_t node_turn(void *ctx)
 	if (n->ground.replica && n->ground.phase != NODE_STOPPING) {
 		int64_t tasks_us = turn_tasks(n), tidy_us = lead_tidy(n);
 		wait_us = tasks_us < wait_us ? tasks_us : wait_us;
+		int64_t step_us = lead_roster(n);
+		wait_us = step_us < wait_us ? step_us : wait_us;
 		wait_us = tidy_us < wait_us ? tidy_us : wait_us;
 	}
 	housekeeping(n);
@@ -247,6 +250,7 @@ static int open_wire(struct node *n, struct err *e)
 			fill_peer(&cfg->members[i], &peers[wire.n_peers++]);
 	}
 	fill_peer(cfg->self, &wire.self);
+	wire.advertised = wire.self;
 	snprintf(wire.self.host, sizeof(wire.self.host), "%s",
 		 cfg->listen.host);
 	wire.self.port = (uint16_t)cfg->listen.port;
@@ -276,11 +280,11 @@ static int open_members(struct node *n, struct err *e)
 	peers_init(n);
 	if (open_wire(n, e))
 		return e->code;
+	n->listening_us = ground_now_us(&n->ground);
 	peers_refresh(n);
 	if (members_self(&n->ground.members)->facts.is_blank) {
 		log_event(LOG_INFO, "waiting_for_members", "members=%zu",
 			  n->ground.members.n);
-		start_consider(n); /* a cluster of one founds itself */
 		return 0;
 	}
 	return start_replica(n, e);
@@ -306,6 +310,7 @@ static int load_config(struct node *n, const char *path, struct err *e)
 static void read_members(void *node)
 {
 	peers_read_state(node);
+	peers_refresh(node);
 }
 
 static void read_gauges(void *node)

@@ -37,10 +37,15 @@ enum { NODE_HOUSEKEEPING_US = 100 * 1000 };
 struct lead {
 	uint64_t last_leader_id;
 	bool is_cluster_proposed;
-	uint32_t level_proposed; /* 0: none */
-	int64_t retry_us;        /* a proposal failed: not before */
-	int64_t tidy_us;         /* the last Tidy was proposed; 0: none */
-	unsigned long n_tidied;  /* as many had been decided then */
+	uint32_t level_proposed;  /* 0: none */
+	int64_t retry_us;         /* a proposal failed: not before */
+	int64_t tidy_us;          /* the last Tidy was proposed; 0: none */
+	unsigned long n_tidied;   /* as many had been decided then */
+	uint64_t inherited_index; /* committed when it began; 0: not looked */
+	uint64_t roster_index;    /* of the roster that was last looked at */
+	int64_t step_us;          /* the next look at the roster: not before */
+	enum roster_step_kind step_kind; /* the last one, for the log */
+	bool is_settling;                /* the roster is proposed as settled */
 };
 
 struct node {
@@ -62,6 +67,9 @@ struct node {
 
 	struct blob *first_entry; /* borrowed by the log while NODE_STARTING */
 	bool is_founder;
+	uint8_t heard_cluster[CLUSTER_ID_BYTES]; /* its id, as a peer told it */
+	bool has_heard_cluster;
+	int64_t listening_us;            /* since when others can knock */
 	uint64_t state_wanted;           /* given to the state */
 	uint64_t disk_wanted, disk_done; /* requests given and completed */
 	int64_t disk_moved_us;           /* when the last one completed */
@@ -95,7 +103,7 @@ void node_drop_note(struct note *note);
 /* A node without a log: found the cluster, join it, or wait for more members.
  */
 void start_consider(struct node *n);
-/* Entry 1 is durable. */
+/* The log is durable as it begins: with entry 1, or empty. */
 void start_written(struct node *n);
 /* Open and run the replica on what the disk holds. */
 int start_replica(struct node *n, struct err *e);
@@ -109,6 +117,10 @@ void lead_propose(struct node *n);
 /* While rows of the ledger are due and we lead. Gives when to come again. */
 int64_t lead_tidy(struct node *n);
 void lead_fate(struct node *n, uint64_t tag, int code);
+
+/* -- loop/lead_roster.c ---------------------------------------------------- */
+/* While members change and we lead. Gives when to come again. */
+int64_t lead_roster(struct node *n);
 
 /* -- loop/stop.c ----------------------------------------------------------- */
 void stop_asked(struct node *n, int signum);

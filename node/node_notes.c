@@ -3,16 +3,31 @@
 
 #include "base/log.h"
 #include "node/node.h"
+#include "proto/codec.h"
+
+static void take_frame(struct node *n, uint64_t peer, struct blob *frame)
+{
+	enum { AT_KIND = 1 };
+	enum peers_say say = peers_say(n, peer);
+
+	peers_alive(n, peer);
+	if (say == PEERS_SAY_NOTHING ||
+	    (say == PEERS_SAY_RAFT && (frame->len < CODEC_HEADER_BYTES ||
+				       frame->data[AT_KIND] != CODEC_ENVELOPE)))
+		return;
+	if (!figures_take(&n->run, peer, frame) &&
+	    !errands_take(&n->run, peer, frame) && n->ground.replica)
+		replica_recv(n->ground.replica, peer, frame);
+}
 
 static void take_wire(struct node *n, struct wire_note *w)
 {
 	switch (w->note.kind) {
 	case NOTE_WIRE_FRAME:
-		peers_alive(n, w->peer);
-		if (!figures_take(&n->run, w->peer, w->frame) &&
-		    !errands_take(&n->run, w->peer, w->frame) &&
-		    n->ground.replica)
-			replica_recv(n->ground.replica, w->peer, w->frame);
+		take_frame(n, w->peer, w->frame);
+		break;
+	case NOTE_WIRE_STRANGER:
+		peers_knocked(n, w);
 		break;
 	case NOTE_WIRE_UP:
 		if (w->channel == WIRE_RAFT)
@@ -30,14 +45,9 @@ static void take_wire(struct node *n, struct wire_note *w)
 	case NOTE_WIRE_HELLO:
 		peers_heard(n, &w->hello);
 		break;
-	case NOTE_WIRE_STRANGER:
-		log_event(LOG_WARN, "wire_refused",
-			  "peer=%s reason=node text=%s", w->stranger.name,
-			  LOG_Q("it is not a member"));
-		break;
 	default:
 		log_event(LOG_WARN, "wire_refused", "peer=%s reason=%s text=%s",
-			  members_find(&n->ground.members, w->peer)
+			  members_find_peer(&n->ground.members, w->peer)
 				  ? members_name(&n->ground.members, w->peer)
 				  : "?",
 			  w->reason, LOG_Q(w->text));
@@ -60,6 +70,7 @@ static void take_applied(struct node *n, struct state_applied *applied)
 	if (changed & (CONTROL_CHANGED_MEMBERS | CONTROL_CHANGED_CLUSTER)) {
 		custody_turn(&n->ground, true);
 		peers_read_state(n);
+		peers_turn(n);
 		peers_refresh(n);
 	}
 }

@@ -12,6 +12,7 @@ synod_room(synod_core
     control_ledger.c
     control_member.c
     control_read.c
+    control_roster.c
     control_task.c
     control_vault.c
     control_veil.c
@@ -24,6 +25,8 @@ synod_room(synod_core
     quota.c
     refounding.c
     revision.c
+    roster.c
+    roster_wish.c
     tasks.c
     tasks_obstacle.c
     vault.c

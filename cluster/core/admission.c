@@ -1,6 +1,7 @@
 #include "cluster/core/admission.h"
 
 #include "base/check.h"
+#include "proto/level.h"
 
 uint64_t admission_recorded(const struct admission_member *m)
 {
@@ -100,6 +101,42 @@ enum admission_start admission_start(const struct admission_member *members,
 	/* All blank. Fewer than a majority could be the survivors of a cluster
 	 * whose other members are down: they must not start a second one. */
 	return h.n > n / 2 ? ADMISSION_FOUND : ADMISSION_WAIT;
+}
+
+/* Does this peer show that our file is the founding list? Its own file is like
+ * ours, and members cannot have changed: its program does not know how, or it
+ * has only just founded. */
+static bool shows_founding(const struct admission_member *m,
+			   const struct admission_member *self)
+{
+	return m->cluster_hash == self->cluster_hash &&
+	       (m->level < LEVEL_ROSTER || (m->is_admitted && !m->has_cluster));
+}
+
+enum admission_start admission_begin(const struct admission_member *members,
+				     size_t n, size_t self,
+				     const struct admission_scene *scene)
+{
+	bool has_data = scene->knows_cluster, is_founding_list = false;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct admission_member *m = &members[i];
+		if (i == self || !m->is_heard || m->is_blank)
+			continue;
+		has_data = true;
+		is_founding_list |= shows_founding(m, &members[self]);
+	}
+	if (has_data && !is_founding_list)
+		return scene->knows_cluster ? ADMISSION_FOLLOW : ADMISSION_WAIT;
+	enum admission_start start =
+		admission_start(members, n, self, scene->quiet_ms);
+	if (has_data || start != ADMISSION_FOUND)
+		return start;
+	if (scene->must_join ||
+	    (n == 1 && scene->up_ms < ADMISSION_LISTEN_MS) ||
+	    (scene->has_mute && scene->quiet_ms < ADMISSION_MUTE_MS))
+		return ADMISSION_WAIT;
+	return ADMISSION_FOUND;
 }
 
 bool admission_pins(const struct admission_member *members, size_t n,

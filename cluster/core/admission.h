@@ -29,6 +29,12 @@ enum {
 	/* How long a blank node waits for one more member before it decides
 	 * without the rest. */
 	ADMISSION_GRACE_MS = 1000,
+	/* A node that is alone in its file listens so long before it founds: if
+	 * it had a cluster that has grown since, the others dial it by then. */
+	ADMISSION_LISTEN_MS = LIMIT_RECONNECT_MS_MAX + 100,
+	/* Nobody founds, for so long, while a node is there and not yet heard:
+	 * it may belong to a cluster that is slow to take a guest. */
+	ADMISSION_MUTE_MS = 5000,
 };
 
 /* What is known of a member. Zeros: nothing. */
@@ -36,6 +42,7 @@ struct admission_member {
 	uint64_t id;
 	/* Its hello, the newest one; the own node counts as heard. */
 	bool is_heard, is_blank, is_admitted;
+	bool has_cluster; /* it knows the cluster's id */
 	uint64_t incarnation;
 	uint64_t cluster_hash;
 	uint64_t recorded_us; /* ours, on its record */
@@ -74,13 +81,28 @@ enum admission_start {
 	ADMISSION_FOUND,
 	/* Begin with the same entry 1, but trust nobody's memory, least of all
 	 * the own one: pin nothing, wait to be admitted. */
-	ADMISSION_JOIN
+	ADMISSION_JOIN,
+	/* Likewise, but with the cluster's id and an empty log: the own file
+	 * may not be the list that the cluster was founded with. */
+	ADMISSION_FOLLOW
 };
 
 /* members: all of the founding configuration, self (an index) among them.
  * quiet_ms: since a member was heard for the first time, or since the start. */
 enum admission_start admission_start(const struct admission_member *members,
 				     size_t n, size_t self, int64_t quiet_ms);
+
+/* What a blank node knows besides the members of its file. */
+struct admission_scene {
+	int64_t quiet_ms, up_ms; /* as above; since its start */
+	bool must_join;          /* its file says so */
+	bool knows_cluster; /* a member or guest has told the cluster's id */
+	bool has_mute;      /* see ADMISSION_MUTE_MS */
+};
+/* As admission_start, where members may have changed since the founding. */
+enum admission_start admission_begin(const struct admission_member *members,
+				     size_t n, size_t self,
+				     const struct admission_scene *scene);
 /* A founder: is this member's memory trusted from now on? Its own one always; a
  * blank peer's only when nobody was in use yet: later it could be one that lost
  * its disk. */

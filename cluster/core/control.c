@@ -153,6 +153,9 @@ static void take_other(struct control_turn *t,
 	case SYNOD__COMMAND__COMMAND__BODY_MEMBER:
 		control_take_member(t, in->member);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_ROSTER:
+		control_take_roster(t, in->roster);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_CLUSTER:
 		control_take_cluster(t, in->cluster);
 		break;

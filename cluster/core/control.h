@@ -52,7 +52,8 @@ enum {
 	 * directory with one of them has missed what the node did since: it is
 	 * refused. */
 	CONTROL_RETIRED = 16,
-	/* Members ever recorded. More are refused: it bounds the state. */
+	/* Members on record, those that were removed included. Beyond it the
+	 * one that was removed first is forgotten. */
 	CONTROL_MEMBERS = 64,
 	CONTROL_EVENT_TYPE_MAX = 48,
 	CONTROL_EVENT_TEXT_MAX = 512,
@@ -156,7 +157,7 @@ struct control_cluster {
 };
 
 struct control_member {
-	uint64_t id, incarnation;
+	uint64_t id, incarnation; /* 0: it was removed */
 	uint64_t index; /* of the entry that recorded it */
 	char name[LIMIT_NAME_BYTES + 1];
 	unsigned n_retired;

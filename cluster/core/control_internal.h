@@ -51,6 +51,11 @@ void control_take_event(struct control_turn *t,
 /* -- commands -------------------------------------------------------------- */
 void control_take_member(struct control_turn *t,
 			 const Synod__Command__Member *in);
+/* It was removed: its data directory may never speak again, and whoever comes
+ * under its name begins anew. */
+void control_dismiss_member(struct control_turn *t, uint64_t id);
+void control_take_roster(struct control_turn *t,
+			 const Synod__Command__Roster *in);
 void control_take_cluster(struct control_turn *t,
 			  const Synod__Command__Cluster *in);
 void control_take_level(struct control_turn *t,

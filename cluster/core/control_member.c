@@ -38,11 +38,35 @@ static void member_put(const struct kv *kv, const struct control_member *m)
 	key_put(kv, key, (struct bytes){buf, at + name_len});
 }
 
-static bool has_room_for_member(const struct kv *kv)
+/* False: the table is full of members that were not removed. */
+static bool make_room_for_member(const struct kv *kv)
 {
 	struct control_member members[CONTROL_MEMBERS];
+	const struct control_member *oldest = NULL;
 
-	return control_members(kv, members, CONTROL_MEMBERS) < CONTROL_MEMBERS;
+	if (control_members(kv, members, CONTROL_MEMBERS) < CONTROL_MEMBERS)
+		return true;
+	for (size_t i = 0; i < CONTROL_MEMBERS; i++) {
+		const struct control_member *m = &members[i];
+		if (!m->incarnation && (!oldest || m->index < oldest->index))
+			oldest = m;
+	}
+	if (oldest)
+		key_del(kv, key_of_u64(KEY_MEMBER, oldest->id));
+	return oldest != NULL;
+}
+
+void control_dismiss_member(struct control_turn *t, uint64_t id)
+{
+	struct control_member m;
+
+	tasks_forget_node(&t->c->tasks, t->kv, id);
+	if (!control_member(t->kv, id, &m) || !m.incarnation)
+		return;
+	member_retire(&m);
+	m.incarnation = 0;
+	m.index = t->index;
+	member_put(t->kv, &m);
 }
 
 /* A member's data directory has a name of its own, the incarnation. Another one
@@ -59,14 +83,15 @@ void control_take_member(struct control_turn *t,
 	if (in->node_id == 0 || in->incarnation == 0 ||
 	    !name_is_valid(in->name) ||
 	    !admission_admits(m.retired, m.n_retired, in->incarnation) ||
-	    (!is_known && !has_room_for_member(kv))) {
+	    (!is_known && !make_room_for_member(kv))) {
 		control_refuse(t, ERR_INVALID, "no proper member");
 		return;
 	}
 	t->c->summary.n_members++;
 	if (is_known && m.incarnation == in->incarnation)
 		return; /* proposed twice: the first one counts */
-	if (is_known)
+	bool is_rebuilt = m.incarnation != 0;
+	if (is_rebuilt)
 		member_retire(&m);
 	m.id = in->node_id;
 	m.incarnation = in->incarnation;
@@ -76,9 +101,9 @@ void control_take_member(struct control_turn *t,
 	member_put(kv, &m);
 
 	event.type =
-		command_text(is_known ? "member_rebuilt" : "member_joined");
+		command_text(is_rebuilt ? "member_rebuilt" : "member_joined");
 	event.node = m.name;
-	event.text = command_text(is_known ? "its disk was empty: it is "
+	event.text = command_text(is_rebuilt ? "its disk was empty: it is "
 					     "rebuilt from the others"
 					   : "");
 	event.time_us = in->time_us;

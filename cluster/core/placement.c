@@ -67,6 +67,7 @@ static void seats_init(struct placing *p)
 
 		p->seats[i].node = node;
 		p->seats[i].is_open = node->is_well && node->has_log &&
+				      !node->is_leaving &&
 				      !tasks_is_drained(in->tasks, node->id);
 	}
 	for (size_t i = 0; i < in->tasks->n; i++) {
@@ -171,7 +172,7 @@ static const char *reason_to_leave(const struct placing *p,
 		return "new";
 	if (!s || !s->node->is_well || !s->node->has_log)
 		return "node_lost";
-	if (tasks_is_drained(p->in->tasks, t->node_id))
+	if (s->node->is_leaving || tasks_is_drained(p->in->tasks, t->node_id))
 		return "drain";
 	if (reach_of(p->in, t->node_id, task_connection(t->id)) == REACH_NO)
 		return "unreachable";
@@ -312,9 +313,12 @@ const char *placement_refuse_move(const struct placement_input *in,
 	if (t->node_id == node_id)
 		return "the node has it already";
 	if (!node->has_log)
-		return "the node is a spare: spares run no tasks";
+		return "the node is a spare, or still joining: it runs no "
+		       "tasks";
 	if (!node->is_well)
 		return "the node is not well";
+	if (node->is_leaving)
+		return "the node is being removed";
 	if (node->is_full)
 		return "the disk of the node is full";
 	if (tasks_is_drained(in->tasks, node_id))

@@ -128,6 +128,8 @@ bool tasks_take_checkpoint(struct tasks *t, const struct kv *kv, uint64_t index,
 			   const Synod__Command__Checkpoint *c);
 bool tasks_take_report(struct tasks *t, const struct kv *kv,
 		       const Synod__Command__TaskReport *c);
+/* It is no member any more: not drained, and not short of any connection. */
+void tasks_forget_node(struct tasks *t, const struct kv *kv, uint64_t node_id);
 bool tasks_take_reach(struct tasks *t, const struct kv *kv,
 		      const Synod__Command__Reach *c);
 bool tasks_take_drain(struct tasks *t, const struct kv *kv,

@@ -167,6 +167,18 @@ bool tasks_take_drain(struct tasks *t, const struct kv *kv,
 	return true;
 }
 
+void tasks_forget_node(struct tasks *t, const struct kv *kv, uint64_t node_id)
+{
+	Synod__Command__Drain undrain = SYNOD__COMMAND__DRAIN__INIT;
+
+	undrain.node_id = node_id;
+	(void)tasks_take_drain(t, kv, &undrain);
+	for (size_t i = t->n_reach; i > 0; i--) {
+		if (t->reach[i - 1].node_id == node_id)
+			reach_drop(t, kv, i - 1);
+	}
+}
+
 /* -- what is paused -------------------------------------------------------- */
 static struct tasks_pause *pause_get(const struct tasks *t, uint32_t sync_id,
 				     uint32_t table_id)

@@ -142,6 +142,8 @@ bool wire_is_up(struct wire *w, uint64_t peer);
  * none of its own is accepted here: a refusal has no words, this is its sign.
  */
 bool wire_is_shunned(struct wire *w, uint64_t peer);
+/* The same from its first moment on, when it may still pass. */
+bool wire_is_mute(struct wire *w, uint64_t peer);
 /* False while no name server has given one for that peer's name. */
 bool wire_has_address(struct wire *w, uint64_t peer);
 /* Our own name has a loopback address, and a peer is on another host. */

@@ -76,6 +76,16 @@ static void look_at_link(struct wire *w, struct wire_link *link, int64_t now_us)
 		wire_out_probe(&link->out[c], now_us);
 }
 
+bool wire_is_mute(struct wire *w, uint64_t peer)
+{
+	const struct wire_link *link = wire_link_find(w, peer);
+
+	thread_lock(&w->lock);
+	bool is = link && link->known.mute_us;
+	thread_unlock(&w->lock);
+	return is;
+}
+
 bool wire_is_shunned(struct wire *w, uint64_t peer)
 {
 	const struct wire_link *link = wire_link_find(w, peer);

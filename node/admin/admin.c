@@ -200,6 +200,7 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_SECRET] = admin_secret,
 		[SYNOD__ADMIN__REQUEST__BODY_AUDIT] = admin_audit,
 		[SYNOD__ADMIN__REQUEST__BODY_REVOKE] = admin_revoke,
+		[SYNOD__ADMIN__REQUEST__BODY_MEMBERS] = admin_members,
 		[SYNOD__ADMIN__REQUEST__BODY_GAP] = admin_gap,
 		[SYNOD__ADMIN__REQUEST__BODY_COMPARE] = admin_compare,
 	};

@@ -171,6 +171,7 @@ admin_handler admin_resolve;                        /* resolve.c */
 admin_handler admin_letters, admin_letters_act;     /* letters.c */
 admin_handler admin_secret;                         /* secret.c */
 admin_handler admin_audit, admin_revoke;            /* access.c */
+admin_handler admin_members;                        /* members.c */
 admin_handler admin_gap;                            /* gap.c */
 admin_handler admin_compare;                        /* compare.c */
 admin_handler admin_limit;                          /* limit.c */

@@ -1,8 +1,10 @@
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
+#include "node/run/seats.h"
 
 /* How far the state stands, read in one transaction: a digest only means
  * something together with its index. */
@@ -21,6 +23,15 @@ static const char *role_name(enum replica_role role)
 	return names[role];
 }
 
+static bool is_guest(const struct members *m)
+{
+	for (size_t i = 0; i < m->n; i++) {
+		if (m->list[i].is_connected && m->list[i].takes_us_as_guest)
+			return true;
+	}
+	return false;
+}
+
 static const char *role_of(struct admin *admin, uint64_t id)
 {
 	struct replica_member list[LIMIT_NODES];
@@ -33,7 +44,10 @@ static const char *role_of(struct admin *admin, uint64_t id)
 		if (list[i].id == id)
 			return role_name(list[i].role);
 	}
-	return count ? "none" : "voter"; /* not running yet: as the file says */
+	if (count || (id == admin->ground->config.id &&
+		      is_guest(&admin->ground->members)))
+		return "none";
+	return "voter"; /* it knows no members yet: as the file says */
 }
 
 static void fill_fitness(struct admin *admin, const struct member *m,
@@ -41,6 +55,7 @@ static void fill_fitness(struct admin *admin, const struct member *m,
 {
 	const Synod__Peer__Fitness *c = fitness_of(admin->run, m);
 
+	s->is_file_seed = admin->ground->members.roster.index != 0;
 	if (!c)
 		return;
 	s->data = c->data;
@@ -60,6 +75,8 @@ static const char *self_state(struct admin *admin)
 {
 	if (!admin->ground->replica)
 		return "starting";
+	if (admin->ground->members.removed_us)
+		return "removed";
 	if (members_self(&admin->ground->members)->is_quarantined)
 		return "rebuilding";
 	switch (admin->ground->view.state) {
@@ -185,7 +202,7 @@ static void fill_other(struct admin *admin, struct member *m,
 	}
 }
 
-/* Members that the node file does not name count all the same. Returns how
+/* Members that the list lacks for a moment count all the same. Returns how
  * many; their names are borrowed from list. */
 static size_t fill_unnamed(struct admin *admin, struct replica_member *list,
 			   Synod__Admin__NodeStatus *out)
@@ -227,12 +244,60 @@ static void put_hex(const uint8_t *in, size_t n, char *out)
 	out[2 * n] = '\0';
 }
 
+/* -- a change of members ----------------------------------------------------
+ */
+enum { STEP_TEXT_BYTES = 2 * SEATS_TEXT_BYTES + 4 };
+
+static const char *change_name(const struct roster_seat *seat)
+{
+	if (seat->want == ROSTER_GONE)
+		return "leaving";
+	if (seat->is_new)
+		return "joining";
+	return seat->want == ROSTER_VOTER ? "promoting" : "demoting";
+}
+
+/* nodes: one for each of the list. They borrow text. */
+static void fill_change(struct admin *admin, Synod__Admin__NodeStatus *nodes,
+			char text[STEP_TEXT_BYTES])
+{
+	const struct members *m = &admin->ground->members;
+	char what[SEATS_TEXT_BYTES], progress[SEATS_TEXT_BYTES];
+	struct seats s;
+
+	if (!admin->ground->replica || !roster_is_changing(&m->roster))
+		return;
+	seats_read(admin->run, &s);
+	struct roster_step step = roster_step(&s.roster, s.facts);
+	seats_tell(&s, step, what);
+	seats_tell_progress(admin->run, &s, step, progress);
+	snprintf(text, STEP_TEXT_BYTES, "%s%s%s", what, progress[0] ? ", " : "",
+		 progress);
+	for (size_t i = 0; i < m->n; i++) {
+		const struct roster_seat *seat =
+			roster_find(&s.roster, nodes[i].id);
+		if (!seat || !seat->is_changing)
+			continue;
+		nodes[i].change = command_text(change_name(seat));
+		if (seat->is_new && m->list[i].is_quarantined &&
+		    s.facts[seat - s.roster.seats].is_up)
+			nodes[i].state = command_text("joining");
+		if (seat != &s.roster.seats[step.seat])
+			continue;
+		nodes[i].change_step = text;
+		nodes[i].is_change_stuck = step.kind == ROSTER_WAIT_START ||
+					   step.kind == ROSTER_WAIT_QUORUM ||
+					   step.kind == ROSTER_WAIT_TASKS;
+	}
+}
+
 void admin_status(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__Request *asked)
 {
 	const Synod__Admin__StatusRequest *in = asked->status;
 	Synod__Admin__NodeStatus nodes[2 * LIMIT_NODES], *list[2 * LIMIT_NODES];
 	struct replica_member in_force[LIMIT_NODES];
+	char step[STEP_TEXT_BYTES];
 	Synod__Admin__StatusResponse body;
 	char cluster_id[2 * CONTROL_ID_BYTES + 1] = "";
 	struct members *m = &admin->ground->members;
@@ -248,6 +313,7 @@ void admin_status(struct admin *admin, struct door_request *request,
 		else
 			fill_other(admin, &m->list[i], &nodes[i]);
 	}
+	fill_change(admin, nodes, step);
 	body.self = &nodes[m->self];
 	if (in->with_nodes) {
 		body.n_nodes =

@@ -241,8 +241,9 @@ static const struct config_field node_fields[] = {
 	 .offset = offsetof(struct node_config, data)},
 	{.name = "members",
 	 .kind = FIELD_NAMES,
-	 .doc = "Founding members, name and host:port, the same list on every "
-		"node. Raft uses the port, bulk data the next one.",
+	 .doc = "Members, name and host:port: those who found the cluster, the "
+		"same list on each of them; later only where to find the "
+		"others. Raft uses the port, bulk data the next one.",
 	 .is_required = true,
 	 .offset = offsetof(struct node_config, members),
 	 .min = 1,
@@ -250,6 +251,12 @@ static const struct config_field node_fields[] = {
 	 .fields = member_fields,
 	 .item_bytes = sizeof(struct node_member),
 	 .n_offset = offsetof(struct node_config, n_members)},
+	{.name = "join",
+	 .kind = FIELD_BOOL,
+	 .doc = "This node never founds a cluster: with an empty data "
+		"directory it waits for one that has data.",
+	 .preset = "false",
+	 .offset = offsetof(struct node_config, must_join)},
 	{.name = "listen",
 	 .kind = FIELD_ADDRESS,
 	 .doc = "Where this node listens for the others; default: its own "

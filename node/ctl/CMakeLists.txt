@@ -6,7 +6,7 @@ add_library(synod_ctl STATIC
   config_new.c config_plan.c conflict.c conflict_advice.c conflict_export.c conflict_resolve.c conflict_show.c
   conflict_test.c connection.c connection_setup.c ctl.c dlq.c doctor.c drain.c events.c gap.c
   encryption.c
-  explain.c health.c health_work.c help.c lines.c link.c man.c metrics.c moves.c
+  explain.c health.c health_work.c help.c lines.c link.c man.c members.c metrics.c moves.c
   node.c options.c output.c output_cell.c output_text.c overview.c pages.c schema.c status.c stop.c
   secret.c
   sync.c sync_act.c sync_compare.c tail.c types.c view.c watch.c work.c)

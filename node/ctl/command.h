@@ -78,6 +78,11 @@ struct ctl_command {
 	X(command_secret_list)          \
 	X(command_secret_remove)        \
 	X(command_node_list)            \
+	X(command_node_add)             \
+	X(command_node_remove)          \
+	X(command_node_replace)         \
+	X(command_node_promote)         \
+	X(command_node_demote)          \
 	X(command_node_drain)           \
 	X(command_node_undrain)         \
 	X(command_node_transfer_leader) \

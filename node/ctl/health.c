@@ -229,6 +229,8 @@ static void judge_reach(struct health *h, const struct view *v,
 	char next[HEALTH_TEXT_MAX];
 	if (!view_is_member(n))
 		return; /* the files that name it are the problem */
+	if (strcmp(s->change, "joining") == 0)
+		return; /* judge_change tells of it */
 	if (n->is_cut_off) {
 		snprintf(next, sizeof next,
 			 "journalctl -u synodd   (on %.100s); is the way to "
@@ -288,26 +290,76 @@ static void judge_disk(struct health *h, const struct view_node *n)
 			   left);
 }
 
+/* Once members have changed, a file only says where to find the others. */
+static void note_seeds(struct health *h, const Synod__Admin__NodeStatus *s)
+{
+	if (!s->file_adds[0] && !s->file_lacks[0])
+		return;
+	health_add(h, HEALTH_OK,
+		   "nothing is urgent: write the members of `synodctl node "
+		   "list -o wide` into it, for its next start",
+		   "the node file of %s has members of an earlier time: "
+		   "it%s%.150s%s%s%.150s",
+		   s->name, s->file_adds[0] ? " names " : "", s->file_adds,
+		   s->file_adds[0] && s->file_lacks[0] ? " and" : "",
+		   s->file_lacks[0] ? " lacks " : "", s->file_lacks);
+}
+
 static void judge_file(struct health *h, const struct view_node *n)
 {
 	const Synod__Admin__NodeStatus *s = n->status;
-	const char *next = "put `members` of that file back to those that the "
-			   "cluster was founded with, and restart the node";
+	char next[HEALTH_TEXT_MAX];
 	if (!n->is_own && !view_is_reachable(n))
 		return;
+	snprintf(next, sizeof next,
+		 "synodctl node add %.64s %.200s   (on a member); or stop it",
+		 s->name, s->address);
+	if (n->is_own && !view_is_member(n) && !s->change[0])
+		health_add(h, HEALTH_WARN, next,
+			   "%s runs, but is no member of the cluster", s->name);
+	if (s->is_file_seed) {
+		note_seeds(h, s);
+		return;
+	}
 	if (s->file_adds[0])
-		health_add(h, HEALTH_WARN, next,
-			   "the node file of %s names %.200s: no member of the "
-			   "cluster, with no vote and no copy of the log",
-			   s->name, s->file_adds);
+		health_add(
+			h, HEALTH_WARN,
+			"synodctl node add NAME HOST:PORT; or take it out of "
+			"`members` of that file, and restart the node",
+			"the node file of %s names %.200s: no member of the "
+			"cluster, with no vote and no copy of the log",
+			s->name, s->file_adds);
 	if (s->file_lacks[0])
-		health_add(h, HEALTH_WARN, next,
+		health_add(h, HEALTH_WARN,
+			   "synodctl node remove NAME; or put it back into "
+			   "`members` of that file, and restart the node",
 			   "the node file of %s lacks %.200s: still a member, "
 			   "and counted for the quorum",
 			   s->name, s->file_lacks);
-	if (n->is_own && !view_is_member(n))
-		health_add(h, HEALTH_WARN, "systemctl stop synodd   (there)",
-			   "%s runs, but is no member of the cluster", s->name);
+}
+
+/* As the node tells it that is furthest: a newcomer knows little of itself. */
+static void judge_change(struct health *h, const struct view *v,
+			 const char *name)
+{
+	for (size_t i = 0; v->newest && i < v->newest->n_nodes; i++) {
+		const Synod__Admin__NodeStatus *s = v->newest->nodes[i];
+		char next[HEALTH_TEXT_MAX] = "synodctl status --watch";
+		if (strcmp(s->name, name) != 0 || !s->change[0])
+			continue;
+		if (s->is_change_stuck)
+			snprintf(next, sizeof next,
+				 "see to that, or take it back: synodctl node "
+				 "%s %.64s",
+				 strcmp(s->change, "joining") == 0 ? "remove"
+				 : strcmp(s->change, "promoting") == 0
+					 ? "demote"
+					 : "promote",
+				 name);
+		health_add(h, s->is_change_stuck ? HEALTH_WARN : HEALTH_OK,
+			   next, "%s is %.16s%s%.400s", name, s->change,
+			   s->change_step[0] ? ": " : "", s->change_step);
+	}
 }
 
 /* Strangers knock at any port: it matters while a member is missing. */
@@ -438,6 +490,7 @@ void health_judge(struct health *h, const struct view *v)
 		health_about(h, "node %s", v->nodes[i].status->name);
 		judge_shunned(h, v->nodes[i].status);
 		judge_names(h, v, v->nodes[i].status);
+		judge_change(h, v, v->nodes[i].status->name);
 		judge_reach(h, v, &v->nodes[i]);
 		judge_disk(h, &v->nodes[i]);
 		health_judge_keys(h, v, &v->nodes[i]);

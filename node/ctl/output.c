@@ -98,14 +98,15 @@ static const char *color_of(const char *word)
 		{"leader", "green"},      {"committed", "green"},
 		{"running", "green"},     {"ok", "green"},
 		{"candidate", "yellow"},  {"starting", "yellow"},
-		{"rebuilding", "yellow"}, {"loading", "yellow"},
-		{"retrying", "yellow"},   {"paused", "yellow"},
-		{"degraded", "yellow"},   {"open", "yellow"},
-		{"healing", "yellow"},    {"gap", "red"},
-		{"warn", "yellow"},       {"unreachable", "red"},
-		{"blocked", "red"},       {"unassigned", "red"},
-		{"stopped", "red"},       {"fail", "red"},
-		{"unknown_fate", "red"},  {"refused", "red"},
+		{"rebuilding", "yellow"}, {"joining", "yellow"},
+		{"loading", "yellow"},    {"retrying", "yellow"},
+		{"paused", "yellow"},     {"degraded", "yellow"},
+		{"open", "yellow"},       {"healing", "yellow"},
+		{"gap", "red"},           {"warn", "yellow"},
+		{"unreachable", "red"},   {"blocked", "red"},
+		{"unassigned", "red"},    {"stopped", "red"},
+		{"fail", "red"},          {"unknown_fate", "red"},
+		{"refused", "red"},
 	};
 	for (size_t i = 0; i < N_OF(colors); i++)
 		if (strcmp(colors[i].word, word) == 0)

@@ -18,6 +18,15 @@ struct member *members_find(struct members *m, uint64_t id)
 	return NULL;
 }
 
+struct member *members_find_peer(struct members *m, uint64_t id)
+{
+	for (size_t i = 0; i < m->n_guests; i++) {
+		if (m->guests[i].facts.id == id)
+			return &m->guests[i];
+	}
+	return members_find(m, id);
+}
+
 struct member *members_self(struct members *m)
 {
 	return &m->list[m->self];
@@ -25,9 +34,23 @@ struct member *members_self(struct members *m)
 
 const char *members_name(struct members *m, uint64_t id)
 {
-	struct member *found = members_find(m, id);
+	struct member *found = members_find_peer(m, id);
 
 	return found ? found->name : "-";
+}
+
+bool members_is_leaving(const struct members *m, uint64_t id)
+{
+	const struct roster_seat *s = roster_find(&m->roster, id);
+
+	return s && s->want == ROSTER_GONE;
+}
+
+bool members_is_learning(const struct members *m, const struct member *member)
+{
+	const struct roster_seat *s = roster_find(&m->roster, member->facts.id);
+
+	return s && s->is_new && member->role != ROSTER_VOTER;
 }
 
 int64_t members_quorum_us(struct ground *ground, int64_t now_us)
@@ -42,7 +65,7 @@ int64_t members_quorum_us(struct ground *ground, int64_t now_us)
 	if (leader != members_self(m))
 		return leader->pulse.heard_us;
 	for (size_t i = 0; i < m->n; i++) {
-		if (i != m->self)
+		if (i != m->self && m->list[i].role == ROSTER_VOTER)
 			heard_us[others++] = m->list[i].pulse.heard_us;
 	}
 	return others ? pulse_quorum_us(heard_us, others) : now_us;

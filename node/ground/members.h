@@ -1,5 +1,8 @@
-/* Members: what is known of each member of the founding configuration.
- * loop/peers.h keeps it up to date.
+/* Members: what is known of each member in force, of those who are on their way
+ * in or out, and of guests. loop/peers.h and loop/muster.h keep it up to date.
+ *
+ * The list changes between two turns of the loop: keep an id, never a pointer
+ * or a place in it.
  *
  * Loop thread, except what stands under the lock. */
 #ifndef NODE_GROUND_MEMBERS_H
@@ -10,45 +13,67 @@
 
 #include "cluster/core/admission.h"
 #include "cluster/core/control.h"
+#include "cluster/core/roster.h"
+#include "cluster/wire/wire.h"
 #include "node/ground/pulse.h"
 
 struct ground;
 
+enum { MEMBERS_GUESTS = LIMIT_PEERS - LIMIT_NODES };
+
 struct member {
 	struct admission_member facts;
-	const char *name; /* the configuration's */
-	char address[LIMIT_ADDRESS_BYTES + 8];
-	uint64_t proposed; /* incarnation in a proposal under way; 0: none */
-	uint64_t term;     /* by its last hello */
+	const char *name;      /* that of peer */
+	struct wire_peer peer; /* where it is dialed; no host: nobody knows */
+	char address[LIMIT_ADDRESS_BYTES + 10]; /* the same, for people */
+	enum roster_role role; /* in Raft's configuration; GONE: not in it */
+	uint64_t proposed;  /* incarnation in a proposal under way; 0: none */
+	uint64_t term;      /* by its last hello */
+	int64_t reached_us; /* last connected, or first dialed at this address
+			     */
 	struct pulse pulse;
 	bool is_connected;
-	bool is_quarantined; /* as the replica was told */
+	bool is_quarantined;    /* as the replica was told */
+	bool takes_us_as_guest; /* by its last hello */
 };
 
 struct members {
-	struct member list[LIMIT_NODES]; /* as in the configuration, by name */
+	/* By name: this node, Raft's configuration, and whom a change is about.
+	 * While the configuration lacks this node, those of its file, too. */
+	struct member list[LIMIT_NODES];
 	size_t n, self;
-	int64_t news_us; /* a member was heard for the first time */
+	/* Others with whom hellos are exchanged, and nothing else: newcomers,
+	 * those who were removed, members that this node has yet to learn of.
+	 */
+	struct member guests[MEMBERS_GUESTS];
+	size_t n_guests;
+	struct roster roster; /* as it is durable in the state */
+	int64_t news_us;      /* a member was heard for the first time */
+	int64_t removed_us;   /* this node heard that it was; 0: it is not */
 	struct control_cluster cluster;
 	bool has_cluster;
 	uint32_t level; /* of the cluster, see proto/level.h */
 
-	/* For the wire's threads: incarnations that were replaced. */
+	/* What the state has on record. The wire's threads read it, too. */
 	pthread_mutex_t lock;
-	struct {
-		uint64_t id, incarnations[CONTROL_RETIRED];
-		unsigned n;
-	} retired[LIMIT_NODES];
+	struct control_member records[CONTROL_MEMBERS];
+	size_t n_records;
 	bool has_lock;
 };
 
 void members_clear(struct members *m);
 struct member *members_find(struct members *m, uint64_t id); /* or NULL */
+/* Likewise, among the guests as well. */
+struct member *members_find_peer(struct members *m, uint64_t id);
 struct member *members_self(struct members *m);
 const char *members_name(struct members *m, uint64_t id); /* "-": unknown */
+/* Is it being removed? */
+bool members_is_leaving(const struct members *m, uint64_t id);
+/* Is it new, and still without its place? */
+bool members_is_learning(const struct members *m, const struct member *member);
 
 /* When this node surely belonged to a quorum: a follower heard its leader, a
- * leader as many of the others as it takes. 0: it has no leader. */
+ * leader as many of the other voters as it takes. 0: it has no leader. */
 int64_t members_quorum_us(struct ground *ground, int64_t now_us);
 
 #endif

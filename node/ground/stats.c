@@ -332,9 +332,14 @@ void stats_confirmed(struct ground *ground, uint64_t peer, int64_t took_us)
 	while (at < LIMIT_NODES && s->trips[at].peer &&
 	       s->trips[at].peer != peer)
 		at++;
+	/* All places were used: take that of one who has gone. */
+	for (size_t i = 0; at == LIMIT_NODES && i < LIMIT_NODES; i++) {
+		if (!members_find(&ground->members, s->trips[i].peer))
+			at = i;
+	}
 	if (at == LIMIT_NODES || took_us < 0)
 		return;
-	if (!s->trips[at].peer) {
+	if (s->trips[at].peer != peer) {
 		s->trips[at].peer = peer;
 		s->trips[at].took_us = trip_to(ground, peer);
 	}

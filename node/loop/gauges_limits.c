@@ -72,8 +72,11 @@ static void show_fitness(struct node *n)
 		   "Other members that are not connected, or silent for 2 s.",
 		   "", n_silent);
 	show_gauge(s, "synod_members_differ",
-		   "1 if the node file names other members than are in force.",
-		   "", c->file_adds[0] || c->file_lacks[0]);
+		   "1 if the node file names others than the founding members, "
+		   "and these never changed.",
+		   "",
+		   !n->ground.members.roster.index &&
+			   (c->file_adds[0] || c->file_lacks[0]));
 }
 
 void gauges_read_limits(struct node *n)

@@ -1,4 +1,3 @@
-#include "base/check.h"
 #include "base/endian.h"
 #include "base/log.h"
 #include "base/rng.h"
@@ -11,12 +10,10 @@
 
 enum { LEAD_RETRY_US = 500 * 1000 };
 
-/* Tags of such proposals: the kind, and for a member its place. */
-enum { TAG_KIND_SHIFT = 8 };
-
+/* Tags of such proposals tell their kind. */
 static uint64_t tag_of(const struct admission_proposal *p)
 {
-	return NODE_TAG_OWN | (uint64_t)p->kind << TAG_KIND_SHIFT | p->member;
+	return NODE_TAG_OWN | (uint64_t)p->kind;
 }
 
 static int propose_own(struct node *n, const ProtobufCMessage *body,
@@ -151,9 +148,7 @@ int64_t lead_tidy(struct node *n)
  * twice in the log does no harm, the first one counts. */
 void lead_fate(struct node *n, uint64_t tag, int code)
 {
-	enum admission_kind kind =
-		(enum admission_kind)(tag >> TAG_KIND_SHIFT & 0xff);
-	size_t member = tag & 0xff;
+	enum admission_kind kind = (enum admission_kind)(tag & 0xff);
 
 	if (!code)
 		return;
@@ -163,8 +158,8 @@ void lead_fate(struct node *n, uint64_t tag, int code)
 	} else if (kind == ADMISSION_LEVEL) {
 		n->lead.level_proposed = 0;
 	} else if (kind == ADMISSION_MEMBER) {
-		CHECK(member < n->ground.members.n);
-		n->ground.members.list[member].proposed = 0;
+		for (size_t i = 0; i < n->ground.members.n; i++)
+			n->ground.members.list[i].proposed = 0;
 	}
 }
 
@@ -190,6 +185,7 @@ static void begin_leading(struct node *n)
 	n->lead.is_cluster_proposed = false;
 	n->lead.level_proposed = 0;
 	n->lead.retry_us = 0;
+	n->lead.inherited_index = 0;
 	for (size_t i = 0; i < n->ground.members.n; i++)
 		n->ground.members.list[i].proposed = 0;
 }

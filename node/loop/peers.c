@@ -1,38 +1,26 @@
 #include "node/loop/peers.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/log.h"
+#include "node/loop/muster.h"
 #include "node/node.h"
 #include "proto/level.h"
+
+/* A node that was removed answers for so long: whoever asked it for that waits
+ * to hear the end. */
+enum { FAREWELL_US = 1000 * 1000 };
 
 void peers_init(struct node *n)
 {
 	struct members *m = &n->ground.members;
-	const struct node_config *cfg = &n->ground.config;
 
 	pthread_mutex_init(&m->lock, NULL);
 	m->has_lock = true;
-	m->n = cfg->n_members;
 	m->news_us = ground_now_us(&n->ground);
-	CHECK(m->n <= LIMIT_NODES);
-	for (size_t i = 0; i < m->n; i++) {
-		const struct node_member *from = &cfg->members[i];
-		struct member *to = &m->list[i];
-		to->name = from->name;
-		to->facts.id = from->id;
-		to->facts.cluster_hash = cfg->cluster_hash;
-		snprintf(to->address, sizeof(to->address), "%s:%u",
-			 from->address.host, (unsigned)from->address.port);
-		m->retired[i].id = from->id;
-		to->facts.pinned = store_dir_peer(n->dir, from->id);
-		if (from->id == cfg->id)
-			m->self = i;
-	}
+	muster_init(n);
 	struct member *self = members_self(m);
 	self->facts.is_heard = true;
 	self->is_connected = true;
@@ -94,23 +82,85 @@ static void consider_vouchers(struct node *n)
 	}
 }
 
+/* The replica is told each time: it may remember an earlier member of that
+ * name. */
 static void set_quarantine(struct node *n, struct member *member, bool is_on)
 {
-	if (!n->ground.replica || member->is_quarantined == is_on)
+	if (!n->ground.replica)
+		return;
+	replica_quarantine(n->ground.replica, member->facts.id, is_on);
+	if (member->is_quarantined == is_on)
 		return;
 	member->is_quarantined = is_on;
-	replica_quarantine(n->ground.replica, member->facts.id, is_on);
 	log_event(LOG_INFO, is_on ? "quarantine_begin" : "quarantine_end",
 		  "member=%s", member->name);
+}
+
+/* Any thread; takes the lock. */
+static struct control_member record_of(struct members *m, uint64_t id)
+{
+	struct control_member found = {0};
+
+	pthread_mutex_lock(&m->lock);
+	for (size_t i = 0; i < m->n_records; i++) {
+		if (m->records[i].id == id)
+			found = m->records[i];
+	}
+	pthread_mutex_unlock(&m->lock);
+	return found;
+}
+
+static void hold_against_record(struct node *n, struct member *member)
+{
+	struct members *m = &n->ground.members;
+	struct admission_member *f = &member->facts;
+	struct control_member r = record_of(m, f->id);
+	bool was_refused = f->is_retired && f->in_state;
+
+	if (r.incarnation && f->in_state != r.incarnation)
+		log_event(LOG_INFO, "member_recorded",
+			  "member=%s incarnation=%016llx index=%llu",
+			  member->name, (unsigned long long)r.incarnation,
+			  (unsigned long long)r.index);
+	f->in_state = r.incarnation;
+	f->is_retired =
+		!admission_admits(r.retired, r.n_retired, f->incarnation);
+	/* It was let in before the state said so. */
+	if (f->is_retired && f->in_state && !was_refused &&
+	    member != members_self(m))
+		wire_drop_peer(n->ground.wire, f->id);
+}
+
+/* "Removed" names the incarnation that is meant: another one may have taken the
+ * name by the time it arrives. In this order no hello in between vouches for
+ * the removed one. */
+static void tell_standing(struct node *n, const struct member *member,
+			  enum wire_standing standing)
+{
+	const struct admission_member *f = &member->facts;
+	struct wire *wire = n->ground.wire;
+
+	if (f->is_retired && !f->in_state) {
+		wire_set_standing(wire, f->id, WIRE_REMOVED);
+		wire_set_recorded(wire, f->id, f->incarnation);
+	} else {
+		wire_set_recorded(wire, f->id, admission_vouched(f));
+		wire_set_standing(wire, f->id, standing);
+	}
 }
 
 void peers_refresh(struct node *n)
 {
 	struct members *m = &n->ground.members;
-	struct member *self = members_self(m);
 
+	for (size_t i = 0; i < m->n; i++)
+		hold_against_record(n, &m->list[i]);
+	for (size_t i = 0; i < m->n_guests; i++) {
+		hold_against_record(n, &m->guests[i]);
+		tell_standing(n, &m->guests[i], WIRE_GUEST);
+	}
 	consider_vouchers(n);
-	bool is_self_in = admission_quarantine_self(&self->facts);
+	bool is_self_in = admission_quarantine_self(&members_self(m)->facts);
 	for (size_t i = 0; i < m->n; i++) {
 		struct member *member = &m->list[i];
 		if (i == m->self) {
@@ -120,34 +170,64 @@ void peers_refresh(struct node *n)
 		set_quarantine(
 			n, member,
 			admission_quarantine_peer(&member->facts, is_self_in));
-		wire_set_recorded(n->ground.wire, member->facts.id,
-				  admission_vouched(&member->facts));
+		tell_standing(n, member, WIRE_MEMBER);
 	}
 	struct wire_hello hello = peers_hello(n);
 	wire_set_hello(n->ground.wire, &hello);
 }
 
-/* -- what is heard --------------------------------------------------------- */
-static bool is_retired(struct members *m, uint64_t id, uint64_t incarnation)
+static void stop_removed(struct node *n)
 {
-	bool found = false;
-
-	pthread_mutex_lock(&m->lock);
-	for (size_t i = 0; i < m->n; i++) {
-		if (m->retired[i].id == id)
-			found = !admission_admits(m->retired[i].incarnations,
-						  m->retired[i].n, incarnation);
-	}
-	pthread_mutex_unlock(&m->lock);
-	return found;
+	ground_fatal(&n->ground, ground_exit_code(ERR_IDENTITY),
+		     "%s was removed from the cluster. To bring it back, "
+		     "delete %s, set `join: true` in its node file, start it, "
+		     "and run `synodctl node add %s %s` on a member",
+		     n->ground.config.name, n->ground.config.data,
+		     n->ground.config.name,
+		     members_self(&n->ground.members)->address);
 }
 
+void peers_turn(struct node *n)
+{
+	int64_t removed_us = n->ground.members.removed_us;
+
+	if (muster_turn(n))
+		peers_refresh(n);
+	if (removed_us && ground_now_us(&n->ground) - removed_us > FAREWELL_US)
+		stop_removed(n);
+}
+
+/* -- what is heard --------------------------------------------------------- */
+/* One that was removed is let in to hear it, until its name is another's. */
 bool peers_admit(void *node, const struct wire_hello *hello)
 {
 	struct node *n = node;
+	struct control_member r = record_of(&n->ground.members, hello->node_id);
 
-	return !is_retired(&n->ground.members, hello->node_id,
-			   hello->incarnation);
+	return !r.incarnation ||
+	       admission_admits(r.retired, r.n_retired, hello->incarnation);
+}
+
+void peers_knocked(struct node *n, const struct wire_note *note)
+{
+	muster_welcome(n, &note->stranger, &note->hello);
+	peers_refresh(n);
+}
+
+/* A guest may be the leader, of whom this node has yet to learn from the log.
+ * A leader knows all members. */
+enum peers_say peers_say(struct node *n, uint64_t peer)
+{
+	struct member *member = members_find(&n->ground.members, peer);
+
+	if (member)
+		return member->facts.is_retired ? PEERS_SAY_NOTHING
+						: PEERS_SAY_ALL;
+	member = members_find_peer(&n->ground.members, peer);
+	if (!member || member->facts.is_retired ||
+	    n->ground.view.state == REPLICA_LEADER)
+		return PEERS_SAY_NOTHING;
+	return PEERS_SAY_RAFT;
 }
 
 /* What the others may write into the log, or have written, we would not
@@ -162,10 +242,25 @@ static void consider_level(struct node *n, uint32_t cluster_level)
 			     cluster_level, n->ground.level);
 }
 
+static void hear_standing(struct node *n, struct member *from,
+			  const struct wire_hello *hello)
+{
+	struct members *m = &n->ground.members;
+	bool is_removal = hello->standing == WIRE_REMOVED;
+
+	from->takes_us_as_guest = hello->standing == WIRE_GUEST;
+	from->facts.recorded_us = is_removal ? 0 : hello->recorded;
+	if (!is_removal || m->removed_us ||
+	    hello->recorded != members_self(m)->facts.incarnation)
+		return;
+	m->removed_us = ground_now_us(&n->ground);
+	log_event(LOG_WARN, "removed", "told_by=%s", from->name);
+}
+
 void peers_heard(struct node *n, const struct wire_hello *hello)
 {
 	struct member *member =
-		members_find(&n->ground.members, hello->node_id);
+		members_find_peer(&n->ground.members, hello->node_id);
 
 	if (!member || member == members_self(&n->ground.members))
 		return;
@@ -173,6 +268,7 @@ void peers_heard(struct node *n, const struct wire_hello *hello)
 	struct admission_member *f = &member->facts;
 	if (!f->is_heard || f->incarnation != hello->incarnation) {
 		n->ground.members.news_us = ground_now_us(&n->ground);
+		figures_forget(&n->run, f->id);
 		log_event(LOG_INFO, "member_heard",
 			  "member=%s incarnation=%016llx blank=%s",
 			  member->name, (unsigned long long)hello->incarnation,
@@ -181,16 +277,18 @@ void peers_heard(struct node *n, const struct wire_hello *hello)
 	f->is_heard = true;
 	f->is_blank = hello->is_blank;
 	f->is_admitted = hello->is_admitted;
+	f->is_retired = false; /* until it is held against the record */
+	f->has_cluster = hello->has_cluster_id;
 	f->incarnation = hello->incarnation;
 	f->cluster_hash = hello->cluster_hash;
-	f->recorded_us = hello->recorded;
 	f->level = hello->level ? hello->level : LEVEL_FIRST;
-	consider_level(n, hello->cluster_level);
-	f->is_retired = is_retired(&n->ground.members, f->id, f->incarnation);
 	member->term = hello->term;
-	/* Let in before the state was read. */
-	if (f->is_retired)
-		wire_drop_peer(n->ground.wire, f->id);
+	if (hello->has_cluster_id) {
+		memcpy(n->heard_cluster, hello->cluster_id, CLUSTER_ID_BYTES);
+		n->has_heard_cluster = true;
+	}
+	consider_level(n, hello->cluster_level);
+	hear_standing(n, member, hello);
 	peers_refresh(n);
 	start_consider(n);
 	lead_propose(n);
@@ -198,7 +296,7 @@ void peers_heard(struct node *n, const struct wire_hello *hello)
 
 void peers_up(struct node *n, uint64_t peer)
 {
-	struct member *member = members_find(&n->ground.members, peer);
+	struct member *member = members_find_peer(&n->ground.members, peer);
 
 	if (!member || member->is_connected)
 		return;
@@ -213,7 +311,7 @@ void peers_up(struct node *n, uint64_t peer)
 
 void peers_down(struct node *n, uint64_t peer)
 {
-	struct member *member = members_find(&n->ground.members, peer);
+	struct member *member = members_find_peer(&n->ground.members, peer);
 
 	if (!member)
 		return;
@@ -234,7 +332,7 @@ void peers_down(struct node *n, uint64_t peer)
 
 void peers_alive(struct node *n, uint64_t peer)
 {
-	struct member *member = members_find(&n->ground.members, peer);
+	struct member *member = members_find_peer(&n->ground.members, peer);
 
 	if (member)
 		member->pulse.heard_us = ground_now_us(&n->ground);
@@ -244,6 +342,7 @@ void peers_alive(struct node *n, uint64_t peer)
 struct state_copy {
 	struct control_member list[CONTROL_MEMBERS];
 	size_t n;
+	struct roster roster;
 	struct control_cluster cluster;
 	bool has_cluster;
 	uint32_t level;
@@ -254,36 +353,9 @@ static void copy_state(const struct kv *kv, void *ctx)
 	struct state_copy *copy = ctx;
 
 	copy->n = control_members(kv, copy->list, CONTROL_MEMBERS);
+	roster_read(kv, &copy->roster);
 	copy->has_cluster = control_cluster(kv, &copy->cluster);
 	copy->level = control_level(kv);
-}
-
-static void take_member(struct node *n, const struct control_member *from)
-{
-	struct members *m = &n->ground.members;
-	struct member *to = members_find(m, from->id);
-
-	if (!to)
-		return;
-	if (to->facts.in_state != from->incarnation)
-		log_event(LOG_INFO, "member_recorded",
-			  "member=%s incarnation=%016llx index=%llu", to->name,
-			  (unsigned long long)from->incarnation,
-			  (unsigned long long)from->index);
-	to->facts.in_state = from->incarnation;
-	pthread_mutex_lock(&m->lock);
-	for (size_t i = 0; i < m->n; i++) {
-		if (m->retired[i].id != from->id)
-			continue;
-		m->retired[i].n = from->n_retired;
-		memcpy(m->retired[i].incarnations, from->retired,
-		       sizeof(from->retired));
-	}
-	pthread_mutex_unlock(&m->lock);
-	bool was_retired = to->facts.is_retired;
-	to->facts.is_retired = is_retired(m, from->id, to->facts.incarnation);
-	if (to->facts.is_retired && !was_retired && to != members_self(m))
-		wire_drop_peer(n->ground.wire, from->id);
 }
 
 /* The name that the first leader gave to the cluster: ours for ever. */
@@ -299,12 +371,16 @@ static void take_cluster(struct node *n, const struct control_cluster *from)
 
 void peers_read_state(struct node *n)
 {
-	struct member *self = members_self(&n->ground.members);
+	struct members *m = &n->ground.members;
 	struct state_copy *copy = mem_zero(1, sizeof(*copy));
 
 	state_read(n->ground.state, copy_state, copy);
-	for (size_t i = 0; i < copy->n; i++)
-		take_member(n, &copy->list[i]);
+	pthread_mutex_lock(&m->lock);
+	memcpy(m->records, copy->list, sizeof(m->records));
+	m->n_records = copy->n;
+	pthread_mutex_unlock(&m->lock);
+	m->roster = copy->roster;
+	assign_hurry(&n->run);
 	if (copy->has_cluster)
 		take_cluster(n, &copy->cluster);
 	if (copy->level > n->ground.members.level)
@@ -312,7 +388,11 @@ void peers_read_state(struct node *n)
 	n->ground.members.level = copy->level;
 	consider_level(n, copy->level);
 	free(copy);
-	if (self->facts.is_retired)
+	struct member *self = members_self(m);
+	hold_against_record(n, self);
+	if (self->facts.is_retired && !self->facts.in_state)
+		stop_removed(n);
+	else if (self->facts.is_retired)
 		ground_fatal(
 			&n->ground, ground_exit_code(ERR_IDENTITY),
 			"this data directory of %s was replaced by a newer "

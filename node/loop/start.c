@@ -8,7 +8,8 @@
 /* How a node gets its first log entry. Every founding member writes the same
  * entry 1, made of the member list; so it does not matter who does it first,
  * and one that joins later may write it as well: it is committed by definition.
- * What differs is whose memory is trusted (admission.h). */
+ * What differs is whose memory is trusted (admission.h). A node that cannot
+ * know that its list is the founding one begins with an empty log. */
 
 static struct blob *founding_entry(const struct node *n)
 {
@@ -29,17 +30,50 @@ static void facts_of(const struct node *n, struct admission_member *out)
 		out[i] = n->ground.members.list[i].facts;
 }
 
+static struct admission_scene scene_of(struct node *n)
+{
+	const struct members *m = &n->ground.members;
+	int64_t now_us = ground_now_us(&n->ground);
+	struct admission_scene scene = {
+		.quiet_ms = (now_us - m->news_us) / 1000,
+		.up_ms = (now_us - n->listening_us) / 1000,
+		.must_join = n->ground.config.must_join,
+		.knows_cluster =
+			peers_hello(n).has_cluster_id || n->has_heard_cluster};
+
+	for (size_t i = 0; i < m->n_guests; i++) {
+		scene.has_mute |= !m->guests[i].facts.is_blank;
+	}
+	for (size_t i = 0; i < m->n; i++) {
+		const struct admission_member *f = &m->list[i].facts;
+		scene.has_mute |=
+			!f->is_heard && wire_is_mute(n->ground.wire, f->id);
+	}
+	return scene;
+}
+
+/* With the id the others know that no other entry 1 stands in its log. */
+static void begin_empty(struct node *n)
+{
+	struct err e = {0};
+
+	if (n->has_heard_cluster &&
+	    store_dir_set_cluster(n->dir, n->heard_cluster, &e))
+		ground_fail(&n->ground, &e);
+	else
+		log_reset(n->ground.log, 0, 0, NODE_TICKET_START);
+}
+
 void start_consider(struct node *n)
 {
 	struct admission_member facts[LIMIT_NODES];
-	int64_t quiet_ms =
-		(ground_now_us(&n->ground) - n->ground.members.news_us) / 1000;
 
 	if (n->ground.phase != NODE_BLANK)
 		return;
 	facts_of(n, facts);
-	enum admission_start start = admission_start(
-		facts, n->ground.members.n, n->ground.members.self, quiet_ms);
+	struct admission_scene scene = scene_of(n);
+	enum admission_start start = admission_begin(
+		facts, n->ground.members.n, n->ground.members.self, &scene);
 	if (start == ADMISSION_WAIT)
 		return;
 	n->is_founder = start == ADMISSION_FOUND;
@@ -54,14 +88,18 @@ void start_consider(struct node *n)
 	log_event(LOG_INFO, n->is_founder ? "cluster_found" : "cluster_join",
 		  "cluster=%s members=%zu", n->ground.config.cluster,
 		  n->ground.members.n);
+	n->ground.phase = NODE_STARTING;
 	/* A crash may have left an entry 1 behind; nobody has seen it. */
+	if (start == ADMISSION_FOLLOW) {
+		begin_empty(n);
+		return;
+	}
 	n->first_entry = founding_entry(n);
 	struct log_entry first = {.index = 1,
 				  .term = 1,
 				  .type = LOG_CHANGE,
 				  .data = n->first_entry->data,
 				  .len = n->first_entry->len};
-	n->ground.phase = NODE_STARTING;
 	log_reset(n->ground.log, 0, 0, 0);
 	log_append(n->ground.log, &first, 1, NODE_TICKET_START);
 }
@@ -182,6 +220,7 @@ int start_replica(struct node *n, struct err *e)
 	peers_refresh(n); /* quarantine before the first message */
 	if (replica_start(n->ground.replica, e))
 		return e->code;
+	peers_turn(n); /* now the configuration is known */
 	for (size_t i = 0; i < n->ground.members.n; i++) {
 		struct member *member = &n->ground.members.list[i];
 		if (i != n->ground.members.self && member->is_connected)

@@ -67,7 +67,10 @@ struct placement_input assign_input(struct running *run,
 			.id = m->list[i].facts.id,
 			.is_well = is_well(run, &m->list[i]),
 			.has_log = !ground_is_spare(run->ground,
-						    m->list[i].facts.id),
+						    m->list[i].facts.id) &&
+				   !members_is_learning(m, &m->list[i]),
+			.is_leaving =
+				members_is_leaving(m, m->list[i].facts.id),
 			.is_full = fitness_is_relieved(run, &m->list[i]),
 		};
 	}

@@ -16,7 +16,7 @@ enum { TABLES_PER_S = 10 };
 /* -- who asks -------------------------------------------------------------- */
 static bool has_ended(const struct errands *x)
 {
-	return x->is_stopping || x->answer || (!x->frame && !x->asked);
+	return x->is_stopping || x->answer || (!x->frame && !x->n_asked);
 }
 
 static void await_answer(struct errands *x,
@@ -46,7 +46,7 @@ ask_peers(void *ctx, const Synod__Peer__ErrandQuestion *question,
 	errand.number = ++x->number;
 	x->frame = codec_seal(CODEC_ERRAND, &errand.base);
 	x->to = *node;
-	x->asked = 0;
+	x->n_asked = 0;
 	pthread_mutex_unlock(&x->lock);
 	ground_wake(run->ground);
 
@@ -56,7 +56,7 @@ ask_peers(void *ctx, const Synod__Peer__ErrandQuestion *question,
 	if (answer)
 		*node = x->by;
 	x->answer = NULL;
-	x->asked = 0;
+	x->n_asked = 0;
 	blob_unref(x->frame);
 	x->frame = NULL;
 	pthread_mutex_unlock(&x->lock);
@@ -84,10 +84,10 @@ void errands_turn(struct running *run)
 		    frame->len <= LIMIT_FRAME_BYTES &&
 		    wire_send(run->ground->wire, id, WIRE_RAFT,
 			      blob_ref(frame)))
-			x->asked |= (uint64_t)1 << i;
+			x->asked[x->n_asked++] = id;
 	}
 	x->frame = NULL;
-	if (frame && !x->asked)
+	if (frame && !x->n_asked)
 		pthread_cond_signal(&x->told);
 	pthread_mutex_unlock(&x->lock);
 	blob_unref(frame);
@@ -98,14 +98,13 @@ static void hear_answer(struct running *run, uint64_t peer, uint64_t number,
 			Synod__Peer__ErrandAnswer *answer)
 {
 	struct errands *x = &run->errands;
-	const struct member *member = members_find(&run->ground->members, peer);
-	uint64_t bit = member ? (uint64_t)1
-					<< (member - run->ground->members.list)
-			      : 0;
+	size_t at = 0;
 
 	pthread_mutex_lock(&x->lock);
-	if ((x->asked & bit) && number == x->number) {
-		x->asked &= ~bit;
+	while (at < x->n_asked && x->asked[at] != peer)
+		at++;
+	if (at < x->n_asked && number == x->number) {
+		x->asked[at] = x->asked[--x->n_asked];
 		/* Of all that were asked the first counts that can do it. */
 		if (answer && !x->answer && (x->to || !answer->code)) {
 			x->answer = answer;

@@ -20,10 +20,11 @@ struct errands {
 	/* The one that a plan waits for; all by the lock. */
 	pthread_mutex_t lock;
 	pthread_cond_t told;
-	uint64_t number;    /* of the last one; an answer names it */
-	struct blob *frame; /* not sent yet */
-	uint64_t to;        /* 0: all others */
-	uint64_t asked;     /* bits of members that have not answered */
+	uint64_t number;             /* of the last one; an answer names it */
+	struct blob *frame;          /* not sent yet */
+	uint64_t to;                 /* 0: all others */
+	uint64_t asked[LIMIT_NODES]; /* members that have not answered */
+	size_t n_asked;
 	bool is_stopping;
 	Synod__Peer__ErrandAnswer *answer;
 	uint64_t by; /* who gave it */

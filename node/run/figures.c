@@ -151,6 +151,14 @@ static void forget_peer(struct figures_peer *p)
 	*p = (struct figures_peer){0};
 }
 
+void figures_forget(struct running *run, uint64_t peer)
+{
+	struct figures_peer *p = find_peer(&run->figures, peer);
+
+	if (p)
+		forget_peer(p);
+}
+
 void figures_clear(struct figures *f)
 {
 	for (size_t i = 0; i < LIMIT_NODES; i++)

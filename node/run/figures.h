@@ -42,6 +42,8 @@ struct figures {
 	int64_t clock_from_us;
 };
 
+/* It is no member any more, or has another data directory. */
+void figures_forget(struct running *run, uint64_t peer);
 void figures_clear(struct figures *f);
 /* -- figures_clock.c: what time the others have ---------------------------- */
 /* Compare; say it once when ours is too far from theirs. */

@@ -138,29 +138,40 @@ static void add_name(char names[FITNESS_NAMES_BYTES], const char *name)
 		 len ? ", " : "", (int)LIMIT_NAME_BYTES, name);
 }
 
+static bool is_in_file(const struct node_config *cfg, uint64_t id)
+{
+	for (size_t i = 0; i < cfg->n_members; i++) {
+		if (cfg->members[i].id == id)
+			return true;
+	}
+	return false;
+}
+
 static void look_at_members(struct running *run)
 {
 	struct fitness *c = &run->fitness;
 	struct replica_member list[LIMIT_NODES];
 	size_t count = replica_members(run->ground->replica, list, LIMIT_NODES);
+	const struct node_config *cfg = &run->ground->config;
 	bool was_said = c->file_adds[0] || c->file_lacks[0];
 
 	c->file_adds[0] = c->file_lacks[0] = '\0';
 	for (size_t i = 0; i < count; i++) {
-		if (!members_find(&run->ground->members, list[i].id))
+		if (!is_in_file(cfg, list[i].id))
 			add_name(c->file_lacks, list[i].name);
 	}
-	for (size_t i = 0; count && i < run->ground->members.n; i++) {
-		const struct member *m = &run->ground->members.list[i];
+	for (size_t i = 0; count && i < cfg->n_members; i++) {
+		const struct node_member *m = &cfg->members[i];
 		size_t at = 0;
-		while (at < count && list[at].id != m->facts.id)
+		while (at < count && list[at].id != m->id)
 			at++;
 		if (at == count)
 			add_name(c->file_adds, m->name);
 	}
 	if (!was_said && (c->file_adds[0] || c->file_lacks[0]))
-		log_event(LOG_WARN, "members_differ",
-			  "config=%s adds=%s lacks=%s",
+		log_event(run->ground->members.roster.index ? LOG_INFO
+							    : LOG_WARN,
+			  "members_differ", "config=%s adds=%s lacks=%s",
 			  LOG_Q(run->ground->config_path), LOG_Q(c->file_adds),
 			  LOG_Q(c->file_lacks));
 }
@@ -206,8 +217,22 @@ static void look_at_handshakes(struct running *run, int64_t now_us)
 	c->told.refuses_certificates = is_refusing;
 }
 
+/* A change of members waits for what is said here. */
+static void look_at_log(struct running *run)
+{
+	Synod__Peer__Fitness *told = &run->fitness.told;
+	struct log_bounds bounds;
+
+	log_bounds(run->ground->log, &bounds);
+	told->first_index = bounds.first_index;
+	told->applied_index = run->ground->state_done;
+	if (roster_is_changing(&run->ground->members.roster))
+		atomic_store(&run->figures.has_news, true);
+}
+
 void fitness_turn(struct running *run, bool is_transferring, int64_t now_us)
 {
+	look_at_log(run);
 	if (now_us < run->fitness.look_us)
 		return;
 	run->fitness.look_us = now_us + LOOK_US;

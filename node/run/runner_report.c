@@ -384,7 +384,9 @@ static uint64_t next_node(struct running *run)
 
 	for (size_t i = 1; i < m->n; i++) {
 		const struct member *next = &m->list[(m->self + i) % m->n];
-		if (next->is_connected &&
+		if (next->is_connected && next->role != ROSTER_GONE &&
+		    !members_is_learning(m, next) &&
+		    !members_is_leaving(m, next->facts.id) &&
 		    !tasks_is_drained(&run->runner.view->tasks, next->facts.id))
 			return next->facts.id;
 	}

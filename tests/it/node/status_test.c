@@ -79,7 +79,7 @@ static void test_voters_are_those_in_force_not_those_of_a_file(void **state)
 	operator_edit(f, 0, "  n3:", "  #3:");
 	restart(f, 0);
 	operator_wait(f, 0, status, "file of n1 lacks n3: still a member");
-	operator_expect("1 of 3 voters are reached");
+	operator_wait(f, 0, status, "stops the cluster: 2 of 3 are reached");
 	fleet_close(f);
 }
 
@@ -245,7 +245,7 @@ static void test_who_is_refused_says_where_to_look(void **state)
 	struct fleet *f = fleet_of(2, NULL);
 	struct err e = {0};
 
-	operator_edit(f, 0, "  n2:", "  #2:");
+	operator_edit(f, 0, "cluster: fleet", "cluster: other");
 
 	must(fleet_start_all(f, &e), &e);
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 
 enum { HASH = 42, SELF_INCARNATION = 100, NO_TIME = 0, LONG_TIME = 5000 };
@@ -43,6 +44,62 @@ static void test_single_node_founds_at_once(void **state)
 	struct scene s = scene();
 
 	assert_int_equal(start(&s, 1, NO_TIME), ADMISSION_FOUND);
+}
+
+static enum admission_start begin(const struct scene *s, size_t n,
+				  struct admission_scene more)
+{
+	return admission_begin(s->m, n, 0, &more);
+}
+
+static void test_nobody_founds_beside_a_node_with_data(void **state)
+{
+	struct admission_scene late = {LONG_TIME, LONG_TIME, false, false,
+				       false};
+	struct scene s = scene();
+
+	hear(&s, 1, true);
+	assert_int_equal(begin(&s, 3, late), ADMISSION_FOUND);
+
+	late.knows_cluster = true;
+	assert_int_equal(begin(&s, 3, late), ADMISSION_FOLLOW);
+	late.knows_cluster = false;
+	hear(&s, 2, false);
+	s.m[2].cluster_hash++;
+	assert_int_equal(begin(&s, 3, late), ADMISSION_WAIT);
+}
+
+static void test_entry_one_is_written_only_from_the_founding_list(void **state)
+{
+	struct admission_scene late = {.quiet_ms = LONG_TIME};
+	struct scene s = scene();
+
+	hear(&s, 1, false);
+	s.m[1].is_admitted = true;
+	s.m[1].level = LEVEL_ROSTER;
+	assert_int_equal(begin(&s, 3, late), ADMISSION_JOIN);
+
+	s.m[1].has_cluster = late.knows_cluster = true;
+	s.m[1].recorded_us = SELF_INCARNATION;
+	assert_int_equal(begin(&s, 3, late), ADMISSION_FOLLOW);
+	s.m[1].level = LEVEL_ROSTER - 1;
+	assert_int_equal(begin(&s, 3, late), ADMISSION_FOUND);
+}
+
+static void test_founding_waits_for_who_may_have_a_cluster(void **state)
+{
+	struct admission_scene more = {0};
+	struct scene s = scene();
+
+	assert_int_equal(begin(&s, 1, more), ADMISSION_WAIT);
+	more.up_ms = ADMISSION_LISTEN_MS;
+	assert_int_equal(begin(&s, 1, more), ADMISSION_FOUND);
+	more.has_mute = true;
+	assert_int_equal(begin(&s, 1, more), ADMISSION_WAIT);
+	more.quiet_ms = ADMISSION_MUTE_MS;
+	assert_int_equal(begin(&s, 1, more), ADMISSION_FOUND);
+	more.must_join = true;
+	assert_int_equal(begin(&s, 1, more), ADMISSION_WAIT);
 }
 
 static void test_alone_among_three_waits_for_ever(void **state)
@@ -416,6 +473,11 @@ static void test_level_waits_for_who_is_away(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_nobody_founds_beside_a_node_with_data),
+		cmocka_unit_test(
+			test_entry_one_is_written_only_from_the_founding_list),
+		cmocka_unit_test(
+			test_founding_waits_for_who_may_have_a_cluster),
 		cmocka_unit_test(test_single_node_founds_at_once),
 		cmocka_unit_test(test_alone_among_three_waits_for_ever),
 		cmocka_unit_test(test_all_blank_found_at_once),

@@ -1,0 +1,155 @@
+/* The roster in the log and in the state. Its record is a u64, the index of the
+ * entry, and then the packed command. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "cluster/core/control_internal.h"
+#include "cluster/core/roster.h"
+
+enum { INDEX_BYTES = 8 };
+
+void roster_command(const struct roster *r, const char *text, int64_t time_us,
+		    struct roster_command *out)
+{
+	synod__command__roster__init(&out->body);
+	for (size_t i = 0; i < r->n; i++) {
+		const struct roster_seat *from = &r->seats[i];
+		Synod__Command__Roster__Seat *to = &out->seats[i];
+
+		synod__command__roster__seat__init(to);
+		to->node_id = from->id;
+		to->name = command_text(from->name);
+		to->host = command_text(from->host);
+		to->port = from->port;
+		to->want = (Synod__Command__Roster__Seat__Want)from->want;
+		to->is_changing = from->is_changing;
+		to->is_new = from->is_new;
+		out->list[i] = to;
+	}
+	out->body.base_index = r->index;
+	out->body.seats = out->list;
+	out->body.n_seats = r->n;
+	out->body.is_forced = r->is_forced;
+	out->body.text = command_text(text);
+	out->body.time_us = time_us;
+}
+
+static bool is_proper_seat(const Synod__Command__Roster__Seat *s)
+{
+	return s->node_id && s->name[0] &&
+	       strlen(s->name) <= LIMIT_NAME_BYTES &&
+	       strlen(s->host) <= LIMIT_ADDRESS_BYTES && s->port < UINT16_MAX &&
+	       (unsigned)s->want < ROSTER__N;
+}
+
+/* False: it is no proper roster. */
+static bool take_seats(const Synod__Command__Roster *in, struct roster *out)
+{
+	bool has_voter = false;
+
+	*out = (struct roster){.is_forced = in->is_forced};
+	if (in->n_seats > LIMIT_NODES)
+		return false;
+	for (size_t i = 0; i < in->n_seats; i++) {
+		const Synod__Command__Roster__Seat *from = in->seats[i];
+
+		if (!is_proper_seat(from) || roster_find(out, from->node_id))
+			return false;
+		struct roster_seat *to = &out->seats[out->n++];
+		*to = (struct roster_seat){.id = from->node_id,
+					   .port = (uint16_t)from->port,
+					   .want = (enum roster_role)from->want,
+					   .is_changing = from->is_changing,
+					   .is_new = from->is_new};
+		memcpy(to->name, from->name, strlen(from->name));
+		memcpy(to->host, from->host, strlen(from->host));
+		has_voter |= to->want == ROSTER_VOTER;
+	}
+	return has_voter;
+}
+
+void roster_read(const struct kv *kv, struct roster *out)
+{
+	struct bytes v;
+
+	*out = (struct roster){0};
+	if (!key_get(kv, key_table(KEY_ROSTER), &v))
+		return;
+	CHECK(v.len > INDEX_BYTES);
+	Synod__Command__Roster *body = synod__command__roster__unpack(
+		NULL, v.len - INDEX_BYTES, v.data + INDEX_BYTES);
+	CHECK(body);
+	bool is_proper = take_seats(body, out);
+	CHECK(is_proper);
+	out->index = get_u64(v.data);
+	synod__command__roster__free_unpacked(body, NULL);
+}
+
+static void put_roster(struct control_turn *t, const struct roster *r)
+{
+	struct roster_command c;
+
+	roster_command(r, "", 0, &c);
+	size_t len =
+		INDEX_BYTES + synod__command__roster__get_packed_size(&c.body);
+	uint8_t *buf = mem_alloc(len);
+	put_u64(buf, t->index);
+	synod__command__roster__pack(&c.body, buf + INDEX_BYTES);
+	key_put(t->kv, key_table(KEY_ROSTER), (struct bytes){buf, len});
+	free(buf);
+}
+
+/* Whom a change is about: of a replacement, the new one. */
+static const char *name_subject(const struct roster *r)
+{
+	const char *name = "";
+
+	for (size_t i = 0; i < r->n; i++) {
+		if (r->seats[i].is_new || (r->seats[i].is_changing && !name[0]))
+			name = r->seats[i].name;
+	}
+	return name;
+}
+
+static void say_roster(struct control_turn *t, const Synod__Command__Roster *in,
+		       const struct roster *was, const struct roster *r)
+{
+	bool is_changing = roster_is_changing(r);
+	Synod__Command__Event event;
+
+	synod__command__event__init(&event);
+	event.type = command_text(in->is_forced ? "members_forced"
+				  : is_changing ? "members_changing"
+						: "members_changed");
+	event.node = command_text(name_subject(is_changing ? r : was));
+	event.text = in->text;
+	event.time_us = in->time_us;
+	control_event_put(t, &event);
+}
+
+void control_take_roster(struct control_turn *t,
+			 const Synod__Command__Roster *in)
+{
+	struct roster was, r;
+
+	roster_read(t->kv, &was);
+	if (!take_seats(in, &r) || strlen(in->text) > CONTROL_EVENT_TEXT_MAX) {
+		control_refuse(t, ERR_INVALID, "no proper roster");
+		return;
+	}
+	if (in->base_index != was.index) {
+		control_refuse(t, ERR_CHANGED,
+			       "the members were changed meanwhile");
+		return;
+	}
+	put_roster(t, &r);
+	for (size_t i = 0; i < was.n; i++) {
+		if (was.seats[i].want == ROSTER_GONE &&
+		    !roster_find(&r, was.seats[i].id))
+			control_dismiss_member(t, was.seats[i].id);
+	}
+	say_roster(t, in, &was, &r);
+	t->changed |= CONTROL_CHANGED_MEMBERS | CONTROL_CHANGED_TASKS;
+}

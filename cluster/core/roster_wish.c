@@ -1,0 +1,230 @@
+/* What a person's wish makes of a roster, or why it is refused. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/phrase.h"
+#include "cluster/core/roster.h"
+
+enum { NAMES_BYTES = 128 };
+
+struct draft {
+	struct roster r;
+	struct roster_fact facts[LIMIT_NODES];
+};
+
+static struct roster_seat *find_seat(struct draft *d, uint64_t id)
+{
+	const struct roster_seat *s = roster_find(&d->r, id);
+
+	return s ? &d->r.seats[s - d->r.seats] : NULL;
+}
+
+static int refuse_unknown(struct err *e)
+{
+	return err_set(e, ERR_NOTFOUND, "no member has this name");
+}
+
+/* While a change is under way, wishes are about its members only. */
+static int check_turn(const struct draft *d, const struct roster_seat *about,
+		      struct err *e)
+{
+	const struct roster_seat *other = NULL;
+
+	if (about && about->is_changing)
+		return 0;
+	for (size_t i = 0; i < d->r.n; i++) {
+		if (d->r.seats[i].is_changing && (!other || !other->is_new))
+			other = &d->r.seats[i];
+	}
+	if (!other)
+		return 0;
+	return err_set(e, ERR_REFUSED,
+		       "one change at a time, and that of %s has not ended: "
+		       "wait for it, or take it back with `synodctl node %s "
+		       "%s`",
+		       other->name,
+		       other->is_new                 ? "remove"
+		       : other->want == ROSTER_VOTER ? "demote"
+						     : "promote",
+		       other->name);
+}
+
+/* A member takes its port and the next one. */
+static int check_address(const struct draft *d, const struct roster_seat *who,
+			 struct err *e)
+{
+	for (size_t i = 0; i < d->r.n; i++) {
+		const struct roster_seat *s = &d->r.seats[i];
+
+		if (s->id != who->id && strcmp(s->host, who->host) == 0 &&
+		    s->port + 1 >= who->port && who->port + 1 >= s->port)
+			return err_set(e, ERR_EXISTS,
+				       "%s has the ports %u and %u of that "
+				       "host: take others, or remove it first",
+				       s->name, s->port, s->port + 1U);
+	}
+	return 0;
+}
+
+static int seat_new(struct draft *d, const struct roster_seat *who,
+		    enum roster_role want, struct err *e)
+{
+	if (check_turn(d, NULL, e) || check_address(d, who, e))
+		return e->code;
+	if (d->r.n == LIMIT_NODES)
+		return err_set(e, ERR_LIMIT,
+			       "a cluster has at most %d members, also for a "
+			       "moment: remove one first",
+			       LIMIT_NODES);
+	struct roster_seat *s = &d->r.seats[d->r.n];
+	*s = *who;
+	s->want = want;
+	s->is_changing = s->is_new = true;
+	d->facts[d->r.n++] = (struct roster_fact){.role = ROSTER_GONE};
+	return 0;
+}
+
+/* An address is no change: it can be corrected at any time. */
+static int seat_move(struct draft *d, struct roster_seat *s,
+		     const struct roster_seat *who, struct err *e)
+{
+	if (check_address(d, who, e))
+		return e->code;
+	memcpy(s->host, who->host, sizeof(s->host));
+	s->port = who->port;
+	return 0;
+}
+
+static int wish_add(struct draft *d, const struct roster_wish *w, struct err *e)
+{
+	struct roster_seat *s = find_seat(d, w->who.id);
+
+	if (!s)
+		return seat_new(d, &w->who, w->who.want, e);
+	if (s->want == ROSTER_GONE)
+		return err_set(e, ERR_REFUSED,
+			       "%s is being removed: wait for that, or keep it "
+			       "with `synodctl node promote %s`",
+			       s->name, s->name);
+	if (w->who.want == ROSTER_STANDBY && s->want != ROSTER_STANDBY)
+		return err_set(e, ERR_EXISTS,
+			       "%s is a voter: `synodctl node demote %s` makes "
+			       "it a standby",
+			       s->name, s->name);
+	return seat_move(d, s, &w->who, e);
+}
+
+static int wish_replace(struct draft *d, const struct roster_wish *w,
+			struct err *e)
+{
+	struct roster_seat *old = find_seat(d, w->old_id);
+	struct roster_seat *s = find_seat(d, w->who.id);
+
+	if (!old)
+		return refuse_unknown(e);
+	if (s && s->is_new && old->want == ROSTER_GONE)
+		return seat_move(d, s, &w->who, e); /* asked once more */
+	if (s == old)
+		return err_set(e, ERR_EXISTS,
+			       "a member that keeps its name is not replaced: "
+			       "give it its address with `synodctl node add`, "
+			       "and start it with an empty data directory");
+	if (s)
+		return err_set(e, ERR_EXISTS, "%s is a member already",
+			       s->name);
+	if (seat_new(d, &w->who, old->want, e))
+		return e->code;
+	old->want = ROSTER_GONE;
+	old->is_changing = true;
+	return 0;
+}
+
+/* To remove the new one of a replacement takes all of it back. */
+static void keep_replaced(struct draft *d, enum roster_role role)
+{
+	for (size_t i = 0; i < d->r.n; i++) {
+		if (d->r.seats[i].want == ROSTER_GONE)
+			d->r.seats[i].want = role;
+	}
+}
+
+static int wish_role(struct draft *d, uint64_t id, enum roster_role want,
+		     struct err *e)
+{
+	struct roster_seat *s = find_seat(d, id);
+
+	if (!s)
+		return refuse_unknown(e);
+	if (check_turn(d, s, e))
+		return e->code;
+	if (s->want == want)
+		return 0;
+	if (want == ROSTER_GONE && s->is_new)
+		keep_replaced(d, s->want);
+	s->want = want;
+	s->is_changing = true;
+	return 0;
+}
+
+/* Who gets its vote does so only once it is up. */
+static int check_quorum(const struct draft *d, const struct roster_wish *w,
+			struct err *e)
+{
+	char missing[NAMES_BYTES] = "";
+	size_t n = 0, n_up = 0;
+
+	for (size_t i = 0; i < d->r.n; i++) {
+		const struct roster_fact *f = &d->facts[i];
+
+		if (d->r.seats[i].want != ROSTER_VOTER)
+			continue;
+		n++;
+		if (f->role != ROSTER_VOTER || (f->is_up && f->is_admitted))
+			n_up++;
+		else
+			phrase_add(missing, sizeof(missing), "%s%s",
+				   missing[0] ? ", " : "", d->r.seats[i].name);
+	}
+	if (n == 0)
+		return err_set(e, ERR_INVALID,
+			       "a cluster needs a voter: add or promote "
+			       "another one first");
+	if (n_up * 2 > n || w->is_forced)
+		return 0;
+	return err_set(e, ERR_REFUSED,
+		       "the quorum would be lost: %zu of %zu voters would be "
+		       "up, without %s. Start or remove those first; --force "
+		       "does it all the same",
+		       n_up, n, missing);
+}
+
+static int take_wish(struct draft *d, const struct roster_wish *w,
+		     struct err *e)
+{
+	switch (w->verb) {
+	case ROSTER_ADD:
+		return wish_add(d, w, e);
+	case ROSTER_REPLACE:
+		return wish_replace(d, w, e);
+	case ROSTER_REMOVE:
+		return wish_role(d, w->who.id, ROSTER_GONE, e);
+	case ROSTER_PROMOTE:
+		return wish_role(d, w->who.id, ROSTER_VOTER, e);
+	default:
+		return wish_role(d, w->who.id, ROSTER_STANDBY, e);
+	}
+}
+
+int roster_wish(struct roster *r, const struct roster_fact *facts,
+		const struct roster_wish *wish, struct err *e)
+{
+	struct draft d = {.r = *r};
+	struct err why = {0};
+
+	memcpy(d.facts, facts, r->n * sizeof(facts[0]));
+	if (take_wish(&d, wish, &why) || check_quorum(&d, wish, &why))
+		return err_set(e, why.code, "%s", why.text);
+	d.r.is_forced = wish->is_forced;
+	*r = d.r;
+	return 0;
+}

@@ -1,0 +1,228 @@
+/* Wishes about members, and how far they are. Any node takes them: the entry
+ * names the roster that it was made from, and counts only if that is the
+ * newest. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/phrase.h"
+#include "cluster/core/command.h"
+#include "node/admin/admin.h"
+#include "node/config/value.h"
+#include "node/run/seats.h"
+
+enum {
+	NODE_FILE_BYTES = (LIMIT_NODES + 3) *
+			  (LIMIT_NAME_BYTES + LIMIT_ADDRESS_BYTES + 16)
+};
+
+struct members_call {
+	struct door_request *request;
+	uint64_t id;
+};
+
+static const char see_list[] = "synodctl node list";
+
+/* -- the answer ------------------------------------------------------------ */
+static void add_line(char *file, const struct roster_seat *s,
+		     const struct member *m)
+{
+	struct config_address address = {s->host, s->port};
+	char text[CONFIG_VALUE_TEXT_MAX];
+
+	if (m && m->is_connected)
+		address = (struct config_address){m->peer.host, m->peer.port};
+	if (!address.host[0])
+		return;
+	config_value_put_address(&address, text);
+	phrase_add(file, NODE_FILE_BYTES, "  %s: \"%s\"\n", s->name, text);
+}
+
+static void write_node_file(struct admin *admin, const struct roster *r,
+			    const struct roster_seat *of, char *file)
+{
+	phrase_add(file, NODE_FILE_BYTES,
+		   "name: %s\ncluster: %s\njoin: true\nmembers:\n", of->name,
+		   admin->ground->config.cluster);
+	for (size_t i = 0; i < r->n; i++)
+		add_line(file, &r->seats[i],
+			 members_find(&admin->ground->members, r->seats[i].id));
+}
+
+static void answer(struct admin *admin, struct door_request *request,
+		   uint64_t id)
+{
+	static const char *const roles[] = {"voter", "standby", "none"};
+	char text[SEATS_TEXT_BYTES], progress[SEATS_TEXT_BYTES];
+	char file[NODE_FILE_BYTES] = "";
+	Synod__Admin__MembersResponse body;
+	struct seats s;
+
+	seats_read(admin->run, &s);
+	struct roster_step step = roster_step(&s.roster, s.facts);
+	seats_tell(&s, step, text);
+	seats_tell_progress(admin->run, &s, step, progress);
+	synod__admin__members_response__init(&body);
+	body.index = s.roster.index;
+	body.is_changing = roster_is_changing(&s.roster);
+	body.step = text;
+	body.progress = progress;
+	body.role = command_text(roles[ROSTER_GONE]);
+	body.node_file = file;
+	body.is_removed = admin->ground->members.removed_us != 0;
+	for (size_t i = 0; i < s.roster.n; i++) {
+		const struct roster_seat *seat = &s.roster.seats[i];
+
+		body.n_voters += seat->want == ROSTER_VOTER;
+		if (seat->id != id)
+			continue;
+		body.role = command_text(roles[s.facts[i].role]);
+		if (seat->is_new && seat->want != ROSTER_GONE &&
+		    !s.facts[i].is_up)
+			write_node_file(admin, &s.roster, seat, file);
+	}
+	admin_reply(request, &body.base);
+}
+
+/* -- the wish -------------------------------------------------------------- */
+static int read_address(struct admin *admin, const char *text,
+			struct roster_seat *who, struct err *e)
+{
+	struct wire_peer peer = {.id = who->id};
+
+	if (!config_value_address(text, peer.host, &peer.port) ||
+	    peer.port == 0 || peer.port == UINT16_MAX)
+		return err_set(e, ERR_INVALID,
+			       "an address is HOST:PORT, with a port from 1 to "
+			       "65534; an IPv6 host stands in brackets");
+	memcpy(peer.name, who->name, sizeof(peer.name));
+	memcpy(who->host, peer.host, sizeof(who->host));
+	who->port = peer.port;
+	return wire_check_address(admin->ground->wire, &peer, e);
+}
+
+static int read_wish(struct admin *admin,
+		     const Synod__Admin__MembersRequest *in,
+		     struct roster_wish *w, struct err *e)
+{
+	static const enum roster_verb verbs[] = {
+		[SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__ADD] = ROSTER_ADD,
+		[SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__REMOVE] = ROSTER_REMOVE,
+		[SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__REPLACE] =
+			ROSTER_REPLACE,
+		[SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__PROMOTE] =
+			ROSTER_PROMOTE,
+		[SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__DEMOTE] = ROSTER_DEMOTE,
+	};
+
+	if ((size_t)in->action >= sizeof(verbs) / sizeof(verbs[0]))
+		return err_set(e, ERR_INVALID,
+			       "this node does not know what is asked");
+	if (!config_value_name(in->name))
+		return err_set(e, ERR_INVALID,
+			       "a name is 1 to %d letters, digits, '-', '_' or "
+			       "'.', the first one a letter or digit",
+			       LIMIT_NAME_BYTES);
+	*w = (struct roster_wish){
+		.verb = verbs[in->action],
+		.who = {.id = node_config_id(in->name),
+			.want = in->is_standby ? ROSTER_STANDBY : ROSTER_VOTER},
+		.old_id = node_config_id(in->old_name),
+		.is_forced = in->is_forced};
+	snprintf(w->who.name, sizeof(w->who.name), "%s", in->name);
+	if (w->verb != ROSTER_ADD && w->verb != ROSTER_REPLACE)
+		return 0;
+	return read_address(admin, in->address, &w->who, e);
+}
+
+static void describe(const Synod__Admin__MembersRequest *in,
+		     const struct roster_wish *w, char *out, size_t cap)
+{
+	static const char *const verbs[] = {"add", "remove", "replace",
+					    "promote", "demote"};
+
+	phrase_add(out, cap, "node %s", verbs[w->verb]);
+	if (w->verb == ROSTER_REPLACE)
+		phrase_add(out, cap, " %s", in->old_name);
+	phrase_add(out, cap, " %s", in->name);
+	if (w->who.port)
+		phrase_add(out, cap, " %s", in->address);
+	if (w->verb == ROSTER_ADD && in->is_standby)
+		phrase_add(out, cap, " --standby");
+	if (in->is_forced)
+		phrase_add(out, cap, " --force");
+	if (config_value_name(in->author))
+		phrase_add(out, cap, ", by %s", in->author);
+}
+
+static void on_recorded(void *room, void *ctx, int code, uint64_t index)
+{
+	struct members_call *call = ctx;
+
+	if (code)
+		admin_refuse(call->request, code, admin_why(room, code),
+			     "look at `synodctl status`, and try again");
+	else
+		answer(room, call->request, call->id);
+	free(call);
+}
+
+static void record(struct admin *admin, struct door_request *request,
+		   const struct roster_command *c, uint64_t id)
+{
+	struct members_call *call = mem_zero(1, sizeof(*call));
+	struct err e = {0};
+
+	*call = (struct members_call){request, id};
+	if (!admin_propose(admin, &c->body.base,
+			   (struct deed){on_recorded, admin, call}, &e))
+		return;
+	admin_refuse(request, e.code, e.text, ground_propose_hint(e.code));
+	free(call);
+}
+
+static void take_wish(struct admin *admin, struct door_request *request,
+		      const Synod__Admin__MembersRequest *in)
+{
+	const struct member *self = members_self(&admin->ground->members);
+	char text[CONTROL_EVENT_TEXT_MAX] = "";
+	struct roster_command c;
+	struct roster_wish w = {0};
+	struct err e = {0};
+	struct seats s;
+
+	/* What a newcomer knows of the members is history. */
+	if (self->role == ROSTER_GONE || self->is_quarantined) {
+		admin_refuse(request, ERR_REFUSED,
+			     "this node is no full member",
+			     "ask one that is: synodctl --endpoint URL");
+		return;
+	}
+	/* The cluster's level may have risen a moment ago. */
+	admin->ports.read_members(admin->ports.node);
+	seats_read(admin->run, &s);
+	if (read_wish(admin, in, &w, &e) ||
+	    roster_wish(&s.roster, s.facts, &w, &e)) {
+		admin_refuse(request, e.code, e.text, see_list);
+		return;
+	}
+	describe(in, &w, text, sizeof(text));
+	roster_command(&s.roster, text, clock_wall_us(&admin->ground->clock),
+		       &c);
+	record(admin, request, &c, w.who.id);
+}
+
+void admin_members(struct admin *admin, struct door_request *request,
+		   const Synod__Admin__Request *asked)
+{
+	const Synod__Admin__MembersRequest *in = asked->members;
+
+	if (!admin->ground->replica)
+		admin_refuse(request, ERR_NO_LEADER,
+			     "this node waits for the others",
+			     "ask a member: synodctl --endpoint URL");
+	else if (in->action == SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__SHOW)
+		answer(admin, request, node_config_id(in->name));
+	else
+		take_wish(admin, request, in);
+}

@@ -1,0 +1,115 @@
+/* The leader brings Raft's configuration to what the roster says. It remembers
+ * nothing of a change: each step is found anew (cluster/core/roster.h). */
+#include <stdio.h>
+
+#include "base/log.h"
+#include "base/phrase.h"
+#include "node/node.h"
+#include "node/run/seats.h"
+
+enum {
+	LOOK_US = 20 * 1000,
+	AGAIN_US = 200 * 1000,
+	/* A member that has asked for its own removal learns meanwhile that the
+	 * wish counts: once it is out, it gets no more of the log. */
+	BEGIN_US = 100 * 1000,
+};
+
+static void on_settled(void *room, void *ctx, int code, uint64_t index)
+{
+	struct node *n = room;
+
+	n->lead.is_settling = false;
+}
+
+static int settle(struct node *n, struct roster *r, struct err *e)
+{
+	char text[CONTROL_EVENT_TEXT_MAX] = "the members are";
+	struct roster_command c;
+
+	roster_settle(r);
+	for (size_t i = 0; i < r->n; i++)
+		phrase_add(text, sizeof(text), "%s %s%s", i ? "," : "",
+			   r->seats[i].name,
+			   r->seats[i].want == ROSTER_VOTER ? ""
+							    : " (standby)");
+	roster_command(r, text, clock_wall_us(&n->ground.clock), &c);
+	int rc = admin_propose(&n->admin, &c.body.base,
+			       (struct deed){on_settled, n, NULL}, e);
+	n->lead.is_settling = rc == 0;
+	return rc;
+}
+
+static int take_step(struct node *n, struct roster *r, struct roster_step step,
+		     struct err *e)
+{
+	struct replica *replica = n->ground.replica;
+	struct replica_member m = {.id = r->seats[step.seat].id,
+				   .role = REPLICA_STANDBY};
+
+	snprintf(m.name, sizeof(m.name), "%s", r->seats[step.seat].name);
+	switch (step.kind) {
+	case ROSTER_STEP_ADD:
+		return replica_add(replica, &m, e);
+	case ROSTER_STEP_PROMOTE:
+		return replica_assign(replica, m.id, REPLICA_VOTER, e);
+	case ROSTER_STEP_DEMOTE:
+		return replica_assign(replica, m.id, REPLICA_STANDBY, e);
+	case ROSTER_STEP_REMOVE:
+		return replica_remove(replica, m.id, e);
+	case ROSTER_STEP_HAND_OVER:
+		return replica_transfer(replica, r->seats[step.heir].id, e);
+	case ROSTER_STEP_SETTLE:
+		return settle(n, r, e);
+	default:
+		return 0;
+	}
+}
+
+/* A new leader's state may lack a roster that was committed before: it would
+ * undo steps that were taken by that one. */
+static bool may_step(struct node *n)
+{
+	const struct replica_view *v = &n->ground.view;
+
+	if (!n->lead.inherited_index)
+		n->lead.inherited_index = v->commit_index;
+	return n->ground.state_done >= n->lead.inherited_index &&
+	       !v->is_changing && !v->is_conf_open && !n->lead.is_settling &&
+	       !n->admin.transfer;
+}
+
+int64_t lead_roster(struct node *n)
+{
+	char text[SEATS_TEXT_BYTES];
+	struct err e = {0};
+	struct seats s;
+
+	if (!ground_leads(&n->ground) ||
+	    !roster_is_changing(&n->ground.members.roster))
+		return INT64_MAX;
+	int64_t now_us = ground_now_us(&n->ground);
+	if (n->lead.roster_index != n->ground.members.roster.index) {
+		n->lead.roster_index = n->ground.members.roster.index;
+		n->lead.step_us = now_us + BEGIN_US;
+	}
+	if (now_us < n->lead.step_us)
+		return n->lead.step_us - now_us;
+	n->lead.step_us = now_us + LOOK_US;
+	if (!may_step(n))
+		return LOOK_US;
+	peers_turn(n);
+	seats_read(&n->run, &s);
+	struct roster_step step = roster_step(&s.roster, s.facts);
+	seats_tell(&s, step, text);
+	if (step.kind != n->lead.step_kind)
+		log_event(LOG_INFO, "members_step", "what=%s", LOG_Q(text));
+	n->lead.step_kind = step.kind;
+	if (take_step(n, &s.roster, step, &e)) {
+		log_event(e.code == ERR_BUSY ? LOG_DEBUG : LOG_WARN,
+			  "members_step_failed", "what=%s why=%s", LOG_Q(text),
+			  LOG_Q(e.text));
+		n->lead.step_us = now_us + AGAIN_US;
+	}
+	return 0; /* the replica has its turn first */
+}

@@ -1,0 +1,22 @@
+/* Muster: who stands in the list of members (ground/members.h), who is a guest,
+ * and at which address each is dialed. It follows from Raft's configuration,
+ * the roster, the node file and who has knocked (docs/why/members.md).
+ *
+ * Loop thread. */
+#ifndef NODE_LOOP_MUSTER_H
+#define NODE_LOOP_MUSTER_H
+
+#include "cluster/wire/wire.h"
+
+struct node;
+
+/* The members of the node file; the wire is opened with those. */
+void muster_init(struct node *n);
+/* Make list, guests and the wire's peers what they should be. True: somebody
+ * has come, gone or changed sides, and peers_refresh is due. */
+bool muster_turn(struct node *n);
+/* A stranger has knocked. */
+void muster_welcome(struct node *n, const struct wire_peer *stranger,
+		    const struct wire_hello *hello);
+
+#endif

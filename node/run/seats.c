@@ -1,0 +1,165 @@
+#include "node/run/seats.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/run/running.h"
+
+static enum roster_role role_in(const struct replica_member *conf, size_t n,
+				uint64_t id)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (conf[i].id == id)
+			return conf[i].role == REPLICA_VOTER ? ROSTER_VOTER
+							     : ROSTER_STANDBY;
+	}
+	return ROSTER_GONE;
+}
+
+/* An address that a person has given stays; the others are those in use. */
+static void seat_members(struct members *m, const struct replica_member *conf,
+			 size_t n, struct roster *out)
+{
+	*out = (struct roster){.index = m->roster.index, .n = n};
+	for (size_t i = 0; i < n; i++) {
+		const struct roster_seat *was =
+			roster_find(&m->roster, conf[i].id);
+		const struct member *member = members_find_peer(m, conf[i].id);
+		struct roster_seat *s = &out->seats[i];
+
+		if (was && was->host[0]) {
+			*s = *was;
+		} else if (member) {
+			memcpy(s->host, member->peer.host, sizeof(s->host));
+			s->port = member->peer.port;
+		}
+		s->id = conf[i].id;
+		memcpy(s->name, conf[i].name, sizeof(s->name));
+		s->want = role_in(conf, n, s->id);
+	}
+}
+
+/* The entry with which a log has to begin: what the slowest task reads next,
+ * unless nobody has that any more. */
+static uint64_t first_needed(struct running *run)
+{
+	struct members *m = &run->ground->members;
+	const struct view *view = run->runner.view;
+	uint64_t oldest = UINT64_MAX;
+
+	if (view && view->low_index == UINT64_MAX)
+		return UINT64_MAX;
+	for (size_t i = 0; i < m->n; i++) {
+		const Synod__Peer__Fitness *c = fitness_of(run, &m->list[i]);
+		if (c && c->applied_index && c->first_index < oldest &&
+		    assign_is_heard(run, &m->list[i]))
+			oldest = c->first_index;
+	}
+	return view && view->low_index >= oldest ? view->low_index + 1 : oldest;
+}
+
+static size_t count_tasks(const struct running *run, uint64_t id)
+{
+	const struct view *view = run->runner.view;
+	size_t count = 0;
+
+	for (size_t i = 0; view && i < view->tasks.n; i++)
+		count += view->tasks.list[i].node_id == id;
+	return count;
+}
+
+static void read_fact(struct running *run, uint64_t id, struct roster_fact *f)
+{
+	const struct member *m = members_find(&run->ground->members, id);
+
+	f->is_leader = id == run->ground->view.leader_id;
+	f->has_tasks = count_tasks(run, id) > 0;
+	if (!m)
+		return;
+	const Synod__Peer__Fitness *c = fitness_of(run, m);
+	bool is_self = m == members_self(&run->ground->members);
+	f->is_up = assign_is_heard(run, m) && !m->facts.is_retired;
+	f->is_admitted = !m->is_quarantined &&
+			 m->facts.in_state == m->facts.incarnation &&
+			 (is_self || m->facts.is_admitted);
+	f->is_caught_up =
+		c && c->applied_index >= run->ground->members.roster.index;
+	f->has_old_log = c && c->first_index <= first_needed(run);
+}
+
+void seats_read(struct running *run, struct seats *out)
+{
+	struct members *m = &run->ground->members;
+	struct replica_member conf[LIMIT_NODES];
+	size_t n = replica_members(run->ground->replica, conf, LIMIT_NODES);
+
+	if (roster_is_changing(&m->roster))
+		out->roster = m->roster;
+	else
+		seat_members(m, conf, n, &out->roster);
+	for (size_t i = 0; i < out->roster.n; i++) {
+		uint64_t id = out->roster.seats[i].id;
+
+		out->facts[i] =
+			(struct roster_fact){.role = role_in(conf, n, id)};
+		read_fact(run, id, &out->facts[i]);
+	}
+}
+
+/* -- for people ------------------------------------------------------------ */
+void seats_tell(const struct seats *s, struct roster_step step,
+		char out[SEATS_TEXT_BYTES])
+{
+	static const char *const texts[ROSTER_STEP__N] = {
+		[ROSTER_STEP_ADD] = "becomes a member without a vote",
+		[ROSTER_STEP_PROMOTE] = "gets its vote",
+		[ROSTER_STEP_DEMOTE] = "gives up its vote",
+		[ROSTER_STEP_REMOVE] = "is taken out",
+		[ROSTER_STEP_HAND_OVER] = "hands the lead over",
+		[ROSTER_WAIT_ADMISSION] = "gets the log",
+		[ROSTER_WAIT_LOG] = "gets the log",
+		[ROSTER_WAIT_OLD_LOG] = "gets older entries that tasks need",
+		[ROSTER_WAIT_TASKS] = "gives its tasks to nodes that are not "
+				      "drained and reach their connections",
+		[ROSTER_WAIT_QUORUM] = "stays until most of the other voters "
+				       "are up and have the log",
+	};
+	const struct roster_seat *seat = &s->roster.seats[step.seat];
+
+	if (step.kind == ROSTER_WAIT_START)
+		snprintf(out, SEATS_TEXT_BYTES,
+			 "%s is not heard: start it at %s:%u%s", seat->name,
+			 seat->host, (unsigned)seat->port,
+			 seat->is_new ? ", with an empty data directory" : "");
+	else if (texts[step.kind])
+		snprintf(out, SEATS_TEXT_BYTES, "%s %s", seat->name,
+			 texts[step.kind]);
+	else
+		snprintf(out, SEATS_TEXT_BYTES, "%s",
+			 step.kind ? "the change is about to end" : "");
+}
+
+void seats_tell_progress(struct running *run, const struct seats *s,
+			 struct roster_step step, char out[SEATS_TEXT_BYTES])
+{
+	uint64_t id = s->roster.seats[step.seat].id;
+	const struct member *m = members_find(&run->ground->members, id);
+	const Synod__Peer__Fitness *c = m ? fitness_of(run, m) : NULL;
+	uint64_t has = replica_match(run->ground->replica, id);
+
+	out[0] = '\0';
+	if (c && c->applied_index > has)
+		has = c->applied_index;
+	if (has && (step.kind == ROSTER_WAIT_ADMISSION ||
+		    step.kind == ROSTER_WAIT_LOG))
+		snprintf(out, SEATS_TEXT_BYTES,
+			 "at entry %" PRIu64 " of %" PRIu64, has,
+			 run->ground->view.last_index);
+	else if (c && step.kind == ROSTER_WAIT_OLD_LOG)
+		snprintf(out, SEATS_TEXT_BYTES, "%" PRIu64 " to go",
+			 c->first_index - first_needed(run));
+	else if (step.kind == ROSTER_WAIT_TASKS)
+		snprintf(out, SEATS_TEXT_BYTES, "%zu to go",
+			 count_tasks(run, id));
+}

@@ -1,0 +1,267 @@
+/* Members come and go, as an operator makes them with the real synodctl. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+
+#include "tests/it/node/operator.h"
+
+enum { REFUSED = 1, USAGE = 2, PENDING = 7, LINE_SIZE = 200 };
+
+static const struct values values = {.first = 0, .n = 200, .size = 64};
+
+static void start(struct fleet *f, unsigned i)
+{
+	struct err e = {0};
+
+	must(fleet_start(f, i, &e), &e);
+}
+
+static unsigned grow(struct fleet *f)
+{
+	struct err e = {0};
+	unsigned i;
+
+	must(fleet_grow(f, &i, &e), &e);
+	return i;
+}
+
+static unsigned ready(struct fleet *f)
+{
+	struct err e = {0};
+	unsigned leader;
+
+	must(fleet_wait_ready(f, WAIT_MS, &leader, &e), &e);
+	return leader;
+}
+
+static void type(struct fleet *f, unsigned at, const char *words, int code)
+{
+	if (operator_run(f, at, words) != code)
+		fail_msg("%s does not end with %d: %s", words, code,
+			 operator_seen());
+}
+
+/* "node WORDS NAME", with the address where it takes one. Lives until the next
+ * call. */
+static const char *about(struct fleet *f, const char *words, unsigned i)
+{
+	static char line[LINE_SIZE];
+	char address[FLEET_ADDRESS_MAX] = "";
+
+	if (strstr(words, "add") || strstr(words, "replace"))
+		fleet_address(f, i, address);
+	snprintf(line, sizeof(line), "node %s %s %s --yes", words,
+		 fleet_name(f, i), address);
+	return line;
+}
+
+/* Its members can change once it speaks the newest level. */
+static struct fleet *running(unsigned n)
+{
+	struct fleet *f = fleet_of(n, NULL);
+
+	fleet_up(f);
+	for (unsigned i = 0; i < n; i++)
+		for (unsigned k = 0; k < n; k++)
+			wait_event(f, i, "member_joined", fleet_name(f, k));
+	wait_event(f, 0, "level_raised", NULL);
+	return f;
+}
+
+static void expect_end(struct fleet *f, unsigned i)
+{
+	int status = 0;
+
+	fleet_forget(f, i);
+	assert_int_equal(fleet_wait_end(f, i, WAIT_MS, &status), 0);
+	assert_true(WIFEXITED(status) && WEXITSTATUS(status) == EX_CONFIG);
+	assert_true(file_says(fleet_log(f, i), "was removed from the cluster"));
+}
+
+static void expect_voters(struct fleet *f, unsigned at, unsigned n)
+{
+	unsigned found = 0;
+
+	fleet_equal(f);
+	type(f, at, "node list -o tsv", 0);
+	for (const char *p = operator_seen(); (p = strstr(p, "\tvoter\t")); p++)
+		found++;
+	assert_int_equal(found, n);
+	expect_values(f, at, values);
+}
+
+static void test_one_grows_to_five_and_shrinks_to_three(void **state)
+{
+	struct fleet *f = running(1);
+
+	append_values(f, 0, values);
+
+	/* Two blank nodes are a majority of their files, which allow them to
+	 * found. */
+	grow(f);
+	grow(f);
+	operator_edit(f, 2, "join: true", "");
+	operator_edit(f, 1, "join: true", "  n3: NOWHERE");
+	char address[FLEET_ADDRESS_MAX];
+	fleet_address(f, 2, address);
+	operator_edit(f, 1, "NOWHERE", address);
+	start(f, 1);
+	start(f, 2);
+	operator_wait(f, 1, "status", "n2 runs, but is no member");
+	operator_wait(f, 2, "status", "n3 runs, but is no member");
+	type(f, 0, about(f, "add", 1), 0);
+	type(f, 1, about(f, "add", 2), 0);
+	expect_voters(f, 2, 3);
+
+	/* The wish first, and then the node. */
+	type(f, 2, about(f, "add --no-wait", grow(f)), 0);
+	operator_expect("join: true");
+	operator_wait(f, 1, "status", "n4 is joining: n4 is not heard");
+	start(f, 3);
+	type(f, 2, about(f, "add", 3), 0);
+	start(f, grow(f));
+	type(f, 0, about(f, "add --standby", 4), 0);
+	expect_voters(f, 4, 4);
+	type(f, 4, about(f, "promote", 4), 0);
+	expect_voters(f, 4, 5);
+
+	/* Each is asked for its own removal; the first one leads. */
+	unsigned first = ready(f), second = (first + 1) % 5;
+	unsigned stays = (first + 2) % 5;
+	type(f, first, about(f, "remove", first), 0);
+	expect_end(f, first);
+	ready(f);
+	type(f, second, about(f, "demote", second), 0);
+	type(f, second, about(f, "remove", second), 0);
+	expect_end(f, second);
+	expect_voters(f, stays, 3);
+	operator_wait(f, stays, "status", "has members of an earlier time");
+	operator_wait(f, OPERATOR_ALL, "status", "health   OK");
+	fleet_close(f);
+}
+
+static void test_the_quorum_is_kept_and_a_stuck_add_taken_back(void **state)
+{
+	struct fleet *f = running(3);
+
+	fleet_kill(f, 2);
+	fleet_forget(f, 2);
+	ready(f);
+	operator_wait(f, 0, "status", "n3 is not reached");
+
+	type(f, 0, "node remove n2 --yes", REFUSED);
+	operator_expect("the quorum would be lost");
+	type(f, 0, "node add n9 nowhere", USAGE);
+	type(f, 0, about(f, "replace n3 --wait 200ms", grow(f)), PENDING);
+	type(f, 0, "node remove n1 --yes", REFUSED);
+	operator_expect("one change at a time");
+	type(f, 1, "node remove n4 --yes", 0);
+	operator_wait(f, 1, "node list -o tsv", "n3\tvoter\t");
+	assert_null(strstr(operator_seen(), "n4"));
+
+	/* The one that was dead hears of it when it comes back. */
+	start(f, 3);
+	type(f, 1, about(f, "replace n3 --force", 3), 0);
+	assert_true(has_event(f, 1, "members_forced", "n4"));
+	start(f, 2);
+	expect_end(f, 2);
+
+	/* Its name is free again, and its directory of no use. */
+	type(f, 1, about(f, "add --no-wait", 2), 0);
+	start(f, 2);
+	expect_end(f, 2);
+	remove_tree(fleet_data(f, 2));
+	start(f, 2);
+	type(f, 1, about(f, "add", 2), 0);
+	append_values(f, 2, values);
+	expect_voters(f, 2, 4);
+	fleet_close(f);
+}
+
+static void test_files_of_an_earlier_time_do_no_harm(void **state)
+{
+	struct fleet *f = running(1);
+	char was[FLEET_ADDRESS_MAX], is[FLEET_ADDRESS_MAX], line[LINE_SIZE];
+
+	append_values(f, 0, values);
+	for (unsigned i = 1; i < 3; i++) {
+		start(f, grow(f));
+		type(f, 0, about(f, "add", i), 0);
+	}
+
+	/* The first one loses its disk, and its file names it alone. */
+	fleet_kill(f, 0);
+	remove_tree(fleet_data(f, 0));
+	start(f, 0);
+	wait_event(f, 1, "member_rebuilt", "n1");
+	expect_voters(f, 0, 3);
+
+	/* The third one moves; only its own file is told, and the cluster. */
+	fleet_address(f, 2, was);
+	fleet_address(f, grow(f), is);
+	fleet_forget(f, 3);
+	snprintf(line, sizeof(line), "node add n3 %s", is);
+	type(f, 0, line, 0);
+	fleet_equal(f);
+	operator_edit(f, 2, was, is);
+	for (unsigned i = 0; i < 3; i++)
+		fleet_kill(f, i);
+	for (unsigned i = 0; i < 3; i++)
+		start(f, i);
+	expect_voters(f, 2, 3);
+	fleet_close(f);
+}
+
+static void test_who_was_away_learns_of_a_leader_it_never_knew(void **state)
+{
+	struct fleet *f = running(3);
+
+	append_values(f, 0, values);
+	fleet_kill(f, 2);
+	fleet_forget(f, 2);
+	ready(f);
+	for (unsigned old = 0; old < 2; old++) {
+		unsigned i = grow(f);
+		start(f, i);
+		type(f, 1, about(f, old ? "replace n2" : "replace n1", i), 0);
+		expect_end(f, old);
+		ready(f);
+	}
+
+	start(f, 2);
+
+	expect_voters(f, 2, 3);
+	fleet_close(f);
+}
+
+static void test_an_older_cluster_refuses_with_the_reason(void **state)
+{
+	struct fleet *f = fleet_of(1, NULL);
+
+	setenv("SYNOD_LEVEL", "2", 1);
+	fleet_up(f);
+	unsetenv("SYNOD_LEVEL");
+
+	type(f, 0, about(f, "add", grow(f)), REFUSED);
+
+	operator_expect("until all nodes are upgraded");
+	fleet_close(f);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_one_grows_to_five_and_shrinks_to_three),
+		cmocka_unit_test(
+			test_the_quorum_is_kept_and_a_stuck_add_taken_back),
+		cmocka_unit_test(test_files_of_an_earlier_time_do_no_harm),
+		cmocka_unit_test(
+			test_who_was_away_learns_of_a_leader_it_never_knew),
+		cmocka_unit_test(test_an_older_cluster_refuses_with_the_reason),
+	};
+
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
