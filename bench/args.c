@@ -154,7 +154,7 @@ static int read_profile(struct args *a, int argc, char **argv, struct err *e)
 	if (is_named)
 		return 0;
 	int rc = profile_read(name && name[0] ? name : NULL, &p, e);
-	for (int i = 0; !rc && i < PROFILE__N; i++) {
+	for (enum profile_setting i = 0; !rc && i < PROFILE__N; i++) {
 		char flag[32];
 		snprintf(flag, sizeof flag, "--%s", profile_flag(i));
 		if (p.values[i][0])

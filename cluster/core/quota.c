@@ -31,7 +31,8 @@ void quota_take(struct control_turn *t, const Synod__Command__Quota *in)
 	quota_read(t->kv, bytes);
 	for (size_t i = 0; i < QUOTA__N; i++) {
 		const bool is_meant =
-			!in->store[0] || strcmp(in->store, quota_name(i)) == 0;
+			!in->store[0] ||
+			strcmp(in->store, quota_name((enum quota_store)i)) == 0;
 		put_u64(record + 8 * i, is_meant ? in->bytes : bytes[i]);
 		is_named |= is_meant;
 	}

@@ -305,6 +305,7 @@ int state_open(struct state_store **out, const struct state_config *cfg,
 {
 	struct state_store *s = mem_zero(1, sizeof(*s));
 	s->cfg = *cfg;
+	s->bytes_max = cfg->bytes_max;
 	init_locks(s);
 	int rc = 0;
 	if (strlen(cfg->path) >= sizeof(s->path)) {
@@ -425,7 +426,7 @@ void state_bytes(struct state_store *s, size_t *used, size_t *max)
 {
 	pthread_mutex_lock(&s->lock);
 	*used = s->bytes_used;
-	*max = s->cfg.bytes_max;
+	*max = s->bytes_max;
 	pthread_mutex_unlock(&s->lock);
 }
 
@@ -433,7 +434,7 @@ void state_set_quota(struct state_store *s, size_t bytes)
 {
 	pthread_mutex_lock(&s->lock);
 	s->env.quota_bytes = bytes;
-	s->cfg.bytes_max = bytes;
+	s->bytes_max = bytes;
 	s->is_full = s->is_short || env_exceeds(&s->env, s->bytes_used);
 	pthread_mutex_unlock(&s->lock);
 }

@@ -83,7 +83,7 @@ struct state_store {
 	uint64_t target;     /* committed */
 	uint64_t wake_at;    /* target at which the thread wants to know */
 	bool is_closing, is_full;
-	size_t bytes_used;        /* of the quota */
+	size_t bytes_used, bytes_max; /* of the quota */
 	bool is_short;            /* the waiting thread should look for room */
 	struct state_point point; /* durable */
 	struct key_ids keys;      /* env_keys.h; changed by who owns env */

@@ -99,7 +99,7 @@ static bool take_line(struct profile *p, char *line)
 		return false;
 	*value++ = '\0';
 	value += strspn(value, " ");
-	for (int i = 0; i < PROFILE__N; i++)
+	for (enum profile_setting i = 0; i < PROFILE__N; i++)
 		if (strcmp(line, profile_flag(i)) == 0 && !p->values[i][0])
 			return phrase_add(p->values[i], PROFILE_VALUE_MAX, "%s",
 					  value);
@@ -232,7 +232,7 @@ int profile_write(const struct profile *p, struct err *e)
 
 	if (find_profile(p->name, path, e))
 		return ERR_INVALID;
-	for (int i = 0; i < PROFILE__N; i++) {
+	for (enum profile_setting i = 0; i < PROFILE__N; i++) {
 		if (strchr(p->values[i], '\n'))
 			return err_set(e, ERR_INVALID,
 				       "--%s has more than one line",

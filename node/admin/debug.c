@@ -94,7 +94,7 @@ static void put_recent_log(FILE *out)
 void admin_debug(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__Request *asked)
 {
-	Synod__Admin__DebugResponse body = SYNOD__ADMIN__DEBUG_RESPONSE__INIT;
+	Synod__Admin__DebugResponse body;
 	struct view *view = decided_view(&admin->ground->machine.decided);
 	const Synod__Definition__Definition *all =
 		view ? catalog_definition(view->catalog) : NULL;
@@ -102,6 +102,7 @@ void admin_debug(struct admin *admin, struct door_request *request,
 	FILE *settings = open_memstream(&body.settings, &settings_len);
 	FILE *log = open_memstream(&body.log, &log_len);
 
+	synod__admin__debug_response__init(&body);
 	CHECK(settings && log);
 	put_settings(&admin->ground->config, settings);
 	put_recent_log(log);

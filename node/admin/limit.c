@@ -55,9 +55,10 @@ static int judge_limit(struct admin *admin,
 void admin_limit(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__Request *asked)
 {
-	Synod__Command__Quota body = SYNOD__COMMAND__QUOTA__INIT;
+	Synod__Command__Quota body;
 	struct err e = {0};
 
+	synod__command__quota__init(&body);
 	if (judge_limit(admin, asked->limit, &e)) {
 		admin_refuse(request, e.code, e.text, "synodctl limit list");
 		return;

@@ -135,9 +135,10 @@ static Synod__Admin__Response *ask_for(struct bundle *b, const char *what,
 
 static void put_node_events(struct bundle *b)
 {
-	Synod__Admin__EventsRequest body = SYNOD__ADMIN__EVENTS_REQUEST__INIT;
+	Synod__Admin__EventsRequest body;
 	json_t *all = json_array();
 
+	synod__admin__events_request__init(&body);
 	body.count = EVENTS_A_PAGE;
 	for (int page = 0; page < EVENT_PAGES_MAX; page++) {
 		const Synod__Admin__Response *r =
@@ -179,11 +180,11 @@ static void put_node_debug(struct bundle *b)
 static void put_node_members(struct bundle *b,
 			     const Synod__Admin__StatusResponse *status)
 {
-	Synod__Admin__MetricsRequest metrics =
-		SYNOD__ADMIN__METRICS_REQUEST__INIT;
-	Synod__Admin__OverviewRequest work =
-		SYNOD__ADMIN__OVERVIEW_REQUEST__INIT;
+	Synod__Admin__MetricsRequest metrics;
+	Synod__Admin__OverviewRequest work;
 
+	synod__admin__overview_request__init(&work);
+	synod__admin__metrics_request__init(&metrics);
 	phrase_add(b->folder, sizeof b->folder, "node-%.63s",
 		   status->self->name);
 	/* What a node calls itself must not lead out of the folder. */

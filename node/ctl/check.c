@@ -175,11 +175,11 @@ static uint64_t sync_lag_us(const Synod__Admin__SyncInfo *s)
  * of its own. */
 static void check_sync_health(struct check *k, Synod__Admin__SyncInfo *s)
 {
-	Synod__Admin__OverviewResponse one =
-		SYNOD__ADMIN__OVERVIEW_RESPONSE__INIT;
+	Synod__Admin__OverviewResponse one;
 	const struct overview o = {.all = &one};
 	struct health h = {0};
 
+	synod__admin__overview_response__init(&one);
 	one.n_syncs = 1;
 	one.syncs = &s;
 	one.n_tasks = s->n_tasks;

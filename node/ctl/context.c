@@ -45,7 +45,7 @@ int context_fill(struct ctl *c)
 	warn_of_export(c);
 	if (c->options.endpoint)
 		profile_narrow(p, c->options.endpoint);
-	for (int i = 0; i < PROFILE__N; i++)
+	for (enum profile_setting i = 0; i < PROFILE__N; i++)
 		if (!*option_of(&c->options, i) && p->values[i][0])
 			*option_of(&c->options, i) = p->values[i];
 	return 0;
@@ -73,7 +73,7 @@ static void put_context(void *ctx, const char *name)
 		ctl_note(c, "%s", e.text);
 	struct cell cells[N_OF(columns)] = {
 		cell_text(name), cell_bool(strcmp(name, usual) == 0)};
-	for (int i = 0; i < PROFILE__N; i++)
+	for (enum profile_setting i = 0; i < PROFILE__N; i++)
 		cells[2 + i] = cell_filled(c->profile.values[i]);
 	output_row(&c->output, cells);
 }
@@ -122,7 +122,7 @@ static int run_context_add(struct ctl *c)
 	if (profile_exists(name) && !c->options.is_force)
 		return ctl_error(c, ERR_EXISTS, "--force replaces it",
 				 "there is a context '%s' already", name);
-	for (int i = 0; i < PROFILE__N; i++)
+	for (enum profile_setting i = 0; i < PROFILE__N; i++)
 		if (take_setting(c, i))
 			return EXIT_USAGE;
 	profile_each(count_context, &n_before);

@@ -83,9 +83,10 @@ static bool is_in_effect(const struct view *v,
 /* Each node takes it when its own state has the entry. */
 static int change_limit(struct ctl *c, uint64_t bytes)
 {
-	Synod__Admin__LimitRequest body = SYNOD__ADMIN__LIMIT_REQUEST__INIT;
+	Synod__Admin__LimitRequest body;
 	struct ask a = {0};
 
+	synod__admin__limit_request__init(&body);
 	body.store = ctl_text(c->n_args ? c->args[0] : "");
 	body.bytes = bytes;
 	if (c->n_args && strcmp(body.store, "log") != 0 &&

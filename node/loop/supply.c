@@ -24,7 +24,7 @@ static void give_quotas(struct node *n)
 
 	n->supply.read_index = n->ground.state_done;
 	state_read(n->ground.state, read_quotas, set);
-	for (int i = 0; i < QUOTA__N; i++) {
+	for (enum quota_store i = 0; i < QUOTA__N; i++) {
 		Synod__Supply__Store *s = &n->supply.stores[i];
 		uint64_t bytes = set[i] ? set[i] : s->file_bytes;
 
@@ -146,7 +146,7 @@ void supply_turn(struct node *n, int64_t now_us)
 	if (now_us < s->disk_look_us)
 		return;
 	s->disk_look_us = now_us + DISK_LOOK_US;
-	for (int i = 0; i < QUOTA__N; i++)
+	for (enum quota_store i = 0; i < QUOTA__N; i++)
 		look_at_store_disk(n->ground.config.data, &s->stores[i]);
 }
 
@@ -159,7 +159,7 @@ void supply_open(struct node *n)
 	s->told.n_stores = QUOTA__N;
 	s->told.stores = s->store_list;
 	s->told.certificates = s->certificate_list;
-	for (int i = 0; i < QUOTA__N; i++) {
+	for (enum quota_store i = 0; i < QUOTA__N; i++) {
 		Synod__Supply__Store *store = s->store_list[i] = &s->stores[i];
 		const bool is_log = i == QUOTA_LOG;
 
@@ -189,7 +189,7 @@ void supply_show(struct node *n)
 {
 	char label[32];
 
-	for (int i = 0; i < QUOTA__N; i++) {
+	for (enum quota_store i = 0; i < QUOTA__N; i++) {
 		const Synod__Supply__Store *s = &n->supply.stores[i];
 
 		(void)snprintf(label, sizeof label, "store=\"%s\"", s->name);

@@ -229,8 +229,10 @@ static void test_limits_wait_for_the_level(void **state)
 {
 	struct fleet *f = fleet_of(1, NULL);
 
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): one thread runs now. */
 	setenv("SYNOD_LEVEL", "2", 1);
 	fleet_up(f);
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): one thread runs now. */
 	unsetenv("SYNOD_LEVEL");
 	expect_run(f, "limit set log 100GiB", 1, "speaks level 2");
 	fleet_close(f);

@@ -15,9 +15,9 @@ static void node(struct fake *f, const char *url,
 		 const Synod__Admin__Request *request,
 		 Synod__Admin__Response *response)
 {
-	static Synod__Admin__MetricsResponse body =
-		SYNOD__ADMIN__METRICS_RESPONSE__INIT;
+	static Synod__Admin__MetricsResponse body;
 
+	synod__admin__metrics_response__init(&body);
 	(void)snprintf(asked, sizeof asked, "%s", url);
 	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_METRICS;
 	response->metrics = &body;
@@ -28,6 +28,7 @@ static int setup(void **state)
 	(void)snprintf(home, sizeof home, "/tmp/synod-home-XXXXXX");
 	assert_non_null(mkdtemp(home));
 	assert_int_equal(chdir(home), 0);
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): one thread runs now. */
 	setenv("XDG_CONFIG_HOME", home, 1);
 	fake_setup(state, node, NULL);
 	assert_done(*state, "context add a --endpoint ipc:///a");
@@ -46,7 +47,9 @@ static int teardown(void **state)
 
 	for (size_t i = 0; i < N_OF(left); i++)
 		(void)remove(left[i]);
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): one thread runs now. */
 	unsetenv("SYNODCTL_CONTEXT");
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): one thread runs now. */
 	unsetenv("SYNODCTL_ENDPOINT");
 	return fake_teardown(state);
 }
@@ -72,9 +75,11 @@ static void test_flags_beat_environment_beats_profile(void **state)
 {
 	struct fake *f = *state;
 
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): one thread runs now. */
 	setenv("SYNODCTL_CONTEXT", "b", 1);
 	assert_asks(f, "metrics", "ipc:///b");
 	assert_asks(f, "metrics --context a", "ipc:///a");
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): one thread runs now. */
 	setenv("SYNODCTL_ENDPOINT", "ipc:///e", 1);
 	assert_asks(f, "metrics --context a", "ipc:///e");
 	assert_non_null(strstr(f->err, "SYNODCTL_ENDPOINT is set"));
