@@ -498,6 +498,11 @@ static void answer_rest(const Synod__Admin__Request *request,
 	static _Thread_local Synod__Admin__MetricsResponse metrics;
 	static _Thread_local Synod__Admin__TransferResponse transfer;
 
+	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_DEBUG) {
+		/* As an older node. */
+		fake_problem(response, ERR_INVALID, "unknown request", "");
+		return;
+	}
 	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_METRICS) {
 		synod__admin__metrics_response__init(&metrics);
 		work_text(&metrics.text, "synod_x{a=\"b\"} 5\n");
@@ -580,9 +585,6 @@ void work_answer(struct fake *f, const char *url,
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_SECRET:
 		answer_secrets(response);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_DEBUG: /* as an older node */
-		fake_problem(response, ERR_INVALID, "unknown request", "");
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_AUDIT:
 	case SYNOD__ADMIN__REQUEST__BODY_REVOKE:
