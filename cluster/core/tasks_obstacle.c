@@ -169,8 +169,9 @@ bool tasks_take_drain(struct tasks *t, const struct kv *kv,
 
 void tasks_forget_node(struct tasks *t, const struct kv *kv, uint64_t node_id)
 {
-	Synod__Command__Drain undrain = SYNOD__COMMAND__DRAIN__INIT;
+	Synod__Command__Drain undrain;
 
+	synod__command__drain__init(&undrain);
 	undrain.node_id = node_id;
 	(void)tasks_take_drain(t, kv, &undrain);
 	for (size_t i = t->n_reach; i > 0; i--) {

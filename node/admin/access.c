@@ -170,9 +170,9 @@ void admin_audit(struct admin *admin, struct door_request *request,
 	const Synod__Admin__AuditRequest *in = asked->audit;
 	struct trail_read r = {.arena = &admin->arena,
 			       .from_number = in->from_number,
-			       .max = in->count,
-			       .body = SYNOD__ADMIN__AUDIT_RESPONSE__INIT};
+			       .max = in->count};
 
+	synod__admin__audit_response__init(&r.body);
 	if (admin->ground->members.level < LEVEL_AUDIT) {
 		admin_refuse(
 			request, ERR_REFUSED,
@@ -241,9 +241,10 @@ void admin_revoke(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__Request *asked)
 {
 	const Synod__Admin__RevokeRequest *in = asked->revoke;
-	Synod__Command__Revoke body = SYNOD__COMMAND__REVOKE__INIT;
+	Synod__Command__Revoke body;
 	char serial[CALLER_SERIAL_MAX + 1], text[ERR_TEXT_MAX];
 
+	synod__command__revoke__init(&body);
 	if (in->action != SYNOD__ADMIN__REVOKE_REQUEST__ACTION__REVOKE) {
 		list_revoked(admin, request);
 		return;

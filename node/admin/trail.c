@@ -126,9 +126,10 @@ static void hear_fate(void *room, void *ctx, int code, uint64_t index)
 
 static int propose_record(struct record *r, struct err *e)
 {
-	Synod__Command__Audit body = SYNOD__COMMAND__AUDIT__INIT;
+	Synod__Command__Audit body;
 	char credential[CREDENTIAL_MAX];
 
+	synod__command__audit__init(&body);
 	body.time_us = r->time_us;
 	body.node = command_text(r->admin->ground->config.name);
 	body.who = r->caller.name;
@@ -188,7 +189,7 @@ static void refuse_unrecorded(struct door_request *request, int code,
 {
 	char text[ERR_TEXT_MAX];
 
-	snprintf(text, sizeof(text), "nothing was done: %s", why);
+	snprintf(text, sizeof(text), "nothing was done: %.480s", why);
 	admin_refuse(request, code, text, ground_propose_hint(code));
 }
 

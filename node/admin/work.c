@@ -117,9 +117,10 @@ void admin_drain(struct admin *admin, struct door_request *request,
 {
 	const Synod__Admin__DrainRequest *in = asked->drain;
 	struct member *member = admin_member_named(admin, in->node);
-	Synod__Command__Drain body = SYNOD__COMMAND__DRAIN__INIT;
+	Synod__Command__Drain body;
 	char text[256];
 
+	synod__command__drain__init(&body);
 	if (!member) {
 		admin_refuse(request, ERR_NOTFOUND, "no member has this name",
 			     "synodctl node list");

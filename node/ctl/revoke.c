@@ -26,11 +26,12 @@ static int read_victim(struct ctl *c, struct caller *out)
 
 static int run_revoke(struct ctl *c)
 {
-	Synod__Admin__RevokeRequest body = SYNOD__ADMIN__REVOKE_REQUEST__INIT;
+	Synod__Admin__RevokeRequest body;
 	struct caller victim = {0};
 	char effect[CTL_LINE_MAX];
 	int rc = read_victim(c, &victim);
 
+	synod__admin__revoke_request__init(&body);
 	if (rc)
 		return rc;
 	snprintf(effect, sizeof effect,
@@ -82,7 +83,8 @@ static const struct column revoked_columns[] = {
 
 static int run_revoked(struct ctl *c)
 {
-	Synod__Admin__RevokeRequest body = SYNOD__ADMIN__REVOKE_REQUEST__INIT;
+	Synod__Admin__RevokeRequest body;
+	synod__admin__revoke_request__init(&body);
 	const struct ctl_due due = {
 		.body_case = SYNOD__ADMIN__RESPONSE__BODY_REVOKED,
 		.otherwise = "not a list of certificates"};

@@ -27,9 +27,10 @@ static const char pair[] =
 	"  two: { from: a, to: b, tables: [u], schema: pause }\n";
 
 /* Arguments with which a command gets as far as its highest request, where it
- * needs any. A word that begins with @ is a file in the fleet's folder; # is
- * the number of the change of schema that waits. Third: with what synodctl
- * itself stops it in a cluster of one, before it asks for the change. */
+ * needs any. A word that begins with @ is a file in the fleet's folder; % is
+ * the node's own address; # is the number of the change of schema that waits.
+ * Third: with what synodctl itself stops it in a cluster of one, before it asks
+ * for the change. */
 static const char *const calls[][3] = {
 	{"sync show", "one"},
 	{"sync compare", "one"},
@@ -55,10 +56,16 @@ static const char *const calls[][3] = {
 	{"connection schema", "a"},
 	{"connection setup", "a --sql -f @pair.yaml"},
 	{"node drain", "n1", "no other node can take"},
+	{"node add", "n1 % --no-wait"},
+	{"node replace", "n8 n1 % --no-wait"},
+	{"node remove", "n8 --no-wait"},
+	{"node promote", "n1 --no-wait"},
+	{"node demote", "n8 --no-wait"},
 	{"node undrain", "n1"},
 	{"cert revoke", "ABCDEF"},
 	{"secret set", "s"},
 	{"secret remove", "s"},
+	{"backup create", "@backup"},
 	{"limit set", "log 1GiB"},
 	{"debug bundle", "@bundle"},
 	{"log append", "x"},
@@ -112,7 +119,7 @@ static size_t read_commands(struct fleet *f, struct command *all)
 	return n;
 }
 
-static void put_call(struct fleet *f, const char *name, unsigned change,
+static void put_call(struct callers *c, const char *name, unsigned change,
 		     char line[TEXT_SIZE])
 {
 	const char *words = "";
@@ -124,7 +131,10 @@ static void put_call(struct fleet *f, const char *name, unsigned change,
 	phrase_add(line, TEXT_SIZE, " -y ");
 	for (; *words; words++) {
 		if (*words == '@')
-			phrase_add(line, TEXT_SIZE, "%s/", fleet_dir(f));
+			phrase_add(line, TEXT_SIZE, "%s/", fleet_dir(c->fleet));
+		else if (*words == '%')
+			phrase_add(line, TEXT_SIZE, "%s",
+				   strrchr(c->url, '/') + 1);
 		else if (*words == '#')
 			phrase_add(line, TEXT_SIZE, "%u", change);
 		else
@@ -201,9 +211,9 @@ static void test_each_command_needs_the_role_that_its_help_names(void **state)
 
 	for (enum role has = ROLE_NONE; has < ROLE__N; has++) {
 		for (size_t i = 0; i < n; i++) {
-			put_call(c.fleet, all[i].name, change, line);
-			/* Who reads his input finds some. */
-			assert_non_null(freopen(input, "re", stdin));
+			put_call(&c, all[i].name, change, line);
+			/* Who reads his input inherits some. */
+			assert_non_null(freopen(input, "r", stdin));
 			if (all[i].needed)
 				n_wrong += count_wrong(&c, line, has,
 						       all[i].needed);

@@ -9,13 +9,14 @@
 
 static void test_audit_is_cut_where_its_head_says(void **state)
 {
-	Synod__Command__Audit record = SYNOD__COMMAND__AUDIT__INIT;
+	Synod__Command__Audit record;
 	struct machine *m = *state;
 	struct audit_head second, head;
 	struct audit_link link;
 	struct bytes stored;
 	uint64_t number = 0;
 
+	synod__command__audit__init(&record);
 	for (int i = 1; i <= LIMIT_AUDIT_RECORDS + 2; i++) {
 		record.time_us = i;
 		machine_command(m, COMMAND(AUDIT, audit, &record));
@@ -35,10 +36,11 @@ static void test_audit_is_cut_where_its_head_says(void **state)
 
 static void test_audit_refuses_a_record_that_is_too_large(void **state)
 {
-	Synod__Command__Audit record = SYNOD__COMMAND__AUDIT__INIT;
+	Synod__Command__Audit record;
 	char text[LIMIT_AUDIT_BYTES] = "";
 	struct machine *m = *state;
 
+	synod__command__audit__init(&record);
 	memset(text, 'x', sizeof(text) - 1);
 	record.arguments = text;
 	machine_command(m, COMMAND(AUDIT, audit, &record));
@@ -47,8 +49,9 @@ static void test_audit_refuses_a_record_that_is_too_large(void **state)
 
 static int revoke_serial(struct machine *m, const char *serial)
 {
-	Synod__Command__Revoke body = SYNOD__COMMAND__REVOKE__INIT;
+	Synod__Command__Revoke body;
 
+	synod__command__revoke__init(&body);
 	body.serial = command_text(serial);
 	machine_command(m, COMMAND(REVOKE, revoke, &body));
 	return control_refusal(&m->control)->code;

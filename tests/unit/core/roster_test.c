@@ -262,9 +262,10 @@ static void test_of_two_wishes_at_once_one_counts(void **state)
 
 static void test_a_removed_name_comes_back_only_empty(void **state)
 {
-	Synod__Command__Drain drain = SYNOD__COMMAND__DRAIN__INIT;
+	Synod__Command__Drain drain;
 	struct machine *m = *state;
 
+	synod__command__drain__init(&drain);
 	drain.node_id = 2;
 	drain.is_drained = true;
 	assert_int_equal(give_member(m, 2, 77), 0);

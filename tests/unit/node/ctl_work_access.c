@@ -38,9 +38,9 @@ static const ProtobufCMessage *list_of_one(void)
 void work_answer_access(const Synod__Admin__Request *request,
 			Synod__Admin__Response *response)
 {
-	static const Synod__Admin__DoneResponse done =
-		SYNOD__ADMIN__DONE_RESPONSE__INIT;
+	static _Thread_local Synod__Admin__DoneResponse done;
 
+	synod__admin__done_response__init(&done);
 	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_AUDIT)
 		codec_wrap(&response->base, trail_of_one());
 	else

@@ -83,8 +83,9 @@ static void test_role_lines_name_only_what_is_there(void **state)
 static void test_role_of_what_is_not_known_is_admin(void **state)
 {
 	Synod__Admin__Request request = SYNOD__ADMIN__REQUEST__INIT;
-	Synod__Admin__SchemaRequest body = SYNOD__ADMIN__SCHEMA_REQUEST__INIT;
+	Synod__Admin__SchemaRequest body;
 
+	synod__admin__schema_request__init(&body);
 	assert_int_equal(role_line_of(&request)->role, ROLE_ADMIN);
 	body.action = (Synod__Admin__SchemaRequest__Action)99;
 	codec_wrap(&request.base, &body.base);
@@ -95,12 +96,14 @@ static void test_role_of_what_is_not_known_is_admin(void **state)
 static void test_role_arguments_hold_no_values(void **state)
 {
 	Synod__Admin__Request request = SYNOD__ADMIN__REQUEST__INIT;
-	Synod__Admin__ResolveRequest body = SYNOD__ADMIN__RESOLVE_REQUEST__INIT;
-	Synod__Admin__FieldValue value = SYNOD__ADMIN__FIELD_VALUE__INIT;
+	Synod__Admin__ResolveRequest body;
+	Synod__Admin__FieldValue value;
 	Synod__Admin__FieldValue *values[] = {&value};
 	char salary[] = "91000", side[] = "a\n\" is_undo", text[128];
 	uint64_t ids[] = {7, 9};
 
+	synod__admin__field_value__init(&value);
+	synod__admin__resolve_request__init(&body);
 	value.value = salary;
 	body.values = values;
 	body.n_values = 1;
