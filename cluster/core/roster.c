@@ -101,6 +101,8 @@ static struct roster_step step_out(const struct roster *r,
 		return step;
 	if (is_leaving && f->is_up && f->has_tasks && !r->is_forced)
 		step.kind = ROSTER_WAIT_TASKS;
+	else if (is_leaving && f->is_up && f->has_sole_secret && !r->is_forced)
+		step.kind = ROSTER_WAIT_SECRETS;
 	else if (f->role == ROSTER_VOTER && o.n_fit * 2 <= o.n && !r->is_forced)
 		step.kind = ROSTER_WAIT_QUORUM;
 	else if (f->is_leader)

@@ -53,6 +53,7 @@ struct roster_fact {
 	bool is_caught_up; /* it has the log up to the roster, or further */
 	bool has_old_log;  /* and the older entries that tasks still need */
 	bool has_tasks;
+	bool has_sole_secret; /* that no other member can open */
 };
 
 const struct roster_seat *roster_find(const struct roster *r, uint64_t id);
@@ -98,6 +99,7 @@ enum roster_step_kind {
 	ROSTER_WAIT_LOG,
 	ROSTER_WAIT_OLD_LOG,
 	ROSTER_WAIT_TASKS,
+	ROSTER_WAIT_SECRETS,
 	ROSTER_WAIT_QUORUM, /* of those who stay */
 	ROSTER_STEP__N
 };

@@ -72,6 +72,14 @@ void custody_close(struct custody *c)
 	key_pair_close(&c->pair);
 }
 
+bool custody_is_sole(const struct custody *c, uint64_t id)
+{
+	for (size_t i = 0; i < c->n_sole; i++)
+		if (c->sole_ids[i] == id)
+			return true;
+	return false;
+}
+
 /* -- opening --------------------------------------------------------------- */
 int custody_unseal(const struct custody *c, const struct vault_secret *s,
 		   char value[LIMIT_SECRET_BYTES + 1])

@@ -49,6 +49,8 @@ int custody_open(struct ground *ground, uint64_t incarnation,
 void custody_close(struct custody *c);
 /* Time has passed; with is_news: members or secrets have changed. */
 void custody_turn(struct ground *ground, bool is_news);
+/* Would a secret be lost with that member? */
+bool custody_is_sole(const struct custody *c, uint64_t id);
 
 /* The value of a secret; ctx is the ground. ERR_NOTFOUND without a text: the
  * cluster has none of that name. Any thread, but not within state_read. */

@@ -75,6 +75,7 @@ static void read_fact(struct running *run, uint64_t id, struct roster_fact *f)
 
 	f->is_leader = id == run->ground->view.leader_id;
 	f->has_tasks = count_tasks(run, id) > 0;
+	f->has_sole_secret = custody_is_sole(&run->ground->custody, id);
 	if (!m)
 		return;
 	const Synod__Peer__Fitness *c = fitness_of(run, m);
@@ -122,6 +123,7 @@ void seats_tell(const struct seats *s, struct roster_step step,
 		[ROSTER_WAIT_OLD_LOG] = "gets older entries that tasks need",
 		[ROSTER_WAIT_TASKS] = "gives its tasks to nodes that are not "
 				      "drained and reach their connections",
+		[ROSTER_WAIT_SECRETS] = "gives its secrets to another member",
 		[ROSTER_WAIT_QUORUM] = "stays until most of the other voters "
 				       "are up and have the log",
 	};

@@ -321,7 +321,7 @@ foreach(noun secrets planted)
   synod_test(e2e.${noun} LABELS it SOURCES ${noun}_test.c teller.c teller.h
     NEEDS e2e_api_rig)
   target_compile_definitions(test_e2e_${noun}
-    PRIVATE SYNODCTL="$<TARGET_FILE:synodctl>")
+    PRIVATE SYNODD="$<TARGET_FILE:synodd>" SYNODCTL="$<TARGET_FILE:synodctl>")
   add_dependencies(test_e2e_${noun} synodctl)
 endforeach()
 synod_test(e2e.hooks LABELS it SOURCES hooks_test.c

@@ -113,6 +113,30 @@ static void test_secrets_outlive_each_disk_and_are_missed_at_last(void **state)
 	stage_close(&s);
 }
 
+/* What n1 alone has must not leave with it. */
+static void test_the_only_node_hands_its_secrets_to_its_heir(void **state)
+{
+	const struct fleet_config cfg = {.synodd = SYNODD, .n_nodes = 1};
+	char address[FLEET_ADDRESS_MAX], words[FLEET_PATH_MAX];
+	struct stage s = {0};
+	unsigned heir;
+
+	assert_int_equal(fleet_open(&s.fleet, &cfg, NULL), 0);
+	stage_start(&s, 0);
+	teller_set(&s, "db", "the value");
+	assert_int_equal(fleet_grow(s.fleet, &heir, NULL), 0);
+	fleet_address(s.fleet, heir, address);
+	stage_start(&s, heir);
+
+	(void)snprintf(words, sizeof words, "node replace n1 n2 %s --yes",
+		       address);
+	teller_expect(&s, words, 0, "");
+
+	fleet_kill(s.fleet, 0);
+	teller_wait(&s, "secret list", "db\tok\tn2\t");
+	stage_close(&s);
+}
+
 static void test_what_is_no_secret_is_refused(void **state)
 {
 	struct stage s;
@@ -191,6 +215,8 @@ int main(void)
 		cmocka_unit_test(test_a_task_that_retries_gets_the_new_value),
 		cmocka_unit_test(
 			test_secrets_outlive_each_disk_and_are_missed_at_last),
+		cmocka_unit_test(
+			test_the_only_node_hands_its_secrets_to_its_heir),
 		cmocka_unit_test(test_what_is_no_secret_is_refused),
 		cmocka_unit_test(test_a_terminal_does_not_show_the_value),
 	};

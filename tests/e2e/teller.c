@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/phrase.h"
 #include "tests/e2e/acts.h"
 
 enum { LINE_BYTES = 1024 };
@@ -40,10 +41,22 @@ static void write_file(struct stage *s, const char *name, const char *mode,
 
 static struct acts_said run_words(struct stage *s, const char *words)
 {
-	char line[LINE_BYTES];
+	char line[LINE_BYTES] = "", path[2 * FLEET_PATH_MAX];
+	const char *comma = "";
 
-	(void)snprintf(line, sizeof line, "2>&1 %s", words);
-	struct acts_said said = acts_synodctl(s, SYNODCTL, line);
+	phrase_add(line, sizeof line,
+		   "%s >said 2>&1 %s --timeout 60s --endpoint ", SYNODCTL,
+		   words);
+	for (unsigned i = 0; i < fleet_size(s->fleet); i++) {
+		if (!fleet_pid(s->fleet, i))
+			continue;
+		phrase_add(line, sizeof line, "%s%s", comma,
+			   fleet_url(s->fleet, i));
+		comma = ",";
+	}
+	(void)snprintf(path, sizeof path, "%s/said", fleet_dir(s->fleet));
+	const int code = teller_shell(s, line);
+	const struct acts_said said = {code, acts_read_file(path)};
 
 	write_file(s, "told", "ae", said.text);
 	return said;

@@ -101,6 +101,9 @@ static void test_a_replaced_leader_goes_last(void **state)
 	s.f[3] = well;
 	expect_step(&s, ROSTER_WAIT_TASKS, 0);
 	s.f[0].has_tasks = false;
+	s.f[0].has_sole_secret = true;
+	expect_step(&s, ROSTER_WAIT_SECRETS, 0);
+	s.f[0].has_sole_secret = false;
 	expect_step(&s, ROSTER_STEP_HAND_OVER, 0);
 	assert_int_equal(roster_step(&s.r, s.f).heir, 3);
 	s.f[0].is_leader = false;
