@@ -146,6 +146,9 @@ void plan_draw(struct plan *p, unsigned nodes, struct rng *r)
 		draw_churn(p, r);
 	else if (rng_chance(r, 0.04))
 		draw_calm(p, r);
+	/* The race is of nodes that stand without asking first. */
+	if (p->weight[FAULT_HANDOVER_RACE])
+		p->older = (1u << nodes) - 1;
 	for (int f = 0; f < FAULT__N; f++)
 		p->weight_sum += p->weight[f];
 }
