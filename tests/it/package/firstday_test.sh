@@ -201,6 +201,18 @@ check_authority() {
 	rows_flow authority
 }
 
+# A fourth host, by the command that init tells; then it leaves again.
+check_join() {
+	must at_desk 'synodctl cert node n4=10.0.0.4
+		scp -r synod_*.deb certs/n4 root@10.0.0.4:'
+	must on 4 'apt-get install -y ./synod_*.deb; synodctl init n4 --join --start'
+	must at_desk "$(sed -n 's/.*to the cluster: //p' said) --yes"
+	shows n4 on 4 'synodctl node list -o name'
+	rows_flow joined
+	must at_desk 'synodctl node remove n4 --yes'
+	is_well
+}
+
 check_removal() {
 	must on 3 'dpkg -r synod; test ! -e /usr/sbin/synodd
 		! systemctl is-active synodd'
@@ -234,7 +246,7 @@ follow_handbook
 rows_flow first
 echo "the first day took $n_commands commands"
 checks="installed upgrade renewal removal"
-[ "$kind" = here ] || checks="installed upgrade renewal authority removal tarball"
+[ "$kind" = here ] || checks="installed upgrade renewal join authority removal tarball"
 for check in $checks; do
 	echo "$check"
 	"check_$check"

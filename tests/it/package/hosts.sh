@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154
 # Sourced by firstday_test.sh inside its namespaces, which sets here, scratch,
-# base and desk: a machine to type at, three hosts and two database servers.
+# base and desk: a machine to type at, four hosts and two database servers.
 # Each root is an overlay, so nothing that is written there reaches the base.
 
 for dir in /usr/lib/postgresql/*/bin; do pg_bin=$dir; done
@@ -81,7 +81,7 @@ make_world() {
 	make_server 10.0.0.9 shop bolt >/dev/null &
 	second=$!
 	make_root "$desk"
-	for i in 1 2 3; do make_host $i; done
+	for i in 1 2 3 4; do make_host $i; done
 	mkdir "$desk/run/netns"
 	mount --rbind /run/netns "$desk/run/netns"
 	install "$here/ssh.sh" "$desk/usr/local/bin/ssh"
