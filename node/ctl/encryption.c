@@ -1,7 +1,6 @@
 /* synodctl encryption: keys for data at rest, and which node needs which. */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -183,9 +182,11 @@ static const struct column keygen_columns[] = {
 
 static void sync_folder_of(const char *path)
 {
-	char *copy = mem_strdup(path);
-	int fd = open(dirname(copy), O_RDONLY | O_CLOEXEC);
+	char *copy = mem_strdup(path), *slash = strrchr(copy, '/');
 
+	if (slash)
+		slash[1] = '\0';
+	int fd = open(slash ? copy : ".", O_RDONLY | O_CLOEXEC);
 	free(copy);
 	if (fd < 0)
 		return;

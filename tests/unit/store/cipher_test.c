@@ -150,6 +150,8 @@ static void test_a_ring_has_three_sources(void **state)
 
 	expect_source((struct keyring_source){.credential = "ring"},
 		      "LoadCredential=");
+	/* No other thread runs. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	setenv("CREDENTIALS_DIRECTORY", f->dir, 1);
 	expect_source((struct keyring_source){.credential = "ring"}, NULL);
 
