@@ -1,3 +1,4 @@
+add_subdirectory(backup)
 add_subdirectory(cert)
 add_subdirectory(config)
 add_subdirectory(define)
@@ -16,6 +17,8 @@ synod_room(synod_node
     admin/amend.c
     admin/anew.c
     admin/append.c
+    admin/backup.c
+    admin/backup_source.c
     admin/cells.c
     admin/compare.c
     admin/comparison.c
@@ -111,7 +114,7 @@ synod_room(synod_node
     run/runner_told.c
     run/runner_wake.c
     run/seats.c
-  NEEDS synod_config synod_core synod_define synod_kinds synod_replica
+  NEEDS synod_backup synod_config synod_core synod_define synod_kinds synod_replica
     synod_rescue synod_store synod_task synod_wire PkgConfig::MHD PkgConfig::GNUTLS
     PkgConfig::UV PkgConfig::SYSTEMD)
 

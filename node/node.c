@@ -342,7 +342,7 @@ int node_open(struct node *n, const char *config_path, struct err *e)
 	if (open_loop(n, e) || sealing_open(n, e) || open_stores(n, e) ||
 	    open_custody(n, e) ||
 	    worker_open(&n->ground.reader, "reader", &n->ground.mailbox, e) ||
-	    worker_open(&n->imager, "imager", &n->ground.mailbox, e) ||
+	    worker_open(&n->ground.imager, "imager", &n->ground.mailbox, e) ||
 	    worker_open(&n->ground.definer, "definer", &n->ground.mailbox, e) ||
 	    errands_open(&n->run, e) || evolver_open(&n->run, e) ||
 	    referee_open(&n->run, e) || runner_open(&n->run, e) ||
@@ -399,7 +399,7 @@ void node_close(struct node *n)
 	worker_close(&n->ground.definer);
 	errands_close(&n->run);
 	worker_close(&n->ground.reader);
-	worker_close(&n->imager);
+	worker_close(&n->ground.imager);
 	images_close(&n->images);
 	state_close(n->ground.state);
 	mapped_close(&n->ground);

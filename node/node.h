@@ -54,7 +54,6 @@ struct node {
 	struct admin admin;
 
 	struct loop loop;
-	struct worker imager; /* images */
 	struct store_dir *dir;
 	struct hard_state *hard;
 	struct door *door;

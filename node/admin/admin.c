@@ -18,6 +18,7 @@ void admin_open(struct admin *a, struct running *run, struct admin_ports ports)
 
 void admin_close(struct admin *admin)
 {
+	backup_close(admin);
 	deeds_close(admin->ground);
 	trail_free(admin->trail);
 	for (size_t i = 0; i < ADMIN_APPENDS; i++) {
@@ -202,6 +203,7 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_REVOKE] = admin_revoke,
 		[SYNOD__ADMIN__REQUEST__BODY_MEMBERS] = admin_members,
 		[SYNOD__ADMIN__REQUEST__BODY_GAP] = admin_gap,
+		[SYNOD__ADMIN__REQUEST__BODY_BACKUP] = admin_backup,
 		[SYNOD__ADMIN__REQUEST__BODY_COMPARE] = admin_compare,
 	};
 	size_t kind = r->body_case;
@@ -262,4 +264,5 @@ void admin_turn(struct admin *admin)
 	trail_turn(admin->trail, now_us);
 	admin_append_turn(admin, now_us);
 	admin_read_turn(admin, now_us);
+	backup_turn(admin, now_us);
 }

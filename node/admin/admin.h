@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "cluster/wire/door.h"
+#include "node/admin/backup.h"
 #include "node/admin/comparison.h"
 #include "node/run/running.h"
 #include "proto/admin.pb-c.h"
@@ -62,6 +63,7 @@ struct admin {
 	struct running *run;
 	struct admin_ports ports;
 	struct comparisons comparisons;
+	struct backup *backup; /* NULL: none is being made */
 	struct append_call appends[ADMIN_APPENDS];
 	struct waiting_call *waiting;
 	struct door_request *transfer; /* one at a time */
@@ -172,6 +174,7 @@ admin_handler admin_letters, admin_letters_act;     /* letters.c */
 admin_handler admin_secret;                         /* secret.c */
 admin_handler admin_audit, admin_revoke;            /* access.c */
 admin_handler admin_members;                        /* members.c */
+admin_handler admin_backup;                         /* backup.c */
 admin_handler admin_gap;                            /* gap.c */
 admin_handler admin_compare;                        /* compare.c */
 admin_handler admin_limit;                          /* limit.c */

@@ -2,7 +2,7 @@
 # the tests link; the program is its main().
 add_library(synod_ctl STATIC
   audit.c audit_verify.c needs.c revoke.c
-  act.c append.c ask.c command.c config.c config_apply.c config_file.c
+  act.c append.c ask.c backup.c command.c config.c config_apply.c config_file.c
   config_new.c config_plan.c conflict.c conflict_advice.c conflict_export.c conflict_resolve.c conflict_show.c
   conflict_test.c connection.c connection_setup.c ctl.c dlq.c doctor.c drain.c events.c gap.c
   encryption.c
@@ -18,7 +18,7 @@ target_sources(synod_ctl PRIVATE amount.c bundle.c check.c context.c limit.c
 target_link_libraries(synod_ctl
   PUBLIC synod_base synod_proto synod_wire synod_config synod_define synod_kinds
     synod_seal PkgConfig::JANSSON
-  PRIVATE PkgConfig::SMARTCOLS synod_strict)
+  PRIVATE synod_backup PkgConfig::SMARTCOLS synod_strict)
 
 synod_program(synodctl SOURCES main.c NEEDS synod_ctl)
 install(TARGETS synodctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -67,6 +67,7 @@ struct ctl_options {
 	struct ctl_texts values, nulls; /* conflict resolve */
 	bool is_force, is_all, is_open, is_keep;
 	bool is_standby, no_wait; /* node add */
+	const char *ring;         /* backup verify */
 	bool is_sql;              /* connection setup */
 	int64_t wait_ms;          /* 0: do not wait */
 	uint64_t from, count, limit;

@@ -62,6 +62,7 @@ struct ground {
 	struct worker reader;  /* the log, for followers and operators */
 	struct worker definer; /* databases, for plans and people */
 	const struct keyring *keyring; /* NULL: data rests in clear */
+	struct worker imager;          /* images and backups */
 	struct log_store *log;
 	struct state_store *state;
 	uint64_t state_done; /* durable in the state, as far as we were told */

@@ -167,7 +167,7 @@ void images_make(void *ctx)
 	image_path(n, j->id, j->path, sizeof(j->path));
 	im->made_id = 0;
 	im->is_making = true;
-	worker_give(&n->imager, &j->job);
+	worker_give(&n->ground.imager, &j->job);
 }
 
 /* -- read ------------------------------------------------------------------ */
@@ -211,7 +211,7 @@ void images_read(void *ctx, uint64_t image_id, uint64_t offset, uint64_t peer)
 	if (image_id == n->images.made_id)
 		n->images.used_us = ground_now_us(&n->ground);
 	image_path(n, image_id, j->path, sizeof(j->path));
-	worker_give(&n->imager, &j->job);
+	worker_give(&n->ground.imager, &j->job);
 }
 
 /* -- write ----------------------------------------------------------------- */
@@ -264,7 +264,7 @@ void images_write(void *ctx, uint64_t offset, struct blob *data)
 	j->offset = offset;
 	j->data = data;
 	snprintf(j->path, sizeof(j->path), "%s", n->images.incoming_path);
-	worker_give(&n->imager, &j->job);
+	worker_give(&n->ground.imager, &j->job);
 }
 
 /* -- install --------------------------------------------------------------- */
@@ -289,14 +289,14 @@ static int install_image(struct node *n, const struct image_job *j,
 			 struct err *e)
 {
 	worker_pause(&n->ground.reader);
-	worker_pause(&n->imager);
+	worker_pause(&n->ground.imager);
 	runner_pause(&n->run);
 	int rc = state_image_adopt(n->ground.state, j->path, j->image.index,
 				   j->image.term, e);
 	if (!rc)
 		machine_replaced(&n->ground.machine, n->ground.state);
 	runner_resume(&n->run);
-	worker_resume(&n->imager);
+	worker_resume(&n->ground.imager);
 	worker_resume(&n->ground.reader);
 	return rc;
 }
@@ -362,7 +362,7 @@ void images_install(void *ctx, const struct replica_image *image)
 	j->image = *image;
 	j->image.conf = NULL; /* it stands in the state that comes */
 	snprintf(j->path, sizeof(j->path), "%s", n->images.incoming_path);
-	worker_give(&n->imager, &j->job);
+	worker_give(&n->ground.imager, &j->job);
 }
 
 /* -- keep ------------------------------------------------------------------ */
@@ -394,7 +394,7 @@ void images_turn(struct node *n)
 	struct image_job *j = job_new(n, remove_run, job_drop);
 	image_path(n, im->made_id, j->path, sizeof(j->path));
 	im->made_id = 0;
-	worker_give(&n->imager, &j->job);
+	worker_give(&n->ground.imager, &j->job);
 	/* An empty image: the replica asks for a new one when it needs it. */
 	struct replica_image none = {0};
 	replica_image_made(n->ground.replica, &none);

@@ -1,0 +1,345 @@
+/* synodctl backup: the cluster in one file, and whether that file is whole. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/backup/archive.h"
+#include "node/ctl/command.h"
+#include "node/ctl/stop.h"
+
+enum { LOOK_MS = 20, PIECE_MS = 60 * 1000, PROGRESS_US = 2 * 1000 * 1000 };
+
+static const struct column columns[] = {
+	{"file", "FILE", COLUMN_TEXT, 0},
+	{"cluster", "CLUSTER", COLUMN_TEXT, 0},
+	{"cluster_id", "ID", COLUMN_TEXT, COLUMN_IS_WIDE},
+	{"node", "NODE", COLUMN_TEXT, 0},
+	{"time", "TIME", COLUMN_TIME, 0},
+	{"index", "INDEX", COLUMN_NUMBER, 0},
+	{"state_bytes", "STATE", COLUMN_BYTES, 0},
+	{"key", "KEY", COLUMN_TEXT, 0},
+	{"version", "VERSION", COLUMN_TEXT, COLUMN_IS_WIDE},
+	{"caveat", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
+};
+
+static void note_caveat(struct ctl *c, const Synod__Admin__Backup *about)
+{
+	if (about->caveat[0])
+		ctl_note(c,
+			 "warning: the backup does not know all rows, so a "
+			 "restore may bring deleted ones back: %s",
+			 about->caveat);
+}
+
+static void show_backup(struct ctl *c, const char *file,
+			const Synod__Admin__Backup *about)
+{
+	char key[KEY_IDS_TEXT_BYTES];
+
+	snprintf(key, sizeof key, KEY_ID, about->key_id);
+	const struct cell cells[] = {
+		cell_text(file),
+		cell_text(about->cluster),
+		cell_text(about->cluster_id),
+		cell_text(about->node),
+		cell_time(about->time_us),
+		cell_number(about->index),
+		cell_number(about->state_bytes),
+		cell_text(about->key_id ? key : NULL),
+		cell_text(about->version),
+		cell_filled(about->caveat),
+	};
+	output_begin(&c->output, columns, N_OF(columns));
+	output_row(&c->output, cells);
+	note_caveat(c, about);
+}
+
+static int fail_file(struct ctl *c, const char *path)
+{
+	return ctl_error(c, ERR_IO, NULL, "%.300s: %s", path, strerror(errno));
+}
+
+/* -- create ---------------------------------------------------------------- */
+
+struct fetch {
+	struct ctl *c;
+	const char *path;
+	FILE *out;
+	struct stop stop;
+	size_t end; /* the node that makes it */
+	uint64_t id, bytes;
+	int64_t noted_us;
+};
+
+static void note_progress(struct fetch *f,
+			  const Synod__Admin__BackupResponse *got)
+{
+	const int64_t now_us = ctl_now_us(f->c);
+	char bytes[OUTPUT_TEXT_MAX];
+
+	if (now_us - f->noted_us < PROGRESS_US)
+		return;
+	f->noted_us = now_us;
+	output_put_bytes(f->bytes, bytes);
+	if (got->is_taking_stock)
+		ctl_note(f->c, "the node reads which rows the databases have");
+	else if (!got->about)
+		ctl_note(f->c, "the node copies its state");
+	else
+		ctl_note(f->c, "%s written", bytes);
+}
+
+/* Leaves the answer in c->response. No other node knows of this backup. */
+static int ask_for_piece(struct fetch *f, bool is_cancel)
+{
+	struct ctl *c = f->c;
+	Synod__Admin__BackupRequest body;
+	struct link_answer answer = {0};
+
+	synod__admin__backup_request__init(&body);
+	body.id = f->id;
+	body.is_cancel = is_cancel;
+	const int rc =
+		link_call(&c->link, f->end, &body.base,
+			  ctl_timeout_ms(c, is_cancel ? 0 : PIECE_MS), &answer);
+	synod__admin__response__free_unpacked(c->response, NULL);
+	c->response = answer.response;
+	if (is_cancel)
+		return 0;
+	if (rc)
+		return ctl_fail(c, &answer.e, answer.hint);
+	return c->response->body_case == SYNOD__ADMIN__RESPONSE__BODY_BACKUP
+		       ? 0
+		       : ctl_fail_answer(c, "a backup");
+}
+
+static int fetch_pieces(struct fetch *f)
+{
+	for (;;) {
+		const Synod__Admin__BackupResponse *got =
+			f->c->response->backup;
+
+		if (got->data.len &&
+		    fwrite(got->data.data, got->data.len, 1, f->out) != 1)
+			return fail_file(f->c, f->path);
+		if (got->is_last)
+			return fflush(f->out) ? fail_file(f->c, f->path) : 0;
+		f->bytes += got->data.len;
+		note_progress(f, got);
+		if (stop_wait(&f->stop, got->about ? 0 : LOOK_MS))
+			return ctl_error(f->c, ERR_REFUSED, NULL,
+					 "stopped; no backup was made");
+		const int rc = ask_for_piece(f, false);
+		if (rc)
+			return rc;
+	}
+}
+
+/* Afterwards c->response has the last piece. */
+static int fetch_backup(struct fetch *f)
+{
+	static const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_BACKUP,
+		.otherwise = "not a backup"};
+	Synod__Admin__BackupRequest body;
+
+	synod__admin__backup_request__init(&body);
+	int rc = ctl_ask(f->c, &body.base, &due);
+	if (rc)
+		return rc;
+	f->id = f->c->response->backup->id;
+	f->end = f->c->link.current;
+	f->noted_us = ctl_now_us(f->c);
+	rc = fetch_pieces(f);
+	if (rc)
+		(void)ask_for_piece(f, true);
+	return rc;
+}
+
+static bool sync_folder_of(const char *path)
+{
+	char *copy = mem_strdup(path);
+	const int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	/* A folder may take files from somebody who cannot read it. */
+	const bool is_synced = fd < 0 ? errno == EACCES : fsync(fd) == 0;
+
+	if (fd >= 0)
+		close(fd);
+	free(copy);
+	return is_synced;
+}
+
+/* Only a whole backup gets the name: an older one stays until then. */
+static int finish_file(struct fetch *f, const char *partial)
+{
+	struct err e = {0};
+
+	if (fsync(fileno(f->out)) || fseek(f->out, 0, SEEK_SET))
+		return fail_file(f->c, f->path);
+	if (archive_read(f->out, NULL, &(struct archive_sink){0}, &e))
+		return ctl_fail(f->c, &e, "it was written wrongly: try again");
+	if (rename(partial, f->path) || !sync_folder_of(f->path))
+		return fail_file(f->c, f->path);
+	return 0;
+}
+
+static int create_file(struct fetch *f)
+{
+	char partial[PATH_MAX];
+
+	snprintf(partial, sizeof partial, "%s.partial-XXXXXX", f->path);
+	const int fd = mkostemp(partial, O_CLOEXEC);
+	if (fd < 0)
+		return fail_file(f->c, f->path);
+	f->out = fdopen(fd, "w+");
+	int rc = f->out ? fetch_backup(f) : fail_file(f->c, f->path);
+	if (rc == 0)
+		rc = finish_file(f, partial);
+	if (rc)
+		unlink(partial);
+	else
+		show_backup(f->c, f->path, f->c->response->backup->about);
+	if (f->out)
+		fclose(f->out);
+	else
+		close(fd);
+	return rc;
+}
+
+static int create_stream(struct fetch *f)
+{
+	f->path = "standard output";
+	f->out = f->c->world->out;
+	output_finish(&f->c->output);
+	const int rc = fetch_backup(f);
+	if (rc == 0)
+		note_caveat(f->c, f->c->response->backup->about);
+	return rc;
+}
+
+static int run_create(struct ctl *c)
+{
+	struct fetch f = {.c = c, .path = c->args[0]};
+	const bool is_stream = strcmp(f.path, "-") == 0;
+	struct err e = {0};
+	struct stat st;
+
+	if (is_stream && c->world->is_out_tty)
+		return ctl_usage(c, "a backup is not for a terminal");
+	if (!is_stream && stat(f.path, &st) == 0) {
+		if (!S_ISREG(st.st_mode))
+			return ctl_usage(
+				c,
+				"%.300s is not a plain file: name one, "
+				"or - for standard output",
+				f.path);
+		if (!c->options.is_force)
+			return ctl_error(c, ERR_EXISTS,
+					 "take another name, or say --force",
+					 "%.300s exists", f.path);
+	}
+	if (stop_begin(&f.stop, &e))
+		return ctl_fail(c, &e, NULL);
+	const int rc = is_stream ? create_stream(&f) : create_file(&f);
+	stop_end(&f.stop);
+	return rc;
+}
+
+static const struct ctl_flag create_flags[] = {
+	OPTION_SWITCH("force", 0, is_force,
+		      "replace FILE, once the new backup is whole"),
+	{0},
+};
+
+const struct ctl_command command_backup_create = {
+	.noun = "backup",
+	.verb = "create",
+	.args = "FILE",
+	.summary = "the cluster in one file, while it runs",
+	.detail =
+		"Definitions, journal, audit trail, and which rows the "
+		"databases have; no secret in clear. It is encrypted when the "
+		"node has a key. FILE may be - for standard output. "
+		"`synodd --restore FILE` founds a cluster from it.",
+	.flags = create_flags,
+	.examples = {"synodctl backup create prod.backup",
+		     "synodctl backup create - | zstd > prod.backup.zst"},
+	.risk = RISK_SAFE,
+	.args_max = 1,
+	.without_args = "into which file?",
+	.run = run_create,
+};
+
+/* -- verify ---------------------------------------------------------------- */
+
+static int show_about(void *ctx, const Synod__Admin__Backup *about,
+		      struct err *e)
+{
+	struct ctl *c = ctx;
+
+	show_backup(c, c->args[0], about);
+	if (about->key_id && !c->options.ring)
+		ctl_note(c, "it is encrypted: without --ring damage is found, "
+			    "but not whether you have its key");
+	return 0;
+}
+
+static int verify_file(struct ctl *c, const struct keyring *ring)
+{
+	const struct archive_sink sink = {.ctx = c, .about = show_about};
+	const char *path = c->args[0];
+	FILE *in = strcmp(path, "-") == 0 ? fdopen(dup(c->world->in_fd), "rb")
+					  : fopen(path, "rbe");
+	struct err e = {0};
+
+	if (!in)
+		return fail_file(c, path);
+	const int rc = archive_read(in, ring, &sink, &e);
+	fclose(in);
+	if (rc == 0) {
+		ctl_note(c, "the backup is whole");
+		return 0;
+	}
+	/* Whatever the code: it is the file, and not the surroundings. */
+	(void)ctl_error(c, rc, NULL, "%.200s: %.300s", path, e.text);
+	return EXIT_FAILED;
+}
+
+static int run_verify(struct ctl *c)
+{
+	const struct keyring_source source = {.file = c->options.ring};
+	struct keyring *ring = NULL;
+	struct err e = {0};
+
+	if (source.file && keyring_load(&ring, &source, &e))
+		return ctl_fail(c, &e, NULL);
+	const int rc = verify_file(c, ring);
+	keyring_free(ring);
+	return rc;
+}
+
+static const struct ctl_flag verify_flags[] = {
+	OPTION_TEXT("ring", 0, "FILE", ring,
+		    "keys as in `encryption.key`: decrypt it, too"),
+	{0},
+};
+
+const struct ctl_command command_backup_verify = {
+	.noun = "backup",
+	.verb = "verify",
+	.args = "FILE",
+	.summary = "read a backup to its end, and say what it is",
+	.detail = "Asks no node. Ends with 1 when a byte is missing or "
+		  "changed. FILE may be - for standard input.",
+	.flags = verify_flags,
+	.examples = {"synodctl backup verify prod.backup",
+		     "synodctl backup verify prod.backup --ring keys"},
+	.risk = RISK_READ,
+	.args_max = 1,
+	.without_args = "which file?",
+	.run = run_verify,
+};
