@@ -11,16 +11,23 @@
 #include "base/log.h"
 #include "node/loop/doors.h"
 #include "node/node.h"
-#include "node/rescue/refound.h"
+#include "node/rescue/rescue.h"
 
 static const char usage[] =
 	"Usage: synodd --config FILE [--check-config | --print-config]\n"
+	"       synodd --config FILE --restore BACKUP\n"
+	"       synodd --config FILE (--moved | --recover) [--yes]\n"
 	"\n"
 	"Runs one node of a Synod cluster in the foreground.\n"
 	"\n"
 	"  -c, --config FILE   the node file (YAML)\n"
 	"      --check-config  check node file and certificates, then stop\n"
 	"      --print-config  print every setting in effect and its origin\n"
+	"      --restore FILE  found a new cluster from a backup; - is "
+	"standard input\n"
+	"      --moved         the data directory was copied here, and its "
+	"original\n"
+	"                      is gone: with --yes, take it on\n"
 	"      --recover       a majority is gone for good: say how far this "
 	"node's\n"
 	"                      log is; with --yes, found a new cluster from "
@@ -39,14 +46,23 @@ static const char usage[] =
 	"70 internal, 71 system, 74 disk, 75 disk full, 77 permission,\n"
 	"78 node file or data directory does not fit.\n";
 
-enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT, ACTION_RECOVER };
+enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT, ACTION_RESCUE };
 
-enum { OPT_CHECK = 256, OPT_PRINT, OPT_RECOVER, OPT_YES };
+enum {
+	OPT_CHECK = 256,
+	OPT_PRINT,
+	OPT_RESTORE,
+	OPT_MOVED,
+	OPT_RECOVER,
+	OPT_YES
+};
 
 static const struct option options[] = {
 	{"config", required_argument, NULL, 'c'},
 	{"check-config", no_argument, NULL, OPT_CHECK},
 	{"print-config", no_argument, NULL, OPT_PRINT},
+	{"restore", required_argument, NULL, OPT_RESTORE},
+	{"moved", no_argument, NULL, OPT_MOVED},
 	{"recover", no_argument, NULL, OPT_RECOVER},
 	{"yes", no_argument, NULL, OPT_YES},
 	{"version", no_argument, NULL, 'V'},
@@ -115,7 +131,7 @@ static int check_config(const char *path, enum action action)
 	return rc == ERR_PERMISSION ? EX_NOPERM : rc ? EX_CONFIG : EX_OK;
 }
 
-static int recover(const char *path, bool is_sure)
+static int rescue(const char *path, const struct rescue_order *order)
 {
 	struct config_problems problems;
 	struct node_config cfg = {0};
@@ -125,10 +141,8 @@ static int recover(const char *path, bool is_sure)
 	int rc = node_config_load(path, &cfg, &problems);
 	if (rc)
 		config_problems_print(&problems, stderr);
-	else if (is_sure)
-		rc = refound(&cfg, REFOUND_RECOVER, stdout, &e);
 	else
-		rc = refound_look(&cfg, stdout, &e);
+		rc = rescue_run(&cfg, order, stdout, &e);
 	if (e.code)
 		fprintf(stderr, "synodd: error: %s\n", e.text);
 	node_config_clear(&cfg);
@@ -167,10 +181,11 @@ int main(int argc, char **argv)
 {
 	enum action action = ACTION_RUN;
 	const char *path = NULL;
-	bool is_sure = false;
-	int opt;
+	struct rescue_order order = {0};
+	int opt, n_actions = 0;
 
 	while ((opt = getopt_long(argc, argv, "c:Vh", options, NULL)) != -1) {
+		n_actions += opt >= OPT_CHECK && opt <= OPT_RECOVER;
 		switch (opt) {
 		case 'c':
 			path = optarg;
@@ -181,11 +196,15 @@ int main(int argc, char **argv)
 		case OPT_PRINT:
 			action = ACTION_PRINT;
 			break;
+		case OPT_RESTORE:
+		case OPT_MOVED:
 		case OPT_RECOVER:
-			action = ACTION_RECOVER;
+			action = ACTION_RESCUE;
+			order.backup = opt == OPT_RESTORE ? optarg : NULL;
+			order.is_moved = opt == OPT_MOVED;
 			break;
 		case OPT_YES:
-			is_sure = true;
+			order.is_sure = true;
 			break;
 		case 'V':
 			printf("synodd %s\n%s\n", SYNOD_VERSION,
@@ -203,7 +222,9 @@ int main(int argc, char **argv)
 		return usage_error("it takes options only");
 	if (!path)
 		return usage_error("--config is missing");
-	if (action == ACTION_RECOVER)
-		return recover(path, is_sure);
+	if (n_actions > 1)
+		return usage_error("it does one thing at a time");
+	if (action == ACTION_RESCUE)
+		return rescue(path, &order);
 	return action == ACTION_RUN ? run(path) : check_config(path, action);
 }

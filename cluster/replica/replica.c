@@ -209,6 +209,15 @@ struct blob *replica_first_entry(const struct replica_member *members, size_t n)
 	return conf_encode(members, n);
 }
 
+size_t replica_read_entry(const struct blob *payload,
+			  struct replica_member *out)
+{
+	size_t n = 0;
+
+	return payload && conf_decode(blob_bytes(payload), out, &n) == 0 ? n
+									 : 0;
+}
+
 static int start_raft(struct replica *r)
 {
 	enum { NEVER_MS = 1 << 30 };

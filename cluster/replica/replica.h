@@ -84,6 +84,10 @@ int replica_open(struct replica **out, const struct replica_config *cfg,
  * back with blob_unref. */
 struct blob *replica_first_entry(const struct replica_member *members,
 				 size_t n);
+/* The members in the payload of such an entry, of which out takes LIMIT_NODES.
+ * Returns how many; 0 for NULL. */
+size_t replica_read_entry(const struct blob *payload,
+			  struct replica_member *out);
 /* Load from disk and run. The log may be empty: such a node knows no members,
  * neither stands nor votes, and takes log or image from whoever leads. The only
  * voter leads on return, in a new term, unless it is in quarantine. */

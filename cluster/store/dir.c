@@ -92,6 +92,16 @@ static bool dir_has(const struct store_dir *d, const char *name)
 	return !file_path(path, d->path, name, NULL) && file_exists(path);
 }
 
+/* Zero means "none" to everybody who compares incarnations. */
+static uint64_t new_incarnation(void)
+{
+	uint64_t incarnation = 0;
+
+	while (!incarnation)
+		rng_entropy(&incarnation, sizeof(incarnation));
+	return incarnation;
+}
+
 /* No identity: new, unless data without an owner lies there. */
 static int create_identity(struct store_dir *d,
 			   const struct store_identity *want, struct err *e)
@@ -110,9 +120,7 @@ static int create_identity(struct store_dir *d,
 					.is_blank = true};
 	snprintf(d->id.node_name, STORE_NAME_MAX, "%s", want->node_name);
 	snprintf(d->id.cluster_name, STORE_NAME_MAX, "%s", want->cluster_name);
-	/* Zero means "none" to everybody who compares incarnations. */
-	while (!d->id.incarnation)
-		rng_entropy(&d->id.incarnation, sizeof(d->id.incarnation));
+	d->id.incarnation = new_incarnation();
 	return identity_write(d->path, &d->id, e);
 }
 
@@ -161,7 +169,7 @@ static int load_dir(struct store_dir *d, const struct store_identity *want,
 		rc = sync_parent(d, e);
 	if (rc)
 		return rc;
-	rc = identity_read(d->path, &d->id, &why);
+	rc = identity_read(d->path, want->is_copy, &d->id, &why);
 	if (rc == ERR_NOTFOUND)
 		rc = create_identity(d, want, e);
 	else if (rc)
@@ -248,8 +256,7 @@ int store_dir_begin_anew(struct store_dir *d,
 	struct store_identity next = d->id;
 
 	memcpy(next.cluster_id, id, CLUSTER_ID_BYTES);
-	while (!next.incarnation || next.incarnation == d->id.incarnation)
-		rng_entropy(&next.incarnation, sizeof(next.incarnation));
+	next.incarnation = new_incarnation();
 	d->pins[0] = (struct peer_pin){next.node_id, next.incarnation};
 	d->n_pins = 1;
 	int rc = peers_write(d->path, d->pins, d->n_pins, e);
@@ -262,6 +269,15 @@ int store_dir_set_in_use(struct store_dir *d, struct err *e)
 		return 0;
 	struct store_identity next = d->id;
 	next.is_blank = false;
+	return replace_identity(d, &next, e);
+}
+
+int store_dir_take_on(struct store_dir *d, bool is_reborn, struct err *e)
+{
+	struct store_identity next = d->id;
+	next.is_copy = false;
+	if (is_reborn)
+		next.incarnation = new_incarnation();
 	return replace_identity(d, &next, e);
 }
 

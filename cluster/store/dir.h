@@ -35,14 +35,16 @@ struct store_identity {
 	uint8_t cluster_id[CLUSTER_ID_BYTES]; /* zeros until it is known */
 	uint64_t incarnation; /* random, made with the directory */
 	bool is_blank; /* no log was ever bootstrapped or installed here */
+	bool is_copy;  /* the directory was not made where it lies */
 };
 
 struct store_dir;
 
-/* Create or open, lock, check. want: node id and the two names (the rest is
- * ignored). ERR_LOCKED names the pid that holds it; ERR_IDENTITY says what
- * differs and what to do; ERR_FORMAT; ERR_PERMISSION; ERR_IO; ERR_FULL;
- * ERR_SYSTEM when the file system has no locks. */
+/* Create or open, lock, check. want: node id and the two names, and is_copy
+ * if it may be one (the rest is ignored). ERR_LOCKED names the pid that holds
+ * it; ERR_IDENTITY says what differs and what to do; ERR_FORMAT;
+ * ERR_PERMISSION; ERR_IO; ERR_FULL; ERR_SYSTEM when the file system has no
+ * locks. */
 int store_dir_open(struct store_dir **out, const char *path,
 		   const struct store_identity *want, struct err *e);
 const char *store_dir_path(const struct store_dir *d);
@@ -57,6 +59,9 @@ int store_dir_begin_anew(struct store_dir *d,
 /* The directory holds a log now; durable on return. Hard state and log must
  * have been opened before: from now on a directory without them is refused. */
 int store_dir_set_in_use(struct store_dir *d, struct err *e);
+/* It is no copy any more; reborn: under a new incarnation. Durable on return.
+ */
+int store_dir_take_on(struct store_dir *d, bool is_reborn, struct err *e);
 /* The incarnation pinned for a peer, 0 when none is. */
 uint64_t store_dir_peer(const struct store_dir *d, uint64_t node_id);
 /* Pin it, replacing an older one. Durable on return. */

@@ -52,19 +52,27 @@ static int place_of_file(int fd, const char *path, struct place *out,
 	return 0;
 }
 
-static int place_check(const char *dir, const struct place *was,
-		       const struct place *is, struct err *e)
+static bool is_other_place(const struct place *was, const struct place *is)
 {
 	bool has_births = (was->birth_s || was->birth_ns) &&
 			  (is->birth_s || is->birth_ns);
 	bool is_same_birth =
 		was->birth_s == is->birth_s && was->birth_ns == is->birth_ns;
-	if (was->inode != is->inode || (has_births && !is_same_birth))
+
+	return was->inode != is->inode || (has_births && !is_same_birth);
+}
+
+static int place_check(const char *dir, const struct place *was,
+		       const struct place *is, struct err *e)
+{
+	if (is_other_place(was, is))
 		return err_set(
 			e, ERR_IDENTITY,
 			"%s is a copy of a data directory (made as inode "
 			"%" PRIu64 ", now %" PRIu64 "); two nodes with one "
-			"memory of votes would break the cluster: %s",
+			"memory of votes would break the cluster. If the "
+			"original is gone for good, say so with `synodd "
+			"--config FILE --moved`; else %s",
 			dir, was->inode, is->inode, WAY_OUT);
 	if (was->device != is->device)
 		log_event(LOG_WARN, "data_device_changed",
@@ -91,7 +99,8 @@ static int head_check(const char *path, const uint8_t *buf, size_t len,
 	return 0;
 }
 
-int identity_read(const char *dir, struct store_identity *out, struct err *e)
+int identity_read(const char *dir, bool takes_copy, struct store_identity *out,
+		  struct err *e)
 {
 	char path[FILE_PATH_MAX];
 	uint8_t buf[1024];
@@ -116,13 +125,14 @@ int identity_read(const char *dir, struct store_identity *out, struct err *e)
 		return file_error(e, "open", path);
 	rc = place_of_file(fd, path, &is, e);
 	close(fd);
-	if (!rc)
+	if (!rc && !takes_copy)
 		rc = place_check(dir, &was, &is, e);
 	if (rc)
 		return rc;
 	*out = (struct store_identity){
 		.node_id = get_u64(buf + 24),
 		.incarnation = get_u64(buf + 32),
+		.is_copy = is_other_place(&was, &is),
 		.is_blank = (get_u32(buf + 20) & FLAG_BLANK) != 0,
 	};
 	memcpy(out->cluster_id, buf + 72, CLUSTER_ID_BYTES);

@@ -32,8 +32,10 @@ struct peer_pin {
 	uint64_t node_id, incarnation;
 };
 
-/* ERR_NOTFOUND, ERR_CORRUPT, ERR_FORMAT, ERR_IDENTITY when it is a copy. */
-int identity_read(const char *dir, struct store_identity *out, struct err *e);
+/* ERR_NOTFOUND, ERR_CORRUPT, ERR_FORMAT, ERR_IDENTITY when it is a copy that is
+ * not taken. */
+int identity_read(const char *dir, bool takes_copy, struct store_identity *out,
+		  struct err *e);
 /* Durable on return. */
 int identity_write(const char *dir, const struct store_identity *id,
 		   struct err *e);

@@ -171,6 +171,9 @@ struct wire_stats {
 };
 void wire_stats(struct wire *w, struct wire_stats *out);
 
+/* Does anybody take a connection there? Blocks for a look-up and LIMIT_DIAL_MS;
+ * needs no wire. */
+bool wire_is_listening(const char *host, uint16_t port);
 /* Is host a loopback address (127.0.0.0/8, ::1, localhost)? */
 bool wire_is_loopback(const char *host);
 

@@ -5,6 +5,7 @@
  *   wire_out.c      what we dial: one connection per peer and channel
  *   wire_dialer.c   nng's dialer for it, made anew when it is worn
  *   wire_name.c     the threads that look up names
+ *   wire_knock.c    whether anybody listens at an address
  *   wire_in.c       what is dialed to us: one listener per channel
  *   wire_hello.c    the hello: packing, reading, judging (pure)
  *   wire_accept.c   what a hello that was read does to connections

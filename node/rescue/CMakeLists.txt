@@ -1,5 +1,9 @@
 # What is done to a data directory while no node runs on it.
 synod_room(synod_rescue
   SOURCES
+    moved.c
     refound.c
-  NEEDS synod_config synod_core synod_replica synod_store)
+    rescue.c
+    restore.c
+    stopped.c
+  NEEDS synod_backup synod_wire synod_config synod_core synod_replica synod_store)

@@ -1,0 +1,64 @@
+#include "node/rescue/rescue.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <pwd.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster/store/file.h"
+#include "node/rescue/moved.h"
+#include "node/rescue/refound.h"
+#include "node/rescue/restore.h"
+
+enum { PASSWD_BYTES = 4096 };
+
+static int become_owner(const char *data, struct err *e)
+{
+	char parent[FILE_PATH_MAX], buf[PASSWD_BYTES];
+	struct passwd entry, *user = NULL;
+	struct stat st;
+
+	if (geteuid() != 0 || file_parent(parent, data, NULL) ||
+	    (stat(data, &st) && stat(parent, &st)) || st.st_uid == 0)
+		return 0;
+	(void)getpwuid_r(st.st_uid, &entry, buf, sizeof buf, &user);
+	const gid_t gid = user ? user->pw_gid : st.st_gid;
+	if ((user ? initgroups(user->pw_name, gid) : setgroups(0, NULL)) ||
+	    setgid(gid) || setuid(st.st_uid))
+		return err_set(e, ERR_PERMISSION,
+			       "cannot act as user %u, who owns %s: %s",
+			       st.st_uid, data, strerror(errno));
+	return 0;
+}
+
+/* The file is opened first: often only root may read it. */
+static int restore_file(const struct node_config *cfg, const char *path,
+			FILE *say, struct err *e)
+{
+	FILE *backup = strcmp(path, "-") == 0 ? stdin : fopen(path, "rbe");
+
+	if (!backup)
+		return err_set(e,
+			       errno == EACCES ? ERR_PERMISSION : ERR_INVALID,
+			       "cannot read %s: %s", path, strerror(errno));
+	int rc = become_owner(cfg->data, e);
+	if (rc == 0)
+		rc = restore(cfg, backup, say, e);
+	(void)fclose(backup);
+	return rc;
+}
+
+int rescue_run(const struct node_config *cfg, const struct rescue_order *order,
+	       FILE *say, struct err *e)
+{
+	if (order->backup)
+		return restore_file(cfg, order->backup, say, e);
+	if (become_owner(cfg->data, e))
+		return e->code;
+	if (order->is_moved)
+		return moved_take_on(cfg, order->is_sure, say, e);
+	return order->is_sure ? refound(cfg, REFOUND_RECOVER, say, e)
+			      : refound_look(cfg, say, e);
+}
