@@ -2,7 +2,7 @@
  *
  * A replacement is written under another name, synced, renamed over the old
  * file, and the directory is synced: a crash leaves the old or the new one.
- * Used by the rooms of the store only. Any thread. */
+ * For the store, and for whoever else writes in that directory. Any thread. */
 #ifndef CLUSTER_STORE_FILE_H
 #define CLUSTER_STORE_FILE_H
 
