@@ -1,5 +1,6 @@
 /* synodctl audit list. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "node/ctl/command.h"
 #include "proto/audit_chain.h"
@@ -25,6 +26,17 @@ static const struct column columns[] = {
 	{"arguments", "ARGUMENTS", COLUMN_TEXT, COLUMN_IS_LONG},
 };
 
+/* JSON has no word for a text that is not UTF-8: by one such byte a caller
+ * would take all his arguments out of an export. */
+static const char *made_plain(char *text)
+{
+	if (!output_is_plain((const uint8_t *)text, strlen(text)))
+		for (char *at = text; *at; at++)
+			if (*at < ' ' || *at > '~')
+				*at = '?';
+	return text;
+}
+
 /* False: it is none. */
 static bool put_record(struct ctl *c, const Synod__Admin__AuditRecord *record)
 {
@@ -40,7 +52,7 @@ static bool put_record(struct ctl *c, const Synod__Admin__AuditRecord *record)
 	struct cell cells[] = {
 		cell_number(record->number),
 		cell_time(a->time_us),
-		cell_text(a->who),
+		cell_text(made_plain(a->who)),
 		cell_filled(a->role),
 		cell_filled(a->credential),
 		cell_filled(a->address),
@@ -51,7 +63,7 @@ static bool put_record(struct ctl *c, const Synod__Admin__AuditRecord *record)
 		cell_number(link.index),
 		cell_some(a->asked_index),
 		cell_some(a->done_index),
-		cell_filled(a->arguments),
+		cell_filled(made_plain(a->arguments)),
 	};
 	output_row(&c->output, cells);
 	synod__command__audit__free_unpacked(a, NULL);

@@ -28,7 +28,7 @@ static void test_the_trail_says_who_asked_and_what_came_of_it(void **state)
 	callers_up(&c, "");
 
 	assert_int_equal(callers_run(&c, "otto", "node undrain n1"), 0);
-	assert_int_not_equal(callers_run(&c, "otto", "sync resume none"), 0);
+	assert_int_not_equal(callers_run(&c, "otto", "sync resume no\xff"), 0);
 	assert_int_equal(callers_run(&c, "otto", "log append planted"), 0);
 	for (int i = 0; i < LIMIT_AUDIT_REFUSALS + 3; i++)
 		assert_int_not_equal(callers_run(&c, "vera", "dlq list"), 0);
@@ -38,7 +38,7 @@ static void test_the_trail_says_who_asked_and_what_came_of_it(void **state)
 	operator_expect("\totto\t127.0.0.1:");
 	operator_expect("\tn1\tundrain\tasked\t\tnode=n1\n");
 	operator_expect("\tn1\tundrain\tdone\t");
-	operator_expect("\tresume\tfailed: notfound\t\tsync=none\n");
+	operator_expect("\tresume\tfailed: notfound\t\tsync=no?\n");
 	operator_expect("serial=A\n");
 	assert_int_equal(count_seen("denied: needs operator"),
 			 LIMIT_AUDIT_REFUSALS);
@@ -80,9 +80,12 @@ static void test_the_record_stands_in_the_log_before_the_change(void **state)
 
 static void test_below_its_level_the_trail_is_the_nodes_log(void **state)
 {
+	/* No other thread of the test looks at the environment. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	setenv("SYNOD_LEVEL", "2", 1);
 	struct fleet *f = fleet_of(1, NULL);
 	fleet_up(f);
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	unsetenv("SYNOD_LEVEL");
 
 	assert_int_equal(operator_run(f, 0, "node undrain n1"), 0);

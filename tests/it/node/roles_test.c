@@ -439,8 +439,10 @@ static void put_groups(char lines[TEXT_SIZE])
 	lines[0] = '\0';
 	phrase_add(lines, TEXT_SIZE, "  groups:\n");
 	for (enum role role = ROLE_VIEWER; role < ROLE__N; role++) {
-		const struct group *group = getgrgid(role);
+		struct group entry, *group = NULL;
+		char space[1 << 14];
 
+		getgrgid_r(role, &entry, space, sizeof(space), &group);
 		assert_non_null(group);
 		phrase_add(lines, TEXT_SIZE, "    %s: %s\n", role_name(role),
 			   group->gr_name);
