@@ -66,9 +66,12 @@ static void test_the_record_stands_in_the_log_before_the_change(void **state)
 	const char *record = strstr(operator_seen(), "\taudit\t");
 	assert_true(record && record < strstr(operator_seen(), "\tdrain\t"));
 
+	unsigned last = 3 - leader - other;
+	assert_int_equal(operator_run(f, leader, "cert revoke BEEF -y"), 0);
+	operator_wait(f, last, "cert revoked", "BEEF");
+
 	/* Without a leader all is still read, and nothing is changed. */
 	fleet_kill(f, leader);
-	unsigned last = 3 - leader - other;
 	assert_int_equal(operator_run(f, last, "audit list"), 0);
 	assert_int_equal(operator_run(f, last, "cert revoked"), 0);
 	assert_int_not_equal(
