@@ -86,9 +86,12 @@ static void test_forty_secrets_are_found_nowhere(void **state)
 	ask_everything(s);
 	teller_set(s, "token", API_RIG_TOKEN);
 	teller_expect(s, "secret remove s1 --yes", 0, "removed");
+	teller_expect(s, "backup create all.backup", 0, "");
+	teller_expect(s, "audit list", 0, "s1");
 	stage_kill_all(s);
 
 	assert_true(is_found(s, "secret://token", "told n1/log n1/state"));
+	assert_true(is_found(s, "secret://token", "all.backup"));
 	expect_nowhere(s, "-planted-", ".");
 	expect_nowhere(s, API_RIG_TOKEN, ".");
 	side_hang_up(r.link);
@@ -185,10 +188,11 @@ static void test_rows_from_before_the_key_are_found_nowhere(void **state)
 	for (unsigned i = 0; i < STAGE_NODES; i++)
 		restart_with(s, i, "");
 	acts_wait_in_flight(s, false);
+	teller_expect(s, "backup create all.backup", 0, "");
 	rig_check(&r);
 	stage_kill_all(s);
 
-	expect_nowhere(s, "planted-", "n1 n2 n3");
+	expect_nowhere(s, "planted-", "n1 n2 n3 all.backup");
 	side_hang_up(a);
 	rig_close(&r);
 }

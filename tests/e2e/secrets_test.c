@@ -137,6 +137,28 @@ static void test_the_only_node_hands_its_secrets_to_its_heir(void **state)
 	stage_close(&s);
 }
 
+static void test_a_restore_names_the_secrets_to_set_again(void **state)
+{
+	const struct fleet_config cfg = {.synodd = SYNODD, .n_nodes = 1};
+	struct stage s = {0};
+
+	assert_int_equal(fleet_open(&s.fleet, &cfg, NULL), 0);
+	stage_start(&s, 0);
+	teller_set(&s, "db", "the value");
+	teller_expect(&s, "backup create all.backup", 0, "");
+
+	wipe_node(&s, 0);
+	assert_int_equal(
+		teller_shell(&s, SYNODD " -c n1.yaml --restore all.backup"), 0);
+	stage_start(&s, 0);
+
+	teller_wait(&s, "status", "have to be set again: db");
+	teller_expect(&s, "secret list", 0, "synodctl secret set db");
+	teller_set(&s, "db", "the value");
+	teller_wait(&s, "secret list", "db\tok\tn1\t");
+	stage_close(&s);
+}
+
 static void test_what_is_no_secret_is_refused(void **state)
 {
 	struct stage s;
@@ -217,6 +239,7 @@ int main(void)
 			test_secrets_outlive_each_disk_and_are_missed_at_last),
 		cmocka_unit_test(
 			test_the_only_node_hands_its_secrets_to_its_heir),
+		cmocka_unit_test(test_a_restore_names_the_secrets_to_set_again),
 		cmocka_unit_test(test_what_is_no_secret_is_refused),
 		cmocka_unit_test(test_a_terminal_does_not_show_the_value),
 	};
