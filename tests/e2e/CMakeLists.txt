@@ -324,6 +324,10 @@ foreach(noun secrets planted)
     PRIVATE SYNODD="$<TARGET_FILE:synodd>" SYNODCTL="$<TARGET_FILE:synodctl>")
   add_dependencies(test_e2e_${noun} synodctl)
 endforeach()
+set_tests_properties(e2e.planted PROPERTIES ENVIRONMENT "SYNOD_TEST=test_forty*")
+add_test(NAME e2e.planted_rows COMMAND test_e2e_planted)
+set_tests_properties(e2e.planted_rows PROPERTIES
+  LABELS "it;nightly" TIMEOUT 720 ENVIRONMENT "SYNOD_TEST=test_rows*")
 synod_test(e2e.hooks LABELS it SOURCES hooks_test.c
   NEEDS e2e_rig wire_rig synod_http PkgConfig::CURL)
 synod_test(e2e.api_limit LABELS it SOURCES api_limit_test.c NEEDS e2e_api_rig)

@@ -159,6 +159,21 @@ static void test_a_restore_names_the_secrets_to_set_again(void **state)
 	stage_close(&s);
 }
 
+static void test_an_older_cluster_is_told_to_upgrade(void **state)
+{
+	struct stage s;
+
+	assert_int_equal(setenv("SYNOD_LEVEL", "2", 1), 0);
+	stage_open(&s);
+	assert_int_equal(unsetenv("SYNOD_LEVEL"), 0);
+	stage_wait_ready(&s);
+	assert_int_equal(teller_shell(&s, "echo x >value"), 0);
+
+	teller_expect(&s, "secret set db <value", 1, "level");
+	teller_expect(&s, "secret list", 0, "");
+	stage_close(&s);
+}
+
 static void test_what_is_no_secret_is_refused(void **state)
 {
 	struct stage s;
@@ -240,6 +255,7 @@ int main(void)
 		cmocka_unit_test(
 			test_the_only_node_hands_its_secrets_to_its_heir),
 		cmocka_unit_test(test_a_restore_names_the_secrets_to_set_again),
+		cmocka_unit_test(test_an_older_cluster_is_told_to_upgrade),
 		cmocka_unit_test(test_what_is_no_secret_is_refused),
 		cmocka_unit_test(test_a_terminal_does_not_show_the_value),
 	};
