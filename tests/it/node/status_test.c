@@ -269,26 +269,38 @@ static uint64_t term_of(struct fleet *f, unsigned i)
 	return term;
 }
 
+static unsigned candidacies_logged(struct fleet *f, unsigned i)
+{
+	FILE *in = fopen(fleet_log(f, i), "re");
+	char line[1024];
+	unsigned n = 0;
+
+	assert_non_null(in);
+	while (fgets(line, sizeof(line), in))
+		n += strstr(line, "state=candidate term=") != NULL;
+	fclose(in);
+	return n;
+}
+
 static void test_a_node_without_a_quorum_logs_it_once(void **state)
 {
-	struct fleet *f = fleet_of(3, NULL);
+	/* Two rounds of asking for votes, at the least. */
+	enum { WATCH_MS = 1600 };
+	struct fleet *f = fleet_of(3, "raft: { election: 400ms }");
 	unsigned alone = fleet_up(f);
-	char text[64];
+	unsigned before = candidacies_logged(f, alone);
 
 	fleet_kill(f, (alone + 1) % 3);
 	fleet_kill(f, (alone + 2) % 3);
 	wait_state(f, alone, "candidate");
-	uint64_t term = term_of(f, alone) + 1;
+	uint64_t term = term_of(f, alone);
 
-	for (int i = 0; term_of(f, alone) < term; i++) {
-		assert_true(i < WAIT_MS / 10);
-		nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
+	for (int i = 0; i < WATCH_MS / 100; i++) {
+		nanosleep(&(struct timespec){.tv_nsec = 100000000}, NULL);
+		assert_int_equal(term_of(f, alone), term);
 	}
 
-	snprintf(text, sizeof(text), "state=candidate term=%llu ",
-		 (unsigned long long)term);
-	assert_true(file_says(fleet_log(f, alone), "state=candidate term="));
-	assert_false(file_says(fleet_log(f, alone), text));
+	assert_int_equal(candidacies_logged(f, alone), before + 1);
 	fleet_close(f);
 }
 
