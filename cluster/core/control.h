@@ -158,7 +158,7 @@ struct control_cluster {
 
 struct control_member {
 	uint64_t id, incarnation; /* 0: it was removed */
-	uint64_t index; /* of the entry that recorded it */
+	uint64_t index;           /* of the entry that recorded it */
 	char name[LIMIT_NAME_BYTES + 1];
 	unsigned n_retired;
 	uint64_t retired[CONTROL_RETIRED];

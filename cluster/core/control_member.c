@@ -104,8 +104,8 @@ void control_take_member(struct control_turn *t,
 		command_text(is_rebuilt ? "member_rebuilt" : "member_joined");
 	event.node = m.name;
 	event.text = command_text(is_rebuilt ? "its disk was empty: it is "
-					     "rebuilt from the others"
-					   : "");
+					       "rebuilt from the others"
+					     : "");
 	event.time_us = in->time_us;
 	control_event_put(t, &event);
 	t->changed |= CONTROL_CHANGED_MEMBERS;

@@ -32,9 +32,9 @@ enum {
 
 struct placement_node {
 	uint64_t id;
-	bool is_well; /* the leader hears it (itself: always) */
-	bool has_log; /* voter or standby: spares run nothing */
-	bool is_full; /* its disk, while others have room */
+	bool is_well;    /* the leader hears it (itself: always) */
+	bool has_log;    /* voter or standby: spares run nothing */
+	bool is_full;    /* its disk, while others have room */
 	bool is_leaving; /* it is being removed: as if it were drained */
 };
 

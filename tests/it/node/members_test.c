@@ -1,4 +1,5 @@
 /* Members come and go, as an operator makes them with the real synodctl. */
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,9 +59,9 @@ static const char *about(struct fleet *f, const char *words, unsigned i)
 }
 
 /* Its members can change once it speaks the newest level. */
-static struct fleet *running(unsigned n)
+static struct fleet *running_with(unsigned n, const char *node_lines)
 {
-	struct fleet *f = fleet_of(n, NULL);
+	struct fleet *f = fleet_of(n, node_lines);
 
 	fleet_up(f);
 	for (unsigned i = 0; i < n; i++)
@@ -68,6 +69,11 @@ static struct fleet *running(unsigned n)
 			wait_event(f, i, "member_joined", fleet_name(f, k));
 	wait_event(f, 0, "level_raised", NULL);
 	return f;
+}
+
+static struct fleet *running(unsigned n)
+{
+	return running_with(n, NULL);
 }
 
 static void expect_end(struct fleet *f, unsigned i)
@@ -236,6 +242,42 @@ static void test_who_was_away_learns_of_a_leader_it_never_knew(void **state)
 	fleet_close(f);
 }
 
+/* The log has lost its beginning, so the heir gets an image; a target that
+ * stands still needs entries from before that. */
+static void test_the_only_node_leaves_all_to_its_heir(void **state)
+{
+	static const char table[] = "CREATE TABLE t(id INTEGER PRIMARY KEY)";
+	struct fleet *f = running_with(1, "limits: { log: 16MiB }");
+	char path[LINE_SIZE];
+
+	append_values(f, 0, (struct values){0, 400, 32 << 10});
+	operator_sql(f, "a", table);
+	operator_sql(f, "b", table);
+	operator_apply(f, "synod: 1\nconnections:\n"
+			  "  a: { type: sqlite, path: a.db }\n"
+			  "  b: { type: sqlite, path: b.db }\n"
+			  "syncs:\n  one: { from: a, to: b, tables: [t] }\n");
+	operator_sql(f, "a", "INSERT INTO t VALUES(1)");
+	operator_wait_sql(f, "b", "SELECT count(*) FROM t", 1);
+	join(path, sizeof(path), fleet_dir(f), "/b.db");
+	sqlite3 *holder = NULL;
+	assert_int_equal(sqlite3_open(path, &holder), SQLITE_OK);
+	sqlite3_busy_timeout(holder, WAIT_MS);
+	assert_int_equal(sqlite3_exec(holder, "BEGIN IMMEDIATE", 0, 0, 0), 0);
+	operator_sql(f, "a", "INSERT INTO t VALUES(2)");
+	append_values(f, 0, values);
+
+	start(f, grow(f));
+	type(f, 0, about(f, "replace n1", 1), 0);
+	expect_end(f, 0);
+
+	assert_true(file_says(fleet_log(f, 1), "event=image_install"));
+	expect_values(f, 1, values);
+	sqlite3_close(holder);
+	operator_wait_sql(f, "b", "SELECT count(*) FROM t", 2);
+	fleet_close(f);
+}
+
 static void test_an_older_cluster_refuses_with_the_reason(void **state)
 {
 	struct fleet *f = fleet_of(1, NULL);
@@ -259,6 +301,7 @@ int main(void)
 		cmocka_unit_test(test_files_of_an_earlier_time_do_no_harm),
 		cmocka_unit_test(
 			test_who_was_away_learns_of_a_leader_it_never_knew),
+		cmocka_unit_test(test_the_only_node_leaves_all_to_its_heir),
 		cmocka_unit_test(test_an_older_cluster_refuses_with_the_reason),
 	};
 

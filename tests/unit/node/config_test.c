@@ -397,6 +397,7 @@ static void test_the_origin_of_each_value_is_printed(void **state)
 		"  n2: 127.0.0.1:41011                   # node.yaml:6\n"
 		"  n1: 127.0.0.1:41001                   # node.yaml:7\n"
 		"  n3: 127.0.0.1:41021                   # node.yaml:8\n"
+		"join: false                             # default\n"
 		"listen: 127.0.0.1:41001                 # default: own "
 		"address of members\n"
 		"admin:\n"

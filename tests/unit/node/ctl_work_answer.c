@@ -492,6 +492,25 @@ static void answer_compare(struct work *w,
 	response->compare = &body;
 }
 
+/* The change has ended at once. */
+static void answer_members(const Synod__Admin__MembersRequest *asked,
+			   Synod__Admin__Response *response)
+{
+	static _Thread_local Synod__Admin__MembersResponse body;
+	const char *role = "voter";
+
+	if (asked->action == SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__REMOVE)
+		role = "none";
+	if (asked->action == SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__DEMOTE)
+		role = "standby";
+	synod__admin__members_response__init(&body);
+	work_text(&body.role, role);
+	body.index = 9;
+	body.n_voters = 3;
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_MEMBERS;
+	response->members = &body;
+}
+
 static void answer_rest(const Synod__Admin__Request *request,
 			Synod__Admin__Response *response)
 {
@@ -501,6 +520,10 @@ static void answer_rest(const Synod__Admin__Request *request,
 	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_DEBUG) {
 		/* As an older node. */
 		fake_problem(response, ERR_INVALID, "unknown request", "");
+		return;
+	}
+	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_MEMBERS) {
+		answer_members(request->members, response);
 		return;
 	}
 	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_METRICS) {
