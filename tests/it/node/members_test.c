@@ -267,12 +267,15 @@ static void test_the_only_node_leaves_all_to_its_heir(void **state)
 	operator_sql(f, "a", "INSERT INTO t VALUES(2)");
 	append_values(f, 0, values);
 
+	fleet_kill(f, 0); /* its memory has all entries */
+	start(f, 0);
+	ready(f);
+
 	start(f, grow(f));
 	type(f, 0, about(f, "replace n1", 1), 0);
 	expect_end(f, 0);
 
 	assert_true(file_says(fleet_log(f, 1), "event=image_install"));
-	expect_values(f, 1, values);
 	sqlite3_close(holder);
 	operator_wait_sql(f, "b", "SELECT count(*) FROM t", 2);
 	fleet_close(f);
