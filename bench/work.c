@@ -235,10 +235,11 @@ static int ask_members(struct fleet *f, Synod__Admin__MembersRequest *body,
 int work_replace(struct fleet *f, unsigned old, unsigned new, uint64_t *index,
 		 struct err *e)
 {
-	Synod__Admin__MembersRequest body = SYNOD__ADMIN__MEMBERS_REQUEST__INIT;
+	Synod__Admin__MembersRequest body;
 	Synod__Admin__Response *answer;
 	char address[FLEET_ADDRESS_MAX];
 
+	synod__admin__members_request__init(&body);
 	fleet_address(f, new, address);
 	body.action = SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__REPLACE;
 	body.old_name = text_of(fleet_name(f, old));
@@ -256,8 +257,10 @@ int work_replace(struct fleet *f, unsigned old, unsigned new, uint64_t *index,
 int work_change(struct fleet *f, uint64_t index, struct work_change *out,
 		struct err *e)
 {
-	Synod__Admin__MembersRequest body = SYNOD__ADMIN__MEMBERS_REQUEST__INIT;
+	Synod__Admin__MembersRequest body;
 	Synod__Admin__Response *answer;
+
+	synod__admin__members_request__init(&body);
 	int rc = ask_members(f, &body, &answer, e);
 
 	if (rc)

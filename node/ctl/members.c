@@ -134,8 +134,9 @@ static int finish(struct ctl *c, const struct change *x,
 static const Synod__Admin__MembersResponse *look(struct ctl *c,
 						 struct change *x)
 {
-	Synod__Admin__MembersRequest show = SYNOD__ADMIN__MEMBERS_REQUEST__INIT;
+	Synod__Admin__MembersRequest show;
 
+	synod__admin__members_request__init(&show);
 	show.name = x->wish.name;
 	if (ask(c, &show)) {
 		c->failure = (struct ctl_failure){0};
@@ -207,9 +208,9 @@ static int run_change(struct ctl *c, struct change *x)
 static struct change change_of(Synod__Admin__MembersRequest__Action action,
 			       char *name, const char *role)
 {
-	struct change x = {.wish = SYNOD__ADMIN__MEMBERS_REQUEST__INIT,
-			   .role = role};
+	struct change x = {.role = role};
 
+	synod__admin__members_request__init(&x.wish);
 	x.wish.action = action;
 	x.wish.name = name;
 	return x;

@@ -285,9 +285,12 @@ static void test_an_older_cluster_refuses_with_the_reason(void **state)
 {
 	struct fleet *f = fleet_of(1, NULL);
 
+	/* No other thread reads the environment. */
+	/* NOLINTBEGIN(concurrency-mt-unsafe) */
 	setenv("SYNOD_LEVEL", "2", 1);
 	fleet_up(f);
 	unsetenv("SYNOD_LEVEL");
+	/* NOLINTEND(concurrency-mt-unsafe) */
 
 	type(f, 0, about(f, "add", grow(f)), REFUSED);
 

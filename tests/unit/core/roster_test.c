@@ -220,8 +220,9 @@ static int give_roster(struct machine *m, const struct roster *r)
 
 static int give_member(struct machine *m, uint64_t id, uint64_t incarnation)
 {
-	Synod__Command__Member body = SYNOD__COMMAND__MEMBER__INIT;
+	Synod__Command__Member body;
 
+	synod__command__member__init(&body);
 	body.node_id = id;
 	body.name = command_text("n");
 	body.incarnation = incarnation;
