@@ -30,13 +30,15 @@ enum capture_estate capture_estate_of(const struct capture *c)
 	    !c->spec->connector->capture.take_over || !capture_gap_heals(c))
 		return ESTATE_TAKEN;
 	c->ports->state(c->ports->ctx, read_standing, &s);
-	if (!((s.estate.untaken | s.estate.unseen) & self))
+	const bool has_past = (s.estate.unseen | s.estate.telling) & self;
+
+	if (!has_past && !(s.estate.untaken & self))
 		return ESTATE_TAKEN;
 	if (s.is_behind)
 		return ESTATE_UNKNOWN;
 	if (!(s.estate.untaken & self))
 		return ESTATE_UNSEEN;
-	return s.estate.unseen & self ? ESTATE_WITH_PAST : ESTATE_FROM_NOW;
+	return has_past ? ESTATE_WITH_PAST : ESTATE_FROM_NOW;
 }
 
 int capture_estate_take(struct capture *c, bool wants_past, struct err *e)
@@ -71,7 +73,7 @@ int capture_estate_take(struct capture *c, bool wants_past, struct err *e)
 /* -- whose turn it is ------------------------------------------------------ */
 struct turns {
 	const struct catalog_table *table;
-	struct ledger_estate estate;
+	connection_set early; /* sources that have yet to tell their past */
 	struct ledger_estate_table sides;
 	struct capture_turn *out;
 };
@@ -79,8 +81,10 @@ struct turns {
 static void read_turns(const struct kv *kv, void *arg)
 {
 	struct turns *x = arg;
+	const struct ledger_estate estate = ledger_estate_of(kv);
 
-	x->estate = ledger_estate_of(kv);
+	x->early = (estate.untaken & x->table->sources) |
+		   ledger_estate_past(kv, &estate, x->table);
 	ledger_estate_table(kv, x->table->table->id, &x->sides);
 }
 
@@ -143,15 +147,15 @@ bool capture_estate_turn(const struct capture *c, const struct catalog_table *t,
 		return true;
 	p->state(p->ctx, read_turns, &x);
 	/* What is passed over has to be there when the sides are read. */
-	out->awaits_past =
-		((x.estate.untaken | x.estate.unseen) & t->sources) != 0;
+	out->awaits_past = x.early != 0;
 	if (out->awaits_past)
 		return false;
 	if (!(x.sides.owing & catalog_bit(id)))
 		return true;
 	if (first_of(t, x.sides.owing) != id)
 		return false;
-	out->is_of_estate = true;
+	out->is_of_estate = out->is_first = true;
+	out->is_behind = x.sides.owing != t->sources;
 	out->has_followers = x.sides.owing != catalog_bit(id);
 	p->state(p->ctx, read_known, &x);
 	inventory_sort(&out->inventory);

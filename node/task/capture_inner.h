@@ -358,7 +358,7 @@ enum capture_estate {
 	ESTATE_TAKEN,     /* or there is nothing to take over */
 	ESTATE_UNKNOWN,   /* the state does not say yet */
 	ESTATE_WITH_PAST, /* the ledger's position is the old cluster's */
-	ESTATE_FROM_NOW,  /* likewise, and no echo would end its past */
+	ESTATE_FROM_NOW,  /* likewise, and no table wants its past */
 	ESTATE_UNSEEN,    /* it tells its past */
 };
 /* Of c->proposed, with no batch under way. */

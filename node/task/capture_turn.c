@@ -74,10 +74,8 @@ bool capture_turn_take(const struct capture *c,
 		return false;
 	if (!capture_estate_turn(c, t, out))
 		return false;
-	if (out->is_of_estate) {
-		out->is_behind = out->is_first = true;
+	if (out->is_of_estate)
 		return true;
-	}
 	connection_set before = x.put_back.owing
 					? sides_before(t, id)
 					: catalog_bit(x.elder.connection_id);

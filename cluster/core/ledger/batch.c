@@ -113,7 +113,8 @@ static bool is_past(const struct ledger_turn *t, uint32_t source_id,
 
 	if (!t->estate || (txn->kind != TXN_LOCAL && txn->kind != TXN_SEGMENT))
 		return false;
-	return (t->estate->unseen & catalog_bit(source_id)) ||
+	return (ledger_estate_past(t->w->kv, t->estate, t->table) &
+		catalog_bit(source_id)) ||
 	       (paused_is_on(t) &&
 		ledger_estate_table(t->w->kv, t->table->table->id, &table) &&
 		table.owing == t->table->sources);
@@ -436,8 +437,10 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 
 	turn.estate = estate.index ? &estate : NULL;
 	estate.untaken &= ~catalog_bit(source_id);
-	if (c->is_behind_gap || c->to.len == 0)
+	if (c->is_behind_gap || c->to.len == 0) {
 		estate.unseen &= ~catalog_bit(source_id);
+		estate.telling &= ~catalog_bit(source_id);
+	}
 	/* A row of a letter may be told now. */
 	if (s.has_more || estate.unseen ||
 	    (s.n_changes && l->figures.n_unread)) {

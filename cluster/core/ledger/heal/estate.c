@@ -39,6 +39,7 @@ struct ledger_estate ledger_estate_of(const struct kv *kv)
 	x.index = value_read_varint(&in);
 	x.untaken = connection_set_read(&in);
 	x.unseen = connection_set_read(&in);
+	x.telling = connection_set_read(&in);
 	x.testimony_bytes = value_read_varint(&in);
 	x.n_ending = value_read_varint(&in);
 	CHECK(!in.is_bad);
@@ -52,6 +53,7 @@ static void write_estate(const struct kv *kv, const struct ledger_estate *x)
 	value_buf_varint(&buf, x->index);
 	connection_set_write(&buf, x->untaken);
 	connection_set_write(&buf, x->unseen);
+	connection_set_write(&buf, x->telling);
 	value_buf_varint(&buf, x->testimony_bytes);
 	value_buf_varint(&buf, x->n_ending);
 	key_put(kv, estate_key(ESTATE_PENDING), value_buf_view(&buf));
@@ -94,6 +96,26 @@ static uint32_t next_table(const struct kv *kv, uint32_t after_id)
 	    at.data[1] != ESTATE_TABLE)
 		return 0;
 	return key_get_u32(key_bytes(&at), 2);
+}
+
+connection_set ledger_estate_past(const struct kv *kv,
+				  const struct ledger_estate *x,
+				  const struct catalog_table *t)
+{
+	connection_set past = x->unseen & t->sources;
+	struct ledger_estate_table table;
+
+	if (!ledger_estate_table(kv, t->table->id, &table))
+		return past;
+	for (connection_set rest =
+		     x->telling & t->sources & t->targets & table.owing;
+	     rest; rest &= rest - 1) {
+		const uint32_t id = connection_first(rest);
+
+		if (ledger_seen(kv, task_apply_id(t->sync->id, id)) < x->index)
+			past |= catalog_bit(id);
+	}
+	return past;
 }
 
 /* -- its end --------------------------------------------------------------- */
@@ -196,6 +218,7 @@ void ledger_estate_follow(const struct ledger_world *w)
 	const connection_set captured = find_captured(w);
 
 	x.untaken &= captured;
+	x.telling &= captured;
 	/* One that is in the middle of its past has to read on to the end of
 	 * it, so it waits for a sync that is paused only now. */
 	x.unseen &= captured & (find_echoing(w) | ~x.untaken);
@@ -265,6 +288,7 @@ void ledger_estate_begin(struct ledger *l, const struct ledger_world *w)
 			continue;
 		write_table(w->kv, t->table->id,
 			    &(struct ledger_estate_table){.owing = t->sources});
+		x.telling |= t->sources & t->targets;
 		turn.table = t;
 		testimony_take_heads(&turn);
 	}

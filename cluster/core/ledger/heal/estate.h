@@ -25,6 +25,9 @@ enum estate_letter {
 struct ledger_estate {
 	uint64_t index; /* the cluster began behind it; 0: nothing is left */
 	connection_set untaken, unseen;
+	/* Those that read on from their past. For a two-way table that ends
+	 * with an echo of its own sync, which may be paused. */
+	connection_set telling;
 	uint64_t testimony_bytes;
 	uint64_t n_ending; /* tables whose last verdicts are on their way */
 };
@@ -37,6 +40,11 @@ struct ledger_estate_table {
 /* False: the table is no part of it, or no more. */
 bool ledger_estate_table(const struct kv *kv, uint32_t table_id,
 			 struct ledger_estate_table *out);
+
+/* Those sources of the table whose changes of it go to nobody yet. */
+connection_set ledger_estate_past(const struct kv *kv,
+				  const struct ledger_estate *x,
+				  const struct catalog_table *t);
 
 /* The inventory that a backup takes of a table. It has a digest of each key,
  * too (ledger_inventory_number). */

@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/restored.h"
 #include "cluster/core/ledger/heal/testimony.h"
+#include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
 
 /* The row of one side. */
@@ -181,6 +182,16 @@ static void fight(struct ledger_turn *t, struct row *r,
 	fight_head(t, r, &c);
 }
 
+/* A site that was sent an ABSENT counts as one that has let go of the row. */
+static void note_holder(struct ledger_turn *t, const struct version *v)
+{
+	const struct bytes key = image_decode(v->claim.image).key;
+
+	if ((t->table->parts & catalog_bit(v->claim.maker)) && !is_absent(v) &&
+	    register_get(t, key).is_known)
+		part_find_old(t, v->claim.maker, key);
+}
+
 /* False: there is nothing to decide, for the rows are the same. */
 static bool decide(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *there)
@@ -193,6 +204,8 @@ static bool decide(struct ledger_turn *t, struct row *r,
 	if (image_is_same(head.claim.image, other.claim.image) &&
 	    (!are_both_told || is_absent(&head)))
 		return false;
+	note_holder(t, &head);
+	note_holder(t, &other);
 	if (there->is_own)
 		turn_emit(t, 0, (struct bytes){0});
 	if (are_both_told && began_later(t, &head, &other))

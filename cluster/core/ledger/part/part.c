@@ -1,6 +1,7 @@
 #include "cluster/core/ledger/part/part.h"
 
 #include "base/check.h"
+#include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
 
 static bool has_values(const struct change *c)
@@ -76,6 +77,14 @@ enum part_way part_way_of(const struct ledger_turn *t,
 	return c->origin == ORIGIN_HEAL ? PART_HEAL : PART_OFFER;
 }
 
+static bool is_taken_over(const struct ledger_turn *t)
+{
+	struct ledger_estate_table table;
+
+	return t->estate &&
+	       ledger_estate_table(t->w->kv, t->table->table->id, &table);
+}
+
 struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 			   connection_set mask, enum part_way how)
 {
@@ -90,10 +99,12 @@ struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 	struct part_ways ways = divide(t, &c, mask, h.holders | h.leavers);
 	const connection_set staying = has_values(&c) ? ways.in : 0;
 
-	/* While a table was out, a side may have made another row of the key.
+	/* While a table was out, or nobody ran, a side may have made another
+	 * row of the key.
 	 */
 	ways.is_asked = how == PART_HEAL &&
-			ledger_put_back_of(t->w->kv, c.table_id).owing;
+			(ledger_put_back_of(t->w->kv, c.table_id).owing ||
+			 is_taken_over(t));
 	/* It may be an old copy, of a row that has changed hands since. Behind
 	 * a site the hub says so; behind the hub only the new owner can. */
 	ways.is_asked |= how == PART_RESTORED && h.is_known;
