@@ -192,14 +192,16 @@ static bool is_taken_address(const struct members *m,
 }
 
 /* All whom this node knows as members may have been replaced while it was
- * away, and a person may have written the new ones into its file. */
+ * away, and a person may have written the new ones into its file. In a cluster
+ * that was founded anew, those of the old one have to hear that. */
 static bool invite_seeds(struct node *n, int64_t now_us)
 {
 	const struct node_config *cfg = &n->ground.config;
 	struct members *m = &n->ground.members;
 	bool has_changed = false;
 
-	if (now_us - members_quorum_us(&n->ground, now_us) < LONELY_US)
+	if (!m->cluster.is_refounded &&
+	    now_us - members_quorum_us(&n->ground, now_us) < LONELY_US)
 		return false;
 	for (size_t i = 0; i < cfg->n_members; i++) {
 		struct wire_peer seed = peer_of_seed(&cfg->members[i]);
