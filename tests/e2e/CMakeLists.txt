@@ -39,6 +39,7 @@ foreach(test
     pair
     people
     referee
+    refound
     refs
     restored
     settle
@@ -54,6 +55,9 @@ add_test(NAME e2e.tills_nightly COMMAND test_e2e_tills)
 set_tests_properties(e2e.tills_nightly PROPERTIES
   LABELS "it;nightly" TIMEOUT 1800 RUN_SERIAL ON
   ENVIRONMENT "SYNOD_TILLS=100;SYNOD_TEST=*_its_part")
+add_test(NAME e2e.refound_nightly COMMAND test_e2e_refound)
+set_tests_properties(e2e.refound_nightly PROPERTIES
+  LABELS "it;nightly" TIMEOUT 900 ENVIRONMENT "SYNOD_TEST=*_nightly")
 # The largest rows that the log takes.
 add_test(NAME e2e.documents_nightly COMMAND test_e2e_documents)
 set_tests_properties(e2e.documents_nightly PROPERTIES
