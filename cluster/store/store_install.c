@@ -243,12 +243,6 @@ int state_image_adopt(struct state_store *s, const char *path, uint64_t index,
 	struct err local = {0};
 	if (!e)
 		e = &local;
-	/* The ring may have been replaced since the image was made to fit. */
-	struct key_ids keys = {0};
-	if (state_image_keys(path, &keys, e) ||
-	    keyring_check(s->keyring, &keys, "the image", e))
-		return e->code;
-	CHECK(!s->keyring == !keys.n);
 	pthread_mutex_lock(&s->lock);
 	/* The thread sleeps and stays asleep, with no transaction open: all is
 	 * durable, and only the owner wakes it. Nor does it look for room in an

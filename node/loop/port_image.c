@@ -278,8 +278,9 @@ static void check_run(struct job *job)
 	j->is_good = !state_image_digest(j->path, &size, &digest, &j->e) &&
 		     size == j->image.size && digest == j->image.digest;
 	if (j->is_good &&
-	    !state_image_check(j->path, j->image.index, j->image.term, &j->e))
-		state_image_fit(j->node->ground.state, j->path, &j->e);
+	    !state_image_check(j->path, j->image.index, j->image.term, &j->e) &&
+	    !state_image_fit(j->node->ground.state, j->path, &j->e))
+		state_image_keys(j->path, &j->keys, &j->e);
 }
 
 /* Nothing else may touch the stores: their threads are idle (ports.h), the
@@ -288,6 +289,9 @@ static void check_run(struct job *job)
 static int install_image(struct node *n, const struct image_job *j,
 			 struct err *e)
 {
+	/* The ring may have been replaced since the image was made to fit. */
+	if (keyring_check(n->ground.keyring, &j->keys, "the image", e))
+		return e->code;
 	worker_pause(&n->ground.reader);
 	worker_pause(&n->ground.imager);
 	runner_pause(&n->run);
