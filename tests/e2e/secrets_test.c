@@ -163,9 +163,12 @@ static void test_an_older_cluster_is_told_to_upgrade(void **state)
 {
 	struct stage s;
 
+	/* This test has started no thread. */
+	/* NOLINTBEGIN(concurrency-mt-unsafe) */
 	assert_int_equal(setenv("SYNOD_LEVEL", "2", 1), 0);
 	stage_open(&s);
 	assert_int_equal(unsetenv("SYNOD_LEVEL"), 0);
+	/* NOLINTEND(concurrency-mt-unsafe) */
 	stage_wait_ready(&s);
 	assert_int_equal(teller_shell(&s, "echo x >value"), 0);
 

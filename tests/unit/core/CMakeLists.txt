@@ -48,4 +48,7 @@ foreach(test depot ledger_letter ledger_many ledger_part ledger_resolve ledger_u
   set_tests_properties(core.${test}_veiled PROPERTIES LABELS unit TIMEOUT 720
     ENVIRONMENT SYNOD_VEIL=1)
 endforeach()
+add_test(NAME core.ledger_model_veiled COMMAND test_core_ledger_model)
+set_tests_properties(core.ledger_model_veiled PROPERTIES LABELS "prop;nightly"
+  TIMEOUT 1200 ENVIRONMENT SYNOD_VEIL=1)
 synod_test(core.row_life LABELS unit SOURCES row_life_test.c NEEDS synod_core)

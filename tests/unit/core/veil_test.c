@@ -231,7 +231,7 @@ static void put_bases(struct machine *m, uint32_t n)
 {
 	uint8_t key[18] = {KEY_BASE, 0, 0, 0, 1, 1};
 
-	memcpy(key + 6, word, 8);
+	memcpy(key + 6, word, sizeof word);
 	for (uint32_t i = 0; i < n; i++) {
 		put_u32(key + 14, i);
 		map_put(m->map, (struct bytes){key, sizeof key},
