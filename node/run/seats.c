@@ -121,11 +121,11 @@ void seats_tell(const struct seats *s, struct roster_step step,
 		[ROSTER_WAIT_ADMISSION] = "gets the log",
 		[ROSTER_WAIT_LOG] = "gets the log",
 		[ROSTER_WAIT_OLD_LOG] = "gets older entries that tasks need",
-		[ROSTER_WAIT_TASKS] = "gives its tasks to nodes that are not "
-				      "drained and reach their connections",
+		[ROSTER_WAIT_TASKS] = ("gives its tasks to nodes that are not "
+				       "drained and reach their connections"),
 		[ROSTER_WAIT_SECRETS] = "gives its secrets to another member",
-		[ROSTER_WAIT_QUORUM] = "stays until most of the other voters "
-				       "are up and have the log",
+		[ROSTER_WAIT_QUORUM] = ("stays until most of the other voters "
+					"are up and have the log"),
 	};
 	const struct roster_seat *seat = &s->roster.seats[step.seat];
 
