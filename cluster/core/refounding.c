@@ -58,8 +58,9 @@ static bool pause_books(struct control_turn *t, const struct catalog_table *of,
 			int64_t time_us)
 {
 	const struct ledger_world world = control_world(t);
-	Synod__Command__Pause pause = SYNOD__COMMAND__PAUSE__INIT;
+	Synod__Command__Pause pause;
 
+	synod__command__pause__init(&pause);
 	pause.sync_id = of->sync->id;
 	pause.table_id = of->table->id;
 	pause.is_paused = true;

@@ -12,7 +12,7 @@
 #include "tests/e2e/load.h"
 #include "tests/e2e/rig.h"
 
-enum { TEXT_MAX = 1024, PER_SECOND = 20, OUTAGE_WRITES = 5 };
+enum { TEXT_MAX = 1024, PER_SECOND = 20, OUTAGE_WRITES = 5, CHURN_KEYS = 2000 };
 
 /* What becomes of the rows. "Lost": the old cluster has read it, and died
  * before it wrote it. The others happen while no cluster runs. */
@@ -51,6 +51,7 @@ struct shop {
 	struct load *writers[2];
 	int64_t n_counted;
 	bool is_encrypted;
+	bool churns; /* the writers change few rows, and do not append */
 	const char *sale_words; /* more of them for that table */
 };
 
@@ -130,6 +131,19 @@ static void count(struct shop *s, const struct side *side)
 	s->n_counted++;
 }
 
+static void start_churning(struct shop *s)
+{
+	for (unsigned i = 0; i < 2; i++)
+		s->writers[i] = load_start(
+			&(struct load_spec){.side = i ? &s->rig.b : &s->rig.a,
+					    .table = "item",
+					    .kind = LOAD_CHURN,
+					    .prefix = i ? "b" : "a",
+					    .n_keys = CHURN_KEYS,
+					    .per_second = PER_SECOND,
+					    .seed = rig_seed() + i});
+}
+
 static void open_shop(struct shop *s, enum side_kind a, enum side_kind b)
 {
 	struct rig *r = &s->rig;
@@ -158,7 +172,10 @@ static void open_shop(struct shop *s, enum side_kind a, enum side_kind b)
 	rig_sync(r, lines);
 	rig_wait_equal(r, SALES);
 	rig_wait_equal(r, OFFERS);
-	rig_start_appending(r, PER_SECOND, s->writers);
+	if (s->churns)
+		start_churning(s);
+	else
+		rig_start_appending(r, PER_SECOND, s->writers);
 }
 
 /* The old cluster delivers these; a binlog tells them once more. */
@@ -325,10 +342,12 @@ static void finish_shop(struct shop *s)
 
 	rig_end_equal(r, ITEMS);
 	rig_wait_equal(r, OFFERS);
-	assert_int_equal(link_number_once(&r->a,
-					  "SELECT count(*) FROM item WHERE uid "
-					  "NOT LIKE 'settle%'"),
-			 n_written);
+	if (!s->churns)
+		assert_int_equal(
+			link_number_once(&r->a,
+					 "SELECT count(*) FROM item WHERE uid "
+					 "NOT LIKE 'settle%'"),
+			n_written);
 	if (r->servers[0])
 		assert_int_equal(
 			link_number_once(
@@ -366,14 +385,6 @@ static void lose_all(struct shop *s, enum side_kind a, enum side_kind b)
 	expect_lost_kept(s);
 }
 
-static void test_a_backup_is_restored(void **state)
-{
-	struct shop s = {0};
-
-	lose_all(&s, SIDE_POSTGRES, SIDE_POSTGRES);
-	finish_shop(&s);
-}
-
 static void test_a_backup_is_restored_twice_nightly(void **state)
 {
 	struct shop s = {0};
@@ -396,6 +407,14 @@ static void test_a_binlog_counts_nothing_twice_nightly(void **state)
 	struct shop s = {.is_encrypted = true};
 
 	lose_all(&s, SIDE_MARIADB, SIDE_SQLITE);
+	finish_shop(&s);
+}
+
+static void test_rows_that_change_all_the_time_end_equal_nightly(void **state)
+{
+	struct shop s = {.churns = true};
+
+	lose_all(&s, SIDE_SQLITE, SIDE_POSTGRES);
 	finish_shop(&s);
 }
 
@@ -490,7 +509,10 @@ static void recover(struct shop *s)
 		       " --config n1.yaml",
 		       fleet_data(s->stage->fleet, 0));
 	expect(s, line, EX_CONFIG, "half way");
-	expect(s, RECOVER " --yes", 0, "only member");
+	expect(s,
+	       "for t in 01 02 03 05 08 13 21; do timeout -s KILL 0.$t " RECOVER
+	       " --yes; done; " RECOVER " --yes",
+	       0, "only member");
 	expect(s, RECOVER " --yes", 0, "only member");
 	count_until_healed(s);
 	expect(s, RECOVER " --yes", EX_UNAVAILABLE, "in use");
@@ -541,12 +563,13 @@ static void test_what_waits_in_the_log_is_recovered_nightly(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_a_backup_is_restored),
 		cmocka_unit_test(test_a_backup_is_restored_twice_nightly),
 		cmocka_unit_test(test_a_binlog_counts_nothing_twice_nightly),
 		cmocka_unit_test(test_an_old_cluster_writes_no_more_nightly),
 		cmocka_unit_test(
 			test_a_side_that_holds_a_part_is_restored_nightly),
+		cmocka_unit_test(
+			test_rows_that_change_all_the_time_end_equal_nightly),
 		cmocka_unit_test(test_a_survivor_that_lags_is_recovered),
 		cmocka_unit_test(
 			test_what_waits_in_the_log_is_recovered_nightly),
