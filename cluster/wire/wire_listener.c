@@ -2,12 +2,16 @@
 
 #include <sys/stat.h>
 
+#include "base/thread.h"
+
 enum { PAUSE_MS = 20 };
 
 static void accept_next(struct wire_listener *l)
 {
 	l->is_pausing = false;
+	thread_lock(&l->lock);
 	nng_stream_listener_accept(l->listener, l->aio);
+	thread_unlock(&l->lock);
 }
 
 static void accept_done(void *arg)
@@ -15,6 +19,10 @@ static void accept_done(void *arg)
 	struct wire_listener *l = arg;
 	int rv = nng_aio_result(l->aio);
 
+	if (rv == NNG_EINTR) { /* wire_listener_set_tls */
+		accept_next(l);
+		return;
+	}
 	if (l->is_pausing) {
 		if (rv == 0)
 			accept_next(l);
@@ -57,6 +65,7 @@ int wire_listener_open(struct wire_listener *l,
 {
 	l->accepted = cfg->accepted;
 	l->ctx = cfg->ctx;
+	l->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	int rv = nng_stream_listener_alloc(&l->listener, cfg->url);
 	if (rv == 0)
 		rv = set_options(l, cfg);
@@ -69,10 +78,17 @@ int wire_listener_open(struct wire_listener *l,
 	return rv;
 }
 
+/* nng gives a connection its certificates when it begins to wait for it, and
+ * the next one may come in months: so the wait has to begin anew. */
 int wire_listener_set_tls(struct wire_listener *l, nng_tls_config *tls)
 {
-	return nng_stream_listener_set_ptr(l->listener, NNG_OPT_TLS_CONFIG,
-					   tls);
+	thread_lock(&l->lock);
+	int rv = nng_stream_listener_set_ptr(l->listener, NNG_OPT_TLS_CONFIG,
+					     tls);
+	if (rv == 0 && l->aio)
+		nng_aio_abort(l->aio, NNG_EINTR);
+	thread_unlock(&l->lock);
+	return rv;
 }
 
 void wire_listener_close(struct wire_listener *l)

@@ -7,6 +7,7 @@
 
 #include <nng/nng.h>
 #include <nng/supplemental/tls/tls.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 
@@ -15,7 +16,8 @@
 struct wire_listener {
 	nng_stream_listener *listener;
 	nng_aio *aio;
-	bool is_pausing; /* the aio sleeps instead of accepting */
+	pthread_mutex_t lock; /* no wait begins while the certificates change */
+	bool is_pausing;      /* the aio sleeps instead of accepting */
 	/* Takes the stream. */
 	void (*accepted)(void *ctx, nng_stream *raw);
 	void *ctx;
@@ -35,6 +37,7 @@ int wire_listener_check_path(const char *path, struct err *e);
 /* nng's code; close it also after a failure. */
 int wire_listener_open(struct wire_listener *l,
 		       const struct wire_listener_config *cfg);
+/* For every connection that comes from now on. nng's code. */
 int wire_listener_set_tls(struct wire_listener *l, nng_tls_config *tls);
 /* accepted does not run any more. A zeroed one is allowed. */
 void wire_listener_close(struct wire_listener *l);

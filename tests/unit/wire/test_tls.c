@@ -243,6 +243,27 @@ static void test_new_certificates_serve_new_connections(void **state)
 	rig_free_all(nodes, 2);
 }
 
+/* A port waits for a connection with what it had when it began to wait. */
+static void test_the_first_connection_meets_new_certificates(void **state)
+{
+	struct rig_node nodes[2];
+	struct wire_tls good = certs_tls(&certs, "ca", "n2");
+	struct wire_stats s;
+	struct err e;
+
+	make_tls(nodes, 2);
+	nodes[1].cfg.tls = certs_tls(&certs, "foreign", "n2");
+	rig_open(&nodes[1]);
+
+	assert_int_equal(wire_reload_tls(nodes[1].wire, &good, &e), 0);
+	rig_open(&nodes[0]);
+	rig_join(&nodes[0], &nodes[1]);
+
+	wire_stats(nodes[1].wire, &s);
+	assert_int_equal(s.auth_failures, 0);
+	rig_free_all(nodes, 2);
+}
+
 /* -- certificates and messages --------------------------------------------- */
 
 static void expect_bad(struct wire_tls tls, const char *name, const char *text)
@@ -428,6 +449,8 @@ int main(void)
 		cmocka_unit_test(
 			test_listener_with_a_wrong_name_is_not_believed),
 		cmocka_unit_test(test_new_certificates_serve_new_connections),
+		cmocka_unit_test(
+			test_the_first_connection_meets_new_certificates),
 	};
 	return cmocka_run_group_tests(tests, make_certs, free_certs);
 }
