@@ -75,6 +75,13 @@ void health_judge_supply(struct health *h, const struct view *v,
 		judge_old_supply(h, s);
 	if (!s->supply || (!n->is_own && !view_is_reachable(n)))
 		return;
+	if (s->supply->reload_problem[0])
+		health_add(h, HEALTH_WARN,
+			   "correct that there (its log says more) and reload "
+			   "again, before it restarts",
+			   "a reload of %s failed, and it goes on with what it "
+			   "had: %.300s",
+			   s->name, s->supply->reload_problem);
 	for (size_t i = 0; i < s->supply->n_stores; i++) {
 		const Synod__Supply__Store *x = s->supply->stores[i];
 		judge_quota(h, s, x->name, x->bytes, x->limit_bytes);

@@ -32,6 +32,8 @@ void doors_reload(struct node *n, const struct node_config *cfg)
 {
 	struct err e = {0};
 
-	if (doors_follow(n, cfg, &e))
-		log_event(LOG_ERROR, "reload_failed", "why=%s", LOG_Q(e.text));
+	if (doors_follow(n, cfg, &e) == 0)
+		return;
+	log_event(LOG_ERROR, "reload_failed", "why=%s", LOG_Q(e.text));
+	supply_note_reload(n, e.text);
 }

@@ -98,26 +98,29 @@ static void reload_tls(struct node *n, const struct node_config *new)
 	if (!n->ground.config.tls.ca || !new->tls.ca)
 		return;
 	if (wire_reload_tls(n->ground.wire, &tls, &e) ||
-	    door_reload_tls(n->door, &tls, &e))
+	    door_reload_tls(n->door, &tls, &e)) {
 		log_event(LOG_ERROR, "reload_failed", "why=%s", LOG_Q(e.text));
-	else
-		log_event(LOG_INFO, "tls_reloaded", "cert=%s",
-			  LOG_Q(new->tls.cert));
+		supply_note_reload(n, e.text);
+		return;
+	}
+	log_event(LOG_INFO, "tls_reloaded", "cert=%s", LOG_Q(new->tls.cert));
 }
 
-static void reload_https(struct https *https, const char *setting,
-			 const char *cert, const char *key)
+static void reload_https(struct node *n, struct https *https,
+			 const char *setting, const char *cert, const char *key)
 {
 	struct err e = {0};
 
 	if (!https || !cert)
 		return;
-	if (https_renew(https, cert, key, &e))
+	if (https_renew(https, cert, key, &e)) {
 		log_event(LOG_ERROR, "reload_failed", "setting=%s why=%s",
 			  setting, LOG_Q(e.text));
-	else
-		log_event(LOG_INFO, "tls_reloaded", "setting=%s cert=%s",
-			  setting, LOG_Q(cert));
+		supply_note_reload(n, e.text);
+		return;
+	}
+	log_event(LOG_INFO, "tls_reloaded", "setting=%s cert=%s", setting,
+		  LOG_Q(cert));
 }
 
 void reload_config(struct node *n)
@@ -126,18 +129,21 @@ void reload_config(struct node *n)
 	struct config_problems problems;
 
 	notify_reloading();
+	supply_note_reload(n, "");
 	config_problems_init(&problems);
 	if (node_config_load(n->ground.config_path, &new, &problems)) {
 		config_problems_log(&problems);
 		log_event(LOG_ERROR, "reload_failed",
 			  "why=\"the node file is wrong: nothing changed\"");
+		/* The problems quote the file, which no viewer may read. */
+		supply_note_reload(n, "the node file is wrong");
 	} else {
 		log_set_level((enum log_level) new.log_level);
 		reload_tls(n, &new);
 		sealing_reload(n->sealing, &new);
-		reload_https(http_https(n->http), "http", new.http.cert,
+		reload_https(n, http_https(n->http), "http", new.http.cert,
 			     new.http.key);
-		reload_https(hooks_https(n->hooks), "hooks", new.hooks.cert,
+		reload_https(n, hooks_https(n->hooks), "hooks", new.hooks.cert,
 			     new.hooks.key);
 		supply_reload(n, &new.limits);
 		doors_reload(n, &new);

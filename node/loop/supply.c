@@ -12,6 +12,16 @@ enum { DISK_LOOK_US = 500 * 1000, SECOND_US = 1000 * 1000 };
 
 static const char *const USES[SUPPLY__N] = {"node", "ca", "http", "hooks"};
 
+void supply_note_reload(struct node *n, const char *why)
+{
+	struct supply *s = &n->supply;
+
+	if (why[0] && s->reload_problem[0])
+		return;
+	(void)snprintf(s->reload_problem, sizeof s->reload_problem, "%s", why);
+	atomic_store(&n->run.figures.has_news, true);
+}
+
 /* -- quotas ---------------------------------------------------------------- */
 static void read_quotas(const struct kv *kv, void *ctx)
 {
@@ -65,6 +75,8 @@ static void reload_limit(struct node *n, Synod__Supply__Store *s,
 			  s->bytes,
 			  LOG_Q("the store would be full at once: the old "
 				"limit stays"));
+		supply_note_reload(n, "a store would be full at once with "
+				      "the new limit");
 		return;
 	}
 	if (s->cluster_bytes || bytes > s->most_bytes)
@@ -156,6 +168,7 @@ void supply_open(struct node *n)
 	struct supply *s = &n->supply;
 
 	synod__supply__supply__init(&s->told);
+	s->told.reload_problem = s->reload_problem;
 	s->told.n_stores = QUOTA__N;
 	s->told.stores = s->store_list;
 	s->told.certificates = s->certificate_list;

@@ -5,6 +5,7 @@
 #ifndef NODE_LOOP_SUPPLY_H
 #define NODE_LOOP_SUPPLY_H
 
+#include "base/err.h"
 #include "cluster/core/quota.h"
 #include "proto/supply.pb-c.h"
 
@@ -26,6 +27,7 @@ struct supply {
 	Synod__Supply__Certificate *certificate_list[SUPPLY__N];
 	uint64_t read_index;  /* of the state, when its quotas were read */
 	int64_t disk_look_us; /* not before */
+	char reload_problem[ERR_TEXT_MAX];
 };
 
 /* Once the stores are open, and before they are given anything. */
@@ -34,6 +36,9 @@ void supply_open(struct node *n);
 void supply_turn(struct node *n, int64_t now_us);
 /* The node file was read again. A limit below what is in use is not taken. */
 void supply_reload(struct node *n, const struct node_limits *limits);
+/* The node runs on what it had, and its next start may fail: so status tells
+ * the first such reason of a reload. "": a reload begins. */
+void supply_note_reload(struct node *n, const char *why);
 void supply_show(struct node *n);
 
 #endif

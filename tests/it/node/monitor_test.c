@@ -295,6 +295,7 @@ static void test_listeners_take_new_certificates_by_reload(void **state)
 		rename(certs_path(&c, "new.pem"), certs_path(&c, "us.pem")), 0);
 	assert_int_equal(kill(fleet_pid(f, 0), SIGHUP), 0);
 	wait_log(f, "event=reload_failed setting=hooks");
+	expect_run(f, "status", 0, "a reload of n1 failed");
 	for (int i = 0; i < 2; i++)
 		assert_true(
 			is_believed(ports[i], certs_path(&c, "foreign.pem")));
@@ -303,6 +304,8 @@ static void test_listeners_take_new_certificates_by_reload(void **state)
 	assert_int_equal(kill(fleet_pid(f, 0), SIGHUP), 0);
 
 	operator_wait(f, 0, "check cert", "CERT OK");
+	assert_int_equal(operator_run(f, 0, "status"), 0);
+	assert_null(strstr(operator_seen(), "a reload of"));
 	for (int i = 0; i < 2; i++) {
 		assert_true(is_believed(ports[i], certs_path(&c, "ca.pem")));
 		assert_false(
