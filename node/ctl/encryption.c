@@ -120,9 +120,22 @@ static const char *state_of(const struct node_keys *k)
 	return k->needed.n == 1 ? "encrypted" : "rotating";
 }
 
+/* Another node encrypts with a key that this one has not taken up. */
+static bool is_behind(const struct view *v, const struct node_keys *own)
+{
+	for (size_t i = 0; own->needed.n && i < v->n_nodes; i++) {
+		struct node_keys theirs = keys_of(&v->nodes[i]);
+
+		if (theirs.needed.n && theirs.ring.id[0] != own->needed.id[0])
+			return true;
+	}
+	return false;
+}
+
 static int show_nodes(struct ctl *c, const struct view *v)
 {
 	const char *late = NULL;
+	bool do_differ = false;
 
 	output_begin(&c->output, status_columns, N_OF(status_columns));
 	for (size_t i = 0; i < v->n_nodes; i++) {
@@ -140,8 +153,16 @@ static int show_nodes(struct ctl *c, const struct view *v)
 		output_row(&c->output, cells);
 		if (!k.is_known || k.needed.n > 1)
 			late = s->name;
+		else
+			do_differ |= is_behind(v, &k);
 	}
 	output_flush(&c->output);
+	if (!late && do_differ)
+		return ctl_pending(c,
+				   "give all nodes the same key ring, reload "
+				   "them, and ask again",
+				   "the nodes encrypt with different keys, and "
+				   "all those are needed");
 	if (!late)
 		return 0;
 	return ctl_pending(c, "keep the old key in all rings, and ask again",
@@ -167,7 +188,8 @@ const struct ctl_command command_encryption_status = {
 	.detail =
 		"The first key of a ring encrypts. A key may leave the rings "
 		"when no node needs it; backups need the keys that they were "
-		"made with. Exit code 7 while a node rotates or is not heard.",
+		"made with. Exit code 7 while a node rotates, is not heard, or "
+		"encrypts with another key than the others.",
 	.examples = {"synodctl encryption status"},
 	.risk = RISK_READ,
 	.run = run_status,

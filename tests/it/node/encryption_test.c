@@ -113,6 +113,8 @@ static void rotate(struct fleet *f, const struct key *old,
 	write_ring(f, new->line, old->line);
 	reload(f, 0);
 	operator_wait(f, 1, "status", "n2 lacks key");
+	assert_int_equal(
+		operator_wait(f, 0, "encryption status", "different keys"), 7);
 	reload(f, 1);
 	reload(f, 2);
 	restart(f, 2);
