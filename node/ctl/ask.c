@@ -1,5 +1,7 @@
 #include "node/ctl/ask.h"
 
+#include <string.h>
+
 /* For an endpoint whose node the others have lost already. */
 enum { SHORT_MS = 1000 };
 
@@ -54,7 +56,8 @@ int ask_status(struct ctl *c, struct ask *a)
 	const struct link_answer *last = &a->answers[a->n_answers - 1];
 	for (const struct link_answer *other = a->answers; other < last;
 	     other++)
-		ctl_note(c, "%s", other->e.text);
+		if (strcmp(other->e.text, last->e.text) != 0)
+			ctl_note(c, "%s", other->e.text);
 	return ctl_fail(c, &last->e, last->hint);
 }
 

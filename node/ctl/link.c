@@ -365,15 +365,19 @@ int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
 	char others[sizeof out->e.text / 2] = "";
 	int rc = 0;
 	for (size_t i = 0; i < l->n_ends; i++) {
+		char before[sizeof out->e.text] = "";
+
 		if (i > 0)
-			phrase_add(others, sizeof others, "; %.200s",
-				   out->e.text);
+			snprintf(before, sizeof before, "%s", out->e.text);
 		l->current = (first + i) % l->n_ends;
 		if (i > 0)
 			link_answer_clear(out);
 		rc = link_call(l, l->current, body, timeout_ms, out);
 		if (rc == 0 || !is_unsent(out))
 			return rc;
+		/* A fault of our own files is the same at each endpoint. */
+		if (i > 0 && strcmp(before, out->e.text) != 0)
+			phrase_add(others, sizeof others, "; %.200s", before);
 	}
 	if (l->n_ends > 1) {
 		char text[sizeof out->e.text];
