@@ -103,7 +103,8 @@ bool admin_allows(struct admin *admin, struct door_request *request,
 			 "the certificate of %s (serial %s) %s", c->name,
 			 c->serial, fault);
 		admin_refuse(request, ERR_PERMISSION, text,
-			     "ask for a new one: synodctl cert user NAME");
+			     "ask for a new one: synodctl cert user NAME (with "
+			     "--new-key if others may have the key)");
 		return false;
 	}
 	if (role_in_force(admin, c) < needed) {

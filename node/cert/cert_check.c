@@ -82,7 +82,11 @@ static void check_chain(const struct cert_check *k, STACK_OF(X509) * own)
 static void check_use(const struct cert_check *k, X509 *cert, bool is_node)
 {
 	const uint32_t wanted = XKU_SSL_CLIENT | (is_node ? XKU_SSL_SERVER : 0);
+	const EVP_PKEY *key = X509_get0_pubkey(cert);
+	const int kind = key ? EVP_PKEY_get_base_id(key) : EVP_PKEY_NONE;
 
+	if (kind != EVP_PKEY_EC && kind != EVP_PKEY_RSA)
+		tell(k, "use", "its key must be ECDSA or RSA");
 	/* Where it names no use, all bits are set. */
 	if ((X509_get_extended_key_usage(cert) & wanted) != wanted)
 		tell(k, "use", "its extendedKeyUsage must have %s",

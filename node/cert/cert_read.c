@@ -77,12 +77,38 @@ static int64_t seconds_of(const ASN1_TIME *time)
 	return ASN1_TIME_to_tm(time, &parts) ? timegm(&parts) : 0;
 }
 
+/* As the door does, which takes the least of several; NULL: no OU is a role. */
+static const char *least_role(const X509_NAME *subject)
+{
+	static const char *const roles[] = {"viewer", "operator", "admin",
+					    NULL};
+
+	for (const char *const *role = roles; *role; role++) {
+		int at = -1;
+
+		while ((at = X509_NAME_get_index_by_NID(
+				subject, NID_organizationalUnitName, at)) >=
+		       0) {
+			const ASN1_STRING *unit = X509_NAME_ENTRY_get_data(
+				X509_NAME_get_entry(subject, at));
+			const size_t len = strlen(*role);
+
+			if ((size_t)ASN1_STRING_length(unit) == len &&
+			    memcmp(ASN1_STRING_get0_data(unit), *role, len) ==
+				    0)
+				return *role;
+		}
+	}
+	return NULL;
+}
+
 void cert_describe(X509 *cert, struct cert_facts *out)
 {
 	static const char tail[] = ".synod";
 	X509_NAME *subject = X509_get_subject_name(cert);
 	BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(cert), NULL);
 	char *hex = number ? BN_bn2hex(number) : NULL;
+	const char *role = least_role(subject);
 
 	*out = (struct cert_facts){
 		.kind = CERT_USER,
@@ -92,6 +118,8 @@ void cert_describe(X509 *cert, struct cert_facts *out)
 				  sizeof out->name);
 	X509_NAME_get_text_by_NID(subject, NID_organizationalUnitName,
 				  out->role, sizeof out->role);
+	if (role)
+		snprintf(out->role, sizeof out->role, "%s", role);
 	snprintf(out->serial, sizeof out->serial, "%s", hex ? hex : "");
 	OPENSSL_free(hex);
 	BN_free(number);

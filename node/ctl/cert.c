@@ -72,18 +72,25 @@ int cert_take_member(struct ctl *c, const char *text, struct ctl_member *out)
 	return 0;
 }
 
+/* Without --days, *days stays. */
+static bool read_days(const struct ctl *c, int64_t *days)
+{
+	return !c->options.days ||
+	       (config_value_integer(c->options.days, days) && *days >= 1 &&
+		*days <= DAYS_MAX);
+}
+
 /* Dates and folder are filled in here. */
-static int issue(struct ctl *c, struct cert_order order, uint64_t days)
+static int issue(struct ctl *c, struct cert_order order, int64_t days)
 {
 	const bool was_there = folder_has(order.cert_file);
 	struct cert_facts made;
 	struct err e = {0};
 
+	(void)read_days(c, &days); /* run_locked has refused a bad one */
 	order.dir = dir_of(c);
 	order.now_s = ctl_now_us(c) / 1000000;
-	order.until_s =
-		order.now_s +
-		(int64_t)(c->options.days ? c->options.days : days) * DAY_S;
+	order.until_s = order.now_s + days * DAY_S;
 	order.wants_new_key = c->options.wants_new_key;
 	if (cert_issue(&order, &made, &e))
 		return ctl_fail(c, &e, NULL);
@@ -112,10 +119,11 @@ static int issue(struct ctl *c, struct cert_order order, uint64_t days)
 static int run_locked(struct ctl *c, int (*run)(struct ctl *c))
 {
 	struct err e = {0};
+	int64_t days = 0;
 	int fd = -1;
 
-	if (c->options.days > DAYS_MAX)
-		return ctl_usage(c, "--days: at most %d", DAYS_MAX);
+	if (!read_days(c, &days))
+		return ctl_usage(c, "--days: a number from 1 to %d", DAYS_MAX);
 	if (folder_lock(dir_of(c), &fd, &e))
 		return ctl_fail(c, &e, NULL);
 	int rc = run(c);
@@ -371,9 +379,9 @@ static int run_cert_user(struct ctl *c)
 #define OPTION_DIR                        \
 	OPTION_TEXT("dir", 0, "DIR", dir, \
 		    "folder of the authority (default " CTL_CERT_DIR ")")
-#define OPTION_DAYS(preset)                     \
-	OPTION_NUMBER("days", 0, "COUNT", days, \
-		      "how long it is good (default " preset ")")
+#define OPTION_DAYS(preset)                   \
+	OPTION_TEXT("days", 0, "COUNT", days, \
+		    "how long it is good (default " preset ")")
 #define OPTION_NEW_KEY \
 	OPTION_SWITCH("new-key", 0, wants_new_key, "replace the key, too; asks")
 

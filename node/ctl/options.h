@@ -53,7 +53,7 @@ struct ctl_options {
 	const char *plan, *message;       /* config apply */
 	const char *api;                  /* config new */
 	const char *dir, *cluster, *role; /* cert */
-	uint64_t days;
+	const char *days;
 	bool is_renew, wants_new_key;
 	const char *members, *data, *owner; /* init */
 	bool is_join, is_start;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "node/cert/cert.h"
 #include "node/ctl/act.h"
 #include "node/ctl/command.h"
 #include "proto/role.h"
@@ -24,6 +25,28 @@ static int read_victim(struct ctl *c, struct caller *out)
 			      word);
 }
 
+/* Who revokes a node's or the authority's certificate hopes for more than the
+ * doors can do, and must not go away in that belief. */
+static int check_reach(struct ctl *c)
+{
+	struct cert_facts facts;
+
+	if (cert_read_facts(c->args[0], &facts, NULL))
+		return 0;
+	if (facts.kind == CERT_AUTHORITY)
+		return ctl_usage_hint(c,
+				      "replace the authority: CERTIFICATES.md, "
+				      "\"Another authority\"",
+				      "%.200s is an authority: what it has "
+				      "signed would stay good",
+				      c->args[0]);
+	if (facts.kind == CERT_NODE)
+		ctl_note(c, "this is a node's certificate: between nodes it "
+			    "stays good. To shut the node out: synodctl node "
+			    "remove NAME");
+	return 0;
+}
+
 static int run_revoke(struct ctl *c)
 {
 	Synod__Admin__RevokeRequest body;
@@ -32,6 +55,8 @@ static int run_revoke(struct ctl *c)
 	int rc = read_victim(c, &victim);
 
 	synod__admin__revoke_request__init(&body);
+	if (rc == 0)
+		rc = check_reach(c);
 	if (rc)
 		return rc;
 	snprintf(effect, sizeof effect,

@@ -51,6 +51,7 @@ says 'no authority'
 ends 0 cert ca prod
 ends 0 cert node n1=10.0.0.1 'n2=[fd00::2]:7500'
 ends 0 cert node n3=db3.example.com
+ends 2 cert user alice --role operator --days 0
 ends 0 cert user alice --role operator
 ssl verify -x509_strict -CAfile certs/ca.crt -purpose sslserver \
 	-verify_hostname n2.prod.synod certs/n2/node.crt
@@ -126,6 +127,28 @@ ends 0 cert check rsa
 ssl pkey -in before/ca.key -aes128 -passout pass:secret -out rsa/ca.key
 ends 3 cert user bob --role admin --dir rsa
 says 'pass phrase'
+
+echo "people of openssl are seen as the door sees them"
+# person NAME KIND UNITS: in the folder old, without the key.
+person() {
+	ssl req -new -newkey "$2" -nodes -keyout "$1.key" -subj "$3/CN=$1" -out csr
+	ssl x509 -req -in csr -CA old/ca.crt -CAkey old/ca.key -days 99 -out "old/$1.crt"
+}
+person ivy rsa:2048 /OU=Finance/OU=admin/OU=viewer
+ends 0 cert check old
+says 'ivy.viewer'
+ends 0 cert user ivy --dir old
+says 'ivy.viewer'
+person ed ed25519 /OU=admin
+ends 5 cert check old
+says 'ECDSA or RSA'
+rm old/ed.crt
+
+echo "revocation says where it does not reach"
+ends 2 cert revoke certs/ca.crt -y --endpoint "ipc://$PWD/none"
+says 'would stay good'
+ends 3 cert revoke certs/n1/node.crt -y --endpoint "ipc://$PWD/none"
+says 'node remove'
 
 echo "check names each fault"
 cp -a certs/n1 bad
