@@ -51,6 +51,11 @@ void image_offer(struct replica *r, struct peer *p)
 	if (r->server.is_making ||
 	    now - p->feed.offered_us < (int64_t)LIMIT_IMAGE_SILENCE_MS * 1000)
 		return;
+	if (r->cfg.disk.image_suits &&
+	    !r->cfg.disk.image_suits(r->cfg.disk.ctx, p->id)) {
+		p->feed.offered_us = now;
+		return;
+	}
 	if (!r->server.is_valid) {
 		r->server.is_making = true;
 		r->cfg.disk.image_make(r->cfg.disk.ctx);

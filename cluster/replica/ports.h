@@ -72,6 +72,9 @@ struct replica_disk {
 	 * Borrowed until replica_prepended(), which it ends with. */
 	void (*prepend)(void *ctx, const struct log_entry *entries, size_t n);
 
+	/* Leader: can this peer open an image of ours? Asked again and again
+	 * while it needs one. NULL: every peer can. */
+	bool (*image_suits)(void *ctx, uint64_t peer);
 	/* Leader: make an image of the durable state; ends with
 	 * replica_image_made(). The newest one is kept for a while. */
 	void (*image_make)(void *ctx);

@@ -281,6 +281,7 @@ struct replica_disk port_disk(struct node *n)
 		.fetch = disk_fetch,
 		.fetch_before = disk_fetch_before,
 		.prepend = disk_prepend,
+		.image_suits = images_suit,
 		.image_make = images_make,
 		.image_read = images_read,
 		.image_write = images_write,

@@ -153,6 +153,13 @@ static void make_done(struct job *job)
 	job_drop(job);
 }
 
+bool images_suit(void *ctx, uint64_t peer)
+{
+	const struct node *n = ctx;
+
+	return sealing_may_send_image(n->sealing, peer);
+}
+
 void images_make(void *ctx)
 {
 	struct node *n = ctx;

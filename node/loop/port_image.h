@@ -35,6 +35,7 @@ void images_try_install(struct node *n);
 void images_turn(struct node *n);
 
 /* -- replica_disk (cluster/replica/ports.h), ctx is the node --------------- */
+bool images_suit(void *ctx, uint64_t peer);
 void images_make(void *ctx);
 void images_read(void *ctx, uint64_t image_id, uint64_t offset, uint64_t peer);
 void images_write(void *ctx, uint64_t offset, struct blob *data);

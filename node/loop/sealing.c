@@ -7,6 +7,14 @@
 #include "base/log.h"
 #include "node/node.h"
 
+enum {
+	/* Programs of this level know encrypted images. */
+	SEALING_LEVEL = 3,
+	/* Behind it, a peer that is not asked for any more has what it needs.
+	 */
+	WITHHELD_US = 3 * LIMIT_IMAGE_SILENCE_MS * 1000
+};
+
 struct sealing {
 	struct node *node;
 	struct keyring *ring; /* NULL: no key is given */
@@ -16,6 +24,8 @@ struct sealing {
 	char problem[ERR_TEXT_MAX];
 	char reload_problem[ERR_TEXT_MAX], image_problem[ERR_TEXT_MAX];
 	uint64_t image_index; /* the state's, when an image was refused */
+	char withheld[ERR_TEXT_MAX]; /* from whom an image is; "": nobody */
+	int64_t withheld_us;
 };
 
 struct load_job {
@@ -86,6 +96,11 @@ void sealing_turn(struct sealing *s)
 	const char *problem = is_stuck ? s->image_problem : s->reload_problem;
 	char text[KEY_IDS_TEXT_BYTES];
 
+	if (s->withheld[0] &&
+	    ground_now_us(&s->node->ground) - s->withheld_us > WITHHELD_US)
+		s->withheld[0] = '\0';
+	if (s->withheld[0])
+		problem = s->withheld;
 	if (strcmp(key_ids_text(&needed, text), s->needed) != 0 ||
 	    strcmp(problem, s->problem) != 0)
 		atomic_store(&s->node->run.figures.has_news, true);
@@ -104,6 +119,30 @@ void sealing_note_image(struct sealing *s, const struct err *why)
 	log_event(LOG_ERROR, "image_refused", "why=%s", LOG_Q(why->text));
 	snprintf(s->image_problem, sizeof(s->image_problem),
 		 "it cannot catch up: %.400s", why->text);
+}
+
+bool sealing_may_send_image(struct sealing *s, uint64_t peer)
+{
+	struct ground *ground = &s->node->ground;
+	const struct member *m = members_find(&ground->members, peer);
+
+	if (!ground->keyring || ground->members.level >= SEALING_LEVEL)
+		return true;
+	if (!m || !m->facts.is_heard || !m->is_connected)
+		return false;
+	if (m->facts.level >= SEALING_LEVEL)
+		return true;
+	const bool is_new = !s->withheld[0];
+	s->withheld_us = ground_now_us(ground);
+	snprintf(s->withheld, sizeof(s->withheld),
+		 "%s cannot catch up: its older program opens no encrypted "
+		 "image. Upgrade it and give it the key, or let a node lead "
+		 "that does not encrypt (synodctl node transfer-leader)",
+		 m->name);
+	if (is_new)
+		log_event(LOG_ERROR, "image_withheld", "why=%s",
+			  LOG_Q(s->withheld));
+	return false;
 }
 
 /* -- reload ---------------------------------------------------------------- */

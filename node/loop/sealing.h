@@ -22,6 +22,9 @@ const struct keyring *sealing_ring(const struct sealing *s);
 void sealing_reload(struct sealing *s, const struct node_config *cfg);
 /* An image cannot be opened, and why; NULL: one could. */
 void sealing_note_image(struct sealing *s, const struct err *why);
+/* False for a program from before there was encryption, which an encrypted
+ * image would stop for good. `status` then says so. */
+bool sealing_may_send_image(struct sealing *s, uint64_t peer);
 void sealing_turn(struct sealing *s);
 
 #endif
