@@ -7,6 +7,7 @@
 #include <sysexits.h>
 
 #include "base/log.h"
+#include "base/phrase.h"
 #include "cluster/core/command.h"
 #include "proto/level.h"
 
@@ -125,6 +126,23 @@ uint32_t ground_level(void)
 							 : LEVEL_NOW;
 }
 
+static int refuse_newer(const struct members *m, struct err *e)
+{
+	char older[ERR_TEXT_MAX / 2] = "";
+
+	for (size_t i = 0; i < m->n; i++)
+		if (i != m->self && m->list[i].facts.level <= m->level)
+			phrase_add(older, sizeof(older), "%s%s%s",
+				   older[0] ? ", " : "; it waits for ",
+				   m->list[i].name,
+				   m->list[i].facts.is_heard ? ""
+							     : " (not heard)");
+	return err_set(e, ERR_REFUSED,
+		       "the cluster speaks level %" PRIu32
+		       " until all nodes are upgraded, and this is newer%s",
+		       m->level, older);
+}
+
 /* Once all nodes speak what this one does, nothing has to be looked at: it
  * cannot say more than it knows. */
 int ground_propose(struct ground *ground, struct bytes command, uint64_t tag,
@@ -133,11 +151,7 @@ int ground_propose(struct ground *ground, struct bytes command, uint64_t tag,
 	uint32_t has = ground->members.level;
 
 	if (has < LEVEL_NOW && command_level_sealed(command) > has)
-		return err_set(e, ERR_REFUSED,
-			       "the cluster speaks level %" PRIu32
-			       " until all nodes are upgraded, and this is "
-			       "newer",
-			       has);
+		return refuse_newer(&ground->members, e);
 	return replica_propose(ground->replica, command, tag, e);
 }
 
