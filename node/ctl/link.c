@@ -280,6 +280,13 @@ int link_code(int code)
 	return is_known ? code : ERR_SYSTEM;
 }
 
+/* The words are those of every release. Such a node has done nothing. */
+static bool is_older(const struct link_answer *a)
+{
+	return a->e.code == ERR_INVALID &&
+	       strcmp(a->e.text, "this node does not know the request") == 0;
+}
+
 /* A problem is an answer too: it becomes the error, its hint the hint. */
 static int take_problem(struct link_answer *out)
 {
@@ -290,7 +297,10 @@ static int take_problem(struct link_answer *out)
 	if (code == 0)
 		code = ERR_SYSTEM; /* a problem without a code is one */
 	err_set(&out->e, code, "%s", p->text[0] ? p->text : err_sentence(code));
-	snprintf(out->hint, sizeof out->hint, "%s", p->hint);
+	snprintf(out->hint, sizeof out->hint, "%s",
+		 is_older(out) ? "it runs an older version: upgrade it, or "
+				 "name a node that is upgraded with --endpoint"
+			       : p->hint);
 	protobuf_c_message_free_unpacked(&out->response->base, NULL);
 	out->response = NULL;
 	return code;
@@ -373,13 +383,13 @@ int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
 		if (i > 0)
 			link_answer_clear(out);
 		rc = link_call(l, l->current, body, timeout_ms, out);
-		if (rc == 0 || !is_unsent(out))
+		if (rc == 0 || !(is_unsent(out) || is_older(out)))
 			return rc;
 		/* A fault of our own files is the same at each endpoint. */
 		if (i > 0 && strcmp(before, out->e.text) != 0)
 			phrase_add(others, sizeof others, "; %.200s", before);
 	}
-	if (l->n_ends > 1) {
+	if (l->n_ends > 1 && !is_older(out)) {
 		char text[sizeof out->e.text];
 		snprintf(text, sizeof text, "%s", out->e.text);
 		rc = err_set(
