@@ -25,10 +25,8 @@ static void end_stock(struct stock_job *j, int code, uint64_t index)
 
 	*note = (struct err){0};
 	if (j->why.code)
-		err_set(note, j->why.code,
-			"the backup does not know the rows that %s now: %.300s",
-			j->n_lacking == 1 ? "one table has"
-					  : "some tables have",
+		err_set(note, j->why.code, "no stock was taken of %s: %.300s",
+			j->n_lacking == 1 ? "one table" : "some tables",
 			j->why.text);
 	if (note->code)
 		log_event(LOG_WARN, "stock_not_taken", "why=%s",
