@@ -254,7 +254,8 @@ set_tests_properties(e2e.forms_nightly PROPERTIES
   LABELS "it;nightly" TIMEOUT 1200 ENVIRONMENT "SYNOD_TEST=test_nightly*")
 
 # This version goes on with what the released one leaves behind.
-add_executable(test_e2e_released released_test.c)
+add_executable(test_e2e_released
+  release.c released_life.c released_test.c)
 target_link_libraries(test_e2e_released
   PRIVATE e2e_rig PkgConfig::JANSSON synod_strict)
 add_test(NAME e2e.released COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/released.sh

@@ -5,7 +5,7 @@
  *
  * To hold more of the release to its promise: leave it behind in leave_behind,
  * and say in check_left what must have become of it. Commands go into
- * `commands`. */
+ * `commands`. Members, roles, backups and encryption are in released_life.c. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +18,8 @@
 #include "tests/e2e/acts.h"
 #include "tests/e2e/audit.h"
 #include "tests/e2e/load.h"
+#include "tests/e2e/release.h"
+#include "tests/e2e/released_life.h"
 #include "tests/e2e/rig.h"
 
 enum {
@@ -25,10 +27,6 @@ enum {
 	WRITERS = 2 * SIDES,
 	STEP = 25, /* transactions of each writer between two steps */
 	TEXT_MAX = 8192
-};
-
-struct release {
-	char dir[1024], synodd[1100], synodctl[1100];
 };
 
 struct world {
@@ -287,69 +285,11 @@ static void write_on(struct world *w)
 }
 
 /* -- versions -------------------------------------------------------------- */
-enum end {
-	STOPPED, /* as the manual says: its tasks move before */
-	KILLED,
-	LOST /* with its disk: it is rebuilt from the others */
-};
-
-static void end_node(struct world *w, unsigned i, enum end end)
-{
-	struct fleet *f = w->rig.stage.fleet;
-	char lost[FLEET_PATH_MAX + 16];
-	struct err e = {0};
-	int status = 0;
-
-	if (end == STOPPED) {
-		if (work_drain(f, i, true, &e))
-			stage_fail(&w->rig.stage, "%s", e.text);
-		fleet_term(f, i);
-		if (fleet_wait_end(f, i, STAGE_WAIT_MS, &status) || status)
-			stage_fail(&w->rig.stage, "n%u ends with %x", i + 1,
-				   (unsigned)status);
-	} else {
-		fleet_kill(f, i);
-	}
-	if (end != LOST)
-		return;
-	(void)snprintf(lost, sizeof lost, "%s.lost", fleet_data(f, i));
-	assert_int_equal(rename(fleet_data(f, i), lost), 0);
-}
-
-static bool is_whole(struct fleet *f, unsigned i)
-{
-	Synod__Admin__Response *answer;
-	struct err e = {0};
-
-	if (fleet_status(f, i, &answer, &e))
-		return false;
-	const Synod__Admin__NodeStatus *self = answer->status->self;
-	bool is = self->log_missing == 0 &&
-		  (strcmp(self->state, "follower") == 0 ||
-		   strcmp(self->state, "leader") == 0);
-	answer_free(answer);
-	return is;
-}
-
-/* Another version takes the node's place, and people write on. NULL: today's.
- */
+/* Another version takes the node's place, and people write on. */
 static void replace(struct world *w, unsigned i, const char *synodd,
-		    enum end end)
+		    enum release_end end)
 {
-	struct stage *s = &w->rig.stage;
-	struct err e = {0};
-	unsigned leader;
-
-	end_node(w, i, end);
-	fleet_set_program(s->fleet, i, synodd ? synodd : SYNODD_PATH);
-	if (fleet_start(s->fleet, i, &e) ||
-	    fleet_wait_ready(s->fleet, STAGE_WAIT_MS, &leader, &e) ||
-	    work_drain(s->fleet, i, false, &e))
-		stage_fail(s, "%s", e.text);
-	for (int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-	     !is_whole(s->fleet, i); stage_nap_ms(10))
-		if (stage_now_ms() > until)
-			stage_fail(s, "n%u does not get whole", i + 1);
+	release_replace(&w->rig.stage, i, synodd, end);
 	write_on(w);
 }
 
@@ -414,16 +354,8 @@ static void check_rows(struct world *w)
 /* -- the tests ------------------------------------------------------------- */
 static void open_world(struct world *w)
 {
-	const char *dir = getenv("SYNOD_RELEASED");
-
 	*w = (struct world){0};
-	if (!dir)
-		fail_msg("run it by released.sh, which says where they are");
-	(void)snprintf(w->old.dir, sizeof w->old.dir, "%s", dir);
-	(void)snprintf(w->old.synodd, sizeof w->old.synodd,
-		       "%s/build/demo/node/synodd", dir);
-	(void)snprintf(w->old.synodctl, sizeof w->old.synodctl,
-		       "%s/build/demo/node/ctl/synodctl", dir);
+	release_find(&w->old);
 	rig_open_program(&w->rig, SIDE_POSTGRES, SIDE_MARIADB, w->old.synodd);
 	side_sqlite(&w->c, "c", w->rig.dir);
 	w->sides[0] = &w->rig.a;
@@ -477,15 +409,15 @@ static void test_the_release_is_replaced_under_way(void **state)
 	write_on(&w);
 	for (int i = 0; i < COMMANDS; i++)
 		before[i] = run(&w, w.old.synodctl, commands[i]);
-	replace(&w, 0, NULL, STOPPED);
-	replace(&w, 1, NULL, LOST);
+	replace(&w, 0, NULL, RELEASE_STOPPED);
+	replace(&w, 1, NULL, RELEASE_LOST);
 	write_without_the_last(&w);
 	/* As long as one node is left they may still go back. */
-	replace(&w, 1, w.old.synodd, STOPPED);
-	replace(&w, 0, w.old.synodd, STOPPED);
-	replace(&w, 0, NULL, KILLED);
-	replace(&w, 1, NULL, STOPPED);
-	replace(&w, 2, NULL, KILLED);
+	replace(&w, 1, w.old.synodd, RELEASE_STOPPED);
+	replace(&w, 0, w.old.synodd, RELEASE_STOPPED);
+	replace(&w, 0, NULL, RELEASE_KILLED);
+	replace(&w, 1, NULL, RELEASE_STOPPED);
+	replace(&w, 2, NULL, RELEASE_KILLED);
 	wait_level(&w);
 	for (int i = 0; i < COMMANDS; i++) {
 		struct said now = run(&w, SYNODCTL_PATH, commands[i]);
@@ -510,6 +442,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_release_is_replaced_under_way),
+		cmocka_unit_test(test_two_releases_live_side_by_side),
+		cmocka_unit_test(test_a_backup_of_two_releases_is_restored),
+		cmocka_unit_test(test_a_directory_of_the_release_is_saved),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
