@@ -9,7 +9,12 @@
 #include "cluster/store/file.h"
 #include "node/rescue/stopped.h"
 
-static const char marker[] = "refounding";
+static const struct {
+	const char *file, *flags;
+} markers[REFOUND__N] = {
+	[REFOUND_RESTORE] = {"restoring", "--restore BACKUP"},
+	[REFOUND_RECOVER] = {"refounding", "--recover --yes"},
+};
 
 struct founding {
 	struct stopped stopped;
@@ -26,32 +31,41 @@ static int open_stopped(struct stopped *s, const struct node_config *cfg,
 }
 
 /* -- the mark -------------------------------------------------------------- */
-int refound_mark(const char *data, struct err *e)
+int refound_mark(const char *data, enum refound_cause cause, struct err *e)
 {
-	return file_replace(data, marker, (struct bytes){0}, e);
+	return file_replace(data, markers[cause].file, (struct bytes){0}, e);
+}
+
+bool refound_is_marked(const char *data, enum refound_cause cause)
+{
+	char path[FILE_PATH_MAX];
+
+	return !file_path(path, data, markers[cause].file, NULL) &&
+	       file_exists(path);
 }
 
 static int unmark(const char *data, struct err *e)
 {
 	char path[FILE_PATH_MAX];
-	int rc = file_path(path, data, marker, e);
+	int rc = 0;
 
-	if (!rc && unlink(path))
-		rc = file_error(e, "remove", path);
+	for (enum refound_cause i = 0; i < REFOUND__N && !rc; i++) {
+		rc = file_path(path, data, markers[i].file, e);
+		if (!rc && file_exists(path) && unlink(path))
+			rc = file_error(e, "remove", path);
+	}
 	return rc ? rc : file_sync_dir(data, e);
 }
 
 int refound_check(const char *data, struct err *e)
 {
-	char path[FILE_PATH_MAX];
-
-	if (file_path(path, data, marker, NULL) || !file_exists(path))
-		return 0;
-	return err_set(e, ERR_IDENTITY,
-		       "%s is half way to a new cluster: run the command that "
-		       "began it once more (synodd --restore FILE, or synodd "
-		       "--recover --yes)",
-		       data);
+	for (enum refound_cause i = 0; i < REFOUND__N; i++)
+		if (refound_is_marked(data, i))
+			return err_set(e, ERR_IDENTITY,
+				       "%s is half way to a new cluster: run "
+				       "`synodd --config FILE %s` once more",
+				       data, markers[i].flags);
+	return 0;
 }
 
 /* -- looking --------------------------------------------------------------- */
@@ -179,7 +193,7 @@ int refound(const struct node_config *cfg, enum refound_cause cause, FILE *say,
 	f.refounding.how = cause == REFOUND_RESTORE
 				   ? "restored from a backup"
 				   : "recovered without a majority";
-	if (!rc && (choose_index(&f, e) || refound_mark(cfg->data, e) ||
+	if (!rc && (choose_index(&f, e) || refound_mark(cfg->data, cause, e) ||
 		    stopped_apply_all(&f.stopped, e) || found_anew(&f, e) ||
 		    unmark(cfg->data, e)))
 		rc = e->code;

@@ -25,7 +25,8 @@ int refound_look(const struct node_config *cfg, FILE *say, struct err *e);
 
 /* Marks a folder that exists; durable on return. For whoever fills one that
  * must never start as it is. */
-int refound_mark(const char *data, struct err *e);
+int refound_mark(const char *data, enum refound_cause cause, struct err *e);
+bool refound_is_marked(const char *data, enum refound_cause cause);
 /* ERR_IDENTITY, with the way out: it is marked. */
 int refound_check(const char *data, struct err *e);
 

@@ -87,7 +87,7 @@ static int adopt_image(struct unpacking *u, struct err *e)
 	struct stopped *s = u->stopped;
 	struct control_cluster cluster = {0};
 
-	if (refound_mark(s->cfg->data, e) ||
+	if (refound_mark(s->cfg->data, REFOUND_RESTORE, e) ||
 	    state_image_adopt(s->state, u->path, u->index, u->term, e))
 		return e->code;
 	state_read(s->state, read_cluster, &cluster);
@@ -101,7 +101,7 @@ static int open_empty(struct stopped *s, const struct node_config *cfg,
 	if (stopped_open_dir(s, cfg, STOPPED_MAY_BE_NEW, e))
 		return e->code;
 	if (!store_dir_identity(s->dir)->is_blank &&
-	    !refound_check(cfg->data, NULL))
+	    !refound_is_marked(cfg->data, REFOUND_RESTORE))
 		return err_set(
 			e, ERR_IDENTITY,
 			"%s holds a cluster's data, which may be newer "

@@ -59,7 +59,7 @@ static void flip_middle_byte(const char *path)
 static void test_only_a_whole_backup_is_restored(void **state)
 {
 	struct fleet *f = fleet_of(1, NULL);
-	char path[PATH_SIZE];
+	char path[PATH_SIZE], marker[PATH_SIZE];
 	const char *const restore[] = {"--restore", path};
 	struct stat st;
 
@@ -75,6 +75,10 @@ static void test_only_a_whole_backup_is_restored(void **state)
 	assert_int_equal(run_with(f, "backup verify ", path), 0);
 	expect_synodd(f, 0, restore, EX_UNAVAILABLE, "is in use");
 	fleet_kill(f, 0);
+	expect_synodd(f, 0, restore, EX_CONFIG, "may be newer");
+	/* Nor what an interrupted recovery has left. */
+	join(marker, sizeof marker, fleet_data(f, 0), "/refounding");
+	assert_int_equal(close(creat(marker, 0600)), 0);
 	expect_synodd(f, 0, restore, EX_CONFIG, "may be newer");
 
 	remove_tree(fleet_data(f, 0));
