@@ -28,6 +28,7 @@ static const char usage[] =
 	"      --moved         the data directory was copied here, and its "
 	"original\n"
 	"                      is gone: with --yes, take it on\n"
+	"      --as-original   with --moved: the others cannot admit it anew\n"
 	"      --recover       a majority is gone for good: say how far this "
 	"node's\n"
 	"                      log is; with --yes, found a new cluster from "
@@ -54,6 +55,7 @@ enum {
 	OPT_RESTORE,
 	OPT_MOVED,
 	OPT_RECOVER,
+	OPT_ORIGINAL,
 	OPT_YES
 };
 
@@ -64,6 +66,7 @@ static const struct option options[] = {
 	{"restore", required_argument, NULL, OPT_RESTORE},
 	{"moved", no_argument, NULL, OPT_MOVED},
 	{"recover", no_argument, NULL, OPT_RECOVER},
+	{"as-original", no_argument, NULL, OPT_ORIGINAL},
 	{"yes", no_argument, NULL, OPT_YES},
 	{"version", no_argument, NULL, 'V'},
 	{"help", no_argument, NULL, 'h'},
@@ -203,6 +206,9 @@ int main(int argc, char **argv)
 			order.backup = opt == OPT_RESTORE ? optarg : NULL;
 			order.is_moved = opt == OPT_MOVED;
 			break;
+		case OPT_ORIGINAL:
+			order.is_original = true;
+			break;
 		case OPT_YES:
 			order.is_sure = true;
 			break;
@@ -222,6 +228,8 @@ int main(int argc, char **argv)
 		return usage_error("it takes options only");
 	if (!path)
 		return usage_error("--config is missing");
+	if (order.is_original && !order.is_moved)
+		return usage_error("--as-original goes with --moved");
 	if (n_actions > 1)
 		return usage_error("it does one thing at a time");
 	if (action == ACTION_RESCUE)

@@ -272,12 +272,11 @@ int store_dir_set_in_use(struct store_dir *d, struct err *e)
 	return replace_identity(d, &next, e);
 }
 
-int store_dir_take_on(struct store_dir *d, bool is_reborn, struct err *e)
+int store_dir_take_on(struct store_dir *d, uint64_t incarnation, struct err *e)
 {
 	struct store_identity next = d->id;
 	next.is_copy = false;
-	if (is_reborn)
-		next.incarnation = new_incarnation();
+	next.incarnation = incarnation ? incarnation : new_incarnation();
 	return replace_identity(d, &next, e);
 }
 

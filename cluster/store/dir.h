@@ -59,9 +59,9 @@ int store_dir_begin_anew(struct store_dir *d,
 /* The directory holds a log now; durable on return. Hard state and log must
  * have been opened before: from now on a directory without them is refused. */
 int store_dir_set_in_use(struct store_dir *d, struct err *e);
-/* It is no copy any more; reborn: under a new incarnation. Durable on return.
+/* It is no copy any more; incarnation 0: a new one. Durable on return.
  */
-int store_dir_take_on(struct store_dir *d, bool is_reborn, struct err *e);
+int store_dir_take_on(struct store_dir *d, uint64_t incarnation, struct err *e);
 /* The incarnation pinned for a peer, 0 when none is. */
 uint64_t store_dir_peer(const struct store_dir *d, uint64_t node_id);
 /* Pin it, replacing an older one. Durable on return. */

@@ -19,8 +19,9 @@ static bool does_run(const struct node_config *cfg, const struct roster *roster,
 	for (size_t i = 0; i < cfg->n_members; i++) {
 		const struct config_address *at = &cfg->members[i].address;
 
-		if (cfg->members[i].id == id)
-			return wire_is_listening(at->host, at->port);
+		if (cfg->members[i].id == id &&
+		    wire_is_listening(at->host, at->port))
+			return true;
 	}
 	return seat && seat->host[0] &&
 	       wire_is_listening(seat->host, seat->port);
@@ -47,35 +48,62 @@ static bool are_others_a_majority(struct stopped *s)
 	return n_running > n_voters / 2;
 }
 
-static int take_on(struct stopped *s, bool is_sure, FILE *say, struct err *e)
+/* By its own state, for a call before may have given it another one. */
+static void read_original(const struct kv *kv, void *ctx)
 {
-	const bool is_reborn = are_others_a_majority(s);
+	struct control_member *self = ctx;
+
+	control_member(kv, self->id, self);
+}
+
+/* 0: a new one. */
+static uint64_t choose_incarnation(struct stopped *s, bool is_original)
+{
+	struct control_member self = {.id = s->cfg->id};
+
+	if (is_original)
+		state_read(s->state, read_original, &self);
+	else if (are_others_a_majority(s))
+		return 0;
+	return self.incarnation ? self.incarnation
+				: store_dir_identity(s->dir)->incarnation;
+}
+
+static int take_on(struct stopped *s, const struct rescue_order *order,
+		   FILE *say, struct err *e)
+{
+	const uint64_t incarnation = choose_incarnation(s, order->is_original);
 
 	stopped_say_last(s, say);
-	(void)fputs(is_reborn
-			    ? "A majority runs without it, and will admit it "
-			      "anew: the copy may be of any age.\n"
-			    : "No majority runs without it, so it counts as "
-			      "the original. That is safe only if\nthe "
-			      "original has not run since it was copied. If it "
-			      "has, do not start this one:\ntake it on, and "
-			      "found a new cluster with --recover.\n",
-		    say);
-	if (!is_sure) {
+	(void)fputs(
+		incarnation
+			? "No majority can admit it, so it counts as the "
+			  "original. That is safe only if the\noriginal has "
+			  "not "
+			  "run since it was copied. If it has, do not start "
+			  "this one:\ntake it on, and found a new cluster with "
+			  "--recover.\n"
+			: "A majority runs without it, and will admit it anew: "
+			  "the copy may be of any age.\nIf these have no "
+			  "leader "
+			  "because they wait to be rebuilt, add --as-original."
+			  "\n",
+		say);
+	if (!order->is_sure) {
 		(void)fputs("Nothing was changed. If the original will never "
 			    "start again, add --yes.\n",
 			    say);
 		return 0;
 	}
-	if (store_dir_take_on(s->dir, is_reborn, e))
+	if (store_dir_take_on(s->dir, incarnation, e))
 		return e->code;
 	(void)fprintf(say, "%s is the data directory of %s now.\n",
 		      s->cfg->data, s->cfg->name);
 	return 0;
 }
 
-int moved_take_on(const struct node_config *cfg, bool is_sure, FILE *say,
-		  struct err *e)
+int moved_take_on(const struct node_config *cfg,
+		  const struct rescue_order *order, FILE *say, struct err *e)
 {
 	struct stopped s;
 	int rc = stopped_open_dir(&s, cfg, STOPPED_MAY_BE_COPY, e);
@@ -83,7 +111,7 @@ int moved_take_on(const struct node_config *cfg, bool is_sure, FILE *say,
 	if (rc == 0)
 		rc = stopped_open_stores(&s, e);
 	if (rc == 0)
-		rc = take_on(&s, is_sure, say, e);
+		rc = take_on(&s, order, say, e);
 	stopped_close(&s);
 	return rc;
 }

@@ -10,14 +10,10 @@
 #ifndef NODE_RESCUE_MOVED_H
 #define NODE_RESCUE_MOVED_H
 
-#include <stdbool.h>
-#include <stdio.h>
+#include "node/rescue/rescue.h"
 
-#include "base/err.h"
-#include "node/config/config.h"
-
-/* Says what it does, or unless is_sure what it would do. */
-int moved_take_on(const struct node_config *cfg, bool is_sure, FILE *say,
-		  struct err *e);
+/* Says what it does, or unless the order is sure what it would do. */
+int moved_take_on(const struct node_config *cfg,
+		  const struct rescue_order *order, FILE *say, struct err *e);
 
 #endif

@@ -58,7 +58,7 @@ int rescue_run(const struct node_config *cfg, const struct rescue_order *order,
 	if (become_owner(cfg->data, e))
 		return e->code;
 	if (order->is_moved)
-		return moved_take_on(cfg, order->is_sure, say, e);
+		return moved_take_on(cfg, order, say, e);
 	return order->is_sure ? refound(cfg, REFOUND_RECOVER, say, e)
 			      : refound_look(cfg, say, e);
 }

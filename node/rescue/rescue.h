@@ -16,6 +16,7 @@
 struct rescue_order {
 	const char *backup; /* restore this file; "-": standard input */
 	bool is_moved;
+	bool is_original; /* with that: whoever else runs */
 	bool is_sure; /* else what is moved or recovered is only looked at */
 };
 

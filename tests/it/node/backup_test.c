@@ -15,11 +15,12 @@ static const struct values first = {0, 20, 100}, later = {20, 20, 100};
 
 /* With the file of node i; flags may end early, with NULL. */
 static void expect_synodd(struct fleet *f, unsigned i,
-			  const char *const flags[2], int code,
+			  const char *const flags[3], int code,
 			  const char *text)
 {
 	char config[PATH_SIZE], log[PATH_SIZE];
-	const char *argv[] = {SYNODD, "-c", config, flags[0], flags[1], NULL};
+	const char *argv[] = {SYNODD,   "-c",     config, flags[0],
+			      flags[1], flags[2], NULL};
 	struct process p = {0};
 	struct err e = {0};
 	int status;
@@ -60,7 +61,7 @@ static void test_only_a_whole_backup_is_restored(void **state)
 {
 	struct fleet *f = fleet_of(1, NULL);
 	char path[PATH_SIZE], marker[PATH_SIZE];
-	const char *const restore[] = {"--restore", path};
+	const char *const restore[3] = {"--restore", path};
 	struct stat st;
 
 	join(path, sizeof path, fleet_dir(f), "/backup");
@@ -96,8 +97,8 @@ static void test_only_a_whole_backup_is_restored(void **state)
 }
 
 /* -- moved disks ----------------------------------------------------------- */
-static const char *const moved[] = {"--moved", NULL};
-static const char *const moved_yes[] = {"--moved", "--yes"};
+static const char *const moved[3] = {"--moved"};
+static const char *const moved_yes[3] = {"--moved", "--yes"};
 
 static void put_in_place(struct fleet *f, unsigned i, const char *copy)
 {
@@ -119,7 +120,7 @@ static void test_all_hosts_are_moved(void **state)
 		copy_tree(fleet_data(f, i), copy);
 		put_in_place(f, i, copy);
 		expect_synodd(f, i, moved, 0, "Nothing was changed");
-		expect_synodd(f, i, (const char *[]){NULL, NULL}, EX_CONFIG,
+		expect_synodd(f, i, (const char *[3]){NULL}, EX_CONFIG,
 			      "--moved");
 		expect_synodd(f, i, moved_yes, 0, "counts as the original");
 	}
@@ -158,12 +159,41 @@ static void test_an_old_copy_is_admitted_anew(void **state)
 	fleet_close(f);
 }
 
+/* Two run, and one of them is empty: without this copy there is no quorum. */
+static void test_a_copy_that_is_needed_becomes_the_original(void **state)
+{
+	static const char *const original[3] = {"--moved", "--as-original",
+						"--yes"};
+	struct fleet *f = fleet_of(3, NULL);
+	char copy[PATH_SIZE];
+	struct err e = {0};
+
+	append_values(f, fleet_up(f), first);
+	fleet_equal(f);
+	fleet_kill(f, 0);
+	fleet_kill(f, 2);
+	join(copy, sizeof copy, fleet_dir(f), "/copy");
+	copy_tree(fleet_data(f, 0), copy);
+	put_in_place(f, 0, copy);
+	remove_tree(fleet_data(f, 2));
+	must(fleet_start(f, 2, &e), &e);
+	wait_state(f, 2, "rebuilding");
+	expect_synodd(f, 0, moved_yes, 0, "add --as-original");
+	expect_synodd(f, 0, original, 0, "counts as the original");
+	must(fleet_start(f, 0, &e), &e);
+	fleet_equal(f);
+	expect_values(f, 0, first);
+	fleet_close(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_only_a_whole_backup_is_restored),
 		cmocka_unit_test(test_all_hosts_are_moved),
 		cmocka_unit_test(test_an_old_copy_is_admitted_anew),
+		cmocka_unit_test(
+			test_a_copy_that_is_needed_becomes_the_original),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
