@@ -34,8 +34,8 @@ endforeach()
 foreach(test ctl_work ctl_journal ctl_keys ctl_gap ctl_compare)
   synod_test(node.${test} LABELS unit threads
     SOURCES ${test}_test.c ctl_fixture.c ctl_work_answer.c ctl_work_node.c
-      ctl_work_access.c
-    NEEDS synod_ctl)
+      ctl_work_access.c ctl_work_backup.c
+    NEEDS synod_backup synod_ctl)
 endforeach()
 target_compile_definitions(test_node_ctl_keys PRIVATE
   SYNOD_CTL_KEYS="${CMAKE_CURRENT_SOURCE_DIR}/ctl_keys.txt")

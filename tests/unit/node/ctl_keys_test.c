@@ -54,6 +54,8 @@ static const struct {
 	{"node drain", "n1"},
 	{"node undrain", "n1"},
 	{"log append", "x"},
+	{"backup create", "backup --force"},
+	{"backup verify", "backup"},
 	{"limit set", "log 1GiB"},
 	{"debug bundle", "bundle.tar"},
 	{"context add", "lab"},

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "ctl_work_access.h"
+#include "ctl_work_backup.h"
 #include "ctl_work_node.h"
 #include "tests/unit/unit.h"
 
@@ -520,6 +521,10 @@ static void answer_rest(const Synod__Admin__Request *request,
 	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_DEBUG) {
 		/* As an older node. */
 		fake_problem(response, ERR_INVALID, "unknown request", "");
+		return;
+	}
+	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_BACKUP) {
+		work_answer_backup(response);
 		return;
 	}
 	if (request->body_case == SYNOD__ADMIN__REQUEST__BODY_MEMBERS) {
