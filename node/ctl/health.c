@@ -180,6 +180,13 @@ static void judge_leader(struct health *h, const struct view *v)
 	size_t here = view_count_voters(v, true);
 	char lost[HEALTH_TEXT_MAX / 2];
 	char next[HEALTH_TEXT_MAX];
+	if (v->is_outside) {
+		health_add(h, HEALTH_CRITICAL,
+			   "synodctl status --endpoint URL   (of a member)",
+			   "no member was asked: how the cluster is, is not "
+			   "known here");
+		return;
+	}
 	list_lost(v, lost, sizeof lost);
 	if (is_any_down(v))
 		snprintf(next, sizeof next, "systemctl start synodd   (on %s)",

@@ -117,6 +117,9 @@ static void test_one_grows_to_five_and_shrinks_to_three(void **state)
 	start(f, 2);
 	operator_wait(f, 1, "status", "n2 runs, but is no member");
 	operator_wait(f, 2, "status", "n3 runs, but is no member");
+	operator_expect("no member was asked");
+	assert_null(strstr(operator_seen(), "quorum lost"));
+	assert_null(strstr(operator_seen(), "is not reached"));
 	type(f, 0, about(f, "add", 1), 0);
 	type(f, 1, about(f, "add", 2), 0);
 	expect_voters(f, 2, 3);
