@@ -282,7 +282,8 @@ static void fill_change(struct admin *admin, Synod__Admin__NodeStatus *nodes,
 		if (seat->is_new && m->list[i].is_quarantined &&
 		    s.facts[seat - s.roster.seats].is_up)
 			nodes[i].state = command_text("joining");
-		if (seat != &s.roster.seats[step.seat])
+		if (step.kind != ROSTER_STEP_SETTLE &&
+		    seat != &s.roster.seats[step.seat])
 			continue;
 		nodes[i].change_step = text;
 		nodes[i].is_change_stuck = step.kind == ROSTER_WAIT_START ||

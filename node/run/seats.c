@@ -109,6 +109,15 @@ void seats_read(struct running *run, struct seats *out)
 }
 
 /* -- for people ------------------------------------------------------------ */
+static bool has_leader(const struct seats *s)
+{
+	for (size_t i = 0; i < s->roster.n; i++) {
+		if (s->facts[i].is_leader)
+			return true;
+	}
+	return false;
+}
+
 void seats_tell(const struct seats *s, struct roster_step step,
 		char out[SEATS_TEXT_BYTES])
 {
@@ -134,6 +143,9 @@ void seats_tell(const struct seats *s, struct roster_step step,
 			 "%s is not heard: start it at %s:%u%s", seat->name,
 			 seat->host, (unsigned)seat->port,
 			 seat->is_new ? ", with an empty data directory" : "");
+	else if (step.kind == ROSTER_STEP_SETTLE && !has_leader(s))
+		snprintf(out, SEATS_TEXT_BYTES,
+			 "the change ends when the voters have a leader");
 	else if (texts[step.kind])
 		snprintf(out, SEATS_TEXT_BYTES, "%s %s", seat->name,
 			 texts[step.kind]);

@@ -189,6 +189,24 @@ static void test_the_quorum_is_kept_and_a_stuck_add_taken_back(void **state)
 	fleet_close(f);
 }
 
+static void test_a_forced_removal_ends_when_the_quorum_is_back(void **state)
+{
+	struct fleet *f = running(3);
+	unsigned leader = ready(f);
+	unsigned away = (leader + 1) % 3, gone = (leader + 2) % 3;
+
+	append_values(f, leader, values);
+	fleet_kill(f, away);
+
+	type(f, leader, about(f, "remove --force --no-wait", gone), 0);
+
+	operator_wait(f, leader, "status", "when the voters have a leader");
+	start(f, away);
+	expect_end(f, gone);
+	expect_voters(f, away, 2);
+	fleet_close(f);
+}
+
 static void test_files_of_an_earlier_time_do_no_harm(void **state)
 {
 	struct fleet *f = running(1);
@@ -307,7 +325,11 @@ int main(void)
 		cmocka_unit_test(test_one_grows_to_five_and_shrinks_to_three),
 		cmocka_unit_test(
 			test_the_quorum_is_kept_and_a_stuck_add_taken_back),
+		cmocka_unit_test(
+			test_a_forced_removal_ends_when_the_quorum_is_back),
 		cmocka_unit_test(test_files_of_an_earlier_time_do_no_harm),
+		cmocka_unit_test(
+			test_an_address_that_only_the_files_know_is_named),
 		cmocka_unit_test(
 			test_who_was_away_learns_of_a_leader_it_never_knew),
 		cmocka_unit_test(test_the_only_node_leaves_all_to_its_heir),
