@@ -49,6 +49,23 @@ static void write_node_file(struct admin *admin, const struct roster *r,
 			 members_find(&admin->ground->members, r->seats[i].id));
 }
 
+/* An address may be given before its member moves there, so a slip of the pen
+ * cannot be refused. */
+static void tell_misplaced(struct admin *admin, uint64_t id,
+			   char text[SEATS_TEXT_BYTES])
+{
+	struct member *m = members_find(&admin->ground->members, id);
+	char recorded[CONFIG_VALUE_TEXT_MAX];
+
+	if (m && assign_is_heard(admin->run, m) &&
+	    fitness_is_misplaced(admin->run, m, recorded))
+		phrase_add(text, SEATS_TEXT_BYTES,
+			   "%s runs at %s, but will be looked for at %s: move "
+			   "it there, or give it its address with `node add`",
+			   m->name, fitness_of(admin->run, m)->address,
+			   recorded);
+}
+
 static void answer(struct admin *admin, struct door_request *request,
 		   uint64_t id)
 {
@@ -65,6 +82,8 @@ static void answer(struct admin *admin, struct door_request *request,
 	synod__admin__members_response__init(&body);
 	body.index = s.roster.index;
 	body.is_changing = roster_is_changing(&s.roster);
+	if (!body.is_changing)
+		tell_misplaced(admin, id, text);
 	body.step = text;
 	body.progress = progress;
 	body.role = command_text(roles[ROSTER_GONE]);

@@ -65,6 +65,7 @@ static void fill_fitness(struct admin *admin, const struct member *m,
 	s->is_disk_full = c->is_disk_full;
 	s->file_adds = c->file_adds;
 	s->file_lacks = c->file_lacks;
+	s->founds_alone = c->founds_alone;
 	s->keys = c->keys;
 	s->keys_needed = c->keys_needed;
 	s->key_problem = c->key_problem;
@@ -292,6 +293,21 @@ static void fill_change(struct admin *admin, Synod__Admin__NodeStatus *nodes,
 	}
 }
 
+/* nodes: one for each of the list. They borrow recorded. */
+static void fill_addresses(struct admin *admin, Synod__Admin__NodeStatus *nodes,
+			   char recorded[LIMIT_NODES][CONFIG_VALUE_TEXT_MAX])
+{
+	const struct members *m = &admin->ground->members;
+
+	for (size_t i = 0; i < m->n; i++) {
+		if (!fitness_is_misplaced(admin->run, &m->list[i], recorded[i]))
+			continue;
+		nodes[i].recorded_address = recorded[i];
+		nodes[i].own_address =
+			fitness_of(admin->run, &m->list[i])->address;
+	}
+}
+
 void admin_status(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__Request *asked)
 {
@@ -299,6 +315,7 @@ void admin_status(struct admin *admin, struct door_request *request,
 	Synod__Admin__NodeStatus nodes[2 * LIMIT_NODES], *list[2 * LIMIT_NODES];
 	struct replica_member in_force[LIMIT_NODES];
 	char step[STEP_TEXT_BYTES];
+	char recorded[LIMIT_NODES][CONFIG_VALUE_TEXT_MAX];
 	Synod__Admin__StatusResponse body;
 	char cluster_id[2 * CONTROL_ID_BYTES + 1] = "";
 	struct members *m = &admin->ground->members;
@@ -315,6 +332,7 @@ void admin_status(struct admin *admin, struct door_request *request,
 			fill_other(admin, &m->list[i], &nodes[i]);
 	}
 	fill_change(admin, nodes, step);
+	fill_addresses(admin, nodes, recorded);
 	body.self = &nodes[m->self];
 	if (in->with_nodes) {
 		body.n_nodes =

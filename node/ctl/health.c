@@ -302,6 +302,15 @@ static void note_seeds(struct health *h, const Synod__Admin__NodeStatus *s)
 {
 	if (!s->file_adds[0] && !s->file_lacks[0])
 		return;
+	if (s->founds_alone) {
+		health_add(h, HEALTH_OK,
+			   "write `join: true` into it, and the members of "
+			   "`synodctl node list -o wide`",
+			   "the node file of %s names nobody else: if it loses "
+			   "its disk, it may found a second cluster",
+			   s->name);
+		return;
+	}
 	health_add(h, HEALTH_OK,
 		   "nothing is urgent: write the members of `synodctl node "
 		   "list -o wide` into it, for its next start",
@@ -310,6 +319,21 @@ static void note_seeds(struct health *h, const Synod__Admin__NodeStatus *s)
 		   s->name, s->file_adds[0] ? " names " : "", s->file_adds,
 		   s->file_adds[0] && s->file_lacks[0] ? " and" : "",
 		   s->file_lacks[0] ? " lacks " : "", s->file_lacks);
+}
+
+static void judge_address(struct health *h, const Synod__Admin__NodeStatus *s)
+{
+	char next[HEALTH_TEXT_MAX];
+	if (!s->recorded_address[0])
+		return;
+	snprintf(next, sizeof next,
+		 "synodctl node add %.64s %.200s   (on a member that has a "
+		 "leader); or move it",
+		 s->name, s->own_address);
+	health_add(h, HEALTH_WARN, next,
+		   "%s runs at %.150s, but the cluster has it at %.150s: a "
+		   "node whose file lacks it will not find it",
+		   s->name, s->own_address, s->recorded_address);
 }
 
 static void judge_file(struct health *h, const struct view_node *n)
@@ -324,6 +348,7 @@ static void judge_file(struct health *h, const struct view_node *n)
 	if (n->is_own && !view_is_member(n) && !s->change[0])
 		health_add(h, HEALTH_WARN, next,
 			   "%s runs, but is no member of the cluster", s->name);
+	judge_address(h, s);
 	if (s->is_file_seed) {
 		note_seeds(h, s);
 		return;

@@ -115,6 +115,8 @@ static int finish(struct ctl *c, const struct change *x,
 				 "the change of %s was taken back meanwhile",
 				 x->wish.name);
 	put_row(c, x, role, "done");
+	if (!r->is_changing && r->step[0])
+		ctl_note(c, "%s", r->step);
 	if (is_removal || x->wish.action == ACTION(REPLACE))
 		ctl_note(c,
 			 "%s stops by itself when it hears of it. On its host: "

@@ -17,6 +17,7 @@ static const struct {
 	{"admin.StatusResponse", "cluster cluster_id"},
 	{"admin.NodeStatus",
 	 "name address role state durability version data "
+	 "own_address recorded_address "
 	 "file_adds file_lacks shunned_by unresolved change"},
 	{"supply.Supply", ""},
 	{"supply.Store", "name"},

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/statvfs.h>
 
 #include "base/log.h"
@@ -20,9 +21,17 @@ enum {
 
 void fitness_open(struct running *run)
 {
+	const struct node_config *cfg = &run->ground->config;
 	struct fitness *c = &run->fitness;
 
 	synod__peer__fitness__init(&c->told);
+	for (size_t i = 0; i < cfg->n_members; i++) {
+		if (cfg->members[i].id == cfg->id)
+			config_value_put_address(&cfg->members[i].address,
+						 c->address);
+	}
+	c->told.address = c->address;
+	c->told.founds_alone = cfg->n_members == 1 && !cfg->must_join;
 	c->told.data = command_text(run->ground->config.data);
 	c->told.file_adds = c->file_adds;
 	c->told.file_lacks = c->file_lacks;
@@ -174,6 +183,20 @@ static void look_at_members(struct running *run)
 			  "members_differ", "config=%s adds=%s lacks=%s",
 			  LOG_Q(run->ground->config_path), LOG_Q(c->file_adds),
 			  LOG_Q(c->file_lacks));
+}
+
+bool fitness_is_misplaced(struct running *run, const struct member *m,
+			  char recorded[CONFIG_VALUE_TEXT_MAX])
+{
+	const struct roster_seat *s =
+		roster_find(&run->ground->members.roster, m->facts.id);
+	const Synod__Peer__Fitness *c = fitness_of(run, m);
+
+	if (!s || !s->host[0] || s->want == ROSTER_GONE || !c || !c->address[0])
+		return false;
+	config_value_put_address(&(struct config_address){s->host, s->port},
+				 recorded);
+	return strcasecmp(recorded, c->address) != 0;
 }
 
 /* -- peers ----------------------------------------------------------------- */

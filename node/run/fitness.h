@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/config/value.h"
 #include "proto/limits.h"
 #include "proto/peer.pb-c.h"
 
@@ -22,6 +23,7 @@ struct fitness {
 	Synod__Peer__Fitness told; /* its texts are borrowed */
 	char file_adds[FITNESS_NAMES_BYTES];
 	char file_lacks[FITNESS_NAMES_BYTES];
+	char address[CONFIG_VALUE_TEXT_MAX];
 	char shunned_by[FITNESS_NAMES_BYTES]; /* does not travel */
 	char unresolved[FITNESS_NAMES_BYTES]; /* nor does this */
 	uint64_t n_auth_failures;             /* at the last look */
@@ -40,6 +42,11 @@ void fitness_set_disk_full(struct running *run, bool is_full);
  * Borrowed until the next turn. */
 const Synod__Peer__Fitness *fitness_of(struct running *run,
 				       const struct member *m);
+/* True: the roster has another address of this member than it says of itself,
+ * and that one is in recorded. Whoever lacks the member in its file looks for
+ * it there, but only once a connection has ended: nothing shows until then. */
+bool fitness_is_misplaced(struct running *run, const struct member *m,
+			  char recorded[CONFIG_VALUE_TEXT_MAX]);
 /* Shall others do the work of this member? Its disk is full, and those that
  * have room are a quorum. Else nothing is gained: what they went on writing
  * would use up the reserve of a node that the cluster cannot do without. */

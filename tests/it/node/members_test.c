@@ -219,6 +219,8 @@ static void test_files_of_an_earlier_time_do_no_harm(void **state)
 	}
 
 	/* The first one loses its disk, and its file names it alone. */
+	operator_wait(f, 1, "status", "file of n1 names nobody else");
+	operator_expect("join: true");
 	fleet_kill(f, 0);
 	remove_tree(fleet_data(f, 0));
 	start(f, 0);
@@ -231,6 +233,9 @@ static void test_files_of_an_earlier_time_do_no_harm(void **state)
 	fleet_forget(f, 3);
 	snprintf(line, sizeof(line), "node add n3 %s", is);
 	type(f, 0, line, 0);
+	operator_wait(f, 0, "status", "but the cluster has it at");
+	type(f, 0, line, 0);
+	operator_expect("but will be looked for at");
 	fleet_equal(f);
 	operator_edit(f, 2, was, is);
 	for (unsigned i = 0; i < 3; i++)
@@ -238,6 +243,39 @@ static void test_files_of_an_earlier_time_do_no_harm(void **state)
 	for (unsigned i = 0; i < 3; i++)
 		start(f, i);
 	expect_voters(f, 2, 3);
+	fleet_close(f);
+}
+
+/* A newcomer that names one member alone would lose the others at its first
+ * restart. */
+static void test_an_address_that_only_the_files_know_is_named(void **state)
+{
+	struct fleet *f = running(2);
+	char was[FLEET_ADDRESS_MAX], is[FLEET_ADDRESS_MAX], line[LINE_SIZE];
+
+	start(f, grow(f));
+	type(f, 0, about(f, "add", 2), 0);
+	fleet_address(f, 2, was);
+	fleet_address(f, grow(f), is);
+	fleet_forget(f, 3);
+	fleet_equal(f);
+
+	operator_edit(f, 2, was, is);
+	for (unsigned i = 0; i < 2; i++) {
+		snprintf(line, sizeof(line), "members:\n  n3: %s\n", is);
+		operator_edit(f, i, "members:\n", line);
+	}
+	for (unsigned i = 0; i < 3; i++)
+		fleet_kill(f, i);
+	for (unsigned i = 0; i < 3; i++)
+		start(f, i);
+	ready(f);
+
+	snprintf(line, sizeof(line), "node add n3 %s", is);
+	operator_wait(f, 0, "status", line);
+	operator_expect("health   WARN");
+	type(f, 0, line, 0);
+	operator_wait(f, OPERATOR_ALL, "status", "health   OK");
 	fleet_close(f);
 }
 
