@@ -259,7 +259,9 @@ add_executable(test_e2e_released
 target_link_libraries(test_e2e_released
   PRIVATE e2e_rig PkgConfig::JANSSON synod_strict)
 add_test(NAME e2e.released COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/released.sh
-  ${PROJECT_SOURCE_DIR} $<TARGET_FILE:test_e2e_released>)
+  ${PROJECT_SOURCE_DIR} sh ${CMAKE_CURRENT_SOURCE_DIR}/at_once.sh
+  $<TARGET_FILE:test_e2e_released> "test_the_*" "test_two_*" "test_a_b*"
+  "test_a_d*")
 set_tests_properties(e2e.released PROPERTIES
   LABELS it TIMEOUT 3600 SKIP_RETURN_CODE 77)
 
