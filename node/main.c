@@ -106,6 +106,21 @@ static int check_tls(const char *path, const struct node_config *cfg)
 	return rc;
 }
 
+/* A command or a credential may be meant for the service alone. */
+static int check_key(const char *path, const struct node_config *cfg)
+{
+	const char *file = cfg->encryption.source.file;
+	struct keyring *ring = NULL;
+	struct err e = {0};
+
+	if (!file || is_unreadable(path, file))
+		return 0;
+	if (node_config_keyring(cfg, &ring, &e))
+		fprintf(stderr, "%s: error: %s\n", path, e.text);
+	keyring_free(ring);
+	return e.code;
+}
+
 static int check_groups(const char *path, const struct node_config *cfg)
 {
 	struct err e = {0};
@@ -127,6 +142,7 @@ static int check_config(const char *path, enum action action)
 	else if (action == ACTION_PRINT)
 		node_config_print(&cfg, stdout);
 	else if ((rc = check_groups(path, &cfg)) == 0 &&
+		 (rc = check_key(path, &cfg)) == 0 &&
 		 (rc = check_tls(path, &cfg)) == 0)
 		printf("%s: no problems\n", path);
 	node_config_clear(&cfg);

@@ -201,6 +201,17 @@ static void expect_checked(struct place *p, struct wire_tls tls, int code,
 		fail_msg("the check does not say \"%s\"", says);
 }
 
+static void test_the_check_reads_the_key(void **state)
+{
+	struct place *p = *state;
+	char option[300];
+
+	write_file(p, "n1", "demo", "encryption: { key: none.key }");
+	join(option, sizeof(option), "--config=", p->file);
+	assert_int_equal(exit_code(p, option, "--check-config"), EX_CONFIG);
+	assert_true(file_says(p->log, "none.key"));
+}
+
 static void test_the_check_reads_the_certificates(void **state)
 {
 	struct place *p = *state;
@@ -372,6 +383,7 @@ int main(void)
 		TEST(test_wrong_node_file_and_a_log_that_nobody_reads),
 		TEST(test_plain_tcp_beyond_loopback),
 		TEST(test_the_check_reads_the_certificates),
+		TEST(test_the_check_reads_the_key),
 		TEST(test_foreign_directory),
 		TEST(test_cloned_directory),
 		TEST(test_unknown_format),
