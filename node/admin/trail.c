@@ -27,7 +27,9 @@ enum {
 	ANYWAY_WAIT_US = 1000000,
 	/* A node learns of a raised level a moment after others, and a new
 	 * cluster begins at the first: so long a record waits for it. */
-	LEVEL_WAIT_US = 10000000
+	LEVEL_WAIT_US = 10000000,
+	/* For the same reason a request waits for a node that is behind. */
+	BEHIND_WAIT_US = 3000000
 };
 
 enum record_state {
@@ -53,11 +55,20 @@ struct record {
 	uint64_t asked_index, done_index, n_requests;
 };
 
+/* A request that came while this node was behind. The door bounds how many. */
+struct early {
+	struct early *next;
+	struct door_request *request;
+	int64_t came_us;
+};
+
 struct trail {
 	struct admin *admin;
 	struct record *first, **last; /* oldest first */
 	size_t n_records;
 	int64_t retry_us;
+	struct early *early, **early_last; /* oldest first */
+	const struct door_request *resumed;
 	struct tally refusals, appends;
 };
 
@@ -67,6 +78,7 @@ struct trail *trail_new(struct admin *admin)
 
 	t->admin = admin;
 	t->last = &t->first;
+	t->early_last = &t->early;
 	t->refusals.n_single = LIMIT_AUDIT_REFUSALS;
 	return t;
 }
@@ -193,6 +205,59 @@ static void refuse_unrecorded(struct door_request *request, int code,
 	admin_refuse(request, code, text, ground_propose_hint(code));
 }
 
+/* Then its state may lack any revocation, and that there is a trail at all. */
+static bool is_behind(const struct trail *t)
+{
+	const struct members *m = &t->admin->ground->members;
+
+	return m->list[m->self].is_quarantined || m->heard_level > m->level;
+}
+
+/* True: it waits. None overtakes those that do, for appends have an order. */
+static bool hold_early(struct trail *t, struct door_request *request)
+{
+	if (request == t->resumed || (!t->early && !is_behind(t)))
+		return false;
+	struct early *w = mem_alloc(sizeof(*w));
+
+	*w = (struct early){NULL, request, ground_now_us(t->admin->ground)};
+	*t->early_last = w;
+	t->early_last = &w->next;
+	return true;
+}
+
+static struct door_request *take_early(struct trail *t)
+{
+	struct early *w = t->early;
+	struct door_request *request = w->request;
+
+	t->early = w->next;
+	if (!t->early)
+		t->early_last = &t->early;
+	free(w);
+	return request;
+}
+
+/* Each begins anew, so its caller is held against the state of now. */
+static void advance_early(struct trail *t, int64_t now_us)
+{
+	while (t->early && !is_behind(t)) {
+		struct door_request *request = take_early(t);
+
+		t->resumed = request;
+		admin_request(t->admin, request);
+		t->resumed = NULL;
+		ground_wake(t->admin->ground);
+	}
+	while (t->early && now_us - t->early->came_us > BEHIND_WAIT_US)
+		refuse_unrecorded(take_early(t),
+				  t->admin->ground->view.leader_id
+					  ? ERR_BUSY
+					  : ERR_NO_LEADER,
+				  "this node is new or being rebuilt, and has "
+				  "not caught up with the cluster yet");
+}
+
 bool trail_begin(struct trail *t, struct door_request *request,
 		 const Synod__Admin__Request *asked)
 {
@@ -200,10 +265,14 @@ bool trail_begin(struct trail *t, struct door_request *request,
 	struct ground *ground = t->admin->ground;
 	struct err e = {0};
 
-	if (trace == TRACE_SUM)
-		tally_add(&t->appends, &request->caller, ground_now_us(ground));
-	if (trace == TRACE_SUM || trace == TRACE_NONE || !role_body_of(asked))
+	if (trace == TRACE_NONE || !role_body_of(asked))
 		return true;
+	if (hold_early(t, request))
+		return false;
+	if (trace == TRACE_SUM) {
+		tally_add(&t->appends, &request->caller, ground_now_us(ground));
+		return true;
+	}
 	struct record *r = new_record(t->admin, &request->caller, asked);
 	request->trail = new_record(t->admin, &request->caller, asked);
 	r->goes_anyway = trace == TRACE_ANYWAY;
@@ -357,6 +426,7 @@ void trail_turn(struct trail *t, int64_t now_us)
 	struct record **at = &t->first;
 	size_t n_under_way = 0;
 
+	advance_early(t, now_us);
 	send_sums(t, &t->refusals, now_us);
 	send_sums(t, &t->appends, now_us);
 	/* A request that is carried out here may add records at the end. */
@@ -380,6 +450,9 @@ void trail_free(struct trail *t)
 	if (!t)
 		return;
 	t->admin->trail = NULL;
+	while (t->early)
+		admin_refuse(take_early(t), ERR_CLOSED,
+			     "nothing was done: the node stops", NULL);
 	send_sums(t, &t->refusals, INT64_MAX);
 	send_sums(t, &t->appends, INT64_MAX);
 	while (t->first) {

@@ -19,7 +19,8 @@ void trail_free(struct trail *t);
 void trail_turn(struct trail *t, int64_t now_us);
 
 /* True: it may be carried out now. False: the trail has taken it, and gives it
- * to admin_carry_out or refuses it. */
+ * to admin_carry_out or refuses it; or, where this node is behind the cluster,
+ * to admin_request once more when it has caught up. */
 bool trail_begin(struct trail *t, struct door_request *request,
 		 const Synod__Admin__Request *asked);
 /* It is about to be refused, for what its caller is. */

@@ -52,7 +52,8 @@ struct members {
 	int64_t removed_us;   /* this node heard that it was; 0: it is not */
 	struct control_cluster cluster;
 	bool has_cluster;
-	uint32_t level; /* of the cluster, see proto/level.h */
+	uint32_t level;       /* of the cluster, see proto/level.h */
+	uint32_t heard_level; /* the same, the highest that a hello has told */
 
 	/* What the state has on record. The wire's threads read it, too. */
 	pthread_mutex_t lock;

@@ -288,6 +288,8 @@ void peers_heard(struct node *n, const struct wire_hello *hello)
 		n->has_heard_cluster = true;
 	}
 	consider_level(n, hello->cluster_level);
+	if (hello->cluster_level > n->ground.members.heard_level)
+		n->ground.members.heard_level = hello->cluster_level;
 	hear_standing(n, member, hello);
 	peers_refresh(n);
 	start_consider(n);

@@ -101,6 +101,29 @@ static void test_below_its_level_the_trail_is_the_nodes_log(void **state)
 	fleet_close(f);
 }
 
+/* Without a quorum nobody admits it. */
+static void test_a_node_that_is_rebuilt_only_reads(void **state)
+{
+	struct fleet *f = fleet_of(3, NULL);
+	struct err e = {0};
+
+	fleet_up(f);
+	for (unsigned i = 0; i < 3; i++)
+		operator_wait(f, i, "audit verify", "\tok\t");
+	fleet_kill(f, 0);
+	fleet_kill(f, 1);
+	remove_tree(fleet_data(f, 0));
+	must(fleet_start(f, 0, &e), &e);
+	operator_wait(f, 0, "node undrain n2 --timeout 60s", "not caught up");
+	assert_int_equal(operator_run(f, 0, "cert revoked"), 0);
+
+	must(fleet_start(f, 1, &e), &e);
+	wait_event(f, 0, "member_rebuilt", fleet_name(f, 0));
+	assert_int_equal(operator_run(f, 0, "node undrain n2"), 0);
+	operator_wait(f, 2, "audit list", "\tn1\tundrain\tdone\t");
+	fleet_close(f);
+}
+
 /* -- somebody who has the store, and knows its checksums ------------------- */
 struct forger {
 	MDB_env *env;
@@ -294,6 +317,7 @@ int main(void)
 			test_the_record_stands_in_the_log_before_the_change),
 		cmocka_unit_test(
 			test_below_its_level_the_trail_is_the_nodes_log),
+		cmocka_unit_test(test_a_node_that_is_rebuilt_only_reads),
 		cmocka_unit_test(
 			test_a_changed_removed_or_truncated_record_is_found),
 	};

@@ -51,6 +51,8 @@ endforeach()
 synod_test(node.listener LABELS unit threads SOURCES listener_test.c
   NEEDS synod_node wire_rig PkgConfig::CURL)
 synod_test(node.tally LABELS unit SOURCES tally_test.c NEEDS synod_node)
+synod_test(node.trail LABELS unit SOURCES trail_test.c
+  NEEDS synod_node)
 synod_test(node.admin_newest LABELS unit SOURCES admin_newest_test.c
   NEEDS synod_node)
 synod_test(node.config_combine LABELS unit SOURCES config_combine_test.c
