@@ -7,6 +7,7 @@
 #include "proto/codec.h"
 
 enum {
+	MEMBER_KEY = 9,
 	RECIPIENT_KEY = 9,
 	RECIPIENT_HEAD = 8 + VAULT_KEY_BYTES,
 	SECRET_HEAD = VAULT_VALUE_ID_BYTES + 8,
@@ -213,6 +214,19 @@ static void put_recipient(const struct kv *kv,
 	value_buf_free(&record);
 }
 
+static bool has_all_recipients(const struct kv *kv)
+{
+	struct key at = key_table(KEY_MEMBER);
+	struct bytes v;
+
+	while (key_next(kv, &at, MEMBER_KEY, &v))
+		if (!key_get(kv,
+			     key_of_u64(KEY_RECIPIENT, get_u64_be(at.data + 1)),
+			     &v))
+			return false;
+	return true;
+}
+
 int vault_take_recipient(const struct kv *kv,
 			 const Synod__Command__Recipient *in, struct err *e)
 {
@@ -236,7 +250,9 @@ int vault_take_recipient(const struct kv *kv,
 		memcmp(old.data + 8, in->public_key.data, VAULT_KEY_BYTES) != 0;
 
 	put_recipient(kv, in);
-	if (is_other)
+	/* A refounding leaves envelopes and no recipients. Which are the
+	 * survivor's is known only when its key is there, whoever is first. */
+	if (is_other || (!is_known && has_all_recipients(kv)))
 		drop_stray_envelopes(kv);
 	return 0;
 }

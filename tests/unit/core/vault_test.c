@@ -2,6 +2,7 @@
 #include "cluster/core/vault.h"
 
 #include "cluster/core/command.h"
+#include "cluster/core/refounding.h"
 #include "machine.h"
 #include "proto/codec.h"
 #include "tests/unit/unit.h"
@@ -157,6 +158,46 @@ static void test_the_name_stays_when_all_members_have_gone(void **state)
 	assert_int_equal(s.envelopes.len, 0);
 }
 
+static struct machine *refounded(void **state)
+{
+	struct machine *m = *state;
+	struct refounding r = {.cluster_id = {2}, .index = 1000, .how = "so"};
+	uint8_t id[CONTROL_ID_BYTES] = {1};
+	struct refounding_report report;
+	Synod__Command__Cluster c;
+
+	synod__command__cluster__init(&c);
+	c.cluster_id = (ProtobufCBinaryData){sizeof id, id};
+	c.name = command_text("old");
+	assert_int_equal(give(m, &c.base), 0);
+	send_secret(two_members(state), SET, 1, "ab");
+	refounding_apply(&m->control, &m->kv, &r, &report);
+	machine_restart(m);
+	m->next_index = r.index + 1;
+	record(m, 1, 12);
+	return m;
+}
+
+static void test_only_the_survivor_opens_behind_a_refounding(void **state)
+{
+	struct machine *m = refounded(state);
+
+	assert_int_equal(announce(m, 1, 12, 'a'), 0);
+	assert_int_equal(value_for(m, 'a'), 1);
+	assert_int_equal(value_for(m, 'b'), 0);
+}
+
+static void test_a_quicker_newcomer_costs_the_survivor_nothing(void **state)
+{
+	struct machine *m = refounded(state);
+
+	record(m, 3, 33);
+	assert_int_equal(announce(m, 3, 33, 'c'), 0);
+	assert_int_equal(announce(m, 1, 12, 'a'), 0);
+	assert_int_equal(value_for(m, 'a'), 1);
+	assert_int_equal(value_for(m, 'b'), 0);
+}
+
 #define TEST(name) \
 	cmocka_unit_test_setup_teardown(name, machine_setup, machine_teardown)
 
@@ -168,6 +209,8 @@ int main(void)
 		TEST(test_nothing_is_sealed_for_a_disk_that_was_lost),
 		TEST(test_a_key_pair_keeps_its_secrets_in_a_new_life),
 		TEST(test_the_name_stays_when_all_members_have_gone),
+		TEST(test_only_the_survivor_opens_behind_a_refounding),
+		TEST(test_a_quicker_newcomer_costs_the_survivor_nothing),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
