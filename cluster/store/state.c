@@ -384,24 +384,33 @@ void state_begin_anew(struct state_store *s, const struct state_point *point,
 	log_reset_wait(s->cfg.log, point->index, point->term);
 }
 
-void state_read(struct state_store *s, void (*fn)(const struct kv *, void *),
-		void *ctx)
+void state_read_steps(struct state_store *s,
+		      void (*fn)(const struct kv *, void *), void *ctx,
+		      const bool *has_more)
 {
 	MDB_txn *txn;
 	pthread_rwlock_rdlock(&s->readers);
 	int rc = mdb_txn_begin(s->env.mdb, NULL, MDB_RDONLY, &txn);
 	if (rc)
 		env_stop_rc("state_read_failed", rc, s->path);
-	struct state_kv k;
-	state_kv_init(&k, txn, s);
-	struct kv kv = state_kv_of(&k);
-	if (s->cfg.machine.read)
-		s->cfg.machine.read(&kv, fn, ctx);
-	else
-		fn(&kv, ctx);
-	state_kv_clear(&k);
+	do {
+		struct state_kv k;
+		state_kv_init(&k, txn, s);
+		struct kv kv = state_kv_of(&k);
+		if (s->cfg.machine.read)
+			s->cfg.machine.read(&kv, fn, ctx);
+		else
+			fn(&kv, ctx);
+		state_kv_clear(&k);
+	} while (*has_more);
 	mdb_txn_abort(txn);
 	pthread_rwlock_unlock(&s->readers);
+}
+
+void state_read(struct state_store *s, void (*fn)(const struct kv *, void *),
+		void *ctx)
+{
+	state_read_steps(s, fn, ctx, &(bool){false});
 }
 
 void state_point(struct state_store *s, struct state_point *out)

@@ -118,6 +118,12 @@ void state_begin_anew(struct state_store *s, const struct state_point *point,
  * that it may see are not used again meanwhile. */
 void state_read(struct state_store *s, void (*fn)(const struct kv *, void *),
 		void *ctx);
+/* A sealed store holds each value that fn has seen until fn returns, so a long
+ * walk goes in steps: fn is called again, on the same state, while it leaves
+ * *has_more true. What the kv lends ends with each call. */
+void state_read_steps(struct state_store *s,
+		      void (*fn)(const struct kv *, void *), void *ctx,
+		      const bool *has_more);
 /* Durable. Gives a reference to conf. */
 void state_point(struct state_store *s, struct state_point *out);
 /* As log_is_full, for the quota and the disk of the state. */

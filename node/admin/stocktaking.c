@@ -394,6 +394,8 @@ struct leaving {
 	const struct catalog_table *table;
 	connection_set sites;
 	struct inventory *inventory;
+	struct ledger_join_walk walk;
+	bool has_more;
 };
 
 /* Those of a departure that the revision at hand makes; else none. */
@@ -420,12 +422,12 @@ static void add_unsure_key(void *ctx, struct bytes key)
  * the time before, until it has been compared. */
 static void add_unsure(const struct kv *kv, void *ctx)
 {
-	const struct leaving *l = ctx;
+	struct leaving *l = ctx;
 	const Synod__Definition__Table *t = l->table->table;
 
-	ledger_join_under_way(kv, t->id, l->sites, add_unsure_key,
-			      l->inventory);
-	for (size_t i = 0; i < t->n_sides; i++) {
+	l->has_more = ledger_join_under_way(kv, &l->walk, add_unsure_key,
+					    l->inventory);
+	for (size_t i = 0; !l->has_more && i < t->n_sides; i++) {
 		const Synod__Definition__Side *side = t->sides[i];
 		const struct ledger_copy copy = {.table_id = t->id,
 						 .connection_id =
@@ -450,7 +452,9 @@ static int find_left(struct stocktaking *s, struct leaving *l, struct err *e)
 		rc = count_side(s, &c, e);
 	compare_sides_close(&sides);
 	*l->inventory = c.found;
-	state_read(s->admin->ground->state, add_unsure, l);
+	l->walk = (struct ledger_join_walk){.table_id = l->table->table->id,
+					    .mask = l->sites};
+	state_read_steps(s->admin->ground->state, add_unsure, l, &l->has_more);
 	inventory_sort(l->inventory);
 	return rc;
 }

@@ -173,6 +173,31 @@ static void test_a_served_site_writes_on_without_a_conflict(void **state)
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
 
+static void count_key(void *ctx, struct bytes key)
+{
+	++*(unsigned *)ctx;
+}
+
+static void test_rows_under_way_are_walked_in_steps(void **state)
+{
+	enum { ROWS = 20000 };
+	struct rig *r = *state;
+	struct ledger_join_walk walk = {.table_id = RIG_PAIR,
+					.mask = catalog_bit(EAST)};
+	unsigned n_rows = 0, n_steps = 1;
+
+	for (int64_t i = 1; i <= ROWS; i++)
+		assert_true(rig_write(
+			r, HUB, CHANGE_PUT,
+			&(struct rig_row){.is_there = true, .key = i, .uid = i},
+			i));
+
+	while (ledger_join_under_way(&r->kv, &walk, count_key, &n_rows))
+		n_steps++;
+	assert_int_equal(n_rows, ROWS);
+	assert_true(n_steps > 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -183,6 +208,7 @@ int main(void)
 		TEST(test_who_has_the_id_of_a_former_site_is_not_served),
 		TEST(test_a_load_behind_a_gap_is_for_all),
 		TEST(test_a_served_site_writes_on_without_a_conflict),
+		TEST(test_rows_under_way_are_walked_in_steps),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/endian.h"
+#include "cluster/store/state_internal.h"
 #include "tests/unit/store/fixture.h"
 
 #define OLD "000000000000000000000000000000000000000000000000000000000000000a\n"
@@ -301,6 +302,39 @@ static void test_an_image_takes_the_form_of_the_store(void **state)
 	assert_int_equal(count_clear(f, FEW), 1);
 }
 
+struct steps {
+	uint64_t at;
+	bool has_more;
+};
+
+static void read_one_value(const struct kv *kv, void *ctx)
+{
+	const struct state_kv *k = kv->ctx;
+	struct steps *s = ctx;
+	struct bytes key, value;
+	uint8_t from[8];
+
+	assert_int_equal(k->opened.used_bytes, 0);
+	put_u64_be(from, s->at);
+	s->has_more = kv->seek(kv->ctx, (struct bytes){from, sizeof(from)},
+			       true, &key, &value);
+	if (!s->has_more)
+		return;
+	assert_true(k->opened.used_bytes >= LEN);
+	s->at = get_u64_be(key.data);
+}
+
+static void test_a_step_holds_no_value_of_the_one_before(void **state)
+{
+	struct fixture *f = *state;
+	struct steps s = {0};
+
+	reopen(f, OLD);
+	add_entries(f, 1, FEW);
+	state_read_steps(f->state, read_one_value, &s, &s.has_more);
+	assert_int_equal(s.at, FEW);
+}
+
 #define T(name) \
 	cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
@@ -313,6 +347,7 @@ int main(void)
 		T(test_keys_rotate_while_entries_come),
 		T(test_kills_stop_neither_rewrite_nor_rotation),
 		T(test_an_image_takes_the_form_of_the_store),
+		T(test_a_step_holds_no_value_of_the_one_before),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

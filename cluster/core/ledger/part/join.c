@@ -94,20 +94,21 @@ static bool is_under_way(const struct row *r, connection_set mask)
 	return false;
 }
 
-void ledger_join_under_way(const struct kv *kv, uint32_t table_id,
-			   connection_set mask,
+bool ledger_join_under_way(const struct kv *kv, struct ledger_join_walk *walk,
 			   void (*visit)(void *ctx, struct bytes key),
 			   void *ctx)
 {
-	const struct key table = key_of_u32(KEY_ROW, table_id);
+	const struct key table = key_of_u32(KEY_ROW, walk->table_id);
 	struct row *r = mem_alloc(sizeof *r);
-	struct row_key at = {.len = table.len};
+	struct row_key at = {.len = walk->at_len ? walk->at_len : table.len};
+	size_t bytes = 0;
 	struct bytes found, value;
 	struct change head;
 
 	row_init(r);
-	memcpy(at.data, table.data, table.len);
-	while (kv->seek(kv->ctx, row_key_bytes(&at), true, &found, &value) &&
+	memcpy(at.data, walk->at_len ? walk->at : table.data, at.len);
+	while (bytes < LEDGER_JOIN_STEP_BYTES &&
+	       kv->seek(kv->ctx, row_key_bytes(&at), true, &found, &value) &&
 	       found.len > table.len &&
 	       memcmp(found.data, table.data, table.len) == 0) {
 		CHECK(found.len <= sizeof at.data);
@@ -115,11 +116,15 @@ void ledger_join_under_way(const struct kv *kv, uint32_t table_id,
 		at.len = found.len;
 		row_found(r, &at, value);
 		CHECK(!change_decode(r->image, &head));
-		if (is_under_way(r, mask))
+		if (is_under_way(r, walk->mask))
 			visit(ctx, head.key);
+		bytes += found.len + value.len;
 	}
+	memcpy(walk->at, at.data, at.len);
+	walk->at_len = at.len;
 	row_free(r);
 	free(r);
+	return bytes >= LEDGER_JOIN_STEP_BYTES;
 }
 
 /* -- commands -------------------------------------------------------------- */

@@ -25,10 +25,18 @@ connection_set ledger_join_served(const struct kv *kv,
 bool ledger_join_is_ended_by(const struct catalog_table *t,
 			     const struct change *c);
 
+struct ledger_join_walk {
+	uint32_t table_id;
+	connection_set mask;
+	uint8_t at[LIMIT_KEY_BYTES];
+	size_t at_len; /* 0 to begin with */
+};
+enum { LEDGER_JOIN_STEP_BYTES = 1 << 20 };
+
 /* Gives visit the key of each row in flight of which something is under way to
- * one of these connections; lent for the call. */
-void ledger_join_under_way(const struct kv *kv, uint32_t table_id,
-			   connection_set mask,
+ * one of these connections; lent for the call. True: it has read a step's bytes
+ * of rows, and is to be called again on the same state. */
+bool ledger_join_under_way(const struct kv *kv, struct ledger_join_walk *walk,
 			   void (*visit)(void *ctx, struct bytes key),
 			   void *ctx);
 
