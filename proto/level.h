@@ -84,6 +84,8 @@ enum {
 	LEVEL_UNTOLD = 3,
 	/* The state keeps a book for a connection (proto/book.h). */
 	LEVEL_BOOKS = 3,
+	/* Rows at rest go when no sync keeps them any more. */
+	LEVEL_BASES_GO = 3,
 	LEVEL_ROSTER = 3, /* members come and go */
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */

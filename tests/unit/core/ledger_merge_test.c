@@ -2,6 +2,7 @@
  * without having seen that: in the same transaction, or before it arrives. What
  * he had made himself is no rival of it; what the other one made is. */
 
+#include "cluster/core/key.h"
 #include "ledger_pair.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
@@ -99,6 +100,38 @@ static void test_two_new_rows_of_one_number_wait_for_a_person(void **state)
 	assert_int_equal(figures(r).n_conflicts_open, 1);
 }
 
+static bool has_base(struct rig *r)
+{
+	const struct key at = key_table(KEY_BASE);
+	struct bytes key, value;
+
+	return r->kv.seek(r->kv.ctx, key_bytes(&at), true, &key, &value) &&
+	       key.data[0] == KEY_BASE;
+}
+
+static void test_bases_that_nobody_keeps_go_from_their_level_on(void **state)
+{
+	struct rig *r = *state;
+
+	key_put(&r->kv, key_table(KEY_LEVEL), bytes_of_text("some level"));
+	r->pair->keeps_base = true;
+	pair_declare(r);
+	put(r, WEST, 7, 100);
+	echo_all(r);
+	rig_tidy(r);
+	pair_declare(r);
+	assert_true(has_base(r));
+
+	r->pair->keeps_base = false;
+	r->level = LEVEL_BASES_GO - 1;
+	pair_declare(r);
+	assert_true(has_base(r));
+	r->level = LEVEL_BASES_GO;
+	pair_declare(r);
+	assert_false(has_base(r));
+	assert_true(key_get(&r->kv, key_table(KEY_LEVEL), &(struct bytes){0}));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -107,6 +140,7 @@ int main(void)
 		TEST(test_what_comes_later_from_one_side_is_later),
 		TEST(test_entries_of_an_older_level_are_decided_as_ever),
 		TEST(test_two_new_rows_of_one_number_wait_for_a_person),
+		TEST(test_bases_that_nobody_keeps_go_from_their_level_on),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/level.h"
 
 /* The key of the row in flight, under another letter. */
 static struct bytes base_key(const struct row *r, uint8_t *out)
@@ -70,7 +71,10 @@ void base_load(struct ledger_turn *t, struct row *r)
 
 void base_forget(const struct ledger_world *w)
 {
-	struct key at = key_table(KEY_BASE);
+	/* The letter alone is KEY_LEVEL, and ends the walk at once. Nodes of
+	 * level 2 begin there, so all do until none of those is left. */
+	struct key at = w->level >= LEVEL_BASES_GO ? key_of_u32(KEY_BASE, 0)
+						   : key_table(KEY_BASE);
 	struct bytes found, value;
 
 	while (w->kv->seek(w->kv->ctx, key_bytes(&at), false, &found, &value) &&
