@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/audit.h"
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
+#include "proto/level.h"
 
 static const char book_reason[] =
 	"the cluster was founded anew and may not know the newest records of "
@@ -149,6 +151,8 @@ void refounding_apply(struct control *c, const struct kv *kv,
 					   .time_us = r->time_us},
 		    "%s, as of entry %" PRIu64 " of the old cluster", r->how,
 		    old_index);
+	if (r->record && c->level >= LEVEL_AUDIT)
+		audit_take(&t, r->record);
 	c->summary.applied_index = r->index;
 	c->is_dirty = true;
 	control_flush(c, kv);

@@ -1,9 +1,11 @@
 #include "node/rescue/refound.h"
 
 #include <inttypes.h>
+#include <pwd.h>
 #include <unistd.h>
 
 #include "base/rng.h"
+#include "cluster/core/command.h"
 #include "cluster/core/refounding.h"
 #include "cluster/replica/replica.h"
 #include "cluster/store/file.h"
@@ -16,10 +18,14 @@ static const struct {
 	[REFOUND_RECOVER] = {"refounding", "--recover --yes"},
 };
 
+enum { PASSWD_BYTES = 4096, CREDENTIAL_BYTES = sizeof "uid 4294967295" };
+
 struct founding {
 	struct stopped stopped;
 	struct refounding refounding;
 	struct refounding_report report;
+	Synod__Command__Audit record;
+	char who[LIMIT_NAME_BYTES + 1], credential[CREDENTIAL_BYTES];
 };
 
 static int open_stopped(struct stopped *s, const struct node_config *cfg,
@@ -117,6 +123,7 @@ static void rewrite_state(const struct kv *kv, void *ctx)
 {
 	struct founding *f = ctx;
 
+	f->record.time_us = f->refounding.time_us;
 	refounding_apply(&f->stopped.control, kv, &f->refounding, &f->report);
 }
 
@@ -182,14 +189,37 @@ static void say_report(const struct founding *f, FILE *say)
 		    say);
 }
 
-int refound(const struct node_config *cfg, enum refound_cause cause, FILE *say,
-	    struct err *e)
+static void make_record(struct founding *f, const char *node,
+			enum refound_cause cause, uid_t user)
+{
+	Synod__Command__Audit *r = &f->record;
+	struct passwd entry, *found = NULL;
+	char space[PASSWD_BYTES];
+
+	(void)getpwuid_r(user, &entry, space, sizeof space, &found);
+	(void)snprintf(f->credential, sizeof f->credential, "uid %u", user);
+	(void)snprintf(f->who, sizeof f->who, "%s",
+		       found ? found->pw_name : f->credential);
+	synod__command__audit__init(r);
+	r->node = command_text(node);
+	r->who = f->who;
+	r->credential = f->credential;
+	r->address = command_text("local");
+	r->request =
+		command_text(cause == REFOUND_RESTORE ? "restore" : "recover");
+	r->outcome = command_text("done");
+	f->refounding.record = r;
+}
+
+int refound(const struct node_config *cfg, enum refound_cause cause, uid_t user,
+	    FILE *say, struct err *e)
 {
 	struct err local = {0};
 	struct founding f = {0};
 
 	e = e ? e : &local;
 	int rc = open_stopped(&f.stopped, cfg, e);
+	make_record(&f, cfg->name, cause, user);
 	f.refounding.how = cause == REFOUND_RESTORE
 				   ? "restored from a backup"
 				   : "recovered without a majority";

@@ -10,6 +10,7 @@
 #define NODE_RESCUE_REFOUND_H
 
 #include <stdio.h>
+#include <sys/types.h>
 
 #include "base/err.h"
 #include "node/config/config.h"
@@ -17,9 +18,10 @@
 enum refound_cause { REFOUND_RESTORE, REFOUND_RECOVER, REFOUND__N };
 
 /* All of the log counts as committed. What a person should know goes to say.
- * ERR_LOCKED: a node runs there; ERR_NOTFOUND: it holds no cluster. */
-int refound(const struct node_config *cfg, enum refound_cause cause, FILE *say,
-	    struct err *e);
+ * ERR_LOCKED: a node runs there; ERR_NOTFOUND: it holds no cluster. user: who
+ * has asked for it, for the audit trail. */
+int refound(const struct node_config *cfg, enum refound_cause cause, uid_t user,
+	    FILE *say, struct err *e);
 /* Only says how far the log is, and what REFOUND_RECOVER may lose. */
 int refound_look(const struct node_config *cfg, FILE *say, struct err *e);
 

@@ -35,7 +35,7 @@ static int become_owner(const char *data, struct err *e)
 
 /* The file is opened first: often only root may read it. */
 static int restore_file(const struct node_config *cfg, const char *path,
-			FILE *say, struct err *e)
+			uid_t user, FILE *say, struct err *e)
 {
 	FILE *backup = strcmp(path, "-") == 0 ? stdin : fopen(path, "rbe");
 
@@ -45,7 +45,7 @@ static int restore_file(const struct node_config *cfg, const char *path,
 			       "cannot read %s: %s", path, strerror(errno));
 	int rc = become_owner(cfg->data, e);
 	if (rc == 0)
-		rc = restore(cfg, backup, say, e);
+		rc = restore(cfg, backup, user, say, e);
 	(void)fclose(backup);
 	return rc;
 }
@@ -53,12 +53,14 @@ static int restore_file(const struct node_config *cfg, const char *path,
 int rescue_run(const struct node_config *cfg, const struct rescue_order *order,
 	       FILE *say, struct err *e)
 {
+	const uid_t user = getuid(); /* root will not stay root */
+
 	if (order->backup)
-		return restore_file(cfg, order->backup, say, e);
+		return restore_file(cfg, order->backup, user, say, e);
 	if (become_owner(cfg->data, e))
 		return e->code;
 	if (order->is_moved)
 		return moved_take_on(cfg, order, say, e);
-	return order->is_sure ? refound(cfg, REFOUND_RECOVER, say, e)
+	return order->is_sure ? refound(cfg, REFOUND_RECOVER, user, say, e)
 			      : refound_look(cfg, say, e);
 }

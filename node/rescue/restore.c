@@ -111,7 +111,7 @@ static int open_empty(struct stopped *s, const struct node_config *cfg,
 	return stopped_open_stores(s, e);
 }
 
-int restore(const struct node_config *cfg, FILE *backup, FILE *say,
+int restore(const struct node_config *cfg, FILE *backup, uid_t user, FILE *say,
 	    struct err *e)
 {
 	struct stopped s;
@@ -125,5 +125,5 @@ int restore(const struct node_config *cfg, FILE *backup, FILE *say,
 	if (rc == 0)
 		rc = adopt_image(&u, e);
 	stopped_close(&s);
-	return rc ? rc : refound(cfg, REFOUND_RESTORE, say, e);
+	return rc ? rc : refound(cfg, REFOUND_RESTORE, user, say, e);
 }

@@ -7,13 +7,14 @@
 #define NODE_RESCUE_RESTORE_H
 
 #include <stdio.h>
+#include <sys/types.h>
 
 #include "base/err.h"
 #include "node/config/config.h"
 
 /* What a person should know goes to say. ERR_IDENTITY: the directory has data,
  * or the backup is of another cluster or needs another key. */
-int restore(const struct node_config *cfg, FILE *backup, FILE *say,
+int restore(const struct node_config *cfg, FILE *backup, uid_t user, FILE *say,
 	    struct err *e);
 
 #endif

@@ -93,6 +93,8 @@ static void test_only_a_whole_backup_is_restored(void **state)
 	append_values(f, 0, first);
 	assert_int_equal(operator_run(f, 0, "audit list"), 0);
 	operator_expect("backup");
+	operator_expect("\tlocal\tn1\trestore\tdone\t");
+	assert_int_equal(operator_run(f, 0, "audit verify"), 0);
 	fleet_close(f);
 }
 
