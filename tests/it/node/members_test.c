@@ -7,6 +7,7 @@
 #include <sysexits.h>
 
 #include "tests/it/node/operator.h"
+#include "tests/unit/wire/certs.h"
 
 enum { REFUSED = 1, USAGE = 2, PENDING = 7, LINE_SIZE = 200 };
 
@@ -340,6 +341,47 @@ static void test_the_only_node_leaves_all_to_its_heir(void **state)
 	fleet_close(f);
 }
 
+static void certify(struct fleet *f, unsigned i, const struct certs *c)
+{
+	const char *name = fleet_name(f, i), *dir = c->dir;
+	char dns_name[LINE_SIZE], lines[2 * LINE_SIZE];
+
+	join(dns_name, sizeof(dns_name), name, ".fleet.synod");
+	certs_issue(c, name, dns_name, "ca", 20);
+	snprintf(lines, sizeof(lines),
+		 "tls: { ca: %s/ca.pem, cert: %s/%s.pem, key: %s/%s.key }\n"
+		 "admin:",
+		 dir, dir, name, dir, name);
+	operator_edit(f, i, "admin:", lines);
+}
+
+static void test_members_change_under_tls(void **state)
+{
+	struct fleet *f = fleet_of(1, NULL);
+	struct certs c;
+
+	certs_make(&c);
+	certify(f, 0, &c);
+	fleet_up(f);
+	wait_event(f, 0, "level_raised", NULL);
+	wait_event(f, 0, "member_joined", "n1");
+	append_values(f, 0, values);
+
+	/* One knocks first, the other one is dialed. */
+	certify(f, grow(f), &c);
+	start(f, 1);
+	operator_wait(f, 1, "status", "n2 runs, but is no member");
+	type(f, 0, about(f, "add", 1), 0);
+	certify(f, grow(f), &c);
+	type(f, 1, about(f, "replace n1 --no-wait", 2), 0);
+	start(f, 2);
+
+	expect_end(f, 0);
+	expect_voters(f, 2, 2);
+	fleet_close(f);
+	certs_free(&c);
+}
+
 static void test_an_older_cluster_refuses_with_the_reason(void **state)
 {
 	struct fleet *f = fleet_of(1, NULL);
@@ -371,6 +413,7 @@ int main(void)
 		cmocka_unit_test(
 			test_who_was_away_learns_of_a_leader_it_never_knew),
 		cmocka_unit_test(test_the_only_node_leaves_all_to_its_heir),
+		cmocka_unit_test(test_members_change_under_tls),
 		cmocka_unit_test(test_an_older_cluster_refuses_with_the_reason),
 	};
 
