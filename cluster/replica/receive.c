@@ -394,6 +394,12 @@ static void receive_message(struct replica *r, struct peer *p,
 	    (m->body_case == SYNOD__PEER__MESSAGE__BODY_VOTE_RESULT ||
 	     m->body_case == SYNOD__PEER__MESSAGE__BODY_APPEND_RESULT))
 		return;
+	/* Log and state are for members. One that this node has yet to learn of
+	 * asks again, or asks another. */
+	if (!guard_is_member(&r->raft, p->id) &&
+	    (m->body_case == SYNOD__PEER__MESSAGE__BODY_IMAGE_REQUEST ||
+	     m->body_case == SYNOD__PEER__MESSAGE__BODY_BACKFILL_REQUEST))
+		return;
 	switch (m->body_case) {
 	case SYNOD__PEER__MESSAGE__BODY_APPEND_ENTRIES:
 		receive_append(r, p, m->append_entries);

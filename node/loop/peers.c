@@ -242,6 +242,21 @@ static void consider_level(struct node *n, uint32_t cluster_level)
 			     cluster_level, n->ground.level);
 }
 
+/* What would end this node. A guest may know better than a node that was away,
+ * never better than a leader or one who follows it. */
+static bool believes(struct node *n, const struct member *from,
+		     const char *what)
+{
+	struct members *m = &n->ground.members;
+
+	if (members_find(m, from->facts.id) ||
+	    !members_find(m, n->ground.view.leader_id))
+		return true;
+	log_event(LOG_WARN, "guest_not_believed", "node=%s says=%s", from->name,
+		  what);
+	return false;
+}
+
 static void hear_standing(struct node *n, struct member *from,
 			  const struct wire_hello *hello)
 {
@@ -251,7 +266,8 @@ static void hear_standing(struct node *n, struct member *from,
 	from->takes_us_as_guest = hello->standing == WIRE_GUEST;
 	from->facts.recorded_us = is_removal ? 0 : hello->recorded;
 	if (!is_removal || m->removed_us ||
-	    hello->recorded != members_self(m)->facts.incarnation)
+	    hello->recorded != members_self(m)->facts.incarnation ||
+	    !believes(n, from, "removed"))
 		return;
 	m->removed_us = ground_now_us(&n->ground);
 	log_event(LOG_WARN, "removed", "told_by=%s", from->name);
@@ -287,9 +303,11 @@ void peers_heard(struct node *n, const struct wire_hello *hello)
 		memcpy(n->heard_cluster, hello->cluster_id, CLUSTER_ID_BYTES);
 		n->has_heard_cluster = true;
 	}
-	consider_level(n, hello->cluster_level);
-	if (hello->cluster_level > n->ground.members.heard_level)
+	if (hello->cluster_level > n->ground.members.heard_level &&
+	    believes(n, member, "level")) {
+		consider_level(n, hello->cluster_level);
 		n->ground.members.heard_level = hello->cluster_level;
+	}
 	hear_standing(n, member, hello);
 	peers_refresh(n);
 	start_consider(n);

@@ -1,0 +1,170 @@
+/* Nodes that are no members, or not known as such: what they get, whom they
+ * believe, and whose vote counts. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/digest.h"
+#include "proto/codec.h"
+#include "proto/level.h"
+#include "proto/peer.pb-c.h"
+#include "tests/it/node/operator.h"
+#include "tests/unit/wire/rig.h"
+
+enum { LINE_SIZE = 200 };
+
+static const struct values values = {.first = 0, .n = 50, .size = 64};
+
+static unsigned ready(struct fleet *f)
+{
+	struct err e = {0};
+	unsigned leader;
+
+	must(fleet_wait_ready(f, WAIT_MS, &leader, &e), &e);
+	return leader;
+}
+
+static void wait_log(struct fleet *f, unsigned i, const char *text)
+{
+	struct err e = {0};
+
+	for (int ms = 0; !file_says(fleet_log(f, i), text); ms += 10) {
+		must(fleet_check_alive(f, &e), &e);
+		if (ms > WAIT_MS)
+			fail_msg("%s does not say %s", fleet_name(f, i), text);
+		nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
+	}
+}
+
+static void wait_members(struct fleet *f)
+{
+	for (unsigned i = 0; i < fleet_size(f); i++)
+		for (unsigned k = 0; k < fleet_size(f); k++)
+			wait_event(f, i, "member_joined", fleet_name(f, k));
+	wait_event(f, 0, "level_raised", NULL);
+}
+
+static struct fleet *running(unsigned n, const char *node_lines)
+{
+	struct fleet *f = fleet_of(n, node_lines);
+
+	fleet_up(f);
+	wait_members(f);
+	return f;
+}
+
+/* -- a guest that the test plays ------------------------------------------- */
+static uint64_t id_of(const char *name)
+{
+	return digest64(name, strlen(name)) & INT64_MAX;
+}
+
+/* Gives the incarnation of node i, which is the guest's only peer. */
+static uint64_t visit(struct rig_node *guest, struct fleet *f, unsigned i)
+{
+	struct wire_peer *host = &guest->peers[0];
+	char address[FLEET_ADDRESS_MAX];
+
+	rig_make(guest, 1);
+	strcpy(guest->self.name, "guest");
+	guest->self.id = guest->cfg.hello.node_id = id_of("guest");
+	guest->cfg.advertised = guest->self;
+	guest->cfg.cluster_name = "fleet";
+	guest->cfg.hello.is_blank = true;
+	guest->cfg.hello.has_cluster_id = false;
+	guest->cfg.hello.level = LEVEL_ROSTER;
+	*host = guest->self;
+	join(host->name, sizeof(host->name), fleet_name(f, i), "");
+	host->id = id_of(host->name);
+	fleet_address(f, i, address);
+	host->port = (uint16_t)strtoul(strchr(address, ':') + 1, NULL, 10);
+	guest->n_peers = 1;
+	rig_open(guest);
+	wait_log(f, i, "event=peer_up member=guest");
+	wait_log(f, i, "event=member_heard member=guest");
+	/* The knock itself was turned away. */
+	while (!wire_is_up(guest->wire, host->id))
+		rig_expect(guest, NOTE_WIRE_UP, host->id, WIRE__CHANNELS);
+	struct wire_note *note =
+		rig_wait(guest, NOTE_WIRE_HELLO, host->id, WIRE__CHANNELS);
+	uint64_t incarnation = note->hello.incarnation;
+	wire_note_free(note);
+	return incarnation;
+}
+
+static void say(struct rig_node *guest, const ProtobufCMessage *body)
+{
+	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT, *list = &m;
+	Synod__Peer__Envelope envelope = SYNOD__PEER__ENVELOPE__INIT;
+
+	codec_wrap(&m.base, body);
+	envelope.messages = &list;
+	envelope.n_messages = 1;
+	struct blob *frame = codec_seal(CODEC_ENVELOPE, &envelope.base);
+	assert_true(
+		wire_send(guest->wire, guest->peers[0].id, WIRE_RAFT, frame));
+}
+
+static void test_a_guest_gets_neither_log_nor_image(void **state)
+{
+	Synod__Peer__BackfillRequest log = SYNOD__PEER__BACKFILL_REQUEST__INIT;
+	Synod__Peer__ImageRequest image = SYNOD__PEER__IMAGE_REQUEST__INIT;
+	Synod__Peer__AppendEntries stale = SYNOD__PEER__APPEND_ENTRIES__INIT;
+	struct fleet *f = running(2, NULL);
+	struct rig_node guest;
+
+	visit(&guest, f, 1 - ready(f));
+	log.join = 3;
+	stale.term = 1;
+
+	/* A leader of an old term is told so: all before it was looked at. */
+	for (unsigned i = 0; i < 20; i++) {
+		say(&guest, &log.base);
+		say(&guest, &image.base);
+		say(&guest, &stale.base);
+		struct wire_note *note =
+			rig_wait(&guest, NOTE_WIRE_FRAME, 0, WIRE__CHANNELS);
+		assert_int_equal(note->channel, WIRE_RAFT);
+		wire_note_free(note);
+	}
+
+	rig_free(&guest);
+	fleet_close(f);
+}
+
+static void test_a_guest_ends_no_member(void **state)
+{
+	struct fleet *f = running(2, "raft: { election: 3s }");
+
+	for (unsigned i = 0; i < 2; i++) {
+		struct rig_node guest;
+		uint64_t incarnation = visit(&guest, f, i);
+		struct wire_hello hello = guest.cfg.hello;
+
+		wire_set_recorded(guest.wire, guest.peers[0].id, incarnation);
+		wire_set_standing(guest.wire, guest.peers[0].id, WIRE_REMOVED);
+		wait_log(f, i, "guest_not_believed node=guest says=removed");
+		hello.cluster_level = UINT32_MAX;
+		wire_set_hello(guest.wire, &hello);
+		wait_log(f, i, "guest_not_believed node=guest says=level");
+		rig_free(&guest);
+		assert_false(file_says(fleet_log(f, i), "event=removed"));
+	}
+
+	append_values(f, 0, values);
+	fleet_equal(f);
+	fleet_close(f);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_guest_gets_neither_log_nor_image),
+		cmocka_unit_test(test_a_guest_ends_no_member),
+	};
+
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
