@@ -66,10 +66,10 @@ struct node {
 
 	struct blob *first_entry; /* borrowed by the log while NODE_STARTING */
 	bool is_founder;
-	uint8_t heard_cluster[CLUSTER_ID_BYTES]; /* its id, as a peer told it */
-	bool has_heard_cluster;
-	int64_t listening_us;            /* since when others can knock */
-	uint64_t state_wanted;           /* given to the state */
+	bool has_heard_cluster; /* a peer has told an id */
+	bool has_two_clusters;  /* peers tell different ones; it was said */
+	int64_t listening_us;   /* since when others can knock */
+	uint64_t state_wanted;  /* given to the state */
 	uint64_t disk_wanted, disk_done; /* requests given and completed */
 	int64_t disk_moved_us;           /* when the last one completed */
 	uint8_t *read_buf;               /* lent by loop/port_disk.c */

@@ -113,6 +113,19 @@ static bool shows_founding(const struct admission_member *m,
 	       (m->level < LEVEL_ROSTER || (m->is_admitted && !m->has_cluster));
 }
 
+/* The id is taken for ever, and the first to tell one may be left over from a
+ * cluster that was founded anew: the others get their time. */
+static bool may_follow(const struct admission_member *members, size_t n,
+		       const struct admission_scene *scene)
+{
+	bool are_all_heard = n > 1;
+
+	for (size_t i = 0; i < n; i++)
+		are_all_heard &= members[i].is_heard;
+	return scene->is_invited &&
+	       (are_all_heard || scene->quiet_ms >= ADMISSION_GRACE_MS);
+}
+
 enum admission_start admission_begin(const struct admission_member *members,
 				     size_t n, size_t self,
 				     const struct admission_scene *scene)
@@ -126,8 +139,11 @@ enum admission_start admission_begin(const struct admission_member *members,
 		has_data = true;
 		is_founding_list |= shows_founding(m, &members[self]);
 	}
+	if (scene->has_rivals)
+		return ADMISSION_WAIT;
 	if (has_data && !is_founding_list)
-		return scene->knows_cluster ? ADMISSION_FOLLOW : ADMISSION_WAIT;
+		return may_follow(members, n, scene) ? ADMISSION_FOLLOW
+						     : ADMISSION_WAIT;
 	enum admission_start start =
 		admission_start(members, n, self, scene->quiet_ms);
 	if (has_data || start != ADMISSION_FOUND)

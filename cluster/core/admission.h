@@ -98,6 +98,8 @@ struct admission_scene {
 	bool must_join;          /* its file says so */
 	bool knows_cluster; /* a member or guest has told the cluster's id */
 	bool has_mute;      /* see ADMISSION_MUTE_MS */
+	bool is_invited;    /* one that tells the id takes it as a member */
+	bool has_rivals;    /* those who are there tell different ids */
 };
 /* As admission_start, where members may have changed since the founding. */
 enum admission_start admission_begin(const struct admission_member *members,

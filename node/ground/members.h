@@ -33,8 +33,10 @@ struct member {
 			     */
 	struct pulse pulse;
 	bool is_connected;
-	bool is_quarantined;    /* as the replica was told */
-	bool takes_us_as_guest; /* by its last hello */
+	bool is_quarantined;                  /* as the replica was told */
+	bool takes_us_as_guest;               /* by its last hello */
+	bool takes_us_as_member;              /* likewise */
+	uint8_t cluster_id[CONTROL_ID_BYTES]; /* where facts.has_cluster */
 };
 
 struct members {

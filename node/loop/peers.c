@@ -264,6 +264,7 @@ static void hear_standing(struct node *n, struct member *from,
 	bool is_removal = hello->standing == WIRE_REMOVED;
 
 	from->takes_us_as_guest = hello->standing == WIRE_GUEST;
+	from->takes_us_as_member = !is_removal && !from->takes_us_as_guest;
 	from->facts.recorded_us = is_removal ? 0 : hello->recorded;
 	if (!is_removal || m->removed_us ||
 	    hello->recorded != members_self(m)->facts.incarnation ||
@@ -299,11 +300,10 @@ void peers_heard(struct node *n, const struct wire_hello *hello)
 	f->cluster_hash = hello->cluster_hash;
 	f->level = hello->level ? hello->level : LEVEL_FIRST;
 	member->term = hello->term;
-	if (hello->has_cluster_id) {
-		memcpy(n->heard_cluster, hello->cluster_id, CLUSTER_ID_BYTES);
-		n->has_heard_cluster = true;
-	}
-	if (hello->cluster_level > n->ground.members.heard_level &&
+	memcpy(member->cluster_id, hello->cluster_id, CLUSTER_ID_BYTES);
+	n->has_heard_cluster |= hello->has_cluster_id;
+	if (hello->cluster_level > n->ground.members.level &&
+	    hello->cluster_level > n->ground.members.heard_level &&
 	    believes(n, member, "level")) {
 		consider_level(n, hello->cluster_level);
 		n->ground.members.heard_level = hello->cluster_level;

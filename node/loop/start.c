@@ -1,4 +1,6 @@
 
+#include <string.h>
+
 #include "base/check.h"
 #include "base/log.h"
 #include "base/rng.h"
@@ -30,7 +32,46 @@ static void facts_of(const struct node *n, struct admission_member *out)
 		out[i] = n->ground.members.list[i].facts;
 }
 
-static struct admission_scene scene_of(struct node *n)
+/* Of the peers that are there and tell a cluster's id. */
+struct offers {
+	const struct member *first;
+	const struct member *rival; /* tells another id than the first */
+	const struct member *host;  /* takes this node as a member */
+};
+
+static struct offers offers_of(const struct members *m)
+{
+	struct offers o = {0};
+
+	for (size_t i = 0; i < m->n + m->n_guests; i++) {
+		const struct member *peer =
+			i < m->n ? &m->list[i] : &m->guests[i - m->n];
+		if (!peer->facts.has_cluster ||
+		    !(peer->facts.is_heard || peer->is_connected))
+			continue;
+		if (!o.first)
+			o.first = peer;
+		if (memcmp(peer->cluster_id, o.first->cluster_id,
+			   CLUSTER_ID_BYTES) != 0)
+			o.rival = peer;
+		if (peer->takes_us_as_member)
+			o.host = peer;
+	}
+	return o;
+}
+
+static void tell_rivals(struct node *n, const struct offers *o)
+{
+	if (o->rival && !n->has_two_clusters)
+		log_event(LOG_WARN, "two_clusters", "one=%s other=%s text=%s",
+			  o->first->name, o->rival->name,
+			  LOG_Q("these nodes belong to different clusters of "
+				"one name, and this node joins neither: stop "
+				"the nodes of the old one"));
+	n->has_two_clusters = o->rival != NULL;
+}
+
+static struct admission_scene scene_of(struct node *n, const struct offers *o)
 {
 	const struct members *m = &n->ground.members;
 	int64_t now_us = ground_now_us(&n->ground);
@@ -38,6 +79,8 @@ static struct admission_scene scene_of(struct node *n)
 		.quiet_ms = (now_us - m->news_us) / 1000,
 		.up_ms = (now_us - n->listening_us) / 1000,
 		.must_join = n->ground.config.must_join,
+		.is_invited = o->host != NULL,
+		.has_rivals = o->rival != NULL,
 		.knows_cluster =
 			peers_hello(n).has_cluster_id || n->has_heard_cluster};
 
@@ -53,12 +96,11 @@ static struct admission_scene scene_of(struct node *n)
 }
 
 /* With the id the others know that no other entry 1 stands in its log. */
-static void begin_empty(struct node *n)
+static void begin_empty(struct node *n, const struct member *host)
 {
 	struct err e = {0};
 
-	if (n->has_heard_cluster &&
-	    store_dir_set_cluster(n->dir, n->heard_cluster, &e))
+	if (store_dir_set_cluster(n->dir, host->cluster_id, &e))
 		ground_fail(&n->ground, &e);
 	else
 		log_reset(n->ground.log, 0, 0, NODE_TICKET_START);
@@ -71,7 +113,9 @@ void start_consider(struct node *n)
 	if (n->ground.phase != NODE_BLANK)
 		return;
 	facts_of(n, facts);
-	struct admission_scene scene = scene_of(n);
+	struct offers offers = offers_of(&n->ground.members);
+	tell_rivals(n, &offers);
+	struct admission_scene scene = scene_of(n, &offers);
 	enum admission_start start = admission_begin(
 		facts, n->ground.members.n, n->ground.members.self, &scene);
 	if (start == ADMISSION_WAIT)
@@ -91,7 +135,8 @@ void start_consider(struct node *n)
 	n->ground.phase = NODE_STARTING;
 	/* A crash may have left an entry 1 behind; nobody has seen it. */
 	if (start == ADMISSION_FOLLOW) {
-		begin_empty(n);
+		CHECK(offers.host != NULL);
+		begin_empty(n, offers.host);
 		return;
 	}
 	n->first_entry = founding_entry(n);

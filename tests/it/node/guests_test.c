@@ -17,6 +17,13 @@ enum { LINE_SIZE = 200 };
 
 static const struct values values = {.first = 0, .n = 50, .size = 64};
 
+static void start(struct fleet *f, unsigned i)
+{
+	struct err e = {0};
+
+	must(fleet_start(f, i, &e), &e);
+}
+
 static unsigned ready(struct fleet *f)
 {
 	struct err e = {0};
@@ -158,11 +165,60 @@ static void test_a_guest_ends_no_member(void **state)
 	fleet_close(f);
 }
 
+/* -- a blank node between two clusters ------------------------------------- */
+static void recover(struct fleet *f)
+{
+	char file[LINE_SIZE], out[LINE_SIZE];
+	const char *argv[] = {SYNODD,      "--config", file,
+			      "--recover", "--yes",    NULL};
+	struct process p = {0};
+	struct err e = {0};
+	int status = -1;
+
+	join(file, sizeof(file), fleet_dir(f), "/n1.yaml");
+	join(out, sizeof(out), fleet_dir(f), "/recover.out");
+	must(process_start(&p, &(struct process_spec){argv, out}, &e), &e);
+	assert_int_equal(process_wait(&p, WAIT_MS, &status), 0);
+	assert_int_equal(status, 0);
+}
+
+static void test_a_wiped_node_is_not_caught_by_the_old_cluster(void **state)
+{
+	struct fleet *f = running(3, NULL);
+	char address[FLEET_ADDRESS_MAX], line[LINE_SIZE];
+
+	for (unsigned i = 0; i < 3; i++) {
+		fleet_kill(f, i);
+		fleet_forget(f, i);
+	}
+	recover(f);
+	start(f, 0);
+	ready(f);
+	start(f, 2);
+	operator_wait(f, 2, "status", "n3");
+	remove_tree(fleet_data(f, 1));
+	operator_edit(f, 1, "admin:", "join: true\nadmin:");
+
+	start(f, 1);
+
+	wait_log(f, 1, "event=two_clusters");
+	fleet_kill(f, 2);
+	fleet_forget(f, 2);
+	fleet_address(f, 1, address);
+	snprintf(line, sizeof(line), "node add n2 %s --yes", address);
+	assert_int_equal(operator_run(f, 0, line), 0);
+	append_values(f, 1, values);
+	fleet_equal(f);
+	fleet_close(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_guest_gets_neither_log_nor_image),
 		cmocka_unit_test(test_a_guest_ends_no_member),
+		cmocka_unit_test(
+			test_a_wiped_node_is_not_caught_by_the_old_cluster),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

@@ -54,19 +54,35 @@ static enum admission_start begin(const struct scene *s, size_t n,
 
 static void test_nobody_founds_beside_a_node_with_data(void **state)
 {
-	struct admission_scene late = {LONG_TIME, LONG_TIME, false, false,
-				       false};
+	struct admission_scene late = {.quiet_ms = LONG_TIME,
+				       .up_ms = LONG_TIME};
 	struct scene s = scene();
 
 	hear(&s, 1, true);
 	assert_int_equal(begin(&s, 3, late), ADMISSION_FOUND);
 
 	late.knows_cluster = true;
-	assert_int_equal(begin(&s, 3, late), ADMISSION_FOLLOW);
+	assert_int_equal(begin(&s, 3, late), ADMISSION_WAIT);
 	late.knows_cluster = false;
 	hear(&s, 2, false);
 	s.m[2].cluster_hash++;
 	assert_int_equal(begin(&s, 3, late), ADMISSION_WAIT);
+}
+
+static void test_an_id_is_taken_when_no_other_is_heard(void **state)
+{
+	struct admission_scene more = {.knows_cluster = true,
+				       .is_invited = true};
+	struct scene s = scene();
+
+	hear(&s, 1, false);
+	s.m[1].level = LEVEL_ROSTER;
+	assert_int_equal(begin(&s, 2, more), ADMISSION_FOLLOW);
+	assert_int_equal(begin(&s, 3, more), ADMISSION_WAIT);
+	more.quiet_ms = ADMISSION_GRACE_MS;
+	assert_int_equal(begin(&s, 3, more), ADMISSION_FOLLOW);
+	more.has_rivals = true;
+	assert_int_equal(begin(&s, 3, more), ADMISSION_WAIT);
 }
 
 static void test_entry_one_is_written_only_from_the_founding_list(void **state)
@@ -79,7 +95,7 @@ static void test_entry_one_is_written_only_from_the_founding_list(void **state)
 	s.m[1].level = LEVEL_ROSTER;
 	assert_int_equal(begin(&s, 3, late), ADMISSION_JOIN);
 
-	s.m[1].has_cluster = late.knows_cluster = true;
+	s.m[1].has_cluster = late.knows_cluster = late.is_invited = true;
 	s.m[1].recorded_us = SELF_INCARNATION;
 	assert_int_equal(begin(&s, 3, late), ADMISSION_FOLLOW);
 	s.m[1].level = LEVEL_ROSTER - 1;
@@ -479,6 +495,7 @@ int main(void)
 		cmocka_unit_test(
 			test_founding_waits_for_who_may_have_a_cluster),
 		cmocka_unit_test(test_single_node_founds_at_once),
+		cmocka_unit_test(test_an_id_is_taken_when_no_other_is_heard),
 		cmocka_unit_test(test_alone_among_three_waits_for_ever),
 		cmocka_unit_test(test_all_blank_found_at_once),
 		cmocka_unit_test(test_majority_blank_founds_after_the_grace),
