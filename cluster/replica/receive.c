@@ -320,6 +320,23 @@ static bool is_stranger(const struct replica *r,
 	       guard_compare_log(&r->raft, v) <= 0;
 }
 
+/* A founder that came late has an empty log, and libraft lets nobody vote who
+ * is not in its configuration. The others count on that vote; if its memory
+ * were not whole, it would be in quarantine. */
+static void vote_without_log(struct replica *r, struct peer *p,
+			     struct raft_message *m)
+{
+	struct raft_configuration none = r->raft.configuration;
+	struct raft_server self = {.id = r->raft.id,
+				   .address = r->raft.address,
+				   .role = RAFT_VOTER};
+
+	r->raft.configuration =
+		(struct raft_configuration){.servers = &self, .n = 1};
+	hand_to_raft(r, p, m);
+	r->raft.configuration = none;
+}
+
 static void receive_vote_request(struct replica *r, struct peer *p,
 				 const Synod__Peer__RequestVote *in)
 {
@@ -346,6 +363,10 @@ static void receive_vote_request(struct replica *r, struct peer *p,
 		election_give_way(r, p, v);
 	/* Whoever is asked may vote: the candidate's configuration, which is
 	 * the newer one, says whose votes count. */
+	if (n == 0 && rule_on(r, GUARD_ROLE)) {
+		vote_without_log(r, p, &m);
+		return;
+	}
 	int role = self < n ? r->raft.configuration.servers[self].role : -1;
 	bool is_lent = rule_on(r, GUARD_ROLE) && self < n && role != RAFT_VOTER;
 	if (is_lent)

@@ -89,8 +89,8 @@ struct blob *replica_first_entry(const struct replica_member *members,
 size_t replica_read_entry(const struct blob *payload,
 			  struct replica_member *out);
 /* Load from disk and run. The log may be empty: such a node knows no members,
- * neither stands nor votes, and takes log or image from whoever leads. The only
- * voter leads on return, in a new term, unless it is in quarantine. */
+ * never stands, votes if asked, and takes log or image from whoever leads. The
+ * only voter leads on return, in a new term, unless it is in quarantine. */
 int replica_start(struct replica *r, struct err *e);
 /* Flushes nothing: pending proposals end with ERR_UNKNOWN_FATE. The disk must
  * have finished what was queued. NULL is allowed. */

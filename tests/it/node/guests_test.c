@@ -212,6 +212,46 @@ static void test_a_wiped_node_is_not_caught_by_the_old_cluster(void **state)
 	fleet_close(f);
 }
 
+/* -- votes ----------------------------------------------------------------- */
+static void test_a_founder_that_comes_late_votes(void **state)
+{
+	struct fleet *f = fleet_of(3, NULL);
+	char blank[LINE_SIZE], file[LINE_SIZE], kept[LINE_SIZE];
+
+	/* n2 founds, and vouches for n3, whose blank directory is kept. */
+	operator_edit(f, 2, "admin:", "join: true\nadmin:");
+	start(f, 2);
+	wait_state(f, 2, "starting");
+	fleet_kill(f, 2);
+	join(blank, sizeof(blank), fleet_dir(f), "/blank");
+	copy_tree(fleet_data(f, 2), blank);
+	join(file, sizeof(file), fleet_data(f, 2), "/identity");
+	join(kept, sizeof(kept), blank, "/identity");
+	assert_int_equal(unlink(kept), 0);
+	assert_int_equal(link(file, kept), 0); /* it knows its inode */
+	start(f, 2);
+	start(f, 1);
+	wait_event(f, 1, "member_joined", "n3");
+	start(f, 0);
+	wait_members(f);
+	append_values(f, 1, values);
+	fleet_equal(f);
+	fleet_kill(f, 2);
+	fleet_kill(f, 0);
+	fleet_forget(f, 0);
+	remove_tree(fleet_data(f, 2));
+	assert_int_equal(rename(blank, fleet_data(f, 2)), 0);
+	fleet_kill(f, 1); /* lest it still leads */
+	start(f, 1);
+
+	start(f, 2);
+
+	fleet_equal(f);
+	expect_values(f, 2, values);
+	assert_false(has_event(f, 2, "member_rebuilt", NULL));
+	fleet_close(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -219,6 +259,7 @@ int main(void)
 		cmocka_unit_test(test_a_guest_ends_no_member),
 		cmocka_unit_test(
 			test_a_wiped_node_is_not_caught_by_the_old_cluster),
+		cmocka_unit_test(test_a_founder_that_comes_late_votes),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
