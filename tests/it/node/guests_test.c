@@ -252,6 +252,38 @@ static void test_a_founder_that_comes_late_votes(void **state)
 	fleet_close(f);
 }
 
+static void test_a_voter_with_an_old_record_helps_to_elect(void **state)
+{
+	struct fleet *f = running(4, NULL);
+	char address[FLEET_ADDRESS_MAX], line[LINE_SIZE];
+
+	fleet_equal(f);
+	fleet_kill(f, 1);
+	fleet_forget(f, 1);
+	ready(f);
+	fleet_forget(f, 3);
+	assert_int_equal(operator_run(f, 0, "node remove n4 --yes"), 0);
+	fleet_kill(f, 3);
+	remove_tree(fleet_data(f, 3));
+	start(f, 3);
+	fleet_address(f, 3, address);
+	snprintf(line, sizeof(line), "node add n4 %s --yes", address);
+	assert_int_equal(operator_run(f, 0, line), 0);
+	fleet_kill(f, 0);
+	fleet_forget(f, 0);
+	fleet_kill(f, 2); /* lest one of them still leads */
+	fleet_kill(f, 3);
+
+	/* It takes all three, and n2 knows only the first n4. */
+	for (unsigned i = 1; i < 4; i++)
+		start(f, i);
+
+	ready(f);
+	append_values(f, 1, values);
+	fleet_equal(f);
+	fleet_close(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -260,6 +292,8 @@ int main(void)
 		cmocka_unit_test(
 			test_a_wiped_node_is_not_caught_by_the_old_cluster),
 		cmocka_unit_test(test_a_founder_that_comes_late_votes),
+		cmocka_unit_test(
+			test_a_voter_with_an_old_record_helps_to_elect),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
