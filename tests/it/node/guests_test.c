@@ -75,7 +75,7 @@ static uint64_t visit(struct rig_node *guest, struct fleet *f, unsigned i)
 	char address[FLEET_ADDRESS_MAX];
 
 	rig_make(guest, 1);
-	strcpy(guest->self.name, "guest");
+	snprintf(guest->self.name, sizeof(guest->self.name), "guest");
 	guest->self.id = guest->cfg.hello.node_id = id_of("guest");
 	guest->cfg.advertised = guest->self;
 	guest->cfg.cluster_name = "fleet";
