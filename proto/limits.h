@@ -93,6 +93,9 @@ enum {
 #define LIMIT_DOOR_REQUESTS 64
 /* Clients connected to a door. Beyond: the new one is closed. */
 #define LIMIT_DOOR_CLIENTS 256
+/* Of these, places that only the local socket gets: the network locks nobody
+ * out of his own host. */
+#define LIMIT_DOOR_LOCAL 16
 /* Requests that wait for news (--follow), beside those that are worked on.
  * Fewer than clients, so that others still get in. Beyond: refused. */
 #define LIMIT_DOOR_WAITING 224

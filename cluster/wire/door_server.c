@@ -43,8 +43,11 @@ static struct door_conn *place_for(struct door *d, const struct door_line *l)
 	struct door_conn *place = NULL;
 	bool is_stranger = door_user_caller(d, l).is_stranger;
 	size_t n_strangers = 0;
+	const size_t n_places =
+		LIMIT_DOOR_CLIENTS -
+		(l->caller.kind == CALLER_USER ? 0 : LIMIT_DOOR_LOCAL);
 
-	for (size_t i = LIMIT_DOOR_CLIENTS; i-- > 0;) {
+	for (size_t i = n_places; i-- > 0;) {
 		const struct door_line *other = d->conns[i].line;
 
 		if (!other)

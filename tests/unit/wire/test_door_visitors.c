@@ -128,6 +128,32 @@ static void test_dead_clients_free_their_slots(void **state)
 	host_stop(&h);
 }
 
+static void test_crowd_from_afar_leaves_the_local_door_open(void **state)
+{
+	const uint16_t port = rig_free_ports();
+	int fds[LIMIT_DOOR_CLIENTS + 1];
+	struct host h;
+
+	host_prepare(&h);
+	host_open(&h, (struct door_config){.ipc_path = h.path,
+					   .remote_host = "127.0.0.1",
+					   .remote_port = port});
+	for (size_t i = 0; i <= LIMIT_DOOR_CLIENTS; i++)
+		fds[i] = rig_tcp(port);
+	rig_tcp_expect_close(fds[LIMIT_DOOR_CLIENTS]);
+	struct door_client *near;
+	const struct door_client_config at_once = {.url = h.url,
+						   .n_parallel = 1,
+						   .timeout_ms =
+							   LIMIT_HELLO_MS / 2};
+	assert_int_equal(door_dial(&near, &at_once, NULL), 0);
+	host_expect_echo(near, "from here");
+	door_hang_up(near);
+	for (size_t i = 0; i <= LIMIT_DOOR_CLIENTS; i++)
+		close(fds[i]);
+	host_stop(&h);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -135,6 +161,8 @@ int main(void)
 		cmocka_unit_test(test_dead_clients_free_their_slots),
 		cmocka_unit_test(test_visitor_that_hangs_up_harms_nobody),
 		cmocka_unit_test(test_garbage_at_the_door_harms_nobody),
+		cmocka_unit_test(
+			test_crowd_from_afar_leaves_the_local_door_open),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
