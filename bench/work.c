@@ -240,17 +240,26 @@ int work_replace(struct fleet *f, unsigned old, unsigned new, uint64_t *index,
 	char address[FLEET_ADDRESS_MAX];
 
 	synod__admin__members_request__init(&body);
-	fleet_address(f, new, address);
-	body.action = SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__REPLACE;
-	body.old_name = text_of(fleet_name(f, old));
-	body.name = text_of(fleet_name(f, new));
-	body.address = address;
+	if (new == WORK_NOBODY) {
+		body.action = SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__REMOVE;
+		body.name = text_of(fleet_name(f, old));
+	} else {
+		body.action = SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__ADD;
+		body.name = text_of(fleet_name(f, new));
+		fleet_address(f, new, address);
+		body.address = address;
+	}
+	if (old != WORK_NOBODY && new != WORK_NOBODY) {
+		body.action = SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__REPLACE;
+		body.old_name = text_of(fleet_name(f, old));
+	}
 	int rc = ask_members(f, &body, &answer, e);
 	if (rc)
 		return rc;
 	*index = answer->members->index;
 	answer_free(answer);
-	fleet_forget(f, old);
+	if (old != WORK_NOBODY)
+		fleet_forget(f, old);
 	return 0;
 }
 

@@ -25,7 +25,9 @@ int work_move(struct fleet *f, const char *task, unsigned to, struct err *e);
 int work_drain(struct fleet *f, unsigned i, bool is_drained, struct err *e);
 
 /* Have one node replaced by another, of fleet_grow; the fleet forgets the old
- * one. Returns when the wish is recorded, with its index. */
+ * one. Where one of them is WORK_NOBODY, a node is only added or removed.
+ * Returns when the wish is recorded, with its index. */
+enum { WORK_NOBODY = FLEET_NODES_MAX };
 int work_replace(struct fleet *f, unsigned old, unsigned new, uint64_t *index,
 		 struct err *e);
 /* How far the change of that wish is. */

@@ -124,7 +124,7 @@ function(e2e_at_once noun label)
   set_tests_properties(e2e.${noun} PROPERTIES LABELS ${label} TIMEOUT 3600)
 endfunction()
 e2e_at_once(kill chaos "test_sqlite*" "test_postgres*")
-e2e_at_once(replace chaos "test_sqlite*" "test_postgres*")
+e2e_at_once(replace chaos "test_sqlite*" "test_postgres*" "test_one*")
 e2e_at_once(flip it "test_postgres*" "test_sqlite*" "test_mariadb*")
 e2e_at_once(switch it "test_postgres*" "test_mariadb*")
 e2e_at_once(back it "test_postgres*" "test_mariadb*" "test_sqlite*" "test_a_*"

@@ -1,6 +1,7 @@
-/* All three hosts are replaced by others, one after the other, while both
- * databases are written to and a node is killed at each step: every row arrives
- * exactly once, which a trigger of the application counts. */
+/* All three hosts are replaced by others, one after the other, or the cluster
+ * shrinks and grows, while both databases are written to and a node is killed
+ * at each step: every row arrives exactly once, which a trigger of the
+ * application counts. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -12,7 +13,7 @@
 #include "tests/e2e/rig.h"
 
 enum {
-	/* Of one replacement: a kill brings steps back that were done. */
+	/* Of one change: a kill brings steps back that were done. */
 	KILLS_MAX = 6,
 	DOWN_MS_MAX = 300,
 };
@@ -21,7 +22,9 @@ struct move {
 	struct rig rig;
 	struct fleet *fleet;
 	struct rng rng;
-	unsigned old, n_kills;
+	unsigned oldest; /* the members are it and all behind it */
+	bool is_leaving; /* the oldest one */
+	unsigned n_kills;
 };
 
 static void must(struct move *m, int rc, const struct err *e)
@@ -30,19 +33,23 @@ static void must(struct move *m, int rc, const struct err *e)
 		stage_fail(&m->rig.stage, "%s", e->text);
 }
 
-/* One of those that are there; the new one may not run yet. */
+/* One of those that are there; the new one may not run yet, or the old one no
+ * more. */
 static void kill_one(struct move *m, const char *step)
 {
-	unsigned i = m->old + (unsigned)rng_below(&m->rng, STAGE_NODES + 1);
+	unsigned i =
+		m->oldest +
+		(unsigned)rng_below(&m->rng, fleet_size(m->fleet) - m->oldest);
 	long down_ms = (long)rng_below(&m->rng, DOWN_MS_MAX);
 
 	if (!fleet_pid(m->fleet, i))
-		i--;
+		i = i == m->oldest ? i + 1 : i - 1;
 	print_message("kill -9 %s: %s\n", fleet_name(m->fleet, i), step);
 	fleet_kill(m->fleet, i);
 	stage_nap_ms(down_ms);
 	stage_start(&m->rig.stage, i);
-	fleet_forget(m->fleet, m->old);
+	if (m->is_leaving)
+		fleet_forget(m->fleet, m->oldest);
 	m->n_kills++;
 }
 
@@ -66,39 +73,53 @@ static void follow_steps(struct move *m, uint64_t index)
 	}
 }
 
-static void replace_one(struct move *m)
+static void expect_oldest_gone(struct move *m)
 {
-	struct err e = {0};
-	uint64_t index;
-	unsigned new;
 	int status = 0;
 
-	must(m, fleet_grow(m->fleet, &new, &e), &e);
-	bool is_early = rng_below(&m->rng, 2);
-	if (is_early)
-		stage_start(&m->rig.stage, new);
-	must(m, work_replace(m->fleet, m->old, new, &index, &e), &e);
-	kill_one(m, "the wish is recorded");
-	if (!is_early)
-		stage_start(&m->rig.stage, new);
-	follow_steps(m, index);
-	must(m, fleet_wait_end(m->fleet, m->old, STAGE_WAIT_MS, &status),
+	must(m, fleet_wait_end(m->fleet, m->oldest, STAGE_WAIT_MS, &status),
 	     &(struct err){.text = "the old node does not stop"});
 	assert_true(WIFEXITED(status) && WEXITSTATUS(status) == EX_CONFIG);
+	m->oldest++;
+}
+
+/* '+': a new node comes; '-': the oldest one goes; '~': both. */
+static void change_members(struct move *m, char how)
+{
+	unsigned new = WORK_NOBODY;
+	struct err e = {0};
+	uint64_t index;
+
+	m->is_leaving = how != '+';
+	if (how != '-')
+		must(m, fleet_grow(m->fleet, &new, &e), &e);
+	bool is_early = rng_below(&m->rng, 2);
+	if (new != WORK_NOBODY && is_early)
+		stage_start(&m->rig.stage, new);
+	must(m,
+	     work_replace(m->fleet, m->is_leaving ? m->oldest : WORK_NOBODY,
+			  new, &index, &e),
+	     &e);
+	kill_one(m, "the wish is recorded");
+	if (new != WORK_NOBODY && !is_early)
+		stage_start(&m->rig.stage, new);
+	follow_steps(m, index);
+	if (m->is_leaving)
+		expect_oldest_gone(m);
 	stage_wait_ready(&m->rig.stage);
 }
 
 /* Their files still name hosts that are gone, and lack some that came. */
 static void restart_all(struct move *m)
 {
-	for (unsigned i = STAGE_NODES; i < 2 * STAGE_NODES; i++)
+	for (unsigned i = m->oldest; i < fleet_size(m->fleet); i++)
 		fleet_kill(m->fleet, i);
-	for (unsigned i = STAGE_NODES; i < 2 * STAGE_NODES; i++)
+	for (unsigned i = m->oldest; i < fleet_size(m->fleet); i++)
 		stage_start(&m->rig.stage, i);
 	stage_wait_ready(&m->rig.stage);
 }
 
-static void replace_all(enum side_kind kind)
+static void go_through(enum side_kind kind, const char *changes)
 {
 	struct load *writers[2];
 	struct move m = {0};
@@ -113,8 +134,8 @@ static void replace_all(enum side_kind kind)
 	rig_sync(r, "    between: [a, b]\n    tables: [item]\n");
 	rig_start_appending(r, 100, writers);
 
-	for (m.old = 0; m.old < STAGE_NODES; m.old++)
-		replace_one(&m);
+	for (const char *how = changes; *how; how++)
+		change_members(&m, *how);
 	restart_all(&m);
 
 	load_stop(writers, 2);
@@ -129,12 +150,17 @@ static void replace_all(enum side_kind kind)
 
 static void test_sqlite_rows_arrive_once(void **state)
 {
-	replace_all(SIDE_SQLITE);
+	go_through(SIDE_SQLITE, "~~~");
 }
 
 static void test_postgres_rows_arrive_once(void **state)
 {
-	replace_all(SIDE_POSTGRES);
+	go_through(SIDE_POSTGRES, "~~~");
+}
+
+static void test_one_grows_to_five_and_shrinks_to_three(void **state)
+{
+	go_through(SIDE_POSTGRES, "--++++--");
 }
 
 int main(void)
@@ -142,6 +168,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_sqlite_rows_arrive_once),
 		cmocka_unit_test(test_postgres_rows_arrive_once),
+		cmocka_unit_test(test_one_grows_to_five_and_shrinks_to_three),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
