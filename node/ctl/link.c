@@ -368,6 +368,19 @@ static bool is_unsent(const struct link_answer *a)
 		a->e.code == ERR_CLOSED || a->e.code == ERR_PERMISSION);
 }
 
+/* The node has done nothing, and another one may well: it is older, or is no
+ * member yet. */
+static bool is_passed_over(const struct link_answer *a)
+{
+	static const char undone[] = "nothing was done: this node is new";
+
+	return is_older(a) ||
+	       strncmp(a->e.text, undone, sizeof undone - 1) == 0 ||
+	       strcmp(a->e.text, "this node waits for the others") == 0 ||
+	       strcmp(a->e.text, "this node is no full member") == 0 ||
+	       strcmp(a->e.text, "this node has nothing of a cluster yet") == 0;
+}
+
 int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
 		  struct link_answer *out)
 {
@@ -383,13 +396,13 @@ int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
 		if (i > 0)
 			link_answer_clear(out);
 		rc = link_call(l, l->current, body, timeout_ms, out);
-		if (rc == 0 || !(is_unsent(out) || is_older(out)))
+		if (rc == 0 || !(is_unsent(out) || is_passed_over(out)))
 			return rc;
 		/* A fault of our own files is the same at each endpoint. */
 		if (i > 0 && strcmp(before, out->e.text) != 0)
 			phrase_add(others, sizeof others, "; %.200s", before);
 	}
-	if (l->n_ends > 1 && !is_older(out)) {
+	if (l->n_ends > 1 && !is_passed_over(out)) {
 		char text[sizeof out->e.text];
 		snprintf(text, sizeof text, "%s", out->e.text);
 		rc = err_set(

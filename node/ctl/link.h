@@ -66,8 +66,9 @@ void link_close(struct link *l);
  * the answer in any case. Returns its code. */
 int link_call(struct link *l, size_t end, const ProtobufCMessage *body,
 	      int timeout_ms, struct link_answer *out);
-/* Ask the first endpoint that can be reached and knows the request. Otherwise
- * one that went out is never given to another: it may have happened. */
+/* Ask the first endpoint that can be reached, knows the request and does not
+ * wait for a cluster. Otherwise one that went out is never given to another: it
+ * may have happened. */
 int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
 		  struct link_answer *out);
 /* Ask all at once; out has n_ends answers. */

@@ -99,6 +99,17 @@ static void expect_voters(struct fleet *f, unsigned at, unsigned n)
 	expect_values(f, at, values);
 }
 
+/* Behind a recovery the list of endpoints begins with nodes that are to come.
+ */
+static void add_through_itself_first(struct fleet *f, unsigned i)
+{
+	char line[4 * LINE_SIZE];
+
+	(void)snprintf(line, sizeof line, "%s --timeout 30s --endpoint %s,%s",
+		       about(f, "add", i), fleet_url(f, i), fleet_url(f, 0));
+	type(f, i, line, 0);
+}
+
 static void test_one_grows_to_five_and_shrinks_to_three(void **state)
 {
 	struct fleet *f = running(1);
@@ -121,7 +132,7 @@ static void test_one_grows_to_five_and_shrinks_to_three(void **state)
 	operator_expect("no member was asked");
 	assert_null(strstr(operator_seen(), "quorum lost"));
 	assert_null(strstr(operator_seen(), "is not reached"));
-	type(f, 0, about(f, "add", 1), 0);
+	add_through_itself_first(f, 1);
 	type(f, 1, about(f, "add", 2), 0);
 	expect_voters(f, 2, 3);
 
