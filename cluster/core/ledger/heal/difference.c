@@ -71,6 +71,10 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 
 	if (!r->is_known)
 		revive_row(t, r, target_id, d);
+	if (testimony_answer_late(t, r, &claim)) {
+		turn_save(t, r);
+		return;
+	}
 	if (!r->is_read || r->maker == target_id || (r->judged & bit))
 		return;
 	/* What a heal found, and a mere question, go in front of any offer. */

@@ -135,6 +135,20 @@ void testimony_forget(struct ledger_turn *t, const struct row *r)
 		    t->estate);
 }
 
+void testimony_forget_side(struct ledger_turn *t, const struct row *r,
+			   uint32_t connection_id)
+{
+	const struct name name = name_of(t->table->table->id, r, connection_id);
+	struct testimony x;
+	const size_t old_bytes = load(t, &name, &x);
+
+	if (!old_bytes)
+		return;
+	CHECK(t->estate->testimony_bytes >= old_bytes);
+	t->estate->testimony_bytes -= old_bytes;
+	t->w->kv->del(t->w->kv->ctx, name_bytes(&name));
+}
+
 void testimony_forget_table(const struct kv *kv, uint32_t table_id,
 			    struct ledger_estate *x)
 {
@@ -149,17 +163,32 @@ static void put_digest(uint8_t out[DIGEST_BYTES], struct bytes image)
 	put_u64(out, digest64(values.data, values.len));
 }
 
+/* The oldest digests make room. */
+static struct bytes join_trails(struct ledger_turn *t, struct bytes older,
+				struct bytes newer)
+{
+	if (!newer.len)
+		return older;
+	CHECK(newer.len <= TRAIL_BYTES);
+	const size_t room = TRAIL_BYTES - newer.len;
+	const size_t len = older.len < room ? older.len : room;
+	uint8_t *out = arena_alloc(&t->m->arena, len + newer.len);
+
+	if (len)
+		memcpy(out, older.data + older.len - len, len);
+	memcpy(out + len, newer.data, newer.len);
+	return (struct bytes){out, len + newer.len};
+}
+
 static struct bytes extend_trail(struct ledger_turn *t, struct bytes trail,
 				 struct bytes image)
 {
-	const size_t cut = trail.len < TRAIL_BYTES ? 0 : DIGEST_BYTES;
-	const size_t len = trail.len - cut;
-	uint8_t *out = arena_alloc(&t->m->arena, len + DIGEST_BYTES);
+	uint8_t digest[DIGEST_BYTES];
 
-	if (len)
-		memcpy(out, trail.data + cut, len);
-	put_digest(out + len, image);
-	return (struct bytes){out, len + DIGEST_BYTES};
+	if (!image.len || image_is_delete(image))
+		return trail;
+	put_digest(digest, image);
+	return join_trails(t, trail, (struct bytes){digest, sizeof digest});
 }
 
 /* A change that tells no old values is taken to. */
@@ -190,6 +219,26 @@ void testimony_take(struct ledger_turn *t, const struct row *r,
 	}
 	x.last_us = c->stamp_us;
 	x.image = c->image;
+	save(t, &name, &x, old_bytes);
+}
+
+void testimony_join(struct ledger_turn *t, const struct row *r,
+		    const struct testimony_version *first,
+		    const struct testimony_version *second)
+{
+	const struct name name = name_of(t->table->table->id, r, r->maker);
+	struct testimony x;
+	const size_t old_bytes = load(t, &name, &x);
+
+	x = first->told;
+	if (second->is_told) {
+		x.trail = extend_trail(t, x.trail, second->told.base);
+		x.trail = join_trails(t, x.trail, second->told.trail);
+	}
+	x.trail = extend_trail(t, x.trail, first->claim.image);
+	x.trail = extend_trail(t, x.trail, second->claim.image);
+	x.last_us = r->stamp_us;
+	x.image = r->image;
 	save(t, &name, &x, old_bytes);
 }
 
@@ -271,6 +320,22 @@ bool testimony_has_passed(struct ledger_turn *t, const struct testimony *x,
 		if (memcmp(x->trail.data + at, digest, DIGEST_BYTES) == 0)
 			return true;
 	return restored_is_alike(t, x->base, image);
+}
+
+bool testimony_is_outdated(struct ledger_turn *t, const struct row *r,
+			   const struct ledger_claim *c)
+{
+	struct name at = name_of(t->table->table->id, r, 0);
+	struct bytes record;
+
+	while (next_record(t->w->kv, &at, OF_ROW, &record)) {
+		const struct testimony x = parse(record);
+
+		if (at.data[OF_ROW] != c->maker &&
+		    testimony_has_passed(t, &x, c->image))
+			return true;
+	}
+	return false;
 }
 
 bool testimony_is_contested(struct ledger_turn *t, const struct row *r,

@@ -39,6 +39,22 @@ bool testimony_has_passed(struct ledger_turn *t, const struct testimony *x,
 /* Has another side than this one written the row? */
 bool testimony_is_contested(struct ledger_turn *t, const struct row *r,
 			    uint32_t connection_id);
+/* Has another side than the claim's maker got beyond the row that it shows? */
+bool testimony_is_outdated(struct ledger_turn *t, const struct row *r,
+			   const struct ledger_claim *c);
+/* One side's row, and what is known of it. */
+struct testimony_version {
+	struct ledger_claim claim;
+	bool is_told; /* its own applications made it */
+	struct testimony told;
+};
+/* The head was made of these two. It gets the testimony of both, as if one side
+ * had made all of their changes from where the first one began. */
+void testimony_join(struct ledger_turn *t, const struct row *r,
+		    const struct testimony_version *first,
+		    const struct testimony_version *second);
+void testimony_forget_side(struct ledger_turn *t, const struct row *r,
+			   uint32_t connection_id);
 /* Of all sides. */
 void testimony_forget(struct ledger_turn *t, const struct row *r);
 void testimony_forget_table(const struct kv *kv, uint32_t table_id,
@@ -52,5 +68,9 @@ bool testimony_claim(struct ledger_turn *t, struct row *r,
 /* The head was read, and a side tells what it has instead. True: likewise. */
 bool testimony_answer(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *there);
+/* The same when the head is read no more: with three sides or more, another one
+ * has answered first. */
+bool testimony_answer_late(struct ledger_turn *t, struct row *r,
+			   const struct ledger_claim *there);
 
 #endif

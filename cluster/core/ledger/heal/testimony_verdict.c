@@ -7,18 +7,12 @@
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
 
-/* The row of one side. */
-struct version {
-	struct ledger_claim claim;
-	bool is_told; /* its own applications made it */
-	struct testimony told;
-};
-
-static struct version version_of(struct ledger_turn *t, const struct row *r,
-				 uint32_t maker, struct bytes image)
+static struct testimony_version version_of(struct ledger_turn *t,
+					   const struct row *r, uint32_t maker,
+					   struct bytes image)
 {
 	/* The head's own bytes go when another one takes its place. */
-	struct version v = {
+	struct testimony_version v = {
 		.claim = {.maker = maker,
 			  .ordinal = t->ordinal,
 			  .image = {arena_copy(&t->m->arena, image.data,
@@ -30,14 +24,14 @@ static struct version version_of(struct ledger_turn *t, const struct row *r,
 	return v;
 }
 
-static bool is_absent(const struct version *v)
+static bool is_absent(const struct testimony_version *v)
 {
 	return image_is_delete(v->claim.image);
 }
 
 /* As a change that has gone to nobody yet. */
 static void set_head(struct ledger_turn *t, struct row *r,
-		     const struct version *v)
+		     const struct testimony_version *v)
 {
 	row_crown(r,
 		  &(struct row_head){.index = t->w->index,
@@ -72,7 +66,8 @@ static const struct policy_verdict ordered = {
 
 /* why: NULL where the winner was made from the loser. */
 static void prevail(struct ledger_turn *t, struct row *r,
-		    const struct version *winner, const struct version *loser,
+		    const struct testimony_version *winner,
+		    const struct testimony_version *loser,
 		    const struct policy_verdict *why)
 {
 	const struct ledger_claim *c = &winner->claim;
@@ -91,8 +86,8 @@ static void prevail(struct ledger_turn *t, struct row *r,
 
 /* A new row under a key that the backup knew is another row. */
 static void settle_absence(struct ledger_turn *t, struct row *r,
-			   const struct version *gone,
-			   const struct version *there)
+			   const struct testimony_version *gone,
+			   const struct testimony_version *there)
 {
 	const bool is_known = ledger_inventory_has_number(
 		t->w->kv, ledger_estate_stock(t->table->table->id),
@@ -106,8 +101,8 @@ static void settle_absence(struct ledger_turn *t, struct row *r,
 }
 
 static void follow_writer(struct ledger_turn *t, struct row *r,
-			  const struct version *writer,
-			  const struct version *other)
+			  const struct testimony_version *writer,
+			  const struct testimony_version *other)
 {
 	const bool is_older =
 		testimony_has_passed(t, &writer->told, other->claim.image);
@@ -119,8 +114,9 @@ static void follow_writer(struct ledger_turn *t, struct row *r,
 /* Whatever had arrived from the other side has cut a side's changes in two, and
  * only the last part is known. So of those that began later none has arrived,
  * and they alone can be laid over the other row without counting twice. */
-static bool began_later(struct ledger_turn *t, const struct version *a,
-			const struct version *b)
+static bool began_later(struct ledger_turn *t,
+			const struct testimony_version *a,
+			const struct testimony_version *b)
 {
 	const bool is_from_b = testimony_has_passed(t, &b->told, a->told.base);
 	const bool is_from_a = testimony_has_passed(t, &a->told, b->told.base);
@@ -130,7 +126,7 @@ static bool began_later(struct ledger_turn *t, const struct version *a,
 }
 
 /* All of its changes as one. False: nothing is known of them but the row. */
-static bool tell(struct ledger_turn *t, const struct version *v,
+static bool tell(struct ledger_turn *t, const struct testimony_version *v,
 		 struct change *out)
 {
 	if (is_absent(v))
@@ -161,7 +157,8 @@ static bool tell(struct ledger_turn *t, const struct version *v,
 }
 
 static void fight(struct ledger_turn *t, struct row *r,
-		  const struct version *early, const struct version *late)
+		  const struct testimony_version *early,
+		  const struct testimony_version *late)
 {
 	struct ledger_claim c = late->claim;
 	struct change told;
@@ -183,7 +180,8 @@ static void fight(struct ledger_turn *t, struct row *r,
 }
 
 /* A site that was sent an ABSENT counts as one that has let go of the row. */
-static void note_holder(struct ledger_turn *t, const struct version *v)
+static void note_holder(struct ledger_turn *t,
+			const struct testimony_version *v)
 {
 	const struct bytes key = image_decode(v->claim.image).key;
 
@@ -192,37 +190,65 @@ static void note_holder(struct ledger_turn *t, const struct version *v)
 		part_find_old(t, v->claim.maker, key);
 }
 
+static bool has_third_side(const struct ledger_turn *t)
+{
+	connection_set sides = t->table->sources;
+
+	sides &= sides - 1;
+	return (sides & (sides - 1)) != 0;
+}
+
+/* A third side may still answer, and is held against the head then. */
+static void close_case(struct ledger_turn *t, struct row *r,
+		       const struct testimony_version *first,
+		       const struct testimony_version *second)
+{
+	if (!has_third_side(t)) {
+		testimony_forget(t, r);
+		return;
+	}
+	testimony_forget_side(t, r, first->claim.maker);
+	testimony_forget_side(t, r, second->claim.maker);
+	if (first->is_told &&
+	    (second->is_told || r->maker == first->claim.maker))
+		testimony_join(t, r, first, second);
+}
+
 /* False: there is nothing to decide, for the rows are the same. */
 static bool decide(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *there)
 {
-	const struct version head = version_of(t, r, r->maker, r->image);
-	const struct version other =
+	const struct testimony_version head =
+		version_of(t, r, r->maker, r->image);
+	const struct testimony_version other =
 		version_of(t, r, there->maker, there->image);
 	const bool are_both_told = head.is_told && other.is_told;
 
 	if (image_is_same(head.claim.image, other.claim.image) &&
 	    (!are_both_told || is_absent(&head)))
 		return false;
+	/* The first is the one that began to write first, or that alone has. */
+	const bool is_other_first =
+		are_both_told ? began_later(t, &head, &other) : other.is_told;
+	const struct testimony_version *first = is_other_first ? &other : &head;
+	const struct testimony_version *second =
+		is_other_first ? &head : &other;
+
 	note_holder(t, &head);
 	note_holder(t, &other);
 	if (there->is_own)
 		turn_emit(t, 0, (struct bytes){0});
-	if (are_both_told && began_later(t, &head, &other))
-		fight(t, r, &other, &head);
-	else if (are_both_told)
-		fight(t, r, &head, &other);
+	if (are_both_told)
+		fight(t, r, first, second);
 	else if (is_absent(&head))
 		settle_absence(t, r, &head, &other);
 	else if (is_absent(&other))
 		settle_absence(t, r, &other, &head);
-	else if (other.is_told)
-		follow_writer(t, r, &other, &head);
-	else if (head.is_told)
-		follow_writer(t, r, &head, &other);
+	else if (first->is_told)
+		follow_writer(t, r, first, second);
 	else
 		prevail(t, r, &head, &other, &ordered);
-	testimony_forget(t, r);
+	close_case(t, r, first, second);
 	return true;
 }
 
@@ -247,6 +273,72 @@ bool testimony_answer(struct ledger_turn *t, struct row *r,
 
 	return awaits_answer(r) && is_taken_over(t, &table) &&
 	       decide(t, r, there);
+}
+
+/* No testimony speaks of the head, mostly because the row was written again
+ * since its verdict. Nobody knows how much of the late changes is in it. */
+static void note_overtaken(struct ledger_turn *t, struct row *r,
+			   const struct testimony_version *late)
+{
+	static const struct policy_verdict overtaken = {
+		.is_a_winner = true,
+		.rule = "changed",
+		.reason = "the cluster was founded anew, and the row had moved "
+			  "on before this side told its version"};
+	struct vvec vector = {.n = 0};
+
+	vvec_raise(&vector, late->claim.maker, t->w->index);
+	if (!image_is_same(r->image, late->claim.image) &&
+	    !testimony_is_outdated(t, r, &late->claim))
+		journal_add(t, r, &late->claim,
+			    &(struct journal_verdict){.kind = CONFLICT_GAP,
+						      .verdict = &overtaken,
+						      .vector = &vector});
+	testimony_forget_side(t, r, late->claim.maker);
+}
+
+/* The verdict before may have been written over any side's row by now, also
+ * over the one that has won. */
+static void send_to_all(struct ledger_turn *t, struct row *r)
+{
+	connection_set mask = 0;
+
+	for (connection_set rest = t->table->targets; rest; rest &= rest - 1)
+		if (row_last(r, connection_first(rest)) != t->w->index)
+			mask |= catalog_bit(connection_first(rest));
+	if (!mask)
+		return;
+	row_note(r, ROW_LACKS, mask);
+	verdict_resend(t, r, mask);
+}
+
+bool testimony_answer_late(struct ledger_turn *t, struct row *r,
+			   const struct ledger_claim *there)
+{
+	struct ledger_estate_table table;
+
+	if (r->is_read || r->maker == there->maker || !has_third_side(t) ||
+	    !is_taken_over(t, &table))
+		return false;
+	const struct testimony_version head =
+		version_of(t, r, r->maker, r->image);
+	const struct testimony_version late =
+		version_of(t, r, there->maker, there->image);
+
+	if (!head.is_told) {
+		if (late.is_told)
+			note_overtaken(t, r, &late);
+		return late.is_told;
+	}
+	/* Mostly it is the old row once more, of which the journal has heard.
+	 */
+	if (!late.is_told &&
+	    testimony_has_passed(t, &head.told, late.claim.image))
+		return false;
+	if (!decide(t, r, there))
+		return false;
+	send_to_all(t, r);
+	return true;
 }
 
 /* The other sides may have changes of the row that its maker has not seen, so
