@@ -245,6 +245,32 @@ static void the_row_moves_on(struct world *w)
 	expect_in_the_end(w, TWO(3, OLD), 1);
 }
 
+static void all_have_added(struct world *w)
+{
+	begin(w, true);
+	write_row(w, WEST, TWO(OLD, OLD + 1), 100);
+	write_row(w, w->slow, TWO(OLD, OLD + 10), 200);
+	write_row(w, w->quick, TWO(OLD, OLD + 100), 300);
+	heal(w);
+	apply(w, w->quick, w->read_index);
+	echo(&w->rig, w->quick, w->rig.index);
+	write_row(w, w->quick, TWO(OLD, w->rows[w->quick].note + 100), LATE_US);
+}
+
+static void the_quick_side_adds_again(struct world *w)
+{
+	all_have_added(w);
+	end_with(w, TWO(OLD, OLD + 211));
+}
+
+static void both_add_again(struct world *w)
+{
+	all_have_added(w);
+	write_row(w, w->slow, TWO(OLD, OLD + 20), LATE_US + 1);
+	write_row(w, w->slow, TWO(OLD, OLD + 30), LATE_US + 2);
+	end_with(w, TWO(OLD, OLD + 231));
+}
+
 /* -- tests ----------------------------------------------------------------- */
 static void test_one_writer_is_no_conflict(void **state)
 {
@@ -270,8 +296,10 @@ static void test_each_addition_counts_once(void **state)
 	in_each_order(all_add_in_any_order);
 }
 
-static void test_what_is_overtaken_stands_in_the_journal(void **state)
+static void test_sides_write_on_before_the_last_answer(void **state)
 {
+	in_each_order(the_quick_side_adds_again);
+	in_each_order(both_add_again);
 	in_each_order(the_row_moves_on);
 }
 
@@ -282,7 +310,7 @@ int main(void)
 		cmocka_unit_test(test_the_later_writer_wins),
 		cmocka_unit_test(test_fields_are_merged),
 		cmocka_unit_test(test_each_addition_counts_once),
-		cmocka_unit_test(test_what_is_overtaken_stands_in_the_journal),
+		cmocka_unit_test(test_sides_write_on_before_the_last_answer),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* "2w", table, digest of the row's name (zeros: the table itself), connection:
- * both stamps, is_new, base, image, trail. */
+ * both stamps, flags, base, image, trail. */
 #include "cluster/core/ledger/heal/testimony.h"
 
 #include <string.h>
@@ -16,6 +16,7 @@ enum {
 	DIGEST_BYTES = 8,
 	TRAIL_BYTES = 64 * DIGEST_BYTES,
 };
+enum { FLAG_NEW = 1, FLAG_VERDICT = 2 };
 /* Of all records. Beyond, a further row has none, and the inventory speaks. */
 #define TESTIMONY_BYTES_MAX (UINT64_C(256) << 20)
 
@@ -75,7 +76,10 @@ static struct testimony parse(struct bytes record)
 
 	x.first_us = value_read_zigzag(&in);
 	x.last_us = value_read_zigzag(&in);
-	x.is_new = value_read_varint(&in) != 0;
+	const uint64_t flags = value_read_varint(&in);
+
+	x.is_new = flags & FLAG_NEW;
+	x.is_verdict = flags & FLAG_VERDICT;
 	x.base = value_read_bytes(&in);
 	x.image = value_read_bytes(&in);
 	x.trail = value_read_bytes(&in);
@@ -108,7 +112,8 @@ static void save(struct ledger_turn *t, const struct name *name,
 	buf->len = 0;
 	value_buf_zigzag(buf, x->first_us);
 	value_buf_zigzag(buf, x->last_us);
-	value_buf_varint(buf, x->is_new);
+	value_buf_varint(buf, (x->is_new ? FLAG_NEW : 0U) |
+				      (x->is_verdict ? FLAG_VERDICT : 0U));
 	value_buf_bytes(buf, x->base);
 	value_buf_bytes(buf, x->image);
 	value_buf_bytes(buf, x->trail);
@@ -217,6 +222,7 @@ void testimony_take(struct ledger_turn *t, const struct row *r,
 	} else {
 		x.trail = extend_trail(t, x.trail, x.image);
 	}
+	x.is_verdict = false;
 	x.last_us = c->stamp_us;
 	x.image = c->image;
 	save(t, &name, &x, old_bytes);
@@ -237,9 +243,32 @@ void testimony_join(struct ledger_turn *t, const struct row *r,
 	}
 	x.trail = extend_trail(t, x.trail, first->claim.image);
 	x.trail = extend_trail(t, x.trail, second->claim.image);
+	x.is_verdict = true;
 	x.last_us = r->stamp_us;
 	x.image = r->image;
 	save(t, &name, &x, old_bytes);
+}
+
+void testimony_follow_head(struct ledger_turn *t, const struct row *r,
+			   uint32_t except_id)
+{
+	struct name at = name_of(t->table->table->id, r, 0), found = {0};
+	struct testimony_version verdict = {.is_told = true};
+	struct bytes record;
+	unsigned n = 0;
+
+	while (next_record(t->w->kv, &at, OF_ROW, &record))
+		if (at.data[OF_ROW] != except_id && parse(record).is_verdict) {
+			found = at;
+			n++;
+		}
+	/* Of several nobody knows which one the head is made from. */
+	if (n != 1 || !r->maker || !image_is_whole(r->image))
+		return;
+	CHECK(load(t, &found, &verdict.told));
+	verdict.claim.image = verdict.told.image;
+	testimony_forget_side(t, r, found.data[OF_ROW]);
+	testimony_join(t, r, &verdict, &(struct testimony_version){0});
 }
 
 void testimony_take_emptied(struct ledger_turn *t, const struct ledger_claim *c)
@@ -320,6 +349,15 @@ bool testimony_has_passed(struct ledger_turn *t, const struct testimony *x,
 		if (memcmp(x->trail.data + at, digest, DIGEST_BYTES) == 0)
 			return true;
 	return restored_is_alike(t, x->base, image);
+}
+
+bool testimony_is_there(struct ledger_turn *t, const struct row *r,
+			uint32_t connection_id)
+{
+	const struct name name = name_of(t->table->table->id, r, connection_id);
+	struct bytes record;
+
+	return t->w->kv->get(t->w->kv->ctx, name_bytes(&name), &record);
 }
 
 bool testimony_is_outdated(struct ledger_turn *t, const struct row *r,

@@ -15,6 +15,7 @@
 struct testimony {
 	int64_t first_us, last_us; /* stamps */
 	bool is_new;               /* the first one made the row */
+	bool is_verdict;           /* of several sides: testimony_join */
 	struct bytes base;  /* what that one was made from; empty: not known */
 	struct bytes image; /* what the last one left */
 	/* Digests of the last rows that the changes were made from. */
@@ -53,6 +54,12 @@ struct testimony_version {
 void testimony_join(struct ledger_turn *t, const struct row *r,
 		    const struct testimony_version *first,
 		    const struct testimony_version *second);
+/* The head has gone on from such a verdict by ordinary changes. Its testimony
+ * goes on to the head, unless it is that side's. */
+void testimony_follow_head(struct ledger_turn *t, const struct row *r,
+			   uint32_t except_id);
+bool testimony_is_there(struct ledger_turn *t, const struct row *r,
+			uint32_t connection_id);
 void testimony_forget_side(struct ledger_turn *t, const struct row *r,
 			   uint32_t connection_id);
 /* Of all sides. */

@@ -275,8 +275,8 @@ bool testimony_answer(struct ledger_turn *t, struct row *r,
 	       decide(t, r, there);
 }
 
-/* No testimony speaks of the head, mostly because the row was written again
- * since its verdict. Nobody knows how much of the late changes is in it. */
+/* No testimony speaks of the head, so nobody knows how much of the late changes
+ * is in it. */
 static void note_overtaken(struct ledger_turn *t, struct row *r,
 			   const struct testimony_version *late)
 {
@@ -288,7 +288,8 @@ static void note_overtaken(struct ledger_turn *t, struct row *r,
 	struct vvec vector = {.n = 0};
 
 	vvec_raise(&vector, late->claim.maker, t->w->index);
-	if (!image_is_same(r->image, late->claim.image) &&
+	if (!late->told.is_verdict &&
+	    !image_is_same(r->image, late->claim.image) &&
 	    !testimony_is_outdated(t, r, &late->claim))
 		journal_add(t, r, &late->claim,
 			    &(struct journal_verdict){.kind = CONFLICT_GAP,
@@ -312,33 +313,80 @@ static void send_to_all(struct ledger_turn *t, struct row *r)
 	verdict_resend(t, r, mask);
 }
 
-bool testimony_answer_late(struct ledger_turn *t, struct row *r,
-			   const struct ledger_claim *there)
+/* The head is a verdict, or has gone on from one, in which that side had no
+ * say. */
+static bool may_be_late(const struct ledger_turn *t, const struct row *r,
+			uint32_t id)
 {
 	struct ledger_estate_table table;
 
-	if (r->is_read || r->maker == there->maker || !has_third_side(t) ||
-	    !is_taken_over(t, &table))
-		return false;
-	const struct testimony_version head =
-		version_of(t, r, r->maker, r->image);
-	const struct testimony_version late =
-		version_of(t, r, there->maker, there->image);
+	return r->is_known && !r->is_read && r->maker != id &&
+	       has_third_side(t) && is_taken_over(t, &table);
+}
 
-	if (!head.is_told) {
-		if (late.is_told)
-			note_overtaken(t, r, &late);
-		return late.is_told;
-	}
-	/* Mostly it is the old row once more, of which the journal has heard.
-	 */
-	if (!late.is_told &&
-	    testimony_has_passed(t, &head.told, late.claim.image))
-		return false;
+static bool is_head_told(struct ledger_turn *t, const struct row *r,
+			 uint32_t late_id)
+{
+	if (!version_of(t, r, r->maker, r->image).is_told)
+		testimony_follow_head(t, r, late_id);
+	return version_of(t, r, r->maker, r->image).is_told;
+}
+
+static bool decide_late(struct ledger_turn *t, struct row *r,
+			const struct ledger_claim *there)
+{
 	if (!decide(t, r, there))
 		return false;
 	send_to_all(t, r);
 	return true;
+}
+
+bool testimony_answer_late(struct ledger_turn *t, struct row *r,
+			   const struct ledger_claim *there)
+{
+	if (!may_be_late(t, r, there->maker))
+		return false;
+	const struct testimony_version late =
+		version_of(t, r, there->maker, there->image);
+
+	if (late.is_told && !is_head_told(t, r, there->maker)) {
+		note_overtaken(t, r, &late);
+		return true;
+	}
+	const struct testimony_version head =
+		version_of(t, r, r->maker, r->image);
+
+	/* Mostly it is the old row once more, of which the journal has heard.
+	 */
+	if (!late.is_told &&
+	    (!head.is_told ||
+	     testimony_has_passed(t, &head.told, late.claim.image)))
+		return false;
+	return decide_late(t, r, there);
+}
+
+/* It is not seen to have met the READ, so nothing has been written there. */
+static bool owes_answer(const struct row *r, uint32_t id)
+{
+	for (size_t i = 0; i < r->n_sides; i++)
+		if (r->sides[i].connection_id == id)
+			return r->sides[i].list[0].index <=
+			       r->sides[i].read_upto;
+	return false;
+}
+
+/* A side that has yet to answer writes again. Its answer would be a row of
+ * which no testimony speaks, so this change is its answer. */
+static bool take_late_change(struct ledger_turn *t, struct row *r,
+			     const struct ledger_claim *c)
+{
+	if (!c->told || c->is_read || !may_be_late(t, r, c->maker) ||
+	    !owes_answer(r, c->maker) || !image_is_whole(c->image) ||
+	    c->told->is_key_changed || !testimony_is_there(t, r, c->maker) ||
+	    !is_head_told(t, r, c->maker))
+		return false;
+	testimony_take(t, r, c);
+	return decide_late(t, r, c);
 }
 
 /* The other sides may have changes of the row that its maker has not seen, so
@@ -362,6 +410,8 @@ bool testimony_claim(struct ledger_turn *t, struct row *r,
 {
 	struct ledger_estate_table table;
 
+	if (take_late_change(t, r, c))
+		return true;
 	if (!c->told || (r->is_known && !awaits_answer(r)) ||
 	    !is_taken_over(t, &table) || (!r->is_known && !table.owing))
 		return false;
