@@ -213,11 +213,26 @@ static bool is_behind(const struct trail *t)
 	return m->list[m->self].is_quarantined || m->heard_level > m->level;
 }
 
-/* True: it waits. None overtakes those that do, for appends have an order. */
+static void refuse_early(const struct trail *t, struct door_request *request)
+{
+	refuse_unrecorded(
+		request,
+		t->admin->ground->view.leader_id ? ERR_BUSY : ERR_NO_LEADER,
+		"this node is new or being rebuilt, and has not caught up "
+		"with the cluster yet");
+}
+
+/* True: it waits, or is refused. None overtakes those that wait, for appends
+ * have an order. */
 static bool hold_early(struct trail *t, struct door_request *request)
 {
 	if (request == t->resumed || (!t->early && !is_behind(t)))
 		return false;
+	/* Without a replica there is no turn in which the wait would end. */
+	if (!t->admin->ground->replica) {
+		refuse_early(t, request);
+		return true;
+	}
 	struct early *w = mem_alloc(sizeof(*w));
 
 	*w = (struct early){NULL, request, ground_now_us(t->admin->ground)};
@@ -250,12 +265,7 @@ static void advance_early(struct trail *t, int64_t now_us)
 		ground_wake(t->admin->ground);
 	}
 	while (t->early && now_us - t->early->came_us > BEHIND_WAIT_US)
-		refuse_unrecorded(take_early(t),
-				  t->admin->ground->view.leader_id
-					  ? ERR_BUSY
-					  : ERR_NO_LEADER,
-				  "this node is new or being rebuilt, and has "
-				  "not caught up with the cluster yet");
+		refuse_early(t, take_early(t));
 }
 
 bool trail_begin(struct trail *t, struct door_request *request,
