@@ -160,10 +160,12 @@ static bool has_answered(const struct ctl_command *command, int rc)
 /* So that limits have keys. */
 static void add_supply(struct work *w)
 {
-	static Synod__Supply__Store store = SYNOD__SUPPLY__STORE__INIT;
+	static Synod__Supply__Store store;
 	static Synod__Supply__Store *stores[] = {&store};
-	static Synod__Supply__Supply supply = SYNOD__SUPPLY__SUPPLY__INIT;
+	static Synod__Supply__Supply supply;
 
+	synod__supply__store__init(&store);
+	synod__supply__supply__init(&supply);
 	supply.n_stores = 1;
 	supply.stores = stores;
 	w->status[0].self->supply = &supply;
