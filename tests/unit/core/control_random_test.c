@@ -16,7 +16,7 @@
 enum { CONNECTIONS = 3, SYNCS = 2, KEYS = 6, ENTRIES = 6000, SEEDS = 4 };
 enum { STOCK = 1, OUT = 2, CAPTURES = CONNECTIONS };
 
-/* Kinds of commands, by the number of their body. */
+/* Kinds of commands that are counted, by the number of their body. */
 enum { BODIES = SYNOD__COMMAND__COMMAND__BODY_LEVEL + 1 };
 
 struct world {
@@ -88,7 +88,8 @@ static void give_command(struct world *w, const Synod__Command__Command *c)
 	memset(payload->data, 0, COMMAND_ID_BYTES);
 	memcpy(payload->data + COMMAND_ID_BYTES, sealed->data, sealed->len);
 	give(w, blob_bytes(payload));
-	if (!control_refusal(&w->a->control)->code)
+	if (!control_refusal(&w->a->control)->code &&
+	    (size_t)c->body_case < BODIES)
 		w->n_accepted[c->body_case]++;
 	blob_unref(sealed);
 	blob_unref(payload);
