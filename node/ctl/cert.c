@@ -57,7 +57,8 @@ int cert_take_member(struct ctl *c, const char *text, struct ctl_member *out)
 	snprintf(m.name, sizeof m.name, "%.*s", (int)strcspn(text, "="), text);
 	if (!config_value_name(m.name))
 		return refuse_name(c, m.name);
-	if (address++) {
+	if (address) {
+		address++;
 		snprintf(longer, sizeof longer, "%s:%d", address, PORT_DEFAULT);
 		if (!config_value_address(address, m.host, &m.port) &&
 		    !config_value_address(longer, m.host, &m.port))
