@@ -229,7 +229,7 @@ static bool hold_early(struct trail *t, struct door_request *request)
 	if (request == t->resumed || (!t->early && !is_behind(t)))
 		return false;
 	/* Without a replica there is no turn in which the wait would end. */
-	if (!t->admin->ground->replica) {
+	if (t->admin->ground->phase < NODE_RUNNING) {
 		refuse_early(t, request);
 		return true;
 	}

@@ -80,6 +80,7 @@ static int setup(void **state)
 	node.kv = kv_mem(node.map);
 	node.now_us = SECOND_US;
 	node.ground.clock = clock_system();
+	node.ground.phase = NODE_RUNNING;
 	node.ground.members.level = LEVEL_AUDIT;
 	node.ground.view.leader_id = 2;
 	node.admin.ground = &node.ground;
