@@ -48,7 +48,7 @@ static bool give_rights(int fd, struct folder_rights rights)
 	       fchmod(fd, rights.mode) == 0;
 }
 
-static int sync_parent(const char *path, struct err *e)
+int folder_sync_above(const char *path, struct err *e)
 {
 	struct folder_path copy;
 
@@ -57,7 +57,9 @@ static int sync_parent(const char *path, struct err *e)
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	const char *parent = dirname(copy.text);
 	int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = fd >= 0 && fsync(fd) == 0 ? 0 : report("sync", parent, e);
+	/* A folder may take files from somebody who cannot read it. */
+	bool is_done = fd < 0 ? errno == EACCES : fsync(fd) == 0;
+	int rc = is_done ? 0 : report("sync", parent, e);
 
 	if (fd >= 0)
 		close(fd);
@@ -70,7 +72,7 @@ int folder_make(const char *dir, struct folder_rights rights, struct err *e)
 		return errno == EEXIST ? 0 : report("make", dir, e);
 	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int rc = fd >= 0 && give_rights(fd, rights)
-			 ? sync_parent(dir, e)
+			 ? folder_sync_above(dir, e)
 			 : report("set the rights of", dir, e);
 
 	if (fd >= 0)
@@ -149,7 +151,8 @@ int folder_write(const char *path, const char *text,
 	bool is_done = write(fd, text, len) == (ssize_t)len &&
 		       give_rights(fd, rights) && fsync(fd) == 0 &&
 		       rename(draft, path) == 0;
-	int rc = is_done ? sync_parent(path, e) : report("write", path, e);
+	int rc =
+		is_done ? folder_sync_above(path, e) : report("write", path, e);
 
 	close(fd);
 	if (!is_done)

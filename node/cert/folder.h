@@ -26,6 +26,8 @@ struct folder_rights {
 bool folder_has(const char *path);
 /* Makes it with these rights; one that is there stays as it is. */
 int folder_make(const char *dir, struct folder_rights rights, struct err *e);
+/* Makes the name of this file or folder durable. */
+int folder_sync_above(const char *path, struct err *e);
 /* ERR_LOCKED: another process writes there. Closing *fd unlocks. */
 int folder_lock(const char *dir, int *fd, struct err *e);
 

@@ -1,13 +1,13 @@
 /* synodctl backup: the cluster in one file, and whether that file is whole. */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/backup/archive.h"
+#include "node/cert/folder.h"
 #include "node/ctl/command.h"
 #include "node/ctl/stop.h"
 
@@ -160,19 +160,6 @@ static int fetch_backup(struct fetch *f)
 	return rc;
 }
 
-static bool sync_folder_of(const char *path)
-{
-	char *copy = mem_strdup(path);
-	const int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	/* A folder may take files from somebody who cannot read it. */
-	const bool is_synced = fd < 0 ? errno == EACCES : fsync(fd) == 0;
-
-	if (fd >= 0)
-		close(fd);
-	free(copy);
-	return is_synced;
-}
-
 /* Only a whole backup gets the name: an older one stays until then. */
 static int finish_file(struct fetch *f, const char *partial)
 {
@@ -182,9 +169,9 @@ static int finish_file(struct fetch *f, const char *partial)
 		return fail_file(f->c, f->path);
 	if (archive_read(f->out, NULL, &(struct archive_sink){0}, &e))
 		return ctl_fail(f->c, &e, "it was written wrongly: try again");
-	if (rename(partial, f->path) || !sync_folder_of(f->path))
+	if (rename(partial, f->path))
 		return fail_file(f->c, f->path);
-	return 0;
+	return folder_sync_above(f->path, &e) ? ctl_fail(f->c, &e, NULL) : 0;
 }
 
 static int create_file(struct fetch *f)

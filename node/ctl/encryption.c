@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cluster/seal/keyring.h"
+#include "node/cert/folder.h"
 #include "node/ctl/ask.h"
 #include "node/ctl/command.h"
 #include "node/ctl/health.h"
@@ -202,20 +203,6 @@ static const struct column keygen_columns[] = {
 	{"file", "FILE", COLUMN_TEXT, 0},
 };
 
-static void sync_folder_of(const char *path)
-{
-	char *copy = mem_strdup(path), *slash = strrchr(copy, '/');
-
-	if (slash)
-		slash[1] = '\0';
-	int fd = open(slash ? copy : ".", O_RDONLY | O_CLOEXEC);
-	free(copy);
-	if (fd < 0)
-		return;
-	(void)fsync(fd);
-	close(fd);
-}
-
 /* Never over another file: that may be the only copy of a key. 0 or an errno.
  */
 static int write_key(const char *path, uint32_t id, const char *line)
@@ -230,7 +217,7 @@ static int write_key(const char *path, uint32_t id, const char *line)
 		unlink(path);
 	}
 	close(fd);
-	sync_folder_of(path);
+	(void)folder_sync_above(path, NULL);
 	return error;
 }
 
