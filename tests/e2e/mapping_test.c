@@ -149,10 +149,8 @@ static void test_rules_keep_rows_back(void **state)
 	assert_non_null(strstr(answer->letters->letters[0]->text,
 			       "quality rule sku: "));
 	answer_free(answer);
-	/* Corrected at its source, it goes out with what follows it. */
+	/* Corrected at its source, it goes out by itself. */
 	link_must(a, "UPDATE stock SET sku = 'BOLT' WHERE id = 2");
-	acts_wait_letters(&r.stage, 2);
-	acts_on_letters(&r.stage, "pair", true);
 	acts_wait_number(&r.stage, &r.b,
 			 "SELECT count(*) FROM stock WHERE sku = 'BOLT'", 1);
 	acts_wait_letters(&r.stage, 0);
