@@ -426,8 +426,9 @@ static void take_ended(struct running *run, struct runner_ended *note)
 	/* It was not fenced: no need to wait for who has taken over. */
 	t->is.was_told |= t->is_outdated && t->state != TASK_ENDED;
 	t->is.ended_us = ground_now_us(run->ground);
-	log_event(LOG_INFO, "task_ended", "task=%s epoch=%llu", t->name,
-		  (unsigned long long)t->is.epoch);
+	log_event(LOG_INFO, "task_ended", "task=%s epoch=%llu%s", t->name,
+		  (unsigned long long)t->is.epoch,
+		  t->state == TASK_ENDED ? " fenced=yes" : "");
 	run->runner.look_us = 0;
 }
 
