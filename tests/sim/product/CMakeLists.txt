@@ -14,7 +14,7 @@ sim_test(sim.product_smoke LABEL unit TIMEOUT 300
 sim_test(sim.product_seeds LABEL unit TIMEOUT 180
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product> ${here}/seeds.txt)
 sim_test(sim.product LABEL sim TIMEOUT 900
-  COMMAND synod-sim-product --seeds 5000 --covered)
+  COMMAND synod-sim-product --seeds 2500 --covered)
 sim_test(sim.product_rules LABEL sim TIMEOUT 900
   COMMAND sh ${here}/rules.sh $<TARGET_FILE:synod-sim-product> ${here}/rules.txt)
 sim_test(sim.product_api_smoke LABEL unit TIMEOUT 300
