@@ -106,7 +106,7 @@ static int verify_size(MDB_env *mdb, const char *path, struct err *e)
 	if (lstat(path, &st))
 		return file_error(e, "look at", path);
 	if ((uint64_t)st.st_size < (info.me_last_pgno + 1) * stat.ms_psize)
-		return err_set(e, ERR_CORRUPT, "cut short");
+		return err_set(e, ERR_CORRUPT, "%s: cut short", path);
 	return 0;
 }
 
@@ -125,12 +125,12 @@ static int open_image(const char *path, MDB_env **out, struct err *e)
 				  MDB_NOSUBDIR | MDB_RDONLY | MDB_NOLOCK |
 					  MDB_NOTLS,
 				  0600);
-	if (rc) {
+	rc = rc ? env_error(e, rc, path) : verify_size(mdb, path, e);
+	if (rc)
 		mdb_env_close(mdb);
-		return env_error(e, rc, path);
-	}
-	*out = mdb;
-	return 0;
+	else
+		*out = mdb;
+	return rc;
 }
 
 static int read_keys(MDB_env *mdb, struct key_ids *out, struct err *e)
@@ -152,9 +152,7 @@ int state_image_keys(const char *path, struct key_ids *out, struct err *e)
 	int rc = open_image(path, &mdb, e);
 	if (rc)
 		return rc;
-	rc = verify_size(mdb, path, e);
-	if (!rc)
-		rc = read_keys(mdb, out, e);
+	rc = read_keys(mdb, out, e);
 	mdb_env_close(mdb);
 	return rc;
 }
@@ -165,9 +163,7 @@ int state_image_verify(const char *path, struct state_point *out, struct err *e)
 	int rc = open_image(path, &mdb, e);
 	if (rc)
 		return rc;
-	rc = verify_size(mdb, path, e);
-	if (!rc)
-		rc = verify_env(mdb, out, e);
+	rc = verify_env(mdb, out, e);
 	mdb_env_close(mdb);
 	return rc && e ? err_wrap(e, path) : rc;
 }
