@@ -11,12 +11,12 @@
  *   DIR/state/    LMDB: the state machine (state.h)
  *   DIR/incoming/ a state image on its way in; DIR/images/ those made for
  * others; DIR/installing: the marker of an install under way
- *   DIR/refounding the marker of node/rescue/refound.h
+ *   DIR/refounding, DIR/restoring: the markers of node/rescue/refound.h
  *
  * A directory of another node, another cluster or an unknown format is refused;
  * so is a copy: a copied identity file has another inode or birth than it says,
- * and two nodes with one memory of votes would break the cluster. (A clone of
- * the whole disk cannot be seen here: the peers refuse it by its incarnation.)
+ * and two nodes with one memory of votes would break the cluster, unless a
+ * person has it taken on. (A clone of the whole disk cannot be seen here.)
  * Loop thread. */
 #ifndef CLUSTER_STORE_DIR_H
 #define CLUSTER_STORE_DIR_H
