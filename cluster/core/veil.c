@@ -30,10 +30,6 @@ static const struct cut cuts[UINT8_MAX + 1] = {
 	[KEY_CARGO_PIECE] = {1, ALL}, [KEY_CARGO_OF_RECORD] = {1, ALL},
 };
 
-struct name {
-	uint8_t data[LIMIT_KEY_BYTES];
-};
-
 /* -- where a record stands ------------------------------------------------- */
 static struct bytes stem_of(struct bytes key)
 {
@@ -74,8 +70,8 @@ static void group_digest(const struct veil *v, struct bytes stem,
 	siphash(v->key, shared, stem.len, out);
 }
 
-static struct bytes hidden_name(const struct veil *v, struct bytes key,
-				struct name *out)
+static void make_name(const struct veil *v, struct bytes key,
+		      struct veil_name *out)
 {
 	const size_t n_kept = cuts[key.data[0]].n_kept;
 	const struct bytes stem = stem_of(key);
@@ -83,28 +79,40 @@ static struct bytes hidden_name(const struct veil *v, struct bytes key,
 	out->data[0] = KEY_VEIL;
 	if (key.len <= n_kept) {
 		memcpy(out->data + 1, key.data, key.len);
-		return (struct bytes){out->data, 1 + key.len};
+		out->len = 1 + key.len;
+		return;
 	}
 	const size_t n_group = is_grouped(key.data[0]) ? GROUP_BYTES : 0;
 	const size_t at = 1 + n_kept + n_group + SIPHASH_BYTES;
 	uint8_t group[SIPHASH_BYTES];
 
-	CHECK(at + key.len - stem.len <= sizeof out->data);
+	out->len = at + key.len - stem.len;
+	CHECK(out->len <= sizeof out->data);
 	memcpy(out->data + 1, key.data, n_kept);
 	if (n_group) {
 		group_digest(v, stem, group);
 		memcpy(out->data + 1 + n_kept, group, n_group);
 	}
 	siphash(v->key, stem.data, stem.len, out->data + at - SIPHASH_BYTES);
-	memcpy(out->data + at, key.data + stem.len, key.len - stem.len);
-	return (struct bytes){out->data, at + key.len - stem.len};
+	if (key.len > stem.len)
+		memcpy(out->data + at, key.data + stem.len, key.len - stem.len);
 }
 
-static struct bytes copy_name(struct bytes key, struct name *out)
+static struct bytes copy_name(struct bytes key, struct veil_name *out)
 {
 	CHECK(key.len <= sizeof out->data);
 	memcpy(out->data, key.data, key.len);
+	out->len = key.len;
 	return (struct bytes){out->data, key.len};
+}
+
+/* It is lent until the next call. */
+static struct bytes hidden_name(struct veil *v, struct bytes key)
+{
+	if (key.len != v->last_key.len ||
+	    memcmp(key.data, v->last_key.data, key.len) != 0)
+		make_name(v, copy_name(key, &v->last_key), &v->last_name);
+	return (struct bytes){v->last_name.data, v->last_name.len};
 }
 
 /* -- records behind the veil ----------------------------------------------- */
@@ -119,13 +127,11 @@ static void split_stored(struct bytes stored, struct bytes *key,
 	*value = (struct bytes){stored.data + 2 + len, stored.len - 2 - len};
 }
 
-static bool hidden_get(const struct veil *v, struct bytes key,
-		       struct bytes *value)
+static bool hidden_get(struct veil *v, struct bytes key, struct bytes *value)
 {
 	struct bytes stored, found;
-	struct name name;
 
-	if (!v->under->get(v->under->ctx, hidden_name(v, key, &name), &stored))
+	if (!v->under->get(v->under->ctx, hidden_name(v, key), &stored))
 		return false;
 	split_stored(stored, &found, value);
 	/* Nobody can look for two keys with one digest. */
@@ -133,13 +139,11 @@ static bool hidden_get(const struct veil *v, struct bytes key,
 	return true;
 }
 
-static void hidden_put(const struct veil *v, struct bytes key,
-		       struct bytes value)
+static void hidden_put(struct veil *v, struct bytes key, struct bytes value)
 {
 	const size_t len = 2 + key.len + value.len;
 	uint8_t small[SMALL_VALUE_BYTES];
 	uint8_t *stored = len <= sizeof small ? small : mem_alloc(len);
-	struct name name;
 	struct bytes old;
 
 	put_u16(stored, (uint16_t)key.len);
@@ -149,22 +153,22 @@ static void hidden_put(const struct veil *v, struct bytes key,
 	key.data = stored + 2;
 	if (key.data[0] == KEY_BOOK && !hidden_get(v, key, &old))
 		veil_order_add(v, key);
-	v->under->put(v->under->ctx, hidden_name(v, key, &name),
+	v->under->put(v->under->ctx, hidden_name(v, key),
 		      (struct bytes){stored, len});
 	if (stored != small)
 		free(stored);
 }
 
-static void hidden_del(const struct veil *v, struct bytes key)
+static void hidden_del(struct veil *v, struct bytes key)
 {
-	struct name name, copy;
+	struct veil_name copy;
 	struct bytes old;
 
 	if (key.data[0] == KEY_BOOK && hidden_get(v, key, &old)) {
 		key = copy_name(key, &copy);
 		veil_order_remove(v, key);
 	}
-	v->under->del(v->under->ctx, hidden_name(v, key, &name));
+	v->under->del(v->under->ctx, hidden_name(v, key));
 }
 
 /* -- walks ----------------------------------------------------------------- */
@@ -172,7 +176,7 @@ struct hit {
 	struct bytes key, value;
 };
 
-static bool seek_book(const struct veil *v, struct bytes from, bool after,
+static bool seek_book(struct veil *v, struct bytes from, bool after,
 		      struct hit *out)
 {
 	if (!veil_order_seek(v, from, after, &out->key))
@@ -182,7 +186,7 @@ static bool seek_book(const struct veil *v, struct bytes from, bool after,
 }
 
 /* By a name in the store. It never stands amid the books. */
-static bool seek_stored(const struct veil *v, struct bytes name, bool after,
+static bool seek_stored(struct veil *v, struct bytes name, bool after,
 			struct hit *out)
 {
 	struct bytes found, stored;
@@ -196,15 +200,14 @@ static bool seek_stored(const struct veil *v, struct bytes name, bool after,
 	return true;
 }
 
-static bool seek_hidden(const struct veil *v, struct bytes from, bool after,
+static bool seek_hidden(struct veil *v, struct bytes from, bool after,
 			struct hit *out)
 {
 	const uint8_t letter = from.len ? from.data[0] : 0;
 	const uint8_t next[] = {KEY_VEIL, (uint8_t)(letter + 1)};
-	struct name name;
 
 	if (is_hidden(v, from) && letter != KEY_BOOK)
-		return seek_stored(v, hidden_name(v, from, &name), after, out);
+		return seek_stored(v, hidden_name(v, from), after, out);
 	if (is_hidden(v, from) && seek_book(v, from, after, out))
 		return true;
 	return letter < UINT8_MAX &&
@@ -225,7 +228,7 @@ static bool seek_plain(const struct veil *v, struct bytes from, bool after,
 }
 
 /* Of one letter, those behind the veil come first. */
-static bool seek_either(const struct veil *v, struct bytes from, bool after,
+static bool seek_either(struct veil *v, struct bytes from, bool after,
 			struct hit *out)
 {
 	struct hit hidden, plain;
@@ -252,7 +255,7 @@ static bool seek_either(const struct veil *v, struct bytes from, bool after,
 /* -- the kv ---------------------------------------------------------------- */
 static bool veil_get(void *ctx, struct bytes key, struct bytes *value)
 {
-	const struct veil *v = ctx;
+	struct veil *v = ctx;
 
 	return is_hidden(v, key) ? hidden_get(v, key, value)
 				 : v->under->get(v->under->ctx, key, value);
@@ -260,7 +263,7 @@ static bool veil_get(void *ctx, struct bytes key, struct bytes *value)
 
 static void veil_put(void *ctx, struct bytes key, struct bytes value)
 {
-	const struct veil *v = ctx;
+	struct veil *v = ctx;
 
 	if (is_hidden(v, key))
 		hidden_put(v, key, value);
@@ -270,7 +273,7 @@ static void veil_put(void *ctx, struct bytes key, struct bytes value)
 
 static void veil_del(void *ctx, struct bytes key)
 {
-	const struct veil *v = ctx;
+	struct veil *v = ctx;
 
 	if (is_hidden(v, key))
 		hidden_del(v, key);
@@ -297,6 +300,7 @@ void veil_load(struct veil *v, const struct kv *kv)
 	v->is_on = key_get(kv, key_table(KEY_VEIL), &record);
 	v->is_moving = false;
 	v->has_past = false;
+	v->last_key.len = 0;
 	if (!v->is_on)
 		return;
 	CHECK(record.len >= RECORD_HEAD &&
@@ -355,6 +359,7 @@ void veil_start(struct veil *v, const uint8_t key[SIPHASH_KEY_BYTES])
 	CHECK(!v->is_on);
 	v->is_on = true;
 	memcpy(v->key, key, sizeof v->key);
+	v->last_key.len = 0;
 	pass_letter(v, 0);
 	save_veil(v);
 }
@@ -364,7 +369,7 @@ void veil_move(struct veil *v, size_t n_max)
 	const struct kv *kv = v->under;
 	struct bytes key, value;
 	size_t n = 0, n_bytes = 0;
-	struct name copy;
+	struct veil_name copy;
 
 	CHECK(v->is_moving && kv->get != veil_get);
 	while (v->is_moving) {

@@ -20,6 +20,11 @@
 /* One step moves so many records, or bytes, and the rest of a chain. */
 enum { VEIL_STEP_RECORDS = 2048, VEIL_STEP_BYTES = 4 << 20 };
 
+struct veil_name {
+	size_t len;
+	uint8_t data[LIMIT_KEY_BYTES];
+};
+
 struct veil {
 	bool is_on;
 	bool is_moving; /* the records from front on are not behind it yet */
@@ -27,6 +32,8 @@ struct veil {
 	bool has_past; /* rows may once have stood under their true keys */
 	uint8_t front[LIMIT_KEY_BYTES];
 	size_t front_len;
+	/* A record is mostly written right after it was read. */
+	struct veil_name last_key, last_name;
 	const struct kv *under;
 	struct kv kv;
 };
