@@ -79,6 +79,14 @@ int64_t thread_now_us(void)
 	return clock_mono_us(&system);
 }
 
+int64_t thread_cpu_us(void)
+{
+	struct timespec t;
+
+	CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t) == 0);
+	return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
+}
+
 void thread_cond_init(pthread_cond_t *cond)
 {
 	pthread_condattr_t attr;

@@ -45,6 +45,7 @@ static inline void thread_unlock(pthread_mutex_t *lock)
  * neither cuts one short nor makes it endless. A clock that was handed in may
  * be virtual. */
 int64_t thread_now_us(void);
+int64_t thread_cpu_us(void); /* processor time of the caller */
 void thread_cond_init(pthread_cond_t *cond);
 /* With the lock held, on a cond of thread_cond_init. False: that time has come.
  */

@@ -18,6 +18,12 @@ static const char EVENT[] = "state_write_failed";
 #define STEP_BYTES (STATE_COMMIT_BYTES / 16)
 /* A commit that is due waits for entries that are there, but not longer. */
 enum { LATE_US = 3 * STATE_GATHER_US };
+/* Rows all over a small state have each commit write all of its pages anew,
+ * however few they are. So a transaction is open so many times as long as the
+ * last commit took the processor, and may take more writes: they cannot hold
+ * more pages than there are. */
+enum { GATHER_TIMES = 40, GATHER_US_MAX = 8 * STATE_GATHER_US };
+enum { SMALL_BYTES = STATE_COMMIT_WRITES * 4096, SMALL_WRITES_TIMES = 4 };
 
 static int create_state(MDB_txn *txn, const MDB_dbi *dbi, struct err *e)
 {
@@ -38,12 +44,24 @@ struct env_config state_env_config(const char *path, size_t quota_bytes)
 
 /* -- one transaction --------------------------------------------------- */
 
+static int64_t gather_us(const struct state_store *s)
+{
+	const int64_t us = GATHER_TIMES * s->commit_cpu_us;
+
+	if (us < STATE_GATHER_US)
+		return STATE_GATHER_US;
+	return us < GATHER_US_MAX ? us : GATHER_US_MAX;
+}
+
 static void batch_begin(struct state_store *s)
 {
 	struct state_batch *b = &s->batch;
 	/* Only this thread replaces the point; it may read it unlocked. */
 	*b = (struct state_batch){.point = s->point,
-				  .due_us = thread_now_us() + STATE_GATHER_US};
+				  .due_us = thread_now_us() + gather_us(s),
+				  .n_writes_max = STATE_COMMIT_WRITES};
+	if (s->env.used_bytes <= SMALL_BYTES)
+		b->n_writes_max *= SMALL_WRITES_TIMES;
 	if (b->point.conf)
 		blob_ref(b->point.conf);
 	int rc = mdb_txn_begin(s->env.mdb, NULL, 0, &b->txn);
@@ -83,7 +101,7 @@ static bool batch_is_full(const struct state_batch *b)
 {
 	return b->n_records >= STATE_COMMIT_RECORDS ||
 	       b->bytes >= STATE_COMMIT_BYTES ||
-	       b->kv.n_writes >= STATE_COMMIT_WRITES;
+	       b->kv.n_writes >= b->n_writes_max;
 }
 
 /* A part of what is there: whoever waits for a decision need not wait for all
@@ -156,7 +174,9 @@ static void batch_commit(struct state_store *s)
 	if (rc)
 		env_stop_rc(EVENT, rc, "write point");
 	env_measure(&s->env, b->txn);
+	const int64_t cpu_us = thread_cpu_us();
 	env_commit(&s->env, b->txn, EVENT);
+	s->commit_cpu_us = thread_cpu_us() - cpu_us;
 	env_reserve(&s->env, thread_now_us());
 	struct state_point point = b->point;
 	*b = (struct state_batch){0};

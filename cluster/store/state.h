@@ -23,10 +23,10 @@
 #include "cluster/store/log.h"
 
 /* LIMIT_APPLY_RECORDS, _BYTES and _WRITES of proto/limits.h: one transaction.
- * STATE_GATHER_US: a transaction is open for so long, unless a quarter of what
- * it may hold has gathered: the state's fsyncs must not stand in the way of the
- * log's. STATE_STEP_RECORDS, _WRITES: after so many the hook is called.
- * STATE_KEY_BYTES_MAX: LIMIT_KEY_BYTES. */
+ * STATE_GATHER_US: a transaction is open for so long, or longer where commits
+ * are dear, unless a quarter of what it may hold has gathered: the state's
+ * fsyncs must not stand in the way of the log's. STATE_STEP_RECORDS, _WRITES:
+ * after so many the hook is called. STATE_KEY_BYTES_MAX: LIMIT_KEY_BYTES. */
 #define STATE_COMMIT_BYTES ((size_t)16 << 20)
 enum {
 	STATE_COMMIT_RECORDS = 16384,

@@ -43,8 +43,8 @@ struct state_kv {
 	uint8_t *scratch;
 	size_t scratch_bytes;
 
-	const struct keyring *keyring;      /* NULL: in clear */
-	uint32_t key_id;                    /* that seals */
+	const struct keyring *keyring; /* NULL: in clear */
+	uint32_t key_id;               /* that seals */
 	struct arena opened, opened_before; /* the values that were lent */
 	/* Some of them, for who asks for the same again and again. */
 	struct state_known {
@@ -65,7 +65,7 @@ struct state_batch {
 	MDB_txn *txn; /* NULL: nothing */
 	struct state_kv kv;
 	struct state_point point; /* what it will stand at; owns conf */
-	size_t n_records, bytes;
+	size_t n_records, bytes, n_writes_max;
 	int64_t due_us; /* when it should be committed */
 };
 
@@ -91,6 +91,7 @@ struct state_store {
 	/* -- the thread's own; the owner's while the thread is idle -- */
 	struct env env;
 	struct state_batch batch;
+	int64_t commit_cpu_us; /* that the last one took */
 	struct state_reseal reseal;
 	int64_t reseal_due_us; /* of the next step; never the owner's */
 
@@ -102,7 +103,8 @@ struct state_store {
 void state_kv_init(struct state_kv *k, MDB_txn *txn,
 		   const struct state_store *s);
 struct kv state_kv_of(struct state_kv *k);
-void state_kv_clear(struct state_kv *k); /* before the transaction ends */
+/* Before the transaction ends; it writes what waits. */
+void state_kv_clear(struct state_kv *k);
 /* 0 or ERR_CORRUPT. */
 int state_kv_check(struct bytes key, struct bytes stored, struct err *e);
 /* What stands behind the checksum. */

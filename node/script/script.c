@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/check.h"
+#include "base/thread.h"
 #include "node/script/script_inner.h"
 #include "proto/limits.h"
 
@@ -72,16 +72,9 @@ _Noreturn void script_fail(lua_State *L, const char *fmt, ...)
 
 /* Processor time and not the wall clock: a machine that is busy with something
  * else must not make an expression fail. */
-static int64_t used_us(void)
-{
-	struct timespec now;
-	CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now) == 0);
-	return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
 static bool is_clock_over(struct script *s)
 {
-	int64_t now_us = used_us();
+	int64_t now_us = thread_cpu_us();
 	s->work = 0;
 	if (s->end_us == 0)
 		s->end_us = now_us + LIMIT_SCRIPT_CPU_MS * 1000;
@@ -408,9 +401,10 @@ static int run_timed(struct script *s, struct run *r, struct err *e)
 {
 	if (!s->meters || s->n_calls++ % SCRIPT_TIMED != 0)
 		return script_protect(s, run_call, r, e);
-	int64_t from_us = used_us();
+	int64_t from_us = thread_cpu_us();
 	int rc = script_protect(s, run_call, r, e);
-	histogram_add(s->meters->took_us, (uint64_t)(used_us() - from_us));
+	histogram_add(s->meters->took_us,
+		      (uint64_t)(thread_cpu_us() - from_us));
 	return rc;
 }
 
