@@ -70,6 +70,7 @@ static void batch_begin(struct state_store *s)
 	state_seal_follow(s, b->txn);
 	state_kv_init(&b->kv, b->txn, s);
 	b->kv.key_id = s->keys.id[0];
+	b->kv.recent = s->recent;
 	b->kv.is_writable = true;
 	b->kv.env = &s->env;
 }
@@ -312,6 +313,8 @@ int state_load(struct state_store *s, struct err *e)
 		return rc;
 	CHECK(!s->keyring == !keys.n);
 	s->reseal.len = 0;
+	recent_free(s->recent);
+	s->recent = s->keyring ? recent_new() : NULL;
 	pthread_mutex_lock(&s->lock);
 	s->keys = keys;
 	pthread_mutex_unlock(&s->lock);
@@ -354,6 +357,7 @@ void state_close(struct state_store *s)
 	pthread_mutex_unlock(&s->lock);
 	thread_join(&s->thread);
 	env_close(&s->env);
+	recent_free(s->recent);
 	blob_unref(s->point.conf);
 	pthread_rwlock_destroy(&s->readers);
 	pthread_cond_destroy(&s->wake);

@@ -20,6 +20,7 @@
 #include "cluster/seal/cipher.h"
 #include "cluster/store/env.h"
 #include "cluster/store/file.h"
+#include "cluster/store/recent.h"
 #include "cluster/store/state.h"
 
 enum { STATE_DBI_KV, STATE_DBI_META };
@@ -36,6 +37,7 @@ struct state_kv {
 	MDB_txn *txn;
 	MDB_dbi dbi;
 	MDB_cursor *cursor; /* opened by the first seek */
+	struct kv below;    /* LMDB, or `recent` over it */
 	bool is_writable;
 	const char *path;
 	size_t n_writes, n_touched;
@@ -45,6 +47,7 @@ struct state_kv {
 
 	const struct keyring *keyring; /* NULL: in clear */
 	uint32_t key_id;               /* that seals */
+	struct recent *recent;         /* of who writes with a key; else NULL */
 	struct arena opened, opened_before; /* the values that were lent */
 	/* Some of them, for who asks for the same again and again. */
 	struct state_known {
@@ -91,6 +94,7 @@ struct state_store {
 	/* -- the thread's own; the owner's while the thread is idle -- */
 	struct env env;
 	struct state_batch batch;
+	struct recent *recent; /* NULL: in clear */
 	int64_t commit_cpu_us; /* that the last one took */
 	struct state_reseal reseal;
 	int64_t reseal_due_us; /* of the next step; never the owner's */

@@ -138,11 +138,11 @@ static void count_touch(struct state_kv *k)
 		env_let_go(k->env);
 }
 
-static bool kv_get(void *ctx, struct bytes key, struct bytes *value)
+/* -- LMDB ------------------------------------------------------------------ */
+static bool stored_get(void *ctx, struct bytes key, struct bytes *value)
 {
 	struct state_kv *k = ctx;
 	count_touch(k);
-	key_check(key);
 	MDB_val mk = val_of(key), v;
 	int rc = mdb_get(k->txn, k->dbi, &mk, &v);
 	if (rc == MDB_NOTFOUND)
@@ -153,13 +153,10 @@ static bool kv_get(void *ctx, struct bytes key, struct bytes *value)
 	return true;
 }
 
-static void kv_put(void *ctx, struct bytes key, struct bytes value)
+static void stored_put(void *ctx, struct bytes key, struct bytes value)
 {
 	struct state_kv *k = ctx;
-	CHECK(k->is_writable);
-	k->n_writes++;
 	count_touch(k);
-	key_check(key);
 	size_t len = STATE_EXTRA_BYTES_MAX + value.len;
 	if (len > k->scratch_bytes) {
 		k->scratch = mem_grow(k->scratch, len);
@@ -170,31 +167,26 @@ static void kv_put(void *ctx, struct bytes key, struct bytes value)
 	uint8_t key_copy[STATE_KEY_BYTES_MAX];
 	memcpy(key_copy, key.data, key.len);
 	len = state_kv_store(k->keyring, k->key_id, key, value, k->scratch);
-	forget_opened(k);
 	MDB_val mk = {key.len, key_copy}, v = {len, k->scratch};
 	int rc = mdb_put(k->txn, k->dbi, &mk, &v, 0);
 	if (rc)
 		env_stop_rc("state_write_failed", rc, k->path);
 }
 
-static void kv_del(void *ctx, struct bytes key)
+static void stored_del(void *ctx, struct bytes key)
 {
 	struct state_kv *k = ctx;
-	CHECK(k->is_writable);
-	k->n_writes++;
 	count_touch(k);
-	key_check(key);
 	uint8_t key_copy[STATE_KEY_BYTES_MAX];
 	memcpy(key_copy, key.data, key.len);
-	forget_opened(k);
 	MDB_val mk = {key.len, key_copy};
 	int rc = mdb_del(k->txn, k->dbi, &mk, NULL);
 	if (rc && rc != MDB_NOTFOUND)
 		env_stop_rc("state_write_failed", rc, k->path);
 }
 
-static bool kv_seek(void *ctx, struct bytes from, bool after, struct bytes *key,
-		    struct bytes *value)
+static bool stored_seek(void *ctx, struct bytes from, bool after,
+			struct bytes *key, struct bytes *value)
 {
 	struct state_kv *k = ctx;
 	count_touch(k);
@@ -216,8 +208,50 @@ static bool kv_seek(void *ctx, struct bytes from, bool after, struct bytes *key,
 		env_stop_rc("state_read_failed", rc, k->path);
 	struct bytes found = {mk.mv_data, mk.mv_size};
 	*value = verified_value(k, found, v);
+	/* The next seek may write what waits, and so move the page. */
+	if (k->recent)
+		found.data = arena_copy(&k->opened, found.data, found.len);
 	*key = found;
 	return true;
+}
+
+/* -- the kv ---------------------------------------------------------------- */
+static bool kv_get(void *ctx, struct bytes key, struct bytes *value)
+{
+	const struct state_kv *k = ctx;
+
+	key_check(key);
+	return k->below.get(k->below.ctx, key, value);
+}
+
+static void kv_put(void *ctx, struct bytes key, struct bytes value)
+{
+	struct state_kv *k = ctx;
+
+	CHECK(k->is_writable);
+	key_check(key);
+	k->n_writes++;
+	k->below.put(k->below.ctx, key, value);
+	forget_opened(k);
+}
+
+static void kv_del(void *ctx, struct bytes key)
+{
+	struct state_kv *k = ctx;
+
+	CHECK(k->is_writable);
+	key_check(key);
+	k->n_writes++;
+	k->below.del(k->below.ctx, key);
+	forget_opened(k);
+}
+
+static bool kv_seek(void *ctx, struct bytes from, bool after, struct bytes *key,
+		    struct bytes *value)
+{
+	const struct state_kv *k = ctx;
+
+	return k->below.seek(k->below.ctx, from, after, key, value);
 }
 
 void state_kv_init(struct state_kv *k, MDB_txn *txn,
@@ -232,11 +266,17 @@ void state_kv_init(struct state_kv *k, MDB_txn *txn,
 
 struct kv state_kv_of(struct state_kv *k)
 {
+	k->below =
+		(struct kv){k, stored_get, stored_put, stored_del, stored_seek};
+	if (k->recent)
+		k->below = recent_over(k->recent, &k->below);
 	return (struct kv){k, kv_get, kv_put, kv_del, kv_seek};
 }
 
 void state_kv_clear(struct state_kv *k)
 {
+	if (k->recent)
+		recent_flush(k->recent);
 	if (k->cursor)
 		mdb_cursor_close(k->cursor);
 	free(k->scratch);

@@ -4,7 +4,7 @@ target_include_directories(test_store_fixture
 target_link_libraries(test_store_fixture
   PUBLIC synod_store PkgConfig::CMOCKA PRIVATE synod_strict)
 
-foreach(noun dir hard_state host intake log_record)
+foreach(noun dir hard_state host intake log_record recent)
   synod_test(store.${noun} LABELS unit
     SOURCES ${noun}_test.c NEEDS test_store_fixture)
 endforeach()
