@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "cluster/seal/keyring_internal.h"
 
 enum { HEX_CHARS = 2 * KEYRING_KEY_BYTES, BASE64_CHARS = 43 };
@@ -11,20 +12,6 @@ static int hex_digit(uint8_t c)
 	if (!isxdigit(c))
 		return -1;
 	return isdigit(c) ? c - '0' : tolower(c) - 'a' + 10;
-}
-
-/* Of both alphabets: the usual one, and the one for URLs. */
-static int base64_digit(uint8_t c)
-{
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c >= '0' && c <= '9')
-		return c - '0' + 52;
-	if (c == '+' || c == '-')
-		return 62;
-	return c == '/' || c == '_' ? 63 : -1;
 }
 
 static bool read_key(struct bytes word, uint8_t key[KEYRING_KEY_BYTES])

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/base64.h"
+
 /* ASN.1 DER, as far as needed: X.690 section 8. */
 enum {
 	DER_BOOLEAN = 0x01,
@@ -27,17 +29,6 @@ enum { OID_KEY_ID = 14, OID_ISSUER_KEY_ID = 35, OID_USES = 37 };
 /* A point of P-521, not compressed; an RSA key is longer. */
 enum { CURVE_POINT_MAX = 133 };
 
-static int base64_value(char c)
-{
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c >= '0' && c <= '9')
-		return c - '0' + 52;
-	return c == '+' ? 62 : c == '/' ? 63 : -1;
-}
-
 static struct blob *base64_decode(const char *s, const char *end)
 {
 	struct blob *out = blob_new((size_t)(end - s) / 4 * 3 + 3);
@@ -46,7 +37,7 @@ static struct blob *base64_decode(const char *s, const char *end)
 	size_t len = 0;
 
 	for (; s < end && *s != '='; s++) {
-		int v = base64_value(*s);
+		int v = base64_digit((uint8_t)*s);
 
 		if (v < 0)
 			continue; /* line ends */

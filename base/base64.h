@@ -1,0 +1,24 @@
+/* Base64 of RFC 4648. Pure; any thread. */
+#ifndef BASE_BASE64_H
+#define BASE_BASE64_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/bytes.h"
+
+/* The characters of so many bytes, with padding. */
+static inline size_t base64_len(size_t n_bytes)
+{
+	return (n_bytes + 2) / 3 * 4;
+}
+
+/* Writes base64_len characters, and no NUL. */
+void base64_write(struct bytes data, char *dst);
+/* Of either alphabet, with or without padding. dst has room for text.len * 3 /
+ * 4 bytes. False: it is no base64. */
+bool base64_read(struct bytes text, uint8_t *dst, size_t *len);
+/* 0 to 63, in either alphabet; -1: it is no digit. */
+int base64_digit(uint8_t c);
+
+#endif
