@@ -6,7 +6,8 @@ synod_room(synod_connectors
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     tree.c
     unique.c where.c worth.c
-    fence/fence.c session/option.c session/wait.c sql/create.c sql/sql.c
+    fence/fence.c session/option.c session/reach.c session/wait.c
+    sql/create.c sql/sql.c
     stream/align.c stream/healing.c stream/history.c stream/load.c
     stream/position.c stream/rows.c
   NEEDS synod_base synod_proto)

@@ -9,7 +9,7 @@
 #include "connectors/http/client.h"
 #include "connectors/http/gate.h"
 #include "connectors/http/hush.h"
-#include "connectors/http/reach.h"
+#include "connectors/session/reach.h"
 
 #include <curl/curl.h>
 

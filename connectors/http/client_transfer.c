@@ -1,6 +1,5 @@
 #include "connectors/http/client_inner.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <sys/socket.h>
 
@@ -70,28 +69,19 @@ static size_t take_answer(char *src, size_t size, size_t n, void *ctx)
 	return size * n;
 }
 
-/* The address that is judged is the one that is connected to: a name cannot
- * point elsewhere in between. */
 static curl_socket_t open_socket(void *ctx, curlsocktype purpose,
 				 struct curl_sockaddr *to)
 {
 	struct client_slot *s = ctx;
 	const struct client *c = s->client;
 	struct reach_place place = s->url.place;
-	char address[INET6_ADDRSTRLEN] = "";
-	size_t at = to->family == AF_INET
-			    ? offsetof(struct sockaddr_in, sin_addr)
-			    : offsetof(struct sockaddr_in6, sin6_addr);
 
 	(void)purpose;
 	if (c->proxy.text) {
 		place = c->proxy.place;
 		place.is_plain = false; /* what goes through it was judged */
 	}
-	inet_ntop(to->family,
-		  (char *)to + offsetof(struct curl_sockaddr, addr) + at,
-		  address, sizeof address);
-	if (reach_judge(c->target.node, &place, address, &s->refusal))
+	if (reach_judge_socket(c->target.node, &place, &to->addr, &s->refusal))
 		return CURL_SOCKET_BAD;
 	s->has_socket = true;
 	return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);

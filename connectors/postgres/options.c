@@ -48,21 +48,6 @@ const struct connector_option pg_options_list[] = {
 	{.name = NULL},
 };
 
-static int copy_ca(struct options *o, const struct option_source *s,
-		   struct err *e)
-{
-	const struct connector_target *t = s->target;
-	const char *path = option_find(s, "ca");
-
-	if (!path || !*path || *path == '/' || !t->base_dir || !*t->base_dir)
-		return option_copy(o->ca, sizeof o->ca, s, "ca", e);
-	int n = snprintf(o->ca, sizeof o->ca, "%s/%s", t->base_dir, path);
-	if (n < 0 || (size_t)n >= sizeof o->ca)
-		return err_set(e, ERR_INVALID, "option ca: longer than %zu",
-			       sizeof o->ca - 1);
-	return 0;
-}
-
 /* A slot's name may hold lower-case letters, digits and underscores only, and
  * PostgreSQL cuts it. A name that does not survive this gets a digest of
  * itself: two connections must never share a slot. */
@@ -120,7 +105,7 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 		error = option_copy(o->sslmode, sizeof o->sslmode, &s, "tls",
 				    e);
 	if (!error)
-		error = copy_ca(o, &s, e);
+		error = option_path(o->ca, sizeof o->ca, &s, "ca", e);
 	if (!error)
 		error = option_copy(o->slot, sizeof o->slot, &s, "slot", e);
 	if (!error)

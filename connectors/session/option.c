@@ -31,6 +31,20 @@ int option_copy(char *dst, size_t cap, const struct option_source *s,
 	return 0;
 }
 
+int option_path(char *dst, size_t cap, const struct option_source *s,
+		const char *name, struct err *e)
+{
+	const char *dir = s->target->base_dir, *path = option_find(s, name);
+
+	if (!path || !*path || *path == '/' || !dir || !*dir)
+		return option_copy(dst, cap, s, name, e);
+	int n = snprintf(dst, cap, "%s/%s", dir, path);
+	if (n < 0 || (size_t)n >= cap)
+		return err_set(e, ERR_INVALID, "option %s: longer than %zu",
+			       name, cap - 1);
+	return 0;
+}
+
 static bool is_set(const struct option_source *s, const char *name)
 {
 	const char *value = option_find(s, name);
@@ -38,15 +52,13 @@ static bool is_set(const struct option_source *s, const char *name)
 	return value && *value;
 }
 
-int option_read_login(const struct option_source *s, char **out, struct err *e)
+int option_secret(const struct option_source *s, const char *name, char **out,
+		  struct err *e)
 {
 	const struct connector_target *t = s->target;
-	const char *reference = option_find(s, "password");
+	const char *reference = option_find(s, name);
 	char buf[LIMIT_SECRET_BYTES + 1];
 
-	if (!is_set(s, "database") || !is_set(s, "user"))
-		return err_set(e, ERR_INVALID, "option %s is missing",
-			       is_set(s, "database") ? "user" : "database");
 	if (!reference || !*reference)
 		return 0;
 	if (!t->secrets) {
@@ -59,6 +71,14 @@ int option_read_login(const struct option_source *s, char **out, struct err *e)
 		*out = mem_strdup(buf);
 	explicit_bzero(buf, sizeof buf);
 	return error;
+}
+
+int option_read_login(const struct option_source *s, char **out, struct err *e)
+{
+	if (!is_set(s, "database") || !is_set(s, "user"))
+		return err_set(e, ERR_INVALID, "option %s is missing",
+			       is_set(s, "database") ? "user" : "database");
+	return option_secret(s, "password", out, e);
 }
 
 void option_wipe(char *password)

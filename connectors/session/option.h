@@ -15,6 +15,13 @@ const char *option_find(const struct option_source *s, const char *name);
 /* "" where it has none. ERR_INVALID: it is too long. */
 int option_copy(char *dst, size_t cap, const struct option_source *s,
 		const char *name, struct err *e);
+/* Likewise of a file; a relative one is below the target's base_dir. */
+int option_path(char *dst, size_t cap, const struct option_source *s,
+		const char *name, struct err *e);
+/* The secret that it names, to be given to option_wipe; *out stays as it is
+ * where there is none. ERR_NOTFOUND names the secret. */
+int option_secret(const struct option_source *s, const char *name, char **out,
+		  struct err *e);
 /* The secret that the option `password` names, to be given to option_wipe; *out
  * stays as it is where there is none. ERR_INVALID: the connection has no
  * `database` or no `user` to log in with. ERR_NOTFOUND names the secret. */

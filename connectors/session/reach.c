@@ -1,4 +1,4 @@
-#include "connectors/http/reach.h"
+#include "connectors/session/reach.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -154,4 +154,18 @@ int reach_judge(const struct connector_node *node,
 		       "%s is %s; if requests are to go there, put outbound: { "
 		       "allow: [\"%s:%u\"] } into the node file of each node",
 		       told, what, place->host, place->port);
+}
+
+int reach_judge_socket(const struct connector_node *node,
+		       const struct reach_place *place,
+		       const struct sockaddr *to, struct err *e)
+{
+	char address[INET6_ADDRSTRLEN] = "";
+	const size_t at = to->sa_family == AF_INET
+				  ? offsetof(struct sockaddr_in, sin_addr)
+				  : offsetof(struct sockaddr_in6, sin6_addr);
+
+	inet_ntop(to->sa_family, (const char *)to + at, address,
+		  sizeof address);
+	return reach_judge(node, place, address, e);
 }

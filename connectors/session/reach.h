@@ -3,8 +3,10 @@
  * file alone. Private networks are within reach, as they are for databases.
  *
  * Pure; any thread. */
-#ifndef CONNECTORS_HTTP_REACH_H
-#define CONNECTORS_HTTP_REACH_H
+#ifndef CONNECTORS_SESSION_REACH_H
+#define CONNECTORS_SESSION_REACH_H
+
+#include <sys/socket.h>
 
 #include "base/err.h"
 #include "connectors/connector.h"
@@ -21,5 +23,10 @@ struct reach_place {
 int reach_judge(const struct connector_node *node,
 		const struct reach_place *place, const char *address,
 		struct err *e);
+/* Likewise of the address that is about to be connected to: a name cannot point
+ * elsewhere in between. */
+int reach_judge_socket(const struct connector_node *node,
+		       const struct reach_place *place,
+		       const struct sockaddr *to, struct err *e);
 
 #endif

@@ -1,5 +1,5 @@
 /* `outbound.allow`: an entry that means nothing would be passed over in silence
- * where requests are judged (connectors/http/reach.h). */
+ * where requests are judged (connectors/session/reach.h). */
 #include <arpa/inet.h>
 #include <stdio.h>
 
