@@ -12,7 +12,9 @@ synod_room(synod_connectors
     stream/position.c stream/rows.c
   NEEDS synod_base synod_proto)
 
+add_subdirectory(aws)
 add_subdirectory(clerk)
+add_subdirectory(socket)
 
 include(kinds.cmake)
 synod_kind(sqlite sqlite)

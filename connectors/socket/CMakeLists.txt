@@ -1,0 +1,2 @@
+synod_room(synod_socket SOURCES socket.c NEEDS synod_connectors PkgConfig::SSL
+  PkgConfig::CRYPTO)

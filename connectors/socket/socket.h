@@ -1,0 +1,50 @@
+/* Socket: TCP, with TLS if it is wanted, for the kinds whose protocol we speak
+ * ourselves. Every wait has a deadline and ends when the bell rings, with
+ * ERR_CLOSED; only the name of a host is resolved without either.
+ *
+ * A socket belongs to one thread. Behind an error it can only be closed. */
+#ifndef CONNECTORS_SOCKET_SOCKET_H
+#define CONNECTORS_SOCKET_SOCKET_H
+
+#include "connectors/session/option.h"
+#include "connectors/session/wait.h"
+
+extern const char *const socket_tls_words[];
+
+/* They stand in the list of each such kind, beside its `port`. */
+/* clang-format off */
+#define SOCKET_OPTIONS \
+	{.name = "host", .doc = "Name or address of the server.", \
+	 .is_required = true}, \
+	{.name = "tls", \
+	 .doc = "Only verify-full knows who answers. Default: that with ca " \
+		"or cert, else disable.", \
+	 .words = socket_tls_words}, \
+	{.name = "ca", \
+	 .doc = "File with the CA that signed the server; default: those of " \
+		"the host.", \
+	 .is_path = true}, \
+	{.name = "cert", \
+	 .doc = "File with our certificate and its key, where the server " \
+		"asks for one.", \
+	 .is_path = true}
+/* clang-format on */
+
+struct socket;
+
+/* Borrows the bell. ERR_NETWORK, ERR_TIMEOUT, ERR_TLS. */
+int socket_open(const struct option_source *options,
+		const struct wait_bell *bell, struct socket **out,
+		struct err *e);
+void socket_close(struct socket *s); /* NULL is allowed */
+
+/* All of it. The server may stand still for CONNECTOR_CALL_MS at a time. */
+int socket_send(struct socket *s, struct bytes data, struct err *e);
+/* Appends what has come, at most 64 KiB, and waits up to wait_ms for the first
+ * byte. 1: there is more in buf; 0: time is up; ERR_NETWORK: it has hung up. */
+int socket_receive(struct socket *s, int64_t wait_ms, struct value_buf *buf,
+		   struct err *e);
+/* "HOST:PORT", for messages. */
+const char *socket_name(const struct socket *s);
+
+#endif
