@@ -84,6 +84,11 @@ pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.4)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
+# Each of these brings one kind of connection, which is built when it is there.
+pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
+pkg_check_modules(NATS IMPORTED_TARGET libnats)
+pkg_check_modules(LDAP IMPORTED_TARGET ldap)
+pkg_check_modules(ZSTD IMPORTED_TARGET libzstd)
 find_program(PROTOC_C protoc-c REQUIRED)
 
 # synod_room(NAME SOURCES a.c ... NEEDS lib ...): one static library.

@@ -1,13 +1,19 @@
-# synod_kind(FOLDER NAME ... [FOR_TESTS]): the folder makes the library
+# synod_kind(FOLDER NAME ... [FOR_TESTS] [IF FOUND]): the folder makes the library
 # synod_FOLDER, which defines `const struct connector connector_NAME`. FOR_TESTS:
-# only the programs that link synod_kinds_testing have it.
+# only the programs that link synod_kinds_testing have it. IF: it is left out
+# unless that variable says that its library is there.
 macro(synod_kind folder)
-  cmake_parse_arguments(KIND "FOR_TESTS" "" "" ${ARGN})
-  if(NOT KIND_FOR_TESTS)
+  cmake_parse_arguments(KIND "FOR_TESTS" "IF" "" ${ARGN})
+  set(is_built TRUE)
+  if(KIND_IF AND NOT "${${KIND_IF}}")
+    message(STATUS "Without connectors/${folder}: its library is missing")
+    set(is_built FALSE)
+  endif()
+  if(is_built AND NOT KIND_FOR_TESTS)
     list(APPEND kinds_names ${KIND_UNPARSED_ARGUMENTS})
     list(APPEND kinds_rooms synod_${folder})
   endif()
-  if(NOT KIND_FOR_TESTS OR SYNOD_TESTS)
+  if(is_built AND (NOT KIND_FOR_TESTS OR SYNOD_TESTS))
     add_subdirectory(${folder})
     list(APPEND kinds_testing_names ${KIND_UNPARSED_ARGUMENTS})
     list(APPEND kinds_testing_rooms synod_${folder})

@@ -81,9 +81,12 @@ if [ "$*" != unit ]; then
 	mariadb_install
 	postgres_install 13 18
 	apis_install
+	kafka_install
+	duckdb_install
 fi
 if [ "$*" = nightly ]; then
 	packages_install nightly
+	aws_install
 	mysql_install 8.0 mysql80
 	mysql_install 9 mysql9
 	postgres_install 14 16 17 17.4

@@ -162,3 +162,24 @@ rt_make() (
 			$RT::Handle->dbh->do("UPDATE Scrips SET Disabled = 1"); # mails
 			print $token' >data/token
 )
+
+# The jars of Kafka, Connect and Debezium.
+kafka_install() {
+	server_install "Kafka and Debezium" kafka mvn kafka_make
+}
+
+kafka_make() {
+	mvn -q -B -f tests/kafka/pom.xml dependency:copy-dependencies \
+		-DoutputDirectory="$home/jars"
+}
+
+duckdb_install() {
+	server_install "DuckDB 1.5" duckdb micromamba \
+		conda_make libduckdb=1.5 duckdb-cli=1.5
+}
+
+# Two that speak as AWS does: S3 with its signatures, and Kinesis.
+aws_install() {
+	server_install SeaweedFS seaweedfs micromamba conda_make seaweedfs
+	server_install moto moto micromamba conda_make moto flask flask-cors
+}
