@@ -70,6 +70,10 @@ struct connector_traits {
 	/* Its capture may tell several transactions as one. */
 	bool joins_txns;
 
+	/* It has no schema of its own: where its connection declares none,
+	 * columns and key are those of the first target. */
+	bool gives_what_fits;
+
 	/* -- as a target -- */
 	/* A group is written as a whole or not at all. Without: each row has
 	 * an outcome of its own, apply_group.is_written. */
@@ -82,6 +86,10 @@ struct connector_traits {
 	bool takes_what_comes;
 	/* Its sources are asked for connector_table.wants_history. */
 	bool wants_history;
+	/* It is told each change as it was made, once and in the order of the
+	 * log, with its origin: (index, ordinal, nth) of its rows only rises.
+	 * It wants history, too. */
+	bool wants_events;
 	/* Rows of a group are written, and locked, one after the other. */
 	bool locks_in_order;
 

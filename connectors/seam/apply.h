@@ -29,10 +29,16 @@ struct apply_row {
 	const struct connector_table *table;
 	uint64_t index;
 	uint32_t ordinal;
+	uint32_t nth; /* among the rows of that ordinal, from 0 */
 	struct change change;
 	enum txn_kind kind; /* of the transaction that it came in */
 	int64_t commit_us;  /* at its source, by that clock; 0: not known */
 	const struct value *values; /* of change, in order of the fields */
+	/* Of a target that wants events; else NULL, as where nothing is known.
+	 * The row as it was, in order of the fields, ABSENT where its source
+	 * did not tell; and the place of the change there. */
+	const struct value *old;
+	const struct origin_place *origin;
 	/* CHANGE_READ: over what is there if it differs; else it is reported as
 	 * APPLY_DIFFERS. CHANGE_ABSENT likewise: what is there is deleted or
 	 * reported. */

@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "connectors/seam/node.h"
+#include "connectors/seam/origin.h"
 #include "proto/change.h"
 #include "proto/ids.h"
 
@@ -81,6 +82,10 @@ struct connector_table {
 	bool may_odd;
 	const struct connector_condition
 		*condition; /* NULL: the side has none */
+	/* Capture: a target is told events, so it wants whole old rows, each
+	 * transaction by itself, and where each change stands in the source. */
+	bool wants_events;
+	const struct origin_table *origin; /* of such a target; else NULL */
 };
 /* Side.load counts in its lower half how often the rows were to be told again,
  * and above how often they were to be compared with those of the other sides: a

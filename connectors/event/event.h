@@ -1,0 +1,87 @@
+/* Event: the messages that tell a change to a broker or a file, in the format
+ * that a connection's options choose. docs/EVENTS.md is the manual.
+ *
+ * The messages of a row follow from the row and the options, save the times at
+ * which they were made: each owner of a task makes the same number of them,
+ * with the same topics, keys and ids.
+ *
+ * A maker belongs to one thread, and does no I/O. */
+#ifndef CONNECTORS_EVENT_EVENT_H
+#define CONNECTORS_EVENT_EVENT_H
+
+#include "connectors/event/options.h"
+#include "connectors/session/option.h"
+
+enum {
+	/* Of one row. */
+	EVENT_MESSAGES_MAX = 8,
+	EVENT_ID_BYTES = 80
+};
+
+/* Where a message stands among all of its task. Places only rise. */
+struct event_place {
+	uint64_t index;
+	uint32_t ordinal;
+	uint32_t piece; /* among the messages of that ordinal, from 0 */
+};
+int event_place_compare(const struct event_place *a,
+			const struct event_place *b);
+
+struct event_header {
+	const char *name;
+	struct bytes value;
+};
+
+struct event_message {
+	const char *topic;
+	struct bytes key;                   /* data NULL: it has none */
+	struct bytes value;                 /* data NULL: a tombstone */
+	const struct event_header *headers; /* the id is one of them */
+	size_t n_headers;
+	struct event_place place;
+	const char *id; /* CLUSTER8-TASK-INDEX-ORDINAL-PIECE */
+};
+
+struct event_messages {
+	struct event_message list[EVENT_MESSAGES_MAX];
+	size_t n;
+};
+
+/* What a kind of system does otherwise. */
+struct event_manner {
+	/* The option that holds the pattern of a topic's name, in place of
+	 * "topic": "subject", "stream". NULL: that one. */
+	const char *topic_option;
+	/* It has no headers: the id stands in the value, too, and there are no
+	 * tombstones. */
+	bool lacks_headers;
+};
+
+struct event_maker;
+
+/* Borrows all until it is closed. ERR_INVALID: an option. */
+int event_open(const struct apply_setup *setup,
+	       const struct option_source *options,
+	       const struct event_manner *manner, struct event_maker **out,
+	       struct err *e);
+void event_close(struct event_maker *m); /* NULL is allowed */
+
+/* The messages of a row, perhaps none; they live in the arena, or as long as
+ * the maker. ERR_DATA: it cannot be told, and is to be a reject. */
+int event_make(struct event_maker *m, const struct apply_row *row,
+	       struct arena *arena, struct event_messages *out, struct err *e);
+/* The topic of the table at this place of the setup. */
+const char *event_topic(const struct event_maker *m, size_t table);
+
+/* For connector.check: what is wrong with the options, and what the format
+ * loses of these tables. */
+void event_check(const struct option_source *options,
+		 const struct event_manner *manner,
+		 const struct connector_table *tables, size_t n,
+		 struct connector_findings *out);
+
+/* False: that is no id of this cluster and task. */
+bool event_id_read(const struct event_maker *m, struct bytes id,
+		   struct event_place *out);
+
+#endif
