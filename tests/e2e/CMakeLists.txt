@@ -12,6 +12,21 @@ target_compile_definitions(e2e_rig PUBLIC
 add_dependencies(e2e_rig synodd synodctl)
 add_subdirectory(schema)
 
+# Servers that are no databases, and the campaign that each target goes through.
+add_library(e2e_ordeal STATIC ordeal.c peer.c)
+target_link_libraries(e2e_ordeal
+  PUBLIC e2e_rig PkgConfig::JANSSON PRIVATE synod_strict)
+# e2e.NOUN of NOUN_test.c, which links what follows; and its twin, which runs the
+# cases that have "ordeal" in their names at full length.
+function(e2e_ordeal noun)
+  synod_test(e2e.${noun} LABELS it TIMEOUT 900
+    SOURCES ${noun}_test.c NEEDS e2e_ordeal ${ARGN})
+  add_test(NAME e2e.${noun}_nightly COMMAND test_e2e_${noun})
+  set_tests_properties(e2e.${noun}_nightly PROPERTIES
+    LABELS "it;nightly" TIMEOUT 3600 RUN_SERIAL ON
+    ENVIRONMENT "SYNOD_TEST=*ordeal*;SYNOD_KILLS=50;SYNOD_ZOMBIES=10")
+endfunction()
+
 foreach(test
     adding
     all
