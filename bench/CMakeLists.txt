@@ -14,6 +14,13 @@ synod_room(synod_pg_server
   SOURCES pg_server.c
   NEEDS synod_fleet PkgConfig::PQ)
 
+# A throw-away Kafka, with Debezium, and a consumer.
+if(RDKAFKA_FOUND)
+  synod_room(synod_kafka_server
+    SOURCES kafka_reader.c kafka_server.c
+    NEEDS synod_fleet PkgConfig::RDKAFKA)
+endif()
+
 # Everything of synod-bench but its main, so that tests can link it.
 synod_room(synod_bench_core
   SOURCES
