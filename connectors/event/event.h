@@ -84,4 +84,10 @@ void event_check(const struct option_source *options,
 bool event_id_read(const struct event_maker *m, struct bytes id,
 		   struct event_place *out);
 
+/* Appends a value as JSON that needs no schema: numbers, true and false as
+ * these; decimals, JSON, NaN and all else as texts, dates and times of ISO
+ * 8601, bytes in base64; null for what is not told. False: a text is no UTF-8,
+ * and has U+FFFD where it is none. Any thread. */
+bool event_value_json(struct value_buf *b, const struct value *v);
+
 #endif
