@@ -104,6 +104,22 @@ static Synod__Definition__Field *field_of(const Synod__Definition__Constant *c,
 	return f;
 }
 
+static const struct origin_table *widen_origin(const struct connector_table *ct,
+					       const struct gap *gap)
+{
+	const size_t n = ct->table->n_fields;
+	struct origin_table *o = arena_copy(gap->arena, ct->origin, sizeof *o);
+	struct origin_column *columns =
+		spread_list(gap, o->columns, n, sizeof *columns);
+
+	for (size_t i = 0; i < gap->n_more; i++)
+		columns[gap->at + i] = (struct origin_column){
+			.native = ct->side->constants[i]->native,
+			.place = CHANGE_VALUES_MAX + (uint32_t)i};
+	o->columns = columns;
+	return o;
+}
+
 static void widen_table(struct connector_table *ct, struct arena *arena)
 {
 	Synod__Definition__Table *t = arena_copy(arena, ct->table, sizeof *t);
@@ -112,6 +128,8 @@ static void widen_table(struct connector_table *ct, struct arena *arena)
 
 	while (gap.at < t->n_fields && t->fields[gap.at]->is_key)
 		gap.at++;
+	if (ct->origin)
+		ct->origin = widen_origin(ct, &gap);
 	t->fields =
 		spread_list(&gap, t->fields, t->n_fields, sizeof t->fields[0]);
 	s->columns = spread_list(&gap, s->columns, s->n_columns,
@@ -179,6 +197,18 @@ static struct bytes add_constants(const Synod__Definition__Side *s,
 	return key;
 }
 
+static const struct value *widen_values(const Synod__Definition__Side *s,
+					const struct value *values, size_t n,
+					struct arena *arena)
+{
+	const struct gap gap = {place_of(s), s->n_constants, arena};
+	struct value *out = spread_list(&gap, values, n, sizeof *out);
+
+	for (size_t i = 0; i < s->n_constants; i++)
+		out[gap.at + i] = slice_value(s->constants[i]);
+	return out;
+}
+
 void slice_widen_row(const struct connector_table *wide, struct apply_row *row,
 		     struct arena *arena)
 {
@@ -192,14 +222,12 @@ void slice_widen_row(const struct connector_table *wide, struct apply_row *row,
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
 		if (keys[i]->len)
 			*keys[i] = add_constants(s, *keys[i], arena);
+	if (row->old)
+		row->old = widen_values(s, row->old,
+					s->n_columns - s->n_constants, arena);
 	if (c->n_values == 0)
 		return;
-	const struct gap gap = {place_of(s), s->n_constants, arena};
-	struct value *values =
-		spread_list(&gap, row->values, c->n_values, sizeof *values);
-	for (size_t i = 0; i < s->n_constants; i++)
-		values[gap.at + i] = slice_value(s->constants[i]);
-	row->values = values;
+	row->values = widen_values(s, row->values, c->n_values, arena);
 	c->n_values += (uint32_t)s->n_constants;
 }
 

@@ -18,7 +18,7 @@ target_include_directories(synod_proto_generated SYSTEM PUBLIC
   ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR})
 
 synod_room(synod_proto
-  SOURCES codec.c comparison.c value.c value_compare.c value_print.c change.c change_read.c change_room.c change_times.c
+  SOURCES codec.c comparison.c value.c value_compare.c value_print.c change.c change_origin.c change_read.c change_room.c change_times.c
           cargo.c decimal.c calendar.c level.c ids.c lookup.c omitted.c book.c
           audit_chain.c role.c
   NEEDS synod_base synod_proto_generated)

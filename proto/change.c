@@ -24,6 +24,7 @@ void change_writer_free(struct change_writer *w)
 	value_buf_free(&w->writers);
 	cargo_list_free(&w->cargo);
 	value_buf_free(&w->refused);
+	value_buf_free(&w->origins.buf);
 	change_writer_init(w);
 }
 
@@ -40,8 +41,9 @@ void change_writer_clear(struct change_writer *w)
 				    .book = was.book,
 				    .writers = was.writers,
 				    .tells_unread = was.tells_unread,
-				    .refused = was.refused};
-	w->buf.len = w->txn.len = w->times.len = 0;
+				    .refused = was.refused,
+				    .origins.buf = was.origins.buf};
+	w->buf.len = w->txn.len = w->times.len = w->origins.buf.len = 0;
 	w->omitted.len = w->writers.len = w->book.len = w->refused.len = 0;
 }
 
@@ -74,6 +76,8 @@ void change_begin(struct change_writer *w, enum txn_kind kind, int64_t stamp_us)
 	w->n_txn_changes = 0;
 	w->n_cargo_before = w->cargo.n;
 	w->cargo_bytes_before = w->cargo.bytes;
+	w->place = (struct origin_place){0};
+	w->txn_origins_at = w->origins.buf.len;
 }
 
 void change_turn(struct change_writer *w, enum txn_kind kind, int64_t stamp_us)
@@ -151,8 +155,12 @@ static void put_change(struct value_buf *buf, const struct change_row *c)
 		value_buf_bytes(buf, c->heir);
 }
 
-static void count_change(struct change_writer *w, int64_t stamp_us)
+static void count_change(struct change_writer *w, int64_t stamp_us,
+			 const struct change_origin *origin)
 {
+	w->last_origin_at = w->origins.buf.len;
+	if (origin)
+		origin_write(&w->origins, w->n_changes, origin);
 	change_times_add(&w->times, stamp_us);
 	w->n_txn_changes++;
 	w->n_changes++;
@@ -222,12 +230,12 @@ void change_add_unread(struct change_writer *w, const struct change_row *row,
 			   &(struct change_row){.op = CHANGE_DELETE,
 						.table_id = row->table_id,
 						.key = row->old_key});
-		count_change(w, row->stamp_us);
+		count_change(w, row->stamp_us, NULL);
 	}
 	if (unread.key.len > UNREAD_KEY_MAX)
 		unread.key = (struct bytes){0};
 	put_change(&w->txn, &unread);
-	count_change(w, row->stamp_us);
+	count_change(w, row->stamp_us, NULL);
 	w->n_unread++;
 }
 
@@ -261,6 +269,38 @@ static bool is_unread(const struct change_row *row, size_t size_max,
 	return true;
 }
 
+/* What a change tells of old values is enough, unless it only names some. Here
+ * the contents come along, for a target shows them. */
+static void put_old(struct change_writer *w, const struct change_row *row,
+		    struct value_buf *out)
+{
+	/* An entry has to hold them beside the row and its differences. */
+	const size_t most = w->apart_min / 2;
+	const struct value absent = {.state = VALUE_ABSENT};
+	const struct value *old = row->old;
+	struct value *named = NULL;
+
+	if (!old || (row->before && !is_large(row, w->apart_min)))
+		return;
+	if (most && cargo_weight(old, row->n_old) > most)
+		old = named =
+			cargo_take(&w->cargo, old, row->n_old,
+				   cargo_line(old, NULL, row->n_old, most));
+	for (uint32_t i = 0; i < row->n_old; i++)
+		value_write(out, value_is_told(&old[i]) ? &old[i] : &absent);
+	free(named);
+}
+
+static void count_event(struct change_writer *w, const struct change_row *row)
+{
+	struct value_buf old = {0};
+
+	put_old(w, row, &old);
+	count_change(w, row->stamp_us,
+		     &(struct change_origin){w->place, value_buf_view(&old)});
+	value_buf_free(&old);
+}
+
 void change_add(struct change_writer *w, const struct change_row *row)
 {
 	struct change_unread why;
@@ -276,7 +316,10 @@ void change_add(struct change_writer *w, const struct change_row *row)
 		put_apart(&w->txn, row, w->apart_min, &w->cargo);
 	else
 		put_change(&w->txn, row);
-	count_change(w, row->stamp_us);
+	if (row->is_event)
+		count_event(w, row);
+	else
+		count_change(w, row->stamp_us, row->origin);
 }
 
 void change_drop(struct change_writer *w, size_t from)
@@ -286,13 +329,14 @@ void change_drop(struct change_writer *w, size_t from)
 	w->n_txn_changes--;
 	w->n_changes--;
 	change_times_drop(&w->times);
+	origin_cut(&w->origins, w->last_origin_at);
 }
 
 void change_add_again(struct change_writer *w, const struct change *c)
 {
 	CHECK(w->is_open);
 	value_buf_put(&w->txn, c->whole.data, c->whole.len);
-	count_change(w, c->stamp_us);
+	count_change(w, c->stamp_us, c->origin);
 }
 
 void change_encode(struct value_buf *buf, const struct change_row *row)
@@ -391,6 +435,7 @@ void change_abort(struct change_writer *w)
 	CHECK(w->is_open);
 	w->n_changes -= w->n_txn_changes;
 	cargo_list_cut(&w->cargo, w->n_cargo_before);
+	origin_cut(&w->origins, w->txn_origins_at);
 	close_txn(w);
 }
 
@@ -418,5 +463,6 @@ size_t change_writer_bytes(const struct change_writer *w)
 	enum { HEAD_MAX = 1 + 10 + 5 };
 
 	return w->buf.len + w->omitted.len + w->book.len + w->cargo.bytes +
+	       w->origins.buf.len +
 	       (w->is_open ? HEAD_MAX + w->times.len + w->txn.len : 0);
 }

@@ -39,6 +39,7 @@
 #define PROTO_CHANGE_H
 
 #include "proto/cargo.h"
+#include "proto/change_origin.h"
 #include "proto/value.h"
 
 enum change_op {
@@ -97,6 +98,8 @@ struct change {
 	/* When it was written, as far as the source tells it: mostly the time
 	 * of its transaction. 0 of one alone. */
 	int64_t stamp_us;
+	/* Lent by a reader that has origins, until its next change; or NULL. */
+	const struct change_origin *origin;
 };
 
 /* -- writing: what a capture builds ---------------------------------------- */
@@ -115,6 +118,13 @@ struct change_row {
 	const struct value *before;
 	bool is_insert, is_key_changed, is_early;
 	int64_t stamp_us; /* when it was written; 0: with its transaction */
+	/* It goes to a target of events: change_writer.place is written down,
+	 * and the n_old values that the row had, as far as they are told. */
+	bool is_event;
+	const struct value *old;
+	uint32_t n_old;
+	/* In place of these, of a change that is written anew; or NULL. */
+	const struct change_origin *origin;
 };
 
 /* Why a row cannot be told. */
@@ -155,6 +165,13 @@ struct change_writer {
 	uint64_t n_unread;
 	uint32_t refused_table; /* 0: none */
 	struct value_buf refused;
+	/* Where the rows that are added stand in their source. Each transaction
+	 * begins with none. */
+	struct origin_place place;
+	struct origin_writer origins; /* Batch.origins */
+	/* Where those of the open transaction begin, and that of its last
+	 * change. */
+	size_t txn_origins_at, last_origin_at;
 };
 void change_writer_init(struct change_writer *w);
 void change_writer_free(struct change_writer *w);
@@ -242,8 +259,13 @@ struct change_reader {
 	struct change_times times;
 	uint32_t n_left;  /* changes of the transaction that is being read */
 	uint32_t ordinal; /* of the next change */
+	struct origin_reader *origins; /* or NULL */
 };
 void change_reader_init(struct change_reader *r, struct bytes changes);
+/* Of what a writer has closed, to be written anew: each change brings its
+ * origin. `origins` is the reader's for as long as that is used. */
+void change_reader_again(struct change_reader *r, struct origin_reader *origins,
+			 const struct change_writer *w);
 /* 1: the next transaction; 0: the end; ERR_CORRUPT. What is left of the one
  * before is skipped. */
 int change_next_txn(struct change_reader *r, struct change_txn *out);

@@ -114,6 +114,7 @@ static bool read_change(struct value_reader *r, struct change *c)
 	c->n_values = read_u32(r);
 	c->before = c->heir = (struct bytes){0};
 	c->stamp_us = 0;
+	c->origin = NULL;
 	if (r->is_bad || !is_sound(c)) {
 		r->is_bad = true;
 		return false;
@@ -132,6 +133,14 @@ void change_reader_init(struct change_reader *r, struct bytes changes)
 	*r = (struct change_reader){.in = value_reader(changes)};
 }
 
+void change_reader_again(struct change_reader *r, struct origin_reader *origins,
+			 const struct change_writer *w)
+{
+	change_reader_init(r, value_buf_view(&w->buf));
+	origin_reader_init(origins, value_buf_view(&w->origins.buf));
+	r->origins = origins;
+}
+
 int change_next(struct change_reader *r, struct change *out)
 {
 	if (r->in.is_bad)
@@ -141,6 +150,8 @@ int change_next(struct change_reader *r, struct change *out)
 	if (!read_change(&r->in, out))
 		return ERR_CORRUPT;
 	out->stamp_us = change_times_next(&r->times);
+	if (r->origins)
+		out->origin = origin_read(r->origins, r->ordinal);
 	r->n_left--;
 	r->ordinal++;
 	return 1;

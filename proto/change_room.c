@@ -27,5 +27,6 @@ size_t change_row_max(const struct change_writer *w)
 
 size_t change_txn_bytes(const struct change_writer *w)
 {
-	return w->txn.len + w->cargo.bytes - w->cargo_bytes_before;
+	return w->txn.len + w->cargo.bytes - w->cargo_bytes_before +
+	       w->origins.buf.len - w->txn_origins_at;
 }

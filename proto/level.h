@@ -86,6 +86,8 @@ enum {
 	LEVEL_BOOKS = 3,
 	/* Rows at rest go when no sync keeps them any more. */
 	LEVEL_BASES_GO = 3,
+	/* Sources say what their columns are, and where changes stand. */
+	LEVEL_EVENTS = 3,
 	LEVEL_ROSTER = 3, /* members come and go */
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */

@@ -144,7 +144,7 @@ const struct connector connector_lines = {
 	.types = types,
 	.n_types = sizeof types / sizeof types[0],
 	.traits = {.takes_what_comes = true,
-		   .wants_history = true,
+		   .wants_events = true,
 		   .is_on_one_host = true},
 	.test = lines_test,
 	.describe = lines_describe,

@@ -276,7 +276,7 @@ static uint16_t client_of(struct bytes status)
 static int read_query(struct cursor *c, bool is_packed, struct arena *arena,
 		      struct binlog_event *out)
 {
-	take_u32(c); /* thread */
+	out->query.thread_id = take_u32(c);
 	take_u32(c); /* seconds */
 	size_t database_len = take_u8(c);
 	take_u16(c); /* error */

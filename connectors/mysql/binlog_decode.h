@@ -100,6 +100,7 @@ struct binlog_event {
 			/* A collation of the charset of the text; 0: not told.
 			 * The database is in UTF-8. */
 			uint16_t client;
+			uint32_t thread_id;
 		} query;
 		bool is_one_phase; /* XA_PREPARE: it is committed with that */
 		struct {

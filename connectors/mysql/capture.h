@@ -25,6 +25,8 @@
 #include "connectors/references.h"
 #include "connectors/stream/healing.h"
 
+enum { CAPTURE_GTID_TEXT = 64, CAPTURE_UUID_BYTES = 16 };
+
 /* The source transaction that the stream is in. */
 struct capture_txn {
 	bool is_open;
@@ -43,6 +45,11 @@ struct capture_txn {
 	uint64_t skip_pos, n_skip;
 	uint32_t echo_task;
 	uint64_t echo_index;
+	/* For targets of events: its GTID as people write it, the session that
+	 * made it (MySQL), and its rows so far. */
+	char gtid_text[CAPTURE_GTID_TEXT];
+	uint32_t thread_id;
+	uint64_t n_rows;
 };
 
 /* The event that is being taken; rows of it may wait for the next poll. */
@@ -52,6 +59,7 @@ struct capture_event {
 	const struct table *table;
 	struct bytes rows; /* what is left */
 	uint64_t n_rows;   /* what was taken */
+	uint64_t pos;      /* where it begins in its file */
 	struct binlog_cell *before, *after;
 };
 
@@ -106,7 +114,8 @@ struct capture_handle {
 	struct position at;      /* behind what was given */
 	struct position opened;  /* as it was at the start */
 	struct binlog_gtid next; /* MySQL: of the transaction that comes */
-	int64_t next_us;         /* likewise, when it was committed; or 0 */
+	uint8_t next_uuid[CAPTURE_UUID_BYTES]; /* likewise */
+	int64_t next_us; /* likewise, when it was committed; or 0 */
 	/* When the stream was last known to be at the binlog's end, by our
 	 * clock: what comes behind was committed later. 0: never. */
 	int64_t live_us;
@@ -186,6 +195,9 @@ int my_capture_xa_step(struct capture_handle *h, const struct load_room *room,
 bool my_capture_is_named(const struct table_name *table,
 			 const struct statement_name *name,
 			 struct bytes database);
+/* The transaction at hand is open in the writer, and what is added next stands
+ * where the stream does. */
+void my_capture_turn(struct capture_handle *h, struct change_writer *w);
 /* The transaction that is open ends here. */
 void my_capture_commit(struct capture_handle *h, struct change_writer *w);
 /* What changes a row of the planned table has to be seen by its load. */

@@ -1,5 +1,7 @@
 #include <stdlib.h>
 
+#include <string.h>
+
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/primary.h"
@@ -206,6 +208,10 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	}
 	if (!is_passed(h) || !my_load_is_settled(l))
 		return 0;
+	l->origin = (struct origin_place){
+		.at = h->at.pos,
+		.file = {(const uint8_t *)h->at.file, strlen(h->at.file)},
+		.load = load_ends(&h->at.tables, &h->setup, at)};
 	error = my_load_give(l, room, at, e);
 	/* The next chunk need not wait for the retry. */
 	if (!error && !l->rows)

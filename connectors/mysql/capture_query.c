@@ -31,11 +31,13 @@ static int truncate_one(struct capture_handle *h, size_t i,
 			struct change_writer *w)
 {
 	uint32_t id = h->setup.tables[i].table->id;
-	const struct change_row row = {.op = CHANGE_TRUNCATE, .table_id = id};
+	const struct change_row row = {.op = CHANGE_TRUNCATE,
+				       .table_id = id,
+				       .is_event =
+					       h->setup.tables[i].wants_events};
 
 	my_capture_note(h, id, (struct bytes){0});
-	if (!w->is_open)
-		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
+	my_capture_turn(h, w);
 	change_add(w, &row);
 	return 1;
 }

@@ -1,4 +1,5 @@
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/endian.h"
@@ -182,6 +183,8 @@ static void take_uuid_gtid(struct capture_handle *h)
 	h->next = (struct binlog_gtid){0};
 	h->next_us = event->uuid_gtid.commit_us;
 	if (event->uuid_gtid.seq)
+		memcpy(h->next_uuid, event->uuid_gtid.uuid, CAPTURE_UUID_BYTES);
+	if (event->uuid_gtid.seq)
 		h->next = my_gtid_of_uuid(event->uuid_gtid.uuid,
 					  event->uuid_gtid.seq);
 	else
@@ -299,6 +302,43 @@ void my_capture_note(struct capture_handle *h, uint32_t table_id,
 		my_history_note(&h->load.history, table_id, key, h->txn.place);
 }
 
+static void spell_gtid(struct capture_handle *h)
+{
+	const struct binlog_gtid *g = &h->txn.gtid;
+	char *text = h->txn.gtid_text;
+	size_t len = 0;
+
+	if (my_flavour_has_places(&h->stream.session.flavour)) {
+		snprintf(text, CAPTURE_GTID_TEXT,
+			 "%" PRIu32 "-%" PRIu32 "-%" PRIu64, g->domain,
+			 g->server, g->seq);
+		return;
+	}
+	for (size_t i = 0; i < CAPTURE_UUID_BYTES; i++)
+		len += (size_t)snprintf(
+			text + len, CAPTURE_GTID_TEXT - len, "%s%02x",
+			i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "",
+			h->next_uuid[i]);
+	snprintf(text + len, CAPTURE_GTID_TEXT - len, ":%" PRIu64, g->seq);
+}
+
+void my_capture_turn(struct capture_handle *h, struct change_writer *w)
+{
+	if (!w->is_open)
+		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
+	if (h->txn.gtid.seq && !h->txn.gtid_text[0])
+		spell_gtid(h);
+	w->place = (struct origin_place){
+		.at = h->in.pos ? h->in.pos : h->now.pos,
+		.file = {(const uint8_t *)h->now.file, strlen(h->now.file)},
+		.gtid = {(const uint8_t *)h->txn.gtid_text,
+			 strlen(h->txn.gtid_text)},
+		.server_id = h->in.event.server_id,
+		.thread_id = h->txn.thread_id,
+		.row = (uint32_t)h->in.n_rows,
+		.order = h->txn.n_rows + 1};
+}
+
 /* Room for the changes, and the transaction open for them. 0: none; what of
  * the transaction was given is a segment, and the row waits. */
 static int make_txn_room(struct capture_handle *h, size_t size,
@@ -316,8 +356,7 @@ static int make_txn_room(struct capture_handle *h, size_t size,
 		}
 		return 0;
 	}
-	if (!w->is_open)
-		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
+	my_capture_turn(h, w);
 	return 1;
 }
 
@@ -401,6 +440,7 @@ int my_capture_go_on(struct capture_handle *h, const struct load_room *room,
 		if (n <= 0)
 			return n;
 		in->n_rows++;
+		h->txn.n_rows++;
 	}
 	in->is_waiting = false;
 	return 1;
@@ -569,6 +609,8 @@ int my_capture_take(struct capture_handle *h, struct bytes bytes,
 	uint64_t place = order_of(&h->now);
 	pass_event(h, &h->in.event);
 	pass_rows(h, bytes.len);
+	if (h->in.event.next_pos && h->now.pos >= bytes.len)
+		h->in.pos = h->now.pos - bytes.len;
 	if (h->in.event.kind == BINLOG_GTID ||
 	    h->in.event.kind == BINLOG_UUID_GTID)
 		h->xa.group_pos = h->now.pos - bytes.len;
@@ -576,6 +618,7 @@ int my_capture_take(struct capture_handle *h, struct bytes bytes,
 		error = begin_txn(h, &h->next, BINLOG_GTID_STANDALONE, e);
 		/* In front of it, as that of a GTID is. */
 		h->txn.place = place;
+		h->txn.thread_id = h->in.event.query.thread_id;
 		h->txn.is_known = is_gtid_known(h);
 		h->next = (struct binlog_gtid){0};
 		h->next_us = 0;

@@ -174,6 +174,8 @@ static int give_chunk_row(struct load *l, const struct load_room *room,
 	fold_key(l->table->table, values, &key);
 	const struct bytes as_key = {key.data, key.len};
 	l->count.n_loaded++;
+	load_place(room->w, &l->origin, l->next_row == 0,
+		   l->is_last && l->next_row + 1 == l->n_rows);
 	if (!my_history_is_stale(&l->history, l->table->table->id, as_key,
 				 l->place))
 		load_give_row(room->w, l->table, values, as_key,

@@ -25,6 +25,7 @@ struct load {
 	int64_t held_ms;  /* since when rows are in doubt; 0: none is */
 	uint32_t limit;
 	struct load_count count;
+	struct origin_place origin; /* of the rows that are given: load_place */
 	struct arena arena, table_arena;
 };
 

@@ -34,6 +34,7 @@ struct capture_txn {
 	bool is_given; /* some of it stands in the writer or was given */
 	bool is_echo;
 	uint64_t final_lsn, xid;
+	uint64_t row_lsn; /* of the message at hand */
 	uint32_t own_xid; /* as the stream tells it */
 	int64_t stamp_us;
 	uint64_t n_rows, n_skip; /* row messages seen; already given before */

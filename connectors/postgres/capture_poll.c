@@ -175,6 +175,9 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 		pg_capture_push(h, &h->load.read_at_ms);
 		return 0;
 	}
+	h->load.origin = (struct origin_place){
+		.at = h->load.point.ready_lsn,
+		.load = load_ends(&h->at.tables, &h->setup, at)};
 	error = pg_load_give(&h->load, room, at, e);
 	/* The next chunk need not wait for the retry. */
 	if (!error && !h->load.rows)

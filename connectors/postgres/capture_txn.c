@@ -232,6 +232,10 @@ static int make_txn_room(struct capture_handle *h, size_t size,
 	}
 	if (!w->is_open)
 		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
+	w->place = (struct origin_place){.txn_id = h->txn.own_xid,
+					 .at = h->txn.row_lsn,
+					 .commit_before = h->at.anchor.lsn,
+					 .order = h->txn.n_rows + 1};
 	return 1;
 }
 
@@ -331,8 +335,9 @@ static int take_truncation(struct capture_handle *h,
 			const struct connector_table *t =
 				&h->setup.tables[r->uses[i].table];
 			const struct change_row row = {.op = CHANGE_TRUNCATE,
-						       .table_id =
-							       t->table->id};
+						       .table_id = t->table->id,
+						       .is_event =
+							       t->wants_events};
 			if (is_being_read(h, t->table->id) ||
 			    is_looked_up(h, t->table->id))
 				note_history(h, t->table->id, (struct bytes){0},
@@ -470,6 +475,7 @@ int pg_capture_take(struct capture_handle *h,
 		return err_set(e, ERR_CORRUPT,
 			       "the stream has a message that is none");
 	arena_clear(&h->arena);
+	h->txn.row_lsn = frame->start_lsn;
 	if (m.kind == PGOUTPUT_BEGIN)
 		h->late_us = frame->sent_us - m.commit_us;
 	return take_message(h, &m, room, e);

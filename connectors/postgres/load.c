@@ -175,6 +175,8 @@ static int give_chunk_row(struct load *l, const struct load_room *room,
 		return where;
 	struct value_buf key = {0};
 	fold_key(l->fetch.table->table, values, &key);
+	load_place(room->w, &l->origin, l->next_row == 0 && !l->is_apart,
+		   l->is_last && l->next_row + 1 == pg_fetch_count(l->rows));
 	give_row(l, room->w, values, (struct bytes){key.data, key.len},
 		 where == WHERE_TRUE);
 	/* The chunk goes on behind the last one that has a key. */

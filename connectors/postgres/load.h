@@ -32,6 +32,7 @@ struct load {
 	int64_t read_at_ms; /* or the last try */
 	uint32_t limit;
 	struct load_count count;
+	struct origin_place origin; /* of the rows that are given: load_place */
 	struct arena arena;
 	struct value_buf key; /* of the last row that was given */
 };

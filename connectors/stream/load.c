@@ -56,12 +56,45 @@ bool load_cut(struct change_writer *w)
 	return has_any;
 }
 
+enum {
+	ENDS_FIRST = ORIGIN_FIRST | ORIGIN_FIRST_OF_TABLE,
+	ENDS_LAST = ORIGIN_LAST | ORIGIN_LAST_OF_TABLE
+};
+
+unsigned load_ends(const struct position_tables *p,
+		   const struct capture_setup *setup,
+		   const struct position_table *at)
+{
+	unsigned ends = ENDS_LAST | (at->key_len ? 0U : ENDS_FIRST);
+
+	for (size_t i = 0; i < setup->n_tables; i++) {
+		const struct connector_table *t = &setup->tables[i];
+		const struct position_table *other =
+			t->wants_events ? position_find(p, t->table->id) : NULL;
+
+		if (other && other != at)
+			ends &= other->state == POSITION_LOADING
+					? ~(unsigned)ORIGIN_LAST
+					: ~(unsigned)ORIGIN_FIRST;
+	}
+	return ends;
+}
+
+void load_place(struct change_writer *w, const struct origin_place *place,
+		bool is_first, bool is_last)
+{
+	w->place = *place;
+	w->place.load &=
+		(is_first ? ENDS_FIRST : 0U) | (is_last ? ENDS_LAST : 0U);
+}
+
 void load_give_row(struct change_writer *w, const struct connector_table *t,
 		   const struct value *values, struct bytes key, bool is_in)
 {
 	const struct change_row row = {.op = CHANGE_READ,
 				       .table_id = t->table->id,
 				       .key = key,
+				       .is_event = t->wants_events,
 				       .values = values,
 				       .n_values =
 					       (uint32_t)t->table->n_fields};

@@ -38,6 +38,15 @@ bool load_has_room(const struct load_room *room, size_t size);
  * writer has of that one is a segment now; false: it had nothing of it. */
 bool load_cut(struct change_writer *w);
 
+/* What the next rows of a table may be among those that targets of events get:
+ * bits of enum origin_load. */
+unsigned load_ends(const struct position_tables *p,
+		   const struct capture_setup *setup,
+		   const struct position_table *at);
+/* The next row stands at this place, whose load is load_ends: is it the first
+ * of its chunk; the last of its table? */
+void load_place(struct change_writer *w, const struct origin_place *place,
+		bool is_first, bool is_last);
 /* A row of which the stream has brought nothing newer; outside of `where` it is
  * only counted. */
 void load_give_row(struct change_writer *w, const struct connector_table *t,

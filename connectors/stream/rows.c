@@ -49,7 +49,27 @@ static struct change_row *add_change(struct rows_out *out,
 		.key = image->key,
 		.values = has_values ? image->values : NULL,
 		.n_values = has_values ? image->n_told : 0,
+		.is_event = t->table->wants_events,
 	};
+	return row;
+}
+
+static void tell_old(const struct rows_table *t, const struct rows_image *old,
+		     struct change_row *row)
+{
+	if (!row->is_event || !old->is_there)
+		return;
+	row->old = old->values;
+	row->n_old = (uint32_t)t->table->table->n_fields;
+}
+
+static struct change_row *add_delete(struct rows_out *out,
+				     const struct rows_table *t,
+				     const struct rows_image *old)
+{
+	struct change_row *row = add_change(out, t, CHANGE_DELETE, old);
+
+	tell_old(t, old, row);
 	return row;
 }
 
@@ -66,14 +86,17 @@ static void tell_update(const struct rows_table *t,
 	bool is_moved = old->is_there && bytes_compare(old->key, row->key) != 0;
 	bool is_put = row->op == CHANGE_PUT;
 
-	if (old->where == WHERE_FALSE)
+	if (old->where == WHERE_FALSE) {
 		row->is_insert =
 			is_put && (is_moved || !t->table->side->keeps_left);
-	else if (is_moved)
-		row->is_insert = row->is_key_changed =
-			is_put && t->table->is_two_way;
-	else if (old->is_there && !old->is_key_only)
+	} else if (is_moved) {
+		row->is_key_changed = is_put && t->table->is_two_way;
+		row->is_insert =
+			row->is_key_changed || (is_put && row->is_event);
+	} else if (old->is_there && !old->is_key_only) {
 		before_tell(row, old->values, t->table);
+		tell_old(t, old, row);
+	}
 }
 
 /* The row goes on under another key. */
@@ -106,15 +129,16 @@ void rows_update(const struct rows_table *t, const struct rows_image *old,
 		/* It left `where`, or was never in it. */
 		if (old->where != WHERE_FALSE && !t->table->side->keeps_left &&
 		    has_key(was))
-			add_change(out, t, CHANGE_DELETE, was);
+			add_delete(out, t, was);
 		return;
 	}
 	if (is_moved && (!now->is_whole || now->has_hole)) {
 		add_change(out, t, CHANGE_MOVE, now)->old_key = old->key;
+		tell_old(t, old, out->list);
 		return;
 	}
 	if (is_moved && old->where != WHERE_FALSE)
-		leave_key(t, add_change(out, t, CHANGE_DELETE, old), now->key);
+		leave_key(t, add_delete(out, t, old), now->key);
 	struct change_row *row = add_change(
 		out, t, now->is_whole ? CHANGE_PUT : CHANGE_PATCH, now);
 	if (tells_history(t))
@@ -126,7 +150,7 @@ void rows_delete(const struct rows_table *t, const struct rows_image *old,
 {
 	*out = (struct rows_out){.old_key = old->key, .new_key = old->key};
 	if (has_key(old) && old->where != WHERE_FALSE)
-		add_change(out, t, CHANGE_DELETE, old);
+		add_delete(out, t, old);
 }
 
 size_t rows_size(const struct change_row *list, size_t n)
@@ -137,6 +161,8 @@ size_t rows_size(const struct change_row *list, size_t n)
 		size += list[i].key.len + list[i].old_key.len +
 			list[i].heir.len + 32 +
 			change_size(list[i].values, list[i].n_values) +
-			before_size(&list[i]);
+			before_size(&list[i]) +
+			(list[i].old ? change_size(list[i].old, list[i].n_old)
+				     : 0);
 	return size;
 }

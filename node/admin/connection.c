@@ -4,6 +4,7 @@
 
 #include "cluster/core/command.h"
 #include "connectors/mapping.h"
+#include "connectors/origin.h"
 #include "connectors/slice.h"
 #include "node/admin/admin.h"
 #include "node/define/before.h"
@@ -64,6 +65,7 @@ static struct connector_table *tables_of(struct connection_job *j, size_t *n)
 			.table = mapping_table(t->table, side, &j->arena),
 			.side = side,
 			.is_two_way = t->sync->is_two_way};
+		origin_attach(&list[*n], &j->arena);
 		define_before(t->sync, &list[(*n)++]);
 	}
 	return list;

@@ -39,6 +39,8 @@ static const struct {
 	{"definition.Side", "table columns ignored former cleared"},
 	{"definition.Comparison", ""},
 	{"definition.Mapping", ""},
+	{"definition.Declared", ""},
+	{"definition.Origin", "type schema table"},
 	{"definition.Constant", "column"},
 	{"definition.Quality", "name fields"},
 	{"definition.Policy", "by script"},

@@ -16,7 +16,7 @@ synod_room(synod_define
     create.c
     deletes.c
     errand.c
-    evolve.c
+    events.c evolve.c
     evolve_ddl.c
     evolve_look.c
     follow.c

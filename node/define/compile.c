@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "cluster/core/definition.h"
 #include "connectors/mapping.h"
+#include "connectors/origin.h"
 #include "node/define/lend.h"
 #include "proto/level.h"
 #include "proto/limits.h"
@@ -358,6 +359,7 @@ static void remember_table(struct compile *c, const struct define_sync *s,
 			.is_two_way = s->is_two_way,
 			.load_chunk = (uint32_t)s->initial.chunk};
 		define_before(sync, out);
+		origin_attach(out, c->arena);
 	}
 }
 

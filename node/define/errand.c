@@ -1,5 +1,6 @@
 #include "node/define/errand.h"
 
+#include "connectors/origin.h"
 #include "connectors/references.h"
 #include "node/define/lend.h"
 
@@ -475,6 +476,7 @@ static int check_tables(struct doing *d, struct err *e)
 			.wants_before = t->wants_before,
 			.needs_before = t->needs_before,
 		};
+		origin_attach(&tables[i], d->arena);
 	}
 	if (d->connector->check(&d->target, tables, q->n_tables, &found, e))
 		return e->code;

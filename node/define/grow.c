@@ -52,8 +52,16 @@ static void add_retired(struct arena *arena, Synod__Definition__Table *t,
 	f->native = was->native;
 	f->is_nullable = f->is_retired = true;
 	t->fields[t->n_fields++] = f;
-	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->columns[t->sides[i]->n_columns++] = lend("");
+	for (size_t i = 0; i < t->n_sides; i++) {
+		Synod__Definition__Side *s = t->sides[i];
+		s->columns[s->n_columns++] = lend("");
+		if (!s->origin)
+			continue;
+		Synod__Definition__Declared *d = arena_alloc(arena, sizeof *d);
+		synod__definition__declared__init(d);
+		d->is_nullable = true;
+		s->declared[s->n_declared++] = d;
+	}
 }
 
 /* Room for all that may be added. */
@@ -66,6 +74,10 @@ static void widen_table(struct arena *arena, Synod__Definition__Table *t,
 		Synod__Definition__Side *s = t->sides[i];
 		s->columns = arena_widen(arena, s->columns, s->n_columns,
 					 n_more, sizeof s->columns[0]);
+		if (s->origin)
+			s->declared =
+				arena_widen(arena, s->declared, s->n_declared,
+					    n_more, sizeof s->declared[0]);
 	}
 }
 
@@ -110,6 +122,18 @@ static void reorder_mappings(Synod__Definition__Side *s, const size_t *to)
 	}
 }
 
+static void reorder_declared(struct arena *arena, Synod__Definition__Side *s,
+			     const size_t *to)
+{
+	Synod__Definition__Declared **was = s->declared;
+
+	if (s->n_declared == 0)
+		return;
+	s->declared = arena_alloc(arena, s->n_declared * sizeof(was[0]));
+	for (size_t i = 0; i < s->n_declared; i++)
+		s->declared[to[i]] = was[i];
+}
+
 static void reorder_fields(struct arena *arena, Synod__Definition__Table *t,
 			   const size_t *to)
 {
@@ -131,6 +155,7 @@ static void reorder_fields(struct arena *arena, Synod__Definition__Table *t,
 		for (size_t i = 0; i < s->n_holds; i++)
 			s->holds[i]->field = (uint32_t)to[s->holds[i]->field];
 		reorder_mappings(s, to);
+		reorder_declared(arena, s, to);
 	}
 }
 
@@ -262,8 +287,10 @@ static void undo_order(struct arena *arena, Synod__Definition__Table *t,
 static void forget_retired(Synod__Definition__Table *t, size_t n)
 {
 	t->n_fields = n;
-	for (size_t i = 0; i < t->n_sides; i++)
+	for (size_t i = 0; i < t->n_sides; i++) {
 		t->sides[i]->n_columns = n;
+		t->sides[i]->n_declared = t->sides[i]->origin ? n : 0;
+	}
 }
 
 bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,

@@ -284,6 +284,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	for (size_t i = 1; i < w->n_sides; i++)
 		take_mappings(w, i, t, t->sides[i]);
 	table_check_loss(w, t);
+	table_take_events(w, t);
 	if (!w->is_bad && (!compile_where(w->c, w->sync, w->text, t) ||
 			   !compile_rules(w->c, w->sync, w->text, t) ||
 			   !compile_quality(w->c, w->sync, w->text, t)))

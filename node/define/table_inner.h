@@ -82,6 +82,10 @@ void table_drop_theirs(struct table_work *w);
 /* Of two ways, behind the rules that are written. */
 void table_take_authorities(struct table_work *w, Synod__Definition__Table *t);
 
+/* -- events.c ------------------------------------------------------- */
+/* Where a target is told events: Side.origin and Side.declared. */
+void table_take_events(struct table_work *w, Synod__Definition__Table *t);
+
 /* -- loss.c --------------------------------------------------------- */
 /* What the expressions of its sides lose, where that hurts. */
 void table_check_loss(struct table_work *w, const Synod__Definition__Table *t);

@@ -19,7 +19,7 @@ struct runner_entry {
 	uint32_t source_id;
 	bool is_batch, is_replay, is_own_gap;
 	size_t changes_at, changes_len, outcome_at, outcome_len;
-	size_t writers_at, writers_len;
+	size_t writers_at, writers_len, origins_at, origins_len;
 };
 
 void runner_window_free(struct runner_window *w)
@@ -138,6 +138,11 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 			retain_bytes(w, codec_bytes(v.batch.changes));
 		entry.changes_len = v.batch.changes.len;
 	}
+	if (entry.is_batch && t->spec.connector->traits.wants_events) {
+		entry.origins_at =
+			retain_bytes(w, codec_bytes(v.batch.origins));
+		entry.origins_len = v.batch.origins.len;
+	}
 	command_view_clear(&v);
 	if (!is_wanted && !is_told)
 		return;
@@ -197,6 +202,8 @@ static bool lend_next(struct runner_window *w, uint64_t after,
 			window_bytes(w, entry->changes_at, entry->changes_len),
 		.outcome =
 			window_bytes(w, entry->outcome_at, entry->outcome_len),
+		.origins =
+			window_bytes(w, entry->origins_at, entry->origins_len),
 		.writers =
 			window_bytes(w, entry->writers_at, entry->writers_len),
 	};

@@ -9,6 +9,7 @@ synod_room(synod_task
     apply_convert.c
     apply_copy.c
     apply_emptied.c
+    apply_event.c
     apply_group.c
     apply_omit.c apply_pair.c apply_slice.c
     apply_large.c

@@ -64,7 +64,9 @@ struct apply *apply_new(const struct task_spec *spec,
 	a->upto = spec->hint_upto;
 	/* Without transactions nothing is gained by waiting for the end of one,
 	 * and what begins again would be written twice. */
-	a->cut_upto = apply_has_book(a) ? UINT64_MAX : 0;
+	if (apply_has_book(a) || (apply_tells_events(a) &&
+				  !spec->connector->traits.has_transactions))
+		a->cut_upto = UINT64_MAX;
 	rebuild_init(a);
 	return a;
 }

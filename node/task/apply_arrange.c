@@ -77,7 +77,7 @@ bool arrange(struct apply *a, size_t n)
 	size_t from = 0;
 
 	if (!a->spec->connector->traits.locks_in_order || a->large.is_on ||
-	    a->group.is_order_fixed)
+	    a->group.is_order_fixed || apply_tells_events(a))
 		return false;
 	for (size_t i = 0; i <= n; i++) {
 		if (i < n && may_move(&a->sent[i]))

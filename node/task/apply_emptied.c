@@ -145,7 +145,8 @@ static bool is_book_behind(const struct apply *a)
 int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
 		   struct err *e)
 {
-	if (a->large.is_on || !a->spec->connector->read.open)
+	if (a->large.is_on || apply_tells_events(a) ||
+	    !a->spec->connector->read.open)
 		return 0;
 	for (size_t i = 0; i < rejects->n; i++) {
 		size_t at = a->sent_row[rejects->list[i].row];

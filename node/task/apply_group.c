@@ -137,9 +137,9 @@ static void retype_value(struct arena *arena, const struct value *was,
 /* A column that got another type is a new field. What was written into it on a
  * side that had still the old type stands in the field that has retired. */
 static int inherit_values(struct apply *a, const Synod__Definition__Table *t,
-			  struct change *c, struct value *values, struct err *e)
+			  struct value *values, uint32_t *n, struct err *e)
 {
-	const size_t n_told = c->n_values;
+	const size_t n_told = *n;
 
 	for (size_t i = n_told; i < t->n_fields; i++) {
 		size_t j = connector_forerunner(t, i, n_told);
@@ -153,9 +153,22 @@ static int inherit_values(struct apply *a, const Synod__Definition__Table *t,
 			return rc;
 		retype_value(&a->group.arena, &values[j],
 			     (enum value_type)t->fields[i]->type, &values[i]);
-		c->n_values = (uint32_t)i + 1;
+		*n = (uint32_t)i + 1;
 	}
 	return 0;
+}
+
+int group_settle(struct apply *a, const Synod__Definition__Table *t,
+		 struct value *values, uint32_t *n, struct err *e)
+{
+	int rc = inherit_values(a, t, values, n, e);
+
+	for (size_t i = 0; i < *n && rc == 0; i++)
+		if (t->fields[i]->is_retired)
+			values[i] = (struct value){.state = VALUE_ABSENT};
+		else
+			rc = fetch_cargo(a, &values[i], e);
+	return rc;
 }
 
 int group_row(struct apply *a, const struct connector_table *table,
@@ -172,12 +185,7 @@ int group_row(struct apply *a, const struct connector_table *table,
 		&g->arena, (table->table->n_fields + 1) * sizeof *values);
 	if (change_values(&c, values))
 		return ERR_CORRUPT;
-	int rc = inherit_values(a, table->table, &c, values, e);
-	for (size_t i = 0; i < c.n_values && rc == 0; i++)
-		if (table->table->fields[i]->is_retired)
-			values[i] = (struct value){.state = VALUE_ABSENT};
-		else
-			rc = fetch_cargo(a, &values[i], e);
+	int rc = group_settle(a, table->table, values, &c.n_values, e);
 	if (rc)
 		return rc;
 	*out = (struct apply_row){
@@ -231,7 +239,8 @@ static void find_txn(struct apply *a, const struct task_entry *entry,
 }
 
 static int take_delivery(struct apply *a, const struct task_entry *entry,
-			 const struct delivery *d, struct err *e)
+			 const struct delivery *d,
+			 struct origin_reader *origins, struct err *e)
 {
 	struct group *g = &a->group;
 	struct apply_row row;
@@ -255,10 +264,16 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	row.tells_rest =
 		entry->is_batch && !d->is_decided &&
 		catalog_tells_cascades(a->spec->catalog, entry->source_id);
-	*group_push(g) = row;
 	g->n_changes += row.change.op != CHANGE_READ;
 	if (d->stamp_us > g->stamp_us)
 		g->stamp_us = d->stamp_us;
+	if (apply_tells_events(a)) {
+		const struct change_origin *o =
+			origin_read(origins, d->ordinal);
+		return origins->in.is_bad ? ERR_CORRUPT
+					  : event_push(a, o, &row, e);
+	}
+	*group_push(g) = row;
 	return 0;
 }
 
@@ -296,10 +311,12 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 	struct group *g = &a->group;
 	bool stores_rows = !a->large.is_on || a->large.end;
 	struct delivery_reader r;
+	struct origin_reader origins;
 	struct delivery d;
 	int n = 0;
 	int rc = group_deliveries(a, entry, &r);
 
+	origin_reader_init(&origins, entry->origins);
 	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0) {
 		rc = 0;
 		if (!table_of_delivery(a, &d) ||
@@ -308,7 +325,7 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 		n++;
 		rebuild_see(a, &d.change);
 		if (stores_rows)
-			rc = take_delivery(a, entry, &d, e);
+			rc = take_delivery(a, entry, &d, &origins, e);
 	}
 	if (rc)
 		return rc;
@@ -369,8 +386,9 @@ bool group_may_grow(struct apply *a, const struct apply_rejects *rejects,
 	for (size_t i = 0; i < rejects->n; i++)
 		has_orphan |= rejects->list[i].code == ERR_NOTFOUND;
 	if (!has_orphan || took_us > (int64_t)LIMIT_APPLY_GROUP_MS * 1000 ||
-	    a->large.is_on || apply_has_book(a) || a->rebuild.n_open ||
-	    g->is_expanded || g->n_changes >= LIMIT_APPLY_GROUP_ROWS ||
+	    a->large.is_on || apply_has_book(a) || apply_tells_events(a) ||
+	    a->rebuild.n_open || g->is_expanded ||
+	    g->n_changes >= LIMIT_APPLY_GROUP_ROWS ||
 	    group_bytes(g) >= LIMIT_APPLY_GROUP_BYTES ||
 	    g->orphans_at == g->n_whole || apply_decided(a) <= g->whole_index)
 		return false;

@@ -17,6 +17,11 @@ static inline bool apply_has_book(const struct apply *a)
 	return a->spec->connector->traits.has_book;
 }
 
+static inline bool apply_tells_events(const struct apply *a)
+{
+	return a->spec->connector->traits.wants_events;
+}
+
 static inline int64_t apply_now(const struct apply *a)
 {
 	return a->ports->now_us(a->ports->ctx);
@@ -203,6 +208,10 @@ int group_gather(struct apply *a, bool *has_more, struct err *e);
 int group_row(struct apply *a, const struct connector_table *table,
 	      const struct change *change, struct apply_row *out,
 	      struct err *e);
+/* The *n values that were told become one a field, as the table is now and with
+ * their large contents; *n: as far as any is told. Errors as of group_row. */
+int group_settle(struct apply *a, const Synod__Definition__Table *t,
+		 struct value *values, uint32_t *n, struct err *e);
 /* One more row at its end; not yet set. */
 struct apply_row *group_push(struct group *g);
 /* What the target gets of the entry. ERR_CORRUPT. */
@@ -225,6 +234,17 @@ bool group_is_full(const struct group *g);
 /* So long one of n rows took: applications wait for what it has locked, and the
  * next ones are of a size that takes LIMIT_APPLY_GROUP_MS at most. */
 void group_pace(struct group *g, size_t n, int64_t took_us);
+
+/* -- GATHER, apply_event.c: rows for a target of events -------------------- */
+/* Sets old and origin of the row. origin may be NULL. Errors as of group_row.
+ */
+int event_fill(struct apply *a, const struct change_origin *origin,
+	       struct apply_row *row, struct err *e);
+/* Likewise, and it stands at the end of the group: a MOVE as two rows. */
+int event_push(struct apply *a, const struct change_origin *origin,
+	       struct apply_row *row, struct err *e);
+/* Of the n rows that are to be written, second halves get their old key. */
+void event_pair(struct apply *a, size_t n);
 
 /* -- GATHER, apply_large.c: one too large for memory ----------------------- */
 void large_free(struct large *l);

@@ -218,6 +218,7 @@ void letters_follow(struct apply *a)
 			if (!a->group.is_out[i] && !has[i] &&
 			    is_behind_refused(a, list, n, i))
 				letter_add(l, LETTER_FOLLOWS, i)->is_written =
+					!apply_tells_events(a) &&
 					is_plain_delete(&a->group.rows[i]) &&
 					!is_passed_over(a, &a->group.rows[i]);
 		free(has);

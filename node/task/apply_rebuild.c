@@ -81,7 +81,8 @@ void rebuild_begin(struct apply *a)
 
 	/* Windows begin anew, which takes a transaction. */
 	if (!sync || sync->is_two_way || !a->spec->scratch ||
-	    apply_has_book(a) || !a->spec->connector->read.open) {
+	    apply_has_book(a) || apply_tells_events(a) ||
+	    !a->spec->connector->read.open) {
 		r->has_floor = false;
 		return;
 	}

@@ -20,6 +20,8 @@ static int expand_chain(struct apply *a, size_t at, struct bytes list,
 			rc = ERR_CORRUPT;
 		else
 			rc = group_row(a, stand_in.table, &change, &row, e);
+		if (rc == 0 && apply_tells_events(a))
+			rc = event_fill(a, NULL, &row, e);
 		if (rc == ERR_NOTFOUND)
 			return rc;
 		if (rc)

@@ -70,7 +70,8 @@ static bool is_for_load(const struct apply *a,
 bool whole_begins(struct apply *a, const struct apply_rejects *rejects)
 {
 	if (a->whole.state != WHOLE_OFF || a->large.is_on ||
-	    a->group.is_expanded || !is_for_load(a, rejects))
+	    apply_tells_events(a) || a->group.is_expanded ||
+	    !is_for_load(a, rejects))
 		return false;
 	uint64_t end = end_of_load(a);
 	if (end <= a->group.whole_index)

@@ -219,7 +219,10 @@ struct apply_turn phase_write(struct apply *a)
 	if (rc == 0)
 		rc = sent_convert(a, group.n, &answer.rejects, &answer.e);
 	a->converted_us += apply_now(a) - from_us;
-	group.n = rc ? group.n : pairs_join(a, group.n);
+	if (apply_tells_events(a))
+		event_pair(a, group.n);
+	else if (rc == 0)
+		group.n = pairs_join(a, group.n);
 	rebuild_spare(a, group.n);
 	if (rc == 0)
 		copy_send(a, &group);

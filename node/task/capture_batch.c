@@ -13,11 +13,12 @@ static void clamp_stamps(struct change_writer *w, int64_t limit_us)
 {
 	struct change_writer out;
 	struct change_reader r;
+	struct origin_reader origins;
 	struct change_txn txn;
 	struct change c;
 
 	change_writer_init(&out);
-	change_reader_init(&r, value_buf_view(&w->buf));
+	change_reader_again(&r, &origins, w);
 	while (change_next_txn(&r, &txn) > 0) {
 		if (txn.kind == TXN_ECHO) {
 			change_echo(&out, txn.task_id, txn.applied_index);
@@ -69,6 +70,7 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	if (c->spec->level >= LEVEL_OMITTED)
 		batch.writers = codec_lend(value_buf_view(&c->writer.writers));
 	batch.book = codec_lend(value_buf_view(&c->writer.book));
+	batch.origins = codec_lend(value_buf_view(&c->writer.origins.buf));
 	for (size_t i = 0; i < c->cargo.n; i++)
 		value_buf_put(&names, c->cargo.items[i].digest,
 			      FINGERPRINT_BYTES);

@@ -217,13 +217,14 @@ static bool survey_polled(struct capture *c)
 void capture_sift(struct capture *c)
 {
 	struct change_writer out;
+	struct origin_reader origins;
 	struct change_reader r;
 	struct change_txn txn;
 
 	if (c->sift.n == 0 || !survey_polled(c))
 		return;
 	change_writer_init(&out);
-	change_reader_init(&r, value_buf_view(&c->writer.buf));
+	change_reader_again(&r, &origins, &c->writer);
 	while (change_next_txn(&r, &txn) > 0)
 		if (txn.kind == TXN_ECHO)
 			change_echo(&out, txn.task_id, txn.applied_index);

@@ -244,6 +244,7 @@ static int convert_one(struct convert *c, const struct change *change,
 		.is_key_changed = change->is_key_changed,
 		.is_early = change->is_early,
 		.stamp_us = change->stamp_us,
+		.origin = change->origin,
 	};
 	int rc = convert_values(c, CONVERT_TO_LOG, &row, &out->values, e);
 	row.values = before;
@@ -319,6 +320,7 @@ int convert_changes(struct convert *c, struct change_writer *w,
 {
 	struct rewrite r = {.convert = c};
 	struct change_reader in;
+	struct origin_reader origins;
 	struct change_txn txn;
 	int rc = 0;
 
@@ -329,7 +331,7 @@ int convert_changes(struct convert *c, struct change_writer *w,
 	r.out.apart_min = w->apart_min;
 	r.out.tells_unread = w->tells_unread;
 	arena_init(&r.arena, 4096);
-	change_reader_init(&in, value_buf_view(&w->buf));
+	change_reader_again(&in, &origins, w);
 	while (rc == 0 && change_next_txn(&in, &txn) > 0)
 		rc = add_txn(&r, &in, &txn, e);
 	arena_free(&r.arena);

@@ -153,8 +153,11 @@ static void take_txn(struct telling *x, struct change_reader *r,
 		txn->kind == TXN_LOCAL || txn->kind == TXN_SEGMENT;
 	struct change c;
 
+	/* Origins are read once, so the look ahead leaves them alone. */
+	struct change_reader ahead = *r;
+	ahead.origins = NULL;
 	if (is_local)
-		note_changes(x, *r);
+		note_changes(x, ahead);
 	while (change_next(r, &c) > 0) {
 		if (!is_local && txn->kind != TXN_LOAD &&
 		    (tail_table_facts(x->tail, c.table_id) & TABLE_LACKS)) {
@@ -177,12 +180,13 @@ void tail_judge(struct tail *t, struct change_writer *w)
 	const size_t most = LIMIT_LOST_BYTES;
 	struct telling x = {.tail = t,
 			    .room = w->buf.len < most ? most - w->buf.len : 0};
+	struct origin_reader origins;
 	struct change_reader r;
 	struct change_txn txn;
 
 	tail_follow(t);
 	change_writer_init(&x.out);
-	change_reader_init(&r, value_buf_view(&w->buf));
+	change_reader_again(&r, &origins, w);
 	while (change_next_txn(&r, &txn) > 0) {
 		tail_note_echo(t, &txn);
 		if (txn.kind == TXN_ECHO)

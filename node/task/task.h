@@ -60,6 +60,7 @@ struct task_entry {
 	uint32_t source_id;   /* connection of the batch's task */
 	struct bytes changes; /* lent until the next call of the port */
 	struct bytes outcome; /* likewise */
+	struct bytes origins; /* likewise; only for a target of events */
 	/* Of a batch of the task's own connection: Batch.writers. */
 	struct bytes writers;
 	bool is_own_gap; /* likewise Batch.is_behind_gap */

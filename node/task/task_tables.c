@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/definition.h"
 #include "connectors/mapping.h"
+#include "connectors/origin.h"
 #include "node/task/condition.h"
 #include "node/task/task.h"
 #include "proto/level.h"
@@ -63,7 +64,7 @@ static bool is_bare(const Synod__Definition__Side *side)
 {
 	return side->n_where == 0 && side->n_holds == 0 &&
 	       side->n_mappings == 0 && side->n_constants == 0 &&
-	       !side->condition[0];
+	       !side->origin && !side->condition[0];
 }
 
 /* One source, whose rows its targets can have as they are. */
@@ -133,6 +134,7 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 				 SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW,
 		.is_one_piece = task_apart_min(spec) == 0,
 	};
+	origin_attach(&t->list[t->n - 1], &t->arena);
 	if (task_kind(spec->id) == TASK_CAPTURE)
 		condition_open(&t->list[t->n - 1], spec->scripts);
 }

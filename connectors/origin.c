@@ -1,0 +1,41 @@
+#include "connectors/origin.h"
+
+static const struct origin_column *
+list_columns(const Synod__Definition__Table *t,
+	     const Synod__Definition__Side *source, struct arena *arena)
+{
+	struct origin_column *out =
+		arena_zero(arena, t->n_fields + 1, sizeof *out);
+
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const Synod__Definition__Declared *d =
+			i < source->n_declared ? source->declared[i] : NULL;
+
+		out[i] = (struct origin_column){
+			.native = d ? d->native : "",
+			.preset = d && d->preset[0] ? d->preset : NULL,
+			.is_nullable = !d || d->is_nullable,
+			.place = d ? d->place : (uint32_t)i};
+	}
+	return out;
+}
+
+void origin_attach(struct connector_table *t, struct arena *arena)
+{
+	const Synod__Definition__Side *source =
+		t->table->n_sides ? t->table->sides[0] : NULL;
+
+	if (!source || !source->origin)
+		return;
+	t->wants_events = t->side->is_source;
+	if (!t->side->is_target || !t->side->wants_history)
+		return;
+	const struct origin_table origin = {
+		.type = source->origin->type,
+		.kind = (enum native_kind)source->origin->kind,
+		.database = source->origin->database,
+		.schema = source->origin->schema,
+		.table = source->origin->table,
+		.columns = list_columns(t->table, source, arena)};
+	t->origin = arena_copy(arena, &origin, sizeof origin);
+}

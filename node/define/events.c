@@ -1,0 +1,103 @@
+/* A table with a target of events: what that one is to know of the source goes
+ * into the definition, since it never sees the source itself. */
+#include <string.h>
+
+#include "node/define/lend.h"
+#include "node/define/table_inner.h"
+#include "proto/level.h"
+
+static bool wants_events(const struct table_side *s)
+{
+	return s->connection->connector->traits.wants_events;
+}
+
+/* The name that *at begins with, without its quotes. *at is behind its dot
+ * then, or at the end. */
+static char *take_name(struct arena *arena, const char **at)
+{
+	const char *from = *at;
+	const char quote = *from == '"' || *from == '`' ? *from++ : '\0';
+	char *name = arena_zero(arena, strlen(from) + 1, 1), *to = name;
+
+	for (; *from && (quote || *from != '.'); *to++ = *from++)
+		if (*from == quote && *++from != quote)
+			break;
+	*at = from + (*from == '.');
+	return name;
+}
+
+static const char *database_of(const Synod__Definition__Connection *c)
+{
+	for (size_t i = 0; i < c->n_options; i++)
+		if (strcmp(c->options[i]->name, "database") == 0)
+			return c->options[i]->value;
+	return c->name;
+}
+
+static Synod__Definition__Origin *make_origin(struct arena *arena,
+					      const struct table_side *s)
+{
+	const enum native_kind kind = s->connection->connector->kind;
+	Synod__Definition__Origin *o = arena_alloc(arena, sizeof *o);
+	const char *at = s->schema.table;
+
+	synod__definition__origin__init(o);
+	o->type = s->connection->definition->type;
+	o->kind = kind;
+	o->database = lend(database_of(s->connection->definition));
+	o->table = lend(at);
+	if (kind == NATIVE_NONE || kind == NATIVE_SQLITE)
+		return o;
+	o->table = take_name(arena, &at);
+	if (!*at)
+		return o;
+	*(kind == NATIVE_POSTGRES ? &o->schema : &o->database) = o->table;
+	o->table = take_name(arena, &at);
+	return o;
+}
+
+static Synod__Definition__Declared *
+make_declared(struct arena *arena, const struct connector_schema *schema,
+	      const struct connector_column *c)
+{
+	Synod__Definition__Declared *d = arena_alloc(arena, sizeof *d);
+
+	synod__definition__declared__init(d);
+	d->native = lend(c->declared ? c->declared : c->native);
+	d->preset = lend(c->preset);
+	d->is_nullable = c->is_nullable;
+	while (d->place < schema->n &&
+	       strcmp(schema->columns[d->place].name, c->name) != 0)
+		d->place++;
+	return d;
+}
+
+void table_take_events(struct table_work *w, Synod__Definition__Table *t)
+{
+	struct arena *arena = w->c->arena;
+	Synod__Definition__Side *source = t->sides[0];
+	const struct table_side *target = NULL;
+
+	for (size_t i = 1; i < w->n_sides; i++) {
+		if (!wants_events(&w->sides[i]))
+			continue;
+		target = &w->sides[i];
+		t->sides[i]->wants_history = true;
+	}
+	if (!target)
+		return;
+	if (w->c->env->level < LEVEL_EVENTS) {
+		table_report(w, target->node->place, PROBLEM_CONFLICT,
+			     "'%.64s' is told events, which needs a cluster "
+			     "whose nodes are all upgraded",
+			     target->name);
+		return;
+	}
+	source->origin = make_origin(arena, &w->sides[0]);
+	source->n_declared = w->n_fields;
+	source->declared =
+		arena_zero(arena, w->n_fields, sizeof(source->declared[0]));
+	for (size_t i = 0; i < w->n_fields; i++)
+		source->declared[i] = make_declared(arena, &w->sides[0].schema,
+						    w->fields[i].columns[0]);
+}
