@@ -5,6 +5,7 @@
 
 #include "base/phrase.h"
 #include "connectors/http/api_draft.h"
+#include "connectors/session/option.h"
 
 /* Digits of the number of requests in a limit. */
 enum { RATE_DIGITS_MAX = 9 };
@@ -114,9 +115,9 @@ static struct api_limit read_rate(const struct api_reader *r,
 	size_t n = strspn(text, "0123456789");
 	if (n <= RATE_DIGITS_MAX && text[n] == '/') {
 		out.n = (uint32_t)strtoul(text, NULL, 10);
-		if (!api_duration(text + n + 1, &out.span_us))
-			api_duration(api_say(r, "1%s", text + n + 1),
-				     &out.span_us);
+		if (!option_duration(text + n + 1, &out.span_us))
+			option_duration(api_say(r, "1%s", text + n + 1),
+					&out.span_us);
 	}
 	if (out.n == 0 || out.span_us == 0)
 		api_report(r, t, CONNECTOR_BAD_VALUE,

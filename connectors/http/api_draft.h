@@ -93,8 +93,6 @@ const char *api_text_as(const struct api_reader *r, enum api_how how,
 			const struct connector_tree *t);
 bool api_is_mapping(const struct api_reader *r, const struct connector_tree *t);
 bool api_is_header(const char *name);
-/* "10s"; false: it is none. */
-bool api_duration(const char *text, int64_t *us);
 
 /* -- api_table.c ----------------------------------------------------------- */
 void api_read_table(const struct api_reader *r, const struct connector_tree *t,

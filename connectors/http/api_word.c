@@ -9,13 +9,14 @@
 #include "base/phrase.h"
 #include "connectors/http/api_draft.h"
 #include "connectors/http/path.h"
+#include "connectors/session/option.h"
 #include "proto/limits.h"
 
 #define DIGITS "0123456789"
 #define WORD_BYTES DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 /* Of one mapping; and digits of a duration, so that none overflows. */
-enum { WORDS_MAX = 40, DURATION_DIGITS_MAX = 5 };
+enum { WORDS_MAX = 40 };
 
 /* -- problems -------------------------------------------------------------- */
 const char *api_say(const struct api_reader *r, const char *fmt, ...)
@@ -193,35 +194,13 @@ const char *api_text_as(const struct api_reader *r, enum api_how how,
 }
 
 /* -- numbers and words ----------------------------------------------------- */
-bool api_duration(const char *text, int64_t *us)
-{
-	static const struct {
-		const char *name;
-		int64_t ms;
-	} units[] = {{"ms", 1},
-		     {"s", 1000},
-		     {"m", 60000},
-		     {"h", 3600000},
-		     {"d", 86400000}};
-	size_t n = strspn(text, DIGITS);
-	if (n == 0 || n > DURATION_DIGITS_MAX)
-		return false;
-	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-		if (strcmp(text + n, units[i].name) != 0)
-			continue;
-		*us = strtoll(text, NULL, 10) * units[i].ms * 1000;
-		return true;
-	}
-	return false;
-}
-
 static void read_duration(const struct api_reader *r,
 			  const struct connector_option *w,
 			  const struct connector_tree *t, int64_t *us)
 {
 	if (strstr(w->form, "never") && strcmp(t->text, "never") == 0)
 		*us = 0;
-	else if (!api_duration(t->text, us))
+	else if (!option_duration(t->text, us))
 		refuse(r, t, "duration",
 		       "write a whole number and a unit: 250ms, 5s, 10m, 1h, "
 		       "7d");

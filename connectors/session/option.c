@@ -87,3 +87,26 @@ void option_wipe(char *password)
 		explicit_bzero(password, strlen(password));
 	free(password);
 }
+
+bool option_duration(const char *text, int64_t *us)
+{
+	enum { DURATION_DIGITS_MAX = 5 };
+	static const struct {
+		const char *name;
+		int64_t ms;
+	} units[] = {{"ms", 1},
+		     {"s", 1000},
+		     {"m", 60000},
+		     {"h", 3600000},
+		     {"d", 86400000}};
+	size_t n = strspn(text, "0123456789");
+	if (n == 0 || n > DURATION_DIGITS_MAX)
+		return false;
+	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+		if (strcmp(text + n, units[i].name) != 0)
+			continue;
+		*us = strtoll(text, NULL, 10) * units[i].ms * 1000;
+		return true;
+	}
+	return false;
+}

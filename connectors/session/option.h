@@ -28,5 +28,7 @@ int option_secret(const struct option_source *s, const char *name, char **out,
 int option_read_login(const struct option_source *s, char **out, struct err *e);
 /* Overwrites and frees it; accepts NULL. */
 void option_wipe(char *password);
+/* "10s", in ms, s, m, h or d; false: it is none. */
+bool option_duration(const char *text, int64_t *us);
 
 #endif
