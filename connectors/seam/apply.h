@@ -14,6 +14,8 @@ struct apply_setup {
 	size_t n_tables;
 	uint32_t task_id;
 	uint64_t epoch;
+	/* The cluster knows that the target's checkpoint was this, or later. */
+	uint64_t known_index;
 	bool may_mark; /* every node can read marks: proto/omitted.h */
 	/* Its capture had one: it may get rows back that it had numbered. */
 	bool is_behind_gap;
@@ -276,6 +278,10 @@ struct connector_apply {
 	/* What was written stays, whatever happens to the target: before it is
 	 * told to anybody that the log may forget it. NULL: it always does. */
 	int (*flush)(struct apply_handle *h, struct err *e);
+	/* It is to be written once in so long a time, with all that has come by
+	 * then in one transaction; sooner where that is much. NULL, 0: as soon
+	 * as there is something. */
+	int64_t (*period_us)(const struct apply_handle *h);
 	void (*interrupt)(struct apply_handle *h);
 	void (*close)(struct apply_handle *h); /* NULL is allowed */
 };

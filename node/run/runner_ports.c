@@ -734,6 +734,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.position = port_position,
 		.parking = port_parking,
 		.seen = port_seen,
+		.is_log_pinned = runner_is_log_pinned,
 		.state = runner_state,
 		.heard = port_heard,
 		.replay = port_replay,

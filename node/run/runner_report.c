@@ -71,11 +71,12 @@ enum { IDLE_ENTRIES = 1024 };
 
 /* Retention wants to forget and may not: what anybody has looked through
  * counts, or captures would wait for a task that has nothing to do. */
-static bool is_log_pinned(struct running *run)
+bool runner_is_log_pinned(void *ctx)
 {
+	const struct runner_task *t = ctx;
 	struct log_bounds bounds;
 
-	log_bounds(run->ground->log, &bounds);
+	log_bounds(t->run->ground->log, &bounds);
 	return bounds.bytes_used > bounds.bytes_max / 8 * 5;
 }
 
@@ -192,7 +193,7 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 		return;
 	t->checkpoint_us = now_us;
 	uint64_t worth =
-		is_log_pinned(t->run) || is_compared(t) ? 1 : IDLE_ENTRIES;
+		runner_is_log_pinned(t) || is_compared(t) ? 1 : IDLE_ENTRIES;
 	if (!is_awaited && applied == t->told_applied &&
 	    upto < t->told_upto + worth && is_applied_known(t, applied) &&
 	    !is_waited_for(t, upto))

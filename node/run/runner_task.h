@@ -189,6 +189,8 @@ void runner_window_free(struct runner_window *w);
 /* On its thread, between two steps: how far it is. Returns the microseconds
  * until it has to be called again for a comparison; INT64_MAX: none waits. */
 int64_t runner_checkpoint(struct runner_task *t);
+/* The port of that name; ctx: the task. */
+bool runner_is_log_pinned(void *ctx);
 /* On the loop: reports, reach, figures. */
 void runner_report(struct running *run, struct runner_task *t, int64_t now_us);
 

@@ -278,9 +278,14 @@ static struct apply_turn phase_gather(struct apply *a)
 	if (rc < 0)
 		return fail_to_read(a, &e);
 	if (rc == 0) {
-		if (has_more || (a->group.n == 0 && !a->large.is_on))
+		const int64_t left_us = period_left_us(a);
+		int64_t wait_us = (int64_t)TASK_IDLE_MS * 1000;
+
+		if (has_more || left_us || (a->group.n == 0 && !a->large.is_on))
 			apply_got_on(a);
-		return apply_waits(has_more ? 0 : (int64_t)TASK_IDLE_MS * 1000);
+		if (left_us && left_us < wait_us)
+			wait_us = left_us;
+		return apply_waits(has_more ? 0 : wait_us);
 	}
 	a->group.is_prepared = true;
 	letters_look(a);

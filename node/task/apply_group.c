@@ -329,6 +329,8 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 	}
 	if (rc)
 		return rc;
+	if (n)
+		period_take(a, entry, r.at.kind);
 	follow_segment(g, entry, &r, n > 0);
 	if (entry->index <= a->cut_upto)
 		g->open = 0;
@@ -476,6 +478,7 @@ int group_gather(struct apply *a, bool *has_more, struct err *e)
 
 	*has_more = true;
 	whole_look(a);
+	period_look(a);
 	for (size_t i = 0; i < look_max(a) && !is_done(a); i++) {
 		rc = a->ports->next_entry(a->ports->ctx, g->at, &entry, &upto,
 					  e);
@@ -486,6 +489,7 @@ int group_gather(struct apply *a, bool *has_more, struct err *e)
 				g->at = upto;
 			if (g->n == 0 && !a->large.is_on && g->at > a->upto)
 				a->upto = g->at;
+			period_look(a);
 			end_load(a, upto);
 			break;
 		}

@@ -281,7 +281,7 @@ int large_again(struct apply *a, struct err *e);
 /* -- GATHER, apply_whole.c: loads that are written as a whole -------------- */
 /* Before the log is read on. */
 void whole_look(struct apply *a);
-/* Is the load to be whole, and not there at this entry? */
+/* Is the load, or a period, to be whole, and not there at this entry? */
 bool whole_goes_on(const struct apply *a, uint64_t index);
 /* The target refuses rows of a load for a rule about several rows, and there is
  * more of it: the group begins anew. */
@@ -289,6 +289,22 @@ bool whole_begins(struct apply *a, const struct apply_rejects *rejects);
 /* A load that is whole was refused at its end: likewise, in pieces. */
 bool whole_is_in_vain(struct apply *a);
 void whole_written(struct apply *a);
+
+/* -- GATHER, apply_period.c: a target that is written seldom --------------- */
+/* The target was opened; a group was written. */
+void period_begin(struct apply *a);
+void period_written(struct apply *a);
+/* The entry has rows of ours, the last one of this kind. */
+void period_take(struct apply *a, const struct task_entry *entry,
+		 enum txn_kind kind);
+/* If its time has come, it gets its end. */
+void period_look(struct apply *a);
+/* Is the group to go on behind this entry? */
+bool period_goes_on(const struct apply *a, uint64_t index);
+/* For which the rows at hand have to wait. */
+int64_t period_left_us(const struct apply *a);
+/* Rows were refused. True: once too often, and it begins again in groups. */
+bool period_gives_up(struct apply *a);
 
 /* -- REPLAY, apply_replay.c: chains in place of their rows ----------------- */
 /* Only when all letters of the group are decided: then what is in front of the

@@ -222,6 +222,7 @@ static int64_t open_target(struct apply *a)
 		.n_tables = a->tables.n,
 		.task_id = a->spec->id,
 		.epoch = a->spec->epoch,
+		.known_index = a->applied,
 		.may_mark = a->spec->level >= LEVEL_OMITTED,
 		.is_behind_gap = a->older.gap_index != 0,
 		.writer = a->older.writer,
@@ -253,6 +254,7 @@ static int64_t open_target(struct apply *a)
 	rebuild_begin(a);
 	a->spanned.refused = 0; /* nobody knows of it any more */
 	a->whole = (struct whole){0};
+	period_begin(a);
 	waits_begin(&a->waits);
 	a->numbers = (struct numbers_look){0};
 	a->state = TASK_RUNNING;

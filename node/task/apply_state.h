@@ -154,6 +154,17 @@ struct whole {
 	uint64_t end; /* the entry by which all is loaded; UINT64_MAX: later */
 };
 
+/* -- apply_period.c: a target that is written seldom ----------------------- */
+struct period {
+	int64_t every_us;   /* 0: it is none */
+	int64_t written_us; /* 0: not by this owner yet */
+	bool has_rows;
+	size_t n_bytes; /* of their entries */
+	uint64_t end;   /* the entry with which it ends; 0: not known yet */
+	unsigned n_refused;
+	uint64_t off_upto; /* up to here groups are as for any target */
+};
+
 /* -- apply_omit.c: rows that stay as they are --------------------------------
  * A row that was omitted lately. */
 struct omit {
@@ -299,6 +310,7 @@ struct apply {
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;
 	struct whole whole;
+	struct period period;
 	struct rebuild rebuild;
 	/* Up to here a transaction that is too large to become letters is
 	 * written in pieces, each for itself. */

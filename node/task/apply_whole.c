@@ -52,7 +52,8 @@ void whole_look(struct apply *a)
 
 bool whole_goes_on(const struct apply *a, uint64_t index)
 {
-	return a->whole.state == WHOLE_ON && index < a->whole.end;
+	return (a->whole.state == WHOLE_ON && index < a->whole.end) ||
+	       period_goes_on(a, index);
 }
 
 static bool is_for_load(const struct apply *a,

@@ -76,7 +76,8 @@ static int64_t take_refusal(struct apply *a,
 {
 	for (size_t i = 0; i < rejects->n; i++)
 		CHECK(rejects->list[i].row < a->group.n_whole);
-	if (rebuild_refused(a, rejects) || rebuild_buckets(a, rejects))
+	if (rebuild_refused(a, rejects) || rebuild_buckets(a, rejects) ||
+	    period_gives_up(a))
 		return 0;
 	if (rejects->n == 0 && (whole_is_in_vain(a) || large_may_check(a) ||
 				large_is_refused(a, e)))
@@ -127,6 +128,7 @@ static void end_written_group(struct apply *a, size_t n, int64_t from_us)
 	rebuild_written(a, l->told_us || a->is_slow);
 	a->is_slow = false;
 	whole_written(a);
+	period_written(a);
 	copy_written(a, n);
 	if (a->large_us || a->group.arena.used_bytes > TASK_LARGE_BYTES)
 		a->large_us = apply_now(a);

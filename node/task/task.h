@@ -182,6 +182,8 @@ struct task_ports {
 	/* An apply task's target had all up to here, as its capture has told.
 	 * NULL: nobody can tell. */
 	uint64_t (*seen)(void *ctx);
+	/* Retention wants to forget, and may not. NULL: nobody can tell. */
+	bool (*is_log_pinned)(void *ctx);
 	/* The state, lent for the call. It may be a moment old: the entry up to
 	 * which it knows all. Any thread. NULL: nobody can tell. */
 	uint64_t (*state)(void *ctx,
