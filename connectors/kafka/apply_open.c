@@ -1,0 +1,282 @@
+/* How an owner takes the task over. The order matters:
+ *
+ *   1. It gets all transactional ids, which ends what others have open.
+ *   2. Only then it reads the checkpoint, and stops at a higher epoch.
+ *   3. It commits its epoch with each id.
+ *
+ * Kafka gives an id to whoever asks last, also to an older owner. One that asks
+ * in front of a commit of step 3 makes it fail, so nothing is written; one that
+ * asks behind it reads the epoch. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "connectors/kafka/apply.h"
+
+enum {
+	ARENA_BYTES = 64 << 10,
+	ID_BYTES = 64,
+	/* By which the clocks of nodes and brokers may differ. */
+	SKEW_MS = 15 * 60 * 1000,
+};
+
+int kafka_apply_blame(const struct apply_handle *h, const char *topic, int code,
+		      struct err *e)
+{
+	for (size_t i = 0; code == ERR_PERMISSION && i < h->setup.n_tables; i++)
+		if (strcmp(event_topic(h->maker, i), topic) == 0)
+			return err_about(e, code,
+					 h->setup.tables[i].side->table, NULL);
+	return code;
+}
+
+static int compare_routes(const void *a, const void *b)
+{
+	const struct kafka_route *x = a, *y = b;
+
+	return (x->table_id > y->table_id) - (x->table_id < y->table_id);
+}
+
+static int list_topics(struct apply_handle *h, struct err *e)
+{
+	size_t n = h->setup.n_tables;
+
+	h->topics = mem_zero(n + 1, sizeof *h->topics);
+	h->ends = mem_zero(n + 1, sizeof(struct event_place *));
+	h->routes = mem_zero(n + 1, sizeof *h->routes);
+	h->topics[h->n_topics++].name = h->records.topic;
+	for (size_t i = 0; i < n; i++) {
+		const char *name = event_topic(h->maker, i);
+		size_t at = 0;
+
+		while (at < h->n_topics &&
+		       strcmp(h->topics[at].name, name) != 0)
+			at++;
+		if (at == 0)
+			return err_set(e, ERR_INVALID,
+				       "topic %s is that of the checkpoints",
+				       name);
+		if (at == h->n_topics)
+			h->topics[h->n_topics++].name = name;
+		h->routes[i] =
+			(struct kafka_route){h->setup.tables[i].table->id, at};
+	}
+	qsort(h->routes, n, sizeof *h->routes, compare_routes);
+	return 0;
+}
+
+static int provide_topics(struct apply_handle *h, struct kafka_client *c,
+			  struct err *e)
+{
+	int rc = kafka_checkpoint_provide(c, &h->topics[0], e);
+
+	h->layout = 0;
+	for (size_t i = 1; rc == 0 && i < h->n_topics; i++) {
+		struct kafka_topic *t = &h->topics[i];
+
+		rc = kafka_topic_provide(c, t, NULL, e);
+		rc = rc ? rc : kafka_topic_learn(c, t, e);
+		if (rc)
+			return kafka_apply_blame(h, t->name, rc, e);
+		free(h->ends[i]);
+		h->ends[i] =
+			mem_zero((size_t)t->n_partitions, sizeof **h->ends);
+		/* A topic of one partition has all keys there, so that a table
+		 * may come or go without a change of the digest. */
+		h->layout += (uint64_t)kafka_murmur2(bytes_of_text(t->name)) *
+			     (uint64_t)(t->n_partitions - 1);
+	}
+	return rc;
+}
+
+static void close_producers(struct apply_handle *h)
+{
+	for (size_t i = 0; i < KAFKA_IDS; i++)
+		kafka_producer_close(&h->producers[i]);
+	h->is_connected = false;
+	h->turn = 0;
+}
+
+static int open_producers(struct apply_handle *h, bool has_ids, struct err *e)
+{
+	char id[ID_BYTES];
+	const struct kafka_producer_spec spec = {.options = &h->options,
+						 .is_interrupted =
+							 &h->is_interrupted,
+						 .topics = h->topics,
+						 .n_topics = h->n_topics,
+						 .id = has_ids ? id : NULL};
+	int rc = 0;
+
+	close_producers(h);
+	for (int i = 0; rc == 0 && i < (has_ids ? KAFKA_IDS : 1); i++) {
+		snprintf(id, sizeof id, "synod-%s-%" PRIu32 "-%d",
+			 h->records.cluster, h->setup.task_id, i);
+		rc = kafka_producer_open(&h->producers[i], &spec, e);
+	}
+	return rc;
+}
+
+static int read_checkpoint(struct apply_handle *h, struct kafka_tail *tail,
+			   struct err *e)
+{
+	int rc = kafka_checkpoint_read(tail, &h->records, e);
+
+	h->at = h->records.newest;
+	if (rc == 0 && h->at.epoch > h->setup.epoch)
+		return err_set(e, ERR_FENCED,
+			       "the checkpoint in topic %s is of epoch %" PRIu64
+			       ", and ours is %" PRIu64,
+			       h->records.topic, h->at.epoch, h->setup.epoch);
+	return rc;
+}
+
+static int fence(struct apply_handle *h, struct kafka_tail *tail, struct err *e)
+{
+	int rc = h->is_quick ? read_checkpoint(h, tail, e) : 0;
+
+	/* Quick needs no ids, unless the last owner had them. */
+	if (rc == 0 && (!h->is_quick || (h->at.epoch && !h->at.loose_ms))) {
+		rc = open_producers(h, true, e);
+		rc = rc ? rc : read_checkpoint(h, tail, e);
+	}
+	return rc || !h->is_quick ? rc : open_producers(h, false, e);
+}
+
+struct reading {
+	struct apply_handle *handle;
+	struct event_place *ends;
+};
+
+static bool take_end(void *ctx, const rd_kafka_message_t *m)
+{
+	const struct reading *r = ctx;
+	struct apply_handle *h = r->handle;
+	struct event_place *end = &r->ends[m->partition], place;
+	int64_t time_ms = rd_kafka_message_timestamp(m, NULL);
+	rd_kafka_headers_t *headers = NULL;
+	const void *id = NULL;
+	size_t len = 0;
+
+	if (rd_kafka_message_headers(m, &headers) ||
+	    rd_kafka_header_get_last(headers, "synod-id", &id, &len) || !id ||
+	    !event_id_read(h->maker, (struct bytes){id, len}, &place))
+		return time_ms > 0 &&
+		       (uint64_t)time_ms + SKEW_MS < h->at.loose_ms;
+	if (event_place_compare(&place, end) > 0)
+		*end = place;
+	if (place.index > h->ends_index)
+		h->ends_index = place.index;
+	return true;
+}
+
+static int read_ends(struct apply_handle *h, struct kafka_tail *tail,
+		     struct err *e)
+{
+	int rc = 0;
+
+	h->ends_index = 0;
+	for (size_t i = 1; rc == 0 && h->at.loose_ms && i < h->n_topics; i++) {
+		const struct kafka_topic *t = &h->topics[i];
+		struct reading r = {h, h->ends[i]};
+		const struct kafka_search search = {t->name, t->n_partitions,
+						    take_end, &r};
+
+		rc = kafka_apply_blame(h, t->name,
+				       kafka_tail_search(tail, &search, e), e);
+		/* Keys have moved: that a later message is in a partition no
+		 * longer says that this one is. It is better sent twice. */
+		if (h->at.layout != h->layout)
+			memset(r.ends, 0,
+			       (size_t)t->n_partitions * sizeof *r.ends);
+	}
+	return rc;
+}
+
+static int claim(struct apply_handle *h, struct err *e)
+{
+	size_t n = h->is_quick ? 1 : KAFKA_IDS;
+	int rc = 0;
+
+	h->at.epoch = h->setup.epoch;
+	if (h->is_quick && (!h->at.loose_ms || h->ends_index <= h->at.index)) {
+		h->at.loose_ms = (uint64_t)connector_wall_us() / 1000;
+		h->at.layout = h->layout;
+	}
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		struct kafka_producer *p = &h->producers[i];
+
+		rc = kafka_checkpoint_send(p, &h->records, &h->at, e);
+		if (rc == 0)
+			rc = kafka_checkpoint_sweep(p, &h->records, h->at.epoch,
+						    e);
+		rc = rc ? rc : kafka_producer_commit(p, e);
+	}
+	h->stored_index = h->at.index;
+	return rc;
+}
+
+int kafka_apply_connect(struct apply_handle *h, struct err *e)
+{
+	struct kafka_tail tail = {0};
+
+	close_producers(h);
+	int rc = kafka_tail_open(&tail, &h->options, &h->is_interrupted, e);
+	rc = rc ? rc : provide_topics(h, &tail.asker, e);
+	rc = rc ? rc : fence(h, &tail, e);
+	rc = rc ? rc : read_ends(h, &tail, e);
+	rc = rc ? rc : claim(h, e);
+	kafka_tail_close(&tail);
+	h->is_connected = rc == 0;
+	return rc;
+}
+
+int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
+		     uint64_t *applied_index, struct err *e)
+{
+	static const struct event_manner manner;
+	struct apply_handle *h = mem_zero(1, sizeof *h);
+
+	h->setup = *setup;
+	h->options = kafka_options(&h->setup.target);
+	h->is_quick = kafka_option_is(&h->options, "delivery", "quick");
+	h->records = (struct kafka_records){
+		.topic = option_find(&h->options, "checkpoints"),
+		.cluster = setup->target.cluster,
+		.task_id = setup->task_id};
+	arena_init(&h->arena, ARENA_BYTES);
+	int rc = event_open(&h->setup, &h->options, &manner, &h->maker, e);
+	rc = rc ? rc : list_topics(h, e);
+	rc = rc ? rc : kafka_apply_connect(h, e);
+	if (rc) {
+		kafka_apply_close(h);
+		return rc;
+	}
+	*applied_index = h->at.index;
+	*out = h;
+	return 0;
+}
+
+void kafka_apply_interrupt(struct apply_handle *h)
+{
+	atomic_store(&h->is_interrupted, true);
+}
+
+void kafka_apply_close(struct apply_handle *h)
+{
+	if (!h)
+		return;
+	/* It spares the next owner what he would pass over, and may fail. */
+	if (h->is_connected && h->stored_index != h->at.index &&
+	    !kafka_checkpoint_send(&h->producers[0], &h->records, &h->at, NULL))
+		rd_kafka_flush(h->producers[0].client.rk, 4 * KAFKA_STEP_MS);
+	close_producers(h);
+	event_close(h->maker);
+	arena_free(&h->arena);
+	for (size_t i = 0; i < h->n_topics; i++)
+		free(h->ends[i]);
+	free(h->ends);
+	free(h->routes);
+	free(h->topics);
+	free(h);
+}

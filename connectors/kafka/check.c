@@ -1,0 +1,340 @@
+/* What a plan says of topics. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "connectors/kafka/checkpoint.h"
+#include "connectors/kafka/keys.h"
+#include "connectors/text.h"
+
+enum { ARENA_BYTES = 16 << 10, SHOWN_BYTES = 60, SHOWN_BEFORE = 20 };
+
+static const struct event_manner manner;
+
+struct survey {
+	struct option_source options;
+	struct kafka_tail tail;
+	struct apply_setup setup; /* of the tables that are written */
+	struct event_maker *maker;
+	struct arena arena;
+	struct connector_findings *out;
+};
+
+/* The newest record of a partition that has a key. */
+struct sample {
+	struct value_buf key;
+};
+
+static bool take_sample(void *ctx, const rd_kafka_message_t *m)
+{
+	struct sample *s = (struct sample *)ctx + m->partition;
+
+	if (m->key_len) {
+		value_buf_set(&s->key, (struct bytes){m->key, m->key_len});
+	}
+	return true;
+}
+
+static const char *sample_text(enum value_type type)
+{
+	switch (type) {
+	case VALUE_BOOL:
+		return "true";
+	case VALUE_BYTES:
+		return "\\x01";
+	case VALUE_DATE:
+		return "2001-01-01";
+	case VALUE_TIME:
+	case VALUE_INTERVAL:
+		return "01:01:01";
+	case VALUE_DATETIME:
+		return "2001-01-01 01:01:01";
+	case VALUE_TIMESTAMP:
+		return "2001-01-01 01:01:01+00";
+	case VALUE_UUID:
+		return "00000000-0000-0000-0000-000000000001";
+	default:
+		return "1";
+	}
+}
+
+/* Of a row that is made up; data NULL: none can be. */
+static struct bytes our_key(struct survey *s, const struct connector_table *t)
+{
+	size_t n = t->table->n_fields, n_key = 0;
+	struct value *values = arena_zero(&s->arena, n, sizeof *values);
+	struct value *key = arena_zero(&s->arena, n, sizeof *key);
+	struct value_buf encoded = {0};
+	struct event_messages made = {0};
+
+	for (size_t i = 0; i < n; i++) {
+		enum value_type type =
+			(enum value_type)t->table->fields[i]->type;
+
+		values[i] = (struct value){.state = VALUE_NULL, .type = type};
+		if (!t->table->fields[i]->is_key)
+			continue;
+		if (text_to_value(type, bytes_of_text(sample_text(type)),
+				  &s->arena, &values[i], NULL))
+			return (struct bytes){0};
+		key[n_key++] = values[i];
+	}
+	change_key(&encoded, key, (uint32_t)n_key);
+	const struct apply_row row = {
+		.table = t,
+		.index = 1,
+		.change = {.op = CHANGE_PUT,
+			   .table_id = t->table->id,
+			   .key = value_buf_end(&encoded, &s->arena),
+			   .n_values = (uint32_t)n,
+			   .is_insert = true},
+		.values = values};
+	struct err why = {0};
+	if (event_make(s->maker, &row, &s->arena, &made, &why) || !made.n)
+		return (struct bytes){0};
+	return made.list[0].key;
+}
+
+static const char *excerpt(struct survey *s, struct bytes key, size_t from)
+{
+	size_t len =
+		key.len - from < SHOWN_BYTES ? key.len - from : SHOWN_BYTES;
+	char *text = arena_text(&s->arena, key.data + from, len);
+
+	for (size_t i = 0; i < len; i++)
+		if (text[i] < ' ' || text[i] > '~')
+			text[i] = '?';
+	return text;
+}
+
+static bool has_our_bytes(struct survey *s, struct bytes ours,
+			  struct bytes theirs, struct bytes *rebuilt)
+{
+	struct value_buf b = {0};
+	bool is_rebuilt = kafka_key_rebuild(ours, theirs, &b);
+	struct bytes key = value_buf_end(&b, &s->arena);
+
+	*rebuilt = is_rebuilt ? key : ours;
+	return is_rebuilt && bytes_compare(key, theirs) == 0;
+}
+
+/* Several tables may share a topic: the key has to be that of one of them. */
+static bool compare_bytes(struct survey *s, size_t table, struct bytes theirs)
+{
+	const char *topic = event_topic(s->maker, table);
+	struct bytes shown = {0}, rebuilt;
+	size_t at = 0;
+
+	for (size_t i = 0; i < s->setup.n_tables; i++) {
+		if (strcmp(event_topic(s->maker, i), topic) != 0)
+			continue;
+		struct bytes ours = our_key(s, &s->setup.tables[i]);
+		if (ours.data && has_our_bytes(s, ours, theirs, &rebuilt))
+			return true;
+		if (ours.data && i == table)
+			shown = rebuilt;
+	}
+	if (!shown.data) {
+		connector_find(s->out, false,
+			       s->setup.tables[table].side->table, NULL,
+			       "our keys cannot be compared with those that "
+			       "topic %s has",
+			       topic);
+		return false;
+	}
+	while (at < shown.len && at < theirs.len &&
+	       shown.data[at] == theirs.data[at])
+		at++;
+	at = at > SHOWN_BEFORE ? at - SHOWN_BEFORE : 0;
+	connector_find(
+		s->out, true, s->setup.tables[table].side->table, NULL,
+		"topic %s has keys that we would write otherwise, which "
+		"would split a row's history: it has `%s` where we have "
+		"`%s`; set schemas, prefix, decimal and time as its "
+		"writer has them, take another topic, or set keys: ignore",
+		topic, excerpt(s, theirs, at), excerpt(s, shown, at));
+	return false;
+}
+
+static bool are_placed(const struct sample *samples, int n, int n_partitions)
+{
+	for (int i = 0; i < n; i++)
+		if (samples[i].key.len &&
+		    kafka_partition_of(value_buf_view(&samples[i].key),
+				       n_partitions) != i)
+			return false;
+	return true;
+}
+
+static void compare_partitions(struct survey *s, const char *table,
+			       const struct kafka_topic *t,
+			       const struct sample *samples)
+{
+	int n = t->n_partitions;
+
+	while (n && !are_placed(samples, t->n_partitions, n))
+		n--;
+	if (n == 0)
+		connector_find(s->out, true, table, NULL,
+			       "topic %s has keys in other partitions than "
+			       "Java's client and we choose, which would split "
+			       "a row's history; take another topic, or set "
+			       "keys: ignore",
+			       t->name);
+	else if (n < t->n_partitions)
+		connector_find(
+			s->out, false, table, NULL,
+			"topic %s has %d partitions, and its newest keys "
+			"stand as if it had %d: a row's new versions may "
+			"go to another one than its old ones",
+			t->name, t->n_partitions, n);
+}
+
+/* Values are taken from their key as they stand there, so one that has the same
+ * form and another unit or encoding would pass. */
+static void warn_of_units(struct survey *s, const struct connector_table *t,
+			  const char *topic)
+{
+	for (size_t i = 0; i < t->table->n_fields; i++) {
+		uint32_t type = t->table->fields[i]->type;
+
+		if (!t->table->fields[i]->is_key ||
+		    (type != VALUE_DECIMAL && type != VALUE_BYTES &&
+		     type != VALUE_TIME && type != VALUE_DATETIME))
+			continue;
+		connector_find(
+			s->out, false, t->side->table, NULL,
+			"keys of topic %s have no schema that says how "
+			"%s is written: see that decimal, time and bytes "
+			"are as its last writer had them",
+			topic, t->side->columns[i]);
+		connector_find_label(s->out, FINDING_FIRST);
+	}
+}
+
+static int compare_keys(struct survey *s, size_t table,
+			const struct kafka_topic *t, struct err *e)
+{
+	const struct connector_table *ours = &s->setup.tables[table];
+	struct sample *samples =
+		mem_zero((size_t)t->n_partitions, sizeof *samples);
+	const struct kafka_search search = {t->name, t->n_partitions,
+					    take_sample, samples};
+	int rc = kafka_tail_search(&s->tail, &search, e);
+	bool are_equal = rc == 0, has_keys = false;
+
+	for (int i = 0; are_equal && i < t->n_partitions; i++) {
+		if (!samples[i].key.len)
+			continue;
+		has_keys = true;
+		are_equal = compare_bytes(s, table,
+					  value_buf_view(&samples[i].key));
+		arena_clear(&s->arena);
+	}
+	if (are_equal && has_keys)
+		compare_partitions(s, ours->side->table, t, samples);
+	if (are_equal && has_keys &&
+	    !kafka_option_is(&s->options, "schemas", "true"))
+		warn_of_units(s, ours, t->name);
+	for (int i = 0; i < t->n_partitions; i++)
+		value_buf_free(&samples[i].key);
+	free(samples);
+	return rc;
+}
+
+/* What a person has to mend is a finding; the rest is an error. */
+static int tell(struct survey *s, const char *table, int rc,
+		const struct err *why, struct err *e)
+{
+	if (rc != ERR_PERMISSION && rc != ERR_INVALID)
+		return rc ? err_copy(e, why) : 0;
+	connector_find(s->out, true, table, NULL, "%s", why->text);
+	return 0;
+}
+
+static int check_written(struct survey *s, size_t table, struct err *e)
+{
+	struct kafka_topic t = {.name = event_topic(s->maker, table)};
+	struct err why = {0};
+	int rc = kafka_topic_count(&s->tail.asker, &t, &why);
+
+	if (kafka_option_is(&s->options, "checkpoints", t.name))
+		rc = err_set(&why, ERR_INVALID,
+			     "topic %s is that of the checkpoints", t.name);
+	if (rc == 0 && t.n_partitions == 0)
+		rc = kafka_topic_try(&s->tail.asker, t.name, &why);
+	else if (rc == 0 && kafka_option_is(&s->options, "keys", "compare"))
+		rc = compare_keys(s, table, &t, &why);
+	return tell(s, s->setup.tables[table].side->table, rc, &why, e);
+}
+
+static int check_checkpoints(struct survey *s, struct err *e)
+{
+	struct kafka_topic t = {
+		.name = option_find(&s->options, "checkpoints")};
+	struct err why = {0};
+	int rc = kafka_topic_count(&s->tail.asker, &t, &why);
+
+	if (rc == 0)
+		rc = t.n_partitions
+			     ? kafka_topic_learn(&s->tail.asker, &t, &why)
+			     : kafka_topic_try(&s->tail.asker, t.name, &why);
+	return tell(s, NULL, rc ? rc : kafka_checkpoint_fits(&t, &why), &why,
+		    e);
+}
+
+static void tell_promise(struct survey *s)
+{
+	if (kafka_option_is(&s->options, "delivery", "quick")) {
+		connector_find(
+			s->out, false, NULL, NULL,
+			"delivery: quick repeats a message, with the same "
+			"synod-id, in one case: it was still under way, "
+			"from a frozen node or to a frozen broker, when "
+			"the next owner read the end of its partition");
+		return;
+	}
+	connector_find(
+		s->out, false, NULL, NULL,
+		"each change is in Kafka once, in order for its key, for "
+		"consumers with isolation.level=read_committed");
+	connector_find_label(s->out, FINDING_NOTE);
+}
+
+static int check_target(struct survey *s, struct err *e)
+{
+	struct err why = {0};
+
+	event_check(&s->options, &manner, s->setup.tables, s->setup.n_tables,
+		    s->out);
+	/* What is wrong with the options has just been said. */
+	if (event_open(&s->setup, &s->options, &manner, &s->maker, &why))
+		return 0;
+	tell_promise(s);
+	int rc = check_checkpoints(s, e);
+	for (size_t i = 0; rc == 0 && i < s->setup.n_tables; i++)
+		rc = check_written(s, i, e);
+	return rc;
+}
+
+int kafka_check(const struct connector_target *t,
+		const struct connector_table *tables, size_t n,
+		struct connector_findings *out, struct err *e)
+{
+	struct connector_table *written = mem_zero(n + 1, sizeof *written);
+	struct survey s = {.options = kafka_options(t),
+			   .setup = {.target = *t, .tables = written},
+			   .out = out};
+	int rc = kafka_tail_open(&s.tail, &s.options, NULL, e);
+
+	arena_init(&s.arena, ARENA_BYTES);
+	for (size_t i = 0; i < n; i++)
+		if (tables[i].side->is_target)
+			written[s.setup.n_tables++] = tables[i];
+	if (rc == 0 && s.setup.n_tables)
+		rc = check_target(&s, e);
+	event_close(s.maker);
+	kafka_tail_close(&s.tail);
+	arena_free(&s.arena);
+	free(written);
+	return rc;
+}

@@ -1,0 +1,168 @@
+#include "connectors/kafka/checkpoint.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "connectors/json_walk.h"
+#include "connectors/text.h"
+
+enum { KEY_BYTES = 96, VALUE_BYTES_MAX = 256 };
+
+int kafka_checkpoint_fits(const struct kafka_topic *t, struct err *e)
+{
+	if (t->is_expiring)
+		return err_set(e, ERR_INVALID,
+			       "topic %s would forget how far we have written: "
+			       "set its cleanup.policy to compact",
+			       t->name);
+	return 0;
+}
+
+int kafka_checkpoint_provide(struct kafka_client *c, struct kafka_topic *t,
+			     struct err *e)
+{
+	/* Each transaction leaves a record and a marker, and only closed
+	 * segments are compacted. */
+	static const struct kafka_setting settings[] = {
+		{"cleanup.policy", "compact"},
+		{"segment.bytes", "52428800"},
+		{"delete.retention.ms", "600000"},
+		{NULL, NULL}};
+	int rc = kafka_topic_provide(c, t, settings, e);
+
+	rc = rc ? rc : kafka_topic_learn(c, t, e);
+	return rc ? rc : kafka_checkpoint_fits(t, e);
+}
+
+static bool read_number(struct bytes value, const char *name, uint64_t *out)
+{
+	struct json_walk w = json_walk(value);
+
+	while (json_walk_next(&w))
+		if (bytes_compare(w.name, bytes_of_text(name)) == 0)
+			return text_read_u64(w.value, out) == 0;
+	return false;
+}
+
+bool kafka_checkpoint_parse(struct bytes value, struct kafka_checkpoint *out)
+{
+	struct kafka_checkpoint c = {0};
+	uint64_t ordinal = 0, piece = 0;
+
+	if (!json_walk_whole(value, &value) || value.data[0] != '{' ||
+	    !read_number(value, "\"index\"", &c.index) ||
+	    !read_number(value, "\"sent\"", &c.sent.index) ||
+	    !read_number(value, "\"ordinal\"", &ordinal) ||
+	    !read_number(value, "\"piece\"", &piece) ||
+	    !read_number(value, "\"loose_ms\"", &c.loose_ms) ||
+	    !read_number(value, "\"layout\"", &c.layout) ||
+	    ordinal > UINT32_MAX || piece > UINT32_MAX)
+		return false;
+	c.sent.ordinal = (uint32_t)ordinal;
+	c.sent.piece = (uint32_t)piece;
+	*out = c;
+	return true;
+}
+
+struct reading {
+	struct kafka_records *records;
+	char head[KEY_BYTES];
+	int64_t offset; /* of the newest */
+	bool is_bad, is_removed;
+};
+
+static void note_epoch(struct kafka_records *l, uint64_t epoch)
+{
+	for (size_t i = 0; i < l->n_epochs; i++)
+		if (l->epochs[i] == epoch)
+			return;
+	if (l->n_epochs < KAFKA_EPOCHS_MAX)
+		l->epochs[l->n_epochs++] = epoch;
+}
+
+static bool take_record(void *ctx, const rd_kafka_message_t *m)
+{
+	struct reading *r = ctx;
+	struct kafka_checkpoint *c = &r->records->newest;
+	size_t len = strlen(r->head);
+	const uint8_t *key = m->key;
+	uint64_t epoch = 0;
+
+	if (m->key_len <= len || memcmp(key, r->head, len) != 0 ||
+	    text_read_u64((struct bytes){key + len, m->key_len - len}, &epoch))
+		return false;
+	if (m->payload)
+		note_epoch(r->records, epoch);
+	if (epoch < c->epoch || (epoch == c->epoch && m->offset < r->offset))
+		return false;
+	r->offset = m->offset;
+	r->is_removed = !m->payload;
+	r->is_bad =
+		m->payload &&
+		!kafka_checkpoint_parse((struct bytes){m->payload, m->len}, c);
+	c->epoch = epoch;
+	/* What a transaction wrote is the last word of all owners before it.
+	 * Another record may be a late one. */
+	return m->payload && !c->loose_ms;
+}
+
+int kafka_checkpoint_read(struct kafka_tail *tail, struct kafka_records *l,
+			  struct err *e)
+{
+	struct reading r = {.records = l};
+	const struct kafka_search search = {l->topic, 1, take_record, &r};
+
+	snprintf(r.head, sizeof r.head, "%s/%" PRIu32 "/", l->cluster,
+		 l->task_id);
+	l->newest = (struct kafka_checkpoint){0};
+	l->n_epochs = 0;
+	int rc = kafka_tail_search(tail, &search, e);
+	if (r.is_removed)
+		l->newest = (struct kafka_checkpoint){0};
+	if (rc == 0 && r.is_bad)
+		return err_set(e, ERR_FORMAT,
+			       "the record at offset %" PRId64
+			       " of topic %s is no checkpoint",
+			       r.offset, l->topic);
+	return rc;
+}
+
+static int send_record(struct kafka_producer *p, const struct kafka_records *l,
+		       uint64_t epoch, struct bytes value, struct err *e)
+{
+	char key[KEY_BYTES];
+
+	snprintf(key, sizeof key, "%s/%" PRIu32 "/%" PRIu64, l->cluster,
+		 l->task_id, epoch);
+	const struct event_message m = {.key = bytes_of_text(key),
+					.value = value};
+	return kafka_producer_send(p, 0, 0, &m, e);
+}
+
+int kafka_checkpoint_send(struct kafka_producer *p,
+			  const struct kafka_records *l,
+			  const struct kafka_checkpoint *c, struct err *e)
+{
+	char value[VALUE_BYTES_MAX];
+
+	snprintf(value, sizeof value,
+		 "{\"index\":%" PRIu64 ",\"sent\":%" PRIu64
+		 ",\"ordinal\":%" PRIu32 ",\"piece\":%" PRIu32
+		 ",\"loose_ms\":%" PRIu64 ",\"layout\":%" PRIu64 "}",
+		 c->index, c->sent.index, c->sent.ordinal, c->sent.piece,
+		 c->loose_ms, c->layout);
+	return send_record(p, l, c->epoch, bytes_of_text(value), e);
+}
+
+int kafka_checkpoint_sweep(struct kafka_producer *p, struct kafka_records *l,
+			   uint64_t kept_epoch, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < l->n_epochs; i++)
+		if (l->epochs[i] != kept_epoch)
+			rc = send_record(p, l, l->epochs[i], (struct bytes){0},
+					 e);
+	l->n_epochs = 0;
+	return rc;
+}

@@ -1,0 +1,303 @@
+#include "connectors/kafka/client.h"
+
+#include <limits.h>
+#include <stdio.h>
+
+#include "connectors/session/wait.h"
+
+#define CODE(name) RD_KAFKA_RESP_ERR_##name
+
+static const struct meaning {
+	rd_kafka_resp_err_t code;
+	int class;
+	const char *way;
+} meanings[] = {
+	{CODE(_TIMED_OUT), ERR_TIMEOUT, NULL},
+	{CODE(_TIMED_OUT_QUEUE), ERR_TIMEOUT, NULL},
+	{CODE(_MSG_TIMED_OUT), ERR_TIMEOUT, NULL},
+	{CODE(REQUEST_TIMED_OUT), ERR_TIMEOUT, NULL},
+	{CODE(_TRANSPORT), ERR_NETWORK,
+	 "see to brokers and tls, and to the addresses that the brokers "
+	 "advertise"},
+	{CODE(_SSL), ERR_TLS,
+	 "ca has to hold the CA that signed the brokers, under the names that "
+	 "they advertise"},
+	{CODE(_AUTHENTICATION), ERR_PERMISSION,
+	 "see to user, password and sasl"},
+	{CODE(SASL_AUTHENTICATION_FAILED), ERR_PERMISSION,
+	 "see to user, password and sasl"},
+	{CODE(TOPIC_AUTHORIZATION_FAILED), ERR_PERMISSION,
+	 "allow the user Describe on the topic, and Read, Write or Create as "
+	 "it is used"},
+	{CODE(CLUSTER_AUTHORIZATION_FAILED), ERR_PERMISSION,
+	 "allow the user IdempotentWrite on the cluster"},
+	{CODE(TRANSACTIONAL_ID_AUTHORIZATION_FAILED), ERR_PERMISSION,
+	 "allow the user Write and Describe on transactional ids with the "
+	 "prefix synod-"},
+	{CODE(MSG_SIZE_TOO_LARGE), ERR_DATA,
+	 "raise max.message.bytes of the topic"},
+	{CODE(RECORD_LIST_TOO_LARGE), ERR_DATA,
+	 "raise segment.bytes of the topic"},
+	{CODE(INVALID_RECORD), ERR_DATA, NULL},
+	{CODE(INVALID_MSG), ERR_BUSY, NULL},
+	{CODE(INVALID_TIMESTAMP), ERR_BUSY, "set the clock of this node"},
+	{CODE(UNKNOWN_TOPIC_OR_PART), ERR_BUSY, NULL},
+	{CODE(_UNKNOWN_TOPIC), ERR_BUSY, NULL},
+	{CODE(_UNKNOWN_PARTITION), ERR_BUSY, NULL},
+	{CODE(LEADER_NOT_AVAILABLE), ERR_BUSY, NULL},
+	{CODE(NOT_ENOUGH_REPLICAS), ERR_BUSY,
+	 "too few replicas of the topic are in sync"},
+	{CODE(NOT_ENOUGH_REPLICAS_AFTER_APPEND), ERR_BUSY,
+	 "too few replicas of the topic are in sync"},
+	{CODE(CONCURRENT_TRANSACTIONS), ERR_BUSY, NULL},
+	{CODE(TOPIC_EXCEPTION), ERR_INVALID,
+	 "a name has up to 249 of A-Z, a-z, 0-9 and ._-"},
+	{CODE(INVALID_REPLICATION_FACTOR), ERR_INVALID,
+	 "see to the option replicas"},
+	{CODE(INVALID_PARTITIONS), ERR_INVALID, "see to the option partitions"},
+	{CODE(POLICY_VIOLATION), ERR_INVALID, "make the topic by hand"},
+	{CODE(INVALID_TRANSACTION_TIMEOUT), ERR_INVALID,
+	 "the brokers' transaction.max.timeout.ms has to be at least 30000"},
+	{CODE(_UNSUPPORTED_FEATURE), ERR_INVALID,
+	 "the brokers are too old, or no Kafka; without transactions, set "
+	 "delivery to quick"},
+	{CODE(OFFSET_OUT_OF_RANGE), ERR_GAP, NULL},
+	{CODE(_AUTO_OFFSET_RESET), ERR_GAP, NULL},
+};
+
+/* That a producer was fenced is among the rest, and no ERR_FENCED: in Kafka the
+ * last one to come wins, and that may be an older owner. Who opens anew reads
+ * the epoch. */
+static struct meaning meaning_of(rd_kafka_resp_err_t code)
+{
+	for (size_t i = 0; i < sizeof meanings / sizeof meanings[0]; i++)
+		if (meanings[i].code == code)
+			return meanings[i];
+	return (struct meaning){code, ERR_NETWORK, NULL};
+}
+
+int kafka_error_class(rd_kafka_resp_err_t code)
+{
+	return meaning_of(code).class;
+}
+
+int kafka_client_fail(struct kafka_client *c, rd_kafka_resp_err_t code,
+		      const char *what, struct err *e)
+{
+	char fatal[ERR_TEXT_MAX / 2];
+	const char *why = rd_kafka_err2str(code);
+	rd_kafka_resp_err_t cause =
+		rd_kafka_fatal_error(c->rk, fatal, sizeof fatal);
+
+	if (cause) {
+		code = cause;
+		why = fatal;
+	} else if (c->trouble &&
+		   (code == CODE(_TIMED_OUT) || code == CODE(_TRANSPORT))) {
+		code = c->trouble;
+		why = c->trouble_text;
+	}
+	struct meaning m = meaning_of(code);
+	return err_set(e, m.class, "%s: %s%s%s", what, why, m.way ? "; " : "",
+		       m.way ? m.way : "");
+}
+
+static bool is_for_a_person(rd_kafka_resp_err_t code)
+{
+	return code == CODE(_AUTHENTICATION) || code == CODE(_SSL);
+}
+
+static void note_trouble(rd_kafka_t *rk, int code, const char *text,
+			 void *opaque)
+{
+	struct kafka_client *c = opaque;
+
+	if (code == CODE(_ALL_BROKERS_DOWN)) {
+		c->are_all_down = true;
+	} else if (!is_for_a_person(c->trouble)) {
+		c->trouble = code;
+		snprintf(c->trouble_text, sizeof c->trouble_text, "%s", text);
+	}
+}
+
+int kafka_client_may_wait(struct kafka_client *c, int64_t since_ms,
+			  const char *what, struct err *e)
+{
+	rd_kafka_poll(c->rk, 0);
+	if (c->is_interrupted && atomic_exchange(c->is_interrupted, false))
+		return err_set(e, ERR_CLOSED, "%s: interrupted", what);
+	if (rd_kafka_fatal_error(c->rk, NULL, 0) ||
+	    wait_now_ms() - since_ms >= CONNECTOR_CALL_MS)
+		return kafka_client_fail(c, CODE(_TIMED_OUT), what, e);
+	return 0;
+}
+
+int kafka_client_metadata(struct kafka_client *c, rd_kafka_topic_t *topic,
+			  const struct rd_kafka_metadata **out, struct err *e)
+{
+	const char *what = "the brokers are asked for topics";
+	int64_t since_ms = wait_now_ms();
+
+	while (rd_kafka_metadata(c->rk, !topic, topic, out, KAFKA_REQUEST_MS)) {
+		int rc = kafka_client_may_wait(c, since_ms, what, e);
+
+		if (rc)
+			return rc;
+		rd_kafka_poll(c->rk, KAFKA_STEP_MS);
+	}
+	rd_kafka_poll(c->rk, 0);
+	c->trouble = 0;
+	return 0;
+}
+
+/* The library's own text is left out: it may repeat the value. */
+static int set(rd_kafka_conf_t *conf, const char *name, const char *value,
+	       struct err *e)
+{
+	char why[ERR_TEXT_MAX];
+
+	if (rd_kafka_conf_set(conf, name, value, why, sizeof why))
+		return err_set(e, ERR_INVALID,
+			       "librdkafka %s does not take this %s",
+			       rd_kafka_version_str(), name);
+	return 0;
+}
+
+static int set_all(rd_kafka_conf_t *conf, const struct kafka_setting *s,
+		   struct err *e)
+{
+	int rc = 0;
+
+	for (; rc == 0 && s && s->name; s++)
+		if (s->value && s->value[0])
+			rc = set(conf, s->name, s->value, e);
+	return rc;
+}
+
+static int set_tls(rd_kafka_conf_t *conf, const struct option_source *o,
+		   struct err *e)
+{
+	char ca[PATH_MAX], cert[PATH_MAX];
+	bool is_checked = !kafka_option_is(o, "tls", "require");
+	const struct kafka_setting settings[] = {
+		{"ssl.ca.location", ca},
+		{"ssl.certificate.location", cert},
+		{"ssl.key.location", cert},
+		{"enable.ssl.certificate.verification",
+		 is_checked ? "true" : "false"},
+		{"ssl.endpoint.identification.algorithm",
+		 is_checked ? "https" : "none"},
+		{NULL, NULL}};
+	int rc = option_path(ca, sizeof ca, o, "ca", e);
+
+	rc = rc ? rc : option_path(cert, sizeof cert, o, "cert", e);
+	return rc ? rc : set_all(conf, settings, e);
+}
+
+static int set_login(rd_kafka_conf_t *conf, const struct option_source *o,
+		     struct err *e)
+{
+	char *password = NULL;
+	int rc = option_secret(o, "password", &password, e);
+	const char *mechanism = "PLAIN";
+
+	if (rc == 0 && !password)
+		return err_set(e, ERR_INVALID, "a user needs a password");
+	if (kafka_option_is(o, "sasl", "scram-sha-256"))
+		mechanism = "SCRAM-SHA-256";
+	if (kafka_option_is(o, "sasl", "scram-sha-512"))
+		mechanism = "SCRAM-SHA-512";
+	rc = rc ? rc : set(conf, "sasl.mechanism", mechanism, e);
+	rc = rc ? rc : set(conf, "sasl.username", option_find(o, "user"), e);
+	rc = rc ? rc : set(conf, "sasl.password", password, e);
+	option_wipe(password);
+	return rc;
+}
+
+static int set_connection(rd_kafka_conf_t *conf, const struct option_source *o,
+			  struct err *e)
+{
+	static const char *const protocols[2][2] = {
+		{"plaintext", "ssl"}, {"sasl_plaintext", "sasl_ssl"}};
+	bool has_user = option_find(o, "user") != NULL;
+	bool has_tls = option_find(o, "tls")
+			       ? !kafka_option_is(o, "tls", "disable")
+			       : has_user || option_find(o, "ca") ||
+					 option_find(o, "cert");
+	const struct kafka_setting settings[] = {
+		{"bootstrap.servers", option_find(o, "brokers")},
+		{"security.protocol", protocols[has_user][has_tls]},
+		{"client.id", "synod"},
+		{"socket.nagle.disable", "true"},
+		{"socket.keepalive.enable", "true"},
+		{"reconnect.backoff.max.ms", "1000"},
+		{"retry.backoff.ms", "20"},
+		{"topic.metadata.refresh.fast.interval.ms", "50"},
+		{"allow.auto.create.topics", "false"},
+		{"log_level", "0"},
+		{NULL, NULL}};
+	int rc = set_all(conf, settings, e);
+
+	if (rc == 0 && !has_user && option_find(o, "password"))
+		return err_set(e, ERR_INVALID, "a password needs a user");
+	if (rc == 0 && has_tls)
+		rc = set_tls(conf, o, e);
+	return rc || !has_user ? rc : set_login(conf, o, e);
+}
+
+/* No topic is asked for: a large cluster has very many. */
+static int greet(struct kafka_client *c, struct err *e)
+{
+	const char *what = "no broker lets us in";
+	const struct rd_kafka_metadata *m = NULL;
+	int64_t since_ms = wait_now_ms();
+
+	for (int wait_ms = 2 * KAFKA_STEP_MS;
+	     rd_kafka_metadata(c->rk, 0, NULL, &m, wait_ms);
+	     wait_ms = wait_ms < KAFKA_REQUEST_MS ? 2 * wait_ms : wait_ms) {
+		int rc = kafka_client_may_wait(c, since_ms, what, e);
+
+		if (rc)
+			return rc;
+		if (c->are_all_down && c->trouble)
+			return kafka_client_fail(c, CODE(_TRANSPORT), what, e);
+	}
+	rd_kafka_metadata_destroy(m);
+	rd_kafka_poll(c->rk, 0);
+	c->trouble = 0;
+	return 0;
+}
+
+int kafka_client_open(struct kafka_client *c,
+		      const struct kafka_setting *settings, struct err *e)
+{
+	rd_kafka_conf_t *conf = rd_kafka_conf_new();
+	char why[ERR_TEXT_MAX / 2];
+	int rc = set_connection(conf, c->options, e);
+
+	rc = rc ? rc : set_all(conf, settings, e);
+	rd_kafka_conf_set_opaque(conf, c);
+	rd_kafka_conf_set_log_cb(conf, NULL);
+	rd_kafka_conf_set_error_cb(conf, note_trouble);
+	if (c->delivered)
+		rd_kafka_conf_set_dr_msg_cb(conf, c->delivered);
+	c->trouble = 0;
+	c->are_all_down = false;
+	c->rk = rc ? NULL
+		   : rd_kafka_new(c->delivered ? RD_KAFKA_PRODUCER
+					       : RD_KAFKA_CONSUMER,
+				  conf, why, sizeof why);
+	if (c->rk)
+		return greet(c, e);
+	rd_kafka_conf_destroy(conf);
+	return rc ? rc
+		  : err_set(e, strstr(why, "ssl") ? ERR_TLS : ERR_INVALID, "%s",
+			    why);
+}
+
+void kafka_client_close(struct kafka_client *c)
+{
+	if (c->rk)
+		rd_kafka_destroy(c->rk);
+	c->rk = NULL;
+}

@@ -1,0 +1,165 @@
+#include "connectors/kafka/kafka.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "connectors/event/kind.h"
+#include "connectors/kafka/checkpoint.h"
+
+enum { PARTITIONS_MAX = 100000, REPLICAS_MAX = 100 };
+
+static const char *const tls_words[] = {"disable", "require", "verify-full",
+					NULL};
+static const char *const sasl_words[] = {"plain", "scram-sha-256",
+					 "scram-sha-512", NULL};
+static const char *const delivery_words[] = {"transactions", "quick", NULL};
+static const char *const compression_words[] = {"none", "lz4",  "snappy",
+						"zstd", "gzip", NULL};
+static const char *const keys_words[] = {"compare", "ignore", NULL};
+
+static const struct connector_option options[] = {
+	{.name = "brokers",
+	 .doc = "Some of the brokers, as in k1:9092,k2:9092.",
+	 .is_required = true},
+	{.name = "user", .doc = "Who logs in, by SASL."},
+	{.name = "password", .doc = "Its password.", .is_secret = true},
+	{.name = "sasl",
+	 .doc = "How the user logs in.",
+	 .preset = "plain",
+	 .words = sasl_words},
+	{.name = "tls",
+	 .doc = "Only verify-full knows who answers. Default: that with user, "
+		"ca or cert, else disable.",
+	 .words = tls_words},
+	{.name = "ca",
+	 .doc = "File with the CA that signed the brokers; default: those of "
+		"the host.",
+	 .is_path = true},
+	{.name = "cert",
+	 .doc = "File with our certificate and its key, where the brokers ask "
+		"for one.",
+	 .is_path = true},
+	{.name = "delivery",
+	 .doc = "With transactions each message is there once; quick is "
+		"sooner, "
+		"and repeats what a frozen owner still had under way.",
+	 .preset = "transactions",
+	 .words = delivery_words},
+	{.name = "compression",
+	 .doc = "Of the messages that we write.",
+	 .preset = "none",
+	 .words = compression_words},
+	{.name = "partitions",
+	 .doc = "Of a topic that we make; default: the brokers'.",
+	 .is_number = true,
+	 .max = PARTITIONS_MAX},
+	{.name = "replicas",
+	 .doc = "Of a topic that we make; default: the brokers'.",
+	 .is_number = true,
+	 .max = REPLICAS_MAX},
+	{.name = "checkpoints",
+	 .doc = "The compacted topic that says how far we have written.",
+	 .preset = "_synod_checkpoint"},
+	{.name = "keys",
+	 .doc = "Whether a plan refuses a topic whose newest keys are not "
+		"written or partitioned as ours.",
+	 .preset = "compare",
+	 .words = keys_words},
+	EVENT_OPTIONS,
+	{.name = NULL},
+};
+
+struct option_source kafka_options(const struct connector_target *t)
+{
+	return (struct option_source){t, options};
+}
+
+bool kafka_option_is(const struct option_source *o, const char *name,
+		     const char *word)
+{
+	const char *value = option_find(o, name);
+
+	return value && strcmp(value, word) == 0;
+}
+
+int kafka_option_number(const struct option_source *o, const char *name,
+			int otherwise)
+{
+	const char *value = option_find(o, name);
+
+	return value ? (int)strtol(value, NULL, 10) : otherwise;
+}
+
+static int kafka_test(const struct connector_target *t, char *text, size_t cap,
+		      struct err *e)
+{
+	const struct option_source o = kafka_options(t);
+	struct kafka_client c = {.options = &o};
+	const struct rd_kafka_metadata *m = NULL;
+	int rc = kafka_client_open(&c, NULL, e);
+
+	rc = rc ? rc : kafka_client_metadata(&c, NULL, &m, e);
+	if (rc == 0) {
+		snprintf(text, cap,
+			 "Kafka; brokers: %d, topics: %d; librdkafka %s",
+			 m->broker_cnt, m->topic_cnt, rd_kafka_version_str());
+		rd_kafka_metadata_destroy(m);
+	}
+	kafka_client_close(&c);
+	return rc;
+}
+
+static int remove_records(const struct option_source *o,
+			  const struct kafka_topic *topic,
+			  struct kafka_records *records, struct err *e)
+{
+	const struct kafka_producer_spec spec = {
+		.options = o, .topics = topic, .n_topics = 1};
+	struct kafka_producer p;
+	int rc = kafka_producer_open(&p, &spec, e);
+
+	rc = rc ? rc : kafka_checkpoint_sweep(&p, records, 0, e);
+	rc = rc ? rc : kafka_producer_drain(&p, e);
+	kafka_producer_close(&p);
+	return rc;
+}
+
+/* The brokers forget transactional ids by themselves. */
+static int kafka_forget(const struct connector_target *t, uint32_t task_id,
+			struct err *e)
+{
+	const struct option_source o = kafka_options(t);
+	struct kafka_topic topic = {.name = option_find(&o, "checkpoints")};
+	struct kafka_records records = {
+		.topic = topic.name, .cluster = t->cluster, .task_id = task_id};
+	struct kafka_tail tail = {0};
+	int rc = kafka_tail_open(&tail, &o, NULL, e);
+
+	if (rc == 0) {
+		rc = kafka_topic_count(&tail.asker, &topic, e);
+		/* Who only reads needs no right to that topic. */
+		rc = rc == ERR_PERMISSION ? 0 : rc;
+	}
+	if (rc == 0 && topic.n_partitions)
+		rc = kafka_checkpoint_read(&tail, &records, e);
+	kafka_tail_close(&tail);
+	return rc || !records.n_epochs
+		       ? rc
+		       : remove_records(&o, &topic, &records, e);
+}
+
+const struct connector connector_kafka = {
+	.type = "kafka",
+	.options = options,
+	EVENT_KIND,
+	.traits = {EVENT_TRAITS, .has_transactions = true,
+		   .stores_checkpoint = true},
+	.test = kafka_test,
+	.check = kafka_check,
+	.forget = kafka_forget,
+	.apply = {.open = kafka_apply_open,
+		  .write = kafka_apply_write,
+		  .flush = kafka_apply_flush,
+		  .interrupt = kafka_apply_interrupt,
+		  .close = kafka_apply_close},
+};

@@ -1,0 +1,59 @@
+#include "connectors/kafka/keys.h"
+
+#include "connectors/json_walk.h"
+
+/* data NULL: that is no object, or has no such member. */
+static struct bytes member_of(struct bytes object, struct bytes name)
+{
+	if (!object.len || object.data[0] != '{')
+		return (struct bytes){0};
+	struct json_walk w = json_walk(object);
+	while (json_walk_next(&w))
+		if (bytes_compare(w.name, name) == 0)
+			return w.value;
+	return (struct bytes){0};
+}
+
+static struct bytes payload_of(struct bytes key)
+{
+	struct bytes whole = {0};
+
+	if (!json_walk_whole(key, &whole))
+		return (struct bytes){0};
+	struct bytes payload = member_of(whole, bytes_of_text("\"payload\""));
+	return payload.data && member_of(whole, bytes_of_text("\"schema\""))
+				       .data
+		       ? payload
+		       : whole;
+}
+
+static int form_of(struct bytes value)
+{
+	int c = value.data[0];
+
+	if (c == '-' || (c >= '0' && c <= '9'))
+		return '0';
+	return c == 'f' ? 't' : c;
+}
+
+bool kafka_key_rebuild(struct bytes ours, struct bytes theirs,
+		       struct value_buf *out)
+{
+	struct bytes our_row = payload_of(ours), their_row = payload_of(theirs);
+	const uint8_t *at = ours.data;
+
+	if (!our_row.len || our_row.data[0] != '{')
+		return false;
+	struct json_walk w = json_walk(our_row);
+	while (json_walk_next(&w)) {
+		struct bytes value = member_of(their_row, w.name);
+
+		if (!value.len || form_of(value) != form_of(w.value))
+			return false;
+		value_buf_put(out, at, (size_t)(w.value.data - at));
+		value_buf_put(out, value.data, value.len);
+		at = w.value.data + w.value.len;
+	}
+	value_buf_put(out, at, (size_t)(ours.data + ours.len - at));
+	return true;
+}

@@ -1,0 +1,204 @@
+#include "connectors/kafka/topic.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "connectors/session/wait.h"
+
+enum {
+	BYTES_PRESET = 1048588, /* Kafka's own */
+	BYTES_MAX = 64 << 20,   /* whatever a topic allows */
+	WHAT_BYTES = KAFKA_TOPIC_NAME_MAX + 40,
+};
+
+uint32_t kafka_murmur2(struct bytes key)
+{
+	const uint32_t seed = 0x9747b28c, m = 0x5bd1e995;
+	uint32_t h = seed ^ (uint32_t)key.len;
+	size_t at = 0;
+
+	for (; key.len - at >= 4; at += 4) {
+		uint32_t k = 0;
+
+		for (size_t i = 0; i < 4; i++)
+			k |= (uint32_t)key.data[at + i] << 8 * i;
+		k *= m;
+		h = h * m ^ (k ^ k >> 24) * m;
+	}
+	for (size_t i = 0; at + i < key.len; i++)
+		h ^= (uint32_t)key.data[at + i] << 8 * i;
+	if (at < key.len)
+		h *= m;
+	h = (h ^ h >> 13) * m;
+	return h ^ h >> 15;
+}
+
+/* Java's client takes any partition for a message without a key. Each owner has
+ * to take the same. */
+int kafka_partition_of(struct bytes key, int n_partitions)
+{
+	return key.data ? (int)(kafka_murmur2(key) & INT32_MAX) % n_partitions
+			: 0;
+}
+
+bool kafka_topic_is_name(const char *name)
+{
+	size_t len = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				  "abcdefghijklmnopqrstuvwxyz0123456789._-");
+
+	return len && !name[len] && len <= KAFKA_TOPIC_NAME_MAX &&
+	       strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+}
+
+static int fail(struct kafka_client *c, rd_kafka_resp_err_t code,
+		const char *name, struct err *e)
+{
+	char what[WHAT_BYTES];
+
+	snprintf(what, sizeof what, "topic %s", name);
+	return kafka_client_fail(c, code, what, e);
+}
+
+int kafka_topic_count(struct kafka_client *c, struct kafka_topic *t,
+		      struct err *e)
+{
+	const struct rd_kafka_metadata *m = NULL;
+
+	if (!kafka_topic_is_name(t->name))
+		return fail(c, RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION, t->name, e);
+	rd_kafka_topic_t *topic = rd_kafka_topic_new(c->rk, t->name, NULL);
+	CHECK(topic);
+	int rc = kafka_client_metadata(c, topic, &m, e);
+	rd_kafka_topic_destroy(topic);
+	if (rc)
+		return rc;
+	rd_kafka_resp_err_t code =
+		m->topic_cnt ? m->topics[0].err : RD_KAFKA_RESP_ERR__BAD_MSG;
+	t->n_partitions = code ? 0 : m->topics[0].partition_cnt;
+	rd_kafka_metadata_destroy(m);
+	return code && code != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART
+		       ? fail(c, code, t->name, e)
+		       : 0;
+}
+
+/* Destroys the queue. */
+static int await_answer(struct kafka_client *c, rd_kafka_queue_t *queue,
+			const char *name, rd_kafka_event_t **out, struct err *e)
+{
+	int64_t since_ms = wait_now_ms();
+	int rc = 0;
+
+	while (rc == 0 && !(*out = rd_kafka_queue_poll(queue, KAFKA_STEP_MS)))
+		rc = kafka_client_may_wait(c, since_ms, name, e);
+	rd_kafka_queue_destroy(queue);
+	return rc;
+}
+
+/* That somebody else was quicker is no error. */
+static int create(struct kafka_client *c, const char *name,
+		  const struct kafka_setting *settings, bool is_trial,
+		  struct err *e)
+{
+	rd_kafka_NewTopic_t *wish = rd_kafka_NewTopic_new(
+		name,
+		settings ? 1
+			 : kafka_option_number(c->options, "partitions", -1),
+		kafka_option_number(c->options, "replicas", -1), NULL, 0);
+	rd_kafka_AdminOptions_t *how = rd_kafka_AdminOptions_new(
+		c->rk, RD_KAFKA_ADMIN_OP_CREATETOPICS);
+	rd_kafka_queue_t *queue = rd_kafka_queue_new(c->rk);
+	rd_kafka_event_t *answer = NULL;
+	size_t n = 0;
+
+	CHECK(wish);
+	for (; settings && settings->name; settings++)
+		rd_kafka_NewTopic_set_config(wish, settings->name,
+					     settings->value);
+	rd_kafka_AdminOptions_set_validate_only(how, is_trial, NULL, 0);
+	rd_kafka_CreateTopics(c->rk, &wish, 1, how, queue);
+	rd_kafka_AdminOptions_destroy(how);
+	rd_kafka_NewTopic_destroy(wish);
+	int rc = await_answer(c, queue, name, &answer, e);
+	if (rc)
+		return rc;
+	rd_kafka_resp_err_t code = rd_kafka_event_error(answer);
+	const rd_kafka_topic_result_t **results =
+		code ? NULL : rd_kafka_CreateTopics_result_topics(answer, &n);
+	if (n)
+		code = rd_kafka_topic_result_error(results[0]);
+	rd_kafka_event_destroy(answer);
+	if (!code || code == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
+		return 0;
+	rc = fail(c, code, name, e);
+	if (e)
+		err_wrap(e, "it is missing, and cannot be made");
+	return rc;
+}
+
+int kafka_topic_try(struct kafka_client *c, const char *name, struct err *e)
+{
+	return create(c, name, NULL, true, e);
+}
+
+int kafka_topic_provide(struct kafka_client *c, struct kafka_topic *t,
+			const struct kafka_setting *settings, struct err *e)
+{
+	int rc = kafka_topic_count(c, t, e);
+
+	if (rc == 0 && t->n_partitions == 0)
+		rc = create(c, t->name, settings, false, e);
+	for (int64_t since_ms = wait_now_ms();
+	     rc == 0 && t->n_partitions == 0;) {
+		rd_kafka_poll(c->rk, KAFKA_STEP_MS);
+		rc = kafka_client_may_wait(c, since_ms, t->name, e);
+		rc = rc ? rc : kafka_topic_count(c, t, e);
+	}
+	return rc;
+}
+
+static void take_setting(struct kafka_topic *t,
+			 const rd_kafka_ConfigEntry_t *entry)
+{
+	const char *name = rd_kafka_ConfigEntry_name(entry);
+	const char *value = rd_kafka_ConfigEntry_value(entry);
+
+	if (value && strcmp(name, "max.message.bytes") == 0) {
+		unsigned long n = strtoul(value, NULL, 10);
+
+		t->bytes_max = n < BYTES_MAX ? n : BYTES_MAX;
+	} else if (value && strcmp(name, "cleanup.policy") == 0) {
+		t->is_compacted = strstr(value, "compact") != NULL;
+		t->is_expiring = strstr(value, "delete") != NULL;
+	}
+}
+
+int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
+		      struct err *e)
+{
+	rd_kafka_ConfigResource_t *wish =
+		rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, t->name);
+	rd_kafka_queue_t *queue = rd_kafka_queue_new(c->rk);
+	rd_kafka_event_t *answer = NULL;
+	size_t n = 0, n_entries = 0;
+
+	rd_kafka_DescribeConfigs(c->rk, &wish, 1, NULL, queue);
+	rd_kafka_ConfigResource_destroy(wish);
+	int rc = await_answer(c, queue, t->name, &answer, e);
+	if (rc)
+		return rc;
+	rd_kafka_resp_err_t code = rd_kafka_event_error(answer);
+	const rd_kafka_ConfigResource_t **results =
+		code ? NULL
+		     : rd_kafka_DescribeConfigs_result_resources(answer, &n);
+	const rd_kafka_ConfigEntry_t **entries =
+		n ? rd_kafka_ConfigResource_configs(results[0], &n_entries)
+		  : NULL;
+	t->bytes_max = BYTES_PRESET;
+	for (size_t i = 0; i < n_entries; i++)
+		take_setting(t, entries[i]);
+	rd_kafka_event_destroy(answer);
+	return code && code != RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE
+		       ? fail(c, code, t->name, e)
+		       : 0;
+}

@@ -1,0 +1,37 @@
+/* Topic: what the brokers know of one, and how one is made. The client is a
+ * consumer; its thread calls. */
+#ifndef CONNECTORS_KAFKA_TOPIC_H
+#define CONNECTORS_KAFKA_TOPIC_H
+
+#include "connectors/kafka/client.h"
+
+enum { KAFKA_TOPIC_NAME_MAX = 249 };
+
+struct kafka_topic {
+	const char *name; /* borrowed */
+	int n_partitions; /* 0: there is no such topic */
+	/* Of kafka_topic_learn. */
+	size_t bytes_max; /* of a batch of messages */
+	bool is_compacted;
+	bool is_expiring; /* as far as the brokers tell */
+};
+
+bool kafka_topic_is_name(const char *name);
+/* Sets n_partitions. */
+int kafka_topic_count(struct kafka_client *c, struct kafka_topic *t,
+		      struct err *e);
+/* Likewise, and makes one that is missing. settings: NULL, or its own, and then
+ * it has one partition. */
+int kafka_topic_provide(struct kafka_client *c, struct kafka_topic *t,
+			const struct kafka_setting *settings, struct err *e);
+/* Would the brokers make it? */
+int kafka_topic_try(struct kafka_client *c, const char *name, struct err *e);
+/* Its settings; Kafka's defaults where we may not see them. */
+int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
+		      struct err *e);
+
+/* As Java's client has them. Pure. */
+uint32_t kafka_murmur2(struct bytes key);
+int kafka_partition_of(struct bytes key, int n_partitions);
+
+#endif
