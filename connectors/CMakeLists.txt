@@ -15,6 +15,7 @@ synod_room(synod_connectors
 add_subdirectory(aws)
 add_subdirectory(clerk)
 add_subdirectory(event)
+add_subdirectory(inflow)
 add_subdirectory(socket)
 
 include(kinds.cmake)

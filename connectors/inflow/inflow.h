@@ -1,11 +1,61 @@
 /* Inflow: messages of a broker become changes of the tables that a definition
  * makes of its topics. docs/INFLOW.md is the manual.
  *
+ * What a kind has to fill (it links synod_inflow):
+ *   traits   gives_what_fits. Then no plan asks `describe` about a table that
+ *            is read, and `refuses` may say NULL to all.
+ *   options  INFLOW_OPTIONS. Beside them either EVENT_OPTIONS or, in a kind
+ *            that is told no events, INFLOW_FORM_OPTIONS. INFLOW_START_OPTION,
+ *            which the kind heeds itself, where a broker keeps the past.
+ *   check    calls inflow_check with all its tables.
+ *   capture  inflow_open in open; in poll inflow_take for each message, then
+ *            change_end if w->is_open. A table that is paused is not in the
+ *            setup, and its messages would be passed over: while
+ *            setup.n_paused, keep its position or read nothing.
+ *
  * A handle belongs to one thread, and does no I/O. */
 #ifndef CONNECTORS_INFLOW_INFLOW_H
 #define CONNECTORS_INFLOW_INFLOW_H
 
 #include "connectors/session/option.h"
+
+extern const char *const inflow_missings[],
+	*const inflow_epochs[], *const inflow_formats[],
+					*const inflow_decimals[],
+						*const inflow_starts[];
+
+/* clang-format off */
+#define INFLOW_OPTIONS \
+	{.name = "missing", \
+	 .doc = "As a source: a field that a message lacks takes the default " \
+		"of its column, or else is a dead letter (default); takes " \
+		"that or NULL (null); stays as it is in a row that is there " \
+		"(keep); or is always a dead letter (refuse).", \
+	 .preset = "default", .words = inflow_missings}, \
+	{.name = "epoch", \
+	 .doc = "As a source: what a time counts that comes as a number. " \
+		"auto: the unit by which it lies between 1980 and 2200.", \
+	 .preset = "auto", .words = inflow_epochs}
+#define INFLOW_FORM_OPTIONS \
+	{.name = "format", \
+	 .doc = "The form of a message. Unless it is row, each message is " \
+		"read as what it is.", \
+	 .words = inflow_formats}, \
+	{.name = "decimal", \
+	 .doc = "How Debezium was told to write decimals.", \
+	 .words = inflow_decimals}
+#define INFLOW_START_OPTION \
+	{.name = "start", \
+	 .doc = "As a source: begin with the oldest message that is there, " \
+		"or with the next one that comes.", \
+	 .preset = "earliest", .words = inflow_starts}
+/* clang-format on */
+
+/* What stands in the way of those tables that are read, and what their messages
+ * have to be like. separator: as of inflow_open. */
+void inflow_check(const struct option_source *options, char separator,
+		  const struct connector_table *tables, size_t n,
+		  struct connector_findings *out);
 
 struct inflow_message {
 	const char *topic;  /* as it came; a table's name may be a pattern */
@@ -14,6 +64,7 @@ struct inflow_message {
 	int64_t time_us;    /* 0: not known */
 	const char *place;  /* for people: "partition 3, offset 17" */
 	bool is_load;       /* it is a state that was there: retained */
+	bool is_object;     /* it has to be one: a line of a file */
 };
 
 struct inflow;

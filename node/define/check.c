@@ -215,12 +215,13 @@ static void check_pattern(struct check *c, const struct define_sync *s,
 	size_t n = 0;
 
 	t->is_all = define_is_all(t->table, t->node);
-	for (size_t i = 0; i < s->n_members; i++) {
+	/* In the name of a topic or of files a star is the source's own. */
+	for (size_t i = define_source_fits(c->d, s); i < s->n_members; i++) {
 		const char *name = define_side(t, s->members[i].text, NULL);
 		n += name && names_is_pattern(name);
 	}
 	t->is_pattern = t->is_all || n > 0;
-	if (n == 0 || n == s->n_members)
+	if (n == 0 || n + define_source_fits(c->d, s) == s->n_members)
 		return;
 	define_conflict(c->problems, t->node,
 			"a pattern on one side, and a name on another",
@@ -243,6 +244,7 @@ static void check_table(struct check *c, const struct define_sync *s,
 {
 	check_sides(c, s, &t->sides, false);
 	check_pattern(c, s, t);
+	define_check_types(t, c->problems);
 	for (size_t i = 0; i < s->n_members; i++) {
 		const char *name = s->members[i].text;
 		if (t->node->kind != TREE_MAPPING || define_side(t, name, NULL))

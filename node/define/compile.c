@@ -237,7 +237,7 @@ static bool is_table_gone(struct compile *c, uint32_t connection_id,
 	struct connector_schema schema;
 	struct err e = {0};
 
-	return k && !k->is_down &&
+	return k && !k->is_down && !k->connector->traits.gives_what_fits &&
 	       compile_describe(c, k, table, &schema, &e) == ERR_NOTFOUND;
 }
 

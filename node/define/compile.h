@@ -264,6 +264,11 @@ Synod__Definition__Table *compile_table(struct compile *c,
 					const struct define_sync *s,
 					const struct define_table *t);
 
+/* -- fit.c ---------------------------------------------------------- */
+/* The columns of a source without a schema: those of the table in force. */
+struct connector_schema compile_fitted(const Synod__Definition__Table *t,
+				       struct arena *arena);
+
 /* -- traits.c ------------------------------------------------------- */
 /* Writes down what the ledger has to know of its kind; out has its type. */
 void compile_untold(struct compile *c, const struct define_connection *k,

@@ -72,6 +72,18 @@ make_declared(struct arena *arena, const struct connector_schema *schema,
 	return d;
 }
 
+void table_declare(struct table_work *w, Synod__Definition__Side *source)
+{
+	struct arena *arena = w->c->arena;
+
+	source->n_declared = w->n_fields;
+	source->declared =
+		arena_zero(arena, w->n_fields, sizeof(source->declared[0]));
+	for (size_t i = 0; i < w->n_fields; i++)
+		source->declared[i] = make_declared(arena, &w->sides[0].schema,
+						    w->fields[i].columns[0]);
+}
+
 void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 {
 	struct arena *arena = w->c->arena;
@@ -94,10 +106,5 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 		return;
 	}
 	source->origin = make_origin(arena, &w->sides[0]);
-	source->n_declared = w->n_fields;
-	source->declared =
-		arena_zero(arena, w->n_fields, sizeof(source->declared[0]));
-	for (size_t i = 0; i < w->n_fields; i++)
-		source->declared[i] = make_declared(arena, &w->sides[0].schema,
-						    w->fields[i].columns[0]);
+	table_declare(w, source);
 }

@@ -24,6 +24,10 @@ static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 		return err_set(e, ERR_INVALID,
 			       "this node has no connector for a side");
 	s->target = define_target(v->env, s->connection);
+	if (s->was->is_source && s->connector->traits.gives_what_fits) {
+		s->schema = compile_fitted(v->was, &v->out->arena);
+		return 0;
+	}
 	bool takes = s->was->is_target && s->connector->traits.takes_what_comes;
 	rc = takes ? 0
 		   : s->connector->describe(&s->target, s->was->table,

@@ -55,7 +55,7 @@ static void add_retired(struct arena *arena, Synod__Definition__Table *t,
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side *s = t->sides[i];
 		s->columns[s->n_columns++] = lend("");
-		if (!s->origin)
+		if (!s->declared)
 			continue;
 		Synod__Definition__Declared *d = arena_alloc(arena, sizeof *d);
 		synod__definition__declared__init(d);
@@ -74,7 +74,7 @@ static void widen_table(struct arena *arena, Synod__Definition__Table *t,
 		Synod__Definition__Side *s = t->sides[i];
 		s->columns = arena_widen(arena, s->columns, s->n_columns,
 					 n_more, sizeof s->columns[0]);
-		if (s->origin)
+		if (s->declared)
 			s->declared =
 				arena_widen(arena, s->declared, s->n_declared,
 					    n_more, sizeof s->declared[0]);
@@ -289,7 +289,7 @@ static void forget_retired(Synod__Definition__Table *t, size_t n)
 	t->n_fields = n;
 	for (size_t i = 0; i < t->n_sides; i++) {
 		t->sides[i]->n_columns = n;
-		t->sides[i]->n_declared = t->sides[i]->origin ? n : 0;
+		t->sides[i]->n_declared = t->sides[i]->declared ? n : 0;
 	}
 }
 

@@ -47,6 +47,8 @@ void compile_want(struct compile *c, const struct define_sync *s,
 		struct compile_connection *k = compile_connection(c, member);
 		if (!k || k->is_down || !name || compile_looked(k, name))
 			continue;
+		if (i == 0 && k->connector->traits.gives_what_fits)
+			continue;
 		k->wanted = mem_room(k->wanted, k->n_wanted, &k->cap_wanted,
 				     sizeof k->wanted[0]);
 		k->wanted[k->n_wanted++] = name;

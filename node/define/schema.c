@@ -226,6 +226,14 @@ static const struct config_field except_column_fields[] = {
 	NAME_ITEM(FIELD_TEXT, "A column; a star stands for any characters."),
 	{0}};
 
+static const struct config_field type_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "text, integer, decimal, number, bool, date, time, datetime, "
+		"timestamp, interval, uuid, json or bytes.",
+	 .offset = offsetof(struct define_named, text)},
+	{0}};
+
 static const struct config_field table_fields[] = {
 	{.name = "",
 	 .kind = FIELD_TEXT,
@@ -272,6 +280,15 @@ static const struct config_field table_fields[] = {
 	 .min = 1,
 	 .max = LIMIT_FIELDS,
 	 .fields = field_fields},
+	{.name = "types",
+	 .kind = FIELD_NAMES,
+	 .doc = "Where the source is a topic or a folder: the types of its "
+		"fields; default: those of the first target's columns.",
+	 ITEMS(define_table, types, define_named, key),
+	 .min = 1,
+	 .max = LIMIT_FIELDS,
+	 .fields = type_fields,
+	 .has_any_names = true},
 	{.name = "where",
 	 .kind = FIELD_BLOCK,
 	 .doc = "Which rows leave a connection for the others; default: all.",

@@ -98,6 +98,10 @@ static void describe_side(struct table_work *w, struct table_side *s,
 		w->is_bad = true;
 		return;
 	}
+	if (s == w->sides && s->connection->connector->traits.gives_what_fits) {
+		table_fit(w, table);
+		return;
+	}
 	if (s > w->sides && s->connection->connector->traits.takes_what_comes) {
 		describe_like(w, s, table);
 		return;
@@ -283,6 +287,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 		t->sides[i] = make_side(w, i);
 	for (size_t i = 1; i < w->n_sides; i++)
 		take_mappings(w, i, t, t->sides[i]);
+	table_declare_fit(w, t);
 	table_check_loss(w, t);
 	table_take_events(w, t);
 	if (!w->is_bad && (!compile_where(w->c, w->sync, w->text, t) ||

@@ -71,6 +71,12 @@ void table_create(struct table_work *w, const struct table_side *from,
 void table_look_alone(struct table_work *w, const struct table_side *s,
 		      const struct connector_schema *synced);
 
+/* -- fit.c ---------------------------------------------------------- */
+/* Describes the first side, which has no schema of its own. */
+void table_fit(struct table_work *w, const char *table);
+/* Such a side is told how its fields were declared, and their defaults. */
+void table_declare_fit(struct table_work *w, Synod__Definition__Table *t);
+
 /* -- key.c ---------------------------------------------------------- */
 /* The columns of a one-way copy that hold its source's key are its key from
  * here on. */
@@ -85,6 +91,8 @@ void table_take_authorities(struct table_work *w, Synod__Definition__Table *t);
 /* -- events.c ------------------------------------------------------- */
 /* Where a target is told events: Side.origin and Side.declared. */
 void table_take_events(struct table_work *w, Synod__Definition__Table *t);
+/* Side.declared of the first side. */
+void table_declare(struct table_work *w, Synod__Definition__Side *source);
 
 /* -- loss.c --------------------------------------------------------- */
 /* What the expressions of its sides lose, where that hurts. */

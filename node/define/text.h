@@ -134,6 +134,8 @@ struct define_table {
 	int names;                  /* enum define_names */
 	struct define_name *except; /* columns */
 	size_t n_except;
+	struct define_named *types; /* of a source without a schema */
+	size_t n_types;
 };
 
 /* An expression with a name. */
@@ -348,6 +350,13 @@ bool define_leaves_out(const struct define_table *t, const char *column);
 /* As define_side, for the column of a field; NULL: it is not there. */
 const char *define_column(const struct define_field *f, const char *connection,
 			  const struct yaml_node **node);
+
+/* -- fit.c ---------------------------------------------------------- */
+/* Does the text say that the source of the sync has no schema? */
+bool define_source_fits(const struct define_text *d,
+			const struct define_sync *s);
+void define_check_types(const struct define_table *t,
+			struct config_problems *problems);
 
 /* -- deletes.c ------------------------------------------------------ */
 void define_check_deletes(const struct define_sync *s,

@@ -28,6 +28,11 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 
 	if ((s->is_two_way || member == 0) && !k->capture.open)
 		return "cannot tell its changes: it can only stand behind 'to'";
+	if (t->gives_what_fits && s->is_two_way)
+		return "cannot be synced both ways: write 'from' and 'to'";
+	if (t->gives_what_fits && member == 0 && define_has_pattern(s))
+		return "has no tables that 'all' or a pattern could mean: name "
+		       "each table";
 	if (!is_target)
 		return NULL;
 	if (!k->apply.open)
@@ -69,7 +74,8 @@ void compile_check_kind(struct compile *c, const struct define_sync *s,
 			c->problems, s->members[member].node->place,
 			PROBLEM_CONFLICT, "'%.64s' is of type %s, which %s",
 			k->definition->name, k->connector->type, lack);
-	} else if (!can_heal(s, member, k->connector)) {
+	} else if (!(member == 0 && k->connector->traits.gives_what_fits) &&
+		   !can_heal(s, member, k->connector)) {
 		line_add(
 			c->plan, LINE_WARNING, of_sync(s->name),
 			"%s is of type %s, which cannot heal: rows that a side "

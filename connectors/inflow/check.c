@@ -1,0 +1,90 @@
+/* What a plan says of the tables of a source without a schema. */
+#include <stdio.h>
+
+#include "connectors/inflow/row.h"
+
+enum { NAMES_BYTES = 200 };
+
+static bool has_field(const struct row_table *t, struct bytes name)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (bytes_compare(name, bytes_of_text(t->fields[i].name)) == 0)
+			return true;
+	return false;
+}
+
+static void check_levels(const struct row_table *t,
+			 struct connector_findings *out)
+{
+	const char *table = t->topic.pattern;
+	struct bytes name, level;
+
+	for (size_t i = 0; topic_field(&t->topic, i, &name); i++) {
+		(void)topic_level(table, t->topic.separator, i, &level);
+		if (name.len == 0 && memchr(level.data, '{', level.len))
+			connector_find(out, true, table, NULL,
+				       "%.*s: only a whole level of a name can "
+				       "be a field",
+				       (int)level.len, level.data);
+		else if (name.len && !has_field(t, name))
+			connector_find(out, false, table, NULL,
+				       "{%.*s} is no field of the table, so "
+				       "nothing says where a row came from",
+				       (int)name.len, name.data);
+	}
+}
+
+static void check_key(const struct row_table *t, struct connector_findings *out)
+{
+	for (size_t i = 0; i < t->n_keys; i++)
+		if (t->fields[i].source == ROW_TIME)
+			connector_find(out, false, t->topic.pattern, NULL,
+				       "$time is of the key: where a message "
+				       "has no time it is that of its arrival, "
+				       "and one that comes again is another "
+				       "row");
+}
+
+/* A default is written over what the row had, so it is said beforehand. */
+static void note_defaults(const struct row_table *t,
+			  struct connector_findings *out)
+{
+	char names[NAMES_BYTES] = "";
+
+	for (size_t i = t->n_keys; i < t->n_fields; i++) {
+		size_t len = strlen(names);
+		if (t->fields[i].source == ROW_MEMBER &&
+		    row_has_default(&t->fields[i], out->arena))
+			snprintf(names + len, sizeof names - len, "%s%s",
+				 len ? ", " : "", t->fields[i].name);
+	}
+	if (!names[0])
+		return;
+	connector_find(out, false, t->topic.pattern, NULL,
+		       "what comes is the whole row: where it lacks %s, the "
+		       "default is written, also over a value. 'except' leaves "
+		       "a column to the target",
+		       names);
+	connector_find_label(out, FINDING_NOTE);
+}
+
+void inflow_check(const struct option_source *options, char separator,
+		  const struct connector_table *tables, size_t n,
+		  struct connector_findings *out)
+{
+	const char *missing = option_find(options, "missing");
+	bool gives_defaults = !missing || strcmp(missing, "default") == 0 ||
+			      strcmp(missing, "null") == 0;
+
+	for (size_t i = 0; i < n; i++) {
+		struct row_table t;
+
+		if (!tables[i].side->is_source)
+			continue;
+		row_table_init(&t, &tables[i], separator, out->arena);
+		check_levels(&t, out);
+		check_key(&t, out);
+		if (gives_defaults)
+			note_defaults(&t, out);
+	}
+}

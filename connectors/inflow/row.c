@@ -1,0 +1,395 @@
+#include "connectors/inflow/row.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "connectors/json_walk.h"
+#include "connectors/text.h"
+#include "connectors/where.h"
+
+/* A dead letter keeps less than WHY_BYTES; of a value it quotes QUOTE_BYTES. */
+enum { WHY_BYTES = 400, QUOTE_BYTES = 40, PLACE_BYTES = 200 };
+
+/* -- tables ---------------------------------------------------------------- */
+
+static void find_source(const struct row_table *t, struct row_field *f)
+{
+	static const char *const names[ROW__N] = {[ROW_TIME] = "$time",
+						  [ROW_KEY] = "$key",
+						  [ROW_TOPIC] = "$topic",
+						  [ROW_VALUE] = "$value",
+						  [ROW_RETIRED] = ""};
+	struct bytes name;
+
+	for (size_t i = 0; topic_field(&t->topic, i, &name); i++) {
+		if (bytes_compare(name, bytes_of_text(f->name)) != 0)
+			continue;
+		f->source = ROW_LEVEL;
+		f->level = i;
+	}
+	for (enum row_source s = 0; s < ROW__N; s++)
+		if (names[s] && strcmp(names[s], f->name) == 0)
+			f->source = s;
+}
+
+void row_table_init(struct row_table *t, const struct connector_table *table,
+		    char separator, struct arena *arena)
+{
+	const Synod__Definition__Side *side = table->side;
+	size_t n = table->table->n_fields;
+
+	*t = (struct row_table){
+		.table = table,
+		.topic = {side->table, separator},
+		.fields = arena_zero(arena, n, sizeof t->fields[0]),
+		.n_fields = n,
+		.cells = arena_zero(arena, n, sizeof t->cells[0]),
+		.values = arena_zero(arena, n, sizeof t->values[0])};
+	for (size_t i = 0; i < n; i++) {
+		const Synod__Definition__Field *f = table->table->fields[i];
+		const Synod__Definition__Declared *d =
+			i < side->n_declared ? side->declared[i] : NULL;
+
+		t->fields[i] = (struct row_field){
+			.name = side->columns[i],
+			.form = {.type = (enum value_type)f->type,
+				 .native = d ? d->native : f->native},
+			.preset = d ? d->preset : "",
+			.is_key = f->is_key,
+			.is_nullable = f->is_nullable};
+		find_source(t, &t->fields[i]);
+		t->n_keys += f->is_key != 0;
+	}
+}
+
+/* -- defaults -------------------------------------------------------------- */
+
+static bool is_now(const char *preset)
+{
+	static const char *const words[] = {"now()",
+					    "current_timestamp",
+					    "localtimestamp",
+					    "transaction_timestamp()",
+					    "clock_timestamp()",
+					    "datetime('now')"};
+
+	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+		size_t len = strlen(words[i]);
+		if (strncasecmp(preset, words[i], len) == 0 &&
+		    !preset[len + strspn(preset + len, "(0123456)")])
+			return true;
+	}
+	return false;
+}
+
+/* A number, a word or a text in quotes, and perhaps a cast behind it. */
+static bool read_literal(const char *s, struct arena *arena, struct bytes *out)
+{
+	uint8_t *text = arena_alloc(arena, strlen(s) + 1);
+	size_t len = 0;
+
+	if (*s == '\'') {
+		for (s++; *s != '\'' || s[1] == '\''; s += *s == '\'' ? 2 : 1) {
+			if (!*s || *s == '\\')
+				return false;
+			text[len++] = (uint8_t)*s;
+		}
+		s++;
+	} else {
+		len = strcasecmp(s, "true") == 0 || strcasecmp(s, "false") == 0
+			      ? strlen(s)
+			      : strspn(s, "-0123456789.");
+		memcpy(text, s, len);
+		s += len;
+	}
+	*out = (struct bytes){text, len};
+	return !*s || (strncmp(s, "::", 2) == 0 && !strpbrk(s, "'|+*"));
+}
+
+static bool has_preset(const struct row_field *f)
+{
+	return f->preset[0] && strncasecmp(f->preset, "null", 4) != 0;
+}
+
+static int64_t time_of(const struct inflow_message *m)
+{
+	return m->time_us ? m->time_us : connector_wall_us();
+}
+
+/* The time as a cell, no finer than the column is. */
+static struct cell time_cell(const struct row_field *f, int64_t us,
+			     struct arena *arena)
+{
+	const char *native = f->form.native;
+	int digits = cell_bracket(native, 0);
+	struct value_buf buf = {0};
+	int64_t step = 1;
+
+	if (digits < 0)
+		digits = strcmp(native, "datetime") == 0 ? 0 : 6;
+	while (digits++ < 6)
+		step *= 10;
+	if (f->form.type == VALUE_DATE)
+		(void)text_write_date(&buf, us / INT64_C(86400000000));
+	else if (f->form.type == VALUE_DATETIME)
+		(void)text_write_datetime(&buf, us - us % step);
+	else
+		(void)text_write_timestamp(&buf, us - us % step);
+	return (struct cell){CELL_TEXT, .text = value_buf_end(&buf, arena)};
+}
+
+static bool read_default(const struct row_field *f, int64_t now_us,
+			 struct arena *arena, struct value *out)
+{
+	struct bytes text;
+
+	if (!has_preset(f))
+		return false;
+	if (is_now(f->preset))
+		text = time_cell(f, now_us, arena).text;
+	else if (!read_literal(f->preset, arena, &text))
+		return false;
+	return text_to_value(f->form.type, text, arena, out, NULL) == 0;
+}
+
+bool row_has_default(const struct row_field *f, struct arena *arena)
+{
+	struct value v;
+
+	return read_default(f, 0, arena, &v);
+}
+
+/* -- values ---------------------------------------------------------------- */
+
+/* Whatever came, what is said of it is a text that a terminal shows. */
+static void make_printable(char *text)
+{
+	for (size_t i = 0; text[i];) {
+		size_t len = 1, left = strnlen(text + i, 4);
+		while (len <= left &&
+		       !text_is_utf8((struct bytes){(uint8_t *)text + i, len}))
+			len++;
+		if (len > left || (uint8_t)text[i] < ' ' || text[i] == 0x7f) {
+			text[i] = '?';
+			len = 1;
+		}
+		i += len;
+	}
+}
+
+static int read_missing(struct inflow *in, const struct row_field *f,
+			const struct inflow_message *m, struct value *out,
+			struct err *e)
+{
+	if (f->is_key)
+		return err_set(e, ERR_DATA, "it is missing, and of the key");
+	if (in->missing == ROW_KEEP) {
+		*out = (struct value){.state = VALUE_ABSENT};
+		return 0;
+	}
+	if (in->missing != ROW_REFUSE &&
+	    read_default(f, time_of(m), &in->scratch, out))
+		return 0;
+	if (in->missing != ROW_REFUSE && has_preset(f))
+		return err_set(e, ERR_DATA,
+			       "it is missing, and only the target knows its "
+			       "default: leave it out with except");
+	if (in->missing == ROW_NULL && f->is_nullable) {
+		*out = (struct value){.state = VALUE_NULL};
+		return 0;
+	}
+	return err_set(e, ERR_DATA,
+		       "it is missing: leave it out with except, or set "
+		       "missing: %s",
+		       f->is_nullable ? "null or keep" : "keep");
+}
+
+/* A key or a payload that need not be JSON. */
+static struct cell bare_cell(const struct row_field *f, struct bytes text)
+{
+	struct cell c = {CELL_TEXT, .text = text};
+
+	if (!text.data)
+		c.kind = CELL_MISSING;
+	else if (json_walk_whole(text, &c.text))
+		c.kind = f->form.type == VALUE_TEXT && c.text.data[0] != '"'
+				 ? CELL_TEXT
+				 : CELL_JSON;
+	return c;
+}
+
+static struct cell find_cell(struct inflow *in, const struct row_table *t,
+			     size_t i, const struct inflow_message *m)
+{
+	const struct row_field *f = &t->fields[i];
+	struct cell c = {.kind = CELL_TEXT};
+
+	switch (f->source) {
+	case ROW_LEVEL:
+		if (!topic_level(m->topic, t->topic.separator, f->level,
+				 &c.text))
+			c.kind = CELL_MISSING;
+		return c;
+	case ROW_TIME:
+		return time_cell(f, time_of(m), &in->scratch);
+	case ROW_KEY:
+		return bare_cell(f, m->key);
+	case ROW_TOPIC:
+		c.text = bytes_of_text(m->topic);
+		return c;
+	case ROW_VALUE:
+		return bare_cell(f, m->value);
+	case ROW_RETIRED:
+		return (struct cell){CELL_JSON, .text = bytes_of_text("null")};
+	default:
+		return t->cells[i];
+	}
+}
+
+static int read_field(struct inflow *in, struct row_table *t, size_t i,
+		      const struct inflow_message *m, struct err *e)
+{
+	const struct row_field *f = &t->fields[i];
+	const struct cell c = find_cell(in, t, i, m);
+	struct value *v = &t->values[i];
+	struct cell_field form = f->form;
+	struct err why;
+
+	form.manner = &in->manner;
+	form.arena = &in->scratch;
+	if (c.kind == CELL_MISSING)
+		return read_missing(in, f, m, v, e);
+	if (f->source == ROW_VALUE && form.type == VALUE_BYTES) {
+		*v = (struct value){VALUE_SET, VALUE_BYTES, .bytes = m->value};
+		return 0;
+	}
+	if (cell_read(&c, &form, v, &why))
+		return err_set(e, ERR_DATA, "%.*s%s: %.200s",
+			       c.text.len < QUOTE_BYTES ? (int)c.text.len
+							: QUOTE_BYTES,
+			       c.text.data,
+			       c.text.len > QUOTE_BYTES ? "..." : "", why.text);
+	if (v->state == VALUE_SET || f->source == ROW_RETIRED ||
+	    (!f->is_key && (f->is_nullable || v->state != VALUE_NULL)))
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "it has no value, and its column needs one");
+}
+
+/* -- changes --------------------------------------------------------------- */
+
+/* The log keeps one letter for each key. What has no key gets its place for
+ * one, so that it does not take the letter of another message. */
+static void add_letter(const struct row_table *t,
+		       const struct inflow_message *m, struct bytes key,
+		       const struct change_unread *why, struct change_writer *w)
+{
+	char place[PLACE_BYTES], text[WHY_BYTES];
+	struct change_unread told = *why;
+	struct value_buf own = {0};
+
+	snprintf(place, sizeof place, "%.120s%s%.70s", m->topic,
+		 m->place ? ", " : "", m->place ? m->place : "");
+	make_printable(place);
+	snprintf(text, sizeof text, "%s: %.*s", place, (int)why->why.len,
+		 why->why.data);
+	make_printable(text);
+	told.why = bytes_of_text(text);
+	if (key.len == 0) {
+		const struct value v = {VALUE_SET, VALUE_TEXT,
+					.bytes = bytes_of_text(place)};
+		change_key(&own, &v, 1);
+		key = value_buf_view(&own);
+	}
+	change_turn(w, TXN_LOCAL, connector_wall_us());
+	change_add_unread(w,
+			  &(struct change_row){.op = CHANGE_PUT,
+					       .table_id = t->table->table->id,
+					       .key = key},
+			  &told);
+	value_buf_free(&own);
+}
+
+void row_refuse(const struct row_table *t, const struct inflow_message *m,
+		const char *why, struct change_writer *w)
+{
+	add_letter(t, m, (struct bytes){0},
+		   &(struct change_unread){ERR_DATA, -1, bytes_of_text(why)},
+		   w);
+}
+
+void row_clear(struct inflow *in, struct row_table *t)
+{
+	memset(t->cells, 0, t->n_fields * sizeof t->cells[0]);
+	arena_clear(&in->scratch);
+}
+
+/* The first n fields, and the key. False: it became a dead letter. */
+static bool read_fields(struct inflow *in, struct row_table *t, size_t n,
+			const struct inflow_message *m, struct change_writer *w)
+{
+	struct err e;
+
+	in->key.len = 0;
+	for (size_t i = 0; i < n; i++) {
+		if (read_field(in, t, i, m, &e)) {
+			add_letter(
+				t, m, value_buf_view(&in->key),
+				&(struct change_unread){ERR_DATA, (int64_t)i,
+							bytes_of_text(e.text)},
+				w);
+			return false;
+		}
+		if (i + 1 == t->n_keys)
+			change_key(&in->key, t->values, (uint32_t)t->n_keys);
+	}
+	return true;
+}
+
+static void add_change(struct inflow *in, const struct row_table *t,
+		       enum change_op op, struct change_writer *w)
+{
+	const struct change_row row = {
+		.op = op,
+		.table_id = t->table->table->id,
+		.key = value_buf_view(&in->key),
+		.values = t->values,
+		.n_values = op == CHANGE_DELETE ? 0 : (uint32_t)t->n_fields};
+
+	change_turn(w, TXN_LOCAL, connector_wall_us());
+	change_add(w, &row);
+}
+
+void row_delete(struct inflow *in, struct row_table *t,
+		const struct inflow_message *m, struct change_writer *w)
+{
+	if (read_fields(in, t, t->n_keys, m, w))
+		add_change(in, t, CHANGE_DELETE, w);
+}
+
+void row_put(struct inflow *in, struct row_table *t,
+	     const struct inflow_message *m, struct change_writer *w)
+{
+	enum change_op op = CHANGE_PUT;
+	struct err e;
+
+	if (!read_fields(in, t, t->n_fields, m, w))
+		return;
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (!value_is_told(&t->values[i]))
+			op = CHANGE_PATCH;
+	int verdict =
+		where_is_met(t->table, t->values, (uint32_t)t->n_fields, &e);
+	if (verdict == WHERE_TRUE)
+		add_change(in, t, op, w);
+	else if (verdict != WHERE_FALSE)
+		row_refuse(t, m,
+			   verdict < 0
+				   ? e.text
+				   : "it lacks a field that 'where' asks for",
+			   w);
+	else if (t->table->side->keeps_left)
+		w->n_left_out++;
+	else
+		add_change(in, t, CHANGE_DELETE, w);
+}

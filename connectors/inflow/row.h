@@ -1,0 +1,79 @@
+/* Row: the cells of one row of a table become a change, or a dead letter. The
+ * inside of an inflow; a source that cuts its rows into cells by itself, as
+ * that of CSV, enters here. On the thread of the handle. */
+#ifndef CONNECTORS_INFLOW_ROW_H
+#define CONNECTORS_INFLOW_ROW_H
+
+#include "connectors/inflow/cell.h"
+#include "connectors/inflow/inflow.h"
+#include "connectors/inflow/topic.h"
+
+/* Where the value of a field comes from. */
+enum row_source {
+	ROW_MEMBER,
+	ROW_LEVEL, /* of the topic */
+	ROW_TIME,  /* $time */
+	ROW_KEY,   /* $key */
+	ROW_TOPIC, /* $topic */
+	ROW_VALUE, /* $value: all of the message */
+	ROW_RETIRED,
+	ROW__N
+};
+
+struct row_field {
+	const char *name;
+	enum row_source source;
+	size_t level;
+	struct cell_field form;
+	const char *preset; /* an expression of SQL; "": none */
+	bool is_key, is_nullable;
+};
+
+struct row_table {
+	const struct connector_table *table;
+	struct topic topic;
+	struct row_field *fields;
+	size_t n_fields, n_keys; /* the key stands first */
+	bool was_debezium;       /* its last message */
+	/* Of the row at hand, one a field. */
+	struct cell *cells;
+	struct value *values;
+};
+
+/* In the order of inflow_missings. */
+enum row_missing { ROW_DEFAULT, ROW_NULL, ROW_KEEP, ROW_REFUSE };
+
+struct inflow {
+	struct row_table *tables; /* as in the setup */
+	size_t n_tables;
+	enum row_missing missing;
+	bool is_row; /* no message is taken for an envelope */
+	struct cell_manner manner;
+	struct arena arena;
+	struct arena scratch; /* of the row at hand */
+	struct value_buf key;
+};
+
+/* Describes a table; what it has lives in the arena. */
+void row_table_init(struct row_table *t, const struct connector_table *table,
+		    char separator, struct arena *arena);
+/* Is the default of the field one that can be given without its system? */
+bool row_has_default(const struct row_field *f, struct arena *arena);
+
+/* All cells are missing again. */
+void row_clear(struct inflow *in, struct row_table *t);
+/* The cells of members are filled: the row is so, or is gone. */
+void row_put(struct inflow *in, struct row_table *t,
+	     const struct inflow_message *m, struct change_writer *w);
+void row_delete(struct inflow *in, struct row_table *t,
+		const struct inflow_message *m, struct change_writer *w);
+/* A dead letter of what has no key: one for each place. */
+void row_refuse(const struct row_table *t, const struct inflow_message *m,
+		const char *why, struct change_writer *w);
+
+/* -- inflow.c ------------------------------------------------------- */
+/* As inflow_take, for this table, whatever the topic is. */
+void inflow_take_for(struct inflow *in, struct row_table *t,
+		     const struct inflow_message *m, struct change_writer *w);
+
+#endif
