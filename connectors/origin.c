@@ -1,5 +1,7 @@
 #include "connectors/origin.h"
 
+#include <string.h>
+
 static const struct origin_column *
 list_columns(const Synod__Definition__Table *t,
 	     const Synod__Definition__Side *source, struct arena *arena)
@@ -38,4 +40,18 @@ void origin_attach(struct connector_table *t, struct arena *arena)
 		.table = source->origin->table,
 		.columns = list_columns(t->table, source, arena)};
 	t->origin = arena_copy(arena, &origin, sizeof origin);
+}
+
+int origin_check(const struct connector_table *t, size_t field,
+		 const char *native, struct err *e)
+{
+	const Synod__Definition__Side *s = t->side;
+
+	if (!t->stops_at_news || field >= s->n_declared ||
+	    strcmp(s->declared[field]->native, native) == 0)
+		return 0;
+	return err_set_about(e, ERR_SCHEMA, s->table, s->columns[field],
+			     "table %s: column %s is %.100s now: it was %.100s",
+			     s->table, s->columns[field], native,
+			     s->declared[field]->native);
 }

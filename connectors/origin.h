@@ -8,5 +8,9 @@
 /* Sets wants_events and origin of t, whose table and side are set. It lends
  * from the table, and from the arena. */
 void origin_attach(struct connector_table *t, struct arena *arena);
+/* A capture begins, and the column of this field has that type now. ERR_SCHEMA:
+ * events would tell another one, until the definition has followed. */
+int origin_check(const struct connector_table *t, size_t field,
+		 const char *native, struct err *e);
 
 #endif

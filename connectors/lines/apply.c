@@ -1,5 +1,5 @@
 /* The file as a target. It has neither transactions nor a checkpoint, so a line
- * may come twice behind a failure: then it has the same INDEX.ORDINAL. */
+ * may come twice behind a failure: then it has the same INDEX.ORDINAL.NTH. */
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,19 +33,18 @@ static bool has_line_room(const struct apply_row *row)
 	for (uint32_t i = 0; i < row->change.n_values; i++) {
 		const struct value *v = &row->values[i];
 
-		if (v->state == VALUE_SET &&
-		    (v->type == VALUE_CARGO || value_size(v) > VALUE_BYTES_MAX))
+		if (v->state == VALUE_SET && value_size(v) > VALUE_BYTES_MAX)
 			return false;
 	}
 	return true;
 }
 
 static void print_values(FILE *out, const struct apply_row *row,
-			 const struct value *values)
+			 const struct value *values, size_t n)
 {
 	char text[PRINTED_BYTES];
 
-	for (uint32_t i = 0; i < row->change.n_values; i++)
+	for (size_t i = 0; i < n; i++)
 		if (value_is_told(&values[i]))
 			fprintf(out, " %s=%s", row->table->side->columns[i],
 				value_print(&values[i], text, sizeof text));
@@ -61,26 +60,42 @@ static void print_key(FILE *out, const char *label, struct bytes key)
 			value_print(&v, text, sizeof text));
 }
 
+static void print_origin(FILE *out, const struct apply_row *row)
+{
+	const struct origin_table *t = row->table->origin;
+	const struct origin_place *p = row->origin;
+
+	fprintf(out, " | %s %s.%s.%s", t->type, t->database, t->schema,
+		t->table);
+	for (size_t i = 0; i < row->table->table->n_fields; i++)
+		if (!row->table->table->fields[i]->is_retired)
+			fprintf(out, " %s", t->columns[i].native);
+	fprintf(out, " | load=%u order=%" PRIu64 " txn=%" PRIu64 " at=%" PRIu64,
+		p->load, p->order, p->txn_id, p->at);
+	if (p->gtid.len)
+		fprintf(out, " gtid=%.*s", (int)p->gtid.len,
+			(const char *)p->gtid.data);
+}
+
 static void print_row(FILE *out, const struct apply_row *row)
 {
 	const struct change *c = &row->change;
 
-	fprintf(out, "%" PRIu64 ".%" PRIu32 " %" PRId64 " %s %s", row->index,
-		row->ordinal, row->commit_us, row->table->side->table,
+	fprintf(out, "%" PRIu64 ".%" PRIu32 ".%" PRIu32 " %" PRId64 " %s %s",
+		row->index, row->ordinal, row->nth, row->commit_us,
+		row->table->side->table,
 		c->is_insert ? "insert" : change_op_name(c->op));
 	if (c->n_values == 0)
 		print_key(out, "key", c->key);
-	print_values(out, row, row->values);
-	if (c->op == CHANGE_MOVE)
-		print_key(out, "old_key", c->old_key);
-	if (c->has_before) {
-		struct value *was = mem_zero(c->n_values, sizeof *was);
-
-		CHECK(change_before(c, was) >= 0);
+	print_values(out, row, row->values, c->n_values);
+	print_key(out, "old_key", c->old_key);
+	print_key(out, "heir", c->heir);
+	if (row->old) {
 		fputs(" was", out);
-		print_values(out, row, was);
-		free(was);
+		print_values(out, row, row->old, row->table->table->n_fields);
 	}
+	if (row->origin)
+		print_origin(out, row);
 	fputc('\n', out);
 }
 

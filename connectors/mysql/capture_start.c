@@ -8,6 +8,7 @@
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/sql.h"
+#include "connectors/origin.h"
 
 /* One that is being replaced may be away for a moment. No longer: whoever drops
  * a hundred would have the others wait for each. */
@@ -59,6 +60,20 @@ static int find_former(struct capture_handle *h, size_t i, struct err *e)
 	return error == ERR_NOTFOUND ? 0 : error;
 }
 
+static int check_declared(const struct my_schema_table *schema,
+			  const struct connector_table *t, struct err *e)
+{
+	int error = 0;
+
+	for (size_t i = 0; i < t->side->n_declared && !error; i++) {
+		const struct my_schema_column *c =
+			my_schema_find(schema, t->side->columns[i]);
+
+		error = c ? origin_check(t, i, c->native, e) : 0;
+	}
+	return error;
+}
+
 static int read_schema(struct capture_handle *h, size_t i, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
@@ -69,6 +84,8 @@ static int read_schema(struct capture_handle *h, size_t i, struct err *e)
 		return connector_table_gone(t, e);
 	if (!error)
 		error = my_schema_match(schema, t, e);
+	if (!error)
+		error = check_declared(schema, t, e);
 	if (!error)
 		error = my_schema_has_key(schema, t, e);
 	if (!error)

@@ -1,5 +1,6 @@
 #include "connectors/postgres/capture.h"
 
+#include "connectors/origin.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/gap.h"
@@ -37,6 +38,20 @@ static int cannot_read(const struct capture_handle *h,
 	return err_about(e, error, t->path, NULL);
 }
 
+static int check_declared(const struct schema_table *schema,
+			  const struct connector_table *t, struct err *e)
+{
+	int error = 0;
+
+	for (size_t i = 0; i < t->side->n_declared && !error; i++) {
+		const struct schema_column *c =
+			pg_schema_find(schema, t->side->columns[i]);
+
+		error = c ? origin_check(t, i, c->native, e) : 0;
+	}
+	return error;
+}
+
 int pg_capture_schemas(struct capture_handle *h, struct position *at,
 		       struct err *e)
 {
@@ -56,6 +71,8 @@ int pg_capture_schemas(struct capture_handle *h, struct position *at,
 				e);
 		if (!error)
 			error = pg_schema_match(&h->schemas[i], t, e);
+		if (!error)
+			error = check_declared(&h->schemas[i], t, e);
 		if (!error)
 			error = pg_collation_read(&h->side, t, e);
 		if (!error)

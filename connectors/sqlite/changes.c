@@ -304,15 +304,19 @@ static void tell_history(struct reading *x, const struct captured *t,
 	bool is_moved = old->is_there &&
 			bytes_compare(bytes_in(&old->key), row->key) != 0;
 
-	if (!t->ct.is_two_way)
+	if (!t->ct.is_two_way && !t->ct.wants_events)
 		return;
 	is_moved &= old->key.len > 0;
 	if (old->is_there && !old->holds) {
 		row->is_insert = is_moved || !t->ct.side->keeps_left;
 	} else if (is_moved) {
-		row->is_insert = row->is_key_changed = true;
+		row->is_insert = true;
+		row->is_key_changed = t->ct.is_two_way;
 	} else if (r->op == TRIGGERS_UPDATE && sqlite_triggers_tell(&t->ct)) {
 		before_tell(row, read_before(x, t, r), &t->ct);
+	} else if (r->op == TRIGGERS_PUT && t->ct.wants_events) {
+		/* An event has to be one of the two. */
+		row->is_insert = sqlite_triggers_tell(&t->ct);
 	}
 }
 

@@ -71,7 +71,8 @@ static void create_echo(const struct triggers *g, struct sql *s)
 
 bool sqlite_triggers_tell(const struct connector_table *ct)
 {
-	return ct->is_two_way && ct->table->n_fields <= TRIGGERS_BEFORE_MAX;
+	return (ct->is_two_way || ct->wants_events) &&
+	       ct->table->n_fields <= TRIGGERS_BEFORE_MAX;
 }
 
 /* At least n columns of this letter and a number. */

@@ -4,8 +4,8 @@
  *
  * - _synod_N_change: seq, op (and the number of fields), tab (table id), at (ms
  *   since 1970), total (total_changes() of the writer), c0, c1, ...: the
- *   fields; b0, b1, ...: what they were, for two-way tables. The columns have
- *   no type, so nothing is converted.
+ *   fields; b0, b1, ...: what they were, for two ways and for events. The
+ * columns have no type, so nothing is converted.
  * - _synod_N_table: a row for each captured table: its generation, new whenever
  *   its triggers are installed where none were.
  * - _synod_N_t<id>_suspect, _synod_N_t<id>_spare: see below.

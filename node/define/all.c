@@ -89,20 +89,6 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 				   .key = candidate_key(q, side, plain)};
 }
 
-/* False: a side cannot be asked. */
-static bool gather_candidates(struct search *q)
-{
-	for (size_t i = 0; i < q->sync->n_members; i++) {
-		struct compile_connection *k =
-			compile_connection(q->c, q->sync->members[i].text);
-		if (!k || !compile_names(q->c, k))
-			return false;
-		for (size_t j = 0; j < k->n_names; j++)
-			take_candidate(q, i, k->names[j]);
-	}
-	return true;
-}
-
 /* -- which are one --------------------------------------------------------- */
 
 static int by_key(const void *a, const void *b)
@@ -137,7 +123,8 @@ static const char *name_there(struct search *q, const struct candidate *from,
 		compile_connection(q->c, q->sync->members[from->side].text);
 	const struct compile_connection *b =
 		compile_connection(q->c, q->sync->members[side].text);
-	if (a->connector->kind == b->connector->kind)
+	if (a->connector->kind == b->connector->kind ||
+	    b->connector->traits.takes_what_comes)
 		return from->name;
 	/* A schema is something else elsewhere. */
 	return strchr(from->plain, '.') ? NULL : from->plain;
@@ -231,6 +218,44 @@ static void pair_candidates(struct search *q, struct candidate *group, size_t n,
 				.table = x->name,
 				.is_ambiguous = is_whole};
 	}
+}
+
+/* It has each of the first n, which are the source's. */
+static void take_what_comes(struct search *q, size_t side, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		struct candidate x = q->list[i];
+
+		x.name = name_there(q, &x, side);
+		x.side = side;
+		if (!x.name ||
+		    compile_is_used(q->c, q->sync, q->item, side, x.name))
+			continue;
+		q->list = mem_room(q->list, q->n, &q->cap, sizeof q->list[0]);
+		q->list[q->n++] = x;
+	}
+}
+
+/* False: a side cannot be asked. */
+static bool gather_candidates(struct search *q)
+{
+	size_t n_first = 0;
+
+	for (size_t i = 0; i < q->sync->n_members; i++) {
+		struct compile_connection *k =
+			compile_connection(q->c, q->sync->members[i].text);
+		if (k && i > 0 && k->connector &&
+		    k->connector->traits.takes_what_comes) {
+			take_what_comes(q, i, n_first);
+			continue;
+		}
+		if (!k || !compile_names(q->c, k))
+			return false;
+		for (size_t j = 0; j < k->n_names; j++)
+			take_candidate(q, i, k->names[j]);
+		n_first = i ? n_first : q->n;
+	}
+	return true;
 }
 
 static void search_tables(struct compile *c, const struct define_sync *s,

@@ -84,6 +84,27 @@ void table_declare(struct table_work *w, Synod__Definition__Side *source)
 						    w->fields[i].columns[0]);
 }
 
+/* What the readers of events would else find out by themselves. */
+static void tell_lacks(struct table_work *w, const char *table)
+{
+	const struct table_side *s = w->sides;
+	const enum native_kind kind = s->connection->connector->kind;
+	const char *text = NULL;
+
+	if (kind == NATIVE_SQLITE)
+		text = "its events tell of a deleted row only the key, and no "
+		       "place in a log; INSERT OR REPLACE is an insert, also "
+		       "of a row "
+		       "that was there";
+	else if (kind == NATIVE_POSTGRES && !s->schema.tells_before)
+		text = "its events tell of an old row only the key, and leave "
+		       "out large values that an update did not change: "
+		       "REPLICA IDENTITY "
+		       "FULL has all told";
+	if (text && !(w->was && w->was->sides[0]->origin))
+		line_warn(w->c->plan, of_sync(w->sync->name), table, text);
+}
+
 void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 {
 	struct arena *arena = w->c->arena;
@@ -105,6 +126,7 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 			     target->name);
 		return;
 	}
+	tell_lacks(w, t->name);
 	source->origin = make_origin(arena, &w->sides[0]);
 	table_declare(w, source);
 }

@@ -254,6 +254,25 @@ int evolve_compile(struct evolve *v, struct err *e)
 }
 
 /* -- without it ------------------------------------------------------------ */
+/* A capture waits for that, whatever becomes of the other sides. */
+static void know_types(struct arena *arena, const struct evolve_side *s,
+		       Synod__Definition__Side *side)
+{
+	if (side->n_declared == 0)
+		return;
+	side->declared = copy_list(arena, side->declared, side->n_declared);
+	for (size_t i = 0; i < side->n_declared && i < side->n_columns; i++) {
+		const struct connector_column *c = evolve_column(s, i);
+
+		if (!c)
+			continue;
+		side->declared[i] = arena_copy(arena, side->declared[i],
+					       sizeof *side->declared[i]);
+		side->declared[i]->native =
+			lend(c->declared ? c->declared : c->native);
+	}
+}
+
 static Synod__Definition__Side *know_columns(struct evolve *v,
 					     const struct evolve_side *s)
 {
@@ -262,6 +281,7 @@ static Synod__Definition__Side *know_columns(struct evolve *v,
 
 	if (s->is_down)
 		return side;
+	know_types(arena, s, side);
 	side->n_ignored = 0;
 	side->ignored = arena_alloc(arena, (s->schema.n + 1) * sizeof(char *));
 	if (v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)

@@ -105,6 +105,9 @@ static void look_for_news(struct evolve *v, size_t at)
 static const char *find_loss(const struct evolve *v,
 			     const struct evolve_side *s, size_t field)
 {
+	/* Who takes what comes loses a field with its source. */
+	if (!s->was->is_source && s->connector->traits.takes_what_comes)
+		s = &v->sides[0];
 	const Synod__Definition__Field *f = s->table->fields[field];
 	const struct connector_column *c = evolve_column(s, field);
 

@@ -120,8 +120,15 @@ static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < t->n_sides; i++)
-		n += !has_table(j, t->sides[i]);
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const struct connector *k =
+			compile_connection_of(j->c, t->sides[i]->connection_id)
+				->connector;
+		/* Who takes what comes has what its source has. */
+		const bool takes = k && k->traits.takes_what_comes;
+
+		n += !has_table(j, t->sides[takes ? 0 : i]);
+	}
 	return n;
 }
 

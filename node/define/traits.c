@@ -44,9 +44,6 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	    ((!t->has_transactions && !t->has_book) || !t->stores_checkpoint ||
 	     t->takes_what_comes || !k->read.open))
 		return "cannot be synced both ways: write 'from' and 'to'";
-	if (t->takes_what_comes && define_has_pattern(s))
-		return "has no tables that 'all' or a pattern could mean: name "
-		       "each table";
 	/* Where the text describes the tables, each of them is asked. */
 	if (s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
 	    !t->takes_what_comes && !k->trees.vet && !k->alter.column)
@@ -54,12 +51,24 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	return NULL;
 }
 
-/* Healing compares the sides, and the source looks up the rows that differ. */
-static bool can_heal(const struct define_sync *s, size_t member,
-		     const struct connector *k)
+/* Healing compares the sides, and the source looks up the rows that differ.
+ * NULL: nothing is lacking for that. */
+static const char *find_heal_lack(const struct define_sync *s, size_t member,
+				  const struct connector *k)
 {
-	return k->read.open &&
-	       (k->capture.leave_gap || !(s->is_two_way || member == 0));
+	if (member == 0 && k->traits.gives_what_fits)
+		return NULL;
+	if (s->is_two_way || member == 0)
+		return k->read.open && k->capture.leave_gap
+			       ? NULL
+			       : "cannot heal: rows that a side misses, as "
+				 "behind a gap or a pause of their table, may "
+				 "stay missing";
+	return k->read.open
+		       ? NULL
+		       : "cannot be compared: behind a gap or a pause of a "
+			 "table it gets all its rows again, but may miss the "
+			 "deletes of that time";
 }
 
 void compile_check_kind(struct compile *c, const struct define_sync *s,
@@ -74,15 +83,13 @@ void compile_check_kind(struct compile *c, const struct define_sync *s,
 			c->problems, s->members[member].node->place,
 			PROBLEM_CONFLICT, "'%.64s' is of type %s, which %s",
 			k->definition->name, k->connector->type, lack);
-	} else if (!(member == 0 && k->connector->traits.gives_what_fits) &&
-		   !can_heal(s, member, k->connector)) {
-		line_add(
-			c->plan, LINE_WARNING, of_sync(s->name),
-			"%s is of type %s, which cannot heal: rows that a side "
-			"misses, as behind a gap or a pause of their table, "
-			"may stay missing",
-			k->definition->name, k->connector->type);
+		return;
 	}
+	lack = find_heal_lack(s, member, k->connector);
+	if (lack)
+		line_add(c->plan, LINE_WARNING, of_sync(s->name),
+			 "%s is of type %s, which %s", k->definition->name,
+			 k->connector->type, lack);
 }
 
 /* A system without a log tells no old values, so fields would never merge. */

@@ -148,6 +148,10 @@ static bool gate_is_open(struct running *run, int64_t now_us)
 	return r->gate == GATE_OPEN;
 }
 
+/* The lease is looked at when it ends, and no write is to wait for that look.
+ * The leader gives tasks away later still. */
+enum { OWNED_MORE_MS = 200 };
+
 /* May this node run anything now? */
 static bool may_run(struct running *run, int64_t now_us)
 {
@@ -181,6 +185,20 @@ static bool is_takeover(const struct running *run, const struct view *before,
 
 	return t && t->node_id && t->node_id != run->ground->config.id &&
 	       t->epoch != goal->epoch;
+}
+
+/* The checkpoint of our log is a moment late, and each revision starts a task
+ * anew: a target without one of its own would get its last rows again. */
+static void go_on_behind(const struct runner *r, struct task_spec *spec)
+{
+	const struct runner_left *was = &r->ended[spec->id % RUNNER_HANDED];
+
+	if (spec->connector->traits.stores_checkpoint ||
+	    spec->connector->apply.flush || was->id != spec->id ||
+	    was->epoch != spec->epoch || was->upto <= spec->hint_upto)
+		return;
+	spec->hint_applied = was->applied;
+	spec->hint_upto = was->upto;
 }
 
 static void start_task(struct running *run, const struct view *before,
@@ -226,6 +244,7 @@ static void start_task(struct running *run, const struct view *before,
 		.level = run->ground->members.level,
 		.scripts = &run->ground->stats.scripts,
 	};
+	go_on_behind(r, &t->spec);
 	rng_entropy(&t->spec.seed, sizeof(t->spec.seed));
 	task_name(c, t->id, t->name, sizeof(t->name));
 	if (runner_task_start(run, t, &e)) {
@@ -284,6 +303,8 @@ static void judge_task(struct running *run, struct runner_task **at,
 		runner_task_stop(t);
 		break;
 	case GOAL_REMOVE:
+		run->runner.ended[t->id % RUNNER_HANDED] = (struct runner_left){
+			t->id, t->is.epoch, t->applied, t->upto};
 		unlink_task(&run->runner, at);
 		break;
 	case GOAL_ABANDON:
@@ -343,7 +364,13 @@ static size_t converge_tasks(struct running *run, const struct view *before,
 
 	if (before != r->view)
 		forget_goals(r);
-	if (may_run(run, now_us)) {
+	const bool runs = may_run(run, now_us);
+	atomic_store(&r->owned_us,
+		     runs ? r->quorum_us +
+				     (int64_t)(LIMIT_LEASE_MS + OWNED_MORE_MS) *
+					     1000
+			  : 0);
+	if (runs) {
 		list_goals(run);
 		n_goals = r->n_goals;
 		if (!r->cluster[0])

@@ -65,10 +65,17 @@ struct runner {
 	_Atomic int64_t opening_us[LIMIT_TASKS_OPENING];
 	/* When a task was last handed on, by the remainder of its id. */
 	int64_t handed_us[RUNNER_HANDED];
+	/* Likewise how far one had come when it ended here. */
+	struct runner_left {
+		uint32_t id;
+		uint64_t epoch, applied, upto;
+	} ended[RUNNER_HANDED];
 	int64_t calm_us;   /* memory is given back then; 0: it was */
 	int64_t look_us;   /* not before, unless something changed */
 	int64_t quorum_us; /* see members_quorum_us: the lease runs from there
 			    */
+	/* Until then the tasks here are nobody else's; any thread reads it. */
+	_Atomic int64_t owned_us;
 	/* What a node that was away believes to own may be long another one's:
 	 * it starts nothing before it has decided an entry of its own that the
 	 * cluster committed since. */

@@ -722,6 +722,13 @@ static int64_t port_clock_ahead_us(void *ctx)
 	return atomic_load(&t->run->figures.clock_ahead_us);
 }
 
+static bool port_has_lease(void *ctx)
+{
+	const struct runner_task *t = ctx;
+
+	return port_now_us(ctx) < atomic_load(&t->run->runner.owned_us);
+}
+
 struct task_ports runner_ports(struct runner_task *t)
 {
 	return (struct task_ports){
@@ -743,6 +750,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.overtaken = port_overtaken,
 		.told = runner_told,
 		.batch = runner_batch,
+		.has_lease = port_has_lease,
 		.is_paused = port_is_paused,
 		.is_blind = port_is_blind,
 		.may_load = port_may_load,

@@ -200,12 +200,22 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 	return wait_us;
 }
 
+/* A target without a checkpoint refuses no older owner. One that stood still
+ * must not write before its node has found out that it is one. */
+static bool may_write(const struct apply *a)
+{
+	return a->spec->connector->traits.stores_checkpoint ||
+	       !a->ports->has_lease || a->ports->has_lease(a->ports->ctx);
+}
+
 struct apply_turn phase_write(struct apply *a)
 {
 	struct answer answer = {0};
 	struct apply_group group;
 	int64_t from_us = apply_now(a);
 
+	if (!may_write(a))
+		return apply_waits(APPLY_WAIT_US);
 	if (!a->large.is_on)
 		a->converted_us = 0; /* of an attempt that failed */
 	letters_clear(&a->letters);

@@ -25,6 +25,47 @@ static void init_sides(struct compare_sides *s,
 	s->list = mem_zero(t->n_sides + 1, sizeof *s->list);
 }
 
+/* -- a target that cannot be read -------------------------------------------
+ * For healing it has no rows. So all of the source's differ, and are told
+ * again. */
+static int open_nothing(const struct connector_target *t,
+			const struct connector_table *table,
+			struct reader_handle **out, struct err *e)
+{
+	*out = NULL;
+	return 0;
+}
+
+static int read_nothing(struct reader_handle *h, size_t max,
+			const struct reader_sink *sink, struct err *e)
+{
+	return 0;
+}
+
+static int find_nothing(struct reader_handle *h, const struct bytes *keys,
+			size_t n, const struct reader_sink *sink, struct err *e)
+{
+	return 0;
+}
+
+static uint64_t count_nothing(struct reader_handle *h)
+{
+	return 0;
+}
+
+static const struct connector *as_empty(const struct connector *k,
+					struct arena *arena)
+{
+	struct connector *empty = arena_copy(arena, k, sizeof *k);
+
+	empty->read = (struct connector_read){.open = open_nothing,
+					      .next = read_nothing,
+					      .find = find_nothing,
+					      .estimate = count_nothing};
+	return empty;
+}
+
+/* -- the sides ------------------------------------------------------------- */
 /* In all else it is like the first one. */
 static int add_side(struct compare_sides *s, const struct asker *a,
 		    const Synod__Definition__Side *side, struct err *e)
@@ -35,6 +76,8 @@ static int add_side(struct compare_sides *s, const struct asker *a,
 		c ? a->ports->connector(a->ports->ctx, c->type) : NULL;
 	struct connector_table *table = &s->tables[s->n];
 
+	if (connector && !connector->read.open && !s->owns_first)
+		connector = as_empty(connector, &s->arena);
 	if (!connector || !connector->read.open)
 		return err_set(
 			e, ERR_INVALID, "table %s: %s cannot be compared with",

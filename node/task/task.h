@@ -192,6 +192,9 @@ struct task_ports {
 	/* The sides of the sync whose captures run, and have no gap. There with
 	 * `state`. */
 	connection_set (*heard)(void *ctx, uint32_t sync_id);
+	/* Has the node heard a quorum so lately that nobody else has the task?
+	 * NULL: nobody can tell. */
+	bool (*has_lease)(void *ctx);
 	/* Is the sync (or this table of it) paused? Table 0: the sync alone. */
 	bool (*is_paused)(void *ctx, uint32_t sync_id, uint32_t table_id);
 	/* Is this table paused by itself, and what the task's connection does

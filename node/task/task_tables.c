@@ -130,8 +130,11 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 		.load_chunk = chunk ? chunk : TASK_LOAD_CHUNK,
 		.stops_at_news = task_kind(spec->id) == TASK_CAPTURE &&
 				 definition_knows_columns(table->sync, side),
-		.is_width_free = table->sync->schema ==
-				 SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW,
+		/* Events say how wide their columns are. */
+		.is_width_free =
+			table->sync->schema ==
+				SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW &&
+			!side->origin,
 		.is_one_piece = task_apart_min(spec) == 0,
 	};
 	origin_attach(&t->list[t->n - 1], &t->arena);

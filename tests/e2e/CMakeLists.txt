@@ -286,10 +286,13 @@ synod_program(synodd_testing SOURCES ${PROJECT_SOURCE_DIR}/node/main.c
 target_compile_definitions(synodd_testing PRIVATE SYNOD_LIBRARIES="")
 synod_program(synodctl_testing SOURCES ${PROJECT_SOURCE_DIR}/node/ctl/main.c
   NEEDS synod_ctl synod_kinds_testing)
-synod_test(e2e.lines LABELS it SOURCES lines_test.c NEEDS e2e_rig)
-target_compile_definitions(test_e2e_lines PRIVATE
-  SYNODD_TESTING="$<TARGET_FILE:synodd_testing>")
-add_dependencies(test_e2e_lines synodd_testing)
+foreach(noun lines origin)
+  synod_test(e2e.${noun} LABELS it SOURCES ${noun}_test.c lines_file.c
+    NEEDS e2e_rig)
+  target_compile_definitions(test_e2e_${noun} PRIVATE
+    SYNODD_TESTING="$<TARGET_FILE:synodd_testing>")
+  add_dependencies(test_e2e_${noun} synodd_testing)
+endforeach()
 add_test(NAME e2e.lines_told
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/lines_test.sh ${PROJECT_SOURCE_DIR}
     $<TARGET_FILE:synodctl> $<TARGET_FILE:synodctl_testing>)

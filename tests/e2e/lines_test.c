@@ -1,11 +1,10 @@
 /* Real syncs through connectors/lines, a kind that nothing else knows: it has
  * no checkpoint, no transactions and no schema, and cannot be compared. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/connector.h"
 #include "tests/e2e/acts.h"
+#include "tests/e2e/lines_file.h"
 
 static const char CONNECTIONS[] =
 	"synod: 1\nconnections:\n%s"
@@ -18,59 +17,6 @@ static const char CONNECTIONS[] =
 
 static struct stage stage;
 static struct side db;
-
-static FILE *open_file(const char *name, const char *mode)
-{
-	char path[2 * FLEET_PATH_MAX];
-
-	snprintf(path, sizeof path, "%s/%s", fleet_dir(stage.fleet), name);
-	FILE *f = fopen(path, mode);
-	assert_non_null(f);
-	return f;
-}
-
-static void append(const char *name, const char *text)
-{
-	FILE *f = open_file(name, "a");
-
-	fputs(text, f);
-	fclose(f);
-}
-
-/* The lines that have a text; index and commit time are of the last one. */
-struct found {
-	int n;
-	uint64_t index;
-	int64_t commit_us;
-};
-
-static struct found find_lines(const char *name, const char *text)
-{
-	FILE *f = open_file(name, "r");
-	struct found found = {0};
-
-	for (char line[1024]; fgets(line, sizeof line, f);) {
-		const char *time = strchr(line, ' ');
-
-		if (time && strstr(line, text))
-			found = (struct found){found.n + 1,
-					       strtoull(line, NULL, 10),
-					       strtoll(time, NULL, 10)};
-	}
-	fclose(f);
-	return found;
-}
-
-static struct found wait_line(const char *name, const char *text)
-{
-	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-
-	for (; find_lines(name, text).n == 0; stage_nap_ms(20))
-		if (stage_now_ms() > until)
-			stage_fail(&stage, "%s has no line with %s", name,
-				   text);
-	return find_lines(name, text);
-}
 
 /* Until the log says that each apply task of the connection got so far. */
 static void wait_checkpoint(const char *connection, uint64_t index)
@@ -101,9 +47,9 @@ static int setup(void **state)
 	link_once(&db, "CREATE TABLE lines (name TEXT PRIMARY KEY, word TEXT);"
 		       "CREATE TABLE item (id INTEGER PRIMARY KEY, note TEXT);"
 		       "INSERT INTO item VALUES (1, 'first')");
-	append("in", "insert early one\n");
-	append("out", "");
-	append("news", "");
+	lines_append(&stage, "in", "insert early one\n");
+	lines_append(&stage, "out", "");
+	lines_append(&stage, "news", "");
 	stage_definef(&stage, CONNECTIONS, db.yaml, dir, dir, dir);
 	stage_wait_running(&stage);
 	return 0;
@@ -117,7 +63,8 @@ static int teardown(void **state)
 
 static void test_lines_become_rows(void **state)
 {
-	append("in", "insert a red\ninsert b blue\nupdate a green red\n"
+	lines_append(&stage, "in",
+		     "insert a red\ninsert b blue\nupdate a green red\n"
 		     "delete b\ninsert last one\n");
 
 	acts_wait_number(
@@ -131,13 +78,15 @@ static void test_who_asks_gets_time_operation_and_old_values(void **state)
 {
 	int64_t from_us = connector_wall_us();
 
-	append("in", "insert c red\nupdate c green red\ndelete c\n");
+	lines_append(&stage, "in",
+		     "insert c red\nupdate c green red\ndelete c\n");
 
-	wait_line("out", " lines delete key=\"c\"\n");
-	wait_line("out", " lines insert name=\"c\" word=\"red\"\n");
-	struct found update = wait_line(
-		"out",
-		" lines put name=\"c\" word=\"green\" was word=\"red\"\n");
+	lines_wait(&stage, "out", " lines delete key=\"c\" was name=\"c\"\n");
+	lines_wait(&stage, "out", " lines insert name=\"c\" word=\"red\"\n");
+	struct lines_found update =
+		lines_wait(&stage, "out",
+			   " lines put name=\"c\" word=\"green\" was "
+			   "name=\"c\" word=\"red\"\n");
 	assert_in_range(update.commit_us, from_us, connector_wall_us());
 }
 
@@ -148,33 +97,45 @@ static void test_refused_row_costs_no_other(void **state)
 
 	acts_wait_letters(&stage, 1);
 	link_once(&db, "INSERT INTO item VALUES (13, 'later')");
-	wait_line("news", " id=13 ");
-	assert_int_equal(find_lines("news", " id=10 ").n, 1);
-	assert_int_equal(find_lines("news", " id=11 ").n, 0);
-	assert_int_equal(find_lines("news", " id=12 ").n, 1);
+	lines_wait(&stage, "news", " id=13 ");
+	assert_int_equal(lines_find(&stage, "news", " id=10 ").n, 1);
+	assert_int_equal(lines_find(&stage, "news", " id=11 ").n, 0);
+	assert_int_equal(lines_find(&stage, "news", " id=12 ").n, 1);
 }
 
 static void test_target_takes_the_columns_that_come(void **state)
 {
-	wait_line("news", " item read id=1 note=\"first\"\n");
+	lines_wait(&stage, "news", " item read id=1 note=\"first\"\n");
 
 	link_once(&db, "ALTER TABLE item ADD COLUMN size INTEGER;"
 		       "INSERT INTO item VALUES (20, 'wide', 7)");
 
-	wait_line("news", " id=20 note=\"wide\" size=7\n");
+	lines_wait(&stage, "news", " id=20 note=\"wide\" size=7\n");
+}
+
+static void test_sqlite_tells_inserts_and_old_rows(void **state)
+{
+	link_once(&db, "INSERT INTO item (id, note) VALUES (30, 'a');"
+		       "UPDATE item SET note = 'b' WHERE id = 30;"
+		       "UPDATE item SET id = 31 WHERE id = 30");
+
+	lines_wait(&stage, "news", " item insert id=30 note=\"a\"");
+	lines_wait(&stage, "news", " was id=30 note=\"a\"");
+	lines_wait(&stage, "news", " item delete key=30 heir=31 was id=30\n");
+	lines_wait(&stage, "news", " item insert id=31 note=\"b\"");
 }
 
 static void test_new_owner_goes_on_where_the_log_says(void **state)
 {
-	append("in", "insert before kill\n");
-	wait_checkpoint("out", wait_line("out", "\"before\"").index);
+	lines_append(&stage, "in", "insert before kill\n");
+	wait_checkpoint("out", lines_wait(&stage, "out", "\"before\"").index);
 
 	fleet_kill(stage.fleet, stage_owner(&stage, "take/out/apply"));
-	append("in", "insert behind kill\n");
+	lines_append(&stage, "in", "insert behind kill\n");
 
-	wait_line("out", "\"behind\"");
-	assert_int_equal(find_lines("out", "\"early\"").n, 1);
-	assert_int_equal(find_lines("out", "\"before\"").n, 1);
+	lines_wait(&stage, "out", "\"behind\"");
+	assert_int_equal(lines_find(&stage, "out", "\"early\"").n, 1);
+	assert_int_equal(lines_find(&stage, "out", "\"before\"").n, 1);
 }
 
 int main(void)
@@ -185,6 +146,7 @@ int main(void)
 			test_who_asks_gets_time_operation_and_old_values),
 		cmocka_unit_test(test_refused_row_costs_no_other),
 		cmocka_unit_test(test_target_takes_the_columns_that_come),
+		cmocka_unit_test(test_sqlite_tells_inserts_and_old_rows),
 		cmocka_unit_test(test_new_owner_goes_on_where_the_log_says),
 	};
 

@@ -56,9 +56,9 @@ static int survey_txn(const struct catalog *catalog, connection_set source,
 		s->n_reads += is_read(&c);
 		s->has_more |= !needs_no_verdict(table, source) ||
 			       c.op == CHANGE_TRUNCATE || c.op == CHANGE_UNREAD;
-		/* A load may be for some sites alone. */
-		s->has_more |= table && table->sync->has_sites &&
-			       (kind == TXN_LOAD || c.is_early);
+		/* A load may be for some targets alone. */
+		s->has_more |= table && (kind == TXN_LOAD || c.is_early) &&
+			       ledger_join_is_on(table);
 	}
 	return rc;
 }

@@ -148,27 +148,27 @@ static void test_kind_that_takes_what_comes_needs_no_table(void **state)
 	expect("other", "from: a, to: b, tables: [news]", "");
 	expect("other", "from: a, to: b, tables: [stock]",
 	       "no table 'stock' on 'a'");
-	expect("other", "from: a, to: b, tables: all", "name each table");
+	expect("other", "from: a, to: b, tables: all", "");
 }
 
-static bool warns(const char *sync)
+static bool warns(const char *sync, const char *text)
 {
 	struct fake_plan p;
 
 	plan(&p, "other", sync);
-	bool does = strstr(p.lines, "b is of type other, which cannot heal");
+	bool does = strstr(p.lines, text);
 	fake_plan_clear(&p);
 	return does;
 }
 
 static void test_plan_warns_of_a_kind_that_cannot_heal(void **state)
 {
-	assert_false(warns(FROM));
+	assert_false(warns(FROM, "b is of type other, which cannot heal"));
 	other.capture.leave_gap = NULL;
-	assert_true(warns(FROM));
-	assert_false(warns(TO));
+	assert_true(warns(FROM, "b is of type other, which cannot heal"));
+	assert_false(warns(TO, "b is of type other, which cannot"));
 	other.read = (struct connector_read){0};
-	assert_true(warns(TO));
+	assert_true(warns(TO, "it gets all its rows again"));
 }
 
 #define TEST(name) cmocka_unit_test_setup(name, setup)

@@ -38,12 +38,17 @@ static void save(const struct kv *kv, const struct key *key,
 }
 
 /* -- readers --------------------------------------------------------------- */
+bool ledger_join_is_on(const struct catalog_table *t)
+{
+	return t->sync->has_sites || t->table->sides[0]->origin;
+}
+
 bool ledger_join_gives(const struct catalog_table *t, uint32_t source_id)
 {
 	const Synod__Definition__Table *table = t->table;
 	bool has_site = false, is_giver = false;
 
-	if (!t->sync->has_sites || !t->is_current ||
+	if (!ledger_join_is_on(t) || !t->is_current ||
 	    (t->sync->initial && t->sync->initial->is_off))
 		return false;
 	for (size_t i = 0; i < table->n_sides; i++) {
@@ -54,7 +59,7 @@ bool ledger_join_gives(const struct catalog_table *t, uint32_t source_id)
 		else
 			has_site |= s->is_site && s->is_target;
 	}
-	return is_giver && has_site;
+	return is_giver && (has_site || table->sides[0]->origin);
 }
 
 bool ledger_join_is_awaited(const struct kv *kv, const struct catalog_table *t,
@@ -72,7 +77,7 @@ connection_set ledger_join_served(const struct kv *kv,
 				  uint32_t source_id)
 {
 	const struct key key = key_of(t->table->id, source_id);
-	const connection_set served = t->sync->has_sites ? load(kv, &key) : 0;
+	const connection_set served = ledger_join_is_on(t) ? load(kv, &key) : 0;
 
 	return t->targets & ~served ? served & ~catalog_bit(source_id) : 0;
 }
@@ -82,7 +87,7 @@ bool ledger_join_is_ended_by(const struct catalog_table *t,
 {
 	const Synod__Definition__Side *from = t->table->sides[0];
 
-	return c->is_early && t->sync->has_sites &&
+	return c->is_early && ledger_join_is_on(t) &&
 	       (t->parts || from->n_where || from->condition[0]);
 }
 

@@ -11,6 +11,9 @@
 
 #include "cluster/core/ledger/ledger.h"
 
+/* May a load be for some targets alone? For sites; and where any is told
+ * events, whose readers would get each row twice. */
+bool ledger_join_is_on(const struct catalog_table *t);
 /* May this source be the one whose rows a new site gets? */
 bool ledger_join_gives(const struct catalog_table *t, uint32_t source_id);
 /* Is it such a one, and has yet to say that its load is over? */
