@@ -16,7 +16,7 @@ static bool wants_events(const struct table_side *s)
 static char *take_name(struct arena *arena, const char **at)
 {
 	const char *from = *at;
-	const char quote = *from == '"' || *from == '`' ? *from++ : '\0';
+	const int quote = *from == '"' || *from == '`' ? *from++ : 0;
 	char *name = arena_zero(arena, strlen(from) + 1, 1), *to = name;
 
 	for (; *from && (quote || *from != '.'); *to++ = *from++)
