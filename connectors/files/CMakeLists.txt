@@ -1,4 +1,6 @@
 # One room: files in a folder or a bucket, written and read.
 synod_room(synod_files
   SOURCES files.c
-  NEEDS synod_connectors synod_aws PkgConfig::ZSTD)
+    drop.c drop_cell.c drop_file.c drop_folder.c drop_place.c drop_sheet.c
+    drop_text.c
+  NEEDS synod_inflow synod_connectors synod_aws PkgConfig::ZSTD)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "connectors/aws/aws.h"
+#include "connectors/files/drop.h"
 
 static const char *const formats[] = {"ndjson", "csv", "parquet", NULL};
 
@@ -18,6 +19,7 @@ static const struct connector_option options[] = {
 	/* -- as a target -- */
 	AWS_OPTIONS,
 	/* -- as a source -- */
+	DROP_OPTIONS,
 	{.name = NULL},
 };
 
@@ -74,6 +76,7 @@ static int files_check(const struct connector_target *t,
 		       const struct connector_table *tables, size_t n,
 		       struct connector_findings *out, struct err *e)
 {
+	drop_check(t, tables, n, out);
 	return 0;
 }
 
@@ -87,7 +90,9 @@ static int files_forget(const struct connector_target *t, uint32_t task_id,
 const struct connector connector_files = {
 	.type = "files",
 	.options = options,
-	.traits = {.takes_what_comes = true, .is_on_one_host = true},
+	.traits = {.gives_what_fits = true,
+		   .takes_what_comes = true,
+		   .is_on_one_host = true},
 	.test = files_test,
 	.describe = files_describe,
 	.describe_all = files_describe_all,
@@ -95,4 +100,5 @@ const struct connector connector_files = {
 	.refuses = files_refuses,
 	.check = files_check,
 	.forget = files_forget,
+	.capture = DROP_CAPTURE,
 };

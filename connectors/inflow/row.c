@@ -161,8 +161,7 @@ bool row_has_default(const struct row_field *f, struct arena *arena)
 
 /* -- values ---------------------------------------------------------------- */
 
-/* Whatever came, what is said of it is a text that a terminal shows. */
-static void make_printable(char *text)
+void row_make_printable(char *text)
 {
 	for (size_t i = 0; text[i];) {
 		size_t len = 1, left = strnlen(text + i, 4);
@@ -202,6 +201,13 @@ static int read_missing(struct inflow *in, const struct row_field *f,
 		       "it is missing: leave it out with except, or set "
 		       "missing: %s",
 		       f->is_nullable ? "null or keep" : "keep");
+}
+
+int row_may_lack(struct inflow *in, const struct row_field *f, struct err *e)
+{
+	struct value v;
+
+	return read_missing(in, f, &(struct inflow_message){0}, &v, e);
 }
 
 /* A key or a payload that need not be JSON. */
@@ -290,10 +296,10 @@ static void add_letter(const struct row_table *t,
 
 	snprintf(place, sizeof place, "%.120s%s%.70s", m->topic,
 		 m->place ? ", " : "", m->place ? m->place : "");
-	make_printable(place);
+	row_make_printable(place);
 	snprintf(text, sizeof text, "%s: %.*s", place, (int)why->why.len,
 		 why->why.data);
-	make_printable(text);
+	row_make_printable(text);
 	told.why = bytes_of_text(text);
 	if (key.len == 0) {
 		const struct value v = {VALUE_SET, VALUE_TEXT,

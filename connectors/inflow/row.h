@@ -60,6 +60,11 @@ void row_table_init(struct row_table *t, const struct connector_table *table,
 /* Is the default of the field one that can be given without its system? */
 bool row_has_default(const struct row_field *f, struct arena *arena);
 
+/* 0: a row may be without the field. Else ERR_DATA, and what helps. */
+int row_may_lack(struct inflow *in, const struct row_field *f, struct err *e);
+/* Whatever came, what is said of it becomes a text that a terminal shows. */
+void row_make_printable(char *text);
+
 /* All cells are missing again. */
 void row_clear(struct inflow *in, struct row_table *t);
 /* The cells of members are filled: the row is so, or is gone. */

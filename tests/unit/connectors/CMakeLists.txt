@@ -3,6 +3,11 @@ foreach(noun before bonds bundles fold numbers refs sql stream text ties trigger
     SOURCES ${noun}_test.c NEEDS synod_connectors m)
 endforeach()
 
+if(TARGET synod_files)
+  synod_test(connectors.inflow LABELS unit
+    SOURCES inflow_test.c inflow_drop.c inflow_rig.c NEEDS synod_files)
+endif()
+
 # SQLite: against real files.
 add_library(test_sqlite_fixture STATIC sqlite_fixture.c sqlite_heal.c)
 target_include_directories(test_sqlite_fixture

@@ -1,0 +1,274 @@
+/* The bytes of a file: which encoding they have, and their rows and cells. */
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "connectors/files/drop_inner.h"
+
+/* Western words have no more letters beyond ASCII in a row than RUN_MAX. */
+enum { RUN_MAX = 3, END = -1, END_OF_DOS = 0x1a };
+
+/* -- the encoding ---------------------------------------------------------- */
+
+static void add_byte(struct drop_bytes *b, uint8_t c)
+{
+	if (b->n < sizeof b->head)
+		b->head[b->n] = c;
+	if (c == 0)
+		*(b->n % 2 ? &b->n_odd_zeros : &b->n_even_zeros) += 1;
+	b->n++;
+	b->n_high = c >= 0x80 ? b->n_high + 1 : 0;
+	b->has_run |= b->n_high > RUN_MAX;
+	b->has_control |= c < '\b';
+	if (b->n_due && (c & 0xc0) == 0x80) {
+		b->n_wide += --b->n_due == 0;
+		return;
+	}
+	b->n_stray += b->n_due || (c >= 0x80 && c < 0xc2) || c > 0xf4;
+	b->n_due = c < 0xc2 || c > 0xf4 ? 0 : 1u + (c >= 0xe0) + (c >= 0xf0);
+}
+
+void drop_bytes_add(struct drop_bytes *b, struct bytes more)
+{
+	for (size_t i = 0; i < more.len; i++)
+		add_byte(b, more.data[i]);
+}
+
+static bool begins(const struct drop_bytes *b, const char *magic)
+{
+	return memcmp(b->head, magic, strlen(magic)) == 0;
+}
+
+int drop_bytes_check(const struct drop_bytes *b, struct err *e)
+{
+	static const char *const kinds[][2] = {
+		{"PK\3\4", "a workbook (.xlsx, .ods) or a ZIP archive"},
+		{"\xd0\xcf\x11\xe0", "a workbook of Excel (.xls)"},
+		{"\x1f\x8b", "packed with gzip"},
+		{"\x28\xb5\x2f\xfd", "packed with zstd"},
+		{"PAR1\x15", "Parquet"},
+		{"Obj\1", "Avro"},
+		{"%PDF-", "a PDF"},
+		{"SQLite f", "a database of SQLite"},
+		{"<?xml", "XML"},
+		{"<html", "HTML"}};
+
+	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+		if (begins(b, kinds[i][0]))
+			return err_set(e, ERR_DATA,
+				       "it is %s: save it as CSV or NDJSON",
+				       kinds[i][1]);
+	return 0;
+}
+
+static const char *encoding_of_mark(const struct drop_bytes *b)
+{
+	if (begins(b, "\xff\xfe"))
+		return b->n > 2 && !b->head[2] && !b->head[3] ? "UTF-32LE"
+							      : "UTF-16LE";
+	if (begins(b, "\xfe\xff"))
+		return "UTF-16BE";
+	return begins(b, "\xef\xbb\xbf") ? "UTF-8" : NULL;
+}
+
+int drop_bytes_encoding(const struct drop_bytes *b, const char *said,
+			const char **out, struct err *e)
+{
+	const char *name = encoding_of_mark(b);
+	uint64_t odd = b->n_odd_zeros, even = b->n_even_zeros;
+	bool is_utf8 = !b->n_stray && !b->n_due;
+
+	if (name || said)
+		name = name ? name : said;
+	else if (odd > b->n / 4 && even < odd / 8 + 1)
+		name = "UTF-16LE";
+	else if (even > b->n / 4 && odd < even / 8 + 1)
+		name = "UTF-16BE";
+	else if (odd || even || (b->has_control && !is_utf8))
+		return err_set(e, ERR_DATA,
+			       "it is a binary file: save it as CSV or NDJSON");
+	else if (!is_utf8 && (b->n_wide || b->has_run))
+		return err_set(
+			e, ERR_DATA,
+			"it is not all UTF-8, and does not look like "
+			"Windows-1252: set encoding, or save it as UTF-8");
+	else if (!is_utf8)
+		name = "WINDOWS-1252";
+	*out = name;
+	return 0;
+}
+
+/* -- characters ------------------------------------------------------------ */
+
+int drop_text_open(struct drop_text *t, int fd, const char *encoding,
+		   struct err *e)
+{
+	t->fd = fd;
+	if (!encoding)
+		return 0;
+	t->codec = iconv_open("UTF-8", encoding);
+	t->has_codec = (intptr_t)t->codec != -1;
+	return t->has_codec ? 0
+			    : err_set(e, ERR_DATA,
+				      "this host knows no encoding %.40s: "
+				      "iconv -l lists them",
+				      encoding);
+}
+
+void drop_text_close(struct drop_text *t)
+{
+	if (t->has_codec)
+		iconv_close(t->codec);
+	value_buf_free(&t->row);
+}
+
+/* What is left of a character at the end of a chunk is read again. */
+static void decode(struct drop_text *t, size_t n)
+{
+	char *src = (char *)t->raw, *dst = (char *)t->ready;
+	size_t n_left = n, room = sizeof t->ready;
+
+	(void)iconv(t->codec, &src, &n_left, &dst, &room);
+	t->offset += n - n_left;
+	t->len = sizeof t->ready - room;
+	if (n_left == n)
+		err_set(&t->failure, ERR_DATA,
+			"line %" PRIu64 " has bytes of another encoding: set "
+			"encoding, or save it as UTF-8",
+			t->line);
+}
+
+static int peek(struct drop_text *t)
+{
+	while (t->at == t->len && !t->failure.code) {
+		ssize_t n = pread(t->fd, t->has_codec ? t->raw : t->ready,
+				  sizeof t->raw, (off_t)t->offset);
+
+		t->at = t->len = 0;
+		if (n < 0)
+			err_set(&t->failure, ERR_IO, "%s", strerror(errno));
+		if (n <= 0)
+			return END;
+		if (t->has_codec) {
+			decode(t, (size_t)n);
+		} else {
+			t->len = (size_t)n;
+			t->offset += t->len;
+		}
+	}
+	return t->at < t->len ? t->ready[t->at] : END;
+}
+
+/* Each end of a line, CR LF and CR too, is one LF. */
+static int take(struct drop_text *t)
+{
+	int c = peek(t);
+
+	if (c == END)
+		return END;
+	t->at++;
+	if (c == END_OF_DOS && peek(t) == END)
+		return END;
+	if (c != '\r' && c != '\n')
+		return c;
+	if (c == '\r' && peek(t) == '\n')
+		t->at++;
+	t->line++;
+	return '\n';
+}
+
+void drop_text_rewind(struct drop_text *t, char separator)
+{
+	t->offset = t->at = t->len = 0;
+	t->line = 1;
+	t->failure.code = 0;
+	t->separator = separator;
+	if (t->has_codec)
+		(void)iconv(t->codec, NULL, NULL, NULL, NULL);
+	while (peek(t) == 0xef && t->len - t->at >= 3 &&
+	       memcmp(t->ready + t->at, "\xef\xbb\xbf", 3) == 0)
+		t->at += 3;
+}
+
+/* -- rows ------------------------------------------------------------------ */
+
+static void keep(struct drop_text *t, int c)
+{
+	uint8_t byte = (uint8_t)c;
+
+	if (t->row.len < t->row.cap && t->row.len < DROP_ROW_BYTES) {
+		t->row.data[t->row.len++] = byte;
+	} else if (t->row.len < DROP_ROW_BYTES) {
+		value_buf_put(&t->row, &byte, 1);
+	} else {
+		err_set(&t->failure, ERR_DATA,
+			"the row at line %" PRIu64 " is longer than %d MiB, or "
+			"has a quote that is not closed",
+			t->row_line, DROP_ROW_BYTES >> 20);
+		t->at = t->len;
+	}
+}
+
+static bool ends_cell(const struct drop_text *t, int c)
+{
+	return c == END || c == '\n' || (t->separator && c == t->separator);
+}
+
+/* Behind the first quote. Returns what ends the cell. A quote that is not
+ * doubled leaves open where cells and rows end, so the file is refused. */
+static int take_quoted(struct drop_text *t)
+{
+	int c;
+
+	while ((c = take(t)) != END && (c != '"' || peek(t) == '"'))
+		keep(t, c == '"' ? take(t) : c);
+	bool is_closed = c == '"';
+	while (is_closed && (c = take(t)) == ' ')
+		continue;
+	if (!t->failure.code && (!is_closed || !ends_cell(t, c)))
+		err_set(&t->failure, ERR_DATA,
+			"the row at line %" PRIu64 " has a quote that is not "
+			"closed, or not doubled within a cell",
+			t->row_line);
+	return c;
+}
+
+static int take_cell(struct drop_text *t, struct drop_cell *cell)
+{
+	int c = take(t);
+
+	if (c == ' ' && t->has_blanks && t->n_cells > 1)
+		c = take(t);
+	*cell = (struct drop_cell){.at = t->row.len,
+				   .is_quoted = c == '"' && t->separator};
+	if (cell->is_quoted)
+		c = take_quoted(t);
+	for (; !cell->is_quoted && !ends_cell(t, c); c = take(t))
+		keep(t, c);
+	cell->len = t->row.len - cell->at;
+	return c;
+}
+
+int drop_text_next(struct drop_text *t, struct err *e)
+{
+	bool has_row = peek(t) != END;
+
+	t->row.len = t->n_cells = 0;
+	t->row_line = t->line;
+	for (int c = 0; has_row && !t->failure.code && c != END && c != '\n';) {
+		if (t->n_cells == DROP_CELLS_MAX)
+			return err_set(e, ERR_DATA,
+				       "line %" PRIu64
+				       " has more than %d cells",
+				       t->row_line, DROP_CELLS_MAX);
+		c = take_cell(t, &t->cells[t->n_cells++]);
+	}
+	return t->failure.code ? err_copy(e, &t->failure) : has_row;
+}
+
+struct bytes drop_text_cell(const struct drop_text *t, size_t i)
+{
+	if (i >= t->n_cells || t->cells[i].len == 0)
+		return bytes_of_text("");
+	return (struct bytes){t->row.data + t->cells[i].at, t->cells[i].len};
+}

@@ -1,0 +1,146 @@
+/* Files that are dropped into a folder reach a database through three real
+ * nodes; key and types are those of the target. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "tests/e2e/acts.h"
+
+static const char DEFINITION[] =
+	"synod: 1\nconnections:\n%s"
+	"  in: { type: files, path: %s/in, settle: 100ms%s }\n"
+	"syncs:\n"
+	"  take:\n"
+	"    from: in\n"
+	"    to: db\n"
+	"    tables:\n"
+	"      - { in: 'price*.csv', db: price, key: sku,\n"
+	"          fields: [all, { in: Netto, db: amount }] }\n"
+	"      - { in: 'many*', db: many }\n"
+	"      - { in: '*.ndjson', db: made, key: id,\n"
+	"          types: { id: integer, note: text } }\n";
+
+static struct stage stage;
+static struct side db;
+
+static FILE *begin_file(const char *name)
+{
+	char path[2 * FLEET_PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/in/%s", fleet_dir(stage.fleet), name);
+	FILE *f = fopen(path, "we");
+	assert_non_null(f);
+	return f;
+}
+
+static void put_file(const char *name, const char *text)
+{
+	FILE *f = begin_file(name);
+
+	fputs(text, f);
+	fclose(f);
+}
+
+static void define(const char *options)
+{
+	char text[4096];
+
+	snprintf(text, sizeof text, DEFINITION, db.yaml, fleet_dir(stage.fleet),
+		 options);
+	acts_define_creating(&stage, text);
+}
+
+static int setup(void **state)
+{
+	char path[2 * FLEET_PATH_MAX];
+
+	stage_open(&stage);
+	side_sqlite(&db, "db", fleet_dir(stage.fleet));
+	link_once(&db,
+		  "CREATE TABLE price (id INTEGER PRIMARY KEY, sku TEXT NOT "
+		  "NULL UNIQUE, amount REAL, day DATE, "
+		  "stock INTEGER NOT NULL DEFAULT 7);"
+		  "CREATE TABLE many (id INTEGER PRIMARY KEY, note TEXT);"
+		  "CREATE TABLE writes (n INTEGER);"
+		  "INSERT INTO writes VALUES (0);"
+		  "CREATE TRIGGER again AFTER UPDATE ON many BEGIN "
+		  "UPDATE writes SET n = n + 1; END");
+	snprintf(path, sizeof path, "%s/in", fleet_dir(stage.fleet));
+	assert_int_equal(mkdir(path, 0700), 0);
+	put_file("price0.csv", "SKU;Netto;Day\r\na;1.234,5;31.12.2026\r\n");
+	define("");
+	stage_wait_running(&stage);
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	stage_close(&stage);
+	return 0;
+}
+
+static void test_rows_take_the_types_and_defaults_of_the_target(void **state)
+{
+	acts_wait_number(
+		&stage, &db,
+		"SELECT count(*) FROM price WHERE sku = 'a' AND amount "
+		"= 1234.5 AND day = '2026-12-31' AND stock = 7",
+		1);
+}
+
+static void test_declared_types_make_a_table(void **state)
+{
+	put_file("a.ndjson", "{\"id\":\"3\",\"note\":\"x\"}\n");
+
+	acts_wait_number(&stage, &db, "SELECT count(*) FROM made WHERE id = 3",
+			 1);
+}
+
+static void test_each_row_comes_once_across_kills(void **state)
+{
+	enum { N_ROWS = 60000 };
+	FILE *f = begin_file("many.txt");
+
+	fputs("id,note\n", f);
+	for (int i = 0; i < N_ROWS; i++)
+		fprintf(f, "%d,\"row\n%0200d\"\n", i, i);
+	fclose(f);
+
+	acts_wait_number(&stage, &db, "SELECT count(*) > 0 FROM many", 1);
+	stage_restart_owner(&stage, "in/capture");
+
+	put_file("many2.txt", "id,note\n-1,last\n");
+	acts_wait_number(&stage, &db, "SELECT count(*) FROM many", N_ROWS + 1);
+	acts_wait_number(&stage, &db, "SELECT n FROM writes", 0);
+}
+
+static void
+test_refused_file_costs_itself_until_an_option_settles_it(void **state)
+{
+	put_file("price1.csv", "sku;netto;day\nb;1.234;\n");
+	put_file("price2.csv", "sku;netto;day\n;1;\n;2;\nc;3;\n");
+
+	acts_wait_number(&stage, &db, "SELECT count(*) FROM price", 2);
+	acts_wait_letters(&stage, 3);
+	acts_wait_view(&stage, &(struct acts_view){"take", "", "price1.csv",
+						   "dead letter"});
+
+	define(", decimal_mark: comma");
+	acts_wait_number(&stage, &db,
+			 "SELECT count(*) FROM price WHERE amount = 1234", 1);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			test_rows_take_the_types_and_defaults_of_the_target),
+		cmocka_unit_test(test_declared_types_make_a_table),
+		cmocka_unit_test(test_each_row_comes_once_across_kills),
+		cmocka_unit_test(
+			test_refused_file_costs_itself_until_an_option_settles_it),
+	};
+
+	return cmocka_run_group_tests(tests, setup, teardown);
+}

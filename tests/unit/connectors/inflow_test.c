@@ -1,0 +1,266 @@
+/* Messages become changes, or dead letters. */
+#include "tests/unit/connectors/inflow_rig.h"
+#include "tests/unit/unit.h"
+
+/* told: all of it, or behind a ~ a part. */
+struct sample {
+	const char *fields, *options, *key, *value, *told;
+};
+
+static const struct sample values[] = {
+	{"*id int64|v decimal", "", NULL, "{\"id\":1,\"v\":\"12.50\"}",
+	 "put 1,12.50;"},
+	{"*id int64|v decimal", "", NULL,
+	 "{\"id\":1,\"v\":123456789012345678901.5}",
+	 "put 1,123456789012345678901.5;"},
+	{"*id int64|v int64", "", NULL, "{\"id\":1,\"v\":3.0}", "put 1,3;"},
+	{"*id int64|v int64", "", NULL, "{\"id\":1,\"v\":3.5}",
+	 "~t/a, offset 7: 3.5: "},
+	{"*id int64|v int64", "", NULL, "{\"id\":1,\"v\":9223372036854775808}",
+	 "~letter"},
+	{"*id int64|v text", "", NULL, "{\"id\":1,\"v\":\"a\\u00e4\\n\"}",
+	 "put 1,a\303\244\n;"},
+	{"*id int64|v text", "", NULL, "{\"id\":1,\"v\":17}", "put 1,17;"},
+	{"*id int64|v text", "", NULL, "{\"id\":1,\"v\":\"\303\277\"}",
+	 "put 1,\303\277;"},
+	{"*id int64|v json", "", NULL, "{\"id\":1,\"v\":{\"a\": [1]}}",
+	 "put 1,{\"a\": [1]};"},
+	{"*id int64|v json", "", NULL, "{\"id\":1,\"v\":\"a\"}",
+	 "put 1,\"a\";"},
+	{"*id int64|v bool", "", NULL, "{\"id\":1,\"v\":1}", "put 1,t;"},
+	{"*id int64|v bytes", "", NULL, "{\"id\":1,\"v\":\"AQI=\"}",
+	 "put 1,\\x0102;"},
+	{"*id int64|v bytes", "bytes=hex", NULL, "{\"id\":1,\"v\":\"0102\"}",
+	 "put 1,\\x0102;"},
+	{"*id int64|v timestamp", "", NULL,
+	 "{\"id\":1,\"v\":\"2026-12-31T10:00:00.123456789+01:00\"}",
+	 "put 1,2026-12-31 09:00:00.123456+00;"},
+	{"*id int64|v datetime", "", NULL,
+	 "{\"id\":1,\"v\":\"2026-12-31T10:00:00+01:00\"}", "~it has a zone"},
+	{"*id int64|v timestamp", "", NULL, "{\"id\":1,\"v\":1798711200.5}",
+	 "put 1,2026-12-31 10:00:00.5+00;"},
+	{"*id int64|v timestamp", "", NULL, "{\"id\":1,\"v\":1798711200000}",
+	 "put 1,2026-12-31 10:00:00+00;"},
+	{"*id int64|v timestamp", "", NULL,
+	 "{\"id\":1,\"v\":1798711200000000000}",
+	 "put 1,2026-12-31 10:00:00+00;"},
+	{"*id int64|v timestamp", "", NULL, "{\"id\":1,\"v\":86400}",
+	 "~set epoch"},
+	{"*id int64|v timestamp", "epoch=s", NULL, "{\"id\":1,\"v\":86400}",
+	 "put 1,1970-01-02 00:00:00+00;"},
+	{"*id int64|v date", "", NULL, "{\"id\":1,\"v\":20261231}", "~letter"},
+	{"*id int64|v interval", "", NULL,
+	 "{\"id\":1,\"v\":\"P1Y2M3DT4H5M6.5S\"}",
+	 "put 1,1 year 2 mons 3 days 04:05:06.5;"},
+	{"*id int64|v interval", "", NULL, "{\"id\":1,\"v\":\"P1X\"}",
+	 "~no period"},
+	{"*id int64|v native/text[]", "", NULL,
+	 "{\"id\":1,\"v\":[\"a\\\"\",null]}", "put 1,{\"a\\\"\",NULL};"},
+	{"*id int64|v int64", "", NULL, "{\"id\":1,\"v\":{\"a\":1}}",
+	 "~no single value"},
+};
+
+static const struct sample events[] = {
+	{"*id int64|v decimal/numeric(10,2)", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"BNI=\"},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "put 1,12.34;"},
+	{"*id int64|v decimal/numeric(10,2)", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"+y4=\"},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "put 1,-12.34;"},
+	{"*id int64|v decimal/numeric", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"BNI=\"},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "~without a scale"},
+	{"*id int64|v decimal/numeric(10,2)", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"1234\"},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "~digits or base64"},
+	{"*id int64|v decimal/numeric(10,2)", "decimal=string", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"1234\"},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "put 1,1234;"},
+	{"*id int64|v decimal", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":{\"scale\":1,\"value\":"
+	 "\"Cw==\"}},\"source\":{},\"op\":\"c\"}",
+	 "put 1,1.1;"},
+	{"*id int64|v date", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":-1},\"source\":{},\"op\":"
+	 "\"c\"}",
+	 "put 1,1969-12-31;"},
+	{"*id int64|v datetime/timestamp without time zone", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":1000000},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "put 1,1970-01-01 00:00:01;"},
+	{"*id int64|v datetime/datetime(3)", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":1000},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "put 1,1970-01-01 00:00:01;"},
+	{"*id int64|v datetime", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":9223372036825200000},"
+	 "\"source\":{},\"op\":\"c\"}",
+	 "put 1,infinity;"},
+	{"*id int64|v time/time(3) without time zone", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":1500},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "put 1,00:00:01.5;"},
+	{"*id int64|v bit/bit(10)", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"AQI=\"},\"source\":{},"
+	 "\"op\":\"c\"}",
+	 "put 1,1000000001;"},
+	{"*id int64|v json", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"{\\\"a\\\":1}\"},"
+	 "\"source\":{},\"op\":\"c\"}",
+	 "put 1,{\"a\":1};"},
+	{"*id int64|v text", "", NULL,
+	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"__debezium_unavailable_"
+	 "value\"},\"source\":{},\"op\":\"u\"}",
+	 "patch 1,-;"},
+	{"*id int64|v text", "", NULL,
+	 "{\"before\":{\"id\":4,\"v\":null},\"after\":null,\"op\":\"d\"}",
+	 "delete 4;"},
+	{"*id int64|v text", "", NULL, "{\"source\":{},\"op\":\"t\"}",
+	 "truncate;"},
+	{"*id int64|v text", "", NULL,
+	 "{\"id\":4,\"v\":\"a\",\"__deleted\":\"true\"}", "delete 4;"},
+	{"*id int64|v decimal", "", NULL,
+	 "{\"schema\":{\"type\":\"struct\",\"fields\":[{\"field\":\"after\","
+	 "\"fields\":[{\"field\":\"v\",\"name\":\"org.apache.kafka.connect."
+	 "data.Decimal\",\"parameters\":{\"scale\":\"3\"}}]}]},\"payload\":{"
+	 "\"before\":null,\"after\":{\"id\":1,\"v\":\"BNI=\"},\"source\":{},"
+	 "\"op\":\"c\"}}",
+	 "put 1,1.234;"},
+	{"*id int64|v text", "", NULL,
+	 "{\"specversion\":\"1.0\",\"iodebeziumop\":\"d\",\"data\":{\"before\":"
+	 "{\"id\":2},\"after\":null}}",
+	 "delete 2;"},
+	{"*id int64|v text", "", NULL,
+	 "{\"specversion\":\"1.0\",\"id\":\"x\",\"data\":{\"id\":2,\"v\":\"a\"}"
+	 "}",
+	 "put 2,a;"},
+};
+
+static const struct sample forms[] = {
+	{"*id int64|a.b.c int64|a.d text", "", NULL,
+	 "{\"id\":1,\"a\":{\"b\":{\"c\":2},\"d\":\"x\"}}", "put 1,2,x;"},
+	{"*id int64|a.b int64", "", NULL, "{\"id\":1,\"a\":null}",
+	 "put 1,NULL;"},
+	{"*id int64|v text", "", "{\"id\":5}", "{\"v\":\"a\"}", "put 5,a;"},
+	{"*id int64|v text", "", "5", NULL, "delete 5;"},
+	{"*id int64|v text", "", NULL, NULL, "~missing, and of the key"},
+	{"*id int64|v f64", "", "5", "21.5\n", "put 5,21.5;"},
+	{"*$key text|$time timestamp|$topic text|$value text", "", "007", "on",
+	 "put 007,1970-01-01 00:00:01+00,t/a,on;"},
+	{"*id int64|v text", "", NULL,
+	 "[{\"id\":1,\"v\":\"a\"},3,{\"ID\":2,\"V\":\"b\"}]",
+	 "put 1,a;letter t/a, offset 7, item 2: it is no object;put 2,b;"},
+	{"*id int64|v text", "", "1", "{\"v\":\"a\"", "~no JSON object"},
+	{"*id int64|v text", "", NULL, "{\"id\":1,\"v\":\"\377\"}",
+	 "~not UTF-8"},
+};
+
+static const struct sample lacking[] = {
+	{"*id int64|v text", "", NULL, "{\"id\":1}", "~it is missing"},
+	{"*id int64|v text", "missing=null", NULL, "{\"id\":1}", "put 1,NULL;"},
+	{"*id int64|v text", "missing=keep", NULL, "{\"id\":1}", "patch 1,-;"},
+	{"*id int64|v text='it''s'::text|n! int64=3|at timestamp=now()", "",
+	 NULL, "{\"id\":1}", "put 1,it's,3,1970-01-01 00:00:01+00;"},
+	{"*id int64|n int64=3", "missing=refuse", NULL, "{\"id\":1}",
+	 "~it is missing"},
+	{"*id int64|u uuid=gen_random_uuid()", "missing=null", NULL,
+	 "{\"id\":1}", "~only the target knows"},
+	{"*id int64|n! int64=3", "", NULL, "{\"id\":1,\"n\":null}",
+	 "~needs one"},
+};
+
+static const char *take(struct rig *r, const char *topic, const char *key,
+			struct bytes value)
+{
+	const struct option_source options = {.target = &r->setup.target};
+	struct inflow_message m = {topic, .value = value, .time_us = 1000000,
+				   .place = "offset 7"};
+	struct inflow *in;
+
+	if (key)
+		m.key = bytes_of_text(key);
+	assert_int_equal(inflow_open(&r->setup, &options, '/', &in, NULL), 0);
+	inflow_take(in, &m, &r->w);
+	inflow_close(in);
+	return rig_told(r);
+}
+
+/* Each is also read with its end cut off, and with one byte another: whatever
+ * comes of that has to be a change that the log takes. */
+static void try_all(const struct sample *list, size_t n)
+{
+	for (const struct sample *s = list; s < list + n; s++) {
+		struct bytes value =
+			s->value ? bytes_of_text(s->value) : (struct bytes){0};
+		struct rig r;
+
+		rig_init(&r, "t/a", s->fields, s->options);
+		const char *told = take(&r, "t/a", s->key, value);
+		if (s->told[0] == '~')
+			assert_contains(told, s->told + 1);
+		else
+			assert_string_equal(told, s->told);
+		for (size_t i = 0; i < value.len; i++) {
+			uint8_t *bad =
+				arena_copy(&r.arena, value.data, value.len);
+			bad[i] = (uint8_t) "9\"\\-e[\xc3"[i % 8];
+			assert_true(*take(&r, "t/a", s->key,
+					  (struct bytes){bad, i}));
+			assert_true(*take(&r, "t/a", s->key,
+					  (struct bytes){bad, value.len}));
+		}
+		rig_clear(&r);
+	}
+}
+
+static void test_values_are_read_by_type(void **state)
+{
+	try_all(values, sizeof values / sizeof values[0]);
+}
+
+static void test_events_are_read_back(void **state)
+{
+	try_all(events, sizeof events / sizeof events[0]);
+}
+
+static void test_fields_are_found_where_they_stand(void **state)
+{
+	try_all(forms, sizeof forms / sizeof forms[0]);
+}
+
+static void test_what_is_missing_is_never_silent(void **state)
+{
+	try_all(lacking, sizeof lacking / sizeof lacking[0]);
+}
+
+static void test_levels_of_a_topic_are_fields(void **state)
+{
+	const struct bytes value = bytes_of_text("21.5");
+	struct rig r;
+
+	rig_init(&r, "plant/{machine}/+/heat", "*machine text|v f64", "");
+
+	assert_string_equal(take(&r, "plant/m1/x/heat", NULL, value),
+			    "put m1,21.5;");
+	assert_string_equal(take(&r, "plant/m1/x/heat/y", NULL, value), "");
+	assert_string_equal(take(&r, "plant/m1/heat", NULL, value), "");
+	rig_clear(&r);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_values_are_read_by_type),
+		cmocka_unit_test(test_events_are_read_back),
+		cmocka_unit_test(test_fields_are_found_where_they_stand),
+		cmocka_unit_test(test_what_is_missing_is_never_silent),
+		cmocka_unit_test(test_levels_of_a_topic_are_fields),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL) + inflow_drop_run();
+}
