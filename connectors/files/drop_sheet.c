@@ -163,11 +163,12 @@ int drop_sheet_find(struct drop_sheet *s, struct err *e)
 			return err_copy(e, &why);
 	}
 	if (most == 0)
-		return err_set(e, ERR_DATA,
-			       "it has no header: none of its first rows names "
-			       "a field, such as %.64s%s%.120s",
-			       s->table->fields[0].name, why.code ? "; " : "",
-			       why.text);
+		return err_set(
+			e, ERR_DATA,
+			"it is no NDJSON, and has no header: none of its first "
+			"rows names a field, such as %.64s%s%.120s",
+			s->table->fields[0].name, why.code ? "; " : "",
+			why.text);
 	if (go_to_header(s, best, e))
 		return e->code;
 	t->has_blanks = has_blanks(t);

@@ -86,7 +86,8 @@ int drop_bytes_encoding(const struct drop_bytes *b, const char *said,
 		name = "UTF-16BE";
 	else if (odd || even || (b->has_control && !is_utf8))
 		return err_set(e, ERR_DATA,
-			       "it is a binary file: save it as CSV or NDJSON");
+			       "it is a binary file, or has a NUL: save it as "
+			       "CSV or NDJSON");
 	else if (!is_utf8 && (b->n_wide || b->has_run))
 		return err_set(
 			e, ERR_DATA,

@@ -146,7 +146,9 @@ static int read_precise(const struct cell *c, const struct cell_field *f,
 		return read_unscaled(*text, scale, f->arena, text, e) ? ERR_DATA
 								      : 1;
 	}
-	if (f->type != VALUE_DECIMAL || m->decimal == CELL_DIGITS ||
+	bool is_money = strcmp(f->native, "money") == 0;
+	if ((f->type != VALUE_DECIMAL && !is_money) ||
+	    m->decimal == CELL_DIGITS ||
 	    (m->decimal == CELL_UNSAID && !m->is_debezium) ||
 	    text->len % 4 != 0 || !read_base64(*text, f->arena, &other))
 		return 0;
@@ -155,11 +157,11 @@ static int read_precise(const struct cell *c, const struct cell_field *f,
 		return err_set(e, ERR_DATA,
 			       "it may be digits or base64: set decimal: "
 			       "string or precise");
-	if (cell_bracket(f->native, 0) < 0)
+	if (!is_money && cell_bracket(f->native, 0) < 0)
 		return err_set(e, ERR_DATA,
 			       "base64 without a scale: declare it, as types: "
 			       "{ NAME: 'decimal(12,2)' }");
-	scale = cell_bracket(f->native, 1);
+	scale = is_money ? 2 : cell_bracket(f->native, 1);
 	return read_unscaled(*text, scale < 0 ? 0 : scale, f->arena, text, e)
 		       ? ERR_DATA
 		       : 1;
@@ -221,6 +223,17 @@ static struct bytes without_nanos(struct bytes text, struct arena *arena)
 	return (struct bytes){cut, at + 6 + s.left};
 }
 
+static const char *advice_for(enum value_type type, struct bytes text)
+{
+	if (type == VALUE_DATE)
+		return ", such as 2026-12-31";
+	if (type == VALUE_DATETIME || type == VALUE_TIMESTAMP)
+		return ", such as 2026-12-31 23:59:00";
+	if (type == VALUE_DECIMAL && text.len && text.data[text.len - 1] == '=')
+		return "; for base64 set decimal: precise";
+	return "";
+}
+
 static int read_plain(struct bytes text, const struct cell_field *f,
 		      struct value *out, struct err *e)
 {
@@ -240,7 +253,10 @@ static int read_plain(struct bytes text, const struct cell_field *f,
 				e, ERR_DATA,
 				"it has a zone, and its column has none");
 	}
-	return text_to_value(f->type, text, f->arena, out, e) ? ERR_DATA : 0;
+	if (text_to_value(f->type, text, f->arena, out, NULL) == 0)
+		return 0;
+	return err_set(e, ERR_DATA, "it is no %s%s", value_type_name(f->type),
+		       advice_for(f->type, text));
 }
 
 static int read_binary(struct bytes text, const struct cell_field *f,
@@ -269,17 +285,22 @@ static int read_bits(const struct cell *c, struct bytes text,
 		     struct err *e)
 {
 	int64_t n = cell_bracket(f->native, 0);
-	struct value raw = {0};
+	struct bytes raw;
 
 	(void)read_parameter(c, "length", &n);
-	if (read_binary(text, f, &raw, e))
-		return ERR_DATA;
-	size_t n_told = raw.bytes.len * 8;
+	if (!read_base64(text, f->arena, &raw))
+		return err_set(e, ERR_DATA, "bits have to be in base64");
+	size_t n_told = raw.len * 8;
+	while (n_told > 0 &&
+	       !(raw.data[(n_told - 1) / 8] >> ((n_told - 1) % 8)))
+		n_told--;
+	if (strstr(f->native, "varying"))
+		n = -1;
 	size_t len = n < 0 || n > BITS_MAX ? n_told : (size_t)n;
 	uint8_t *bits = arena_alloc(f->arena, len + 1);
 	memset(bits, '0', len);
 	for (size_t i = 0; i < n_told; i++) {
-		if (!(raw.bytes.data[i / 8] >> (i % 8) & 1))
+		if (!(raw.data[i / 8] >> (i % 8) & 1))
 			continue;
 		if (i >= len)
 			return err_set(e, ERR_DATA, "it has too many bits");

@@ -54,13 +54,25 @@ static int place_of(const char *const *words, const char *word)
 	return word[0] ? -1 : 0;
 }
 
+/* The option `time` of a kind that is told events says the unit, too. */
+static int find_epoch(const struct option_source *s)
+{
+	static const char *const times[] = {"adaptive",    "isostring",
+					    "connect",     "microseconds",
+					    "nanoseconds", NULL};
+	int time = place_of(times, written(s, "time"));
+	int epoch = place_of(inflow_epochs, written(s, "epoch"));
+
+	return epoch == 0 && time > 1 ? time : epoch;
+}
+
 int inflow_open(const struct capture_setup *setup,
 		const struct option_source *options, char separator,
 		struct inflow **out, struct err *e)
 {
 	static const int64_t units_ns[] = {0, 1000000000, 1000000, 1000, 1};
 	int missing = place_of(inflow_missings, written(options, "missing"));
-	int epoch = place_of(inflow_epochs, written(options, "epoch"));
+	int epoch = find_epoch(options);
 	const char *decimal = written(options, "decimal");
 
 	if (missing < 0 || epoch < 0)

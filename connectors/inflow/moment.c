@@ -40,8 +40,7 @@ static int64_t unit_of_column(const struct cell_field *f)
 	int digits = cell_bracket(f->native, 0);
 	bool is_postgres = strstr(f->native, " zone") != NULL;
 
-	if (f->type == VALUE_INTERVAL ||
-	    (f->type == VALUE_TIME && !is_postgres))
+	if (f->type == VALUE_TIME && !is_postgres)
 		return MICRO_NS;
 	if (digits < 0)
 		return is_postgres ? MICRO_NS : MILLI_NS;
@@ -63,6 +62,8 @@ static int64_t find_unit(const struct cell *c, const struct cell_field *f,
 {
 	int64_t unit = unit_of_schema(c->schema);
 
+	if (!unit && f->type == VALUE_INTERVAL && f->manner->is_debezium)
+		return MICRO_NS;
 	if (unit || f->manner->unit_ns)
 		return unit ? unit : f->manner->unit_ns;
 	if (f->type != VALUE_TIME && f->type != VALUE_INTERVAL)

@@ -286,6 +286,9 @@ synod_program(synodd_testing SOURCES ${PROJECT_SOURCE_DIR}/node/main.c
 target_compile_definitions(synodd_testing PRIVATE SYNOD_LIBRARIES="")
 synod_program(synodctl_testing SOURCES ${PROJECT_SOURCE_DIR}/node/ctl/main.c
   NEEDS synod_ctl synod_kinds_testing)
+if(TARGET synod_files)
+  synod_test(e2e.drop LABELS it SOURCES drop_test.c NEEDS e2e_rig)
+endif()
 foreach(noun lines origin)
   synod_test(e2e.${noun} LABELS it SOURCES ${noun}_test.c lines_file.c
     NEEDS e2e_rig)

@@ -61,6 +61,11 @@ static const struct sample values[] = {
 };
 
 static const struct sample events[] = {
+	{"*id int64|a interval|b native/money|c bit/bit varying(16)",
+	 "time=connect bytes=hex", NULL,
+	 "{\"__op\":\"c\",\"id\":1,\"a\":1000000,\"b\":\"+y4=\",\"c\":\"BQ=="
+	 "\"}",
+	 "put 1,00:00:01,-12.34,101;"},
 	{"*id int64|v decimal/numeric(10,2)", "", NULL,
 	 "{\"before\":null,\"after\":{\"id\":1,\"v\":\"BNI=\"},\"source\":{},"
 	 "\"op\":\"c\"}",
