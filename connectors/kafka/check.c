@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/inflow/inflow.h"
 #include "connectors/kafka/checkpoint.h"
 #include "connectors/kafka/keys.h"
 #include "connectors/text.h"
@@ -316,6 +317,17 @@ static int check_target(struct survey *s, struct err *e)
 	return rc;
 }
 
+static int check_read(struct survey *s, const char *name, struct err *e)
+{
+	struct kafka_topic t = {.name = name};
+	struct err why = {0};
+	int rc = kafka_topic_count(&s->tail.asker, &t, &why);
+
+	if (rc == 0 && t.n_partitions == 0)
+		rc = err_set(&why, ERR_INVALID, "there is no topic %s; make it, or correct the name", name);
+	return tell(s, name, rc, &why, e);
+}
+
 int kafka_check(const struct connector_target *t,
 		const struct connector_table *tables, size_t n,
 		struct connector_findings *out, struct err *e)
@@ -332,6 +344,10 @@ int kafka_check(const struct connector_target *t,
 			written[s.setup.n_tables++] = tables[i];
 	if (rc == 0 && s.setup.n_tables)
 		rc = check_target(&s, e);
+	inflow_check(&s.options, 0, tables, n, out);
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		if (tables[i].side->is_source)
+			rc = check_read(&s, tables[i].side->table, e);
 	event_close(s.maker);
 	kafka_tail_close(&s.tail);
 	arena_free(&s.arena);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "connectors/event/kind.h"
+#include "connectors/inflow/inflow.h"
 #include "connectors/kafka/checkpoint.h"
 
 enum { PARTITIONS_MAX = 100000, REPLICAS_MAX = 100 };
@@ -15,6 +16,7 @@ static const char *const sasl_words[] = {"plain", "scram-sha-256",
 static const char *const delivery_words[] = {"transactions", "quick", NULL};
 static const char *const compression_words[] = {"none", "lz4",  "snappy",
 						"zstd", "gzip", NULL};
+static const char *const lost_words[] = {"stop", "skip", NULL};
 static const char *const keys_words[] = {"compare", "ignore", NULL};
 
 static const struct connector_option options[] = {
@@ -66,6 +68,13 @@ static const struct connector_option options[] = {
 	 .preset = "compare",
 	 .words = keys_words},
 	EVENT_OPTIONS,
+	INFLOW_OPTIONS,
+	INFLOW_START_OPTION,
+	{.name = "lost",
+	 .doc = "As a source: where messages have gone before they were read, "
+		"stop, or say so and go on with the oldest.",
+	 .preset = "stop",
+	 .words = lost_words},
 	{.name = NULL},
 };
 
@@ -152,11 +161,18 @@ const struct connector connector_kafka = {
 	.type = "kafka",
 	.options = options,
 	EVENT_KIND,
-	.traits = {EVENT_TRAITS, .has_transactions = true,
+	.traits = {EVENT_TRAITS, .gives_what_fits = true, .has_transactions = true,
 		   .stores_checkpoint = true},
 	.test = kafka_test,
 	.check = kafka_check,
 	.forget = kafka_forget,
+	.capture = {.open = kafka_capture_open,
+.start = kafka_capture_start,
+.poll = kafka_capture_poll,
+.confirm = kafka_capture_confirm,
+.figures = kafka_capture_figures,
+.interrupt = kafka_capture_interrupt,
+.close = kafka_capture_close},
 	.apply = {.open = kafka_apply_open,
 		  .write = kafka_apply_write,
 		  .flush = kafka_apply_flush,

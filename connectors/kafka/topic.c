@@ -76,6 +76,7 @@ int kafka_topic_count(struct kafka_client *c, struct kafka_topic *t,
 	rd_kafka_resp_err_t code =
 		m->topic_cnt ? m->topics[0].err : RD_KAFKA_RESP_ERR__BAD_MSG;
 	t->n_partitions = code ? 0 : m->topics[0].partition_cnt;
+	t->broker = m->broker_cnt ? m->brokers[0].id : -1;
 	rd_kafka_metadata_destroy(m);
 	return code && code != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART
 		       ? fail(c, code, t->name, e)
@@ -182,7 +183,12 @@ int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
 	rd_kafka_event_t *answer = NULL;
 	size_t n = 0, n_entries = 0;
 
-	rd_kafka_DescribeConfigs(c->rk, &wish, 1, NULL, queue);
+	rd_kafka_AdminOptions_t *how = rd_kafka_AdminOptions_new(
+		c->rk, RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS);
+	/* Else it would wait for a controller, which this does not need. */
+	rd_kafka_AdminOptions_set_broker(how, t->broker, NULL, 0);
+	rd_kafka_DescribeConfigs(c->rk, &wish, 1, how, queue);
+	rd_kafka_AdminOptions_destroy(how);
 	rd_kafka_ConfigResource_destroy(wish);
 	int rc = await_answer(c, queue, t->name, &answer, e);
 	if (rc)

@@ -10,6 +10,7 @@ enum { KAFKA_TOPIC_NAME_MAX = 249 };
 struct kafka_topic {
 	const char *name; /* borrowed */
 	int n_partitions; /* 0: there is no such topic */
+	int32_t broker;   /* one that was alive when they were counted */
 	/* Of kafka_topic_learn. */
 	size_t bytes_max; /* of a batch of messages */
 	bool is_compacted;
@@ -26,7 +27,8 @@ int kafka_topic_provide(struct kafka_client *c, struct kafka_topic *t,
 			const struct kafka_setting *settings, struct err *e);
 /* Would the brokers make it? */
 int kafka_topic_try(struct kafka_client *c, const char *name, struct err *e);
-/* Its settings; Kafka's defaults where we may not see them. */
+/* Settings of one that was counted; Kafka's defaults where we may not see them.
+ */
 int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
 		      struct err *e);
 

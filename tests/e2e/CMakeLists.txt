@@ -367,3 +367,8 @@ foreach(noun create edit)
     LABELS "it;nightly" TIMEOUT 3600 RUN_SERIAL ON
     ENVIRONMENT "SYNOD_ROWS=1000;SYNOD_KILLS=20;SYNOD_STORM_S=60")
 endforeach()
+
+if(RDKAFKA_FOUND)
+  e2e_ordeal(kafka synod_kafka synod_kafka_server PkgConfig::RDKAFKA)
+  target_sources(test_e2e_kafka PRIVATE kafka_peer.c kafka_rig.c kafka_source.c)
+endif()

@@ -45,6 +45,11 @@ foreach(noun types binary writers sets span)
     SOURCES postgres_${noun}_test.c NEEDS synod_postgres m)
 endforeach()
 
+if(RDKAFKA_FOUND)
+  synod_test(connectors.kafka LABELS unit
+    SOURCES kafka_test.c NEEDS synod_kafka PkgConfig::RDKAFKA)
+endif()
+
 # Tables of one kind of system in another one.
 synod_test(connectors.create LABELS unit
   SOURCES create_test.c NEEDS test_sqlite_fixture synod_postgres synod_mysql)

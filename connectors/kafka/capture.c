@@ -1,0 +1,419 @@
+/* Topics as a source. There is no consumer group: the position stands in our
+ * log, which takes it from one owner only.
+ *
+ * Each table has offsets of its own, as it may be paused or added while another
+ * one goes on with the same topic. The topic is read from the lowest. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "connectors/inflow/inflow.h"
+#include "connectors/kafka/position.h"
+#include "connectors/kafka/tail.h"
+#include "connectors/session/wait.h"
+
+enum {
+	/* So often one of the topics is asked for new partitions. That also
+	 * shows when the brokers are gone. */
+	LOOK_MS = 2000,
+	/* Of one poll, also where they bring no change. */
+	MESSAGES_MAX = 20000,
+	PLACE_BYTES = 64,
+};
+
+struct follower {
+	struct capture_setup setup; /* of its table alone */
+	struct inflow *inflow;
+	size_t feed, mark;
+	bool is_again; /* its rows are wanted again, as for a new target */
+};
+
+struct feed {
+	const char *name, *table;
+	rd_kafka_topic_t *topic;
+	int n_started; /* partitions */
+};
+
+struct capture_handle {
+	struct capture_setup setup;
+	struct option_source options;
+	atomic_bool is_interrupted;
+	struct kafka_client client;
+	rd_kafka_queue_t *queue;
+	struct follower *followers;
+	struct feed *feeds;
+	size_t n_followers, n_feeds, next_look;
+	struct kafka_position position;
+	int64_t looked_ms, newest_us;
+};
+
+static void stop_feeds(struct capture_handle *h)
+{
+	for (size_t i = 0; i < h->n_feeds; i++) {
+		struct feed *f = &h->feeds[i];
+
+		while (f->n_started)
+			rd_kafka_consume_stop(f->topic, --f->n_started);
+		if (f->topic)
+			rd_kafka_topic_destroy(f->topic);
+		f->topic = NULL;
+	}
+	if (h->queue)
+		rd_kafka_queue_destroy(h->queue);
+	h->queue = NULL;
+	kafka_position_clear(&h->position);
+}
+
+void kafka_capture_close(struct capture_handle *h)
+{
+	if (!h)
+		return;
+	stop_feeds(h);
+	kafka_client_close(&h->client);
+	for (size_t i = 0; i < h->n_followers; i++)
+		inflow_close(h->followers[i].inflow);
+	free(h->followers);
+	free(h->feeds);
+	free(h);
+}
+
+static int add_follower(struct capture_handle *h,
+			const struct connector_table *t, struct err *e)
+{
+	struct follower *f = &h->followers[h->n_followers++];
+
+	f->setup = h->setup;
+	f->setup.tables = t;
+	f->setup.n_tables = 1;
+	int rc = inflow_open(&f->setup, &h->options, 0, &f->inflow, e);
+	if (rc)
+		return rc;
+	const char *name = inflow_topic(f->inflow, 0, "");
+	while (f->feed < h->n_feeds && strcmp(h->feeds[f->feed].name, name) != 0)
+		f->feed++;
+	if (f->feed == h->n_feeds)
+		h->feeds[h->n_feeds++] =
+			(struct feed){.name = name, .table = t->side->table};
+	return 0;
+}
+
+int kafka_capture_open(const struct capture_setup *setup,
+		       struct capture_handle **out, struct err *e)
+{
+	static const struct kafka_setting settings[] = {
+		{"isolation.level", "read_committed"},
+		{"enable.partition.eof", "true"},
+		{"auto.offset.reset", "error"},
+		{"check.crcs", "true"},
+		{"fetch.wait.max.ms", "100"},
+		{"fetch.error.backoff.ms", "100"},
+		{"fetch.max.bytes", "8388608"},
+		{"queued.max.messages.kbytes", "32768"},
+		{NULL, NULL}};
+	struct capture_handle *h = mem_zero(1, sizeof *h);
+	int rc = 0;
+
+	h->setup = *setup;
+	h->options = kafka_options(&h->setup.target);
+	h->client = (struct kafka_client){.options = &h->options,
+					  .is_interrupted = &h->is_interrupted};
+	h->followers = mem_zero(setup->n_tables + 1, sizeof *h->followers);
+	h->feeds = mem_zero(setup->n_tables + 1, sizeof *h->feeds);
+	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
+		rc = add_follower(h, &setup->tables[i], e);
+	rc = rc ? rc : kafka_client_open(&h->client, settings, e);
+	if (rc)
+		kafka_capture_close(h);
+	else
+		*out = h;
+	return rc;
+}
+
+/* What a topic has now. */
+struct extent {
+	struct kafka_topic topic;
+	int64_t *firsts, *ends;
+};
+
+/* 0: the definition says to go on, and operators were told. */
+static int meet_gap(struct capture_handle *h, const struct extent *x,
+		    int partition, int64_t offset, struct err *e)
+{
+	const struct capture_desk *desk = &h->setup.desk;
+	bool goes_on = kafka_option_is(&h->options, "lost", "skip");
+	bool is_there = partition < x->topic.n_partitions;
+	struct err why = {0};
+
+	err_set(&why, ERR_GAP,
+		"topic %s no longer has offset %" PRId64 " of partition %d: %s; "
+		"%s",
+		x->topic.name, offset, partition,
+		is_there && offset < x->firsts[partition]
+			? "messages expired before they were read"
+			: "it was made anew, or lost its end",
+		goes_on ? "it is read from its oldest message"
+			: "to go on with its oldest message, set lost: skip on "
+			  "the connection and resume");
+	if (!goes_on)
+		return err_copy(e, &why);
+	if (desk->event)
+		desk->event(desk->ctx, "gap_left", &why);
+	return 0;
+}
+
+/* Gives the mark an offset for each partition that is not read yet. */
+static int place_mark(struct capture_handle *h, const struct follower *f,
+		      const struct extent *x, struct err *e)
+{
+	struct kafka_mark *m = &h->position.marks[f->mark];
+	int n = x->topic.n_partitions, rc = 0;
+	bool is_new = m->n_partitions == 0;
+	bool wants_past = f->is_again || (f->setup.tables->wants_load &&
+				      kafka_option_is(&h->options, "start",
+						      "earliest"));
+
+	if (m->n_partitions > n) {
+		rc = meet_gap(h, x, n, m->offsets[n], e);
+		is_new = wants_past = true;
+	}
+	m->offsets = mem_grow(m->offsets, (size_t)n * sizeof *m->offsets);
+	for (int p = h->feeds[f->feed].n_started; rc == 0 && p < n; p++) {
+		int64_t *at = &m->offsets[p];
+
+		if (is_new)
+			*at = wants_past ? x->firsts[p] : x->ends[p];
+		else if (p >= m->n_partitions)
+			*at = 0;
+		if (*at >= x->firsts[p] && *at <= x->ends[p])
+			continue;
+		rc = meet_gap(h, x, p, *at, e);
+		*at = x->firsts[p];
+	}
+	m->n_partitions = n;
+	return rc;
+}
+
+static int start_partitions(struct capture_handle *h, size_t feed,
+			    struct extent *x, struct err *e)
+{
+	struct feed *f = &h->feeds[feed];
+	int rc = kafka_offsets(&h->client, &x->topic, RD_KAFKA_OFFSET_BEGINNING,
+			       x->firsts, e);
+
+	rc = rc ? rc
+		: kafka_offsets(&h->client, &x->topic, RD_KAFKA_OFFSET_END,
+				x->ends, e);
+	for (size_t i = 0; rc == 0 && i < h->n_followers; i++)
+		if (h->followers[i].feed == feed)
+			rc = place_mark(h, &h->followers[i], x, e);
+	if (rc)
+		return rc;
+	if (!f->topic)
+		f->topic = rd_kafka_topic_new(h->client.rk, f->name, NULL);
+	CHECK(f->topic);
+	for (; f->n_started < x->topic.n_partitions; f->n_started++) {
+		int64_t from = INT64_MAX;
+
+		for (size_t i = 0; i < h->n_followers; i++) {
+			const struct kafka_mark *m =
+				&h->position.marks[h->followers[i].mark];
+
+			if (h->followers[i].feed == feed &&
+			    m->offsets[f->n_started] < from)
+				from = m->offsets[f->n_started];
+		}
+		CHECK(!rd_kafka_consume_start_queue(f->topic, f->n_started, from,
+						    h->queue));
+	}
+	return 0;
+}
+
+static int look_at_feed(struct capture_handle *h, size_t feed, struct err *e)
+{
+	const struct feed *f = &h->feeds[feed];
+	struct extent x = {.topic = {.name = f->name}};
+	int rc = kafka_topic_count(&h->client, &x.topic, e);
+	size_t n = (size_t)x.topic.n_partitions;
+
+	h->looked_ms = wait_now_ms();
+	/* A broker that has just started may not know it yet. */
+	if (rc == 0 && n == 0)
+		return err_set(e, ERR_BUSY, "there is no topic %s", f->name);
+	if (rc == 0 && x.topic.n_partitions > f->n_started) {
+		x.firsts = mem_zero(n, sizeof *x.firsts);
+		x.ends = mem_zero(n, sizeof *x.ends);
+		rc = start_partitions(h, feed, &x, e);
+		free(x.firsts);
+		free(x.ends);
+	}
+	return rc == ERR_PERMISSION ? err_about(e, rc, f->table, NULL) : rc;
+}
+
+static bool takes_part(const struct capture_handle *h, uint32_t table_id)
+{
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		if (h->setup.tables[i].table->id == table_id)
+			return true;
+	return capture_is_paused(&h->setup, table_id);
+}
+
+static void find_marks(struct capture_handle *h)
+{
+	struct kafka_position *p = &h->position;
+	size_t n = 0;
+
+	for (size_t i = 0; i < p->n; i++)
+		if (takes_part(h, p->marks[i].table_id))
+			p->marks[n++] = p->marks[i];
+		else
+			free(p->marks[i].offsets);
+	p->n = n;
+	for (size_t i = 0; i < h->n_followers; i++) {
+		struct follower *f = &h->followers[i];
+		const struct connector_table *t = f->setup.tables;
+		uint32_t topic =
+			kafka_murmur2(bytes_of_text(h->feeds[f->feed].name));
+		uint32_t load = t->side->load % CONNECTOR_COMPARE;
+
+		f->mark = kafka_position_mark(p, t->table->id);
+		struct kafka_mark *m = &p->marks[f->mark];
+		f->is_again = m->n_partitions && m->load != load;
+		if (f->is_again || m->topic != topic)
+			m->n_partitions = 0;
+		m->load = load;
+		m->topic = topic;
+	}
+}
+
+int kafka_capture_start(struct capture_handle *h, struct bytes position,
+			struct err *e)
+{
+	stop_feeds(h);
+	h->queue = rd_kafka_queue_new(h->client.rk);
+	int rc = kafka_position_read(&h->position, position, e);
+	if (rc == 0)
+		find_marks(h);
+	for (size_t i = 0; rc == 0 && i < h->n_feeds; i++)
+		rc = look_at_feed(h, i, e);
+	return rc;
+}
+
+static int fail_feed(struct capture_handle *h, const struct feed *f,
+		     const rd_kafka_message_t *m, struct err *e)
+{
+	int rc = kafka_client_fail(&h->client, m->err, f->name, e);
+
+	/* What is lost, and what comes of it, the next start finds out. */
+	if (rc == ERR_GAP)
+		return err_set(e, ERR_BUSY,
+			       "topic %s no longer has our offset of partition "
+			       "%d",
+			       f->name, (int)m->partition);
+	return rc == ERR_PERMISSION ? err_about(e, rc, f->table, NULL) : rc;
+}
+
+static void tell(struct capture_handle *h, const struct follower *f,
+		 const rd_kafka_message_t *m, struct change_writer *w)
+{
+	int64_t time_ms = rd_kafka_message_timestamp(m, NULL);
+	char place[PLACE_BYTES];
+
+	snprintf(place, sizeof place, "partition %d, offset %" PRId64,
+		 (int)m->partition, m->offset);
+	const struct inflow_message message = {
+		.topic = h->feeds[f->feed].name,
+		.key = {m->key, m->key_len},
+		.value = {m->payload, m->len},
+		.time_us = time_ms > 0 && time_ms < INT64_MAX / 1000
+				   ? time_ms * 1000
+				   : 0,
+		.place = place};
+	inflow_take(f->inflow, &message, w);
+	h->newest_us = message.time_us;
+}
+
+/* The end of a partition moves the offset over markers of transactions: they
+ * may expire, and that would look like a gap. */
+static int take(struct capture_handle *h, const rd_kafka_message_t *m,
+		struct change_writer *w, struct err *e)
+{
+	bool is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+
+	if (!m->rkt)
+		return kafka_client_fail(&h->client, m->err, "a fetch fails", e);
+	for (size_t i = 0; i < h->n_followers; i++) {
+		const struct follower *f = &h->followers[i];
+		struct kafka_mark *mark = &h->position.marks[f->mark];
+
+		if (h->feeds[f->feed].topic != m->rkt)
+			continue;
+		if (m->err && !is_end)
+			return fail_feed(h, &h->feeds[f->feed], m, e);
+		CHECK(m->partition >= 0 && m->partition < mark->n_partitions);
+		if (m->offset < mark->offsets[m->partition])
+			continue;
+		if (!is_end)
+			tell(h, f, m, w);
+		mark->offsets[m->partition] = m->offset + !is_end;
+	}
+	return 0;
+}
+
+static rd_kafka_message_t *first_message(struct capture_handle *h, int wait_ms)
+{
+	int64_t until_ms = wait_now_ms() + wait_ms;
+	rd_kafka_message_t *m = NULL;
+
+	do {
+		m = rd_kafka_consume_queue(
+			h->queue, wait_ms < KAFKA_STEP_MS ? wait_ms : KAFKA_STEP_MS);
+	} while (!m && !atomic_load(&h->is_interrupted) &&
+		 wait_now_ms() < until_ms);
+	return m;
+}
+
+int kafka_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
+		       struct change_writer *w, struct value_buf *position,
+		       struct err *e)
+{
+	int rc = kafka_client_may_wait(&h->client, wait_now_ms(), "a fetch", e);
+
+	if (rc == 0 && h->n_feeds && wait_now_ms() - h->looked_ms >= LOOK_MS)
+		rc = look_at_feed(h, h->next_look++ % h->n_feeds, e);
+	for (int n = 0; rc == 0 && n < MESSAGES_MAX &&
+			(n == 0 || w->buf.len + w->txn.len < bytes_max);
+	     n++) {
+		rd_kafka_message_t *m = n ? rd_kafka_consume_queue(h->queue, 0)
+					  : first_message(h, wait_ms);
+
+		if (!m)
+			break;
+		rc = take(h, m, w, e);
+		rd_kafka_message_destroy(m);
+	}
+	if (w->is_open)
+		change_end(w);
+	if (rc == 0)
+		kafka_position_write(&h->position, position);
+	return rc;
+}
+
+/* Topics forget by their own rules. */
+int kafka_capture_confirm(struct capture_handle *h, struct bytes position,
+			  struct err *e)
+{
+	return 0;
+}
+
+void kafka_capture_figures(struct capture_handle *h,
+			   struct capture_figures *out)
+{
+	*out = (struct capture_figures){.is_connected = true,
+					.position_us = h->newest_us};
+}
+
+void kafka_capture_interrupt(struct capture_handle *h)
+{
+	atomic_store(&h->is_interrupted, true);
+}

@@ -1,0 +1,70 @@
+#include "connectors/kafka/position.h"
+
+#include <stdlib.h>
+
+enum { VERSION = 1 };
+
+size_t kafka_position_mark(struct kafka_position *p, uint32_t table_id)
+{
+	for (size_t i = 0; i < p->n; i++)
+		if (p->marks[i].table_id == table_id)
+			return i;
+	p->marks = mem_room(p->marks, p->n, &p->cap, sizeof *p->marks);
+	p->marks[p->n] = (struct kafka_mark){.table_id = table_id};
+	return p->n++;
+}
+
+static bool read_mark(struct kafka_position *p, struct value_reader *r)
+{
+	size_t at = kafka_position_mark(p, (uint32_t)value_read_varint(r));
+	struct kafka_mark *m = &p->marks[at];
+
+	m->load = (uint32_t)value_read_varint(r);
+	m->topic = (uint32_t)value_read_varint(r);
+	uint64_t n = value_read_varint(r);
+	if (r->is_bad || m->offsets || n > (uint64_t)(r->end - r->at))
+		return false;
+	m->n_partitions = (int)n;
+	m->offsets = mem_zero(n + 1, sizeof *m->offsets);
+	for (size_t i = 0; i < n; i++)
+		m->offsets[i] = (int64_t)(value_read_varint(r) & INT64_MAX);
+	return !r->is_bad;
+}
+
+int kafka_position_read(struct kafka_position *p, struct bytes bytes,
+			struct err *e)
+{
+	if (!bytes.len)
+		return 0;
+	struct value_reader r = value_reader(bytes);
+	bool is_good = value_read_varint(&r) == VERSION;
+
+	while (is_good && r.at < r.end)
+		is_good = read_mark(p, &r);
+	return is_good ? 0
+		       : err_set(e, ERR_FORMAT,
+				 "the position is none of this release's Kafka");
+}
+
+void kafka_position_write(const struct kafka_position *p, struct value_buf *out)
+{
+	value_buf_varint(out, VERSION);
+	for (size_t i = 0; i < p->n; i++) {
+		const struct kafka_mark *m = &p->marks[i];
+
+		value_buf_varint(out, m->table_id);
+		value_buf_varint(out, m->load);
+		value_buf_varint(out, m->topic);
+		value_buf_varint(out, (uint64_t)m->n_partitions);
+		for (int k = 0; k < m->n_partitions; k++)
+			value_buf_varint(out, (uint64_t)m->offsets[k]);
+	}
+}
+
+void kafka_position_clear(struct kafka_position *p)
+{
+	for (size_t i = 0; i < p->n; i++)
+		free(p->marks[i].offsets);
+	free(p->marks);
+	*p = (struct kafka_position){0};
+}

@@ -1,0 +1,7 @@
+/* The case of kafka_test.c in which a topic is the source. */
+#ifndef TESTS_E2E_KAFKA_SOURCE_H
+#define TESTS_E2E_KAFKA_SOURCE_H
+
+void test_topic_becomes_rows_through_kills_and_a_gap(void **state);
+
+#endif
