@@ -12,21 +12,24 @@ extern const char *const drop_separators[],
 #define DROP_OPTIONS \
 	INFLOW_OPTIONS, \
 	{.name = "settle", .preset = "5s", \
-	 .doc = "As a source: a file is read when it has not changed for so long."}, \
+	 .doc = "As a source: a file is read when it has not changed for so" \
+		" long."}, \
 	{.name = "encoding", \
-	 .doc = "As a source: of files without a BOM, as iconv calls it; default: " \
-		"UTF-8, UTF-16 or Windows-1252, as the bytes show."}, \
+	 .doc = "As a source: of files without a BOM, as iconv calls it; " \
+		"default: UTF-8, UTF-16 or Windows-1252, as the bytes show."}, \
 	{.name = "separator", .preset = "auto", .words = drop_separators, \
 	 .doc = "As a source: what stands between the cells of CSV."}, \
 	{.name = "decimal_mark", .preset = "auto", .words = drop_marks, \
-	 .doc = "As a source: of numbers in CSV. auto: a file that has 1.234, " \
-		"and no number that shows which it is, is refused."}, \
+	 .doc = "As a source: of numbers in CSV. auto: a file that has " \
+		"1.234, and no number that shows which it is, is refused."}, \
 	{.name = "date_order", .preset = "auto", .words = drop_orders, \
-	 .doc = "As a source: of dates in CSV. auto: a file that has 01/02/2026, " \
-		"and no date that shows which it is, is refused."}, \
+	 .doc = "As a source: of dates in CSV. auto: a file that has " \
+		"01/02/2026, and no date that shows which it is, is " \
+		"refused."}, \
 	{.name = "totals", .preset = "auto", .words = drop_totals, \
-	 .doc = "As a source: a row of CSV that has the word Total and numbers. " \
-		"auto: it is a dead letter where it could be a row, too."}
+	 .doc = "As a source: a row of CSV that has the word Total and " \
+		"numbers. auto: it is a dead letter where it could be a " \
+		"row, too."}
 
 #define DROP_CAPTURE \
 	{.open = drop_open, .start = drop_start, .poll = drop_poll, \

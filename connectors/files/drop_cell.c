@@ -188,8 +188,8 @@ static bool take_parts(struct text_scan *s, struct date_parts *p)
 	for (size_t i = 0; i < 3; i++) {
 		if (i == 1 && s->left)
 			p->between = *s->at;
-		for (size_t n = 0;
-		     i > 0 && n < 2 && s->left && memchr("./-, ", *s->at, 5);
+		for (size_t n = 0; i > 0 && n < 2 && s->left && *s->at &&
+				   strchr("./-, ", *s->at);
 		     n++)
 			*s = (struct text_scan){s->at + 1, s->left - 1};
 		if (i < 2 && take_month(s, &p->n[i]))

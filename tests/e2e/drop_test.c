@@ -115,8 +115,7 @@ static void test_each_row_comes_once_across_kills(void **state)
 	acts_wait_number(&stage, &db, "SELECT n FROM writes", 0);
 }
 
-static void
-test_refused_file_costs_itself_until_an_option_settles_it(void **state)
+static void test_refused_file_waits_for_its_option(void **state)
 {
 	put_file("price1.csv", "sku;netto;day\nb;1.234;\n");
 	put_file("price2.csv", "sku;netto;day\n;1;\n;2;\nc;3;\n");
@@ -138,8 +137,7 @@ int main(void)
 			test_rows_take_the_types_and_defaults_of_the_target),
 		cmocka_unit_test(test_declared_types_make_a_table),
 		cmocka_unit_test(test_each_row_comes_once_across_kills),
-		cmocka_unit_test(
-			test_refused_file_costs_itself_until_an_option_settles_it),
+		cmocka_unit_test(test_refused_file_waits_for_its_option),
 	};
 
 	return cmocka_run_group_tests(tests, setup, teardown);

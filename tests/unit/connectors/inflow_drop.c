@@ -124,6 +124,8 @@ static void end(void)
 {
 	glob_t found = {0};
 
+	/* The test has one thread. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	(void)glob(path_of("*"), 0, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++)
 		unlink(found.gl_pathv[i]);

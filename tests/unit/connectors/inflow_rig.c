@@ -48,7 +48,9 @@ void rig_init(struct rig *r, const char *table, const char *fields,
 
 	*r = (struct rig){
 		.table = {&r->definition, &r->side, .wants_load = true},
-		.setup = {.target = {k}, .tables = &r->table, .n_tables = 1}};
+		.setup = {.target.connection = k,
+			  .tables = &r->table,
+			  .n_tables = 1}};
 	arena_init(a, 4096);
 	change_writer_init(&r->w);
 	r->w.tells_unread = true;

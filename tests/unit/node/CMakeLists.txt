@@ -5,7 +5,7 @@ endforeach()
 
 # Definitions, over databases that the test writes down.
 foreach(test define_all define_apart define_before define_change define_copies define_create define_errand define_evolve define_follow define_mapping define_plan
-    define_forms define_quality define_read
+    define_fit define_forms define_quality define_read
     define_rules define_sites define_types)
   synod_test(node.${test} LABELS unit SOURCES ${test}_test.c define_fake.c
     NEEDS synod_define)
