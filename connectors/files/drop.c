@@ -363,29 +363,18 @@ static int go_on(struct capture_handle *h, struct change_writer *w,
 	return 0;
 }
 
+/* A file that is refused stops nothing, and is only a dead letter. */
 static void report(const struct capture_handle *h)
 {
 	const struct capture_desk *desk = &h->setup.desk;
-	const char *hint = "make the folder, and let the node read it";
-	struct err e = {0};
+	const struct err *e = NULL;
 
-	for (size_t i = 0; i < h->setup.n_tables && !e.code; i++) {
-		const struct drop_table *t = &h->tables[i];
-		if (t->problem.code) {
-			e = t->problem;
-		} else if (t->folder.refused[0]) {
-			err_set(&e, ERR_DATA,
-				"the file %s of %.100s is refused; others go "
-				"on",
-				t->folder.refused,
-				h->setup.tables[i].side->table);
-			hint = "its dead letter says why; replace or remove "
-			       "it, or set the option that is named there";
-		}
-	}
-	row_make_printable(e.text);
+	for (size_t i = 0; i < h->setup.n_tables && !e; i++)
+		if (h->tables[i].problem.code)
+			e = &h->tables[i].problem;
 	if (desk->report)
-		desk->report(desk->ctx, e.code ? &e : NULL, hint);
+		desk->report(desk->ctx, e,
+			     "make the folder, and let the node read it");
 }
 
 int drop_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,

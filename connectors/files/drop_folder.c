@@ -80,11 +80,9 @@ static void see_file(struct drop_folder *f, const struct drop_place *p,
 	bool is_begun = strcmp(name->text, p->begun.name.text) == 0;
 
 	f->has_begun |= is_begun;
-	if (is_same && !k->is_refused)
+	if (is_same && (!k->is_refused || k->digest == f->options_digest))
 		return;
-	if (is_same && !is_begun && k->digest == f->options_digest)
-		memcpy(f->refused, name->text, sizeof f->refused);
-	else if (!k && !is_begun && drop_name_compare(name, &p->floor) <= 0)
+	if (!k && !is_begun && drop_name_compare(name, &p->floor) <= 0)
 		f->n_below++;
 	else if (name->came_ns <= until_ns)
 		add_waiting(f, name);
@@ -98,7 +96,6 @@ int drop_folder_look(struct drop_folder *f, const struct drop_place *p,
 
 	f->n_waiting = f->next = f->n_below = 0;
 	f->has_begun = false;
-	f->refused[0] = 0;
 	while (!code) {
 		struct drop_name name = {0};
 		struct stat s;

@@ -159,8 +159,7 @@ struct drop_folder {
 	struct drop_name waiting[DROP_KNOWN_MAX];
 	size_t n_waiting, next;
 	uint64_t n_below;
-	bool has_begun;             /* drop_place.begun is there */
-	char refused[NAME_MAX + 1]; /* one that is still there; or "" */
+	bool has_begun; /* drop_place.begun is there */
 };
 /* Borrows the name of the table. ERR_INVALID: it names no files of the root. */
 int drop_folder_init(struct drop_folder *f, const char *root, const char *table,

@@ -161,7 +161,8 @@ bool row_has_default(const struct row_field *f, struct arena *arena)
 
 /* -- values ---------------------------------------------------------------- */
 
-void row_make_printable(char *text)
+/* Whatever came, what is said of it is a text that a terminal shows. */
+static void make_printable(char *text)
 {
 	for (size_t i = 0; text[i];) {
 		size_t len = 1, left = strnlen(text + i, 4);
@@ -296,10 +297,10 @@ static void add_letter(const struct row_table *t,
 
 	snprintf(place, sizeof place, "%.120s%s%.70s", m->topic,
 		 m->place ? ", " : "", m->place ? m->place : "");
-	row_make_printable(place);
+	make_printable(place);
 	snprintf(text, sizeof text, "%s: %.*s", place, (int)why->why.len,
 		 why->why.data);
-	row_make_printable(text);
+	make_printable(text);
 	told.why = bytes_of_text(text);
 	if (key.len == 0) {
 		const struct value v = {VALUE_SET, VALUE_TEXT,

@@ -62,8 +62,6 @@ bool row_has_default(const struct row_field *f, struct arena *arena);
 
 /* 0: a row may be without the field. Else ERR_DATA, and what helps. */
 int row_may_lack(struct inflow *in, const struct row_field *f, struct err *e);
-/* Whatever came, what is said of it becomes a text that a terminal shows. */
-void row_make_printable(char *text);
 
 /* All cells are missing again. */
 void row_clear(struct inflow *in, struct row_table *t);

@@ -39,6 +39,25 @@ static size_t place_of_sync(const struct overview *o, uint32_t sync_id)
 	return i;
 }
 
+/* A file or a message that could not be read has its place for a key, and its
+ * text begins with that. The rest of the text may quote values, and stays out.
+ */
+static void take_place(struct overview *o, const struct ledger_letter *l,
+		       size_t at)
+{
+	struct change c;
+	struct value key;
+
+	if (change_op_of(l->change) != CHANGE_UNREAD ||
+	    change_decode(l->change, &c) ||
+	    change_key_values(c.key, &key, 1) != 1 || key.state != VALUE_SET ||
+	    key.type != VALUE_TEXT || key.bytes.len >= strlen(l->text) ||
+	    memcmp(l->text, key.bytes.data, key.bytes.len) != 0 ||
+	    l->text[key.bytes.len] != ':')
+		return;
+	o->unread_places[at] = arena_text(o->arena, l->text, key.bytes.len);
+}
+
 /* Rows that wait for others are no work for a person. What is not looked at is
  * mostly like the last one: a load that brings them. */
 static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
@@ -57,6 +76,7 @@ static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
 		waits = ledger_letter_waits(kv, l, now_us);
 		(waits ? o->waiting : o->letters)[is_one ? 0 : at]++;
 		o->unread[at] += change_op_of(l->change) == CHANGE_UNREAD;
+		take_place(o, l, at);
 	}
 	if (is_one)
 		(waits ? o->waiting : o->letters)[0] += n;
@@ -139,6 +159,7 @@ void admin_overview(struct admin *admin, struct door_request *request,
 	o.conflicts_open = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	o.letters = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	o.unread = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
+	o.unread_places = overview_list(&o, n_syncs + 1, sizeof(char *));
 	o.waiting = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	state_read(admin->ground->state, count_ledger, &o);
 	fill_all(&o, &body, in->sync);

@@ -280,6 +280,8 @@ Synod__Admin__SyncInfo *overview_sync(struct overview *o, size_t at)
 	out->conflicts_open = o->conflicts_open[at];
 	out->letters = o->letters[at];
 	out->unread = o->unread[at];
+	if (o->unread_places[at])
+		out->unread_place = o->unread_places[at];
 	out->waiting = o->waiting[at];
 	out->tables = overview_list(o, sync->n_tables, sizeof(out->tables[0]));
 	for (size_t i = 0; i < sync->n_tables; i++)

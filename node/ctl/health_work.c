@@ -264,8 +264,10 @@ static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)
 		health_add(h, HEALTH_WARN, next,
 			   "%.63s: %" PRIu64
 			   " row%s cannot be read at the source; everything "
-			   "else flows",
-			   s->name, s->unread, phrase_s(s->unread));
+			   "else flows%s%.200s",
+			   s->name, s->unread, phrase_s(s->unread),
+			   s->unread_place[0] ? "; the last: " : "",
+			   s->unread_place);
 }
 
 static void judge_sync(struct health *h, const Synod__Admin__SyncInfo *s)

@@ -122,8 +122,11 @@ static void test_refused_file_waits_for_its_option(void **state)
 
 	acts_wait_number(&stage, &db, "SELECT count(*) FROM price", 2);
 	acts_wait_letters(&stage, 3);
-	acts_wait_view(&stage, &(struct acts_view){"take", "", "price1.csv",
-						   "dead letter"});
+	Synod__Admin__Response *answer = acts_overview(&stage, "take");
+	assert_string_equal(answer->overview->syncs[0]->unread_place,
+			    "price1.csv");
+	assert_string_not_equal(answer->overview->syncs[0]->state, "stopped");
+	answer_free(answer);
 
 	define(", decimal_mark: comma");
 	acts_wait_number(&stage, &db,
