@@ -12,7 +12,8 @@
 /* They stand in the list of each such kind. */
 /* clang-format off */
 #define AWS_OPTIONS \
-	{.name = "region", .doc = "The region of AWS.", .preset = "us-east-1"}, \
+	{.name = "region", .doc = "The region of AWS.", \
+	 .preset = "us-east-1"}, \
 	{.name = "endpoint", \
 	 .doc = "https://HOST[:PORT] of a server other than the region's."}, \
 	{.name = "access_key", .doc = "The id of an access key.", \

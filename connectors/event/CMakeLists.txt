@@ -1,2 +1,2 @@
-synod_room(synod_event SOURCES event.c kind.c options.c plain.c put.c
+synod_room(synod_event SOURCES event.c kind.c options.c pile.c plain.c put.c
   NEEDS synod_connectors)

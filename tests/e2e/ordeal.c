@@ -134,9 +134,21 @@ void ordeal_message(struct ordeal *o, const char *id, const void *json,
 	if (!json_is_integer(key))
 		stage_fail(&o->rig.stage, "this is no change of item: %.*s",
 			   (int)len, (const char *)json);
+	if (!id)
+		id = json_string_value(json_object_get(envelope, "synod_id"));
 	ordeal_change(o, id, json_integer_value(key),
 		      json_integer_value(json_object_get(after, "n")));
 	json_decref(all);
+}
+
+void ordeal_lines(struct ordeal *o, const char *path)
+{
+	char *text = acts_read_file(path), *rest;
+
+	for (char *line = strtok_r(text, "\n", &rest); line;
+	     line = strtok_r(NULL, "\n", &rest))
+		ordeal_message(o, NULL, line, strlen(line));
+	free(text);
 }
 
 static void read_target(struct ordeal *o)

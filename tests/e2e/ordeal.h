@@ -51,6 +51,8 @@ void ordeal_run(const struct ordeal_spec *spec);
  * tombstone, and passed over. */
 void ordeal_message(struct ordeal *o, const char *id, const void *json,
 		    size_t len);
+/* A file of such messages, one a line, whose ids stand in them. */
+void ordeal_lines(struct ordeal *o, const char *path);
 /* The same of any other format. n 0: the row was deleted. */
 void ordeal_change(struct ordeal *o, const char *id, int64_t key, int64_t n);
 /* With ORDEAL_LAST_STATE: a row that is there. */

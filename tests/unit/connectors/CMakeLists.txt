@@ -50,6 +50,9 @@ if(RDKAFKA_FOUND)
     SOURCES kafka_test.c NEEDS synod_kafka PkgConfig::RDKAFKA)
 endif()
 
+synod_test(connectors.spoken LABELS unit
+  SOURCES spoken_test.c NEEDS synod_aws synod_mqtt)
+
 # Tables of one kind of system in another one.
 synod_test(connectors.create LABELS unit
   SOURCES create_test.c NEEDS test_sqlite_fixture synod_postgres synod_mysql)

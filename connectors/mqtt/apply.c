@@ -1,0 +1,200 @@
+/* The broker as a target: one topic a row, whose retained message is the row's
+ * last change. Nothing is sent again within a connection, so the order holds
+ * however many messages are under way. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "connectors/event/pile.h"
+#include "connectors/mqtt/mqtt.h"
+#include "connectors/text.h"
+
+enum { UNANSWERED_MAX = 1024, SEND_BYTES = 256 << 10 };
+
+struct apply_handle {
+	struct apply_setup setup;
+	struct wait_bell bell;
+	struct visit visit;
+	int64_t used_ms;
+	struct event_maker *maker;
+	bool retains;
+	size_t bytes_max;
+};
+
+/* Between two groups nobody could ping, so we ask for no keep-alive. */
+static int connect_broker(struct apply_handle *h, struct err *e)
+{
+	char client[MQTT_CLIENT_BYTES];
+
+	mqtt_client(&h->setup.target, h->setup.task_id, client);
+	visit_close(&h->visit);
+	h->used_ms = wait_now_ms();
+	return visit_open(&h->visit, &h->setup.target,
+			  (struct packet_login){.client = client}, &h->bell, e);
+}
+
+int mqtt_apply_open(const struct apply_setup *setup, struct apply_handle **out,
+		    uint64_t *applied_index, struct err *e)
+{
+	struct apply_handle *h = mem_zero(1, sizeof *h);
+	const struct option_source options = {&h->setup.target,
+					      connector_mqtt.options};
+
+	h->setup = *setup;
+	h->retains = strcmp(option_find(&options, "retain"), "true") == 0;
+	h->bytes_max = strtoul(option_find(&options, "message_kib"), NULL, 10)
+		       << 10;
+	if (wait_bell_open(&h->bell, e) ||
+	    event_open(&h->setup, &options, &mqtt_manner, &h->maker, e) ||
+	    connect_broker(h, e))
+		goto fail;
+	if (h->retains && h->visit.welcome.lacks_retain) {
+		err_set(e, ERR_INVALID,
+			"the broker retains no messages; set retain: false");
+		goto fail;
+	}
+	if (h->bytes_max > h->visit.welcome.bytes_max)
+		h->bytes_max = h->visit.welcome.bytes_max;
+	*out = h;
+	return 0;
+fail:
+	mqtt_apply_close(h);
+	return e->code;
+}
+
+void mqtt_apply_interrupt(struct apply_handle *h)
+{
+	wait_bell_ring(&h->bell);
+}
+
+void mqtt_apply_close(struct apply_handle *h)
+{
+	if (!h)
+		return;
+	visit_close(&h->visit);
+	event_close(h->maker);
+	wait_bell_close(&h->bell);
+	free(h);
+}
+
+/* What is no printable ASCII, or means something in a topic, is written as in a
+ * URL: a broker hangs up on some characters of Unicode. */
+static void put_level(struct value_buf *topic, struct bytes text)
+{
+	value_buf_put(topic, "/", 1);
+	for (size_t i = 0; i < text.len; i++) {
+		const uint8_t c = text.data[i];
+		char escape[4];
+
+		if (c >= ' ' && c <= '~' && !strchr("/+#%", c))
+			value_buf_put(topic, &c, 1);
+		else if (snprintf(escape, sizeof escape, "%%%02X", c) > 0)
+			value_buf_put(topic, escape, 3);
+	}
+}
+
+/* The table's, and a level for each value of the key. */
+static const char *row_topic(const char *table, struct bytes key,
+			     struct arena *arena)
+{
+	struct value_reader in = value_reader(key);
+	struct value_buf topic = {0}, text = {0};
+
+	value_buf_put(&topic, table, strlen(table));
+	for (struct value v; in.at != in.end && value_read(&in, &v);) {
+		text.len = 0;
+		if (v.state != VALUE_NULL)
+			(void)value_to_text(&v, &text, NULL);
+		put_level(&topic, value_buf_view(&text));
+	}
+	value_buf_free(&text);
+	value_buf_put(&topic, "", 1);
+	return (const char *)value_buf_end(&topic, arena).data;
+}
+
+static int fit_messages(void *ctx, const struct apply_row *row,
+			struct event_messages *messages, struct arena *arena,
+			struct err *e)
+{
+	const struct apply_handle *h = ctx;
+	const struct change *c = &row->change;
+	const char *table =
+		event_topic(h->maker, (size_t)(row->table - h->setup.tables));
+
+	for (size_t i = 0; i < messages->n; i++) {
+		struct event_message *m = &messages->list[i];
+
+		m->topic = row_topic(table, c->key, arena);
+		if (strlen(m->topic) > PACKET_TEXT_MAX)
+			return err_set(e, ERR_DATA,
+				       "its key is too long for a topic");
+		if (strlen(m->topic) + m->value.len + PACKET_PUBLISH_EXTRA >
+		    h->bytes_max)
+			return err_set(e, ERR_DATA,
+				       "its message has %zu bytes, and "
+				       "message_kib or the broker allow %zu; "
+				       "raise that, or leave the large column "
+				       "out",
+				       m->value.len, h->bytes_max);
+	}
+	if (!h->retains || (c->op != CHANGE_DELETE && c->op != CHANGE_ABSENT))
+		return 0;
+	/* An empty message takes the retained one away. */
+	CHECK(messages->n < EVENT_MESSAGES_MAX);
+	messages->list[messages->n++] = (struct event_message){
+		.topic = row_topic(table, c->key, arena)};
+	return 0;
+}
+
+static uint16_t id_of(size_t place)
+{
+	return (uint16_t)(place % UINT16_MAX + 1);
+}
+
+static int send_messages(void *ctx, struct event_message *list, size_t n,
+			 struct err *e)
+{
+	struct apply_handle *h = ctx;
+	struct visit *v = &h->visit;
+	size_t window = v->welcome.n_unanswered_max, n_sent = 0;
+
+	window = window < UNANSWERED_MAX ? window : UNANSWERED_MAX;
+	for (size_t n_answered = 0; n_answered < n; n_answered++) {
+		struct packet answer;
+
+		/* Half a window at a time, and not a message a call. */
+		if (n_sent - n_answered <= window / 2)
+			for (; n_sent < n && n_sent - n_answered < window &&
+			       v->out.len < SEND_BYTES;
+			     n_sent++)
+				packet_publish(
+					&v->out,
+					&(struct packet){
+						.id = id_of(n_sent),
+						.is_retained = h->retains,
+						.topic = bytes_of_text(
+							list[n_sent].topic),
+						.payload = list[n_sent].value});
+		if (visit_send(v, e) || visit_await(v, &answer, e))
+			return e->code;
+		if (answer.type != PACKET_PUBACK)
+			return err_set(e, ERR_NETWORK,
+				       "the broker answers out of turn");
+	}
+	h->used_ms = wait_now_ms();
+	return 0;
+}
+
+int mqtt_apply_write(struct apply_handle *h, const struct apply_group *g,
+		     struct apply_rejects *rejects, struct err *e)
+{
+	const struct pile_sink sink = {h, fit_messages, send_messages};
+	const int64_t alive_ms = (int64_t)h->visit.welcome.keep_alive_s * 1000;
+
+	/* A broker that insists on a keep-alive has hung up meanwhile. */
+	if (alive_ms && wait_now_ms() - h->used_ms > alive_ms &&
+	    connect_broker(h, e))
+		return e->code;
+	return pile_write(h->maker, &sink, g, rejects, e);
+}

@@ -1,0 +1,136 @@
+#include "connectors/mqtt/mqtt.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "connectors/event/kind.h"
+#include "connectors/inflow/inflow.h"
+
+/* A subscriber that speaks MQTT 3 would see no headers. */
+const struct event_manner mqtt_manner = {.lacks_headers = true};
+
+static const struct connector_option options[] = {
+	SOCKET_OPTIONS,
+	{.name = "port",
+	 .doc = "Its port; with TLS mostly 8883.",
+	 .preset = "1883",
+	 .is_number = true,
+	 .max = UINT16_MAX},
+	{.name = "user", .doc = "Who logs in."},
+	{.name = "password", .doc = "His password.", .is_secret = true},
+	{.name = "client",
+	 .doc = "As a source: the id of our session; default: one of ours."},
+	{.name = "topics",
+	 .doc = "As a source: the one filter to subscribe to; default: one "
+		"for each table."},
+	{.name = "retain",
+	 .doc = "As a target: whether the broker keeps each row's last "
+		"message.",
+	 .preset = "true",
+	 .words = event_words_switch},
+	{.name = "message_kib",
+	 .doc = "As a target: the largest message; a larger one is a dead "
+		"letter.",
+	 .preset = "16384",
+	 .is_number = true,
+	 .max = PACKET_BYTES_MAX >> 10},
+	EVENT_OPTIONS,
+	INFLOW_OPTIONS,
+	{.name = NULL},
+};
+
+void mqtt_client(const struct connector_target *t, uint32_t task_id,
+		 char out[MQTT_CLIENT_BYTES])
+{
+	const char *given =
+		option_find(&(struct option_source){t, options}, "client");
+
+	if (given && task_kind(task_id) == TASK_CAPTURE)
+		snprintf(out, MQTT_CLIENT_BYTES, "%s", given);
+	else
+		snprintf(out, MQTT_CLIENT_BYTES, "synod%.8s%" PRIu32,
+			 t->cluster, task_id);
+}
+
+/* With a clean session, which ends the one that this client had. */
+static int visit_once(const struct connector_target *t, const char *client,
+		      struct err *e)
+{
+	struct visit v;
+
+	if (visit_open(&v, t, (struct packet_login){.client = client}, NULL, e))
+		return e->code;
+	packet_empty(&v.out, PACKET_DISCONNECT);
+	const int rc = visit_send(&v, e);
+
+	visit_close(&v);
+	return rc;
+}
+
+static int mqtt_test(const struct connector_target *t, char *text, size_t cap,
+		     struct err *e)
+{
+	snprintf(text, cap, "a broker of MQTT 5");
+	return visit_once(t, "", e);
+}
+
+static int mqtt_check(const struct connector_target *t,
+		      const struct connector_table *tables, size_t n,
+		      struct connector_findings *out, struct err *e)
+{
+	const struct option_source source = {t, options};
+	bool is_read = false, is_written = false;
+
+	for (size_t i = 0; i < n; i++) {
+		is_read |= tables[i].side->is_source;
+		is_written |= tables[i].side->is_target;
+	}
+	inflow_check(&source, '/', tables, n, out);
+	if (is_read)
+		connector_find(
+			out, false, NULL, NULL,
+			"MQTT gives each message at least once, if it was "
+			"published with QoS 1 and the broker keeps it while we "
+			"are away (mosquitto: persistence true, and "
+			"max_queued_messages, which is 1000 by default)");
+	if (!is_written)
+		return 0;
+	event_check(&source, &mqtt_manner, tables, n, out);
+	connector_find(
+		out, false, NULL, NULL,
+		"MQTT takes each change at least once: behind a failure "
+		"the last ones come again, each with the id that it had");
+	return 0;
+}
+
+static int mqtt_forget(const struct connector_target *t, uint32_t task_id,
+		       struct err *e)
+{
+	char client[MQTT_CLIENT_BYTES];
+
+	mqtt_client(t, task_id, client);
+	return task_kind(task_id) == TASK_CAPTURE ? visit_once(t, client, e)
+						  : 0;
+}
+
+const struct connector connector_mqtt = {
+	.type = "mqtt",
+	.options = options,
+	EVENT_KIND,
+	.traits = {EVENT_TRAITS, .gives_what_fits = true},
+	.test = mqtt_test,
+	.check = mqtt_check,
+	.forget = mqtt_forget,
+	.capture = {.open = mqtt_capture_open,
+		    .start = mqtt_capture_start,
+		    .poll = mqtt_capture_poll,
+		    .confirm = mqtt_capture_confirm,
+		    .figures = mqtt_capture_figures,
+		    .interrupt = mqtt_capture_interrupt,
+		    .close = mqtt_capture_close},
+	.apply = {.open = mqtt_apply_open,
+		  .write = mqtt_apply_write,
+		  .interrupt = mqtt_apply_interrupt,
+		  .close = mqtt_apply_close},
+};

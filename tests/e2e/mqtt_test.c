@@ -1,0 +1,125 @@
+/* Real syncs to and from mosquitto, whose own clients are the other end. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/e2e/acts.h"
+#include "tests/e2e/ordeal.h"
+#include "tests/e2e/peer.h"
+
+enum { TEXT_BYTES = 1024 };
+
+static struct peer broker;
+
+static void start_broker(void)
+{
+	peer_open(&broker, "mosquitto");
+	peer_write(&broker, "conf",
+		   "listener %u 127.0.0.1\nallow_anonymous true\n"
+		   "max_queued_messages 0\nlog_type subscribe\n",
+		   broker.port);
+	peer_start(&broker, "-c conf");
+}
+
+/* The session keeps what comes between two looks. */
+static void listen_to_broker(void)
+{
+	peer_run(&broker,
+		 "mosquitto_sub -h 127.0.0.1 -p %u -c -i reader -q 1 -R "
+		 "-t 'shop/#' -W 1 >>heard 2>/dev/null || true",
+		 broker.port);
+}
+
+static void read_heard(void *ctx, struct ordeal *o)
+{
+	char path[SCRATCH_PATH_MAX + 8];
+
+	listen_to_broker();
+	snprintf(path, sizeof path, "%s/heard", broker.dir.path);
+	ordeal_lines(o, path);
+}
+
+static void test_the_ordeal_loses_nothing(void **state)
+{
+	char connection[TEXT_BYTES];
+
+	start_broker();
+	listen_to_broker();
+	snprintf(connection, sizeof connection,
+		 "  b: {type: mqtt, host: 127.0.0.1, port: %u, "
+		 "topic: 'shop/{table}'}\n",
+		 broker.port);
+	ordeal_run(&(struct ordeal_spec){.connection = connection,
+					 .promise = ORDEAL_MAY_REPEAT,
+					 .read = read_heard});
+	peer_close(&broker);
+}
+
+static void publish_readings(int first, int last)
+{
+	peer_run(
+		&broker,
+		"seq %d %d | sed 's/.*/{\"at\":&,\"v\":20.5}/' | mosquitto_pub "
+		"-h 127.0.0.1 -p %u -q 1 -t plant/press/temperature -l",
+		first, last, broker.port);
+}
+
+static void test_readings_wait_while_no_node_runs(void **state)
+{
+	static const char count[] = "select count(*) from reading where "
+				    "machine = 'press' and celsius = 20.5";
+	struct rig r;
+
+	start_broker();
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, "create table reading (machine text, at integer, "
+			 "celsius real, primary key (machine, at))");
+	stage_definef(&r.stage,
+		      "synod: 1\nconnections:\n%s"
+		      "  plant: {type: mqtt, host: 127.0.0.1, port: %u}\n"
+		      "syncs:\n  readings:\n    from: plant\n    to: a\n"
+		      "    tables:\n"
+		      "      - plant: plant/{machine}/temperature\n"
+		      "        a: reading\n        key: [machine, at]\n"
+		      "        fields: [machine, at, {plant: v, a: celsius}]\n",
+		      r.a.yaml, broker.port);
+	stage_wait_running(&r.stage);
+	for (const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;;) {
+		char *log = acts_read_file(broker.log);
+		const bool is_there = strstr(log, " plant/+/temperature");
+
+		free(log);
+		if (is_there)
+			break;
+		stage_nap_until(&r.stage, until_ms, "nobody subscribes");
+	}
+	publish_readings(1, 500);
+	stage_kill_all(&r.stage);
+	publish_readings(501, 1000);
+	stage_start_all(&r.stage);
+	acts_wait_number(&r.stage, &r.a, count, 1000);
+
+	peer_run(&broker,
+		 "mosquitto_pub -h 127.0.0.1 -p %u -q 1 "
+		 "-t plant/press/temperature -m '{\"at\":'",
+		 broker.port);
+	publish_readings(1001, 1001);
+	acts_wait_letters(&r.stage, 1);
+	acts_wait_number(&r.stage, &r.a, count, 1001);
+
+	peer_restart(&broker);
+	acts_wait_event(&r.stage, "messages_lost");
+	rig_close(&r);
+	peer_close(&broker);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_the_ordeal_loses_nothing),
+		cmocka_unit_test(test_readings_wait_while_no_node_runs),
+	};
+
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
