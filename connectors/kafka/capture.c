@@ -90,7 +90,8 @@ static int add_follower(struct capture_handle *h,
 	if (rc)
 		return rc;
 	const char *name = inflow_topic(f->inflow, 0, "");
-	while (f->feed < h->n_feeds && strcmp(h->feeds[f->feed].name, name) != 0)
+	while (f->feed < h->n_feeds &&
+	       strcmp(h->feeds[f->feed].name, name) != 0)
 		f->feed++;
 	if (f->feed == h->n_feeds)
 		h->feeds[h->n_feeds++] =
@@ -146,7 +147,8 @@ static int meet_gap(struct capture_handle *h, const struct extent *x,
 	struct err why = {0};
 
 	err_set(&why, ERR_GAP,
-		"topic %s no longer has offset %" PRId64 " of partition %d: %s; "
+		"topic %s no longer has offset %" PRId64
+		" of partition %d: %s; "
 		"%s",
 		x->topic.name, offset, partition,
 		is_there && offset < x->firsts[partition]
@@ -169,9 +171,9 @@ static int place_mark(struct capture_handle *h, const struct follower *f,
 	struct kafka_mark *m = &h->position.marks[f->mark];
 	int n = x->topic.n_partitions, rc = 0;
 	bool is_new = m->n_partitions == 0;
-	bool wants_past = f->is_again || (f->setup.tables->wants_load &&
-				      kafka_option_is(&h->options, "start",
-						      "earliest"));
+	bool wants_past = f->is_again ||
+			  (f->setup.tables->wants_load &&
+			   kafka_option_is(&h->options, "start", "earliest"));
 
 	if (m->n_partitions > n) {
 		rc = meet_gap(h, x, n, m->offsets[n], e);
@@ -223,8 +225,8 @@ static int start_partitions(struct capture_handle *h, size_t feed,
 			    m->offsets[f->n_started] < from)
 				from = m->offsets[f->n_started];
 		}
-		CHECK(!rd_kafka_consume_start_queue(f->topic, f->n_started, from,
-						    h->queue));
+		CHECK(!rd_kafka_consume_start_queue(f->topic, f->n_started,
+						    from, h->queue));
 	}
 	return 0;
 }
@@ -341,7 +343,8 @@ static int take(struct capture_handle *h, const rd_kafka_message_t *m,
 	bool is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
 
 	if (!m->rkt)
-		return kafka_client_fail(&h->client, m->err, "a fetch fails", e);
+		return kafka_client_fail(&h->client, m->err, "a fetch fails",
+					 e);
 	for (size_t i = 0; i < h->n_followers; i++) {
 		const struct follower *f = &h->followers[i];
 		struct kafka_mark *mark = &h->position.marks[f->mark];
@@ -366,8 +369,9 @@ static rd_kafka_message_t *first_message(struct capture_handle *h, int wait_ms)
 	rd_kafka_message_t *m = NULL;
 
 	do {
-		m = rd_kafka_consume_queue(
-			h->queue, wait_ms < KAFKA_STEP_MS ? wait_ms : KAFKA_STEP_MS);
+		m = rd_kafka_consume_queue(h->queue, wait_ms < KAFKA_STEP_MS
+							     ? wait_ms
+							     : KAFKA_STEP_MS);
 	} while (!m && !atomic_load(&h->is_interrupted) &&
 		 wait_now_ms() < until_ms);
 	return m;

@@ -324,7 +324,10 @@ static int check_read(struct survey *s, const char *name, struct err *e)
 	int rc = kafka_topic_count(&s->tail.asker, &t, &why);
 
 	if (rc == 0 && t.n_partitions == 0)
-		rc = err_set(&why, ERR_INVALID, "there is no topic %s; make it, or correct the name", name);
+		rc = err_set(
+			&why, ERR_INVALID,
+			"there is no topic %s; make it, or correct the name",
+			name);
 	return tell(s, name, rc, &why, e);
 }
 

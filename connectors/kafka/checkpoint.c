@@ -68,7 +68,11 @@ struct reading {
 	struct kafka_records *records;
 	char head[KEY_BYTES];
 	int64_t offset; /* of the newest */
-	bool is_bad, is_removed;
+	bool is_bad;
+	/* The removal of the highest epoch, which voids what is in front of it.
+	 */
+	uint64_t removed_epoch;
+	int64_t removed_offset;
 };
 
 static void note_epoch(struct kafka_records *l, uint64_t epoch)
@@ -78,6 +82,19 @@ static void note_epoch(struct kafka_records *l, uint64_t epoch)
 			return;
 	if (l->n_epochs < KAFKA_EPOCHS_MAX)
 		l->epochs[l->n_epochs++] = epoch;
+}
+
+static void take_removal(struct reading *r, uint64_t epoch, int64_t offset)
+{
+	if (epoch >= r->records->newest.epoch && offset > r->offset) {
+		r->records->newest = (struct kafka_checkpoint){0};
+		r->is_bad = false;
+	}
+	if (epoch > r->removed_epoch ||
+	    (epoch == r->removed_epoch && offset > r->removed_offset)) {
+		r->removed_epoch = epoch;
+		r->removed_offset = offset;
+	}
 }
 
 static bool take_record(void *ctx, const rd_kafka_message_t *m)
@@ -91,19 +108,22 @@ static bool take_record(void *ctx, const rd_kafka_message_t *m)
 	if (m->key_len <= len || memcmp(key, r->head, len) != 0 ||
 	    text_read_u64((struct bytes){key + len, m->key_len - len}, &epoch))
 		return false;
-	if (m->payload)
-		note_epoch(r->records, epoch);
+	if (!m->payload) {
+		take_removal(r, epoch, m->offset);
+		return false;
+	}
+	note_epoch(r->records, epoch);
+	if (epoch <= r->removed_epoch && m->offset < r->removed_offset)
+		return false;
 	if (epoch < c->epoch || (epoch == c->epoch && m->offset < r->offset))
 		return false;
 	r->offset = m->offset;
-	r->is_removed = !m->payload;
 	r->is_bad =
-		m->payload &&
 		!kafka_checkpoint_parse((struct bytes){m->payload, m->len}, c);
 	c->epoch = epoch;
 	/* What a transaction wrote is the last word of all owners before it.
 	 * Another record may be a late one. */
-	return m->payload && !c->loose_ms;
+	return !c->loose_ms;
 }
 
 int kafka_checkpoint_read(struct kafka_tail *tail, struct kafka_records *l,
@@ -117,8 +137,6 @@ int kafka_checkpoint_read(struct kafka_tail *tail, struct kafka_records *l,
 	l->newest = (struct kafka_checkpoint){0};
 	l->n_epochs = 0;
 	int rc = kafka_tail_search(tail, &search, e);
-	if (r.is_removed)
-		l->newest = (struct kafka_checkpoint){0};
 	if (rc == 0 && r.is_bad)
 		return err_set(e, ERR_FORMAT,
 			       "the record at offset %" PRId64

@@ -27,11 +27,17 @@ int kafka_apply_flush(struct apply_handle *h, struct err *e);
 void kafka_apply_interrupt(struct apply_handle *h);
 void kafka_apply_close(struct apply_handle *h);
 
-int kafka_capture_open(const struct capture_setup *setup, struct capture_handle **out, struct err *e);
-int kafka_capture_start(struct capture_handle *h, struct bytes position, struct err *e);
-int kafka_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms, struct change_writer *w, struct value_buf *position, struct err *e);
-int kafka_capture_confirm(struct capture_handle *h, struct bytes position, struct err *e);
-void kafka_capture_figures(struct capture_handle *h, struct capture_figures *out);
+int kafka_capture_open(const struct capture_setup *setup,
+		       struct capture_handle **out, struct err *e);
+int kafka_capture_start(struct capture_handle *h, struct bytes position,
+			struct err *e);
+int kafka_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
+		       struct change_writer *w, struct value_buf *position,
+		       struct err *e);
+int kafka_capture_confirm(struct capture_handle *h, struct bytes position,
+			  struct err *e);
+void kafka_capture_figures(struct capture_handle *h,
+			   struct capture_figures *out);
 void kafka_capture_interrupt(struct capture_handle *h);
 void kafka_capture_close(struct capture_handle *h);
 

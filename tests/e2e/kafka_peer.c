@@ -66,20 +66,22 @@ rd_kafka_t *kafka_peer_client(const char *name, const char *value)
 	char why[TEXT_BYTES];
 
 	if (strcmp(name, "test.mock.num.brokers") != 0)
-		rd_kafka_conf_set(conf, "bootstrap.servers", kafka_peer_brokers(), NULL, 0);
+		rd_kafka_conf_set(conf, "bootstrap.servers",
+				  kafka_peer_brokers(), NULL, 0);
 	assert_ok(rd_kafka_conf_set(conf, name, value, why, sizeof why));
 	rd_kafka_conf_set_log_cb(conf, NULL);
 	return rd_kafka_new(RD_KAFKA_PRODUCER, conf, why, sizeof why);
 }
 
 void kafka_peer_put(rd_kafka_t *rk, const char *topic, int partition,
-		const char *key, const char *value)
+		    const char *key, const char *value)
 {
 	assert_ok(rd_kafka_producev(
 		rk, RD_KAFKA_VTYPE_TOPIC, topic, RD_KAFKA_VTYPE_PARTITION,
 		partition, RD_KAFKA_VTYPE_MSGFLAGS, RD_KAFKA_MSG_F_COPY,
 		RD_KAFKA_VTYPE_KEY, key, key ? strlen(key) : 0,
-		RD_KAFKA_VTYPE_VALUE, value, strlen(value), RD_KAFKA_VTYPE_END));
+		RD_KAFKA_VTYPE_VALUE, value, strlen(value),
+		RD_KAFKA_VTYPE_END));
 }
 
 void kafka_peer_await(rd_kafka_queue_t *queue)
@@ -103,4 +105,3 @@ void kafka_peer_make_topic(const char *topic)
 	rd_kafka_NewTopic_destroy(wish);
 	rd_kafka_destroy(rk);
 }
-

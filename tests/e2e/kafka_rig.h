@@ -22,7 +22,8 @@ struct kafka_rig {
 };
 
 /* The topic also chooses the task. Texts are borrowed, here and below. */
-void kafka_rig_init(struct kafka_rig *r, const char *brokers, const char *topic);
+void kafka_rig_init(struct kafka_rig *r, const char *brokers,
+		    const char *topic);
 void kafka_rig_set(struct kafka_rig *r, const char *name, const char *value);
 /* Closes what was open. */
 int kafka_rig_open(struct kafka_rig *r, uint64_t epoch);

@@ -21,7 +21,8 @@ static void define(const char *lost)
 		      "  bus: { type: kafka, brokers: '%s', format: row, "
 		      "start: earliest, lost: %s }\n"
 		      "syncs:\n  prices:\n    from: bus\n    to: crm\n"
-		      "    tables:\n      - bus: " TOPIC "\n        crm: price\n"
+		      "    tables:\n      - bus: " TOPIC
+		      "\n        crm: price\n"
 		      "        key: { bus: sku, crm: sku }\n"
 		      "        fields: [sku, { bus: netto, crm: price }]\n",
 		      crm.yaml, kafka_peer_brokers(), lost);
@@ -39,8 +40,8 @@ static void write_round(int first_partition, int n_partitions, bool is_aborted)
 
 		snprintf(value, sizeof value, "{\"sku\":%d,\"netto\":%d}", sku,
 			 2 * sku);
-		kafka_peer_put(writer, TOPIC, first_partition + i % n_partitions,
-			       NULL, value);
+		kafka_peer_put(writer, TOPIC,
+			       first_partition + i % n_partitions, NULL, value);
 	}
 	assert_ok(rd_kafka_flush(writer, STAGE_WAIT_MS));
 	assert_null(is_aborted ? rd_kafka_abort_transaction(writer, -1)

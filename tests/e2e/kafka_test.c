@@ -48,6 +48,9 @@ static void test_older_owner_writes_nothing(void **state)
 					 &new.e));
 	assert_ok(kafka_rig_open(&new, 1));
 	assert_int_equal(new.applied, 0);
+	assert_ok(kafka_rig_write(&new, ROWS(.first = 1, .last = 1)));
+	assert_ok(kafka_rig_open(&new, 1));
+	assert_int_equal(new.applied, 1);
 	kafka_rig_close(&new);
 }
 

@@ -29,13 +29,15 @@ static void test_partition_is_that_of_the_library_for_java(void **state)
 
 	for (size_t len = 0; len < sizeof key; len++) {
 		key[len] = (uint8_t)(len * 89 + 200);
-		assert_int_equal(kafka_partition_of((struct bytes){key, len}, 1009),
-				 rd_kafka_msg_partitioner_murmur2(
-					 NULL, key, len, 1009, NULL, NULL));
+		assert_int_equal(
+			kafka_partition_of((struct bytes){key, len}, 1009),
+			rd_kafka_msg_partitioner_murmur2(NULL, key, len, 1009,
+							 NULL, NULL));
 	}
 }
 
-/* On the heap, and no longer than it is: a sanitizer sees a read behind it. It stays until the next call. */
+/* On the heap, and no longer than it is: a sanitizer sees a read behind it. It
+ * stays until the next call. */
 static struct bytes cut(const void *data, size_t len)
 {
 	static void *last;
@@ -72,8 +74,9 @@ static void test_key_is_ours_with_other_values_only(void **state)
 		"{\"schema\":null,\"payload\":null}"};
 
 	assert_true(is_ours(plain, bytes_of_text("{\"a\":-22,\"b\":\"}\"}")));
-	assert_true(is_ours(wrapped, bytes_of_text("{\"schema\":{\"name\":\"k\"},"
-						   "\"payload\":{\"a\":77}}")));
+	assert_true(
+		is_ours(wrapped, bytes_of_text("{\"schema\":{\"name\":\"k\"},"
+					       "\"payload\":{\"a\":77}}")));
 	for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
 		assert_false(is_ours(plain, bytes_of_text(others[i])));
 		assert_false(is_ours(wrapped, bytes_of_text(others[i])));
@@ -96,7 +99,8 @@ static void test_checkpoint_is_read_whole_or_not_at_all(void **state)
 
 		assert_false(kafka_checkpoint_parse(part, &c));
 	}
-	assert_false(kafka_checkpoint_parse(bytes_of_text("{\"index\":5}"), &c));
+	assert_false(
+		kafka_checkpoint_parse(bytes_of_text("{\"index\":5}"), &c));
 	assert_true(kafka_checkpoint_parse(bytes_of_text(whole), &c));
 	assert_true(c.index == 5 && c.sent.piece == 8 && c.loose_ms == 9);
 }
@@ -110,12 +114,13 @@ static void test_position_is_read_whole_or_not_at_all(void **state)
 	for (size_t len = 2; len < sizeof whole; len++) {
 		struct bytes part = cut(whole, len);
 
-		assert_int_equal(kafka_position_read(&p, part, NULL), ERR_FORMAT);
+		assert_int_equal(kafka_position_read(&p, part, NULL),
+				 ERR_FORMAT);
 		kafka_position_clear(&p);
 	}
-	assert_int_equal(
-		kafka_position_read(&p, (struct bytes){whole, sizeof whole}, NULL),
-		0);
+	assert_int_equal(kafka_position_read(
+				 &p, (struct bytes){whole, sizeof whole}, NULL),
+			 0);
 	assert_int_equal(p.marks[0].offsets[0], 128);
 	kafka_position_write(&p, &again);
 	assert_int_equal(again.len, sizeof whole);
@@ -128,7 +133,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_hash_is_that_of_java),
-		cmocka_unit_test(test_partition_is_that_of_the_library_for_java),
+		cmocka_unit_test(
+			test_partition_is_that_of_the_library_for_java),
 		cmocka_unit_test(test_key_is_ours_with_other_values_only),
 		cmocka_unit_test(test_checkpoint_is_read_whole_or_not_at_all),
 		cmocka_unit_test(test_position_is_read_whole_or_not_at_all),
