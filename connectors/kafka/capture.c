@@ -137,7 +137,9 @@ struct extent {
 	int64_t *firsts, *ends;
 };
 
-/* 0: the definition says to go on, and operators were told. */
+/* 0: the definition says to go on, and operators were told. It is no ERR_GAP:
+ * the task would drop the position, and all other partitions would be read and
+ * applied once more. */
 static int meet_gap(struct capture_handle *h, const struct extent *x,
 		    int partition, int64_t offset, struct err *e)
 {
@@ -146,7 +148,7 @@ static int meet_gap(struct capture_handle *h, const struct extent *x,
 	bool is_there = partition < x->topic.n_partitions;
 	struct err why = {0};
 
-	err_set(&why, ERR_GAP,
+	err_set(&why, goes_on ? ERR_GAP : ERR_NOTFOUND,
 		"topic %s no longer has offset %" PRId64
 		" of partition %d: %s; "
 		"%s",
@@ -156,7 +158,7 @@ static int meet_gap(struct capture_handle *h, const struct extent *x,
 			: "it was made anew, or lost its end",
 		goes_on ? "it is read from its oldest message"
 			: "to go on with its oldest message, set lost: skip on "
-			  "the connection and resume");
+			  "the connection");
 	if (!goes_on)
 		return err_copy(e, &why);
 	if (desk->event)

@@ -102,7 +102,6 @@ static void lose_a_round(void)
 		       &(struct acts_view){"prices", "", "set lost: skip", ""});
 	wait_rows(n_rows - 2 * N_ROUND);
 	define("skip");
-	acts_pause(&stage, "prices", TOPIC, false);
 
 	wait_rows(n_rows - N_ROUND);
 	acts_wait_event(&stage, "gap_left");
@@ -139,7 +138,9 @@ void test_topic_becomes_rows_through_kills_and_a_gap(void **state)
 	assert_null(rd_kafka_begin_transaction(writer));
 	kafka_peer_put(writer, TOPIC, 1, NULL, "no JSON");
 	assert_null(rd_kafka_commit_transaction(writer, -1));
+	write_round(0, 4, false);
 	acts_wait_letters(&stage, 1);
+	wait_rows(n_rows - N_ROUND);
 	rd_kafka_destroy(writer);
 	stage_close(&stage);
 }
