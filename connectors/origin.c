@@ -17,6 +17,7 @@ list_columns(const Synod__Definition__Table *t,
 			.native = d ? d->native : "",
 			.preset = d && d->preset[0] ? d->preset : NULL,
 			.is_nullable = !d || d->is_nullable,
+			.key_place = d ? d->key_place : 0,
 			.place = d ? d->place : (uint32_t)i};
 	}
 	return out;

@@ -237,9 +237,13 @@ int my_schema_read(struct my_session *s, const char *name, struct arena *arena,
 	if (!error)
 		error = read_schema_columns(s, arena, out, e);
 	for (size_t i = 0; !error && i < out->n; i++)
-		for (size_t k = 0; out->key && k < out->key->n; k++)
-			out->columns[i].is_key |= !strcasecmp(
-				out->columns[i].name, out->key->columns[k]);
+		for (size_t k = 0; out->key && k < out->key->n; k++) {
+			if (strcasecmp(out->columns[i].name,
+				       out->key->columns[k]) != 0)
+				continue;
+			out->columns[i].is_key = true;
+			out->columns[i].key_place = (uint32_t)k + 1;
+		}
 	return error;
 }
 

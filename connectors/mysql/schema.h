@@ -15,6 +15,7 @@ struct my_schema_column {
 	/* MariaDB's JSON is a text with a check: that text; else NULL. */
 	const char *text_native;
 	bool is_key, is_nullable;
+	uint32_t key_place; /* in the primary key, from 1 */
 	bool is_generated;
 	const char *preset; /* its default, an expression; NULL: none */
 	bool has_default;   /* or NULL, or a number of its own */

@@ -137,7 +137,10 @@ static const char columns_sql[] =
 	"(select lower(s.relname) from pg_class s where s.oid = q.seqrelid and "
 	"s.relnamespace = c.relnamespace) in (lower(c.relname) || '_seq', "
 	"'hibernate_sequence')) from pg_class c where c.oid = (select "
-	"$1::oid))) "
+	"$1::oid))), "
+	"(select array_position(i.indkey::int2[], a.attnum) + 1 from pg_index "
+	"i "
+	"where i.indrelid = a.attrelid and i.indisprimary) "
 	"from pg_attribute a join pg_type own on own.oid = a.atttypid "
 	"join base on base.num = a.attnum join pg_type t "
 	"on t.oid = base.oid where a.attrelid = (select $1::oid) order by "
@@ -230,6 +233,7 @@ static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
 					  : text_at(arena, r, i, 14),
 			.mod = (int32_t)strtol(PQgetvalue(r, i, 15), NULL, 10),
 			.is_counted = is_true(r, i, 16),
+			.key_place = oid_at(r, i, 17),
 		};
 	}
 }

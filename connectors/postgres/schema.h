@@ -21,6 +21,7 @@ struct schema_column {
 	int32_t mod;        /* its length or digits, as pgoutput tells them */
 	uint16_t number;    /* never given to another column of the table */
 	bool is_key, is_nullable;
+	uint32_t key_place;    /* in the primary key, from 1 */
 	bool is_generated;     /* GENERATED ALWAYS AS (...) */
 	bool is_virtual;       /* likewise, and not stored */
 	bool is_always;        /* GENERATED ALWAYS AS IDENTITY */

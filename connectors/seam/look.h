@@ -15,7 +15,8 @@ struct connector_column {
 	 * SQLite, whose column takes values of any kind; else NULL. */
 	const char *declared;
 	bool is_key, is_nullable;
-	bool is_generated; /* cannot be written */
+	uint32_t key_place; /* in the primary key, from 1; 0: not known */
+	bool is_generated;  /* cannot be written */
 	/* Only its system gives it values, and these are synced. */
 	bool is_theirs;
 	/* Of a key: new rows get one that no database gives. */

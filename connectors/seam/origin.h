@@ -11,7 +11,8 @@ struct origin_column {
 	const char *native; /* the type as the source writes it */
 	const char *preset; /* its default, likewise; NULL: none */
 	bool is_nullable;
-	uint32_t place; /* among the columns of its table; ascending */
+	uint32_t place;     /* among the columns of its table; ascending */
+	uint32_t key_place; /* as of struct connector_column */
 };
 
 struct origin_table {

@@ -65,6 +65,7 @@ static struct connector_column take_column(struct arena *arena,
 		.type = (enum value_type)c->type,
 		.native = arena_strdup(arena, c->native),
 		.is_key = c->is_key,
+		.key_place = c->key_place,
 		.is_nullable = c->is_nullable,
 		.is_generated = c->is_generated,
 		.is_large = c->is_large,
@@ -322,6 +323,7 @@ tell_columns(struct arena *arena, const struct connector_schema *schema)
 		to->type = (uint32_t)c->type;
 		to->native = lend(c->native);
 		to->is_key = c->is_key;
+		to->key_place = c->key_place;
 		to->is_nullable = c->is_nullable;
 		to->is_generated = c->is_generated;
 		to->is_large = c->is_large;

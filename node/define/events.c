@@ -66,6 +66,7 @@ make_declared(struct arena *arena, const struct connector_schema *schema,
 	d->native = lend(c->declared ? c->declared : c->native);
 	d->preset = lend(c->preset);
 	d->is_nullable = c->is_nullable;
+	d->key_place = c->key_place;
 	while (d->place < schema->n &&
 	       strcmp(schema->columns[d->place].name, c->name) != 0)
 		d->place++;

@@ -79,6 +79,20 @@ static void describe_like(struct table_work *w, struct table_side *s,
 	s->is_described = table_take_constants(w, (size_t)(s - w->sides));
 }
 
+/* A target of events takes a name other than the source's for that of a topic:
+ * `orders` for `public.orders` on both sides is no other. */
+static const char *name_like(const struct table_work *w,
+			     const struct table_side *s, const char *table)
+{
+	const char *written = define_side(w->text, w->sides[0].name, NULL);
+
+	return s->connection->connector->traits.wants_events &&
+			       w->sides[0].is_described && written &&
+			       strcmp(written, table) == 0
+		       ? w->sides[0].schema.table
+		       : table;
+}
+
 static bool is_to_be_altered(const struct table_work *w,
 			     const struct table_side *s)
 {
@@ -103,7 +117,7 @@ static void describe_side(struct table_work *w, struct table_side *s,
 		return;
 	}
 	if (s > w->sides && s->connection->connector->traits.takes_what_comes) {
-		describe_like(w, s, table);
+		describe_like(w, s, name_like(w, s, table));
 		return;
 	}
 	int rc = compile_describe(c, s->connection, table, &s->schema, &e);
