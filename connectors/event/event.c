@@ -1,19 +1,12 @@
-#include "connectors/event/event.h"
-
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "connectors/event/put.h"
+#include "base/check.h"
+#include "connectors/event/maker.h"
+#include "connectors/text.h"
+#include "connectors/text_scan.h"
 
-struct event_maker {
-	const struct apply_setup *setup;
-	struct event_manner manner;
-	struct arena arena;
-	const char **topics;
-	char id_head[32];
-	bool is_row;
-};
+enum { ARENA_BYTES = 16384 };
 
 int event_place_compare(const struct event_place *a,
 			const struct event_place *b)
@@ -25,37 +18,41 @@ int event_place_compare(const struct event_place *a,
 	return (a->piece > b->piece) - (a->piece < b->piece);
 }
 
-static const char *make_topic(struct event_maker *m,
-			      const struct option_source *o,
-			      const struct connector_table *t)
+static int read_headers(struct event_maker *m, struct err *e)
 {
-	const char *at = m->manner.topic_option
-				 ? option_find(o, m->manner.topic_option)
-				 : NULL;
-	const char *prefix = option_find(o, "prefix"), *name = t->side->table,
-		   *dot = strchr(name, '.');
-	struct value_buf b = {0};
+	int n = style_items(m->style.headers, '=', &m->arena, m->headers, e);
 
-	if (strcmp(name, t->table->sides[0]->table) != 0)
-		return name;
-	for (at = at ? at : option_find(o, "topic"); *at; at++) {
-		if (*at != '{' || !strchr(at, '}')) {
-			put_char(&b, *at);
-			continue;
-		}
-		if (at[1] == 'p')
-			put_raw(&b,
-				prefix ? prefix : o->target->connection->name);
-		else if (at[1] == 't')
-			put_raw(&b, dot ? dot + 1 : name);
-		else
-			put_bytes(&b, (struct bytes){(const uint8_t *)name,
-						     dot ? (size_t)(dot - name)
-							 : 0});
-		at = strchr(at, '}');
+	if (n < 0)
+		return err_wrap(e, "option headers");
+	for (int i = 0; i < n; i++) {
+		const char *name = m->headers[i].front;
+
+		if (!m->headers[i].behind || !name[0] ||
+		    strcmp(name, EVENT_ID_HEADER) == 0)
+			return err_set(
+				e, ERR_INVALID,
+				"option headers: item %d is to be NAME=VALUE, "
+				"with a name other than " EVENT_ID_HEADER,
+				i + 1);
 	}
-	put_char(&b, 0);
-	return (const char *)value_buf_end(&b, &m->arena).data;
+	m->n_headers = (size_t)n;
+	return 0;
+}
+
+/* Debezium has a new run at each start; ours is the cluster. */
+static void make_names(struct event_maker *m)
+{
+	char cluster[33] = "00000000000000000000000000000000",
+	     text[EVENT_ID_BYTES];
+	const char *given = m->setup->target.cluster;
+
+	if (given)
+		memcpy(cluster, given, strnlen(given, sizeof cluster - 1));
+	snprintf(text, sizeof text, "%.8s-%u-", cluster, m->setup->task_id);
+	m->id_head = arena_strdup(&m->arena, text);
+	snprintf(text, sizeof text, "%.8s-%.4s-%.4s-%.4s-%.12s", cluster,
+		 cluster + 8, cluster + 12, cluster + 16, cluster + 20);
+	m->run_id = arena_strdup(&m->arena, text);
 }
 
 int event_open(const struct apply_setup *setup,
@@ -66,122 +63,68 @@ int event_open(const struct apply_setup *setup,
 	struct event_maker *m = mem_zero(1, sizeof *m);
 
 	m->setup = setup;
-	m->manner = manner ? *manner : (struct event_manner){0};
-	m->is_row = strcmp(option_find(options, "format"), "row") == 0;
-	arena_init(&m->arena, 4096);
-	m->topics = arena_zero(&m->arena, setup->n_tables, sizeof *m->topics);
+	arena_init(&m->arena, ARENA_BYTES);
+	if (style_read(options, manner, &m->style, e) || read_headers(m, e))
+		goto fail;
+	make_names(m);
+	m->layouts = arena_zero(&m->arena, setup->n_tables, sizeof *m->layouts);
+	m->counts = arena_zero(&m->arena, setup->n_tables, sizeof *m->counts);
 	for (size_t i = 0; i < setup->n_tables; i++)
-		m->topics[i] = make_topic(m, options, &setup->tables[i]);
-	snprintf(m->id_head, sizeof m->id_head, "%.8s-%u-",
-		 setup->target.cluster, setup->task_id);
+		if (layout_init(&m->layouts[i], &m->style, &setup->tables[i],
+				&m->arena, e))
+			goto fail;
 	*out = m;
 	return 0;
+fail:
+	event_close(m);
+	return ERR_INVALID;
 }
 
 void event_close(struct event_maker *m)
 {
-	if (m)
-		arena_free(&m->arena);
+	if (!m)
+		return;
+	arena_free(&m->arena);
+	value_buf_free(&m->buf);
+	value_buf_free(&m->txn);
 	free(m);
 }
 
-/* values NULL: the key. */
-static void put_row(struct value_buf *b, const struct apply_row *row,
-		    const struct value *values)
+size_t maker_table(const struct event_maker *m, const struct apply_row *row)
 {
-	struct value_reader r = value_reader(row->change.key);
-	char between = '{';
+	const struct apply_setup *s = m->setup;
+	size_t i = ((uintptr_t)row->table - (uintptr_t)s->tables) /
+		   sizeof *s->tables;
 
-	for (size_t i = 0; i < row->table->table->n_fields; i++) {
-		struct value v;
-
-		if (values ? i >= row->change.n_values
-			   : !row->table->table->fields[i]->is_key ||
-				     !value_read(&r, &v))
-			continue;
-		put_char(b, between);
-		put_text(b, row->table->side->columns[i]);
-		put_char(b, ':');
-		event_value_json(b, values ? &values[i] : &v);
-		between = ',';
-	}
-	put_char(b, '}');
-}
-
-int event_make(struct event_maker *m, const struct apply_row *row,
-	       struct arena *arena, struct event_messages *out, struct err *e)
-{
-	const struct change *c = &row->change;
-	bool is_gone = c->n_values == 0;
-	size_t table = 0;
-
-	while (m->setup->tables[table].table->id != row->table->table->id)
-		table++;
-	out->n = c->op == CHANGE_TRUNCATE
-			 ? 0
-			 : 1u + (is_gone && !m->manner.lacks_headers);
-	for (uint32_t i = 0; i < out->n; i++) {
-		struct event_message *to = &out->list[i];
-		struct event_header *h = arena_alloc(arena, sizeof *h);
-		char *id = arena_alloc(arena, EVENT_ID_BYTES);
-		struct value_buf b = {0};
-
-		*to = (struct event_message){
-			.topic = m->topics[table],
-			.headers = h,
-			.n_headers = 1,
-			.id = id,
-			.place = {row->index, row->ordinal,
-				  row->nth * EVENT_MESSAGES_MAX + i}};
-		snprintf(id, EVENT_ID_BYTES, "%s%" PRIu64 "-%u-%u", m->id_head,
-			 row->index, row->ordinal, to->place.piece);
-		*h = (struct event_header){"synod-id", bytes_of_text(id)};
-		put_row(&b, row, NULL);
-		to->key = value_buf_end(&b, arena);
-		if (i)
-			continue;
-		if (!m->is_row)
-			put_raw(&b, is_gone ? "{\"after\":null,\"before\":"
-					    : "{\"before\":null,\"after\":");
-		put_row(&b, row, is_gone ? NULL : row->values);
-		b.len -= m->is_row;
-		put_raw(&b, m->is_row ? ",\"__op\":" : ",\"op\":");
-		put_text(&b, is_gone                ? "d"
-			     : c->op == CHANGE_READ ? "r"
-			     : c->is_insert         ? "c"
-						    : "u");
-		if (m->manner.lacks_headers) {
-			put_raw(&b, ",\"synod_id\":");
-			put_text(&b, id);
-		}
-		put_char(&b, '}');
-		to->value = value_buf_end(&b, arena);
-	}
-	return 0;
+	if (i < s->n_tables)
+		return i;
+	for (i = 0; i < s->n_tables; i++)
+		if (s->tables[i].table->id == row->table->table->id)
+			break;
+	CHECK(i < s->n_tables);
+	return i;
 }
 
 const char *event_topic(const struct event_maker *m, size_t table)
 {
-	return m->topics[table];
-}
-
-void event_check(const struct option_source *options,
-		 const struct event_manner *manner,
-		 const struct connector_table *tables, size_t n,
-		 struct connector_findings *out)
-{
+	return m->layouts[table].topic;
 }
 
 bool event_id_read(const struct event_maker *m, struct bytes id,
 		   struct event_place *out)
 {
-	char text[EVENT_ID_BYTES] = "";
-	size_t len = strlen(m->id_head);
+	const size_t len = strlen(m->id_head);
+	uint64_t n[3];
 
-	if (id.len >= sizeof text || id.len < len ||
-	    memcmp(id.data, m->id_head, len) != 0)
+	if (id.len < len || memcmp(id.data, m->id_head, len) != 0)
 		return false;
-	memcpy(text, id.data, id.len);
-	return sscanf(text + len, "%" SCNu64 "-%u-%u", &out->index,
-		      &out->ordinal, &out->piece) == 3;
+	struct text_scan s = {id.data + len, id.len - len};
+	for (size_t i = 0; i < 3; i++)
+		if ((i && !text_scan_is(&s, '-')) ||
+		    text_read_u64(text_scan_digits(&s), &n[i]))
+			return false;
+	if (!text_scan_is_end(&s) || n[1] > UINT32_MAX || n[2] > UINT32_MAX)
+		return false;
+	*out = (struct event_place){n[0], (uint32_t)n[1], (uint32_t)n[2]};
+	return true;
 }

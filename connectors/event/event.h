@@ -12,6 +12,8 @@
 #include "connectors/event/options.h"
 #include "connectors/session/option.h"
 
+#define EVENT_ID_HEADER "synod-id"
+
 enum {
 	/* Of one row. */
 	EVENT_MESSAGES_MAX = 8,
@@ -22,7 +24,7 @@ enum {
 struct event_place {
 	uint64_t index;
 	uint32_t ordinal;
-	uint32_t piece; /* among the messages of that ordinal, from 0 */
+	uint32_t piece; /* among the messages of that ordinal; with gaps */
 };
 int event_place_compare(const struct event_place *a,
 			const struct event_place *b);

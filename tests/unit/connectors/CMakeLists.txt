@@ -64,3 +64,6 @@ target_compile_definitions(test_connectors_contract
   PRIVATE "SYNOD_DOCS=\"${PROJECT_SOURCE_DIR}/docs\"")
 synod_test(connectors.limit LABELS unit
   SOURCES limit_test.c NEEDS synod_connectors)
+
+synod_test(connectors.event LABELS unit
+  SOURCES event_test.c NEEDS synod_event m)

@@ -1,0 +1,147 @@
+/* What a plan says of the format. */
+#include "connectors/event/maker.h"
+#include "connectors/event/put.h"
+
+enum { NAMES_MAX = 5 };
+
+static bool hides_null(const struct form *f)
+{
+	return !f->style->is_exact && f->origin.is_nullable && f->preset.len;
+}
+
+static bool overflows(const struct form *f)
+{
+	return !f->style->is_exact && f->type == VALUE_UINT64;
+}
+
+static bool is_unknown(const struct form *f)
+{
+	return f->is_unknown;
+}
+
+/* Times of a column that has more digits than milliseconds. */
+static bool is_cut(const struct form *f)
+{
+	const int digits = f->native.first >= 0               ? f->native.first
+			   : f->native.kind == NATIVE_MARIADB ? 0
+							      : 6;
+
+	return (f->way == WAY_TIME || f->way == WAY_DATETIME) &&
+	       f->unit == UNIT_CONNECT && digits > 3;
+}
+
+static bool is_rounded(const struct form *f)
+{
+	return (f->way == WAY_DECIMAL || f->way == WAY_MONEY) &&
+	       f->style->decimal == DECIMAL_DOUBLE;
+}
+
+static bool may_become_null(const struct form *f)
+{
+	const struct style *s = f->style;
+
+	if (s->is_exact)
+		return false;
+	if (f->native.kind != NATIVE_MARIADB)
+		return f->is_array ||
+		       (f->way == WAY_DECIMAL && s->decimal == DECIMAL_PRECISE);
+	return f->way >= WAY_DATE && f->way <= WAY_INSTANT &&
+	       (f->way != WAY_TIME || s->time == UNIT_ISO ||
+		s->time == UNIT_CONNECT);
+}
+
+static const struct {
+	bool (*is_about)(const struct form *f);
+	const char *text;
+	unsigned labels;
+} losses[] = {
+	{hides_null,
+	 "NULL is told as the column's default, as Debezium does; values: "
+	 "exact tells null",
+	 0},
+	{overflows,
+	 "numbers from 2^63 on are told as negative ones, as Debezium does; "
+	 "values: exact tells them as they are",
+	 0},
+	{is_cut, "time: connect cuts off what is below a millisecond", 0},
+	{is_rounded, "decimal: double keeps 15 digits", 0},
+	{may_become_null,
+	 "NaN, zero dates, times beyond a day and lists within lists are told "
+	 "as null, as Debezium does; values: exact tells them",
+	 FINDING_NOTE},
+	{is_unknown,
+	 "values are told as the source's texts, where Debezium leaves the "
+	 "column out or knows more of its type",
+	 FINDING_NOTE},
+};
+
+static void check_loss(const struct layout *l, size_t loss,
+		       struct connector_findings *out)
+{
+	struct value_buf names = {0};
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->n_forms; i++) {
+		if (!losses[loss].is_about(&l->forms[i]) || n++ > NAMES_MAX)
+			continue;
+		put_raw(&names, n > 1 ? ", " : "");
+		put_raw(&names, n > NAMES_MAX ? "..." : l->forms[i].name);
+	}
+	put_char(&names, 0);
+	if (n) {
+		connector_find(out, false, l->table->side->table, NULL,
+			       "in %s: %s", (const char *)names.data,
+			       losses[loss].text);
+		connector_find_label(out, losses[loss].labels);
+	}
+	value_buf_free(&names);
+}
+
+static void check_style(const struct style *s, struct connector_findings *out)
+{
+	if (!s->has_truncates) {
+		connector_find(out, false, NULL, NULL,
+			       "a TRUNCATE is not told, as in Debezium: "
+			       "readers keep the rows; %s",
+			       s->format == FORMAT_ROW
+				       ? "the format row has no message for it"
+				       : "truncates: true tells it");
+		connector_find_label(out, FINDING_NOTE);
+	}
+	if (s->format == FORMAT_ROW && s->deletes == DELETES_DROP)
+		connector_find(out, false, NULL, NULL,
+			       "with deletes: drop, readers never learn that a "
+			       "row was deleted");
+	if (s->lacks_headers && (s->headers[0] || s->add_headers[0]))
+		connector_find(out, true, NULL, NULL,
+			       "its messages have no headers: leave headers "
+			       "and add_headers out");
+}
+
+void event_check(const struct option_source *options,
+		 const struct event_manner *manner,
+		 const struct connector_table *tables, size_t n,
+		 struct connector_findings *out)
+{
+	struct apply_setup setup = {.target = *options->target};
+	struct connector_table *targets =
+		arena_zero(out->arena, n + 1, sizeof *targets);
+	struct event_maker *m;
+	struct err e = {0};
+
+	for (size_t i = 0; i < n; i++)
+		if (tables[i].side->is_target)
+			targets[setup.n_tables++] = tables[i];
+	if (setup.n_tables == 0)
+		return;
+	setup.tables = targets;
+	if (event_open(&setup, options, manner, &m, &e)) {
+		connector_find(out, true, NULL, NULL, "%s", e.text);
+		return;
+	}
+	check_style(&m->style, out);
+	for (size_t i = 0; i < setup.n_tables; i++)
+		for (size_t k = 0; k < sizeof losses / sizeof losses[0]; k++)
+			check_loss(&m->layouts[i], k, out);
+	event_close(m);
+}

@@ -1,0 +1,76 @@
+/* Fact: what a message tells beside its row, such as `op` and `source.lsn`.
+ * Pure; any thread. */
+#ifndef CONNECTORS_EVENT_FACT_H
+#define CONNECTORS_EVENT_FACT_H
+
+#include "connectors/event/style.h"
+
+enum fact_way {
+	/* The same for all rows of a table. */
+	FACT_NULL,
+	FACT_VERSION,
+	FACT_CONNECTOR,
+	FACT_NAME,
+	FACT_DB,
+	FACT_SCHEMA,
+	FACT_TABLE,
+	/* Of each row. */
+	FACT_OP,
+	FACT_MADE_MS,
+	FACT_MADE_US,
+	FACT_MADE_NS,
+	FACT_COMMIT_MS,
+	FACT_COMMIT_US,
+	FACT_COMMIT_NS,
+	FACT_COMMIT_TEXT,
+	FACT_SNAPSHOT,
+	FACT_SEQUENCE,
+	FACT_TXN_ID,
+	FACT_LSN,
+	FACT_SERVER,
+	FACT_GTID,
+	FACT_FILE,
+	FACT_POS,
+	FACT_ROW,
+	FACT_THREAD,
+	FACT_TRANSACTION, /* with the next three in it */
+	FACT_TRANSACTION_ID,
+	FACT_TOTAL_ORDER,
+	FACT_TABLE_ORDER,
+	FACT_ID,
+	FACT_DELETED,
+	FACT__N
+};
+
+struct fact {
+	const char *part; /* of the envelope: "source", "transaction", "" */
+	const char *name; /* NULL ends the list */
+	enum fact_way way;
+	const char *type; /* in a schema */
+	bool is_required;
+	enum native_kind only; /* NATIVE_NONE: each source has it */
+};
+/* In the order in which an envelope has those of a part. */
+extern const struct fact fact_list[];
+
+bool fact_is_of(const struct fact *f, const struct origin_table *origin);
+/* By "op", "source.lsn" or "lsn". NULL: no source has such a one. */
+const struct fact *fact_find(const char *name);
+
+/* What they are taken from. */
+struct fact_source {
+	const struct style *style;
+	const struct origin_table *origin;
+	/* These only for the facts of a row. */
+	const struct apply_row *row;
+	const struct origin_place *place;
+	const char *id;
+	char op;
+	int64_t made_us;
+	uint64_t total_order, table_order; /* 0: it tells no transaction */
+};
+/* As JSON. */
+void fact_put(struct value_buf *b, enum fact_way way,
+	      const struct fact_source *s);
+
+#endif

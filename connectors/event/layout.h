@@ -1,0 +1,53 @@
+/* Layout: all that the messages of a table have in common, made once. A value
+ * is a list of steps: a text that is always the same, and then something of
+ * the row. Pure; any thread; lives in an arena. */
+#ifndef CONNECTORS_EVENT_LAYOUT_H
+#define CONNECTORS_EVENT_LAYOUT_H
+
+#include "connectors/event/fact.h"
+#include "connectors/event/form.h"
+
+enum step_way {
+	STEP_END,
+	STEP_FACT,
+	STEP_QUOTED, /* a fact; if it is a number, in quotes */
+	STEP_BEFORE,
+	STEP_AFTER,
+	STEP_COLUMNS, /* of the row, or of a deleted one; without braces */
+	STEP__N
+};
+struct step {
+	struct bytes text;
+	enum step_way way;
+	enum fact_way fact;
+};
+
+struct layout_header {
+	const char *name;
+	enum fact_way fact;
+};
+
+struct layout {
+	const struct connector_table *table;
+	struct origin_table origin;
+	const char *topic;
+	struct form *forms; /* in the order of the source's columns */
+	size_t n_forms;
+	/* In the order of its primary key; nth: in the key of a change. */
+	struct layout_key {
+		const struct form *form;
+		size_t nth;
+	} * keys;
+	size_t n_keys;
+	struct bytes key_head; /* the schema; empty: a key has none */
+	struct step *steps;
+	struct layout_header headers[STYLE_ITEMS_MAX];
+	size_t n_headers;
+};
+
+/* Borrows the style and the table. ERR_INVALID: an option. */
+int layout_init(struct layout *l, const struct style *s,
+		const struct connector_table *t, struct arena *arena,
+		struct err *e);
+
+#endif

@@ -1,0 +1,402 @@
+/* The messages of a row. */
+#include "connectors/event/cell.h"
+#include "connectors/event/maker.h"
+#include "connectors/event/put.h"
+#include "connectors/json.h"
+
+/* The other key, four of the context, a second __op, and the id. */
+enum { OWN_HEADERS_MAX = 7 };
+/* A buffer that one large row has blown up is given back. */
+enum { KEPT_BYTES_MAX = 1 << 20 };
+
+#define CONTEXT "__debezium.context."
+
+struct work {
+	struct event_maker *m;
+	const struct layout *l;
+	size_t table;
+	const struct apply_row *row;
+	struct pen pen;
+	struct fact_source facts;
+	struct event_messages *out;
+	struct err *e;
+
+	/* Of the change at hand; a MOVE is two. */
+	struct value *key; /* in the order of the fields */
+	struct bytes key_json;
+	struct event_header other_key; /* name NULL: it has none */
+};
+
+/* What was written, as a copy in the arena. */
+static struct bytes take(struct work *w)
+{
+	struct value_buf *b = w->pen.b;
+	struct bytes copy = {
+		(const uint8_t *)arena_text(w->pen.arena, b->data, b->len),
+		b->len};
+
+	b->len = 0;
+	if (b->cap > KEPT_BYTES_MAX)
+		value_buf_free(b);
+	return copy;
+}
+
+static int put_value(struct work *w, const struct form *f,
+		     const struct value *v)
+{
+	const char *why = cell_put(&w->pen, f, v);
+
+	return why ? err_set(w->e, ERR_DATA, "column %.64s: %s", f->name, why)
+		   : 0;
+}
+
+/* -- keys ------------------------------------------------------------------ */
+static int put_key(struct work *w, struct bytes key)
+{
+	const struct layout *l = w->l;
+
+	w->key = arena_alloc(w->pen.arena, (l->n_keys + 1) * sizeof *w->key);
+	if (l->n_keys == 0 ||
+	    change_key_values(key, w->key, (uint32_t)l->n_keys) !=
+		    (int)l->n_keys)
+		return err_set(w->e, ERR_DATA, "its key is none of this table");
+	for (size_t i = 0; i < l->n_keys; i++) {
+		put_char(w->pen.b, i ? ',' : '{');
+		put_bytes(w->pen.b, l->keys[i].form->label);
+		if (put_value(w, l->keys[i].form, &w->key[l->keys[i].nth]))
+			return ERR_DATA;
+	}
+	put_char(w->pen.b, '}');
+	return 0;
+}
+
+/* Connect writes a header by other means than a key: with whole letters where
+ * that one has their two halves. */
+static struct bytes take_header(struct work *w)
+{
+	enum { PAIR_BYTES = 12 };
+	const struct bytes json = take(w);
+	uint8_t pair[PAIR_BYTES + 2] = {[0] = '"', [PAIR_BYTES + 1] = '"'};
+
+	for (size_t i = 0, len; i < json.len; i += len) {
+		const uint8_t *at = json.data + i;
+
+		len = *at != '\\'                    ? 1
+		      : at[1] == 'u' && at[2] == 'D' ? PAIR_BYTES
+						     : 2;
+		if (len < PAIR_BYTES) {
+			put_bytes(w->pen.b, (struct bytes){at, len});
+			continue;
+		}
+		memcpy(pair + 1, at, len);
+		json_unquote((struct bytes){pair, sizeof pair}, w->pen.b);
+	}
+	return take(w);
+}
+
+static int make_keys(struct work *w, struct bytes key, struct bytes other)
+{
+	w->other_key.name = NULL;
+	if (other.len) {
+		if (put_key(w, other))
+			return ERR_DATA;
+		w->other_key = (struct event_header){
+			w->facts.op == 'd' ? "__debezium.newkey"
+					   : "__debezium.oldkey",
+			take_header(w)};
+	}
+	put_bytes(w->pen.b, w->l->key_head);
+	if (put_key(w, key))
+		return ERR_DATA;
+	put_raw(w->pen.b, w->l->key_head.len ? "}" : "");
+	w->key_json = take(w);
+	return 0;
+}
+
+/* -- rows ------------------------------------------------------------------ */
+/* NULL: nobody has told it. */
+static const struct value *old_of(const struct work *w, const struct form *f)
+{
+	const struct value *v = w->row->old ? &w->row->old[f->field] : NULL;
+
+	for (size_t i = 0; i < w->l->n_keys; i++)
+		if (w->l->keys[i].form == f)
+			return &w->key[w->l->keys[i].nth];
+	return v && value_is_told(v) &&
+			       !(v->state == VALUE_SET &&
+				 v->type == VALUE_CARGO)
+		       ? v
+		       : NULL;
+}
+
+static int put_column(struct work *w, const struct form *f)
+{
+	const bool is_there = f->field < w->row->change.n_values;
+	const struct value *v =
+		is_there && !w->pen.is_past ? &w->row->values[f->field] : NULL;
+
+	if (!v || !value_is_told(v))
+		v = old_of(w, f);
+	if (v)
+		return put_value(w, f, v);
+	if (is_there && !w->pen.is_past)
+		cell_put_unavailable(&w->pen, f);
+	else
+		cell_put_untold(&w->pen, f);
+	return 0;
+}
+
+static int put_columns(struct work *w, bool is_past)
+{
+	int rc = 0;
+
+	w->pen.is_past = is_past;
+	for (size_t i = 0; rc == 0 && i < w->l->n_forms; i++) {
+		if (i)
+			put_char(w->pen.b, ',');
+		put_bytes(w->pen.b, w->l->forms[i].label);
+		rc = put_column(w, &w->l->forms[i]);
+	}
+	w->pen.is_past = false;
+	return rc;
+}
+
+static int put_row(struct work *w, bool is_past)
+{
+	const char op = w->facts.op;
+
+	if (is_past ? op != 'd' && !(op == 'u' && w->row->old)
+		    : op == 'd' || op == 't') {
+		put_raw(w->pen.b, "null");
+		return 0;
+	}
+	put_char(w->pen.b, '{');
+	int rc = put_columns(w, is_past);
+	put_char(w->pen.b, '}');
+	return rc;
+}
+
+static void put_quoted(struct work *w, enum fact_way fact)
+{
+	struct value_buf *b = w->pen.b;
+	const size_t from = b->len;
+
+	put_char(b, '"');
+	fact_put(b, fact, &w->facts);
+	if (b->data[from + 1] == '"' || b->data[from + 1] == 'n')
+		memmove(b->data + from, b->data + from + 1, --b->len - from);
+	else
+		put_char(b, '"');
+}
+
+static int put_steps(struct work *w)
+{
+	for (const struct step *s = w->l->steps;; s++) {
+		put_bytes(w->pen.b, s->text);
+		if (s->way == STEP_END)
+			return 0;
+		if (s->way == STEP_FACT)
+			fact_put(w->pen.b, s->fact, &w->facts);
+		else if (s->way == STEP_QUOTED)
+			put_quoted(w, s->fact);
+		else if (s->way == STEP_COLUMNS
+				 ? put_columns(w, w->facts.op == 'd')
+				 : put_row(w, s->way == STEP_BEFORE))
+			return ERR_DATA;
+	}
+}
+
+/* -- messages -------------------------------------------------------------- */
+/* A header has no quotes around its text. */
+static struct bytes make_header(struct work *w, enum fact_way fact)
+{
+	fact_put(w->pen.b, fact, &w->facts);
+	const struct bytes json = take(w);
+	if (json.data[0] != '"')
+		return json.data[0] == 'n' ? bytes_of_text("") : json;
+	json_unquote(json, w->pen.b);
+	return w->pen.b->len ? take(w) : bytes_of_text("");
+}
+
+static struct event_header header(const char *name, const char *value)
+{
+	return (struct event_header){name, bytes_of_text(value)};
+}
+
+static void add_headers(struct work *w, struct event_message *to,
+			bool is_second)
+{
+	const struct event_maker *m = w->m;
+	struct event_header *h = arena_alloc(
+		w->pen.arena,
+		(OWN_HEADERS_MAX + m->n_headers + w->l->n_headers) * sizeof *h);
+
+	to->headers = h;
+	if (w->other_key.name)
+		*h++ = w->other_key;
+	if (m->style.has_context) {
+		*h++ = header(CONTEXT "connectorLogicalName", m->style.prefix);
+		*h++ = header(CONTEXT "taskId", "0");
+		*h++ = header(CONTEXT "connectorName", w->l->origin.type);
+		*h++ = header(CONTEXT "runId", m->run_id);
+	}
+	for (size_t i = 0; i < w->l->n_headers; i++)
+		*h++ = (struct event_header){
+			w->l->headers[i].name,
+			make_header(w, w->l->headers[i].fact)};
+	/* So Debezium does, also where the tombstone has that header. */
+	if (is_second && w->l->n_headers)
+		*h++ = header("__op", "d");
+	for (size_t i = 0; i < m->n_headers; i++)
+		*h++ = header(m->headers[i].front, m->headers[i].behind);
+	*h++ = header(EVENT_ID_HEADER, to->id);
+	to->n_headers = (size_t)(h - to->headers);
+}
+
+/* It has all but its value. */
+static struct event_message *add_message(struct work *w, bool is_second)
+{
+	const struct apply_row *row = w->row;
+	const uint32_t piece =
+		row->nth * EVENT_MESSAGES_MAX + (uint32_t)w->out->n;
+	struct event_message *to = &w->out->list[w->out->n++];
+	struct value_buf *b = w->pen.b;
+
+	put_raw(b, w->m->id_head);
+	put_u64(b, row->index);
+	put_char(b, '-');
+	put_u64(b, row->ordinal);
+	put_char(b, '-');
+	put_u64(b, piece);
+	*to = (struct event_message){.topic = w->l->topic,
+				     .key = w->key_json,
+				     .place = {row->index, row->ordinal, piece},
+				     .id = (const char *)take(w).data};
+	w->facts.id = to->id;
+	add_headers(w, to, is_second);
+	return to;
+}
+
+/* -- transactions ---------------------------------------------------------- */
+/* Counting begins anew with another transaction, and where rows come again. */
+static void find_round(struct work *w)
+{
+	struct event_maker *m = w->m;
+	const struct origin_place *p = w->facts.place;
+	const struct event_place at = {w->row->index, w->row->ordinal,
+				       w->row->nth};
+
+	put_u64(w->pen.b, p->txn_id);
+	put_bytes(w->pen.b, p->gtid);
+	const struct bytes txn = take(w);
+	if (event_place_compare(&at, &m->last) <= 0 ||
+	    p->order < m->last_order ||
+	    bytes_compare(txn, value_buf_view(&m->txn)) != 0) {
+		m->total = (struct maker_count){.round = m->total.round + 1};
+		value_buf_set(&m->txn, txn);
+	}
+	m->last = at;
+	m->last_order = p->order;
+}
+
+static bool tells_transaction(const struct work *w)
+{
+	return w->m->style.has_transactions && w->facts.place->order &&
+	       w->row->change.op != CHANGE_READ;
+}
+
+static void count(struct work *w)
+{
+	struct maker_count *total = &w->m->total,
+			   *own = &w->m->counts[w->table];
+
+	if (own->round != total->round)
+		*own = (struct maker_count){.round = total->round};
+	if (++total->n < w->facts.place->order)
+		total->n = w->facts.place->order;
+	w->facts.total_order = total->n;
+	w->facts.table_order = ++own->n;
+}
+
+/* -- changes --------------------------------------------------------------- */
+static int tell(struct work *w, char op, struct bytes key, struct bytes other)
+{
+	const struct style *s = &w->m->style;
+	const bool is_flat_delete = op == 'd' && s->format == FORMAT_ROW;
+
+	w->facts.op = op;
+	if (tells_transaction(w))
+		count(w);
+	if (is_flat_delete && s->deletes == DELETES_DROP)
+		return 0;
+	if (op != 't' && make_keys(w, key, other))
+		return ERR_DATA;
+	struct event_message *first = add_message(w, false);
+	if (is_flat_delete && s->deletes == DELETES_TOMBSTONE)
+		return 0;
+	if (put_steps(w))
+		return ERR_DATA;
+	first->value = take(w);
+	if (is_flat_delete ? s->deletes == DELETES_BOTH
+			   : op == 'd' && s->has_tombstones)
+		add_message(w, true);
+	return 0;
+}
+
+static int tell_change(struct work *w, const struct change *c)
+{
+	const struct bytes none = {0};
+
+	switch (c->op) {
+	case CHANGE_READ:
+		return tell(w, 'r', c->key, none);
+	case CHANGE_PUT:
+	case CHANGE_PATCH:
+		return tell(w, c->is_insert || c->is_key_changed ? 'c' : 'u',
+			    c->key, c->is_key_changed ? c->old_key : none);
+	case CHANGE_DELETE:
+	case CHANGE_ABSENT:
+		return tell(w, 'd', c->key, c->heir);
+	case CHANGE_MOVE:
+		if (tell(w, 'd', c->old_key, c->key))
+			return ERR_DATA;
+		return tell(w, 'c', c->key, c->old_key);
+	case CHANGE_TRUNCATE:
+		return w->m->style.has_truncates ? tell(w, 't', none, none) : 0;
+	default:
+		return err_set(w->e, ERR_DATA,
+			       "a change of the kind %s is no event",
+			       change_op_name(c->op));
+	}
+}
+
+int event_make(struct event_maker *m, const struct apply_row *row,
+	       struct arena *arena, struct event_messages *out, struct err *e)
+{
+	static const struct origin_place nowhere;
+	const size_t table = maker_table(m, row);
+	struct work w = {
+		.m = m,
+		.l = &m->layouts[table],
+		.table = table,
+		.row = row,
+		.pen = {.b = &m->buf,
+			.arena = arena,
+			.is_load = row->change.op == CHANGE_READ},
+		.facts = {.style = &m->style,
+			  .origin = &m->layouts[table].origin,
+			  .row = row,
+			  .place = row->origin ? row->origin : &nowhere,
+			  .made_us = connector_wall_us()},
+		.out = out,
+		.e = e};
+
+	m->buf.len = 0;
+	out->n = 0;
+	if (tells_transaction(&w))
+		find_round(&w);
+	int rc = tell_change(&w, &row->change);
+	if (rc)
+		out->n = 0;
+	return rc;
+}

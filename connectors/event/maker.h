@@ -1,0 +1,33 @@
+/* What the files of event.h share. */
+#ifndef CONNECTORS_EVENT_MAKER_H
+#define CONNECTORS_EVENT_MAKER_H
+
+#include "connectors/event/layout.h"
+
+/* What is counted of the transaction at hand. */
+struct maker_count {
+	uint64_t round; /* in which n was counted */
+	uint64_t n;
+};
+
+struct event_maker {
+	const struct apply_setup *setup;
+	struct style style;
+	struct arena arena;
+	struct layout *layouts; /* one a table of the setup */
+	const char *id_head, *run_id;
+	struct style_item headers[STYLE_ITEMS_MAX];
+	size_t n_headers;
+	struct value_buf buf;
+
+	struct maker_count *counts; /* one a table */
+	struct maker_count total;
+	struct event_place last; /* of the last row that was counted */
+	uint64_t last_order;
+	struct value_buf txn; /* what its transaction is known by */
+};
+
+/* The place in the setup of the table of a row. */
+size_t maker_table(const struct event_maker *m, const struct apply_row *row);
+
+#endif

@@ -1,0 +1,571 @@
+/* The expected texts are what Debezium 3.7.1 writes; e2e.debezium asks it. */
+#include "connectors/event/event.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/rng.h"
+#include "connectors/event/put.h"
+#include "connectors/json_walk.h"
+#include "connectors/odd.h"
+#include "connectors/text.h"
+#include "tests/unit/unit.h"
+#include "tests/unit/values.h"
+
+enum { N_FIELDS = 2, OPTIONS_MAX = 8 };
+
+#define PG NATIVE_POSTGRES
+#define MY NATIVE_MARIADB
+
+/* The table public.item of the key "id" and the column "v". */
+struct bed {
+	Synod__Definition__Field fields[N_FIELDS], *field_list[N_FIELDS];
+	Synod__Definition__Side sides[2], *side_list[2];
+	Synod__Definition__Table definition;
+	Synod__Definition__Option options[OPTIONS_MAX],
+		*option_list[OPTIONS_MAX];
+	Synod__Definition__Connection connection;
+	struct origin_column columns[N_FIELDS];
+	struct origin_table origin;
+	struct connector_table table;
+	struct apply_setup setup;
+	struct option_source source;
+	struct event_manner manner;
+	struct event_maker *maker;
+	struct arena arena;
+	struct value values[N_FIELDS];
+	struct origin_place place;
+	struct apply_row row;
+	struct event_messages made;
+	struct err e;
+};
+static struct bed bed;
+
+static struct bytes key_of(int64_t id)
+{
+	struct value_buf b = {0};
+	const struct value v = int_value(id);
+
+	change_key(&b, &v, 1);
+	return value_buf_end(&b, &bed.arena);
+}
+
+static int clear(void **state)
+{
+	event_close(bed.maker);
+	arena_free(&bed.arena);
+	bed = (struct bed){0};
+	return 0;
+}
+
+static void lay_table(enum native_kind kind, enum value_type type,
+		      const char *native)
+{
+	static char id[] = "id", v[] = "v", name[] = "public.item";
+	static char *names[] = {id, v};
+
+	clear(NULL);
+	arena_init(&bed.arena, 4096);
+	for (size_t i = 0; i < N_FIELDS; i++) {
+		bed.fields[i] = (Synod__Definition__Field){
+			.type = i ? type : VALUE_INT64, .is_key = !i};
+		bed.field_list[i] = &bed.fields[i];
+		bed.columns[i] =
+			(struct origin_column){.native = i ? native : "integer",
+					       .is_nullable = i,
+					       .place = (uint32_t)i};
+		bed.sides[i] = (Synod__Definition__Side){.table = name,
+							 .columns = names,
+							 .n_columns = N_FIELDS,
+							 .is_target = i > 0};
+		bed.side_list[i] = &bed.sides[i];
+	}
+	bed.definition = (Synod__Definition__Table){.fields = bed.field_list,
+						    .n_fields = N_FIELDS,
+						    .sides = bed.side_list,
+						    .n_sides = 2};
+	bed.origin = (struct origin_table){
+		native_kind_name(kind),     kind,   "app",
+		kind == PG ? "public" : "", "item", bed.columns};
+	bed.table = (struct connector_table){.table = &bed.definition,
+					     .side = &bed.sides[1],
+					     .origin = &bed.origin};
+	bed.values[0] = int_value(1);
+	bed.place = (struct origin_place){
+		.txn_id = 9, .at = 200, .commit_before = 100, .order = 1};
+	bed.row = (struct apply_row){.table = &bed.table,
+				     .index = 40,
+				     .ordinal = 2,
+				     .commit_us = 1000002,
+				     .change = {.op = CHANGE_PUT,
+						.key = key_of(1),
+						.n_values = N_FIELDS,
+						.is_insert = true},
+				     .values = bed.values,
+				     .origin = &bed.place};
+}
+
+/* options: "NAME=VALUE NAME=VALUE". */
+static int open_maker(const char *options)
+{
+	static const struct connector_option list[] = {EVENT_OPTIONS, {0}};
+	char *text = arena_strdup(&bed.arena, options), *rest;
+	size_t n = 0;
+
+	for (char *at; (at = strtok_r(text, " ", &rest)); text = NULL, n++) {
+		char *value = strchr(at, '=');
+
+		*value++ = 0;
+		bed.options[n] =
+			(Synod__Definition__Option){.name = at, .value = value};
+		bed.option_list[n] = &bed.options[n];
+	}
+	bed.connection = (Synod__Definition__Connection){
+		.name = arena_strdup(&bed.arena, "shop"),
+		.options = bed.option_list,
+		.n_options = n};
+	bed.setup = (struct apply_setup){
+		.target = {.connection = &bed.connection,
+			   .cluster = "0123456789abcdef0123456789abcdef"},
+		.tables = &bed.table,
+		.n_tables = 1,
+		.task_id = 7};
+	bed.source = (struct option_source){&bed.setup.target, list};
+	event_close(bed.maker);
+	bed.maker = NULL;
+	return event_open(&bed.setup, &bed.source, &bed.manner, &bed.maker,
+			  &bed.e);
+}
+
+static int make(void)
+{
+	return event_make(bed.maker, &bed.row, &bed.arena, &bed.made, &bed.e);
+}
+
+static const char *text_of(struct bytes b)
+{
+	return b.data ? arena_text(&bed.arena, b.data, b.len) : "(none)";
+}
+
+/* The first value of the row's messages. */
+static const char *told(const char *options)
+{
+	assert_int_equal(open_maker(options), 0);
+	return make() ? bed.e.text : text_of(bed.made.list[0].value);
+}
+
+static const char *header_of(size_t nth, const char *name)
+{
+	const struct event_message *m = &bed.made.list[nth];
+
+	for (size_t i = 0; i < m->n_headers; i++)
+		if (strcmp(m->headers[i].name, name) == 0)
+			return text_of(m->headers[i].value);
+	return "(none)";
+}
+
+static void expect_in(const char *text, const char *part)
+{
+	if (!strstr(text, part))
+		fail_msg("%s lacks %s", text, part);
+}
+
+static void lay_text(void)
+{
+	lay_table(PG, VALUE_TEXT, "text");
+	bed.values[1] = text_value("x");
+}
+
+/* -- values ---------------------------------------------------------------- */
+#define EXACT "values=exact"
+
+/* clang-format off */
+static const struct sample {
+	enum native_kind kind;
+	enum value_type type;
+	const char *native, *text, *options, *json;
+} samples[] = {
+	{PG, VALUE_F64, "double precision", "1e21", "", "1.0E21"},
+	{PG, VALUE_F64, "double precision", "9999999", "", "9999999.0"},
+	{PG, VALUE_F64, "double precision", "0.000123", "", "1.23E-4"},
+	{PG, VALUE_F64, "double precision", "5e-324", "", "4.9E-324"},
+	{PG, VALUE_F32, "real", "16777216", "", "1.6777216E7"},
+	{PG, VALUE_F32, "real", "-0", "", "-0.0"},
+	{PG, VALUE_F32, "real", "NaN", "", "\"NaN\""},
+	{PG, VALUE_DECIMAL, "numeric(12,4)", "-0.0128", "", "\"gA==\""},
+	{PG, VALUE_DECIMAL, "numeric(12,4)", "12.8", "", "\"AfQA\""},
+	{PG, VALUE_DECIMAL, "numeric(12,1)", "1.25", "", "\"1.25\""},
+	{PG, VALUE_DECIMAL, "numeric", "1e20", "",
+	 "{\"scale\":0,\"value\":\"BWvHXi1jEAAA\"}"},
+	{PG, VALUE_DECIMAL, "numeric", "0.00012300", "",
+	 "{\"scale\":6,\"value\":\"ew==\"}"},
+	{PG, VALUE_DECIMAL, "numeric", "NaN", "", "null"},
+	{PG, VALUE_DECIMAL, "numeric", "NaN", EXACT, "\"NaN\""},
+	{PG, VALUE_DECIMAL, "numeric(6,2)", "1.5", "decimal=string",
+	 "\"1.50\""},
+	{PG, VALUE_NATIVE, "money", "-$1,000.00", "decimal=double", "-1000.0"},
+	{PG, VALUE_TEXT, "character(3)", "é", "", "\"é  \""},
+	{PG, VALUE_TEXT, "text", "\t\"\x1f🦉", "",
+	 "\"\\t\\\"\\u001F\\uD83E\\uDD89\""},
+	{PG, VALUE_BYTES, "bytea", "\\xfbff00", "bytes=base64-url-safe",
+	 "\"-_8A\""},
+	{PG, VALUE_BIT, "bit(12)", "000100000011", "", "\"AwE=\""},
+	{PG, VALUE_DATE, "date", "0044-03-15 BC", "time=isostring",
+	 "\"-0043-03-15Z\""},
+	{PG, VALUE_DATE, "date", "infinity", "", "2146033979"},
+	{PG, VALUE_DATE, "date", "infinity", EXACT, "\"infinity\""},
+	{PG, VALUE_DATETIME, "timestamp(6)", "1969-12-31 23:59:59.9995",
+	 "time=connect", "-1"},
+	{PG, VALUE_DATETIME, "timestamp(6)", "1970-01-01 00:00:01",
+	 "time=nanoseconds", "1000000000"},
+	{PG, VALUE_TIMESTAMP, "timestamptz", "2031-05-06 07:08:09.12-03", "",
+	 "\"2031-05-06T10:08:09.120000Z\""},
+	{PG, VALUE_INTERVAL, "interval", "-14 mons 5 days -00:00:01.5", "",
+	 "-36385201500000"},
+	{PG, VALUE_NATIVE, "time with time zone", "00:30:00.5+05:30", "",
+	 "\"19:00:00.5Z\""},
+	{PG, VALUE_NATIVE, "ext.hstore", "\"k\"=>\"v\", \"n\"=>NULL", "",
+	 "\"{\\\"k\\\":\\\"v\\\",\\\"n\\\":null}\""},
+	{PG, VALUE_NATIVE, "text[]", "{\"\",\"NULL\",NULL,\"a\\\"b\"}", "",
+	 "[\"\",\"NULL\",null,\"a\\\"b\"]"},
+	{PG, VALUE_NATIVE, "size[]", "{small,large}", "",
+	 "[\"small\",\"large\"]"},
+	{PG, VALUE_NATIVE, "integer[]", "{{1},{2}}", "", "[null,null]"},
+	{PG, VALUE_NATIVE, "integer[]", "{{1},{2}}", EXACT, "[[1],[2]]"},
+	{PG, VALUE_NATIVE, "point", "(1,2)", "", "{\"x\":1.0,\"y\":2.0,\"wkb\":"
+	 "\"AQEAAAAAAAAAAADwPwAAAAAAAABA\",\"srid\":null}"},
+	{PG, VALUE_NATIVE, "spot", "(3,b)", "", "\"(3,b)\""},
+	{MY, VALUE_UINT64, "bigint unsigned", "18446744073709551610", "", "-6"},
+	{MY, VALUE_UINT64, "bigint unsigned", "18446744073709551610", EXACT,
+	 "18446744073709551610"},
+	{MY, VALUE_BOOL, "tinyint(1)", "1", "", "1"},
+	{MY, VALUE_INT64, "year(4)", "0", "", "1900"},
+	{MY, VALUE_INT64, "year(4)", "0", EXACT, "0"},
+	{MY, VALUE_TIME, "time", "30:00", "time=isostring", "null"},
+	{MY, VALUE_DATETIME, "datetime", "1970-01-01 00:00:01", "", "1000"},
+	{MY, VALUE_TIMESTAMP, "timestamp(3)", "2031-05-06 07:08:09.1", "",
+	 "\"2031-05-06T07:08:09.100Z\""},
+	{NATIVE_SQLITE, VALUE_INT64, "INT", "5000000000", "", "5000000000"},
+};
+/* clang-format on */
+
+static void test_values_are_those_of_debezium(void **state)
+{
+	for (size_t i = 0; i < sizeof samples / sizeof samples[0]; i++) {
+		const struct sample *s = &samples[i];
+		char options[100], wanted[200];
+
+		lay_table(s->kind, s->type, s->native);
+		assert_int_equal(text_to_value(s->type, bytes_of(s->text),
+					       &bed.arena, &bed.values[1],
+					       NULL),
+				 0);
+		snprintf(options, sizeof options, "format=row %s", s->options);
+		snprintf(wanted, sizeof wanted, "{\"id\":1,\"v\":%s}", s->json);
+
+		assert_string_equal(told(options), wanted);
+	}
+}
+
+static void test_reals_are_read_back(void **state)
+{
+	struct value_buf b = {0};
+	struct rng rng;
+
+	rng_init(&rng, 1);
+	for (int i = 0; i < 20000; i++, b.len = 0) {
+		const bool is_f32 = i % 2;
+		double d = (double)rng_below(&rng, i % 3 ? 99999 : UINT64_MAX) /
+			   pow(10, (double)rng_below(&rng, 30));
+
+		put_real(&b, is_f32 ? (double)(float)d : d, is_f32);
+		put_char(&b, 0);
+		assert_true(is_f32 ? strtof((char *)b.data, NULL) == (float)d
+				   : strtod((char *)b.data, NULL) == d);
+	}
+	value_buf_free(&b);
+}
+
+/* Each text is cut at each place, and has each byte replaced. */
+static void test_broken_texts_give_json_or_a_reject(void **state)
+{
+	static const struct sample texts[] = {
+		{PG, .native = "text[]",
+		 .text = "[1:2]={{\"a\\\"\",b},{NULL,é}}"},
+		{PG, .native = "numeric(4,1)[]", .text = "{1.5,NaN,-3}"},
+		{PG, .native = "hstore",
+		 .text = "\"a\\\\\"=>\"b\", \"c\"=>NULL"},
+		{PG, .native = "box", .text = "(3,4),(1,2)"},
+		{PG, .native = "polygon", .text = "((0,0),(1,1),(2,0))"},
+		{PG, .native = "circle", .text = "<(1,2),3>"},
+		{PG, .native = "money", .text = "-$1.50"},
+		{PG, .native = "time with time zone", .text = "00:00:00+15"},
+		{MY, .native = "point",
+		 .text = "000000000101000000000000000000f03f0000000000000040"}};
+	static const char others[] = "\"\\{},(\xff";
+
+	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+		const size_t len = strlen(texts[i].text);
+
+		lay_table(texts[i].kind, VALUE_NATIVE, texts[i].native);
+		assert_int_equal(open_maker(""), 0);
+		for (size_t k = 0; k < len * sizeof others; k++) {
+			const char c = others[k / len];
+			const size_t cut = c ? len : k % len + 1;
+			uint8_t *copy =
+				memcpy(mem_alloc(cut), texts[i].text, cut);
+			struct bytes whole;
+
+			if (c)
+				copy[k % len] = (uint8_t)c;
+			bed.values[1] = (struct value){VALUE_SET, VALUE_NATIVE,
+						       .bytes = {copy, cut}};
+			assert_true(make() == ERR_DATA ||
+				    (json_walk_whole(bed.made.list[0].value,
+						     &whole) &&
+				     text_is_utf8(whole)));
+			free(copy);
+		}
+	}
+}
+
+static void test_what_a_schema_cannot_hold_costs_its_row(void **state)
+{
+	lay_table(MY, VALUE_DATE, "date");
+	assert_true(odd_read_date(VALUE_DATE, bytes_of("0000-00-00"),
+				  &bed.arena, &bed.values[1]));
+
+	expect_in(told(""), "\"v\":null");
+	expect_in(told(EXACT), "\"v\":\"0000-00-00\"");
+	expect_in(told(EXACT " schemas=true"), "column v: its type in the");
+	assert_int_equal(bed.made.n, 0);
+}
+
+static void test_bad_text_costs_its_row_but_not_the_mending(void **state)
+{
+	const struct value old[] = {int_value(1), text_value("a\xff")};
+
+	lay_text();
+	bed.values[1] = old[1];
+	expect_in(told(""), "column v: its text is no UTF-8");
+
+	bed.values[1] = text_value("good");
+	bed.row.old = old;
+	bed.row.change.is_insert = false;
+	expect_in(told(""), "{\"before\":{\"id\":1,\"v\":\"a\xef\xbf\xbd\"},");
+}
+
+static void test_null_is_the_default_unless_exact(void **state)
+{
+	struct connector_findings found = {.arena = &bed.arena};
+
+	lay_text();
+	bed.columns[1].preset = "'none'::text";
+	bed.values[1].state = VALUE_NULL;
+
+	expect_in(told(EXACT), "\"v\":null");
+	expect_in(told(""), "\"v\":\"none\"");
+	event_check(&bed.source, NULL, &bed.table, 1, &found);
+	assert_int_equal(found.n, 2);
+	expect_in(found.list[0].text, "a TRUNCATE is not told");
+	expect_in(found.list[1].text, "in v: NULL is told as");
+}
+
+static void test_unchanged_value_is_the_old_one_or_a_placeholder(void **state)
+{
+	const struct value old[] = {int_value(1), text_value("long")};
+
+	lay_text();
+	bed.values[1].state = VALUE_UNCHANGED;
+	expect_in(told("unavailable=?"), "\"after\":{\"id\":1,\"v\":\"?\"}");
+
+	bed.row.old = old;
+	expect_in(told(""), "\"after\":{\"id\":1,\"v\":\"long\"}");
+}
+
+/* -- messages -------------------------------------------------------------- */
+static void test_envelope_tells_its_source(void **state)
+{
+	lay_text();
+
+	expect_in(
+		told("transaction_metadata=true headers=a=b"),
+		"{\"before\":null,\"after\":{\"id\":1,\"v\":\"x\"},\"source\":{"
+		"\"version\":\"3.7.1.Synod\",\"connector\":\"postgresql\","
+		"\"name\":\"shop\",\"ts_ms\":1000,\"snapshot\":\"false\","
+		"\"db\":\"app\",\"sequence\":\"[\\\"100\\\",\\\"200\\\"]\","
+		"\"ts_us\":1000002,\"ts_ns\":1000002000,\"schema\":\"public\","
+		"\"table\":\"item\",\"txId\":9,\"lsn\":200,\"xmin\":null,"
+		"\"origin\":null,\"origin_lsn\":null},\"transaction\":{\"id\":"
+		"\"9:200\",\"total_order\":1,\"data_collection_order\":1},"
+		"\"op\":\"c\",\"ts_ms\":");
+	assert_string_equal(bed.made.list[0].topic, "shop.public.item");
+	assert_string_equal(header_of(0, "synod-id"), "01234567-7-40-2-0");
+	assert_string_equal(header_of(0, "a"), "b");
+	assert_int_equal(make(), 0);
+	expect_in(text_of(bed.made.list[0].value), "\"total_order\":1,");
+}
+
+static void test_key_has_the_order_and_defaults_of_its_source(void **state)
+{
+	struct value_buf key = {0};
+
+	lay_text();
+	bed.fields[1].is_key = true;
+	bed.columns[0].preset = "nextval('item_id_seq'::regclass)";
+	bed.columns[0].key_place = 2;
+	bed.columns[1] = (struct origin_column){
+		.native = "text", .place = 1, .key_place = 1};
+	change_key(&key, bed.values, N_FIELDS);
+	bed.row.change.key = value_buf_end(&key, &bed.arena);
+
+	told("schemas=true");
+
+	assert_string_equal(
+		text_of(bed.made.list[0].key),
+		"{\"schema\":{\"type\":\"struct\",\"fields\":[{\"type\":"
+		"\"string\",\"optional\":false,\"field\":\"v\"},{\"type\":"
+		"\"int32\",\"optional\":false,\"default\":0,\"field\":\"id\"}],"
+		"\"optional\":false,\"name\":\"shop.public.item.Key\"},"
+		"\"payload\":{\"v\":\"x\",\"id\":1}}");
+}
+
+static void test_changed_key_is_delete_tombstone_and_create(void **state)
+{
+	struct event_place place;
+
+	lay_text();
+	bed.row.change.op = CHANGE_MOVE;
+	bed.row.change.old_key = key_of(5);
+
+	expect_in(told(""), "{\"before\":{\"id\":5,\"v\":null},\"after\":null");
+
+	assert_int_equal(bed.made.n, 3);
+	assert_null(bed.made.list[1].value.data);
+	assert_string_equal(text_of(bed.made.list[1].key), "{\"id\":5}");
+	assert_string_equal(header_of(1, "__debezium.newkey"), "{\"id\":1}");
+	assert_string_equal(header_of(2, "__debezium.oldkey"), "{\"id\":5}");
+	expect_in(text_of(bed.made.list[2].value), "\"op\":\"c\"");
+	assert_true(event_id_read(bed.maker, bytes_of(bed.made.list[2].id),
+				  &place));
+	assert_int_equal(event_place_compare(&place, &bed.made.list[2].place),
+			 0);
+	assert_true(event_place_compare(&bed.made.list[1].place, &place) < 0);
+	assert_false(event_id_read(bed.maker, bytes_of("01234567-70-4-2-0"),
+				   &place));
+	assert_false(
+		event_id_read(bed.maker, bytes_of("01234567-7-4-2-"), &place));
+}
+
+static void test_row_has_its_ways_with_deletes(void **state)
+{
+	lay_text();
+	bed.row.change = (struct change){.op = CHANGE_DELETE, .key = key_of(1)};
+
+	assert_string_equal(told("format=row"), "(none)");
+	assert_int_equal(bed.made.n, 1);
+	assert_string_equal(
+		told("format=row deletes=rewrite-with-tombstone "
+		     "add_fields=op,source.lsn add_headers=table:t"),
+		"{\"id\":1,\"v\":null,\"__deleted\":\"true\",\"__op\":\"d\",\"_"
+		"_source_lsn\":200}");
+	assert_int_equal(bed.made.n, 2);
+	assert_string_equal(header_of(0, "__t"), "item");
+	told("format=row deletes=drop");
+	assert_int_equal(bed.made.n, 0);
+	bed.manner.lacks_headers = true;
+	assert_string_equal(told("format=row"),
+			    "{\"id\":1,\"v\":null,\"__deleted\":\"true\","
+			    "\"synod_id\":\"01234567-7-40-2-0\"}");
+}
+
+static void test_truncate_is_told_only_by_choice(void **state)
+{
+	lay_text();
+	bed.row.change = (struct change){.op = CHANGE_TRUNCATE};
+
+	expect_in(told("truncates=true"), "\"op\":\"t\"");
+	assert_null(bed.made.list[0].key.data);
+	told("");
+	assert_int_equal(bed.made.n, 0);
+}
+
+static void test_cloud_event_has_our_id(void **state)
+{
+	struct bytes whole;
+
+	lay_text();
+
+	expect_in(told("format=cloudevents"), "{\"id\":\"01234567-7-40-2-0\",");
+	expect_in(told("format=cloudevents schemas=true"), "lsn\":\"200\",");
+	assert_true(json_walk_whole(bed.made.list[0].value, &whole));
+}
+
+static void test_topics_and_wrong_options(void **state)
+{
+	lay_text();
+	bed.origin.table = "a*b é";
+	bed.manner.topic_option = "subject";
+
+	assert_int_equal(open_maker("subject=s/{database}:{table}"), 0);
+	assert_string_equal(event_topic(bed.maker, 0), "s/app:a_b__");
+	bed.sides[1].table = arena_strdup(&bed.arena, "orders.v2");
+	assert_int_equal(open_maker(""), 0);
+	assert_string_equal(event_topic(bed.maker, 0), "orders.v2");
+	assert_int_equal(open_maker("topic={tabel}"), ERR_INVALID);
+	assert_int_equal(open_maker("add_fields=op"), ERR_INVALID);
+	assert_int_equal(open_maker("format=row add_fields=po"), ERR_INVALID);
+	assert_int_equal(open_maker("headers=synod-id=1"), ERR_INVALID);
+}
+
+/* It prints a figure and demands none: machines differ. */
+static void test_many_rows_are_all_told(void **state)
+{
+	enum { N_ROWS = 50000 };
+	struct arena arena;
+	size_t n = 0;
+
+	lay_table(PG, VALUE_DECIMAL, "numeric(10,2)");
+	bed.values[1] = typed_value(VALUE_DECIMAL, "-1234.50");
+	assert_int_equal(open_maker(""), 0);
+	arena_init(&arena, 1 << 16);
+	const clock_t from = clock();
+	for (; bed.row.ordinal < N_ROWS + 2; bed.row.ordinal++) {
+		event_make(bed.maker, &bed.row, &arena, &bed.made, NULL);
+		n += bed.made.n;
+		arena_clear(&arena);
+	}
+	print_message("%.2f us a row\n", (double)(clock() - from) / N_ROWS);
+	arena_free(&arena);
+	assert_int_equal(n, N_ROWS);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_values_are_those_of_debezium),
+		cmocka_unit_test(test_reals_are_read_back),
+		cmocka_unit_test(test_broken_texts_give_json_or_a_reject),
+		cmocka_unit_test(test_what_a_schema_cannot_hold_costs_its_row),
+		cmocka_unit_test(
+			test_bad_text_costs_its_row_but_not_the_mending),
+		cmocka_unit_test(test_null_is_the_default_unless_exact),
+		cmocka_unit_test(
+			test_unchanged_value_is_the_old_one_or_a_placeholder),
+		cmocka_unit_test(test_envelope_tells_its_source),
+		cmocka_unit_test(
+			test_key_has_the_order_and_defaults_of_its_source),
+		cmocka_unit_test(
+			test_changed_key_is_delete_tombstone_and_create),
+		cmocka_unit_test(test_row_has_its_ways_with_deletes),
+		cmocka_unit_test(test_truncate_is_told_only_by_choice),
+		cmocka_unit_test(test_cloud_event_has_our_id),
+		cmocka_unit_test(test_topics_and_wrong_options),
+		cmocka_unit_test(test_many_rows_are_all_told),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, clear);
+}
