@@ -126,7 +126,7 @@ static int create(struct kafka_client *c, const char *name,
 	rd_kafka_resp_err_t code = rd_kafka_event_error(answer);
 	const rd_kafka_topic_result_t **results =
 		code ? NULL : rd_kafka_CreateTopics_result_topics(answer, &n);
-	if (n)
+	if (results && n)
 		code = rd_kafka_topic_result_error(results[0]);
 	rd_kafka_event_destroy(answer);
 	if (!code || code == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
@@ -198,8 +198,9 @@ int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
 		code ? NULL
 		     : rd_kafka_DescribeConfigs_result_resources(answer, &n);
 	const rd_kafka_ConfigEntry_t **entries =
-		n ? rd_kafka_ConfigResource_configs(results[0], &n_entries)
-		  : NULL;
+		results && n ? rd_kafka_ConfigResource_configs(results[0],
+							       &n_entries)
+			     : NULL;
 	t->bytes_max = BYTES_PRESET;
 	for (size_t i = 0; i < n_entries; i++)
 		take_setting(t, entries[i]);
