@@ -10,6 +10,7 @@
 #include "proto/level.h"
 
 enum { OLDER_WAIT_US = 30 * 1000 * 1000 }; /* for the target's capture */
+enum { OLDER_ASK_US = 2 * 1000 * 1000 };
 
 static uint64_t max_of(uint64_t a, uint64_t b)
 {
@@ -70,13 +71,30 @@ static void take_gap(void *arg, const Synod__Command__Batch *b)
 		a->older.writer = place.writer;
 }
 
+/* A broker may lose its end with a restart, and nothing may be written for long
+ * that would show it. Its flush fails then, and it is opened anew; ERR_BUSY
+ * only says that it needs time. */
+static int ask_broker(struct apply *a, struct err *e)
+{
+	const struct connector *c = a->spec->connector;
+	struct err why = {0};
+
+	if (!c->traits.wants_events || !c->traits.stores_checkpoint ||
+	    !c->apply.flush || a->large.has_begun ||
+	    apply_now(a) < a->older.asked_us + OLDER_ASK_US)
+		return 0;
+	a->older.asked_us = apply_now(a);
+	const int rc = c->apply.flush(a->handle, &why);
+	return rc && rc != ERR_BUSY ? err_copy(e, &why) : 0;
+}
+
 int older_step(struct apply *a, struct err *e)
 {
 	const struct task_ports *p = a->ports;
 	struct older *o = &a->older;
 
 	if (!o->until_us || p->now_us(p->ctx) > o->until_us)
-		return 0;
+		return ask_broker(a, e);
 	while (o->until_us && o->looked < p->decided(p->ctx))
 		(void)p->batch(p->ctx, ++o->looked, take_gap, a);
 	return o->until_us ? 1 : open_behind(a, o->looked, e);

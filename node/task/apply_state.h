@@ -213,8 +213,9 @@ struct older {
 	uint64_t writer; /* apply_setup.writer, for the next time */
 	/* Until then its capture may find out what it is; 0: it has. */
 	int64_t until_us;
-	uint64_t looked; /* for that, in the log */
-	uint64_t sought; /* likewise, by older_gives_up */
+	uint64_t looked;  /* for that, in the log */
+	uint64_t sought;  /* likewise, by older_gives_up */
+	int64_t asked_us; /* whether a broker still has all */
 };
 
 /* -- apply_copy.c: is a one-way target what it was left as? ---------------- */
