@@ -31,6 +31,12 @@ synod_test(e2e.kinesis LABELS it nightly TIMEOUT 3600
   SOURCES kinesis_test.c NEEDS e2e_ordeal)
 target_compile_definitions(test_e2e_kinesis
   PRIVATE MOTO_HOME="${PROJECT_SOURCE_DIR}/build/moto")
+add_library(e2e_brokers STATIC brokers.c)
+target_link_libraries(e2e_brokers PUBLIC e2e_ordeal PRIVATE synod_strict)
+e2e_ordeal(redis e2e_brokers synod_redis)
+if(NATS_FOUND)
+  e2e_ordeal(nats e2e_brokers synod_nats PkgConfig::NATS)
+endif()
 
 foreach(test
     adding

@@ -1,0 +1,397 @@
+/* A stream as a target. A group is written in three steps: the mark says how
+ * many messages are begun; they are published; the mark says that they are
+ * there. Each message expects the sequence and the id of the one before it, so
+ * what a try leaves is always the front of what it sent, whoever else writes.
+ *
+ * Who opens goes on behind the last message of the task. Where messages that
+ * were begun have come and gone already, their number says how many to omit. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "connectors/event/parcel.h"
+#include "connectors/nats/mark.h"
+#include "connectors/nats/nats.h"
+
+enum {
+	/* Sent and not acknowledged. */
+	WINDOW_MESSAGES = 1024,
+	WINDOW_BYTES = 1 << 20,
+	/* Of Nats-Msg-Id: EVENT/CHECKPOINT/TOKEN. With the link's token no id
+	 * comes twice, and the server never takes one for a duplicate. */
+	ID_BYTES = EVENT_ID_BYTES + 2 * LINK_TOKEN_BYTES,
+	/* The headers that are JetStream's: how many, and their bytes at most,
+	 * without the name of the stream. */
+	OWN_HEADERS = 4,
+	OWN_HEADER_BYTES = 2 * ID_BYTES + 160,
+	HEADER_BYTES_MAX = 65535,
+	/* Messages that an open looks at in search of our last one. */
+	LOOKS_MAX = 100000,
+};
+
+struct apply_handle {
+	struct apply_setup setup;
+	struct option_source options;
+	struct nats_link link;
+	struct parcel parcel;
+	struct nats_stream stream;
+	/* Between two calls n_begun are there for certain, and to be omitted.
+	 */
+	struct nats_mark mark;
+};
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* -- writing --------------------------------------------------------------- */
+static size_t header_bytes(const struct apply_handle *h,
+			   const struct event_message *m)
+{
+	enum { AROUND = sizeof ": \r\n" };
+	size_t len = OWN_HEADER_BYTES + strlen(h->link.stream) +
+		     strlen(NATS_KEY_HEADER) + m->key.len + AROUND;
+
+	for (size_t i = 0; i < m->n_headers; i++)
+		len += strlen(m->headers[i].name) + m->headers[i].value.len +
+		       AROUND;
+	return len;
+}
+
+static int weigh(void *ctx, const struct event_message *m, struct err *e)
+{
+	const struct apply_handle *h = ctx;
+	const size_t head = header_bytes(h, m);
+
+	if (head > HEADER_BYTES_MAX)
+		return err_set(e, ERR_DATA,
+			       "its key and headers have %zu bytes, and NATS "
+			       "takes %d",
+			       head, HEADER_BYTES_MAX);
+	if (head + m->value.len <= h->stream.message_bytes_max)
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "its message has %zu bytes, and the stream %s takes "
+		       "%" PRIu64 ": raise its max_msg_size or the server's "
+		       "max_payload, and replay it",
+		       head + m->value.len, h->link.stream,
+		       h->stream.message_bytes_max);
+}
+
+static void name_message(const struct apply_handle *h,
+			 const struct event_message *m, char out[ID_BYTES])
+{
+	snprintf(out, ID_BYTES, "%s/%" PRIu64 "/%s", m->id, h->mark.index,
+		 h->link.token);
+}
+
+/* It is to stand behind this sequence, which is `before` unless that is NULL.
+ */
+static int publish(struct apply_handle *h, const struct event_message *m,
+		   const struct event_message *before, uint64_t sequence,
+		   struct err *e)
+{
+	struct arena *arena = &h->parcel.arena;
+	const char **list = arena_zero(
+		arena, 2 * (m->n_headers + OWN_HEADERS + 1) + 1, sizeof *list);
+	char id[ID_BYTES], last_id[ID_BYTES], last[LINK_TOKEN_BYTES];
+	const char **at = list;
+
+	for (size_t i = 0; i < m->n_headers; i++) {
+		const struct bytes value = m->headers[i].value;
+
+		*at++ = m->headers[i].name;
+		*at++ = value.len ? arena_text(arena, value.data, value.len)
+				  : "";
+	}
+	if (m->key.len) {
+		*at++ = NATS_KEY_HEADER;
+		*at++ = arena_text(arena, m->key.data, m->key.len);
+	}
+	name_message(h, m, id);
+	*at++ = "Nats-Msg-Id";
+	*at++ = id;
+	*at++ = "Nats-Expected-Stream";
+	*at++ = h->link.stream;
+	snprintf(last, sizeof last, "%" PRIu64, sequence);
+	/* Older servers take an expected 0 of the whole stream for no wish. */
+	*at++ = sequence ? "Nats-Expected-Last-Sequence"
+			 : "Nats-Expected-Last-Subject-Sequence";
+	*at++ = last;
+	if (before) {
+		name_message(h, before, last_id);
+		*at++ = "Nats-Expected-Last-Msg-Id";
+		*at = last_id;
+	}
+	return nats_link_send(&h->link, m->topic, list, m->value, e);
+}
+
+static int take_ack(struct apply_handle *h, const struct event_message *m,
+		    struct err *e)
+{
+	const int rc = nats_link_receive(&h->link, e);
+
+	if (rc)
+		return rc;
+	if (nats_link_number(&h->link, "seq") != h->mark.sequence + 1)
+		return err_set(e, ERR_BUSY,
+			       "somebody else answers on the subject %s, or "
+			       "writes to the stream %s",
+			       m->topic, h->link.stream);
+	h->mark.place = m->place;
+	h->stream.last_sequence = ++h->mark.sequence;
+	return 0;
+}
+
+static int publish_all(struct apply_handle *h, const struct event_message *list,
+		       size_t n, struct err *e)
+{
+	const uint64_t sequence = h->mark.sequence;
+	size_t n_sent = 0, n_acked = 0, n_bytes = 0;
+	int rc = 0;
+
+	while (rc == 0 && n_acked < n) {
+		if (n_sent < n && n_sent - n_acked < WINDOW_MESSAGES &&
+		    n_bytes < WINDOW_BYTES) {
+			const struct event_message *m = &list[n_sent];
+
+			rc = publish(h, m, n_sent ? m - 1 : NULL,
+				     sequence + n_sent, e);
+			n_bytes += list[n_sent++].value.len;
+		} else {
+			rc = take_ack(h, &list[n_acked], e);
+			n_bytes -= list[n_acked++].value.len;
+		}
+	}
+	return rc;
+}
+
+/* Gives how many of the parcel are there already. */
+static size_t omit_begun(struct apply_handle *h)
+{
+	struct nats_mark *mark = &h->mark;
+	const size_t n = (size_t)smaller(mark->n_begun, h->parcel.n);
+
+	if (n)
+		mark->place = h->parcel.list[n - 1].place;
+	mark->n_begun -= n;
+	mark->sequence =
+		mark->n_begun ? mark->sequence + n : h->stream.last_sequence;
+	return n;
+}
+
+static int write_rest(struct apply_handle *h, size_t from, struct err *e)
+{
+	const size_t n = h->parcel.n - from;
+
+	h->mark.n_begun = n;
+	int rc = nats_mark_store(&h->link, &h->mark, e);
+	if (rc)
+		return rc;
+	rc = publish_all(h, h->parcel.list + from, n, e);
+	h->mark.n_begun = 0;
+	/* Behind a refused one none gets in. Else a message of somebody else
+	 * that is gone by the next open would be counted as ours. */
+	if (rc && h->link.refusal)
+		nats_mark_store(&h->link, &h->mark, NULL);
+	return rc;
+}
+
+int nats_apply_write(struct apply_handle *h, const struct apply_group *g,
+		     struct apply_rejects *rejects, struct err *e)
+{
+	int rc = parcel_fill(&h->parcel, g, h->mark.place, rejects, e);
+
+	if (rc)
+		return rc;
+	const size_t n_there = omit_begun(h);
+	if (n_there < h->parcel.n && (rc = write_rest(h, n_there, e)))
+		return rc;
+	if (!g->goes_on)
+		h->mark.index = g->to_index;
+	return nats_mark_store(&h->link, &h->mark, e);
+}
+
+/* A server cannot be asked to sync its files. It can be asked whether it still
+ * has what it took. */
+int nats_apply_flush(struct apply_handle *h, struct err *e)
+{
+	struct nats_stream now;
+	const int rc = nats_stream_look(&h->link, &now, e);
+
+	if (rc || (now.is_there && now.last_sequence >= h->mark.sequence))
+		return rc;
+	return err_set(e, ERR_CHANGED, "the stream %s has lost its end",
+		       h->link.stream);
+}
+
+/* -- opening --------------------------------------------------------------- */
+enum sender { SENDER_GONE, SENDER_OTHER, SENDER_OURS };
+
+struct last_message {
+	uint64_t sequence; /* 0: none was found */
+	uint64_t index;    /* the checkpoint when it was written */
+	struct event_place place;
+	uint64_t first_other; /* the first one behind it that is not gone */
+};
+
+/* An enum sender, or an error. Fills in the place and index of one of ours. */
+static int look_at(struct apply_handle *h, uint64_t sequence,
+		   struct last_message *out, struct err *e)
+{
+	struct nats_link *l = &h->link;
+	struct value_buf headers = {0};
+	struct event_place place;
+	struct err why = {0};
+	char json[ID_BYTES];
+
+	snprintf(json, sizeof json, "{\"seq\":%" PRIu64 "}", sequence);
+	if (nats_link_ask(l, "STREAM.MSG.GET", l->stream, json, &why))
+		return l->refusal == JET_NO_MESSAGE ? SENDER_GONE
+						    : err_copy(e, &why);
+	nats_stream_part(l, "message.hdrs", &headers);
+	struct bytes id = words_header(value_buf_view(&headers), "Nats-Msg-Id");
+	const bool is_ours =
+		event_id_read(h->parcel.maker, words_cut(&id, '/'), &place);
+	if (is_ours) {
+		out->place = place;
+		out->index = words_number(words_cut(&id, '/'));
+	}
+	value_buf_free(&headers);
+	return is_ours ? SENDER_OURS : SENDER_OTHER;
+}
+
+static int find_last(struct apply_handle *h, uint64_t behind,
+		     struct last_message *out, struct err *e)
+{
+	const struct nats_stream *s = &h->stream;
+
+	*out = (struct last_message){.first_other = s->last_sequence + 1};
+	for (uint64_t at = s->last_sequence;
+	     at > behind && at >= s->first_sequence && !out->sequence; at--) {
+		if (s->last_sequence - at >= LOOKS_MAX)
+			return err_set(e, ERR_INVALID,
+				       "others have written more than %d "
+				       "messages to the stream %s: give the "
+				       "sync a stream of its own",
+				       LOOKS_MAX, h->link.stream);
+		const int sender = look_at(h, at, out, e);
+		if (sender < 0)
+			return sender;
+		if (sender == SENDER_OURS)
+			out->sequence = at;
+		if (sender == SENDER_OTHER)
+			out->first_other = at;
+	}
+	return 0;
+}
+
+/* Makes the mark say what the stream has. Either may be the older one behind a
+ * power cut of the server. */
+static int catch_up(struct apply_handle *h, struct err *e)
+{
+	struct nats_mark *m = &h->mark;
+	const uint64_t end = h->stream.last_sequence;
+	struct last_message last;
+
+	if (end < m->sequence) {
+		m->index = m->sequence = m->n_begun = 0;
+		m->place = (struct event_place){0};
+	}
+	/* What others wrote before the task began is not searched. */
+	const int rc = find_last(
+		h, m->own_sequence || !end ? m->sequence : end - 1, &last, e);
+	if (rc)
+		return rc;
+	if (last.sequence && event_place_compare(&last.place, &m->place) > 0) {
+		m->n_begun -= smaller(m->n_begun, last.sequence - m->sequence);
+		m->sequence = last.sequence;
+		m->place = last.place;
+		m->index = last.index > m->index ? last.index : m->index;
+	}
+	m->n_begun = smaller(m->n_begun, last.first_other - m->sequence - 1);
+	if (m->n_begun == 0)
+		m->sequence = end;
+	return 0;
+}
+
+static int make_stream(struct apply_handle *h, struct err *e)
+{
+	const size_t n = h->setup.n_tables;
+	const char **subjects =
+		arena_zero(&h->parcel.arena, n + 1, sizeof *subjects);
+
+	for (size_t i = 0; i < n; i++)
+		subjects[i] = event_topic(h->parcel.maker, i);
+	h->stream.n_replicas = words_number(
+		bytes_of_text(option_find(&h->options, "replicas")));
+	if (n == 0)
+		return err_set(e, ERR_BUSY,
+			       "the stream %s is made when a table goes on",
+			       h->link.stream);
+	return nats_stream_make(&h->link, subjects, n, h->stream.n_replicas, e);
+}
+
+static int take_over(struct apply_handle *h, struct err *e)
+{
+	struct nats_link *l = &h->link;
+	struct nats_mark *m = &h->mark;
+	int rc = nats_look_at_target(l, h->parcel.maker, h->setup.n_tables,
+				     &h->stream, e);
+	const bool is_new = !h->stream.is_there;
+
+	if (rc || (is_new && (rc = make_stream(h, e))) ||
+	    (rc = nats_mark_read(l, &h->setup, h->stream.n_replicas, m, e)))
+		return rc;
+	if (m->epoch > h->setup.epoch)
+		return err_set(e, ERR_FENCED,
+			       "the stream %s is written by epoch %" PRIu64,
+			       l->stream, m->epoch);
+	m->epoch = h->setup.epoch;
+	/* Who has deleted the stream wanted its messages gone. */
+	if (is_new)
+		m->sequence = m->n_begun = 0;
+	/* Again: the mark must not be newer than what is known of the stream.
+	 */
+	if ((rc = nats_stream_look(l, &h->stream, e)) || (rc = catch_up(h, e)))
+		return rc;
+	return nats_mark_store(l, m, e);
+}
+
+int nats_apply_open(const struct apply_setup *setup, struct apply_handle **out,
+		    uint64_t *applied_index, struct err *e)
+{
+	struct apply_handle *h = mem_zero(1, sizeof *h);
+	int rc;
+
+	h->setup = *setup;
+	h->options = (struct option_source){&h->setup.target,
+					    connector_nats.options};
+	h->parcel = (struct parcel){.weigh = weigh, .ctx = h};
+	parcel_init(&h->parcel);
+	if ((rc = event_open(&h->setup, &h->options, &nats_manner,
+			     &h->parcel.maker, e)) ||
+	    (rc = nats_link_open(&h->link, &h->options, e)) ||
+	    (rc = take_over(h, e))) {
+		nats_apply_close(h);
+		return rc;
+	}
+	*applied_index = h->mark.index;
+	*out = h;
+	return 0;
+}
+
+void nats_apply_interrupt(struct apply_handle *h)
+{
+	h->link.is_interrupted = true;
+}
+
+void nats_apply_close(struct apply_handle *h)
+{
+	if (!h)
+		return;
+	nats_link_close(&h->link);
+	parcel_clear(&h->parcel);
+	free(h);
+}

@@ -1,0 +1,240 @@
+#include "connectors/nats/nats.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "connectors/event/kind.h"
+#include "connectors/inflow/inflow.h"
+#include "connectors/nats/mark.h"
+
+enum { REPLICAS_MAX = 5 };
+
+static const struct connector_option options[] = {
+	{.name = "url",
+	 .doc = "nats://HOST:PORT, or tls://HOST:PORT, whose certificate and "
+		"name are verified; several with commas.",
+	 .is_required = true},
+	{.name = "stream",
+	 .doc = "The stream of JetStream. That of a target is made where it is "
+		"missing, and is for one sync alone.",
+	 .is_required = true},
+	{.name = "subject",
+	 .doc = "The subject of a table, in place of `topic`: shop.{table}."},
+	{.name = "replicas",
+	 .doc = "Of a stream that is made.",
+	 .preset = "1",
+	 .is_number = true,
+	 .max = REPLICAS_MAX},
+	{.name = "credentials",
+	 .doc = "The text of a .creds file: the JWT of a user and its seed.",
+	 .is_secret = true},
+	{.name = "user", .doc = "Who logs in with a password."},
+	{.name = "password", .doc = "Of that user.", .is_secret = true},
+	{.name = "token",
+	 .doc = "Where the server asks for one.",
+	 .is_secret = true},
+	{.name = "ca",
+	 .doc = "File with the CA that signed the server; default: those of "
+		"the "
+		"host.",
+	 .is_path = true},
+	{.name = "cert",
+	 .doc = "File with our certificate and its key, where the server asks "
+		"for one.",
+	 .is_path = true},
+	EVENT_OPTIONS,
+	INFLOW_OPTIONS,
+	INFLOW_START_OPTION,
+	{.name = NULL},
+};
+
+const struct event_manner nats_manner = {.topic_option = "subject"};
+
+int nats_look_at_target(struct nats_link *l, const struct event_maker *maker,
+			size_t n, struct nats_stream *out, struct err *e)
+{
+	int rc = nats_stream_look(l, out, e);
+
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		const char *subject = event_topic(maker, i);
+
+		if (!words_is_subject(subject))
+			return err_set(
+				e, ERR_INVALID,
+				"'%s' is no subject, which has no blank, "
+				"no empty level and none of * > \\ \": "
+				"name one for its table",
+				subject);
+		rc = out->is_there ? nats_stream_takes(l, subject, e) : 0;
+	}
+	return rc;
+}
+
+static int nats_test(const struct connector_target *t, char *text, size_t cap,
+		     struct err *e)
+{
+	struct nats_stream s = {0};
+	struct nats_link l;
+	int rc = nats_link_open(&l, &(struct option_source){t, options}, e);
+
+	if (rc == 0)
+		rc = nats_stream_look(&l, &s, e);
+	if (rc == 0 && s.is_there)
+		snprintf(text, cap,
+			 "NATS JetStream; the stream %s is at sequence %" PRIu64
+			 ", %s, replicas: %" PRIu64,
+			 l.stream, s.last_sequence,
+			 s.is_in_memory ? "in memory" : "on disk",
+			 s.n_replicas);
+	else if (rc == 0)
+		snprintf(text, cap,
+			 "NATS JetStream; the stream %s is not there yet",
+			 l.stream);
+	nats_link_close(&l);
+	return rc;
+}
+
+static void warn_of_losses(const struct option_source *o,
+			   const struct nats_stream *s,
+			   struct connector_findings *out)
+{
+	const char *stream = option_find(o, "stream");
+	const uint64_t n_replicas =
+		s->is_there ? s->n_replicas
+			    : words_number(bytes_of_text(
+				      option_find(o, "replicas")));
+
+	if (s->is_in_memory)
+		connector_find(
+			out, false, NULL, NULL,
+			"the stream %s is in memory, and its messages go "
+			"with its servers: make it with file storage",
+			stream);
+	else if (n_replicas < 2)
+		connector_find(
+			out, false, NULL, NULL,
+			"the stream %s has one replica: a power cut takes "
+			"back what its server has not synced, up to two "
+			"minutes, which is sent again as far as the log "
+			"reaches; give it three replicas",
+			stream);
+}
+
+static int check_target(struct nats_link *l, const struct option_source *o,
+			const struct apply_setup *setup,
+			struct connector_findings *out, struct err *e)
+{
+	struct event_maker *maker = NULL;
+	struct nats_stream s = {0};
+	struct err why = {0};
+
+	event_check(o, &nats_manner, setup->tables, setup->n_tables, out);
+	/* What is wrong with the options is a finding by now. */
+	if (event_open(setup, o, &nats_manner, &maker, &why))
+		return 0;
+	const int rc = nats_look_at_target(l, maker, setup->n_tables, &s, &why);
+	event_close(maker);
+	if (rc && rc != ERR_INVALID)
+		return err_copy(e, &why);
+	if (rc) {
+		connector_find(out, true, NULL, NULL, "%s", why.text);
+		return 0;
+	}
+	warn_of_losses(o, &s, out);
+	connector_find(out, false, NULL, NULL,
+		       "each change is stored in the stream %s once, in the "
+		       "order of the source%s",
+		       l->stream,
+		       s.is_there ? ""
+				  : "; the stream is made, without limits");
+	connector_find_label(out, FINDING_NOTE);
+	return 0;
+}
+
+static int check_source(struct nats_link *l, struct connector_findings *out,
+			struct err *e)
+{
+	struct nats_stream s;
+	const int rc = nats_stream_look(l, &s, e);
+
+	if (rc)
+		return rc;
+	if (!s.is_there)
+		connector_find(out, true, NULL, NULL, NATS_NO_STREAM,
+			       l->stream);
+	if (s.drops_read)
+		connector_find(out, true, NULL, NULL,
+			       "the stream %s drops a message when it is read, "
+			       "which is before our log has it: read one whose "
+			       "retention is limits",
+			       l->stream);
+	connector_find(out, false, NULL, NULL,
+		       "each message of the stream %s is taken once, in its "
+		       "order; where it drops its oldest before that, a gap is "
+		       "told",
+		       l->stream);
+	connector_find_label(out, FINDING_NOTE);
+	return 0;
+}
+
+static int nats_check(const struct connector_target *t,
+		      const struct connector_table *tables, size_t n,
+		      struct connector_findings *out, struct err *e)
+{
+	const struct option_source o = {t, options};
+	struct connector_table *written =
+		arena_zero(out->arena, n + 1, sizeof *written);
+	struct apply_setup setup = {.target = *t, .tables = written};
+	struct nats_link l;
+	int rc = nats_link_open(&l, &o, e);
+
+	for (size_t i = 0; i < n; i++)
+		if (!tables[i].side->is_source)
+			written[setup.n_tables++] = tables[i];
+	if (rc == 0 && setup.n_tables)
+		rc = check_target(&l, &o, &setup, out, e);
+	if (rc == 0 && setup.n_tables < n) {
+		inflow_check(&o, '.', tables, n, out);
+		rc = check_source(&l, out, e);
+	}
+	nats_link_close(&l);
+	return rc;
+}
+
+/* The stream is its readers', and stays. A capture leaves nothing. */
+static int nats_forget(const struct connector_target *t, uint32_t task_id,
+		       struct err *e)
+{
+	struct nats_link l;
+
+	if (task_kind(task_id) == TASK_CAPTURE)
+		return 0;
+	int rc = nats_link_open(&l, &(struct option_source){t, options}, e);
+	if (rc == 0)
+		rc = nats_mark_forget(&l, t->cluster, task_id, e);
+	nats_link_close(&l);
+	return rc;
+}
+
+const struct connector connector_nats = {
+	.type = "nats",
+	.options = options,
+	EVENT_KIND,
+	.traits = {EVENT_TRAITS, .stores_checkpoint = true,
+		   .gives_what_fits = true},
+	.test = nats_test,
+	.check = nats_check,
+	.forget = nats_forget,
+	.capture = {.open = nats_capture_open,
+		    .start = nats_capture_start,
+		    .poll = nats_capture_poll,
+		    .confirm = nats_capture_confirm,
+		    .figures = nats_capture_figures,
+		    .interrupt = nats_capture_interrupt,
+		    .close = nats_capture_close},
+	.apply = {.open = nats_apply_open,
+		  .write = nats_apply_write,
+		  .flush = nats_apply_flush,
+		  .interrupt = nats_apply_interrupt,
+		  .close = nats_apply_close},
+};

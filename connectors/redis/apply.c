@@ -1,0 +1,391 @@
+/* Streams as a target. A hash has the epoch and `at`: the checkpoint, and the
+ * place of the last message. One script compares both, adds entries and moves
+ * `at`, so they are kept and lost together; what stands in front of that place
+ * is not sent again.
+ *
+ * The id of an entry is BASE+INDEX-ORDINAL*2^32+PIECE. A stream that others
+ * have filled has ids of milliseconds, and its base leads beyond them. Lua has
+ * only doubles, so all of that is counted here. */
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "connectors/event/parcel.h"
+#include "connectors/redis/redis.h"
+
+enum {
+	/* Of one script, during which the server answers nobody. */
+	SCRIPT_BYTES = 1 << 20,
+	/* Its preset of proto-max-bulk-len, for a server that does not tell. */
+	BULK_BYTES = 512 << 20,
+};
+/* So long a flush waits for a replica. */
+#define REPLICA_MS "200"
+
+#define READ_HASH                                                   \
+	"local was = redis.call('HMGET', KEYS[1], 'epoch', 'at') "  \
+	"if tonumber(was[1] or 0) > tonumber(ARGV[1]) then return " \
+	"redis.error_reply('FENCED the task has a newer owner') end "
+
+/* Of the hash; the epoch. */
+static const char open_script[] = READ_HASH
+	"local at = was[2] or '0 0 0 0' "
+	"redis.call('HSET', KEYS[1], 'epoch', ARGV[1], 'at', at) return at";
+
+/* Of the hash and a stream. Gives its last id and its base. */
+static const char look_script[] =
+	"local last = '0-0' "
+	"if redis.call('EXISTS', KEYS[2]) == 1 then "
+	" local info = redis.pcall('XINFO', 'STREAM', KEYS[2]) "
+	" if info.err then return info end "
+	" for i = 1, #info, 2 do "
+	"  if info[i] == 'last-generated-id' then last = info[i + 1] end "
+	" end "
+	"end "
+	"return {last, redis.call('HGET', KEYS[1], 'base:' .. KEYS[2]) or '0'}";
+
+/* Of the hash and the streams; the epoch, `at` before and behind, and for each
+ * entry the place of its key, `at` behind it, and the words of its XADD with
+ * their number. Nothing is undone where a script fails: so the hash is written
+ * first, which shows that it can be, and says how far it came. */
+static const char add_script[] = READ_HASH
+	"if was[1] ~= ARGV[1] or was[2] ~= ARGV[2] then return "
+	" redis.error_reply('CHANGED the checkpoint is another one') end "
+	"local at, i = ARGV[2], 4 "
+	"if #ARGV == 3 and at == ARGV[3] then return 1 end "
+	"redis.call('HSET', KEYS[1], 'at', at) "
+	"while i <= #ARGV do "
+	" local last = i + 2 + ARGV[i + 2] "
+	" local said = redis.pcall('XADD', KEYS[ARGV[i] + 2], "
+	"  unpack(ARGV, i + 3, last)) "
+	" if type(said) == 'table' then "
+	"  redis.call('HSET', KEYS[1], 'at', at) return said end "
+	" at, i = ARGV[i + 1], last + 1 "
+	"end "
+	"redis.call('HSET', KEYS[1], 'at', ARGV[3]) return 1";
+
+struct stream {
+	char *key;
+	uint64_t base;
+};
+
+struct standing {
+	uint64_t index;
+	struct event_place place;
+};
+
+struct apply_handle {
+	struct apply_setup setup;
+	struct option_source options;
+	struct redis_link link;
+	struct parcel parcel;
+	char hash[REDIS_WORD_BYTES];
+	const char *keep; /* NULL: all */
+	bool is_extended;
+	uint64_t bulk_bytes_max;
+	struct standing at;
+	struct stream *streams;
+	size_t n_streams, streams_cap;
+};
+
+/* Exactly n numbers, with `between` between them. */
+static bool read_numbers(struct bytes text, char between, uint64_t *out,
+			 size_t n)
+{
+	for (size_t i = 0; i + 1 < n; i++) {
+		const uint8_t *end = memchr(text.data, between, text.len);
+		const size_t len = end ? (size_t)(end - text.data) : 0;
+
+		if (!resp_decode_number((struct bytes){text.data, len},
+					&out[i]))
+			return false;
+		text = (struct bytes){end + 1, text.len - len - 1};
+	}
+	return resp_decode_number(text, &out[n - 1]);
+}
+
+static void add_standing(struct redis_words *w, struct standing at)
+{
+	char text[REDIS_WORD_BYTES];
+
+	snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %u %u", at.index,
+		 at.place.index, at.place.ordinal, at.place.piece);
+	redis_words_text(w, text);
+}
+
+static uint64_t sequence_of(struct event_place p)
+{
+	return (uint64_t)p.ordinal << 32 | p.piece;
+}
+
+/* -- streams --------------------------------------------------------------- */
+static int store_base(struct apply_handle *h, const char *key, uint64_t base,
+		      struct err *e)
+{
+	struct value_buf field = {0};
+	struct redis_words w = {0};
+
+	value_buf_put(&field, "base:", strlen("base:"));
+	value_buf_put(&field, key, strlen(key));
+	redis_words_add(&w, value_buf_view(&field));
+	redis_words_number(&w, base);
+	const int rc = redis_link_ask(
+		&h->link, (const char *[]){"HSET", h->hash, NULL}, &w, e);
+	value_buf_free(&field);
+	value_buf_free(&w.buf);
+	return rc;
+}
+
+static int find_base(struct apply_handle *h, const char *key, uint64_t *base,
+		     struct err *e)
+{
+	const char *const look[] = {"EVAL",  look_script, "2",
+				    h->hash, key,         NULL};
+	const struct event_place ours = h->at.place;
+	uint64_t last[2];
+
+	if (redis_link_ask(&h->link, look, NULL, e))
+		return err_wrap(e, key);
+	if (!read_numbers(redis_link_next(&h->link), '-', last, 2) ||
+	    !resp_decode_number(redis_link_next(&h->link), base) ||
+	    last[0] > INT64_MAX)
+		return err_set(e, ERR_INVALID,
+			       "the stream %.200s has no ids left behind its "
+			       "last one: change the option stream",
+			       key);
+	if (last[0] < *base + ours.index ||
+	    (last[0] == *base + ours.index && last[1] <= sequence_of(ours)))
+		return 0;
+	*base = last[0] + 1 - ours.index;
+	return store_base(h, key, *base, e);
+}
+
+static int find_stream(struct apply_handle *h, const char *key, size_t *nth,
+		       struct err *e)
+{
+	uint64_t base = 0;
+
+	for (*nth = 0; *nth < h->n_streams; ++*nth)
+		if (strcmp(h->streams[*nth].key, key) == 0)
+			return 0;
+	const int rc = find_base(h, key, &base, e);
+	if (rc)
+		return rc;
+	h->streams = mem_room(h->streams, h->n_streams, &h->streams_cap,
+			      sizeof *h->streams);
+	h->streams[h->n_streams++] = (struct stream){mem_strdup(key), base};
+	return 0;
+}
+
+/* -- entries --------------------------------------------------------------- */
+/* Redis has no null; this is Debezium Server's word for it. */
+static struct bytes or_default(struct bytes b)
+{
+	return b.data ? b : bytes_of_text("default");
+}
+
+static void add_extended(struct redis_words *w, const struct event_message *m)
+{
+	redis_words_text(w, "key");
+	redis_words_add(w, or_default(m->key));
+	redis_words_text(w, "value");
+	redis_words_add(w, or_default(m->value));
+	for (size_t i = 0; i < m->n_headers; i++) {
+		const size_t len = strlen(m->headers[i].name);
+
+		redis_words_text(w, m->headers[i].name);
+		uint8_t *name = w->buf.data + w->buf.len - strlen("\r\n") - len;
+		for (size_t k = 0; k < len; k++)
+			name[k] = (uint8_t)toupper(name[k]);
+		redis_words_add(w, m->headers[i].value);
+	}
+}
+
+static int add_entry(struct apply_handle *h, const struct event_message *m,
+		     struct redis_words *w, struct err *e)
+{
+	const size_t n_fields = h->is_extended ? 2 + m->n_headers : 1;
+	char id[REDIS_WORD_BYTES];
+	size_t nth;
+	const int rc = find_stream(h, m->topic, &nth, e);
+
+	if (rc)
+		return rc;
+	redis_words_number(w, nth);
+	add_standing(w, (struct standing){h->at.index, m->place});
+	redis_words_number(w, (h->keep ? 4 : 1) + 2 * n_fields);
+	if (h->keep) {
+		redis_words_text(w, "MAXLEN");
+		redis_words_text(w, "~");
+		redis_words_text(w, h->keep);
+	}
+	snprintf(id, sizeof id, "%" PRIu64 "-%" PRIu64,
+		 h->streams[nth].base + m->place.index, sequence_of(m->place));
+	redis_words_text(w, id);
+	if (h->is_extended) {
+		add_extended(w, m);
+	} else {
+		redis_words_add(w, or_default(m->key));
+		redis_words_add(w, or_default(m->value));
+	}
+	return 0;
+}
+
+/* entries may be NULL. */
+static int move_to(struct apply_handle *h, struct standing to,
+		   const struct redis_words *entries, struct err *e)
+{
+	struct redis_words w = {0};
+
+	redis_words_number(&w, 1 + h->n_streams);
+	redis_words_text(&w, h->hash);
+	for (size_t i = 0; i < h->n_streams; i++)
+		redis_words_text(&w, h->streams[i].key);
+	redis_words_number(&w, h->setup.epoch);
+	add_standing(&w, h->at);
+	add_standing(&w, to);
+	if (entries) {
+		value_buf_put(&w.buf, entries->buf.data, entries->buf.len);
+		w.n += entries->n;
+	}
+	const int rc = redis_link_ask(
+		&h->link, (const char *[]){"EVAL", add_script, NULL}, &w, e);
+	value_buf_free(&w.buf);
+	if (rc == 0)
+		h->at = to;
+	return rc;
+}
+
+int redis_apply_write(struct apply_handle *h, const struct apply_group *g,
+		      struct apply_rejects *rejects, struct err *e)
+{
+	const struct parcel *p = &h->parcel;
+	struct redis_words entries = {0};
+	struct standing to = h->at;
+	int rc = parcel_fill(&h->parcel, g, h->at.place, rejects, e);
+
+	for (size_t i = 0; rc == 0 && i < p->n; i++) {
+		if (entries.buf.len >= SCRIPT_BYTES) {
+			rc = move_to(h, to, &entries, e);
+			entries.n = entries.buf.len = 0;
+		}
+		if (rc == 0)
+			rc = add_entry(h, &p->list[i], &entries, e);
+		to.place = p->list[i].place;
+	}
+	if (!g->goes_on)
+		to.index = g->to_index;
+	if (rc == 0)
+		rc = move_to(h, to, entries.n ? &entries : NULL, e);
+	value_buf_free(&entries.buf);
+	return rc;
+}
+
+/* Where a replica may take over, it has to have all that the log forgets. */
+int redis_apply_flush(struct apply_handle *h, struct err *e)
+{
+	const char *const wait[] = {"WAIT", "1", REPLICA_MS, NULL};
+	char n_replicas[REDIS_WORD_BYTES];
+	uint64_t n = 0;
+	int rc = move_to(h, h->at, NULL, e);
+
+	if (rc)
+		return rc;
+	redis_link_info(&h->link, "connected_slaves", n_replicas);
+	if (!resp_decode_number(bytes_of_text(n_replicas), &n) || n == 0)
+		return 0;
+	if ((rc = redis_link_ask(&h->link, wait, NULL, e)))
+		return rc;
+	return resp_decode_number(redis_link_next(&h->link), &n) && n
+		       ? 0
+		       : err_set(e, ERR_BUSY,
+				 "no replica of %s has the last entries yet",
+				 socket_name(h->link.socket));
+}
+
+/* -- the handle ------------------------------------------------------------ */
+static int weigh(void *ctx, const struct event_message *m, struct err *e)
+{
+	const struct apply_handle *h = ctx;
+	size_t len = m->key.len > m->value.len ? m->key.len : m->value.len;
+
+	for (size_t i = 0; h->is_extended && i < m->n_headers; i++)
+		if (m->headers[i].value.len > len)
+			len = m->headers[i].value.len;
+	if (len <= h->bulk_bytes_max)
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "its message has %zu bytes, and Redis takes %" PRIu64
+		       ": raise proto-max-bulk-len there, and replay it",
+		       len, h->bulk_bytes_max);
+}
+
+static int raise_epoch(struct apply_handle *h, struct err *e)
+{
+	char epoch[REDIS_WORD_BYTES];
+	const char *const texts[] = {"EVAL",  open_script, "1",
+				     h->hash, epoch,       NULL};
+	uint64_t at[4];
+
+	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
+	const int rc = redis_link_ask(&h->link, texts, NULL, e);
+	if (rc)
+		return rc;
+	if (!read_numbers(redis_link_next(&h->link), ' ', at, 4))
+		return err_set(e, ERR_CORRUPT,
+			       "somebody has changed the hash %s: delete it, "
+			       "and all that the log has is sent again",
+			       h->hash);
+	h->at = (struct standing){at[0],
+				  {at[1], (uint32_t)at[2], (uint32_t)at[3]}};
+	return 0;
+}
+
+int redis_apply_open(const struct apply_setup *setup, struct apply_handle **out,
+		     uint64_t *applied_index, struct err *e)
+{
+	struct apply_handle *h = mem_zero(1, sizeof *h);
+	char bulk[REDIS_WORD_BYTES];
+	int rc;
+
+	h->setup = *setup;
+	h->options = (struct option_source){&h->setup.target,
+					    connector_redis.options};
+	h->keep = option_find(&h->options, "keep");
+	h->is_extended =
+		strcmp(option_find(&h->options, "entry"), "extended") == 0;
+	h->parcel = (struct parcel){.weigh = weigh, .ctx = h};
+	parcel_init(&h->parcel);
+	redis_name_hash(&setup->target, setup->task_id, h->hash);
+	if ((rc = event_open(&h->setup, &h->options, &redis_manner,
+			     &h->parcel.maker, e)) ||
+	    (rc = redis_link_open(&h->link, &h->options, e)) ||
+	    (rc = raise_epoch(h, e))) {
+		redis_apply_close(h);
+		return rc;
+	}
+	redis_link_setting(&h->link, "proto-max-bulk-len", bulk);
+	if (!resp_decode_number(bytes_of_text(bulk), &h->bulk_bytes_max))
+		h->bulk_bytes_max = BULK_BYTES;
+	*applied_index = h->at.index;
+	*out = h;
+	return 0;
+}
+
+void redis_apply_interrupt(struct apply_handle *h)
+{
+	wait_bell_ring(&h->link.bell);
+}
+
+void redis_apply_close(struct apply_handle *h)
+{
+	if (!h)
+		return;
+	redis_link_close(&h->link);
+	parcel_clear(&h->parcel);
+	for (size_t i = 0; i < h->n_streams; i++)
+		free(h->streams[i].key);
+	free(h->streams);
+	free(h);
+}

@@ -1,0 +1,162 @@
+#include "connectors/redis/redis.h"
+
+#include <stdio.h>
+
+#include "connectors/event/kind.h"
+
+static const char *const entry_words[] = {"compact", "extended", NULL};
+
+static const struct connector_option options[] = {
+	SOCKET_OPTIONS,
+	{.name = "port",
+	 .doc = "Its TCP port.",
+	 .preset = "6379",
+	 .is_number = true,
+	 .max = UINT16_MAX},
+	{.name = "user", .doc = "The user of its ACL; without it, `default`."},
+	{.name = "password", .doc = "Of that user.", .is_secret = true},
+	{.name = "database",
+	 .doc = "The number of the database.",
+	 .preset = "0",
+	 .is_number = true},
+	{.name = "stream",
+	 .doc = "The key of a table's stream, in place of `topic`: "
+		"shop:{table}."},
+	{.name = "entry",
+	 .doc = "An entry is one pair of key and value, or has the fields key, "
+		"value and one for each header.",
+	 .preset = "compact",
+	 .words = entry_words},
+	{.name = "keep",
+	 .doc = "About so many entries stay in each stream, read or not; "
+		"without it, all.",
+	 .is_number = true,
+	 .max = INT64_MAX},
+	EVENT_OPTIONS,
+	{.name = NULL},
+};
+
+const struct event_manner redis_manner = {.topic_option = "stream"};
+
+/* Settings under which the server loses what it has taken. */
+static const struct risk {
+	const char *info, *begin; /* a line of INFO, and how its value begins */
+	const char *text, *repair;
+} risks[] = {
+	{"aof_enabled", "0",
+	 "it has no append-only file: a restart takes back what came since its "
+	 "last snapshot, which is sent again as far as the log reaches",
+	 "CONFIG SET appendonly yes"},
+	{"maxmemory_policy", "allkeys",
+	 "it evicts any key when its memory is full, also streams and the "
+	 "checkpoint",
+	 "CONFIG SET maxmemory-policy noeviction"},
+	{"role", "slave", "it is a replica, and takes no writes",
+	 "name the primary in the option host"},
+};
+enum { N_RISKS = sizeof risks / sizeof risks[0] };
+
+static bool has_risk(struct redis_link *l, const struct risk *r)
+{
+	char word[REDIS_WORD_BYTES];
+
+	redis_link_info(l, r->info, word);
+	return strncmp(word, r->begin, strlen(r->begin)) == 0;
+}
+
+void redis_name_hash(const struct connector_target *t, uint32_t task_id,
+		     char out[REDIS_WORD_BYTES])
+{
+	snprintf(out, REDIS_WORD_BYTES, "synod:%.8s:%u", t->cluster, task_id);
+}
+
+/* A script that does nothing shows whether we may run any. */
+static int reach(struct redis_link *l, const struct connector_target *t,
+		 struct err *e)
+{
+	const char *const probe[] = {"EVAL", "return 1", "0", NULL};
+	const int rc =
+		redis_link_open(l, &(struct option_source){t, options}, e);
+
+	return rc ? rc : redis_link_ask(l, probe, NULL, e);
+}
+
+static int redis_test(const struct connector_target *t, char *text, size_t cap,
+		      struct err *e)
+{
+	char version[REDIS_WORD_BYTES];
+	struct redis_link l;
+	const int rc = reach(&l, t, e);
+
+	if (rc == 0) {
+		redis_link_info(&l, "redis_version", version);
+		snprintf(text, cap, "Redis %s",
+			 version[0] ? version : "that does not answer INFO");
+	}
+	for (size_t i = 0; rc == 0 && i < N_RISKS; i++)
+		if (has_risk(&l, &risks[i]))
+			snprintf(text + strlen(text), cap - strlen(text),
+				 "; %s (%s)", risks[i].text, risks[i].repair);
+	redis_link_close(&l);
+	return rc;
+}
+
+static int redis_check(const struct connector_target *t,
+		       const struct connector_table *tables, size_t n,
+		       struct connector_findings *out, struct err *e)
+{
+	const struct option_source source = {t, options};
+	struct redis_link l;
+	const int rc = reach(&l, t, e);
+
+	for (size_t i = 0; rc == 0 && i < N_RISKS; i++) {
+		if (!has_risk(&l, &risks[i]))
+			continue;
+		connector_find(out, false, NULL, risks[i].repair, "%s",
+			       risks[i].text);
+		connector_find_label(out, FINDING_BY_HAND);
+	}
+	redis_link_close(&l);
+	if (rc)
+		return rc;
+	event_check(&source, &redis_manner, tables, n, out);
+	connector_find(out, false, NULL, NULL,
+		       "each change is added to its stream once, in the order "
+		       "of the source; %s",
+		       option_find(&source, "keep")
+			       ? "old entries go, whether they were read or not"
+			       : "without the option keep a stream only grows");
+	connector_find_label(out, FINDING_NOTE);
+	return 0;
+}
+
+/* The streams are their readers', and stay. */
+static int redis_forget(const struct connector_target *t, uint32_t task_id,
+			struct err *e)
+{
+	char hash[REDIS_WORD_BYTES];
+	struct redis_link l;
+	int rc = redis_link_open(&l, &(struct option_source){t, options}, e);
+
+	redis_name_hash(t, task_id, hash);
+	if (rc == 0)
+		rc = redis_link_ask(&l, (const char *[]){"DEL", hash, NULL},
+				    NULL, e);
+	redis_link_close(&l);
+	return rc;
+}
+
+const struct connector connector_redis = {
+	.type = "redis",
+	.options = options,
+	EVENT_KIND,
+	.traits = {EVENT_TRAITS, .stores_checkpoint = true},
+	.test = redis_test,
+	.check = redis_check,
+	.forget = redis_forget,
+	.apply = {.open = redis_apply_open,
+		  .write = redis_apply_write,
+		  .flush = redis_apply_flush,
+		  .interrupt = redis_apply_interrupt,
+		  .close = redis_apply_close},
+};

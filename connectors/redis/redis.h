@@ -1,0 +1,24 @@
+/* Redis: its streams as a target. What the files of this room share; the
+ * functions are those of connectors/seam/apply.h. docs/kinds/redis.md is the
+ * manual. */
+#ifndef CONNECTORS_REDIS_REDIS_H
+#define CONNECTORS_REDIS_REDIS_H
+
+#include "connectors/event/event.h"
+#include "connectors/redis/link.h"
+
+extern const struct event_manner redis_manner;
+
+/* Of the hash that has the checkpoint of a task. */
+void redis_name_hash(const struct connector_target *t, uint32_t task_id,
+		     char out[REDIS_WORD_BYTES]);
+
+int redis_apply_open(const struct apply_setup *setup, struct apply_handle **out,
+		     uint64_t *applied_index, struct err *e);
+int redis_apply_write(struct apply_handle *h, const struct apply_group *g,
+		      struct apply_rejects *rejects, struct err *e);
+int redis_apply_flush(struct apply_handle *h, struct err *e);
+void redis_apply_interrupt(struct apply_handle *h);
+void redis_apply_close(struct apply_handle *h);
+
+#endif
