@@ -103,16 +103,37 @@ static struct bytes data_of(const natsMsg *m)
 }
 
 /* -- the ordeal ------------------------------------------------------------ */
+/* By a consumer: one request a message could not keep up with the writer. */
+static void read_news(struct bus *b)
+{
+	natsSubscription *news = NULL;
+	jsStreamInfo *info = NULL;
+	jsSubOptions from;
+
+	if (js_GetStreamInfo(&info, b->js, "SHOP", NULL, NULL))
+		return;
+	MUST(jsSubOptions_Init(&from));
+	from.Stream = "SHOP";
+	from.Config.AckPolicy = js_AckNone;
+	from.Config.DeliverPolicy = js_DeliverByStartSequence;
+	from.Config.OptStartSeq = b->n_read + 1;
+	MUST(js_SubscribeSync(&news, b->js, "shop.*", NULL, &from, NULL));
+	while (b->n_read < info->State.LastSeq) {
+		b->read = mem_room(b->read, b->n_read, &b->cap, sizeof(void *));
+		MUST(natsSubscription_NextMsg(&b->read[b->n_read++], news,
+					      STAGE_WAIT_MS));
+	}
+	natsSubscription_Unsubscribe(news);
+	natsSubscription_Destroy(news);
+	jsStreamInfo_Destroy(info);
+}
+
 static void read_all(void *ctx, struct ordeal *o)
 {
 	struct bus *b = ctx;
 	const char *id;
 
-	for (natsMsg *m;
-	     !js_GetMsg(&m, b->js, "SHOP", b->n_read + 1, NULL, NULL);) {
-		b->read = mem_room(b->read, b->n_read, &b->cap, sizeof(void *));
-		b->read[b->n_read++] = m;
-	}
+	read_news(b);
 	for (size_t i = 0; i < b->n_read; i++)
 		if (natsMsgHeader_Get(b->read[i], "synod-id", &id) == NATS_OK)
 			ordeal_message(o, id, data_of(b->read[i]).data,
