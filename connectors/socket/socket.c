@@ -167,7 +167,7 @@ static int shake_hands(struct socket *s, struct err *e)
 	return 0;
 }
 
-static int start_tls(struct socket *s, const struct option_source *options,
+int socket_start_tls(struct socket *s, const struct option_source *options,
 		     bool verifies, struct err *e)
 {
 	char host[NAME_BYTES];
@@ -216,7 +216,8 @@ int socket_open(const struct option_source *options,
 	int rc = connect_host(s, host, port, e);
 
 	if (rc == 0 && strcmp(tls, "disable") != 0)
-		rc = start_tls(s, options, strcmp(tls, "require") != 0, e);
+		rc = socket_start_tls(s, options, strcmp(tls, "require") != 0,
+				      e);
 	if (rc)
 		socket_close(s);
 	else

@@ -36,6 +36,9 @@ struct socket;
 int socket_open(const struct option_source *options,
 		const struct wait_bell *bell, struct socket **out,
 		struct err *e);
+/* TLS from here on, on one that was opened in clear. */
+int socket_start_tls(struct socket *s, const struct option_source *options,
+		     bool verifies, struct err *e);
 void socket_close(struct socket *s); /* NULL is allowed */
 
 /* All of it. The server may stand still for CONNECTOR_CALL_MS at a time. */
