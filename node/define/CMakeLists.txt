@@ -40,7 +40,7 @@ synod_room(synod_define
     plan_table.c
     policy.c
     quality.c
-    refs.c
+    refers.c refs.c
     rounds.c
     rules.c
     schema.c
@@ -56,7 +56,7 @@ synod_room(synod_define
     traits.c
     trees.c
     type.c
-    use.c
+    unwritten.c use.c
     used.c
     where.c
   NEEDS synod_config synod_connectors synod_core synod_script)

@@ -95,7 +95,12 @@ static void clear_column(const struct heir *h, size_t field)
 	const struct line_subject what = {
 		"table",
 		line_format(c->plan, "%s/%s", h->sync->name, h->table->name)};
-	if (why) {
+	if (!k->connector->apply.run) {
+		line_add(c->plan, LINE_WARNING, what,
+			 "the values of column %s stay in %s. To be rid of "
+			 "them, first let an expression write NULL there",
+			 name, k->definition->name);
+	} else if (why) {
 		line_add(c->plan, LINE_WARNING, what,
 			 "the values of column %s stay in %s: %s. To be rid of "
 			 "them run there: %s",

@@ -93,6 +93,11 @@ static const struct config_field field_fields[] = {
 	 .preset = "refuse",
 	 .offset = offsetof(struct define_field, lossy),
 	 .words = losses},
+	{.name = "refers_to",
+	 .kind = FIELD_TEXT,
+	 .doc = "Of an attribute of a directory that holds a DN: the value is "
+		"that of this attribute of the other entry.",
+	 .offset = offsetof(struct define_field, refers_to)},
 	{.name = "CONNECTION",
 	 .kind = FIELD_OTHERS,
 	 .doc = "What the column is called there; a column of one side only "

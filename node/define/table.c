@@ -240,7 +240,7 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	out->n_columns = w->n_fields;
 	out->columns = arena_zero(arena, w->n_fields, sizeof(out->columns[0]));
 	for (size_t j = 0; j < w->n_fields; j++)
-		out->columns[j] = lend(w->fields[j].columns[i]->name);
+		out->columns[j] = lend(table_column_name(w, &w->fields[j], i));
 	out->constants = s->slice.constants;
 	out->n_constants = s->slice.n_constants;
 	take_ignored(w, i, out);
@@ -329,6 +329,7 @@ Synod__Definition__Table *compile_table(struct compile *c,
 	w.was = lookup_table_named(lookup_sync_named(c->env->current, s->name),
 				   w.sides[0].schema.table);
 	table_take_fields(&w);
+	table_take_unwritten(&w);
 	table_drop_theirs(&w);
 	if (!w.is_bad)
 		table_adopt_key(&w);

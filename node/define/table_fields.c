@@ -23,7 +23,8 @@ compile_find_column(const struct connector_schema *schema, const char *name)
 {
 	const struct connector_column *found = NULL;
 	for (size_t i = 0; i < schema->n; i++)
-		if (strcmp(schema->columns[i].name, name) == 0)
+		if (strcmp(schema->columns[i].name, name) == 0 ||
+		    table_is_referral(&schema->columns[i], name))
 			return &schema->columns[i];
 	for (size_t i = 0; i < schema->n; i++) {
 		if (strcasecmp(schema->columns[i].name, name) != 0)
@@ -98,8 +99,8 @@ bool table_is_taken(const struct table_work *w, size_t side,
 	return false;
 }
 
-static struct table_field *make_field(struct table_work *w,
-				      struct config_place place)
+struct table_field *table_make_field(struct table_work *w,
+				     struct config_place place)
 {
 	struct compile *c = w->c;
 	if (w->n_fields == w->cap_fields) {
@@ -158,7 +159,7 @@ static bool may_lose(const struct table_work *w,
 static void take_written_field(struct table_work *w,
 			       const struct define_field *text, bool is_key)
 {
-	struct table_field *f = make_field(w, text->node->place);
+	struct table_field *f = table_make_field(w, text->node->place);
 	bool is_whole = true;
 	if (define_constant(w->sync, text))
 		return;
@@ -209,7 +210,7 @@ static bool is_left_out(const struct table_work *w, size_t side,
 static void take_same(struct table_work *w,
 		      const struct connector_column *first)
 {
-	struct table_field *f = make_field(w, w->text->node->place);
+	struct table_field *f = table_make_field(w, w->text->node->place);
 	if (first->is_generated || table_is_taken(w, 0, first) ||
 	    is_left_out(w, 0, first->name))
 		return;

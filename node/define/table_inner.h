@@ -82,6 +82,19 @@ void table_declare_fit(struct table_work *w, Synod__Definition__Table *t);
  * here on. */
 void table_adopt_key(struct table_work *w);
 
+/* -- refers.c ------------------------------------------------------- */
+/* What Side.columns has of the field: with its refers_to, where the column can
+ * take that. One that no side takes is reported. */
+const char *table_column_name(struct table_work *w, const struct table_field *f,
+			      size_t side);
+/* Is the name such a one, of this column? */
+bool table_is_referral(const struct connector_column *c, const char *name);
+
+/* -- unwritten.c ---------------------------------------------------- */
+/* Columns that only the source's `where` names become fields, if each target
+ * has a spare column (connectors/seam/unwritten.h). */
+void table_take_unwritten(struct table_work *w);
+
 /* -- theirs.c ------------------------------------------------------- */
 /* Of one way: fields go that no target could be given. */
 void table_drop_theirs(struct table_work *w);
@@ -101,6 +114,9 @@ void table_check_loss(struct table_work *w, const Synod__Definition__Table *t);
 /* -- table_fields.c ------------------------------------------------- */
 /* Those that are written down, and the columns of one name on all sides. */
 void table_take_fields(struct table_work *w);
+/* Room for one behind the last; it counts once n_fields is raised. */
+struct table_field *table_make_field(struct table_work *w,
+				     struct config_place place);
 /* Is the column part of a field? */
 bool table_is_taken(const struct table_work *w, size_t side,
 		    const struct connector_column *column);

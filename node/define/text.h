@@ -54,7 +54,8 @@ struct define_field {
 	bool is_all;        /* `all`: the columns that no other field has */
 	struct config_others sides;
 	const struct yaml_node *node;
-	int lossy; /* enum define_lossy */
+	int lossy;             /* enum define_lossy */
+	const char *refers_to; /* or NULL */
 };
 
 struct define_condition {

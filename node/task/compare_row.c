@@ -4,6 +4,7 @@
 
 #include "base/digest.h"
 #include "base/endian.h"
+#include "connectors/seam/unwritten.h"
 #include "connectors/worth.h"
 
 void compare_key_digest(struct bytes key, uint8_t out[COMPARE_KEY_BYTES])
@@ -64,12 +65,20 @@ static void put_compared(struct value_buf *buf,
 		put_worth(buf, value);
 }
 
+/* Only a table whose targets all drop it has such a field. */
+static bool is_unwritten(const Synod__Definition__Table *t, size_t field)
+{
+	return t->n_sides > 1 && field < t->sides[1]->n_columns &&
+	       unwritten_is_name(t->sides[1]->columns[field]);
+}
+
 uint64_t compare_digest(const Synod__Definition__Table *t,
 			const struct reader_row *row, struct value_buf *buf)
 {
 	buf->len = 0;
 	for (uint32_t i = 0; i < row->n_values && i < t->n_fields; i++)
-		put_compared(buf, t->fields[i], &row->values[i]);
+		if (!is_unwritten(t, i))
+			put_compared(buf, t->fields[i], &row->values[i]);
 	return digest64(buf->data, buf->len);
 }
 
