@@ -84,7 +84,7 @@ static void *keep_writing(void *ctx)
 		if (side_run(o->link, sql, &o->failure))
 			break;
 		o->n_writes = n;
-		stage_nap_ms(WRITER_NAP_MS);
+		stage_nap_ms(WRITER_NAP_MS + o->spec->slower_ms);
 	}
 	return NULL;
 }

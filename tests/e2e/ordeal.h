@@ -31,6 +31,7 @@ struct ordeal_spec {
 	const char
 		*sync_lines; /* more for the sync, four blanks deep, or NULL */
 	bool creates_tables; /* as acts_define_creating */
+	long slower_ms; /* between transactions, for a target that is slow */
 	enum ordeal_promise promise;
 	/* Tells ALL that the target has now, from its beginning, by the
 	 * functions below. It is called again and again; where the target

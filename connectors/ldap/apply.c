@@ -1,0 +1,310 @@
+/* Groups of rows: which of them an older owner has written, the guard against
+ * a flood of deletes, and the checkpoint behind them. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "connectors/ldap/directory.h"
+
+/* As those of an API, docs/HTTP.md. */
+enum { DELETES_MIN = 20, DELETES_PERCENT = 5, HOUR_S = 3600 };
+
+struct apply_handle {
+	struct directory d;
+	struct checkpoint checkpoint;
+	struct refer refer;
+	uint64_t n_entries; /* with those deleted within the hour; 0: unknown */
+};
+
+int directory_apply_open(const struct apply_setup *setup,
+			 struct apply_handle **out, uint64_t *applied_index,
+			 struct err *e)
+{
+	struct apply_handle *h = mem_zero(1, sizeof *h);
+	struct err why = {0};
+	int rc = directory_open(&h->d, &setup->target, &why);
+	struct shape *shapes =
+		arena_zero(&h->d.arena, setup->n_tables + 1, sizeof *shapes);
+
+	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
+		shape_init(&h->d, &setup->tables[i], &shapes[i]);
+	h->refer = (struct refer){
+		.d = &h->d, .shapes = shapes, .n_shapes = setup->n_tables};
+	if (rc || checkpoint_open(&h->checkpoint, &h->d, setup, &why) ||
+	    refer_open(&h->refer, &why)) {
+		directory_apply_close(h);
+		return err_copy(e, &why);
+	}
+	*applied_index = h->checkpoint.there.index;
+	*out = h;
+	return 0;
+}
+
+void directory_apply_interrupt(struct apply_handle *h)
+{
+	wait_bell_ring(&h->d.bell);
+}
+
+void directory_apply_close(struct apply_handle *h)
+{
+	if (!h)
+		return;
+	refer_close(&h->refer);
+	directory_close(&h->d);
+	free(h);
+}
+
+static const struct shape *shape_of(const struct apply_handle *h,
+				    const struct apply_row *row)
+{
+	size_t i = 0;
+
+	while (i < h->refer.n_shapes &&
+	       h->refer.shapes[i].table->table->id != row->table->table->id)
+		i++;
+	CHECK(i < h->refer.n_shapes);
+	return &h->refer.shapes[i];
+}
+
+static void reject(struct apply_rejects *rejects, size_t row, const char *text)
+{
+	struct apply_reject r = {.row = row, .code = ERR_DATA};
+
+	snprintf(r.text, sizeof r.text, "%s", text);
+	apply_rejects_add(rejects, &r);
+}
+
+/* -- what is written already ----------------------------------------------- */
+/* Rows that the task has made up, as to sweep a table, have no place. */
+static struct checkpoint_place place_of(const struct apply_row *row)
+{
+	if (!row->kind && !row->is_replay)
+		return (struct checkpoint_place){0};
+	return (struct checkpoint_place){row->index, row->ordinal};
+}
+
+static bool is_before(struct checkpoint_place a, struct checkpoint_place b)
+{
+	return a.index != b.index ? a.index < b.index : a.ordinal < b.ordinal;
+}
+
+static bool is_delete(const struct apply_row *row)
+{
+	return row->change.op == CHANGE_DELETE ||
+	       (row->change.op == CHANGE_ABSENT && row->is_authority);
+}
+
+/* The older owner may have put a delete off, to sweep its table later. So one
+ * is passed only where its row comes again. Should it write, the mark goes back
+ * to it, and all behind it is written again. */
+static bool is_passed(const struct apply_handle *h, const struct apply_group *g,
+		      size_t at)
+{
+	const struct apply_row *row = &g->rows[at];
+	const struct checkpoint_place place = place_of(row);
+
+	if (place.index <= g->from_index ||
+	    !is_before(place, h->checkpoint.there.mark))
+		return false;
+	if (!is_delete(row))
+		return row->change.op != CHANGE_TRUNCATE;
+	for (size_t i = at + 1; i < g->n; i++)
+		if (g->rows[i].change.table_id == row->change.table_id &&
+		    bytes_compare(g->rows[i].change.key, row->change.key) == 0)
+			return true;
+	return false;
+}
+
+/* -- too many deletes ------------------------------------------------------ */
+static int count_entry(void *ctx, const struct entry *entry, struct err *e)
+{
+	++*(uint64_t *)ctx;
+	return 0;
+}
+
+/* An account that may not list all sees fewer, and so may delete fewer. */
+static int find_allowance(struct apply_handle *h, uint64_t *out, struct err *e)
+{
+	static const char *const nothing[] = {LDAP_NO_ATTRS, NULL};
+	uint64_t n = h->d.removes ? h->checkpoint.next.n_deletes : 0;
+
+	for (size_t i = 0; !h->n_entries && i < h->refer.n_shapes; i++) {
+		const struct shape *s = &h->refer.shapes[i];
+		const struct entry_search all = {
+			.scope = LDAP_SCOPE_SUBTREE,
+			.filter =
+				name_format(&h->d.scratch, "(&%s(%s=*))",
+					    s->filter, s->columns[0].attribute),
+			.attributes = nothing,
+			.take = count_entry,
+			.ctx = &n};
+		const int rc = entry_list(&h->d, &all, e);
+
+		if (rc && h->d.result != LDAP_SIZELIMIT_EXCEEDED)
+			return rc;
+	}
+	if (!h->n_entries)
+		h->n_entries = n;
+	n = h->n_entries * DELETES_PERCENT / 100;
+	*out = n > DELETES_MIN ? n : DELETES_MIN;
+	return 0;
+}
+
+static struct bytes row_name(struct directory *d, const struct change *c)
+{
+	return bytes_of_text(name_format(&d->scratch, "%" PRIu32 " %s",
+					 c->table_id,
+					 name_escape(&d->scratch, c->key)));
+}
+
+/* Deletes that would take an entry away, also one that the group makes. */
+static int list_deletes(struct apply_handle *h, const struct apply_group *g,
+			struct apply_rejects *out, struct err *e)
+{
+	struct map *written = map_new();
+	struct bytes none;
+	int rc = 0;
+
+	for (size_t i = 0; rc >= 0 && i < g->n; i++) {
+		const struct apply_row *row = &g->rows[i];
+
+		arena_clear(&h->d.scratch);
+		if (is_passed(h, g, i) || row->is_replay)
+			continue;
+		const struct bytes name = row_name(&h->d, &row->change);
+
+		if (!is_delete(row)) {
+			map_put(written, name, (struct bytes){0});
+			continue;
+		}
+		rc = map_get(written, name, &none)
+			     ? 1
+			     : row_is_there(&h->d, shape_of(h, row),
+					    &row->change, e);
+		if (rc > 0)
+			reject(out, i, "");
+		rc = rc == ERR_DATA ? 0 : rc;
+	}
+	map_free(written);
+	return rc < 0 ? rc : 0;
+}
+
+/* Of a flood none goes, not even the first few. */
+static int guard_deletes(struct apply_handle *h, const struct apply_group *g,
+			 struct apply_rejects *rejects, struct err *e)
+{
+	struct checkpoint_state *s = &h->checkpoint.next;
+	const uint64_t now_s = (uint64_t)connector_wall_us() / 1000000;
+	const bool is_preset = h->d.max_deletes < 0;
+	uint64_t n = 0;
+	uint64_t n_max = is_preset ? DELETES_MIN : (uint64_t)h->d.max_deletes;
+
+	for (size_t i = 0; i < g->n; i++)
+		n += is_delete(&g->rows[i]) && !g->rows[i].is_replay;
+	if (n && now_s > s->deletes_s + HOUR_S) {
+		s->deletes_s = now_s;
+		s->n_deletes = h->n_entries = 0;
+	}
+	if (n == 0 || s->n_deletes + n <= n_max)
+		return 0;
+	int rc = is_preset ? find_allowance(h, &n_max, e) : 0;
+
+	if (rc || s->n_deletes + n <= n_max)
+		return rc;
+	rc = list_deletes(h, g, rejects, e);
+	if (rc || rejects->n == 0 || s->n_deletes + rejects->n <= n_max) {
+		apply_rejects_clear(rejects);
+		return rc;
+	}
+	h->n_entries = 0; /* there may be more by the next time */
+	err_set(e, ERR_DATA,
+		"more than %" PRIu64 " entries would be deleted within an hour "
+		"(max_deletes): synodctl dlq replay deletes them, dlq discard "
+		"keeps them, and drops later changes that wait behind",
+		n_max);
+	for (size_t i = 0; i < rejects->n; i++)
+		snprintf(rejects->list[i].text, sizeof rejects->list[i].text,
+			 "%s", e->text);
+	return ERR_DATA;
+}
+
+/* -- writing --------------------------------------------------------------- */
+static int write_row(struct apply_handle *h, const struct apply_row *row,
+		     struct err *e)
+{
+	/* The task then deletes row by row, and the guard counts them. */
+	if (row->change.op == CHANGE_TRUNCATE)
+		return err_set(e, ERR_DATA,
+			       "the table was emptied: synodctl dlq replay "
+			       "deletes all its entries, dlq discard keeps "
+			       "them");
+	const int rc = row_write(&h->refer, shape_of(h, row), row, e);
+
+	if (rc > 0 && !row->is_replay)
+		h->checkpoint.next.n_deletes++;
+	if (rc == ERR_SCHEMA)
+		return err_about(e, rc, row->table->side->table, NULL);
+	return rc < 0 ? rc : 0;
+}
+
+/* It ends at the first row that is refused: the mark never passes one that is
+ * neither written nor a dead letter. */
+static int write_rows(struct apply_handle *h, const struct apply_group *g,
+		      struct apply_rejects *rejects, struct err *e)
+{
+	struct checkpoint_place *marks = mem_zero(g->n + 1, sizeof *marks);
+	int rc = 0;
+
+	for (size_t i = g->n; i-- > 0;) {
+		marks[i] = place_of(&g->rows[i]);
+		if (i + 1 < g->n && is_before(marks[i + 1], marks[i]))
+			marks[i] = marks[i + 1];
+	}
+	for (size_t i = 0; rc == 0 && i < g->n; i++) {
+		arena_clear(&h->d.scratch);
+		if (!is_passed(h, g, i)) {
+			h->checkpoint.next.mark = marks[i];
+			rc = write_row(h, &g->rows[i], e);
+		}
+		if (rc == ERR_DATA)
+			reject(rejects, i, e->text);
+		g->is_written[i] = rc == 0;
+	}
+	free(marks);
+	h->checkpoint.next.mark = h->checkpoint.there.mark;
+	return rc;
+}
+
+static int write_group(struct apply_handle *h, const struct apply_group *g,
+		       struct apply_rejects *rejects, struct err *e)
+{
+	struct checkpoint *c = &h->checkpoint;
+
+	if (g->from_index != c->there.index)
+		return err_set(e, ERR_FENCED,
+			       "the checkpoint is at %" PRIu64
+			       ", not at %" PRIu64,
+			       c->there.index, g->from_index);
+	arena_clear(&h->d.scratch);
+	int rc = guard_deletes(h, g, rejects, e);
+
+	if (rc || (rc = write_rows(h, g, rejects, e)) || g->goes_on)
+		return rc;
+	/* Notes are in the midst of a row while its writes are not over. */
+	if (c->there.mark.index <= g->to_index &&
+	    (rc = refer_try_some(&h->refer, e)))
+		return rc;
+	c->next.index = g->to_index;
+	if (c->next.mark.index <= g->to_index)
+		c->next.mark = (struct checkpoint_place){0};
+	return checkpoint_store(c, e);
+}
+
+int directory_apply_write(struct apply_handle *h, const struct apply_group *g,
+			  struct apply_rejects *rejects, struct err *e)
+{
+	struct err why = {0};
+
+	return write_group(h, g, rejects, &why) ? err_copy(e, &why) : 0;
+}

@@ -1,0 +1,409 @@
+/* The kind `ldap`: its options, and what a plan asks of it. */
+#include <stdio.h>
+#include <strings.h>
+
+#include "connectors/contract.h"
+#include "connectors/ldap/directory.h"
+#include "connectors/seam/refers.h"
+#include "connectors/seam/unwritten.h"
+
+static const char *const kinds[] = {"openldap", "active-directory", NULL};
+static const char *const fates[] = {"disable", "move", "remove", NULL};
+
+const struct connector_option directory_options[] = {
+	{.name = "url",
+	 .doc = "ldaps://HOST, or ldap://HOST for StartTLS; one server, by its "
+		"own name.",
+	 .is_required = true},
+	{.name = "kind",
+	 .doc = "How accounts are made and disabled; openldap stands for all "
+		"other servers.",
+	 .preset = "openldap",
+	 .words = kinds},
+	{.name = "bind",
+	 .doc = "DN of the account with which we log in.",
+	 .is_required = true},
+	{.name = "password",
+	 .doc = "Its password, as secret://NAME.",
+	 .is_required = true,
+	 .is_secret = true},
+	{.name = "base",
+	 .doc = "DN below which entries are searched and made.",
+	 .is_required = true},
+	{.name = "rdn",
+	 .doc = "The attribute that names a new entry.",
+	 .preset = "cn"},
+	{.name = "on_delete",
+	 .doc = "What becomes of the entry of a row that is deleted.",
+	 .preset = "disable",
+	 .words = fates},
+	{.name = "move_to",
+	 .doc = "DN of the container for entries whose rows are deleted; also "
+		"beside on_delete: disable."},
+	{.name = "disabled",
+	 .doc = "ATTRIBUTE=VALUE that disables an entry, save in Active "
+		"Directory.",
+	 .preset = "pwdAccountLockedTime=000001010000Z"},
+	{.name = "max_deletes",
+	 .doc = "Deletes of a sync within an hour; more become dead letters. "
+		"Default: 5 % of its entries, and at least 20."},
+	{.name = "state",
+	 .doc = "DN of the container in which we keep cn=synod; default: "
+		"base."},
+	{.name = "tls",
+	 .doc = "Only verify-full knows who answers.",
+	 .preset = "verify-full",
+	 .words = socket_tls_words},
+	{.name = "ca",
+	 .doc = "File with the CA that signed the server; default: those of "
+		"the host.",
+	 .is_path = true},
+	{.name = "cert",
+	 .doc = "File with our certificate and its key, where the server asks "
+		"for one.",
+	 .is_path = true},
+	{.name = NULL},
+};
+
+static const struct contract_row types[] = {
+	{.type = VALUE_TEXT,
+	 .natives = "text|texts|reference",
+	 .write = CONTRACT_CONDITION,
+	 .condition = "as the attribute allows; an empty one is none"},
+	{.type = VALUE_BOOL, .natives = "boolean"},
+	{.type = VALUE_INT64, .natives = "integer"},
+	{.type = VALUE_TIMESTAMP,
+	 .natives = "time",
+	 .write = CONTRACT_CONDITION,
+	 .condition = "of the years 1 to 9999"},
+	{.type = VALUE_BYTES,
+	 .natives = "binary",
+	 .write = CONTRACT_CONDITION,
+	 .condition = "of at most 2 MiB a row"},
+};
+
+/* Everything has a text, and a text may be in the form of any syntax. */
+static const char *directory_refuses(const struct connector_column *column,
+				     enum value_type type, const char *native)
+{
+	if (type == column->type || type == VALUE_TEXT ||
+	    unwritten_is_name(column->name))
+		return NULL;
+	if (column->type == VALUE_TEXT)
+		return type == VALUE_BYTES ? "it holds texts, not bytes" : NULL;
+	if (column->type == VALUE_INT64 &&
+	    (type == VALUE_UINT64 || type == VALUE_DECIMAL))
+		return NULL;
+	return "the syntax of the attribute is another one";
+}
+
+/* -- looking --------------------------------------------------------------- */
+static int find_containers(struct directory *d, struct err *e)
+{
+	static const char *const nothing[] = {LDAP_NO_ATTRS, NULL};
+	const char *const options[] = {"base", "move_to", "state"};
+	const char *const dns[] = {d->base, d->move_to,
+				   name_dn(&d->scratch, d->home, 1)};
+
+	for (size_t i = 0; i < sizeof dns / sizeof dns[0]; i++) {
+		struct entry entry;
+		const int rc =
+			dns[i] ? entry_read(d, dns[i], nothing, &entry, e) : 0;
+
+		if (rc)
+			return rc;
+		if (dns[i] && !entry.dn)
+			return err_set(
+				e, ERR_INVALID,
+				"option %s: there is no %.200s: make it, "
+				"and let the account of `bind` read it",
+				options[i], dns[i]);
+	}
+	return 0;
+}
+
+static int find_kind(struct directory *d, struct err *e)
+{
+	static const char *const what[] = {"supportedCapabilities", NULL};
+	struct entry root;
+	const int rc = entry_read(d, "", what, &root, e);
+
+	if (rc ||
+	    d->is_active == entry_has(&root, what[0],
+				      bytes_of_text("1.2.840.113556.1.4.800")))
+		return rc;
+	return err_set(e, ERR_INVALID,
+		       "the server is %s Active Directory: write kind: %s",
+		       d->is_active ? "no" : "an", kinds[!d->is_active]);
+}
+
+static int directory_test(const struct connector_target *t, char *text,
+			  size_t cap, struct err *e)
+{
+	struct directory d;
+	int rc = directory_open(&d, t, e);
+
+	if (rc == 0 && (rc = find_kind(&d, e)) == 0 &&
+	    (rc = find_containers(&d, e)) == 0)
+		snprintf(text, cap, "%s at %s, %s",
+			 d.is_active ? "Active Directory" : "LDAP",
+			 socket_name(d.socket),
+			 d.is_encrypted ? "with TLS" : "in clear");
+	directory_close(&d);
+	return rc;
+}
+
+/* A session with the schema of its server. */
+struct look {
+	struct directory d;
+	struct schema *schema;
+};
+
+static int look_open(struct look *l, const struct connector_target *t,
+		     struct err *e)
+{
+	const int rc = directory_open(&l->d, t, e);
+
+	l->schema = NULL;
+	return rc ? rc : schema_read(&l->d, &l->schema, e);
+}
+
+static int look_close(struct look *l, int rc)
+{
+	schema_free(l->schema);
+	directory_close(&l->d);
+	return rc;
+}
+
+static int directory_describe(const struct connector_target *t,
+			      const char *name, struct arena *arena,
+			      struct connector_schema *out, struct err *e)
+{
+	struct look l;
+	const int rc = look_open(&l, t, e);
+
+	return look_close(
+		&l, rc ? rc : schema_describe(l.schema, name, arena, out, e));
+}
+
+static int directory_describe_all(const struct connector_target *t,
+				  struct connector_look *looks, size_t n,
+				  struct arena *arena, struct err *e)
+{
+	struct look l;
+	const int rc = look_open(&l, t, e);
+
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		struct err why = {0};
+
+		schema_describe(l.schema, looks[i].name, arena,
+				&looks[i].schema, &why);
+		connector_looked(&looks[i], arena, &why);
+	}
+	return look_close(&l, rc);
+}
+
+static int directory_tables(const struct connector_target *t,
+			    struct arena *arena, const char **names, size_t max,
+			    struct err *e)
+{
+	struct look l;
+	const int rc = look_open(&l, t, e);
+
+	return look_close(
+		&l, rc ? rc : (int)schema_classes(l.schema, arena, names, max));
+}
+
+/* -- what stands in the way ------------------------------------------------ */
+struct checked {
+	struct look *look;
+	struct shape shape;
+	struct connector_schema schema;
+	struct connector_findings *out;
+};
+
+/* The number of columns where none is that attribute. */
+static size_t place_of(const struct shape *s, const char *attribute)
+{
+	size_t i = 0;
+
+	while (i < s->n &&
+	       !(s->columns[i].attribute &&
+		 strcasecmp(s->columns[i].attribute, attribute) == 0))
+		i++;
+	return i;
+}
+
+static bool has_column(const struct connector_schema *schema, const char *name)
+{
+	for (size_t i = 0; i < schema->n; i++)
+		if (strcasecmp(schema->columns[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+static void check_column(struct checked *k, const struct connector_column *c)
+{
+	const struct shape *s = &k->shape;
+	const char *table = s->table->side->table;
+	const size_t at = place_of(s, c->name);
+
+	if (at == s->n) {
+		if (!c->is_nullable && !c->is_generated)
+			connector_find(
+				k->out, true, table, NULL,
+				"every %s must have %s: add a field for it",
+				table, c->name);
+		return;
+	}
+	const char *by = s->columns[at].refers_to;
+	const char *length = strchr(c->native, '(');
+
+	if (by && !schema_has_attribute(k->look->schema, by))
+		connector_find(k->out, true, table, NULL,
+			       "refers_to of %s: no attribute has %.64s as its "
+			       "first name",
+			       c->name, by);
+	if (!by && strcmp(c->native, REFERS_NATIVE) == 0)
+		connector_find(
+			k->out, false, table, NULL,
+			"%s holds a DN: unless the rows have DNs, say by "
+			"which attribute the other entry is found, with "
+			"refers_to",
+			c->name);
+	if (length && k->look->d.is_active) {
+		connector_find(k->out, false, table, NULL,
+			       "%s holds at most %.*s characters: rows with "
+			       "more become dead letters",
+			       c->name, (int)strcspn(length + 1, ")"),
+			       length + 1);
+		connector_find_label(k->out, FINDING_NOTE);
+	}
+}
+
+static void check_disabling(struct checked *k)
+{
+	const struct directory *d = &k->look->d;
+	const char *table = k->shape.table->side->table;
+	const bool is_account =
+		d->is_active && has_column(&k->schema, DIRECTORY_ACCOUNT);
+
+	if (is_account && !d->is_encrypted)
+		connector_find(k->out, true, table, NULL,
+			       "a new account gets a password, which Active "
+			       "Directory takes only with TLS: leave tls: "
+			       "disable out");
+	if ((d->disables || is_account) &&
+	    place_of(&k->shape, d->off_attribute) < k->shape.n)
+		connector_find(k->out, true, table, NULL,
+			       "%s is written when a row comes or goes: leave "
+			       "its field out, and choose rows with `where`",
+			       d->off_attribute);
+	if (d->disables &&
+	    !(d->is_active ? is_account
+			   : schema_has_attribute(k->look->schema,
+						  d->off_attribute)))
+		connector_find(
+			k->out, true, table, NULL,
+			"a %s cannot be disabled, for it has no %s: %s"
+			"write on_delete: move or remove",
+			table, d->off_attribute,
+			d->is_active ? ""
+				     : "load the overlay ppolicy, name "
+				       "another attribute in `disabled`, or ");
+}
+
+static void check_table(struct checked *k)
+{
+	const struct shape *s = &k->shape;
+	const Synod__Definition__Side *side = s->table->side;
+	size_t n_places = 0;
+
+	if (!s->columns[0].attribute || s->columns[0].refers_to ||
+	    (s->n > 1 && s->table->table->fields[1]->is_key))
+		connector_find(k->out, true, side->table, NULL,
+			       "an entry is found by one attribute: the key "
+			       "has to be one column, and no reference");
+	for (size_t i = 0; i < s->n; i++)
+		n_places += !strcmp(side->columns[i], DIRECTORY_CONTAINER) ||
+			    !strcmp(side->columns[i], DIRECTORY_CONTAINER_DN);
+	if (n_places > 1)
+		connector_find(k->out, true, side->table, NULL,
+			       "give container or container_dn, not both");
+	if (side->n_constants)
+		connector_find(k->out, true, side->table, NULL,
+			       "a directory takes no constants: use an "
+			       "expression of a field");
+	if (place_of(s, k->look->d.rdn) == s->n)
+		connector_find(
+			k->out, true, side->table, NULL,
+			"%.64s names new entries: add a field for it, or "
+			"give another attribute as `rdn`",
+			k->look->d.rdn);
+	for (size_t i = 0; i < k->schema.n; i++)
+		check_column(k, &k->schema.columns[i]);
+	check_disabling(k);
+	connector_find(k->out, false, side->table, NULL,
+		       "each row is one entry, and has its last state there; "
+		       "entries are written one by one, not in transactions");
+	connector_find_label(k->out, FINDING_NOTE);
+}
+
+static int directory_check(const struct connector_target *t,
+			   const struct connector_table *tables, size_t n,
+			   struct connector_findings *out, struct err *e)
+{
+	struct look l;
+	int rc = look_open(&l, t, e);
+
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		struct checked k = {.look = &l, .out = out};
+
+		shape_init(&l.d, &tables[i], &k.shape);
+		rc = schema_describe(l.schema, tables[i].side->table,
+				     &l.d.arena, &k.schema, e);
+		if (rc == 0)
+			check_table(&k);
+	}
+	return look_close(&l, rc);
+}
+
+/* The other notes are about entries, which stay. */
+static int directory_forget(const struct connector_target *t, uint32_t task_id,
+			    struct err *e)
+{
+	struct directory d;
+	struct err why = {0};
+	int rc = directory_open(&d, t, &why);
+
+	if (rc == 0)
+		rc = note_drop(&d, checkpoint_name(&d, t->cluster, task_id),
+			       &why);
+	directory_close(&d);
+	return rc ? err_copy(e, &why) : 0;
+}
+
+const struct connector connector_ldap = {
+	.type = "ldap",
+	.options = directory_options,
+	.types = types,
+	.n_types = sizeof types / sizeof types[0],
+	.traits = {.stores_checkpoint = true},
+	.test = directory_test,
+	.describe = directory_describe,
+	.describe_all = directory_describe_all,
+	.tables = directory_tables,
+	.refuses = directory_refuses,
+	.check = directory_check,
+	.forget = directory_forget,
+	.apply = {.open = directory_apply_open,
+		  .write = directory_apply_write,
+		  .interrupt = directory_apply_interrupt,
+		  .close = directory_apply_close},
+	.read = {.open = directory_read_open,
+		 .next = directory_read_next,
+		 .find = directory_read_find,
+		 .estimate = directory_read_estimate,
+		 .interrupt = directory_read_interrupt,
+		 .close = directory_read_close},
+};

@@ -1,0 +1,199 @@
+/* Entries as rows, to be compared with their source. Those whose rows were
+ * deleted are none, and neither are those without a key of the table's type. */
+#include <stdlib.h>
+
+#include "connectors/ldap/directory.h"
+
+struct reader_handle {
+	struct directory d;
+	struct shape shape;
+	struct map *keys; /* NULL: they are not listed yet */
+	struct value_buf last;
+};
+
+static enum value_type type_of(const struct shape *s, size_t field)
+{
+	const Synod__Definition__Side *side = s->table->side;
+
+	for (size_t i = 0; i < side->n_mappings; i++)
+		if (side->mappings[i]->field == field)
+			return (enum value_type)side->mappings[i]->type;
+	return (enum value_type)s->table->table->fields[field]->type;
+}
+
+static struct bytes container_of(struct reader_handle *h,
+				 const struct entry *entry)
+{
+	struct arena *arena = &h->d.scratch;
+	const char *above = name_dn(arena, entry->dn, 1);
+	struct name_first name;
+
+	if (!above || name_is_same(arena, above, h->d.base))
+		return (struct bytes){0};
+	if (!h->shape.is_container_dn && name_first(arena, above, &name) &&
+	    name_is_same(arena, name_dn(arena, above, 1), h->d.base))
+		return name.value;
+	const size_t len = strlen(above), tail = strlen(h->d.base) + 1;
+
+	return (struct bytes){(const uint8_t *)above,
+			      len > tail ? len - tail : len};
+}
+
+static int read_cell(struct reader_handle *h, const struct entry *entry,
+		     const struct refer_from *at, struct bytes *out,
+		     struct err *e)
+{
+	const struct shape_column *c = &h->shape.columns[at->column];
+	const char *const by[] = {c->refers_to, NULL};
+	struct entry other;
+
+	*out = c->attribute ? entry_first(entry, c->attribute)
+			    : container_of(h, entry);
+	if (!c->refers_to)
+		return 0;
+	if (out->len == 0)
+		return refer_wanted(&h->d, at, out, e);
+	const int rc =
+		entry_read(&h->d, (const char *)out->data, by, &other, e);
+
+	if (rc == 0 && entry_first(&other, by[0]).len)
+		*out = entry_first(&other, by[0]);
+	return rc;
+}
+
+static int read_row(struct reader_handle *h, struct bytes key,
+		    const struct reader_sink *sink, struct err *e)
+{
+	struct directory *d = &h->d;
+	const struct shape *s = &h->shape;
+	struct refer_from at = {.shape = s};
+	struct entry entry = {0};
+
+	arena_clear(&d->scratch);
+	int rc = shape_key(d, key, &at.key, e);
+
+	/* A key of several entries is told as missing, and so gets its letter.
+	 */
+	if (rc || (rc = shape_find(d, s, at.key, &entry, e)) || !entry.dn ||
+	    (rc = row_is_gone(d, s, &entry, at.key, e)))
+		return rc > 0 || rc == ERR_DATA ? 0 : rc;
+	struct value *values = arena_zero(&d->scratch, s->n, sizeof *values);
+
+	values[0] = name_to_value(&d->scratch, type_of(s, 0), at.key);
+	for (at.column = 1; at.column < s->n; at.column++) {
+		struct bytes text;
+
+		values[at.column].state = VALUE_NULL;
+		if (!s->columns[at.column].attribute &&
+		    at.column != s->container)
+			continue;
+		if ((rc = read_cell(h, &entry, &at, &text, e)))
+			return rc;
+		values[at.column] =
+			name_to_value(&d->scratch, type_of(s, at.column), text);
+	}
+	sink->row(sink->ctx,
+		  &(struct reader_row){key, values, (uint32_t)s->n, true});
+	return 0;
+}
+
+static int take_key(void *ctx, const struct entry *entry, struct err *e)
+{
+	struct reader_handle *h = ctx;
+	const enum value_type type = type_of(&h->shape, 0);
+	struct value_buf key = {0};
+
+	arena_clear(&h->d.scratch);
+	const struct value v = name_to_value(
+		&h->d.scratch, type,
+		entry_first(entry, h->shape.columns[0].attribute));
+
+	if (v.state != VALUE_SET || v.type != type)
+		return 0;
+	if (map_count(h->keys) == DIRECTORY_ENTRIES_MAX)
+		return err_set(e, ERR_LIMIT,
+			       "more than %d entries cannot be compared",
+			       DIRECTORY_ENTRIES_MAX);
+	change_key(&key, &v, 1);
+	map_put(h->keys, value_buf_view(&key), (struct bytes){0});
+	value_buf_free(&key);
+	return 0;
+}
+
+static int list_keys(struct reader_handle *h, struct err *e)
+{
+	const char *const by[] = {h->shape.columns[0].attribute, NULL};
+	const struct entry_search all = {
+		.scope = LDAP_SCOPE_SUBTREE,
+		.filter = name_format(&h->d.arena, "(&%s(%s=*))",
+				      h->shape.filter, by[0]),
+		.attributes = by,
+		.take = take_key,
+		.ctx = h};
+
+	h->keys = map_new();
+	return entry_list(&h->d, &all, e);
+}
+
+int directory_read_open(const struct connector_target *t,
+			const struct connector_table *table,
+			struct reader_handle **out, struct err *e)
+{
+	struct reader_handle *h = mem_zero(1, sizeof *h);
+	const int rc = directory_open(&h->d, t, e);
+
+	if (rc) {
+		directory_read_close(h);
+		return rc;
+	}
+	shape_init(&h->d, table, &h->shape);
+	*out = h;
+	return 0;
+}
+
+int directory_read_next(struct reader_handle *h, size_t max,
+			const struct reader_sink *sink, struct err *e)
+{
+	struct bytes key, none;
+	int rc = h->keys ? 0 : list_keys(h, e);
+
+	for (size_t i = 0; rc == 0 && i < max; i++) {
+		if (!map_seek(h->keys, value_buf_view(&h->last), true, &key,
+			      &none))
+			return 0;
+		value_buf_set(&h->last, key);
+		rc = read_row(h, key, sink, e);
+	}
+	return rc ? rc : 1;
+}
+
+int directory_read_find(struct reader_handle *h, const struct bytes *keys,
+			size_t n, const struct reader_sink *sink, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = read_row(h, keys[i], sink, e);
+	return rc;
+}
+
+uint64_t directory_read_estimate(struct reader_handle *h)
+{
+	return h->keys ? map_count(h->keys) : 0;
+}
+
+void directory_read_interrupt(struct reader_handle *h)
+{
+	wait_bell_ring(&h->d.bell);
+}
+
+void directory_read_close(struct reader_handle *h)
+{
+	if (!h)
+		return;
+	if (h->keys)
+		map_free(h->keys);
+	value_buf_free(&h->last);
+	directory_close(&h->d);
+	free(h);
+}

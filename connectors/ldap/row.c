@@ -1,0 +1,397 @@
+/* One row becomes its entry. That may take several writes, and each begins with
+ * a look at what is there, so the whole can be repeated from any point. */
+#include <strings.h>
+
+#include "connectors/ldap/row_inner.h"
+
+int row_read_again(struct work *w, const char *dn, struct err *e)
+{
+	const int rc = entry_read(w->d, dn, w->s->attributes, &w->entry, e);
+
+	if (rc == 0 && !w->entry.dn)
+		return err_set(e, ERR_BUSY,
+			       "%.200s was moved just now, or the account of "
+			       "`bind` cannot read it",
+			       dn);
+	return rc;
+}
+
+int row_modify(struct work *w, const struct entry_changes *c, struct err *e)
+{
+	const int rc = entry_modify(w->d, &w->entry, c, e);
+
+	return rc || c->n == 0 ? rc : row_read_again(w, w->entry.dn, e);
+}
+
+/* -- what the row says ----------------------------------------------------- */
+static int take_container(struct work *w, struct err *e)
+{
+	struct arena *arena = &w->d->scratch;
+	const struct cell *c = &w->cells[w->s->container];
+	const char *dn = NULL;
+
+	if (!w->s->container || !c->is_told)
+		return 0;
+	w->container = w->d->base;
+	if (c->text.len == 0)
+		return 0;
+	if (!w->s->is_container_dn)
+		dn = name_format(arena, "ou=%s", name_escape(arena, c->text));
+	else if (!memchr(c->text.data, 0, c->text.len))
+		dn = name_dn(arena,
+			     arena_text(arena, c->text.data, c->text.len), 0);
+	if (!dn)
+		return err_set(e, ERR_DATA,
+			       DIRECTORY_CONTAINER_DN
+			       " is no DN, such as ou=Sales,ou=Europe");
+	w->container = name_is_below(arena, dn, w->d->base)
+			       ? dn
+			       : name_format(arena, "%s,%s", dn, w->d->base);
+	if (name_is_below(arena, w->container, w->d->move_to) ||
+	    name_is_below(arena, w->container, w->d->home))
+		return err_set(e, ERR_DATA,
+			       "%.200s is not for rows: choose another "
+			       "container",
+			       w->container);
+	return 0;
+}
+
+static int take_cells(struct work *w, const struct apply_row *row,
+		      struct err *e)
+{
+	size_t n_bytes = 0;
+
+	w->cells[0] = (struct cell){.is_told = true, .text = w->key};
+	for (size_t i = 1; i < w->s->n && i < row->change.n_values; i++) {
+		const struct shape_column *column = &w->s->columns[i];
+		struct cell *c = &w->cells[i];
+
+		c->is_told = value_is_told(&row->values[i]) &&
+			     (column->attribute || i == w->s->container);
+		if (!c->is_told)
+			continue;
+		if (name_of_value(&w->d->scratch, &row->values[i], &c->text, e))
+			return err_wrap(e, row->table->side->columns[i]);
+		n_bytes += c->text.len;
+		if (!column->refers_to)
+			continue;
+		const struct bytes wanted = c->text;
+		const int rc = refer_resolve(w->d, column, wanted, &c->text, e);
+
+		if (rc)
+			return rc;
+		if (c->text.len == 0)
+			c->wanted = wanted;
+	}
+	if (n_bytes > DIRECTORY_ROW_BYTES)
+		return err_set(e, ERR_DATA, "its values are larger than %d MiB",
+			       DIRECTORY_ROW_BYTES >> 20);
+	return take_container(w, e);
+}
+
+/* NULL: the row does not tell that attribute. */
+static const struct cell *cell_of(const struct work *w, const char *attribute)
+{
+	for (size_t i = 0; attribute && i < w->s->n; i++)
+		if (w->cells[i].is_told && w->s->columns[i].attribute &&
+		    strcasecmp(w->s->columns[i].attribute, attribute) == 0)
+			return &w->cells[i];
+	return NULL;
+}
+
+static int make_rdn(const struct work *w, const char *attribute,
+		    const char **out, struct err *e)
+{
+	const struct cell *c = cell_of(w, attribute);
+
+	if (!c || c->text.len == 0 || c->text.len > DIRECTORY_NAME_BYTES)
+		return err_set(e, ERR_DATA,
+			       "%s names the entry, and is empty or longer "
+			       "than %d bytes",
+			       attribute, DIRECTORY_NAME_BYTES);
+	*out = name_format(&w->d->scratch, "%s=%s", attribute,
+			   name_escape(&w->d->scratch, c->text));
+	return 0;
+}
+
+int row_is_there(struct directory *d, const struct shape *s,
+		 const struct change *c, struct err *e)
+{
+	struct entry entry = {0};
+	struct bytes key = {0};
+	int rc = shape_key(d, c->key, &key, e);
+
+	if (rc || (rc = shape_find(d, s, key, &entry, e)) || !entry.dn)
+		return rc;
+	rc = row_is_gone(d, s, &entry, key, e);
+	return rc < 0 ? rc : !rc;
+}
+
+/* -- where it stands ------------------------------------------------------- */
+/* Behind a refusal those who began to wait for the entry get it back. */
+static int stay(struct work *w, int rc, struct err *e)
+{
+	struct err why = {0};
+
+	if (rc == ERR_DATA && refer_arrive(w->r, w->entry.dn, &why))
+		return err_copy(e, &why);
+	return rc;
+}
+
+/* Active Directory takes references along by itself; others mostly do not. */
+static int move(struct work *w, const char *rdn, const char *container,
+		struct err *e)
+{
+	int rc = w->d->is_active ? 0 : refer_leave(w->r, w->entry.dn, false, e);
+
+	if (rc == 0)
+		rc = entry_rename(w->d, &w->entry, rdn, container, e);
+	if (rc)
+		return stay(w, rc, e);
+	return row_read_again(
+		w, name_format(&w->d->scratch, "%s,%s", rdn, container), e);
+}
+
+static int read_name(const struct work *w, struct name_first *out,
+		     struct err *e)
+{
+	if (name_first(&w->d->scratch, w->entry.dn, out))
+		return 0;
+	return err_set(e, ERR_DATA, "%.200s is no DN", w->entry.dn);
+}
+
+/* -- a row that is there --------------------------------------------------- */
+static bool is_account(const struct work *w)
+{
+	return w->d->is_active &&
+	       (strcasecmp(w->s->classes[0], "user") == 0 ||
+		strcasecmp(w->s->classes[0], "inetOrgPerson") == 0);
+}
+
+/* An account begins disabled: it has no password yet. */
+static int create(struct work *w, struct err *e)
+{
+	struct directory *d = w->d;
+	struct entry_changes c = {0};
+	struct err why = {0};
+	const char *rdn = NULL;
+	int rc = make_rdn(w, d->rdn, &rdn, e);
+
+	if (rc || (is_account(w) && (rc = account_note(w, NOTE_NEW, e))))
+		return rc;
+	for (const char **name = w->s->classes; *name; name++)
+		entry_change(d, &c, LDAP_MOD_ADD, "objectClass",
+			     bytes_of_text(*name));
+	for (size_t i = 0; i < w->s->n; i++)
+		if (w->s->columns[i].attribute && w->cells[i].text.len)
+			entry_change(d, &c, LDAP_MOD_ADD,
+				     w->s->columns[i].attribute,
+				     w->cells[i].text);
+	const char *dn = name_format(&d->scratch, "%s,%s", rdn,
+				     w->container ? w->container : d->base);
+
+	rc = entry_add(d, dn, &c, e);
+	if (rc == ERR_DATA && is_account(w) &&
+	    note_drop(d, shape_note(d, w->s, w->key, ""), &why))
+		return err_copy(e, &why);
+	return rc ? rc : row_read_again(w, dn, e);
+}
+
+/* The attribute that names the entry changes with its name, and only so. */
+static int update(struct work *w, struct err *e)
+{
+	struct arena *arena = &w->d->scratch;
+	struct entry_changes c = {0};
+	struct name_first name;
+	int rc = read_name(w, &name, e);
+
+	if (rc)
+		return rc;
+	const struct cell *naming = cell_of(w, name.attribute);
+	const char *above = name_dn(arena, w->entry.dn, 1);
+	const char *rdn = name.whole, *container = w->container;
+
+	if (naming && bytes_compare(naming->text, name.value) != 0 &&
+	    (rc = make_rdn(w, name.attribute, &rdn, e)))
+		return rc;
+	if (!container)
+		container = name_is_below(arena, above, w->d->move_to) || !above
+				    ? w->d->base
+				    : above;
+	for (size_t i = 0; i < w->s->n; i++) {
+		const char *attribute = w->s->columns[i].attribute;
+		const struct cell *cell = &w->cells[i];
+
+		if (attribute && cell->is_told && cell != naming &&
+		    (entry_get(&w->entry, attribute).n > 1 ||
+		     bytes_compare(entry_first(&w->entry, attribute),
+				   cell->text) != 0))
+			entry_change(w->d, &c, LDAP_MOD_REPLACE, attribute,
+				     cell->text);
+	}
+	rc = row_modify(w, &c, e);
+	/* Also in front of a move, which may have it wait for itself. */
+	for (size_t i = 0; rc == 0 && i < w->s->n; i++)
+		if (w->s->columns[i].refers_to && w->cells[i].is_told)
+			rc = refer_wait(w->r,
+					&(struct refer_from){w->s, i, w->key},
+					w->cells[i].wanted, e);
+	if (rc || (rdn == name.whole && name_is_same(arena, container, above)))
+		return rc;
+	return move(w, rdn, container, e);
+}
+
+static int put(struct work *w, struct err *e)
+{
+	const bool is_new = !w->entry.dn;
+	int rc = is_new ? create(w, e) : update(w, e);
+
+	for (size_t i = 0; is_new && rc == 0 && i < w->s->n; i++)
+		if (w->s->columns[i].refers_to)
+			rc = refer_wait(w->r,
+					&(struct refer_from){w->s, i, w->key},
+					w->cells[i].wanted, e);
+	if (rc == 0)
+		rc = account_enable(w, e);
+	return rc ? rc : refer_arrive(w->r, w->entry.dn, e);
+}
+
+/* -- a row that goes ------------------------------------------------------- */
+static int stop_waiting(struct work *w, struct bytes key, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < w->s->n; i++)
+		if (w->s->columns[i].refers_to)
+			rc = refer_wait(w->r,
+					&(struct refer_from){w->s, i, key},
+					(struct bytes){0}, e);
+	return rc;
+}
+
+static int remove_entry(struct work *w, struct err *e)
+{
+	int rc = refer_leave(w->r, w->entry.dn, true, e);
+
+	/* It may have referred to itself. */
+	if (rc == 0 && (rc = row_read_again(w, w->entry.dn, e)) == 0)
+		rc = entry_delete(w->d, &w->entry, e);
+	return rc ? stay(w, rc, e) : stop_waiting(w, w->key, e);
+}
+
+/* Two who have left may have had one name: the second gets the key behind it.
+ * Its row brings the name back when it returns. */
+static int move_away(struct work *w, struct err *e)
+{
+	struct arena *arena = &w->d->scratch;
+	struct name_first name;
+	struct entry rival;
+
+	if (name_is_below(arena, w->entry.dn, w->d->move_to))
+		return 0;
+	int rc = read_name(w, &name, e);
+
+	if (rc || (rc = entry_read(w->d,
+				   name_format(arena, "%s,%s", name.whole,
+					       w->d->move_to),
+				   w->s->attributes, &rival, e)))
+		return rc;
+	if (rival.dn && name.attribute &&
+	    strcasecmp(name.attribute, w->s->columns[0].attribute) != 0)
+		name.whole = name_format(arena, "%s=%s (%s)", name.attribute,
+					 name_escape(arena, name.value),
+					 name_escape(arena, w->key));
+	return move(w, name.whole, w->d->move_to, e);
+}
+
+static int take_away(struct work *w, struct err *e)
+{
+	if (!w->entry.dn)
+		return stop_waiting(w, w->key, e);
+	const int was_gone = row_is_gone(w->d, w->s, &w->entry, w->key, e);
+	int rc = was_gone < 0 ? was_gone : 0;
+
+	if (rc == 0 && w->d->removes)
+		return (rc = remove_entry(w, e)) ? rc : 1;
+	if (rc == 0 && w->d->disables &&
+	    (rc = account_note(w, NOTE_GONE, e)) == 0)
+		rc = account_turn(w, true, 0, e);
+	if (rc == 0 && w->d->move_to && (rc = move_away(w, e)) == 0)
+		rc = refer_arrive(w->r, w->entry.dn, e);
+	return rc ? rc : !was_gone;
+}
+
+/* -- another key ----------------------------------------------------------- */
+/* The entry of the old key is the row's, unless the new key has one. */
+static int take_over(struct work *w, struct bytes old_key, struct err *e)
+{
+	struct work old = *w;
+	int rc = shape_key(w->d, old_key, &old.key, e);
+
+	if (rc)
+		return rc;
+	const int rc_new = shape_find(w->d, w->s, w->key, &w->entry, e);
+	struct err why = {0};
+
+	if (rc_new && rc_new != ERR_DATA)
+		return rc_new;
+	rc = shape_find(w->d, w->s, old.key, &old.entry, &why);
+	/* Keys that are only spelled otherwise find one entry. */
+	const bool is_one = old.entry.dn && w->entry.dn &&
+			    strcmp(old.entry.dn, w->entry.dn) == 0;
+
+	if (rc && !(rc == ERR_DATA && is_one && rc_new == 0))
+		return err_copy(e, &why);
+	if (rc_new && !is_one)
+		return rc_new;
+	if (old.entry.dn && w->entry.dn && !is_one)
+		return (rc = take_away(&old, e)) < 0 ? rc : 0;
+	if (!w->entry.dn)
+		w->entry = old.entry;
+	rc = 0;
+	for (size_t i = 0; rc == 0 && i < w->s->n; i++) {
+		struct bytes wanted = {0};
+
+		if (w->s->columns[i].refers_to)
+			rc = refer_wanted(
+				w->d, &(struct refer_from){w->s, i, old.key},
+				&wanted, e);
+		if (rc == 0 && wanted.len)
+			rc = refer_wait(w->r,
+					&(struct refer_from){w->s, i, w->key},
+					wanted, e);
+	}
+	return rc ? rc : stop_waiting(w, old.key, e);
+}
+
+int row_write(struct refer *r, const struct shape *s,
+	      const struct apply_row *row, struct err *e)
+{
+	const struct change *c = &row->change;
+	struct work w = {
+		.r = r,
+		.d = r->d,
+		.s = s,
+		.cells = arena_zero(&r->d->scratch, s->n, sizeof *w.cells)};
+
+	if (c->op == CHANGE_ABSENT && !row->is_authority)
+		return 0;
+	int rc = shape_key(w.d, c->key, &w.key, e);
+
+	if (rc == 0)
+		rc = c->op == CHANGE_MOVE
+			     ? take_over(&w, c->old_key, e)
+			     : shape_find(w.d, s, w.key, &w.entry, e);
+	if (rc)
+		return rc;
+	if (c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT)
+		return take_away(&w, e);
+	if (!w.entry.dn && c->op != CHANGE_PUT && c->op != CHANGE_READ)
+		return c->is_early || c->is_key_changed
+			       ? 0
+			       : err_set(e, ERR_DATA,
+					 "it has no entry, and the change "
+					 "tells only a part of the row");
+	rc = take_cells(&w, row, e);
+	return rc ? rc : put(&w, e);
+}

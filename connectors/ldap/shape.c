@@ -1,0 +1,114 @@
+/* Shape: which entries the rows of a table are. */
+#include <ctype.h>
+#include <stdio.h>
+
+#include "base/fingerprint.h"
+#include "connectors/ldap/directory.h"
+#include "connectors/seam/refers.h"
+#include "connectors/seam/unwritten.h"
+
+enum { NOTE_DIGEST_BYTES = 20, MORE_ATTRIBUTES = 4 };
+
+static void take_classes(struct arena *arena, struct shape *s)
+{
+	char *text = arena_strdup(arena, s->table->side->table), *rest = NULL;
+	size_t n = 0;
+
+	s->classes = arena_zero(arena, strlen(text) + 1, sizeof(char *));
+	for (char *c = strtok_r(text, "+", &rest); c;
+	     c = strtok_r(NULL, "+", &rest))
+		s->classes[n++] = c;
+	s->filter = name_format(arena, "(objectClass=%s)",
+				name_escape(arena, bytes_of_text(text)));
+}
+
+void shape_init(struct directory *d, const struct connector_table *t,
+		struct shape *out)
+{
+	const size_t n = t->side->n_columns;
+	size_t n_attributes = 0;
+
+	*out = (struct shape){
+		.table = t,
+		.columns = arena_zero(&d->arena, n, sizeof *out->columns),
+		.n = n,
+		.attributes = arena_zero(&d->arena, n + MORE_ATTRIBUTES,
+					 sizeof(char *))};
+	take_classes(&d->arena, out);
+	for (size_t i = 0; i < n; i++) {
+		char *name = arena_strdup(&d->arena, t->side->columns[i]);
+		char *mark = strstr(name, REFERS_MARK);
+		const bool is_dn = strcmp(name, DIRECTORY_CONTAINER_DN) == 0;
+
+		if (mark) {
+			*mark = '\0';
+			out->columns[i].refers_to = mark + strlen(REFERS_MARK);
+		}
+		if (is_dn || strcmp(name, DIRECTORY_CONTAINER) == 0) {
+			out->container = i;
+			out->is_container_dn = is_dn;
+		} else if (name[0] && !unwritten_is_name(name)) {
+			out->columns[i].attribute = name;
+			out->attributes[n_attributes++] = name;
+		}
+	}
+	out->attributes[n_attributes++] = d->off_attribute;
+	out->attributes[n_attributes] =
+		d->is_active ? "pwdLastSet" : "entryCSN";
+}
+
+int shape_find(struct directory *d, const struct shape *s, struct bytes key,
+	       struct entry *out, struct err *e)
+{
+	const char *by = s->columns[0].attribute;
+	const int rc =
+		entry_find(d,
+			   name_format(&d->scratch, "(&%s(%s=%s))", s->filter,
+				       by, name_escape(&d->scratch, key)),
+			   s->attributes, out, e);
+
+	/* Two rows would write over each other in silence. */
+	if (rc == 0 && out->dn && !entry_has(out, by, key))
+		return err_set(e, ERR_DATA,
+			       "the directory takes %s of %.200s for this key, "
+			       "which is spelled otherwise: make them equal, "
+			       "or tell them apart by more than case or blanks",
+			       by, out->dn);
+	return rc;
+}
+
+int shape_key(struct directory *d, struct bytes key, struct bytes *out,
+	      struct err *e)
+{
+	struct value v;
+
+	if (change_key_values(key, &v, 1) != 1 ||
+	    name_of_value(&d->scratch, &v, out, NULL) || out->len == 0 ||
+	    out->len > DIRECTORY_KEY_BYTES)
+		return err_set(e, ERR_DATA,
+			       "its key is empty, or longer than %d bytes",
+			       DIRECTORY_KEY_BYTES);
+	return 0;
+}
+
+/* Neither task nor cluster is in it: a sync that is declared anew still knows
+ * whom the one before has disabled. */
+const char *shape_note(struct directory *d, const struct shape *s,
+		       struct bytes key, const char *attribute)
+{
+	char *what =
+		name_format(&d->scratch, "%s %s %s %s", d->base, s->classes[0],
+			    s->columns[0].attribute, attribute);
+	uint8_t digest[FINGERPRINT_BYTES];
+	char hex[2 * NOTE_DIGEST_BYTES + 1];
+
+	for (char *c = what; *c; c++)
+		*c = (char)tolower((uint8_t)*c);
+	what = name_format(&d->scratch, "%s %s", what,
+			   name_escape(&d->scratch, key));
+	fingerprint(what, strlen(what), digest);
+	for (size_t i = 0; i < NOTE_DIGEST_BYTES; i++)
+		snprintf(hex + 2 * i, 3, "%02x", digest[i]);
+	return name_format(&d->scratch, "%s-%s", attribute[0] ? "wait" : "off",
+			   hex);
+}
