@@ -1,3 +1,5 @@
+#include "connectors/event/event.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 

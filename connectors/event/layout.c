@@ -5,7 +5,7 @@
 
 #include "connectors/event/put.h"
 
-enum { STEPS_MAX = 64 + STYLE_ITEMS_MAX };
+enum { STEPS_MAX = 96 + STYLE_ITEMS_MAX };
 
 #define ID_FIELD "synod_id"
 
@@ -335,6 +335,7 @@ static void add_end(struct draft *d)
 {
 	for (size_t i = 0; i < d->n_added; i++)
 		add_member(d, d->added[i].name, d->added[i].fact);
+	put_raw(&d->b, d->s->format == FORMAT_CLOUDEVENTS ? "}" : "");
 	add_step(d, d->s->has_schemas ? "}}" : "}", STEP_END, FACT_NULL);
 }
 
@@ -378,7 +379,10 @@ static void add_extension(struct draft *d, const char *front,
 	for (const char *at = f->name; *at; at++)
 		if (*at != '_')
 			put_char(&d->b, *at);
-	add_step(d, "\":", STEP_QUOTED, f->way);
+	/* CloudEvents have no numbers beyond 32 bits. */
+	add_step(d,
+		 "\":", strcmp(f->type, "int64") == 0 ? STEP_QUOTED : STEP_FACT,
+		 f->way);
 }
 
 static void lay_cloud_event(struct draft *d)
@@ -403,6 +407,11 @@ static void lay_cloud_event(struct draft *d)
 		else if (is_in(d, f, "transaction"))
 			add_extension(d, "tx", f);
 	put_raw(&d->b, ",\"data\":");
+	/* Debezium's readers of binlogs put all of the envelope there. */
+	if (d->l->origin.kind == NATIVE_MARIADB) {
+		lay_envelope(d);
+		return;
+	}
 	if (d->s->has_schemas) {
 		begin_envelope_schema(d);
 		end_struct(d, false, ".Data");

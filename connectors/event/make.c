@@ -301,6 +301,10 @@ static void find_round(struct work *w)
 
 static bool tells_transaction(const struct work *w)
 {
+	/* To a binlog, a TRUNCATE is no part of a transaction. */
+	if (w->row->change.op == CHANGE_TRUNCATE &&
+	    w->l->origin.kind == NATIVE_MARIADB)
+		return false;
 	return w->m->style.has_transactions && w->facts.place->order &&
 	       w->row->change.op != CHANGE_READ;
 }

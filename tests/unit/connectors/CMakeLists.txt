@@ -66,4 +66,4 @@ synod_test(connectors.limit LABELS unit
   SOURCES limit_test.c NEEDS synod_connectors)
 
 synod_test(connectors.event LABELS unit
-  SOURCES event_test.c NEEDS synod_event m)
+  SOURCES event_test.c event_bed.c NEEDS synod_event m)

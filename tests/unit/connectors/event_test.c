@@ -12,160 +12,9 @@
 #include "connectors/json_walk.h"
 #include "connectors/odd.h"
 #include "connectors/text.h"
+#include "tests/unit/connectors/event_bed.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
-
-enum { N_FIELDS = 2, OPTIONS_MAX = 8 };
-
-#define PG NATIVE_POSTGRES
-#define MY NATIVE_MARIADB
-
-/* The table public.item of the key "id" and the column "v". */
-struct bed {
-	Synod__Definition__Field fields[N_FIELDS], *field_list[N_FIELDS];
-	Synod__Definition__Side sides[2], *side_list[2];
-	Synod__Definition__Table definition;
-	Synod__Definition__Option options[OPTIONS_MAX],
-		*option_list[OPTIONS_MAX];
-	Synod__Definition__Connection connection;
-	struct origin_column columns[N_FIELDS];
-	struct origin_table origin;
-	struct connector_table table;
-	struct apply_setup setup;
-	struct option_source source;
-	struct event_manner manner;
-	struct event_maker *maker;
-	struct arena arena;
-	struct value values[N_FIELDS];
-	struct origin_place place;
-	struct apply_row row;
-	struct event_messages made;
-	struct err e;
-};
-static struct bed bed;
-
-static struct bytes key_of(int64_t id)
-{
-	struct value_buf b = {0};
-	const struct value v = int_value(id);
-
-	change_key(&b, &v, 1);
-	return value_buf_end(&b, &bed.arena);
-}
-
-static int clear(void **state)
-{
-	event_close(bed.maker);
-	arena_free(&bed.arena);
-	bed = (struct bed){0};
-	return 0;
-}
-
-static void lay_table(enum native_kind kind, enum value_type type,
-		      const char *native)
-{
-	static char id[] = "id", v[] = "v", name[] = "public.item";
-	static char *names[] = {id, v};
-
-	clear(NULL);
-	arena_init(&bed.arena, 4096);
-	for (size_t i = 0; i < N_FIELDS; i++) {
-		bed.fields[i] = (Synod__Definition__Field){
-			.type = i ? type : VALUE_INT64, .is_key = !i};
-		bed.field_list[i] = &bed.fields[i];
-		bed.columns[i] =
-			(struct origin_column){.native = i ? native : "integer",
-					       .is_nullable = i,
-					       .place = (uint32_t)i};
-		bed.sides[i] = (Synod__Definition__Side){.table = name,
-							 .columns = names,
-							 .n_columns = N_FIELDS,
-							 .is_target = i > 0};
-		bed.side_list[i] = &bed.sides[i];
-	}
-	bed.definition = (Synod__Definition__Table){.fields = bed.field_list,
-						    .n_fields = N_FIELDS,
-						    .sides = bed.side_list,
-						    .n_sides = 2};
-	bed.origin = (struct origin_table){
-		native_kind_name(kind),     kind,   "app",
-		kind == PG ? "public" : "", "item", bed.columns};
-	bed.table = (struct connector_table){.table = &bed.definition,
-					     .side = &bed.sides[1],
-					     .origin = &bed.origin};
-	bed.values[0] = int_value(1);
-	bed.place = (struct origin_place){
-		.txn_id = 9, .at = 200, .commit_before = 100, .order = 1};
-	bed.row = (struct apply_row){.table = &bed.table,
-				     .index = 40,
-				     .ordinal = 2,
-				     .commit_us = 1000002,
-				     .change = {.op = CHANGE_PUT,
-						.key = key_of(1),
-						.n_values = N_FIELDS,
-						.is_insert = true},
-				     .values = bed.values,
-				     .origin = &bed.place};
-}
-
-/* options: "NAME=VALUE NAME=VALUE". */
-static int open_maker(const char *options)
-{
-	static const struct connector_option list[] = {EVENT_OPTIONS, {0}};
-	char *text = arena_strdup(&bed.arena, options), *rest;
-	size_t n = 0;
-
-	for (char *at; (at = strtok_r(text, " ", &rest)); text = NULL, n++) {
-		char *value = strchr(at, '=');
-
-		*value++ = 0;
-		bed.options[n] =
-			(Synod__Definition__Option){.name = at, .value = value};
-		bed.option_list[n] = &bed.options[n];
-	}
-	bed.connection = (Synod__Definition__Connection){
-		.name = arena_strdup(&bed.arena, "shop"),
-		.options = bed.option_list,
-		.n_options = n};
-	bed.setup = (struct apply_setup){
-		.target = {.connection = &bed.connection,
-			   .cluster = "0123456789abcdef0123456789abcdef"},
-		.tables = &bed.table,
-		.n_tables = 1,
-		.task_id = 7};
-	bed.source = (struct option_source){&bed.setup.target, list};
-	event_close(bed.maker);
-	bed.maker = NULL;
-	return event_open(&bed.setup, &bed.source, &bed.manner, &bed.maker,
-			  &bed.e);
-}
-
-static int make(void)
-{
-	return event_make(bed.maker, &bed.row, &bed.arena, &bed.made, &bed.e);
-}
-
-static const char *text_of(struct bytes b)
-{
-	return b.data ? arena_text(&bed.arena, b.data, b.len) : "(none)";
-}
-
-/* The first value of the row's messages. */
-static const char *told(const char *options)
-{
-	assert_int_equal(open_maker(options), 0);
-	return make() ? bed.e.text : text_of(bed.made.list[0].value);
-}
-
-static const char *header_of(size_t nth, const char *name)
-{
-	const struct event_message *m = &bed.made.list[nth];
-
-	for (size_t i = 0; i < m->n_headers; i++)
-		if (strcmp(m->headers[i].name, name) == 0)
-			return text_of(m->headers[i].value);
-	return "(none)";
-}
 
 static void expect_in(const char *text, const char *part)
 {
@@ -175,7 +24,7 @@ static void expect_in(const char *text, const char *part)
 
 static void lay_text(void)
 {
-	lay_table(PG, VALUE_TEXT, "text");
+	bed_lay_table(PG, VALUE_TEXT, "text");
 	bed.values[1] = text_value("x");
 }
 
@@ -258,7 +107,7 @@ static void test_values_are_those_of_debezium(void **state)
 		const struct sample *s = &samples[i];
 		char options[100], wanted[200];
 
-		lay_table(s->kind, s->type, s->native);
+		bed_lay_table(s->kind, s->type, s->native);
 		assert_int_equal(text_to_value(s->type, bytes_of(s->text),
 					       &bed.arena, &bed.values[1],
 					       NULL),
@@ -266,7 +115,7 @@ static void test_values_are_those_of_debezium(void **state)
 		snprintf(options, sizeof options, "format=row %s", s->options);
 		snprintf(wanted, sizeof wanted, "{\"id\":1,\"v\":%s}", s->json);
 
-		assert_string_equal(told(options), wanted);
+		assert_string_equal(bed_told(options), wanted);
 	}
 }
 
@@ -310,8 +159,8 @@ static void test_broken_texts_give_json_or_a_reject(void **state)
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
 		const size_t len = strlen(texts[i].text);
 
-		lay_table(texts[i].kind, VALUE_NATIVE, texts[i].native);
-		assert_int_equal(open_maker(""), 0);
+		bed_lay_table(texts[i].kind, VALUE_NATIVE, texts[i].native);
+		assert_int_equal(bed_open_maker(""), 0);
 		for (size_t k = 0; k < len * sizeof others; k++) {
 			const char c = others[k / len];
 			const size_t cut = c ? len : k % len + 1;
@@ -323,7 +172,7 @@ static void test_broken_texts_give_json_or_a_reject(void **state)
 				copy[k % len] = (uint8_t)c;
 			bed.values[1] = (struct value){VALUE_SET, VALUE_NATIVE,
 						       .bytes = {copy, cut}};
-			assert_true(make() == ERR_DATA ||
+			assert_true(bed_make() == ERR_DATA ||
 				    (json_walk_whole(bed.made.list[0].value,
 						     &whole) &&
 				     text_is_utf8(whole)));
@@ -334,13 +183,13 @@ static void test_broken_texts_give_json_or_a_reject(void **state)
 
 static void test_what_a_schema_cannot_hold_costs_its_row(void **state)
 {
-	lay_table(MY, VALUE_DATE, "date");
+	bed_lay_table(MY, VALUE_DATE, "date");
 	assert_true(odd_read_date(VALUE_DATE, bytes_of("0000-00-00"),
 				  &bed.arena, &bed.values[1]));
 
-	expect_in(told(""), "\"v\":null");
-	expect_in(told(EXACT), "\"v\":\"0000-00-00\"");
-	expect_in(told(EXACT " schemas=true"), "column v: its type in the");
+	expect_in(bed_told(""), "\"v\":null");
+	expect_in(bed_told(EXACT), "\"v\":\"0000-00-00\"");
+	expect_in(bed_told(EXACT " schemas=true"), "column v: its type in the");
 	assert_int_equal(bed.made.n, 0);
 }
 
@@ -350,12 +199,13 @@ static void test_bad_text_costs_its_row_but_not_the_mending(void **state)
 
 	lay_text();
 	bed.values[1] = old[1];
-	expect_in(told(""), "column v: its text is no UTF-8");
+	expect_in(bed_told(""), "column v: its text is no UTF-8");
 
 	bed.values[1] = text_value("good");
 	bed.row.old = old;
 	bed.row.change.is_insert = false;
-	expect_in(told(""), "{\"before\":{\"id\":1,\"v\":\"a\xef\xbf\xbd\"},");
+	expect_in(bed_told(""),
+		  "{\"before\":{\"id\":1,\"v\":\"a\xef\xbf\xbd\"},");
 }
 
 static void test_null_is_the_default_unless_exact(void **state)
@@ -366,8 +216,8 @@ static void test_null_is_the_default_unless_exact(void **state)
 	bed.columns[1].preset = "'none'::text";
 	bed.values[1].state = VALUE_NULL;
 
-	expect_in(told(EXACT), "\"v\":null");
-	expect_in(told(""), "\"v\":\"none\"");
+	expect_in(bed_told(EXACT), "\"v\":null");
+	expect_in(bed_told(""), "\"v\":\"none\"");
 	event_check(&bed.source, NULL, &bed.table, 1, &found);
 	assert_int_equal(found.n, 2);
 	expect_in(found.list[0].text, "a TRUNCATE is not told");
@@ -380,10 +230,11 @@ static void test_unchanged_value_is_the_old_one_or_a_placeholder(void **state)
 
 	lay_text();
 	bed.values[1].state = VALUE_UNCHANGED;
-	expect_in(told("unavailable=?"), "\"after\":{\"id\":1,\"v\":\"?\"}");
+	expect_in(bed_told("unavailable=?"),
+		  "\"after\":{\"id\":1,\"v\":\"?\"}");
 
 	bed.row.old = old;
-	expect_in(told(""), "\"after\":{\"id\":1,\"v\":\"long\"}");
+	expect_in(bed_told(""), "\"after\":{\"id\":1,\"v\":\"long\"}");
 }
 
 /* -- messages -------------------------------------------------------------- */
@@ -392,7 +243,7 @@ static void test_envelope_tells_its_source(void **state)
 	lay_text();
 
 	expect_in(
-		told("transaction_metadata=true headers=a=b"),
+		bed_told("transaction_metadata=true headers=a=b"),
 		"{\"before\":null,\"after\":{\"id\":1,\"v\":\"x\"},\"source\":{"
 		"\"version\":\"3.7.1.Synod\",\"connector\":\"postgresql\","
 		"\"name\":\"shop\",\"ts_ms\":1000,\"snapshot\":\"false\","
@@ -403,10 +254,10 @@ static void test_envelope_tells_its_source(void **state)
 		"\"9:200\",\"total_order\":1,\"data_collection_order\":1},"
 		"\"op\":\"c\",\"ts_ms\":");
 	assert_string_equal(bed.made.list[0].topic, "shop.public.item");
-	assert_string_equal(header_of(0, "synod-id"), "01234567-7-40-2-0");
-	assert_string_equal(header_of(0, "a"), "b");
-	assert_int_equal(make(), 0);
-	expect_in(text_of(bed.made.list[0].value), "\"total_order\":1,");
+	assert_string_equal(bed_header_of(0, "synod-id"), "01234567-7-40-2-0");
+	assert_string_equal(bed_header_of(0, "a"), "b");
+	assert_int_equal(bed_make(), 0);
+	expect_in(bed_text_of(bed.made.list[0].value), "\"total_order\":1,");
 }
 
 static void test_key_has_the_order_and_defaults_of_its_source(void **state)
@@ -422,10 +273,10 @@ static void test_key_has_the_order_and_defaults_of_its_source(void **state)
 	change_key(&key, bed.values, N_FIELDS);
 	bed.row.change.key = value_buf_end(&key, &bed.arena);
 
-	told("schemas=true");
+	bed_told("schemas=true");
 
 	assert_string_equal(
-		text_of(bed.made.list[0].key),
+		bed_text_of(bed.made.list[0].key),
 		"{\"schema\":{\"type\":\"struct\",\"fields\":[{\"type\":"
 		"\"string\",\"optional\":false,\"field\":\"v\"},{\"type\":"
 		"\"int32\",\"optional\":false,\"default\":0,\"field\":\"id\"}],"
@@ -439,16 +290,19 @@ static void test_changed_key_is_delete_tombstone_and_create(void **state)
 
 	lay_text();
 	bed.row.change.op = CHANGE_MOVE;
-	bed.row.change.old_key = key_of(5);
+	bed.row.change.old_key = bed_key_of(5);
 
-	expect_in(told(""), "{\"before\":{\"id\":5,\"v\":null},\"after\":null");
+	expect_in(bed_told(""),
+		  "{\"before\":{\"id\":5,\"v\":null},\"after\":null");
 
 	assert_int_equal(bed.made.n, 3);
 	assert_null(bed.made.list[1].value.data);
-	assert_string_equal(text_of(bed.made.list[1].key), "{\"id\":5}");
-	assert_string_equal(header_of(1, "__debezium.newkey"), "{\"id\":1}");
-	assert_string_equal(header_of(2, "__debezium.oldkey"), "{\"id\":5}");
-	expect_in(text_of(bed.made.list[2].value), "\"op\":\"c\"");
+	assert_string_equal(bed_text_of(bed.made.list[1].key), "{\"id\":5}");
+	assert_string_equal(bed_header_of(1, "__debezium.newkey"),
+			    "{\"id\":1}");
+	assert_string_equal(bed_header_of(2, "__debezium.oldkey"),
+			    "{\"id\":5}");
+	expect_in(bed_text_of(bed.made.list[2].value), "\"op\":\"c\"");
 	assert_true(event_id_read(bed.maker, bytes_of(bed.made.list[2].id),
 				  &place));
 	assert_int_equal(event_place_compare(&place, &bed.made.list[2].place),
@@ -463,21 +317,22 @@ static void test_changed_key_is_delete_tombstone_and_create(void **state)
 static void test_row_has_its_ways_with_deletes(void **state)
 {
 	lay_text();
-	bed.row.change = (struct change){.op = CHANGE_DELETE, .key = key_of(1)};
+	bed.row.change =
+		(struct change){.op = CHANGE_DELETE, .key = bed_key_of(1)};
 
-	assert_string_equal(told("format=row"), "(none)");
+	assert_string_equal(bed_told("format=row"), "(none)");
 	assert_int_equal(bed.made.n, 1);
 	assert_string_equal(
-		told("format=row deletes=rewrite-with-tombstone "
-		     "add_fields=op,source.lsn add_headers=table:t"),
+		bed_told("format=row deletes=rewrite-with-tombstone "
+			 "add_fields=op,source.lsn add_headers=table:t"),
 		"{\"id\":1,\"v\":null,\"__deleted\":\"true\",\"__op\":\"d\",\"_"
 		"_source_lsn\":200}");
 	assert_int_equal(bed.made.n, 2);
-	assert_string_equal(header_of(0, "__t"), "item");
-	told("format=row deletes=drop");
+	assert_string_equal(bed_header_of(0, "__t"), "item");
+	bed_told("format=row deletes=drop");
 	assert_int_equal(bed.made.n, 0);
 	bed.manner.lacks_headers = true;
-	assert_string_equal(told("format=row"),
+	assert_string_equal(bed_told("format=row"),
 			    "{\"id\":1,\"v\":null,\"__deleted\":\"true\","
 			    "\"synod_id\":\"01234567-7-40-2-0\"}");
 }
@@ -487,9 +342,9 @@ static void test_truncate_is_told_only_by_choice(void **state)
 	lay_text();
 	bed.row.change = (struct change){.op = CHANGE_TRUNCATE};
 
-	expect_in(told("truncates=true"), "\"op\":\"t\"");
+	expect_in(bed_told("truncates=true"), "\"op\":\"t\"");
 	assert_null(bed.made.list[0].key.data);
-	told("");
+	bed_told("");
 	assert_int_equal(bed.made.n, 0);
 }
 
@@ -499,8 +354,10 @@ static void test_cloud_event_has_our_id(void **state)
 
 	lay_text();
 
-	expect_in(told("format=cloudevents"), "{\"id\":\"01234567-7-40-2-0\",");
-	expect_in(told("format=cloudevents schemas=true"), "lsn\":\"200\",");
+	expect_in(bed_told("format=cloudevents"),
+		  "{\"id\":\"01234567-7-40-2-0\",");
+	expect_in(bed_told("format=cloudevents schemas=true"),
+		  "lsn\":\"200\",");
 	assert_true(json_walk_whole(bed.made.list[0].value, &whole));
 }
 
@@ -510,15 +367,16 @@ static void test_topics_and_wrong_options(void **state)
 	bed.origin.table = "a*b é";
 	bed.manner.topic_option = "subject";
 
-	assert_int_equal(open_maker("subject=s/{database}:{table}"), 0);
+	assert_int_equal(bed_open_maker("subject=s/{database}:{table}"), 0);
 	assert_string_equal(event_topic(bed.maker, 0), "s/app:a_b__");
 	bed.sides[1].table = arena_strdup(&bed.arena, "orders.v2");
-	assert_int_equal(open_maker(""), 0);
+	assert_int_equal(bed_open_maker(""), 0);
 	assert_string_equal(event_topic(bed.maker, 0), "orders.v2");
-	assert_int_equal(open_maker("topic={tabel}"), ERR_INVALID);
-	assert_int_equal(open_maker("add_fields=op"), ERR_INVALID);
-	assert_int_equal(open_maker("format=row add_fields=po"), ERR_INVALID);
-	assert_int_equal(open_maker("headers=synod-id=1"), ERR_INVALID);
+	assert_int_equal(bed_open_maker("topic={tabel}"), ERR_INVALID);
+	assert_int_equal(bed_open_maker("add_fields=op"), ERR_INVALID);
+	assert_int_equal(bed_open_maker("format=row add_fields=po"),
+			 ERR_INVALID);
+	assert_int_equal(bed_open_maker("headers=synod-id=1"), ERR_INVALID);
 }
 
 /* It prints a figure and demands none: machines differ. */
@@ -528,9 +386,9 @@ static void test_many_rows_are_all_told(void **state)
 	struct arena arena;
 	size_t n = 0;
 
-	lay_table(PG, VALUE_DECIMAL, "numeric(10,2)");
+	bed_lay_table(PG, VALUE_DECIMAL, "numeric(10,2)");
 	bed.values[1] = typed_value(VALUE_DECIMAL, "-1234.50");
-	assert_int_equal(open_maker(""), 0);
+	assert_int_equal(bed_open_maker(""), 0);
 	arena_init(&arena, 1 << 16);
 	const clock_t from = clock();
 	for (; bed.row.ordinal < N_ROWS + 2; bed.row.ordinal++) {
@@ -567,5 +425,5 @@ int main(void)
 		cmocka_unit_test(test_many_rows_are_all_told),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, clear);
+	return cmocka_run_group_tests(tests, NULL, bed_clear);
 }
