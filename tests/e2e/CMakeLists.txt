@@ -382,6 +382,13 @@ endforeach()
 if(RDKAFKA_FOUND)
   e2e_ordeal(kafka synod_kafka synod_kafka_server PkgConfig::RDKAFKA)
   target_sources(test_e2e_kafka PRIVATE kafka_peer.c kafka_rig.c kafka_source.c)
+
+  # The same workload through Debezium and through us.
+  synod_test(e2e.debezium LABELS it nightly TIMEOUT 1800
+    SOURCES debezium_test.c debezium_diff.c
+    NEEDS e2e_rig synod_kafka_server synod_event PkgConfig::CURL)
+  target_compile_definitions(test_e2e_debezium
+    PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 endif()
 if(LDAP_FOUND)
   e2e_ordeal(ldap e2e_api_rig synod_ldap)
