@@ -3,4 +3,6 @@ synod_room(synod_files
   SOURCES files.c
     drop.c drop_cell.c drop_file.c drop_folder.c drop_place.c drop_sheet.c
     drop_text.c
-  NEEDS synod_inflow synod_connectors synod_aws PkgConfig::ZSTD)
+    handout.c lake.c lake_plan.c parquet.c sheet.c store.c store_bucket.c
+  NEEDS synod_connectors synod_aws synod_event synod_inflow synod_warehouse
+    PkgConfig::ZSTD)

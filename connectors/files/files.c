@@ -1,12 +1,18 @@
 #include "connectors/files/files.h"
 
-#include <limits.h>
 #include <stdio.h>
 
 #include "connectors/aws/aws.h"
+#include "connectors/event/kind.h"
 #include "connectors/files/drop.h"
+#include "connectors/files/lake.h"
+#include "connectors/files/store.h"
+#include "connectors/warehouse/warehouse.h"
 
 static const char *const formats[] = {"ndjson", "csv", "parquet", NULL};
+static const char *const partitions[] = {"none", "date", "hour", NULL};
+static const char *const formulas[] = {"guard", "keep", NULL};
+static const char *const numbers[] = {"plain", "text", NULL};
 
 static const struct connector_option options[] = {
 	{.name = "path",
@@ -17,6 +23,22 @@ static const struct connector_option options[] = {
 	 .preset = "ndjson",
 	 .words = formats},
 	/* -- as a target -- */
+	WAREHOUSE_OPTIONS,
+	{.name = "partition",
+	 .doc = "A folder for each day or hour (UTC) in which changes were "
+		"committed.",
+	 .preset = "none",
+	 .words = partitions},
+	{.name = "formulas",
+	 .doc = "CSV that is written: guard puts ' in front of a text that a "
+		"spreadsheet would run.",
+	 .preset = "guard",
+	 .words = formulas},
+	{.name = "numbers",
+	 .doc = "NDJSON that is written: text puts whole numbers in quotes, "
+		"for readers that round beyond 2^53.",
+	 .preset = "plain",
+	 .words = numbers},
 	AWS_OPTIONS,
 	/* -- as a source -- */
 	DROP_OPTIONS,
@@ -32,44 +54,18 @@ static int files_test(const struct connector_target *t, char *text, size_t cap,
 		      struct err *e)
 {
 	const struct option_source o = files_options(t);
-	char path[PATH_MAX];
-	int rc = option_path(path, sizeof path, &o, "path", e);
+	struct map *names = map_new();
+	struct store s;
+	int rc = store_open(&s, &o, e);
 
+	if (rc == 0 && s.aws)
+		rc = s.calls->list(&s, "_synod/none", names, e);
 	if (rc == 0)
-		snprintf(text, cap, "the folder %.200s", path);
+		snprintf(text, cap, "the %s %.200s",
+			 s.aws ? "bucket" : "folder", s.path);
+	store_close(&s);
+	map_free(names);
 	return rc;
-}
-
-static int files_describe(const struct connector_target *t, const char *name,
-			  struct arena *arena, struct connector_schema *out,
-			  struct err *e)
-{
-	return err_set(e, ERR_NOTFOUND, "files have no tables of their own");
-}
-
-static int files_describe_all(const struct connector_target *t,
-			      struct connector_look *looks, size_t n,
-			      struct arena *arena, struct err *e)
-{
-	for (size_t i = 0; i < n; i++) {
-		struct err why = {0};
-
-		files_describe(t, looks[i].name, arena, &looks[i].schema, &why);
-		connector_looked(&looks[i], arena, &why);
-	}
-	return 0;
-}
-
-static int files_tables(const struct connector_target *t, struct arena *arena,
-			const char **names, size_t max, struct err *e)
-{
-	return 0;
-}
-
-static const char *files_refuses(const struct connector_column *column,
-				 enum value_type type, const char *native)
-{
-	return NULL;
 }
 
 static int files_check(const struct connector_target *t,
@@ -77,10 +73,12 @@ static int files_check(const struct connector_target *t,
 		       struct connector_findings *out, struct err *e)
 {
 	drop_check(t, tables, n, out);
+	lake_check(t, tables, n, out);
 	return 0;
 }
 
-/* What was written is its readers'. */
+/* What was written is its readers'. The last record stays, so that a sync which
+ * comes back goes on with the numbers of its manifests. */
 static int files_forget(const struct connector_target *t, uint32_t task_id,
 			struct err *e)
 {
@@ -90,15 +88,17 @@ static int files_forget(const struct connector_target *t, uint32_t task_id,
 const struct connector connector_files = {
 	.type = "files",
 	.options = options,
-	.traits = {.gives_what_fits = true,
-		   .takes_what_comes = true,
+	.traits = {EVENT_TRAITS, .gives_what_fits = true,
+		   .has_transactions = true, .stores_checkpoint = true,
 		   .is_on_one_host = true},
+	EVENT_KIND,
 	.test = files_test,
-	.describe = files_describe,
-	.describe_all = files_describe_all,
-	.tables = files_tables,
-	.refuses = files_refuses,
 	.check = files_check,
 	.forget = files_forget,
 	.capture = DROP_CAPTURE,
+	.apply = {.open = lake_open,
+		  .write = lake_write,
+		  .period_us = lake_period_us,
+		  .interrupt = lake_interrupt,
+		  .close = lake_close},
 };

@@ -313,6 +313,14 @@ add_test(NAME e2e.lines_told
 set_tests_properties(e2e.lines_told PROPERTIES LABELS it TIMEOUT 180)
 synod_runs(it synodctl synodctl_testing)
 
+if(ZSTD_FOUND)
+  e2e_ordeal(lake)
+  target_sources(test_e2e_lake PRIVATE lake_files.c)
+  target_compile_definitions(test_e2e_lake
+    PRIVATE BUILD_DIR="${PROJECT_SOURCE_DIR}/build")
+  set_property(TEST e2e.lake_nightly APPEND PROPERTY ENVIRONMENT SYNOD_S3=1)
+endif()
+
 # Real servers with an HTTP API; skipped where one cannot be had.
 add_executable(test_e2e_api_real api_real_test.c party.c)
 target_link_libraries(test_e2e_api_real

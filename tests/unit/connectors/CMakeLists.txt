@@ -53,6 +53,14 @@ endif()
 synod_test(connectors.spoken LABELS unit
   SOURCES spoken_test.c NEEDS synod_aws synod_mqtt)
 
+# Files and DuckDB as targets.
+if(ZSTD_FOUND)
+  synod_test(connectors.lake LABELS unit
+    SOURCES lake_test.c NEEDS synod_files synod_duckdb)
+  target_compile_definitions(test_connectors_lake
+    PRIVATE BUILD_DIR="${PROJECT_SOURCE_DIR}/build")
+endif()
+
 # Tables of one kind of system in another one.
 synod_test(connectors.create LABELS unit
   SOURCES create_test.c NEEDS test_sqlite_fixture synod_postgres synod_mysql)

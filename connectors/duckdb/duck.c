@@ -1,0 +1,453 @@
+#include "connectors/duckdb/duck.h"
+
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "connectors/session/wait.h"
+#include "connectors/text.h"
+
+/* MERGE came with 1.4. */
+enum { MINOR_LEAST = 4, LOOK_MS = 20, LOCK_MODE = 0666 };
+
+/* -- the C interface of DuckDB 1, as far as we use it ---------------------- */
+struct result {
+	uint64_t numbers[3];
+	void *pointers[3];
+};
+struct days {
+	int32_t n;
+};
+struct micros {
+	int64_t n;
+};
+struct interval {
+	int32_t months, days;
+	int64_t us;
+};
+
+/* An int is 0 for success. */
+/* clang-format off */
+#define CALLS(X) \
+	X(const char *, library_version, (void)) \
+	X(int, create_config, (void **)) \
+	X(int, set_config, (void *, const char *, const char *)) \
+	X(void, destroy_config, (void **)) \
+	X(int, open_ext, (const char *, void **, void *, char **)) \
+	X(void, close, (void **)) \
+	X(int, connect, (void *, void **)) \
+	X(void, disconnect, (void **)) \
+	X(void, interrupt, (void *)) \
+	X(void, free, (void *)) \
+	X(int, query, (void *, const char *, struct result *)) \
+	X(const char *, result_error, (struct result *)) \
+	X(uint64_t, row_count, (struct result *)) \
+	X(uint64_t, column_count, (struct result *)) \
+	X(char *, value_varchar, (struct result *, uint64_t, uint64_t)) \
+	X(void, destroy_result, (struct result *)) \
+	X(int, appender_create_ext, \
+	  (void *, const char *, const char *, const char *, void **)) \
+	X(const char *, appender_error, (void *)) \
+	X(int, appender_end_row, (void *)) \
+	X(int, appender_flush, (void *)) \
+	X(int, appender_destroy, (void **)) \
+	X(int, append_null, (void *)) \
+	X(int, append_bool, (void *, bool)) \
+	X(int, append_int64, (void *, int64_t)) \
+	X(int, append_uint64, (void *, uint64_t)) \
+	X(int, append_float, (void *, float)) \
+	X(int, append_double, (void *, double)) \
+	X(int, append_date, (void *, struct days)) \
+	X(int, append_time, (void *, struct micros)) \
+	X(int, append_timestamp, (void *, struct micros)) \
+	X(int, append_interval, (void *, struct interval)) \
+	X(int, append_blob, (void *, const void *, uint64_t)) \
+	X(int, append_varchar_length, (void *, const void *, uint64_t))
+
+struct duck_calls {
+/* The parts of a declaration cannot stand in brackets.
+ * NOLINTNEXTLINE(bugprone-macro-parentheses) */
+#define MEMBER(type, name, arguments) type (*name) arguments;
+	CALLS(MEMBER)
+};
+
+static const struct {
+	const char *name;
+	size_t offset;
+} symbols[] = {
+#define SYMBOL(type, name, arguments) \
+	{"duckdb_" #name, offsetof(struct duck_calls, name)},
+	CALLS(SYMBOL)
+};
+/* clang-format on */
+
+#define GET_IT                                                                \
+	"put libduckdb.so, 1.4 or a later 1.x, on each host (duckdb.org has " \
+	"it), and name it in the option `library`"
+
+static int load(struct duck *d, const char *path, struct err *e)
+{
+	void *library = dlopen(path[0] ? path : "libduckdb.so",
+			       RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
+
+	if (!library)
+		return err_set(e, ERR_INVALID, "%.300s; " GET_IT, dlerror());
+	for (size_t i = 0; i < sizeof symbols / sizeof *symbols; i++) {
+		const void *symbol = dlsym(library, symbols[i].name);
+
+		if (!symbol) {
+			dlclose(library);
+			return err_set(e, ERR_INVALID,
+				       "the library has no %s; " GET_IT,
+				       symbols[i].name);
+		}
+		memcpy((char *)d->calls + symbols[i].offset, &symbol,
+		       sizeof symbol);
+	}
+	dlclose(library);
+	snprintf(d->version, sizeof d->version, "%s",
+		 d->calls->library_version());
+	if (strncmp(d->version, "v1.", 3) != 0 ||
+	    strtol(d->version + 3, NULL, 10) < MINOR_LEAST)
+		return err_set(e, ERR_INVALID, "the library is %s; " GET_IT,
+			       d->version);
+	return 0;
+}
+
+void duck_folder(const struct duck *d, char out[PATH_MAX])
+{
+	const char *slash = strrchr(d->path, '/');
+
+	snprintf(out, PATH_MAX, "%.*s", (int)(slash - d->path) + 1, d->path);
+}
+
+int duck_init(struct duck *d, const struct option_source *options,
+	      struct err *e)
+{
+	char path[PATH_MAX - 2], folder[PATH_MAX], library[PATH_MAX];
+
+	*d = (struct duck){.calls = mem_zero(1, sizeof *d->calls),
+			   .lock_fd = -1};
+	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
+	sql_init(&d->sql);
+	snprintf(d->memory, sizeof d->memory, "%.20sMiB",
+		 option_find(options, "memory_mib"));
+	if (option_path(path, sizeof path, options, "path", e) ||
+	    option_path(library, sizeof library, options, "library", e))
+		return e->code;
+	/* DuckDB takes "md:..." and ":memory:" for something else than files.
+	 */
+	snprintf(d->path, sizeof d->path, "%s%s", path[0] == '/' ? "" : "./",
+		 path);
+	duck_folder(d, folder);
+	/* This class has the task tried on other nodes. */
+	if (access(folder, W_OK | X_OK))
+		return err_set(e,
+			       errno == ENOENT ? ERR_NETWORK : ERR_PERMISSION,
+			       "%.300s: %s; make the folder, for the user of "
+			       "synodd",
+			       folder, strerror(errno));
+	return load(d, library, e);
+}
+
+void duck_clear(struct duck *d)
+{
+	duck_close(d);
+	pthread_mutex_destroy(&d->lock);
+	sql_free(&d->sql);
+	free(d->calls);
+}
+
+/* -- errors ---------------------------------------------------------------- */
+static const struct {
+	const char *part;
+	int code;
+	const char *way_out;
+} classes[] = {
+	{"Could not set lock", ERR_BUSY, ""},
+	{"No space left", ERR_FULL, "; make room, then it goes on by itself"},
+	{"Permission denied", ERR_PERMISSION,
+	 "; let the user of synodd write there"},
+	{"Out of Memory", ERR_LIMIT, "; raise the option memory_mib"},
+	{"not a valid DuckDB", ERR_INVALID, "; see that `path` is right"},
+	{"Binder Error", ERR_SCHEMA, ""},
+	{"Catalog Error", ERR_SCHEMA, ""},
+	{"Constraint Error", ERR_SCHEMA, "; take the constraint off the table"},
+	{"Dependency Error", ERR_SCHEMA, ""},
+};
+
+static int fail(struct duck *d, const char *text, struct err *e)
+{
+	enum { QUOTE_BYTES = 280 };
+	const char *way_out = "";
+	int code = ERR_IO;
+
+	if (atomic_exchange(&d->is_interrupted, false))
+		return err_set(e, ERR_CLOSED, "interrupted");
+	text = text ? text : "DuckDB gives no reason";
+	for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+		if (code == ERR_IO && strstr(text, classes[i].part)) {
+			code = classes[i].code;
+			way_out = classes[i].way_out;
+		}
+	/* What follows the first line repeats the statement, and what follows
+	 * the quote of a constraint is a value of a row. */
+	const size_t len = strcspn(
+		text, strstr(text, "Constraint Error") == text ? "\n\"" : "\n");
+
+	return err_set(e, code, "%.150s: %.*s%s", d->path,
+		       (int)(len < QUOTE_BYTES ? len : QUOTE_BYTES), text,
+		       way_out);
+}
+
+/* -- the file -------------------------------------------------------------- */
+/* DuckDB's own lock is of the process: it would let two of our tasks in. */
+static int take_lock(struct duck *d, struct err *e)
+{
+	char real[PATH_MAX], name[PATH_MAX + sizeof ".lock"];
+
+	snprintf(name, sizeof name, "%s.lock",
+		 realpath(d->path, real) ? real : d->path);
+	d->lock_fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, LOCK_MODE);
+	if (d->lock_fd >= 0 && flock(d->lock_fd, LOCK_EX | LOCK_NB) == 0)
+		return 0;
+	if (errno != EWOULDBLOCK)
+		return fail(d, strerror(errno), e);
+	return err_set(e, ERR_BUSY,
+		       "%.300s: another sync, or an owner that is frozen, is "
+		       "writing it",
+		       d->path);
+}
+
+static int open_once(struct duck *d, struct err *e)
+{
+	const char *const settings[][2] = {
+		{"threads", "1"},
+		{"max_memory", d->memory},
+		{"autoinstall_known_extensions", "false"},
+		{"autoload_known_extensions", "false"},
+		{"enable_external_access", "false"}};
+	const struct duck_calls *k = d->calls;
+	void *cfg = NULL, *connection = NULL;
+	char *why = NULL;
+	int rc = take_lock(d, e);
+
+	if (rc)
+		return rc;
+	rc = k->create_config(&cfg);
+	for (size_t i = 0; !rc && i < sizeof settings / sizeof *settings; i++)
+		rc = k->set_config(cfg, settings[i][0], settings[i][1]);
+	if (rc || k->open_ext(d->path, &d->database, cfg, &why) ||
+	    k->connect(d->database, &connection))
+		rc = fail(d, why, e);
+	if (rc == ERR_BUSY)
+		err_set(e, rc,
+			"%.300s: another program has it open; the changes "
+			"wait until it closes the file",
+			d->path);
+	k->destroy_config(&cfg);
+	k->free(why);
+	pthread_mutex_lock(&d->lock);
+	d->connection = connection;
+	pthread_mutex_unlock(&d->lock);
+	return rc;
+}
+
+static int read_catalog(struct duck *d, struct err *e)
+{
+	struct arena arena;
+	struct duck_rows rows = {.arena = &arena};
+
+	arena_init(&arena, sizeof d->catalog);
+	duck_add(d, "SELECT current_database()");
+	const int rc = duck_run(d, &rows, e);
+
+	if (rc == 0 && rows.n)
+		snprintf(d->catalog, sizeof d->catalog, "%s", rows.cells[0]);
+	arena_free(&arena);
+	return rc;
+}
+
+int duck_open(struct duck *d, int wait_ms, struct err *e)
+{
+	const int64_t until_ms = wait_now_ms() + wait_ms;
+
+	for (;; poll(NULL, 0, LOOK_MS)) {
+		int rc = d->is_interrupted ? fail(d, NULL, e) : open_once(d, e);
+
+		if (rc == 0)
+			rc = read_catalog(d, e);
+		if (rc)
+			duck_close(d);
+		if (rc != ERR_BUSY || wait_now_ms() >= until_ms)
+			return rc;
+	}
+}
+
+void duck_close(struct duck *d)
+{
+	pthread_mutex_lock(&d->lock);
+	void *connection = d->connection;
+
+	d->connection = NULL;
+	pthread_mutex_unlock(&d->lock);
+	if (connection)
+		d->calls->disconnect(&connection);
+	if (d->database)
+		d->calls->close(&d->database);
+	if (d->lock_fd >= 0)
+		close(d->lock_fd);
+	d->lock_fd = -1;
+}
+
+void duck_interrupt(struct duck *d)
+{
+	atomic_store(&d->is_interrupted, true);
+	pthread_mutex_lock(&d->lock);
+	if (d->connection)
+		d->calls->interrupt(d->connection);
+	pthread_mutex_unlock(&d->lock);
+}
+
+/* -- statements ------------------------------------------------------------ */
+static void quote_text(struct sql *s, const char *text)
+{
+	sql_quote(s, text, '\'');
+}
+
+void duck_add(struct duck *d, const char *fmt, ...)
+{
+	static const struct sql_dialect dialect = {.name_quote = '"',
+						   .text = quote_text};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&d->sql, &dialect, fmt, args);
+	va_end(args);
+}
+
+static void take_rows(const struct duck_calls *k, struct result *result,
+		      struct duck_rows *rows)
+{
+	const size_t width = k->column_count(result);
+
+	rows->n = k->row_count(result);
+	rows->cells = arena_zero(rows->arena, rows->n * width, sizeof(char *));
+	for (size_t i = 0; i < rows->n * width; i++) {
+		char *text = k->value_varchar(result, i % width, i / width);
+
+		rows->cells[i] = arena_strdup(rows->arena, text ? text : "");
+		k->free(text);
+	}
+}
+
+int duck_run(struct duck *d, struct duck_rows *rows, struct err *e)
+{
+	const struct duck_calls *k = d->calls;
+	struct result result = {0};
+	int rc = 0;
+
+	if (d->is_interrupted)
+		rc = fail(d, NULL, e);
+	else if (k->query(d->connection, d->sql.text, &result))
+		rc = fail(d, k->result_error(&result), e);
+	else if (rows)
+		take_rows(k, &result, rows);
+	k->destroy_result(&result);
+	sql_clear(&d->sql);
+	return rc;
+}
+
+/* -- appenders ------------------------------------------------------------- */
+int duck_appender_open(struct duck *d, const char *table, void **out,
+		       struct err *e)
+{
+	if (d->calls->appender_create_ext(d->connection, "temp", "main", table,
+					  out))
+		return fail(d, d->calls->appender_error(*out), e);
+	return 0;
+}
+
+static int append_uuid(const struct duck_calls *k, void *to,
+		       const struct value *v)
+{
+	struct value_buf text = {0};
+
+	text_write_uuid(&text, v->uuid);
+	const int rc = k->append_varchar_length(to, text.data, text.len);
+
+	value_buf_free(&text);
+	return rc;
+}
+
+static int append_value(const struct duck_calls *k, void *to,
+			const struct value *v)
+{
+	if (v->state != VALUE_SET)
+		return k->append_null(to);
+	switch (v->type) {
+	case VALUE_BOOL:
+		return k->append_bool(to, v->boolean);
+	case VALUE_INT64:
+		return k->append_int64(to, v->i64);
+	case VALUE_UINT64:
+		return k->append_uint64(to, v->u64);
+	case VALUE_F32:
+		return k->append_float(to, v->f32);
+	case VALUE_F64:
+		return k->append_double(to, v->f64);
+	case VALUE_DATE:
+		return k->append_date(
+			to, (struct days){(int32_t)warehouse_moment(v)});
+	case VALUE_TIME:
+		return k->append_time(to, (struct micros){v->i64});
+	case VALUE_DATETIME:
+	case VALUE_TIMESTAMP:
+		return k->append_timestamp(
+			to, (struct micros){warehouse_moment(v)});
+	case VALUE_INTERVAL:
+		return k->append_interval(to,
+					  (struct interval){v->interval.months,
+							    v->interval.days,
+							    v->interval.us});
+	case VALUE_UUID:
+		return append_uuid(k, to, v);
+	default:
+		return (v->type == VALUE_BYTES ? k->append_blob
+					       : k->append_varchar_length)(
+			to, v->bytes.len ? (const void *)v->bytes.data : "",
+			v->bytes.len);
+	}
+}
+
+int duck_append(struct duck *d, void *appender, const struct value *values,
+		size_t n, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = append_value(d->calls, appender, &values[i]);
+	if (rc || d->calls->appender_end_row(appender))
+		return fail(d, d->calls->appender_error(appender), e);
+	return 0;
+}
+
+int duck_appender_flush(struct duck *d, void *appender, struct err *e)
+{
+	if (d->calls->appender_flush(appender))
+		return fail(d, d->calls->appender_error(appender), e);
+	return 0;
+}
+
+void duck_appender_close(struct duck *d, void **appender)
+{
+	if (*appender)
+		d->calls->appender_destroy(appender);
+	*appender = NULL;
+}

@@ -1,0 +1,158 @@
+#include "connectors/duckdb/duckdb.h"
+
+#include <stdio.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "connectors/event/kind.h"
+
+enum { MEMORY_MIB_MAX = 1 << 20 };
+
+static const char *const deletes[] = {"mark", "remove", NULL};
+
+static const struct connector_option options[] = {
+	{.name = "path",
+	 .doc = "The file; it is made in a folder that is there.",
+	 .is_required = true,
+	 .is_path = true},
+	{.name = "library",
+	 .doc = "libduckdb.so, 1.4 or later; default: where the host has its "
+		"libraries.",
+	 .is_path = true},
+	WAREHOUSE_OPTIONS,
+	{.name = "deletes",
+	 .doc = "A deleted row stays with a mark, or is removed.",
+	 .preset = "mark",
+	 .words = deletes},
+	{.name = "synced_at",
+	 .doc = "The column that says when a row was written; or none.",
+	 .preset = "_synod_synced_at"},
+	{.name = "deleted",
+	 .doc = "The column of that mark.",
+	 .preset = "_synod_deleted"},
+	{.name = "index",
+	 .doc = "The column with the place of a row's last change in the log; "
+		"or none.",
+	 .preset = "_synod_index"},
+	{.name = "memory_mib",
+	 .doc = "What DuckDB may take of the node's memory while it writes.",
+	 .preset = "512",
+	 .is_number = true,
+	 .max = MEMORY_MIB_MAX},
+	{.name = NULL},
+};
+
+struct option_source mart_options(const struct connector_target *t)
+{
+	return (struct option_source){.target = t, .list = options};
+}
+
+void mart_own(const struct option_source *o, const char *out[MIRROR__OWN])
+{
+	out[MIRROR_SYNCED_AT] = option_find(o, "synced_at");
+	out[MIRROR_INDEX] = option_find(o, "index");
+	for (size_t i = 0; i < MIRROR__OWN; i++)
+		if (i == MIRROR_DELETED || strcmp(out[i], "none") == 0)
+			out[i] = NULL;
+	if (strcmp(option_find(o, "deletes"), "mark") == 0)
+		out[MIRROR_DELETED] = option_find(o, "deleted");
+}
+
+static int mart_test(const struct connector_target *t, char *text, size_t cap,
+		     struct err *e)
+{
+	const struct option_source o = mart_options(t);
+	struct duck d;
+	int rc = duck_init(&d, &o, e);
+	const bool is_there = rc == 0 && access(d.path, F_OK) == 0;
+
+	if (is_there)
+		rc = duck_open(&d, 0, e);
+	if (rc == 0 || rc == ERR_BUSY)
+		snprintf(text, cap, "DuckDB %s, %.200s%s", d.version, d.path,
+			 !is_there ? ", which will be made"
+			 : rc      ? ", which is in use now"
+				   : "");
+	duck_clear(&d);
+	if (rc != ERR_BUSY)
+		return rc;
+	*e = (struct err){0};
+	return 0;
+}
+
+/* DuckDB does not tell names apart by their case. */
+static void check_names(const struct warehouse_table *t,
+			const char *const own[MIRROR__OWN],
+			struct connector_findings *out)
+{
+	const size_t n = t->n + MIRROR__OWN;
+	const char **names = arena_zero(out->arena, n, sizeof *names);
+
+	for (size_t i = 0; i < n; i++) {
+		names[i] = i < t->n ? t->columns[i].name : own[i - t->n];
+		for (size_t j = 0; names[i] && j < i; j++)
+			if (names[j] && strcasecmp(names[i], names[j]) == 0)
+				connector_find(
+					out, true, t->of->side->table, NULL,
+					"two columns would be called %s: %s",
+					names[i],
+					i < t->n ? "leave one out of `fields`"
+						 : "choose another name with "
+						   "synced_at, deleted or "
+						   "index");
+	}
+}
+
+static int mart_check(const struct connector_target *t,
+		      const struct connector_table *tables, size_t n,
+		      struct connector_findings *out, struct err *e)
+{
+	const struct option_source o = mart_options(t);
+	struct warehouse_options settings;
+	const char *own[MIRROR__OWN];
+	char folder[PATH_MAX];
+	struct err why = {0};
+	struct duck d;
+
+	if (duck_init(&d, &o, &why) ||
+	    warehouse_read_options(&o, &settings, &why)) {
+		connector_find(out, true, NULL, NULL, "%s", why.text);
+		duck_clear(&d);
+		return 0;
+	}
+	mart_own(&o, own);
+	for (size_t i = 0; i < n; i++) {
+		const struct warehouse_table table =
+			warehouse_table_of(&tables[i], &settings, out->arena);
+
+		check_names(&table, own, out);
+		warehouse_check_decimals(&table, out);
+	}
+	connector_find(out, false, NULL, NULL,
+		       "the last state of each row is merged exactly once, "
+		       "every %s; tables are made and widened as needed; while "
+		       "a reader has the file open the changes wait",
+		       option_find(&o, "every"));
+	connector_find_label(out, FINDING_NOTE);
+	duck_folder(&d, folder);
+	warehouse_check_host(folder, out);
+	duck_clear(&d);
+	return 0;
+}
+
+const struct connector connector_duckdb = {
+	.type = "duckdb",
+	.options = options,
+	/* Events, for they come with the types that their source declares. */
+	.traits = {EVENT_TRAITS, .has_transactions = true,
+		   .stores_checkpoint = true, .is_on_one_host = true},
+	EVENT_KIND,
+	.test = mart_test,
+	.check = mart_check,
+	.forget = mart_forget,
+	.apply = {.open = mart_open,
+		  .write = mart_write,
+		  .period_us = mart_period_us,
+		  .interrupt = mart_interrupt,
+		  .close = mart_close},
+};

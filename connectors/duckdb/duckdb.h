@@ -1,0 +1,23 @@
+/* DuckDB: a file whose tables follow those of a source. docs/kinds/duckdb.md is
+ * the manual. The calls are those of connectors/connector.h. */
+#ifndef CONNECTORS_DUCKDB_DUCKDB_H
+#define CONNECTORS_DUCKDB_DUCKDB_H
+
+#include "connectors/duckdb/mirror.h"
+
+/* Their names begin otherwise than those of the library. */
+struct option_source mart_options(const struct connector_target *t);
+/* The names of the columns that we add. */
+void mart_own(const struct option_source *o, const char *out[MIRROR__OWN]);
+
+int mart_forget(const struct connector_target *t, uint32_t task_id,
+		struct err *e);
+int mart_open(const struct apply_setup *setup, struct apply_handle **out,
+	      uint64_t *applied_index, struct err *e);
+int mart_write(struct apply_handle *h, const struct apply_group *g,
+	       struct apply_rejects *rejects, struct err *e);
+int64_t mart_period_us(const struct apply_handle *h);
+void mart_interrupt(struct apply_handle *h);
+void mart_close(struct apply_handle *h);
+
+#endif

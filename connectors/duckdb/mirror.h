@@ -1,0 +1,45 @@
+/* Mirror: one table in DuckDB that follows one of a source. Changes are
+ * collected in a temporary table, the stage, and the last word on each column
+ * of each key is merged in one statement. A delete is a change that tells no
+ * column, so a row that is marked keeps its values.
+ *
+ * One thread; all calls stand within a transaction of the open file. */
+#ifndef CONNECTORS_DUCKDB_MIRROR_H
+#define CONNECTORS_DUCKDB_MIRROR_H
+
+#include "connectors/duckdb/duck.h"
+
+/* The columns that we add. */
+enum mirror_own { MIRROR_SYNCED_AT, MIRROR_DELETED, MIRROR_INDEX, MIRROR__OWN };
+
+struct mirror {
+	struct duck *duck;
+	struct warehouse_table table;
+	const char *const *own; /* their names; NULL: it has no such column */
+	char stage[DUCK_WORD_BYTES];
+
+	/* -- while the file is open -- */
+	void *appender; /* NULL: there is no stage */
+	int64_t n_staged;
+};
+
+/* -- mirror_shape.c -------------------------------------------------------- */
+/* Adds the name of the table, and the type of a column, to the statement. */
+void mirror_add_name(const struct mirror *m);
+void mirror_add_type(struct duck *d, const struct warehouse_column *c);
+/* Makes the table, or renames, adds and widens what it lacks; the columns learn
+ * what those that are there hold. is_known: it was made before, so it would be
+ * without its rows. ERR_SCHEMA. */
+int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
+		 struct err *e);
+
+/* -- mirror.c -------------------------------------------------------------- */
+/* ERR_DATA: a column does not hold a value. With is_trial nothing is staged. */
+int mirror_stage(struct mirror *m, const struct apply_row *row, bool is_trial,
+		 struct arena *arena, struct err *e);
+/* What is staged goes into the table. */
+int mirror_merge(struct mirror *m, struct err *e);
+/* In front of duck_close. */
+void mirror_leave(struct mirror *m);
+
+#endif

@@ -1,0 +1,265 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "connectors/duckdb/mirror.h"
+
+static const char *const type_names[VALUE__N] = {
+	[VALUE_BOOL] = "BOOLEAN",
+	[VALUE_INT64] = "BIGINT",
+	[VALUE_UINT64] = "UBIGINT",
+	[VALUE_DECIMAL] = "DECIMAL",
+	[VALUE_F32] = "FLOAT",
+	[VALUE_F64] = "DOUBLE",
+	[VALUE_TEXT] = "VARCHAR",
+	[VALUE_BYTES] = "BLOB",
+	[VALUE_DATE] = "DATE",
+	[VALUE_TIME] = "TIME",
+	[VALUE_DATETIME] = "TIMESTAMP",
+	[VALUE_TIMESTAMP] = "TIMESTAMP WITH TIME ZONE",
+	[VALUE_INTERVAL] = "INTERVAL",
+	[VALUE_UUID] = "UUID"};
+
+static const char *const own_types[MIRROR__OWN] = {
+	[MIRROR_SYNCED_AT] = "TIMESTAMPTZ",
+	[MIRROR_DELETED] = "BOOLEAN DEFAULT false",
+	[MIRROR_INDEX] = "BIGINT"};
+
+enum { INT64_DIGITS = 19, UINT64_DIGITS = 20 };
+
+static const char *schema_of(const struct mirror *m)
+{
+	return m->table.schema ? m->table.schema : "main";
+}
+
+/* With the catalog, for a schema may be called like the file. */
+void mirror_add_name(const struct mirror *m)
+{
+	duck_add(m->duck, "{%s}.{%s.%s}", m->duck->catalog, schema_of(m),
+		 m->table.name);
+}
+
+void mirror_add_type(struct duck *d, const struct warehouse_column *c)
+{
+	duck_add(d, "%s", type_names[c->type]);
+	if (c->type == VALUE_DECIMAL)
+		duck_add(d, "(%d,%d)", c->precision, c->scale);
+}
+
+/* -- what is there --------------------------------------------------------- */
+/* Name and type of each; none: there is no such table. */
+static int read_columns(const struct mirror *m, const char *name,
+			struct duck_rows *out, struct err *e)
+{
+	duck_add(m->duck,
+		 "SELECT column_name, data_type FROM duckdb_columns() WHERE "
+		 "database_name = current_database() AND lower(schema_name) = "
+		 "lower({'%s'}) AND lower(table_name) = lower({'%s'})",
+		 schema_of(m), name);
+	return duck_run(m->duck, out, e);
+}
+
+static const char *type_in(const struct duck_rows *columns, const char *name)
+{
+	for (size_t i = 0; i < columns->n; i++)
+		if (strcasecmp(columns->cells[2 * i], name) == 0)
+			return columns->cells[2 * i + 1];
+	return NULL;
+}
+
+/* Type 0: we write none like it. */
+static struct warehouse_column parse_type(const char *name)
+{
+	static const struct {
+		const char *name;
+		int64_t max;
+	} narrow[] = {{"INTEGER", INT32_MAX},
+		      {"SMALLINT", INT16_MAX},
+		      {"TINYINT", INT8_MAX}};
+	struct warehouse_column c = {0};
+	char *comma;
+
+	for (int type = 1; type < VALUE__N; type++)
+		if (type_names[type] && strcmp(name, type_names[type]) == 0)
+			c.type = (enum value_type)type;
+	for (size_t i = 0; i < sizeof narrow / sizeof *narrow; i++)
+		if (strcmp(name, narrow[i].name) == 0)
+			c = (struct warehouse_column){.type = VALUE_INT64,
+						      .max = narrow[i].max};
+	if (strncmp(name, "DECIMAL(", strlen("DECIMAL(")) != 0 ||
+	    strchr(name, '['))
+		return c;
+	c.type = VALUE_DECIMAL;
+	c.precision = (int)strtol(name + strlen("DECIMAL("), &comma, 10);
+	c.scale = *comma ? (int)strtol(comma + 1, NULL, 10) : 0;
+	return c;
+}
+
+/* -- widening -------------------------------------------------------------- */
+/* Digits in front of the point; -1: it is no exact number. */
+static int whole_of(const struct warehouse_column *c)
+{
+	if (c->type == VALUE_DECIMAL)
+		return c->precision - c->scale;
+	if (c->type == VALUE_UINT64)
+		return UINT64_DIGITS;
+	return c->type == VALUE_INT64 ? INT64_DIGITS : -1;
+}
+
+static int larger(int a, int b)
+{
+	return a > b ? a : b;
+}
+
+/* `has` becomes what also holds the values of `wants`. Where a decimal cannot
+ * grow so far it stays, and refuses single values. False: nothing would do. */
+static bool widen(struct warehouse_column *has,
+		  const struct warehouse_column *wants, bool is_decimal)
+{
+	const int whole = larger(whole_of(has), whole_of(wants));
+	const int scale = larger(has->scale, wants->scale);
+	const bool is_unsized = is_decimal && wants->type == VALUE_TEXT;
+
+	if (has->type == VALUE_TEXT ||
+	    (has->type == VALUE_DECIMAL && is_unsized) ||
+	    (has->type == VALUE_F64 && wants->type == VALUE_F32))
+		return true;
+	if (has->type == wants->type && has->type != VALUE_DECIMAL) {
+		/* A key may have an index, under which no type can change. */
+		has->max = wants->is_key ? has->max : 0;
+		return true;
+	}
+	if (whole_of(has) >= 0 && whole_of(wants) >= 0) {
+		if (whole + scale <= WAREHOUSE_DIGITS_MAX)
+			*has = (struct warehouse_column){.type = VALUE_DECIMAL,
+							 .precision =
+								 whole + scale,
+							 .scale = scale};
+		return has->type == VALUE_DECIMAL;
+	}
+	if (!has->type ||
+	    (wants->type != VALUE_TEXT &&
+	     !(has->type == VALUE_F32 && wants->type == VALUE_F64) &&
+	     !(has->type == VALUE_DATE && wants->type == VALUE_DATETIME)))
+		return false;
+	*has = (struct warehouse_column){.type = wants->type};
+	return true;
+}
+
+static void add_alter(const struct mirror *m)
+{
+	duck_add(m->duck, "ALTER TABLE ");
+	mirror_add_name(m);
+}
+
+static int shape_column(struct mirror *m, struct warehouse_column *c,
+			const struct duck_rows *there, struct err *e)
+{
+	const Synod__Definition__Field *f =
+		m->table.of->table->fields[c->field];
+	const char *type = type_in(there, c->name);
+	struct duck *d = m->duck;
+
+	if (!type && (type = type_in(there, f->former))) {
+		add_alter(m);
+		duck_add(d, " RENAME COLUMN {%s} TO {%s};", f->former, c->name);
+	}
+	if (!type) {
+		add_alter(m);
+		duck_add(d, " ADD COLUMN {%s} ", c->name);
+		mirror_add_type(d, c);
+		duck_add(d, ";");
+		return 0;
+	}
+	if (f->type == VALUE_JSON && strcmp(type, "JSON") == 0)
+		return 0;
+	const struct warehouse_column was = parse_type(type);
+	struct warehouse_column now = was;
+
+	if (!widen(&now, c, f->type == VALUE_DECIMAL))
+		return err_set_about(e, ERR_SCHEMA, NULL, c->name,
+				     "column %.100s is a %.60s in DuckDB, and "
+				     "gets values of %s: change its type there",
+				     c->name, type, type_names[c->type]);
+	c->type = now.type;
+	c->precision = now.precision;
+	c->scale = now.scale;
+	c->max = now.max;
+	if (now.type == was.type && now.precision == was.precision &&
+	    now.scale == was.scale && now.max == was.max)
+		return 0;
+	add_alter(m);
+	duck_add(d, " ALTER COLUMN {%s} TYPE ", c->name);
+	mirror_add_type(d, c);
+	duck_add(d, ";");
+	return 0;
+}
+
+/* -- tables ---------------------------------------------------------------- */
+/* Without a primary key: its index would have to fit into memory. */
+static int create(struct mirror *m, struct err *e)
+{
+	struct duck *d = m->duck;
+
+	duck_add(d, "CREATE SCHEMA IF NOT EXISTS {%s.%s}; CREATE TABLE ",
+		 d->catalog, schema_of(m));
+	mirror_add_name(m);
+	for (size_t i = 0; i < m->table.n; i++) {
+		duck_add(d, "%s{%s} ", i ? ", " : " (",
+			 m->table.columns[i].name);
+		mirror_add_type(d, &m->table.columns[i]);
+	}
+	for (size_t i = 0; i < MIRROR__OWN; i++)
+		if (m->own[i])
+			duck_add(d, ", {%s} %s", m->own[i], own_types[i]);
+	duck_add(d, ")");
+	return duck_run(d, NULL, e);
+}
+
+/* Gives the table of its former name the new one, if there is such a table. */
+static int take_former(struct mirror *m, struct duck_rows *there, struct err *e)
+{
+	struct sql_path former;
+
+	if (!sql_parse_path(m->table.of->side->former, '"', there->arena,
+			    &former))
+		return 0;
+	const int rc = read_columns(m, former.name, there, e);
+
+	if (rc == 0 && there->n)
+		duck_add(m->duck, "ALTER TABLE {%s}.{%s.%s} RENAME TO {%s};",
+			 m->duck->catalog, schema_of(m), former.name,
+			 m->table.name);
+	return rc;
+}
+
+int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
+		 struct err *e)
+{
+	struct duck_rows there = {.arena = arena};
+	struct duck *d = m->duck;
+	int rc = read_columns(m, m->table.name, &there, e);
+
+	if (rc == 0 && there.n == 0)
+		rc = take_former(m, &there, e);
+	if (rc)
+		return rc;
+	if (there.n == 0 && is_known)
+		return err_set(e, ERR_SCHEMA,
+			       "it was dropped or renamed in DuckDB: put it "
+			       "back, or take it out of the sync and add it "
+			       "again, which loads it anew");
+	if (there.n == 0)
+		return create(m, e);
+	for (size_t i = 0; rc == 0 && i < m->table.n; i++)
+		rc = shape_column(m, &m->table.columns[i], &there, e);
+	for (size_t i = 0; i < MIRROR__OWN; i++) {
+		if (!m->own[i] || type_in(&there, m->own[i]))
+			continue;
+		add_alter(m);
+		duck_add(d, " ADD COLUMN {%s} %s;", m->own[i], own_types[i]);
+	}
+	if (rc)
+		sql_clear(&d->sql);
+	return d->sql.len ? duck_run(d, NULL, e) : rc;
+}

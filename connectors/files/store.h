@@ -1,0 +1,65 @@
+/* Store: where files are put, a folder or a prefix in a bucket of S3. Names are
+ * below that, with "/" between their parts. What a call has done stays when it
+ * returns, whatever happens to the host.
+ *
+ * ERR_FULL: the disk is. A store belongs to one thread, but for the interrupt.
+ */
+#ifndef CONNECTORS_FILES_STORE_H
+#define CONNECTORS_FILES_STORE_H
+
+#include <limits.h>
+
+#include "base/map.h"
+#include "connectors/session/option.h"
+
+enum {
+	STORE_NAME_BYTES = 512,
+	STORE_GET_BYTES_MAX = 16 << 20,
+	/* More are left out; those that are told are the first in a bucket. */
+	STORE_LIST_MAX = 1000
+};
+
+struct store;
+
+struct store_calls {
+	/* Readers may see it while it is written. */
+	int (*put)(struct store *s, const char *name, struct bytes data,
+		   struct err *e);
+	/* It is there as a whole or not at all, and of those who try one makes
+	 * it: the others get ERR_EXISTS. `draft` is a name for the meantime.
+	 * Behind another error it may be there. */
+	int (*claim)(struct store *s, const char *name, const char *draft,
+		     struct bytes data, struct err *e);
+	/* ERR_NOTFOUND. */
+	int (*get)(struct store *s, const char *name, struct value_buf *out,
+		   struct err *e);
+	/* It appears as a whole. Nothing, where `from` is not there any more.
+	 */
+	int (*move)(struct store *s, const char *from, const char *to,
+		    struct err *e);
+	/* It need not be there. */
+	int (*remove)(struct store *s, const char *name, struct err *e);
+	/* The names in a folder become keys, without the folder's. */
+	int (*list)(struct store *s, const char *folder, struct map *out,
+		    struct err *e);
+};
+
+struct store {
+	const struct store_calls *calls;
+	char path[PATH_MAX]; /* for people */
+	int fd;              /* of the folder; or -1 */
+	struct aws *aws;     /* or NULL */
+};
+
+bool store_is_bucket(const struct option_source *options);
+/* The folder has to be there. Borrows the target. */
+int store_open(struct store *s, const struct option_source *options,
+	       struct err *e);
+void store_close(struct store *s); /* also behind an open that failed */
+void store_interrupt(struct store *s);
+
+/* Of store_bucket.c, for store_open. */
+int store_open_bucket(struct store *s, const struct option_source *options,
+		      struct err *e);
+
+#endif

@@ -1,0 +1,308 @@
+/* Files and DuckDB by their calls alone: what happens at moments that a
+ * campaign would meet by luck. */
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+#include <ftw.h>
+#include <glob.h>
+
+#include "connectors/connector.h"
+
+#define LIBRARY BUILD_DIR "/duckdb/lib/libduckdb.so"
+#define OURS "_synod/01234567-7/"
+
+enum { PATH_BYTES = 512, FOLDERS_OPEN = 8 };
+
+static char dir[] = "/tmp/synod-lake-XXXXXX";
+static const struct connector *kind;
+static Synod__Definition__Option path, library, *options[] = {&path, &library};
+static Synod__Definition__Connection connection;
+static Synod__Definition__Field id, *fields[] = {&id};
+static Synod__Definition__Table definition;
+static Synod__Definition__Side side;
+static const struct connector_table table = {.table = &definition,
+					     .side = &side};
+static struct err e;
+
+static const char *in_dir(const char *name)
+{
+	static char whole[PATH_BYTES];
+
+	snprintf(whole, sizeof whole, "%s/%s", dir, name);
+	return whole;
+}
+
+static int setup(void **state)
+{
+	static char key[] = "path", other[] = "library", file[] = LIBRARY;
+	static char name[] = "id", *columns[] = {name}, none[] = "";
+	static char escaping[] = "../t";
+
+	memset(strrchr(dir, '-') + 1, 'X', 6);
+	assert_non_null(mkdtemp(dir));
+	kind = &connector_files;
+	path = (Synod__Definition__Option){.name = key, .value = dir};
+	library = (Synod__Definition__Option){.name = other, .value = file};
+	connection.options = options;
+	connection.n_options = 2;
+	id = (Synod__Definition__Field){.type = VALUE_INT64,
+					.is_key = 1,
+					.native = none,
+					.former = none};
+	definition =
+		(Synod__Definition__Table){.fields = fields, .n_fields = 1};
+	side = (Synod__Definition__Side){
+		.table = escaping, .columns = columns, .former = none};
+	return 0;
+}
+
+static int remove_entry(const char *name, const struct stat *st, int flag,
+			struct FTW *at)
+{
+	return remove(name);
+}
+
+static int teardown(void **state)
+{
+	return nftw(dir, remove_entry, FOLDERS_OPEN, FTW_DEPTH | FTW_PHYS);
+}
+
+struct owner {
+	struct apply_setup setup;
+	struct apply_handle *handle;
+	uint64_t applied;
+};
+
+static int take_over(struct owner *o, uint64_t epoch, uint64_t known_index)
+{
+	*o = (struct owner){.setup = {.target = {.connection = &connection,
+						 .cluster = "0123456789abcdef"},
+				      .tables = &table,
+				      .n_tables = 1,
+				      .task_id = 7,
+				      .epoch = epoch,
+				      .known_index = known_index}};
+	return kind->apply.open(&o->setup, &o->handle, &o->applied, &e);
+}
+
+/* The next entry, which has one row. */
+static int write_next(struct owner *o)
+{
+	const struct value v = {VALUE_SET, VALUE_INT64, .i64 = 1};
+	const struct apply_row row = {
+		.table = &table,
+		.index = o->applied + 1,
+		.change = {.op = CHANGE_PUT, .n_values = 1},
+		.values = &v};
+	const struct apply_group g = {.rows = &row,
+				      .n = 1,
+				      .from_index = o->applied,
+				      .to_index = o->applied + 1};
+	struct apply_rejects rejects = {0};
+	const int rc = kind->apply.write(o->handle, &g, &rejects, &e);
+
+	o->applied += rc == 0;
+	return rc;
+}
+
+static size_t count(const char *pattern)
+{
+	glob_t found = {0};
+
+	(void)glob(in_dir(pattern), 0, NULL, &found);
+	const size_t n = found.gl_pathc;
+
+	globfree(&found);
+	return n;
+}
+
+static void put_file(const char *name, const char *text)
+{
+	FILE *out = fopen(in_dir(name), "we");
+
+	assert_non_null(out);
+	fputs(text, out);
+	fclose(out);
+}
+
+static void fence_older_owner(void)
+{
+	struct owner old, new;
+
+	assert_int_equal(take_over(&old, 1, 0), 0);
+	assert_int_equal(write_next(&old), 0);
+	assert_int_equal(take_over(&new, 2, 1), 0);
+	assert_int_equal(new.applied, 1);
+
+	assert_int_equal(write_next(&old), ERR_BUSY);
+	kind->apply.close(old.handle);
+	assert_int_equal(take_over(&old, 1, 1), ERR_FENCED);
+
+	assert_int_equal(write_next(&new), 0);
+	kind->apply.close(new.handle);
+}
+
+static void test_older_owner_of_files_is_fenced(void **state)
+{
+	fence_older_owner();
+
+	assert_int_equal(count("%2E.%2Ft/*.ndjson"), 2);
+	assert_int_equal(count("_manifest/*/*.json"), 2);
+	assert_int_equal(count(OURS "*/*"), 1);
+}
+
+/* It has seen its last record, and is frozen until its next one is swept. */
+static void test_record_that_is_made_anew_moves_nothing(void **state)
+{
+	struct owner old, new;
+
+	assert_int_equal(take_over(&old, 1, 0), 0);
+	assert_int_equal(take_over(&new, 2, 0), 0);
+	assert_int_equal(write_next(&new), 0);
+	put_file(OURS "records/00000000000000000001", "");
+
+	assert_int_equal(write_next(&old), ERR_BUSY);
+	assert_int_equal(write_next(&new), 0);
+
+	assert_int_equal(count(OURS "parts/*-1-1.part"), 1);
+	assert_int_equal(count("*/*.ndjson"), 2);
+	kind->apply.close(old.handle);
+	kind->apply.close(new.handle);
+}
+
+static void test_what_is_committed_is_moved_by_the_next_owner(void **state)
+{
+	struct owner o;
+
+	assert_int_equal(take_over(&o, 1, 0), 0);
+	put_file("%2E.%2Ft", "it stands in the way");
+	assert_int_equal(write_next(&o), ERR_IO);
+	kind->apply.close(o.handle);
+	assert_int_equal(count("_manifest/*/*"), 0);
+
+	unlink(in_dir("%2E.%2Ft"));
+	assert_int_equal(take_over(&o, 2, 0), 0);
+
+	assert_int_equal(o.applied, 1);
+	assert_int_equal(count("*/*.ndjson"), 1);
+	assert_int_equal(count("_manifest/*/*"), 1);
+	kind->apply.close(o.handle);
+}
+
+/* The limit lets the rows in, and not their manifest. */
+static void test_full_disk_leaves_nothing(void **state)
+{
+	struct rlimit was, small;
+	struct owner o;
+
+	assert_int_equal(take_over(&o, 1, 0), 0);
+	getrlimit(RLIMIT_FSIZE, &was);
+	small = (struct rlimit){200, was.rlim_max};
+	signal(SIGXFSZ, SIG_IGN);
+
+	setrlimit(RLIMIT_FSIZE, &small);
+	const int rc = write_next(&o);
+	setrlimit(RLIMIT_FSIZE, &was);
+	kind->apply.close(o.handle);
+
+	assert_int_equal(rc, ERR_FULL);
+	assert_int_equal(count(OURS "parts/*") + count("*/*.ndjson"), 0);
+	assert_int_equal(take_over(&o, 1, 0), 0);
+	assert_int_equal(write_next(&o), 0);
+	assert_int_equal(count("*/*.ndjson"), 1);
+	kind->apply.close(o.handle);
+}
+
+static void refuse_another_host(void)
+{
+	struct owner o;
+
+	assert_int_equal(take_over(&o, 2, 5), ERR_NETWORK);
+	assert_non_null(strstr(e.text, "another host"));
+	assert_int_equal(count("*"), 0);
+}
+
+static void test_folder_of_another_host_gets_nothing(void **state)
+{
+	refuse_another_host();
+}
+
+static void test_broken_record_is_refused(void **state)
+{
+	static const char *const texts[] = {
+		"",
+		"synod files 2\n1\n1\n1\n1\n",
+		"synod files 1\n1\n1\n1\n",
+		"synod files 1\n1\n-1\n1\n1\n",
+		"synod files 1\n1\n1\n1\n1\nt/cut",
+		"synod files 1\n1\n1\n1\n1\n\n",
+		"synod files 1\n1\n1\n1\n1\n/t\n",
+		"synod files 1\n1\n1\n1\n1\nt/../../t\n"};
+	struct owner o;
+
+	assert_int_equal(take_over(&o, 1, 0), 0);
+	kind->apply.close(o.handle);
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+		put_file(OURS "records/00000000000000000001", texts[i]);
+		assert_int_equal(take_over(&o, 2, 0), ERR_CORRUPT);
+	}
+}
+
+static void choose_duckdb(void)
+{
+	static char file[PATH_BYTES];
+
+	kind = &connector_duckdb;
+	snprintf(file, sizeof file, "%s", in_dir("mart.duckdb"));
+	path.value = file;
+}
+
+static void test_older_owner_of_duckdb_is_fenced(void **state)
+{
+	if (access(LIBRARY, R_OK)) {
+		print_message("skipped: " LIBRARY " is not installed\n");
+		skip();
+	}
+	choose_duckdb();
+	refuse_another_host();
+	fence_older_owner();
+}
+
+static void test_missing_library_is_named(void **state)
+{
+	static char nowhere[] = BUILD_DIR "/none.so";
+	struct owner o;
+
+	choose_duckdb();
+	library.value = nowhere;
+
+	assert_int_equal(take_over(&o, 1, 0), ERR_INVALID);
+	assert_non_null(strstr(e.text, "none.so"));
+	assert_non_null(strstr(e.text, "the option `library`"));
+}
+
+#define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_older_owner_of_files_is_fenced),
+		TEST(test_record_that_is_made_anew_moves_nothing),
+		TEST(test_what_is_committed_is_moved_by_the_next_owner),
+		TEST(test_full_disk_leaves_nothing),
+		TEST(test_folder_of_another_host_gets_nothing),
+		TEST(test_broken_record_is_refused),
+		TEST(test_older_owner_of_duckdb_is_fenced),
+		TEST(test_missing_library_is_named),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
