@@ -270,16 +270,27 @@ void kafka_server_close(struct kafka_server *s)
 	free(s);
 }
 
+const char *kafka_server_connect_ask(struct kafka_server *s,
+				     const char *request, char *answer,
+				     size_t cap)
+{
+	char question[ANSWER_BYTES];
+
+	snprintf(question, sizeof question, "%s HTTP/1.0\r\n\r\n", request);
+	answer[ask(kafka_server_connect_port(s), bytes_of_text(question),
+		   answer, cap - 1)] = 0;
+	const char *body = strstr(answer, "\r\n\r\n");
+	return body ? body + 4 : "";
+}
+
 static int wait_for_task(struct kafka_server *s, struct err *e)
 {
-	struct bytes question =
-		bytes_of_text("GET /connectors?expand=status HTTP/1.0\r\n\r\n");
 	char answer[ANSWER_BYTES];
 	int status = 0;
 
 	for (int ms = 0; ms < START_MS; ms += STEP_MS) {
-		answer[ask(kafka_server_connect_port(s), question, answer,
-			   sizeof answer - 1)] = 0;
+		kafka_server_connect_ask(s, "GET /connectors?expand=status",
+					 answer, sizeof answer);
 		const char *tasks = strstr(answer, "\"tasks\"");
 		const char *failure = strstr(answer, "\"FAILED\"");
 

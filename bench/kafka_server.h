@@ -54,5 +54,9 @@ void kafka_server_connect_stop(struct kafka_server *s);
 struct process *kafka_server_connect(struct kafka_server *s);
 /* Of Connect's REST API, on 127.0.0.1. */
 uint16_t kafka_server_connect_port(const struct kafka_server *s);
+/* Asks it: "GET /connectors". Gives the body, within answer; "" without one. */
+const char *kafka_server_connect_ask(struct kafka_server *s,
+				     const char *request, char *answer,
+				     size_t cap);
 
 #endif

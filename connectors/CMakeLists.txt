@@ -8,7 +8,7 @@ synod_room(synod_connectors
     unique.c where.c worth.c
     fence/fence.c session/option.c session/reach.c session/wait.c
     sql/create.c sql/sql.c
-    stream/align.c stream/healing.c stream/history.c stream/load.c
+    stream/after.c stream/align.c stream/healing.c stream/history.c stream/load.c
     stream/position.c stream/rows.c
   NEEDS synod_base synod_proto)
 

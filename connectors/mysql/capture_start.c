@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/mysql/after.h"
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/collation.h"
@@ -226,6 +227,19 @@ static void remember_start(struct capture_handle *h)
 	h->opened.file_time_s = h->at.file_time_s;
 }
 
+/* Now, or where another reader has stopped. */
+static int begin_first(struct capture_handle *h, struct err *e)
+{
+	int error = my_capture_begin_first(h, &h->at, e);
+
+	if (error || !h->options.after_pos)
+		return error;
+	my_gtid_free(&h->at.gtids);
+	snprintf(h->at.file, sizeof h->at.file, "%s", h->options.after_file);
+	h->at.pos = h->options.after_pos;
+	return my_after_look(&h->side, &h->options, &h->at.gtids, e);
+}
+
 int my_capture_start(struct capture_handle *h, struct bytes position,
 		     struct err *e)
 {
@@ -247,7 +261,7 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 		my_capture_know_columns(h);
 	if (!error)
 		error = position.len ? my_capture_find_place(h, &h->at, e)
-				     : my_capture_begin_first(h, &h->at, e);
+				     : begin_first(h, e);
 	if (!error)
 		error = my_capture_xa_start(h, e);
 	if (!error)

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/digest.h"
 #include "connectors/session/option.h"
+#include "connectors/stream/after.h"
 #include "proto/level.h"
 
 static const char *const tls_words[] = {"disable", "prefer", "require",
@@ -38,6 +39,15 @@ const struct connector_option my_options_list[] = {
 		"application's with its models do not see it; default: the "
 		"same.",
 	 .level = LEVEL_SCHEMA_APART},
+	{.name = "after_file",
+	 .doc = "The file in the offsets of a stopped Debezium connector: the "
+		"first start goes on there.",
+	 .level = AFTER_LEVEL},
+	{.name = "after_pos",
+	 .doc = "The number pos of those offsets.",
+	 .max = UINT32_MAX,
+	 .is_number = true,
+	 .level = AFTER_LEVEL},
 	{.name = NULL},
 };
 
@@ -84,6 +94,20 @@ static uint32_t own_server_id(const struct connector_target *t)
 	return MY_OPTIONS_SERVER_ID | (uint32_t)(hash & 0xffffff);
 }
 
+static int read_after(struct my_options *o, const struct option_source *s,
+		      struct err *e)
+{
+	int error = option_copy(o->after_file, sizeof o->after_file, s,
+				"after_file", e);
+
+	if (!error)
+		error = read_number_option(&o->after_pos, s, "after_pos", e);
+	if (!error && !o->after_file[0] != !o->after_pos)
+		error = err_set(e, ERR_INVALID,
+				"after_file and after_pos need each other");
+	return error;
+}
+
 int my_options_read(struct my_options *o, const struct connector_target *t,
 		    struct err *e)
 {
@@ -112,6 +136,8 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
 		error = read_tls(o, &s, e);
 	if (!error)
 		error = read_number_option(&o->server_id, &s, "server_id", e);
+	if (!error)
+		error = read_after(o, &s, e);
 	if (!error)
 		error = option_read_login(&s, &o->password, e);
 	if (error) {

@@ -37,6 +37,9 @@ struct my_options {
 	enum my_tls tls;
 	char ca[MY_OPTIONS_TEXT_MAX];
 	uint32_t server_id; /* as which the capture reads the binlog */
+	/* Where the capture begins at its first start (after.h); 0: now. */
+	char after_file[MY_OPTIONS_TEXT_MAX];
+	uint32_t after_pos;
 	char cluster[MY_OPTIONS_CLUSTER_DIGITS + 1];
 };
 

@@ -1,5 +1,7 @@
 #include "connectors/mysql/preflight.h"
 
+#include "connectors/mysql/after.h"
+
 bool my_preflight_is_source(const struct my_preflight *p)
 {
 	for (size_t i = 0; i < p->n; i++)
@@ -22,5 +24,5 @@ int my_preflight_check(const struct my_preflight *p, struct err *e)
 
 	for (size_t i = 0; i < p->n && !error; i++)
 		error = my_preflight_table(p, &p->tables[i], e);
-	return error;
+	return error ? error : my_after_check(p, e);
 }

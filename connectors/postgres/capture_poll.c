@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "connectors/postgres/after.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/identity.h"
 #include "connectors/postgres/partition.h"
@@ -361,6 +362,8 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	if (!h->is_streaming)
 		return err_set(e, ERR_NETWORK, "the stream is broken");
 	int n = look_around(h, e);
+	if (!n)
+		n = pg_after_cross(h, e);
 	if (!n)
 		n = run_poll(h, &room, wait_now_ms() + wait_ms, e);
 	/* It may have been left in the middle of an answer. */

@@ -1,6 +1,7 @@
 #include "connectors/postgres/capture.h"
 
 #include "connectors/origin.h"
+#include "connectors/postgres/after.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/gap.h"
@@ -273,7 +274,7 @@ static int prepare_start(struct capture_handle *h, struct bytes position,
 	return error;
 }
 
-static int begin_stream(struct capture_handle *h,
+static int begin_stream(struct capture_handle *h, bool has_position,
 			const struct stream_identity *now, struct err *e)
 {
 	const struct publication_spec spec = publication_of(h);
@@ -293,12 +294,15 @@ static int begin_stream(struct capture_handle *h,
 		error = pg_publication_ensure(&h->side, &spec, e);
 	if (!error && is_first) {
 		error = begin_first(h, now, e);
+		/* Behind a gap it goes on from now in any case. */
+		if (!error && !has_position && h->options.after_slot[0])
+			error = pg_after_begin(h, e);
 		from = h->at.lsn;
 	}
 	if (!error)
 		error = pg_load_start(&h->load, &h->side, e);
 	if (!error)
-		error = pg_stream_start(&h->stream, &h->options, from, e);
+		error = pg_after_stream(h, from, e);
 	return error;
 }
 
@@ -321,7 +325,7 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 	reset_capture(h);
 	int error = prepare_start(h, position, &now, e);
 	if (!error)
-		error = begin_stream(h, &now, e);
+		error = begin_stream(h, position.len > 0, &now, e);
 	if (!error) {
 		pg_capture_heal_altered(h);
 		align_tables(&h->at.tables, &h->setup);

@@ -3,11 +3,13 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/digest.h"
 #include "connectors/session/option.h"
+#include "connectors/stream/after.h"
 
 static const char *const tls_words[] = {"disable",   "prefer",      "require",
 					"verify-ca", "verify-full", NULL};
@@ -40,6 +42,18 @@ const struct connector_option pg_options_list[] = {
 	{.name = "slot", .doc = "Replication slot; default: a name of ours."},
 	{.name = "publication",
 	 .doc = "Publication kept by you; default: one kept by us."},
+	{.name = "after_slot",
+	 .doc = "Slot of a stopped Debezium connector: the first start goes on "
+		"where that stands, and leaves it as it is.",
+	 .level = AFTER_LEVEL},
+	{.name = "after_publication",
+	 .doc = "That connector's publication; default: dbz_publication.",
+	 .level = AFTER_LEVEL},
+	{.name = "after_lsn",
+	 .doc = "The number lsn_commit of its offsets, with which less is "
+		"repeated.",
+	 .is_number = true,
+	 .level = AFTER_LEVEL},
 	{.name = "synchronous_commit",
 	 .doc = "Of what is applied. With auto: on, and one-way syncs wait "
 		"once a second and not for each transaction.",
@@ -79,12 +93,41 @@ static void choose_names(struct options *o, const struct connector_target *t)
 {
 	snprintf(o->cluster, sizeof o->cluster, "%.*s", OPTIONS_CLUSTER_DIGITS,
 		 t->cluster ? t->cluster : "");
+	o->is_slot_named = o->slot[0];
 	if (!o->slot[0])
 		make_own_name(o->slot, o->cluster, t->connection->name);
 	if (!o->publication[0]) {
 		make_own_name(o->publication, o->cluster, t->connection->name);
 		o->is_own_publication = true;
 	}
+}
+
+static int read_after(struct options *o, const struct option_source *s,
+		      struct err *e)
+{
+	const char *lsn = option_find(s, "after_lsn");
+
+	int error = option_copy(o->after_slot, sizeof o->after_slot, s,
+				"after_slot", e);
+	if (!error)
+		error = option_copy(o->after_publication,
+				    sizeof o->after_publication, s,
+				    "after_publication", e);
+	if (error)
+		return error;
+	if (!o->after_slot[0] && (lsn || o->after_publication[0]))
+		return err_set(
+			e, ERR_INVALID,
+			"after_lsn and after_publication need after_slot");
+	if (o->after_slot[0] && strcmp(o->after_slot, o->slot) == 0)
+		return err_set(e, ERR_INVALID,
+			       "slot and after_slot are the same; leave slot "
+			       "out: ours is a copy");
+	if (!o->after_publication[0])
+		snprintf(o->after_publication, sizeof o->after_publication,
+			 "dbz_publication");
+	o->after_lsn = lsn ? strtoull(lsn, NULL, 10) : 0;
+	return 0;
 }
 
 int pg_options_read(struct options *o, const struct connector_target *t,
@@ -118,6 +161,8 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 		error = option_copy(o->synchronous_commit,
 				    sizeof o->synchronous_commit, &s,
 				    "synchronous_commit", e);
+	if (!error)
+		error = read_after(o, &s, e);
 	if (!error)
 		error = option_read_login(&s, &o->password, e);
 	if (error) {

@@ -24,6 +24,10 @@ struct options {
 	char sslmode[16], ca[OPTIONS_TEXT_MAX];
 	char slot[OPTIONS_NAME_MAX], publication[OPTIONS_NAME_MAX];
 	bool is_own_publication; /* named by us: we may change it */
+	bool is_slot_named;
+	/* Of the reader behind which the capture begins (after.h); or "". */
+	char after_slot[OPTIONS_NAME_MAX], after_publication[OPTIONS_NAME_MAX];
+	uint64_t after_lsn; /* 0: where its slot stands */
 	char schema[OPTIONS_NAME_MAX];
 	char synchronous_commit[16];
 	char cluster[OPTIONS_CLUSTER_DIGITS + 1];

@@ -2,8 +2,8 @@
 
 #include "proto/limits.h"
 
-/* 6 tells the partitions of tables, too. */
-enum { POSITION_VERSION = 5, POSITION_LEAVES = 6 };
+/* 6 tells the partitions of tables, too; 7 a seam beside that. */
+enum { POSITION_VERSION = 5, POSITION_LEAVES = 6, POSITION_SEAM = 7 };
 
 static int read_position_table(struct value_reader *r, struct position *p)
 {
@@ -73,10 +73,14 @@ int pg_position_read(struct position *out, struct bytes b, struct err *e)
 	struct position p = {0};
 
 	uint64_t version = value_read_varint(&r);
-	if (version != POSITION_VERSION && version != POSITION_LEAVES)
+	if (version < POSITION_VERSION || version > POSITION_SEAM)
 		return err_set(e, ERR_FORMAT,
 			       "the position has a version that is not known");
-	p.has_leaves = version == POSITION_LEAVES;
+	p.has_leaves = version >= POSITION_LEAVES;
+	if (version == POSITION_SEAM) {
+		p.seam_lsn = value_read_varint(&r);
+		p.is_before_seam = value_read_varint(&r);
+	}
 	if (read_position_body(&r, &p)) {
 		pg_position_free(&p);
 		return err_set(e, ERR_CORRUPT, "the position is damaged");
@@ -87,8 +91,14 @@ int pg_position_read(struct position *out, struct bytes b, struct err *e)
 
 void pg_position_write(const struct position *p, struct value_buf *buf)
 {
-	value_buf_varint(buf,
-			 p->has_leaves ? POSITION_LEAVES : POSITION_VERSION);
+	if (p->has_leaves && p->seam_lsn) {
+		value_buf_varint(buf, POSITION_SEAM);
+		value_buf_varint(buf, p->seam_lsn);
+		value_buf_varint(buf, p->is_before_seam);
+	} else {
+		value_buf_varint(buf, p->has_leaves ? POSITION_LEAVES
+						    : POSITION_VERSION);
+	}
 	value_buf_varint(buf, p->system_id);
 	value_buf_varint(buf, p->timeline);
 	value_buf_varint(buf, p->lsn);
@@ -133,6 +143,9 @@ void pg_position_rewind(struct position *p, uint64_t lsn)
 	p->lsn = lsn;
 	p->cut_lsn = p->n_cut = 0;
 	p->anchor = (struct position_anchor){0};
-	if (!lsn)
+	if (!lsn) {
 		p->publication = 0;
+		p->seam_lsn = 0;
+	}
+	p->is_before_seam = lsn < p->seam_lsn;
 }

@@ -28,6 +28,9 @@ struct position {
 	 * many of its row messages are behind us. */
 	uint64_t cut_lsn;
 	uint64_t n_cut;
+	/* From where on our publication is read (after.h); 0: always. */
+	uint64_t seam_lsn;
+	bool is_before_seam;
 	struct position_tables tables;
 };
 

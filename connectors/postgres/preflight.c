@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/contract.h"
+#include "connectors/postgres/after.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/identity.h"
 #include "connectors/postgres/key.h"
@@ -563,6 +564,8 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 		error = pg_preflight_numbers(p, numbered, n_numbered, e);
 	if (!error && p->n && has_source(p) && !server.is_too_old)
 		error = check_publication(p, &server, &spec, e);
+	if (!error && has_source(p) && !server.is_too_old && !server.is_standby)
+		error = pg_after_check(p, &spec, e);
 	free(sources);
 	free(numbered);
 	return error;

@@ -32,7 +32,7 @@ int pg_slot_look(struct session *s, const struct options *o,
 		"coalesce(confirmed_flush_lsn::text, '0/0'), case when "
 		"pg_is_in_recovery() then 0 else coalesce(greatest(0, "
 		"pg_wal_lsn_diff(pg_current_wal_insert_lsn(), restart_lsn)), "
-		"0) end, to_jsonb(s) ->> 'invalidation_reason' from "
+		"0) end, to_jsonb(s) ->> 'invalidation_reason', active from "
 		"pg_replication_slots s where slot_name = $1";
 	PGresult *r;
 
@@ -46,6 +46,7 @@ int pg_slot_look(struct session *s, const struct options *o,
 		snprintf(out->lost_for, sizeof out->lost_for, "%s",
 			 PQgetvalue(r, 0, 4));
 		out->is_foreign = PQgetvalue(r, 0, 1)[0] == 't';
+		out->is_active = PQgetvalue(r, 0, 5)[0] == 't';
 		out->confirmed_lsn = pg_slot_lsn(PQgetvalue(r, 0, 2));
 		out->retained_bytes = strtoull(PQgetvalue(r, 0, 3), NULL, 10);
 	}

@@ -11,7 +11,7 @@ enum {
 };
 
 struct slot_state {
-	bool is_there, is_lost;
+	bool is_there, is_lost, is_active;
 	char lost_for[32]; /* as the server says it from 17 on; else "" */
 	bool is_foreign;   /* another plugin or database */
 	uint64_t confirmed_lsn;

@@ -138,16 +138,19 @@ int compile_tables(struct compile *c, const struct compile_connection *k,
 				    e);
 }
 
-static bool is_written_already(const struct compile *c, uint32_t connection_id,
-			       const char *table)
+/* Without a table: is the connection read? */
+static bool is_in_force(const struct compile *c, uint32_t connection_id,
+			const char *table)
 {
 	const Synod__Definition__Definition *d = c->env->current;
 
-	for (size_t i = 0; d && table && i < d->n_syncs; i++)
+	for (size_t i = 0; d && i < d->n_syncs; i++)
 		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
 			const Synod__Definition__Side *side = lookup_side(
 				d->syncs[i]->tables[j], connection_id);
-			if (side && side->is_target &&
+			if (side && !table && side->is_source)
+				return true;
+			if (side && table && side->is_target &&
 			    strcmp(side->table, table) == 0)
 				return true;
 		}
@@ -162,8 +165,7 @@ static void take_findings(struct compile *c, size_t i,
 		if (compile_refer(c, i, f, found))
 			continue;
 		if (f->labels & FINDING_FIRST &&
-		    is_written_already(c, c->connections[i].definition->id,
-				       f->table))
+		    is_in_force(c, c->connections[i].definition->id, f->table))
 			continue;
 		enum line_kind kind =
 			f->labels & FINDING_NOTE ? LINE_NOTE : LINE_WARNING;

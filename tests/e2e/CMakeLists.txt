@@ -77,6 +77,15 @@ foreach(test
   synod_test(e2e.${test} LABELS it TIMEOUT 900
     SOURCES ${test}_test.c NEEDS e2e_rig)
 endforeach()
+if(RDKAFKA_FOUND)
+  synod_test(e2e.after LABELS it TIMEOUT 900 SOURCES after_test.c
+    NEEDS e2e_rig synod_kafka_server PkgConfig::JANSSON)
+  set_tests_properties(e2e.after PROPERTIES ENVIRONMENT "SYNOD_TEST=*_goes_on_*")
+  add_test(NAME e2e.after_nightly COMMAND test_e2e_after)
+  set_tests_properties(e2e.after_nightly PROPERTIES
+    LABELS "it;nightly" TIMEOUT 1800 RUN_SERIAL ON
+    ENVIRONMENT "SYNOD_TEST=test_debezium_*")
+endif()
 add_test(NAME e2e.tills_nightly COMMAND test_e2e_tills)
 set_tests_properties(e2e.tills_nightly PROPERTIES
   LABELS "it;nightly" TIMEOUT 1800 RUN_SERIAL ON
