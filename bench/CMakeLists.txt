@@ -19,6 +19,10 @@ if(RDKAFKA_FOUND)
   synod_room(synod_kafka_server
     SOURCES kafka_reader.c kafka_server.c
     NEEDS synod_fleet PkgConfig::RDKAFKA)
+  set(run_events run_events.c)
+else()
+  synod_room(synod_kafka_server SOURCES kafka_server.c NEEDS synod_fleet)
+  set(run_events run_events_none.c)
 endif()
 
 # Everything of synod-bench but its main, so that tests can link it.
@@ -26,14 +30,15 @@ synod_room(synod_bench_core
   SOURCES
     args.c args_option.c args_value.c database.c etcd.c etcd_message.c figures.c grpc.c latency.c load.c
     load_etcd.c load_synod.c pace.c prober.c relay.c relay_pg.c relay_synod.c
-    result.c spread.c watch.c
-  NEEDS synod_fleet synod_sides synod_pg_server PkgConfig::NGHTTP2 PkgConfig::JANSSON m)
+    relay_debezium.c result.c spread.c watch.c
+  NEEDS synod_fleet synod_sides synod_pg_server synod_kafka_server
+    PkgConfig::NGHTTP2 PkgConfig::JANSSON m)
 
 synod_program(synod-bench
   SOURCES
     churn.c contest.c interrupt.c main.c run_drain.c run_election.c run_failover.c
     run_fleet.c run_guard.c run_latency.c run_load.c run_log.c run_memory.c run_report.c
-    run_scale.c run_snapshot.c run_soak.c run_twoway.c target.c
+    run_scale.c run_snapshot.c run_soak.c run_twoway.c target.c ${run_events}
   NEEDS synod_bench_core)
 install(TARGETS synod-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 

@@ -33,6 +33,8 @@ static const struct {
 	[SCENARIO_TWOWAY] =
 		{"twoway",
 		 "changes a second while two PostgreSQL are written to"},
+	[SCENARIO_EVENTS] =
+		{"events", "rate, latency and memory from PostgreSQL to Kafka"},
 	[SCENARIO_SCALE] = {"scale",
 			    "CPU and memory of nodes whose syncs are idle"},
 	[SCENARIO_SOAK] = {"soak",
@@ -94,6 +96,11 @@ static void args_defaults(struct args *a)
 {
 	if (a->scenario == SCENARIO_TWOWAY)
 		a->n_changes = 200000;
+	if (a->scenario == SCENARIO_EVENTS) {
+		a->n_changes = 300000;
+		a->n_rates = a->n_per_transaction = 1;
+		a->deliveries = (1U << DELIVERY__N) - 1;
+	}
 	if (a->scenario == SCENARIO_LOAD) {
 		a->rates[0] = 100;
 		a->n_rates = 1;
@@ -185,6 +192,18 @@ static int args_check(const struct args *a, struct err *e)
 		return err_set(e, ERR_INVALID,
 			       "--vs native: PostgreSQL 15 sends back what it "
 			       "applied; only pglogical goes both ways");
+	if (a->has_rival && a->rival != RELAY_SYNOD &&
+	    a->rival != RELAY_ENCRYPTED &&
+	    (a->scenario == SCENARIO_EVENTS) != relay_is_debezium(a->rival))
+		return err_set(
+			e, ERR_INVALID,
+			"--vs %s does not fit; see synod-bench %s --help",
+			relay_name(a->rival), scenario_name(a->scenario));
+	if (a->scenario == SCENARIO_EVENTS &&
+	    (a->n_rates != 1 || a->n_per_transaction != 1))
+		return err_set(
+			e, ERR_INVALID,
+			"events takes one --rate and one --per-transaction");
 	if (a->scenario == SCENARIO_GUARD && !a->baseline)
 		return err_set(e, ERR_INVALID, "guard needs --baseline FILE");
 	if (a->scenario == SCENARIO_LOAD &&

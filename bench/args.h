@@ -28,6 +28,7 @@ enum scenario {
 	SCENARIO_LATENCY,
 	SCENARIO_SNAPSHOT,
 	SCENARIO_TWOWAY,
+	SCENARIO_EVENTS,
 	SCENARIO_SCALE,
 	SCENARIO_SOAK,
 	SCENARIO_LOAD,
@@ -59,6 +60,9 @@ enum fail_kind {
 	FAIL__N
 };
 
+/* The option of that name of a Kafka connection. */
+enum delivery { DELIVERY_TRANSACTIONS, DELIVERY_QUICK, DELIVERY__N };
+
 struct args {
 	enum scenario scenario;
 	bool wants_help, wants_version;
@@ -84,10 +88,11 @@ struct args {
 	const char *databases[2]; /* HOST:PORT/DATABASE/USER */
 	unsigned n_databases;
 	bool is_json;
-	const char *synodd; /* borrowed from argv; NULL: look for it */
-	unsigned elections; /* bit set of enum election_kind */
-	unsigned fails;     /* bit set of enum fail_kind */
-	bool is_sqlite;     /* files instead of PostgreSQL */
+	const char *synodd;  /* borrowed from argv; NULL: look for it */
+	unsigned elections;  /* bit set of enum election_kind */
+	unsigned fails;      /* bit set of enum fail_kind */
+	unsigned deliveries; /* bit set of enum delivery */
+	bool is_sqlite;      /* files instead of PostgreSQL */
 	uint64_t bytes;
 	unsigned nodes;
 	uint64_t sizes_of_fleet[ARGS_LIST_MAX];
@@ -111,6 +116,7 @@ void args_help(FILE *out, enum scenario scenario);
 
 const char *scenario_name(enum scenario s);
 const char *election_kind_name(enum election_kind k);
+const char *delivery_name(enum delivery d);
 const char *fail_kind_name(enum fail_kind k);
 
 /* "128", "128B", "4KiB", "1MiB", "2GiB": false when it is none of these. */

@@ -15,6 +15,14 @@ static const char *const fail_kind_names[FAIL__N] = {
 	"owner-kill", "leader-kill", "owner-stop", "leader-stop",
 	"owner-cut",  "leader-cut",  "drain",      "replace"};
 
+static const char *const delivery_names[DELIVERY__N] = {"transactions",
+							"quick"};
+
+const char *delivery_name(enum delivery d)
+{
+	return delivery_names[d];
+}
+
 const char *election_kind_name(enum election_kind k)
 {
 	return election_kind_names[k];
@@ -86,8 +94,8 @@ static int set_rival(struct args *a, const char *value, struct err *e)
 	}
 	return err_set(e, ERR_INVALID,
 		       "--vs %s: native, pglogical, encrypted, or synod for "
-		       "the noise of "
-		       "the machine",
+		       "the noise of the machine; of events: debezium, "
+		       "debezium-defaults",
 		       value);
 }
 
@@ -222,6 +230,12 @@ static int set_kind(struct args *a, const char *value, struct err *e)
 			  &a->elections, e);
 }
 
+static int set_delivery(struct args *a, const char *value, struct err *e)
+{
+	return words_read(value, delivery_names, DELIVERY__N, &a->deliveries,
+			  e);
+}
+
 static int set_sqlite(struct args *a, const char *value, struct err *e)
 {
 	a->is_sqlite = true;
@@ -337,7 +351,7 @@ const struct option args_options[] = {
 	 "measured time of a run, after a warm-up (5)"},
 	{"--runs", "N",
 	 IN(SCENARIO_LOG) | IN(SCENARIO_ELECTION) | IN(SCENARIO_FAILOVER) |
-		 IN_CONTESTS,
+		 IN(SCENARIO_EVENTS) | IN_CONTESTS,
 	 set_runs,
 	 "runs of each case (log: 1, with --vs 3; election: 20; failover: "
 	 "30; others: 1)"},
@@ -350,6 +364,18 @@ const struct option args_options[] = {
 	 "how many wait (1000000)"},
 	{"--changes", "N", IN(SCENARIO_TWOWAY), set_changes,
 	 "of both sides together (200000)"},
+	{"--vs", "RELAY", IN(SCENARIO_EVENTS), set_rival,
+	 "debezium (tuned) or debezium-defaults, on Kafka Connect; runs "
+	 "alternate"},
+	{"--delivery", "LIST", IN(SCENARIO_EVENTS), set_delivery,
+	 "of transactions,quick (both)"},
+	{"--changes", "N", IN(SCENARIO_EVENTS), set_changes,
+	 "how many wait (300000)"},
+	{"--per-transaction", "N", IN(SCENARIO_EVENTS), set_per_transaction,
+	 "of those in each of the source's transactions (10)"},
+	{"--rate", "N", IN(SCENARIO_EVENTS), set_rates,
+	 "commits a second whose latency is measured (200)"},
+	{"--seconds", "S", IN(SCENARIO_EVENTS), set_seconds, "for so long (5)"},
 	{"--rows", "N", IN(SCENARIO_SNAPSHOT), set_rows,
 	 "in the table (5000000)"},
 	{"--rate", "LIST", IN(SCENARIO_LATENCY), set_rates,

@@ -7,6 +7,7 @@
 
 #include "bench/churn.h"
 #include "bench/figures.h"
+#include "bench/kafka_server.h"
 #include "bench/result.h"
 #include "bench/spread.h"
 
@@ -40,6 +41,11 @@ static const char *const gauge_names[GAUGE__N] = {
 	[GAUGE_PEAK_MIB] = "vm_hwm_mib",
 };
 
+static int count_servers(const struct contest *c)
+{
+	return c->kafka ? 1 : 2;
+}
+
 int contest_open(struct contest *c, const struct args *a, struct err *e)
 {
 	char conf[1024];
@@ -48,7 +54,11 @@ int contest_open(struct contest *c, const struct args *a, struct err *e)
 	*c = (struct contest){.args = a, .cases = json_array()};
 	snprintf(conf, sizeof(conf), CONTEST_CONF "%s",
 		 a->has_rival ? relay_conf(a->rival) : "");
-	for (int i = 0; i < 2 && rc == 0; i++)
+	if (a->scenario == SCENARIO_EVENTS)
+		rc = kafka_server_open(
+			&c->kafka,
+			&(struct kafka_server_spec){.is_measured = true}, e);
+	for (int i = 0; i < count_servers(c) && rc == 0; i++)
 		rc = pg_server_open(&c->servers[i], conf, e);
 	return rc;
 }
@@ -83,7 +93,11 @@ int heat_arrive(struct heat *h, uint64_t n_rows, struct err *e)
 static void servers_cpu(const struct contest *c, struct reading *out)
 {
 	out->v[GAUGE_SOURCE_CPU] = pg_server_cpu_s(c->servers[0]);
-	out->v[GAUGE_TARGET_CPU] = pg_server_cpu_s(c->servers[1]);
+	out->v[GAUGE_TARGET_CPU] =
+		c->kafka ? (double)process_family_cpu_us(
+				   kafka_server_broker(c->kafka)->pid) /
+				   1e6
+			 : pg_server_cpu_s(c->servers[1]);
 }
 
 int heat_measure(struct heat *h, struct err *e)
@@ -106,7 +120,7 @@ int heat_take(struct heat *h, struct reading *out, struct err *e)
 	out->v[GAUGE_ALL_CPU] =
 		out->v[GAUGE_SOURCE_CPU] + out->v[GAUGE_TARGET_CPU];
 	/* The others are processes of the servers. */
-	if (h->relay.fleet)
+	if (h->relay.fleet || h->contest->kafka)
 		out->v[GAUGE_ALL_CPU] += use.cpu_s;
 	if (use.own_mib > 0) {
 		out->v[GAUGE_OWN_MIB] = use.own_mib;
@@ -123,7 +137,7 @@ static int run_on_both(const struct contest *c, const char *verb,
 	int rc = 0;
 
 	snprintf(sql, sizeof(sql), "%s DATABASE %s", verb, name);
-	for (int i = 0; i < 2 && rc == 0; i++)
+	for (int i = 0; i < count_servers(c) && rc == 0; i++)
 		rc = pg_server_run(c->servers[i], "postgres", sql, e);
 	return rc;
 }
@@ -147,11 +161,13 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 	const struct relay_spec spec = {
 		.kind = kind,
 		.servers = {c->servers[0], c->servers[1]},
+		.kafka = c->kafka,
+		.delivery = k->delivery,
 		.database = name,
 		.synodd = c->args->synodd,
 		.keep_files = c->args->keep_files,
 		.is_two_way = k->is_two_way};
-	for (int i = 0; i < 2 && rc == 0; i++)
+	for (int i = 0; i < count_servers(c) && rc == 0; i++)
 		rc = pg_server_run(c->servers[i], name, churn_schema, e);
 	if (rc == 0)
 		rc = relay_open(&h.relay, &spec, e);
@@ -293,5 +309,6 @@ void contest_close(struct contest *c, bool is_done)
 		print_result(c);
 	for (int i = 0; i < 2; i++)
 		pg_server_close(c->servers[i]);
+	kafka_server_close(c->kafka);
 	json_decref(c->cases);
 }

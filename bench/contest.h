@@ -53,11 +53,13 @@ struct contest_case {
 	json_t *row; /* its parameters; gets the figures */
 	const char *title;
 	bool is_two_way;
+	const char *delivery; /* to Kafka */
 };
 
 struct contest {
 	const struct args *args;
 	struct pg_server *servers[2];
+	struct kafka_server *kafka; /* of events, in place of the second one */
 	unsigned n_databases;
 	json_t *cases; /* the rows of those that have run */
 };

@@ -34,6 +34,7 @@ int main(int argc, char **argv)
 		[SCENARIO_LATENCY] = run_latency,
 		[SCENARIO_SNAPSHOT] = run_snapshot,
 		[SCENARIO_TWOWAY] = run_twoway,
+		[SCENARIO_EVENTS] = run_events,
 		[SCENARIO_SCALE] = run_scale,
 		[SCENARIO_SOAK] = run_soak,
 		[SCENARIO_LOAD] = run_load,

@@ -85,7 +85,8 @@ static int watch_rows(const struct writer *w, struct latency *out,
 		 * be seen. */
 		bool is_done = atomic_load(&w->is_done);
 		int64_t highest;
-		int rc = side_number(p->to, p->highest, &highest, e);
+		int rc = p->look ? p->look(p->ctx, &highest, e)
+				 : side_number(p->to, p->highest, &highest, e);
 		int64_t now_us = clock_mono_us(&clock);
 		if (rc)
 			return rc;

@@ -14,6 +14,9 @@ struct pace {
 	/* Borrowed: "INSERT INTO t VALUES (" 7 ", 'a')". */
 	const char *insert, *rest;
 	const char *highest; /* the query that gives the highest key at to */
+	/* In its place, where the target is no database; or NULL. */
+	int (*look)(void *ctx, int64_t *highest, struct err *e);
+	void *ctx;
 	uint64_t first_id, n;
 	uint64_t rate;              /* rows a second */
 	unsigned look_us;           /* between two looks; 0: at once */

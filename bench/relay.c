@@ -12,6 +12,10 @@
 
 enum { HOLD_TRIES = 2000 };
 
+#define DEBEZIUM_DURABILITY                                                   \
+	"the broker has it, without fsync, then the source is confirmed; at " \
+	"least once"
+
 static const struct {
 	const char *name, *durability, *conf;
 	const struct relay_calls *calls;
@@ -33,7 +37,21 @@ static const struct {
 		{"encrypted",
 		 "fsync on 2 of 3 nodes, then the source is confirmed", "",
 		 &relay_synod},
+	[RELAY_DEBEZIUM] = {"debezium", DEBEZIUM_DURABILITY, "",
+			    &relay_debezium},
+	[RELAY_DEBEZIUM_DEFAULTS] = {"debezium-defaults", DEBEZIUM_DURABILITY,
+				     "", &relay_debezium},
 };
+
+bool relay_is_debezium(enum relay_kind kind)
+{
+	return relays[kind].calls == &relay_debezium;
+}
+
+static int count_sides(const struct relay *r)
+{
+	return r->spec.kafka ? 1 : 2;
+}
 
 const char *relay_name(enum relay_kind kind)
 {
@@ -61,7 +79,7 @@ int relay_open(struct relay *r, const struct relay_spec *spec, struct err *e)
 	int rc = 0;
 
 	*r = (struct relay){.spec = *spec};
-	for (int i = 0; i < 2 && rc == 0; i++) {
+	for (int i = 0; i < count_sides(r) && rc == 0; i++) {
 		database_side(spec->servers[i], spec->database, names[i],
 			      &r->sides[i]);
 		rc = side_open(&r->sides[i], &r->links[i], e);
@@ -78,7 +96,10 @@ int relay_open(struct relay *r, const struct relay_spec *spec, struct err *e)
 void relay_close(struct relay *r)
 {
 	relay_go(r);
-	if (r->links[0] && r->links[1])
+	if (r->has_watch)
+		watch_stop(&r->watch);
+	r->has_watch = false;
+	if (r->links[0] && r->links[count_sides(r) - 1])
 		calls_of(r)->close(r);
 	for (int i = 0; i < 2; i++)
 		side_hang_up(r->links[i]);
@@ -154,6 +175,53 @@ int relay_use(struct relay *r, struct relay_use *out, struct err *e)
 {
 	*out = (struct relay_use){0};
 	return calls_of(r)->use(r, out, e);
+}
+
+int relay_watch(struct relay *r, const pid_t *pids, unsigned n, struct err *e)
+{
+	int rc = watch_start(&r->watch, pids, n, e);
+	r->has_watch = rc == 0;
+	if (r->has_watch)
+		watch_label(&r->watch, 0);
+	return rc;
+}
+
+static double larger(double a, double b)
+{
+	return a > b ? a : b;
+}
+
+void relay_watched(struct relay *r, struct relay_use *out)
+{
+	watch_label(&r->watch, 1);
+	watch_stop(&r->watch);
+	r->has_watch = false;
+	for (unsigned i = 0; i < r->watch.n; i++) {
+		const struct watch_use *u = &r->watch.use[i];
+		out->cpu_s += u->cpu_s;
+		out->own_mib =
+			larger(out->own_mib, (double)u->own_bytes / 1048576);
+		out->peak_mib = larger(out->peak_mib,
+				       (double)u->peak_rss_bytes / 1048576);
+	}
+}
+
+/* A slot whose reader is gone would keep the server's WAL, and the database
+ * could not be dropped. */
+void relay_leave(struct relay *r)
+{
+	for (int i = 0; i < count_sides(r); i++) {
+		if (relay_wait_zero(r->links[i],
+				    "SELECT count(*) FROM pg_replication_slots "
+				    "WHERE active AND "
+				    "database = current_database()",
+				    NULL) == 0)
+			side_run(r->links[i],
+				 "SELECT pg_drop_replication_slot(slot_name) "
+				 "FROM pg_replication_slots "
+				 "WHERE database = current_database()",
+				 NULL);
+	}
 }
 
 int relay_conflicts(struct relay *r, uint64_t *out, struct err *e)

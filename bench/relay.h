@@ -1,7 +1,7 @@
 /* A relay: what carries changes from one PostgreSQL to another one. Synod, with
  * three nodes of its own; PostgreSQL's logical replication; pglogical. All are
  * driven by the same calls, so that a scenario does not know which one it
- * measures.
+ * measures. Or to Kafka: Synod; Debezium.
  *
  * The table "item" must exist in the database on both servers, with a primary
  * key. One thread, the main one: see process.h. */
@@ -21,6 +21,8 @@ enum relay_kind {
 	RELAY_NATIVE,
 	RELAY_PGLOGICAL,
 	RELAY_ENCRYPTED, /* Synod with a key for its data at rest */
+	RELAY_DEBEZIUM,  /* tuned */
+	RELAY_DEBEZIUM_DEFAULTS,
 	RELAY__N,
 };
 
@@ -32,9 +34,17 @@ const char *relay_durability(enum relay_kind kind);
 /* More lines that a server needs for it, or "". */
 const char *relay_conf(enum relay_kind kind);
 
+bool relay_is_debezium(enum relay_kind kind);
+
+struct kafka_server;
+
 struct relay_spec {
 	enum relay_kind kind;
 	struct pg_server *servers[2];
+	/* In place of the second one, or NULL. The database is the prefix of
+	 * the topic. */
+	struct kafka_server *kafka;
+	const char *delivery; /* of Synod to it */
 	const char *database;
 	const char *synodd; /* NULL: beside this program */
 	bool keep_files;
@@ -73,7 +83,7 @@ void relay_go(struct relay *r);
 int relay_measure(struct relay *r, struct err *e);
 struct relay_use {
 	double cpu_s;
-	double own_mib;  /* of the largest node; 0 for the others */
+	double own_mib;  /* of the largest node, or of Connect; else 0 */
 	double peak_mib; /* likewise, with mapped files */
 };
 int relay_use(struct relay *r, struct relay_use *out, struct err *e);

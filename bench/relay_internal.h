@@ -13,6 +13,13 @@ struct relay_calls {
 	int (*use)(struct relay *r, struct relay_use *out, struct err *e);
 };
 
-extern const struct relay_calls relay_synod, relay_native, relay_pglogical;
+extern const struct relay_calls relay_synod, relay_native, relay_pglogical,
+	relay_debezium;
+
+/* For measure and use of those that are processes beside the servers. */
+int relay_watch(struct relay *r, const pid_t *pids, unsigned n, struct err *e);
+void relay_watched(struct relay *r, struct relay_use *out);
+/* For their close, when the processes have ended. */
+void relay_leave(struct relay *r);
 
 #endif

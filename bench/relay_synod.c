@@ -1,6 +1,7 @@
 /* Synod as a relay: three nodes on this machine. */
 #include <stdio.h>
 
+#include "bench/kafka_server.h"
 #include "bench/relay_internal.h"
 #include "bench/work.h"
 
@@ -22,33 +23,23 @@ static int open_fleet(struct relay *r, struct err *e)
 	return rc ? rc : fleet_wait_ready(r->fleet, FLEET_START_MS, &leader, e);
 }
 
-/* A slot whose reader is gone would keep the server's WAL, and the database
- * could not be dropped. */
 static void close_fleet(struct relay *r)
 {
-	if (r->has_watch)
-		watch_stop(&r->watch);
-	r->has_watch = false;
 	fleet_close(r->fleet);
 	r->fleet = NULL;
-	for (int i = 0; i < 2; i++) {
-		if (relay_wait_zero(r->links[i],
-				    "SELECT count(*) FROM pg_replication_slots "
-				    "WHERE active AND "
-				    "database = current_database()",
-				    NULL) == 0)
-			side_run(r->links[i],
-				 "SELECT pg_drop_replication_slot(slot_name) "
-				 "FROM pg_replication_slots "
-				 "WHERE database = current_database()",
-				 NULL);
-	}
+	relay_leave(r);
 }
 
 static int begin_nodes(struct relay *r, struct err *e)
 {
 	char text[4096];
 
+	if (r->spec.kafka)
+		snprintf(r->sides[1].yaml, sizeof(r->sides[1].yaml),
+			 "  b: { type: kafka, brokers: '%s', tls: disable, "
+			 "prefix: %s, delivery: %s }\n",
+			 kafka_server_brokers(r->spec.kafka), r->spec.database,
+			 r->spec.delivery);
 	/* Two-way syncs need whole rows of tables with large columns. */
 	for (int i = 0; i < 2 && r->spec.is_two_way; i++) {
 		int rc = side_run(r->links[i],
@@ -58,7 +49,7 @@ static int begin_nodes(struct relay *r, struct err *e)
 	}
 	snprintf(text, sizeof(text),
 		 "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n"
-		 "    %s\n    tables: [item]\n",
+		 "    %s\n    tables: [public.item]\n",
 		 r->sides[0].yaml, r->sides[1].yaml,
 		 r->spec.is_two_way ? "between: [a, b]" : "from: a\n    to: b");
 	return work_define(r->fleet, text, e);
@@ -75,31 +66,12 @@ static int measure_nodes(struct relay *r, struct err *e)
 
 	for (unsigned i = 0; i < RELAY_NODES; i++)
 		pids[i] = fleet_pid(r->fleet, i);
-	int rc = watch_start(&r->watch, pids, RELAY_NODES, e);
-	r->has_watch = rc == 0;
-	if (r->has_watch)
-		watch_label(&r->watch, 0);
-	return rc;
-}
-
-static double larger(double a, double b)
-{
-	return a > b ? a : b;
+	return relay_watch(r, pids, RELAY_NODES, e);
 }
 
 static int use_of_nodes(struct relay *r, struct relay_use *out, struct err *e)
 {
-	watch_label(&r->watch, 1);
-	watch_stop(&r->watch);
-	r->has_watch = false;
-	for (unsigned i = 0; i < RELAY_NODES; i++) {
-		const struct watch_use *u = &r->watch.use[i];
-		out->cpu_s += u->cpu_s;
-		out->own_mib =
-			larger(out->own_mib, (double)u->own_bytes / 1048576);
-		out->peak_mib = larger(out->peak_mib,
-				       (double)u->peak_rss_bytes / 1048576);
-	}
+	relay_watched(r, out);
 	return fleet_check_alive(r->fleet, e);
 }
 

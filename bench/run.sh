@@ -3,7 +3,7 @@
 # servers and nodes on loopback, runs in turn.
 #
 #   sh bench/run.sh [SCENARIO...]  log failover drain latency snapshot twoway
-#                                  scale soak (all)
+#                                  events scale soak (all)
 #   sh bench/run.sh guard          small; fails when a ratio of bench/baseline.json
 #                                  is worse than its margin allows
 #   sh bench/run.sh baseline       the same, and the ratios are written there
@@ -14,6 +14,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 . tests/packages.sh
+. tests/servers.sh
 vs=${VS:-native}
 runs=${RUNS:-5}
 percent=${PERCENT:-100}
@@ -30,14 +31,16 @@ guard | baseline)
 	out=$out/guard
 	set -- drain latency snapshot twoway
 	;;
-'') set -- log failover drain latency snapshot twoway scale soak ;;
+'') set -- log failover drain latency snapshot twoway events scale soak ;;
 esac
 
 packages="build postgres"
 [ "$vs" != pglogical ] || packages="$packages pglogical"
 case " $* " in *" log "*) packages="$packages etcd" ;; esac
+case " $* " in *" events "*) packages="$packages java" ;; esac
 # shellcheck disable=SC2086 # a list of words
 packages_install $packages
+case " $* " in *" events "*) kafka_install ;; esac
 cmake --preset release >/dev/null
 cmake --build --preset release --target synodd synod-bench
 bench=build/release/bench/synod-bench
@@ -63,6 +66,10 @@ for scenario; do
 		options="--changes $((4000 * percent)) --runs $runs"
 		# PostgreSQL 15 itself has nothing that goes both ways.
 		[ "$vs" = native ] || options="$options --vs $vs"
+		;;
+	events)
+		options="--changes $((3000 * percent)) --seconds $seconds"
+		options="$options --vs debezium --runs $runs"
 		;;
 	soak) options="--seconds $((6 * percent))" ;;
 	*) options= ;;

@@ -74,7 +74,7 @@ run_again() {
 }
 
 say "packages"
-packages_install build test
+packages_install build test java
 mkdir -p build
 if [ "$*" != unit ]; then
 	mysql_install 8.4 mysql

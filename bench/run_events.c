@@ -1,0 +1,224 @@
+/* synod-bench events: from PostgreSQL to a consumer of Kafka that reads what is
+ * committed. One run loads a table, drains a backlog, and then measures single
+ * commits, when a Java among the relays is warm. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "bench/churn.h"
+#include "bench/contest.h"
+#include "bench/kafka_reader.h"
+#include "bench/kafka_server.h"
+#include "bench/pace.h"
+#include "bench/run.h"
+
+enum { MARK_LAST = 1, LOOK_MS = 100, SILENT_MS = 120000, KEY_BYTES = 32 };
+
+/* The topic has one partition, so a mark comes behind all else. */
+struct consumer {
+	struct kafka_reader *reader;
+	uint64_t n_changes;     /* loaded rows among them */
+	int64_t n_rows, id_sum; /* of the table that they make */
+	int64_t last_id;
+};
+
+/* Without a parser: the consumer shares the machine with what is measured. */
+static int consume(struct consumer *c, const struct kafka_record *r,
+		   struct err *e)
+{
+	static const char field[] = "\"op\":\"";
+	char key[KEY_BYTES] = "";
+
+	if (!r->value.data)
+		return 0;
+	if (r->key.data && r->key.len < sizeof key)
+		memcpy(key, r->key.data, r->key.len);
+	const char *id = strchr(key, ':');
+	const char *op =
+		memmem(r->value.data, r->value.len - (r->value.len > 0), field,
+		       strlen(field));
+	if (!id || !op)
+		return err_set(e, ERR_CORRUPT,
+			       "record %" PRId64 " is no change of a row",
+			       r->offset);
+	op += strlen(field);
+	const int64_t more = *op == 'd' ? -1 : *op != 'u';
+	c->last_id = strtoll(id + 1, NULL, 10);
+	c->n_changes++;
+	c->n_rows += more;
+	c->id_sum += more * c->last_id;
+	return 0;
+}
+
+/* 0 also where none came. */
+static int consume_one(struct consumer *c, int wait_ms, bool *has_come,
+		       struct err *e)
+{
+	struct kafka_record record;
+	int n = kafka_reader_next(c->reader, wait_ms, &record, e);
+
+	*has_come = n > 0;
+	return n > 0 ? consume(c, &record, e) : n;
+}
+
+/* Until so many changes have come, or the mark. */
+static int consume_until(struct consumer *c, uint64_t n_changes, struct err *e)
+{
+	bool has_come = true;
+	int rc = 0;
+
+	while (rc == 0 && has_come && c->n_changes < n_changes &&
+	       c->last_id != -MARK_LAST)
+		rc = consume_one(c, SILENT_MS, &has_come, e);
+	if (rc == 0 && c->n_changes != n_changes)
+		return err_set(e, has_come ? ERR_CORRUPT : ERR_TIMEOUT,
+			       "%" PRIu64 " of %" PRIu64 " changes arrived",
+			       c->n_changes, n_changes);
+	return rc;
+}
+
+/* As many changes came as were made; they have to be the right ones, too. */
+static int compare(struct heat *h, const struct consumer *c, struct err *e)
+{
+	struct side_link *from = h->relay.links[0];
+	int64_t n_rows = 0, id_sum = 0;
+
+	int rc = side_number(from, "SELECT count(*) FROM item", &n_rows, e);
+	if (rc == 0)
+		rc = side_number(from, "SELECT sum(id) FROM item", &id_sum, e);
+	if (rc == 0 && (n_rows != c->n_rows || id_sum != c->id_sum))
+		return err_set(e, ERR_CORRUPT,
+			       "the topic makes other rows than the table has: "
+			       "%" PRId64 " and %" PRId64,
+			       c->n_rows, n_rows);
+	return rc;
+}
+
+static int load_table(struct heat *h, struct consumer *c, uint64_t n_rows,
+		      struct err *e)
+{
+	char topic[64];
+
+	snprintf(topic, sizeof(topic), "%s.public.item",
+		 h->relay.spec.database);
+	int rc = kafka_reader_make_topic(c->reader, topic, 1, e);
+	if (rc == 0)
+		rc = kafka_reader_add(c->reader, topic, SILENT_MS, e);
+	if (rc == 0)
+		rc = churn_fill(h->relay.links[0], n_rows, e);
+	if (rc == 0)
+		rc = relay_begin(&h->relay, e);
+	if (rc == 0)
+		rc = consume_until(c, n_rows, e);
+	return rc ? rc : relay_wait_loaded(&h->relay, e);
+}
+
+static int drain_backlog(struct heat *h, struct consumer *c,
+			 struct reading *out, struct err *e)
+{
+	const struct clock clock = clock_system();
+	const struct churn *churn = h->param;
+	const uint64_t n_rows = churn_rows(churn);
+
+	int rc = relay_hold(&h->relay, e);
+	if (rc == 0)
+		rc = churn_write(h->relay.links[0], churn, n_rows, e);
+	if (rc == 0)
+		rc = churn_mark(h->relay.links[0], MARK_LAST, e);
+	if (rc == 0)
+		rc = heat_measure(h, e);
+	const int64_t begin_us = clock_mono_us(&clock);
+	relay_go(&h->relay);
+	if (rc == 0)
+		rc = consume_until(c, n_rows + churn->n_changes + 1, e);
+	out->v[GAUGE_RATE] = (double)churn->n_changes * 1e6 /
+			     (double)(clock_mono_us(&clock) - begin_us);
+	return rc ? rc : heat_take(h, out, e);
+}
+
+static int look_at_topic(void *ctx, int64_t *highest, struct err *e)
+{
+	struct consumer *c = ctx;
+	bool has_come;
+
+	int rc = consume_one(c, LOOK_MS, &has_come, e);
+	*highest = c->last_id;
+	return rc;
+}
+
+static int time_commits(struct heat *h, struct consumer *c, struct reading *out,
+			struct err *e)
+{
+	static struct latency l;
+	const struct args *a = h->contest->args;
+	const struct pace p = {
+		.from = h->relay.links[0],
+		.insert = "INSERT INTO item VALUES (",
+		.rest = ", 1, 'live', 1, 'a note', now())",
+		.look = look_at_topic,
+		.ctx = c,
+		.first_id = c->n_changes + 1,
+		.n = (uint64_t)((double)a->rates[0] * a->seconds) + 1,
+		.rate = a->rates[0]};
+	uint64_t n_written;
+
+	int rc = pace_run(&p, &l, &n_written, e);
+	out->v[GAUGE_P50] = latency_ms(&l, 0.5);
+	out->v[GAUGE_P95] = latency_ms(&l, 0.95);
+	out->v[GAUGE_P99] = latency_ms(&l, 0.99);
+	out->v[GAUGE_MAX] = latency_max_ms(&l);
+	return rc;
+}
+
+static int measure_events(struct heat *h, struct reading *out, struct err *e)
+{
+	struct consumer c = {.reader = kafka_reader_open(
+				     kafka_server_brokers(h->contest->kafka))};
+
+	int rc = load_table(h, &c, churn_rows(h->param), e);
+	if (rc == 0)
+		rc = drain_backlog(h, &c, out, e);
+	if (rc == 0)
+		rc = time_commits(h, &c, out, e);
+	if (rc == 0)
+		rc = compare(h, &c, e);
+	kafka_reader_close(c.reader);
+	return rc;
+}
+
+int run_events(const struct args *a)
+{
+	const struct churn churn = {a->n_changes, a->per_transaction[0]};
+	struct contest contest;
+	struct err e = {0};
+	int rc = contest_open(&contest, a, &e);
+
+	for (unsigned i = 0; rc == 0 && i < DELIVERY__N; i++) {
+		char title[160];
+		if (!(a->deliveries & 1U << i))
+			continue;
+		const char *delivery = delivery_name((enum delivery)i);
+		snprintf(title, sizeof(title),
+			 "events, delivery %s: %" PRIu64 " changes, %" PRIu64
+			 " per transaction; then %" PRIu64 " commits a second",
+			 delivery, churn.n_changes, churn.per_transaction,
+			 a->rates[0]);
+		const struct contest_case k = {
+			.run = measure_events,
+			.param = &churn,
+			.gauge = GAUGE_RATE,
+			.title = title,
+			.delivery = delivery,
+			.row = json_pack(
+				"{s:s, s:s, s:I, s:I, s:I}", "scenario",
+				"events", "delivery", delivery, "changes",
+				(json_int_t)churn.n_changes, "per_transaction",
+				(json_int_t)churn.per_transaction, "commits_s",
+				(json_int_t)a->rates[0])};
+		rc = contest_run(&contest, &k, &e);
+	}
+	contest_close(&contest, rc == 0);
+	return rc ? run_error(&e) : RUN_OK;
+}
