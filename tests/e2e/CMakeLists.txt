@@ -85,6 +85,13 @@ if(RDKAFKA_FOUND)
   set_tests_properties(e2e.after_nightly PROPERTIES
     LABELS "it;nightly" TIMEOUT 1800 RUN_SERIAL ON
     ENVIRONMENT "SYNOD_TEST=test_debezium_*")
+  synod_test(e2e.away LABELS it TIMEOUT 900 SOURCES away_test.c
+    NEEDS e2e_ordeal synod_kafka_server)
+  set_tests_properties(e2e.away PROPERTIES ENVIRONMENT "SYNOD_TEST=test_redis*")
+  add_test(NAME e2e.away_nightly COMMAND test_e2e_away)
+  set_tests_properties(e2e.away_nightly PROPERTIES
+    LABELS "it;nightly" TIMEOUT 2400 RUN_SERIAL ON
+    ENVIRONMENT "SYNOD_TEST=test_kafka*;SYNOD_AWAY_S=600")
 endif()
 add_test(NAME e2e.tills_nightly COMMAND test_e2e_tills)
 set_tests_properties(e2e.tills_nightly PROPERTIES
