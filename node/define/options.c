@@ -140,7 +140,9 @@ static void check_option(struct check *c, const struct connector *k,
 
 static void report_type(struct check *c, const struct define_connection *k)
 {
-	static const char *const later[] = {"redis", "nats", "kafka"};
+	/* Each is built only where its library is. */
+	static const char *const optional[] = {"files", "kafka", "ldap",
+					       "nats"};
 	const struct yaml_node *node = k->type_key->value;
 	struct config_nearest near = config_nearest_init(k->type);
 	char types[128];
@@ -148,11 +150,13 @@ static void report_type(struct check *c, const struct define_connection *k)
 	connector_types(c->kinds, "|", types, sizeof types);
 	for (size_t i = 0; c->kinds(i); i++)
 		config_nearest_try(&near, c->kinds(i)->type);
-	for (size_t i = 0; i < sizeof(later) / sizeof(later[0]); i++) {
-		if (strcmp(later[i], k->type) != 0)
+	for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++) {
+		if (strcmp(optional[i], k->type) != 0)
 			continue;
 		config_problem_add(c->problems, node->place, PROBLEM_LATER,
-				   "type '%s' is not built yet", k->type);
+				   "this program was built without the library "
+				   "of type '%s'",
+				   k->type);
 		config_problem_note(c->problems, "there are %s", types);
 		return;
 	}

@@ -127,7 +127,7 @@ static void test_what_is_not_built_is_named(void **state)
 		"synod: 1\n"
 		"connections:\n"
 		"  crm: { type: postgresql, database: crm }\n"
-		"  shop: { type: redis, host: db7 }\n"
+		"  shop: { type: kafka, host: db7 }\n"
 		"syncs:\n"
 		"  customers:\n"
 		"    between: [crm, shop]\n"
@@ -144,7 +144,8 @@ static void test_what_is_not_built_is_named(void **state)
 		"    flags: {}\n"
 		"    alerts: {}\n";
 	static const char *const expected[] = {
-		"t.yaml:4:17: error: type 'redis' is not built yet",
+		("t.yaml:4:17: error: this program was built without the "
+		 "library of type 'kafka'"),
 		"t.yaml:8:11: error: mode 'shadow' is not built yet",
 		"t.yaml:14:5: error: 'delivery' is not built yet",
 		"t.yaml:15:5: error: 'retry' is not built yet",
