@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "connectors/connector.h"
 #include "ctl_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -248,7 +249,7 @@ static void test_validate_counts_and_asks_no_node(void **state)
 static void test_validate_shows_every_problem(void **state)
 {
 	struct scene *s = *state;
-	char expected[1024];
+	char expected[1024], types[128];
 
 	write_file(s, "synod: 1\n"
 		      "connections:\n"
@@ -256,13 +257,14 @@ static void test_validate_shows_every_problem(void **state)
 		      "synks: {}\n");
 	assert_int_equal(run(s, "config validate @"), EXIT_USAGE);
 
+	connector_types(connectors_at, "|", types, sizeof types);
 	snprintf(expected, sizeof expected,
 		 "%s:3:14: error: there is no connector 'sqlit' "
 		 "[config.bad_value]\n"
 		 "    3 |   a: { type: sqlit, path: a.db }\n"
 		 "      |              ^\n"
 		 "      = did you mean 'sqlite'? allowed: "
-		 "sqlite|postgresql|mariadb|mysql|http\n"
+		 "%s\n"
 		 "%s:4:1: error: unknown key 'synks' [config.unknown_key]\n"
 		 "    4 | synks: {}\n"
 		 "      | ^\n"
@@ -271,7 +273,7 @@ static void test_validate_shows_every_problem(void **state)
 		 "synodctl: error: %s: 2 problems; nothing was done  "
 		 "[invalid]\n"
 		 "hint: synodctl explain config.bad_value\n",
-		 s->file, s->file, s->file, s->file);
+		 s->file, types, s->file, s->file, s->file);
 	assert_err(&s->fake, expected);
 	assert_out(&s->fake, "");
 }
