@@ -95,7 +95,7 @@ static void clear_column(const struct heir *h, size_t field)
 	const struct line_subject what = {
 		"table",
 		line_format(c->plan, "%s/%s", h->sync->name, h->table->name)};
-	if (!k->connector->apply.run) {
+	if (k->connector->kind == NATIVE_NONE) {
 		line_add(c->plan, LINE_WARNING, what,
 			 "the values of column %s stay in %s. To be rid of "
 			 "them, first let an expression write NULL there",
