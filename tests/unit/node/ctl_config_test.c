@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "connectors/connector.h"
 #include "ctl_fixture.h"
+#include "node/define/define.h"
 #include "tests/unit/unit.h"
 
 static const char good[] = "synod: 1\n"
