@@ -30,7 +30,7 @@ static const struct connector_option options[] = {
 	 .preset = "plain",
 	 .words = sasl_words},
 	{.name = "tls",
-	 .doc = "Only verify-full knows who answers. Default: that with user, "
+	 .doc = "Only verify-full knows who answers; default: that with user, "
 		"ca or cert, else disable.",
 	 .words = tls_words},
 	{.name = "ca",

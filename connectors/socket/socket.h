@@ -17,7 +17,7 @@ extern const char *const socket_tls_words[];
 	{.name = "host", .doc = "Name or address of the server.", \
 	 .is_required = true}, \
 	{.name = "tls", \
-	 .doc = "Only verify-full knows who answers. Default: that with ca " \
+	 .doc = "Only verify-full knows who answers; default: that with ca " \
 		"or cert, else disable.", \
 	 .words = socket_tls_words}, \
 	{.name = "ca", \
