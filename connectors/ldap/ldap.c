@@ -45,8 +45,8 @@ const struct connector_option directory_options[] = {
 		"Directory.",
 	 .preset = "pwdAccountLockedTime=000001010000Z"},
 	{.name = "max_deletes",
-	 .doc = "Deletes of a sync within an hour; more become dead letters. "
-		"Default: 5 % of its entries, and at least 20."},
+	 .doc = "Deletes of a sync within an hour; more become dead letters; "
+		"default: 5 % of its entries, and at least 20."},
 	{.name = "state",
 	 .doc = "DN of the container in which we keep cn=synod; default: "
 		"base."},
