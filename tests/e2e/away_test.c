@@ -63,7 +63,8 @@ static uint64_t largest_node(const struct absence *a)
 static void write_round(struct absence *a)
 {
 	link_oncef(&a->rig->a,
-		   "INSERT INTO bulk SELECT %" PRId64 " + i, repeat('x', %d) "
+		   "INSERT INTO public.bulk SELECT %" PRId64
+		   " + i, repeat('x', %d) "
 		   "FROM generate_series(1, %d) i;"
 		   "INSERT INTO other VALUES (%" PRId64 ")",
 		   a->n_rounds * ROUND_ROWS, ROW_BYTES, ROUND_ROWS,
@@ -83,8 +84,8 @@ static void add_syncs(struct absence *a)
 	link_once(&a->other, other);
 	link_once(&a->rig->a, other);
 	link_once(&a->rig->a,
-		  "CREATE TABLE bulk (id bigint PRIMARY KEY, body text);"
-		  "ALTER TABLE bulk ALTER body SET STORAGE EXTERNAL");
+		  "CREATE TABLE public.bulk (id bigint PRIMARY KEY, body text);"
+		  "ALTER TABLE public.bulk ALTER body SET STORAGE EXTERNAL");
 	stage_definef(&a->rig->stage,
 		      "synod: 1\nconnections:\n%s%s%ssyncs:\n"
 		      "  bulk: { from: a, to: b, tables: [public.bulk] }\n"
