@@ -48,7 +48,8 @@ static int read_endpoint(struct aws *a, const char *endpoint, struct err *e)
 	const char *start = strstr(endpoint, "://");
 
 	a->place.is_plain = strncmp(endpoint, "http://", 7) == 0;
-	if (!start || (!a->place.is_plain && strncmp(endpoint, "https:", 6)))
+	if (!start ||
+	    (!a->place.is_plain && strncmp(endpoint, "https:", 6) != 0))
 		start = "://";
 	start += 3;
 	const size_t len = strcspn(start, "/?#@\\");

@@ -97,6 +97,8 @@ static int load(struct duck *d, const char *path, struct err *e)
 			       RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
 
 	if (!library)
+		/* In glibc each thread has its own.
+		 * NOLINTNEXTLINE(concurrency-mt-unsafe) */
 		return err_set(e, ERR_INVALID, "%.300s; " GET_IT, dlerror());
 	for (size_t i = 0; i < sizeof symbols / sizeof *symbols; i++) {
 		const void *symbol = dlsym(library, symbols[i].name);

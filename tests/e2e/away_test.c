@@ -178,7 +178,10 @@ static void stay_away(void *ctx, struct ordeal *o)
 static void run_absence(struct broker *b,
 			void (*read)(void *ctx, struct ordeal *o))
 {
+	/* No other thread runs yet.
+	 * NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	setenv("SYNOD_KILLS", "0", 1);
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	setenv("SYNOD_ZOMBIES", "0", 1);
 	ordeal_run(&(struct ordeal_spec){.connection = b->connection,
 					 .node_lines = "raft: { election: 1s }",

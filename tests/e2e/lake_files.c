@@ -23,6 +23,8 @@ static glob_t find_files(const char *pattern)
 	glob_t found = {0};
 
 	snprintf(whole, sizeof whole, "%s/lake/%s", peer.dir.path, pattern);
+	/* No other thread changes the environment.
+	 * NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	const int rc = glob(whole, 0, NULL, &found);
 
 	assert_true(rc == 0 || rc == GLOB_NOMATCH);

@@ -107,6 +107,8 @@ static void test_ordeal_of_duckdb(void **state)
 		 "  b: {type: duckdb, path: %s/mart.duckdb, every: "
 		 "500ms, " LIBRARY "}\n",
 		 peer.dir.path);
+	/* No other thread runs yet.
+	 * NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	setenv("SYNOD_ZOMBIES", "0", 1);
 
 	ordeal_run(&(struct ordeal_spec){.connection = connection,

@@ -72,6 +72,8 @@ static int remove_entry(const char *name, const struct stat *st, int flag,
 
 static int teardown(void **state)
 {
+	/* The test has one thread.
+	 * NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	return nftw(dir, remove_entry, FOLDERS_OPEN, FTW_DEPTH | FTW_PHYS);
 }
 
@@ -117,6 +119,8 @@ static size_t count(const char *pattern)
 {
 	glob_t found = {0};
 
+	/* The test has one thread.
+	 * NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	(void)glob(in_dir(pattern), 0, NULL, &found);
 	const size_t n = found.gl_pathc;
 
