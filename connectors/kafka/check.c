@@ -289,7 +289,8 @@ static void tell_promise(struct survey *s)
 		connector_find(
 			s->out, false, NULL, NULL,
 			"delivery: quick repeats a message, with the same "
-			"synod-id, in one case: it was still under way, "
+			"synod-id, if partitions were added since a crash, "
+			"or if it was still under way, "
 			"from a frozen node or to a frozen broker, when "
 			"the next owner read the end of its partition");
 		return;
