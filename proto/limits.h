@@ -143,7 +143,9 @@ enum {
 /* Applied in one transaction of the state machine. */
 #define LIMIT_APPLY_RECORDS 16384
 #define LIMIT_APPLY_BYTES ((size_t)16 << 20)
-#define LIMIT_APPLY_WRITES 8192 /* each may take a page of memory */
+/* Each may take a page of memory; a state of fewer pages takes four times as
+ * many. */
+#define LIMIT_APPLY_WRITES 8192
 /* Committed and not yet durable in the state. Beyond: proposals are refused
  * with ERR_BUSY until the state has caught up. */
 #define LIMIT_APPLY_LAG_BYTES ((size_t)64 << 20)
