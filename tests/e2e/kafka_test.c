@@ -193,7 +193,7 @@ static void test_plan_refuses_what_would_split_a_key(void **state)
 	kafka_rig_set(&r, "keys", "ignore");
 	assert_string_equal(kafka_rig_check(&r, true), "");
 	kafka_rig_set(&r, "delivery", "quick");
-	assert_contains(kafka_rig_check(&r, false), "in one case");
+	assert_contains(kafka_rig_check(&r, false), "quick repeats a message");
 	kafka_rig_set(&r, "checkpoints", "java");
 	assert_contains(kafka_rig_check(&r, true), "cleanup.policy");
 	kafka_rig_set(&r, "topic", "missing");
