@@ -1,6 +1,8 @@
-/* Enabled or not. An entry that we have disabled, or made and not enabled yet,
- * has a note. Only such a one is ever enabled: what an administrator has
- * disabled stays so. */
+/* Whose an entry is, and whether it is enabled. Each entry that a row has made
+ * or taken over has a note, "STATE OWNER". Those without one are other
+ * people's: no comparison sees them, so none deletes them. And only one whose
+ * note says that we have disabled it, or not enabled it yet, is ever enabled:
+ * what an administrator has disabled stays so. */
 #include <inttypes.h>
 #include <strings.h>
 #include <sys/random.h>
@@ -19,7 +21,7 @@ static int64_t account_of(const struct entry *entry)
 	return bits;
 }
 
-static bool is_off(const struct directory *d, const struct entry *entry)
+bool account_is_off(const struct directory *d, const struct entry *entry)
 {
 	if (d->is_active)
 		return account_of(entry) & ACCOUNT_DISABLED;
@@ -32,12 +34,13 @@ static bool is_off(const struct directory *d, const struct entry *entry)
 int account_turn(struct work *w, bool to_off, int64_t bits_gone, struct err *e)
 {
 	struct directory *d = w->d;
+	const int rc = row_refresh(w, e);
 	const int64_t bits = account_of(&w->entry) & ~bits_gone;
 	const char *value = to_off ? d->off_value : "";
 	struct entry_changes c = {0};
 
-	if (is_off(d, &w->entry) == to_off)
-		return 0;
+	if (rc || account_is_off(d, &w->entry) == to_off)
+		return rc;
 	if (d->is_active)
 		value = name_format(&d->scratch, "%" PRId64,
 				    to_off ? bits | ACCOUNT_DISABLED
@@ -70,45 +73,127 @@ static int set_password(struct work *w, struct err *e)
 	return rc;
 }
 
-int account_enable(struct work *w, struct err *e)
+/* -- the note -------------------------------------------------------------- */
+static const char *text_of(struct directory *d, const struct shape *s,
+			   const char *state)
 {
-	const char *name = shape_note(w->d, w->s, w->key, ""), *note = NULL;
-	int rc = note_read(w->d, name, &note, e);
-
-	if (rc || !note)
-		return rc;
-	const bool is_new = strcmp(note, NOTE_NEW) == 0;
-
-	if (is_new && is_off(w->d, &w->entry) &&
-	    entry_has(&w->entry, "pwdLastSet", bytes_of_text("0")))
-		rc = set_password(w, e);
-	if (rc == 0)
-		rc = account_turn(w, false, is_new ? ACCOUNT_NO_PASSWORD : 0,
-				  e);
-	return rc ? rc : note_drop(w->d, name, e);
+	return name_format(&d->scratch, "%s %s", state, s->owner);
 }
 
-int account_note(struct work *w, const char *text, struct err *e)
+/* Whoever wrote it. */
+static bool says(const char *note, const char *state)
 {
-	const char *name = shape_note(w->d, w->s, w->key, ""), *was = NULL;
-	const int rc = note_read(w->d, name, &was, e);
+	const size_t len = strlen(state);
 
-	if (rc || (was && strcmp(was, text) == 0))
+	return note && strncmp(note, state, len) == 0 && note[len] == ' ';
+}
+
+static int read_note(struct work *w, struct err *e)
+{
+	if (w->knows_note)
+		return 0;
+	const int rc = note_read(w->d, shape_note(w->d, w->s, w->key, ""),
+				 &w->note, e);
+
+	w->knows_note = rc == 0;
+	return rc;
+}
+
+int account_note(struct work *w, const char *state, struct err *e)
+{
+	const char *text = text_of(w->d, w->s, state);
+	int rc = read_note(w, e);
+
+	if (rc || (w->note && strcmp(w->note, text) == 0))
 		return rc;
-	return was ? note_swap(w->d, name, was, text, e)
-		   : note_add(w->d, name, text, e);
+	rc = note_swap(w->d, shape_note(w->d, w->s, w->key, ""), w->note, text,
+		       e);
+	w->note = text;
+	return rc;
+}
+
+int account_forget(struct work *w, struct err *e)
+{
+	const int rc = read_note(w, e);
+
+	if (rc || !w->note)
+		return rc;
+	w->note = NULL;
+	return note_drop(w->d, shape_note(w->d, w->s, w->key, ""), e);
+}
+
+int account_claim(struct work *w, const char *state, struct err *e)
+{
+	const int rc = read_note(w, e);
+
+	if (rc)
+		return rc;
+	if (says(w->note, NOTE_NEW))
+		state = NOTE_NEW;
+	if (says(w->note, NOTE_GONE))
+		state = NOTE_GONE;
+	return account_note(w, state, e);
+}
+
+int account_enable(struct work *w, struct err *e)
+{
+	int rc = read_note(w, e);
+	const bool is_new = says(w->note, NOTE_NEW);
+
+	if (rc == 0 && is_new && (rc = row_refresh(w, e)) == 0 &&
+	    account_is_off(w->d, &w->entry) &&
+	    entry_has(&w->entry, "pwdLastSet", bytes_of_text("0")))
+		rc = set_password(w, e);
+	if (rc == 0 && (is_new || says(w->note, NOTE_GONE)))
+		rc = account_turn(w, false, is_new ? ACCOUNT_NO_PASSWORD : 0,
+				  e);
+	return rc ? rc : account_note(w, NOTE_KEPT, e);
+}
+
+int account_is_ours(struct directory *d, const struct shape *s,
+		    struct bytes key, struct err *e)
+{
+	struct work w = {.d = d, .s = s, .key = key};
+	const int rc = read_note(&w, e);
+	const char *blank = w.note ? strchr(w.note, ' ') : NULL;
+
+	return rc ? rc : blank && strcmp(blank + 1, s->owner) == 0;
+}
+
+static int count_note(void *ctx, const struct entry *entry, struct err *e)
+{
+	++*(uint64_t *)ctx;
+	return 0;
+}
+
+int account_count(struct directory *d, const struct shape *s, uint64_t *n,
+		  struct err *e)
+{
+	static const char *const nothing[] = {LDAP_NO_ATTRS, NULL};
+
+	return entry_list(
+		d,
+		&(struct entry_search){
+			.base = d->home,
+			.scope = LDAP_SCOPE_ONELEVEL,
+			.filter = name_format(&d->scratch, "(description=%s)",
+					      text_of(d, s, NOTE_KEPT)),
+			.attributes = nothing,
+			.take = count_note,
+			.ctx = n},
+		e);
 }
 
 int row_is_gone(struct directory *d, const struct shape *s,
 		const struct entry *entry, struct bytes key, struct err *e)
 {
-	const char *note = NULL;
+	struct work w = {.d = d, .s = s, .key = key};
 
 	if (name_is_below(&d->scratch, entry->dn, d->move_to))
 		return 1;
-	if (!is_off(d, entry))
+	if (!account_is_off(d, entry))
 		return 0;
-	const int rc = note_read(d, shape_note(d, s, key, ""), &note, e);
+	const int rc = read_note(&w, e);
 
-	return rc ? rc : note && strcmp(note, NOTE_GONE) == 0;
+	return rc ? rc : says(w.note, NOTE_GONE);
 }

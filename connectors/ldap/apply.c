@@ -11,6 +11,7 @@
 enum { DELETES_MIN = 20, DELETES_PERCENT = 5, HOUR_S = 3600 };
 
 struct apply_handle {
+	struct connector_target target;
 	struct directory d;
 	struct checkpoint checkpoint;
 	struct refer refer;
@@ -29,6 +30,7 @@ int directory_apply_open(const struct apply_setup *setup,
 
 	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
 		shape_init(&h->d, &setup->tables[i], &shapes[i]);
+	h->target = setup->target;
 	h->refer = (struct refer){
 		.d = &h->d, .shapes = shapes, .n_shapes = setup->n_tables};
 	if (rc || checkpoint_open(&h->checkpoint, &h->d, setup, &why) ||
@@ -39,6 +41,33 @@ int directory_apply_open(const struct apply_setup *setup,
 	*applied_index = h->checkpoint.there.index;
 	*out = h;
 	return 0;
+}
+
+int directory_apply_checkpoint(struct apply_handle *h, uint64_t *out,
+			       struct err *e)
+{
+	struct checkpoint_state now = {0};
+
+	arena_clear(&h->d.scratch);
+	const int rc = checkpoint_read(&h->checkpoint, &now, e);
+
+	if (rc < 0)
+		return rc;
+	*out = now.index;
+	return 0;
+}
+
+int directory_apply_look(struct apply_handle *h, size_t table,
+			 struct apply_sight *out, struct err *e)
+{
+	uint64_t stamp = 0;
+
+	arena_clear(&h->d.scratch);
+	const int rc = late_stamp(&h->checkpoint, &stamp, e);
+
+	if (rc == 0)
+		*out = (struct apply_sight){.stamp = stamp};
+	return rc;
 }
 
 void directory_apply_interrupt(struct apply_handle *h)
@@ -117,29 +146,13 @@ static bool is_passed(const struct apply_handle *h, const struct apply_group *g,
 }
 
 /* -- too many deletes ------------------------------------------------------ */
-static int count_entry(void *ctx, const struct entry *entry, struct err *e)
-{
-	++*(uint64_t *)ctx;
-	return 0;
-}
-
 /* An account that may not list all sees fewer, and so may delete fewer. */
 static int find_allowance(struct apply_handle *h, uint64_t *out, struct err *e)
 {
-	static const char *const nothing[] = {LDAP_NO_ATTRS, NULL};
-	uint64_t n = h->d.removes ? h->checkpoint.next.n_deletes : 0;
+	uint64_t n = h->checkpoint.next.n_deletes;
 
 	for (size_t i = 0; !h->n_entries && i < h->refer.n_shapes; i++) {
-		const struct shape *s = &h->refer.shapes[i];
-		const struct entry_search all = {
-			.scope = LDAP_SCOPE_SUBTREE,
-			.filter =
-				name_format(&h->d.scratch, "(&%s(%s=*))",
-					    s->filter, s->columns[0].attribute),
-			.attributes = nothing,
-			.take = count_entry,
-			.ctx = &n};
-		const int rc = entry_list(&h->d, &all, e);
+		const int rc = account_count(&h->d, &h->refer.shapes[i], &n, e);
 
 		if (rc && h->d.result != LDAP_SIZELIMIT_EXCEEDED)
 			return rc;
@@ -230,6 +243,27 @@ static int guard_deletes(struct apply_handle *h, const struct apply_group *g,
 }
 
 /* -- writing --------------------------------------------------------------- */
+/* row: NULL between rows. Returns the error at hand, which stops the task. */
+static int confess(struct apply_handle *h, const struct apply_row *row,
+		   struct err *e)
+{
+	struct late late = {.target = &h->target, .checkpoint = &h->checkpoint};
+	const struct err first = *e;
+	struct err why = {0};
+
+	if (row && shape_key(&h->d, row->change.key, &late.key, NULL) == 0) {
+		late.shape = shape_of(h, row);
+		late.is_delete = is_delete(row);
+	}
+	h->d.is_late = false;
+	if (late_confess(&late, &why) == 0)
+		return first.code;
+	return err_set(e, first.code,
+		       "%.150s; a write may have come behind those of a new "
+		       "owner, so run synodctl sync compare: %.200s",
+		       first.text, why.text);
+}
+
 static int write_row(struct apply_handle *h, const struct apply_row *row,
 		     struct err *e)
 {
@@ -241,6 +275,8 @@ static int write_row(struct apply_handle *h, const struct apply_row *row,
 			       "them");
 	const int rc = row_write(&h->refer, shape_of(h, row), row, e);
 
+	if (h->d.is_late)
+		return confess(h, row, e);
 	if (rc > 0 && !row->is_replay)
 		h->checkpoint.next.n_deletes++;
 	if (rc == ERR_SCHEMA)
@@ -294,7 +330,7 @@ static int write_group(struct apply_handle *h, const struct apply_group *g,
 	/* Notes are in the midst of a row while its writes are not over. */
 	if (c->there.mark.index <= g->to_index &&
 	    (rc = refer_try_some(&h->refer, e)))
-		return rc;
+		return h->d.is_late ? confess(h, NULL, e) : rc;
 	c->next.index = g->to_index;
 	if (c->next.mark.index <= g->to_index)
 		c->next.mark = (struct checkpoint_place){0};

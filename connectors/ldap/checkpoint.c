@@ -2,7 +2,7 @@
  * the note is swapped in front of the writes of each row, and says which row
  * that is: a new owner repeats that one alone. A swap that fails tells an older
  * owner that it is one, and one that succeeds lets it write for a lease, which
- * a new owner waits out. */
+ * a new owner waits out. What outlasts the lease: late.c. */
 #include <inttypes.h>
 
 #include "connectors/ldap/directory.h"
@@ -26,9 +26,8 @@ static const char *text_of(struct directory *d,
 			   s->n_deletes, s->deletes_s);
 }
 
-/* 1: out is what it says; 0: there is none. */
-static int read_state(struct checkpoint *c, struct checkpoint_state *out,
-		      struct err *e)
+int checkpoint_read(const struct checkpoint *c, struct checkpoint_state *out,
+		    struct err *e)
 {
 	uint64_t n[NUMBERS] = {0};
 	const char *text = NULL;
@@ -64,7 +63,7 @@ static int fenced(const struct checkpoint_state *there, struct err *e)
 static int look_again(struct checkpoint *c, struct err *e)
 {
 	struct checkpoint_state now = {0};
-	const int rc = read_state(c, &now, e);
+	const int rc = checkpoint_read(c, &now, e);
 
 	if (rc < 0)
 		return rc;
@@ -130,13 +129,14 @@ int checkpoint_open(struct checkpoint *c, struct directory *d,
 							 setup->task_id)};
 	int rc = note_prepare(d, e);
 
-	if (rc || (rc = read_state(c, &c->there, e)) < 0)
+	if (rc || (rc = checkpoint_read(c, &c->there, e)) < 0)
 		return rc;
 	const bool is_new = rc == 0;
 
 	if (c->there.epoch > setup->epoch)
 		return fenced(&c->there, e);
-	if (is_new && (rc = note_add(d, c->name, text_of(d, &c->there), e)))
+	if (is_new &&
+	    (rc = note_swap(d, c->name, NULL, text_of(d, &c->there), e)))
 		return rc;
 	c->next = c->there;
 	c->next.epoch = setup->epoch;

@@ -45,6 +45,7 @@ struct directory {
 	bool is_active; /* Active Directory */
 	bool is_encrypted, disables, removes;
 	const char *base, *rdn, *home; /* home: the entry above our own ones */
+	const char *writer;            /* the cluster, and its connection */
 	const char *move_to;           /* or NULL */
 	const char *off_attribute, *off_value; /* of one that is disabled */
 	int64_t max_deletes;                   /* -1: as by default */
@@ -54,7 +55,11 @@ struct directory {
 	void *ctx;
 	int64_t lease_ms; /* by directory_now_ms */
 	bool is_leased;   /* the request at hand must not leave behind that */
+	bool has_left;    /* some of it has */
 	int result;       /* of the last request, as LDAP has it */
+	/* A write was not answered within the lease, and may have been done. */
+	bool is_late;
+	const char *late_entry; /* its DN, if it was to make one */
 };
 
 /* -- link.c: the session --------------------------------------------------- */
@@ -126,9 +131,7 @@ const char *note_dn(struct directory *d, const char *name);
 /* *out is NULL where there is none. */
 int note_read(struct directory *d, const char *name, const char **out,
 	      struct err *e);
-int note_add(struct directory *d, const char *name, const char *text,
-	     struct err *e);
-/* Only while it says `was`; else ERR_BUSY. */
+/* Only while it says `was`, or with NULL is not there; else ERR_BUSY. */
 int note_swap(struct directory *d, const char *name, const char *was,
 	      const char *text, struct err *e);
 int note_drop(struct directory *d, const char *name, struct err *e);
@@ -159,6 +162,7 @@ struct shape {
 	bool is_container_dn;
 	const char **classes, **attributes; /* NULL ends them */
 	const char *filter;                 /* of all its entries */
+	const char *owner; /* stands for cluster, connection and table */
 };
 /* It lives as long as the directory. */
 void shape_init(struct directory *d, const struct connector_table *t,
@@ -202,13 +206,21 @@ int refer_wanted(struct directory *d, const struct refer_from *from,
 		 struct bytes *out, struct err *e);
 /* The entry is about to lose its DN: those that refer to it wait for it, and
  * with `clears` they refer to nothing meanwhile. */
-int refer_leave(struct refer *r, const char *dn, bool clears, struct err *e);
+int refer_leave(struct refer *r, const struct entry *entry, bool clears,
+		struct err *e);
 /* Those that wait for this entry get it. */
 int refer_arrive(struct refer *r, const char *dn, struct err *e);
 /* The next few are tried, for others make entries, too. */
 int refer_try_some(struct refer *r, struct err *e);
 
 /* -- row.c, account.c ------------------------------------------------------ */
+/* Has a row of this table made the entry of that key, or taken it over? 1, 0 or
+ * an error. */
+int account_is_ours(struct directory *d, const struct shape *s,
+		    struct bytes key, struct err *e);
+/* Adds the rows that have an entry to *n, also those in front of an error. */
+int account_count(struct directory *d, const struct shape *s, uint64_t *n,
+		  struct err *e);
 /* Has its row been deleted, although it is still there? 1, 0 or an error. */
 int row_is_gone(struct directory *d, const struct shape *s,
 		const struct entry *entry, struct bytes key, struct err *e);
@@ -242,6 +254,23 @@ const char *checkpoint_name(struct directory *d, const char *cluster,
 int checkpoint_open(struct checkpoint *c, struct directory *d,
 		    const struct apply_setup *setup, struct err *e);
 int checkpoint_store(struct checkpoint *c, struct err *e);
+/* 1: out is what it says now; 0: there is none. */
+int checkpoint_read(const struct checkpoint *c, struct checkpoint_state *out,
+		    struct err *e);
+
+/* -- late.c: a write that may have come behind those of a new owner -------- */
+struct late {
+	const struct connector_target *target;
+	const struct checkpoint *checkpoint; /* of the session that is_late */
+	const struct shape *shape; /* with key, the row at hand; or NULL */
+	struct bytes key;
+	bool is_delete;
+};
+/* Tells whoever is the owner by now, in a session of its own. */
+int late_confess(const struct late *l, struct err *e);
+/* Never 0, and another one behind each confession. */
+int late_stamp(const struct checkpoint *c, uint64_t *out, struct err *e);
+const char *late_name(struct directory *d, const char *checkpoint_name);
 
 /* -- the groups of the connector: apply.c, reader.c ------------------------ */
 int directory_apply_open(const struct apply_setup *setup,
@@ -249,6 +278,10 @@ int directory_apply_open(const struct apply_setup *setup,
 			 struct err *e);
 int directory_apply_write(struct apply_handle *h, const struct apply_group *g,
 			  struct apply_rejects *rejects, struct err *e);
+int directory_apply_checkpoint(struct apply_handle *h, uint64_t *out,
+			       struct err *e);
+int directory_apply_look(struct apply_handle *h, size_t table,
+			 struct apply_sight *out, struct err *e);
 void directory_apply_interrupt(struct apply_handle *h);
 void directory_apply_close(struct apply_handle *h);
 

@@ -291,15 +291,27 @@ static int begin_write(struct directory *d, const struct entry *entry,
 				    name_escape(&d->scratch, version)),
 			0, g->controls));
 	d->is_leased = d->before_write != NULL;
+	d->has_left = false;
 	return 0;
 }
 
 static int end_write(struct directory *d, struct guard *g, int result,
 		     const char *dn, struct err *e)
 {
+	/* A result above 0 is a refusal of the server. */
+	d->is_late = d->is_leased && d->has_left && result <= 0 &&
+		     directory_now_ms() > d->lease_ms;
 	d->is_leased = false;
 	if (g->controls[0])
 		ldap_control_free(g->controls[0]);
+	/* Only the checkpoint can say whether this is still the owner. */
+	if (d->is_late && result == 0) {
+		const int rc = d->before_write(d->ctx, e);
+
+		d->is_late = rc != 0;
+		if (rc)
+			return rc;
+	}
 	return directory_judge(d, result, dn, e);
 }
 
@@ -307,12 +319,15 @@ int entry_add(struct directory *d, const char *dn,
 	      const struct entry_changes *c, struct err *e)
 {
 	struct guard g;
-	const int rc = begin_write(d, &(struct entry){0}, &g, e);
+	int rc = begin_write(d, &(struct entry){0}, &g, e);
 
 	if (rc)
 		return rc;
-	return end_write(d, &g, ldap_add_ext_s(d->ld, dn, c->list, NULL, NULL),
-			 dn, e);
+	rc = end_write(d, &g, ldap_add_ext_s(d->ld, dn, c->list, NULL, NULL),
+		       dn, e);
+	if (d->is_late)
+		d->late_entry = arena_strdup(&d->arena, dn);
+	return rc;
 }
 
 int entry_modify(struct directory *d, const struct entry *entry,

@@ -313,6 +313,29 @@ static void check_disabling(struct checked *k)
 				       "another attribute in `disabled`, or ");
 }
 
+static void promise(struct checked *k, const char *text)
+{
+	connector_find(k->out, false, k->shape.table->side->table, NULL, "%s",
+		       text);
+	connector_find_label(k->out, FINDING_NOTE);
+}
+
+static void tell_promises(struct checked *k)
+{
+	promise(k, "each row is one entry, and has its last state there; "
+		   "entries are written one by one, not in transactions; those "
+		   "whose key no row has ever had are left alone");
+	promise(k, "a node that freezes or is cut off amid a write may land it "
+		   "behind those of its successor: all rows are compared and "
+		   "mended then, unless it dies or cannot reach the server at "
+		   "that moment, or `load` is none: then only synodctl sync "
+		   "compare finds it");
+	if (!k->look->d.is_active)
+		promise(k, "an entry that is renamed or moved drops out of its "
+			   "groups, unless the server mends `member` (slapd: "
+			   "the overlay refint)");
+}
+
 static void check_table(struct checked *k)
 {
 	const struct shape *s = &k->shape;
@@ -343,10 +366,7 @@ static void check_table(struct checked *k)
 	for (size_t i = 0; i < k->schema.n; i++)
 		check_column(k, &k->schema.columns[i]);
 	check_disabling(k);
-	connector_find(k->out, false, side->table, NULL,
-		       "each row is one entry, and has its last state there; "
-		       "entries are written one by one, not in transactions");
-	connector_find_label(k->out, FINDING_NOTE);
+	tell_promises(k);
 }
 
 static int directory_check(const struct connector_target *t,
@@ -375,10 +395,10 @@ static int directory_forget(const struct connector_target *t, uint32_t task_id,
 	struct directory d;
 	struct err why = {0};
 	int rc = directory_open(&d, t, &why);
+	const char *name = checkpoint_name(&d, t->cluster, task_id);
 
-	if (rc == 0)
-		rc = note_drop(&d, checkpoint_name(&d, t->cluster, task_id),
-			       &why);
+	if (rc == 0 && (rc = note_drop(&d, late_name(&d, name), &why)) == 0)
+		rc = note_drop(&d, name, &why);
 	directory_close(&d);
 	return rc ? err_copy(e, &why) : 0;
 }
@@ -398,6 +418,8 @@ const struct connector connector_ldap = {
 	.forget = directory_forget,
 	.apply = {.open = directory_apply_open,
 		  .write = directory_apply_write,
+		  .checkpoint = directory_apply_checkpoint,
+		  .look = directory_apply_look,
 		  .interrupt = directory_apply_interrupt,
 		  .close = directory_apply_close},
 	.read = {.open = directory_read_open,

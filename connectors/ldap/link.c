@@ -70,6 +70,7 @@ static ber_slen_t io_write(Sockbuf_IO_Desc *io, void *buf, ber_len_t len)
 		err_set(&d->broke, ERR_TIMEOUT,
 			"%s or this node took more than %d ms for one step",
 			socket_name(d->socket), DIRECTORY_LEASE_MS);
+	d->has_left |= !d->broke.code;
 	if (d->broke.code ||
 	    socket_send(d->socket, (struct bytes){buf, len}, &d->broke))
 		return io_fail();
@@ -161,7 +162,9 @@ int directory_judge(struct directory *d, int result, const char *dn,
 			way_out = results[i].way_out;
 		}
 	(void)ldap_get_option(d->ld, LDAP_OPT_DIAGNOSTIC_MESSAGE, &said);
-	char *text = name_format(&d->scratch, "%.150s: %s (%d)%s%.180s", dn,
+	const char *legible = name_dn(&d->scratch, dn, 0);
+	char *text = name_format(&d->scratch, "%.150s: %s (%d)%s%.180s",
+				 legible ? legible : dn,
 				 ldap_err2string(result), result,
 				 said && *said ? ": " : "", said ? said : "");
 	const bool is_text = text_is_utf8(bytes_of_text(text));
@@ -232,6 +235,9 @@ static int read_options(struct directory *d, const struct option_source *o,
 		return err_set(e, ERR_INVALID, "give url, bind and base");
 	d->is_active = strcmp(option_find(o, "kind"), "active-directory") == 0;
 	d->rdn = option_find(o, "rdn");
+	d->writer = name_format(&d->arena, "%.32s %s",
+				o->target->cluster ? o->target->cluster : "",
+				o->target->connection->name);
 	d->home =
 		name_format(&d->arena, "cn=synod,%s", state ? state : d->base);
 	return read_deletes(d, o, e);

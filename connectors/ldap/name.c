@@ -81,26 +81,43 @@ bool name_is_below(struct arena *arena, const char *dn, const char *above)
 	return dn != NULL;
 }
 
-bool name_first(struct arena *arena, const char *dn, struct name_first *out)
+bool name_part(struct arena *arena, const char *dn, size_t i,
+	       struct name_first *out)
 {
 	LDAPDN parts = NULL;
 	char *text = NULL;
+	size_t n = 0;
 
 	if (ldap_str2dn(dn, &parts, LDAP_DN_FORMAT_LDAPV3) || !parts)
 		return false;
-	const LDAPAVA *pair = parts[0][0];
-	const size_t len = pair->la_value.bv_len;
+	while (parts[0][n])
+		n++;
+	*out = (struct name_first){0};
+	if (i < n) {
+		const struct berval name = parts[0][i]->la_attr;
+		const struct berval value = parts[0][i]->la_value;
 
-	(void)ldap_rdn2str(parts[0], &text, LDAP_DN_FORMAT_LDAPV3);
-	*out = (struct name_first){.whole = take_text(arena, text)};
-	if (!parts[0][1] && len) {
-		out->attribute = arena_text(arena, pair->la_attr.bv_val,
-					    pair->la_attr.bv_len);
-		out->value = (struct bytes){
-			arena_copy(arena, pair->la_value.bv_val, len), len};
+		(void)ldap_rdn2str(parts[0], &text, LDAP_DN_FORMAT_LDAPV3);
+		out->whole = take_text(arena, text);
+		out->attribute = arena_text(arena, name.bv_val, name.bv_len);
+		if (value.bv_len)
+			out->value = (struct bytes){
+				arena_copy(arena, value.bv_val, value.bv_len),
+				value.bv_len};
 	}
 	ldap_dnfree(parts);
 	return out->whole != NULL;
+}
+
+bool name_first(struct arena *arena, const char *dn, struct name_first *out)
+{
+	struct name_first second;
+
+	if (!name_part(arena, dn, 0, out))
+		return false;
+	if (out->value.len == 0 || name_part(arena, dn, 1, &second))
+		*out = (struct name_first){.whole = out->whole};
+	return true;
 }
 
 /* Active Directory wants a fraction, so there always is one. */

@@ -23,6 +23,9 @@ struct name_first {
 	struct bytes value;
 };
 bool name_first(struct arena *arena, const char *dn, struct name_first *out);
+/* Attribute and value of the i-th of those several, or of the only one. */
+bool name_part(struct arena *arena, const char *dn, size_t i,
+	       struct name_first *out);
 
 /* What an attribute holds of a value; NULL has no bytes. ERR_DATA. */
 int name_of_value(struct arena *arena, const struct value *v, struct bytes *out,

@@ -65,18 +65,14 @@ int note_read(struct directory *d, const char *name, const char **out,
 	return rc;
 }
 
-int note_add(struct directory *d, const char *name, const char *text,
-	     struct err *e)
-{
-	return add_own(d, note_dn(d, name), name, text, e);
-}
-
 int note_swap(struct directory *d, const char *name, const char *was,
 	      const char *text, struct err *e)
 {
 	const struct entry note = {.dn = note_dn(d, name)};
 	struct entry_changes c = {0};
 
+	if (!was)
+		return add_own(d, note.dn, name, text, e);
 	entry_change(d, &c, LDAP_MOD_DELETE, wanted[0], bytes_of_text(was));
 	entry_change(d, &c, LDAP_MOD_ADD, wanted[0], bytes_of_text(text));
 	const int rc = entry_modify(d, &note, &c, e);

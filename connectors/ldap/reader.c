@@ -1,5 +1,7 @@
 /* Entries as rows, to be compared with their source. Those whose rows were
- * deleted are none, and neither are those without a key of the table's type. */
+ * deleted are none, and neither are those without a key of the table's type.
+ * What is listed and has no row is deleted, so other people's entries are only
+ * told to who asks for their keys. */
 #include <stdlib.h>
 
 #include "connectors/ldap/directory.h"
@@ -97,6 +99,19 @@ static int read_row(struct reader_handle *h, struct bytes key,
 	return 0;
 }
 
+static int read_own_row(struct reader_handle *h, struct bytes key,
+			const struct reader_sink *sink, struct err *e)
+{
+	struct bytes text;
+
+	arena_clear(&h->d.scratch);
+	if (shape_key(&h->d, key, &text, NULL))
+		return 0;
+	const int rc = account_is_ours(&h->d, &h->shape, text, e);
+
+	return rc > 0 ? read_row(h, key, sink, e) : rc;
+}
+
 static int take_key(void *ctx, const struct entry *entry, struct err *e)
 {
 	struct reader_handle *h = ctx;
@@ -162,7 +177,7 @@ int directory_read_next(struct reader_handle *h, size_t max,
 			      &none))
 			return 0;
 		value_buf_set(&h->last, key);
-		rc = read_row(h, key, sink, e);
+		rc = read_own_row(h, key, sink, e);
 	}
 	return rc ? rc : 1;
 }

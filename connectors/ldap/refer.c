@@ -219,10 +219,8 @@ int refer_wait(struct refer *r, const struct refer_from *from,
 		return note_drop(d, note, e);
 	if ((rc = remember(r, from, wanted, e)))
 		return rc;
-	const char *text = text_of(d, from->key, wanted);
-
-	return was.len ? note_swap(d, note, text_of(d, from->key, was), text, e)
-		       : note_add(d, note, text, e);
+	return note_swap(d, note, was.len ? text_of(d, from->key, was) : NULL,
+			 text_of(d, from->key, wanted), e);
 }
 
 int refer_wanted(struct directory *d, const struct refer_from *from,
@@ -386,17 +384,21 @@ static int take_referrer(void *ctx, const struct entry *entry, struct err *e)
 	return pop_scratch(d, outer, rc);
 }
 
-int refer_leave(struct refer *r, const char *dn, bool clears, struct err *e)
+int refer_leave(struct refer *r, const struct entry *entry, bool clears,
+		struct err *e)
 {
+	const char *dn = entry->dn;
 	struct arena *arena = &r->d->scratch;
 	struct leaving l = {.r = r, .clears = clears};
 	int rc = 0;
 
 	while (rc == 0 && next_column(r, &l.from)) {
 		const struct shape *s = l.from.shape;
-		struct entry_attribute a;
+		struct entry_attribute a =
+			entry_get(entry, s->columns[l.from.column].refers_to);
 
-		rc = values_of(r, dn, &l.from, &a, e);
+		if (a.n == 0)
+			rc = values_of(r, dn, &l.from, &a, e);
 		if (rc || a.n == 0 || a.values[0].len > DIRECTORY_KEY_BYTES)
 			continue;
 		l.value = a.values[0];

@@ -4,10 +4,15 @@
 
 #include "connectors/ldap/row_inner.h"
 
-int row_read_again(struct work *w, const char *dn, struct err *e)
+int row_refresh(struct work *w, struct err *e)
 {
+	const char *dn = w->entry.dn;
+
+	if (!w->is_stale)
+		return 0;
 	const int rc = entry_read(w->d, dn, w->s->attributes, &w->entry, e);
 
+	w->is_stale = false;
 	if (rc == 0 && !w->entry.dn)
 		return err_set(e, ERR_BUSY,
 			       "%.200s was moved just now, or the account of "
@@ -18,9 +23,8 @@ int row_read_again(struct work *w, const char *dn, struct err *e)
 
 int row_modify(struct work *w, const struct entry_changes *c, struct err *e)
 {
-	const int rc = entry_modify(w->d, &w->entry, c, e);
-
-	return rc || c->n == 0 ? rc : row_read_again(w, w->entry.dn, e);
+	w->is_stale |= c->n > 0;
+	return entry_modify(w->d, &w->entry, c, e);
 }
 
 /* -- what the row says ----------------------------------------------------- */
@@ -99,19 +103,15 @@ static const struct cell *cell_of(const struct work *w, const char *attribute)
 	return NULL;
 }
 
-static int make_rdn(const struct work *w, const char *attribute,
-		    const char **out, struct err *e)
+static int check_name(const struct cell *c, const char *attribute,
+		      struct err *e)
 {
-	const struct cell *c = cell_of(w, attribute);
-
-	if (!c || c->text.len == 0 || c->text.len > DIRECTORY_NAME_BYTES)
-		return err_set(e, ERR_DATA,
-			       "%s names the entry, and is empty or longer "
-			       "than %d bytes",
-			       attribute, DIRECTORY_NAME_BYTES);
-	*out = name_format(&w->d->scratch, "%s=%s", attribute,
-			   name_escape(&w->d->scratch, c->text));
-	return 0;
+	if (c && c->text.len && c->text.len <= DIRECTORY_NAME_BYTES)
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "%s names the entry, and is empty or longer than %d "
+		       "bytes",
+		       attribute, DIRECTORY_NAME_BYTES);
 }
 
 int row_is_there(struct directory *d, const struct shape *s,
@@ -142,14 +142,17 @@ static int stay(struct work *w, int rc, struct err *e)
 static int move(struct work *w, const char *rdn, const char *container,
 		struct err *e)
 {
-	int rc = w->d->is_active ? 0 : refer_leave(w->r, w->entry.dn, false, e);
+	int rc = 0;
 
+	if (!w->d->is_active && (rc = row_refresh(w, e)) == 0)
+		rc = refer_leave(w->r, &w->entry, false, e);
 	if (rc == 0)
 		rc = entry_rename(w->d, &w->entry, rdn, container, e);
 	if (rc)
 		return stay(w, rc, e);
-	return row_read_again(
-		w, name_format(&w->d->scratch, "%s,%s", rdn, container), e);
+	w->entry.dn = name_format(&w->d->scratch, "%s,%s", rdn, container);
+	w->is_stale = true;
+	return 0;
 }
 
 static int read_name(const struct work *w, struct name_first *out,
@@ -174,10 +177,11 @@ static int create(struct work *w, struct err *e)
 	struct directory *d = w->d;
 	struct entry_changes c = {0};
 	struct err why = {0};
-	const char *rdn = NULL;
-	int rc = make_rdn(w, d->rdn, &rdn, e);
+	const struct cell *naming = cell_of(w, d->rdn);
+	int rc = check_name(naming, d->rdn, e);
 
-	if (rc || (is_account(w) && (rc = account_note(w, NOTE_NEW, e))))
+	if (rc ||
+	    (rc = account_note(w, is_account(w) ? NOTE_NEW : NOTE_KEPT, e)))
 		return rc;
 	for (const char **name = w->s->classes; *name; name++)
 		entry_change(d, &c, LDAP_MOD_ADD, "objectClass",
@@ -187,58 +191,95 @@ static int create(struct work *w, struct err *e)
 			entry_change(d, &c, LDAP_MOD_ADD,
 				     w->s->columns[i].attribute,
 				     w->cells[i].text);
-	const char *dn = name_format(&d->scratch, "%s,%s", rdn,
-				     w->container ? w->container : d->base);
-
-	rc = entry_add(d, dn, &c, e);
-	if (rc == ERR_DATA && is_account(w) &&
-	    note_drop(d, shape_note(d, w->s, w->key, ""), &why))
+	w->entry.dn = name_format(&d->scratch, "%s=%s,%s", d->rdn,
+				  name_escape(&d->scratch, naming->text),
+				  w->container ? w->container : d->base);
+	w->is_stale = true;
+	rc = entry_add(d, w->entry.dn, &c, e);
+	if (rc == ERR_DATA && account_forget(w, &why))
 		return err_copy(e, &why);
-	return rc ? rc : row_read_again(w, dn, e);
+	/* One that cannot be read would be made again and again. */
+	return rc ? rc : row_refresh(w, e);
 }
 
-/* The attribute that names the entry changes with its name, and only so. */
-static int update(struct work *w, struct err *e)
+/* Its name with the row's values, also one such as cn=Al+sn=Doe. *out is NULL
+ * where it has that name. */
+static int find_new_name(struct work *w, const char **out, struct err *e)
 {
 	struct arena *arena = &w->d->scratch;
+	struct name_first part;
+	const char *rdn = "";
+	bool differs = false;
+
+	for (size_t i = 0; name_part(arena, w->entry.dn, i, &part); i++) {
+		const struct cell *c = cell_of(w, part.attribute);
+
+		if (c && bytes_compare(c->text, part.value) != 0) {
+			if (check_name(c, part.attribute, e))
+				return ERR_DATA;
+			part.value = c->text;
+			differs = true;
+		}
+		if (c)
+			w->cells[c - w->cells].is_naming = true;
+		rdn = name_format(arena, "%s%s%s=%s", rdn, i ? "+" : "",
+				  part.attribute,
+				  name_escape(arena, part.value));
+	}
+	*out = differs ? rdn : NULL;
+	return 0;
+}
+
+/* An attribute that names the entry gets its value with the name. Behind that
+ * only other values of it are left to go. */
+static int write_cells(struct work *w, bool are_naming, struct err *e)
+{
 	struct entry_changes c = {0};
-	struct name_first name;
-	int rc = read_name(w, &name, e);
 
-	if (rc)
-		return rc;
-	const struct cell *naming = cell_of(w, name.attribute);
-	const char *above = name_dn(arena, w->entry.dn, 1);
-	const char *rdn = name.whole, *container = w->container;
-
-	if (naming && bytes_compare(naming->text, name.value) != 0 &&
-	    (rc = make_rdn(w, name.attribute, &rdn, e)))
-		return rc;
-	if (!container)
-		container = name_is_below(arena, above, w->d->move_to) || !above
-				    ? w->d->base
-				    : above;
 	for (size_t i = 0; i < w->s->n; i++) {
 		const char *attribute = w->s->columns[i].attribute;
 		const struct cell *cell = &w->cells[i];
 
-		if (attribute && cell->is_told && cell != naming &&
-		    (entry_get(&w->entry, attribute).n > 1 ||
+		if (!attribute || !cell->is_told ||
+		    cell->is_naming != are_naming)
+			continue;
+		if (entry_get(&w->entry, attribute).n > 1 ||
+		    (!are_naming &&
 		     bytes_compare(entry_first(&w->entry, attribute),
 				   cell->text) != 0))
 			entry_change(w->d, &c, LDAP_MOD_REPLACE, attribute,
 				     cell->text);
 	}
-	rc = row_modify(w, &c, e);
+	const int rc = c.n ? row_refresh(w, e) : 0;
+
+	return rc ? rc : row_modify(w, &c, e);
+}
+
+static int update(struct work *w, struct err *e)
+{
+	struct arena *arena = &w->d->scratch;
+	const char *above = name_dn(arena, w->entry.dn, 1);
+	const char *rdn = NULL, *container = w->container;
+	struct name_first name;
+	int rc = read_name(w, &name, e);
+
+	if (rc || (rc = account_claim(w, NOTE_KEPT, e)) ||
+	    (rc = find_new_name(w, &rdn, e)))
+		return rc;
+	if (!container)
+		container = name_is_below(arena, above, w->d->move_to) || !above
+				    ? w->d->base
+				    : above;
+	rc = write_cells(w, false, e);
 	/* Also in front of a move, which may have it wait for itself. */
 	for (size_t i = 0; rc == 0 && i < w->s->n; i++)
 		if (w->s->columns[i].refers_to && w->cells[i].is_told)
 			rc = refer_wait(w->r,
 					&(struct refer_from){w->s, i, w->key},
 					w->cells[i].wanted, e);
-	if (rc || (rdn == name.whole && name_is_same(arena, container, above)))
-		return rc;
-	return move(w, rdn, container, e);
+	if (rc == 0 && (rdn || !name_is_same(arena, container, above)))
+		rc = move(w, rdn ? rdn : name.whole, container, e);
+	return rc ? rc : write_cells(w, true, e);
 }
 
 static int put(struct work *w, struct err *e)
@@ -257,26 +298,28 @@ static int put(struct work *w, struct err *e)
 }
 
 /* -- a row that goes ------------------------------------------------------- */
-static int stop_waiting(struct work *w, struct bytes key, struct err *e)
+/* Nothing is remembered of a key without an entry. */
+static int drop_notes(struct work *w, struct err *e)
 {
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < w->s->n; i++)
 		if (w->s->columns[i].refers_to)
 			rc = refer_wait(w->r,
-					&(struct refer_from){w->s, i, key},
+					&(struct refer_from){w->s, i, w->key},
 					(struct bytes){0}, e);
-	return rc;
+	return rc ? rc : account_forget(w, e);
 }
 
 static int remove_entry(struct work *w, struct err *e)
 {
-	int rc = refer_leave(w->r, w->entry.dn, true, e);
+	int rc = refer_leave(w->r, &w->entry, true, e);
 
 	/* It may have referred to itself. */
-	if (rc == 0 && (rc = row_read_again(w, w->entry.dn, e)) == 0)
+	w->is_stale = map_count(w->r->by_note) > 0;
+	if (rc == 0 && (rc = row_refresh(w, e)) == 0)
 		rc = entry_delete(w->d, &w->entry, e);
-	return rc ? stay(w, rc, e) : stop_waiting(w, w->key, e);
+	return rc ? stay(w, rc, e) : drop_notes(w, e);
 }
 
 /* Two who have left may have had one name: the second gets the key behind it.
@@ -307,7 +350,7 @@ static int move_away(struct work *w, struct err *e)
 static int take_away(struct work *w, struct err *e)
 {
 	if (!w->entry.dn)
-		return stop_waiting(w, w->key, e);
+		return drop_notes(w, e);
 	const int was_gone = row_is_gone(w->d, w->s, &w->entry, w->key, e);
 	int rc = was_gone < 0 ? was_gone : 0;
 
@@ -316,6 +359,8 @@ static int take_away(struct work *w, struct err *e)
 	if (rc == 0 && w->d->disables &&
 	    (rc = account_note(w, NOTE_GONE, e)) == 0)
 		rc = account_turn(w, true, 0, e);
+	if (rc == 0 && !w->d->disables)
+		rc = account_claim(w, NOTE_MOVED, e);
 	if (rc == 0 && w->d->move_to && (rc = move_away(w, e)) == 0)
 		rc = refer_arrive(w->r, w->entry.dn, e);
 	return rc ? rc : !was_gone;
@@ -361,7 +406,7 @@ static int take_over(struct work *w, struct bytes old_key, struct err *e)
 					&(struct refer_from){w->s, i, w->key},
 					wanted, e);
 	}
-	return rc ? rc : stop_waiting(w, old.key, e);
+	return rc ? rc : drop_notes(&old, e);
 }
 
 int row_write(struct refer *r, const struct shape *s,

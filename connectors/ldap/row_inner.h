@@ -1,14 +1,18 @@
-/* A row while it is written: shared by row.c and account.c. */
+/* A row while it is written: shared by row.c, account.c and late.c. */
 #ifndef CONNECTORS_LDAP_ROW_INNER_H
 #define CONNECTORS_LDAP_ROW_INNER_H
 
 #include "connectors/ldap/directory.h"
 
-#define NOTE_NEW "new"
-#define NOTE_GONE "gone"
+/* What the note of a row says of its entry. */
+#define NOTE_NEW "new" /* an account that we have not enabled yet */
+#define NOTE_KEPT "kept"
+#define NOTE_GONE "gone"   /* we have disabled it */
+#define NOTE_MOVED "moved" /* it has gone to move_to, and no more */
 
 struct cell {
 	bool is_told;
+	bool is_naming;      /* its attribute stands in the DN */
 	struct bytes text;   /* of a reference: the DN */
 	struct bytes wanted; /* of a reference whose entry is not there */
 };
@@ -21,17 +25,24 @@ struct work {
 	struct cell *cells;
 	const char *container; /* NULL: the row does not say */
 	struct entry entry;
+	bool is_stale;    /* of entry only the DN holds: it was written since */
+	const char *note; /* NULL: there is none */
+	bool knows_note;
 };
 
-/* Behind these, w->entry is what the directory has now. */
-int row_read_again(struct work *w, const char *dn, struct err *e);
+/* Behind it, w->entry is what the directory has now. */
+int row_refresh(struct work *w, struct err *e);
 int row_modify(struct work *w, const struct entry_changes *c, struct err *e);
 
-/* The note comes first, NOTE_NEW or NOTE_GONE. */
-int account_note(struct work *w, const char *text, struct err *e);
+/* state: NOTE_. */
+int account_note(struct work *w, const char *state, struct err *e);
+/* Likewise, but an entry that is ours to enable stays so. */
+int account_claim(struct work *w, const char *state, struct err *e);
+int account_forget(struct work *w, struct err *e);
+bool account_is_off(const struct directory *d, const struct entry *entry);
 /* bits_gone: of an account of Active Directory, cleared on the way. */
 int account_turn(struct work *w, bool to_off, int64_t bits_gone, struct err *e);
-/* One that has a note, which goes then. */
+/* If its note allows that, which says NOTE_KEPT then. */
 int account_enable(struct work *w, struct err *e);
 
 #endif

@@ -9,6 +9,17 @@
 
 enum { NOTE_DIGEST_BYTES = 20, MORE_ATTRIBUTES = 4 };
 
+static const char *digest_of(struct arena *arena, const char *text)
+{
+	uint8_t digest[FINGERPRINT_BYTES];
+	char *hex = arena_zero(arena, NOTE_DIGEST_BYTES + 1, 2);
+
+	fingerprint(text, strlen(text), digest);
+	for (size_t i = 0; i < NOTE_DIGEST_BYTES; i++)
+		snprintf(hex + 2 * i, 3, "%02x", digest[i]);
+	return hex;
+}
+
 static void take_classes(struct arena *arena, struct shape *s)
 {
 	char *text = arena_strdup(arena, s->table->side->table), *rest = NULL;
@@ -35,6 +46,9 @@ void shape_init(struct directory *d, const struct connector_table *t,
 		.attributes = arena_zero(&d->arena, n + MORE_ATTRIBUTES,
 					 sizeof(char *))};
 	take_classes(&d->arena, out);
+	out->owner =
+		digest_of(&d->arena, name_format(&d->arena, "%s %s", d->writer,
+						 t->table->name));
 	for (size_t i = 0; i < n; i++) {
 		char *name = arena_strdup(&d->arena, t->side->columns[i]);
 		char *mark = strstr(name, REFERS_MARK);
@@ -99,16 +113,11 @@ const char *shape_note(struct directory *d, const struct shape *s,
 	char *what =
 		name_format(&d->scratch, "%s %s %s %s", d->base, s->classes[0],
 			    s->columns[0].attribute, attribute);
-	uint8_t digest[FINGERPRINT_BYTES];
-	char hex[2 * NOTE_DIGEST_BYTES + 1];
 
 	for (char *c = what; *c; c++)
 		*c = (char)tolower((uint8_t)*c);
 	what = name_format(&d->scratch, "%s %s", what,
 			   name_escape(&d->scratch, key));
-	fingerprint(what, strlen(what), digest);
-	for (size_t i = 0; i < NOTE_DIGEST_BYTES; i++)
-		snprintf(hex + 2 * i, 3, "%02x", digest[i]);
-	return name_format(&d->scratch, "%s-%s", attribute[0] ? "wait" : "off",
-			   hex);
+	return name_format(&d->scratch, "%s-%s", attribute[0] ? "wait" : "row",
+			   digest_of(&d->scratch, what));
 }

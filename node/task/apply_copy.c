@@ -54,6 +54,13 @@ bool copy_keeps(const Synod__Definition__Table *t, const struct change *c)
 		(c->op == CHANGE_DELETE && !c->is_key_changed && !c->heir.len));
 }
 
+/* A kind without apply.find has no ends, witnesses or trace. Its stamp changes
+ * when it knows by itself that a table may be wrong. */
+static bool has_only_stamps(const struct apply *a)
+{
+	return !a->spec->connector->apply.find;
+}
+
 /* -- the tables ------------------------------------------------------------ */
 void copy_free(struct copy *x)
 {
@@ -203,6 +210,8 @@ void copy_send(struct apply *a, const struct apply_group *g)
 {
 	struct copy *x = &a->copy;
 
+	if (has_only_stamps(a))
+		return;
 	if (x->is_on && !g->has_begun)
 		judge_hidden(a, g);
 	for (size_t i = 0; x->is_on && !g->has_begun && i < x->n; i++)
@@ -384,6 +393,10 @@ static void judge_sight(struct looking *l, size_t at,
 		w->expects_rows = t->told.has_rows;
 	if (t->loss) {
 		are_ends_known = false;
+	} else if (has_only_stamps(l->a)) {
+		if (was && was != s->stamp)
+			note_loss(l->a, t, "a write may have come too late");
+		l->is_another |= t->loss && !l->is_first;
 	} else if (was && was != s->stamp && !w->is_emptied) {
 		const bool is_doubt = may_be_compacted(t, s) &&
 				      traces_check(l->a, at, &t->trace,
@@ -419,7 +432,7 @@ static int clear_columns(struct apply *a, size_t at, struct err *e)
 	struct arena arena;
 	int rc = 0;
 
-	if (t->is_cleared || side->n_cleared == 0 ||
+	if (t->is_cleared || side->n_cleared == 0 || !k->apply.run ||
 	    a->upto < catalog_table(a->spec->catalog, t->id)->order_at)
 		return 0;
 	arena_init(&arena, 1024);

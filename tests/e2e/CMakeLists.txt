@@ -416,7 +416,7 @@ if(RDKAFKA_FOUND)
 endif()
 if(LDAP_FOUND)
   e2e_ordeal(ldap e2e_api_rig synod_ldap)
-  target_sources(test_e2e_ldap PRIVATE ldap_rig.c)
+  target_sources(test_e2e_ldap PRIVATE ldap_late.c ldap_rig.c snag.c)
   add_dependencies(test_e2e_ldap synodctl)
   add_test(NAME e2e.ldap_active COMMAND test_e2e_ldap active)
   set_tests_properties(e2e.ldap_active PROPERTIES

@@ -84,6 +84,7 @@ void ldap_rig_start_samba(struct ldap_rig *r)
 	peer_start(p, "-s ad/etc/smb.conf -i -M single -l $PWD "
 		      "--option='server services=ldap' --option=interfaces=lo "
 		      "--option='bind interfaces only=yes' "
+		      "--option='ldap server require strong auth=no' "
 		      "--option=\"pid directory=$PWD\" "
 		      "--option=\"ncalrpc dir=$PWD/rpc\" "
 		      "--option=\"tls keyfile=$PWD/server.key\" "

@@ -1,12 +1,12 @@
-/* A directory as a target, with a real slapd; with the word `active`, with a
- * real Samba as Active Directory. */
+/* A directory as a target, with a real slapd; with the word `active`, what
+ * takes longer: late writes, and a real Samba as Active Directory. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "connectors/ldap/name.h"
 #include "tests/e2e/acts.h"
-#include "tests/e2e/ldap_rig.h"
+#include "tests/e2e/ldap_late.h"
 #include "tests/e2e/ordeal.h"
 
 #define STAFF LDAP_RIG_STAFF
@@ -163,14 +163,20 @@ static void others_keep_what_is_theirs(void)
 			   "sn: O\nemployeeNumber: 4\nmail: o@example.test\n"
 			   "pwdAccountLockedTime: 000001010000Z\n\n"
 			   "dn: cn=Same," STAFF "\nobjectClass: inetOrgPerson\n"
-			   "sn: S\nemployeeNumber: 40\n");
+			   "sn: S\nemployeeNumber: 40\n\n"
+			   "dn: cn=Amy+sn=W," STAFF "\ncn: Amy\ncn: Alias\n"
+			   "objectClass: inetOrgPerson\nemployeeNumber: 41\n\n"
+			   "dn: cn=Theirs," STAFF "\nsn: T\n"
+			   "objectClass: inetOrgPerson\nemployeeNumber: 42\n");
 
-	sql(ADD "('40', 'Same', 'S', NULL, NULL), ('4', 'Di', 'D', NULL, NULL);"
+	sql(ADD "('41', 'Ann', 'W', NULL, NULL), "
+		"('40', 'Same', 'S', NULL, NULL), ('4', 'Di', 'D', NULL, NULL);"
 		"UPDATE employee SET no = '5' WHERE no = '4'");
 
 	wait_for("(&(employeeNumber=5)(cn=Di)" LOCKED ")", "mail: o@");
 	wait_for("(employeeNumber=40)", "modifiersName: cn=root");
-	wait_for("(employeeNumber=4)", NULL);
+	wait_for("(|(employeeNumber=4)(cn=Alias))", NULL);
+	wait_for("(employeeNumber=41)", "dn: cn=Ann+sn=W,");
 }
 
 static void refusals_cost_their_rows(void)
@@ -186,8 +192,8 @@ static void refusals_cost_their_rows(void)
 	wait_letter(2, "spelled otherwise");
 	sql(ADD "('7', 'Bo', 'B', NULL, NULL)");
 	wait_letter(3, "another entry has that name");
-	sql(ADD "('8', 'Ed', 'E', 'Nowhere', NULL)");
-	wait_letter(4, "make the container");
+	sql(ADD "('8', 'Ed', 'E', 'No where', NULL)");
+	wait_letter(4, "cn=Ed,ou=No where,");
 	wait_for("(employeeNumber=k)", "cn: K\n");
 	end_letters(false);
 	sql("DELETE FROM employee WHERE no IN ('7', '8')");
@@ -242,10 +248,12 @@ static void floods_wait_for_a_person(void)
 		ldap_rig_count(&r, "(&(employeeNumber=*)(ou:dn:=Staff))");
 
 	sql("TRUNCATE employee");
-	wait_letter(n, "max_deletes");
+	wait_letter(n - 1, "max_deletes");
 	assert_int_equal(ldap_rig_count(&r, "(sn=Many)"), 31);
 	end_letters(true);
-	wait_for("(&(employeeNumber=*)(ou:dn:=Staff))", NULL);
+	wait_for("(&(employeeNumber=*)(ou:dn:=Staff)(!(cn=Theirs)))", NULL);
+	wait_for("(description=kept *)", NULL);
+	wait_for("(employeeNumber=42)", "modifiersName: cn=root");
 }
 
 /* One story, since each start of a rig costs seconds. */
@@ -394,7 +402,8 @@ static void test_accounts_come_and_go(void **state)
 	wait_letter(1, "another entry has that name or account");
 	sql("INSERT INTO employee VALUES (4, 'long', repeat('x', 65), NULL)");
 	wait_letter(2, "cn=xxx");
-	wait_for("(|(cn=off-*)(cn=wait-*))", NULL);
+	wait_for("(cn=wait-*)", NULL);
+	assert_int_equal(ldap_rig_count(&r, "(cn=row-*)"), 2);
 
 	ldap_rig_write(&r, "dn: cn=Bob," STAFF "\nchangetype: modify\n"
 			   "replace: userAccountControl\n"
@@ -410,6 +419,16 @@ static void test_accounts_come_and_go(void **state)
 	sql("DELETE FROM employee WHERE staff_no = 2");
 	wait_for("(employeeID=1)", "manager: cn=Bob," LEFT);
 	wait_for("(employeeID=2)", "AccountControl: 66050\n");
+
+	ldap_late_run(&r, true);
+	close_rig();
+}
+
+static void test_late_writes_are_mended(void **state)
+{
+	ldap_rig_start_slapd(&r);
+	open_rig();
+	ldap_late_run(&r, false);
 	close_rig();
 }
 
@@ -421,6 +440,7 @@ int main(int n_words, char **words)
 		cmocka_unit_test(test_ordeal_leaves_the_last_state),
 	};
 	const struct CMUnitTest active[] = {
+		cmocka_unit_test(test_late_writes_are_mended),
 		cmocka_unit_test(test_accounts_come_and_go),
 	};
 
