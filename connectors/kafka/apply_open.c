@@ -23,7 +23,9 @@ enum {
 int kafka_apply_blame(const struct apply_handle *h, const char *topic, int code,
 		      struct err *e)
 {
-	for (size_t i = 0; code == ERR_PERMISSION && i < h->setup.n_tables; i++)
+	for (size_t i = 0; (code == ERR_PERMISSION || code == ERR_SCHEMA) &&
+			   i < h->setup.n_tables;
+	     i++)
 		if (strcmp(event_topic(h->maker, i), topic) == 0)
 			return err_about(e, code,
 					 h->setup.tables[i].side->table, NULL);
@@ -65,16 +67,107 @@ static int list_topics(struct apply_handle *h, struct err *e)
 	return 0;
 }
 
-static int provide_topics(struct apply_handle *h, struct kafka_client *c,
+static int read_checkpoint(struct apply_handle *h, struct kafka_tail *tail,
+			   struct err *e)
+{
+	bool has_claimed = h->at.epoch == h->setup.epoch;
+	int rc = kafka_checkpoint_read(tail, &h->records, e);
+
+	h->at = h->records.newest;
+	if (rc == 0 && h->at.epoch > h->setup.epoch)
+		return err_set(e, ERR_FENCED,
+			       "the checkpoint in topic %s is of epoch %" PRIu64
+			       ", and ours is %" PRIu64,
+			       h->records.topic, h->at.epoch, h->setup.epoch);
+	if (rc || h->at.epoch)
+		return rc;
+	/* The next handle is told how far the cluster knows that we were. */
+	if (has_claimed)
+		return err_set(e, ERR_BUSY, "our checkpoint has left topic %s",
+			       h->records.topic);
+	if (h->setup.known_index &&
+	    !kafka_option_is(&h->options, "lost", "skip"))
+		return err_set(
+			e, ERR_INVALID,
+			"our checkpoint has left topic %s: that was "
+			"deleted, or these are other brokers; with lost: "
+			"skip we go on behind our newest messages, or "
+			"write all again if there are none",
+			h->records.topic);
+	return 0;
+}
+
+static uint64_t naming_of(const struct apply_handle *h)
+{
+	const char *prefix = option_find(&h->options, "prefix");
+	const char *topic = option_find(&h->options, "topic");
+
+	return (uint64_t)kafka_murmur2(bytes_of_text(prefix ? prefix : ""))
+		       << 32 |
+	       kafka_murmur2(bytes_of_text(topic));
+}
+
+/* A topic that was made anew unasked would pass for the whole table. */
+static int refuse_deleted(const struct apply_handle *h, struct err *e)
+{
+	if (h->at.naming != naming_of(h) ||
+	    kafka_option_is(&h->options, "lost", "skip"))
+		return 0;
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		const struct kafka_topic *t = &h->topics[h->routes[i].topic];
+
+		if (t->n_partitions || h->routes[i].table_id > h->at.table_id)
+			continue;
+		err_set(e, ERR_SCHEMA,
+			"topic %s was deleted, with what we had written there; "
+			"make it anew, or set lost: skip, and it gets the "
+			"changes that wait",
+			t->name);
+		return kafka_apply_blame(h, t->name, ERR_SCHEMA, e);
+	}
+	return 0;
+}
+
+/* All are ordered before the first is waited for. */
+static int order_topics(struct apply_handle *h, struct kafka_tail *tail,
+			struct err *e)
+{
+	bool is_missing = false;
+
+	for (size_t i = 1; i < h->n_topics; i++) {
+		int rc = kafka_topic_count(&tail->asker, &h->topics[i], e);
+
+		if (rc)
+			return kafka_apply_blame(h, h->topics[i].name, rc, e);
+		is_missing |= h->topics[i].n_partitions == 0;
+	}
+	if (!is_missing)
+		return 0;
+	int rc = read_checkpoint(h, tail, e);
+	rc = rc ? rc : refuse_deleted(h, e);
+	for (size_t i = 1; rc == 0 && i < h->n_topics; i++) {
+		const char *name = h->topics[i].name;
+
+		if (h->topics[i].n_partitions == 0)
+			rc = kafka_apply_blame(
+				h, name,
+				kafka_topic_order(&tail->asker, name, e), e);
+	}
+	return rc;
+}
+
+static int provide_topics(struct apply_handle *h, struct kafka_tail *tail,
 			  struct err *e)
 {
+	struct kafka_client *c = &tail->asker;
 	int rc = kafka_checkpoint_provide(c, &h->topics[0], e);
 
+	rc = rc ? rc : order_topics(h, tail, e);
 	h->layout = 0;
 	for (size_t i = 1; rc == 0 && i < h->n_topics; i++) {
 		struct kafka_topic *t = &h->topics[i];
 
-		rc = kafka_topic_provide(c, t, NULL, e);
+		rc = t->n_partitions ? 0 : kafka_topic_provide(c, t, NULL, e);
 		rc = rc ? rc : kafka_topic_learn(c, t, e);
 		if (rc)
 			return kafka_apply_blame(h, t->name, rc, e);
@@ -114,20 +207,6 @@ static int open_producers(struct apply_handle *h, bool has_ids, struct err *e)
 			 h->records.cluster, h->setup.task_id, i);
 		rc = kafka_producer_open(&h->producers[i], &spec, e);
 	}
-	return rc;
-}
-
-static int read_checkpoint(struct apply_handle *h, struct kafka_tail *tail,
-			   struct err *e)
-{
-	int rc = kafka_checkpoint_read(tail, &h->records, e);
-
-	h->at = h->records.newest;
-	if (rc == 0 && h->at.epoch > h->setup.epoch)
-		return err_set(e, ERR_FENCED,
-			       "the checkpoint in topic %s is of epoch %" PRIu64
-			       ", and ours is %" PRIu64,
-			       h->records.topic, h->at.epoch, h->setup.epoch);
 	return rc;
 }
 
@@ -193,12 +272,30 @@ static int read_ends(struct apply_handle *h, struct kafka_tail *tail,
 	return rc;
 }
 
+/* The checkpoint has gone. The cluster knows one that is a moment older, and
+ * the partitions say what has come behind it. Nobody knows any more how many
+ * there were: that is harmless only where transactions have left no holes. */
+static int regain(struct apply_handle *h, struct kafka_tail *tail,
+		  struct err *e)
+{
+	h->at.loose_ms = 1;
+	h->at.layout = h->is_quick ? ~h->layout : h->layout;
+	int rc = read_ends(h, tail, e);
+
+	if (h->ends_index)
+		h->at.index = h->setup.known_index;
+	return rc;
+}
+
 static int claim(struct apply_handle *h, struct err *e)
 {
 	size_t n = h->is_quick ? 1 : KAFKA_IDS;
 	int rc = 0;
 
 	h->at.epoch = h->setup.epoch;
+	h->at.naming = naming_of(h);
+	if (h->setup.n_tables)
+		h->at.table_id = h->routes[h->setup.n_tables - 1].table_id;
 	if (h->is_quick && (!h->at.loose_ms || h->ends_index <= h->at.index)) {
 		h->at.loose_ms = (uint64_t)connector_wall_us() / 1000;
 		h->at.layout = h->layout;
@@ -222,9 +319,12 @@ int kafka_apply_connect(struct apply_handle *h, struct err *e)
 
 	close_producers(h);
 	int rc = kafka_tail_open(&tail, &h->options, &h->is_interrupted, e);
-	rc = rc ? rc : provide_topics(h, &tail.asker, e);
+	rc = rc ? rc : provide_topics(h, &tail, e);
 	rc = rc ? rc : fence(h, &tail, e);
-	rc = rc ? rc : read_ends(h, &tail, e);
+	if (rc == 0)
+		rc = !h->at.epoch && h->setup.known_index
+			     ? regain(h, &tail, e)
+			     : read_ends(h, &tail, e);
 	rc = rc ? rc : claim(h, e);
 	kafka_tail_close(&tail);
 	h->is_connected = rc == 0;

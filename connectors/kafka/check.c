@@ -5,9 +5,12 @@
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/checkpoint.h"
 #include "connectors/kafka/keys.h"
+#include "connectors/kafka/rights.h"
 #include "connectors/text.h"
 
 enum { ARENA_BYTES = 16 << 10, SHOWN_BYTES = 60, SHOWN_BEFORE = 20 };
+/* Of the newest keys of a partition, so many say how they were placed. */
+enum { HASHES_MAX = 32 };
 
 static const struct event_manner manner;
 
@@ -18,20 +21,38 @@ struct survey {
 	struct event_maker *maker;
 	struct arena arena;
 	struct connector_findings *out;
+	/* The topics that exist; that of the checkpoints is the first. */
+	struct kafka_trial *trials;
+	size_t n_trials;
+	bool has_checkpoints;
 };
+
+static bool is_quick(const struct survey *s)
+{
+	return kafka_option_is(&s->options, "delivery", "quick");
+}
 
 /* The newest record of a partition that has a key. */
 struct sample {
 	struct value_buf key;
+	uint32_t hashes[HASHES_MAX]; /* of other writers' keys, in a ring */
+	size_t n_hashes;
 };
 
 static bool take_sample(void *ctx, const rd_kafka_message_t *m)
 {
 	struct sample *s = (struct sample *)ctx + m->partition;
+	const struct bytes key = {m->key, m->key_len};
+	rd_kafka_headers_t *headers = NULL;
+	const void *id = NULL;
+	size_t len = 0;
 
-	if (m->key_len) {
-		value_buf_set(&s->key, (struct bytes){m->key, m->key_len});
-	}
+	if (!m->key_len)
+		return true;
+	value_buf_set(&s->key, key);
+	if (rd_kafka_message_headers(m, &headers) ||
+	    rd_kafka_header_get_last(headers, "synod-id", &id, &len))
+		s->hashes[s->n_hashes++ % HASHES_MAX] = kafka_murmur2(key);
 	return true;
 }
 
@@ -156,13 +177,18 @@ static bool compare_bytes(struct survey *s, size_t table, struct bytes theirs)
 	return false;
 }
 
-static bool are_placed(const struct sample *samples, int n, int n_partitions)
+/* Each by the number of partitions that there are, or that there were. */
+static bool are_placed(const struct sample *samples, int n, int n_former)
 {
 	for (int i = 0; i < n; i++)
-		if (samples[i].key.len &&
-		    kafka_partition_of(value_buf_view(&samples[i].key),
-				       n_partitions) != i)
-			return false;
+		for (size_t j = 0; j < samples[i].n_hashes && j < HASHES_MAX;
+		     j++) {
+			uint32_t hash = samples[i].hashes[j];
+
+			if (kafka_partition_of_hash(hash, n) != i &&
+			    kafka_partition_of_hash(hash, n_former) != i)
+				return false;
+		}
 	return true;
 }
 
@@ -184,7 +210,7 @@ static void compare_partitions(struct survey *s, const char *table,
 	else if (n < t->n_partitions)
 		connector_find(
 			s->out, false, table, NULL,
-			"topic %s has %d partitions, and its newest keys "
+			"topic %s has %d partitions, and some keys "
 			"stand as if it had %d: a row's new versions may "
 			"go to another one than its old ones",
 			t->name, t->n_partitions, n);
@@ -252,6 +278,48 @@ static int tell(struct survey *s, const char *table, int rc,
 	return 0;
 }
 
+static void add_trial(struct survey *s, const char *topic)
+{
+	for (size_t i = 0; i < s->n_trials; i++)
+		if (strcmp(s->trials[i].topic, topic) == 0)
+			return;
+	s->trials[s->n_trials++].topic = topic;
+}
+
+static int check_existing(struct survey *s, size_t table, struct kafka_topic *t,
+			  struct err *e)
+{
+	const char *name = s->setup.tables[table].side->table;
+	int rc = kafka_topic_learn(&s->tail.asker, t, e);
+
+	add_trial(s, t->name);
+	if (rc == 0 && t->is_secret)
+		connector_find(s->out, false, name, NULL,
+			       "the settings of topic %s are not told, so a "
+			       "message of more than 1 MiB is a dead letter; "
+			       "allow the user DescribeConfigs there",
+			       t->name);
+	if (t->is_compacted && is_quick(s))
+		connector_find(s->out, false, name, NULL,
+			       "topic %s is compacted, and may keep a repeated "
+			       "message in place of a newer one; set delivery: "
+			       "transactions",
+			       t->name);
+	if (rc || !kafka_option_is(&s->options, "keys", "compare"))
+		return rc;
+	rc = compare_keys(s, table, t, e);
+	if (rc != ERR_PERMISSION)
+		return rc;
+	/* Quick needs the right in any case, and says so itself. */
+	return is_quick(s) ? 0
+			   : err_set(e, rc,
+				     "the user lacks the right Read on topic "
+				     "%s, so its keys cannot be compared with "
+				     "ours; allow it with an ACL, or set keys: "
+				     "ignore",
+				     t->name);
+}
+
 static int check_written(struct survey *s, size_t table, struct err *e)
 {
 	struct kafka_topic t = {.name = event_topic(s->maker, table)};
@@ -261,10 +329,10 @@ static int check_written(struct survey *s, size_t table, struct err *e)
 	if (kafka_option_is(&s->options, "checkpoints", t.name))
 		rc = err_set(&why, ERR_INVALID,
 			     "topic %s is that of the checkpoints", t.name);
-	if (rc == 0 && t.n_partitions == 0)
-		rc = kafka_topic_try(&s->tail.asker, t.name, &why);
-	else if (rc == 0 && kafka_option_is(&s->options, "keys", "compare"))
-		rc = compare_keys(s, table, &t, &why);
+	if (rc == 0)
+		rc = t.n_partitions
+			     ? check_existing(s, table, &t, &why)
+			     : kafka_topic_try(&s->tail.asker, t.name, &why);
 	return tell(s, s->setup.tables[table].side->table, rc, &why, e);
 }
 
@@ -279,13 +347,76 @@ static int check_checkpoints(struct survey *s, struct err *e)
 		rc = t.n_partitions
 			     ? kafka_topic_learn(&s->tail.asker, &t, &why)
 			     : kafka_topic_try(&s->tail.asker, t.name, &why);
+	s->has_checkpoints = t.n_partitions > 0;
+	if (s->has_checkpoints)
+		add_trial(s, t.name);
+	if (t.is_secret)
+		connector_find(
+			s->out, false, NULL, NULL,
+			"the settings of topic %s are not told: see that "
+			"its cleanup.policy is compact, or allow the "
+			"user DescribeConfigs there",
+			t.name);
 	return tell(s, NULL, rc ? rc : kafka_checkpoint_fits(&t, &why), &why,
 		    e);
 }
 
+static void tell_denied(struct survey *s, size_t n_trials, const char *right)
+{
+	for (size_t i = 0; i < n_trials; i++) {
+		const char *topic = s->trials[i].topic, *table = NULL;
+		struct err why = {0};
+
+		if (!kafka_trial_is_denied(&s->trials[i]))
+			continue;
+		for (size_t j = 0; j < s->setup.n_tables; j++)
+			if (strcmp(event_topic(s->maker, j), topic) == 0)
+				table = s->setup.tables[j].side->table;
+		kafka_topic_denied(topic, right, &why);
+		connector_find(s->out, true, table, NULL, "%s", why.text);
+	}
+}
+
+/* A trial that gets no answer proves nothing, and refuses no plan. */
+static void tell_untried(struct survey *s, int rc, const struct err *why)
+{
+	if (rc)
+		connector_find(s->out,
+			       rc == ERR_PERMISSION || rc == ERR_INVALID, NULL,
+			       NULL, "%s", why->text);
+}
+
+static void check_rights(struct survey *s)
+{
+	size_t n_read = is_quick(s) ? s->n_trials : s->has_checkpoints;
+	struct err why = {0};
+	int rc = 0;
+
+	if (s->has_checkpoints) {
+		rc = kafka_rights_write(&s->options, s->trials, s->n_trials,
+					&why);
+		tell_denied(s, s->n_trials, "Write");
+	}
+	if (rc == 0 && n_read) {
+		rc = kafka_rights_read(&s->options, s->trials, n_read, &why);
+		tell_denied(s, n_read, "Read");
+	}
+	tell_untried(s, rc, &why);
+	if (is_quick(s))
+		return;
+	rc = kafka_rights_transact(&s->options, s->setup.target.cluster, &why);
+	if (rc == ERR_TIMEOUT)
+		err_reword(&why, rc,
+			   "no broker begins a transaction: see that as many "
+			   "run as their transaction.state.log.replication."
+			   "factor wants");
+	/* Another plan may have taken the id at the same moment. */
+	tell_untried(s, rc == ERR_NETWORK ? 0 : rc, &why);
+}
+
 static void tell_promise(struct survey *s)
 {
-	if (kafka_option_is(&s->options, "delivery", "quick")) {
+	if (is_quick(s)) {
 		connector_find(
 			s->out, false, NULL, NULL,
 			"delivery: quick repeats a message, with the same "
@@ -315,6 +446,8 @@ static int check_target(struct survey *s, struct err *e)
 	int rc = check_checkpoints(s, e);
 	for (size_t i = 0; rc == 0 && i < s->setup.n_tables; i++)
 		rc = check_written(s, i, e);
+	if (rc == 0)
+		check_rights(s);
 	return rc;
 }
 
@@ -339,7 +472,8 @@ int kafka_check(const struct connector_target *t,
 	struct connector_table *written = mem_zero(n + 1, sizeof *written);
 	struct survey s = {.options = kafka_options(t),
 			   .setup = {.target = *t, .tables = written},
-			   .out = out};
+			   .out = out,
+			   .trials = mem_zero(n + 1, sizeof *s.trials)};
 	int rc = kafka_tail_open(&s.tail, &s.options, NULL, e);
 
 	arena_init(&s.arena, ARENA_BYTES);
@@ -355,6 +489,7 @@ int kafka_check(const struct connector_target *t,
 	event_close(s.maker);
 	kafka_tail_close(&s.tail);
 	arena_free(&s.arena);
+	free(s.trials);
 	free(written);
 	return rc;
 }

@@ -56,6 +56,8 @@ bool kafka_checkpoint_parse(struct bytes value, struct kafka_checkpoint *out)
 	    !read_number(value, "\"piece\"", &piece) ||
 	    !read_number(value, "\"loose_ms\"", &c.loose_ms) ||
 	    !read_number(value, "\"layout\"", &c.layout) ||
+	    !read_number(value, "\"table\"", &c.table_id) ||
+	    !read_number(value, "\"naming\"", &c.naming) ||
 	    ordinal > UINT32_MAX || piece > UINT32_MAX)
 		return false;
 	c.sent.ordinal = (uint32_t)ordinal;
@@ -166,9 +168,10 @@ int kafka_checkpoint_send(struct kafka_producer *p,
 	snprintf(value, sizeof value,
 		 "{\"index\":%" PRIu64 ",\"sent\":%" PRIu64
 		 ",\"ordinal\":%" PRIu32 ",\"piece\":%" PRIu32
-		 ",\"loose_ms\":%" PRIu64 ",\"layout\":%" PRIu64 "}",
+		 ",\"loose_ms\":%" PRIu64 ",\"layout\":%" PRIu64
+		 ",\"table\":%" PRIu64 ",\"naming\":%" PRIu64 "}",
 		 c->index, c->sent.index, c->sent.ordinal, c->sent.piece,
-		 c->loose_ms, c->layout);
+		 c->loose_ms, c->layout, c->table_id, c->naming);
 	return send_record(p, l, c->epoch, bytes_of_text(value), e);
 }
 

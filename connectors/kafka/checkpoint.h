@@ -19,6 +19,9 @@ struct kafka_checkpoint {
 	 * transaction, none of them before this time, to partitions whose
 	 * numbers had this digest. */
 	uint64_t loose_ms, layout;
+	/* Tables up to this id have had their topics, while the options that
+	 * name those had this digest. */
+	uint64_t table_id, naming;
 };
 
 /* The records of one task. */

@@ -7,6 +7,9 @@
 
 #define CODE(name) RD_KAFKA_RESP_ERR_##name
 
+/* Older ones send their nonce twice. */
+enum { SCRAM_VERSION = 0x02060100 };
+
 static const struct meaning {
 	rd_kafka_resp_err_t code;
 	int class;
@@ -98,6 +101,15 @@ int kafka_client_fail(struct kafka_client *c, rd_kafka_resp_err_t code,
 		why = c->trouble_text;
 	}
 	struct meaning m = meaning_of(code);
+	if (code == CODE(_AUTHENTICATION) && strstr(why, "credentials") &&
+	    strstr(why, "SCRAM") && rd_kafka_version() < SCRAM_VERSION)
+		return err_set(e, m.class,
+			       "%s: SCRAM was refused: user or password are "
+			       "wrong, or the brokers are Kafka 4, which takes "
+			       "it from librdkafka 2.6.1 on, and this host has "
+			       "%s; install a newer one, or use sasl: plain or "
+			       "a cert",
+			       what, rd_kafka_version_str());
 	return err_set(e, m.class, "%s: %s%s%s", what, why, m.way ? "; " : "",
 		       m.way ? m.way : "");
 }

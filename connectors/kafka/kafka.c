@@ -71,8 +71,8 @@ static const struct connector_option options[] = {
 	INFLOW_OPTIONS,
 	INFLOW_START_OPTION,
 	{.name = "lost",
-	 .doc = "As a source: where messages have gone before they were read, "
-		"stop, or say so and go on with the oldest.",
+	 .doc = "Whether to stop or to go on where messages have gone before "
+		"they were read, or a target's topic or checkpoint has.",
 	 .preset = "stop",
 	 .words = lost_words},
 	{.name = NULL},

@@ -87,6 +87,8 @@ static int take_message(struct scan *s, const rd_kafka_message_t *m,
 {
 	bool is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
 
+	if (m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+		return kafka_topic_denied(s->search->topic, "Read", e);
 	if (m->err && !is_end)
 		return kafka_client_fail(s->client, m->err, s->search->topic,
 					 e);

@@ -34,11 +34,17 @@ uint32_t kafka_murmur2(struct bytes key)
 	return h ^ h >> 15;
 }
 
+int kafka_partition_of_hash(uint32_t hash, int n_partitions)
+{
+	return (int)(hash & INT32_MAX) % n_partitions;
+}
+
 /* Java's client takes any partition for a message without a key. Each owner has
  * to take the same. */
 int kafka_partition_of(struct bytes key, int n_partitions)
 {
-	return key.data ? (int)(kafka_murmur2(key) & INT32_MAX) % n_partitions
+	return key.data ? kafka_partition_of_hash(kafka_murmur2(key),
+						  n_partitions)
 			: 0;
 }
 
@@ -49,6 +55,14 @@ bool kafka_topic_is_name(const char *name)
 
 	return len && !name[len] && len <= KAFKA_TOPIC_NAME_MAX &&
 	       strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+}
+
+int kafka_topic_denied(const char *name, const char *right, struct err *e)
+{
+	return err_set(e, ERR_PERMISSION,
+		       "the user lacks the right %s on topic %s; allow it with "
+		       "an ACL",
+		       right, name);
 }
 
 static int fail(struct kafka_client *c, rd_kafka_resp_err_t code,
@@ -76,8 +90,16 @@ int kafka_topic_count(struct kafka_client *c, struct kafka_topic *t,
 	rd_kafka_resp_err_t code =
 		m->topic_cnt ? m->topics[0].err : RD_KAFKA_RESP_ERR__BAD_MSG;
 	t->n_partitions = code ? 0 : m->topics[0].partition_cnt;
-	t->broker = m->broker_cnt ? m->brokers[0].id : -1;
+	/* The list has a dead broker for some seconds, and another one may not
+	 * know a new topic yet. Those of the option `brokers` have no id. */
+	t->broker = m->orig_broker_id;
+	if (t->broker < 0 && t->n_partitions)
+		t->broker = m->topics[0].partitions[0].leader;
+	if (t->broker < 0 && m->broker_cnt)
+		t->broker = m->brokers[0].id;
 	rd_kafka_metadata_destroy(m);
+	if (code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+		return kafka_topic_denied(t->name, "Describe", e);
 	return code && code != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART
 		       ? fail(c, code, t->name, e)
 		       : 0;
@@ -96,7 +118,36 @@ static int await_answer(struct kafka_client *c, rd_kafka_queue_t *queue,
 	return rc;
 }
 
-/* That somebody else was quicker is no error. */
+/* That somebody else was quicker is no error. The brokers' words name the
+ * policy or the number that stands in the way. */
+static int judge_creation(struct kafka_client *c, const char *name,
+			  rd_kafka_event_t *answer, struct err *e)
+{
+	char what[ERR_TEXT_MAX / 2];
+	rd_kafka_resp_err_t code = rd_kafka_event_error(answer);
+	const char *words = NULL;
+	size_t n = 0;
+	const rd_kafka_topic_result_t **results =
+		code ? NULL : rd_kafka_CreateTopics_result_topics(answer, &n);
+
+	if (results && n) {
+		code = rd_kafka_topic_result_error(results[0]);
+		words = rd_kafka_topic_result_error_string(results[0]);
+	}
+	if (!code || code == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
+		return 0;
+	if (code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+		return err_set(e, ERR_PERMISSION,
+			       "topic %s is missing, and the user lacks the "
+			       "right Create; make it by hand, or allow that "
+			       "with an ACL",
+			       name);
+	snprintf(what, sizeof what,
+		 "topic %s is missing, and cannot be made (%s)", name,
+		 words ? words : "no reason given");
+	return kafka_client_fail(c, code, what, e);
+}
+
 static int create(struct kafka_client *c, const char *name,
 		  const struct kafka_setting *settings, bool is_trial,
 		  struct err *e)
@@ -110,7 +161,6 @@ static int create(struct kafka_client *c, const char *name,
 		c->rk, RD_KAFKA_ADMIN_OP_CREATETOPICS);
 	rd_kafka_queue_t *queue = rd_kafka_queue_new(c->rk);
 	rd_kafka_event_t *answer = NULL;
-	size_t n = 0;
 
 	CHECK(wish);
 	for (; settings && settings->name; settings++)
@@ -123,18 +173,14 @@ static int create(struct kafka_client *c, const char *name,
 	int rc = await_answer(c, queue, name, &answer, e);
 	if (rc)
 		return rc;
-	rd_kafka_resp_err_t code = rd_kafka_event_error(answer);
-	const rd_kafka_topic_result_t **results =
-		code ? NULL : rd_kafka_CreateTopics_result_topics(answer, &n);
-	if (results && n)
-		code = rd_kafka_topic_result_error(results[0]);
+	rc = judge_creation(c, name, answer, e);
 	rd_kafka_event_destroy(answer);
-	if (!code || code == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
-		return 0;
-	rc = fail(c, code, name, e);
-	if (e)
-		err_wrap(e, "it is missing, and cannot be made");
 	return rc;
+}
+
+int kafka_topic_order(struct kafka_client *c, const char *name, struct err *e)
+{
+	return create(c, name, NULL, false, e);
 }
 
 int kafka_topic_try(struct kafka_client *c, const char *name, struct err *e)
@@ -201,11 +247,14 @@ int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
 		results && n ? rd_kafka_ConfigResource_configs(results[0],
 							       &n_entries)
 			     : NULL;
+	if (results && n)
+		code = rd_kafka_ConfigResource_error(results[0]);
 	t->bytes_max = BYTES_PRESET;
+	t->is_compacted = t->is_expiring = false;
+	t->is_secret = code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
+		       code == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE;
 	for (size_t i = 0; i < n_entries; i++)
 		take_setting(t, entries[i]);
 	rd_kafka_event_destroy(answer);
-	return code && code != RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE
-		       ? fail(c, code, t->name, e)
-		       : 0;
+	return code && !t->is_secret ? fail(c, code, t->name, e) : 0;
 }

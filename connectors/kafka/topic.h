@@ -14,7 +14,8 @@ struct kafka_topic {
 	/* Of kafka_topic_learn. */
 	size_t bytes_max; /* of a batch of messages */
 	bool is_compacted;
-	bool is_expiring; /* as far as the brokers tell */
+	bool is_expiring;
+	bool is_secret; /* these are not told, and Kafka's defaults are taken */
 };
 
 bool kafka_topic_is_name(const char *name);
@@ -25,15 +26,20 @@ int kafka_topic_count(struct kafka_client *c, struct kafka_topic *t,
  * it has one partition. */
 int kafka_topic_provide(struct kafka_client *c, struct kafka_topic *t,
 			const struct kafka_setting *settings, struct err *e);
+/* Only asks for one that is missing, with the brokers' settings. */
+int kafka_topic_order(struct kafka_client *c, const char *name, struct err *e);
 /* Would the brokers make it? */
 int kafka_topic_try(struct kafka_client *c, const char *name, struct err *e);
-/* Settings of one that was counted; Kafka's defaults where we may not see them.
- */
+/* Settings of one that was counted. */
 int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
 		      struct err *e);
 
+/* ERR_PERMISSION. right: as Kafka's tools call it, "Write". */
+int kafka_topic_denied(const char *name, const char *right, struct err *e);
+
 /* As Java's client has them. Pure. */
 uint32_t kafka_murmur2(struct bytes key);
+int kafka_partition_of_hash(uint32_t hash, int n_partitions);
 int kafka_partition_of(struct bytes key, int n_partitions);
 
 #endif

@@ -62,14 +62,16 @@ static bool pass_over_table(struct apply *a, const struct err *e)
 }
 
 /* A right that rows of one table need holds up that table alone. What its
- * connections do meanwhile is told: none of them is blind. */
+ * connections do meanwhile is told: none of them is blind. Events wait instead,
+ * for nothing would bring back the changes and deletes of a pause. */
 static bool pause_named(struct apply *a, const struct err *e)
 {
 	const struct connector_table *named = task_tables_about(&a->tables, e);
 	Synod__Command__Pause pause;
 	char reason[TASK_TEXT_MAX];
 
-	if (e->code != ERR_PERMISSION || !named)
+	if (e->code != ERR_PERMISSION || !named ||
+	    a->spec->connector->traits.wants_events)
 		return false;
 	snprintf(reason, sizeof reason, "%s: %.*s", err_name(e->code),
 		 TASK_TEXT_MAX - 32, e->text);

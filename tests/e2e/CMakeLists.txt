@@ -405,7 +405,11 @@ endforeach()
 
 if(RDKAFKA_FOUND)
   e2e_ordeal(kafka synod_kafka synod_kafka_server PkgConfig::RDKAFKA)
-  target_sources(test_e2e_kafka PRIVATE kafka_peer.c kafka_rig.c kafka_source.c)
+  target_sources(test_e2e_kafka PRIVATE kafka_operator.c kafka_peer.c kafka_rig.c
+    kafka_source.c)
+  add_test(NAME e2e.kafka_operator COMMAND test_e2e_kafka)
+  set_tests_properties(e2e.kafka_operator PROPERTIES
+    LABELS "it;nightly" TIMEOUT 900 ENVIRONMENT SYNOD_OPERATOR=1)
 
   # The same workload through Debezium and through us.
   synod_test(e2e.debezium LABELS it nightly TIMEOUT 1800

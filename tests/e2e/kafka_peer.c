@@ -26,7 +26,10 @@ const char *kafka_peer_brokers(void)
 		 "sasl.enabled.mechanisms=PLAIN\n"
 		 "listener.name.secure.plain.sasl.jaas.config=org.apache.kafka."
 		 "common.security.plain.PlainLoginModule required "
-		 "user_synod=\"sesame\";",
+		 "user_synod=\"sesame\" user_clerk=\"sesame\";\n"
+		 "authorizer.class.name=org.apache.kafka.metadata.authorizer."
+		 "StandardAuthorizer\n"
+		 "super.users=User:ANONYMOUS;User:synod",
 		 files.dir.path);
 	int rc = kafka_server_open(
 		&server,

@@ -11,7 +11,8 @@
 #define assert_ok(call) assert_int_equal(call, 0)
 
 /* Both skip the case where Java or the jars are missing. Its secure listener
- * knows the user synod, with the password sesame. */
+ * knows the users synod, who may do all, and clerk, who has no right; their
+ * password is sesame. */
 const char *kafka_peer_brokers(void);
 struct kafka_server *kafka_peer_server(void);
 /* The folder of its certificates, and a port at which nobody listens. */

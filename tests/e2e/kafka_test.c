@@ -9,6 +9,7 @@
 #include <librdkafka/rdkafka.h>
 #include <librdkafka/rdkafka_mock.h>
 
+#include "tests/e2e/kafka_operator.h"
 #include "tests/e2e/kafka_peer.h"
 #include "tests/e2e/kafka_rig.h"
 #include "tests/e2e/kafka_source.h"
@@ -387,6 +388,14 @@ int main(void)
 		cmocka_unit_test(test_ordeal_of_quick),
 	};
 
+	const struct CMUnitTest nightly[] = {
+		cmocka_unit_test(test_plan_names_each_right_that_is_missing),
+		cmocka_unit_test(test_deleted_topic_is_not_made_anew_unasked),
+		cmocka_unit_test(test_deleted_checkpoint_repeats_nothing),
+	};
+
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
+	if (getenv("SYNOD_OPERATOR"))
+		return cmocka_run_group_tests(nightly, NULL, kafka_peer_end);
 	return cmocka_run_group_tests(tests, NULL, kafka_peer_end);
 }

@@ -91,7 +91,8 @@ static void test_key_is_ours_with_other_values_only(void **state)
 static void test_checkpoint_is_read_whole_or_not_at_all(void **state)
 {
 	static const char whole[] = "{\"index\":5,\"sent\":6,\"ordinal\":7,"
-				    "\"piece\":8,\"loose_ms\":9,\"layout\":1}";
+				    "\"piece\":8,\"loose_ms\":9,\"layout\":1,"
+				    "\"table\":2,\"naming\":3}";
 	struct kafka_checkpoint c;
 
 	for (size_t len = 0; len < strlen(whole); len++) {
