@@ -15,7 +15,9 @@ static const struct meaning {
 	int class;
 	const char *way;
 } meanings[] = {
-	{CODE(_TIMED_OUT), ERR_TIMEOUT, NULL},
+	{CODE(_TIMED_OUT), ERR_TIMEOUT,
+	 "see that the brokers are well, and that each partition has a leader "
+	 "and min.insync.replicas in sync"},
 	{CODE(_TIMED_OUT_QUEUE), ERR_TIMEOUT, NULL},
 	{CODE(_MSG_TIMED_OUT), ERR_TIMEOUT, NULL},
 	{CODE(REQUEST_TIMED_OUT), ERR_TIMEOUT, NULL},

@@ -190,6 +190,8 @@ int kafka_producer_drain(struct kafka_producer *p, struct err *e)
 	p->heard_ms = 0;
 	while (rc == 0)
 		rc = hear(p, true, e);
+	if (rc > 0)
+		p->client.trouble = 0;
 	return rc < 0 ? rc : 0;
 }
 

@@ -58,14 +58,15 @@ static void count_replayed(const struct apply *a)
 		task_count(a->ports, TASK_COUNT_REPLAYED, n);
 }
 
-/* A target with a book holds no locks meanwhile, and each group costs it turns
- * of the log: there they may take so many times as long. */
+/* A target with a book or of events holds no locks meanwhile, and each group
+ * costs it turns of the log or of its brokers, however small it is: there they
+ * may take so many times as long. */
 static void pace_group(struct apply *a, size_t n, int64_t took_us)
 {
-	enum { BOOK_PATIENCE = 10 };
+	enum { PATIENCE = 10 };
+	bool is_patient = apply_has_book(a) || apply_tells_events(a);
 
-	group_pace(&a->group, n,
-		   apply_has_book(a) ? took_us / BOOK_PATIENCE : took_us);
+	group_pace(&a->group, n, is_patient ? took_us / PATIENCE : took_us);
 }
 
 /* Rows that stand in the way go to the ledger first; then the group is written
