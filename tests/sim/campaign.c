@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -57,7 +58,10 @@ static void run_seed(const struct campaign *c, struct slot *s)
 	};
 
 	CHECK(w != NULL);
-	alarm(SEED_SECONDS); /* a turn that never returns ends the worker */
+	/* A turn that never returns ends the worker. Only its own time on a
+	 * core counts, for it may have to wait long for one. */
+	struct itimerval limit = {.it_value.tv_sec = SEED_SECONDS};
+	CHECK(setitimer(ITIMER_PROF, &limit, NULL) == 0);
 	world_run(w, &cfg);
 	counts_add(&s->counts, &w->counts);
 	s->digest ^= w->digest;
@@ -133,7 +137,7 @@ static void ended(struct running *r, unsigned i, int status)
 		if (WIFSIGNALED(status))
 			snprintf(why, sizeof(why), "killed by signal %d (%s)",
 				 WTERMSIG(status),
-				 WTERMSIG(status) == SIGALRM ? "it hangs"
+				 WTERMSIG(status) == SIGPROF ? "it hangs"
 							     : "crash");
 		else
 			snprintf(why, sizeof(why), "exit code %d",
