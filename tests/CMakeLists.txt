@@ -28,6 +28,23 @@ function(synod_test name)
     LABELS "${TEST_LABELS}" TIMEOUT ${timeout})
 endfunction()
 
+# synod_spare(NAME ...): these tests only compute, and no clock decides them. A
+# push gives them what the others leave of the cores, so they may take as long as
+# all of those.
+function(synod_spare)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS spare)
+  set_tests_properties(${ARGN} PROPERTIES TIMEOUT 2700)
+endfunction()
+
+# Hundreds of programs: their own code gets lines but no variables for a debugger
+# (the preset dev has both), and the quicker linker. The instructions are the same.
+string(REGEX REPLACE "-g( |$)" "-g1\\1" CMAKE_C_FLAGS_RELWITHDEBINFO
+  "${CMAKE_C_FLAGS_RELWITHDEBINFO}")
+find_program(GOLD ld.gold)
+if(GOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld")
+  string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=gold")
+endif()
+
 foreach(dir unit fuzz sim it chaos e2e apps)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})
@@ -43,8 +60,10 @@ set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_BINARY_DIR}/home.cmake)
 
 add_test(NAME tidy COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/tidy.sh)
-set_tests_properties(tidy PROPERTIES LABELS unit TIMEOUT 180
+set_tests_properties(tidy PROPERTIES LABELS unit
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 add_test(NAME tidy.lint
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${PROJECT_BINARY_DIR})
-set_tests_properties(tidy.lint PROPERTIES LABELS unit TIMEOUT 900)
+# COST: the longest begin first, also in a clone that has never run them.
+set_tests_properties(tidy.lint PROPERTIES LABELS unit COST 250)
+synod_spare(tidy tidy.lint)

@@ -18,32 +18,52 @@ say() { printf '\n== %s\n' "$*"; }
 passed=0
 failed=0
 unsteady=
+jobs=$(nproc)
 
 count() { wc -w | tr -d ' '; }
 
-# run_preset PRESET CTEST-ARGUMENTS...: build, test, count.
-run_preset() {
-	preset=$1
+# build PRESET
+build() {
+	say "$1: build"
+	cmake --preset "$1" >"build/$1.configure.log" 2>&1 ||
+		{ cat "build/$1.configure.log"; exit 1; }
+	cmake --build --preset "$1" >"build/$1.build.log" 2>&1 ||
+		{ tail -n 60 "build/$1.build.log"; exit 1; }
+}
+
+# A part is a preset, or PRESET.spare for its tests with that label. Each has its
+# folder below build/, for two runs of ctest cannot keep their notes in one.
+choose_part() {
+	part=$1
+	junit=$PWD/build/$part.junit.xml
+	list=build/$part/Testing/Temporary/LastTestsFailed.log
+}
+
+# run_part PART CTEST-ARGUMENTS...: count_part tells what came of it.
+run_part() {
+	choose_part "$1"
 	shift
-	say "$preset: build"
-	cmake --preset "$preset" >"build/$preset.configure.log" 2>&1 ||
-		{ cat "build/$preset.configure.log"; exit 1; }
-	cmake --build --preset "$preset" >"build/$preset.build.log" 2>&1 ||
-		{ tail -n 60 "build/$preset.build.log"; exit 1; }
-	say "$preset: tests"
-	junit=$PWD/build/$preset.junit.xml
-	list=build/$preset/Testing/Temporary/LastTestsFailed.log
+	say "$part: tests"
+	if [ "$part" != "${part%.spare}" ]; then
+		mkdir -p "build/$part"
+		echo "subdirs(../${part%.spare})" >"build/$part/CTestTestfile.cmake"
+	fi
 	rm -f "$junit" "$list"
-	bad=
-	ctest --test-dir "build/$preset" --output-on-failure --no-tests=error \
-		--output-junit "$junit" "$@" || bad=$(failed_tests)
-	# A run that wrote no report has failed as a whole.
+	ctest --test-dir "build/$part" --output-on-failure --no-tests=error \
+		--output-junit "$junit" "$@" || [ -s "$list" ] || rm -f "$junit"
+}
+
+# count_part PART: only when nothing else runs any more.
+count_part() {
+	choose_part "$1"
+	# A run that left no report has failed as a whole.
 	if [ ! -s "$junit" ]; then
 		failed=$((failed + 1))
 		return
 	fi
 	good=$(grep -c '^	<testcase .* status="run">$' "$junit" || true)
 	passed=$((passed + good))
+	bad=$(failed_tests)
 	[ -z "$bad" ] || run_again
 }
 
@@ -55,16 +75,16 @@ failed_tests() {
 # What failed among others may be right and only in need of a machine of its own:
 # then it passes three times alone, and is named, for it should need none.
 run_again() {
-	say "$preset: what failed, again, three times alone"
+	say "$part: what failed, again, three times alone"
 	still=
 	# By name: numbers are others where some were left out.
 	names=$(echo "${bad% }" | sed 's/\./\\./g; s/ /|/g')
-	ctest --test-dir "build/$preset" --output-on-failure --no-tests=error \
+	ctest --test-dir "build/$part" --output-on-failure --no-tests=error \
 		-R "^($names)\$" --repeat until-fail:3 || still=$(failed_tests)
 	for name in $bad; do
 		case " $still" in
 		*" $name "*) ;;
-		*) unsteady="$unsteady $preset:$name" ;;
+		*) unsteady="$unsteady ${part%.spare}:$name" ;;
 		esac
 	done
 	n_bad=$(echo "$bad" | count)
@@ -73,38 +93,103 @@ run_again() {
 	failed=$((failed + n_still))
 }
 
-say "packages"
-packages_install build test java
-mkdir -p build
-if [ "$*" != unit ]; then
+# begin_beside STEP [ARGUMENT]: one of the two steps below, while this script goes
+# on. It gets a session of its own, so that all of it can be ended, and weighed.
+begin_beside() {
+	beside_log=build/$1.log
+	setsid sh tests/run.sh "--$1" "${2:-}" >"$beside_log" 2>&1 &
+	beside=$!
+}
+
+# Once it has ended, its number may be that of a stranger.
+is_beside_running() {
+	[ -n "$beside" ] && grep -qs "^PPid:.$$\$" "/proc/$beside/status"
+}
+
+# weigh PID NICE: Linux shares the cores among sessions first, whatever the
+# priority of their processes, and each backend of PostgreSQL is a session.
+weigh() {
+	{ echo "$2" >"/proc/$1/autogroup"; } 2>/dev/null || true
+}
+
+await_beside() {
+	! is_beside_running || weigh "$beside" 0
+	code=0
+	wait "$beside" || code=$?
+	beside=
+	cat "$beside_log"
+	[ "$code" -eq 0 ] || exit 1
+}
+
+# step_servers [nightly]
+step_servers() {
+	say "servers"
 	mysql_install 8.4 mysql
 	mariadb_install
 	postgres_install 13 18
 	apis_install
 	kafka_install
 	duckdb_install
-fi
-if [ "$*" = nightly ]; then
-	packages_install nightly
+	[ "$1" = nightly ] || return 0
 	aws_install
 	mysql_install 8.0 mysql80
 	mysql_install 9 mysql9
 	postgres_install 14 16 17 17.4
-fi
+}
 
-jobs=$(nproc)
+# Tests with real servers wait most of the time, and more of them at once would be
+# unsteady. What only computes gets the time in which a core has nothing to do.
+step_spare() {
+	weigh $$ 19
+	chrt --idle --pid 0 $$ || renice -n 19 -p $$ || true
+	export CMAKE_BUILD_PARALLEL_LEVEL="$jobs"
+	# If it cannot be built, e2e.released says so.
+	sh tests/e2e/released.sh "$PWD" true >/dev/null 2>&1 || true
+	build asan
+	build tsan
+	run_part release.spare -L spare -LE nightly -j "$jobs"
+	# What only reads the sources is the same in each build.
+	run_part asan.spare -L spare -L 'unit|fuzz' -E tidy -j "$jobs"
+}
+
+case ${1:-} in
+--servers | --spare)
+	"step_${1#--}" "$2"
+	exit
+	;;
+esac
+
+beside=
+trap '! is_beside_running || kill -TERM "-$beside"' EXIT
+trap 'exit 130' INT TERM HUP
+
+say "packages"
+packages_install build test java
+[ "$*" != nightly ] || packages_install nightly
+mkdir -p build
+[ "$*" = unit ] || begin_beside servers "$*"
+build release
+[ "$*" = unit ] || await_beside
+
+parts=release
 if [ $# -eq 0 ]; then
-	# What only reads the sources is the same in each build. The others wait
-	# for the disk half of the time.
-	run_preset asan -L 'unit|fuzz' -E tidy -j "$((jobs + 1))"
-	run_preset tsan -L threads -j "$((jobs + 1))"
-	run_preset release -LE nightly -j "$jobs"
+	parts="release release.spare asan asan.spare tsan"
+	begin_beside spare
+	run_part release -LE 'nightly|spare' -j "$jobs"
+	say "what runs on spare time ($beside_log)"
+	await_beside
+	# These wait for the disk half of the time.
+	run_part asan -L 'unit|fuzz' -LE spare -j "$((jobs + 1))"
+	run_part tsan -L threads -j "$((jobs + 1))"
 elif [ "$1" = nightly ]; then
-	run_preset release -j "$jobs"
+	run_part release -j "$jobs"
 else
 	labels=$(printf '%s|' "$@")
-	run_preset release -L "${labels%|}" -LE nightly -j "$jobs"
+	run_part release -L "${labels%|}" -LE nightly -j "$jobs"
 fi
+for each in $parts; do
+	count_part "$each"
+done
 
 [ -z "$unsteady" ] || printf '\nunsteady, passed alone:%s\n' "$unsteady"
 printf '\n%d passed, %d failed\n' "$passed" "$failed"

@@ -15,17 +15,21 @@ make_programs() {
 	! command -v ccache >/dev/null || launcher=-DCMAKE_C_COMPILER_LAUNCHER=ccache
 	cd "$new"
 	# shellcheck disable=SC2086 # none or one word
-	cmake --preset demo $launcher &&
+	cmake --preset demo $launcher \
+		"-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG" &&
 		cmake --build --preset demo --target synodd synodctl
 }
 
+# tests/run.sh has them built ahead, and may still be at it.
+mkdir -p "$top/build/released"
+exec 9>"$home.lock"
+flock 9
 if [ ! -d "$home" ]; then
 	git() { command git -c safe.directory="$top" -C "$top" "$@"; }
 	if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
 		echo "skipped: this clone has no commit $commit, the released version"
 		exit 77
 	fi
-	mkdir -p "$top/build/released"
 	new=$(mktemp -d "$top/build/released/new.XXXXXX")
 	trap 'rm -rf "$new"' EXIT
 	git archive "$commit" | tar -x -C "$new"
@@ -38,4 +42,4 @@ if [ ! -d "$home" ]; then
 	mv "$new" "$home"
 	trap - EXIT
 fi
-SYNOD_RELEASED=$home exec "$@"
+SYNOD_RELEASED=$home exec "$@" 9>&-

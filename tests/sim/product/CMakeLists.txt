@@ -7,29 +7,29 @@ synod_program(synod-sim-product
 target_include_directories(synod-sim-product
   PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/core)
 
+set(sim_cores 1)
 synod_runs(unit synod-sim-product)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-sim_test(sim.product_smoke LABEL unit TIMEOUT 300
+sim_test(sim.product_smoke LABEL unit
   COMMAND synod-sim-product --seeds 100 --covered)
-sim_test(sim.product_seeds LABEL unit TIMEOUT 180
+sim_test(sim.product_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product> ${here}/seeds.txt)
-sim_test(sim.product LABEL sim TIMEOUT 900
+sim_test(sim.product LABEL sim
   COMMAND synod-sim-product --seeds 2500 --covered)
-sim_test(sim.product_rules LABEL sim TIMEOUT 900
+sim_test(sim.product_rules LABEL sim
   COMMAND sh ${here}/rules.sh $<TARGET_FILE:synod-sim-product> ${here}/rules.txt)
-sim_test(sim.product_api_smoke LABEL unit TIMEOUT 300
+sim_test(sim.product_api_smoke LABEL unit
   COMMAND synod-sim-product --api --seeds 60 --covered)
-sim_test(sim.product_api_seeds LABEL unit TIMEOUT 180
+sim_test(sim.product_api_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/api_seeds.txt --api)
-sim_test(sim.product_veil LABEL unit TIMEOUT 300
+sim_test(sim.product_veil LABEL unit
   COMMAND synod-sim-product --veil --seeds 30)
-sim_test(sim.product_api_veil LABEL unit TIMEOUT 300
+sim_test(sim.product_api_veil LABEL unit
   COMMAND synod-sim-product --api --veil --seeds 10)
-# One thread each: something else may run beside them.
-set_tests_properties(sim.product sim.product_rules PROPERTIES PROCESSORS 1)
-sim_test(sim.product_night LABEL nightly TIMEOUT 14400
+set_tests_properties(sim.product PROPERTIES COST 120)
+sim_test(sim.product_night LABEL nightly
   COMMAND synod-sim-product --seeds 500000 --from 1000000
     --covered)
-sim_test(sim.product_api_night LABEL nightly TIMEOUT 14400
+sim_test(sim.product_api_night LABEL nightly
   COMMAND synod-sim-product --api --seeds 50000 --from 1000000 --covered)

@@ -9,12 +9,18 @@ trap 'rm -rf "$dir"' EXIT
 mkdir -p "$dir/tests"
 cp "$top/tests/run.sh" "$dir/tests"
 echo 'packages_install() { :; }' >"$dir/tests/packages.sh"
-printf '%s_install() { :; }\n' mysql mariadb postgres apis >"$dir/tests/servers.sh"
+printf '%s_install() { :; }\n' mysql mariadb postgres apis kafka duckdb \
+	>"$dir/tests/servers.sh"
 cat >"$dir/CMakePresets.json" <<'END'
 { "version": 6,
-  "configurePresets": [ { "name": "release", "generator": "Ninja",
-    "binaryDir": "${sourceDir}/build/release" } ],
-  "buildPresets": [ { "name": "release", "configurePreset": "release" } ] }
+  "configurePresets": [
+    { "name": "release", "generator": "Ninja",
+      "binaryDir": "${sourceDir}/build/${presetName}" },
+    { "name": "asan", "inherits": "release" },
+    { "name": "tsan", "inherits": "release" } ],
+  "buildPresets": [ { "name": "release", "configurePreset": "release" },
+    { "name": "asan", "configurePreset": "asan" },
+    { "name": "tsan", "configurePreset": "tsan" } ] }
 END
 
 # Fails in the runs that it is told, counted from 1.
@@ -45,7 +51,7 @@ run() {
 	} >"$dir/CMakeLists.txt"
 	rm -rf "$dir/build" "$dir"/*.runs
 	code=0
-	sh "$dir/tests/run.sh" unit >"$dir/out" 2>&1 || code=$?
+	sh "$dir/tests/run.sh" ${label:+"$label"} >"$dir/out" 2>&1 || code=$?
 }
 
 # expect CODE LAST-LINE [UNSTEADY]
@@ -60,6 +66,7 @@ expect() {
 }
 
 more=
+label=unit
 run a.good: b.good:
 expect 0 "2 passed, 0 failed"
 [ "$(wc -l <"$dir/a.good.runs")" -eq 1 ]
@@ -80,4 +87,23 @@ set_tests_properties(a.skipped a.gone PROPERTIES LABELS unit
   SKIP_RETURN_CODE 77)"
 run a.good:
 expect 1 "1 passed, 1 failed"
+
+# A push: each test runs once in each of its builds, and what fails on spare time
+# counts as anywhere.
+label=
+more="set_tests_properties(a.threads PROPERTIES LABELS threads)
+set_tests_properties(a.spare a.bad PROPERTIES LABELS \"unit;spare\")"
+run a.good: a.threads: a.spare:1 a.bad:1_3
+expect 1 "7 passed, 1 failed" release:a.spare
+[ "$(wc -l <"$dir/a.good.runs")" -eq 2 ]
+[ "$(wc -l <"$dir/a.threads.runs")" -eq 2 ]
+[ "$(wc -l <"$dir/a.spare.runs")" -eq 5 ]
+
+# So does a build that fails there.
+more="if(CMAKE_BINARY_DIR MATCHES asan$)
+message(FATAL_ERROR broken)
+endif()"
+run a.good:
+[ "$code" -eq 1 ]
+grep -q '^ *broken$' "$dir/out"
 echo "tests/run.sh tells what passed, what failed and what is unsteady"

@@ -25,18 +25,20 @@ target_include_directories(core_ledger_rig
   PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(core_ledger_rig
   PUBLIC test_core_fixture PkgConfig::CMOCKA PRIVATE synod_strict)
-synod_test(core.ledger_model LABELS unit prop TIMEOUT 300
+synod_test(core.ledger_model LABELS unit prop
   SOURCES ledger_model_test.c NEEDS core_ledger_rig)
 if(SYNOD_SANITIZE) # ten times as slow; the others run all of them
   target_compile_definitions(test_core_ledger_model PRIVATE MODEL_SEEDS=150)
 endif()
 synod_test(core.merge_model LABELS unit prop
   SOURCES merge_model_test.c NEEDS core_ledger_rig)
+synod_spare(core.control_random core.ledger_model core.merge_model)
 # The same program, a million interleavings: without sanitizers only.
 if(NOT SYNOD_SANITIZE)
   add_test(NAME core.merge_million COMMAND test_core_merge_model)
-  set_tests_properties(core.merge_million PROPERTIES LABELS prop TIMEOUT 1200
+  set_tests_properties(core.merge_million PROPERTIES LABELS prop COST 200
     ENVIRONMENT SYNOD_MERGE_RUNS=1000000)
+  synod_spare(core.merge_million)
 endif()
 foreach(test depot ledger ledger_authority ledger_clash ledger_doubt ledger_estate ledger_heal ledger_join ledger_omitted ledger_letter ledger_many ledger_merge ledger_part ledger_resolve ledger_restored ledger_settle ledger_unread vvec)
   synod_test(core.${test} LABELS unit
