@@ -111,6 +111,27 @@ static void tell_missing_key(struct compile *c,
 		change->repair = arena_strdup(c->arena, repair);
 }
 
+/* Files, topics and their like have no foreign keys to do it with. */
+static void tell_untold(struct compile *c,
+			const struct compile_connection *source,
+			const struct compile_connection *k,
+			const struct reference_fact *f)
+{
+	const struct connector_table *child = compile_table_of(k, f->child_id);
+	const struct connector_table *parent =
+		compile_table_of(source, f->parent_id);
+
+	line_add(c->plan, LINE_WARNING, of_connection(k->definition->name),
+		 "%s: %s changes rows of it by a foreign key to %s (%s), and "
+		 "does not tell which: here they stay as they were. Where that "
+		 "happens, make the key RESTRICT, and let the application "
+		 "change these rows itself",
+		 child->side->table, source->definition->name,
+		 parent ? parent->side->table : "a table that is not synced",
+		 actions_of(f, c->arena) + 1)
+		->table = child->side->table;
+}
+
 bool compile_refer(struct compile *c, size_t source,
 		   const struct connector_finding *f,
 		   const struct connector_findings *found)
@@ -129,9 +150,11 @@ bool compile_refer(struct compile *c, size_t source,
 		if (i == source || k->is_down || k->stand_in || !child ||
 		    !child->side->is_target)
 			continue;
-		if (!find_key(&found[i], &wanted, &there, &replace) ||
-		    there.on_delete != wanted.on_delete ||
-		    there.on_update != wanted.on_update)
+		if (k->connector->traits.wants_events)
+			tell_untold(c, &c->connections[source], k, &wanted);
+		else if (!find_key(&found[i], &wanted, &there, &replace) ||
+			 there.on_delete != wanted.on_delete ||
+			 there.on_update != wanted.on_update)
 			tell_missing_key(c, &c->connections[source], k, &wanted,
 					 replace);
 	}

@@ -161,6 +161,18 @@ static bool warns(const char *sync, const char *text)
 	return does;
 }
 
+/* It could not be given the foreign key that a database is asked for. */
+static void test_target_of_events_is_warned_of_a_cascade(void **state)
+{
+	fake_world.facts[0] = (struct fake_fact){
+		.connection = "a", .fact = "1 1 1 0 2 0", .needs = true};
+	assert_true(warns(TO, "this side needs the same one"));
+	fake_world.level = LEVEL_EVENTS;
+	other.traits.takes_what_comes = other.traits.wants_events = true;
+	assert_false(warns(TO, "check failed"));
+	assert_true(warns(TO, "here they stay as they were"));
+}
+
 static void test_plan_warns_of_a_kind_that_cannot_heal(void **state)
 {
 	assert_false(warns(FROM, "b is of type other, which cannot heal"));
@@ -185,6 +197,7 @@ int main(void)
 		TEST(test_two_ways_need_a_checkpoint_and_a_comparison),
 		TEST(test_kind_without_alter_gets_no_columns_or_tables),
 		TEST(test_kind_that_takes_what_comes_needs_no_table),
+		TEST(test_target_of_events_is_warned_of_a_cascade),
 		TEST(test_plan_warns_of_a_kind_that_cannot_heal),
 	};
 
