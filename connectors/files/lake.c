@@ -72,11 +72,11 @@ static const char *name_of(struct apply_handle *h, const struct table *t,
 
 	put_raw(&name, t->plan.folder);
 	if (h->settings.slot_us) {
-		put_raw(&name, "/date=");
+		put_raw(&name, "/" LAKE_DATE "=");
 		put_date(&name, us / PUT_DAY_US);
 	}
 	if (h->settings.slot_us == LAKE_HOUR_US) {
-		put_raw(&name, "/hour=");
+		put_raw(&name, "/" LAKE_HOUR "=");
 		put_padded(&name, (uint64_t)d->slot % 24, 2);
 	}
 	snprintf(rest, sizeof rest,

@@ -87,13 +87,13 @@ static void check_table(const struct connector_table *of,
 		return;
 	}
 	if (s->style.format == SHEET_PARQUET)
-		warehouse_check_decimals(&t.layout.table, out);
+		warehouse_check_texts(&t.layout.table, out);
 	for (size_t i = 0; s->slot_us && i < t.layout.table.n; i++) {
 		const char *name = t.layout.columns[i].name;
 
-		if (strcasecmp(name, "date") == 0 ||
+		if (strcasecmp(name, LAKE_DATE) == 0 ||
 		    (s->slot_us == LAKE_HOUR_US &&
-		     strcasecmp(name, "hour") == 0))
+		     strcasecmp(name, LAKE_HOUR) == 0))
 			connector_find(out, false, of->side->table, NULL,
 				       "column %s is called like a partition, "
 				       "which readers put in its place: tell "

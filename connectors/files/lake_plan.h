@@ -6,6 +6,10 @@
 #include "connectors/files/sheet.h"
 
 #define LAKE_HOUR_US INT64_C(3600000000)
+/* Readers make a column of each, in place of one of the table that is called
+ * so, as many are called "date". They skip folders that begin with "_". */
+#define LAKE_DATE "commit_date"
+#define LAKE_HOUR "commit_hour"
 
 struct lake_settings {
 	struct warehouse_options warehouse;

@@ -93,20 +93,32 @@ struct warehouse_table warehouse_table_of(const struct connector_table *t,
 	return out;
 }
 
-void warehouse_check_decimals(const struct warehouse_table *t,
-			      struct connector_findings *out)
+bool warehouse_is_untyped(const Synod__Definition__Field *f)
+{
+	return f->type == VALUE_NATIVE &&
+	       strncmp(f->native, "sqlite:", strlen("sqlite:")) == 0;
+}
+
+void warehouse_check_texts(const struct warehouse_table *t,
+			   struct connector_findings *out)
 {
 	for (size_t i = 0; i < t->n; i++) {
 		const struct warehouse_column *c = &t->columns[i];
+		const Synod__Definition__Field *f =
+			t->of->table->fields[c->field];
+		const char *why = NULL;
 
-		if (c->type != VALUE_TEXT ||
-		    t->of->table->fields[c->field]->type != VALUE_DECIMAL)
+		if (c->type == VALUE_TEXT && f->type == VALUE_DECIMAL)
+			why = "its source does not keep it to 38 digits; with "
+			      "the option `scale` it is a decimal";
+		else if (warehouse_is_untyped(f))
+			why = "SQLite lets it hold anything; cast it where it "
+			      "is read";
+		if (!why)
 			continue;
 		connector_find(out, false, t->of->side->table, NULL,
-			       "column %s becomes a text, for its source does "
-			       "not keep it to 38 digits; with the option "
-			       "`scale` it is a decimal",
-			       c->name);
+			       "column %s becomes a text, for %s", c->name,
+			       why);
 		connector_find_label(out, FINDING_NOTE);
 	}
 }
@@ -211,7 +223,7 @@ int warehouse_fit(const struct warehouse_column *c, struct value *v,
 		snprintf(what, sizeof what, "%s%s", c->max ? "narrow " : "",
 			 value_type_name(c->type));
 	return err_set_about(e, ERR_DATA, NULL, c->name,
-			     "column %.200s is a %s%s, and does not hold the "
+			     "column %.200s, of type %s%s, does not hold the "
 			     "value: mend the row in its source",
 			     c->name, what,
 			     c->type == VALUE_TEXT ? " of UTF-8" : "");
@@ -271,29 +283,29 @@ void warehouse_reject(struct apply_rejects *rejects, size_t row,
 int warehouse_is_elsewhere(const char *path, struct err *e)
 {
 	return err_set(e, ERR_NETWORK,
-		       "%.150s lacks what this sync has written: that is on "
-		       "another host, or was deleted. Nothing is written here. "
-		       "Share the folder among the hosts, or bring the one "
-		       "back that has it; to begin anew, remove the sync and "
-		       "apply it again",
+		       "%.150s lacks what this sync has written, and gets "
+		       "nothing: share the folder, or bring back the host that "
+		       "has it; if it was deleted, remove the sync and apply "
+		       "it again",
 		       path);
 }
 
-void warehouse_check_host(const char *folder, struct connector_findings *out)
+bool warehouse_check_host(const char *folder, struct connector_findings *out)
 {
 	static const uint32_t shared[] = {NFS_SUPER_MAGIC, CIFS_SUPER_MAGIC,
 					  SMB2_SUPER_MAGIC, CEPH_SUPER_MAGIC};
 	struct statfs fs;
 
 	if (statfs(folder, &fs))
-		return;
+		return false;
 	for (size_t i = 0; i < sizeof shared / sizeof *shared; i++)
 		if ((uint32_t)fs.f_type == shared[i])
-			return;
+			return false;
 	connector_find(out, false, NULL, NULL,
 		       "%s is on a disk of this host: the sync stays on the "
 		       "host that writes first, and waits while that one is "
 		       "down. Make the folder on one host only, or share it",
 		       folder);
 	connector_find_label(out, FINDING_FIRST);
+	return true;
 }

@@ -46,9 +46,11 @@ struct warehouse_table {
 struct warehouse_table warehouse_table_of(const struct connector_table *t,
 					  const struct warehouse_options *o,
 					  struct arena *arena);
-/* For connector.check: says which decimals become texts. */
-void warehouse_check_decimals(const struct warehouse_table *t,
-			      struct connector_findings *out);
+/* Is it a column of SQLite whose values each have a class of their own? */
+bool warehouse_is_untyped(const Synod__Definition__Field *f);
+/* For connector.check: says which numbers and times become texts. */
+void warehouse_check_texts(const struct warehouse_table *t,
+			   struct connector_findings *out);
 
 /* One value for each column: what `values` tells, which has n_values in the
  * order of the fields or is NULL, and the key. */
@@ -73,7 +75,7 @@ void warehouse_reject(struct apply_rejects *rejects, size_t row,
 /* The error of a target that has less than the cluster knows it to have. Its
  * class has the task tried on other nodes. */
 int warehouse_is_elsewhere(const char *path, struct err *e);
-/* For connector.check: warns where a path is on a disk of this host alone. */
-void warehouse_check_host(const char *folder, struct connector_findings *out);
+/* For connector.check: is a path on a disk of this host alone? It warns so. */
+bool warehouse_check_host(const char *folder, struct connector_findings *out);
 
 #endif
