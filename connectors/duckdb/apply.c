@@ -9,9 +9,6 @@
 #include "connectors/duckdb/duckdb.h"
 
 enum {
-	/* For somebody who holds the file. Beyond: the task says so, and tries
-	 * again. */
-	HELD_WAIT_MS = 3000,
 	/* Beyond: they are merged, within the transaction. */
 	STAGED_BYTES_MAX = 16 << 20,
 	CELL_BYTES = 64, /* what a value costs while it is merged */
@@ -81,7 +78,7 @@ int mart_forget(const struct connector_target *t, uint32_t task_id,
 	int rc = duck_init(&d, &o, e);
 
 	if (rc == 0 && access(d.path, F_OK) == 0 &&
-	    (rc = duck_open(&d, HELD_WAIT_MS, e)) == 0) {
+	    (rc = duck_open(&d, DUCK_HELD_MS, e)) == 0) {
 		add_begin(&d);
 		add_forget(&d, t->cluster, task_id);
 		duck_add(&d, "; COMMIT");
@@ -134,7 +131,7 @@ static int take_over(struct apply_handle *h, uint64_t known_index,
 
 	if (known_index && access(d->path, F_OK))
 		return warehouse_is_elsewhere(d->path, e);
-	if ((rc = duck_open(d, HELD_WAIT_MS, e)))
+	if ((rc = duck_open(d, DUCK_HELD_MS, e)))
 		return rc;
 	add_begin(d);
 	duck_add(d, "SELECT epoch, applied FROM {%s}._synod.checkpoints",
@@ -222,7 +219,7 @@ static int begin(struct apply_handle *h, const struct apply_group *g,
 	leave_file(h);
 	if (access(d->path, F_OK))
 		return warehouse_is_elsewhere(d->path, e);
-	if ((rc = duck_open(d, HELD_WAIT_MS, e)))
+	if ((rc = duck_open(d, DUCK_HELD_MS, e)))
 		return rc;
 	duck_add(d,
 		 "BEGIN; UPDATE {%s}._synod.checkpoints SET applied = %" PRIu64,

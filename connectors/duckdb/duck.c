@@ -10,73 +10,21 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "connectors/duckdb/duck_calls.h"
 #include "connectors/session/wait.h"
 #include "connectors/text.h"
 
 /* MERGE came with 1.4. */
 enum { MINOR_LEAST = 4, LOOK_MS = 20, LOCK_MODE = 0666 };
-
-/* -- the C interface of DuckDB 1, as far as we use it ---------------------- */
-struct result {
-	uint64_t numbers[3];
-	void *pointers[3];
-};
-struct days {
-	int32_t n;
-};
-struct micros {
-	int64_t n;
-};
-struct interval {
-	int32_t months, days;
-	int64_t us;
+enum {
+	HOLDER_BYTES = 96,
+	/* A task of this process is not frozen, and is waited for so many times
+	 * as long as anybody else. */
+	NEIGHBOUR_WAITS = 10
 };
 
-/* An int is 0 for success. */
+/* -- the library ----------------------------------------------------------- */
 /* clang-format off */
-#define CALLS(X) \
-	X(const char *, library_version, (void)) \
-	X(int, create_config, (void **)) \
-	X(int, set_config, (void *, const char *, const char *)) \
-	X(void, destroy_config, (void **)) \
-	X(int, open_ext, (const char *, void **, void *, char **)) \
-	X(void, close, (void **)) \
-	X(int, connect, (void *, void **)) \
-	X(void, disconnect, (void **)) \
-	X(void, interrupt, (void *)) \
-	X(void, free, (void *)) \
-	X(int, query, (void *, const char *, struct result *)) \
-	X(const char *, result_error, (struct result *)) \
-	X(uint64_t, row_count, (struct result *)) \
-	X(uint64_t, column_count, (struct result *)) \
-	X(char *, value_varchar, (struct result *, uint64_t, uint64_t)) \
-	X(void, destroy_result, (struct result *)) \
-	X(int, appender_create_ext, \
-	  (void *, const char *, const char *, const char *, void **)) \
-	X(const char *, appender_error, (void *)) \
-	X(int, appender_end_row, (void *)) \
-	X(int, appender_flush, (void *)) \
-	X(int, appender_destroy, (void **)) \
-	X(int, append_null, (void *)) \
-	X(int, append_bool, (void *, bool)) \
-	X(int, append_int64, (void *, int64_t)) \
-	X(int, append_uint64, (void *, uint64_t)) \
-	X(int, append_float, (void *, float)) \
-	X(int, append_double, (void *, double)) \
-	X(int, append_date, (void *, struct days)) \
-	X(int, append_time, (void *, struct micros)) \
-	X(int, append_timestamp, (void *, struct micros)) \
-	X(int, append_interval, (void *, struct interval)) \
-	X(int, append_blob, (void *, const void *, uint64_t)) \
-	X(int, append_varchar_length, (void *, const void *, uint64_t))
-
-struct duck_calls {
-/* The parts of a declaration cannot stand in brackets.
- * NOLINTNEXTLINE(bugprone-macro-parentheses) */
-#define MEMBER(type, name, arguments) type (*name) arguments;
-	CALLS(MEMBER)
-};
-
 static const struct {
 	const char *name;
 	size_t offset;
@@ -203,28 +151,82 @@ static int fail(struct duck *d, const char *text, struct err *e)
 	const size_t len = strcspn(
 		text, strstr(text, "Constraint Error") == text ? "\n\"" : "\n");
 
+	/* DuckDB's words for it would leave no room for the way out. */
+	if (code == ERR_FULL)
+		return err_set(e, code, "%.300s: %s%s", d->path,
+			       strerror(ENOSPC), way_out);
 	return err_set(e, code, "%.150s: %.*s%s", d->path,
 		       (int)(len < QUOTE_BYTES ? len : QUOTE_BYTES), text,
 		       way_out);
 }
 
 /* -- the file -------------------------------------------------------------- */
+static void name_process(char out[HOLDER_BYTES])
+{
+	char host[HOST_NAME_MAX + 1] = "";
+
+	(void)gethostname(host, sizeof host - 1);
+	snprintf(out, HOLDER_BYTES, "process %ld on %s", (long)getpid(), host);
+}
+
+/* The holder has left its name in the file of the lock. The way out comes
+ * before the path, for a status has room for the beginning only. */
+static int tell_holder(struct duck *d, const char *we, struct err *e)
+{
+	char holder[HOLDER_BYTES] = "";
+
+	if (pread(d->lock_fd, holder, sizeof holder - 1, 0) < 0)
+		holder[0] = 0;
+	holder[strcspn(holder, "\n")] = 0;
+	d->has_neighbour = strcmp(holder, we) == 0;
+	if (d->has_neighbour)
+		return err_set(e, ERR_BUSY,
+			       "another sync of this node is writing the file; "
+			       "they take turns (%.300s)",
+			       d->path);
+	return err_set(e, ERR_BUSY,
+		       "synodd, %s, is writing the file. If that stays so, it "
+		       "is frozen: let it go on (kill -CONT) or end it (kill "
+		       "-9); nothing is lost (%.200s)",
+		       holder[0] ? holder : "on another node", d->path);
+}
+
 /* DuckDB's own lock is of the process: it would let two of our tasks in. */
 static int take_lock(struct duck *d, struct err *e)
 {
 	char real[PATH_MAX], name[PATH_MAX + sizeof ".lock"];
+	char we[HOLDER_BYTES];
 
 	snprintf(name, sizeof name, "%s.lock",
 		 realpath(d->path, real) ? real : d->path);
+	name_process(we);
+	d->has_neighbour = false;
 	d->lock_fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, LOCK_MODE);
-	if (d->lock_fd >= 0 && flock(d->lock_fd, LOCK_EX | LOCK_NB) == 0)
-		return 0;
-	if (errno != EWOULDBLOCK)
-		return fail(d, strerror(errno), e);
-	return err_set(e, ERR_BUSY,
-		       "%.300s: another sync, or an owner that is frozen, is "
-		       "writing it",
-		       d->path);
+	if (d->lock_fd < 0 || flock(d->lock_fd, LOCK_EX | LOCK_NB))
+		return errno == EWOULDBLOCK ? tell_holder(d, we, e)
+					    : fail(d, strerror(errno), e);
+	/* On a full disk it goes without the name. */
+	(void)dprintf(d->lock_fd, "%s\n", we);
+	return 0;
+}
+
+/* DuckDB says "... is held in PROGRAM (PID 7) by user ...", where it knows. */
+static void tell_reader(const struct duck *d, const char *why, struct err *e)
+{
+	static const char words[] = "is held in ";
+	const char *who = why ? strstr(why, words) : NULL;
+	const char *end = who ? strchr(who, ')') : NULL;
+	char reader[HOLDER_BYTES] = "";
+
+	if (end) {
+		who += strlen(words);
+		snprintf(reader, sizeof reader, ", %.*s", (int)(end - who) + 1,
+			 who);
+	}
+	err_set(e, ERR_BUSY,
+		"another program has it open%s: the changes wait until that "
+		"closes %.300s",
+		reader, d->path);
 }
 
 static int open_once(struct duck *d, struct err *e)
@@ -249,10 +251,7 @@ static int open_once(struct duck *d, struct err *e)
 	    k->connect(d->database, &connection))
 		rc = fail(d, why, e);
 	if (rc == ERR_BUSY)
-		err_set(e, rc,
-			"%.300s: another program has it open; the changes "
-			"wait until it closes the file",
-			d->path);
+		tell_reader(d, why, e);
 	k->destroy_config(&cfg);
 	k->free(why);
 	pthread_mutex_lock(&d->lock);
@@ -278,7 +277,7 @@ static int read_catalog(struct duck *d, struct err *e)
 
 int duck_open(struct duck *d, int wait_ms, struct err *e)
 {
-	const int64_t until_ms = wait_now_ms() + wait_ms;
+	const int64_t from_ms = wait_now_ms();
 
 	for (;; poll(NULL, 0, LOOK_MS)) {
 		int rc = d->is_interrupted ? fail(d, NULL, e) : open_once(d, e);
@@ -287,7 +286,10 @@ int duck_open(struct duck *d, int wait_ms, struct err *e)
 			rc = read_catalog(d, e);
 		if (rc)
 			duck_close(d);
-		if (rc != ERR_BUSY || wait_now_ms() >= until_ms)
+		if (rc != ERR_BUSY ||
+		    wait_now_ms() - from_ms >=
+			    (int64_t)wait_ms *
+				    (d->has_neighbour ? NEIGHBOUR_WAITS : 1))
 			return rc;
 	}
 }

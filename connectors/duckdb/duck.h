@@ -12,7 +12,12 @@
 #include "connectors/sql/sql.h"
 #include "connectors/warehouse/warehouse.h"
 
-enum { DUCK_WORD_BYTES = 32 };
+enum {
+	DUCK_WORD_BYTES = 32,
+	/* For somebody who holds the file. Beyond: the task says so, and tries
+	 * again. */
+	DUCK_HELD_MS = 3000
+};
 
 struct duck {
 	struct duck_calls *calls;
@@ -22,6 +27,7 @@ struct duck {
 	void *connection;     /* NULL: the file is not open */
 	void *database;
 	int lock_fd;
+	bool has_neighbour; /* this process had the lock, at the last try */
 	char catalog[NAME_MAX + 1]; /* what SQL calls the file */
 	struct sql sql;             /* the next statement */
 };

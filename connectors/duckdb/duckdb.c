@@ -30,6 +30,10 @@ static const struct connector_option options[] = {
 	{.name = "deleted",
 	 .doc = "The column of that mark.",
 	 .preset = "_synod_deleted"},
+	{.name = "deleted_at",
+	 .doc = "A column beside that mark, which says when it was set and is "
+		"NULL until then; or none.",
+	 .preset = "none"},
 	{.name = "index",
 	 .doc = "The column with the place of a row's last change in the log; "
 		"or none.",
@@ -49,13 +53,16 @@ struct option_source mart_options(const struct connector_target *t)
 
 void mart_own(const struct option_source *o, const char *out[MIRROR__OWN])
 {
+	const bool marks = strcmp(option_find(o, "deletes"), "mark") == 0;
+
 	out[MIRROR_SYNCED_AT] = option_find(o, "synced_at");
+	out[MIRROR_DELETED] = marks ? option_find(o, "deleted") : NULL;
+	out[MIRROR_DELETED_AT] = marks ? option_find(o, "deleted_at") : NULL;
 	out[MIRROR_INDEX] = option_find(o, "index");
 	for (size_t i = 0; i < MIRROR__OWN; i++)
-		if (i == MIRROR_DELETED || strcmp(out[i], "none") == 0)
+		if (i != MIRROR_DELETED && out[i] &&
+		    strcmp(out[i], "none") == 0)
 			out[i] = NULL;
-	if (strcmp(option_find(o, "deletes"), "mark") == 0)
-		out[MIRROR_DELETED] = option_find(o, "deleted");
 }
 
 static int mart_test(const struct connector_target *t, char *text, size_t cap,
@@ -98,8 +105,8 @@ static void check_names(const struct warehouse_table *t,
 					names[i],
 					i < t->n ? "leave one out of `fields`"
 						 : "choose another name with "
-						   "synced_at, deleted or "
-						   "index");
+						   "synced_at, deleted, "
+						   "deleted_at or index");
 	}
 }
 
@@ -126,7 +133,12 @@ static int mart_check(const struct connector_target *t,
 			warehouse_table_of(&tables[i], &settings, out->arena);
 
 		check_names(&table, own, out);
-		warehouse_check_decimals(&table, out);
+		warehouse_check_texts(&table, out);
+		if (mart_can_read(&table, &why))
+			connector_find(out, false, tables[i].side->table, NULL,
+				       "%s; behind a gap or a pause it may "
+				       "miss the deletes of that time",
+				       why.text);
 	}
 	connector_find(out, false, NULL, NULL,
 		       "the last state of each row is merged exactly once, "
@@ -135,7 +147,11 @@ static int mart_check(const struct connector_target *t,
 		       option_find(&o, "every"));
 	connector_find_label(out, FINDING_NOTE);
 	duck_folder(&d, folder);
-	warehouse_check_host(folder, out);
+	if (warehouse_check_host(folder, out))
+		connector_find(out, false, NULL, NULL,
+			       "other hosts cannot look into the file: while "
+			       "one of them reads the source, the deletes of a "
+			       "gap or of a paused table may be missed");
 	duck_clear(&d);
 	return 0;
 }
@@ -150,6 +166,12 @@ const struct connector connector_duckdb = {
 	.test = mart_test,
 	.check = mart_check,
 	.forget = mart_forget,
+	.read = {.open = mart_reader_open,
+		 .next = mart_reader_next,
+		 .find = mart_reader_find,
+		 .estimate = mart_reader_estimate,
+		 .interrupt = mart_reader_interrupt,
+		 .close = mart_reader_close},
 	.apply = {.open = mart_open,
 		  .write = mart_write,
 		  .period_us = mart_period_us,

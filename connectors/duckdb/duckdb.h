@@ -20,4 +20,18 @@ int64_t mart_period_us(const struct apply_handle *h);
 void mart_interrupt(struct apply_handle *h);
 void mart_close(struct apply_handle *h);
 
+/* ERR_REFUSED: the file does not give its keys back as the log has them. */
+int mart_can_read(const struct warehouse_table *t, struct err *e);
+/* ERR_REFUSED: as above, or the file is not on this host. */
+int mart_reader_open(const struct connector_target *t,
+		     const struct connector_table *table,
+		     struct reader_handle **out, struct err *e);
+int mart_reader_next(struct reader_handle *h, size_t max,
+		     const struct reader_sink *sink, struct err *e);
+int mart_reader_find(struct reader_handle *h, const struct bytes *keys,
+		     size_t n, const struct reader_sink *sink, struct err *e);
+uint64_t mart_reader_estimate(struct reader_handle *h);
+void mart_reader_interrupt(struct reader_handle *h);
+void mart_reader_close(struct reader_handle *h);
+
 #endif

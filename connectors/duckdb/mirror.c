@@ -68,11 +68,16 @@ static void add_last_words(const struct mirror *m)
 
 static void add_own_value(const struct mirror *m, enum mirror_own which)
 {
-	if (which == MIRROR_SYNCED_AT)
+	if (which == MIRROR_SYNCED_AT) {
 		add_now(m);
-	else
+	} else if (which == MIRROR_DELETED_AT) {
+		duck_add(m->duck, "CASE WHEN s.gone THEN ");
+		add_now(m);
+		duck_add(m->duck, " END");
+	} else {
 		duck_add(m->duck, "s.%s",
 			 which == MIRROR_DELETED ? "gone" : "entry");
+	}
 }
 
 static void add_update(const struct mirror *m)
@@ -159,8 +164,11 @@ static int empty_table(struct mirror *m, uint64_t index, struct err *e)
 	duck_add(d, " SET {%s} = true", deleted);
 	if (m->own[MIRROR_INDEX])
 		duck_add(d, ", {%s} = %" PRIu64, m->own[MIRROR_INDEX], index);
-	if (m->own[MIRROR_SYNCED_AT]) {
-		duck_add(d, ", {%s} = ", m->own[MIRROR_SYNCED_AT]);
+	for (enum mirror_own i = 0; i < MIRROR__OWN; i++) {
+		if (!m->own[i] ||
+		    (i != MIRROR_SYNCED_AT && i != MIRROR_DELETED_AT))
+			continue;
+		duck_add(d, ", {%s} = ", m->own[i]);
 		add_now(m);
 	}
 	duck_add(d, " WHERE {%s} IS NOT true", deleted);

@@ -10,7 +10,13 @@
 #include "connectors/duckdb/duck.h"
 
 /* The columns that we add. */
-enum mirror_own { MIRROR_SYNCED_AT, MIRROR_DELETED, MIRROR_INDEX, MIRROR__OWN };
+enum mirror_own {
+	MIRROR_SYNCED_AT,
+	MIRROR_DELETED,
+	MIRROR_DELETED_AT,
+	MIRROR_INDEX,
+	MIRROR__OWN
+};
 
 struct mirror {
 	struct duck *duck;
@@ -32,6 +38,8 @@ void mirror_add_type(struct duck *d, const struct warehouse_column *c);
  * without its rows. ERR_SCHEMA. */
 int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
 		 struct err *e);
+/* Only the learning: the file stays as it is. */
+int mirror_learn(struct mirror *m, struct arena *arena, struct err *e);
 
 /* -- mirror.c -------------------------------------------------------------- */
 /* ERR_DATA: a column does not hold a value. With is_trial nothing is staged. */

@@ -23,9 +23,14 @@ static const char *const type_names[VALUE__N] = {
 static const char *const own_types[MIRROR__OWN] = {
 	[MIRROR_SYNCED_AT] = "TIMESTAMPTZ",
 	[MIRROR_DELETED] = "BOOLEAN DEFAULT false",
+	[MIRROR_DELETED_AT] = "TIMESTAMPTZ",
 	[MIRROR_INDEX] = "BIGINT"};
 
 enum { INT64_DIGITS = 19, UINT64_DIGITS = 20 };
+
+/* The comment of the column that has the marks, by which it is found when the
+ * options call it otherwise, or not at all. */
+#define MARK_COMMENT "Synod: the row was deleted at its source"
 
 static const char *schema_of(const struct mirror *m)
 {
@@ -47,12 +52,15 @@ void mirror_add_type(struct duck *d, const struct warehouse_column *c)
 }
 
 /* -- what is there --------------------------------------------------------- */
-/* Name and type of each; none: there is no such table. */
+enum { COLUMN_NAME, COLUMN_TYPE, COLUMN_COMMENT, COLUMN__N };
+
+/* None: there is no such table. */
 static int read_columns(const struct mirror *m, const char *name,
 			struct duck_rows *out, struct err *e)
 {
 	duck_add(m->duck,
-		 "SELECT column_name, data_type FROM duckdb_columns() WHERE "
+		 "SELECT column_name, data_type, comment FROM "
+		 "duckdb_columns() WHERE "
 		 "database_name = current_database() AND lower(schema_name) = "
 		 "lower({'%s'}) AND lower(table_name) = lower({'%s'})",
 		 schema_of(m), name);
@@ -62,8 +70,18 @@ static int read_columns(const struct mirror *m, const char *name,
 static const char *type_in(const struct duck_rows *columns, const char *name)
 {
 	for (size_t i = 0; i < columns->n; i++)
-		if (strcasecmp(columns->cells[2 * i], name) == 0)
-			return columns->cells[2 * i + 1];
+		if (!strcasecmp(columns->cells[COLUMN__N * i + COLUMN_NAME],
+				name))
+			return columns->cells[COLUMN__N * i + COLUMN_TYPE];
+	return NULL;
+}
+
+static const char *mark_in(const struct duck_rows *columns)
+{
+	for (size_t i = 0; i < columns->n; i++)
+		if (!strcmp(columns->cells[COLUMN__N * i + COLUMN_COMMENT],
+			    MARK_COMMENT))
+			return columns->cells[COLUMN__N * i + COLUMN_NAME];
 	return NULL;
 }
 
@@ -195,6 +213,84 @@ static int shape_column(struct mirror *m, struct warehouse_column *c,
 	return 0;
 }
 
+/* -- our own columns ------------------------------------------------------- */
+static void add_comment(const struct mirror *m, const char *column,
+			const char *comment)
+{
+	duck_add(m->duck, "COMMENT ON COLUMN ");
+	mirror_add_name(m);
+	duck_add(m->duck, ".{%s} IS {'%s'};", column, comment);
+}
+
+static void add_set(const struct mirror *m, const char *column)
+{
+	duck_add(m->duck, "UPDATE ");
+	mirror_add_name(m);
+	duck_add(m->duck, " SET {%s} = ", column);
+}
+
+/* What the table says of deleted rows in other columns than those of now: they
+ * must not come back to life. `was` has our marks, or is NULL. */
+static void add_carried_marks(const struct mirror *m, const char *was,
+			      const struct duck_rows *there)
+{
+	const char *mark = m->own[MIRROR_DELETED];
+	const char *at = m->own[MIRROR_DELETED_AT];
+	struct duck *d = m->duck;
+
+	if (was && !mark) {
+		duck_add(d, "DELETE FROM ");
+		mirror_add_name(m);
+		duck_add(d, " WHERE {%s};", was);
+	} else if (was && strcasecmp(was, mark) != 0) {
+		add_set(m, mark);
+		duck_add(d, "{%s};", was);
+	} else if (!was && at && type_in(there, at)) {
+		add_set(m, mark);
+		duck_add(d, "true WHERE {%s} IS NOT NULL;", at);
+	}
+	if (!at || type_in(there, at))
+		return;
+	add_set(m, at);
+	duck_add(d, "CAST(make_timestamp(%lld) AS TIMESTAMPTZ) WHERE {%s};",
+		 (long long)connector_wall_us(), mark);
+}
+
+static int shape_own(struct mirror *m, const struct duck_rows *there,
+		     struct err *e)
+{
+	const char *mark = m->own[MIRROR_DELETED], *was = mark_in(there);
+	const char *type = mark ? type_in(there, mark) : NULL;
+	const bool is_renamed = was && mark && !type;
+
+	if (type && strcmp(type, "BOOLEAN") != 0)
+		return err_set_about(e, ERR_SCHEMA, NULL, mark,
+				     "column %.100s is a %.60s in DuckDB, and "
+				     "`deleted` wants a BOOLEAN; one that says "
+				     "when is for the option `deleted_at`",
+				     mark, type);
+	if (is_renamed) {
+		add_alter(m);
+		duck_add(m->duck, " RENAME COLUMN {%s} TO {%s};", was, mark);
+		was = mark;
+	}
+	for (size_t i = 0; i < MIRROR__OWN; i++) {
+		if (!m->own[i] || type_in(there, m->own[i]) ||
+		    (i == MIRROR_DELETED && is_renamed))
+			continue;
+		add_alter(m);
+		duck_add(m->duck, " ADD COLUMN {%s} %s;", m->own[i],
+			 own_types[i]);
+	}
+	if (mark && (!was || strcasecmp(was, mark) != 0)) {
+		add_comment(m, mark, MARK_COMMENT);
+		if (was)
+			add_comment(m, was, "");
+	}
+	add_carried_marks(m, was, there);
+	return 0;
+}
+
 /* -- tables ---------------------------------------------------------------- */
 /* Without a primary key: its index would have to fit into memory. */
 static int create(struct mirror *m, struct err *e)
@@ -212,7 +308,9 @@ static int create(struct mirror *m, struct err *e)
 	for (size_t i = 0; i < MIRROR__OWN; i++)
 		if (m->own[i])
 			duck_add(d, ", {%s} %s", m->own[i], own_types[i]);
-	duck_add(d, ")");
+	duck_add(d, ");");
+	if (m->own[MIRROR_DELETED])
+		add_comment(m, m->own[MIRROR_DELETED], MARK_COMMENT);
 	return duck_run(d, NULL, e);
 }
 
@@ -253,13 +351,20 @@ int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
 		return create(m, e);
 	for (size_t i = 0; rc == 0 && i < m->table.n; i++)
 		rc = shape_column(m, &m->table.columns[i], &there, e);
-	for (size_t i = 0; i < MIRROR__OWN; i++) {
-		if (!m->own[i] || type_in(&there, m->own[i]))
-			continue;
-		add_alter(m);
-		duck_add(d, " ADD COLUMN {%s} %s;", m->own[i], own_types[i]);
-	}
+	if (rc == 0)
+		rc = shape_own(m, &there, e);
 	if (rc)
 		sql_clear(&d->sql);
 	return d->sql.len ? duck_run(d, NULL, e) : rc;
+}
+
+int mirror_learn(struct mirror *m, struct arena *arena, struct err *e)
+{
+	struct duck_rows there = {.arena = arena};
+	int rc = read_columns(m, m->table.name, &there, e);
+
+	for (size_t i = 0; rc == 0 && i < m->table.n; i++)
+		rc = shape_column(m, &m->table.columns[i], &there, e);
+	sql_clear(&m->duck->sql);
+	return rc;
 }

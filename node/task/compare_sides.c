@@ -65,6 +65,21 @@ static const struct connector *as_empty(const struct connector *k,
 	return empty;
 }
 
+/* One that makes its own tables may refuse to give a table back. */
+static bool can_be_read(const struct compare_side *s)
+{
+	const struct connector *k = s->connector;
+	struct reader_handle *h = NULL;
+	struct err e = {0};
+
+	if (!k->read.open || !k->traits.takes_what_comes)
+		return k->read.open;
+	const int rc = k->read.open(&s->target, s->table, &h, &e);
+
+	k->read.close(h);
+	return rc != ERR_REFUSED;
+}
+
 /* -- the sides ------------------------------------------------------------- */
 /* In all else it is like the first one. */
 static int add_side(struct compare_sides *s, const struct asker *a,
@@ -76,9 +91,7 @@ static int add_side(struct compare_sides *s, const struct asker *a,
 		c ? a->ports->connector(a->ports->ctx, c->type) : NULL;
 	struct connector_table *table = &s->tables[s->n];
 
-	if (connector && !connector->read.open && !s->owns_first)
-		connector = as_empty(connector, &s->arena);
-	if (!connector || !connector->read.open)
+	if (!connector || (!connector->read.open && s->owns_first))
 		return err_set(
 			e, ERR_INVALID, "table %s: %s cannot be compared with",
 			a->table->name, c ? c->name : "a side that is gone");
@@ -88,7 +101,10 @@ static int add_side(struct compare_sides *s, const struct asker *a,
 	condition_open(table, a->spec->scripts);
 	s->list[s->n] =
 		(struct compare_side){connector, a->spec->target, table};
-	s->list[s->n++].target.connection = c;
+	s->list[s->n].target.connection = c;
+	if (!s->owns_first && !can_be_read(&s->list[s->n]))
+		s->list[s->n].connector = as_empty(connector, &s->arena);
+	s->n++;
 	return 0;
 }
 

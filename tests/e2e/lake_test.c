@@ -58,6 +58,22 @@ static void wait_answer(const char *file, const char *sql, const char *wanted)
 	}
 }
 
+static void wait_said(struct stage *s, const char *words, const char *wanted)
+{
+	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
+
+	for (;;) {
+		static char seen[TEXT_BYTES];
+		char *text = acts_synodctl(s, SYNODCTL_PATH, words).text;
+
+		snprintf(seen, sizeof seen, "%s", text);
+		free(text);
+		if (strstr(seen, wanted))
+			return;
+		stage_nap_until(s, until_ms, "%s gives\n%s", words, seen);
+	}
+}
+
 /* -- the ordeal of DuckDB -------------------------------------------------- */
 static void read_mart(void *ctx, struct ordeal *o)
 {
@@ -72,18 +88,57 @@ static void read_mart(void *ctx, struct ordeal *o)
 	free(rows);
 }
 
-/* A node that is frozen while it holds the file keeps all others out, as it
- * should. So these are frozen while we hold its lock, and they wait for it. */
-static void freeze_at_the_door(void *ctx, struct ordeal *o)
+static int open_lock(void)
 {
-	struct stage *s = &ordeal_rig(o)->stage;
 	char path[PATH_BYTES];
 
 	snprintf(path, sizeof path, "%s/mart.duckdb.lock", peer.dir.path);
+	return open(path, O_RDWR | O_CLOEXEC);
+}
+
+static bool is_locked(void)
+{
+	const int fd = open_lock();
+	const bool is_it = flock(fd, LOCK_EX | LOCK_NB) != 0;
+
+	close(fd);
+	return is_it;
+}
+
+/* It keeps all others out, as it should, and `status` says who does. */
+static void freeze_within_a_write(struct ordeal *o)
+{
+	struct stage *s = &ordeal_rig(o)->stage;
+	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
+	unsigned owner;
+
+	for (;; fleet_thaw(s->fleet, owner)) {
+		while (!is_locked())
+			stage_nap_until(s, until_ms, "nobody writes");
+		owner = stage_owner(s, "pair/b/apply");
+		fleet_freeze(s->fleet, owner);
+		if (is_locked())
+			break;
+	}
+	*fleet_asked(s->fleet) = (owner + 1) % STAGE_NODES;
+	wait_said(s, "status", "let it go on (kill -CONT) or end it");
+	wait_said(s, "status", "synodd, process ");
+	fleet_thaw(s->fleet, owner);
+	stage_wait_ready(s);
+	ordeal_wait_progress(o);
+}
+
+/* These are frozen while we hold its lock, and they wait for it. */
+static void freeze_at_the_door(void *ctx, struct ordeal *o)
+{
+	struct stage *s = &ordeal_rig(o)->stage;
+
+	if (getenv("SYNOD_KILLS"))
+		freeze_within_a_write(o);
 	for (int64_t i = 0; i < *(const int64_t *)ctx; i++) {
 		const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
 		const unsigned owner = stage_owner(s, "pair/b/apply");
-		const int fd = open(path, O_RDWR | O_CLOEXEC);
+		const int fd = open_lock();
 
 		assert_int_equal(flock(fd, LOCK_EX), 0);
 		fleet_freeze(s->fleet, owner);
@@ -153,7 +208,8 @@ static void open_stage(void)
 		"  csv: {type: files, path: %s/csv, format: csv, every: 0s}\n"
 		"  slow: {type: files, path: %s/slow, every: 1h}\n"
 		"  mark: {type: duckdb, path: %s/public.duckdb, every: 1s, "
-		"deleted: gone, synced_at: _fivetran_synced, " LIBRARY "}\n"
+		"deleted: gone, deleted_at: gone_at, synced_at: "
+		"_fivetran_synced, " LIBRARY "}\n"
 		"  bare: {type: duckdb, path: %s/bare.duckdb, every: 200ms, "
 		"deletes: remove, index: none, scale: 3, " LIBRARY "}\n"
 		"syncs:\n  all: {from: a, to: [pq, csv, slow, mark, bare], "
@@ -241,8 +297,9 @@ static void check_truncate_and_new_columns(void)
 	wait_answer(BARE, LEFT, "1|5.0|1\n");
 	wait_answer(MARK,
 		    "SELECT count(*), sum(n) FILTER (NOT gone), "
-		    "count(_fivetran_synced) FROM public.public.doc",
-		    "6|5.0|6\n");
+		    "count(_fivetran_synced), bool_and(gone = (gone_at IS NOT "
+		    "NULL)) FROM public.public.doc",
+		    "6|5.0|6|true\n");
 
 	link_once(&rig.a, "ALTER TABLE doc ADD more int, ALTER n TYPE "
 			  "numeric(9,3); INSERT INTO doc VALUES (2, "
@@ -293,6 +350,18 @@ static void check_reader_is_a_wait(void)
 	wait_answer(BARE, "SELECT body FROM public.doc WHERE id = 30", "c\n");
 }
 
+/* Only a look into the file tells what was deleted meanwhile. */
+static void check_heal(void)
+{
+	acts_pause(&rig.stage, "all", "public.kinds", true);
+	link_once(&rig.a, "DELETE FROM kinds WHERE id = 2");
+	acts_pause(&rig.stage, "all", "public.kinds", false);
+
+	wait_answer(BARE, "SELECT id FROM public.kinds ORDER BY id", "1\n3\n");
+	wait_answer(MARK, "SELECT id FROM public.public.kinds WHERE gone",
+		    "2\n");
+}
+
 /* All of the above has waited in the log, and a new owner writes it at once. */
 static void check_period(void)
 {
@@ -316,6 +385,7 @@ static void test_rows_arrive_as_they_are(void **state)
 	check_large_transaction();
 	check_reader_is_a_wait();
 	check_period();
+	check_heal();
 	rig_close(&rig);
 	peer_close(&peer);
 }

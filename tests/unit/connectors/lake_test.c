@@ -23,7 +23,8 @@ enum { PATH_BYTES = 512, FOLDERS_OPEN = 8 };
 
 static char dir[] = "/tmp/synod-lake-XXXXXX";
 static const struct connector *kind;
-static Synod__Definition__Option path, library, *options[] = {&path, &library};
+static Synod__Definition__Option path, library, more,
+	*options[] = {&path, &library, &more};
 static Synod__Definition__Connection connection;
 static Synod__Definition__Field id, *fields[] = {&id};
 static Synod__Definition__Table definition;
@@ -59,8 +60,10 @@ static int setup(void **state)
 					.former = none};
 	definition =
 		(Synod__Definition__Table){.fields = fields, .n_fields = 1};
-	side = (Synod__Definition__Side){
-		.table = escaping, .columns = columns, .former = none};
+	side = (Synod__Definition__Side){.table = escaping,
+					 .columns = columns,
+					 .former = none,
+					 .condition = none};
 	return 0;
 }
 
@@ -96,14 +99,18 @@ static int take_over(struct owner *o, uint64_t epoch, uint64_t known_index)
 }
 
 /* The next entry, which has one row. */
-static int write_next(struct owner *o)
+static int write_change(struct owner *o, enum change_op op, int64_t number)
 {
-	const struct value v = {VALUE_SET, VALUE_INT64, .i64 = 1};
-	const struct apply_row row = {
-		.table = &table,
-		.index = o->applied + 1,
-		.change = {.op = CHANGE_PUT, .n_values = 1},
-		.values = &v};
+	const struct value v = {VALUE_SET, VALUE_INT64, .i64 = number};
+	struct value_buf key = {0};
+
+	change_key(&key, &v, 1);
+	const struct apply_row row = {.table = &table,
+				      .index = o->applied + 1,
+				      .change = {.op = op,
+						 .key = value_buf_view(&key),
+						 .n_values = op == CHANGE_PUT},
+				      .values = &v};
 	const struct apply_group g = {.rows = &row,
 				      .n = 1,
 				      .from_index = o->applied,
@@ -111,8 +118,14 @@ static int write_next(struct owner *o)
 	struct apply_rejects rejects = {0};
 	const int rc = kind->apply.write(o->handle, &g, &rejects, &e);
 
+	value_buf_free(&key);
 	o->applied += rc == 0;
 	return rc;
+}
+
+static int write_next(struct owner *o)
+{
+	return write_change(o, CHANGE_PUT, 1);
 }
 
 static size_t count(const char *pattern)
@@ -230,7 +243,7 @@ static void refuse_another_host(void)
 	struct owner o;
 
 	assert_int_equal(take_over(&o, 2, 5), ERR_NETWORK);
-	assert_non_null(strstr(e.text, "another host"));
+	assert_non_null(strstr(e.text, "bring back the host"));
 	assert_int_equal(count("*"), 0);
 }
 
@@ -269,15 +282,66 @@ static void choose_duckdb(void)
 	path.value = file;
 }
 
-static void test_older_owner_of_duckdb_is_fenced(void **state)
+static void need_duckdb(void)
 {
 	if (access(LIBRARY, R_OK)) {
 		print_message("skipped: " LIBRARY " is not installed\n");
 		skip();
 	}
 	choose_duckdb();
+}
+
+static void test_older_owner_of_duckdb_is_fenced(void **state)
+{
+	need_duckdb();
 	refuse_another_host();
 	fence_older_owner();
+}
+
+static void add_id(void *ctx, const struct reader_row *row)
+{
+	*(int64_t *)ctx += row->values[0].i64;
+}
+
+/* Of the rows that are there and not marked, in pages that begin with one. */
+static int64_t sum_of_ids(const struct owner *o)
+{
+	int64_t sum = 0;
+	const struct reader_sink sink = {&sum, add_id};
+	struct reader_handle *h;
+	int rc;
+
+	assert_int_equal(kind->read.open(&o->setup.target, &table, &h, &e), 0);
+	while ((rc = kind->read.next(h, 1, &sink, &e)) == 1)
+		continue;
+	assert_int_equal(rc, 0);
+	kind->read.close(h);
+	return sum;
+}
+
+static void test_marked_row_stays_deleted_under_other_options(void **state)
+{
+	static char others[][2][16] = {{"deleted", "gone"},
+				       {"deleted_at", "gone_at"},
+				       {"deletes", "remove"}};
+	struct owner o;
+
+	need_duckdb();
+	assert_int_equal(take_over(&o, 1, 0), 0);
+	assert_int_equal(write_change(&o, CHANGE_PUT, 1), 0);
+	assert_int_equal(write_change(&o, CHANGE_PUT, 2), 0);
+	assert_int_equal(write_change(&o, CHANGE_PUT, 4), 0);
+	assert_int_equal(write_change(&o, CHANGE_DELETE, 2), 0);
+	kind->apply.close(o.handle);
+	connection.n_options = 3;
+
+	for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+		more.name = others[i][0];
+		more.value = others[i][1];
+		assert_int_equal(take_over(&o, 2 + i, 0), 0);
+		assert_int_equal(sum_of_ids(&o), 1 + 4);
+		kind->apply.close(o.handle);
+	}
 }
 
 static void test_missing_library_is_named(void **state)
@@ -305,6 +369,7 @@ int main(void)
 		TEST(test_folder_of_another_host_gets_nothing),
 		TEST(test_broken_record_is_refused),
 		TEST(test_older_owner_of_duckdb_is_fenced),
+		TEST(test_marked_row_stays_deleted_under_other_options),
 		TEST(test_missing_library_is_named),
 	};
 
