@@ -25,7 +25,7 @@ static const struct highest table[] = {
 	{COMMAND(revision), {6, 6, 6}},
 	{COMMAND(assign), {7, 7, 8}},
 	{COMMAND(batch), {6, 9, 16}},
-	{COMMAND(checkpoint), {9, 9, 9}},
+	{COMMAND(checkpoint), {9, 9, 11}},
 	{COMMAND(task_report), {8, 8, 8}},
 	{COMMAND(task_report__state), {3, 3, 3}},
 	{COMMAND(reach), {4, 4, 4}},

@@ -155,7 +155,9 @@ void control_take_checkpoint(struct control_turn *t,
 	}
 	t->changed |= CONTROL_CHANGED_PROGRESS;
 	struct ledger_world world = control_world(t);
-	ledger_checkpoint(&t->c->ledger, &world, in->task_id, in->upto);
+	/* A letter stays as long as the target may lose its replay. */
+	ledger_checkpoint(&t->c->ledger, &world, in->task_id,
+			  in->safe_upto ? in->safe_upto : in->upto);
 	move_floor(t);
 	control_forget(t);
 }

@@ -11,10 +11,12 @@
 /* Value of "t": u64 node, u64 epoch, i64 assigned_us, u32 state, i32 code,
  * i64 reported_us, u64 applied, u64 upto, u64 lag p50, u64 lag p99, u64 rows,
  * i64 checkpoint_us, u64 born index, u64 detect_us, u64 elect_us, u64
- * first_change_us, u64 begun index, twice u16 length and text: text, hint. */
+ * first_change_us, u64 begun index, twice u16 length and text: text, hint;
+ * where safe_upto is not 0, u64 safe_applied and that. */
 enum {
 	TASK_HEAD = 128,
-	TASK_BYTES = TASK_HEAD + 4 + 2 * TASK_TEXT_MAX,
+	TASK_TAIL = 16,
+	TASK_BYTES = TASK_HEAD + 4 + 2 * TASK_TEXT_MAX + TASK_TAIL,
 	TASK_KEY = 5,
 };
 
@@ -120,6 +122,11 @@ static void task_put(const struct kv *kv, const struct task *t)
 	put_u64(buf + 120, t->begun_index);
 	size_t at = key_text_write(buf, TASK_HEAD, t->text);
 	at = key_text_write(buf, at, t->hint);
+	if (t->safe_upto) {
+		put_u64(buf + at, t->safe_applied);
+		put_u64(buf + at + 8, t->safe_upto);
+		at += TASK_TAIL;
+	}
 	key_put(kv, key_of_u32(KEY_TASK, t->id), (struct bytes){buf, at});
 }
 
@@ -144,7 +151,11 @@ static void task_read(struct bytes v, struct task *t)
 	t->first_change_us = get_u64(v.data + 112);
 	t->begun_index = get_u64(v.data + 120);
 	size_t at = key_text_read(v, TASK_HEAD, t->text, TASK_TEXT_MAX - 1);
-	key_text_read(v, at, t->hint, TASK_TEXT_MAX - 1);
+	at = key_text_read(v, at, t->hint, TASK_TEXT_MAX - 1);
+	if (v.len >= at + TASK_TAIL) {
+		t->safe_applied = get_u64(v.data + at);
+		t->safe_upto = get_u64(v.data + at + 8);
+	}
 }
 
 /* -- what the owners say --------------------------------------------------- */
@@ -199,6 +210,8 @@ bool tasks_take_checkpoint(struct tasks *t, const struct kv *kv, uint64_t index,
 		return false;
 	task->applied = c->applied;
 	task->upto = c->upto;
+	task->safe_applied = c->safe_upto ? c->safe_applied : 0;
+	task->safe_upto = c->safe_upto;
 	task->lag_p50_us = c->lag_p50_us;
 	task->lag_p99_us = c->lag_p99_us;
 	task->n_rows = c->n_rows;
@@ -237,17 +250,25 @@ void tasks_begin_anew(struct tasks *t, const struct kv *kv, uint64_t index)
 	}
 }
 
+uint64_t task_low_index(const struct task *task)
+{
+	const uint64_t at = task->safe_upto && task->safe_upto < task->upto
+				    ? task->safe_upto
+				    : task->upto;
+
+	return at > task->born_index ? at : task->born_index;
+}
+
 uint64_t tasks_low_index(const struct tasks *t)
 {
 	uint64_t low = UINT64_MAX;
 
 	for (size_t i = 0; i < t->n; i++) {
 		const struct task *task = &t->list[i];
-		uint64_t at = task->upto > task->born_index ? task->upto
-							    : task->born_index;
 
-		if (task_kind(task->id) == TASK_APPLY && at < low)
-			low = at;
+		if (task_kind(task->id) == TASK_APPLY &&
+		    task_low_index(task) < low)
+			low = task_low_index(task);
 	}
 	return low;
 }

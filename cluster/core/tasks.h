@@ -46,6 +46,7 @@ struct task {
 	uint64_t first_change_us; /* likewise, once: see TaskReport */
 	/* Apply: its hint; see Checkpoint in proto/command.proto. */
 	uint64_t applied, upto, lag_p50_us, lag_p99_us, n_rows;
+	uint64_t safe_applied, safe_upto;
 	int64_t checkpoint_us;
 	uint64_t born_index; /* an apply task begins behind this entry */
 };
@@ -104,8 +105,10 @@ bool tasks_is_paused(const struct tasks *t, uint32_t sync_id,
 const struct tasks_pause *tasks_pause_of(const struct tasks *t,
 					 uint32_t sync_id, uint32_t table_id);
 
-/* Every apply task has looked through the log up to here: nothing up to it is
- * wanted any more, neither entry nor outcome. UINT64_MAX: there is none. */
+/* Of an apply task: it will not read the log up to here again. */
+uint64_t task_low_index(const struct task *task);
+/* The lowest of these: nothing up to it is wanted any more, neither entry nor
+ * outcome. UINT64_MAX: there is no apply task. */
 uint64_t tasks_low_index(const struct tasks *t);
 
 /* The definition changed: tasks come and go. index: of that entry. */

@@ -278,6 +278,10 @@ struct connector_apply {
 	/* What was written stays, whatever happens to the target: before it is
 	 * told to anybody that the log may forget it. NULL: it always does. */
 	int (*flush)(struct apply_handle *h, struct err *e);
+	/* Of a target that cannot be asked to sync its files, whose flush only
+	 * says that it still has all: so long behind a write a power cut may
+	 * take that back, and the log retains it. NULL: its flush syncs. */
+	int64_t (*unsynced_us)(const struct apply_handle *h);
 	/* It is to be written once in so long a time, with all that has come by
 	 * then in one transaction; sooner where that is much. NULL, 0: as soon
 	 * as there is something. */

@@ -140,8 +140,7 @@ static const struct task *slowest_apply(const struct tasks *tasks)
 
 	for (size_t i = 0; i < tasks->n; i++) {
 		const struct task *t = &tasks->list[i];
-		if (task_kind(t->id) == TASK_APPLY &&
-		    (t->upto > t->born_index ? t->upto : t->born_index) == low)
+		if (task_kind(t->id) == TASK_APPLY && task_low_index(t) == low)
 			return t;
 	}
 	return NULL;
@@ -160,6 +159,18 @@ static void add_full(struct overview *o, Synod__Admin__SyncInfo *out)
 		return;
 	}
 	const Synod__Admin__TaskInfo *info = overview_task(o, t);
+	if (t->safe_upto && !info->problem[0] && t->safe_upto < t->upto &&
+	    info->behind < t->upto - t->safe_upto) {
+		out->problem = overview_text(
+			o,
+			"the log is full of what the server of %s may not have "
+			"synced to its disk yet, and captures wait",
+			info->name);
+		out->hint = command_text(
+			"synodctl limit set log SIZE; or let that server sync "
+			"sooner, and lower the option sync_s");
+		return;
+	}
 	out->problem = overview_text(
 		o,
 		"the log is full, captures wait for %s (%s, %llu entries "

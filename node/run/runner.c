@@ -194,8 +194,10 @@ static void go_on_behind(const struct runner *r, struct task_spec *spec)
 	const struct runner_left *was = &r->ended[spec->id % RUNNER_HANDED];
 
 	if (spec->connector->traits.stores_checkpoint ||
-	    spec->connector->apply.flush || was->id != spec->id ||
-	    was->epoch != spec->epoch || was->upto <= spec->hint_upto)
+	    (spec->connector->apply.flush &&
+	     !spec->connector->apply.unsynced_us) ||
+	    was->id != spec->id || was->epoch != spec->epoch ||
+	    was->upto <= spec->hint_upto)
 		return;
 	spec->hint_applied = was->applied;
 	spec->hint_upto = was->upto;
@@ -239,6 +241,8 @@ static void start_task(struct running *run, const struct view *before,
 		.start_index = task->born_index,
 		.hint_applied = task->applied,
 		.hint_upto = task->upto,
+		.safe_applied = task->safe_applied,
+		.safe_upto = task->safe_upto,
 		.refounded_index = cluster->is_refounded ? cluster->index : 0,
 		.scratch = run->ground->config.data,
 		.level = run->ground->members.level,

@@ -47,6 +47,7 @@ static void propose_checkpoint(struct runner_task *t, uint64_t applied,
 	body.epoch = t->spec.epoch;
 	body.applied = applied;
 	body.upto = upto;
+	apply_safe(t->apply, &body.safe_applied, &body.safe_upto);
 	take_lags(t, &body.lag_p50_us, &body.lag_p99_us);
 	body.n_rows = t->n_rows;
 	body.time_us = clock_wall_us(&t->run->ground->clock);
@@ -143,13 +144,17 @@ static int64_t find_interval_us(struct runner_task *t, int64_t now_us)
 }
 
 /* What was told may be lost, and nothing more may ever have to be written:
- * letters that were replayed wait for it. */
+ * letters that were replayed wait for it, and for what is safe of it. */
 static bool is_applied_known(struct runner_task *t, uint64_t applied)
 {
 	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const struct task *task = view ? tasks_find(&view->tasks, t->id) : NULL;
-	bool is_known = !task || task->applied >= applied;
+	uint64_t safe_applied, safe_upto;
 
+	apply_safe(t->apply, &safe_applied, &safe_upto);
+	const bool is_known = !task || (task->applied >= applied &&
+					task->safe_applied == safe_applied &&
+					!task->safe_upto == !safe_upto);
 	view_unref(view);
 	return is_known;
 }

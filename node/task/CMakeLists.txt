@@ -20,7 +20,7 @@ synod_room(synod_task
     apply_open.c
     apply_past.c apply_period.c apply_proposal.c
     apply_rebuild.c apply_refill.c apply_kin.c apply_scout.c apply_sweep.c
-    apply_replay.c
+    apply_replay.c apply_safe.c
     apply_span.c apply_traces.c apply_wait.c apply_whole.c apply_write.c
     capture.c
     capture_batch.c

@@ -68,6 +68,7 @@ struct apply *apply_new(const struct task_spec *spec,
 				  !spec->connector->traits.has_transactions))
 		a->cut_upto = UINT64_MAX;
 	rebuild_init(a);
+	safe_init(a);
 	return a;
 }
 
@@ -110,7 +111,7 @@ bool apply_settle(struct apply *a)
 	if (!c->apply.flush || a->settled == a->applied)
 		return true;
 	if (!a->handle || a->large.has_begun || a->latch.is_on ||
-	    c->apply.flush(a->handle, &e))
+	    safe_flush(a, &e))
 		return false;
 	a->settled = a->applied;
 	return true;
@@ -211,6 +212,8 @@ static struct apply_turn fail_to_read(struct apply *a, const struct err *e)
 		a->state = TASK_STARTING;
 		return apply_waits(0);
 	}
+	if (e->code == ERR_NOTFOUND && apply_tells_events(a))
+		return apply_waits(older_fail(a));
 	return apply_waits(apply_fail(a, e));
 }
 

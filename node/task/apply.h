@@ -29,6 +29,8 @@ enum task_state apply_state(const struct apply *a);
  * is not certain now. On the task's thread, in front of telling its progress.
  */
 bool apply_settle(struct apply *a);
+/* Checkpoint.safe_applied and safe_upto. */
+void apply_safe(const struct apply *a, uint64_t *applied, uint64_t *upto);
 /* The target's checkpoint, and up to where the log was looked through; those in
  * front of a table that waits for its refill. */
 void apply_progress(const struct apply *a, uint64_t *applied, uint64_t *upto);

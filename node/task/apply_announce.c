@@ -9,6 +9,7 @@ static void send_announcement(struct apply *a)
 	body.epoch = a->spec->epoch;
 	body.applied = a->applied;
 	body.upto = a->upto;
+	apply_safe(a, &body.safe_applied, &body.safe_upto);
 	body.is_begin = true;
 	body.time_us = a->ports->wall_us(a->ports->ctx);
 	proposal_send(a, &a->announcement, &body.base);

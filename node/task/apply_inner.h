@@ -132,8 +132,18 @@ int older_step(struct apply *a, struct err *e);
 /* The log has no more what the target lacks. True: its capture has it compared
  * with the other sides, and the task goes on from there. */
 bool older_gives_up(struct apply *a);
+/* As apply_fail, of a target of events that lacks more than the log has. */
+int64_t older_fail(struct apply *a);
 /* As older_step, of an entry that is read. */
 int older_take(struct apply *a, const struct task_entry *entry, struct err *e);
+
+/* -- apply_safe.c ---------------------------------------------------------- */
+void safe_init(struct apply *a);
+/* The target is open and has this checkpoint. Gives up to where nothing behind
+ * that is known to concern it. */
+uint64_t safe_begin(struct apply *a, uint64_t applied);
+/* apply.flush, between two groups. */
+int safe_flush(struct apply *a, struct err *e);
 
 /* -- CHECK, apply_copy.c: is a copy what it was left as? ------------------- */
 void copy_free(struct copy *x);

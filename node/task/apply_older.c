@@ -79,12 +79,13 @@ static int ask_broker(struct apply *a, struct err *e)
 	const struct connector *c = a->spec->connector;
 	struct err why = {0};
 
-	if (!c->traits.wants_events || !c->traits.stores_checkpoint ||
+	if (!c->traits.wants_events ||
+	    (!c->traits.stores_checkpoint && !c->apply.unsynced_us) ||
 	    !c->apply.flush || a->large.has_begun ||
 	    apply_now(a) < a->older.asked_us + OLDER_ASK_US)
 		return 0;
 	a->older.asked_us = apply_now(a);
-	const int rc = c->apply.flush(a->handle, &why);
+	const int rc = safe_flush(a, &why);
 	return rc && rc != ERR_BUSY ? err_copy(e, &why) : 0;
 }
 
@@ -130,6 +131,20 @@ bool older_gives_up(struct apply *a)
 	if (l.is_found)
 		a->upto = o->sought - 1;
 	return l.is_found;
+}
+
+/* Nobody can compare it, and what it lacks of the history is gone. */
+int64_t older_fail(struct apply *a)
+{
+	struct err e = {0};
+
+	err_set(&e, ERR_NOTFOUND,
+		"%s lacks older changes than this node's log has",
+		catalog_name(a->spec->catalog, apply_connection(a), ""));
+	return apply_fail_with(a, &e,
+			       "if it was emptied or restored: bring its data "
+			       "back, or give the sync another name and apply "
+			       "that with --prune, which sends all rows again");
 }
 
 int older_take(struct apply *a, const struct task_entry *entry, struct err *e)

@@ -142,7 +142,7 @@ int64_t apply_fail_letters(struct apply *a, const char *why)
  * this very checkpoint, for then nothing in between concerned the target. */
 static void begin_at(struct apply *a, uint64_t applied)
 {
-	uint64_t upto = applied;
+	uint64_t upto = safe_begin(a, applied);
 
 	if (upto < a->spec->start_index)
 		upto = a->spec->start_index;
@@ -237,8 +237,10 @@ static int64_t open_target(struct apply *a)
 		return apply_fail(a, &e);
 	if (a->spec->connector->apply.open(&setup, &h, &applied, &e))
 		return apply_fail(a, &e);
-	/* A new owner has it from the last Checkpoint of the log. */
-	if (!a->spec->connector->traits.stores_checkpoint)
+	/* A new owner has it from the last Checkpoint of the log; but only a
+	 * target that may lose its end knows how much it has of that. */
+	if (!a->spec->connector->traits.stores_checkpoint &&
+	    !a->spec->connector->apply.unsynced_us)
 		applied = a->applied;
 	pthread_mutex_lock(&a->lock);
 	a->handle = h;

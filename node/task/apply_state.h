@@ -218,6 +218,18 @@ struct older {
 	int64_t asked_us; /* whether a broker still has all */
 };
 
+/* -- apply_safe.c: what a target that syncs later has for certain ---------- */
+enum { SAFE_POINTS = 8 };
+struct safe_point {
+	uint64_t applied, upto;
+	int64_t flushed_us;
+};
+struct safe {
+	struct safe_point known;
+	struct safe_point coming[SAFE_POINTS]; /* the oldest first */
+	size_t n;
+};
+
 /* -- apply_copy.c: is a one-way target what it was left as? ---------------- */
 struct copy {
 	bool is_on, is_compared;   /* it is one; it may be compared */
@@ -294,6 +306,7 @@ struct apply {
 	uint64_t applied;          /* the target's checkpoint */
 	uint64_t lost;             /* it was seen to have all up to here */
 	struct older older;
+	struct safe safe;
 	struct copy copy;
 	uint64_t settled; /* up to there it survives a crash of the target */
 	uint64_t upto;    /* nothing between these two concerns the target */

@@ -39,7 +39,7 @@ struct task_spec {
 	const struct connector *connector;
 	struct connector_target target;
 	uint64_t start_index; /* apply: see Checkpoint */
-	uint64_t hint_applied, hint_upto;
+	uint64_t hint_applied, hint_upto, safe_applied, safe_upto;
 	/* The cluster was founded anew behind this entry; 0: it never was. */
 	uint64_t refounded_index;
 	uint64_t seed;       /* for jitter */

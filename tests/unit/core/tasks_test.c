@@ -418,6 +418,20 @@ static void test_the_slowest_apply_task_says_what_is_wanted(void **state)
 		assert_true(checkpoint(w, ids[i], 10 + i, 20, 100 + i));
 	}
 	assert_int_equal(tasks_low_index(&w->tasks), 100);
+
+	Synod__Command__Checkpoint unsynced = SYNOD__COMMAND__CHECKPOINT__INIT;
+	unsynced.task_id = ids[2];
+	unsynced.epoch = 12;
+	unsynced.applied = unsynced.upto = 200;
+	unsynced.safe_applied = 20;
+	unsynced.safe_upto = 90;
+	assert_true(tasks_take_checkpoint(&w->tasks, &w->kv, 201, &unsynced));
+	assert_int_equal(tasks_low_index(&w->tasks), 90);
+	check_mirror(w);
+	assert_true(checkpoint(w, ids[2], 12, 200, 201));
+	assert_int_equal(tasks_low_index(&w->tasks), 100);
+	check_mirror(w);
+
 	w->a.d.n_syncs = 0;
 	follow(w, 30);
 	assert_true(tasks_low_index(&w->tasks) == UINT64_MAX);
