@@ -3,58 +3,94 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { BLOCK_BYTES = 64 * 1024 };
+enum { PARCEL_BYTES = 8 << 20, BLOCK_BYTES = 64 << 10 };
 
-void parcel_init(struct parcel *p)
+struct packing {
+	struct event_maker *maker;
+	const struct parcel_sink *sink;
+	struct apply_rejects *rejects;
+	struct parcel parcel;
+	size_t cap;
+};
+
+static void drop_sent(struct event_messages *made,
+		      const struct event_place *behind)
 {
-	arena_init(&p->arena, BLOCK_BYTES);
+	size_t n = 0;
+
+	for (size_t i = 0; i < made->n; i++)
+		if (event_place_compare(&made->list[i].place, behind) > 0)
+			made->list[n++] = made->list[i];
+	made->n = n;
 }
 
-void parcel_clear(struct parcel *p)
+/* A row that is refused is no error here. Those behind it are only looked at,
+ * so that one try names all that stand in the way. */
+static int add_row(struct packing *k, size_t at, struct err *e)
 {
-	event_close(p->maker);
-	arena_free(&p->arena);
-	free(p->list);
-	*p = (struct parcel){0};
-}
+	const struct parcel_sink *sink = k->sink;
+	struct parcel *p = &k->parcel;
+	const struct apply_row *row = &p->group->rows[at];
+	struct apply_reject reject = {.row = at, .code = ERR_DATA};
+	struct event_messages made;
+	struct err why = {0};
+	int rc = event_make(k->maker, row, &p->arena, &made, &why);
 
-static int add_row(struct parcel *p, const struct apply_row *row,
-		   struct event_place behind, struct err *e)
-{
-	struct event_messages made = {0};
-	int rc = event_make(p->maker, row, &p->arena, &made, e);
-
-	for (size_t i = 0; rc == 0 && i < made.n; i++) {
-		if (event_place_compare(&made.list[i].place, &behind) <= 0)
-			continue;
-		rc = p->weigh(p->ctx, &made.list[i], e);
-		p->list = mem_room(p->list, p->n, &p->cap, sizeof *p->list);
+	if (rc == 0 && sink->behind)
+		drop_sent(&made, sink->behind);
+	if (rc == 0) {
+		rc = sink->fit(sink->ctx, row, &made, &p->arena, &why);
+		/* The broker's limit may have been raised since the open. Only
+		 * one that knows its place is opened anew to find that out: the
+		 * others would get the front of the group twice. */
+		reject.is_remembered = sink->behind != NULL;
+	}
+	if (rc && rc != ERR_DATA)
+		return err_copy(e, &why);
+	if (rc) {
+		snprintf(reject.text, sizeof reject.text, "%s", why.text);
+		apply_rejects_add(k->rejects, &reject);
+	}
+	for (size_t i = 0; !k->rejects->n && i < made.n; i++) {
+		p->list = mem_room(p->list, p->n, &k->cap, sizeof *p->list);
 		p->list[p->n++] = made.list[i];
 	}
+	return 0;
+}
+
+static int send_parcel(struct packing *k, struct err *e)
+{
+	struct parcel *p = &k->parcel;
+	const int rc =
+		p->n || p->ends_group ? k->sink->send(k->sink->ctx, p, e) : 0;
+
+	p->n = 0;
+	arena_clear(&p->arena);
 	return rc;
 }
 
-int parcel_fill(struct parcel *p, const struct apply_group *g,
-		struct event_place behind, struct apply_rejects *rejects,
-		struct err *e)
+int parcel_write(struct event_maker *m, const struct parcel_sink *sink,
+		 const struct apply_group *g, struct apply_rejects *rejects,
+		 struct err *e)
 {
-	struct err why = {0};
+	struct packing k = {m, sink, rejects, {.group = g}, 0};
+	int rc = 0;
 
-	arena_clear(&p->arena);
-	p->n = 0;
-	for (size_t i = 0; i < g->n; i++) {
-		const int rc = add_row(p, &g->rows[i], behind, &why);
-
+	arena_init(&k.parcel.arena, BLOCK_BYTES);
+	for (size_t at = 0; at < g->n && rc == 0; at++) {
+		if (k.parcel.arena.used_bytes >= PARCEL_BYTES)
+			rc = send_parcel(&k, e);
 		if (rc == 0)
-			continue;
-		if (rc != ERR_DATA)
-			return err_copy(e, &why);
-		/* The broker's limit may have been raised since. */
-		struct apply_reject r = {
-			.row = i, .code = ERR_DATA, .is_remembered = true};
-		snprintf(r.text, sizeof r.text, "%s", why.text);
-		apply_rejects_add(rejects, &r);
+			rc = add_row(&k, at, e);
 	}
-	return rejects->n ? err_set(e, ERR_DATA, "%s", rejects->list[0].text)
-			  : 0;
+	k.parcel.ends_group = !rejects->n && !g->goes_on;
+	if (rc == 0)
+		rc = send_parcel(&k, e);
+	free(k.parcel.list);
+	arena_free(&k.parcel.arena);
+	if (rc || !rejects->n)
+		return rc;
+	for (size_t i = 0; i < rejects->list[0].row; i++)
+		g->is_written[i] = true;
+	return err_set(e, ERR_DATA, "%s", rejects->list[0].text);
 }

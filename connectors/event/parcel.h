@@ -1,31 +1,40 @@
-/* Parcel: the messages of a group, for a broker that has no transactions and
- * knows the place of the last message that it took. Nothing of a group is sent
- * while one of its rows is refused, so the broker gets places that only rise.
- *
- * A parcel belongs to one thread, and does no I/O. */
+/* Parcel: how a group goes to a broker that has no transactions. Its messages
+ * are made and sent some megabytes at a time, for they may be many times as
+ * large as their rows. Nothing is sent behind a row that is refused, so the
+ * broker gets places that only rise. One thread. */
 #ifndef CONNECTORS_EVENT_PARCEL_H
 #define CONNECTORS_EVENT_PARCEL_H
 
 #include "connectors/event/event.h"
 
+/* Lent to the sink for a call. It may change the list, and use the arena. */
 struct parcel {
-	struct event_maker *maker;
-	/* ERR_DATA: the broker would refuse it, by what it said at the open. */
-	int (*weigh)(void *ctx, const struct event_message *m, struct err *e);
-	void *ctx;
-
-	struct event_message *list; /* until it is filled again */
-	size_t n, cap;
+	const struct apply_group *group;
+	struct event_message *list;
+	size_t n;
 	struct arena arena;
+	/* With it the broker has all up to the group's to_index. Only such a
+	 * one may be empty. */
+	bool ends_group;
 };
 
-/* Of one whose first three members are set; it takes the maker over. */
-void parcel_init(struct parcel *p);
-void parcel_clear(struct parcel *p); /* accepts a zeroed one */
-/* The messages of the group that stand behind this place. ERR_DATA: rejects
- * names the rows that cannot be told. */
-int parcel_fill(struct parcel *p, const struct apply_group *g,
-		struct event_place behind, struct apply_rejects *rejects,
-		struct err *e);
+struct parcel_sink {
+	void *ctx;
+	/* The broker knows the place of the last message that it took, and this
+	 * is it: those up to it are left out. NULL: it does not. */
+	const struct event_place *behind;
+	/* Makes the messages of a row what is to be sent; what it adds lives in
+	 * the arena. ERR_DATA: the broker would refuse one of them. */
+	int (*fit)(void *ctx, const struct apply_row *row,
+		   struct event_messages *messages, struct arena *arena,
+		   struct err *e);
+	/* Returns when the broker has them all, each key's in their order. */
+	int (*send)(void *ctx, struct parcel *p, struct err *e);
+};
+
+/* As apply.write. */
+int parcel_write(struct event_maker *m, const struct parcel_sink *sink,
+		 const struct apply_group *g, struct apply_rejects *rejects,
+		 struct err *e);
 
 #endif

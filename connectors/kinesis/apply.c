@@ -6,7 +6,7 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/digest.h"
-#include "connectors/event/pile.h"
+#include "connectors/event/parcel.h"
 #include "connectors/json_walk.h"
 #include "connectors/kinesis/kinesis.h"
 #include "connectors/session/wait.h"
@@ -17,6 +17,7 @@ enum {
 	/* So far a call looks behind records that have to wait. */
 	LOOK_AHEAD = 4 * CALL_RECORDS,
 	KEY_LEN_MAX = 256,
+	REFUSAL_LEN_MAX = 80,
 	REST_MS_MIN = 20,
 	REST_MS_MAX = 1000
 };
@@ -220,41 +221,40 @@ static int call_once(struct apply_handle *h, struct event_message *list,
 
 	if (n_taken)
 		return n_taken;
-	return err_set(e, ERR_BUSY,
-		       "stream %s takes no records: %.*s; give it more shards, "
-		       "or let it be on demand",
-		       stream, (int)(h->refusal.len < 80 ? h->refusal.len : 80),
-		       h->refusal.len ? (const char *)h->refusal.data : "");
+	err_set(&why, ERR_BUSY, "%.*s",
+		(int)(h->refusal.len < REFUSAL_LEN_MAX ? h->refusal.len
+						       : REFUSAL_LEN_MAX),
+		h->refusal.len ? (const char *)h->refusal.data : "");
+	return kinesis_about_stream(stream, &why, e);
 }
 
 /* A stream that is slow is waited for here: to give the group back would
- * repeat what it has taken of it. */
-static int send_records(void *ctx, struct event_message *list, size_t n,
-			struct err *e)
+ * repeat what it has taken of it. The rests grow while it refuses more than it
+ * takes, for each call carries all that it refuses once more. */
+static int send_records(void *ctx, struct parcel *p, struct err *e)
 {
 	struct apply_handle *h = ctx;
 	int64_t taken_ms = wait_now_ms(), rest_ms = REST_MS_MIN;
 
-	for (size_t at = 0; at < n;) {
+	for (size_t at = 0; at < p->n;) {
 		struct err why = {0};
-		const int rc = call_once(h, list + at, n - at, &why);
+		const int rc = call_once(h, p->list + at, p->n - at, &why);
 
 		if (rc > 0)
 			taken_ms = wait_now_ms();
 		else if (rc != ERR_BUSY ||
 			 wait_now_ms() - taken_ms > CONNECTOR_CALL_MS)
 			return err_set(e, rc, "%s", why.text);
-		while (at < n && !list[at].topic)
+		while (at < p->n && !p->list[at].topic)
 			at++;
-		if (rc == (int)h->n_sent) {
+		if (2 * rc >= (int)h->n_sent)
 			rest_ms = REST_MS_MIN;
-			continue;
-		}
-		if (wait_for_socket(&(struct pollfd){.fd = -1}, &h->bell,
+		else if (2 * rest_ms <= REST_MS_MAX)
+			rest_ms *= 2;
+		if (rc != (int)h->n_sent &&
+		    wait_for_socket(&(struct pollfd){.fd = -1}, &h->bell,
 				    rest_ms, e))
 			return e->code;
-		if (rc < 0 && rest_ms < REST_MS_MAX)
-			rest_ms *= 2;
 	}
 	return 0;
 }
@@ -262,7 +262,7 @@ static int send_records(void *ctx, struct event_message *list, size_t n,
 int kinesis_write(struct apply_handle *h, const struct apply_group *g,
 		  struct apply_rejects *rejects, struct err *e)
 {
-	const struct pile_sink sink = {h, fit_records, send_records};
+	const struct parcel_sink sink = {h, NULL, fit_records, send_records};
 
-	return pile_write(h->maker, &sink, g, rejects, e);
+	return parcel_write(h->maker, &sink, g, rejects, e);
 }

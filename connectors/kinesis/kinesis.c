@@ -68,9 +68,20 @@ int kinesis_begin_body(struct value_buf *body, const char *stream,
 int kinesis_about_stream(const char *stream, const struct err *why,
 			 struct err *e)
 {
-	if (why->code != ERR_NOTFOUND)
-		return err_set(e, why->code, "%s", why->text);
-	return err_set(e, ERR_NOTFOUND,
+	if (why->code == ERR_BUSY)
+		return err_set(
+			e, ERR_BUSY, "stream %s takes no records; %s: %s",
+			stream,
+			strstr(why->text, "ProvisionedThroughput")
+				? "give it more shards, or let it be on demand"
+				: "it is tried again",
+			why->text);
+	/* To a task ERR_NOTFOUND would say that our log is too short. */
+	if (!strstr(why->text, "ResourceNotFound"))
+		return err_set(
+			e, why->code == ERR_NOTFOUND ? ERR_INVALID : why->code,
+			"%s", why->text);
+	return err_set(e, ERR_INVALID,
 		       "there is no stream %s in this region; make it: aws "
 		       "kinesis create-stream --stream-name %s",
 		       stream, stream);

@@ -6,11 +6,12 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "connectors/event/pile.h"
+#include "connectors/event/parcel.h"
+#include "connectors/mqtt/bookmark.h"
 #include "connectors/mqtt/mqtt.h"
 #include "connectors/text.h"
 
-enum { UNANSWERED_MAX = 1024, SEND_BYTES = 256 << 10 };
+enum { UNANSWERED_MAX = 1024, SEND_BYTES = 256 << 10, ABOUT_BYTES = 80 };
 
 struct apply_handle {
 	struct apply_setup setup;
@@ -20,6 +21,8 @@ struct apply_handle {
 	struct event_maker *maker;
 	bool retains;
 	size_t bytes_max;
+	char bookmark[BOOKMARK_TOPIC_BYTES]; /* its topic; "": none is kept */
+	int64_t sync_s;
 };
 
 /* Between two groups nobody could ping, so we ask for no keep-alive. */
@@ -45,15 +48,23 @@ int mqtt_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	h->retains = strcmp(option_find(&options, "retain"), "true") == 0;
 	h->bytes_max = strtoul(option_find(&options, "message_kib"), NULL, 10)
 		       << 10;
+	h->sync_s = strtol(option_find(&options, "sync_s"), NULL, 10);
+	bookmark_topic(&setup->target, setup->task_id, h->bookmark);
 	if (wait_bell_open(&h->bell, e) ||
 	    event_open(&h->setup, &options, &mqtt_manner, &h->maker, e) ||
 	    connect_broker(h, e))
 		goto fail;
-	if (h->retains && h->visit.welcome.lacks_retain) {
+	if ((h->retains || h->bookmark[0]) && h->visit.welcome.lacks_retain) {
 		err_set(e, ERR_INVALID,
-			"the broker retains no messages; set retain: false");
+			"the broker retains no messages; set retain: false, "
+			"and no checkpoint");
 		goto fail;
 	}
+	/* Behind our own connection, which a restart from now on breaks. */
+	*applied_index = setup->known_index;
+	if (h->bookmark[0] && bookmark_read(&h->setup.target, h->bookmark,
+					    &h->bell, applied_index, e))
+		goto fail;
 	if (h->bytes_max > h->visit.welcome.bytes_max)
 		h->bytes_max = h->visit.welcome.bytes_max;
 	*out = h;
@@ -152,17 +163,34 @@ static uint16_t id_of(size_t place)
 	return (uint16_t)(place % UINT16_MAX + 1);
 }
 
-static int send_messages(void *ctx, struct event_message *list, size_t n,
-			 struct err *e)
+/* A broker answers in the order of the messages. */
+static int take_answer(struct visit *v, const struct parcel *p, size_t at,
+		       struct err *e)
 {
+	struct packet answer = {0};
+	char about[ABOUT_BYTES];
+
+	if (visit_await(v, &answer, e)) {
+		snprintf(about, sizeof about, "topic %s", p->list[at].topic);
+		return answer.type == PACKET_PUBACK ? err_wrap(e, about)
+						    : e->code;
+	}
+	if (answer.type != PACKET_PUBACK || answer.id != id_of(at))
+		return err_set(e, ERR_NETWORK,
+			       "the broker answers out of turn");
+	return 0;
+}
+
+static int send_messages(void *ctx, struct parcel *p, struct err *e)
+{
+	const struct event_message *list = p->list;
+	const size_t n = p->n;
 	struct apply_handle *h = ctx;
 	struct visit *v = &h->visit;
 	size_t window = v->welcome.n_unanswered_max, n_sent = 0;
 
 	window = window < UNANSWERED_MAX ? window : UNANSWERED_MAX;
 	for (size_t n_answered = 0; n_answered < n; n_answered++) {
-		struct packet answer;
-
 		/* Half a window at a time, and not a message a call. */
 		if (n_sent - n_answered <= window / 2)
 			for (; n_sent < n && n_sent - n_answered < window &&
@@ -176,25 +204,45 @@ static int send_messages(void *ctx, struct event_message *list, size_t n,
 						.topic = bytes_of_text(
 							list[n_sent].topic),
 						.payload = list[n_sent].value});
-		if (visit_send(v, e) || visit_await(v, &answer, e))
+		if (visit_send(v, e) || take_answer(v, p, n_answered, e))
 			return e->code;
-		if (answer.type != PACKET_PUBACK)
-			return err_set(e, ERR_NETWORK,
-				       "the broker answers out of turn");
 	}
-	h->used_ms = wait_now_ms();
-	return 0;
+	if (n)
+		h->used_ms = wait_now_ms();
+	return p->ends_group && h->bookmark[0]
+		       ? bookmark_store(v, h->bookmark, p->group->to_index, e)
+		       : 0;
 }
 
 int mqtt_apply_write(struct apply_handle *h, const struct apply_group *g,
 		     struct apply_rejects *rejects, struct err *e)
 {
-	const struct pile_sink sink = {h, fit_messages, send_messages};
+	const struct parcel_sink sink = {h, NULL, fit_messages, send_messages};
 	const int64_t alive_ms = (int64_t)h->visit.welcome.keep_alive_s * 1000;
 
-	/* A broker that insists on a keep-alive has hung up meanwhile. */
-	if (alive_ms && wait_now_ms() - h->used_ms > alive_ms &&
-	    connect_broker(h, e))
+	/* A broker that insists on a keep-alive has hung up meanwhile. With a
+	 * bookmark flushes keep it alive, and a new connection would hide a
+	 * restart. */
+	if (alive_ms && !h->bookmark[0] &&
+	    wait_now_ms() - h->used_ms > alive_ms && connect_broker(h, e))
 		return e->code;
-	return pile_write(h->maker, &sink, g, rejects, e);
+	return parcel_write(h->maker, &sink, g, rejects, e);
+}
+
+/* A broker that still has our connection has lost nothing. */
+int mqtt_apply_flush(struct apply_handle *h, struct err *e)
+{
+	struct packet answer;
+
+	if (!h->bookmark[0])
+		return 0;
+	packet_empty(&h->visit.out, PACKET_PINGREQ);
+	const int rc = visit_send(&h->visit, e);
+
+	return rc ? rc : visit_await(&h->visit, &answer, e);
+}
+
+int64_t mqtt_apply_unsynced_us(const struct apply_handle *h)
+{
+	return h->bookmark[0] ? 2 * h->sync_s * 1000 * 1000 : 0;
 }

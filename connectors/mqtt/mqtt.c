@@ -6,6 +6,9 @@
 
 #include "connectors/event/kind.h"
 #include "connectors/inflow/inflow.h"
+#include "connectors/mqtt/bookmark.h"
+
+enum { SYNC_S_MAX = 86400 };
 
 /* A subscriber that speaks MQTT 3 would see no headers. */
 const struct event_manner mqtt_manner = {.lacks_headers = true};
@@ -35,6 +38,16 @@ static const struct connector_option options[] = {
 	 .preset = "16384",
 	 .is_number = true,
 	 .max = PACKET_BYTES_MAX >> 10},
+	{.name = "checkpoint",
+	 .doc = "As a target: a topic below which our checkpoint is retained, "
+		"so that a broker which was killed gets again what it had not "
+		"saved."},
+	{.name = "sync_s",
+	 .doc = "With that: the seconds between the broker's saves. Our log "
+		"retains each change for twice that.",
+	 .preset = "1800",
+	 .is_number = true,
+	 .max = SYNC_S_MAX},
 	EVENT_OPTIONS,
 	INFLOW_OPTIONS,
 	{.name = NULL},
@@ -101,7 +114,36 @@ static int mqtt_check(const struct connector_target *t,
 		out, false, NULL, NULL,
 		"MQTT takes each change at least once: behind a failure "
 		"the last ones come again, each with the id that it had");
+	const char *head = option_find(&source, "checkpoint");
+
+	if (!head)
+		connector_find(
+			out, false, NULL, NULL,
+			"a broker that is killed loses what it has not saved "
+			"(mosquitto: 30 minutes), and nobody notices; with "
+			"checkpoint: synod it gets that again");
+	else if (!head[0] || head[0] == '$' || strpbrk(head, "+#"))
+		connector_find(out, true, NULL, NULL,
+			       "option checkpoint: write a topic without + and "
+			       "#, and without $ in front");
 	return 0;
+}
+
+static int forget_bookmark(const struct connector_target *t, uint32_t task_id,
+			   struct err *e)
+{
+	char topic[BOOKMARK_TOPIC_BYTES];
+	struct visit v;
+
+	bookmark_topic(t, task_id, topic);
+	if (!topic[0])
+		return 0;
+	if (visit_open(&v, t, (struct packet_login){.client = ""}, NULL, e))
+		return e->code;
+	const int rc = bookmark_store(&v, topic, 0, e);
+
+	visit_close(&v);
+	return rc;
 }
 
 static int mqtt_forget(const struct connector_target *t, uint32_t task_id,
@@ -110,8 +152,9 @@ static int mqtt_forget(const struct connector_target *t, uint32_t task_id,
 	char client[MQTT_CLIENT_BYTES];
 
 	mqtt_client(t, task_id, client);
-	return task_kind(task_id) == TASK_CAPTURE ? visit_once(t, client, e)
-						  : 0;
+	return task_kind(task_id) == TASK_CAPTURE
+		       ? visit_once(t, client, e)
+		       : forget_bookmark(t, task_id, e);
 }
 
 const struct connector connector_mqtt = {
@@ -131,6 +174,8 @@ const struct connector connector_mqtt = {
 		    .close = mqtt_capture_close},
 	.apply = {.open = mqtt_apply_open,
 		  .write = mqtt_apply_write,
+		  .flush = mqtt_apply_flush,
+		  .unsynced_us = mqtt_apply_unsynced_us,
 		  .interrupt = mqtt_apply_interrupt,
 		  .close = mqtt_apply_close},
 };

@@ -34,6 +34,8 @@ int mqtt_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		    uint64_t *applied_index, struct err *e);
 int mqtt_apply_write(struct apply_handle *h, const struct apply_group *g,
 		     struct apply_rejects *rejects, struct err *e);
+int mqtt_apply_flush(struct apply_handle *h, struct err *e);
+int64_t mqtt_apply_unsynced_us(const struct apply_handle *h);
 void mqtt_apply_interrupt(struct apply_handle *h);
 void mqtt_apply_close(struct apply_handle *h);
 

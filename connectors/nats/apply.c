@@ -33,7 +33,7 @@ struct apply_handle {
 	struct apply_setup setup;
 	struct option_source options;
 	struct nats_link link;
-	struct parcel parcel;
+	struct event_maker *maker;
 	struct nats_stream stream;
 	/* Between two calls n_begun are there for certain, and to be omitted.
 	 */
@@ -59,9 +59,9 @@ static size_t header_bytes(const struct apply_handle *h,
 	return len;
 }
 
-static int weigh(void *ctx, const struct event_message *m, struct err *e)
+static int weigh(const struct apply_handle *h, const struct event_message *m,
+		 struct err *e)
 {
-	const struct apply_handle *h = ctx;
 	const size_t head = header_bytes(h, m);
 
 	if (head > HEADER_BYTES_MAX)
@@ -79,20 +79,33 @@ static int weigh(void *ctx, const struct event_message *m, struct err *e)
 		       h->stream.message_bytes_max);
 }
 
-static void name_message(const struct apply_handle *h,
-			 const struct event_message *m, char out[ID_BYTES])
+static int fit_messages(void *ctx, const struct apply_row *row,
+			struct event_messages *messages, struct arena *arena,
+			struct err *e)
 {
-	snprintf(out, ID_BYTES, "%s/%" PRIu64 "/%s", m->id, h->mark.index,
-		 h->link.token);
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < messages->n; i++)
+		rc = weigh(ctx, &messages->list[i], e);
+	return rc;
 }
 
-/* It is to stand behind this sequence, which is `before` unless that is NULL.
- */
-static int publish(struct apply_handle *h, const struct event_message *m,
-		   const struct event_message *before, uint64_t sequence,
-		   struct err *e)
+/* The checkpoint in it holds of a stream that ends with this message. */
+static void name_message(const struct apply_handle *h, const struct parcel *p,
+			 size_t at, char out[ID_BYTES])
 {
-	struct arena *arena = &h->parcel.arena;
+	const bool is_end = p->ends_group && at + 1 == p->n;
+
+	snprintf(out, ID_BYTES, "%s/%" PRIu64 "/%s", p->list[at].id,
+		 is_end ? p->group->to_index : h->mark.index, h->link.token);
+}
+
+/* It is to stand behind this sequence, and behind the parcel's one before. */
+static int publish(struct apply_handle *h, struct parcel *p, size_t nth,
+		   uint64_t sequence, struct err *e)
+{
+	const struct event_message *m = &p->list[nth];
+	struct arena *arena = &p->arena;
 	const char **list = arena_zero(
 		arena, 2 * (m->n_headers + OWN_HEADERS + 1) + 1, sizeof *list);
 	char id[ID_BYTES], last_id[ID_BYTES], last[LINK_TOKEN_BYTES];
@@ -109,7 +122,7 @@ static int publish(struct apply_handle *h, const struct event_message *m,
 		*at++ = NATS_KEY_HEADER;
 		*at++ = arena_text(arena, m->key.data, m->key.len);
 	}
-	name_message(h, m, id);
+	name_message(h, p, nth, id);
 	*at++ = "Nats-Msg-Id";
 	*at++ = id;
 	*at++ = "Nats-Expected-Stream";
@@ -119,8 +132,8 @@ static int publish(struct apply_handle *h, const struct event_message *m,
 	*at++ = sequence ? "Nats-Expected-Last-Sequence"
 			 : "Nats-Expected-Last-Subject-Sequence";
 	*at++ = last;
-	if (before) {
-		name_message(h, before, last_id);
+	if (nth) {
+		name_message(h, p, nth - 1, last_id);
 		*at++ = "Nats-Expected-Last-Msg-Id";
 		*at = last_id;
 	}
@@ -144,52 +157,48 @@ static int take_ack(struct apply_handle *h, const struct event_message *m,
 	return 0;
 }
 
-static int publish_all(struct apply_handle *h, const struct event_message *list,
-		       size_t n, struct err *e)
+static int publish_all(struct apply_handle *h, struct parcel *p, struct err *e)
 {
 	const uint64_t sequence = h->mark.sequence;
 	size_t n_sent = 0, n_acked = 0, n_bytes = 0;
 	int rc = 0;
 
-	while (rc == 0 && n_acked < n) {
-		if (n_sent < n && n_sent - n_acked < WINDOW_MESSAGES &&
+	while (rc == 0 && n_acked < p->n) {
+		if (n_sent < p->n && n_sent - n_acked < WINDOW_MESSAGES &&
 		    n_bytes < WINDOW_BYTES) {
-			const struct event_message *m = &list[n_sent];
-
-			rc = publish(h, m, n_sent ? m - 1 : NULL,
-				     sequence + n_sent, e);
-			n_bytes += list[n_sent++].value.len;
+			rc = publish(h, p, n_sent, sequence + n_sent, e);
+			n_bytes += p->list[n_sent++].value.len;
 		} else {
-			rc = take_ack(h, &list[n_acked], e);
-			n_bytes -= list[n_acked++].value.len;
+			rc = take_ack(h, &p->list[n_acked], e);
+			n_bytes -= p->list[n_acked++].value.len;
 		}
 	}
 	return rc;
 }
 
-/* Gives how many of the parcel are there already. */
-static size_t omit_begun(struct apply_handle *h)
+/* Takes those out of the parcel that are there already. */
+static void omit_begun(struct apply_handle *h, struct parcel *p)
 {
 	struct nats_mark *mark = &h->mark;
-	const size_t n = (size_t)smaller(mark->n_begun, h->parcel.n);
+	const size_t n = (size_t)smaller(mark->n_begun, p->n);
 
-	if (n)
-		mark->place = h->parcel.list[n - 1].place;
+	if (n) {
+		mark->place = p->list[n - 1].place;
+		p->n -= n;
+		memmove(p->list, p->list + n, p->n * sizeof *p->list);
+	}
 	mark->n_begun -= n;
 	mark->sequence =
 		mark->n_begun ? mark->sequence + n : h->stream.last_sequence;
-	return n;
 }
 
-static int write_rest(struct apply_handle *h, size_t from, struct err *e)
+static int write_rest(struct apply_handle *h, struct parcel *p, struct err *e)
 {
-	const size_t n = h->parcel.n - from;
-
-	h->mark.n_begun = n;
+	h->mark.n_begun = p->n;
 	int rc = nats_mark_store(&h->link, &h->mark, e);
 	if (rc)
 		return rc;
-	rc = publish_all(h, h->parcel.list + from, n, e);
+	rc = publish_all(h, p, e);
 	h->mark.n_begun = 0;
 	/* Behind a refused one none gets in. Else a message of somebody else
 	 * that is gone by the next open would be counted as ours. */
@@ -198,19 +207,26 @@ static int write_rest(struct apply_handle *h, size_t from, struct err *e)
 	return rc;
 }
 
+static int send_parcel(void *ctx, struct parcel *p, struct err *e)
+{
+	struct apply_handle *h = ctx;
+
+	omit_begun(h, p);
+	const int rc = p->n ? write_rest(h, p, e) : 0;
+	if (rc)
+		return rc;
+	if (p->ends_group)
+		h->mark.index = p->group->to_index;
+	return nats_mark_store(&h->link, &h->mark, e);
+}
+
 int nats_apply_write(struct apply_handle *h, const struct apply_group *g,
 		     struct apply_rejects *rejects, struct err *e)
 {
-	int rc = parcel_fill(&h->parcel, g, h->mark.place, rejects, e);
+	const struct parcel_sink sink = {h, &h->mark.place, fit_messages,
+					 send_parcel};
 
-	if (rc)
-		return rc;
-	const size_t n_there = omit_begun(h);
-	if (n_there < h->parcel.n && (rc = write_rest(h, n_there, e)))
-		return rc;
-	if (!g->goes_on)
-		h->mark.index = g->to_index;
-	return nats_mark_store(&h->link, &h->mark, e);
+	return parcel_write(h->maker, &sink, g, rejects, e);
 }
 
 /* A server cannot be asked to sync its files. It can be asked whether it still
@@ -226,12 +242,21 @@ int nats_apply_flush(struct apply_handle *h, struct err *e)
 		       h->link.stream);
 }
 
+/* Replicas may lose their power together, so they make no difference. A sync
+ * that has just begun leaves out what comes meanwhile: hence twice the time. */
+int64_t nats_apply_unsynced_us(const struct apply_handle *h)
+{
+	const char *seconds = option_find(&h->options, "sync_s");
+
+	return 2 * (int64_t)words_number(bytes_of_text(seconds)) * 1000 * 1000;
+}
+
 /* -- opening --------------------------------------------------------------- */
 enum sender { SENDER_GONE, SENDER_OTHER, SENDER_OURS };
 
 struct last_message {
 	uint64_t sequence; /* 0: none was found */
-	uint64_t index;    /* the checkpoint when it was written */
+	uint64_t index;    /* the checkpoint in its id */
 	struct event_place place;
 	uint64_t first_other; /* the first one behind it that is not gone */
 };
@@ -253,7 +278,7 @@ static int look_at(struct apply_handle *h, uint64_t sequence,
 	nats_stream_part(l, "message.hdrs", &headers);
 	struct bytes id = words_header(value_buf_view(&headers), "Nats-Msg-Id");
 	const bool is_ours =
-		event_id_read(h->parcel.maker, words_cut(&id, '/'), &place);
+		event_id_read(h->maker, words_cut(&id, '/'), &place);
 	if (is_ours) {
 		out->place = place;
 		out->index = words_number(words_cut(&id, '/'));
@@ -319,26 +344,28 @@ static int catch_up(struct apply_handle *h, struct err *e)
 static int make_stream(struct apply_handle *h, struct err *e)
 {
 	const size_t n = h->setup.n_tables;
-	const char **subjects =
-		arena_zero(&h->parcel.arena, n + 1, sizeof *subjects);
 
-	for (size_t i = 0; i < n; i++)
-		subjects[i] = event_topic(h->parcel.maker, i);
 	h->stream.n_replicas = words_number(
 		bytes_of_text(option_find(&h->options, "replicas")));
 	if (n == 0)
 		return err_set(e, ERR_BUSY,
 			       "the stream %s is made when a table goes on",
 			       h->link.stream);
-	return nats_stream_make(&h->link, subjects, n, h->stream.n_replicas, e);
+	const char **subjects = mem_zero(n, sizeof *subjects);
+	for (size_t i = 0; i < n; i++)
+		subjects[i] = event_topic(h->maker, i);
+	const int rc = nats_stream_make(&h->link, subjects, n,
+					h->stream.n_replicas, e);
+	free((void *)subjects);
+	return rc;
 }
 
 static int take_over(struct apply_handle *h, struct err *e)
 {
 	struct nats_link *l = &h->link;
 	struct nats_mark *m = &h->mark;
-	int rc = nats_look_at_target(l, h->parcel.maker, h->setup.n_tables,
-				     &h->stream, e);
+	int rc = nats_look_at_target(l, h->maker, h->setup.n_tables, &h->stream,
+				     e);
 	const bool is_new = !h->stream.is_there;
 
 	if (rc || (is_new && (rc = make_stream(h, e))) ||
@@ -368,10 +395,8 @@ int nats_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	h->setup = *setup;
 	h->options = (struct option_source){&h->setup.target,
 					    connector_nats.options};
-	h->parcel = (struct parcel){.weigh = weigh, .ctx = h};
-	parcel_init(&h->parcel);
-	if ((rc = event_open(&h->setup, &h->options, &nats_manner,
-			     &h->parcel.maker, e)) ||
+	if ((rc = event_open(&h->setup, &h->options, &nats_manner, &h->maker,
+			     e)) ||
 	    (rc = nats_link_open(&h->link, &h->options, e)) ||
 	    (rc = take_over(h, e))) {
 		nats_apply_close(h);
@@ -392,6 +417,6 @@ void nats_apply_close(struct apply_handle *h)
 	if (!h)
 		return;
 	nats_link_close(&h->link);
-	parcel_clear(&h->parcel);
+	event_close(h->maker);
 	free(h);
 }

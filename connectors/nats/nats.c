@@ -7,7 +7,7 @@
 #include "connectors/inflow/inflow.h"
 #include "connectors/nats/mark.h"
 
-enum { REPLICAS_MAX = 5 };
+enum { REPLICAS_MAX = 5, SYNC_S_MAX = 3600 };
 
 static const struct connector_option options[] = {
 	{.name = "url",
@@ -25,6 +25,12 @@ static const struct connector_option options[] = {
 	 .preset = "1",
 	 .is_number = true,
 	 .max = REPLICAS_MAX},
+	{.name = "sync_s",
+	 .doc = "Of a target: the servers' sync_interval in seconds. Our log "
+		"retains each change for twice that.",
+	 .preset = "120",
+	 .is_number = true,
+	 .max = SYNC_S_MAX},
 	{.name = "credentials",
 	 .doc = "The text of a .creds file: the JWT of a user and its seed.",
 	 .is_secret = true},
@@ -114,9 +120,10 @@ static void warn_of_losses(const struct option_source *o,
 		connector_find(
 			out, false, NULL, NULL,
 			"the stream %s has one replica: a power cut takes "
-			"back what its server has not synced, up to two "
-			"minutes, which is sent again as far as the log "
-			"reaches; give it three replicas",
+			"back what its server has not synced; that is sent "
+			"again, "
+			"and readers who had it get it twice: give it three "
+			"replicas",
 			stream);
 }
 
@@ -235,6 +242,7 @@ const struct connector connector_nats = {
 	.apply = {.open = nats_apply_open,
 		  .write = nats_apply_write,
 		  .flush = nats_apply_flush,
+		  .unsynced_us = nats_apply_unsynced_us,
 		  .interrupt = nats_apply_interrupt,
 		  .close = nats_apply_close},
 };

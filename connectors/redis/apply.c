@@ -19,6 +19,11 @@ enum {
 	SCRIPT_BYTES = 1 << 20,
 	/* Its preset of proto-max-bulk-len, for a server that does not tell. */
 	BULK_BYTES = 512 << 20,
+	/* With appendfsync everysec a write may wait two seconds. Else it waits
+	 * for the kernel, or for a snapshot, which a busy server makes so
+	 * often. */
+	AOF_SYNC_S = 2,
+	OTHER_SYNC_S = 300,
 };
 /* So long a flush waits for a replica. */
 #define REPLICA_MS "200"
@@ -79,11 +84,11 @@ struct apply_handle {
 	struct apply_setup setup;
 	struct option_source options;
 	struct redis_link link;
-	struct parcel parcel;
+	struct event_maker *maker;
 	char hash[REDIS_WORD_BYTES];
 	const char *keep; /* NULL: all */
 	bool is_extended;
-	uint64_t bulk_bytes_max;
+	uint64_t bulk_bytes_max, sync_s;
 	struct standing at;
 	struct stream *streams;
 	size_t n_streams, streams_cap;
@@ -257,13 +262,12 @@ static int move_to(struct apply_handle *h, struct standing to,
 	return rc;
 }
 
-int redis_apply_write(struct apply_handle *h, const struct apply_group *g,
-		      struct apply_rejects *rejects, struct err *e)
+static int send_parcel(void *ctx, struct parcel *p, struct err *e)
 {
-	const struct parcel *p = &h->parcel;
+	struct apply_handle *h = ctx;
 	struct redis_words entries = {0};
 	struct standing to = h->at;
-	int rc = parcel_fill(&h->parcel, g, h->at.place, rejects, e);
+	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < p->n; i++) {
 		if (entries.buf.len >= SCRIPT_BYTES) {
@@ -274,12 +278,48 @@ int redis_apply_write(struct apply_handle *h, const struct apply_group *g,
 			rc = add_entry(h, &p->list[i], &entries, e);
 		to.place = p->list[i].place;
 	}
-	if (!g->goes_on)
-		to.index = g->to_index;
+	if (p->ends_group)
+		to.index = p->group->to_index;
 	if (rc == 0)
 		rc = move_to(h, to, entries.n ? &entries : NULL, e);
 	value_buf_free(&entries.buf);
 	return rc;
+}
+
+static int weigh(const struct apply_handle *h, const struct event_message *m,
+		 struct err *e)
+{
+	size_t len = m->key.len > m->value.len ? m->key.len : m->value.len;
+
+	for (size_t i = 0; h->is_extended && i < m->n_headers; i++)
+		if (m->headers[i].value.len > len)
+			len = m->headers[i].value.len;
+	if (len <= h->bulk_bytes_max)
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "its message has %zu bytes, and Redis takes %" PRIu64
+		       ": raise proto-max-bulk-len there, and replay it",
+		       len, h->bulk_bytes_max);
+}
+
+static int fit_entries(void *ctx, const struct apply_row *row,
+		       struct event_messages *messages, struct arena *arena,
+		       struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < messages->n; i++)
+		rc = weigh(ctx, &messages->list[i], e);
+	return rc;
+}
+
+int redis_apply_write(struct apply_handle *h, const struct apply_group *g,
+		      struct apply_rejects *rejects, struct err *e)
+{
+	const struct parcel_sink sink = {h, &h->at.place, fit_entries,
+					 send_parcel};
+
+	return parcel_write(h->maker, &sink, g, rejects, e);
 }
 
 /* Where a replica may take over, it has to have all that the log forgets. */
@@ -288,10 +328,13 @@ int redis_apply_flush(struct apply_handle *h, struct err *e)
 	const char *const wait[] = {"WAIT", "1", REPLICA_MS, NULL};
 	char n_replicas[REDIS_WORD_BYTES];
 	uint64_t n = 0;
-	int rc = move_to(h, h->at, NULL, e);
+	struct err why = {0};
+	int rc = move_to(h, h->at, NULL, &why);
 
+	/* It may have been emptied, which only a new handle finds out. */
 	if (rc)
-		return rc;
+		return rc == ERR_BUSY ? err_set(e, ERR_CHANGED, "%s", why.text)
+				      : err_copy(e, &why);
 	redis_link_info(&h->link, "connected_slaves", n_replicas);
 	if (!resp_decode_number(bytes_of_text(n_replicas), &n) || n == 0)
 		return 0;
@@ -304,21 +347,26 @@ int redis_apply_flush(struct apply_handle *h, struct err *e)
 				 socket_name(h->link.socket));
 }
 
-/* -- the handle ------------------------------------------------------------ */
-static int weigh(void *ctx, const struct event_message *m, struct err *e)
+int64_t redis_apply_unsynced_us(const struct apply_handle *h)
 {
-	const struct apply_handle *h = ctx;
-	size_t len = m->key.len > m->value.len ? m->key.len : m->value.len;
+	return 2 * (int64_t)h->sync_s * 1000 * 1000;
+}
 
-	for (size_t i = 0; h->is_extended && i < m->n_headers; i++)
-		if (m->headers[i].value.len > len)
-			len = m->headers[i].value.len;
-	if (len <= h->bulk_bytes_max)
-		return 0;
-	return err_set(e, ERR_DATA,
-		       "its message has %zu bytes, and Redis takes %" PRIu64
-		       ": raise proto-max-bulk-len there, and replay it",
-		       len, h->bulk_bytes_max);
+/* -- the handle ------------------------------------------------------------ */
+static uint64_t find_sync_s(struct apply_handle *h)
+{
+	const char *given = option_find(&h->options, "sync_s");
+	char has_aof[REDIS_WORD_BYTES], policy[REDIS_WORD_BYTES];
+	uint64_t seconds;
+
+	if (given && resp_decode_number(bytes_of_text(given), &seconds))
+		return seconds;
+	redis_link_info(&h->link, "aof_enabled", has_aof);
+	redis_link_setting(&h->link, "appendfsync", policy);
+	return strcmp(has_aof, "1") == 0 && (strcmp(policy, "everysec") == 0 ||
+					     strcmp(policy, "always") == 0)
+		       ? AOF_SYNC_S
+		       : OTHER_SYNC_S;
 }
 
 static int raise_epoch(struct apply_handle *h, struct err *e)
@@ -355,11 +403,9 @@ int redis_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	h->keep = option_find(&h->options, "keep");
 	h->is_extended =
 		strcmp(option_find(&h->options, "entry"), "extended") == 0;
-	h->parcel = (struct parcel){.weigh = weigh, .ctx = h};
-	parcel_init(&h->parcel);
 	redis_name_hash(&setup->target, setup->task_id, h->hash);
-	if ((rc = event_open(&h->setup, &h->options, &redis_manner,
-			     &h->parcel.maker, e)) ||
+	if ((rc = event_open(&h->setup, &h->options, &redis_manner, &h->maker,
+			     e)) ||
 	    (rc = redis_link_open(&h->link, &h->options, e)) ||
 	    (rc = raise_epoch(h, e))) {
 		redis_apply_close(h);
@@ -368,6 +414,7 @@ int redis_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	redis_link_setting(&h->link, "proto-max-bulk-len", bulk);
 	if (!resp_decode_number(bytes_of_text(bulk), &h->bulk_bytes_max))
 		h->bulk_bytes_max = BULK_BYTES;
+	h->sync_s = find_sync_s(h);
 	*applied_index = h->at.index;
 	*out = h;
 	return 0;
@@ -383,7 +430,7 @@ void redis_apply_close(struct apply_handle *h)
 	if (!h)
 		return;
 	redis_link_close(&h->link);
-	parcel_clear(&h->parcel);
+	event_close(h->maker);
 	for (size_t i = 0; i < h->n_streams; i++)
 		free(h->streams[i].key);
 	free(h->streams);

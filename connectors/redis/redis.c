@@ -4,6 +4,8 @@
 
 #include "connectors/event/kind.h"
 
+enum { SYNC_S_MAX = 86400 };
+
 static const char *const entry_words[] = {"compact", "extended", NULL};
 
 static const struct connector_option options[] = {
@@ -32,6 +34,12 @@ static const struct connector_option options[] = {
 		"without it, all.",
 	 .is_number = true,
 	 .max = INT64_MAX},
+	{.name = "sync_s",
+	 .doc = "Within so many seconds the server has a write on its disk, "
+		"and our log retains it for twice that; default: 2 where it "
+		"syncs an append-only file, else 300.",
+	 .is_number = true,
+	 .max = SYNC_S_MAX},
 	EVENT_OPTIONS,
 	{.name = NULL},
 };
@@ -157,6 +165,7 @@ const struct connector connector_redis = {
 	.apply = {.open = redis_apply_open,
 		  .write = redis_apply_write,
 		  .flush = redis_apply_flush,
+		  .unsynced_us = redis_apply_unsynced_us,
 		  .interrupt = redis_apply_interrupt,
 		  .close = redis_apply_close},
 };
