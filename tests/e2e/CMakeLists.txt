@@ -30,12 +30,16 @@ e2e_ordeal(mqtt)
 synod_test(e2e.kinesis LABELS it nightly TIMEOUT 3600
   SOURCES kinesis_test.c NEEDS e2e_ordeal)
 target_compile_definitions(test_e2e_kinesis
-  PRIVATE MOTO_HOME="${PROJECT_SOURCE_DIR}/build/moto")
+  PRIVATE MOTO_HOME="${PROJECT_SOURCE_DIR}/build/moto"
+    PROXY_PATH="${CMAKE_CURRENT_SOURCE_DIR}/kinesis_proxy.py")
+set_tests_properties(e2e.kinesis PROPERTIES
+  RUN_SERIAL ON ENVIRONMENT "SYNOD_KILLS=50;SYNOD_ZOMBIES=10")
 add_library(e2e_brokers STATIC brokers.c)
 target_link_libraries(e2e_brokers PUBLIC e2e_ordeal PRIVATE synod_strict)
 e2e_ordeal(redis e2e_brokers synod_redis)
 if(NATS_FOUND)
   e2e_ordeal(nats e2e_brokers synod_nats PkgConfig::NATS)
+  target_sources(test_e2e_nats PRIVATE nats_cluster.c)
 endif()
 
 foreach(test

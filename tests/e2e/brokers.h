@@ -7,7 +7,8 @@
 #include "tests/e2e/rig.h"
 
 struct broker {
-	const char *connection; /* as in a definition */
+	/* As in a definition, without its end: more options follow. */
+	const char *connection;
 	/* How many messages it has, and the n of the last one. */
 	size_t (*count)(void *ctx, int64_t *last_n);
 	/* It refuses messages of BROKERS_LARGE_BYTES until this is called. */
@@ -26,6 +27,10 @@ void brokers_wait(struct rig *r, const struct broker *b, size_t n,
  * owner dies, and a server that loses its end while nothing is written. The rig
  * stays open; gives how many messages there are. */
 size_t brokers_live(struct rig *r, const struct broker *b);
+/* The server goes back behind a replayed letter, and behind so much that the
+ * log would have forgotten the front of it. The rig stays open, and its log
+ * has forgotten that by then. */
+void brokers_lose_much(struct rig *r, const struct broker *b);
 
 /* The `test` of a kind with these names and values, up to NULL. Fails unless it
  * gives this code, and says the text. */

@@ -55,6 +55,67 @@ static void test_the_ordeal_loses_nothing(void **state)
 	peer_close(&broker);
 }
 
+/* The retained messages say this: "SUM-OF-N ROWS". */
+static void wait_retained(struct rig *r, const char *wanted)
+{
+	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
+	char path[SCRATCH_PATH_MAX + 8];
+
+	snprintf(path, sizeof path, "%s/sum", broker.dir.path);
+	for (;;) {
+		peer_run(&broker,
+			 "mosquitto_sub -h 127.0.0.1 -p %u -t 'shop/#' "
+			 "--retained-only -W 1 2>/dev/null | "
+			 "sed 's/.*\"n\":\\([0-9]*\\).*/\\1/' | awk '{s += $1} "
+			 "END {printf \"%%d %%d\", s, NR}' >sum",
+			 broker.port);
+		char *sum = acts_read_file(path);
+		const bool is_there = strcmp(sum, wanted) == 0;
+
+		free(sum);
+		if (is_there)
+			return;
+		stage_nap_until(&r->stage, until_ms, "%s is not retained",
+				wanted);
+	}
+}
+
+static void test_the_ordeal_of_a_broker_that_has_not_saved(void **state)
+{
+	struct rig r;
+
+	peer_open(&broker, "mosquitto");
+	peer_write(&broker, "conf",
+		   "listener %u 127.0.0.1\nallow_anonymous true\n"
+		   "user root\npersistence true\n",
+		   broker.port);
+	peer_start(&broker, "-c conf");
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	link_once(&r.a,
+		  "CREATE TABLE item (id INTEGER PRIMARY KEY, n INTEGER); "
+		  "INSERT INTO item VALUES (1, 1), (2, 2), (3, 3)");
+	stage_definef(
+		&r.stage,
+		"synod: 1\nconnections:\n%s"
+		"  b: {type: mqtt, host: 127.0.0.1, port: %u, format: row, "
+		"topic: 'shop/{table}', checkpoint: synod}\n"
+		"syncs:\n  pair: {from: a, to: b, tables: [item]}\n",
+		r.a.yaml, broker.port);
+	wait_retained(&r, "6 3");
+	peer_stop(&broker);
+	peer_restart(&broker);
+	link_once(&r.a, "DELETE FROM item WHERE id = 1; UPDATE item SET n = 20 "
+			"WHERE id = 2");
+	wait_retained(&r, "23 2");
+
+	peer_restart(&broker);
+
+	acts_wait_event(&r.stage, "target_older");
+	wait_retained(&r, "23 2");
+	rig_finish(&r);
+	peer_close(&broker);
+}
+
 static void publish_readings(int first, int last)
 {
 	peer_run(
@@ -119,7 +180,11 @@ int main(void)
 		cmocka_unit_test(test_the_ordeal_loses_nothing),
 		cmocka_unit_test(test_readings_wait_while_no_node_runs),
 	};
+	const struct CMUnitTest nightly[] = {cmocka_unit_test(
+		test_the_ordeal_of_a_broker_that_has_not_saved)};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, NULL, NULL) ||
+	       (ordeal_is_nightly() &&
+		cmocka_run_group_tests(nightly, NULL, NULL));
 }

@@ -6,6 +6,7 @@
 #include "connectors/nats/words_decode.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/brokers.h"
+#include "tests/e2e/nats_cluster.h"
 #include "tests/e2e/ordeal.h"
 #include "tests/e2e/peer.h"
 
@@ -19,6 +20,7 @@ enum { TEXT_BYTES = 512 };
 struct bus {
 	struct peer peer;
 	char url[TEXT_BYTES / 8], yaml[TEXT_BYTES];
+	char open_yaml[TEXT_BYTES]; /* without its end */
 	natsConnection *connection;
 	jsCtx *js;
 	natsMsg **read; /* by sequence, from 1 */
@@ -67,6 +69,8 @@ static void bus_open(struct bus *b)
 		 "  b: {type: nats, url: '%s', stream: SHOP, "
 		 "subject: 'shop.{table}'}\n",
 		 b->url);
+	snprintf(b->open_yaml, sizeof b->open_yaml, "%.*s",
+		 (int)strlen(b->yaml) - 2, b->yaml);
 	dial(b);
 }
 
@@ -205,8 +209,8 @@ static void test_letter_large_transaction_lost_end_and_purge(void **state)
 {
 	struct bus b;
 	struct rig r;
-	const struct broker broker = {b.yaml,   count,   raise_limit,
-				      remember, go_back, &b};
+	const struct broker broker = {b.open_yaml, count,   raise_limit,
+				      remember,    go_back, &b};
 
 	bus_open(&b);
 	set_stream(&b, BROKERS_LARGE_BYTES / 2, true);
@@ -219,6 +223,19 @@ static void test_letter_large_transaction_lost_end_and_purge(void **state)
 	brokers_wait(&r, &broker, n + 1, -2);
 
 	stage_wait_ready(&r.stage);
+	rig_finish(&r);
+	bus_close(&b);
+}
+
+static void test_ordeal_of_a_server_that_loses_much(void **state)
+{
+	struct bus b;
+	struct rig r;
+
+	bus_open(&b);
+	set_stream(&b, BROKERS_LARGE_BYTES / 2, true);
+	brokers_lose_much(&r, &(struct broker){b.open_yaml, count, raise_limit,
+					       remember, go_back, &b});
 	rig_finish(&r);
 	bus_close(&b);
 }
@@ -362,7 +379,13 @@ int main(void)
 			test_letter_large_transaction_lost_end_and_purge),
 		cmocka_unit_test(test_ordeal_with_messages_of_others),
 	};
+	const struct CMUnitTest nightly[] = {
+		cmocka_unit_test(test_ordeal_of_a_server_that_loses_much),
+		cmocka_unit_test(nats_cluster_ordeal),
+	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests_name("e2e.nats", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("e2e.nats", tests, NULL, NULL) ||
+	       (ordeal_is_nightly() &&
+		cmocka_run_group_tests(nightly, NULL, NULL));
 }

@@ -306,10 +306,18 @@ static void end(struct ordeal *o)
 	rig_finish(&o->rig);
 }
 
+bool ordeal_is_nightly(void)
+{
+	return stage_setting("SYNOD_KILLS", 0) != 0;
+}
+
 void ordeal_run(const struct ordeal_spec *spec)
 {
-	const int64_t n_kills = stage_setting("SYNOD_KILLS", KILLS);
-	const int64_t n_zombies = stage_setting("SYNOD_ZOMBIES", ZOMBIES);
+	const int64_t n_kills =
+		spec->is_short ? KILLS : stage_setting("SYNOD_KILLS", KILLS);
+	const int64_t n_zombies =
+		spec->is_short ? ZOMBIES
+			       : stage_setting("SYNOD_ZOMBIES", ZOMBIES);
 	/* Not on the stack: the writer outlives a test that fails. */
 	struct ordeal *o = calloc(1, sizeof(*o));
 
@@ -330,6 +338,8 @@ void ordeal_run(const struct ordeal_spec *spec)
 		spec->disturb(spec->ctx, o);
 		ordeal_wait_progress(o);
 	}
+	print_message("%" PRId64 " kills, %" PRId64 " zombies\n", n_kills,
+		      n_zombies);
 	end(o);
 
 	json_decref(o->ids);

@@ -31,6 +31,7 @@ struct ordeal_spec {
 	const char
 		*sync_lines; /* more for the sync, four blanks deep, or NULL */
 	bool creates_tables; /* as acts_define_creating */
+	bool is_short;       /* 3 kills and 1 zombie, also at night */
 	long slower_ms; /* between transactions, for a target that is slow */
 	enum ordeal_promise promise;
 	/* Tells ALL that the target has now, from its beginning, by the
@@ -46,6 +47,8 @@ struct ordeal_spec {
 };
 
 void ordeal_run(const struct ordeal_spec *spec);
+/* SYNOD_KILLS is set: cases that are too long for a push run, too. */
+bool ordeal_is_nightly(void);
 
 /* -- for `read` ------------------------------------------------------------ */
 /* A message in Debezium's format, with or without schema. One of no bytes is a

@@ -176,7 +176,23 @@ static void remember(void *ctx)
 
 static void go_back(void *ctx)
 {
-	peer_restart(ctx);
+	struct peer *p = ctx;
+
+	peer_start(p, SERVER "--port %u", p->port);
+}
+
+static struct broker open_broker(struct peer *p, char yaml[TEXT_BYTES])
+{
+	peer_open(p, "redis-server");
+	peer_start(p, SERVER "--port %u --proto-max-bulk-len 1mb", p->port);
+	order(p, WORDS("ACL", "SETUSER", "default", "-@all", "+acl", "+eval",
+		       "+ping", "+info", "+config", "+save", "+@stream",
+		       "+hmget", "+hget", "+hset", "+exists"));
+	snprintf(yaml, TEXT_BYTES,
+		 "  b: {type: redis, host: 127.0.0.1, port: %u, keep: 500, "
+		 "stream: 'shop:{table}'",
+		 p->port);
+	return (struct broker){yaml, count, raise_limit, remember, go_back, p};
 }
 
 static void test_letter_large_transaction_and_lost_end(void **state)
@@ -184,23 +200,30 @@ static void test_letter_large_transaction_and_lost_end(void **state)
 	char yaml[TEXT_BYTES];
 	struct peer p;
 	struct rig r;
+	const struct broker broker = open_broker(&p, yaml);
 
-	peer_open(&p, "redis-server");
-	peer_start(&p, SERVER "--port %u --proto-max-bulk-len 1mb", p.port);
-	order(&p, WORDS("ACL", "SETUSER", "default", "-@all", "+acl", "+eval",
-			"+ping", "+info", "+config", "+save", "+@stream",
-			"+hmget", "+hget", "+hset", "+exists"));
-	snprintf(yaml, sizeof yaml,
-		 "  b: {type: redis, host: 127.0.0.1, port: %u, keep: 500, "
-		 "stream: 'shop:{table}'}\n",
-		 p.port);
-
-	brokers_live(&r, &(struct broker){yaml, count, raise_limit, remember,
-					  go_back, &p});
+	brokers_live(&r, &broker);
 
 	assert_in_range(number(order(&p, WORDS("XLEN", "shop:item"))), 500,
 			700);
 	rig_finish(&r);
+	peer_close(&p);
+}
+
+static void test_ordeal_of_a_server_that_loses_much(void **state)
+{
+	char yaml[TEXT_BYTES];
+	struct peer p;
+	const struct broker broker = open_broker(&p, yaml);
+	struct rig r;
+
+	brokers_lose_much(&r, &broker);
+
+	order(&p, WORDS("FLUSHALL"));
+	acts_wait_view(&r.stage,
+		       &(struct acts_view){"pair", "", "lacks older changes",
+					   "another name"});
+	rig_close(&r);
 	peer_close(&p);
 }
 
@@ -293,7 +316,12 @@ int main(void)
 		cmocka_unit_test(test_letter_large_transaction_and_lost_end),
 		cmocka_unit_test(test_ordeal_over_tls_behind_entries_of_others),
 	};
+	const struct CMUnitTest nightly[] = {
+		cmocka_unit_test(test_ordeal_of_a_server_that_loses_much),
+	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests_name("e2e.redis", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("e2e.redis", tests, NULL, NULL) ||
+	       (ordeal_is_nightly() &&
+		cmocka_run_group_tests(nightly, NULL, NULL));
 }
