@@ -412,7 +412,8 @@ static void read_others(struct walk *w, const struct config_field *fields,
 	for (const struct yaml_node *key = mapping->first; key;
 	     key = key->next) {
 		if (key->kind != TREE_TEXT ||
-		    find_setting(fields, key->text, key->len))
+		    (!key->is_namesake &&
+		     find_setting(fields, key->text, key->len)))
 			continue;
 		if (others->name)
 			kept.keys[kept.n++] = key;
@@ -435,6 +436,8 @@ static void read_fields(struct walk *w, const struct config_field *fields,
 			continue;
 		const struct yaml_node *key =
 			f->name[0] ? config_schema_key(mapping, f->name) : NULL;
+		if (key && key->is_namesake)
+			key = NULL;
 		if (!key && mapping && f->is_required && w->is_whole)
 			report_missing(w, f, mapping, at);
 		read_field(w, f, key, at);

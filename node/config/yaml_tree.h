@@ -29,8 +29,10 @@ struct yaml_node {
 	struct config_place end; /* TREE_TEXT: behind its last character */
 	const char *text;        /* TREE_TEXT and keys: NUL-terminated */
 	size_t len;
-	bool is_plain;           /* written without quotes */
-	bool is_block;           /* written below a | or > */
+	bool is_plain; /* written without quotes */
+	bool is_block; /* written below a | or > */
+	/* Of a key: a name that people chose, though a setting has it, too. */
+	bool is_namesake;
 	struct yaml_node *first; /* TREE_MAPPING: keys; TREE_LIST: items */
 	struct yaml_node *next;  /* among its brothers */
 	struct yaml_node *value; /* of a key; NULL after a syntax error */

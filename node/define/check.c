@@ -252,7 +252,7 @@ static void check_table(struct check *c, const struct define_sync *s,
 		config_problem_add(c->problems, t->node->place,
 				   PROBLEM_MISSING_KEY,
 				   "the table has no name on '%.64s'", name);
-		if (define_is_setting(name))
+		if (define_is_setting(name) && !define_is_younger_setting(name))
 			config_problem_note(
 				c->problems,
 				"'%.64s' is a setting here: write table: NAME, "

@@ -7,6 +7,79 @@
 #include "node/define/names.h"
 #include "proto/limits.h"
 
+/* -- connections that are called like a setting ------------------------------
+ * In the mapping of a table or a field, connections stand beside settings. The
+ * first release took names that have become settings since, and its definitions
+ * mean what they meant: where such a connection takes part, a text is its. */
+bool define_is_younger_setting(const char *name)
+{
+	static const char *const released[] = {"table", "fields",    "key",
+					       "where", "conflicts", "lossy",
+					       "column"};
+
+	for (size_t i = 0; i < sizeof released / sizeof released[0]; i++)
+		if (strcmp(name, released[i]) == 0)
+			return false;
+	return name[0] && define_is_setting(name);
+}
+
+/* The first item of a list below the key, or the one that stands for it. */
+static struct yaml_node *first_item(const struct yaml_node *mapping,
+				    const char *name)
+{
+	const struct yaml_node *key = mapping->kind == TREE_MAPPING
+					      ? config_schema_key(mapping, name)
+					      : NULL;
+
+	if (!key || !key->value)
+		return NULL;
+	return key->value->kind == TREE_LIST ? key->value->first : key->value;
+}
+
+static void mark_namesake(struct yaml_node *items, const char *name)
+{
+	for (struct yaml_node *i = items; i; i = i->next)
+		for (struct yaml_node *key = i->kind == TREE_MAPPING ? i->first
+								     : NULL;
+		     key; key = key->next)
+			key->is_namesake |= key->kind == TREE_TEXT &&
+					    strcmp(key->text, name) == 0 &&
+					    key->value &&
+					    key->value->kind == TREE_TEXT;
+}
+
+static void mark_member(const struct yaml_node *sync,
+			const struct yaml_node *member)
+{
+	struct yaml_node *tables = first_item(sync, "tables");
+
+	if (member->kind != TREE_TEXT ||
+	    !define_is_younger_setting(member->text))
+		return;
+	mark_namesake(tables, member->text);
+	for (const struct yaml_node *t = tables; t; t = t->next) {
+		mark_namesake(first_item(t, "fields"), member->text);
+		mark_namesake(first_item(t, "key"), member->text);
+	}
+}
+
+static void mark_namesakes(const struct yaml_node *root)
+{
+	static const char *const roles[] = {"between", "from", "to"};
+	const struct yaml_node *syncs = first_item(root, "syncs");
+
+	if (!syncs || syncs->kind != TREE_MAPPING)
+		return;
+	for (const struct yaml_node *s = syncs->first; s; s = s->next)
+		for (size_t i = 0;
+		     s->value && i < sizeof roles / sizeof roles[0]; i++)
+			for (const struct yaml_node *m =
+				     first_item(s->value, roles[i]);
+			     m; m = m->next)
+				mark_member(s->value, m);
+}
+
+/* -- reading --------------------------------------------------------------- */
 /* The schema begins with an empty target. */
 static void read_settings(struct define_text *d,
 			  struct config_problems *problems)
@@ -38,6 +111,7 @@ read_text(const Synod__Definition__Definition *current, struct bytes text,
 		define_lists_read(d, current, problems);
 		problems->folds = d->n_lists > 0;
 		define_sites_write_out(d, problems);
+		mark_namesakes(d->tree.root);
 		read_settings(d, problems);
 		define_check(d, kinds, problems);
 	}

@@ -220,6 +220,9 @@ struct define_text {
 const struct config_field *define_fields(void);
 /* In the mapping of a table or a field this key is no connection. */
 bool define_is_setting(const char *name);
+/* One that the first release lacked: it gives way to a connection of its name.
+ */
+bool define_is_younger_setting(const char *name);
 
 /* -- lists.c: which sites there are --------------------------------- */
 /* Into d->lists, from its tree. Where that has no connections: those in force;

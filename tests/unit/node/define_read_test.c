@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "define_fake.h"
+#include "node/define/text.h"
 #include "node/define/where.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
@@ -52,6 +53,37 @@ static void assert_says(const char *text, const char *const *expected)
 	"  b: { type: sqlite, path: b.db }\n" \
 	"syncs:\n"                            \
 	"  s:\n"
+
+/* The first release had none of these settings. */
+static void test_connection_keeps_a_name_that_became_a_setting(void **state)
+{
+	static const char *const names[] = {"types", "except",  "names",
+					    "holds", "deletes", "refers_to",
+					    "value"};
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		const char *k = names[i];
+		char text[512], *shown = NULL;
+
+		snprintf(text, sizeof text,
+			 "synod: 1\nconnections:\n"
+			 "  a: { type: sqlite, path: a.db }\n"
+			 "  %s: { type: sqlite, path: b.db }\n"
+			 "syncs:\n  s:\n    from: a\n    to: %s\n    tables:\n"
+			 "      - { table: t, %s: u, key: { a: id, %s: nr },\n"
+			 "          fields: [{ a: x, %s: y }] }\n",
+			 k, k, k, k, k);
+		struct define_text *d = read_text(text, &shown);
+
+		assert_string_equal(shown, "");
+		const struct define_table *t = &d->syncs[0].tables[0];
+		assert_string_equal(define_side(t, k, NULL), "u");
+		assert_string_equal(define_column(&t->keys[0], k, NULL), "nr");
+		assert_string_equal(define_column(&t->fields[0], k, NULL), "y");
+		define_text_free(d);
+		free(shown);
+	}
+}
 
 static void test_shortest_definition_is_read(void **state)
 {
@@ -412,6 +444,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_shortest_definition_is_read),
+		cmocka_unit_test(
+			test_connection_keeps_a_name_that_became_a_setting),
 		cmocka_unit_test(test_all_problems_are_shown_at_once),
 		cmocka_unit_test(test_what_is_not_built_is_named),
 		cmocka_unit_test(test_who_takes_part_must_be_clear),

@@ -82,6 +82,21 @@ static void test_released_kinds_tell_what_old_logs_assume(void **state)
 	}
 }
 
+/* A released node would get a task of a kind that it does not have. */
+static void test_no_later_kind_is_taken_at_the_released_level(void **state)
+{
+	fake_world.level = LEVEL_UNTOLD - 1;
+	for (size_t i = 0; connectors_at(i); i++) {
+		const struct connector *c = connectors_at(i);
+
+		if (c->kind != NATIVE_NONE)
+			continue;
+		other.traits = c->traits;
+		expect("other", TO,
+		       "type other needs a cluster whose nodes are all");
+	}
+}
+
 static void test_groups_of_each_kind_are_whole(void **state)
 {
 	struct connector c = connector_postgres;
@@ -190,6 +205,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_definition_says_what_a_new_kind_does_not_tell),
 		cmocka_unit_test(test_released_kinds_tell_what_old_logs_assume),
+		TEST(test_no_later_kind_is_taken_at_the_released_level),
 		cmocka_unit_test(test_groups_of_each_kind_are_whole),
 		TEST(test_new_kind_is_among_those_that_there_are),
 		TEST(test_kind_without_capture_is_no_source),
