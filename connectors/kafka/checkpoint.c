@@ -56,10 +56,11 @@ bool kafka_checkpoint_parse(struct bytes value, struct kafka_checkpoint *out)
 	    !read_number(value, "\"piece\"", &piece) ||
 	    !read_number(value, "\"loose_ms\"", &c.loose_ms) ||
 	    !read_number(value, "\"layout\"", &c.layout) ||
-	    !read_number(value, "\"table\"", &c.table_id) ||
-	    !read_number(value, "\"naming\"", &c.naming) ||
 	    ordinal > UINT32_MAX || piece > UINT32_MAX)
 		return false;
+	/* A record without these says of no table that it had its topic. */
+	(void)read_number(value, "\"table\"", &c.table_id);
+	(void)read_number(value, "\"naming\"", &c.naming);
 	c.sent.ordinal = (uint32_t)ordinal;
 	c.sent.piece = (uint32_t)piece;
 	*out = c;

@@ -104,6 +104,13 @@ static void test_checkpoint_is_read_whole_or_not_at_all(void **state)
 		kafka_checkpoint_parse(bytes_of_text("{\"index\":5}"), &c));
 	assert_true(kafka_checkpoint_parse(bytes_of_text(whole), &c));
 	assert_true(c.index == 5 && c.sent.piece == 8 && c.loose_ms == 9);
+	assert_true(c.table_id == 2 && c.naming == 3);
+
+	assert_true(kafka_checkpoint_parse(
+		bytes_of_text("{\"index\":5,\"sent\":0,\"ordinal\":0,"
+			      "\"piece\":0,\"loose_ms\":0,\"layout\":0}"),
+		&c));
+	assert_true(c.index == 5 && c.table_id == 0);
 }
 
 static void test_position_is_read_whole_or_not_at_all(void **state)
