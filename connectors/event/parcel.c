@@ -24,6 +24,16 @@ static void drop_sent(struct event_messages *made,
 	made->n = n;
 }
 
+static int weigh_all(const struct parcel_sink *sink,
+		     const struct event_messages *made, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < made->n; i++)
+		rc = sink->weigh(sink->ctx, &made->list[i], e);
+	return rc;
+}
+
 /* A row that is refused is no error here. Those behind it are only looked at,
  * so that one try names all that stand in the way. */
 static int add_row(struct packing *k, size_t at, struct err *e)
@@ -39,7 +49,9 @@ static int add_row(struct packing *k, size_t at, struct err *e)
 	if (rc == 0 && sink->behind)
 		drop_sent(&made, sink->behind);
 	if (rc == 0) {
-		rc = sink->fit(sink->ctx, row, &made, &p->arena, &why);
+		rc = sink->fit
+			     ? sink->fit(sink->ctx, row, &made, &p->arena, &why)
+			     : weigh_all(sink, &made, &why);
 		/* The broker's limit may have been raised since the open. Only
 		 * one that knows its place is opened anew to find that out: the
 		 * others would get the front of the group twice. */

@@ -23,8 +23,10 @@ struct parcel_sink {
 	/* The broker knows the place of the last message that it took, and this
 	 * is it: those up to it are left out. NULL: it does not. */
 	const struct event_place *behind;
-	/* Makes the messages of a row what is to be sent; what it adds lives in
-	 * the arena. ERR_DATA: the broker would refuse one of them. */
+	/* ERR_DATA: the broker would refuse it. */
+	int (*weigh)(void *ctx, const struct event_message *m, struct err *e);
+	/* In its place, where the messages of a row are not yet what is to be
+	 * sent; what it adds lives in the arena. */
 	int (*fit)(void *ctx, const struct apply_row *row,
 		   struct event_messages *messages, struct arena *arena,
 		   struct err *e);

@@ -262,7 +262,8 @@ static int send_records(void *ctx, struct parcel *p, struct err *e)
 int kinesis_write(struct apply_handle *h, const struct apply_group *g,
 		  struct apply_rejects *rejects, struct err *e)
 {
-	const struct parcel_sink sink = {h, NULL, fit_records, send_records};
+	const struct parcel_sink sink = {
+		.ctx = h, .fit = fit_records, .send = send_records};
 
 	return parcel_write(h->maker, &sink, g, rejects, e);
 }

@@ -217,7 +217,8 @@ static int send_messages(void *ctx, struct parcel *p, struct err *e)
 int mqtt_apply_write(struct apply_handle *h, const struct apply_group *g,
 		     struct apply_rejects *rejects, struct err *e)
 {
-	const struct parcel_sink sink = {h, NULL, fit_messages, send_messages};
+	const struct parcel_sink sink = {
+		.ctx = h, .fit = fit_messages, .send = send_messages};
 	const int64_t alive_ms = (int64_t)h->visit.welcome.keep_alive_s * 1000;
 
 	/* A broker that insists on a keep-alive has hung up meanwhile. With a

@@ -59,9 +59,9 @@ static size_t header_bytes(const struct apply_handle *h,
 	return len;
 }
 
-static int weigh(const struct apply_handle *h, const struct event_message *m,
-		 struct err *e)
+static int weigh(void *ctx, const struct event_message *m, struct err *e)
 {
+	const struct apply_handle *h = ctx;
 	const size_t head = header_bytes(h, m);
 
 	if (head > HEADER_BYTES_MAX)
@@ -77,17 +77,6 @@ static int weigh(const struct apply_handle *h, const struct event_message *m,
 		       "max_payload, and replay it",
 		       head + m->value.len, h->link.stream,
 		       h->stream.message_bytes_max);
-}
-
-static int fit_messages(void *ctx, const struct apply_row *row,
-			struct event_messages *messages, struct arena *arena,
-			struct err *e)
-{
-	int rc = 0;
-
-	for (size_t i = 0; rc == 0 && i < messages->n; i++)
-		rc = weigh(ctx, &messages->list[i], e);
-	return rc;
 }
 
 /* The checkpoint in it holds of a stream that ends with this message. */
@@ -223,8 +212,10 @@ static int send_parcel(void *ctx, struct parcel *p, struct err *e)
 int nats_apply_write(struct apply_handle *h, const struct apply_group *g,
 		     struct apply_rejects *rejects, struct err *e)
 {
-	const struct parcel_sink sink = {h, &h->mark.place, fit_messages,
-					 send_parcel};
+	const struct parcel_sink sink = {.ctx = h,
+					 .behind = &h->mark.place,
+					 .weigh = weigh,
+					 .send = send_parcel};
 
 	return parcel_write(h->maker, &sink, g, rejects, e);
 }

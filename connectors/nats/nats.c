@@ -121,9 +121,8 @@ static void warn_of_losses(const struct option_source *o,
 			out, false, NULL, NULL,
 			"the stream %s has one replica: a power cut takes "
 			"back what its server has not synced; that is sent "
-			"again, "
-			"and readers who had it get it twice: give it three "
-			"replicas",
+			"again, and readers who had it get it twice: give it "
+			"three replicas",
 			stream);
 }
 

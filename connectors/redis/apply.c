@@ -286,9 +286,9 @@ static int send_parcel(void *ctx, struct parcel *p, struct err *e)
 	return rc;
 }
 
-static int weigh(const struct apply_handle *h, const struct event_message *m,
-		 struct err *e)
+static int weigh(void *ctx, const struct event_message *m, struct err *e)
 {
+	const struct apply_handle *h = ctx;
 	size_t len = m->key.len > m->value.len ? m->key.len : m->value.len;
 
 	for (size_t i = 0; h->is_extended && i < m->n_headers; i++)
@@ -302,22 +302,13 @@ static int weigh(const struct apply_handle *h, const struct event_message *m,
 		       len, h->bulk_bytes_max);
 }
 
-static int fit_entries(void *ctx, const struct apply_row *row,
-		       struct event_messages *messages, struct arena *arena,
-		       struct err *e)
-{
-	int rc = 0;
-
-	for (size_t i = 0; rc == 0 && i < messages->n; i++)
-		rc = weigh(ctx, &messages->list[i], e);
-	return rc;
-}
-
 int redis_apply_write(struct apply_handle *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e)
 {
-	const struct parcel_sink sink = {h, &h->at.place, fit_entries,
-					 send_parcel};
+	const struct parcel_sink sink = {.ctx = h,
+					 .behind = &h->at.place,
+					 .weigh = weigh,
+					 .send = send_parcel};
 
 	return parcel_write(h->maker, &sink, g, rejects, e);
 }
