@@ -122,7 +122,7 @@ int account_forget(struct work *w, struct err *e)
 	return note_drop(w->d, shape_note(w->d, w->s, w->key, ""), e);
 }
 
-int account_claim(struct work *w, const char *state, struct err *e)
+int account_adopt(struct work *w, const char *state, struct err *e)
 {
 	const int rc = read_note(w, e);
 

@@ -74,7 +74,7 @@ static int show_row(struct directory *d, const struct late *l, struct err *e)
 		return rc;
 	if (l->is_delete && d->disables && account_is_off(d, &w.entry))
 		return account_note(&w, NOTE_GONE, e);
-	return made ? account_claim(&w, NOTE_KEPT, e) : 0;
+	return made ? account_adopt(&w, NOTE_KEPT, e) : 0;
 }
 
 /* The session of the write is mostly broken, or its bell was rung. */

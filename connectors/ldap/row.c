@@ -263,7 +263,7 @@ static int update(struct work *w, struct err *e)
 	struct name_first name;
 	int rc = read_name(w, &name, e);
 
-	if (rc || (rc = account_claim(w, NOTE_KEPT, e)) ||
+	if (rc || (rc = account_adopt(w, NOTE_KEPT, e)) ||
 	    (rc = find_new_name(w, &rdn, e)))
 		return rc;
 	if (!container)
@@ -360,7 +360,7 @@ static int take_away(struct work *w, struct err *e)
 	    (rc = account_note(w, NOTE_GONE, e)) == 0)
 		rc = account_turn(w, true, 0, e);
 	if (rc == 0 && !w->d->disables)
-		rc = account_claim(w, NOTE_MOVED, e);
+		rc = account_adopt(w, NOTE_MOVED, e);
 	if (rc == 0 && w->d->move_to && (rc = move_away(w, e)) == 0)
 		rc = refer_arrive(w->r, w->entry.dn, e);
 	return rc ? rc : !was_gone;

@@ -37,7 +37,7 @@ int row_modify(struct work *w, const struct entry_changes *c, struct err *e);
 /* state: NOTE_. */
 int account_note(struct work *w, const char *state, struct err *e);
 /* Likewise, but an entry that is ours to enable stays so. */
-int account_claim(struct work *w, const char *state, struct err *e);
+int account_adopt(struct work *w, const char *state, struct err *e);
 int account_forget(struct work *w, struct err *e);
 bool account_is_off(const struct directory *d, const struct entry *entry);
 /* bits_gone: of an account of Active Directory, cleared on the way. */

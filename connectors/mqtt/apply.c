@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "connectors/event/parcel.h"
-#include "connectors/mqtt/bookmark.h"
+#include "connectors/mqtt/checkpoint.h"
 #include "connectors/mqtt/mqtt.h"
 #include "connectors/text.h"
 
@@ -21,7 +21,8 @@ struct apply_handle {
 	struct event_maker *maker;
 	bool retains;
 	size_t bytes_max;
-	char bookmark[BOOKMARK_TOPIC_BYTES]; /* its topic; "": none is kept */
+	char checkpoint[CHECKPOINT_TOPIC_BYTES]; /* its topic; "": none is kept
+						  */
 	int64_t sync_s;
 };
 
@@ -49,12 +50,12 @@ int mqtt_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	h->bytes_max = strtoul(option_find(&options, "message_kib"), NULL, 10)
 		       << 10;
 	h->sync_s = strtol(option_find(&options, "sync_s"), NULL, 10);
-	bookmark_topic(&setup->target, setup->task_id, h->bookmark);
+	mqtt_checkpoint_topic(&setup->target, setup->task_id, h->checkpoint);
 	if (wait_bell_open(&h->bell, e) ||
 	    event_open(&h->setup, &options, &mqtt_manner, &h->maker, e) ||
 	    connect_broker(h, e))
 		goto fail;
-	if ((h->retains || h->bookmark[0]) && h->visit.welcome.lacks_retain) {
+	if ((h->retains || h->checkpoint[0]) && h->visit.welcome.lacks_retain) {
 		err_set(e, ERR_INVALID,
 			"the broker retains no messages; set retain: false, "
 			"and no checkpoint");
@@ -62,8 +63,9 @@ int mqtt_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	}
 	/* Behind our own connection, which a restart from now on breaks. */
 	*applied_index = setup->known_index;
-	if (h->bookmark[0] && bookmark_read(&h->setup.target, h->bookmark,
-					    &h->bell, applied_index, e))
+	if (h->checkpoint[0] &&
+	    mqtt_checkpoint_read(&h->setup.target, h->checkpoint, &h->bell,
+				 applied_index, e))
 		goto fail;
 	if (h->bytes_max > h->visit.welcome.bytes_max)
 		h->bytes_max = h->visit.welcome.bytes_max;
@@ -209,8 +211,9 @@ static int send_messages(void *ctx, struct parcel *p, struct err *e)
 	}
 	if (n)
 		h->used_ms = wait_now_ms();
-	return p->ends_group && h->bookmark[0]
-		       ? bookmark_store(v, h->bookmark, p->group->to_index, e)
+	return p->ends_group && h->checkpoint[0]
+		       ? mqtt_checkpoint_store(v, h->checkpoint,
+					       p->group->to_index, e)
 		       : 0;
 }
 
@@ -222,9 +225,9 @@ int mqtt_apply_write(struct apply_handle *h, const struct apply_group *g,
 	const int64_t alive_ms = (int64_t)h->visit.welcome.keep_alive_s * 1000;
 
 	/* A broker that insists on a keep-alive has hung up meanwhile. With a
-	 * bookmark flushes keep it alive, and a new connection would hide a
+	 * checkpoint flushes keep it alive, and a new connection would hide a
 	 * restart. */
-	if (alive_ms && !h->bookmark[0] &&
+	if (alive_ms && !h->checkpoint[0] &&
 	    wait_now_ms() - h->used_ms > alive_ms && connect_broker(h, e))
 		return e->code;
 	return parcel_write(h->maker, &sink, g, rejects, e);
@@ -235,7 +238,7 @@ int mqtt_apply_flush(struct apply_handle *h, struct err *e)
 {
 	struct packet answer;
 
-	if (!h->bookmark[0])
+	if (!h->checkpoint[0])
 		return 0;
 	packet_empty(&h->visit.out, PACKET_PINGREQ);
 	const int rc = visit_send(&h->visit, e);
@@ -245,5 +248,5 @@ int mqtt_apply_flush(struct apply_handle *h, struct err *e)
 
 int64_t mqtt_apply_unsynced_us(const struct apply_handle *h)
 {
-	return h->bookmark[0] ? 2 * h->sync_s * 1000 * 1000 : 0;
+	return h->checkpoint[0] ? 2 * h->sync_s * 1000 * 1000 : 0;
 }

@@ -6,7 +6,7 @@
 
 #include "connectors/event/kind.h"
 #include "connectors/inflow/inflow.h"
-#include "connectors/mqtt/bookmark.h"
+#include "connectors/mqtt/checkpoint.h"
 
 enum { SYNC_S_MAX = 86400 };
 
@@ -129,18 +129,18 @@ static int mqtt_check(const struct connector_target *t,
 	return 0;
 }
 
-static int forget_bookmark(const struct connector_target *t, uint32_t task_id,
-			   struct err *e)
+static int forget_checkpoint(const struct connector_target *t, uint32_t task_id,
+			     struct err *e)
 {
-	char topic[BOOKMARK_TOPIC_BYTES];
+	char topic[CHECKPOINT_TOPIC_BYTES];
 	struct visit v;
 
-	bookmark_topic(t, task_id, topic);
+	mqtt_checkpoint_topic(t, task_id, topic);
 	if (!topic[0])
 		return 0;
 	if (visit_open(&v, t, (struct packet_login){.client = ""}, NULL, e))
 		return e->code;
-	const int rc = bookmark_store(&v, topic, 0, e);
+	const int rc = mqtt_checkpoint_store(&v, topic, 0, e);
 
 	visit_close(&v);
 	return rc;
@@ -154,7 +154,7 @@ static int mqtt_forget(const struct connector_target *t, uint32_t task_id,
 	mqtt_client(t, task_id, client);
 	return task_kind(task_id) == TASK_CAPTURE
 		       ? visit_once(t, client, e)
-		       : forget_bookmark(t, task_id, e);
+		       : forget_checkpoint(t, task_id, e);
 }
 
 const struct connector connector_mqtt = {

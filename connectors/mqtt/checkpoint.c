@@ -1,4 +1,4 @@
-#include "connectors/mqtt/bookmark.h"
+#include "connectors/mqtt/checkpoint.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,8 +8,8 @@
 
 enum { NUMBER_BYTES = 24, PACKETS_MAX = 16 };
 
-void bookmark_topic(const struct connector_target *t, uint32_t task_id,
-		    char out[BOOKMARK_TOPIC_BYTES])
+void mqtt_checkpoint_topic(const struct connector_target *t, uint32_t task_id,
+			   char out[CHECKPOINT_TOPIC_BYTES])
 {
 	const char *head =
 		option_find(&(struct option_source){t, connector_mqtt.options},
@@ -17,7 +17,7 @@ void bookmark_topic(const struct connector_target *t, uint32_t task_id,
 
 	out[0] = 0;
 	if (head)
-		snprintf(out, BOOKMARK_TOPIC_BYTES, "%.200s/%.8s-%" PRIu32,
+		snprintf(out, CHECKPOINT_TOPIC_BYTES, "%.200s/%.8s-%" PRIu32,
 			 head, t->cluster, task_id);
 }
 
@@ -71,8 +71,9 @@ static int ask(struct visit *v, const char *topic, uint64_t *index,
 		       "broker's ACL lets this user read it");
 }
 
-int bookmark_read(const struct connector_target *t, const char *topic,
-		  const struct wait_bell *bell, uint64_t *index, struct err *e)
+int mqtt_checkpoint_read(const struct connector_target *t, const char *topic,
+			 const struct wait_bell *bell, uint64_t *index,
+			 struct err *e)
 {
 	struct visit v;
 	int rc =
@@ -85,8 +86,8 @@ int bookmark_read(const struct connector_target *t, const char *topic,
 	return rc ? err_wrap(e, topic) : 0;
 }
 
-int bookmark_store(struct visit *v, const char *topic, uint64_t index,
-		   struct err *e)
+int mqtt_checkpoint_store(struct visit *v, const char *topic, uint64_t index,
+			  struct err *e)
 {
 	char text[NUMBER_BYTES] = "";
 	struct packet answer;
