@@ -17,8 +17,8 @@ void mqtt_checkpoint_topic(const struct connector_target *t, uint32_t task_id,
 
 	out[0] = 0;
 	if (head)
-		snprintf(out, CHECKPOINT_TOPIC_BYTES, "%.200s/%.8s-%" PRIu32,
-			 head, t->cluster, task_id);
+		snprintf(out, CHECKPOINT_TOPIC_BYTES, "%.*s/%.8s-%" PRIu32,
+			 CHECKPOINT_HEAD_MAX, head, t->cluster, task_id);
 }
 
 static int send_text(struct visit *v, const char *topic, const char *text,

@@ -6,7 +6,10 @@
 
 #include "connectors/mqtt/visit.h"
 
-enum { CHECKPOINT_TOPIC_BYTES = 256 };
+enum {
+	CHECKPOINT_HEAD_MAX = 200, /* bytes of the option `checkpoint` */
+	CHECKPOINT_TOPIC_BYTES = 256
+};
 
 /* "": the option `checkpoint` is not set. */
 void mqtt_checkpoint_topic(const struct connector_target *t, uint32_t task_id,

@@ -122,10 +122,12 @@ static int mqtt_check(const struct connector_target *t,
 			"a broker that is killed loses what it has not saved "
 			"(mosquitto: 30 minutes), and nobody notices; with "
 			"checkpoint: synod it gets that again");
-	else if (!head[0] || head[0] == '$' || strpbrk(head, "+#"))
+	else if (!head[0] || head[0] == '$' || strpbrk(head, "+#") ||
+		 strlen(head) > CHECKPOINT_HEAD_MAX)
 		connector_find(out, true, NULL, NULL,
-			       "option checkpoint: write a topic without + and "
-			       "#, and without $ in front");
+			       "option checkpoint: write a topic of up to %d "
+			       "bytes, without + and #, and without $ in front",
+			       CHECKPOINT_HEAD_MAX);
 	return 0;
 }
 
