@@ -17,12 +17,15 @@ static uint64_t max_of(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
-/* What was not flushed may go with any crash. */
+/* What was not flushed may go with any crash; but readers of a target that only
+ * syncs later may have had it. */
 static void tell_older(struct apply *a, uint64_t applied)
 {
-	const uint64_t had = max_of(
-		max_of(a->lost, a->spec->hint_applied),
-		a->spec->connector->apply.flush ? a->settled : a->applied);
+	const struct connector_apply *target = &a->spec->connector->apply;
+	const uint64_t had =
+		max_of(max_of(a->lost, a->spec->hint_applied),
+		       target->flush && !target->unsynced_us ? a->settled
+							     : a->applied);
 
 	/* A copy that was made anew is compared, and says so itself. */
 	if (applied >= had || a->older.than == had || !a->ports->event ||
