@@ -1,6 +1,6 @@
 """Stands between a sync and moto, and refuses what Kinesis may refuse.
 
-    kinesis_proxy.py PORT MOTO_PORT
+    kinesis_proxy.py PORT MOTO_PORT SEED
 
 It makes the stream "item". The file "records" has what boto3 has read from that
 so far, one a line, and "faults" what was refused. While there is a file
@@ -18,7 +18,8 @@ import time
 
 import boto3
 
-PORT, MOTO_PORT = map(int, sys.argv[1:])
+PORT, MOTO_PORT, SEED = map(int, sys.argv[1:])
+random.seed(SEED)
 TOO_FAST = "ProvisionedThroughputExceededException"
 faults = collections.Counter()
 

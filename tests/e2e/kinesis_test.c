@@ -50,7 +50,8 @@ static void test_the_ordeal_loses_nothing(void **state)
 	peer_open(&moto, MOTO_HOME "/bin/moto_server");
 	peer_open(&proxy, MOTO_HOME "/bin/python");
 	peer_start(&moto, "-H 127.0.0.1 -p %u", moto.port);
-	peer_start(&proxy, "'%s' %u %u", PROXY_PATH, proxy.port, moto.port);
+	peer_start(&proxy, "'%s' %u %u %llu", PROXY_PATH, proxy.port, moto.port,
+		   (unsigned long long)rig_seed());
 	snprintf(connection, sizeof connection,
 		 "  b: {type: kinesis, endpoint: 'http://127.0.0.1:%u', "
 		 "stream: '{table}', access_key: secret://aws, "

@@ -133,7 +133,7 @@ static void freeze_at_the_door(void *ctx, struct ordeal *o)
 {
 	struct stage *s = &ordeal_rig(o)->stage;
 
-	if (getenv("SYNOD_KILLS"))
+	if (ordeal_is_nightly())
 		freeze_within_a_write(o);
 	for (int64_t i = 0; i < *(const int64_t *)ctx; i++) {
 		const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
