@@ -59,9 +59,8 @@ const char *connector_flaw(const struct connector *c)
 		{"apply", !a->open + !a->write + !a->interrupt + !a->close, 4,
 		 true},
 		{"references", !a->refer + !a->is_referred, 2, a->open},
-		{"copies",
-		 !a->checkpoint + !a->look + !a->find + !a->count + !a->run, 5,
-		 a->open && r->open},
+		{"copies", !a->checkpoint + !a->look, 2, a->open && r->open},
+		{"traces", !a->find + !a->count + !a->run, 3, a->look != NULL},
 		{"waiting", !a->is_told + !a->commit, 2, a->open},
 		{"read",
 		 !r->open + !r->next + !r->find + !r->estimate + !r->interrupt +

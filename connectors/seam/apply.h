@@ -242,7 +242,7 @@ struct connector_apply {
 	 * (connectors/numbers.h); else one whose new partitions would refuse
 	 * the application. Between two groups. NULL: nobody can tell. */
 	int (*numbers)(struct apply_handle *h, struct err *e);
-	/* -- of copies; between two groups; all of these, or NULL -- */
+	/* -- of copies; between two groups; both, or NULL -- */
 	/* The checkpoint as the target has it now; 0: none. */
 	int (*checkpoint)(struct apply_handle *h, uint64_t *out, struct err *e);
 	/* The table at this place of the setup, at the cost of two rows.
@@ -250,6 +250,7 @@ struct connector_apply {
 	 * The handle goes on behind these. */
 	int (*look)(struct apply_handle *h, size_t table,
 		    struct apply_sight *out, struct err *e);
+	/* -- of their traces; all three, or NULL: then the stamp is all -- */
 	/* A digest of what is there under the key of a CHANGE_ABSENT; 0: no
 	 * row. Errors as of look. */
 	int (*find)(struct apply_handle *h, const struct apply_row *row,
