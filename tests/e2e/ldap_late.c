@@ -6,6 +6,7 @@
 
 enum { CLEAR_PORT = 389 };
 
+/* The key is an attribute that a contact of Active Directory has, too. */
 static const char DEFINITION[] =
 	"synod: 1\nconnections:\n%s"
 	"  c: { type: ldap, url: 'ldap://127.0.0.1:%u', tls: disable, %s,\n"
@@ -13,7 +14,7 @@ static const char DEFINITION[] =
 	"       on_delete: remove }\n"
 	"syncs:\n  late:\n    from: a\n    to: c\n    tables:\n"
 	"      - a: public.guest\n        c: %s\n"
-	"        key: { a: no, c: employeeNumber }\n"
+	"        key: { a: no, c: telephoneNumber }\n"
 	"        fields: [{ a: name, c: cn }, { a: last, c: sn }]\n";
 
 struct story {
@@ -37,7 +38,7 @@ static void freeze_at(struct story *t, const char *sql, const char *text)
 	t->zombie = stage_owner(s, APPLY);
 	fleet_freeze(s->fleet, t->zombie);
 	*fleet_asked(s->fleet) = (t->zombie + 1) % STAGE_NODES;
-	ldap_rig_wait(t->r, "(employeeNumber=*)", text);
+	ldap_rig_wait(t->r, "(telephoneNumber=*)", text);
 }
 
 static void thaw(struct story *t)
@@ -97,10 +98,10 @@ void ldap_late_run(struct ldap_rig *r, bool is_active)
 
 	ldap_rig_write(r, "dn: cn=Theirs," LDAP_RIG_STAFF "\n"
 			  "objectClass: inetOrgPerson\nsn: T\n"
-			  "employeeNumber: 9\n");
+			  "telephoneNumber: 9\n");
 	link_once(&r->rig.a,
-		  "CREATE TABLE guest (no text PRIMARY KEY, name text, last "
-		  "text); INSERT INTO guest VALUES ('1', 'Al', 'First')");
+		  "CREATE TABLE public.guest (no text PRIMARY KEY, name text, "
+		  "last text); INSERT INTO guest VALUES ('1', 'Al', 'First')");
 	stage_definef(&r->rig.stage, DEFINITION, r->rig.a.yaml, port,
 		      is_active ? "kind: active-directory, "
 				  "bind: administrator@example.test"
@@ -111,6 +112,6 @@ void ldap_late_run(struct ldap_rig *r, bool is_active)
 	old_value_goes(&t, is_active);
 	twin_goes(&t);
 	ghost_goes(&t);
-	assert_int_equal(ldap_rig_count(r, "(employeeNumber=*)"), 3);
+	assert_int_equal(ldap_rig_count(r, "(telephoneNumber=*)"), 3);
 	snag_close(t.snag);
 }
