@@ -15,7 +15,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-enum { LEVEL_FIRST = 1, LEVEL_NOW = 3 };
+enum { LEVEL_FIRST = 1, LEVEL_NOW = 4 };
 
 /* From this level on: what a batch holds is no message and has no line there,
  * its changes may have times of their own (proto/change.h); a dead letter tells

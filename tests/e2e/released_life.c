@@ -394,7 +394,7 @@ static void replace_a_founder(struct life *l)
 
 static void use_what_was_refused(struct life *l)
 {
-	wait_said(l, N1, "events", "all nodes speak level 3");
+	wait_said(l, N1, "events", "all nodes speak level 4");
 	expect(l, 0, "", "$new secret set crm <ext %s", at(l, N1));
 	expect(l, 0, "", "$new limit set log 1GiB %s", at(l, N1));
 	replace_a_founder(l);
@@ -445,7 +445,7 @@ static void restore(struct life *l)
 	release_end(l->stage, N1, RELEASE_LOST);
 	expect(l, 0, "only member",
 	       "$newd --config n1.yaml --restore fleet.backup");
-	expect_no_way_back(l, N1, "speaks level 3");
+	expect_no_way_back(l, N1, "speaks level 4");
 	release_start(l->stage, N1, NULL);
 }
 
