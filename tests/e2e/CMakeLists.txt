@@ -431,3 +431,7 @@ if(LDAP_FOUND)
   set_tests_properties(e2e.ldap_active PROPERTIES
     LABELS "it;nightly" TIMEOUT 900 RUN_SERIAL ON)
 endif()
+
+foreach(topic brokers conflicts files health keyless retries rollback setup)
+  include(${CMAKE_CURRENT_SOURCE_DIR}/${topic}.cmake OPTIONAL)
+endforeach()
