@@ -2,7 +2,8 @@ synod_room(synod_base
   SOURCES
     arena.c base64.c bytes.c check.c clock.c digest.c err.c fault.c fingerprint.c
     histogram.c kv.c log.c log_json.c log_quote.c log_recent.c mailbox.c map.c
-    metrics.c metrics_expose.c phrase.c ring.c rng.c shell.c siphash.c thread.c
+    metrics.c metrics_expose.c phrase.c progress.c ring.c rng.c shell.c siphash.c
+    thread.c
   NEEDS Threads::Threads PkgConfig::XXHASH m)
 
 # One file for processors that have AVX2; digest.c asks at run time.

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "base/progress.h"
 #include "connectors/session/reach.h"
 
 #include <curl/curl.h>
@@ -271,7 +272,9 @@ static int transfer_error(const struct aws *a, CURLcode code, struct err *e)
 
 static int transfer(struct aws *a, struct err *e)
 {
-	for (int n = 0;; curl_multi_poll(a->multi, NULL, 0, POLL_MS, NULL)) {
+	for (int n = 0;; curl_multi_poll(a->multi, NULL, 0, POLL_MS, &n)) {
+		if (n > 0)
+			progress_note();
 		if (atomic_exchange(&a->is_interrupted, false))
 			return err_set(e, ERR_CLOSED, "interrupted");
 		if (curl_multi_perform(a->multi, &n))

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/progress.h"
 #include "connectors/http/client_inner.h"
 
 enum {
@@ -262,7 +263,11 @@ static void run(struct client *c, struct call *call)
 
 		if (!wait_us && !is_running(c))
 			return;
-		if (collect(c))
+		const bool has_ended = collect(c);
+		/* To wait for the rate limit is no stall. */
+		if (has_ended || !is_running(c))
+			progress_note();
+		if (has_ended)
 			continue;
 		if (!wait_us || wait_us > WAIT_MAX_US)
 			wait_us = WAIT_MAX_US;

@@ -13,7 +13,7 @@
 enum {
 	UNANSWERED_MAX = 4096,
 	KEEP_ALIVE_S = 60,
-	PING_MS = 5000,
+	PING_MS = 2000,
 	PLACE_BYTES = 32
 };
 
@@ -203,8 +203,10 @@ int mqtt_capture_confirm(struct capture_handle *h, struct bytes position,
 
 void mqtt_capture_figures(struct capture_handle *h, struct capture_figures *out)
 {
-	*out = (struct capture_figures){.is_connected = h->visit.socket != NULL,
-					.position_us = h->newest_us};
+	*out = (struct capture_figures){
+		.is_connected = h->visit.socket != NULL,
+		.silent_ms = h->asked_ms ? wait_now_ms() - h->asked_ms : 0,
+		.position_us = h->newest_us};
 }
 
 void mqtt_capture_interrupt(struct capture_handle *h)

@@ -123,6 +123,7 @@ void my_capture_figures(struct capture_handle *h, struct capture_figures *out)
 	h->figures.load_held_hint = "it goes on when that one ends; XA RECOVER "
 				    "lists those that are prepared";
 	*out = h->figures;
+	out->silent_ms = h->heard_ms ? wait_now_ms() - h->heard_ms : 0;
 }
 
 void my_capture_interrupt(struct capture_handle *h)

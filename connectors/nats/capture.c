@@ -384,6 +384,9 @@ void nats_capture_figures(struct capture_handle *h, struct capture_figures *out)
 {
 	*out = (struct capture_figures){
 		.is_connected = true,
+		.silent_ms = h->n_owed && !h->setup.n_paused
+				     ? wait_now_ms() - h->heard_ms
+				     : 0,
 		.position_us = (int64_t)(h->at.time_ns / 1000)};
 }
 

@@ -256,17 +256,22 @@ static bool must_go_on(const struct capture_handle *h,
 static int wait_for_more(struct capture_handle *h, int64_t left_ms,
 			 const struct change_writer *w, struct err *e)
 {
+	enum { PING_MS = 2000 };
+	const int64_t silent_ms = wait_now_ms() - h->heard_ms;
 	int64_t wait_ms = left_ms;
 
+	/* A server that hears from us sends nothing unasked, so an idle one
+	 * could not be told from a frozen one. */
+	if (silent_ms > PING_MS &&
+	    wait_now_ms() - h->stream.told_at_ms > PING_MS / 2) {
+		pg_stream_ask(&h->stream);
+		wait_ms = 0;
+	}
 	if (must_go_on(h, w)) {
-		int64_t silent_ms = wait_now_ms() - h->heard_ms;
 		if (silent_ms > STREAM_SILENT_MS)
 			return err_set(e, ERR_TIMEOUT,
 				       "the stream stands still in the middle "
 				       "of a transaction");
-		/* A server that hears from us says nothing unasked. */
-		if (silent_ms > CONNECTOR_CALL_MS)
-			pg_stream_ask(&h->stream);
 		wait_ms = CAPTURE_TURN_MS;
 	}
 	if ((h->load.fetch.table || h->probe.fetch.table) &&

@@ -63,6 +63,9 @@ struct capture_requests {
 struct capture_figures {
 	struct capture_requests requests;
 	bool is_connected;
+	/* For how long a source that sends heartbeats, or was asked for one,
+	 * has sent nothing. 0: it has no heartbeats. */
+	int64_t silent_ms;
 	bool is_promoted;        /* it began at a server that took over */
 	int64_t position_us;     /* commit time of the newest change read */
 	uint64_t retained_bytes; /* what the source keeps for us */

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/progress.h"
 #include "connectors/connector.h"
 
 int64_t wait_now_ms(void)
@@ -54,6 +55,8 @@ int wait_for_socket(struct pollfd *socket, const struct wait_bell *b,
 			return err_set(e, ERR_CLOSED, "interrupted");
 		}
 		socket->revents = fds[0].revents;
+		if (n > 0)
+			progress_note();
 		if (n >= 0)
 			return n > 0;
 	}
