@@ -24,7 +24,7 @@ static const struct highest table[] = {
 	{COMMAND(quota), {-1, -1, 3, 3}},
 	{COMMAND(revision), {6, 6, 6, 6}},
 	{COMMAND(assign), {7, 7, 8, 8}},
-	{COMMAND(batch), {6, 9, 19, 19}},
+	{COMMAND(batch), {6, 9, 19, 20}},
 	{COMMAND(checkpoint), {9, 9, 11, 11}},
 	{COMMAND(task_report), {8, 8, 8, 8}},
 	{COMMAND(task_report__state), {3, 3, 3, 3}},

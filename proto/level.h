@@ -91,6 +91,8 @@ enum {
 	LEVEL_EVENTS = 3,
 	LEVEL_WAITING = 3, /* columns that not all sides have yet */
 	LEVEL_ROSTER = 3,  /* members come and go */
+	/* A batch may carry its position as a delta (Batch.delta). */
+	LEVEL_DELTA = 4,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3
