@@ -32,6 +32,11 @@ struct reference {
 	/* It may be broken within a transaction, and that without asking. */
 	bool is_deferrable, is_deferred;
 	bool is_numbered; /* the system numbers the parent's rows */
+	/* Of connector_schema.keys. Rows may violate it: it was not validated,
+	 * or such rows were found. */
+	bool is_violated;
+	/* Likewise: a collation lets it match texts that are not the same. */
+	bool is_collated;
 	const char
 		*add_index; /* what to type: the columns have none; or NULL */
 	/* To have another one in its place: "ALTER TABLE ... REFERENCES t (x)",

@@ -33,6 +33,10 @@ struct connector_column {
 	 * there; safe to repeat. NULL: each has it. Only where connector_look
 	 * asks for keys. */
 	const char *make_type;
+	/* The largest integer that all columns which refer to this one hold,
+	 * directly or through other foreign keys; 0: no limit is known. Only
+	 * where connector_look asks for keys. */
+	uint64_t referred_max;
 };
 struct connector_schema {
 	const char *table; /* canonical name */
@@ -57,6 +61,8 @@ connector_schema_like(const struct connector_schema *source, const char *name,
 struct connector_look {
 	const char *name; /* as a person wrote it */
 	bool wants_keys;  /* connector_schema.keys, too */
+	/* With that: search the rows for violations of its foreign keys. */
+	bool wants_orphans;
 	struct connector_schema schema;
 	int code;        /* 0, or why there is no schema: of this table alone */
 	const char *why; /* in the arena; NULL with 0 */

@@ -88,6 +88,7 @@ static struct connector_column take_column(struct arena *arena,
 		.is_apart = c->is_apart,
 		.is_counted = c->is_counted,
 		.tie = c->tie,
+		.referred_max = c->referred_max,
 		.preset = c->has_preset ? arena_strdup(arena, c->preset) : NULL,
 		.declared = take_text(arena, c->declared),
 		.make_type = take_text(arena, c->make_type),
@@ -146,6 +147,8 @@ static void take_keys(struct arena *arena,
 				       : REFERENCE_NOTHING;
 		r->is_deferrable = k->is_deferrable;
 		r->is_deferred = k->is_deferred;
+		r->is_violated = k->is_violated;
+		r->is_collated = k->is_collated;
 		for (; r->n < k->n_columns && r->n < REFS_COLUMNS; r->n++) {
 			r->columns[r->n] =
 				arena_strdup(arena, k->columns[r->n]);
@@ -202,6 +205,7 @@ static int describe_some(struct errand *q, struct connector_look *looks,
 	for (size_t i = 0; i < n; i++)
 		question.names[question.n_names++] = lend(looks[i].name);
 	question.wants_keys = n > 0 && looks[0].wants_keys;
+	question.wants_orphans = n > 0 && looks[0].wants_orphans;
 	int rc = ask_others(q, &question, &answer, e);
 	if (rc == ERR_INVALID) {
 		*e = (struct err){0};
@@ -346,6 +350,7 @@ tell_columns(struct arena *arena, const struct connector_schema *schema)
 		to->is_apart = c->is_apart;
 		to->is_counted = c->is_counted;
 		to->tie = c->tie;
+		to->referred_max = c->referred_max;
 		to->has_preset = c->preset != NULL;
 		to->preset = lend(c->preset);
 		to->declared = lend(c->declared);
@@ -392,6 +397,8 @@ static void tell_keys(struct arena *arena,
 		to->on_update = r->on_update;
 		to->is_deferrable = r->is_deferrable;
 		to->is_deferred = r->is_deferred;
+		to->is_violated = r->is_violated;
+		to->is_collated = r->is_collated;
 		out->keys[out->n_keys++] = to;
 	}
 }
@@ -438,7 +445,9 @@ static int describe_all(struct doing *d, struct err *e)
 
 	for (size_t i = 0; i < q->n_names; i++)
 		looks[i] = (struct connector_look){.name = q->names[i],
-						   .wants_keys = q->wants_keys};
+						   .wants_keys = q->wants_keys,
+						   .wants_orphans =
+							   q->wants_orphans};
 	if (d->connector->describe_all(&d->target, looks, q->n_names, d->arena,
 				       e))
 		return e->code;
