@@ -63,7 +63,9 @@ enum change_op {
  * which the source became an older one or another, so what others have is.
  * LOST (LEVEL_TAIL) holds changes that the source told before, and lacks now:
  * all others have these versions, and the source has not seen them. In front of
- * a change of the row, is_insert says that the source numbers such rows. */
+ * a change of the row, is_insert says that the source numbers such rows.
+ * OVERWRITTEN (LEVEL_UNCAPTURED) precedes an echo: rows (READ, ABSENT) as they
+ * were before that transaction of ours wrote them. */
 enum txn_kind {
 	TXN_LOCAL = 1,
 	TXN_ECHO,
@@ -72,6 +74,7 @@ enum txn_kind {
 	TXN_HEAL,
 	TXN_RESTORE,
 	TXN_LOST,
+	TXN_OVERWRITTEN,
 	TXN__N
 };
 

@@ -93,6 +93,10 @@ enum {
 	LEVEL_ROSTER = 3,  /* members come and go */
 	/* A batch may carry its position as a delta (Batch.delta). */
 	LEVEL_DELTA = 4,
+	/* Uncaptured writes that a change overwrites become conflicts. */
+	LEVEL_UNCAPTURED = 4,
+	/* Column rules apply to rows that existed before the initial load. */
+	LEVEL_INITIAL_RULES = 4,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

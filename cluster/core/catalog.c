@@ -21,6 +21,14 @@ struct catalog {
 };
 
 /* -- building -------------------------------------------------------------- */
+/* The ledger's decisions depend on this list, so it is part of the format of
+ * the log and changes only with a level. */
+static bool logs_overwrites(const Synod__Definition__Connection *k)
+{
+	return k && (strcmp(k->type, "mariadb") == 0 ||
+		     strcmp(k->type, "mysql") == 0);
+}
+
 static struct catalog_table *table_add(struct catalog *c,
 				       const Synod__Definition__Sync *sync,
 				       const Synod__Definition__Table *table)
@@ -39,6 +47,9 @@ static struct catalog_table *table_add(struct catalog *c,
 			t->targets |= bit;
 		if (side->is_source && !side->tells_before)
 			t->silent |= bit;
+		if (side->is_source && side->is_target &&
+		    logs_overwrites(catalog_connection(c, side->connection_id)))
+			t->log_overwrites |= bit;
 	}
 	t->parts = comparison_parts(table);
 	t->is_two_way = (t->sources & (t->sources - 1)) != 0;

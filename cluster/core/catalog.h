@@ -19,6 +19,8 @@ struct catalog_table {
 	connection_set sources, targets;
 	connection_set
 		silent;       /* sources whose changes do not tell old values */
+	/* Sources whose log shows the rows that our own writes replace. */
+	connection_set log_overwrites;
 	connection_set parts; /* sides that hold only some of its rows */
 	bool is_two_way;      /* versions are kept: more than one source */
 	bool is_current;      /* false: only the log still names it */
