@@ -18,7 +18,7 @@ void base64_write(struct bytes data, char *dst)
 	}
 }
 
-int base64_digit(uint8_t c)
+static int digit_of(uint8_t c)
 {
 	if (c >= 'A' && c <= 'Z')
 		return c - 'A';
@@ -34,18 +34,16 @@ int base64_digit(uint8_t c)
 bool base64_read(struct bytes text, uint8_t *dst, size_t *len)
 {
 	uint32_t bits = 0;
-	unsigned n_bits = 0;
+	unsigned n_bits = 0, n_pads = 0;
 	size_t n = 0;
 
-	for (int i = 0; i < 2 && text.len && text.data[text.len - 1] == '=';
-	     i++)
-		text.len--;
-	if (text.len % 4 == 1)
-		return false;
 	for (size_t i = 0; i < text.len; i++) {
-		const int digit = base64_digit(text.data[i]);
+		const uint8_t c = text.data[i];
+		const int digit = digit_of(c);
 
-		if (digit < 0)
+		if (c == '\r' || c == '\n' || (c == '=' && ++n_pads <= 2))
+			continue;
+		if (digit < 0 || n_pads)
 			return false;
 		bits = (bits << 6 | (uint32_t)digit) & 0xfff;
 		n_bits += 6;
@@ -54,6 +52,8 @@ bool base64_read(struct bytes text, uint8_t *dst, size_t *len)
 			dst[n++] = (uint8_t)(bits >> n_bits);
 		}
 	}
+	if (n_bits == 6)
+		return false;
 	*len = n;
 	return true;
 }

@@ -15,10 +15,8 @@ static inline size_t base64_len(size_t n_bytes)
 
 /* Writes base64_len characters, and no NUL. */
 void base64_write(struct bytes data, char *dst);
-/* Of either alphabet, with or without padding. dst has room for text.len * 3 /
- * 4 bytes. False: it is no base64. */
+/* Reads either alphabet, with or without padding and line breaks. dst has room
+ * for text.len * 3 / 4 bytes. False: it is not base64. */
 bool base64_read(struct bytes text, uint8_t *dst, size_t *len);
-/* 0 to 63, in either alphabet; -1: it is no digit. */
-int base64_digit(uint8_t c);
 
 #endif

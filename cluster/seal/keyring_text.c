@@ -20,21 +20,18 @@ static bool read_key(struct bytes word, uint8_t key[KEYRING_KEY_BYTES])
 		word = (struct bytes){word.data + 2, HEX_CHARS};
 	if (word.len == BASE64_CHARS + 1 && word.data[BASE64_CHARS] == '=')
 		word.len--;
-	if (word.len != HEX_CHARS && word.len != BASE64_CHARS)
+	if (word.len == BASE64_CHARS) {
+		size_t len;
+		return base64_read(word, key, &len) && len == KEYRING_KEY_BYTES;
+	}
+	if (word.len != HEX_CHARS)
 		return false;
-	bool is_hex = word.len == HEX_CHARS;
-	unsigned width = is_hex ? 4 : 6, n_bits = 0, bits = 0;
-	for (size_t i = 0; i < word.len; i++) {
-		int digit = is_hex ? hex_digit(word.data[i])
-				   : base64_digit(word.data[i]);
-		if (digit < 0)
+	for (size_t i = 0; i < word.len; i += 2) {
+		const int high = hex_digit(word.data[i]);
+		const int low = hex_digit(word.data[i + 1]);
+		if (high < 0 || low < 0)
 			return false;
-		bits = bits << width | (unsigned)digit;
-		n_bits += width;
-		if (n_bits >= 8) {
-			n_bits -= 8;
-			*key++ = (uint8_t)(bits >> n_bits);
-		}
+		key[i / 2] = (uint8_t)(high << 4 | low);
 	}
 	return true;
 }

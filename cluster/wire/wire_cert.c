@@ -29,28 +29,20 @@ enum { OID_KEY_ID = 14, OID_ISSUER_KEY_ID = 35, OID_USES = 37 };
 /* A point of P-521, not compressed; an RSA key is longer. */
 enum { CURVE_POINT_MAX = 133 };
 
+/* Empty if it is not base64. The lines may be indented. */
 static struct blob *base64_decode(const char *s, const char *end)
 {
-	struct blob *out = blob_new((size_t)(end - s) / 4 * 3 + 3);
-	uint32_t bits = 0;
-	int n_bits = 0;
-	size_t len = 0;
+	struct blob *text = blob_new((size_t)(end - s));
+	size_t n = 0, len = 0;
 
-	for (; s < end && *s != '='; s++) {
-		int v = base64_digit((uint8_t)*s);
-
-		if (v < 0)
-			continue; /* line ends */
-		bits = bits << 6 | (uint32_t)v;
-		n_bits += 6;
-		if (n_bits >= 8) {
-			n_bits -= 8;
-			out->data[len++] = (uint8_t)(bits >> n_bits);
-		}
-	}
-	struct blob *exact = blob_copy(out->data, len);
-	memset(out->data, 0, out->len);
-	blob_unref(out);
+	for (; s < end; s++)
+		if (*s != ' ' && *s != '\t')
+			text->data[n++] = (uint8_t)*s;
+	/* In place: the result is shorter than what has been read. */
+	(void)base64_read((struct bytes){text->data, n}, text->data, &len);
+	struct blob *exact = blob_copy(text->data, len);
+	memset(text->data, 0, text->len);
+	blob_unref(text);
 	return exact;
 }
 

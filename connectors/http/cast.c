@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "connectors/http/path.h"
 #include "connectors/json_walk.h"
 #include "connectors/text.h"
@@ -186,33 +187,12 @@ static struct value cast_json(struct bytes json, struct arena *arena)
 }
 
 /* -- the others ------------------------------------------------------------ */
-/* Either alphabet, with or without padding, also in lines. */
 static struct value cast_base64(struct bytes text, struct arena *arena)
 {
-	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				      "abcdefghijklmnopqrstuvwxyz0123456789+/";
 	uint8_t *data = arena_alloc(arena, text.len / 4 * 3 + 3);
-	uint32_t bits = 0, n_bits = 0;
-	bool is_padded = false;
-	size_t len = 0;
+	size_t len;
 
-	for (size_t i = 0; i < text.len; i++) {
-		int c = text.data[i];
-		is_padded |= c == '=';
-		if (c == '=' || c == '\r' || c == '\n')
-			continue;
-		c = c == '-' ? '+' : c == '_' ? '/' : c;
-		const char *at = memchr(letters, c, sizeof letters - 1);
-		if (!at || is_padded)
-			return value_unread("it is no base64");
-		bits = (bits << 6 | (uint32_t)(at - letters)) & 0xffff;
-		n_bits += 6;
-		if (n_bits >= 8) {
-			n_bits -= 8;
-			data[len++] = (uint8_t)(bits >> n_bits);
-		}
-	}
-	if (n_bits == 6)
+	if (!base64_read(text, data, &len))
 		return value_unread("it is no base64");
 	return (struct value){
 		.state = VALUE_SET, .type = VALUE_BYTES, .bytes = {data, len}};

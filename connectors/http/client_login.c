@@ -5,11 +5,10 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/base64.h"
 #include "base/check.h"
 #include "connectors/json.h"
 #include "connectors/json_walk.h"
-
-#include <openssl/evp.h>
 
 enum {
 	LINE_MAX_BYTES = 2 * CLIENT_SECRET_MAX,
@@ -90,7 +89,8 @@ static int basic(struct client_slot *s, const char *user, const char *password,
 	if (len < 0 || (size_t)len >= sizeof pair) {
 		rc = err_set(e, ERR_LIMIT, "user and password are too long");
 	} else {
-		EVP_EncodeBlock((uint8_t *)coded, (uint8_t *)pair, len);
+		base64_write(bytes_of_text(pair), coded);
+		coded[base64_len((size_t)len)] = '\0';
 		rc = header(s, "Authorization", "Basic ",
 			    hush_keep(&s->hush, coded), e);
 	}

@@ -1,5 +1,8 @@
 #include "connectors/http/payload.h"
 
+#include <stdlib.h>
+
+#include "base/base64.h"
 #include "connectors/json.h"
 #include "connectors/json_walk.h"
 #include "connectors/text.h"
@@ -10,22 +13,11 @@ enum { DAY_FIRST = -719162, DAY_END = 2932897, DATE_LEN = 10 };
 
 static void put_base64(struct value_buf *out, struct bytes b)
 {
-	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				     "abcdefghijklmnopqrstuvwxyz0123456789+/";
+	char *text = mem_alloc(base64_len(b.len) + 1);
 
-	for (size_t i = 0; i < b.len; i += 3) {
-		size_t n = b.len - i < 3 ? b.len - i : 3;
-		uint32_t bits = 0;
-
-		for (size_t k = 0; k < n; k++)
-			bits |= (uint32_t)b.data[i + k] << (16 - 8 * k);
-		for (size_t k = 0; k < 4; k++)
-			value_buf_put(
-				out,
-				k <= n ? &digits[bits >> (18 - 6 * k) & 63]
-				       : "=",
-				1);
-	}
+	base64_write(b, text);
+	value_buf_put(out, text, base64_len(b.len));
+	free(text);
 }
 
 static const char *put_moment(struct value_buf *out, const struct value *v)

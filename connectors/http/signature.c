@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/base64.h"
 #include "base/check.h"
 
 #include <openssl/crypto.h>
@@ -10,8 +11,6 @@
 
 static const char KEY_PREFIX[] = "whsec_";
 static const char HEX[] = "0123456789abcdef";
-static const char BASE64[] =
-	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /* -- texts ----------------------------------------------------------------- */
 /* The worth of a digit; -1: it is none of these. */
@@ -19,33 +18,6 @@ static int digit_of(const char *digits, uint8_t c)
 {
 	const char *at = c ? strchr(digits, c) : NULL;
 	return at ? (int)(at - digits) : -1;
-}
-
-/* The number of bytes; 0: it is no base64, or has more than cap. The decoder
- * of the library skips blanks and counts the padding as bytes. */
-static size_t base64_read(struct bytes text, uint8_t *out, size_t cap)
-{
-	for (int i = 0; i < 2 && text.len && text.data[text.len - 1] == '=';
-	     i++)
-		text.len--;
-	if (text.len % 4 == 1)
-		return 0;
-	size_t n = 0;
-	uint32_t bits = 0, n_bits = 0;
-	for (size_t i = 0; i < text.len; i++) {
-		int digit = digit_of(BASE64, text.data[i]);
-		if (digit < 0)
-			return 0;
-		bits = (bits & 0xff) << 6 | (uint32_t)digit;
-		n_bits += 6;
-		if (n_bits < 8)
-			continue;
-		if (n == cap)
-			return 0;
-		n_bits -= 8;
-		out[n++] = (uint8_t)(bits >> n_bits);
-	}
-	return n;
 }
 
 void signature_write_hex(const struct signature *s,
@@ -61,8 +33,8 @@ void signature_write_hex(const struct signature *s,
 void signature_write_base64(const struct signature *s,
 			    char out[SIGNATURE_TEXT_MAX])
 {
-	int len = EVP_EncodeBlock((uint8_t *)out, s->bytes, SIGNATURE_BYTES);
-	CHECK(len == SIGNATURE_BASE64_LEN);
+	base64_write((struct bytes){s->bytes, SIGNATURE_BYTES}, out);
+	out[SIGNATURE_BASE64_LEN] = '\0';
 }
 
 bool signature_read_hex(struct bytes text, struct signature *out)
@@ -84,10 +56,13 @@ bool signature_read_hex(struct bytes text, struct signature *out)
 
 bool signature_read_base64(struct bytes text, struct signature *out)
 {
-	struct signature s = {{0}};
-	if (base64_read(text, s.bytes, sizeof s.bytes) != sizeof s.bytes)
+	uint8_t bytes[SIGNATURE_BASE64_LEN];
+	size_t len;
+
+	if (text.len > sizeof bytes || !base64_read(text, bytes, &len) ||
+	    len != SIGNATURE_BYTES)
 		return false;
-	*out = s;
+	memcpy(out->bytes, bytes, len);
 	return true;
 }
 
@@ -134,8 +109,8 @@ int signature_with_secret(struct bytes secret, const struct bytes *pieces,
 	}
 	uint8_t key[SIGNATURE_KEY_MAX];
 	struct bytes text = {secret.data + skip, secret.len - skip};
-	size_t len = base64_read(text, key, sizeof key);
-	if (len)
+	size_t len = 0;
+	if (text.len <= base64_len(sizeof key) && base64_read(text, key, &len) && len)
 		*out = signature_make((struct bytes){key, len}, pieces, n);
 	OPENSSL_cleanse(key, sizeof key);
 	return len ? 0

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "connectors/mysql/binlog_map.h"
 #include "connectors/mysql/cell_decimal.h"
 
@@ -224,28 +225,14 @@ static void put_opaque_time(struct json *j, uint8_t type, struct bytes data)
 
 static void put_base64(struct json *j, struct bytes data)
 {
-	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmn"
-				      "opqrstuvwxyz0123456789+/";
+	const size_t per_line = (size_t)JSON_BASE64_LINE / 4 * 3;
+	char line[JSON_BASE64_LINE];
 
-	for (size_t i = 0, line = 0; i < data.len && !j->is_bad; i += 3) {
-		size_t n = data.len - i < 3 ? data.len - i : 3;
-		uint32_t bits = (uint32_t)data.data[i] << 16;
-		if (n > 1)
-			bits |= (uint32_t)data.data[i + 1] << 8;
-		if (n > 2)
-			bits |= data.data[i + 2];
-		char four[4] = {letters[bits >> 18], letters[bits >> 12 & 63],
-				'=', '='};
-		if (n > 1)
-			four[2] = letters[bits >> 6 & 63];
-		if (n > 2)
-			four[3] = letters[bits & 63];
-		if (line == JSON_BASE64_LINE) {
-			put_text(j, "\\n");
-			line = 0;
-		}
-		put_raw(j, four, sizeof four);
-		line += sizeof four;
+	for (size_t at = 0; at < data.len && !j->is_bad; at += per_line) {
+		size_t n = data.len - at < per_line ? data.len - at : per_line;
+		base64_write((struct bytes){data.data + at, n}, line);
+		put_text(j, at ? "\\n" : "");
+		put_raw(j, line, base64_len(n));
 	}
 }
 
