@@ -71,7 +71,7 @@ static size_t escape_len(const char *at)
 {
 	if (at[0] != '\\' || !at[1])
 		return 0;
-	if (strchr("\"\\nrt", at[1]))
+	if (strchr("\"\\bfnrt", at[1]))
 		return 2;
 	const bool is_control = strncmp(at, "\\u00", 4) == 0 &&
 				strspn(at + 4, "0123456789abcdef") >= 2;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/json_escape.h"
 #include "base/log.h"
 #include "base/log_text.h"
 
@@ -61,16 +62,8 @@ unsigned log_quote_piece(const char *text, char piece[LOG_PIECE_MAX])
 		snprintf(piece, LOG_PIECE_MAX, "\\ufffd");
 		return 1;
 	}
-	if (text[0] == '"' || text[0] == '\\')
-		snprintf(piece, LOG_PIECE_MAX, "\\%c", text[0]);
-	else if (text[0] == '\n')
-		snprintf(piece, LOG_PIECE_MAX, "\\n");
-	else if (text[0] == '\t')
-		snprintf(piece, LOG_PIECE_MAX, "\\t");
-	else if (text[0] == '\r')
-		snprintf(piece, LOG_PIECE_MAX, "\\r");
-	else if (first < ' ' || first == 0x7f)
-		snprintf(piece, LOG_PIECE_MAX, "\\u%04x", first);
+	if (json_needs_escape(first) || first == 0x7f)
+		json_escape(first, JSON_STYLE_SHORT, piece);
 	else
 		snprintf(piece, LOG_PIECE_MAX, "%.*s", (int)len, text);
 	return len;

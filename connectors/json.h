@@ -7,6 +7,7 @@
 #define CONNECTORS_JSON_H
 
 #include "base/arena.h"
+#include "base/json_escape.h"
 #include "proto/value.h"
 
 enum { JSON_DEPTH_MAX = 512 };
@@ -23,5 +24,8 @@ bool json_is_unchanged_in_doubles(struct bytes text, const char **why);
 bool json_canonical(struct bytes text, struct arena *arena, struct bytes *out);
 /* Appends what a text in its quotes says. False: it is none. */
 bool json_unquote(struct bytes quoted, struct value_buf *buf);
+/* Appends the text as a JSON string; bytes above ASCII are copied unchecked. */
+void json_quote(struct value_buf *buf, struct bytes text,
+		enum json_style style);
 
 #endif

@@ -1,6 +1,5 @@
 #include "connectors/seam/tree.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "connectors/json.h"
@@ -47,23 +46,13 @@ size_t connector_tree_count(const struct connector_tree *t)
 	return n;
 }
 
-/* NULL: there is no digit. */
-static const char *behind_digits(const char *at)
+static bool is_number(const char *text)
 {
-	size_t n = strspn(at, "0123456789");
-	return n > 0 ? at + n : NULL;
-}
+	struct bytes value;
 
-static bool is_number(const char *at)
-{
-	if (*at == '-')
-		at++;
-	at = *at == '0' ? at + 1 : behind_digits(at);
-	if (at && *at == '.')
-		at = behind_digits(at + 1);
-	if (at && (*at == 'e' || *at == 'E'))
-		at = behind_digits(at + (at[1] == '+' || at[1] == '-' ? 2 : 1));
-	return at && !*at;
+	return (*text == '-' || (*text >= '0' && *text <= '9')) &&
+	       json_walk_whole(bytes_of_text(text), &value) &&
+	       value.len == strlen(text);
 }
 
 enum connector_tree_kind connector_tree_plain(const char *text)
@@ -132,19 +121,10 @@ static void put(struct value_buf *buf, const char *text)
 	value_buf_put(buf, text, strlen(text));
 }
 
+/* A plan compares this with what an earlier release has stored. */
 static void put_quoted(struct value_buf *buf, const char *text)
 {
-	put(buf, "\"");
-	for (const char *at = text; *at; at++) {
-		char one[8] = {*at};
-		if (*at == '"' || *at == '\\')
-			put(buf, "\\");
-		else if ((unsigned char)*at < ' ')
-			snprintf(one, sizeof one, "\\u%04x",
-				 (unsigned char)*at);
-		put(buf, one);
-	}
-	put(buf, "\"");
+	json_quote(buf, bytes_of_text(text), JSON_STYLE_NUMERIC);
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as what it was read from. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/base64.h"
+#include "base/json_escape.h"
 #include "connectors/text.h"
 
 enum { DIGITS_MAX = 20, REAL_BYTES = 40, FIRST_BYTES = 256 };
@@ -133,18 +134,12 @@ void put_real(struct value_buf *b, double d, bool is_f32)
 	put_i64(b, magnitude);
 }
 
-static void put_escape(struct value_buf *b, uint8_t c)
+static void put_escape(struct value_buf *b, uint32_t unit)
 {
-	static const char from[] = "\"\\\b\t\n\f\r", to[] = "\"\\btnfr";
-	const char *at = c ? strchr(from, c) : NULL;
+	char escape[JSON_ESCAPE_MAX];
 
-	put_char(b, '\\');
-	if (at) {
-		put_char(b, to[at - from]);
-		return;
-	}
-	put_raw(b, c < 16 ? "u000" : "u001");
-	put_char(b, "0123456789ABCDEF"[c % 16]);
+	json_escape((uint16_t)unit, JSON_STYLE_JACKSON, escape);
+	put_raw(b, escape);
 }
 
 /* Jackson writes what is beyond 16 bits as the two halves that Java has. */
@@ -153,14 +148,9 @@ static void put_pair(struct value_buf *b, const uint8_t *at)
 	uint32_t c = ((at[0] & 7u) << 18 | (at[1] & 63u) << 12 |
 		      (at[2] & 63u) << 6 | (at[3] & 63u)) -
 		     0x10000;
-	const uint32_t halves[] = {0xd800 + (c >> 10), 0xdc00 + (c & 1023)};
 
-	for (size_t i = 0; i < 2; i++) {
-		put_raw(b, "\\u");
-		for (int shift = 12; shift >= 0; shift -= 4)
-			put_char(b,
-				 "0123456789ABCDEF"[halves[i] >> shift & 15]);
-	}
+	put_escape(b, 0xd800 + (c >> 10));
+	put_escape(b, 0xdc00 + (c & 1023));
 }
 
 bool put_string(struct value_buf *b, struct bytes text)
@@ -172,7 +162,7 @@ bool put_string(struct value_buf *b, struct bytes text)
 	for (size_t i = 0; i < text.len; i++) {
 		uint8_t c = text.data[i];
 
-		if (c >= ' ' && c < 0x80 && c != '"' && c != '\\')
+		if (c < 0x80 && !json_needs_escape(c))
 			continue;
 		size_t len = c < 0x80 ? 1 : c < 0xe0 ? 2 : c < 0xf0 ? 3 : 4;
 		bool is_good = len <= text.len - i &&

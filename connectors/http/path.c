@@ -241,22 +241,6 @@ static void put_word(struct value_buf *out, const char *word)
 	value_buf_put(out, word, strlen(word));
 }
 
-static void put_quoted(struct value_buf *out, struct bytes text)
-{
-	static const char hex[] = "0123456789abcdef";
-
-	put_word(out, "\"");
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-		char escape[] = {'\\', 'u', '0', '0', hex[c >> 4], hex[c & 15]};
-		if (c < 0x20 || c == '"' || c == '\\')
-			value_buf_put(out, escape, sizeof escape);
-		else
-			value_buf_put(out, &c, 1);
-	}
-	put_word(out, "\"");
-}
-
 /* What is left to do of one path_put. */
 struct path_rest {
 	const struct path_step *step, *end;
@@ -275,16 +259,16 @@ static void put_new(struct value_buf *out, bool is_object, size_t n,
 
 	put_word(out, n ? "," : "");
 	if (is_object) {
-		put_quoted(out, step->name);
+		json_quote(out, step->name, JSON_STYLE_SHORT);
 		put_word(out, ":");
 	} else if (step->kind == STEP_NUMBER) {
 		for (; n < step->index; n++)
 			put_word(out, "null,");
 	} else {
 		put_word(&item, "{");
-		put_quoted(&item, step->name);
+		json_quote(&item, step->name, JSON_STYLE_SHORT);
 		put_word(&item, ":");
-		put_quoted(&item, step->text);
+		json_quote(&item, step->text, JSON_STYLE_SHORT);
 		put_word(&item, "}");
 	}
 	put_into(out, value_buf_view(&item), rest);

@@ -5,6 +5,7 @@
 #include "connectors/http/path.h"
 #include "connectors/http/remote.h"
 #include "connectors/http/template_time.h"
+#include "connectors/json.h"
 #include "connectors/text.h"
 #include "proto/calendar.h"
 
@@ -170,7 +171,7 @@ static int put_id(const struct payload_form *f, const struct service_write *w,
 		    f->service->key == SERVICE_KEY_FIELD)) {
 		return 0;
 	} else {
-		template_quote(&id, w->id);
+		json_quote(&id, w->id, JSON_STYLE_SHORT);
 	}
 	return put_from_top(f, path, value_buf_end(&id, f->arena), record, e);
 }

@@ -83,7 +83,7 @@ int payload_value(struct value_buf *out, const struct value *v, bool is_quoted,
 	if (!flaw && (is_json || (is_bare && !is_quoted)))
 		value_buf_put(out, text.data, text.len);
 	else if (!flaw)
-		template_quote(out, text);
+		json_quote(out, text, JSON_STYLE_SHORT);
 	value_buf_free(&room);
 	return flaw ? err_set(e, ERR_DATA,
 			      "%s holds %s, which cannot be sent as JSON; "

@@ -5,6 +5,7 @@
 
 #include "connectors/http/outcome.h"
 #include "connectors/http/signature.h"
+#include "connectors/json.h"
 
 struct pushing {
 	struct remote *remote;
@@ -66,7 +67,8 @@ static int object_of(const struct payload_form *f,
 			continue;
 		}
 		put(&plain, plain.len > 1 ? "," : "");
-		template_quote(&plain, bytes_of_text(m->names[i]));
+		json_quote(&plain, bytes_of_text(m->names[i]),
+			   JSON_STYLE_SHORT);
 		put(&plain, ":");
 		rc = payload_value(&plain, v, false, m->names[i], e);
 	}
@@ -96,7 +98,7 @@ static int envelope_of(const struct payload_form *f,
 	put(&type, f->service->name);
 	put(&type, verb_of(m));
 	put(&body, "{\"type\":");
-	template_quote(&body, value_buf_end(&type, f->arena));
+	json_quote(&body, value_buf_end(&type, f->arena), JSON_STYLE_SHORT);
 	put(&body, ",\"timestamp\":");
 	int rc =
 		payload_value(&body, &time, false, "the time of the commit", e);

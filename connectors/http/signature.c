@@ -110,7 +110,8 @@ int signature_with_secret(struct bytes secret, const struct bytes *pieces,
 	uint8_t key[SIGNATURE_KEY_MAX];
 	struct bytes text = {secret.data + skip, secret.len - skip};
 	size_t len = 0;
-	if (text.len <= base64_len(sizeof key) && base64_read(text, key, &len) && len)
+	if (text.len <= base64_len(sizeof key) &&
+	    base64_read(text, key, &len) && len)
 		*out = signature_make((struct bytes){key, len}, pieces, n);
 	OPENSSL_cleanse(key, sizeof key);
 	return len ? 0

@@ -64,25 +64,6 @@ static struct bytes behind(struct bytes text, size_t n)
 	return (struct bytes){text.data + n, text.len - n};
 }
 
-void template_quote(struct value_buf *out, struct bytes text)
-{
-	put(out, "\"");
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-		char escape[8];
-
-		if (c == '"' || c == '\\')
-			put(out, "\\");
-		if (c >= ' ') {
-			value_buf_put(out, &c, 1);
-			continue;
-		}
-		(void)snprintf(escape, sizeof escape, "\\u%04x", c);
-		put(out, c == '\n' ? "\\n" : escape);
-	}
-	put(out, "\"");
-}
-
 /* -- names ----------------------------------------------------------------- */
 static bool take(struct bytes text, size_t *at, const char *word)
 {
@@ -388,7 +369,7 @@ static int put_string(const struct filling *f, struct bytes json,
 				    &filled)
 			 : err_set(f->e, ERR_INVALID, "a body is no JSON");
 
-	template_quote(out, value_buf_view(&filled));
+	json_quote(out, value_buf_view(&filled), JSON_STYLE_SHORT);
 	value_buf_free(&plain);
 	value_buf_free(&filled);
 	return rc;

@@ -49,7 +49,4 @@ int template_request(const struct api_request *r,
 int template_json(const char *json, const struct template_values *v,
 		  struct value_buf *out, struct err *e);
 
-/* Appends a plain text as JSON. */
-void template_quote(struct value_buf *out, struct bytes text);
-
 #endif

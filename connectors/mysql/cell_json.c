@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "connectors/json.h"
 #include "connectors/mysql/binlog_map.h"
 #include "connectors/mysql/cell_decimal.h"
 
@@ -29,7 +30,7 @@ enum {
 };
 
 enum {
-	JSON_DEPTH_MAX = 100, /* the server's own limit */
+	JSON_SERVER_DEPTH_MAX = 100, /* the server's own limit */
 	/* Digits of a double that are always enough. */
 	JSON_DOUBLE_DIGITS = 17,
 	/* Beyond so many digits in front of the point, or zeros behind it, the
@@ -46,7 +47,7 @@ struct json {
 
 static void put_raw(struct json *j, const char *text, size_t len)
 {
-	if (len > j->most - j->buf->len)
+	if (!j->is_bad && len > j->most - j->buf->len)
 		j->is_bad = true;
 	if (!j->is_bad && len)
 		value_buf_put(j->buf, text, len);
@@ -58,36 +59,12 @@ static void put_text(struct json *j, const char *text)
 }
 
 /* -- texts ----------------------------------------------------------------- */
-static void put_escaped(struct json *j, uint8_t c)
-{
-	static const char letters[] = "btnvfr"; /* from 8 on */
-	char text[8];
-
-	if (c == '"' || c == '\\')
-		snprintf(text, sizeof text, "\\%c", c);
-	else if (c >= '\b' && c <= '\r' && c != '\v')
-		snprintf(text, sizeof text, "\\%c", letters[c - '\b']);
-	else
-		snprintf(text, sizeof text, "\\u%04x", c);
-	put_text(j, text);
-}
-
 static void put_string(struct json *j, struct bytes s)
 {
-	size_t from = 0;
-
-	put_text(j, "\"");
-	for (size_t i = 0; i < s.len && !j->is_bad; i++) {
-		uint8_t c = s.data[i];
-		if (c >= ' ' && c != '"' && c != '\\')
-			continue;
-		put_raw(j, (const char *)s.data + from, i - from);
-		put_escaped(j, c);
-		from = i + 1;
-	}
-	if (s.len)
-		put_raw(j, (const char *)s.data + from, s.len - from);
-	put_text(j, "\"");
+	if (j->is_bad)
+		return;
+	json_quote(j->buf, s, JSON_STYLE_SHORT);
+	j->is_bad = j->buf->len > j->most;
 }
 
 /* Seven bits a byte, the lowest first. */
@@ -331,7 +308,7 @@ static void put_container(struct json *j, uint8_t type, struct bytes data,
 	c.n = cursor_little(&head, word);
 	size_t size = cursor_little(&head, word);
 	c.values_at = c.keys_at + (is_object ? c.n * (word + 2) : 0);
-	if (head.is_bad || size > data.len || depth == JSON_DEPTH_MAX ||
+	if (head.is_bad || size > data.len || depth == JSON_SERVER_DEPTH_MAX ||
 	    c.values_at + c.n * (word + 1) > size) {
 		j->is_bad = true;
 		return;

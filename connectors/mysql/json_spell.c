@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/json_walk.h"
+
 enum {
 	SPELL_NUMBER_BYTES = 400,
 	SPELL_POWER_MAX = 308,
@@ -205,41 +207,34 @@ static int put_spelled(struct bytes token, struct value_buf *out, struct err *e)
 	return 0;
 }
 
-/* A text as it stands, up to its end. */
-static size_t string_len(struct bytes at)
+/* Appends the document from *done up to the last number of this value. */
+/* NOLINTNEXTLINE(misc-no-recursion): at most JSON_DEPTH_MAX deep. */
+static int spell_value(struct bytes value, const uint8_t **done,
+		       struct value_buf *out, struct err *e)
 {
-	size_t i = 1;
+	const uint8_t first = value.data[0];
 
-	while (i < at.len && at.data[i] != '"')
-		i += at.data[i] == '\\' ? 2 : 1;
-	return i < at.len ? i + 1 : at.len;
-}
-
-static size_t number_len(struct bytes at)
-{
-	size_t i = 0;
-
-	while (i < at.len && at.data[i] &&
-	       strchr("0123456789+-.eE", at.data[i]))
-		i++;
-	return i;
+	if (first == '{' || first == '[') {
+		for (struct json_walk w = json_walk(value); json_walk_next(&w);)
+			if (spell_value(w.value, done, out, e))
+				return ERR_DATA;
+		return 0;
+	}
+	if (first != '-' && !is_digit((char)first))
+		return 0;
+	value_buf_put(out, *done, (size_t)(value.data - *done));
+	*done = value.data + value.len;
+	return put_spelled(value, out, e);
 }
 
 int my_json_spell(struct bytes text, struct value_buf *out, struct err *e)
 {
-	while (text.len) {
-		uint8_t c = *text.data;
-		bool is_number = c == '-' || is_digit((char)c);
-		size_t len = c == '"'    ? string_len(text)
-			     : is_number ? number_len(text)
-					 : 1;
-		const struct bytes token = {text.data, len};
-		if (is_number && put_spelled(token, out, e))
-			return ERR_DATA;
-		if (!is_number)
-			value_buf_put(out, token.data, token.len);
-		text.data += len;
-		text.len -= len;
-	}
+	const uint8_t *done = text.data;
+	struct bytes value;
+
+	/* The server refuses what is not JSON. */
+	if (json_walk_whole(text, &value) && spell_value(value, &done, out, e))
+		return ERR_DATA;
+	value_buf_put(out, done, text.len - (size_t)(done - text.data));
 	return 0;
 }

@@ -2,7 +2,6 @@
  * number keeps its digits. What is built, and an object or a list that is taken
  * out, is a json: a text that goes into another one without quotes. */
 #include <float.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "connectors/json.h"
@@ -232,21 +231,10 @@ static void add_quoted(luaL_Buffer *buf, struct bytes text)
 {
 	if (!text_is_utf8(text))
 		luaL_error(buf->L, "JSON has only texts of UTF-8");
-	luaL_addchar(buf, '"');
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t c = text.data[i];
-		char escape[8];
-
-		if (c < 0x20) {
-			snprintf(escape, sizeof escape, "\\u%04x", c);
-			luaL_addstring(buf, escape);
-			continue;
-		}
-		if (c == '"' || c == '\\')
-			luaL_addchar(buf, '\\');
-		luaL_addchar(buf, (char)c);
-	}
-	luaL_addchar(buf, '"');
+	struct value_buf *quoted = &script_of(buf->L)->scratch;
+	quoted->len = 0;
+	json_quote(quoted, text, JSON_STYLE_NUMERIC);
+	luaL_addlstring(buf, (const char *)quoted->data, quoted->len);
 }
 
 static void add_value(luaL_Buffer *buf, int at)

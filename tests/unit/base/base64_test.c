@@ -39,8 +39,8 @@ static void test_base64_reads_the_common_variants(void **state)
 
 static void test_base64_refuses_other_text(void **state)
 {
-	static const char *const texts[] = {"Z", "Zm9vY", "Zg==Zg==", "Zg===",
-					    "two words"};
+	static const char *const texts[] = {"Z", "Zm9vY",
+					    "Zg==Zg==", "Zg===", "two words"};
 	uint8_t data[64];
 	size_t len = 0;
 

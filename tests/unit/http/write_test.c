@@ -17,7 +17,7 @@ static void test_write_sends_values_exactly(void **state)
 		{VALUE_UINT64, "18446744073709551615", "18446744073709551615"},
 		{VALUE_BOOL, "t", "true"},
 		{VALUE_F64, "0.1", "0.1"},
-		{VALUE_TEXT, "a\n\t\\{id}", "'a\\n\\u0009\\\\{id}'"},
+		{VALUE_TEXT, "a\n\t\\{id}", "'a\\n\\t\\\\{id}'"},
 		{VALUE_BYTES, "\\xfbff0041", "'+/8AQQ=='"},
 		{VALUE_JSON, "[1.0, {}]", "[1.0, {}]"},
 		{VALUE_DATE, "0001-01-01", "'0001-01-01'"},
