@@ -17,6 +17,7 @@ enum {
 	SMALL = 10,
 	SMALL_MAX = 1000,
 	GRID = 1000000,
+	BLOCK_LONG = 1000000000,
 };
 
 bool numbers_may_meet(const struct connector_table *t)
@@ -60,7 +61,7 @@ bool numbers_of(const struct connector_table *t, uint64_t max,
 	/* What every program holds, also one that has only doubles. */
 	static const struct numbers sizes[] = {
 		{.max = ((uint64_t)1 << 53) - 1,
-		 .block = 1000000000,
+		 .block = BLOCK_LONG,
 		 .top = 1000000000000},
 		{.max = INT32_MAX, .block = 10000000, .top = 1000000000},
 		{.max = 8388607, .block = 10000, .top = 1000000},
@@ -102,6 +103,13 @@ bool numbers_is_own(const struct numbers *n, uint64_t next)
 	return range > 0 && next < n->top &&
 	       range % n->step == n->first % n->step &&
 	       next % n->block < n->block - n->block / ROOM;
+}
+
+bool numbers_is_former(const struct numbers *n, uint64_t from, uint64_t next)
+{
+	return from == (uint64_t)n->first * BLOCK_LONG && next >= from &&
+	       next < from + BLOCK_LONG - n->block &&
+	       next < n->max - n->block && n->max == INT32_MAX;
 }
 
 /* What is never passed over: it is for the application alone. */

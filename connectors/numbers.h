@@ -31,14 +31,18 @@ struct numbers {
 
 /* May another side of the table give the numbers that this one gives? */
 bool numbers_may_meet(const struct connector_table *t);
-/* max: the largest number that the key's column takes. False: too few to part.
- */
+/* max: the largest number that the key's column takes, and those that refer to
+ * it. False: too few to part. */
 bool numbers_of(const struct connector_table *t, uint64_t max,
 		struct numbers *out);
 /* Where the i-th range of this side begins, from 0; 0: there is none. */
 uint64_t numbers_range(const struct numbers *n, uint32_t i);
 /* Is the next number of a sequence one of this side, with room behind it? */
 bool numbers_is_own(const struct numbers *n, uint64_t next);
+/* Releases up to feature version 3 ignored the columns that refer to a key, and
+ * gave ranges of 64-bit keys. Is `from` the start of such a range of this side,
+ * and the next number in it, with room that these columns hold? */
+bool numbers_is_former(const struct numbers *n, uint64_t from, uint64_t next);
 /* Where a server that goes on from the largest row begins; and is the next one
  * that it gives so good? */
 uint64_t numbers_high(const struct numbers *n);
@@ -62,11 +66,13 @@ uint64_t numbers_in(const struct apply_row *row);
 	"get one number, and a person has to say which one stays; the " \
 	"repair gives this side numbers of its own"
 /* Likewise, where there are none to be had. */
-#define NUMBERS_FULL_TEXT                                                      \
-	"each side numbers its rows for itself: new ones of two sides "        \
-	"get one number, and a person has to say which one stays; the key's "  \
-	"type has too few numbers left to part them: make it a bigint on all " \
-	"sides, and apply the definition again"
+#define NUMBERS_FULL_TEXT                                                     \
+	"each side numbers its rows for itself: new ones of two sides "       \
+	"get one number, and a person has to say which one stays; the key's " \
+	"type, or that of a column which refers to it, has too few numbers "  \
+	"left to "                                                            \
+	"part them: make it a bigint on all sides, and apply the definition " \
+	"again"
 
 /* Of n tables, of which this is the first: e says so. Returns n. */
 int numbers_tell(const char *table, const char *text, int n, struct err *e);

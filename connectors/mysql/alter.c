@@ -9,12 +9,13 @@
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/statement.h"
 #include "connectors/mysql/types.h"
+#include "connectors/sql/online.h"
 
 /* Rows that are there may have what new ones may not (zero dates); texts hold
  * no escapes, neither those that we write nor those that the server shows. */
 static const char settings[] =
 	"SET SESSION sql_mode = 'STRICT_TRANS_TABLES,STRICT_ALL_TABLES,"
-	"NO_BACKSLASH_ESCAPES,NO_ENGINE_SUBSTITUTION', lock_wait_timeout = 3, "
+	"NO_BACKSLASH_ESCAPES,NO_ENGINE_SUBSTITUTION', lock_wait_timeout = 1, "
 	"sql_quote_show_create = 1";
 
 struct work {
@@ -155,15 +156,60 @@ static bool column_takes(const struct work *w, const char *native)
 }
 
 /* -- a new column ---------------------------------------------------------- */
-static int run_alter(struct work *w, const struct sql *sql, struct err *e)
+/* The server cannot make the change with this ALGORITHM or LOCK. */
+static bool is_unsupported(const struct my_session *s)
 {
-	int error = my_session_run(w->session, sql->text, e);
+	enum { NOT_SO = 1845, NOT_SO_BECAUSE = 1846, NO_MORE_INSTANT = 4092 };
+	unsigned number = mysql_errno(s->conn);
 
-	if (error != ERR_PERMISSION)
+	return number == NOT_SO || number == NOT_SO_BECAUSE ||
+	       number == NO_MORE_INSTANT;
+}
+
+/* Writers wait while the table is copied. */
+static int check_small(struct work *w, const struct sql *sql, struct err *e)
+{
+	enum { COPY_ROWS_MAX = 50000 };
+	uint64_t n = 0;
+
+	int error = my_session_numberf(
+		w->session, &n, e,
+		"SELECT COUNT(*) FROM (SELECT 1 FROM {%s.%s} LIMIT %d) t",
+		w->table.database, w->table.name, COPY_ROWS_MAX + 1);
+	if (error || n <= COPY_ROWS_MAX)
 		return error;
+	return err_set_about(e, ERR_SCHEMA, w->table.path, w->alter->column,
+			     "table %s: the change would block writes while "
+			     "more than %d rows are copied; run it in a "
+			     "maintenance window: %.200s",
+			     w->table.path, COPY_ROWS_MAX, sql->text);
+}
+
+/* In the gentlest way that the server has. tail: the end of the statement. */
+static int run_alter(struct work *w, const struct sql *sql, const char *tail,
+		     struct err *e)
+{
+	static const char *const ways[] = {", ALGORITHM = INSTANT",
+					   ONLINE_MYSQL_UNLOCKED, ""};
+	struct err why = {0};
+	int error = 0;
+
+	for (size_t i = 0; i < sizeof ways / sizeof *ways; i++) {
+		error = ways[i][0] ? 0 : check_small(w, sql, e);
+		if (error)
+			return error;
+		why = (struct err){0};
+		error = my_session_runf(w->session, &why, "%s%s%s", sql->text,
+					ways[i], tail);
+		if (!error || !is_unsupported(w->session))
+			break;
+	}
+	if (error != ERR_PERMISSION)
+		return error ? err_set(e, error, "%s", why.text) : 0;
 	return err_set(e, ERR_PERMISSION,
 		       "the account may not alter table %s; run: GRANT ALTER "
-		       "ON it; or run: %.200s",
+		       "ON it; or run: " ONLINE_MYSQL
+		       "; %.200s" ONLINE_MYSQL_UNLOCKED,
 		       w->table.path, sql->text);
 }
 
@@ -178,7 +224,7 @@ static int add_new_column(struct work *w, struct err *e)
 		   full_type(w));
 	if (a->preset)
 		sql_add(&sql, " DEFAULT %s", a->preset);
-	int error = run_alter(w, &sql, e);
+	int error = run_alter(w, &sql, "", e);
 	sql_free(&sql);
 	return error;
 }
@@ -269,8 +315,7 @@ static int modify_column(struct work *w, const char *native, struct err *e)
 			   w->table.database, w->table.name, w->column->name,
 			   native);
 		sql_put(&sql, rest, len);
-		sql_add(&sql, "%s", MY_STATEMENT_WIDENS);
-		error = run_alter(w, &sql, e);
+		error = run_alter(w, &sql, MY_STATEMENT_WIDENS, e);
 	} else {
 		error = err_set(e, ERR_SYSTEM,
 				"the server does not show column %s of "

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/sql/online.h"
+
 static const struct my_schema_column *
 numbered_key(const struct my_schema_table *t)
 {
@@ -164,19 +166,37 @@ static int find_range(struct my_session *s, struct range *r, struct err *e)
 	return 0;
 }
 
-/* Rows may come until it is run: there is room for some more. */
+/* Rows may come until it is run: there is room for some more. Run again, it
+ * must not set back what the application has advanced since: SETVAL never does,
+ * and the others ask first. */
 static void move_source(const struct my_number_source *from,
 			const struct range *r, struct sql *sql)
 {
 	uint64_t next = r->last + r->by * 10;
+	uint64_t last = r->from + r->own.block / 10 * 9 - 1;
+	struct sql name = {0}, restart = {0};
 
-	my_sql_add(sql, "%s{%s.%s}",
-		   from->is_table ? "UPDATE " : "ALTER SEQUENCE ",
-		   r->table->database, from->name);
-	sql_add(sql,
-		from->is_table ? " SET next_val = %" PRIu64 ";"
-			       : " RESTART %" PRIu64 ";",
+	my_sql_add(&name, "{%s.%s}", r->table->database, from->name);
+	sql_add(&restart, "ALTER SEQUENCE %s RESTART %" PRIu64, name.text,
 		next);
+	if (from->is_table)
+		sql_add(sql,
+			"UPDATE %s SET next_val = %" PRIu64
+			" WHERE next_val NOT BETWEEN %" PRIu64 " AND %" PRIu64
+			";",
+			name.text, next, r->from, last);
+	else if (from->next < next)
+		sql_add(sql, "DO SETVAL(%s, %" PRIu64 ", 0);", name.text, next);
+	else
+		my_sql_add(sql,
+			   ONLINE_MYSQL "; SET @synod_sql = (SELECT IF("
+					"next_not_cached_value BETWEEN %" PRIu64
+					" AND %" PRIu64
+					", 'DO 0', {'%s'}) FROM %s); EXECUTE "
+					"IMMEDIATE @synod_sql;",
+			   r->from, last, restart.text, name.text);
+	sql_free(&name);
+	sql_free(&restart);
 }
 
 static int read_source(struct my_session *s,

@@ -187,6 +187,32 @@ static int alter_statement(const struct options *o,
 	return 0;
 }
 
+int pg_alter_ddl(struct session *s, const char *sql, struct err *e)
+{
+	enum { ATTEMPTS = 4, PAUSE_MS = 400 };
+	struct err why = {0};
+
+	int error = pg_session_run(
+		s, "set lock_timeout = 200; set statement_timeout = 2000",
+		&why);
+	for (int i = 1; !error; i++) {
+		error = pg_session_run(s, sql, &why);
+		if (error != ERR_BUSY || i == ATTEMPTS ||
+		    !strstr(why.text, "(55P03)"))
+			break;
+		why = (struct err){0};
+		error = pg_session_wait(s, false, PAUSE_MS, &why) < 0 ? why.code
+								      : 0;
+	}
+	if (error == ERR_BUSY && strstr(why.text, "(57014)"))
+		return err_set(
+			e, ERR_SCHEMA,
+			"the change would lock the table for more than 2 s "
+			"while all its rows are read or rewritten, and was "
+			"cancelled; make it by hand, in a maintenance window");
+	return error ? err_set(e, error, "%s", why.text) : 0;
+}
+
 int pg_alter_run(struct session *s, const struct options *o,
 		 const struct connector_alter *a, struct err *e)
 {
@@ -203,16 +229,12 @@ int pg_alter_run(struct session *s, const struct options *o,
 	arena_init(&arena, 4096);
 	sql_init(&sql);
 	int error = pg_schema_read(s, a->table, &arena, &now, e);
-	/* Whoever waits for the table makes all others wait behind: not long.
-	 */
-	if (!error)
-		error = pg_session_run(s, "set lock_timeout = '2s'", e);
 	if (!error && !a->is_new)
 		error = pg_checkpoint_ensure(s, o, e);
 	if (!error)
 		error = alter_statement(o, a, &now, &sql, e);
 	if (!error)
-		error = pg_session_run(s, sql.text, e);
+		error = pg_alter_ddl(s, sql.text, e);
 	sql_free(&sql);
 	arena_free(&arena);
 	return error;

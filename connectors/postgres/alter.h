@@ -12,5 +12,9 @@ int pg_alter_type(const struct connector_column *column, enum native_kind kind,
  * too long. ERR_INVALID: a type or a literal that is none. */
 int pg_alter_run(struct session *s, const struct options *o,
 		 const struct connector_alter *a, struct err *e);
+/* Runs DDL without making the application wait: it tries a few times for its
+ * locks, a moment each (ERR_BUSY), and is cancelled if it holds them for long
+ * (ERR_SCHEMA). The session keeps these timeouts. */
+int pg_alter_ddl(struct session *s, const char *sql, struct err *e);
 
 #endif

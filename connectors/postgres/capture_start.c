@@ -9,6 +9,7 @@
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
+#include "connectors/sql/online.h"
 #include "proto/level.h"
 
 /* -- tables ---------------------------------------------------------------- */
@@ -21,7 +22,8 @@ static int check_identity(const struct schema_table *t, struct err *e)
 	return err_set_about(
 		e, ERR_SCHEMA, t->path, NULL,
 		"table %s: its replica identity does not tell its key; give it "
-		"a primary key, or run: ALTER TABLE %s REPLICA IDENTITY FULL",
+		"a primary key, or run: " ONLINE_POSTGRES
+		" ALTER TABLE %s REPLICA IDENTITY FULL; COMMIT;",
 		t->path, t->path);
 }
 

@@ -9,9 +9,10 @@
 /* 0 oid, 1 and 2 the table that refers, 3 and 4 the one that is meant, 5 name,
  * 6 and 7 a column of each, 8 on delete, 9 on update, 10 the parent's column is
  * numbered, 11 the columns that refer have an index, 12 deferrable, 13
- * initially deferred. What a partitioned parent has for each partition is
- * passed over. SET NULL of a column that takes none refuses the change, and no
- * other system takes it. */
+ * initially deferred, 14 the table that refers is partitioned, 15 it was not
+ * validated, 16 a column compares by a nondeterministic collation. What a
+ * partitioned parent has for each partition is passed over. SET NULL of a
+ * column that takes none refuses the change, and no other system takes it. */
 static const char keys_sql[] =
 	"select c.oid, m.nspname, t.relname, n.nspname, p.relname, c.conname, "
 	"a.attname, b.attname, translate(c.confdeltype::text, s.refused, 'a'), "
@@ -23,7 +24,9 @@ static const char keys_sql[] =
 	"i.indisvalid and i.indpred is null and "
 	"(i.indkey::int2[])[0:cardinality"
 	"(c.conkey) - 1] operator(pg_catalog.@>) c.conkey), "
-	"c.condeferrable, c.condeferred "
+	"c.condeferrable, c.condeferred, t.relkind = 'p', not c.convalidated, "
+	"exists (select from pg_collation l where l.oid in (a.attcollation, "
+	"b.attcollation) and not l.collisdeterministic) "
 	"from pg_constraint c cross join unnest(c.conkey, c.confkey) with "
 	"ordinality as k(child, parent, place) "
 	"join pg_attribute a on a.attrelid = c.conrelid and a.attnum = k.child "
@@ -68,8 +71,9 @@ static const char *add_index(const PGresult *r, int row,
 {
 	struct sql sql = {0};
 
-	pg_sql_add(&sql, "CREATE INDEX ON {%s.%s}", PQgetvalue(r, row, 1),
-		   PQgetvalue(r, row, 2));
+	pg_sql_add(&sql, "CREATE INDEX %sON {%s.%s}",
+		   PQgetvalue(r, row, 14)[0] == 't' ? "" : "CONCURRENTLY ",
+		   PQgetvalue(r, row, 1), PQgetvalue(r, row, 2));
 	sql_names(&sql, &pg_sql_dialect, of->columns, of->n);
 	sql_add(&sql, ";");
 	return sql_finish(&sql, arena);
@@ -111,9 +115,11 @@ static int take_foreign_key(const struct foreign_spec *p, const PGresult *r,
 	k->is_numbered = PQgetvalue(r, row, 10)[0] == 't';
 	k->is_deferrable = PQgetvalue(r, row, 12)[0] == 't';
 	k->is_deferred = PQgetvalue(r, row, 13)[0] == 't';
+	k->is_violated = PQgetvalue(r, row, 15)[0] == 't';
 	for (; next < PQntuples(r) &&
 	       strcmp(PQgetvalue(r, next, 0), PQgetvalue(r, row, 0)) == 0;
 	     next++) {
+		k->is_collated |= PQgetvalue(r, next, 16)[0] == 't';
 		if (k->n == REFS_COLUMNS)
 			continue;
 		k->columns[k->n] = arena_strdup(arena, PQgetvalue(r, next, 6));

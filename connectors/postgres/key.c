@@ -80,7 +80,8 @@ static const char *make_index(const struct preflight *p,
 {
 	struct sql s = {0};
 
-	pg_sql_add(&s, "CREATE %s ON {%s.%s}", kind, t->schema, t->name);
+	pg_sql_add(&s, "CREATE %s %sON {%s.%s}", kind,
+		   t->kind == 'p' ? "" : "CONCURRENTLY ", t->schema, t->name);
 	sql_key(&s, &pg_sql_dialect, planned);
 	sql_add(&s, ";");
 	return sql_finish(&s, p->findings->arena);

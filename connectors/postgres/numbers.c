@@ -2,9 +2,27 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "connectors/postgres/sql.h"
 #include "proto/limits.h"
+
+/* The bytes of the narrowest integer among the key k and all columns that refer
+ * to it, directly or through other foreign keys. pg_depend has the index that
+ * pg_constraint lacks. */
+#define NARROWEST                                                              \
+	"(with recursive r (rel, num) as (select k.oid, k.attnum union "       \
+	"select "                                                              \
+	"f.conrelid, f.conkey[array_position(f.confkey, r.num)] from r join "  \
+	"pg_depend d on d.refclassid = 'pg_class'::regclass and d.refobjid = " \
+	"r.rel and d.refobjsubid = r.num and d.classid = "                     \
+	"'pg_constraint'::regclass join pg_constraint f on f.oid = d.objid "   \
+	"and "                                                                 \
+	"f.confrelid = r.rel and r.num = any (f.confkey)) select "             \
+	"min(x.attlen) "                                                       \
+	"from r join pg_attribute x on x.attrelid = r.rel and x.attnum = "     \
+	"r.num "                                                               \
+	"and x.attlen in (2, 4, 8))"
 
 /* A key that is one number, and refers to nothing: k. Its sequence is that of
  * its column. Where the column has no default at all, the application asks
@@ -43,12 +61,13 @@ static const char find_sql[] =
 	"where ord = k.ord) and l.name in ('hibernate_sequence', "
 	"'global_seq', 'id_seq', 'seq')), found as (select * from own union "
 	"select * from called union select * from any_of) select k.ord, "
-	"k.attname, k.atttypid, format('%I.%I', n.nspname, c.relname), "
+	"k.attname, " NARROWEST ", format('%I.%I', n.nspname, c.relname), "
 	"s.seqincrement, s.seqmax, "
 	"has_schema_privilege(n.oid, 'usage') and "
 	"has_sequence_privilege(s.seqrelid, 'select'), "
 	"has_schema_privilege(k.relnamespace, 'usage') and "
-	"has_table_privilege(k.oid, 'select') from found join k using "
+	"has_table_privilege(k.oid, 'select'), s.seqstart from found join k "
+	"using "
 	"(ord) join pg_sequence s on s.seqrelid = found.id and s.seqincrement "
 	"> 0 join pg_class c on c.oid = s.seqrelid join pg_namespace n on "
 	"n.oid = c.relnamespace order by k.ord, s.seqrelid";
@@ -57,29 +76,31 @@ static const char find_sql[] =
 struct found {
 	const struct pg_numbers_place *place;
 	const char *column, *name; /* the sequence's as SQL has it */
-	uint64_t by, max;
+	uint64_t by, start, max;
 	bool is_seen;  /* we may look at the sequence */
 	bool can_read; /* and at the table */
 	struct numbers own;
 };
 
+static uint64_t largest_of(const char *bytes)
+{
+	if (bytes[0] == '2')
+		return INT16_MAX;
+	return bytes[0] == '4' ? INT32_MAX : INT64_MAX;
+}
+
 static void take_sequence(const PGresult *r, int i,
 			  const struct pg_numbers_place *at, struct found *out)
 {
-	enum { INT8 = 20, INT2 = 21 };
-	long type = strtol(PQgetvalue(r, i, 2), NULL, 10);
-	uint64_t max = type == INT8   ? (uint64_t)INT64_MAX
-		       : type == INT2 ? (uint64_t)INT16_MAX
-				      : (uint64_t)INT32_MAX;
-
 	*out = (struct found){.place = at,
 			      .column = PQgetvalue(r, i, 1),
 			      .name = PQgetvalue(r, i, 3),
 			      .by = strtoull(PQgetvalue(r, i, 4), NULL, 10),
+			      .start = strtoull(PQgetvalue(r, i, 8), NULL, 10),
 			      .max = strtoull(PQgetvalue(r, i, 5), NULL, 10),
 			      .is_seen = PQgetvalue(r, i, 6)[0] == 't',
 			      .can_read = PQgetvalue(r, i, 7)[0] == 't'};
-	(void)numbers_of(at->table, max, &out->own);
+	(void)numbers_of(at->table, largest_of(PQgetvalue(r, i, 2)), &out->own);
 }
 
 /* Who takes several numbers at once (by) may use those in front of what it got,
@@ -192,7 +213,8 @@ static int judge_sequence(struct session *s, const struct found *f,
 	if (f->own.max && f->is_seen)
 		error = next_of(s, f, &next, e);
 	if (!error && f->own.max && f->is_seen &&
-	    numbers_is_own(&f->own, next)) {
+	    (numbers_is_own(&f->own, next) ||
+	     numbers_is_former(&f->own, f->start - f->by, next))) {
 		uint64_t taken;
 		error = look_ahead(s, f, next, &taken, e);
 		if (error || !taken)
@@ -238,6 +260,26 @@ int pg_numbers_read(struct session *s, const struct pg_numbers_place *places,
 		out->list[out->n].place = at;
 		error = judge_sequence(s, &f, out, e);
 	}
+	PQclear(r);
+	return error;
+}
+
+int pg_numbers_describe(struct session *s, uint32_t oid,
+			struct connector_schema *of, struct err *e)
+{
+	static const char sql[] =
+		"select k.attname, " NARROWEST " from (select attrelid as oid, "
+		"attnum, attname from pg_attribute join pg_index on indrelid = "
+		"attrelid and indisprimary and attnum = indkey[0] where "
+		"attrelid "
+		"= $1::oid and atttypid in (20, 23)) k";
+	PGresult *r = NULL;
+
+	int error = pg_session_look(s, sql, oid, &r, e);
+	for (size_t i = 0; !error && PQntuples(r) > 0 && i < of->n; i++)
+		if (strcmp(of->columns[i].name, PQgetvalue(r, 0, 0)) == 0)
+			of->columns[i].referred_max =
+				largest_of(PQgetvalue(r, 0, 1));
 	PQclear(r);
 	return error;
 }

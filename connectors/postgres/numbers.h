@@ -35,5 +35,8 @@ struct pg_numbers {
 /* Only tables of two-way syncs are looked at. */
 int pg_numbers_read(struct session *s, const struct pg_numbers_place *places,
 		    size_t n, struct pg_numbers *out, struct err *e);
+/* Sets referred_max of the key column of a table that was described. */
+int pg_numbers_describe(struct session *s, uint32_t oid,
+			struct connector_schema *of, struct err *e);
 
 #endif

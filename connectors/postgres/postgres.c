@@ -9,6 +9,7 @@
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/identity.h"
+#include "connectors/postgres/numbers.h"
 #include "connectors/postgres/own_type.h"
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/publication.h"
@@ -139,7 +140,8 @@ static int describe_table(struct session *s, struct connector_look *l,
 			.is_counted = c->is_counted,
 		};
 	}
-	if (l->wants_keys)
+	error = pg_numbers_describe(s, table.oid, out, e);
+	if (!error && l->wants_keys)
 		error = pg_own_type_read(s, table.oid, arena, out, e);
 	return error ? error : read_ties(s, table.oid, out, e);
 }
@@ -268,11 +270,9 @@ static int postgres_run(const struct connector_target *t,
 	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	/* Whoever waits for a table makes all others wait behind: not long. */
-	error = pg_session_run(&v.session, "set lock_timeout = '2s'", e);
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		pg_session_run(&v.session, list[i].sql, &why);
+		pg_alter_ddl(&v.session, list[i].sql, &why);
 		error = connector_ran(&list[i], arena, &why);
 		if (error)
 			*e = why;

@@ -6,6 +6,7 @@
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
 #include "connectors/slice.h"
+#include "connectors/sql/online.h"
 #include "node/admin/admin.h"
 #include "node/define/before.h"
 #include "node/define/define.h"
@@ -194,6 +195,7 @@ static void fill_findings(struct connection_job *j,
 			  Synod__Admin__ConnectionResponse *body)
 {
 	const struct connector_findings *f = &j->findings;
+	const struct connector *c = connectors_find(j->connection->type);
 
 	body->findings =
 		arena_alloc(&j->arena, (f->n + 1) * sizeof(body->findings[0]));
@@ -207,7 +209,9 @@ static void fill_findings(struct connection_job *j,
 		to->is_fatal = from->is_fatal;
 		to->table = command_text(from->table ? from->table : "");
 		to->text = command_text(from->text);
-		to->repair = command_text(from->repair ? from->repair : "");
+		const char *repair = online_repair(c ? c->kind : NATIVE_NONE,
+						   from->repair, &j->arena);
+		to->repair = command_text(repair ? repair : "");
 		to->marks = from->labels;
 		body->findings[body->n_findings++] = to;
 	}

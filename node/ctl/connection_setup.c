@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/sql/script.h"
 #include "node/ctl/ask_connection.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_plan.h"
@@ -59,7 +60,8 @@ static void put_statement(FILE *out, const char *sql)
 	size_t len = strlen(sql);
 	bool is_ended = len > 0 && sql[len - 1] == ';';
 
-	if (!is_ended && strstr(sql, " FOR EACH ROW "))
+	if (strstr(sql, " FOR EACH ROW ") &&
+	    (!is_ended || strstr(sql, "; END IF;")))
 		fprintf(out, "DELIMITER $$\n%s $$\nDELIMITER ;\n", sql);
 	else
 		fprintf(out, "%s%s\n", sql, is_ended ? "" : ";");
@@ -84,14 +86,16 @@ static void put_commented_out(FILE *out, const char *sql)
 }
 
 static void put_item(FILE *out, const struct item *i, enum section section,
-		     bool is_live)
+		     struct sql_script *live)
 {
-	if (section == SECTION_HAND && i->repair[0])
+	if (!i->repair[0])
+		return;
+	if (section == SECTION_HAND)
 		put_comment(out, i->repair);
-	else if (i->repair[0] && is_live)
-		put_statement(out, i->repair);
-	else if (i->repair[0])
+	else if (!live)
 		put_commented_out(out, i->repair);
+	else if (!sql_script_add(live, i->repair, out))
+		put_statement(out, i->repair);
 }
 
 /* Two syncs may need the same, and a server is one for all its tables. */
@@ -108,10 +112,11 @@ static bool is_repeated_item(const struct items *all, size_t at)
 	return false;
 }
 
-/* is_live: its statements are to be run; else they stand in comments. How many
- * there are. */
+/* live: the script that runs its statements; NULL: they stand in comments. How
+ * many there are. */
 static size_t put_section(FILE *out, const struct items *all,
-			  enum section section, const char *head, bool is_live)
+			  enum section section, const char *head,
+			  struct sql_script *live)
 {
 	const char *why = NULL;
 	size_t n = 0;
@@ -132,8 +137,26 @@ static size_t put_section(FILE *out, const struct items *all,
 			put_comment(out, x->text);
 		}
 		why = x->text;
-		put_item(out, x, section, is_live);
+		put_item(out, x, section, live);
 	}
+	return n;
+}
+
+/* The statements that are to be run, between the routines that they need. */
+static size_t put_live(FILE *out, const struct items *all)
+{
+	struct sql_script *script = sql_script_new();
+	char *text = NULL;
+	size_t len = 0;
+	FILE *body = open_memstream(&text, &len);
+
+	CHECK(body);
+	size_t n = put_section(body, all, SECTION_NOW, NULL, script);
+	CHECK(fclose(body) == 0);
+	fprintf(out, "%s%s%s", sql_script_head(script), text,
+		sql_script_tail(script));
+	free(text);
+	sql_script_free(script);
 	return n;
 }
 
@@ -142,14 +165,14 @@ static void put_script(struct ctl *c, const struct items *all, FILE *out)
 	const char *name = c->args[0];
 
 	fprintf(out, "-- What the owner of %s runs there for Synod.\n", name);
-	size_t n = put_section(out, all, SECTION_NOW, NULL, true);
+	size_t n = put_live(out, all);
 	n += put_section(out, all, SECTION_HAND,
 			 "== No SQL does this: a person, or the server's file.",
-			 false);
+			 NULL);
 	n += put_section(out, all, SECTION_CHOICE,
 			 "== Yours to decide: an application may rely on what "
 			 "these take away.",
-			 false);
+			 NULL);
 	if (all->has_tables)
 		fputs("\n-- == Plan again behind that: the publication and the "
 		      "numbers of tables\n-- can be told when they are "
@@ -307,11 +330,15 @@ const struct ctl_command command_connection_setup = {
 	.verb = "setup",
 	.args = "NAME",
 	.summary = "what the owner of a database runs there",
-	.detail = "The repairs of the plan in the order in which they can be "
-		  "run; comments say why. What may take something from an "
-		  "application stands in comments, too. Without a file it is "
-		  "about the tables in force, and good to be run again behind "
-		  "whatever sets numbers back. Nothing is changed.",
+	.detail =
+		"The repairs of the plan in the order in which they can be "
+		"run; comments say why. What may take something from an "
+		"application stands in comments, too. Without a file it is "
+		"about the tables in force, and good to be run again behind "
+		"whatever sets numbers back. The script is for psql, mariadb, "
+		"mysql or sqlite3. It is safe on a busy database: it waits "
+		"only moments for a lock, and retries. This command changes "
+		"nothing.",
 	.flags = flags,
 	.examples =
 		{"synodctl connection setup crm --sql -f stock.yaml",

@@ -34,6 +34,7 @@ synod_room(synod_define
     man.c
     mapping.c
     names.c
+    numbers.c
     options.c
     orphan.c
     pairs.c

@@ -22,7 +22,8 @@ static Synod__Definition__Field *lone_field(struct arena *arena,
 	f->is_nullable = c->is_nullable;
 	/* Of a number: the other sides get the same. */
 	f->is_long = (c->type == VALUE_INT64 || c->type == VALUE_UINT64) &&
-		     table_takes_long(kind, c->native);
+		     table_takes_long(kind, c->native) &&
+		     (!c->referred_max || c->referred_max == INT64_MAX);
 	return f;
 }
 

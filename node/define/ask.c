@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/sql/online.h"
 #include "node/define/compile.h"
 #include "node/define/errand.h"
 #include "proto/lookup.h"
@@ -180,7 +181,8 @@ static void take_findings(struct compile *c, size_t i,
 			of_connection(c->connections[i].definition->name),
 			"%s%s%s", f->table ? f->table : "",
 			f->table ? ": " : "", f->text);
-		change->repair = f->repair;
+		change->repair = online_repair(
+			c->connections[i].connector->kind, f->repair, c->arena);
 		change->table = f->table;
 		change->shape =
 			kind == LINE_NOTE && !(f->labels & FINDING_ALIKE)

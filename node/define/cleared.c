@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/sql/create.h"
+#include "connectors/sql/online.h"
 #include "node/define/compile.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -101,13 +102,18 @@ static void clear_column(const struct heir *h, size_t field)
 			 "them, first let an expression write NULL there",
 			 name, k->definition->name);
 	} else if (why) {
+		const char *sql = (column->is_nullable ? create_emptying
+						       : create_dropping)(
+			k->connector, h->side->table, name, c->arena);
 		line_add(c->plan, LINE_WARNING, what,
 			 "the values of column %s stay in %s: %s. To be rid of "
-			 "them run there: %s",
+			 "them run there%s: %s",
 			 name, k->definition->name, why,
-			 (column->is_nullable ? create_emptying
-					      : create_dropping)(
-				 k->connector, h->side->table, name, c->arena));
+			 column->is_nullable
+				 ? " (it locks all rows: in batches, if the "
+				   "table is in use)"
+				 : "",
+			 online_repair(k->connector->kind, sql, c->arena));
 	} else {
 		line_add(c->plan, LINE_GONE, what,
 			 "column %s is no longer synced; its values leave %s: "

@@ -614,6 +614,7 @@ static int compile_all(struct compile *c, struct err *e)
 		return 0;
 	compile_test(c);
 	take_syncs(c);
+	compile_numbers(c);
 	compile_scripts(c);
 	compile_copies(c);
 	compile_former(c);
@@ -666,6 +667,7 @@ void compile_aside_open(struct compile_aside *a, const struct define_text *d,
 					  .plan = &a->plan,
 					  .problems = &a->problems,
 					  .arena = arena,
+					  .is_aside = true,
 					  .uses = map_new()}};
 	config_problems_init(&a->problems);
 	arena_init(&a->plan.arena, 16384);

@@ -27,9 +27,13 @@ struct compile_connection {
 	const char **names; /* of its tables; NULL: not asked yet */
 	size_t n_names;
 	struct map *looks; /* name -> struct connector_look *; or NULL */
+	const struct connector_schema *
+		*described; /* of the looks that have one */
+	size_t n_described, cap_described;
 	struct reader_handle *reader; /* apart.c */
 	const char **wanted;          /* to be described next */
 	size_t n_wanted, cap_wanted;
+	bool is_two_way; /* of some of them: their foreign keys count */
 };
 
 struct compile {
@@ -50,6 +54,7 @@ struct compile {
 	 * from here on; 0: there are none. */
 	uint32_t first_meant;
 	struct Synod__Admin__TablePair *pair; /* at hand; pairs.c */
+	bool is_aside;     /* of some tables only: compile_aside_open */
 	bool is_broken;    /* something could not be asked: no definition */
 	size_t n_problems; /* before */
 };
@@ -241,6 +246,11 @@ void compile_apart(struct compile *c);
 int compile_open_reader(struct compile *c, struct compile_connection *k,
 			const struct connector_table *table);
 void compile_close_readers(struct compile *c);
+
+/* -- numbers.c ------------------------------------------------------ */
+/* All tables are taken: the range of each generated key is narrowed to what the
+ * columns that refer to it hold on any side. */
+void compile_numbers(struct compile *c);
 
 /* -- first.c -------------------------------------------------------- */
 /* One line for each two-way sync whose new tables have rows on two sides. */

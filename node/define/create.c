@@ -5,6 +5,7 @@
 
 #include "connectors/slice.h"
 #include "connectors/sql/create.h"
+#include "connectors/sql/online.h"
 #include "node/define/errand.h"
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
@@ -329,7 +330,7 @@ static void add_statement(struct compile *c, const struct compile_lack *l,
 		"%s: %s", l->schema.table, said);
 
 	change->table = l->schema.table;
-	change->repair = sql;
+	change->repair = online_repair(l->into->connector->kind, sql, c->arena);
 	p->creates[p->n_creates++] =
 		(struct define_create){.connection = l->into->definition,
 				       .connector = l->into->connector,
@@ -556,7 +557,7 @@ static void fail_statement(struct define_plan *p,
 
 	change->table = of->table;
 	change->shape = "it could not be made";
-	change->repair = of->sql;
+	change->repair = online_repair(of->connector->kind, of->sql, &p->arena);
 }
 
 /* Statements for one connection. */

@@ -52,6 +52,7 @@ void compile_want(struct compile *c, const struct define_sync *s,
 		k->wanted = mem_room(k->wanted, k->n_wanted, &k->cap_wanted,
 				     sizeof k->wanted[0]);
 		k->wanted[k->n_wanted++] = name;
+		k->is_two_way |= s->is_two_way;
 	}
 }
 
@@ -62,6 +63,11 @@ static void remember_look(struct compile_connection *k,
 		k->looks = map_new();
 	map_put(k->looks, bytes_of_text(l->name),
 		(struct bytes){(const uint8_t *)&l, sizeof l});
+	if (l->code)
+		return;
+	k->described = mem_room(k->described, k->n_described, &k->cap_described,
+				sizeof k->described[0]);
+	k->described[k->n_described++] = &l->schema;
 }
 
 const struct connector_look *compile_look_keys(struct compile *c,
@@ -94,7 +100,8 @@ static void look_at_wanted(struct compile *c, struct compile_connection *k)
 
 	for (size_t i = 0; i < k->n_wanted; i++)
 		looks[i] = (struct connector_look){
-			.name = k->wanted[i], .wants_keys = c->env->creates};
+			.name = k->wanted[i],
+			.wants_keys = c->env->creates || k->is_two_way};
 	if (compile_describe_all(c, k, looks, k->n_wanted, &e)) {
 		compile_down(c, k, &e);
 		return;
@@ -122,6 +129,7 @@ void compile_forget(struct compile *c)
 		struct compile_connection *k = &c->connections[i];
 		free(k->tables);
 		free(k->wanted);
+		free(k->described);
 		map_free(k->looks);
 	}
 }

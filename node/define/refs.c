@@ -6,6 +6,7 @@
 #include "connectors/references.h"
 #include "connectors/slice.h"
 #include "connectors/sql/create.h"
+#include "connectors/sql/online.h"
 #include "node/define/compile.h"
 
 const struct connector_table *
@@ -109,6 +110,8 @@ static void tell_missing_key(struct compile *c,
 	else if (snprintf(repair, sizeof repair, "%s%s;", replace, actions) <
 		 (int)sizeof repair)
 		change->repair = arena_strdup(c->arena, repair);
+	change->repair =
+		online_repair(k->connector->kind, change->repair, c->arena);
 }
 
 /* Files, topics and their like have no foreign keys to do it with. */

@@ -9,6 +9,7 @@
 #include "connectors/limit.h"
 #include "connectors/slice.h"
 #include "connectors/sql/create.h"
+#include "connectors/sql/online.h"
 #include "node/config/nearest.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"
@@ -408,9 +409,12 @@ static void warn_null(struct table_work *w, const struct table_field *f)
 		change->table = w->sides[i].schema.table;
 		change->shape = "a column takes no NULL, another side has "
 				"them: such rows become dead letters";
-		change->repair = create_nullable(
-			w->sides[i].connection->connector,
-			w->sides[i].schema.table, f->columns[i], w->c->arena);
+		const struct connector *k = w->sides[i].connection->connector;
+		change->repair = online_repair(
+			k->kind,
+			create_nullable(k, w->sides[i].schema.table,
+					f->columns[i], w->c->arena),
+			w->c->arena);
 		change->labels = FINDING_CHOICE;
 	}
 }
@@ -498,48 +502,6 @@ static void find_collation(const struct table_work *w,
 	out->collation = arena_strdup(w->c->arena, first);
 }
 
-/* 0: it is not known. SQLite holds all, whatever is declared. */
-static int64_t largest_in(enum native_kind kind, const char *native)
-{
-	const struct native n = native_parse(kind, native);
-	struct limit limit;
-	const char *why;
-
-	if (!limit_of(&n, VALUE_INT64, true, &limit, &why))
-		return 0;
-	return limit.is_declared ? limit.max : INT64_MAX;
-}
-
-bool table_takes_long(enum native_kind kind, const char *native)
-{
-	return largest_in(kind, native) == INT64_MAX;
-}
-
-static void find_numbers(const struct table_work *w,
-			 const struct table_field *f,
-			 Synod__Definition__Field *out)
-{
-	int64_t max = INT64_MAX;
-	size_t n = 0; /* sides that number rows */
-	size_t n_apart = 0;
-
-	if (w->c->env->level < LEVEL_NUMBERS || !w->sync->is_two_way ||
-	    (out->type != VALUE_INT64 && out->type != VALUE_UINT64))
-		return;
-	for (size_t i = 0; i < w->n_sides; i++) {
-		int64_t own =
-			largest_in(w->sides[i].connection->connector->kind,
-				   f->columns[i]->native);
-		max = own < max ? own : max;
-		n += f->columns[i]->is_counted;
-		n_apart += f->columns[i]->is_apart;
-	}
-	out->is_apart = n_apart > 0 && n_apart + 1 >= w->n_sides;
-	out->is_counted = n > 1;
-	out->is_long = max == INT64_MAX;
-	out->short_max = n > 0 && max < INT32_MAX ? (uint32_t)max : 0;
-}
-
 bool table_is_mapped(const struct table_work *w, const struct table_field *f,
 		     size_t side)
 {
@@ -592,7 +554,7 @@ void table_find_type(struct table_work *w, const struct table_field *f,
 		find_padded(w, f, out);
 		if (f->is_key) {
 			find_collation(w, f, out);
-			find_numbers(w, f, out);
+			table_find_numbers(w, f, out);
 		}
 		warn_null(w, f);
 		warn_types(w, f, &types);

@@ -66,6 +66,11 @@ const char *table_column_there(const struct table_work *w,
 void table_create(struct table_work *w, const struct table_side *from,
 		  const struct table_side *into);
 
+/* -- numbers.c ------------------------------------------------------ */
+/* Of a field of the key: who generates its values, and up to which size. */
+void table_find_numbers(const struct table_work *w, const struct table_field *f,
+			Synod__Definition__Field *out);
+
 /* -- pairs.c -------------------------------------------------------- */
 /* Its columns, as far as they were paired, into the pair at hand. */
 void table_tell_pair(const struct table_work *w);

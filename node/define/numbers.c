@@ -1,0 +1,284 @@
+/* How large the generated keys of a two-way table may get
+ * (connectors/numbers.h): no larger than the key holds on each side, nor than
+ * any column that refers to it, on whichever side. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "connectors/references.h"
+#include "node/define/table_inner.h"
+#include "proto/level.h"
+#include "proto/lookup.h"
+
+static int64_t smaller(int64_t a, int64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* 0: it is not known. SQLite holds all, whatever is declared. */
+static int64_t largest_in(enum native_kind kind, const char *native)
+{
+	const struct native n = native_parse(kind, native);
+	struct limit limit;
+	const char *why;
+
+	if (!limit_of(&n, VALUE_INT64, true, &limit, &why))
+		return 0;
+	return limit.is_declared ? limit.max : INT64_MAX;
+}
+
+bool table_takes_long(enum native_kind kind, const char *native)
+{
+	return largest_in(kind, native) == INT64_MAX;
+}
+
+/* Of the column, and of what refers to it within its own database. */
+static int64_t largest_of(const struct compile_connection *k,
+			  const struct connector_column *c)
+{
+	int64_t max = largest_in(k->connector->kind, c->native);
+
+	return c->referred_max ? smaller(max, (int64_t)c->referred_max) : max;
+}
+
+static int64_t largest_of_field(const Synod__Definition__Field *f)
+{
+	if (f->is_long)
+		return INT64_MAX;
+	return f->short_max ? f->short_max : INT32_MAX;
+}
+
+static void set_largest(Synod__Definition__Field *f, int64_t max,
+			bool is_generated)
+{
+	f->is_long = max == INT64_MAX;
+	f->short_max = is_generated && max < INT32_MAX ? (uint32_t)max : 0;
+}
+
+void table_find_numbers(const struct table_work *w, const struct table_field *f,
+			Synod__Definition__Field *out)
+{
+	const Synod__Definition__Field *was = lookup_field(w->was, out->name);
+	int64_t max = INT64_MAX;
+	size_t n = 0; /* sides that number rows */
+	size_t n_apart = 0;
+
+	if (w->c->env->level < LEVEL_NUMBERS || !w->sync->is_two_way ||
+	    (out->type != VALUE_INT64 && out->type != VALUE_UINT64))
+		return;
+	for (size_t i = 0; i < w->n_sides; i++) {
+		max = smaller(
+			max, largest_of(w->sides[i].connection, f->columns[i]));
+		n += f->columns[i]->is_counted;
+		n_apart += f->columns[i]->is_apart;
+	}
+	/* Only a plan of all tables can tell that the range may be wider. */
+	if (w->c->is_aside && was && was->is_counted)
+		max = smaller(max, largest_of_field(was));
+	out->is_apart = n_apart > 0 && n_apart + 1 >= w->n_sides;
+	out->is_counted = n > 1;
+	set_largest(out, max, n > 0);
+}
+
+/* -- across the sides ------------------------------------------------------ */
+/* A foreign key that one side declares holds for the data of all sides. So does
+ * a name such as customer_id, with which many frameworks declare none. */
+
+/* A side of a two-way table. */
+struct place {
+	const struct compile_connection *connection;
+	Synod__Definition__Table *table;
+	const Synod__Definition__Side *side;
+	const struct connector_schema *schema;
+};
+
+struct places {
+	struct place *list;
+	size_t n, cap;
+};
+
+static const struct connector_column *column_of(const struct place *p,
+						size_t field)
+{
+	for (size_t i = 0; field < p->side->n_columns && i < p->schema->n; i++)
+		if (strcmp(p->schema->columns[i].name,
+			   p->side->columns[field]) == 0)
+			return &p->schema->columns[i];
+	return NULL;
+}
+
+/* A field that refers to the key of a table. */
+struct link {
+	Synod__Definition__Table *child, *parent;
+	size_t field;
+	int64_t max;       /* what it holds on all sides */
+	bool is_generated; /* the key, by some side */
+};
+
+struct links {
+	struct link *list;
+	size_t n, cap;
+};
+
+static void add_link(const struct places *all, struct link link,
+		     struct links *out)
+{
+	link.max = INT64_MAX;
+	for (const struct place *p = all->list; p < all->list + all->n; p++) {
+		const struct connector_column *c =
+			p->table == link.child ? column_of(p, link.field)
+					       : NULL;
+		int64_t max = c && c->type == VALUE_INT64
+				      ? largest_of(p->connection, c)
+				      : 0;
+		link.max = max ? smaller(link.max, max) : link.max;
+		c = p->table == link.parent ? column_of(p, 0) : NULL;
+		link.is_generated |= c && c->is_counted;
+	}
+	out->list = mem_room(out->list, out->n, &out->cap, sizeof *out->list);
+	out->list[out->n++] = link;
+}
+
+static bool is_declared(const struct place *child, const char *column,
+			const struct place *parent)
+{
+	for (size_t i = 0; i < child->schema->n_keys; i++) {
+		const struct reference *r = &child->schema->keys[i];
+		if (!r->parent_name ||
+		    strcmp(r->parent_name, parent->side->table) != 0)
+			continue;
+		for (size_t j = 0; j < r->n; j++)
+			if (strcasecmp(r->columns[j], column) == 0 &&
+			    strcasecmp(r->parent_columns[j],
+				       parent->side->columns[0]) == 0)
+				return true;
+	}
+	return false;
+}
+
+/* customer_id for customer or customers, address_id for addresses, and
+ * category_id for categories. */
+static bool is_named_after(const char *column, const char *table)
+{
+	const char *dot = strrchr(table, '.');
+	size_t len = strlen(column);
+
+	if (len <= strlen("_id") || strcasecmp(column + len - 3, "_id") != 0)
+		return false;
+	len -= strlen("_id");
+	table = dot ? dot + 1 : table;
+	if (strncasecmp(table, column, len - 1) != 0)
+		return false;
+	if (column[len - 1] == 'y' && strcasecmp(table + len - 1, "ies") == 0)
+		return true;
+	return strncasecmp(table, column, len) == 0 &&
+	       (!table[len] || strcasecmp(table + len, "s") == 0 ||
+		strcasecmp(table + len, "es") == 0);
+}
+
+/* Once for a table: a hundred sites have the same names. */
+static bool is_first_side(const struct places *all, const struct place *p)
+{
+	return p == all->list || p[-1].table != p->table;
+}
+
+static bool has_link(const struct links *l, const struct link *link)
+{
+	for (size_t i = l->n; i-- > 0 && l->list[i].child == link->child;)
+		if (l->list[i].parent == link->parent &&
+		    l->list[i].field == link->field)
+			return true;
+	return false;
+}
+
+static void find_links(const struct places *all, const struct place *child,
+		       struct links *out)
+{
+	const Synod__Definition__Table *t = child->table;
+	bool by_name = is_first_side(all, child);
+
+	for (const struct place *p = all->list; p < all->list + all->n; p++) {
+		if (p->connection != child->connection)
+			continue;
+		for (size_t i = 0; i < t->n_fields; i++) {
+			const char *column = child->side->columns[i];
+			const struct link link = {.child = child->table,
+						  .parent = p->table,
+						  .field = i};
+			if (t->fields[i]->type == VALUE_INT64 &&
+			    (is_declared(child, column, p) ||
+			     (by_name &&
+			      is_named_after(column, p->side->table))) &&
+			    !has_link(out, &link))
+				add_link(all, link, out);
+		}
+	}
+}
+
+static const struct connector_schema *
+schema_of(const struct compile_connection *k, const char *table)
+{
+	for (size_t i = 0; i < k->n_described; i++)
+		if (strcmp(k->described[i]->table, table) == 0)
+			return k->described[i];
+	return NULL;
+}
+
+static void add_places(struct compile *c, Synod__Definition__Table *t,
+		       struct places *out)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const struct compile_connection *k =
+			compile_connection_of(c, t->sides[i]->connection_id);
+		const struct connector_schema *schema =
+			k ? schema_of(k, t->sides[i]->table) : NULL;
+		if (!schema || t->n_fields == 0)
+			continue;
+		out->list = mem_room(out->list, out->n, &out->cap,
+				     sizeof *out->list);
+		out->list[out->n++] = (struct place){k, t, t->sides[i], schema};
+	}
+}
+
+/* True: the key of its parent has become narrower. A child's own key carries
+ * the limit of what refers to that. */
+static bool narrow_parent(const struct link *l)
+{
+	Synod__Definition__Field *key = l->parent->fields[0];
+	const Synod__Definition__Field *own = l->child->fields[l->field];
+	int64_t max =
+		own->is_key ? smaller(l->max, largest_of_field(own)) : l->max;
+	int64_t before = largest_of_field(key);
+
+	if (key->type != VALUE_INT64 && key->type != VALUE_UINT64)
+		return false;
+	set_largest(key, smaller(max, before), l->is_generated);
+	return largest_of_field(key) < before;
+}
+
+void compile_numbers(struct compile *c)
+{
+	struct places places = {0};
+	struct links links = {0};
+
+	if (c->env->level < LEVEL_NUMBERS)
+		return;
+	for (size_t i = 0; i < c->out->n_syncs; i++) {
+		const Synod__Definition__Sync *s = c->out->syncs[i];
+		/* One that the text does not name is borrowed as it is. */
+		if (!s->is_two_way ||
+		    s == lookup_sync_named(c->env->current, s->name))
+			continue;
+		for (size_t j = 0; j < s->n_tables; j++)
+			add_places(c, s->tables[j], &places);
+	}
+	for (size_t i = 0; i < places.n; i++)
+		find_links(&places, &places.list[i], &links);
+	for (bool has_changed = true; has_changed;) {
+		has_changed = false;
+		for (size_t i = 0; i < links.n; i++)
+			has_changed |= narrow_parent(&links.list[i]);
+	}
+	free(links.list);
+	free(places.list);
+}
