@@ -97,7 +97,7 @@ static bool append_lend(struct bytes in, struct bytes *value)
 }
 
 /* -- a batch without a copy ------------------------------------------------ */
-enum { TAG_BATCH = 9 << 3 | 2, FIELD_ORIGINS = 16 };
+enum { TAG_BATCH = 9 << 3 | 2, FIELD_ORIGINS = 16, FIELD_DELTA = 20 };
 enum { WIRE_VARINT = 0, WIRE_BYTES = 2 };
 
 static bool wide_varint_get(struct bytes *in, uint64_t *out)
@@ -166,6 +166,8 @@ static bool batch_field(unsigned field, struct bytes *in,
 		return batch_bytes(in, &b->writers);
 	case 10:
 		return batch_bytes(in, &b->cargo);
+	case FIELD_DELTA:
+		return batch_bytes(in, &b->delta);
 	default:
 		return batch_bytes(in, &b->origins);
 	}
@@ -187,17 +189,17 @@ static bool batch_lend(struct bytes in, Synod__Command__Batch *b)
 	synod__command__batch__init(b);
 	while (in.len) {
 		unsigned tag = in.data[0], field = tag >> 3;
-		/* The tag of origins takes two bytes. */
-		const bool is_origins =
-			tag == (FIELD_ORIGINS << 3 | WIRE_BYTES) &&
+		/* The tags of these two fields take two bytes. */
+		const bool is_long =
+			(tag == (FIELD_ORIGINS << 3 | WIRE_BYTES) ||
+			 tag == (FIELD_DELTA << 3 | WIRE_BYTES)) &&
 			in.len > 1 && in.data[1] == 1;
 
-		if (field <= last ||
-		    (!is_origins &&
-		     (field >= sizeof(wire) || (tag & 7) != wire[field])))
+		if (field <= last || (!is_long && (field >= sizeof(wire) ||
+						   (tag & 7) != wire[field])))
 			return false;
-		in.data += 1U + is_origins;
-		in.len -= 1U + is_origins;
+		in.data += 1U + is_long;
+		in.len -= 1U + is_long;
 		last = field;
 		if (!batch_field(field, &in, b))
 			return false;

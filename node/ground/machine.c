@@ -22,16 +22,15 @@ bool machine_open_command(struct command_view *v, const struct log_entry *entry)
 }
 
 /* What only the outcome of an entry, and not its effect on the kv, shows. */
-static void show_batch(struct machine *m, uint64_t index,
+static void show_batch(struct machine *m, const struct kv *kv, uint64_t index,
 		       const Synod__Command__Batch *batch)
 {
-	struct bytes to = codec_bytes(batch->to);
-
 	/* Refused: the position is what it was. */
 	if (m->control.refusal.code ||
 	    task_kind(batch->task_id) != TASK_CAPTURE)
 		return;
-	decided_set_position(&m->decided, batch->task_id, index, to);
+	decided_set_position(&m->decided, batch->task_id, index,
+			     ledger_position(kv, batch->task_id));
 	if (m->control.ledger.letters_at == index)
 		atomic_store(&m->decided.letters_index, index);
 }
@@ -80,7 +79,8 @@ static void tell_listener(struct machine *m, const struct command_view *v,
 		m->hear(m->wake_ctx, NULL);
 }
 
-static void show_entry(struct machine *m, const struct log_entry *entry)
+static void show_entry(struct machine *m, const struct kv *kv,
+		       const struct log_entry *entry)
 {
 	struct bytes outcome = control_outcome(&m->control);
 	struct command_view v;
@@ -90,7 +90,7 @@ static void show_entry(struct machine *m, const struct log_entry *entry)
 	if (!machine_open_command(&v, entry))
 		return;
 	if (v.kind == COMMAND_BATCH)
-		show_batch(m, entry->index, &v.batch);
+		show_batch(m, kv, entry->index, &v.batch);
 	else if (v.kind == COMMAND_OTHER)
 		show_command(m, entry->index, v.tree);
 	if (m->hear)
@@ -149,7 +149,7 @@ static void on_apply(void *ctx, const struct kv *kv,
 	}
 	m->pending |= changed;
 	m->step |= changed;
-	show_entry(m, entry);
+	show_entry(m, kv, entry);
 	if (changed & CONTROL_CHANGED_DEFINITION) {
 		renew_catalog(m, kv, entry->index);
 		drop_positions(m, entry->index);

@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "node/task/tail.h"
 #include "proto/codec.h"
+#include "proto/delta.h"
 #include "proto/limits.h"
 
 /* Looked at in front of the tail, for the checkpoints that the source has. */
@@ -15,6 +16,8 @@ struct search {
 	bool (*has)(void *arg, struct bytes position, struct bytes writers);
 	void *arg;
 	uint64_t index; /* of the entry at hand */
+	/* Where the source stood after that entry, and room for the next. */
+	struct value_buf position, earlier;
 	struct tail_place place;
 	uint64_t n_changes;
 	int64_t first_us;
@@ -79,6 +82,21 @@ static void take_changes(struct search *s, const Synod__Command__Batch *b)
 	s->is_whole |= has_whole;
 }
 
+/* Moves s->position to before the batch. False: there was none. */
+static bool step_back(struct search *s, const Synod__Command__Batch *b)
+{
+	const struct value_buf later = s->position;
+
+	if (b->delta.len == 0)
+		value_buf_set(&s->earlier, codec_bytes(b->from));
+	else if (!delta_revert(codec_bytes(b->delta), value_buf_view(&later),
+			       &s->earlier))
+		return false;
+	s->position = s->earlier;
+	s->earlier = later;
+	return s->position.len > 0;
+}
+
 /* Behind a gap, or at the very beginning, the batches do not tell all that the
  * source lacks. */
 static void search_batch(void *arg, const Synod__Command__Batch *b)
@@ -87,8 +105,9 @@ static void search_batch(void *arg, const Synod__Command__Batch *b)
 
 	if (b->task_id != s->q->spec->id)
 		return;
-	if (!s->is_found &&
-	    s->has(s->arg, codec_bytes(b->to), codec_bytes(b->writers))) {
+	const struct bytes to = b->delta.len ? value_buf_view(&s->position)
+					     : codec_bytes(b->to);
+	if (!s->is_found && s->has(s->arg, to, codec_bytes(b->writers))) {
 		s->is_found = true;
 		s->place.is_again = b->tail.len > 0;
 		s->place.lost_after = s->place.redone_after = s->index;
@@ -97,7 +116,7 @@ static void search_batch(void *arg, const Synod__Command__Batch *b)
 	if (s->is_found)
 		return;
 	s->first_us = b->time_us;
-	s->is_in_vain = b->is_behind_gap || b->from.len == 0 ||
+	s->is_in_vain = b->is_behind_gap || !step_back(s, b) ||
 			s->n_changes > LIMIT_TAIL_CHANGES;
 }
 
@@ -119,7 +138,8 @@ static bool look_back(void *ctx,
 
 	s->has = has;
 	s->arg = arg;
-	s->index = p->decided(p->ctx);
+	s->position.len = 0;
+	s->index = p->position(p->ctx, s->q->spec->id, &s->position);
 	while (s->index && wants_more(s) &&
 	       p->batch(p->ctx, s->index, search_batch, s) == 0)
 		s->index--;
@@ -137,6 +157,8 @@ int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	int rc = q->spec->connector->capture.leave_tail(
 		q->handle, q->position, &past, out->position, e);
 	map_free(s.tasks);
+	value_buf_free(&s.position);
+	value_buf_free(&s.earlier);
 	if (rc <= 0)
 		return rc;
 	s.place.writer = past.writer;

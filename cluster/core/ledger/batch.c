@@ -13,6 +13,8 @@
 #include "cluster/core/ledger/row/image.h"
 #include "proto/book.h"
 #include "proto/codec.h"
+#include "proto/delta.h"
+#include "proto/level.h"
 #include "proto/omitted.h"
 
 /* What the first walk found. */
@@ -387,14 +389,24 @@ static void drain_syncs(struct ledger_turn *t, uint32_t source_id)
 }
 
 /* -- the batch ------------------------------------------------------------- */
-static bool is_next_batch(const struct ledger_world *w,
-			  const Synod__Command__Batch *c)
+/* Does it continue from the task's position? Then *to is where it leads, lent
+ * by the batch or by l->scratch. */
+static bool is_next_batch(struct ledger *l, const struct ledger_world *w,
+			  const Synod__Command__Batch *c, struct bytes *to)
 {
-	struct bytes at = ledger_position(w->kv, c->task_id);
+	const struct bytes at = ledger_position(w->kv, c->task_id);
 
-	return task_kind(c->task_id) == TASK_CAPTURE &&
-	       tasks_is_owner(w->tasks, c->task_id, c->epoch) &&
-	       bytes_compare(at, codec_bytes(c->from)) == 0;
+	if (task_kind(c->task_id) != TASK_CAPTURE ||
+	    !tasks_is_owner(w->tasks, c->task_id, c->epoch))
+		return false;
+	*to = codec_bytes(c->to);
+	if (c->delta.len == 0)
+		return bytes_compare(at, codec_bytes(c->from)) == 0;
+	if (w->level < LEVEL_DELTA ||
+	    !delta_apply(codec_bytes(c->delta), at, &l->scratch))
+		return false;
+	*to = value_buf_view(&l->scratch);
+	return true;
 }
 
 static bool is_book_right(const struct ledger_world *w,
@@ -405,15 +417,15 @@ static bool is_book_right(const struct ledger_world *w,
 		book_edits_check(codec_bytes(c->book)));
 }
 
-static void move_position(const struct ledger_world *w,
-			  const Synod__Command__Batch *c)
+static void move_position(const struct ledger_world *w, uint32_t task_id,
+			  struct bytes to)
 {
-	struct key key = key_of_u32(KEY_POSITION, c->task_id);
+	struct key key = key_of_u32(KEY_POSITION, task_id);
 
-	if (c->to.len == 0) /* begin anew: the source has a gap */
+	if (to.len == 0) /* begin anew: the source has a gap */
 		key_del(w->kv, key);
 	else
-		key_put(w->kv, key, codec_bytes(c->to));
+		key_put(w->kv, key, to);
 }
 
 static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
@@ -429,14 +441,15 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 				   .is_unchecked = c->is_unchecked,
 				   .omitted = codec_bytes(c->kept)};
 	struct survey s = {0};
+	struct bytes to = {0};
 
-	if (!is_next_batch(w, c) || !omitted_list_check(turn.omitted) ||
+	if (!is_next_batch(l, w, c, &to) || !omitted_list_check(turn.omitted) ||
 	    !is_book_right(w, c) || !depot_has(w->kv, codec_bytes(c->cargo)) ||
 	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
 		return false;
-	move_position(w, c);
+	move_position(w, c->task_id, to);
 	/* A load that begins anew behind a gap tells what was missed, too. */
-	if (c->is_behind_gap || c->to.len == 0)
+	if (c->is_behind_gap || to.len == 0)
 		ledger_join_forget(w, 0, source_id);
 	ledger_copy_take_altered(w, c);
 	l->figures.n_batches++;
@@ -446,7 +459,7 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 
 	turn.estate = estate.index ? &estate : NULL;
 	estate.untaken &= ~catalog_bit(source_id);
-	if (c->is_behind_gap || c->to.len == 0) {
+	if (c->is_behind_gap || to.len == 0) {
 		estate.unseen &= ~catalog_bit(source_id);
 		estate.telling &= ~catalog_bit(source_id);
 	}

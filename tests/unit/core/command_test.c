@@ -158,6 +158,7 @@ static void same_batch(const Synod__Command__Batch *a,
 	same_bytes(a->changes, b->changes);
 	assert_true(a->time_us == b->time_us);
 	same_bytes(a->kept, b->kept);
+	same_bytes(a->delta, b->delta);
 	same_bytes(a->writers, b->writers);
 }
 
@@ -189,6 +190,9 @@ static void test_view_lends_a_batch(void **state)
 		if (i / 48 & 4)
 			b.from = (ProtobufCBinaryData){len < 99 ? len : 99,
 						       data};
+		else
+			b.delta = (ProtobufCBinaryData){len < 96 ? len : 96,
+							data};
 		if (i / 48 & 8)
 			b.changes = (ProtobufCBinaryData){len, data};
 		b.to = (ProtobufCBinaryData){1, data};

@@ -1,6 +1,8 @@
 /* The rules of the ledger, one example each: west is connection 1, east 2. */
 
 #include "ledger_pair.h"
+#include "proto/delta.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
@@ -185,6 +187,33 @@ static void test_ledger_repeated_batch_counts_once(void **state)
 	c->batch->to = to;
 	synod__command__command__free_unpacked(c, NULL);
 	assert_int_equal(figures(r).n_refused, 3);
+}
+
+static void test_ledger_delta_counts_once_and_from_its_level(void **state)
+{
+	struct rig *r = *state;
+	const struct bytes next = {(const uint8_t *)"further on", 10};
+	struct value_buf delta = {0};
+
+	put(r, WEST, 7, 100);
+	struct rig_entry *e = rig_entry(r, r->index);
+	Synod__Command__Command *c = synod__command__command__unpack(
+		NULL, e->command->len, e->command->data);
+	const Synod__Command__Batch whole = *c->batch;
+	delta_make(ledger_position(&r->kv, WEST), next, &delta);
+	c->batch->from.len = c->batch->to.len = 0;
+	c->batch->delta = (ProtobufCBinaryData){delta.len, delta.data};
+
+	r->level = LEVEL_DELTA - 1;
+	assert_false(rig_take(r, c));
+	r->level = LEVEL_DELTA;
+	assert_true(rig_take(r, c));
+	assert_false(rig_take(r, c));
+
+	assert_int_equal(bytes_compare(ledger_position(&r->kv, WEST), next), 0);
+	*c->batch = whole;
+	synod__command__command__free_unpacked(c, NULL);
+	value_buf_free(&delta);
 }
 
 static void test_ledger_echo_of_another_connection_is_passed_over(void **state)
@@ -483,6 +512,7 @@ int main(void)
 		LEDGER_TEST(test_ledger_two_deletes_are_no_conflict),
 		LEDGER_TEST(test_ledger_key_reuse_meets_the_tombstone),
 		LEDGER_TEST(test_ledger_repeated_batch_counts_once),
+		LEDGER_TEST(test_ledger_delta_counts_once_and_from_its_level),
 		LEDGER_TEST(
 			test_ledger_echo_of_another_connection_is_passed_over),
 		LEDGER_TEST(test_ledger_queue_waits_for_a_person),

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/task/tail.h"
+#include "proto/delta.h"
 #include "proto/limits.h"
 #include "tests/unit/core/declare.h"
 #include "tests/unit/unit.h"
@@ -27,6 +28,7 @@ struct world {
 	int64_t now_us;
 	uint8_t branch; /* the standby has positions up to this one */
 	uint64_t n_changes;
+	bool has_deltas; /* batches carry their positions as deltas */
 };
 
 static uint64_t port_decided(void *ctx)
@@ -39,24 +41,54 @@ static int64_t port_wall_us(void *ctx)
 	return ((struct world *)ctx)->now_us;
 }
 
+/* The position that the task's batches had reached before this entry. */
+static uint8_t position_before(const struct world *w, uint32_t task_id,
+			       uint64_t index)
+{
+	while (--index > 0)
+		if (w->log[index].task_id == task_id)
+			return w->log[index].to;
+	return 0;
+}
+
+static uint64_t port_position(void *ctx, uint32_t task_id,
+			      struct value_buf *buf)
+{
+	const struct world *w = ctx;
+	const uint8_t at = position_before(w, task_id, w->last + 1);
+
+	value_buf_put(buf, &at, 1);
+	return w->last;
+}
+
 static int port_batch(void *ctx, uint64_t index,
 		      void (*take)(void *arg, const Synod__Command__Batch *b),
 		      void *arg)
 {
 	struct world *w = ctx;
 	struct entry *x = &w->log[index];
+	struct value_buf delta = {0};
 	Synod__Command__Batch b;
 
 	if (index <= w->floor)
 		return ERR_NOTFOUND;
 	synod__command__batch__init(&b);
 	b.task_id = x->task_id;
-	b.from = b.to = (ProtobufCBinaryData){1, &x->to};
+	uint8_t from = position_before(w, x->task_id, index);
+	if (w->has_deltas) {
+		delta_make((struct bytes){&from, 1}, (struct bytes){&x->to, 1},
+			   &delta);
+		b.delta = (ProtobufCBinaryData){delta.len, delta.data};
+	} else {
+		b.from = (ProtobufCBinaryData){1, &from};
+		b.to = (ProtobufCBinaryData){1, &x->to};
+	}
 	b.changes =
 		(ProtobufCBinaryData){x->changes.buf.len, x->changes.buf.data};
 	b.tail = (ProtobufCBinaryData){x->tail.len, x->tail.data};
 	b.is_behind_gap = x->is_behind_gap;
 	take(arg, &b);
+	value_buf_free(&delta);
 	return 0;
 }
 
@@ -102,6 +134,7 @@ static int setup(void **state)
 				     .connector = &standby};
 	w->ports = (struct task_ports){.ctx = w,
 				       .decided = port_decided,
+				       .position = port_position,
 				       .batch = port_batch,
 				       .wall_us = port_wall_us};
 	w->branch = append(w, OWN)->to;
@@ -232,6 +265,21 @@ static void test_only_rows_of_the_tail_are_lost(void **state)
 	expect(w, TXN_HEAL, "a1a2a3", "SSO");
 }
 
+static void test_positions_are_found_again_from_deltas(void **state)
+{
+	struct world *w = *state;
+
+	w->has_deltas = true;
+	told(w, OWN, "u1");
+	w->branch = (uint8_t)w->last;
+	told(w, OWN, "u2i3");
+	told(w, OTHER, "u5");
+	told(w, OWN, "u3");
+	assert_int_equal(promote(w), 1);
+	assert_int_equal(w->n_changes, 3);
+	expect(w, TXN_RESTORE, "r1r2", "so");
+}
+
 static void test_a_row_that_was_written_since_is_not(void **state)
 {
 	struct world *w = *state;
@@ -331,6 +379,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_only_rows_of_the_tail_are_lost),
+		TEST(test_positions_are_found_again_from_deltas),
 		TEST(test_a_row_that_was_written_since_is_not),
 		TEST(test_a_change_meets_the_version_that_it_has_not_seen),
 		TEST(test_our_own_write_makes_no_row_newer),
