@@ -8,6 +8,7 @@
 #include "base/digest.h"
 #include "connectors/fold.h"
 #include "connectors/native.h"
+#include "connectors/references.h"
 #include "connectors/text.h"
 
 struct tie {
@@ -131,6 +132,61 @@ static void look_at_row(struct refs *r, const struct refs_ask *ask,
 		if (name)
 			refs_brings(r, at, name);
 	}
+}
+
+/* -- keys that were dropped or added --------------------------------------- */
+static uint64_t digest_key(const struct refs_key *key)
+{
+	uint64_t digest = name_text(key->parent ? key->parent : "", 0);
+
+	for (size_t i = 0; i < key->n; i++)
+		digest = name_text(key->columns[i], digest + key->fields[i]);
+	return digest;
+}
+
+static int is_table_stale(const struct refs_cache *cache, uint32_t table_id,
+			  struct err *e)
+{
+	struct arena arena;
+	struct references found = {.arena = &arena};
+	struct refs_key key;
+	struct err why = {0};
+	uint64_t was = 0, now = 0;
+
+	arena_init(&arena, 4096);
+	int rc = cache->read(cache->ctx, table_id, &found, &why);
+	for (size_t i = 0; rc == 0 && i < found.n; i++)
+		if (reference_key(&found.list[i], &key))
+			now += digest_key(&key);
+	arena_free(&arena);
+	for (size_t i = 0; i < cache->n_keys; i++)
+		if (cache->keys[i].child_id == table_id)
+			was += digest_key(&cache->keys[i]);
+	if (rc == ERR_NOTFOUND || rc == ERR_SCHEMA || rc == ERR_PERMISSION)
+		return 0;
+	return rc ? err_copy(e, &why) : was != now;
+}
+
+int refs_is_stale(const struct refs_cache *cache, const struct apply_row *rows,
+		  size_t n, struct err *e)
+{
+	uint32_t *seen = mem_zero(n + 1, sizeof *seen);
+	size_t n_seen = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < n && rc == 0; i++) {
+		const uint32_t id = rows[i].table->table->id;
+		size_t at = 0;
+
+		while (at < n_seen && seen[at] != id)
+			at++;
+		if (at < n_seen)
+			continue;
+		seen[n_seen++] = id;
+		rc = is_table_stale(cache, id, e);
+	}
+	free(seen);
+	return rc;
 }
 
 /* -- what is not there ----------------------------------------------------- */
@@ -554,6 +610,37 @@ size_t refs_ready(struct refs *r, size_t *out)
 	free(s.stack);
 	free(s.state);
 	return n;
+}
+
+void refs_add_needed(const struct refs *r, bool *is_wanted)
+{
+	struct ties brings = copy_ties(&r->brings);
+	size_t *stack = mem_zero(r->n + 1, sizeof *stack), n = 0;
+
+	CHECK(r->waits);
+	for (size_t i = 0; i < r->n; i++)
+		if (is_wanted[i])
+			stack[n++] = i;
+	while (n) {
+		const size_t row = stack[--n];
+
+		for (size_t i = find_tie_of_row(&r->needs, row);
+		     i < r->needs.n && r->needs.list[i].row == row; i++) {
+			const uint64_t name = r->needs.list[i].name;
+
+			for (size_t j = find_name(&brings, name);
+			     has_name(&brings, j, name); j++) {
+				const size_t parent = brings.list[j].row;
+
+				if (is_wanted[parent] || r->waits[parent])
+					continue;
+				is_wanted[parent] = true;
+				stack[n++] = parent;
+			}
+		}
+	}
+	free(stack);
+	free(brings.list);
 }
 
 const struct refs_key *refs_waits(const struct refs *r, size_t row)

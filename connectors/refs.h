@@ -66,6 +66,20 @@ int refs_rival(const struct refs_ask *ask, const struct apply_row *row,
 	       struct value_buf *out, const struct refs_key **key,
 	       struct err *e);
 
+/* The keys that a connector has cached, and how it reads those of one table. */
+struct references;
+struct refs_cache {
+	void *ctx;
+	const struct refs_key *keys;
+	size_t n_keys;
+	int (*read)(void *ctx, uint32_t table_id, struct references *out,
+		    struct err *e);
+};
+/* 1: a table of these rows has gained or lost a key since the keys were cached;
+ * 0: none has, or the table cannot be described now. */
+int refs_is_stale(const struct refs_cache *cache, const struct apply_row *rows,
+		  size_t n, struct err *e);
+
 struct refs *refs_new(void);
 void refs_free(struct refs *r); /* NULL is allowed */
 /* Rows that want to be written. Their places count on from those before. An
@@ -82,6 +96,9 @@ void refs_needs(struct refs *r, size_t row, uint64_t name,
  * each behind what it refers to; what refers to each other side by side. How
  * many. */
 size_t refs_ready(struct refs *r, size_t *out);
+/* After that: also sets is_wanted (one per row) of the rows that the wanted
+ * ones need. Only rows that can be written may be wanted. */
+void refs_add_needed(const struct refs *r, bool *is_wanted);
 /* Behind that: by which key does a row wait that cannot? NULL: it can be
  * written. */
 const struct refs_key *refs_waits(const struct refs *r, size_t row);

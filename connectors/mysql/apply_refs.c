@@ -20,27 +20,47 @@ static const char *parent_sql(struct arena *arena, const char *path)
 	return my_sql_print(arena, "{%s.%s}", parent.schema, parent.name);
 }
 
-static int read_foreign_keys(struct apply_handle *h, struct err *e)
+/* As refs_cache.read. */
+static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
+			   struct err *e)
 {
-	struct references found = {.arena = &h->schema_arena};
+	struct apply_handle *h = ctx;
 	const struct my_foreign_spec spec = {.session = &h->session,
 					     .home = h->options.database,
 					     .tables = h->setup.tables,
 					     .n = h->setup.n_tables};
+	size_t i = 0;
+
+	while (i < h->setup.n_tables &&
+	       h->setup.tables[i].table->id != table_id)
+		i++;
+	if (i == h->setup.n_tables)
+		return 0;
+	const struct my_apply_target *t = &h->targets[i];
+	int error = my_foreign_read(&spec, &t->schema, out, e);
+
+	if (!error && t->schema.n_uniques > 1)
+		error = my_foreign_unique(&h->session, &t->schema, t->table,
+					  out, e);
+	return error;
+}
+
+static int read_foreign_keys(struct apply_handle *h, struct err *e)
+{
+	struct references found = {.arena = &h->schema_arena};
 	struct refs_key key;
 	int error = 0;
 
 	if (h->has_refs)
 		return 0;
-	for (size_t i = 0; i < h->setup.n_tables && !error; i++) {
-		const struct my_apply_target *t = &h->targets[i];
-		error = my_foreign_read(&spec, &t->schema, &found, e);
-		if (!error && t->schema.n_uniques > 1)
-			error = my_foreign_unique(&h->session, &t->schema,
-						  t->table, &found, e);
-	}
+	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
+		error = read_table_keys(h, h->setup.tables[i].table->id, &found,
+					e);
 	if (error)
 		return error;
+	free(h->refs);
+	free(h->refs_parents);
+	h->n_refs = 0;
 	h->refs = mem_zero(found.n + 1, sizeof *h->refs);
 	h->refs_parents = mem_zero(found.n + 1, sizeof *h->refs_parents);
 	for (size_t i = 0; i < found.n; i++) {
@@ -117,8 +137,8 @@ static int is_row_there(void *ctx, const struct apply_row *row, struct err *e)
 	return error ? error : is_there;
 }
 
-int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
-		   size_t n, struct refs *r, struct err *e)
+static int look_at_refs(struct apply_handle *h, const struct apply_row *rows,
+			size_t n, struct refs *r, struct err *e)
 {
 	int error =
 		my_session_is_open(&h->session)
@@ -134,6 +154,21 @@ int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 				     REFS_ASK_ROWS};
 
 	return error ? error : refs_look(r, &ask, rows, n, e);
+}
+
+/* A row may wait for a key that has been dropped since. */
+int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
+		   size_t n, struct refs *r, struct err *e)
+{
+	const struct refs_cache cache = {h, h->refs, h->n_refs,
+					 read_table_keys};
+	int rc = h->has_refs && my_session_is_open(&h->session)
+			 ? refs_is_stale(&cache, rows, n, e)
+			 : 0;
+
+	if (rc > 0)
+		h->has_refs = false;
+	return rc < 0 ? rc : look_at_refs(h, rows, n, r, e);
 }
 
 /* An account that may only read and write rows sees that a key is there, and
@@ -194,7 +229,7 @@ int my_apply_find_orphans(struct my_apply_writing *w, struct err *e)
 	size_t *order = arena_alloc(&w->h->arena, (g->n + 1) * sizeof *order);
 	struct refs *r = refs_new();
 
-	int error = my_apply_refer(w->h, g->rows, g->n, r, e);
+	int error = look_at_refs(w->h, g->rows, g->n, r, e);
 	if (!error)
 		refs_reject_orphans(r, g, order, w->rejects);
 	refs_free(r);
@@ -209,7 +244,7 @@ static int are_whole(struct apply_handle *h, const struct apply_row *rows,
 	struct refs *r = refs_new();
 
 	h->locks_parents = true;
-	int error = my_apply_refer(h, rows, n, r, e);
+	int error = look_at_refs(h, rows, n, r, e);
 	h->locks_parents = false;
 	bool has_all = !error && refs_ready(r, order) == n;
 	refs_free(r);

@@ -12,43 +12,52 @@
 enum { REFS_ASK_ROWS = 1000 }; /* of one question */
 
 /* -- foreign keys, and what is unique -------------------------------------- */
-static int read_table_keys(struct apply_handle *h, const struct apply_target *t,
+/* As refs_cache.read. */
+static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
 			   struct err *e)
 {
-	struct references found = {.arena = &h->schema_arena};
+	struct apply_handle *h = ctx;
+	size_t i = 0;
+
+	while (i < h->setup.n_tables &&
+	       h->setup.tables[i].table->id != table_id)
+		i++;
+	if (i == h->setup.n_tables)
+		return 0;
+	const struct apply_target *t = &h->targets[i];
 	const struct foreign_spec sets = {.session = &h->session,
 					  .tables = h->setup.tables,
 					  .n = h->setup.n_tables,
 					  .name = t->table->side->table};
-	struct refs_key key;
 
-	int error = pg_foreign_read(&sets, t->schema.oid, &found, e);
+	if (!t->schema.refers && !t->schema.has_unique)
+		return 0;
+	int error = pg_foreign_read(&sets, t->schema.oid, out, e);
 	if (!error && t->schema.has_unique)
 		error = pg_foreign_unique(&h->session, t->schema.oid, t->table,
-					  &found, e);
-	for (size_t i = 0; i < found.n && !error; i++) {
-		if (!reference_key(&found.list[i], &key))
-			continue;
-		h->refs = mem_grow(h->refs, (h->n_refs + 1) * sizeof *h->refs);
-		h->refs[h->n_refs++] = key;
-	}
+					  out, e);
 	return error;
 }
 
 /* Only who needs them pays for it. */
 int pg_apply_read_keys(struct apply_handle *h, struct err *e)
 {
+	struct references found = {.arena = &h->schema_arena};
 	int error = 0;
 
 	if (h->has_refs)
 		return 0;
 	h->n_refs = 0;
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
-		if (h->targets[i].schema.refers ||
-		    h->targets[i].schema.has_unique)
-			error = read_table_keys(h, &h->targets[i], e);
-	h->has_refs = !error;
-	return error;
+		error = read_table_keys(h, h->setup.tables[i].table->id, &found,
+					e);
+	if (error)
+		return error;
+	h->refs = mem_grow(h->refs, (found.n + 1) * sizeof *h->refs);
+	for (size_t i = 0; i < found.n; i++)
+		h->n_refs += reference_key(&found.list[i], &h->refs[h->n_refs]);
+	h->has_refs = true;
+	return 0;
 }
 
 /* -- is what they refer to there? ------------------------------------------ */
@@ -142,8 +151,8 @@ static int is_row_there(void *ctx, const struct apply_row *row, struct err *e)
 	return error ? error : n > 0;
 }
 
-int pg_apply_refer(struct apply_handle *h, const struct apply_row *rows,
-		   size_t n, struct refs *r, struct err *e)
+static int look_at_refs(struct apply_handle *h, const struct apply_row *rows,
+			size_t n, struct refs *r, struct err *e)
 {
 	int error =
 		pg_session_is_open(&h->session)
@@ -159,6 +168,21 @@ int pg_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 				     REFS_ASK_ROWS};
 
 	return error ? error : refs_look(r, &ask, rows, n, e);
+}
+
+/* A row may wait for a key that has been dropped since. */
+int pg_apply_refer(struct apply_handle *h, const struct apply_row *rows,
+		   size_t n, struct refs *r, struct err *e)
+{
+	const struct refs_cache cache = {h, h->refs, h->n_refs,
+					 read_table_keys};
+	int rc = h->has_refs && pg_session_is_open(&h->session)
+			 ? refs_is_stale(&cache, rows, n, e)
+			 : 0;
+
+	if (rc > 0)
+		h->has_refs = false;
+	return rc < 0 ? rc : look_at_refs(h, rows, n, r, e);
 }
 
 int pg_apply_is_referred(struct apply_handle *h,
@@ -226,7 +250,7 @@ int pg_apply_find_orphans(struct apply_handle *h, const struct apply_group *g,
 	struct refs *r = refs_new();
 
 	*order = NULL;
-	int error = pg_apply_refer(h, g->rows, g->n, r, e);
+	int error = look_at_refs(h, g->rows, g->n, r, e);
 	if (!error && refs_reject_orphans(r, g, out, rejects) &&
 	    may_change_places(g))
 		*order = out;

@@ -5,16 +5,24 @@
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/sql.h"
 
-static int read_table_keys(struct apply_handle *h,
-			   const struct connector_table *of,
-			   struct references *out, struct err *e)
+/* As refs_cache.read. */
+static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
+			   struct err *e)
 {
+	struct apply_handle *h = ctx;
 	const struct foreign_spec spec = {h->db, h->setup_tables, h->n_tables};
 	struct table table;
+	size_t i = 0;
+
+	while (i < h->n_tables && h->setup_tables[i].table->id != table_id)
+		i++;
+	if (i == h->n_tables)
+		return 0;
+	const struct connector_table *of = &h->setup_tables[i];
 	int rc = sqlite_foreign_read(&spec, of, out, e);
 
 	if (rc == 0)
-		rc = sqlite_table_read(h->db, of->side->table, &h->arena,
+		rc = sqlite_table_read(h->db, of->side->table, out->arena,
 				       &table, e);
 	if (rc == 0)
 		sqlite_foreign_unique(&table, of, out);
@@ -30,9 +38,12 @@ int sqlite_orphans_read(struct apply_handle *h, struct err *e)
 	if (h->has_refs)
 		return 0;
 	for (size_t i = 0; i < h->n_tables && rc == 0; i++)
-		rc = read_table_keys(h, &h->setup_tables[i], &found, e);
+		rc = read_table_keys(h, h->setup_tables[i].table->id, &found,
+				     e);
 	if (rc)
 		return rc;
+	free(h->refs);
+	h->n_refs = 0;
 	h->refs = mem_zero(found.n + 1, sizeof(*h->refs));
 	for (size_t i = 0; i < found.n; i++) {
 		if (reference_key(&found.list[i], &key))
@@ -116,13 +127,27 @@ static int refer_rows(struct apply_handle *h, const struct apply_row *rows,
 	return rc ? rc : refs_look(r, &ask, rows, n, e);
 }
 
+/* A row may wait for a key that has been dropped since. */
+static int refer_waiting(struct apply_handle *h, const struct apply_row *rows,
+			 size_t n, struct refs *r, struct err *e)
+{
+	const struct refs_cache cache = {h, h->refs, h->n_refs,
+					 read_table_keys};
+	int rc = h->has_refs ? refs_is_stale(&cache, rows, n, e) : 0;
+
+	if (rc > 0)
+		h->has_refs = false;
+	return rc < 0 ? rc : refer_rows(h, rows, n, r, e);
+}
+
 int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		       size_t n, struct refs *r, struct err *e)
 {
 	int rc = sqlite_writer_take(h->seat, 0, e);
 
 	return rc ? rc
-		  : sqlite_writer_give(h->seat, refer_rows(h, rows, n, r, e));
+		  : sqlite_writer_give(h->seat,
+				       refer_waiting(h, rows, n, r, e));
 }
 
 static int is_referred(struct apply_handle *h, const struct connector_table *t,

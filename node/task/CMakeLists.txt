@@ -22,6 +22,7 @@ synod_room(synod_task
     apply_rebuild.c apply_refill.c apply_kin.c apply_scout.c apply_sweep.c
     apply_replay.c apply_safe.c
     apply_span.c apply_traces.c apply_wait.c apply_whole.c apply_write.c
+    backoff.c
     capture.c
     capture_batch.c
     capture_clock.c
@@ -34,6 +35,7 @@ synod_room(synod_task
     capture_halt.c
     capture_mend.c
     capture_pause.c
+    capture_refused.c
     capture_retell.c
     capture_review.c
     capture_sift.c

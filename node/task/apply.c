@@ -80,6 +80,7 @@ void apply_free(struct apply *a)
 		return;
 	apply_close_target(a);
 	letters_free(&a->letters);
+	backoff_free(&a->waits.backoff);
 	copy_free(&a->copy);
 	large_free(&a->large);
 	group_free(&a->group);

@@ -11,6 +11,7 @@
 #include "cluster/core/outcome.h"
 #include "node/task/apply.h"
 #include "node/task/apply_rebuild.h"
+#include "node/task/backoff.h"
 #include "node/task/quality.h"
 
 /* -- apply.c has their picture --------------------------------------------- */
@@ -197,6 +198,7 @@ struct waits {
 	int64_t due_us, patience_us;
 	uint64_t applied;       /* the checkpoint when it was looked last */
 	struct proposal replay; /* that is under way */
+	struct backoff backoff; /* of the other letters */
 };
 
 /* -- apply_numbers.c: does the target number new rows as it should? -------- */

@@ -8,6 +8,8 @@
  * these: those that refer to each other at once, for they go into one
  * transaction. While nothing comes in, it asks more and more seldom.
  *
+ * Rows that look ready and are refused again rest: node/task/backoff.h.
+ *
  * Rows that broke a rule about several of them (ERR_RULE) are tried together,
  * all that the target said the same of, when one more has come or one of them
  * was changed: when their letters are not all of one entry.
@@ -46,8 +48,8 @@ struct broken {
 };
 
 struct waiter {
-	uint64_t id;
-	bool is_unfit, is_referred;
+	struct backoff_row letter;
+	bool is_unfit, is_referred; /* these have rests of their own */
 };
 
 /* A look at all that wait, some at a time. */
@@ -64,11 +66,14 @@ struct looking {
 	size_t n_unfit, n_referred;
 	bool has_early, do_unfit_rest, do_referred_rest;
 	bool is_asked, do_others_heal;
+	bool is_settled; /* the target has just passed the last replay */
 };
 
 void waits_begin(struct waits *w)
 {
-	*w = (struct waits){.is_on = true, .patience_us = WAIT_US_MIN};
+	*w = (struct waits){.is_on = true,
+			    .patience_us = WAIT_US_MIN,
+			    .backoff = w->backoff};
 }
 
 void waits_expect(struct apply *a)
@@ -211,8 +216,15 @@ static void take_waiting(void *arg, const struct task_waiting *w)
 	l->rows[l->n++] = row;
 	l->waiters = mem_room(l->waiters, l->n_waiters, &l->cap_waiters,
 			      sizeof *l->waiters);
-	l->waiters[l->n_waiters++] =
-		(struct waiter){w->id, w->is_unfit, w->is_referred};
+	l->waiters[l->n_waiters++] = (struct waiter){
+		.letter = {.letter_id = w->id,
+			   .row = task_row_digest(change.table_id, change.key),
+			   .values = digest64(change.values.data,
+					      change.values.len),
+			   .cause = (uint64_t)change.table_id << 1 |
+				    w->lacks_value},
+		.is_unfit = w->is_unfit,
+		.is_referred = w->is_referred};
 }
 
 static int look_at_waiting(struct looking *l, struct err *e)
@@ -262,6 +274,8 @@ static void put_off_look(struct apply *a, int64_t took_us)
 		w->patience_us *= 2;
 	w->applied = a->applied;
 	w->due_us = apply_now(a) + pause_us;
+	if (w->backoff.due_us && w->backoff.due_us < w->due_us)
+		w->due_us = w->backoff.due_us;
 }
 
 static int by_rule(const void *a, const void *b)
@@ -333,15 +347,46 @@ static void rest_referred(const struct looking *l)
 	w->is_stirred = false;
 }
 
+/* Removes the resting rows from the n places of the ready ones, unless a row
+ * that is replayed needs them. Returns how many are left. */
+static size_t drop_resting(struct looking *l, size_t *places, size_t n)
+{
+	struct backoff *b = &l->a->waits.backoff;
+	struct backoff_row *rows = mem_zero(l->n_waiters + 1, sizeof *rows);
+	bool *is_wanted = mem_zero(l->n_waiters + 1, sizeof *is_wanted);
+	const struct backoff_look look = {rows, l->n_waiters, l->is_settled,
+					  apply_now(l->a)};
+	size_t n_left = 0;
+
+	for (size_t i = 0; i < l->n_waiters; i++)
+		rows[i] = l->waiters[i].letter;
+	for (size_t i = 0; i < n; i++)
+		rows[places[i]].is_ready = true;
+	backoff_choose(b, &look, is_wanted);
+	refs_add_needed(l->refs, is_wanted);
+	for (size_t i = 0; i < n && n_left < LIMIT_APPLY_LOAD_ROWS; i++) {
+		const struct waiter *w = &l->waiters[places[i]];
+
+		if (!is_wanted[places[i]])
+			continue;
+		places[n_left++] = places[i];
+		if (!w->is_unfit && !w->is_referred)
+			backoff_note(b, &w->letter, look.now_us);
+	}
+	free(rows);
+	free(is_wanted);
+	return n_left;
+}
+
 static int send_ready(struct looking *l)
 {
 	size_t *places = mem_zero(l->n_waiters + 1, sizeof *places);
 	uint64_t *ids = mem_zero(l->n_waiters + l->n_broken + 1, sizeof *ids);
-	size_t n = refs_ready(l->refs, places);
+	size_t n = drop_resting(l, places, refs_ready(l->refs, places));
 	bool has_unfit = false, has_referred = false;
 
 	for (size_t i = 0; i < n; i++) {
-		ids[i] = l->waiters[places[i]].id;
+		ids[i] = l->waiters[places[i]].letter.letter_id;
 		has_unfit |= l->waiters[places[i]].is_unfit;
 		has_referred |= l->waiters[places[i]].is_referred;
 	}
@@ -374,7 +419,9 @@ int waits_step(struct apply *a, struct err *e)
 
 	if (!w->is_on || !a->ports->waiting || !a->spec->connector->apply.refer)
 		return 0;
-	if (is_passed(a)) {
+	const bool is_settled = is_passed(a);
+
+	if (is_settled) {
 		w->replay.state = PROPOSAL_WANTED;
 		w->patience_us = WAIT_US_MIN;
 		w->due_us = from_us;
@@ -383,6 +430,7 @@ int waits_step(struct apply *a, struct err *e)
 		return 0;
 	struct looking l = {.a = a,
 			    .refs = refs_new(),
+			    .is_settled = is_settled,
 			    .do_unfit_rest = from_us < w->unfit_due_us,
 			    .do_referred_rest = from_us < referred_due_us(w)};
 	arena_init(&l.arena, 4096);

@@ -32,6 +32,7 @@ static void close_handle(struct capture *c)
 	capture_review_end(c);
 	capture_mend_end(c);
 	capture_sift_end(c);
+	capture_retell_end(c);
 	pthread_mutex_lock(&c->lock);
 	c->handle = NULL;
 	pthread_mutex_unlock(&c->lock);
@@ -223,6 +224,8 @@ static int settle_window(struct capture *c, struct err *e)
 		return 0;
 	uint64_t decided = read_ledger(c);
 	size_t n = window_taken(w, value_buf_view(&c->ledger));
+	if (n)
+		capture_refused_end(c);
 	if (capture_has_book(c)) {
 		rc = confirm_each(c, n, e);
 		if (rc)
@@ -241,7 +244,10 @@ static int settle_window(struct capture *c, struct err *e)
 		if (rc)
 			return rc;
 	}
-	c->is_torn |= w->n && is_flight_decided(window_at(w, 0), decided);
+	if (w->n && is_flight_decided(window_at(w, 0), decided)) {
+		c->refused.n_rejected += !c->is_torn;
+		c->is_torn = true;
+	}
 	return 0;
 }
 
@@ -374,12 +380,13 @@ static int64_t start_source(struct capture *c)
 		return handle_error(c, &e);
 	capture_gap_begin(c);
 	capture_sift_begin(c);
-	c->retell = (struct capture_retell){0};
+	capture_retell_end(c);
 	c->is_torn = false;
 	c->is_full = false;
 	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
 	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
-	if (c->state != TASK_RUNNING || c->is_stalled)
+	if ((c->state != TASK_RUNNING || c->is_stalled) &&
+	    !c->refused.is_reported)
 		capture_report(c, NULL, NULL);
 	c->is_stalled = false;
 	c->state = TASK_RUNNING;
@@ -473,6 +480,7 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 		capture_halt_forget(c);
 		capture_gap_judge(c);
 		capture_sift(c);
+		capture_retell_filter(c);
 		capture_batch_propose(c);
 	}
 	return 0;
@@ -519,6 +527,8 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 		return handle_error(c, &e);
 	if (capture_full_is_long(c, &e))
 		return fail_and_retry(c, &e, capture_full_hint);
+	if (c->is_torn && capture_refused_find(c, &e))
+		return fail_and_retry(c, &e, capture_refused_hint);
 	if (c->is_torn)
 		return start_again(c);
 	if (wants_to_shrink(c) || wants_reopen(c)) {
@@ -534,6 +544,7 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 		return CAPTURE_POLL_MS * 1000;
 	capture_healed_step(c);
 	capture_stall_step(c);
+	capture_refused_step(c);
 	if (capture_gap_step(c, &e) || capture_retell_step(c, &e) ||
 	    capture_review_step(c, &e) || capture_spans_step(c, &e) ||
 	    capture_mend_step(c, &e))

@@ -5,7 +5,11 @@
 #include "cluster/core/command.h"
 #include "node/task/capture_inner.h"
 #include "proto/codec.h"
+#include "proto/delta.h"
 #include "proto/level.h"
+
+/* Positions up to this size are stored whole: a delta would save little. */
+enum { WHOLE_POSITION_BYTES = 64 };
 
 /* -- stamps ---------------------------------------------------------------- */
 /* A source whose clock runs ahead must not win every conflict of the day. */
@@ -41,6 +45,23 @@ static void clamp_stamps(struct change_writer *w, int64_t limit_us)
 }
 
 /* -- proposing ------------------------------------------------------------- */
+/* Stores the two positions in the shorter of their forms; buf backs a delta. */
+static void set_positions(const struct capture *c, struct bytes to,
+			  struct value_buf *buf, Synod__Command__Batch *batch)
+{
+	const struct bytes from = value_buf_view(&c->proposed);
+
+	if (c->spec->level >= LEVEL_DELTA && from.len &&
+	    to.len > WHOLE_POSITION_BYTES)
+		delta_make(from, to, buf);
+	if (buf->len && buf->len < from.len + to.len) {
+		batch->delta = codec_lend(value_buf_view(buf));
+		return;
+	}
+	batch->from = codec_lend(from);
+	batch->to = codec_lend(to);
+}
+
 /* tail: NULL, unless it leaves a gap. */
 static struct blob *seal_batch(struct capture *c, struct bytes to,
 			       const struct bytes *tail)
@@ -48,12 +69,11 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	Synod__Command__Batch batch = SYNOD__COMMAND__BATCH__INIT;
 	const struct ledger_copy alone =
 		tail ? (struct ledger_copy){0} : capture_mend_alone(c);
-	struct value_buf names = {0};
+	struct value_buf names = {0}, delta = {0};
 
 	batch.task_id = c->spec->id;
 	batch.epoch = c->spec->epoch;
-	batch.from = codec_lend(value_buf_view(&c->proposed));
-	batch.to = codec_lend(to);
+	set_positions(c, to, &delta, &batch);
 	batch.changes = codec_lend(value_buf_view(&c->writer.buf));
 	if (tail && c->spec->level >= LEVEL_TAIL) {
 		batch.is_behind_gap = true;
@@ -84,6 +104,7 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	batch.cargo = codec_lend(value_buf_view(&names));
 	struct blob *sealed = command_seal_body(&batch.base);
 	value_buf_free(&names);
+	value_buf_free(&delta);
 	return sealed;
 }
 
@@ -177,13 +198,19 @@ static void forget_unsent(struct capture *c)
 	c->unsent = NULL;
 }
 
-/* An entry that is too large will be so for ever; everything else that the node
- * says here passes. */
+/* An entry that is too large is refused here, because a queue that cannot hold
+ * it would only ever answer that it is busy. */
 bool capture_batch_send(struct capture *c)
 {
 	if (!c->unsent)
 		return true;
 	struct flight *f = window_at(&c->window, c->window.n - 1);
+	if (c->unsent->len > LIMIT_ENTRY_BYTES - COMMAND_ID_BYTES) {
+		capture_fate(c, &(struct task_fate){.ticket = f->ticket,
+						    .code = ERR_LIMIT});
+		forget_unsent(c);
+		return true;
+	}
 	int rc = bring_batch_cargo(c);
 	if (rc == 0)
 		rc = c->ports->propose(c->ports->ctx, c->unsent, f->ticket);

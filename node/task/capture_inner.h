@@ -44,6 +44,7 @@ struct capture_retell {
 	uint64_t upto; /* letters of it that were asked for */
 	uint64_t newest, known;
 	int64_t due_us, rest_us;
+	struct map *asked; /* digests of one-way rows whose answer is due */
 };
 
 /* Rows that foreign keys took along here alone: capture_review.c. */
@@ -84,6 +85,13 @@ struct capture_altered {
 	size_t n;
 	uint32_t told_id; /* of the last event, and when that was */
 	int64_t told_us;
+};
+
+/* Batches that the log does not accept: capture_refused.c. */
+struct capture_refused {
+	unsigned n_rejected; /* by the ledger, in a row */
+	bool is_reported;
+	int64_t until_us; /* the report ends then if no batch is offered */
 };
 
 /* Loads of which not every row goes into the log: capture_sift.c. */
@@ -180,6 +188,7 @@ struct capture {
 	struct capture_review review;
 	struct capture_mend mend;
 	struct capture_altered altered;
+	struct capture_refused refused;
 	struct capture_sift sift;
 	struct capture_asked desk;
 };
@@ -244,6 +253,15 @@ bool capture_full_is_long(const struct capture *c, struct err *e);
 extern const char capture_full_hint[];
 /* The source is closed. True: it may be opened; else wait_us from now. */
 bool capture_full_is_over(struct capture *c, int64_t *wait_us);
+
+/* -- capture_refused.c: the log will never accept a batch ------------------ */
+/* Is the oldest batch of the window such a batch? Then e says why. */
+bool capture_refused_find(struct capture *c, struct err *e);
+extern const char capture_refused_hint[];
+/* A batch was accepted: withdraws the report. */
+void capture_refused_end(struct capture *c);
+/* Between two polls. */
+void capture_refused_step(struct capture *c);
 
 /* -- capture_gap.c: behind a gap, the tables heal ------------------------- */
 /* Can it? Else its tables pause. */
@@ -320,6 +338,11 @@ void capture_halt_forget(struct capture *c);
 /* -- capture_retell.c: rows that wait elsewhere ---------------------------- */
 /* Between two polls. */
 int capture_retell_step(struct capture *c, struct err *e);
+/* After a poll, when its changes have the form of the log: removes the rows
+ * that were looked up and are as their dead letters have them. */
+void capture_retell_filter(struct capture *c);
+/* The source is closed, or starts again. */
+void capture_retell_end(struct capture *c);
 
 /* -- capture_review.c: rows that went here alone --------------------------- */
 /* Between two polls. */
