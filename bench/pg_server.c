@@ -2,10 +2,12 @@
 
 #include <errno.h>
 #include <glob.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <libpq-fe.h>
 
@@ -43,7 +45,7 @@ static int find_programs(struct pg_server *s, struct err *e)
 	return 0;
 }
 
-static int make_cluster(struct pg_server *s, struct err *e)
+static int run_initdb(struct pg_server *s, struct err *e)
 {
 	char program[300];
 
@@ -55,6 +57,55 @@ static int make_cluster(struct pg_server *s, struct err *e)
 				    "UTF8",          "--locale=C.UTF-8",
 				    "--no-sync",     NULL};
 	return service_finish(&s->service, argv, "initdb failed", e);
+}
+
+/* Each copy needs a system identifier of its own. That is the first field of
+ * pg_control; pg_resetwal repairs the checksum and writes it into a new WAL. */
+static int copy_template(struct pg_server *s, const char *template,
+			 struct err *e)
+{
+	static const char script[] =
+		"cp -a \"$0\" \"$1\" && chown -R --reference=\"$1/..\" \"$1\" "
+		"&& "
+		"dd if=/dev/urandom of=\"$1/global/pg_control\" bs=7 count=1 "
+		"conv=notrunc status=none";
+	char program[300];
+
+	snprintf(program, sizeof program, "%s/pg_resetwal", s->bin);
+	const char *const copy[] = {
+		"sh", "-c", script, template, s->service.data, NULL};
+	const char *const reset[] = {program, "-f", s->service.data, NULL};
+	int error = service_prepare(&s->service, copy, "cp failed", e);
+	return error ? error
+		     : service_finish(&s->service, reset, "pg_resetwal failed",
+				      e);
+}
+
+/* Under its name only when it is whole; another process may be first. */
+static int save_template(struct pg_server *s, const char *template,
+			 struct err *e)
+{
+	static const char script[] =
+		"mkdir -p \"${0%/*}\" && cp -a \"$1\" \"$0.$$\" && "
+		"{ mv -T \"$0.$$\" \"$0\" || rm -rf \"$0.$$\"; }";
+	const char *const argv[] = {
+		"sh", "-c", script, template, s->service.data, NULL};
+
+	return service_prepare(&s->service, argv, "cp failed", e);
+}
+
+static int make_cluster(struct pg_server *s, struct err *e)
+{
+	const char *templates = getenv(PG_SERVER_TEMPLATES);
+	char template[PATH_MAX];
+
+	if (!templates)
+		return run_initdb(s, e);
+	snprintf(template, sizeof template, "%s/%s/data", templates, s->bin);
+	if (access(template, F_OK) == 0)
+		return copy_template(s, template, e);
+	int error = run_initdb(s, e);
+	return error ? error : save_template(s, template, e);
 }
 
 static int write_conf(struct pg_server *s, const char *conf, struct err *e)
