@@ -36,10 +36,11 @@ function(synod_spare)
   set_tests_properties(${ARGN} PROPERTIES TIMEOUT 2700)
 endfunction()
 
-# Hundreds of programs: their own code gets lines but no variables for a debugger
-# (the preset dev has both), and the quicker linker. The instructions are the same.
-string(REGEX REPLACE "-g( |$)" "-g1\\1" CMAKE_C_FLAGS_RELWITHDEBINFO
-  "${CMAKE_C_FLAGS_RELWITHDEBINFO}")
+# Hundreds of programs that mostly wait: their own code is not optimised, which
+# halves the time to compile it, and they get the quicker linker. What they test
+# is linked as the product has it.
+set(SYNOD_OPTIMISED_FLAGS "${CMAKE_C_FLAGS_RELWITHDEBINFO}")
+string(APPEND CMAKE_C_FLAGS_RELWITHDEBINFO " -O0 -U_FORTIFY_SOURCE")
 find_program(GOLD ld.gold)
 if(GOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld")
   string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=gold")
@@ -55,7 +56,8 @@ endforeach()
 # reads this file, and its tests inherit the environment.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/home.cmake
   "set(ENV{XDG_CONFIG_HOME} \"${CMAKE_CURRENT_BINARY_DIR}/home\")\n"
-  "unset(ENV{SYNODCTL_CONTEXT})\n")
+  "unset(ENV{SYNODCTL_CONTEXT})\n"
+  "set(ENV{SYNOD_POSTGRES_TEMPLATES} \"${CMAKE_CURRENT_BINARY_DIR}/postgres\")\n")
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_BINARY_DIR}/home.cmake)
 
@@ -63,7 +65,9 @@ add_test(NAME tidy COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/tidy.sh)
 set_tests_properties(tidy PROPERTIES LABELS unit
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 add_test(NAME tidy.lint
+  COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${PROJECT_BINARY_DIR} --changed)
+add_test(NAME tidy.lint_all
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${PROJECT_BINARY_DIR})
 # COST: the longest begin first, also in a clone that has never run them.
-set_tests_properties(tidy.lint PROPERTIES LABELS unit COST 250)
-synod_spare(tidy tidy.lint)
+set_tests_properties(tidy.lint tidy.lint_all PROPERTIES LABELS lint COST 250)
+synod_spare(tidy tidy.lint tidy.lint_all)

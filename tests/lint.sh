@@ -1,8 +1,9 @@
 #!/bin/sh
-# sh tests/lint.sh BUILD [FILE...]   clang-tidy, with the checks of .clang-tidy
+# sh tests/lint.sh BUILD [--changed | FILE...]   clang-tidy, with .clang-tidy
 #
 # BUILD is a folder that was built, such as build/release. Without a FILE: every
-# .c file that is built there and that tests/lint.older does not name.
+# .c file that is built there and that tests/lint.older does not name. --changed:
+# of these, the ones that differ from the latest release, which passed.
 set -eu
 build=$(cd "${1:?usage: sh tests/lint.sh BUILD [FILE...]}" && pwd)
 shift
@@ -19,18 +20,32 @@ built() {
 		grep -v '^/\|^build/' | sort -u
 }
 
+git() { command git -c safe.directory="$PWD" "$@"; }
+
+# changed [--changed]: filters names. All pass where git cannot tell, or where the
+# checks are not those of the release. A header is checked with its source file.
+changed() {
+	release=$(tail -n 1 tests/releases.txt)
+	if [ $# -gt 0 ] && git diff --quiet "$release" -- .clang-tidy 2>/dev/null; then
+		grep -xF "$({ git diff --name-only "$release" &&
+			git ls-files -o --exclude-standard; } | sed 's/\.h$/.c/')"
+	else
+		cat
+	fi
+}
+
 status=0
-if [ $# -eq 0 ]; then
+if [ $# -eq 0 ] || [ "$1" = --changed ]; then
 	for file in $(older); do
 		[ -e "$file" ] && continue
 		echo "tests/lint.older:1: there is no $file; take its name out"
 		status=1
 	done
 	# shellcheck disable=SC2046 # no name has a blank
-	set -- $(built | grep -vxF "$(older)")
+	set -- $(built | grep -vxF "$(older)" | changed "$@")
 fi
 # On stderr it counts what it has found in the headers of libraries.
-printf '%s\n' "$@" | xargs -n 8 clang-tidy-14 -p "$build" --quiet \
+printf '%s\n' "$@" | xargs -r -n 8 clang-tidy-14 -p "$build" --quiet \
 	2>"$build/lint.log" || status=1
 [ $status -eq 0 ] || grep -v ' generated\.$' "$build/lint.log" >&2 || true
 exit $status

@@ -1,4 +1,5 @@
 # The simulator: the real replica over models of disk, network and clock.
+set(CMAKE_C_FLAGS_RELWITHDEBINFO "${SYNOD_OPTIMISED_FLAGS}")
 execute_process(COMMAND git describe --always --dirty
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
   OUTPUT_VARIABLE SIM_COMMIT OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
