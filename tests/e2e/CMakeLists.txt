@@ -302,17 +302,25 @@ add_test(NAME e2e.forms_nightly COMMAND test_e2e_forms)
 set_tests_properties(e2e.forms_nightly PROPERTIES
   LABELS "it;nightly" TIMEOUT 1200 ENVIRONMENT "SYNOD_TEST=test_nightly*")
 
-# This version goes on with what the released one leaves behind.
+# This version goes on with what each release leaves behind.
 add_executable(test_e2e_released
   release.c released_life.c released_test.c)
 target_link_libraries(test_e2e_released
   PRIVATE e2e_rig PkgConfig::JANSSON synod_strict)
-add_test(NAME e2e.released COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/released.sh
-  ${PROJECT_SOURCE_DIR} sh ${CMAKE_CURRENT_SOURCE_DIR}/at_once.sh
-  $<TARGET_FILE:test_e2e_released> "test_the_*" "test_two_*" "test_a_b*"
-  "test_a_d*")
-set_tests_properties(e2e.released PROPERTIES
-  LABELS it TIMEOUT 3600 SKIP_RETURN_CODE 77)
+function(e2e_released name commit)
+  add_test(NAME e2e.${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/released.sh
+    ${PROJECT_SOURCE_DIR} ${commit} sh ${CMAKE_CURRENT_SOURCE_DIR}/at_once.sh
+    $<TARGET_FILE:test_e2e_released> ${ARGN})
+  # COST: they begin last, since the release is built beside the other tests.
+  set_tests_properties(e2e.${name} PROPERTIES
+    LABELS it TIMEOUT 3600 SKIP_RETURN_CODE 77 COST -1)
+endfunction()
+e2e_released(released_level2 4f8aa62 "test_the_directories_*")
+e2e_released(released_level2_rolling 4f8aa62
+  "test_the_release_*" "test_two_*" "test_a_backup_of_two_*" "test_a_d*")
+e2e_released(released_level3 6977305e
+  "test_the_directories_*" "test_a_backup_of_the_*")
+e2e_released(released_level3_rolling 6977305e "test_the_release_*")
 
 # The programs once more, with the kinds that are for tests.
 synod_program(synodd_testing SOURCES ${PROJECT_SOURCE_DIR}/node/main.c

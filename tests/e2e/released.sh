@@ -1,22 +1,23 @@
 #!/bin/sh
-# sh released.sh TOP PROGRAM...: a test that needs the programs of the released
-# version. They are built once, into build/released/COMMIT, and stay there.
+# sh released.sh TOP COMMIT PROGRAM...: a test that needs the programs of a release
+# (tests/releases.txt). They are built once, into build/released/COMMIT.
 # SYNOD_RELEASED names that folder: its sources, with the programs in build/demo.
 # Ends with 77, which ctest calls skipped, in a clone without that commit.
 set -eu
 
-commit=4f8aa62
 top=$1
-shift
+commit=$2
+shift 2
 home=$top/build/released/$commit
 
+# Not optimised: that takes less than half of the time.
 make_programs() {
 	launcher=
 	! command -v ccache >/dev/null || launcher=-DCMAKE_C_COMPILER_LAUNCHER=ccache
 	cd "$new"
 	# shellcheck disable=SC2086 # none or one word
 	cmake --preset demo $launcher \
-		"-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG" &&
+		"-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG -U_FORTIFY_SOURCE -w" &&
 		cmake --build --preset demo --target synodd synodctl
 }
 
@@ -27,7 +28,7 @@ flock 9
 if [ ! -d "$home" ]; then
 	git() { command git -c safe.directory="$top" -C "$top" "$@"; }
 	if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-		echo "skipped: this clone has no commit $commit, the released version"
+		echo "skipped: this clone has no commit $commit"
 		exit 77
 	fi
 	new=$(mktemp -d "$top/build/released/new.XXXXXX")
@@ -35,7 +36,7 @@ if [ ! -d "$home" ]; then
 	git archive "$commit" | tar -x -C "$new"
 	if ! (make_programs) >"$home.log" 2>&1; then
 		tail -n 40 "$home.log"
-		echo "the released version cannot be built: $home.log"
+		echo "release $commit cannot be built: $home.log"
 		exit 1
 	fi
 	# It is whole, or has no name.

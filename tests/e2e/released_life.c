@@ -469,7 +469,23 @@ void test_a_backup_of_two_releases_is_restored(void **state)
 	finish_life(&l);
 }
 
-/* The release makes no backup: today's program does, alone on its directory. */
+/* For releases from level 3 on. */
+void test_a_backup_of_the_release_is_restored(void **state)
+{
+	struct life l;
+
+	open_life(&l, SIDE_POSTGRES);
+	begin_to_write(&l);
+	write_on(&l);
+
+	expect(&l, 0, "", "$old backup create fleet.backup %s", at(&l, N1));
+	write_on(&l);
+	restore(&l);
+
+	finish_life(&l);
+}
+
+/* Level 2 makes no backup: today's program does, alone on its directory. */
 void test_a_directory_of_the_release_is_saved(void **state)
 {
 	struct life l;

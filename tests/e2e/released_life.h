@@ -4,6 +4,7 @@
 
 void test_two_releases_live_side_by_side(void **state);
 void test_a_backup_of_two_releases_is_restored(void **state);
+void test_a_backup_of_the_release_is_restored(void **state);
 void test_a_directory_of_the_release_is_saved(void **state);
 
 #endif

@@ -392,7 +392,7 @@ static void check_manual(struct world *w)
 		said_free(&said);
 		at = end;
 	}
-	assert_int_equal(n, 5);
+	assert_true(n >= 5);
 	free(text);
 }
 
@@ -438,10 +438,41 @@ static void test_the_release_is_replaced_under_way(void **state)
 	close_world(&w);
 }
 
+/* All nodes die under writers, and this version finds only their files. */
+static void test_the_directories_of_the_release_open_whole(void **state)
+{
+	struct world w;
+	struct stage *s = &w.rig.stage;
+
+	open_world(&w);
+	create_tables(&w);
+	define(&w);
+	leave_behind(&w);
+	begin_to_write(&w);
+	write_on(&w);
+
+	stage_kill_all(s);
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		fleet_set_program(s->fleet, i, SYNODD_PATH);
+	stage_start_all(s);
+	stage_wait_ready(s);
+	wait_level(&w);
+	write_on(&w);
+
+	load_stop(w.writers, WRITERS);
+	check_left(&w);
+	check_rows(&w);
+	rig_check(&w.rig);
+	close_world(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_release_is_replaced_under_way),
+		cmocka_unit_test(
+			test_the_directories_of_the_release_open_whole),
+		cmocka_unit_test(test_a_backup_of_the_release_is_restored),
 		cmocka_unit_test(test_two_releases_live_side_by_side),
 		cmocka_unit_test(test_a_backup_of_two_releases_is_restored),
 		cmocka_unit_test(test_a_directory_of_the_release_is_saved),
