@@ -1,9 +1,11 @@
 #!/bin/sh
-# sh tests/run.sh [LABEL...]   installs what the tests need, builds, runs them
+# sh tests/run.sh [TIER | LABEL...]   installs what the tests need, builds, runs them
 #
-#   no label     everything that a push must pass
+#   quick        unit tests and a few end-to-end tests, in the optimised build
+#   (none)       what a push must pass, with sanitizers; tests/tiers.txt lists it
+#   full         every test but the long campaigns (about an hour)
+#   nightly      those as well (hours)
 #   unit it ...  only the tests with these labels, in the optimised build
-#   nightly      the long campaigns as well (hours)
 #
 # Installs Debian packages (with sudo when not root), writes only to ./build and
 # to temporary folders. Safe to run twice. What fails is run again, alone. Ends
@@ -13,7 +15,13 @@ cd "$(dirname "$0")/.."
 . tests/packages.sh
 . tests/servers.sh
 
-say() { printf '\n== %s\n' "$*"; }
+# With the minutes and seconds since the run began.
+: "${SYNOD_TESTS_BEGAN:=$(date +%s)}"
+export SYNOD_TESTS_BEGAN
+say() {
+	seconds=$(($(date +%s) - SYNOD_TESTS_BEGAN))
+	printf '\n== %d:%02d %s\n' $((seconds / 60)) $((seconds % 60)) "$*"
+}
 
 passed=0
 failed=0
@@ -78,9 +86,9 @@ run_again() {
 	say "$part: what failed, again, three times alone"
 	still=
 	# By name: numbers are others where some were left out.
-	names=$(echo "${bad% }" | sed 's/\./\\./g; s/ /|/g')
+	again=$(echo "${bad% }" | sed 's/\./\\./g; s/ /|/g')
 	ctest --test-dir "build/$part" --output-on-failure --no-tests=error \
-		-R "^($names)\$" --repeat until-fail:3 || still=$(failed_tests)
+		-R "^($again)\$" --repeat until-fail:3 || still=$(failed_tests)
 	for name in $bad; do
 		case " $still" in
 		*" $name "*) ;;
@@ -121,36 +129,95 @@ await_beside() {
 	[ "$code" -eq 0 ] || exit 1
 }
 
-# step_servers [nightly]
+# step_servers TIER
 step_servers() {
 	say "servers"
-	mysql_install 8.4 mysql
 	mariadb_install
-	postgres_install 13 18
-	apis_install
+	[ "$1" != quick ] || return 0
+	mysql_install 8.4 mysql
+	postgres_install 18
+	couchdb_install
 	kafka_install
 	duckdb_install
 	playwright_install
+	kinesis_install
+	[ "$1" != push ] || return 0
+	mariadb11_install
+	postgres_install 13
+	trackers_install
 	[ "$1" = nightly ] || return 0
-	aws_install
+	s3_install
 	mysql_install 8.0 mysql80
 	mysql_install 9 mysql9
 	postgres_install 14 16 17 17.4
 }
 
-# Tests with real servers wait most of the time, and more of them at once would be
-# unsteady. What only computes gets the time in which a core has nothing to do.
+# names CTEST-ARGUMENTS...: of the tests that these select, one a line.
+names() {
+	ctest --test-dir build/release -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p'
+}
+
+# listed TIER-PATTERN: the tests that tests/tiers.txt names for these tiers.
+listed() {
+	awk -v tiers="^($1)\$" '$1 ~ tiers { for (i = 2; i <= NF; i++) print $i }' \
+		tests/tiers.txt
+}
+
+# pattern_of TIER: a regular expression for the names of its tests.
+pattern_of() {
+	case $1 in
+	quick) names -L 'unit|fuzz' -LE spare && listed quick ;;
+	push) names -L 'unit|fuzz' && listed 'quick|push' ;;
+	full) names -LE nightly ;;
+	nightly) names ;;
+	esac | sed 's/\./\\./g' | paste -sd '|' | sed 's/.*/^(&)$/'
+}
+
+# A test that was renamed must not leave its tier in silence.
+check_listed() {
+	unknown=$(listed 'quick|push' | grep -vxF "$(names)") || return 0
+	printf 'tests/tiers.txt names tests that do not exist:\n%s\n' "$unknown"
+	exit 1
+}
+
+# Tests spend much of their time in fsync, whose effect only the longer tiers
+# need. Not where the memory is small, or programs may not be run from it.
+use_memory_for_files() {
+	[ -z "${TMPDIR:-}" ] && [ -w /dev/shm ] || return 0
+	! grep -q '^[^ ]* /dev/shm .*noexec' /proc/mounts || return 0
+	free_kib=$(df -Pk /dev/shm | awk 'NR == 2 { print $4 }')
+	[ "$free_kib" -lt $((6 << 20)) ] || export TMPDIR=/dev/shm
+}
+
+# step_spare TIER. Tests with real servers wait most of the time, and many of them
+# at once would be unsteady. What only computes gets the time in which a core has
+# nothing to do.
 step_spare() {
 	weigh $$ 19
 	chrt --idle --pid 0 $$ || renice -n 19 -p $$ || true
 	export CMAKE_BUILD_PARALLEL_LEVEL="$jobs"
-	# If it cannot be built, e2e.released says so.
-	sh tests/e2e/released.sh "$PWD" true >/dev/null 2>&1 || true
+	# If one cannot be built, its tests say so.
+	while read -r commit; do
+		sh tests/e2e/released.sh "$PWD" "$commit" true >/dev/null 2>&1 || true
+	done <tests/releases.txt
 	build asan
 	build tsan
-	run_part release.spare -L spare -LE nightly -j "$jobs"
+	run_part release.spare -L spare -R "$(pattern_of "$1")" -j "$jobs"
 	# What only reads the sources is the same in each build.
-	run_part asan.spare -L spare -L 'unit|fuzz' -E tidy -j "$jobs"
+	[ "$1" = push ] ||
+		run_part asan.spare -L spare -L 'unit|fuzz' -E tidy -j "$jobs"
+}
+
+# run_all_builds TIER
+run_all_builds() {
+	parts="release release.spare asan tsan"
+	[ "$1" = push ] || parts="$parts asan.spare"
+	begin_beside spare "$1"
+	run_part release -LE spare -R "$(pattern_of "$1")" -j "$((jobs + 1))"
+	say "what runs on spare time ($beside_log)"
+	await_beside
+	run_part asan -L 'unit|fuzz' -LE spare -j "$((jobs + 2))"
+	run_part tsan -L threads -j "$((jobs + 2))"
 }
 
 case ${1:-} in
@@ -158,6 +225,12 @@ case ${1:-} in
 	"step_${1#--}" "$2"
 	exit
 	;;
+esac
+
+case ${*:-push} in
+quick | push | full | nightly) tier=${1:-push} labels= ;;
+unit) tier=quick labels=unit ;;
+*) tier=full labels=$(echo "$*" | tr ' ' '|') ;;
 esac
 
 beside=
@@ -168,32 +241,27 @@ say "packages"
 packages_install build test java
 # Debian's would conflict with a Node.js from elsewhere.
 command -v npm >/dev/null || packages_install node
-[ "$*" != nightly ] || packages_install nightly
+[ "$tier" != nightly ] || packages_install nightly
 mkdir -p build
-[ "$*" = unit ] || begin_beside servers "$*"
+begin_beside servers "$tier"
 build release
-[ "$*" = unit ] || await_beside
+await_beside
+check_listed
+case $tier in quick | push) use_memory_for_files ;; esac
 
 parts=release
-if [ $# -eq 0 ]; then
-	parts="release release.spare asan asan.spare tsan"
-	begin_beside spare
-	run_part release -LE 'nightly|spare' -j "$jobs"
-	say "what runs on spare time ($beside_log)"
-	await_beside
-	# These wait for the disk half of the time.
-	run_part asan -L 'unit|fuzz' -LE spare -j "$((jobs + 1))"
-	run_part tsan -L threads -j "$((jobs + 1))"
-elif [ "$1" = nightly ]; then
-	run_part release -j "$jobs"
+if [ -n "$labels" ]; then
+	run_part release -L "$labels" -LE nightly -j "$jobs"
+elif [ "$tier" = quick ]; then
+	run_part release -R "$(pattern_of quick)" -j "$((jobs + 2))"
 else
-	labels=$(printf '%s|' "$@")
-	run_part release -L "${labels%|}" -LE nightly -j "$jobs"
+	run_all_builds "$tier"
 fi
 for each in $parts; do
 	count_part "$each"
 done
 
+say "done"
 [ -z "$unsteady" ] || printf '\nunsteady, passed alone:%s\n' "$unsteady"
 printf '\n%d passed, %d failed\n' "$passed" "$failed"
 [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]

@@ -49,9 +49,12 @@ mysql_make() {
 			--datadir="$home/data" --innodb-redo-log-capacity=16M
 }
 
-# 11.8 writes another binlog than that of Debian 12.
 mariadb_install() {
 	server_install "an empty MariaDB" mariadb mariadb-install-db mariadb_blank
+}
+
+# 11.8 writes another binlog than that of Debian 12.
+mariadb11_install() {
 	server_install "MariaDB 11.8" mariadb11 apt-get mariadb_make
 }
 
@@ -107,11 +110,14 @@ mariadb_make() (
 	"$home/bin/mariadbd" --no-defaults --version
 )
 
-# The three with an HTTP API, which tests/e2e/api_real.sh starts.
-apis_install() {
+# Three with an HTTP API, which tests/e2e/api_real.sh starts.
+couchdb_install() {
+	server_install "CouchDB 3.3" couchdb micromamba conda_make couchdb=3.3
+}
+
+trackers_install() {
 	server_install "Gitea 1.25" gitea micromamba \
 		conda_make --no-deps gitea=1.25
-	server_install "CouchDB 3.3" couchdb micromamba conda_make couchdb=3.3
 	server_install "Request Tracker 5" rt apt-get rt_make
 }
 
@@ -202,7 +208,10 @@ playwright_make() {
 }
 
 # Two that speak as AWS does: S3 with its signatures, and Kinesis.
-aws_install() {
+s3_install() {
 	server_install SeaweedFS seaweedfs micromamba conda_make seaweedfs
+}
+
+kinesis_install() {
 	server_install moto moto micromamba conda_make moto flask flask-cors
 }

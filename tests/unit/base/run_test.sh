@@ -9,8 +9,10 @@ trap 'rm -rf "$dir"' EXIT
 mkdir -p "$dir/tests"
 cp "$top/tests/run.sh" "$dir/tests"
 echo 'packages_install() { :; }' >"$dir/tests/packages.sh"
-sed -n 's/^\([a-z]*_install()\) .*/\1 { :; }/p' "$top/tests/servers.sh" \
+sed -n 's/^\([a-z0-9]*_install()\) .*/\1 { :; }/p' "$top/tests/servers.sh" \
 	>"$dir/tests/servers.sh"
+: >"$dir/tests/releases.txt"
+: >"$dir/tests/tiers.txt"
 cat >"$dir/CMakePresets.json" <<'END'
 { "version": 6,
   "configurePresets": [
@@ -88,9 +90,9 @@ set_tests_properties(a.skipped a.gone PROPERTIES LABELS unit
 run a.good:
 expect 1 "1 passed, 1 failed"
 
-# A push: each test runs once in each of its builds, and what fails on spare time
-# counts as anywhere.
-label=
+# The full tier: each test runs once in each of its builds, and what fails on
+# spare time counts as anywhere.
+label=full
 more="set_tests_properties(a.threads PROPERTIES LABELS threads)
 set_tests_properties(a.spare a.bad PROPERTIES LABELS \"unit;spare\")"
 run a.good: a.threads: a.spare:1 a.bad:1_3
@@ -99,7 +101,35 @@ expect 1 "7 passed, 1 failed" release:a.spare
 [ "$(wc -l <"$dir/a.threads.runs")" -eq 2 ]
 [ "$(wc -l <"$dir/a.spare.runs")" -eq 5 ]
 
-# So does a build that fails there.
+# ran TIER NAME...: exactly these tests are in the tier.
+ran() {
+	label=$1
+	shift
+	run a.unit: a.threads: a.spare: a.quick: a.push: a.pushed: a.night:
+	[ "$code" -eq 0 ]
+	[ "$(cd "$dir" && echo *.runs | sed 's/a\.\([a-z]*\)\.runs/\1/g')" = "$*" ]
+}
+printf 'quick a.quick\npush a.push\n' >"$dir/tests/tiers.txt"
+more="set_tests_properties(a.threads PROPERTIES LABELS threads)
+set_tests_properties(a.spare PROPERTIES LABELS spare)
+set_tests_properties(a.quick a.push a.pushed a.night PROPERTIES LABELS it)
+set_property(TEST a.spare a.threads APPEND PROPERTY LABELS unit)
+set_property(TEST a.night APPEND PROPERTY LABELS nightly)"
+ran quick quick threads unit
+ran "" push quick spare threads unit
+ran full push pushed quick spare threads unit
+ran nightly night push pushed quick spare threads unit
+
+# A name in the list that no test has fails the run.
+more=
+label=quick
+run a.quick:
+[ "$code" -eq 1 ]
+grep -qx a.push "$dir/out"
+: >"$dir/tests/tiers.txt"
+
+label=
+# So does a build that fails on spare time.
 more="if(CMAKE_BINARY_DIR MATCHES asan$)
 message(FATAL_ERROR broken)
 endif()"
