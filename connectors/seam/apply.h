@@ -69,6 +69,9 @@ struct apply_row {
 	 * for now. Where somebody changed the row there just now, a connector
 	 * whose rows say who wrote them calls it APPLY_NEWER. */
 	bool may_stay;
+	/* DELETE with an heir, for a target of events: the next row lacks
+	 * values, which are to be taken from this one. */
+	bool is_inherited;
 	/* For apply.refer: another row had a value that it wants; a column did
 	 * not hold one of its own. */
 	bool lacks_value, is_unfit;

@@ -93,11 +93,16 @@ int sent_convert(struct apply *a, size_t n, struct apply_rejects *rejects,
 {
 	for (size_t i = 0; a->convert && i < n; i++) {
 		struct apply_row *row = &a->sent[i];
-		const struct convert_row from = row_of(a, row);
+		struct convert_row from = row_of(a, row);
 
 		if (convert_values(a->convert, CONVERT_TO_SIDE, &from,
 				   &row->values, e))
 			reject_row(rejects, i, e);
+		/* An expression may mask a column: its old value, too. */
+		from.values = row->old;
+		from.n = (uint32_t)row->table->table->n_fields;
+		row->old = convert_old(a->convert, &from);
+		convert_before(a->convert, &row->change, from.arena);
 	}
 	return rejects->n ? ERR_DATA : 0;
 }

@@ -185,6 +185,14 @@ int event_push(struct apply *a, const struct change_origin *origin,
 	return rc;
 }
 
+static bool lacks_values(const struct apply_row *row)
+{
+	for (uint32_t i = 0; i < row->change.n_values; i++)
+		if (row->values[i].state == VALUE_UNCHANGED)
+			return true;
+	return false;
+}
+
 /* Only in the rows that are sent: of a row of the group, old_key would say that
  * it has to wait for that key. */
 void event_pair(struct apply *a, size_t n)
@@ -203,5 +211,7 @@ void event_pair(struct apply *a, size_t n)
 		row->change.is_key_changed = row->change.is_insert = true;
 		row->change.old_key = gone->change.key;
 		row->is_update = row->is_there = false;
+		if (i > 0 && a->sent_row[i - 1] == at - 1)
+			row[-1].is_inherited = lacks_values(row);
 	}
 }

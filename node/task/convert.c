@@ -198,6 +198,102 @@ int convert_values(struct convert *c, enum convert_way way,
 	return 0;
 }
 
+/* -- old values ------------------------------------------------------------ */
+
+/* An old value that cannot be converted is withheld. It must not leave as it
+ * is, and must not block the change that corrects it. */
+static void convert_old_values(struct convert *c, enum convert_way way,
+			       const struct convert_row *row, struct value *old)
+{
+	const struct converted_table *t = find_mapped(c, row->table_id);
+
+	for (size_t i = 0; t && i < t->n && t->fields[i].field < row->n; i++) {
+		const struct converted_field *f = &t->fields[i];
+		struct value *v = &old[f->field];
+		struct err ignored = {0};
+
+		if (f->function[way] < 0)
+			continue;
+		if ((v->state == VALUE_SET && v->type == VALUE_CARGO) ||
+		    convert_field(c, f, way, v, &ignored))
+			*v = (struct value){.state = VALUE_ABSENT};
+		else if (has_bytes(v))
+			v->bytes.data = arena_copy(row->arena, v->bytes.data,
+						   v->bytes.len);
+	}
+}
+
+const struct value *convert_old(struct convert *c,
+				const struct convert_row *row)
+{
+	if (!row->values || !find_mapped(c, row->table_id))
+		return row->values;
+	struct value *old =
+		arena_copy(row->arena, row->values, row->n * sizeof *old);
+
+	convert_old_values(c, CONVERT_TO_SIDE, row, old);
+	return old;
+}
+
+void convert_before(struct convert *c, struct change *change,
+		    struct arena *arena)
+{
+	const struct convert_row row = {.table_id = change->table_id,
+					.n = change->n_values,
+					.arena = arena};
+	struct value_buf buf = {0};
+	uint64_t n_told = 0;
+
+	if (!change->has_before || !find_mapped(c, change->table_id))
+		return;
+	struct value *old = arena_alloc(arena, (row.n + 1) * sizeof *old);
+
+	if (change_before(change, old)) {
+		change->has_before = false;
+		return;
+	}
+	convert_old_values(c, CONVERT_TO_SIDE, &row, old);
+	for (uint32_t i = 0; i < row.n; i++)
+		n_told += old[i].state != VALUE_ABSENT;
+	value_buf_varint(&buf, n_told);
+	for (uint32_t i = 0; i < row.n; i++) {
+		if (old[i].state == VALUE_ABSENT)
+			continue;
+		value_buf_varint(&buf, i);
+		value_write(&buf, &old[i]);
+	}
+	change->before = value_buf_end(&buf, arena);
+}
+
+/* The origin of a change, with its old row in the form of the log. */
+static const struct change_origin *convert_origin(struct convert *c,
+						  const struct change *change,
+						  struct arena *arena)
+{
+	const struct change_origin *origin = change->origin;
+	struct convert_row row = {.table_id = change->table_id, .arena = arena};
+	struct value_buf buf = {0};
+	struct value v;
+
+	if (!origin || !origin->old.len || !find_mapped(c, change->table_id))
+		return origin;
+	struct value_reader in = value_reader(origin->old);
+
+	while (in.at != in.end && value_read(&in, &v))
+		row.n++;
+	struct value *old = arena_alloc(arena, (row.n + 1) * sizeof *old);
+	struct change_origin *out = arena_copy(arena, origin, sizeof *out);
+
+	in = value_reader(origin->old);
+	for (uint32_t i = 0; i < row.n; i++)
+		(void)value_read(&in, &old[i]);
+	convert_old_values(c, CONVERT_TO_LOG, &row, old);
+	for (uint32_t i = 0; i < row.n; i++)
+		value_write(&buf, &old[i]);
+	out->old = value_buf_end(&buf, arena);
+	return out;
+}
+
 /* -- changes --------------------------------------------------------------- */
 
 /* What the row was: a field that is not told there stayed as it is now. */
@@ -261,21 +357,21 @@ struct rewrite {
 	uint32_t table_id;  /* of the last one */
 };
 
-static int add_change(struct rewrite *r, const struct change *change,
-		      struct err *e)
+static int add_change(struct rewrite *r, struct change *change, struct err *e)
 {
 	struct change_row row;
 	bool is_small =
 		change->whole.len <= r->out.apart_min || r->out.apart_min == 0;
 
 	r->table_id = change->table_id;
+	arena_clear(&r->arena);
+	change->origin = convert_origin(r->convert, change, &r->arena);
 	if (change->op == CHANGE_UNREAD ||
 	    (is_small && !find_mapped(r->convert, change->table_id)) ||
 	    change->n_values == 0) {
 		change_add_again(&r->out, change);
 		return 0;
 	}
-	arena_clear(&r->arena);
 	int rc = convert_one(r->convert, change, &r->arena, &row, e);
 	if (rc == 0)
 		change_add(&r->out, &row);

@@ -33,6 +33,13 @@ struct convert_row {
 int convert_values(struct convert *c, enum convert_way way,
 		   const struct convert_row *row, const struct value **out,
 		   struct err *e);
+/* The old row of a change (apply_row.old; NULL is allowed) in the form of the
+ * target. A value whose expression fails is absent in the result. */
+const struct value *convert_old(struct convert *c,
+				const struct convert_row *row);
+/* Likewise change->before, which then lends from the arena. */
+void convert_before(struct convert *c, struct change *change,
+		    struct arena *arena);
 /* All changes of a writer, which has none open, into the form of the log.
  * table_id gets the one that an error is about; w is as it was then. */
 int convert_changes(struct convert *c, struct change_writer *w,

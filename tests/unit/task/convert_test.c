@@ -177,6 +177,84 @@ static void test_convert_writes_changes_anew(void **state)
 	change_writer_free(&w);
 }
 
+static void test_old_row_is_converted_or_withheld(void **state)
+{
+	struct fixture *f = *state;
+	struct value old[] = {one, text_value("A")};
+	const struct convert_row row = {
+		.table_id = 7, .values = old, .n = 2, .arena = &f->arena};
+
+	assert_true(value_equal(&convert_old(f->convert, &row)[1], &yes));
+	old[1] = text_value("X");
+	assert_int_equal(convert_old(f->convert, &row)[1].state, VALUE_ABSENT);
+	assert_true(value_equal(&convert_old(f->convert, &row)[0], &one));
+}
+
+static struct value converted_before(struct fixture *f, const char *was)
+{
+	const struct value now[] = {one, text_value("I")};
+	struct value before[] = {one, text_value(was)};
+	struct value_buf key = {0}, buf = {0};
+	struct change c;
+
+	change_key(&key, &one, 1);
+	change_encode(&buf, &(struct change_row){
+				    .op = CHANGE_PUT,
+				    .table_id = 7,
+				    .key = value_buf_end(&key, &f->arena),
+				    .values = now,
+				    .n_values = 2,
+				    .before = before});
+	assert_int_equal(change_decode(value_buf_end(&buf, &f->arena), &c), 0);
+	convert_before(f->convert, &c, &f->arena);
+	assert_int_equal(change_before(&c, before), 0);
+	return before[1];
+}
+
+static void test_changed_values_are_converted_or_withheld(void **state)
+{
+	const struct value was = converted_before(*state, "A");
+
+	assert_true(value_equal(&was, &yes));
+	assert_int_equal(converted_before(*state, "X").state, VALUE_ABSENT);
+}
+
+static void test_old_row_enters_the_log_converted(void **state)
+{
+	struct fixture *f = *state;
+	const struct value old[] = {one, yes}, a = text_value("A");
+	struct value_buf key = {0};
+	struct origin_reader origins;
+	struct change_writer w;
+	struct change_reader r;
+	struct change_txn txn;
+	struct change c;
+	struct value v;
+	uint32_t table_id = 0;
+
+	change_key(&key, &one, 1);
+	change_writer_init(&w);
+	change_begin(&w, TXN_LOCAL, 11);
+	change_add(&w,
+		   &(struct change_row){.op = CHANGE_DELETE,
+					.table_id = 7,
+					.key = value_buf_end(&key, &f->arena),
+					.is_event = true,
+					.old = old,
+					.n_old = 2});
+	change_end(&w);
+
+	assert_int_equal(convert_changes(f->convert, &w, &table_id, &f->e), 0);
+
+	change_reader_again(&r, &origins, &w);
+	assert_int_equal(change_next_txn(&r, &txn), 1);
+	assert_int_equal(change_next(&r, &c), 1);
+	struct value_reader in = value_reader(c.origin->old);
+	assert_true(value_read(&in, &v) && value_read(&in, &v));
+	assert_true(value_equal(&v, &a));
+	change_writer_free(&w);
+}
+
 static void test_convert_leaves_changes_when_one_fails(void **state)
 {
 	struct fixture *f = *state;
@@ -236,6 +314,9 @@ int main(void)
 		TEST(test_convert_goes_both_ways),
 		TEST(test_convert_names_what_failed),
 		TEST(test_convert_writes_changes_anew),
+		TEST(test_old_row_is_converted_or_withheld),
+		TEST(test_changed_values_are_converted_or_withheld),
+		TEST(test_old_row_enters_the_log_converted),
 		TEST(test_convert_leaves_changes_when_one_fails),
 		TEST(test_rows_are_alike_when_no_side_can_tell),
 	};
