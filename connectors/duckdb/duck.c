@@ -201,7 +201,12 @@ static int take_lock(struct duck *d, struct err *e)
 		 realpath(d->path, real) ? real : d->path);
 	name_process(we);
 	d->has_neighbour = false;
-	d->lock_fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, LOCK_MODE);
+	d->lock_fd =
+		open(name, O_RDWR | O_CLOEXEC | (d->is_read_only ? 0 : O_CREAT),
+		     LOCK_MODE);
+	/* No task has had the file yet. */
+	if (d->lock_fd < 0 && errno == ENOENT && d->is_read_only)
+		return 0;
 	if (d->lock_fd < 0 || flock(d->lock_fd, LOCK_EX | LOCK_NB))
 		return errno == EWOULDBLOCK ? tell_holder(d, we, e)
 					    : fail(d, strerror(errno), e);
@@ -232,6 +237,7 @@ static void tell_reader(const struct duck *d, const char *why, struct err *e)
 static int open_once(struct duck *d, struct err *e)
 {
 	const char *const settings[][2] = {
+		{"access_mode", d->is_read_only ? "read_only" : "automatic"},
 		{"threads", "1"},
 		{"max_memory", d->memory},
 		{"autoinstall_known_extensions", "false"},

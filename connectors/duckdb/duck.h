@@ -27,6 +27,8 @@ struct duck {
 	void *connection;     /* NULL: the file is not open */
 	void *database;
 	int lock_fd;
+	bool is_read_only;  /* set before duck_open: no file is made or changed
+			     */
 	bool has_neighbour; /* this process had the lock, at the last try */
 	char catalog[NAME_MAX + 1]; /* what SQL calls the file */
 	struct sql sql;             /* the next statement */

@@ -78,6 +78,7 @@ static int mart_test(const struct connector_target *t, char *text, size_t cap,
 	int rc = duck_init(&d, &o, e);
 	const bool is_there = rc == 0 && access(d.path, F_OK) == 0;
 
+	d.is_read_only = true;
 	if (is_there)
 		rc = duck_open(&d, LOOK_WAIT_MS, e);
 	if (rc == 0 || rc == ERR_BUSY)
@@ -161,6 +162,7 @@ static void check_file(struct duck *d, struct mirror *mirrors, size_t n,
 
 	if (access(d->path, F_OK))
 		return;
+	d->is_read_only = true;
 	const int rc = duck_open(d, LOOK_WAIT_MS, &why);
 
 	if (rc && rc != ERR_BUSY)

@@ -102,19 +102,48 @@ static void check_table(const struct connector_table *of,
 	}
 }
 
-/* S3 tells of a right only by refusing its use. */
+/* S3 tells of a right only by refusing its use. A plan writes nothing, so it
+ * tries only the listing. */
 static void check_bucket(const struct option_source *o,
 			 struct connector_findings *out)
 {
-	static const char name[] = "_synod/probe";
+	struct map *names = map_new();
 	struct err why = {0};
 	struct store s;
 
 	if (store_open(&s, o, &why) ||
-	    s.calls->put(&s, name, bytes_of_text("\n"), &why) ||
-	    s.calls->remove(&s, name, &why))
+	    s.calls->list(&s, "_synod/none", names, &why))
 		connector_find(out, true, NULL, NULL, "%s", why.text);
 	store_close(&s);
+	map_free(names);
+}
+
+/* The dot between schema and table may also be part of either name. */
+static void check_folders(const struct connector_table *tables, size_t n,
+			  const struct lake_settings *s,
+			  struct connector_findings *out)
+{
+	const char **folders = arena_zero(out->arena, n + 1, sizeof *folders);
+
+	for (size_t i = 0; i < n; i++) {
+		const char *name = tables[i].side->table;
+		struct err ignored = {0};
+		struct lake_table t;
+
+		if (!tables[i].side->is_target ||
+		    lake_plan_table(&tables[i], s, out->arena, &t, &ignored))
+			continue;
+		folders[i] = t.folder;
+		for (size_t j = 0; j < i; j++)
+			if (folders[j] && strcmp(folders[j], t.folder) == 0 &&
+			    strcmp(tables[j].side->table, name) != 0)
+				connector_find(
+					out, true, name, NULL,
+					"it would share the folder %s with the "
+					"table %s: give one of them another "
+					"name on this connection",
+					t.folder, tables[j].side->table);
+	}
 }
 
 void lake_check(const struct connector_target *t,
@@ -139,6 +168,7 @@ void lake_check(const struct connector_target *t,
 	}
 	if (!is_target)
 		return;
+	check_folders(tables, n, &s, out);
 	connector_find(out, false, NULL, NULL,
 		       "each change stands in the files exactly once; new "
 		       "files appear every %s",

@@ -390,28 +390,13 @@ static void check_rights(struct survey *s)
 {
 	size_t n_read = is_quick(s) ? s->n_trials : s->has_checkpoints;
 	struct err why = {0};
-	int rc = 0;
 
-	if (s->has_checkpoints) {
-		rc = kafka_rights_write(&s->options, s->trials, s->n_trials,
-					&why);
-		tell_denied(s, s->n_trials, "Write");
-	}
-	if (rc == 0 && n_read) {
-		rc = kafka_rights_read(&s->options, s->trials, n_read, &why);
-		tell_denied(s, n_read, "Read");
-	}
-	tell_untried(s, rc, &why);
-	if (is_quick(s))
+	if (n_read == 0)
 		return;
-	rc = kafka_rights_transact(&s->options, s->setup.target.cluster, &why);
-	if (rc == ERR_TIMEOUT)
-		err_reword(&why, rc,
-			   "no broker begins a transaction: see that as many "
-			   "run as their transaction.state.log.replication."
-			   "factor wants");
-	/* Another plan may have taken the id at the same moment. */
-	tell_untried(s, rc == ERR_NETWORK ? 0 : rc, &why);
+	const int rc = kafka_rights_read(&s->options, s->trials, n_read, &why);
+
+	tell_denied(s, n_read, "Read");
+	tell_untried(s, rc, &why);
 }
 
 static void tell_promise(struct survey *s)

@@ -1,16 +1,12 @@
 #include "connectors/kafka/rights.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "connectors/kafka/producer.h"
 #include "connectors/session/wait.h"
 
-enum { ID_BYTES = 64 };
-
 struct round {
-	struct kafka_client client; /* the first member */
+	struct kafka_client client;
 	struct kafka_trial *trials;
 	size_t n, n_open;
 };
@@ -29,12 +25,6 @@ static void note_answer(struct round *r, const rd_kafka_message_t *m)
 	}
 }
 
-static void note_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m,
-			  void *opaque)
-{
-	note_answer(opaque, m);
-}
-
 static int open_round(struct round *r, const struct kafka_setting *settings,
 		      struct err *e)
 {
@@ -44,7 +34,6 @@ static int open_round(struct round *r, const struct kafka_setting *settings,
 	return kafka_client_open(&r->client, settings, e);
 }
 
-/* queue: NULL for a producer. */
 static int await_answers(struct round *r, rd_kafka_queue_t *queue,
 			 struct err *e)
 {
@@ -53,53 +42,15 @@ static int await_answers(struct round *r, rd_kafka_queue_t *queue,
 
 	while (rc == 0 && r->n_open) {
 		rd_kafka_message_t *m =
-			queue ? rd_kafka_consume_queue(queue, KAFKA_STEP_MS)
-			      : NULL;
+			rd_kafka_consume_queue(queue, KAFKA_STEP_MS);
 
 		if (m) {
 			note_answer(r, m);
 			rd_kafka_message_destroy(m);
-		} else if (!queue) {
-			rd_kafka_poll(r->client.rk, KAFKA_STEP_MS);
 		}
 		rc = kafka_client_may_wait(&r->client, since_ms,
 					   "our rights cannot be tried", e);
 	}
-	return rc;
-}
-
-static int offer(struct round *r, size_t from, size_t to, struct err *e)
-{
-	static char key[] = "synod-trial";
-
-	for (size_t i = from; i < to; i++)
-		r->n_open += !rd_kafka_producev(
-			r->client.rk, RD_KAFKA_VTYPE_TOPIC, r->trials[i].topic,
-			RD_KAFKA_VTYPE_PARTITION, (int32_t)0,
-			RD_KAFKA_VTYPE_KEY, key, sizeof key - 1,
-			RD_KAFKA_VTYPE_END);
-	return await_answers(r, NULL, e);
-}
-
-/* The protocol has no acks=2, and a broker looks at rights before it says so.
- * Other makers' brokers might store the message all the same, so nobody's topic
- * is offered one until ours has refused it. */
-int kafka_rights_write(const struct option_source *options,
-		       struct kafka_trial *trials, size_t n, struct err *e)
-{
-	static const struct kafka_setting settings[] = {
-		{"acks", "2"}, {"retries", "0"}, {NULL, NULL}};
-	struct round r = {
-		.client = {.options = options, .delivered = note_delivery},
-		.trials = trials,
-		.n = n};
-	int rc = open_round(&r, settings, e);
-
-	rc = rc ? rc : offer(&r, 0, 1, e);
-	if (rc == 0 &&
-	    trials[0].answer == RD_KAFKA_RESP_ERR_INVALID_REQUIRED_ACKS)
-		rc = offer(&r, 1, n, e);
-	kafka_client_close(&r.client);
 	return rc;
 }
 
@@ -140,18 +91,5 @@ int kafka_rights_read(const struct option_source *options,
 
 	rc = rc ? rc : read_at_ends(&r, e);
 	kafka_client_close(&r.client);
-	return rc;
-}
-
-int kafka_rights_transact(const struct option_source *options,
-			  const char *cluster, struct err *e)
-{
-	char id[ID_BYTES];
-	const struct kafka_producer_spec spec = {.options = options, .id = id};
-	struct kafka_producer p;
-
-	snprintf(id, sizeof id, "synod-%s-plan", cluster);
-	int rc = kafka_producer_open(&p, &spec, e);
-	kafka_producer_close(&p);
 	return rc;
 }

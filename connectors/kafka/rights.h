@@ -1,6 +1,6 @@
-/* Rights: whether the brokers would let us do what a task does. Few users may
- * read the list of ACLs, so each right is tried, in a way that leaves nothing
- * in a topic. One thread. */
+/* Rights: whether the brokers let us read topics. Few users may list ACLs, so
+ * the right is tried. Write and transactional ids are not: Kafka checks those
+ * only for requests that write, and a plan sends none. One thread. */
 #ifndef CONNECTORS_KAFKA_RIGHTS_H
 #define CONNECTORS_KAFKA_RIGHTS_H
 
@@ -18,13 +18,7 @@ static inline bool kafka_trial_is_denied(const struct kafka_trial *t)
 	return t->answer == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
 }
 
-/* The first trial is that of the topic of checkpoints. */
-int kafka_rights_write(const struct option_source *options,
-		       struct kafka_trial *trials, size_t n, struct err *e);
 int kafka_rights_read(const struct option_source *options,
 		      struct kafka_trial *trials, size_t n, struct err *e);
-/* Takes a transactional id that begins as those of the cluster's tasks do. */
-int kafka_rights_transact(const struct option_source *options,
-			  const char *cluster, struct err *e);
 
 #endif

@@ -1,58 +1,56 @@
-/* Trial: what the server would do, asked without a write. Active Directory says
- * what may be made below an entry; slapd takes a write with the control No-Op
- * through all its checks, and drops it. Other servers refuse that control, and
- * so pass. */
+/* Trial: what a write would meet, found by searches alone. No write is sent,
+ * not even with the No-Op control: slapd 2.5 keeps the attribute numbers of the
+ * aborted transaction, and then stores later entries under wrong attributes. */
 #include "connectors/ldap/directory.h"
 
-/* The result of LDAP. control: one more that the server must know; or NULL. */
-static int try_making(struct directory *d, const char *container,
-		      const char *control)
-{
-	struct entry_changes c = {0};
-	LDAPControl list[] = {
-		{.ldctl_oid = arena_strdup(&d->scratch, LDAP_CONTROL_NOOP),
-		 .ldctl_iscritical = 1},
-		{.ldctl_oid = arena_strdup(&d->scratch, control ? control : ""),
-		 .ldctl_iscritical = 1}};
-	LDAPControl *controls[] = {&list[0], control ? &list[1] : NULL, NULL};
+/* The search control of slapd's ppolicy overlay, from 2.5 on. */
+#define ACCOUNT_USABILITY "1.3.6.1.4.1.42.2.27.9.5.8"
 
-	entry_change(d, &c, LDAP_MOD_ADD, "objectClass",
-		     bytes_of_text("applicationProcess"));
-	entry_change(d, &c, LDAP_MOD_ADD, "cn", bytes_of_text("synod"));
-	return ldap_add_ext_s(
-		d->ld, name_format(&d->scratch, "cn=synod,%s", container),
-		c.list, controls, NULL);
-}
-
+/* Only Active Directory reports the effective rights of an account. */
 int trial_notes(struct directory *d, struct err *e)
 {
 	static const char *const what[] = {"allowedChildClassesEffective",
 					   NULL};
 	struct entry above;
+
+	if (!d->is_active)
+		return 0;
 	int rc = entry_read(d, d->home, what, &above, e);
 
 	if (rc == 0 && !above.dn)
 		rc = entry_read(d, name_dn(&d->scratch, d->home, 1), what,
 				&above, e);
-	if (rc || !above.dn)
+	if (rc || !above.dn ||
+	    entry_has(&above, what[0], bytes_of_text("container")))
 		return rc;
-	if (d->is_active
-		    ? entry_has(&above, what[0], bytes_of_text("container"))
-		    : try_making(d, above.dn, NULL) != LDAP_INSUFFICIENT_ACCESS)
-		return 0;
 	return err_set(e, ERR_PERMISSION,
-		       "the account of `bind` may make no %s below %.200s: let "
-		       "it write there, or give another container as `state`",
-		       d->is_active ? "object of the class container" : "entry",
+		       "the account of `bind` may make no object of the class "
+		       "container below %.200s: let it write there, or give "
+		       "another container as `state`",
 		       above.dn);
 }
 
 /* The module brings the attribute to all databases; only one that has the
- * overlay knows its control. */
+ * overlay accepts its control. */
 bool trial_lacks_ppolicy(struct directory *d)
 {
-	return try_making(d, d->base, LDAP_CONTROL_PASSWORDPOLICYREQUEST) ==
-		       LDAP_UNAVAILABLE_CRITICAL_EXTENSION &&
-	       try_making(d, d->base, NULL) !=
-		       LDAP_UNAVAILABLE_CRITICAL_EXTENSION;
+	static const char *const what[] = {"supportedControl", NULL};
+	LDAPControl control = {
+		.ldctl_oid = arena_strdup(&d->scratch, ACCOUNT_USABILITY),
+		.ldctl_iscritical = 1};
+	LDAPControl *controls[] = {&control, NULL};
+	char *nothing[] = {arena_strdup(&d->scratch, LDAP_NO_ATTRS), NULL};
+	LDAPMessage *answer = NULL;
+	struct err ignored = {0};
+	struct entry root;
+
+	if (entry_read(d, "", what, &root, &ignored) ||
+	    !entry_has(&root, what[0], bytes_of_text(ACCOUNT_USABILITY)))
+		return false;
+	const int result = ldap_search_ext_s(d->ld, d->base, LDAP_SCOPE_BASE,
+					     "(objectClass=*)", nothing, 0,
+					     controls, NULL, NULL, 1, &answer);
+
+	ldap_msgfree(answer);
+	return result == LDAP_UNAVAILABLE_CRITICAL_EXTENSION;
 }

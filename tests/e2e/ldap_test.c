@@ -121,6 +121,12 @@ static void plan_says(struct words w, const char *part)
 
 static void plans_name_what_is_missing(void)
 {
+	char writer[TEXT_BYTES];
+
+	snprintf(writer, sizeof writer,
+		 "-x -H ldap://127.0.0.1:%u -D cn=writer," LDAP_RIG_TOP
+		 " -w " LDAP_RIG_PASSWORD,
+		 r.peer.port);
 	plan_says((struct words){.fields = "{ a: last, b: title }"},
 		  "must have sn");
 	plan_says((struct words){.fields = "{ a: last, b: sn, refers_to: cn }"},
@@ -133,9 +139,14 @@ static void plans_name_what_is_missing(void)
 	plan_says((struct words){.options = "    disabled: nothing=1\n"},
 		  "cannot be disabled");
 	plan_says((struct words){.base = LDAP_RIG_PLAIN}, "could still log in");
-	plan_says((struct words){.base = LDAP_RIG_PLAIN,
-				 .bind = "cn=root," LDAP_RIG_TOP},
-		  "may make no entry");
+	/* That database has never stored a cn: a write of the plan, even an
+	 * aborted one, would make slapd confuse it with the next attribute. */
+	peer_run(&r.peer,
+		 "printf 'dn: uid=u," LDAP_RIG_PLAIN "\\nobjectClass: "
+		 "inetOrgPerson\\nuid: u\\ncn: Whole\\nsn: s\\n' | ldapadd "
+		 "%s && ldapsearch %s -LLL -b " LDAP_RIG_PLAIN
+		 " uid=u | grep -qx 'cn: Whole'",
+		 writer, writer);
 }
 
 static void texts_stay_texts(void)
