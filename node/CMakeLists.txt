@@ -116,6 +116,7 @@ synod_room(synod_node
     run/runner_ports.c
     run/runner_propose.c
     run/runner_report.c
+    run/runner_rollback.c
     run/runner_task.c
     run/runner_told.c
     run/runner_wake.c

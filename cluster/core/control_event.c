@@ -80,6 +80,8 @@ void control_take_event(struct control_turn *t,
 	}
 	t->c->summary.n_events++;
 	control_event_put(t, event);
+	if (strcmp(event->type, TASKS_NODE_READY) == 0)
+		control_set_ceilings(t, 0);
 }
 
 /* Cut where a character begins. */

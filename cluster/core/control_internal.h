@@ -63,6 +63,8 @@ void control_take_level(struct control_turn *t,
 
 void control_take_revision(struct control_turn *t,
 			   const Synod__Command__Revision *in);
+/* As tasks_set_ceilings with this entry, if the cluster's level allows it. */
+void control_set_ceilings(struct control_turn *t, uint64_t born_from);
 void control_take_assign(struct control_turn *t,
 			 const Synod__Command__Assign *in);
 void control_take_checkpoint(struct control_turn *t,

@@ -155,6 +155,7 @@ void control_take_level(struct control_turn *t, const Synod__Command__Level *in)
 	if (t->c->level < LEVEL_SITES && in->level >= LEVEL_SITES)
 		open_put_all(t->kv);
 	t->c->level = in->level;
+	control_set_ceilings(t, 0);
 	put_u32(buf, in->level);
 	put_u64(buf + 4, t->index);
 	key_put(t->kv, key_table(KEY_LEVEL), (struct bytes){buf, sizeof(buf)});

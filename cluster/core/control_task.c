@@ -57,6 +57,14 @@ static void move_floor(struct control_turn *t)
 		reload_catalog(t);
 }
 
+void control_set_ceilings(struct control_turn *t, uint64_t born_from)
+{
+	if (t->c->level < LEVEL_CEILING || t->c->tasks.n == 0)
+		return;
+	tasks_set_ceilings(&t->c->tasks, t->kv, t->index, born_from);
+	t->changed |= CONTROL_CHANGED_TASKS;
+}
+
 /* -- revisions ------------------------------------------------------------- */
 /* What a node could not reach under another address or name may be in reach
  * now. */
@@ -98,6 +106,7 @@ void control_take_revision(struct control_turn *t,
 	struct catalog *after = catalog_load(t->kv);
 	forget_reach(t, c->catalog, after);
 	tasks_follow(&c->tasks, t->kv, after, t->index);
+	control_set_ceilings(t, t->index);
 	follow_cargo(t);
 	books_follow(t->kv, after, t->index);
 	c->has_left_books = books_are_behind(t->kv);
@@ -178,6 +187,7 @@ void control_take_report(struct control_turn *t,
 {
 	const struct task *task = tasks_find(&t->c->tasks, in->task_id);
 	bool was_working = task && task->first_change_us;
+	const bool had_ceiling = task && task->ceiling;
 	char name[CONTROL_TASK_NAME_MAX];
 
 	if (!tasks_take_report(&t->c->tasks, t->kv, in)) {
@@ -185,6 +195,9 @@ void control_take_report(struct control_turn *t,
 		return;
 	}
 	t->changed |= CONTROL_CHANGED_PROGRESS;
+	/* Wakes the tasks that wait for the entries above the ceiling. */
+	if (had_ceiling && !task->ceiling)
+		t->changed |= CONTROL_CHANGED_LEDGER;
 	if (!in->first_change_us || was_working)
 		return;
 	struct control_note note = {.type = "task_working",

@@ -12,11 +12,12 @@
  * i64 reported_us, u64 applied, u64 upto, u64 lag p50, u64 lag p99, u64 rows,
  * i64 checkpoint_us, u64 born index, u64 detect_us, u64 elect_us, u64
  * first_change_us, u64 begun index, twice u16 length and text: text, hint;
- * where safe_upto is not 0, u64 safe_applied and that. */
+ * where safe_upto or the ceiling is not 0, u64 safe_applied and u64 safe_upto;
+ * where the ceiling is not 0, that as u64. */
 enum {
 	TASK_HEAD = 128,
 	TASK_TAIL = 16,
-	TASK_BYTES = TASK_HEAD + 4 + 2 * TASK_TEXT_MAX + TASK_TAIL,
+	TASK_BYTES = TASK_HEAD + 4 + 2 * TASK_TEXT_MAX + TASK_TAIL + 8,
 	TASK_KEY = 5,
 };
 
@@ -122,10 +123,14 @@ static void task_put(const struct kv *kv, const struct task *t)
 	put_u64(buf + 120, t->begun_index);
 	size_t at = key_text_write(buf, TASK_HEAD, t->text);
 	at = key_text_write(buf, at, t->hint);
-	if (t->safe_upto) {
+	if (t->safe_upto || t->ceiling) {
 		put_u64(buf + at, t->safe_applied);
 		put_u64(buf + at + 8, t->safe_upto);
 		at += TASK_TAIL;
+	}
+	if (t->ceiling) {
+		put_u64(buf + at, t->ceiling);
+		at += 8;
 	}
 	key_put(kv, key_of_u32(KEY_TASK, t->id), (struct bytes){buf, at});
 }
@@ -156,6 +161,8 @@ static void task_read(struct bytes v, struct task *t)
 		t->safe_applied = get_u64(v.data + at);
 		t->safe_upto = get_u64(v.data + at + 8);
 	}
+	if (v.len >= at + TASK_TAIL + 8)
+		t->ceiling = get_u64(v.data + at + TASK_TAIL);
 }
 
 /* -- what the owners say --------------------------------------------------- */
@@ -237,8 +244,23 @@ bool tasks_take_report(struct tasks *t, const struct kv *kv,
 	task->reported_us = c->time_us;
 	if (!task->first_change_us)
 		task->first_change_us = c->first_change_us;
+	if (c->state == SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING)
+		task->ceiling = 0;
 	task_put(kv, task);
 	return true;
+}
+
+void tasks_set_ceilings(struct tasks *t, const struct kv *kv, uint64_t index,
+			uint64_t born_from)
+{
+	for (size_t i = 0; i < t->n; i++) {
+		struct task *task = &t->list[i];
+
+		if (task->ceiling || task->born_index < born_from)
+			continue;
+		task->ceiling = index;
+		task_put(kv, task);
+	}
 }
 
 void tasks_begin_anew(struct tasks *t, const struct kv *kv, uint64_t index)

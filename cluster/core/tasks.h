@@ -22,6 +22,11 @@
 /* LIMIT_TASKS of proto/limits.h. */
 enum { TASK_TEXT_MAX = 256 };
 
+/* From this level on tasks have a ceiling. */
+enum { LEVEL_CEILING = 4 };
+/* The type of the event that a node commits before it runs tasks. */
+#define TASKS_NODE_READY "node_ready"
+
 /* "capture", "apply". */
 const char *task_kind_name(enum task_kind kind);
 
@@ -49,6 +54,11 @@ struct task {
 	uint64_t safe_applied, safe_upto;
 	int64_t checkpoint_us;
 	uint64_t born_index; /* an apply task begins behind this entry */
+	/* Not 0: a node has started, or the task was created, at this entry,
+	 * and the task has not reported since that it runs. Until it does, an
+	 * apply task reads no later entry, so a later checkpoint in its target
+	 * cannot come from this log (docs/why/rollback.md). */
+	uint64_t ceiling;
 };
 
 struct tasks_reach {
@@ -117,6 +127,10 @@ void tasks_follow(struct tasks *t, const struct kv *kv,
 /* The log begins anew behind index: nobody owns a task, and none has done
  * anything. */
 void tasks_begin_anew(struct tasks *t, const struct kv *kv, uint64_t index);
+/* Sets the ceiling to index for the tasks that have none and were created at
+ * born_from or later. */
+void tasks_set_ceilings(struct tasks *t, const struct kv *kv, uint64_t index,
+			uint64_t born_from);
 /* The connection is declared otherwise now: every node may try it again. */
 void tasks_forget_reach(struct tasks *t, const struct kv *kv,
 			uint32_t connection_id);

@@ -41,6 +41,11 @@ uint64_t runner_decided(void *ctx)
 	pthread_mutex_lock(&t->lock);
 	uint64_t until = atomic_load(&t->good->until);
 	pthread_mutex_unlock(&t->lock);
+	const uint64_t ceiling =
+		task_kind(t->id) == TASK_APPLY ? runner_ceiling(t) : 0;
+
+	if (ceiling && index > ceiling)
+		index = ceiling;
 	return until && until <= index ? until - 1 : index;
 }
 
@@ -251,6 +256,28 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		return 1;
 	*upto = w->to;
 	return 0;
+}
+
+bool runner_has_no_rows(struct runner_task *t, uint64_t index)
+{
+	struct runner_entry found = {.index = index};
+	struct log_reader reader;
+	struct log_entry entry;
+	struct command_view v;
+	bool is_read = false;
+
+	pthread_rwlock_rdlock(&t->run->runner.stores);
+	if (log_read_begin(t->run->ground->log, &reader, NULL) == 0) {
+		is_read = log_read(&reader, index, &entry, NULL) == 0;
+		if (is_read && machine_open_command(&v, &entry)) {
+			found.is_batch = v.kind == COMMAND_BATCH;
+			command_view_clear(&v);
+			find_outcome(t, &found);
+		}
+		log_read_end(&reader);
+	}
+	pthread_rwlock_unlock(&t->run->runner.stores);
+	return is_read && !found.is_batch && !found.outcome_len;
 }
 
 /* -- batches, for a capture ------------------------------------------------ */

@@ -740,6 +740,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.next_entry = runner_next_entry,
 		.position = port_position,
 		.parking = port_parking,
+		.is_foreign = runner_is_foreign,
 		.seen = port_seen,
 		.is_log_pinned = runner_is_log_pinned,
 		.state = runner_state,

@@ -318,12 +318,30 @@ static void consider_again(struct running *run, struct runner_task *t,
 		return;
 	bool is_first_lost = t->is_first_told && !known->first_change_us;
 	if (known->state == state_of(said->state) &&
-	    known->code == said->code && !is_first_lost)
+	    known->code == said->code && !is_first_lost &&
+	    (!known->ceiling || said->state != TASK_RUNNING))
 		return;
 	t->is_first_told &= !is_first_lost;
 	t->told_us = 0;
 	report_again(t);
 	atomic_store(&run->runner.has_news, true);
+}
+
+/* The task, and the captures that feed it, wait until the cluster has removed
+ * its ceiling: that it runs is reported at once. */
+static void consider_ceiling(struct running *run, struct runner_task *t)
+{
+	const struct task *known = tasks_find(&run->runner.view->tasks, t->id);
+
+	if (!known || !known->ceiling || known->ceiling == t->told_ceiling)
+		return;
+	pthread_mutex_lock(&t->lock);
+	if (t->state == TASK_RUNNING) {
+		t->is_news = true;
+		t->report_due_us = 0;
+		t->told_ceiling = known->ceiling;
+	}
+	pthread_mutex_unlock(&t->lock);
 }
 
 static void propose_reach(struct running *run, uint32_t connection_id,
@@ -449,6 +467,7 @@ void runner_report(struct running *run, struct runner_task *t, int64_t now_us)
 	if (t->is.state != GOAL_RUNNING)
 		return;
 	renew_figures(t, now_us);
+	consider_ceiling(run, t);
 	bool is_due = take_news(t, now_us, &said);
 	consider_reach(run, t, &said, now_us);
 	consider_hand_on(run, t, &said, now_us);

@@ -196,6 +196,10 @@ static int64_t step_task(struct runner_task *t)
 
 	if (must_begin_anew(t))
 		return -1;
+	const int64_t held_us = runner_rollback_wait(t, state_of(t));
+
+	if (held_us)
+		return held_us;
 	if (state_of(t) == TASK_RUNNING)
 		return work_once(t);
 	int place = take_opening(t, &until_us);
@@ -205,7 +209,7 @@ static int64_t step_task(struct runner_task *t)
 	/* It may be another one's by now. */
 	atomic_compare_exchange_strong(&t->run->runner.opening_us[place],
 				       &until_us, 0);
-	return wait_us;
+	return runner_rollback_found(t, state_of(t)) ? 0 : wait_us;
 }
 
 /* Out of everybody's sight before it is freed: a wake finds nothing. */

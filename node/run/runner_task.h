@@ -88,6 +88,13 @@ struct runner_task {
 	uint64_t last_decided; /* when it last began to wait */
 	uint64_t rest_total;   /* total, when it last worked */
 	int64_t rest_us;       /* it rests from then on; 0: it does */
+	struct runner_rollback {
+		bool has_run;     /* its system has accepted it once */
+		bool is_found;    /* that system is ahead of our log */
+		bool has_met_gap; /* and has not started since */
+		int told_code;    /* of the reported reason to wait; 0: none */
+		int64_t look_us;
+	} rollback;
 
 	/* -- under lock -- */
 	pthread_mutex_t lock;
@@ -127,6 +134,7 @@ struct runner_task {
 	int64_t told_us; /* the last report; 0: none, or it is told again */
 	enum task_state told_state; /* to the log of the process */
 	int told_code;
+	uint64_t told_ceiling; /* that its last report is to remove */
 	uint64_t seen_total;
 	int64_t seen_us;
 	double per_second;
@@ -184,6 +192,8 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 int runner_batch(void *ctx, uint64_t index,
 		 void (*take)(void *arg, const Synod__Command__Batch *b),
 		 void *arg);
+/* Is the decided entry known to be neither a batch nor one with an outcome? */
+bool runner_has_no_rows(struct runner_task *t, uint64_t index);
 void runner_window_free(struct runner_window *w);
 
 /* -- runner_report.c: what the cluster hears of it ------------------------- */
@@ -194,6 +204,18 @@ int64_t runner_checkpoint(struct runner_task *t);
 bool runner_is_log_pinned(void *ctx);
 /* On the loop: reports, reach, figures. */
 void runner_report(struct running *run, struct runner_task *t, int64_t now_us);
+
+/* -- runner_rollback.c: systems that are ahead of our log ------------------ */
+/* task.ceiling as it was decided last. Any thread. */
+uint64_t runner_ceiling(struct runner_task *t);
+/* task_ports.is_foreign */
+bool runner_is_foreign(void *ctx, uint64_t checkpoint);
+/* On its thread, before a step. 0: it may take the step; above: microseconds to
+ * wait instead; -1: it has to end. */
+int64_t runner_rollback_wait(struct runner_task *t, enum task_state state);
+/* On its thread, after a step. True: it was fenced by an owner that our log
+ * does not know. That is reported, and the task stays idle. */
+bool runner_rollback_found(struct runner_task *t, enum task_state state);
 
 /* -- runner_propose.c: through the loop ------------------------------------ */
 struct runner_proposal {

@@ -1,4 +1,5 @@
 /* Apply: the target is opened, and closed again when something goes wrong. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -214,6 +215,20 @@ static int leave_old_log(struct apply *a, uint64_t *applied, struct err *e)
 	return rc;
 }
 
+/* To go on from such a checkpoint would skip the entries up to it. */
+static int refuse_foreign(struct apply *a, uint64_t applied, struct err *e)
+{
+	const struct task_ports *p = a->ports;
+
+	if (!p->is_foreign || apply_has_book(a) ||
+	    !p->is_foreign(p->ctx, applied))
+		return 0;
+	return err_set(e, ERR_FENCED,
+		       "the target's checkpoint %" PRIu64
+		       " is ahead of the change log",
+		       applied);
+}
+
 static int64_t open_target(struct apply *a)
 {
 	struct err e = {0};
@@ -251,7 +266,7 @@ static int64_t open_target(struct apply *a)
 	pthread_mutex_unlock(&a->lock);
 	if (a->ports->seen)
 		a->lost = a->ports->seen(a->ports->ctx);
-	if (leave_old_log(a, &applied, &e))
+	if (refuse_foreign(a, applied, &e) || leave_old_log(a, &applied, &e))
 		return apply_fail(a, &e);
 	if (apply_has_book(a))
 		applied = begin_with_book(a, applied);

@@ -180,6 +180,9 @@ struct task_ports {
 	int (*batch)(void *ctx, uint64_t index,
 		     void (*take)(void *arg, const Synod__Command__Batch *b),
 		     void *arg);
+	/* Is this checkpoint of the task's target one that no owner can have
+	 * reached with our log? NULL: nobody can tell. */
+	bool (*is_foreign)(void *ctx, uint64_t checkpoint);
 	/* An apply task's target had all up to here, as its capture has told.
 	 * NULL: nobody can tell. */
 	uint64_t (*seen)(void *ctx);

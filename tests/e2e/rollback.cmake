@@ -1,0 +1,5 @@
+synod_test(e2e.rollback LABELS it TIMEOUT 900
+  SOURCES rollback_test.c refound_shop.c NEEDS e2e_rig)
+add_test(NAME e2e.rollback_nightly COMMAND test_e2e_rollback)
+set_tests_properties(e2e.rollback_nightly PROPERTIES
+  LABELS "it;nightly" TIMEOUT 900 ENVIRONMENT "SYNOD_TEST=*_nightly")
