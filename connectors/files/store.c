@@ -176,9 +176,7 @@ static int folder_list(struct store *s, const char *folder, struct map *out,
 			close(fd);
 		return rc;
 	}
-	for (errno = 0;
-	     map_count(out) < STORE_LIST_MAX && (entry = readdir(dir));
-	     errno = 0)
+	for (errno = 0; (entry = readdir(dir)); errno = 0)
 		if (entry->d_name[0] != '.')
 			map_put(out, bytes_of_text(entry->d_name),
 				bytes_of_text(""));

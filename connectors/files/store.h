@@ -12,12 +12,7 @@
 #include "base/map.h"
 #include "connectors/session/option.h"
 
-enum {
-	STORE_NAME_BYTES = 512,
-	STORE_GET_BYTES_MAX = 16 << 20,
-	/* More are left out; those that are told are the first in a bucket. */
-	STORE_LIST_MAX = 1000
-};
+enum { STORE_NAME_BYTES = 512, STORE_GET_BYTES_MAX = 16 << 20 };
 
 struct store;
 

@@ -7,7 +7,9 @@
 
 enum {
 	PREFIX_BYTES = 400, /* with the bucket; a key has at most 1,024 */
-	KEY_BYTES = PREFIX_BYTES + STORE_NAME_BYTES + 2
+	KEY_BYTES = PREFIX_BYTES + STORE_NAME_BYTES + 2,
+	TOKEN_BYTES = 8192,
+	PAGES_MAX = 10000
 };
 
 /* "/BUCKET/PREFIX" */
@@ -133,49 +135,128 @@ static int bucket_move(struct store *s, const char *from, const char *to,
 	return rc ? rc : bucket_remove(s, from, e);
 }
 
+/* The text of the next element of that name; *xml then follows it. */
+static bool next_element(struct bytes *xml, const char *tag, struct bytes *out)
+{
+	const uint8_t *at = find(*xml, tag);
+
+	if (!at)
+		return false;
+	at += strlen(tag);
+	const size_t left = xml->len - (size_t)(at - xml->data);
+	const uint8_t *end = memchr(at, '<', left);
+
+	if (!end)
+		return false;
+	*out = (struct bytes){at, (size_t)(end - at)};
+	*xml = (struct bytes){end, left - out->len};
+	return true;
+}
+
 /* Our names have nothing that XML escapes. */
 static void take_keys(struct bytes xml, struct map *out)
 {
-	const uint8_t *at, *end;
+	struct bytes key;
 
-	while ((at = find(xml, "<Key>"))) {
-		xml = (struct bytes){at, xml.len - (size_t)(at - xml.data)};
-		if (!(end = find(xml, "</Key>")))
-			return;
-		const uint8_t *slash = memrchr(at, '/', (size_t)(end - at));
+	while (next_element(&xml, "<Key>", &key)) {
+		const uint8_t *slash = memrchr(key.data, '/', key.len);
+		const uint8_t *end = key.data + key.len;
 
 		if (slash && slash + 1 < end)
 			map_put(out,
 				(struct bytes){slash + 1,
 					       (size_t)(end - slash - 1)},
 				bytes_of_text(""));
-		xml = (struct bytes){end, xml.len - (size_t)(end - at)};
 	}
+}
+
+/* A token is opaque, and may have characters that XML escapes. */
+static bool unescape(struct bytes text, char out[TOKEN_BYTES])
+{
+	static const char *const entities[][2] = {
+		{"&amp;", "&"},   {"&lt;", "<"},   {"&gt;", ">"},
+		{"&quot;", "\""}, {"&#34;", "\""}, {"&apos;", "'"},
+		{"&#39;", "'"}};
+	size_t len = 0;
+
+	if (text.len >= TOKEN_BYTES)
+		return false;
+	for (size_t at = 0; at < text.len; len++) {
+		size_t step = 1;
+
+		out[len] = (char)text.data[at];
+		for (size_t i = 0; i < sizeof entities / sizeof *entities;
+		     i++) {
+			const size_t n = strlen(entities[i][0]);
+
+			if (n > text.len - at ||
+			    memcmp(text.data + at, entities[i][0], n) != 0)
+				continue;
+			out[len] = entities[i][1][0];
+			step = n;
+		}
+		at += step;
+	}
+	out[len] = 0;
+	return len > 0;
+}
+
+/* 1: more pages follow, and token asks for the next. A page may be short or
+ * empty although it is not the last. */
+static int take_page(const struct store *s, struct bytes xml, struct map *out,
+		     char token[TOKEN_BYTES], struct err *e)
+{
+	struct bytes rest = xml, text;
+	char next[TOKEN_BYTES];
+
+	if (!find(xml, "ListBucketResult"))
+		return err_set(e, ERR_INVALID,
+			       "%.300s: the answer is no list of S3; see that "
+			       "`endpoint` is right",
+			       s->path);
+	take_keys(xml, out);
+	if (!next_element(&rest, "<IsTruncated>", &text) || !find(text, "true"))
+		return 0;
+	if (!next_element(&xml, "<NextContinuationToken>", &text) ||
+	    !unescape(text, next) || strcmp(next, token) == 0)
+		return err_set(e, ERR_INVALID,
+			       "%.300s: a truncated listing has no new "
+			       "continuation token; use a server that supports "
+			       "ListObjectsV2",
+			       s->path);
+	memcpy(token, next, strlen(next) + 1);
+	return 1;
 }
 
 static int bucket_list(struct store *s, const char *folder, struct map *out,
 		       struct err *e)
 {
-	char bucket[KEY_BYTES], prefix[KEY_BYTES + 1];
+	char bucket[KEY_BYTES], prefix[KEY_BYTES + 1], token[TOKEN_BYTES] = "";
 	char *slash = strchr(key_of(s, folder, bucket) + 1, '/');
 
 	*slash = 0;
 	snprintf(prefix, sizeof prefix, "%s/", slash + 1);
-	const struct sigv4_pair query[] = {
-		{"list-type", "2"}, {"prefix", prefix}, {NULL, NULL}};
-	struct aws_request r = {
-		.method = "GET", .path = bucket, .query = query};
-	const int rc = ask(s, &r, e);
+	for (int i = 0; i < PAGES_MAX; i++) {
+		const struct sigv4_pair query[] = {
+			{"list-type", "2"},
+			{"prefix", prefix},
+			{i ? "continuation-token" : NULL, token},
+			{NULL, NULL}};
+		struct aws_request r = {
+			.method = "GET", .path = bucket, .query = query};
+		int rc = ask(s, &r, e);
 
-	if (rc && rc != ERR_NOTFOUND)
-		return rc;
-	if (rc || !find(r.answer, "ListBucketResult"))
-		return err_set(e, ERR_INVALID,
-			       "%.300s: the answer is no list of S3; see that "
-			       "`endpoint` is right",
-			       s->path);
-	take_keys(r.answer, out);
-	return 0;
+		if (rc && rc != ERR_NOTFOUND)
+			return rc;
+		rc = take_page(s, rc ? (struct bytes){0} : r.answer, out, token,
+			       e);
+		if (rc <= 0)
+			return rc;
+	}
+	return err_set(e, ERR_LIMIT,
+		       "%.300s: the listing of %.100s has more than %d pages; "
+		       "remove what others have stored below it",
+		       s->path, folder, PAGES_MAX);
 }
 
 static const struct store_calls bucket_calls = {bucket_put,    bucket_claim,
