@@ -14,19 +14,15 @@
 /* A poll works for WORK_US at most, so nothing has to interrupt it. Folders are
  * looked at every LOOK_US, and large ones for no more than a LOOK_SHARE-th of
  * the time. */
-enum {
-	POSITION_VERSION = 1,
-	WORK_US = 100000,
-	LOOK_US = 250000,
-	LOOK_SHARE = 10,
-	NAP_MS = 50
-};
+enum { WORK_US = 100000, LOOK_US = 250000, LOOK_SHARE = 10, NAP_MS = 50 };
 
 const char *const drop_separators[] = {"auto", "comma", "semicolon",
 				       "tab",  "bar",   NULL};
 const char *const drop_marks[] = {"auto", "point", "comma", NULL};
 const char *const drop_orders[] = {"auto", "dmy", "mdy", NULL};
 const char *const drop_totals[] = {"auto", "skip", "read", NULL};
+const char *const drop_dialects[] = {"auto",    "csv",   "plain", "copy",
+				     "outfile", "mysql", NULL};
 
 struct drop_table {
 	struct drop_folder folder;
@@ -41,9 +37,13 @@ struct capture_handle {
 	struct drop_manner manner;
 	struct inflow *in;
 	struct drop_table *tables;
+	enum drop_version version;
+	size_t n_known_max;      /* records of each table */
 	struct value_buf paused; /* their places */
 	struct drop_file *file;  /* NULL: none is open */
-	size_t at;               /* its table, or the one whose turn it is */
+	struct drop_mask *mask;  /* NULL: it is not a file that is retried */
+	bool has_scanned;
+	size_t at; /* its table, or the one whose turn it is */
 };
 
 /* -- options --------------------------------------------------------------- */
@@ -51,8 +51,10 @@ struct capture_handle {
 static unsigned find_word(const struct option_source *o, const char *name,
 			  const char *const *words)
 {
-	for (unsigned i = 0; words[i]; i++)
-		if (strcmp(words[i], option_find(o, name)) == 0)
+	const char *word = option_find(o, name);
+
+	for (unsigned i = 0; word && words[i]; i++)
+		if (strcmp(words[i], word) == 0)
 			return i;
 	return 0;
 }
@@ -69,7 +71,11 @@ static int read_options(const struct option_source *o, struct drop_manner *m,
 						  drop_marks),
 		.order = (enum drop_order)find_word(o, "date_order",
 						    drop_orders),
-		.totals = (enum drop_total)find_word(o, "totals", drop_totals)};
+		.totals = (enum drop_total)find_word(o, "totals", drop_totals),
+		.dialect = (enum drop_dialect)find_word(o, "dialect",
+							drop_dialects),
+		.keeps_formulas =
+			strcmp(option_find(o, "formulas"), "keep") == 0};
 	if (strstr(option_find(o, "path"), "://"))
 		return err_set(e, ERR_INVALID,
 			       "only a folder can be read, not a bucket");
@@ -170,6 +176,8 @@ static void close_file(struct capture_handle *h)
 {
 	drop_file_free(h->file);
 	h->file = NULL;
+	drop_mask_free(h->mask);
+	h->mask = NULL;
 }
 
 void drop_close(struct capture_handle *h)
@@ -179,51 +187,80 @@ void drop_close(struct capture_handle *h)
 	close_file(h);
 	inflow_close(h->in);
 	value_buf_free(&h->paused);
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		drop_place_clear(&h->tables[i].place);
 	free(h->tables);
 	free(h);
 }
 
-/* A table whose rows are to be told again has no place any more. */
-static void take_place(struct capture_handle *h, const struct drop_place *p)
+/* Takes *p. A table whose rows are to be told again has no place any more. */
+static void take_place(struct capture_handle *h, struct drop_place *p)
 {
 	if (capture_is_paused(&h->setup, p->table_id))
-		drop_place_write(p, &h->paused);
+		drop_place_write(p, h->version, &h->paused);
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		struct drop_place *own = &h->tables[i].place;
 		if (own->table_id != p->table_id)
 			continue;
-		if (own->load == p->load)
-			*own = *p;
-		else
-			own->floor.came_ns = 0;
+		if (own->load != p->load) {
+			own->floor.changed_ns = 0;
+			break;
+		}
+		drop_place_clear(own);
+		*own = *p;
+		return;
 	}
+	drop_place_clear(p);
+}
+
+static void choose_version(struct capture_handle *h, uint64_t found)
+{
+	size_t share =
+		DROP_KNOWN_ALL / (h->setup.n_tables + h->setup.n_paused + 1);
+
+	h->version = h->setup.level >= LEVEL_FILES || found == DROP_V2
+			     ? DROP_V2
+			     : DROP_V1;
+	h->n_known_max = share < DROP_KNOWN_MIN   ? DROP_KNOWN_MIN
+			 : share > DROP_KNOWN_MAX ? DROP_KNOWN_MAX
+						  : share;
+	if (h->version == DROP_V2)
+		return;
+	h->n_known_max = DROP_KNOWN_V1;
+	/* Until the option can be set, nothing is refused for lack of it. */
+	h->manner.dialect = DROP_CSV;
 }
 
 int drop_start(struct capture_handle *h, struct bytes position, struct err *e)
 {
-	struct drop_place *p = mem_zero(1, sizeof *p);
 	struct value_reader r = value_reader(position);
-	bool is_good =
-		position.len == 0 || value_read_varint(&r) == POSITION_VERSION;
+	uint64_t found = position.len ? value_read_varint(&r) : DROP_V1;
+	bool is_good = found == DROP_V1 || found == DROP_V2;
 
 	close_file(h);
+	choose_version(h, found);
 	h->paused.len = 0;
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		const struct connector_table *t = &h->setup.tables[i];
 		struct drop_table *own = &h->tables[i];
 
 		own->look_us = 0;
+		own->folder.version = h->version;
 		own->folder.n_waiting = own->folder.next = 0;
+		drop_place_clear(&own->place);
 		own->place = (struct drop_place){
 			.table_id = t->table->id,
 			.load = t->side->load,
-			.floor.came_ns =
+			.floor.changed_ns =
 				t->wants_load ? 0 : connector_wall_us() * 1000,
-			.n_below = UINT32_MAX};
+			.below = {.n = UINT32_MAX, .changed_ns = INT64_MAX}};
 	}
-	while (is_good && r.at != r.end && (is_good = drop_place_read(&r, p)))
-		take_place(h, p);
-	free(p);
+	while (is_good && r.at != r.end) {
+		struct drop_place p;
+
+		is_good = drop_place_read(&r, (enum drop_version)found, &p);
+		take_place(h, &p);
+	}
 	return is_good ? 0
 		       : err_set(e, ERR_CORRUPT,
 				 "that is no position in files");
@@ -244,6 +281,28 @@ static void forget_begun(struct drop_place *p)
 	p->n_told = 0;
 }
 
+/* Of a file without a record nobody knows whether its content was read. Reading
+ * it could undo newer files, so a person decides. */
+static void check_below(struct capture_handle *h, struct change_writer *w)
+{
+	struct drop_table *t = &h->tables[h->at];
+	const struct drop_below *now = &t->folder.below, *was = &t->place.below;
+	char why[2 * DROP_WHY_BYTES];
+
+	if (now->n > was->n ||
+	    (h->version != DROP_V1 && now->changed_ns > was->changed_ns &&
+	     now->sum != was->sum)) {
+		snprintf(why, sizeof why,
+			 "files that are older than the last %zu read, or than "
+			 "the sync, were added or modified. They are not read, "
+			 "because they could overwrite newer values; to read "
+			 "one, copy it to a new name",
+			 h->n_known_max);
+		add_letter(h, h->setup.tables[h->at].side->table, why, w);
+	}
+	t->place.below = *now;
+}
+
 static void look(struct capture_handle *h, struct change_writer *w)
 {
 	struct drop_table *t = &h->tables[h->at];
@@ -260,45 +319,65 @@ static void look(struct capture_handle *h, struct change_writer *w)
 		from_us + LOOK_US + (connector_now_us() - from_us) * LOOK_SHARE;
 	if (rc)
 		return;
-	if (p->begun.name.text[0] && !t->folder.has_begun) {
+	if (p->begun.entry.name[0] && !t->folder.has_begun) {
 		snprintf(why, sizeof why,
 			 "it went away when %" PRIu64
 			 " of its rows were read: put it back",
 			 p->n_told);
-		add_letter(h, p->begun.name.text, why, w);
+		add_letter(h, p->begun.entry.name, why, w);
 		forget_begun(p);
 	}
-	if (t->folder.n_below > p->n_below) {
-		snprintf(why, sizeof why,
-			 "%" PRIu64 " files are new, and seem to have come "
-			 "before those that were read: touch them",
-			 t->folder.n_below - p->n_below);
-		add_letter(h, h->setup.tables[h->at].side->table, why, w);
-	}
-	p->n_below = t->folder.n_below;
+	check_below(h, w);
 }
 
-/* The file is done with; why: it is refused. */
-static void finish(struct capture_handle *h, struct drop_known k,
-		   const struct err *why, struct change_writer *w)
+/* Stores the record of a file, and gives the turn to the next table. */
+static void finish(struct capture_handle *h, struct drop_known k, size_t same)
 {
 	struct drop_table *t = &h->tables[h->at];
 
-	if (why) {
-		add_letter(h, k.name.text, why->text, w);
-		k.is_refused = true;
-		k.digest = t->folder.options_digest;
-	}
-	if (strcmp(t->place.begun.name.text, k.name.text) == 0)
+	if (strcmp(t->place.begun.entry.name, k.entry.name) == 0)
 		forget_begun(&t->place);
-	drop_place_add(&t->place, &k);
+	drop_place_add(&t->place, &k, same);
+	drop_place_trim(&t->place, h->n_known_max, t->folder.unread_created_ns);
 	t->folder.n_unread--;
-	meter_add(h->setup.target.meters,
-		  why ? METER_FILES_REFUSED : METER_FILES_READ, 1);
 	close_file(h);
-	if (t->folder.next == DROP_KNOWN_MAX)
+	if (t->folder.next == DROP_WAITING_MAX)
 		t->look_us = 0;
 	h->at = (h->at + 1) % h->setup.n_tables;
+}
+
+static void refuse(struct capture_handle *h, struct drop_known k,
+		   const struct err *why, struct change_writer *w)
+{
+	struct drop_table *t = &h->tables[h->at];
+	size_t same = drop_place_match(&t->place, &k,
+				       h->file ? h->file->v1_digest : 0);
+	size_t at = drop_place_find(&t->place, k.entry.name);
+
+	/* A file that was read keeps its record while it cannot be opened. */
+	if (!h->file && at != DROP_NONE && !t->place.known[at].refused_under) {
+		const struct drop_entry now = k.entry;
+
+		k = t->place.known[at];
+		k.entry.changed_ns = now.changed_ns;
+		if (!k.entry.written_ns)
+			k.entry = now;
+		if (same == DROP_NONE)
+			add_letter(h, now.name, why->text, w);
+		finish(h, k, at);
+		return;
+	}
+	add_letter(h, k.entry.name, why->text, w);
+	meter_add(h->setup.target.meters, METER_FILES_REFUSED, 1);
+	k.refused_under = t->folder.options_digest;
+	k.is_overtaken = same != DROP_NONE && t->place.known[same].is_overtaken;
+	finish(h, k, same);
+}
+
+static bool is_as_listed(const struct stat *s, const struct drop_entry *a)
+{
+	return s->st_ctim.tv_sec == a->changed_ns / 1000000000 &&
+	       s->st_ctim.tv_nsec == a->changed_ns % 1000000000;
 }
 
 /* 1: a file is open, or was dealt with; 0: this table has none. */
@@ -314,33 +393,73 @@ static int open_next(struct capture_handle *h, struct change_writer *w,
 		look(h, w);
 	if (folder->next == folder->n_waiting)
 		return 0;
-	const struct drop_known k = {.name = folder->waiting[folder->next++]};
-	int fd = drop_folder_open(folder, &k.name, &s, e);
+	const struct drop_entry *a = &folder->waiting[folder->next++];
+	size_t at = drop_place_find(&t->place, a->name);
+
+	/* It may have lost its record since it was listed. */
+	if (at == DROP_NONE && drop_place_is_below(&t->place, a) &&
+	    strcmp(a->name, t->place.begun.entry.name) != 0)
+		return 1;
+	int fd = drop_folder_open(folder, a->name, &s, e);
 	if (fd == ERR_DATA)
-		finish(h, k, e, w);
+		refuse(h,
+		       (struct drop_known){*a, .key = drop_entry_key(a->name)},
+		       e, w);
 	if (fd < 0)
-		return fd == ERR_IO ? err_wrap(e, k.name.text) : 1;
-	struct drop_file *f = h->file = mem_zero(1, sizeof *f);
-	f->fd = fd;
-	f->stat = s;
-	f->known = k;
-	f->sheet.in = h->in;
-	f->sheet.table = &h->in->tables[h->at];
-	f->sheet.text = &f->text;
-	f->sheet.manner = &h->manner;
+		return fd == ERR_IO ? err_wrap(e, a->name) : 1;
+	h->file = drop_file_new(
+		fd, &s, a,
+		&(struct drop_sheet){.in = h->in,
+				     .table = &h->in->tables[h->at],
+				     .manner = &h->manner});
+	if (at != DROP_NONE && !t->place.known[at].refused_under)
+		h->file->prefix_bytes = t->place.known[at].entry.size;
+	/* It was renamed or touched meanwhile, and may still come first. */
+	if (!is_as_listed(&s, a)) {
+		close_file(h);
+		folder->n_waiting = folder->next;
+	}
 	return 1;
 }
 
-/* Its bytes may be those that were told, or begun: it only got other rights. */
-static void recognize(struct drop_file *f, const struct drop_place *p)
+/* With its digest: it may have been read before, in whole or in part. */
+static void recognize(struct capture_handle *h, const struct change_writer *w)
 {
-	const struct drop_known *k = drop_place_find(p, f->known.name.text);
+	const struct drop_place *p = &h->tables[h->at].place;
+	struct drop_file *f = h->file;
+	size_t at = drop_place_find(p, f->known.entry.name);
 
-	if (strcmp(p->begun.name.text, f->known.name.text) == 0)
-		f->n_to_skip =
-			p->begun.digest == f->known.digest ? p->n_told : 0;
-	else if (k && !k->is_refused && k->digest == f->known.digest)
-		f->phase = DROP_DONE;
+	f->same = drop_place_match(p, &f->known, f->v1_digest);
+	if (f->same != DROP_NONE && !p->known[f->same].refused_under) {
+		f->known.n_rows = p->known[f->same].n_rows;
+		finish(h, f->known, f->same);
+		return;
+	}
+	if (f->same != DROP_NONE) {
+		h->mask = drop_mask_new(f->same + 1, w);
+		h->has_scanned = false;
+	}
+	if (p->begun.key == f->known.key &&
+	    drop_file_has_digest(f, p->begun.digest))
+		f->n_to_skip = p->n_told;
+	else if (f->prefix_digest && p->known[at].n_rows &&
+		 f->prefix_digest == p->known[at].digest)
+		f->n_to_skip = p->known[at].n_rows - !f->is_prefix_whole;
+}
+
+static int step(struct capture_handle *h, struct change_writer *w,
+		struct err *e)
+{
+	struct drop_table *t = &h->tables[h->at];
+
+	if (!h->mask)
+		return drop_file_step(h->file, w, e);
+	if (h->has_scanned || h->file->phase != DROP_TELL)
+		return drop_mask_step(h->mask, h->file, w, e);
+	int rc = drop_mask_scan(h->mask, h->file, &t->folder, &t->place, e);
+
+	h->has_scanned = rc == 0;
+	return rc < 0 ? rc : 0;
 }
 
 static int go_on(struct capture_handle *h, struct change_writer *w,
@@ -348,20 +467,23 @@ static int go_on(struct capture_handle *h, struct change_writer *w,
 {
 	struct drop_place *p = &h->tables[h->at].place;
 	struct drop_file *f = h->file;
-	enum drop_phase was = f->phase;
-	int rc = drop_file_step(f, w, e);
+	int rc = step(h, w, e);
 
-	if (rc == 0 && was == DROP_WEIGH && f->phase != was)
-		recognize(f, p);
 	if (rc == ERR_CHANGED) {
 		close_file(h);
-	} else if (rc && rc != ERR_DATA) {
-		return err_wrap(e, f->known.name.text);
-	} else if (rc || f->phase == DROP_DONE) {
-		finish(h, f->known, rc ? e : NULL, w);
+	} else if (rc == ERR_DATA) {
+		refuse(h, f->known, e, w);
+	} else if (rc) {
+		return err_wrap(e, f->known.entry.name);
+	} else if (f->phase == DROP_FORM) {
+		recognize(h, w);
+	} else if (f->phase == DROP_DONE) {
+		meter_add(h->setup.target.meters, METER_FILES_READ, 1);
+		f->known.n_rows = f->n_rows;
+		finish(h, f->known, f->same);
 	} else if (f->n_rows > f->n_to_skip) {
 		p->begun = f->known;
-		p->n_told = f->n_rows;
+		p->n_told = f->n_rows - f->sheet.has_held;
 	}
 	return 0;
 }
@@ -394,6 +516,8 @@ int drop_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 
 		if (rc < 0)
 			return err_copy(e, &why);
+		if (h->file && h->file->needs_room)
+			break;
 		if (rc == 0 && !h->file &&
 		    h->tables[h->at].folder.next ==
 			    h->tables[h->at].folder.n_waiting) {
@@ -406,9 +530,9 @@ int drop_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	else if (n_idle == n)
 		poll(NULL, 0, wait_ms < NAP_MS ? wait_ms : NAP_MS);
 	report(h);
-	value_buf_varint(position, POSITION_VERSION);
+	value_buf_varint(position, h->version);
 	for (size_t i = 0; i < n; i++)
-		drop_place_write(&h->tables[i].place, position);
+		drop_place_write(&h->tables[i].place, h->version, position);
 	if (h->paused.len)
 		value_buf_put(position, h->paused.data, h->paused.len);
 	return 0;

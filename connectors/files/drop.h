@@ -5,8 +5,13 @@
 
 #include "connectors/inflow/inflow.h"
 
+/* Positions of version 2, and the options dialect and parquet_types. */
+enum { LEVEL_FILES = 4 };
+
 extern const char *const drop_separators[],
-	*const drop_marks[], *const drop_orders[], *const drop_totals[];
+	*const drop_marks[], *const drop_orders[],
+				     *const drop_totals[],
+					     *const drop_dialects[];
 
 /* clang-format off */
 #define DROP_OPTIONS \
@@ -19,6 +24,11 @@ extern const char *const drop_separators[],
 		"default: UTF-8, UTF-16 or Windows-1252, as the bytes show."}, \
 	{.name = "separator", .preset = "auto", .words = drop_separators, \
 	 .doc = "As a source: what stands between the cells of CSV."}, \
+	{.name = "dialect", .words = drop_dialects, .level = LEVEL_FILES, \
+	 .doc = "As a source: what wrote the delimited files: csv (quotes), " \
+		"plain (psql -A, sqlite3), copy (PostgreSQL COPY), outfile " \
+		"(INTO OUTFILE) or mysql (mysql -B). Default: auto, which " \
+		"refuses a file whose values depend on it."}, \
 	{.name = "decimal_mark", .preset = "auto", .words = drop_marks, \
 	 .doc = "As a source: of numbers in CSV. auto: a file that has " \
 		"1.234, and no number that shows which it is, is refused."}, \

@@ -48,8 +48,15 @@ static bool has_object_below_title(struct drop_text *t)
 static int find_form(struct drop_file *f, struct err *e)
 {
 	struct bytes line = {0};
+	const char *encoding;
 	int rc = 1;
 
+	if (drop_bytes_encoding(&f->bytes, f->sheet.manner->encoding, &encoding,
+				e) ||
+	    drop_text_open(&f->text, f->fd, encoding, e))
+		return ERR_DATA;
+	if (f->bytes.is_own)
+		f->text.row_bytes_max = DROP_OWN_ROW_BYTES;
 	drop_text_rewind(&f->text, 0);
 	while (line.len == 0 && (rc = drop_text_next(&f->text, e)) == 1)
 		line = drop_cell_trim(drop_text_cell(&f->text, 0));
@@ -65,7 +72,9 @@ static int find_form(struct drop_file *f, struct err *e)
 			"it is one list of JSON: write an object a line, "
 			"as jq -c '.[]' does");
 	if (!f->is_json) {
-		rc = drop_sheet_find(&f->sheet, e);
+		rc = drop_header_find(&f->sheet, e);
+		if (rc == 0 && drop_dialect_begin(&f->sheet))
+			f->phase = DROP_SNIFF;
 		if (rc != ERR_DATA || f->sheet.header_line ||
 		    !has_object_below_title(&f->text))
 			return rc;
@@ -75,27 +84,62 @@ static int find_form(struct drop_file *f, struct err *e)
 	return 0;
 }
 
+/* A file's name is part of its content where it is part of the key. */
+static void begin_digests(struct drop_file *f)
+{
+	const struct row_table *t = f->sheet.table;
+
+	f->hash = digest_new();
+	f->v1_digest = (uint64_t)written_us(&f->stat);
+	for (size_t i = 0; i < t->n_keys; i++)
+		if (t->fields[i].source == ROW_TOPIC)
+			digest_add(f->hash, &f->known.key, sizeof f->known.key);
+}
+
+static void add_to_digests(struct drop_file *f, struct bytes chunk)
+{
+	size_t len = 0;
+
+	f->v1_digest = digest64_seed(chunk.data, chunk.len, f->v1_digest);
+	if (f->prefix_bytes > f->bytes.n &&
+	    f->prefix_bytes - f->bytes.n <= chunk.len) {
+		len = (size_t)(f->prefix_bytes - f->bytes.n);
+		digest_add(f->hash, chunk.data, len);
+		f->prefix_digest = digest_value(f->hash);
+		f->is_prefix_whole = chunk.data[len - 1] == '\n';
+	}
+	digest_add(f->hash, chunk.data + len, chunk.len - len);
+}
+
 static int weigh(struct drop_file *f, struct err *e)
 {
 	uint8_t *chunk = f->text.ready;
 	ssize_t n = pread(f->fd, chunk, DROP_CHUNK_BYTES, (off_t)f->bytes.n);
-	const char *encoding;
 
 	if (n < 0)
 		return err_set(e, ERR_IO, "%s", strerror(errno));
-	if (f->bytes.n == 0)
-		f->known.digest = (uint64_t)written_us(&f->stat);
 	if (n > 0) {
-		f->known.digest =
-			digest64_seed(chunk, (size_t)n, f->known.digest);
+		add_to_digests(f, (struct bytes){chunk, (size_t)n});
 		drop_bytes_add(&f->bytes, (struct bytes){chunk, (size_t)n});
 		return drop_bytes_check(&f->bytes, e);
 	}
-	if (drop_bytes_encoding(&f->bytes, f->sheet.manner->encoding, &encoding,
-				e) ||
-	    drop_text_open(&f->text, f->fd, encoding, e))
-		return ERR_DATA;
-	return find_form(f, e);
+	f->known.digest = f->known.entry.written_ns ? digest_value(f->hash)
+						    : f->v1_digest;
+	f->phase = DROP_FORM;
+	return 0;
+}
+
+static int sniff(struct drop_file *f, struct err *e)
+{
+	int rc = drop_text_next(&f->text, e);
+
+	if (rc == 1)
+		drop_dialect_look(&f->sheet);
+	if (rc)
+		return rc < 0 ? rc : 0;
+	f->phase = DROP_SURVEY;
+	drop_text_rewind(&f->text, f->text.separator);
+	return drop_dialect_decide(&f->sheet, e);
 }
 
 static int survey(struct drop_file *f, struct err *e)
@@ -105,8 +149,8 @@ static int survey(struct drop_file *f, struct err *e)
 	if (rc < 0)
 		return rc;
 	if (rc == 1 && !f->is_json)
-		drop_sheet_look(&f->sheet);
-	else if (rc == 1 && !f->has_object)
+		return drop_sheet_look(&f->sheet, e);
+	if (rc == 1 && !f->has_object)
 		f->has_object = is_object(drop_text_cell(&f->text, 0));
 	if (rc == 1)
 		return 0;
@@ -122,30 +166,61 @@ static int survey(struct drop_file *f, struct err *e)
 static int tell(struct drop_file *f, struct change_writer *w, struct err *e)
 {
 	uint64_t offset = f->text.offset;
-	int rc = drop_text_next(&f->text, e);
+	int rc = f->needs_room ? 1 : drop_text_next(&f->text, e);
 	char place[32];
 
 	/* No row is told of bytes that were read behind a change. */
 	if (rc >= 0 && f->text.offset != offset && check_same(f, e))
 		return e->code;
-	if (rc == 0)
+	if (rc == 0) {
+		drop_own_flush(&f->sheet, w);
 		f->phase = DROP_DONE;
-	if (rc <= 0 || ++f->n_rows <= f->n_to_skip)
+	}
+	f->needs_room = rc == 1 && f->text.row.len > DROP_ROW_BYTES &&
+			change_writer_bytes(w) > 0;
+	if (rc <= 0 || f->needs_room || ++f->n_rows <= f->n_to_skip)
 		return rc < 0 ? rc : 0;
 	snprintf(place, sizeof place, "line %" PRIu64, f->text.row_line);
 	const struct inflow_message m = {
-		.topic = f->known.name.text,
+		.topic = f->known.entry.name,
 		.value = f->is_json
 				 ? drop_cell_trim(drop_text_cell(&f->text, 0))
 				 : (struct bytes){0},
 		.time_us = written_us(&f->stat),
 		.place = place,
 		.is_object = true};
-	if (!f->is_json)
+	if (!f->is_json) {
 		drop_sheet_tell(&f->sheet, &m, w);
-	else if (m.value.len)
+	} else if (m.value.len &&
+		   !(f->bytes.is_own && drop_own_tell_json(&f->sheet, &m, w))) {
+		drop_own_flush(&f->sheet, w);
 		inflow_take_for(f->sheet.in, f->sheet.table, &m, w);
+	}
 	return 0;
+}
+
+struct drop_file *drop_file_new(int fd, const struct stat *s,
+				const struct drop_entry *entry,
+				const struct drop_sheet *like)
+{
+	struct drop_file *f = mem_zero(1, sizeof *f);
+
+	f->fd = fd;
+	f->stat = *s;
+	f->known.entry = *entry;
+	f->known.key = drop_entry_key(entry->name);
+	f->same = DROP_NONE;
+	f->sheet.in = like->in;
+	f->sheet.table = like->table;
+	f->sheet.manner = like->manner;
+	f->sheet.text = &f->text;
+	begin_digests(f);
+	return f;
+}
+
+bool drop_file_has_digest(const struct drop_file *f, uint64_t digest)
+{
+	return digest == f->known.digest || digest == f->v1_digest;
 }
 
 int drop_file_step(struct drop_file *f, struct change_writer *w, struct err *e)
@@ -155,6 +230,10 @@ int drop_file_step(struct drop_file *f, struct change_writer *w, struct err *e)
 
 	if (was == DROP_WEIGH)
 		rc = weigh(f, e);
+	else if (was == DROP_FORM)
+		rc = find_form(f, e);
+	else if (was == DROP_SNIFF)
+		rc = sniff(f, e);
 	else
 		rc = was == DROP_SURVEY ? survey(f, e) : tell(f, w, e);
 	/* What is wrong with half a file may not be with the whole. */
@@ -168,6 +247,9 @@ void drop_file_free(struct drop_file *f)
 	if (!f)
 		return;
 	drop_text_close(&f->text);
+	digest_free(f->hash);
+	if (f->sheet.has_held)
+		change_writer_free(&f->sheet.held);
 	close(f->fd);
 	free(f);
 }

@@ -10,6 +10,19 @@
 #include <unistd.h>
 
 #include "connectors/files/drop_inner.h"
+#include "connectors/files/lake_plan.h"
+#include "connectors/text.h"
+
+enum { SLOTS = 2 * DROP_KNOWN_MAX, INDEX_DIGITS = 20, PARTITION_DEPTH = 2 };
+
+/* One listing of a folder. */
+struct listing {
+	struct drop_folder *folder;
+	struct drop_place *place;
+	uint16_t slots[SLOTS]; /* by key, the number of a record plus 1 */
+	/* Records whose file has its mtime, and another birth time. */
+	size_t n_copied;
+};
 
 int drop_folder_init(struct drop_folder *f, const char *root, const char *table,
 		     struct err *e)
@@ -53,77 +66,211 @@ static bool is_meant(const struct drop_folder *f, const char *name)
 	return fnmatch(f->pattern, name, FNM_CASEFOLD) == 0;
 }
 
-static int64_t came_ns(const struct stat *s)
+static int64_t ns_of(struct statx_timestamp t)
 {
-	return s->st_ctim.tv_sec * INT64_C(1000000000) + s->st_ctim.tv_nsec;
+	const int64_t max = INT64_MAX / 1000000000 - 1;
+
+	if (t.tv_sec < 0)
+		return 0;
+	return (t.tv_sec < max ? t.tv_sec : max) * 1000000000 + t.tv_nsec;
 }
 
-static void add_waiting(struct drop_folder *f, const struct drop_name *name)
+/* The files target names a file FIRST-LAST-CLUSTER-TASK-PART.FORMAT. */
+static uint64_t index_of(const char *name)
 {
+	static const char digits[] = "0123456789";
+	uint64_t index = 0;
+
+	if (strspn(name, digits) == INDEX_DIGITS && name[INDEX_DIGITS] == '-' &&
+	    strspn(name + INDEX_DIGITS + 1, digits) == INDEX_DIGITS &&
+	    fnmatch("*-*-*-*-*.*", name, 0) == 0)
+		(void)text_read_u64(
+			(struct bytes){(const uint8_t *)name, INDEX_DIGITS},
+			&index);
+	return index;
+}
+
+static void describe(const struct drop_folder *f, const struct statx *s,
+		     struct drop_entry *a)
+{
+	a->changed_ns = ns_of(s->stx_ctime);
+	if (f->version == DROP_V1)
+		return;
+	a->written_ns = ns_of(s->stx_mtime) ? ns_of(s->stx_mtime) : 1;
+	a->created_ns = s->stx_mask & STATX_BTIME ? ns_of(s->stx_btime) : 0;
+	a->size = s->stx_size;
+	a->index = index_of(drop_entry_base(a->name));
+}
+
+static uint16_t *slot_of(struct listing *l, uint64_t key)
+{
+	size_t at = key % SLOTS;
+
+	while (l->slots[at] && l->place->known[l->slots[at] - 1].key != key)
+		at = (at + 1) % SLOTS;
+	return &l->slots[at];
+}
+
+/* A file that was told in part is finished first. */
+static bool is_before(const struct listing *l, const struct drop_entry *a,
+		      const struct drop_entry *b)
+{
+	const char *begun = l->place->begun.entry.name;
+
+	return strcmp(b->name, begun) != 0 &&
+	       (strcmp(a->name, begun) == 0 || drop_entry_compare(a, b) < 0);
+}
+
+static void add_waiting(struct listing *l, const struct drop_entry *a)
+{
+	struct drop_folder *f = l->folder;
 	size_t at = f->n_waiting;
 
-	while (at > 0 && drop_name_compare(name, &f->waiting[at - 1]) < 0)
+	while (at > 0 && is_before(l, a, &f->waiting[at - 1]))
 		at--;
-	if (at == DROP_KNOWN_MAX)
+	if (at == DROP_WAITING_MAX)
 		return;
-	f->n_waiting += f->n_waiting < DROP_KNOWN_MAX;
+	f->n_waiting += f->n_waiting < DROP_WAITING_MAX;
 	memmove(&f->waiting[at + 1], &f->waiting[at],
-		(f->n_waiting - at - 1) * sizeof *name);
-	f->waiting[at] = *name;
+		(f->n_waiting - at - 1) * sizeof *a);
+	f->waiting[at] = *a;
 }
 
-static void see_file(struct drop_folder *f, const struct drop_place *p,
-		     const struct drop_name *name, int64_t until_ns)
+/* False: it must be opened. So must a file that has a record of version 1, to
+ * get a digest that survives a touch. */
+static bool see_known(struct listing *l, struct drop_known *k,
+		      const struct drop_entry *a)
 {
-	const struct drop_known *k = drop_place_find(p, name->text);
-	bool is_same = k && k->name.came_ns == name->came_ns;
-	bool is_begun = strcmp(name->text, p->begun.name.text) == 0;
+	memcpy(k->entry.name, a->name, sizeof a->name);
+	k->is_present = k->entry.changed_ns == a->changed_ns;
+	l->n_copied += k->entry.written_ns == a->written_ns &&
+		       k->entry.created_ns != a->created_ns;
+	if (k->refused_under)
+		return k->is_present &&
+		       k->refused_under == l->folder->options_digest;
+	return k->is_present && (k->entry.written_ns || !a->written_ns);
+}
+
+static void see_file(struct listing *l, const struct drop_entry *a)
+{
+	struct drop_folder *f = l->folder;
+	struct drop_place *p = l->place;
+	size_t slot = *slot_of(l, drop_entry_key(a->name));
+	bool is_begun = strcmp(a->name, p->begun.entry.name) == 0;
 
 	f->has_begun |= is_begun;
-	if (is_same && (!k->is_refused || k->digest == f->options_digest))
+	if (slot && see_known(l, &p->known[slot - 1], a))
 		return;
-	if (!k && !is_begun && drop_name_compare(name, &p->floor) <= 0) {
-		f->n_below++;
+	if (!slot && !is_begun && drop_place_is_below(p, a)) {
+		drop_below_add(&f->below, a);
 		return;
 	}
+	if (!slot && a->created_ns < f->unread_created_ns)
+		f->unread_created_ns = a->created_ns;
 	f->n_unread++;
-	if (name->came_ns <= until_ns)
-		add_waiting(f, name);
+	add_waiting(l, a);
 }
 
-int drop_folder_look(struct drop_folder *f, const struct drop_place *p,
-		     int64_t until_ns, struct err *e)
+static bool is_partition(const struct drop_folder *f, const char *name,
+			 int depth)
 {
-	DIR *dir = opendir(f->path);
-	int code = dir ? 0 : errno;
+	return f->version != DROP_V1 && depth < PARTITION_DEPTH &&
+	       fnmatch(depth ? LAKE_HOUR "=*" : LAKE_DATE "=*", name, 0) == 0;
+}
 
-	f->n_waiting = f->next = f->n_unread = f->n_below = 0;
-	f->has_begun = false;
+/* Returns an errno. below: "", or a partition folder with a slash at its end.
+ * NOLINTNEXTLINE(misc-no-recursion): PARTITION_DEPTH limits it. */
+static int list_folder(struct listing *l, const char *below, int depth)
+{
+	char path[PATH_MAX + NAME_MAX + 2];
+
+	snprintf(path, sizeof path, "%s/%s", l->folder->path, below);
+	DIR *dir = opendir(path);
+	int code = 0;
+
+	if (!dir)
+		return depth && (errno == ENOENT || errno == ENOTDIR) ? 0
+								      : errno;
 	while (!code) {
-		struct drop_name name = {0};
-		struct stat s;
+		struct drop_entry a = {0};
+		struct statx s;
 
 		errno = 0;
 		const struct dirent *d = readdir(dir);
 		code = errno;
 		if (!d)
 			break;
-		if (!is_meant(f, d->d_name))
+		bool is_folder = is_partition(l->folder, d->d_name, depth);
+
+		if (!is_folder && !is_meant(l->folder, d->d_name))
 			continue;
-		if (fstatat(dirfd(dir), d->d_name, &s, 0)) {
+		if (snprintf(a.name, sizeof a.name, "%s%s%s", below, d->d_name,
+			     is_folder ? "/" : "") >= (int)sizeof a.name) {
+			code = ENAMETOOLONG;
+		} else if (is_folder) {
+			code = list_folder(l, a.name, depth + 1);
+		} else if (statx(dirfd(dir), d->d_name, 0,
+				 STATX_BASIC_STATS | STATX_BTIME, &s)) {
 			code = errno == ENOENT || errno == ELOOP ? 0 : errno;
-			continue;
+		} else if (S_ISREG(s.stx_mode)) {
+			describe(l->folder, &s, &a);
+			see_file(l, &a);
 		}
-		snprintf(name.text, sizeof name.text, "%s", d->d_name);
-		name.came_ns = came_ns(&s);
-		if (S_ISREG(s.st_mode))
-			see_file(f, p, &name, until_ns);
 	}
-	if (dir)
-		closedir(dir);
+	closedir(dir);
+	return code;
+}
+
+static int list_all(struct listing *l)
+{
+	struct drop_folder *f = l->folder;
+
+	f->n_waiting = f->next = f->n_unread = 0;
+	f->below = (struct drop_below){0};
+	f->unread_created_ns = INT64_MAX;
+	f->has_begun = false;
+	for (size_t i = 0; i < l->place->n_known; i++) {
+		l->place->known[i].is_present = false;
+		*slot_of(l, l->place->known[i].key) = (uint16_t)(i + 1);
+	}
+	return list_folder(l, "", 0);
+}
+
+/* After a restore or a move to another disk all files are born anew, and only
+ * the mtime tells which ones are older than the records. */
+static bool raise_written_floor(struct drop_place *p)
+{
+	int64_t oldest_ns = INT64_MAX;
+
+	for (size_t i = 0; i < p->n_known; i++)
+		if (p->known[i].entry.written_ns < oldest_ns)
+			oldest_ns = p->known[i].entry.written_ns;
+	if (!p->below.n || oldest_ns <= p->written_floor_ns)
+		return false;
+	p->written_floor_ns = oldest_ns;
+	return true;
+}
+
+int drop_folder_look(struct drop_folder *f, struct drop_place *p,
+		     int64_t until_ns, struct err *e)
+{
+	struct listing l = {.folder = f, .place = p};
+	int code = list_all(&l);
+	bool is_held[2] = {0}; /* in each of the two orders */
+	size_t n = 0;
+
+	if (!code && l.n_copied > p->n_known / 2 && raise_written_floor(p))
+		code = list_all(&l);
+	for (size_t i = 0; !code && i < f->n_waiting; i++) {
+		const struct drop_entry *a = &f->waiting[i];
+
+		is_held[a->index != 0] |= a->changed_ns > until_ns;
+		if (!is_held[a->index != 0])
+			memmove(&f->waiting[n++], a, sizeof *a);
+	}
+	f->n_waiting = n;
 	if (!code)
 		return 0;
-	f->n_waiting = 0;
 	return err_set(e, code == EACCES ? ERR_PERMISSION : ERR_IO,
 		       "the folder %.300s: %s", f->path, strerror(code));
 }
@@ -146,12 +293,12 @@ static bool is_being_written(int fd)
 	return false;
 }
 
-int drop_folder_open(const struct drop_folder *f, const struct drop_name *name,
+int drop_folder_open(const struct drop_folder *f, const char *name,
 		     struct stat *out, struct err *e)
 {
 	char path[PATH_MAX + NAME_MAX + 2];
 
-	snprintf(path, sizeof path, "%s/%s", f->path, name->text);
+	snprintf(path, sizeof path, "%s/%s", f->path, name);
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 && errno == EACCES)
 		return err_set(e, ERR_DATA,
@@ -161,8 +308,7 @@ int drop_folder_open(const struct drop_folder *f, const struct drop_name *name,
 			       errno == ENOENT || errno == EAGAIN ? ERR_CHANGED
 								  : ERR_IO,
 			       "%s", strerror(errno));
-	if (fstat(fd, out) == 0 && came_ns(out) == name->came_ns &&
-	    !is_being_written(fd))
+	if (fstat(fd, out) == 0 && !is_being_written(fd))
 		return fd;
 	close(fd);
 	return err_set(e, ERR_CHANGED, "it is being written");

@@ -1,228 +1,12 @@
-/* CSV: where its header stands, which column is which field, and which of its
- * rows are none. */
+/* The rows of CSV: which lines are none, and what the cells of the others mean.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/digest.h"
 #include "connectors/files/drop_inner.h"
+#include "connectors/files/sheet.h"
+#include "connectors/text.h"
 #include "connectors/text_scan.h"
-
-enum { NAME_BYTES = 256, QUOTE_BYTES = 40 };
-
-/* -- the header ------------------------------------------------------------ */
-
-/* Letters and digits, small ones: "Unit Price" is unit_price. */
-static void fold_name(struct bytes name, char out[NAME_BYTES])
-{
-	size_t len = 0;
-
-	for (size_t i = 0; i < name.len && len + 1 < NAME_BYTES; i++) {
-		uint8_t c = name.data[i], before = i ? name.data[i - 1] : 0;
-		if ((c >= 'A' && c <= 'Z') ||
-		    (before == 0xc3 && c >= 0x80 && c < 0x9f))
-			c += 0x20;
-		if (before == 0xc2 && c == 0xa0 && len > 0)
-			len--;
-		else if (c >= 0x80 || (c >= 'a' && c <= 'z') ||
-			 (c >= '0' && c <= '9'))
-			out[len++] = (char)c;
-	}
-	out[len] = 0;
-}
-
-/* How many cells of the row at hand may be that field; *at is one of them. */
-static size_t find_column(const struct drop_text *t, const char *field,
-			  size_t *at)
-{
-	char wanted[NAME_BYTES], name[NAME_BYTES];
-	size_t n_same = 0, n_alike = 0;
-
-	fold_name(bytes_of_text(field), wanted);
-	*at = SIZE_MAX;
-	for (size_t i = 0; i < t->n_cells; i++) {
-		struct bytes cell = drop_cell_trim(drop_text_cell(t, i));
-		fold_name(cell, name);
-		if (bytes_compare(cell, bytes_of_text(field)) == 0) {
-			n_same++;
-			*at = i;
-		} else if (!n_same && name[0] && strcmp(name, wanted) == 0) {
-			n_alike++;
-			*at = i;
-		}
-	}
-	return n_same ? n_same : n_alike;
-}
-
-static size_t count_fields(const struct drop_sheet *s)
-{
-	size_t n = 0, last = SIZE_MAX, at;
-
-	for (size_t i = 0; i < s->table->n_fields; i++) {
-		if (s->table->fields[i].source != ROW_MEMBER ||
-		    !find_column(s->text, s->table->fields[i].name, &at))
-			continue;
-		n += at != last;
-		last = at;
-	}
-	return n;
-}
-
-static uint64_t digest_row(const struct drop_text *t)
-{
-	return t->row.len ? digest64(t->row.data, t->row.len) : 0;
-}
-
-/* Excel's first line "sep=;", or else what is said, or else all. */
-static void list_separators(struct drop_sheet *s, char out[5])
-{
-	snprintf(out, 5, ",;\t|");
-	if (s->manner->separator)
-		snprintf(out, 5, "%c", s->manner->separator);
-	drop_text_rewind(s->text, 0);
-	if (drop_text_next(s->text, NULL) != 1)
-		return;
-	struct text_scan line = text_scan(drop_text_cell(s->text, 0));
-	(void)text_scan_is(&line, '"');
-	if (line.left >= 5 && line.at[4] && line.at[4] < 0x80 &&
-	    text_is_word((struct bytes){line.at, 4}, "sep="))
-		snprintf(out, 5, "%c", line.at[4]);
-}
-
-static bool is_field(const struct drop_sheet *s, size_t column)
-{
-	for (size_t i = 0; i < s->table->n_fields; i++)
-		if (s->columns[i] == column)
-			return true;
-	return false;
-}
-
-/* A field that is missing beside a column that is not read may be that one. */
-static int check_names(const struct drop_sheet *s, struct err *e)
-{
-	struct bytes other = {0};
-
-	for (size_t i = 0; i < s->n_columns && !other.len; i++)
-		if (!is_field(s, i))
-			other = drop_cell_trim(drop_text_cell(s->text, i));
-	for (size_t i = 0; other.len && i < s->table->n_fields; i++) {
-		const struct row_field *f = &s->table->fields[i];
-
-		if (f->source == ROW_MEMBER && s->columns[i] == SIZE_MAX &&
-		    !f->has_default)
-			return err_set(e, ERR_DATA,
-				       "the header in line %" PRIu64
-				       " lacks %.64s, and has '%.*s', which is "
-				       "no field: "
-				       "pair them in fields, or leave the "
-				       "first out with except",
-				       s->text->row_line, f->name,
-				       other.len < QUOTE_BYTES ? (int)other.len
-							       : QUOTE_BYTES,
-				       other.data);
-	}
-	return 0;
-}
-
-static int take_header(struct drop_sheet *s, struct err *e)
-{
-	const struct drop_text *t = s->text;
-
-	s->header_digest = digest_row(t);
-	s->n_columns = t->n_cells;
-	while (drop_cell_trim(drop_text_cell(t, s->n_columns - 1)).len == 0)
-		s->n_columns--;
-	for (size_t i = 0; i < s->table->n_fields; i++) {
-		const struct row_field *f = &s->table->fields[i];
-		struct err why;
-
-		s->columns[i] = SIZE_MAX;
-		if (f->source != ROW_MEMBER)
-			continue;
-		size_t n = find_column(t, f->name, &s->columns[i]);
-		if (n > 1)
-			return err_set(e, ERR_DATA,
-				       "the header in line %" PRIu64
-				       " has column %.64s twice",
-				       t->row_line, f->name);
-		if (n == 0 && row_may_lack(s->in, f, &why))
-			return err_set(e, ERR_DATA,
-				       "the header in line %" PRIu64
-				       ", column %.64s: %.200s",
-				       t->row_line, f->name, why.text);
-	}
-	return check_names(s, e);
-}
-
-static bool has_blanks(const struct drop_text *t)
-{
-	for (size_t i = 1; i < t->n_cells; i++)
-		if (t->cells[i].is_quoted ||
-		    drop_text_cell(t, i).data[0] != ' ')
-			return false;
-	return true;
-}
-
-static int go_to_header(struct drop_sheet *s, char separator, struct err *e)
-{
-	int rc;
-
-	drop_text_rewind(s->text, separator);
-	while ((rc = drop_text_next(s->text, e)) == 1)
-		if (s->text->row_line == s->header_line)
-			return 0;
-	return rc ? rc : err_set(e, ERR_CHANGED, "it has lost its header");
-}
-
-static const char *name_a_member(const struct row_table *t)
-{
-	size_t i = 0;
-
-	while (i + 1 < t->n_fields && t->fields[i].source != ROW_MEMBER)
-		i++;
-	return t->fields[i].name;
-}
-
-/* The header is the first row that names the most fields. */
-int drop_sheet_find(struct drop_sheet *s, struct err *e)
-{
-	struct drop_text *t = s->text;
-	char separators[5], best = 0;
-	struct err why = {0};
-	size_t most = 0;
-
-	list_separators(s, separators);
-	for (const char *c = separators; *c; c++) {
-		drop_text_rewind(t, *c);
-		for (size_t i = 0;
-		     i < DROP_TITLE_ROWS_MAX && drop_text_next(t, &why) == 1;
-		     i++) {
-			size_t n = count_fields(s);
-			if (n <= most)
-				continue;
-			most = n;
-			best = *c;
-			s->header_line = t->row_line;
-		}
-		if (why.code == ERR_IO)
-			return err_copy(e, &why);
-	}
-	if (most == 0)
-		return err_set(
-			e, ERR_DATA,
-			"it is no NDJSON, and has no header: none of its first "
-			"rows names a field, such as %.64s%s%.120s",
-			name_a_member(s->table), why.code ? "; " : "",
-			why.text);
-	if (go_to_header(s, best, e))
-		return e->code;
-	t->has_blanks = has_blanks(t);
-	if (go_to_header(s, best, e) || take_header(s, e))
-		return e->code;
-	s->habits = (struct drop_habits){.mark = s->manner->mark,
-					 .order = s->manner->order};
-	drop_text_rewind(t, best);
-	return 0;
-}
 
 /* -- rows that are none ---------------------------------------------------- */
 
@@ -242,9 +26,9 @@ static bool is_label(struct bytes cell)
 		"total",  "totals", "grandtotal",    "subtotal",      "sum",
 		"summe",  "gesamt", "gesamtsumme",   "zwischensumme", "totale",
 		"totaal", "somme",  "gesamtergebnis"};
-	char name[NAME_BYTES];
+	char name[DROP_NAME_BYTES];
 
-	fold_name(cell, name);
+	drop_header_fold(cell, name);
 	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
 		if (strcmp(name, words[i]) == 0)
 			return true;
@@ -278,12 +62,24 @@ static enum row_kind judge_row(const struct drop_sheet *s)
 {
 	const struct drop_text *t = s->text;
 	size_t first = 0;
+	int64_t n;
 
+	if (s->is_own || t->has_escapes)
+		return t->row_line <= s->header_line ||
+				       (t->n_cells == 1 && s->n_columns > 1 &&
+					(!t->row.len ||
+					 text_is_word(drop_text_cell(t, 0),
+						      ".")))
+			       ? KIND_NONE
+			       : KIND_ROW;
+	if (drop_dialect_footer(t, &n) &&
+	    (s->n_columns > 1 || memmem(t->row.data, t->row.len, " row", 4)))
+		return KIND_NONE;
 	while (first < t->n_cells &&
 	       drop_cell_trim(drop_text_cell(t, first)).len == 0)
 		first++;
 	if (first == t->n_cells || t->row_line <= s->header_line ||
-	    digest_row(t) == s->header_digest)
+	    drop_header_digest(t) == s->header_digest)
 		return KIND_NONE;
 	if (s->manner->totals == DROP_TOTAL_READ ||
 	    !is_label(drop_text_cell(t, first)))
@@ -311,7 +107,8 @@ static struct bytes text_of(const struct drop_sheet *s, size_t field)
 	struct bytes text = drop_text_cell(s->text, s->columns[field]);
 
 	/* That is how a spreadsheet is kept from taking 007 for a number. */
-	if (text.len >= 3 && memcmp(text.data, "=\"", 2) == 0 &&
+	if (s->dialect == DROP_CSV && text.len >= 3 &&
+	    memcmp(text.data, "=\"", 2) == 0 &&
 	    memchr(text.data + 2, '"', text.len - 2) ==
 		    text.data + text.len - 1)
 		text = (struct bytes){text.data + 2, text.len - 3};
@@ -320,10 +117,55 @@ static struct bytes text_of(const struct drop_sheet *s, size_t field)
 		       : drop_cell_trim(text);
 }
 
-void drop_sheet_look(struct drop_sheet *s)
+static bool needs_guard(struct bytes text)
 {
-	if (judge_row(s) != KIND_ROW || !fits_header(s))
-		return;
+	return text.len && text.data[0] && strchr(SHEET_GUARDED, text.data[0]);
+}
+
+/* Older releases did not mark a file that has no guards. */
+static void look_for_guards(struct drop_sheet *s)
+{
+	for (size_t i = 0; i < s->text->n_cells; i++) {
+		struct bytes text = drop_text_cell(s->text, i);
+
+		if (s->text->cells[i].is_quoted && needs_guard(text) &&
+		    (text.data[0] != '\'' ||
+		     !needs_guard((struct bytes){text.data + 1, text.len - 1})))
+			s->has_guards = false;
+	}
+}
+
+/* Without quotes, a line break in a value looks like the end of its row. */
+static int count_row(struct drop_sheet *s, enum row_kind kind, struct err *e)
+{
+	const struct drop_text *t = s->text;
+	int64_t n;
+
+	if (kind != KIND_NONE) {
+		s->n_counted++;
+		if (!s->refuses_short || t->n_cells >= s->n_columns)
+			return 0;
+		return err_set(e, ERR_DATA,
+			       "line %" PRIu64 " has fewer cells than the "
+			       "header, and may continue a value with a line "
+			       "break: export it as CSV, or set dialect: csv",
+			       t->row_line);
+	}
+	if (s->n_columns == 1 || t->row_line <= s->header_line ||
+	    !drop_dialect_footer(t, &n))
+		return 0;
+	if ((uint64_t)n != s->n_counted)
+		return err_set(e, ERR_DATA,
+			       "line %" PRIu64 " says %" PRId64
+			       " rows, and it has %" PRIu64
+			       ": export it with psql --csv",
+			       t->row_line, n, s->n_counted);
+	s->n_counted = 0;
+	return 0;
+}
+
+static void look_at_fields(struct drop_sheet *s)
+{
 	row_clear(s->in, s->table);
 	for (size_t i = 0; i < s->table->n_fields; i++) {
 		const struct row_field *f = &s->table->fields[i];
@@ -339,10 +181,25 @@ void drop_sheet_look(struct drop_sheet *s)
 			snprintf(doubt, DROP_WHY_BYTES,
 				 "line %" PRIu64 ", column %.64s: %.*s",
 				 s->text->row_line, f->name,
-				 text.len < QUOTE_BYTES ? (int)text.len
-							: QUOTE_BYTES,
+				 text.len < DROP_QUOTE_BYTES ? (int)text.len
+							     : DROP_QUOTE_BYTES,
 				 text.data);
 	}
+}
+
+int drop_sheet_look(struct drop_sheet *s, struct err *e)
+{
+	const enum row_kind kind = judge_row(s);
+
+	if (s->is_own) {
+		look_for_guards(s);
+		return 0;
+	}
+	if (kind == KIND_ROW && !s->text->has_escapes)
+		drop_dialect_look(s);
+	if (kind == KIND_ROW && fits_header(s))
+		look_at_fields(s);
+	return count_row(s, kind, e);
 }
 
 /* 1 or 2, where just that one was seen; else 0. */
@@ -369,37 +226,104 @@ int drop_sheet_decide(struct drop_sheet *s, struct err *e)
 			       "%s may begin with the day or the month: set "
 			       "date_order: dmy or mdy",
 			       s->doubts[1]);
-	return 0;
+	return drop_dialect_check(s, e);
 }
 
-/* False: a spreadsheet has cut a long whole number to 1.23457E+15. */
-static bool fill_cell(struct drop_sheet *s, size_t i)
+static const struct cell null_cell = {CELL_JSON,
+				      .text = {(const uint8_t *)"null", 4}};
+
+static struct cell own_cell(const struct drop_sheet *s, size_t i)
+{
+	enum value_type type = s->table->fields[i].form.type;
+	bool is_quoted = s->text->cells[s->columns[i]].is_quoted;
+	struct bytes text = drop_text_cell(s->text, s->columns[i]);
+
+	if (!text.len && !(is_quoted && (is_text(type) || type == VALUE_BYTES ||
+					 type == VALUE_BIT)))
+		return null_cell;
+	if (!is_quoted &&
+	    (text_is_word(text, "true") || text_is_word(text, "false")) &&
+	    text.data[0] >= 'a')
+		return (struct cell){CELL_JSON, .text = text};
+	if (s->has_guards && is_quoted && text.data[0] == '\'')
+		text = (struct bytes){text.data + 1, text.len - 1};
+	return (struct cell){CELL_TEXT, .text = text};
+}
+
+static bool is_null(const struct drop_sheet *s, size_t i, struct bytes text)
+{
+	const struct row_field *f = &s->table->fields[i];
+	const struct drop_cell *cell = &s->text->cells[s->columns[i]];
+	enum value_type type = f->form.type;
+	bool is_word = !cell->is_quoted &&
+		       bytes_compare(text, bytes_of_text("NULL")) == 0;
+
+	if (cell->is_null)
+		return true;
+	if (s->text->has_escapes)
+		return s->dialect == DROP_MYSQL && is_word && f->is_nullable;
+	if (is_word && s->signs[SIGN_NULL_TYPED] && f->is_nullable)
+		return true;
+	if (type == VALUE_TEXT)
+		return !text.len &&
+		       (f->is_key || ((!cell->is_quoted || s->quotes_nulls) &&
+				      f->is_nullable));
+	if (type == VALUE_JSON)
+		return !text.len || is_word;
+	return !text.len || (!is_text(type) && text_is_word(text, "null"));
+}
+
+/* MySQL writes bytes as they are, or with --binary-as-hex after 0x. */
+static struct bytes hex_of(struct bytes raw, struct arena *arena)
+{
+	struct value_buf hex = {0};
+
+	if (raw.len >= 2 && memcmp(raw.data, "0x", 2) == 0) {
+		value_buf_put(&hex, "\\", 1);
+		value_buf_put(&hex, raw.data + 1, raw.len - 1);
+	} else {
+		text_write_bytes(&hex, raw);
+	}
+	return value_buf_end(&hex, arena);
+}
+
+static struct bytes own_text(const struct drop_sheet *s, size_t column)
+{
+	return column == DROP_NONE ? bytes_of_text("")
+				   : drop_text_cell(s->text, column);
+}
+
+/* NULL, or why the cell cannot be read. */
+static const char *fill_cell(struct drop_sheet *s, size_t i)
 {
 	const struct row_field *f = &s->table->fields[i];
 	enum value_type type = f->form.type;
-	bool is_quoted = s->text->cells[s->columns[i]].is_quoted;
 	struct cell *c = &s->table->cells[i];
 	struct bytes text = text_of(s, i);
-	bool is_null =
-		!is_quoted && text.len == 2 && memcmp(text.data, "\\N", 2) == 0;
 
-	if (type == VALUE_TEXT)
-		is_null |= !text.len &&
-			   (f->is_key || ((!is_quoted || s->quotes_nulls) &&
-					  f->is_nullable));
-	else
-		is_null |= !text.len ||
-			   (!is_text(type) && text_is_word(text, "null"));
-	if (is_null && !f->is_nullable && f->has_default)
-		return true;
-	if (is_null) {
-		*c = (struct cell){CELL_JSON, .text = bytes_of_text("null")};
-		return true;
+	if (s->is_own) {
+		*c = own_cell(s, i);
+		return NULL;
+	}
+	if (is_null(s, i, text)) {
+		if (f->is_nullable || !f->has_default)
+			*c = null_cell;
+		return NULL;
+	}
+	if (type == VALUE_BYTES && s->dialect >= DROP_OUTFILE) {
+		if (s->text->has_codec)
+			return "raw bytes are not read from a file that is not "
+			       "UTF-8: export them with --binary-as-hex";
+		text = hex_of(drop_text_cell(s->text, s->columns[i]),
+			      &s->in->scratch);
 	}
 	(void)drop_cell_plain(&text, type, &s->habits, &s->in->scratch);
 	*c = (struct cell){CELL_TEXT, .text = text};
-	return (type != VALUE_INT64 && type != VALUE_UINT64) ||
-	       !memchr(text.data, 'e', text.len) || !drop_cell_is_number(text);
+	if ((type == VALUE_INT64 || type == VALUE_UINT64) &&
+	    memchr(text.data, 'e', text.len) && drop_cell_is_number(text))
+		return "a whole number with an exponent may have lost digits: "
+		       "save all of them";
+	return NULL;
 }
 
 void drop_sheet_tell(struct drop_sheet *s, const struct inflow_message *m,
@@ -420,15 +344,24 @@ void drop_sheet_tell(struct drop_sheet *s, const struct inflow_message *m,
 			 "it has %zu cell%s, and the header %zu",
 			 s->text->n_cells, s->text->n_cells == 1 ? "" : "s",
 			 s->n_columns);
-	for (size_t i = 0; !why[0] && i < s->table->n_fields; i++)
-		if (s->columns[i] != SIZE_MAX && !fill_cell(s, i))
-			snprintf(
-				why, sizeof why,
-				"column %.64s: a whole number with an exponent "
-				"may have lost digits: save all of them",
-				s->table->fields[i].name);
+	for (size_t i = 0; !why[0] && i < s->table->n_fields; i++) {
+		const char *flaw =
+			s->columns[i] == SIZE_MAX ? NULL : fill_cell(s, i);
+
+		if (flaw)
+			snprintf(why, sizeof why, "column %.64s: %.120s",
+				 s->table->fields[i].name, flaw);
+	}
+	const struct drop_own_line line = {own_text(s, s->op_column),
+					   own_text(s, s->unchanged_column)};
+
+	s->in->manner.is_debezium = false;
+	if (why[0] || !line.op.len)
+		drop_own_flush(s, w);
 	if (why[0])
 		row_refuse(s->table, m, why, w);
+	else if (line.op.len)
+		drop_own_tell(s, &line, m, w);
 	else
 		row_put(s->in, s->table, m, w);
 }

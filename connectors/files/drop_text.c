@@ -30,8 +30,11 @@ static void add_byte(struct drop_bytes *b, uint8_t c)
 
 void drop_bytes_add(struct drop_bytes *b, struct bytes more)
 {
+	static const char mark[] = "\"" DROP_OWN_OP "\"";
+
 	for (size_t i = 0; i < more.len; i++)
 		add_byte(b, more.data[i]);
+	b->is_own |= memmem(more.data, more.len, mark, strlen(mark)) != NULL;
 }
 
 static bool begins(const struct drop_bytes *b, const char *magic)
@@ -78,7 +81,9 @@ int drop_bytes_encoding(const struct drop_bytes *b, const char *said,
 	uint64_t odd = b->n_odd_zeros, even = b->n_even_zeros;
 	bool is_utf8 = !b->n_stray && !b->n_due;
 
-	if (name || said)
+	if (b->is_own && is_utf8 && !name)
+		name = NULL;
+	else if (name || said)
 		name = name ? name : said;
 	else if (odd > b->n / 4 && even < odd / 8 + 1)
 		name = "UTF-16LE";
@@ -105,6 +110,7 @@ int drop_text_open(struct drop_text *t, int fd, const char *encoding,
 		   struct err *e)
 {
 	t->fd = fd;
+	t->row_bytes_max = DROP_ROW_BYTES;
 	if (!encoding)
 		return 0;
 	t->codec = iconv_open("UTF-8", encoding);
@@ -160,22 +166,44 @@ static int peek(struct drop_text *t)
 	return t->at < t->len ? t->ready[t->at] : END;
 }
 
-/* Each end of a line, CR LF and CR too, is one LF. */
-static int take(struct drop_text *t)
+static int take_byte(struct drop_text *t)
 {
 	int c = peek(t);
 
 	if (c == END)
 		return END;
 	t->at++;
+	t->line += c == '\n';
+	return c;
+}
+
+/* Outside of quotes each end of a line, CR LF and CR too, is one LF. */
+static int take(struct drop_text *t)
+{
+	int c = take_byte(t);
+
 	if (c == END_OF_DOS && peek(t) == END)
 		return END;
-	if (c != '\r' && c != '\n')
+	if (c == '\n')
+		t->was_cr = false;
+	if (c != '\r' || t->keeps_cr)
 		return c;
-	if (c == '\r' && peek(t) == '\n')
-		t->at++;
+	t->at += peek(t) == '\n';
 	t->line++;
+	t->was_cr = true;
 	return '\n';
+}
+
+/* After a backslash. */
+static int take_escaped(struct drop_text *t)
+{
+	static const char letters[] = "bfnrtv0", bytes[] = "\b\f\n\r\t\v";
+	int c = take(t);
+	const char *at = c > 0 ? strchr(letters, c) : NULL;
+
+	if (at)
+		return bytes[at - letters];
+	return c == END ? '\\' : c;
 }
 
 void drop_text_rewind(struct drop_text *t, char separator)
@@ -197,15 +225,16 @@ static void keep(struct drop_text *t, int c)
 {
 	uint8_t byte = (uint8_t)c;
 
-	if (t->row.len < t->row.cap && t->row.len < DROP_ROW_BYTES) {
+	if (t->row.len < t->row.cap && t->row.len < t->row_bytes_max) {
 		t->row.data[t->row.len++] = byte;
-	} else if (t->row.len < DROP_ROW_BYTES) {
+	} else if (t->row.len < t->row_bytes_max) {
 		value_buf_put(&t->row, &byte, 1);
 	} else {
 		err_set(&t->failure, ERR_DATA,
-			"the row at line %" PRIu64 " is longer than %d MiB, or "
+			"the row at line %" PRIu64
+			" is longer than %zu MiB, or "
 			"has a quote that is not closed",
-			t->row_line, DROP_ROW_BYTES >> 20);
+			t->row_line, t->row_bytes_max >> 20);
 		t->at = t->len;
 	}
 }
@@ -221,15 +250,20 @@ static int take_quoted(struct drop_text *t)
 {
 	int c;
 
-	while ((c = take(t)) != END && (c != '"' || peek(t) == '"'))
-		keep(t, c == '"' ? take(t) : c);
+	while ((c = take_byte(t)) != END && (c != '"' || peek(t) == '"')) {
+		if (c == '\\' && t->has_escapes)
+			keep(t, take_escaped(t));
+		else
+			keep(t, c == '"' ? take_byte(t) : c);
+	}
 	bool is_closed = c == '"';
 	while (is_closed && (c = take(t)) == ' ')
 		continue;
 	if (!t->failure.code && (!is_closed || !ends_cell(t, c)))
 		err_set(&t->failure, ERR_DATA,
 			"the row at line %" PRIu64 " has a quote that is not "
-			"closed, or not doubled within a cell",
+			"closed, or not doubled within a cell: correct it, or "
+			"set dialect if a database client wrote the file",
 			t->row_line);
 	return c;
 }
@@ -241,12 +275,15 @@ static int take_cell(struct drop_text *t, struct drop_cell *cell)
 	if (c == ' ' && t->has_blanks && t->n_cells > 1)
 		c = take(t);
 	*cell = (struct drop_cell){.at = t->row.len,
-				   .is_quoted = c == '"' && t->separator};
+				   .is_quoted = c == '"' && t->separator &&
+						!t->is_unquoted,
+				   .is_null = c == '\\' && peek(t) == 'N'};
 	if (cell->is_quoted)
 		c = take_quoted(t);
 	for (; !cell->is_quoted && !ends_cell(t, c); c = take(t))
-		keep(t, c);
+		keep(t, c == '\\' && t->has_escapes ? take_escaped(t) : c);
 	cell->len = t->row.len - cell->at;
+	cell->is_null &= cell->len == (t->has_escapes ? 1U : 2U);
 	return c;
 }
 

@@ -13,6 +13,7 @@ static const char *const formats[] = {"ndjson", "csv", "parquet", NULL};
 static const char *const partitions[] = {"none", "date", "hour", NULL};
 static const char *const formulas[] = {"guard", "keep", NULL};
 static const char *const numbers[] = {"plain", "text", NULL};
+static const char *const parquet_types[] = {"portable", "native", NULL};
 
 static const struct connector_option options[] = {
 	{.name = "path",
@@ -32,7 +33,7 @@ static const struct connector_option options[] = {
 	 .words = partitions},
 	{.name = "formulas",
 	 .doc = "CSV that is written: guard puts ' in front of a text that a "
-		"spreadsheet would run.",
+		"spreadsheet would run. As a source: keep never takes it off.",
 	 .preset = "guard",
 	 .words = formulas},
 	{.name = "numbers",
@@ -40,6 +41,12 @@ static const struct connector_option options[] = {
 		"for readers that round beyond 2^53.",
 	 .preset = "plain",
 	 .words = numbers},
+	{.name = "parquet_types",
+	 .doc = "Parquet that is written: portable (the default) has UUIDs and "
+		"times of day as text; native has Parquet's types for them, "
+		"which Spark refuses.",
+	 .words = parquet_types,
+	 .level = LEVEL_FILES},
 	AWS_OPTIONS,
 	/* -- as a source -- */
 	DROP_OPTIONS,

@@ -15,7 +15,9 @@ enum { FOLDER_BYTES_MAX = 200 };
 static bool is_set_to(const struct option_source *o, const char *name,
 		      const char *word)
 {
-	return strcmp(option_find(o, name), word) == 0;
+	const char *value = option_find(o, name);
+
+	return value && strcmp(value, word) == 0;
 }
 
 int lake_read_settings(const struct option_source *o, struct lake_settings *s,
@@ -25,6 +27,7 @@ int lake_read_settings(const struct option_source *o, struct lake_settings *s,
 		.format = option_find(o, "format"),
 		.style = {.guards_formulas = is_set_to(o, "formulas", "guard"),
 			  .quotes_numbers = is_set_to(o, "numbers", "text")}};
+	s->style.has_native_types = is_set_to(o, "parquet_types", "native");
 	if (is_set_to(o, "format", "csv"))
 		s->style.format = SHEET_CSV;
 	if (is_set_to(o, "format", "parquet"))

@@ -27,6 +27,9 @@ int sheet_lay_out(const struct warehouse_table *t,
 		/* The interval of Parquet has no sign, and milliseconds. */
 		if (all[i].type == VALUE_INTERVAL)
 			all[i].type = VALUE_TEXT;
+		if ((all[i].type == VALUE_UUID || all[i].type == VALUE_TIME) &&
+		    !style->has_native_types)
+			all[i].type = VALUE_TEXT;
 		for (size_t j = 0; j < SHEET__OWN; j++)
 			if (strcasecmp(all[i].name, own[j].name) == 0)
 				return err_set(e, ERR_INVALID,
@@ -80,7 +83,7 @@ static int add_json(struct sheet *s, const struct value *values, struct err *e)
  * stands in front of a guard, so that a reader can take it off again. */
 static void put_cell(struct sheet *s, struct bytes text)
 {
-	static const char dangers[] = "=+-@\t\r\n'";
+	static const char dangers[] = SHEET_GUARDED;
 	struct value_buf *out = &s->text;
 
 	put_char(out, '"');
@@ -161,7 +164,15 @@ void sheet_init(struct sheet *s, const struct sheet_layout *layout)
 	if (layout->style.format != SHEET_CSV)
 		return;
 	for (size_t i = 0; i < layout->n; i++) {
-		put_cell(s, bytes_of_text(layout->columns[i].name));
+		const char *name = layout->columns[i].name;
+
+		/* Without quotes it tells our source that there are no guards.
+		 */
+		if (!layout->style.guards_formulas &&
+		    i == layout->table.n + SHEET_UNCHANGED)
+			put_raw(&s->text, name);
+		else
+			put_cell(s, bytes_of_text(name));
 		put_raw(&s->text, i + 1 < layout->n ? "," : "\r\n");
 	}
 }

@@ -5,6 +5,9 @@
 
 #include "connectors/files/parquet.h"
 
+/* In CSV, a text that begins with one of these gets an apostrophe before it. */
+#define SHEET_GUARDED "=+-@\t\r\n'"
+
 enum sheet_format { SHEET_NDJSON, SHEET_CSV, SHEET_PARQUET, SHEET__N };
 
 /* Our own columns, behind those of the table. */
@@ -20,6 +23,8 @@ enum sheet_own {
 struct sheet_style {
 	enum sheet_format format;
 	bool guards_formulas, quotes_numbers;
+	/* Parquet has its types UUID and TIME, which Spark refuses. */
+	bool has_native_types;
 };
 
 struct sheet_layout {

@@ -205,7 +205,8 @@ static void open_stage(void)
 	stage_definef(
 		&rig.stage,
 		"synod: 1\nconnections:\n%s"
-		"  pq: {type: files, path: %s/pq, format: parquet, every: 1s}\n"
+		"  pq: {type: files, path: %s/pq, format: parquet, every: 1s, "
+		"parquet_types: native}\n"
 		"  csv: {type: files, path: %s/csv, format: csv, every: 0s}\n"
 		"  slow: {type: files, path: %s/slow, every: 1h}\n"
 		"  soft: {type: duckdb, path: %s/public.duckdb, every: 1s, "

@@ -5,7 +5,14 @@ endforeach()
 
 if(TARGET synod_files)
   synod_test(connectors.inflow LABELS unit
-    SOURCES inflow_test.c inflow_drop.c inflow_rig.c NEEDS synod_files)
+    SOURCES inflow_test.c inflow_drop.c drop_rig.c inflow_rig.c
+    NEEDS synod_files)
+  foreach(noun drop_export drop_order drop_own)
+    synod_test(connectors.${noun} LABELS unit
+      SOURCES ${noun}_test.c drop_rig.c inflow_rig.c NEEDS synod_files)
+  endforeach()
+  synod_test(connectors.bucket LABELS unit
+    SOURCES bucket_test.c inflow_rig.c NEEDS synod_files)
 endif()
 
 # SQLite: against real files.

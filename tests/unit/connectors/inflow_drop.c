@@ -1,23 +1,10 @@
 /* Files in a real folder become changes, or dead letters. */
 #include <fcntl.h>
-#include <glob.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "connectors/files/drop.h"
-#include "tests/unit/connectors/inflow_rig.h"
-#include "tests/unit/unit.h"
+#include "tests/unit/connectors/drop_rig.h"
 
 #define HEADER "id,unit_name,price,day\n"
-
-enum { PATH_BYTES = 200, SETTLE_US = 20000 };
-
-/* told: all of it, or behind a ~ a part. */
-struct sample {
-	const char *options, *text, *told;
-};
 
 static const struct sample good[] = {
 	{"", "id,unit_name,price,day\n1,Gr\303\266\303\237e,1234.50,2026-12-31",
@@ -40,7 +27,7 @@ static const struct sample good[] = {
 	 "50\",12/31/2026\n\nid,unit_name,price,day\nTotal,,1234.50,\n",
 	 "put 1,Gr\303\266\303\237e,1234.50,2026-12-31;"},
 	{"", "id,unit_name,price,day\n1,\"a,\r\n\"\"b\"\"\",(5),\n2,\"\",,\n",
-	 "put 1,a,\n\"b\",-5,NULL;put 2,,NULL,NULL;"},
+	 "put 1,a,\r\n\"b\",-5,NULL;put 2,,NULL,NULL;"},
 	{"",
 	 "id;unit_name;price;day\n1;a;1.234;01/02/2026\n2;b;0,5;13/02/2026\n",
 	 "put 1,a,1234,2026-02-01;put 2,b,0.5,2026-02-13;"},
@@ -87,105 +74,6 @@ static const struct sample bad[] = {
 	{"", "[{\"id\":1}]", "~one list"},
 	{"", "{\n\"id\":1\n}\n", "~one a line"},
 };
-
-static struct {
-	char dir[PATH_BYTES / 2], path[PATH_BYTES];
-	struct rig rig;
-	struct capture_handle *h;
-	struct value_buf position;
-} the;
-
-static const char *path_of(const char *name)
-{
-	snprintf(the.path, sizeof the.path, "%s/%s", the.dir, name);
-	return the.path;
-}
-
-static FILE *begin_file(const char *name, struct bytes text)
-{
-	FILE *f = fopen(path_of(name), "w");
-
-	assert_non_null(f);
-	assert_int_equal(fwrite(text.data, 1, text.len, f), text.len);
-	assert_int_equal(fflush(f), 0);
-	return f;
-}
-
-static void put_file(const char *name, const char *text)
-{
-	fclose(begin_file(name, bytes_of_text(text)));
-}
-
-static void begin(const char *options)
-{
-	char all[2 * PATH_BYTES];
-
-	snprintf(the.dir, sizeof the.dir, "/tmp/synod-drop-XXXXXX");
-	assert_non_null(mkdtemp(the.dir));
-	snprintf(all, sizeof all, "path=%s settle=1ms %s", the.dir, options);
-	rig_init(&the.rig, "*.csv",
-		 "*id int64|unit_name text|price decimal|day date", all);
-}
-
-static void end(void)
-{
-	glob_t found = {0};
-
-	/* The test has one thread. */
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
-	(void)glob(path_of("*"), 0, NULL, &found);
-	for (size_t i = 0; i < found.gl_pathc; i++)
-		unlink(found.gl_pathv[i]);
-	globfree(&found);
-	assert_int_equal(rmdir(the.dir), 0);
-	value_buf_free(&the.position);
-	rig_clear(&the.rig);
-}
-
-/* A new owner goes on from the position, until it has so many bytes or nothing
- * moves. What was written before has settled by then. */
-static const char *take(size_t bytes_max)
-{
-	struct value_buf now = {0};
-	struct rig *r = &the.rig;
-
-	for (int64_t until = connector_now_us() + SETTLE_US;
-	     connector_now_us() < until;)
-		continue;
-	assert_int_equal(drop_open(&r->setup, &the.h, NULL), 0);
-	assert_int_equal(drop_start(the.h, value_buf_view(&the.position), NULL),
-			 0);
-	for (bool is_done = false; !is_done;) {
-		int64_t from_us = connector_now_us();
-
-		now.len = 0;
-		assert_int_equal(
-			drop_poll(the.h, bytes_max, 0, &r->w, &now, NULL), 0);
-		value_buf_set(&the.position, value_buf_view(&now));
-		/* A poll that has more to do works for longer than this. */
-		is_done = r->w.buf.len >= bytes_max ||
-			  connector_now_us() - from_us < SETTLE_US;
-	}
-	drop_close(the.h);
-	value_buf_free(&now);
-	return rig_told(r);
-}
-
-static void try_all(const struct sample *list, size_t n)
-{
-	for (const struct sample *s = list; s < list + n; s++) {
-		begin(s->options);
-		put_file("a.csv", s->text);
-
-		const char *told = take(SIZE_MAX);
-
-		if (s->told[0] == '~')
-			assert_contains(told, s->told + 1);
-		else
-			assert_string_equal(told, s->told);
-		end();
-	}
-}
 
 static void test_files_are_read_as_people_save_them(void **state)
 {
@@ -260,26 +148,6 @@ static void test_each_row_is_told_once_across_restarts(void **state)
 	end();
 }
 
-static void test_position_stays_bounded(void **state)
-{
-	enum { N_FILES = 400 };
-	size_t n = 0;
-	char name[16];
-
-	begin("");
-	for (int i = 0; i < N_FILES; i++) {
-		snprintf(name, sizeof name, "%03d.csv", N_FILES - i);
-		put_file(name, HEADER "1,a,,\n");
-	}
-
-	for (const char *told; *(told = take(SIZE_MAX));)
-		n += strlen(told) / strlen("put 1,a,NULL,NULL;");
-
-	assert_int_equal(n, N_FILES);
-	assert_in_range(the.position.len, 1, 4000);
-	end();
-}
-
 int inflow_drop_run(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -289,7 +157,6 @@ int inflow_drop_run(void)
 		cmocka_unit_test(test_file_that_is_written_waits),
 		cmocka_unit_test(test_late_and_replaced_files_are_read),
 		cmocka_unit_test(test_each_row_is_told_once_across_restarts),
-		cmocka_unit_test(test_position_stays_bounded),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,279 @@
+/* The header of CSV: its line, its separator, and which column is which field.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/digest.h"
+#include "connectors/files/drop_inner.h"
+#include "connectors/text_scan.h"
+
+#define ALIGNED                                                              \
+	"it is a table that is aligned for reading, which does not keep "    \
+	"values exact: export it with psql --csv, mysql -B or sqlite3 -csv " \
+	"-header"
+
+void drop_header_fold(struct bytes name, char out[DROP_NAME_BYTES])
+{
+	size_t len = 0;
+
+	for (size_t i = 0; i < name.len && len + 1 < DROP_NAME_BYTES; i++) {
+		uint8_t c = name.data[i], before = i ? name.data[i - 1] : 0;
+		if ((c >= 'A' && c <= 'Z') ||
+		    (before == 0xc3 && c >= 0x80 && c < 0x9f))
+			c += 0x20;
+		if (before == 0xc2 && c == 0xa0 && len > 0)
+			len--;
+		else if (c >= 0x80 || (c >= 'a' && c <= 'z') ||
+			 (c >= '0' && c <= '9'))
+			out[len++] = (char)c;
+	}
+	out[len] = 0;
+}
+
+/* How many cells of the row at hand may be that field; *at is one of them. */
+static size_t find_column(const struct drop_text *t, const char *field,
+			  size_t *at)
+{
+	char wanted[DROP_NAME_BYTES], name[DROP_NAME_BYTES];
+	size_t n_same = 0, n_alike = 0;
+
+	drop_header_fold(bytes_of_text(field), wanted);
+	*at = SIZE_MAX;
+	for (size_t i = 0; i < t->n_cells; i++) {
+		struct bytes cell = drop_cell_trim(drop_text_cell(t, i));
+		drop_header_fold(cell, name);
+		if (bytes_compare(cell, bytes_of_text(field)) == 0) {
+			n_same++;
+			*at = i;
+		} else if (!n_same && name[0] && strcmp(name, wanted) == 0) {
+			n_alike++;
+			*at = i;
+		}
+	}
+	return n_same ? n_same : n_alike;
+}
+
+static size_t count_fields(const struct drop_sheet *s)
+{
+	size_t n = 0, last = SIZE_MAX, at;
+
+	for (size_t i = 0; i < s->table->n_fields; i++) {
+		if (s->table->fields[i].source != ROW_MEMBER ||
+		    !find_column(s->text, s->table->fields[i].name, &at))
+			continue;
+		n += at != last;
+		last = at;
+	}
+	return n;
+}
+
+uint64_t drop_header_digest(const struct drop_text *t)
+{
+	return t->row.len ? digest64(t->row.data, t->row.len) : 0;
+}
+
+/* Excel's first line "sep=;", or else what is said, or else all. */
+static void list_separators(struct drop_sheet *s, char out[5])
+{
+	snprintf(out, 5, ",;\t|");
+	if (s->manner->separator)
+		snprintf(out, 5, "%c", s->manner->separator);
+	drop_text_rewind(s->text, 0);
+	if (drop_text_next(s->text, NULL) != 1)
+		return;
+	struct text_scan line = text_scan(drop_text_cell(s->text, 0));
+	(void)text_scan_is(&line, '"');
+	if (line.left >= 5 && line.at[4] && line.at[4] < 0x80 &&
+	    text_is_word((struct bytes){line.at, 4}, "sep="))
+		snprintf(out, 5, "%c", line.at[4]);
+}
+
+static bool is_own_column(const struct drop_text *t, size_t column)
+{
+	struct bytes name = drop_text_cell(t, column);
+
+	return name.len > strlen(DROP_OWN_PREFIX) &&
+	       memcmp(name.data, DROP_OWN_PREFIX, strlen(DROP_OWN_PREFIX)) == 0;
+}
+
+static bool is_field(const struct drop_sheet *s, size_t column)
+{
+	for (size_t i = 0; i < s->table->n_fields; i++)
+		if (s->columns[i] == column)
+			return true;
+	return false;
+}
+
+/* A field that is missing beside a column that is not read may be that one. */
+static int check_names(const struct drop_sheet *s, struct err *e)
+{
+	struct bytes other = {0};
+
+	for (size_t i = 0; i < s->n_columns && !other.len; i++)
+		if (!is_field(s, i) && !is_own_column(s->text, i))
+			other = drop_cell_trim(drop_text_cell(s->text, i));
+	for (size_t i = 0; other.len && i < s->table->n_fields; i++) {
+		const struct row_field *f = &s->table->fields[i];
+
+		if (f->source == ROW_MEMBER && s->columns[i] == SIZE_MAX &&
+		    !f->has_default)
+			return err_set(e, ERR_DATA,
+				       "the header in line %" PRIu64
+				       " lacks %.64s, and has '%.*s', which is "
+				       "no field: "
+				       "pair them in fields, or leave the "
+				       "first out with except",
+				       s->text->row_line, f->name,
+				       other.len < DROP_QUOTE_BYTES
+					       ? (int)other.len
+					       : DROP_QUOTE_BYTES,
+				       other.data);
+	}
+	return 0;
+}
+
+/* The files target quotes the names of its columns, and the last one only if it
+ * guards formulas. A spreadsheet that saves such a file drops the quotes. */
+static void find_own_columns(struct drop_sheet *s)
+{
+	const struct drop_text *t = s->text;
+
+	s->op_column = s->unchanged_column = DROP_NONE;
+	for (size_t i = 0; i < t->n_cells; i++) {
+		if (text_is_word(drop_text_cell(t, i), DROP_OWN_OP))
+			s->op_column = i;
+		if (text_is_word(drop_text_cell(t, i), DROP_OWN_UNCHANGED))
+			s->unchanged_column = i;
+	}
+	s->is_own = s->op_column != DROP_NONE &&
+		    s->unchanged_column != DROP_NONE && t->row_line == 1 &&
+		    t->separator == ',' && t->cells[s->op_column].is_quoted;
+	s->has_guards = s->is_own && !s->manner->keeps_formulas &&
+			t->cells[s->unchanged_column].is_quoted;
+}
+
+static int take_header(struct drop_sheet *s, struct err *e)
+{
+	const struct drop_text *t = s->text;
+
+	find_own_columns(s);
+	s->has_lf = !t->was_cr;
+	s->has_quoted_header = t->cells[0].is_quoted;
+	if (drop_text_cell(t, 0).data[0] == '\'' && !s->is_own)
+		return err_set(
+			e, ERR_DATA,
+			"its values are in single quotes, as in sqlite3's "
+			"quote mode: export it with -csv -header");
+	s->header_digest = drop_header_digest(t);
+	s->n_columns = t->n_cells;
+	while (drop_cell_trim(drop_text_cell(t, s->n_columns - 1)).len == 0)
+		s->n_columns--;
+	for (size_t i = 0; i < s->table->n_fields; i++) {
+		const struct row_field *f = &s->table->fields[i];
+		struct err why;
+
+		s->columns[i] = SIZE_MAX;
+		if (f->source != ROW_MEMBER)
+			continue;
+		size_t n = find_column(t, f->name, &s->columns[i]);
+		if (n > 1)
+			return err_set(e, ERR_DATA,
+				       "the header in line %" PRIu64
+				       " has column %.64s twice",
+				       t->row_line, f->name);
+		if (n == 0 && row_may_lack(s->in, f, &why))
+			return err_set(e, ERR_DATA,
+				       "the header in line %" PRIu64
+				       ", column %.64s: %.200s",
+				       t->row_line, f->name, why.text);
+	}
+	return check_names(s, e);
+}
+
+static bool has_blanks(const struct drop_text *t)
+{
+	for (size_t i = 1; i < t->n_cells; i++)
+		if (t->cells[i].is_quoted ||
+		    drop_text_cell(t, i).data[0] != ' ')
+			return false;
+	return true;
+}
+
+static int go_to_header(struct drop_sheet *s, char separator, struct err *e)
+{
+	int rc;
+
+	drop_text_rewind(s->text, separator);
+	while ((rc = drop_text_next(s->text, e)) == 1)
+		if (s->text->row_line == s->header_line)
+			return 0;
+	return rc ? rc : err_set(e, ERR_CHANGED, "it has lost its header");
+}
+
+static const char *name_a_member(const struct row_table *t)
+{
+	size_t i = 0;
+
+	while (i + 1 < t->n_fields && t->fields[i].source != ROW_MEMBER)
+		i++;
+	return t->fields[i].name;
+}
+
+static bool has_rule(struct drop_text *t)
+{
+	drop_text_rewind(t, 0);
+	for (int i = 0; i < 3 && drop_text_next(t, NULL) == 1; i++)
+		if (drop_dialect_is_rule(t))
+			return true;
+	return false;
+}
+
+/* The header is the first row that names the most fields. */
+int drop_header_find(struct drop_sheet *s, struct err *e)
+{
+	struct drop_text *t = s->text;
+	char separators[5], best = 0;
+	struct err why = {0};
+	size_t most = 0;
+
+	list_separators(s, separators);
+	for (const char *c = separators; *c; c++) {
+		drop_text_rewind(t, *c);
+		for (size_t i = 0;
+		     i < DROP_TITLE_ROWS_MAX && drop_text_next(t, &why) == 1;
+		     i++) {
+			size_t n = count_fields(s);
+			if (n <= most)
+				continue;
+			most = n;
+			best = *c;
+			s->header_line = t->row_line;
+		}
+		if (why.code == ERR_IO)
+			return err_copy(e, &why);
+	}
+	if (most == 0 && has_rule(t))
+		return err_set(e, ERR_DATA, ALIGNED);
+	if (most == 0)
+		return err_set(
+			e, ERR_DATA,
+			"it is no NDJSON, and has no header: none of its first "
+			"rows names a field, such as %.64s (export it with the "
+			"column names)%s%.120s",
+			name_a_member(s->table), why.code ? "; " : "",
+			why.text);
+	if (go_to_header(s, best, e))
+		return e->code;
+	if ((best == '|' || t->n_cells == 1) && drop_text_next(t, NULL) == 1 &&
+	    drop_dialect_is_rule(t))
+		return err_set(e, ERR_DATA, ALIGNED);
+	if (go_to_header(s, best, e))
+		return e->code;
+	t->has_blanks = has_blanks(t);
+	if (go_to_header(s, best, e) || take_header(s, e))
+		return e->code;
+	s->habits = (struct drop_habits){.mark = s->manner->mark,
+					 .order = s->manner->order};
+	drop_text_rewind(t, best);
+	return 0;
+}
