@@ -23,7 +23,7 @@ static const struct highest table[] = {
 	{COMMAND(cluster), {3, 3, 3, 3}},
 	{COMMAND(quota), {-1, -1, 3, 3}},
 	{COMMAND(revision), {6, 6, 6, 6}},
-	{COMMAND(assign), {7, 7, 8, 8}},
+	{COMMAND(assign), {7, 7, 8, 10}},
 	{COMMAND(batch), {6, 9, 19, 21}},
 	{COMMAND(checkpoint), {9, 9, 11, 11}},
 	{COMMAND(task_report), {8, 8, 8, 8}},

@@ -91,6 +91,8 @@ enum {
 	LEVEL_EVENTS = 3,
 	LEVEL_WAITING = 3, /* columns that not all sides have yet */
 	LEVEL_ROSTER = 3,  /* members come and go */
+	/* `sync move` pins a task to its node. */
+	LEVEL_PINS = 4,
 	/* A batch may carry its position as a delta (Batch.delta). */
 	LEVEL_DELTA = 4,
 	/* Uncaptured writes that a change overwrites become conflicts. */
