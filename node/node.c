@@ -126,8 +126,7 @@ static int64_t node_turn(void *ctx)
 	if (n->ground.replica)
 		mapped_start(&n->ground);
 	mapped_glance(&n->ground);
-	if (n->ground.replica)
-		http_turn(n);
+	http_turn(n);
 	stop_consider(n);
 	if (n->ground.phase == NODE_STOPPING)
 		loop_stop(&n->loop);

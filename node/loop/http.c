@@ -58,7 +58,7 @@ static bool is_task_of(const Synod__Definition__Sync *sync, uint32_t task_id)
 	return lookup_takes_part(sync, task_connection(task_id));
 }
 
-static void fill_sync(const struct view *view,
+static void fill_sync(struct running *run, const struct view *view,
 		      const Synod__Definition__Sync *sync,
 		      struct http_sync *out)
 {
@@ -69,7 +69,7 @@ static void fill_sync(const struct view *view,
 		const struct task *t = &view->tasks.list[i];
 		if (!is_task_of(sync, t->id))
 			continue;
-		if (!t->node_id ||
+		if (!t->node_id || figures_stuck_us(run, t->id) ||
 		    t->state != SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING)
 			state = "degraded";
 		if (t->lag_p99_us > out->lag_us)
@@ -89,7 +89,7 @@ static void fill_syncs(struct node *n, struct http_snapshot *s)
 	s->n_syncs = all ? all->n_syncs : 0;
 	s->syncs = mem_zero(s->n_syncs + 1, sizeof(*s->syncs));
 	for (size_t i = 0; i < s->n_syncs; i++)
-		fill_sync(view, all->syncs[i], &s->syncs[i]);
+		fill_sync(&n->run, view, all->syncs[i], &s->syncs[i]);
 	view_unref(view);
 }
 

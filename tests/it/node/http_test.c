@@ -75,24 +75,32 @@ static void wait_status(struct web *w, const char *path, int wanted)
 	fail_msg("%s never says %d: %s", path, wanted, w->answer);
 }
 
-static struct web *web_open(void)
+/* Nothing is started. All node files have the one port. */
+static struct web *web_make(unsigned n_nodes, struct ports *ports)
 {
 	static struct web w;
-	struct ports ports;
 	struct err e = {0};
 	char lines[64];
 	uint16_t port;
 
 	/* Held until the fleet is up, or it would take the same block. */
-	must(ports_take(&ports, &e), &e);
-	must(ports_give(&ports, 1, &port, &e), &e);
+	must(ports_take(ports, &e), &e);
+	must(ports_give(ports, 1, &port, &e), &e);
 	w.port = port;
 	snprintf(lines, sizeof(lines), "http: { listen: 127.0.0.1:%u }",
 		 w.port);
-	w.fleet = fleet_of(1, lines);
-	fleet_up(w.fleet);
-	ports_return(&ports);
+	w.fleet = fleet_of(n_nodes, lines);
 	return &w;
+}
+
+static struct web *web_open(void)
+{
+	struct ports ports;
+	struct web *w = web_make(1, &ports);
+
+	fleet_up(w->fleet);
+	ports_return(&ports);
+	return w;
 }
 
 static void test_health_and_metrics_are_served(void **state)
@@ -144,10 +152,28 @@ static void test_slow_clients_shut_nobody_out(void **state)
 	fleet_close(w->fleet);
 }
 
+static void test_node_that_waits_for_its_peers_is_alive(void **state)
+{
+	struct ports ports;
+	struct web *w = web_make(3, &ports);
+	struct err e = {0};
+
+	must(fleet_start(w->fleet, 0, &e), &e);
+	wait_state(w->fleet, 0, "starting");
+	ports_return(&ports);
+
+	wait_status(w, "/livez", 200);
+	assert_int_equal(web_ask(w, "GET", "/readyz"), 503);
+	assert_int_equal(web_ask(w, "GET", "/leader"), 503);
+	assert_int_equal(web_ask(w, "GET", "/metrics"), 200);
+	fleet_close(w->fleet);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_health_and_metrics_are_served),
+		cmocka_unit_test(test_node_that_waits_for_its_peers_is_alive),
 		cmocka_unit_test(test_only_reading_is_allowed),
 		cmocka_unit_test(test_slow_clients_shut_nobody_out),
 	};
