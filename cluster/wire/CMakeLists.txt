@@ -1,7 +1,7 @@
 synod_room(synod_wire
   SOURCES
     wire.c wire_accept.c wire_address.c wire_cert.c wire_hello.c wire_in.c
-    wire_knock.c wire_link.c wire_trust.c
+    wire_knock.c wire_link.c wire_refusal.c wire_trust.c
   wire_listener.c wire_out.c wire_reaper.c wire_stream.c wire_tls.c
     wire_dialer.c wire_name.c wire_watch.c
     door_client.c door_dial.c door_server.c door_why.c

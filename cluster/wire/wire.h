@@ -9,7 +9,7 @@
  *   connection drops the queue.
  * - The first frame of a connection is a Hello. Wrong cluster, wrong node,
  *   unknown protocol, an incarnation that is not admitted: refused, with one
- *   note a second, and the connection is closed.
+ *   note a second; the dialer is told why, and the connection is closed.
  * - Under TLS the dialer checks the listener's certificate against
  *   "<node name>.<cluster name>.synod"; the listener demands a certificate of
  *   the same CA and a token that it sent over the connection it dialed itself:
@@ -139,10 +139,17 @@ bool wire_send(struct wire *w, uint64_t peer, enum wire_channel channel,
 size_t wire_queued(struct wire *w, uint64_t peer, enum wire_channel channel);
 bool wire_is_up(struct wire *w, uint64_t peer);
 /* For some seconds a node has taken our connections at that peer's address, and
- * none of its own is accepted here: a refusal has no words, this is its sign.
- */
+ * none of its own is accepted here. An older version that refuses us gives no
+ * other sign. */
 bool wire_is_shunned(struct wire *w, uint64_t peer);
-/* The same from its first moment on, when it may still pass. */
+/* Why a peer refuses our connections, in its own words: printable ASCII. */
+struct wire_refusal {
+	char reason[16]; /* "cluster", "clone", "certificate", ... */
+	char text[256];
+};
+/* False: it does not, or only since a moment. */
+bool wire_refusal_of(struct wire *w, uint64_t peer, struct wire_refusal *out);
+/* As wire_is_shunned, from its first moment on, when it may still pass. */
 bool wire_is_mute(struct wire *w, uint64_t peer);
 /* False while no name server has given one for that peer's name. */
 bool wire_has_address(struct wire *w, uint64_t peer);

@@ -19,7 +19,7 @@ static void refuse_hello(struct arrival *a, const struct wire_verdict *v)
 {
 	wire_report_refused(a->wire, a->link, a->greeting->hello.node_id,
 			    a->in->channel, v);
-	wire_in_lose(a->in, false);
+	wire_refusal_send(a->in, v);
 }
 
 /* An accepted connection of this peer, other than the one at hand, that was
@@ -243,7 +243,7 @@ void wire_accept(struct wire_in *in, struct wire_stream *s, struct bytes frame)
 		.greeting = &g,
 		.now_us = wire_now_us(w),
 	};
-	if (in->stream == s) /* else it has broken already */
+	if (in->stream == s && !in->is_refused) /* otherwise it is over */
 		weigh_hello(&a, admitted);
 	thread_unlock(&w->lock);
 }

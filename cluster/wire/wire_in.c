@@ -20,6 +20,7 @@ void wire_in_lose(struct wire_in *in, bool is_silent)
 	in->stream = NULL;
 	in->link = NULL;
 	in->is_accepted = in->awaits_proof = false;
+	in->is_ready = in->is_refused = false;
 }
 
 /* -- frames: nng threads --------------------------------------------------- */
@@ -52,7 +53,7 @@ static uint64_t identify_sender(struct wire_in *in, struct wire_stream *s,
 		/* The peer is right to send: it has shown the token it knows.
 		 * The one we gave it is under way. Raft repeats. */
 		wire_count(&w->counters.frames_dropped, 1);
-	} else if (in->stream == s) {
+	} else if (in->stream == s && !in->is_refused) {
 		refuse_frame(in);
 	}
 	thread_unlock(&w->lock);
@@ -116,7 +117,30 @@ static void on_broken(void *ctx, struct wire_stream *s, int rv)
 	thread_unlock(&in->wire->lock);
 }
 
+static void on_ready(void *ctx, struct wire_stream *s)
+{
+	struct wire_in *in = ctx;
+
+	thread_lock(&in->wire->lock);
+	if (in->stream == s)
+		in->is_ready = true;
+	thread_unlock(&in->wire->lock);
+}
+
+/* Nothing but a refusal is ever sent. */
+static void on_sent(void *ctx, struct wire_stream *s)
+{
+	struct wire_in *in = ctx;
+
+	thread_lock(&in->wire->lock);
+	if (in->stream == s)
+		wire_in_lose(in, true);
+	thread_unlock(&in->wire->lock);
+}
+
 static const struct wire_stream_events events = {
+	.ready = on_ready,
+	.sent = on_sent,
 	.received = on_received,
 	.broken = on_broken,
 };

@@ -9,6 +9,7 @@
  *   wire_in.c       what is dialed to us: one listener per channel
  *   wire_hello.c    the hello: packing, reading, judging (pure)
  *   wire_accept.c   what a hello that was read does to connections
+ *   wire_refusal.c  why a connection is refused, told to its dialer
  *   wire_watch.c    the thread that dials, and sees silence
  *   wire_stream.c   one connection: greeting and frames on nng's byte stream
  *   wire_listener.c one listening address
@@ -95,6 +96,9 @@ struct wire_known {
 	uint64_t recorded; /* its incarnation, as the owner has it */
 	enum wire_standing standing;
 	int64_t refused_us[WIRE_REFUSED__N]; /* the last report, by reason */
+	/* Why it refuses us, since when, and when it did so last; 0: never. */
+	struct wire_refusal refusal;
+	int64_t refusal_first_us, refusal_last_us;
 };
 
 /* The place of a peer. Only the owner writes peer and name, under wire.lock. */
@@ -112,6 +116,8 @@ struct wire_in {
 	struct wire_stream *stream;
 	int64_t added_us, heard_us;
 	bool is_accepted;
+	bool is_ready;     /* its greetings are through */
+	bool is_refused;   /* it ends when the reason has been sent */
 	bool awaits_proof; /* a good hello but for the token */
 	struct wire_link *link;
 	struct wire_hello hello;
@@ -232,6 +238,14 @@ void wire_in_lose(struct wire_in *in, bool is_silent);
 /* -- wire_accept.c --------------------------------------------------------- */
 /* A hello came in over this stream of a place. nng thread, no lock held. */
 void wire_accept(struct wire_in *in, struct wire_stream *s, struct bytes frame);
+
+/* -- wire_refusal.c: all under wire.lock ----------------------------------- */
+/* As wire_in_lose, after the dialer has been told why. */
+void wire_refusal_send(struct wire_in *in, const struct wire_verdict *v);
+/* A frame came back over what we dialed; nothing of it is trusted. */
+void wire_refusal_take(struct wire_out *o, struct bytes frame);
+void wire_refusal_note(struct wire_out *o, const char *reason,
+		       const char *text);
 
 /* -- wire_watch.c ---------------------------------------------------------- */
 void *wire_watch_main(void *wire);

@@ -15,6 +15,7 @@
 #include "base/rng.h"
 #include "cluster/wire/wire_address.h"
 #include "cluster/wire/wire_inner.h"
+#include "cluster/wire/wire_tls.h"
 
 /* A connection that lived shorter than this was no good (refused, wrong
  * certificate): the wait grows as if it had never been. */
@@ -132,10 +133,24 @@ static void on_sent(void *ctx, struct wire_stream *s)
 	thread_unlock(&o->lock);
 }
 
-/* Nothing comes this way from a peer; who sends all the same is none. */
+static bool is_current(struct wire_out *o, const struct wire_stream *s)
+{
+	thread_lock(&o->lock);
+	const bool is = o->stream == s && !o->is_stale;
+	thread_unlock(&o->lock);
+	return is;
+}
+
+/* Nothing comes this way but the reason why the connection is refused. */
 static bool on_received(void *ctx, struct wire_stream *s, struct bytes prefix,
 			struct blob *frame)
 {
+	struct wire_out *o = ctx;
+
+	thread_lock(&o->wire->lock);
+	if (is_current(o, s))
+		wire_refusal_take(o, blob_bytes(frame));
+	thread_unlock(&o->wire->lock);
 	blob_unref(frame);
 	wire_stream_break(s);
 	return true;
@@ -177,10 +192,25 @@ static void lose_stream(struct wire_out *o)
 	o->redial_us = now_us + wait_us(o);
 }
 
+/* TLS ends a connection before any frame could say why. */
+static void note_handshake(struct wire_out *o, const struct wire_stream *s)
+{
+	thread_lock(&o->wire->lock);
+	if (is_current(o, s))
+		wire_refusal_note(
+			o, "certificate",
+			"the TLS handshake fails: each node's tls.cert must be "
+			"valid now, name that node and this cluster, and be "
+			"signed by an authority in the other node's tls.ca");
+	thread_unlock(&o->wire->lock);
+}
+
 static void on_broken(void *ctx, struct wire_stream *s, int rv)
 {
 	struct wire_out *o = ctx;
 
+	if (wire_tls_is_refusal(rv))
+		note_handshake(o, s);
 	thread_lock(&o->lock);
 	if (o->stream == s)
 		lose_stream(o);

@@ -40,13 +40,20 @@ static void refuse_stranger(struct wire *w, struct wire_in *in)
 				 "a connection said no hello within %d ms",
 				 LIMIT_HELLO_MS);
 	wire_report_refused(w, in->link, 0, in->channel, &v);
-	wire_in_lose(in, false);
+	if (in->awaits_proof)
+		wire_refusal_send(in, &v);
+	else
+		wire_in_lose(in, false);
 }
 
 static void look_at_in(struct wire *w, struct wire_in *in, int64_t now_us)
 {
 	if (!in->is_accepted) {
-		if (is_older_than(in->added_us, now_us, LIMIT_HELLO_MS))
+		if (!is_older_than(in->added_us, now_us, LIMIT_HELLO_MS))
+			return;
+		if (in->is_refused)
+			wire_in_lose(in, true);
+		else
 			refuse_stranger(w, in);
 		return;
 	}

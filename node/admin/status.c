@@ -161,6 +161,7 @@ static void fill_self(struct admin *admin, Synod__Admin__NodeStatus *s)
 	fill_process(admin, s);
 	fill_fitness(admin, self, s);
 	s->shunned_by = admin->run->fitness.shunned_by;
+	s->refusal = admin->run->fitness.refusal;
 	s->unresolved = admin->run->fitness.unresolved;
 	s->secrets_lost = admin->ground->custody.lost;
 	s->is_rewrite_due = admin->ground->custody.is_rewrite_due;

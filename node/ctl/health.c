@@ -50,7 +50,14 @@ static bool is_any_down(const struct view *v)
 
 static void judge_shunned(struct health *h, const Synod__Admin__NodeStatus *s)
 {
-	if (s->shunned_by[0])
+	if (s->refusal[0])
+		health_add(
+			h, HEALTH_WARN,
+			"journalctl -u synodd -g refused_by_peer  # on the "
+			"refused node; correct its node file, certificate or "
+			"data directory, and restart it",
+			"%.63s is refused by %.400s", s->name, s->refusal);
+	else if (s->shunned_by[0])
 		health_add(h, HEALTH_WARN, ask_the_refuser,
 			   "%s is refused by nodes that run, or they do not "
 			   "reach it at %.100s: %.200s",

@@ -200,6 +200,30 @@ bool fitness_is_misplaced(struct running *run, const struct member *m,
 }
 
 /* -- peers ----------------------------------------------------------------- */
+static void look_at_refusals(struct running *run)
+{
+	const struct members *m = &run->ground->members;
+	char *known = run->fitness.refusal, text[FITNESS_REFUSAL_BYTES];
+	struct wire_refusal r;
+
+	for (size_t i = 0; i < m->n; i++) {
+		const char *name = m->list[i].name;
+
+		if (!wire_refusal_of(run->ground->wire, m->list[i].facts.id,
+				     &r))
+			continue;
+		snprintf(text, sizeof text, "%.63s (%s): %s", name, r.reason,
+			 r.text);
+		if (strcmp(text, known) != 0)
+			log_event(LOG_ERROR, "refused_by_peer",
+				  "peer=%s reason=%s text=%s", name,
+				  LOG_Q(r.reason), LOG_Q(r.text));
+		snprintf(known, FITNESS_REFUSAL_BYTES, "%s", text);
+		return;
+	}
+	known[0] = '\0';
+}
+
 static void look_at_peers(struct running *run)
 {
 	struct fitness *c = &run->fitness;
@@ -213,7 +237,7 @@ static void look_at_peers(struct running *run)
 		if (!wire_has_address(run->ground->wire, m->facts.id))
 			add_name(c->unresolved, m->name);
 	}
-	if (!was_said && c->shunned_by[0])
+	if (!was_said && c->shunned_by[0] && !c->refusal[0])
 		log_event(
 			LOG_WARN, "peers_do_not_speak", "members=%s why=%s",
 			LOG_Q(c->shunned_by),
@@ -261,6 +285,7 @@ void fitness_turn(struct running *run, bool is_transferring, int64_t now_us)
 	run->fitness.look_us = now_us + LOOK_US;
 	look_at_disk(run);
 	look_at_handshakes(run, now_us);
+	look_at_refusals(run);
 	look_at_peers(run);
 	if (!run->ground->replica)
 		return;

@@ -18,6 +18,7 @@ struct member;
 struct running;
 
 enum { FITNESS_NAMES_BYTES = LIMIT_NODES * (LIMIT_NAME_BYTES + 2) + 1 };
+enum { FITNESS_REFUSAL_BYTES = 400 };
 
 struct fitness {
 	Synod__Peer__Fitness told; /* its texts are borrowed */
@@ -26,10 +27,12 @@ struct fitness {
 	char address[CONFIG_VALUE_TEXT_MAX];
 	char shunned_by[FITNESS_NAMES_BYTES]; /* does not travel */
 	char unresolved[FITNESS_NAMES_BYTES]; /* nor does this */
-	uint64_t n_auth_failures;             /* at the last look */
-	int64_t auth_failed_us; /* when they last grew; 0: never */
-	int64_t look_us;        /* not before */
-	int64_t hand_over_us;   /* likewise */
+	/* Nor this: "n1 (cluster): ...", of the first peer that refuses us. */
+	char refusal[FITNESS_REFUSAL_BYTES];
+	uint64_t n_auth_failures; /* at the last look */
+	int64_t auth_failed_us;   /* when they last grew; 0: never */
+	int64_t look_us;          /* not before */
+	int64_t hand_over_us;     /* likewise */
 };
 
 /* Once the node file is read. */

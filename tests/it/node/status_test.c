@@ -240,7 +240,7 @@ static void test_a_majority_without_data_is_promised_nothing(void **state)
 	fleet_close(f);
 }
 
-static void test_who_is_refused_says_where_to_look(void **state)
+static void test_who_is_refused_says_why(void **state)
 {
 	struct fleet *f = fleet_of(2, NULL);
 	struct err e = {0};
@@ -249,11 +249,10 @@ static void test_who_is_refused_says_where_to_look(void **state)
 
 	must(fleet_start_all(f, &e), &e);
 
-	operator_wait(f, 1, status, "n2 is refused by nodes that run");
-	operator_expect("wire_refused");
-	assert_null(strstr(operator_seen(), "systemctl start"));
-	assert_true(
-		file_says(fleet_log(f, 1), "peers_do_not_speak members=n1"));
+	operator_wait(f, 1, status,
+		      "n2 is refused by n1 (cluster): n2 belongs to another");
+	assert_true(file_says(fleet_log(f, 1),
+			      "refused_by_peer peer=n1 reason=cluster"));
 	assert_true(file_says(fleet_log(f, 0), "event=wire_refused"));
 	fleet_kill(f, 0);
 	operator_wait(f, 1, status, "systemctl start synodd  # on n1");
@@ -348,7 +347,7 @@ int main(void)
 			test_a_certificate_of_another_authority_is_named),
 		cmocka_unit_test(
 			test_a_majority_without_data_is_promised_nothing),
-		cmocka_unit_test(test_who_is_refused_says_where_to_look),
+		cmocka_unit_test(test_who_is_refused_says_why),
 		cmocka_unit_test(test_a_node_without_a_quorum_logs_it_once),
 		cmocka_unit_test(
 			test_a_test_that_logs_in_ends_what_was_believed),

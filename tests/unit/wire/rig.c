@@ -211,6 +211,19 @@ void rig_expect(struct rig_node *n, int kind, uint64_t peer,
 	wire_note_free(rig_wait(n, kind, peer, channel));
 }
 
+void rig_expect_refusal(struct rig_node *node, uint64_t peer, const char *text)
+{
+	enum { NAP_MS = 20, NAPS = 3000 };
+	const struct timespec nap = {.tv_nsec = NAP_MS * 1000000L};
+	struct wire_refusal r;
+
+	for (int i = 0; !wire_refusal_of(node->wire, peer, &r); i++) {
+		assert_true(i < NAPS);
+		nanosleep(&nap, NULL);
+	}
+	assert_non_null(strstr(r.text, text));
+}
+
 void rig_join(struct rig_node *a, struct rig_node *b)
 {
 	for (int c = 0; c < WIRE__CHANNELS; c++) {

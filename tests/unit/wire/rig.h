@@ -48,6 +48,8 @@ bool rig_has(struct rig_node *node, int kind, uint64_t peer);
 /* Wait for a note and free it. */
 void rig_expect(struct rig_node *node, int kind, uint64_t peer,
 		enum wire_channel channel);
+/* Wait until the node knows that this peer refuses it, with the text. */
+void rig_expect_refusal(struct rig_node *node, uint64_t peer, const char *text);
 /* Wait until both channels are up from a to b and b has accepted a. */
 void rig_join(struct rig_node *a, struct rig_node *b);
 /* Open the first n, and join each with each. */

@@ -61,6 +61,7 @@ static void test_other_cluster_is_refused(void **state)
 	expect_refused(&nodes[0], 3, "another cluster");
 	/* And the stranger refuses us. */
 	expect_refused(&nodes[2], 1, "another cluster");
+	rig_expect_refusal(&nodes[2], 1, "n3 belongs to another cluster");
 	assert_false(rig_has(&nodes[0], NOTE_WIRE_HELLO, 3));
 	close_three(nodes);
 }
@@ -90,6 +91,7 @@ static void test_our_own_id_is_refused(void **state)
 	nodes[2].cfg.hello.node_id = 1;
 	rig_open(&nodes[2]);
 	expect_refused(&nodes[0], 1, "the id of this node");
+	rig_expect_refusal(&nodes[2], 1, "two nodes share a name");
 	close_three(nodes);
 }
 
@@ -115,6 +117,7 @@ static void test_other_incarnation_is_refused(void **state)
 	(void)wire_send(nodes[2].wire, 1, WIRE_RAFT, rig_frame(666, 64));
 	expect_refused(&nodes[0], 3, "another data directory");
 	assert_false(rig_has(&nodes[0], NOTE_WIRE_FRAME, 3));
+	rig_expect_refusal(&nodes[2], 1, "another data directory");
 	close_three(nodes);
 }
 
@@ -151,6 +154,9 @@ static void test_copied_directory_is_refused(void **state)
 	rig_make_double(&copy, &nodes[1]);
 	rig_open(&copy);
 	expect_refused(&nodes[0], 2, "two processes speak as n2");
+	rig_expect_refusal(&copy, 1, "two processes speak as n2");
+	assert_false(
+		wire_refusal_of(nodes[1].wire, 1, &(struct wire_refusal){0}));
 	/* The older one goes on. */
 	expect_talk(&nodes[1], &nodes[0]);
 	assert_false(rig_has(&nodes[0], NOTE_WIRE_HELLO, 2));

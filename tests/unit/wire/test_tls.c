@@ -140,7 +140,7 @@ static void test_restarted_peer_proves_itself_again(void **state)
 
 /* What a node with a wrong certificate must not reach. Given: it opens; then:
  * neither side hears the other, and the right peer comes in all the same. */
-static void expect_shut_out(struct rig_node nodes[3])
+static void expect_shut_out(struct rig_node nodes[3], const char *why)
 {
 	rig_open(&nodes[0]);
 	rig_open(&nodes[1]);
@@ -148,6 +148,8 @@ static void expect_shut_out(struct rig_node nodes[3])
 	rig_join(&nodes[0], &nodes[2]);
 	rig_join(&nodes[2], &nodes[0]);
 	expect_talk(&nodes[0], &nodes[2]);
+	if (why)
+		rig_expect_refusal(&nodes[1], 1, why);
 	/* Some dozens of attempts by now. */
 	assert_false(rig_has(&nodes[0], NOTE_WIRE_HELLO, 2));
 	assert_false(rig_has(&nodes[0], NOTE_WIRE_UP, 2));
@@ -163,7 +165,7 @@ static void test_foreign_ca_is_shut_out(void **state)
 
 	make_tls(nodes, 3);
 	nodes[1].cfg.tls = certs_tls(&certs, "foreign", "alien");
-	expect_shut_out(nodes);
+	expect_shut_out(nodes, "the TLS handshake fails");
 }
 
 /* n2 runs with the certificate of n3. Loading it is refused, so it claims the
@@ -204,7 +206,7 @@ static void test_plain_tcp_does_not_enter(void **state)
 
 	make_tls(nodes, 3);
 	nodes[1].cfg.tls = (struct wire_tls){0};
-	expect_shut_out(nodes);
+	expect_shut_out(nodes, NULL);
 }
 
 static void test_listener_with_a_wrong_name_is_not_believed(void **state)
@@ -215,7 +217,7 @@ static void test_listener_with_a_wrong_name_is_not_believed(void **state)
 	/* At the address of n2 sits a node of the same CA, but it is n3. */
 	snprintf(nodes[1].self.name, sizeof nodes[1].self.name, "n3");
 	nodes[1].cfg.tls = certs_tls(&certs, "ca", "n3");
-	expect_shut_out(nodes);
+	expect_shut_out(nodes, "n3 claims the id of n2");
 }
 
 static void test_new_certificates_serve_new_connections(void **state)
