@@ -2,7 +2,8 @@
 
     kinesis_proxy.py PORT MOTO_PORT SEED
 
-It makes the stream "item". The file "records" has what boto3 has read from that
+It makes the stream "item" if that is missing.
+The file "records" has what boto3 has read from that
 so far, one a line, and "faults" what was refused. While there is a file
 "throttled", no record is taken.
 """
@@ -91,7 +92,8 @@ moto_lock = threading.Lock()
 kinesis = boto3.client("kinesis", endpoint_url=f"http://127.0.0.1:{MOTO_PORT}",
                        region_name="us-east-1", aws_access_key_id="id",
                        aws_secret_access_key="key")
-kinesis.create_stream(StreamName="item", ShardCount=3)
+if "item" not in kinesis.list_streams()["StreamNames"]:
+    kinesis.create_stream(StreamName="item", ShardCount=3)
 places = [kinesis.get_shard_iterator(StreamName="item", ShardId=shard["ShardId"],
                                      ShardIteratorType="TRIM_HORIZON")["ShardIterator"]
           for shard in kinesis.list_shards(StreamName="item")["Shards"]]
