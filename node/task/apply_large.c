@@ -133,11 +133,16 @@ int large_piece(struct apply *a, struct err *e)
 	struct group *g = &a->group;
 	struct task_entry entry;
 	uint64_t upto;
+	/* The target ends a transaction that is idle for 10 s. Where few rows
+	 * of a long stretch of the log are ours, a short piece keeps it open.
+	 */
+	enum { PIECE_US = 2000000 };
 
 	if (sweeps_first(a, e))
 		return e->code;
+	const int64_t end_us = apply_now(a) + PIECE_US;
 	while (g->at < a->large.end && !group_is_full(g) &&
-	       !sweeps_are_first(&a->rebuild)) {
+	       apply_now(a) < end_us && !sweeps_are_first(&a->rebuild)) {
 		int rc = a->ports->next_entry(a->ports->ctx, g->at, &entry,
 					      &upto, e);
 
