@@ -209,6 +209,20 @@ static struct statement read_drop(struct bytes at)
 	return accept_word(&at, "index") ? read_drop_index(at) : nothing;
 }
 
+/* Behind CREATE TABLE. A query may call a function that writes to any table.
+ * VALUES also introduces the bounds of a partition. */
+static bool has_query(struct bytes at)
+{
+	struct token t;
+
+	while (next_token(&at, &t))
+		if (is_key_word(&t, "select") || is_key_word(&t, "table") ||
+		    (is_key_word(&t, "values") && !accept_word(&at, "less") &&
+		     !accept_word(&at, "in")))
+			return true;
+	return false;
+}
+
 static struct statement read_create(struct bytes at)
 {
 	bool is_anew = accept_word(&at, "or") && accept_word(&at, "replace");
@@ -219,7 +233,7 @@ static struct statement read_create(struct bytes at)
 	if (ends_with(at, " START TRANSACTION"))
 		return (struct statement){.kind = STATEMENT_BEGIN};
 	/* Else its rows come as rows, and the text lacks the query. */
-	if (has_word(at, "select"))
+	if (has_query(at))
 		return (struct statement){.kind = STATEMENT_CHANGE};
 	return is_anew ? of_tables(STATEMENT_REPLACE, at, is_temporary)
 		       : nothing;

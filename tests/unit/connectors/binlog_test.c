@@ -277,6 +277,26 @@ static void test_statement_names_its_tables(void **state)
 	expect_names("set statement max_statement_time = 1 for delete from t",
 		     STATEMENT_CHANGE, "");
 	expect_names("create table u as select f()", STATEMENT_CHANGE, "");
+	static const char *const queries[] = {
+		"create table u as values (f())",
+		"create temporary table u (a int) (values row(f()))",
+		"create table u as with w as (values (f())) table w",
+		"create table u table v",
+		"select d.f()",
+		"do f()",
+		"set @a = f()",
+		"call p()",
+		"with w as (select f()) update t, w set a = 1",
+		"values (f())",
+		"table v"};
+	for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
+		expect_names(queries[i], STATEMENT_CHANGE, "");
+	expect_names("create table u (a int, `table` int) partition by range "
+		     "(a) (partition p values less than (1))",
+		     STATEMENT_OTHER, "");
+	expect_names("create table u (a int) partition by list (a) (partition "
+		     "p values in (1))",
+		     STATEMENT_OTHER, "");
 	expect_names("create view v as select 1", STATEMENT_OTHER, "");
 	expect_names("invent t", STATEMENT_CHANGE, "");
 	assert_true(statement_of("alter table t add foreign key (a) references "
