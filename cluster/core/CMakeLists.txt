@@ -45,6 +45,7 @@ synod_room(synod_core
     ledger/conflict/clash.c
     ledger/conflict/clash_resolve.c
     ledger/conflict/fight.c
+    ledger/conflict/initial.c
     ledger/conflict/journal.c
     ledger/conflict/kind.c
     ledger/conflict/merge.c
@@ -68,6 +69,7 @@ synod_room(synod_core
     ledger/heal/restored.c
     ledger/heal/testimony.c
     ledger/heal/testimony_verdict.c
+    ledger/heal/uncaptured.c
     ledger/letter/chain.c
     ledger/letter/last.c
     ledger/letter/letter.c

@@ -7,6 +7,7 @@
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/testimony.h"
+#include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/part/part.h"
@@ -76,7 +77,8 @@ static bool survey_batch(const struct catalog *catalog, connection_set source,
 
 	change_reader_init(&r, changes);
 	while ((rc = change_next_txn(&r, &txn)) > 0) {
-		s->has_more |= txn.kind == TXN_ECHO;
+		s->has_more |=
+			txn.kind == TXN_ECHO || txn.kind == TXN_OVERWRITTEN;
 		if (survey_txn(catalog, source, txn.kind, &r, s) < 0)
 			return false;
 		if (txn.kind == TXN_SEGMENT && r.in.at != r.in.end)
@@ -139,6 +141,41 @@ static void take_past(struct ledger_turn *t, struct ledger_claim *c)
 	testimony_take(t, verdict_load(t, c->told->key), c);
 }
 
+/* The source may hold writes that were not captured. True: the claim was such a
+ * write, and is resolved. */
+static bool take_uncaptured(struct ledger_turn *t, struct row *r,
+			    struct ledger_claim *c, struct change *widened)
+{
+	const struct uncaptured_row found = {.connection_id = c->maker,
+					     .image = c->image};
+
+	if (!c->is_read && uncaptured_widen(t, r, c, widened))
+		c->told = widened;
+	c->is_uncaptured = c->is_read && c->origin == ORIGIN_HEAL;
+	/* A change in flight would win over a row that was only read. */
+	return c->is_uncaptured && r->is_known && !r->is_read &&
+	       !(r->has & catalog_bit(c->maker)) &&
+	       !letter_parked_at(t->w->kv, c->maker, c->told->table_id,
+				 c->told->key) &&
+	       uncaptured_take(t, r, &found);
+}
+
+static void take_overwritten(struct ledger_turn *t, uint32_t source_id,
+			     const struct change *c)
+{
+	turn_emit(t, 0, (struct bytes){0});
+	if (!t->table->is_two_way || !is_read(c) || c->key.len == 0)
+		return;
+	t->m->image.len = 0;
+	const struct uncaptured_row found = {
+		.connection_id = source_id, .image = image_of(&t->m->image, c)};
+	struct row *r = verdict_load(t, c->key);
+
+	/* Otherwise a trigger wrote it, and no change of ours. */
+	if (row_last(r, source_id))
+		uncaptured_take(t, r, &found);
+}
+
 static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 			   const struct change *c, const struct change_txn *txn)
 {
@@ -182,7 +219,11 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		t->served = 0;
 		replay_withdraw(t, r, source_id, c->key);
 	}
-	if (t->table->parts)
+	struct change widened;
+	if (uncaptured_is_possible(t, source_id) &&
+	    take_uncaptured(t, r, &claim, &widened))
+		turn_emit(t, 0, (struct bytes){0});
+	else if (t->table->parts)
 		rival_claim(t, r, &claim);
 	else
 		batch_claim(t, r, &claim);
@@ -302,6 +343,8 @@ static void take_batch_change(struct ledger_turn *t, uint32_t source_id,
 		take_old(t, source_id, c);
 	else if (txn->kind == TXN_LOST)
 		lost_take(t, source_id, c);
+	else if (txn->kind == TXN_OVERWRITTEN)
+		take_overwritten(t, source_id, c);
 	else if (c->op == CHANGE_UNREAD)
 		unread_take(t, source_id, c);
 	else if (!t->table->is_two_way || c->op == CHANGE_MOVE ||
@@ -328,8 +371,11 @@ static void take_echo(struct ledger_turn *t, uint32_t source_id,
 	if (t->estate)
 		t->estate->unseen &= ~catalog_bit(source_id);
 	t->l->figures.n_echoes++;
-	if (txn->applied_index > memory_seen(t->m, txn->task_id))
+	if (txn->applied_index > memory_seen(t->m, txn->task_id)) {
+		difference_settle_overwritten(t, txn->task_id,
+					      txn->applied_index);
 		omitted_take(t, txn->task_id, txn->applied_index);
+	}
 	if (!memory_see(t->l, t->w->kv, txn->task_id, txn->applied_index))
 		return;
 	difference_settle(t, txn->task_id, txn->applied_index);
@@ -439,6 +485,8 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 				   .time_us = c->time_us,
 				   .is_clock_off = c->is_clock_off,
 				   .is_unchecked = c->is_unchecked,
+				   .resyncing_ids = c->resyncing_ids,
+				   .n_resyncing = c->n_resyncing_ids,
 				   .omitted = codec_bytes(c->kept)};
 	struct survey s = {0};
 	struct bytes to = {0};

@@ -99,7 +99,9 @@ struct ledger_turn {
 	bool is_unchecked; /* its deletes took nothing along at their source */
 	bool is_restoring; /* its source may lack rows that the table had */
 	bool has_lost;     /* TXN_LOST came in this entry */
-	struct bytes omitted; /* of the batch: proto/omitted.h */
+	struct bytes omitted;          /* of the batch: proto/omitted.h */
+	const uint32_t *resyncing_ids; /* of the batch */
+	size_t n_resyncing;
 	struct doubt_notes notes;
 	struct ledger_estate *estate; /* NULL: nothing is being taken over */
 };
@@ -115,6 +117,7 @@ struct ledger_claim {
 	struct bytes image;        /* borrowed */
 	const struct change *told; /* the change as its source told it; NULL */
 	bool is_judged;            /* authorities of its fields were heard */
+	bool is_uncaptured;        /* found, not captured: heal/uncaptured.h */
 };
 
 /* -- ledger.c -------------------------------------------------------------- */
@@ -184,9 +187,11 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 /* The head goes to the mask; once more. */
 void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask);
 void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask);
-/* Two initial rows: true when the head stays. */
-bool verdict_initial(struct ledger_turn *t, struct row *r,
-		     const struct ledger_claim *c);
+/* Two rows that were read. The caller sends the one that wins; a merged one is
+ * the head already. */
+enum initial_winner { INITIAL_HEAD, INITIAL_CLAIM, INITIAL_MERGED };
+enum initial_winner verdict_initial(struct ledger_turn *t, struct row *r,
+				    const struct ledger_claim *c);
 
 /* The stamp of the claim when it is the head. */
 int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c);
@@ -282,6 +287,9 @@ void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index);
 /* -- heal/difference.c --------------------------------------------------- */
 /* Differences of this task that waited for the echo. */
 void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen);
+/* Before the echo counts: the rows that its transaction overwrote. */
+void difference_settle_overwritten(struct ledger_turn *t, uint32_t task_id,
+				   uint64_t applied);
 void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id);
 void difference_images(struct bytes record, image_visit visit, void *ctx);
 

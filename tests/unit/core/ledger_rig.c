@@ -258,6 +258,8 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 	b.kept.len = r->omitted.len;
 	b.restoring_ids = &r->restoring_id;
 	b.n_restoring_ids = r->restoring_id != 0;
+	b.resyncing_ids = &r->resyncing_id;
+	b.n_resyncing_ids = r->resyncing_id != 0;
 	for (size_t i = 0; i < w->cargo.n; i++)
 		value_buf_put(&names, w->cargo.items[i].digest,
 			      FINGERPRINT_BYTES);

@@ -37,6 +37,7 @@ struct rig {
 	size_t n_log, cap_log;
 	struct value_buf omitted; /* for the next batch: proto/omitted.h */
 	uint32_t restoring_id;    /* likewise all batches: a table, or 0 */
+	uint32_t resyncing_id;    /* likewise */
 	/* Notes are so large that changes only name them (proto/cargo.h). */
 	bool has_cargo;
 	struct depot depot;

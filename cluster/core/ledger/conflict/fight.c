@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/credits.h"
@@ -52,9 +53,15 @@ static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 		return told_base(t, c->told);
 	if (r->is_known && (r->has & bit))
 		return image_is_row(r->image) ? r->image : (struct bytes){0};
+	/* Other sides have versions on record for heal/uncaptured.h alone. */
+	if (t->w->level >= LEVEL_UNCAPTURED && !(t->table->silent & bit))
+		return (struct bytes){0};
 	for (size_t i = 0; i < r->n_olds; i++)
 		if (r->olds[i].mask & bit)
-			return r->olds[i].image;
+			return t->w->level < LEVEL_UNCAPTURED ||
+					       image_is_row(r->olds[i].image)
+				       ? r->olds[i].image
+				       : (struct bytes){0};
 	return (struct bytes){0};
 }
 
@@ -161,44 +168,64 @@ struct bytes fight_credit_answer(struct ledger_turn *t, const struct row *r,
 }
 
 /* -- the head changes ------------------------------------------------------ */
+/* The head is about to become an earlier version. */
+static void remember_head(const struct ledger_turn *t, struct row *r,
+			  connection_set successor)
+{
+	const connection_set tracked = uncaptured_tracked(t);
+	const struct row_old old = {
+		r->index, r->has & (t->table->silent | tracked) & ~successor,
+		r->image};
+
+	if (r->is_known && tracked)
+		row_remember_exactly(r, &old);
+	else if (r->is_known && is_merging(t) && t->table->silent &&
+		 image_is_row(r->image))
+		row_remember(r, &old);
+}
+
 void fight_follow(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c)
 {
-	connection_set bit = maker_bit(c->maker);
-	connection_set others = r->has & t->table->silent & ~bit;
+	const connection_set bit = maker_bit(c->maker);
+	struct bytes base = {0}, credits = {0};
 
-	if (!is_merging(t))
-		return;
-	struct bytes base = base_of(t, r, c);
-	struct bytes credits = {0};
-	if (base.len && !stranger_is(t, r, c, base))
-		credits = credit_claim(t, r, c, base);
-	r->credits = stranger_carry(t, r, c, credits);
-	if (r->is_known && t->table->silent && image_is_row(r->image))
-		row_remember(r, &(struct row_old){r->index, others, r->image});
-	row_remember(r, &(struct row_old){.mask = bit});
+	if (is_merging(t)) {
+		base = base_of(t, r, c);
+		if (base.len && !stranger_is(t, r, c, base))
+			credits = credit_claim(t, r, c, base);
+		r->credits = stranger_carry(t, r, c, credits);
+	}
+	uncaptured_track(t, r, c, base);
+	remember_head(t, r, bit);
+	if (is_merging(t) || t->w->level >= LEVEL_UNCAPTURED)
+		row_remember(r, &(struct row_old){.mask = bit});
 }
 
 /* The claim's maker has its own row, and that is not the head. */
 static void remember_claim(struct ledger_turn *t, struct row *r,
 			   const struct ledger_claim *c, struct bytes base)
 {
-	connection_set bit = maker_bit(c->maker);
+	const bool is_of_all = t->w->level >= LEVEL_UNCAPTURED;
+	struct row_old own = {ROW_OWN, maker_bit(c->maker), c->image};
 	struct value_buf buf = {0};
-	struct bytes image = c->image;
 
-	if (!(t->table->silent & bit))
+	if (!is_of_all && !(is_merging(t) && (t->table->silent & own.mask)))
 		return;
-	if (!image_is_whole(image) && base.len) {
-		image = image_overlay(&buf, base, image);
-		image = (struct bytes){
-			arena_copy(&t->m->arena, image.data, image.len),
-			image.len};
+	if (!image_is_whole(own.image) && base.len) {
+		const struct bytes whole = image_overlay(&buf, base, own.image);
+
+		own.image = (struct bytes){
+			arena_copy(&t->m->arena, whole.data, whole.len),
+			whole.len};
 	}
 	value_buf_free(&buf);
-	if (!image_is_row(image))
-		image = (struct bytes){0};
-	row_remember(r, &(struct row_old){ROW_OWN, bit, image});
+	if (is_of_all ? !image_is_whole(own.image) : !image_is_row(own.image))
+		own.image = (struct bytes){0};
+	if (uncaptured_tracked(t))
+		row_remember_exactly(r, &own);
+	else
+		row_remember(r, &own);
 }
 
 /* Each field is whose it came from. */
@@ -462,7 +489,7 @@ void fight_head(struct ledger_turn *t, struct row *r,
 		verdict_dismiss(t, r, c);
 	else
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
-	if (is_merging(t) && !(r->has & maker_bit(c->maker)))
+	if (!(r->has & maker_bit(c->maker)))
 		remember_claim(t, r, c, base);
 }
 

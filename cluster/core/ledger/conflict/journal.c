@@ -347,6 +347,14 @@ static void tell_reason(const struct ledger_turn *t, const struct row *r,
 
 	if (c->is_read)
 		snprintf(out, LEDGER_TEXT_MAX, "%s", v->reason);
+	else if (c->is_uncaptured || r->is_uncaptured)
+		snprintf(out, LEDGER_TEXT_MAX,
+			 "a write on %.63s was not captured and counts as the "
+			 "earlier one; decided by %.31s",
+			 catalog_name(t->w->catalog,
+				      c->is_uncaptured ? c->maker : r->maker,
+				      "a former connection"),
+			 v->rule);
 	else if (r->index > seen)
 		snprintf(out, LEDGER_TEXT_MAX,
 			 "made with entries up to %" PRIu64

@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/restored.h"
 #include "cluster/core/ledger/heal/testimony.h"
+#include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
@@ -135,6 +137,7 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 				     .is_insert = c->told && c->told->is_insert,
 				     .is_key_changed =
 					     c->told && c->told->is_key_changed,
+				     .is_uncaptured = c->is_uncaptured,
 				     .image = image});
 	if (is_lacking)
 		row_note(r, ROW_OWED, bit);
@@ -363,8 +366,8 @@ static bool is_rightly_lacking(struct ledger_turn *t, const struct row *r,
 	return !((homes.in | homes.unknown) & maker_bit(c->maker));
 }
 
-bool verdict_initial(struct ledger_turn *t, struct row *r,
-		     const struct ledger_claim *c)
+enum initial_winner verdict_initial(struct ledger_turn *t, struct row *r,
+				    const struct ledger_claim *c)
 {
 	struct policy_read head = {r->maker, r->origin,
 				   image_is_delete(r->image),
@@ -380,14 +383,20 @@ bool verdict_initial(struct ledger_turn *t, struct row *r,
 		policy_queue(&v, policy_one_number);
 	if (v.is_a_winner && is_rightly_lacking(t, r, c))
 		v.is_silent = true;
+	row_note(r, ROW_JUDGED, maker_bit(c->maker) | maker_bit(r->maker));
+	if (initial_merge(t, r, c, &v))
+		return INITIAL_MERGED;
 	r->n_open += v.is_open;
 	vvec_raise(&vector, c->maker, t->w->index);
-	row_note(r, ROW_JUDGED, maker_bit(c->maker) | maker_bit(r->maker));
 	if (!v.is_silent)
 		journal_add(t, r, c,
 			    &(struct journal_verdict){.verdict = &v,
 						      .vector = &vector});
-	return v.is_a_winner;
+	if (v.is_a_winner && (uncaptured_tracked(t) & maker_bit(c->maker)))
+		row_remember_exactly(r, &(struct row_old){ROW_OWN,
+							  maker_bit(c->maker),
+							  c->image});
+	return v.is_a_winner ? INITIAL_HEAD : INITIAL_CLAIM;
 }
 
 /* Who has the head and yet reads another row: it was written over while nobody
@@ -398,6 +407,26 @@ static bool is_unwatched_change(const struct ledger_turn *t,
 {
 	return (r->has & maker_bit(c->maker)) && image_is_whole(r->image) &&
 	       !is_head(t, r, c) && !clash_spares(t, r, c);
+}
+
+static void rank_reads(struct ledger_turn *t, struct row *r,
+		       const struct ledger_claim *c)
+{
+	const enum initial_winner winner = verdict_initial(t, r, c);
+	struct ledger_claim put = *c;
+
+	if (winner == INITIAL_CLAIM) {
+		put.is_own = false; /* as a PUT: it writes over the loser */
+		verdict_crown(t, r, &put, verdict_audience(t, r, c));
+	} else if (winner == INITIAL_HEAD) {
+		/* What is under way is a READ, which writes over nothing. */
+		row_note(r, ROW_LACKS, maker_bit(c->maker));
+		t->l->figures.n_reads_dropped++;
+		if (is_target(t, c->maker))
+			verdict_resend(t, r, maker_bit(c->maker));
+		else
+			withhold_claim(t, c);
+	}
 }
 
 /* A row that was there before, against whatever is in flight. */
@@ -413,24 +442,17 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 	if (is_unwatched_change(t, r, c)) {
 		winner.is_read = winner.is_own = false;
 		verdict_crown(t, r, &winner, verdict_audience(t, r, c));
-	} else if (!r->is_read || r->maker == c->maker || (r->has & bit) ||
-		   (r->judged & bit)) {
+	} else if (!r->is_read) {
+		if (!initial_merge_late(t, r, c, false))
+			drop_read(t, r, c);
+	} else if (r->maker == c->maker || ((r->has | r->judged) & bit)) {
 		drop_read(t, r, c);
 	} else if (is_head(t, r, c)) {
 		row_note(r, ROW_JUDGED, bit);
 		row_note(r, ROW_GOT, bit);
 		drop_read(t, r, c);
-	} else if (verdict_initial(t, r, c)) {
-		/* What is under way is a READ, which writes over nothing. */
-		row_note(r, ROW_LACKS, bit);
-		t->l->figures.n_reads_dropped++;
-		if (is_target(t, c->maker))
-			verdict_resend(t, r, bit);
-		else
-			withhold_claim(t, c);
 	} else {
-		winner.is_own = false; /* as a PUT: it writes over the loser */
-		verdict_crown(t, r, &winner, verdict_audience(t, r, c));
+		rank_reads(t, r, c);
 	}
 }
 
@@ -520,6 +542,16 @@ static bool proves_row(const struct ledger_turn *t,
 	return c->told->op == CHANGE_DELETE;
 }
 
+/* A change that was made without the head, a row that was read. */
+static void replace_read(struct ledger_turn *t, struct row *r,
+			 const struct ledger_claim *c)
+{
+	if (r->is_uncaptured)
+		uncaptured_resolve(t, r, c);
+	else if (!initial_merge_change(t, r, c))
+		verdict_crown(t, r, c, verdict_audience(t, r, c));
+}
+
 /* -- a claim --------------------------------------------------------------- */
 void verdict_claim(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c)
@@ -548,7 +580,7 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 	else if (image_is_same(r->image, c->image) && !fight_is_sum(t, r, c))
 		join_head(t, r, c);
 	else if (r->is_read)
-		verdict_crown(t, r, c, verdict_audience(t, r, c));
+		replace_read(t, r, c);
 	else
 		fight_head(t, r, c);
 	turn_save(t, r);

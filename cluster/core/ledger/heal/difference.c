@@ -4,18 +4,24 @@
  * A target tells of it before it applies the entry, so a change that was made
  * there before may still be on its way: then the two are no initial rows any
  * more. So the difference waits ("g", task, entry, ordinal) until the target is
- * seen to have applied that entry; all that came before is here by then. */
+ * seen to have applied that entry; all that came before is here by then.
+ *
+ * A row that a change is about to overwrite (uncaptured.h) waits in the same
+ * way, and is settled just before the echo of that change counts. */
 #include <string.h>
 
 #include "base/check.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
+#include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/heal/restored.h"
 #include "cluster/core/ledger/heal/testimony.h"
+#include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 
 static struct key waiting_key(uint32_t task_id, uint64_t index,
 			      uint32_t ordinal)
@@ -25,6 +31,14 @@ static struct key waiting_key(uint32_t task_id, uint64_t index,
 	key_u64(&key, index);
 	key_u32(&key, ordinal);
 	return key;
+}
+
+/* In the key of an overwritten row; no ordinal reaches it. */
+#define OVERWRITTEN_BIT (UINT32_C(1) << 31)
+
+static uint32_t ordinal_of(const Synod__Command__Difference *c)
+{
+	return c->ordinal | (c->is_overwritten ? OVERWRITTEN_BIT : 0);
 }
 
 /* As it was told, and at which entry. Both images are ours to keep until the
@@ -75,7 +89,13 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 		turn_save(t, r);
 		return;
 	}
-	if (!r->is_read || r->maker == target_id || (r->judged & bit))
+	if (!r->is_read) {
+		if (d->origin == ORIGIN_LOAD &&
+		    initial_merge_late(t, r, &claim, true))
+			turn_save(t, r);
+		return;
+	}
+	if (r->maker == target_id || (r->judged & bit))
 		return;
 	/* What a heal found, and a mere question, go in front of any offer. */
 	if (testimony_answer(t, r, &claim) ||
@@ -91,15 +111,42 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 		turn_save(t, r);
 		return;
 	}
-	if (verdict_initial(t, r, &claim)) {
+	const enum initial_winner winner = verdict_initial(t, r, &claim);
+
+	if (winner == INITIAL_HEAD) {
 		row_note(r, ROW_LACKS, bit);
 		verdict_resend(t, r, bit);
-	} else {
+	} else if (winner == INITIAL_CLAIM) {
 		/* To its own side, too: what came behind the READ may have
 		 * been written over it there, or is under way. */
 		verdict_crown(t, r, &claim, t->table->targets);
 	}
 	if (t->table->is_two_way)
+		turn_save(t, r);
+}
+
+/* The apply task reports in doubt; the capture knows whether it missed writes.
+ */
+static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
+			       const struct difference *d)
+{
+	const struct change came = image_decode(d->came);
+	const struct uncaptured_row found = {target_id, d->existing, &came,
+					     d->index};
+	const struct ledger_claim initial = {.maker = target_id,
+					     .ordinal = t->ordinal,
+					     .is_read = true,
+					     .image = d->existing};
+	const bool is_possible = uncaptured_is_possible(t, target_id);
+
+	if (!is_possible && d->origin != ORIGIN_LOAD)
+		return;
+	struct row *r = verdict_load(t, came.key);
+
+	if (is_possible)
+		uncaptured_take(t, r, &found);
+	else if (r->is_known && !r->is_read &&
+		 initial_merge_late(t, r, &initial, came.has_before))
 		turn_save(t, r);
 }
 
@@ -132,7 +179,6 @@ static void wait_for_echo(struct ledger *l, const struct ledger_world *w,
 
 	write_record(buf, c);
 	key_put(w->kv, *key, value_buf_view(buf));
-	l->memory->counts.n_waiting++;
 }
 
 /* A copy in buf of an image as versions keep it. */
@@ -145,7 +191,8 @@ static struct bytes copy_image(struct value_buf *buf, struct bytes whole)
 }
 
 static void settle_difference(struct ledger_turn *t, uint32_t target_id,
-			      struct bytes value, uint64_t index)
+			      struct bytes value, uint64_t index,
+			      bool is_overwritten)
 {
 	struct value_buf came = {0}, existing = {0};
 	struct value_reader in = value_reader(value);
@@ -153,7 +200,13 @@ static void settle_difference(struct ledger_turn *t, uint32_t target_id,
 
 	t->time_us = value_read_zigzag(&in);
 	struct difference d = {.index = index};
-	d.came = copy_image(&came, value_read_bytes(&in));
+	const struct bytes delivered = value_read_bytes(&in);
+
+	/* The old values of a change say what the target should have had. */
+	if (is_overwritten)
+		value_buf_set(&came, delivered);
+	d.came = is_overwritten ? value_buf_view(&came)
+				: copy_image(&came, delivered);
 	d.existing = copy_image(&existing, value_read_bytes(&in));
 	d.origin = (enum policy_origin)value_read_varint(&in);
 	CHECK(!in.is_bad && !change_decode(d.came, &c));
@@ -162,7 +215,10 @@ static void settle_difference(struct ledger_turn *t, uint32_t target_id,
 	 */
 	if (t->table && t->table->is_current) {
 		t->others = t->table->targets & ~catalog_bit(target_id);
-		decide_difference(t, target_id, &d);
+		if (is_overwritten)
+			decide_overwritten(t, target_id, &d);
+		else
+			decide_difference(t, target_id, &d);
 	}
 	value_buf_free(&came);
 	value_buf_free(&existing);
@@ -183,7 +239,8 @@ static bool next_waiting(const struct kv *kv, struct key *at, uint64_t seen,
 	return true;
 }
 
-void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen)
+static void settle_waiting(struct ledger_turn *t, uint32_t task_id,
+			   uint64_t seen, bool is_overwritten)
 {
 	const struct kv *kv = t->w->kv;
 	int64_t time_us = t->time_us;
@@ -193,12 +250,31 @@ void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen)
 		return;
 	struct key at = key_of_u32(KEY_DIFFERENCE, task_id);
 	while (next_waiting(kv, &at, seen, &value)) {
-		settle_difference(t, task_connection(task_id), value,
-				  get_u64_be(at.data + 5));
+		const uint64_t index = get_u64_be(at.data + 5);
+
+		if (is_overwritten &&
+		    !(key_get_u32(key_bytes(&at), 13) & OVERWRITTEN_BIT)) {
+			at = waiting_key(task_id, index, OVERWRITTEN_BIT);
+			continue;
+		}
+		settle_difference(t, task_connection(task_id), value, index,
+				  is_overwritten);
 		key_del(kv, at);
 		t->m->counts.n_waiting--;
 	}
 	t->time_us = time_us;
+}
+
+void difference_settle_overwritten(struct ledger_turn *t, uint32_t task_id,
+				   uint64_t applied)
+{
+	if (t->w->level >= LEVEL_UNCAPTURED)
+		settle_waiting(t, task_id, applied, true);
+}
+
+void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen)
+{
+	settle_waiting(t, task_id, seen, false);
 }
 
 void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id)
@@ -237,38 +313,47 @@ static bool are_of_one_row(struct bytes a, struct bytes b)
 static bool take_difference(struct ledger *l, const struct ledger_world *w,
 			    const Synod__Command__Difference *c)
 {
-	const unsigned there = 1U << CHANGE_READ | 1U << CHANGE_PUT;
-	const unsigned read = there | 1U << CHANGE_ABSENT;
+	const unsigned row = 1U << CHANGE_READ | 1U << CHANGE_PUT;
+	const unsigned read = row | 1U << CHANGE_ABSENT;
+	const unsigned change =
+		1U << CHANGE_PUT | 1U << CHANGE_PATCH | 1U << CHANGE_DELETE;
 	struct bytes came = codec_bytes(c->change);
 	struct bytes existing = codec_bytes(c->existing);
 	const struct catalog_table *table;
-	struct key key = waiting_key(c->task_id, c->index, c->ordinal);
+	struct key key = waiting_key(c->task_id, c->index, ordinal_of(c));
 	uint32_t target_id = task_connection(c->task_id);
 	struct bytes old;
 
 	if (task_kind(c->task_id) != TASK_APPLY ||
 	    !tasks_is_owner(w->tasks, c->task_id, c->epoch) ||
-	    !is_row(existing, there, &table, w) ||
-	    !is_row(came, read, &table, w) ||
+	    !is_row(existing, c->is_overwritten ? read : row, &table, w) ||
+	    !is_row(came, c->is_overwritten ? change : read, &table, w) ||
 	    (unsigned)c->origin > ORIGIN_RESTORE ||
 	    !are_of_one_row(came, existing) || c->index > w->index ||
 	    !ledger_cargo_is_there(w->kv, existing) ||
 	    table->sync->id != task_sync(c->task_id) ||
 	    !(table->targets & catalog_bit(target_id)))
 		return false;
-	if (key_get(w->kv, key, &old))
+	/* A row that is read again before it is overwritten may have changed.
+	 */
+	const bool is_again = key_get(w->kv, key, &old);
+
+	if (c->is_overwritten ? !(table->sources & catalog_bit(target_id))
+			      : is_again)
 		return false;
 	/* Nobody tells what such a target has applied: nothing to wait for. */
 	if (!(table->sources & catalog_bit(target_id))) {
 		struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
 		write_record(&l->memory->merged, c);
 		settle_difference(&t, target_id,
-				  value_buf_view(&l->memory->merged), c->index);
+				  value_buf_view(&l->memory->merged), c->index,
+				  false);
 		return true;
 	}
 	if (memory_seen(l->memory, c->task_id) >= c->index)
 		return false; /* it was told before, and is settled */
 	wait_for_echo(l, w, &key, c);
+	l->memory->counts.n_waiting += !is_again;
 	return true;
 }
 

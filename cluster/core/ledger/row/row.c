@@ -13,7 +13,8 @@ enum {
 	ORIGIN_SHIFT = 1,
 	ORIGIN_MASK = 3,
 	FLAG_INSERT = 8,
-	FLAG_KEY_CHANGED = 16
+	FLAG_KEY_CHANGED = 16,
+	FLAG_UNCAPTURED = 32
 };
 enum { STEP_DOUBLE = 1, STEP_DELETE = 2 };
 
@@ -92,6 +93,22 @@ void row_remember(struct row *r, const struct row_old *old)
 	r->olds[r->n_olds++] = *old;
 }
 
+void row_remember_exactly(struct row *r, const struct row_old *old)
+{
+	row_remember(r, &(struct row_old){.mask = old->mask});
+	if (old->image.len && r->n_olds == ROW_OLDS)
+		drop_olds(r);
+	if (old->image.len && r->n_olds == ROW_OLDS) {
+		const size_t lost = least_wanted(r);
+
+		for (size_t i = 0; i < lost; i++)
+			if (r->olds[i].index < ROW_BASE)
+				r->olds[i].index = ROW_OWN;
+		drop_old(r, lost);
+	}
+	row_remember(r, old);
+}
+
 void row_recall(struct row *r, connection_set bit, uint64_t index)
 {
 	row_remember(r, &(struct row_old){.mask = bit});
@@ -126,7 +143,7 @@ static void row_clear(struct row *r)
 	r->has = r->spared = r->sent = r->judged = 0;
 	r->vector.n = 0;
 	r->n_sides = r->n_olds = 0;
-	r->is_insert = r->is_key_changed = false;
+	r->is_insert = r->is_key_changed = r->is_uncaptured = false;
 	r->credits = r->image = (struct bytes){0};
 }
 
@@ -173,6 +190,7 @@ static void read_row_record(struct row *r, struct bytes value)
 	r->origin = (enum policy_origin)(flags >> ORIGIN_SHIFT & ORIGIN_MASK);
 	r->is_insert = flags & FLAG_INSERT;
 	r->is_key_changed = flags & FLAG_KEY_CHANGED;
+	r->is_uncaptured = flags & FLAG_UNCAPTURED;
 	r->saved_index = value_read_varint(&in);
 	r->index = value_read_varint(&in);
 	r->ordinal = (uint32_t)value_read_varint(&in);
@@ -293,6 +311,8 @@ static uint8_t flags_of(const struct row *r)
 
 	if (r->is_key_changed)
 		flags |= FLAG_KEY_CHANGED;
+	if (r->is_uncaptured)
+		flags |= FLAG_UNCAPTURED;
 	if (r->is_read)
 		flags |= FLAG_READ | (unsigned)r->origin << ORIGIN_SHIFT;
 	return (uint8_t)flags;

@@ -101,6 +101,7 @@ struct row {
 	struct row_old olds[ROW_OLDS]; /* the oldest first */
 	size_t n_olds;
 	bool is_insert, is_key_changed; /* as the head's change told */
+	bool is_uncaptured;             /* the head: heal/uncaptured.h */
 	struct bytes credits; /* of the head's fields: conflict/fight.c */
 	struct bytes image;   /* of the head: one change */
 	struct value_buf buf; /* the record as it was loaded */
@@ -140,6 +141,9 @@ uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto);
 /* Those of the mask have this version now, and no other one. An empty image:
  * one that is not known, or the head. Borrowed until the row is saved. */
 void row_remember(struct row *r, const struct row_old *old);
+/* The same, but when a version has to be forgotten for it, a connection that
+ * gets that one later has an unknown version instead of an earlier one. */
+void row_remember_exactly(struct row *r, const struct row_old *old);
 /* The connection tells that the row was there: if a delete was the last that
  * was written there, it found no row, and the connection kept what it had. */
 void row_outlived(struct row *r, uint32_t connection_id);

@@ -65,6 +65,7 @@ void row_crown(struct row *r, const struct row_head *head)
 	r->origin = head->origin;
 	r->is_insert = head->is_insert;
 	r->is_key_changed = head->is_key_changed;
+	r->is_uncaptured = head->is_uncaptured;
 	r->image = head->image;
 	r->has = r->sent = maker_bit(head->maker);
 	r->spared = 0;

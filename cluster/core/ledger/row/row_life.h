@@ -23,7 +23,7 @@ struct row_head {
 	int64_t stamp_us;
 	bool is_read;
 	enum policy_origin origin;
-	bool is_insert, is_key_changed;
+	bool is_insert, is_key_changed, is_uncaptured;
 	struct bytes image; /* borrowed until the row is saved */
 };
 /* Another version is the head. Its maker has it, and all others are owed it.

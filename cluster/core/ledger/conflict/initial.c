@@ -1,0 +1,340 @@
+#include "cluster/core/ledger/conflict/initial.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/internal.h"
+#include "proto/level.h"
+
+/* Which rules apply. A value that somebody wrote during the load is not an
+ * initial one: only its column's authority overrules it. */
+enum rule_scope { SCOPE_AUTHORITY, SCOPE_AUTOMATIC, SCOPE_ALL };
+
+struct initial {
+	struct ledger_turn *t;
+	struct row *r;
+	const struct ledger_claim *c;
+	struct policy_verdict verdict; /* starts as that of the winning row */
+	enum rule_scope scope;
+	const struct value *before; /* of a change; NULL: unknown */
+	struct value *a, *b, *out;  /* the head, the claim, the result */
+	uint32_t n;
+	struct ledger_choice *choices;
+	size_t n_choices;
+	bool is_overruled; /* the result is not simply the winning row */
+	bool has_rules;    /* a column with a rule differs */
+};
+
+static bool asks_somebody(const Synod__Definition__Policy *p)
+{
+	return p->rule == SYNOD__DEFINITION__POLICY__RULE__QUEUE ||
+	       p->rule == SYNOD__DEFINITION__POLICY__RULE__SCRIPT;
+}
+
+bool initial_is_ruled(const Synod__Definition__Sync *sync,
+		      const Synod__Definition__Field *field)
+{
+	const Synod__Definition__Policy *p = field->policy;
+
+	if (field->is_retired || !p || field->authority_id)
+		return !field->is_retired && field->authority_id;
+	if (asks_somebody(p))
+		return !sync->initial || !sync->initial->authority_id;
+	if (p->rule == SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS ||
+	    p->rule == SYNOD__DEFINITION__POLICY__RULE__FIRST_WRITE_WINS)
+		return p->by[0] != '\0';
+	return p->rule != SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
+}
+
+bool initial_has_rules(const struct catalog_table *t)
+{
+	for (size_t i = 0; t->is_two_way && i < t->table->n_fields; i++)
+		if (initial_is_ruled(t->sync, t->table->fields[i]))
+			return true;
+	return false;
+}
+
+/* -- one column ------------------------------------------------------------ */
+static void choose_side(struct initial *m, struct ledger_choice *choice,
+			bool is_claim)
+{
+	choice->from = is_claim ? LEDGER_B : LEDGER_A;
+	m->out[choice->field] = (is_claim ? m->b : m->a)[choice->field];
+}
+
+static bool choose_by_time(struct initial *m,
+			   const Synod__Definition__Policy *p,
+			   struct ledger_choice *choice)
+{
+	const Synod__Definition__Table *table = m->t->table->table;
+	const bool wants_later =
+		p->rule == SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS;
+
+	for (uint32_t i = 0; i < m->n && i < table->n_fields; i++) {
+		const struct value *a = &m->a[i], *b = &m->b[i];
+
+		if (table->fields[i]->is_retired ||
+		    strcmp(table->fields[i]->name, p->by) != 0)
+			continue;
+		if (a->state != VALUE_SET || b->state != VALUE_SET ||
+		    a->type != b->type || value_compare(a, b) == 0)
+			return false;
+		choose_side(m, choice,
+			    (value_compare(a, b) < 0) == wants_later);
+		return true;
+	}
+	return false;
+}
+
+/* A union of two lists that both started out empty removes nothing. Of a JSON
+ * member that both have, b counts: that is the winning row, whichever came
+ * first. */
+static bool combine_values(struct initial *m,
+			   const Synod__Definition__Field *field,
+			   struct ledger_choice *choice)
+{
+	const uint32_t i = choice->field;
+	const struct value empty = {.state = VALUE_NULL};
+	const struct merge_values v = {
+		.was = &empty,
+		.a = m->verdict.is_a_winner ? &m->b[i] : &m->a[i],
+		.b = m->verdict.is_a_winner ? &m->a[i] : &m->b[i],
+		.has_objects = true,
+		.is_tagged = strcmp(field->native, MERGE_TAGGED) == 0};
+	struct value both;
+
+	if (!merge_value(field->policy->rule, &v, &m->t->m->arena, &both))
+		return false;
+	m->out[i] = both;
+	choice->from = value_equal(&both, &m->b[i]) ? LEDGER_B : LEDGER_BOTH;
+	if (value_equal(&both, &m->a[i]))
+		choice->from = LEDGER_A;
+	return true;
+}
+
+/* A side that has the row exactly as it was first read reports nothing. So the
+ * head keeps that value until the named side reports another one, which makes
+ * the result independent of the order of the loads. */
+static bool apply_rule(struct initial *m, const Synod__Definition__Field *field,
+		       struct ledger_choice *choice)
+{
+	const Synod__Definition__Policy *p = field->policy;
+
+	snprintf(choice->rule, sizeof choice->rule, "%s",
+		 field->authority_id ? "authority" : policy_rule_name(p->rule));
+	if (field->authority_id) {
+		choose_side(m, choice, field->authority_id == m->c->maker);
+		return true;
+	}
+	if (m->scope == SCOPE_AUTHORITY ||
+	    (m->before && value_is_told(&m->before[choice->field])))
+		return false;
+	if (p->rule == SYNOD__DEFINITION__POLICY__RULE__PREFER) {
+		choose_side(m, choice, p->prefer_id == m->c->maker);
+		return true;
+	}
+	if (!asks_somebody(p))
+		return p->by[0] ? choose_by_time(m, p, choice)
+				: combine_values(m, field, choice);
+	if (m->scope != SCOPE_ALL)
+		return false;
+	choose_side(m, choice, false);
+	choice->is_open = m->verdict.is_open = true;
+	m->verdict.is_script |=
+		p->rule == SYNOD__DEFINITION__POLICY__RULE__SCRIPT;
+	return true;
+}
+
+static void decide_column(struct initial *m, uint32_t i)
+{
+	const struct catalog_table *t = m->t->table;
+	const struct value *won = m->verdict.is_a_winner ? &m->a[i] : &m->b[i];
+	const struct value *lost = m->verdict.is_a_winner ? &m->b[i] : &m->a[i];
+
+	m->out[i] = value_is_told(won) ? *won : *lost;
+	if (!value_is_told(won) || !value_is_told(lost) ||
+	    value_equal(won, lost))
+		return;
+	struct ledger_choice *choice = &m->choices[m->n_choices++];
+	const bool is_ruled = i < t->table->n_fields &&
+			      initial_is_ruled(t->sync, t->table->fields[i]);
+
+	*choice = (struct ledger_choice){.field = i};
+	m->has_rules |= is_ruled;
+	if (is_ruled && apply_rule(m, t->table->fields[i], choice)) {
+		m->is_overruled |=
+			choice->is_open || !value_equal(&m->out[i], won);
+		return;
+	}
+	choose_side(m, choice, !m->verdict.is_a_winner);
+	snprintf(choice->rule, sizeof choice->rule, "%s", m->verdict.rule);
+}
+
+/* -- the row --------------------------------------------------------------- */
+/* n values; those that the version does not have are absent. */
+static struct value *values_padded(struct initial *m, struct bytes image)
+{
+	const struct change c = image_decode(image);
+	struct value *values =
+		arena_alloc(&m->t->m->arena, (m->n + 1) * sizeof *values);
+
+	CHECK(!change_values(&c, values));
+	for (uint32_t i = c.n_values; i < m->n; i++)
+		values[i] = (struct value){.state = VALUE_ABSENT};
+	return values;
+}
+
+static bool rules_apply(const struct ledger_turn *t, const struct row *r,
+			const struct ledger_claim *c)
+{
+	return t->w->level >= LEVEL_INITIAL_RULES &&
+	       (!r->is_read || r->origin == ORIGIN_LOAD) &&
+	       c->origin == ORIGIN_LOAD && image_is_row(r->image) &&
+	       image_is_row(c->image) && initial_has_rules(t->table);
+}
+
+static void decide_columns(struct initial *m)
+{
+	const uint32_t n_head = image_decode(m->r->image).n_values;
+	const uint32_t n_claim = image_decode(m->c->image).n_values;
+	struct arena *arena = &m->t->m->arena;
+
+	m->n = n_head > n_claim ? n_head : n_claim;
+	m->a = values_padded(m, m->r->image);
+	m->b = values_padded(m, m->c->image);
+	m->out = arena_alloc(arena, (m->n + 1) * sizeof *m->out);
+	m->choices = arena_alloc(arena, (m->n + 1) * sizeof *m->choices);
+	for (uint32_t i = 0; i < m->n; i++)
+		decide_column(m, i);
+}
+
+static void record_conflict(struct initial *m, struct bytes result)
+{
+	const struct merge_outcome outcome = {.is_of_both = m->is_overruled,
+					      .result = result,
+					      .choices = m->choices,
+					      .n_choices = m->n_choices};
+	struct vvec vector = {.n = 0};
+
+	if (m->is_overruled) {
+		m->verdict.rule = "merge";
+		snprintf(m->verdict.reason, sizeof m->verdict.reason,
+			 "a row existed before the sync: columns with a rule "
+			 "follow it, the others are those of %.63s",
+			 catalog_name(m->t->w->catalog,
+				      m->verdict.is_a_winner ? m->r->maker
+							     : m->c->maker,
+				      "an earlier decision"));
+	}
+	vvec_raise(&vector, m->c->maker, m->t->w->index);
+	m->r->n_open += m->verdict.is_open;
+	journal_add(m->t, m->r, m->c,
+		    &(struct journal_verdict){.kind = CONFLICT_INITIAL,
+					      .verdict = &m->verdict,
+					      .vector = &vector,
+					      .merge = &outcome});
+}
+
+/* No side has the result, so it goes to all of them. It keeps the name of the
+ * winning row, against which the rows of further sides are ranked. */
+static void crown_merged(struct initial *m)
+{
+	struct row *r = m->r;
+	const struct ledger_claim *c = m->c;
+	const struct change claimed = image_decode(c->image);
+	const struct change_row row = {.op = CHANGE_PUT,
+				       .table_id = claimed.table_id,
+				       .key = claimed.key,
+				       .values = m->out,
+				       .n_values = m->n};
+	const bool is_head = m->verdict.is_a_winner;
+	const uint32_t maker = is_head ? r->maker : c->maker;
+	const struct ledger_claim both = {
+		.ordinal = c->ordinal,
+		.stamp_us = is_head ? r->stamp_us : c->stamp_us,
+		.is_read = r->is_read && c->is_read,
+		.image = image_encode(&row, &m->t->m->arena)};
+	struct vvec vector;
+
+	record_conflict(m, both.image);
+	vvec_copy(&vector, &r->vector);
+	verdict_crown(m->t, r, &both, m->t->table->targets);
+	vvec_copy(&r->vector, &vector);
+	vvec_raise(&r->vector, c->maker, m->t->w->index);
+	r->maker = maker;
+	row_remember_exactly(
+		r, &(struct row_old){ROW_OWN, catalog_bit(c->maker), c->image});
+}
+
+static bool merge_columns(struct initial *m)
+{
+	decide_columns(m);
+	if (m->is_overruled)
+		crown_merged(m);
+	return m->is_overruled;
+}
+
+bool initial_merge(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c,
+		   const struct policy_verdict *winner)
+{
+	struct initial m = {
+		.t = t, .r = r, .c = c, .verdict = *winner, .scope = SCOPE_ALL};
+
+	return rules_apply(t, r, c) && merge_columns(&m);
+}
+
+bool initial_merge_change(struct ledger_turn *t, struct row *r,
+			  const struct ledger_claim *c)
+{
+	struct initial m = {.t = t,
+			    .r = r,
+			    .c = c,
+			    .verdict = {.rule = "change"},
+			    .scope = SCOPE_AUTHORITY};
+
+	if (!c->told || (r->maker == c->maker && r->vector.n < 2) ||
+	    !rules_apply(t, r, c))
+		return false;
+	if (c->told->has_before &&
+	    c->told->n_values >= image_decode(r->image).n_values) {
+		struct value *before = arena_alloc(
+			&t->m->arena, (c->told->n_values + 1) * sizeof *before);
+
+		CHECK(!change_before(c->told, before));
+		m.before = before;
+		m.scope = SCOPE_AUTOMATIC;
+	}
+	return merge_columns(&m);
+}
+
+bool initial_merge_late(struct ledger_turn *t, struct row *r,
+			const struct ledger_claim *c, bool is_certain)
+{
+	struct initial m = {
+		.t = t,
+		.r = r,
+		.c = c,
+		.verdict = {.is_a_winner = true,
+			    .rule = "change",
+			    .reason = "a row that existed before the sync was "
+				      "changed on another side meanwhile"},
+		.scope = SCOPE_AUTHORITY};
+	/* By a script or a person, about the rows of other sides. */
+	const bool is_decision = r->maker == 0;
+
+	/* A side that has a share in the head has left its initial row behind.
+	 */
+	if (!rules_apply(t, r, c) || vvec_get(&r->vector, c->maker) ||
+	    (is_decision && !is_certain))
+		return false;
+	if (is_decision)
+		m.scope = SCOPE_ALL;
+	if (merge_columns(&m))
+		return true;
+	if (is_certain && m.has_rules)
+		record_conflict(&m, r->image);
+	return false;
+}

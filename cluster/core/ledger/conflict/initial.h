@@ -1,0 +1,46 @@
+/* Column rules in the initial load. Rows of one key that several sides had
+ * before the sync have no common ancestor. One of them wins as a row
+ * (policy_initial), and then each column that has a rule of its own is decided
+ * by that rule:
+ *
+ *   authority, prefer   the value of that side
+ *   min, max, longest   the extreme value
+ *   union               all elements of both
+ *   by a time column    the value of the later (or earlier) row
+ *   script, queue       an open conflict for that column, unless the sync
+ *                       declares an authority for the initial load
+ *   add-deltas, clocks  the value of the winning row: there is no delta to add
+ *                       and no time of the write
+ *
+ * Pure; everything here needs LEVEL_INITIAL_RULES. */
+#ifndef CLUSTER_CORE_LEDGER_CONFLICT_INITIAL_H
+#define CLUSTER_CORE_LEDGER_CONFLICT_INITIAL_H
+
+#include "cluster/core/ledger/conflict/policy.h"
+
+struct ledger_claim;
+struct ledger_turn;
+struct row;
+
+/* Whether the rule of this column can overrule the winning row. */
+bool initial_is_ruled(const Synod__Definition__Sync *sync,
+		      const Synod__Definition__Field *field);
+/* Whether that is so for any column of the table. */
+bool initial_has_rules(const struct catalog_table *t);
+
+/* -- internal to the ledger. True: the rules made a row of both, which is
+ * journaled and is the head now; the caller saves the row. ------------------
+ */
+/* Both versions are initial rows. winner: which of them wins as a row. */
+bool initial_merge(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c,
+		   const struct policy_verdict *winner);
+/* The head is an initial row, and the claim a change made without it. */
+bool initial_merge_change(struct ledger_turn *t, struct row *r,
+			  const struct ledger_claim *c);
+/* The claim is an initial row, and the head a change made without it.
+ * is_certain: the row is older than anything that we wrote to its side. */
+bool initial_merge_late(struct ledger_turn *t, struct row *r,
+			const struct ledger_claim *c, bool is_certain);
+
+#endif

@@ -1,0 +1,286 @@
+#include "cluster/core/ledger/heal/uncaptured.h"
+
+#include "base/check.h"
+#include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/heal/estate.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/heal/restored.h"
+#include "cluster/core/ledger/part/part.h"
+#include "proto/level.h"
+
+/* The time of an uncaptured write is unknown. It counts as the earlier one. */
+enum { UNCAPTURED_STAMP_US = 0 };
+
+/* A side that returns to a sync, or to a restored cluster, has outdated rows
+ * that nobody wrote there. Those comparisons have rules of their own. */
+static bool is_outdated(const struct ledger_turn *t, uint32_t id)
+{
+	const uint32_t table_id = t->table->table->id;
+	const struct ledger_copy copy = {.table_id = table_id,
+					 .connection_id = id};
+	struct ledger_estate_table inherited;
+
+	return (t->estate &&
+		ledger_estate_table(t->w->kv, table_id, &inherited)) ||
+	       ledger_put_back_of(t->w->kv, table_id).owing ||
+	       ledger_copy_asked(t->w->kv, copy);
+}
+
+static bool is_listed(const struct ledger_turn *t)
+{
+	for (size_t i = 0; i < t->n_resyncing; i++)
+		if (t->resyncing_ids[i] == t->table->table->id)
+			return true;
+	return false;
+}
+
+bool uncaptured_is_possible(const struct ledger_turn *t, uint32_t source_id)
+{
+	return t->w->level >= LEVEL_UNCAPTURED && t->table->is_two_way &&
+	       is_listed(t) && !is_outdated(t, source_id);
+}
+
+/* -- the version that each side has ---------------------------------------- */
+connection_set uncaptured_tracked(const struct ledger_turn *t)
+{
+	return t->w->level >= LEVEL_UNCAPTURED ? t->table->log_overwrites : 0;
+}
+
+/* The row as all sides had it before the claim, a change of a row at rest. */
+static struct bytes row_before(struct ledger_turn *t,
+			       const struct ledger_claim *c, struct bytes base)
+{
+	struct value_buf buf = {0};
+
+	/* Its old values may be uncaptured writes, which no other side has. */
+	if (!c->told || c->is_read || image_is_delete(c->image) || is_listed(t))
+		return (struct bytes){0};
+	if (c->told->has_before)
+		return restored_base(t, c);
+	if (!fight_is_insert(t, c))
+		return base;
+	image_delete(&buf, c->told->table_id, c->told->key);
+	return value_buf_end(&buf, &t->m->arena);
+}
+
+void uncaptured_track(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *c, struct bytes base)
+{
+	const bool is_paused = t->table->targets == 0;
+	connection_set sides = uncaptured_tracked(t);
+
+	/* After a pause the head is sent without its old values. */
+	if (is_paused && t->w->level >= LEVEL_UNCAPTURED)
+		sides = t->table->sources;
+	if (r->is_known || !(sides & ~maker_bit(c->maker)))
+		return;
+	const struct bytes before = row_before(t, c, base);
+	if (before.len)
+		row_remember(r, &(struct row_old){ROW_OWN,
+						  sides & ~maker_bit(c->maker),
+						  before});
+}
+
+static bool has_forgotten_deliveries(const struct row *r, uint32_t id)
+{
+	for (size_t i = 0; i < r->n_sides; i++)
+		if (r->sides[i].connection_id == id)
+			return r->sides[i].gap_from != 0;
+	return false;
+}
+
+/* The side's row as far as the ledger knows; empty: unknown. */
+static struct bytes recorded_row(const struct ledger_turn *t,
+				 const struct row *r, uint32_t id)
+{
+	const connection_set bit = catalog_bit(id);
+
+	if (r->has & bit)
+		return r->image;
+	if (has_forgotten_deliveries(r, id))
+		return (struct bytes){0};
+	for (size_t i = 0; i < r->n_olds; i++) {
+		const struct row_old *old = &r->olds[i];
+		const bool is_exact = old->index == ROW_OWN ||
+				      (old->index < ROW_BASE &&
+				       (uncaptured_tracked(t) & bit));
+		if ((old->mask & bit) && is_exact)
+			return old->image;
+	}
+	return (struct bytes){0};
+}
+
+static struct bytes expected_row(struct ledger_turn *t, const struct row *r,
+				 const struct uncaptured_row *found)
+{
+	/* The apply task may have read the row before that later change. */
+	if (found->change &&
+	    vvec_get(&r->vector, found->connection_id) > found->index)
+		return (struct bytes){0};
+	struct bytes row = recorded_row(t, r, found->connection_id);
+
+	if (!row.len && found->change)
+		row = restored_base(
+			t, &(struct ledger_claim){.image = found->change->whole,
+						  .told = found->change});
+	return row.len && image_is_whole(row) ? row : (struct bytes){0};
+}
+
+/* -- comparing ------------------------------------------------------------- */
+static bool are_equal(struct ledger_turn *t, struct bytes a, struct bytes b)
+{
+	if (image_is_delete(a) || image_is_delete(b))
+		return image_is_delete(a) == image_is_delete(b);
+	return restored_is_alike(t, a, b);
+}
+
+static bool is_known_version(struct ledger_turn *t, const struct row *r,
+			     struct bytes image)
+{
+	for (size_t i = 0; i < r->n_olds; i++)
+		if (are_equal(t, r->olds[i].image, image))
+			return true;
+	return are_equal(t, r->image, image);
+}
+
+/* A side that holds only some rows rightly lacks the others. */
+static bool is_held_elsewhere(struct ledger_turn *t, uint32_t id,
+			      struct bytes row)
+{
+	if (!(t->table->parts & catalog_bit(id)) || image_is_delete(row))
+		return false;
+	const struct change c = image_decode(row);
+
+	return !(part_homes(t, &c).in & catalog_bit(id));
+}
+
+static struct value *values_in(struct ledger_turn *t, const struct change *c)
+{
+	struct value *values =
+		arena_alloc(&t->m->arena, (c->n_values + 1) * sizeof *values);
+
+	CHECK(!change_values(c, values));
+	return values;
+}
+
+/* The change that leads from one row to the other. A value that a side may have
+ * rounded does not count as changed. */
+static struct change change_between(struct ledger_turn *t, struct bytes from,
+				    struct bytes to)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	const struct change now = image_decode(to), was = image_decode(from);
+
+	if (image_is_delete(to))
+		return now;
+	struct change_row row = {.op = CHANGE_PUT,
+				 .table_id = now.table_id,
+				 .key = now.key,
+				 .values = values_in(t, &now),
+				 .n_values = now.n_values,
+				 .is_insert = image_is_delete(from)};
+	if (!row.is_insert) {
+		const struct value *old = values_in(t, &was);
+		struct value *before = values_in(t, &now);
+
+		for (uint32_t i = 0; i < now.n_values && i < was.n_values; i++)
+			if (i < table->n_fields &&
+			    !table->fields[i]->is_lossy &&
+			    !table->fields[i]->is_retired)
+				before[i] = old[i];
+		row.before = before;
+	}
+	return image_decode(image_encode(&row, &t->m->arena));
+}
+
+/* -- resolving ------------------------------------------------------------- */
+static void record_overwritten(struct ledger_turn *t, struct row *r,
+			       const struct ledger_claim *c)
+{
+	const struct policy_verdict verdict = {
+		.is_a_winner = true,
+		.rule = "captured",
+		.reason = "a change overwrote a row that may hold uncaptured "
+			  "writes; the change stays"};
+	struct vvec vector = {.n = 0};
+
+	vvec_raise(&vector, c->maker, t->w->index);
+	journal_add(t, r, c,
+		    &(struct journal_verdict){.kind = CONFLICT_GAP,
+					      .verdict = &verdict,
+					      .vector = &vector});
+}
+
+/* The head stays. Remembering the row keeps a second report of it silent. */
+static void keep_in_journal(struct ledger_turn *t, struct row *r,
+			    const struct ledger_claim *c, bool is_current)
+{
+	if (r->is_read || is_known_version(t, r, c->image))
+		return;
+	record_overwritten(t, r, c);
+	if (!is_current)
+		return;
+	row_remember_exactly(
+		r, &(struct row_old){ROW_OWN, catalog_bit(c->maker), c->image});
+	turn_save(t, r);
+}
+
+bool uncaptured_take(struct ledger_turn *t, struct row *r,
+		     const struct uncaptured_row *found)
+{
+	const uint32_t id = found->connection_id;
+	struct ledger_claim claim = {.maker = id,
+				     .ordinal = t->ordinal,
+				     .stamp_us = UNCAPTURED_STAMP_US,
+				     .is_uncaptured = true,
+				     .image = found->image};
+
+	if (!r->is_known || row_is_edit(r) || is_outdated(t, id))
+		return false;
+	const struct bytes expected = expected_row(t, r, found);
+	if (image_is_delete(found->image) &&
+	    is_held_elsewhere(t, id, expected.len ? expected : r->image))
+		return false;
+	if (!expected.len) {
+		keep_in_journal(t, r, &claim,
+				!found->change || vvec_get(&r->vector, id) <=
+							  found->index);
+		return false;
+	}
+	if (are_equal(t, expected, found->image))
+		return false;
+	const struct change told = change_between(t, expected, found->image);
+
+	claim.told = &told;
+	if (t->table->parts)
+		rival_claim(t, r, &claim);
+	else
+		batch_claim(t, r, &claim);
+	return true;
+}
+
+bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
+		      const struct ledger_claim *c, struct change *out)
+{
+	if (!r->is_known || (r->has & catalog_bit(c->maker)) ||
+	    !c->told->has_before || !image_is_row(c->image))
+		return false;
+	const struct bytes expected = recorded_row(t, r, c->maker);
+
+	if (!expected.len || !image_is_row(expected) ||
+	    is_known_version(t, r, restored_base(t, c)))
+		return false;
+	*out = change_between(t, expected, c->image);
+	return true;
+}
+
+void uncaptured_resolve(struct ledger_turn *t, struct row *r,
+			const struct ledger_claim *c)
+{
+	/* What is under way to the others is a READ, which overwrites nothing.
+	 */
+	row_note(r, ROW_OWED, t->table->sources & ~r->has);
+	row_confirm(r);
+	r->stamp_us = UNCAPTURED_STAMP_US;
+	fight_head(t, r, c);
+}

@@ -1,0 +1,55 @@
+/* Uncaptured writes. A side may hold writes that its capture never reported: a
+ * statement-format update, or anything written while its replication position
+ * was lost. Until the resynchronization has found them, a change from another
+ * side can overwrite them. So the ledger is told what such a change replaces,
+ * by the side's own log (TXN_OVERWRITTEN) or by its apply task
+ * (Difference.is_overwritten), and compares that row with the version that the
+ * side should have had:
+ *
+ *   equal           nothing was missed
+ *   different       the difference is a concurrent change of that side, and is
+ *                   merged or resolved by the usual rules
+ *   not comparable  the other side's change stays, and the conflict journal
+ *                   keeps the replaced row
+ *
+ * Internal to the ledger; everything here needs LEVEL_UNCAPTURED. */
+#ifndef CLUSTER_CORE_LEDGER_HEAL_UNCAPTURED_H
+#define CLUSTER_CORE_LEDGER_HEAL_UNCAPTURED_H
+
+#include "cluster/core/ledger/internal.h"
+
+/* A row as a side had it. All of it is borrowed. */
+struct uncaptured_row {
+	uint32_t connection_id;
+	struct bytes image; /* a whole row, or a delete */
+	/* Only from an apply task: the change that replaces the row, with the
+	 * old values that it carries, and the index of its entry. */
+	const struct change *change;
+	uint64_t index;
+};
+
+/* Whether the source of the batch may hold uncaptured writes in the turn's
+ * table. */
+bool uncaptured_is_possible(const struct ledger_turn *t, uint32_t source_id);
+
+/* The sides for which a row in flight records the version that they have. */
+connection_set uncaptured_tracked(const struct ledger_turn *t);
+/* Call before the claim becomes the head. base: the row that the claim was made
+ * from, or empty. */
+void uncaptured_track(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *c, struct bytes base);
+
+/* True: the row became a candidate version and has been resolved and saved. */
+bool uncaptured_take(struct ledger_turn *t, struct row *r,
+		     const struct uncaptured_row *found);
+/* A captured update may be made on top of an uncaptured one. Then *out is the
+ * same update with both of them as its changed columns, and the result is true.
+ * It lives in the arena of the row. */
+bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
+		      const struct ledger_claim *c, struct change *out);
+/* The head is a row that a resynchronization read, and the claim is a change
+ * that was made without it. */
+void uncaptured_resolve(struct ledger_turn *t, struct row *r,
+			const struct ledger_claim *c);
+
+#endif

@@ -1,0 +1,265 @@
+/* West is a MariaDB that may hold uncaptured writes; east changes the same row.
+ * Both start with uid 7 and note 7. */
+#include "commands.h"
+#include "ledger_pair.h"
+#include "proto/codec.h"
+#include "proto/level.h"
+#include "tests/unit/unit.h"
+
+static char mariadb[] = "mariadb";
+
+/* Before the first entry. */
+static void declare_again(struct rig *r)
+{
+	pair_declare(r);
+	r->first_index = r->index + 1;
+}
+
+static int setup(void **state)
+{
+	pair_setup(state);
+	struct rig *r = *state;
+	Synod__Definition__Table *t = r->pair->tables[0];
+
+	declare_field(&r->declare, t, "note");
+	r->declare.d.connections[0]->type = mariadb;
+	t->sides[0]->tells_before = t->sides[1]->tells_before = true;
+	declare_again(r);
+	return 0;
+}
+
+static void make_note_a_counter(struct rig *r)
+{
+	r->pair->tables[0]->fields[2]->policy =
+		new_policy(r, SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS);
+	declare_again(r);
+}
+
+/* uid 0: no row. */
+static struct rig_row row_of(struct two values)
+{
+	return (struct rig_row){.is_there = values.uid != 0,
+				.key = 1,
+				.uid = values.uid,
+				.note = values.note};
+}
+
+static void west_reads(struct rig *r, enum txn_kind kind, struct two values)
+{
+	const struct rig_row found = row_of(values);
+
+	assert_true(rig_read(r, WEST, kind, &found));
+}
+
+/* The apply task of east is about to write the change of that entry. */
+static void east_reports(struct rig *r, uint64_t index, struct two values)
+{
+	Synod__Command__Difference d = SYNOD__COMMAND__DIFFERENCE__INIT;
+	const struct rig_row found = row_of(values);
+	struct value_buf existing = {0};
+	struct change came;
+
+	assert_int_equal(rig_delivered(r, index, EAST, 1, &came), 1);
+	rig_encode(&existing, found.is_there ? CHANGE_READ : CHANGE_ABSENT, 1,
+		   &found);
+	d.task_id = task_apply_id(RIG_PAIR, EAST);
+	d.epoch = rig_epoch(r, d.task_id);
+	d.index = index;
+	d.change = codec_lend(came.whole);
+	d.existing = codec_lend(value_buf_view(&existing));
+	d.origin = SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
+	d.is_overwritten = true;
+	assert_true(rig_take(r, COMMAND(DIFFERENCE, difference, &d)));
+	value_buf_free(&existing);
+}
+
+static void assert_row(const struct change *c, struct two values)
+{
+	struct rig_row got;
+	bool has_note;
+
+	rig_decode(c, &got, &has_note);
+	assert_int_equal(got.is_there ? got.uid : 0, values.uid);
+	assert_int_equal(got.is_there ? got.note : 0, values.note);
+}
+
+static void assert_both_get(struct rig *r, struct two values)
+{
+	for (uint32_t id = WEST; id <= EAST; id++) {
+		struct change c;
+
+		assert_true(rig_delivered(r, r->index, id, 1, &c) > 0);
+		assert_row(&c, values);
+	}
+}
+
+static void assert_journal_keeps(struct rig *r, struct two values)
+{
+	struct change c;
+
+	assert_int_equal(figures(r).n_conflicts, 1);
+	assert_int_equal(change_decode(first_conflict(r).b.change, &c), 0);
+	assert_row(&c, values);
+}
+
+static void test_the_expected_row_is_no_conflict(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t first = put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 100);
+
+	put_update(r, EAST, &TWO(8, 7), TWO(9, 7), 200);
+	west_reads(r, TXN_OVERWRITTEN, TWO(7, 7));
+	assert_int_equal(sent(r, r->index, EAST), -1);
+	echo(r, WEST, first);
+	west_reads(r, TXN_OVERWRITTEN, TWO(8, 7));
+	assert_int_equal(sent(r, r->index, EAST), -1);
+	assert_int_equal(figures(r).n_conflicts, 0);
+}
+
+static void test_an_overwritten_column_comes_back(void **state)
+{
+	struct rig *r = *state;
+
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 100);
+	west_reads(r, TXN_OVERWRITTEN, TWO(7, 9));
+	assert_both_get(r, TWO(8, 9));
+	echo_all(r);
+	assert_int_equal(figures(r).n_rows, 0);
+}
+
+static void test_the_same_column_is_a_recorded_conflict(void **state)
+{
+	struct rig *r = *state;
+
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 100);
+	west_reads(r, TXN_OVERWRITTEN, TWO(9, 7));
+	assert_int_equal(sent(r, r->index, EAST), -1);
+	assert_journal_keeps(r, TWO(9, 7));
+}
+
+static void test_an_uncaptured_delete_is_recorded(void **state)
+{
+	struct rig *r = *state;
+
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 100);
+	west_reads(r, TXN_OVERWRITTEN, TWO(0, 0));
+	assert_journal_keeps(r, TWO(0, 0));
+}
+
+static void test_a_change_without_old_values_keeps_the_row(void **state)
+{
+	struct rig *r = *state;
+
+	erase(r, EAST, 100);
+	west_reads(r, TXN_OVERWRITTEN, TWO(7, 9));
+	west_reads(r, TXN_OVERWRITTEN, TWO(7, 9));
+	assert_int_equal(sent(r, r->index, EAST), -1);
+	assert_journal_keeps(r, TWO(7, 9));
+}
+
+/* A guess at the forgotten version would add its deltas once more. */
+static void test_a_forgotten_version_is_not_guessed(void **state)
+{
+	struct rig *r = *state;
+	uint64_t indexes[20];
+
+	make_note_a_counter(r);
+	for (int64_t i = 0; i < 20; i++) {
+		indexes[i] = put_update(r, EAST, &TWO(7, 7 + i), TWO(7, 8 + i),
+					100 + i);
+		if (i == 1)
+			echo(r, WEST, indexes[0]);
+	}
+	echo(r, WEST, indexes[3]);
+	west_reads(r, TXN_OVERWRITTEN, TWO(7, 11));
+	assert_int_equal(sent(r, r->index, EAST), -1);
+}
+
+static void test_a_resynchronized_row_is_merged_with_a_change(void **state)
+{
+	struct rig *r = *state;
+
+	r->resyncing_id = 1;
+	west_reads(r, TXN_HEAL, TWO(7, 9));
+	r->resyncing_id = 0;
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 100);
+	assert_both_get(r, TWO(8, 9));
+}
+
+static void test_a_change_is_merged_with_a_resynchronized_row(void **state)
+{
+	struct rig *r = *state;
+
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 100);
+	r->resyncing_id = 1;
+	west_reads(r, TXN_HEAL, TWO(7, 9));
+	assert_both_get(r, TWO(8, 9));
+}
+
+static void test_a_captured_update_carries_an_uncaptured_one(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	put_update(r, EAST, &TWO(7, 7), TWO(7, 8), 100);
+	r->resyncing_id = 1;
+	put_update(r, WEST, &TWO(7, 17), TWO(5, 17), 200);
+	assert_both_get(r, TWO(5, 18));
+}
+
+static void test_equal_increments_both_count(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	const uint64_t index = put_update(r, WEST, &TWO(7, 7), TWO(7, 8), 100);
+	east_reports(r, index, TWO(7, 8));
+	east_reports(r, index, TWO(7, 8));
+	r->resyncing_id = 1;
+	echo(r, EAST, index);
+	assert_both_get(r, TWO(7, 9));
+}
+
+static void test_a_report_is_dropped_if_nothing_was_missed(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t index = put_update(r, WEST, &TWO(7, 7), TWO(8, 7), 100);
+
+	east_reports(r, index, TWO(7, 9));
+	echo(r, EAST, index);
+	assert_int_equal(sent(r, r->index, WEST), -1);
+	assert_int_equal(figures(r).n_conflicts, 0);
+}
+
+static void test_an_older_level_decides_as_it_did(void **state)
+{
+	struct rig *r = *state;
+
+	r->level = LEVEL_UNCAPTURED - 1;
+	r->resyncing_id = 1;
+	west_reads(r, TXN_HEAL, TWO(7, 9));
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 100);
+	assert_int_equal(figures(r).n_conflicts, 0);
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, pair_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_the_expected_row_is_no_conflict),
+		TEST(test_an_overwritten_column_comes_back),
+		TEST(test_the_same_column_is_a_recorded_conflict),
+		TEST(test_an_uncaptured_delete_is_recorded),
+		TEST(test_a_change_without_old_values_keeps_the_row),
+		TEST(test_a_forgotten_version_is_not_guessed),
+		TEST(test_a_resynchronized_row_is_merged_with_a_change),
+		TEST(test_a_change_is_merged_with_a_resynchronized_row),
+		TEST(test_a_captured_update_carries_an_uncaptured_one),
+		TEST(test_equal_increments_both_count),
+		TEST(test_a_report_is_dropped_if_nothing_was_missed),
+		TEST(test_an_older_level_decides_as_it_did),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
