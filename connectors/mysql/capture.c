@@ -95,6 +95,7 @@ void my_capture_close(struct capture_handle *h)
 	my_load_free(&h->load);
 	my_probe_free(&h->probe);
 	value_buf_free(&h->mark);
+	map_free(h->written);
 	my_position_free(&h->at);
 	my_position_free(&h->now);
 	my_position_free(&h->opened);

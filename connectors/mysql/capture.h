@@ -5,6 +5,7 @@
  *   capture_place.c  where: is it the history that we know?
  *   capture_source.c likewise, of MySQL
  *   capture_missed.c changes that the binlog does not tell
+ *   capture_overwritten.c  what our own writes replace meanwhile
  *   capture_cascade.c  what foreign keys do meanwhile
  *   capture_altered.c  an ALTER among them
  *   capture_gone.c   a table that went, and is perhaps back
@@ -18,6 +19,7 @@
 #ifndef CONNECTORS_MYSQL_CAPTURE_H
 #define CONNECTORS_MYSQL_CAPTURE_H
 
+#include "base/map.h"
 #include "connectors/mysql/prepared.h"
 #include "connectors/mysql/probe.h"
 #include "connectors/mysql/statement.h"
@@ -135,6 +137,12 @@ struct capture_handle {
 	uint64_t echoes_place;
 	struct value_buf mark; /* of the echo at hand: proto/omitted.h */
 	int64_t echoed_ms;     /* when the last echo was read */
+	/* Rows that the echo at hand has written so far; NULL: none noted. */
+	struct map *written;
+	bool has_new_miss; /* a table was marked, and no position says so yet */
+	/* A table is resynchronized once the stream has passed this place. */
+	uint64_t resynced_place;
+	int64_t resynced_ms; /* when that place was read */
 	struct capture_figures figures;
 };
 
@@ -256,6 +264,14 @@ void my_capture_miss(struct capture_handle *h);
 extern const char my_missed_told[], my_missed_altered[], my_missed_moved[],
 	my_missed_another[], my_missed_prepared[], my_missed_cascaded[];
 void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why);
+/* The row at hand belongs to an echo. Reports what it replaced, if its table
+ * may hold uncaptured writes. is_given: an earlier poll did. 1: done; 0: no
+ * room. */
+int my_capture_overwritten(struct capture_handle *h,
+			   const struct load_room *room, bool is_given,
+			   struct err *e);
+/* The position is within the transaction at hand, before the row at hand. */
+void my_capture_cut(struct capture_handle *h);
 /* A row of table i went, or got another key: others may with it. */
 void my_capture_cascade(struct capture_handle *h, size_t i);
 /* Table i is to get what the other sides have. */

@@ -269,6 +269,13 @@ int my_capture_probe(struct capture_handle *h,
 		return err_set(e, ERR_BUSY, "rows are being looked up");
 	int error = healing_check_probe(&h->at.tables, &h->setup, probe,
 					&is_restore, e);
+	if (!error && probe->is_last) {
+		error = my_capture_side(h, e);
+		if (!error)
+			error = my_capture_look_at_place(h, &h->resynced_place,
+							 e);
+		h->resynced_ms = wait_now_ms();
+	}
 	if (error)
 		return error;
 	const struct probe_want want = {.table = &h->setup.tables[i],
@@ -294,6 +301,18 @@ static void count_probe(struct capture_handle *h, struct position_table *t)
 		;
 	position_reach(t, (struct bytes){number, sizeof number});
 	h->is_news = true;
+}
+
+/* The comparison cannot see a write that we have overwritten before it. Only
+ * the stream shows that, so the table stays marked until it has got so far. */
+static bool has_passed_comparison(const struct capture_handle *h)
+{
+	uint64_t order;
+
+	return (my_position_order(h->now.file, h->now.pos, &order) &&
+		order >= h->resynced_place) ||
+	       (h->in.event.kind == BINLOG_HEARTBEAT &&
+		h->heard_ms > h->resynced_ms);
 }
 
 static void end_probe(struct capture_handle *h)
@@ -422,7 +441,8 @@ int my_capture_probe_step(struct capture_handle *h,
 		count_probe(h, position_find(&h->at.tables,
 					     p->fetch.table->table->id));
 	}
-	if (p->n_items == 0 && p->next == p->n)
+	if (p->n_items == 0 && p->next == p->n &&
+	    (!p->is_last || has_passed_comparison(h)))
 		end_probe(h);
 	return 0;
 }

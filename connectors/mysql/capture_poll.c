@@ -89,8 +89,11 @@ static int drain_binlog(struct capture_handle *h, const struct load_room *room,
 	if (h->stop.code)
 		return err_copy(e, &h->stop);
 	for (;;) {
+		/* The ledger has to know that writes were missed before it
+		 * hears what came after them. */
 		if (!h->txn.is_open &&
-		    change_writer_bytes(room->w) >= room->bytes_max)
+		    (h->has_new_miss ||
+		     change_writer_bytes(room->w) >= room->bytes_max))
 			return 0;
 		if (has_rows_due(h))
 			return 1;
@@ -296,6 +299,7 @@ static void give_position(struct capture_handle *h, struct value_buf *position)
 	my_capture_xa_note(h);
 	my_position_write(&h->at, position);
 	h->is_news = false;
+	h->has_new_miss &= h->txn.is_open;
 	h->given_ms = wait_now_ms();
 }
 

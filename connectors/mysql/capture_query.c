@@ -172,7 +172,8 @@ static int take_names(struct capture_handle *h, const struct statement *s,
 static int roll_back(struct capture_handle *h, struct change_writer *w,
 		     bool is_whole, struct err *e)
 {
-	bool has_rows = h->txn.is_given || (w->is_open && w->n_txn_changes);
+	bool has_rows = !h->txn.is_echo &&
+			(h->txn.is_given || (w->is_open && w->n_txn_changes));
 
 	if (has_rows && (!is_whole || h->txn.is_given))
 		return err_set(e, ERR_GAP,

@@ -158,6 +158,8 @@ static int begin_txn(struct capture_handle *h, const struct binlog_gtid *gtid,
 			       "stood is not in the binlog any more");
 	if (h->tables.n > CAPTURE_TABLES_MAX)
 		my_table_free_all(&h->tables);
+	map_free(h->written);
+	h->written = NULL;
 	h->txn = (struct capture_txn){
 		.is_open = true,
 		.is_alone = flags &
@@ -252,6 +254,19 @@ static bool number_in_cell(const struct binlog_cell *cell, uint64_t *out)
 	return true;
 }
 
+/* Echoes were lost in a gap. The ledger must know what was written before it
+ * hears what this transaction overwrote. */
+static void recover_echo(struct capture_handle *h, uint32_t task_id,
+			 struct change_writer *w)
+{
+	uint64_t index;
+
+	if (h->in.event.rows.op == BINLOG_UPDATE && !h->txn.is_given &&
+	    number_in_cell(&h->in.before[h->in.table->applied_at], &index) &&
+	    index)
+		change_echo(w, task_id, index);
+}
+
 /* The checkpoint of an apply task moved: what else is in this transaction is
  * what that task wrote. Another cluster's checkpoint says nothing to us. */
 static void take_checkpoint(struct capture_handle *h, struct change_writer *w)
@@ -262,7 +277,9 @@ static void take_checkpoint(struct capture_handle *h, struct change_writer *w)
 	const char *mine = h->setup.target.cluster;
 	uint64_t task_id, index;
 
-	if (h->in.event.rows.op == BINLOG_DELETE || h->txn.is_given)
+	/* Ours begin with it, also one that a restart finds half given. */
+	if (h->in.event.rows.op == BINLOG_DELETE ||
+	    (h->txn.is_given && h->txn.n_rows))
 		return;
 	if (cluster->state != BINLOG_CELL_SET || !mine ||
 	    cluster->data.len != strlen(mine) ||
@@ -275,6 +292,8 @@ static void take_checkpoint(struct capture_handle *h, struct change_writer *w)
 		return;
 	if (w->is_open)
 		change_abort(w);
+	if (h->wants_echoes && h->setup.level >= LEVEL_UNCAPTURED)
+		recover_echo(h, (uint32_t)task_id, w);
 	h->txn.is_echo = true;
 	h->echoed_ms = wait_now_ms();
 	h->txn.echo_task = (uint32_t)task_id;
@@ -341,6 +360,15 @@ void my_capture_turn(struct capture_handle *h, struct change_writer *w)
 		.order = h->txn.n_rows + 1};
 }
 
+void my_capture_cut(struct capture_handle *h)
+{
+	h->txn.is_given = true;
+	h->at.cut = h->txn.gtid;
+	h->at.cut_pos = h->txn.pos;
+	h->at.n_cut = h->in.n_rows;
+	h->is_news = true;
+}
+
 /* Room for the changes, and the transaction open for them. 0: none; what of
  * the transaction was given is a segment, and the row waits. */
 static int make_txn_room(struct capture_handle *h, size_t size,
@@ -349,13 +377,8 @@ static int make_txn_room(struct capture_handle *h, size_t size,
 	struct change_writer *w = room->w;
 
 	if (!load_has_room(room, size)) {
-		if (load_cut(w)) {
-			h->txn.is_given = true;
-			h->at.cut = h->txn.gtid;
-			h->at.cut_pos = h->txn.pos;
-			h->at.n_cut = h->in.n_rows;
-			h->is_news = true;
-		}
+		if (load_cut(w))
+			my_capture_cut(h);
 		return 0;
 	}
 	my_capture_turn(h, w);
@@ -433,7 +456,10 @@ int my_capture_go_on(struct capture_handle *h, const struct load_room *room,
 			break;
 		if (in->table->is_checkpoint)
 			take_checkpoint(h, room->w);
-		else if (!is_given_before(h))
+		else if (h->txn.is_echo)
+			n = my_capture_overwritten(h, room, is_given_before(h),
+						   e);
+		if (n > 0 && !in->table->is_checkpoint && !is_given_before(h))
 			n = take_binlog_row(h, room, e);
 		if (n == 0) {
 			in->rows = before;

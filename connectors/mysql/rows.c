@@ -79,17 +79,61 @@ static int refuse_part(const char *table, enum binlog_op op, struct err *e)
 			     why);
 }
 
+static int read_images(const struct rows_source *s,
+		       const struct rows_cells *cells, struct rows_image *old,
+		       struct rows_image *now, struct err *e)
+{
+	int error = 0;
+
+	*old = (struct rows_image){.where = WHERE_UNKNOWN};
+	*now = (struct rows_image){0};
+	if (cells->op != BINLOG_WRITE)
+		error = read_image(s, cells->before, NULL, old, e);
+	if (!error && cells->op != BINLOG_DELETE)
+		error = read_image(s, cells->after, old->is_there ? old : NULL,
+				   now, e);
+	return error;
+}
+
+static bool is_readable(const struct rows_image *image)
+{
+	for (uint32_t i = 0; i < image->n_told; i++)
+		if (!value_is_told(&image->values[i]))
+			return false;
+	return image->key.len && image->where != WHERE_FALSE;
+}
+
+int my_rows_decode_before(const struct rows_source *s,
+			  const struct rows_cells *cells, struct rows_out *out,
+			  struct err *e)
+{
+	const uint32_t table_id = s->of.table->table->id;
+	struct rows_image old, now;
+
+	int error = read_images(s, cells, &old, &now, e);
+	if (error)
+		return error;
+	*out = (struct rows_out){.old_key = old.key, .new_key = now.key};
+	if (is_readable(&old))
+		out->list[out->n++] =
+			(struct change_row){.op = CHANGE_READ,
+					    .table_id = table_id,
+					    .key = old.key,
+					    .values = old.values,
+					    .n_values = old.n_told};
+	if (now.key.len && bytes_compare(old.key, now.key) != 0)
+		out->list[out->n++] = (struct change_row){.op = CHANGE_ABSENT,
+							  .table_id = table_id,
+							  .key = now.key};
+	return 0;
+}
+
 int my_rows_decode(const struct rows_source *s, const struct rows_cells *cells,
 		   struct rows_out *out, struct err *e)
 {
-	struct rows_image old = {.where = WHERE_UNKNOWN}, now = {0};
-	int error = 0;
+	struct rows_image old, now;
 
-	if (cells->op != BINLOG_WRITE)
-		error = read_image(s, cells->before, NULL, &old, e);
-	if (!error && cells->op != BINLOG_DELETE)
-		error = read_image(s, cells->after, old.is_there ? &old : NULL,
-				   &now, e);
+	int error = read_images(s, cells, &old, &now, e);
 	if (error)
 		return error;
 	if (cells->op != BINLOG_DELETE && now.where != WHERE_FALSE &&

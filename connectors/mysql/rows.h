@@ -20,4 +20,11 @@ struct rows_cells {
 int my_rows_decode(const struct rows_source *s, const struct rows_cells *cells,
 		   struct rows_out *out, struct err *e);
 
+/* The rows as they were before: READ of the old one, and ABSENT of a key that
+ * had none. Rows that are not shown whole, or are outside `where`, are left
+ * out; old_key and new_key are set all the same. */
+int my_rows_decode_before(const struct rows_source *s,
+			  const struct rows_cells *cells, struct rows_out *out,
+			  struct err *e);
+
 #endif

@@ -11,7 +11,7 @@ synod_room(synod_task
     apply_emptied.c
     apply_event.c
     apply_group.c
-    apply_omit.c apply_pair.c apply_slice.c
+    apply_omit.c apply_overwrite.c apply_pair.c apply_slice.c
     apply_large.c
     apply_latch.c
     apply_letter.c

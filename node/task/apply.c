@@ -83,6 +83,7 @@ void apply_free(struct apply *a)
 	backoff_free(&a->waits.backoff);
 	copy_free(&a->copy);
 	large_free(&a->large);
+	overwrite_free(&a->overwrite);
 	group_free(&a->group);
 	task_tables_free(&a->tables);
 	free(a->omits);

@@ -2,8 +2,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/conflict/initial.h"
 #include "connectors/text.h"
 #include "node/task/apply_inner.h"
+#include "proto/level.h"
 
 enum {
 	BLOCK_BYTES = 64 * 1024,
@@ -228,15 +230,19 @@ int group_row(struct apply *a, const struct connector_table *table,
 
 /* Whose rows go over what is there: the one source of a one-way sync, the
  * authority that was declared for the initial load, and what was decided. */
-static bool is_authority(const struct delivery *d,
+static bool is_authority(const struct apply *a, const struct delivery *d,
 			 const struct task_entry *entry)
 {
 	const Synod__Definition__Initial *initial = d->table->sync->initial;
 
 	if (!d->table->is_two_way || !entry->is_batch)
 		return true;
-	return initial && d->kind == TXN_LOAD && initial->authority_id &&
-	       initial->authority_id == entry->source_id;
+	if (!initial || d->kind != TXN_LOAD || !initial->authority_id ||
+	    initial->authority_id != entry->source_id)
+		return false;
+	/* The ledger needs both rows to apply the rules of columns. */
+	return a->spec->level < LEVEL_INITIAL_RULES ||
+	       !initial_has_rules(d->table);
 }
 
 /* The row of a delivery; NULL: it is not ours. */
@@ -287,7 +293,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	row.commit_us = d->stamp_us;
 	find_txn(a, entry, d, &row);
 	row.is_replay = entry->is_replay;
-	row.is_authority = is_authority(d, entry);
+	row.is_authority = is_authority(a, d, entry);
 	row.is_update =
 		row.change.op == CHANGE_PUT && !row.change.is_insert &&
 		!row.change.is_key_changed &&

@@ -348,6 +348,19 @@ void past_look(struct apply *a);
 /* True: the target knows of more, and the group goes again without them. */
 bool past_take(struct apply *a, const struct apply_rejects *rejects);
 
+/* -- WRITE, apply_overwrite.c: rows that may hold uncaptured writes -------- */
+void overwrite_free(struct overwrite *o);
+/* 0: the group may be written; 1: not in this step; an error of the target. */
+int overwrite_step(struct apply *a, struct err *e);
+struct overwritten {
+	struct bytes existing; /* the target's row, a READ; empty: none */
+	bool is_loading;       /* its table is still loaded from the target */
+};
+/* apply_letter.c: the ledger hears of it before this row of the group, the nth
+ * of its entry, is written. */
+void letters_report(struct apply *a, size_t row, uint32_t nth,
+		    const struct overwritten *report);
+
 /* -- WRITE, apply_omit.c: rows that stay as they are ----------------------- */
 /* Before the group is written: rows that the log knows a newer change of, made
  * in the target. */

@@ -382,6 +382,24 @@ void letters_take(struct apply *a, const struct apply_rejects *rejects)
 	letters_follow(a);
 }
 
+void letters_report(struct apply *a, size_t row, uint32_t nth,
+		    const struct overwritten *report)
+{
+	const struct change *c = &a->group.rows[row].change;
+	struct letter *l = letter_add(&a->letters, LETTER_OVERWRITES, row);
+
+	l->nth = nth;
+	l->is_loading = report->is_loading;
+	if (report->existing.len)
+		value_buf_set(&l->existing, report->existing);
+	else
+		change_encode(&l->existing,
+			      &(struct change_row){.op = CHANGE_ABSENT,
+						   .table_id = c->table_id,
+						   .key = c->key});
+	change_take_cargo(&l->existing, task_apart_min(a->spec), &l->cargo);
+}
+
 /* Another row may come, go, change, or give up its value, and a column be
  * declared otherwise: apply_wait.c. */
 static bool letter_waits(const struct letter *l)
@@ -445,6 +463,11 @@ static bool send_difference(struct apply *a, struct letter *l)
 	d.existing = codec_lend(value_buf_view(&l->existing));
 	d.time_us = a->ports->wall_us(a->ports->ctx);
 	d.origin = origin_of(row->kind);
+	if (l->kind == LETTER_OVERWRITES) {
+		d.is_overwritten = true;
+		d.ordinal = l->nth;
+		d.origin = origin_of(l->is_loading ? TXN_LOAD : TXN_HEAL);
+	}
 	return proposal_send(a, &l->proposal, &d.base);
 }
 
@@ -459,9 +482,11 @@ static bool bring_letter_cargo(struct apply *a, const struct letter *l)
 
 static bool send_letter(struct apply *a, struct letter *l)
 {
+	const bool is_difference =
+		l->kind == LETTER_DIFFERS || l->kind == LETTER_OVERWRITES;
+
 	if (!bring_letter_cargo(a, l) ||
-	    !(l->kind == LETTER_DIFFERS ? send_difference(a, l)
-					: send_refused(a, l)))
+	    !(is_difference ? send_difference(a, l) : send_refused(a, l)))
 		return false;
 	l->begun_index = a->announcement.index;
 	l->proposal.due_us += task_cargo_us(l->cargo.bytes);
@@ -474,6 +499,8 @@ static bool waits_behind(const struct apply *a, size_t letter)
 	const struct letters *l = &a->letters;
 	const struct apply_row *rows = a->group.rows;
 
+	if (l->list[letter].kind == LETTER_OVERWRITES)
+		return false; /* there is one for each key */
 	for (size_t i = 0; i < letter; i++)
 		if (l->list[i].proposal.state != PROPOSAL_DONE &&
 		    apply_is_same_row(&rows[l->list[i].row],
@@ -500,6 +527,11 @@ static void conclude_letter(struct apply *a, struct letter *l)
 	const struct apply_row *row = &a->group.rows[l->row];
 	enum ledger_parking where = PARKING_TAKEN;
 
+	if (l->kind == LETTER_OVERWRITES) {
+		l->proposal.state = PROPOSAL_DONE;
+		a->letters.n_done++;
+		return;
+	}
 	if (l->kind != LETTER_DIFFERS)
 		where = parking_of_key(a, row, row->change.key);
 	bool must_wait = where == PARKING_WAITS ||

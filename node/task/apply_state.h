@@ -79,6 +79,7 @@ struct group {
 	bool is_prepared;     /* parked keys have been looked for */
 	bool is_order_fixed;  /* it was refused in another one */
 	bool is_expanded;     /* and chains stand in their places */
+	size_t n_checked;     /* rows that apply_overwrite.c has looked at */
 	size_t orphans_at;    /* n_whole when a row lacked what it refers to */
 };
 
@@ -111,6 +112,8 @@ struct large {
 	 * that only stand in the same entries. */
 	bool is_refused, is_all_refused;
 	char why[CONNECTOR_TEXT_MAX];
+	/* For rows that it would overwrite: apply_overwrite.c. */
+	enum { LARGE_UNCHECKED, LARGE_CHECKING, LARGE_CHECKED } check;
 	bool is_sorted;   /* outs */
 	uint64_t looked;  /* up to here parked keys have been looked for */
 	uint64_t n_bytes; /* of the pieces that were written */
@@ -122,9 +125,10 @@ struct large {
 
 /* -- apply_letter.c: rows that are not written ----------------------------- */
 enum letter_kind {
-	LETTER_REFUSED, /* the target refused it */
-	LETTER_FOLLOWS, /* its key is parked */
-	LETTER_DIFFERS  /* a row of the load; a Difference */
+	LETTER_REFUSED,   /* the target refused it */
+	LETTER_FOLLOWS,   /* its key is parked */
+	LETTER_DIFFERS,   /* a row of the load; a Difference */
+	LETTER_OVERWRITES /* likewise, of a change that is written after it */
 };
 struct letter {
 	enum letter_kind kind;
@@ -139,6 +143,10 @@ struct letter {
 	 * that is there goes now, and not when the letters are replayed. What
 	 * it refers to may have another key by then, and so would the row. */
 	bool is_written;
+	/* LETTER_OVERWRITES: its place among the rows of its entry, and whether
+	 * its table is still being loaded from the target. */
+	uint32_t nth;
+	bool is_loading;
 };
 struct letters {
 	struct letter *list;
@@ -173,6 +181,15 @@ struct omit {
 	uint64_t digest, upto; /* of its name; the log had so much then */
 	int64_t last_us;
 	unsigned n; /* changes, one after the other */
+};
+
+/* -- apply_overwrite.c: rows that may hold uncaptured writes --------------- */
+struct overwrite {
+	uint64_t announced; /* the entry at which the target was opened */
+	uint64_t opened_at; /* an echo beyond it shows that the capture works */
+	uint64_t seen;      /* the last echo, as of looked_us */
+	int64_t looked_us, echoed_us;
+	struct map *written; /* rows of the transaction so far; or NULL */
 };
 
 /* -- apply_span.c: rows that stand in their source --------------------------
@@ -324,6 +341,7 @@ struct apply {
 	struct omit *omits; /* OMIT_ROWS of them, once a row was omitted */
 	struct await await;
 	struct latch latch;
+	struct overwrite overwrite;
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;
 	struct whole whole;

@@ -220,11 +220,16 @@ struct apply_turn phase_write(struct apply *a)
 	if (!a->large.is_on)
 		a->converted_us = 0; /* of an attempt that failed */
 	letters_clear(&a->letters);
+	int rc = overwrite_step(a, &answer.e);
+	if (rc < 0)
+		return apply_waits(apply_fail(a, &answer.e));
+	if (rc > 0)
+		return apply_waits(a->letters.n ? APPLY_WAIT_US : 0);
 	past_look(a);
 	omit_look(a);
 	fill_sent(a, &group);
 	group.is_arranged = arrange(a, group.n);
-	int rc = large_refuse(a, group.n, &answer.rejects);
+	rc = large_refuse(a, group.n, &answer.rejects);
 	if (rc == 0)
 		rc = sent_ask(a, group.n, &answer.rejects, &answer.e);
 	if (rc && answer.rejects.n == 0)

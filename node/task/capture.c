@@ -62,6 +62,7 @@ void capture_free(struct capture *c)
 	free(c->pauses);
 	free(c->desk.loaded);
 	free(c->restoring_ids);
+	free(c->resyncing_ids);
 	capture_altered_end(c);
 	pthread_mutex_destroy(&c->lock);
 	free(c);

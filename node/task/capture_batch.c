@@ -87,6 +87,10 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 		batch.restoring_ids = c->restoring_ids;
 		batch.n_restoring_ids = c->n_restoring;
 	}
+	if (capture_gap_is_resyncing(c)) {
+		batch.resyncing_ids = c->resyncing_ids;
+		batch.n_resyncing_ids = c->n_resyncing;
+	}
 	batch.altered_ids = c->altered.ids;
 	batch.n_altered_ids = c->altered.n;
 	c->altered.n = 0;

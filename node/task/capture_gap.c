@@ -182,6 +182,28 @@ static void tell_promoted(const struct capture *c)
 }
 
 /* -- tables, one after the other ------------------------------------------- */
+/* A restored source or a standby has old rows, not uncaptured ones. */
+static void note_resyncing(struct capture *c,
+			   const struct capture_healing *list, size_t n)
+{
+	c->resyncing_ids = mem_grow(c->resyncing_ids, n * sizeof(uint32_t));
+	c->n_resyncing = 0;
+	for (size_t i = 0; i < n; i++) {
+		const struct connector_table *t =
+			task_tables_find(&c->tables, list[i].table_id);
+
+		if (t && t->is_two_way && !list[i].is_restore &&
+		    !list[i].lacks_tail)
+			c->resyncing_ids[c->n_resyncing++] = list[i].table_id;
+	}
+}
+
+bool capture_gap_is_resyncing(const struct capture *c)
+{
+	return c->n_resyncing && c->spec->level >= LEVEL_UNCAPTURED &&
+	       (c->gap || capture_now(c) < c->resynced_us);
+}
+
 void capture_gap_begin(struct capture *c)
 {
 	const struct connector *k = c->spec->connector;
@@ -202,6 +224,7 @@ void capture_gap_begin(struct capture *c)
 	for (size_t i = 0; i < n; i++)
 		if (list[i].is_restore)
 			note_restoring(c, list[i].table_id);
+	note_resyncing(c, list, n);
 	c->gap = mem_zero(1, sizeof *c->gap);
 	*c->gap = (struct capture_gap){.list = list,
 				       .n = n,
@@ -232,6 +255,7 @@ void capture_gap_end(struct capture *c)
 		return;
 	if (has_restore(c->gap))
 		c->restored_us = capture_now(c) + GAP_RESTORED_US;
+	c->resynced_us = capture_now(c) + GAP_RESTORED_US;
 	heal_end(c->gap->heal);
 	tail_free(c->gap->tail);
 	inventory_clear(&c->gap->turn.inventory);

@@ -170,7 +170,12 @@ struct capture {
 	uint32_t *restoring_ids; /* tables that are older copies */
 	size_t n_restoring;
 	int64_t restored_us; /* rows that they had lost are back by then */
-	int64_t healed_us;   /* the next look for what is healed */
+	/* Two-way tables that may hold uncaptured writes, and until when
+	 * batches say so after the resynchronization. */
+	uint32_t *resyncing_ids;
+	size_t n_resyncing;
+	int64_t resynced_us;
+	int64_t healed_us; /* the next look for what is healed */
 	/* The last word on a batch was ERR_FULL; since when none got through,
 	 * 0: the last one did. */
 	bool is_full;
@@ -276,6 +281,8 @@ void capture_gap_begin(struct capture *c);
 void capture_gap_end(struct capture *c);
 /* May the source still lack rows that it had? */
 bool capture_gap_is_restoring(const struct capture *c);
+/* Do batches have to name resyncing_ids? */
+bool capture_gap_is_resyncing(const struct capture *c);
 /* Have the sides that it is compared with told the rows that they had before
  * the sync? Until then a comparison would take them for rows that went here. */
 bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
