@@ -154,9 +154,9 @@ static int put_drafted(struct draft *d)
 		ctl_note(c, "a side lacks tables: apply it with --create");
 	if (d->is_two_way && !d->first && !d->authority)
 		ctl_note(c,
-			 "where both have a key already, the whole row of %s "
-			 "wins, whatever the rules: see --first, and `config "
-			 "plan`",
+			 "where both have a key already, the row of %s wins, "
+			 "except in columns that their rules decide: see "
+			 "--first, and `config plan`",
 			 d->sides[0].name);
 	return 0;
 }

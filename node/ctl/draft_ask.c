@@ -276,9 +276,10 @@ static int ask_winner(struct draft *d)
 	enum { CHOICES = 2 * DRAFT_SIDES };
 	size_t n = 0;
 
-	question_say(d, "\nWhere both sides have a key already, one whole row "
+	question_say(d, "\nWhere both sides have a key already, one row "
 			"replaces the other.\n"
-			"No rule of a column applies to that.\n");
+			"Columns with a rule follow that rule; a counter goes "
+			"with its row.\n");
 	for (size_t i = 0; i < CHOICES; i++)
 		question_say(d,
 			     i < DRAFT_SIDES

@@ -1,8 +1,9 @@
-/* The first load of a two-way table. Rows that were there before have no common
- * past, so no rule of a field can judge them: where two sides have one key, one
- * row takes the place of the other (policy_initial in the ledger). The plan
- * says which, unless it has seen that no two sides have rows. */
+/* The first load of a two-way table. Where two sides have one key, one row wins
+ * (policy_initial in the ledger), except in the columns that their own rules
+ * decide (conflict/initial.h). The plan says which row and which columns,
+ * unless it has seen that no two sides have rows. */
 #include "base/clock.h"
+#include "cluster/core/ledger/conflict/initial.h"
 #include "node/define/compile.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
@@ -86,6 +87,28 @@ static enum rows rows_of_sync(const struct search *s,
 
 /* -- what is said ---------------------------------------------------------- */
 
+/* Returns how many there are. */
+static size_t put_ruled_columns(struct line *l,
+				const Synod__Definition__Sync *s)
+{
+	enum { NAMED_MAX = 4 };
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->n_tables; i++) {
+		const Synod__Definition__Table *t = s->tables[i];
+
+		for (size_t j = 0; j < t->n_fields; j++)
+			if (initial_is_ruled(s, t->fields[j]) &&
+			    n++ < NAMED_MAX)
+				line_put(l, "%s%s.%s",
+					 n == 1 ? "column rules decide " : ", ",
+					 t->name, t->fields[j]->name);
+	}
+	if (n > NAMED_MAX)
+		line_put(l, " and %zu more", n - NAMED_MAX);
+	return n;
+}
+
 static void put_winner(struct line *l, const Synod__Definition__Definition *d,
 		       const Synod__Definition__Sync *s)
 {
@@ -96,7 +119,9 @@ static void put_winner(struct line *l, const Synod__Definition__Definition *d,
 
 	if (s->initial->authority_id)
 		id = s->initial->authority_id;
-	line_put(l, "the whole row of %s wins, NULLs too",
+	line_put(l, "%s row of %s wins, NULLs too",
+		 put_ruled_columns(l, s) ? "; in the other columns the"
+					 : "the whole",
 		 lookup_connection_name(d, id));
 	if (s->n_connection_ids > 2)
 		line_put(l, " (among the others, that of the first)");
@@ -113,7 +138,7 @@ static void tell_first_load(struct compile *c, const Synod__Definition__Sync *s,
 		 s->n_connection_ids > 2 ? "several" : "both",
 		 rows == ROWS_SEEN ? "" : "may ");
 	put_winner(&l, c->out, s);
-	line_put(&l, "; no rule of a column applies yet; ");
+	line_put(&l, "; ");
 	if (s->initial->authority_id)
 		line_put(&l, "rows that lose to this authority are kept "
 			     "nowhere: back them up first");

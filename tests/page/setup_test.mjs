@@ -93,7 +93,7 @@ pageTest('between two full databases nothing is applied before somebody says who
   const [show, apply] = ['Show the plan', 'Apply this plan'].map(name => page.getByRole('button', { name }));
 
   await show.click();
-  await page.getByText('one whole row replaces the other').waitFor();
+  await page.getByText('one row replaces the other').waitFor();
   assert.equal(await apply.count(), 0);
   const whose = page.getByRole('combobox', { name: 'Whose rows count' });
   await whose.selectOption('left as authority; those of right are kept nowhere');

@@ -80,7 +80,7 @@ export function planStep({ sides, name, yaml, onchange, ondone }) {
     if (!winner.value && changes.some(line => line.class === 'first load' && line.what === ours[0])) {
       question.hidden = false;
       winner.focus();
-      return 'Where both sides have a key already, one whole row replaces the other, whatever the rules. Choose, then show the plan.';
+      return 'Where both sides have a key already, one row replaces the other, except in columns that their rules decide. Choose, then show the plan.';
     }
     const scripts = repairs(changes, draft, flags);
     if (before !== nChanges) return 'Something was changed meanwhile: show the plan again.';

@@ -193,7 +193,7 @@ static void test_what_is_in_force_stays(void **state)
 		operator_run(f, 0,
 			     "config new --from a --to b --both-ways --all"),
 		0);
-	operator_expect("the whole row of a wins, whatever the rules");
+	operator_expect("the row of a wins, except in columns");
 	assert_int_equal(
 		operator_run(
 			f, 0,
@@ -342,11 +342,11 @@ static void test_between_two_full_sides_somebody_says_who_wins(void **state)
 	answer(&t, "Revision 2 is in force", NULL);
 	terminal_close(&t);
 
-	/* As was said: the whole row, whatever the rules, and the other one is
-	 * kept. */
+	/* The row of b with the price of a, and the losing values are kept. */
 	operator_wait_sql(f, "a",
 			  "SELECT unit_price FROM line_item WHERE note IS NULL",
-			  555);
+			  100);
+	operator_wait_sql(f, "b", "SELECT UnitPrice FROM LineItem", 100);
 	assert_int_equal(
 		operator_run(f, 0, "conflict list a-b --kind initial -o name"),
 		0);

@@ -111,14 +111,16 @@ static void test_the_plan_says_whose_rows_win_at_first(void **state)
 	static const char *const cases[][2] = {
 		{TEXT(""), "both sides have rows: where those of one key "
 			   "differ, the whole row of a wins, NULLs too, unless "
-			   "the other only fills its NULLs; no rule of a "
-			   "column applies yet; the last 100000 rows that lose "
+			   "the other only fills its NULLs; "
+			   "the last 100000 rows that lose "
 			   "are kept: synodctl conflict list s --kind initial"},
 		{TEXT(", conflicts: { default: { prefer: b } }"),
-		 "row of b wins, NULLs too; no rule of a column applies yet; "
-		 "the last"},
+		 "row of b wins, NULLs too; the last"},
+		{TEXT(", conflicts: { fields: { state: { authority: b } } }"),
+		 "differ, column rules decide customer.state; in the other "
+		 "columns the row of a wins"},
 		{TEXT(", initial: { authority: b }"),
-		 "row of b wins, NULLs too; no rule of a column applies yet; "
+		 "row of b wins, NULLs too; "
 		 "rows that lose to this authority are kept nowhere"}};
 	size_t n;
 
