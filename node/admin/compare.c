@@ -3,6 +3,8 @@
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
 #include "node/admin/comparison.h"
+#include "node/define/define.h"
+#include "proto/lookup.h"
 
 /* -- why a row differs ----------------------------------------------------- */
 enum { LETTERS_MAX = 5000 }; /* that are looked at */
@@ -69,6 +71,34 @@ static void refuse_comparison(struct admin *admin, struct door_request *request,
 	admin_refuse(request, s->e.code, s->e.text, hint);
 }
 
+/* Tables that a pattern of the sync matches and that are not replicated count
+ * as not compared. Those that each side must keep to itself are not expected to
+ * be equal. */
+static void add_left_out(struct admin *admin, uint32_t sync_id,
+			 Synod__Admin__CompareResponse *body)
+{
+	const Synod__Definition__Sync *sync =
+		catalog_sync(admin->run->runner.view->catalog, sync_id);
+	struct arena *arena = &admin->arena;
+
+	for (size_t i = 0; sync && i < sync->n_left_out; i++) {
+		const Synod__Definition__LeftOut *l = sync->left_out[i];
+		char text[ERR_TEXT_MAX];
+
+		if (define_is_single(l->why) ||
+		    lookup_table_named(sync, l->table))
+			continue;
+		Synod__Admin__CompareTable *t = arena_alloc(arena, sizeof *t);
+		synod__admin__compare_table__init(t);
+		snprintf(text, sizeof text, "left out: %.450s", l->why);
+		t->name = arena_strdup(arena, l->table);
+		t->problem = arena_strdup(arena, text);
+		body->tables = arena_widen(arena, body->tables, body->n_tables,
+					   1, sizeof body->tables[0]);
+		body->tables[body->n_tables++] = t;
+	}
+}
+
 static void answer_comparison(struct admin *admin, struct door_request *request,
 			      uint64_t id, const struct comparison_state *s)
 {
@@ -84,6 +114,8 @@ static void answer_comparison(struct admin *admin, struct door_request *request,
 		state_read(admin->ground->state, read_letters, s->report);
 		body.tables = s->tables;
 		body.n_tables = s->n_tables;
+		if (s->is_of_all_tables)
+			add_left_out(admin, s->sync_id, &body);
 		body.rows = arena_alloc(
 			&admin->arena, (s->report->n + 1) * sizeof(*body.rows));
 		for (size_t i = 0; i < s->report->n; i++)

@@ -327,6 +327,7 @@ bool comparison_look(struct admin *admin, uint64_t id,
 	out->connection_id = c->connection_id;
 	out->tables = c->tables;
 	out->n_tables = c->n_tables;
+	out->is_of_all_tables = c->table_id == 0;
 	out->report = &c->report;
 	return true;
 }

@@ -34,6 +34,7 @@ struct comparison_state {
 	uint32_t connection_id; /* that e is about; 0: none */
 	Synod__Admin__CompareTable **tables;
 	size_t n_tables;
+	bool is_of_all_tables; /* no single table was asked for */
 	struct differ_report *report;
 };
 /* False: there is none of this number. */

@@ -9,6 +9,7 @@
 #include "node/ctl/overview.h"
 #include "node/ctl/stop.h"
 #include "proto/value.h"
+#include "node/define/define.h"
 
 enum {
 	LIMIT_DEFAULT = 100,
@@ -210,13 +211,20 @@ static void put_differing_row(struct output *o,
 	}
 }
 
+static bool is_left_out(const Synod__Admin__CompareTable *t)
+{
+	static const char head[] = "left out: ";
+
+	return strncmp(t->problem, head, sizeof head - 1) == 0;
+}
+
 static bool is_compared(const Synod__Admin__CompareResponse *r,
 			const char *connection)
 {
 	for (size_t i = 0; i < r->n_tables; i++) {
 		const Synod__Admin__CompareTable *t = r->tables[i];
 
-		if (t->problem[0])
+		if (t->problem[0] && !is_left_out(t))
 			return true; /* the verdict tells */
 		for (size_t j = 0; j < t->n_sides; j++)
 			if (strcmp(t->sides[j]->connection, connection) == 0)
@@ -246,9 +254,23 @@ static bool tell_left_out(struct ctl *c, const Synod__Admin__SyncInfo *s,
 	return has_any;
 }
 
-/* As tell_left_out. */
-static bool show_comparison(struct ctl *c,
-			    const Synod__Admin__CompareResponse *r)
+/* True: the sync leaves out tables that each side keeps to itself. */
+static bool tell_own_tables(struct ctl *c, const Synod__Admin__SyncInfo *s)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; s && !c->options.table && i < s->n_left_out; i++) {
+		if (!define_is_single(s->left_out[i]))
+			continue;
+		ctl_note(c, "not compared: %s", s->left_out[i]);
+		has_any = true;
+	}
+	return has_any;
+}
+
+/* Returns what may be said if no difference was found. */
+static const char *show_comparison(struct ctl *c,
+				   const Synod__Admin__CompareResponse *r)
 {
 	struct output *o = &c->output;
 	struct overview all = {0};
@@ -275,15 +297,18 @@ static bool show_comparison(struct ctl *c,
 	if (r->n_rows && s && s->problem[0])
 		ctl_note(c, "%s is %s: %s", s->name, s->state, s->problem);
 	const bool is_partial = tell_left_out(c, s, r);
+	const bool has_own_tables = tell_own_tables(c, s);
 	overview_clear(&all);
-	return is_partial;
+	if (has_own_tables)
+		return "all other tables are equal";
+	return is_partial ? "all other sides are equal" : "all sides are equal";
 }
 
 /* -- the verdict ----------------------------------------------------------- */
 
 static int judge_comparison(struct ctl *c,
 			    const Synod__Admin__CompareResponse *r,
-			    bool is_partial)
+			    const char *if_equal)
 {
 	uint64_t n_differing = 0, n_moving = 0;
 	const Synod__Admin__CompareTable *bad = NULL;
@@ -305,7 +330,11 @@ static int judge_comparison(struct ctl *c,
 		return EXIT_DIFFERENT;
 	}
 	if (bad)
-		return ctl_error(c, ERR_SCHEMA, "synodctl connection test NAME",
+		return ctl_error(c, ERR_SCHEMA,
+				 is_left_out(bad)
+					 ? "synodctl config plan -f FILE  # or "
+					   "name it in `except` of the sync"
+					 : "synodctl connection test NAME",
 				 "table %s was not compared: %s", bad->name,
 				 bad->problem);
 	if (n_moving)
@@ -313,7 +342,7 @@ static int judge_comparison(struct ctl *c,
 				   "%" PRIu64 " rows did not come to rest: "
 				   "changes of them are still under way",
 				   n_moving);
-	ctl_note(c, "all %ssides are equal", is_partial ? "other " : "");
+	ctl_note(c, "%s", if_equal);
 	return EXIT_DONE;
 }
 
@@ -359,7 +388,8 @@ const struct ctl_command command_sync_compare = {
 	.summary = "are all sides equal? the rows that are not",
 	.detail = "Reads every table on every side, while applications write: "
 		  "a row that is under way is no difference. Ends with 0 when "
-		  "they are equal, with 6 when rows differ, and with 7 when "
+		  "they are equal, with 1 when a table is left out or cannot "
+		  "be read, with 6 when rows differ, and with 7 when "
 		  "rows did not come to rest. WHY names a dead letter of the "
 		  "row, or says that its table is paused or loading. In tsv: "
 		  "a line a difference.",
