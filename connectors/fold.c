@@ -6,8 +6,11 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/digest.h"
+#include "base/endian.h"
 #include "base/map.h"
 #include "proto/change.h"
+#include "proto/keyless.h"
 
 /* The characters that a character becomes, in the pool. */
 struct folded {
@@ -225,11 +228,40 @@ static void put_folded(struct value *v, const char *collation,
 	value_buf_free(&text);
 }
 
+/* NULLs do not count, so a column that is added leaves the digest as it is. */
+static void put_row_digest(const Synod__Definition__Table *table,
+			   const struct value *values, struct value_buf *out)
+{
+	struct value digest = {.state = VALUE_SET, .type = VALUE_UUID};
+	struct value_buf row = {0};
+
+	value_buf_varint(&row, 0);
+	for (size_t i = 0; i < table->n_fields; i++) {
+		if (values[i].state < VALUE_SET || table->fields[i]->is_retired)
+			continue;
+		value_buf_varint(&row, i);
+		if (values[i].state == VALUE_UNREAD)
+			value_buf_bytes(&row, values[i].bytes);
+		else
+			value_write(&row, &values[i]);
+	}
+	const uint64_t first = digest64(row.data, row.len);
+
+	put_u64(digest.uuid, first);
+	put_u64(digest.uuid + 8, digest64_seed(row.data, row.len, ~first));
+	change_key(out, &digest, 1);
+	value_buf_free(&row);
+}
+
 void fold_key(const Synod__Definition__Table *table, struct value *values,
 	      struct value_buf *out)
 {
 	size_t at = out->len;
 	bool is_whole = true;
+	if (keyless_is(table)) {
+		put_row_digest(table, values, out);
+		return;
+	}
 
 	for (size_t i = 0; i < table->n_fields; i++) {
 		const Synod__Definition__Field *f = table->fields[i];

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "connectors/bonds.h"
+#include "proto/keyless.h"
 
 struct settled {
 	bool wants_value; /* as it was tried last */
@@ -212,6 +213,7 @@ static int yield_waiting(struct settling *x, struct err *e)
 	for (size_t i = 0; i < x->n; i++) {
 		size_t row = x->waiting[i];
 		if (x->rows[row].has_yielded ||
+		    keyless_is(x->s->g->rows[row].table->table) ||
 		    change_is_removal(&x->s->g->rows[row].change) ||
 		    !is_wanted(x, x->s->g->rows[row].change.table_id))
 			continue;
@@ -275,7 +277,8 @@ int settle_tell_again(const struct apply_group *g,
 		struct value_buf now = {0};
 		struct change told;
 
-		if (r->existing.len == 0)
+		if (r->existing.len == 0 ||
+		    keyless_is(g->rows[r->row].table->table))
 			continue;
 		CHECK(change_decode(
 			      (struct bytes){r->existing.data, r->existing.len},

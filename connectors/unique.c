@@ -129,3 +129,24 @@ void unique_tell_slow(struct connector_findings *f, const char *table,
 		       "rows are found by the key of their source, and no "
 		       "index begins with it: each change reads the table");
 }
+
+/* -- a table without any key ----------------------------------------------- */
+void unique_tell_filled(struct connector_findings *f, const char *table,
+			const char *empty_sql)
+{
+	connector_find(f, true, table, empty_sql,
+		       "its source has no key, and the target already has "
+		       "rows, which the initial load would replace; empty the "
+		       "target table, then apply the definition again");
+	connector_find_label(f, FINDING_UNFIT | FINDING_FIRST | FINDING_CHOICE);
+}
+
+void unique_tell_referred(struct connector_findings *f, const char *table)
+{
+	connector_find(f, true, table, NULL,
+		       "its source has no key, so an update is a delete and an "
+		       "insert, which the foreign key that refers to it in the "
+		       "target would refuse or cascade; give the source table "
+		       "a primary key");
+	connector_find_label(f, FINDING_UNFIT);
+}

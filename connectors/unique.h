@@ -46,4 +46,11 @@ void unique_tell_none(struct connector_findings *f, const char *table,
 void unique_tell_slow(struct connector_findings *f, const char *table,
 		      const char *repair);
 
+/* -- a table without any key (proto/keyless.h) ----------------------------- */
+/* A target that is to be loaded has rows. empty_sql removes them. */
+void unique_tell_filled(struct connector_findings *f, const char *table,
+			const char *empty_sql);
+/* A foreign key of the target refers to the table. */
+void unique_tell_referred(struct connector_findings *f, const char *table);
+
 #endif

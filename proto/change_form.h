@@ -28,11 +28,11 @@ static inline bool is_whole(enum change_op op)
 	return op == CHANGE_PUT || op == CHANGE_READ;
 }
 
-/* These say it all with their key. */
+/* These say it all with their key. So does a DELETE, unless its table has no
+ * key (proto/keyless.h). */
 static inline bool is_bare(enum change_op op)
 {
-	return op == CHANGE_DELETE || op == CHANGE_TRUNCATE ||
-	       op == CHANGE_ABSENT;
+	return op == CHANGE_TRUNCATE || op == CHANGE_ABSENT;
 }
 
 static inline bool may_have_before(enum change_op op)

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "proto/command.pb-c.h"
 #include "proto/definition.pb-c.h"
+#include "proto/keyless.h"
 
 /* Highest number at level 1, 2, ...; -1: there was no such thing. */
 struct highest {
@@ -184,6 +185,9 @@ uint32_t level_of(const ProtobufCMessage *m)
 {
 	const ProtobufCMessageDescriptor *d = m->descriptor;
 	uint32_t highest = m->n_unknown_fields ? LEVEL_BEYOND : LEVEL_FIRST;
+	if (d == &synod__definition__table__descriptor &&
+	    highest < LEVEL_KEYLESS && keyless_is((const void *)m))
+		highest = LEVEL_KEYLESS;
 
 	for (unsigned i = 0; i < d->n_fields && highest < LEVEL_BEYOND; i++) {
 		const ProtobufCFieldDescriptor *f = &d->fields[i];

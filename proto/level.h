@@ -99,6 +99,8 @@ enum {
 	LEVEL_UNCAPTURED = 4,
 	/* Column rules apply to rows that existed before the initial load. */
 	LEVEL_INITIAL_RULES = 4,
+	/* A one-way table may have no key (proto/keyless.h). */
+	LEVEL_KEYLESS = 4,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

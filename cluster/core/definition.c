@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "proto/codec.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 #include "proto/value.h"
 
@@ -102,6 +103,14 @@ static int bad_table(const struct check *k, const Synod__Definition__Table *t,
 		       t->id, why);
 }
 
+static bool is_one_way(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->is_source && t->sides[i]->is_target)
+			return false;
+	return true;
+}
+
 static int check_fields(const struct check *k,
 			const Synod__Definition__Table *t)
 {
@@ -111,7 +120,7 @@ static int check_fields(const struct check *k,
 		return err_set(k->e, ERR_LIMIT,
 			       "table %s has more than %d fields", t->name,
 			       LIMIT_FIELDS);
-	if (t->n_fields == 0 || !t->fields[0]->is_key)
+	if (t->n_fields == 0 || (keyless_is(t) && !is_one_way(t)))
 		return bad_table(k, t, "the first field is not of the key");
 	for (size_t i = 0; i < t->n_fields; i++) {
 		const Synod__Definition__Field *f = t->fields[i];

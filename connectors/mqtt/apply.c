@@ -10,6 +10,7 @@
 #include "connectors/mqtt/checkpoint.h"
 #include "connectors/mqtt/mqtt.h"
 #include "connectors/text.h"
+#include "proto/keyless.h"
 
 enum { UNANSWERED_MAX = 1024, SEND_BYTES = 256 << 10, ABOUT_BYTES = 80 };
 
@@ -178,10 +179,13 @@ static int fit_messages(void *ctx, const struct apply_row *row,
 	const char *table =
 		event_topic(h->maker, (size_t)(row->table - h->setup.tables));
 
+	const struct bytes key =
+		keyless_is(row->table->table) ? (struct bytes){0} : c->key;
+
 	for (size_t i = 0; i < messages->n; i++) {
 		struct event_message *m = &messages->list[i];
 
-		m->topic = row_topic(table, c->key, arena);
+		m->topic = row_topic(table, key, arena);
 		if (weigh_message(h, m, e))
 			return e->code;
 	}
@@ -189,8 +193,8 @@ static int fit_messages(void *ctx, const struct apply_row *row,
 		return 0;
 	/* An empty message takes the retained one away. */
 	CHECK(messages->n < EVENT_MESSAGES_MAX);
-	messages->list[messages->n++] = (struct event_message){
-		.topic = row_topic(table, c->key, arena)};
+	messages->list[messages->n++] =
+		(struct event_message){.topic = row_topic(table, key, arena)};
 	return 0;
 }
 

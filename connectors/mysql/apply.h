@@ -54,6 +54,7 @@ struct my_apply_target {
 	size_t n_keys;
 	bool has_folds;     /* a key in which different texts may be one */
 	bool has_own_key;   /* beside ours: key.h */
+	bool has_missed;    /* no key, and a delete found no row: apply_sight */
 	bool is_lossy;      /* some field may be rounded */
 	bool reads_doubles; /* in JSON, as they are written: no json_spell.h */
 	struct my_apply_heirs heirs;
@@ -72,8 +73,9 @@ struct my_apply_target {
 enum my_apply_step { MY_STEP_BEGIN, MY_STEP_CHECKPOINT, MY_STEP_ROWS };
 struct my_apply_sent {
 	enum my_apply_step step;
-	size_t row;      /* its first row */
-	bool must_match; /* it has to meet a row */
+	size_t row;       /* its first row */
+	bool must_match;  /* it has to meet a row */
+	bool *has_missed; /* set when it meets none; or NULL */
 	bool may_warn;
 	bool may_skip;       /* it may meet no row, and warn of none */
 	unsigned n_warnings; /* that are due */
@@ -192,6 +194,10 @@ int my_apply_sql_yield(const struct my_apply_target *t,
 		       const struct apply_row *row, size_t i, struct sql *sql,
 		       struct err *e);
 /* "DELETE FROM t", without a condition. */
+/* Of a table without a key: deletes one row that has exactly these values. */
+int my_apply_sql_delete_one(const struct my_apply_target *t,
+			    const struct apply_row *row, struct sql *sql,
+			    struct err *e);
 void my_apply_sql_delete(const struct my_apply_target *t, struct sql *sql);
 /* All fields, as SELECT gives them; without a condition. */
 void my_apply_sql_select(const struct my_apply_target *t, struct sql *sql);

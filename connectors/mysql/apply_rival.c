@@ -2,6 +2,7 @@
  */
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/types.h"
+#include "proto/keyless.h"
 
 /* "SELECT ... FROM t WHERE email = 'x' LIMIT 1"; false: no column holds it. */
 static bool ask_sql(const struct my_apply_target *t, const struct refs_key *key,
@@ -63,7 +64,7 @@ int my_apply_there(struct apply_handle *h, const struct apply_row *row,
 	struct sql sql = {0};
 
 	int error = my_apply_target_of(h, row, &t, e);
-	if (error)
+	if (error || keyless_is(t->table->table))
 		return error;
 	error = my_apply_sql_find(t, row->change.key, &sql, e);
 	if (!error)

@@ -4,6 +4,7 @@
 
 #include "connectors/mysql/failure.h"
 #include "connectors/mysql/sql.h"
+#include "proto/keyless.h"
 
 enum {
 	/* Statements in a packet, and about how many bytes. */
@@ -49,6 +50,8 @@ static void check_result(struct my_apply_writing *w,
 	MYSQL *conn = w->h->session.conn;
 	struct err why = {0};
 
+	if (s->has_missed && mysql_affected_rows(conn) == 0)
+		*s->has_missed = true;
 	if (s->must_match && mysql_affected_rows(conn) == 0) {
 		err_set(&why, ERR_DATA, "the row to be changed is not there");
 		if (note_failure(w, s, ERR_DATA, &why))
@@ -380,6 +383,19 @@ static int delete_run(struct my_apply_writing *w, struct my_apply_target *t,
 	return (int)n;
 }
 
+static int delete_one(struct my_apply_writing *w, struct my_apply_target *t,
+		      size_t from, struct err *e)
+{
+	my_apply_run_step(w->h,
+			  &(struct my_apply_sent){.step = MY_STEP_ROWS,
+						  .row = from,
+						  .has_missed = &t->has_missed,
+						  .may_warn = true});
+	const int error =
+		my_apply_sql_delete_one(t, &w->g->rows[from], &w->h->packet, e);
+	return error ? refuse_unsent(w, from, error, e) : 1;
+}
+
 static int add_single(struct my_apply_writing *w,
 		      const struct my_apply_target *t, size_t from,
 		      struct err *e)
@@ -432,7 +448,8 @@ static int run_at(struct my_apply_writing *w, size_t from, struct err *e)
 	case MY_APPLY_ABSENT:
 		return read_run(w, t, from, e);
 	case MY_APPLY_DELETE:
-		return delete_run(w, t, from, e);
+		return keyless_is(t->table->table) ? delete_one(w, t, from, e)
+						   : delete_run(w, t, from, e);
 	case MY_APPLY_HEIR:
 		return add_heir(w, t, from, e);
 	default:

@@ -1,8 +1,11 @@
 #include "connectors/mysql/apply.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "connectors/mysql/json_spell.h"
 #include "connectors/mysql/types.h"
+#include "proto/keyless.h"
 
 static const char *column_name(const struct my_apply_target *t, size_t i)
 {
@@ -232,6 +235,8 @@ void my_apply_sql_over(const struct my_apply_target *t,
 {
 	bool is_guarded = t->schema.n_uniques > 1 || t->has_folds;
 	size_t n = 0;
+	if (keyless_is(t->table->table))
+		return;
 
 	sql_add(sql, "%s ON DUPLICATE KEY UPDATE ", my_flavour_alias(flavour));
 	if (is_guarded) {
@@ -387,6 +392,100 @@ void my_apply_sql_delete(const struct my_apply_target *t, struct sql *sql)
 {
 	my_sql_add(sql, "DELETE FROM {%s.%s}", t->schema.database,
 		   t->schema.name);
+}
+
+/* -- without a key --------------------------------------------------------- */
+/* The type to which a cast rounds or pads as the column does. False: a value
+ * needs none. */
+static bool put_stored_type(const struct native *n, struct sql *sql)
+{
+	const int digits = n->first > 0 ? n->first : 0;
+
+	if (native_is(n, "float"))
+		sql_add(sql, "FLOAT");
+	else if (native_is(n, "json") && !n->charset[0])
+		sql_add(sql, "JSON");
+	else if (native_is(n, "decimal"))
+		sql_add(sql, "DECIMAL(65, %d)", n->second > 0 ? n->second : 0);
+	else if (native_is(n, "datetime|timestamp"))
+		sql_add(sql, "DATETIME(%d)", digits);
+	else if (native_is(n, "time|binary"))
+		sql_add(sql, "%s(%d)", n->base, digits);
+	else
+		return false;
+	return true;
+}
+
+/* A collation takes 'a', 'A' and 'a ' for equal, and they are three rows. CHAR
+ * stores no blanks at the end. */
+static int match_text(const struct my_apply_target *t, size_t i,
+		      const struct value *v, struct sql *sql, struct err *e)
+{
+	const struct my_schema_column *c = t->columns[i];
+	const struct native *n = &t->limits[i].native;
+	const bool is_padded = native_is(n, "char");
+	int error = 0;
+
+	if (native_is(n, "char|varchar")) { /* an index may serve */
+		my_sql_add(sql, "{%s} = %s(", c->name,
+			   is_padded ? "RTRIM" : "");
+		error = put_field(t, i, v, sql, e);
+		sql_add(sql, ") AND ");
+	}
+	my_sql_add(sql, "CAST({%s} AS BINARY) = CAST(%s(CONVERT(", c->name,
+		   is_padded ? "RTRIM" : "");
+	if (!error)
+		error = put_field(t, i, v, sql, e);
+	sql_add(sql, " USING %s)) AS BINARY)", c->charset);
+	return error;
+}
+
+static int match_field(const struct my_apply_target *t, size_t i,
+		       const struct value *v, struct sql *sql, struct err *e)
+{
+	const struct my_schema_column *c = t->columns[i];
+	struct native n = t->limits[i].native;
+	struct sql type = {0};
+
+	if (v->state == VALUE_NULL) {
+		my_sql_add(sql, "{%s} IS NULL", c->name);
+		return 0;
+	}
+	if (c->charset[0] && strcmp(c->charset, "binary") != 0)
+		return match_text(t, i, v, sql, e);
+	/* 1 and 1.0 are equal in JSON; a geometry has no equality. */
+	const bool is_bytes =
+		native_is(&n, "json|geom*|point|linestring|polygon|multi*");
+	const bool is_cast =
+		v->state == VALUE_SET && put_stored_type(&n, &type);
+
+	my_sql_add(sql, "%s{%s}%s = %s%s", is_bytes ? "CAST(" : "", c->name,
+		   is_bytes ? " AS BINARY)" : "", is_bytes ? "CAST(" : "",
+		   is_cast ? "CAST(" : "");
+	const int error = put_field(t, i, v, sql, e);
+	if (is_cast)
+		sql_add(sql, " AS %s)", type.text);
+	sql_add(sql, "%s", is_bytes ? " AS BINARY)" : "");
+	sql_free(&type);
+	return error;
+}
+
+int my_apply_sql_delete_one(const struct my_apply_target *t,
+			    const struct apply_row *row, struct sql *sql,
+			    struct err *e)
+{
+	size_t n = 0;
+	int error = 0;
+
+	my_apply_sql_delete(t, sql);
+	for (size_t i = 0; i < t->table->table->n_fields && !error; i++) {
+		if (!is_field_written(t, row, i))
+			continue;
+		sql_add(sql, n++ ? " AND " : " WHERE ");
+		error = match_field(t, i, &row->values[i], sql, e);
+	}
+	sql_add(sql, " LIMIT 1");
+	return error;
 }
 
 void my_apply_sql_select(const struct my_apply_target *t, struct sql *sql)

@@ -32,6 +32,9 @@ void my_fetch_order(const struct fetch *f, struct sql *sql);
  * no more. */
 bool my_fetch_row(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 		  struct value *values);
+/* Likewise, of the row that was fetched last. */
+bool my_fetch_values(const struct fetch *f, MYSQL_RES *r, MYSQL_ROW row,
+		     struct arena *arena, struct value *values);
 
 /* How many rows the server thinks it has; 0 when it does not say. */
 uint64_t my_fetch_count(const struct fetch *f, struct my_session *s);

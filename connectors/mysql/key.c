@@ -1,9 +1,10 @@
 #include "connectors/mysql/key.h"
+#include "proto/keyless.h"
 
 bool my_key_is_other(const struct my_schema_table *t,
 		     const struct connector_table *planned)
 {
-	return unique_is_of_copy(planned) &&
+	return unique_is_of_copy(planned) && !keyless_is(planned->table) &&
 	       !(t->key && unique_is_planned(t->key, planned));
 }
 

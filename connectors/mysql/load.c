@@ -24,6 +24,7 @@ void my_load_init(struct load *l)
 
 void my_load_free(struct load *l)
 {
+	keyless_load_clear(&l->keyless);
 	drop_load_chunk(l);
 	history_free(&l->history);
 	arena_free(&l->arena);
@@ -32,14 +33,15 @@ void my_load_free(struct load *l)
 
 void my_load_start(struct load *l)
 {
-	drop_load_chunk(l);
-	l->table = NULL;
+	my_load_again(l);
+	l->written_place = 0;
 	history_free(&l->history);
 	history_init(&l->history, 0);
 }
 
 void my_load_again(struct load *l)
 {
+	keyless_load_clear(&l->keyless);
 	drop_load_chunk(l);
 	l->table = NULL;
 }

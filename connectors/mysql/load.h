@@ -8,7 +8,7 @@
 
 #include "base/arena.h"
 #include "connectors/mysql/doubt.h"
-#include "connectors/stream/load.h"
+#include "connectors/stream/keyless.h"
 
 struct load {
 	struct history history;
@@ -27,6 +27,11 @@ struct load {
 	struct load_count count;
 	struct origin_place origin; /* of the rows that are given: load_place */
 	struct arena arena, table_arena;
+
+	/* Of a table without a key; its snapshot has all before `place`. */
+	struct keyless_load keyless;
+	uint64_t written_place; /* of the last change of such a table */
+	unsigned n_lock_tries;
 };
 
 void my_load_init(struct load *l);

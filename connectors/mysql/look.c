@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/sql.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 
 /* Whoever holds a table shall not hold up the others for long. MySQL would
@@ -56,6 +57,11 @@ static void put_keys(struct sql *s, const struct my_apply_target *t,
 static void put_outer_key(struct sql *s, const struct my_apply_target *t,
 			  const char *order)
 {
+	if (keyless_is(t->table->table)) {
+		my_sql_add(s, ", (SELECT 1 FROM {%s.%s} LIMIT 1)",
+			   t->schema.database, t->schema.name);
+		return;
+	}
 	sql_add(s, ", (SELECT CONCAT_WS(' ', ");
 	put_keys(s, t, "CAST(", " AS BINARY)");
 	my_sql_add(s, ") FROM {%s.%s}", t->schema.database, t->schema.name);
@@ -77,7 +83,7 @@ static uint64_t digest_of_cell(MYSQL_RES *r, MYSQL_ROW row, size_t column)
 int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e)
 {
-	const struct my_apply_target *t = &h->targets[table];
+	struct my_apply_target *t = &h->targets[table];
 	struct sql sql = {0};
 	MYSQL_RES *r;
 
@@ -99,6 +105,10 @@ int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 				    .first = digest_of_cell(r, row, 2),
 				    .last = digest_of_cell(r, row, 3)};
 	mysql_free_result(r);
+	if (keyless_is(t->table->table) && out->stamp) {
+		out->touch = t->has_missed;
+		t->has_missed = false;
+	}
 	/* That is what it says of a table which somebody held just then. */
 	return out->stamp ? 0 : err_set(e, ERR_BUSY, "the table is held");
 }

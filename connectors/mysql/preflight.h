@@ -27,6 +27,8 @@ bool my_preflight_is_target(const struct my_preflight *p);
 int my_preflight_server(const struct my_preflight *p, struct err *e);
 /* preflight_account.c: who we are there, and what we may do. */
 int my_preflight_account(const struct my_preflight *p, struct err *e);
+/* The account, as GRANT names it. */
+void my_preflight_put_account(const struct my_preflight *p, struct sql *out);
 /* preflight_grant.c. Has the account the privilege everywhere, on the
  * database of t, or on t? t may be NULL. */
 int my_preflight_may(const struct my_preflight *p, const char *privilege,

@@ -6,7 +6,7 @@
 #include "connectors/mysql/preflight.h"
 
 /* -- the account ----------------------------------------------------------- */
-static void put_account(const struct my_preflight *p, struct sql *out)
+void my_preflight_put_account(const struct my_preflight *p, struct sql *out)
 {
 	char text[512];
 
@@ -49,7 +49,7 @@ static void put_grant(const struct my_preflight *p, const char *what,
 	else
 		my_sql_table(out, t->database, t->name);
 	sql_add(out, " TO ");
-	put_account(p, out);
+	my_preflight_put_account(p, out);
 	sql_add(out, ";");
 }
 

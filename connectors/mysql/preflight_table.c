@@ -8,6 +8,7 @@
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/key.h"
 #include "connectors/mysql/numbers.h"
+#include "proto/keyless.h"
 
 /* "ALTER TABLE t " of a repair. */
 static void begin_alter(const struct my_schema_table *t, struct sql *sql)
@@ -83,6 +84,63 @@ static void check_primary_key(const struct my_preflight *p,
 				       "is another one",
 				       c->name);
 	}
+}
+
+static int check_keyless_target(const struct my_preflight *p,
+				const struct my_schema_table *t,
+				const struct connector_table *planned,
+				struct err *e)
+{
+	uint64_t n = 0;
+	int error = my_session_numberf(
+		p->session, &n, e,
+		"SELECT count(*) FROM information_schema.key_column_usage "
+		"WHERE "
+		"referenced_table_schema = {'%s'} AND referenced_table_name = "
+		"{'%s'}",
+		t->database, t->name);
+
+	if (!error && n)
+		unique_tell_referred(p->findings, t->path);
+	if (error || !planned->wants_load)
+		return error;
+	n = 0;
+	error = my_session_numberf(p->session, &n, e,
+				   "SELECT EXISTS (SELECT 1 FROM {%s.%s})",
+				   t->database, t->name);
+	if (n)
+		unique_tell_filled(p->findings, t->path,
+				   my_sql_print(p->findings->arena,
+						"DELETE FROM {%s.%s};",
+						t->database, t->name));
+	return error == ERR_PERMISSION ? 0 : error; /* it has its own finding */
+}
+
+/* See capture_keyless.c. */
+static int check_keyless_source(const struct my_preflight *p,
+				const struct my_schema_table *t,
+				const struct connector_table *planned,
+				struct err *e)
+{
+	bool may_lock = false;
+	struct sql sql = {0};
+
+	if (!planned->wants_load || my_flavour_has_places(&p->session->flavour))
+		return 0;
+	const int error = my_preflight_may(p, "LOCK TABLES", t, &may_lock, e);
+	if (error || may_lock)
+		return error;
+	my_sql_add(&sql, "GRANT LOCK TABLES ON {%s}.* TO ", t->database);
+	my_preflight_put_account(p, &sql);
+	sql_add(&sql, ";");
+	connector_find(p->findings, true, t->path,
+		       sql_finish(&sql, p->findings->arena),
+		       "it has no primary key, so it is locked for a moment "
+		       "when its load begins, and account %s lacks LOCK "
+		       "TABLES; synodctl connection setup prints the repair",
+		       p->options->user);
+	connector_find_label(p->findings, FINDING_UNFIT);
+	return 0;
 }
 
 /* -- columns --------------------------------------------------------------- */
@@ -232,7 +290,11 @@ int my_preflight_table(const struct my_preflight *p,
 	if (my_schema_match(&t, planned, &why))
 		connector_find(p->findings, true, t.path, NULL, "%s", why.text);
 	check_kind(p, &t, planned);
-	if (my_key_is_other(&t, planned))
+	if (keyless_is(planned->table))
+		error = planned->side->is_source
+				? check_keyless_source(p, &t, planned, e)
+				: check_keyless_target(p, &t, planned, e);
+	else if (my_key_is_other(&t, planned))
 		error = my_key_check(p, &t, planned, e);
 	else
 		check_primary_key(p, &t, planned);

@@ -10,6 +10,11 @@ int my_reader_open(const struct connector_target *t,
 		   struct reader_handle **out, struct err *e);
 int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 		   struct err *e);
+/* Of a table without a key: takes the snapshot that my_reader_next reads from.
+ * out: its position in the binlog, which only MariaDB reports; or NULL. */
+struct fetch_place;
+int my_reader_snapshot(struct reader_handle *h, struct fetch_place *out,
+		       struct err *e);
 int my_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e);
 int my_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,

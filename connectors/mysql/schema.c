@@ -7,6 +7,7 @@
 #include "connectors/contract.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
+#include "proto/keyless.h"
 
 static char *copy_cell(struct arena *arena, const char *text)
 {
@@ -323,5 +324,5 @@ int my_schema_has_key(const struct my_schema_table *t,
 	for (size_t i = 0; i < t->n_uniques; i++)
 		if (unique_is_planned(&t->uniques[i], planned))
 			return 0;
-	return unique_is_gone(t->path, e);
+	return keyless_is(planned->table) ? 0 : unique_is_gone(t->path, e);
 }

@@ -460,6 +460,39 @@ int my_session_store(struct my_session *s, MYSQL_RES **out, struct err *e)
 	return 0;
 }
 
+int my_session_use(struct my_session *s, MYSQL_RES **out, struct err *e)
+{
+	*out = mysql_use_result(s->conn);
+	return *out ? 0 : my_session_fail(s, "result", e);
+}
+
+int my_session_fetch(struct my_session *s, MYSQL_RES *r, MYSQL_ROW *out,
+		     struct err *e)
+{
+	int status = mysql_fetch_row_start(out, r), ready;
+
+	while (status) {
+		int error = wait_io(s, status, &ready, e);
+		if (error)
+			return error;
+		status = mysql_fetch_row_cont(out, r, ready);
+	}
+	if (*out)
+		return 1;
+	return mysql_errno(s->conn) ? my_session_fail(s, "result", e) : 0;
+}
+
+void my_session_abandon(struct my_session *s, MYSQL_RES *r)
+{
+	/* The library would first read all that is left. */
+	if (r && !mysql_eof(r)) {
+		r->handle = NULL;
+		s->is_broken = true;
+		my_session_close(s);
+	}
+	mysql_free_result(r);
+}
+
 /* What failed, for people: the statement's beginning. */
 static int name_error(const char *sql, int error, struct err *e)
 {

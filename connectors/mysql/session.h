@@ -79,6 +79,14 @@ int my_session_send(struct my_session *s, const char *sql, size_t len,
 int my_session_next(struct my_session *s, struct err *e);
 /* Rows of the result at hand; NULL when it has none. */
 int my_session_store(struct my_session *s, MYSQL_RES **out, struct err *e);
+/* Or one by one, for a result that need not fit into memory. my_session_fetch
+ * gives 1 and a row, or 0 at the end; until then the session does nothing else.
+ * my_session_abandon frees such a result, and closes the session unless it has
+ * ended. */
+int my_session_use(struct my_session *s, MYSQL_RES **out, struct err *e);
+int my_session_fetch(struct my_session *s, MYSQL_RES *r, MYSQL_ROW *out,
+		     struct err *e);
+void my_session_abandon(struct my_session *s, MYSQL_RES *r);
 
 /* -- for those that drive the library themselves --------------------------- */
 /* Wait until the socket can be read, at most wait_ms. 1: it can; 0: time is up;

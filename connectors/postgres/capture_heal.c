@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "connectors/postgres/gap.h"
 #include "connectors/postgres/slot.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 
 /* -- behind a gap ---------------------------------------------------------- */
@@ -218,6 +219,9 @@ int pg_capture_probe(struct capture_handle *h,
 	bool is_restore;
 	size_t place = align_place(&h->setup, probe->table_id), bytes = 0;
 
+	if (place < h->setup.n_tables &&
+	    keyless_is(h->setup.tables[place].table))
+		return keyless_load_probe(&h->at.tables, probe, e);
 	if (h->probe.fetch.table)
 		return err_set(e, ERR_BUSY, "rows are being looked up");
 	int error = healing_check_probe(&h->at.tables, &h->setup, probe,

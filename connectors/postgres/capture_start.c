@@ -10,6 +10,7 @@
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/sql/online.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 /* -- tables ---------------------------------------------------------------- */
@@ -82,7 +83,7 @@ int pg_capture_schemas(struct capture_handle *h, struct position *at,
 			error = pg_collation_read(&h->side, t, e);
 		if (!error)
 			error = check_identity(&h->schemas[i], e);
-		if (!error)
+		if (!error && !keyless_is(t->table))
 			error = pg_schema_has_key(&h->schemas[i], e);
 		if (!error && !h->schemas[i].can_select && t->wants_load)
 			error = cannot_read(h, &h->schemas[i], e);

@@ -329,6 +329,39 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 	return error;
 }
 
+/* The lock comes before the snapshot: an older one sees a table as empty once
+ * it was truncated or rewritten. */
+int pg_fetch_scan_begin(const struct fetch *f, struct session *s,
+			PGresult **out, struct err *e)
+{
+	struct sql sql = {0};
+
+	sql_add(&sql, "begin isolation level repeatable read read only; set "
+		      "local lock_timeout = '1s'; set local "
+		      "idle_in_transaction_session_timeout = '10min'; lock "
+		      "table ");
+	pg_schema_rows(f->schema, &sql);
+	sql_add(&sql, " in access share mode; declare synod_rows no scroll "
+		      "cursor for select null, true");
+	add_fields(f, &sql);
+	const int error = pg_session_run(s, sql.text, e);
+	sql_free(&sql);
+	return error ? error
+		     : pg_session_query(s, "select pg_current_snapshot()", out,
+					e);
+}
+
+int pg_fetch_scan(struct session *s, uint32_t limit, PGresult **out,
+		  struct err *e)
+{
+	struct sql sql = {0};
+
+	sql_add(&sql, "fetch %u from synod_rows", limit);
+	const int error = pg_session_query(s, sql.text, out, e);
+	sql_free(&sql);
+	return error;
+}
+
 int pg_fetch_these(const struct fetch *f, struct session *s,
 		   const struct fetch_keys *keys, PGresult **out, struct err *e)
 {
@@ -412,7 +445,9 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 
 int pg_fetch_count(const PGresult *r)
 {
-	return PQgetisnull(r, 0, FETCH_IS_ROW) ? 0 : PQntuples(r);
+	return PQntuples(r) == 0 || PQgetisnull(r, 0, FETCH_IS_ROW)
+		       ? 0
+		       : PQntuples(r);
 }
 
 uint32_t pg_fetch_writer(const PGresult *r, int row)

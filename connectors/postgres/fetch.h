@@ -25,6 +25,13 @@ struct fetch_from {
 int pg_fetch_behind(const struct fetch *f, struct session *s,
 		    const struct fetch_from *from, PGresult **out,
 		    struct err *e);
+/* Of a table without a key. The first begins a read-only transaction and gives
+ * an answer that names its snapshot; ERR_BUSY: the table is locked. The second
+ * gives the next rows of that snapshot. The caller ends the transaction. */
+int pg_fetch_scan_begin(const struct fetch *f, struct session *s,
+			PGresult **out, struct err *e);
+int pg_fetch_scan(struct session *s, uint32_t limit, PGresult **out,
+		  struct err *e);
 /* These rows, in any order. A row that the server takes for equal to a key is
  * given, too. */
 struct fetch_keys {

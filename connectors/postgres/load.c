@@ -1,5 +1,7 @@
 #include "connectors/postgres/load.h"
 
+#include <stdlib.h>
+
 #include "connectors/fold.h"
 #include "connectors/where.h"
 
@@ -32,12 +34,16 @@ void pg_load_free(struct load *l)
 	value_buf_free(&l->key);
 	value_buf_free(&l->again);
 	value_buf_free(&l->end);
+	keyless_load_clear(&l->keyless);
+	free(l->writers);
 }
 
 int pg_load_start(struct load *l, struct session *s, struct err *e)
 {
 	pg_load_drop(l);
 	l->fetch = (struct fetch){0};
+	keyless_load_clear(&l->keyless);
+	l->n_writers = 0;
 	l->is_apart = false;
 	l->retained_xmin = 0;
 	int error = pg_session_number(

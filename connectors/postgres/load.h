@@ -10,7 +10,7 @@
 #include "connectors/postgres/fetch.h"
 #include "connectors/postgres/position.h"
 #include "connectors/postgres/rows.h"
-#include "connectors/stream/load.h"
+#include "connectors/stream/keyless.h"
 
 struct load {
 	struct history history;
@@ -35,6 +35,12 @@ struct load {
 	struct origin_place origin; /* of the rows that are given: load_place */
 	struct arena arena;
 	struct value_buf key; /* of the last row that was given */
+
+	/* Of a table without a key; its snapshot is `point`. */
+	struct keyless_load keyless;
+	/* Transactions that changed such tables and may not be visible yet. */
+	uint64_t *writers;
+	size_t n_writers, cap_writers;
 };
 
 void pg_load_init(struct load *l);

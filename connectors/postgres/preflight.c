@@ -14,6 +14,8 @@
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
+#include "connectors/unique.h"
+#include "proto/keyless.h"
 
 /* Without tables, everything that a server may be wanted for. */
 static bool has_source(const struct preflight *p)
@@ -343,7 +345,7 @@ static void check_target(const struct preflight *p,
 {
 	struct connector_findings *f = p->findings;
 
-	if (t->key == SCHEMA_KEY_OWN)
+	if (t->key == SCHEMA_KEY_OWN && !keyless_is(planned->table))
 		check_primary_key(p, t, planned);
 	if (!t->can_select || !t->can_insert || !t->can_update ||
 	    !t->can_delete)
@@ -434,6 +436,77 @@ static int promise_identity(const struct preflight *p, struct schema_table *t,
 	return 0;
 }
 
+/* Nothing may publish a table whose UPDATE and DELETE would fail from then on,
+ * so a pattern leaves it out until it is repaired. */
+static int check_keyless_source(const struct preflight *p,
+				const struct schema_table *t,
+				const struct connector_table *planned,
+				struct err *e)
+{
+	struct connector_findings *f = p->findings;
+	struct schema_table repaired = *t;
+	const size_t from = f->n;
+
+	if (t->identity != 'f') {
+		connector_find(f, true, t->path, alter_identity(p, t),
+			       "it has no primary key and no REPLICA IDENTITY "
+			       "FULL: once it is published, its UPDATE and "
+			       "DELETE would fail; synodctl connection setup "
+			       "prints the repair");
+		repaired.identity = 'd';
+	}
+	repaired.identity_has_key = true;
+	check_source(p, &repaired, planned);
+	const int error = check_partitions(p, t, planned, e);
+	for (size_t i = from; i < f->n; i++)
+		if (f->list[i].is_fatal)
+			f->list[i].labels |= FINDING_UNFIT;
+	return error;
+}
+
+static int check_keyless_target(const struct preflight *p,
+				const struct schema_table *t,
+				const struct connector_table *planned,
+				struct err *e)
+{
+	struct sql rows = {0};
+	uint64_t has_rows = 0;
+	int error = 0;
+
+	if (t->is_referenced)
+		unique_tell_referred(p->findings, t->path);
+	pg_schema_rows(t, &rows);
+	if (planned->wants_load && t->can_select)
+		error = pg_session_numberf(p->session, &has_rows, e,
+					   "select 1 from %s limit 1",
+					   rows.text);
+	if (has_rows)
+		unique_tell_filled(p->findings, t->path,
+				   pg_sql_print(p->findings->arena,
+						"DELETE FROM %s;", rows.text));
+	sql_free(&rows);
+	const size_t from = p->findings->n;
+	check_target(p, t, planned);
+	for (size_t i = from; i < p->findings->n; i++)
+		p->findings->list[i].labels |= FINDING_UNFIT;
+	return error;
+}
+
+static int check_keyless(const struct preflight *p,
+			 const struct schema_table *t,
+			 const struct connector_table *planned, struct err *e)
+{
+	int error = planned->side->is_source
+			    ? check_keyless_source(p, t, planned, e)
+			    : check_keyless_target(p, t, planned, e);
+
+	if (t->identity == 'f' || planned->side->is_target)
+		check_synced_columns(p, t, planned);
+	if (!error)
+		error = check_objects(p, t, planned, e);
+	return error ? error : pg_preflight_catalog(p, t, planned, e);
+}
+
 static int check_planned_table(const struct preflight *p, size_t i,
 			       struct schema_table *t, bool *is_there,
 			       struct err *e)
@@ -449,6 +522,8 @@ static int check_planned_table(const struct preflight *p, size_t i,
 					   e);
 	if (error)
 		return err_set(e, error, "%s", why.text);
+	if (keyless_is(planned->table))
+		return check_keyless(p, t, planned, e);
 	error = promise_identity(p, t, planned, e);
 	if (!error)
 		error = pg_key_adopt(p->session, planned, t, e);

@@ -8,6 +8,7 @@
 #include "connectors/postgres/rows.h"
 #include "connectors/stream/load.h"
 #include "connectors/where.h"
+#include "proto/keyless.h"
 
 enum {
 	/* The first rows of a table: how large they are is not known. */
@@ -23,6 +24,7 @@ struct reader_handle {
 	struct value_buf behind; /* key of the last row that was given */
 	struct value_buf key;    /* of the row at hand */
 	size_t limit;
+	bool is_scanning; /* a table without a key, in a transaction */
 	struct arena schema_arena, arena;
 };
 
@@ -38,9 +40,21 @@ static int log_in(struct reader_handle *h, struct err *e)
 	return error ? error : pg_session_open(&h->session, &spec, e);
 }
 
+static int end_scan(struct reader_handle *h, struct err *e)
+{
+	const bool was_scanning = h->is_scanning;
+
+	h->is_scanning = false;
+	return was_scanning ? pg_session_run(&h->session, "rollback", e) : 0;
+}
+
 int pg_reader_turn(struct reader_handle *h, const struct connector_table *t,
 		   struct err *e)
 {
+	const int ended = end_scan(h, e);
+
+	if (ended)
+		return ended;
 	arena_clear(&h->schema_arena);
 	h->fetch = (struct fetch){t, &h->schema};
 	h->limit = READER_ROWS_FIRST;
@@ -126,6 +140,35 @@ static int pour_rows(struct reader_handle *h, const PGresult *r,
 	return n_rows;
 }
 
+int pg_reader_snapshot(struct reader_handle *h, const struct history *history,
+		       struct fetch_point *out, struct err *e)
+{
+	PGresult *r = NULL;
+	int rc = pg_fetch_scan_begin(&h->fetch, &h->session, &r, e);
+
+	h->is_scanning = true;
+	if (rc == 0 && out)
+		rc = pg_fetch_judge(r, &h->session, history, out, e);
+	PQclear(r);
+	return rc;
+}
+
+static int scan_next(struct reader_handle *h, uint32_t limit,
+		     const struct reader_sink *sink, struct err *e)
+{
+	PGresult *r = NULL;
+	int n = h->is_scanning ? 0 : pg_reader_snapshot(h, NULL, NULL, e);
+
+	if (n == 0)
+		n = pg_fetch_scan(&h->session, limit, &r, e);
+	if (n == 0)
+		n = pour_rows(h, r, sink, e);
+	PQclear(r);
+	if (n < 0)
+		return n;
+	return (uint32_t)n < limit ? end_scan(h, e) : 1;
+}
+
 int pg_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e)
 {
@@ -135,6 +178,8 @@ int pg_reader_next(struct reader_handle *h, size_t max,
 					.arena = &h->arena};
 	PGresult *r;
 
+	if (keyless_is(h->fetch.table->table))
+		return scan_next(h, from.limit, sink, e);
 	arena_clear(&h->arena);
 	int n = pg_fetch_behind(&h->fetch, &h->session, &from, &r, e);
 	if (n)

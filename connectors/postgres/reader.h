@@ -10,6 +10,12 @@ int pg_reader_open(const struct connector_target *t,
 		   struct reader_handle **out, struct err *e);
 int pg_reader_turn(struct reader_handle *h, const struct connector_table *t,
 		   struct err *e);
+/* Of a table without a key: takes the snapshot that pg_reader_next reads from.
+ * Returns as pg_fetch_judge; ERR_BUSY: the table is locked. */
+struct history;
+struct fetch_point;
+int pg_reader_snapshot(struct reader_handle *h, const struct history *history,
+		       struct fetch_point *out, struct err *e);
 int pg_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e);
 int pg_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,

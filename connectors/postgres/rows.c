@@ -3,6 +3,7 @@
 #include "base/arena.h"
 #include "connectors/postgres/types.h"
 #include "connectors/where.h"
+#include "proto/keyless.h"
 
 static struct pgoutput_value *split_tuple(const struct rows_source *s,
 					  const struct pgoutput_tuple *tuple)
@@ -126,6 +127,10 @@ int pg_rows_decode(const struct rows_source *s,
 
 	if (m->kind != PGOUTPUT_INSERT)
 		error = old_image(s, m, &old, e);
+	if (!error && m->kind != PGOUTPUT_INSERT &&
+	    keyless_is(s->of.table->table) &&
+	    (!old.is_there || old.is_key_only))
+		return rows_refuse_partial(&s->of, e);
 	if (!error && m->kind != PGOUTPUT_DELETE)
 		error = new_image(s, m, &old, &now, e);
 	if (error)

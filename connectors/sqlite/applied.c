@@ -36,7 +36,8 @@ static int get_statement(const struct writing *x, enum statement_kind kind,
 	uint32_t id = x->t->ct->table->id;
 	size_t len = 5 + (x->t->n + 7) / 8;
 	bool has_set = kind == STATEMENT_PUT || kind == STATEMENT_PATCH ||
-		       kind == STATEMENT_MOVE || kind == STATEMENT_YIELD;
+		       kind == STATEMENT_MOVE || kind == STATEMENT_YIELD ||
+		       kind == STATEMENT_DELETE_ONE;
 
 	memcpy(key, &id, sizeof(id));
 	key[4] = (uint8_t)kind;
@@ -184,6 +185,23 @@ static int write_delete(struct writing *x, enum statement_kind kind,
 	    bind_key(x, stmt, x->row->change.key, x->t->n + 1))
 		return 0;
 	return run_statement(x, stmt, e);
+}
+
+static int write_keyless(struct writing *x, struct err *e)
+{
+	sqlite3_stmt *stmt = NULL;
+
+	if (x->row->change.op != CHANGE_DELETE)
+		return write_values(x, STATEMENT_PUT, e);
+	int rc = get_statement(x, STATEMENT_DELETE_ONE, &stmt, e);
+	if (rc || bind_values(x, stmt))
+		return rc;
+	rc = run_statement(x, stmt, e);
+	if (rc == 0 && x->fate == APPLIED_DONE &&
+	    sqlite3_changes(x->h->db->conn) == 0)
+		sqlite_applied_table(x->h, x->t->ct->table->id)->has_missed =
+			true;
+	return rc;
 }
 
 static int write_removal(struct writing *x, struct err *e)
@@ -335,6 +353,8 @@ static int write_absent(struct writing *x, struct err *e)
 /* -- all of it ------------------------------------------------------------- */
 static int write_applied_row(struct writing *x, struct err *e)
 {
+	if (x->t->n_key == 0 && x->row->change.op != CHANGE_TRUNCATE)
+		return write_keyless(x, e);
 	switch (x->row->change.op) {
 	case CHANGE_PUT:
 		return write_values(x, STATEMENT_PUT, e);
@@ -402,7 +422,7 @@ int sqlite_applied_there(struct apply_handle *h, const struct apply_row *row,
 	int rc = begin_row(&x, h, row, e);
 
 	x.why = why;
-	return rc ? rc : look_up(&x, &existing, e);
+	return rc || x.t->n_key == 0 ? rc : look_up(&x, &existing, e);
 }
 
 int sqlite_applied_yield(struct apply_handle *h, const struct apply_row *row,

@@ -40,6 +40,8 @@ static void put_sql(struct sql *s, const struct applied *t,
 			sql_add(s, "%s?%u", n++ ? ", " : ") VALUES (", i + 1);
 	}
 	sql_add(s, ")");
+	if (t->n_key == 0)
+		return;
 	for (uint32_t i = 0; i < t->n_key; i++) {
 		sqlite_sql_add(s, "%s{%s}", between, column_name(t, i));
 		between = ", ";
@@ -75,6 +77,27 @@ static void patch_sql(struct sql *s, const struct applied *t,
 			       column_name(t, 0));
 	}
 	sqlite_applied_where(s, t, t->n + 1);
+}
+
+/* One row that has exactly these values: 'a' is not 'A' whatever the column's
+ * collation, nor 1 the same as 1.0 where the column keeps them apart. */
+static void delete_one_sql(struct sql *s, const struct applied *t,
+			   const struct apply_row *row)
+{
+	sqlite_sql_add(s,
+		       "DELETE FROM {%s} WHERE _rowid_ = (SELECT _rowid_ FROM "
+		       "{%s} WHERE 1",
+		       t->ct->side->table, t->ct->side->table);
+	for (uint32_t i = 0; i < t->n; i++) {
+		if (!sqlite_applied_has(row, i))
+			continue;
+		sqlite_sql_add(s, " AND {%s} IS ?%u COLLATE BINARY",
+			       column_name(t, i), i + 1);
+		if (t->fields[i].affinity == AFFINITY_NONE)
+			sqlite_sql_add(s, " AND typeof({%s}) = typeof(?%u)",
+				       column_name(t, i), i + 1);
+	}
+	sql_add(s, " LIMIT 1)");
 }
 
 /* A value that no other row has. */
@@ -147,6 +170,9 @@ void sqlite_applied_sql(struct sql *s, const struct applied *t,
 			sqlite_applied_where(s, t, t->n + 1);
 		else
 			sqlite_sql_slice(s, " WHERE ", t->ct->side);
+		break;
+	case STATEMENT_DELETE_ONE:
+		delete_one_sql(s, t, row);
 		break;
 	case STATEMENT_HEIR:
 		CHECK(false);

@@ -14,7 +14,8 @@ enum statement_kind {
 	STATEMENT_TRUNCATE,
 	STATEMENT_READ,
 	STATEMENT_YIELD,
-	STATEMENT_HEIR, /* of heir.c */
+	STATEMENT_DELETE_ONE, /* of a table without a key */
+	STATEMENT_HEIR,       /* of heir.c */
 };
 
 /* Does the row tell a value for this field? */

@@ -43,6 +43,7 @@ struct applied {
 	uint32_t n, n_key;
 	const char *name;
 	bool has_rowid;
+	bool has_missed;  /* no key, and a delete found no row: apply_sight */
 	int64_t learn_us; /* the next look for forms */
 	/* See numbers.h. passed: within a call, it gives none below any more.
 	 */

@@ -245,6 +245,7 @@ void sqlite_capture_close(struct capture_handle *h)
 		return;
 	for (size_t i = 0; i < h->n_tables; i++)
 		sqlite3_finalize(h->tables[i].find);
+	sqlite_keyless_clear(&h->keyless);
 	sqlite3_finalize(h->head);
 	sqlite3_finalize(h->version);
 	sqlite3_finalize(h->changes);
@@ -389,7 +390,8 @@ static int read_behind(struct capture_handle *h, size_t bytes_max,
 	if (rc == 0 && is_loading(h) && change_writer_bytes(w) < bytes_max / 2)
 		rc = sqlite_load_read(h, bytes_max, w, e);
 	n += rc > 0;
-	if (rc >= 0 && change_writer_bytes(w) < bytes_max / 2)
+	if (rc >= 0 && !h->keyless.table &&
+	    change_writer_bytes(w) < bytes_max / 2)
 		rc = sqlite_probe_read(h, bytes_max, w, e);
 	n += rc > 0;
 	return rc < 0 ? rc : n > 0;
@@ -403,6 +405,8 @@ static int read_new(struct capture_handle *h, size_t bytes_max,
 
 	if (rc)
 		return rc < 0 ? rc : 0;
+	if (h->keyless.table && h->last_seq > h->keyless.seq)
+		h->last_seq = h->keyless.seq;
 	bool is_new = h->last_seq > h->at.seq;
 	if (!is_new && !is_loading(h) && !h->at.wants_echoes &&
 	    !sqlite_probe_is_due(h))

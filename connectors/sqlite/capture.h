@@ -25,6 +25,7 @@
 #define CONNECTORS_SQLITE_CAPTURE_H
 
 #include "connectors/sqlite/captured.h"
+#include "connectors/sqlite/keyless.h"
 #include "connectors/sqlite/position.h"
 #include "connectors/sqlite/triggers.h"
 #include "connectors/sqlite/wake.h"
@@ -78,6 +79,7 @@ struct capture_handle {
 	/* What was confirmed two looks ago, one look ago, and the next look. */
 	int64_t settled, settling, settle_us;
 	struct wake wake;
+	struct keyless_load keyless;
 	int64_t caught_up_us; /* the last look that left nothing to read */
 	bool is_two_way;      /* some table is */
 };

@@ -63,8 +63,7 @@ static int read_fields(struct captured *t, const struct table *table,
 			sqlite_table_column(table, t->ct.side->columns[i]);
 		declared[i] = c ? c->declared : "";
 	}
-	return t->n_key ? 0
-			: sqlite_captured_changed(t, e, "it has no key", "");
+	return 0;
 }
 
 int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,

@@ -1,8 +1,10 @@
 
 #include "base/log.h"
 #include "connectors/before.h"
+#include "connectors/fold.h"
 #include "connectors/sqlite/capture.h"
 #include "connectors/where.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/omitted.h"
 
@@ -375,6 +377,95 @@ static int on_put(struct reading *x, struct captured *t, const struct record *r,
 	return rc;
 }
 
+/* -- tables without a key -------------------------------------------------- */
+/* row has its operation and values. */
+static void add_keyless(struct reading *x, const struct captured *t,
+			const struct record *r, struct change_row *row)
+{
+	row->table_id = t->ct.table->id;
+	row->key = bytes_in(&x->key);
+	row->n_values = row->n_old = t->n;
+	row->is_event = t->ct.wants_events;
+	open_txn(x, r);
+	change_add(x->w, row);
+}
+
+/* old, now: the row before and after; NULL: none that takes part. */
+static void put_keyless(struct reading *x, const struct captured *t,
+			const struct record *r, struct value *old,
+			struct value *now)
+{
+	const size_t size = (old ? change_size(old, t->n) : 0) +
+			    (now ? change_size(now, t->n) : 0);
+
+	x->w->n_left_out += !old && !now;
+	if ((!old && !now) || !has_room(x, r, size))
+		return;
+	if (old) {
+		x->key.len = 0;
+		fold_key(t->ct.table, old, &x->key);
+		add_keyless(
+			x, t, r,
+			&(struct change_row){.op = CHANGE_DELETE,
+					     .values = old,
+					     .old = old,
+					     .is_key_changed = now != NULL});
+	}
+	if (!now)
+		return;
+	x->key.len = 0;
+	fold_key(t->ct.table, now, &x->key);
+	add_keyless(x, t, r,
+		    &(struct change_row){.op = CHANGE_PUT,
+					 .values = now,
+					 .old = old,
+					 .is_insert = !old});
+}
+
+/* What a record lacks of a row cannot be looked up, so the table is loaded
+ * again. Without a load such columns are NULL. */
+static void fill_keyless(const struct captured *t, struct value *values,
+			 struct position_table *p)
+{
+	for (uint32_t i = 0; i < t->n; i++) {
+		if (values[i].state != VALUE_ABSENT)
+			continue;
+		values[i].state = VALUE_NULL;
+		if (t->ct.wants_load && !t->ct.table->fields[i]->is_retired)
+			sqlite_keyless_reload(p);
+	}
+}
+
+static int on_keyless(struct reading *x, const struct captured *t,
+		      const struct record *r, struct err *e)
+{
+	struct capture_handle *h = x->h;
+	struct position_table *p = sqlite_position_find(x->p, t->ct.table->id);
+	const struct captured_image image = {COLUMN_FIELDS, true,
+					     count_told(t, r)};
+	struct value *now = is_put(r) ? h->values : NULL;
+	struct value *old = is_put(r) ? NULL : h->values;
+
+	if (!p || !p->is_loaded)
+		return 0;
+	sqlite_capture_values(h, t, h->changes, &image);
+	fill_keyless(t, h->values, p);
+	if (r->op == TRIGGERS_UPDATE) {
+		(void)read_before(x, t, r);
+		old = h->before;
+		fill_keyless(t, old, p);
+	}
+	const int was_in = old ? sqlite_captured_is_in(t, old, e) : 0;
+	const int is_in =
+		now && was_in >= 0 ? sqlite_captured_is_in(t, now, e) : 0;
+	if (was_in < 0 || is_in < 0)
+		return was_in < 0 ? was_in : is_in;
+	if (p->is_loaded)
+		put_keyless(x, t, r, was_in ? old : NULL, is_in ? now : NULL);
+	return 0;
+}
+
+/* -- all records ----------------------------------------------------------- */
 static void on_echo(struct reading *x, const struct record *r)
 {
 	sqlite3_stmt *row = x->h->changes;
@@ -419,6 +510,8 @@ static int on_record(struct reading *x, const struct record *r, struct err *e)
 	}
 	if (r->op == TRIGGERS_ECHO)
 		on_echo(x, r);
+	else if (t && keyless_is(t->ct.table))
+		rc = on_keyless(x, t, r, e);
 	else if (t && is_put(r))
 		rc = on_put(x, t, r, e);
 	else if (t && r->op == TRIGGERS_DELETE)

@@ -12,8 +12,10 @@
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/numbers.h"
 #include "connectors/sqlite/sql.h"
+#include "connectors/sqlite/triggers.h"
 #include "connectors/sqlite/types.h"
 #include "connectors/unique.h"
+#include "proto/keyless.h"
 
 struct checking {
 	struct db *db;
@@ -168,6 +170,43 @@ static void check_primary_key(struct checking *x,
 			       "that differ elsewhere would be one here; make "
 			       "the table anew without COLLATE at its key, and "
 			       "with a unique index that has it");
+}
+
+static int check_keyless(struct checking *x, const struct connector_table *ct,
+			 const struct table *t, struct err *e)
+{
+	struct sql empty = {0};
+	int64_t is_referred = 0, has_rows = 0;
+
+	if (ct->side->is_source) {
+		if (ct->table->n_fields > TRIGGERS_BEFORE_MAX)
+			connector_find(
+				x->out, true, t->name, NULL,
+				"it has no key and more than %d columns; "
+				"give it a key, or sync fewer columns",
+				TRIGGERS_BEFORE_MAX);
+		return 0;
+	}
+	if (!t->has_rowid)
+		connector_find(x->out, true, t->name, NULL,
+			       "its source has no key; make the target table "
+			       "anew without WITHOUT ROWID");
+	int rc = sqlite_db_numberf(x->db, &is_referred, e,
+				   "SELECT 1 FROM sqlite_schema m, "
+				   "pragma_foreign_key_list(m.name) "
+				   "f WHERE m.type = 'table' AND f.\"table\" = "
+				   "{'%s'} COLLATE NOCASE",
+				   t->name);
+	if (is_referred)
+		unique_tell_referred(x->out, t->name);
+	if (rc == 0 && ct->wants_load)
+		rc = sqlite_db_numberf(x->db, &has_rows, e,
+				       "SELECT 1 FROM {%s} LIMIT 1", t->name);
+	if (!has_rows)
+		return rc;
+	sqlite_sql_add(&empty, "DELETE FROM {%s};", t->name);
+	unique_tell_filled(x->out, t->name, sql_finish(&empty, x->out->arena));
+	return 0;
 }
 
 /* SQLite takes the number behind the largest one that is there, which may be
@@ -379,8 +418,12 @@ static int check_planned_table(struct checking *x,
 	if (rc)
 		return rc;
 	size_t from = x->out->n;
-	check_primary_key(x, ct, &t);
-	rc = check_numbers(x, ct, &t, e);
+	if (keyless_is(ct->table)) {
+		rc = check_keyless(x, ct, &t, e);
+	} else {
+		check_primary_key(x, ct, &t);
+		rc = check_numbers(x, ct, &t, e);
+	}
 	if (rc)
 		return rc;
 	check_synced_columns(x, ct, &t);

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/unique.h"
+#include "proto/keyless.h"
 
 static struct unique unique_of(const struct table *t,
 			       const struct table_index *index)
@@ -113,7 +114,7 @@ int sqlite_key_check(const struct connector_table *ct, const struct table *t,
 {
 	bool is_folded;
 
-	if (sqlite_key_is_there(ct, t, &is_folded))
+	if (keyless_is(ct->table) || sqlite_key_is_there(ct, t, &is_folded))
 		return 0;
 	return unique_is_gone(ct->side->table, e);
 }

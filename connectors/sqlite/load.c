@@ -2,6 +2,7 @@
 
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/foreign.h"
+#include "proto/keyless.h"
 
 static uint32_t chunk_rows(const struct captured *t)
 {
@@ -154,6 +155,11 @@ int sqlite_load_read(struct capture_handle *h, size_t bytes_max,
 	}
 	if (!x.t)
 		return 0;
+	if (keyless_is(x.t->ct.table)) {
+		const int rc = sqlite_keyless_step(h, x.t, bytes_max, w, e);
+
+		return rc ? rc : 1;
+	}
 	x.p = sqlite_position_find(&h->next, x.t->ct.table->id);
 	int rc = prepare_chunk(h, x.t, x.p, &stmt, e);
 	if (rc == 0)

@@ -68,6 +68,10 @@ int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
 static void put_outer_key(struct sql *s, const struct applied *t,
 			  const char *order)
 {
+	if (t->n_key == 0) {
+		sqlite_sql_add(s, ", (SELECT 1 FROM {%s} LIMIT 1)", t->name);
+		return;
+	}
 	sql_add(s, ", (SELECT ''");
 	for (uint32_t i = 0; i < t->n_key; i++)
 		sqlite_sql_add(s, " || ' ' || quote(t.{%s})",
@@ -87,7 +91,7 @@ static void put_outer_key(struct sql *s, const struct applied *t,
 int sqlite_apply_look(struct apply_handle *h, size_t table,
 		      struct apply_sight *out, struct err *e)
 {
-	const struct applied *t = &h->tables[table];
+	struct applied *t = &h->tables[table];
 	struct sql sql = {0};
 	struct answer answer;
 
@@ -104,6 +108,10 @@ int sqlite_apply_look(struct apply_handle *h, size_t table,
 		*out = (struct apply_sight){
 			answer.digests[0], answer.digests[1], answer.digests[2],
 			answer.digests[3]};
+	if (rc == 0 && t->n_key == 0) {
+		out->touch = t->has_missed;
+		t->has_missed = false;
+	}
 	return rc;
 }
 

@@ -2,6 +2,7 @@
  * all that was recorded before, and are looked up in the read transaction of
  * those records: what comes behind them in the stream is newer. */
 #include "connectors/sqlite/capture.h"
+#include "proto/keyless.h"
 
 /* In h->probes: varint table id, is_last and is_lost, and the key, empty when
  * there is none. */
@@ -40,11 +41,26 @@ void sqlite_probe_clear(struct capture_handle *h)
 	h->probe_at = h->probe_next = 0;
 }
 
+/* Its rows cannot be looked up: any key has the table loaded again. */
+static int probe_keyless(struct position_table *p,
+			 const struct capture_probe *probe, struct err *e)
+{
+	if (!p->is_loaded)
+		return err_set(e, ERR_BUSY, "the table is being loaded");
+	if (probe->n)
+		sqlite_keyless_reload(p);
+	return 0;
+}
+
 int sqlite_probe_add(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e)
 {
-	const struct position_table *p =
+	struct position_table *p =
 		sqlite_position_find(&h->at, probe->table_id);
+	const struct captured *t = sqlite_capture_table(h, probe->table_id);
+
+	if (h->is_started && p && t && keyless_is(t->ct.table))
+		return probe_keyless(p, probe, e);
 
 	if (!h->is_started || !p ||
 	    (probe->is_last && p->heal == POSITION_WHOLE))

@@ -2,7 +2,10 @@
 
 #include <stdlib.h>
 
+#include "connectors/fold.h"
 #include "connectors/sqlite/captured.h"
+#include "connectors/sqlite/keyless.h"
+#include "proto/keyless.h"
 
 struct reader_handle {
 	struct db db;
@@ -32,10 +35,10 @@ int sqlite_reader_open(const struct connector_target *t,
 	int rc = sqlite_db_open(&h->db, t, DB_LOOK, e);
 	if (rc == 0)
 		rc = sqlite_captured_read(&h->t, &h->db, &h->arena, &found, e);
-	if (rc == 0)
+	if (rc == 0 && h->t.n_key)
 		rc = sqlite_captured_prepare(&h->t, &h->db, CAPTURED_FIRST,
 					     &h->first, e);
-	if (rc == 0)
+	if (rc == 0 && h->t.n_key)
 		rc = sqlite_captured_prepare(&h->t, &h->db, CAPTURED_BEHIND,
 					     &h->behind, e);
 	if (rc) {
@@ -86,7 +89,10 @@ static int pour_row(struct reader_handle *h, sqlite3_stmt *stmt,
 	arena_clear(&h->row);
 	sqlite_captured_values(&h->t, stmt, &image, &room);
 	h->key.len = 0;
-	change_key_read(&h->key, h->values, h->t.n_key);
+	if (keyless_is(h->t.ct.table))
+		fold_key(h->t.ct.table, h->values, &h->key);
+	else
+		change_key_read(&h->key, h->values, h->t.n_key);
 	if (h->key.len == 0)
 		return 0;
 	struct reader_row row = {.key = {h->key.data, h->key.len},
@@ -116,6 +122,24 @@ static int begin_reading(struct reader_handle *h, sqlite3_stmt **out,
 	return is_first ? 0 : sqlite_captured_bind(&h->t, *out, last, e);
 }
 
+static int scan_next(struct reader_handle *h, size_t max,
+		     const struct reader_sink *sink, struct err *e)
+{
+	const struct keyless_copy copy = {&h->db, &h->t.ct, NULL};
+
+	if (sqlite_db_take_interrupt(&h->db))
+		return err_set(e, ERR_CLOSED, "interrupted");
+	sqlite_db_call(&h->db, 0);
+	int rc = h->first ? 0 : sqlite_keyless_copy(&copy, NULL, &h->first, e);
+	for (size_t n = 0; rc >= 0 && n < max; n++) {
+		rc = sqlite_db_step(&h->db, h->first, e);
+		if (rc <= 0)
+			return rc;
+		rc = pour_row(h, h->first, NULL, sink, e);
+	}
+	return rc < 0 ? rc : 1;
+}
+
 int sqlite_reader_next(struct reader_handle *h, size_t max,
 		       const struct reader_sink *sink, struct err *e)
 {
@@ -123,6 +147,8 @@ int sqlite_reader_next(struct reader_handle *h, size_t max,
 	struct value_buf next = {0}; /* the last key that was given */
 	size_t n = 0;
 
+	if (keyless_is(h->t.ct.table))
+		return scan_next(h, max, sink, e);
 	int rc = begin_reading(h, &stmt, e);
 	if (rc)
 		return rc;

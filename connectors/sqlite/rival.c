@@ -2,6 +2,7 @@
  */
 #include <string.h>
 
+#include "connectors/fold.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
 
@@ -42,7 +43,10 @@ static void tell_rival(struct apply_handle *h, const struct applied *t,
 		    (i < t->n_key && there[i].state < VALUE_SET))
 			return;
 	}
-	change_key(&key, there, t->n_key);
+	if (t->n_key)
+		change_key(&key, there, t->n_key);
+	else
+		fold_key(t->ct->table, there, &key);
 	change_encode(out, &(struct change_row){.op = CHANGE_READ,
 						.table_id = t->ct->table->id,
 						.key = {key.data, key.len},

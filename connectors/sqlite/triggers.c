@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "connectors/sqlite/triggers_text.h"
+#include "proto/keyless.h"
 
 enum { NAME_MAX_BYTES = 80 };
 
@@ -71,7 +72,7 @@ static void create_echo(const struct triggers *g, struct sql *s)
 
 bool sqlite_triggers_tell(const struct connector_table *ct)
 {
-	return (ct->is_two_way || ct->wants_events) &&
+	return (ct->is_two_way || ct->wants_events || keyless_is(ct->table)) &&
 	       ct->table->n_fields <= TRIGGERS_BEFORE_MAX;
 }
 

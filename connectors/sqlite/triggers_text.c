@@ -5,6 +5,7 @@
 
 #include "base/digest.h"
 #include "connectors/sqlite/key.h"
+#include "proto/keyless.h"
 
 /* What one table's triggers are made of. */
 struct maker {
@@ -28,9 +29,15 @@ const char *sqlite_triggers_event_name(enum triggers_event event)
 	return names[event];
 }
 
+static bool is_keyless(const struct maker *m)
+{
+	return keyless_is(m->ct->table);
+}
+
+/* Without a key, rows are told apart by all their fields. */
 static bool is_key_field(const struct maker *m, size_t field)
 {
-	return m->ct->table->fields[field]->is_key;
+	return m->ct->table->fields[field]->is_key || is_keyless(m);
 }
 
 static bool is_asked_by_where(const struct maker *m, size_t field)
@@ -98,6 +105,7 @@ static void same_key(struct sql *s, const struct maker *m, const char *a,
 		put_column_of(s, m, a, i);
 		sql_add(s, " IS ");
 		put_column_of(s, m, b, i);
+		sql_add(s, "%s", is_keyless(m) ? " COLLATE BINARY" : "");
 		between = " AND ";
 	}
 	sql_add(s, ")");
@@ -125,7 +133,7 @@ static void image_values(struct sql *s, const struct maker *m,
 		if (!is_in(m, i, is_whole))
 			continue;
 		sql_add(s, ", ");
-		if (strcmp(alias, "OLD") == 0 &&
+		if ((strcmp(alias, "OLD") == 0 || strcmp(alias, "NEW") == 0) &&
 		    !m->ct->table->fields[i]->is_retired)
 			put_value_of(s, m, alias, m->ct->side->columns[i]);
 		else
@@ -252,11 +260,16 @@ static void put_verify(struct sql *s, const struct maker *m, bool is_update)
 {
 	put_record(s, m, TRIGGERS_DELETE, "s");
 	sql_add(s, " FROM %s", m->suspect);
-	sqlite_sql_add(s,
-		       " AS s WHERE NOT EXISTS (SELECT 1 FROM {%s} AS t WHERE ",
+	sqlite_sql_add(s, " AS s WHERE %s FROM {%s} AS t WHERE ",
+		       is_keyless(m) ? "(SELECT count(*)"
+				     : "NOT EXISTS (SELECT 1",
 		       m->table->name);
 	same_key(s, m, "t", "s");
 	sql_add(s, ")");
+	if (is_keyless(m)) { /* an identical row may have replaced it */
+		sql_add(s, " <= ");
+		same_key(s, m, "s", "NEW");
+	}
 	if (is_update) {
 		sql_add(s, " AND NOT ");
 		same_key(s, m, "s", "OLD");
@@ -275,6 +288,15 @@ static void put_verify(struct sql *s, const struct maker *m, bool is_update)
 static void record_new(struct sql *s, const struct maker *m,
 		       enum triggers_op op)
 {
+	if (is_keyless(m)) {
+		put_record(s, m, op, "NEW");
+		if (m->has_spare)
+			sql_add(s, " FROM %s AS NEW", m->spare);
+		if (m->has_spare && op == TRIGGERS_UPDATE)
+			sql_add(s, ", %s AS OLD", m->spare);
+		sql_add(s, "; END");
+		return;
+	}
 	put_record(s, m, op, "t");
 	put_from(s, m);
 	if (m->has_spare && op == TRIGGERS_UPDATE)
@@ -317,6 +339,10 @@ static void on_update(struct triggers_text *x, const struct maker *m)
 		put_suspects(before, m, true);
 		sql_add(before, " END");
 		put_verify(after, m, true);
+	}
+	if (is_keyless(m)) {
+		record_new(after, m, TRIGGERS_UPDATE);
+		return;
 	}
 	put_record(after, m, TRIGGERS_BEFORE, "OLD");
 	if (m->has_where) {
@@ -380,7 +406,7 @@ void sqlite_triggers_text(struct triggers_text *x, const struct triggers *g,
 		       ct->table->id);
 	(void)snprintf(m.spare, sizeof m.spare, "\"_synod_%lld_t%u_spare\"",
 		       (long long)g->id, ct->table->id);
-	m.has_where = ct->side->n_where > 0;
+	m.has_where = ct->side->n_where > 0 && !is_keyless(&m);
 	m.has_suspects = needs_suspects(&m);
 	m.has_spare = 2 * table->n <= COLUMNS_MAX;
 	*x = (struct triggers_text){.has_suspects = m.has_suspects,

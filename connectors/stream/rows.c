@@ -4,6 +4,16 @@
 #include "connectors/before.h"
 #include "connectors/fold.h"
 #include "connectors/where.h"
+#include "proto/keyless.h"
+
+int rows_refuse_partial(const struct rows_table *t, struct err *e)
+{
+	return err_set_about(e, ERR_SCHEMA, t->name, NULL,
+			     "table %s has no key, and a change of it lacks "
+			     "columns; it needs REPLICA IDENTITY FULL "
+			     "(PostgreSQL) or binlog_row_image = FULL",
+			     t->name);
+}
 
 int rows_find_key(const struct rows_table *t, struct rows_image *image,
 		  const char *lacks, struct err *e)
@@ -19,6 +29,9 @@ int rows_find_key(const struct rows_table *t, struct rows_image *image,
 				e, ERR_SCHEMA, t->name, columns[i],
 				"table %s: column %s of the key %s", t->name,
 				columns[i], lacks);
+	for (size_t i = 0; keyless_is(table) && i < table->n_fields; i++)
+		if (image->values[i].state == VALUE_UNCHANGED)
+			return rows_refuse_partial(t, e);
 	fold_key(table, image->values, &key);
 	image->key.data = arena_copy(t->arena, key.data, key.len);
 	image->key.len = key.len;
@@ -69,13 +82,21 @@ static struct change_row *add_delete(struct rows_out *out,
 {
 	struct change_row *row = add_change(out, t, CHANGE_DELETE, old);
 
+	if (keyless_is(t->table->table)) {
+		row->values = old->values;
+		row->n_values = (uint32_t)t->table->table->n_fields;
+		while (row->n_values > 1 &&
+		       old->values[row->n_values - 1].state == VALUE_ABSENT)
+			row->n_values--;
+	}
 	tell_old(t, old, row);
 	return row;
 }
 
 static bool tells_history(const struct rows_table *t)
 {
-	return t->table->is_two_way || t->table->wants_history;
+	return t->table->is_two_way || t->table->wants_history ||
+	       keyless_is(t->table->table);
 }
 
 /* What the update did, as far as the source said it. A row that came into
@@ -118,12 +139,31 @@ void rows_insert(const struct rows_table *t, const struct rows_image *now,
 	row->is_insert = tells_history(t) && row->op == CHANGE_PUT;
 }
 
+static void update_keyless(const struct rows_table *t,
+			   const struct rows_image *old,
+			   const struct rows_image *now, struct rows_out *out)
+{
+	if (old->where == WHERE_FALSE) {
+		rows_insert(t, now, out);
+		return;
+	}
+	rows_delete(t, old, out);
+	if (now->where == WHERE_FALSE)
+		return;
+	out->list[0].is_key_changed = true;
+	tell_old(t, old, add_change(out, t, CHANGE_PUT, now));
+}
+
 void rows_update(const struct rows_table *t, const struct rows_image *old,
 		 const struct rows_image *now, struct rows_out *out)
 {
 	const struct rows_image *was = old->is_there ? old : now;
 	bool is_moved = has_key(was) && bytes_compare(was->key, now->key) != 0;
 
+	if (keyless_is(t->table->table)) {
+		update_keyless(t, old, now, out);
+		return;
+	}
 	*out = (struct rows_out){.old_key = was->key, .new_key = now->key};
 	if (now->where == WHERE_FALSE) {
 		/* It left `where`, or was never in it. */

@@ -29,6 +29,8 @@ struct rows_image {
  * value; `lacks` ends that sentence. */
 int rows_find_key(const struct rows_table *t, struct rows_image *image,
 		  const char *lacks, struct err *e);
+/* ERR_SCHEMA: the table has no key, and an image is not whole. */
+int rows_refuse_partial(const struct rows_table *t, struct err *e);
 
 /* At most two changes come out of a row: DELETE and PUT of another key. They
  * borrow from the images. */

@@ -9,6 +9,7 @@
 #include "cluster/core/command.h"
 #include "connectors/native.h"
 #include "connectors/text.h"
+#include "proto/keyless.h"
 
 enum { CELL_TEXT_MAX = 256, KEY_TEXT_MAX = 1024, KEY_FIELDS_MAX = 64 };
 /* What is shown in front of the place where two long values differ. */
@@ -37,6 +38,14 @@ static bool is_key_field(const struct catalog_table *table, size_t i)
 {
 	return table && i < table->table->n_fields &&
 	       table->table->fields[i]->is_key;
+}
+
+/* Of a table without a key it is the digest of the row. */
+static const char *key_name(struct arena *arena,
+			    const struct catalog_table *table, size_t i)
+{
+	return table && keyless_is(table->table) ? "row"
+						 : admin_field(arena, table, i);
 }
 
 const char *admin_value(const struct value *v, char *buf, size_t cap)
@@ -165,7 +174,7 @@ char *admin_key(struct arena *arena, const struct catalog_table *table,
 	for (int i = 0; i < n; i++) {
 		const struct value v = bare_value(table, (size_t)i, &values[i]);
 		phrase_add(text, sizeof(text), "%s%s=%s", i ? " " : "",
-			   admin_field(arena, table, (size_t)i),
+			   key_name(arena, table, (size_t)i),
 			   admin_value(&v, buf, sizeof(buf)));
 	}
 	return arena_strdup(arena, text);
@@ -179,7 +188,7 @@ bool admin_key_is(struct arena *arena, const struct catalog_table *table,
 	struct value_buf bare = {0}, named = {0};
 
 	for (int i = 0; i < n; i++) {
-		const char *name = admin_field(arena, table, (size_t)i);
+		const char *name = key_name(arena, table, (size_t)i);
 		const struct value v = bare_value(table, (size_t)i, &values[i]);
 		const char *text = whole_text(arena, &v);
 		value_buf_put(&bare, " ", i > 0);

@@ -10,6 +10,7 @@
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
 #include "node/define/lend.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
@@ -354,8 +355,10 @@ static void remember_table(struct compile *c, const struct define_sync *s,
 		*out = (struct connector_table){
 			.table = mapping_table(t, t->sides[i], c->arena),
 			.side = t->sides[i],
-			.wants_load = t->sides[i]->is_source &&
-				      s->initial.load == LOAD_MERGE,
+			/* A target without a key must be empty for a load. */
+			.wants_load =
+				(t->sides[i]->is_source || keyless_is(t)) &&
+				s->initial.load == LOAD_MERGE,
 			.is_two_way = s->is_two_way,
 			.load_chunk = (uint32_t)s->initial.chunk};
 		define_before(sync, out);

@@ -6,6 +6,7 @@
 
 #include "connectors/references.h"
 #include "node/define/compile.h"
+#include "proto/keyless.h"
 #include "proto/lookup.h"
 
 struct orphans {
@@ -56,11 +57,44 @@ table_called(const struct compile_connection *k, const char *name)
 	return NULL;
 }
 
+static bool is_written_already(const struct compile *c,
+			       const struct connector_table *t)
+{
+	const Synod__Definition__Definition *d = c->env->current;
+
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
+			const Synod__Definition__Side *side = lookup_side(
+				d->syncs[i]->tables[j], t->side->connection_id);
+
+			if (side && side->is_target &&
+			    strcmp(side->table, t->side->table) == 0)
+				return true;
+		}
+	return false;
+}
+
+/* Earlier releases left out every table without a key, so nothing about one may
+ * fail the definition that has it by a pattern. */
+static bool follow_keyless(struct orphans *o, const struct connector_table *t,
+			   const struct connector_finding *f)
+{
+	if (!f->is_fatal ||
+	    ((f->labels & FINDING_FIRST) && is_written_already(o->c, t)))
+		return false;
+	return let_table_go(o, t->table->id, f->text);
+}
+
 static bool follow_finding(struct orphans *o,
 			   const struct compile_connection *k,
 			   const struct connector_finding *f)
 {
+	const struct connector_table *about =
+		f->table ? table_called(k, f->table) : NULL;
 	struct reference_fact fact;
+
+	if (about && keyless_is(about->table) && !f->lacks && !f->needs_fact)
+		return follow_keyless(o, about, f);
 
 	if (f->lacks || (f->labels & FINDING_UNFIT)) {
 		const struct connector_table *t = table_called(k, f->table);
@@ -113,6 +147,31 @@ static bool leave_orphans_out(struct orphans *o, Synod__Definition__Sync *s)
 	return n < n_before;
 }
 
+/* The set-up script of a connection has the repairs that let a table without a
+ * key join. */
+static void keep_repairs(struct compile *c, const struct compile_connection *k,
+			 const struct connector_findings *found)
+{
+	for (size_t i = 0; i < found->n; i++) {
+		const struct connector_finding *f = &found->list[i];
+		const struct connector_table *t =
+			f->table ? table_called(k, f->table) : NULL;
+
+		if (!t || !f->is_fatal || !f->repair || !keyless_is(t->table) ||
+		    t->table->id >= c->out->next_table_id ||
+		    lookup_any_table(c->out, t->table->id))
+			continue;
+		struct define_change *change =
+			line_add(c->plan, LINE_WARNING,
+				 of_connection(k->definition->name), "%s: %s",
+				 f->table, f->text);
+		change->repair = f->repair;
+		change->table = f->table;
+		change->shape = f->shape;
+		change->labels = f->labels;
+	}
+}
+
 static void forget_orphans(struct compile *c, struct compile_connection *k)
 {
 	size_t n = 0;
@@ -135,7 +194,9 @@ bool compile_orphans(struct compile *c, const struct connector_findings *found)
 	search_orphans(&o, found);
 	for (size_t i = 0; i < c->out->n_syncs; i++)
 		is_news |= leave_orphans_out(&o, c->out->syncs[i]);
-	for (size_t i = 0; is_news && i < c->out->n_connections; i++)
+	for (size_t i = 0; is_news && i < c->out->n_connections; i++) {
+		keep_repairs(c, &c->connections[i], &found[i]);
 		forget_orphans(c, &c->connections[i]);
+	}
 	return is_news;
 }

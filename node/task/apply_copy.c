@@ -13,6 +13,7 @@
 #include "node/task/apply_inner.h"
 #include "node/task/trace.h"
 #include "node/task/witness.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 enum {
@@ -221,6 +222,8 @@ void copy_send(struct apply *a, const struct apply_group *g)
 		if (at >= x->n || !x->tables[at].is_watched)
 			continue;
 		witness_send(&x->tables[at].witness, &g->rows[i].change);
+		if (keyless_is(g->rows[i].table->table))
+			continue;
 		trace_send(&x->tables[at].trace, &g->rows[i].change);
 		x->has_news = true;
 	}
@@ -405,6 +408,11 @@ static void judge_sight(struct looking *l, size_t at,
 		note_loss(l->a, t, "it was made anew, emptied or rebuilt");
 		t->is_doubt = is_doubt;
 		l->is_another |= !l->is_first;
+	} else if (keyless_is(l->a->tables.list[at].table) &&
+		   (s->first || s->touch)) {
+		are_ends_known = true;
+		if (s->touch)
+			note_loss(l->a, t, "a delete did not find its row");
 	} else if (s->first) {
 		are_ends_known = judge_ends(l, at, s);
 		if (!t->loss && !l->is_first)

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "node/task/apply_inner.h"
 #include "node/task/convert.h"
+#include "proto/keyless.h"
 
 enum { READ_ROWS = 1000 };
 
@@ -151,7 +152,8 @@ int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
 	for (size_t i = 0; i < rejects->n; i++) {
 		size_t at = a->sent_row[rejects->list[i].row];
 
-		if (a->group.rows[at].change.op == CHANGE_TRUNCATE)
+		if (a->group.rows[at].change.op == CHANGE_TRUNCATE &&
+		    !keyless_is(a->group.rows[at].table->table))
 			return is_book_behind(a) ? 1
 						 : expand_truncate(a, at, e);
 	}

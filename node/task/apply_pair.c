@@ -20,6 +20,7 @@
 
 #include "base/digest.h"
 #include "node/task/apply_inner.h"
+#include "proto/keyless.h"
 
 /* The last PUT of each key among the rows that are written, as places from 1.
  */
@@ -202,7 +203,7 @@ static bool is_again(struct puts *x, size_t at)
 	const struct apply_row *row = &x->a->sent[at];
 	const struct change *c = &row->change;
 
-	if (c->op != CHANGE_DELETE ||
+	if (c->op != CHANGE_DELETE || keyless_is(row->table->table) ||
 	    (!row->tells_rest &&
 	     (row->table->is_two_way || !row->kind || c->is_key_changed)))
 		return false;

@@ -1,5 +1,6 @@
 #include "base/check.h"
 #include "node/task/apply_inner.h"
+#include "proto/keyless.h"
 
 bool apply_replays_history(const struct connector *k,
 			   const Synod__Definition__Side *side)
@@ -72,8 +73,10 @@ int replay_expand(struct apply *a, struct err *e)
 			apply_place(a, row, row->change.key);
 
 		place.wants_origins = has_origins(a, row);
+		/* Without a key each change counts. */
 		place.wants_history = apply_replays_history(a->spec->connector,
-							    row->table->side);
+							    row->table->side) ||
+				      keyless_is(row->table->table);
 		changes.len = 0;
 		a->ports->replay(a->ports->ctx, &place, &changes);
 		rc = expand_chain(a, at, value_buf_view(&changes), &n, e);

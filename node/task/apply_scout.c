@@ -2,6 +2,7 @@
  * for signs of a rebuild; then the keys that the target has of the tables that
  * were opened for them, and what the window does to these. */
 #include "node/task/apply_inner.h"
+#include "proto/keyless.h"
 
 enum { SCOUT_ENTRIES = 64, SCOUT_ROWS = 10000 }; /* a step */
 
@@ -119,7 +120,8 @@ static int see_change(struct apply *a, size_t place, const struct delivery *d,
 	for (size_t i = r->tables[place].twin; i != place;
 	     i = r->tables[i].twin)
 		see_strangers(r, i, entry->index);
-	if (!entry->is_batch)
+	/* Nothing refers to rows without a key, so no sweep has to keep any. */
+	if (!entry->is_batch || keyless_is(d->table->table))
 		return 0;
 	s->source_id = entry->source_id;
 	if (c->op == CHANGE_SPAN || group_may_insert(d->table->table, c)) {

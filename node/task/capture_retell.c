@@ -9,6 +9,7 @@
 #include "base/map.h"
 #include "cluster/core/ledger/letter/last.h"
 #include "node/task/capture_inner.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 
 enum {
@@ -111,7 +112,9 @@ int capture_retell_step(struct capture *c, struct err *e)
 	arena_init(&arena, 1024);
 	struct asking a = {.arena = &arena,
 			   .table_id = c->tables.list[r->table].table->id};
-	c->ports->stranded(c->ports->ctx, r->upto, take_stranded, &a);
+	/* Rows without a key cannot be looked up. */
+	if (!keyless_is(c->tables.list[r->table].table))
+		c->ports->stranded(c->ports->ctx, r->upto, take_stranded, &a);
 	const struct capture_probe probe = {
 		.table_id = a.table_id, .keys = a.keys, .n = a.n};
 	if (a.n)

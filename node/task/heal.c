@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/thread.h"
 #include "node/task/compare_sides.h"
+#include "proto/keyless.h"
 #include "proto/value.h"
 
 enum { HEAL_END_US = 50 * 1000 };
@@ -224,6 +225,17 @@ static void free_all(struct heal *h)
 	free(h);
 }
 
+/* A table without a key is not compared: under writers its sides may be equal
+ * by chance, and no row can be looked up. Any key has its capture load it
+ * again (capture.probe). */
+static void ask_for_load(struct heal *h, const struct connector_table *t)
+{
+	value_buf_bytes(&h->box, bytes_of_text("all"));
+	h->n_box = 1;
+	h->table_id = t->table->id;
+	h->is_done = true;
+}
+
 int heal_begin(const struct heal_spec *p, struct heal **out, struct err *e)
 {
 	struct heal *h = mem_zero(1, sizeof *h);
@@ -234,6 +246,11 @@ int heal_begin(const struct heal_spec *p, struct heal **out, struct err *e)
 	CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
 	thread_cond_init(&h->wake);
 	task_retry_init(&h->retry, p->spec->seed);
+	if (p->first.table && keyless_is(p->first.table->table)) {
+		ask_for_load(h, p->first.table);
+		*out = h;
+		return 0;
+	}
 	int rc = p->first.table ? begin_comparison(h, &p->first, e) : 0;
 	h->unread = h->sides.unread;
 	h->has_thread = !p->spec->is_inline;

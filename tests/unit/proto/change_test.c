@@ -446,8 +446,8 @@ static void test_change_refuses_what_is_no_change(void **state)
 	refuse("an unknown op", bad, sizeof bad);
 	bad[3] = 0;
 	refuse("op 0", bad, sizeof bad);
-	bad[3] = CHANGE_DELETE;
-	refuse("a delete with values", bad, sizeof bad);
+	bad[3] = CHANGE_ABSENT;
+	refuse("an absent row with values", bad, sizeof bad);
 	bad[3] = CHANGE_TRUNCATE;
 	refuse("a truncate with a key", bad, sizeof bad);
 	bad[3] = CHANGE_SPAN;

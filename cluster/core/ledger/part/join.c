@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/row/row.h"
+#include "proto/keyless.h"
 
 enum { KEY_BYTES = 1 + 4 + 4 };
 
@@ -77,7 +78,11 @@ connection_set ledger_join_served(const struct kv *kv,
 				  uint32_t source_id)
 {
 	const struct key key = key_of(t->table->id, source_id);
-	const connection_set served = ledger_join_is_on(t) ? load(kv, &key) : 0;
+	/* The load of a table without a key replaces changes that were dropped
+	 * for it, so every target needs it. */
+	const connection_set served =
+		ledger_join_is_on(t) && !keyless_is(t->table) ? load(kv, &key)
+							      : 0;
 
 	return t->targets & ~served ? served & ~catalog_bit(source_id) : 0;
 }
