@@ -67,6 +67,12 @@ struct odd odd_of(const struct value *v)
 	return odd;
 }
 
+bool odd_is_bad_text(const struct value *v)
+{
+	return v->state == VALUE_ODD && odd_of(v).form == ODD_TEXT &&
+	       !text_is_utf8(odd_of(v).body);
+}
+
 int odd_check(const struct value *v, enum native_kind kind, bool has_integers,
 	      struct err *e)
 {
@@ -75,6 +81,8 @@ int odd_check(const struct value *v, enum native_kind kind, bool has_integers,
 
 	if (odd.form == ODD_INTEGER ? has_integers : odd.kind == kind)
 		return 0;
+	if (odd_is_bad_text(v))
+		return err_set(e, ERR_DATA, ODD_BAD_TEXT);
 	if (odd.form == ODD_INTEGER)
 		return err_set(e, ERR_DATA,
 			       "a whole number that the column does not hold; "

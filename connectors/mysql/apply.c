@@ -70,9 +70,10 @@ static int dial_target(struct apply_handle *h, struct err *e)
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
 	if (!error)
-		error = my_session_number(&h->session,
-					  "SELECT @@max_allowed_packet",
-					  &packet_max, e);
+		error = my_session_numberf(
+			&h->session, &packet_max, e,
+			"SET SESSION %s; SELECT @@max_allowed_packet",
+			my_flavour_writer(&h->session.flavour));
 	h->packet_max = (size_t)packet_max;
 	return error;
 }
@@ -253,6 +254,12 @@ static void begin_call(struct apply_handle *h, const struct apply_group *g)
 		h->targets[i].is_bound_fresh = false;
 	sql_clear(&h->packet);
 	h->n_sent = 0;
+	const char *limit = my_flavour_writing(&h->session.flavour);
+	if (!g->has_begun && limit[0]) {
+		my_apply_run_step(
+			h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
+		sql_put(&h->packet, limit, strlen(limit) - 1);
+	}
 	if (!g->has_begun) {
 		my_apply_run_step(
 			h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
@@ -303,12 +310,18 @@ static int write_call_rows(struct my_apply_writing *w, struct err *e)
 	return 0;
 }
 
+static int end_transaction(struct apply_handle *h, const char *how,
+			   struct err *e)
+{
+	return my_session_runf(&h->session, e, "%s%s", how,
+			       my_flavour_written(&h->session.flavour));
+}
+
 /* Whatever is half done there ends, with the connection if need be. */
 static void undo_group(struct apply_handle *h)
 {
 	h->is_in_txn = false;
-	if (h->session.is_broken ||
-	    my_session_run(&h->session, "ROLLBACK", NULL))
+	if (h->session.is_broken || end_transaction(h, "ROLLBACK", NULL))
 		my_session_close(&h->session);
 }
 
@@ -340,7 +353,7 @@ int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 	if (!error && g->waits)
 		error = my_apply_told_begin(h, e);
 	else if (!error && !g->goes_on)
-		error = my_session_run(&h->session, "COMMIT", e);
+		error = end_transaction(h, "COMMIT", e);
 	h->session.silent_ms = CONNECTOR_CALL_MS;
 	h->is_in_txn = !error && (g->goes_on || g->waits);
 	if (!error)
@@ -353,7 +366,7 @@ int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 
 int my_apply_commit(struct apply_handle *h, struct err *e)
 {
-	int error = my_session_run(&h->session, "COMMIT", e);
+	int error = end_transaction(h, "COMMIT", e);
 
 	h->is_in_txn = false;
 	if (error)

@@ -23,7 +23,8 @@ static int try_row(struct apply_handle *h, const struct my_apply_target *t,
 	else
 		values[0].i64 = (int64_t)number;
 	other.values = values;
-	sql_add(&sql, "SET SESSION foreign_key_checks = 0;%s;",
+	sql_add(&sql, "%sSET SESSION foreign_key_checks = 0;%s;",
+		my_flavour_writing(&h->session.flavour),
 		h->is_in_txn ? "SAVEPOINT synod_numbers" : "START TRANSACTION");
 	size_t from = sql.len;
 	my_apply_sql_insert(t, &other, &sql);

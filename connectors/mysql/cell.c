@@ -279,7 +279,9 @@ static int read_string(const struct cell_spec *p, struct bytes data,
 		return err_set(e, ERR_DATA, "charset %s is not known",
 			       p->charset_name ? p->charset_name : "?");
 	if (my_charset_to_utf8(p->charset, data, arena, &data))
-		return err_set(e, ERR_DATA, "a text that is no %s",
+		return err_set(e, ERR_DATA,
+			       "the value is not valid UTF-8: it has bytes "
+			       "that are no character of %s",
 			       my_charset_name(p->charset));
 	set_cell_bytes(VALUE_TEXT, data, out);
 	return 0;

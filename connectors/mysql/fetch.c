@@ -8,6 +8,7 @@
 #include "connectors/limit.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
+#include "connectors/text.h"
 
 enum { FETCH_KEYS_MAX = 32 };
 
@@ -198,6 +199,14 @@ static __attribute__((noinline)) void say_unread(struct my_types_field as,
 	*out = value_unread(arena_strdup(arena, why.text));
 }
 
+/* The server takes surrogates for UTF-8, and any byte for ASCII. */
+static bool is_bad_text(const struct value *v)
+{
+	return v->state == VALUE_SET &&
+	       (v->type == VALUE_TEXT || v->type == VALUE_JSON) &&
+	       !text_is_utf8(v->bytes);
+}
+
 bool my_fetch_row(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 		  struct value *values)
 {
@@ -218,6 +227,9 @@ bool my_fetch_row(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 		if (my_types_from_text(as, text, arena, &values[i], NULL) ||
 		    connector_table_takes(f->table, &values[i], NULL))
 			say_unread(as, text, arena, &values[i]);
+		else if (is_bad_text(&values[i]))
+			values[i] =
+				value_unread("the value is not valid UTF-8");
 	}
 	return true;
 }

@@ -83,6 +83,26 @@ const char *my_flavour_settings(const struct my_flavour *f)
 			     : ", max_execution_time = 0";
 }
 
+/* MySQL limits only the idle time of a session, in a transaction or not. */
+const char *my_flavour_writing(const struct my_flavour *f)
+{
+	return f->is_mariadb ? "" : "SET SESSION wait_timeout = 10;";
+}
+
+const char *my_flavour_written(const struct my_flavour *f)
+{
+	return f->is_mariadb ? "" : ";SET SESSION wait_timeout = 28800";
+}
+
+const char *my_flavour_writer(const struct my_flavour *f)
+{
+	return f->is_mariadb ? "net_read_timeout = 10, net_write_timeout = 10, "
+			       "idle_transaction_timeout = 10, "
+			       "idle_write_transaction_timeout = 10, "
+			       "idle_readonly_transaction_timeout = 10"
+			     : "net_read_timeout = 10, net_write_timeout = 10";
+}
+
 const char *my_flavour_label(const struct my_flavour *f)
 {
 	return f->is_mariadb ? "skip_replication = 1" : "@synod_applies = 1";

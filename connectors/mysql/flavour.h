@@ -32,6 +32,12 @@ bool my_flavour_is_target(const struct my_flavour *f, const char **oldest);
 /* Settings of every session that only one of them has: ", name = value, ...",
  * to be added to a SET SESSION; "" when there are none. */
 const char *my_flavour_settings(const struct my_flavour *f);
+/* So that the server frees our row locks within 10 s when this process stands
+ * still. Of a session that writes, for a SET SESSION; a statement with its
+ * semicolon before each of its transactions, and one after; these may be "". */
+const char *my_flavour_writer(const struct my_flavour *f);
+const char *my_flavour_writing(const struct my_flavour *f);
+const char *my_flavour_written(const struct my_flavour *f);
 /* What marks a session that applies, for triggers (and on MariaDB for other
  * replicas); what a trigger asks to know that it is none; and the variable. */
 const char *my_flavour_label(const struct my_flavour *f);

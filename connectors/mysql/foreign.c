@@ -204,3 +204,46 @@ int my_foreign_describe(struct my_session *s, const struct my_schema_table *t,
 	out->n_keys = found.n;
 	return error;
 }
+
+/* As far as two seconds reach: a plan does not read a large table to its end.
+ */
+static bool has_orphan(struct my_session *s, const struct my_schema_table *t,
+		       const struct reference *r, struct arena *arena)
+{
+	struct sql_path parent;
+	struct sql sql = {0};
+	uint64_t found = 0;
+
+	if (!sql_parse_path(r->parent_name, '`', arena, &parent))
+		return false;
+	my_sql_add(
+		&sql,
+		"/*M! SET STATEMENT max_statement_time = 2 FOR */ SELECT /*+ "
+		"MAX_EXECUTION_TIME(2000) */ 1 FROM {%s.%s} c WHERE",
+		t->database, t->name);
+	for (size_t i = 0; i < r->n; i++)
+		my_sql_add(&sql, " c.{%s} IS NOT NULL AND", r->columns[i]);
+	my_sql_add(&sql, " NOT EXISTS (SELECT 1 FROM {%s.%s} p",
+		   parent.schema ? parent.schema : t->database, parent.name);
+	for (size_t i = 0; i < r->n; i++)
+		my_sql_add(&sql, " %s p.{%s} = c.{%s}", i ? "AND" : "WHERE",
+			   r->parent_columns[i], r->columns[i]);
+	sql_add(&sql, ") LIMIT 1");
+	int error = my_session_number(s, sql.text, &found, NULL);
+	sql_free(&sql);
+	return !error && found;
+}
+
+void my_foreign_verify(struct my_session *s, const struct my_schema_table *t,
+		       struct arena *arena, struct connector_schema *of)
+{
+	struct reference *keys =
+		arena_alloc(arena, (of->n_keys + 1) * sizeof *keys);
+
+	for (size_t i = 0; i < of->n_keys; i++) {
+		keys[i] = of->keys[i];
+		keys[i].is_violated = keys[i].parent_name &&
+				      has_orphan(s, t, &keys[i], arena);
+	}
+	of->keys = keys;
+}

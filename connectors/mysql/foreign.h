@@ -35,5 +35,9 @@ bool my_foreign_is_told(const struct my_flavour *f);
 /* The database of the connection, `home`, is not named in a path. */
 const char *my_foreign_path(const char *home, const char *database,
 			    const char *name, struct arena *arena);
+/* Sets is_violated of these keys, for rows that were written without
+ * foreign_key_checks. It reads the rows. */
+void my_foreign_verify(struct my_session *s, const struct my_schema_table *t,
+		       struct arena *arena, struct connector_schema *of);
 
 #endif

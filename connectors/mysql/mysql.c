@@ -109,6 +109,8 @@ static int describe_table(struct my_session *s, struct connector_look *l,
 		error = my_foreign_describe(s, &table, arena, out, e);
 	if (error)
 		return error;
+	if (l->wants_orphans)
+		my_foreign_verify(s, &table, arena, out);
 	struct my_number_source source;
 	int rc = my_numbers_source(s, &table, &source, e);
 	if (rc < 0)

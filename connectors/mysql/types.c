@@ -81,7 +81,10 @@ static bool is_geometry(const char *native)
 /* -- reading --------------------------------------------------------------- */
 void my_types_select(struct sql *sql, const char *column, const char *native)
 {
-	my_sql_name(sql, column);
+	/* The server would put a ? for each byte beyond ASCII. */
+	bool is_raw = strstr(native, " character set ascii") != NULL;
+
+	my_sql_add(sql, is_raw ? "CAST({%s} AS BINARY)" : "{%s}", column);
 	if (is_of(native, "float"))
 		sql_add(sql, " * 1e0");
 }

@@ -35,6 +35,7 @@ static const char *sized_of(const struct native *n, enum value_type type,
 	if (!is_mariadb)
 		return NULL;
 	switch (type) {
+	case VALUE_BOOL: /* a tinyint(1) holds -128 to 127 */
 	case VALUE_INT64:
 		return integer_of(n);
 	case VALUE_DECIMAL:

@@ -34,7 +34,23 @@ static int dial_target(struct apply_handle *h, struct err *e)
 	int error = pg_session_open(&h->session, &spec, e);
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
-	return error;
+	/* The server gives up on a result that we do not take. */
+	return error ? error
+		     : pg_session_runf(&h->session, e,
+				       "set tcp_user_timeout = %d",
+				       APPLY_PAUSE_MS);
+}
+
+void pg_apply_arm(struct apply_handle *h, int stall_s)
+{
+	char name[CHECKPOINT_NAME_BYTES];
+
+	pg_checkpoint_name(h, name);
+	const struct session_spec spec = {.options = &h->options,
+					  .bell = &h->bell,
+					  .kind = SESSION_PLAIN,
+					  .name = name};
+	pg_watchdog_arm(&h->watchdog, &spec, stall_s);
 }
 
 int pg_apply_limit(struct apply_target *t, size_t i, struct err *e)
@@ -69,6 +85,9 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	size_t n = h->setup.tables[i].table->n_fields;
 
 	t->table = &h->setup.tables[i];
+	const char *encoding =
+		PQparameterStatus(h->session.conn, "server_encoding");
+	t->takes_any_bytes = encoding && strcmp(encoding, "SQL_ASCII") == 0;
 	int error = pg_schema_read(&h->session, t->table->side->table,
 				   &h->schema_arena, &t->schema, e);
 	if (error == ERR_NOTFOUND)
@@ -381,6 +400,7 @@ void pg_apply_close(struct apply_handle *h)
 		return;
 	pg_apply_close_second(h);
 	pg_apply_close_source(h);
+	pg_watchdog_close(&h->watchdog);
 	pg_session_close(&h->session);
 	wait_bell_close(&h->bell);
 	sql_free(&h->checkpoint_sql);

@@ -29,6 +29,7 @@
 #include "connectors/postgres/heir.h"
 #include "connectors/postgres/schema.h"
 #include "connectors/postgres/sql.h"
+#include "connectors/postgres/watchdog.h"
 #include "connectors/postgres/writers.h"
 #include "connectors/refs.h"
 
@@ -90,6 +91,7 @@ struct apply_target {
 	const struct schema_column **columns; /* one a field */
 	struct limit *limits;                 /* what each of them holds */
 	bool can_truncate;
+	bool takes_any_bytes; /* in a text: its database is SQL_ASCII */
 	/* See sets.h. */
 	bool has_sets;      /* its rows may be written in sets */
 	bool has_exact_key; /* one key has one encoding */
@@ -116,6 +118,7 @@ struct apply_handle {
 	struct options options;
 	struct wait_bell bell;
 	struct session session;
+	struct pg_watchdog watchdog; /* of the second session, too */
 	struct apply_target *targets;
 	struct arena schema_arena;
 	bool has_deferrable;
@@ -185,6 +188,9 @@ void pg_apply_rest(const struct apply_handle *h, struct apply_rest *r);
  * pad or cut what does not fit: into t->limits. ERR_SCHEMA. */
 int pg_apply_limit(struct apply_target *t, size_t i, struct err *e);
 
+/* What follows is too large for one send: see watchdog.h. */
+void pg_apply_arm(struct apply_handle *h, int stall_s);
+
 /* The second session, with what it needs of a handle; the same errors. */
 int pg_apply_open_second(struct apply_handle *h, struct err *e);
 void pg_apply_close_second(struct apply_handle *h); /* if there is one */
@@ -205,7 +211,7 @@ enum {
 	/* A transaction of several calls may stand idle so long between two of
 	 * them; then the server ends it. Of an owner that stands still where
 	 * nobody else takes over: it holds locks. */
-	APPLY_PAUSE_MS = 300000,
+	APPLY_PAUSE_MS = 10000,
 	/* For a lock that somebody else has: less than the second after which a
 	 * server looks for dead-locks; of a transaction of several calls. */
 	APPLY_LOCK_MS = 300,

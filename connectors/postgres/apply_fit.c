@@ -36,6 +36,7 @@ static int reread_target(struct apply_handle *h, const struct apply_target *t,
 
 	*out = (struct apply_target){
 		.table = t->table,
+		.takes_any_bytes = t->takes_any_bytes,
 		.columns = arena_alloc(arena, n * sizeof *out->columns),
 		.limits = arena_alloc(arena, n * sizeof *out->limits)};
 	return pg_schema_read(&h->session, t->table->side->table, arena,

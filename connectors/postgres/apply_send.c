@@ -66,6 +66,8 @@ int pg_apply_check(const struct apply_target *t, size_t i,
 			: limit_check(limit, v,
 				      t->table->table->fields[i]->is_lossy, e);
 
+	if (!error && !t->takes_any_bytes && odd_is_bad_text(v))
+		error = err_set(e, ERR_DATA, ODD_BAD_TEXT);
 	return error ? name_column(t, i, error, e) : 0;
 }
 

@@ -332,6 +332,8 @@ static int write_span(struct spanning *x, struct err *e)
 	bool is_there = false;
 	struct err why;
 
+	/* The source may be slow to answer. */
+	pg_apply_arm(x->h, CONNECTOR_LONG_CALL_MS / 1000);
 	int error = pg_session_run(to, "begin", e);
 	if (!error)
 		error = pg_checkpoint_move(x->h, x->s->from_index,

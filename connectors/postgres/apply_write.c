@@ -359,6 +359,22 @@ static int read_bounds(struct apply_handle *h, const struct apply_group *g,
 	return 0;
 }
 
+/* A few short rows go to the server in one send, and then it has all. One large
+ * value shows no progress while it travels: it gets the time of a slow link. */
+static void arm_watchdog(struct apply_handle *h, const struct apply_group *g)
+{
+	enum { ONE_SEND_BYTES = 8 << 10, SLOW_BYTES_PER_S = 64 << 10 };
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < g->n; i++)
+		for (uint32_t j = 0;
+		     g->rows[i].values && j < g->rows[i].change.n_values; j++)
+			bytes += value_size(&g->rows[i].values[j]);
+	if (g->n >= APPLY_SET_ROWS_MIN || bytes > ONE_SEND_BYTES)
+		pg_apply_arm(h, APPLY_PAUSE_MS / 1000 +
+					(int)(bytes / SLOW_BYTES_PER_S));
+}
+
 int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 		   struct apply_rejects *rejects, struct err *e)
 {
@@ -368,6 +384,7 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 	if (!pg_session_is_open(&h->session))
 		return err_set(e, ERR_NETWORK, "the connection is broken");
 	h->n_calls++;
+	arm_watchdog(h, g);
 	int error = find_place(h, g, e);
 	if (!error)
 		error = read_bounds(h, g, e);

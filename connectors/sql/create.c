@@ -42,22 +42,30 @@ static bool is_indexed(const struct connector_schema *s, const char *column)
 	return false;
 }
 
-/* Collations that only some versions know: there the server's own one, or that
- * of the bytes, which each has. */
-static void settle_collation(char *native, size_t cap)
-{
-	static const char by[] = " collate ";
-	char *collation = strstr(native, by);
+static const char collate[] = " collate ";
 
-	if (!collation ||
-	    (!strstr(collation, "_0900_") && !strstr(collation, "_uca1400_")))
+/* Keys that differ in trailing blanks are two in every other system. */
+static void keep_blanks(char *native, size_t cap)
+{
+	char *collation = strstr(native, " collate utf8mb4_bin");
+
+	if (collation)
+		snprintf(collation, cap - (size_t)(collation - native),
+			 "%sutf8mb4_0900_bin", collate);
+}
+
+void create_collate_as(struct connector_column *c,
+		       const struct connector_column *other,
+		       struct arena *arena)
+{
+	const char *own = strstr(c->native, " character set ");
+	const char *wanted = strstr(other->native, " character set ");
+	struct sql s = {0};
+
+	if (!own || !wanted)
 		return;
-	size_t len = strlen(collation);
-	char *behind = strchr(collation, '_'); /* the name of the charset */
-	if (strcmp(collation + len - 4, "_bin") == 0)
-		snprintf(behind, cap - (size_t)(behind - native), "_bin");
-	else
-		*collation = '\0';
+	sql_add(&s, "%.*s%s", (int)(own - c->native), c->native, wanted);
+	c->native = sql_finish(&s, arena);
 }
 
 /* An enum of another system would need a type of its own in PostgreSQL, and its
@@ -80,8 +88,8 @@ static int convert_column(const struct connector *into, enum native_kind from,
 		snprintf(native, sizeof native, "text");
 	else if (into->alter.column_type(c, from, native, sizeof native, e))
 		return e->code;
-	if (into->kind == NATIVE_MARIADB)
-		settle_collation(native, sizeof native);
+	if (into->kind == NATIVE_MARIADB && from != NATIVE_MARIADB)
+		keep_blanks(native, sizeof native);
 	if (!is_safe_type(native))
 		return err_set(e, ERR_INVALID,
 			       "column %.64s: %.100s cannot be written there",
@@ -192,6 +200,45 @@ static bool is_autoincrement(const struct connector *into,
 	return into->kind == NATIVE_SQLITE && c->is_counted;
 }
 
+/* Some collations only MariaDB has, or only MySQL, and which of them the target
+ * is, a plan does not know. Each reads its own comment, with the same collation
+ * or the nearest one that it has. MariaDB has those of Unicode 14 from 10.10.
+ */
+static void put_type(struct sql *s, const struct connector *into,
+		     const char *native)
+{
+	const struct native n = native_parse(into->kind, native);
+	const char *name = n.collation;
+	const char *at = strstr(native, collate);
+	bool is_mysql = strstr(name, "_0900_") != NULL;
+
+	if (into->kind != NATIVE_MARIADB || !at ||
+	    !(is_mysql || strstr(name, "_uca1400_") ||
+	      strcmp(name, "utf8mb4_nopad_bin") == 0)) {
+		sql_add(s, "%s", native);
+		return;
+	}
+	sql_put(s, native, (size_t)(at - native));
+	if (strstr(name, "_bin")) {
+		sql_add(s,
+			" /*M! collate utf8mb4_nopad_bin */ /*!80017 collate "
+			"utf8mb4_0900_bin */");
+		return;
+	}
+	const char *level = strstr(name, "_cs")    ? "as_cs"
+			    : strstr(name, "_as_") ? "as_ci"
+						   : "ai_ci";
+	if (is_mysql)
+		sql_add(s,
+			" /*M!101001 collate utf8mb4_uca1400_nopad_%s */ "
+			"/*!80000 collate %s */",
+			level, name);
+	else
+		sql_add(s, " /*M!101001 collate %s */", name);
+	if (!is_mysql && strcmp(n.charset, "utf8mb4") == 0)
+		sql_add(s, " /*!80000 collate utf8mb4_0900_%s */", level);
+}
+
 static void put_column(struct sql *s, const struct connector *into,
 		       const struct connector_column *c)
 {
@@ -204,7 +251,9 @@ static void put_column(struct sql *s, const struct connector *into,
 		sql_add(s, " INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL");
 		return;
 	}
-	sql_add(s, "%s%s%s", c->native[0] ? " " : "", c->native,
+	sql_add(s, c->native[0] ? " " : "");
+	put_type(s, into, c->native);
+	sql_add(s, "%s",
 		!c->is_nullable || c->is_key   ? " NOT NULL"
 		: into->kind == NATIVE_MARIADB ? " NULL"
 					       : "");

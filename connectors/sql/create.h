@@ -17,6 +17,11 @@ struct connector_schema *create_schema(const struct connector *into,
 				       const struct connector_schema *of,
 				       struct arena *arena, struct err *e);
 
+/* A text column of MariaDB takes the character set and collation of another. */
+void create_collate_as(struct connector_column *c,
+		       const struct connector_column *other,
+		       struct arena *arena);
+
 /* The statement. s->table: as a person writes it there. Safe to repeat. */
 const char *create_table(const struct connector *into,
 			 const struct connector_schema *s, struct arena *arena);

@@ -43,6 +43,9 @@ static const char *best_type(const struct connector_column *other,
 		return other->declared;
 	if (kind == NATIVE_SQLITE)
 		return declared_of(other->native ? other->native : "");
+	/* A tinyint(1) holds -128 to 127. */
+	if (other->type == VALUE_BOOL && kind == NATIVE_MARIADB)
+		return "INTEGER";
 	if (other->type == VALUE_DECIMAL && !other->is_key && n.first > 0 &&
 	    n.first <= DBL_DIG) {
 		snprintf(buf, cap, "NUMERIC(%d,%d)", n.first,

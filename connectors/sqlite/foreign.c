@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/arena.h"
+#include "connectors/sqlite/sql.h"
 
 /* 0 number, 1 parent, 2 column, 3 the parent's: where it is not said, of its
  * primary key, 4 and 5 on delete and update, 6 the parent numbers its rows, 7
@@ -122,4 +123,58 @@ int sqlite_foreign_describe(struct db *db, const struct table *t,
 	out->keys = found.list;
 	out->n_keys = found.n;
 	return rc;
+}
+
+/* Of so many rows: a plan does not read a large table to its end. */
+static bool has_orphan(struct db *db, const struct reference *r)
+{
+	enum { ROWS_MAX = 1000000 };
+	struct sql s = {0};
+	int64_t found = 0;
+
+	sqlite_sql_add(&s,
+		       "SELECT 1 FROM (SELECT * FROM {%s} LIMIT %d) c WHERE",
+		       r->child_name, ROWS_MAX);
+	for (size_t i = 0; i < r->n; i++)
+		sqlite_sql_add(&s, " c.{%s} IS NOT NULL AND", r->columns[i]);
+	sqlite_sql_add(&s, " NOT EXISTS (SELECT 1 FROM {%s} p", r->parent_name);
+	for (size_t i = 0; i < r->n; i++)
+		sqlite_sql_add(&s, " %s p.{%s} = c.{%s}", i ? "AND" : "WHERE",
+			       r->parent_columns[i], r->columns[i]);
+	sql_add(&s, ") LIMIT 1");
+	/* Its parent may not even be there. */
+	struct err ignored = {0};
+	int rc = sqlite_db_number(db, s.text, 0, &found, &ignored);
+	sql_free(&s);
+	return rc == 0 && found;
+}
+
+static bool is_collated(struct db *db, const struct reference *r)
+{
+	for (size_t i = 0; i < r->n; i++) {
+		const char *collation = NULL;
+		if (sqlite3_table_column_metadata(
+			    db->conn, NULL, r->parent_name,
+			    r->parent_columns[i], NULL, &collation, NULL, NULL,
+			    NULL) == SQLITE_OK &&
+		    collation && sqlite3_stricmp(collation, "BINARY") != 0)
+			return true;
+	}
+	return false;
+}
+
+void sqlite_foreign_verify(struct db *db, struct arena *arena,
+			   struct connector_schema *of)
+{
+	struct reference *keys =
+		arena_alloc(arena, (of->n_keys + 1) * sizeof *keys);
+
+	for (size_t i = 0; i < of->n_keys; i++) {
+		keys[i] = of->keys[i];
+		if (!keys[i].parent_name)
+			continue;
+		keys[i].is_violated = has_orphan(db, &keys[i]);
+		keys[i].is_collated = is_collated(db, &keys[i]);
+	}
+	of->keys = keys;
 }

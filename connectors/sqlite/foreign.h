@@ -25,5 +25,8 @@ void sqlite_foreign_unique(const struct table *t,
 int sqlite_foreign_describe(struct db *db, const struct table *t,
 			    struct arena *arena, struct connector_schema *out,
 			    struct err *e);
+/* Sets is_violated and is_collated of these keys. It reads the rows. */
+void sqlite_foreign_verify(struct db *db, struct arena *arena,
+			   struct connector_schema *of);
 
 #endif

@@ -93,6 +93,8 @@ static int describe_in(struct db *db, struct listing *tables,
 	rc = read_ties(db, tables, &schema, e);
 	if (rc == 0 && l->wants_keys)
 		rc = sqlite_foreign_describe(db, &table, arena, &schema, e);
+	if (rc == 0 && l->wants_orphans)
+		sqlite_foreign_verify(db, arena, &schema);
 	l->schema = schema;
 	return rc;
 }

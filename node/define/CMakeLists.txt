@@ -59,6 +59,7 @@ synod_room(synod_define
     traits.c
     trees.c
     type.c
+    unfit.c
     unwritten.c use.c
     used.c
     waiting.c

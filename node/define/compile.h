@@ -175,6 +175,13 @@ const struct connector_look *compile_looked(const struct compile_connection *k,
 const struct connector_look *compile_look_keys(struct compile *c,
 					       struct compile_connection *k,
 					       const char *name);
+/* By its canonical name. NULL: it was not looked at, or is not there. */
+const struct connector_schema *
+compile_described(const struct compile_connection *k, const char *table);
+/* Its keys again, now with reference.is_violated by its rows. They stay as they
+ * are where the connection does not answer. */
+void compile_look_orphans(struct compile *c, const struct compile_connection *k,
+			  struct connector_schema *table);
 void compile_forget(struct compile *c);
 
 /* -- all.c ---------------------------------------------------------- */

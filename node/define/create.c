@@ -9,6 +9,7 @@
 #include "node/define/errand.h"
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
+#include "node/define/unfit.h"
 
 /* A table that is to be made. */
 struct compile_lack {
@@ -19,6 +20,7 @@ struct compile_lack {
 	/* In the side that has it: the table, its columns in the order of the
 	 * others of schema, its foreign keys and unique values. */
 	const char *was;
+	struct connector_schema source;
 	const char **columns;
 	const struct reference *keys;
 	size_t n_keys;
@@ -151,6 +153,7 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 	if (!schema)
 		return e->code;
 	table_look_alone(w, from, &here);
+	out->source = wide;
 	out->schema = *schema;
 	out->schema.table = arena_strdup(arena, into->lacks);
 	out->columns = arena_alloc(arena, bytes);
@@ -181,9 +184,7 @@ void table_create(struct table_work *w, const struct table_side *from,
 	struct compile_lack lack = {.sync = w->sync,
 				    .from = from->connection,
 				    .into = into->connection,
-				    .was = from->schema.table,
-				    .keys = from->schema.keys,
-				    .n_keys = from->schema.n_keys};
+				    .was = from->schema.table};
 	struct err e = {0};
 
 	lack.is_made = lack.is_shared = is_to_be_made(c, into);
@@ -195,6 +196,9 @@ void table_create(struct table_work *w, const struct table_side *from,
 			     into->lacks, into->name, e.text);
 		return;
 	}
+	compile_look_orphans(c, from->connection, &lack.source);
+	lack.keys = lack.source.keys;
+	lack.n_keys = lack.source.n_keys;
 	c->lacks = mem_room(c->lacks, c->n_lacks, &c->cap_lacks,
 			    sizeof c->lacks[0]);
 	c->lacks[c->n_lacks++] = lack;
@@ -294,11 +298,17 @@ static const struct compile_lack *find_lack(const struct compile *c,
 	return found;
 }
 
+static struct unfit unfit_of(const struct compile_lack *l)
+{
+	return (struct unfit){l->from, l->into, &l->source, l->schema.table,
+			      l->schema.columns + l->slice.n_constants};
+}
+
 /* A key by the names that it has there. False: it means a column or a table
  * that is not synced. parent: that is made, too; or NULL. */
-static bool key_there(const struct compile *c, const struct compile_lack *l,
-		      const struct reference *of, struct reference *out,
-		      const struct compile_lack **parent)
+static bool name_key(const struct compile *c, const struct compile_lack *l,
+		     const struct reference *of, struct reference *out,
+		     const struct compile_lack **parent)
 {
 	*out = *of;
 	*parent = NULL;
@@ -317,6 +327,16 @@ static bool key_there(const struct compile *c, const struct compile_lack *l,
 			      column_there(*parent, of->parent_columns[i])))
 			return false;
 	return slice_refer(&l->slice, &(*parent)->slice, out);
+}
+
+/* Likewise; false also where it would refuse rows of the source. */
+static bool key_there(const struct compile *c, const struct compile_lack *l,
+		      const struct reference *of, struct reference *out,
+		      const struct compile_lack **parent)
+{
+	const struct unfit u = unfit_of(l);
+
+	return name_key(c, l, of, out, parent) && unfit_takes_reference(&u, of);
 }
 
 /* -- the statements -------------------------------------------------------- */
@@ -389,6 +409,38 @@ static void take_numbers(struct compile_lack *l, const struct reference *key,
 	}
 }
 
+/* Likewise only between texts of one collation. A table that is there may have
+ * another one than a new table gets. */
+static void take_collations(struct compile *c, struct compile_lack *l,
+			    const struct reference *key)
+{
+	const struct connector_schema *up =
+		key->parent_name && l->into->connector->kind == NATIVE_MARIADB
+			? compile_described(l->into, key->parent_name)
+			: NULL;
+
+	for (size_t i = 0; up && i < key->n; i++) {
+		struct connector_column *own = column_of(l, key->columns[i]);
+		for (size_t j = 0; own && j < up->n; j++)
+			if (strcasecmp(up->columns[j].name,
+				       key->parent_columns[i]) == 0)
+				create_collate_as(own, &up->columns[j],
+						  c->arena);
+	}
+}
+
+static void tell_unfit(struct compile *c, const struct compile_lack *l)
+{
+	const struct unfit u = unfit_of(l);
+	const struct compile_lack *parent;
+	struct reference key;
+
+	for (size_t i = 0; i < l->n_keys; i++)
+		if (name_key(c, l, &l->keys[i], &key, &parent))
+			unfit_tell_reference(c, &u, &l->keys[i]);
+	unfit_tell_values(c, &u);
+}
+
 /* Its foreign keys to tables that come later: is_late, as statements of their
  * own; else all the others go into its own statement. */
 static void make_table_there(struct compile *c, struct compile_lack *l)
@@ -402,6 +454,7 @@ static void make_table_there(struct compile *c, struct compile_lack *l)
 		if (!key_there(c, l, &l->keys[i], &keys[n], &parent))
 			continue;
 		take_numbers(l, &keys[n], parent);
+		take_collations(c, l, &keys[n]);
 		n += !waits_for(l, parent);
 	}
 	l->schema.keys = keys;
@@ -414,6 +467,7 @@ static void make_table_there(struct compile *c, struct compile_lack *l)
 	add_statement(c, l, "it is not there, and is made",
 		      create_table(l->into->connector, &l->schema, c->arena));
 	l->is_made = true;
+	tell_unfit(c, l);
 	const char *sql = create_whole_rows(l->into->connector, l->schema.table,
 					    c->arena);
 	if (sql && l->sync->is_two_way)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/references.h"
 #include "node/define/compile.h"
 #include "node/define/errand.h"
 
@@ -90,6 +91,32 @@ const struct connector_look *compile_look_keys(struct compile *c,
 	}
 	remember_look(k, l);
 	return l;
+}
+
+const struct connector_schema *
+compile_described(const struct compile_connection *k, const char *table)
+{
+	for (size_t i = k->n_described; i-- > 0;)
+		if (strcmp(k->described[i]->table, table) == 0)
+			return k->described[i];
+	return NULL;
+}
+
+void compile_look_orphans(struct compile *c, const struct compile_connection *k,
+			  struct connector_schema *table)
+{
+	struct connector_look l = {.name = table->table,
+				   .wants_keys = true,
+				   .wants_orphans = true};
+	struct err e = {0};
+	bool has_any = false;
+
+	for (size_t i = 0; i < table->n_keys; i++)
+		has_any |= table->keys[i].parent_name != NULL;
+	if (!has_any || compile_describe_all(c, k, &l, 1, &e) || l.code)
+		return;
+	table->keys = l.schema.keys;
+	table->n_keys = l.schema.n_keys;
 }
 
 static void look_at_wanted(struct compile *c, struct compile_connection *k)

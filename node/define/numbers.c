@@ -215,15 +215,6 @@ static void find_links(const struct places *all, const struct place *child,
 	}
 }
 
-static const struct connector_schema *
-schema_of(const struct compile_connection *k, const char *table)
-{
-	for (size_t i = 0; i < k->n_described; i++)
-		if (strcmp(k->described[i]->table, table) == 0)
-			return k->described[i];
-	return NULL;
-}
-
 static void add_places(struct compile *c, Synod__Definition__Table *t,
 		       struct places *out)
 {
@@ -231,7 +222,7 @@ static void add_places(struct compile *c, Synod__Definition__Table *t,
 		const struct compile_connection *k =
 			compile_connection_of(c, t->sides[i]->connection_id);
 		const struct connector_schema *schema =
-			k ? schema_of(k, t->sides[i]->table) : NULL;
+			k ? compile_described(k, t->sides[i]->table) : NULL;
 		if (!schema || t->n_fields == 0)
 			continue;
 		out->list = mem_room(out->list, out->n, &out->cap,

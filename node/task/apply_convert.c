@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/native.h"
+#include "connectors/odd.h"
 #include "node/task/apply_inner.h"
 
 static void reject_row(struct apply_rejects *rejects, size_t row,
@@ -88,15 +89,38 @@ int sent_ask(struct apply *a, size_t n, struct apply_rejects *rejects,
 	return rejects->n ? ERR_DATA : 0;
 }
 
+/* Only the kind of system that it comes from may take a text that is not valid
+ * UTF-8. */
+static int check_texts(const struct apply *a, const struct apply_row *row,
+		       struct err *e)
+{
+	const Synod__Definition__Table *t = row->table->table;
+
+	if (row->change.op != CHANGE_PUT && row->change.op != CHANGE_PATCH &&
+	    row->change.op != CHANGE_READ)
+		return 0;
+	for (size_t i = 0; i < row->change.n_values && i < t->n_fields; i++) {
+		const struct value *v = &row->values[i];
+		if (v->state == VALUE_ODD && !t->fields[i]->is_retired &&
+		    odd_of(v).kind != a->spec->connector->kind &&
+		    odd_is_bad_text(v))
+			return err_set(e, ERR_DATA,
+				       "column %.200s: " ODD_BAD_TEXT,
+				       row->table->side->columns[i]);
+	}
+	return 0;
+}
+
 int sent_convert(struct apply *a, size_t n, struct apply_rejects *rejects,
 		 struct err *e)
 {
-	for (size_t i = 0; a->convert && i < n; i++) {
+	for (size_t i = 0; i < n; i++) {
 		struct apply_row *row = &a->sent[i];
 		struct convert_row from = row_of(a, row);
 
-		if (convert_values(a->convert, CONVERT_TO_SIDE, &from,
-				   &row->values, e))
+		if ((a->convert && convert_values(a->convert, CONVERT_TO_SIDE,
+						  &from, &row->values, e)) ||
+		    check_texts(a, row, e))
 			reject_row(rejects, i, e);
 		/* An expression may mask a column: its old value, too. */
 		from.values = row->old;
