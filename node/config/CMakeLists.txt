@@ -4,6 +4,7 @@ synod_room(synod_config
   SOURCES
     combine.c
     config.c
+    decode.c
     derive.c encryption.c
     field.c
     man.c

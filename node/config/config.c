@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "node/config/decode.h"
 #include "node/config/yaml_tree.h"
 #include "proto/limits.h"
 
@@ -461,8 +462,11 @@ int node_config_load(const char *path, struct node_config *cfg,
 		rc = report_unreadable(problems, path, error);
 	} else {
 		config_settings_clear(&cfg->settings);
-		rc = node_config_parse(path, (struct bytes){buf, len}, cfg,
-				       problems);
+		char *text = config_decode((struct bytes){buf, len}, &len);
+		rc = node_config_parse(path,
+				       (struct bytes){(uint8_t *)text, len},
+				       cfg, problems);
+		free(text);
 	}
 	free(buf);
 	return rc;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/phrase.h"
+#include "node/config/decode.h"
 #include "node/config/problem.h"
 #include "node/define/define.h"
 #include "proto/limits.h"
@@ -43,10 +44,7 @@ static int take_input(const struct ctl_host *host, struct config_file *f,
 			       "no file is read here: give the text itself, "
 			       "with -f -");
 	f->name = "stdin";
-	f->len = host->input.len;
-	f->text = mem_zero(f->len + 1, 1);
-	if (f->len)
-		memcpy(f->text, host->input.data, f->len);
+	f->text = config_decode(host->input, &f->len);
 	return 0;
 }
 
@@ -60,14 +58,11 @@ static int load_definition(struct ctl *c, struct config_file *f,
 	f->name = is_stdin ? "stdin" : path;
 	if (fd < 0)
 		return err_set(e, ERR_INVALID, "%s: %s", path, strerror(errno));
-	int rc = read_whole_file(fd, &f->text, &f->len, e);
-	/* A byte-order mark is no part of the text: places would be off. */
-	if (f->len >= 3 && memcmp(f->text, "\xef\xbb\xbf", 3) == 0) {
-		f->len -= 3;
-		memmove(f->text, f->text + 3, f->len);
-	}
-	f->text = mem_grow(f->text, f->len + 1);
-	f->text[f->len] = '\0';
+	char *raw = NULL;
+	int rc = read_whole_file(fd, &raw, &f->len, e);
+	f->text =
+		config_decode((struct bytes){(uint8_t *)raw, f->len}, &f->len);
+	free(raw);
 	if (rc)
 		err_wrap(e, f->name);
 	if (!is_stdin)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/config/decode.h"
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
 
@@ -226,6 +227,27 @@ static void test_very_many_keys_take_no_time(void **state)
 	free(text);
 }
 
+static void assert_decoded(const char *file, size_t len, const char *wanted)
+{
+	char *text =
+		config_decode((struct bytes){(const uint8_t *)file, len}, &len);
+
+	assert_string_equal(text, wanted);
+	assert_int_equal(len, strlen(wanted));
+	free(text);
+}
+
+static void test_files_are_decoded_as_people_save_them(void **state)
+{
+	assert_decoded("\377\376a\0:\0 \0\344\0", 10, "a: \303\244");
+	assert_decoded("\376\377\0a\0:", 6, "a:");
+	assert_decoded("\377\376a", 3, "\377\376a");
+	assert_decoded("\357\273\277a:", 5, "a:");
+	assert_decoded("```yaml\na:\n```\n", 15, "#``yaml\na:\n#``\n");
+	assert_decoded("a: |\n ```\n", 10, "a: |\n ```\n");
+	assert_decoded("", 0, "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -241,6 +263,7 @@ int main(void)
 		cmocka_unit_test(test_an_empty_file_is_a_problem),
 		cmocka_unit_test(test_a_nul_byte_is_a_problem),
 		cmocka_unit_test(test_a_byte_order_mark_is_skipped),
+		cmocka_unit_test(test_files_are_decoded_as_people_save_them),
 		cmocka_unit_test(test_nesting_has_a_limit),
 		cmocka_unit_test(test_the_deepest_allowed_nesting_is_read),
 		cmocka_unit_test(test_a_file_over_the_limit_is_not_read),
