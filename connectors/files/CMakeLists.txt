@@ -2,8 +2,8 @@
 synod_room(synod_files
   SOURCES files.c
     drop.c drop_cell.c drop_dialect.c drop_file.c drop_folder.c
-    drop_header.c drop_mask.c drop_own.c drop_place.c drop_scratch.c
-    drop_sheet.c drop_text.c
+    drop_header.c drop_json.c drop_mask.c drop_own.c drop_place.c
+    drop_scratch.c drop_sheet.c drop_text.c
     handout.c lake.c lake_plan.c parquet.c sheet.c store.c store_bucket.c
   NEEDS synod_connectors synod_aws synod_event synod_inflow synod_warehouse
     PkgConfig::ZSTD)

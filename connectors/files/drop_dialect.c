@@ -150,7 +150,7 @@ void drop_dialect_look(struct drop_sheet *s)
 	int64_t n;
 
 	if (t->row_line <= s->header_line || (!t->row.len && t->n_cells == 1) ||
-	    text_is_word(drop_text_cell(t, 0), "\\."))
+	    text_is_word(drop_text_cell(t, 0), "\\.") || drop_text_is_fence(t))
 		return;
 	if (drop_dialect_footer(t, &n)) {
 		note(s, SIGN_FOOTER);

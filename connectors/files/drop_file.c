@@ -44,6 +44,24 @@ static bool has_object_below_title(struct drop_text *t)
 	return false;
 }
 
+/* A list of objects, or objects that are printed over several lines. */
+static bool begins_document(struct bytes line)
+{
+	struct bytes rest =
+		drop_cell_trim((struct bytes){line.data + 1, line.len - 1});
+
+	if (line.data[0] == '[')
+		return !rest.len || rest.data[0] == '{' ||
+		       (rest.len == 1 && rest.data[0] == ']');
+	return line.data[0] == '{' && !rest.len;
+}
+
+static bool is_remark(const struct drop_text *t, struct bytes line)
+{
+	return !line.len || line.data[0] == '#' || drop_text_is_fence(t) ||
+	       (line.len >= 2 && memcmp(line.data, "//", 2) == 0);
+}
+
 /* Its first line that is not empty says what it is, unless that is a title. */
 static int find_form(struct drop_file *f, struct err *e)
 {
@@ -65,12 +83,9 @@ static int find_form(struct drop_file *f, struct err *e)
 		return rc;
 	}
 	f->phase = DROP_SURVEY;
-	f->is_json = line.data[0] == '{';
-	if (line.data[0] == '[' && (line.len == 1 || line.data[1] == '{'))
-		return err_set(
-			e, ERR_DATA,
-			"it is one list of JSON: write an object a line, "
-			"as jq -c '.[]' does");
+	f->text.has_objects = begins_document(line);
+	f->is_json = line.data[0] == '{' || f->text.has_objects;
+	f->sheet.habits.order = f->sheet.manner->order;
 	if (!f->is_json) {
 		rc = drop_header_find(&f->sheet, e);
 		if (rc == 0 && drop_dialect_begin(&f->sheet))
@@ -152,15 +167,17 @@ static int survey(struct drop_file *f, struct err *e)
 		return drop_sheet_look(&f->sheet, e);
 	if (rc == 1 && !f->has_object)
 		f->has_object = is_object(drop_text_cell(&f->text, 0));
+	if (rc == 1 && !f->bytes.is_own)
+		(void)drop_json_plain(&f->sheet, drop_text_cell(&f->text, 0));
 	if (rc == 1)
 		return 0;
-	if (f->is_json && !f->has_object)
+	if (f->is_json && !f->has_object && !f->text.has_objects)
 		return err_set(e, ERR_DATA,
 			       "no line of it is a whole object of JSON: write "
 			       "one a line, as jq -c does");
 	f->phase = DROP_TELL;
 	drop_text_rewind(&f->text, f->text.separator);
-	return f->is_json ? 0 : drop_sheet_decide(&f->sheet, e);
+	return drop_sheet_decide(&f->sheet, e);
 }
 
 static int tell(struct drop_file *f, struct change_writer *w, struct err *e)
@@ -181,7 +198,7 @@ static int tell(struct drop_file *f, struct change_writer *w, struct err *e)
 	if (rc <= 0 || f->needs_room || ++f->n_rows <= f->n_to_skip)
 		return rc < 0 ? rc : 0;
 	snprintf(place, sizeof place, "line %" PRIu64, f->text.row_line);
-	const struct inflow_message m = {
+	struct inflow_message m = {
 		.topic = f->known.entry.name,
 		.value = f->is_json
 				 ? drop_cell_trim(drop_text_cell(&f->text, 0))
@@ -191,9 +208,10 @@ static int tell(struct drop_file *f, struct change_writer *w, struct err *e)
 		.is_object = true};
 	if (!f->is_json) {
 		drop_sheet_tell(&f->sheet, &m, w);
-	} else if (m.value.len &&
+	} else if (!is_remark(&f->text, m.value) &&
 		   !(f->bytes.is_own && drop_own_tell_json(&f->sheet, &m, w))) {
 		drop_own_flush(&f->sheet, w);
+		m.value = drop_json_plain(&f->sheet, m.value);
 		inflow_take_for(f->sheet.in, f->sheet.table, &m, w);
 	}
 	return 0;
@@ -248,6 +266,7 @@ void drop_file_free(struct drop_file *f)
 		return;
 	drop_text_close(&f->text);
 	digest_free(f->hash);
+	value_buf_free(&f->sheet.line);
 	if (f->sheet.has_held)
 		change_writer_free(&f->sheet.held);
 	close(f->fd);

@@ -101,6 +101,9 @@ struct drop_text {
 	bool keeps_cr;    /* only LF ends a row */
 	bool was_cr;      /* the last line ended in CR or CR LF */
 	size_t row_bytes_max;
+	/* A row is an object of JSON over any number of lines, alone or in a
+	 * list. */
+	bool has_objects, is_in_list;
 	/* The row at hand, and the line where it begins. */
 	struct value_buf row;
 	struct drop_cell cells[DROP_CELLS_MAX];
@@ -115,6 +118,8 @@ void drop_text_rewind(struct drop_text *t, char separator);
 /* 1: the next row; 0: the end. */
 int drop_text_next(struct drop_text *t, struct err *e);
 struct bytes drop_text_cell(const struct drop_text *t, size_t i);
+/* Is the row at hand a code fence of Markdown? */
+bool drop_text_is_fence(const struct drop_text *t);
 
 /* -- drop_cell.c: numbers and dates as people write them ------------- */
 /* How they are to be read, and what the cells so far have shown of that. */
@@ -187,12 +192,22 @@ struct drop_sheet {
 	/* A delete, until the next row shows whether its key only changed. */
 	struct change_writer held;
 	bool has_held;
+
+	struct value_buf line; /* of drop_json_plain */
 };
 /* Each row is looked at before any is told: one may show how all are meant. */
 int drop_sheet_look(struct drop_sheet *s, struct err *e);
 int drop_sheet_decide(struct drop_sheet *s, struct err *e);
 void drop_sheet_tell(struct drop_sheet *s, const struct inflow_message *m,
 		     struct change_writer *w);
+
+/* As drop_cell_plain, and notes the first cell that can be read in two ways. */
+void drop_sheet_plain(struct drop_sheet *s, const struct row_field *f,
+		      struct bytes *text);
+
+/* -- drop_json.c ----------------------------------------------------- */
+/* The object with its dates in ISO 8601; it lives until the next call. */
+struct bytes drop_json_plain(struct drop_sheet *s, struct bytes line);
 
 /* -- drop_header.c: which column is which field ---------------------- */
 /* Finds separator and header; the text stands at its beginning again. */

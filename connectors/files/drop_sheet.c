@@ -64,6 +64,8 @@ static enum row_kind judge_row(const struct drop_sheet *s)
 	size_t first = 0;
 	int64_t n;
 
+	if (s->n_columns > 1 && drop_text_is_fence(t))
+		return KIND_NONE;
 	if (s->is_own || t->has_escapes)
 		return t->row_line <= s->header_line ||
 				       (t->n_cells == 1 && s->n_columns > 1 &&
@@ -164,6 +166,21 @@ static int count_row(struct drop_sheet *s, enum row_kind kind, struct err *e)
 	return 0;
 }
 
+void drop_sheet_plain(struct drop_sheet *s, const struct row_field *f,
+		      struct bytes *text)
+{
+	char *doubt = s->doubts[!is_numeric(f->form.type)];
+
+	if (drop_cell_plain(text, f->form.type, &s->habits, &s->in->scratch) ||
+	    doubt[0])
+		return;
+	snprintf(doubt, DROP_WHY_BYTES, "line %" PRIu64 ", column %.64s: %.*s",
+		 s->text->row_line, f->name,
+		 text->len < DROP_QUOTE_BYTES ? (int)text->len
+					      : DROP_QUOTE_BYTES,
+		 text->data);
+}
+
 static void look_at_fields(struct drop_sheet *s)
 {
 	row_clear(s->in, s->table);
@@ -174,16 +191,7 @@ static void look_at_fields(struct drop_sheet *s)
 		struct bytes text = text_of(s, i);
 		s->quotes_nulls |= !text.len && !is_text(f->form.type) &&
 				   s->text->cells[s->columns[i]].is_quoted;
-		char *doubt = s->doubts[!is_numeric(f->form.type)];
-		if (!drop_cell_plain(&text, f->form.type, &s->habits,
-				     &s->in->scratch) &&
-		    !doubt[0])
-			snprintf(doubt, DROP_WHY_BYTES,
-				 "line %" PRIu64 ", column %.64s: %.*s",
-				 s->text->row_line, f->name,
-				 text.len < DROP_QUOTE_BYTES ? (int)text.len
-							     : DROP_QUOTE_BYTES,
-				 text.data);
+		drop_sheet_plain(s, f, &text);
 	}
 }
 

@@ -212,6 +212,7 @@ void drop_text_rewind(struct drop_text *t, char separator)
 	t->line = 1;
 	t->failure.code = 0;
 	t->separator = separator;
+	t->is_in_list = false;
 	if (t->has_codec)
 		(void)iconv(t->codec, NULL, NULL, NULL, NULL);
 	while (peek(t) == 0xef && t->len - t->at >= 3 &&
@@ -287,12 +288,55 @@ static int take_cell(struct drop_text *t, struct drop_cell *cell)
 	return c;
 }
 
+/* Returns what follows the blanks, commas and brackets between two objects. */
+static int skip_to_object(struct drop_text *t)
+{
+	for (;;) {
+		int c = take(t);
+
+		if (c == (t->is_in_list ? ']' : '['))
+			t->is_in_list = !t->is_in_list;
+		else if (c <= 0 || !strchr(" \t\n,", c))
+			return c;
+	}
+}
+
+/* Only finds its end; whether it is JSON shows when it is read. */
+static int take_object(struct drop_text *t, struct err *e)
+{
+	int c = skip_to_object(t);
+	bool is_in_string = false, is_escaped = false;
+	size_t depth = 0;
+
+	t->row_line = t->line;
+	if (c == END && !t->is_in_list && !t->failure.code)
+		return 0;
+	for (; c != END && (depth || c == '{'); c = take(t)) {
+		keep(t, c);
+		is_in_string ^= c == '"' && !is_escaped;
+		is_escaped = is_in_string && !is_escaped && c == '\\';
+		depth += !is_in_string && c == '{';
+		if (is_in_string || c != '}' || --depth > 0)
+			continue;
+		t->cells[t->n_cells++] = (struct drop_cell){.len = t->row.len};
+		return t->failure.code ? err_copy(e, &t->failure) : 1;
+	}
+	if (t->failure.code)
+		return err_copy(e, &t->failure);
+	return err_set(e, ERR_DATA,
+		       "line %" PRIu64 " has no whole object of JSON, or the "
+		       "list is cut off: write an object a line, as jq -c does",
+		       t->row_line);
+}
+
 int drop_text_next(struct drop_text *t, struct err *e)
 {
 	bool has_row = peek(t) != END;
 
 	t->row.len = t->n_cells = 0;
 	t->row_line = t->line;
+	if (t->has_objects)
+		return take_object(t, e);
 	for (int c = 0; has_row && !t->failure.code && c != END && c != '\n';) {
 		if (t->n_cells == DROP_CELLS_MAX)
 			return err_set(e, ERR_DATA,
@@ -309,4 +353,10 @@ struct bytes drop_text_cell(const struct drop_text *t, size_t i)
 	if (i >= t->n_cells || t->cells[i].len == 0)
 		return bytes_of_text("");
 	return (struct bytes){t->row.data + t->cells[i].at, t->cells[i].len};
+}
+
+bool drop_text_is_fence(const struct drop_text *t)
+{
+	return t->n_cells == 1 && !t->cells[0].is_quoted && t->row.len >= 3 &&
+	       memcmp(t->row.data, "```", 3) == 0;
 }

@@ -44,8 +44,17 @@ static const struct sample good[] = {
 	 "it is no JSON object: 7;"},
 	{"", "id,price\n1,2\n", "patch 1,-,2,-;"},
 	{"", HEADER "\"1\",\"\",\"2\",\"\"\n", "put 1,NULL,2,NULL;"},
-	{"", "# export\n{\"id\":1,\"price\":2}\n",
-	 "letter a.csv, line 1: it is no JSON object: # export;patch 1,-,2,-;"},
+	{"", "# export\n{\"id\":1,\"price\":2}\n", "patch 1,-,2,-;"},
+	{"", "```json\n// today\n{\"id\":1,\"price\":2}\n```\n",
+	 "patch 1,-,2,-;"},
+	{"", "```\n" HEADER "1,a,2,\n```\n", "put 1,a,2,NULL;"},
+	{"", "[{\"id\":1,\"unit_name\":\"}\\\"\\\\\"},\n {\n\"id\":2}\n]\n",
+	 "patch 1,}\"\\,-,-;patch 2,-,-,-;"},
+	{"", "{\n\"id\":1\n}\n", "patch 1,-,-,-;"},
+	{"", "[]\n", ""},
+	{"",
+	 "{\"id\":1,\"day\":\"01/02/2026\"}\n{\"day\":\"13/02/2026\",\"id\":2}",
+	 "patch 1,-,-,2026-02-01;patch 2,-,-,2026-02-13;"},
 	{"", "", ""},
 };
 
@@ -71,8 +80,9 @@ static const struct sample bad[] = {
 	{"", "id,unit_name,prize,day\n1,a,2,\n",
 	 "~lacks price, and has 'prize'"},
 	{"", "id,Unit Name,unit-name,price,day\n", "~twice"},
-	{"", "[{\"id\":1}]", "~one list"},
-	{"", "{\n\"id\":1\n}\n", "~one a line"},
+	{"", "[{\"id\":1},\n", "~letter a.csv: line 2 has no whole object"},
+	{"", "{\"id\":1,\n\"price\":2}\n", "~one a line"},
+	{"", "{\"id\":1,\"day\":\"01/02/2026\"}\n", "~set date_order"},
 };
 
 static void test_files_are_read_as_people_save_them(void **state)
