@@ -79,7 +79,7 @@ bool drop_dialect_is_rule(const struct drop_text *t)
 
 static void see_backslashes(struct drop_sheet *s, struct bytes cell)
 {
-	const char *escapes = may_be_unquoted(s) ? "\\0bfnrtv" : "\\0\",;";
+	const char *escapes = may_be_unquoted(s) ? "\\0bfnrtv" : "\\0,;";
 
 	if (cell.len == 2 && memcmp(cell.data, "\\N", 2) == 0) {
 		note(s, SIGN_NULL_ESCAPE);
@@ -162,6 +162,8 @@ void drop_dialect_look(struct drop_sheet *s)
 		see_backslashes(s, cell);
 		if (t->is_unquoted && cell.data[0] == '"')
 			note(s, judge_quotes(cell));
+		if (t->cells[i].is_quoted)
+			note(s, SIGN_QUOTED);
 		if (cell.len && memchr(cell.data, '\r', cell.len - 1))
 			note(s, SIGN_CR);
 	}
@@ -286,8 +288,13 @@ int drop_dialect_check(const struct drop_sheet *s, struct err *e)
 {
 	const uint64_t *has = s->signs;
 
-	if (s->manner->dialect || s->is_own || s->dialect != DROP_CSV ||
-	    !has[SIGN_NULL_ESCAPE] || !has[SIGN_ESCAPE] || has[SIGN_NO_ESCAPE])
+	if (s->manner->dialect || s->is_own || s->dialect != DROP_CSV)
 		return 0;
-	return refuse(s, SIGN_ESCAPE, e);
+	if (has[SIGN_FOOTER] && has[SIGN_QUOTED])
+		return refuse(s, SIGN_QUOTED, e);
+	if (has[SIGN_ESCAPE] && !has[SIGN_NO_ESCAPE] &&
+	    (has[SIGN_NULL_ESCAPE] ||
+	     (!may_be_unquoted(s) && s->has_lf && may_have_escapes(s))))
+		return refuse(s, SIGN_ESCAPE, e);
+	return 0;
 }

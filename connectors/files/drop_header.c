@@ -184,8 +184,11 @@ static int take_header(struct drop_sheet *s, struct err *e)
 		if (n == 0 && row_may_lack(s->in, f, &why))
 			return err_set(e, ERR_DATA,
 				       "the header in line %" PRIu64
-				       ", column %.64s: %.200s",
-				       t->row_line, f->name, why.text);
+				       ", column %.64s: %.200s%s",
+				       t->row_line, f->name, why.text,
+				       f->is_key ? "; export a row a line, "
+						   "under the column names"
+						 : "");
 	}
 	return check_names(s, e);
 }

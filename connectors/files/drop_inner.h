@@ -223,7 +223,7 @@ uint64_t drop_header_digest(const struct drop_text *t);
 bool drop_dialect_begin(struct drop_sheet *s);
 void drop_dialect_look(struct drop_sheet *s);
 int drop_dialect_decide(struct drop_sheet *s, struct err *e);
-/* Refuses CSV whose rows look like those of INTO OUTFILE. */
+/* Refuses CSV whose rows look like those of INTO OUTFILE or psql -A. */
 int drop_dialect_check(const struct drop_sheet *s, struct err *e);
 /* Is the row at hand psql's "(7 rows)"; or a line of a drawn table? */
 bool drop_dialect_footer(const struct drop_text *t, int64_t *n_rows);

@@ -203,7 +203,8 @@ int drop_sheet_look(struct drop_sheet *s, struct err *e)
 		look_for_guards(s);
 		return 0;
 	}
-	if (kind == KIND_ROW && !s->text->has_escapes)
+	if (!s->text->has_escapes &&
+	    (kind == KIND_ROW || s->text->n_cells == 1))
 		drop_dialect_look(s);
 	if (kind == KIND_ROW && fits_header(s))
 		look_at_fields(s);

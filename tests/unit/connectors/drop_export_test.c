@@ -46,6 +46,8 @@ static const struct sample bad[] = {
 	{"", TABS ROW "\n", "~line 2 has an empty cell"},
 	{"", TABS ROW "\"q\"\n", "~quotes that may be part of the text"},
 	{"", "id,price,day,unit_name\n1,\\N,\\N,\"a\\\\b\"\n", "~set dialect"},
+	{"", "id,price,day,unit_name\n1,2," DAY ",a\\\\b\n", "~a backslash"},
+	{"", "id,price,day,unit_name\n1,,,\"q\"\n(1 row)\n", "~has quotes"},
 	{"", BARS "1|||a\nb\n", "~a.csv: line 3 has fewer cells"},
 	{"", "id,price,day,unit_name\n1,,,a\nb\n(1 row)\n", "~says 1 rows"},
 	{"", " id | price | day | unit_name\n----+---+---+---\n 1 | | | a\n",
