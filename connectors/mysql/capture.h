@@ -12,6 +12,7 @@
  *   capture_txn.c    events of the stream to transactions of the writer
  *   capture_query.c  those that are texts: statements, DDL, ends
  *   capture_xa.c     transactions in two phases
+ *   capture_keyless.c  the load of a table without a key
  *   capture_poll.c   the loop over stream, load and clock
  *   capture_heal.c   behind a gap: go on from now, look rows up
  *
@@ -207,6 +208,13 @@ bool my_capture_is_named(const struct table_name *table,
 /* The transaction at hand is open in the writer, and what is added next stands
  * where the stream does. */
 void my_capture_turn(struct capture_handle *h, struct change_writer *w);
+/* change_add, of the transaction at hand, unless the load of a table without a
+ * key drops or defers the change. */
+int my_capture_add(struct capture_handle *h, struct change_writer *w,
+		   const struct change_row *row, struct err *e);
+/* One step of such a load, between transactions. */
+int my_capture_keyless_step(struct capture_handle *h, struct position_table *at,
+			    const struct load_room *room, struct err *e);
 /* The transaction that is open ends here. */
 void my_capture_commit(struct capture_handle *h, struct change_writer *w);
 /* What changes a row of the planned table has to be seen by its load. */

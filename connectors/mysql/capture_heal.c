@@ -4,6 +4,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/sql.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 
 /* -- behind a gap ---------------------------------------------------------- */
@@ -265,6 +266,8 @@ int my_capture_probe(struct capture_handle *h,
 	bool is_restore;
 	size_t i = align_place(&h->setup, probe->table_id);
 
+	if (i < h->setup.n_tables && keyless_is(h->setup.tables[i].table))
+		return keyless_load_probe(&h->at.tables, probe, e);
 	if (h->probe.is_open)
 		return err_set(e, ERR_BUSY, "rows are being looked up");
 	int error = healing_check_probe(&h->at.tables, &h->setup, probe,

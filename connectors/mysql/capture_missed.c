@@ -6,6 +6,7 @@
  * it, a gap is reported, and they are compared with the other sides
  * (capture_heal.c). */
 #include "connectors/mysql/capture.h"
+#include "proto/keyless.h"
 
 enum {
 	/* Such a session seldom writes once. While the tables heal already,
@@ -42,7 +43,9 @@ void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why)
 		h->columns[i].missed = why;
 	}
 	if (t->state == POSITION_LOADING) {
-		position_reach(t, (struct bytes){0});
+		/* Without a key it only says that rows were emitted. */
+		if (!keyless_is(h->setup.tables[i].table))
+			position_reach(t, (struct bytes){0});
 		my_load_again(&h->load);
 	}
 	h->is_news = true;

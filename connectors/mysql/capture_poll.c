@@ -4,6 +4,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/primary.h"
+#include "proto/keyless.h"
 
 enum {
 	/* A position without changes is given after so long, if the server has
@@ -198,6 +199,8 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	struct position_table *at = next_to_load(h);
 	if (!at)
 		return 0;
+	if (keyless_is(l->table->table))
+		return my_capture_keyless_step(h, at, room, e);
 	if (!l->rows) {
 		if (l->tried_ms && wait_now_ms() - l->tried_ms < LOAD_RETRY_MS)
 			return 0;

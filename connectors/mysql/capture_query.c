@@ -38,7 +38,7 @@ static int truncate_one(struct capture_handle *h, size_t i,
 
 	my_capture_note(h, id, (struct bytes){0});
 	my_capture_turn(h, w);
-	change_add(w, &row);
+	(void)my_capture_add(h, w, &row, NULL); /* it is never deferred */
 	return 1;
 }
 

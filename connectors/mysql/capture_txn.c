@@ -4,6 +4,7 @@
 
 #include "base/endian.h"
 #include "connectors/mysql/capture.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/omitted.h"
@@ -409,6 +410,8 @@ static int take_binlog_row(struct capture_handle *h,
 		int error = my_rows_decode(&source, &cells, &out, e);
 		if (error)
 			return error;
+		if (keyless_is(t->table))
+			out.old_key = out.new_key = (struct bytes){0};
 		my_capture_note(h, t->table->id, out.new_key);
 		bool is_moved = bytes_compare(out.old_key, out.new_key) != 0;
 		if (is_moved)
@@ -424,7 +427,8 @@ static int take_binlog_row(struct capture_handle *h,
 	if (!make_txn_room(h, rows_size(list, n), room))
 		return 0;
 	for (size_t i = 0; i < n; i++)
-		change_add(room->w, &list[i]);
+		if (my_capture_add(h, room->w, &list[i], e))
+			return ERR_LIMIT;
 	room->w->is_unchecked |=
 		h->in.event.rows.is_unchecked && cells.op == BINLOG_DELETE;
 	return 1;

@@ -210,8 +210,13 @@ static bool is_bad_text(const struct value *v)
 bool my_fetch_row(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 		  struct value *values)
 {
+	return my_fetch_values(f, r, mysql_fetch_row(r), arena, values);
+}
+
+bool my_fetch_values(const struct fetch *f, MYSQL_RES *r, MYSQL_ROW row,
+		     struct arena *arena, struct value *values)
+{
 	const Synod__Definition__Table *t = f->table->table;
-	MYSQL_ROW row = mysql_fetch_row(r);
 	unsigned long *lengths = mysql_fetch_lengths(r);
 
 	if (!row || !lengths)

@@ -8,6 +8,7 @@
 #include "connectors/mysql/primary.h"
 #include "connectors/stream/load.h"
 #include "connectors/where.h"
+#include "proto/keyless.h"
 
 enum {
 	/* Rows of one answer; the first, whose rows may be large. */
@@ -26,12 +27,15 @@ struct reader_handle {
 	struct value_buf at;  /* key of the last row */
 	struct value_buf key; /* of the row at hand */
 	size_t limit;
+	MYSQL_RES *scan; /* all rows of a table without a key; or NULL */
 	struct arena arena, row_arena;
 };
 
 int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 		   struct err *e)
 {
+	if (h->scan)
+		return err_set(e, ERR_BUSY, "a table is still being read");
 	arena_clear(&h->arena);
 	h->limit = READER_ROWS_FIRST;
 	h->at.len = 0;
@@ -78,6 +82,7 @@ void my_reader_close(struct reader_handle *h)
 {
 	if (!h)
 		return;
+	my_session_abandon(&h->session, h->scan);
 	my_session_close(&h->session);
 	wait_bell_close(&h->bell);
 	value_buf_free(&h->at);
@@ -93,38 +98,100 @@ void my_reader_interrupt(struct reader_handle *h)
 	wait_bell_ring(&h->bell);
 }
 
-/* Every row of the answer into the sink, its key into h->at. Bytes of them, or
- * an error. */
-static int64_t pour_rows(struct reader_handle *h, MYSQL_RES *r,
-			 const struct reader_sink *sink, struct err *e)
+/* The row into the sink, its key into h->at. Its bytes, or an error. */
+static int64_t pour_row(struct reader_handle *h, MYSQL_RES *r, MYSQL_ROW from,
+			const struct reader_sink *sink, struct err *e)
 {
 	const struct connector_table *t = h->fetch.table;
 	uint32_t n = (uint32_t)t->table->n_fields;
+
+	arena_clear(&h->row_arena);
+	struct value *values =
+		arena_alloc(&h->row_arena, (n + 1) * sizeof *values);
+	if (!my_fetch_values(&h->fetch, r, from, &h->row_arena, values))
+		return err_set(e, ERR_SYSTEM, "a row has no lengths");
+	h->key.len = 0;
+	fold_key(t->table, values, &h->key);
+	/* Nobody else can have a row without one. */
+	if (h->key.len == 0)
+		return 0;
+	h->at.len = 0;
+	value_buf_put(&h->at, h->key.data, h->key.len);
+	int where = where_is_met(t, values, n, e);
+	if (where < 0)
+		return where;
+	const struct reader_row row = {.key = {h->at.data, h->at.len},
+				       .values = values,
+				       .n_values = n,
+				       .is_in = where == WHERE_TRUE};
+	sink->row(sink->ctx, &row);
+	return (int64_t)change_size(values, n);
+}
+
+/* Likewise every row of the answer. */
+static int64_t pour_rows(struct reader_handle *h, MYSQL_RES *r,
+			 const struct reader_sink *sink, struct err *e)
+{
 	int64_t bytes = 0;
 
-	for (;;) {
-		arena_clear(&h->row_arena);
-		struct value *values =
-			arena_alloc(&h->row_arena, (n + 1) * sizeof *values);
-		if (!my_fetch_row(&h->fetch, r, &h->row_arena, values))
-			return bytes;
-		h->key.len = 0;
-		fold_key(t->table, values, &h->key);
-		/* Nobody else can have a row without one. */
-		if (h->key.len == 0)
-			continue;
-		h->at.len = 0;
-		value_buf_put(&h->at, h->key.data, h->key.len);
-		int where = where_is_met(t, values, n, e);
-		if (where < 0)
-			return where;
-		const struct reader_row row = {.key = {h->at.data, h->at.len},
-					       .values = values,
-					       .n_values = n,
-					       .is_in = where == WHERE_TRUE};
-		sink->row(sink->ctx, &row);
-		bytes += (int64_t)change_size(values, n);
+	for (MYSQL_ROW row; (row = mysql_fetch_row(r));) {
+		const int64_t n = pour_row(h, r, row, sink, e);
+
+		if (n < 0)
+			return n;
+		bytes += n;
 	}
+	return bytes;
+}
+
+int my_reader_snapshot(struct reader_handle *h, struct fetch_place *out,
+		       struct err *e)
+{
+	return out ? my_fetch_begin(&h->session, out, e)
+		   : my_session_run(
+			     &h->session,
+			     "SET TRANSACTION ISOLATION LEVEL REPEATABLE "
+			     "READ; START TRANSACTION WITH CONSISTENT "
+			     "SNAPSHOT",
+			     e);
+}
+
+/* The server waits while the change log takes the rows. */
+static int begin_scan(struct reader_handle *h, struct err *e)
+{
+	struct sql sql = {0};
+	int error = my_session_run(&h->session,
+				   "SET SESSION net_write_timeout = 600", e);
+
+	my_fetch_select(&h->fetch, &sql);
+	if (!error)
+		error = my_session_send(&h->session, sql.text, sql.len, e);
+	sql_free(&sql);
+	return error ? error : my_session_use(&h->session, &h->scan, e);
+}
+
+static int scan_next(struct reader_handle *h, size_t max,
+		     const struct reader_sink *sink, struct err *e)
+{
+	int rc = h->scan ? 0 : begin_scan(h, e);
+	size_t bytes = 0;
+	MYSQL_ROW row;
+
+	for (size_t n = 0; rc >= 0 && n < max && bytes < LOAD_CHUNK_BYTES;
+	     n++) {
+		rc = my_session_fetch(&h->session, h->scan, &row, e);
+		if (rc <= 0)
+			break;
+		const int64_t len = pour_row(h, h->scan, row, sink, e);
+		if (len < 0)
+			return (int)len;
+		bytes += (size_t)len;
+	}
+	if (rc == 0) {
+		mysql_free_result(h->scan);
+		h->scan = NULL;
+	}
+	return rc;
 }
 
 int my_reader_next(struct reader_handle *h, size_t max,
@@ -134,6 +201,8 @@ int my_reader_next(struct reader_handle *h, size_t max,
 	struct sql sql = {0};
 	MYSQL_RES *r;
 
+	if (keyless_is(h->fetch.table->table))
+		return scan_next(h, max ? max : READER_ROWS_MAX, sink, e);
 	my_fetch_select(&h->fetch, &sql);
 	int error = my_fetch_behind(
 		&h->fetch, (struct bytes){h->at.data, h->at.len}, &sql, e);

@@ -7,5 +7,6 @@ synod_room(synod_postgres
           capture_poll.c capture_spans.c span.c apply_span.c capture_gone.c capture_heal.c capture_tail.c capture_altered.c reader.c alter.c
           apply.c apply_write.c apply_pipe.c apply_halves.c sets.c apply_set.c apply_copy.c binary.c apply_sql.c
           apply_send.c apply_reject.c apply_rule.c apply_newer.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_denied.c writers.c watch.c watchdog.c heir.c
+          keyless.c capture_keyless.c
           look.c after.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::PQ)

@@ -12,6 +12,7 @@
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/sets.h"
+#include "proto/keyless.h"
 
 /* -- opening --------------------------------------------------------------- */
 static void on_slow(void *ctx)
@@ -79,6 +80,24 @@ int pg_apply_limit(struct apply_target *t, size_t i, struct err *e)
 			     why);
 }
 
+static int read_key(struct apply_handle *h, struct apply_target *t,
+		    struct err *e)
+{
+	if (keyless_is(t->table->table)) {
+		const int n = pg_session_count_with(
+			&h->session,
+			"select from pg_index where indrelid = $1::oid and not "
+			"indisprimary",
+			t->schema.oid, e);
+
+		t->lacks_index = n == 0;
+		return n < 0 ? n : 0;
+	}
+	const int error = pg_key_adopt(&h->session, t->table, &t->schema, e);
+
+	return error ? error : pg_schema_has_key(&t->schema, e);
+}
+
 static int read_target(struct apply_handle *h, size_t i, struct err *e)
 {
 	struct apply_target *t = &h->targets[i];
@@ -95,9 +114,7 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	if (!error)
 		error = pg_schema_match(&t->schema, t->table, e);
 	if (!error)
-		error = pg_key_adopt(&h->session, t->table, &t->schema, e);
-	if (!error)
-		error = pg_schema_has_key(&t->schema, e);
+		error = read_key(h, t, e);
 	if (!error)
 		error = pg_collation_read(&h->session, t->table, e);
 	if (!error)

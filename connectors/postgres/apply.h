@@ -38,6 +38,7 @@ enum apply_op {
 	APPLY_PATCH,
 	APPLY_EARLY_PATCH, /* if the row is there */
 	APPLY_DELETE,
+	APPLY_DELETE_ONE, /* of a table without a key: keyless.h */
 	APPLY_TRUNCATE,
 	APPLY_MOVE,
 	APPLY_EARLY_MOVE,
@@ -95,9 +96,11 @@ struct apply_target {
 	/* See sets.h. */
 	bool has_sets;      /* its rows may be written in sets */
 	bool has_exact_key; /* one key has one encoding */
-	bool has_net;       /* several changes of a row may become one */
-	bool is_whole;      /* every column that can be written is a field */
-	bool has_binary;    /* COPY may bring its values so (binary.h) */
+	/* Of a table without a key: no index may serve a delete. */
+	bool lacks_index;
+	bool has_net;    /* several changes of a row may become one */
+	bool is_whole;   /* every column that can be written is a field */
+	bool has_binary; /* COPY may bring its values so (binary.h) */
 	struct apply_rest no_copy; /* COPY into it was refused */
 	/* A row whose writer the log does not have stops the statement. */
 	bool tells_writers;

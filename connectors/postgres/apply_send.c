@@ -6,6 +6,7 @@
 
 #include "connectors/odd.h"
 #include "connectors/text.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 
 /* Beyond it all are forgotten, before the next group. */
@@ -30,6 +31,8 @@ enum apply_op pg_apply_op_of(const struct apply_row *row)
 	case CHANGE_PATCH:
 		return row->change.is_early ? APPLY_EARLY_PATCH : APPLY_PATCH;
 	case CHANGE_DELETE:
+		if (keyless_is(row->table->table))
+			return APPLY_DELETE_ONE;
 		return row->change.heir.len ? APPLY_BEQUEATH : APPLY_DELETE;
 	case CHANGE_TRUNCATE:
 		return APPLY_TRUNCATE;

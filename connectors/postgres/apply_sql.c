@@ -3,7 +3,9 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "connectors/postgres/keyless.h"
 #include "connectors/postgres/sql.h"
+#include "proto/keyless.h"
 
 static bool is_key_field(const struct apply_target *t, size_t i)
 {
@@ -111,6 +113,8 @@ static void insert_into(const struct apply_target *t, const uint8_t *fields,
 
 static void on_conflict(const struct apply_target *t, struct sql *out)
 {
+	if (keyless_is(t->table->table))
+		return;
 	sql_add(out, " on conflict (");
 	key_list(t, out);
 	sql_add(out, ") do ");
@@ -151,6 +155,8 @@ static void or_update(const struct apply_target *t, const uint8_t *fields,
 		      bool only_other, struct sql *out)
 {
 	size_t n = 0, len = out->len;
+	if (keyless_is(t->table->table))
+		return;
 
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!fields[i] || is_left_alone(t, i) || !is_settable(t, i))
@@ -232,7 +238,7 @@ size_t pg_apply_steps(const struct apply_target *t,
 		out[n++] = APPLY_KNOWN;
 		out[n++] = APPLY_UNBOUND;
 	}
-	if (t->schema.has_rules) {
+	if (t->schema.has_rules && !keyless_is(t->table->table)) {
 		if (op == APPLY_PATCH || op == APPLY_MOVE)
 			out[n++] = APPLY_MUST;
 		if (op == APPLY_PUT || op == APPLY_READ ||
@@ -314,6 +320,15 @@ static void row_apart(const struct apply_apart *a, struct sql *out)
 	pg_apply_apart_insert(a, out);
 }
 
+static void select_writer(const struct apply_target *t, struct sql *out)
+{
+	put_rows(t,
+		 "select case when age(xmin) < " AGE_MIN
+		 " then '2' else xmin end from ",
+		 out);
+	where_key(t, 0, out);
+}
+
 void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		  const uint8_t *fields, struct sql *out)
 {
@@ -341,6 +356,9 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		put_rows(t, "delete from ", out);
 		where_key(t, 0, out);
 		known_writer(t, " and", "", out);
+		break;
+	case APPLY_DELETE_ONE:
+		pg_keyless_delete_sql(t, fields, out);
 		break;
 	case APPLY_RENAME:
 	case APPLY_BEQUEATH:
@@ -377,11 +395,7 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		sql_add(out, " and (%s)", t->heirs.bound);
 		break;
 	case APPLY_WRITER:
-		put_rows(t,
-			 "select case when age(xmin) < " AGE_MIN
-			 " then '2' else xmin end from ",
-			 out);
-		where_key(t, 0, out);
+		select_writer(t, out);
 		break;
 	}
 }
@@ -553,6 +567,17 @@ static void delete_set(struct set_sql *s)
 	known_writer(s->t, " and", "t.", s->out);
 }
 
+static void delete_keyless_set(struct set_sql *s)
+{
+	struct sql *out = s->out, rows = {0};
+
+	s->out = &rows;
+	put_unnest(s);
+	s->out = out;
+	pg_keyless_delete_set_sql(s->t, s->fields, rows.text, out);
+	sql_free(&rows);
+}
+
 /* Gives the places, from 1, of the rows that were not inserted, save those
  * that are there to the letter. What the statement does not see (inserted by
  * somebody else in this moment) counts as another. */
@@ -640,6 +665,9 @@ void pg_apply_set_sql(const struct apply_target *t, enum apply_op op,
 		break;
 	case APPLY_DELETE:
 		delete_set(&s);
+		break;
+	case APPLY_DELETE_ONE:
+		delete_keyless_set(&s);
 		break;
 	default:
 		CHECK(false);

@@ -4,10 +4,12 @@
 #include <time.h>
 
 #include "connectors/postgres/after.h"
+#include "connectors/postgres/capture_keyless.h"
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/identity.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/slot.h"
+#include "proto/keyless.h"
 
 enum {
 	/* A position without changes is given after so long, if the server has
@@ -159,8 +161,12 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	if (!at)
 		return 0;
 	int error = pg_capture_side(h, e);
+	if (!error)
+		error = pg_capture_prune_writers(h, e);
 	if (error)
 		return error;
+	if (keyless_is(h->load.fetch.table->table))
+		return pg_capture_keyless_step(h, at, room, e);
 	if (h->spans.is_on && !h->load.rows && !h->load.n_again)
 		return pg_spans_step(h, at, room->w, e);
 	if (!h->load.rows) {

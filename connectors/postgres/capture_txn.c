@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/postgres/capture_keyless.h"
 #include "connectors/text.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/omitted.h"
 
@@ -197,7 +199,8 @@ static void note_row(struct capture_handle *h, size_t table,
 
 	bool is_read = is_being_read(h, t->table->id);
 
-	if (!is_read && !is_looked_up(h, t->table->id))
+	if (keyless_is(t->table) ||
+	    (!is_read && !is_looked_up(h, t->table->id)))
 		return;
 	/* Without a key it would be the whole table. */
 	if (out->new_key.len)
@@ -313,7 +316,8 @@ static int take_stream_row(struct capture_handle *h, const struct relation *r,
 		change_drop(w, h->moved.from);
 	size_t from = w->txn.len;
 	for (size_t i = 0; i < n; i++)
-		change_add(w, &list[i]);
+		if (pg_capture_add(h, w, &list[i], e))
+			return ERR_LIMIT;
 	pg_moved_forget(&h->moved);
 	if (m->kind == PGOUTPUT_DELETE && !m->is_key_only && n == 1 &&
 	    may_move(h, r))
@@ -343,8 +347,9 @@ static int take_truncation(struct capture_handle *h,
 			    is_looked_up(h, t->table->id))
 				note_history(h, t->table->id, (struct bytes){0},
 					     false);
-			if (!h->txn.is_echo)
-				change_add(room->w, &row);
+			if (!h->txn.is_echo &&
+			    pg_capture_add(h, room->w, &row, e))
+				return ERR_LIMIT;
 		}
 	}
 	return 1;

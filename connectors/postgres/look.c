@@ -5,7 +5,9 @@
 #include "base/digest.h"
 #include "connectors/postgres/apply.h"
 #include "connectors/postgres/checkpoint.h"
+#include "connectors/postgres/keyless.h"
 #include "connectors/postgres/sql.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 
 int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
@@ -82,9 +84,13 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 			"pg_partition_tree($1::regclass), "
 			"pg_relation_filenode(relid) f where f <> relid)");
 	sql_add(&sql, ")");
-	put_outer_key(&sql, t, "");
-	put_outer_key(&sql, t, " desc");
-	put_touch(&sql, t);
+	if (keyless_is(t->table->table)) {
+		pg_keyless_look_sql(t, &sql);
+	} else {
+		put_outer_key(&sql, t, "");
+		put_outer_key(&sql, t, " desc");
+		put_touch(&sql, t);
+	}
 	int error =
 		pg_session_query_with(&h->session, sql.text, name.text, &r, e);
 	sql_free(&sql);

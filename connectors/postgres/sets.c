@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "connectors/postgres/binary.h"
+#include "proto/keyless.h"
 
 struct sorter {
 	const struct apply_handle *h;
@@ -44,7 +45,7 @@ void pg_apply_sets_target(struct apply_target *t)
 	size_t n_written = 0, n_fields = 0;
 
 	t->has_sets = !t->schema.is_watched && !t->schema.has_update_action;
-	t->has_exact_key = true;
+	t->has_exact_key = !keyless_is(table);
 	t->has_net = true;
 	t->has_binary = true;
 	for (size_t i = 0; i < table->n_fields; i++) {
@@ -82,7 +83,7 @@ static bool is_write(enum apply_op op)
 static bool is_fixed(const struct apply_target *t, enum apply_op op)
 {
 	return !t->has_sets || pg_apply_is_move(op) || pg_apply_has_heir(op) ||
-	       op == APPLY_TRUNCATE ||
+	       op == APPLY_TRUNCATE || op == APPLY_DELETE_ONE ||
 	       (op == APPLY_DELETE && t->schema.has_delete_action);
 }
 
@@ -338,7 +339,10 @@ static void simplify_item(struct sorter *p, struct item *item)
 static void sort_row(struct sorter *p, struct item *item)
 {
 	simplify_item(p, item);
-	struct sets_row **key = find_key(p, item->row), *before = *key;
+	/* Identical rows may share a set. */
+	struct sets_row **key = find_key(p, item->row),
+			*before = keyless_is(item->row->table->table) ? NULL
+								      : *key;
 	size_t floor = before ? before->set + 1 : 0;
 	const struct apply_row *row = NULL;
 
@@ -432,6 +436,13 @@ static void sort_set(struct sorter *p, struct apply_set *s)
 
 bool pg_apply_set_pays(const struct apply_set *s)
 {
+	/* It converts the whole table to text. One row at a time, each delete
+	 * scans up to its row, or uses an index. */
+	enum { KEYLESS_DELETES_MIN = 32 };
+
+	if (s->op == APPLY_DELETE_ONE &&
+	    (!s->target->lacks_index || s->n < KEYLESS_DELETES_MIN))
+		return false;
 	return s->target->has_sets && s->n >= APPLY_SET_ROWS_MIN &&
 	       !s->may_be_bound && !pg_apply_is_move(s->op) &&
 	       !pg_apply_has_heir(s->op) && s->op != APPLY_TRUNCATE &&

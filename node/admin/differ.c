@@ -6,12 +6,15 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/phrase.h"
 #include "cluster/core/command.h"
 #include "connectors/native.h"
 #include "connectors/odd.h"
 #include "node/admin/cells.h"
+#include "node/task/compare_keyless.h"
 #include "node/task/compare_part.h"
 #include "node/task/compare_sides.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 
 enum {
@@ -27,6 +30,7 @@ struct seen {
 	size_t n;
 	const uint64_t *digests; /* of its values */
 	const char *const *texts;
+	struct bytes key; /* of a table without a key: the row's in the log */
 };
 
 struct differ {
@@ -211,6 +215,36 @@ static void take_seen_row(void *ctx, const struct reader_row *row)
 	take_values(d, row, &alike, out);
 }
 
+static bool is_keyless(const struct differ *d)
+{
+	return keyless_is(d->spec.table->table);
+}
+
+static uint64_t digest_of_seen(void *ctx, const struct reader_row *row)
+{
+	struct differ *d = ctx;
+	struct reader_row alike = *row;
+
+	if (d->sides.alike)
+		alike_row(d->sides.alike, d->side, &alike);
+	return compare_digest(d->sides.tables[d->side].table, &alike, &d->buf);
+}
+
+static void count_seen_row(void *ctx, size_t place,
+			   const struct reader_row *row)
+{
+	struct differ *d = ctx;
+	struct seen *out = &d->seen[place * d->sides.n + d->side];
+
+	if (out->cell.digest++)
+		return;
+	out->cell.is_there = out->cell.is_in = true;
+	out->key = (struct bytes){
+		arena_copy(&d->arena, row->key.data, row->key.len),
+		row->key.len};
+	take_values(d, row, row, out);
+}
+
 static int look_on(struct differ *d, struct err *e)
 {
 	const struct compare_side *s = &d->sides.list[d->side];
@@ -220,7 +254,8 @@ static int look_on(struct differ *d, struct err *e)
 	size_t n = 0;
 
 	for (size_t i = 0; i < d->n; i++)
-		if (odd_may_be_key(d->keys[d->at + i], s->connector->kind))
+		if (is_keyless(d) ||
+		    odd_may_be_key(d->keys[d->at + i], s->connector->kind))
 			keys[n++] = d->keys[d->at + i];
 	if (n == 0)
 		return 0;
@@ -229,7 +264,10 @@ static int look_on(struct differ *d, struct err *e)
 		return rc;
 	d->connector = s->connector;
 	set_open(d, h);
-	rc = s->connector->read.find(h, keys, n, &sink, e);
+	const struct compare_search search = {keys, n, d, digest_of_seen,
+					      count_seen_row};
+	rc = is_keyless(d) ? compare_keyless_find(s->connector, h, &search, e)
+			   : s->connector->read.find(h, keys, n, &sink, e);
 	set_open(d, NULL);
 	s->connector->read.close(h);
 	return rc;
@@ -308,6 +346,37 @@ static void tell_strays(struct differ *d, const struct seen *row,
 		out->fields[out->n_fields++] = f;
 }
 
+/* The row stands for its key, and how many of it each side has for its values.
+ * Returns the key that its dead letters have. */
+static struct bytes tell_counts(struct differ *d, const struct seen *row,
+				Synod__Admin__CompareRow *out)
+{
+	struct arena *arena = &d->spec.report->arena;
+	Synod__Admin__CompareField *f = arena_alloc(arena, sizeof *f);
+	const struct seen *one = row;
+	char text[4 * TEXT_MAX] = "";
+
+	while (!one->cell.is_there)
+		one++;
+	for (size_t i = 0; i < one->n; i++)
+		if (!d->spec.table->table->fields[i]->is_retired)
+			phrase_add(text, sizeof text, "%s%s=%s",
+				   text[0] ? " " : "",
+				   admin_field(arena, d->spec.table, i),
+				   one->texts[i]);
+	out->key = arena_strdup(arena, text);
+	synod__admin__compare_field__init(f);
+	f->name = command_text("(rows)");
+	f->values = list_of(d, d->sides.n);
+	for (size_t i = 0; i < d->sides.n; i++) {
+		snprintf(text, sizeof text, "%s: %llu", name_of_side(d, i),
+			 (unsigned long long)row[i].cell.digest);
+		f->values[f->n_values++] = arena_strdup(arena, text);
+	}
+	out->fields[out->n_fields++] = f;
+	return one->key;
+}
+
 static void tell_difference(struct differ *d, struct bytes key,
 			    const struct seen *row)
 {
@@ -318,9 +387,12 @@ static void tell_difference(struct differ *d, struct bytes key,
 
 	synod__admin__compare_row__init(out);
 	out->table = arena_strdup(&r->arena, t->table->name);
-	out->key = admin_key(&r->arena, t, key);
 	out->lacking = list_of(d, d->sides.n);
 	out->fields = list_of(d, t->table->n_fields + 1);
+	if (is_keyless(d))
+		key = tell_counts(d, row, out);
+	else
+		out->key = admin_key(&r->arena, t, key);
 	for (size_t i = 0; i < d->sides.n; i++)
 		foreign |= row[i].cell.foreign;
 	for (size_t i = 0; i < d->sides.n; i++)
@@ -329,7 +401,7 @@ static void tell_difference(struct differ *d, struct bytes key,
 		      catalog_bit(d->sides.list[i].table->side->connection_id)))
 			out->lacking[out->n_lacking++] =
 				arena_strdup(&r->arena, name_of_side(d, i));
-	for (size_t i = 0; i < t->table->n_fields; i++)
+	for (size_t i = 0; i < t->table->n_fields && !is_keyless(d); i++)
 		tell_field(d, row, i, out);
 	tell_strays(d, row, out);
 	r->rows[r->n++] = (struct differ_row){

@@ -12,6 +12,7 @@ synod_room(synod_task
     apply_event.c
     apply_group.c
     apply_omit.c apply_overwrite.c apply_pair.c apply_slice.c
+    apply_keyless.c
     apply_large.c
     apply_latch.c
     apply_letter.c
@@ -43,6 +44,7 @@ synod_room(synod_task
     capture_stall.c
     capture_turn.c
     compare.c
+    compare_keyless.c
     compare_part.c compare_row.c
     compare_sides.c
     condition.c

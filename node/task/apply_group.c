@@ -5,6 +5,8 @@
 #include "cluster/core/ledger/conflict/initial.h"
 #include "connectors/text.h"
 #include "node/task/apply_inner.h"
+#include "node/task/apply_keyless.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 enum {
@@ -218,6 +220,8 @@ int group_row(struct apply *a, const struct connector_table *table,
 		&g->arena, (table->table->n_fields + 1) * sizeof *values);
 	if (change_values(&c, values))
 		return ERR_CORRUPT;
+	if (keyless_is(table->table))
+		keyless_simplify(a, &c);
 	if (group_may_insert(table->table, &c))
 		let_insert(&c, values);
 	int rc = group_settle(a, table->table, values, &c.n_values, e);
@@ -359,10 +363,13 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0) {
 		rc = 0;
 		if (!table_of_delivery(a, &d) ||
-		    copy_keeps(d.table->table, &d.change))
+		    copy_keeps(d.table->table, &d.change) ||
+		    keyless_is_skipped(a, table_of_delivery(a, &d), &d.change,
+				       d.kind))
 			continue;
 		n++;
-		rebuild_see(a, &d.change);
+		if (!keyless_is(d.table->table))
+			rebuild_see(a, &d.change);
 		if (stores_rows)
 			rc = take_delivery(a, entry, &d, &origins, e);
 	}

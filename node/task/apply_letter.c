@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/letter/last.h"
 #include "node/task/apply_inner.h"
 #include "proto/codec.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 void letters_clear(struct letters *l)
@@ -236,9 +237,11 @@ static bool is_behind_refused(const struct apply *a,
 	return false;
 }
 
+/* One that may be written twice. */
 static bool is_plain_delete(const struct apply_row *row)
 {
-	return row->change.op == CHANGE_DELETE && !row->change.is_key_changed;
+	return row->change.op == CHANGE_DELETE && !row->change.is_key_changed &&
+	       !keyless_is(row->table->table);
 }
 
 /* Later changes of refused rows wait behind them. */

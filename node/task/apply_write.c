@@ -2,6 +2,7 @@
  * answer. */
 #include "base/check.h"
 #include "node/task/apply_inner.h"
+#include "node/task/apply_keyless.h"
 
 static void fill_sent(struct apply *a, struct apply_group *out)
 {
@@ -228,6 +229,8 @@ struct apply_turn phase_write(struct apply *a)
 	past_look(a);
 	omit_look(a);
 	fill_sent(a, &group);
+	if (!apply_tells_events(a))
+		group.n = keyless_net(a, group.n);
 	group.is_arranged = arrange(a, group.n);
 	rc = large_refuse(a, group.n, &answer.rejects);
 	if (rc == 0)

@@ -8,9 +8,11 @@
 #include "base/endian.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "connectors/odd.h"
+#include "node/task/compare_keyless.h"
 #include "node/task/compare_part.h"
 #include "node/task/inventory.h"
 #include "node/task/spool.h"
+#include "proto/keyless.h"
 
 enum {
 	/* Rows of a bucket, about: what a join has in memory at once. */
@@ -195,25 +197,35 @@ static uint64_t digest_of_row(struct compare *c, size_t side,
 			      &c->row_buf);
 }
 
+static bool is_keyless(const struct compare *c)
+{
+	return keyless_is(c->spec.sides[0].table->table);
+}
+
 static void spool_row(void *ctx, const struct reader_row *row)
 {
 	struct compare *c = ctx;
-	uint8_t head[RECORD_HEAD];
+	uint8_t head[RECORD_HEAD], buf[COMPARE_KEYLESS_BYTES];
 	struct value_buf *record = &c->bucket_buf;
+	const uint64_t digest = digest_of_row(c, c->side, row);
+	const struct bytes key =
+		is_keyless(c) ? compare_keyless_key(digest, buf) : row->key;
 
 	c->figures.n_read++;
 	c->side_read++;
 	c->rows[c->side] += row->is_in;
+	if (is_keyless(c) && !row->is_in)
+		return;
 	head[0] = (uint8_t)c->side;
 	put_u32(head + 1, c->attempt);
 	head[5] = row->is_in;
-	compare_key_digest(row->key, head + 6);
-	put_u64(head + 6 + COMPARE_KEY_BYTES, digest_of_row(c, c->side, row));
+	compare_key_digest(key, head + 6);
+	put_u64(head + 6 + COMPARE_KEY_BYTES, digest);
 	record->len = 0;
 	value_buf_put(record, head, sizeof head);
 	connection_set_write(record,
 			     compare_foreign(&c->spec.sides[c->side], row));
-	value_buf_put(record, row->key.data, row->key.len);
+	value_buf_put(record, key.data, key.len);
 	if (!c->error)
 		c->error = spool_put(c->spool, bucket_of(c, head + 6),
 				     value_buf_view(record), &c->err);
@@ -372,9 +384,14 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 
 		if (cells[r[0]].is_there && attempt < attempts[r[0]])
 			continue;
+		const uint64_t n_before =
+			attempt == attempts[r[0]] ? cells[r[0]].digest : 0;
+
 		attempts[r[0]] = attempt;
 		cells[r[0]] = (struct compare_cell){
-			.digest = get_u64(r + 6 + COMPARE_KEY_BYTES),
+			.digest = is_keyless(c)
+					  ? n_before + 1
+					  : get_u64(r + 6 + COMPARE_KEY_BYTES),
 			.is_there = true,
 			.is_in = r[5],
 		};
@@ -479,7 +496,8 @@ static bool give_key(struct compare *c, size_t side, const struct candidate *k,
 		     size_t at)
 {
 	c->given[at] = candidate_key(c, k);
-	return odd_may_be_key(c->given[at],
+	return is_keyless(c) ||
+	       odd_may_be_key(c->given[at],
 			      c->spec.sides[side].connector->kind);
 }
 
@@ -498,11 +516,43 @@ static int find_candidates(struct compare *c, size_t side, size_t from,
 		       : 0;
 }
 
+static uint64_t digest_of_asked(void *ctx, const struct reader_row *row)
+{
+	const struct asking *a = ctx;
+
+	return digest_of_row(a->c, a->side, row);
+}
+
+static void count_found(void *ctx, size_t place, const struct reader_row *row)
+{
+	const struct asking *a = ctx;
+	struct compare_cell *cell =
+		&a->c->found[place * a->c->spec.n_sides + a->side];
+
+	cell->digest++;
+	cell->is_there = cell->is_in = true;
+}
+
+static int count_candidates(struct compare *c, size_t side, struct err *e)
+{
+	struct asking asking = {.c = c, .side = side};
+	const struct compare_search search = {c->given, c->n, &asking,
+					      digest_of_asked, count_found};
+
+	for (size_t i = 0; i < c->n; i++)
+		c->given[i] = candidate_key(c, &c->list[i]);
+	return compare_keyless_find(c->spec.sides[side].connector,
+				    c->open[side], &search, e);
+}
+
 static int find_all(struct compare *c, size_t side, struct err *e)
 {
 	int rc = open_side(c, side, e);
 
-	for (size_t i = 0; i < c->n && rc == 0; i += FIND_KEYS)
+	if (rc == 0 && is_keyless(c))
+		rc = count_candidates(c, side, e);
+	for (size_t i = 0; i < c->n && rc == 0 && !is_keyless(c);
+	     i += FIND_KEYS)
 		rc = find_candidates(
 			c, side, i, c->n - i < FIND_KEYS ? c->n - i : FIND_KEYS,
 			e);

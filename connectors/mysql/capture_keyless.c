@@ -1,0 +1,135 @@
+/* The load of a table without a key (connectors/stream/keyless.h). It needs the
+ * exact position of its snapshot in the binlog. MariaDB reports that. MySQL
+ * does not, so the table is locked for the moment in which the snapshot is
+ * taken. */
+#include "connectors/mysql/capture.h"
+#include "connectors/mysql/reader.h"
+
+enum {
+	/* A READ lock makes nobody wait while it is asked for, but writers that
+	 * overlap never let it in. After so many tries it is a WRITE lock. */
+	READ_LOCK_TRIES = 2,
+	/* Writers have waited a second for a WRITE lock that was not given. */
+	WRITE_LOCK_RETRY_MS = 15000,
+	/* A transaction that an earlier capture read is visible by then. */
+	VISIBLE_MS = 15000,
+};
+
+int my_capture_add(struct capture_handle *h, struct change_writer *w,
+		   const struct change_row *row, struct err *e)
+{
+	struct load *l = &h->load;
+	const bool is_before = h->txn.place < l->place;
+
+	if (!keyless_load_is_due(&h->at.tables, &h->setup, row->table_id)) {
+		change_add(w, row);
+		return 0;
+	}
+	l->written_place = h->txn.place;
+	/* MariaDB logs an XA COMMIT before a snapshot sees it. */
+	if (h->txn.is_xa && is_before && l->keyless.table &&
+	    l->keyless.table->table->id == row->table_id &&
+	    my_flavour_has_places(&h->stream.session.flavour))
+		keyless_load_clear(&l->keyless);
+	return keyless_load_add(&l->keyless, w, row, is_before, e);
+}
+
+static int snapshot_under_lock(struct capture_handle *h,
+			       struct reader_handle *reader,
+			       struct fetch_place *out, struct err *e)
+{
+	const struct my_schema_table *t = h->load.fetch.schema;
+	int rc = my_session_runf(
+		&h->side, e,
+		"SET SESSION lock_wait_timeout = 1; LOCK TABLES {%s.%s} %s",
+		t->database, t->name,
+		h->load.n_lock_tries++ < READ_LOCK_TRIES ? "READ" : "WRITE");
+
+	if (rc == 0)
+		rc = my_reader_snapshot(reader, NULL, e);
+	if (rc == 0)
+		rc = my_fetch_place(&h->side, out, e);
+	const int unlocked = my_session_run(
+		&h->side, "UNLOCK TABLES; SET SESSION lock_wait_timeout = 5",
+		rc ? NULL : e);
+	if (rc == ERR_PERMISSION)
+		return err_about(e, rc, h->load.table->side->table, NULL);
+	return rc ? rc : unlocked;
+}
+
+/* Has the snapshot every change of the table that the stream has passed? */
+static bool has_caught_up(const struct capture_handle *h, uint64_t place)
+{
+	uint64_t at = 0;
+
+	return (my_position_order(h->at.file, h->at.pos, &at) && place >= at) ||
+	       (place > h->load.written_place &&
+		wait_now_ms() - h->begun_ms > VISIBLE_MS);
+}
+
+/* 1: the load has begun; 0: not yet, try again. */
+static int open_snapshot(struct capture_handle *h, struct err *e)
+{
+	struct load *l = &h->load;
+	struct keyless_snapshot snapshot = {NULL, my_reader_next,
+					    my_reader_close};
+	struct fetch_place place = {0};
+	const int64_t rest_ms = l->n_lock_tries > READ_LOCK_TRIES
+					? WRITE_LOCK_RETRY_MS
+					: LOAD_RETRY_MS;
+
+	if (h->txn.is_open || h->at.cut_pos || !h->at.file[0] ||
+	    (l->tried_ms && wait_now_ms() - l->tried_ms < rest_ms))
+		return 0;
+	int rc =
+		my_reader_open(&h->setup.target, l->table, &snapshot.reader, e);
+	if (rc)
+		return rc;
+	rc = my_flavour_has_places(&h->side.flavour)
+		     ? my_reader_snapshot(snapshot.reader, &place, e)
+		     : snapshot_under_lock(h, snapshot.reader, &place, e);
+	l->tried_ms = wait_now_ms();
+	if (rc == ERR_BUSY && !l->held_ms)
+		l->held_ms = l->tried_ms;
+	if (rc || !my_position_order(place.file, place.pos, &l->place) ||
+	    !has_caught_up(h, l->place)) {
+		my_reader_close(snapshot.reader);
+		return rc == ERR_BUSY ? 0 : rc;
+	}
+	l->held_ms = 0;
+	l->n_lock_tries = 0;
+	keyless_load_begin(&l->keyless, l->table, &snapshot);
+	return 1;
+}
+
+int my_capture_keyless_step(struct capture_handle *h, struct position_table *at,
+			    const struct load_room *room, struct err *e)
+{
+	struct load *l = &h->load;
+	uint64_t order = 0;
+	int rc = l->keyless.table ? 1 : open_snapshot(h, e);
+
+	if (rc <= 0 || h->txn.is_open)
+		return rc < 0 ? rc : 0;
+	const struct keyless_step step = {
+		.room = room,
+		.at = at,
+		.count = &l->count,
+		.origin = {.at = h->at.pos,
+			   .file = bytes_of_text(h->at.file),
+			   .load = load_ends(&h->at.tables, &h->setup, at)},
+		.is_passed = my_position_order(h->at.file, h->at.pos, &order) &&
+			     order >= l->place};
+
+	rc = keyless_load_step(&l->keyless, &step, e);
+	if (rc <= 0)
+		return rc;
+	if (l->count.n_loaded > l->count.n_begun)
+		h->columns[l->table - h->setup.tables].read_ms = h->read_ms =
+			wait_now_ms();
+	h->is_news = true;
+	h->given_ms = 0;
+	if (at->state == POSITION_LOADED)
+		l->table = NULL;
+	return 0;
+}
