@@ -122,6 +122,8 @@ int sent_convert(struct apply *a, size_t n, struct apply_rejects *rejects,
 						  &from, &row->values, e)) ||
 		    check_texts(a, row, e))
 			reject_row(rejects, i, e);
+		if (!a->convert)
+			continue;
 		/* An expression may mask a column: its old value, too. */
 		from.values = row->old;
 		from.n = (uint32_t)row->table->table->n_fields;
