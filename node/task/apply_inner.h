@@ -352,6 +352,9 @@ bool past_take(struct apply *a, const struct apply_rejects *rejects);
 void overwrite_free(struct overwrite *o);
 /* 0: the group may be written; 1: not in this step; an error of the target. */
 int overwrite_step(struct apply *a, struct err *e);
+/* CHECK: a report waits for the echo of its change. If the target's capture has
+ * had a gap since, an empty transaction takes the place of a lost one. */
+int overwrite_repeat_echo(struct apply *a, struct err *e);
 struct overwritten {
 	struct bytes existing; /* the target's row, a READ; empty: none */
 	bool is_loading;       /* its table is still loaded from the target */

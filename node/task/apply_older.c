@@ -96,7 +96,10 @@ int older_step(struct apply *a, struct err *e)
 {
 	const struct task_ports *p = a->ports;
 	struct older *o = &a->older;
+	const int rc = overwrite_repeat_echo(a, e);
 
+	if (rc)
+		return rc;
 	if (!o->until_us || p->now_us(p->ctx) > o->until_us)
 		return ask_broker(a, e);
 	while (o->until_us && o->looked < p->decided(p->ctx))

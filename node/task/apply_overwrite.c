@@ -20,7 +20,10 @@
 enum {
 	/* A capture that reports a problem counts as working while its echoes
 	 * keep coming at least so often. */
-	OVERWRITE_ECHO_US = 1000 * 1000
+	OVERWRITE_ECHO_US = 1000 * 1000,
+	OVERWRITE_REPEAT_US = 100 * 1000, /* between two empty transactions */
+	/* So long after a row was omitted the target may lack that version. */
+	OVERWRITE_OMITTED_US = 60 * 1000 * 1000
 };
 
 enum doubt { DOUBT_UNKNOWN, DOUBT_NONE, DOUBT_LOADING, DOUBT_MISSED };
@@ -206,6 +209,22 @@ static bool is_expected(struct apply *a, const struct apply_row *row,
 	return true;
 }
 
+/* The old values of a change say what the target should have, unless the change
+ * before it was omitted. Then the ledger must not see them. */
+static void distrust_old_values(struct apply *a, struct apply_row *row)
+{
+	const struct omit *omit =
+		a->omits ? &a->omits[apply_row_digest(row) % OMIT_ROWS] : NULL;
+	struct value_buf plain = {0};
+
+	if (!row->change.has_before || !omit || !omit->last_us ||
+	    apply_now(a) - omit->last_us > OVERWRITE_OMITTED_US)
+		return;
+	change_plain(&plain, &row->change);
+	row->change.whole = value_buf_end(&plain, &a->group.arena);
+	row->change.has_before = false;
+}
+
 /* Several deliveries of an entry may share an ordinal: they are counted. */
 static void report_rows(struct check *c, const struct apply_rejects *rejects)
 {
@@ -220,7 +239,7 @@ static void report_rows(struct check *c, const struct apply_rejects *rejects)
 		are_all_read &= rejects->list[i].verdict == APPLY_DIFFERS;
 	}
 	for (size_t i = 0; i < c->n; i++) {
-		const struct apply_row *row = &g->rows[c->rows[i]];
+		struct apply_row *row = &g->rows[c->rows[i]];
 		const struct overwritten report = {
 			.existing =
 				found[i] ? value_buf_view(&found[i]->existing)
@@ -230,12 +249,15 @@ static void report_rows(struct check *c, const struct apply_rejects *rejects)
 
 		while (g->rows[first].index != row->index)
 			first++;
-		if ((found[i] ? found[i]->verdict == APPLY_DIFFERS &&
-					report.existing.len
-			      : are_all_read) &&
-		    !is_expected(a, row, report.existing))
-			letters_report(a, c->rows[i],
-				       (uint32_t)(c->rows[i] - first), &report);
+		const bool is_read =
+			found[i] ? found[i]->verdict == APPLY_DIFFERS
+				 : are_all_read;
+
+		if (!is_read || is_expected(a, row, report.existing))
+			continue;
+		distrust_old_values(a, row);
+		letters_report(a, c->rows[i], (uint32_t)(c->rows[i] - first),
+			       &report);
 	}
 	free(found);
 }
@@ -287,6 +309,31 @@ static int check_group(struct apply *a, struct err *e)
 	free(c.doubts);
 	free(c.probes);
 	free(c.rows);
+	return rc;
+}
+
+/* Again and again: the new stream may begin some time after the gap was left.
+ */
+int overwrite_repeat_echo(struct apply *a, struct err *e)
+{
+	const struct apply_group empty = {.from_index = a->applied,
+					  .to_index = a->applied};
+	struct overwrite *o = &a->overwrite;
+	struct apply_rejects rejects = {0};
+
+	if (o->gap_index == a->older.gap_index || a->large.is_on ||
+	    !is_supported(a) ||
+	    apply_now(a) - o->repeated_us < OVERWRITE_REPEAT_US)
+		return 0;
+	const uint64_t seen = a->ports->seen(a->ports->ctx);
+
+	if (seen >= a->applied || seen > a->older.gap_index) {
+		o->gap_index = a->older.gap_index;
+		return 0;
+	}
+	o->repeated_us = apply_now(a);
+	int rc = slices_write(a, &empty, &rejects, e);
+	apply_rejects_clear(&rejects);
 	return rc;
 }
 

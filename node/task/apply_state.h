@@ -188,7 +188,8 @@ struct overwrite {
 	uint64_t announced; /* the entry at which the target was opened */
 	uint64_t opened_at; /* an echo beyond it shows that the capture works */
 	uint64_t seen;      /* the last echo, as of looked_us */
-	int64_t looked_us, echoed_us;
+	uint64_t gap_index; /* no echo is missing because of this gap */
+	int64_t looked_us, echoed_us, repeated_us;
 	struct map *written; /* rows of the transaction so far; or NULL */
 };
 

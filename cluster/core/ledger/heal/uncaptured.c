@@ -46,21 +46,24 @@ connection_set uncaptured_tracked(const struct ledger_turn *t)
 	return t->w->level >= LEVEL_UNCAPTURED ? t->table->log_overwrites : 0;
 }
 
+static struct bytes no_row(struct ledger_turn *t, const struct change *c)
+{
+	struct value_buf buf = {0};
+
+	image_delete(&buf, c->table_id, c->key);
+	return value_buf_end(&buf, &t->m->arena);
+}
+
 /* The row as all sides had it before the claim, a change of a row at rest. */
 static struct bytes row_before(struct ledger_turn *t,
 			       const struct ledger_claim *c, struct bytes base)
 {
-	struct value_buf buf = {0};
-
 	/* Its old values may be uncaptured writes, which no other side has. */
 	if (!c->told || c->is_read || image_is_delete(c->image) || is_listed(t))
 		return (struct bytes){0};
 	if (c->told->has_before)
 		return restored_base(t, c);
-	if (!fight_is_insert(t, c))
-		return base;
-	image_delete(&buf, c->told->table_id, c->told->key);
-	return value_buf_end(&buf, &t->m->arena);
+	return fight_is_insert(t, c) ? no_row(t, c->told) : base;
 }
 
 void uncaptured_track(struct ledger_turn *t, struct row *r,
@@ -81,12 +84,13 @@ void uncaptured_track(struct ledger_turn *t, struct row *r,
 						  before});
 }
 
-static bool has_forgotten_deliveries(const struct row *r, uint32_t id)
+/* NULL: nothing is under way to the side. */
+static const struct row_side *deliveries_to(const struct row *r, uint32_t id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (r->sides[i].connection_id == id)
-			return r->sides[i].gap_from != 0;
-	return false;
+			return &r->sides[i];
+	return NULL;
 }
 
 /* The side's row as far as the ledger knows; empty: unknown. */
@@ -94,10 +98,14 @@ static struct bytes recorded_row(const struct ledger_turn *t,
 				 const struct row *r, uint32_t id)
 {
 	const connection_set bit = catalog_bit(id);
+	const struct row_side *s = deliveries_to(r, id);
 
+	/* Another side may have omitted the head, and lost the mark in a gap.
+	 */
 	if (r->has & bit)
-		return r->image;
-	if (has_forgotten_deliveries(r, id))
+		return uncaptured_tracked(t) & bit ? r->image
+						   : (struct bytes){0};
+	if (s && s->gap_from)
 		return (struct bytes){0};
 	for (size_t i = 0; i < r->n_olds; i++) {
 		const struct row_old *old = &r->olds[i];
@@ -110,19 +118,38 @@ static struct bytes recorded_row(const struct ledger_turn *t,
 	return (struct bytes){0};
 }
 
+/* The apply task may have read the row before a later change of its side. */
+static bool is_superseded(const struct row *r,
+			  const struct uncaptured_row *found)
+{
+	return found->change &&
+	       vvec_get(&r->vector, found->connection_id) > found->index;
+}
+
+/* The row that a change was made from, as far as the change says. */
+static struct bytes row_told_by(struct ledger_turn *t, const struct row *r,
+				const struct change *c)
+{
+	const struct ledger_claim claim = {
+		.maker = r->maker, .image = c->whole, .told = c};
+
+	return fight_is_insert(t, &claim) ? no_row(t, c)
+					  : restored_base(t, &claim);
+}
+
 static struct bytes expected_row(struct ledger_turn *t, const struct row *r,
 				 const struct uncaptured_row *found)
 {
-	/* The apply task may have read the row before that later change. */
-	if (found->change &&
-	    vvec_get(&r->vector, found->connection_id) > found->index)
-		return (struct bytes){0};
-	struct bytes row = recorded_row(t, r, found->connection_id);
+	const struct row_side *s = deliveries_to(r, found->connection_id);
+	struct bytes row = {0};
 
+	if (is_superseded(r, found))
+		return row;
+	/* Unless earlier deliveries were written, and their echo was lost. */
+	if (!found->change || !s || s->list[0].index >= found->index)
+		row = recorded_row(t, r, found->connection_id);
 	if (!row.len && found->change)
-		row = restored_base(
-			t, &(struct ledger_claim){.image = found->change->whole,
-						  .told = found->change});
+		row = row_told_by(t, r, found->change);
 	return row.len && image_is_whole(row) ? row : (struct bytes){0};
 }
 
@@ -211,18 +238,32 @@ static void record_overwritten(struct ledger_turn *t, struct row *r,
 					      .vector = &vector});
 }
 
+/* The apply task may have omitted the row, and its mark may be lost in the gap
+ * that hid the write. Then the side would keep the version that lost. */
+static void send_winner(struct ledger_turn *t, struct row *r,
+			const struct uncaptured_row *found)
+{
+	const connection_set bit = catalog_bit(found->connection_id);
+
+	if (found->change && !(r->has & bit) && !paused_is_on(t) &&
+	    row_last(r, found->connection_id) != t->w->index)
+		verdict_resend(t, r, bit & t->table->targets);
+	turn_save(t, r);
+}
+
 /* The head stays. Remembering the row keeps a second report of it silent. */
 static void keep_in_journal(struct ledger_turn *t, struct row *r,
-			    const struct ledger_claim *c, bool is_current)
+			    const struct ledger_claim *c,
+			    const struct uncaptured_row *found)
 {
 	if (r->is_read || is_known_version(t, r, c->image))
 		return;
 	record_overwritten(t, r, c);
-	if (!is_current)
+	if (is_superseded(r, found))
 		return;
 	row_remember_exactly(
 		r, &(struct row_old){ROW_OWN, catalog_bit(c->maker), c->image});
-	turn_save(t, r);
+	send_winner(t, r, found);
 }
 
 bool uncaptured_take(struct ledger_turn *t, struct row *r,
@@ -241,28 +282,34 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 	if (image_is_delete(found->image) &&
 	    is_held_elsewhere(t, id, expected.len ? expected : r->image))
 		return false;
-	if (!expected.len) {
-		keep_in_journal(t, r, &claim,
-				!found->change || vvec_get(&r->vector, id) <=
-							  found->index);
+	if (expected.len && are_equal(t, expected, found->image))
+		return false;
+	/* What looks like an insert of SQLite may have replaced the row. */
+	if (!expected.len ||
+	    (image_is_delete(expected) &&
+	     !catalog_tells_inserts(t->w->catalog, r->maker))) {
+		keep_in_journal(t, r, &claim, found);
 		return false;
 	}
-	if (are_equal(t, expected, found->image))
-		return false;
 	const struct change told = change_between(t, expected, found->image);
 
+	/* The result is going to overwrite the head there: no news then. */
+	if (!uncaptured_tracked(t))
+		row_remember(r, &(struct row_old){r->index, 0, r->image});
 	claim.told = &told;
 	if (t->table->parts)
 		rival_claim(t, r, &claim);
 	else
 		batch_claim(t, r, &claim);
+	send_winner(t, r, found);
 	return true;
 }
 
 bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
 		      const struct ledger_claim *c, struct change *out)
 {
-	if (!r->is_known || (r->has & catalog_bit(c->maker)) ||
+	if (!r->is_known ||
+	    !(uncaptured_tracked(t) & ~r->has & catalog_bit(c->maker)) ||
 	    !c->told->has_before || !image_is_row(c->image))
 		return false;
 	const struct bytes expected = recorded_row(t, r, c->maker);
