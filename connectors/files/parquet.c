@@ -310,6 +310,17 @@ static void put_chunk(struct thrift *t, const struct parquet *p, size_t i)
 	end(t);
 }
 
+/* Spark refuses a date before 1582 and a timestamp before 1900, unless this key
+ * says that the file has the proleptic Gregorian calendar, as Spark 3 does. */
+static void put_calendar(struct thrift *t)
+{
+	list(t, 5, STRUCT, 1);
+	begin(t, 0);
+	text(t, 1, "org.apache.spark.version");
+	text(t, 2, "3.0.0");
+	end(t);
+}
+
 static void put_footer(const struct parquet *p, struct value_buf *out)
 {
 	struct thrift t = {.out = out};
@@ -335,6 +346,7 @@ static void put_footer(const struct parquet *p, struct value_buf *out)
 	number(&t, 2, I64, plain_bytes);
 	number(&t, 3, I64, p->n_rows);
 	end(&t);
+	put_calendar(&t);
 	text(&t, 6, "synod");
 	end(&t);
 }

@@ -220,6 +220,7 @@ static void test_large_value_comes_back(void **state)
  * name, UTF8, and no logical type. Spark refuses UUID and TIME. */
 static void test_parquet_has_only_types_that_spark_reads(void **state)
 {
+	static const char calendar[] = "org.apache.spark.version\x18\0053.0.0";
 	static const char element[] = "\x15\x0c\x25\x02\x18\x01v\x25\x00";
 	static const char *const columns[][2] = {
 		{"*id int64|v uuid", "00112233-4455-6677-8899-aabbccddeeff"},
@@ -237,6 +238,8 @@ static void test_parquet_has_only_types_that_spark_reads(void **state)
 		assert_int_equal(
 			!memmem(file.data, file.len, element, sizeof element),
 			is_native);
+		assert_non_null(memmem(file.data, file.len, calendar,
+				       strlen(calendar)));
 		sheet_clear(&sheet);
 		end();
 	}
