@@ -211,16 +211,23 @@ static void put_unavailable_list(struct value_buf *b, const struct form *f)
 	put_char(b, ']');
 }
 
+bool cell_has_placeholder(const struct form *f)
+{
+	return !f->style->has_schemas ||
+	       strcmp(f->schema_type, "string") == 0 || has_bytes(f) ||
+	       (f->is_array ? has_numbers(f) : f->way == WAY_HSTORE);
+}
+
 void cell_put_unavailable(struct pen *p, const struct form *f)
 {
 	const char *text = f->style->unavailable;
-	bool may_be_text =
-		!f->style->has_schemas || strcmp(f->schema_type, "string") == 0;
 	struct value_buf pair = {0};
 
-	if (f->is_array && (may_be_text || has_numbers(f) || has_bytes(f))) {
+	if (!cell_has_placeholder(f)) {
+		cell_put_untold(p, f);
+	} else if (f->is_array) {
 		put_unavailable_list(p->b, f);
-	} else if (!f->is_array && f->way == WAY_HSTORE) {
+	} else if (f->way == WAY_HSTORE) {
 		put_char(&pair, '{');
 		put_text(&pair, text);
 		put_char(&pair, ':');
@@ -229,10 +236,8 @@ void cell_put_unavailable(struct pen *p, const struct form *f)
 		put_string(p->b, value_buf_end(&pair, p->arena));
 	} else if (has_bytes(f)) {
 		put_base64(p->b, bytes_of_text(text));
-	} else if (may_be_text) {
-		put_text(p->b, text);
 	} else {
-		cell_put_untold(p, f);
+		put_text(p->b, text);
 	}
 }
 

@@ -19,6 +19,8 @@ const char *cell_put(struct pen *p, const struct form *f,
 /* In place of a value that an update did not tell, and one of the old row. */
 void cell_put_unavailable(struct pen *p, const struct form *f);
 void cell_put_untold(struct pen *p, const struct form *f);
+/* False: its schema has no room for one, and the former writes the latter. */
+bool cell_has_placeholder(const struct form *f);
 
 /* -- among the files of cells ---------------------------------------------- */
 /* Behind all but the first the buffer has rubbish. */

@@ -1,4 +1,5 @@
 /* What a plan says of the format. */
+#include "connectors/event/cell.h"
 #include "connectors/event/maker.h"
 #include "connectors/event/put.h"
 
@@ -56,6 +57,12 @@ static bool may_become_null(const struct form *f)
 		s->time == UNIT_CONNECT);
 }
 
+static bool hides_unchanged(const struct form *f)
+{
+	return f->style->lacks_headers && f->is_array &&
+	       !cell_has_placeholder(f);
+}
+
 static const struct {
 	bool (*is_about)(const struct form *f);
 	const char *text;
@@ -73,6 +80,10 @@ static const struct {
 	{is_short_lived,
 	 "time: nanoseconds tells null before 1678 and behind 2261, as "
 	 "Debezium does; values: exact tells a text",
+	 0},
+	{hides_unchanged,
+	 "a large array that an UPDATE does not touch is sent as null; set "
+	 "schemas: false, or REPLICA IDENTITY FULL on the table",
 	 0},
 	{is_rounded, "decimal: double keeps 15 digits", 0},
 	{may_become_null,
@@ -130,6 +141,77 @@ static void check_style(const struct style *s, struct connector_findings *out)
 			       "and add_headers out");
 }
 
+static const char *schema_of(const struct origin_table *o)
+{
+	return o->schema[0] ? o->schema : o->database;
+}
+
+static bool has_own_topic(const struct layout *l)
+{
+	return l->topic == l->table->side->table;
+}
+
+/* Was the pattern meant to give the two tables different topics? */
+static bool is_collision(const char *pattern, const struct layout *a,
+			 const struct layout *b)
+{
+	const struct origin_table *x = &a->origin, *y = &b->origin;
+
+	if (has_own_topic(a) || has_own_topic(b))
+		return false;
+	return (strstr(pattern, "{table}") &&
+		strcmp(x->table, y->table) != 0) ||
+	       (strstr(pattern, "{schema}") &&
+		strcmp(schema_of(x), schema_of(y)) != 0) ||
+	       (strstr(pattern, "{database}") &&
+		strcmp(x->database, y->database) != 0);
+}
+
+/* True: the pair has a finding. */
+static bool check_pair(const struct style *s, const struct layout *l,
+		       const struct layout *other,
+		       struct connector_findings *out)
+{
+	const char *table = l->table->side->table;
+	const struct origin_table *o = &other->origin;
+
+	if (strcmp(l->topic, other->topic) != 0)
+		return false;
+	if (is_collision(s->topic, l, other)) {
+		connector_find(
+			out, true, table, NULL,
+			"it would share the topic %s with the table %s, and "
+			"their rows would mix: a topic's name has _ in place "
+			"of each character other than a-z, A-Z, 0-9, . and -. "
+			"Name a topic for one of them, as in { SOURCE: TABLE, "
+			"TARGET: TOPIC }",
+			l->topic, other->table->side->table);
+		return true;
+	}
+	if (strcmp(l->origin.table, o->table) == 0 &&
+	    strcmp(schema_of(&l->origin), schema_of(o)) == 0)
+		return false;
+	connector_find(out, false, table, NULL,
+		       "it shares the topic %s with the table %s.%s: rows with "
+		       "equal keys replace each other for readers that go by "
+		       "the key",
+		       l->topic, schema_of(o), o->table);
+	/* One topic for all tables is a choice. */
+	if (!strstr(s->topic, "{table}"))
+		connector_find_label(out, FINDING_NOTE | FINDING_ALIKE);
+	return true;
+}
+
+static void check_topics(const struct event_maker *m,
+			 struct connector_findings *out)
+{
+	for (size_t i = 0; i < m->setup->n_tables; i++)
+		for (size_t j = 0; j < i; j++)
+			if (check_pair(&m->style, &m->layouts[i],
+				       &m->layouts[j], out))
+				break;
+}
+
 void event_check(const struct option_source *options,
 		 const struct event_manner *manner,
 		 const struct connector_table *tables, size_t n,
@@ -152,6 +234,7 @@ void event_check(const struct option_source *options,
 		return;
 	}
 	check_style(&m->style, out);
+	check_topics(m, out);
 	for (size_t i = 0; i < setup.n_tables; i++)
 		for (size_t k = 0; k < sizeof losses / sizeof losses[0]; k++)
 			check_loss(&m->layouts[i], k, out);

@@ -13,6 +13,12 @@
 #include "connectors/session/option.h"
 
 #define EVENT_ID_HEADER "synod-id"
+/* A JSON list of the columns that a message does not have, where their values
+ * do not show that. */
+#define EVENT_UNCHANGED_HEADER "synod-unchanged"
+/* On the delete of a changed key, the new key: the row lives on under it, and
+ * its next message lacks values. */
+#define EVENT_MOVED_HEADER "synod-moved-to"
 
 enum {
 	/* Of one row. */

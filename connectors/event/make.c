@@ -4,8 +4,9 @@
 #include "connectors/event/put.h"
 #include "connectors/json.h"
 
-/* The other key, four of the context, a second __op, and the id. */
-enum { OWN_HEADERS_MAX = 7 };
+/* The other key, four of the context, a second __op, the id, and either the
+ * unchanged columns or where the row has moved to. */
+enum { OWN_HEADERS_MAX = 8 };
 /* A buffer that one large row has blown up is given back. */
 enum { KEPT_BYTES_MAX = 1 << 20 };
 
@@ -25,6 +26,7 @@ struct work {
 	struct value *key; /* in the order of the fields */
 	struct bytes key_json;
 	struct event_header other_key; /* name NULL: it has none */
+	struct bytes moved_to;         /* EVENT_MOVED_HEADER; or empty */
 };
 
 /* What was written, as a copy in the arena. */
@@ -94,9 +96,35 @@ static struct bytes take_header(struct work *w)
 	return take(w);
 }
 
+static int make_key(struct work *w, struct bytes key, struct bytes *out)
+{
+	put_bytes(w->pen.b, w->l->key_head);
+	if (put_key(w, key))
+		return ERR_DATA;
+	put_raw(w->pen.b, w->l->key_head.len ? "}" : "");
+	*out = take(w);
+	return 0;
+}
+
+/* Is the delete at hand the first half of a change of the key whose second half
+ * lacks values? A replayed one is still a MOVE. */
+static bool is_inherited(const struct work *w)
+{
+	const struct apply_row *row = w->row;
+
+	for (uint32_t i = 0; i < row->change.n_values; i++)
+		if (row->values[i].state == VALUE_UNCHANGED)
+			return true;
+	return row->is_inherited;
+}
+
 static int make_keys(struct work *w, struct bytes key, struct bytes other)
 {
 	w->other_key.name = NULL;
+	w->moved_to = (struct bytes){0};
+	if (other.len && w->facts.op == 'd' && is_inherited(w) &&
+	    make_key(w, other, &w->moved_to))
+		return ERR_DATA;
 	if (other.len) {
 		if (put_key(w, other))
 			return ERR_DATA;
@@ -105,12 +133,7 @@ static int make_keys(struct work *w, struct bytes key, struct bytes other)
 					   : "__debezium.oldkey",
 			take_header(w)};
 	}
-	put_bytes(w->pen.b, w->l->key_head);
-	if (put_key(w, key))
-		return ERR_DATA;
-	put_raw(w->pen.b, w->l->key_head.len ? "}" : "");
-	w->key_json = take(w);
-	return 0;
+	return make_key(w, key, &w->key_json);
 }
 
 /* -- rows ------------------------------------------------------------------ */
@@ -223,6 +246,32 @@ static struct event_header header(const char *name, const char *value)
 	return (struct event_header){name, bytes_of_text(value)};
 }
 
+/* The columns in which a reader would not recognize the placeholder. */
+static struct bytes list_unchanged(struct work *w)
+{
+	const struct apply_row *row = w->row;
+	const bool is_custom =
+		strcmp(w->m->style.unavailable, EVENT_UNAVAILABLE) != 0;
+	struct value_buf *b = w->pen.b;
+
+	if (w->facts.op == 'd' || w->facts.op == 't')
+		return (struct bytes){0};
+	for (size_t i = 0; i < w->l->n_forms; i++) {
+		const struct form *f = &w->l->forms[i];
+
+		if (f->field >= row->change.n_values ||
+		    row->values[f->field].state != VALUE_UNCHANGED ||
+		    old_of(w, f) || (!is_custom && cell_has_placeholder(f)))
+			continue;
+		put_char(b, b->len ? ',' : '[');
+		put_text(b, f->name);
+	}
+	if (b->len == 0)
+		return (struct bytes){0};
+	put_char(b, ']');
+	return take(w);
+}
+
 static void add_headers(struct work *w, struct event_message *to,
 			bool is_second)
 {
@@ -249,6 +298,12 @@ static void add_headers(struct work *w, struct event_message *to,
 		*h++ = header("__op", "d");
 	for (size_t i = 0; i < m->n_headers; i++)
 		*h++ = header(m->headers[i].front, m->headers[i].behind);
+	const struct bytes unchanged = list_unchanged(w);
+
+	if (unchanged.len)
+		*h++ = (struct event_header){EVENT_UNCHANGED_HEADER, unchanged};
+	if (w->moved_to.len && !is_second)
+		*h++ = (struct event_header){EVENT_MOVED_HEADER, w->moved_to};
 	*h++ = header(EVENT_ID_HEADER, to->id);
 	to->n_headers = (size_t)(h - to->headers);
 }

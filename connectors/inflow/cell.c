@@ -12,8 +12,8 @@
 /* Of an unscaled number: what MariaDB and PostgreSQL declare is less. */
 enum { UNSCALED_BYTES_MAX = 1024, BITS_MAX = 1 << 20 };
 
-#define UNAVAILABLE "__debezium_unavailable_value"
-#define UNAVAILABLE_BASE64 "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
+/* What Debezium makes of CELL_UNAVAILABLE for an array of UUIDs. */
+#define UNAVAILABLE_UUID "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
 
 /* -- JSON ------------------------------------------------------------------ */
 
@@ -487,13 +487,79 @@ static int read_many(const struct cell *c, const struct cell_field *f,
 		       "it is no single value: name a member of it, as a.b");
 }
 
-static bool is_unavailable(struct bytes json, const char *own)
+/* -- placeholders ---------------------------------------------------------- */
+
+/* An array of numbers has the bytes of the placeholder. */
+static bool has_bytes_of(struct bytes list, const char *text)
 {
-	if (json.len > 2 && json.data[0] == '[')
-		json = (struct bytes){json.data + 1, json.len - 2};
-	return cell_is(json, UNAVAILABLE) ||
-	       cell_is(json, UNAVAILABLE_BASE64) ||
-	       (own[0] && cell_is(json, own));
+	int64_t n;
+
+	for (struct json_walk w = json_walk(list); json_walk_next(&w); text++)
+		if (!*text || text_read_i64(w.value, &n) || n != (uint8_t)*text)
+			return false;
+	return !*text;
+}
+
+static bool says(struct bytes quoted, const char *text, struct arena *arena)
+{
+	struct bytes said;
+
+	return cell_unquote(quoted, arena, &said) &&
+	       bytes_compare(said, bytes_of_text(text)) == 0;
+}
+
+/* An hstore has it as its only key and value. */
+static bool is_pair_of(struct bytes json, const char *text, struct arena *arena)
+{
+	struct json_walk w = json_walk(json);
+
+	return json_walk_next(&w) && says(w.name, text, arena) &&
+	       says(w.value, text, arena) && !json_walk_next(&w);
+}
+
+/* As it is, in base64, or as the text of an hstore. */
+static bool is_text_of(struct bytes json, const char *text, struct arena *arena)
+{
+	const struct bytes plain = bytes_of_text(text);
+	struct bytes said, inner;
+
+	if (!cell_unquote(json, arena, &said))
+		return false;
+	if (bytes_compare(said, plain) == 0)
+		return true;
+	if (said.len == base64_len(plain.len) &&
+	    read_base64(said, arena, &inner))
+		return bytes_compare(inner, plain) == 0;
+	return said.data[0] == '{' && json_walk_whole(said, &inner) &&
+	       is_pair_of(inner, text, arena);
+}
+
+static bool is_placeholder(struct bytes json, const char *text,
+			   struct arena *arena)
+{
+	/* No form has more than so many characters for each of the text. */
+	enum { GROWTH_MAX = 16 };
+	const size_t len = strlen(text);
+
+	if (len == 0 || json.len < len || json.len > GROWTH_MAX * (len + 1))
+		return false;
+	if (json.data[0] == '{')
+		return is_pair_of(json, text, arena);
+	if (json.data[0] != '[')
+		return is_text_of(json, text, arena);
+	struct json_walk w = json_walk(json);
+
+	return has_bytes_of(json, text) ||
+	       (json_walk_next(&w) &&
+		(cell_is(w.value, UNAVAILABLE_UUID) ||
+		 is_text_of(w.value, text, arena)) &&
+		!json_walk_next(&w));
+}
+
+static bool is_unavailable(struct bytes json, const struct cell_field *f)
+{
+	return is_placeholder(json, CELL_UNAVAILABLE, f->arena) ||
+	       is_placeholder(json, f->manner->unavailable, f->arena);
 }
 
 int cell_read(const struct cell *c, const struct cell_field *f,
@@ -502,7 +568,7 @@ int cell_read(const struct cell *c, const struct cell_field *f,
 	if (c->kind == CELL_TEXT)
 		return read_text(c, c->text, f, out, e);
 	uint8_t first = c->text.data[0];
-	if (first == 'n' || is_unavailable(c->text, f->manner->unavailable)) {
+	if (first == 'n' || is_unavailable(c->text, f)) {
 		*out = (struct value){.state = first == 'n' ? VALUE_NULL
 							    : VALUE_UNCHANGED};
 		return 0;

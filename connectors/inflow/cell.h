@@ -6,6 +6,9 @@
 
 #include "proto/value.h"
 
+/* Debezium's placeholder for a large value that an update did not touch. */
+#define CELL_UNAVAILABLE "__debezium_unavailable_value"
+
 enum cell_kind {
 	CELL_MISSING,
 	CELL_JSON, /* one value, as it stands there */

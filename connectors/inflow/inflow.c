@@ -301,6 +301,54 @@ static void refuse_empty(const struct reading *r, const char *wanted)
 	row_refuse(r->t, &m, why, r->w);
 }
 
+/* Where the value itself does not show it, a header names the column. */
+static void mark_unchanged(const struct reading *r)
+{
+	static const char placeholder[] = "\"" CELL_UNAVAILABLE "\"";
+	struct row_table *t = r->t;
+	struct bytes list, name;
+
+	if (!r->m->unchanged.len || !json_walk_whole(r->m->unchanged, &list) ||
+	    list.data[0] != '[')
+		return;
+	for (struct json_walk w = json_walk(list); json_walk_next(&w);) {
+		if (!cell_unquote(w.value, &r->in->scratch, &name))
+			continue;
+		for (size_t i = t->n_keys; i < t->n_fields; i++) {
+			const char *field = t->fields[i].name;
+
+			if (strncasecmp(field, (const char *)name.data,
+					name.len) == 0 &&
+			    strlen(field) >= name.len &&
+			    (!field[name.len] || field[name.len] == '.'))
+				t->cells[i] = (struct cell){
+					CELL_JSON,
+					.text = bytes_of_text(placeholder)};
+		}
+	}
+}
+
+/* The cells of the key that a deleted row has moved to; NULL: it is gone. */
+static const struct cell *find_heir(const struct reading *r)
+{
+	struct row_table *t = r->t;
+	const size_t size = t->n_keys * sizeof t->cells[0];
+	struct bytes json;
+
+	if (!r->m->moved_to.len || !json_walk_whole(r->m->moved_to, &json) ||
+	    !is_object(unwrap(json).json))
+		return NULL;
+	const struct cell *own = arena_copy(&r->in->scratch, t->cells, size);
+
+	memset(t->cells, 0, size);
+	fill_cells(r, unwrap(json), "", t->n_keys);
+	const struct cell *heir =
+		has_key(t) ? arena_copy(&r->in->scratch, t->cells, size) : NULL;
+
+	memcpy(t->cells, own, size);
+	return heir;
+}
+
 static void take_row(const struct reading *r, struct part p, bool is_gone)
 {
 	row_clear(r->in, r->t);
@@ -314,7 +362,12 @@ static void take_row(const struct reading *r, struct part p, bool is_gone)
 		if (r->t->cells[i].kind && r->t->cells[i].text.data[0] == 'n')
 			r->t->cells[i].kind = CELL_MISSING;
 	fill_key(r);
-	if (is_gone)
+	mark_unchanged(r);
+	const struct cell *heir = is_gone ? find_heir(r) : NULL;
+
+	if (heir)
+		row_move(r->in, r->t, heir, r->m, r->w);
+	else if (is_gone)
 		row_delete(r->in, r->t, r->m, r->w);
 	else if (wanted && has_key(r->t))
 		refuse_empty(r, wanted);
@@ -521,7 +574,8 @@ void inflow_take(struct inflow *in, const struct inflow_message *m,
 		if (!topic_matches(&in->tables[i].topic, m->topic))
 			continue;
 		is_matched = true;
-		inflow_take_for(in, &in->tables[i], m, w);
+		if (!m->tables || m->tables[i])
+			inflow_take_for(in, &in->tables[i], m, w);
 	}
 	meter_add(in->meters, METER_READ, 1);
 	meter_add(in->meters, METER_UNMATCHED, !is_matched);

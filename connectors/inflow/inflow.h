@@ -64,6 +64,10 @@ struct inflow_message {
 	const char *place;  /* for people: "partition 3, offset 17" */
 	bool is_load;       /* it is a state that was there: retained */
 	bool is_object;     /* it has to be one: a line of a file */
+	/* The headers synod-unchanged and synod-moved-to; or empty. */
+	struct bytes unchanged, moved_to;
+	/* One a table of the setup: those that may take it. NULL: all. */
+	const bool *tables;
 };
 
 struct inflow;

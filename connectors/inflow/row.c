@@ -299,6 +299,32 @@ void row_delete(struct inflow *in, struct row_table *t,
 		add_change(in, t, CHANGE_DELETE, w);
 }
 
+void row_move(struct inflow *in, struct row_table *t, const struct cell *heir,
+	      const struct inflow_message *m, struct change_writer *w)
+{
+	if (!read_fields(in, t, t->n_keys, m, w))
+		return;
+	const struct bytes old_key = {
+		arena_copy(&in->scratch, in->key.data, in->key.len),
+		in->key.len};
+
+	memcpy(t->cells, heir, t->n_keys * sizeof *heir);
+	if (!read_fields(in, t, t->n_keys, m, w) ||
+	    bytes_compare(old_key, value_buf_view(&in->key)) == 0)
+		return;
+	for (size_t i = t->n_keys; i < t->n_fields; i++)
+		t->values[i] = (struct value){.state = VALUE_UNCHANGED};
+	change_turn(w, TXN_LOCAL, connector_wall_us());
+	/* A target that lacks the row reports that for the next message. */
+	change_add(w, &(struct change_row){.op = CHANGE_MOVE,
+					   .table_id = t->table->table->id,
+					   .key = value_buf_view(&in->key),
+					   .old_key = old_key,
+					   .values = t->values,
+					   .n_values = (uint32_t)t->n_fields,
+					   .is_early = true});
+}
+
 void row_put(struct inflow *in, struct row_table *t,
 	     const struct inflow_message *m, struct change_writer *w)
 {

@@ -69,6 +69,9 @@ void row_put(struct inflow *in, struct row_table *t,
 	     const struct inflow_message *m, struct change_writer *w);
 void row_delete(struct inflow *in, struct row_table *t,
 		const struct inflow_message *m, struct change_writer *w);
+/* Likewise: it has the key of these cells now, and keeps its other values. */
+void row_move(struct inflow *in, struct row_table *t, const struct cell *heir,
+	      const struct inflow_message *m, struct change_writer *w);
 /* A dead letter of what has no key: one for each place. */
 void row_refuse(const struct row_table *t, const struct inflow_message *m,
 		const char *why, struct change_writer *w);

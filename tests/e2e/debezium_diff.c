@@ -31,7 +31,11 @@ void diff_record_init(struct diff_record *r, const struct kafka_record *from)
 
 	put_char(&b, '{');
 	for (size_t i = 0; i < from->n_headers; i++) {
-		put_raw(&b, i ? "," : "");
+		/* Only we have these, and only on some records. */
+		if (strcmp(from->headers[i].name, "synod-unchanged") == 0 ||
+		    strcmp(from->headers[i].name, "synod-moved-to") == 0)
+			continue;
+		put_raw(&b, b.len > 1 ? "," : "");
 		put_text(&b, from->headers[i].name);
 		put_char(&b, ':');
 		if (from->headers[i].value.data)

@@ -287,6 +287,61 @@ static void test_unchanged_array_has_a_placeholder_of_its_type(void **state)
 	}
 }
 
+static void test_header_names_what_has_no_placeholder(void **state)
+{
+	bed_lay_table(PG, VALUE_NATIVE, "real[]");
+	bed.values[1].state = VALUE_UNCHANGED;
+
+	expect_in(bed_told("schemas=true"), "\"v\":null");
+	assert_string_equal(bed_header_of(0, "synod-unchanged"), "[\"v\"]");
+	bed_told("");
+	assert_string_equal(bed_header_of(0, "synod-unchanged"), "(none)");
+}
+
+static void test_delete_says_where_its_values_live_on(void **state)
+{
+	lay_text();
+	bed.row.change = (struct change){.op = CHANGE_DELETE,
+					 .key = bed_key_of(1),
+					 .heir = bed_key_of(2)};
+	bed_told("");
+	assert_string_equal(bed_header_of(0, "synod-moved-to"), "(none)");
+
+	bed.row.is_inherited = true;
+	bed_told("");
+
+	assert_string_equal(bed_header_of(0, "synod-moved-to"), "{\"id\":2}");
+	assert_string_equal(bed_header_of(1, "synod-moved-to"), "(none)");
+}
+
+/* What a plan says of a shared topic: 0 nothing, 1 a warning, 2 an error. */
+static int judge_names(const char *one, const char *other, const char *options)
+{
+	lay_text();
+	assert_int_equal(bed_open_maker(options), 0);
+	struct connector_findings found = {.arena = &bed.arena};
+	struct origin_table origins[] = {bed.origin, bed.origin};
+	struct connector_table tables[] = {bed.table, bed.table};
+
+	origins[0].table = one;
+	origins[1].table = other;
+	tables[0].origin = &origins[0];
+	tables[1].origin = &origins[1];
+	event_check(&bed.source, &bed.manner, tables, 2, &found);
+	for (size_t i = 0; i < found.n; i++)
+		if (strstr(found.list[i].text, " the topic "))
+			return 1 + found.list[i].is_fatal;
+	return 0;
+}
+
+static void test_plan_refuses_names_that_become_one_topic(void **state)
+{
+	assert_int_equal(judge_names("a b", "a_b", ""), 2);
+	assert_int_equal(judge_names("b\303\244r", "b\303\266r", ""), 2);
+	assert_int_equal(judge_names("a b", "a c", ""), 0);
+	assert_int_equal(judge_names("a", "b", "topic=all"), 1);
+}
+
 static void test_unchanged_value_is_the_old_one_or_a_placeholder(void **state)
 {
 	const struct value old[] = {int_value(1), text_value("long")};
@@ -490,6 +545,9 @@ int main(void)
 			test_array_of_enums_has_its_labels_and_no_null),
 		cmocka_unit_test(
 			test_unchanged_array_has_a_placeholder_of_its_type),
+		cmocka_unit_test(test_header_names_what_has_no_placeholder),
+		cmocka_unit_test(test_delete_says_where_its_values_live_on),
+		cmocka_unit_test(test_plan_refuses_names_that_become_one_topic),
 		cmocka_unit_test(test_envelope_tells_its_source),
 		cmocka_unit_test(test_time_of_a_binlog_wins_over_the_estimate),
 		cmocka_unit_test(

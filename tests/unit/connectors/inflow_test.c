@@ -270,6 +270,54 @@ static void test_events_are_read_back(void **state)
 	try_all(events, sizeof events / sizeof events[0]);
 }
 
+static void test_each_form_of_the_placeholder_keeps_the_value(void **state)
+{
+	static const struct sample placeholders[] = {
+		{"*id int64|v native/integer[]", "", NULL,
+		 "{\"id\":1,\"v\":[95,95,100,101,98,101,122,105,117,109,95,117,"
+		 "110,97,118,97,105,108,97,98,108,101,95,118,97,108,117,101]}",
+		 "patch 1,-;"},
+		{"*id int64|v native/uuid[]", "", NULL,
+		 "{\"id\":1,\"v\":[\"b68a35a7-17ad-35b3-af2a-ae46edb4545a\"]}",
+		 "patch 1,-;"},
+		{"*id int64|v native/hstore", "", NULL,
+		 "{\"id\":1,\"v\":\"{\\\"__debezium_unavailable_value\\\":"
+		 "\\\"__debezium_unavailable_value\\\"}\"}",
+		 "patch 1,-;"},
+		{"*id int64|v bytes", "unavailable=n/a", NULL,
+		 "{\"id\":1,\"v\":\"bi9h\"}", "patch 1,-;"},
+		{"*id int64|v native/date[]", "unavailable=n/a", NULL,
+		 "{\"id\":1,\"v\":[110, 47, 97]}", "patch 1,-;"},
+		{"*id int64|v native/integer[]", "unavailable=n/a", NULL,
+		 "{\"id\":1,\"v\":[110,47]}", "put 1,{\"110\",\"47\"};"},
+	};
+
+	try_all(placeholders, sizeof placeholders / sizeof placeholders[0]);
+}
+
+static void test_headers_keep_what_a_message_lacks(void **state)
+{
+	struct inflow_message m = {"t", .key = bytes_of_text("{\"id\":1}"),
+				   .moved_to = bytes_of_text("{\"id\":2}")};
+	struct inflow *in;
+	struct rig r;
+
+	rig_init(&r, "t", "*id int64|v native/real[]|vv text", "");
+	const struct option_source options = {.target = &r.setup.target};
+	assert_int_equal(inflow_open(&r.setup, &options, 0, &in, NULL), 0);
+
+	inflow_take(in, &m, &r.w);
+	m = (struct inflow_message){
+		"t",
+		.value = bytes_of_text("{\"id\":2,\"v\":null,\"vv\":null}"),
+		.unchanged = bytes_of_text("[\"v\"]")};
+	inflow_take(in, &m, &r.w);
+
+	assert_string_equal(rig_told(&r), "move 2,-,-;patch 2,-,NULL;");
+	inflow_close(in);
+	rig_clear(&r);
+}
+
 static void test_scale_and_unit_are_not_guessed(void **state)
 {
 	try_all(guesses, sizeof guesses / sizeof guesses[0]);
@@ -392,6 +440,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_values_are_read_by_type),
 		cmocka_unit_test(test_events_are_read_back),
+		cmocka_unit_test(
+			test_each_form_of_the_placeholder_keeps_the_value),
+		cmocka_unit_test(test_headers_keep_what_a_message_lacks),
 		cmocka_unit_test(test_scale_and_unit_are_not_guessed),
 		cmocka_unit_test(test_fields_are_found_where_they_stand),
 		cmocka_unit_test(test_what_is_missing_is_never_silent),
