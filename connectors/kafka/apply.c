@@ -111,10 +111,18 @@ static int send_row(struct pass *p, const struct apply_row *row, struct err *e)
 		reject(p->rejects, p->row, e->text, is_made);
 		return 0;
 	}
+	/* Readers order it against other partitions. Without a transaction it
+	 * must not pass a message that is under way there, nor be passed. */
+	const bool is_barrier =
+		h->is_quick && made.n &&
+		(row->change.op == CHANGE_TRUNCATE || row->is_inherited);
+	if (rc == 0 && is_barrier)
+		rc = kafka_producer_drain(p->producer, e);
 	for (size_t i = 0; rc == 0 && p->rejects->n == 0 && i < made.n; i++)
 		rc = send_message(p, topic, &made.list[i], e);
-	return rc == 0 && p->is_careful ? kafka_producer_drain(p->producer, e)
-					: rc;
+	return rc == 0 && (p->is_careful || is_barrier)
+		       ? kafka_producer_drain(p->producer, e)
+		       : rc;
 }
 
 static void reach(struct apply_handle *h, uint64_t index)

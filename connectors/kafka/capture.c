@@ -15,9 +15,9 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "connectors/inflow/inflow.h"
+#include "connectors/kafka/feed.h"
 #include "connectors/kafka/landmark.h"
 #include "connectors/kafka/position.h"
-#include "connectors/kafka/tail.h"
 #include "connectors/session/wait.h"
 
 enum {
@@ -26,6 +26,10 @@ enum {
 	LOOK_MS = 2000,
 	/* Of one poll, also where they bring no change. */
 	MESSAGES_MAX = 20000,
+	/* Between two looks at the merge: records that are received, and how
+	 * long one is waited for while others are held back. */
+	RECEIVE_MAX = 2000,
+	HELD_STEP_MS = 2,
 	PLACE_BYTES = 64,
 };
 
@@ -38,17 +42,12 @@ struct follower {
 	int64_t left_ms;   /* its landmark's time at the start; 0: no matter */
 };
 
-struct feed {
-	const char *name, *table;
-	rd_kafka_topic_t *topic;
-	int n_started; /* partitions */
-};
-
 struct capture_handle {
 	struct capture_setup setup;
 	struct option_source options;
 	atomic_bool is_interrupted;
 	struct kafka_client client;
+	struct kafka_tail asker; /* for kafka_feed_pop */
 	rd_kafka_queue_t *queue;
 	struct follower *followers;
 	struct feed *feeds;
@@ -57,18 +56,12 @@ struct capture_handle {
 	int64_t started_ms, looked_ms, newest_us; /* the first since 1970 */
 };
 
-static void stop_partitions(struct feed *f)
-{
-	while (f->n_started)
-		rd_kafka_consume_stop(f->topic, --f->n_started);
-}
-
 static void stop_feeds(struct capture_handle *h)
 {
 	for (size_t i = 0; i < h->n_feeds; i++) {
 		struct feed *f = &h->feeds[i];
 
-		stop_partitions(f);
+		kafka_feed_stop(f);
 		if (f->topic)
 			rd_kafka_topic_destroy(f->topic);
 		f->topic = NULL;
@@ -85,6 +78,7 @@ void kafka_capture_close(struct capture_handle *h)
 		return;
 	stop_feeds(h);
 	kafka_client_close(&h->client);
+	kafka_tail_close(&h->asker);
 	for (size_t i = 0; i < h->n_followers; i++)
 		inflow_close(h->followers[i].inflow);
 	free(h->followers);
@@ -133,6 +127,7 @@ int kafka_capture_open(const struct capture_setup *setup,
 	h->options = kafka_options(&h->setup.target);
 	h->client = (struct kafka_client){.options = &h->options,
 					  .is_interrupted = &h->is_interrupted};
+	h->asker.asker = h->client;
 	h->followers = mem_zero(setup->n_tables + 1, sizeof *h->followers);
 	h->feeds = mem_zero(setup->n_tables + 1, sizeof *h->feeds);
 	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
@@ -206,7 +201,7 @@ static int meet_stranger(struct capture_handle *h, struct follower *f,
 		h->feeds[f->feed].name, partition);
 	int rc = meet_gap(h, &what, e);
 	if (rc == 0) {
-		stop_partitions(&h->feeds[f->feed]);
+		kafka_feed_stop(&h->feeds[f->feed]);
 		forget_offsets(h, f);
 	}
 	return rc;
@@ -225,7 +220,7 @@ static int check_mark(struct capture_handle *h, struct follower *f,
 			forget_offsets(h, f);
 		return rc;
 	}
-	if (m->n_partitions == 0 || h->feeds[f->feed].n_started)
+	if (m->n_partitions == 0 || h->feeds[f->feed].merge.n_lanes)
 		return 0;
 	int rc = kafka_landmark_is_gone(&h->client, x->topic.name, m,
 					&partition, e);
@@ -256,7 +251,7 @@ static int place_mark(struct capture_handle *h, struct follower *f,
 				: wants_past ? x->firsts[p]
 					     : x->ends[p]};
 	m->n_partitions = n;
-	for (int p = h->feeds[f->feed].n_started; rc == 0 && p < n; p++) {
+	for (int p = h->feeds[f->feed].merge.n_lanes; rc == 0 && p < n; p++) {
 		struct kafka_partition *at = &m->partitions[p];
 
 		if (at->last < x->firsts[p])
@@ -302,13 +297,12 @@ static int start_partitions(struct capture_handle *h, size_t feed,
 			rc = place_mark(h, &h->followers[i], x, e);
 	if (rc)
 		return rc;
-	if (!f->topic)
-		f->topic = rd_kafka_topic_new(h->client.rk, f->name, NULL);
-	CHECK(f->topic);
-	for (; f->n_started < x->topic.n_partitions; f->n_started++)
-		CHECK(!rd_kafka_consume_start_queue(
-			f->topic, f->n_started,
-			first_wanted(h, feed, f->n_started), h->queue));
+	/* It would go on believing the number of partitions that it knows. */
+	kafka_tail_close(&h->asker);
+	f->rk = h->client.rk;
+	while (f->merge.n_lanes < x->topic.n_partitions)
+		kafka_feed_start(f, first_wanted(h, feed, f->merge.n_lanes),
+				 h->queue);
 	return 0;
 }
 
@@ -323,7 +317,7 @@ static void count_waiting(const struct capture_handle *h)
 		const struct feed *feed = &h->feeds[f->feed];
 		int64_t first, end;
 
-		for (int p = 0; p < feed->n_started; p++)
+		for (int p = 0; p < feed->merge.n_lanes; p++)
 			if (!rd_kafka_get_watermark_offsets(h->client.rk,
 							    feed->name, p,
 							    &first, &end) &&
@@ -340,12 +334,11 @@ static int look_at_feed(struct capture_handle *h, size_t feed, struct err *e)
 	int rc = kafka_topic_count(&h->client, &x.topic, e);
 	size_t n = (size_t)x.topic.n_partitions;
 
-	h->looked_ms = wait_now_ms();
 	count_waiting(h);
 	/* A broker that has just started may not know it yet. */
 	if (rc == 0 && n == 0)
 		return err_set(e, ERR_BUSY, "there is no topic %s", f->name);
-	if (rc == 0 && x.topic.n_partitions > f->n_started) {
+	if (rc == 0 && x.topic.n_partitions > f->merge.n_lanes) {
 		x.firsts = mem_zero(n, sizeof *x.firsts);
 		x.ends = mem_zero(n, sizeof *x.ends);
 		rc = start_partitions(h, feed, &x, e);
@@ -388,6 +381,8 @@ static int watch_feed(struct capture_handle *h, size_t feed, struct err *e)
 	for (size_t i = 0; rc == 0 && i < h->n_followers; i++)
 		if (h->followers[i].feed == feed)
 			rc = watch_mark(h, &h->followers[i], e);
+	/* An end that a partition has lost since would never be reached. */
+	h->feeds[feed].merge.n_covered = 0;
 	h->looked_ms = wait_now_ms();
 	return rc;
 }
@@ -440,6 +435,7 @@ int kafka_capture_start(struct capture_handle *h, struct bytes position,
 		find_marks(h);
 	for (size_t i = 0; rc == 0 && i < h->n_feeds; i++)
 		rc = look_at_feed(h, i, e);
+	h->looked_ms = wait_now_ms();
 	return rc;
 }
 
@@ -481,7 +477,9 @@ static void tell(struct capture_handle *h, struct follower *f,
 		.time_us = time_ms > 0 && time_ms < INT64_MAX / 1000
 				   ? time_ms * 1000
 				   : 0,
-		.place = place};
+		.place = place,
+		.unchanged = kafka_feed_header(m, EVENT_UNCHANGED_HEADER),
+		.moved_to = kafka_feed_header(m, EVENT_MOVED_HEADER)};
 	inflow_take(f->inflow, &message, w);
 	h->newest_us = message.time_us;
 	if (time_ms > f->newest_ms)
@@ -525,17 +523,12 @@ static int take(struct capture_handle *h, const rd_kafka_message_t *m,
 {
 	bool is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
 
-	if (!m->rkt)
-		return kafka_client_fail(&h->client, m->err, "a fetch fails",
-					 e);
 	for (size_t i = 0; i < h->n_followers; i++) {
 		struct follower *f = &h->followers[i];
 		struct kafka_mark *mark = &h->position.marks[f->mark];
 
 		if (h->feeds[f->feed].topic != m->rkt)
 			continue;
-		if (m->err && !is_end)
-			return fail_feed(h, &h->feeds[f->feed], m, e);
 		CHECK(m->partition >= 0 && m->partition < mark->n_partitions);
 		struct kafka_partition *at = &mark->partitions[m->partition];
 		if (!is_end && at->digest && m->offset == at->last &&
@@ -559,39 +552,116 @@ static int take(struct capture_handle *h, const rd_kafka_message_t *m,
 	return 0;
 }
 
-static rd_kafka_message_t *first_message(struct capture_handle *h, int wait_ms)
+/* Takes the record, and gives it to its feed. */
+static int route(struct capture_handle *h, rd_kafka_message_t *m, struct err *e)
 {
-	int64_t until_ms = wait_now_ms() + wait_ms;
-	rd_kafka_message_t *m = NULL;
+	struct feed *f = h->feeds;
+	int rc = 0;
 
-	do {
-		m = rd_kafka_consume_queue(h->queue, wait_ms < KAFKA_STEP_MS
-							     ? wait_ms
-							     : KAFKA_STEP_MS);
-	} while (!m && !atomic_load(&h->is_interrupted) &&
-		 wait_now_ms() < until_ms);
-	return m;
+	while (f < h->feeds + h->n_feeds && f->topic != m->rkt)
+		f++;
+	const bool is_ours = m->rkt && f < h->feeds + h->n_feeds;
+
+	if (is_ours &&
+	    (!m->err || m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF)) {
+		kafka_feed_push(f, m);
+		return 0;
+	}
+	if (is_ours)
+		rc = fail_feed(h, f, m, e);
+	else if (!m->rkt)
+		rc = kafka_client_fail(&h->client, m->err, "a fetch fails", e);
+	rd_kafka_message_destroy(m);
+	return rc;
+}
+
+/* One call of poll. */
+struct turn {
+	struct change_writer *w;
+	size_t bytes_max, n_taken;
+};
+
+static bool is_full(const struct turn *t)
+{
+	return t->n_taken >= MESSAGES_MAX ||
+	       (t->n_taken && t->w->buf.len + t->w->txn.len >= t->bytes_max);
+}
+
+/* How many records have arrived, or an error. */
+static int receive(struct capture_handle *h, size_t bytes_max, int wait_ms,
+		   struct err *e)
+{
+	int n = 0;
+
+	for (size_t len = 0; n < RECEIVE_MAX && len <= bytes_max; n++) {
+		rd_kafka_message_t *m =
+			rd_kafka_consume_queue(h->queue, n ? 0 : wait_ms);
+
+		if (!m)
+			break;
+		len += m->len;
+		const int rc = route(h, m, e);
+
+		if (rc)
+			return rc;
+	}
+	return n;
+}
+
+static int release(struct capture_handle *h, size_t feed, struct turn *t,
+		   struct err *e)
+{
+	struct feed *f = &h->feeds[feed];
+	int rc = f->wants_count ? look_at_feed(h, feed, e) : 0;
+
+	f->wants_count = false;
+	while (rc == 0 && !is_full(t)) {
+		rd_kafka_message_t *m;
+
+		rc = kafka_feed_pop(f, &h->asker, &m, e);
+		if (!m)
+			break;
+		rc = take(h, m, t->w, e);
+		rd_kafka_message_destroy(m);
+		t->n_taken++;
+	}
+	return rc;
+}
+
+static int read_records(struct capture_handle *h, struct turn *t, int wait_ms,
+			struct err *e)
+{
+	const int64_t until_ms = wait_now_ms() + wait_ms;
+
+	for (int n_rounds = 0;; n_rounds++) {
+		int step_ms = KAFKA_STEP_MS, rc = 0;
+
+		for (size_t i = 0; rc == 0 && i < h->n_feeds; i++) {
+			rc = release(h, i, t, e);
+			if (h->feeds[i].merge.n_items)
+				step_ms = HELD_STEP_MS;
+		}
+		if (rc || is_full(t) || atomic_load(&h->is_interrupted) ||
+		    (n_rounds && wait_now_ms() >= until_ms && !t->n_taken))
+			return rc;
+		if (t->n_taken || wait_ms < step_ms)
+			step_ms = t->n_taken ? 0 : wait_ms;
+		rc = receive(h, t->bytes_max, step_ms, e);
+		if (rc < 0 || (rc == 0 && t->n_taken))
+			return rc;
+	}
 }
 
 int kafka_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		       struct change_writer *w, struct value_buf *position,
 		       struct err *e)
 {
+	struct turn turn = {.w = w, .bytes_max = bytes_max};
 	int rc = kafka_client_may_wait(&h->client, wait_now_ms(), "a fetch", e);
 
 	if (rc == 0 && h->n_feeds && wait_now_ms() - h->looked_ms >= LOOK_MS)
 		rc = watch_feed(h, h->next_look++ % h->n_feeds, e);
-	for (int n = 0; rc == 0 && n < MESSAGES_MAX &&
-			(n == 0 || w->buf.len + w->txn.len < bytes_max);
-	     n++) {
-		rd_kafka_message_t *m = n ? rd_kafka_consume_queue(h->queue, 0)
-					  : first_message(h, wait_ms);
-
-		if (!m)
-			break;
-		rc = take(h, m, w, e);
-		rd_kafka_message_destroy(m);
-	}
+	rc = rc ? rc : read_records(h, &turn, wait_ms, e);
 	if (w->is_open)
 		change_end(w);
 	if (rc == 0)

@@ -8,6 +8,7 @@
 #include "tests/e2e/acts.h"
 #include "tests/e2e/kafka_peer.h"
 #include "tests/e2e/kafka_rig.h"
+#include "tests/e2e/rig.h"
 #include "tests/unit/unit.h"
 
 #define TOPIC "erp.prices"
@@ -333,4 +334,79 @@ void test_tombstones_that_may_have_gone_are_told(void **state)
 {
 	assert_int_equal(losses_of("brief", "1"), 1);
 	assert_int_equal(losses_of("lasting", "86400000"), 0);
+}
+
+/* -- a copy through Kafka -------------------------------------------------- */
+#define COPY_TOPIC "copy.public.doc"
+
+static void define_copy(struct rig *r, const char *more)
+{
+	stage_definef(
+		&r->stage,
+		"synod: 1\nconnections:\n%s%s"
+		"  out: { type: kafka, brokers: '%s', prefix: copy, "
+		"truncates: true, schemas: true }\n"
+		"  in: { type: kafka, brokers: '%s' }\n"
+		"syncs:\n  there: { from: a, to: out, tables: [public.doc] }\n"
+		"  back: { from: in, to: b, tables: [{ in: " COPY_TOPIC
+		", b: public.doc }] }\n%s",
+		r->a.yaml, r->b.yaml, kafka_peer_brokers(),
+		kafka_peer_brokers(), more);
+	stage_wait_running(&r->stage);
+}
+
+static void grow_copy_topic(void)
+{
+	rd_kafka_t *rk = kafka_peer_client("client.id", "admin");
+	rd_kafka_queue_t *queue = rd_kafka_queue_new(rk);
+	rd_kafka_NewPartitions_t *wish =
+		rd_kafka_NewPartitions_new(COPY_TOPIC, 5, NULL, 0);
+
+	rd_kafka_CreatePartitions(rk, &wish, 1, NULL, queue);
+	kafka_peer_await(queue);
+	rd_kafka_NewPartitions_destroy(wish);
+	rd_kafka_destroy(rk);
+}
+
+void test_table_copied_through_topics_ends_equal(void **state)
+{
+	static const char rows[] =
+		"SELECT id, md5(doc::text) FROM doc ORDER BY id";
+	struct rig r;
+
+	kafka_peer_make_topic(COPY_TOPIC);
+	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
+	rig_run_both(&r, "CREATE TABLE doc (id int PRIMARY KEY, n int, "
+			 "whole bigint[], reals float8[])");
+	link_once(&r.a, "INSERT INTO doc SELECT generate_series(1, 50), 0");
+	define_copy(&r, "");
+	rig_wait_equal(&r, rows);
+
+	link_once(&r.a, "UPDATE doc SET n = 1; TRUNCATE doc;"
+			"INSERT INTO doc SELECT generate_series(26, 75), 2;"
+			"INSERT INTO doc SELECT id, 2, array_agg(hashint4(g)), "
+			"array_agg(hashint4(g)) FROM generate_series(1, 4) id, "
+			"generate_series(1, 3000) g GROUP BY id");
+	link_once(&r.a, "UPDATE doc SET n = 3 WHERE id < 5;"
+			"UPDATE doc SET id = id + 100, n = 4 WHERE id < 5;"
+			"INSERT INTO doc VALUES (1, 5), (2, 5)");
+	rig_wait_equal(&r, rows);
+
+	/* Keys move to other partitions, and a new reader gets all history. */
+	grow_copy_topic();
+	stage_restart_owner(&r.stage, "there/out/apply");
+	link_once(&r.a, "UPDATE doc SET n = 6");
+	rig_wait_equal(&r, rows);
+	link_once(&r.b, "CREATE TABLE public.late (LIKE doc INCLUDING ALL)");
+	define_copy(&r, "  late: { from: in, to: b, tables: [{ in: " COPY_TOPIC
+			", b: public.late }] }\n");
+
+	acts_wait_number(&r.stage, &r.b,
+			 "SELECT count(*) FROM late JOIN doc USING (id) "
+			 "WHERE late::text = doc::text",
+			 56);
+	assert_int_equal(link_number_once(&r.b, "SELECT count(*) FROM late"),
+			 56);
+	acts_wait_letters(&r.stage, 0);
+	rig_close(&r);
 }

@@ -389,6 +389,7 @@ int main(void)
 			test_write_to_a_frozen_broker_can_be_interrupted),
 		cmocka_unit_test(
 			test_topic_becomes_rows_through_kills_and_a_gap),
+		cmocka_unit_test(test_table_copied_through_topics_ends_equal),
 		cmocka_unit_test(test_ordeal_with_transactions),
 		cmocka_unit_test(test_ordeal_of_quick),
 	};

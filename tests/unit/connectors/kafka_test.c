@@ -3,6 +3,7 @@
 
 #include "connectors/kafka/checkpoint.h"
 #include "connectors/kafka/keys.h"
+#include "connectors/kafka/merge.h"
 #include "connectors/kafka/position.h"
 #include "tests/unit/unit.h"
 
@@ -138,12 +139,93 @@ static void test_position_is_read_whole_or_not_at_all(void **state)
 	kafka_position_clear(&p);
 }
 
+static void push(struct merge *m, int partition, int64_t offset, const char *id)
+{
+	/* Later ids have earlier times, as after a move to a slow clock. */
+	const struct merge_item item = {
+		.partition = partition,
+		.next = offset + 1,
+		.rank = kafka_merge_rank_of(bytes_of_text(id),
+					    (struct bytes){0},
+					    1000 - id[strlen(id) - 3])};
+
+	kafka_merge_push(m, &item);
+}
+
+static void expect_ordinal(struct merge *m, uint32_t ordinal)
+{
+	struct merge_item item;
+
+	assert_int_equal(kafka_merge_pop(m, &item), MERGE_READY);
+	assert_int_equal(item.rank.place.ordinal, ordinal);
+}
+
+static void test_record_waits_for_older_ones_of_other_partitions(void **state)
+{
+	struct merge m = {0};
+	struct merge_item item;
+
+	for (int p = 0; p < 3; p++)
+		kafka_merge_add_lane(&m, 0);
+	push(&m, 0, 0, "c-7-40-2-0");
+	push(&m, 1, 0, "c-7-40-3-0");
+	assert_int_equal(kafka_merge_pop(&m, &item), MERGE_NEEDS_ENDS);
+	kafka_merge_set_ends(&m, (const int64_t[]){1, 1, 2});
+	assert_int_equal(kafka_merge_pop(&m, &item), MERGE_WAITS);
+
+	push(&m, 2, 0, "c-7-40-1-0");
+
+	expect_ordinal(&m, 1);
+	assert_int_equal(kafka_merge_pop(&m, &item), MERGE_WAITS);
+	kafka_merge_reach(&m, 2, 2); /* the marker of a transaction */
+	expect_ordinal(&m, 2);
+	expect_ordinal(&m, 3);
+	assert_int_equal(kafka_merge_pop(&m, &item), MERGE_EMPTY);
+	push(&m, 0, 1, "c-7-41-0-0");
+	assert_int_equal(kafka_merge_pop(&m, &item), MERGE_NEEDS_ENDS);
+	kafka_merge_clear(&m, free);
+}
+
+static void test_records_without_an_id_are_merged_by_time(void **state)
+{
+	static const struct {
+		int64_t time_ms;
+		const char *value;
+	} records[] = {{6, "{}"},
+		       {5, "{\"source\":{\"ts_us\":1},\"ts_us\":5002}"},
+		       {5, "{\"payload\":{\"ts_us\":5001}}"}};
+	struct merge m = {0};
+	struct merge_item item;
+
+	for (int p = 0; p < 3; p++) {
+		item = (struct merge_item){
+			.partition = p,
+			.next = 1,
+			.rank = kafka_merge_rank_of(
+				(struct bytes){0},
+				bytes_of_text(records[p].value),
+				records[p].time_ms)};
+		kafka_merge_add_lane(&m, 0);
+		kafka_merge_push(&m, &item);
+	}
+	kafka_merge_set_ends(&m, (const int64_t[]){1, 1, 1});
+
+	for (int p = 2; p >= 0; p--) {
+		assert_int_equal(kafka_merge_pop(&m, &item), MERGE_READY);
+		assert_int_equal(item.partition, p);
+	}
+	kafka_merge_clear(&m, free);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_hash_is_that_of_java),
 		cmocka_unit_test(
 			test_partition_is_that_of_the_library_for_java),
+		cmocka_unit_test(
+			test_record_waits_for_older_ones_of_other_partitions),
+		cmocka_unit_test(test_records_without_an_id_are_merged_by_time),
 		cmocka_unit_test(test_key_is_ours_with_other_values_only),
 		cmocka_unit_test(test_checkpoint_is_read_whole_or_not_at_all),
 		cmocka_unit_test(test_position_is_read_whole_or_not_at_all),
