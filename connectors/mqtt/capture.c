@@ -1,6 +1,9 @@
 /* The broker as a source. It keeps what we have not acknowledged, and we
- * acknowledge what the log has. The position only counts the messages that were
- * told: it names nothing at the broker. */
+ * acknowledge what the log has. The position counts the messages that were
+ * read, and lists our subscriptions (subscriptions.h).
+ *
+ * The session subscribes first; then the retained messages are loaded, while
+ * new ones wait in the session. So the newest value of a topic comes last. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,9 +12,14 @@
 #include "base/check.h"
 #include "connectors/inflow/inflow.h"
 #include "connectors/mqtt/mqtt.h"
+#include "connectors/mqtt/retained.h"
 
 enum {
-	UNANSWERED_MAX = 4096,
+	/* From this cluster level on the position lists the subscriptions. */
+	SUBSCRIPTIONS_LEVEL = 4,
+	/* As many as MQTT allows: what a broker cannot send, it may drop. */
+	UNANSWERED_MAX = UINT16_MAX,
+	POLL_MESSAGES = 4096,
 	KEEP_ALIVE_S = 60,
 	PING_MS = 2000,
 	PLACE_BYTES = 32
@@ -22,6 +30,10 @@ struct capture_handle {
 	struct wait_bell bell;
 	struct visit visit;
 	struct inflow *inflow;
+	const char **filters; /* one a table */
+	struct subscriptions subscriptions;
+	size_t n_requests; /* to subscribe or unsubscribe, without an answer */
+	struct retained retained;
 	struct value_buf topic;
 	int64_t sent_ms, asked_ms; /* of a ping that has no answer yet; or 0 */
 	int64_t newest_us;
@@ -52,6 +64,12 @@ int mqtt_capture_open(const struct capture_setup *setup,
 		mqtt_capture_close(h);
 		return e->code;
 	}
+	const char *filter = option_find(&options, "topics");
+
+	h->filters = mem_zero(setup->n_tables + 1, sizeof *h->filters);
+	for (size_t i = 0; i < setup->n_tables; i++)
+		h->filters[i] =
+			filter ? filter : inflow_topic(h->inflow, i, "+");
 	*out = h;
 	return 0;
 }
@@ -63,16 +81,52 @@ static uint64_t number_of(struct bytes position)
 	return position.len ? value_read_varint(&in) : 0;
 }
 
-static void subscribe(struct capture_handle *h)
+/* is_older: the position cannot say what is loaded. Then the session brings the
+ * retained messages of the filters that are new to it. */
+static void subscribe(struct capture_handle *h, bool is_older)
 {
-	const struct option_source options = options_of(h);
-	const char *filter = option_find(&options, "topics");
+	struct subscriptions *s = &h->subscriptions;
+	struct value_buf *out = &h->visit.out;
 
-	for (size_t i = 0; i < h->setup.n_tables && !(filter && i); i++)
-		packet_subscribe(&h->visit.out, (uint16_t)(i + 1),
-				 filter ? filter
-					: inflow_topic(h->inflow, i, "+"),
-				 h->setup.tables[i].wants_load);
+	h->n_requests = 0;
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		struct subscription *own = &s->list[i];
+		const struct packet_filter filter = {
+			.text = own->filter,
+			.id = h->visit.welcome.lacks_identifiers ? 0 : own->id,
+			.wants_retained = is_older && own->needs_load};
+
+		own->needs_load &= !is_older;
+		if (own->is_first)
+			packet_subscribe(out, (uint16_t)++h->n_requests,
+					 &filter);
+	}
+	for (size_t i = 0; i < s->n_former; i++)
+		if (subscriptions_is_stale(s, i))
+			packet_unsubscribe(out, (uint16_t)++h->n_requests,
+					   s->former[i]);
+}
+
+static int resume(struct capture_handle *h, struct bytes position,
+		  struct err *e)
+{
+	const bool has_session = h->visit.welcome.has_session;
+	struct bytes stored = {0};
+
+	if (position.len) {
+		struct value_reader in = value_reader(position);
+
+		(void)value_read_varint(&in);
+		stored = (struct bytes){in.at, (size_t)(in.end - in.at)};
+	}
+	subscriptions_clear(&h->subscriptions);
+	if (!subscriptions_init(&h->subscriptions, &h->setup, h->filters,
+				stored, has_session))
+		return err_set(e, ERR_FORMAT,
+			       "the stored MQTT position cannot be read");
+	subscribe(h, h->setup.level < SUBSCRIPTIONS_LEVEL ||
+			     (position.len && !stored.len && has_session));
+	return visit_send(&h->visit, e);
 }
 
 /* What is gone cannot be had again, and what comes now should not wait for a
@@ -100,6 +154,7 @@ int mqtt_capture_start(struct capture_handle *h, struct bytes position,
 					   .keeps_session = true};
 
 	visit_close(&h->visit);
+	retained_close(&h->retained);
 	if (h->setup.n_paused)
 		return err_set(e, ERR_BUSY,
 			       "a table is paused, and all messages wait at "
@@ -113,8 +168,7 @@ int mqtt_capture_start(struct capture_handle *h, struct bytes position,
 	h->n_unanswered = 0;
 	h->asked_ms = 0;
 	h->sent_ms = wait_now_ms();
-	subscribe(h);
-	return visit_send(&h->visit, e);
+	return resume(h, position, e);
 }
 
 static void take_message(struct capture_handle *h, const struct packet *p,
@@ -124,7 +178,9 @@ static void take_message(struct capture_handle *h, const struct packet *p,
 
 	/* Each has a place of its own, and so a letter of its own. */
 	snprintf(place, sizeof place, "message %" PRIu64, ++h->n_told);
-	if (p->id) {
+	const bool is_loading = h->retained.visit.socket != NULL;
+
+	if (p->id && !is_loading) {
 		const size_t at = (h->first + h->n_unanswered) % UNANSWERED_MAX;
 
 		h->unanswered[at].number = h->n_told;
@@ -139,7 +195,10 @@ static void take_message(struct capture_handle *h, const struct packet *p,
 		.value = p->payload.len ? p->payload : (struct bytes){0},
 		.time_us = h->newest_us,
 		.place = p->is_retained ? "its retained message" : place,
-		.is_load = p->is_retained};
+		.is_load = p->is_retained,
+		.tables = subscriptions_takers(&h->subscriptions, p,
+					       (const char *)h->topic.data,
+					       is_loading)};
 
 	inflow_take(h->inflow, &m, w);
 }
@@ -160,9 +219,44 @@ static int keep_alive(struct capture_handle *h, struct err *e)
 	return visit_send(&h->visit, e);
 }
 
-int mqtt_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
-		      struct change_writer *w, struct value_buf *position,
-		      struct err *e)
+static bool is_load_due(const struct capture_handle *h)
+{
+	for (size_t i = 0; !h->n_requests && i < h->setup.n_tables; i++)
+		if (h->subscriptions.list[i].needs_load)
+			return true;
+	return false;
+}
+
+static int read_retained(struct capture_handle *h, size_t bytes_max,
+			 int wait_ms, struct change_writer *w, struct err *e)
+{
+	int rc = h->retained.visit.socket
+			 ? 0
+			 : retained_open(&h->retained, &h->subscriptions,
+					 &h->bell, e);
+
+	/* The answers to the session's pings wait among its messages. */
+	h->asked_ms = 0;
+	for (int n = 0;
+	     rc >= 0 && n < POLL_MESSAGES && change_writer_bytes(w) < bytes_max;
+	     n++) {
+		struct packet p;
+
+		rc = retained_next(&h->retained,
+				   n ? 0 : (wait_ms > 0 ? wait_ms : 1), &p, e);
+		if (rc != RETAINED_MESSAGE)
+			break;
+		take_message(h, &p, w);
+	}
+	for (size_t i = 0; rc == RETAINED_END && i < h->setup.n_tables; i++)
+		h->subscriptions.list[i].needs_load = false;
+	if (rc < 0 || rc == RETAINED_END)
+		retained_close(&h->retained);
+	return rc;
+}
+
+static int read_session(struct capture_handle *h, size_t bytes_max, int wait_ms,
+			struct change_writer *w, struct err *e)
 {
 	const uint64_t n_before = h->n_told;
 	int rc = 1;
@@ -171,20 +265,39 @@ int mqtt_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		rc = wait_for_socket(&(struct pollfd){.fd = -1}, &h->bell,
 				     wait_ms, e);
 	while (rc > 0 && h->n_unanswered < UNANSWERED_MAX &&
-	       h->n_told - n_before < UNANSWERED_MAX &&
+	       h->n_told - n_before < POLL_MESSAGES &&
 	       change_writer_bytes(w) < bytes_max) {
 		struct packet p;
 
 		rc = visit_next(&h->visit, h->n_told == n_before ? wait_ms : 0,
 				&p, e);
-		if (rc > 0)
-			h->asked_ms = 0;
-		if (rc > 0 && p.type == PACKET_PUBLISH)
+		if (rc <= 0)
+			break;
+		h->asked_ms = 0;
+		if (p.type == PACKET_PUBLISH)
 			take_message(h, &p, w);
+		if ((p.type == PACKET_SUBACK || p.type == PACKET_UNSUBACK) &&
+		    h->n_requests && --h->n_requests == 0) {
+			h->subscriptions.has_stale = false;
+			break;
+		}
 	}
+	return rc;
+}
+
+int mqtt_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
+		      struct change_writer *w, struct value_buf *position,
+		      struct err *e)
+{
+	const int rc = is_load_due(h)
+			       ? read_retained(h, bytes_max, wait_ms, w, e)
+			       : read_session(h, bytes_max, wait_ms, w, e);
+
 	if (w->is_open)
 		change_end(w);
 	value_buf_varint(position, h->n_told);
+	if (h->setup.level >= SUBSCRIPTIONS_LEVEL)
+		subscriptions_write(&h->subscriptions, position);
 	return rc < 0 ? rc : keep_alive(h, e);
 }
 
@@ -219,6 +332,9 @@ void mqtt_capture_close(struct capture_handle *h)
 	if (!h)
 		return;
 	visit_close(&h->visit);
+	retained_close(&h->retained);
+	subscriptions_clear(&h->subscriptions);
+	free((void *)h->filters);
 	inflow_close(h->inflow);
 	wait_bell_close(&h->bell);
 	value_buf_free(&h->topic);

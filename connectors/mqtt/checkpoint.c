@@ -50,7 +50,9 @@ static int ask(struct visit *v, const char *topic, uint64_t *index,
 	struct packet p;
 	int rc;
 
-	packet_subscribe(&v->out, 2, topic, true);
+	packet_subscribe(
+		&v->out, 2,
+		&(struct packet_filter){topic, .wants_retained = true});
 	if ((rc = visit_send(v, e)))
 		return rc;
 	for (int i = 0; i < PACKETS_MAX; i++) {

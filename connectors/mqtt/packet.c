@@ -3,13 +3,19 @@
 #include <string.h>
 
 enum {
+	PAYLOAD_FORMAT = 0x01,
+	MESSAGE_EXPIRY = 0x02,
+	SUBSCRIPTION_ID = 0x0b,
 	SESSION_EXPIRY = 0x11,
 	KEEP_ALIVE = 0x13,
 	RECEIVE_MAXIMUM = 0x21,
+	TOPIC_ALIAS_MAXIMUM = 0x22,
+	TOPIC_ALIAS = 0x23,
 	MAXIMUM_QOS = 0x24,
 	RETAIN_AVAILABLE = 0x25,
 	USER_PROPERTY = 0x26,
 	MAXIMUM_PACKET_SIZE = 0x27,
+	SUBSCRIPTION_IDS_AVAILABLE = 0x29,
 	/* What a broker of MQTT 3 answers to our version. */
 	OLD_VERSION_REFUSED = 1,
 	VERSION_REFUSED = 0x84
@@ -58,19 +64,28 @@ static uint32_t take_length(struct reader *r)
 	return UINT32_MAX;
 }
 
-/* Of the properties that a CONNACK may have; 0: a text, or bytes. */
+/* Of the properties of a CONNACK or a PUBLISH; 0: a text, or bytes. */
 static size_t property_bytes(uint32_t id)
 {
-	if (id == SESSION_EXPIRY || id == MAXIMUM_PACKET_SIZE)
+	if (id == SESSION_EXPIRY || id == MAXIMUM_PACKET_SIZE ||
+	    id == MESSAGE_EXPIRY)
 		return 4;
-	if (id == KEEP_ALIVE || id == RECEIVE_MAXIMUM || id == 0x22)
+	if (id == KEEP_ALIVE || id == RECEIVE_MAXIMUM ||
+	    id == TOPIC_ALIAS_MAXIMUM || id == TOPIC_ALIAS)
 		return 2;
-	return id == MAXIMUM_QOS || id == RETAIN_AVAILABLE || id >= 0x28;
+	return id == PAYLOAD_FORMAT || id == MAXIMUM_QOS ||
+	       id == RETAIN_AVAILABLE || id >= 0x28;
 }
 
 static void read_property(struct reader *r, struct packet *p)
 {
 	const uint32_t id = take_number(r, 1);
+
+	if (id == SUBSCRIPTION_ID) {
+		p->subscriptions[p->n_subscriptions++ %
+				 PACKET_SUBSCRIPTIONS_MAX] = take_length(r);
+		return;
+	}
 	const size_t len = property_bytes(id);
 	const uint32_t n = take_number(r, len ? len : 2);
 
@@ -86,8 +101,22 @@ static void read_property(struct reader *r, struct packet *p)
 		p->lacks_qos = n == 0;
 	else if (id == RETAIN_AVAILABLE)
 		p->lacks_retain = n == 0;
+	else if (id == SUBSCRIPTION_IDS_AVAILABLE)
+		p->lacks_identifiers = n == 0;
 	else if (id == MAXIMUM_PACKET_SIZE && n < p->bytes_max)
 		p->bytes_max = n;
+}
+
+/* False: the list is malformed. */
+static bool read_properties(struct reader *r, struct packet *p)
+{
+	struct reader list = {.rest = take_bytes(r, take_length(r))};
+
+	while (list.rest.len)
+		read_property(&list, p);
+	if (list.is_bad || p->n_subscriptions > PACKET_SUBSCRIPTIONS_MAX)
+		p->n_subscriptions = 0;
+	return !list.is_bad;
 }
 
 static void read_connack(struct reader *r, struct packet *p)
@@ -98,13 +127,8 @@ static void read_connack(struct reader *r, struct packet *p)
 	p->bytes_max = PACKET_BYTES_MAX;
 	if (p->reason == OLD_VERSION_REFUSED)
 		p->reason = VERSION_REFUSED;
-	if (p->reason)
-		return;
-	struct reader list = {.rest = take_bytes(r, take_length(r))};
-
-	while (list.rest.len)
-		read_property(&list, p);
-	r->is_bad |= list.is_bad;
+	if (!p->reason && !read_properties(r, p))
+		r->is_bad = true;
 }
 
 static void read_publish(struct reader *r, uint32_t flags, struct packet *p)
@@ -114,7 +138,8 @@ static void read_publish(struct reader *r, uint32_t flags, struct packet *p)
 	p->is_retained = flags & 1;
 	p->topic = take_bytes(r, take_number(r, 2));
 	p->id = qos ? (uint16_t)take_number(r, 2) : 0;
-	take_bytes(r, take_length(r));
+	/* A property that we do not know must not block its message. */
+	(void)read_properties(r, p);
 	p->payload = r->rest;
 	r->is_bad |= qos > 1 || (qos && !p->id);
 }
@@ -134,13 +159,16 @@ int packet_read(struct bytes in, struct packet *out)
 
 	if (head.is_bad)
 		return 0;
-	if (p.type == PACKET_PUBACK || p.type == PACKET_SUBACK)
+	const bool is_suback =
+		p.type == PACKET_SUBACK || p.type == PACKET_UNSUBACK;
+
+	if (p.type == PACKET_PUBACK || is_suback)
 		p.id = (uint16_t)take_number(&r, 2);
 	if (p.type == PACKET_CONNACK) {
 		read_connack(&r, &p);
 	} else if (p.type == PACKET_PUBLISH) {
 		read_publish(&r, first, &p);
-	} else if (p.type == PACKET_SUBACK) {
+	} else if (is_suback) {
 		take_bytes(&r, take_length(&r));
 		p.reason = (uint8_t)take_number(&r, 1);
 	} else if (p.type == PACKET_PUBACK || p.type == PACKET_DISCONNECT) {
@@ -219,19 +247,38 @@ void packet_acknowledge(struct value_buf *out, uint16_t id)
 	put_number(out, id, 2);
 }
 
-void packet_subscribe(struct value_buf *out, uint16_t id, const char *filter,
-		      bool wants_retained)
+void packet_subscribe(struct value_buf *out, uint16_t id,
+		      const struct packet_filter *filter)
 {
 	/* NO_LOCAL is left out: a shared subscription may not have it. */
 	enum { QOS_1 = 1, RETAINED_IF_NEW = 0x10, RETAINED_NEVER = 0x20 };
+	struct value_buf properties = {0};
 
-	put_head(out, PACKET_SUBSCRIBE, 2, 3 + 2 + strlen(filter) + 1);
+	if (filter->id) {
+		put_number(&properties, SUBSCRIPTION_ID, 1);
+		value_buf_varint(&properties, filter->id);
+	}
+	put_head(out, PACKET_SUBSCRIBE, 2,
+		 3 + properties.len + 2 + strlen(filter->text) + 1);
+	put_number(out, id, 2);
+	put_number(out, properties.len, 1);
+	if (properties.len)
+		value_buf_put(out, properties.data, properties.len);
+	put_text(out, bytes_of_text(filter->text));
+	put_number(out,
+		   (filter->is_qos_0 ? 0U : QOS_1) |
+			   (filter->wants_retained ? RETAINED_IF_NEW
+						   : RETAINED_NEVER),
+		   1);
+	value_buf_free(&properties);
+}
+
+void packet_unsubscribe(struct value_buf *out, uint16_t id, const char *filter)
+{
+	put_head(out, PACKET_UNSUBSCRIBE, 2, 3 + 2 + strlen(filter));
 	put_number(out, id, 2);
 	put_number(out, 0, 1);
 	put_text(out, bytes_of_text(filter));
-	put_number(out,
-		   QOS_1 | (wants_retained ? RETAINED_IF_NEW : RETAINED_NEVER),
-		   1);
 }
 
 void packet_empty(struct value_buf *out, enum packet_type type)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/mqtt/packet.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/brokers.h"
 #include "tests/e2e/ordeal.h"
@@ -187,6 +188,96 @@ static void test_readings_wait_while_no_node_runs(void **state)
 	peer_close(&broker);
 }
 
+/* One connection for all, which the broker closes when it has them. */
+static void retain_items(const char *site, int n)
+{
+	struct value_buf out = {0};
+	char topic[TEXT_BYTES], path[SCRATCH_PATH_MAX + 8];
+
+	packet_connect(&out, &(struct packet_login){.client = ""});
+	for (int i = 1; i <= n; i++) {
+		snprintf(topic, sizeof topic, "item/%s/%d", site, i);
+		packet_publish(&out,
+			       &(struct packet){.id = (uint16_t)i,
+						.is_retained = true,
+						.topic = bytes_of_text(topic),
+						.payload = bytes_of_text("7")});
+	}
+	packet_empty(&out, PACKET_DISCONNECT);
+	snprintf(path, sizeof path, "%s/packets", broker.dir.path);
+	FILE *file = fopen(path, "w");
+
+	assert_non_null(file);
+	assert_int_equal(fwrite(out.data, 1, out.len, file), out.len);
+	assert_int_equal(fclose(file), 0);
+	value_buf_free(&out);
+	peer_run(&broker,
+		 "bash -c 'exec 3<>/dev/tcp/127.0.0.1/%u; cat packets >&3 & "
+		 "cat <&3 >/dev/null'",
+		 broker.port);
+}
+
+static void define_items(struct rig *r, const char *topics, const char *more)
+{
+	stage_definef(&r->stage,
+		      "synod: 1\nconnections:\n%s%s"
+		      "  bus: {type: mqtt, host: 127.0.0.1, port: %u, "
+		      "topics: '%s'}\n"
+		      "syncs:\n  one: {from: bus, to: a, tables: "
+		      "[{bus: 'item/{site}/{id}', a: item}]}\n%s",
+		      r->a.yaml, r->b.yaml, broker.port, topics, more);
+}
+
+/* A new message arrives only when the load is over. */
+static void send_and_await(struct rig *r, const char *site, int id)
+{
+	char sql[TEXT_BYTES];
+
+	peer_run(&broker,
+		 "mosquitto_pub -h 127.0.0.1 -p %u -q 1 -t item/%s/%d -m 8",
+		 broker.port, site, id);
+	snprintf(sql, sizeof sql, "select count(*) from item where id = %d",
+		 id);
+	acts_wait_number(&r->stage, &r->a, sql, 1);
+}
+
+static void test_retained_messages_are_loaded_whole_and_once(void **state)
+{
+	static const char writes[] = "select count(*) from written";
+	struct rig r;
+
+	peer_open(&broker, "mosquitto");
+	peer_write(&broker, "conf",
+		   "listener %u 127.0.0.1\nallow_anonymous true\n"
+		   "max_queued_messages 100\n",
+		   broker.port);
+	peer_start(&broker, "-c conf");
+	retain_items("a", 5000);
+	retain_items("b", 10);
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, "create table item (site text, id integer, v integer, "
+			 "primary key (site, id)); create table written (id);"
+			 "create trigger w before insert on item begin insert "
+			 "into written values (new.id); end");
+
+	define_items(&r, "item/a/+", "");
+	acts_wait_number(&r.stage, &r.a, writes, 5000);
+	send_and_await(&r, "a", -1);
+	define_items(&r, "item/+/+", "");
+	acts_wait_number(&r.stage, &r.a, writes, 5011);
+	send_and_await(&r, "b", -2);
+	define_items(&r, "item/+/+",
+		     "  two: {from: bus, to: b, tables: "
+		     "[{bus: 'item/{site}/{id}', b: item}]}\n");
+	acts_wait_number(&r.stage, &r.b, writes, 5010);
+	send_and_await(&r, "a", -3);
+	send_and_await(&r, "c", -4);
+
+	assert_int_equal(link_number_once(&r.a, writes), 5014);
+	rig_close(&r);
+	peer_close(&broker);
+}
+
 #define TARGET "type: mqtt, host: 127.0.0.1, port: %u, "
 
 static void start_broker_that_takes(int n_bytes)
@@ -236,6 +327,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_ordeal_loses_nothing),
 		cmocka_unit_test(test_readings_wait_while_no_node_runs),
+		cmocka_unit_test(
+			test_retained_messages_are_loaded_whole_and_once),
 		cmocka_unit_test(
 			test_plan_names_bad_topics_and_replay_sees_a_new_limit),
 	};
