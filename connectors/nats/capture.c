@@ -34,16 +34,33 @@ struct capture_handle {
 	struct inflow *inflow;
 	struct words_delivery at; /* time_ns 0: not known */
 	uint64_t read_us;         /* up to this time all is passed over; or 0 */
+	uint64_t caught_up_us;    /* when we last had all of the stream; or 0 */
 	uint64_t n_holes, first_hole;   /* that nobody was told of yet */
 	char consumer[LINK_NAME_BYTES]; /* "": there is none */
 	char inbox[LINK_SUBJECT_BYTES];
 	natsSubscription *messages;
+	/* Of a request, within the limits that the server gives the consumer.
+	 */
+	uint64_t batch, bytes, expires_ns;
 	size_t n_owed; /* by the request under way */
+	/* By the last look, each hole is a message that a newer one replaced.
+	 */
+	bool only_replaces;
 	int64_t heard_ms;
 };
 
+/* A stream may have few of them, so the server is not left to time it out. */
 static void drop_consumer(struct capture_handle *h)
 {
+	char subject[LINK_SUBJECT_BYTES];
+
+	if (h->consumer[0]) {
+		snprintf(subject, sizeof subject,
+			 "$JS.API.CONSUMER.DELETE.%s.%s", h->link.stream,
+			 h->consumer);
+		(void)nats_link_send(&h->link, subject, NULL, bytes_of_text(""),
+				     NULL);
+	}
 	h->consumer[0] = 0;
 	h->n_owed = 0;
 }
@@ -112,6 +129,24 @@ static int look_at_stream(struct capture_handle *h, struct nats_stream *out,
 					     h->link.stream);
 }
 
+/* Have newer messages replaced those that are missing at its front, as in a
+ * key-value bucket? Not if a limit may have dropped them, or it is empty, or
+ * younger than our position. They are no older than the last one read. */
+static bool is_front_replaced(const struct capture_handle *h,
+			      const struct nats_stream *s)
+{
+	const uint64_t at_us = h->at.time_ns / 1000;
+	const uint64_t oldest_us =
+		at_us > h->caught_up_us ? at_us : h->caught_up_us;
+
+	if (!s->is_replacing || s->drops_when_full || !s->n_messages)
+		return false;
+	return !at_us ||
+	       (s->made_us <= at_us &&
+		(!s->age_us_max ||
+		 (uint64_t)connector_wall_us() < oldest_us + s->age_us_max));
+}
+
 /* 0: the stream has what follows our position, which may be another one now. */
 static int look_for_gap(struct capture_handle *h, struct nats_stream *s,
 			struct err *e)
@@ -125,7 +160,11 @@ static int look_for_gap(struct capture_handle *h, struct nats_stream *s,
 		return meet_stranger(h, s, e);
 	meter_set(h->setup.target.meters, METER_WAITING,
 		  s->last_sequence - h->at.sequence);
-	if (before_first(s) <= h->at.sequence)
+	h->only_replaces =
+		s->is_replacing && !s->drops_when_full && !s->age_us_max;
+	if (s->last_sequence == h->at.sequence)
+		h->caught_up_us = (uint64_t)connector_wall_us();
+	if (before_first(s) <= h->at.sequence || is_front_replaced(h, s))
 		return 0;
 	err_set(&what, ERR_GAP,
 		"the stream %s has dropped the messages %" PRIu64 " to %" PRIu64
@@ -134,8 +173,15 @@ static int look_for_gap(struct capture_handle *h, struct nats_stream *s,
 	return meet_gap(h, &what, before_first(s), e);
 }
 
+/* limit: 0 for none. */
+static uint64_t within(uint64_t wanted, uint64_t limit)
+{
+	return limit && limit < wanted ? limit : wanted;
+}
+
 /* It begins with the message that was read last, so that its time is seen. */
-static int make_consumer(struct capture_handle *h, struct err *e)
+static int make_consumer(struct capture_handle *h, const struct nats_stream *s,
+			 struct err *e)
 {
 	struct nats_link *l = &h->link;
 	char json[JSON_BYTES];
@@ -151,7 +197,7 @@ static int make_consumer(struct capture_handle *h, struct err *e)
 		"%" PRIu64 ",\"ack_policy\":\"none\",\"mem_storage\":true,"
 		"\"inactive_threshold\":%d000000}}",
 		l->stream, h->at.sequence ? h->at.sequence : 1,
-		CONSUMER_IDLE_MS);
+		(int)within(CONSUMER_IDLE_MS, s->idle_ms_max));
 	int rc = nats_link_fail(l,
 				natsConnection_SubscribeSync(
 					&h->messages, l->connection, h->inbox),
@@ -163,6 +209,13 @@ static int make_consumer(struct capture_handle *h, struct err *e)
 	snprintf(h->consumer, sizeof h->consumer, "%.*s", (int)name.len,
 		 (const char *)name.data);
 	h->at.nth = 0;
+	h->batch =
+		within(PULL_MESSAGES, nats_link_number(l, "config.max_batch"));
+	h->bytes = within(PULL_BYTES + (uint64_t)natsConnection_GetMaxPayload(
+					       l->connection),
+			  nats_link_number(l, "config.max_bytes"));
+	h->expires_ns = within(PULL_MS * UINT64_C(1000000),
+			       nats_link_number(l, "config.max_expires"));
 	return 0;
 }
 
@@ -175,23 +228,30 @@ static int pull(struct capture_handle *h, struct err *e)
 
 	/* Who has been held up for long may have lost the consumer. */
 	if (wait_now_ms() - h->heard_ms > CONSUMER_IDLE_MS / 2)
-		h->consumer[0] = 0;
-	if (rc || (!h->consumer[0] && (rc = make_consumer(h, e))))
+		drop_consumer(h);
+	if (rc || (!h->consumer[0] && (rc = make_consumer(h, &s, e))))
 		return rc;
 	snprintf(subject, sizeof subject, "$JS.API.CONSUMER.MSG.NEXT.%s.%s",
 		 l->stream, h->consumer);
 	snprintf(json, sizeof json,
-		 "{\"batch\":%d,\"max_bytes\":%" PRId64
-		 ",\"expires\":%d000000}",
-		 PULL_MESSAGES,
-		 PULL_BYTES + natsConnection_GetMaxPayload(l->connection),
-		 PULL_MS);
-	h->n_owed = PULL_MESSAGES;
+		 "{\"batch\":%" PRIu64 ",\"max_bytes\":%" PRIu64
+		 ",\"expires\":%" PRIu64 "}",
+		 h->batch, h->bytes, h->expires_ns);
+	h->n_owed = h->batch;
 	h->heard_ms = wait_now_ms();
 	return nats_link_fail(l,
 			      natsConnection_PublishRequestString(
 				      l->connection, subject, h->inbox, json),
 			      e);
+}
+
+/* Empty: it has none. */
+static const char *header_of(natsMsg *m, const char *name)
+{
+	const char *value = NULL;
+
+	return natsMsgHeader_Get(m, name, &value) == NATS_OK && value ? value
+								      : "";
 }
 
 static void tell(struct capture_handle *h, natsMsg *m, struct change_writer *w)
@@ -208,7 +268,11 @@ static void tell(struct capture_handle *h, natsMsg *m, struct change_writer *w)
 			    .key = key ? bytes_of_text(key) : (struct bytes){0},
 			    .value = value.len ? value : (struct bytes){0},
 			    .time_us = (int64_t)(h->at.time_ns / 1000),
-			    .place = place},
+			    .place = place,
+			    .unchanged = bytes_of_text(
+				    header_of(m, EVENT_UNCHANGED_HEADER)),
+			    .moved_to = bytes_of_text(
+				    header_of(m, EVENT_MOVED_HEADER))},
 		    w);
 }
 
@@ -217,6 +281,9 @@ static void tell(struct capture_handle *h, natsMsg *m, struct change_writer *w)
 static int meet_hole(struct capture_handle *h, uint64_t sequence, struct err *e)
 {
 	struct nats_stream s;
+
+	if (h->only_replaces)
+		return 0;
 	const int rc = look_for_gap(h, &s, e);
 
 	if (rc || !h->consumer[0] || s.is_replacing || h->read_us)
@@ -241,6 +308,30 @@ static void tell_holes(struct capture_handle *h)
 	h->n_holes = 0;
 }
 
+/* A status ends the request. Only some are its regular end. */
+static int take_status(struct capture_handle *h, natsMsg *m, struct err *e)
+{
+	const char *code = header_of(m, "Status");
+	const char *why = header_of(m, "Description");
+	const bool has_brought_any = h->n_owed < h->batch;
+
+	h->n_owed = 0;
+	if (strcmp(code, "404") == 0 || strcmp(code, "408") == 0 ||
+	    strcasestr(why, "Batch Completed") ||
+	    (has_brought_any && strcasestr(why, "Exceeds MaxBytes")))
+		return 0;
+	if (strcasestr(why, "Consumer Deleted") ||
+	    strcasestr(why, "Leadership Change")) {
+		drop_consumer(h);
+		return 0;
+	}
+	return err_set(e, ERR_BUSY,
+		       "%s refuses to deliver the stream %s: %.100s (%.8s); "
+		       "check the consumer limits of the server, the account "
+		       "and the stream",
+		       h->link.url, h->link.stream, why, code);
+}
+
 static int take(struct capture_handle *h, natsMsg *m, struct change_writer *w,
 		struct err *e)
 {
@@ -249,11 +340,8 @@ static int take(struct capture_handle *h, natsMsg *m, struct change_writer *w,
 	struct nats_stream s;
 
 	h->heard_ms = wait_now_ms();
-	/* A status ends the request: its time is up, or its bytes are. */
-	if (!reply || !words_delivery(bytes_of_text(reply), &d)) {
-		h->n_owed = 0;
-		return 0;
-	}
+	if (!reply || !words_delivery(bytes_of_text(reply), &d))
+		return take_status(h, m, e);
 	h->n_owed--;
 	if (d.nth != ++h->at.nth) {
 		drop_consumer(h);
@@ -399,6 +487,7 @@ void nats_capture_close(struct capture_handle *h)
 {
 	if (!h)
 		return;
+	drop_consumer(h);
 	natsConnection_Close(h->link.connection);
 	natsSubscription_Destroy(h->messages);
 	nats_link_close(&h->link);

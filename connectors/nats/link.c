@@ -346,7 +346,8 @@ int nats_link_ask(struct nats_link *l, const char *verb, const char *stream,
 {
 	char subject[LINK_SUBJECT_BYTES];
 
-	snprintf(subject, sizeof subject, "$JS.API.%s.%s", verb, stream);
+	snprintf(subject, sizeof subject, "$JS.API.%s%s%s", verb,
+		 stream ? "." : "", stream ? stream : "");
 	l->n_answered = l->n_sent;
 	l->refusal = 0;
 	const int rc = nats_link_send(l, subject, NULL, bytes_of_text(json), e);

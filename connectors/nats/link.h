@@ -28,6 +28,7 @@ enum {
 	JET_NO_STREAM = 10059,
 	JET_WRONG_LAST_ID = 10070,
 	JET_WRONG_LAST_SEQUENCE = 10071,
+	JET_NEEDS_MAX_BYTES = 10113,
 };
 
 /* Of the url and the stream. */
@@ -60,7 +61,7 @@ int nats_link_send(struct nats_link *l, const char *subject,
 /* Waits for the answer to the oldest message that has none. What JetStream
  * refuses is an error with `refusal`. */
 int nats_link_receive(struct nats_link *l, struct err *e);
-/* Both, of $JS.API.VERB.STREAM. */
+/* Both, of $JS.API.VERB.STREAM; stream may be NULL. */
 int nats_link_ask(struct nats_link *l, const char *verb, const char *stream,
 		  const char *json, struct err *e);
 /* A number of the last answer: words_member. */

@@ -5,7 +5,11 @@
 
 #include "connectors/nats/stream.h"
 
-enum { JSON_BYTES = 2 * LINK_SUBJECT_BYTES };
+enum {
+	JSON_BYTES = 2 * LINK_SUBJECT_BYTES,
+	/* Of our stream, where the account wants a size. */
+	STREAM_BYTES = 1 << 20,
+};
 
 #define STREAM "%s_SYNOD"
 #define SUBJECTS "_synod.%s."
@@ -20,7 +24,9 @@ static int ask(struct nats_link *l, const char *verb, const char *json,
 	return nats_link_ask(l, verb, name, json, e);
 }
 
-static int make_stream(struct nats_link *l, uint64_t n_replicas, struct err *e)
+/* bytes_max: -1 for no limit. */
+static int order_stream(struct nats_link *l, uint64_t n_replicas, int bytes_max,
+			struct err *e)
 {
 	char json[JSON_BYTES];
 
@@ -28,9 +34,21 @@ static int make_stream(struct nats_link *l, uint64_t n_replicas, struct err *e)
 		json, sizeof json,
 		"{\"name\":\"" STREAM "\",\"subjects\":[\"" SUBJECTS ">\"],"
 		"\"description\":\"Checkpoints of Synod\",\"storage\":\"file\","
-		"\"max_msgs_per_subject\":1,\"num_replicas\":%" PRIu64 "}",
-		l->stream, l->stream, n_replicas);
+		"\"max_msgs_per_subject\":1,\"max_bytes\":%d,"
+		"\"num_replicas\":%" PRIu64 "}",
+		l->stream, l->stream, bytes_max, n_replicas);
 	return ask(l, "STREAM.CREATE", json, e);
+}
+
+static int make_stream(struct nats_link *l, uint64_t n_replicas, struct err *e)
+{
+	struct err why = {0};
+
+	if (order_stream(l, n_replicas, -1, &why) == 0)
+		return 0;
+	return l->refusal == JET_NEEDS_MAX_BYTES
+		       ? order_stream(l, n_replicas, STREAM_BYTES, e)
+		       : err_copy(e, &why);
 }
 
 static uint64_t number(const struct value_buf *json, const char *name)

@@ -159,6 +159,8 @@ static int check_target(struct nats_link *l, const struct option_source *o,
 	event_close(maker);
 	if (rc == 0 && !s.is_there)
 		rc = nats_stream_could_have(l, count_replicas(o, &s), &why);
+	if (rc == 0 && !s.is_there)
+		rc = nats_stream_could_be_unlimited(l, &why);
 	if (rc && rc != ERR_INVALID)
 		return err_copy(e, &why);
 	if (rc) {

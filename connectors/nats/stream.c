@@ -54,6 +54,18 @@ int nats_stream_look(struct nats_link *l, struct nats_stream *out,
 			text_is_word(words_member(l->said,
 						  "config.allow_rollup_hdrs"),
 				     "true"),
+		.drops_when_full =
+			(nats_link_number(l, "config.max_msgs") ||
+			 nats_link_number(l, "config.max_bytes")) &&
+			!text_is_word(words_member(l->said, "config.discard"),
+				      "new"),
+		.age_us_max = nats_link_number(l, "config.max_age") / 1000,
+		.idle_ms_max =
+			nats_link_number(
+				l,
+				"config.consumer_limits.inactive_threshold") /
+			1000000,
+		.n_messages = nats_link_number(l, "state.messages"),
 		.n_replicas = nats_link_number(l, "config.num_replicas"),
 		.message_bytes_max = own && own < any ? own : any,
 	};
@@ -83,25 +95,88 @@ int nats_stream_takes(const struct nats_link *l, const char *subject,
 				 l->stream, subject);
 }
 
-bool nats_stream_feeds(const struct nats_link *l, const char *table)
-{
-	const struct bytes list = words_member(l->said, "config.subjects");
-	struct value_buf pattern = {0};
-	bool is_fed = false;
+/* A search for the subjects of a table, from a stream to those that feed it. */
+struct search {
+	struct nats_link *link;
+	struct topic table;
+	int n_left; /* streams that may still be asked: sources can form a ring
+		     */
+};
 
-	if (!list.len || list.data[0] != '[' ||
-	    words_member(l->said, "config.sources").len)
-		return true;
-	for (struct json_walk w = json_walk(list);
-	     !is_fed && json_walk_next(&w); pattern.len = 0) {
-		if (!json_unquote(w.value, &pattern))
-			continue;
-		value_buf_put(&pattern, "", 1);
-		is_fed = topic_meets(&(struct topic){table, '.'},
-				     (const char *)pattern.data);
-	}
+static bool meets(const struct search *s, struct bytes quoted)
+{
+	struct value_buf pattern = {0};
+	bool is_met = json_unquote(quoted, &pattern);
+
+	value_buf_put(&pattern, "", 1);
+	is_met = is_met && topic_meets(&s->table, (const char *)pattern.data);
 	value_buf_free(&pattern);
+	return is_met;
+}
+
+static bool stream_feeds(struct search *s, const char *name);
+
+/* Of a mirror, or one of its sources. The recursion is bounded by n_left. */
+/* NOLINTNEXTLINE(misc-no-recursion) */
+static bool origin_feeds(struct search *s, struct bytes origin)
+{
+	const struct bytes name = words_member(origin, "name");
+	const struct bytes filter = words_member(origin, "filter_subject");
+	char text[LINK_NAME_BYTES];
+
+	if (words_member(origin, "subject_transforms").len)
+		return true;
+	/* words_member has left out its quotes. */
+	if (filter.len &&
+	    !meets(s, (struct bytes){filter.data - 1, filter.len + 2}))
+		return false;
+	snprintf(text, sizeof text, "%.*s", (int)name.len,
+		 name.len ? (const char *)name.data : "");
+	return words_member(origin, "external").len ||
+	       !words_is_subject(text) || stream_feeds(s, text);
+}
+
+static bool is_list(struct bytes json)
+{
+	return json.len && json.data[0] == '[';
+}
+
+/* Bounded by search.n_left. */
+/* NOLINTNEXTLINE(misc-no-recursion) */
+static bool stream_feeds(struct search *s, const char *name)
+{
+	struct value_buf copy = {0};
+	struct err ignored = {0};
+
+	if (s->n_left-- <= 0 ||
+	    nats_link_ask(s->link, "STREAM.INFO", name, "", &ignored))
+		return true;
+	value_buf_set(&copy, words_member(s->link->said, "config"));
+	const struct bytes cfg = value_buf_view(&copy);
+	const struct bytes subjects = words_member(cfg, "subjects");
+	const struct bytes sources = words_member(cfg, "sources");
+	const struct bytes mirror = words_member(cfg, "mirror");
+	bool is_fed = words_member(cfg, "subject_transform").len ||
+		      (mirror.len && origin_feeds(s, mirror));
+
+	if (is_list(subjects))
+		for (struct json_walk w = json_walk(subjects);
+		     !is_fed && json_walk_next(&w);)
+			is_fed = meets(s, w.value);
+	if (is_list(sources))
+		for (struct json_walk w = json_walk(sources);
+		     !is_fed && json_walk_next(&w);)
+			is_fed = origin_feeds(s, w.value);
+	value_buf_free(&copy);
 	return is_fed;
+}
+
+bool nats_stream_feeds(struct nats_link *l, const char *table)
+{
+	enum { STREAMS_MAX = 64 };
+	struct search s = {l, {table, '.'}, STREAMS_MAX};
+
+	return stream_feeds(&s, l->stream);
 }
 
 /* With its last dot; 0: it has one level. */
@@ -161,6 +236,27 @@ int nats_stream_could_have(struct nats_link *l, uint64_t n_replicas,
 	return 0;
 }
 
+static int refuse_unlimited(const struct nats_link *l, struct err *e)
+{
+	return err_set(e, ERR_INVALID,
+		       "the stream %s cannot be made without a size, as the "
+		       "account has max_bytes_required: make it by hand, with "
+		       "max_bytes and the subjects of its tables",
+		       l->stream);
+}
+
+int nats_stream_could_be_unlimited(struct nats_link *l, struct err *e)
+{
+	static const char required[] = "\"max_bytes_required\":true";
+	struct err ignored = {0};
+
+	/* Among the limits of the account, or of one of its tiers. */
+	if (nats_link_ask(l, "INFO", NULL, "", &ignored) ||
+	    !memmem(l->said.data, l->said.len, required, sizeof required - 1))
+		return 0;
+	return refuse_unlimited(l, e);
+}
+
 int nats_stream_make(struct nats_link *l, const char *const *subjects, size_t n,
 		     uint64_t n_replicas, struct err *e)
 {
@@ -184,9 +280,13 @@ int nats_stream_make(struct nats_link *l, const char *const *subjects, size_t n,
 	}
 	fputs("]}", out);
 	CHECK(fclose(out) == 0);
-	const int rc = nats_link_ask(l, "STREAM.CREATE", l->stream, json, e);
+	struct err why = {0};
+	const int rc = nats_link_ask(l, "STREAM.CREATE", l->stream, json, &why);
+
 	free(json);
-	return rc;
+	if (l->refusal == JET_NEEDS_MAX_BYTES)
+		return refuse_unlimited(l, e);
+	return rc ? err_copy(e, &why) : 0;
 }
 
 void nats_stream_part(const struct nats_link *l, const char *path,

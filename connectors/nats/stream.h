@@ -12,7 +12,11 @@ struct nats_stream {
 	/* Since 1970: of these two messages, and when it was made; 0: none. */
 	uint64_t first_us, last_us, made_us;
 	bool is_replacing; /* a message may take the place of older ones */
-	uint64_t n_replicas;
+	/* Other limits that drop its oldest messages: a size, and an age. */
+	bool drops_when_full;
+	uint64_t age_us_max;  /* 0: none */
+	uint64_t idle_ms_max; /* of its consumers; 0: no limit */
+	uint64_t n_messages, n_replicas;
 	uint64_t message_bytes_max; /* with its headers */
 };
 
@@ -23,9 +27,9 @@ int nats_stream_look(struct nats_link *l, struct nats_stream *out,
  * this subject. */
 int nats_stream_takes(const struct nats_link *l, const char *subject,
 		      struct err *e);
-/* Likewise: can it get a message for this table? What it takes from other
- * streams may have any subject. */
-bool nats_stream_feeds(const struct nats_link *l, const char *table);
+/* Can it get a message for this table, also through the streams that it mirrors
+ * or has as sources? True where that cannot be found out. */
+bool nats_stream_feeds(struct nats_link *l, const char *table);
 /* Of one that is not there. ERR_INVALID: another stream has subjects for which
  * it would be made. */
 int nats_stream_could_take(struct nats_link *l, const char *subject,
@@ -34,6 +38,8 @@ int nats_stream_could_take(struct nats_link *l, const char *subject,
  * alone. */
 int nats_stream_could_have(struct nats_link *l, uint64_t n_replicas,
 			   struct err *e);
+/* Likewise. ERR_INVALID: the account wants a size for each stream. */
+int nats_stream_could_be_unlimited(struct nats_link *l, struct err *e);
 /* On disk and without limits, for these subjects and those beside them. */
 int nats_stream_make(struct nats_link *l, const char *const *subjects, size_t n,
 		     uint64_t n_replicas, struct err *e);

@@ -455,22 +455,85 @@ static void test_connection_names_what_is_wrong(void **state)
 }
 
 /* -- words ----------------------------------------------------------------- */
-static bool feeds(const char *said, const char *table)
+static void must_ask(struct bus *b, const char *subject, const char *json)
 {
-	return nats_stream_feeds(
-		&(struct nats_link){.said = bytes_of_text(said)}, table);
+	natsMsg *answer = NULL;
+
+	MUST(natsConnection_RequestString(&answer, b->connection, subject, json,
+					  STAGE_WAIT_MS));
+	assert_int_equal(words_member(data_of(answer), "error").len, 0);
+	natsMsg_Destroy(answer);
+}
+
+static bool feeds(struct bus *b, const char *stream, const char *table)
+{
+	struct nats_link l = {.url = b->url,
+			      .stream = stream,
+			      .token = "test",
+			      .connection = b->connection};
+
+	MUST(natsConnection_SubscribeSync(&l.answers, b->connection,
+					  "_INBOX.test.*"));
+	const bool is_fed = nats_stream_feeds(&l, table);
+
+	natsMsg_Destroy(l.answer);
+	natsSubscription_Destroy(l.answers);
+	return is_fed;
 }
 
 static void test_subject_that_the_stream_lacks_is_known(void **state)
 {
-	static const char own[] =
-		"{\"config\":{\"subjects\":[\"a\",\"stock.\\u003e\"]}}";
+	struct bus b;
 
-	assert_true(feeds(own, "stock.{site}"));
-	assert_false(feeds(own, "stok.{site}"));
-	assert_true(feeds("{\"config\":{\"mirror\":{}}}", "any"));
-	assert_true(feeds(
-		"{\"config\":{\"subjects\":[\"a\"],\"sources\":[{}]}}", "any"));
+	bus_open(&b);
+	set_stream(&b, -1, true);
+	must_ask(&b, "$JS.API.STREAM.CREATE.COPY",
+		 "{\"name\":\"COPY\",\"mirror\":{\"name\":\"SHOP\"}}");
+	must_ask(&b, "$JS.API.STREAM.CREATE.MIX",
+		 "{\"name\":\"MIX\",\"subjects\":[\"own\"],\"sources\":[{"
+		 "\"name\":\"SHOP\",\"filter_subject\":\"shop.a.>\"}]}");
+
+	assert_true(feeds(&b, "SHOP", "shop.{site}"));
+	assert_false(feeds(&b, "SHOP", "shops.{site}"));
+	assert_true(feeds(&b, "COPY", "shop.{site}"));
+	assert_false(feeds(&b, "COPY", "shops.{site}"));
+	assert_true(feeds(&b, "MIX", "own") && feeds(&b, "MIX", "shop.a.{id}"));
+	assert_false(feeds(&b, "MIX", "shop.b.{id}"));
+	bus_close(&b);
+}
+
+/* A bucket's stream, on a server that limits requests, consumers and sizes. */
+static void test_tight_server_and_replaced_messages_lose_nothing(void **state)
+{
+	struct bus b;
+	struct rig r;
+
+	bus_open(&b);
+	peer_write(&b.peer, "conf",
+		   "jetstream {limits {max_request_batch: 7}}\n"
+		   "accounts {A {users: [{user: u, password: p}], jetstream "
+		   "{max_bytes_required: true}}}\nno_auth_user: u\n");
+	restart(&b);
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	link_once(&r.a, "CREATE TABLE item (id INTEGER PRIMARY KEY, n INTEGER, "
+			"site TEXT)");
+	brokers_expect_plan(&r, "item", "max_bytes_required",
+			    "type: nats, url: '%s', stream: SHOP", b.url);
+	must_ask(&b, "$JS.API.STREAM.CREATE.SHOP",
+		 "{\"name\":\"SHOP\",\"subjects\":[\"shop.>\"],\"discard\":"
+		 "\"new\",\"max_bytes\":1000000,\"max_msgs_per_subject\":20}");
+	publish_rows(&b, 1, 20);
+	define_source(&r, &b, "stop");
+	acts_wait_number(&r.stage, &r.a, "SELECT count(*) FROM item", 20);
+
+	stage_kill_all(&r.stage);
+	publish_rows(&b, 21, 50);
+	stage_start_all(&r.stage);
+
+	acts_wait_number(&r.stage, &r.a,
+			 "SELECT count(*) FROM item WHERE id > 30", 20);
+	rig_close(&r);
+	bus_close(&b);
 }
 
 static void test_words_are_read_or_are_nothing(void **state)
@@ -511,6 +574,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_subject_that_the_stream_lacks_is_known),
+		cmocka_unit_test(
+			test_tight_server_and_replaced_messages_lose_nothing),
 		cmocka_unit_test(test_words_are_read_or_are_nothing),
 		cmocka_unit_test(test_connection_names_what_is_wrong),
 		cmocka_unit_test(test_source_goes_on_and_tells_a_gap),
