@@ -74,14 +74,20 @@ static void take_event(struct gaps *g, const Synod__Admin__Event *event)
 		return;
 	connection_of_event(event, now.name);
 	struct gap *last = newest_of(g, now.name);
-	if (strcmp(event->type, "gap_found") == 0) {
+	/* A paused table has missed changes, though no position was lost. */
+	if (is_missed && (!last || last->healed)) {
+		now.left = event;
+		now.lacks_deletes = true;
+		g->list = mem_grow(g->list, (g->n + 1) * sizeof g->list[0]);
+		g->list[g->n++] = now;
+	} else if (strcmp(event->type, "gap_found") == 0) {
 		/* Another owner met the same one. */
 		if (last && !last->left && !last->healed)
 			return;
 		g->list = mem_grow(g->list, (g->n + 1) * sizeof g->list[0]);
 		g->list[g->n++] = now;
 	} else if (last && is_missed) {
-		last->lacks_deletes |= !last->healed;
+		last->lacks_deletes = true;
 	} else if (last && strcmp(event->type, "gap_left") == 0) {
 		last->left = event;
 	} else if (last && strcmp(event->type, "gap_healed") == 0) {

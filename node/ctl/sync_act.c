@@ -77,8 +77,9 @@ const struct ctl_command command_sync_pause = {
 	.args = "NAME",
 	.summary = "write nothing until it is resumed",
 	.detail = "The sources never wait: their changes go into the log, "
-		  "which grows meanwhile. Of a single table that is paused "
-		  "what was inserted, changed and deleted comes at its resume.",
+		  "which grows meanwhile. A single table that is paused is "
+		  "resynchronized at its resume. A broker or files then get "
+		  "all its rows again, but may miss the deletes of that time.",
 	.flags = pause_flags,
 	.examples = {"synodctl sync pause stock --reason \"Paris is being "
 		     "repaired\"",
