@@ -9,8 +9,8 @@
 #ifndef CONNECTORS_MQTT_SUBSCRIPTIONS_H
 #define CONNECTORS_MQTT_SUBSCRIPTIONS_H
 
+#include "connectors/inflow/inflow.h"
 #include "connectors/mqtt/packet.h"
-#include "connectors/seam/capture.h"
 
 struct subscription {
 	const char *filter;
