@@ -9,6 +9,7 @@
 #include "node/ctl/ask_connection.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_plan.h"
+#include "node/ctl/overview.h"
 #include "node/define/define.h"
 
 /* A finding, whoever told it. */
@@ -291,6 +292,50 @@ static int ask_for_findings(struct ctl *c, struct items *out)
 	return rc;
 }
 
+/* The revision in force, if it leaves a table out for its replica identity;
+ * else 0. Such a table is not among those that a test looks at. */
+static uint32_t find_waiting_revision(struct ctl *c)
+{
+	struct overview o = {0};
+	uint32_t revision = 0;
+
+	overview_try(c, NULL, OVERVIEW_ANYONE, &o);
+	for (size_t i = 0; o.all && i < o.all->n_syncs; i++) {
+		const Synod__Admin__SyncInfo *s = o.all->syncs[i];
+
+		for (size_t j = 0; j < s->n_left_out; j++)
+			if (strstr(s->left_out[j], "no REPLICA IDENTITY FULL"))
+				revision = o.all->revision;
+	}
+	if (!o.all || !overview_connection(&o, c->args[0]))
+		revision = 0;
+	overview_clear(&o);
+	return revision;
+}
+
+/* Of the definition in force. */
+static int ask_in_force(struct ctl *c, struct items *out)
+{
+	const struct config_wanted w = {.rollback_to =
+						find_waiting_revision(c)};
+	int rc = 0;
+
+	if (w.rollback_to) {
+		rc = config_plan_ask(
+			c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
+		if (rc || c->response->define->n_problems == 0) {
+			if (rc == 0)
+				take_plan(c->response->define, c->args[0], out);
+			return rc;
+		}
+	}
+	rc = ask_connection(c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST,
+			    "");
+	if (rc == 0)
+		take_findings(c->response->connection, out);
+	return rc;
+}
+
 static int run_connection_setup(struct ctl *c)
 {
 	struct items items = {0};
@@ -301,10 +346,7 @@ static int run_connection_setup(struct ctl *c)
 	if (c->options.file)
 		rc = ask_for_findings(c, &items);
 	else
-		rc = ask_connection(
-			c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST, "");
-	if (rc == 0 && !c->options.file)
-		take_findings(c->response->connection, &items);
+		rc = ask_in_force(c, &items);
 	if (rc == 0 && output_is_json(&c->output)) {
 		put_rows(c, &items);
 		summarise_script(c, &items);

@@ -123,3 +123,14 @@ size_t keyless_net(struct apply *a, size_t n)
 	}
 	return to;
 }
+
+int64_t keyless_surplus(struct bytes changes)
+{
+	struct value_reader in = value_reader(changes);
+	int64_t n = 0;
+
+	while (in.at != in.end && !in.is_bad)
+		n += change_op_of(value_read_bytes(&in)) == CHANGE_DELETE ? -1
+									  : 1;
+	return n;
+}

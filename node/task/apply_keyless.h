@@ -15,5 +15,8 @@ void keyless_simplify(const struct apply *a, struct change *c);
  * one such table, an insert and a delete of the same row cancel out, and the
  * other deletes go first. Returns how many rows are left. */
 size_t keyless_net(struct apply *a, size_t n);
+/* Inserts minus deletes in a chain of dead letters, as ledger_replay gives it
+ * with its history. */
+int64_t keyless_surplus(struct bytes changes);
 
 #endif

@@ -23,7 +23,9 @@
 #include "cluster/core/command.h"
 #include "connectors/refs.h"
 #include "node/task/apply_inner.h"
+#include "node/task/apply_keyless.h"
 #include "node/task/convert.h"
+#include "proto/keyless.h"
 
 enum {
 	WAIT_US_MIN = 50 * 1000,
@@ -199,6 +201,9 @@ static void take_waiting(void *arg, const struct task_waiting *w)
 		return;
 	const struct connector_table *t =
 		task_tables_find(&a->tables, change.table_id);
+	if (t && keyless_is(t->table))
+		change.op = keyless_surplus(w->changes) > 0 ? CHANGE_PUT
+							    : CHANGE_DELETE;
 	if (!t || is_premature(l, t, &change) ||
 	    !read_waiting_row(l, t, &change, &row))
 		return;
