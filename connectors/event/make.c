@@ -3,6 +3,7 @@
 #include "connectors/event/maker.h"
 #include "connectors/event/put.h"
 #include "connectors/json.h"
+#include "proto/keyless.h"
 
 /* The other key, four of the context, a second __op, the id, and either the
  * unchanged columns or where the row has moved to. */
@@ -121,6 +122,8 @@ static bool is_inherited(const struct work *w)
 static int make_keys(struct work *w, struct bytes key, struct bytes other)
 {
 	w->other_key.name = NULL;
+	if (keyless_is(w->row->table->table))
+		return 0; /* a null key, as in Debezium */
 	w->moved_to = (struct bytes){0};
 	if (other.len && w->facts.op == 'd' && is_inherited(w) &&
 	    make_key(w, other, &w->moved_to))
@@ -402,6 +405,16 @@ static int tell(struct work *w, char op, struct bytes key, struct bytes other)
 	return 0;
 }
 
+/* Before a table without a key is loaded again, readers must forget its rows:
+ * they could not tell the new ones from duplicates. */
+static bool tells_truncate(const struct work *w)
+{
+	const struct style *s = &w->m->style;
+
+	return s->has_truncates ||
+	       (w->row->kind == TXN_RESTORE && s->format != FORMAT_ROW);
+}
+
 static int tell_change(struct work *w, const struct change *c)
 {
 	const struct bytes none = {0};
@@ -421,7 +434,7 @@ static int tell_change(struct work *w, const struct change *c)
 			return ERR_DATA;
 		return tell(w, 'c', c->key, c->old_key);
 	case CHANGE_TRUNCATE:
-		return w->m->style.has_truncates ? tell(w, 't', none, none) : 0;
+		return tells_truncate(w) ? tell(w, 't', none, none) : 0;
 	default:
 		return err_set(w->e, ERR_DATA,
 			       "a change of the kind %s is no event",
