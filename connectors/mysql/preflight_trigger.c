@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/mysql/preflight.h"
+#include "connectors/token.h"
 #include "connectors/trigger.h"
 
 enum trigger_column {
@@ -13,6 +14,44 @@ enum trigger_column {
 	TRIGGER_BODY,
 	TRIGGER_DEFINER
 };
+
+/* Of a CREATE TRIGGER; NULL: it is none. */
+static const char *body_of(const char *statement)
+{
+	struct token last = {0}, t = token_read(statement);
+
+	for (; !token_is(&last, "each") || !token_is(&t, "row");
+	     t = token_read(t.at + t.len)) {
+		if (t.kind == TOKEN_END)
+			return NULL;
+		last = t;
+	}
+	t = token_read(t.at + t.len);
+	if (token_is_one(&t, "follows precedes")) {
+		t = token_read(t.at + t.len);
+		t = token_read(t.at + t.len);
+	}
+	return t.at;
+}
+
+/* As it was written: information_schema has its texts without their escapes,
+ * which would be another trigger, or none. */
+static void put_body(const struct my_preflight *p,
+		     const struct my_schema_table *t, MYSQL_ROW row,
+		     struct sql *sql)
+{
+	enum { ORIGINAL = 2 };
+	MYSQL_RES *rows = NULL;
+
+	int error = my_session_queryf(p->session, &rows, NULL,
+				      "SHOW CREATE TRIGGER {%s.%s}",
+				      t->database, row[TRIGGER_NAME]);
+	MYSQL_ROW shown = error ? NULL : mysql_fetch_row(rows);
+	const char *body =
+		shown && shown[ORIGINAL] ? body_of(shown[ORIGINAL]) : NULL;
+	sql_add(sql, "%s", body ? body : row[TRIGGER_BODY]);
+	mysql_free_result(rows);
+}
 
 static const char *guard_trigger_sql(const struct my_preflight *p,
 				     const struct my_schema_table *t,
@@ -38,7 +77,7 @@ static const char *guard_trigger_sql(const struct my_preflight *p,
 		   t->database, row[TRIGGER_NAME], row[TRIGGER_TIMING],
 		   row[TRIGGER_EVENT], t->database, t->name,
 		   my_flavour_unlabelled(f));
-	sql_put(&sql, row[TRIGGER_BODY], strlen(row[TRIGGER_BODY]));
+	put_body(p, t, row, &sql);
 	sql_add(&sql, "; END IF");
 	return sql_finish(&sql, p->findings->arena);
 }

@@ -74,14 +74,15 @@ static const char body[] =
 /* A backslash means something or nothing, as sql_mode has it. */
 static void put_text(struct sql *out, const char *text)
 {
-	if (!strchr(text, '\\')) {
-		sql_quote(out, text, '\'');
-		return;
-	}
-	sql_add(out, "_utf8mb4 X'");
+	bool has_backslash = strchr(text, '\\') != NULL;
+
+	sql_add(out, has_backslash ? "CONCAT('" : "'");
 	for (; *text; text++)
-		sql_add(out, "%02x", (unsigned char)*text);
-	sql_add(out, "'");
+		if (*text == '\\')
+			sql_add(out, "', CHAR(92 USING ascii), '");
+		else
+			sql_add(out, *text == '\'' ? "%c'" : "%c", *text);
+	sql_add(out, has_backslash ? "')" : "'");
 }
 
 /* With its dot; empty: the table is named without one. */
