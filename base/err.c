@@ -45,6 +45,7 @@ begin_error(struct err *e, int code, const char *fmt, va_list args)
 	/* The first bytes are enough, and errors are set row by row. */
 	e->about.table[0] = e->about.column[0] = e->about.key[0] = '\0';
 	e->about.n_rows = 0;
+	e->about.is_ahead = false;
 }
 
 int err_set(struct err *e, int code, const char *fmt, ...)
@@ -101,6 +102,13 @@ int err_about(struct err *e, int code, const char *table, const char *column)
 		return code;
 	copy_text(e->about.table, sizeof e->about.table, table);
 	copy_text(e->about.column, sizeof e->about.column, column);
+	return code;
+}
+
+int err_about_ahead(struct err *e, int code)
+{
+	if (e)
+		e->about.is_ahead = true;
 	return code;
 }
 

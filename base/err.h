@@ -90,6 +90,8 @@ struct err_subject {
 	bool is_away;
 	/* The table has a column that nobody knew; else it is as it was. */
 	bool is_news;
+	/* The source was told to forget changes after the position at hand. */
+	bool is_ahead;
 };
 
 struct err {
@@ -117,6 +119,8 @@ __attribute__((format(printf, 5, 6))) int err_set_about(struct err *e, int code,
 							const char *table,
 							const char *column,
 							const char *fmt, ...);
+/* Sets about.is_ahead; returns code. */
+int err_about_ahead(struct err *e, int code);
 /* As err_about, and that the table may come back. */
 int err_about_away(struct err *e, int code, const char *table);
 

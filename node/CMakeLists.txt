@@ -43,6 +43,7 @@ synod_room(synod_node
     admin/overview_task.c
     admin/propose.c
     admin/read.c
+    admin/recover.c
     admin/resolve.c
     admin/schema.c
     admin/secret.c

@@ -9,6 +9,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "node/define/define.h"
 #include "node/loop/doors.h"
 #include "node/node.h"
 #include "node/rescue/rescue.h"
@@ -168,7 +169,32 @@ static int rescue(const char *path, const struct rescue_order *order)
 	return ground_exit_code(rc);
 }
 
-static int run(const char *path)
+static bool is_compared(const char *type)
+{
+	const struct connector *kind = connectors_find(type);
+
+	return !kind || kind->capture.take_over || kind->traits.has_book;
+}
+
+/* `synodctl cluster recover`. The process stays the same one for whoever
+ * supervises it. */
+static int recover_and_restart(const char *path, char **argv)
+{
+	const struct rescue_order order = {.is_sure = true,
+					   .is_compared = is_compared};
+	const int code = rescue(path, &order);
+
+	if (code)
+		return code;
+	(void)fflush(stdout);
+	execvp(argv[0], argv);
+	log_event(LOG_ERROR, "restart_failed", "why=%s next=%s",
+		  LOG_Q(strerror(errno)),
+		  LOG_Q("the cluster is recovered; start this node"));
+	return EX_OSERR;
+}
+
+static int run(const char *path, char **argv)
 {
 	struct node *n = mem_zero(1, sizeof(*n));
 	struct err e = {0};
@@ -183,10 +209,12 @@ static int run(const char *path)
 	} else {
 		code = node_run(n);
 	}
+	const bool recovers = n->ground.recover_us && !n->signal && !code;
+
 	node_close(n);
 	free(n);
 	log_event(LOG_INFO, "stopped", "exit=%d", code);
-	return code;
+	return recovers ? recover_and_restart(path, argv) : code;
 }
 
 static int usage_error(const char *what)
@@ -199,7 +227,7 @@ int main(int argc, char **argv)
 {
 	enum action action = ACTION_RUN;
 	const char *path = NULL;
-	struct rescue_order order = {0};
+	struct rescue_order order = {.is_compared = is_compared};
 	int opt, n_actions = 0;
 
 	while ((opt = getopt_long(argc, argv, "c:Vh", options, NULL)) != -1) {
@@ -249,5 +277,6 @@ int main(int argc, char **argv)
 		return usage_error("it does one thing at a time");
 	if (action == ACTION_RESCUE)
 		return rescue(path, &order);
-	return action == ACTION_RUN ? run(path) : check_config(path, action);
+	return action == ACTION_RUN ? run(path, argv)
+				    : check_config(path, action);
 }

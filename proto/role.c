@@ -61,6 +61,7 @@ const struct role_line role_lines[] = {
 	/* Only who began a backup knows its id. */
 	{"backup", "id", ROLE_ADMIN, TRACE_NONE, ""},
 	{"backup", NULL, ROLE_ADMIN, TRACE_ANYWAY, ""},
+	{"recover", NULL, ROLE_ADMIN, TRACE_BEFORE, ""},
 	{"revoke", "LIST", ROLE_VIEWER, TRACE_NONE, ""},
 	{"revoke", "REVOKE", ROLE_ADMIN, TRACE_BEFORE, "serial name reason"},
 	{"secret", "LIST", ROLE_ADMIN, TRACE_NONE, ""},

@@ -56,6 +56,18 @@ static const char *why_lost(const struct slot_state *slot)
 	       "(max_slot_wal_keep_size)";
 }
 
+/* The slot of a standby that took over may be ahead for reasons of its own. */
+static void note_ahead(const struct options *o, const struct slot_state *slot,
+		       const struct gap_spec *p, struct err *e)
+{
+	err_set(e, ERR_GAP,
+		"slot %s was moved or made anew: it begins at %" PRIX64
+		", we stand at %" PRIX64,
+		o->slot, slot->confirmed_lsn, p->at->lsn);
+	if (p->at->timeline == p->now->timeline)
+		err_about_ahead(e, ERR_GAP);
+}
+
 /* The server would go on behind what it has forgotten without a word. */
 static int look_slot(struct session *s, const struct gap_spec *p, struct err *e)
 {
@@ -83,10 +95,7 @@ static int look_slot(struct session *s, const struct gap_spec *p, struct err *e)
 		err_set(e, ERR_GAP, "slot %s is lost: %s", o->slot,
 			why_lost(&slot));
 	else if (slot.confirmed_lsn > p->at->lsn)
-		err_set(e, ERR_GAP,
-			"slot %s was moved or made anew: it begins at "
-			"%" PRIX64 ", we stand at %" PRIX64,
-			o->slot, slot.confirmed_lsn, p->at->lsn);
+		note_ahead(o, &slot, p, e);
 	else
 		return GAP_NONE;
 	return GAP_SLOT;

@@ -87,12 +87,13 @@ int sqlite_start_check(struct capture_handle *h, const struct position *p,
 	if (rc)
 		return rc;
 	*is_older = !is_ours;
-	return err_set(e, ERR_GAP, "%s: change %lld %s", h->db.options.path,
-		       (long long)p->seq,
-		       is_ours ? "was purged, and nothing tells any more what "
-				 "came behind it"
-			       : "is not the one that was read: an older copy "
-				 "was put back");
+	err_set(e, ERR_GAP, "%s: change %lld %s", h->db.options.path,
+		(long long)p->seq,
+		is_ours ? "was purged, and nothing tells any more what came "
+			  "behind it"
+			: "is not the one that was read: an older copy was put "
+			  "back");
+	return is_ours ? err_about_ahead(e, ERR_GAP) : ERR_GAP;
 }
 
 /* -- its tables ------------------------------------------------------------ */

@@ -208,6 +208,8 @@ void admin_append_turn(struct admin *admin, int64_t now_us);
 admin_handler admin_tail, admin_events; /* read.c */
 void admin_read_turn(struct admin *admin, int64_t now_us);
 
+admin_handler admin_recover; /* recover.c */
+
 admin_handler admin_transfer; /* transfer.c */
 void admin_transferred(struct admin *admin, int code);
 

@@ -87,6 +87,7 @@ struct ctl_command {
 	X(command_node_drain)           \
 	X(command_node_undrain)         \
 	X(command_node_transfer_leader) \
+	X(command_cluster_recover)      \
 	X(command_backup_create)        \
 	X(command_backup_verify)        \
 	X(command_cert_ca)              \

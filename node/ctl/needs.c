@@ -43,6 +43,7 @@ static const struct need needs[] = {
 	{"node undrain", ROLE_OPERATOR},
 	{"node transfer-leader", ROLE_OPERATOR},
 	{"node", ROLE_ADMIN},
+	{"cluster", ROLE_ADMIN},
 	{"cert revoke", ROLE_ADMIN},
 	{"cert revoked", ROLE_VIEWER},
 	{"cert", ROLE_NONE},

@@ -57,6 +57,9 @@ struct ground {
 	int64_t started_wall_us; /* for people */
 	enum node_phase phase;
 	int exit_code;
+	/* Not 0: at this time (monotonic) the node stops, to found a new
+	 * cluster from its data directory and start again. */
+	int64_t recover_us;
 
 	struct mailbox mailbox;
 	struct worker reader;  /* the log, for followers and operators */

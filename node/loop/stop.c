@@ -59,6 +59,10 @@ void stop_transferred(struct node *n, int code)
 
 void stop_consider(struct node *n)
 {
+	/* Nothing is handed over: the other nodes are left behind. */
+	if (n->ground.recover_us && n->ground.phase == NODE_RUNNING &&
+	    ground_now_us(&n->ground) >= n->ground.recover_us)
+		n->ground.phase = NODE_STOPPING;
 	if (n->ground.phase != NODE_LEAVING)
 		return;
 	if (!n->has_drained) {

@@ -1,6 +1,7 @@
 # What is done to a data directory while no node runs on it.
 synod_room(synod_rescue
   SOURCES
+    carry.c
     moved.c
     refound.c
     rescue.c

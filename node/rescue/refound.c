@@ -9,6 +9,7 @@
 #include "cluster/core/refounding.h"
 #include "cluster/replica/replica.h"
 #include "cluster/store/file.h"
+#include "node/rescue/carry.h"
 #include "node/rescue/stopped.h"
 
 static const struct {
@@ -24,6 +25,7 @@ struct founding {
 	struct stopped stopped;
 	struct refounding refounding;
 	struct refounding_report report;
+	struct carry carry;
 	Synod__Command__Audit record;
 	char who[LIMIT_NAME_BYTES + 1], credential[CREDENTIAL_BYTES];
 };
@@ -134,6 +136,10 @@ static int found_anew(struct founding *f, struct err *e)
 	struct refounding *r = &f->refounding;
 	uint64_t term, vote;
 
+	f->carry.index = r->index;
+	f->carry.time_us = r->time_us;
+	if (carry_collect(&f->carry, s, e))
+		return e->code;
 	rng_entropy(r->cluster_id, sizeof r->cluster_id);
 	r->cluster_id[0] |= 1; /* never all zeros, which means unknown */
 	(void)snprintf(self.name, sizeof self.name, "%s", s->cfg->name);
@@ -146,6 +152,7 @@ static int found_anew(struct founding *f, struct err *e)
 
 	state_begin_anew(s->state, &point, rewrite_state, f);
 	blob_unref(point.conf);
+	carry_append(&f->carry, s, point.term);
 	if (hard_state_set(s->hard, point.term, 0, e) ||
 	    store_dir_begin_anew(s->dir, r->cluster_id, e))
 		return e->code;
@@ -211,15 +218,16 @@ static void make_record(struct founding *f, const char *node,
 	f->refounding.record = r;
 }
 
-int refound(const struct node_config *cfg, enum refound_cause cause, uid_t user,
+int refound(const struct node_config *cfg, const struct refound_order *order,
 	    FILE *say, struct err *e)
 {
+	const enum refound_cause cause = order->cause;
 	struct err local = {0};
-	struct founding f = {0};
+	struct founding f = {.carry.is_compared = order->is_compared};
 
 	e = e ? e : &local;
 	int rc = open_stopped(&f.stopped, cfg, e);
-	make_record(&f, cfg->name, cause, user);
+	make_record(&f, cfg->name, cause, order->user);
 	f.refounding.how = cause == REFOUND_RESTORE
 				   ? "restored from a backup"
 				   : "recovered without a majority";
@@ -230,5 +238,6 @@ int refound(const struct node_config *cfg, enum refound_cause cause, uid_t user,
 	if (!rc)
 		say_report(&f, say);
 	stopped_close(&f.stopped);
+	carry_clear(&f.carry);
 	return rc;
 }

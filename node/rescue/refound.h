@@ -17,10 +17,15 @@
 
 enum refound_cause { REFOUND_RESTORE, REFOUND_RECOVER, REFOUND__N };
 
+struct refound_order {
+	enum refound_cause cause;
+	uid_t user; /* who has asked for it, for the audit trail */
+	bool (*is_compared)(const char *type); /* see carry.h; may be NULL */
+};
+
 /* All of the log counts as committed. What a person should know goes to say.
- * ERR_LOCKED: a node runs there; ERR_NOTFOUND: it holds no cluster. user: who
- * has asked for it, for the audit trail. */
-int refound(const struct node_config *cfg, enum refound_cause cause, uid_t user,
+ * ERR_LOCKED: a node runs there; ERR_NOTFOUND: it holds no cluster. */
+int refound(const struct node_config *cfg, const struct refound_order *order,
 	    FILE *say, struct err *e);
 /* Only says how far the log is, and what REFOUND_RECOVER may lose. */
 int refound_look(const struct node_config *cfg, FILE *say, struct err *e);

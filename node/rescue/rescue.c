@@ -61,6 +61,9 @@ int rescue_run(const struct node_config *cfg, const struct rescue_order *order,
 		return e->code;
 	if (order->is_moved)
 		return moved_take_on(cfg, order, say, e);
-	return order->is_sure ? refound(cfg, REFOUND_RECOVER, user, say, e)
+	const struct refound_order recover = {REFOUND_RECOVER, user,
+					      order->is_compared};
+
+	return order->is_sure ? refound(cfg, &recover, say, e)
 			      : refound_look(cfg, say, e);
 }

@@ -18,6 +18,8 @@ struct rescue_order {
 	bool is_moved;
 	bool is_original; /* with that: whoever else runs */
 	bool is_sure; /* else what is moved or recovered is only looked at */
+	/* See carry.is_compared. */
+	bool (*is_compared)(const char *type);
 };
 
 /* What the person should know goes to say. */

@@ -125,5 +125,8 @@ int restore(const struct node_config *cfg, FILE *backup, uid_t user, FILE *say,
 	if (rc == 0)
 		rc = adopt_image(&u, e);
 	stopped_close(&s);
-	return rc ? rc : refound(cfg, REFOUND_RESTORE, user, say, e);
+	const struct refound_order order = {.cause = REFOUND_RESTORE,
+					    .user = user};
+
+	return rc ? rc : refound(cfg, &order, say, e);
 }

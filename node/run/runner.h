@@ -135,6 +135,8 @@ bool runner_figures(struct running *run, uint32_t task_id,
 		    struct runner_figures *out);
 /* What is declared, as decided; never NULL, borrowed until the next turn. */
 const struct catalog *runner_catalog(struct running *run);
+/* Is a task blocked because its system is ahead of the change log? */
+bool runner_is_rolled_back(const struct running *run);
 /* Threads that have not ended. */
 size_t runner_count(const struct runner *r);
 

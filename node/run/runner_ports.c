@@ -557,6 +557,7 @@ static void port_report(void *ctx, enum task_state state, const struct err *e,
 	snprintf(t->hint, sizeof(t->hint), "%s", hint ? hint : "");
 	snprintf(t->table, sizeof(t->table), "%s",
 		 e && e->code ? e->about.table : "");
+	t->is_source_ahead = e && e->code == ERR_GAP && e->about.is_ahead;
 	t->is_news = true;
 	pthread_mutex_unlock(&t->lock);
 	atomic_store(&t->run->runner.has_news, true);

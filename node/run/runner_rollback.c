@@ -5,9 +5,7 @@
  * A task with a ceiling is unverified: its system has not accepted it since a
  * node started. If that system then has an epoch or a checkpoint that our log
  * cannot have produced, the task is blocked with ERR_IDENTITY. */
-#include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/shell.h"
 #include "node/run/runner_task.h"
@@ -59,23 +57,48 @@ bool runner_is_foreign(void *ctx, uint64_t checkpoint)
 	       runner_has_no_rows(t, checkpoint);
 }
 
+static bool is_fed_by(const struct catalog_table *table, uint32_t source_id,
+		      uint32_t target_id)
+{
+	return table->is_current && (table->sources & catalog_bit(source_id)) &&
+	       (table->targets & catalog_bit(target_id));
+}
+
+/* A source that is ahead is resynchronized like any that lost our position, if
+ * its targets can tell whether they are ahead, too. One without a checkpoint
+ * would get old message ids again, and an API its newest records twice. */
+static bool has_silent_target(const struct runner_task *t)
+{
+	const struct catalog *catalog = t->spec.catalog;
+	const struct catalog_table *table;
+	connection_set targets = 0;
+
+	for (size_t i = 0; (table = catalog_at(catalog, i)); i++)
+		if (table->is_current &&
+		    (table->sources & catalog_bit(task_connection(t->id))))
+			targets |= table->targets;
+	for (; targets; targets &= targets - 1) {
+		const struct connector *kind = task_connector(
+			&t->spec, &t->ports, connection_first(targets));
+
+		if (kind &&
+		    (kind->traits.has_book || !kind->traits.stores_checkpoint))
+			return true;
+	}
+	return false;
+}
+
 static void report_rollback(struct runner_task *t, const char *evidence)
 {
-	const char *given = t->run->ground->config_path;
-	char path[PATH_MAX], hint[2 * SHELL_WORD_MAX];
 	struct err e = {0};
 
 	err_set(&e, ERR_IDENTITY,
 		"the data directory was rolled back, or a cluster restored "
 		"from this one has taken over: %.160s",
 		evidence);
-	(void)snprintf(
-		hint, sizeof hint,
-		"synodd --config %s --recover --yes" SHELL_REMARK
-		"after a rollback: stop all nodes, run this on %.64s, start it",
-		SHELL_Q(realpath(given, path) ? path : given),
-		t->run->ground->config.name);
-	t->ports.report(t, TASK_BLOCKED, &e, hint);
+	t->ports.report(t, TASK_BLOCKED, &e,
+			"synodctl cluster recover --yes" SHELL_REMARK
+			"only if no newer data directory or cluster exists");
 }
 
 /* An owner that was replaced may get here, too, before it knows. The cluster
@@ -86,12 +109,15 @@ bool runner_rollback_found(struct runner_task *t, enum task_state state)
 	char evidence[TASK_TEXT_MAX];
 
 	pthread_mutex_lock(&t->lock);
+	const bool is_source_ahead = t->is_source_ahead;
+
 	r->has_met_gap |= t->code == ERR_GAP;
 	(void)snprintf(evidence, sizeof evidence, "%s", t->text);
 	pthread_mutex_unlock(&t->lock);
 	r->has_run |= state == TASK_RUNNING;
 	r->has_met_gap &= state != TASK_RUNNING;
-	if (state != TASK_ENDED || r->has_run || !runner_ceiling(t))
+	if (r->has_run || !runner_ceiling(t) ||
+	    !(state == TASK_ENDED || (is_source_ahead && has_silent_target(t))))
 		return false;
 	r->is_found = true;
 	report_rollback(t, evidence);
@@ -111,6 +137,15 @@ static const struct task *find_blocked(const struct view *view)
 	return NULL;
 }
 
+bool runner_is_rolled_back(const struct running *run)
+{
+	struct view *view = decided_view(&run->ground->machine.decided);
+	const bool is = view && find_blocked(view);
+
+	view_unref(view);
+	return is;
+}
+
 /* How an apply task depends on a source. */
 enum feed { FEED_NONE, FEED_ONE_WAY, FEED_TWO_WAY };
 
@@ -126,10 +161,8 @@ static enum feed feed_of(const struct view *view, const struct task *task,
 	    tasks_is_paused(&view->tasks, task_sync(task->id), 0))
 		return FEED_NONE;
 	for (size_t i = 0; (table = catalog_at(view->catalog, i)); i++) {
-		if (!table->is_current ||
-		    table->sync->id != task_sync(task->id) ||
-		    !(table->sources & catalog_bit(source_id)) ||
-		    !(table->targets & catalog_bit(target_id)))
+		if (table->sync->id != task_sync(task->id) ||
+		    !is_fed_by(table, source_id, target_id))
 			continue;
 		if (table->is_two_way)
 			return FEED_TWO_WAY;

@@ -114,6 +114,7 @@ struct runner_task {
 	int code;
 	char text[TASK_TEXT_MAX], hint[TASK_TEXT_MAX];
 	char table[ERR_TABLE_MAX]; /* that it is about; "": none */
+	bool is_source_ahead;      /* err_subject.is_ahead of a gap */
 	bool is_news;
 	struct capture_figures figures;
 	bool has_begun; /* the capture, when it told them */
@@ -213,8 +214,8 @@ bool runner_is_foreign(void *ctx, uint64_t checkpoint);
 /* On its thread, before a step. 0: it may take the step; above: microseconds to
  * wait instead; -1: it has to end. */
 int64_t runner_rollback_wait(struct runner_task *t, enum task_state state);
-/* On its thread, after a step. True: it was fenced by an owner that our log
- * does not know. That is reported, and the task stays idle. */
+/* On its thread, after a step. True: its system is ahead of our log.
+ * That is reported, and the task stays idle. */
 bool runner_rollback_found(struct runner_task *t, enum task_state state);
 
 /* -- runner_propose.c: through the loop ------------------------------------ */

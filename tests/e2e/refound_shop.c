@@ -208,11 +208,16 @@ static int count_healed(struct shop *s)
 
 void shop_count_until_healed(struct shop *s)
 {
+	stage_start(s->stage, 0);
+	shop_count_while_healing(s);
+}
+
+void shop_count_while_healing(struct shop *s)
+{
 	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
 	Synod__Admin__Response *status;
 	struct err e = {0};
 
-	stage_start(s->stage, 0);
 	while (fleet_status(s->stage->fleet, 0, &status, &e))
 		stage_nap_until(s->stage, until_ms, "%s", e.text);
 	answer_free(status);

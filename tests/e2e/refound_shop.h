@@ -62,6 +62,8 @@ void shop_write_with_the_old_cluster(struct shop *s);
 void shop_write_what_is_lost(struct shop *s);
 void shop_write_without_a_cluster(struct shop *s);
 void shop_count_until_healed(struct shop *s);
+/* The same when the first node runs already. */
+void shop_count_while_healing(struct shop *s);
 void shop_expect_note(struct shop *s, int id, const char *note);
 int64_t shop_number_of(struct shop *s, int id);
 void shop_expect_outage_kept(struct shop *s);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/e2e/lines_file.h"
 #include "tests/e2e/refound_shop.h"
 
 /* -- snapshots ------------------------------------------------------------- */
@@ -57,7 +58,7 @@ static void expect_stop(struct shop *s, const char *evidence)
 
 		is_told = strstr(said.text, "was rolled back") &&
 			  strstr(said.text, evidence) &&
-			  strstr(said.text, "--recover --yes");
+			  strstr(said.text, "synodctl cluster recover --yes");
 		if (!is_told)
 			stage_nap_until(s->stage, until_ms, "status: %s",
 					said.text);
@@ -65,12 +66,29 @@ static void expect_stop(struct shop *s, const char *evidence)
 	}
 }
 
-static void recover(struct shop *s)
+static void recover_offline(struct shop *s)
 {
 	stage_kill_all(s->stage);
 	shop_expect(s, SYNODD_PATH " --config n1.yaml --recover --yes", 0,
 		    "only member");
 	shop_count_until_healed(s);
+	shop_expect_outage_kept(s);
+	shop_finish(s);
+}
+
+/* As status prints it. The other nodes are stopped afterwards. */
+static void run_remedy(struct shop *s)
+{
+	shop_expect_of_cli(s, "cluster recover --yes", "only member");
+	stage_wait_logged(s->stage, "is the only member of a new cluster");
+	for (unsigned i = 1; i < STAGE_NODES; i++)
+		fleet_kill(s->stage->fleet, i);
+}
+
+static void recover(struct shop *s)
+{
+	run_remedy(s);
+	shop_count_while_healing(s);
 	shop_expect_outage_kept(s);
 	shop_finish(s);
 }
@@ -145,7 +163,7 @@ static void test_a_log_that_has_grown_again_is_noticed(void **state)
 	stage_start_all(s.stage);
 
 	expect_stop(&s, "ahead of the change log");
-	recover(&s);
+	recover_offline(&s);
 }
 
 /* In the lost log every task had got another owner. */
@@ -172,6 +190,102 @@ static void test_epochs_of_a_lost_log_are_noticed_nightly(void **state)
 	recover(&s);
 }
 
+/* -- other kinds than databases -------------------------------------------- */
+/* PostgreSQL, and a connection "other" at that name in the fleet's folder. */
+static void open_with(struct shop *s, const char *type, const char *sync)
+{
+	s->stage = &s->rig.stage;
+	rig_open_program(&s->rig, SIDE_POSTGRES, SIDE_SQLITE, SYNODD_TESTING);
+	link_once(&s->rig.a,
+		  "CREATE TABLE lines (name text PRIMARY KEY, word text)");
+	shop_expect(s, strcmp(type, "files") ? "touch other" : "mkdir other", 0,
+		    "");
+	stage_definef(s->stage,
+		      "synod: 1\nconnections:\n%s"
+		      "  other: { type: %s, path: %s/other }\n"
+		      "syncs:\n  one: { %s }\n",
+		      s->rig.a.yaml, type, fleet_dir(s->stage->fleet), sync);
+	stage_wait_running(s->stage);
+}
+
+/* One row, whose word has so many bytes. */
+static void drop_file(struct shop *s, const char *name, int n_bytes)
+{
+	char line[TEXT_MAX];
+
+	(void)snprintf(line, sizeof line,
+		       "printf 'name,word\\n%s,w%%0%dd\\n' 0 >file && "
+		       "mv file other/%s.csv",
+		       name, n_bytes - 1, name);
+	shop_expect(s, line, 0, "");
+}
+
+static void wait_captured(struct shop *s, int64_t n)
+{
+	acts_wait_metric_from(s->stage,
+			      "synod_capture_events_total{side=\"other\"}", n);
+}
+
+/* A folder cannot be compared. It is read while the target is away, so before
+ * anybody can notice the rollback. */
+static void test_files_read_before_the_stop_arrive(void **state)
+{
+	enum { SMALL = 10, LARGE = 1500000 };
+	const char *sum = "SELECT coalesce(sum(length(word)), 0) FROM lines";
+	struct shop s = {0};
+
+	open_with(&s, "files",
+		  "from: other, to: a, tables: [{ other: '*.csv', a: lines }]");
+	take_snapshots(&s);
+	drop_file(&s, "first", SMALL);
+	acts_wait_number(s.stage, &s.rig.a, sum, SMALL);
+	roll_back_all(&s);
+	rig_stop_postgres(&s.rig, 0);
+	drop_file(&s, "second", SMALL);
+	stage_start_all(s.stage);
+	wait_captured(&s, 2);
+	drop_file(&s, "third", LARGE);
+	wait_captured(&s, 3);
+	rig_start_postgres(&s.rig, 0);
+	expect_stop(&s, "ahead of the change log");
+
+	run_remedy(&s);
+
+	drop_file(&s, "fourth", SMALL);
+	acts_wait_number(s.stage, &s.rig.a, sum, 3 * SMALL + LARGE);
+	rig_close(&s.rig);
+}
+
+/* Only the source can tell. Going on would give new changes old message ids. */
+static void test_a_target_without_checkpoint_gets_no_old_ids(void **state)
+{
+	struct shop s = {0};
+	const char *confirmed = "SELECT confirmed_flush_lsn - '0/0' FROM "
+				"pg_replication_slots";
+
+	open_with(&s, "lines", "from: a, to: other, tables: [lines]");
+	take_snapshots(&s);
+	link_once(&s.rig.a, "INSERT INTO lines VALUES ('lost', 'history')");
+	const uint64_t index = lines_wait(s.stage, "other", "\"lost\"").index;
+	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
+	const int64_t lsn = link_number_once(
+		&s.rig.a, "SELECT pg_current_wal_lsn() - '0/0'");
+
+	link_once(&s.rig.a, "INSERT INTO lines VALUES ('more', 'history')");
+	while (link_number_once(&s.rig.a, confirmed) < lsn)
+		stage_nap_until(s.stage, until_ms, "the slot does not move");
+	roll_back_all(&s);
+	link_once(&s.rig.a, "INSERT INTO lines VALUES ('new', 'history')");
+	stage_start_all(s.stage);
+	expect_stop(&s, "slot");
+
+	run_remedy(&s);
+
+	assert_true(lines_wait(s.stage, "other", "\"new\"").index >
+		    1000 * index);
+	rig_close(&s.rig);
+}
+
 /* -- one of three ---------------------------------------------------------- */
 /* The leader stays, and believes that the node has what it had acknowledged.
  * Afterwards that node is needed for every commit. */
@@ -196,6 +310,11 @@ static void test_one_node_that_was_rolled_back_catches_up(void **state)
 	rig_wait_equal(&s.rig, SALES);
 	assert_int_equal(shop_number_of(&s, COUNTED), s.n_counted);
 	assert_false(stage_log_says(s.stage, node, "was rolled back"));
+	const struct acts_said said =
+		acts_synodctl(s.stage, SYNODCTL_PATH, "cluster recover --yes");
+
+	assert_int_not_equal(said.code, 0);
+	free(said.text);
 	stage_start(s.stage, leader);
 	shop_finish(&s);
 }
@@ -209,6 +328,9 @@ int main(void)
 		cmocka_unit_test(test_rollback_of_mariadb_and_sqlite_nightly),
 		cmocka_unit_test(test_a_log_that_has_grown_again_is_noticed),
 		cmocka_unit_test(test_epochs_of_a_lost_log_are_noticed_nightly),
+		cmocka_unit_test(test_files_read_before_the_stop_arrive),
+		cmocka_unit_test(
+			test_a_target_without_checkpoint_gets_no_old_ids),
 		cmocka_unit_test(test_one_node_that_was_rolled_back_catches_up),
 	};
 

@@ -589,6 +589,7 @@ void work_answer(struct fake *f, const char *url,
 	case SYNOD__ADMIN__REQUEST__BODY_MOVE:
 	case SYNOD__ADMIN__REQUEST__BODY_LIMIT:
 	case SYNOD__ADMIN__REQUEST__BODY_DRAIN:
+	case SYNOD__ADMIN__REQUEST__BODY_RECOVER:
 	case SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT:
 		answer_done(w, request, response);
 		break;

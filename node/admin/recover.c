@@ -1,0 +1,40 @@
+/* The way out of a rollback: the node does what `synodd --recover --yes` does,
+ * and starts again (node/main.c). */
+#include <stdio.h>
+
+#include "base/log.h"
+#include "node/admin/admin.h"
+#include "node/run/runner.h"
+
+/* For the answer to leave before the admin endpoint closes. */
+enum { ANSWER_US = 300 * 1000, TEXT_BYTES = 512 };
+
+void admin_recover(struct admin *admin, struct door_request *request,
+		   const Synod__Admin__Request *asked)
+{
+	struct ground *ground = admin->ground;
+	char text[TEXT_BYTES];
+
+	if (ground->phase != NODE_RUNNING ||
+	    !runner_is_rolled_back(admin->run)) {
+		admin_refuse(request, ERR_REFUSED,
+			     "there is nothing to recover from: no task has "
+			     "found that the data directory was rolled back",
+			     "synodctl status");
+		return;
+	}
+	if (!ground->recover_us)
+		ground->recover_us = ground_now_us(ground) + ANSWER_US;
+	log_event(LOG_WARN, "recovering", "text=%s",
+		  LOG_Q("this node founds a new cluster and starts again"));
+	(void)snprintf(text, sizeof text,
+		       "%s starts again as the only member of a new cluster "
+		       "and resynchronizes all tables (synodctl gap list)%s",
+		       ground->config.name,
+		       ground->members.n > 1
+			       ? "; stop the other nodes, empty their data "
+				 "directories and add them again (synodctl "
+				 "node add)"
+			       : "");
+	admin_reply_done(request, 0, text);
+}

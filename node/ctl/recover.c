@@ -1,0 +1,36 @@
+/* synodctl cluster recover: the way out when data directories were rolled back.
+ */
+#include "node/ctl/act.h"
+#include "node/ctl/command.h"
+
+static int run_recover(struct ctl *c)
+{
+	Synod__Admin__RecoverRequest body = SYNOD__ADMIN__RECOVER_REQUEST__INIT;
+	const int rc = ctl_confirm_name(
+		c,
+		"The node that answers founds a new cluster and takes over the "
+		"connected systems. All other nodes are locked out, and dead "
+		"letters are dropped.",
+		"recover");
+
+	/* The next steps are in the text. */
+	c->output.width = 0;
+	return rc ? rc : act_run(c, &body.base, "cluster", "recovering");
+}
+
+const struct ctl_command command_cluster_recover = {
+	.noun = "cluster",
+	.verb = "recover",
+	.args = "",
+	.summary = "resume after data directories were rolled back",
+	.detail = "Only while status reports that the data directory was "
+		  "rolled back, as by a disk snapshot. The node that answers "
+		  "restarts as the only member of a new cluster and "
+		  "resynchronizes all tables. Add the other nodes again with "
+		  "empty data directories. If newer data directories exist, "
+		  "put these back instead.",
+	.examples = {"synodctl cluster recover",
+		     "synodctl cluster recover --yes"},
+	.risk = RISK_DESTRUCTIVE,
+	.run = run_recover,
+};
