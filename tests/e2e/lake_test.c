@@ -411,15 +411,20 @@ static void check_mended_row(void)
 	link_once(&rig.a, "UPDATE bulk SET n = 1 WHERE id = 5000");
 	wait_answer(BARE, "SELECT n FROM public.bulk WHERE id = 5000",
 		    "1.00\n");
-	acts_wait_letters(&rig.stage, 11);
-	Synod__Admin__Response *r = acts_letters(&rig.stage);
+	wait_answer(SOFT, "SELECT n FROM public.public.bulk WHERE id = 5000",
+		    "1.00\n");
+	/* The count passes 11 once before the files get to the change. */
+	for (int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS; !words[0];) {
+		stage_nap_until(&rig.stage, until_ms, "no letter is held up");
+		Synod__Admin__Response *r = acts_letters(&rig.stage);
 
-	for (size_t i = 0; i < r->letters->n_letters; i++)
-		if (r->letters->letters[i]->behind_id)
-			snprintf(words, sizeof words,
-				 "dlq discard --yes %" PRIu64,
-				 r->letters->letters[i]->behind_id);
-	synod__admin__response__free_unpacked(r, NULL);
+		for (size_t i = 0; r->letters->n_letters == 11 && i < 11; i++)
+			if (r->letters->letters[i]->behind_id)
+				snprintf(words, sizeof words,
+					 "dlq discard --yes %" PRIu64,
+					 r->letters->letters[i]->behind_id);
+		synod__admin__response__free_unpacked(r, NULL);
+	}
 	free(acts_synodctl(&rig.stage, SYNODCTL_PATH, words).text);
 
 	wait_answer("",
