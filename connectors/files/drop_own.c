@@ -44,7 +44,7 @@ static bool mark_unchanged(struct drop_sheet *s, struct bytes list)
 	struct bytes name;
 	bool has_any = false;
 
-	if (!json_walk_whole(list, &list) || list.data[0] != '[')
+	if (!list.len || !json_walk_whole(list, &list) || list.data[0] != '[')
 		return false;
 	for (struct json_walk w = json_walk(list); json_walk_next(&w);) {
 		if (w.value.data[0] != '"' ||

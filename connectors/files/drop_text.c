@@ -188,7 +188,8 @@ static int take(struct drop_text *t)
 		t->was_cr = false;
 	if (c != '\r' || t->keeps_cr)
 		return c;
-	t->at += peek(t) == '\n';
+	if (peek(t) == '\n')
+		t->at++;
 	t->line++;
 	t->was_cr = true;
 	return '\n';
