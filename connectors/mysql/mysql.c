@@ -255,6 +255,20 @@ static int mysql_alter(const struct connector_target *t,
 	return end_visit(&v, error);
 }
 
+/* Each attempt waits a second for its lock; between two the application goes
+ * on. */
+static void run_ddl(struct my_session *s, const char *sql, struct err *e)
+{
+	enum { ATTEMPTS = 3, PAUSE_MS = 500 };
+
+	for (int i = 1; my_session_run(s, sql, e) == ERR_BUSY && i < ATTEMPTS;
+	     i++) {
+		*e = (struct err){0};
+		if (my_session_wait(s, PAUSE_MS, e) < 0)
+			return;
+	}
+}
+
 static int mysql_run(const struct connector_target *t,
 		     struct connector_statement *list, size_t n,
 		     struct arena *arena, struct err *e)
@@ -267,7 +281,7 @@ static int mysql_run(const struct connector_target *t,
 	error = my_alter_begin(&v.session, e);
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		my_session_run(&v.session, list[i].sql, &why);
+		run_ddl(&v.session, list[i].sql, &why);
 		error = connector_ran(&list[i], arena, &why);
 		if (error)
 			*e = why;

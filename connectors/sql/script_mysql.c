@@ -13,16 +13,28 @@ static const char about[] =
 	"-- queues up behind it, and retries for about ten minutes. What the "
 	"server\n"
 	"-- cannot do online, it does only to a table of at most 50,000 "
-	"rows.\n" ONLINE_MYSQL ";\n";
+	"rows.\n" ONLINE_MYSQL
+	" /*!80003 , information_schema_stats_expiry = 0 */;\n";
 
-/* The errors: 1205 and 1213, no lock; 1061, 1068, 1091 and 1826, it is there or
- * gone already, for which MariaDB has 1005 with errno 121 or 1823; 1845 and
- * 1846, not with LOCK = NONE. */
+/* A second run must not set AUTO_INCREMENT back, to just after a row of another
+ * side. The errors: 1205 and 1213, no lock; 1061, 1068, 1091 and 1826, it is
+ * there or gone already, for which MariaDB has 1005 with errno 121 or 1823;
+ * 1845 and 1846, not with LOCK = NONE. */
 static const char body[] =
 	"synod_run(tbl TEXT CHARSET utf8mb4, step LONGTEXT CHARSET utf8mb4)\n"
 	"SQL SECURITY INVOKER attempts: BEGIN\n"
 	"  DECLARE attempt INT DEFAULT 0;\n"
 	"  DECLARE why TEXT CHARSET utf8mb4;\n"
+	"  IF step LIKE 'ALTER TABLE % AUTO_INCREMENT = %' AND EXISTS (SELECT "
+	"1\n"
+	"      FROM information_schema.tables WHERE table_schema = DATABASE()\n"
+	"      AND BINARY tbl = CONCAT('`', DATABASE(), '`.`', "
+	"REPLACE(table_name, '`', '``'), '`')\n"
+	"      AND auto_increment >= "
+	"CAST(SUBSTRING_INDEX(SUBSTRING_INDEX(step, ' = ', -2), ',', 1) AS "
+	"UNSIGNED)) THEN\n"
+	"    LEAVE attempts;\n"
+	"  END IF;\n"
 	"  LOOP BEGIN\n"
 	"    DECLARE EXIT HANDLER FOR 1205, 1213 BEGIN\n"
 	"      SET attempt = attempt + 1;\n"

@@ -77,7 +77,7 @@ expect pg p_of_m "select count(*) from pg_constraint where contype = 'f'" 1
 # The same in the stream.
 arrives pg p_of_raw 'select count(*) from public.words' 1
 arrives pg p_of_s 'select count(*) from public.words' 1
-echo "insert into words values (3, E'\\xff'), (4, 'fine')" | pg raw
+echo "insert into words values (3, chr(255)), (4, 'fine')" | pg raw
 echo "insert into words values (3, cast(x'ff' as text)), (4, 'fine')" | lite s
 arrives pg p_of_raw 'select sum(id) from public.words' 5
 arrives pg p_of_s 'select sum(id) from public.words' 5
@@ -101,6 +101,31 @@ code=0
 lab_ctl sync compare of_raw >"$lab/compared" 2>&1 || code=$?
 [ $code -ne 0 ] || lab_fail "equal: $(cat "$lab/compared")"
 contains "$lab/compared" words
+
+# Evolve: a new column takes what its source holds; a column is widened only
+# where that does not block the writers of a large table.
+databases my grows grown
+databases pg p_grown
+for db in grows grown; do
+	echo 'create table small (id int primary key, n int);
+		create table large (id int primary key, n int)' | my $db
+done
+echo 'create table small (id int primary key, n int)' | pg p_grown
+echo 'insert into large with recursive s(i) as (select 0 union all select i + 1
+	from s where i < 249) select -1 - a.i * 250 - b.i, 0 from s a, s b' | my grown
+definition >"$lab/grow.yaml" <<'END'
+small: { from: grows, to: [grown, p_grown], schema: evolve, tables: [small] }
+large: { from: grows, to: grown, schema: evolve, tables: [large] }
+END
+lab_apply <"$lab/grow.yaml"
+echo 'alter table small add state tinyint(1); insert into small values (1, 1, 3)' | my grows
+arrives pg p_grown 'select sum(state) from public.small' 3
+echo 'alter table small modify n bigint; insert into small values (2, 5000000000, 0);
+	alter table large modify n bigint; insert into large values (1, 5000000000)' | my grows
+arrives pg p_grown 'select max(n) from public.small' 5000000000
+arrives my grown 'select max(n) from small' 5000000000
+is_refused() { { lab_ctl schema pending; lab_ctl events; } | grep -q 'maintenance window'; }
+lab_wait 30 "a large table is copied, or nobody is told" is_refused
 
 # MariaDB takes surrogates for UTF-8, and any byte for ASCII.
 [ -z "$mysql_prefix" ] || exit 0

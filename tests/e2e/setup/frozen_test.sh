@@ -7,11 +7,11 @@
 . "$1/tests/e2e/setup/rig.sh"
 
 targets='between_pieces within_pipeline within_copy'
-databases lite long wide loaded
+databases lite long wide
 # shellcheck disable=SC2086 # a list of names
-databases pg $targets
+databases pg loaded $targets
 databases my m
-for db in long wide loaded; do
+for db in long wide; do
 	echo 'create table t (id integer primary key, v text);
 		create table u (id integer primary key, v text)' | lite $db
 done
@@ -47,20 +47,21 @@ exec 7>"$lab/gate"
 echo "select 'is closed' where get_lock('gate', 10);" >&7
 lab_wait 30 "no gate" grep -q 'is closed' "$lab/gate.out"
 
-# ROWS BYTES: the last row has so many.
 rows() {
 	echo "with recursive s(i) as (values (1) union all select i + 1 from s where i < $1)
-		insert into t select i, hex(randomblob(iif(i = $1, $2, 8) / 2)) from s;"
+		insert into t select i, 'x' from s;"
 }
 large=12000000 # more than a socket takes from a peer that does not read
 syncs='long: { from: long, to: [between_pieces, m], tables: [t] }
 wide: { from: wide, to: within_pipeline, tables: [t, u] }'
 echo "$syncs" | definition | lab_apply
-rows 400 $large | lite loaded
+echo "create table t (id int primary key, v text);
+	insert into t select i, repeat('x', 1000) from generate_series(1, 25000) i;
+	analyze t" | pg loaded
 printf '%s\n%s\n' "$syncs" 'loaded: { from: loaded, to: within_copy, tables: [t] }' |
 	definition | lab_define
-rows 30000 8 | lite long
-echo "begin; $(rows 20 8) insert into u values (1, hex(zeroblob($large / 2))); commit" |
+rows 30000 | lite long
+echo "begin; $(rows 20) insert into u values (1, hex(zeroblob($large / 2))); commit" |
 	lite wide
 arrives pg a "select count(*) from pg_stat_activity where wait_event = 'PgSleep'
 	and application_name like 'synod:%'" 3
@@ -94,5 +95,5 @@ kill -CONT "$node"
 
 arrives pg between_pieces 'select count(*) from t' 30000
 arrives pg within_pipeline 'select count(*) from t, u' 20
-arrives pg within_copy 'select count(*) from t' 400
+arrives pg within_copy 'select count(*) from t' 25000
 arrives my m 'select count(*) from t' 30000

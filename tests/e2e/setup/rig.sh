@@ -91,5 +91,5 @@ is() { [ "$(echo "$3" | "$1" "$2")" = "$4" ]; }
 expect() {
 	is "$@" || lab_fail "$2: $3: $(echo "$3" | "$1" "$2"), expected $4"
 }
-arrives() { (lab_wait "${SYNOD_WAIT_S:-60}" "" is "$@") >/dev/null 2>&1 || expect "$@"; }
+arrives() { (lab_wait 60 "" is "$@") >/dev/null 2>&1 || expect "$@"; }
 contains() { grep -qF -- "$2" "$1" || lab_fail "no '$2' in: $(cat "$1")"; }

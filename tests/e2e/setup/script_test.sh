@@ -130,12 +130,18 @@ END
 	run_beside_the_holder my m "select count(*) from information_schema.processlist
 		where state like '%metadata lock'" \
 		'set lock_wait_timeout = 8; insert into client (n) values (1)'
+	cp "$lab/m.sql" "$lab/first.sql"
 	is_done m my
 	expect my m "select count(*) from information_schema.routines
 		where routine_schema = 'm'" 0
 	# Only SQLite declares that buyer refers to client, and only here is it an int.
 	expect my m 'insert into client (n) values (2);
 		insert into sale values (1, last_insert_id(), 0); select count(*) from sale' 1
+
+	# Run again, it leaves numbers alone that have been passed over since.
+	echo 'alter table client auto_increment = 1500000000' | my m
+	my m <"$lab/first.sql"
+	expect my m 'insert into client (n) values (3); select last_insert_id()' 1500000000
 
 	script s my
 	lite s <"$lab/s.sql" >/dev/null

@@ -125,13 +125,16 @@ static void expect(const struct given *from, const struct connector *into,
 	arena_free(&arena);
 }
 
+#define NO_PAD                                                                 \
+	"/*M! collate utf8mb4_nopad_bin */ /*!80017 collate utf8mb4_0900_bin " \
+	"*/"
+
 static void test_of_postgresql(void **state)
 {
 	expect(&postgres, &connector_mariadb,
 	       "CREATE TABLE IF NOT EXISTS `item` (`id` int NOT NULL, "
 	       "`Na\"m``e` varchar(40) NOT NULL DEFAULT 'it''s', "
-	       "`code` varchar(255) character set utf8mb4 collate utf8mb4_bin "
-	       "NULL, "
+	       "`code` varchar(255) character set utf8mb4 " NO_PAD " NULL, "
 	       "`note` longtext NULL DEFAULT ('-'), "
 	       "`price` decimal(10,2) NOT NULL DEFAULT 0.5, "
 	       "`made` datetime(3) NOT NULL, `owner` int NULL, "
@@ -142,8 +145,7 @@ static void test_of_postgresql(void **state)
 	expect(&postgres, &connector_mysql,
 	       "CREATE TABLE IF NOT EXISTS `item` (`id` int NOT NULL, "
 	       "`Na\"m``e` varchar(40) NOT NULL DEFAULT 'it''s', "
-	       "`code` varchar(255) character set utf8mb4 collate utf8mb4_bin "
-	       "NULL, "
+	       "`code` varchar(255) character set utf8mb4 " NO_PAD " NULL, "
 	       "`note` longtext NULL DEFAULT ('-'), "
 	       "`price` decimal(10,2) NOT NULL DEFAULT 0.5, "
 	       "`made` datetime(3) NOT NULL, `owner` int NULL, "
@@ -185,7 +187,9 @@ static void test_of_mariadb(void **state)
 	       "(\"id\") ON DELETE SET NULL);");
 	expect(&mariadb, &connector_mysql,
 	       "CREATE TABLE IF NOT EXISTS `item` (`id` int(11) NOT NULL, "
-	       "`name` varchar(40) character set utf8mb4 NOT NULL DEFAULT 'x', "
+	       "`name` varchar(40) character set utf8mb4 /*M!101001 collate "
+	       "utf8mb4_uca1400_ai_ci */ /*!80000 collate utf8mb4_0900_ai_ci "
+	       "*/ NOT NULL DEFAULT 'x', "
 	       "`owner` int(11) NULL, PRIMARY KEY (`id`), "
 	       "FOREIGN KEY (`owner`) REFERENCES `person` (`id`) ON DELETE SET "
 	       "NULL) DEFAULT CHARACTER SET utf8mb4;");
@@ -318,19 +322,30 @@ static void test_a_reference_stays_deferred(void **state)
 /* Two servers of one kind may know other collations. */
 static void test_collations_that_others_lack(void **state)
 {
-	struct connector_column c = {
-		.name = "a",
-		.type = VALUE_TEXT,
-		.native = "varchar(9) character set utf8mb4 collate "
-			  "utf8mb4_0900_bin"};
-	struct err e;
+	static const char *const cases[][2] = {
+		{"utf8mb4 collate utf8mb4_0900_bin", "utf8mb4 " NO_PAD},
+		{"utf8mb4 collate utf8mb4_0900_as_cs",
+		 "utf8mb4 /*M!101001 collate utf8mb4_uca1400_nopad_as_cs */ "
+		 "/*!80000 collate utf8mb4_0900_as_cs */"},
+		{"latin1 collate latin1_german1_ci",
+		 "latin1 collate latin1_german1_ci"},
+	};
+	struct arena arena;
 
-	assert_int_equal(try_column("mariadb", &connector_mariadb, &c, &e), 0);
-	assert_string_equal(e.text, "varchar(9) character set utf8mb4 collate "
-				    "utf8mb4_bin");
-	c.native = "varchar(9) character set latin1 collate latin1_german1_ci";
-	assert_int_equal(try_column("mariadb", &connector_mariadb, &c, &e), 0);
-	assert_string_equal(e.text, c.native);
+	arena_init(&arena, 4096);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		char native[128];
+		snprintf(native, sizeof native, "varchar(9) character set %s",
+			 cases[i][0]);
+		struct connector_column c = {
+			.name = "a", .type = VALUE_TEXT, .native = native};
+		const struct connector_schema t = {
+			.table = "t", .columns = &c, .n = 1};
+		assert_non_null(
+			strstr(create_table(&connector_mariadb, &t, &arena),
+			       cases[i][1]));
+	}
+	arena_free(&arena);
 }
 
 /* As SQLite itself reads it back. */

@@ -190,6 +190,18 @@ static void test_a_site_keeps_to_its_own_ranges(void **state)
 			 passed + 128000000);
 }
 
+static void test_a_former_range_stays_while_it_fits(void **state)
+{
+	const struct numbers second = of(few, 1, INT32_MAX, INT64_MAX);
+	const struct numbers tenth = of(few, 2, INT32_MAX, INT64_MAX);
+
+	assert_true(numbers_is_former(&second, 2000000000, 2000000007));
+	assert_false(numbers_is_former(&second, 2000000000, 2147000000));
+	assert_false(numbers_is_former(&second, 1000000000, 1000000007));
+	assert_false(numbers_is_former(&second, 0, 2000000007));
+	assert_false(numbers_is_former(&tenth, 10000000000, 10000000007));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -197,6 +209,7 @@ int main(void)
 		cmocka_unit_test(test_each_site_has_numbers_whoever_comes),
 		cmocka_unit_test(test_numbers_of_two_sides_never_meet),
 		cmocka_unit_test(test_numbers_fit_the_narrowest_side),
+		cmocka_unit_test(test_a_former_range_stays_while_it_fits),
 		cmocka_unit_test(test_numbers_of_before_are_nobodys),
 		cmocka_unit_test(test_numbers_move_on_before_a_range_ends),
 		cmocka_unit_test(test_numbers_pass_over_those_of_others),

@@ -184,8 +184,9 @@ static void test_types_say_what_to_do(void **state)
 	assert_contains(
 		p.lines,
 		"column first of public.name takes no NULL, another side has "
-		"them: such rows become dead letters | ALTER TABLE "
-		"\"public\".\"name\" ALTER \"first\" DROP NOT NULL;");
+		"them: such rows become dead letters | BEGIN; SET LOCAL "
+		"lock_timeout = '500ms'; ALTER TABLE "
+		"\"public\".\"name\" ALTER \"first\" DROP NOT NULL; COMMIT;");
 	/* A time without a zone may be a moment elsewhere. */
 	const Synod__Definition__Table *t =
 		p.plan.definition->syncs[0]->tables[0];
