@@ -612,6 +612,14 @@ size_t refs_ready(struct refs *r, size_t *out)
 	return n;
 }
 
+bool refs_has_needs(const struct refs *r, size_t row)
+{
+	CHECK(r->waits);
+	const size_t i = find_tie_of_row(&r->needs, row);
+
+	return i < r->needs.n && r->needs.list[i].row == row;
+}
+
 void refs_add_needed(const struct refs *r, bool *is_wanted)
 {
 	struct ties brings = copy_ties(&r->brings);

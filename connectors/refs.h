@@ -96,6 +96,8 @@ void refs_needs(struct refs *r, size_t row, uint64_t name,
  * each behind what it refers to; what refers to each other side by side. How
  * many. */
 size_t refs_ready(struct refs *r, size_t *out);
+/* After that: does the row refer to anything that is not there yet? */
+bool refs_has_needs(const struct refs *r, size_t row);
 /* After that: also sets is_wanted (one per row) of the rows that the wanted
  * ones need. Only rows that can be written may be wanted. */
 void refs_add_needed(const struct refs *r, bool *is_wanted);

@@ -236,9 +236,10 @@ int my_apply_find_orphans(struct my_apply_writing *w, struct err *e)
 	return error;
 }
 
-/* Do these rows refer to each other, and to what is there and stays? */
+/* Do these rows refer to each other, and to what is there and stays? Sets
+ * needs_other, one per row. */
 static int are_whole(struct apply_handle *h, const struct apply_row *rows,
-		     size_t n, struct err *e)
+		     size_t n, bool *needs_other, struct err *e)
 {
 	size_t *order = arena_alloc(&h->arena, (n + 1) * sizeof *order);
 	struct refs *r = refs_new();
@@ -247,6 +248,8 @@ static int are_whole(struct apply_handle *h, const struct apply_row *rows,
 	int error = look_at_refs(h, rows, n, r, e);
 	h->locks_parents = false;
 	bool has_all = !error && refs_ready(r, order) == n;
+	for (size_t i = 0; i < n && has_all; i++)
+		needs_other[i] = refs_has_needs(r, i);
 	refs_free(r);
 	return error ? error : has_all;
 }
@@ -256,16 +259,26 @@ int my_apply_join(struct my_apply_writing *w, const size_t *rows, size_t n,
 {
 	struct apply_handle *h = w->h;
 	struct apply_row *list = arena_alloc(&h->arena, n * sizeof *list);
+	bool *needs_other = arena_zero(&h->arena, n, sizeof *needs_other);
 
 	for (size_t i = 0; i < n; i++)
 		list[i] = w->g->rows[rows[i]];
-	int rc = are_whole(h, list, n, e);
+	int rc = are_whole(h, list, n, needs_other, e);
 	if (rc != 1)
 		return rc;
-	int error = my_session_run(&h->session,
-				   "SET SESSION foreign_key_checks = 0", e);
+	/* A row that needs none of the others may be refused by a foreign key
+	 * that no look-up sees, as that of a table which a trigger writes. */
+	int error = 0;
 	for (size_t i = 0; i < n && !error; i++)
-		error = my_apply_try_row(w, rows[i], true, e);
+		if (!needs_other[i])
+			error = my_apply_try_row(w, rows[i], true, e);
+	if (error)
+		return error;
+	error = my_session_run(&h->session,
+			       "SET SESSION foreign_key_checks = 0", e);
+	for (size_t i = 0; i < n && !error; i++)
+		if (needs_other[i])
+			error = my_apply_try_row(w, rows[i], true, e);
 	int undone = my_session_run(&h->session,
 				    "SET SESSION foreign_key_checks = 1",
 				    error ? NULL : e);
