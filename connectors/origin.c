@@ -56,3 +56,28 @@ int origin_check(const struct connector_table *t, size_t field,
 			     s->table, s->columns[field], native,
 			     s->declared[field]->native);
 }
+
+int origin_check_null(const struct connector_table *t, size_t field,
+		      bool is_nullable, const char *preset, struct err *e)
+{
+	const Synod__Definition__Side *s = t->side;
+
+	if (!t->stops_at_news || !s->origin || field >= s->n_declared)
+		return 0;
+	const Synod__Definition__Declared *was = s->declared[field];
+	const char *change = NULL;
+
+	if (was->is_nullable != is_nullable)
+		change = is_nullable ? "allows NULL now" : "is NOT NULL now";
+	else if (strcmp(was->preset, preset ? preset : "") != 0)
+		change = "has another default now";
+	if (!change)
+		return 0;
+	/* The column is not the subject: no other side has to be widened, and
+	 * other syncs of the table are not concerned. */
+	err_set_about(e, ERR_SCHEMA, s->table, NULL, "table %s: column %s %s",
+		      s->table, s->columns[field], change);
+	if (e)
+		e->about.table_id = t->table->id;
+	return ERR_SCHEMA;
+}

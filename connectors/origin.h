@@ -12,5 +12,9 @@ void origin_attach(struct connector_table *t, struct arena *arena);
  * events would tell another one, until the definition has followed. */
 int origin_check(const struct connector_table *t, size_t field,
 		 const char *native, struct err *e);
+/* Likewise for the nullability and the default (NULL: none) of the column, as
+ * connector.describe gives them. Called whenever the table may have changed. */
+int origin_check_null(const struct connector_table *t, size_t field,
+		      bool is_nullable, const char *preset, struct err *e);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "connectors/contract.h"
 #include "connectors/mysql/capture.h"
+#include "connectors/mysql/sql.h"
 #include "proto/lookup.h"
 
 void my_capture_know_columns(struct capture_handle *h)
@@ -102,14 +103,60 @@ static bool gets_name(const struct capture_handle *h, size_t i,
 	return false;
 }
 
+/* An ALTER is in the binlog a moment before information_schema shows it. SHOW
+ * CREATE TABLE waits for its metadata lock, and for no weaker one. */
+static int read_altered(struct capture_handle *h, size_t i, struct arena *arena,
+			struct my_schema_table *out, struct err *e)
+{
+	MYSQL_RES *rows = NULL;
+	int error = my_capture_side(h, e);
+
+	if (!error &&
+	    !my_session_query(&h->side,
+			      my_sql_print(arena, "SHOW CREATE TABLE {%s.%s}",
+					   h->names[i].database,
+					   h->names[i].name),
+			      &rows, NULL))
+		mysql_free_result(rows);
+	if (!error)
+		error = my_capture_side(h, e);
+	return error ? error
+		     : my_schema_read(&h->side, h->setup.tables[i].side->table,
+				      arena, out, e);
+}
+
+/* A table or a column that is gone by now is left to the stream. */
+static int check_definition(struct capture_handle *h, size_t i, struct err *e)
+{
+	const struct connector_table *t = &h->setup.tables[i];
+	struct my_schema_table now;
+	struct arena arena;
+
+	if (!t->stops_at_news)
+		return 0;
+	arena_init(&arena, 4096);
+	int error = read_altered(h, i, &arena, &now, e);
+	if (!error && !my_schema_match(&now, t, NULL))
+		error = my_table_check_altered(&h->spec, i, &now, e);
+	arena_free(&arena);
+	return error == ERR_NOTFOUND ? 0 : error;
+}
+
 void my_capture_alter(struct capture_handle *h, size_t i,
 		      const struct statement *s)
 {
-	/* One that was begun without a load may differ on purpose. */
-	if (s->is_widening || (!h->setup.tables[i].wants_load &&
-			       !lookup_rowless(h->setup.tables[i].table)))
+	struct err why = {0};
+
+	if (s->is_widening)
 		return;
-	if (s->is_ignoring || gets_name(h, i, s) ||
-	    (my_statement_redefines(s) && !keeps_values(h, i)))
+	/* One that was begun without a load may differ on purpose. */
+	if ((h->setup.tables[i].wants_load ||
+	     lookup_rowless(h->setup.tables[i].table)) &&
+	    (s->is_ignoring || gets_name(h, i, s) ||
+	     (my_statement_redefines(s) && !keeps_values(h, i))))
 		my_capture_miss_one(h, i, my_missed_altered);
+	/* The stream stops after the ALTER: read again at the next start, it
+	 * would be one whose effect on the values is not known. */
+	if (!h->stop.code && check_definition(h, i, &why))
+		h->stop = why;
 }

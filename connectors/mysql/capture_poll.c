@@ -91,9 +91,10 @@ static int drain_binlog(struct capture_handle *h, const struct load_room *room,
 		return err_copy(e, &h->stop);
 	for (;;) {
 		/* The ledger has to know that writes were missed before it
-		 * hears what came after them. */
+		 * hears what came after them, and the definition has to follow
+		 * an ALTER. */
 		if (!h->txn.is_open &&
-		    (h->has_new_miss ||
+		    (h->has_new_miss || h->stop.code ||
 		     change_writer_bytes(room->w) >= room->bytes_max))
 			return 0;
 		if (has_rows_due(h))
@@ -362,7 +363,8 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 
 	if (!h->is_streaming)
 		return err_set(e, ERR_NETWORK, "the stream is broken");
-	int n = my_capture_missed(h, e);
+	/* The position remembers what was missed, and not why it stopped. */
+	int n = h->stop.code ? 0 : my_capture_missed(h, e);
 	if (n < 0)
 		return n;
 	n = look_around(h, e);

@@ -143,6 +143,13 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 			       MY_CHECKPOINT_TABLE, NULL},
 		.charsets = &h->charsets,
 		.widths = widths};
+	/* The ALTER may be before our position, with no change after it. */
+	for (size_t i = 0; i < n; i++) {
+		int error =
+			my_table_check_altered(&h->spec, i, &h->schemas[i], e);
+		if (error)
+			return error;
+	}
 	return 0;
 }
 

@@ -1,4 +1,5 @@
 #include "connectors/mysql/table.h"
+#include "connectors/origin.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -136,6 +137,16 @@ static struct width width_of(const struct table_spec *spec,
 	return my_width_exceeds(&told, &seen) ? seen : told;
 }
 
+static int is_widened(const struct connector_table *planned, size_t field,
+		      struct err *e)
+{
+	const Synod__Definition__Side *side = planned->side;
+
+	return err_set_about(e, ERR_SCHEMA, side->table, side->columns[field],
+			     "table %s: column %s is wider than it was",
+			     side->table, side->columns[field]);
+}
+
 /* A column that became wider, by the rows before or since it was looked at. */
 static int look_for_width(const struct table_spec *spec,
 			  const struct table_use *use, struct err *e)
@@ -148,12 +159,7 @@ static int look_for_width(const struct table_spec *spec,
 			continue;
 		const struct width now = width_of(spec, use, i);
 		if (my_width_exceeds(&now, &widths[i]))
-			return err_set_about(
-				e, ERR_SCHEMA, planned->side->table,
-				planned->side->columns[i],
-				"table %s: column %s is wider than it was",
-				planned->side->table,
-				planned->side->columns[i]);
+			return is_widened(planned, i, e);
 		widths[i] = now;
 	}
 	return 0;
@@ -196,6 +202,54 @@ static int look_for_news(const struct table *t, const struct table_spec *spec,
 			return is_new(planned, name, e);
 	}
 	return 0;
+}
+
+/* The width is checked first: the next start no longer knows what it was. */
+static int check_idle(const struct table_spec *spec, size_t table,
+		      const struct my_schema_table *now, struct err *e)
+{
+	const struct connector_table *t = &spec->tables[table];
+
+	for (size_t i = 0; i < t->side->n_columns && !t->is_width_free; i++) {
+		const struct my_schema_column *a = my_schema_find(
+			&spec->schemas[table], t->side->columns[i]);
+		const struct my_schema_column *b =
+			my_schema_find(now, t->side->columns[i]);
+
+		if (!a || !b)
+			continue;
+		const struct width was = my_width_of_schema(a);
+		const struct width is = my_width_of_schema(b);
+
+		if (my_width_exceeds(&is, &was))
+			return is_widened(t, i, e);
+	}
+	for (size_t i = 0; i < now->n; i++) {
+		const struct bytes name = bytes_of_text(now->columns[i].name);
+
+		if (!now->columns[i].is_generated && !is_planned(t, name))
+			return is_new(t, name, e);
+	}
+	return 0;
+}
+
+int my_table_check_altered(const struct table_spec *spec, size_t table,
+			   const struct my_schema_table *now, struct err *e)
+{
+	const struct connector_table *t = &spec->tables[table];
+	int error = t->stops_at_news && t->stops_when_idle
+			    ? check_idle(spec, table, now, e)
+			    : 0;
+
+	for (size_t i = 0; i < t->side->n_declared && !error; i++) {
+		const struct my_schema_column *c =
+			my_schema_find(now, t->side->columns[i]);
+
+		if (c)
+			error = origin_check_null(t, i, c->is_nullable,
+						  c->preset, e);
+	}
+	return error;
 }
 
 /* Columns that come are fields at the end: rows of before are shorter. Where

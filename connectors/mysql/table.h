@@ -68,6 +68,11 @@ void my_table_free_all(struct table_set *set);
  * planned, and the column. */
 int my_table_take(struct table_set *set, const struct table_spec *spec,
 		  const struct binlog_event *map, struct err *e);
+/* ERR_SCHEMA: since the capture began, a column of the table has become wider,
+ * is new, or is declared otherwise than events say. For an ALTER that no change
+ * may follow. */
+int my_table_check_altered(const struct table_spec *spec, size_t table,
+			   const struct my_schema_table *now, struct err *e);
 /* Is a TABLE_MAP of a table of the plan? So it is when that cannot be told. */
 bool my_table_is_ours(const struct table_spec *spec,
 		      const struct binlog_event *map);

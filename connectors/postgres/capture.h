@@ -53,6 +53,8 @@ struct capture_handle {
 	size_t *load_order; /* likewise, once there is something to load */
 	struct altered_table *altered; /* likewise, as of then */
 	uint64_t altered_sum;          /* 0: they were not looked at since */
+	/* An idle table was found changed when the WAL ended here; 0: none. */
+	uint64_t changed_lsn;
 	/* A table heals since the start: the next one begins it, once the log
 	 * knows. */
 	bool is_heal_due;

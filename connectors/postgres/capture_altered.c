@@ -151,6 +151,53 @@ static int look_at(struct capture_handle *h, size_t i,
 		       h->schemas[i].path);
 }
 
+static bool is_redefined(const struct altered_table *was,
+			 const struct altered_table *now)
+{
+	if (was->n != now->n)
+		return true;
+	for (size_t i = 0; i < now->n; i++)
+		if (was->columns[i].number != now->columns[i].number ||
+		    was->columns[i].by != now->columns[i].by)
+			return true;
+	return false;
+}
+
+/* ERR_SCHEMA: the definition has to follow a table, which may have no change to
+ * say so. A column that is gone is left to the stream. */
+static int check_idle(struct capture_handle *h, const struct altered_table *now,
+		      struct err *e)
+{
+	int error = 0;
+
+	for (size_t i = 0; i < h->setup.n_tables && !error; i++) {
+		struct schema_table schema = h->schemas[i];
+
+		if (is_redefined(&h->altered[i], &now[i]))
+			error = pg_schema_read(&h->side, h->schemas[i].path,
+					       &h->look_arena, &schema, e);
+		if (error == ERR_NOTFOUND)
+			error = 0;
+		else if (!error &&
+			 !pg_schema_match(&schema, &h->setup.tables[i], NULL))
+			error = pg_relation_check_idle(&h->spec, i, &schema, e);
+	}
+	return error;
+}
+
+/* The changes from before the ALTER are read first. */
+static bool has_passed_change(struct capture_handle *h)
+{
+	if (!h->changed_lsn)
+		(void)pg_session_number(
+			&h->side, "select pg_current_wal_flush_lsn() - '0/0'",
+			&h->changed_lsn, NULL);
+	if (!h->changed_lsn || h->passed_lsn < h->changed_lsn)
+		return false;
+	h->changed_lsn = 0;
+	return true;
+}
+
 int pg_capture_look_altered(struct capture_handle *h, struct err *e)
 {
 	const struct altered_spec spec = altered_of(h);
@@ -170,7 +217,15 @@ int pg_capture_look_altered(struct capture_handle *h, struct err *e)
 		return 0;
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
 		error = look_at(h, i, &now[i], e);
-	if (!error)
+	if (error)
+		return error;
+	struct err why = {0};
+
+	error = check_idle(h, now, &why);
+	if (!error) {
 		h->altered_sum = sum;
-	return error;
+		h->changed_lsn = 0;
+	}
+	return error == ERR_SCHEMA && has_passed_change(h) ? err_copy(e, &why)
+							   : 0;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/origin.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/types.h"
 
@@ -168,7 +169,10 @@ static int match_fields(const struct pgoutput_message *m,
 
 	for (size_t i = 0; i < t->table->n_fields && !error; i++)
 		error = match_field(m, spec, use, i, e);
-	use->is_doubtful |= t->stops_at_news && has_unknown(m, t);
+	/* The message says nothing of defaults and NOT NULL, which events do.
+	 */
+	use->is_doubtful |=
+		t->stops_at_news && (has_unknown(m, t) || t->side->origin);
 	for (size_t i = 0; i < use->n_told; i++)
 		use->has_hole |= use->places[i] == RELATION_NONE;
 	return error;
@@ -221,12 +225,11 @@ static int settle_types(const struct relation_use *use,
 }
 
 /* What the stream tells may be how wide it was before the capture began. */
-static int settle_width(const struct relation_use *use,
-			const struct relation_spec *spec,
+static int settle_width(const struct relation_spec *spec, size_t table,
 			const struct schema_table *now, struct err *e)
 {
-	const struct connector_table *t = &spec->tables[use->table];
-	const struct schema_table *was = &spec->schemas[use->table];
+	const struct connector_table *t = &spec->tables[table];
+	const struct schema_table *was = &spec->schemas[table];
 
 	for (size_t i = 0; i < t->table->n_fields && stops_at_width(t); i++) {
 		const char *name = t->side->columns[i];
@@ -239,6 +242,49 @@ static int settle_width(const struct relation_use *use,
 				was->path, name, a->native);
 	}
 	return 0;
+}
+
+static int settle_nulls(const struct connector_table *t,
+			const struct schema_table *now, struct err *e)
+{
+	int error = 0;
+
+	for (size_t i = 0; i < t->side->n_declared && !error; i++) {
+		const struct schema_column *c =
+			pg_schema_find(now, t->side->columns[i]);
+
+		if (c)
+			error = origin_check_null(t, i, c->is_nullable,
+						  c->preset, e);
+	}
+	return error;
+}
+
+static int is_new(const struct schema_table *now, const char *column,
+		  struct err *e)
+{
+	return err_about_news(e,
+			      err_set(e, ERR_SCHEMA,
+				      "table %s: column %s is new", now->path,
+				      column),
+			      now->path, column);
+}
+
+int pg_relation_check_idle(const struct relation_spec *spec, size_t table,
+			   const struct schema_table *now, struct err *e)
+{
+	const struct connector_table *t = &spec->tables[table];
+
+	if (!t->stops_at_news || !t->stops_when_idle)
+		return 0;
+	/* The width first: the next start no longer knows what it was. */
+	int error = settle_width(spec, table, now, e);
+
+	for (size_t i = 0; i < now->n && !error; i++)
+		if (!now->columns[i].is_generated &&
+		    is_unknown(t, now->columns[i].name))
+			error = is_new(now, now->columns[i].name, e);
+	return error ? error : settle_nulls(t, now, e);
 }
 
 /* One that came and went again is no news. */
@@ -258,12 +304,7 @@ static int settle_news(struct relation_use *use,
 		if (there && there->is_generated)
 			continue;
 		if (there)
-			return err_about_news(
-				e,
-				err_set(e, ERR_SCHEMA,
-					"table %s: column %s is new", now->path,
-					c.name),
-				now->path, c.name);
+			return is_new(now, c.name, e);
 		use->has_lost = true;
 	}
 	return 0;
@@ -332,7 +373,9 @@ void pg_relation_settle(struct relation *r, struct relation_use *use,
 	if (!error)
 		error = settle_news(use, spec, m, now, &why);
 	if (!error)
-		error = settle_width(use, spec, now, &why);
+		error = settle_width(spec, use->table, now, &why);
+	if (!error)
+		error = settle_nulls(&spec->tables[use->table], now, &why);
 	if (!error)
 		fill_holes(use, spec, now);
 	if (error)

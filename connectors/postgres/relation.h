@@ -73,6 +73,11 @@ void pg_relation_settle(struct relation *r, struct relation_use *use,
 			const struct relation_spec *spec,
 			const struct pgoutput_message *m,
 			const struct schema_table *now);
+/* ERR_SCHEMA: since the capture began (was), a column of the table has become
+ * wider, is new, or is declared otherwise than events say. For a table that has
+ * no change to show it. */
+int pg_relation_check_idle(const struct relation_spec *spec, size_t table,
+			   const struct schema_table *now, struct err *e);
 /* Why no row of it can be told, see above. */
 void pg_relation_refuse(struct relation *r, const struct err *why);
 /* NULL: the stream has not described it. */

@@ -76,6 +76,9 @@ struct connector_table {
 	bool stops_at_news;
 	/* But not at a widened one. */
 	bool is_width_free;
+	/* And also where no change follows the ALTER: the sync adopts a changed
+	 * table by itself. */
+	bool stops_when_idle;
 	/* Capture: the log of the cluster takes no large values apart from
 	 * their rows yet: all of a row has to stand in one entry. */
 	bool is_one_piece;

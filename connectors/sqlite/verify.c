@@ -2,6 +2,7 @@
  * again whenever the schema of the file has changed. */
 #include <strings.h>
 
+#include "connectors/origin.h"
 #include "connectors/sqlite/capture.h"
 
 int sqlite_verify_open(struct capture_handle *h, struct captured *t,
@@ -101,10 +102,15 @@ static int look_for_news(const struct captured *t, const struct table *table,
 
 		if (t->ct.table->fields[i]->is_retired || t->ct.is_width_free)
 			continue;
-		if (strcasecmp(sqlite_table_column(table, name)->declared,
-			       t->declared[i]) != 0)
+		const struct table_column *c = sqlite_table_column(table, name);
+
+		if (strcasecmp(c->declared, t->declared[i]) != 0)
 			return sqlite_captured_changed(
 				t, e, "it has a new type, column", name);
+		if (origin_check_null(&t->ct, i,
+				      c->is_nullable && c->key_place == 0,
+				      c->preset, e))
+			return ERR_SCHEMA;
 	}
 	return 0;
 }

@@ -287,6 +287,8 @@ static void know_types(struct arena *arena, const struct evolve_side *s,
 					       sizeof *side->declared[i]);
 		side->declared[i]->native =
 			lend(c->declared ? c->declared : c->native);
+		side->declared[i]->preset = lend(c->preset);
+		side->declared[i]->is_nullable = c->is_nullable;
 	}
 }
 

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -91,7 +92,10 @@ static int answer_case(struct evolver *v, const struct evolver_question *q,
 {
 	struct evolver_case *c = find_case(v, q->was->id);
 
-	if (!c || (c->state == CASE_DONE && now_us >= c->due_us)) {
+	/* What was done for one column has not made another one wider. */
+	if (!c ||
+	    (c->state == CASE_DONE &&
+	     (now_us >= c->due_us || strcmp(c->column, q->column) != 0))) {
 		want_case(v, q);
 		return 0;
 	}
