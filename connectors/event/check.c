@@ -2,6 +2,7 @@
 #include "connectors/event/cell.h"
 #include "connectors/event/maker.h"
 #include "connectors/event/put.h"
+#include "proto/keyless.h"
 
 enum { NAMES_MAX = 5 };
 
@@ -120,6 +121,16 @@ static void check_loss(const struct layout *l, size_t loss,
 	value_buf_free(&names);
 }
 
+static void check_keyless(const struct style *s, const struct layout *l,
+			  struct connector_findings *out)
+{
+	if (s->format == FORMAT_ROW && keyless_is(l->table->table))
+		connector_find(out, false, l->table->side->table, NULL,
+			       "it has no key, and format row omits the old "
+			       "row: readers cannot tell which row was updated "
+			       "or deleted; use format debezium");
+}
+
 static void check_style(const struct style *s, struct connector_findings *out)
 {
 	if (!s->has_truncates) {
@@ -235,8 +246,10 @@ void event_check(const struct option_source *options,
 	}
 	check_style(&m->style, out);
 	check_topics(m, out);
-	for (size_t i = 0; i < setup.n_tables; i++)
+	for (size_t i = 0; i < setup.n_tables; i++) {
+		check_keyless(&m->style, &m->layouts[i], out);
 		for (size_t k = 0; k < sizeof losses / sizeof losses[0]; k++)
 			check_loss(&m->layouts[i], k, out);
+	}
 	event_close(m);
 }

@@ -399,6 +399,8 @@ static int tell(struct work *w, char op, struct bytes key, struct bytes other)
 	if (put_steps(w))
 		return ERR_DATA;
 	first->value = take(w);
+	if (keyless_is(w->row->table->table))
+		return 0; /* a tombstone without a key deletes nothing */
 	if (is_flat_delete ? s->deletes == DELETES_BOTH
 			   : op == 'd' && s->has_tombstones)
 		add_message(w, true);

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/span.h"
+#include "proto/keyless.h"
 #include "proto/limits.h"
 
 enum {
@@ -178,7 +179,7 @@ void pg_spans_choose(struct capture_handle *h, struct position_table *at)
 	forget_spans(s);
 	h->load.is_apart = false;
 	if (!f->table->may_span || f->schema->kind != 'r' ||
-	    f->schema->is_inherited)
+	    f->schema->is_inherited || keyless_is(f->table->table))
 		return;
 	s->n_rows = (uint32_t)span_rows(h);
 	s->is_on = h->load.is_apart = s->n_rows > 0;

@@ -262,6 +262,7 @@ int sqlite_capture_start(struct capture_handle *h, struct bytes position,
 	sqlite_db_call(&h->db, 0);
 	sqlite_position_free(&h->at);
 	sqlite_probe_clear(h);
+	sqlite_keyless_clear(&h->keyless);
 	h->is_started = false;
 	int rc = take_position(h, position, e);
 	if (rc == 0)

@@ -6,6 +6,8 @@
 #include "cluster/core/command.h"
 #include "cluster/core/definition.h"
 #include "node/run/runner_task.h"
+#include "node/task/apply_keyless.h"
+#include "proto/keyless.h"
 
 /* The state's disk stands still: better a row in the letters than one written
  * out of its order. */
@@ -220,6 +222,22 @@ static bool is_referred(const struct ledger_letter *l,
 	       change_op_of(value_read_bytes(&in)) == CHANGE_DELETE;
 }
 
+/* Reads the chain of a waiting letter. False: a replay would be refused again,
+ * because identical rows of a table without a key are left over. */
+static bool read_chain(struct waiting_read *r, const struct kv *kv,
+		       const struct ledger_letter *l)
+{
+	const struct catalog_table *table =
+		catalog_table(r->t->spec.catalog, l->table_id);
+	struct ledger_place end = end_of(l);
+
+	end.wants_history = keyless_is(table->table);
+	r->changes.len = 0;
+	ledger_replay(kv, &end, &r->changes);
+	return !end.wants_history || l->code != ERR_DATA ||
+	       keyless_surplus(value_buf_view(&r->changes)) == 0;
+}
+
 static void read_waiting(const struct kv *kv, void *ctx)
 {
 	struct waiting_read *r = ctx;
@@ -228,11 +246,9 @@ static void read_waiting(const struct kv *kv, void *ctx)
 
 	while (i++ < WAITING_SCAN && ledger_next_letter(kv, r->from_id, &l)) {
 		r->from_id = l.id + 1;
-		if (tell_rule(r, kv, &l) || !does_wait(r->t, kv, &l))
+		if (tell_rule(r, kv, &l) || !does_wait(r->t, kv, &l) ||
+		    !read_chain(r, kv, &l))
 			continue;
-		r->changes.len = 0;
-		const struct ledger_place end = end_of(&l);
-		ledger_replay(kv, &end, &r->changes);
 		r->take(r->arg,
 			&(struct task_waiting){
 				.id = l.id,
