@@ -2,7 +2,10 @@
  * whatever its table calls its own: a serial, or that key and the day by which
  * it is partitioned. Whether an index stands behind that, the check of its
  * connection says, with the statement that makes one. */
+#include <string.h>
+
 #include "node/define/table_inner.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 static bool is_of_source_key(const struct table_field *f)
@@ -89,10 +92,132 @@ static void check_written(struct table_work *w, const struct table_field *f)
 			    "it");
 }
 
+/* -- without any key ------------------------------------------------------- */
+static bool is_sql_database(const struct connector *k)
+{
+	return k->kind != NATIVE_NONE && !k->traits.wants_events;
+}
+
+/* The first side that cannot do without a key; NULL: all can. A target of
+ * events can, unless it keeps the current rows. */
+static const struct table_side *find_key_user(const struct table_work *w)
+{
+	for (size_t i = 0; i < w->n_sides; i++) {
+		const struct connector *k = w->sides[i].connection->connector;
+
+		if (!is_sql_database(k) &&
+		    (i == 0 || !k->traits.wants_events || k->read.open))
+			return &w->sides[i];
+	}
+	return NULL;
+}
+
+static bool is_keyless(const struct table_work *w)
+{
+	return !w->sync->is_two_way && w->c->env->level >= LEVEL_KEYLESS &&
+	       table_count_keys(&w->sides[0].schema) == 0 &&
+	       w->text->n_keys == 0 && !find_key_user(w);
+}
+
+static void put_yaml_name(struct line *l, const char *name)
+{
+	const bool is_plain = name[strspn(name, "abcdefghijklmnopqrstuvwxyz"
+						"ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+						"0123456789_.")] == '\0';
+
+	line_put(l, "%s", is_plain ? "" : "\"");
+	for (; *name; name++)
+		line_put(l, "%s%c", strchr("\"\\", *name) ? "\\" : "", *name);
+	line_put(l, "%s", is_plain ? "" : "\"");
+}
+
+/* A sync of this table alone, from the first side to the others. */
+static void put_one_way(struct line *l, const struct table_work *w)
+{
+	line_put(l, "{ from: %s, to: [", w->sides[0].name);
+	for (size_t i = 1; i < w->n_sides; i++)
+		line_put(l, "%s%s", i > 1 ? ", " : "", w->sides[i].name);
+	line_put(l, "], tables: [{ ");
+	for (size_t i = 0; i < w->n_sides; i++) {
+		const struct table_side *s = &w->sides[i];
+
+		line_put(l, "%s%s: ", i ? ", " : "", s->name);
+		put_yaml_name(l, s->lacks ? s->lacks : s->schema.table);
+	}
+	line_put(l, " }] }");
+}
+
+static void put_way_out(struct line *l, const struct table_work *w)
+{
+	const struct table_side *user = find_key_user(w);
+
+	if (user && user != w->sides && !w->sync->is_two_way)
+		line_put(l, "; %s needs one", user->name);
+	if (user)
+		return;
+	if (w->c->env->level < LEVEL_KEYLESS) {
+		line_put(l, "; one way needs none once all nodes are upgraded");
+	} else if (w->sync->is_two_way) {
+		line_put(l,
+			 "; or replicate it one way, in a sync of its own: '");
+		put_one_way(l, w);
+		line_put(l, "'");
+	} else if (w->text->n_keys) {
+		line_put(l, "; or leave 'key' out, to replicate whole rows");
+	}
+}
+
+bool table_may_lack_key(struct table_work *w, const struct table_side *s)
+{
+	struct line l = {0};
+
+	if (is_keyless(w))
+		return true;
+	table_report(w, s->node->place, PROBLEM_KEY,
+		     "table '%.64s' of '%.64s' has no primary key",
+		     s->schema.table, s->name);
+	line_put(&l, "rows cannot be told apart without one: give it a primary "
+		     "key, or a unique index over columns that are NOT NULL");
+	put_way_out(&l, w);
+	config_problem_note(w->c->problems, "%s", l.text);
+	return false;
+}
+
+/* A load replaces all rows of the target, so none may be kept there. */
+static const char *find_key_need(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		if (t->sides[i]->n_constants)
+			return "a column with a constant";
+		if (t->sides[i]->n_holds)
+			return "'holds'";
+		if (t->sides[i]->keeps_left)
+			return "keeping rows that leave 'where'";
+	}
+	return t->keeps_deleted ? "'deletes: keep'" : NULL;
+}
+
+void table_check_keyless(struct table_work *w,
+			 const Synod__Definition__Table *t)
+{
+	const struct table_side *s = &w->sides[0];
+	const char *need = keyless_is(t) ? find_key_need(t) : NULL;
+
+	if (!need)
+		return;
+	table_report(w, s->node->place, PROBLEM_KEY,
+		     "table '%.64s' of '%.64s' has no primary key",
+		     s->schema.table, s->name);
+	config_problem_note(w->c->problems,
+			    "%s needs one: give it a primary key, or a unique "
+			    "index over columns that are NOT NULL",
+			    need);
+}
+
 void table_adopt_key(struct table_work *w)
 {
 	if (w->sync->is_two_way || w->c->env->level < LEVEL_SITES ||
-	    !is_key_paired(w))
+	    (!is_key_paired(w) && !is_keyless(w)))
 		return;
 	for (size_t i = 0; i < w->n_fields; i++)
 		check_written(w, &w->fields[i]);

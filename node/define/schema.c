@@ -460,7 +460,7 @@ static const struct config_field sync_fields[] = {
 	 .kind = FIELD_LIST,
 	 .doc = "What is synced: names, or { crm: public.customer, shop: "
 		"customers } where they differ; all: every table that all "
-		"sides have, now or later. A table without a primary key is "
+		"sides have, now or later. A table that cannot take part is "
 		"named in the plan then and left out.",
 	 .is_required = true,
 	 ITEMS(define_sync, tables, define_table, node),

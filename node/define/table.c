@@ -351,5 +351,6 @@ Synod__Definition__Table *compile_table(struct compile *c,
 	if (w.is_bad)
 		return NULL;
 	out->keeps_deleted = define_keeps_deleted(s, t);
-	return out;
+	table_check_keyless(&w, out);
+	return w.is_bad ? NULL : out;
 }

@@ -330,16 +330,7 @@ static void report_key(struct table_work *w, const struct table_side *s)
 
 bool table_has_key(struct table_work *w, const struct table_side *s)
 {
-	if (table_count_keys(&s->schema) > 0)
-		return true;
-	table_report(w, s->node->place, PROBLEM_KEY,
-		     "table '%.64s' of '%.64s' has no primary key",
-		     s->schema.table, s->name);
-	config_problem_note(w->c->problems,
-			    "rows cannot be told apart without one: give it a "
-			    "primary key, or a unique index over columns that "
-			    "are NOT NULL");
-	return false;
+	return table_count_keys(&s->schema) > 0 || table_may_lack_key(w, s);
 }
 
 void table_find_key(struct table_work *w)

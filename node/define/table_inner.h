@@ -95,6 +95,12 @@ void table_declare_fit(struct table_work *w, Synod__Definition__Table *t);
 /* The columns of a one-way copy that hold its source's key are its key from
  * here on. */
 void table_adopt_key(struct table_work *w);
+/* Side s has no key. True: the table is replicated by whole rows
+ * (proto/keyless.h). Otherwise the reason is reported, with a way out. */
+bool table_may_lack_key(struct table_work *w, const struct table_side *s);
+/* Reports what such a table cannot be combined with. */
+void table_check_keyless(struct table_work *w,
+			 const Synod__Definition__Table *t);
 
 /* -- refers.c ------------------------------------------------------- */
 /* What Side.columns has of the field: with its refers_to, where the column can
@@ -138,7 +144,7 @@ struct table_field *table_make_field(struct table_work *w,
 bool table_is_taken(const struct table_work *w, size_t side,
 		    const struct connector_column *column);
 size_t table_count_keys(const struct connector_schema *schema);
-/* Has it a primary key? If not, that is reported. */
+/* Has it a key, or does it need none? If not, that is reported. */
 bool table_has_key(struct table_work *w, const struct table_side *s);
 /* The key is the primary key on every side. */
 void table_find_key(struct table_work *w);
