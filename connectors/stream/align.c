@@ -1,5 +1,7 @@
 #include "connectors/stream/align.h"
 
+#include "proto/level.h"
+
 size_t align_place(const struct capture_setup *setup, uint32_t table_id)
 {
 	size_t i = 0;
@@ -9,6 +11,27 @@ size_t align_place(const struct capture_setup *setup, uint32_t table_id)
 	return i;
 }
 
+/* A table without a load has no key in its position. One that was paused for
+ * uncaptured writes gets this one, until it is resumed. */
+static const uint8_t paused_with_misses[] = {1};
+
+static bool has_pending_misses(const struct position_table *at)
+{
+	return at->state == POSITION_FOLLOWED && at->key_len > 0;
+}
+
+/* With a load declared by now it is resynchronized, which also brings deletes.
+ * Without one it goes on from here. */
+static void resume_with_misses(struct position_table *at,
+			       const struct connector_table *t)
+{
+	position_reach(at, (struct bytes){0});
+	if (!t->wants_load)
+		return;
+	at->state = POSITION_LOADED;
+	at->heal = POSITION_HEALING;
+}
+
 /* A table that is new, or whose rows are wanted once more: those of one that
  * heals are told by that. */
 static void align_table(struct position_tables *p,
@@ -16,6 +39,8 @@ static void align_table(struct position_tables *p,
 {
 	struct position_table *at = position_find(p, t->table->id);
 
+	if (at && has_pending_misses(at))
+		resume_with_misses(at, t);
 	if (!at && connector_is_put_back(t)) {
 		at = position_put(p, t->table->id, POSITION_LOADED);
 		at->load = t->side->load;
@@ -44,11 +69,17 @@ static void align_table(struct position_tables *p,
 /* What the table misses while it is paused is found when it comes back. A load
  * that was under way, or was about to be, begins anew in front of that: changes
  * were told, and came from the others, before it. False: it was begun without a
- * load. */
-static bool rest_table(struct position_table *at)
+ * load, and nothing is kept of it. */
+static bool rest_table(struct position_table *at, uint32_t level)
 {
-	if (at->state == POSITION_FOLLOWED)
-		return false;
+	if (at->state == POSITION_FOLLOWED) {
+		if (at->is_missed && level >= LEVEL_UNCAPTURED)
+			position_reach(
+				at, (struct bytes){paused_with_misses,
+						   sizeof paused_with_misses});
+		at->is_missed = false;
+		return has_pending_misses(at);
+	}
 	if (at->state == POSITION_LOADING || !position_heals(at)) {
 		position_reach(at, (struct bytes){0});
 		at->is_missed = false;
@@ -65,9 +96,9 @@ void align_tables(struct position_tables *p, const struct capture_setup *setup)
 {
 	for (size_t i = p->n; i-- > 0;) {
 		struct position_table *at = &p->list[i];
-		bool is_kept =
-			align_place(setup, at->id) < setup->n_tables ||
-			(capture_is_paused(setup, at->id) && rest_table(at));
+		bool is_kept = align_place(setup, at->id) < setup->n_tables ||
+			       (capture_is_paused(setup, at->id) &&
+				rest_table(at, setup->level));
 		if (!is_kept)
 			position_drop(p, i);
 	}

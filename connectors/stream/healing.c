@@ -12,13 +12,20 @@ int healing_begin(struct position_table *t, const struct capture_setup *setup,
 	size_t place = align_place(setup, t->id);
 	bool is_paused = place == setup->n_tables;
 
-	if (is_paused && t->state == POSITION_FOLLOWED)
+	if (is_paused && t->state == POSITION_FOLLOWED) {
+		/* An older source must not win when it is resumed: align.c. */
+		if (how != POSITION_HEALING) {
+			t->is_missed = false;
+			position_reach(t, (struct bytes){0});
+		}
 		return 0;
+	}
 	if (!is_paused && !setup->tables[place].wants_load)
 		return err_set_about(
 			e, ERR_SCHEMA, name, NULL,
-			"table %s: changes of it were missed, and are not "
-			"brought, as it was begun without a load",
+			"table %s: changes of it were missed; to bring them, "
+			"remove `load: none` from the sync before you resume "
+			"it",
 			name);
 	position_renew(t);
 	t->member = 0;

@@ -72,6 +72,11 @@ bool capture_halt_begin(struct capture *c, const struct err *e)
 	struct capture_halt *h = &c->halt;
 	int64_t now_us = capture_now(c);
 
+	/* A gap of a table without a load is no change of its schema. */
+	if (named && c->is_gap && c->handle &&
+	    catalog_is_load_off(
+		    catalog_table(c->spec->catalog, named->table->id)->sync))
+		return false;
 	if (named)
 		named = next_form(c, named->side->table, e, NULL);
 	if (!named)
