@@ -66,6 +66,20 @@ static enum rows rows_of_table(const struct search *s,
 	return ROWS_MAYBE;
 }
 
+/* A side joins a table in which the rules of columns decide. */
+static bool is_joined_with_rules(const Synod__Definition__Sync *sync,
+				 const Synod__Definition__Table *was,
+				 const Synod__Definition__Table *t)
+{
+	bool has_new_side = false, has_rules = false;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		has_new_side |= !lookup_side(was, t->sides[i]->connection_id);
+	for (size_t i = 0; i < t->n_fields; i++)
+		has_rules |= initial_is_ruled(sync, t->fields[i]);
+	return has_new_side && has_rules;
+}
+
 /* Of a table that is loaded again, or put back, the plan tells elsewhere. */
 static enum rows rows_of_sync(const struct search *s,
 			      const Synod__Definition__Sync *sync)
@@ -76,8 +90,11 @@ static enum rows rows_of_sync(const struct search *s,
 
 	for (size_t i = 0; i < sync->n_tables && most != ROWS_SEEN; i++) {
 		const Synod__Definition__Table *t = sync->tables[i];
-		if (t->inventory_id || lookup_table(old, t->id) ||
-		    lookup_table_named(old, t->name))
+		const Synod__Definition__Table *was = lookup_table(old, t->id);
+
+		if (t->inventory_id ||
+		    (was ? !is_joined_with_rules(sync, was, t)
+			 : lookup_table_named(old, t->name) != NULL))
 			continue;
 		const enum rows rows = rows_of_table(s, t);
 		most = rows > most ? rows : most;
