@@ -211,7 +211,8 @@ static int take_lock(struct duck *d, struct err *e)
 		return errno == EWOULDBLOCK ? tell_holder(d, we, e)
 					    : fail(d, strerror(errno), e);
 	/* On a full disk it goes without the name. */
-	(void)dprintf(d->lock_fd, "%s\n", we);
+	if (!d->is_read_only)
+		(void)dprintf(d->lock_fd, "%s\n", we);
 	return 0;
 }
 

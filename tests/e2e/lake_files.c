@@ -131,7 +131,7 @@ void test_ordeal_of_a_folder(void **state)
 /* The ports of SeaweedFS behind that of S3. */
 enum { MASTER = 1, VOLUME, FILER, RPC };
 
-static void refuse_key_that_only_reads(struct rig *r)
+static void plan_with_key_that_only_reads(struct rig *r)
 {
 	char words[TEXT_BYTES];
 
@@ -160,7 +160,7 @@ static void give_keys(void *ctx, struct rig *r)
 			 "tester >secrets/id && printf s3cret >secrets/key && "
 			 "printf reader >secrets/reader",
 			 fleet_data(r->stage.fleet, i));
-	refuse_key_that_only_reads(r);
+	plan_with_key_that_only_reads(r);
 }
 
 /* What is new is copied to the folder, by another door than that of S3. */
