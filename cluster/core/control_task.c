@@ -123,6 +123,23 @@ void control_take_revision(struct control_turn *t,
 }
 
 /* -- tasks ----------------------------------------------------------------- */
+static void take_unpin(struct control_turn *t, const Synod__Command__Assign *in)
+{
+	struct control_note note = {.type = "task_unpinned",
+				    .time_us = in->time_us};
+	char name[CONTROL_TASK_NAME_MAX];
+
+	if (!tasks_find(&t->c->tasks, in->task_id)) {
+		control_refuse(t, ERR_NOTFOUND, "there is no such task");
+		return;
+	}
+	tasks_pin(&t->c->tasks, t->kv, t->c->catalog, in->task_id, 0);
+	t->changed |= CONTROL_CHANGED_TASKS;
+	control_say(t, &note, "%s%s%s",
+		    task_name(t->c->catalog, in->task_id, name, sizeof(name)),
+		    in->author[0] ? " by " : "", in->author);
+}
+
 void control_take_assign(struct control_turn *t,
 			 const Synod__Command__Assign *in)
 {
@@ -131,6 +148,10 @@ void control_take_assign(struct control_turn *t,
 	char name[CONTROL_TASK_NAME_MAX], old[LIMIT_NAME_BYTES + 8] = "";
 	struct control_member m;
 
+	if (in->unpins) {
+		take_unpin(t, in);
+		return;
+	}
 	if (!tasks_take_assign(&t->c->tasks, t->kv, t->index, in)) {
 		control_refuse(
 			t, ERR_CHANGED,
@@ -139,6 +160,9 @@ void control_take_assign(struct control_turn *t,
 	}
 	if (catalog_has_book(t->c->catalog, task_connection(in->task_id)))
 		tasks_take_along(&t->c->tasks, t->kv, t->index, in);
+	if (in->pins)
+		tasks_pin(&t->c->tasks, t->kv, t->c->catalog, in->task_id,
+			  in->node_id);
 	t->changed |= CONTROL_CHANGED_TASKS;
 	if (from && control_member(t->kv, from, &m))
 		snprintf(old, sizeof(old), " from %s", m.name);

@@ -217,6 +217,22 @@ static bool follows_capture(const struct placing *p, const struct task *t)
 	return task_kind(t->id) == TASK_APPLY && is_tied(p, t);
 }
 
+/* A task that had to leave the node to which it is pinned. */
+static void return_to_pin(struct placing *p, const struct task *t)
+{
+	if (!t->pinned_id || t->pinned_id == t->node_id ||
+	    follows_capture(p, t) ||
+	    reach_of(p->in, t->pinned_id, task_connection(t->id)) != REACH_YES)
+		return;
+	for (size_t i = 0; i < p->in->n_nodes; i++) {
+		struct seat *s = &p->seats[i];
+
+		if (s->node->id == t->pinned_id && s->is_open &&
+		    !s->node->is_full)
+			move_task(p, t, s, "pinned");
+	}
+}
+
 /* -- balance --------------------------------------------------------------- */
 /* The task of a node that the least loaded one takes best: with a connection
  * that it has already, else the first. Only where it surely gets through. */
@@ -231,7 +247,7 @@ task_to_give(const struct placing *p, const struct seat *from, struct seat **to)
 		uint32_t connection = task_connection(t->id);
 
 		if (t->node_id != from->node->id || best_is_warm ||
-		    follows_capture(p, t))
+		    t->pinned_id || follows_capture(p, t))
 			continue;
 		struct seat *s = seat_find(p, connection, REACH_YES);
 		if (!s || s->node->is_full ||
@@ -289,7 +305,10 @@ size_t placement_moves(const struct placement_input *in,
 	for (size_t i = 0; i < in->tasks->n; i++)
 		if (follows_capture(&p, &in->tasks->list[i]))
 			join_capture(&p, &in->tasks->list[i]);
-	if (p.n_moves == 0 && is_calm(in))
+	const bool is_settled = p.n_moves == 0 && is_calm(in);
+	for (size_t i = 0; is_settled && i < in->tasks->n; i++)
+		return_to_pin(&p, &in->tasks->list[i]);
+	if (is_settled && p.n_moves == 0)
 		balance_seats(&p);
 	free(p.seats);
 	CHECK(p.n_moves <= in->tasks->n);

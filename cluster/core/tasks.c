@@ -12,12 +12,12 @@
  * i64 reported_us, u64 applied, u64 upto, u64 lag p50, u64 lag p99, u64 rows,
  * i64 checkpoint_us, u64 born index, u64 detect_us, u64 elect_us, u64
  * first_change_us, u64 begun index, twice u16 length and text: text, hint;
- * where safe_upto or the ceiling is not 0, u64 safe_applied and u64 safe_upto;
- * where the ceiling is not 0, that as u64. */
+ * then, up to the last one that is not 0, u64 each: safe_applied with
+ * safe_upto, ceiling, pinned node. */
 enum {
 	TASK_HEAD = 128,
 	TASK_TAIL = 16,
-	TASK_BYTES = TASK_HEAD + 4 + 2 * TASK_TEXT_MAX + TASK_TAIL + 8,
+	TASK_BYTES = TASK_HEAD + 4 + 2 * TASK_TEXT_MAX + TASK_TAIL + 16,
 	TASK_KEY = 5,
 };
 
@@ -123,13 +123,17 @@ static void task_put(const struct kv *kv, const struct task *t)
 	put_u64(buf + 120, t->begun_index);
 	size_t at = key_text_write(buf, TASK_HEAD, t->text);
 	at = key_text_write(buf, at, t->hint);
-	if (t->safe_upto || t->ceiling) {
+	if (t->safe_upto || t->ceiling || t->pinned_id) {
 		put_u64(buf + at, t->safe_applied);
 		put_u64(buf + at + 8, t->safe_upto);
 		at += TASK_TAIL;
 	}
-	if (t->ceiling) {
+	if (t->ceiling || t->pinned_id) {
 		put_u64(buf + at, t->ceiling);
+		at += 8;
+	}
+	if (t->pinned_id) {
+		put_u64(buf + at, t->pinned_id);
 		at += 8;
 	}
 	key_put(kv, key_of_u32(KEY_TASK, t->id), (struct bytes){buf, at});
@@ -163,6 +167,8 @@ static void task_read(struct bytes v, struct task *t)
 	}
 	if (v.len >= at + TASK_TAIL + 8)
 		t->ceiling = get_u64(v.data + at + TASK_TAIL);
+	if (v.len >= at + TASK_TAIL + 16)
+		t->pinned_id = get_u64(v.data + at + TASK_TAIL + 8);
 }
 
 /* -- what the owners say --------------------------------------------------- */
@@ -204,6 +210,24 @@ void tasks_take_along(struct tasks *t, const struct kv *kv, uint64_t index,
 		along.task_id = task->id;
 		along.expected_epoch = task->epoch;
 		CHECK(tasks_take_assign(t, kv, index, &along));
+	}
+}
+
+void tasks_pin(struct tasks *t, const struct kv *kv,
+	       const struct catalog *catalog, uint32_t task_id,
+	       uint64_t node_id)
+{
+	const uint32_t connection = task_connection(task_id);
+	const bool is_tied = catalog && catalog_has_book(catalog, connection);
+
+	for (size_t i = 0; i < t->n; i++) {
+		struct task *task = &t->list[i];
+
+		if (is_tied ? task_connection(task->id) != connection
+			    : task->id != task_id)
+			continue;
+		task->pinned_id = node_id;
+		task_put(kv, task);
 	}
 }
 

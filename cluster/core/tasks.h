@@ -59,6 +59,7 @@ struct task {
 	 * apply task reads no later entry, so a later checkpoint in its target
 	 * cannot come from this log (docs/why/rollback.md). */
 	uint64_t ceiling;
+	uint64_t pinned_id; /* the node where a person wants it; 0: any */
 };
 
 struct tasks_reach {
@@ -138,6 +139,11 @@ void tasks_forget_reach(struct tasks *t, const struct kv *kv,
  * are elsewhere go to that node, under the same epoch. */
 void tasks_take_along(struct tasks *t, const struct kv *kv, uint64_t index,
 		      const Synod__Command__Assign *c);
+/* Pins the task to a node, or to none (0). With a catalog in which its
+ * connection has a book, all tasks of that connection. */
+void tasks_pin(struct tasks *t, const struct kv *kv,
+	       const struct catalog *catalog, uint32_t task_id,
+	       uint64_t node_id);
 /* One command; false: refused, nothing changed. */
 bool tasks_take_assign(struct tasks *t, const struct kv *kv, uint64_t index,
 		       const Synod__Command__Assign *c);
@@ -145,7 +151,8 @@ bool tasks_take_checkpoint(struct tasks *t, const struct kv *kv, uint64_t index,
 			   const Synod__Command__Checkpoint *c);
 bool tasks_take_report(struct tasks *t, const struct kv *kv,
 		       const Synod__Command__TaskReport *c);
-/* It is no member any more: not drained, and not short of any connection. */
+/* It is no member any more: not drained, not short of any connection, and no
+ * task is pinned to it. */
 void tasks_forget_node(struct tasks *t, const struct kv *kv, uint64_t node_id);
 bool tasks_take_reach(struct tasks *t, const struct kv *kv,
 		      const Synod__Command__Reach *c);

@@ -178,6 +178,9 @@ void tasks_forget_node(struct tasks *t, const struct kv *kv, uint64_t node_id)
 		if (t->reach[i - 1].node_id == node_id)
 			reach_drop(t, kv, i - 1);
 	}
+	for (size_t i = 0; i < t->n; i++)
+		if (t->list[i].pinned_id == node_id)
+			tasks_pin(t, kv, NULL, t->list[i].id, 0);
 }
 
 /* -- what is paused -------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include "base/shell.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
+#include "proto/level.h"
 
 /* A table that was paused by itself stays so when its sync goes on. */
 static const char *find_paused_table(struct admin *admin,
@@ -76,6 +77,27 @@ static const char *refuse_move(struct admin *admin, const struct task *task,
 	return placement_refuse_move(&in, task->id, to->facts.id);
 }
 
+static void unpin_task(struct admin *admin, struct door_request *request,
+		       const struct task *task, const char *name)
+{
+	Synod__Command__Assign body;
+	char text[256];
+
+	if (!task->pinned_id) {
+		admin_refuse(request, ERR_REFUSED, "the task is not pinned",
+			     "synodctl sync list");
+		return;
+	}
+	synod__command__assign__init(&body);
+	body.task_id = task->id;
+	body.unpins = true;
+	body.author = admin_author(admin, request);
+	body.time_us = clock_wall_us(&admin->ground->clock);
+	snprintf(text, sizeof(text), "%.200s may be moved for balance again",
+		 name);
+	admin_do(admin, request, &body.base, text, "synodctl status");
+}
+
 void admin_move(struct admin *admin, struct door_request *request,
 		const Synod__Admin__Request *asked)
 {
@@ -85,6 +107,10 @@ void admin_move(struct admin *admin, struct door_request *request,
 	Synod__Command__Assign body;
 	char text[256];
 
+	if (task && in->unpins) {
+		unpin_task(admin, request, task, in->task);
+		return;
+	}
 	synod__command__assign__init(&body);
 	if (!task || !to) {
 		admin_refuse(request, ERR_NOTFOUND,
@@ -102,6 +128,7 @@ void admin_move(struct admin *admin, struct door_request *request,
 	body.node_id = to->facts.id;
 	body.expected_epoch = task->epoch;
 	body.reason = command_text("move");
+	body.pins = admin->ground->members.level >= LEVEL_PINS;
 	body.author = admin_author(admin, request);
 	body.time_us = clock_wall_us(&admin->ground->clock);
 	snprintf(text, sizeof(text), "%s runs on %s now%s", in->task, in->node,

@@ -124,11 +124,25 @@ static int move_task(struct ctl *c, struct moves *m)
 	return 0;
 }
 
+static int unpin_task(struct ctl *c)
+{
+	Synod__Admin__MoveRequest body;
+
+	if (c->options.to)
+		return ctl_usage(c, "give --to or --unpin, not both");
+	synod__admin__move_request__init(&body);
+	body.task = c->args[0];
+	body.unpins = true;
+	return act_run(c, &body.base, c->args[0], "unpinned");
+}
+
 static int run_move(struct ctl *c)
 {
 	struct moves m;
 	struct overview o = {0};
 	char effect[512];
+	if (c->options.is_unpin)
+		return unpin_task(c);
 	if (!c->options.to)
 		return ctl_usage(c, "where to? --to NODE");
 	int rc = moves_begin(c, &m);
@@ -156,7 +170,10 @@ static int run_move(struct ctl *c)
 }
 
 static const struct ctl_flag move_flags[] = {
-	OPTION_TEXT("to", 0, "NODE", to, "who shall own it"),
+	OPTION_TEXT("to", 0, "NODE", to, "the node that runs it from now on"),
+	OPTION_SWITCH(
+		"unpin", 0, is_unpin,
+		"leave it where it is, and let the balancer move it again"),
 	{.name = "wait",
 	 .kind = FLAG_DURATION,
 	 .value = "TIME",
@@ -171,11 +188,15 @@ const struct ctl_command command_sync_move = {
 	.verb = "move",
 	.args = "TASK",
 	.summary = "give a task to another node",
-	.detail = "Tasks: synodctl sync show NAME. It stays there until a "
-		  "reason moves it again.",
+	.detail =
+		"The task is pinned there until --unpin, another move, or the "
+		"removal of that node. While the node is down, drained, full "
+		"or cannot reach the connection, the task runs elsewhere; "
+		"then it returns. Tasks and pins: synodctl sync show NAME.",
 	.flags = move_flags,
 	.examples = {"synodctl sync move stock/paris/apply --to n2",
-		     "synodctl sync move berlin/capture --to n3 --wait --yes"},
+		     "synodctl sync move berlin/capture --to n3 --wait --yes",
+		     "synodctl sync move berlin/capture --unpin"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
 	.without_args = "which task?",

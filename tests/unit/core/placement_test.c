@@ -210,6 +210,39 @@ static void test_balance_moves_what_its_taker_is_warm_for(void **state)
 	assert_int_equal(moves[0].node_id, 2);
 }
 
+/* The first task is pinned to node 1. Gives where it moves; 0: it stays. */
+static uint64_t move_of_pinned(struct row row, const char *reason)
+{
+	struct placement_move moves[TASKS];
+	struct world w;
+
+	row.unreachable = row.unreachable ? row.unreachable : "";
+	world_make(&w, &row);
+	w.list[0].pinned_id = 1;
+	if (placement_moves(&w.in, moves) == 0 || moves[0].task_id != 1)
+		return 0;
+	assert_string_equal(moves[0].reason, reason);
+	return moves[0].node_id;
+}
+
+static void test_a_pinned_task_leaves_only_while_it_must(void **state)
+{
+#define MOVE(reason, ...) move_of_pinned((struct row){__VA_ARGS__}, reason)
+#define CALM .is_calm = true
+	assert_int_equal(MOVE("", .nodes = "WW", .owners = "111", CALM), 0);
+	assert_int_equal(MOVE("node_lost", .nodes = "LW", .owners = "1"), 2);
+	assert_int_equal(MOVE("drain", .nodes = "DW", .owners = "1"), 2);
+	assert_int_equal(MOVE("", .nodes = "LW", .owners = "2", CALM), 0);
+	assert_int_equal(MOVE("", .nodes = "DW", .owners = "2", CALM), 0);
+	assert_int_equal(MOVE("", .nodes = "FW", .owners = "2", CALM), 0);
+	assert_int_equal(MOVE("", .nodes = "WW", .owners = "2", CALM,
+			      .unreachable = "1 1 o"),
+			 0);
+	assert_int_equal(MOVE("", .nodes = "WW", .owners = "2"), 0);
+	assert_int_equal(MOVE("pinned", .nodes = "WW", .owners = "211", CALM),
+			 1);
+}
+
 /* The clock of another leader was ahead: that is calm again at some time. */
 static void test_clocks_may_differ(void **state)
 {
@@ -449,6 +482,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_rules),
+		cmocka_unit_test(test_a_pinned_task_leaves_only_while_it_must),
 		cmocka_unit_test(
 			test_a_tie_goes_to_the_node_that_has_the_connection),
 		cmocka_unit_test(test_balance_moves_what_its_taker_is_warm_for),
