@@ -158,6 +158,16 @@ groups:
             the clock of {{ $labels.side }} is wrong: the order of the sync
             decides its conflicts, not time
           runbook: synodctl events --type clock_off
+      # Targets have SynodTargetStuck.
+      - alert: SynodCaptureStalled
+        expr: >-
+          max by (task)
+          (max_over_time(synod_task_stalled_seconds{task=~".*/capture"}[2m])) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.task }} makes no progress"
+          runbook: synodctl status
       # While it tries again it is not blocked.
       - alert: SynodTaskBlocked
         expr: max by (task) (max_over_time(synod_task_blocked[1m])) == 1

@@ -54,7 +54,8 @@ static void measure_lag(const Synod__Admin__SyncInfo *s, struct flow *f)
 		const Synod__Admin__TaskInfo *t = s->tasks[i];
 		if (t->lag_p99_us + t->stuck_us > f->lag_us)
 			f->lag_us = t->lag_p99_us + t->stuck_us;
-		f->is_lag_known &= t->stuck_us || is_word(t->state, "running");
+		f->is_lag_known &= t->stuck_us ? is_word(t->kind, "apply")
+					       : is_word(t->state, "running");
 	}
 	if (is_idle(s))
 		f->lag_us = 0;
@@ -85,7 +86,7 @@ static void blame_task(const Synod__Admin__TaskInfo *t, struct flow *f)
 			   t->problem);
 	else if (t->stuck_us)
 		phrase_add(f->trouble, sizeof f->trouble,
-			   "%s does not get on: %s", t->name, t->phase_doing);
+			   "%s makes no progress: %s", t->name, t->phase_doing);
 	else
 		phrase_add(f->trouble, sizeof f->trouble, "%s is %s", t->name,
 			   t->state);

@@ -77,7 +77,8 @@ static void fill_load(struct overview *o, const struct runner_figures *f,
 					 f->heal_per_second);
 }
 
-/* Until its next owner tells of it, a task that was stuck is so still. */
+/* Until its next owner tells of it, a task that was stuck is so still; and so
+ * is one of which its owner tells nothing. */
 static void fill_moving(struct overview *o, const struct task *t,
 			Synod__Admin__TaskInfo *out)
 {
@@ -87,7 +88,8 @@ static void fill_moving(struct overview *o, const struct task *t,
 	if (!out->stuck_us)
 		return;
 	out->phase = command_text("open");
-	out->phase_doing = command_text("it begins anew");
+	out->phase_doing =
+		command_text("its node has not started it, or is not heard");
 }
 
 static void fill_progress(struct overview *o, const struct task *t,
@@ -116,7 +118,7 @@ static void fill_progress(struct overview *o, const struct task *t,
 	}
 	out->per_second = overview_is_halted(o) ? 0 : f.per_second;
 	fill_load(o, &f, out);
-	if (f.stuck.for_us) {
+	if (f.stuck.for_us && strcmp(out->state, "paused") != 0) {
 		out->phase = overview_text(o, "%s", f.stuck.phase);
 		out->phase_doing = overview_text(o, "%s", f.stuck.doing);
 		out->stuck_us = f.stuck.for_us;
@@ -125,6 +127,19 @@ static void fill_progress(struct overview *o, const struct task *t,
 		out->lag_p50_us = f.lag_p50_us;
 		out->lag_p99_us = f.lag_p99_us;
 	}
+}
+
+/* Whatever it has reported last, a task without progress does not run. */
+static void fill_stall(struct overview *o, Synod__Admin__TaskInfo *out)
+{
+	if (!out->stuck_us || strcmp(out->state, "running") != 0)
+		return;
+	out->state = command_text("stalled");
+	if (!out->problem[0])
+		out->problem = overview_text(
+			o, "no progress for %llu s: %s",
+			(unsigned long long)(out->stuck_us / 1000000),
+			out->phase_doing);
 }
 
 Synod__Admin__TaskInfo *overview_task_info(struct overview *o,
@@ -156,6 +171,10 @@ Synod__Admin__TaskInfo *overview_task_info(struct overview *o,
 			overview_text(o, "%s: %s", err_name(t->code), t->text);
 	out->hint = overview_text(o, "%s", t->hint);
 	out->since_us = t->assigned_us;
+	if (t->pinned_id)
+		out->pinned_node = command_text(
+			members_name(&o->admin->ground->members, t->pinned_id));
 	fill_progress(o, t, out);
+	fill_stall(o, out);
 	return out;
 }

@@ -12,7 +12,17 @@
 #include "proto/flow.h"
 
 /* As the default of `check sync`, and the alert SynodTargetStuck. */
-enum { STUCK_TOLD_US = 5 * 60 * 1000 * 1000 };
+enum { STUCK_CRITICAL_US = 5 * 60 * 1000 * 1000 };
+
+/* A capture is of all that its connection takes part in. */
+static const char *sync_of(const struct overview *o,
+			   const Synod__Admin__TaskInfo *t)
+{
+	const Synod__Admin__ConnectionInfo *k =
+		overview_connection(o, t->connection);
+
+	return !t->sync[0] && k && k->n_syncs ? k->syncs[0] : t->sync;
+}
 
 /* -- connections ----------------------------------------------------------- */
 
@@ -69,34 +79,38 @@ static void judge_connection(struct health *h, const struct overview *o,
 	free(nodes);
 }
 
-/* Not with the tasks, for `check sync` has bounds of its own. One that runs may
- * just be slow; one that is blocked is critical at once. */
+static void add_stall(struct health *h, const struct overview *o,
+		      const Synod__Admin__TaskInfo *t, enum health_level level)
+{
+	char next[HEALTH_NEXT_MAX] = "", took[OUTPUT_TEXT_MAX];
+
+	phrase_add(next, sizeof next, "synodctl sync show %s",
+		   SHELL_Q(sync_of(o, t)));
+	output_put_duration(t->stuck_us, took);
+	h->harm = HEALTH_HARM_FLOW;
+	health_add(h, level, HEALTH_STEP(t->hint, next),
+		   "%.100s has made no progress for %s: %.255s", t->name, took,
+		   t->code ? t->problem : t->phase_doing);
+}
+
+/* Not with the tasks, for `check sync` has bounds of its own. One that is
+ * blocked is critical at once. */
 static void judge_stuck(struct health *h, const struct overview *o,
 			const char *connection)
 {
 	const Synod__Admin__TaskInfo *worst = NULL;
-	char next[HEALTH_NEXT_MAX] = "", took[OUTPUT_TEXT_MAX];
 
 	for (size_t i = 0; i < o->all->n_tasks; i++) {
 		const Synod__Admin__TaskInfo *t = o->all->tasks[i];
 		if (strcmp(t->connection, connection) == 0 &&
 		    strcmp(t->state, "blocked") != 0 &&
-		    t->stuck_us > (worst ? worst->stuck_us : STUCK_TOLD_US))
+		    t->stuck_us > (worst ? worst->stuck_us : STUCK_CRITICAL_US))
 			worst = t;
 	}
 	if (!worst)
 		return;
-	phrase_add(next, sizeof next, "synodctl sync show %s",
-		   SHELL_Q(worst->sync));
-	output_put_duration(worst->stuck_us, took);
 	health_about(h, "connection %s", connection);
-	h->harm = HEALTH_HARM_FLOW;
-	health_add(h,
-		   strcmp(worst->state, "running") == 0 ? HEALTH_WARN
-							: HEALTH_CRITICAL,
-		   HEALTH_STEP(worst->hint, next),
-		   "%.100s has not got on for %s: %.255s", worst->name, took,
-		   worst->problem[0] ? worst->problem : worst->phase_doing);
+	add_stall(h, o, worst, HEALTH_CRITICAL);
 }
 
 /* -- tasks ----------------------------------------------------------------- */
@@ -175,21 +189,11 @@ static void judge_running(struct health *h, const struct overview *o,
 	bool is_wait = t->code == ERR_BUSY;
 
 	health_about(h, "connection %s", t->connection);
-	if (t->stuck_us || t->code == ERR_LOCKED)
+	if (t->code == ERR_LOCKED)
 		h->harm = harm_of(o, t->connection);
 	health_add(h, is_wait ? HEALTH_OK : HEALTH_WARN,
 		   HEALTH_STEP(t->hint, next), "%.63s: %.240s", t->connection,
 		   text ? text + 1 : t->problem);
-}
-
-/* A capture is of all that its connection takes part in. */
-static const char *sync_of(const struct overview *o,
-			   const Synod__Admin__TaskInfo *t)
-{
-	const Synod__Admin__ConnectionInfo *k =
-		overview_connection(o, t->connection);
-
-	return !t->sync[0] && k && k->n_syncs ? k->syncs[0] : t->sync;
 }
 
 static void judge_task(struct health *h, const struct overview *o,
@@ -218,6 +222,9 @@ static void judge_task(struct health *h, const struct overview *o,
 		health_add(h, HEALTH_WARN, HEALTH_STEP(t->hint, next),
 			   "%.100s tries again and again%s%.255s", t->name, why,
 			   t->problem);
+	else if (t->stuck_us && strcmp(t->state, "retrying") != 0 &&
+		 strcmp(t->state, "stopped") != 0)
+		add_stall(h, o, t, HEALTH_WARN);
 	else if (strcmp(t->state, "running") == 0 && t->problem[0])
 		judge_running(h, o, t, next);
 	judge_progress(h, t);
@@ -238,35 +245,27 @@ static bool is_harm_told(const struct health *h, const struct overview *o,
 	return false;
 }
 
-/* A task that stands or starts has failed in nothing yet, so the exit code
- * stays. But nobody shall read that all is well. */
-static void note_standing(struct health *h, const struct overview *o,
+/* A task that starts has failed in nothing yet, so the exit code stays. But
+ * nobody must read that all is well. */
+static void note_starting(struct health *h, const struct overview *o,
 			  const char *connection)
 {
-	const Synod__Admin__TaskInfo *worst = NULL;
-	char next[HEALTH_NEXT_MAX] = "", took[OUTPUT_TEXT_MAX];
+	char next[HEALTH_NEXT_MAX] = "";
 
+	if (is_harm_told(h, o, connection))
+		return;
 	for (size_t i = 0; i < o->all->n_tasks; i++) {
 		const Synod__Admin__TaskInfo *t = o->all->tasks[i];
-		if (strcmp(t->connection, connection) == 0 &&
-		    (t->stuck_us || flow_of_task(t) == FLOW_STARTING) &&
-		    (!worst || t->stuck_us > worst->stuck_us))
-			worst = t;
-	}
-	if (!worst || is_harm_told(h, o, connection))
+		if (strcmp(t->connection, connection) != 0 ||
+		    flow_of_task(t) != FLOW_STARTING)
+			continue;
+		phrase_add(next, sizeof next, "synodctl sync show %s",
+			   SHELL_Q(sync_of(o, t)));
+		health_about(h, "task %.80s", t->name);
+		h->harm = HEALTH_HARM_WAIT;
+		health_add(h, HEALTH_OK, next, "%.100s is starting", t->name);
 		return;
-	phrase_add(next, sizeof next, "synodctl sync show %s",
-		   SHELL_Q(sync_of(o, worst)));
-	output_put_duration(worst->stuck_us, took);
-	health_about(h, "task %.80s", worst->name);
-	h->harm = worst->stuck_us ? HEALTH_HARM_FLOW : HEALTH_HARM_WAIT;
-	if (worst->stuck_us)
-		health_add(h, HEALTH_OK, next,
-			   "%.100s has not got on for %s: %.255s", worst->name,
-			   took, worst->phase_doing);
-	else
-		health_add(h, HEALTH_OK, next, "%.100s is starting",
-			   worst->name);
+	}
 }
 
 /* -- syncs ----------------------------------------------------------------- */
@@ -469,7 +468,7 @@ void health_judge_work(struct health *h, const struct overview *o)
 	for (size_t i = 0; i < o->all->n_connections; i++) {
 		judge_connection(h, o, o->all->connections[i]);
 		judge_stuck(h, o, o->all->connections[i]->name);
-		note_standing(h, o, o->all->connections[i]->name);
+		note_starting(h, o, o->all->connections[i]->name);
 	}
 	for (size_t i = 0; i < o->all->n_syncs; i++)
 		judge_sync(h, o->all->syncs[i]);

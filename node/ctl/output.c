@@ -111,7 +111,8 @@ static const char *color_of(const char *word)
 		{"unreachable", "red"},   {"blocked", "red"},
 		{"unassigned", "red"},    {"stopped", "red"},
 		{"fail", "red"},          {"unknown_fate", "red"},
-		{"refused", "red"},       {"held", "red"},
+		{"stalled", "red"},       {"refused", "red"},
+		{"held", "red"},
 	};
 	for (size_t i = 0; i < N_OF(colors); i++)
 		if (strcmp(colors[i].word, word) == 0)

@@ -29,7 +29,8 @@ static const struct {
 	{"admin.TableProgress", "connection state"},
 	{"admin.WaitingColumn", "name connection table lacking"},
 	{"admin.TaskInfo",
-	 "name kind sync connection node state table_healing phase"},
+	 "name kind sync connection node state table_healing phase "
+	 "pinned_node"},
 	{"admin.ConnectionInfo", "name type unreachable_from syncs"},
 	{"definition.Definition", ""},
 	{"definition.Connection", "name type list"},

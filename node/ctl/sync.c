@@ -87,7 +87,7 @@ static void put_waiting(FILE *out, const Synod__Admin__TableInfo *t)
 	}
 }
 
-static void put_stuck(FILE *out, const Synod__Admin__SyncInfo *s)
+static void put_task_notes(FILE *out, const Synod__Admin__SyncInfo *s)
 {
 	for (size_t i = 0; i < s->n_tasks; i++) {
 		const Synod__Admin__TaskInfo *t = s->tasks[i];
@@ -97,6 +97,9 @@ static void put_stuck(FILE *out, const Synod__Admin__SyncInfo *s)
 				t->name,
 				(unsigned long long)(t->stuck_us / 1000000),
 				t->phase, t->phase_doing);
+		if (t->pinned_node[0])
+			fprintf(out, "pinned   %s to %s\n", t->name,
+				t->pinned_node);
 	}
 }
 
@@ -114,7 +117,7 @@ static void put_sync_head(FILE *out, const Synod__Admin__SyncInfo *s)
 	else
 		fprintf(out, "letters  %llu\n", (unsigned long long)s->letters);
 	put_progress(out, s);
-	put_stuck(out, s);
+	put_task_notes(out, s);
 	for (size_t i = 0; i < s->n_tables; i++)
 		put_waiting(out, s->tables[i]);
 	if (s->problem[0])
@@ -182,7 +185,8 @@ const struct ctl_command command_sync_show = {
 		  "how many entries of the log it has not looked at yet. A "
 		  "table is followed, or it is loaded or healed (compared "
 		  "with the other sides behind a gap): PROGRESS says how far. "
-		  "An apply task that has not got on for 5 s says its phase. "
+		  "A task without progress for 5 s is stalled, and has a line "
+		  "with its phase. "
 		  "In tsv: a line a task.",
 	.flags = watch_flags,
 	.examples = {"synodctl sync show stock",

@@ -170,6 +170,7 @@ const struct column work_task_columns[] = {
 	{"connection", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 	{"phase", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 	{"stuck_s", NULL, COLUMN_SECONDS, COLUMN_IS_HIDDEN},
+	{"pinned_to", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 };
 const size_t work_n_task_columns = N_OF(work_task_columns);
 
@@ -214,6 +215,7 @@ void work_task_row(struct output *o, const Synod__Admin__TaskInfo *task)
 		cell_filled(task->connection),
 		cell_filled(task->phase),
 		cell_some(task->stuck_us),
+		cell_filled(task->pinned_node),
 	};
 	_Static_assert(N_OF(cells) == N_OF(work_task_columns),
 		       "one cell a column");

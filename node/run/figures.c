@@ -79,7 +79,7 @@ static void pack_task(struct parcel *p, uint32_t task_id,
 /* Every task that runs here, and what time it is. */
 static struct blob *all_of_ours(struct running *run)
 {
-	size_t max = runner_count(&run->runner), at = 0;
+	size_t max = run->runner.view ? run->runner.view->tasks.n : 0, at = 0;
 	Synod__Peer__Figures body;
 	struct runner_figures f;
 	struct parcel *parcels = mem_zero(max + 1, sizeof(*parcels));

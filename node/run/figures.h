@@ -32,7 +32,10 @@ struct figures_peer {
 
 struct figures_stuck {
 	uint32_t task_id;
-	int64_t since_us, heard_us;
+	int64_t since_us, heard_us; /* as its owner told last; 0: none did */
+	/* Since when the owner of this epoch has not told of it; 0: it has. */
+	int64_t missed_us;
+	uint64_t missed_epoch;
 };
 
 struct figures {
@@ -57,11 +60,13 @@ void figures_clear(struct figures *f);
 /* Compare; say it once when ours is too far from theirs. */
 void figures_clock_turn(struct running *run, int64_t now_us);
 
-/* -- figures_stuck.c: a wait that outlasts the owners of its task ---------- */
-/* Note it of one apply task as its owner tells; of all, when it is time. */
+/* -- figures_stuck.c: tasks that make no progress -------------------------- */
+/* Of a task of this node, under its lock. for_us 0: it is not stuck. */
+struct task_stuck figures_stuck_judge(struct runner_task *t, int64_t now_us);
+/* Note it of one task as its owner tells; of all, when it is time. */
 void figures_stuck_note(struct running *run, const struct task *t);
 void figures_stuck_turn(struct running *run, int64_t now_us);
-/* For how long it has not got on by now; 0: it did, or nobody told lately. */
+/* For how long it has made no progress by now; 0: it is not stuck. */
 uint64_t figures_stuck_us(struct running *run, uint32_t task_id);
 
 /* -- figures.c ------------------------------------------------------------- */

@@ -218,6 +218,7 @@ enum {
 	GAUGE_REST,
 	GAUGE_BLOCKED,
 	GAUGE_STUCK,
+	GAUGE_STALLED,
 	GAUGE__N
 };
 static const struct gauge_kind of_owner[GAUGE__N] = {
@@ -268,6 +269,9 @@ static const struct gauge_kind of_owner[GAUGE__N] = {
 	[GAUGE_BLOCKED] =
 		{"synod_task_blocked",
 		 "1 if the task, which runs on this node, waits for a person."},
+	[GAUGE_STALLED] = {"synod_task_stalled_seconds",
+			   "For how long the task, which this node owns, has "
+			   "made no progress while work waits; 0: it is well."},
 	[GAUGE_STUCK] = {"synod_apply_stuck_seconds",
 			 "For how long writing to this side has not got on; 0: "
 			 "it does, or has nothing to write."},
@@ -416,6 +420,19 @@ static void refresh_task(struct running *run, struct runner_task *t)
 		refresh_apply(run, t);
 }
 
+/* Also of one that has ended or cannot stop. */
+static void refresh_stall(struct running *run, struct runner_task *t)
+{
+	char label[METRIC_LABEL_MAX];
+	struct runner_figures f;
+
+	if (t->is_abandoned || !runner_figures(run, t->id, &f))
+		return;
+	snprintf(label, sizeof(label), "task=\"%.200s\"", t->name);
+	show_gauge(&run->ground->stats, GAUGE_STALLED, label,
+		   f.stuck.for_us / SECOND_US);
+}
+
 static bool is_of_owner(const struct metric *m)
 {
 	for (size_t i = 0; i < GAUGE__N; i++) {
@@ -481,7 +498,9 @@ void meters_refresh(struct running *run)
 		   (int64_t)atomic_load(&run->ground->machine.decided.index));
 	forget_tasks(s);
 	refresh_pending(run);
-	for (struct runner_task *t = run->runner.list; t; t = t->next)
+	for (struct runner_task *t = run->runner.list; t; t = t->next) {
 		if (t->is.state == GOAL_RUNNING)
 			refresh_task(run, t);
+		refresh_stall(run, t);
+	}
 }

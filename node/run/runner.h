@@ -119,7 +119,7 @@ void runner_pause(struct running *run);
 void runner_resume(struct running *run);
 
 /* What a task of this node says of itself, for status. False: it does not run
- * here. */
+ * here, or has just been told to stop. */
 struct runner_figures {
 	uint64_t epoch;
 	double per_second;
@@ -129,7 +129,7 @@ struct runner_figures {
 	bool is_starting; /* a capture: what it has to load is not known yet */
 	struct capture_figures capture;
 	/* Its for_us is 0 unless it is. The texts last for the loop's turn. */
-	struct apply_stuck stuck;
+	struct task_stuck stuck;
 };
 bool runner_figures(struct running *run, uint32_t task_id,
 		    struct runner_figures *out);

@@ -227,6 +227,7 @@ static Synod__Command__TaskReport__State state_of(enum task_state state)
 	case TASK_RUNNING:
 		return SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING;
 	case TASK_RETRYING:
+	case TASK_ENDED: /* fenced: if it stays ours, it is started again */
 		return SYNOD__COMMAND__TASK_REPORT__STATE__RETRYING;
 	case TASK_BLOCKED:
 		return SYNOD__COMMAND__TASK_REPORT__STATE__BLOCKED;
@@ -460,10 +461,24 @@ static void renew_figures(struct runner_task *t, int64_t now_us)
 	t->seen_us = now_us;
 }
 
+/* Usually a newer owner has fenced it, and the cluster knows. If the task is
+ * still ours, people have to hear what its system said. */
+static void report_fenced(struct running *run, struct runner_task *t,
+			  int64_t now_us)
+{
+	struct said said;
+
+	if (tasks_is_owner(&run->runner.view->tasks, t->id, t->spec.epoch) &&
+	    take_news(t, now_us, &said) && said.state == TASK_ENDED)
+		propose_report(run, t, &said);
+}
+
 void runner_report(struct running *run, struct runner_task *t, int64_t now_us)
 {
 	struct said said;
 
+	if (t->is.state == GOAL_ENDED)
+		report_fenced(run, t, now_us);
 	if (t->is.state != GOAL_RUNNING)
 		return;
 	renew_figures(t, now_us);
@@ -482,7 +497,7 @@ bool runner_figures(struct running *run, uint32_t task_id,
 		    struct runner_figures *out)
 {
 	for (struct runner_task *t = run->runner.list; t; t = t->next) {
-		if (t->id != task_id || t->is.state != GOAL_RUNNING)
+		if (t->id != task_id || t->is_abandoned)
 			continue;
 		pthread_mutex_lock(&t->lock);
 		*out = (struct runner_figures){
@@ -497,11 +512,11 @@ bool runner_figures(struct running *run, uint32_t task_id,
 			.is_starting = task_kind(t->id) == TASK_CAPTURE &&
 				       !t->has_begun,
 			.capture = t->figures,
+			.stuck = figures_stuck_judge(
+				t, ground_now_us(run->ground)),
 		};
-		if (t->apply)
-			apply_is_stuck(t->apply, &out->stuck);
 		pthread_mutex_unlock(&t->lock);
-		return true;
+		return t->is.state == GOAL_RUNNING || out->stuck.for_us;
 	}
 	return false;
 }

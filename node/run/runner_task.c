@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/progress.h"
 
 /* -- from other threads ---------------------------------------------------- */
 void runner_task_wake(struct runner_task *t)
@@ -282,9 +283,12 @@ static void *task_main(void *ctx)
 
 	thread_join(&t->thread_before);
 	thread_be_patient();
+	progress_watch(&t->moved_us);
 	while (!is_stopping(t)) {
 		give_fates(t);
+		atomic_store(&t->step_us, ground_now_us(t->run->ground));
 		int64_t wait_us = step_task(t);
+		atomic_store(&t->step_us, 0);
 		if (wait_us < 0)
 			break;
 		if (has_come_to_rest(t) && start_thread(t, NULL) == 0)
@@ -293,6 +297,7 @@ static void *task_main(void *ctx)
 			wait_us = longest_wait_us(t);
 		wait_for_work(t, wait_us);
 	}
+	atomic_store(&t->step_us, ground_now_us(t->run->ground));
 	close_task(t);
 	runner_task_ended(t);
 	return NULL;

@@ -96,6 +96,10 @@ struct runner_task {
 		int64_t look_us;
 	} rollback;
 
+	/* -- written by the task's thread, read by the loop -- */
+	_Atomic int64_t step_us;  /* when its step began; 0: it is in none */
+	_Atomic int64_t moved_us; /* base/progress.h */
+
 	/* -- under lock -- */
 	pthread_mutex_t lock;
 	pthread_cond_t wake;     /* monotonic */

@@ -142,7 +142,7 @@ bool apply_is_awaiting(struct apply *a)
 	return atomic_load(&a->phase) == APPLY_AWAIT;
 }
 
-bool apply_is_stuck(struct apply *a, struct apply_stuck *out)
+bool apply_is_stuck(struct apply *a, struct task_stuck *out)
 {
 	int64_t since_us = atomic_load(&a->busy_us);
 	int64_t for_us = apply_now(a) - since_us;
@@ -150,8 +150,8 @@ bool apply_is_stuck(struct apply *a, struct apply_stuck *out)
 
 	if (!since_us || for_us < (int64_t)LIMIT_STUCK_MS * 1000)
 		return false;
-	*out = (struct apply_stuck){phases[phase].name, phases[phase].doing,
-				    (uint64_t)for_us};
+	*out = (struct task_stuck){phases[phase].name, phases[phase].doing,
+				   (uint64_t)for_us};
 	return true;
 }
 
@@ -279,6 +279,7 @@ static struct apply_turn phase_gather(struct apply *a)
 		return fail_to_read(a, &e);
 	if (!is_watched(a))
 		return apply_waits(APPLY_WAIT_US);
+	const uint64_t last = a->group.last;
 	int rc = group_gather(a, &has_more, &e);
 	if (rc > 0 && let_in(a))
 		rc = err_set(&e, ERR_CLOSED, "a table goes on");
@@ -288,7 +289,10 @@ static struct apply_turn phase_gather(struct apply *a)
 		const int64_t left_us = period_left_us(a);
 		int64_t wait_us = (int64_t)TASK_IDLE_MS * 1000;
 
-		if (has_more || left_us || (a->group.n == 0 && !a->large.is_on))
+		/* A large transaction makes progress while its segments come.
+		 */
+		if (has_more || left_us || a->group.last != last ||
+		    (a->group.n == 0 && !a->large.is_on))
 			apply_got_on(a);
 		if (left_us && left_us < wait_us)
 			wait_us = left_us;

@@ -36,13 +36,8 @@ void apply_safe(const struct apply *a, uint64_t *applied, uint64_t *upto);
 void apply_progress(const struct apply *a, uint64_t *applied, uint64_t *upto);
 /* Somebody waits to hear that it got so far; 0: nobody does. */
 uint64_t apply_awaited(const struct apply *a);
-/* Any thread. True: it has had work for LIMIT_STUCK_MS, and has not got on. The
- * texts are static. */
-struct apply_stuck {
-	const char *phase, *doing;
-	uint64_t for_us;
-};
-bool apply_is_stuck(struct apply *a, struct apply_stuck *out);
+/* Any thread. True: it has had work for LIMIT_STUCK_MS and made no progress. */
+bool apply_is_stuck(struct apply *a, struct task_stuck *out);
 /* Is a replay to this side of each change, or of the row's last state? A target
  * of events that can be read back has rows, and no changes. */
 bool apply_replays_history(const struct connector *k,

@@ -175,6 +175,7 @@ static void count_taken(struct capture *c, const struct flight *f)
 		count.lag_us = wall_us - f->stamp_us;
 	if (f->n_changes)
 		c->ports->count(c->ports->ctx, &count);
+	capture_stall_taken(c);
 }
 
 static uint64_t read_ledger(struct capture *c)
@@ -386,10 +387,10 @@ static int64_t start_source(struct capture *c)
 	c->is_full = false;
 	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
 	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
-	if ((c->state != TASK_RUNNING || c->is_stalled) &&
+	if ((c->state != TASK_RUNNING || c->stall.is_load_held) &&
 	    !c->refused.is_reported)
 		capture_report(c, NULL, NULL);
-	c->is_stalled = false;
+	c->stall.is_load_held = false;
 	c->state = TASK_RUNNING;
 	return 0;
 }
@@ -477,6 +478,8 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 		err_set(&e, ERR_SYSTEM, "changes without a new position");
 		return handle_error(c, &e);
 	}
+	if (!has_moved && c->window.n == 0)
+		capture_stall_idle(c);
 	if (has_moved && convert_polled(c)) {
 		capture_halt_forget(c);
 		capture_gap_judge(c);
@@ -582,8 +585,10 @@ static int64_t step_by_state(struct capture *c, int wait_ms)
 
 int64_t capture_step(struct capture *c, int wait_ms)
 {
+	capture_stall_begin(c, wait_ms);
 	int64_t wait_us = step_by_state(c, wait_ms);
 
 	capture_desk_step(c);
+	capture_stall_end(c);
 	return wait_us;
 }

@@ -21,6 +21,9 @@ int64_t capture_step(struct capture *c, int wait_ms);
 void capture_fate(struct capture *c, const struct task_fate *fate);
 enum task_state capture_state(const struct capture *c);
 void capture_figures_of(const struct capture *c, struct capture_figures *out);
+/* Any thread. True: for LIMIT_STUCK_MS it has neither delivered a batch nor
+ * found its source idle. */
+bool capture_is_stuck(struct capture *c, struct task_stuck *out);
 /* Does a capture that reports this text compare a copy of that connection?
  * NULL: of any. */
 bool capture_names_copy(const char *text, const char *connection);

@@ -3,6 +3,7 @@
 #define NODE_TASK_CAPTURE_INNER_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "cluster/core/ledger/heal/copy.h"
 #include "node/task/capture.h"
@@ -101,6 +102,29 @@ struct capture_sift {
 	uint64_t awaited; /* the state has to know this entry first; or 0 */
 };
 
+/* Whether it makes progress: capture_stall.c. */
+enum stall_phase {
+	STALL_OPEN,
+	STALL_READ,
+	STALL_SILENT,
+	STALL_BACKLOG,
+	STALL_LOAD,
+	STALL_SCHEMA,
+	STALL_COMMIT,
+	STALL__N
+};
+struct capture_stall {
+	/* Any thread reads these: when it was last well (0: it has not begun),
+	 * how much longer than usual its step may take, and what it waits for.
+	 */
+	_Atomic int64_t well_us, grace_us;
+	_Atomic enum stall_phase phase;
+	bool has_failed;   /* since it was well */
+	int64_t idle_us;   /* since when its polls are empty; 0: they are not */
+	bool is_load_held; /* and that was reported */
+	int64_t look_us;   /* at the load; not before */
+};
+
 /* What a kind with a book asks and says: capture_desk.c. */
 struct capture_asked {
 	uint64_t confirmed_index;
@@ -184,8 +208,7 @@ struct capture {
 	size_t n_pauses;
 	bool is_clock_off;     /* the source's times say nothing */
 	int64_t clock_look_us; /* not before */
-	bool is_stalled;       /* it was said of a load */
-	int64_t stall_look_us; /* not before */
+	struct capture_stall stall;
 	struct capture_halt halt;
 	struct capture_span spans[CAPTURE_SPANS]; /* oldest first */
 	size_t n_spans;
@@ -328,8 +351,15 @@ enum capture_missing capture_turn_missing(const struct capture *c,
 /* Between two polls. */
 void capture_healed_step(struct capture *c);
 
-/* -- capture_stall.c: a load waits for the application --------------------- */
-/* Between two polls. */
+/* -- capture_stall.c: whether it makes progress ---------------------------- */
+/* Before and after each step. */
+void capture_stall_begin(struct capture *c, int wait_ms);
+void capture_stall_end(struct capture *c);
+/* The ledger has taken a batch. */
+void capture_stall_taken(struct capture *c);
+/* A poll brought nothing, and nothing is under way. */
+void capture_stall_idle(struct capture *c);
+/* Between two polls: reports a load that waits for the application. */
 void capture_stall_step(struct capture *c);
 
 /* -- capture_halt.c: a table has something new ----------------------------- */

@@ -31,6 +31,12 @@ enum task_state {
 	TASK__STATES
 };
 
+/* What a task without progress waits for, and for how long. Static texts. */
+struct task_stuck {
+	const char *phase, *doing;
+	uint64_t for_us;
+};
+
 /* What a task is made of. Borrowed: it outlives the task. */
 struct task_spec {
 	uint32_t id;
@@ -40,7 +46,7 @@ struct task_spec {
 	struct connector_target target;
 	uint64_t start_index; /* apply: see Checkpoint */
 	uint64_t hint_applied, hint_upto, safe_applied, safe_upto;
-	uint64_t stuck_us; /* apply: for so long it was, before this start */
+	uint64_t stuck_us; /* for so long it was stuck, before this start */
 	/* The cluster was founded anew behind this entry; 0: it never was. */
 	uint64_t refounded_index;
 	uint64_t seed;       /* for jitter */

@@ -1,3 +1,5 @@
+synod_test(e2e.health LABELS it SOURCES health_test.c NEEDS e2e_rig)
+
 # One suite for every connector: e2e.suite checks that each kind has an adapter,
 # and e2e.suite_ADAPTER runs the cases.
 synod_test(e2e.suite LABELS it

@@ -5,7 +5,7 @@ import { number, time } from './format.js';
 import { detail, may, state } from './state.js';
 
 const TONES = {
-  bad: ['CRIT', 'blocked', 'gap', 'held up', 'stopped', 'unassigned', 'unreachable'],
+  bad: ['CRIT', 'blocked', 'gap', 'held up', 'stalled', 'stopped', 'unassigned', 'unreachable'],
   good: ['OK', 'running', 'loading', 'leader', 'follower'],
 };
 

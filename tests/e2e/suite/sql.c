@@ -60,7 +60,7 @@ static void open_postgres(struct suite *s)
 		"ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'",
 		"ALTER SYSTEM SET logical_decoding_work_mem = '64kB'",
 		"ALTER SYSTEM SET work_mem = '64kB'",
-		"ALTER SYSTEM SET temp_file_limit = '64kB'",
+		"ALTER SYSTEM SET temp_file_limit = '1MB'",
 		"ALTER SYSTEM SET statement_timeout = '3s'",
 		"ALTER SYSTEM SET idle_in_transaction_session_timeout = '1s'",
 		"ALTER SYSTEM SET wal_sender_timeout = '2s'",
@@ -118,12 +118,13 @@ static void open_mariadb(struct suite *s)
 {
 	create_table(s);
 	if (s->is_tight)
-		rig_run_as_admin(&s->rig, 1,
-				 "SET GLOBAL max_allowed_packet = 16384, "
-				 "GLOBAL max_binlog_size = 4096, "
-				 "GLOBAL max_user_connections = 6, "
-				 "GLOBAL max_prepared_stmt_count = 16, "
-				 "GLOBAL wait_timeout = 2");
+		rig_run_as_admin(
+			&s->rig, 1,
+			"SET GLOBAL max_allowed_packet = 16384, "
+			"GLOBAL max_binlog_size = 4096, "
+			"GLOBAL max_prepared_stmt_count = 16, "
+			"GLOBAL wait_timeout = 2; ALTER USER synod@'%' "
+			"WITH MAX_USER_CONNECTIONS 6");
 }
 
 static void set_mariadb_down(struct suite *s, bool is_down)

@@ -245,7 +245,18 @@ tests:
         values: _ _ _ 0 20 40 stale _ _ 0 20 40 stale _ _ 0 20 40 stale
       - series: synod_apply_stuck_seconds{instance="n1",sync="stock",side="crm"}
         values: 0 20 40 0x20
+      - series: synod_task_stalled_seconds{instance="n1",task="bus/capture"}
+        values: 0+20x22
+      - series: synod_task_stalled_seconds{instance="n1",task="crm/capture"}
+        values: 0 20 40 0x20
     alert_rule_test:
+      - eval_time: 6m
+        alertname: SynodCaptureStalled
+        exp_alerts:
+          - exp_labels: { severity: critical, task: bus/capture }
+            exp_annotations:
+              summary: bus/capture makes no progress
+              runbook: synodctl status
       - eval_time: 1m
         alertname: SynodCaptureDisconnected
         exp_alerts:

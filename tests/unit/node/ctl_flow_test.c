@@ -33,15 +33,15 @@ static void test_a_sync_that_stands_does_not_look_well(void **state)
 	work_text(&w->tasks[3].phase_doing, "it writes rows");
 	w->tasks[3].stuck_us = 75000000;
 
-	assert_flow(f, "[\"held\",75.21,\"stock/paris/apply does not get on: "
+	assert_flow(f, "[\"held\",75.21,\"stock/paris/apply makes no progress: "
 		       "it writes rows\"]");
-	assert_contains(f->out, "\"state\": \"running\"");
-	assert_done(f, ALL "status --exit-code");
-	assert_contains(f->out, "health   OK\nflow     1 sync held up\n");
+	assert_exit(f, ALL "status --exit-code", 5);
+	assert_contains(f->out, "flow     1 sync held up\n");
 	assert_contains(f->out, "  held  ");
 	assert_null(strstr(f->out, " ms"));
-	assert_contains(f->out, "note     stock/paris/apply has not got on for "
-				"1m15s: it writes rows\n");
+	assert_contains(f->out,
+			"problem  stock/paris/apply has made no progress "
+			"for 1m15s: it writes rows\n");
 }
 
 static void test_an_idle_sync_has_no_lag(void **state)
@@ -105,8 +105,8 @@ static void test_a_lag_that_is_not_known_is_no_number(void **state)
 
 static void test_what_stops_the_data_comes_first(void **state)
 {
-	static const char *const order[] = {"berlin is not reached",
-					    "stock/paris/apply has not got on",
+	static const char *const order[] = {"stock/paris/apply has made no",
+					    "berlin is not reached",
 					    "table items of stock is paused",
 					    "dead letter queue",
 					    "is nearly full",
@@ -124,7 +124,7 @@ static void test_what_stops_the_data_comes_first(void **state)
 	w->connections[0].n_unreachable_from = 2;
 
 	assert_exit(f, ALL "status --exit-code", 5);
-	assert_contains(f->out, "health   WARN   5 problems\n");
+	assert_contains(f->out, "health   WARN   6 problems\n");
 	const char *at = f->out;
 	for (size_t i = 0; i < sizeof order / sizeof order[0]; i++) {
 		assert_contains(at, order[i]);

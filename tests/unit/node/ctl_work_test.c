@@ -395,13 +395,14 @@ static void test_a_target_that_takes_nothing_turns_critical(void **state)
 	struct work *w = f->ctx;
 
 	work_text(&w->tasks[3].phase_doing, "it writes rows");
-	w->tasks[3].stuck_us = 299000000;
-	assert_problem(w, "health   OK\n", "");
-	w->tasks[3].stuck_us = 360000000;
+	work_text(&w->tasks[3].state, "stalled");
+	w->tasks[3].stuck_us = 6000000;
 	assert_problem(w, "health   WARN   1 problem\n", ": it writes rows\n");
-	work_text(&w->tasks[3].state, "retrying");
-	assert_problem(w, "health   CRIT   2 problems\n",
-		       "problem  stock/paris/apply has not got on for 6m");
+	assert_exit(f, ONE "check sync", 1);
+	w->tasks[3].stuck_us = 360000000;
+	assert_problem(
+		w, "health   CRIT   2 problems\n",
+		"problem  stock/paris/apply has made no progress for 6m");
 	assert_exit(f, ONE "check sync", 2);
 	assert_exit(f, ONE "check sync --crit 1h", 1);
 }

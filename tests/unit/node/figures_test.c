@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/node.h"
+#include "node/run/runner_task.h"
 #include "proto/codec.h"
 #include "tests/unit/unit.h"
 
@@ -127,11 +128,57 @@ static void test_a_wait_outlasts_the_owner_of_its_task(void **state)
 	assert_int_equal(figures_stuck_us(&n->run, t.id), 0);
 }
 
+static void test_a_task_that_nobody_reports_on_is_stuck(void **state)
+{
+	struct node *n = *state;
+	const struct task t = {
+		.id = task_apply_id(1, 2), .node_id = OWNER, .epoch = EPOCH};
+
+	n->ground.view.leader_id = OWNER;
+	figures_stuck_note(&n->run, &t);
+	now_us += 1000000;
+	assert_int_equal(figures_stuck_us(&n->run, t.id), 0);
+	now_us += 5000000;
+	figures_stuck_note(&n->run, &t);
+	assert_int_equal(figures_stuck_us(&n->run, t.id), 6000000);
+	tell_stuck(n, &t, 0);
+	assert_int_equal(figures_stuck_us(&n->run, t.id), 0);
+}
+
+static void test_a_long_call_is_stuck_only_when_no_data_moves(void **state)
+{
+	struct runner_task t = {.is.state = GOAL_RUNNING, .step_us = now_us};
+
+	assert_int_equal(figures_stuck_judge(&t, now_us + 4000000).for_us, 0);
+	assert_int_equal(figures_stuck_judge(&t, now_us + 9000000).for_us,
+			 9000000);
+	t.moved_us = now_us + 8000000;
+	assert_int_equal(figures_stuck_judge(&t, now_us + 9000000).for_us, 0);
+	assert_int_equal(figures_stuck_judge(&t, now_us + 14000000).for_us,
+			 6000000);
+}
+
+static void test_a_task_that_is_fenced_or_cannot_stop_is_stuck(void **state)
+{
+	struct runner_task t = {
+		.is = {.state = GOAL_STOPPING, .told_us = now_us}};
+
+	assert_int_equal(figures_stuck_judge(&t, now_us + 1000000).for_us, 0);
+	assert_string_equal(figures_stuck_judge(&t, now_us + 6000000).phase,
+			    "stop");
+	t.is = (struct goal_running){.state = GOAL_ENDED, .ended_us = now_us};
+	t.state = TASK_ENDED;
+	assert_string_equal(figures_stuck_judge(&t, now_us).phase, "fenced");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_capture_has_begun_when_its_owner_says_so),
+		TEST(test_a_task_that_nobody_reports_on_is_stuck),
+		TEST(test_a_long_call_is_stuck_only_when_no_data_moves),
+		TEST(test_a_task_that_is_fenced_or_cannot_stop_is_stuck),
 		TEST(test_a_report_is_believed_when_nothing_is_heard),
 		TEST(test_a_wait_outlasts_the_owner_of_its_task),
 	};

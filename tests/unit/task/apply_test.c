@@ -434,7 +434,7 @@ static void test_rows_are_locked_in_the_order_of_their_keys(void **state)
 /* Where it is stuck when so much time has passed; "": it is not. */
 static const char *stuck_phase(struct rig *r)
 {
-	struct apply_stuck stuck = {.phase = ""};
+	struct task_stuck stuck = {.phase = ""};
 
 	r->now_us += (int64_t)LIMIT_STUCK_MS * 1000;
 	apply_is_stuck(r->apply, &stuck);
@@ -485,7 +485,7 @@ static void test_apply_says_the_phase_in_which_it_is_stuck(void **state)
 static void test_apply_counts_on_where_it_was_stuck(void **state)
 {
 	struct rig *r = *state;
-	struct apply_stuck stuck = {0};
+	struct task_stuck stuck = {0};
 
 	r->open_code = ERR_NETWORK;
 	r->spec.stuck_us = 70000000;

@@ -123,7 +123,7 @@ static void take_letter(struct rig *r, uint64_t index)
 static void test_a_group_counts_when_it_is_written(void **state)
 {
 	struct rig *r = *state;
-	struct apply_stuck stuck;
+	struct task_stuck stuck;
 
 	clerk.is_pending = true;
 	RIG_TXN(r, 3, 1, 2);

@@ -1,10 +1,12 @@
 /* A stream in front of a change that the definition does not know: it waits for
- * the other sides, and does not wait for ever. A load that waits says so. */
+ * the other sides, and does not wait for ever. And what a capture says that
+ * makes no progress. */
 #include "node/task/capture.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/metrics.h"
 #include "cluster/core/command.h"
 #include "declare.h"
 #include "ports.h"
@@ -22,7 +24,8 @@ struct rig {
 	bool has_news; /* the source stops there */
 	size_t n_opened, n_closed, n_tables, n_polled;
 	bool stops_at_news;
-	int64_t load_held_ms;
+	int64_t load_held_ms, silent_ms;
+	bool has_moved; /* the source, and the log refuses to hear it */
 	/* the node */
 	int answer; /* of evolve */
 	size_t n_asked;
@@ -64,6 +67,8 @@ static int fake_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		     struct err *e)
 {
 	h->rig->n_polled++;
+	if (h->rig->has_moved)
+		value_buf_put(position, "b", 1);
 	if (h->rig->has_news)
 		return err_about_news(
 			e,
@@ -76,6 +81,7 @@ static int fake_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 static void fake_figures(struct capture_handle *h, struct capture_figures *out)
 {
 	*out = (struct capture_figures){.table_loading = 1,
+					.silent_ms = h->rig->silent_ms,
 					.load_held_ms = h->rig->load_held_ms};
 }
 
@@ -98,6 +104,9 @@ static const struct connector fake = {
 static int fake_propose(void *ctx, struct blob *command, uint64_t ticket)
 {
 	struct rig *r = ctx;
+
+	if (r->has_moved)
+		return ERR_LIMIT;
 	Synod__Command__Command *c = ports_unpack(blob_bytes(command));
 
 	assert_int_equal(c->body_case, SYNOD__COMMAND__COMMAND__BODY_PAUSE);
@@ -360,10 +369,53 @@ static void test_a_load_says_what_it_waits_for(void **state)
 	rig_free(r);
 }
 
+/* What it waits for when time enough has passed; "": it is not stuck. */
+static const char *stuck_doing(struct rig *r)
+{
+	struct task_stuck stuck = {.doing = ""};
+
+	pass(r, (LIMIT_STUCK_MS + 3000L) * 1000);
+	capture_is_stuck(r->capture, &stuck);
+	return stuck.doing;
+}
+
+static void test_a_source_is_stuck_unless_it_is_idle(void **state)
+{
+	struct rig *r = rig_new(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
+	struct metric *waiting = mem_zero(1, sizeof *waiting);
+	struct meter_board board = {.of[METER_WAITING] = waiting};
+
+	r->spec.target.meters = &board;
+	assert_string_equal(stuck_doing(r), "");
+	r->silent_ms = 60000;
+	assert_contains(stuck_doing(r), "not even a heartbeat");
+	r->silent_ms = 0;
+	metric_set(waiting, 5);
+	assert_contains(stuck_doing(r), "does not deliver");
+	metric_set(waiting, 0);
+	r->load_held_ms = 60000;
+	assert_contains(stuck_doing(r), "a locked row");
+	r->load_held_ms = 0;
+	assert_string_equal(stuck_doing(r), "");
+	rig_free(r);
+	free(waiting);
+}
+
+static void test_a_batch_that_never_commits_is_a_stall(void **state)
+{
+	struct rig *r = rig_new(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
+
+	r->has_moved = true;
+	assert_contains(stuck_doing(r), "does not accept");
+	rig_free(r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_load_says_what_it_waits_for),
+		cmocka_unit_test(test_a_source_is_stuck_unless_it_is_idle),
+		cmocka_unit_test(test_a_batch_that_never_commits_is_a_stall),
 		cmocka_unit_test(test_halt_waits_with_the_source_open),
 		cmocka_unit_test(
 			test_halt_opens_anew_when_nothing_is_in_the_way),
