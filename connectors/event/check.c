@@ -197,6 +197,9 @@ static bool check_pair(const struct style *s, const struct layout *l,
 			"Name a topic for one of them, as in { SOURCE: TABLE, "
 			"TARGET: TOPIC }",
 			l->topic, other->table->side->table);
+		connector_find(out, false, other->table->side->table, NULL,
+			       "its topic %s is also that of the table %s",
+			       l->topic, table);
 		return true;
 	}
 	if (strcmp(l->origin.table, o->table) == 0 &&
