@@ -102,44 +102,48 @@ lab_ctl sync compare of_raw >"$lab/compared" 2>&1 || code=$?
 [ $code -ne 0 ] || lab_fail "equal: $(cat "$lab/compared")"
 contains "$lab/compared" words
 
-# Evolve: a new column takes what its source holds; a column is widened only
-# where that does not block the writers of a large table.
-databases my grows grown
-databases pg p_grown
-for db in grows grown; do
-	echo 'create table small (id int primary key, n int);
-		create table large (id int primary key, n int)' | my $db
-done
-echo 'create table small (id int primary key, n int)' | pg p_grown
-echo 'insert into large with recursive s(i) as (select 0 union all select i + 1
-	from s where i < 249) select -1 - a.i * 250 - b.i, 0 from s a, s b' | my grown
-definition >"$lab/grow.yaml" <<'END'
-small: { from: grows, to: [grown, p_grown], schema: evolve, tables: [small] }
-large: { from: grows, to: grown, schema: evolve, tables: [large] }
-END
-lab_apply <"$lab/grow.yaml"
-echo 'alter table small add state tinyint(1); insert into small values (1, 1, 3)' | my grows
-arrives pg p_grown 'select sum(state) from public.small' 3
-echo 'alter table small modify n bigint; insert into small values (2, 5000000000, 0);
-	alter table large modify n bigint; insert into large values (1, 5000000000)' | my grows
-arrives pg p_grown 'select max(n) from public.small' 5000000000
-arrives my grown 'select max(n) from small' 5000000000
-is_refused() { { lab_ctl schema pending; lab_ctl events; } | grep -q 'maintenance window'; }
-lab_wait 30 "a large table is copied, or nobody is told" is_refused
-
 # MariaDB takes surrogates for UTF-8, and any byte for ASCII.
-[ -z "$mysql_prefix" ] || exit 0
-databases my bad
-databases pg p_of_bad
-my bad <<'END'
+test_bad_texts_of_mariadb() {
+	databases my bad
+	databases pg p_of_bad
+	my bad <<'END'
 create table words (id int primary key, wide text, narrow text charset ascii);
 insert into words values (1, 'fine', ''), (2, x'eda080', ''), (3, '', x'e9');
 END
-echo 'of_bad: { from: bad, to: p_of_bad, tables: all }' | definition >"$lab/bad.yaml"
-lab_ctl config apply -f "$lab/bad.yaml" --create -y >"$lab/apply.out" 2>&1 ||
-	lab_fail "$(cat "$lab/apply.out")"
-arrives pg p_of_bad 'select sum(id) from public.words' 1
-echo "insert into words values (4, x'eda080', ''), (5, '', x'e9'), (6, '', '')" | my bad
-arrives pg p_of_bad 'select sum(id) from public.words' 7
-letters of_bad wide 'not valid UTF-8' 2
-letters of_bad narrow 'not valid UTF-8' 2
+	echo 'of_bad: { from: bad, to: p_of_bad, tables: all }' | definition >"$lab/bad.yaml"
+	lab_ctl config apply -f "$lab/bad.yaml" --create -y >"$lab/apply.out" 2>&1 ||
+		lab_fail "$(cat "$lab/apply.out")"
+	arrives pg p_of_bad 'select sum(id) from public.words' 1
+	echo "insert into words values (4, x'eda080', ''), (5, '', x'e9'), (6, '', '')" | my bad
+	arrives pg p_of_bad 'select sum(id) from public.words' 7
+	letters of_bad wide 'not valid UTF-8' 2
+	letters of_bad narrow 'not valid UTF-8' 2
+}
+[ -n "$mysql_prefix" ] || test_bad_texts_of_mariadb
+
+# Evolve: a new column takes what its source holds; a column is widened only
+# where that does not block the writers of a large table.
+databases my small large grown
+databases pg p_grown
+table() { echo "create table $1 (id int primary key, n int);"; }
+table small | my small
+table large | my large
+{ table small && table large; } | my grown
+table small | pg p_grown
+echo 'insert into large with recursive s(i) as (select 0 union all select i + 1
+	from s where i < 224) select -1 - a.i * 225 - b.i, 0 from s a, s b' | my grown
+definition <<'END' | lab_apply
+small: { from: small, to: [grown, p_grown], schema: evolve, tables: [small] }
+large: { from: large, to: grown, schema: evolve, tables: [large] }
+END
+echo 'insert into small values (0, 0)' | my small
+echo 'insert into large values (0, 0)' | my large
+arrives my grown 'select count(*) from small join large using (id)' 1
+echo 'alter table small modify n bigint; insert into small values (1, 5000000000)' | my small
+arrives pg p_grown 'select max(n) from public.small' 5000000000
+arrives my grown 'select max(n) from small' 5000000000
+echo 'alter table small add state tinyint(1); insert into small values (2, 1, 3)' | my small
+arrives pg p_grown 'select sum(state) from public.small' 3
+echo 'alter table large modify n bigint; insert into large values (1, 5000000000)' | my large
+is_refused() { { lab_ctl schema pending; lab_ctl events; } | grep -q 'maintenance window'; }
+lab_wait 30 "a large table is copied, or nobody is told" is_refused

@@ -69,7 +69,8 @@ databases() {
 			;;
 		my)
 			echo "create database $name" | my mysql
-			how="mariadb, port: $my_port, password: secret://shop, $login"
+			type=${mysql_prefix:+mysql}
+			how="${type:-mariadb}, port: $my_port, password: secret://shop, $login"
 			;;
 		lite)
 			echo 'pragma journal_mode = wal' | lite "$name" >/dev/null

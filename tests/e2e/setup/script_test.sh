@@ -114,23 +114,20 @@ END
 	echo 'shop: { between: [m, s], tables: [client, sale, tally] }' |
 		definition >"$lab/my.yaml"
 	script m my
+	cp "$lab/m.sql" "$lab/first.sql"
 	hold my m 'select count(*) from client'
 	if [ -n "$mysql_prefix" ]; then
 		# It cannot retry for a trigger, so it stops, and nothing is lost.
 		! my m <"$lab/m.sql" 2>"$lab/script.out" 7>&- || lab_fail "no timeout"
 		expect my m "select count(*) from information_schema.triggers
 			where trigger_schema = 'm'" 1
-		release
-		my m <"$lab/m.sql"
-		hold my m 'select count(*) from client'
-		grep -v 'LOCK TABLES\|DROP TRIGGER' "$lab/m.sql" |
-			sed '/^CREATE DEFINER/,/END IF/d' >"$lab/rest.sql"
-		mv "$lab/rest.sql" "$lab/m.sql"
+		grep -v '^LOCK TABLES\|^DROP TRIGGER' "$lab/first.sql" |
+			sed '/^CREATE DEFINER/,/END IF/d' >"$lab/m.sql"
 	fi
 	run_beside_the_holder my m "select count(*) from information_schema.processlist
 		where state like '%metadata lock'" \
 		'set lock_wait_timeout = 8; insert into client (n) values (1)'
-	cp "$lab/m.sql" "$lab/first.sql"
+	my m <"$lab/first.sql"
 	is_done m my
 	expect my m "select count(*) from information_schema.routines
 		where routine_schema = 'm'" 0
