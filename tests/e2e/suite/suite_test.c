@@ -12,6 +12,7 @@
 
 #include "connectors/connector.h"
 #include "node/define/define.h"
+#include "tests/e2e/acts.h"
 #include "tests/e2e/suite/adapters.h" /* written by health.cmake */
 #include "tests/e2e/suite/suite.h"
 
@@ -161,6 +162,21 @@ static void on_data_directories(struct suite *s, const char *script)
 	}
 }
 
+/* The first node answers, and goes on alone. */
+static void recover(struct suite *s)
+{
+	struct stage *stage = &s->rig.stage;
+	const struct acts_said said =
+		acts_synodctl(stage, SYNODCTL_PATH, "cluster recover --yes");
+
+	if (said.code != 0 || !strstr(said.text, "n1 starts again"))
+		stage_fail(stage, "cluster recover: %s", said.text);
+	free(said.text);
+	for (unsigned i = 1; i < STAGE_NODES; i++)
+		fleet_kill(stage->fleet, i);
+	stage_wait_logged(stage, "is the only member of a new cluster");
+}
+
 /* As when the whole cluster is started from snapshots of its disks. */
 static void own_state_rolled_back(void **state)
 {
@@ -174,16 +190,23 @@ static void own_state_rolled_back(void **state)
 		suite_put(s, N_ROUND / 2);
 		suite_wait_whole(s, false);
 	}
-	on_data_directories(s, "rm -r \"$1\"; mv \"$1.old\" \"$1\"");
+	/* The identity file keeps its inode, as on a disk that is restored. */
+	on_data_directories(s, "find \"$1\" -type f ! -name identity -delete; "
+			       "cp -a --sparse=always \"$1.old/.\" \"$1\"");
 	suite_put(s, N_ROUND);
 	stage_start_all(&s->rig.stage);
 	stage_wait_ready(&s->rig.stage);
 	s->may_repeat = true; /* a repair sends rows again */
 
-	if (!suite_wait_whole(s, true))
-		return;
+	const bool has_stopped = !suite_wait_whole(s, true);
+
+	if (has_stopped)
+		recover(s);
 	suite_put(s, N_ROUND);
-	suite_wait_whole(s, true);
+	/* A recovery pauses the tables of an API. */
+	suite_wait_whole(
+		s, has_stopped &&
+			   connectors_find(s->adapter->type)->traits.has_book);
 }
 
 static void tight_limits(void **state)
