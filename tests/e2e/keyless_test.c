@@ -1,4 +1,5 @@
 /* Tables without a primary key: by a unique index, or by the whole row. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -180,6 +181,73 @@ static void test_unique_index_serves_as_key_both_ways(void **state)
 	rig_finish(&r);
 }
 
+static void test_table_without_identity_is_not_published(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_POSTGRES, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE item (id INTEGER PRIMARY KEY)");
+	rig_run_both(&r, "CREATE TABLE hit (path VARCHAR(20), n INTEGER)");
+	link_once(&r.a, "INSERT INTO hit VALUES ('p', 1), ('p', 1)");
+	rig_sync(&r, ONE_WAY);
+	link_once(&r.a, "UPDATE hit SET n = 2");
+	expect(&r, "connection setup a --sql", 0,
+	       "\"hit\" REPLICA IDENTITY FULL;");
+	link_want_whole_rows(&r.a, "hit");
+	rig_sync(&r, ONE_WAY);
+	rig_wait_equal(&r, HITS);
+	rig_finish(&r);
+}
+
+static void test_dead_letters_keep_the_count(void **state)
+{
+	struct rig r;
+
+	open_hits(&r, SIDE_SQLITE, SIDE_POSTGRES);
+	link_once(&r.b, "ALTER TABLE hit ADD CONSTRAINT small CHECK (n < 5)");
+	rig_sync(&r, ONE_WAY);
+	link_once(&r.a, "INSERT INTO hit VALUES ('p', 7), ('p', 7), ('p', 7)");
+	acts_wait_letters(&r.stage, 3);
+	change_one(&r.a, "DELETE FROM hit", "n = 7");
+	acts_wait_letters(&r.stage, 4);
+	link_once(&r.b, "ALTER TABLE hit DROP CONSTRAINT small");
+	acts_on_letters(&r.stage, "pair", true);
+	rig_wait_equal(&r, HITS);
+	acts_wait_letters(&r.stage, 0);
+	rig_finish(&r);
+}
+
+static void test_two_way_is_refused_with_a_sync_that_works(void **state)
+{
+	static const char WAY_OUT[] =
+		"{ from: a, to: [b], tables: [{ a: hit, b: hit }] }";
+	char path[FLEET_PATH_MAX + 16];
+	struct rig r;
+
+	open_hits(&r, SIDE_SQLITE, SIDE_SQLITE);
+	(void)snprintf(path, sizeof path, "%s/two.yaml",
+		       fleet_dir(r.stage.fleet));
+	FILE *file = fopen(path, "w");
+	assert_non_null(file);
+	(void)fprintf(file,
+		      "synod: 1\nconnections:\n%s%ssyncs:\n"
+		      "  pair: { between: [a, b], tables: [hit] }\n",
+		      r.a.yaml, r.b.yaml);
+	assert_int_equal(fclose(file), 0);
+	const struct acts_said said = acts_synodctl(
+		&r.stage, SYNODCTL_PATH, "config plan -f two.yaml 2>&1");
+	assert_int_not_equal(said.code, 0);
+	assert_non_null(strstr(said.text, WAY_OUT));
+	free(said.text);
+
+	link_once(&r.a, "INSERT INTO hit VALUES ('p', 1), ('p', 1)");
+	stage_definef(&r.stage,
+		      "synod: 1\nconnections:\n%s%ssyncs:\n  pair: %s\n",
+		      r.a.yaml, r.b.yaml, WAY_OUT);
+	rig_wait_equal(&r, HITS);
+	rig_finish(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -189,6 +257,10 @@ int main(void)
 		cmocka_unit_test(test_comparison_counts_duplicates),
 		cmocka_unit_test(test_filled_target_is_left_out_and_not_equal),
 		cmocka_unit_test(test_unique_index_serves_as_key_both_ways),
+		cmocka_unit_test(test_table_without_identity_is_not_published),
+		cmocka_unit_test(test_dead_letters_keep_the_count),
+		cmocka_unit_test(
+			test_two_way_is_refused_with_a_sync_that_works),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
