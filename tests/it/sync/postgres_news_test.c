@@ -182,7 +182,7 @@ static void test_columns_of_others_get_types_that_hold_them(void **state)
 	expect_type(my, VALUE_DATETIME, "datetime(3)",
 		    "timestamp(3) without time zone");
 	expect_type(my, VALUE_TIME, "time(6)", "interval(6)");
-	expect_type(my, VALUE_BOOL, "tinyint(1)", "boolean");
+	expect_type(my, VALUE_BOOL, "tinyint(1)", "smallint");
 	expect_type(my, VALUE_ENUM, "enum('a','b')", NULL);
 	expect_type(lite, VALUE_TEXT, "VARCHAR(3)", "text");
 	expect_type(lite, VALUE_INT64, "INTEGER", "bigint");

@@ -162,7 +162,7 @@ static void test_grow_types_of_other_systems(void **state)
 	assert_type("postgresql", VALUE_BYTES, "bytea", "BLOB");
 	assert_type("postgresql", VALUE_TIMESTAMP, "timestamp with time zone",
 		    "TEXT");
-	assert_type("mariadb", VALUE_BOOL, "tinyint(1)", "BOOLEAN");
+	assert_type("mariadb", VALUE_BOOL, "tinyint(1)", "INTEGER");
 	assert_type("mariadb", VALUE_UINT64, "bigint(20) unsigned", "TEXT");
 	assert_type("sqlite", VALUE_TEXT, "VARCHAR(30)", "VARCHAR(30)");
 	assert_type("sqlite", VALUE_NATIVE, "sqlite:numeric", "NUMERIC");
