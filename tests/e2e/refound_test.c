@@ -97,8 +97,8 @@ static void test_an_old_cluster_writes_no_more_nightly(void **state)
 	fleet_thaw(s.stage->fleet, 1);
 	fleet_thaw(s.stage->fleet, 2);
 	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
-	while (!stage_log_says(s.stage, 1, "fenced=yes") &&
-	       !stage_log_says(s.stage, 2, "fenced=yes")) {
+	while (!stage_log_says(s.stage, 1, "has taken over") &&
+	       !stage_log_says(s.stage, 2, "has taken over")) {
 		shop_count(&s, &s.rig.a);
 		shop_count(&s, &s.rig.b);
 		stage_nap_until(s.stage, until_ms, "nobody is fenced");
