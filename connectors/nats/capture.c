@@ -34,7 +34,10 @@ struct capture_handle {
 	struct inflow *inflow;
 	struct words_delivery at; /* time_ns 0: not known */
 	uint64_t read_us;         /* up to this time all is passed over; or 0 */
-	uint64_t caught_up_us;    /* when we last had all of the stream; or 0 */
+	/* The last sequence at the last look; and up to where a request that
+	 * ran out has shown that the stream has no more messages. */
+	uint64_t looked_sequence, drained_sequence;
+	uint64_t caught_up_us; /* when we last had all of the stream; or 0 */
 	uint64_t n_holes, first_hole;   /* that nobody was told of yet */
 	char consumer[LINK_NAME_BYTES]; /* "": there is none */
 	char inbox[LINK_SUBJECT_BYTES];
@@ -159,7 +162,10 @@ static int look_for_gap(struct capture_handle *h, struct nats_stream *s,
 	if (s->last_sequence < h->at.sequence || is_younger(h, s))
 		return meet_stranger(h, s, e);
 	meter_set(h->setup.target.meters, METER_WAITING,
-		  s->last_sequence - h->at.sequence);
+		  s->last_sequence == h->drained_sequence
+			  ? 0
+			  : s->last_sequence - h->at.sequence);
+	h->looked_sequence = s->last_sequence;
 	h->only_replaces =
 		s->is_replacing && !s->drops_when_full && !s->age_us_max;
 	if (s->last_sequence == h->at.sequence)
@@ -316,6 +322,9 @@ static int take_status(struct capture_handle *h, natsMsg *m, struct err *e)
 	const bool has_brought_any = h->n_owed < h->batch;
 
 	h->n_owed = 0;
+	/* The newest messages may have been deleted: they do not wait. */
+	if (strcmp(code, "408") == 0 && !has_brought_any)
+		h->drained_sequence = h->looked_sequence;
 	if (strcmp(code, "404") == 0 || strcmp(code, "408") == 0 ||
 	    strcasestr(why, "Batch Completed") ||
 	    (has_brought_any && strcasestr(why, "Exceeds MaxBytes")))

@@ -357,6 +357,15 @@ static void test_source_goes_on_and_tells_a_gap(void **state)
 	define_source(&r, &b, "skip");
 	acts_wait_number(&r.stage, &r.a, rows, 1510);
 	acts_wait_event(&r.stage, "gap_left");
+
+	/* A newest message that was deleted does not wait for ever. */
+	stage_kill_all(&r.stage);
+	publish_rows(&b, 1515, 1516);
+	MUST(js_DeleteMsg(b.js, "SHOP", 1518, NULL, NULL));
+	stage_start_all(&r.stage);
+	acts_wait_number(&r.stage, &r.a, rows, 1511);
+	acts_wait_metric(&r.stage, "synod_capture_waiting_messages{side=\"b\"}",
+			 0);
 	rig_close(&r);
 	bus_close(&b);
 }
