@@ -131,7 +131,7 @@ static void test_a_task_that_its_target_fences_does_not_run(void **state)
 	link_once(&rig.a, "INSERT INTO item VALUES (2)");
 
 	wait_said("sync show pair -o table", "fenced", 0);
-	wait_said("check sync --warn 5s --crit 6s", APPLY, 2);
+	wait_said("check sync --warn 5s --crit 6s", "pair lags", 2);
 	rig_close(&rig);
 }
 
