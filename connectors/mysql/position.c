@@ -52,7 +52,7 @@ static int read_position_table(struct value_reader *r, struct position *p)
 	    is_missed > 1)
 		return ERR_CORRUPT;
 	uint64_t heal = state > POSITION_LOADED ? state - POSITION_LOADED : 0;
-	struct position_table *t = position_put(
+	struct position_table *t = position_add(
 		&p->tables, id, (enum position_state)(state - heal));
 	t->heal = (enum position_heal)heal;
 	t->load = load;

@@ -30,7 +30,7 @@ static int read_position_table(struct value_reader *r, struct position *p)
 	    run > UINT32_MAX || member > UINT32_MAX || n > UINT32_MAX ||
 	    n_live > n || state >= POSITION__N || heal >= POSITION_HEAL__N)
 		return ERR_CORRUPT;
-	struct position_table *t = position_put(&p->tables, (uint32_t)id,
+	struct position_table *t = position_add(&p->tables, (uint32_t)id,
 						(enum position_state)state);
 	t->load = (uint32_t)load;
 	t->heal = (enum position_heal)heal;

@@ -16,6 +16,12 @@ enum {
 struct captured *sqlite_capture_table(struct capture_handle *h,
 				      uint32_t table_id)
 {
+	/* Tables mostly come in the order of consecutive ids. */
+	const size_t guess =
+		h->n_tables ? table_id - h->tables[0].ct.table->id : 0;
+
+	if (guess < h->n_tables && h->tables[guess].ct.table->id == table_id)
+		return &h->tables[guess];
 	for (size_t i = 0; i < h->n_tables; i++) {
 		if (h->tables[i].ct.table->id == table_id)
 			return &h->tables[i];

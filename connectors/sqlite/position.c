@@ -15,6 +15,11 @@ void sqlite_position_free(struct position *p)
 struct position_table *sqlite_position_find(struct position *p,
 					    uint32_t table_id)
 {
+	/* Tables mostly come in the order of consecutive ids. */
+	const size_t guess = p->n ? table_id - p->tables[0].table_id : 0;
+
+	if (guess < p->n && p->tables[guess].table_id == table_id)
+		return &p->tables[guess];
 	for (size_t i = 0; i < p->n; i++) {
 		if (p->tables[i].table_id == table_id)
 			return &p->tables[i];

@@ -14,10 +14,23 @@ void position_free(struct position_tables *p)
 struct position_table *position_find(const struct position_tables *p,
 				     uint32_t id)
 {
+	/* Tables mostly come in the order of consecutive ids. */
+	const size_t guess = p->n ? id - p->list[0].id : 0;
+
+	if (guess < p->n && p->list[guess].id == id)
+		return &p->list[guess];
 	for (size_t i = 0; i < p->n; i++)
 		if (p->list[i].id == id)
 			return &p->list[i];
 	return NULL;
+}
+
+struct position_table *position_add(struct position_tables *p, uint32_t id,
+				    enum position_state state)
+{
+	p->list = mem_grow(p->list, (p->n + 1) * sizeof *p->list);
+	p->list[p->n] = (struct position_table){.id = id, .state = state};
+	return &p->list[p->n++];
 }
 
 struct position_table *position_put(struct position_tables *p, uint32_t id,
@@ -25,11 +38,8 @@ struct position_table *position_put(struct position_tables *p, uint32_t id,
 {
 	struct position_table *t = position_find(p, id);
 
-	if (!t) {
-		p->list = mem_grow(p->list, (p->n + 1) * sizeof *t);
-		t = &p->list[p->n++];
-		*t = (struct position_table){.id = id};
-	}
+	if (!t)
+		return position_add(p, id, state);
 	t->state = state;
 	return t;
 }

@@ -75,6 +75,9 @@ struct position_table *position_find(const struct position_tables *p,
 /* The table with its state; added when it is missing. */
 struct position_table *position_put(struct position_tables *p, uint32_t id,
 				    enum position_state state);
+/* Likewise without a search, for the reader of a stored position. */
+struct position_table *position_add(struct position_tables *p, uint32_t id,
+				    enum position_state state);
 void position_drop(struct position_tables *p, size_t i);
 
 /* Copies key; nothing of it stays borrowed. */
