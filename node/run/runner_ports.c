@@ -531,15 +531,9 @@ static connection_set port_heard(void *ctx, uint32_t sync_id)
 	const bool is_known = !runner_task_asks(t) && view && sync;
 	connection_set heard = 0;
 
-	for (size_t i = 0; is_known && i < sync->n_connection_ids; i++) {
-		const struct task *task = tasks_find(
-			&view->tasks, task_capture_id(sync->connection_ids[i]));
-		if (!task ||
-		    (task->code == 0 &&
-		     task->state ==
-			     SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING))
+	for (size_t i = 0; is_known && i < sync->n_connection_ids; i++)
+		if (runner_capture_runs(view, sync->connection_ids[i]))
 			heard |= catalog_bit(sync->connection_ids[i]);
-	}
 	view_unref(view);
 	return heard;
 }
@@ -762,6 +756,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.is_log_pinned = runner_is_log_pinned,
 		.state = runner_state,
 		.heard = port_heard,
+		.is_captured = runner_is_captured,
 		.replay = port_replay,
 		.waiting = port_waiting,
 		.stranded = port_stranded,

@@ -50,6 +50,27 @@ bool runner_task_asks(struct runner_task *t)
 	return is_outdated;
 }
 
+bool runner_capture_runs(const struct view *view, uint32_t connection_id)
+{
+	const struct task *task =
+		tasks_find(&view->tasks, task_capture_id(connection_id));
+
+	return !task ||
+	       (task->code == 0 &&
+		task->state == SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING);
+}
+
+bool runner_is_captured(void *ctx)
+{
+	struct runner_task *t = ctx;
+	struct view *view = decided_view(&t->run->ground->machine.decided);
+	const bool runs =
+		view && runner_capture_runs(view, task_connection(t->spec.id));
+
+	view_unref(view);
+	return runs;
+}
+
 bool runner_task_is_over(struct runner_task *t)
 {
 	pthread_mutex_lock(&t->lock);

@@ -32,9 +32,10 @@ enum doubt { DOUBT_UNKNOWN, DOUBT_NONE, DOUBT_LOADING, DOUBT_MISSED };
 struct check {
 	struct apply *a;
 	bool is_capture_unproven;
-	enum doubt *doubts;       /* one a table of the task */
-	struct apply_row *probes; /* ask what the target has under a key */
-	size_t *rows;             /* of each probe, its place in the group */
+	struct value_buf position; /* of the target's capture */
+	enum doubt *doubts;        /* one a table of the task */
+	struct apply_row *probes;  /* ask what the target has under a key */
+	size_t *rows;              /* of each probe, its place in the group */
 	size_t n;
 };
 
@@ -50,7 +51,7 @@ static bool is_supported(const struct apply *a)
 	const Synod__Definition__Sync *sync = apply_sync(a);
 
 	return a->spec->level >= LEVEL_UNCAPTURED && sync && sync->is_two_way &&
-	       a->ports->seen && a->ports->heard && !apply_has_book(a) &&
+	       a->ports->seen && a->ports->is_captured && !apply_has_book(a) &&
 	       !apply_tells_events(a) && a->spec->connector->capture.leave_gap;
 }
 
@@ -71,29 +72,28 @@ static bool is_capture_unproven(struct apply *a)
 	o->looked_us = now_us;
 	return seen <= o->opened_at ||
 	       (now_us - o->echoed_us >= OVERWRITE_ECHO_US &&
-		!(p->heard(p->ctx, task_sync(a->spec->id)) &
-		  catalog_bit(apply_connection(a))));
+		!p->is_captured(p->ctx));
 }
 
 static enum doubt find_doubt(const struct check *c,
 			     const struct connector_table *t)
 {
-	const struct apply *a = c->a;
+	const struct connector_capture *capture =
+		&c->a->spec->connector->capture;
+	const struct bytes position = value_buf_view(&c->position);
 	const uint32_t id = t->table->id;
 	const struct catalog_table *table =
-		catalog_current(a->spec->catalog, id);
-	uint64_t index;
+		catalog_current(c->a->spec->catalog, id);
 
 	if (!table || !t->is_two_way || !t->side->is_source)
 		return DOUBT_NONE;
 	if (initial_has_rules(table) && !catalog_is_load_off(table->sync) &&
-	    !task_has_loaded(a->spec, a->ports, apply_connection(a), id,
-			     &index))
+	    capture->has_loaded && !capture->has_loaded(position, id))
 		return DOUBT_LOADING;
-	return c->is_capture_unproven ||
-			       task_owes(a->spec, a->ports, id, t->side)
-		       ? DOUBT_MISSED
-		       : DOUBT_NONE;
+	if (c->is_capture_unproven ||
+	    (capture->owes && capture->owes(position, id, t->side->load)))
+		return DOUBT_MISSED;
+	return DOUBT_NONE;
 }
 
 static enum doubt doubt_of(struct check *c, uint32_t table_id)
@@ -294,6 +294,7 @@ static int check_group(struct apply *a, struct err *e)
 				  mem_zero(a->tables.n + 1, sizeof *c.doubts)};
 	int rc = 0;
 
+	task_position(a->ports, apply_connection(a), &c.position);
 	if (g->n_checked == 0 && l->check != LARGE_CHECKING)
 		overwrite_free(&a->overwrite);
 	if (l->is_on && l->check == LARGE_UNCHECKED)
@@ -306,6 +307,7 @@ static int check_group(struct apply *a, struct err *e)
 	if (c.n)
 		rc = read_rows(&c, e);
 	g->n_checked = g->n_whole;
+	value_buf_free(&c.position);
 	free(c.doubts);
 	free(c.probes);
 	free(c.rows);

@@ -202,6 +202,9 @@ struct task_ports {
 	/* The sides of the sync whose captures run, and have no gap. There with
 	 * `state`. */
 	connection_set (*heard)(void *ctx, uint32_t sync_id);
+	/* Does the capture of the task's own connection run without a problem?
+	 * NULL: nobody can tell. */
+	bool (*is_captured)(void *ctx);
 	/* Has the node heard a quorum so lately that nobody else has the task?
 	 * NULL: nobody can tell. */
 	bool (*has_lease)(void *ctx);
