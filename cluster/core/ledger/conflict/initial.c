@@ -310,6 +310,30 @@ bool initial_merge_change(struct ledger_turn *t, struct row *r,
 	return merge_columns(&m);
 }
 
+/* Would the claim have won as a row against each side that the head is made of?
+ */
+static bool outranks_head(const struct ledger_turn *t, const struct row *r,
+			  const struct ledger_claim *c)
+{
+	const struct policy_read late = {.connection_id = c->maker};
+	bool has_any = false;
+
+	for (size_t i = 0; i < r->vector.n; i++) {
+		const struct policy_read earlier = {
+			.connection_id = r->vector.items[i].connection_id};
+		struct policy_verdict v;
+
+		if (earlier.connection_id == 0)
+			continue;
+		policy_initial(t->w->catalog, t->table->sync, &earlier, &late,
+			       &v);
+		if (v.is_a_winner)
+			return false;
+		has_any = true;
+	}
+	return has_any;
+}
+
 bool initial_merge_late(struct ledger_turn *t, struct row *r,
 			const struct ledger_claim *c, bool is_certain)
 {
@@ -330,10 +354,18 @@ bool initial_merge_late(struct ledger_turn *t, struct row *r,
 	if (!rules_apply(t, r, c) || vvec_get(&r->vector, c->maker) ||
 	    (is_decision && !is_certain))
 		return false;
-	if (is_decision)
+	if (is_decision) {
 		m.scope = SCOPE_ALL;
-	if (merge_columns(&m))
+		m.is_overruled = outranks_head(t, r, c);
+		m.verdict.is_a_winner = !m.is_overruled;
+		m.verdict.rule = "order";
+	}
+	if (merge_columns(&m)) {
+		/* The row of a further side is treated in the same way. */
+		if (is_decision)
+			r->maker = 0;
 		return true;
+	}
 	if (is_certain && m.has_rules)
 		record_conflict(&m, r->image);
 	return false;
