@@ -281,6 +281,26 @@ static void find_txn(struct apply *a, const struct task_entry *entry,
 	row->is_cut = is_rest || d->kind == TXN_SEGMENT;
 }
 
+/* See rebuild_frees_key. */
+static void push_delete_of(struct apply *a, const struct apply_row *move)
+{
+	struct apply_row *row = group_push(&a->group), made;
+	struct value_buf buf = {0};
+	struct err e = {0};
+	struct change c;
+
+	change_encode(&buf,
+		      &(struct change_row){.op = CHANGE_DELETE,
+					   .table_id = move->change.table_id,
+					   .key = move->change.key});
+	CHECK(!change_decode(value_buf_view(&buf), &c));
+	CHECK(!group_row(a, move->table, &c, &made, &e));
+	value_buf_free(&buf);
+	*row = *move;
+	row->change = made.change;
+	row->values = made.values;
+}
+
 static int take_delivery(struct apply *a, const struct task_entry *entry,
 			 const struct delivery *d,
 			 struct origin_reader *origins, struct err *e)
@@ -316,6 +336,8 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 		return origins->in.is_bad ? ERR_CORRUPT
 					  : event_push(a, o, &row, e);
 	}
+	if (rebuild_frees_key(a, &row))
+		push_delete_of(a, &row);
 	*group_push(g) = row;
 	return 0;
 }

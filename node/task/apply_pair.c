@@ -29,6 +29,8 @@ struct puts {
 	size_t n_sent;
 	size_t *places;
 	size_t n; /* a power of two; 0: nobody has asked yet */
+	/* The same for MOVEs, by their new key; NULL: this is that one. */
+	struct puts *moves;
 };
 
 /* -- the last PUT of a key ------------------------------------------------- */
@@ -59,7 +61,8 @@ static void index_puts(struct puts *x)
 	memset(x->places, 0, x->n * sizeof *x->places);
 	for (size_t i = 0; i < n; i++) {
 		const struct change *c = &a->sent[i].change;
-		if (c->op == CHANGE_PUT)
+		if (x->moves ? c->op == CHANGE_PUT
+			     : c->op == CHANGE_MOVE && !c->is_key_changed)
 			*find_put(x, c->table_id, c->key) = i + 1;
 	}
 }
@@ -197,7 +200,7 @@ static bool leaves_any(const struct apply_row *row)
 /* Is the row gone, and all of it there again behind that? Where it got another
  * key, only somebody else can have brought it back: what refers to it stays,
  * save what the source tells to have gone along. Did another row get its key,
- * that one takes its place. */
+ * that one takes its place; a MOVE needs the key to be free. */
 static bool is_again(struct puts *x, size_t at)
 {
 	const struct apply_row *row = &x->a->sent[at];
@@ -209,6 +212,7 @@ static bool is_again(struct puts *x, size_t at)
 		return false;
 	size_t last = last_put(x, c->table_id, c->key);
 	return last > at + 1 && !leaves_any(&x->a->sent[last - 1]) &&
+	       last_put(x->moves, c->table_id, c->key) <= at &&
 	       !(c->is_key_changed &&
 		 x->a->sent[last - 1].change.is_key_changed) &&
 	       (row->tells_rest || kin_is_alone(x->a, row->table));
@@ -266,7 +270,8 @@ static bool join_halves(struct puts *x, struct apply_row *sent, size_t n)
 
 size_t pairs_join(struct apply *a, size_t n)
 {
-	struct puts puts = {.a = a, .n_sent = n};
+	struct puts moves = {.a = a, .n_sent = n};
+	struct puts puts = {.a = a, .n_sent = n, .moves = &moves};
 	size_t n_left = 0;
 
 	if (!join_halves(&puts, a->sent, n))

@@ -413,11 +413,31 @@ static struct rebuilt *open_table_of(const struct apply *a,
 	return t->sweep ? t : NULL;
 }
 
+bool rebuild_frees_key(const struct apply *a, const struct apply_row *row)
+{
+	const struct rebuild *r = &a->rebuild;
+	const size_t place = (size_t)(row->table - a->tables.list);
+
+	return row->change.op == CHANGE_MOVE && row->kind && place < r->n &&
+	       a->upto < r->tables[r->tables[place].heir].lesson.free_upto;
+}
+
+/* The row is one of the group. */
+static bool precedes_its_move(const struct apply *a,
+			      const struct apply_row *row)
+{
+	const struct apply_row *next = row + 1;
+
+	return next < a->group.rows + a->group.n && next->index == row->index &&
+	       next->ordinal == row->ordinal && rebuild_frees_key(a, next);
+}
+
 bool rebuild_defers(const struct apply *a, const struct apply_row *row)
 {
 	const struct rebuilt *t = open_table_of(a, row);
 
-	return t && row->kind && scout_is_deferred(t, &row->change);
+	return t && row->kind && scout_is_deferred(t, &row->change) &&
+	       !precedes_its_move(a, row);
 }
 
 void rebuild_spare(struct apply *a, size_t n)
@@ -466,6 +486,31 @@ static void teach_lesson(struct apply *a, size_t place, bool is_plain)
 	begin_anew(a);
 }
 
+/* A MOVE lacks some values, so unlike a PUT it cannot overwrite a row whose
+ * removal is deferred. True: the window is written again, with those deletes.
+ */
+static bool frees_keys(struct apply *a, const struct apply_rejects *rejects)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; i < rejects->n; i++) {
+		const struct apply_reject *x = &rejects->list[i];
+		const struct apply_row *row = &a->sent[x->row];
+		struct rebuilt *t = open_table_of(a, row);
+
+		if (!t || row->change.op != CHANGE_MOVE ||
+		    row->change.is_key_changed || !row->kind ||
+		    (x->code != ERR_EXISTS && x->code != ERR_DATA) ||
+		    a->upto < t->lesson.free_upto || a->rebuild.end <= a->upto)
+			continue;
+		t->lesson.free_upto = a->rebuild.end;
+		has_any = true;
+	}
+	if (has_any)
+		begin_anew(a);
+	return has_any;
+}
+
 /* A row wants the unique value of one that is still there. First the sweep goes
  * in front; if that is not enough, the table is emptied after all. But notes
  * are not given up for a few rows: these wait as letters. */
@@ -474,6 +519,8 @@ bool rebuild_refused(struct apply *a, const struct apply_rejects *rejects)
 	struct rebuild *r = &a->rebuild;
 	const struct apply_reject *last = NULL;
 
+	if (frees_keys(a, rejects))
+		return true;
 	for (size_t i = 0; i < rejects->n; i++)
 		if (is_our_doing(a, &rejects->list[i])) {
 			last = &rejects->list[i];

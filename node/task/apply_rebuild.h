@@ -49,6 +49,7 @@ struct rebuild_signs {
 struct rebuild_lesson {
 	uint64_t first_upto; /* its sweep comes in front of the rows */
 	uint64_t plain_upto; /* it is not opened */
+	uint64_t free_upto;  /* the new key of each MOVE is deleted first */
 	bool is_forced;      /* it is swept before anything else is written */
 };
 
@@ -136,6 +137,9 @@ bool rebuild_is_busy(const struct apply *a);
 int rebuild_step(struct apply *a, uint64_t end, struct err *e);
 /* Is the row left to a sweep? */
 bool rebuild_defers(const struct apply *a, const struct apply_row *row);
+/* True: the row is a MOVE whose new key may belong to a row that is not swept
+ * yet. A DELETE of that key has to precede it, with its index and ordinal. */
+bool rebuild_frees_key(const struct apply *a, const struct apply_row *row);
 /* Of the n rows that are to be written, those that may be there as they are
  * become rows that were read: they write over what differs. */
 void rebuild_spare(struct apply *a, size_t n);

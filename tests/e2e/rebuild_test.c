@@ -431,6 +431,49 @@ static void test_what_refers_to_others_is_rebuilt_with_them(void **state)
 	rig_finish(&r);
 }
 
+/* PostgreSQL does not send an untouched TOAST value when the key changes, so
+ * the row is moved: here onto keys whose removal is still deferred. */
+static void test_what_moves_takes_the_key_of_a_removed_row(void **state)
+{
+	static const char rows[] =
+		"SELECT id, length(body) FROM doc ORDER BY id";
+	static const char refill[] =
+		"TRUNCATE public.doc; INSERT INTO public.doc SELECT g, "
+		"repeat('x', 9000 + g) FROM generate_series(1, 5) g; %s";
+	static const char *const moves[] = {
+		"UPDATE public.doc SET id = 12 WHERE id = 2",
+		"UPDATE public.doc SET id = 12 WHERE id = 3",
+		("DELETE FROM public.doc WHERE id = 4; UPDATE public.doc SET "
+		 "id = 4 WHERE id = 5")};
+	struct rig r;
+
+	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
+	rig_run_both(&r, "CREATE TABLE doc(id int PRIMARY KEY, body text); "
+			 "ALTER TABLE doc ALTER body SET STORAGE EXTERNAL; "
+			 "INSERT INTO doc VALUES (1, '')");
+	rig_define(&r, "    from: a\n    to: b\n    tables: [doc]\n");
+	stage_wait_running(&r.stage);
+	link_once(&r.b, "CREATE TABLE note(doc int REFERENCES doc ON DELETE "
+			"CASCADE); INSERT INTO note VALUES (1)");
+	struct side_link *source = link_dial(&r.a);
+
+	for (size_t i = 0; i < sizeof moves / sizeof moves[0]; i++) {
+		link_mustf(source, refill, moves[i]);
+		rig_wait_equal(&r, rows);
+	}
+
+	link_must(source,
+		  "DELETE FROM public.doc WHERE id = 2; UPDATE "
+		  "public.doc SET id = 2 WHERE id = 3; UPDATE public.doc "
+		  "SET id = 7 WHERE id = 2; INSERT INTO public.doc "
+		  "VALUES (2, 'new')");
+	rig_wait_equal(&r, rows);
+
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM note", 1);
+	side_hang_up(source);
+	rig_finish(&r);
+}
+
 /* The second comparison waits for the sweep of what the first did not find. */
 static void drop_twice(struct world *w)
 {
@@ -475,6 +518,8 @@ int main(void)
 		cmocka_unit_test(test_what_goes_wrong_in_a_night_is_mended),
 		cmocka_unit_test(
 			test_what_refers_to_others_is_rebuilt_with_them),
+		cmocka_unit_test(
+			test_what_moves_takes_the_key_of_a_removed_row),
 		cmocka_unit_test(test_nightly_a_million_rows),
 		cmocka_unit_test(test_nightly_what_goes_wrong_in_large_ones),
 	};
