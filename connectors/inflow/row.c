@@ -33,6 +33,15 @@ static void find_source(const struct row_table *t, struct row_field *f)
 			f->source = s;
 }
 
+/* PostgreSQL and its exports pad char(n); no char(n) keeps trailing blanks. */
+static bool is_padded(const struct cell_field *form)
+{
+	return form->type == VALUE_TEXT &&
+	       (strncmp(form->native, "character(", strlen("character(")) ==
+			0 ||
+		strncmp(form->native, "char(", strlen("char(")) == 0);
+}
+
 void row_table_init(struct row_table *t, const struct connector_table *table,
 		    char separator, struct arena *arena)
 {
@@ -61,6 +70,7 @@ void row_table_init(struct row_table *t, const struct connector_table *table,
 				       strncasecmp(d->preset, "null", 4) != 0,
 			.is_key = f->is_key,
 			.is_nullable = f->is_nullable};
+		t->fields[i].is_padded = is_padded(&t->fields[i].form);
 		find_source(t, &t->fields[i]);
 		t->n_keys += f->is_key != 0;
 	}
@@ -193,6 +203,9 @@ static int read_field(struct inflow *in, struct row_table *t, size_t i,
 							: QUOTE_BYTES,
 			       c.text.data,
 			       c.text.len > QUOTE_BYTES ? "..." : "", why.text);
+	while (f->is_padded && v->state == VALUE_SET && v->bytes.len &&
+	       v->bytes.data[v->bytes.len - 1] == ' ')
+		v->bytes.len--;
 	if (v->state == VALUE_SET || f->source == ROW_RETIRED ||
 	    (!f->is_key && (f->is_nullable || v->state != VALUE_NULL)))
 		return 0;

@@ -26,6 +26,7 @@ struct row_field {
 	size_t level;
 	struct cell_field form;
 	bool is_key, is_nullable, has_default;
+	bool is_padded; /* char(n): trailing blanks are not part of a value */
 };
 
 struct row_table {
