@@ -412,6 +412,7 @@ static int open_next(struct capture_handle *h, struct change_writer *w,
 		&(struct drop_sheet){.in = h->in,
 				     .table = &h->in->tables[h->at],
 				     .manner = &h->manner});
+	at = drop_place_find_earlier(&t->place, a);
 	if (at != DROP_NONE && !t->place.known[at].refused_under)
 		h->file->prefix_bytes = t->place.known[at].entry.size;
 	/* It was renamed or touched meanwhile, and may still come first. */
@@ -427,7 +428,7 @@ static void recognize(struct capture_handle *h, const struct change_writer *w)
 {
 	const struct drop_place *p = &h->tables[h->at].place;
 	struct drop_file *f = h->file;
-	size_t at = drop_place_find(p, f->known.entry.name);
+	size_t at = drop_place_find_earlier(p, &f->known.entry);
 
 	f->same = drop_place_match(p, &f->known, f->v1_digest);
 	if (f->same != DROP_NONE && !p->known[f->same].refused_under) {

@@ -143,6 +143,7 @@ static bool see_known(struct listing *l, struct drop_known *k,
 {
 	memcpy(k->entry.name, a->name, sizeof a->name);
 	k->is_present = k->entry.changed_ns == a->changed_ns;
+	k->has_its_name = a->created_ns && k->entry.created_ns == a->created_ns;
 	l->n_copied += k->entry.written_ns == a->written_ns &&
 		       k->entry.created_ns != a->created_ns;
 	if (k->refused_under)
@@ -231,6 +232,7 @@ static int list_all(struct listing *l)
 	f->has_begun = false;
 	for (size_t i = 0; i < l->place->n_known; i++) {
 		l->place->known[i].is_present = false;
+		l->place->known[i].has_its_name = false;
 		*slot_of(l, l->place->known[i].key) = (uint16_t)(i + 1);
 	}
 	return list_folder(l, "", 0);
@@ -251,13 +253,31 @@ static bool raise_written_floor(struct drop_place *p)
 	return true;
 }
 
+/* A name with a dot is taken for a file's until a folder of that name is there.
+ * The files target makes such folders, as public.orders, with the first row. */
+static void enter_dotted_folder(struct drop_folder *f)
+{
+	char path[sizeof f->path];
+	struct stat s;
+
+	if (f->version == DROP_V1 || strpbrk(f->pattern, "*?[") ||
+	    snprintf(path, sizeof path, "%s%s", f->path, f->pattern) >=
+		    (int)sizeof path ||
+	    stat(path, &s) || !S_ISDIR(s.st_mode))
+		return;
+	memcpy(f->path, path, sizeof path);
+	f->pattern = "*";
+}
+
 int drop_folder_look(struct drop_folder *f, struct drop_place *p,
 		     int64_t until_ns, struct err *e)
 {
 	struct listing l = {.folder = f, .place = p};
-	int code = list_all(&l);
 	bool is_held[2] = {0}; /* in each of the two orders */
 	size_t n = 0;
+
+	enter_dotted_folder(f);
+	int code = list_all(&l);
 
 	if (!code && l.n_copied > p->n_known / 2 && raise_written_floor(p))
 		code = list_all(&l);

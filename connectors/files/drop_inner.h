@@ -282,6 +282,8 @@ struct drop_known {
 	uint64_t refused_under; /* the digest of the options; 0: it was read */
 	bool is_overtaken; /* refused, and a newer file has lost its record */
 	bool is_present;   /* unchanged at the last listing; not stored */
+	/* The same file had its name then, changed or not; not stored. */
+	bool has_its_name;
 };
 bool drop_known_has_rows(const struct drop_known *k);
 
@@ -312,6 +314,10 @@ bool drop_place_is_below(const struct drop_place *p,
 size_t drop_place_find(const struct drop_place *p, const char *name);
 size_t drop_place_match(const struct drop_place *p, const struct drop_known *k,
 			uint64_t v1_digest);
+/* The record of what a file may have been before it grew, also under another
+ * name; or DROP_NONE. */
+size_t drop_place_find_earlier(const struct drop_place *p,
+			       const struct drop_entry *a);
 /* same: what drop_place_match gave. */
 void drop_place_add(struct drop_place *p, const struct drop_known *k,
 		    size_t same);

@@ -93,6 +93,23 @@ size_t drop_place_find(const struct drop_place *p, const char *name)
 	return DROP_NONE;
 }
 
+size_t drop_place_find_earlier(const struct drop_place *p,
+			       const struct drop_entry *a)
+{
+	const size_t namesake = drop_place_find(p, a->name);
+
+	if (namesake != DROP_NONE && p->known[namesake].has_its_name)
+		return namesake;
+	for (size_t i = p->n_known; a->created_ns && i-- > 0;) {
+		const struct drop_known *k = &p->known[i];
+
+		if (!k->is_present && !k->has_its_name &&
+		    k->entry.created_ns == a->created_ns)
+			return i;
+	}
+	return namesake;
+}
+
 /* Equal bytes alone prove nothing: a new export may repeat an earlier one. */
 static bool is_same_file(const struct drop_known *old,
 			 const struct drop_known *k, uint64_t v1_digest)
@@ -162,8 +179,10 @@ void drop_place_add(struct drop_place *p, const struct drop_known *k,
 	size_t namesake = drop_place_find(p, k->entry.name);
 	size_t at = same == DROP_NONE ? p->n_known : same + 1;
 
+	/* A file that has grown since it was copied still needs its record. */
 	if (same != DROP_NONE &&
-	    (same == namesake || !p->known[same].is_present)) {
+	    (same == namesake ||
+	     (!p->known[same].is_present && !p->known[same].has_its_name))) {
 		at = same;
 		p->known[at] = *k;
 	} else {

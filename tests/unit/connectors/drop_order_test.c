@@ -181,6 +181,37 @@ static bool has_birth_times(void)
 	       (s.stx_mask & STATX_BTIME);
 }
 
+static void append(const char *name, const char *text)
+{
+	FILE *f = fopen(path_of(name), "a");
+
+	assert_non_null(f);
+	assert_true(fputs(text, f) >= 0);
+	assert_int_equal(fclose(f), 0);
+}
+
+static void test_copied_or_renamed_file_may_grow(void **state)
+{
+	read_old_and_new(LEVEL_FILES);
+	if (!has_birth_times()) {
+		end();
+		skip();
+	}
+
+	copy("old.csv", "backup.csv", OLD);
+	pass_time();
+	append("old.csv", "2,b,1\n");
+	assert_string_equal(take(SIZE_MAX), "put 2,b,1;");
+
+	move("old.csv", "rotated.csv");
+	append("rotated.csv", "3,c,1\n");
+	pass_time();
+	put_file("old.csv", HEADER "4,d,1\n");
+	assert_string_equal(take(SIZE_MAX), "put 3,c,1;put 4,d,1;");
+	assert_string_equal(take(SIZE_MAX), "");
+	end();
+}
+
 static void test_file_without_a_record_is_not_read_again(void **state)
 {
 	read_old_and_new(LEVEL_FILES);
@@ -246,6 +277,7 @@ int main(void)
 		cmocka_unit_test(test_retried_file_leaves_newer_values),
 		cmocka_unit_test(
 			test_file_is_not_retried_without_the_newer_ones),
+		cmocka_unit_test(test_copied_or_renamed_file_may_grow),
 		cmocka_unit_test(test_file_without_a_record_is_not_read_again),
 		cmocka_unit_test(test_restored_folder_is_not_read_again),
 		cmocka_unit_test(test_position_of_level_3_is_kept_and_upgraded),

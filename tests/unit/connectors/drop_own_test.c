@@ -175,6 +175,21 @@ static void test_partitions_are_read_in_the_order_of_the_log(void **state)
 	end();
 }
 
+static void test_folder_of_a_schema_and_table_is_read(void **state)
+{
+	begin_table("*id int64|v text", "");
+	the.rig.side.table = arena_strdup(&the.rig.arena, "public.item");
+	assert_string_equal(take(SIZE_MAX), "");
+	assert_int_equal(mkdir(path_of("public.item"), 0700), 0);
+	begin_sheet(styles);
+	add_line("insert", "1", "a", NULL);
+	end_sheet("public.item/" FIRST);
+
+	assert_string_equal(take(SIZE_MAX), "put 1,a;");
+	assert_string_equal(take(SIZE_MAX), "");
+	end();
+}
+
 static void test_guard_is_written_and_others_keep_theirs(void **state)
 {
 	begin_table("*id int64|v text", "");
@@ -252,6 +267,7 @@ int main(void)
 		cmocka_unit_test(test_operations_come_back),
 		cmocka_unit_test(
 			test_partitions_are_read_in_the_order_of_the_log),
+		cmocka_unit_test(test_folder_of_a_schema_and_table_is_read),
 		cmocka_unit_test(test_guard_is_written_and_others_keep_theirs),
 		cmocka_unit_test(test_table_of_history_gets_each_line),
 		cmocka_unit_test(test_large_value_comes_back),
