@@ -147,6 +147,23 @@ static void test_a_queued_column_is_an_open_conflict(void **state)
 	close_rig(r);
 }
 
+static void test_a_late_row_keeps_its_rank_after_a_decision(void **state)
+{
+	Synod__Command__Resolve pick;
+	struct rig *r = open_rig(RULE(QUEUE), 0);
+	const uint64_t first = load(r, EAST);
+
+	report(r, NORTH, first);
+	synod__command__resolve__init(&pick);
+	pick.conflict_id = 1;
+	pick.connection_id = NORTH;
+	assert_true(rig_take(r, COMMAND(RESOLVE, resolve, &pick)));
+	report(r, WEST, first);
+	assert_all_have(r, TWO(1, 10));
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+	close_rig(r);
+}
+
 static void test_a_change_during_the_load_spares_the_authority(void **state)
 {
 	for (int is_change_first = 0; is_change_first < 2; is_change_first++) {
@@ -183,6 +200,8 @@ int main(void)
 		cmocka_unit_test(test_a_queued_column_is_an_open_conflict),
 		cmocka_unit_test(
 			test_a_change_during_the_load_spares_the_authority),
+		cmocka_unit_test(
+			test_a_late_row_keeps_its_rank_after_a_decision),
 		cmocka_unit_test(test_an_older_level_takes_the_whole_row),
 	};
 
