@@ -440,6 +440,6 @@ if(LDAP_FOUND)
     LABELS "it;nightly" TIMEOUT 900 RUN_SERIAL ON)
 endif()
 
-foreach(topic brokers conflicts files health keyless retries rollback setup)
-  include(${CMAKE_CURRENT_SOURCE_DIR}/${topic}.cmake OPTIONAL)
+foreach(topic conflicts health keyless retries rollback setup)
+  include(${CMAKE_CURRENT_SOURCE_DIR}/${topic}.cmake)
 endforeach()
