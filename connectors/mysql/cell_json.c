@@ -47,7 +47,7 @@ struct json {
 
 static void put_raw(struct json *j, const char *text, size_t len)
 {
-	if (!j->is_bad && len > j->most - j->buf->len)
+	if (len > j->most - j->buf->len)
 		j->is_bad = true;
 	if (!j->is_bad && len)
 		value_buf_put(j->buf, text, len);
@@ -61,10 +61,14 @@ static void put_text(struct json *j, const char *text)
 /* -- texts ----------------------------------------------------------------- */
 static void put_string(struct json *j, struct bytes s)
 {
+	const size_t before = j->buf->len;
+
 	if (j->is_bad)
 		return;
 	json_quote(j->buf, s, JSON_STYLE_SHORT);
 	j->is_bad = j->buf->len > j->most;
+	if (j->is_bad)
+		j->buf->len = before;
 }
 
 /* Seven bits a byte, the lowest first. */
