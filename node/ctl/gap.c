@@ -66,6 +66,12 @@ static struct gap *newest_of(struct gaps *g, const char *name)
 	return NULL;
 }
 
+static void add_gap(struct gaps *g, const struct gap *gap)
+{
+	g->list = mem_grow(g->list, (g->n + 1) * sizeof g->list[0]);
+	g->list[g->n++] = *gap;
+}
+
 static void take_event(struct gaps *g, const Synod__Admin__Event *event)
 {
 	struct gap now = {.found = event};
@@ -75,19 +81,17 @@ static void take_event(struct gaps *g, const Synod__Admin__Event *event)
 	connection_of_event(event, now.name);
 	struct gap *last = newest_of(g, now.name);
 	/* A paused table has missed changes, though no position was lost. */
-	if (is_missed && (!last || last->healed)) {
+	if (is_missed && last && !last->healed) {
+		last->lacks_deletes = true;
+	} else if (is_missed) {
 		now.left = event;
 		now.lacks_deletes = true;
-		g->list = mem_grow(g->list, (g->n + 1) * sizeof g->list[0]);
-		g->list[g->n++] = now;
+		add_gap(g, &now);
 	} else if (strcmp(event->type, "gap_found") == 0) {
 		/* Another owner met the same one. */
 		if (last && !last->left && !last->healed)
 			return;
-		g->list = mem_grow(g->list, (g->n + 1) * sizeof g->list[0]);
-		g->list[g->n++] = now;
-	} else if (last && is_missed) {
-		last->lacks_deletes = true;
+		add_gap(g, &now);
 	} else if (last && strcmp(event->type, "gap_left") == 0) {
 		last->left = event;
 	} else if (last && strcmp(event->type, "gap_healed") == 0) {
