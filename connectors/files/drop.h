@@ -27,8 +27,8 @@ extern const char *const drop_separators[],
 	{.name = "dialect", .words = drop_dialects, .level = LEVEL_FILES, \
 	 .doc = "As a source: what wrote the delimited files: csv (quotes), " \
 		"plain (psql -A, sqlite3), copy (PostgreSQL COPY), outfile " \
-		"(INTO OUTFILE) or mysql (mysql -B). Default: auto, which " \
-		"refuses a file whose values depend on it."}, \
+		"(INTO OUTFILE) or mysql (mysql -B). Unless it is set, a " \
+		"file whose values depend on it is refused."}, \
 	{.name = "decimal_mark", .preset = "auto", .words = drop_marks, \
 	 .doc = "As a source: of numbers in CSV. auto: a file that has " \
 		"1.234, and no number that shows which it is, is refused."}, \
