@@ -197,6 +197,8 @@ static bool has_refused(void *ctx)
 
 static void settle(struct there *t)
 {
+	static const Synod__Definition__Table declared = {.id = 1};
+	static const struct connector_table table = {.table = &declared};
 	const struct apply_group g = {.rows = t->rows, .n = ROWS};
 	const struct settle s = {.ctx = t,
 				 .g = &g,
@@ -204,6 +206,9 @@ static void settle(struct there *t)
 				 .join = join_rows,
 				 .yield = yield_row};
 
+	for (size_t i = 0; i < ROWS; i++)
+		if (!t->rows[i].table)
+			t->rows[i].table = &table;
 	assert_int_equal(settle_rows(&s, NULL), 0);
 }
 
