@@ -230,7 +230,7 @@ esac
 case ${*:-push} in
 quick | push | full | nightly) tier=${1:-push} labels= ;;
 unit) tier=quick labels=unit ;;
-*) tier=full labels=$(echo "$*" | tr ' ' '|') ;;
+*) tier=full labels="^($(echo "$*" | tr ' ' '|'))\$" ;;
 esac
 
 beside=
