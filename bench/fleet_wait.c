@@ -13,6 +13,7 @@ enum { WAIT_STEP_MS = 5 };
 struct view {
 	unsigned n_nodes;                /* without those that are gone */
 	unsigned n_answers, n_followers; /* of them, who name the leader */
+	unsigned n_founded; /* who know the cluster's id, and so its level */
 	unsigned leader;
 	uint64_t leader_id;
 	bool has_leader;
@@ -67,6 +68,7 @@ static void view_judge(struct view *v, unsigned n_nodes,
 			answers[i] ? answers[i]->status->self : NULL;
 		if (!s)
 			continue;
+		v->n_founded += answers[i]->status->cluster_id[0] != 0;
 		v->n_followers +=
 			s->leader_id == leader->id && s->term == leader->term;
 		if (s->applied_index < v->applied_min)
@@ -113,7 +115,8 @@ static bool view_is_ready(const struct fleet *f, const struct view *v,
 			  uint64_t goal)
 {
 	return v->has_leader && v->n_answers == v->n_nodes &&
-	       v->n_followers == v->n_nodes && v->applied_min >= goal;
+	       v->n_followers == v->n_nodes && v->n_founded == v->n_nodes &&
+	       v->applied_min >= goal;
 }
 
 static bool view_is_equal(const struct fleet *f, const struct view *v,
