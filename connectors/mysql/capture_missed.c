@@ -38,7 +38,8 @@ void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why)
 		return;
 	if ((why != my_missed_altered && why != my_missed_moved) ||
 	    !capture_hand_over(&h->setup, i)) {
-		h->has_new_miss |= !t->is_missed;
+		h->has_new_miss |=
+			!t->is_missed && h->setup.tables[i].is_two_way;
 		t->is_missed = true;
 		h->columns[i].missed = why;
 	}
