@@ -186,7 +186,10 @@ use_memory_for_files() {
 	[ -z "${TMPDIR:-}" ] && [ -w /dev/shm ] || return 0
 	! grep -q '^[^ ]* /dev/shm .*noexec' /proc/mounts || return 0
 	free_kib=$(df -Pk /dev/shm | awk 'NR == 2 { print $4 }')
-	[ "$free_kib" -lt $((6 << 20)) ] || export TMPDIR=/dev/shm
+	[ "$free_kib" -ge $((8 << 20)) ] || return 0
+	memory=$(mktemp -d /dev/shm/t.XXX)
+	chmod 1777 "$memory" # servers run as other users
+	export TMPDIR="$memory"
 }
 
 # step_spare TIER. Tests with real servers wait most of the time, and many of them
@@ -234,7 +237,8 @@ unit) tier=quick labels=unit ;;
 esac
 
 beside=
-trap '! is_beside_running || kill -TERM "-$beside"' EXIT
+memory=
+trap '! is_beside_running || kill -TERM "-$beside"; rm -rf ${memory:+"$memory"}' EXIT
 trap 'exit 130' INT TERM HUP
 
 say "packages"
