@@ -180,8 +180,9 @@ check_listed() {
 	exit 1
 }
 
-# Tests spend much of their time in fsync, whose effect only the longer tiers
-# need. Not where the memory is small, or programs may not be run from it.
+# Unit tests spend much of their time in fsync. Not for end-to-end tests, whose
+# nodes reserve 256 MiB of disk each; nor where the memory is small, or programs
+# may not be run from it.
 use_memory_for_files() {
 	[ -z "${TMPDIR:-}" ] && [ -w /dev/shm ] || return 0
 	! grep -q '^[^ ]* /dev/shm .*noexec' /proc/mounts || return 0
@@ -219,6 +220,7 @@ run_all_builds() {
 	run_part release -LE spare -R "$(pattern_of "$1")" -j "$((jobs + 1))"
 	say "what runs on spare time ($beside_log)"
 	await_beside
+	use_memory_for_files
 	run_part asan -L 'unit|fuzz' -LE spare -j "$((jobs + 2))"
 	run_part tsan -L threads -j "$((jobs + 2))"
 }
@@ -251,12 +253,12 @@ begin_beside servers "$tier"
 build release
 await_beside
 check_listed
-case $tier in quick | push) use_memory_for_files ;; esac
 
 parts=release
 if [ -n "$labels" ]; then
 	run_part release -L "$labels" -LE nightly -j "$jobs"
 elif [ "$tier" = quick ]; then
+	use_memory_for_files
 	run_part release -R "$(pattern_of quick)" -j "$((jobs + 2))"
 else
 	run_all_builds "$tier"
