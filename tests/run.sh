@@ -188,7 +188,7 @@ use_memory_for_files() {
 	! grep -q '^[^ ]* /dev/shm .*noexec' /proc/mounts || return 0
 	free_kib=$(df -Pk /dev/shm | awk 'NR == 2 { print $4 }')
 	[ "$free_kib" -ge $((8 << 20)) ] || return 0
-	memory=$(mktemp -d /dev/shm/t.XXX)
+	memory=$(mktemp -d -p /dev/shm)
 	chmod 1777 "$memory" # servers run as other users
 	export TMPDIR="$memory"
 }

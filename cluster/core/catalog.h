@@ -18,7 +18,7 @@ struct catalog_table {
 	connection_set members; /* connections that take part */
 	connection_set sources, targets;
 	connection_set
-		silent;       /* sources whose changes do not tell old values */
+		silent; /* sources whose changes do not tell old values */
 	/* Sources whose log shows the rows that our own writes replace. */
 	connection_set log_overwrites;
 	connection_set parts; /* sides that hold only some of its rows */

@@ -8,8 +8,8 @@
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/stop.h"
-#include "proto/value.h"
 #include "node/define/define.h"
+#include "proto/value.h"
 
 enum {
 	LIMIT_DEFAULT = 100,
