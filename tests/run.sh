@@ -3,7 +3,7 @@
 #
 #   quick        unit tests and a few end-to-end tests, in the optimised build
 #   (none)       what a push must pass, with sanitizers; tests/tiers.txt lists it
-#   full         every test but the long campaigns (about an hour)
+#   full         every test but the long campaigns
 #   nightly      those as well (hours)
 #   unit it ...  only the tests with these labels, in the optimised build
 #

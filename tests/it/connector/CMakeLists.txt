@@ -27,7 +27,7 @@ endforeach()
 synod_test(connector.sqlite LABELS unit
   NEEDS test_suite synod_sqlite_rig)
 
-# Other versions: all of it by night, and in each push what reads their streams.
+# Other versions: all of it by night, and in `full` what reads their streams.
 foreach(version 13 14 16 17 18)
   synod_test_postgres(connector.postgres${version}_nightly
     test_connector_postgres SYNOD_POSTGRES ${version} it nightly)

@@ -11,7 +11,7 @@ foreach(noun ${nouns} pooler)
 endforeach()
 synod_test(sync.postgres_quiet LABELS it nightly TIMEOUT 900
   SOURCES postgres_quiet_test.c NEEDS synod_postgres_rig)
-# The newest runs all of it in each push.
+# The newest runs all of it in `full`.
 set_tests_properties(sync.postgres_servers PROPERTIES LABELS "it;nightly")
 
 # synod_test_postgres(NAME TARGET VARIABLE VERSION LABEL...): a program with the
@@ -24,7 +24,7 @@ function(synod_test_postgres name target variable version)
     SKIP_RETURN_CODE 77)
 endfunction()
 
-# In each push, of the oldest and the newest, what reads streams and catalogs.
+# In `full`, of the oldest and the newest, what reads streams and catalogs.
 foreach(version 13 14 16 17 18)
   foreach(noun ${nouns})
     # These use types, settings and figures that came with 14; and the
