@@ -51,10 +51,15 @@ int origin_check(const struct connector_table *t, size_t field,
 	if (!t->stops_at_news || field >= s->n_declared ||
 	    strcmp(s->declared[field]->native, native) == 0)
 		return 0;
-	return err_set_about(e, ERR_SCHEMA, s->table, s->columns[field],
-			     "table %s: column %s is %.100s now: it was %.100s",
-			     s->table, s->columns[field], native,
-			     s->declared[field]->native);
+	/* Without events the types are recorded for `schema: evolve`, which
+	 * then compares all columns of this sync's table. */
+	err_set_about(
+		e, ERR_SCHEMA, s->table, s->origin ? s->columns[field] : NULL,
+		"table %s: column %s is %.100s now: it was %.100s", s->table,
+		s->columns[field], native, s->declared[field]->native);
+	if (e && !s->origin)
+		e->about.table_id = t->table->id;
+	return ERR_SCHEMA;
 }
 
 int origin_check_null(const struct connector_table *t, size_t field,

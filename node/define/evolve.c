@@ -218,6 +218,27 @@ static void leave_news(const struct evolve *v, Synod__Definition__Table *t)
 	}
 }
 
+/* Only the column in question was widened on the other sides. The others keep
+ * their recorded types, so that the next start of the capture notices them. */
+static void keep_recorded_types(const struct evolve *v,
+				Synod__Definition__Side *side)
+{
+	const Synod__Definition__Side *was =
+		lookup_side(v->was, side->connection_id);
+
+	if (!was || side->origin || v->ask->goal != EVOLVE_CARRY)
+		return;
+	for (size_t i = 0; i < side->n_declared; i++) {
+		if (v->ask->column &&
+		    strcmp(side->columns[i], v->ask->column) == 0)
+			continue;
+		for (size_t j = 0; j < was->n_declared; j++)
+			if (strcmp(was->columns[j], side->columns[i]) == 0)
+				side->declared[i]->native =
+					was->declared[j]->native;
+	}
+}
+
 static void find_loads(const struct evolve *v, Synod__Definition__Table *t,
 		       struct grow_spec *spec)
 {
@@ -248,6 +269,9 @@ int evolve_compile(struct evolve *v, struct err *e)
 		evolve_find_renamed(v, t);
 	find_loads(v, t, &spec);
 	leave_news(v, t);
+	for (size_t i = 0; i < t->n_sides && i < v->n_sides; i++)
+		if (!v->sides[i].connector->traits.gives_what_fits)
+			keep_recorded_types(v, t->sides[i]);
 	if (strcmp(t->name, v->was->name) != 0)
 		return err_set(e, ERR_SCHEMA, "the text means %.100s now",
 			       t->name);
@@ -287,6 +311,8 @@ static void know_types(struct arena *arena, const struct evolve_side *s,
 					       sizeof *side->declared[i]);
 		side->declared[i]->native =
 			lend(c->declared ? c->declared : c->native);
+		if (!side->origin && !s->connector->traits.gives_what_fits)
+			continue;
 		side->declared[i]->preset = lend(c->preset);
 		side->declared[i]->is_nullable = c->is_nullable;
 	}
@@ -341,6 +367,41 @@ static int reject_news(struct evolve *v, struct err *e)
 		       "undo the change in the database and resume the table");
 }
 
+/* -- other types than the recorded ones ------------------------------------ */
+static bool is_types_only(const struct evolve *v)
+{
+	if (v->ask->goal != EVOLVE_CARRY || v->ask->is_look ||
+	    (v->ask->column && v->ask->column[0]))
+		return false;
+	for (size_t i = 0; i < v->n_sides; i++)
+		for (size_t j = 0; j < v->was->n_fields; j++)
+			if (evolve_is_retyped(&v->sides[i], j) && !v->is_lost)
+				return true;
+	return false;
+}
+
+static int follow_types(struct evolve *v, struct err *e)
+{
+	struct arena *arena = &v->out->arena;
+	int rc = evolve_ddl(v, e);
+
+	if (!rc)
+		rc = evolve_alter(v, e);
+	if (rc)
+		return rc;
+	Synod__Definition__Table *t = arena_copy(arena, v->was, sizeof *t);
+
+	t->sides = copy_list(arena, t->sides, t->n_sides);
+	for (size_t i = 0; i < t->n_sides; i++) {
+		t->sides[i] =
+			arena_copy(arena, t->sides[i], sizeof *t->sides[i]);
+		know_types(arena, &v->sides[i], t->sides[i]);
+	}
+	snprintf(v->out->message, sizeof v->out->message,
+		 "%.200s: column types changed", v->was->name);
+	return settle_table(v, t, e);
+}
+
 /* -- the whole ------------------------------------------------------------- */
 /* Will it be another table? Before its DDL the text may not take it; then a key
  * that a side has lost says so. */
@@ -392,6 +453,9 @@ static int evolve_table(struct evolve *v, struct err *e)
 			return 0;
 		return reject_news(v, e);
 	}
+	v->is_types_only = is_types_only(v);
+	if (v->is_types_only)
+		return follow_types(v, e);
 	v->follows =
 		v->ask->goal == EVOLVE_FOLLOW ||
 		(v->ask->goal == EVOLVE_CARRY && v->is_lost && !v->is_uneven);

@@ -125,6 +125,9 @@ struct evolve {
 	bool is_uneven;   /* on some of the sides alone */
 	bool is_key_lost; /* and it is of the key */
 	bool follows;     /* by follow.c */
+	/* A starting capture found other types than the recorded ones. New
+	 * columns are left to the stream. */
+	bool is_types_only;
 	size_t n_down;
 };
 
@@ -164,6 +167,9 @@ int evolve_look(struct evolve *v, struct err *e);
 /* -- evolve_ddl.c --------------------------------------------------- */
 /* What the other sides need. ERR_SCHEMA: a person has to decide. */
 int evolve_ddl(struct evolve *v, struct err *e);
+/* Whether the column of a field has another type than the one that was recorded
+ * for `schema: evolve` (table_record_types). */
+bool evolve_is_retyped(const struct evolve_side *s, size_t field);
 /* Do it. */
 int evolve_alter(struct evolve *v, struct err *e);
 

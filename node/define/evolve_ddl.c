@@ -198,6 +198,26 @@ static int widen_column(struct evolve *v, size_t field, size_t from,
 	return 0;
 }
 
+bool evolve_is_retyped(const struct evolve_side *s, size_t field)
+{
+	const struct connector_column *c = evolve_column(s, field);
+
+	return c && !s->was->origin && field < s->was->n_declared &&
+	       !s->connector->traits.gives_what_fits &&
+	       strcmp(s->was->declared[field]->native,
+		      c->declared ? c->declared : c->native) != 0;
+}
+
+static bool may_be_wider(const struct evolve *v, const struct evolve_side *s,
+			 size_t field)
+{
+	const struct connector_column *c = evolve_column(s, field);
+
+	if (v->is_types_only)
+		return evolve_is_retyped(s, field);
+	return c && v->ask->column && strcmp(v->ask->column, c->name) == 0;
+}
+
 static int widen_all(struct evolve *v, struct err *e)
 {
 	for (size_t i = 0; i < v->n_sides; i++) {
@@ -205,8 +225,8 @@ static int widen_all(struct evolve *v, struct err *e)
 		for (size_t j = 0; j < v->was->n_fields; j++) {
 			const Synod__Definition__Field *f = v->was->fields[j];
 			const struct connector_column *c = evolve_column(s, j);
-			if (!s->was->is_source || !c || !v->ask->column ||
-			    strcmp(v->ask->column, c->name) != 0 ||
+			if (!s->was->is_source || !c ||
+			    !may_be_wider(v, s, j) ||
 			    c->type != (enum value_type)f->type ||
 			    s->connector->refuses(c, (enum value_type)f->type,
 						  f->native))
@@ -227,7 +247,7 @@ int evolve_ddl(struct evolve *v, struct err *e)
 	v->out->ddl =
 		arena_alloc(&v->out->arena, (max + 1) * sizeof(v->out->ddl[0]));
 	/* Where the text lists the fields, it says what is synced. */
-	if (define_takes_others(v->text_table))
+	if (!v->is_types_only && define_takes_others(v->text_table))
 		for (size_t i = 0; i < v->n_news; i++) {
 			if (define_leaves_out(v->text_table,
 					      v->news[i].column->name))

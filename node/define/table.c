@@ -287,6 +287,46 @@ static void take_ties(const struct table_work *w, Synod__Definition__Table *t)
 				tie_fields(t, t->fields[j], t->fields[i]);
 }
 
+static void record_types(struct table_work *w, size_t at,
+			 Synod__Definition__Side *side)
+{
+	struct arena *arena = w->c->arena;
+
+	side->n_declared = w->n_fields;
+	side->declared =
+		arena_zero(arena, w->n_fields, sizeof(side->declared[0]));
+	for (size_t i = 0; i < w->n_fields; i++) {
+		const struct connector_column *c = w->fields[i].columns[at];
+		Synod__Definition__Declared *d = arena_alloc(arena, sizeof *d);
+
+		synod__definition__declared__init(d);
+		if (c)
+			d->native = lend(c->declared ? c->declared : c->native);
+		side->declared[i] = d;
+	}
+}
+
+/* Under `schema: evolve`: the column types of each source, in Side.declared, so
+ * that a capture notices a column that was widened while it did not run. */
+static void table_record_types(struct table_work *w,
+			       Synod__Definition__Table *t)
+{
+	/* Older nodes do not keep them. */
+	enum { LEVEL_RECORDED_TYPES = 4 };
+
+	if (w->is_bad || w->c->env->level < LEVEL_RECORDED_TYPES ||
+	    w->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE)
+		return;
+	for (size_t i = 0; i < w->n_sides; i++) {
+		const enum native_kind kind =
+			w->sides[i].connection->connector->kind;
+
+		if (t->sides[i]->is_source && !t->sides[i]->declared &&
+		    (kind == NATIVE_POSTGRES || kind == NATIVE_MARIADB))
+			record_types(w, i, t->sides[i]);
+	}
+}
+
 static Synod__Definition__Table *make_table(struct table_work *w)
 {
 	struct arena *arena = w->c->arena;
@@ -309,6 +349,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	table_declare_fit(w, t);
 	table_check_loss(w, t);
 	table_take_events(w, t);
+	table_record_types(w, t);
 	if (!w->is_bad && (!compile_where(w->c, w->sync, w->text, t) ||
 			   !compile_rules(w->c, w->sync, w->text, t) ||
 			   !compile_quality(w->c, w->sync, w->text, t)))

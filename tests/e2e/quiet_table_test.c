@@ -65,6 +65,65 @@ static void test_sqlite_quiet_table_evolves(void **state)
 	check_evolve(SIDE_SQLITE);
 }
 
+static void wait_width(struct rig *r, const char *column, int width)
+{
+	char sql[200];
+
+	snprintf(sql, sizeof sql,
+		 "SELECT character_maximum_length FROM "
+		 "information_schema.columns WHERE table_name = 'item' AND "
+		 "column_name = '%s'",
+		 column);
+	acts_wait_number(&r->stage, &r->b, sql, width);
+}
+
+/* No capture sees these columns become wider: first the nodes are down, then
+ * the capture restarts for a new column. */
+static void check_unseen_widening(enum side_kind source)
+{
+	const char *type = source == SIDE_POSTGRES ? "TYPE" : "";
+	const char *verb = source == SIDE_POSTGRES ? "ALTER" : "MODIFY";
+	struct rig r;
+
+	rig_open(&r, source, SIDE_POSTGRES);
+	rig_run_both(&r, "CREATE TABLE item (id BIGINT PRIMARY KEY, code "
+			 "VARCHAR(5), name VARCHAR(5), note VARCHAR(5))");
+	link_once(&r.a, "ALTER TABLE item DROP COLUMN note");
+	link_once(&r.a, "ALTER TABLE item ADD COLUMN note VARCHAR(9)");
+	link_once(&r.a, "INSERT INTO item VALUES (1, 'a', 'b', 'c')");
+	rig_sync(&r, "    from: a\n    to: b\n    schema: evolve\n    tables: "
+		     "[item]\n");
+	rig_wait_equal(&r, "SELECT id, code, name FROM item ORDER BY id");
+
+	stage_kill_all(&r.stage);
+	link_oncef(&r.a, "ALTER TABLE item %s code %s VARCHAR(40)", verb, type);
+	link_once(&r.a, "UPDATE item SET code = 'longer than five'");
+	stage_start_all(&r.stage);
+	stage_wait_ready(&r.stage);
+	wait_width(&r, "code", 40);
+	rig_wait_equal(&r, "SELECT id, code, name FROM item ORDER BY id");
+
+	link_once(&r.a, "ALTER TABLE item ADD COLUMN tax BIGINT");
+	link_oncef(&r.a, "ALTER TABLE item %s name %s VARCHAR(30)", verb, type);
+	link_oncef(&r.a, "ALTER TABLE item %s code %s VARCHAR(60)", verb, type);
+	wait_width(&r, "name", 30);
+	wait_width(&r, "code", 60);
+	/* It was narrower in the copy from the start, and stays so. */
+	wait_width(&r, "note", 5);
+	assert_int_equal(acts_pending(&r.stage, NULL), 0);
+	rig_finish(&r);
+}
+
+static void test_postgres_unseen_widening(void **state)
+{
+	check_unseen_widening(SIDE_POSTGRES);
+}
+
+static void test_mariadb_unseen_widening(void **state)
+{
+	check_unseen_widening(SIDE_MARIADB);
+}
+
 /* -- events ---------------------------------------------------------------- */
 /* Waits until the newest message has this text. The caller frees it. */
 static char *wait_message(struct rig *r, struct peer *redis, const char *text)
@@ -158,6 +217,8 @@ int main(void)
 		cmocka_unit_test(test_postgres_quiet_table_evolves),
 		cmocka_unit_test(test_mariadb_quiet_table_evolves),
 		cmocka_unit_test(test_sqlite_quiet_table_evolves),
+		cmocka_unit_test(test_postgres_unseen_widening),
+		cmocka_unit_test(test_mariadb_unseen_widening),
 		cmocka_unit_test(
 			test_postgres_events_follow_default_and_not_null),
 		cmocka_unit_test(
