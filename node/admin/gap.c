@@ -55,7 +55,10 @@ static void add_gap_row(struct gap_job *j, const struct change_txn *txn,
 	row->time_us = j->time_us;
 	row->sync = arena_strdup(&j->arena, table ? table->sync->name : "?");
 	row->table = arena_strdup(&j->arena, table ? table->table->name : "?");
-	row->key = admin_key(&j->arena, table, c->key);
+	/* A table without a key is reloaded, which begins with a TRUNCATE. */
+	row->key = c->op == CHANGE_TRUNCATE
+			   ? arena_strdup(&j->arena, "(all rows)")
+			   : admin_key(&j->arena, table, c->key);
 	row->is_there = c->op != CHANGE_ABSENT;
 	row->is_restore = txn->kind == TXN_RESTORE;
 	if (c->op == CHANGE_READ)

@@ -292,25 +292,31 @@ static int ask_for_findings(struct ctl *c, struct items *out)
 	return rc;
 }
 
-/* The revision in force, if it leaves a table out for its replica identity;
- * else 0. Such a table is not among those that a test looks at. */
+/* The revision in force, if it leaves a table out; else 0. Such a table is not
+ * among those that a test looks at. */
 static uint32_t find_waiting_revision(struct ctl *c)
 {
 	struct overview o = {0};
 	uint32_t revision = 0;
 
 	overview_try(c, NULL, OVERVIEW_ANYONE, &o);
-	for (size_t i = 0; o.all && i < o.all->n_syncs; i++) {
-		const Synod__Admin__SyncInfo *s = o.all->syncs[i];
-
-		for (size_t j = 0; j < s->n_left_out; j++)
-			if (strstr(s->left_out[j], "no REPLICA IDENTITY FULL"))
-				revision = o.all->revision;
-	}
+	for (size_t i = 0; o.all && i < o.all->n_syncs; i++)
+		if (o.all->syncs[i]->n_left_out)
+			revision = o.all->revision;
 	if (!o.all || !overview_connection(&o, c->args[0]))
 		revision = 0;
 	overview_clear(&o);
 	return revision;
+}
+
+/* Is there a repair that lets a table join which is left out? */
+static bool has_joining_repair(const struct items *all)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if ((all->list[i].labels & FINDING_UNFIT) &&
+		    all->list[i].repair[0])
+			return true;
+	return false;
 }
 
 /* Of the definition in force. */
@@ -323,11 +329,12 @@ static int ask_in_force(struct ctl *c, struct items *out)
 	if (w.rollback_to) {
 		rc = config_plan_ask(
 			c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
-		if (rc || c->response->define->n_problems == 0) {
-			if (rc == 0)
-				take_plan(c->response->define, c->args[0], out);
+		if (rc == 0 && c->response->define->n_problems == 0)
+			take_plan(c->response->define, c->args[0], out);
+		if (rc || has_joining_repair(out))
 			return rc;
-		}
+		free(out->list);
+		*out = (struct items){0};
 	}
 	rc = ask_connection(c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST,
 			    "");

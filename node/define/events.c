@@ -4,6 +4,7 @@
 
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 static bool wants_events(const struct table_side *s)
@@ -127,12 +128,15 @@ void table_declare(struct table_work *w, Synod__Definition__Side *source)
 }
 
 /* What the readers of events would else find out by themselves. */
-static void tell_lacks(struct table_work *w, const char *table)
+static void tell_lacks(struct table_work *w, const Synod__Definition__Table *t)
 {
 	const struct table_side *s = w->sides;
 	const enum native_kind kind = s->connection->connector->kind;
 	const char *text = NULL;
 
+	/* A table without a key is always captured with its whole old rows. */
+	if (keyless_is(t))
+		return;
 	if (kind == NATIVE_SQLITE)
 		text = "its events tell of a deleted row only the key, and no "
 		       "place in a log; INSERT OR REPLACE is an insert, also "
@@ -144,7 +148,7 @@ static void tell_lacks(struct table_work *w, const char *table)
 		       "REPLICA IDENTITY "
 		       "FULL has all told";
 	if (text)
-		line_warn(w->c->plan, of_sync(w->sync->name), table, text);
+		line_warn(w->c->plan, of_sync(w->sync->name), t->name, text);
 }
 
 static void tell_generated(struct table_work *w, const char *table)
@@ -191,7 +195,7 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 		return;
 	}
 	if (!w->was || !w->was->sides[0]->origin) {
-		tell_lacks(w, t->name);
+		tell_lacks(w, t);
 		tell_generated(w, t->name);
 	}
 	source->origin = make_origin(arena, &w->sides[0]);

@@ -483,6 +483,7 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 	if (has_moved && convert_polled(c)) {
 		capture_halt_forget(c);
 		capture_gap_judge(c);
+		capture_mend_count(c);
 		capture_sift(c);
 		capture_retell_filter(c);
 		capture_batch_propose(c);

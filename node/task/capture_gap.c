@@ -13,6 +13,7 @@
 #include "node/task/family.h"
 #include "node/task/heal.h"
 #include "node/task/tail.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 struct capture_gap {
@@ -503,6 +504,35 @@ static int end_healing(struct capture *c, struct err *e)
 	return 0;
 }
 
+uint64_t capture_count_probed(struct capture *c,
+			      const struct connector_table *t, size_t n_keys)
+{
+	if (keyless_is(t->table))
+		return 0;
+	task_count(c->ports, TASK_COUNT_HEALED, n_keys);
+	return n_keys;
+}
+
+uint64_t capture_count_reloaded(struct capture *c,
+				const struct connector_table *t)
+{
+	struct change_reader r;
+	struct change_txn txn;
+	struct change change;
+	uint64_t n = 0;
+
+	if (!t || !keyless_is(t->table))
+		return 0;
+	change_reader_init(&r, value_buf_view(&c->writer.buf));
+	while (change_next_txn(&r, &txn) > 0)
+		while (txn.kind != TXN_ECHO && change_next(&r, &change) > 0)
+			n += change.op == CHANGE_READ &&
+			     change.table_id == t->table->id;
+	if (n)
+		task_count(c->ports, TASK_COUNT_HEALED, n);
+	return n;
+}
+
 static int probe_differing(struct capture *c, const struct heal_look *look,
 			   struct err *e)
 {
@@ -517,8 +547,7 @@ static int probe_differing(struct capture *c, const struct heal_look *look,
 	int rc = c->spec->connector->capture.probe(c->handle, &probe, e);
 	if (rc)
 		return rc == ERR_BUSY ? 0 : rc;
-	g->n_given += look->n;
-	task_count(c->ports, TASK_COUNT_HEALED, look->n);
+	g->n_given += capture_count_probed(c, table_at_hand(c), look->n);
 	heal_taken(g->heal);
 	return 0;
 }
@@ -569,8 +598,12 @@ int capture_gap_step(struct capture *c, struct err *e)
 
 void capture_gap_judge(struct capture *c)
 {
-	if (c->gap && c->gap->tail)
-		tail_judge(c->gap->tail, &c->writer);
+	struct capture_gap *g = c->gap;
+
+	if (g && g->heal)
+		g->n_given += capture_count_reloaded(c, table_at_hand(c));
+	if (g && g->tail)
+		tail_judge(g->tail, &c->writer);
 }
 
 void capture_gap_figures(const struct capture *c, struct capture_figures *out)

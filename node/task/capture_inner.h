@@ -314,6 +314,12 @@ bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
 int capture_gap_step(struct capture *c, struct err *e);
 /* Behind a poll: whose rows win, where the source lacks a tail. */
 void capture_gap_judge(struct capture *c);
+/* Both count rows that are sent again, and return their number: the keys of a
+ * probe, or for a table without a key the loaded rows of the polled batch. */
+uint64_t capture_count_probed(struct capture *c,
+			      const struct connector_table *t, size_t n_keys);
+uint64_t capture_count_reloaded(struct capture *c,
+				const struct connector_table *t);
 void capture_gap_figures(const struct capture *c, struct capture_figures *out);
 
 /* -- capture_turn.c: several sides heal one table -------------------------- */
@@ -393,6 +399,8 @@ int capture_mend_step(struct capture *c, struct err *e);
 /* Is a copy compared, or the next one about to be? */
 bool capture_mend_is_busy(const struct capture *c);
 void capture_mend_end(struct capture *c);
+/* After each poll: counts the rows of a table that is reloaded. */
+void capture_mend_count(struct capture *c);
 /* The copy that rows which are looked up now are for alone; zeroes: none. */
 struct ledger_copy capture_mend_alone(const struct capture *c);
 

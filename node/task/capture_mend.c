@@ -20,6 +20,7 @@
 #include "node/task/capture_inner.h"
 #include "node/task/family.h"
 #include "node/task/heal.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
@@ -376,7 +377,6 @@ static int probe_keys(struct mend *m, const struct bytes *keys, size_t n,
 
 static int step_comparing(struct mend *m, struct err *e)
 {
-	const struct task_ports *p = m->c->ports;
 	struct heal_look look;
 
 	heal_look(m->heal, &look);
@@ -392,8 +392,7 @@ static int step_comparing(struct mend *m, struct err *e)
 	int rc = look.n ? probe_keys(m, look.keys, look.n, e) : 0;
 	if (rc <= 0)
 		return rc;
-	m->n_given += look.n;
-	task_count(p, TASK_COUNT_HEALED, look.n);
+	m->n_given += capture_count_probed(m->c, m->table, look.n);
 	heal_taken(m->heal);
 	return 0;
 }
@@ -432,12 +431,23 @@ static int step_ending(struct mend *m, struct err *e)
 		if (c->window.n &&
 		    window_at(&c->window, 0)->ticket <= m->ticket)
 			return 0;
-		m->watermark = m->n_given ? capture_decided(c) : 0;
+		/* A reload without rows still has its TRUNCATE. */
+		m->watermark = m->n_given || keyless_is(m->table->table)
+				       ? capture_decided(c)
+				       : 0;
 		m->phase = MEND_ARRIVES;
 	}
 	if (has_copy_arrived(m, m->watermark))
 		end_mend(m);
 	return 0;
+}
+
+void capture_mend_count(struct capture *c)
+{
+	struct mend *m = c->mend.at_hand;
+
+	if (m && m->heal)
+		m->n_given += capture_count_reloaded(c, m->table);
 }
 
 struct ledger_copy capture_mend_alone(const struct capture *c)

@@ -135,6 +135,9 @@ static void test_lost_slot_reloads_the_table(void **state)
 		"pg_sleep(0.01); "
 		"END; END LOOP; END $$");
 	rig_wait_equal(&r, HITS);
+	acts_wait_event(&r.stage, "gap_healed");
+	expect(&r, "events", 0, "; 3 rows were told again");
+	expect(&r, "gap show a", 0, "(all rows)");
 	rig_finish(&r);
 }
 
@@ -199,6 +202,43 @@ static void test_table_without_identity_is_not_published(void **state)
 	rig_finish(&r);
 }
 
+static void test_setup_has_the_repair_of_a_filled_target(void **state)
+{
+	struct rig r;
+
+	open_hits(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE item (id INTEGER PRIMARY KEY)");
+	link_once(&r.b, "INSERT INTO hit VALUES ('kept', 1)");
+	rig_sync(&r, ONE_WAY);
+	expect(&r, "connection setup b --sql", 0, "-- DELETE FROM \"hit\"");
+	rig_finish(&r);
+}
+
+static void test_plan_warns_of_old_rows_only_with_a_key(void **state)
+{
+	char path[FLEET_PATH_MAX + 16];
+	struct rig r;
+
+	open_hits(&r, SIDE_SQLITE, SIDE_SQLITE);
+	link_once(&r.a, "CREATE TABLE item (id INTEGER PRIMARY KEY)");
+	(void)snprintf(path, sizeof path, "%s/out.yaml",
+		       fleet_dir(r.stage.fleet));
+	FILE *file = fopen(path, "w");
+	assert_non_null(file);
+	(void)fprintf(file,
+		      "synod: 1\nconnections:\n%s"
+		      "  out: { type: files, path: %s }\nsyncs:\n"
+		      "  s: { from: a, to: out, tables: [hit, item] }\n",
+		      r.a.yaml, fleet_dir(r.stage.fleet));
+	assert_int_equal(fclose(file), 0);
+	const struct acts_said said = acts_synodctl(
+		&r.stage, SYNODCTL_PATH, "config plan -f out.yaml 2>&1");
+	assert_non_null(strstr(said.text, "item: its events"));
+	assert_null(strstr(said.text, "hit: its events"));
+	free(said.text);
+	rig_close(&r);
+}
+
 static void test_dead_letters_keep_the_count(void **state)
 {
 	struct rig r;
@@ -258,10 +298,14 @@ int main(void)
 		cmocka_unit_test(test_filled_target_is_left_out_and_not_equal),
 		cmocka_unit_test(test_unique_index_serves_as_key_both_ways),
 		cmocka_unit_test(test_table_without_identity_is_not_published),
+		cmocka_unit_test(test_setup_has_the_repair_of_a_filled_target),
+		cmocka_unit_test(test_plan_warns_of_old_rows_only_with_a_key),
 		cmocka_unit_test(test_dead_letters_keep_the_count),
 		cmocka_unit_test(
 			test_two_way_is_refused_with_a_sync_that_works),
 	};
 
+	if (getenv("SYNOD_TEST"))
+		cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
