@@ -101,6 +101,12 @@ enum {
 	LEVEL_INITIAL_RULES = 4,
 	/* A one-way table may have no key (proto/keyless.h). */
 	LEVEL_KEYLESS = 4,
+	/* Tasks have a ceiling, which reveals a rolled-back log. */
+	LEVEL_CEILING = 4,
+	/* A folder's position of version 2; `dialect`, `parquet_types`. */
+	LEVEL_FILES = 4,
+	/* Under `schema: evolve` a definition records the sources' types. */
+	LEVEL_RECORDED_TYPES = 4,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

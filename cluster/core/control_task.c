@@ -13,6 +13,7 @@
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/revision.h"
+#include "proto/level.h"
 
 /* The catalog is no longer what the kv says: read it, let the ledger follow. */
 static void reload_catalog(struct control_turn *t)

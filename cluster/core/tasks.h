@@ -22,8 +22,6 @@
 /* LIMIT_TASKS of proto/limits.h. */
 enum { TASK_TEXT_MAX = 256 };
 
-/* From this level on tasks have a ceiling. */
-enum { LEVEL_CEILING = 4 };
 /* The type of the event that a node commits before it runs tasks. */
 #define TASKS_NODE_READY "node_ready"
 

@@ -4,9 +4,7 @@
 #define CONNECTORS_FILES_DROP_H
 
 #include "connectors/inflow/inflow.h"
-
-/* Positions of version 2, and the options dialect and parquet_types. */
-enum { LEVEL_FILES = 4 };
+#include "proto/level.h"
 
 extern const char *const drop_separators[],
 	*const drop_marks[], *const drop_orders[],

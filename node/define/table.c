@@ -311,9 +311,6 @@ static void record_types(struct table_work *w, size_t at,
 static void table_record_types(struct table_work *w,
 			       Synod__Definition__Table *t)
 {
-	/* Older nodes do not keep them. */
-	enum { LEVEL_RECORDED_TYPES = 4 };
-
 	if (w->is_bad || w->c->env->level < LEVEL_RECORDED_TYPES ||
 	    w->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE)
 		return;
