@@ -93,7 +93,7 @@ static void add_contested(void *ctx, struct bytes key)
 	inventory_add(ctx, ledger_inventory_number(key));
 }
 
-static bool has_sums(const Synod__Definition__Table *t)
+bool capture_has_counters(const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (t->fields[i]->policy &&
@@ -111,7 +111,7 @@ static void read_known(const struct kv *kv, void *arg)
 	if (x->out->has_followers)
 		inventory_read(&x->out->inventory, kv,
 			       ledger_estate_stock(t->id));
-	if (has_sums(t))
+	if (capture_has_counters(t))
 		ledger_estate_contested(kv, t->id, add_contested,
 					&x->out->contested);
 }

@@ -312,6 +312,8 @@ bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
 		       connection_set without);
 /* Between two polls: give the source the rows that differ. */
 int capture_gap_step(struct capture *c, struct err *e);
+/* Whether a field of the table is merged by add-deltas. */
+bool capture_has_counters(const Synod__Definition__Table *t);
 /* Behind a poll: whose rows win, where the source lacks a tail. */
 void capture_gap_judge(struct capture *c);
 /* Both count rows that are sent again, and return their number: the keys of a

@@ -114,6 +114,7 @@ static void test_statements_while_the_nodes_are_down(void **state)
 
 	begin(&r, SIDE_MARIADB, SIDE_SQLITE);
 	write_while_down(&r, STATEMENTS WRITES_OF_A, WRITES_OF_B);
+	acts_wait_event(&r.stage, "counters_unverified");
 	expect_nothing_lost(&r);
 }
 
