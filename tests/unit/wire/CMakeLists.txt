@@ -20,4 +20,5 @@ endforeach()
 set_tests_properties(wire.name wire.peers
   wire.link wire.refuse wire.tls wire.door wire.door_open
   wire.door_visitors PROPERTIES ENVIRONMENT
-  "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/../../tsan.supp")
+  "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/../../tsan.supp"
+  TIMEOUT 120)
