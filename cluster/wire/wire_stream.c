@@ -1,5 +1,6 @@
 #include "cluster/wire/wire_stream.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +24,11 @@ struct wire_stream {
 	atomic_bool is_broken, is_breaking;
 	nng_aio *end;            /* brings the news of wire_stream_break */
 	atomic_uint n_greetings; /* through: ours and theirs */
+	/* An operation that starts on a closed TLS stream can neither end nor
+	 * be cancelled. So operations start under this lock, and only while
+	 * open. */
+	pthread_rwlock_t gate;
+	bool is_closed;
 
 	/* Sending: whoever may send, then the send's callback. */
 	nng_aio *tx;
@@ -40,11 +46,29 @@ struct wire_stream {
 	size_t rx_at;
 };
 
+/* Whoever closes the stream also sees to `broken`, or frees it. */
+static void close_raw(struct wire_stream *s)
+{
+	CHECK(pthread_rwlock_wrlock(&s->gate) == 0);
+	s->is_closed = true;
+	CHECK(pthread_rwlock_unlock(&s->gate) == 0);
+	nng_stream_close(s->raw);
+}
+
+static void start_if_open(struct wire_stream *s, nng_aio *aio,
+			  void (*start)(nng_stream *, nng_aio *))
+{
+	CHECK(pthread_rwlock_rdlock(&s->gate) == 0);
+	if (!s->is_closed)
+		start(s->raw, aio);
+	CHECK(pthread_rwlock_unlock(&s->gate) == 0);
+}
+
 static void fail_stream(struct wire_stream *s, int rv)
 {
 	if (atomic_exchange(&s->is_broken, true))
 		return;
-	nng_stream_close(s->raw);
+	close_raw(s);
 	s->cfg.events->broken(s->cfg.ctx, s, rv);
 }
 
@@ -71,7 +95,7 @@ static void send_rest(struct wire_stream *s)
 		iov[n++] = (nng_iov){s->tx_frame->data + at,
 				     s->tx_frame->len - at};
 	CHECK(nng_aio_set_iov(s->tx, n, iov) == 0);
-	nng_stream_send(s->raw, s->tx);
+	start_if_open(s, s->tx, nng_stream_send);
 }
 
 static size_t send_total(const struct wire_stream *s)
@@ -148,7 +172,7 @@ static void read_more(struct wire_stream *s)
 		iov = (nng_iov){s->buf + s->to, BUFFER_BYTES - s->to};
 	}
 	CHECK(nng_aio_set_iov(s->rx, 1, &iov) == 0);
-	nng_stream_recv(s->raw, s->rx);
+	start_if_open(s, s->rx, nng_stream_recv);
 }
 
 static int take_greeting(struct wire_stream *s)
@@ -267,6 +291,7 @@ struct wire_stream *wire_stream_new(nng_stream *raw,
 	struct wire_stream *s = mem_zero(1, sizeof *s);
 
 	CHECK(cfg->prefix_bytes <= WIRE_PREFIX_MAX);
+	CHECK(pthread_rwlock_init(&s->gate, NULL) == 0);
 	s->raw = raw;
 	s->cfg = *cfg;
 	s->buf = mem_alloc(BUFFER_BYTES);
@@ -294,9 +319,9 @@ void wire_stream_break(struct wire_stream *s)
 {
 	if (atomic_exchange(&s->is_breaking, true))
 		return;
-	nng_stream_close(s->raw);
+	close_raw(s);
 	/* A receive that is under way ends with it; but there may be none at
-	 * this moment, and on a closed TLS stream a new one never ends. */
+	 * this moment. */
 	nng_sleep_aio(0, s->end);
 }
 
@@ -305,7 +330,7 @@ void wire_stream_free(struct wire_stream *s)
 	if (!s)
 		return;
 	atomic_store(&s->is_broken, true);
-	nng_stream_close(s->raw);
+	close_raw(s);
 	nng_aio_stop(s->tx);
 	nng_aio_stop(s->rx);
 	nng_aio_stop(s->end);
@@ -313,6 +338,7 @@ void wire_stream_free(struct wire_stream *s)
 	nng_aio_free(s->rx);
 	nng_aio_free(s->end);
 	nng_stream_free(s->raw);
+	CHECK(pthread_rwlock_destroy(&s->gate) == 0);
 	blob_unref(s->tx_frame);
 	blob_unref(s->rx_frame);
 	free(s->buf);
