@@ -175,6 +175,9 @@ static int roll_back(struct capture_handle *h, struct change_writer *w,
 	bool has_rows = !h->txn.is_echo &&
 			(h->txn.is_given || (w->is_open && w->n_txn_changes));
 
+	/* A load of a table without a key may have queued changes of it. */
+	if (h->load.written_place == h->txn.place)
+		keyless_load_clear(&h->load.keyless);
 	if (has_rows && (!is_whole || h->txn.is_given))
 		return err_set(e, ERR_GAP,
 			       "a transaction was rolled back in part, and the "
