@@ -13,6 +13,7 @@ enum { MASK_BYTES_MAX = 128 << 20, KEY_OVERHEAD_BYTES = 96 };
 struct drop_mask {
 	/* Key to a bit for each field that is set; empty: the whole row. */
 	struct map *rows;
+	struct map *moved; /* keys whose rows went on under another key */
 	size_t n_bytes;
 	bool is_truncated;
 	size_t next; /* the record to scan */
@@ -26,6 +27,7 @@ struct drop_mask *drop_mask_new(size_t first, const struct change_writer *w)
 	struct drop_mask *m = mem_zero(1, sizeof *m);
 
 	m->rows = map_new();
+	m->moved = map_new();
 	m->next = first;
 	drop_scratch_init(&m->scratch, w);
 	return m;
@@ -37,6 +39,7 @@ void drop_mask_free(struct drop_mask *m)
 		return;
 	drop_file_free(m->newer);
 	map_free(m->rows);
+	map_free(m->moved);
 	change_writer_free(&m->scratch);
 	free(m);
 }
@@ -48,8 +51,11 @@ static void note_change(struct drop_mask *m, const struct change *c)
 	bool is_known = c->key.len && map_get(m->rows, c->key, &before);
 
 	m->is_truncated |= c->op == CHANGE_TRUNCATE;
-	if (c->op == CHANGE_MOVE)
+	if (c->op == CHANGE_MOVE) {
 		map_put(m->rows, c->old_key, set);
+		map_put(m->moved, c->old_key, set);
+		m->n_bytes += 2 * (c->old_key.len + KEY_OVERHEAD_BYTES);
+	}
 	if (!c->key.len || (is_known && !before.len))
 		return;
 	if (c->op == CHANGE_PATCH) {
@@ -151,6 +157,21 @@ static void add_rest(struct drop_mask *m, const struct change *c,
 					   .n_values = c->n_values});
 }
 
+/* Can the change neither be applied nor dropped without losing a value? */
+static bool is_contested(const struct drop_mask *m, const struct change *c)
+{
+	struct bytes set = {0};
+
+	if (c->op == CHANGE_TRUNCATE)
+		return map_count(m->rows) > 0;
+	if (c->op == CHANGE_MOVE && map_get(m->rows, c->old_key, &set))
+		return true;
+	if (!c->key.len || !map_get(m->rows, c->key, &set))
+		return false;
+	return c->op == CHANGE_MOVE || (c->op == CHANGE_DELETE && set.len) ||
+	       map_get(m->moved, c->key, &set);
+}
+
 static void pass_change(struct drop_mask *m, const struct drop_file *f,
 			const struct change *c, struct change_writer *w)
 {
@@ -160,14 +181,11 @@ static void pass_change(struct drop_mask *m, const struct drop_file *f,
 
 	if (m->is_truncated)
 		return;
-	if (c->op == CHANGE_TRUNCATE
-		    ? map_count(m->rows) > 0
-		    : c->op == CHANGE_MOVE &&
-			      (is_set || map_get(m->rows, c->old_key, &set)))
+	if (is_contested(m, c))
 		row_refuse(
 			f->sheet.table,
 			&(struct inflow_message){.topic = f->known.entry.name},
-			"its truncate or change of a key is not applied, "
+			"one of its changes is not applied, "
 			"because newer files have set those rows; copy this "
 			"file and then the newer ones to new names",
 			w);

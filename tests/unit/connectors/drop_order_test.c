@@ -154,6 +154,28 @@ static void test_retried_file_leaves_newer_values(void **state)
 	end();
 }
 
+static void test_retried_delete_of_a_patched_row_is_reported(void **state)
+{
+	static const char fields[] = "*id int64|name text|day date";
+	char options[PATH_BYTES];
+
+	begin_table(fields, "");
+	put_file("a.csv", "{\"id\":2,\"__deleted\":true}\n"
+			  "{\"id\":4,\"name\":\"d\",\"day\":\"01/02/2024\"}\n");
+	assert_contains(take(SIZE_MAX), "date_order");
+	put_file("b.csv", "{\"id\":2,\"name\":\"b\"}\n");
+	assert_string_equal(take(SIZE_MAX), "patch 2,b,-;");
+
+	snprintf(options, sizeof options, "path=%s settle=1ms date_order=dmy",
+		 the.dir);
+	rig_clear(&the.rig);
+	rig_init(&the.rig, "*.csv", fields, options);
+	the.rig.setup.level = LEVEL_FILES;
+
+	assert_contains(take(SIZE_MAX), "one of its changes is not applied");
+	end();
+}
+
 static void test_file_is_not_retried_without_the_newer_ones(void **state)
 {
 	begin_table(FIELDS, "");
@@ -275,6 +297,8 @@ int main(void)
 		cmocka_unit_test(test_waiting_files_keep_their_order),
 		cmocka_unit_test(test_file_that_grows_gives_its_new_rows),
 		cmocka_unit_test(test_retried_file_leaves_newer_values),
+		cmocka_unit_test(
+			test_retried_delete_of_a_patched_row_is_reported),
 		cmocka_unit_test(
 			test_file_is_not_retried_without_the_newer_ones),
 		cmocka_unit_test(test_copied_or_renamed_file_may_grow),
