@@ -302,6 +302,15 @@ static void refuse_empty(const struct reading *r, const char *wanted)
 }
 
 /* Where the value itself does not show it, a header names the column. */
+/* Is the field that column, or a part of it? */
+static bool is_of_column(const char *field, struct bytes name, bool is_exact)
+{
+	return (is_exact ? strncmp : strncasecmp)(
+		       field, (const char *)name.data, name.len) == 0 &&
+	       strlen(field) >= name.len &&
+	       (!field[name.len] || field[name.len] == '.');
+}
+
 static void mark_unchanged(const struct reading *r)
 {
 	static const char placeholder[] = "\"" CELL_UNAVAILABLE "\"";
@@ -314,17 +323,16 @@ static void mark_unchanged(const struct reading *r)
 	for (struct json_walk w = json_walk(list); json_walk_next(&w);) {
 		if (!cell_unquote(w.value, &r->in->scratch, &name))
 			continue;
-		for (size_t i = t->n_keys; i < t->n_fields; i++) {
-			const char *field = t->fields[i].name;
+		bool has_exact = false;
 
-			if (strncasecmp(field, (const char *)name.data,
-					name.len) == 0 &&
-			    strlen(field) >= name.len &&
-			    (!field[name.len] || field[name.len] == '.'))
+		for (size_t i = 0; i < t->n_fields; i++)
+			has_exact |=
+				is_of_column(t->fields[i].name, name, true);
+		for (size_t i = t->n_keys; i < t->n_fields; i++)
+			if (is_of_column(t->fields[i].name, name, has_exact))
 				t->cells[i] = (struct cell){
 					CELL_JSON,
 					.text = bytes_of_text(placeholder)};
-		}
 	}
 }
 

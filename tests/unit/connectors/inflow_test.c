@@ -322,6 +322,27 @@ static void test_headers_keep_what_a_message_lacks(void **state)
 	rig_clear(&r);
 }
 
+static void test_unchanged_header_tells_names_apart_by_case(void **state)
+{
+	const struct inflow_message m = {
+		"t",
+		.value = bytes_of_text(
+			"{\"id\":2,\"Body\":null,\"body\":\"new\"}"),
+		.unchanged = bytes_of_text("[\"Body\"]")};
+	struct inflow *in;
+	struct rig r;
+
+	rig_init(&r, "t", "*id int64|Body text|body text", "");
+	const struct option_source options = {.target = &r.setup.target};
+	assert_int_equal(inflow_open(&r.setup, &options, 0, &in, NULL), 0);
+
+	inflow_take(in, &m, &r.w);
+
+	assert_string_equal(rig_told(&r), "patch 2,-,new;");
+	inflow_close(in);
+	rig_clear(&r);
+}
+
 static void test_scale_and_unit_are_not_guessed(void **state)
 {
 	try_all(guesses, sizeof guesses / sizeof guesses[0]);
@@ -447,6 +468,8 @@ int main(void)
 		cmocka_unit_test(
 			test_each_form_of_the_placeholder_keeps_the_value),
 		cmocka_unit_test(test_headers_keep_what_a_message_lacks),
+		cmocka_unit_test(
+			test_unchanged_header_tells_names_apart_by_case),
 		cmocka_unit_test(test_scale_and_unit_are_not_guessed),
 		cmocka_unit_test(test_fields_are_found_where_they_stand),
 		cmocka_unit_test(test_what_is_missing_is_never_silent),
