@@ -226,6 +226,8 @@ int refound(const struct node_config *cfg, const struct refound_order *order,
 	struct founding f = {.carry.is_compared = order->is_compared};
 
 	e = e ? e : &local;
+	const bool was_interrupted =
+		refound_is_marked(cfg->data, REFOUND_RECOVER);
 	int rc = open_stopped(&f.stopped, cfg, e);
 	make_record(&f, cfg->name, cause, order->user);
 	f.refounding.how = cause == REFOUND_RESTORE
@@ -237,6 +239,12 @@ int refound(const struct node_config *cfg, const struct refound_order *order,
 		rc = e->code;
 	if (!rc)
 		say_report(&f, say);
+	if (!rc && was_interrupted)
+		(void)fputs(
+			"Warning: an earlier recovery was interrupted. Changes "
+			"from brokers and folders\nthat had not reached their "
+			"targets may be lost: send them again.\n",
+			say);
 	stopped_close(&f.stopped);
 	carry_clear(&f.carry);
 	return rc;
