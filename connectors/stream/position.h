@@ -39,7 +39,10 @@ struct position_table {
 	uint32_t id;
 	enum position_state state;
 	uint32_t load; /* which one of the side's: Side.load */
-	uint8_t *key;  /* encoded, of key_len bytes; NULL: from the beginning */
+	/* Where the load stands, of key_len bytes; NULL: at the beginning. An
+	 * encoded key; or the step counter of a table without one (keyless.c),
+	 * or the flag of a paused table that missed writes (align.c). */
+	uint8_t *key;
 	size_t key_len;
 	enum position_heal heal;
 
