@@ -69,7 +69,8 @@ static void replicates_duplicates(struct rig *r)
 	expect_comparison(r, EQUAL, "hit");
 }
 
-/* The node dies while the load overlaps inserts, updates and deletes. */
+/* The load overlaps inserts, updates and deletes. The node dies three times,
+ * during the load or after it. */
 static void loads_under_writers(struct rig *r)
 {
 	link_once(&r->a, "INSERT INTO hit VALUES ('p', 0), ('p', 1)");

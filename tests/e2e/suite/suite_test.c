@@ -216,7 +216,8 @@ static void tight_limits(void **state)
 	struct suite *s = begin_fresh(state, true);
 
 	suite_put(s, usual_count());
-	if (!suite_define(s) || !suite_wait_whole(s, true))
+	assert_true(suite_define(s));
+	if (!suite_wait_whole(s, true))
 		return;
 	suite_put(s, usual_count());
 	suite_wait_whole(s, true);
