@@ -9,13 +9,17 @@ static void prepare_server(struct suite *s)
 {
 	ldap_rig_start_slapd(&directory);
 	s->peer = directory.peer; /* the suite owns it from here on */
+	/* A resynchronization lists all entries; the default stops at 500. */
+	peer_stop(&s->peer);
+	peer_run(&s->peer, "sed -i '1i sizelimit unlimited' slapd.conf");
+	peer_restart(&s->peer);
 }
 
 static void open_server(struct suite *s)
 {
 	if (s->is_tight) {
 		peer_stop(&s->peer);
-		peer_run(&s->peer, "sed -i '1i sizelimit 5\\nidletimeout 1\\n"
+		peer_run(&s->peer, "sed -i '1c sizelimit 5\\nidletimeout 1\\n"
 				   "sockbuf_max_incoming_auth 16384\\n"
 				   "conn_max_pending_auth 4' slapd.conf");
 		peer_restart(&s->peer);
