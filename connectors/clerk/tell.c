@@ -5,7 +5,7 @@
 #include "connectors/clerk/inner.h"
 #include "connectors/where.h"
 
-/* Of older ones the apply task hears from the ledger (apply_omit.c). */
+/* Of older ones the apply task hears from the ledger (apply/omit.c). */
 enum { RECENT_MAX = 4096 };
 
 /* -- what was told of late ------------------------------------------------- */

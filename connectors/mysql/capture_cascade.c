@@ -3,8 +3,9 @@
  * the log. Only a load knows better: what it has read before comes behind it,
  * and brings back what went. So the tables that this may concern are compared
  * with the other sides, all at once, some time after the last row was read.
- * That begins when all that was on its way has arrived (node/task/compare.h).
- * Two-way tables are reviewed instead (docs/why/review.md).
+ * That begins when all that was on its way has arrived
+ * (node/task/reconcile/compare.h). Two-way tables are reviewed instead
+ * (docs/why/review.md).
  */
 #include <string.h>
 

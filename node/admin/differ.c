@@ -11,9 +11,9 @@
 #include "connectors/native.h"
 #include "connectors/odd.h"
 #include "node/admin/cells.h"
-#include "node/task/compare_keyless.h"
-#include "node/task/compare_part.h"
-#include "node/task/compare_sides.h"
+#include "node/task/reconcile/compare_keyless.h"
+#include "node/task/reconcile/compare_part.h"
+#include "node/task/reconcile/compare_sides.h"
 #include "proto/keyless.h"
 #include "proto/limits.h"
 

@@ -1,7 +1,7 @@
 /* Differ: one table of a sync, compared for people: how many rows each side
  * has, and which of them differ in what. Which rows that may be is found as
- * behind a gap (node/task/compare.h); here they are read once more, field by
- * field.
+ * behind a gap (node/task/reconcile/compare.h); here they are read once more,
+ * field by field.
  *
  * A step function on one thread, which it may block in its connections;
  * differ_interrupt is any thread's. */

@@ -10,9 +10,9 @@
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
 #include "node/admin/admin.h"
-#include "node/task/compare_part.h"
-#include "node/task/compare_sides.h"
-#include "node/task/inventory.h"
+#include "node/task/reconcile/compare_part.h"
+#include "node/task/reconcile/compare_sides.h"
+#include "node/task/reconcile/inventory.h"
 
 /* A side that has lost half of its rows, and more than these, was emptied or is
  * half restored, as likely as not. */

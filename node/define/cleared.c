@@ -1,5 +1,5 @@
 /* A column that is taken out of a one-way table often is so for what it holds.
- * So it is set to NULL in the copies, once (node/task/apply_copy.c). Where that
+ * So it is set to NULL in the copies, once (node/task/apply/copy.c). Where that
  * cannot be, or may not be meant, the plan says that the values stay. */
 #include <string.h>
 

@@ -21,7 +21,7 @@
 #include "connectors/connector.h"
 #include "node/define/define.h"
 #include "node/run/goal.h"
-#include "node/task/apply.h"
+#include "node/task/apply/apply.h"
 #include "proto/command.pb-c.h"
 
 enum { NOTE_TASK_PROPOSAL = 500, NOTE_TASK_ENDED };

@@ -6,7 +6,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/definition.h"
 #include "node/run/runner_task.h"
-#include "node/task/apply_keyless.h"
+#include "node/task/apply/keyless.h"
 #include "proto/keyless.h"
 
 /* The state's disk stands still: better a row in the letters than one written

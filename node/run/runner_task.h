@@ -7,8 +7,8 @@
 #include "node/run/rate.h"
 #include "node/run/runner.h"
 #include "node/run/running.h"
-#include "node/task/apply.h"
-#include "node/task/capture.h"
+#include "node/task/apply/apply.h"
+#include "node/task/capture/capture.h"
 
 enum {
 	/* How long a capture may wait in its connector: what the node has for

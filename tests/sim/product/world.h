@@ -11,8 +11,8 @@
 #include "cluster/core/command.h"
 #include "cluster/core/control.h"
 #include "cluster/core/placement.h"
-#include "node/task/apply.h"
-#include "node/task/capture.h"
+#include "node/task/apply/apply.h"
+#include "node/task/capture/capture.h"
 
 enum {
 	WORLD_NODES = 3,

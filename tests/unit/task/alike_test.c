@@ -1,9 +1,9 @@
 /* One source and two copies, which have its name in forms without a way back.
  */
-#include "node/task/alike.h"
+#include "node/task/reconcile/alike.h"
 
 #include "declare.h"
-#include "node/task/compare_row.h"
+#include "node/task/reconcile/compare_row.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

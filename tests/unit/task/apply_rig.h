@@ -3,7 +3,7 @@
 #define TESTS_UNIT_TASK_APPLY_RIG_H
 
 #include "declare.h"
-#include "node/task/apply.h"
+#include "node/task/apply/apply.h"
 
 enum {
 	RIG_LOG = 256,

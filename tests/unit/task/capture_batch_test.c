@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "declare.h"
-#include "node/task/capture.h"
+#include "node/task/capture/capture.h"
 #include "ports.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"

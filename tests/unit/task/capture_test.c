@@ -1,5 +1,5 @@
 /* Capture over a source that says what the test wants. */
-#include "node/task/capture.h"
+#include "node/task/capture/capture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 
 #include "connectors/mapping.h"
 #include "declare.h"
-#include "node/task/alike.h"
-#include "node/task/compare_row.h"
+#include "node/task/reconcile/alike.h"
+#include "node/task/reconcile/compare_row.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 

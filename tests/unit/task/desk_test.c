@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "declare.h"
-#include "node/task/capture.h"
+#include "node/task/capture/capture.h"
 #include "ports.h"
 #include "proto/book.h"
 #include "proto/level.h"

@@ -1,7 +1,7 @@
 /* A stream in front of a change that the definition does not know: it waits for
  * the other sides, and does not wait for ever. And what a capture says that
  * makes no progress. */
-#include "node/task/capture.h"
+#include "node/task/capture/capture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 #include "cluster/core/command.h"
 #include "declare.h"
 #include "heal_sides.h"
-#include "node/task/capture.h"
+#include "node/task/capture/capture.h"
 #include "ports.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

@@ -1,6 +1,6 @@
 /* The trace of a copy, over a table in memory: what it notices, what it takes
  * for our own doing, and what that costs. */
-#include "node/task/trace.h"
+#include "node/task/apply/trace.h"
 
 #include "proto/limits.h"
 #include "tests/unit/unit.h"

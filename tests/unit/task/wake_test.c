@@ -6,8 +6,8 @@
 
 #include "base/thread.h"
 #include "declare.h"
-#include "node/task/apply.h"
-#include "node/task/capture.h"
+#include "node/task/apply/apply.h"
+#include "node/task/capture/capture.h"
 #include "ports.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"

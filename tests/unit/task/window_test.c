@@ -1,6 +1,6 @@
 /* Batches under way: what is known of them, and how far the ledger took them.
  */
-#include "node/task/window.h"
+#include "node/task/capture/window.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,0 +1,33 @@
+#include "cluster/core/command.h"
+#include "node/task/apply/inner.h"
+
+static void send_announcement(struct apply *a)
+{
+	Synod__Command__Checkpoint body = SYNOD__COMMAND__CHECKPOINT__INIT;
+
+	body.task_id = a->spec->id;
+	body.epoch = a->spec->epoch;
+	body.applied = a->applied;
+	body.upto = a->upto;
+	apply_safe(a, &body.safe_applied, &body.safe_upto);
+	body.is_begin = true;
+	body.time_us = a->ports->wall_us(a->ports->ctx);
+	proposal_send(a, &a->announcement, &body.base);
+}
+
+bool announce_step(struct apply *a)
+{
+	struct proposal *x = &a->announcement;
+
+	if (x->state == PROPOSAL_DONE)
+		return true;
+	if (x->state == PROPOSAL_SENT && x->due_us <= apply_now(a))
+		x->state = PROPOSAL_WANTED;
+	if (x->state == PROPOSAL_WANTED)
+		send_announcement(a);
+	if (x->state != PROPOSAL_COMMITTED || x->index > apply_decided(a))
+		return false;
+	x->state = PROPOSAL_DONE;
+	x->n_sent = 0;
+	return true;
+}

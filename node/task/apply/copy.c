@@ -1,0 +1,591 @@
+/* Copy: nobody captures the target of a one-way sync, so its apply task looks
+ * whether it still is what it was left as (docs/why/gap.md). A glance at each
+ * table costs two rows; only when their ends have moved are witnesses asked,
+ * and only when it was touched is the trace of our last writes looked for.
+ * What was seen goes to the ledger, for the next owner. A loss is there before
+ * anything more is written: the source's capture mends it (reconcile/mend.c).
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "cluster/core/ledger/heal/copy.h"
+#include "connectors/sql/create.h"
+#include "node/task/apply/inner.h"
+#include "node/task/apply/trace.h"
+#include "node/task/apply/witness.h"
+#include "proto/keyless.h"
+#include "proto/level.h"
+
+enum {
+	COPY_TELL_US = 1000 * 1000, /* then what was said counts as lost */
+	/* It was filled so often, and never seen with a row: its triggers put
+	 * them elsewhere. */
+	COPY_VAIN = 3,
+};
+
+struct copy_table {
+	uint32_t id;
+	bool is_watched;
+	struct ledger_sight told; /* what the ledger has */
+	struct apply_sight seen;  /* stamp 0: nothing yet */
+	struct apply_sight
+		last; /* likewise, also with ends that are in doubt */
+	bool has_rows, is_cleared;
+	struct witness witness;
+	struct trace trace;
+	const char *loss; /* not in the ledger yet; or NULL */
+	bool is_doubt;    /* with that: Sight.is_doubt */
+	uint64_t loss_at; /* what was decided when it was noticed */
+	unsigned n_vain;
+	int64_t calm_us, rest_us; /* witnesses and trace wait so long */
+};
+
+/* One turn of looking. */
+struct looking {
+	struct apply *a;
+	struct reader_handle *reader; /* NULL: none was needed yet */
+	bool is_first;                /* behind the opening: glances only */
+	bool is_another;              /* a table is */
+};
+
+bool copy_keeps(const Synod__Definition__Table *t, const struct change *c)
+{
+	return t->keeps_deleted &&
+	       (c->op == CHANGE_TRUNCATE || c->op == CHANGE_ABSENT ||
+		(c->op == CHANGE_DELETE && !c->is_key_changed && !c->heir.len));
+}
+
+/* A kind without apply.find has no ends, witnesses or trace. Its stamp changes
+ * when it knows by itself that a table may be wrong. */
+static bool has_only_stamps(const struct apply *a)
+{
+	return !a->spec->connector->apply.find;
+}
+
+/* -- the tables ------------------------------------------------------------ */
+void copy_free(struct copy *x)
+{
+	for (size_t i = 0; i < x->n; i++) {
+		witness_free(&x->tables[i].witness);
+		trace_free(&x->tables[i].trace);
+	}
+	free(x->tables);
+	x->tables = NULL;
+	x->n = 0;
+}
+
+/* In the order of a->tables; what is known of them stays. */
+static void list_tables(struct apply *a)
+{
+	struct copy *x = &a->copy;
+	struct copy_table *list = mem_zero(a->tables.n + 1, sizeof *list);
+
+	for (size_t i = 0; i < a->tables.n; i++) {
+		const struct connector_table *t = &a->tables.list[i];
+
+		for (size_t j = 0; j < x->n && !list[i].id; j++)
+			if (x->tables[j].id == t->table->id) {
+				list[i] = x->tables[j];
+				x->tables[j] = (struct copy_table){0};
+			}
+		list[i].id = t->table->id;
+		list[i].is_watched =
+			x->is_compared &&
+			catalog_table(a->spec->catalog, list[i].id)->is_current;
+	}
+	copy_free(x);
+	x->tables = list;
+	x->n = a->tables.n;
+}
+
+static void note_loss(struct apply *a, struct copy_table *t, const char *why)
+{
+	witness_forget(&t->witness);
+	trace_forget(&t->trace);
+	t->loss = why;
+	t->is_doubt = false;
+	t->loss_at = apply_decided(a);
+	a->copy.has_loss = true;
+	a->copy.tell_us = 0;
+}
+
+/* The target's own foreign keys may take rows along, again and again. */
+static void calm_table(struct apply *a, struct copy_table *t)
+{
+	const int64_t most_us = (int64_t)LIMIT_SIGHT_CALM_MS * 1000;
+
+	t->rest_us = apply_now(a) > t->calm_us + most_us || !t->rest_us
+			     ? COPY_TELL_US
+			     : 2 * t->rest_us;
+	if (t->rest_us > most_us)
+		t->rest_us = most_us;
+	t->calm_us = apply_now(a) + t->rest_us;
+}
+
+/* One row that is changed or missing does not say that an older table has taken
+ * its place: rows that its owner has put there stay. */
+static void judge_trace(struct apply *a, size_t at, uint64_t touch)
+{
+	struct copy_table *t = &a->copy.tables[at];
+	const int verdict = apply_now(a) < t->calm_us
+				    ? TRACE_WHOLE
+				    : traces_check(a, at, &t->trace, touch);
+
+	if (verdict <= TRACE_WHOLE)
+		return;
+	note_loss(a, t,
+		  verdict == TRACE_UNDONE
+			  ? "what was written last is undone"
+			  : "somebody has changed or deleted rows");
+	t->is_doubt = verdict != TRACE_UNDONE;
+	calm_table(a, t);
+}
+
+/* The log is not written once more from its beginning, or it cannot be. */
+static bool compare_instead(struct apply *a, const char *why)
+{
+	struct copy *x = &a->copy;
+
+	if (!x->is_compared)
+		return false;
+	for (size_t i = 0; i < x->n; i++)
+		if (x->tables[i].is_watched)
+			note_loss(a, &x->tables[i], why);
+	x->skip_to = apply_decided(a);
+	return true;
+}
+
+bool copy_gives_up(struct apply *a)
+{
+	a->copy.applied = a->applied;
+	return compare_instead(
+		a, "its database is an older state than the log knows");
+}
+
+bool copy_begin(struct apply *a, uint64_t applied)
+{
+	const Synod__Definition__Sync *sync = apply_sync(a);
+	struct copy *x = &a->copy;
+
+	x->is_on = a->spec->level >= LEVEL_SITES && a->ports->state &&
+		   a->spec->connector->apply.look && sync && !sync->is_two_way;
+	if (!x->is_on)
+		return false;
+	/* What was begun without a load may differ on purpose. */
+	x->is_compared = !catalog_is_load_off(sync);
+	list_tables(a);
+	/* An older state gets again what it lacks. */
+	for (size_t i = 0; applied < a->applied && i < x->n; i++)
+		witness_forget(&x->tables[i].witness);
+	for (size_t i = 0; applied != a->applied && i < x->n; i++)
+		trace_forget(&x->tables[i].trace);
+	x->is_fresh = true;
+	x->next = 0;
+	x->due_us = 0;
+	x->problem = x->told = (struct err){0};
+	x->applied = applied;
+	if (applied == 0 && a->applied > 0 && !x->skip_to)
+		compare_instead(a, "its database was made anew");
+	return x->skip_to != 0;
+}
+
+/* -- what is written ------------------------------------------------------- */
+/* Once for each table, whether it was touched or not. */
+static void judge_hidden(struct apply *a, const struct apply_group *g)
+{
+	struct copy *x = &a->copy;
+	size_t judged = x->n;
+
+	for (size_t i = 0; i < g->n; i++) {
+		size_t at = (size_t)(g->rows[i].table - a->tables.list);
+		if (at >= x->n || at == judged ||
+		    !trace_is_hidden_by(&x->tables[at].trace,
+					&g->rows[i].change))
+			continue;
+		judge_trace(a, at, ~x->tables[at].trace.touch);
+		judged = at;
+	}
+}
+
+void copy_send(struct apply *a, const struct apply_group *g)
+{
+	struct copy *x = &a->copy;
+
+	if (has_only_stamps(a))
+		return;
+	if (x->is_on && !g->has_begun)
+		judge_hidden(a, g);
+	for (size_t i = 0; x->is_on && !g->has_begun && i < x->n; i++)
+		witness_undo(&x->tables[i].witness);
+	for (size_t i = 0; x->is_on && i < g->n; i++) {
+		size_t at = (size_t)(g->rows[i].table - a->tables.list);
+		if (at >= x->n || !x->tables[at].is_watched)
+			continue;
+		witness_send(&x->tables[at].witness, &g->rows[i].change);
+		if (keyless_is(g->rows[i].table->table))
+			continue;
+		trace_send(&x->tables[at].trace, &g->rows[i].change);
+		x->has_news = true;
+	}
+}
+
+void copy_written(struct apply *a, size_t n_rows)
+{
+	struct copy *x = &a->copy;
+
+	for (size_t i = 0; x->is_on && i < x->n; i++) {
+		struct witness *w = &x->tables[i].witness;
+		if (!a->group.span_source || n_rows == 0) {
+			witness_commit(w);
+		} else if (a->group.rows[0].change.table_id ==
+			   x->tables[i].id) {
+			w->expects_rows = w->is_written = true;
+			trace_forget(&x->tables[i].trace);
+		}
+	}
+}
+
+/* -- the ledger ------------------------------------------------------------ */
+static void read_told(const struct kv *kv, void *arg)
+{
+	struct apply *a = arg;
+
+	for (size_t i = 0; i < a->copy.n; i++) {
+		struct copy_table *t = &a->copy.tables[i];
+		t->told = ledger_copy_sight(
+			kv, (struct ledger_copy){.table_id = t->id,
+						 .connection_id =
+							 apply_connection(a)});
+		if (t->told.loss_index > t->loss_at)
+			t->loss = NULL;
+		t->is_cleared |= t->told.is_cleared;
+	}
+}
+
+static bool has_news_to_tell(const struct copy_table *t)
+{
+	return t->loss || t->is_cleared != t->told.is_cleared ||
+	       (t->seen.stamp && (t->seen.stamp != t->told.stamp ||
+				  t->has_rows != t->told.has_rows));
+}
+
+static void propose_sights(struct apply *a, Synod__Command__Sight **list,
+			   size_t n)
+{
+	Synod__Command__Sights body = SYNOD__COMMAND__SIGHTS__INIT;
+
+	body.task_id = a->spec->id;
+	body.epoch = a->spec->epoch;
+	body.list = list;
+	body.n_list = n;
+	body.time_us = a->ports->wall_us(a->ports->ctx);
+	task_propose(a->ports, &body.base, ++a->last_ticket);
+	a->copy.tell_us = apply_now(a) + COPY_TELL_US;
+}
+
+/* What gets lost on its way is still news the next time. */
+static void tell_sights(struct apply *a)
+{
+	struct copy *x = &a->copy;
+	Synod__Command__Sight *sights = mem_zero(x->n + 1, sizeof *sights);
+	Synod__Command__Sight **list =
+		mem_zero(x->n + 1, sizeof(Synod__Command__Sight *));
+	size_t n = 0;
+
+	a->ports->state(a->ports->ctx, read_told, a);
+	x->has_loss = false;
+	for (size_t i = 0; i < x->n; i++) {
+		const struct copy_table *t = &x->tables[i];
+		if (!has_news_to_tell(t))
+			continue;
+		Synod__Command__Sight *s = list[n] = &sights[n];
+		synod__command__sight__init(s);
+		s->table_id = t->id;
+		s->stamp = t->seen.stamp;
+		s->has_rows = t->has_rows;
+		s->is_cleared = t->is_cleared;
+		s->loss = command_text(t->loss ? t->loss : "");
+		s->is_doubt = t->loss && t->is_doubt;
+		x->has_loss |= t->loss != NULL;
+		n++;
+	}
+	if (n && apply_now(a) >= x->tell_us)
+		propose_sights(a, list, n);
+	free(list);
+	free(sights);
+}
+
+/* -- looking --------------------------------------------------------------- */
+/* 1: a witness is gone; 0: no; an error: nobody can tell now. */
+static int ask_witnesses(struct looking *l, size_t at)
+{
+	const struct task_spec *spec = l->a->spec;
+	const struct connector *k = spec->connector;
+	const struct connector_table *table = &l->a->tables.list[at];
+	struct err e = {0};
+
+	int rc = l->reader ? k->read.turn(l->reader, table, &e)
+			   : k->read.open(&spec->target, table, &l->reader, &e);
+	if (rc == 0)
+		rc = witness_ask(&l->a->copy.tables[at].witness, k, l->reader,
+				 &e);
+	if (rc < 0 || !k->read.turn) {
+		k->read.close(l->reader);
+		l->reader = NULL;
+	}
+	return rc;
+}
+
+/* It has rows, and is the table that it was. False: that says nothing yet. */
+static bool judge_ends(struct looking *l, size_t at,
+		       const struct apply_sight *s)
+{
+	struct copy_table *t = &l->a->copy.tables[at];
+
+	if (s->first == t->seen.first &&
+	    (s->last == t->seen.last || t->witness.is_written))
+		return true;
+	if (l->is_first || apply_now(l->a) < t->calm_us)
+		return false;
+	int rc = ask_witnesses(l, at);
+	if (rc > 0) {
+		note_loss(l->a, t,
+			  "rows are gone that the source did not delete");
+		calm_table(l->a, t);
+	}
+	return rc >= 0;
+}
+
+/* Soon behind a write: what happens to a row before it was read back would be
+ * taken for our own doing. What fails is left to the next look. */
+static void take_traces(struct apply *a)
+{
+	struct copy *x = &a->copy;
+	const int64_t least_us = (int64_t)LIMIT_TRACE_MS * 1000,
+		      from_us = apply_now(a);
+	int rc = 0;
+
+	for (size_t i = 0; i < x->n && rc >= 0; i++)
+		if (x->tables[i].trace.has_news)
+			rc = traces_take(a, i, &x->tables[i].trace);
+	const int64_t rest_us = (apply_now(a) - from_us) * LIMIT_TRACE_SHARE;
+	x->take_us = apply_now(a) + (rest_us > least_us ? rest_us : least_us);
+	x->has_news = false;
+}
+
+/* VACUUM and ALTER give a table another stamp, too. They must not cost it the
+ * rows that somebody else has put there. */
+static bool may_be_compacted(const struct copy_table *t,
+			     const struct apply_sight *s)
+{
+	if (!s->first || !t->last.stamp)
+		return s->first != 0;
+	return s->first == t->last.first &&
+	       (s->last == t->last.last || t->witness.is_written);
+}
+
+static void judge_sight(struct looking *l, size_t at,
+			const struct apply_sight *s)
+{
+	struct copy_table *t = &l->a->copy.tables[at];
+	struct witness *w = &t->witness;
+	const uint64_t was = t->seen.stamp ? t->seen.stamp : t->told.stamp;
+	bool are_ends_known = !s->first;
+
+	if (!t->seen.stamp && !w->is_written)
+		w->expects_rows = t->told.has_rows;
+	if (t->loss) {
+		are_ends_known = false;
+	} else if (has_only_stamps(l->a)) {
+		if (was && was != s->stamp)
+			note_loss(l->a, t, "a write may have come too late");
+		l->is_another |= t->loss && !l->is_first;
+	} else if (was && was != s->stamp && !w->is_emptied) {
+		const bool is_doubt = may_be_compacted(t, s) &&
+				      traces_check(l->a, at, &t->trace,
+						   s->touch) != TRACE_UNDONE;
+
+		note_loss(l->a, t, "it was made anew, emptied or rebuilt");
+		t->is_doubt = is_doubt;
+		l->is_another |= !l->is_first;
+	} else if (keyless_is(l->a->tables.list[at].table) &&
+		   (s->first || s->touch)) {
+		are_ends_known = true;
+		if (s->touch)
+			note_loss(l->a, t, "a delete did not find its row");
+	} else if (s->first) {
+		are_ends_known = judge_ends(l, at, s);
+		if (!t->loss && !l->is_first)
+			judge_trace(l->a, at, s->touch);
+	} else if (witness_expects_rows(w) && t->n_vain < COPY_VAIN) {
+		note_loss(l->a, t, "it was emptied");
+		t->n_vain++;
+	}
+	if (are_ends_known || t->loss)
+		t->seen = are_ends_known ? *s : (struct apply_sight){0};
+	t->seen.stamp = s->stamp;
+	t->last = *s;
+	t->has_rows = s->first != 0;
+	t->n_vain = t->has_rows ? 0 : t->n_vain;
+	w->expects_rows = t->has_rows && !t->loss;
+	w->is_written = w->is_emptied = false;
+}
+
+/* Once nothing of the table's former shape is left to be written. */
+static int clear_columns(struct apply *a, size_t at, struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	const Synod__Definition__Side *side = a->tables.list[at].side;
+	struct copy_table *t = &a->copy.tables[at];
+	struct arena arena;
+	int rc = 0;
+
+	if (t->is_cleared || side->n_cleared == 0 || !k->apply.run ||
+	    a->upto < catalog_table(a->spec->catalog, t->id)->order_at)
+		return 0;
+	arena_init(&arena, 1024);
+	for (size_t i = 0; i < side->n_cleared && rc == 0; i++) {
+		const char *sql = create_emptying(k, side->table,
+						  side->cleared[i], &arena);
+		rc = k->apply.run(a->handle, sql, e);
+		if (rc == ERR_SCHEMA) /* its owner has dropped it */
+			rc = 0;
+		else if (rc)
+			err_wrap(e, sql);
+	}
+	arena_free(&arena);
+	t->is_cleared = rc == 0;
+	return rc;
+}
+
+static bool is_of_session(int code)
+{
+	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_CLOSED;
+}
+
+/* What stands in the way of one table holds up no other. */
+static int look_at_table(struct looking *l, size_t at, struct err *e)
+{
+	struct apply *a = l->a;
+	const char *name = a->tables.list[at].side->table;
+	struct err *p = &a->copy.problem;
+	struct apply_sight sight;
+	struct err why = {0};
+
+	int rc = a->spec->connector->apply.look(a->handle, at, &sight, &why);
+	if (rc == 0)
+		judge_sight(l, at, &sight);
+	if (rc == 0 && !l->is_first)
+		rc = clear_columns(a, at, &why);
+	if (is_of_session(rc))
+		return err_set(e, rc, "%s", why.text);
+	if (rc == 0 || rc == ERR_BUSY || p->code)
+		return 0;
+	if (rc == ERR_SCHEMA)
+		err_set(p, rc, "table %.128s is gone, or its key is", name);
+	else
+		err_set(p, rc, "table %.128s: %.300s", name, why.text);
+	err_about(p, rc, name, NULL);
+	return 0;
+}
+
+/* ERR_CLOSED: it is another database, or an older one. */
+static int look_at_checkpoint(struct apply *a, struct err *e)
+{
+	struct err why = {0};
+	uint64_t applied = 0;
+	int rc =
+		a->spec->connector->apply.checkpoint(a->handle, &applied, &why);
+
+	if (is_of_session(rc))
+		return err_set(e, rc, "%s", why.text);
+	if (rc == ERR_SCHEMA || (rc == 0 && applied < a->applied))
+		return err_set(e, ERR_CLOSED, "the checkpoint went back");
+	return 0;
+}
+
+static const char problem_hint[] =
+	"when the table is there again it is compared with its source, and "
+	"made right by itself";
+
+static void end_round(struct apply *a)
+{
+	struct copy *x = &a->copy;
+	const struct err *p = &x->problem;
+
+	if (p->code != x->told.code || strcmp(p->text, x->told.text) != 0)
+		task_report(a->ports, p->code ? p : NULL,
+			    p->code == ERR_SCHEMA ? problem_hint
+			    : p->code             ? task_hint(p->code)
+						  : NULL);
+	x->told = *p;
+	x->problem = (struct err){0};
+	x->next = 0;
+}
+
+/* Behind the opening all tables at once: a row that is written hides that its
+ * table was empty. */
+static int look_at_copy(struct apply *a, struct err *e)
+{
+	struct copy *x = &a->copy;
+	struct looking l = {.a = a, .is_first = x->is_fresh};
+	const int64_t from_us = apply_now(a);
+	const int64_t end_us = from_us + (int64_t)LIMIT_SIGHT_TURN_MS * 1000;
+	int rc = 0;
+
+	if (l.is_first)
+		a->ports->state(a->ports->ctx, read_told, a);
+	else if (x->next == 0)
+		rc = look_at_checkpoint(a, e);
+	while (rc == 0 && x->next < x->n) {
+		size_t at = x->next++;
+		rc = x->tables[at].is_watched ? look_at_table(&l, at, e) : 0;
+		/* Relatives of a lost table are told with it, or its rows would
+		 * come without theirs. */
+		if (!l.is_first && !x->has_loss && apply_now(a) > end_us)
+			break;
+	}
+	a->spec->connector->read.close(l.reader);
+	if (rc)
+		return rc;
+	const int64_t least_us = (int64_t)LIMIT_SIGHT_MS * 1000;
+	int64_t rest_us = (apply_now(a) - from_us) * LIMIT_SIGHT_SHARE;
+	if (x->next == x->n && !l.is_first && rest_us < least_us)
+		rest_us = least_us;
+	x->due_us = apply_now(a) +
+		    (rest_us < 4 * least_us ? rest_us : 4 * least_us);
+	x->is_fresh = false;
+	if (x->next == x->n)
+		end_round(a);
+	tell_sights(a);
+	return l.is_another ? err_set(e, ERR_CLOSED, "a table is another one")
+			    : 0;
+}
+
+int copy_step(struct apply *a, struct err *e)
+{
+	struct copy *x = &a->copy;
+
+	if (!x->is_on)
+		return 0;
+	const bool is_between = !a->group.is_prepared && !a->large.is_on;
+	if (x->has_loss && !x->is_fresh) {
+		tell_sights(a);
+	} else if (x->is_fresh || (is_between && apply_now(a) >= x->due_us)) {
+		int rc = look_at_copy(a, e);
+		if (rc)
+			return rc;
+	} else if (is_between && x->has_news && apply_now(a) >= x->take_us) {
+		take_traces(a);
+	}
+	if (x->has_loss)
+		return 1;
+	if (x->skip_to) {
+		a->applied = x->applied;
+		a->upto = x->skip_to;
+		x->skip_to = 0;
+		return err_set(e, ERR_CLOSED, "it goes on from now");
+	}
+	return 0;
+}

@@ -1,0 +1,161 @@
+/* Emptied: a table was emptied elsewhere, and cannot be here, for others refer
+ * to some of its rows. That must not hold back all tables of the target. So it
+ * is emptied row by row: each stands for itself, and one that cannot go is a
+ * letter like any other row that is referred to. */
+#include "base/check.h"
+#include "base/map.h"
+#include "node/task/apply/inner.h"
+#include "node/task/convert.h"
+#include "proto/keyless.h"
+
+enum { READ_ROWS = 1000 };
+
+/* Keys of the rows that the target has. */
+struct reading {
+	struct apply *a;
+	uint32_t table_id;
+	struct map *keys;
+	struct err why; /* a row that cannot be told */
+};
+
+static void take_target_key(void *ctx, const struct reader_row *row)
+{
+	struct reading *x = ctx;
+	struct value_buf there = {0};
+	struct change c;
+
+	if (x->why.code)
+		return;
+	change_encode(&there, &(struct change_row){.op = CHANGE_READ,
+						   .table_id = x->table_id,
+						   .key = row->key,
+						   .values = row->values,
+						   .n_values = row->n_values});
+	if (convert_change(x->a->convert, &there, &x->why) == 0 &&
+	    change_decode(value_buf_view(&there), &c) == 0)
+		map_put(x->keys, c.key, (struct bytes){0});
+	value_buf_free(&there);
+}
+
+static int read_target_keys(struct reading *x,
+			    const struct connector_table *table, struct err *e)
+{
+	const struct task_spec *spec = x->a->spec;
+	const struct reader_sink sink = {x, take_target_key};
+	struct reader_handle *h = NULL;
+	int rc = spec->connector->read.open(&spec->target, table, &h, e);
+
+	if (rc)
+		return rc;
+	do
+		rc = spec->connector->read.next(h, READ_ROWS, &sink, e);
+	while (rc > 0 && !x->why.code &&
+	       map_count(x->keys) <= LIMIT_EMPTIED_ROWS);
+	spec->connector->read.close(h);
+	if (rc >= 0 && x->why.code)
+		return err_set(e, x->why.code, "%s", x->why.text);
+	if (rc <= 0)
+		return rc;
+	return err_about(e,
+			 err_set(e, ERR_LIMIT,
+				 "table %s was emptied elsewhere, and others "
+				 "refer to some of its more than %d rows here: "
+				 "delete what refers to them",
+				 table->side->table, LIMIT_EMPTIED_ROWS),
+			 table->side->table, NULL);
+}
+
+/* And of those that the group itself writes in front of that. Not of those that
+ * a target without transactions has written behind it. */
+static void add_written(struct reading *x, size_t at)
+{
+	const struct group *g = &x->a->group;
+
+	for (size_t i = 0; i < at; i++) {
+		const struct change *c = &g->rows[i].change;
+		if ((!g->is_out[i] || g->rows[i].is_written) &&
+		    c->table_id == x->table_id && c->key.len)
+			map_put(x->keys, c->key, (struct bytes){0});
+	}
+	for (size_t i = at + 1; i < g->n_whole; i++) {
+		const struct change *c = &g->rows[i].change;
+		if (g->rows[i].is_written && c->table_id == x->table_id)
+			map_delete(x->keys, c->key);
+	}
+}
+
+/* -- in its place ---------------------------------------------------------- */
+static int put_delete(struct apply *a, const struct apply_row *whole,
+		      struct bytes key, size_t at, struct err *e)
+{
+	struct group *g = &a->group;
+	struct value_buf buf = {0};
+	struct change c;
+
+	change_encode(&buf,
+		      &(struct change_row){.op = CHANGE_DELETE,
+					   .table_id = whole->change.table_id,
+					   .key = key});
+	CHECK(change_decode(value_buf_view(&buf), &c) == 0);
+	int rc = group_row(a, whole->table, &c, &g->rows[at], e);
+	value_buf_free(&buf);
+	g->rows[at].index = whole->index;
+	g->rows[at].ordinal = whole->ordinal;
+	g->rows[at].kind = whole->kind;
+	g->is_out[at] = false;
+	return rc;
+}
+
+static int expand_truncate(struct apply *a, size_t at, struct err *e)
+{
+	const struct apply_row whole = a->group.rows[at];
+	struct reading x = {
+		.a = a, .table_id = whole.change.table_id, .keys = map_new()};
+	struct bytes key = {0}, none;
+	int rc = read_target_keys(&x, whole.table, e);
+
+	if (rc == 0) {
+		add_written(&x, at);
+		group_make_room(&a->group, at + 1, map_count(x.keys));
+		a->group.is_out[at] = true;
+		a->group.is_expanded = true;
+	}
+	for (size_t i = at + 1;
+	     rc == 0 && map_seek(x.keys, key, i > at + 1, &key, &none); i++)
+		rc = put_delete(a, &whole, key, i, e);
+	if (rc == 0)
+		letters_look_replayed(a, at + 1, map_count(x.keys));
+	map_free(x.keys);
+	return rc ? rc : 1;
+}
+
+static void read_no_key(const struct kv *kv, void *arg)
+{
+}
+
+/* Its keys are read from the state, which may lack what was written just now.
+ */
+static bool is_book_behind(const struct apply *a)
+{
+	const struct task_ports *p = a->ports;
+
+	return a->await.written_by && p->state &&
+	       p->state(p->ctx, read_no_key, NULL) < a->await.written_by;
+}
+
+int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
+		   struct err *e)
+{
+	if (a->large.is_on || apply_tells_events(a) ||
+	    !a->spec->connector->read.open)
+		return 0;
+	for (size_t i = 0; i < rejects->n; i++) {
+		size_t at = a->sent_row[rejects->list[i].row];
+
+		if (a->group.rows[at].change.op == CHANGE_TRUNCATE &&
+		    !keyless_is(a->group.rows[at].table->table))
+			return is_book_behind(a) ? 1
+						 : expand_truncate(a, at, e);
+	}
+	return 0;
+}

@@ -1,0 +1,177 @@
+/* Kin: which tables of a copy refer to which. A table that the sync does not
+ * write holds the copy's own notes, and may be made at any time. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/definition.h"
+#include "node/task/apply/inner.h"
+
+enum { KIN_FRESH_US = 2 * 1000 * 1000 };
+
+void kin_free(struct kin *k)
+{
+	free(k->edges);
+	free(k->is_noted);
+	free(k->takes_along);
+	*k = (struct kin){0};
+}
+
+static bool is_table_called(const struct apply *a, size_t place,
+			    const char *name)
+{
+	return strcmp(a->tables.list[place].side->table, name) == 0;
+}
+
+/* By any sync. */
+static bool is_written_by_any(const struct apply *a, const char *name)
+{
+	const struct catalog_table *t;
+
+	for (size_t i = 0; (t = catalog_at(a->spec->catalog, i)); i++) {
+		const Synod__Definition__Side *side =
+			catalog_side(t, apply_connection(a));
+		if (side && side->is_target && strcmp(side->table, name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* False: the child is none of ours. */
+static bool add_edges(struct apply *a, const char *child, size_t parent)
+{
+	struct kin *k = &a->rebuild.kin;
+	const size_t n = k->n_edges;
+
+	for (size_t i = 0; i < a->tables.n; i++) {
+		if (!is_table_called(a, i, child))
+			continue;
+		k->edges = mem_room(k->edges, k->n_edges, &k->cap,
+				    sizeof *k->edges);
+		k->edges[k->n_edges++] = (struct kin_edge){i, parent};
+	}
+	return k->n_edges > n;
+}
+
+static void take_reference(void *ctx, const char *child, const char *parent,
+			   bool is_taken_along)
+{
+	struct apply *a = ctx;
+	struct kin *k = &a->rebuild.kin;
+
+	for (size_t i = 0; i < a->tables.n; i++) {
+		if (!is_table_called(a, i, parent))
+			continue;
+		k->is_noted[i] |= !add_edges(a, child, i);
+		k->takes_along[i] |=
+			is_taken_along && is_written_by_any(a, child);
+	}
+}
+
+int kin_read(struct apply *a, bool is_urgent, struct err *e)
+{
+	const struct connector *c = a->spec->connector;
+	const struct apply_referrers to = {a, take_reference};
+	struct kin *k = &a->rebuild.kin;
+
+	if (!is_urgent && k->read_us &&
+	    apply_now(a) - k->read_us < KIN_FRESH_US)
+		return 0;
+	kin_free(k);
+	k->is_noted = mem_zero(a->tables.n + 1, sizeof(bool));
+	k->takes_along = mem_zero(a->tables.n + 1, sizeof(bool));
+	int rc = c->apply.referrers ? c->apply.referrers(a->handle, &to, e) : 0;
+	if (rc)
+		return rc;
+	kin_spread_up(k, k->is_noted);
+	k->read_us = apply_now(a);
+	return 0;
+}
+
+static void spread_along_edges(const struct kin *k, bool is_up,
+			       bool *is_reached)
+{
+	for (bool has_more = true; has_more;) {
+		has_more = false;
+		for (size_t i = 0; i < k->n_edges; i++) {
+			const struct kin_edge *x = &k->edges[i];
+			size_t from = is_up ? x->child : x->parent;
+			size_t to = is_up ? x->parent : x->child;
+
+			has_more |= is_reached[from] && !is_reached[to];
+			is_reached[to] |= is_reached[from];
+		}
+	}
+}
+
+void kin_spread_up(const struct kin *k, bool *is_reached)
+{
+	spread_along_edges(k, true, is_reached);
+}
+
+void kin_spread_down(const struct kin *k, bool *is_reached)
+{
+	spread_along_edges(k, false, is_reached);
+}
+
+static size_t count_key_fields(const Synod__Definition__Table *t)
+{
+	size_t n = 0;
+
+	while (n < t->n_fields && t->fields[n]->is_key)
+		n++;
+	return n;
+}
+
+static bool has_same_keys(const struct connector_table *a,
+			  const struct connector_table *b)
+{
+	const size_t n = count_key_fields(a->table);
+
+	if (n != count_key_fields(b->table))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		const Synod__Definition__Field *f = a->table->fields[i],
+					       *g = b->table->fields[i];
+
+		if (f->type != g->type || strcmp(f->native, g->native) != 0 ||
+		    strcmp(f->collation, g->collation) != 0 ||
+		    strcmp(a->side->columns[i], b->side->columns[i]) != 0)
+			return false;
+	}
+	return true;
+}
+
+static bool has_same_rows(const Synod__Definition__Side *a,
+			  const Synod__Definition__Side *b)
+{
+	if (strcmp(a->table, b->table) != 0 || a->n_constants != b->n_constants)
+		return false;
+	for (size_t i = 0; i < a->n_constants; i++)
+		if (!definition_same(&a->constants[i]->base,
+				     &b->constants[i]->base))
+			return false;
+	return true;
+}
+
+size_t kin_heir(const struct apply *a, size_t place)
+{
+	const struct connector_table *list = a->tables.list, *t = &list[place];
+
+	if (catalog_table(a->spec->catalog, t->table->id)->is_current)
+		return place;
+	for (size_t i = a->tables.n - 1; i > place; i--)
+		if (has_same_rows(t->side, list[i].side) &&
+		    has_same_keys(t, &list[i]))
+			return i;
+	return place;
+}
+
+/* What stands in the way of asking stops the write behind it, too. */
+bool kin_is_alone(struct apply *a, const struct connector_table *t)
+{
+	struct err e = {0};
+
+	return a->rebuild.tables && kin_read(a, false, &e) == 0 &&
+	       !a->rebuild.kin.takes_along[t - a->tables.list];
+}

@@ -1,0 +1,596 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/digest.h"
+#include "cluster/core/command.h"
+#include "cluster/core/ledger/letter/last.h"
+#include "node/task/apply/inner.h"
+#include "proto/codec.h"
+#include "proto/keyless.h"
+#include "proto/level.h"
+
+void letters_clear(struct letters *l)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		value_buf_free(&l->list[i].existing);
+		cargo_list_free(&l->list[i].cargo);
+	}
+	l->n = 0;
+	l->n_done = 0;
+}
+
+void letters_free(struct letters *l)
+{
+	letters_clear(l);
+	free(l->list);
+	free(l->replays);
+	*l = (struct letters){0};
+}
+
+static struct letter *letter_add(struct letters *l, enum letter_kind kind,
+				 size_t row)
+{
+	l->list = mem_room(l->list, l->n, &l->cap, sizeof *l->list);
+	l->list[l->n] = (struct letter){.kind = kind, .row = row};
+	return &l->list[l->n++];
+}
+
+/* -- which rows ------------------------------------------------------------ */
+static enum ledger_parking parking_of_key(const struct apply *a,
+					  const struct apply_row *row,
+					  struct bytes key)
+{
+	struct ledger_place place = apply_place(a, row, key);
+
+	if (key.len == 0)
+		return PARKING_NONE;
+	return a->ports->parking(a->ports->ctx, &place);
+}
+
+bool letters_has_parked(const struct apply *a, const struct apply_row *row,
+			struct bytes key)
+{
+	return parking_of_key(a, row, key) == PARKING_WAITS;
+}
+
+static bool is_from_parked(const struct apply *a, const struct apply_row *row)
+{
+	return letters_has_parked(a, row, row->change.old_key);
+}
+
+/* In the order of the rows. */
+static void note_replay(struct letters *l, size_t row)
+{
+	l->replays = mem_room(l->replays, l->n_replays, &l->cap_replays,
+			      sizeof *l->replays);
+	size_t at = l->n_replays++;
+	for (; at > 0 && l->replays[at - 1] > row; at--)
+		l->replays[at] = l->replays[at - 1];
+	l->replays[at] = row;
+}
+
+static void refuse_row(struct letters *l, size_t row, int code,
+		       const char *text)
+{
+	struct letter *x = letter_add(l, LETTER_REFUSED, row);
+
+	x->code = code;
+	snprintf(x->text, sizeof x->text, "%s", text);
+}
+
+/* The target cannot take its table, which is paused for that. */
+static bool is_passed_over(const struct apply *a, const struct apply_row *row)
+{
+	return task_tables_behind(&a->tables, row->change.table_id) != NULL;
+}
+
+/* The target had it, and is an older state now. The ledger takes no letter of
+ * it, for it was seen there; a comparison with the other sides brings it. */
+static bool is_lost(const struct apply *a, const struct apply_row *row)
+{
+	return row->table->is_two_way && row->index <= a->lost;
+}
+
+/* What the rows are that it would have deleted nobody knows: a person repeats
+ * it. */
+static void tell_truncate(const struct apply *a, const struct apply_row *row)
+{
+	struct err_subject about = {0};
+
+	snprintf(about.table, sizeof about.table, "%s",
+		 row->table->side->table);
+	task_event(
+		a->ports, "truncate_missed", &about,
+		"%.100s was emptied elsewhere and could not be here: its rows "
+		"come back; repeat TRUNCATE when it goes on",
+		row->table->side->table);
+}
+
+/* Of a two-way table the row waits in the ledger: the target lacks it, and must
+ * not be asked for what it has instead. A one-way one is compared when it goes
+ * on, and so is what a TRUNCATE left. */
+static void pass_over(struct apply *a, size_t i)
+{
+	const struct apply_row *row = &a->group.rows[i];
+
+	if (row->table->is_two_way && row->change.key.len)
+		refuse_row(
+			&a->letters, i, ERR_SCHEMA,
+			"its table is paused, and the target cannot take it");
+	else
+		a->group.is_out[i] = true;
+	if (row->table->is_two_way && row->change.op == CHANGE_TRUNCATE)
+		tell_truncate(a, row);
+}
+
+struct repeat_read {
+	struct ledger_place place;
+	const struct change *change;
+	bool is_repeated;
+};
+
+static void read_repeat(const struct kv *kv, void *arg)
+{
+	struct repeat_read *r = arg;
+
+	r->is_repeated = ledger_last_is_repeated(kv, &r->place, r->change);
+}
+
+/* Its source looks a row up for as long as it waits (reconcile/retell.c), and
+ * mostly finds what the letters have. Of two ways the ledger keeps that back,
+ * which must hear of each row that it has sent and that is not written. */
+static bool is_repeated(const struct apply *a, const struct apply_row *row)
+{
+	struct repeat_read r = {apply_place(a, row, row->change.key),
+				&row->change, false};
+
+	if (row->kind != TXN_HEAL || !a->ports->state ||
+	    (row->table->is_two_way && row->table->side->is_source))
+		return false;
+	for (size_t i = 0; i < a->letters.n; i++)
+		if (apply_is_same_row(&a->group.rows[a->letters.list[i].row],
+				      row))
+			return false; /* that one is going to be the last */
+	a->ports->state(a->ports->ctx, read_repeat, &r);
+	return r.is_repeated;
+}
+
+static void follow_parked(struct apply *a, size_t i)
+{
+	if (!is_repeated(a, &a->group.rows[i])) {
+		letter_add(&a->letters, LETTER_FOLLOWS, i);
+		return;
+	}
+	a->group.is_out[i] = true;
+	waits_expect(a);
+}
+
+static void look_at_parking(struct apply *a, size_t i, bool is_replayed)
+{
+	const struct apply_row *row = &a->group.rows[i];
+	enum ledger_parking where = parking_of_key(a, row, row->change.key);
+
+	if (where == PARKING_TAKEN ||
+	    (is_lost(a, row) &&
+	     (where == PARKING_WAITS || is_from_parked(a, row) ||
+	      is_passed_over(a, row))))
+		a->group.is_out[i] = true;
+	else if (is_passed_over(a, row))
+		pass_over(a, i);
+	else if (where == PARKING_WAITS)
+		follow_parked(a, i);
+	else if (is_from_parked(a, row))
+		refuse_row(&a->letters, i, ERR_DATA,
+			   "the key that it comes from is parked");
+	else if (where == PARKING_REPLAY && !is_replayed)
+		note_replay(&a->letters, i);
+}
+
+/* Of a large transaction that begins again most rows were looked at before.
+ * What the ledger sent is looked at each time: a replay is read anew. */
+static bool is_looked_at(const struct apply *a, size_t i)
+{
+	const struct apply_row *row = &a->group.rows[i];
+
+	return a->group.is_out[i] ||
+	       (row->index <= a->large.looked && row->kind);
+}
+
+void letters_look(struct apply *a)
+{
+	a->letters.n_replays = 0;
+	for (size_t i = 0; i < a->group.n_whole; i++)
+		if (!is_looked_at(a, i))
+			look_at_parking(a, i, false);
+	letters_follow(a);
+}
+
+void letters_look_replayed(struct apply *a, size_t first, size_t n)
+{
+	for (size_t i = first; i < first + n; i++)
+		look_at_parking(a, i, true);
+}
+
+/* Which rows of the group have one. */
+static bool *letter_rows(const struct apply *a)
+{
+	bool *has = mem_zero(a->group.n_whole + 1, sizeof *has);
+
+	for (size_t i = 0; i < a->letters.n; i++)
+		has[a->letters.list[i].row] = true;
+	return has;
+}
+
+/* Is one of them an earlier change of row i? */
+static bool is_behind_refused(const struct apply *a,
+			      const struct digested *list, size_t n, size_t i)
+{
+	const struct apply_row *rows = a->group.rows;
+	uint64_t digest = apply_row_digest(&rows[i]);
+	size_t at = digested_find(list, n, digest);
+
+	for (; at < n && list[at].digest == digest && list[at].row < i; at++)
+		if (apply_is_same_row(&rows[list[at].row], &rows[i]))
+			return true;
+	return false;
+}
+
+/* One that may be written twice. */
+static bool is_plain_delete(const struct apply_row *row)
+{
+	return row->change.op == CHANGE_DELETE && !row->change.is_key_changed &&
+	       !keyless_is(row->table->table);
+}
+
+/* Later changes of refused rows wait behind them. */
+void letters_follow(struct apply *a)
+{
+	struct letters *l = &a->letters;
+	struct digested *list = mem_zero(l->n + 1, sizeof *list);
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->n; i++)
+		if (l->list[i].kind == LETTER_REFUSED)
+			list[n++] = (struct digested){
+				apply_row_digest(
+					&a->group.rows[l->list[i].row]),
+				l->list[i].row};
+	if (n) {
+		digested_sort(list, n);
+		bool *has = letter_rows(a);
+		for (size_t i = 0; i < a->group.n_whole; i++)
+			if (!a->group.is_out[i] && !has[i] &&
+			    is_behind_refused(a, list, n, i))
+				letter_add(l, LETTER_FOLLOWS, i)->is_written =
+					!apply_tells_events(a) &&
+					is_plain_delete(&a->group.rows[i]) &&
+					!is_passed_over(a, &a->group.rows[i]);
+		free(has);
+	}
+	free(list);
+}
+
+/* Two rows want one value: which is the other one, and what can be done. */
+static void name_rival(const struct apply *a, struct letter *l,
+		       const struct apply_reject *r)
+{
+	const struct apply_row *row = &a->group.rows[l->row];
+	char key[APPLY_KEY_TEXT];
+	struct change there;
+
+	if (r->verdict != APPLY_REFUSED || r->code != ERR_EXISTS ||
+	    change_decode(value_buf_view(&r->existing), &there))
+		return;
+	snprintf(l->text, sizeof l->text,
+		 "row %.48s has that value: %s; %.256s",
+		 apply_key_text(row, there.key, key),
+		 row->table->is_two_way
+			 ? "synodctl conflict list --open, then conflict "
+			   "resolve"
+			 : "give one of the two another",
+		 r->text);
+}
+
+/* It cannot be deleted, for others refer to it. They may be on their way to
+ * somewhere else: it is tried once more, later. Then the ledger hears what the
+ * target has, and the row stays. Where it does not, in a copy or at a side that
+ * the row has left, the letter goes on waiting: apply/wait.c. */
+static void note_referred(const struct apply *a, struct letter *l)
+{
+	const struct apply_row *row = &a->group.rows[l->row];
+
+	if (l->code != ERR_BUSY)
+		return;
+	if (!row->is_replay || !row->table->is_two_way)
+		l->existing.len = 0;
+	if (row->is_replay)
+		l->code = ERR_REFERRED;
+}
+
+/* It cannot have its new key, for that refers to what is not there. If nothing
+ * refers to the row itself, it need not keep the old one: the other half has
+ * all of it, and waits. */
+static bool goes_apart(struct apply *a, const struct apply_reject *r)
+{
+	const struct connector *c = a->spec->connector;
+	const struct apply_row *row = &a->sent[r->row];
+	struct err e = {0};
+
+	return r->code == ERR_NOTFOUND && row->change.op == CHANGE_MOVE &&
+	       row->change.is_key_changed && c->apply.is_referred &&
+	       c->apply.is_referred(a->handle, row->table, &e) == 0;
+}
+
+/* The ledger has it, and it was tried all the same: letter.is_written. */
+static bool was_in_vain(const struct apply *a, const struct apply_row *row)
+{
+	return is_plain_delete(row) &&
+	       parking_of_key(a, row, row->change.key) == PARKING_TAKEN;
+}
+
+/* It does not wait: tried again by itself, it would go over the kept row. */
+static void refuse_key(struct apply *a, size_t row,
+		       const struct apply_reject *r)
+{
+	char text[CONNECTOR_TEXT_MAX];
+
+	snprintf(text, sizeof text,
+		 "if a kept row has this key, give it another one: a replay or "
+		 "the next change writes over it; %.256s",
+		 r->text);
+	refuse_row(&a->letters, row, ERR_DATA, text);
+}
+
+void letters_take(struct apply *a, const struct apply_rejects *rejects)
+{
+	bool *has = letter_rows(a);
+
+	for (size_t i = 0; i < rejects->n; i++) {
+		const struct apply_reject *r = &rejects->list[i];
+		size_t row = a->sent_row[r->row];
+		bool differs = r->verdict == APPLY_DIFFERS;
+
+		if (pairs_meets_omitted(a, r)) {
+			if (!has[row + 1])
+				refuse_key(a, row + 1, r);
+			has[row + 1] = true;
+			continue;
+		}
+		a->group.rows[row].is_apart |= goes_apart(a, r);
+		if (has[row] || a->group.rows[row].is_apart)
+			continue;
+		if (!differs && (is_lost(a, &a->group.rows[row]) ||
+				 was_in_vain(a, &a->group.rows[row]))) {
+			a->group.is_out[row] = true;
+			continue;
+		}
+		has[row] = true;
+		struct letter *l = letter_add(
+			&a->letters, differs ? LETTER_DIFFERS : LETTER_REFUSED,
+			row);
+		l->code = r->is_remembered ? ERR_UNFIT
+			  : r->code        ? r->code
+					   : ERR_DATA;
+		snprintf(l->text, sizeof l->text, "%s", r->text);
+		value_buf_put(&l->existing, r->existing.data, r->existing.len);
+		note_referred(a, l);
+		change_take_cargo(&l->existing, task_apart_min(a->spec),
+				  &l->cargo);
+		if (r->existing.len)
+			name_rival(a, l, r);
+	}
+	free(has);
+	letters_follow(a);
+}
+
+void letters_report(struct apply *a, size_t row, uint32_t nth,
+		    const struct overwritten *report)
+{
+	const struct change *c = &a->group.rows[row].change;
+	struct letter *l = letter_add(&a->letters, LETTER_OVERWRITES, row);
+
+	l->nth = nth;
+	l->is_loading = report->is_loading;
+	if (report->existing.len)
+		value_buf_set(&l->existing, report->existing);
+	else
+		change_encode(&l->existing,
+			      &(struct change_row){.op = CHANGE_ABSENT,
+						   .table_id = c->table_id,
+						   .key = c->key});
+	change_take_cargo(&l->existing, task_apart_min(a->spec), &l->cargo);
+}
+
+/* Another row may come, go, change, or give up its value, and a column be
+ * declared otherwise: apply/wait.c. */
+static bool letter_waits(const struct letter *l)
+{
+	return l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
+	       l->code == ERR_BUSY || l->code == ERR_RULE ||
+	       l->code == ERR_UNFIT || l->code == ERR_REFERRED;
+}
+
+/* -- proposing ------------------------------------------------------------- */
+static bool send_refused(struct apply *a, struct letter *l)
+{
+	const struct apply_row *row = &a->group.rows[l->row];
+	struct value_buf origin = {0};
+	Synod__Command__DeadLetter d;
+
+	synod__command__dead_letter__init(&d);
+	d.task_id = a->spec->id;
+	d.epoch = a->spec->epoch;
+	d.index = row->index;
+	d.ordinal = row->ordinal;
+	d.change = codec_lend(row->change.whole);
+	d.code = a->spec->level < LEVEL_WAITS && letter_waits(l) ? ERR_DATA
+								 : l->code;
+	d.text = command_text(l->text);
+	d.time_us = a->ports->wall_us(a->ports->ctx);
+	d.begun_index = a->announcement.index;
+	if (a->spec->level >= LEVEL_RIVALS)
+		d.existing = codec_lend(value_buf_view(&l->existing));
+	if (apply_tells_events(a))
+		event_keep(row, &origin);
+	d.origin = codec_lend(value_buf_view(&origin));
+	const bool is_sent = proposal_send(a, &l->proposal, &d.base);
+
+	value_buf_free(&origin);
+	return is_sent;
+}
+
+static Synod__Command__Difference__Origin origin_of(enum txn_kind kind)
+{
+	switch (kind) {
+	case TXN_HEAL:
+		return SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
+	case TXN_RESTORE:
+		return SYNOD__COMMAND__DIFFERENCE__ORIGIN__RESTORE;
+	default:
+		return SYNOD__COMMAND__DIFFERENCE__ORIGIN__LOAD;
+	}
+}
+
+static bool send_difference(struct apply *a, struct letter *l)
+{
+	const struct apply_row *row = &a->group.rows[l->row];
+	Synod__Command__Difference d = SYNOD__COMMAND__DIFFERENCE__INIT;
+
+	d.task_id = a->spec->id;
+	d.epoch = a->spec->epoch;
+	d.index = row->index;
+	d.ordinal = row->ordinal;
+	d.change = codec_lend(row->change.whole);
+	d.existing = codec_lend(value_buf_view(&l->existing));
+	d.time_us = a->ports->wall_us(a->ports->ctx);
+	d.origin = origin_of(row->kind);
+	if (l->kind == LETTER_OVERWRITES) {
+		d.is_overwritten = true;
+		d.ordinal = l->nth;
+		d.origin = origin_of(l->is_loading ? TXN_LOAD : TXN_HEAL);
+	}
+	return proposal_send(a, &l->proposal, &d.base);
+}
+
+/* What the command names goes in front of it. */
+static bool bring_letter_cargo(struct apply *a, const struct letter *l)
+{
+	for (size_t i = 0; i < l->cargo.n; i++)
+		if (a->ports->bring(a->ports->ctx, &l->cargo.items[i]))
+			return false;
+	return true;
+}
+
+static bool send_letter(struct apply *a, struct letter *l)
+{
+	const bool is_difference =
+		l->kind == LETTER_DIFFERS || l->kind == LETTER_OVERWRITES;
+
+	if (!bring_letter_cargo(a, l) ||
+	    !(is_difference ? send_difference(a, l) : send_refused(a, l)))
+		return false;
+	l->begun_index = a->announcement.index;
+	l->proposal.due_us += task_cargo_us(l->cargo.bytes);
+	return true;
+}
+
+/* A chain is in order of the log: its letters go one after the other. */
+static bool waits_behind(const struct apply *a, size_t letter)
+{
+	const struct letters *l = &a->letters;
+	const struct apply_row *rows = a->group.rows;
+
+	if (l->list[letter].kind == LETTER_OVERWRITES)
+		return false; /* there is one for each key */
+	for (size_t i = 0; i < letter; i++)
+		if (l->list[i].proposal.state != PROPOSAL_DONE &&
+		    apply_is_same_row(&rows[l->list[i].row],
+				      &rows[l->list[letter].row]))
+			return true;
+	return false;
+}
+
+/* Perhaps an earlier announcement came in late, and ours is void. */
+static void note_ignored(struct apply *a, const struct letter *l)
+{
+	if (l->begun_index != a->announcement.index)
+		return;
+	a->letters.n_ignored++;
+	a->announcement.state = PROPOSAL_WANTED;
+}
+
+/* The ledger has decided. A letter that it did not take goes again as long as
+ * its key is parked (there are too many letters). Else the row stays in the
+ * group (its chain is gone, the epoch is another one): it is written, or the
+ * target is asked again. */
+static void conclude_letter(struct apply *a, struct letter *l)
+{
+	const struct apply_row *row = &a->group.rows[l->row];
+	enum ledger_parking where = PARKING_TAKEN;
+
+	if (l->kind == LETTER_OVERWRITES) {
+		l->proposal.state = PROPOSAL_DONE;
+		a->letters.n_done++;
+		return;
+	}
+	if (l->kind != LETTER_DIFFERS)
+		where = parking_of_key(a, row, row->change.key);
+	bool must_wait = where == PARKING_WAITS ||
+			 (where != PARKING_TAKEN && is_passed_over(a, row)) ||
+			 (where != PARKING_TAKEN && is_from_parked(a, row));
+	if (must_wait || (where != PARKING_TAKEN && l->kind == LETTER_REFUSED))
+		note_ignored(a, l);
+	a->letters.n_ignored++;
+	if (must_wait) {
+		l->proposal.state = PROPOSAL_WANTED;
+		return;
+	}
+	l->proposal.state = PROPOSAL_DONE;
+	a->letters.n_done++;
+	if (where == PARKING_REPLAY)
+		note_replay(&a->letters, l->row);
+	if (where != PARKING_TAKEN)
+		return;
+	a->letters.n_ignored = 0;
+	a->group.is_out[l->row] = !l->is_written;
+	if (letter_waits(l) || l->kind == LETTER_FOLLOWS)
+		waits_expect(a);
+	a->ports->count(a->ports->ctx,
+			&(struct task_count){.kind = TASK_COUNT_LETTER,
+					     .n = 1,
+					     .index = row->index});
+	if (row->is_replay && l->kind == LETTER_REFUSED)
+		task_count(a->ports, TASK_COUNT_REFUSED, 1);
+}
+
+bool letters_are_stuck(const struct letters *l)
+{
+	return l->n_ignored >= APPLY_LETTERS_IGNORED;
+}
+
+bool letters_step(struct apply *a)
+{
+	struct letters *l = &a->letters;
+	uint64_t decided = apply_decided(a);
+	int64_t now_us = apply_now(a);
+	size_t n_sent = 0;
+
+	for (size_t i = 0; i < l->n; i++) {
+		struct letter *x = &l->list[i];
+
+		if (x->proposal.state == PROPOSAL_SENT &&
+		    x->proposal.due_us <= now_us)
+			x->proposal.state = PROPOSAL_WANTED;
+		if (x->proposal.state == PROPOSAL_COMMITTED &&
+		    x->proposal.index <= decided)
+			conclude_letter(a, x);
+		if (x->proposal.state == PROPOSAL_WANTED &&
+		    n_sent < APPLY_LETTERS_SENT && !waits_behind(a, i) &&
+		    !send_letter(a, x))
+			break;
+		n_sent += x->proposal.state == PROPOSAL_SENT;
+	}
+	return l->n_done == l->n;
+}

@@ -1,0 +1,298 @@
+/* Apply: the target is opened, and closed again when something goes wrong. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/task/apply/inner.h"
+#include "proto/level.h"
+
+void apply_close_target(struct apply *a)
+{
+	struct apply_handle *h = a->handle;
+
+	pthread_mutex_lock(&a->lock);
+	a->handle = NULL;
+	pthread_mutex_unlock(&a->lock);
+	if (h)
+		a->spec->connector->apply.close(h);
+	rebuild_end(a);
+	convert_free(a->convert);
+	a->convert = NULL;
+	quality_free(a->quality);
+	a->quality = NULL;
+	slices_close(&a->slices);
+	letters_clear(&a->letters);
+	a->announcement = (struct proposal){0};
+	a->latch.is_on = false;
+	a->await = (struct await){0};
+}
+
+int64_t apply_retry_wait_us(const struct apply *a)
+{
+	int64_t left_us = a->retry.due_us - apply_now(a);
+
+	return left_us > 0 && a->state != TASK_STARTING ? left_us : 0;
+}
+
+/* -- what goes wrong ------------------------------------------------------- */
+/* What the log still holds of a table that is no longer in force, or that is
+ * paused (and will be compared), may be passed over when the target cannot
+ * take it any more. */
+static bool pass_over_table(struct apply *a, const struct err *e)
+{
+	const struct task_ports *p = a->ports;
+	const struct connector_table *named = task_tables_about(&a->tables, e);
+	bool has_passed = false;
+
+	if (!named)
+		return false;
+	for (size_t i = 0; i < a->tables.n; i++) {
+		uint32_t id = a->tables.list[i].table->id;
+		const struct catalog_table *t =
+			catalog_current(a->spec->catalog, id);
+
+		if (strcmp(a->tables.list[i].side->table, named->side->table) !=
+		    0)
+			continue;
+		if (t && !p->is_paused(p->ctx, t->sync->id, id))
+			continue;
+		task_tables_leave_out(&a->tables, id);
+		has_passed = true;
+	}
+	return has_passed;
+}
+
+/* A right that rows of one table need holds up that table alone. What its
+ * connections do meanwhile is told: none of them is blind. Events wait instead,
+ * for nothing would bring back the changes and deletes of a pause. */
+static bool pause_named(struct apply *a, const struct err *e)
+{
+	const struct connector_table *named = task_tables_about(&a->tables, e);
+	Synod__Command__Pause pause;
+	char reason[TASK_TEXT_MAX];
+
+	if (e->code != ERR_PERMISSION || !named ||
+	    a->spec->connector->traits.wants_events)
+		return false;
+	snprintf(reason, sizeof reason, "%s: %.*s", err_name(e->code),
+		 TASK_TEXT_MAX - 32, e->text);
+	synod__command__pause__init(&pause);
+	pause.sync_id = task_sync(a->spec->id);
+	pause.table_id = named->table->id;
+	pause.reason = reason;
+	pause.code = e->code;
+	task_propose_pause(a->spec, a->ports, &pause, ++a->last_ticket);
+	return true;
+}
+
+static const char *hint_of_failure(int code)
+{
+	if (code == ERR_SCHEMA)
+		return TASK_HINT_PLAN
+			"config apply takes the table "
+			"over as it is now; or synodctl sync pause NAME "
+			"--table TABLE, and resume brings what it missed";
+	if (code == ERR_GAP)
+		return "synodctl sync pause NAME --table TABLE  # when the "
+		       "others go on, resume brings what it missed";
+	if (code == ERR_NOTFOUND)
+		return task_hint(ERR_GAP);
+	return task_hint(code);
+}
+
+/* Whatever the target did last, its checkpoint says so when it is open again.
+ */
+int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
+{
+	bool is_of_group = a->handle && a->group.n_whole;
+	bool is_held_up =
+		e->code == ERR_BUSY && is_of_group && e->about.table[0];
+
+	a->held_up = *e;
+	a->held_up.code = is_held_up ? ERR_LOCKED : 0;
+	apply_close_target(a);
+	if (e->code == ERR_CLOSED ||
+	    (task_is_of_table(e->code) && pass_over_table(a, e))) {
+		a->state = TASK_STARTING;
+		return 0;
+	}
+	/* Until the pause is in force: not for long. */
+	int code = pause_named(a, e) ? ERR_BUSY : e->code;
+	a->state = task_retry_failed(&a->retry, code, apply_now(a));
+	if (a->state == TASK_BLOCKED && is_of_group)
+		a->held_up.code = code;
+	task_count(a->ports, TASK_COUNT_RETRY, 1);
+	a->ports->report(a->ports->ctx, a->state, e, hint);
+	return a->state == TASK_ENDED ? (int64_t)TASK_IDLE_MS * 1000
+				      : apply_retry_wait_us(a);
+}
+
+int64_t apply_fail(struct apply *a, const struct err *e)
+{
+	return apply_fail_with(a, e, hint_of_failure(e->code));
+}
+
+int64_t apply_fail_letters(struct apply *a, const char *why)
+{
+	struct err e = {0};
+
+	err_set(&e, ERR_LIMIT, "%s and the ledger takes no further dead letter",
+		why);
+	a->letters.n_ignored = 0;
+	return apply_fail(a, &e);
+}
+
+/* -- starting -------------------------------------------------------------- */
+/* Behind the target's own checkpoint; behind the hint where that was given at
+ * this very checkpoint, for then nothing in between concerned the target. */
+static void begin_at(struct apply *a, uint64_t applied)
+{
+	uint64_t upto = safe_begin(a, applied);
+
+	if (upto < a->spec->start_index)
+		upto = a->spec->start_index;
+	if (a->applied == applied && a->upto > upto)
+		upto = a->upto;
+	a->applied = applied;
+	a->upto = upto;
+	large_clear(a);
+}
+
+static const char slow_hint[] =
+	"nothing has to be done: it goes on by itself; rows are deleted slowly "
+	"where a column that refers to them has no index, which synodctl "
+	"config plan names";
+
+static const char held_hint[] =
+	"all tables of the sync wait there; they go on by themselves when "
+	"whoever holds the lock is done";
+
+static void is_slow(void *ctx, const char *table)
+{
+	struct apply *a = ctx;
+	struct err e = {0};
+
+	err_set(&e, ERR_BUSY,
+		"%s%.200s: the target works on one statement for longer than "
+		"%d s",
+		table ? "table " : "", table ? table : "the end of a group",
+		CONNECTOR_CALL_MS / 1000);
+	err_about(&e, ERR_BUSY, table, NULL);
+	a->is_slow = true;
+	task_report(a->ports, &e, slow_hint);
+}
+
+/* A book is read from a state that may be a moment old, and never loses
+ * anything. Gives the checkpoint. */
+static uint64_t begin_with_book(struct apply *a, uint64_t applied)
+{
+	a->await.written_by = a->await.unsure_upto = apply_decided(a);
+	if (applied < a->applied)
+		applied = a->applied;
+	return applied < a->lost ? a->lost : applied;
+}
+
+/* The checkpoint of a cluster that was founded anew leaves the old one's
+ * entries at once: its echo ends what the target tells of that time. */
+static int leave_old_log(struct apply *a, uint64_t *applied, struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	const struct apply_group group = {.from_index = *applied,
+					  .to_index = a->spec->refounded_index};
+	struct apply_rejects rejects = {0};
+
+	if (*applied >= group.to_index || !k->traits.stores_checkpoint ||
+	    apply_has_book(a))
+		return 0;
+	/* A target that has lost our changes since is known by its old index.
+	 */
+	if (a->applied > group.to_index || a->lost > group.to_index)
+		return 0;
+	int rc = k->apply.write(a->handle, &group, &rejects, e);
+	apply_rejects_clear(&rejects);
+	if (rc == 0)
+		*applied = group.to_index;
+	return rc;
+}
+
+/* To go on from such a checkpoint would skip the entries up to it. */
+static int refuse_foreign(struct apply *a, uint64_t applied, struct err *e)
+{
+	const struct task_ports *p = a->ports;
+
+	if (!p->is_foreign || apply_has_book(a) ||
+	    !p->is_foreign(p->ctx, applied))
+		return 0;
+	return err_set(e, ERR_FENCED,
+		       "the target's checkpoint %" PRIu64
+		       " is ahead of the change log",
+		       applied);
+}
+
+static int64_t open_target(struct apply *a)
+{
+	struct err e = {0};
+	struct apply_setup setup;
+	struct apply_handle *h = NULL;
+	uint64_t applied = 0;
+
+	task_tables_read(&a->tables, a->spec, a->ports);
+	setup = (struct apply_setup){
+		.target = a->spec->target,
+		.tables = slices_open(a),
+		.n_tables = a->tables.n,
+		.task_id = a->spec->id,
+		.epoch = a->spec->epoch,
+		.known_index = a->applied,
+		.may_mark = a->spec->level >= LEVEL_OMITTED,
+		.is_behind_gap = a->older.gap_index != 0,
+		.writer = a->older.writer,
+		.is_slow = is_slow,
+		.ctx = a,
+	};
+	if (convert_new(a->spec, a->tables.list, a->tables.n, &a->convert,
+			&e) ||
+	    quality_new(a->spec, a->tables.list, a->tables.n, &a->quality, &e))
+		return apply_fail(a, &e);
+	if (a->spec->connector->apply.open(&setup, &h, &applied, &e))
+		return apply_fail(a, &e);
+	/* A new owner has it from the last Checkpoint of the log; but only a
+	 * target that may lose its end knows how much it has of that. */
+	if (!a->spec->connector->traits.stores_checkpoint &&
+	    !a->spec->connector->apply.unsynced_us)
+		applied = a->applied;
+	pthread_mutex_lock(&a->lock);
+	a->handle = h;
+	pthread_mutex_unlock(&a->lock);
+	if (a->ports->seen)
+		a->lost = a->ports->seen(a->ports->ctx);
+	if (refuse_foreign(a, applied, &e) || leave_old_log(a, &applied, &e))
+		return apply_fail(a, &e);
+	if (apply_has_book(a))
+		applied = begin_with_book(a, applied);
+	const bool skips = copy_begin(a, applied);
+	older_begin(a, applied);
+	if (!skips)
+		begin_at(a, applied);
+	rebuild_begin(a);
+	a->spanned.refused = 0; /* nobody knows of it any more */
+	a->whole = (struct whole){0};
+	period_begin(a);
+	waits_begin(&a->waits);
+	a->numbers = (struct numbers_look){0};
+	a->state = TASK_RUNNING;
+	/* To be let in says nothing of a lock or a refusal: these are told
+	 * until rows are written. */
+	a->is_slow = a->held_up.code != 0;
+	task_report(a->ports, a->is_slow ? &a->held_up : NULL,
+		    a->held_up.code == ERR_LOCKED
+			    ? held_hint
+			    : hint_of_failure(a->held_up.code));
+	a->held_up.code = 0;
+	return 0;
+}
+
+struct apply_turn phase_open(struct apply *a)
+{
+	return apply_waits(open_target(a));
+}

@@ -1,0 +1,125 @@
+/* Rows that were read elsewhere, and that the target's users have changed or
+ * deleted since. Where the row is there, the read one writes over nothing.
+ * Where it is not, it would come back until its delete follows: for a moment it
+ * has a unique value that the application has given up, and wants to use again.
+ * So such rows are left out. The ledger need not hear of it: a real change
+ * takes the place of a read row in any case. */
+#include <stdlib.h>
+
+#include "base/digest.h"
+#include "node/task/apply/inner.h"
+
+/* The read rows of the group. */
+struct past {
+	struct group *g;
+	struct ledger_place *places;
+	size_t *rows, n;
+	/* Rows that the target deleted in entries which the state lacks. */
+	struct past_delete {
+		uint64_t digest, index;
+	} * deletes;
+	size_t n_deletes, cap;
+	uint64_t index; /* of the entry at hand */
+};
+
+static int by_digest(const void *a, const void *b)
+{
+	const struct past_delete *x = a, *y = b;
+
+	return (x->digest > y->digest) - (x->digest < y->digest);
+}
+
+static void add_delete(struct past *p, const struct change *c)
+{
+	p->deletes =
+		mem_room(p->deletes, p->n_deletes, &p->cap, sizeof *p->deletes);
+	p->deletes[p->n_deletes++] = (struct past_delete){
+		task_row_digest(c->table_id, c->key), p->index};
+}
+
+static void take_deletes(void *arg, struct bytes changes)
+{
+	struct change_reader r;
+	struct change_txn txn;
+	struct change c;
+
+	change_reader_init(&r, changes);
+	while (change_next_txn(&r, &txn) > 0)
+		while (change_next(&r, &c) > 0)
+			if (c.op == CHANGE_DELETE)
+				add_delete(arg, &c);
+}
+
+static void read_deletes(struct past *p, const struct task_ports *ports,
+			 uint64_t after)
+{
+	uint64_t upto = ports->told ? ports->decided(ports->ctx) : 0;
+
+	if (after < p->places[0].index)
+		after = p->places[0].index;
+	for (p->index = after + 1; p->index <= upto; p->index++)
+		ports->told(ports->ctx, p->index - 1, p->index, take_deletes,
+			    p);
+	if (p->n_deletes)
+		qsort(p->deletes, p->n_deletes, sizeof *p->deletes, by_digest);
+}
+
+static bool is_deleted(const struct past *p, const struct ledger_place *place)
+{
+	if (p->n_deletes == 0)
+		return false;
+	const struct past_delete name = {
+		.digest = task_row_digest(place->table_id, place->key)};
+	const struct past_delete *found = bsearch(
+		&name, p->deletes, p->n_deletes, sizeof name, by_digest);
+
+	return found && found->index > place->index;
+}
+
+static void leave_out_past(struct past *p, const struct task_ports *ports)
+{
+	bool *is_past = mem_zero(p->n, sizeof *is_past);
+
+	read_deletes(p, ports,
+		     ports->overtaken(ports->ctx, p->places, p->n, is_past));
+	for (size_t i = 0; i < p->n; i++)
+		p->g->is_out[p->rows[i]] =
+			is_past[i] || is_deleted(p, &p->places[i]);
+	free(is_past);
+}
+
+void past_look(struct apply *a)
+{
+	struct group *g = &a->group;
+	struct past p = {.g = g};
+
+	if (!a->ports->overtaken || a->large.is_on || g->n_changes >= g->n)
+		return;
+	p.places = mem_zero(g->n_whole + 1, sizeof *p.places);
+	p.rows = mem_zero(g->n_whole + 1, sizeof *p.rows);
+	for (size_t i = 0; i < g->n_whole; i++) {
+		const struct apply_row *row = &g->rows[i];
+		if (g->is_out[i] || !apply_row_may_be_past(row))
+			continue;
+		p.places[p.n] = apply_place(a, row, row->change.key);
+		p.rows[p.n++] = i;
+	}
+	if (p.n)
+		leave_out_past(&p, a->ports);
+	free(p.places);
+	free(p.rows);
+	free(p.deletes);
+}
+
+bool past_take(struct apply *a, const struct apply_rejects *rejects)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; i < rejects->n; i++) {
+		const struct apply_reject *r = &rejects->list[i];
+		if (r->verdict == APPLY_NEWER &&
+		    apply_row_may_be_past(&a->sent[r->row]))
+			a->group.is_out[a->sent_row[r->row]] = has_any = true;
+	}
+	return has_any;
+}

@@ -1,0 +1,362 @@
+/* What an apply task remembers: one struct for each file that has a state, and
+ * struct apply, which holds them all. The task's own thread owns it, save where
+ * a member says otherwise. apply/inner.h says what the files do with it. */
+#ifndef NODE_TASK_APPLY_STATE_H
+#define NODE_TASK_APPLY_STATE_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "base/arena.h"
+#include "cluster/core/outcome.h"
+#include "node/task/apply/apply.h"
+#include "node/task/apply/backoff.h"
+#include "node/task/apply/rebuild.h"
+#include "node/task/quality.h"
+
+/* -- apply.c has their picture --------------------------------------------- */
+enum apply_phase {
+	APPLY_OPEN,
+	APPLY_ANNOUNCE,
+	APPLY_CHECK,
+	APPLY_PARK,
+	APPLY_GATHER,
+	APPLY_REPLAY,
+	APPLY_SPAN,
+	APPLY_WRITE,
+	APPLY_AWAIT,
+	APPLY_LATCH,
+	APPLY__PHASES
+};
+/* How a phase ends. */
+struct apply_turn {
+	enum apply_phase next; /* APPLY__PHASES: none, the step is over */
+	int64_t wait_us;       /* then: until the next step at the latest */
+};
+
+/* -- apply/proposal.c: what the task wants to have in the log -------------- */
+struct proposal {
+	enum {
+		PROPOSAL_WANTED,
+		PROPOSAL_SENT,
+		PROPOSAL_COMMITTED,
+		PROPOSAL_DONE
+	} state;
+	uint64_t ticket, index; /* of the entry */
+	unsigned n_sent;        /* how often */
+	int64_t due_us;         /* SENT: then its fate counts as lost */
+};
+
+/* -- apply/group.c: what is going to be one target transaction ------------- */
+struct group {
+	struct arena arena; /* what the rows lend */
+	struct apply_row *rows;
+	bool *is_out; /* one a row: the ledger has it, it is not written */
+	size_t n, cap;
+	size_t most;      /* so many are enough (group_pace) */
+	size_t n_changes; /* of them: those that were not read */
+	/* See apply/omit.c. */
+	struct value_buf mark;      /* rows that are omitted */
+	size_t *omitted, n_omitted; /* their places; is_out, too */
+	unsigned n_newer;           /* how often it told of such */
+	size_t n_written;  /* are out because a target without transactions has
+			      them */
+	size_t n_replayed; /* rows of letters among those that are sent */
+	bool writes_over;  /* and omits none */
+	uint64_t at;       /* the last entry that was looked at */
+	connection_set open; /* connections whose transaction goes on */
+	/* apply_row.txn: the last that was given, and that of each source. */
+	uint32_t n_txns, txns[CATALOG_CONNECTIONS + 1];
+	/* Where the last one stands: its entry, and its number there. */
+	uint64_t txn_index;
+	uint32_t txn_nth;
+	uint64_t last; /* the last entry that was taken */
+	/* Up to here all transactions are whole. */
+	size_t n_whole;
+	uint64_t whole_index;
+	int64_t stamp_us;     /* of the newest of these rows */
+	uint32_t span_source; /* it is a span of this connection; 0: rows */
+	bool is_prepared;     /* parked keys have been looked for */
+	bool is_order_fixed;  /* it was refused in another one */
+	bool is_expanded;     /* and chains stand in their places */
+	size_t n_checked;     /* rows that apply/overwrite.c has looked at */
+	size_t orphans_at;    /* n_whole when a row lacked what it refers to */
+};
+
+/* A row of the group, to be found by apply_row_digest. */
+struct digested {
+	uint64_t digest;
+	size_t row;
+};
+
+/* -- apply/large.c: one that is too large to be held ------------------------
+ * Its end is looked for first, and none of its rows is kept. Then it is read
+ * again from its beginning, and goes to the target in pieces of whole entries,
+ * each of them as the group, in one target transaction. Rows that became
+ * letters are left out of it by their place, whenever it begins again.
+ *
+ *   off ─more than a group, its end not there─▶ looking ─end─▶ writing ─▶ off
+ *                      writing: refused rows, it begins again ─┘
+ */
+struct large_out {
+	uint64_t index; /* of the entry */
+	uint32_t nth;   /* row of ours in it, from 0 */
+};
+struct large {
+	bool is_on;
+	uint64_t end;    /* its last entry; 0: not found yet */
+	bool has_begun;  /* the target holds pieces of it */
+	bool is_undone;  /* and holds them no more: begin again */
+	bool is_checked; /* it was refused at its end: each piece says why */
+	/* None did: all of its rows become letters; and in vain, so do those
+	 * that only stand in the same entries. */
+	bool is_refused, is_all_refused;
+	char why[CONNECTOR_TEXT_MAX];
+	/* For rows that it would overwrite: apply/overwrite.c. */
+	enum { LARGE_UNCHECKED, LARGE_CHECKING, LARGE_CHECKED } check;
+	bool is_sorted;   /* outs */
+	uint64_t looked;  /* up to here parked keys have been looked for */
+	uint64_t n_bytes; /* of the pieces that were written */
+	uint64_t n_rows, n_replayed;
+	int64_t stamp_us, from_us, told_us;
+	struct large_out *outs; /* at most LIMIT_LETTERS */
+	size_t n_outs, cap;
+};
+
+/* -- apply/letter.c: rows that are not written ----------------------------- */
+enum letter_kind {
+	LETTER_REFUSED,   /* the target refused it */
+	LETTER_FOLLOWS,   /* its key is parked */
+	LETTER_DIFFERS,   /* a row of the load; a Difference */
+	LETTER_OVERWRITES /* likewise, of a change that is written after it */
+};
+struct letter {
+	enum letter_kind kind;
+	struct proposal proposal;
+	size_t row; /* of the group */
+	int code;
+	char text[CONNECTOR_TEXT_MAX];
+	struct value_buf existing;
+	struct cargo_list cargo; /* large values of existing */
+	uint64_t begun_index;    /* of the announcement that it named */
+	/* It deletes a row of which the target refused a later version: the one
+	 * that is there goes now, and not when the letters are replayed. What
+	 * it refers to may have another key by then, and so would the row. */
+	bool is_written;
+	/* LETTER_OVERWRITES: its place among the rows of its entry, and whether
+	 * its table is still being loaded from the target. */
+	uint32_t nth;
+	bool is_loading;
+};
+struct letters {
+	struct letter *list;
+	size_t n, cap, n_done;
+	unsigned n_ignored; /* in a row: the ledger would not have them */
+	/* Rows of the group in whose place a chain is written. */
+	size_t *replays;
+	size_t n_replays, cap_replays;
+};
+
+/* -- apply/whole.c: loads that are written as a whole ---------------------- */
+struct whole {
+	enum { WHOLE_OFF, WHOLE_ON, WHOLE_VAIN } state;
+	uint64_t end; /* the entry by which all is loaded; UINT64_MAX: later */
+};
+
+/* -- apply/period.c: a target that is written seldom ----------------------- */
+struct period {
+	int64_t asked_us;   /* whether a source heals */
+	int64_t every_us;   /* 0: it is none */
+	int64_t written_us; /* 0: not by this owner yet */
+	bool has_rows;
+	size_t n_bytes; /* of their entries */
+	uint64_t end;   /* the entry with which it ends; 0: not known yet */
+	unsigned n_refused;
+	uint64_t off_upto; /* up to here groups are as for any target */
+};
+
+/* -- apply/omit.c: rows that stay as they are --------------------------------
+ * A row that was omitted lately. */
+struct omit {
+	uint64_t digest, upto; /* of its name; the log had so much then */
+	int64_t last_us;
+	unsigned n; /* changes, one after the other */
+};
+
+/* -- apply/overwrite.c: rows that may hold uncaptured writes --------------- */
+struct overwrite {
+	uint64_t announced; /* the entry at which the target was opened */
+	uint64_t opened_at; /* an echo beyond it shows that the capture works */
+	uint64_t seen;      /* the last echo, as of looked_us */
+	uint64_t gap_index; /* no echo is missing because of this gap */
+	int64_t looked_us, echoed_us, repeated_us;
+	struct map *written; /* rows of the transaction so far; or NULL */
+};
+
+/* -- apply/span.c: rows that stand in their source --------------------------
+ * A group of its own. Where the target cannot read them, the capture hears of
+ * it by what the task reports, and tells them. */
+struct spanned {
+	uint64_t refused; /* this entry: it was tried */
+	uint64_t awaited; /* the capture waits to hear that we got so far */
+};
+
+/* -- apply/wait.c: rows that wait for rows that they refer to -------------- */
+struct waits {
+	/* Letters of ERR_UNFIT: how many waited at their last replay, the rest
+	 * behind it, and its end. */
+	size_t n_unfit;
+	int64_t unfit_rest_us, unfit_due_us;
+	/* Letters of ERR_REFERRED: how many waited at their last replay, when
+	 * that was, and the rest behind it. */
+	size_t n_referred;
+	int64_t referred_at_us, referred_rest_us;
+	bool is_stirred; /* rows were written since */
+	bool is_on;      /* there may be some */
+	int64_t due_us, patience_us;
+	uint64_t applied;       /* the checkpoint when it was looked last */
+	struct proposal replay; /* that is under way */
+	struct backoff backoff; /* of the other letters */
+};
+
+/* -- apply/numbers.c: does the target number new rows as it should? -------- */
+struct numbers_look {
+	int64_t due_us;
+	int n_told;                /* tables that were said to do otherwise */
+	char table[ERR_TABLE_MAX]; /* the first of them */
+};
+
+/* -- apply/older.c: the target is not the server that it was --------------- */
+struct older {
+	uint64_t than;      /* it was said that it lacks this entry */
+	uint64_t gap_index; /* it was opened behind this gap of its capture */
+	int64_t gap_us;
+	uint64_t writer; /* apply_setup.writer, for the next time */
+	/* Until then its capture may find out what it is; 0: it has. */
+	int64_t until_us;
+	uint64_t looked;  /* for that, in the log */
+	uint64_t sought;  /* likewise, by older_gives_up */
+	int64_t asked_us; /* whether a broker still has all */
+};
+
+/* -- apply/safe.c: what a target that syncs later has for certain ---------- */
+enum { SAFE_POINTS = 8 };
+struct safe_point {
+	uint64_t applied, upto;
+	int64_t flushed_us;
+};
+struct safe {
+	struct safe_point known;
+	struct safe_point coming[SAFE_POINTS]; /* the oldest first */
+	size_t n;
+};
+
+/* -- apply/copy.c: is a one-way target what it was left as? ---------------- */
+struct copy {
+	bool is_on, is_compared;   /* it is one; it may be compared */
+	struct copy_table *tables; /* one a table of the task */
+	size_t n, next;
+	bool is_fresh; /* it was opened, and not looked at */
+	bool has_loss; /* that the ledger does not have yet */
+	/* Then it goes on behind this entry, from that checkpoint; 0: no. */
+	uint64_t skip_to, applied;
+	int64_t due_us, tell_us;
+	bool has_news;            /* a table's trace has */
+	int64_t take_us;          /* they are not read before */
+	struct err problem, told; /* of this round, and of the last */
+};
+
+/* -- apply/await.c: handed over, and not written yet ----------------------- */
+struct await {
+	bool is_on;
+	struct apply_group group; /* as it was sent */
+	int64_t from_us;
+	struct err told; /* that stands in the way */
+	/* The book has all groups before this one by that entry. */
+	uint64_t written_by;
+	/* Of entries up to here rows may have been written before the target
+	 * was opened, behind its checkpoint. */
+	uint64_t unsure_upto;
+};
+
+/* -- apply/latch.c: written, and not committed yet ------------------------- */
+struct latch {
+	bool is_on;
+	size_t n; /* rows that were written */
+	int64_t from_us, until_us;
+	uint64_t heard; /* digest of the capture's position */
+	/* Up to here the log was asked which rows of the group have newer
+	 * changes; 0: it was not. */
+	uint64_t looked;
+	bool is_missed; /* the log did not get it in time */
+};
+
+enum {
+	OMIT_ROWS = 256,          /* that are remembered */
+	APPLY_LETTERS_SENT = 512, /* at once */
+	APPLY_LETTERS_IGNORED = 5,
+	APPLY_LETTER_MS = 1000,    /* for its fate; twice as long each time */
+	APPLY_LOOK_ENTRIES = 4096, /* a step */
+	APPLY_LOOK_LARGE = 64,     /* likewise, of a large one */
+	APPLY_TELL_US = 1000 * 1000,
+	APPLY_WAIT_US = 10 * 1000,
+};
+
+/* The tables as the target has them, with their constants: apply/slice.c. */
+struct slices {
+	const struct connector_table *tables;
+	const struct apply_row *sent; /* of the last write */
+	struct arena arena, rows;     /* of the tables; of one call */
+};
+
+struct apply {
+	const struct task_spec *spec;
+	const struct task_ports *ports;
+	pthread_mutex_t lock; /* of handle: apply_wake is any thread's */
+	struct apply_handle *handle;
+	enum task_state state;
+	/* Any thread reads these two: the phase that it is in, or was in last,
+	 * and since when it has not got on; 0: it has nothing to do. */
+	_Atomic enum apply_phase phase;
+	_Atomic int64_t busy_us;
+	struct task_retry retry;
+	struct task_tables tables; /* lent to the handle while it is open */
+	struct convert *convert;   /* likewise of these tables */
+	struct quality *quality;   /* likewise */
+	struct slices slices;      /* likewise */
+	uint64_t applied;          /* the target's checkpoint */
+	uint64_t lost;             /* it was seen to have all up to here */
+	struct older older;
+	struct safe safe;
+	struct copy copy;
+	uint64_t settled; /* up to there it survives a crash of the target */
+	uint64_t upto;    /* nothing between these two concerns the target */
+	int64_t caught_up_us; /* when the log was last read to its end */
+	int64_t converted_us; /* what rules and transforms took so far */
+	struct proposal announcement; /* see announce_step */
+	struct group group;
+	struct large large;
+	struct letters letters;
+	struct apply_row *sent; /* rows of the group without those left out */
+	size_t *sent_row, sent_cap;
+	struct omit *omits; /* OMIT_ROWS of them, once a row was omitted */
+	struct await await;
+	struct latch latch;
+	struct overwrite overwrite;
+	bool is_fresh; /* the target was opened for the group at hand */
+	struct spanned spanned;
+	struct whole whole;
+	struct period period;
+	struct rebuild rebuild;
+	/* Up to here a transaction that is too large to become letters is
+	 * written in pieces, each for itself. */
+	uint64_t cut_upto;
+	struct waits waits;
+	struct numbers_look numbers;
+	bool is_slow;       /* and it was said */
+	struct err held_up; /* why the last group could not be written yet */
+	uint64_t last_ticket;
+	int64_t large_us; /* the last write since there was a large one; or 0 */
+};
+
+#endif

@@ -1,0 +1,308 @@
+/* Apply: the phases in which the target is written, and what follows from its
+ * answer. */
+#include "base/check.h"
+#include "node/task/apply/inner.h"
+#include "node/task/apply/keyless.h"
+
+static void fill_sent(struct apply *a, struct apply_group *out)
+{
+	struct group *g = &a->group;
+
+	if (a->sent_cap < g->n_whole) {
+		a->sent_cap = g->n_whole * 2;
+		a->sent = mem_grow(a->sent, a->sent_cap * sizeof *a->sent);
+		a->sent_row = mem_grow(a->sent_row,
+				       a->sent_cap * sizeof *a->sent_row);
+	}
+	*out = (struct apply_group){
+		.rows = a->sent,
+		.from_index = a->applied,
+		.to_index = g->whole_index,
+		.has_begun = a->large.has_begun,
+		.goes_on = large_goes_on(a) && !sweeps_are_apart(&a->rebuild),
+		.is_checked = a->large.is_checked,
+		.mark = {g->mark.data, g->mark.len},
+		.writes_over = g->writes_over || a->large.is_on,
+		.waits = latch_wants(a),
+	};
+	g->n_replayed = 0;
+	for (size_t i = 0; i < g->n_whole; i++) {
+		if (g->is_out[i] || rebuild_defers(a, &g->rows[i]))
+			continue;
+		g->n_replayed += g->rows[i].is_replay;
+		a->sent_row[out->n] = i;
+		a->sent[out->n++] = g->rows[i];
+	}
+	omit_expect(a, a->sent, out->n);
+}
+
+static void count_applied(struct apply *a, struct task_count *count,
+			  int64_t took_us)
+{
+	int64_t wall_us = a->ports->wall_us(a->ports->ctx);
+
+	count->kind = TASK_COUNT_APPLIED;
+	count->took_us = took_us;
+	count->converted_us = a->converted_us;
+	a->converted_us = 0;
+	count->index = a->group.whole_index;
+	if (count->stamp_us && wall_us > count->stamp_us)
+		count->lag_us = wall_us - count->stamp_us;
+	a->ports->count(a->ports->ctx, count);
+}
+
+static void count_replayed(const struct apply *a)
+{
+	uint64_t n = a->large.n_replayed + a->group.n_replayed;
+
+	if (n)
+		task_count(a->ports, TASK_COUNT_REPLAYED, n);
+}
+
+/* A target with a book or of events holds no locks meanwhile, and each group
+ * costs it turns of the log or of its brokers, however small it is: there they
+ * may take so many times as long. */
+static void pace_group(struct apply *a, size_t n, int64_t took_us)
+{
+	enum { PATIENCE = 10 };
+	bool is_patient = apply_has_book(a) || apply_tells_events(a);
+
+	group_pace(&a->group, n, is_patient ? took_us / PATIENCE : took_us);
+}
+
+/* Rows that stand in the way go to the ledger first; then the group is written
+ * without them. */
+static int64_t take_refusal(struct apply *a,
+			    const struct apply_rejects *rejects,
+			    int64_t took_us, struct err *e)
+{
+	for (size_t i = 0; i < rejects->n; i++)
+		CHECK(rejects->list[i].row < a->group.n_whole);
+	if (rebuild_refused(a, rejects) || rebuild_buckets(a, rejects) ||
+	    period_gives_up(a))
+		return 0;
+	if (rejects->n == 0 && (whole_is_in_vain(a) || large_may_check(a) ||
+				large_is_refused(a, e)))
+		return 0;
+	if (rejects->n == 0)
+		return apply_fail(a, e);
+	if (letters_are_stuck(&a->letters))
+		return apply_fail_letters(a, "the target refuses a row");
+	if (a->large.is_on && !a->large.is_refused)
+		large_undone(a);
+	else if (!a->large.is_on && rejects->list[0].code != ERR_RULE)
+		pace_group(a, a->group.n_whole, took_us);
+	int rc = emptied_expand(a, rejects, e);
+	if (rc < 0)
+		return apply_fail(a, e);
+	if (rc == 0)
+		letters_take(a, rejects);
+	letters_step(a);
+	return APPLY_WAIT_US;
+}
+
+/* All of it is there: behind it comes what is next. */
+static void end_written_group(struct apply *a, size_t n, int64_t from_us)
+{
+	struct large *l = &a->large;
+	struct task_count count = {
+		.n = n + l->n_rows + a->group.n_written,
+		.bytes = a->group.arena.used_bytes + l->n_bytes,
+		.stamp_us = a->group.stamp_us,
+	};
+
+	if (l->stamp_us > count.stamp_us)
+		count.stamp_us = l->stamp_us;
+	if (l->is_on)
+		from_us = l->from_us;
+	else
+		pace_group(a, n, apply_now(a) - from_us);
+	a->is_fresh = false;
+	task_retry_succeeded(&a->retry);
+	count_applied(a, &count, apply_now(a) - from_us);
+	count_replayed(a);
+	if (count.n)
+		waits_stir(a);
+	if (l->told_us || a->is_slow)
+		task_report(a->ports, NULL, NULL);
+	if (l->told_us || a->is_slow)
+		a->numbers = (struct numbers_look){0};
+	rebuild_written(a, l->told_us || a->is_slow);
+	a->is_slow = false;
+	whole_written(a);
+	period_written(a);
+	copy_written(a, n);
+	if (a->large_us || a->group.arena.used_bytes > TASK_LARGE_BYTES)
+		a->large_us = apply_now(a);
+	a->applied = a->upto = a->group.whole_index;
+	apply_got_on(a);
+	large_clear(a);
+}
+
+static const char stop_hint[] =
+	"change the rule, or let it say on_fail: dlq, in the sync's quality: "
+	"synodctl config apply; then it goes on by itself";
+
+static int piece_written(struct apply *a, size_t n, struct err *e)
+{
+	apply_got_on(a);
+	return large_written(a, n, e);
+}
+
+/* A column may have got wider since the target was opened, or an enum another
+ * label: what is only remembered of it refuses nothing. */
+static bool opens_again(struct apply *a, const struct apply_rejects *rejects)
+{
+	for (size_t i = 0; i < rejects->n && !a->is_fresh; i++) {
+		if (!rejects->list[i].is_remembered)
+			continue;
+		apply_close_target(a);
+		a->state = TASK_STARTING;
+		a->is_fresh = true;
+		return true;
+	}
+	return false;
+}
+
+/* What came of a write. */
+struct answer {
+	int code;
+	struct apply_rejects rejects;
+	struct err e;
+};
+
+/* Gives the wait until the next step, and clears the rejects. */
+static int64_t take_answer(struct apply *a, const struct apply_group *group,
+			   int64_t from_us, struct answer *answer)
+{
+	struct apply_rejects *rejects = &answer->rejects;
+	struct err *e = &answer->e;
+	int rc = answer->code;
+	int64_t wait_us = 0;
+
+	if (rc == 0 && large_goes_on(a))
+		rc = piece_written(a, group->n, e);
+	else if (rc == 0)
+		end_written_group(a, group->n, from_us);
+	rejects_convert(a, rejects);
+	if (rc == ERR_DATA && group->is_arranged && rejects->n == 0)
+		a->group.is_order_fixed = true;
+	else if (rc == ERR_DATA &&
+		 (past_take(a, rejects) ||
+		  (apply_has_book(a) ? omit_newer(a, rejects)
+				     : omit_again(a, rejects)) ||
+		  opens_again(a, rejects)))
+		wait_us = 0;
+	else if (rc == ERR_DATA && !whole_begins(a, rejects) &&
+		 !group_may_grow(a, rejects, apply_now(a) - from_us))
+		wait_us = take_refusal(a, rejects, apply_now(a) - from_us, e);
+	else if (rc && rc != ERR_DATA)
+		wait_us = apply_fail(a, e);
+	apply_rejects_clear(rejects);
+	return wait_us;
+}
+
+/* A target without a checkpoint refuses no older owner. One that stood still
+ * must not write before its node has found out that it is one. */
+static bool may_write(const struct apply *a)
+{
+	return a->spec->connector->traits.stores_checkpoint ||
+	       !a->ports->has_lease || a->ports->has_lease(a->ports->ctx);
+}
+
+struct apply_turn phase_write(struct apply *a)
+{
+	struct answer answer = {0};
+	struct apply_group group;
+	int64_t from_us = apply_now(a);
+
+	if (!may_write(a))
+		return apply_waits(APPLY_WAIT_US);
+	if (!a->large.is_on)
+		a->converted_us = 0; /* of an attempt that failed */
+	letters_clear(&a->letters);
+	int rc = overwrite_step(a, &answer.e);
+	if (rc < 0)
+		return apply_waits(apply_fail(a, &answer.e));
+	if (rc > 0)
+		return apply_waits(a->letters.n ? APPLY_WAIT_US : 0);
+	past_look(a);
+	omit_look(a);
+	fill_sent(a, &group);
+	if (!apply_tells_events(a))
+		group.n = keyless_net(a, group.n);
+	group.is_arranged = arrange(a, group.n);
+	rc = large_refuse(a, group.n, &answer.rejects);
+	if (rc == 0)
+		rc = sent_ask(a, group.n, &answer.rejects, &answer.e);
+	if (rc && answer.rejects.n == 0)
+		return apply_waits(apply_fail_with(a, &answer.e, stop_hint));
+	if (rc == 0)
+		rc = sent_convert(a, group.n, &answer.rejects, &answer.e);
+	a->converted_us += apply_now(a) - from_us;
+	if (apply_tells_events(a))
+		event_pair(a, group.n);
+	else if (rc == 0)
+		group.n = pairs_join(a, group.n);
+	rebuild_spare(a, group.n);
+	if (rc == 0)
+		copy_send(a, &group);
+	if (rc == 0)
+		rc = slices_write(a, &group, &answer.rejects, &answer.e);
+	if (rc > 0) {
+		CHECK(a->spec->connector->apply.await);
+		a->await.is_on = true;
+		a->await.group = group;
+		a->await.from_us = from_us;
+		return apply_goes_to(APPLY_AWAIT);
+	}
+	if (rc == 0 && group.waits) {
+		latch_begin(a, group.n, from_us);
+		return apply_goes_to(APPLY_LATCH);
+	}
+	answer.code = rc;
+	return apply_waits(take_answer(a, &group, from_us, &answer));
+}
+
+/* On a thread the connector has waited already. */
+struct apply_turn phase_await(struct apply *a)
+{
+	enum { AWAIT_AGAIN_US = 1000 };
+	struct answer answer = {0};
+
+	answer.code = await_step(a, &answer.rejects, &answer.e);
+	if (answer.code > 0)
+		return apply_waits(a->spec->is_inline ? APPLY_WAIT_US
+						      : AWAIT_AGAIN_US);
+	return apply_waits(
+		take_answer(a, &a->await.group, a->await.from_us, &answer));
+}
+
+struct apply_turn phase_latch(struct apply *a)
+{
+	struct err e = {0};
+	int64_t wait_us = 0;
+	int rc = latch_step(a, &wait_us, &e);
+
+	if (rc < 0)
+		return apply_waits(apply_fail(a, &e));
+	if (rc > 0)
+		end_written_group(a, a->latch.n, a->latch.from_us);
+	return apply_waits(wait_us);
+}
+
+struct apply_turn phase_span(struct apply *a)
+{
+	struct err e = {0};
+	int64_t from_us = apply_now(a), wait_us = 0;
+	uint64_t n = 0;
+	int rc = span_write(a, &n, &wait_us, &e);
+
+	if (rc == ERR_GAP && copy_gives_up(a))
+		return apply_waits(0);
+	if (rc < 0)
+		return apply_waits(apply_fail(a, &e));
+	if (rc > 0)
+		end_written_group(a, n, from_us);
+	return apply_waits(wait_us);
+}

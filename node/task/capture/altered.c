@@ -1,0 +1,52 @@
+/* An ALTER that may have changed rows of a table of which a target keeps none.
+ * To heal the table would tell that one all rows again. So the batch that
+ * passes the ALTER names the table, and the ledger has each other copy compared
+ * by itself (reconcile/mend.c). */
+#include <stdlib.h>
+
+#include "node/task/capture/inner.h"
+#include "proto/lookup.h"
+
+/* A source may find one ALTER again with each statement in front of it. */
+enum { TELL_AGAIN_US = 10 * 1000 * 1000 };
+
+static void tell_altered(const struct capture *c, uint32_t table_id)
+{
+	const struct catalog *catalog = c->spec->catalog;
+	const struct catalog_table *t = catalog_table(catalog, table_id);
+	const uint32_t target_id = lookup_rowless(t->table)->connection_id;
+	struct err_subject about = {.table_id = table_id};
+
+	task_event(c->ports, "table_altered", &about,
+		   "%.80s: an ALTER may have changed, brought or removed rows, "
+		   "which no change tells; they are not sent again to %.40s%s",
+		   t->table->name, catalog_name(catalog, target_id, ""),
+		   catalog_is_load_off(t->sync)
+			   ? ""
+			   : " unless you pause and resume the table");
+}
+
+void capture_altered_note(struct capture *c, uint32_t table_id)
+{
+	struct capture_altered *a = &c->altered;
+	size_t i = 0;
+
+	if (table_id != a->told_id ||
+	    capture_now(c) - a->told_us > TELL_AGAIN_US) {
+		tell_altered(c, table_id);
+		a->told_id = table_id;
+		a->told_us = capture_now(c);
+	}
+	while (i < a->n && a->ids[i] != table_id)
+		i++;
+	if (i < a->n)
+		return;
+	a->ids = mem_grow(a->ids, (a->n + 1) * sizeof table_id);
+	a->ids[a->n++] = table_id;
+}
+
+void capture_altered_end(struct capture *c)
+{
+	free(c->altered.ids);
+	c->altered = (struct capture_altered){0};
+}

@@ -1,0 +1,595 @@
+#include "node/task/capture/capture.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "node/task/capture/inner.h"
+#include "proto/level.h"
+
+/* -- its life -------------------------------------------------------------- */
+struct capture *capture_new(const struct task_spec *spec,
+			    const struct task_ports *ports)
+{
+	struct capture *c = mem_zero(1, sizeof *c);
+
+	CHECK(task_kind(spec->id) == TASK_CAPTURE);
+	c->spec = spec;
+	c->ports = ports;
+	CHECK(pthread_mutex_init(&c->lock, NULL) == 0);
+	task_retry_init(&c->retry, spec->seed);
+	change_writer_init(&c->writer);
+	c->writer.apart_min = task_apart_min(spec);
+	c->batch_bytes = LIMIT_BATCH_BYTES;
+	return c;
+}
+
+/* No other thread sees the handle any more when it is closed. */
+static void close_handle(struct capture *c)
+{
+	struct capture_handle *h = c->handle;
+
+	capture_gap_end(c);
+	capture_review_end(c);
+	capture_mend_end(c);
+	capture_sift_end(c);
+	capture_retell_end(c);
+	pthread_mutex_lock(&c->lock);
+	c->handle = NULL;
+	pthread_mutex_unlock(&c->lock);
+	if (h)
+		c->spec->connector->capture.close(h);
+	capture_desk_end(c);
+	convert_free(c->convert);
+	c->convert = NULL;
+	c->n_spans = 0;
+}
+
+void capture_free(struct capture *c)
+{
+	if (!c)
+		return;
+	close_handle(c);
+	blob_unref(c->unsent);
+	cargo_list_free(&c->cargo);
+	window_free(&c->window);
+	task_tables_free(&c->tables);
+	value_buf_free(&c->proposed);
+	value_buf_free(&c->position);
+	value_buf_free(&c->ledger);
+	for (size_t i = 0; i < CAPTURE_SPANS; i++)
+		value_buf_free(&c->spans[i].to);
+	change_writer_free(&c->writer);
+	free(c->pauses);
+	free(c->desk.loaded);
+	free(c->restoring_ids);
+	free(c->resyncing_ids);
+	capture_altered_end(c);
+	pthread_mutex_destroy(&c->lock);
+	free(c);
+}
+
+void capture_wake(struct capture *c)
+{
+	pthread_mutex_lock(&c->lock);
+	if (c->handle)
+		c->spec->connector->capture.interrupt(c->handle);
+	pthread_mutex_unlock(&c->lock);
+}
+
+enum task_state capture_state(const struct capture *c)
+{
+	return c->state;
+}
+
+void capture_figures_of(const struct capture *c, struct capture_figures *out)
+{
+	*out = (struct capture_figures){0};
+	if (c->handle)
+		c->spec->connector->capture.figures(c->handle, out);
+	capture_gap_figures(c, out);
+	out->is_clock_off = c->is_clock_off;
+}
+
+/* -- what goes wrong ------------------------------------------------------- */
+static int64_t wait_left_us(const struct capture *c, int64_t due_us)
+{
+	int64_t left = due_us - capture_now(c);
+
+	return left > 0 ? left : 0;
+}
+
+/* Close, and come back when it is due. */
+static int64_t fail_and_retry(struct capture *c, const struct err *e,
+			      const char *hint)
+{
+	close_handle(c);
+	c->state = task_retry_failed(&c->retry, e->code, capture_now(c));
+	task_count(c->ports, TASK_COUNT_RETRY, 1);
+	c->ports->report(c->ports->ctx, c->state, e,
+			 hint ? hint : task_hint(e->code));
+	return c->state == TASK_ENDED ? (int64_t)TASK_IDLE_MS * 1000
+				      : wait_left_us(c, c->retry.due_us);
+}
+
+/* The ledger's position is given up. Where the source cannot heal its tables
+ * are paused first: a person says which go on. */
+static int64_t fail_gap(struct capture *c, const struct err *e)
+{
+	char hint[TASK_TEXT_MAX];
+	bool heals = capture_gap_heals(c);
+
+	capture_gap_met(c, e);
+	if (!heals)
+		capture_pause_all(c, e);
+	c->is_gap = true;
+	c->n_gap_tables = c->tables.n;
+	int64_t wait_us = fail_and_retry(
+		c, e,
+		heals ? "its tables are compared with the other sides and "
+			"healed by themselves"
+		      : capture_pause_hint(c, hint, sizeof hint));
+	capture_pause_step(c);
+	/* None of it needs a person: go on with it. */
+	c->retry.due_us = 0;
+	return wait_us < CAPTURE_POLL_MS * 1000 ? wait_us
+						: CAPTURE_POLL_MS * 1000;
+}
+
+static int64_t handle_error(struct capture *c, const struct err *e)
+{
+	/* Told to stop blocking: whoever told it decides what comes now. */
+	if (e->code == ERR_CLOSED)
+		return 0;
+	if (e->code == ERR_SCHEMA && capture_halt_begin(c, e))
+		return 0;
+	if (task_is_of_table(e->code) && capture_pause_named(c, e)) {
+		close_handle(c);
+		c->state = TASK_STARTING;
+		return 0;
+	}
+	if (e->code == ERR_GAP && c->proposed.len)
+		return fail_gap(c, e);
+	return fail_and_retry(c, e, NULL);
+}
+
+/* -- fates ----------------------------------------------------------------- */
+void capture_fate(struct capture *c, const struct task_fate *fate)
+{
+	if (window_fate(&c->window, fate))
+		capture_full_note(c, fate->code);
+}
+
+static void count_taken(struct capture *c, const struct flight *f)
+{
+	int64_t wall_us = c->ports->wall_us(c->ports->ctx);
+	struct task_count count = {
+		.kind = TASK_COUNT_CAPTURED,
+		.n = f->n_changes,
+		.bytes = f->bytes,
+		.stamp_us = f->stamp_us,
+		.took_us = capture_now(c) - f->from_us,
+		.index = f->index,
+	};
+
+	if (f->stamp_us && wall_us > f->stamp_us)
+		count.lag_us = wall_us - f->stamp_us;
+	if (f->n_changes)
+		c->ports->count(c->ports->ctx, &count);
+	capture_stall_taken(c);
+}
+
+static uint64_t read_ledger(struct capture *c)
+{
+	c->ledger.len = 0;
+	return c->ports->position(c->ports->ctx, c->spec->id, &c->ledger);
+}
+
+static bool is_flight_decided(const struct flight *f, uint64_t decided)
+{
+	return f->is_known && f->code == 0 && f->index <= decided;
+}
+
+/* The first n batches were taken. A kind with a book hears of each one and of
+ * its entry, which the fate tells: that may be a moment behind the ledger. */
+static int confirm_each(struct capture *c, size_t n, struct err *e)
+{
+	struct window *w = &c->window;
+	int rc = 0;
+
+	for (; rc == 0 && n > 0; n--) {
+		const struct flight *f = window_at(w, 0);
+
+		if (!f->is_known || f->code)
+			break;
+		count_taken(c, f);
+		c->n_torn = 0;
+		c->desk.confirmed_index = f->index;
+		if (c->handle && f->to.len)
+			rc = c->spec->connector->capture.confirm(
+				c->handle, value_buf_view(&f->to), e);
+		window_pop(w, 1);
+	}
+	return rc;
+}
+
+/* What the ledger has taken is confirmed; a batch that it has decided about and
+ * not taken tears the chain, and so does one that did not get into the log. */
+static int settle_window(struct capture *c, struct err *e)
+{
+	struct window *w = &c->window;
+	int rc;
+
+	window_expire(w, capture_now(c));
+	c->is_torn |= window_is_torn(w);
+	if (w->n == 0 ||
+	    !is_flight_decided(window_at(w, 0), capture_decided(c)))
+		return 0;
+	uint64_t decided = read_ledger(c);
+	size_t n = window_taken(w, value_buf_view(&c->ledger));
+	if (n)
+		capture_refused_end(c);
+	if (capture_has_book(c)) {
+		rc = confirm_each(c, n, e);
+		if (rc)
+			return rc;
+	} else if (n) {
+		for (size_t i = 0; i < n; i++) {
+			count_taken(c, window_at(w, i));
+			capture_spans_taken(c, window_at(w, i));
+		}
+		c->n_torn = 0;
+		window_pop(w, n);
+		rc = c->handle && c->ledger.len
+			     ? c->spec->connector->capture.confirm(
+				       c->handle, value_buf_view(&c->ledger), e)
+			     : 0;
+		if (rc)
+			return rc;
+	}
+	if (w->n && is_flight_decided(window_at(w, 0), decided)) {
+		c->refused.n_rejected += !c->is_torn;
+		c->is_torn = true;
+	}
+	return 0;
+}
+
+/* -- starting -------------------------------------------------------------- */
+/* Is what the ledger says beyond all that we ever proposed, and our own
+ * assignment? Then c->ledger is where to begin. */
+static bool is_ledger_ready(struct capture *c)
+{
+	window_expire(&c->window, capture_now(c));
+	capture_batch_drop_unsent(c);
+	if (!window_is_known(&c->window))
+		return false;
+	uint64_t last = window_last_index(&c->window);
+	uint64_t decided = read_ledger(c);
+	if (decided < last || decided < c->spec->epoch)
+		return false;
+	window_clear(&c->window);
+	value_buf_set(&c->proposed, value_buf_view(&c->ledger));
+	return true;
+}
+
+static int open_handle(struct capture *c, struct err *e)
+{
+	struct capture_handle *h = NULL;
+	struct capture_setup setup;
+
+	task_tables_read(&c->tables, c->spec, c->ports);
+	setup = (struct capture_setup){
+		.target = c->spec->target,
+		.tables = c->tables.list,
+		.n_tables = c->tables.n,
+		.paused = c->tables.paused,
+		.paused_names = c->tables.paused_names,
+		.n_paused = c->tables.n_paused,
+		.task_id = c->spec->id,
+		.epoch = c->spec->epoch,
+		.level = c->spec->level,
+		.desk = capture_desk(c),
+	};
+	if (c->tables.n == 0 && c->proposed.len == 0 && !capture_has_book(c))
+		return err_set(e, ERR_INVALID,
+			       "no table to begin with: all are paused");
+	CHECK(!c->convert);
+	int rc = convert_new(c->spec, c->tables.list, c->tables.n, &c->convert,
+			     e);
+	if (rc == 0)
+		rc = c->spec->connector->capture.open(&setup, &h, e);
+	if (rc) {
+		convert_free(c->convert);
+		c->convert = NULL;
+		return rc;
+	}
+	pthread_mutex_lock(&c->lock);
+	c->handle = h;
+	pthread_mutex_unlock(&c->lock);
+	return 0;
+}
+
+/* The chain of the gap is cut: from where the ledger stands to where the tables
+ * heal, or to nowhere. Then the pauses come first: whoever begins from nowhere
+ * loads what is not paused. */
+static int64_t leave_gap(struct capture *c)
+{
+	struct value_buf nowhere = {0};
+	struct err e = {0};
+
+	if (!capture_pause_step(c))
+		return CAPTURE_POLL_MS * 1000;
+	if (c->proposed.len == 0) {
+		c->is_gap = false;
+		return 0;
+	}
+	if (!capture_gap_heals(c)) {
+		capture_batch_reset(c, &nowhere, (struct bytes){0});
+	} else {
+		if (!c->handle && open_handle(c, &e))
+			return handle_error(c, &e);
+		/* It may have been the gap of a table that has paused since:
+		 * the next start finds what is left of it. */
+		if (c->tables.n == c->n_gap_tables && capture_gap_leave(c, &e))
+			return handle_error(c, &e);
+	}
+	c->is_gap = false;
+	return CAPTURE_POLL_MS * 1000;
+}
+
+/* Behind a gap within its past, a source must not go on with that: the ledger
+ * would take the rest for news. */
+static int64_t take_over(struct capture *c, bool wants_past)
+{
+	struct err e = {0};
+
+	if ((!c->handle && open_handle(c, &e)) ||
+	    capture_estate_take(c, wants_past, &e))
+		return handle_error(c, &e);
+	c->is_gap = false;
+	return CAPTURE_POLL_MS * 1000;
+}
+
+static int64_t start_source(struct capture *c)
+{
+	struct err e = {0};
+	char hint[TASK_TEXT_MAX];
+
+	if (!is_ledger_ready(c))
+		return CAPTURE_POLL_MS * 1000;
+	const enum capture_estate estate = capture_estate_of(c);
+
+	if (estate == ESTATE_UNKNOWN)
+		return CAPTURE_POLL_MS * 1000;
+	if (estate != ESTATE_TAKEN && (estate != ESTATE_UNSEEN || c->is_gap))
+		return take_over(c, estate == ESTATE_WITH_PAST && !c->is_gap);
+	if (c->is_gap)
+		return leave_gap(c);
+	if (!c->handle && open_handle(c, &e)) {
+		if (e.code == ERR_INVALID && c->tables.n == 0 &&
+		    !capture_has_book(c))
+			return fail_and_retry(
+				c, &e,
+				capture_pause_hint(c, hint, sizeof hint));
+		return handle_error(c, &e);
+	}
+	capture_gap_end(c);
+	capture_review_end(c);
+	capture_mend_end(c);
+	capture_altered_end(c);
+	c->n_spans = 0;
+	if (c->spec->connector->capture.start(c->handle,
+					      value_buf_view(&c->proposed), &e))
+		return handle_error(c, &e);
+	capture_gap_begin(c);
+	capture_sift_begin(c);
+	capture_retell_end(c);
+	c->is_torn = false;
+	c->is_full = false;
+	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
+	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
+	if ((c->state != TASK_RUNNING || c->stall.is_load_held) &&
+	    !c->refused.is_reported)
+		capture_report(c, NULL, NULL);
+	c->stall.is_load_held = false;
+	c->state = TASK_RUNNING;
+	return 0;
+}
+
+/* Once by itself; then slower and slower: somebody else may be at it. */
+static int64_t start_again(struct capture *c)
+{
+	int64_t now_us = capture_now(c);
+
+	if (c->torn_due_us == 0) {
+		int64_t wait_us =
+			c->n_torn ? (int64_t)TASK_RETRY_MS_MIN * 500 : 0;
+
+		for (unsigned i = 0; i < c->n_torn; i++)
+			if (wait_us < CAPTURE_RESTART_US_MAX)
+				wait_us *= 2;
+		c->torn_due_us = now_us + wait_us;
+		c->n_torn++;
+	}
+	if (now_us < c->torn_due_us)
+		return wait_left_us(c, c->torn_due_us);
+	int64_t wait_us = start_source(c);
+	if (!c->is_torn || c->state != TASK_RUNNING)
+		c->torn_due_us = 0;
+	return wait_us;
+}
+
+/* -- running --------------------------------------------------------------- */
+/* Into the form of the log. A table whose expression fails for a row stops
+ * there; the others go on from the same place without it. */
+static bool convert_polled(struct capture *c)
+{
+	struct err e = {0};
+	uint32_t table_id = 0;
+	int rc = convert_changes(c->convert, &c->writer, &table_id, &e);
+
+	/* Before all nodes know how to say it, a row that cannot be told stops
+	 * its table likewise. */
+	if (rc == 0 && c->writer.refused_table) {
+		table_id = c->writer.refused_table;
+		rc = err_set(&e, ERR_DATA, "%.*s", (int)c->writer.refused.len,
+			     (const char *)c->writer.refused.data);
+	}
+	if (rc == 0)
+		return true;
+	const struct connector_table *t =
+		task_tables_find(&c->tables, table_id);
+	CHECK(t);
+	err_wrap(&e, t->side->table);
+	e.about.table_id = table_id;
+	capture_pause_table(c, t, &e);
+	close_handle(c);
+	c->state = TASK_STARTING;
+	return false;
+}
+
+static int64_t poll_source(struct capture *c, int wait_ms)
+{
+	struct err e = {0};
+
+	if ((c->window.n || c->n_spans) && wait_ms > CAPTURE_POLL_MS)
+		wait_ms = CAPTURE_POLL_MS;
+	if (c->window.n && capture_has_book(c) &&
+	    wait_ms > CAPTURE_BOOK_POLL_MS)
+		wait_ms = CAPTURE_BOOK_POLL_MS;
+	if (capture_mend_is_busy(c) && wait_ms > CAPTURE_MEND_POLL_MS)
+		wait_ms = CAPTURE_MEND_POLL_MS;
+	change_writer_clear(&c->writer);
+	c->writer.is_apart_later = c->convert != NULL;
+	c->writer.tells_unread = c->spec->level >= LEVEL_UNREAD;
+	c->position.len = 0;
+	if (c->spec->connector->capture.poll(c->handle, c->batch_bytes, wait_ms,
+					     &c->writer, &c->position, &e))
+		return handle_error(c, &e);
+	if (c->writer.n_left_out)
+		task_count(c->ports, TASK_COUNT_LEFT_OUT, c->writer.n_left_out);
+	/* A source that is opened only to find the log full is no success. */
+	if (!c->full_since_us)
+		task_retry_succeeded(&c->retry);
+	bool has_moved = c->position.len &&
+			 bytes_compare(value_buf_view(&c->position),
+				       value_buf_view(&c->proposed)) != 0;
+	/* The ledger could not tell them from those that it has. */
+	if ((c->writer.buf.len || c->writer.book.len) && !has_moved) {
+		err_set(&e, ERR_SYSTEM, "changes without a new position");
+		return handle_error(c, &e);
+	}
+	if (!has_moved && c->window.n == 0)
+		capture_stall_idle(c);
+	if (has_moved && convert_polled(c)) {
+		capture_halt_forget(c);
+		capture_gap_judge(c);
+		capture_mend_count(c);
+		capture_sift(c);
+		capture_retell_filter(c);
+		capture_batch_propose(c);
+	}
+	return 0;
+}
+
+/* See TASK_LARGE_BYTES. */
+static bool wants_to_shrink(const struct capture *c)
+{
+	return c->large_us && c->window.n == 0 &&
+	       capture_now(c) - c->large_us > (int64_t)TASK_LARGE_MS * 1000;
+}
+
+/* A table was paused or resumed, or one that had to wait may be loaded now: the
+ * source is told. */
+static bool wants_reopen(struct capture *c)
+{
+	if (capture_now(c) < c->look_us)
+		return false;
+	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
+	return task_tables_is_stale(&c->tables, c->spec, c->ports) ||
+	       (c->tables.is_load_put_off &&
+		task_tables_may_load_more(&c->tables, c->ports));
+}
+
+/* Each entry costs three nodes a turn of their disks and threads, however
+ * little is in it. So where the source ran dry behind the last batch, what
+ * comes next gathers while enough is under way: nothing of it would be there
+ * sooner. When it has become more than one batch holds, batches follow at once
+ * again. A kind with a book writes within its polls, and is not kept from them.
+ */
+static bool may_gather(struct capture *c)
+{
+	size_t n = c->window.n;
+
+	return n >= CAPTURE_GATHER_COUNT && !capture_has_book(c) &&
+	       window_at(&c->window, n - 1)->bytes < c->batch_bytes / 2;
+}
+
+static int64_t run_capture(struct capture *c, int wait_ms)
+{
+	struct err e = {0};
+
+	if (settle_window(c, &e))
+		return handle_error(c, &e);
+	if (capture_full_is_long(c, &e))
+		return fail_and_retry(c, &e, capture_full_hint);
+	if (c->is_torn && capture_refused_find(c, &e))
+		return fail_and_retry(c, &e, capture_refused_hint);
+	if (c->is_torn)
+		return start_again(c);
+	if (wants_to_shrink(c) || wants_reopen(c)) {
+		c->large_us = 0;
+		close_handle(c);
+		c->state = TASK_STARTING;
+		return 0;
+	}
+	if (!capture_batch_send(c))
+		return CAPTURE_BUSY_US;
+	if (!window_has_room(&c->window) || may_gather(c) ||
+	    !capture_sift_is_ready(c))
+		return CAPTURE_POLL_MS * 1000;
+	capture_healed_step(c);
+	capture_stall_step(c);
+	capture_refused_step(c);
+	if (capture_gap_step(c, &e) || capture_retell_step(c, &e) ||
+	    capture_review_step(c, &e) || capture_spans_step(c, &e) ||
+	    capture_mend_step(c, &e))
+		return handle_error(c, &e);
+	return poll_source(c, wait_ms);
+}
+
+static int64_t step_by_state(struct capture *c, int wait_ms)
+{
+	int64_t wait_us;
+
+	capture_pause_step(c);
+	if (c->halt.is_on) {
+		if (capture_halt_waits(c))
+			return CAPTURE_POLL_MS * 1000;
+		close_handle(c);
+		c->state = TASK_STARTING;
+	}
+	switch (c->state) {
+	case TASK_STARTING:
+		return start_source(c);
+	case TASK_RUNNING:
+		return run_capture(c, wait_ms);
+	case TASK_RETRYING:
+	case TASK_BLOCKED:
+		if (capture_now(c) < c->retry.due_us)
+			return wait_left_us(c, c->retry.due_us);
+		return capture_full_is_over(c, &wait_us) ? start_source(c)
+							 : wait_us;
+	default:
+		return (int64_t)TASK_IDLE_MS * 1000;
+	}
+}
+
+int64_t capture_step(struct capture *c, int wait_ms)
+{
+	capture_stall_begin(c, wait_ms);
+	int64_t wait_us = step_by_state(c, wait_ms);
+
+	capture_desk_step(c);
+	capture_stall_end(c);
+	return wait_us;
+}

@@ -1,0 +1,39 @@
+/* When the log is full, nothing is read: the source keeps its changes. It must
+ * be free of us, though: a PostgreSQL that is told to stop waits for those who
+ * read its log, and we would not even notice that it asks. */
+#include "node/task/capture/inner.h"
+
+const char capture_full_hint[] =
+	"synodctl sync lag  # shows which target is behind: bring it back, or "
+	"raise limits.log (synodctl limit set); status names a disk that is "
+	"full";
+
+void capture_full_note(struct capture *c, int code)
+{
+	if (code == 0)
+		c->full_since_us = 0;
+	c->is_full = code == ERR_FULL;
+	if (c->is_full && !c->full_since_us)
+		c->full_since_us = capture_now(c);
+}
+
+bool capture_full_is_long(const struct capture *c, struct err *e)
+{
+	if (!c->is_full || capture_now(c) - c->full_since_us < CAPTURE_FULL_US)
+		return false;
+	err_set(e, ERR_FULL,
+		"the change log is full (limits.log, or its disk); the source "
+		"is closed until there is room");
+	return true;
+}
+
+/* What could not be sent shows whether there is room. When all was sent and
+ * refused later, by a leader that has less room than this node, only another
+ * try can. */
+bool capture_full_is_over(struct capture *c, int64_t *wait_us)
+{
+	if (!c->is_full || !c->unsent || capture_batch_send(c))
+		return true;
+	*wait_us = CAPTURE_FULL_US;
+	return false;
+}

@@ -1,0 +1,138 @@
+#include <stdio.h>
+
+#include "node/task/capture/inner.h"
+
+enum { FOLLOW_TIMES = 12 };
+
+/* A halt that began anew, with nothing of the stream between, is the same one:
+ * a source that stops at the same change for ever ends as a pause. */
+static bool is_same_halt(const struct capture_halt *h, uint32_t table_id,
+			 int64_t now_us)
+{
+	return h->table_id == table_id &&
+	       now_us < h->until_us + (int64_t)LIMIT_EVOLVE_MS * 1000;
+}
+
+/* The stream has to go on without it; the state says why. */
+static void pause_halted(struct capture *c, const struct connector_table *table,
+			 const struct err *why, const char *further)
+{
+	struct err e = *why;
+
+	/* The reason of a pause is shorter: what the table has comes first. */
+	err_reword(&e, ERR_SCHEMA, "%.*s; %.*s", TASK_TEXT_MAX / 2, why->text,
+		   TASK_TEXT_MAX / 2, further);
+	capture_pause_table(c, table, &e);
+}
+
+static Synod__Definition__Sync__Schema
+schema_of(const struct capture *c, const struct connector_table *table)
+{
+	return catalog_table(c->spec->catalog, table->table->id)->sync->schema;
+}
+
+/* May the table go on by itself with what its sides have now? */
+static bool is_evolved(const struct capture *c,
+		       const struct connector_table *table)
+{
+	return table->stops_at_news && c->ports->evolve &&
+	       schema_of(c, table) != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE;
+}
+
+/* Where a new column only has to be known, no other system is waited for: it
+ * takes longer when the cluster does. */
+static int64_t patience_us(const struct capture *c,
+			   const struct connector_table *table,
+			   const struct err *e)
+{
+	bool is_known_only =
+		e->about.is_news &&
+		schema_of(c, table) == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW;
+
+	return (int64_t)LIMIT_EVOLVE_MS * 1000 *
+	       (is_known_only ? FOLLOW_TIMES : 1);
+}
+
+/* Of several syncs that have the table, the first one behind this one that the
+ * error concerns and that may go on by itself; NULL: none. */
+static const struct connector_table *next_form(const struct capture *c,
+					       const char *table,
+					       const struct err *e,
+					       const struct connector_table *t)
+{
+	do
+		t = capture_form_next(c, table, e, t);
+	while (t && !is_evolved(c, t));
+	return t;
+}
+
+bool capture_halt_begin(struct capture *c, const struct err *e)
+{
+	const struct connector_table *named = task_tables_about(&c->tables, e);
+	struct capture_halt *h = &c->halt;
+	int64_t now_us = capture_now(c);
+
+	/* A gap of a table without a load is no change of its schema. */
+	if (named && c->is_gap && c->handle &&
+	    catalog_is_load_off(
+		    catalog_table(c->spec->catalog, named->table->id)->sync))
+		return false;
+	if (named)
+		named = next_form(c, named->side->table, e, NULL);
+	if (!named)
+		return false;
+	if (!is_same_halt(h, named->table->id, now_us)) {
+		h->until_us = now_us + patience_us(c, named, e);
+		h->lacks_nothing = false;
+	}
+	h->is_on = true;
+	h->table_id = h->asked_id = named->table->id;
+	h->why = *e;
+	return true;
+}
+
+bool capture_halt_waits(struct capture *c)
+{
+	struct capture_halt *h = &c->halt;
+	const struct connector_table *table =
+		task_tables_find(&c->tables, h->asked_id);
+	struct err e = {0};
+
+	h->is_on = false;
+	if (!table)
+		return false;
+	int rc = c->ports->evolve(c->ports->ctx, h->asked_id,
+				  h->why.about.column, &e);
+	/* That a column is wider a source says once, for all of them. */
+	const struct connector_table *next =
+		rc > 0 && !h->why.about.is_news
+			? next_form(c, table->side->table, &h->why, table)
+			: NULL;
+	if (next) {
+		h->asked_id = next->table->id;
+		h->is_on = true;
+		return true;
+	}
+	h->lacks_nothing |= rc > 0;
+	if (rc > 0 && capture_now(c) < h->until_us)
+		return false;
+	if (rc >= 0 && capture_now(c) < h->until_us) {
+		h->is_on = true;
+		return true;
+	}
+	if (rc >= 0 && h->lacks_nothing)
+		snprintf(e.text, sizeof e.text, "the other sides lack nothing");
+	else if (rc >= 0)
+		snprintf(e.text, sizeof e.text,
+			 "the other sides did not get it within %d s",
+			 LIMIT_EVOLVE_MS / 1000);
+	pause_halted(c, table, &h->why, e.text);
+	capture_halt_forget(c);
+	return false;
+}
+
+void capture_halt_forget(struct capture *c)
+{
+	c->halt.is_on = false;
+	c->halt.table_id = 0;
+}

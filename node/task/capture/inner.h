@@ -1,0 +1,468 @@
+/* Capture, between its files. */
+#ifndef NODE_TASK_CAPTURE_INNER_H
+#define NODE_TASK_CAPTURE_INNER_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "cluster/core/ledger/heal/copy.h"
+#include "node/task/capture/capture.h"
+#include "node/task/capture/window.h"
+#include "node/task/convert.h"
+#include "node/task/reconcile/inventory.h"
+
+/* A pause that the task wants and that is not in the state yet. */
+struct capture_pause {
+	uint32_t sync_id, table_id;
+	int64_t due_us; /* proposed (again) then */
+	char reason[TASK_TEXT_MAX];
+	int code;
+	char column[ERR_COLUMN_MAX];
+};
+
+/* The stream stands in front of a change of a table that its definition does
+ * not know. */
+struct capture_halt {
+	bool is_on;
+	uint32_t table_id; /* of the last one; 0: none */
+	uint32_t asked_id; /* that one, or a later form of its table */
+	int64_t until_us;
+	bool lacks_nothing; /* the other sides, and yet it stopped again */
+	struct err why;
+};
+
+/* A span that the log has taken, and some target has not. */
+struct capture_span {
+	uint32_t table_id;
+	uint64_t index;
+	int64_t taken_us;
+	struct value_buf to; /* the position that told it */
+};
+
+/* Rows that wait at other sides are told again: reconcile/retell.c. */
+struct capture_retell {
+	size_t table;  /* that is asked for next */
+	uint64_t upto; /* letters of it that were asked for */
+	uint64_t newest, known;
+	int64_t due_us, rest_us;
+	struct map *asked; /* digests of one-way rows whose answer is due */
+};
+
+/* Rows that foreign keys took along here alone: reconcile/review.c. */
+struct capture_review {
+	struct review *at_hand; /* NULL: it rests */
+	struct family *family;  /* the review's own, as long as there is one */
+	int64_t family_us;      /* when that was read */
+	int64_t due_us;         /* the next look for work */
+	uint64_t looked_index;  /* what was decided at the last one */
+	int64_t rested_us;      /* by then it has made up for its reading */
+	size_t next_sync;       /* place in the definition */
+	bool is_told;           /* that it cannot be done */
+	struct partial_review
+		*partials; /* one a sync that was reviewed in part */
+	size_t n_partials;
+};
+
+/* Copies that are compared with their source: reconcile/mend.c. */
+struct capture_mend {
+	struct mend *at_hand;    /* NULL: it rests */
+	struct ledger_copy last; /* whose turn it was */
+	int64_t due_us;
+	bool is_told; /* that one is */
+	bool is_left; /* one of this round is still to be */
+	/* As long as any is: of one way, and of two. */
+	struct family *families[2];
+	/* Copies that have all rows, and some that wait to be deleted. */
+	struct ledger_copy *filled;
+	size_t n_filled;
+	/* All up to this entry has arrived at that apply task. */
+	uint32_t settled_id;
+	uint64_t settled;
+};
+
+/* Tables that an ALTER may have changed: capture/altered.c. */
+struct capture_altered {
+	uint32_t *ids; /* for the next batch */
+	size_t n;
+	uint32_t told_id; /* of the last event, and when that was */
+	int64_t told_us;
+};
+
+/* Batches that the log does not accept: capture/refused.c. */
+struct capture_refused {
+	unsigned n_rejected; /* by the ledger, in a row */
+	bool is_reported;
+	int64_t until_us; /* the report ends then if no batch is offered */
+};
+
+/* Loads of which not every row goes into the log: capture/sift.c. */
+struct capture_sift {
+	struct sieve *list; /* one a table */
+	size_t n;
+	uint64_t awaited; /* the state has to know this entry first; or 0 */
+};
+
+/* Whether it makes progress: capture/stall.c. */
+enum stall_phase {
+	STALL_OPEN,
+	STALL_READ,
+	STALL_SILENT,
+	STALL_BACKLOG,
+	STALL_LOAD,
+	STALL_SCHEMA,
+	STALL_COMMIT,
+	STALL__N
+};
+struct capture_stall {
+	/* Any thread reads these: when it was last well (0: it has not begun),
+	 * how much longer than usual its step may take, and what it waits for.
+	 */
+	_Atomic int64_t well_us, grace_us;
+	_Atomic enum stall_phase phase;
+	bool has_failed;   /* since it was well */
+	int64_t idle_us;   /* since when its polls are empty; 0: they are not */
+	bool is_load_held; /* and that was reported */
+	int64_t look_us;   /* at the load; not before */
+};
+
+/* What a kind with a book asks and says: capture/desk.c. */
+struct capture_asked {
+	uint64_t confirmed_index;
+	/* What it says to stand in the way, and what the task itself said last.
+	 */
+	struct capture_word {
+		struct err e;
+		char hint[TASK_TEXT_MAX];
+	} problem, own;
+	bool has_news;
+	/* By this entry the other sides had told their rows. */
+	struct capture_loaded {
+		uint32_t table_id;
+		uint64_t index;
+	} * loaded;
+	size_t n_loaded;
+};
+
+enum {
+	CAPTURE_SPANS = 8,
+	/* A stamp further ahead of our clock is set back to it. */
+	CAPTURE_AHEAD_US = 500 * 1000,
+	/* A full queue is tried again after. */
+	CAPTURE_BUSY_US = 5 * 1000,
+	/* While batches are under way their fates come between short polls. */
+	CAPTURE_POLL_MS = 10,
+	/* Likewise where there is a book: writes wait for those fates. */
+	CAPTURE_BOOK_POLL_MS = 2,
+	/* A comparison of a copy takes one step between two polls. */
+	CAPTURE_MEND_POLL_MS = 50,
+	/* Small batches under way at once. */
+	CAPTURE_GATHER_COUNT = 2,
+	CAPTURE_BATCH_MIN = 16 << 10,
+	CAPTURE_RESTART_US_MAX = 2 * 1000 * 1000,
+	CAPTURE_LOOK_US = 1000 * 1000,
+	/* A full log is borne for so long with an open source; then whether
+	 * there is room is looked at as often. */
+	CAPTURE_FULL_US = 1000 * 1000,
+};
+
+struct capture {
+	const struct task_spec *spec;
+	const struct task_ports *ports;
+	pthread_mutex_t lock; /* of handle: capture_wake is any thread's */
+	struct capture_handle *handle;
+	enum task_state state;
+	struct task_retry retry;
+	struct task_tables tables; /* lent to the handle while it is open */
+	struct convert *convert;   /* likewise of these tables */
+	struct window window;
+	struct value_buf proposed; /* where the youngest batch ends */
+	struct value_buf position, ledger;
+	struct change_writer writer;
+	size_t batch_bytes;  /* where the next one closes */
+	struct blob *unsent; /* the youngest batch, when the queue was full */
+	/* Its large values: those from n_brought on go in front of it. */
+	struct cargo_list cargo;
+	size_t n_brought;
+	int64_t large_us; /* the last batch since there was a large one; or 0 */
+	uint64_t last_ticket;
+	bool is_torn;    /* a batch did not count: begin at the ledger's */
+	unsigned n_torn; /* in a row */
+	int64_t torn_due_us, look_us;
+	bool is_gap;             /* the position in the ledger leads nowhere */
+	size_t n_gap_tables;     /* that were captured when it was found */
+	struct capture_gap *gap; /* what heals behind one; NULL: nothing */
+	uint32_t *restoring_ids; /* tables that are older copies */
+	size_t n_restoring;
+	int64_t restored_us; /* rows that they had lost are back by then */
+	/* Two-way tables that may hold uncaptured writes, and until when
+	 * batches say so after the resynchronization. */
+	uint32_t *resyncing_ids;
+	size_t n_resyncing;
+	int64_t resynced_us;
+	int64_t healed_us; /* the next look for what is healed */
+	/* The last word on a batch was ERR_FULL; since when none got through,
+	 * 0: the last one did. */
+	bool is_full;
+	int64_t full_since_us;
+	struct capture_pause *pauses;
+	size_t n_pauses;
+	bool is_clock_off;     /* the source's times say nothing */
+	int64_t clock_look_us; /* not before */
+	struct capture_stall stall;
+	struct capture_halt halt;
+	struct capture_span spans[CAPTURE_SPANS]; /* oldest first */
+	size_t n_spans;
+	struct capture_retell retell;
+	struct capture_review review;
+	struct capture_mend mend;
+	struct capture_altered altered;
+	struct capture_refused refused;
+	struct capture_sift sift;
+	struct capture_asked desk;
+};
+
+static inline uint32_t capture_connection(const struct capture *c)
+{
+	return task_connection(c->spec->id);
+}
+
+static inline int64_t capture_now(const struct capture *c)
+{
+	return c->ports->now_us(c->ports->ctx);
+}
+
+static inline uint64_t capture_decided(const struct capture *c)
+{
+	return c->ports->decided(c->ports->ctx);
+}
+
+static inline bool capture_has_book(const struct capture *c)
+{
+	return c->spec->connector->traits.has_book;
+}
+
+/* -- capture/desk.c: for kinds that have a book ---------------------------- */
+struct capture_desk capture_desk(struct capture *c);
+/* As task_report. It is put off while the connector says what is in its way. */
+void capture_report(struct capture *c, const struct err *e, const char *hint);
+/* Behind calls of the handle: tell what it has said. */
+void capture_desk_step(struct capture *c);
+/* The handle is closed: what it said holds no more. */
+void capture_desk_end(struct capture *c);
+
+/* -- capture/batch.c: what was read becomes a proposal --------------------- */
+/* Seal what stands in writer and position behind proposed, and propose it. */
+void capture_batch_propose(struct capture *c);
+/* From the ledger's position to this one: where to begin anew, empty: nowhere.
+ * tail: Batch.tail; with one, what stands in writer goes along. */
+void capture_batch_reset(struct capture *c, const struct value_buf *to,
+			 struct bytes tail);
+/* Again what a full queue refused. False: still full. */
+bool capture_batch_send(struct capture *c);
+/* Forget what was never sent. */
+void capture_batch_drop_unsent(struct capture *c);
+
+/* -- capture/clock.c: may the source's times decide? ----------------------- */
+/* False: they may. Said as an event when it changes. */
+bool capture_clock_is_off(struct capture *c);
+
+/* -- capture/form.c: one table in several syncs ---------------------------- */
+/* Of those that the source calls so, the next one that the error concerns;
+ * behind NULL: the first, and there is one. */
+const struct connector_table *
+capture_form_next(const struct capture *c, const char *table,
+		  const struct err *e, const struct connector_table *behind);
+
+/* -- capture/full.c: the log takes nothing more ---------------------------- */
+/* What was said to a batch: 0, it is in the log; ERR_FULL and others. */
+void capture_full_note(struct capture *c, int code);
+/* For so long that the source should not be held meanwhile. e says it. */
+bool capture_full_is_long(const struct capture *c, struct err *e);
+extern const char capture_full_hint[];
+/* The source is closed. True: it may be opened; else wait_us from now. */
+bool capture_full_is_over(struct capture *c, int64_t *wait_us);
+
+/* -- capture/refused.c: the log will never accept a batch ------------------ */
+/* Is the oldest batch of the window such a batch? Then e says why. */
+bool capture_refused_find(struct capture *c, struct err *e);
+extern const char capture_refused_hint[];
+/* A batch was accepted: withdraws the report. */
+void capture_refused_end(struct capture *c);
+/* Between two polls. */
+void capture_refused_step(struct capture *c);
+
+/* -- capture/gap.c: behind a gap, the tables heal ------------------------- */
+/* Can it? Else its tables pause. */
+bool capture_gap_heals(const struct capture *c);
+/* A gap was met: say so. */
+void capture_gap_met(struct capture *c, const struct err *e);
+/* The handle is open, and c->tail is the ledger's: have it go on from where the
+ * tables heal. */
+int capture_gap_leave(struct capture *c, struct err *e);
+/* It has started: go on with what heals, if anything does. */
+void capture_gap_begin(struct capture *c);
+void capture_gap_end(struct capture *c);
+/* May the source still lack rows that it had? */
+bool capture_gap_is_restoring(const struct capture *c);
+/* Do batches have to name resyncing_ids? */
+bool capture_gap_is_resyncing(const struct capture *c);
+/* Have the sides that it is compared with told the rows that they had before
+ * the sync? Until then a comparison would take them for rows that went here. */
+bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
+		       connection_set without);
+/* Between two polls: give the source the rows that differ. */
+int capture_gap_step(struct capture *c, struct err *e);
+/* Whether a field of the table is merged by add-deltas. */
+bool capture_has_counters(const Synod__Definition__Table *t);
+/* Behind a poll: whose rows win, where the source lacks a tail. */
+void capture_gap_judge(struct capture *c);
+/* Both count rows that are sent again, and return their number: the keys of a
+ * probe, or for a table without a key the loaded rows of the polled batch. */
+uint64_t capture_count_probed(struct capture *c,
+			      const struct connector_table *t, size_t n_keys);
+uint64_t capture_count_reloaded(struct capture *c,
+				const struct connector_table *t);
+void capture_gap_figures(const struct capture *c, struct capture_figures *out);
+
+/* -- reconcile/turn.c: several sides heal one table --------------------------
+ */
+struct capture_turn {
+	bool is_first;  /* it is the elder */
+	bool is_behind; /* others have just told their rows */
+	/* Not empty: only what this side did since then counts. The caller
+	 * clears it. */
+	struct inventory inventory;
+	/* -- of a table that is taken over from an old cluster -- */
+	bool is_of_estate;
+	bool has_followers;         /* other sides heal it behind this one */
+	bool awaits_past;           /* why it is not its turn */
+	struct inventory contested; /* as in compare.h; likewise cleared */
+};
+/* False: another side has to heal it first. index: the gap was known there. */
+bool capture_turn_take(const struct capture *c,
+		       const struct capture_healing *table, uint64_t index,
+		       struct capture_turn *out);
+/* What it means that rows of a two-way table are missing here, so long behind
+ * the gap. */
+enum capture_missing {
+	MISSING_DELETED,
+	/* Another side has a gap, too: they may have come in that one, and it
+	 * will tell them. */
+	MISSING_UNSAID,
+	MISSING_EARLY /* it may have one, and not know yet */
+};
+enum capture_missing capture_turn_missing(const struct capture *c,
+					  const struct capture_turn *turn,
+					  const Synod__Definition__Table *t,
+					  int64_t waited_ms);
+
+/* -- reconcile/healed.c: the state hears of it -------------------------------
+ */
+/* Between two polls. */
+void capture_healed_step(struct capture *c);
+
+/* -- capture/stall.c: whether it makes progress ---------------------------- */
+/* Before and after each step. */
+void capture_stall_begin(struct capture *c, int wait_ms);
+void capture_stall_end(struct capture *c);
+/* The ledger has taken a batch. */
+void capture_stall_taken(struct capture *c);
+/* A poll brought nothing, and nothing is under way. */
+void capture_stall_idle(struct capture *c);
+/* Between two polls: reports a load that waits for the application. */
+void capture_stall_step(struct capture *c);
+
+/* -- capture/halt.c: a table has something new ----------------------------- */
+/* Behind ERR_SCHEMA. True: the stream waits for the other sides to get it;
+ * false: the table pauses. */
+bool capture_halt_begin(struct capture *c, const struct err *e);
+/* True: it waits. False: it is over, the source is to be opened anew; a table
+ * that did not get on is left out then. */
+bool capture_halt_waits(struct capture *c);
+/* It went on. */
+void capture_halt_forget(struct capture *c);
+
+/* -- reconcile/retell.c: rows that wait elsewhere ----------------------------
+ */
+/* Between two polls. */
+int capture_retell_step(struct capture *c, struct err *e);
+/* After a poll, when its changes have the form of the log: removes the rows
+ * that were looked up and are as their dead letters have them. */
+void capture_retell_filter(struct capture *c);
+/* The source is closed, or starts again. */
+void capture_retell_end(struct capture *c);
+
+/* -- reconcile/review.c: rows that went here alone ---------------------------
+ */
+/* Between two polls. */
+int capture_review_step(struct capture *c, struct err *e);
+/* The source is closed, or begun anew: what it was asked for is void. */
+void capture_review_end(struct capture *c);
+
+/* -- reconcile/mend.c: copies that are not what they should be ---------------
+ */
+/* Likewise. */
+int capture_mend_step(struct capture *c, struct err *e);
+/* Is a copy compared, or the next one about to be? */
+bool capture_mend_is_busy(const struct capture *c);
+void capture_mend_end(struct capture *c);
+/* After each poll: counts the rows of a table that is reloaded. */
+void capture_mend_count(struct capture *c);
+/* The copy that rows which are looked up now are for alone; zeroes: none. */
+struct ledger_copy capture_mend_alone(const struct capture *c);
+
+/* -- capture/sift.c: loads of sites that join, and for them ---------------- */
+/* The source has started; it is closed. */
+void capture_sift_begin(struct capture *c);
+void capture_sift_end(struct capture *c);
+/* False: no poll yet, the state is a moment behind. */
+bool capture_sift_is_ready(struct capture *c);
+/* Behind a poll, when its changes have the form of the log. */
+void capture_sift(struct capture *c);
+
+/* -- capture/altered.c: an ALTER, where a target keeps no rows ------------- */
+/* As capture_desk.altered. */
+void capture_altered_note(struct capture *c, uint32_t table_id);
+/* The source begins anew, and finds again what the log does not have. */
+void capture_altered_end(struct capture *c);
+
+/* -- capture/span.c: rows that targets read from the source ---------------- */
+/* The ledger has taken this batch. */
+void capture_spans_taken(struct capture *c, const struct flight *f);
+/* Between two polls: tell the source what has arrived, or that a target cannot
+ * read it. */
+int capture_spans_step(struct capture *c, struct err *e);
+
+/* -- capture/pause.c: tables that cannot go on ----------------------------- */
+/* Leave the table that an ERR_SCHEMA is about out and have it paused. False: it
+ * is about none. */
+bool capture_pause_named(struct capture *c, const struct err *e);
+void capture_pause_table(struct capture *c, const struct connector_table *table,
+			 const struct err *e);
+void capture_pause_all(struct capture *c, const struct err *e);
+/* Propose what is due; true when none is wanted any more. */
+bool capture_pause_step(struct capture *c);
+/* Words for the way out of a gap, in buf. */
+const char *capture_pause_hint(const struct capture *c, char *buf, size_t cap);
+
+/* -- reconcile/estate.c: behind a refounding ---------------------------------
+ */
+enum capture_estate {
+	ESTATE_TAKEN,     /* or there is nothing to take over */
+	ESTATE_UNKNOWN,   /* the state does not say yet */
+	ESTATE_WITH_PAST, /* the ledger's position is the old cluster's */
+	ESTATE_FROM_NOW,  /* likewise, and no table wants its past */
+	ESTATE_UNSEEN,    /* it tells its past */
+};
+/* Of c->proposed, with no batch under way. */
+enum capture_estate capture_estate_of(const struct capture *c);
+/* Proposes where to go on instead of there. The handle is open. */
+int capture_estate_take(struct capture *c, bool wants_past, struct err *e);
+/* False: the table has to wait. Else out says whether it is taken over. */
+bool capture_estate_turn(const struct capture *c, const struct catalog_table *t,
+			 struct capture_turn *out);
+/* In capture/batch.c: a batch without changes that leads there. */
+void capture_batch_take_over(struct capture *c, const struct value_buf *to,
+			     bool tells_past);
+
+#endif

@@ -1,0 +1,131 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/shell.h"
+#include "cluster/core/command.h"
+#include "node/task/capture/inner.h"
+
+static void propose_pause(struct capture *c, const struct capture_pause *p)
+{
+	Synod__Command__Pause pause;
+
+	synod__command__pause__init(&pause);
+	pause.sync_id = p->sync_id;
+	pause.table_id = p->table_id;
+	pause.connection_id = capture_connection(c);
+	pause.reason = command_text(p->reason);
+	pause.code = p->code;
+	pause.column = command_text(p->column);
+	task_propose_pause(c->spec, c->ports, &pause, ++c->last_ticket);
+}
+
+/* Also takes it out of what is captured until the state has it; from then on
+ * the state says what is. */
+static void want_pause(struct capture *c, uint32_t table_id,
+		       const struct err *e)
+{
+	const struct catalog_table *t =
+		catalog_table(c->spec->catalog, table_id);
+	struct capture_pause p = {.sync_id = t->sync->id,
+				  .table_id = table_id,
+				  .code = e->about.is_away ? ERR_NOTFOUND
+							   : e->code};
+
+	memcpy(p.column, e->about.column, sizeof p.column);
+
+	/* The way out is not what gets cut. */
+	const char *name =
+		catalog_name(c->spec->catalog, capture_connection(c), "");
+	const int room =
+		TASK_TEXT_MAX -
+		(int)(strlen(name) +
+		      sizeof "schema: : ; synodctl schema show 4294967295");
+	if (e->code == ERR_SCHEMA)
+		snprintf(p.reason, sizeof p.reason,
+			 "%s: %s: %.*s; synodctl schema show %u",
+			 err_name(e->code), name, room, e->text, table_id);
+	else
+		snprintf(p.reason, sizeof p.reason, "%s: %.*s",
+			 err_name(e->code), TASK_TEXT_MAX - 32, e->text);
+	if (e->code == ERR_SCHEMA && c->ports->event)
+		c->ports->event(c->ports->ctx, "schema_pending", p.reason,
+				&e->about);
+	task_tables_leave_out(&c->tables, table_id);
+	c->pauses = mem_grow(c->pauses, (c->n_pauses + 1) * sizeof *c->pauses);
+	c->pauses[c->n_pauses++] = p;
+}
+
+bool capture_pause_named(struct capture *c, const struct err *e)
+{
+	const struct connector_table *named = task_tables_about(&c->tables, e);
+
+	if (!named)
+		return false;
+	if (e->about.is_news)
+		named = capture_form_next(c, named->side->table, e, NULL);
+	capture_pause_table(c, named, e);
+	return true;
+}
+
+void capture_pause_table(struct capture *c, const struct connector_table *table,
+			 const struct err *e)
+{
+	const struct connector_table *t = NULL;
+
+	/* What becomes of a new column each sync says for itself. */
+	if (e->about.is_news) {
+		want_pause(c, table->table->id, e);
+		return;
+	}
+	while ((t = capture_form_next(c, table->side->table, e, t)))
+		want_pause(c, t->table->id, e);
+}
+
+void capture_pause_all(struct capture *c, const struct err *e)
+{
+	for (size_t i = 0; i < c->tables.n; i++)
+		want_pause(c, c->tables.list[i].table->id, e);
+}
+
+bool capture_pause_step(struct capture *c)
+{
+	int64_t now_us = capture_now(c);
+	size_t n = 0;
+
+	for (size_t i = 0; i < c->n_pauses; i++) {
+		struct capture_pause p = c->pauses[i];
+
+		if (c->ports->is_blind(c->ports->ctx, p.table_id)) {
+			task_tables_let_in(&c->tables, p.table_id);
+			continue;
+		}
+		if (p.due_us <= now_us) {
+			propose_pause(c, &p);
+			p.due_us = now_us + (int64_t)LIMIT_PROPOSAL_MS * 1000;
+		}
+		c->pauses[n++] = p;
+	}
+	c->n_pauses = n;
+	return n == 0;
+}
+
+const char *capture_pause_hint(const struct capture *c, char *buf, size_t cap)
+{
+	const struct catalog_table *t;
+	uint32_t connection_id = capture_connection(c);
+
+	for (size_t i = 0; (t = catalog_at(c->spec->catalog, i)); i++) {
+		const Synod__Definition__Side *side =
+			catalog_side(t, connection_id);
+
+		if (!side || !side->is_source || !t->is_current)
+			continue;
+		snprintf(buf, cap,
+			 "synodctl sync resume %s --table %s  # brings what it "
+			 "missed (and so each table of this connection)",
+			 SHELL_Q(t->sync->name), SHELL_Q(t->table->name));
+		return buf;
+	}
+	return task_hint(ERR_GAP);
+}

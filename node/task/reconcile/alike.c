@@ -1,0 +1,213 @@
+#include "node/task/reconcile/alike.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "connectors/worth.h"
+
+/* How a field is compared. */
+enum way {
+	WAY_BOTH, /* each side's value is brought into the log's form first */
+	WAY_TO,   /* copies have what `to` made, and are taken as they are */
+	WAY_NONE  /* copies have different forms, and one no way back */
+};
+
+/* Those from first on, and in front of end. */
+struct fields {
+	uint32_t first, end;
+};
+
+struct alike {
+	enum way *ways; /* one a field */
+	const struct compare_side *sides;
+	size_t n;
+	bool drops_empty;          /* all copies do */
+	struct convert **converts; /* one a side */
+	const struct value **theirs;
+	struct arena arena;
+};
+
+/* NULL: the side has the field as the log does. */
+static const Synod__Definition__Mapping *
+mapping_of(const struct compare_side *s, uint32_t field)
+{
+	for (size_t i = 0; i < s->table->side->n_mappings; i++)
+		if (s->table->side->mappings[i]->field == field)
+			return s->table->side->mappings[i];
+	return NULL;
+}
+
+/* The hash of a hash is another one. */
+static enum way way_of(const struct alike *a, uint32_t field)
+{
+	const Synod__Definition__Mapping *first = NULL;
+	bool is_final = false, is_one = true;
+
+	for (size_t i = 0; i < a->n; i++) {
+		const struct compare_side *s = &a->sides[i];
+		const Synod__Definition__Mapping *m = mapping_of(s, field);
+		if (!m)
+			continue;
+		first = first ? first : m;
+		is_final |= !s->table->side->is_source && !m->from[0];
+		is_one &= m->type == first->type && !strcmp(m->to, first->to);
+	}
+	return !is_final ? WAY_BOTH : is_one ? WAY_TO : WAY_NONE;
+}
+
+int alike_new(const struct task_spec *spec, const struct compare_side *sides,
+	      size_t n, struct alike **out, struct err *e)
+{
+	size_t n_mappings = 0;
+	bool drops_empty = n > 1;
+	int rc = 0;
+
+	for (size_t i = 1; i < n; i++)
+		drops_empty &= sides[i].connector->traits.drops_empty;
+	for (size_t i = 0; i < n; i++)
+		n_mappings += sides[i].table->side->n_mappings;
+	*out = NULL;
+	if (n_mappings == 0 && !drops_empty)
+		return 0;
+	struct alike *a = mem_zero(1, sizeof *a);
+	a->sides = sides;
+	a->n = n;
+	a->drops_empty = drops_empty;
+	a->converts = mem_zero(n, sizeof(a->converts[0]));
+	a->theirs = mem_zero(n, sizeof(a->theirs[0]));
+	arena_init(&a->arena, 4096);
+	size_t n_fields = sides[0].table->table->n_fields;
+	a->ways = mem_zero(n_fields, sizeof(a->ways[0]));
+	for (uint32_t i = 0; i < n_fields; i++)
+		a->ways[i] = way_of(a, i);
+	for (size_t i = 0; i < n && rc == 0; i++) {
+		struct task_spec theirs = *spec;
+
+		theirs.target = sides[i].target;
+		rc = convert_new(&theirs, sides[i].table, 1, &a->converts[i],
+				 e);
+	}
+	if (rc)
+		alike_free(a);
+	else
+		*out = a;
+	return rc;
+}
+
+void alike_free(struct alike *a)
+{
+	if (!a)
+		return;
+	for (size_t i = 0; i < a->n; i++)
+		convert_free(a->converts[i]);
+	free(a->converts);
+	free(a->theirs);
+	free(a->ways);
+	arena_free(&a->arena);
+	free(a);
+}
+
+/* Is the side's value of the field not for its expressions? */
+static bool is_aside(const struct alike *a, size_t side, uint32_t field)
+{
+	return a->ways[field] == WAY_NONE ||
+	       (a->ways[field] == WAY_TO && mapping_of(&a->sides[side], field));
+}
+
+static void drop_empty(const struct alike *a, struct value *v)
+{
+	if (a->drops_empty && v->state == VALUE_SET &&
+	    (v->type == VALUE_TEXT || v->type == VALUE_BYTES) && !v->bytes.len)
+		*v = (struct value){.state = VALUE_NULL};
+}
+
+/* What each side that maps the field would have there. own: what all of them
+ * would; or NULL. */
+static void join_forms(struct alike *a, uint32_t field, const struct value *own,
+		       struct value *out)
+{
+	struct value_buf buf = {0};
+
+	for (size_t i = 0; i < a->n; i++) {
+		if (!mapping_of(&a->sides[i], field))
+			continue;
+		struct value v =
+			worth_of(own ? own : &a->theirs[i][field], &a->arena);
+
+		drop_empty(a, &v);
+		/* No other side has that: the row differs. */
+		if (v.state == VALUE_UNREAD)
+			value_buf_bytes(&buf, v.bytes);
+		else
+			value_write(&buf, &v);
+	}
+	if (buf.len)
+		*out = (struct value){.state = VALUE_SET,
+				      .type = VALUE_BYTES,
+				      .bytes = value_buf_end(&buf, &a->arena)};
+	value_buf_free(&buf);
+}
+
+static bool is_mapped_anywhere(const struct alike *a, uint32_t field)
+{
+	for (size_t i = 0; i < a->n; i++)
+		if (mapping_of(&a->sides[i], field))
+			return true;
+	return false;
+}
+
+/* These fields of the row, into out. False: an expression fails,
+ * and out is as it was. */
+static bool make_alike(struct alike *a, size_t side,
+		       const struct reader_row *row, struct fields fields,
+		       struct value *out)
+{
+	struct value *values = arena_copy(&a->arena, row->values,
+					  row->n_values * sizeof *values);
+	struct convert_row from = {
+		.table_id = a->sides[side].table->table->id,
+		.values = values,
+		.n = row->n_values,
+		.arena = &a->arena,
+	};
+	for (uint32_t i = 0; i < from.n; i++)
+		if (i < fields.first || i >= fields.end || is_aside(a, side, i))
+			values[i] = (struct value){.state = VALUE_ABSENT};
+	if (convert_values(a->converts[side], CONVERT_TO_LOG, &from,
+			   &from.values, NULL))
+		return false;
+	for (size_t i = 0; i < a->n; i++)
+		if (convert_values(a->converts[i], CONVERT_TO_SIDE, &from,
+				   &a->theirs[i], NULL))
+			return false;
+	for (uint32_t i = fields.first; i < fields.end; i++) {
+		out[i] = from.values[i];
+		if (a->ways[i] == WAY_NONE)
+			out[i] = (struct value){.state = VALUE_NULL};
+		else
+			join_forms(a, i,
+				   is_aside(a, side, i) ? &row->values[i]
+							: NULL,
+				   &out[i]);
+	}
+	return true;
+}
+
+void alike_row(struct alike *a, size_t side, struct reader_row *row)
+{
+	const uint32_t n = (uint32_t)row->n_values;
+
+	arena_clear(&a->arena);
+	struct value *values =
+		arena_copy(&a->arena, row->values, n * sizeof *values);
+	/* One by one, so that only the field which fails differs. */
+	if (!make_alike(a, side, row, (struct fields){0, n}, values))
+		for (uint32_t i = 0; i < n; i++)
+			if (is_mapped_anywhere(a, i))
+				(void)make_alike(a, side, row,
+						 (struct fields){i, i + 1},
+						 values);
+	for (uint32_t i = 0; i < n; i++)
+		drop_empty(a, &values[i]);
+	row->values = values;
+}

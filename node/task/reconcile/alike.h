@@ -1,0 +1,27 @@
+/* Alike: rows of several sides in one form, for a comparison of a table with
+ * mappings. A mapping may lose something (a text in small letters), so a field
+ * counts as what all the sides that map it would make of it: two rows are alike
+ * when no side could tell them apart there. A one-way copy without a way back
+ * has just that; where such a field has several forms, it does not count.
+ *
+ * One thread at a time. */
+#ifndef NODE_TASK_RECONCILE_ALIKE_H
+#define NODE_TASK_RECONCILE_ALIKE_H
+
+#include "node/task/convert.h"
+#include "node/task/reconcile/compare.h"
+
+struct alike;
+
+/* Borrows all of it. *out is NULL where no side has a mapping, and some copy
+ * tells an empty text from NULL. ERR_INVALID: an expression does not compile.
+ */
+int alike_new(const struct task_spec *spec, const struct compare_side *sides,
+	      size_t n, struct alike **out, struct err *e);
+void alike_free(struct alike *a); /* NULL is allowed */
+/* The row of that side gets other values, lent until the next call. A field
+ * whose expression fails stays as it is, and is like no other: then the row is
+ * looked up, and the capture says what is wrong. */
+void alike_row(struct alike *a, size_t side, struct reader_row *row);
+
+#endif

@@ -1,0 +1,114 @@
+/* Compare: which rows of a table one side has and another has not, or has
+ * otherwise, in three passes and bounded memory whatever the table's size.
+ *
+ *   settle  nothing is read before all that was on its way has arrived: a row
+ *           may be equal on all sides only until then
+ *   scan    every row of every side, in the order of its own key; of each the
+ *           digests of key and values go to a spool, by the key's digest
+ *   join    bucket by bucket: keys whose values differ, or that one side lacks
+ *   again   what differed was read at different times, while changes were on
+ *           their way: when all that was decided by then has arrived
+ *           (has_arrived), the rows are read once more, up to COMPARE_ROUNDS
+ *           times. What is equal by now goes; what is the same pair twice, or
+ * is left at the end, is given out.
+ *
+ * A step function on one thread, which it may block in its connections (as long
+ * as a connector's call may); compare_interrupt is any thread's. Digests are
+ * 128 bits of keys and 64 of values: two rows that differ are taken for equal
+ * once in 2^64 times.
+ *
+ * Values are compared as they stand in the log. A DECIMAL counts by its size,
+ * since columns give back as many digits as they are declared with; a field
+ * that may lose (lossy) does not count. */
+#ifndef NODE_TASK_RECONCILE_COMPARE_H
+#define NODE_TASK_RECONCILE_COMPARE_H
+
+#include "connectors/connector.h"
+
+enum {
+	COMPARE_ROUNDS = 3,
+	COMPARE_STILL_ROUNDS = 10, /* with still_us */
+	COMPARE_ROWS = 1000        /* read at once */
+};
+
+struct inventory;
+
+struct compare_side {
+	const struct connector *connector;
+	struct connector_target target;
+	const struct connector_table *table;
+};
+
+struct compare_spec {
+	const struct compare_side *sides; /* [0]: the one in question */
+	size_t n_sides;
+	const char *folder; /* of the spool */
+	void *ctx;
+	/* A watermark that is reached when everything that is on its way
+	 * between the sides now has arrived; and is it? */
+	uint64_t (*watermark)(void *ctx);
+	bool (*has_arrived)(void *ctx, uint64_t watermark);
+	int64_t (*now_us)(void *ctx);
+	/* Gives a row of that side the values that it is compared by; NULL:
+	 * those that it has. */
+	void (*alike)(void *ctx, size_t side, struct reader_row *row);
+	/* 0: whoever gets the keys looks again, so nothing may be missed. Else
+	 * they are for people, who shall see no row that is under way: nothing
+	 * settles before, and a difference counts when it stood still for so
+	 * long while everything arrived. What never does is only counted. */
+	int64_t still_us;
+	/* All that was on its way when the changes were missed has arrived:
+	 * another table of the same side waited for it. */
+	bool is_settled;
+	/* Rows that the first side lacks are given apart from the others. */
+	bool is_parted;
+	/* Rows that the first side lacks do not count; nor, of two ways, those
+	 * that do not leave it. */
+	bool spares_others;
+	/* The second side is the only other one, and is made right: rows that
+	 * are not to be there (Side.holds) count among these. */
+	bool is_of_copy;
+	/* NULL: any difference counts. Else one a field: it refers to another
+	 * row. Then only what the first side has lost counts (compare_is_lost).
+	 */
+	const bool *refers;
+	bool lacks_values; /* with refers: any other value is a loss, too */
+	/* Not NULL: only what the first side has done since then counts. */
+	const struct inventory *inventory;
+	/* Each side tells the rows that it lacks itself, whatever the inventory
+	 * says: those that only others lack do not count. */
+	bool leaves_lacking;
+	/* Not NULL: keys (ledger_inventory_number) of rows that count even
+	 * where they are equal. */
+	const struct inventory *contested;
+};
+
+struct compare_figures {
+	uint64_t n_read, n_estimate; /* rows, of all sides */
+	uint64_t n_differing;        /* given out, or waiting to be */
+	uint64_t n_moving;           /* with still_us: they did not rest */
+	size_t side;                 /* that was read last */
+};
+
+struct compare;
+
+/* Borrows all of the spec for as long as it lives. Opens nothing yet. */
+struct compare *compare_new(const struct compare_spec *spec);
+void compare_free(struct compare *c); /* NULL is allowed */
+/* The next bit of work. 1: go on, after *wait_us; 0: all is told when
+ * compare_take gives nothing more. An error: it may be called again, and goes
+ * on where it was (a scan of one side begins anew). */
+int compare_step(struct compare *c, int64_t *wait_us, struct err *e);
+/* Keys of rows that differ, lent until the next step; at most about bytes_max
+ * of them. 0: none now; step. */
+size_t compare_take(struct compare *c, const struct bytes **keys,
+		    size_t bytes_max);
+/* With is_parted: the first side lacks those that were taken last. */
+bool compare_were_missing(const struct compare *c);
+void compare_figures_of(const struct compare *c, struct compare_figures *out);
+/* Rows of a side that take part, as they were read one after the other. */
+uint64_t compare_rows(const struct compare *c, size_t side);
+/* Make the call that blocks return. */
+void compare_interrupt(struct compare *c);
+
+#endif

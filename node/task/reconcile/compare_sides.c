@@ -1,0 +1,213 @@
+#include "node/task/reconcile/compare_sides.h"
+
+#include <stdlib.h>
+
+#include "cluster/core/definition.h"
+#include "connectors/mapping.h"
+#include "node/task/condition.h"
+#include "proto/level.h"
+
+/* Who asks, and about which table. */
+struct asker {
+	const struct task_spec *spec;
+	const struct task_ports *ports;
+	const Synod__Definition__Table *table;
+	uint32_t only_id;
+	connection_set without;
+};
+
+static void init_sides(struct compare_sides *s,
+		       const Synod__Definition__Table *t)
+{
+	*s = (struct compare_sides){0};
+	arena_init(&s->arena, 4096);
+	s->tables = mem_zero(t->n_sides + 1, sizeof *s->tables);
+	s->list = mem_zero(t->n_sides + 1, sizeof *s->list);
+}
+
+/* -- a target that cannot be read -------------------------------------------
+ * For healing it has no rows. So all of the source's differ, and are told
+ * again. */
+static int open_nothing(const struct connector_target *t,
+			const struct connector_table *table,
+			struct reader_handle **out, struct err *e)
+{
+	*out = NULL;
+	return 0;
+}
+
+static int read_nothing(struct reader_handle *h, size_t max,
+			const struct reader_sink *sink, struct err *e)
+{
+	return 0;
+}
+
+static int find_nothing(struct reader_handle *h, const struct bytes *keys,
+			size_t n, const struct reader_sink *sink, struct err *e)
+{
+	return 0;
+}
+
+static uint64_t count_nothing(struct reader_handle *h)
+{
+	return 0;
+}
+
+static const struct connector *as_empty(const struct connector *k,
+					struct arena *arena)
+{
+	struct connector *empty = arena_copy(arena, k, sizeof *k);
+
+	empty->read = (struct connector_read){.open = open_nothing,
+					      .next = read_nothing,
+					      .find = find_nothing,
+					      .estimate = count_nothing};
+	return empty;
+}
+
+/* One that makes its own tables may refuse to give a table back. */
+static bool can_be_read(const struct compare_side *s)
+{
+	const struct connector *k = s->connector;
+	struct reader_handle *h = NULL;
+	struct err e = {0};
+
+	if (!k->read.open || !k->traits.takes_what_comes)
+		return k->read.open;
+	const int rc = k->read.open(&s->target, s->table, &h, &e);
+
+	k->read.close(h);
+	return rc != ERR_REFUSED && rc != ERR_SCHEMA;
+}
+
+/* -- the sides ------------------------------------------------------------- */
+/* In all else it is like the first one. */
+static int add_side(struct compare_sides *s, const struct asker *a,
+		    const Synod__Definition__Side *side, struct err *e)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection(a->spec->catalog, side->connection_id);
+	const struct connector *connector =
+		c ? a->ports->connector(a->ports->ctx, c->type) : NULL;
+	struct connector_table *table = &s->tables[s->n];
+
+	if (!connector || (!connector->read.open && s->owns_first))
+		return err_set(
+			e, ERR_INVALID, "table %s: %s cannot be compared with",
+			a->table->name, c ? c->name : "a side that is gone");
+	*table = s->tables[0];
+	table->side = side;
+	table->table = mapping_table(a->table, side, &s->arena);
+	condition_open(table, a->spec->scripts);
+	s->list[s->n] =
+		(struct compare_side){connector, a->spec->target, table};
+	s->list[s->n].target.connection = c;
+	if (!s->owns_first && !can_be_read(&s->list[s->n])) {
+		s->list[s->n].connector = as_empty(connector, &s->arena);
+		s->unread |= catalog_bit(side->connection_id);
+	}
+	s->n++;
+	return 0;
+}
+
+/* A comparison that a person asks for is of all sides. */
+static bool is_heeded(const struct compare_sides *s, const struct asker *a,
+		      const Synod__Definition__Side *side)
+{
+	const struct catalog *c = a->spec->catalog;
+
+	if (a->without & catalog_bit(side->connection_id))
+		return false;
+	if (a->only_id)
+		return a->only_id == side->connection_id;
+	return s->owns_first ||
+	       definition_heeds(c, catalog_table(c, a->table->id)->sync->id,
+				s->tables[0].side->connection_id,
+				side->connection_id);
+}
+
+/* A broker or a folder, which has no rows to look at. */
+static bool has_only_events(const struct asker *a,
+			    const Synod__Definition__Side *side)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection(a->spec->catalog, side->connection_id);
+	const struct connector *k =
+		c ? a->ports->connector(a->ports->ctx, c->type) : NULL;
+
+	return k && k->traits.wants_events && !k->read.open;
+}
+
+static int add_others(struct compare_sides *s, const struct asker *a,
+		      struct err *e)
+{
+	const Synod__Definition__Table *t = a->table;
+	int rc = 0;
+
+	for (size_t i = 0; i < t->n_sides && rc == 0; i++)
+		if (t->sides[i] != s->tables[0].side &&
+		    t->sides[i]->is_target && is_heeded(s, a, t->sides[i]) &&
+		    !(s->owns_first && has_only_events(a, t->sides[i])))
+			rc = add_side(s, a, t->sides[i], e);
+	if (rc)
+		return rc;
+	if (s->n == 1)
+		return err_set(
+			e, ERR_INVALID, "table %s: no side to compare with%s",
+			t->name,
+			s->owns_first
+				? ", for brokers and files cannot be read back"
+				: "");
+	return alike_new(a->spec, s->list, s->n, &s->alike, e) ? ERR_INVALID
+							       : 0;
+}
+
+int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
+		       const struct task_ports *ports,
+		       const struct compare_first *of, struct err *e)
+{
+	const struct connector_table *first = of->table;
+	const struct asker a = {
+		spec, ports,
+		catalog_table(spec->catalog, first->table->id)->table,
+		of->only_id, of->without};
+
+	init_sides(s, a.table);
+	s->tables[0] = *first;
+	s->list[0] = (struct compare_side){spec->connector, spec->target,
+					   &s->tables[0]};
+	s->n = 1;
+	return add_others(s, &a, e);
+}
+
+int compare_sides_open_table(struct compare_sides *s,
+			     const struct task_spec *spec,
+			     const struct task_ports *ports,
+			     const struct catalog_table *t, struct err *e)
+{
+	const struct asker a = {spec, ports, t->table, 0, 0};
+	size_t i = 0;
+
+	init_sides(s, a.table);
+	s->owns_first = true;
+	s->tables[0].is_two_way = t->sync->is_two_way;
+	s->tables[0].may_odd = spec->level >= LEVEL_ODD;
+	while (i < a.table->n_sides && !a.table->sides[i]->is_source)
+		i++;
+	if (i == a.table->n_sides)
+		return err_set(e, ERR_INVALID, "table %s has no source",
+			       a.table->name);
+	int rc = add_side(s, &a, a.table->sides[i], e);
+	return rc ? rc : add_others(s, &a, e);
+}
+
+void compare_sides_close(struct compare_sides *s)
+{
+	alike_free(s->alike);
+	for (size_t i = s->owns_first ? 0 : 1; i < s->n; i++)
+		condition_close(&s->tables[i]);
+	free(s->tables);
+	free(s->list);
+	arena_free(&s->arena);
+	*s = (struct compare_sides){0};
+}

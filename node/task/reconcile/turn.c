@@ -1,0 +1,116 @@
+/* Where several sides have to heal one table: in which order they do, and what
+ * each of them may say. Who heals wins, so it is not left to chance. */
+#include "cluster/core/ledger/heal/elder.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "node/task/capture/inner.h"
+
+/* Has one of these connections yet to heal the table? */
+static bool any_owes(const struct capture *c, const Synod__Definition__Table *t,
+		     connection_set mask)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if ((mask & catalog_bit(t->sides[i]->connection_id)) &&
+		    task_owes(c->spec, c->ports, t->id, t->sides[i]))
+			return true;
+	return false;
+}
+
+/* What the state says of the order in which the sides of a table heal. */
+struct turns {
+	uint32_t table_id;
+	struct ledger_elder elder;
+	struct ledger_put_back put_back;
+	struct inventory *inventory;
+};
+
+static void read_turns(const struct kv *kv, void *arg)
+{
+	struct turns *x = arg;
+
+	x->elder = ledger_elder_of(kv, x->table_id);
+	x->put_back = ledger_put_back_of(kv, x->table_id);
+}
+
+static void read_inventory(const struct kv *kv, void *arg)
+{
+	struct turns *x = arg;
+
+	inventory_read(x->inventory, kv, x->put_back.inventory_id);
+}
+
+/* Of a table that is put back. Where several changed a row, the first one wins:
+ * the authority, then as they are declared. */
+static connection_set sides_before(const struct catalog_table *t, uint32_t id)
+{
+	const Synod__Definition__Sync *sync = t->sync;
+	uint32_t authority = sync->initial ? sync->initial->authority_id : 0;
+	connection_set mask = authority ? catalog_bit(authority) : 0;
+
+	if (id == authority)
+		return 0;
+	for (size_t i = 0;
+	     i < sync->n_connection_ids && sync->connection_ids[i] != id; i++)
+		mask |= catalog_bit(sync->connection_ids[i]);
+	return mask;
+}
+
+/* Of a table that is put back each side tells what it did since the inventory,
+ * and the last one all that is left: so they end equal whatever the inventory
+ * says. */
+bool capture_turn_take(const struct capture *c,
+		       const struct capture_healing *table, uint64_t index,
+		       struct capture_turn *out)
+{
+	const struct task_ports *p = c->ports;
+	const uint32_t id = capture_connection(c);
+	const struct catalog_table *t =
+		catalog_table(c->spec->catalog, table->table_id);
+	struct turns x = {.table_id = table->table_id,
+			  .inventory = &out->inventory};
+
+	inventory_clear(&out->inventory);
+	/* The state may not know yet. */
+	if (p->state && p->state(p->ctx, read_turns, &x) < index)
+		return false;
+	if (!capture_estate_turn(c, t, out))
+		return false;
+	if (out->is_of_estate)
+		return true;
+	connection_set before = x.put_back.owing
+					? sides_before(t, id)
+					: catalog_bit(x.elder.connection_id);
+	before &= t->sources & ~catalog_bit(id);
+	if (any_owes(c, t->table, before))
+		return false;
+	out->is_behind = before != 0;
+	out->is_first = !x.put_back.owing && x.elder.connection_id == id &&
+			!x.elder.has_healed;
+	if (p->state && (x.put_back.owing & catalog_bit(id)) &&
+	    !table->is_restore &&
+	    any_owes(c, t->table, ~(before | catalog_bit(id)))) {
+		p->state(p->ctx, read_inventory, &x);
+		inventory_sort(&out->inventory);
+	}
+	return true;
+}
+
+enum capture_missing capture_turn_missing(const struct capture *c,
+					  const struct capture_turn *turn,
+					  const Synod__Definition__Table *t,
+					  int64_t waited_ms)
+{
+	const uint32_t id = capture_connection(c);
+
+	if (turn->is_first || inventory_count(&turn->inventory))
+		return MISSING_DELETED;
+	if (any_owes(c, t, ~catalog_bit(id)))
+		return MISSING_UNSAID;
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const struct connector *k = task_connector(
+			c->spec, c->ports, t->sides[i]->connection_id);
+		if (k && t->sides[i]->connection_id != id &&
+		    waited_ms < k->capture.gap_unnoticed_ms)
+			return MISSING_EARLY;
+	}
+	return MISSING_DELETED;
+}
