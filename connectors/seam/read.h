@@ -19,6 +19,21 @@ struct reader_sink {
 	void (*row)(void *ctx, const struct reader_row *row);
 };
 
+/* The first max_rows rows whose key follows `after` in the table's own order.
+ */
+struct reader_range {
+	struct bytes after; /* a key of this table; empty: from the start */
+	size_t max_rows;
+	uint64_t seed; /* of the hash */
+};
+/* Equal for two tables of one kind of connector only if they have the same rows
+ * in the range. Equal rows may have different sums. */
+struct reader_checksum {
+	uint64_t n_rows;   /* fewer than max_rows: the table ends there */
+	uint64_t sum;      /* of a 64-bit hash of each row, key included */
+	struct bytes last; /* key of the last row, lent until the next call */
+};
+
 struct connector_read {
 	/* A session of its own that reads a table, in the order of its key. */
 	int (*open)(const struct connector_target *t,
@@ -36,6 +51,17 @@ struct connector_read {
 	/* These rows; those that are not there are passed over. */
 	int (*find)(struct reader_handle *h, const struct bytes *keys, size_t n,
 		    const struct reader_sink *sink, struct err *e);
+	/* `next` continues after this key, which the table had at some time;
+	 * empty: at the first row. With it, `find` is cheap and sees what is
+	 * committed before each call. NULL: a comparison scans the whole table
+	 * and cannot be resumed. Never called for a table without a key. */
+	void (*seek)(struct reader_handle *h, struct bytes after);
+	/* Optional, with seek. In two calls, so that all sides work at the same
+	 * time; after a successful start only finish or close may follow. */
+	int (*checksum_start)(struct reader_handle *h,
+			      const struct reader_range *range, struct err *e);
+	int (*checksum_finish)(struct reader_handle *h,
+			       struct reader_checksum *out, struct err *e);
 	/* Rows of the table, an estimate. */
 	uint64_t (*estimate)(struct reader_handle *h);
 	void (*interrupt)(struct reader_handle *h);

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "base/endian.h"
+#include "cluster/core/catalog.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "connectors/odd.h"
 #include "node/task/reconcile/compare_keyless.h"
@@ -68,6 +70,7 @@ struct compare {
 	uint64_t watermark;
 	int64_t watermark_us;
 	struct bytes *given;
+	struct compare_difference *differences;
 	int error; /* of a sink */
 	struct err err;
 };
@@ -146,6 +149,7 @@ void compare_free(struct compare *c)
 	free(c->cells);
 	free(c->found);
 	free(c->given);
+	free(c->differences);
 	pthread_mutex_destroy(&c->lock);
 	free(c);
 }
@@ -365,6 +369,8 @@ static void grow_candidates(struct compare *c)
 	c->cells = mem_grow(c->cells, c->cap * n_sides * sizeof *c->cells);
 	c->found = mem_grow(c->found, c->cap * n_sides * sizeof *c->found);
 	c->given = mem_grow(c->given, c->cap * sizeof *c->given);
+	c->differences =
+		mem_grow(c->differences, c->cap * sizeof *c->differences);
 }
 
 /* Of one key: the last attempt of a side counts, which began at 0 anew for each
@@ -645,6 +651,37 @@ static bool is_missing(const struct compare *c, size_t i)
 		compare_is_stray(first, &c->spec.sides[1]));
 }
 
+static struct compare_difference describe(const struct compare *c, size_t i)
+{
+	const struct compare_cell *cells = cells_of(c, i);
+	struct compare_difference d = {.key = candidate_key(c, &c->list[i])};
+
+	for (size_t k = 0; k < c->spec.n_sides; k++) {
+		const connection_set bit = catalog_bit(
+			c->spec.sides[k].table->side->connection_id);
+		uint8_t version[9] = {cells[k].is_there};
+
+		put_u64(version + 1, cells[k].digest);
+		d.digest = digest64_seed(version, sizeof version, d.digest);
+		if (cells[k].is_there)
+			d.present |= bit;
+		if (cells[k].is_there != cells[0].is_there ||
+		    cells[k].digest != cells[0].digest)
+			d.differing |= bit;
+	}
+	return d;
+}
+
+const struct compare_difference *compare_differences(const struct compare *c)
+{
+	return c->differences;
+}
+
+/* A scan through the spool can only be resumed at its start. */
+void compare_cursor(const struct compare *c, struct value_buf *out)
+{
+}
+
 static size_t take_some(struct compare *c, size_t bytes_max)
 {
 	size_t n = 0, bytes = 0;
@@ -655,6 +692,7 @@ static size_t take_some(struct compare *c, size_t bytes_max)
 		if (c->spec.is_parted &&
 		    is_missing(c, c->next) != c->gives_missing)
 			continue;
+		c->differences[n] = describe(c, c->next);
 		n += give_key(c, 0, k, n);
 		bytes += k->key_len;
 	}
@@ -681,6 +719,18 @@ bool compare_were_missing(const struct compare *c)
 	return c->gives_missing;
 }
 
+static int step_paced(struct compare *c, int64_t *wait_us, struct err *e)
+{
+	const int64_t start_us = c->spec.now_us(c->spec.ctx);
+	const int64_t share = c->spec.share_percent;
+	const int rc = step_scan(c, e);
+
+	if (share > 0 && share < 100)
+		*wait_us = (c->spec.now_us(c->spec.ctx) - start_us) *
+			   (100 - share) / share;
+	return rc;
+}
+
 int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 {
 	*wait_us = 0;
@@ -688,7 +738,7 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 	case SETTLE:
 		return step_settle(c, wait_us);
 	case SCAN:
-		return step_scan(c, e);
+		return step_paced(c, wait_us, e);
 	case JOIN:
 		return step_join(c, e);
 	case AGAIN:

@@ -81,6 +81,20 @@ struct compare_spec {
 	/* Not NULL: keys (ledger_inventory_number) of rows that count even
 	 * where they are equal. */
 	const struct inventory *contested;
+	/* From compare_cursor: resume there. Empty, or not valid for these
+	 * sides: start at the first row. Only borrowed by compare_new. */
+	struct bytes cursor;
+	/* The share of time during which a query may be running; the pauses
+	 * come back as *wait_us. 0: no pauses. */
+	uint32_t share_percent;
+};
+
+/* A row that differs. The sets hold the catalog_bit of connections. */
+struct compare_difference {
+	struct bytes key;
+	connection_set present;   /* sides that have the row */
+	connection_set differing; /* sides that are unlike the first */
+	uint64_t digest;          /* changes when any side's version does */
 };
 
 struct compare_figures {
@@ -103,6 +117,11 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e);
  * of them. 0: none now; step. */
 size_t compare_take(struct compare *c, const struct bytes **keys,
 		    size_t bytes_max);
+/* One for each key of the last compare_take, lent as long as those. */
+const struct compare_difference *compare_differences(const struct compare *c);
+/* Appends a small opaque position, with the row counts so far. Every difference
+ * before it has been taken; some after it may be given again on resumption. */
+void compare_cursor(const struct compare *c, struct value_buf *out);
 /* With is_parted: the first side lacks those that were taken last. */
 bool compare_were_missing(const struct compare *c);
 void compare_figures_of(const struct compare *c, struct compare_figures *out);
