@@ -6,26 +6,8 @@
 
 #include "node/admin/admin.h"
 
-enum {
-	/* A side that fails is tried again, so often in a row. */
-	TRIES = 3,
-	AGAIN_US = 1000 * 1000,
-	/* At the end of the process, for all of them. */
-	STOP_US = 50 * 1000,
-	STOP_LOOKS = 40,
-	/* Tables at a time: one with a difference mostly waits whether that
-	 * stands still. */
-	TABLES = 8
-};
-
-/* A table that is being compared. */
-struct compared {
-	struct differ *differ; /* NULL: free */
-	const char *name;
-	Synod__Admin__CompareTable *out;
-	int64_t due_us;
-	unsigned n_failed;
-};
+/* At the end of the process, for all of them. */
+enum { STOP_US = 50 * 1000, STOP_LOOKS = 40 };
 
 struct comparison {
 	struct comparison *next;
@@ -33,25 +15,11 @@ struct comparison {
 	uint64_t id;
 	int64_t asked_us; /* somebody wanted to know */
 	struct view *view;
-	uint32_t sync_id, table_id; /* table 0: all */
-	struct task_spec spec;
-	struct task_ports ports;
 	_Atomic uint64_t arrived; /* what the loop knows of it */
+	struct differ differ;
 	struct thread thread;
-
-	/* The thread's until it is over. */
-	struct differ_report report;
-	Synod__Admin__CompareTable **tables;
-	size_t n_tables;
 	struct err e;
-	uint32_t connection_id;
-
-	pthread_mutex_t lock;
-	pthread_cond_t wake;
-	bool is_stopping, is_over;
-	struct differ *differ; /* to be interrupted */
-	const char *table;
-	uint64_t n_read, n_estimate;
+	_Atomic bool is_stopping, is_over;
 };
 
 /* -- ports, on its thread -------------------------------------------------- */
@@ -79,147 +47,26 @@ static const struct connector *comparison_connector(void *ctx, const char *type)
 	return connectors_find(type);
 }
 
-/* -- its thread ------------------------------------------------------------ */
-static bool wait_unless_stopped(struct comparison *c, int64_t wait_us)
-{
-	struct timespec until;
-	int rc = 0;
-
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	int64_t ns = until.tv_nsec + wait_us % 1000000 * 1000;
-	until.tv_sec += (time_t)(wait_us / 1000000 + ns / 1000000000);
-	until.tv_nsec = ns % 1000000000;
-	pthread_mutex_lock(&c->lock);
-	while (wait_us > 0 && !c->is_stopping && !rc)
-		rc = pthread_cond_timedwait(&c->wake, &c->lock, &until);
-	bool is_stopping = c->is_stopping;
-	pthread_mutex_unlock(&c->lock);
-	return !is_stopping;
-}
-
-static void show_progress_of(struct comparison *c, struct differ *d,
-			     const char *table)
-{
-	uint64_t n_read = 0, n_estimate = 0;
-
-	if (d)
-		differ_progress(d, &n_read, &n_estimate);
-	pthread_mutex_lock(&c->lock);
-	c->differ = d;
-	c->table = table;
-	c->n_read = n_read;
-	c->n_estimate = n_estimate;
-	pthread_mutex_unlock(&c->lock);
-}
-
-/* Of that table alone: the next ones may well be compared. */
-static bool is_error_of_table(int code)
-{
-	return code == ERR_SCHEMA || code == ERR_INVALID ||
-	       code == ERR_NOTFOUND || code == ERR_DATA || code == ERR_LIMIT;
-}
-
-/* The next one that can be; 0: it was the last. */
-static int begin_next_table(struct comparison *c, size_t *at,
-			    struct compared *t)
-{
-	struct arena *arena = &c->report.arena;
-	const struct catalog_table *table;
-
-	while ((table = catalog_at(c->view->catalog, (*at)++))) {
-		const struct differ_spec spec = {.spec = &c->spec,
-						 .ports = &c->ports,
-						 .table = table,
-						 .report = &c->report};
-		if (!table->is_current || table->sync->id != c->sync_id ||
-		    (c->table_id && table->table->id != c->table_id))
-			continue;
-		*t = (struct compared){.name = table->table->name};
-		t->out = arena_alloc(arena, sizeof *t->out);
-		synod__admin__compare_table__init(t->out);
-		t->out->name = arena_strdup(arena, t->name);
-		c->tables[c->n_tables++] = t->out;
-		int rc = differ_new(&spec, &t->differ, &c->e);
-		if (rc == 0)
-			return 1;
-		if (!is_error_of_table(rc))
-			return rc;
-		t->out->problem = arena_strdup(arena, c->e.text);
-	}
-	--*at;
-	return 0;
-}
-
-/* 0: the table is done with, or was told to have a problem. */
-static int step_table(struct comparison *c, struct compared *t)
-{
-	int64_t wait_us = 0;
-
-	show_progress_of(c, t->differ, t->name);
-	int rc = differ_step(t->differ, &wait_us, &c->e);
-	t->n_failed = rc < 0 ? t->n_failed + 1 : 0;
-	t->due_us = port_now_us(c) + (rc < 0 ? AGAIN_US : wait_us);
-	show_progress_of(c, t->differ, t->name);
-	if (rc > 0 || (rc < 0 && !is_error_of_table(rc) && t->n_failed < TRIES))
-		return 1;
-	if (rc == 0)
-		differ_result(t->differ, t->out);
-	else
-		c->connection_id = differ_failed(t->differ);
-	if (is_error_of_table(rc))
-		t->out->problem = arena_strdup(&c->report.arena, c->e.text);
-	show_progress_of(c, NULL, t->name);
-	differ_free(t->differ);
-	t->differ = NULL;
-	return is_error_of_table(rc) ? 0 : rc;
-}
-
-static struct compared *next_due(struct compared *list)
-{
-	struct compared *next = NULL;
-
-	for (size_t i = 0; i < TABLES; i++)
-		if (list[i].differ && (!next || list[i].due_us < next->due_us))
-			next = &list[i];
-	return next;
-}
-
-static int compare_all_tables(struct comparison *c, struct compared *list)
-{
-	size_t at = 0;
-	int rc = 1;
-
-	for (;;) {
-		for (size_t i = 0; i < TABLES && rc > 0; i++)
-			if (!list[i].differ)
-				rc = begin_next_table(c, &at, &list[i]);
-		struct compared *t = next_due(list);
-		if (rc < 0 || !t)
-			return rc < 0 ? rc : 0;
-		if (!wait_unless_stopped(c, t->due_us - port_now_us(c)))
-			return err_set(&c->e, ERR_CLOSED, "it was ended");
-		rc = step_table(c, t);
-		if (rc < 0)
-			return rc;
-		rc = 1;
-	}
-}
-
 static void *comparison_main(void *ctx)
 {
 	struct comparison *c = ctx;
-	struct compared list[TABLES] = {0};
+	int rc = 1;
 
 	thread_be_patient();
-	int rc = compare_all_tables(c, list);
-	show_progress_of(c, NULL, c->table);
-	for (size_t i = 0; i < TABLES; i++)
-		differ_free(list[i].differ);
-	if (rc == 0)
+	while (rc > 0 && !c->is_stopping) {
+		int64_t wait_us = 0;
+
+		rc = differ_step(&c->differ, &wait_us, &c->e);
+		wait_us = wait_us < STOP_US ? wait_us : STOP_US;
+		if (wait_us > 0)
+			nanosleep(&(struct timespec){.tv_nsec = wait_us * 1000},
+				  NULL);
+	}
+	if (rc > 0)
+		(void)err_set(&c->e, ERR_CLOSED, "it was ended");
+	else if (rc == 0)
 		c->e = (struct err){0};
-	pthread_mutex_lock(&c->lock);
 	c->is_over = true;
-	pthread_mutex_unlock(&c->lock);
 	return NULL;
 }
 
@@ -227,42 +74,22 @@ static void *comparison_main(void *ctx)
 static void free_one(struct comparison *c)
 {
 	thread_join(&c->thread);
-	pthread_cond_destroy(&c->wake);
-	pthread_mutex_destroy(&c->lock);
-	arena_free(&c->report.arena);
-	free(c->report.rows);
-	free(c->tables);
+	differ_clear(&c->differ);
 	view_unref(c->view);
 	free(c);
-}
-
-static void init_lock(struct comparison *c)
-{
-	pthread_condattr_t attr;
-
-	CHECK(pthread_mutex_init(&c->lock, NULL) == 0);
-	CHECK(pthread_condattr_init(&attr) == 0);
-	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
-	CHECK(pthread_cond_init(&c->wake, &attr) == 0);
-	pthread_condattr_destroy(&attr);
 }
 
 static struct comparison *new_one(struct admin *admin,
 				  const struct comparison_wish *wish)
 {
 	struct comparison *c = mem_zero(1, sizeof *c);
+	struct differ *d = &c->differ;
 
 	c->admin = admin;
 	c->id = ++admin->comparisons.last_id;
 	c->asked_us = ground_now_us(admin->ground);
 	c->view = decided_view(&admin->ground->machine.decided);
-	c->sync_id = wish->sync->id;
-	c->table_id = wish->table ? wish->table->id : 0;
-	c->tables = mem_zero(wish->sync->n_tables + 1, sizeof *c->tables);
-	c->report.max = wish->n_rows;
-	c->report.rows = mem_zero(wish->n_rows + 1, sizeof c->report.rows[0]);
-	arena_init(&c->report.arena, 65536);
-	c->spec = (struct task_spec){
+	d->spec = (struct task_spec){
 		.catalog = c->view->catalog,
 		.target = {.cluster = admin->run->runner.cluster,
 			   .secrets = &admin->run->runner.secrets_port,
@@ -272,12 +99,16 @@ static struct comparison *new_one(struct admin *admin,
 		.level = admin->ground->members.level,
 		.scripts = &admin->ground->stats.scripts,
 	};
-	c->ports = (struct task_ports){.ctx = c,
+	d->ports = (struct task_ports){.ctx = c,
 				       .decided = port_decided,
 				       .arrived = port_arrived,
 				       .now_us = port_now_us,
 				       .connector = comparison_connector};
-	init_lock(c);
+	d->sync_id = wish->sync->id;
+	d->table_id = wish->table ? wish->table->id : 0;
+	d->keys = wish->keys;
+	d->n_keys = wish->n_keys;
+	differ_init(d, wish->keys ? wish->n_keys : wish->n_rows);
 	return c;
 }
 
@@ -314,21 +145,20 @@ bool comparison_look(struct admin *admin, uint64_t id,
 	if (!c)
 		return false;
 	c->asked_us = ground_now_us(admin->ground);
-	pthread_mutex_lock(&c->lock);
+	struct differ *d = &c->differ;
 	*out = (struct comparison_state){.is_done = c->is_over,
-					 .sync_id = c->sync_id,
-					 .table = c->table ? c->table : "",
-					 .n_read = c->n_read,
-					 .n_estimate = c->n_estimate};
-	pthread_mutex_unlock(&c->lock);
+					 .sync_id = d->sync_id,
+					 .table = d->table,
+					 .n_read = d->n_read,
+					 .n_estimate = d->n_estimate};
 	if (!out->is_done)
 		return true;
 	out->e = c->e;
-	out->connection_id = c->connection_id;
-	out->tables = c->tables;
-	out->n_tables = c->n_tables;
-	out->is_of_all_tables = c->table_id == 0;
-	out->report = &c->report;
+	out->connection_id = d->failed_id;
+	out->tables = d->results;
+	out->n_tables = d->n_results;
+	out->is_of_all_tables = d->table_id == 0;
+	out->report = &d->report;
 	return true;
 }
 
@@ -373,14 +203,9 @@ static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 /* True: it is over. A call that is just being made is told again. */
 static bool stop_comparison(struct comparison *c)
 {
-	pthread_mutex_lock(&c->lock);
-	bool is_over = c->is_over;
 	c->is_stopping = true;
-	if (c->differ)
-		differ_interrupt(c->differ);
-	pthread_cond_signal(&c->wake);
-	pthread_mutex_unlock(&c->lock);
-	return is_over;
+	differ_interrupt(&c->differ);
+	return c->is_over;
 }
 
 void comparisons_turn(struct admin *admin, int64_t now_us)
@@ -390,7 +215,7 @@ void comparisons_turn(struct admin *admin, int64_t now_us)
 	while (*at) {
 		struct comparison *c = *at;
 
-		atomic_store(&c->arrived, arrived_of(admin, c->sync_id));
+		atomic_store(&c->arrived, arrived_of(admin, c->differ.sync_id));
 		bool is_wanted =
 			c->asked_us >
 			now_us - (int64_t)1000 * LIMIT_COMPARE_QUIET_MS;

@@ -17,7 +17,11 @@ struct comparisons {
 struct comparison_wish {
 	const Synod__Definition__Sync *sync;
 	const Synod__Definition__Table *table; /* NULL: all of them */
-	size_t n_rows;                         /* to tell */
+	size_t n_rows;                         /* to show */
+	/* Not NULL: nothing is scanned; these rows of `table` are read again
+	 * and reported in this order, if they still differ. Copied. */
+	const struct bytes *keys;
+	size_t n_keys;
 };
 /* ERR_BUSY: LIMIT_COMPARING of them are under way. */
 int comparison_begin(struct admin *admin, const struct comparison_wish *wish,

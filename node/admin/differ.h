@@ -1,56 +1,78 @@
-/* Differ: one table of a sync, compared for people: how many rows each side
- * has, and which of them differ in what. Which rows that may be is found as
- * behind a gap (node/task/reconcile/compare.h); here they are read once more,
- * field by field.
+/* Differ: compares the tables of a sync for a person who waits for the result:
+ * how many rows each side has, and which rows differ in which fields.
  *
- * A step function on one thread, which it may block in its connections;
- * differ_interrupt is any thread's. */
+ * differ_step is a step function for a worker (node/task/reconcile/worker.h).
+ * differ_interrupt and the atomic members may be used from any thread. */
 #ifndef NODE_ADMIN_DIFFER_H
 #define NODE_ADMIN_DIFFER_H
 
-#include "node/task/task.h"
-#include "proto/admin.pb-c.h"
+#include <stdatomic.h>
 
-/* Longer than a capture needs to read what was committed, on a busy day, too:
- * until then nobody knows that it is under way. */
-enum { DIFFER_STILL_US = 5 * 1000 * 1000 };
+#include "node/task/reconcile/describe.h"
 
-/* The rows that are told, of all tables of a comparison. */
+enum {
+	/* Longer than a busy capture needs to read what was committed: until
+	 * then nobody knows that a change is in flight. */
+	DIFFER_STILL_US = 5 * 1000 * 1000,
+	/* Tables at a time: one with a difference mostly waits. */
+	DIFFER_TABLES = 8
+};
+
+/* The rows that are shown, of all tables. */
 struct differ_row {
 	uint32_t table_id;
-	struct bytes key;
+	struct bytes key; /* that its dead letters have */
 	Synod__Admin__CompareRow *row;
 };
 struct differ_report {
-	struct arena arena; /* of all that is in it */
+	struct arena arena; /* of all results */
 	struct differ_row *rows;
-	size_t n, max; /* room for max of them */
+	size_t n, max; /* differences beyond max are only counted */
 };
 
-struct differ_spec {
-	/* As of a task; connector and connection are found here. */
-	const struct task_spec *spec;
-	/* connector, decided, arrived and now_us. */
-	const struct task_ports *ports;
-	const struct catalog_table *table;
-	struct differ_report *report;
+/* A table that is being compared. */
+struct differ_table {
+	struct differ *differ; /* NULL: the slot is free */
+	struct describe describe;
+	struct compare *compare;
+	Synod__Admin__CompareTable *out;
+	const struct bytes *keys; /* found, and not described yet */
+	size_t n_keys;
+	uint64_t n_equal; /* found, but equal when they were described */
+	int64_t due_us;
+	unsigned n_failures;
 };
 
-struct differ;
+struct differ {
+	/* Set before differ_init. Ports: connector, decided, arrived, now_us.
+	 */
+	struct task_spec spec;
+	struct task_ports ports;
+	uint32_t sync_id, table_id; /* table 0: all */
+	/* Not NULL: nothing is scanned, only these rows of it are described. */
+	const struct bytes *keys;
+	size_t n_keys;
 
-/* Borrows what the spec points to. ERR_INVALID: it cannot be compared. */
-int differ_new(const struct differ_spec *spec, struct differ **out,
-	       struct err *e);
-void differ_free(struct differ *d); /* NULL is allowed */
-/* 1: go on, after *wait_us; 0: that was all of it. An error names the
- * connection; it may be called again, and goes on where it was. */
-int differ_step(struct differ *d, int64_t *wait_us, struct err *e);
-void differ_interrupt(struct differ *d);
-/* Id of the connection that the last error is about. */
-uint32_t differ_failed(const struct differ *d);
-/* How far it is, or what came of it, in the report's arena. */
-void differ_progress(const struct differ *d, uint64_t *n_read,
-		     uint64_t *n_estimate);
-void differ_result(struct differ *d, Synod__Admin__CompareTable *out);
+	/* Progress, of the table that was read last. */
+	const char *_Atomic table;
+	_Atomic uint64_t n_read, n_estimate;
+
+	struct differ_report report;
+	Synod__Admin__CompareTable **results;
+	size_t n_results;
+	uint32_t failed_id; /* the connection that an error is about, or 0 */
+
+	size_t next;          /* place in the catalog */
+	pthread_mutex_t lock; /* of each table's `compare` */
+	struct differ_table tables[DIFFER_TABLES];
+};
+
+/* Copies the keys. */
+void differ_init(struct differ *d, size_t rows_max);
+void differ_clear(struct differ *d);
+/* 1: call again after *wait_us; 0: finished. A table that cannot be compared is
+ * no error: its result has a problem. */
+int differ_step(void *differ, int64_t *wait_us, struct err *e);
+void differ_interrupt(void *differ);
 
 #endif

@@ -68,6 +68,7 @@ synod_room(synod_task
     reconcile/compare_part.c
     reconcile/compare_row.c
     reconcile/compare_sides.c
+    reconcile/describe.c
     reconcile/estate.c
     reconcile/family.c
     reconcile/heal.c

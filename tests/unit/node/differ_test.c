@@ -17,11 +17,9 @@ struct rig {
 	struct declare declare;
 	struct catalog *catalog;
 	struct connector_secrets secrets; /* carries the sides */
-	struct task_spec spec;
-	struct task_ports ports;
 	struct sides sides;
-	struct differ_report report;
-	struct differ *differ;
+	struct differ differ;
+	size_t rows_max;
 	Synod__Admin__CompareTable result;
 	int64_t now_us;
 	uint64_t arrived;
@@ -57,18 +55,17 @@ static int setup(void **state)
 	r->catalog = catalog_of(&r->declare.d);
 	r->secrets.ctx = &r->sides;
 	sides_init(&r->sides);
-	r->spec = (struct task_spec){.catalog = r->catalog,
-				     .target = {.secrets = &r->secrets},
-				     .scratch = "/tmp"};
-	r->ports = (struct task_ports){.ctx = r,
-				       .decided = decided,
-				       .arrived = arrived,
-				       .now_us = now_us,
-				       .connector = find_connector};
+	r->differ.spec = (struct task_spec){.catalog = r->catalog,
+					    .target = {.secrets = &r->secrets},
+					    .scratch = "/tmp"};
+	r->differ.ports = (struct task_ports){.ctx = r,
+					      .decided = decided,
+					      .arrived = arrived,
+					      .now_us = now_us,
+					      .connector = find_connector};
 	r->arrived = 7;
-	r->report.max = ROWS_MAX;
-	r->report.rows = mem_zero(ROWS_MAX, sizeof r->report.rows[0]);
-	arena_init(&r->report.arena, 4096);
+	r->rows_max = ROWS_MAX;
+	r->differ.sync_id = r->differ.table_id = 1;
 	*state = r;
 	return 0;
 }
@@ -77,10 +74,8 @@ static int teardown(void **state)
 {
 	struct rig *r = *state;
 
-	differ_free(r->differ);
+	differ_clear(&r->differ);
 	assert_int_equal(r->sides.n_open_readers, 0);
-	arena_free(&r->report.arena);
-	free(r->report.rows);
 	catalog_free(r->catalog);
 	declare_free(&r->declare);
 	sides_clear(&r->sides);
@@ -91,31 +86,24 @@ static int teardown(void **state)
 /* To the end, or to an error. */
 static int run(struct rig *r, struct err *e)
 {
-	const struct differ_spec spec = {
-		.spec = &r->spec,
-		.ports = &r->ports,
-		.table = catalog_table(r->catalog, 1),
-		.report = &r->report,
-	};
 	int64_t wait_us = 0;
 	int rc;
 
-	assert_int_equal(differ_new(&spec, &r->differ, e), 0);
-	while ((rc = differ_step(r->differ, &wait_us, e)) > 0) {
+	differ_init(&r->differ, r->rows_max);
+	while ((rc = differ_step(&r->differ, &wait_us, e)) > 0) {
 		r->now_us += wait_us;
 		if (wait_us && r->each_wait)
 			r->each_wait(r);
 	}
-	synod__admin__compare_table__init(&r->result);
-	differ_result(r->differ, &r->result);
+	r->result = *r->differ.results[0];
 	return rc;
 }
 
 static const Synod__Admin__CompareRow *row_of(struct rig *r, const char *key)
 {
-	for (size_t i = 0; i < r->report.n; i++)
-		if (strcmp(r->report.rows[i].row->key, key) == 0)
-			return r->report.rows[i].row;
+	for (size_t i = 0; i < r->differ.report.n; i++)
+		if (strcmp(r->differ.report.rows[i].row->key, key) == 0)
+			return r->differ.report.rows[i].row;
 	fail_msg("nothing is told of %s", key);
 	return NULL;
 }
@@ -134,7 +122,7 @@ static void test_each_row_says_who_lacks_it_or_what_differs(void **state)
 
 	assert_int_equal(run(r, &e), 0);
 	assert_int_equal(r->result.n_differing, 3);
-	assert_int_equal(r->report.n, 3);
+	assert_int_equal(r->differ.report.n, 3);
 	const Synod__Admin__CompareRow *row = row_of(r, "id=7");
 	assert_int_equal(row->n_lacking, 0);
 	assert_int_equal(row->n_fields, 1);
@@ -157,7 +145,7 @@ static void test_equal_sides_have_the_same_rows(void **state)
 	make_equal(r);
 	assert_int_equal(run(r, &e), 0);
 	assert_int_equal(r->result.n_differing, 0);
-	assert_int_equal(r->report.n, 0);
+	assert_int_equal(r->differ.report.n, 0);
 	assert_int_equal(r->result.n_sides, 2);
 	for (size_t i = 0; i < 2; i++)
 		assert_int_equal(r->result.sides[i]->n_rows, SIDES_ROWS - 1);
@@ -168,10 +156,41 @@ static void test_rows_beyond_the_limit_are_counted(void **state)
 	struct rig *r = *state;
 	struct err e;
 
-	r->report.max = 1;
+	r->rows_max = 1;
 	assert_int_equal(run(r, &e), 0);
-	assert_int_equal(r->report.n, 1);
+	assert_int_equal(r->differ.report.n, 1);
 	assert_int_equal(r->result.n_differing, 3);
+}
+
+static void test_given_keys_are_described_without_a_scan(void **state)
+{
+	struct rig *r = *state;
+	struct arena arena;
+	struct bytes keys[3];
+	struct err e;
+
+	arena_init(&arena, 1024);
+	for (int i = 0; i < 3; i++) {
+		struct value_buf buf = {0};
+
+		change_key(
+			&buf,
+			&(struct value){VALUE_SET, VALUE_INT64, .i64 = 8 - i},
+			1);
+		keys[i] = value_buf_end(&buf, &arena);
+		value_buf_free(&buf);
+	}
+	r->differ.keys = keys;
+	r->differ.n_keys = 3;
+
+	assert_int_equal(run(r, &e), 0);
+
+	arena_free(&arena);
+	assert_int_equal(r->differ.n_read, 0);
+	assert_int_equal(r->differ.report.n, 2);
+	assert_string_equal(r->differ.report.rows[0].row->key, "id=8");
+	const Synod__Admin__CompareField *f = row_of(r, "id=7")->fields[0];
+	assert_string_equal(f->values[1], "rome: 1007");
 }
 
 static void arrive_late(struct rig *r)
@@ -192,7 +211,7 @@ static void test_what_arrives_late_is_no_difference(void **state)
 	assert_int_equal(run(r, &e), 0);
 	assert_int_equal(r->result.n_differing, 0);
 	assert_int_equal(r->result.n_moving, 0);
-	assert_int_equal(r->report.n, 0);
+	assert_int_equal(r->differ.report.n, 0);
 }
 
 static void test_a_side_that_is_away_is_named(void **state)
@@ -203,7 +222,7 @@ static void test_a_side_that_is_away_is_named(void **state)
 	r->sides.is_away = true;
 	assert_int_equal(run(r, &e), ERR_NETWORK);
 	assert_string_equal(e.text, "rome: rome is not reached");
-	assert_int_equal(differ_failed(r->differ), 2);
+	assert_int_equal(r->differ.failed_id, 2);
 }
 
 static bool is_unreadable(const Synod__Definition__Connection *c,
@@ -224,16 +243,13 @@ static const struct connector *find_unreadable(void *ctx, const char *type)
 static void test_a_side_that_is_only_written_is_not_compared(void **state)
 {
 	struct rig *r = *state;
-	const struct differ_spec spec = {.spec = &r->spec,
-					 .ports = &r->ports,
-					 .table = catalog_table(r->catalog, 1),
-					 .report = &r->report};
 	struct err e = {0};
 
-	r->ports.connector = find_unreadable;
+	r->differ.ports.connector = find_unreadable;
 
-	assert_int_equal(differ_new(&spec, &r->differ, &e), ERR_INVALID);
-	assert_non_null(strstr(e.text, "rome: a table that cannot be read"));
+	assert_int_equal(run(r, &e), 0);
+	assert_non_null(
+		strstr(r->result.problem, "rome: a table that cannot be read"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -244,6 +260,7 @@ int main(void)
 		TEST(test_each_row_says_who_lacks_it_or_what_differs),
 		TEST(test_equal_sides_have_the_same_rows),
 		TEST(test_rows_beyond_the_limit_are_counted),
+		TEST(test_given_keys_are_described_without_a_scan),
 		TEST(test_what_arrives_late_is_no_difference),
 		TEST(test_a_side_that_is_away_is_named),
 		TEST(test_a_side_that_is_only_written_is_not_compared),
