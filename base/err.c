@@ -119,6 +119,13 @@ int err_about_away(struct err *e, int code, const char *table)
 	return err_about(e, code, table, NULL);
 }
 
+int err_about_gone(struct err *e, int code)
+{
+	if (e)
+		e->about.is_gone = true;
+	return code;
+}
+
 int err_about_news(struct err *e, int code, const char *table,
 		   const char *column)
 {

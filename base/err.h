@@ -90,6 +90,8 @@ struct err_subject {
 	bool is_away;
 	/* The table has a column that nobody knew; else it is as it was. */
 	bool is_news;
+	/* The column no longer exists. */
+	bool is_gone;
 	/* The source was told to forget changes after the position at hand. */
 	bool is_ahead;
 };
@@ -128,7 +130,10 @@ int err_about_away(struct err *e, int code, const char *table);
 int err_about_news(struct err *e, int code, const char *table,
 		   const char *column);
 
-/* Likewise the row. */
+/* Sets about.is_gone; returns code. */
+int err_about_gone(struct err *e, int code);
+
+/* Says which row e is about. */
 int err_about_row(struct err *e, int code, const char *key);
 
 /* The same error for another one to read. Returns its code. */

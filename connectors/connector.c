@@ -217,8 +217,9 @@ int connector_table_gone(const struct connector_table *t, struct err *e)
 
 int connector_column_gone(const char *path, const char *column, struct err *e)
 {
-	return err_set_about(e, ERR_SCHEMA, path, column,
-			     "table %s: column %s is gone", path, column);
+	err_set_about(e, ERR_SCHEMA, path, column,
+		      "table %s: column %s is gone", path, column);
+	return err_about_gone(e, ERR_SCHEMA);
 }
 
 int connector_table_takes(const struct connector_table *t,

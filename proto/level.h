@@ -105,6 +105,8 @@ enum {
 	LEVEL_CEILING = 4,
 	/* A folder's position of version 2; `dialect`, `parquet_types`. */
 	LEVEL_FILES = 4,
+	/* Pauses and tables that are left out have their cause as a code. */
+	LEVEL_CAUSES = 4,
 	/* Under `schema: evolve` a definition records the sources' types. */
 	LEVEL_RECORDED_TYPES = 4,
 	/* Sides that hold a part, more than 63 connections, and what a decision

@@ -80,6 +80,7 @@ struct tasks_pause {
 	int32_t code;
 	uint32_t connection_id;
 	char column[ERR_COLUMN_MAX]; /* "": not one alone */
+	bool has_column; /* it still exists; false: it is gone, or not said */
 };
 
 struct tasks {

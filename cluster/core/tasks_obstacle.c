@@ -14,7 +14,10 @@ enum { REACH_KEY = 13, DRAIN_KEY = 9, PAUSE_KEY = 9, TIME_BYTES = 8 };
 /* Time and blind at the most, then the reason. */
 enum { PAUSE_HEAD = TIME_BYTES + CONNECTION_SET_BYTES };
 /* Behind that, if it is said: NUL, code, connection, column. */
-enum { PAUSE_CODE = 1 + 4 + 4, PAUSE_SUBJECT = PAUSE_CODE + ERR_COLUMN_MAX };
+enum {
+	PAUSE_CODE = 1 + 4 + 4,
+	PAUSE_SUBJECT = PAUSE_CODE + ERR_COLUMN_MAX + 1
+};
 
 static void put_time(const struct kv *kv, const struct key *key, int64_t us)
 {
@@ -226,6 +229,8 @@ static void pause_put(const struct kv *kv, const struct tasks_pause *p)
 		put_u32(buf + len + 5, p->connection_id);
 		memcpy(buf + len + PAUSE_CODE, p->column, strlen(p->column));
 		len += PAUSE_CODE + strlen(p->column);
+		if (p->has_column)
+			buf[len++] = 0;
 	}
 	key_put(kv, key, (struct bytes){buf, len});
 }
@@ -240,6 +245,8 @@ static void pause_read(struct tasks_pause *p, struct bytes text)
 	memcpy(p->reason, text.data, len);
 	if (!end)
 		return;
+	p->has_column = text.len > len + PAUSE_CODE && !text.data[text.len - 1];
+	text.len -= p->has_column;
 	CHECK(text.len >= len + PAUSE_CODE &&
 	      text.len - len - PAUSE_CODE < sizeof(p->column));
 	p->code = (int32_t)get_u32(end + 1);
@@ -287,6 +294,7 @@ bool tasks_take_pause(struct tasks *t, const struct kv *kv,
 	p.connection_id = c->code ? c->connection_id : 0;
 	if (c->code && strlen(c->column) < sizeof(p.column))
 		memcpy(p.column, c->column, strlen(c->column));
+	p.has_column = p.column[0] && c->has_column;
 	p.blind = (old ? old->blind : 0) |
 		  (c->connection_id ? catalog_bit(c->connection_id) : 0);
 	if (old)

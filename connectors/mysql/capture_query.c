@@ -50,10 +50,12 @@ static int check_altered_columns(const struct capture_handle *h, size_t i,
 	for (size_t j = 0; j < side->n_columns; j++)
 		if (side->columns[j][0] &&
 		    my_statement_drops(s, side->columns[j]))
-			return err_set_about(e, ERR_SCHEMA, side->table,
-					     side->columns[j],
-					     "table %s: column %s was dropped",
-					     side->table, side->columns[j]);
+			return err_about_gone(
+				e,
+				err_set_about(e, ERR_SCHEMA, side->table,
+					      side->columns[j],
+					      "table %s: column %s was dropped",
+					      side->table, side->columns[j]));
 	return 0;
 }
 

@@ -32,8 +32,9 @@ int sqlite_captured_field(const struct captured *t, const struct table *table,
 		return 0;
 	}
 	if (!c)
-		return sqlite_captured_changed(t, e, "there is no column",
-					       name);
+		return err_about_gone(
+			e, sqlite_captured_changed(t, e, "there is no column",
+						   name));
 	(void)sqlite_types_of_column(c, &native);
 	if (sqlite_types_refuse(native, field->type, field->native))
 		return sqlite_captured_changed(t, e, "another type has column",

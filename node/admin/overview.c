@@ -2,9 +2,11 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "connectors/odd.h"
 
 char *overview_text(struct overview *o, const char *fmt, ...)
 {
@@ -58,6 +60,23 @@ static void take_place(struct overview *o, const struct ledger_letter *l,
 	o->unread_places[at] = arena_text(o->arena, l->text, key.bytes.len);
 }
 
+static bool has_bad_text(const struct ledger_letter *l)
+{
+	struct change c;
+	bool has = false;
+
+	if (l->code != ERR_DATA || change_decode(l->change, &c) ||
+	    c.op == CHANGE_UNREAD || c.n_values == 0)
+		return false;
+	struct value *values = mem_zero(c.n_values, sizeof *values);
+
+	if (change_values(&c, values) >= 0)
+		for (size_t i = 0; i < c.n_values; i++)
+			has |= odd_is_bad_text(&values[i]);
+	free(values);
+	return has;
+}
+
 /* Rows that wait for others are no work for a person. What is not looked at is
  * mostly like the last one: a load that brings them. */
 static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
@@ -76,6 +95,7 @@ static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
 		waits = ledger_letter_waits(kv, l, now_us);
 		(waits ? o->waiting : o->letters)[is_one ? 0 : at]++;
 		o->unread[at] += change_op_of(l->change) == CHANGE_UNREAD;
+		o->bad_texts[at] += !waits && has_bad_text(l);
 		take_place(o, l, at);
 	}
 	if (is_one)
@@ -159,6 +179,7 @@ void admin_overview(struct admin *admin, struct door_request *request,
 	o.conflicts_open = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	o.letters = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	o.unread = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
+	o.bad_texts = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	o.unread_places = overview_list(&o, n_syncs + 1, sizeof(char *));
 	o.waiting = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	state_read(admin->ground->state, count_ledger, &o);

@@ -14,6 +14,7 @@ struct overview {
 	/* By the ledger, one number a sync (place in all->syncs). */
 	uint64_t *conflicts, *conflicts_open, *letters, *waiting;
 	uint64_t *unread; /* of the letters: rows that a source cannot tell */
+	uint64_t *bad_texts;  /* likewise: a text is not valid UTF-8 */
 	char **unread_places; /* of the last file or message among these */
 	struct revision revision;
 };

@@ -5,6 +5,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/admin/overview.h"
+#include "node/define/define.h"
 #include "proto/flow.h"
 #include "proto/lookup.h"
 
@@ -201,6 +202,11 @@ static void add_letters(struct overview *o, Synod__Admin__SyncInfo *out)
 			"%llu row%s cannot be read at the source: the rest "
 			"flows",
 			n, one);
+	else if (n == out->bad_texts)
+		out->problem = overview_text(o,
+					     "%llu change%s with text that is "
+					     "not valid UTF-8 wait%s",
+					     n, one, n == 1 ? "s" : "");
 	else
 		out->problem = overview_text(o, "%llu refused change%s wait%s",
 					     n, one, n == 1 ? "s" : "");
@@ -256,10 +262,15 @@ static void add_left_out(struct overview *o,
 {
 	out->left_out =
 		overview_list(o, sync->n_left_out, sizeof(out->left_out[0]));
-	for (size_t i = 0; i < sync->n_left_out; i++)
+	out->is_single =
+		overview_list(o, sync->n_left_out, sizeof(out->is_single[0]));
+	for (size_t i = 0; i < sync->n_left_out; i++) {
+		const Synod__Definition__LeftOut *l = sync->left_out[i];
+
 		out->left_out[out->n_left_out++] =
-			overview_text(o, "%s: %s", sync->left_out[i]->table,
-				      sync->left_out[i]->why);
+			overview_text(o, "%s: %s", l->table, l->why);
+		out->is_single[out->n_is_single++] = define_is_single(l);
+	}
 }
 
 static void add_tasks(struct overview *o, const Synod__Definition__Sync *sync,
@@ -303,6 +314,7 @@ Synod__Admin__SyncInfo *overview_sync_info(struct overview *o, size_t at)
 	out->conflicts_open = o->conflicts_open[at];
 	out->letters = o->letters[at];
 	out->unread = o->unread[at];
+	out->bad_texts = o->bad_texts[at];
 	if (o->unread_places[at])
 		out->unread_place = o->unread_places[at];
 	out->waiting = o->waiting[at];

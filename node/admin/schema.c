@@ -221,12 +221,11 @@ static void drop_schema_job(struct job *job)
 }
 
 /* -- the request ----------------------------------------------------------- */
-/* A pause has only its capture's words for that. */
+/* Also true for any column of a pause from before level 4: a needless warning
+ * costs less than a column that is emptied without one. */
 static bool is_for_gone_column(const struct tasks_pause *p)
 {
-	return p->column[0] && (strstr(p->reason, " is gone") ||
-				strstr(p->reason, " was dropped") ||
-				strstr(p->reason, " no column "));
+	return p->column[0] && !p->has_column;
 }
 
 static void add_pending_table(struct schema_job *j, const struct tasks_pause *p)

@@ -230,6 +230,42 @@ static void judge_task(struct health *h, const struct overview *o,
 	judge_progress(h, t);
 }
 
+static bool is_blocked_by(const Synod__Admin__TaskInfo *t, int code)
+{
+	return t->code == code && strcmp(t->state, "blocked") == 0;
+}
+
+/* The first task that has found the data directory rolled back; NULL: none. */
+static const Synod__Admin__TaskInfo *find_rollback(const struct overview *o)
+{
+	for (size_t i = 0; i < o->all->n_tasks; i++)
+		if (is_blocked_by(o->all->tasks[i], ERR_IDENTITY))
+			return o->all->tasks[i];
+	return NULL;
+}
+
+/* It has found the same, or it waits because of that. */
+static bool shares_rollback(const Synod__Admin__TaskInfo *t)
+{
+	return is_blocked_by(t, ERR_IDENTITY) ||
+	       is_blocked_by(t, ERR_CHANGED) || t->code == ERR_BUSY ||
+	       t->code == ERR_GAP || !t->code;
+}
+
+/* One cause with one remedy is one problem, however many tasks it stops. */
+static void judge_rollback(struct health *h, const struct overview *o,
+			   const Synod__Admin__TaskInfo *finder)
+{
+	health_about(h, "task %.80s", finder->name);
+	h->harm = HEALTH_HARM_FLOW;
+	health_add(h, HEALTH_CRITICAL, finder->hint,
+		   "all replication is stopped; %.100s reports: %.255s",
+		   finder->name, finder->problem);
+	for (size_t i = 0; i < o->all->n_tasks; i++)
+		if (!shares_rollback(o->all->tasks[i]))
+			judge_task(h, o, o->all->tasks[i]);
+}
+
 static bool is_harm_told(const struct health *h, const struct overview *o,
 			 const char *connection)
 {
@@ -387,7 +423,7 @@ static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 
 	if (s->n_left_out == 0)
 		return;
-	while (at < s->n_left_out && define_is_single(s->left_out[at]))
+	while (at < s->n_left_out && at < s->n_is_single && s->is_single[at])
 		at++;
 	if (at == s->n_left_out)
 		at = 0;
@@ -400,8 +436,9 @@ static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 
 static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)
 {
-	uint64_t n_refused =
-		s->letters > s->unread ? s->letters - s->unread : 0;
+	const uint64_t n_named = s->unread + s->bad_texts;
+	const uint64_t n_refused =
+		s->letters > n_named ? s->letters - n_named : 0;
 	char next[HEALTH_NEXT_MAX];
 
 	snprintf(next, sizeof next, "synodctl dlq list %s", SHELL_Q(s->name));
@@ -412,6 +449,12 @@ static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)
 			   "refused %s",
 			   s->name, n_refused, phrase_s(n_refused),
 			   n_refused == 1 ? "it" : "them");
+	if (s->bad_texts > 0)
+		health_add(h, HEALTH_WARN, next,
+			   "%.63s: %" PRIu64
+			   " change%s in the dead letter queue: the source has "
+			   "text that is not valid UTF-8; correct it there",
+			   s->name, s->bad_texts, phrase_s(s->bad_texts));
 	if (s->unread > 0)
 		health_add(h, HEALTH_WARN, next,
 			   "%.63s: %" PRIu64
@@ -463,10 +506,16 @@ void health_judge_work(struct health *h, const struct overview *o)
 {
 	if (!o->all)
 		return;
-	for (size_t i = 0; i < o->all->n_tasks; i++)
+	const Synod__Admin__TaskInfo *finder = find_rollback(o);
+
+	if (finder)
+		judge_rollback(h, o, finder);
+	for (size_t i = 0; !finder && i < o->all->n_tasks; i++)
 		judge_task(h, o, o->all->tasks[i]);
 	for (size_t i = 0; i < o->all->n_connections; i++) {
 		judge_connection(h, o, o->all->connections[i]);
+		if (finder)
+			continue;
 		judge_stuck(h, o, o->all->connections[i]->name);
 		note_starting(h, o, o->all->connections[i]->name);
 	}

@@ -8,7 +8,6 @@
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/stop.h"
-#include "node/define/define.h"
 #include "proto/value.h"
 
 enum {
@@ -260,7 +259,7 @@ static bool tell_own_tables(struct ctl *c, const Synod__Admin__SyncInfo *s)
 	bool has_any = false;
 
 	for (size_t i = 0; s && !c->options.table && i < s->n_left_out; i++) {
-		if (!define_is_single(s->left_out[i]))
+		if (i >= s->n_is_single || !s->is_single[i])
 			continue;
 		ctl_note(c, "not compared: %s", s->left_out[i]);
 		has_any = true;

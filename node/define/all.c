@@ -6,6 +6,7 @@
 #include "node/define/lend.h"
 #include "node/define/names.h"
 #include "node/define/use.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 /* Names of tables in one line of a plan, about. */
@@ -352,13 +353,15 @@ static const char *said_of(struct arena *arena, const struct config_problem *p)
 }
 
 void compile_add_left_out(struct arena *arena, Synod__Definition__Sync *s,
-			  const char *table, const char *why)
+			  const char *table, const char *why, uint32_t level)
 {
 	Synod__Definition__LeftOut *out = arena_alloc(arena, sizeof *out);
 
 	synod__definition__left_out__init(out);
 	out->table = lend(table);
 	out->why = lend(why);
+	if (level >= LEVEL_CAUSES)
+		out->cause = SYNOD__DEFINITION__LEFT_OUT__CAUSE__UNFIT;
 	s->left_out[s->n_left_out++] = out;
 }
 
@@ -370,7 +373,16 @@ void compile_leave_out(struct compile *c, Synod__Definition__Sync *s,
 
 	change->table = table;
 	change->shape = shape_of(c->arena, why);
-	compile_add_left_out(c->arena, s, table, why);
+	compile_add_left_out(c->arena, s, table, why, c->env->level);
+}
+
+static void leave_out_single(struct compile *c, Synod__Definition__Sync *s,
+			     const char *table, const char *why)
+{
+	compile_leave_out(c, s, table, why);
+	if (c->env->level >= LEVEL_CAUSES)
+		s->left_out[s->n_left_out - 1]->cause =
+			SYNOD__DEFINITION__LEFT_OUT__CAUSE__SINGLE;
 }
 
 /* Its problems are its own. */
@@ -391,7 +403,7 @@ static void try_table(struct compile *c, struct sync_work *w,
 	if (!is_taken)
 		c->plan->n_changes = n_changes;
 	if (single)
-		compile_leave_out(c, w->out, t->called[0].text, single);
+		leave_out_single(c, w->out, t->called[0].text, single);
 	else if (!is_taken && why)
 		compile_leave_out(c, w->out, t->called[0].text, why);
 	/* Who chooses among them has to know all that stands in the way. */

@@ -191,7 +191,7 @@ void compile_forget(struct compile *c);
 void compile_patterns(struct compile *c, struct sync_work *w);
 /* Into the definition, which has room; it borrows the texts. */
 void compile_add_left_out(struct arena *arena, Synod__Definition__Sync *s,
-			  const char *table, const char *why);
+			  const char *table, const char *why, uint32_t level);
 /* Into the plan and the definition; one that a pattern means. */
 void compile_leave_out(struct compile *c, Synod__Definition__Sync *s,
 		       const char *table, const char *why);

@@ -149,9 +149,9 @@ const struct connector_option *define_word(const struct connector_option *words,
 					   const char *name);
 
 /* -- single.c ------------------------------------------------------- */
-/* Does this reason for a table that is left out end by saying that it belongs
- * to one installation? Then there is nothing to repair. */
-bool define_is_single(const char *why);
+/* Is the table left out because it belongs to one installation? Then there is
+ * nothing to repair. */
+bool define_is_single(const Synod__Definition__LeftOut *table);
 
 /* -- sites_plan.c --------------------------------------------------- */
 /* Are two texts equal, save where each has its own site? */

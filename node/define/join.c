@@ -59,7 +59,7 @@ static void leave_table_out(struct join *j, const char *table, const char *why)
 	s->left_out = arena_widen(arena, s->left_out, s->n_left_out, 1,
 				  sizeof s->left_out[0]);
 	compile_add_left_out(arena, s, arena_strdup(arena, table),
-			     arena_strdup(arena, why));
+			     arena_strdup(arena, why), j->env->level);
 }
 
 /* What stands in the way of a new table; NULL: nothing. A server that lacks

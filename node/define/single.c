@@ -118,14 +118,24 @@ const char *compile_single(struct compile *c, const struct define_sync *s,
 	return NULL;
 }
 
-bool define_is_single(const char *why)
-{
-	size_t len = strlen(why);
+/* A definition from before level 4 has no cause, only one of these texts. They
+ * are stored data, and must stay as they are when the messages change. */
+static const char *const older_reasons[] = {
+	"it notes which migrations this database has had: ",
+	"it shares the work of one installation out: ",
+	"it gives out numbers of one installation: ",
+	"another program reads it and passes its rows on: ",
+};
 
-	for (size_t i = 0; i < sizeof singles / sizeof singles[0]; i++) {
-		size_t n = strlen(singles[i].why);
-		if (n <= len && strcmp(why + len - n, singles[i].why) == 0)
+bool define_is_single(const Synod__Definition__LeftOut *table)
+{
+	if (table->cause != SYNOD__DEFINITION__LEFT_OUT__CAUSE__NOT_SAID)
+		return table->cause ==
+		       SYNOD__DEFINITION__LEFT_OUT__CAUSE__SINGLE;
+	for (size_t i = 0; i < sizeof older_reasons / sizeof *older_reasons;
+	     i++)
+		if (strncmp(table->why, older_reasons[i],
+			    strlen(older_reasons[i])) == 0)
 			return true;
-	}
 	return false;
 }

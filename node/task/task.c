@@ -92,6 +92,8 @@ void task_propose_pause(const struct task_spec *spec,
 		p->code = 0;
 		p->column = command_text("");
 	}
+	if (spec->level < LEVEL_CAUSES)
+		p->has_column = false;
 	task_propose(ports, &p->base, ticket);
 }
 

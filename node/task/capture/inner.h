@@ -18,6 +18,7 @@ struct capture_pause {
 	char reason[TASK_TEXT_MAX];
 	int code;
 	char column[ERR_COLUMN_MAX];
+	bool has_column;
 };
 
 /* The stream stands in front of a change of a table that its definition does

@@ -17,6 +17,7 @@ static void propose_pause(struct capture *c, const struct capture_pause *p)
 	pause.reason = command_text(p->reason);
 	pause.code = p->code;
 	pause.column = command_text(p->column);
+	pause.has_column = p->has_column;
 	task_propose_pause(c->spec, c->ports, &pause, ++c->last_ticket);
 }
 
@@ -33,6 +34,7 @@ static void want_pause(struct capture *c, uint32_t table_id,
 							   : e->code};
 
 	memcpy(p.column, e->about.column, sizeof p.column);
+	p.has_column = p.column[0] && !e->about.is_gone;
 
 	/* The way out is not what gets cut. */
 	const char *name =

@@ -79,6 +79,9 @@ static void same_tasks(const struct tasks *a, const struct tasks *b)
 		assert_int_equal(a->pauses[i].sync_id, b->pauses[i].sync_id);
 		assert_int_equal(a->pauses[i].table_id, b->pauses[i].table_id);
 		assert_string_equal(a->pauses[i].reason, b->pauses[i].reason);
+		assert_string_equal(a->pauses[i].column, b->pauses[i].column);
+		assert_int_equal(a->pauses[i].has_column,
+				 b->pauses[i].has_column);
 	}
 }
 
@@ -378,6 +381,30 @@ static void test_drained_nodes_are_bounded(void **state)
 	check_mirror(w);
 }
 
+static void test_a_pause_stores_whether_its_column_exists(void **state)
+{
+	struct world *w = *state;
+	Synod__Command__Pause c = SYNOD__COMMAND__PAUSE__INIT;
+	char column[] = "price";
+	struct tasks stored;
+
+	c.sync_id = STOCK;
+	c.is_paused = true;
+	c.code = ERR_SCHEMA;
+	c.column = column;
+	for (c.table_id = 1; c.table_id <= 2; c.table_id++) {
+		c.has_column = c.table_id == 2;
+		assert_true(tasks_take_pause(&w->tasks, &w->kv, &c));
+	}
+
+	tasks_load(&stored, &w->kv);
+
+	assert_false(stored.pauses[0].has_column);
+	assert_true(stored.pauses[1].has_column);
+	assert_string_equal(stored.pauses[1].column, column);
+	tasks_clear(&stored);
+}
+
 static void test_syncs_and_tables_are_paused(void **state)
 {
 	struct world *w = *state;
@@ -495,6 +522,7 @@ int main(void)
 		TEST(test_long_texts_are_cut_at_a_character),
 		TEST(test_what_is_not_reachable_is_known),
 		TEST(test_drained_nodes_are_bounded),
+		TEST(test_a_pause_stores_whether_its_column_exists),
 		TEST(test_syncs_and_tables_are_paused),
 		TEST(test_the_slowest_apply_task_says_what_is_wanted),
 		TEST(test_random_commands_are_mirrored),

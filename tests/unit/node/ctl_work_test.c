@@ -642,6 +642,23 @@ static void test_doctor_compares_clocks(void **state)
 	assert_lacks(f->out, "clocks\tfail");
 }
 
+static void test_a_rollback_is_one_problem(void **state)
+{
+	struct work w;
+
+	work_init(&w);
+	for (size_t i = 0; i < 4; i++) {
+		work_text(&w.tasks[i].state, "blocked");
+		work_text(&w.tasks[i].problem, "identity: rolled back");
+		work_text(&w.tasks[i].hint, "synodctl cluster recover --yes");
+		w.tasks[i].code = i < 2 ? ERR_CHANGED : ERR_IDENTITY;
+	}
+
+	assert_problem(&w, "health   CRIT   1 problem\n",
+		       "/apply reports: identity: rolled back\n"
+		       "next     synodctl cluster recover --yes\n");
+}
+
 static void test_a_left_out_table_with_a_repair_is_named_first(void **state)
 {
 	char *list[2];
@@ -653,6 +670,8 @@ static void test_a_left_out_table_with_a_repair_is_named_first(void **state)
 			    "leave it out");
 	work_text(&list[1], "visit: it has no primary key");
 	w.sync.left_out = list;
+	w.sync.is_single = (protobuf_c_boolean[]){true, false};
+	w.sync.n_is_single = 2;
 
 	w.sync.n_left_out = 2;
 	assert_problem(&w, "health   OK\n", "leaves 2 tables out: visit: ");
@@ -708,6 +727,7 @@ int main(void)
 		TEST(test_doctor_compares_clocks),
 		cmocka_unit_test(
 			test_a_left_out_table_with_a_repair_is_named_first),
+		cmocka_unit_test(test_a_rollback_is_one_problem),
 		cmocka_unit_test(
 			test_the_reason_of_a_paused_sync_is_told_whole),
 	};

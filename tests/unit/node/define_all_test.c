@@ -5,6 +5,7 @@
 #include "define_fake.h"
 #include "node/define/evolve.h"
 #include "node/define/names.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 
 #define KEY(side, table, name)                                              \
@@ -503,6 +504,17 @@ static void test_tables_of_one_installation_are_left_out(void **state)
 	fake_world.columns = own;
 	expect(TEXT("all"),
 	       "public.item=item(id) public.migrations=migrations(id)");
+	/* The cause is a code from level 4 on, and was only a text before. */
+	for (uint32_t level = 3; level <= LEVEL_CAUSES; level++) {
+		fake_world.level = level;
+		fake_first(&p, TEXT("all"));
+		const Synod__Definition__LeftOut *l =
+			p.plan.definition->syncs[0]->left_out[0];
+
+		assert_true(define_is_single(l));
+		assert_int_equal(l->cause != 0, level == LEVEL_CAUSES);
+		fake_plan_clear(&p);
+	}
 	/* Who names one wants it, and hears of it. */
 	fake_first(&p, TEXT("[{ p: public.django_migrations, a: "
 			    "django_migrations }]"));
