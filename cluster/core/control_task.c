@@ -124,9 +124,13 @@ void control_take_revision(struct control_turn *t,
 }
 
 /* -- tasks ----------------------------------------------------------------- */
-static void take_unpin(struct control_turn *t, const Synod__Command__Assign *in)
+/* Only the pin changes: the task keeps its owner and its epoch. */
+static void take_pin(struct control_turn *t, const Synod__Command__Assign *in)
 {
-	struct control_note note = {.type = "task_unpinned",
+	const uint64_t node_id = in->unpins ? 0 : in->node_id;
+	struct control_note note = {.type = node_id ? "task_pinned"
+						    : "task_unpinned",
+				    .node_id = node_id,
 				    .time_us = in->time_us};
 	char name[CONTROL_TASK_NAME_MAX];
 
@@ -134,7 +138,7 @@ static void take_unpin(struct control_turn *t, const Synod__Command__Assign *in)
 		control_refuse(t, ERR_NOTFOUND, "there is no such task");
 		return;
 	}
-	tasks_pin(&t->c->tasks, t->kv, t->c->catalog, in->task_id, 0);
+	tasks_pin(&t->c->tasks, t->kv, t->c->catalog, in->task_id, node_id);
 	t->changed |= CONTROL_CHANGED_TASKS;
 	control_say(t, &note, "%s%s%s",
 		    task_name(t->c->catalog, in->task_id, name, sizeof(name)),
@@ -149,8 +153,8 @@ void control_take_assign(struct control_turn *t,
 	char name[CONTROL_TASK_NAME_MAX], old[LIMIT_NAME_BYTES + 8] = "";
 	struct control_member m;
 
-	if (in->unpins) {
-		take_unpin(t, in);
+	if (in->unpins || (in->pins && from && from == in->node_id)) {
+		take_pin(t, in);
 		return;
 	}
 	if (!tasks_take_assign(&t->c->tasks, t->kv, t->index, in)) {

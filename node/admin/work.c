@@ -119,7 +119,9 @@ void admin_move(struct admin *admin, struct door_request *request,
 			     task ? "synodctl node list" : "synodctl status");
 		return;
 	}
-	const char *why = refuse_move(admin, task, to);
+	body.pins = admin->ground->members.level >= LEVEL_PINS;
+	const bool only_pins = body.pins && task->node_id == to->facts.id;
+	const char *why = only_pins ? NULL : refuse_move(admin, task, to);
 	if (why) {
 		admin_refuse(request, ERR_REFUSED, why, "synodctl node list");
 		return;
@@ -128,13 +130,13 @@ void admin_move(struct admin *admin, struct door_request *request,
 	body.node_id = to->facts.id;
 	body.expected_epoch = task->epoch;
 	body.reason = command_text("move");
-	body.pins = admin->ground->members.level >= LEVEL_PINS;
 	body.author = admin_author(admin, request);
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	snprintf(text, sizeof(text), "%s runs on %s now%s", in->task, in->node,
+	snprintf(text, sizeof(text), "%s runs on %s %s%s", in->task, in->node,
+		 only_pins ? "and is pinned there" : "now",
 		 catalog_has_book(runner_catalog(admin->run),
 				  task_connection(task->id))
-			 ? ", and so do the other tasks of its connection"
+			 ? ", with the other tasks of its connection"
 			 : "");
 	admin_do(admin, request, &body.base, text, "synodctl status");
 }

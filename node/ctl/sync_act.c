@@ -113,6 +113,8 @@ static int move_task(struct ctl *c, struct moves *m)
 	synod__admin__move_request__init(&body);
 	body.task = c->args[0];
 	body.node = ctl_text(c->options.to);
+	if (strcmp(m->list[0].from, c->options.to) == 0)
+		return act_run(c, &body.base, c->args[0], "pinned");
 	int rc = act_ask(c, &body.base);
 	if (rc)
 		return rc;
@@ -155,11 +157,18 @@ static int run_move(struct ctl *c)
 	if (rc == 0 && t) {
 		m.to = c->options.to;
 		moves_take_task(&m, t);
-		snprintf(effect, sizeof effect,
-			 "%.160s moves from %.64s to %.64s; it pauses for a "
-			 "moment, nothing is lost.",
-			 t->name, t->node[0] ? t->node : "nobody",
-			 c->options.to);
+		if (strcmp(t->node, c->options.to) == 0)
+			snprintf(effect, sizeof effect,
+				 "%.160s already runs on %.64s; it is pinned "
+				 "there, and is not interrupted.",
+				 t->name, t->node);
+		else
+			snprintf(effect, sizeof effect,
+				 "%.160s moves from %.64s to %.64s; it pauses "
+				 "for a "
+				 "moment, nothing is lost.",
+				 t->name, t->node[0] ? t->node : "nobody",
+				 c->options.to);
 		rc = ctl_confirm(c, effect);
 	}
 	if (rc == 0)

@@ -166,6 +166,9 @@ static void test_a_pinned_task_returns_to_its_node(void **state)
 	wait_said("sync move " APPLY " --unpin", APPLY, 0);
 	acts_wait_event(&rig.stage, "task_unpinned");
 	wait_said("sync move " APPLY " --unpin", "", 1);
+	wait_said(words, "is pinned there", 0);
+	acts_wait_event(&rig.stage, "task_pinned");
+	wait_said("sync show pair -o table", "\npinned   " APPLY " to n", 0);
 	assert_int_equal(stage_owner(&rig.stage, APPLY), node);
 	rig_finish(&rig);
 }
