@@ -366,6 +366,20 @@ enum {
 	LIMIT_ROW_DELIVERIES = 1024,
 };
 
+/* Defaults of `reconcile`: every, and share in percent. */
+enum { LIMIT_RECONCILE_EVERY_S = 6 * 3600, LIMIT_RECONCILE_SHARE = 5 };
+enum {
+	/* Differences that one verification of a table lists, and their bytes.
+	 * Beyond: they are only counted. */
+	LIMIT_DIFFERENCES = 50000,
+	LIMIT_DIFFERENCES_BYTES = 2 << 20,
+	/* Of all tables. Beyond: a table lists LIMIT_DIFFERENCES_BYTES_MIN. */
+	LIMIT_DIFFERENCES_BYTES_ALL = 64 << 20,
+	LIMIT_DIFFERENCES_BYTES_MIN = 4 << 10,
+	/* Beyond: the cursor is not stored, and an earlier one is resumed. */
+	LIMIT_RECONCILE_CURSOR_BYTES = 16 << 10
+};
+
 /* Letters of rows that their source cannot tell, of them all. Beyond: they are
  * counted by their table and not kept. */
 enum { LIMIT_UNREAD = 10000 };
