@@ -17,7 +17,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 36, 36}},
+	{COMMAND(command), {19, 20, 36, 40}},
 	{COMMAND(append), {1, 1, 1, 1}},
 	{COMMAND(event), {8, 8, 14, 14}},
 	{COMMAND(member), {4, 4, 4, 4}},
@@ -54,6 +54,12 @@ static const struct highest table[] = {
 	{COMMAND(sight), {-1, -1, 6, 6}},
 	{COMMAND(sights), {-1, -1, 4, 4}},
 	{COMMAND(mended), {-1, -1, 6, 6}},
+	{COMMAND(verify), {-1, -1, -1, 2}},
+	{COMMAND(verified), {-1, -1, -1, 4}},
+	{COMMAND(verified__step), {-1, -1, -1, 2}},
+	{COMMAND(verified__obstacle), {-1, -1, -1, 4}},
+	{COMMAND(verified__table), {-1, -1, -1, 18}},
+	{COMMAND(barrier), {-1, -1, -1, 5}},
 	{COMMAND(inbox), {-1, -1, 5, 5}},
 	{COMMAND(inbox__item), {-1, -1, 2, 2}},
 	{COMMAND(roster), {-1, -1, 5, 5}},
@@ -83,7 +89,9 @@ static const struct highest table[] = {
 	{DEFINITION(left_out), {-1, -1, 2, 3}},
 	{DEFINITION(left_out__cause), {-1, -1, 0, 2}},
 	{DEFINITION(refill), {-1, -1, 3, 3}},
-	{DEFINITION(sync), {8, 9, 15, 15}},
+	{DEFINITION(reconcile), {-1, -1, -1, 4}},
+	{DEFINITION(reconcile__repair), {-1, -1, -1, 2}},
+	{DEFINITION(sync), {8, 9, 15, 16}},
 	{DEFINITION(sync__schema), {2, 2, 2, 2}},
 };
 

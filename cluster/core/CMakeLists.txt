@@ -16,6 +16,7 @@ synod_room(synod_core
     control_task.c
     control_vault.c
     control_veil.c
+    control_verification.c
     definition.c
     definition_grow.c
     definition_rule.c
@@ -81,6 +82,9 @@ synod_room(synod_core
     ledger/part/part.c
     ledger/part/register.c
     ledger/part/rival.c
+    ledger/reconcile/barrier.c
+    ledger/reconcile/record.c
+    ledger/reconcile/verification.c
     ledger/row/base.c
     ledger/row/credits.c
     ledger/row/emptied.c

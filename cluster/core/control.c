@@ -131,6 +131,15 @@ static void take_work(struct control_turn *t, const Synod__Command__Command *in)
 	case SYNOD__COMMAND__COMMAND__BODY_MENDED:
 		control_take_mended(t, in->mended);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_VERIFY:
+		control_take_verify(t, in->verify);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_VERIFIED:
+		control_take_verified(t, in->verified);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_BARRIER:
+		control_take_barrier(t, in->barrier);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_INBOX:
 		control_take_inbox(t, in->inbox);
 		break;

@@ -2,6 +2,7 @@
  */
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/reconcile/verification.h"
 
 /* One event for all of them: it names the first. */
 static void say_lost(struct control_turn *t, const Synod__Command__Sights *in)
@@ -46,7 +47,9 @@ void control_take_mended(struct control_turn *t,
 {
 	const struct ledger_world world = control_world(t);
 
-	if (!ledger_copy_take_mended(&world, in))
+	if (ledger_copy_take_mended(&world, in))
+		verification_outdate(&world, in->table_id);
+	else
 		control_refuse(t, ERR_CHANGED,
 			       "another epoch, or it was asked for again");
 }

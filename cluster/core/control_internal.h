@@ -98,6 +98,12 @@ void control_take_mended(struct control_turn *t,
 			 const Synod__Command__Mended *in);
 void control_take_healed(struct control_turn *t,
 			 const Synod__Command__Healed *in);
+void control_take_verify(struct control_turn *t,
+			 const Synod__Command__Verify *in);
+void control_take_verified(struct control_turn *t,
+			   const Synod__Command__Verified *in);
+void control_take_barrier(struct control_turn *t,
+			  const Synod__Command__Barrier *in);
 void control_take_inbox(struct control_turn *t,
 			const Synod__Command__Inbox *in);
 void control_take_tidy(struct control_turn *t);

@@ -11,6 +11,7 @@
 #include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
+#include "cluster/core/ledger/reconcile/verification.h"
 #include "proto/codec.h"
 #include "proto/level.h"
 
@@ -134,6 +135,9 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 	if (note_decision(t, ledger_batch(&t->c->ledger, &world, in),
 			  "another epoch or another position")) {
 		books_take_batch(t->kv, in);
+		if (in->is_behind_gap)
+			verification_outdate_source(
+				&world, task_connection(in->task_id));
 		depot_pin(depot, t->kv, t->index, codec_bytes(in->cargo));
 		depot_release(depot, t->kv, in->task_id);
 		say_conflicts(t, was.n_conflicts_open, in->time_us);

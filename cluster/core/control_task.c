@@ -12,6 +12,8 @@
 #include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
+#include "cluster/core/ledger/reconcile/barrier.h"
+#include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/revision.h"
 #include "proto/level.h"
 
@@ -30,6 +32,8 @@ static void reload_catalog(struct control_turn *t)
 	ledger_copy_follow(&world, before);
 	ledger_join_follow(&world, before);
 	ledger_estate_follow(&world);
+	verification_follow(&world, before);
+	ledger_barrier_follow(&world);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);
 	catalog_free(before);

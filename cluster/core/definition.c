@@ -271,6 +271,10 @@ static int check_settings(const struct check *k,
 	if ((unsigned)s->schema > SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE)
 		return err_set(k->e, ERR_INVALID,
 			       "sync %s: unknown schema rule", s->name);
+	if (s->reconcile && s->reconcile->share_percent > 100)
+		return err_set(k->e, ERR_INVALID,
+			       "sync %s: the share of reconcile is above 100%%",
+			       s->name);
 	if (authority && (authority > CATALOG_CONNECTIONS ||
 			  !(members & catalog_bit(authority))))
 		return err_set(k->e, ERR_INVALID,

@@ -77,6 +77,9 @@ enum key_letter {
 	KEY_CHAIN = 'k',
 	KEY_CHAIN_PASSED = 'u',
 	KEY_UNREAD = 'U',
+	KEY_VERIFICATION = '3', /* of a table */
+	KEY_VERIFIED_ROW = '4', /* that differs */
+	KEY_BARRIER = '5',
 };
 /* The one exception, as it was released: this key is the letter alone, and so
  * stands in front of all rows at rest. */

@@ -158,6 +158,10 @@ struct connector_capture {
 	/* The log has this position: the source may forget what is before. */
 	int (*confirm)(struct capture_handle *h, struct bytes position,
 		       struct err *e);
+	/* Between polls. 1: polls have given everything that was committed
+	 * before the last call with is_new; 0: not yet, poll and ask again.
+	 * NULL: a poll that brings nothing shows that. */
+	int (*catch_up)(struct capture_handle *h, bool is_new, struct err *e);
 	/* -- healing; all of these but leave_tail, or NULL -- */
 	/* Behind ERR_GAP of start or poll. Appends to out where to go on: now,
 	 * and each table of the old position that was followed heals (one that
