@@ -49,6 +49,17 @@ static bool store_word(const struct config_field *field, const char *text,
 	return false;
 }
 
+static bool read_percent(const char *text, int64_t *value)
+{
+	char digits[CONFIG_VALUE_TEXT_MAX];
+	const size_t len = strcspn(text, "%");
+	if (len >= sizeof digits || strcmp(text + len, "%") != 0)
+		return false;
+	memcpy(digits, text, len);
+	digits[len] = '\0';
+	return config_value_integer(digits, value);
+}
+
 static bool store_number(const struct config_field *field, const char *text,
 			 void *target)
 {
@@ -57,6 +68,8 @@ static bool store_number(const struct config_field *field, const char *text,
 			       ? config_value_size(text, &number)
 		       : field->kind == FIELD_DURATION
 			       ? config_value_duration(text, &number)
+		       : field->kind == FIELD_PERCENT
+			       ? read_percent(text, &number)
 			       : config_value_integer(text, &number);
 	if (is_read)
 		store_value(target, field, &number, sizeof number);
@@ -100,7 +113,7 @@ static bool magnitude_of(const struct config_field *field, const void *target,
 		return true;
 	}
 	if (field->kind != FIELD_INTEGER && field->kind != FIELD_SIZE &&
-	    field->kind != FIELD_DURATION)
+	    field->kind != FIELD_DURATION && field->kind != FIELD_PERCENT)
 		return false;
 	memcpy(value, from, sizeof *value);
 	return true;
@@ -122,7 +135,8 @@ void config_field_put_limit(const struct config_field *field, int64_t value,
 	else if (field->kind == FIELD_DURATION)
 		config_value_put_duration(value, buf);
 	else
-		snprintf(buf, CONFIG_VALUE_TEXT_MAX, "%" PRId64, value);
+		snprintf(buf, CONFIG_VALUE_TEXT_MAX, "%" PRId64 "%s", value,
+			 field->kind == FIELD_PERCENT ? "%" : "");
 }
 
 void config_field_report_range(const struct config_field *field,
@@ -177,6 +191,7 @@ void config_field_report(const struct config_field *field,
 			       "TiB, such as 8MiB",
 		[FIELD_DURATION] = "write a whole number and one of ms s m h, "
 				   "such as 250ms",
+		[FIELD_PERCENT] = "write a whole number and %, such as 5%",
 	};
 	config_problem_add(problems, node->place, PROBLEM_BAD_VALUE,
 			   "'%.64s' is not %s", node->text,
@@ -198,6 +213,7 @@ const char *config_field_what(enum field_kind kind)
 		[FIELD_INTEGER] = "a whole number",
 		[FIELD_SIZE] = "a size",
 		[FIELD_DURATION] = "a duration",
+		[FIELD_PERCENT] = "a percentage",
 		[FIELD_WORD] = "an allowed value",
 		[FIELD_BLOCK] = "a mapping",
 		[FIELD_NAMES] = "a mapping of names",

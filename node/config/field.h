@@ -22,6 +22,7 @@ enum field_kind {
 	FIELD_INTEGER,  /* int64_t */
 	FIELD_SIZE,     /* int64_t, bytes */
 	FIELD_DURATION, /* int64_t, milliseconds */
+	FIELD_PERCENT,  /* int64_t */
 	FIELD_WORD,     /* int, position in words */
 	FIELD_BLOCK,    /* a struct, described by fields */
 	FIELD_NAMES,    /* a pointer to an array, described by fields */

@@ -50,6 +50,7 @@ static const struct {
 	{"definition.Initial", ""},
 	{"definition.LeftOut", "table"},
 	{"definition.Refill", ""},
+	{"definition.Reconcile", ""},
 	{"definition.Copy", "source target"},
 	{"definition.Departure", "sites table"},
 };

@@ -222,6 +222,38 @@ static Synod__Definition__Refill *make_refill(struct compile *c,
 	return out;
 }
 
+/* None where all is as by default, so that the definition stays the same. */
+static Synod__Definition__Reconcile *make_reconcile(struct compile *c,
+						    const struct define_sync *s)
+{
+	const struct define_reconcile *r = &s->reconcile;
+	const uint32_t every_s = (uint32_t)((r->every_ms + 999) / 1000);
+
+	if (s->reconcile_key && c->env->level < LEVEL_RECONCILE) {
+		config_problem_add(c->problems, s->reconcile_key->place,
+				   PROBLEM_CONFLICT,
+				   "'reconcile' needs a cluster whose nodes "
+				   "are all upgraded");
+		return NULL;
+	}
+	if (r->repair == SYNOD__DEFINITION__RECONCILE__REPAIR__AUTO &&
+	    s->initial.load == LOAD_NONE)
+		line_add(c->plan, LINE_WARNING, of_sync(s->name),
+			 "with `load: none` the sides may differ on purpose, "
+			 "so `repair: auto` only reports differences");
+	if (!s->reconcile_key ||
+	    (!r->is_off && !r->repair && every_s == LIMIT_RECONCILE_EVERY_S &&
+	     r->share_percent == LIMIT_RECONCILE_SHARE))
+		return NULL;
+	Synod__Definition__Reconcile *out = arena_alloc(c->arena, sizeof(*out));
+	synod__definition__reconcile__init(out);
+	out->is_off = r->is_off;
+	out->every_s = every_s;
+	out->repair = (Synod__Definition__Reconcile__Repair)r->repair;
+	out->share_percent = (uint32_t)r->share_percent;
+	return out;
+}
+
 /* "Sales"."Order" is "Order". */
 static const char *last_name(const char *table)
 {
@@ -406,6 +438,7 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	out->policy = compile_policy(c, &s->conflicts, NULL);
 	out->initial = make_initial(c, s);
 	out->refill = s->is_two_way ? NULL : make_refill(c, &s->refill);
+	out->reconcile = make_reconcile(c, s);
 	out->schema = (Synod__Definition__Sync__Schema)s->schema;
 	out->keeps_base = compile_keeps_base(c, s);
 	*w = (struct sync_work){.text = s, .old = old, .out = out};

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "cluster/core/definition.h"
+#include "cluster/core/ledger/reconcile/verification.h"
 #include "node/define/compare.h"
 #include "proto/lookup.h"
 
@@ -157,6 +158,22 @@ static const char *refill_text(struct compare *k,
 			   r->is_for_all ? "all" : "referred");
 }
 
+static const char *reconcile_text(struct compare *k,
+				  const Synod__Definition__Sync *s)
+{
+	static const char *const repairs[] = {"propose", "auto", "never"};
+	const struct verification_settings v = verification_settings_of(s);
+	char every[CONFIG_VALUE_TEXT_MAX];
+
+	if (v.is_off)
+		return "off";
+	config_value_put_duration((int64_t)v.every_s * 1000, every);
+	return line_format(k->plan, "every %s, repair %s, share %" PRIu32 "%%",
+			   every,
+			   repairs[s->reconcile ? s->reconcile->repair : 0],
+			   v.share_percent);
+}
+
 static void compare_settings(struct compare *k,
 			     const Synod__Definition__Sync *was,
 			     const Synod__Definition__Sync *s,
@@ -174,6 +191,8 @@ static void compare_settings(struct compare *k,
 			initial_text(k, k->new, s->initial));
 	compare_setting(k, what, "refill", refill_text(k, was->refill),
 			refill_text(k, s->refill));
+	compare_setting(k, what, "reconcile", reconcile_text(k, was),
+			reconcile_text(k, s));
 	compare_setting(k, what, "schema", schemas[was->schema],
 			schemas[s->schema]);
 	compare_setting(k, what, "tables that come",

@@ -419,6 +419,42 @@ static const struct config_field refill_fields[] = {
 	{0},
 };
 
+static const char *const switches[] = {"on", "off", NULL};
+static const char *const repairs[] = {"propose", "auto", "never", NULL};
+
+static const struct config_field reconcile_fields[] = {
+	{.name = "",
+	 .kind = FIELD_WORD,
+	 .doc = "With off, tables are verified only when an operator asks.",
+	 .preset = "on",
+	 .offset = offsetof(struct define_reconcile, is_off),
+	 .words = switches},
+	{.name = "every",
+	 .kind = FIELD_DURATION,
+	 .doc = "The time from the end of one verification of a table to the "
+		"start of the next.",
+	 .preset = "6h",
+	 .offset = offsetof(struct define_reconcile, every_ms),
+	 .min = 1000,
+	 .max = (int64_t)366 * 24 * 3600 * 1000},
+	{.name = "repair",
+	 .kind = FIELD_WORD,
+	 .doc = "Differences are reported for an operator to repair (propose), "
+		"repaired at once (auto), or only reported (never).",
+	 .preset = "propose",
+	 .offset = offsetof(struct define_reconcile, repair),
+	 .words = repairs},
+	{.name = "share",
+	 .kind = FIELD_PERCENT,
+	 .doc = "The share of time during which a scheduled verification may "
+		"run a query in a database.",
+	 .preset = "5%",
+	 .offset = offsetof(struct define_reconcile, share_percent),
+	 .min = 1,
+	 .max = 100},
+	{0},
+};
+
 #define LATER(key, sentence)                                          \
 	{                                                             \
 		.name = (key), .kind = FIELD_LATER, .doc = (sentence) \
@@ -519,6 +555,12 @@ static const struct config_field sync_fields[] = {
 		"filled again.",
 	 .offset = offsetof(struct define_sync, refill),
 	 .fields = refill_fields},
+	{.name = "reconcile",
+	 .kind = FIELD_BLOCK,
+	 .doc = "How the sides are compared continuously, and what happens to "
+		"rows that differ; or off.",
+	 KEYED(define_sync, reconcile, reconcile_key),
+	 .fields = reconcile_fields},
 	{.name = "schema",
 	 .kind = FIELD_WORD,
 	 .doc = "What becomes of a column that comes to a table, or is made "

@@ -166,6 +166,11 @@ struct define_refill {
 	int64_t wait_ms, pause_ms;
 	int is_for_all;
 };
+struct define_reconcile {
+	int is_off;
+	int64_t every_ms, share_percent;
+	int repair; /* the numbers of Reconcile.Repair */
+};
 enum define_load { LOAD_MERGE, LOAD_NONE };
 enum define_base { BASE_IN_FLIGHT, BASE_KEEP };
 
@@ -193,6 +198,8 @@ struct define_sync {
 	size_t n_quality;
 	struct define_initial initial;
 	struct define_refill refill;
+	struct define_reconcile reconcile;
+	const struct yaml_node *reconcile_key;
 	int lossy;
 	/* Who takes part, as declared: between, or from and then to. */
 	struct define_name *members;
