@@ -20,8 +20,8 @@ enum {
 	TIMEOUT_MS_MAX = 3600 * 1000,
 };
 
-static const char *const formats[] = {"auto",  "table", "wide", "json",
-				      "jsonl", "tsv",   "name", NULL};
+static const char *const formats[] = {"auto", "table", "wide", "json", "jsonl",
+				      "tsv",  "name",  "csv",  NULL};
 static const char *const colors[] = {"auto", "always", "never", NULL};
 
 const struct ctl_flag options_global[] = {
@@ -41,8 +41,8 @@ const struct ctl_flag options_global[] = {
 	 .letter = 'o',
 	 .kind = FLAG_WORD,
 	 .value = "FORMAT",
-	 .doc = "table, wide, json, jsonl, tsv or name (default: table on a "
-		"terminal, else tsv without header)",
+	 .doc = "table, wide, json, jsonl, tsv, csv or name (default: table "
+		"on a terminal, else tsv without header)",
 	 .offset = OPTION_AT(output),
 	 .words = formats},
 	OPTION_SWITCH("quiet", 'q', is_quiet,

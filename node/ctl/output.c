@@ -46,7 +46,7 @@ bool output_is_json(const struct output *o)
 /* Is the column part of this format? */
 static bool is_shown(const struct output *o, const struct column *column)
 {
-	if (output_is_json(o))
+	if (output_is_json(o) || o->format == OUTPUT_CSV)
 		return true;
 	if (column->flags & COLUMN_IS_HIDDEN)
 		return false;
@@ -112,7 +112,8 @@ static const char *color_of(const char *word)
 		{"unassigned", "red"},    {"stopped", "red"},
 		{"fail", "red"},          {"unknown_fate", "red"},
 		{"stalled", "red"},       {"refused", "red"},
-		{"held", "red"},
+		{"held", "red"},          {"differs", "red"},
+		{"equal", "green"},
 	};
 	for (size_t i = 0; i < N_OF(colors); i++)
 		if (strcmp(colors[i].word, word) == 0)
@@ -393,19 +394,29 @@ static json_t *json_envelope(const struct output *o, const char *command,
 	return all;
 }
 
-/* -- tsv and name ---------------------------------------------------------- */
+/* -- tsv, csv and name ----------------------------------------------------- */
 
-static void tsv_header(struct output *o)
+static const char *separator_of(const struct output *o)
+{
+	return o->format == OUTPUT_CSV ? "," : "\t";
+}
+
+static void end_line(struct output *o)
+{
+	fputs(o->format == OUTPUT_CSV ? "\r\n" : "\n", o->file);
+}
+
+static void delimited_header(struct output *o)
 {
 	bool is_first = true;
 	for (size_t i = 0; i < o->n_columns; i++) {
 		if (!is_shown(o, &o->columns[i]))
 			continue;
-		fprintf(o->file, "%s%s", is_first ? "" : "\t",
+		fprintf(o->file, "%s%s", is_first ? "" : separator_of(o),
 			o->columns[i].name);
 		is_first = false;
 	}
-	fputc('\n', o->file);
+	end_line(o);
 }
 
 static void raw_cell(struct output *o, const struct column *column,
@@ -418,7 +429,11 @@ static void raw_cell(struct output *o, const struct column *column,
 		char *joined = column->kind == COLUMN_LIST
 				       ? join_lines(cell->text)
 				       : NULL;
-		output_put_escaped(joined ? joined : cell->text, o->file);
+		const char *text = joined ? joined : cell->text;
+		if (o->format == OUTPUT_CSV)
+			output_put_csv(text, o->file);
+		else
+			output_put_escaped(text, o->file);
 		free(joined);
 		return;
 	}
@@ -426,18 +441,18 @@ static void raw_cell(struct output *o, const struct column *column,
 	fputs(buf, o->file);
 }
 
-static void tsv_row(struct output *o, const struct cell *cells)
+static void delimited_row(struct output *o, const struct cell *cells)
 {
 	bool is_first = true;
 	for (size_t i = 0; i < o->n_columns; i++) {
 		if (!is_shown(o, &o->columns[i]))
 			continue;
 		if (!is_first)
-			fputc('\t', o->file);
+			fputs(separator_of(o), o->file);
 		raw_cell(o, &o->columns[i], &cells[i]);
 		is_first = false;
 	}
-	fputc('\n', o->file);
+	end_line(o);
 }
 
 /* -- all of them ----------------------------------------------------------- */
@@ -462,8 +477,9 @@ void output_begin(struct output *o, const struct column *columns, size_t n)
 	json_array_clear(o->rows);
 	json_object_clear(o->summary);
 	begin_columns(o, columns, n);
-	if (o->format == OUTPUT_TSV && o->has_header && !o->is_header_done) {
-		tsv_header(o);
+	if ((o->format == OUTPUT_TSV || o->format == OUTPUT_CSV) &&
+	    o->has_header && !o->is_header_done) {
+		delimited_header(o);
 		o->is_header_done = true;
 	}
 }
@@ -497,7 +513,8 @@ void output_row(struct output *o, const struct cell *cells)
 		json_decref(row);
 		break;
 	case OUTPUT_TSV:
-		tsv_row(o, cells);
+	case OUTPUT_CSV:
+		delimited_row(o, cells);
 		break;
 	case OUTPUT_NAME:
 		raw_cell(o, &o->columns[0], &cells[0]);

@@ -6,13 +6,14 @@
  *   jsonl   one object a row, as it comes; for an answer that is more than its
  *           rows (has_whole_lines) the object of json on one line
  *   tsv     raw values, escaped as \t \n \\; a header when asked for by -o
+ *   csv     RFC 4180 with a header and every column of json
  *   name    the first column alone
  *
  * An answer has one list of rows. What else belongs to it is a list aside: a
  * table of its own on a terminal, an array in json's summary, else nothing.
  *
- * Values are raw in json, jsonl and tsv: seconds, bytes, RFC 3339 in UTC. One
- * thread. */
+ * Values are raw in json, jsonl, tsv and csv: seconds, bytes, RFC 3339 in UTC.
+ * One thread. */
 #ifndef NODE_CTL_OUTPUT_H
 #define NODE_CTL_OUTPUT_H
 
@@ -34,7 +35,8 @@ enum output_format {
 	OUTPUT_JSON,
 	OUTPUT_JSONL,
 	OUTPUT_TSV,
-	OUTPUT_NAME
+	OUTPUT_NAME,
+	OUTPUT_CSV
 };
 
 enum column_kind {
@@ -98,7 +100,7 @@ bool output_takes_text(const struct output *o);
 bool output_is_json(const struct output *o); /* json or jsonl */
 
 void output_begin(struct output *o, const struct column *columns, size_t n);
-/* One cell a column. jsonl, tsv and name are written at once. */
+/* One cell a column. jsonl, tsv, csv and name are written at once. */
 void output_row(struct output *o, const struct cell *cells);
 /* Write the rows of a table that are waiting. For streams: the next ones go
  * below without a header. */
@@ -146,6 +148,9 @@ void output_put_raw(enum column_kind kind, uint64_t number, char *buf);
 void output_put_shown(const struct column *column, uint64_t number, char *buf);
 /* Text with tab, newline and backslash escaped, for tsv. */
 void output_put_escaped(const char *text, FILE *file);
+/* A field of RFC 4180. Text that a spreadsheet would evaluate as a formula gets
+ * an apostrophe in front. */
+void output_put_csv(const char *text, FILE *file);
 /* Is it UTF-8 without control characters that a terminal obeys? */
 bool output_is_plain(const uint8_t *data, size_t len);
 /* A string of any bytes: what is no UTF-8 becomes '?'. */

@@ -128,6 +128,30 @@ void output_put_escaped(const char *text, FILE *file)
 	}
 }
 
+static bool is_formula(const char *text)
+{
+	const char *at = text + strspn(text, " ");
+
+	if (!*at || !strchr("=+-@\t\r\n", *at))
+		return false;
+	/* A negative number is data, and must remain a number. */
+	return *at != '-' || at[1 + strspn(at + 1, "0123456789.")] != '\0';
+}
+
+void output_put_csv(const char *text, FILE *file)
+{
+	/* Spreadsheets in many locales also split at semicolons. */
+	const char *quote = !*text || strpbrk(text, "\",;\t\r\n") ? "\"" : "";
+
+	fprintf(file, "%s%s", quote, is_formula(text) ? "'" : "");
+	for (const char *c = text; *c; c++) {
+		if (*c == '"')
+			fputc('"', file);
+		fputc(*c, file);
+	}
+	fputs(quote, file);
+}
+
 /* Bytes of the UTF-8 character at data; 0: it is none. Refuses what is too
  * long, surrogates, and beyond U+10FFFF. */
 static size_t utf8_bytes(const uint8_t *data, size_t len, uint32_t *code)

@@ -102,6 +102,39 @@ static void test_tsv_is_raw_and_escaped(void **state)
 			"2026-11-20T08:19:02.120033Z\t\n");
 }
 
+static void test_csv_is_quoted_and_has_no_formula(void **state)
+{
+	static const char *const texts[][2] = {
+		{"plain", "plain"},
+		{"", "\"\""},
+		{"a,\"b\"\r\n", "\"a,\"\"b\"\"\r\n\""},
+		{"=1+1", "'=1+1"},
+		{"+A1", "'+A1"},
+		{"@SUM(A1)", "'@SUM(A1)"},
+		{" =1", "' =1"},
+		{"\t=1", "\"'\t=1\""},
+		{"-1+A1", "'-1+A1"},
+		{"-12.5", "-12.5"},
+		{"a;=1", "\"a;=1\""},
+	};
+
+	for (size_t i = 0; i < N_OF(texts); i++) {
+		char expected[256];
+		struct scene s;
+
+		begin(&s, OUTPUT_CSV);
+		row(&s, "n1", 5, texts[i][0]);
+		output_end(&s.output, "node.list", NULL);
+		snprintf(
+			expected, sizeof expected,
+			"name,applied_index,log_bytes,uptime_s,time,address,id,"
+			"text\r\nn1,5,3328599654,22320.000000,"
+			"2026-11-20T08:19:02.120033Z,10.0.0.1:41001,7,%s\r\n",
+			texts[i][1]);
+		assert_text(&s, expected);
+	}
+}
+
 static void test_names_are_the_first_column(void **state)
 {
 	struct scene s;
@@ -391,6 +424,7 @@ int main(void)
 		cmocka_unit_test(test_a_table_is_aligned_and_readable),
 		cmocka_unit_test(test_wide_has_every_column_with_a_title),
 		cmocka_unit_test(test_tsv_is_raw_and_escaped),
+		cmocka_unit_test(test_csv_is_quoted_and_has_no_formula),
 		cmocka_unit_test(test_names_are_the_first_column),
 		cmocka_unit_test(test_jsonl_is_an_object_a_row),
 		cmocka_unit_test(test_json_is_one_envelope),
