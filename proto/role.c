@@ -33,7 +33,11 @@ const struct role_line role_lines[] = {
 	{"letters", NULL, ROLE_OPERATOR, TRACE_NONE, "id sync"},
 	{"gap", NULL, ROLE_OPERATOR, TRACE_NONE, "connection"},
 	{"compare", NULL, ROLE_OPERATOR, TRACE_NONE, "sync table"},
+	/* A report exports rows in bulk, so each page is recorded. */
+	{"reconcile", "REPORT", ROLE_OPERATOR, TRACE_ANYWAY, "sync table"},
+	{"reconcile", "VALUES", ROLE_OPERATOR, TRACE_NONE, ""},
 
+	{"reconcile", "RUN", ROLE_OPERATOR, TRACE_BEFORE, "sync table"},
 	{"append", NULL, ROLE_OPERATOR, TRACE_SUM, ""},
 	{"transfer", NULL, ROLE_OPERATOR, TRACE_ANYWAY, "to"},
 	{"pause", "is_paused", ROLE_OPERATOR, TRACE_BEFORE,

@@ -47,6 +47,9 @@ struct ctl_command {
 	X(command_sync_pause)           \
 	X(command_sync_resume)          \
 	X(command_sync_move)            \
+	X(command_reconcile_run)        \
+	X(command_reconcile_status)     \
+	X(command_reconcile_report)     \
 	X(command_conflict_list)        \
 	X(command_conflict_show)        \
 	X(command_conflict_resolve)     \

@@ -11,6 +11,7 @@
 #include "node/ctl/command.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
+#include "node/ctl/reconcile.h"
 #include "node/define/define.h"
 
 /* Databases are asked meanwhile. */
@@ -336,6 +337,22 @@ static void check_one_sync(struct doctor *d, const Synod__Admin__SyncInfo *s)
 		  phrase_s(s->n_tasks), s->n_tables, phrase_s(s->n_tables));
 }
 
+static void check_verification(struct doctor *d,
+			       const Synod__Admin__SyncInfo *s)
+{
+	char check[HEALTH_SUBJECT_MAX], text[HEALTH_TEXT_MAX],
+		next[HEALTH_NEXT_MAX];
+	const bool differs =
+		reconcile_describe(s, ctl_now_us(d->c), text, sizeof text);
+
+	snprintf(check, sizeof check, "verification %s", s->name);
+	snprintf(next, sizeof next, "synodctl reconcile status %s",
+		 SHELL_Q(s->name));
+	if (text[0])
+		put_check(d, check, differs ? HEALTH_WARN : HEALTH_OK, text,
+			  differs ? next : NULL);
+}
+
 static void check_work(struct doctor *d)
 {
 	const Synod__Admin__OverviewResponse *all = d->overview.all;
@@ -357,8 +374,10 @@ static void check_work(struct doctor *d)
 	put_check(d, "config", HEALTH_OK, text, NULL);
 	for (size_t i = 0; i < all->n_connections; i++)
 		check_connection(d, all->connections[i]);
-	for (size_t i = 0; i < all->n_syncs; i++)
+	for (size_t i = 0; i < all->n_syncs; i++) {
 		check_one_sync(d, all->syncs[i]);
+		check_verification(d, all->syncs[i]);
+	}
 }
 
 /* Of what had no check of its own: tasks. */

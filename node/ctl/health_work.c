@@ -7,6 +7,7 @@
 #include "base/shell.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
+#include "node/ctl/reconcile.h"
 #include "node/ctl/work.h"
 #include "node/define/define.h"
 #include "proto/flow.h"
@@ -489,6 +490,7 @@ static void judge_sync(struct health *h, const Synod__Admin__SyncInfo *s)
 	note_left_out(h, s);
 	note_columns(h, s);
 	judge_letters(h, s);
+	reconcile_judge(h, s);
 	note_waiting(h, s);
 	if (s->conflicts_open > 0) {
 		h->harm = HEALTH_HARM_QUESTION;

@@ -23,6 +23,8 @@ static const struct need needs[] = {
 	{"sync show", ROLE_VIEWER},
 	{"sync lag", ROLE_VIEWER},
 	{"sync", ROLE_OPERATOR},
+	{"reconcile status", ROLE_VIEWER},
+	{"reconcile", ROLE_OPERATOR},
 	{"conflict policy-test", ROLE_ADMIN},
 	{"conflict", ROLE_OPERATOR},
 	{"gap list", ROLE_VIEWER},

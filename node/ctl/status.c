@@ -9,6 +9,7 @@
 #include "node/ctl/command.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
+#include "node/ctl/reconcile.h"
 #include "node/ctl/watch.h"
 #include "node/ctl/work.h"
 #include "node/define/define.h"
@@ -212,6 +213,7 @@ static void put_work(struct output *o,
 	output_aside_end(o);
 	if (is_gap)
 		fputc('\n', o->file);
+	reconcile_put_summary(o, all);
 	output_aside_begin(o, "tasks", work_task_columns, work_n_task_columns);
 	for (size_t i = 0; !output_is_table(o) && all && i < all->n_tasks; i++)
 		work_task_row(o, all->tasks[i]);

@@ -1,10 +1,12 @@
 /* synodctl sync list, show and lag: what is kept in step, and how well. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/phrase.h"
 #include "node/ctl/command.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
+#include "node/ctl/reconcile.h"
 #include "node/ctl/watch.h"
 #include "node/ctl/work.h"
 
@@ -136,6 +138,17 @@ static void put_tables(struct output *o, const Synod__Admin__SyncInfo *s)
 	output_aside_end(o);
 }
 
+static void put_verification(struct output *o, const Synod__Admin__SyncInfo *s)
+{
+	struct reconcile_tables t = {0};
+
+	reconcile_add_tables(&t, s);
+	if (output_is_table(o) && t.n)
+		fputc('\n', o->file);
+	reconcile_put_tables(o, "verification", &t, 0);
+	free(t.list);
+}
+
 static void show_sync(struct output *o, const Synod__Admin__SyncInfo *s)
 {
 	output_begin(o, work_task_columns, work_n_task_columns);
@@ -151,6 +164,7 @@ static void show_sync(struct output *o, const Synod__Admin__SyncInfo *s)
 	if (output_is_table(o))
 		fputc('\n', o->file);
 	put_tables(o, s);
+	put_verification(o, s);
 }
 
 static int draw_show(struct ctl *c)

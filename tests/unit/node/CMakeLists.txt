@@ -31,10 +31,11 @@ foreach(test ctl_context ctl_line ctl_status ctl_node ctl_config ctl_plan)
   synod_test(node.${test} LABELS unit threads
     SOURCES ${test}_test.c ctl_fixture.c NEEDS synod_ctl)
 endforeach()
-foreach(test ctl_work ctl_flow ctl_journal ctl_keys ctl_gap ctl_compare)
+foreach(test ctl_work ctl_flow ctl_journal ctl_keys ctl_gap ctl_compare
+    ctl_reconcile)
   synod_test(node.${test} LABELS unit threads
     SOURCES ${test}_test.c ctl_fixture.c ctl_work_answer.c ctl_work_node.c
-      ctl_work_access.c ctl_work_backup.c
+      ctl_work_access.c ctl_work_backup.c ctl_work_reconcile.c
     NEEDS synod_backup synod_ctl)
 endforeach()
 target_compile_definitions(test_node_ctl_keys PRIVATE

@@ -16,6 +16,7 @@ static const struct {
 } calls[] = {
 	{"sync show", "stock"},
 	{"sync compare", "stock"},
+	{"reconcile run", "stock"},
 	{"sync pause", "stock"},
 	{"sync resume", "stock"},
 	{"sync move", "berlin/capture --to n3"},
@@ -146,6 +147,7 @@ static void call_line(const struct ctl_command *command, const char *file,
 static void init_told(struct work *w)
 {
 	work_init(w);
+	work_add_verified(w, "items")->n_changed = 1;
 	for (size_t i = 0; i < WORK_NODES; i++)
 		work_text(&w->nodes[i].data, "/var/lib/synod");
 }

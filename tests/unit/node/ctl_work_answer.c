@@ -634,6 +634,9 @@ void work_answer(struct fake *f, const char *url,
 	case SYNOD__ADMIN__REQUEST__BODY_COMPARE:
 		answer_compare(w, request->compare, response);
 		break;
+	case SYNOD__ADMIN__REQUEST__BODY_RECONCILE:
+		work_answer_reconcile(w, request->reconcile, response);
+		break;
 	case SYNOD__ADMIN__REQUEST__BODY_TAIL:
 	case SYNOD__ADMIN__REQUEST__BODY_APPEND:
 		answer_log(request, response);

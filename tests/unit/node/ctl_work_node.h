@@ -10,13 +10,33 @@ enum {
 	WORK_TASKS = 4,
 	WORK_CONFLICTS = 5,
 	WORK_LETTERS = 2,
-	WORK_PAGE = 2 /* items a page at most */
+	WORK_VERIFIED = 250,
+	WORK_DIFFERENCES = 100, /* a page */
+	WORK_PAGE = 2           /* items a page at most */
 };
 
 /* 2026-11-21 05:30:00 UTC. */
 #define WORK_NOW_US INT64_C(1795239000000000)
 
+#define WORK_OBSTACLE(name) SYNOD__ADMIN__TABLE_VERIFICATION__OBSTACLE__##name
+
+/* Differences are those that the first table counts. */
+struct work_reconcile {
+	Synod__Admin__SyncVerification sync;
+	Synod__Admin__TableVerification tables[WORK_VERIFIED];
+	Synod__Admin__TableVerification *table_list[WORK_VERIFIED];
+	bool is_slow; /* a request is never answered */
+	bool is_equal_now;
+	unsigned n_requests;
+	Synod__Admin__ReconcileResponse page;
+	Synod__Admin__Difference rows[WORK_DIFFERENCES];
+	Synod__Admin__Difference *row_list[WORK_DIFFERENCES];
+	char keys[WORK_DIFFERENCES][16];
+	uint32_t cursor;
+};
+
 struct work {
+	struct work_reconcile reconcile;
 	Synod__Admin__NodeStatus nodes[WORK_NODES];
 	Synod__Admin__NodeStatus *node_list[WORK_NODES];
 	Synod__Admin__StatusResponse status[WORK_NODES]; /* by whom */
@@ -74,6 +94,15 @@ void work_init(struct work *w);
 void work_clear(struct work *w);
 /* Put a constant into a field of a message. */
 void work_text(char **field, const char *value);
+
+/* -- ctl_work_reconcile.c -------------------------------------------------- */
+/* Adds a table that was verified as equal. Without one, the node is older than
+ * verification. */
+Synod__Admin__TableVerification *work_add_verified(struct work *w,
+						   const char *table);
+void work_answer_reconcile(struct work *w,
+			   const Synod__Admin__ReconcileRequest *in,
+			   Synod__Admin__Response *response);
 
 /* -- ctl_work_answer.c ----------------------------------------------------- */
 /* Its fake_node; the fake's ctx is the work. Endpoints end with the node's

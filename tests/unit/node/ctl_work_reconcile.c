@@ -1,0 +1,124 @@
+/* The node in memory: verification of the sync `stock`. */
+#include <stdio.h>
+#include <string.h>
+
+#include "ctl_work_node.h"
+#include "tests/unit/unit.h"
+
+enum { REQUEST_INDEX = 902 };
+
+Synod__Admin__TableVerification *work_add_verified(struct work *w,
+						   const char *table)
+{
+	struct work_reconcile *r = &w->reconcile;
+
+	if (!w->sync.verification) {
+		synod__admin__sync_verification__init(&r->sync);
+		r->sync.every_us = INT64_C(6) * 3600 * 1000000;
+		work_text(&r->sync.repair, "propose");
+		r->sync.share_percent = 5;
+		r->sync.tables = r->table_list;
+		w->sync.verification = &r->sync;
+	}
+	assert_true(r->sync.n_tables < WORK_VERIFIED);
+	Synod__Admin__TableVerification *v = &r->tables[r->sync.n_tables];
+
+	synod__admin__table_verification__init(v);
+	work_text(&v->table, table);
+	v->result = SYNOD__ADMIN__TABLE_VERIFICATION__RESULT__COMPLETE;
+	v->verified_us = WORK_NOW_US - INT64_C(1800) * 1000000;
+	v->n_rows = 120;
+	r->table_list[r->sync.n_tables++] = v;
+	return v;
+}
+
+static void file_request(struct work *w, Synod__Admin__Response *response)
+{
+	static Synod__Admin__DoneResponse done =
+		SYNOD__ADMIN__DONE_RESPONSE__INIT;
+	struct work_reconcile *r = &w->reconcile;
+
+	for (size_t i = 0; i < r->sync.n_tables; i++) {
+		Synod__Admin__TableVerification *v = &r->tables[i];
+
+		if (v->obstacle && v->obstacle != WORK_OBSTACLE(OFF))
+			continue;
+		v->is_requested = r->is_slow;
+		v->answered_index = r->is_slow ? 0 : REQUEST_INDEX;
+	}
+	r->n_requests++;
+	done.index = w->overview.decided_index = REQUEST_INDEX;
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
+	response->done = &done;
+}
+
+/* Row i has the key id=i. The second one is missing in paris, and has a dead
+ * letter; the others differ in `name`. */
+static void fill_difference(struct work_reconcile *r, uint32_t i, size_t at)
+{
+	static char berlin[] = "berlin", paris[] = "paris";
+	static char *sides[] = {berlin, paris};
+	static char anvil[] = "\"Anvil\"", formula[] = "=1+1";
+	static char *values[] = {anvil, formula};
+	static Synod__Admin__DifferenceField field, *fields[] = {&field};
+	Synod__Admin__Difference *d = &r->rows[at];
+
+	synod__admin__difference_field__init(&field);
+	work_text(&field.name, "name");
+	field.connections = sides;
+	field.values = values;
+	field.n_connections = field.n_values = 2;
+	synod__admin__difference__init(d);
+	(void)snprintf(r->keys[at], sizeof r->keys[at], "id=%u", i);
+	d->key = r->keys[at];
+	d->id = (ProtobufCBinaryData){strlen(d->key), (uint8_t *)d->key};
+	work_text(&d->kind, i == 1 ? "missing" : "changed");
+	d->having = sides;
+	d->n_having = i == 1 ? 1 : 2;
+	d->lacking = d->differing = &sides[1];
+	d->n_lacking = i == 1;
+	d->n_differing = d->n_fields = i != 1;
+	d->fields = fields;
+	d->letter = i == 1 ? 17 : 0;
+	r->row_list[at] = d;
+}
+
+static void fill_page(struct work_reconcile *r,
+		      const Synod__Admin__ReconcileRequest *in)
+{
+	const uint64_t n = r->tables[0].n_changed + r->tables[0].n_missing;
+
+	r->cursor = 0;
+	if (in->cursor.len)
+		memcpy(&r->cursor, in->cursor.data, sizeof r->cursor);
+	synod__admin__reconcile_response__init(&r->page);
+	r->page.rows = r->row_list;
+	for (; r->cursor < n && r->page.n_rows < in->limit &&
+	       r->page.n_rows < WORK_DIFFERENCES;
+	     r->cursor++)
+		fill_difference(r, r->cursor, r->page.n_rows++);
+	if (r->cursor < n)
+		r->page.cursor = (ProtobufCBinaryData){sizeof r->cursor,
+						       (uint8_t *)&r->cursor};
+	r->page.id = !in->without_values;
+}
+
+void work_answer_reconcile(struct work *w,
+			   const Synod__Admin__ReconcileRequest *in,
+			   Synod__Admin__Response *response)
+{
+	struct work_reconcile *r = &w->reconcile;
+
+	if (in->action == SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__RUN) {
+		file_request(w, response);
+		return;
+	}
+	if (in->action == SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__REPORT) {
+		fill_page(r, in);
+	} else {
+		r->page.is_done = true;
+		r->page.n_rows = r->is_equal_now ? 0 : r->page.n_rows;
+	}
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_RECONCILE;
+	response->reconcile = &r->page;
+}
