@@ -177,8 +177,8 @@ static int describe_some(struct differ *d, struct differ_table *t,
 		t->n_equal += !rows[i];
 		if (rows[i])
 			r->rows[r->n++] = (struct differ_row){
-				t->describe.table->table->id, log_keys[i],
-				rows[i]};
+				t->describe.table->table->id,
+				d->keys ? t->keys[i] : log_keys[i], rows[i]};
 	}
 	t->keys += n;
 	t->n_keys = room ? t->n_keys - n : 0;

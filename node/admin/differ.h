@@ -21,7 +21,7 @@ enum {
 /* The rows that are shown, of all tables. */
 struct differ_row {
 	uint32_t table_id;
-	struct bytes key; /* that its dead letters have */
+	struct bytes key; /* as given; otherwise that of its dead letters */
 	Synod__Admin__CompareRow *row;
 };
 struct differ_report {
