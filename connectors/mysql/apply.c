@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "connectors/mysql/key.h"
 #include "connectors/mysql/primary.h"
+#include "proto/counter.h"
 
 enum { APPLY_NAME_BYTES = 64 };
 
@@ -208,6 +209,11 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		if (setup->tables[i].is_two_way)
 			error = my_checkpoint_take_marks(
 				&h->session, &h->options, &h->has_marks, e);
+	for (size_t i = 0; i < setup->n_tables && h->has_marks; i++)
+		h->targets[i].logs_unchanged =
+			setup->tables[i].is_two_way &&
+			setup->tables[i].side->is_source &&
+			counter_is_in(setup->tables[i].table);
 	if (error) {
 		my_apply_close(h);
 		return error;
@@ -251,7 +257,8 @@ void my_apply_interrupt(struct apply_handle *h)
 static void begin_call(struct apply_handle *h, const struct apply_group *g)
 {
 	for (size_t i = 0; i < h->setup.n_tables; i++)
-		h->targets[i].is_bound_fresh = false;
+		h->targets[i].is_bound_fresh = h->targets[i].has_unchanged =
+			false;
 	sql_clear(&h->packet);
 	h->n_sent = 0;
 	const char *limit = my_flavour_writing(&h->session.flavour);
@@ -307,7 +314,7 @@ static int write_call_rows(struct my_apply_writing *w, struct err *e)
 		return explain_failure(w, error, e);
 	if (w->rejects->n)
 		return err_set(e, ERR_DATA, "%zu rows differ", w->rejects->n);
-	return 0;
+	return my_apply_unchanged_log(w, e);
 }
 
 static int end_transaction(struct apply_handle *h, const char *how,

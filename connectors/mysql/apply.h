@@ -9,6 +9,7 @@
  *   apply_refs.c    rows that refer to rows
  *   apply_fit.c     rows that a column did not hold
  *   apply_told.c    what others committed there: does the log have it?
+ *   apply_unchanged.c counters that a write left as they were
  *   apply_numbers.c AUTO_INCREMENT keeps to numbers of this side
  *
  * One thread, save my_apply_interrupt. */
@@ -57,6 +58,8 @@ struct my_apply_target {
 	bool has_missed;    /* no key, and a delete found no row: apply_sight */
 	bool is_lossy;      /* some field may be rounded */
 	bool reads_doubles; /* in JSON, as they are written: no json_spell.h */
+	bool logs_unchanged; /* it has counters, and is captured */
+	bool has_unchanged;  /* in this call a write may have changed nothing */
 	struct my_apply_heirs heirs;
 	const char *bound;   /* my_apply_is_bound; NULL: not read yet */
 	bool is_bound_fresh; /* in this call: a migration may add a foreign key
@@ -74,6 +77,7 @@ enum my_apply_step { MY_STEP_BEGIN, MY_STEP_CHECKPOINT, MY_STEP_ROWS };
 struct my_apply_sent {
 	enum my_apply_step step;
 	size_t row;       /* its first row */
+	size_t n_rows;    /* of an upsert or an UPDATE; otherwise 0 */
 	bool must_match;  /* it has to meet a row */
 	bool *has_missed; /* set when it meets none; or NULL */
 	bool may_warn;
@@ -261,6 +265,13 @@ int my_apply_told_begin(struct apply_handle *h, struct err *e);
 int my_apply_is_told(struct apply_handle *h, struct bytes position,
 		     struct err *e);
 void my_apply_told_free(struct my_apply_told *t);
+
+/* -- apply_unchanged.c ----------------------------------------------------- */
+/* Sets has_unchanged from the result at hand, which is that of s. */
+void my_apply_unchanged_check(struct my_apply_writing *w,
+			      const struct my_apply_sent *s);
+/* After all rows of the call are written: logs the counters of such tables. */
+int my_apply_unchanged_log(struct my_apply_writing *w, struct err *e);
 
 /* -- apply_numbers.c --------------------------------------------------------
  * Before the rows of a call are written. */

@@ -50,6 +50,8 @@ static void check_result(struct my_apply_writing *w,
 	MYSQL *conn = w->h->session.conn;
 	struct err why = {0};
 
+	if (s->n_rows)
+		my_apply_unchanged_check(w, s);
 	if (s->has_missed && mysql_affected_rows(conn) == 0)
 		*s->has_missed = true;
 	if (s->must_match && mysql_affected_rows(conn) == 0) {
@@ -242,8 +244,10 @@ static int add_insert(struct my_apply_writing *w, const struct run *run,
 			return refuse_unsent(w, run->from + *at, error, e);
 		n_unlabelled += my_apply_sql_unlabelled(t, &rows[*at]);
 	}
-	if (!run->to_insert)
+	if (!run->to_insert) {
 		my_apply_sql_over(t, &h->session.flavour, rows, &h->packet);
+		h->sent[h->n_sent - 1].n_rows = n_put;
+	}
 	let_unlabelled(h, from, n_unlabelled);
 	return 0;
 }
@@ -408,6 +412,7 @@ static int add_single(struct my_apply_writing *w,
 
 	my_apply_run_step(h, &(struct my_apply_sent){.step = MY_STEP_ROWS,
 						     .row = from,
+						     .n_rows = !is_all,
 						     .must_match = must_match,
 						     .may_warn = t->is_lossy});
 	size_t begin = h->packet.len;

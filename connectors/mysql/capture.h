@@ -273,8 +273,8 @@ extern const char my_missed_told[], my_missed_altered[], my_missed_moved[],
 	my_missed_another[], my_missed_prepared[], my_missed_cascaded[];
 void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why);
 /* The row at hand belongs to an echo. Reports what it replaced, if its table
- * may hold uncaptured writes. is_given: an earlier poll did. 1: done; 0: no
- * room. */
+ * may hold uncaptured writes; of the checkpoint, the unchanged rows in its
+ * mark. is_given: an earlier poll did. 1: done; 0: no room. */
 int my_capture_overwritten(struct capture_handle *h,
 			   const struct load_room *room, bool is_given,
 			   struct err *e);

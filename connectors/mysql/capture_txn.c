@@ -458,7 +458,7 @@ int my_capture_go_on(struct capture_handle *h, const struct load_room *room,
 				       (const char *)in->table->map.table.data);
 		if (n == 0)
 			break;
-		if (in->table->is_checkpoint)
+		if (in->table->is_checkpoint && !h->txn.is_echo)
 			take_checkpoint(h, room->w);
 		else if (h->txn.is_echo)
 			n = my_capture_overwritten(h, room, is_given_before(h),

@@ -370,6 +370,24 @@ void my_checkpoint_move(struct sql *sql, const struct my_options *o,
 		   t->cluster, t->task, t->epoch, g->from_index);
 }
 
+int my_checkpoint_set_mark(struct my_session *s, const struct my_options *o,
+			   const struct fence_owner *t, struct bytes mark,
+			   struct err *e)
+{
+	struct sql sql = {0};
+
+	my_sql_add(&sql, "UPDATE {%s.%s} SET mark = ", my_options_schema(o),
+		   MY_CHECKPOINT_TABLE);
+	if (mark.len)
+		my_sql_bytes(&sql, mark.data, mark.len);
+	else
+		sql_add(&sql, "NULL");
+	my_sql_add(&sql, WHERE_TASK, t->cluster, t->task);
+	int error = my_session_run(s, sql.text, e);
+	sql_free(&sql);
+	return error;
+}
+
 int my_checkpoint_forget(struct my_session *s, const struct my_options *o,
 			 const struct fence_owner *t, struct err *e)
 {

@@ -15,6 +15,12 @@
  * unsigned), mark (blob). */
 #define MY_CHECKPOINT_TABLE "_synod_checkpoint"
 
+/* Later in a transaction the mark may be set to a list of rows that a write
+ * left unchanged, so that the binlog has them: this varint, which is no entry
+ * of the log, then for each row a varint length and a CHANGE_PATCH with its key
+ * and counters. The transaction's own mark is restored afterwards. */
+enum { MY_CHECKPOINT_UNCHANGED = 0 };
+
 /* Create the table where it is missing. ERR_PERMISSION says what has to be run.
  */
 int my_checkpoint_ensure(struct my_session *s, const struct my_options *o,
@@ -43,6 +49,10 @@ int my_checkpoint_take(struct my_session *s, const struct my_options *o,
 void my_checkpoint_move(struct sql *sql, const struct my_options *o,
 			const struct fence_owner *t,
 			const struct apply_group *g, bool has_marks);
+/* Within a transaction that has moved it. Empty: NULL. */
+int my_checkpoint_set_mark(struct my_session *s, const struct my_options *o,
+			   const struct fence_owner *t, struct bytes mark,
+			   struct err *e);
 int my_checkpoint_forget(struct my_session *s, const struct my_options *o,
 			 const struct fence_owner *t, struct err *e);
 

@@ -1,6 +1,7 @@
 /* Side a writes without being captured, and side b changes the same rows before
  * the resynchronization has found that. Each write survives or is journaled. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -114,8 +115,71 @@ static void test_statements_while_the_nodes_are_down(void **state)
 
 	begin(&r, SIDE_MARIADB, SIDE_SQLITE);
 	write_while_down(&r, STATEMENTS WRITES_OF_A, WRITES_OF_B);
-	acts_wait_event(&r.stage, "counters_unverified");
 	expect_nothing_lost(&r);
+}
+
+#define SALES "SELECT sum(sold) FROM part"
+
+/* The statement of a produces exactly the row that comes from b. A lock on the
+ * checkpoint holds our write back until then, so no earlier read can see it. */
+static void sell_on_both(struct rig *r, const char *at_a, const char *at_b,
+			 int64_t total)
+{
+	struct side_link *holder = link_dial(&r->a);
+
+	/* Until its first echo the apply task reads before it writes. The log
+	 * has that echo once a later change of a has arrived. */
+	link_once(&r->b, "UPDATE part SET stock = 1 WHERE id = 1");
+	acts_wait_number(&r->stage, &r->a, "SELECT sum(stock) FROM part", 1);
+	link_once(&r->a, "UPDATE part SET stock = 1 WHERE id = 2");
+	acts_wait_number(&r->stage, &r->b, "SELECT sum(stock) FROM part", 2);
+	link_must(holder, "BEGIN; UPDATE _synod_checkpoint SET task = task");
+	link_once(&r->b, at_b);
+	acts_wait_number(&r->stage, &r->a,
+			 "SELECT count(*) FROM information_schema.processlist "
+			 "WHERE info LIKE 'UPDATE%_synod_checkpoint%'",
+			 1);
+	rig_run_as_admin(r, 0, at_a);
+	link_must(holder, "ROLLBACK");
+	side_hang_up(holder);
+	wait_on_both(r, SALES, total);
+	acts_wait_in_flight(&r->stage, false);
+	wait_on_both(r, SALES, total);
+}
+
+#define SELL "UPDATE part SET sold = sold + 1 WHERE "
+
+static void test_statements_with_an_equal_increment_count(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_MARIADB, SIDE_POSTGRES);
+	sell_on_both(&r, STATEMENTS SELL "id = 1", SELL "id = 1", 2);
+	rig_finish(&r);
+}
+
+static void test_statements_count_among_rows_that_change(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_MARIADB, SIDE_SQLITE);
+	sell_on_both(&r, STATEMENTS SELL "id = 3",
+		     "BEGIN; " SELL "id > 1; INSERT INTO part VALUES (6, 100, "
+		     "0, 10); COMMIT",
+		     1 + 4 + 10);
+	rig_finish(&r);
+}
+
+static void test_statements_meet_a_truncate(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_MARIADB, SIDE_POSTGRES);
+	write_while_down(&r, STATEMENTS WRITES_OF_A, "TRUNCATE part");
+	wait_journaled(&r, "1");
+	wait_journaled(&r, "30");
+	rig_wait_equal(&r, ALL_ROWS);
+	rig_finish(&r);
 }
 
 #define DROP_SLOT                                                     \
@@ -130,6 +194,17 @@ static void test_writes_while_the_slot_is_lost(void **state)
 	begin(&r, SIDE_POSTGRES, SIDE_SQLITE);
 	write_while_down(&r, DROP_SLOT WRITES_OF_A, WRITES_OF_B);
 	expect_nothing_lost(&r);
+}
+
+static void test_a_truncate_after_a_lost_slot_is_reported(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_POSTGRES, SIDE_MARIADB);
+	write_while_down(&r, DROP_SLOT WRITES_OF_A, "TRUNCATE part");
+	acts_wait_event(&r.stage, "truncate_unverified");
+	rig_wait_equal(&r, ALL_ROWS);
+	rig_finish(&r);
 }
 
 /* It is written in pieces, and its echo fills several batches. */
@@ -208,7 +283,11 @@ int main(void)
 		cmocka_unit_test(
 			test_statements_meet_changes_of_the_other_side),
 		cmocka_unit_test(test_statements_while_the_nodes_are_down),
+		cmocka_unit_test(test_statements_with_an_equal_increment_count),
+		cmocka_unit_test(test_statements_count_among_rows_that_change),
+		cmocka_unit_test(test_statements_meet_a_truncate),
 		cmocka_unit_test(test_writes_while_the_slot_is_lost),
+		cmocka_unit_test(test_a_truncate_after_a_lost_slot_is_reported),
 		cmocka_unit_test(test_statements_meet_a_large_transaction),
 		cmocka_unit_test(test_a_lost_slot_meets_a_large_transaction),
 		cmocka_unit_test(
@@ -217,5 +296,6 @@ int main(void)
 			test_statements_without_a_load_come_on_request),
 	};
 
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

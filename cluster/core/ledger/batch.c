@@ -164,11 +164,13 @@ static void take_overwritten(struct ledger_turn *t, uint32_t source_id,
 			     const struct change *c)
 {
 	turn_emit(t, 0, (struct bytes){0});
-	if (!t->table->is_two_way || !is_read(c) || c->key.len == 0)
+	if (!t->table->is_two_way || c->key.len == 0 ||
+	    !(is_read(c) || c->op == CHANGE_PATCH))
 		return;
 	t->m->image.len = 0;
-	const struct uncaptured_row found = {
-		.connection_id = source_id, .image = image_of(&t->m->image, c)};
+	const struct uncaptured_row found = {.connection_id = source_id,
+					     .image = image_of(&t->m->image, c),
+					     .is_logged = true};
 	struct row *r = verdict_load(t, c->key);
 
 	/* Otherwise a trigger wrote it, and no change of ours. */

@@ -149,6 +149,27 @@ static bool overwrites(const struct apply *a, const struct apply_row *row)
 	       row->change.key.len && row->index > a->lost;
 }
 
+/* The rows of a whole table are not read first. A target that logs before
+ * images reports them itself, because there it is a DELETE. */
+static void warn_of_truncate(struct check *c, const struct apply_row *row)
+{
+	struct apply *a = c->a;
+	const uint32_t id = row->change.table_id;
+
+	if (row->change.op != CHANGE_TRUNCATE || row->index <= a->lost ||
+	    doubt_of(c, id) != DOUBT_MISSED ||
+	    (catalog_current(a->spec->catalog, id)->log_overwrites &
+	     catalog_bit(apply_connection(a))))
+		return;
+	task_event(
+		a->ports, "truncate_unverified", NULL,
+		"%.64s: applying a TRUNCATE to table %.64s while its capture "
+		"may have missed writes; rows from such writes are removed "
+		"without a conflict, and only a backup has them",
+		catalog_name(a->spec->catalog, apply_connection(a), ""),
+		row->table->side->table);
+}
+
 static void choose_rows(struct check *c)
 {
 	struct apply *a = c->a;
@@ -159,8 +180,10 @@ static void choose_rows(struct check *c)
 		const uint32_t id = row->change.table_id;
 
 		if (g->is_out[i] || doubt_of(c, id) == DOUBT_NONE ||
-		    !note_written(&a->overwrite, id, row->change.key) ||
-		    !overwrites(a, row))
+		    !note_written(&a->overwrite, id, row->change.key))
+			continue;
+		warn_of_truncate(c, row);
+		if (!overwrites(a, row))
 			continue;
 		if (!c->probes) {
 			c->probes = mem_zero(g->n_whole, sizeof *c->probes);

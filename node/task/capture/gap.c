@@ -199,26 +199,6 @@ static void note_resyncing(struct capture *c,
 	}
 }
 
-/* A source that reports overwritten rows from its own log has no record of a
- * write that changed nothing, so an increment that anticipated it is lost. */
-static void warn_of_counters(const struct capture *c)
-{
-	for (size_t i = 0; i < c->n_resyncing; i++) {
-		const struct catalog_table *t =
-			catalog_current(c->spec->catalog, c->resyncing_ids[i]);
-
-		if (t && capture_has_counters(t->table) &&
-		    (t->log_overwrites & catalog_bit(capture_connection(c))))
-			task_event(c->ports, "counters_unverified",
-				   &nothing_more,
-				   "%s: counters of table %.64s may have lost "
-				   "increments that were not logged as rows; "
-				   "check them, and change them only with "
-				   "binlog_format = ROW",
-				   name_of_source(c), t->table->name);
-	}
-}
-
 bool capture_gap_is_resyncing(const struct capture *c)
 {
 	return c->n_resyncing && c->spec->level >= LEVEL_UNCAPTURED &&
@@ -246,7 +226,6 @@ void capture_gap_begin(struct capture *c)
 		if (list[i].is_restore)
 			note_restoring(c, list[i].table_id);
 	note_resyncing(c, list, n);
-	warn_of_counters(c);
 	c->gap = mem_zero(1, sizeof *c->gap);
 	*c->gap = (struct capture_gap){.list = list,
 				       .n = n,

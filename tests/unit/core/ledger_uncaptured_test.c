@@ -175,6 +175,74 @@ static void test_a_forgotten_version_is_not_guessed(void **state)
 	assert_int_equal(sent(r, r->index, EAST), -1);
 }
 
+/* The rig's PATCH has the uid and leaves the note. */
+static void west_logs_unchanged(struct rig *r, int64_t uid)
+{
+	const struct rig_row found = row_of(TWO(uid, 0));
+	struct change_writer w;
+
+	rig_writer(&w);
+	change_begin(&w, TXN_OVERWRITTEN, 0);
+	rig_change(&w, CHANGE_PATCH, 1, &found);
+	change_end(&w);
+	assert_true(rig_batch(r, WEST, &w));
+	change_writer_free(&w);
+}
+
+static void make_uid_a_counter(struct rig *r)
+{
+	r->pair->tables[0]->fields[1]->policy =
+		new_policy(r, SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS);
+	declare_again(r);
+}
+
+static void test_an_unchanged_counter_was_incremented_there(void **state)
+{
+	struct rig *r = *state;
+
+	make_uid_a_counter(r);
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 9), 100);
+	west_logs_unchanged(r, 8);
+	assert_both_get(r, TWO(9, 9));
+}
+
+static void test_a_captured_increment_is_not_counted_again(void **state)
+{
+	struct rig *r = *state;
+
+	make_uid_a_counter(r);
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 100);
+	put_update(r, WEST, &TWO(7, 7), TWO(8, 7), 200);
+	west_logs_unchanged(r, 8);
+	assert_int_equal(sent(r, r->index, EAST), -1);
+}
+
+/* The version that west should have had is forgotten. */
+static void test_a_counter_that_cannot_be_compared_is_journaled(void **state)
+{
+	struct rig *r = *state;
+	uint64_t indexes[20];
+
+	make_uid_a_counter(r);
+	for (int64_t i = 0; i < 20; i++)
+		indexes[i] = put_update(r, EAST, &TWO(7 + i, 7), TWO(8 + i, 7),
+					100 + i);
+	echo(r, WEST, indexes[3]);
+	west_logs_unchanged(r, 27);
+	assert_journal_keeps(r, TWO(27, 7));
+}
+
+static void test_a_captured_increment_carries_an_equal_one(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	put_update(r, EAST, &TWO(7, 7), TWO(7, 8), 100);
+	r->resyncing_id = 1;
+	put_update(r, WEST, &TWO(7, 8), TWO(7, 9), 200);
+	assert_both_get(r, TWO(7, 10));
+}
+
 static void test_a_resynchronized_row_is_merged_with_a_change(void **state)
 {
 	struct rig *r = *state;
@@ -253,6 +321,10 @@ int main(void)
 		TEST(test_an_uncaptured_delete_is_recorded),
 		TEST(test_a_change_without_old_values_keeps_the_row),
 		TEST(test_a_forgotten_version_is_not_guessed),
+		TEST(test_an_unchanged_counter_was_incremented_there),
+		TEST(test_a_captured_increment_is_not_counted_again),
+		TEST(test_a_counter_that_cannot_be_compared_is_journaled),
+		TEST(test_a_captured_increment_carries_an_equal_one),
 		TEST(test_a_resynchronized_row_is_merged_with_a_change),
 		TEST(test_a_change_is_merged_with_a_resynchronized_row),
 		TEST(test_a_captured_update_carries_an_uncaptured_one),

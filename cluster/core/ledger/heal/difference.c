@@ -131,8 +131,10 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 			       const struct difference *d)
 {
 	const struct change came = image_decode(d->came);
-	const struct uncaptured_row found = {target_id, d->existing, &came,
-					     d->index};
+	const struct uncaptured_row found = {.connection_id = target_id,
+					     .image = d->existing,
+					     .change = &came,
+					     .index = d->index};
 	const struct ledger_claim initial = {.maker = target_id,
 					     .ordinal = t->ordinal,
 					     .is_read = true,

@@ -6,6 +6,7 @@
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/restored.h"
 #include "cluster/core/ledger/part/part.h"
+#include "proto/counter.h"
 #include "proto/level.h"
 
 /* The time of an uncaptured write is unknown. It counts as the earlier one. */
@@ -190,6 +191,39 @@ static struct value *values_in(struct ledger_turn *t, const struct change *c)
 	return values;
 }
 
+static bool do_counters_differ(struct ledger_turn *t, struct bytes a,
+			       struct bytes b)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	const struct change x = image_decode(a), y = image_decode(b);
+	const struct value *left = values_in(t, &x), *right = values_in(t, &y);
+
+	for (uint32_t i = 0;
+	     i < x.n_values && i < y.n_values && i < table->n_fields; i++)
+		if (counter_is(table->fields[i]) &&
+		    !table->fields[i]->is_lossy && value_is_told(&left[i]) &&
+		    value_is_told(&right[i]) &&
+		    !value_equal(&left[i], &right[i]))
+			return true;
+	return false;
+}
+
+/* The row with the reported counters; the report itself if that is whole. */
+static struct bytes complete_row(struct ledger_turn *t, struct bytes row,
+				 struct bytes report)
+{
+	struct value_buf buf = {0};
+
+	if (image_op(report) != CHANGE_PATCH)
+		return report;
+	const struct bytes whole = image_overlay(&buf, row, report);
+	const struct bytes kept = {
+		arena_copy(&t->m->arena, whole.data, whole.len), whole.len};
+
+	value_buf_free(&buf);
+	return kept;
+}
+
 /* The change that leads from one row to the other. A value that a side may have
  * rounded does not count as changed. */
 static struct change change_between(struct ledger_turn *t, struct bytes from,
@@ -256,7 +290,12 @@ static void keep_in_journal(struct ledger_turn *t, struct row *r,
 			    const struct ledger_claim *c,
 			    const struct uncaptured_row *found)
 {
-	if (r->is_read || is_known_version(t, r, c->image))
+	/* Increments can take a counter to any version that is under way. */
+	const bool is_ambiguous =
+		found->is_logged && counter_is_in(t->table->table) &&
+		image_is_row(r->image) && image_is_row(c->image);
+
+	if (r->is_read || (!is_ambiguous && is_known_version(t, r, c->image)))
 		return;
 	record_overwritten(t, r, c);
 	if (is_superseded(r, found))
@@ -282,7 +321,13 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 	if (image_is_delete(found->image) &&
 	    is_held_elsewhere(t, id, expected.len ? expected : r->image))
 		return false;
-	if (expected.len && are_equal(t, expected, found->image))
+	/* Two equal new rows are one row. */
+	if (image_op(found->image) == CHANGE_PATCH && expected.len &&
+	    image_is_delete(expected))
+		return false;
+	claim.image = complete_row(t, expected.len ? expected : r->image,
+				   found->image);
+	if (expected.len && are_equal(t, expected, claim.image))
 		return false;
 	/* What looks like an insert of SQLite may have replaced the row. */
 	if (!expected.len ||
@@ -291,7 +336,7 @@ bool uncaptured_take(struct ledger_turn *t, struct row *r,
 		keep_in_journal(t, r, &claim, found);
 		return false;
 	}
-	const struct change told = change_between(t, expected, found->image);
+	const struct change told = change_between(t, expected, claim.image);
 
 	/* The result is going to overwrite the head there: no news then. */
 	if (!uncaptured_tracked(t))
@@ -313,9 +358,11 @@ bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
 	    !c->told->has_before || !image_is_row(c->image))
 		return false;
 	const struct bytes expected = recorded_row(t, r, c->maker);
+	const struct bytes base = restored_base(t, c);
 
 	if (!expected.len || !image_is_row(expected) ||
-	    is_known_version(t, r, restored_base(t, c)))
+	    (is_known_version(t, r, base) &&
+	     !do_counters_differ(t, expected, base)))
 		return false;
 	*out = change_between(t, expected, c->image);
 	return true;

@@ -21,7 +21,10 @@
 /* A row as a side had it. All of it is borrowed. */
 struct uncaptured_row {
 	uint32_t connection_id;
-	struct bytes image; /* a whole row, or a delete */
+	/* A whole row or a delete; or a PATCH with the counters of a row that
+	 * our write left unchanged. */
+	struct bytes image;
+	bool is_logged; /* the side's own log reports it */
 	/* Only from an apply task: the change that replaces the row, with the
 	 * old values that it carries, and the index of its entry. */
 	const struct change *change;
