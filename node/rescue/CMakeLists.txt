@@ -2,6 +2,7 @@
 synod_room(synod_rescue
   SOURCES
     carry.c
+    carry_file.c
     moved.c
     refound.c
     rescue.c

@@ -60,7 +60,6 @@ static uint64_t find_start(const struct collection *x,
 	const Synod__Definition__Connection *source =
 		catalog_connection(x->catalog, source_id);
 	uint64_t after = UINT64_MAX;
-	bool has_ceiling = false;
 
 	if (!source || x->carry->is_compared(source->type))
 		return 0;
@@ -70,11 +69,10 @@ static uint64_t find_start(const struct collection *x,
 		if (task_kind(task->id) != TASK_APPLY ||
 		    !is_fed(x->catalog, task, source_id))
 			continue;
-		has_ceiling |= task->ceiling != 0;
 		if (written_upto(task) < after)
 			after = written_upto(task);
 	}
-	return has_ceiling ? after : 0;
+	return after == UINT64_MAX ? 0 : after;
 }
 
 static bool has_counted(const struct collection *x, uint64_t index)
@@ -98,13 +96,17 @@ static struct blob *payload_of(const ProtobufCMessage *body)
 	return payload;
 }
 
-/* Returns the index that the entry will have. */
-static uint64_t add_command(struct carry *c, const ProtobufCMessage *body)
+uint64_t carry_add(struct carry *c, struct blob *payload)
 {
 	c->payloads =
 		mem_room(c->payloads, c->n, &c->cap, sizeof(struct blob *));
-	c->payloads[c->n++] = payload_of(body);
+	c->payloads[c->n++] = payload;
 	return c->index + c->n;
+}
+
+static uint64_t add_command(struct carry *c, const ProtobufCMessage *body)
+{
+	return carry_add(c, payload_of(body));
 }
 
 static uint64_t add_assignment(const struct collection *x, uint32_t task_id)
@@ -223,13 +225,13 @@ int carry_collect(struct carry *c, struct stopped *s, struct err *e)
 	return x.rc;
 }
 
-void carry_append(const struct carry *c, struct stopped *s, uint64_t term)
+void carry_append(const struct carry *c, struct stopped *s)
 {
 	struct log_bounds bounds = {0};
 
 	for (size_t i = 0; i < c->n; i++) {
 		const struct log_entry entry = {.index = c->index + 1 + i,
-						.term = term,
+						.term = c->term,
 						.type = LOG_COMMAND,
 						.data = c->payloads[i]->data,
 						.len = c->payloads[i]->len};
@@ -240,6 +242,27 @@ void carry_append(const struct carry *c, struct stopped *s, uint64_t term)
 		poll(NULL, 0, LOOK_MS);
 		log_bounds(s->log, &bounds);
 	}
+}
+
+/* A state that is before the file's index still has its old log, and one that
+ * is after it has the whole new log. */
+int carry_resume(struct stopped *s, struct err *e)
+{
+	struct carry c = {0};
+	struct state_point point;
+	const int rc = carry_load(&c, s, e);
+
+	state_point(s->state, &point);
+	blob_unref(point.conf);
+	if (!rc && c.n && point.index == c.index &&
+	    s->last_index < c.index + c.n) {
+		log_reset(s->log, c.index, c.term, 0);
+		carry_append(&c, s);
+		s->last_index = c.index + c.n;
+		s->last_term = c.term;
+	}
+	carry_clear(&c);
+	return rc;
 }
 
 void carry_clear(struct carry *c)

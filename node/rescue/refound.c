@@ -136,25 +136,27 @@ static int found_anew(struct founding *f, struct err *e)
 	struct refounding *r = &f->refounding;
 	uint64_t term, vote;
 
+	hard_state_get(s->hard, &term, &vote);
 	f->carry.index = r->index;
+	f->carry.term = (term > s->last_term ? term : s->last_term) + 1;
 	f->carry.time_us = r->time_us;
-	if (carry_collect(&f->carry, s, e))
+	if (carry_collect(&f->carry, s, e) || carry_save(&f->carry, s, e))
 		return e->code;
 	rng_entropy(r->cluster_id, sizeof r->cluster_id);
 	r->cluster_id[0] |= 1; /* never all zeros, which means unknown */
 	(void)snprintf(self.name, sizeof self.name, "%s", s->cfg->name);
-	hard_state_get(s->hard, &term, &vote);
 	const struct state_point point = {
 		.index = r->index,
-		.term = (term > s->last_term ? term : s->last_term) + 1,
+		.term = f->carry.term,
 		.conf_index = r->index,
 		.conf = replica_first_entry(&self, 1)};
 
 	state_begin_anew(s->state, &point, rewrite_state, f);
 	blob_unref(point.conf);
-	carry_append(&f->carry, s, point.term);
+	carry_append(&f->carry, s);
 	if (hard_state_set(s->hard, point.term, 0, e) ||
-	    store_dir_begin_anew(s->dir, r->cluster_id, e))
+	    store_dir_begin_anew(s->dir, r->cluster_id, e) ||
+	    carry_remove(s, e))
 		return e->code;
 	return 0;
 }
@@ -226,25 +228,18 @@ int refound(const struct node_config *cfg, const struct refound_order *order,
 	struct founding f = {.carry.is_compared = order->is_compared};
 
 	e = e ? e : &local;
-	const bool was_interrupted =
-		refound_is_marked(cfg->data, REFOUND_RECOVER);
 	int rc = open_stopped(&f.stopped, cfg, e);
 	make_record(&f, cfg->name, cause, order->user);
 	f.refounding.how = cause == REFOUND_RESTORE
 				   ? "restored from a backup"
 				   : "recovered without a majority";
-	if (!rc && (choose_index(&f, e) || refound_mark(cfg->data, cause, e) ||
+	if (!rc && (carry_resume(&f.stopped, e) || choose_index(&f, e) ||
+		    refound_mark(cfg->data, cause, e) ||
 		    stopped_apply_all(&f.stopped, e) || found_anew(&f, e) ||
 		    unmark(cfg->data, e)))
 		rc = e->code;
 	if (!rc)
 		say_report(&f, say);
-	if (!rc && was_interrupted)
-		(void)fputs(
-			"Warning: an earlier recovery was interrupted. Changes "
-			"from brokers and folders\nthat had not reached their "
-			"targets may be lost: send them again.\n",
-			say);
 	stopped_close(&f.stopped);
 	carry_clear(&f.carry);
 	return rc;

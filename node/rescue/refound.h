@@ -3,8 +3,7 @@
  * databases (docs/why/restore.md). It reaches neither a peer nor a database.
  *
  * From its first write to its last the directory is marked, and no node starts
- * on it; whatever ends it in between, another call finishes it, but
- * without the batches of carry.h, and warns of that.
+ * on it; whatever ends it in between, another call finishes it.
  *
  * The main thread of a process that runs no node. Blocks. */
 #ifndef NODE_RESCUE_REFOUND_H

@@ -155,7 +155,6 @@ static void recover(struct shop *s)
 		       " --config n1.yaml",
 		       fleet_data(s->stage->fleet, 0));
 	shop_expect(s, line, EX_CONFIG, "half way");
-	shop_expect(s, RECOVER " --yes", 0, "recovery was interrupted");
 	shop_expect(s,
 		    "for t in 01 02 03 05 08 13 21; do timeout -s KILL "
 		    "0.$t " RECOVER " --yes; done; " RECOVER " --yes",
