@@ -70,6 +70,11 @@ struct shelf {
 	/* No witness was there: until then nobody asks again for a record that
 	 * is missing. Listings go on, for only they can tell more. */
 	int64_t unseen_us;
+	/* Listings of changes that must still end before the register is
+	 * trusted to lack no record (plan.c); and whether an order waits. */
+	unsigned n_listings_owed;
+	bool is_listing_awaited;
+	int64_t created_us; /* of a create that no listing has shown; 0: none */
 	bool is_sweep_asked; /* since the last one began */
 	bool has_due;        /* the book may have records that are to be read */
 	int64_t due_us;

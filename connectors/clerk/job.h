@@ -62,7 +62,7 @@ struct order {
 	 * of that one. NULL: the token is its own. */
 	const uint64_t *inherited;
 	size_t n_inherited;
-	bool must_look, was_put_off, was_created;
+	bool must_look, was_put_off, was_created, was_searched;
 	bool *is_theirs; /* one a field: the system has set it; or NULL */
 	struct bytes refused_version;
 	unsigned n_stale, n_lost;

@@ -12,6 +12,9 @@ enum {
 	/* A cursor that has brought nothing is not worth an entry of the log
 	 * more often. */
 	CURSOR_SAVED_US = 60 * 1000 * 1000,
+	/* A table that is only written is listed so long after a create, so
+	 * that the next start has little to list. */
+	CREATES_LISTED_US = 60 * 1000 * 1000,
 	LOADS_LOOK_US = 200 * 1000,
 	FAILURES_KEPT = 2 /* then the page makes room for other tables */
 };
@@ -79,8 +82,12 @@ static bool wants_changes(struct clerk *c, const struct shelf *s)
 
 	if (load && leads_changes(s) && may_load(c, s, load))
 		return false;
-	return clerk_listing_is_owed(s) ||
-	       (s->is_surveyed && (s->sources || clerk_doubt_has_create(c, s)));
+	if (!s->is_surveyed)
+		return clerk_listing_is_owed(s);
+	return s->sources || s->is_listing_awaited ||
+	       clerk_doubt_has_create(c, s) ||
+	       (s->created_us &&
+		clerk_is_due(c, s->created_us + CREATES_LISTED_US));
 }
 
 /* Of a pass of changes, or of deleted records. */
@@ -166,6 +173,19 @@ static void move_load(struct clerk *c, const struct pass *p)
 	end_survey(c, s);
 }
 
+static void end_changes(struct clerk *c, struct shelf *s)
+{
+	end_survey(c, s);
+	s->n_listings_owed -= s->n_listings_owed > 0;
+	s->is_listing_awaited &= s->n_listings_owed > 0;
+	if (s->is_listing_awaited)
+		s->changes.due_us = 0;
+	if (s->created_us && s->created_us <= s->changes.done_us) {
+		s->created_us = 0;
+		s->is_dirty |= !s->sources;
+	}
+}
+
 static void move_lister(struct clerk *c, const struct pass *p)
 {
 	struct shelf *s = p->shelf;
@@ -184,7 +204,7 @@ static void move_lister(struct clerk *c, const struct pass *p)
 	l->done_us = l->begun_us;
 	l->begun_us = 0;
 	if (p->kind == PASS_CHANGES)
-		end_survey(c, s);
+		end_changes(c, s);
 }
 
 static void move_cursor(struct clerk *c, const struct pass *p)

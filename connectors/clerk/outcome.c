@@ -173,6 +173,10 @@ static void take_created(struct clerk *c, struct attempt *a)
 	clerk_shelf_add(s, &a->entry);
 	clerk_sweep_note(c, s, a->entry.id);
 	a->order->was_created = true;
+	if (!s->created_us && s->table->can_list &&
+	    (s->table->key == SERVICE_KEY_FIELD ||
+	     s->table->key == SERVICE_KEY_MARK))
+		s->created_us = clerk_now(c);
 }
 
 static void take_sent(struct clerk *c, struct order *o)

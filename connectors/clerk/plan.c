@@ -181,6 +181,39 @@ static bool passes_doubt(struct clerk *c, struct job *job, struct order *o)
 	return true;
 }
 
+/* The register goes back with a data directory that is rolled back, and then
+ * lacks records that we have created. Nothing shows that, so after each start
+ * the system is asked before a key counts as new: by its listing of changes,
+ * else by a search for each key. True: the order waits for the answer. */
+static bool awaits_lookup(struct clerk *c, struct order *o)
+{
+	struct shelf *s = o->shelf;
+	const struct service_table *t = s->table;
+	struct clerk_entry entry;
+
+	if (t->key == SERVICE_KEY_ID || t->key == SERVICE_KEY_OURS ||
+	    (t->can_list && !s->n_listings_owed) ||
+	    clerk_register_get(&s->entries, o->key, &entry))
+		return false;
+	if (t->can_list) {
+		if (!s->is_listing_awaited) {
+			s->is_listing_awaited = true;
+			s->changes.due_us = 0;
+			c->due_us = clerk_now(c);
+		}
+		return true;
+	}
+	/* An intent that is in doubt is searched for anyway. */
+	o->was_searched |= clerk_doubt_find(c, s, o->key) != NULL;
+	if (!t->can_find || !o->table || o->was_searched)
+		return false;
+	o->was_searched = true;
+	o->action = SERVICE_CREATE;
+	clerk_intent_write(c, o, NULL);
+	clerk_doubt_begin(c, o, 0);
+	return true;
+}
+
 static bool may_write(struct clerk *c, const struct order *o)
 {
 	return !clerk_listing_is_owed(o->shelf) && clerk_is_due(c, o->due_us) &&
@@ -204,7 +237,7 @@ static void plan_order(struct clerk *c, struct job *job, struct order *o)
 	if (o->op == CHANGE_MOVE)
 		plan_move(c, job, o);
 	if (o->op == CHANGE_TRUNCATE || o->op == CHANGE_MOVE ||
-	    !passes_doubt(c, job, o))
+	    awaits_lookup(c, o) || !passes_doubt(c, job, o))
 		return;
 	const bool is_registered =
 		clerk_register_get(&s->entries, o->key, &entry);

@@ -160,6 +160,9 @@ static void read_shelf(struct shelf *s, int64_t now_us)
 	read_lister(&s->changes, &in);
 	read_lister(&s->deleted, &in);
 	value_buf_set(&s->names, value_read_bytes(&in));
+	/* The first one may only finish a listing that began long ago. */
+	s->n_listings_owed = s->is_surveyed || s->changes.cursor.len ? 2 : 0;
+	s->is_listing_awaited = false;
 	s->is_dirty = false;
 	rank_fields(s);
 	s->saved_us = now_us;

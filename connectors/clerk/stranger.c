@@ -188,6 +188,25 @@ static bool is_pairing(const struct clerk *c, const struct sighting *seen)
 }
 
 /* -- who it is ------------------------------------------------------------- */
+/* A register that was rolled back may still have the key for a record that we
+ * have since deleted and created again. False: that is not known yet. */
+static bool check_holder(struct clerk *c, struct shelf *s, struct bytes key)
+{
+	struct clerk_entry other;
+
+	if (!s->n_listings_owed || !s->table->can_get || key.len == 0 ||
+	    !clerk_register_get(&s->entries, key, &other) ||
+	    clerk_see_is_busy(c, s, &other))
+		return true;
+	struct record r = {.id = other.id};
+
+	if (!clerk_read_all(c, s, &r, 1))
+		return false;
+	if (r.state == RECORD_MISSING || r.state == RECORD_DELETED)
+		clerk_shelf_delete(s, &other);
+	return true;
+}
+
 /* Empty: none that is free. */
 static struct bytes free_key(struct clerk *c, const struct shelf *s,
 			     const struct record *r, struct bytes key)
@@ -210,7 +229,7 @@ bool clerk_stranger_see(struct clerk *c, const struct sighting *seen)
 	const struct record *r = seen->record;
 	struct bytes key = clerk_key_pack(&r->values[0], &c->turn);
 
-	if (clerk_doubt_claims(c, seen, key)) {
+	if (clerk_doubt_claims(c, seen, key) || !check_holder(c, s, key)) {
 		clerk_due_add(c, s, r->id);
 		return false;
 	}

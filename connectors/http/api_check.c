@@ -132,6 +132,18 @@ static bool may_need_person(const struct service_table *s)
 	       !is_listed;
 }
 
+/* After a rollback of the data directory only the API knows what was created.
+ * The token of `once` does not help: it comes from a position in the log. */
+static bool may_create_twice(const struct use *u)
+{
+	const struct service_table *s = u->s;
+	const bool is_found =
+		s->key != SERVICE_KEY_OURS && (s->can_list || s->can_find);
+
+	return s->can_create && !s->is_push && s->key != SERVICE_KEY_ID &&
+	       !u->t->upsert.method && !is_found;
+}
+
 static const char *promise_of(const struct use *u)
 {
 	if (u->s->is_push)
@@ -153,13 +165,17 @@ static void tell_promise(const struct use *u)
 	bool is_target = u->on->side->is_target;
 	bool gives_keys = s->key == SERVICE_KEY_FIELD && s->can_update;
 
-	connector_find(u->out, false, s->name, NULL, "%s%s",
+	connector_find(u->out, false, s->name, NULL, "%s%s%s",
 		       is_target || gives_keys
 			       ? promise_of(u)
 			       : "read only: nothing is written there",
 		       is_target && may_need_person(s)
 			       ? "; a create whose answer is lost may need a "
 				 "person"
+			       : "",
+		       is_target && may_create_twice(u)
+			       ? "; after a start from a disk snapshot, newer "
+				 "records may be created twice"
 			       : "");
 	connector_find_label(u->out, FINDING_NOTE);
 }

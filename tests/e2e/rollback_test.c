@@ -5,8 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/e2e/api_rig.h"
 #include "tests/e2e/lines_file.h"
 #include "tests/e2e/refound_shop.h"
+
+#define RECOVER SYNODD_PATH " --config n1.yaml --recover --yes"
 
 /* -- snapshots ------------------------------------------------------------- */
 /* Of running nodes, all at one moment. */
@@ -69,8 +72,7 @@ static void expect_stop(struct shop *s, const char *evidence)
 static void recover_offline(struct shop *s)
 {
 	stage_kill_all(s->stage);
-	shop_expect(s, SYNODD_PATH " --config n1.yaml --recover --yes", 0,
-		    "only member");
+	shop_expect(s, RECOVER, 0, "only member");
 	shop_count_until_healed(s);
 	shop_expect_outage_kept(s);
 	shop_finish(s);
@@ -256,6 +258,49 @@ static void test_files_read_before_the_stop_arrive(void **state)
 	rig_close(&s.rig);
 }
 
+/* The recovery fails at its last step, for a folder has the name of a file that
+ * it writes. With the old log put back, the directory is as after a crash
+ * between the commit of the new state and the first entry of the new log. */
+static void interrupt_recovery(struct shop *s)
+{
+	const char *data = fleet_data(s->stage->fleet, 0);
+	char line[TEXT_MAX];
+
+	(void)snprintf(
+		line, sizeof line,
+		"d=%s && cp -a $d/log old_log && mkdir $d/identity.new && "
+		"! " RECOVER " && rmdir $d/identity.new && "
+		"rm -r $d/log && mv old_log $d/log",
+		data);
+	shop_expect(s, line, 0, "identity");
+}
+
+static void test_an_interrupted_recovery_loses_no_file(void **state)
+{
+	enum { SMALL = 10, LARGE = 1500000 };
+	const char *sum = "SELECT coalesce(sum(length(word)), 0) FROM lines";
+	struct shop s = {0};
+
+	open_with(&s, "files",
+		  "from: other, to: a, tables: [{ other: '*.csv', a: lines }]");
+	rig_stop_postgres(&s.rig, 0);
+	drop_file(&s, "first", SMALL);
+	drop_file(&s, "second", LARGE);
+	wait_captured(&s, 2);
+	shop_expect_of_cli(&s, "log append captured", "");
+	stage_wait_ready(s.stage);
+	stage_kill_all(s.stage);
+	shop_expect(&s, "rm -f other/*.csv", 0, "");
+	interrupt_recovery(&s);
+
+	shop_expect(&s, RECOVER " && " RECOVER, 0, "only member");
+
+	rig_start_postgres(&s.rig, 0);
+	stage_start(s.stage, 0);
+	acts_wait_number(s.stage, &s.rig.a, sum, SMALL + LARGE);
+	rig_close(&s.rig);
+}
+
 /* Only the source can tell. Going on would give new changes old message ids. */
 static void test_a_target_without_checkpoint_gets_no_old_ids(void **state)
 {
@@ -284,6 +329,70 @@ static void test_a_target_without_checkpoint_gets_no_old_ids(void **state)
 	assert_true(lines_wait(s.stage, "other", "\"new\"").index >
 		    1000 * index);
 	rig_close(&s.rig);
+}
+
+/* -- an API as the only target --------------------------------------------- */
+#define CHANGES                                                               \
+	"changes: { call: 'GET /api/item?since={since}&after={page}', next: " \
+	"next }"
+#define FIND "find: 'GET /api/item/find?field=ref&value={key}'"
+
+static void define_api(struct api_rig *r, const char *lookup)
+{
+	stage_definef(
+		r->stage,
+		"synod: 1\nconnections:\n%s"
+		"  api: { type: http, url: 'http://127.0.0.1:%u', "
+		"auth: { bearer: secret://token }, tables: { item: { "
+		"version: version, changed: updated_at, rows: rows, "
+		"fields: { ref: text, title: text, note: text, "
+		"qty: int64, body: text }, key: { field: ref }, "
+		"create: { call: POST /api/item, once: Idempotency-Key }, "
+		"get: 'GET /api/item/{id}', update: 'PATCH /api/item/{id}', "
+		"delete: 'DELETE /api/item/{id}', %s } } }\n"
+		"syncs:\n  one: { from: a, to: api, tables: [item] }\n",
+		r->rig.a.yaml, mock_port(r->mock), lookup);
+	stage_wait_running(r->stage);
+}
+
+/* No system shows the rollback, and the source is read again. In the lost
+ * history records were created, and one was deleted and created again. */
+static void create_again(const char *lookup)
+{
+	enum { N = 12 };
+	struct api_rig r;
+
+	api_rig_open(&r, SIDE_SQLITE, API_BY_ONCE);
+	struct shop s = {.stage = r.stage};
+
+	define_api(&r, lookup);
+	api_rig_insert(&r, 0, N);
+	api_rig_wait_equal(&r);
+	take_snapshots(&s);
+	link_must(r.link, "DELETE FROM item WHERE ref = 'k0'");
+	api_rig_insert(&r, N, N);
+	api_rig_wait_equal(&r);
+	api_rig_insert(&r, 0, 1);
+	api_rig_wait_equal(&r);
+	roll_back_all(&s);
+	link_must(r.link, "DELETE FROM item WHERE ref = 'k13'");
+	api_rig_insert(&r, 2 * N, N);
+
+	stage_start_all(r.stage);
+
+	api_rig_wait_equal(&r);
+	assert_int_equal(mock_count(r.mock, "item"), 3 * N - 1);
+	api_rig_finish(&r);
+}
+
+static void test_an_api_with_a_listing_gets_no_duplicates(void **state)
+{
+	create_again(CHANGES);
+}
+
+static void test_an_api_with_a_search_gets_no_duplicates(void **state)
+{
+	create_again(FIND);
 }
 
 /* -- one of three ---------------------------------------------------------- */
@@ -329,8 +438,11 @@ int main(void)
 		cmocka_unit_test(test_a_log_that_has_grown_again_is_noticed),
 		cmocka_unit_test(test_epochs_of_a_lost_log_are_noticed_nightly),
 		cmocka_unit_test(test_files_read_before_the_stop_arrive),
+		cmocka_unit_test(test_an_interrupted_recovery_loses_no_file),
 		cmocka_unit_test(
 			test_a_target_without_checkpoint_gets_no_old_ids),
+		cmocka_unit_test(test_an_api_with_a_listing_gets_no_duplicates),
+		cmocka_unit_test(test_an_api_with_a_search_gets_no_duplicates),
 		cmocka_unit_test(test_one_node_that_was_rolled_back_catches_up),
 	};
 

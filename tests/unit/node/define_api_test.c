@@ -419,6 +419,7 @@ static void test_plan_says_what_holds_and_what_is_in_the_way(void **state)
 		{DESK, BOTH, "promise | items: window"},
 		{OVER("update: { guard: If-Match }"), BOTH, "items: guarded"},
 		{OVER("changes: ~"), TO, "may need a person"},
+		{OVER("changes: ~"), TO, "may be created twice"},
 		{DESK, "from: a, to: db, " PAIRED, "items: read only"},
 		{OVER("changes: ~"), BOTH, "failed | items: nothing tells"},
 		{OVER("get: ~"), BOTH, "failed | items: it has no `get`"},
