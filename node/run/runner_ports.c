@@ -1,13 +1,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/digest.h"
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "cluster/core/definition.h"
 #include "node/run/runner_task.h"
-#include "node/task/apply/keyless.h"
-#include "proto/keyless.h"
+#include "node/task/peers.h"
+#include "node/task/waiting.h"
 
 /* The state's disk stands still: better a row in the letters than one written
  * out of its order. */
@@ -106,162 +104,15 @@ static void port_replay(void *ctx, const struct ledger_place *p,
 	runner_state(ctx, read_replay, &r);
 }
 
-enum {
-	/* Letters that are looked at in one read of the state. */
-	WAITING_SCAN = 2000,
-	/* A row that waits for so long does it not for what is on its way. */
-	STRANDED_US = 3 * 1000 * 1000,
-};
-
-struct waiting_read {
-	const struct runner_task *t;
-	uint64_t from_id;
-	int64_t before_us;
-	void (*take)(void *arg, const struct task_waiting *w);
-	void *arg;
-	struct value_buf changes;
-};
-
-/* Behind all letters of its row. */
-static struct ledger_place end_of(const struct ledger_letter *l)
+/* -- dead letters that wait ------------------------------------------------ */
+static struct waiting_scan begin_scan(struct runner_task *t, uint64_t from_id,
+				      void *arg)
 {
-	return (struct ledger_place){.connection_id = l->connection_id,
-				     .table_id = l->table_id,
-				     .key = l->key,
-				     .index = UINT64_MAX};
-}
-
-static bool is_parked(const struct kv *kv, const struct ledger_letter *l)
-{
-	const struct ledger_place end = end_of(l);
-
-	return ledger_parking(kv, &end) == PARKING_WAITS;
-}
-
-/* Is it of what this task writes? */
-static bool is_own_letter(const struct runner_task *t,
-			  const struct ledger_letter *l)
-{
-	const struct catalog_table *table =
-		catalog_table(t->spec.catalog, l->table_id);
-
-	return l->connection_id == task_connection(t->id) && table &&
-	       table->sync->id == task_sync(t->id);
-}
-
-/* Of a row that was refused and has been changed since: it may be good now. The
- * letter that its chain begins with takes the place of l. */
-static bool is_mended(const struct kv *kv, struct ledger_letter *l)
-{
-	enum change_op op = change_op_of(l->change);
-	uint64_t id = l->behind_id;
-
-	return id && op != CHANGE_PATCH && op != CHANGE_MOVE &&
-	       ledger_next_letter(kv, id, l) && l->id == id &&
-	       (l->code == ERR_DATA || l->code == ERR_EXISTS ||
-		l->code == ERR_UNFIT) &&
-	       change_op_of(l->change) != CHANGE_UNREAD;
-}
-
-/* A target that wants each change would be sent the refused one again. */
-static bool takes_last_state(const struct runner_task *t,
-			     const struct ledger_letter *l)
-{
-	const struct catalog_table *table =
-		catalog_table(t->spec.catalog, l->table_id);
-	const Synod__Definition__Side *side =
-		table ? catalog_side(table, l->connection_id) : NULL;
-
-	return !side || !apply_replays_history(t->spec.connector, side);
-}
-
-/* One that is being replayed is on its way. */
-static bool does_wait(const struct runner_task *t, const struct kv *kv,
-		      struct ledger_letter *l)
-{
-	bool is_waiting = ((l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
-			    l->code == ERR_BUSY || l->code == ERR_UNFIT ||
-			    l->code == ERR_REFERRED) &&
-			   l->behind_id == 0) ||
-			  (takes_last_state(t, l) && is_mended(kv, l));
-
-	return is_waiting && is_own_letter(t, l) && is_parked(kv, l);
-}
-
-/* The letter itself, or what it waits behind. */
-static bool tell_rule(const struct waiting_read *r, const struct kv *kv,
-		      const struct ledger_letter *l)
-{
-	struct ledger_letter first = *l;
-
-	if (!is_own_letter(r->t, l))
-		return false;
-	if (l->behind_id && (!ledger_next_letter(kv, l->behind_id, &first) ||
-			     first.id != l->behind_id))
-		return false;
-	if (first.code != ERR_RULE)
-		return false;
-	if (is_parked(kv, l))
-		r->take(r->arg, &(struct task_waiting){
-					.id = first.id,
-					.rule = digest64(first.text,
-							 strlen(first.text)),
-					.index = l->index});
-	return true;
-}
-
-/* A delete is over when its row has come back behind it. */
-static bool is_referred(const struct ledger_letter *l,
-			const struct value_buf *changes)
-{
-	struct value_reader in = value_reader(value_buf_view(changes));
-
-	if (l->code != ERR_REFERRED || changes->len == 0)
-		return false;
-	return change_op_of(l->change) != CHANGE_DELETE ||
-	       change_op_of(value_read_bytes(&in)) == CHANGE_DELETE;
-}
-
-/* Reads the chain of a waiting letter. False: a replay would be refused again,
- * because identical rows of a table without a key are left over. */
-static bool read_chain(struct waiting_read *r, const struct kv *kv,
-		       const struct ledger_letter *l)
-{
-	const struct catalog_table *table =
-		catalog_table(r->t->spec.catalog, l->table_id);
-	struct ledger_place end = end_of(l);
-
-	end.wants_history = keyless_is(table->table);
-	r->changes.len = 0;
-	ledger_replay(kv, &end, &r->changes);
-	return !end.wants_history || l->code != ERR_DATA ||
-	       keyless_surplus(value_buf_view(&r->changes)) == 0;
-}
-
-static void read_waiting(const struct kv *kv, void *ctx)
-{
-	struct waiting_read *r = ctx;
-	struct ledger_letter l;
-	int i = 0;
-
-	while (i++ < WAITING_SCAN && ledger_next_letter(kv, r->from_id, &l)) {
-		r->from_id = l.id + 1;
-		if (tell_rule(r, kv, &l) || !does_wait(r->t, kv, &l) ||
-		    !read_chain(r, kv, &l))
-			continue;
-		r->take(r->arg,
-			&(struct task_waiting){
-				.id = l.id,
-				.lacks_value = l.code == ERR_EXISTS,
-				.is_unfit = l.code == ERR_UNFIT,
-				.is_referred = is_referred(&l, &r->changes),
-				.is_early = (l.code == ERR_BUSY ||
-					     l.code == ERR_UNFIT) &&
-					    l.time_us >= r->before_us,
-				.changes = value_buf_view(&r->changes)});
-	}
-	if (i <= WAITING_SCAN)
-		r->from_id = 0;
+	return (struct waiting_scan){
+		.spec = &t->spec,
+		.from_id = from_id,
+		.wall_us = clock_wall_us(&t->run->ground->clock),
+		.arg = arg};
 }
 
 static uint64_t
@@ -269,14 +120,7 @@ port_waiting(void *ctx, uint64_t from_id,
 	     void (*take)(void *arg, const struct task_waiting *w), void *arg)
 {
 	struct runner_task *t = ctx;
-	struct waiting_read r = {.t = t,
-				 .from_id = from_id,
-				 .before_us =
-					 clock_wall_us(&t->run->ground->clock) -
-					 STRANDED_US,
-				 .take = take,
-				 .arg = arg};
-
+	struct waiting_scan scan = begin_scan(t, from_id, arg);
 	struct decided *d = &t->run->ground->machine.decided;
 	uint64_t changed_at = atomic_load(&d->letters_index);
 
@@ -285,63 +129,9 @@ port_waiting(void *ctx, uint64_t from_id,
 	/* As for parking: letters of just now count, too. */
 	if (changed_at)
 		(void)decided_wait(d, changed_at, PARKED_WAIT_US);
-	runner_state(t, read_waiting, &r);
-	value_buf_free(&r.changes);
-	return r.from_id;
-}
-
-/* -- and rows that wait for too long --------------------------------------- */
-struct stranded_read {
-	const struct runner_task *t;
-	uint64_t from_id;
-	int64_t before_us;
-	bool (*take)(void *arg, const struct task_stranded *s);
-	void *arg;
-};
-
-/* It was refused by a table that had got columns which its own side had not,
- * and that side has them by now. */
-static bool is_short(const struct ledger_letter *l,
-		     const struct catalog_table *table)
-{
-	struct change c;
-
-	return (l->code == ERR_DATA || l->code == ERR_UNFIT) &&
-	       !change_decode(l->change, &c) && c.op != CHANGE_DELETE &&
-	       c.n_values < table->table->n_fields;
-}
-
-static bool is_stranded(const struct stranded_read *r, const struct kv *kv,
-			const struct ledger_letter *l)
-{
-	const struct catalog_table *table =
-		catalog_table(r->t->spec.catalog, l->table_id);
-	uint32_t id = task_connection(r->t->id);
-
-	/* Whether it lacks a parent or a value: it may be gone by now. */
-	return table &&
-	       (l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
-		is_short(l, table)) &&
-	       l->behind_id == 0 && l->time_us < r->before_us &&
-	       l->connection_id != id && (table->sources & catalog_bit(id)) &&
-	       is_parked(kv, l);
-}
-
-static void read_stranded(const struct kv *kv, void *ctx)
-{
-	struct stranded_read *r = ctx;
-	struct ledger_letter l;
-	bool goes_on = true;
-
-	for (int i = 0; goes_on && i < WAITING_SCAN &&
-			ledger_next_letter(kv, r->from_id, &l);
-	     i++) {
-		r->from_id = l.id + 1;
-		if (is_stranded(r, kv, &l))
-			goes_on = r->take(r->arg,
-					  &(struct task_stranded){
-						  l.id, l.table_id, l.key});
-	}
+	scan.take_waiting = take;
+	runner_state(t, waiting_read, &scan);
+	return scan.from_id;
 }
 
 static void
@@ -349,17 +139,12 @@ port_stranded(void *ctx, uint64_t from_id,
 	      bool (*take)(void *arg, const struct task_stranded *s), void *arg)
 {
 	struct runner_task *t = ctx;
-	struct stranded_read r = {
-		.t = t,
-		.from_id = from_id,
-		.before_us =
-			clock_wall_us(&t->run->ground->clock) - STRANDED_US,
-		.take = take,
-		.arg = arg};
+	struct waiting_scan scan = begin_scan(t, from_id, arg);
 
 	if (atomic_load(&t->run->ground->machine.decided.n_letters) == 0)
 		return;
-	runner_state(t, read_stranded, &r);
+	scan.take_stranded = take;
+	runner_state(t, waiting_read_stranded, &scan);
 }
 
 struct overtaken_read {
@@ -464,60 +249,36 @@ static const struct connector *port_connector(void *ctx, const char *type)
 	return connectors_find(type);
 }
 
-/* An apply task of the sync that ours has to do with. */
-static bool is_heeded(const struct runner_task *t, const struct view *view,
-		      uint32_t sync_id, const struct task *other)
-{
-	return task_kind(other->id) == TASK_APPLY &&
-	       task_sync(other->id) == sync_id &&
-	       definition_heeds(view->catalog, sync_id, task_connection(t->id),
-				task_connection(other->id));
-}
-
 static uint64_t port_arrived(void *ctx, uint32_t sync_id)
 {
 	struct runner_task *t = ctx;
 	struct view *view = decided_view(&t->run->ground->machine.decided);
-	uint64_t low = UINT64_MAX;
+	const uint64_t index = view ? peers_arrived(&view->tasks, view->catalog,
+						    t->id, sync_id)
+				    : UINT64_MAX;
 
-	for (size_t i = 0; view && i < view->tasks.n; i++) {
-		const struct task *task = &view->tasks.list[i];
-		if (task->upto < low && is_heeded(t, view, sync_id, task))
-			low = task->upto;
-	}
 	view_unref(view);
-	return low;
+	return index;
 }
 
 static uint64_t port_reached(void *ctx, uint32_t task_id)
 {
 	struct runner_task *t = ctx;
 	struct view *view = decided_view(&t->run->ground->machine.decided);
-	const struct task *task =
-		view ? tasks_find(&view->tasks, task_id) : NULL;
-	uint64_t upto = 0;
+	const uint64_t index = view ? peers_reached(&view->tasks, task_id) : 0;
 
-	if (task && task->node_id &&
-	    task->state == SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING)
-		upto = task->upto ? task->upto : 1;
 	view_unref(view);
-	return upto;
+	return index;
 }
 
 static bool port_is_hindered(void *ctx, uint32_t sync_id)
 {
 	struct runner_task *t = ctx;
 	struct view *view = decided_view(&t->run->ground->machine.decided);
-	bool is_hindered = false;
+	const bool is_hindered =
+		view &&
+		peers_is_hindered(&view->tasks, view->catalog, t->id, sync_id);
 
-	for (size_t i = 0; view && i < view->tasks.n; i++) {
-		const struct task *task = &view->tasks.list[i];
-		is_hindered |=
-			task->code && is_heeded(t, view, sync_id, task) &&
-			task->code != ERR_EXISTS && /* numbers */
-			task->state ==
-				SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING;
-	}
 	view_unref(view);
 	return is_hindered;
 }
@@ -529,11 +290,9 @@ static connection_set port_heard(void *ctx, uint32_t sync_id)
 		catalog_sync(t->spec.catalog, sync_id);
 	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const bool is_known = !runner_task_asks(t) && view && sync;
-	connection_set heard = 0;
+	const connection_set heard =
+		is_known ? peers_heard(&view->tasks, sync) : 0;
 
-	for (size_t i = 0; is_known && i < sync->n_connection_ids; i++)
-		if (runner_capture_runs(view, sync->connection_ids[i]))
-			heard |= catalog_bit(sync->connection_ids[i]);
 	view_unref(view);
 	return heard;
 }

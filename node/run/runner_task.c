@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/progress.h"
+#include "node/task/peers.h"
 
 /* -- from other threads ---------------------------------------------------- */
 void runner_task_wake(struct runner_task *t)
@@ -50,22 +51,13 @@ bool runner_task_asks(struct runner_task *t)
 	return is_outdated;
 }
 
-bool runner_capture_runs(const struct view *view, uint32_t connection_id)
-{
-	const struct task *task =
-		tasks_find(&view->tasks, task_capture_id(connection_id));
-
-	return !task ||
-	       (task->code == 0 &&
-		task->state == SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING);
-}
-
 bool runner_is_captured(void *ctx)
 {
 	struct runner_task *t = ctx;
 	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const bool runs =
-		view && runner_capture_runs(view, task_connection(t->spec.id));
+		view &&
+		peers_is_captured(&view->tasks, task_connection(t->spec.id));
 
 	view_unref(view);
 	return runs;

@@ -160,8 +160,6 @@ void runner_task_wake(struct runner_task *t);
 /* It asks about other connections. True: it is outdated, and has not to rely on
  * what it knows of them. Any thread. */
 bool runner_task_asks(struct runner_task *t);
-/* Does the capture of the connection run without a problem, if there is one? */
-bool runner_capture_runs(const struct view *view, uint32_t connection_id);
 /* The port is_captured. */
 bool runner_is_captured(void *ctx);
 /* Takes the fate. */

@@ -3,11 +3,13 @@ synod_room(synod_task
   SOURCES
     condition.c
     convert.c
+    peers.c
     quality.c
     spool.c
     task.c
     task_hint.c
     task_tables.c
+    waiting.c
     apply/announce.c
     apply/apply.c
     apply/arrange.c

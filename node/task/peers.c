@@ -1,0 +1,75 @@
+#include "node/task/peers.h"
+
+#include "cluster/core/definition.h"
+
+static bool is_running(const struct task *task)
+{
+	return task->state == SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING;
+}
+
+bool peers_is_captured(const struct tasks *tasks, uint32_t connection_id)
+{
+	const struct task *task =
+		tasks_find(tasks, task_capture_id(connection_id));
+
+	return !task || (task->code == 0 && is_running(task));
+}
+
+connection_set peers_heard(const struct tasks *tasks,
+			   const Synod__Definition__Sync *sync)
+{
+	connection_set heard = 0;
+
+	for (size_t i = 0; i < sync->n_connection_ids; i++)
+		if (peers_is_captured(tasks, sync->connection_ids[i]))
+			heard |= catalog_bit(sync->connection_ids[i]);
+	return heard;
+}
+
+uint64_t peers_reached(const struct tasks *tasks, uint32_t task_id)
+{
+	const struct task *task = tasks_find(tasks, task_id);
+
+	if (!task || !task->node_id || !is_running(task))
+		return 0;
+	return task->upto ? task->upto : 1;
+}
+
+static bool is_heeded(const struct catalog *catalog, uint32_t self_id,
+		      uint32_t sync_id, const struct task *other)
+{
+	return task_kind(other->id) == TASK_APPLY &&
+	       task_sync(other->id) == sync_id &&
+	       definition_heeds(catalog, sync_id, task_connection(self_id),
+				task_connection(other->id));
+}
+
+uint64_t peers_arrived(const struct tasks *tasks, const struct catalog *catalog,
+		       uint32_t self_id, uint32_t sync_id)
+{
+	uint64_t low = UINT64_MAX;
+
+	for (size_t i = 0; i < tasks->n; i++) {
+		const struct task *task = &tasks->list[i];
+
+		if (task->upto < low &&
+		    is_heeded(catalog, self_id, sync_id, task))
+			low = task->upto;
+	}
+	return low;
+}
+
+/* ERR_EXISTS is a warning about sequences, and holds up no row. */
+bool peers_is_hindered(const struct tasks *tasks, const struct catalog *catalog,
+		       uint32_t self_id, uint32_t sync_id)
+{
+	for (size_t i = 0; i < tasks->n; i++) {
+		const struct task *task = &tasks->list[i];
+
+		if (task->code && task->code != ERR_EXISTS &&
+		    is_running(task) &&
+		    is_heeded(catalog, self_id, sync_id, task))
+			return true;
+	}
+	return false;
+}

@@ -1,0 +1,19 @@
+/* What the replicated task table says about the progress of other tasks: the
+ * answers of the ports of the same names (task.h). Pure; any thread. */
+#ifndef NODE_TASK_PEERS_H
+#define NODE_TASK_PEERS_H
+
+#include "cluster/core/tasks.h"
+
+/* Also true for a connection that has no capture. */
+bool peers_is_captured(const struct tasks *tasks, uint32_t connection_id);
+connection_set peers_heard(const struct tasks *tasks,
+			   const Synod__Definition__Sync *sync);
+uint64_t peers_reached(const struct tasks *tasks, uint32_t task_id);
+/* Both consider only the apply tasks that matter to the task self_id. */
+uint64_t peers_arrived(const struct tasks *tasks, const struct catalog *catalog,
+		       uint32_t self_id, uint32_t sync_id);
+bool peers_is_hindered(const struct tasks *tasks, const struct catalog *catalog,
+		       uint32_t self_id, uint32_t sync_id);
+
+#endif
