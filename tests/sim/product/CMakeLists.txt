@@ -1,6 +1,23 @@
 # The whole product over a simulated log and simulated databases.
 synod_program(synod-sim-product
   SOURCES api.c api_judge.c apply.c capture.c connector.c database.c judge.c log.c main.c member.c people.c runner.c service.c world.c
+    reconcile/backup.c
+    reconcile/declaration.c
+    reconcile/fault.c
+    reconcile/oracle.c
+    reconcile/place.c
+    reconcile/ports.c
+    reconcile/progress.c
+    reconcile/reader.c
+    reconcile/scenario.c
+    reconcile/server.c
+    reconcile/session.c
+    reconcile/source.c
+    reconcile/source_gap.c
+    reconcile/target.c
+    reconcile/target_rows.c
+    reconcile/trace.c
+    reconcile/users.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/depot_audit.c
   NEEDS synod_task synod_clerk synod_core)

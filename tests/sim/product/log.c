@@ -125,6 +125,15 @@ void log_command(struct world *w, const Synod__Command__Command *c)
 	p->fate_us = INT64_MAX;
 }
 
+void log_body(struct world *w, const ProtobufCMessage *body)
+{
+	struct proposal *p = push(w);
+
+	p->command = command_seal_body(body);
+	decide_fate(w, p, false);
+	p->fate_us = INT64_MAX;
+}
+
 /* -- appending ------------------------------------------------------------- */
 static struct blob *payload_of(struct blob *command)
 {
@@ -185,12 +194,29 @@ static struct blob *forged(struct world *w, struct blob *payload)
 	return payload;
 }
 
-static uint64_t append(struct world *w, struct blob *command)
+static void make_room(struct world *w)
 {
 	if (w->n_log + 2 > w->cap_log) {
 		w->cap_log = w->cap_log ? w->cap_log * 2 : 256;
 		w->log = mem_grow(w->log, w->cap_log * sizeof(*w->log));
 	}
+}
+
+uint64_t log_abandon(struct world *w)
+{
+	while (w->n_proposals)
+		blob_unref(w->proposals[--w->n_proposals].command);
+	for (int i = 0; i < 2; i++) {
+		make_room(w);
+		w->log[++w->n_log] = (struct entry){.view.kind = COMMAND_OTHER,
+						    .is_refused = true};
+	}
+	return w->n_log;
+}
+
+static uint64_t append(struct world *w, struct blob *command)
+{
+	make_room(w);
 	struct blob *payload = forged(w, payload_of(command));
 	struct entry *e = &w->log[++w->n_log];
 	*e = (struct entry){.payload = payload, .at_us = w->now_us};

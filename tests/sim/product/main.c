@@ -8,13 +8,14 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "tests/sim/product/world.h"
+#include "tests/sim/product/reconcile/scenario.h"
 
 static const char help[] =
 	"usage: synod-sim-product [--seeds K] [--from S] [--without RULE]...\n"
 	"                         [--until-bad] [--covered] [--api] [--veil]\n"
 	"       synod-sim-product --seed S [--without RULE]... [--trace] "
 	"[--api]\n"
+	"       synod-sim-product --reconcile [--fault NAME] ...\n"
 	"       synod-sim-product --rules\n"
 	"\n"
 	"Runs control state, ledger, placement and tasks of three nodes over "
@@ -22,6 +23,10 @@ static const char help[] =
 	"simulated log and three simulated databases; one seed is one run.\n"
 	"--api: the third side is an API, behind the clerk.\n"
 	"--veil: on the way, the state begins to hide the keys of rows.\n"
+	"--reconcile: faults make the sides differ, and they are repaired.\n"
+	"--fault: only those of the seeds that have this fault: none,\n"
+	"  position, restore, standby, unseen, truncate, swap, cluster, "
+	"mixed.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"exit code: 0 no violation, 1 violations, 64 usage\n";
 
@@ -29,6 +34,8 @@ struct args {
 	uint64_t from, seeds;
 	struct rules_off off;
 	bool is_traced, is_until_bad, is_covered, has_api, has_veil;
+	bool reconciles, has_fault;
+	enum fault fault;
 };
 
 struct sum {
@@ -55,6 +62,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 #define COUNT(name) to->name += from->name;
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
+	WORLD_RECONCILE_COUNTS(COUNT)
 #undef COUNT
 	to->drain_ms_max = most;
 }
@@ -68,10 +76,16 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->is_traced = a->is_traced;
 	w->has_api = a->has_api;
 	w->has_veil = a->has_veil;
-	world_run(w);
+	w->scratch = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
+	if (a->reconciles)
+		scenario_run(w);
+	else
+		world_run(w);
 	if (w->is_bad) {
-		fprintf(stderr, "violation seed=%llu %s\n",
-			(unsigned long long)seed, w->why);
+		fprintf(stderr, "violation seed=%llu %s%s%s\n",
+			(unsigned long long)seed,
+			w->scenario ? fault_name(w->scenario->fault) : "",
+			w->scenario ? " " : "", w->why);
 		if (sum->violations++ == 0)
 			sum->first_bad = seed;
 	}
@@ -92,12 +106,15 @@ static void print_sum(const struct args *a, const struct sum *sum)
 	if (a->has_api) {
 		WORLD_API_COUNTS(COUNT)
 	}
+	if (a->reconciles) {
+		WORLD_RECONCILE_COUNTS(COUNT)
+	}
 #undef COUNT
 	printf("}\n");
 }
 
 /* A campaign in which nothing of a kind happened has proved nothing of it. */
-static bool is_covered(const struct counts *c, bool has_api)
+static bool is_covered(const struct counts *c, const struct args *a)
 {
 	bool is_good = true;
 
@@ -106,7 +123,12 @@ static bool is_covered(const struct counts *c, bool has_api)
 		fprintf(stderr, "never happened: " #name "\n"); \
 		is_good = false;                                \
 	}
-	if (has_api) {
+	if (a->reconciles) {
+		WORLD_RECONCILE_COUNTS(COVERED)
+		COVERED(letters)
+		COVERED(conflicts)
+		COVERED(crashes)
+	} else if (a->has_api) {
 		WORLD_API_COUNTS(COVERED)
 		COVERED(crashes)
 		COVERED(freezes)
@@ -123,6 +145,14 @@ static bool parse_number(const char *text, uint64_t *out)
 
 	*out = strtoull(text, &end, 10);
 	return *text >= '0' && *text <= '9' && *end == 0;
+}
+
+static bool parse_fault(const char *name, struct args *a)
+{
+	for (a->fault = 0; a->fault < FAULT__N; a->fault++)
+		if (strcmp(name, fault_name(a->fault)) == 0)
+			return a->has_fault = true;
+	return false;
 }
 
 static int list_rules(void)
@@ -153,6 +183,10 @@ static bool parse(int option, struct args *a)
 		return a->is_covered = true;
 	case 'v':
 		return a->has_veil = true;
+	case 'R':
+		return a->reconciles = true;
+	case 'F':
+		return parse_fault(optarg, a);
 	case 'a':
 		return a->has_api = true;
 	default:
@@ -172,6 +206,8 @@ int main(int argc, char **argv)
 		{"covered", no_argument, NULL, 'c'},
 		{"api", no_argument, NULL, 'a'},
 		{"veil", no_argument, NULL, 'v'},
+		{"reconcile", no_argument, NULL, 'R'},
+		{"fault", required_argument, NULL, 'F'},
 		{"rules", no_argument, NULL, 'r'},
 		{0},
 	};
@@ -189,12 +225,14 @@ int main(int argc, char **argv)
 		}
 	}
 	for (uint64_t i = 0; i < a.seeds; i++) {
+		if (a.has_fault && (a.from + i) % FAULT__N != a.fault)
+			continue;
 		run_seed(&a, a.from + i, &sum);
 		if (sum.violations && a.is_until_bad)
 			break;
 	}
 	print_sum(&a, &sum);
-	if (a.is_covered && !is_covered(&sum.counts, a.has_api))
+	if (a.is_covered && !is_covered(&sum.counts, &a))
 		return 1;
 	return sum.violations ? 1 : 0;
 }

@@ -1,6 +1,7 @@
 /* A node: the real control state over a map, behind the log. */
 #include "base/check.h"
 #include "tests/sim/product/api.h"
+#include "tests/sim/product/reconcile/scenario.h"
 
 static void look_anew(struct member *m)
 {
@@ -40,17 +41,35 @@ bool member_is_awake(const struct member *m)
 	return m->is_up && m->frozen_until_us <= m->w->now_us;
 }
 
+struct map *member_copy_map(const struct map *map)
+{
+	struct map *copy = map_new();
+	struct bytes key = {0}, value;
+
+	for (bool after = false; map && map_seek(map, key, after, &key, &value);
+	     after = true)
+		map_put(copy, key, value);
+	return copy;
+}
+
+void member_wipe(struct member *m)
+{
+	const struct origin *origin = &m->w->origin;
+
+	map_free(m->map);
+	m->map = member_copy_map(origin->map);
+	look_anew(m);
+	m->applied = origin->index;
+	m->revision_at = origin->revision_at;
+}
+
 /* What it had decided is on its disk, or all of it is decided again. */
 void member_crash(struct member *m, int64_t for_us)
 {
 	stop_all(m);
 	control_free(&m->control);
-	if (world_chance(m->w, 0.5)) {
-		map_free(m->map);
-		m->map = map_new();
-		look_anew(m);
-		m->applied = m->revision_at = 0;
-	}
+	if (world_chance(m->w, 0.5))
+		member_wipe(m);
 	control_init(&m->control);
 	m->is_up = false;
 	m->boot++;
@@ -93,8 +112,11 @@ static void compare(struct member *m, uint64_t index)
 	if (!e->is_decided) {
 		e->is_decided = true;
 		e->is_refused = is_refused;
-		trace_outcome(m, index, outcome);
 		e->outcome = blob_copy(outcome.data, outcome.len);
+		if (!m->w->scenario)
+			trace_outcome(m, index, outcome);
+		else if (m->w->is_traced)
+			trace_entry(m, index);
 		m->w->counts.void_batches +=
 			is_refused && e->view.kind == COMMAND_BATCH;
 		return;

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "proto/level.h"
 #include "tests/sim/product/api.h"
+#include "tests/sim/product/reconcile/scenario.h"
 
 /* -- ports ----------------------------------------------------------------- */
 static int port_propose(void *ctx, struct blob *command, uint64_t ticket)
@@ -57,12 +58,20 @@ static bool concerns(const struct entry *e)
 	return e->view.kind == COMMAND_BATCH || e->outcome->len > 0;
 }
 
+uint64_t runner_floor(const struct runner *r)
+{
+	const uint64_t floor = control_floor(&r->m->kv);
+	const struct scenario *s = r->w->scenario;
+
+	return s && s->floor > floor ? s->floor : floor;
+}
+
 static int port_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 			   uint64_t *upto, struct err *e)
 {
 	struct runner *r = ctx;
 
-	if (after < control_floor(&r->m->kv))
+	if (after < runner_floor(r))
 		return err_set(e, ERR_NOTFOUND, "entry %llu is forgotten",
 			       (unsigned long long)after);
 	uint64_t decided = port_decided(r);
@@ -191,6 +200,7 @@ static void port_report(void *ctx, enum task_state state, const struct err *e,
 {
 	struct runner *r = ctx;
 
+	r->reported = state;
 	r->problem = e ? *e : (struct err){0};
 	if (world_is_api(r->w, r->spec.id) && r->problem.code == ERR_CHANGED)
 		api_allow_deletes(r->w->api);
@@ -257,10 +267,12 @@ static struct task_ports *ports_of(struct runner *r)
 		.now_us = port_now,
 		.wall_us = port_wall,
 	};
-	if (world_is_api(r->w, r->spec.id)) {
+	if (world_is_api(r->w, r->spec.id) || r->w->scenario) {
 		p->event = port_event;
 		p->beside = port_beside;
 	}
+	if (r->w->scenario)
+		ports_equip(r, p);
 	return p;
 }
 

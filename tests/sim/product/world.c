@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "tests/sim/product/api.h"
+#include "tests/sim/product/reconcile/scenario.h"
 #include "tests/unit/core/declare.h"
 
 enum {
@@ -18,6 +19,7 @@ enum {
 	QUIET_US = 1500 * 1000,
 	DRAIN_US = 120 * 1000 * 1000,
 	PLAN_US = 30 * 1000,
+	PLAN_SELDOM_US = 250 * 1000,
 	SILENT_US = LIMIT_SILENT_MS * 1000,
 };
 
@@ -149,6 +151,22 @@ static void raise_level(struct world *w)
 	w->is_calm = false;
 }
 
+static void start_members(struct world *w)
+{
+	w->now_us = 1000 * 1000;
+	for (uint64_t id = 1; id <= WORLD_NODES; id++)
+		member_init(w, id);
+	name_members(w);
+	raise_level(w);
+}
+
+void world_init(struct world *w)
+{
+	rng_init(&w->rng, w->seed);
+	arena_init(&w->arena, 64 * 1024);
+	start_members(w);
+}
+
 static void init(struct world *w)
 {
 	rng_init(&w->rng, w->seed);
@@ -157,13 +175,9 @@ static void init(struct world *w)
 	w->is_lossy = world_chance(w, 0.25);
 	w->pace = 0.03;
 	w->has_cargo = w->seed % 4 == 3; /* seeds mean what they meant */
-	w->now_us = 1000 * 1000;
 	for (uint32_t id = 1; id <= WORLD_DBS; id++)
 		database_init(w, id);
-	for (uint64_t id = 1; id <= WORLD_NODES; id++)
-		member_init(w, id);
-	name_members(w);
-	raise_level(w);
+	start_members(w);
 	world_declare(w, 0, 0);
 	database_first_rows(w);
 	if (w->has_api)
@@ -177,6 +191,8 @@ void world_free(struct world *w)
 	for (uint32_t id = 1; id <= WORLD_DBS; id++)
 		database_free(&w->dbs[id]);
 	api_free(w->api);
+	scenario_free(w->scenario);
+	map_free(w->origin.map);
 	log_free(w);
 	map_free(w->saw);
 	arena_free(&w->arena);
@@ -262,7 +278,7 @@ static void plan(struct world *w)
 
 	if (w->leader == 0 || w->plan_us > w->now_us)
 		return;
-	w->plan_us = w->now_us + PLAN_US;
+	w->plan_us = w->now_us + (w->scenario ? PLAN_SELDOM_US : PLAN_US);
 	if (w->has_veil && !m->veil.is_on && world_chance(w, 0.03))
 		draw_veil(w);
 	if (ledger_is_behind(&m->control.ledger) || m->veil.is_moving)
@@ -289,7 +305,7 @@ static void plan(struct world *w)
 }
 
 /* -- faults ---------------------------------------------------------------- */
-static void hurt_node(struct world *w)
+void world_hurt_node(struct world *w)
 {
 	struct member *m = &w->members[1 + rng_below(&w->rng, WORLD_NODES)];
 	int64_t for_us = rng_range(&w->rng, 50, 3500) * 1000;
@@ -344,7 +360,7 @@ static void lose_stream(struct world *w)
 static void hurt(struct world *w)
 {
 	if (world_chance(w, 0.0015))
-		hurt_node(w);
+		world_hurt_node(w);
 	if (world_chance(w, 0.002))
 		hurt_database(w);
 	if (w->is_lossy && world_chance(w, 0.0007))
@@ -381,7 +397,12 @@ static void run_member(struct member *m)
 	for (size_t i = 0; i < WORLD_RUNNERS; i++) {
 		struct runner *r = &m->runners[i];
 
-		if (r->is_used && r->due_us <= w->now_us)
+		if (!r->is_used || r->due_us > w->now_us ||
+		    r->busy_until_us > w->now_us)
+			continue;
+		if (w->scenario)
+			ports_step(r);
+		else
 			runner_step(r);
 	}
 	if (is_left_alone)
@@ -405,6 +426,56 @@ static void tick(struct world *w)
 		member_turn(&w->members[id]);
 	}
 	plan(w);
+}
+
+static int64_t later(int64_t a_us, int64_t b_us)
+{
+	return a_us > b_us ? a_us : b_us;
+}
+
+static void consider(int64_t *next_us, int64_t event_us)
+{
+	if (event_us < *next_us)
+		*next_us = event_us;
+}
+
+static void consider_member(int64_t *next_us, const struct member *m)
+{
+	const struct world *w = m->w;
+
+	if (!member_is_awake(m)) {
+		consider(next_us,
+			 m->is_up ? m->frozen_until_us : m->down_until_us);
+		return;
+	}
+	if (m->applied < w->n_log || m->has_news)
+		consider(next_us, later(m->entry_due_us, m->cut_until_us));
+	for (size_t i = 0; i < WORLD_RUNNERS; i++)
+		if (m->runners[i].is_used)
+			consider(next_us, later(m->runners[i].due_us,
+						m->runners[i].busy_until_us));
+}
+
+void world_advance(struct world *w, int64_t until_us)
+{
+	int64_t next_us = until_us;
+
+	for (size_t i = 0; i < w->n_proposals; i++) {
+		const struct proposal *p = &w->proposals[i];
+
+		consider(&next_us, p->commit_us);
+		consider(&next_us,
+			 later(p->fate_us,
+			       w->members[p->node_id].frozen_until_us));
+	}
+	for (uint64_t id = 1; id <= WORLD_NODES; id++)
+		consider_member(&next_us, &w->members[id]);
+	if (w->leader)
+		consider(&next_us, w->plan_us);
+	next_us = later(next_us, w->now_us + TICK_US);
+	consider(&next_us, until_us);
+	w->now_us = next_us - TICK_US;
+	tick(w);
 }
 
 static void drain(struct world *w)

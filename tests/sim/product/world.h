@@ -61,12 +61,18 @@ struct rules_off {
 #define WORLD_API_COUNTS(X) \
 	X(api_edits) X(api_lost) X(api_late) X(api_stale) X(api_old) \
 	X(api_finds) X(api_repeats)
+/* Those of the reconciliation worlds. */
+#define WORLD_RECONCILE_COUNTS(X) \
+	X(lost_positions) X(restores) X(promotions) X(unseen_edits) \
+	X(unseen_truncates) X(swaps) X(cluster_restores) X(tails) \
+	X(takeovers) X(probes) X(cascades)
 /* clang-format on */
 
 struct counts {
 #define COUNT(name) uint64_t name;
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
+	WORLD_RECONCILE_COUNTS(COUNT)
 #undef COUNT
 };
 
@@ -107,6 +113,7 @@ struct database {
 struct world;
 struct member;
 struct api;
+struct scenario;
 struct runner {
 	struct world *w;
 	struct member *m;
@@ -119,11 +126,14 @@ struct runner {
 	struct connector_secrets secrets; /* carries the runner */
 	struct capture *capture;
 	struct apply *apply;
-	enum task_state state;
+	enum task_state state, reported;
 	struct err problem;
 	int64_t due_us, hint_us;
 	int64_t cargo_us; /* its last piece is in the log */
 	uint64_t hinted;
+	/* Of the reconciliation worlds: no step before busy_until_us; the last
+	 * poll would have waited for blocked_us. */
+	int64_t busy_until_us, blocked_us, report_us;
 };
 struct member {
 	struct world *w;
@@ -158,6 +168,12 @@ struct proposal {
 	bool has_fate;
 };
 
+/* The state that a restored cluster starts from. */
+struct origin {
+	struct map *map; /* NULL: the cluster is the first one */
+	uint64_t index, revision_at;
+};
+
 struct world {
 	struct rng rng;
 	uint64_t seed;
@@ -173,6 +189,9 @@ struct world {
 	/* At some time the veil is drawn, and moves two records an entry. */
 	bool has_veil;
 	struct api *api;
+	struct scenario *scenario; /* reconcile/scenario.h; or NULL */
+	const char *scratch;       /* as task_spec.scratch */
+	struct origin origin;
 	/* Each proposal that fails makes a capture begin anew: where few do, it
 	 * gets much further. */
 	bool has_good_log;
@@ -194,6 +213,11 @@ struct world {
 };
 
 void world_run(struct world *w);
+/* For a mode with databases of its own: the nodes, without a definition. */
+void world_init(struct world *w);
+/* Time jumps to the next event, at most to until_us. */
+void world_advance(struct world *w, int64_t until_us);
+void world_hurt_node(struct world *w);
 void world_free(struct world *w);
 __attribute__((format(printf, 2, 3))) void world_bad(struct world *w,
 						     const char *fmt, ...);
@@ -267,6 +291,9 @@ int log_propose(struct runner *r, struct blob *command, uint64_t ticket);
 int log_bring(struct runner *r, const struct cargo_item *item);
 /* By nobody in particular: an operator, a leader. */
 void log_command(struct world *w, const Synod__Command__Command *c);
+void log_body(struct world *w, const ProtobufCMessage *body);
+/* Drops all proposals. Returns the index at which a new cluster starts. */
+uint64_t log_abandon(struct world *w);
 void log_turn(struct world *w);
 void log_free(struct world *w);
 
@@ -275,12 +302,17 @@ void member_init(struct world *w, uint64_t id);
 void member_free(struct member *m);
 void member_turn(struct member *m);
 void member_crash(struct member *m, int64_t for_us);
+/* It has lost its state, and starts from the world's origin. */
+void member_wipe(struct member *m);
+struct map *member_copy_map(const struct map *map);
 bool member_is_awake(const struct member *m);
 
 /* runner.c */
 void runner_follow(struct member *m);
 void runner_step(struct runner *r);
 void runner_stop(struct runner *r);
+/* Entries up to here can no longer be read. */
+uint64_t runner_floor(const struct runner *r);
 
 /* judge.c */
 bool judge_is_quiet(struct world *w);

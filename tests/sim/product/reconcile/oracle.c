@@ -1,0 +1,260 @@
+#include "tests/sim/product/reconcile/oracle.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "tests/sim/product/reconcile/scenario.h"
+
+/* -- what happens ---------------------------------------------------------- */
+uint32_t oracle_write(const struct server *s, const struct transaction *t,
+		      const struct write *write, unsigned flags)
+{
+	struct oracle *o = &s->w->scenario->oracle;
+	const uint32_t replaced =
+		t->contents.rows[write->table_id][write->key].uid;
+	const uint32_t uid = (uint32_t)++o->n;
+
+	o->versions = mem_room(o->versions, uid, &o->cap, sizeof *o->versions);
+	o->versions[uid] = (struct version){
+		.table_id = write->table_id,
+		.key = write->key,
+		.server_id = s->id,
+		.replaced = replaced,
+		.insert = replaced ? o->versions[replaced].insert : uid,
+		.stamp_us = t->stamp_us,
+		.is_delete = flags & WRITE_DELETES,
+		.is_unseen = flags & WRITE_IS_UNSEEN,
+		.noticed_us = s->is_unpublished[write->table_id]
+				      ? s->swap_noticed_us
+				      : 0};
+	world_trace(s->w, "USER of %u %s row %u/%u uid %u link %u over %u%s",
+		    s->id, flags & WRITE_DELETES ? "deletes" : "puts",
+		    write->table_id, write->key, uid, write->after.link,
+		    replaced, flags & WRITE_IS_UNSEEN ? " unseen" : "");
+	return uid;
+}
+
+static void note_overwritten(const struct server *s, uint32_t table_id,
+			     uint32_t key, const struct apply_group *g)
+{
+	const struct tuple *was = &s->now.rows[table_id][key];
+	const uint32_t uid = was->uid ? was->uid : was->tombstone;
+	bool is_repair = false;
+
+	for (size_t i = 0; i < g->n; i++) {
+		const struct apply_row *row = &g->rows[i];
+
+		if (row->change.table_id == table_id &&
+		    server_key_number(row->change.key) == key) {
+			is_repair = row->kind == TXN_HEAL ||
+				    row->kind == TXN_RESTORE;
+			break;
+		}
+	}
+	if (!uid || is_repair)
+		return;
+	struct version *v = &s->w->scenario->oracle.versions[uid];
+
+	v->is_overwritten |= v->is_unseen || s->w->now_us < v->noticed_us;
+}
+
+void oracle_applied(const struct server *s, const struct transaction *t,
+		    const struct apply_group *g)
+{
+	for (uint32_t id = 1; id <= WORLD_TABLES; id++) {
+		for (uint32_t key = 1; key <= SERVER_KEYS; key++) {
+			const struct tuple *was = &s->now.rows[id][key];
+			const struct tuple *r = &t->contents.rows[id][key];
+
+			if (r->uid == was->uid && r->link == was->link)
+				continue;
+			note_overwritten(s, id, key, g);
+			s->w->scenario->changed_us = s->w->now_us;
+			world_trace(s->w,
+				    "apply at %u up to %" PRIu64
+				    ": row %u/%u uid %u link %u over %u",
+				    s->id, g->to_index, id, key, r->uid,
+				    r->link, was->uid);
+		}
+	}
+}
+
+void oracle_discard(const struct server *s, int64_t stamp_us)
+{
+	struct oracle *o = &s->w->scenario->oracle;
+
+	for (size_t uid = 1; uid <= o->n; uid++)
+		if (o->versions[uid].server_id == s->id &&
+		    o->versions[uid].stamp_us > stamp_us)
+			o->versions[uid].is_discarded = true;
+}
+
+static uint32_t key_of_image(struct bytes image)
+{
+	struct change c;
+
+	return change_decode(image, &c) ? 0 : server_key_number(c.key);
+}
+
+void oracle_resolved(struct world *w, const struct ledger_conflict *c)
+{
+	int64_t *times = w->scenario->oracle.resolved_us[c->table_id];
+
+	if (c->kind != CONFLICT_UNIQUE)
+		return;
+	times[key_of_image(c->a.change)] = world_wall(w);
+	times[key_of_image(c->b.change)] = world_wall(w);
+}
+
+/* -- what the cluster has recorded ----------------------------------------- */
+static void note_journaled(struct oracle *o, struct bytes image)
+{
+	struct change c;
+
+	if (change_decode(image, &c) == 0 && server_uid(&c))
+		o->versions[server_uid(&c)].is_journaled = true;
+}
+
+void oracle_read_journal(struct world *w, const struct kv *kv)
+{
+	struct oracle *o = &w->scenario->oracle;
+	struct ledger_conflict c;
+
+	for (uint64_t id = 1; ledger_next_conflict(kv, id, &c); id = c.id + 1) {
+		int64_t *time_us =
+			&o->journaled_us[c.table_id][server_key_number(c.key)];
+		const int64_t at_us =
+			w->log[c.index].at_us + world_wall(w) - w->now_us;
+
+		note_journaled(o, c.a.change);
+		note_journaled(o, c.b.change);
+		if (at_us > *time_us)
+			*time_us = at_us;
+		w->counts.conflicts++;
+	}
+}
+
+static void note_logged(struct oracle *o, const struct change *c)
+{
+	if (server_uid(c))
+		o->versions[server_uid(c)].is_logged = true;
+	if (c->op != CHANGE_DELETE && c->op != CHANGE_TRUNCATE)
+		return;
+	/* By its time, which includes the cascades of the transaction. */
+	for (size_t uid = 1; uid <= o->n; uid++)
+		if (o->versions[uid].stamp_us == c->stamp_us &&
+		    o->versions[uid].table_id == c->table_id &&
+		    (!c->key.len ||
+		     o->versions[uid].key == server_key_number(c->key)))
+			o->versions[uid].is_logged = true;
+}
+
+static void read_log(struct world *w)
+{
+	struct change_reader r;
+	struct change_txn txn;
+	struct change c;
+
+	for (size_t index = 1; index <= w->n_log; index++) {
+		const struct entry *e = &w->log[index];
+		const Synod__Command__Batch *b = &e->view.batch;
+
+		if (e->view.kind != COMMAND_BATCH || e->is_refused ||
+		    !e->is_decided)
+			continue;
+		change_reader_init(
+			&r, (struct bytes){b->changes.data, b->changes.len});
+		while (change_next_txn(&r, &txn) > 0)
+			while (change_next(&r, &c) > 0)
+				note_logged(&w->scenario->oracle, &c);
+	}
+}
+
+/* -- the verdict ----------------------------------------------------------- */
+const char *oracle_difference(const struct world *w)
+{
+	static char text[WORLD_WHY];
+	const struct scenario *s = w->scenario;
+
+	for (uint32_t t = s->first_table; t <= s->last_table; t++) {
+		for (uint32_t key = 1; key <= SERVER_KEYS; key++) {
+			const struct tuple *a = &s->servers[1].now.rows[t][key];
+
+			for (uint32_t id = 2; id <= s->n_servers; id++) {
+				const struct tuple *b =
+					&s->servers[id].now.rows[t][key];
+
+				if (a->uid == b->uid && a->link == b->link)
+					continue;
+				snprintf(
+					text, sizeof text,
+					"row %u/%u is uid %u at 1 and %u at %u",
+					t, key, a->uid, b->uid, id);
+				return text;
+			}
+		}
+	}
+	return NULL;
+}
+
+static bool is_excused(const struct oracle *o, const struct version *v)
+{
+	/* It was lost with its server before anything had read it. */
+	if (v->is_discarded && !v->is_logged)
+		return true;
+	/* Nothing hinted at the write, and an ordinary replicated change
+	 * replaced it before a comparison had read it. */
+	if (v->is_overwritten && !v->is_logged)
+		return true;
+	/* An operator chose between two rows with the same unique value. */
+	return v->stamp_us <= o->resolved_us[v->table_id][v->key];
+}
+
+static void judge_put(struct world *w, uint32_t uid, uint32_t final)
+{
+	const struct oracle *o = &w->scenario->oracle;
+	struct version *v = &o->versions[uid];
+
+	v->is_settled |= uid == final || v->is_journaled;
+	if (!v->is_settled && !is_excused(o, v))
+		world_bad(w, "undone: row %u/%u uid %u of server %u",
+			  v->table_id, v->key, uid, v->server_id);
+}
+
+static void judge_delete(struct world *w, uint32_t uid, uint32_t final)
+{
+	const struct oracle *o = &w->scenario->oracle;
+	struct version *v = &o->versions[uid];
+	const bool is_back = final && o->versions[final].insert == v->insert;
+
+	v->is_settled =
+		!is_back || o->journaled_us[v->table_id][v->key] >= v->stamp_us;
+	if (!v->is_settled && !is_excused(o, v))
+		world_bad(w,
+			  "revived: row %u/%u that uid %u of server %u deleted",
+			  v->table_id, v->key, uid, v->server_id);
+}
+
+void oracle_judge(struct world *w)
+{
+	struct oracle *o = &w->scenario->oracle;
+
+	oracle_read_journal(w, &w->members[1].kv);
+	read_log(w);
+	for (uint32_t uid = (uint32_t)o->n; uid > 0; uid--) {
+		const struct version *v = &o->versions[uid];
+		const uint32_t final = w->scenario->servers[1]
+					       .now.rows[v->table_id][v->key]
+					       .uid;
+
+		if (!scenario_is_two_way(v->table_id))
+			continue;
+		if (v->is_delete)
+			judge_delete(w, uid, final);
+		else
+			judge_put(w, uid, final);
+		if (v->replaced && v->is_settled)
+			o->versions[v->replaced].is_settled = true;
+	}
+}

@@ -1,0 +1,59 @@
+/* The oracle of the reconciliation worlds. It knows every write of the users,
+ * and which version that write replaced. At the end it demands:
+ *
+ *   equal   all sides have the same rows;
+ *   undone  each write to a two-way table is the final version of its row, or
+ *           is in the journal, or a user replaced it with one that is;
+ *   revived a row that a user deleted from a two-way table exists only if the
+ *           journal says that it came back.
+ *
+ * The exceptions, each with its reason, are in is_excused() of oracle.c. */
+#ifndef TESTS_SIM_PRODUCT_RECONCILE_ORACLE_H
+#define TESTS_SIM_PRODUCT_RECONCILE_ORACLE_H
+
+#include "tests/sim/product/reconcile/server.h"
+
+/* One write of a user; its place in the list is its uid. */
+struct version {
+	uint32_t table_id, key, server_id;
+	uint32_t replaced; /* the version that the user saw; 0: an insert */
+	uint32_t insert;   /* the version that began this life of the row */
+	int64_t stamp_us;
+	int64_t noticed_us; /* until then it is as good as unseen */
+	bool is_delete;
+	bool is_unseen;      /* no stream shows it, and nothing hints at it */
+	bool is_discarded;   /* its server went back to before it */
+	bool is_logged;      /* it has reached the change log */
+	bool is_overwritten; /* by a replicated change, while unseen */
+	bool is_journaled, is_settled;
+};
+
+struct oracle {
+	struct version *versions; /* from 1 */
+	size_t n, cap;
+	/* Of each row: the time of its last journal entry, and of the last
+	 * decision of an operator about it. */
+	int64_t journaled_us[WORLD_TABLES + 1][SERVER_KEYS + 1];
+	int64_t resolved_us[WORLD_TABLES + 1][SERVER_KEYS + 1];
+};
+
+enum { WRITE_DELETES = 1, WRITE_IS_UNSEEN = 2 };
+/* A user is about to make this write. Returns its uid. */
+uint32_t oracle_write(const struct server *s, const struct transaction *t,
+		      const struct write *write, unsigned flags);
+/* An apply task is about to commit these rows. */
+void oracle_applied(const struct server *s, const struct transaction *t,
+		    const struct apply_group *g);
+/* The server loses what was committed after that time. */
+void oracle_discard(const struct server *s, int64_t stamp_us);
+/* An operator decides this conflict. */
+void oracle_resolved(struct world *w, const struct ledger_conflict *c);
+/* Called for each state that is about to be lost. */
+void oracle_read_journal(struct world *w, const struct kv *kv);
+
+/* The first row that differs, as text; NULL: the sides are equal. */
+const char *oracle_difference(const struct world *w);
+/* The clauses undone and revived. */
+void oracle_judge(struct world *w);
+
+#endif

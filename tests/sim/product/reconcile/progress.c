@@ -1,0 +1,102 @@
+/* Whether the product has finished its work, and what operators do for it. */
+#include <stdio.h>
+
+#include "tests/sim/product/reconcile/session.h"
+
+static const struct member *leader_of(const struct world *w)
+{
+	return &w->members[w->leader ? w->leader : 1];
+}
+
+bool progress_is_loaded(struct world *w)
+{
+	const struct scenario *s = w->scenario;
+
+	for (uint32_t id = 1; id <= s->n_servers; id++)
+		for (uint32_t t = s->first_table; t <= s->last_table; t++)
+			if (scenario_is_source(t, id) &&
+			    !place_has_loaded(
+				    ledger_position(&leader_of(w)->kv, id), t))
+				return false;
+	return true;
+}
+
+static const char *pending_capture(const struct world *w, uint32_t id)
+{
+	const struct server *s = &w->scenario->servers[id];
+	struct place p = {0};
+	const char *what = NULL;
+
+	place_read(&p, ledger_position(&leader_of(w)->kv, id));
+	if (!place_is_readable(&p, s) || p.seq < s->n)
+		what = "a stream is not read to its end";
+	for (size_t i = 0; i < p.tables.n; i++)
+		if (position_heals(&p.tables.list[i]))
+			what = "a table is being resynchronized";
+	position_free(&p.tables);
+	return what;
+}
+
+static const char *pending_task(const struct world *w, const struct task *t)
+{
+	static char text[WORLD_WHY];
+
+	if (t->state != SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING ||
+	    t->code) {
+		snprintf(text, sizeof text, "task %u says: %.200s", t->id,
+			 t->text);
+		return text;
+	}
+	return task_kind(t->id) == TASK_CAPTURE ? pending_capture(w, t->id)
+						: NULL;
+}
+
+const char *progress_pending(struct world *w)
+{
+	const struct member *m = leader_of(w);
+	const struct tasks *tasks = &m->control.tasks;
+	struct ledger_figures figures;
+	const char *what = NULL;
+
+	ledger_figures(&m->kv, &figures);
+	if (figures.n_letters)
+		return "a dead letter is left";
+	if (figures.n_conflicts_open)
+		return "a conflict stays open";
+	for (size_t i = 0; i < tasks->n && !what; i++)
+		what = pending_task(w, &tasks->list[i]);
+	return what;
+}
+
+/* Without force, so a row that has changed since is kept as it is. */
+static void resolve_conflict(struct world *w, const struct ledger_conflict *c)
+{
+	Synod__Command__Resolve body;
+
+	synod__command__resolve__init(&body);
+	body.conflict_id = c->id;
+	body.is_kept = c->kind != CONFLICT_UNIQUE && world_chance(w, 0.5);
+	body.is_forced = c->kind == CONFLICT_UNIQUE;
+	if (!body.is_kept)
+		body.connection_id = world_chance(w, 0.5) ? c->a.connection_id
+							  : c->b.connection_id;
+	body.author = command_text("ann");
+	body.time_us = world_wall(w);
+	oracle_resolved(w, c);
+	log_body(w, &body.base);
+	w->counts.resolves++;
+}
+
+void progress_resolve(struct world *w)
+{
+	const struct kv *kv = &leader_of(w)->kv;
+	struct ledger_figures figures;
+	struct ledger_conflict c;
+
+	ledger_figures(kv, &figures);
+	for (uint64_t id = 1;
+	     figures.n_conflicts_open && ledger_next_conflict(kv, id, &c);
+	     id = c.id + 1)
+		if (c.state == CONFLICT_OPEN)
+			resolve_conflict(w, &c);
+}

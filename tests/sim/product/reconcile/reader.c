@@ -1,0 +1,105 @@
+/* Scans and look-ups by key in a simulated server. A scan gives a few rows at a
+ * time, so that writers get in between. */
+#include <stdlib.h>
+
+#include "tests/sim/product/reconcile/session.h"
+
+struct reader {
+	struct session session;
+	uint32_t table_id;
+	uint32_t last_key;
+};
+
+static int turn_reader(struct reader_handle *handle,
+		       const struct connector_table *table, struct err *e)
+{
+	struct reader *h = (struct reader *)handle;
+
+	h->table_id = table->table->id;
+	h->last_key = 0;
+	return 0;
+}
+
+static int open_reader(const struct connector_target *t,
+		       const struct connector_table *table,
+		       struct reader_handle **out, struct err *e)
+{
+	struct session session;
+	const int rc = session_open(&session, t, e);
+
+	if (rc)
+		return rc;
+	struct reader *h = mem_zero(1, sizeof *h);
+
+	h->session = session;
+	*out = (struct reader_handle *)h;
+	return turn_reader(*out, table, e);
+}
+
+static void give_row(const struct reader *h, uint32_t key,
+		     const struct reader_sink *sink)
+{
+	const struct tuple *r = &h->session.server->now.rows[h->table_id][key];
+	struct value values[SERVER_FIELDS];
+	struct value_buf buf = {0};
+
+	if (!r->uid)
+		return;
+	server_values(key, r, values);
+	sink->row(sink->ctx, &(struct reader_row){.key = server_key(key, &buf),
+						  .values = values,
+						  .n_values = SERVER_FIELDS,
+						  .is_in = true});
+	value_buf_free(&buf);
+	h->session.w->counts.reads++;
+}
+
+static int next_rows(struct reader_handle *handle, size_t max,
+		     const struct reader_sink *sink, struct err *e)
+{
+	struct reader *h = (struct reader *)handle;
+	const int rc = session_check(&h->session, e);
+
+	if (rc)
+		return rc;
+	for (int64_t n = rng_range(&h->session.w->rng, 4, 3 * SERVER_KEYS);
+	     n > 0 && h->last_key < SERVER_KEYS; n--)
+		give_row(h, ++h->last_key, sink);
+	return h->last_key < SERVER_KEYS;
+}
+
+static int find_rows(struct reader_handle *handle, const struct bytes *keys,
+		     size_t n, const struct reader_sink *sink, struct err *e)
+{
+	struct reader *h = (struct reader *)handle;
+	const int rc = session_check(&h->session, e);
+
+	for (size_t i = 0; i < n && rc == 0; i++)
+		give_row(h, server_key_number(keys[i]), sink);
+	return rc;
+}
+
+static uint64_t estimate_rows(struct reader_handle *handle)
+{
+	return SERVER_KEYS;
+}
+
+static void interrupt_reader(struct reader_handle *handle)
+{
+}
+
+static void close_reader(struct reader_handle *handle)
+{
+	free(handle);
+}
+
+void reader_equip(struct connector_read *r)
+{
+	r->open = open_reader;
+	r->turn = turn_reader;
+	r->next = next_rows;
+	r->find = find_rows;
+	r->estimate = estimate_rows;
+	r->interrupt = interrupt_reader;
+	r->close = close_reader;
+}

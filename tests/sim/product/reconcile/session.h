@@ -1,0 +1,84 @@
+/* The connector of the simulated servers, between its files. It behaves like
+ * the PostgreSQL connector, and uses the same shared code (connectors/stream,
+ * settle.h, refs.h). One thread. */
+#ifndef TESTS_SIM_PRODUCT_RECONCILE_SESSION_H
+#define TESTS_SIM_PRODUCT_RECONCILE_SESSION_H
+
+#include "connectors/stream/position.h"
+#include "tests/sim/product/reconcile/scenario.h"
+
+struct session {
+	struct runner *runner;
+	struct world *w;
+	struct server *server;
+	uint64_t boot;
+};
+
+/* -- session.c ------------------------------------------------------------- */
+/* Both fail with ERR_NETWORK. */
+int session_open(struct session *s, const struct connector_target *t,
+		 struct err *e);
+int session_check(struct session *s, struct err *e);
+/* The constraint on the table's link column. False: there is none. */
+bool session_constraint(const struct world *w, uint32_t table_id,
+			struct reference *out);
+const char *session_type(const struct server *s);
+/* NULL: no such type. */
+const struct connector *session_connector(const char *type);
+
+/* -- place.c: a position in the stream --------------------------------------
+ */
+struct place {
+	uint32_t timeline;
+	size_t seq;    /* transactions read */
+	size_t offset; /* writes read of the next one */
+	struct position_tables tables;
+};
+/* Frees what p held. */
+void place_read(struct place *p, struct bytes position);
+void place_write(const struct place *p, struct value_buf *out);
+/* Does the server have everything that was read up to there? */
+bool place_is_shared(const struct place *p, const struct server *s);
+/* Can the stream be read from there? */
+bool place_is_readable(const struct place *p, const struct server *s);
+bool place_has_loaded(struct bytes position, uint32_t table_id);
+bool place_owes(struct bytes position, uint32_t table_id, uint32_t load);
+
+/* -- source.c, source_gap.c ------------------------------------------------ */
+struct source {
+	struct session session;
+	struct capture_setup setup;
+	struct place at;
+	bool is_new; /* its position was never given */
+	bool is_probing, is_restore;
+	struct capture_probe probe; /* its keys: */
+	uint32_t keys[SERVER_KEYS];
+};
+void source_equip(struct connector_capture *c);
+void source_gap_equip(struct connector_capture *c);
+/* ERR_GAP: the stream cannot continue at p, or has missed a table. */
+int source_gap_check(const struct source *h, const struct place *p,
+		     struct err *e);
+
+/* -- target.c, target_rows.c ----------------------------------------------- */
+struct target {
+	struct session session;
+	struct apply_setup setup;
+	struct refs_key keys[WORLD_TABLES];
+	size_t n_keys;
+	struct transaction *open; /* NULL between two calls */
+	/* The log is known to have the writes of transactions before the
+	 * horizon, and of those marked here. */
+	uint32_t horizon;
+	uint8_t writers[SERVER_XIDS];
+};
+void target_equip(struct connector_apply *a);
+/* Into the open transaction; refused rows become rejects. */
+int target_rows_write(struct target *h, const struct apply_group *g,
+		      struct apply_rejects *rejects, struct err *e);
+struct refs_ask target_rows_ask(struct target *h);
+
+/* -- reader.c -------------------------------------------------------------- */
+void reader_equip(struct connector_read *r);
+
+#endif
