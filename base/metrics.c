@@ -53,28 +53,24 @@ struct metric *metrics_find(const struct metrics *m, const char *name,
 	return found;
 }
 
-/* A series that stands twice, or one name of two kinds, would make the whole
- * exposition unreadable for its scraper. */
-static void check_is_new(const struct metrics *m, const struct metric *fresh)
+/* After the others of its name: the exposition shows them as one group. Whole
+ * groups are skipped, because each table has series of its own. */
+static void link_metric(struct metrics *m, struct metric *fresh)
 {
-	for (const struct metric *old = m->head; old; old = old->next) {
-		if (strcmp(old->name, fresh->name) != 0)
-			continue;
-		CHECK(old->kind == fresh->kind);
-		CHECK(strcmp(old->label, fresh->label) != 0);
-	}
-}
+	struct metric *first = m->head;
 
-/* Behind the others of its name: the exposition shows them as one group. */
-static struct metric **place_for(struct metrics *m, const char *name)
-{
-	struct metric **place = m->tail;
+	while (first && strcmp(first->name, fresh->name) != 0)
+		first = first->last_of_name->next;
+	struct metric **at = first ? &first->last_of_name->next : m->tail;
 
-	for (struct metric *old = m->head; old; old = old->next) {
-		if (strcmp(old->name, name) == 0)
-			place = &old->next;
-	}
-	return place;
+	first = first ? first : fresh;
+	/* One name of two kinds would make the exposition unreadable. */
+	CHECK(first->kind == fresh->kind);
+	first->last_of_name = fresh;
+	fresh->next = *at;
+	*at = fresh;
+	if (!fresh->next)
+		m->tail = &fresh->next;
 }
 
 static struct metric *add_metric(struct metrics *m, enum metric_kind kind,
@@ -91,15 +87,11 @@ static struct metric *add_metric(struct metrics *m, enum metric_kind kind,
 	fresh->kind = kind;
 	if (label)
 		memcpy(fresh->label, label, len);
-	check_is_new(m, fresh);
+	CHECK(!metrics_find(m, name, fresh->label));
 	struct metric **slot = &m->slots[slot_of(name, fresh->label)];
 	fresh->next_in_slot = *slot;
 	*slot = fresh;
-	struct metric **at = place_for(m, name);
-	fresh->next = *at;
-	*at = fresh;
-	if (!fresh->next)
-		m->tail = &fresh->next;
+	link_metric(m, fresh);
 	return fresh;
 }
 

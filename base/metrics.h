@@ -25,6 +25,8 @@ struct metric {
 	atomic_int_fast64_t value;
 	struct histogram *histogram; /* METRIC_HISTOGRAM only */
 	struct metric *next, *next_in_slot;
+	/* Set in the first series of each name. */
+	struct metric *last_of_name;
 	char label[]; /* `peer="n2"` or empty */
 };
 
