@@ -46,6 +46,7 @@ const struct commands_allowed commands_allowed[] = {
 	{"sync pause", "table reason yes"},
 	{"sync resume", "table yes"},
 	{"sync move", "to unpin yes"},
+	{"reconcile status", "table"},
 	{"conflict list", "open kind state rule since row sync table count"},
 	{"conflict show", ""},
 	{"conflict resolve", "pick set null keep force yes"},

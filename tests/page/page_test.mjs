@@ -238,6 +238,21 @@ syncs:
   await until('both have it', () => both() === '111|lost,111|lost');
 });
 
+step('a replica that was edited by hand differs, until it is equal again', async rig => {
+  const page = await rig.visit({ role: null });
+
+  rig.sql('reports', "insert into people (id, name) values (99, 'Eve')");
+  assert.equal(rig.attempt(['reconcile', 'run', 'people']).summary.differing, 1);
+  await sees(page, '#verification li:first-child', /differs/);
+  await sees(page, '#verification', /people · verified \d\d:\d\d.*differsRows: 1 extra. synodctl reconcile report people --table people/);
+  await assertLooks(page);
+  await rig.shoot(page, 'differs');
+
+  rig.sql('reports', 'delete from people where id = 99');
+  rig.ctl(['reconcile', 'run', 'people']);
+  await sees(page, '#verification', /people · verified [\d:]+equal/);
+});
+
 step('a node dies under its page, a fail-over is told, and no leader', async rig => {
   const { tasks } = rig.ctl(['status']).summary;
   const dying = tasks.find(task => task.name === 'berlin/capture').node;

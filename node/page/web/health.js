@@ -6,7 +6,7 @@ import { rowsOf, state, summaryOf, syncs, total, waitingColumns } from './state.
 
 const PROBLEMS_SHOWN = 3;
 const WORDS = { OK: 'note', WARN: 'warning', CRIT: 'critical' };
-const BLOCKS = [['conflict', 'conflicts'], ['dlq', 'letters'], ['schema', 'schema'], ['sync', 'syncs']];
+const BLOCKS = [['conflict', 'conflicts'], ['dlq', 'letters'], ['reconcile', 'verification'], ['schema', 'schema'], ['sync', 'syncs']];
 
 function jump(id, ...children) {
   const onclick = event => {

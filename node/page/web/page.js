@@ -12,6 +12,7 @@ import { badge, muted, typed } from './parts.js';
 import { drawSchema } from './schema.js';
 import { state, summaryOf, takeView } from './state.js';
 import { drawSyncs } from './syncs.js';
+import { drawVerification } from './verification.js';
 
 const POLL_MS = 2000;
 // A node that stands still refuses nothing: after so long its silence is told.
@@ -57,7 +58,7 @@ function drawOverview() {
   return [
     drawHealth(), drawSyncs(),
     columns('decisions', [drawConflicts()], [drawLetters(), drawSchema()]),
-    drawNodes(),
+    drawVerification(), drawNodes(),
     columns('history', [drawChanges()], [drawFailovers()]),
   ];
 }
