@@ -33,6 +33,7 @@ synod_room(synod_node
     admin/gap.c
     admin/letters.c
     admin/limit.c
+    admin/masked.c
     admin/members.c
     admin/named.c
     admin/newest.c
@@ -41,8 +42,10 @@ synod_room(synod_node
     admin/overview_sync.c
     admin/overview_table.c
     admin/overview_task.c
+    admin/overview_verification.c
     admin/propose.c
     admin/read.c
+    admin/reconcile.c
     admin/recover.c
     admin/resolve.c
     admin/schema.c
@@ -73,6 +76,7 @@ synod_room(synod_node
     loop/gauges.c
     loop/gauges_ledger.c
     loop/gauges_limits.c
+    loop/gauges_reconcile.c
     loop/hooks.c
     loop/http.c
     loop/http_answer.c

@@ -207,6 +207,7 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_COMPARE] = admin_compare,
 		[SYNOD__ADMIN__REQUEST__BODY_PAGE] = admin_page,
 		[SYNOD__ADMIN__REQUEST__BODY_RECOVER] = admin_recover,
+		[SYNOD__ADMIN__REQUEST__BODY_RECONCILE] = admin_reconcile,
 	};
 	size_t kind = r->body_case;
 

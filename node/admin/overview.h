@@ -41,6 +41,14 @@ Synod__Admin__TableInfo *overview_table(struct overview *o,
 /* Why it is paused; NULL: it is not. Table 0: the sync. */
 const char *overview_pause(const struct overview *o, uint32_t sync_id,
 			   uint32_t table_id);
+/* Does a source's initial load have the table still to finish? */
+bool overview_is_loading(const struct overview *o,
+			 const Synod__Definition__Table *t);
+
+/* -- overview_verification.c ----------------------------------------------- */
+/* Needs only admin, arena and view. */
+Synod__Admin__SyncVerification *
+overview_verification(struct overview *o, const Synod__Definition__Sync *sync);
 
 /* -- overview_sync.c ------------------------------------------------------- */
 /* at: place in all->syncs. */

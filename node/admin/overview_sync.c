@@ -326,6 +326,7 @@ Synod__Admin__SyncInfo *overview_sync_info(struct overview *o, size_t at)
 	judge_sync_state(o, out);
 	add_problems(o, out);
 	add_left_out(o, sync, out);
+	out->verification = overview_verification(o, sync);
 	return out;
 }
 

@@ -58,6 +58,24 @@ static void fill_loading(const struct runner_figures *f, uint32_t table_id,
 	}
 }
 
+bool overview_is_loading(const struct overview *o,
+			 const Synod__Definition__Table *t)
+{
+	Synod__Admin__TableProgress p = SYNOD__ADMIN__TABLE_PROGRESS__INIT;
+
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const struct task *task =
+			tasks_find(&o->view->tasks,
+				   task_capture_id(t->sides[i]->connection_id));
+		struct runner_figures f;
+
+		if (t->sides[i]->is_source && task &&
+		    figures_of(o->admin->run, task, &f))
+			fill_loading(&f, t->id, &p);
+	}
+	return p.state[0];
+}
+
 /* Of one source; its state stays empty when it is simply followed. */
 static void fill_progress(const struct runner_figures *f, uint32_t table_id,
 			  Synod__Admin__TableProgress *out)

@@ -188,7 +188,9 @@ void reconcile_report(struct ctl *c, struct stop *stop,
 		      struct reconcile_report *r)
 {
 	struct output *o = &c->output;
-	bool is_read = true;
+	/* The role and the audit record must not depend on whether rows
+	 * differ, so a page is asked for in any case. */
+	bool is_read = true, has_asked = r->request != 0;
 
 	for (size_t i = 0; i < tables->n; i++)
 		r->n_differing += parity_differing(tables->list[i].state);
@@ -204,8 +206,12 @@ void reconcile_report(struct ctl *c, struct stop *stop,
 				 .table = &tables->list[i]};
 
 		put_unverified(&p);
-		if (is_read && parity_differing(p.table->state))
+		if (!is_read ||
+		    parity_state_of(p.table->state) == PARITY_NOT_SYNCED)
+			continue;
+		if (parity_differing(p.table->state) || !has_asked)
 			is_read = put_table_rows(&p);
+		has_asked = true;
 	}
 	if (stop->is_asked)
 		err_set(&r->e, ERR_UNKNOWN_FATE,

@@ -26,6 +26,8 @@ static const struct {
 	{"admin.OverviewResponse", "drained"},
 	{"admin.SyncInfo", "name state owner"},
 	{"admin.TableInfo", "name state"},
+	{"admin.SyncVerification", "repair"},
+	{"admin.TableVerification", "table unread"},
 	{"admin.TableProgress", "connection state"},
 	{"admin.WaitingColumn", "name connection table lacking"},
 	{"admin.TaskInfo",
@@ -58,7 +60,7 @@ static const struct {
 static const char LABELS[] =
 	"action at command connection kind le lmdb nng peer "
 	"phase queue raft reason result "
-	"role rule side stage store sync task version";
+	"role rule side stage state store sync table task version";
 
 static bool has_word(const char *list, const char *word, size_t len)
 {

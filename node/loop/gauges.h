@@ -15,6 +15,8 @@ void gauges_read_limits(struct node *n);
 /* Conflicts and dead letters. First when the state is open: what is there then
  * is not counted as new. */
 void gauges_read_ledger(struct node *n);
+/* The verification state of each table. */
+void gauges_read_reconcile(struct node *n);
 /* Figures of the ledger, as they are now. */
 void gauges_take_figures(struct stats *s, const struct ledger_figures *f);
 

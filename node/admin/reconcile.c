@@ -1,0 +1,353 @@
+/* Requests to verify a sync, and reports of what differs. The state has only
+ * the keys of differing rows; their values are read again by a comparison. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "cluster/core/ledger/reconcile/verification.h"
+#include "node/admin/admin.h"
+#include "node/admin/cells.h"
+#include "node/admin/masked.h"
+#include "proto/keyless.h"
+#include "proto/level.h"
+
+/* Conflicts that are searched for the open ones, for each page. */
+enum { CONFLICTS_MAX = 20000 };
+
+static struct bytes key_of(const Synod__Admin__Difference *d)
+{
+	return (struct bytes){d->id.data, d->id.len};
+}
+
+static Synod__Admin__Difference *new_difference(struct arena *arena,
+						struct bytes key)
+{
+	Synod__Admin__Difference *d = arena_alloc(arena, sizeof *d);
+
+	synod__admin__difference__init(d);
+	d->id = (ProtobufCBinaryData){key.len,
+				      arena_copy(arena, key.data, key.len)};
+	return d;
+}
+
+static uint64_t find_letter(const struct kv *kv,
+			    const Synod__Definition__Table *t, struct bytes key)
+{
+	uint64_t id = 0;
+
+	for (size_t i = 0; i < t->n_sides && !id; i++) {
+		const uint32_t connection_id = t->sides[i]->connection_id;
+
+		id = ledger_parked(kv, connection_id, t->id, key);
+		id = id ? id : ledger_untold(kv, connection_id, t->id, key);
+	}
+	return id;
+}
+
+/* -- recorded differences -------------------------------------------------- */
+
+struct report_page {
+	struct arena *arena;
+	const struct catalog *catalog;
+	const struct catalog_table *table;
+	struct verification_walk walk;
+	size_t limit;
+	Synod__Admin__ReconcileResponse body;
+};
+
+/* The first source comes first, as in the comparison. */
+static size_t list_names(struct report_page *p, connection_set set, char ***out)
+{
+	const Synod__Definition__Table *t = p->table->table;
+	const uint32_t first_id = verification_owner(p->table);
+	char **names = arena_zero(p->arena, t->n_sides, sizeof *names);
+	size_t n = 0;
+
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Connection *c = catalog_connection(
+			p->catalog, t->sides[i]->connection_id);
+
+		if (!c || !(set & catalog_bit(c->id)))
+			continue;
+		names[n++] = c->id == first_id ? names[0] : c->name;
+		if (c->id == first_id)
+			names[0] = c->name;
+	}
+	*out = names;
+	return n;
+}
+
+static void add_recorded(struct report_page *p, const struct kv *kv,
+			 const struct verification_difference *recorded,
+			 connection_set sides)
+{
+	Synod__Admin__Difference *d = new_difference(p->arena, recorded->key);
+	const connection_set present = recorded->present;
+
+	d->key = admin_key(p->arena, p->table, key_of(d));
+	d->kind = command_text(verification_kind_name(verification_kind_of(
+		present, sides, verification_owner(p->table))));
+	d->n_having = list_names(p, present, &d->having);
+	/* A side that lacks a row and does not differ is not meant to have it.
+	 */
+	d->n_lacking = list_names(
+		p,
+		sides & ~present &
+			(present & catalog_bit(verification_owner(p->table))
+				 ? recorded->differing
+				 : ~recorded->differing),
+		&d->lacking);
+	d->n_differing =
+		list_names(p, present & recorded->differing, &d->differing);
+	d->first_seen_us = recorded->first_seen_us;
+	d->letter = find_letter(kv, p->table->table, key_of(d));
+	p->body.rows[p->body.n_rows++] = d;
+}
+
+static void add_conflicts(struct report_page *p, const struct kv *kv)
+{
+	struct ledger_conflict *c = arena_alloc(p->arena, sizeof *c);
+	struct ledger_figures figures;
+	uint64_t from = 1;
+
+	ledger_figures(kv, &figures);
+	for (uint64_t i = 0, n_open = figures.n_conflicts_open;
+	     i < CONFLICTS_MAX && n_open && ledger_next_conflict(kv, from, c);
+	     i++, from = c->id + 1) {
+		if (!conflict_is_open(c->state))
+			continue;
+		n_open--;
+		for (size_t j = 0;
+		     c->table_id == p->table->table->id && j < p->body.n_rows;
+		     j++)
+			if (bytes_compare(key_of(p->body.rows[j]), c->key) == 0)
+				p->body.rows[j]->conflict = c->id;
+	}
+}
+
+static void read_report_page(const struct kv *kv, void *ctx)
+{
+	struct report_page *p = ctx;
+	const uint32_t table_id = p->table->table->id;
+	struct verification_difference d;
+	struct verification_table t;
+	bool is_full = false;
+
+	verification_table_read(kv, table_id, &t);
+	p->body.rows = arena_zero(p->arena, p->limit, sizeof p->body.rows[0]);
+	while (!is_full &&
+	       verification_difference_next(kv, table_id, &p->walk, &d)) {
+		add_recorded(p, kv, &d, t.result.sides);
+		is_full = p->body.n_rows == p->limit ||
+			  p->arena->used_bytes >= LIMIT_TAIL_BYTES;
+	}
+	if (is_full)
+		p->body.cursor = (ProtobufCBinaryData){
+			sizeof p->walk.key_digest, p->walk.key_digest};
+	add_conflicts(p, kv);
+}
+
+static int begin_reading(struct admin *admin, struct report_page *p,
+			 struct err *e)
+{
+	struct bytes *keys = arena_zero(p->arena, p->body.n_rows, sizeof *keys);
+	const struct comparison_wish wish = {.sync = p->table->sync,
+					     .table = p->table->table,
+					     .keys = keys,
+					     .n_keys = p->body.n_rows};
+
+	for (size_t i = 0; i < p->body.n_rows; i++)
+		keys[i] = key_of(p->body.rows[i]);
+	return comparison_begin(admin, &wish, &p->body.id, e);
+}
+
+static void answer_report(struct admin *admin, struct door_request *request,
+			  const Synod__Admin__ReconcileRequest *in,
+			  const Synod__Definition__Table *table)
+{
+	struct report_page p = {
+		.arena = &admin->arena,
+		.catalog = runner_catalog(admin->run),
+		.table = catalog_table(runner_catalog(admin->run), table->id),
+		.walk.has_begun = in->cursor.len > 0,
+		.limit = in->limit && in->limit < LIMIT_COMPARE_ROWS
+				 ? in->limit
+				 : LIMIT_COMPARE_ROWS,
+		.body = SYNOD__ADMIN__RECONCILE_RESPONSE__INIT};
+	struct err e = {0};
+
+	if (in->cursor.len && in->cursor.len != sizeof p.walk.key_digest) {
+		admin_refuse(request, ERR_INVALID,
+			     "the cursor is not from a page of a report", NULL);
+		return;
+	}
+	if (in->cursor.len)
+		memcpy(p.walk.key_digest, in->cursor.data, in->cursor.len);
+	state_read(admin->ground->state, read_report_page, &p);
+	if (p.body.n_rows && !in->without_values &&
+	    begin_reading(admin, &p, &e))
+		admin_refuse(request, e.code, e.text,
+			     "wait for one of them, or ask another node: "
+			     "--endpoint URL");
+	else
+		admin_reply(request, &p.body.base);
+}
+
+/* -- their values ---------------------------------------------------------- */
+
+struct values_page {
+	struct arena *arena;
+	const struct catalog_table *table;
+	const struct differ_report *report;
+	Synod__Admin__ReconcileResponse *body;
+};
+
+/* Its values are "CONNECTION: VALUE", and a connection's name has no colon. */
+static Synod__Admin__DifferenceField *
+split_field(const struct values_page *p, const Synod__Admin__CompareField *from)
+{
+	Synod__Admin__DifferenceField *f = arena_alloc(p->arena, sizeof *f);
+	const bool is_masked = masked_is_field(p->table->table, from->name);
+
+	synod__admin__difference_field__init(f);
+	f->name = from->name;
+	f->n_connections = f->n_values = from->n_values;
+	f->connections = arena_zero(p->arena, f->n_values, sizeof(char *));
+	f->values = arena_zero(p->arena, f->n_values, sizeof(char *));
+	for (size_t i = 0; i < f->n_values; i++) {
+		char *text = from->values[i];
+		const size_t len = strcspn(text, ":");
+
+		f->connections[i] = arena_text(p->arena, text, len);
+		f->values[i] = is_masked
+				       ? command_text(MASKED_TEXT)
+				       : text + len + strspn(text + len, ": ");
+	}
+	return f;
+}
+
+static void read_values_page(const struct kv *kv, void *ctx)
+{
+	const struct values_page *p = ctx;
+	const Synod__Definition__Table *t = p->table->table;
+	/* Without a key, all values of a row stand in its place. */
+	const bool is_key_masked = keyless_is(t) && masked_is_field(t, NULL);
+	size_t bytes = 0;
+
+	p->body->rows = arena_zero(p->arena, p->report->n, sizeof(void *));
+	for (size_t i = 0; i < p->report->n; i++) {
+		const struct differ_row *row = &p->report->rows[i];
+		Synod__Admin__Difference *d =
+			new_difference(p->arena, row->key);
+
+		d->key = is_key_masked ? admin_key(p->arena, p->table, row->key)
+				       : row->row->key;
+		d->letter = find_letter(kv, t, row->key);
+		d->fields = arena_zero(p->arena, row->row->n_fields,
+				       sizeof(void *));
+		for (; d->n_fields < row->row->n_fields; d->n_fields++)
+			d->fields[d->n_fields] =
+				split_field(p, row->row->fields[d->n_fields]);
+		bytes += synod__admin__difference__get_packed_size(d);
+		p->body->is_cut = bytes > LIMIT_TAIL_BYTES;
+		if (p->body->is_cut)
+			return;
+		p->body->rows[p->body->n_rows++] = d;
+	}
+}
+
+static void answer_values(struct admin *admin, struct door_request *request,
+			  const struct comparison_state *s)
+{
+	Synod__Admin__ReconcileResponse body =
+		SYNOD__ADMIN__RECONCILE_RESPONSE__INIT;
+	struct values_page p = {&admin->arena, NULL, s->report, &body};
+
+	if (s->e.code) {
+		admin_refuse(request, s->e.code, s->e.text, "synodctl doctor");
+		return;
+	}
+	if (s->is_done && s->report->n)
+		p.table = catalog_table(runner_catalog(admin->run),
+					s->report->rows[0].table_id);
+	if (s->is_done && (s->n_tables != 1 || (s->report->n && !p.table))) {
+		admin_refuse(request, ERR_CHANGED,
+			     "the definition of the table has changed",
+			     "synodctl reconcile status");
+		return;
+	}
+	if (s->is_done && s->tables[0]->problem[0]) {
+		admin_refuse(request, ERR_SCHEMA, s->tables[0]->problem,
+			     "synodctl doctor");
+		return;
+	}
+	body.is_done = s->is_done;
+	if (p.table)
+		state_read(admin->ground->state, read_values_page, &p);
+	admin_reply(request, &body.base);
+}
+
+static void look_at_values(struct admin *admin, struct door_request *request,
+			   const Synod__Admin__ReconcileRequest *in)
+{
+	struct comparison_state s;
+
+	if (!comparison_look(admin, in->id, &s)) {
+		admin_refuse(request, ERR_NOTFOUND,
+			     "the node has restarted, or the page has expired",
+			     "synodctl reconcile report");
+		return;
+	}
+	answer_values(admin, request, &s);
+	if (s.is_done || in->is_over)
+		comparison_end(admin, in->id);
+}
+
+/* -- the request ----------------------------------------------------------- */
+
+static void request_run(struct admin *admin, struct door_request *request,
+			const Synod__Definition__Sync *sync,
+			const Synod__Definition__Table *table)
+{
+	Synod__Command__Verify body = SYNOD__COMMAND__VERIFY__INIT;
+
+	body.sync_id = sync->id;
+	body.table_id = table ? table->id : 0;
+	admin_do(admin, request, &body.base, "verification is requested",
+		 "synodctl reconcile status");
+}
+
+void admin_reconcile(struct admin *admin, struct door_request *request,
+		     const Synod__Admin__Request *asked)
+{
+	const Synod__Admin__ReconcileRequest *in = asked->reconcile;
+	const bool is_run =
+		in->action == SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__RUN;
+	const Synod__Definition__Table *table = NULL;
+
+	if (admin->ground->members.level < LEVEL_RECONCILE) {
+		admin_refuse(request, ERR_REFUSED,
+			     "verification needs cluster level 4: upgrade all "
+			     "nodes, and use `sync compare` until then",
+			     "synodctl node list -o wide");
+		return;
+	}
+	if (in->action == SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__VALUES) {
+		look_at_values(admin, request, in);
+		return;
+	}
+	const Synod__Definition__Sync *sync =
+		admin_find_sync(admin, request, in->sync);
+
+	if (!sync)
+		return;
+	if (in->table[0] || !is_run) {
+		table = admin_find_table(sync, request, in->table);
+		if (!table)
+			return;
+	}
+	if (is_run)
+		request_run(admin, request, sync, table);
+	else
+		answer_report(admin, request, in, table);
+}
