@@ -312,6 +312,30 @@ groups:
         annotations:
           summary: "dead letters of {{ $labels.sync }} wait for a person: {{ $value }}"
           runbook: synodctl dlq list
+      - alert: SynodReconcileDifferences
+        expr: >-
+          sum by (sync, table)
+          (max by (sync, table, kind) (synod_reconcile_differences)) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            rows of table {{ $labels.table }} of {{ $labels.sync }} differ
+            between the sides: {{ $value }}
+          runbook: synodctl reconcile report {{ $labels.sync }}
+      # A table has no interval while it is paused, loading or not scheduled.
+      - alert: SynodReconcileOverdue
+        expr: >-
+          count by (sync) (time()
+          - max by (sync, table) (synod_reconcile_last_success_timestamp_seconds)
+          > 2 * max by (sync, table) (synod_reconcile_interval_seconds))
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            tables of {{ $labels.sync }} not verified for twice their interval:
+            {{ $value }}
+          runbook: synodctl reconcile status {{ $labels.sync }}
       - alert: SynodConflictsOpen
         expr: max by (sync) (synod_conflicts_open) > 0
         for: 1h

@@ -351,3 +351,56 @@ tests:
             exp_annotations:
               summary: the disk of n2 is slow to confirm
               runbook: synodctl doctor
+  # Two nodes report the same differences, which are repaired after 20 minutes.
+  - interval: 1m
+    input_series:
+      - series: synod_reconcile_differences{instance="n1",sync="stock",table="items",kind="missing"}
+        values: 2x20 0x20
+      - series: synod_reconcile_differences{instance="n2",sync="stock",table="items",kind="missing"}
+        values: 2x20 0x20
+      - series: synod_reconcile_differences{instance="n1",sync="stock",table="items",kind="changed"}
+        values: 1x20 0x20
+      - series: synod_reconcile_differences{instance="n1",sync="stock",table="parts",kind="changed"}
+        values: 0x40
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: SynodReconcileDifferences
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: SynodReconcileDifferences
+        exp_alerts:
+          - exp_labels: { severity: warning, sync: stock, table: items }
+            exp_annotations:
+              summary: "rows of table items of stock differ between the sides: 3"
+              runbook: synodctl reconcile report stock
+      - eval_time: 25m
+        alertname: SynodReconcileDifferences
+        exp_alerts: []
+  # `items` is verified on time, `stale` only once, `new` never; `off` has no schedule.
+  - interval: 1m
+    input_series:
+      - series: synod_reconcile_last_success_timestamp_seconds{sync="stock",table="items"}
+        values: 0+60x240
+      - series: synod_reconcile_last_success_timestamp_seconds{sync="stock",table="stale"}
+        values: 1800x240
+      - series: synod_reconcile_last_success_timestamp_seconds{sync="stock",table="new"}
+        values: 0x240
+      - series: synod_reconcile_last_success_timestamp_seconds{sync="lake",table="off"}
+        values: 0x240
+      - series: synod_reconcile_interval_seconds{sync="stock",table="items"}
+        values: 3600x240
+      - series: synod_reconcile_interval_seconds{sync="stock",table="stale"}
+        values: 3600x240
+      - series: synod_reconcile_interval_seconds{sync="stock",table="new"}
+        values: 3600x240
+    alert_rule_test:
+      - eval_time: 170m
+        alertname: SynodReconcileOverdue
+        exp_alerts: []
+      - eval_time: 220m
+        alertname: SynodReconcileOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning, sync: stock }
+            exp_annotations:
+              summary: "tables of stock not verified for twice their interval: 2"
+              runbook: synodctl reconcile status stock
