@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "base/digest.h"
+#include "base/log.h"
 #include "node/task/apply/inner.h"
 
 enum {
@@ -177,6 +178,10 @@ int latch_step(struct apply *a, int64_t *wait_us, struct err *e)
 		*wait_us = l->until_us - now_us;
 		return 0;
 	}
+	if (rc == 0 && !l->is_missed)
+		log_event(LOG_INFO, "capture_wait_timeout", "connection=%s",
+			  LOG_Q(catalog_name(a->spec->catalog,
+					     apply_connection(a), "")));
 	l->is_missed = rc == 0;
 	l->is_on = false;
 	*wait_us = 0;
