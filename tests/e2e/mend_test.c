@@ -15,6 +15,8 @@
 static const char PLAIN[] = ONE_WAY "    tables: [cust, calm]\n";
 static const char ROWS[] = "SELECT id, n, mail FROM cust ORDER BY id";
 static const char LETTERS[] = "synod_dlq_total{sync=\"pair\",side=\"b\"}";
+static const char APPLIED[] =
+	"synod_apply_events_total{sync=\"pair\",side=\"b\"}";
 static const char COUNT[] = "SELECT count(*) FROM cust";
 
 /* Rows 1 to 20, n as their id. */
@@ -176,6 +178,9 @@ static void test_anew_file_is_filled_while_nothing_is_written(void **state)
 	struct rig r;
 
 	begin(&r, SIDE_SQLITE, SIDE_SQLITE, PLAIN);
+	/* The rows are visible before the file is synced. If it is removed
+	 * until then, the write fails and is repeated: nothing was lost. */
+	acts_wait_metric_from(&r.stage, APPLIED, 20);
 
 	remove_file(&r.b);
 	link_once(&r.b, CUST ";" CALM);
