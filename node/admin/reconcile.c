@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "node/admin/admin.h"
@@ -28,6 +29,19 @@ static Synod__Admin__Difference *new_difference(struct arena *arena,
 	d->id = (ProtobufCBinaryData){key.len,
 				      arena_copy(arena, key.data, key.len)};
 	return d;
+}
+
+/* The key of a row in a table without one is a digest of its values. */
+static char *key_text(struct arena *arena, const struct catalog_table *t,
+		      struct bytes key)
+{
+	char text[32] = "row=";
+
+	if (!keyless_is(t->table))
+		return admin_key(arena, t, key);
+	for (size_t i = 0; i < key.len; i++)
+		phrase_add(text, sizeof text, "%02x", key.data[i]);
+	return arena_strdup(arena, text);
 }
 
 static uint64_t find_letter(const struct kv *kv,
@@ -84,7 +98,7 @@ static void add_recorded(struct report_page *p, const struct kv *kv,
 	Synod__Admin__Difference *d = new_difference(p->arena, recorded->key);
 	const connection_set present = recorded->present;
 
-	d->key = admin_key(p->arena, p->table, key_of(d));
+	d->key = key_text(p->arena, p->table, key_of(d));
 	d->kind = command_text(verification_kind_name(verification_kind_of(
 		present, sides, verification_owner(p->table))));
 	d->n_having = list_names(p, present, &d->having);
@@ -240,7 +254,7 @@ static void read_values_page(const struct kv *kv, void *ctx)
 		Synod__Admin__Difference *d =
 			new_difference(p->arena, row->key);
 
-		d->key = is_key_masked ? admin_key(p->arena, p->table, row->key)
+		d->key = is_key_masked ? key_text(p->arena, p->table, row->key)
 				       : row->row->key;
 		d->letter = find_letter(kv, t, row->key);
 		d->fields = arena_zero(p->arena, row->row->n_fields,
