@@ -291,7 +291,7 @@ static connection_set port_heard(void *ctx, uint32_t sync_id)
 	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const bool is_known = !runner_task_asks(t) && view && sync;
 	const connection_set heard =
-		is_known ? peers_heard(&view->tasks, sync) : 0;
+		is_known ? peers_heard_from(&view->tasks, sync) : 0;
 
 	view_unref(view);
 	return heard;

@@ -15,8 +15,8 @@ bool peers_is_captured(const struct tasks *tasks, uint32_t connection_id)
 	return !task || (task->code == 0 && is_running(task));
 }
 
-connection_set peers_heard(const struct tasks *tasks,
-			   const Synod__Definition__Sync *sync)
+connection_set peers_heard_from(const struct tasks *tasks,
+				const Synod__Definition__Sync *sync)
 {
 	connection_set heard = 0;
 

@@ -99,7 +99,7 @@ static connection_set port_heard(void *ctx, uint32_t sync_id)
 {
 	const struct runner *r = ctx;
 
-	return peers_heard(tasks_of(r), catalog_sync(r->catalog, sync_id));
+	return peers_heard_from(tasks_of(r), catalog_sync(r->catalog, sync_id));
 }
 
 static bool port_is_captured(void *ctx)
