@@ -380,6 +380,18 @@ enum {
 	LIMIT_RECONCILE_CURSOR_BYTES = 16 << 10
 };
 
+enum {
+	/* The repair journal: repairs, and bytes of their rows. Beyond: the
+	 * oldest go. A repair that fills it alone stops. */
+	LIMIT_REPAIRS = 1000,
+	LIMIT_REPAIR_JOURNAL_BYTES = 256 << 20,
+	/* Deletes of `repair: auto` in one table, as a number and as a share of
+	 * its rows. Beyond both, or with an empty source: an operator decides.
+	 */
+	LIMIT_REPAIR_DELETES = 10,
+	LIMIT_REPAIR_DELETES_PERCENT = 10
+};
+
 /* Letters of rows that their source cannot tell, of them all. Beyond: they are
  * counted by their table and not kept. */
 enum { LIMIT_UNREAD = 10000 };

@@ -12,6 +12,7 @@ synod_room(synod_core
     control_ledger.c
     control_member.c
     control_read.c
+    control_repair.c
     control_roster.c
     control_task.c
     control_vault.c
@@ -85,6 +86,10 @@ synod_room(synod_core
     ledger/reconcile/barrier.c
     ledger/reconcile/record.c
     ledger/reconcile/verification.c
+    ledger/repair/journal.c
+    ledger/repair/repair.c
+    ledger/repair/watch.c
+    ledger/repair/write.c
     ledger/row/base.c
     ledger/row/credits.c
     ledger/row/emptied.c

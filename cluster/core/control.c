@@ -192,6 +192,9 @@ static void take_other(struct control_turn *t,
 	case SYNOD__COMMAND__COMMAND__BODY_REVOKE:
 		audit_take_revoke(t, in->revoke);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_REPAIR:
+		control_take_repair(t, in->repair);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_DRAIN:
 		control_take_drain(t, in->drain);
 		break;

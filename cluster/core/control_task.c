@@ -14,6 +14,7 @@
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "cluster/core/ledger/reconcile/verification.h"
+#include "cluster/core/ledger/repair/repair.h"
 #include "cluster/core/revision.h"
 #include "proto/level.h"
 
@@ -34,6 +35,7 @@ static void reload_catalog(struct control_turn *t)
 	ledger_estate_follow(&world);
 	verification_follow(&world, before);
 	ledger_barrier_follow(&world);
+	repair_follow(&world);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);
 	catalog_free(before);

@@ -80,6 +80,10 @@ enum key_letter {
 	KEY_VERIFICATION = '3', /* of a table */
 	KEY_VERIFIED_ROW = '4', /* that differs */
 	KEY_BARRIER = '5',
+	KEY_REPAIR = '6',
+	KEY_REPAIR_ROW = '7',
+	KEY_REPAIR_TABLE = '8',
+	KEY_REPAIR_WATCH = '9',
 };
 /* The one exception, as it was released: this key is the letter alone, and so
  * stands in front of all rows at rest. */

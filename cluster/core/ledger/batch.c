@@ -11,6 +11,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/repair/watch.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/book.h"
 #include "proto/codec.h"
@@ -502,6 +503,8 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 	if (c->is_behind_gap || to.len == 0)
 		ledger_join_forget(w, 0, source_id);
 	ledger_copy_take_altered(w, c);
+	if (s.n_changes)
+		repair_watch_batch(w, changes);
 	l->figures.n_batches++;
 	l->figures.n_changes += s.n_changes;
 	l->figures.n_reads += s.n_reads;

@@ -14,6 +14,7 @@
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/repair/watch.h"
 #include "cluster/core/ledger/row/image.h"
 
 enum { QUEUE_KEY = 1 + 4 + 4, WAITERS_KEY = QUEUE_KEY + 8 + 8 + 4 };
@@ -68,6 +69,7 @@ void turn_end(struct ledger *l, const struct ledger_world *w)
 	struct bytes outcome = outcome_bytes(&l->outcome);
 
 	flush_waiters(l->memory, w);
+	repair_watch_outcome(w, outcome);
 	if (outcome.len)
 		key_put(w->kv, key_of_u64(KEY_OUTCOME, w->index), outcome);
 }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
+#include "cluster/core/ledger/repair/repair.h"
 #include "commands.h"
 #include "tests/unit/values.h"
 
@@ -154,6 +155,8 @@ static bool give(struct rig *r, const Synod__Command__Command *c)
 		return ledger_difference(&r->ledger, &w, c->difference);
 	case SYNOD__COMMAND__COMMAND__BODY_LETTERS:
 		return ledger_letters(&r->ledger, &w, c->letters);
+	case SYNOD__COMMAND__COMMAND__BODY_REPAIR:
+		return !repair_take(&r->ledger, &w, c->repair, &r->refusal);
 	case SYNOD__COMMAND__COMMAND__BODY_PAUSE:
 		ledger_paused(&r->ledger, &w, c->pause->table_id,
 			      c->pause->is_paused);

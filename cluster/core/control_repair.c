@@ -1,0 +1,54 @@
+/* Repair commands: the ledger decides, and events report the start and the end
+ * of a repair. */
+#include <inttypes.h>
+
+#include "cluster/core/control_internal.h"
+#include "cluster/core/ledger/repair/repair.h"
+
+static void say_repair(struct control_turn *t, const struct repair_record *r,
+		       int64_t time_us)
+{
+	const Synod__Definition__Sync *sync =
+		catalog_sync(t->c->catalog, r->sync_id);
+	const char *kind = r->undo_id ? "undo" : "repair";
+	const struct control_note note = {
+		.type = r->n_pending ? "repair_started" : "repair_finished",
+		.time_us = time_us,
+		.about = {.sync = sync ? sync->name : NULL,
+			  .n_rows = r->n_rows}};
+
+	if (!sync)
+		return;
+	if (r->n_pending)
+		control_say(t, &note, "sync %s: %s %" PRIu64 " started by %s",
+			    sync->name, kind, r->id,
+			    r->author[0] ? r->author : "`repair: auto`");
+	else
+		control_say(t, &note,
+			    "sync %s: %s %" PRIu64 " %s, rows written: %" PRIu32
+			    "; synodctl reconcile journal %" PRIu64,
+			    sync->name, kind, r->id,
+			    r->problem[0] ? "stopped" : "finished", r->n_rows,
+			    r->id);
+}
+
+void control_take_repair(struct control_turn *t,
+			 const Synod__Command__Repair *in)
+{
+	const struct ledger_world world = control_world(t);
+	const bool is_start = in->step == SYNOD__COMMAND__REPAIR__STEP__START;
+	struct repair_record r;
+	struct err e = {0};
+
+	if (repair_take(&t->c->ledger, &world, in, &e)) {
+		control_refuse(t, e.code, "%s", e.text);
+		return;
+	}
+	t->c->has_outcome = true;
+	t->changed |= CONTROL_CHANGED_LEDGER;
+	if (in->step == SYNOD__COMMAND__REPAIR__STEP__WRITE)
+		depot_release(&t->c->depot, t->kv, in->task_id);
+	if (repair_journal_get(t->kv, is_start ? t->index : in->id, &r) &&
+	    (is_start || r.n_pending == 0))
+		say_repair(t, &r, in->time_us);
+}

@@ -1,0 +1,315 @@
+#include "cluster/core/ledger/repair/journal.h"
+
+#include <stdio.h>
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/cargo.h"
+
+enum {
+	RECORD_KEY_BYTES = 9,
+	ROW_KEY_BYTES = 17,
+	ROW_OVERHEAD_BYTES = 64, /* counted for each row besides its images */
+	EVICT_ROWS_MAX = 10000   /* for one new repair */
+};
+
+/* -- repairs --------------------------------------------------------------- */
+static void read_journal_text(struct value_reader *in, char *out, size_t cap)
+{
+	const struct bytes text = value_read_bytes(in);
+
+	snprintf(out, cap, "%.*s", (int)text.len,
+		 text.len ? (const char *)text.data : "");
+}
+
+static void read_repair(uint64_t id, struct bytes value,
+			struct repair_record *r)
+{
+	struct value_reader in = value_reader(value);
+
+	r->id = id;
+	r->sync_id = (uint32_t)value_read_varint(&in);
+	r->winner_id = (uint32_t)value_read_varint(&in);
+	r->plan_index = value_read_varint(&in);
+	r->undo_id = value_read_varint(&in);
+	r->undone_by = value_read_varint(&in);
+	r->started_us = value_read_zigzag(&in);
+	r->ended_us = value_read_zigzag(&in);
+	r->n_pending = (uint32_t)value_read_varint(&in);
+	r->n_rows = (uint32_t)value_read_varint(&in);
+	for (size_t i = 0; i < REPAIR__ACTIONS; i++)
+		r->n_actions[i] = value_read_varint(&in);
+	r->is_truncated = value_read_varint(&in) != 0;
+	read_journal_text(&in, r->author, sizeof r->author);
+	read_journal_text(&in, r->problem, sizeof r->problem);
+	CHECK(!in.is_bad);
+}
+
+void repair_journal_put(const struct kv *kv, const struct repair_record *r)
+{
+	struct value_buf buf = {0};
+
+	value_buf_varint(&buf, r->sync_id);
+	value_buf_varint(&buf, r->winner_id);
+	value_buf_varint(&buf, r->plan_index);
+	value_buf_varint(&buf, r->undo_id);
+	value_buf_varint(&buf, r->undone_by);
+	value_buf_zigzag(&buf, r->started_us);
+	value_buf_zigzag(&buf, r->ended_us);
+	value_buf_varint(&buf, r->n_pending);
+	value_buf_varint(&buf, r->n_rows);
+	for (size_t i = 0; i < REPAIR__ACTIONS; i++)
+		value_buf_varint(&buf, r->n_actions[i]);
+	value_buf_varint(&buf, r->is_truncated);
+	value_buf_bytes(&buf, bytes_of_text(r->author));
+	value_buf_bytes(&buf, bytes_of_text(r->problem));
+	key_put(kv, key_of_u64(KEY_REPAIR, r->id), value_buf_view(&buf));
+	value_buf_free(&buf);
+}
+
+bool repair_journal_next(const struct kv *kv, uint64_t after,
+			 struct repair_record *out)
+{
+	struct key key = key_of_u64(KEY_REPAIR, after);
+	struct bytes value;
+
+	if (!key_seek(kv, &key, true, RECORD_KEY_BYTES, &value))
+		return false;
+	read_repair(get_u64_be(key.data + 1), value, out);
+	return true;
+}
+
+bool repair_journal_get(const struct kv *kv, uint64_t id,
+			struct repair_record *out)
+{
+	struct bytes value;
+
+	if (!key_get(kv, key_of_u64(KEY_REPAIR, id), &value))
+		return false;
+	read_repair(id, value, out);
+	return true;
+}
+
+/* -- rows ------------------------------------------------------------------ */
+static struct key key_of_repair_row(const struct repair_row *row)
+{
+	struct key key = key_of_u64(KEY_REPAIR_ROW, row->repair_id);
+
+	key_u32(&key, row->table_id);
+	key_u32(&key, row->number);
+	return key;
+}
+
+static void read_repair_row(struct bytes value, struct repair_row *row)
+{
+	struct value_reader in = value_reader(value);
+
+	row->connection_id = (uint32_t)value_read_varint(&in);
+	row->index = value_read_varint(&in);
+	row->digest = value_read_varint(&in);
+	row->sides = connection_set_read(&in);
+	row->is_irreversible = value_read_varint(&in) != 0;
+	row->undo = (enum repair_undo)value_read_varint(&in);
+	row->undone_by = value_read_varint(&in);
+	row->before = value_read_bytes(&in);
+	row->after = value_read_bytes(&in);
+	CHECK(!in.is_bad);
+}
+
+void repair_journal_put_row(const struct kv *kv, const struct repair_row *row)
+{
+	struct value_buf buf = {0};
+
+	value_buf_varint(&buf, row->connection_id);
+	value_buf_varint(&buf, row->index);
+	value_buf_varint(&buf, row->digest);
+	connection_set_write(&buf, row->sides);
+	value_buf_varint(&buf, row->is_irreversible);
+	value_buf_varint(&buf, (uint64_t)row->undo);
+	value_buf_varint(&buf, row->undone_by);
+	value_buf_bytes(&buf, row->before);
+	value_buf_bytes(&buf, row->after);
+	key_put(kv, key_of_repair_row(row), value_buf_view(&buf));
+	value_buf_free(&buf);
+}
+
+bool repair_journal_next_row(const struct kv *kv, struct repair_row *row)
+{
+	struct key key = key_of_repair_row(row);
+	struct bytes value;
+
+	if (!key_seek(kv, &key, true, ROW_KEY_BYTES, &value) ||
+	    get_u64_be(key.data + 1) != row->repair_id)
+		return false;
+	row->table_id = key_get_u32(key_bytes(&key), RECORD_KEY_BYTES);
+	row->number = key_get_u32(key_bytes(&key), RECORD_KEY_BYTES + 4);
+	read_repair_row(value, row);
+	return true;
+}
+
+void repair_journal_images(struct bytes record, image_visit visit, void *ctx)
+{
+	struct repair_row row;
+
+	read_repair_row(record, &row);
+	visit(ctx, row.before);
+	visit(ctx, row.after);
+}
+
+enum repair_action repair_row_action(const struct repair_row *row)
+{
+	if (row->after.len == 0)
+		return REPAIR_RELOAD;
+	if (image_is_delete(row->after))
+		return REPAIR_DELETE;
+	return image_is_delete(row->before) ? REPAIR_INSERT : REPAIR_UPDATE;
+}
+
+/* -- tables ---------------------------------------------------------------- */
+struct repair_table repair_journal_table(const struct kv *kv, uint32_t table_id)
+{
+	struct repair_table t = {0};
+	struct bytes value;
+
+	if (!key_get(kv, key_of_u32(KEY_REPAIR_TABLE, table_id), &value))
+		return t;
+	struct value_reader in = value_reader(value);
+
+	t.repair_id = value_read_varint(&in);
+	t.ended_index = value_read_varint(&in);
+	t.n_rows = value_read_varint(&in);
+	t.suspended_by = value_read_varint(&in);
+	CHECK(!in.is_bad);
+	return t;
+}
+
+void repair_journal_put_table(const struct kv *kv, uint32_t table_id,
+			      const struct repair_table *t)
+{
+	struct value_buf buf = {0};
+
+	value_buf_varint(&buf, t->repair_id);
+	value_buf_varint(&buf, t->ended_index);
+	value_buf_varint(&buf, t->n_rows);
+	value_buf_varint(&buf, t->suspended_by);
+	key_put(kv, key_of_u32(KEY_REPAIR_TABLE, table_id),
+		value_buf_view(&buf));
+	value_buf_free(&buf);
+}
+
+/* -- retention ------------------------------------------------------------- */
+struct journal_usage {
+	uint64_t n_repairs, bytes;
+};
+
+static struct journal_usage read_usage(const struct kv *kv)
+{
+	struct bytes value;
+
+	if (!key_get(kv, key_table(KEY_REPAIR), &value))
+		return (struct journal_usage){0};
+	CHECK(value.len == 16);
+	return (struct journal_usage){get_u64(value.data),
+				      get_u64(value.data + 8)};
+}
+
+static void write_usage(const struct kv *kv, const struct journal_usage *u)
+{
+	uint8_t value[16];
+
+	put_u64(value, u->n_repairs);
+	put_u64(value + 8, u->bytes);
+	key_put(kv, key_table(KEY_REPAIR), (struct bytes){value, sizeof value});
+}
+
+static uint64_t size_of_repair_row(const struct repair_row *row)
+{
+	return ROW_OVERHEAD_BYTES + row->before.len + row->after.len +
+	       ledger_cargo_bytes(row->before) + ledger_cargo_bytes(row->after);
+}
+
+/* Removes one row of the repair, or the repair if it has none. False: it is
+ * gone. */
+static bool shrink_repair(const struct kv *kv, uint64_t id,
+			  struct journal_usage *u)
+{
+	struct repair_row row = {.repair_id = id};
+
+	if (repair_journal_next_row(kv, &row)) {
+		u->bytes -= size_of_repair_row(&row);
+		key_del(kv, key_of_repair_row(&row));
+		return true;
+	}
+	key_del(kv, key_of_u64(KEY_REPAIR, id));
+	u->n_repairs--;
+	return false;
+}
+
+static bool is_in_use(const struct kv *kv, const struct repair_record *r)
+{
+	struct repair_record undo;
+
+	return r->n_pending ||
+	       (repair_journal_get(kv, r->undone_by, &undo) && undo.n_pending);
+}
+
+/* False: all repairs are in use. */
+static bool shrink_oldest(const struct kv *kv, struct journal_usage *u)
+{
+	struct repair_record r = {0};
+
+	while (repair_journal_next(kv, r.id, &r)) {
+		if (is_in_use(kv, &r))
+			continue;
+		if (!r.is_truncated) {
+			r.is_truncated = true;
+			repair_journal_put(kv, &r);
+		}
+		(void)shrink_repair(kv, r.id, u);
+		return true;
+	}
+	return false;
+}
+
+void repair_journal_add(const struct kv *kv, const struct repair_record *r)
+{
+	struct journal_usage u = read_usage(kv);
+
+	repair_journal_put(kv, r);
+	u.n_repairs++;
+	for (int i = 0; i < EVICT_ROWS_MAX && u.n_repairs > LIMIT_REPAIRS; i++)
+		if (!shrink_oldest(kv, &u))
+			break;
+	write_usage(kv, &u);
+}
+
+bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
+			    struct repair_row *row)
+{
+	struct journal_usage u = read_usage(kv);
+	const uint64_t size = size_of_repair_row(row);
+	bool has_room = true;
+
+	while (has_room && u.bytes + size > LIMIT_REPAIR_JOURNAL_BYTES)
+		has_room = shrink_oldest(kv, &u);
+	/* What was journaled can always be undone. */
+	has_room |= r->undo_id != 0;
+	if (has_room) {
+		u.bytes += size;
+		row->repair_id = r->id;
+		row->number = ++r->n_rows;
+		r->n_actions[repair_row_action(row)]++;
+		repair_journal_put_row(kv, row);
+	}
+	write_usage(kv, &u);
+	return has_room;
+}
+
+void repair_journal_remove(const struct kv *kv, uint64_t id)
+{
+	struct journal_usage u = read_usage(kv);
+
+	while (shrink_repair(kv, id, &u))
+		continue;
+	write_usage(kv, &u);
+}

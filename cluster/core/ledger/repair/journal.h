@@ -1,0 +1,108 @@
+/* The repair journal: each repair or undo that an operator or `repair: auto`
+ * started, and every row that it wrote, with the row that it replaced. A row
+ * enters the journal in the log entry that sends it, so no write of a repair
+ * is missing here. Keys and retention: docs/STATE.md.
+ *
+ * Pure. Readers work on any kv with a flushed state, and lend from it. */
+#ifndef CLUSTER_CORE_LEDGER_REPAIR_JOURNAL_H
+#define CLUSTER_CORE_LEDGER_REPAIR_JOURNAL_H
+
+#include "cluster/core/ledger/ledger.h"
+#include "cluster/core/ledger/row/image.h"
+
+enum repair_action {
+	REPAIR_INSERT,
+	REPAIR_UPDATE,
+	REPAIR_DELETE,
+	REPAIR_RELOAD, /* of a table without a key; it has no images */
+	REPAIR__ACTIONS
+};
+
+struct repair_record {
+	uint64_t id; /* the index of the entry that started it */
+	uint32_t sync_id;
+	uint32_t winner_id;  /* `--from`; 0: the default rules */
+	uint64_t plan_index; /* it covers differences stored up to here */
+	uint64_t undo_id;    /* the repair that it undoes; 0: it is a repair */
+	uint64_t undone_by;  /* the latest undo of it; 0: none */
+	int64_t started_us, ended_us;
+	uint32_t n_pending; /* tables; 0: it has ended */
+	uint32_t n_rows;    /* that were journaled */
+	uint64_t n_actions[REPAIR__ACTIONS];
+	bool is_truncated; /* retention has removed rows of it */
+	char author[LIMIT_NAME_BYTES + 1]; /* "": `repair: auto` */
+	char problem[LEDGER_TEXT_MAX];     /* "": no table failed */
+};
+
+/* What the latest undo did with a row. */
+enum repair_undo {
+	UNDO_NOT_TRIED,
+	UNDO_DONE,
+	UNDO_WRITTEN_SINCE,
+	UNDO_BUSY, /* in flight, in an open conflict, or a dead letter */
+	UNDO_IMPOSSIBLE,
+};
+
+/* One write to one side. */
+struct repair_row {
+	uint64_t repair_id;
+	uint32_t table_id;
+	uint32_t number; /* within the repair, from 1 */
+	uint32_t connection_id;
+	uint64_t index;             /* of the entry that sent it */
+	struct bytes before, after; /* changes: PUT or DELETE */
+	/* Of `after`, as a comparison of these sides makes it. */
+	uint64_t digest;
+	connection_set sides;
+	/* A mapping without an inverse cannot reproduce `before`, which holds
+	 * the side's own value of that column. */
+	bool is_irreversible;
+	enum repair_undo undo;
+	uint64_t undone_by; /* the undo that decided so */
+};
+
+/* The current or the last repair of a table. All zero: there was none. */
+struct repair_table {
+	uint64_t repair_id;
+	uint64_t ended_index; /* 0: it is running */
+	uint64_t n_rows;      /* that it has written there */
+	/* While a row that this undo wrote differs, `repair: auto` leaves the
+	 * table to an operator. */
+	uint64_t suspended_by;
+};
+
+static inline bool repair_table_is_running(const struct repair_table *t)
+{
+	return t->repair_id && !t->ended_index;
+}
+
+/* False: there is none, or retention has removed it. */
+bool repair_journal_get(const struct kv *kv, uint64_t id,
+			struct repair_record *out);
+/* The first one with a higher id. */
+bool repair_journal_next(const struct kv *kv, uint64_t after,
+			 struct repair_record *out);
+/* The row after *row in the same repair, by table and number. To start, set
+ * only repair_id, and perhaps table_id. */
+bool repair_journal_next_row(const struct kv *kv, struct repair_row *row);
+struct repair_table repair_journal_table(const struct kv *kv,
+					 uint32_t table_id);
+enum repair_action repair_row_action(const struct repair_row *row);
+
+/* -- for the ledger -------------------------------------------------------- */
+/* Makes room for it if the journal has LIMIT_REPAIRS. */
+void repair_journal_add(const struct kv *kv, const struct repair_record *r);
+void repair_journal_put(const struct kv *kv, const struct repair_record *r);
+/* Numbers the row and counts it in r, which the caller stores. The oldest
+ * repairs make room. False: the journal is full of repairs that are in use. The
+ * images must not be lent by the kv. */
+bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
+			    struct repair_row *row);
+void repair_journal_put_row(const struct kv *kv, const struct repair_row *row);
+void repair_journal_put_table(const struct kv *kv, uint32_t table_id,
+			      const struct repair_table *t);
+/* With all its rows. */
+void repair_journal_remove(const struct kv *kv, uint64_t id);
+void repair_journal_images(struct bytes record, image_visit visit, void *ctx);
+
+#endif

@@ -1,0 +1,312 @@
+#include "cluster/core/ledger/repair/repair.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cluster/core/ledger/reconcile/verification.h"
+#include "cluster/core/ledger/repair/watch.h"
+#include "cluster/core/ledger/repair/write.h"
+#include "proto/keyless.h"
+
+enum { TABLE_ID_BYTES = 4 };
+
+/* -- what `repair: auto` leaves alone -------------------------------------- */
+/* Two ways it deletes nothing: a row that exists wins. */
+static bool deletes_too_much(const struct catalog_table *t,
+			     const struct verification_run *result)
+{
+	const uint64_t n = result->n_differing[VERIFICATION_EXTRA];
+
+	if (t->is_two_way || n == 0)
+		return false;
+	return result->n_rows == 0 ||
+	       (n > LIMIT_REPAIR_DELETES &&
+		n * 100 > (result->n_rows + n) * LIMIT_REPAIR_DELETES_PERCENT);
+}
+
+/* May a row that this undo wrote be among the differences? */
+static bool has_undone_row(const struct kv *kv, uint32_t table_id,
+			   uint64_t undo_id)
+{
+	struct repair_row row = {.repair_id = undo_id, .table_id = table_id};
+	struct verification_difference d;
+	struct repair_record undo;
+
+	if (!repair_journal_get(kv, undo_id, &undo) || undo.is_truncated)
+		return true;
+	while (repair_journal_next_row(kv, &row) && row.table_id == table_id)
+		if (verification_difference_find(
+			    kv, table_id, image_decode(row.after).key, &d))
+			return true;
+	return false;
+}
+
+enum repair_hold repair_hold(const struct kv *kv, const struct catalog_table *t)
+{
+	const uint32_t id = t->table->id;
+	const uint64_t undo_id = repair_journal_table(kv, id).suspended_by;
+	struct verification_table v;
+
+	verification_table_read(kv, id, &v);
+	if (!verification_settings_of(t->sync).is_repair_automatic ||
+	    verification_n_differing(&v.result) == 0)
+		return REPAIR_NOT_HELD;
+	if (keyless_is(t->table))
+		return REPAIR_HELD_KEYLESS;
+	if (undo_id && (verification_has_unlisted(&v.result) ||
+			has_undone_row(kv, id, undo_id)))
+		return REPAIR_HELD_UNDONE;
+	return deletes_too_much(t, &v.result) ? REPAIR_HELD_DELETES
+					      : REPAIR_NOT_HELD;
+}
+
+const char *repair_hold_text(enum repair_hold hold)
+{
+	static const char *const texts[] = {
+		[REPAIR_NOT_HELD] = "",
+		[REPAIR_HELD_DELETES] =
+			"it would delete a large part of the table",
+		[REPAIR_HELD_UNDONE] =
+			"it would redo a repair that an operator has undone",
+		[REPAIR_HELD_KEYLESS] = "the table has no key, and reloading "
+					"it cannot be undone"};
+
+	return texts[hold];
+}
+
+/* -- ending ---------------------------------------------------------------- */
+struct repair_end {
+	int64_t time_us;
+	const char *problem; /* "": none */
+};
+
+/* Ends the repair that is running on the table, if one is. */
+static void end_repaired_table(const struct ledger_world *w, uint32_t table_id,
+			       struct repair_end end)
+{
+	const struct catalog_table *t = catalog_current(w->catalog, table_id);
+	struct repair_table state = repair_journal_table(w->kv, table_id);
+	struct repair_record r;
+
+	if (!repair_table_is_running(&state) ||
+	    !repair_journal_get(w->kv, state.repair_id, &r))
+		return;
+	const uint64_t n_rows = r.undo_id ? 0 : state.n_rows;
+
+	r.n_pending--;
+	if (end.time_us > r.ended_us)
+		r.ended_us = end.time_us;
+	if (end.problem[0] && !r.problem[0])
+		snprintf(r.problem, sizeof r.problem, "%s%.63s%s%.180s",
+			 t ? "table " : "", t ? t->table->name : "",
+			 t ? ": " : "", end.problem);
+	repair_journal_put(w->kv, &r);
+	state.ended_index = w->index;
+	repair_journal_put_table(w->kv, table_id, &state);
+	repair_watch_close(w->kv, table_id);
+	if (t)
+		verification_note_repair(w, table_id, n_rows, !r.author[0]);
+}
+
+void repair_follow(const struct ledger_world *w)
+{
+	const struct repair_end gone = {0, "a table was removed from the sync"};
+	struct key at = key_table(KEY_REPAIR_TABLE);
+	struct repair_record r = {0};
+	struct bytes value;
+
+	while (key_next(w->kv, &at, 1 + TABLE_ID_BYTES, &value)) {
+		if (catalog_current(w->catalog, key_id(&at)))
+			continue;
+		end_repaired_table(w, key_id(&at), gone);
+		key_del(w->kv, at);
+	}
+	while (repair_journal_next(w->kv, r.id, &r))
+		if (!catalog_sync(w->catalog, r.sync_id))
+			repair_journal_remove(w->kv, r.id);
+}
+
+/* -- starting -------------------------------------------------------------- */
+static bool is_due_automatically(const struct ledger_world *w,
+				 const struct catalog_table *t)
+{
+	const struct repair_table state =
+		repair_journal_table(w->kv, t->table->id);
+	struct verification_table v;
+
+	verification_table_read(w->kv, t->table->id, &v);
+	return verification_settings_of(t->sync).is_repair_automatic &&
+	       v.auto_repair_index && !repair_table_is_running(&state) &&
+	       repair_hold(w->kv, t) == REPAIR_NOT_HELD;
+}
+
+static int check_started_table(const struct ledger_world *w,
+			       const Synod__Command__Repair *c, size_t i,
+			       struct err *e)
+{
+	const struct catalog_table *t =
+		catalog_current(w->catalog, c->table_ids[i]);
+
+	if (!t || t->sync->id != c->sync_id ||
+	    (i && c->table_ids[i] <= c->table_ids[i - 1]))
+		return err_set(e, ERR_CHANGED,
+			       "a table is no longer part of the sync");
+	if (tasks_is_paused(w->tasks, c->sync_id, t->table->id))
+		return err_set(e, ERR_BUSY, "table %s is paused",
+			       t->table->name);
+	if (c->winner_id && (c->winner_id > CATALOG_CONNECTIONS ||
+			     !(t->sources & catalog_bit(c->winner_id))))
+		return err_set(e, ERR_INVALID,
+			       "the side that is to win is not a source of "
+			       "table %s",
+			       t->table->name);
+	if (!c->author[0] && (c->undo_id || !is_due_automatically(w, t)))
+		return err_set(e, ERR_CHANGED,
+			       "no automatic repair of table %s is due",
+			       t->table->name);
+	return 0;
+}
+
+static int check_start(const struct ledger_world *w,
+		       const Synod__Command__Repair *c, struct err *e)
+{
+	const Synod__Definition__Sync *sync =
+		catalog_sync(w->catalog, c->sync_id);
+	struct repair_record undone;
+	int rc = 0;
+
+	if (!sync || c->n_table_ids == 0)
+		return err_set(e, ERR_NOTFOUND, "there is no table to repair");
+	if (!c->undo_id && verification_settings_of(sync).is_repair_refused)
+		return err_set(e, ERR_REFUSED,
+			       "sync %s is declared with `repair: never`",
+			       sync->name);
+	if (c->undo_id && (!repair_journal_get(w->kv, c->undo_id, &undone) ||
+			   undone.undo_id || undone.sync_id != c->sync_id))
+		return err_set(e, ERR_NOTFOUND,
+			       "the journal has no repair %" PRIu64,
+			       c->undo_id);
+	for (size_t i = 0; i < c->n_table_ids && rc == 0; i++)
+		rc = check_started_table(w, c, i, e);
+	return rc;
+}
+
+static void start_table(const struct ledger_world *w, struct repair_record *r,
+			uint32_t table_id)
+{
+	struct repair_table state = {.repair_id = r->id};
+	char problem[64];
+
+	snprintf(problem, sizeof problem, "superseded by %s %" PRIu64,
+		 r->undo_id ? "undo" : "repair", r->id);
+	end_repaired_table(w, table_id,
+			   (struct repair_end){r->started_us, problem});
+	if (r->undo_id || !r->author[0])
+		state.suspended_by =
+			repair_journal_table(w->kv, table_id).suspended_by;
+	repair_journal_put_table(w->kv, table_id, &state);
+	if (!r->undo_id &&
+	    keyless_is(catalog_table(w->catalog, table_id)->table))
+		(void)repair_journal_add_row(
+			w->kv, r,
+			&(struct repair_row){.table_id = table_id,
+					     .index = w->index});
+}
+
+static int start_repair(const struct ledger_world *w,
+			const Synod__Command__Repair *c, struct err *e)
+{
+	struct repair_record undone,
+		r = {.id = w->index,
+		     .sync_id = c->sync_id,
+		     .winner_id = c->winner_id,
+		     .plan_index = c->plan_index,
+		     .undo_id = c->undo_id,
+		     .started_us = c->time_us,
+		     .n_pending = (uint32_t)c->n_table_ids};
+	const int rc = check_start(w, c, e);
+
+	if (rc)
+		return rc;
+	snprintf(r.author, sizeof r.author, "%s", c->author);
+	if (repair_journal_get(w->kv, c->undo_id, &undone)) {
+		undone.undone_by = r.id;
+		repair_journal_put(w->kv, &undone);
+	}
+	repair_journal_add(w->kv, &r);
+	for (size_t i = 0; i < c->n_table_ids; i++)
+		start_table(w, &r, c->table_ids[i]);
+	repair_journal_put(w->kv, &r);
+	return 0;
+}
+
+/* -- running --------------------------------------------------------------- */
+static int write_repair(struct ledger_turn *t, const Synod__Command__Repair *c,
+			struct repair_table *state, struct err *e)
+{
+	const struct ledger_world *w = t->w;
+	struct repair_record r;
+
+	CHECK(repair_journal_get(w->kv, c->id, &r));
+	if (tasks_is_paused(w->tasks, r.sync_id, c->table_id) ||
+	    !repair_write_is_valid(t, &r, c) || !repair_watch_enter(w, c))
+		return err_set(e, ERR_CHANGED,
+			       "the table is paused, or its rows were not "
+			       "watched");
+	const uint32_t n_before = r.n_rows;
+	const bool is_whole = repair_write(t, &r, c);
+
+	repair_journal_put(w->kv, &r);
+	state->n_rows += r.n_rows - n_before;
+	if (r.undo_id && state->n_rows)
+		state->suspended_by = r.id;
+	repair_journal_put_table(w->kv, c->table_id, state);
+	if (!is_whole)
+		end_repaired_table(
+			w, c->table_id,
+			(struct repair_end){c->time_us,
+					    "the journal is full; another "
+					    "repair would overwrite it"});
+	return 0;
+}
+
+static int continue_repair(struct ledger_turn *t,
+			   const Synod__Command__Repair *c, struct err *e)
+{
+	const struct ledger_world *w = t->w;
+	struct repair_table state = repair_journal_table(w->kv, c->table_id);
+
+	t->table = catalog_current(w->catalog, c->table_id);
+	if (!t->table || !repair_table_is_running(&state) ||
+	    state.repair_id != c->id ||
+	    c->task_id != task_capture_id(verification_owner(t->table)) ||
+	    !tasks_is_owner(w->tasks, c->task_id, c->epoch))
+		return err_set(e, ERR_CHANGED,
+			       "another epoch, or the repair has ended");
+	switch (c->step) {
+	case SYNOD__COMMAND__REPAIR__STEP__WATCH:
+		return repair_watch_open(w, c)
+			       ? 0
+			       : err_set(e, ERR_INVALID, "malformed digests");
+	case SYNOD__COMMAND__REPAIR__STEP__WRITE:
+		return write_repair(t, c, &state, e);
+	default:
+		end_repaired_table(w, c->table_id,
+				   (struct repair_end){c->time_us, c->problem});
+		return 0;
+	}
+}
+
+int repair_take(struct ledger *l, const struct ledger_world *w,
+		const Synod__Command__Repair *c, struct err *e)
+{
+	turn_begin(l, w);
+	struct ledger_turn t = {
+		.l = l, .m = l->memory, .w = w, .time_us = c->time_us};
+	const int rc = c->step == SYNOD__COMMAND__REPAIR__STEP__START
+			       ? start_repair(w, c, e)
+			       : continue_repair(&t, c, e);
+
+	turn_end(l, w);
+	return rc;
+}
