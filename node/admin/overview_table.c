@@ -61,8 +61,9 @@ static void fill_loading(const struct runner_figures *f, uint32_t table_id,
 bool overview_is_loading(const struct overview *o,
 			 const Synod__Definition__Table *t)
 {
-	Synod__Admin__TableProgress p = SYNOD__ADMIN__TABLE_PROGRESS__INIT;
+	Synod__Admin__TableProgress p;
 
+	synod__admin__table_progress__init(&p);
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const struct task *task =
 			tasks_find(&o->view->tasks,

@@ -54,11 +54,11 @@ static bool is_left_out(const Synod__Admin__TableVerification *v)
 
 static int file_request(struct run *r)
 {
-	Synod__Admin__ReconcileRequest body =
-		SYNOD__ADMIN__RECONCILE_REQUEST__INIT;
+	Synod__Admin__ReconcileRequest body;
 	struct link_answer answer = {0};
 	int rc = 0;
 
+	synod__admin__reconcile_request__init(&body);
 	body.action = SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__RUN;
 	body.sync = r->c->args[0];
 	if (r->c->options.table) {

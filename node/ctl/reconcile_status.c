@@ -65,8 +65,9 @@ static struct cell kind_cell(const struct output *o,
 static const char *progress_text(const Synod__Admin__TableVerification *v,
 				 char buf[WORK_PROGRESS_MAX])
 {
-	Synod__Admin__TableProgress p = SYNOD__ADMIN__TABLE_PROGRESS__INIT;
+	Synod__Admin__TableProgress p;
 
+	synod__admin__table_progress__init(&p);
 	if (!v->is_running)
 		return v->is_requested ? "requested" : NULL;
 	if (v->n_read == 0)
