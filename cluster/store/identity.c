@@ -68,12 +68,13 @@ static int place_check(const char *dir, const struct place *was,
 	if (is_other_place(was, is))
 		return err_set(
 			e, ERR_IDENTITY,
-			"%s is a copy of a data directory (made as inode "
-			"%" PRIu64 ", now %" PRIu64 "); two nodes with one "
+			"%s is a copy of a data directory (its identity file "
+			"is not the one that was created there); two nodes "
+			"with one "
 			"memory of votes would break the cluster. If the "
 			"original is gone for good, say so with `synodd "
 			"--config FILE --moved`; else %s",
-			dir, was->inode, is->inode, WAY_OUT);
+			dir, WAY_OUT);
 	if (was->device != is->device)
 		log_event(LOG_WARN, "data_device_changed",
 			  "path=%s was=%" PRIu64 " is=%" PRIu64, LOG_Q(dir),

@@ -333,6 +333,10 @@ static void check_one_sync(struct doctor *d, const Synod__Admin__SyncInfo *s)
 {
 	char check[HEALTH_SUBJECT_MAX];
 	snprintf(check, sizeof check, "sync %s", s->name);
+	if (strcmp(s->state, "stopped") == 0) {
+		put_check(d, check, HEALTH_WARN, "stopped", "synodctl status");
+		return;
+	}
 	put_found(d, check, "%s, %zu task%s, %zu table%s", s->state, s->n_tasks,
 		  phrase_s(s->n_tasks), s->n_tables, phrase_s(s->n_tables));
 }

@@ -464,7 +464,8 @@ void health_judge(struct health *h, const struct view *v)
 	if (v->is_mixed)
 		health_add(h, HEALTH_CRITICAL,
 			   "synodctl doctor  # says who answers at each; then "
-			   "name those of one cluster with --endpoint",
+			   "name those of one cluster with --endpoint. After a "
+			   "recovery, stop the old nodes",
 			   "the endpoints belong to more than one cluster; "
 			   "only '%s' "
 			   "is shown",

@@ -173,6 +173,26 @@ static void test_a_pinned_task_returns_to_its_node(void **state)
 	rig_finish(&rig);
 }
 
+/* Going on would empty the column on the other side. */
+static void test_a_column_that_is_back_is_warned_of(void **state)
+{
+	char words[TEXT_BYTES];
+
+	rig_open(&rig, SIDE_SQLITE, SIDE_POSTGRES);
+	rig_run_both(&rig,
+		     "CREATE TABLE item (id bigint PRIMARY KEY, n bigint)");
+	rig_sync(&rig, "    { from: b, to: a, tables: [item] }\n");
+	link_once(&rig.b, "ALTER TABLE item DROP COLUMN n");
+	link_once(&rig.b, "INSERT INTO item VALUES (1)");
+	(void)snprintf(words, sizeof words, "schema show %u -o table",
+		       acts_wait_pending(&rig.stage, "public.item"));
+
+	link_once(&rig.b, "ALTER TABLE item ADD COLUMN n bigint");
+
+	wait_said(words, "column n was gone and is back", 0);
+	rig_close(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -184,6 +204,7 @@ int main(void)
 		cmocka_unit_test(
 			test_a_task_that_its_target_fences_does_not_run),
 		cmocka_unit_test(test_a_pinned_task_returns_to_its_node),
+		cmocka_unit_test(test_a_column_that_is_back_is_warned_of),
 	};
 
 	/* No other thread runs yet.
