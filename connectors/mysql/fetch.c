@@ -1,10 +1,12 @@
 #include "connectors/mysql/fetch.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/digest.h"
 #include "connectors/limit.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
@@ -24,23 +26,82 @@ void my_fetch_init(struct fetch *f, const struct connector_table *t,
 }
 
 /* -- statements ------------------------------------------------------------ */
-void my_fetch_select(const struct fetch *f, struct sql *sql)
+static void add_from(const struct fetch *f, struct sql *sql)
+{
+	my_sql_add(sql, " FROM {%s.%s}", f->schema->database, f->schema->name);
+	/* As a join it holds whatever condition follows. */
+	my_sql_slice(sql, " JOIN (SELECT 1 AS _synod_one) AS _synod_part ON ",
+		     f->table->side);
+}
+
+static void add_select(const struct fetch *f, bool is_key_only, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
 
 	sql_add(sql, "SELECT ");
 	for (size_t i = 0; i < t->n_fields; i++) {
 		sql_comma(sql, i);
-		if (f->columns[i])
+		if (f->columns[i] && (!is_key_only || t->fields[i]->is_key))
 			my_types_select(sql, f->table->side->columns[i],
 					f->columns[i]->native);
 		else
 			sql_add(sql, "NULL");
 	}
-	my_sql_add(sql, " FROM {%s.%s}", f->schema->database, f->schema->name);
-	/* As a join it holds whatever condition follows. */
-	my_sql_slice(sql, " JOIN (SELECT 1 AS _synod_one) AS _synod_part ON ",
-		     f->table->side);
+	add_from(f, sql);
+}
+
+void my_fetch_select(const struct fetch *f, struct sql *sql)
+{
+	add_select(f, false, sql);
+}
+
+void my_fetch_select_key(const struct fetch *f, struct sql *sql)
+{
+	add_select(f, true, sql);
+}
+
+static void add_bytes(const struct fetch *f, size_t field, struct sql *sql)
+{
+	sql_add(sql, "CAST(");
+	my_types_select(sql, f->table->side->columns[field],
+			f->columns[field]->native);
+	sql_add(sql, " AS BINARY)");
+}
+
+/* What decides which value the bytes of a column are. */
+static uint64_t mix_encoding(const struct my_schema_column *c, uint64_t seed)
+{
+	const char *text =
+		strncmp(c->native, "bit", 3) == 0 ? c->native : c->charset;
+
+	return digest64_seed(text, strlen(text), seed);
+}
+
+/* Each value is hashed as bytes, which no collation or padding applies to, and
+ * after its length. A text longer than max_allowed_packet becomes NULL, which
+ * SUM would skip. Not MD5: in FIPS mode that is 0 for every row. */
+void my_fetch_select_checksum(const struct fetch *f, uint64_t seed,
+			      struct sql *sql)
+{
+	const Synod__Definition__Table *t = f->table->table;
+
+	sql_add(sql, "SELECT COUNT(*), SUM(IFNULL(CAST(CONV(LEFT(SHA2(CONCAT(");
+	for (size_t i = 0; i < t->n_fields; i++) {
+		if (!f->columns[i] || t->fields[i]->is_retired)
+			continue;
+		seed = mix_encoding(f->columns[i], seed);
+		my_sql_add(sql, "IF({%s} <=> NULL, '-', CONCAT(LENGTH(",
+			   f->table->side->columns[i]);
+		add_bytes(f, i, sql);
+		sql_add(sql, "), ':', ");
+		add_bytes(f, i, sql);
+		sql_add(sql, ")), ");
+	}
+	sql_add(sql,
+		"'%" PRIx64 "'), 256), 16), 16, 10) AS UNSIGNED), "
+		"-1000000000000000000000000000000))",
+		seed);
+	add_from(f, sql);
 }
 
 /* Of a key that is an ENUM the order of the table is that of the numbers, and
@@ -101,18 +162,18 @@ static const char *add_keyed(const struct fetch *f, struct sql *sql)
 	return begin;
 }
 
-/* (a > 1) or (a = 1 and b > 2) ...: what an index can be used for. */
-int my_fetch_behind(const struct fetch *f, struct bytes encoded,
-		    struct sql *sql, struct err *e)
+/* (a > 1) or (a = 1 and b > 2) ...: what an index can be used for. Or the
+ * opposite: (a < 1) or (a = 1 and b <= 2). */
+static int add_bound(const struct fetch *f, struct bytes encoded, bool is_upper,
+		     struct sql *sql, struct err *e)
 {
-	const char *begin = add_keyed(f, sql);
 	struct key key;
-
-	if (encoded.len == 0)
-		return 0;
 	int error = decode_key(f, encoded, &key, e);
-	sql_add(sql, "%s(", begin);
+
+	sql_add(sql, "(");
 	for (size_t i = 0; i < key.n && !error; i++) {
+		const char *below = i + 1 < key.n ? "<" : "<=";
+
 		sql_add(sql, "%s(", i ? " OR " : "");
 		for (size_t j = 0; j < i && !error; j++) {
 			add_ordered(f, key.fields[j], sql);
@@ -121,13 +182,37 @@ int my_fetch_behind(const struct fetch *f, struct bytes encoded,
 			sql_add(sql, " AND ");
 		}
 		add_ordered(f, key.fields[i], sql);
-		sql_add(sql, " > ");
+		sql_add(sql, " %s ", is_upper ? below : ">");
 		if (!error)
 			error = add_literal(f, &key, i, sql, e);
 		sql_add(sql, ")");
 	}
 	sql_add(sql, ")");
 	return error;
+}
+
+int my_fetch_between(const struct fetch *f, struct bytes after,
+		     struct bytes last, struct sql *sql, struct err *e)
+{
+	const char *begin = add_keyed(f, sql);
+	int error = 0;
+
+	if (after.len) {
+		sql_add(sql, "%s", begin);
+		error = add_bound(f, after, false, sql, e);
+		begin = " AND ";
+	}
+	if (last.len && !error) {
+		sql_add(sql, "%s", begin);
+		error = add_bound(f, last, true, sql, e);
+	}
+	return error;
+}
+
+int my_fetch_behind(const struct fetch *f, struct bytes encoded,
+		    struct sql *sql, struct err *e)
+{
+	return my_fetch_between(f, encoded, (struct bytes){0}, sql, e);
 }
 
 /* Has the column a place for such characters? Else no row has the key, and the

@@ -20,9 +20,17 @@ void my_fetch_init(struct fetch *f, const struct connector_table *t,
 
 /* -- statements, put together in this order -------------------------------- */
 void my_fetch_select(const struct fetch *f, struct sql *sql);
+/* Or their count and checksum, which is negative if a row is too large. */
+void my_fetch_select_checksum(const struct fetch *f, uint64_t seed,
+			      struct sql *sql);
+/* Or their keys, with NULL for each other field. */
+void my_fetch_select_key(const struct fetch *f, struct sql *sql);
 /* Rows behind an encoded key, in the order of the key; empty: all. */
 int my_fetch_behind(const struct fetch *f, struct bytes key, struct sql *sql,
 		    struct err *e);
+/* Or those of them up to a second key, inclusive; empty: to the end. */
+int my_fetch_between(const struct fetch *f, struct bytes after,
+		     struct bytes last, struct sql *sql, struct err *e);
 /* Or these rows. */
 int my_fetch_these(const struct fetch *f, const struct bytes *keys, size_t n,
 		   struct sql *sql, struct err *e);

@@ -312,6 +312,9 @@ static int mysql_run(const struct connector_target *t,
 		.capture.probe = my_capture_probe,                             \
 		.read.open = my_reader_open, .read.turn = my_reader_turn,      \
 		.read.next = my_reader_next, .read.find = my_reader_find,      \
+		.read.seek = my_reader_seek,                                   \
+		.read.checksum_start = my_reader_checksum_start,               \
+		.read.checksum_finish = my_reader_checksum_finish,             \
 		.read.estimate = my_reader_estimate,                           \
 		.read.interrupt = my_reader_interrupt,                         \
 		.read.close = my_reader_close, .apply.open = my_apply_open,    \

@@ -1,7 +1,9 @@
 #include "connectors/mysql/reader.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/digest.h"
 #include "connectors/fold.h"
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/fetch.h"
@@ -255,6 +257,84 @@ int my_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 	value_buf_free(&h->at);
 	h->at = at;
 	return error;
+}
+
+void my_reader_seek(struct reader_handle *h, struct bytes after)
+{
+	value_buf_set(&h->at, after);
+}
+
+/* Into h->key; empty if the table has fewer rows. */
+static int find_last_key(struct reader_handle *h,
+			 const struct reader_range *range, struct err *e)
+{
+	const Synod__Definition__Table *t = h->fetch.table->table;
+	struct sql sql = {0};
+	MYSQL_RES *r = NULL;
+
+	my_fetch_select_key(&h->fetch, &sql);
+	int error = my_fetch_behind(&h->fetch, range->after, &sql, e);
+
+	my_fetch_order(&h->fetch, &sql);
+	sql_add(&sql, " LIMIT %zu, 1", range->max_rows - 1);
+	if (!error)
+		error = my_session_query(&h->session, sql.text, &r, e);
+	sql_free(&sql);
+	arena_clear(&h->row_arena);
+	struct value *values =
+		arena_alloc(&h->row_arena, (t->n_fields + 1) * sizeof *values);
+
+	h->key.len = 0;
+	if (!error && my_fetch_row(&h->fetch, r, &h->row_arena, values)) {
+		fold_key(t, values, &h->key);
+		if (h->key.len == 0)
+			error = err_set(e, ERR_DATA,
+					"table %s: a key cannot be read",
+					h->schema.path);
+	}
+	mysql_free_result(r);
+	return error;
+}
+
+/* The server answers DO at once, and goes on with the checksum. */
+int my_reader_checksum_start(struct reader_handle *h,
+			     const struct reader_range *range, struct err *e)
+{
+	struct sql sql = {0};
+	int error = find_last_key(h, range, e);
+
+	sql_add(&sql, "DO 0; ");
+	my_fetch_select_checksum(&h->fetch, range->seed, &sql);
+	if (!error)
+		error = my_fetch_between(&h->fetch, range->after,
+					 value_buf_view(&h->key), &sql, e);
+	if (!error)
+		error = my_session_send(&h->session, sql.text, sql.len, e);
+	sql_free(&sql);
+	return error;
+}
+
+int my_reader_checksum_finish(struct reader_handle *h,
+			      struct reader_checksum *out, struct err *e)
+{
+	MYSQL_RES *r = NULL;
+	int rc = my_session_next(&h->session, e);
+
+	if (rc > 0)
+		rc = my_session_store(&h->session, &r, e);
+	MYSQL_ROW row = r ? mysql_fetch_row(r) : NULL;
+	const char *sum = row && row[1] ? row[1] : "";
+
+	if (row && row[0] && sum[0] != '-')
+		*out = (struct reader_checksum){strtoull(row[0], NULL, 10),
+						digest64(sum, strlen(sum)),
+						value_buf_view(&h->key)};
+	else if (rc == 0)
+		rc = err_set(e, ERR_LIMIT,
+			     "table %s: a row is too large for a checksum",
+			     h->schema.path);
+	mysql_free_result(r);
+	return rc;
 }
 
 uint64_t my_reader_estimate(struct reader_handle *h)

@@ -1,9 +1,11 @@
 #include "connectors/postgres/fetch.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "connectors/postgres/rows.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
@@ -144,13 +146,18 @@ static bool needs_path(const struct fetch *f)
 	return false;
 }
 
+static int set_path(struct session *s, struct err *e)
+{
+	return pg_session_run(s,
+			      "select set_config('search_path', "
+			      "" PG_SQL_EXTENSIONS ", false)",
+			      e);
+}
+
 static int call_in_path(struct session *s, const struct session_call *call,
 			PGresult **out, struct err *e)
 {
-	int error = pg_session_run(s,
-				   "select set_config('search_path', "
-				   "" PG_SQL_EXTENSIONS ", false)",
-				   e);
+	int error = set_path(s, e);
 
 	if (!error)
 		error = pg_session_call(s, call, out, e);
@@ -396,7 +403,7 @@ static int wrong_field(const struct fetch *f, size_t field, struct err *e)
 			     f->table->side->columns[field], e ? e->text : "");
 }
 
-/* The values of its key from a row of nothing else. */
+/* The values of its key from the first columns of a row. */
 static int take_bound_key(const struct fetch *f, const PGresult *r,
 			  struct arena *arena, struct value_buf *out,
 			  struct err *e)
@@ -441,6 +448,91 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 		error = take_bound_key(f, r, from->arena, out, e);
 	PQclear(r);
 	return error;
+}
+
+/* The text of a row is what a reader gets, with every value delimited and NULL
+ * unlike the empty string. The hash functions of the types themselves would not
+ * do: they ignore the sign of a numeric, and fold a bigint into 32 bits. */
+static void add_checksum(const struct fetch *f,
+			 const struct reader_range *range, int n_keys,
+			 struct sql *sql)
+{
+	const Synod__Definition__Table *t = f->table->table;
+
+	sql_add(sql, "select ");
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (t->fields[i]->is_key)
+			sql_add(sql, "(array_agg(t.c%zu))[%zu], ", i,
+				range->max_rows);
+	sql_add(sql,
+		"count(*), sum(hashtextextended(t::text collate \"C\", "
+		"%" PRIu64 ")) from (select true",
+		range->seed >> 1);
+	add_fields(f, sql);
+	add_behind(f, n_keys, (uint32_t)range->max_rows, sql);
+	sql_add(sql, ") as t(is_row");
+	for (size_t i = 0; i < t->n_fields; i++)
+		sql_add(sql, ", c%zu", i);
+	sql_add(sql, ")");
+}
+
+int pg_fetch_checksum_start(const struct fetch *f, struct session *s,
+			    const struct reader_range *range, struct err *e)
+{
+	struct session_call call = {.sql = ""};
+	struct sql sql = {0};
+	struct arena arena;
+
+	arena_init(&arena, 1024);
+	int error = key_params(
+		&(struct fetch_from){.key = range->after, .arena = &arena},
+		&call, e);
+
+	add_checksum(f, range, call.n, &sql);
+	call.sql = sql.text;
+	if (!error && needs_path(f))
+		error = set_path(s, e);
+	if (!error)
+		error = pg_session_start(s, &call, e);
+	sql_free(&sql);
+	arena_free(&arena);
+	return error;
+}
+
+static int take_checksum(const struct fetch *f, const PGresult *r,
+			 struct fetch_checksum *sum, struct err *e)
+{
+	const int n_keys = PQnfields(r) - 2;
+	const struct bytes text = bytes_at(r, 0, n_keys + 1);
+
+	sum->n_rows = strtoull(PQgetvalue(r, 0, n_keys), NULL, 10);
+	sum->sum = digest64_seed(text.data, text.len, sum->sum);
+	if (sum->n_rows < sum->max_rows)
+		return 0;
+	for (int i = 0; i < n_keys; i++)
+		if (PQgetisnull(r, 0, i))
+			return err_set(e, ERR_INVALID,
+				       "table %s: no checksum over a key that "
+				       "is an array",
+				       f->schema->path);
+	return take_bound_key(f, r, sum->arena, sum->last, e);
+}
+
+int pg_fetch_checksum_finish(const struct fetch *f, struct session *s,
+			     struct fetch_checksum *sum, struct err *e)
+{
+	const char *encoding = PQparameterStatus(s->conn, "server_encoding");
+	PGresult *r = NULL;
+	int error = pg_session_finish(s, "compute a checksum", &r, e);
+
+	/* The same bytes are other characters in another encoding. */
+	sum->sum = encoding ? digest64(encoding, strlen(encoding)) : 0;
+	if (!error)
+		error = take_checksum(f, r, sum, e);
+	PQclear(r);
+	return !error && needs_path(f)
+		       ? pg_session_run(s, "set search_path = ''", e)
+		       : error;
 }
 
 int pg_fetch_count(const PGresult *r)

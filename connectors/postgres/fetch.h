@@ -50,6 +50,19 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 		   const struct fetch_from *from, struct value_buf *out,
 		   struct err *e);
 
+/* As checksum_start and checksum_finish of seam/read.h; the key that ends the
+ * range is appended to `last`. */
+int pg_fetch_checksum_start(const struct fetch *f, struct session *s,
+			    const struct reader_range *range, struct err *e);
+struct fetch_checksum {
+	size_t max_rows; /* as it was started */
+	struct arena *arena;
+	struct value_buf *last;
+	uint64_t n_rows, sum;
+};
+int pg_fetch_checksum_finish(const struct fetch *f, struct session *s,
+			     struct fetch_checksum *sum, struct err *e);
+
 /* -- keys as SQL has them -------------------------------------------------- */
 enum { FETCH_KEYS_MAX = 32 };
 struct fetch_texts {

@@ -24,7 +24,8 @@ struct reader_handle {
 	struct value_buf behind; /* key of the last row that was given */
 	struct value_buf key;    /* of the row at hand */
 	size_t limit;
-	bool is_scanning; /* a table without a key, in a transaction */
+	size_t checksum_rows; /* of the checksum that was started */
+	bool is_scanning;     /* a table without a key, in a transaction */
 	struct arena schema_arena, arena;
 };
 
@@ -215,6 +216,36 @@ int pg_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 	value_buf_free(&h->behind);
 	h->behind = behind;
 	return error < 0 ? error : 0;
+}
+
+void pg_reader_seek(struct reader_handle *h, struct bytes after)
+{
+	value_buf_set(&h->behind, after);
+}
+
+int pg_reader_checksum_start(struct reader_handle *h,
+			     const struct reader_range *range, struct err *e)
+{
+	h->checksum_rows = range->max_rows;
+	return pg_fetch_checksum_start(&h->fetch, &h->session, range, e);
+}
+
+int pg_reader_checksum_finish(struct reader_handle *h,
+			      struct reader_checksum *out, struct err *e)
+{
+	struct fetch_checksum sum = {.max_rows = h->checksum_rows,
+				     .arena = &h->arena,
+				     .last = &h->key};
+
+	arena_clear(&h->arena);
+	h->key.len = 0;
+	const int error =
+		pg_fetch_checksum_finish(&h->fetch, &h->session, &sum, e);
+
+	if (!error)
+		*out = (struct reader_checksum){sum.n_rows, sum.sum,
+						value_buf_view(&h->key)};
+	return error;
 }
 
 uint64_t pg_reader_estimate(struct reader_handle *h)

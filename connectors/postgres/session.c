@@ -510,6 +510,22 @@ int pg_session_call(struct session *s, const struct session_call *call,
 	return collect_results(s, what, out, e);
 }
 
+int pg_session_start(struct session *s, const struct session_call *call,
+		     struct err *e)
+{
+	if (!PQsendQueryParams(s->conn, call->sql, call->n, NULL, call->params,
+			       NULL, NULL, 0))
+		return fail_text(ERR_NETWORK, "send a query",
+				 PQerrorMessage(s->conn), e);
+	return pg_session_flush(s, e);
+}
+
+int pg_session_finish(struct session *s, const char *what, PGresult **out,
+		      struct err *e)
+{
+	return collect_results(s, what, out, e);
+}
+
 int pg_session_call_cached(struct session *s, const struct session_call *call,
 			   PGresult **out, struct err *e)
 {

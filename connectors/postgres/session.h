@@ -70,9 +70,14 @@ struct session_call {
 };
 int pg_session_call(struct session *s, const struct session_call *call,
 		    PGresult **out, struct err *e);
-/* The same, where the text is a literal that is asked for one table after the
- * other: the server plans it once a session. Planning a look into the catalog
- * takes several times as long as the look. */
+/* The same in two halves, for a caller that does something else in between. */
+int pg_session_start(struct session *s, const struct session_call *call,
+		     struct err *e);
+int pg_session_finish(struct session *s, const char *what, PGresult **out,
+		      struct err *e);
+/* As pg_session_call, where the text is a literal that is asked for one table
+ * after the other: the server plans it once a session. Planning a look into the
+ * catalog takes several times as long as the look. */
 int pg_session_call_cached(struct session *s, const struct session_call *call,
 			   PGresult **out, struct err *e);
 /* Short forms: of a statement without parameters; of one with a text as $1; of

@@ -29,9 +29,12 @@ struct reader_range {
 /* Equal for two tables of one kind of connector only if they have the same rows
  * in the range. Equal rows may have different sums. */
 struct reader_checksum {
-	uint64_t n_rows;   /* fewer than max_rows: the table ends there */
-	uint64_t sum;      /* of a 64-bit hash of each row, key included */
-	struct bytes last; /* key of the last row, lent until the next call */
+	uint64_t n_rows;
+	uint64_t sum; /* of a 64-bit hash of each row, key included */
+	/* The key that ends the range, lent until the next call. Empty if the
+	 * range reaches the end of the table; it must be if no row follows
+	 * `after`. */
+	struct bytes last;
 };
 
 struct connector_read {

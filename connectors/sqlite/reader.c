@@ -1,7 +1,9 @@
 #include "connectors/sqlite/reader.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/digest.h"
 #include "connectors/fold.h"
 #include "connectors/sqlite/captured.h"
 #include "connectors/sqlite/keyless.h"
@@ -18,6 +20,7 @@ struct reader_handle {
 	sqlite3_stmt *first, *behind;
 	struct value_buf last; /* key; empty: none yet */
 	struct value_buf key;
+	struct reader_checksum checksum;
 };
 
 int sqlite_reader_open(const struct connector_target *t,
@@ -76,12 +79,8 @@ uint64_t sqlite_reader_estimate(struct reader_handle *h)
 	return (uint64_t)sqlite_captured_count(&h->t, &h->db, true);
 }
 
-/* The row that the statement stands on: its key into h->key, and to the sink;
- * only: none but the one with this key. 1; 0: it is none to anybody else, for
- * it has no key that can be read. */
-static int pour_row(struct reader_handle *h, sqlite3_stmt *stmt,
-		    const struct bytes *only, const struct reader_sink *sink,
-		    struct err *e)
+/* Into h->values and h->key, which is empty if the key cannot be read. */
+static void read_row(struct reader_handle *h, sqlite3_stmt *stmt)
 {
 	const struct captured_image image = {0, true, h->t.n};
 	const struct captured_room room = {&h->row, h->values};
@@ -93,6 +92,16 @@ static int pour_row(struct reader_handle *h, sqlite3_stmt *stmt,
 		fold_key(h->t.ct.table, h->values, &h->key);
 	else
 		change_key_read(&h->key, h->values, h->t.n_key);
+}
+
+/* The row that the statement stands on: its key into h->key, and to the sink;
+ * only: none but the one with this key. 1; 0: it is none to anybody else, for
+ * it has no key that can be read. */
+static int pour_row(struct reader_handle *h, sqlite3_stmt *stmt,
+		    const struct bytes *only, const struct reader_sink *sink,
+		    struct err *e)
+{
+	read_row(h, stmt);
 	if (h->key.len == 0)
 		return 0;
 	struct reader_row row = {.key = {h->key.data, h->key.len},
@@ -108,11 +117,10 @@ static int pour_row(struct reader_handle *h, sqlite3_stmt *stmt,
 	return 1;
 }
 
-static int begin_reading(struct reader_handle *h, sqlite3_stmt **out,
-			 struct err *e)
+static int begin_reading(struct reader_handle *h, struct bytes last,
+			 sqlite3_stmt **out, struct err *e)
 {
-	bool is_first = h->last.len == 0;
-	struct bytes last = {h->last.data, h->last.len};
+	bool is_first = last.len == 0;
 
 	if (sqlite_db_take_interrupt(&h->db))
 		return err_set(e, ERR_CLOSED, "interrupted");
@@ -149,7 +157,7 @@ int sqlite_reader_next(struct reader_handle *h, size_t max,
 
 	if (keyless_is(h->t.ct.table))
 		return scan_next(h, max, sink, e);
-	int rc = begin_reading(h, &stmt, e);
+	int rc = begin_reading(h, value_buf_view(&h->last), &stmt, e);
 	if (rc)
 		return rc;
 	while (n < max && (rc = sqlite_db_step(&h->db, stmt, e)) == 1) {
@@ -188,5 +196,79 @@ int sqlite_reader_find(struct reader_handle *h, const struct bytes *keys,
 		if (rc < 0)
 			return rc;
 	}
+	return 0;
+}
+
+void sqlite_reader_seek(struct reader_handle *h, struct bytes after)
+{
+	value_buf_set(&h->last, after);
+}
+
+/* Of the values as they are stored, each with its storage class. */
+static uint64_t hash_row(sqlite3_stmt *stmt, int n_columns, uint64_t hash)
+{
+	for (int i = 0; i < n_columns; i++) {
+		const int type = sqlite3_column_type(stmt, i);
+		union {
+			int64_t integer;
+			double real;
+		} number = {0};
+		const void *data = &number;
+		size_t len = sizeof number;
+
+		if (type == SQLITE_INTEGER) {
+			number.integer = sqlite3_column_int64(stmt, i);
+		} else if (type == SQLITE_FLOAT) {
+			number.real = sqlite3_column_double(stmt, i);
+		} else if (type != SQLITE_NULL) {
+			data = type == SQLITE_TEXT
+				       ? sqlite3_column_text(stmt, i)
+				       : sqlite3_column_blob(stmt, i);
+			len = (size_t)sqlite3_column_bytes(stmt, i);
+		}
+		hash = digest64_seed(&type, sizeof type, hash);
+		hash = digest64_seed(len ? data : "", len, hash);
+	}
+	return hash;
+}
+
+/* SQLite runs in this process, so all of the work is done here. */
+int sqlite_reader_checksum_start(struct reader_handle *h,
+				 const struct reader_range *range,
+				 struct err *e)
+{
+	struct reader_checksum *sum = &h->checksum;
+	uint64_t seed = range->seed;
+	sqlite3_stmt *stmt = NULL;
+	int rc = begin_reading(h, range->after, &stmt, e);
+
+	if (rc)
+		return rc;
+	/* The declared type decides what a stored value means. */
+	for (uint32_t i = 0; i < h->t.n; i++)
+		seed = digest64_seed(h->t.declared[i], strlen(h->t.declared[i]),
+				     seed);
+	*sum = (struct reader_checksum){0};
+	while (sum->n_rows < range->max_rows &&
+	       (rc = sqlite_db_step(&h->db, stmt, e)) == 1) {
+		sum->sum += hash_row(stmt, (int)h->t.n, seed);
+		sum->n_rows++;
+	}
+	if (rc == 1) {
+		read_row(h, stmt);
+		sum->last = value_buf_view(&h->key);
+		rc = h->key.len ? 0
+				: err_set(e, ERR_DATA,
+					  "table %s: a key cannot be read",
+					  h->t.ct.side->table);
+	}
+	(void)sqlite3_reset(stmt);
+	return rc;
+}
+
+int sqlite_reader_checksum_finish(struct reader_handle *h,
+				  struct reader_checksum *out, struct err *e)
+{
+	*out = h->checksum;
 	return 0;
 }

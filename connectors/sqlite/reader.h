@@ -12,6 +12,12 @@ int sqlite_reader_next(struct reader_handle *h, size_t max,
 		       const struct reader_sink *sink, struct err *e);
 int sqlite_reader_find(struct reader_handle *h, const struct bytes *keys,
 		       size_t n, const struct reader_sink *sink, struct err *e);
+void sqlite_reader_seek(struct reader_handle *h, struct bytes after);
+int sqlite_reader_checksum_start(struct reader_handle *h,
+				 const struct reader_range *range,
+				 struct err *e);
+int sqlite_reader_checksum_finish(struct reader_handle *h,
+				  struct reader_checksum *out, struct err *e);
 uint64_t sqlite_reader_estimate(struct reader_handle *h);
 void sqlite_reader_interrupt(struct reader_handle *h);
 void sqlite_reader_close(struct reader_handle *h);

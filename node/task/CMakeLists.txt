@@ -66,9 +66,14 @@ synod_room(synod_task
     capture/window.c
     reconcile/alike.c
     reconcile/compare.c
+    reconcile/compare_confirm.c
     reconcile/compare_keyless.c
     reconcile/compare_part.c
+    reconcile/compare_range.c
+    reconcile/compare_read.c
     reconcile/compare_row.c
+    reconcile/compare_scan.c
+    reconcile/compare_set.c
     reconcile/compare_sides.c
     reconcile/describe.c
     reconcile/estate.c

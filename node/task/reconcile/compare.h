@@ -1,21 +1,17 @@
-/* Compare: which rows of a table one side has and another has not, or has
- * otherwise, in three passes and bounded memory whatever the table's size.
+/* Compare: finds the rows of a table that differ between its sides, in bounded
+ * memory.
  *
- *   settle  nothing is read before all that was on its way has arrived: a row
- *           may be equal on all sides only until then
- *   scan    every row of every side, in the order of its own key; of each the
- *           digests of key and values go to a spool, by the key's digest
- *   join    bucket by bucket: keys whose values differ, or that one side lacks
- *   again   what differed was read at different times, while changes were on
- *           their way: when all that was decided by then has arrived
- *           (has_arrived), the rows are read once more, up to COMPARE_ROUNDS
- *           times. What is equal by now goes; what is the same pair twice, or
- * is left at the end, is given out.
+ *   settle   Waits until all changes in flight have arrived.
+ *   search   Collects candidates. Where all sides can seek, it goes through the
+ *            table range by range and can be resumed; sides of one product
+ *            compare checksums first. Otherwise each side is scanned whole.
+ *   confirm  Reads a batch of candidates again after the changes in flight have
+ *            arrived, and drops those that are equal by then.
+ *   give     The caller takes the rest, and the search goes on.
  *
  * A step function on one thread, which it may block in its connections (as long
- * as a connector's call may); compare_interrupt is any thread's. Digests are
- * 128 bits of keys and 64 of values: two rows that differ are taken for equal
- * once in 2^64 times.
+ * as a connector's call may); compare_interrupt is any thread's. Digests of
+ * rows and checksums of ranges have 64 bits.
  *
  * Values are compared as they stand in the log. A DECIMAL counts by its size,
  * since columns give back as many digits as they are declared with; a field
@@ -57,6 +53,9 @@ struct compare_spec {
 	 * settles before, and a difference counts when it stood still for so
 	 * long while everything arrived. What never does is only counted. */
 	int64_t still_us;
+	/* A confirmation waits for has_arrived however long that takes, and not
+	 * just a few seconds in each round. */
+	bool awaits_arrival;
 	/* All that was on its way when the changes were missed has arrived:
 	 * another table of the same side waited for it. */
 	bool is_settled;

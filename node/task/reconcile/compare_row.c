@@ -7,14 +7,6 @@
 #include "connectors/seam/unwritten.h"
 #include "connectors/worth.h"
 
-void compare_key_digest(struct bytes key, uint8_t out[COMPARE_KEY_BYTES])
-{
-	uint64_t first = digest64(key.data, key.len);
-
-	put_u64(out, first);
-	put_u64(out + 8, digest64_seed(key.data, key.len, ~first));
-}
-
 static void put_worth(struct value_buf *buf, const struct value *value)
 {
 	struct arena arena;
@@ -154,6 +146,19 @@ bool compare_is_lost(const struct compare_cell *cells, size_t n,
 		     (is_any_better && cells[i].digest != first->digest)))
 			return true;
 	return false;
+}
+
+uint64_t compare_digest_cells(const struct compare_cell *cells, size_t n)
+{
+	uint64_t digest = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		uint8_t version[9] = {cells[i].is_there};
+
+		put_u64(version + 1, cells[i].digest);
+		digest = digest64_seed(version, sizeof version, digest);
+	}
+	return digest;
 }
 
 bool compare_same_cells(const struct compare_cell *a,

@@ -12,8 +12,6 @@ struct compare_cell {
 	bool is_there, is_in;
 };
 
-enum { COMPARE_KEY_BYTES = 16 };
-void compare_key_digest(struct bytes key, uint8_t out[COMPARE_KEY_BYTES]);
 /* Values that are worth the same have the same digest; those of a lossy field
  * count as far as their systems keep them. buf is for the caller to keep
  * between calls. */
@@ -39,6 +37,8 @@ uint64_t compare_digest_refs(const struct reader_row *row, const bool *refers,
  */
 bool compare_is_lost(const struct compare_cell *cells, size_t n,
 		     bool is_any_better);
+/* For compare_difference.digest, of cells after compare_parts. */
+uint64_t compare_digest_cells(const struct compare_cell *cells, size_t n);
 bool compare_same_cells(const struct compare_cell *a,
 			const struct compare_cell *b, size_t n);
 

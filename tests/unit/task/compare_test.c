@@ -85,6 +85,15 @@ static int fake_find(struct reader_handle *h, const struct bytes *keys,
 	return broken(e);
 }
 
+static void fake_seek(struct reader_handle *h, struct bytes after)
+{
+	struct value v = {.i64 = -1};
+
+	if (after.len)
+		assert_int_equal(change_key_values(after, &v, 1), 1);
+	h->at = (size_t)(v.i64 + 1);
+}
+
 static uint64_t fake_estimate(struct reader_handle *h)
 {
 	return n_rows;
@@ -99,7 +108,7 @@ static void fake_close(struct reader_handle *h)
 	free(h);
 }
 
-static const struct connector fake = {
+static struct connector fake = {
 	.type = "fake",
 	.read.open = fake_open,
 	.read.next = fake_next,
@@ -484,6 +493,8 @@ static void test_no_folder_is_said(void **state)
 	int64_t wait_us;
 	struct err e = {0};
 
+	if (fake.read.seek)
+		return; /* ranges need no spool */
 	rig_init(&r, 10);
 	r.spec.folder = "/nowhere/at/all";
 	compare_free(r.c);
@@ -615,5 +626,10 @@ int main(void)
 		cmocka_unit_test(test_spool_gives_back_what_it_got),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	const int n_failed =
+		cmocka_run_group_tests_name("full scan", tests, NULL, NULL);
+
+	fake.read.seek = fake_seek;
+	return n_failed +
+	       cmocka_run_group_tests_name("ranges", tests, NULL, NULL);
 }
