@@ -52,8 +52,9 @@ static bool take(struct rig *r, Synod__Command__Repair *c)
 static uint64_t start(struct rig *r, uint32_t table_id, const char *author,
 		      uint64_t undo_id)
 {
-	Synod__Command__Repair c = SYNOD__COMMAND__REPAIR__INIT;
+	Synod__Command__Repair c;
 
+	synod__command__repair__init(&c);
 	c.sync_id = table_id;
 	c.table_ids = &table_id;
 	c.n_table_ids = 1;
@@ -66,8 +67,9 @@ static uint64_t start(struct rig *r, uint32_t table_id, const char *author,
 static Synod__Command__Repair step(struct rig *r, uint32_t table_id,
 				   Synod__Command__Repair__Step step)
 {
-	Synod__Command__Repair c = SYNOD__COMMAND__REPAIR__INIT;
+	Synod__Command__Repair c;
 
+	synod__command__repair__init(&c);
 	c.step = step;
 	c.task_id = task_capture_id(WEST);
 	c.epoch = rig_epoch(r, c.task_id);
@@ -383,13 +385,13 @@ static void declare_repair(struct rig *r,
 static enum repair_hold verify(struct rig *r, uint64_t n_rows, uint64_t n_extra)
 {
 	Synod__Command__Verified c = SYNOD__COMMAND__VERIFIED__INIT;
-	Synod__Command__Verified__Table t =
-		SYNOD__COMMAND__VERIFIED__TABLE__INIT;
+	Synod__Command__Verified__Table t;
 	Synod__Command__Verified__Table *list = &t;
 	struct value_buf key = key_of_first_row(), items = {0};
 	struct verification_news news = {0};
 	struct verification_table v;
 
+	synod__command__verified__table__init(&t);
 	verification_table_read(&r->kv, RIG_COPY, &v);
 	if (n_extra == 0)
 		verification_difference_write(

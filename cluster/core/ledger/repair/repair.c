@@ -68,8 +68,7 @@ const char *repair_hold_text(enum repair_hold hold)
 			"it would delete a large part of the table",
 		[REPAIR_HELD_UNDONE] =
 			"it would redo a repair that an operator has undone",
-		[REPAIR_HELD_KEYLESS] = "the table has no key, and reloading "
-					"it cannot be undone"};
+		[REPAIR_HELD_KEYLESS] = "without a key it cannot be undone"};
 
 	return texts[hold];
 }
