@@ -65,6 +65,7 @@ synod_room(synod_task
     capture/stall.c
     capture/window.c
     reconcile/alike.c
+    reconcile/background.c
     reconcile/compare.c
     reconcile/compare_confirm.c
     reconcile/compare_keyless.c
