@@ -2,6 +2,7 @@ add_subdirectory(backup)
 add_subdirectory(cert)
 add_subdirectory(config)
 add_subdirectory(define)
+add_subdirectory(diff)
 add_subdirectory(httpd)
 add_subdirectory(page)
 add_subdirectory(rescue)
@@ -29,7 +30,6 @@ synod_room(synod_node
     admin/connection.c
     admin/define.c
     admin/debug.c
-    admin/differ.c
     admin/gap.c
     admin/letters.c
     admin/limit.c
@@ -126,7 +126,7 @@ synod_room(synod_node
     run/runner_told.c
     run/runner_wake.c
     run/seats.c
-  NEEDS synod_backup synod_config synod_core synod_define synod_kinds synod_replica
+  NEEDS synod_backup synod_config synod_core synod_define synod_diff synod_kinds synod_replica
     synod_httpd synod_page synod_rescue synod_store synod_task synod_wire
     PkgConfig::UV PkgConfig::SYSTEMD)
 

@@ -17,9 +17,7 @@ struct comparison {
 	struct view *view;
 	_Atomic uint64_t arrived; /* what the loop knows of it */
 	struct differ differ;
-	struct thread thread;
-	struct err e;
-	_Atomic bool is_stopping, is_over;
+	struct background *worker;
 };
 
 /* -- ports, on its thread -------------------------------------------------- */
@@ -47,33 +45,10 @@ static const struct connector *comparison_connector(void *ctx, const char *type)
 	return connectors_find(type);
 }
 
-static void *comparison_main(void *ctx)
-{
-	struct comparison *c = ctx;
-	int rc = 1;
-
-	thread_be_patient();
-	while (rc > 0 && !c->is_stopping) {
-		int64_t wait_us = 0;
-
-		rc = differ_step(&c->differ, &wait_us, &c->e);
-		wait_us = wait_us < STOP_US ? wait_us : STOP_US;
-		if (wait_us > 0)
-			nanosleep(&(struct timespec){.tv_nsec = wait_us * 1000},
-				  NULL);
-	}
-	if (rc > 0)
-		(void)err_set(&c->e, ERR_CLOSED, "it was ended");
-	else if (rc == 0)
-		c->e = (struct err){0};
-	c->is_over = true;
-	return NULL;
-}
-
 /* -- life ------------------------------------------------------------------ */
 static void free_one(struct comparison *c)
 {
-	thread_join(&c->thread);
+	background_stop(c->worker);
 	differ_clear(&c->differ);
 	view_unref(c->view);
 	free(c);
@@ -124,7 +99,11 @@ int comparison_begin(struct admin *admin, const struct comparison_wish *wish,
 			       "%u comparisons are under way on this node",
 			       n_running);
 	struct comparison *c = new_one(admin, wish);
-	int rc = thread_start(&c->thread, "compare", comparison_main, c, e);
+	const struct background_spec spec = {.ports = &c->differ.ports,
+					     .ctx = &c->differ,
+					     .step = differ_step,
+					     .interrupt = differ_interrupt};
+	int rc = background_start(&spec, &c->worker, e);
 	if (rc) {
 		free_one(c);
 		return rc;
@@ -146,14 +125,13 @@ bool comparison_look(struct admin *admin, uint64_t id,
 		return false;
 	c->asked_us = ground_now_us(admin->ground);
 	struct differ *d = &c->differ;
-	*out = (struct comparison_state){.is_done = c->is_over,
-					 .sync_id = d->sync_id,
+	*out = (struct comparison_state){.sync_id = d->sync_id,
 					 .table = d->table,
 					 .n_read = d->n_read,
 					 .n_estimate = d->n_estimate};
+	out->is_done = background_poll(c->worker, &out->e) <= 0;
 	if (!out->is_done)
 		return true;
-	out->e = c->e;
 	out->connection_id = d->failed_id;
 	out->tables = d->results;
 	out->n_tables = d->n_results;
@@ -200,14 +178,6 @@ static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 	return low;
 }
 
-/* True: it is over. A call that is just being made is told again. */
-static bool stop_comparison(struct comparison *c)
-{
-	c->is_stopping = true;
-	differ_interrupt(&c->differ);
-	return c->is_over;
-}
-
 void comparisons_turn(struct admin *admin, int64_t now_us)
 {
 	struct comparison **at = &admin->comparisons.list;
@@ -219,7 +189,7 @@ void comparisons_turn(struct admin *admin, int64_t now_us)
 		bool is_wanted =
 			c->asked_us >
 			now_us - (int64_t)1000 * LIMIT_COMPARE_QUIET_MS;
-		if (is_wanted || !stop_comparison(c)) {
+		if (is_wanted || !background_cancel(c->worker)) {
 			at = &c->next;
 			continue;
 		}
@@ -236,7 +206,7 @@ bool comparisons_close(struct admin *admin)
 	while (admin->comparisons.list) {
 		struct comparison *c = admin->comparisons.list;
 
-		if (stop_comparison(c)) {
+		if (background_cancel(c->worker)) {
 			admin->comparisons.list = c->next;
 			free_one(c);
 		} else if (++n_looks == STOP_LOOKS) {

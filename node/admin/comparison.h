@@ -4,7 +4,7 @@
 #ifndef NODE_ADMIN_COMPARISON_H
 #define NODE_ADMIN_COMPARISON_H
 
-#include "node/admin/differ.h"
+#include "node/diff/differ.h"
 
 struct admin;
 struct comparison;

@@ -1,6 +1,6 @@
 /* What people are told of two sides: rows of each, who lacks which row, and
  * which values differ; but not of a row that is under way. */
-#include "node/admin/differ.h"
+#include "node/diff/differ.h"
 
 #include <stdio.h>
 #include <stdlib.h>

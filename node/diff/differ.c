@@ -1,4 +1,4 @@
-#include "node/admin/differ.h"
+#include "node/diff/differ.h"
 
 #include "base/thread.h"
 

@@ -1,13 +1,15 @@
 /* Differ: compares the tables of a sync for a person who waits for the result:
  * how many rows each side has, and which rows differ in which fields.
  *
- * differ_step is a step function for a worker (node/task/reconcile/worker.h).
- * differ_interrupt and the atomic members may be used from any thread. */
-#ifndef NODE_ADMIN_DIFFER_H
-#define NODE_ADMIN_DIFFER_H
+ * differ_step is a step function for a worker
+ * (node/task/reconcile/background.h). differ_interrupt and the atomic members
+ * may be used from any thread. */
+#ifndef NODE_DIFF_DIFFER_H
+#define NODE_DIFF_DIFFER_H
 
 #include <stdatomic.h>
 
+#include "node/task/reconcile/background.h"
 #include "node/task/reconcile/describe.h"
 
 enum {
