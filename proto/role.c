@@ -58,6 +58,8 @@ const struct role_line role_lines[] = {
 	{"define", "TEST", ROLE_ADMIN, TRACE_NONE, "file"},
 	{"define", "APPLY", ROLE_ADMIN, TRACE_BEFORE,
 	 "file rollback_to prune create plan_hash message"},
+	{"diff", "id", ROLE_ADMIN, TRACE_NONE, ""},
+	{"diff", NULL, ROLE_ADMIN, TRACE_ANYWAY, "file sync table"},
 	{"schema", "PENDING", ROLE_VIEWER, TRACE_NONE, ""},
 	{"schema", "SHOW", ROLE_VIEWER, TRACE_NONE, "id"},
 	{"schema", "APPROVE", ROLE_ADMIN, TRACE_BEFORE, "id"},

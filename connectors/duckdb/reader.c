@@ -61,6 +61,7 @@ int mart_reader_open(const struct connector_target *t,
 	struct warehouse_options settings;
 	int rc = duck_init(&h->duck, &o, e);
 
+	h->duck.is_read_only = true;
 	arena_init(&h->arena, ARENA_BYTES);
 	arena_init(&h->page_arena, ARENA_BYTES);
 	arena_init(&h->row_arena, ARENA_BYTES);

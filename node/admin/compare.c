@@ -173,3 +173,36 @@ void admin_compare(struct admin *admin, struct door_request *request,
 	else
 		look_at_comparison(admin, request, id);
 }
+
+/* -- reconcile diff -------------------------------------------------------- */
+void admin_diff(struct admin *admin, struct door_request *request,
+		const Synod__Admin__Request *asked)
+{
+	const Synod__Admin__DiffRequest *in = asked->diff;
+	Synod__Admin__DiffResponse body;
+	uint64_t id = in->id;
+	struct err e = {0};
+
+	if (!id &&
+	    comparison_begin(admin, &(struct comparison_wish){.diff = in}, &id,
+			     &e)) {
+		admin_refuse(request, e.code, e.text,
+			     "wait for one of them, or ask another node: "
+			     "--endpoint URL");
+		return;
+	}
+	struct diff *diff = comparison_diff(admin, id);
+	const int rc =
+		diff ? diff_poll(diff, &body, &e)
+		     : err_set(&e, ERR_NOTFOUND,
+			       "the node has restarted, or was not asked "
+			       "for too long, and has lost the comparison");
+
+	body.id = id;
+	if (rc || body.is_done || in->is_over)
+		comparison_end(admin, id);
+	if (rc)
+		admin_refuse(request, rc, e.text, NULL);
+	else
+		admin_reply(request, &body.base);
+}

@@ -18,6 +18,7 @@ struct comparison {
 	_Atomic uint64_t arrived; /* what the loop knows of it */
 	struct differ differ;
 	struct background *worker;
+	struct diff *diff; /* instead of the two above; or NULL */
 };
 
 /* -- ports, on its thread -------------------------------------------------- */
@@ -49,23 +50,25 @@ static const struct connector *comparison_connector(void *ctx, const char *type)
 static void free_one(struct comparison *c)
 {
 	background_stop(c->worker);
-	differ_clear(&c->differ);
+	if (c->differ.sync_id)
+		differ_clear(&c->differ);
+	diff_free(c->diff);
 	view_unref(c->view);
 	free(c);
 }
 
-static struct comparison *new_one(struct admin *admin,
-				  const struct comparison_wish *wish)
+static int start_one(struct comparison *c, const struct comparison_wish *wish,
+		     struct err *e)
 {
-	struct comparison *c = mem_zero(1, sizeof *c);
+	struct admin *admin = c->admin;
 	struct differ *d = &c->differ;
+	const struct background_spec spec = {.ports = &d->ports,
+					     .ctx = d,
+					     .step = differ_step,
+					     .interrupt = differ_interrupt};
 
-	c->admin = admin;
-	c->id = ++admin->comparisons.last_id;
-	c->asked_us = ground_now_us(admin->ground);
-	c->view = decided_view(&admin->ground->machine.decided);
 	d->spec = (struct task_spec){
-		.catalog = c->view->catalog,
+		.catalog = c->view ? c->view->catalog : NULL,
 		.target = {.cluster = admin->run->runner.cluster,
 			   .secrets = &admin->run->runner.secrets_port,
 			   .node = &admin->run->runner.node,
@@ -74,6 +77,8 @@ static struct comparison *new_one(struct admin *admin,
 		.level = admin->ground->members.level,
 		.scripts = &admin->ground->stats.scripts,
 	};
+	if (wish->diff)
+		return diff_start(wish->diff, &d->spec, &c->diff, e);
 	d->ports = (struct task_ports){.ctx = c,
 				       .decided = port_decided,
 				       .arrived = port_arrived,
@@ -84,7 +89,7 @@ static struct comparison *new_one(struct admin *admin,
 	d->keys = wish->keys;
 	d->n_keys = wish->n_keys;
 	differ_init(d, wish->keys ? wish->n_keys : wish->n_rows);
-	return c;
+	return background_start(&spec, &c->worker, e);
 }
 
 int comparison_begin(struct admin *admin, const struct comparison_wish *wish,
@@ -98,12 +103,14 @@ int comparison_begin(struct admin *admin, const struct comparison_wish *wish,
 		return err_set(e, ERR_BUSY,
 			       "%u comparisons are under way on this node",
 			       n_running);
-	struct comparison *c = new_one(admin, wish);
-	const struct background_spec spec = {.ports = &c->differ.ports,
-					     .ctx = &c->differ,
-					     .step = differ_step,
-					     .interrupt = differ_interrupt};
-	int rc = background_start(&spec, &c->worker, e);
+	struct comparison *c = mem_zero(1, sizeof *c);
+
+	c->admin = admin;
+	c->id = ++admin->comparisons.last_id;
+	c->asked_us = ground_now_us(admin->ground);
+	c->view = decided_view(&admin->ground->machine.decided);
+	const int rc = start_one(c, wish, e);
+
 	if (rc) {
 		free_one(c);
 		return rc;
@@ -114,16 +121,34 @@ int comparison_begin(struct admin *admin, const struct comparison_wish *wish,
 	return 0;
 }
 
-bool comparison_look(struct admin *admin, uint64_t id,
-		     struct comparison_state *out)
+/* A diff needs another role than the others, so neither finds the other. */
+static struct comparison *ask_for(struct admin *admin, uint64_t id,
+				  bool is_diff)
 {
 	struct comparison *c = admin->comparisons.list;
 
-	while (c && c->id != id)
+	while (c && (c->id != id || (c->diff != NULL) != is_diff ||
+		     c->asked_us == INT64_MIN))
 		c = c->next;
+	if (c)
+		c->asked_us = ground_now_us(admin->ground);
+	return c;
+}
+
+struct diff *comparison_diff(struct admin *admin, uint64_t id)
+{
+	const struct comparison *c = ask_for(admin, id, true);
+
+	return c ? c->diff : NULL;
+}
+
+bool comparison_look(struct admin *admin, uint64_t id,
+		     struct comparison_state *out)
+{
+	struct comparison *c = ask_for(admin, id, false);
+
 	if (!c)
 		return false;
-	c->asked_us = ground_now_us(admin->ground);
 	struct differ *d = &c->differ;
 	*out = (struct comparison_state){.sync_id = d->sync_id,
 					 .table = d->table,
@@ -178,6 +203,12 @@ static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 	return low;
 }
 
+/* True: it has stopped. */
+static bool cancel_one(struct comparison *c)
+{
+	return c->diff ? diff_cancel(c->diff) : background_cancel(c->worker);
+}
+
 void comparisons_turn(struct admin *admin, int64_t now_us)
 {
 	struct comparison **at = &admin->comparisons.list;
@@ -189,7 +220,7 @@ void comparisons_turn(struct admin *admin, int64_t now_us)
 		bool is_wanted =
 			c->asked_us >
 			now_us - (int64_t)1000 * LIMIT_COMPARE_QUIET_MS;
-		if (is_wanted || !background_cancel(c->worker)) {
+		if (is_wanted || !cancel_one(c)) {
 			at = &c->next;
 			continue;
 		}
@@ -206,7 +237,7 @@ bool comparisons_close(struct admin *admin)
 	while (admin->comparisons.list) {
 		struct comparison *c = admin->comparisons.list;
 
-		if (background_cancel(c->worker)) {
+		if (cancel_one(c)) {
 			admin->comparisons.list = c->next;
 			free_one(c);
 		} else if (++n_looks == STOP_LOOKS) {

@@ -4,6 +4,7 @@
 #ifndef NODE_ADMIN_COMPARISON_H
 #define NODE_ADMIN_COMPARISON_H
 
+#include "node/diff/diff.h"
 #include "node/diff/differ.h"
 
 struct admin;
@@ -15,6 +16,7 @@ struct comparisons {
 };
 
 struct comparison_wish {
+	const Synod__Admin__DiffRequest *diff; /* instead of all the rest */
 	const Synod__Definition__Sync *sync;
 	const Synod__Definition__Table *table; /* NULL: all of them */
 	size_t n_rows;                         /* to show */
@@ -44,6 +46,8 @@ struct comparison_state {
 /* False: there is none of this number. */
 bool comparison_look(struct admin *admin, uint64_t id,
 		     struct comparison_state *out);
+/* The same of one that was begun with a `diff`. NULL: there is none. */
+struct diff *comparison_diff(struct admin *admin, uint64_t id);
 /* Nobody wants it any more; it may take a moment. */
 void comparison_end(struct admin *admin, uint64_t id);
 

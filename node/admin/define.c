@@ -29,8 +29,6 @@ struct plan_job {
 	/* What came out. */
 	struct define_plan plan;
 	struct config_problems problems;
-	char *shown; /* as a compiler shows them; NULL: there are none */
-	size_t n_problems;
 	int code;
 	struct err e;
 	bool is_same_text; /* as the one in force */
@@ -49,24 +47,10 @@ static void free_plan_job(struct plan_job *j)
 	admin_test_free(j->test);
 	stocktaking_free(j->stocktaking);
 	config_problems_clear(&j->problems);
-	free(j->shown);
 	free(j);
 }
 
 /* -- on the definer -------------------------------------------------------- */
-
-static void show_problems(struct plan_job *j)
-{
-	size_t len = 0;
-
-	j->n_problems = j->problems.n + j->problems.n_hidden;
-	if (j->n_problems == 0)
-		return;
-	FILE *out = open_memstream(&j->shown, &len);
-	CHECK(out);
-	config_problems_print(&j->problems, out);
-	fclose(out);
-}
 
 static void read_cluster(const struct kv *kv, void *ctx)
 {
@@ -158,7 +142,6 @@ static void run_plan(struct job *job)
 	if (d && j->code == 0)
 		create_tables(j, d, &env);
 	define_text_free(d);
-	show_problems(j);
 	if (j->current && j->plan.definition && is_to_be_applied(j))
 		stocktaking_take(j->stocktaking, j->current,
 				 j->plan.definition);
@@ -199,30 +182,6 @@ static void fill_change(const struct define_change *from, char mark[2],
 	out->is_repeated = from->is_repeated;
 }
 
-static void fill_problems(struct plan_job *j,
-			  Synod__Admin__DefineResponse *body)
-{
-	struct arena *arena = &j->problems.arena;
-	const struct config_problems *p = &j->problems;
-
-	if (p->n == 0)
-		return;
-	body->problem_list =
-		arena_alloc(arena, p->n * sizeof(body->problem_list[0]));
-	for (size_t i = 0; i < p->n; i++) {
-		const struct config_problem *from = &p->items[i];
-		Synod__Admin__DefineProblem *to =
-			arena_alloc(arena, sizeof(*to));
-		synod__admin__define_problem__init(to);
-		to->line = from->place.line;
-		to->column = from->place.column;
-		to->code = command_text(config_problem_name(from->code));
-		to->text = command_text(from->text);
-		to->note = command_text(from->note ? from->note : "");
-		body->problem_list[body->n_problem_list++] = to;
-	}
-}
-
 /* revision and index 0: nothing was put in force. */
 static void answer_plan(struct plan_job *j, uint32_t revision, uint64_t index)
 {
@@ -244,9 +203,7 @@ static void answer_plan(struct plan_job *j, uint32_t revision, uint64_t index)
 	body.index = index;
 	body.plan_hash = p->hash;
 	body.n_failed = (uint32_t)p->n_failed;
-	body.problems = command_text(j->shown ? j->shown : "");
-	fill_problems(j, &body);
-	body.n_problems = (uint32_t)j->n_problems;
+	define_put_problems(&j->problems, &body);
 	if (j->test)
 		admin_test_tell(j->test, &body);
 	admin_reply_at(j->request, index, &body.base);
@@ -362,7 +319,7 @@ static void apply_plan(struct admin *admin, struct plan_job *j)
 		why = "another revision came into force meanwhile";
 	else if (!j->is_made && hash[0] && strcmp(hash, j->plan.hash) != 0)
 		why = "the plan is another one now; nothing was done";
-	if (j->n_problems > 0 || j->plan.n_failed > 0) {
+	if (j->problems.n + j->problems.n_hidden > 0 || j->plan.n_failed > 0) {
 		count_apply(admin, "result=\"invalid\"");
 		answer_plan(j, 0, 0);
 	} else if (why) {

@@ -9,6 +9,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/masked.h"
+#include "node/diff/answer.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 
@@ -216,27 +217,14 @@ struct values_page {
 	Synod__Admin__ReconcileResponse *body;
 };
 
-/* Its values are "CONNECTION: VALUE", and a connection's name has no colon. */
 static Synod__Admin__DifferenceField *
 split_field(const struct values_page *p, const Synod__Admin__CompareField *from)
 {
-	Synod__Admin__DifferenceField *f = arena_alloc(p->arena, sizeof *f);
-	const bool is_masked = masked_is_field(p->table->table, from->name);
+	Synod__Admin__DifferenceField *f = answer_field(from, p->arena);
 
-	synod__admin__difference_field__init(f);
-	f->name = from->name;
-	f->n_connections = f->n_values = from->n_values;
-	f->connections = arena_zero(p->arena, f->n_values, sizeof(char *));
-	f->values = arena_zero(p->arena, f->n_values, sizeof(char *));
-	for (size_t i = 0; i < f->n_values; i++) {
-		char *text = from->values[i];
-		const size_t len = strcspn(text, ":");
-
-		f->connections[i] = arena_text(p->arena, text, len);
-		f->values[i] = is_masked
-				       ? command_text(MASKED_TEXT)
-				       : text + len + strspn(text + len, ": ");
-	}
+	if (masked_is_field(p->table->table, from->name))
+		for (size_t i = 0; i < f->n_values; i++)
+			f->values[i] = command_text(MASKED_TEXT);
 	return f;
 }
 

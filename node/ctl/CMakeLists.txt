@@ -18,12 +18,12 @@ target_sources(synod_ctl PRIVATE draft.c draft_address.c draft_ask.c draft_look.
   draft_rule.c draft_show.c draft_sides.c draft_text.c question.c)
 target_sources(synod_ctl PRIVATE amount.c bundle.c check.c context.c limit.c
   health_problem.c health_supply.c page_token.c plugin.c recover.c redact.c)
-target_sources(synod_ctl PRIVATE reconcile_health.c reconcile_report.c
+target_sources(synod_ctl PRIVATE reconcile_diff.c reconcile_health.c reconcile_report.c
   reconcile_rows.c reconcile_run.c reconcile_scope.c reconcile_status.c)
 target_link_libraries(synod_ctl
   PUBLIC synod_base synod_proto synod_wire synod_config synod_define synod_kinds
     synod_seal PkgConfig::JANSSON
-  PRIVATE synod_backup PkgConfig::SMARTCOLS synod_strict)
+  PRIVATE synod_backup synod_diff PkgConfig::SMARTCOLS synod_strict)
 
 synod_program(synodctl SOURCES main.c NEEDS synod_ctl)
 install(TARGETS synodctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

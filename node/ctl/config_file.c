@@ -160,19 +160,22 @@ static int show_problems(struct ctl *c, struct config_problems *problems)
 }
 
 static int check_definition(struct ctl *c, struct config_file *f,
-			    const char *path)
+			    const char *path, bool is_diff)
 {
 	struct config_problems problems;
 	struct err e = {0};
 	int rc = 0;
 	config_problems_init(&problems);
 	struct bytes text = {(const uint8_t *)f->text, f->len};
+	const struct define_source source = {text, f->name, connectors_at};
 	struct define_text *d =
-		define_read(text, f->name, connectors_at, &problems);
+		is_diff ? define_read_diff(NULL, &source, &problems)
+			: define_read(text, f->name, connectors_at, &problems);
 	if (!d) {
 		rc = show_problems(c, &problems);
 	} else {
 		define_count(d, &f->n_connections, &f->n_syncs, &f->n_tables);
+		f->has_foreign_connections = define_foreign_connection(d);
 		if (make_absolute(c, f, d, path, &e))
 			rc = ctl_fail(c, &e, NULL);
 	}
@@ -192,7 +195,15 @@ int config_file_open(struct ctl *c, const char *path, struct config_file *f)
 {
 	int rc = config_file_load(c, path, f);
 
-	return rc ? rc : check_definition(c, f, path);
+	return rc ? rc : check_definition(c, f, path, false);
+}
+
+int config_file_open_diff(struct ctl *c, const char *path,
+			  struct config_file *f)
+{
+	int rc = config_file_load(c, path, f);
+
+	return rc ? rc : check_definition(c, f, path, true);
 }
 
 int config_file_read(struct ctl *c, struct config_file *f)

@@ -9,6 +9,7 @@ struct config_file {
 	char *text;       /* with absolute paths */
 	size_t len;
 	bool is_stdin;
+	bool has_foreign_connections; /* that it does not describe */
 	size_t n_connections, n_syncs, n_tables;
 };
 
@@ -16,6 +17,9 @@ struct config_file {
  * the exit code: what is wrong was shown. */
 int config_file_read(struct ctl *c, struct config_file *f);
 int config_file_open(struct ctl *c, const char *path, struct config_file *f);
+/* The same of one that is only compared (define_read_diff). */
+int config_file_open_diff(struct ctl *c, const char *path,
+			  struct config_file *f);
 /* The same of a file that is no definition: it is only read. */
 int config_file_load(struct ctl *c, const char *path, struct config_file *f);
 /* What follows -f in a command that reads it again. */

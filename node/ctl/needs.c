@@ -24,6 +24,7 @@ static const struct need needs[] = {
 	{"sync lag", ROLE_VIEWER},
 	{"sync", ROLE_OPERATOR},
 	{"reconcile status", ROLE_VIEWER},
+	{"reconcile diff", ROLE_ADMIN},
 	{"reconcile", ROLE_OPERATOR},
 	{"conflict policy-test", ROLE_ADMIN},
 	{"conflict", ROLE_OPERATOR},

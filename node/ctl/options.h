@@ -47,6 +47,7 @@ struct ctl_options {
 	bool is_quiet, is_verbose, no_headers, is_yes, is_help, is_version;
 	int64_t timeout_ms;
 	bool is_follow, has_exit_code;
+	bool is_local;    /* reconcile diff */
 	int64_t watch_ms; /* 0: once */
 	const char *to, *file;
 	const char *head;                             /* audit verify */

@@ -99,6 +99,11 @@ struct reconcile_report {
 void reconcile_report(struct ctl *c, struct stop *stop,
 		      const struct reconcile_tables *tables,
 		      struct reconcile_report *r);
+/* In CSV, a line for a table that was not verified: an export without one would
+ * say that it is equal. */
+void reconcile_put_unverified(struct output *o, const char *sync,
+			      const Synod__Admin__TableVerification *v,
+			      uint64_t request);
 /* A note for each table that was not verified completely. Returns how many
  * there are. */
 size_t reconcile_note_unverified(struct ctl *c,

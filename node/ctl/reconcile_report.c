@@ -54,24 +54,23 @@ static void put_recorded(const struct page *p,
 	reconcile_put_row(&p->c->output, &row);
 }
 
-/* An export without a line for the table would say that it is equal. */
-static void put_unverified(const struct page *p)
+void reconcile_put_unverified(struct output *o, const char *sync,
+			      const Synod__Admin__TableVerification *v,
+			      uint64_t request)
 {
-	const Synod__Admin__TableVerification *v = p->table->state;
-	const enum parity_state state = reconcile_state(v, p->report->request);
+	const enum parity_state state = reconcile_state(v, request);
 	Synod__Admin__Difference d = SYNOD__ADMIN__DIFFERENCE__INIT;
 	char reason[PARITY_REASON_MAX];
 
-	if (p->c->output.format != OUTPUT_CSV || state == PARITY_EQUAL ||
+	if (o->format != OUTPUT_CSV || state == PARITY_EQUAL ||
 	    state == PARITY_DIFFERS)
 		return;
 	d.kind = ctl_text(parity_name(state));
 	reconcile_put_row(
-		&p->c->output,
-		&(struct reconcile_row){.sync = p->table->sync->name,
-					.table = v->table,
-					.recorded = &d,
-					.note = parity_reason(v, reason)});
+		o, &(struct reconcile_row){.sync = sync,
+					   .table = v->table,
+					   .recorded = &d,
+					   .note = parity_reason(v, reason)});
 }
 
 /* -- pages ----------------------------------------------------------------- */
@@ -205,7 +204,8 @@ void reconcile_report(struct ctl *c, struct stop *stop,
 				 .report = r,
 				 .table = &tables->list[i]};
 
-		put_unverified(&p);
+		reconcile_put_unverified(o, p.table->sync->name, p.table->state,
+					 r->request);
 		if (!is_read ||
 		    parity_state_of(p.table->state) == PARITY_NOT_SYNCED)
 			continue;

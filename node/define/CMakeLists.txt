@@ -15,6 +15,7 @@ synod_room(synod_define
     copies.c
     create.c
     deletes.c
+    diff.c
     errand.c
     events.c evolve.c
     evolve_ddl.c
@@ -42,6 +43,7 @@ synod_room(synod_define
     plan_rules.c
     plan_table.c
     policy.c
+    problems.c
     quality.c
     refers.c refs.c
     rounds.c

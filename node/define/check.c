@@ -51,7 +51,7 @@ static void check_known(struct check *c, const struct define_name *name)
 {
 	struct define_text *d = c->d;
 	struct config_nearest near = config_nearest_init(name->text);
-	if (!d->connections_key)
+	if (!d->connections_key || d->is_diff)
 		return;
 	for (size_t i = 0; i < d->n_connections; i++) {
 		if (strcmp(d->connections[i].name, name->text) == 0)
@@ -108,6 +108,12 @@ static void check_members(struct check *c, struct define_sync *s)
 		add_member(c, s, s->between[i]);
 	if (s->is_two_way)
 		return;
+	if (c->d->is_diff && s->from && s->n_to == 1 && s->to[0].text &&
+	    strcmp(s->from, s->to[0].text) == 0) {
+		s->only_connection = s->from;
+		s->from = "from";
+		s->to[0].text = "to";
+	}
 	if (s->from)
 		add_member(c, s,
 			   (struct define_name){s->from, s->from_key->value});
@@ -410,6 +416,6 @@ void define_check(struct define_text *d, connector_list kinds,
 		check_script(&c, &d->scripts[i]);
 	for (size_t i = 0; i < d->n_syncs; i++)
 		check_sync(&c, &d->syncs[i]);
-	if (check_limits(&c))
+	if (check_limits(&c) && !d->is_diff)
 		check_uses(&c);
 }

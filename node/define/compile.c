@@ -114,8 +114,8 @@ static void take_connections(struct compile *c)
 	const struct define_text *d = c->text;
 	const Synod__Definition__Definition *old = c->env->current;
 
-	room_for_connections(c,
-			     d->n_connections + (old ? old->n_connections : 0));
+	room_for_connections(c, d->n_connections +
+					(old ? old->n_connections : 0) + 2);
 	/* Sites last: low ids have the better numbers to give. */
 	for (int are_sites = 0; are_sites < 2; are_sites++)
 		for (size_t i = 0; i < d->n_connections; i++) {
@@ -166,6 +166,48 @@ static struct compile_connection *known_connection(struct compile *c,
 	return k;
 }
 
+/* A diff within one connection reaches it under the names of its members. */
+static void add_alias(struct compile *c, const struct define_sync *s,
+		      const struct define_name *member)
+{
+	const struct compile_connection *of =
+		compile_connection(c, s->only_connection);
+	const struct compile_connection *alias =
+		compile_connection(c, member->text);
+	const char *why = NULL;
+
+	if (!of)
+		why = "is not described";
+	else if (of->definition->has_book)
+		why = "is an API, and cannot be compared with itself";
+	else if (alias ? alias->definition->options != of->definition->options
+		       : free_id(c) == 0)
+		why = "is compared with itself as 'from' and 'to', and "
+		      "these names are taken: name one sync";
+	if (why)
+		config_problem_add(c->problems, member->node->place,
+				   PROBLEM_REFERENCE, "connection '%.64s' %s",
+				   s->only_connection, why);
+	if (why || alias)
+		return;
+	Synod__Definition__Connection *copy =
+		arena_copy(c->arena, of->definition, sizeof *copy);
+
+	copy->name = lend(member->text);
+	copy->id = free_id(c);
+	add_connection(c, copy, of->place);
+}
+
+static void take_aliases(struct compile *c)
+{
+	for (size_t i = 0; i < c->text->n_syncs; i++) {
+		const struct define_sync *s = &c->text->syncs[i];
+
+		for (size_t j = 0; s->only_connection && j < s->n_members; j++)
+			add_alias(c, s, &s->members[j]);
+	}
+}
+
 /* Those that syncs of the text use, and those that are new or changed. */
 static void note_used(struct compile *c)
 {
@@ -187,7 +229,7 @@ static void note_used(struct compile *c)
 					    "describe it under 'connections'");
 		}
 	for (size_t i = 0; i < c->out->n_connections; i++)
-		if (c->connections[i].place.line > 0)
+		if (c->connections[i].place.line > 0 && !d->is_diff)
 			c->connections[i].is_used = true;
 }
 
@@ -640,16 +682,32 @@ static bool has_problems(const struct compile *c)
 	return c->problems->n > c->n_problems;
 }
 
+/* Of a diff, whose tables are compiled: nothing is planned. */
+static int end_diff(struct compile *c, struct err *e)
+{
+	compile_scripts(c);
+	if (has_problems(c) || c->is_broken)
+		return 0;
+	const int rc = settle_definition(c, e);
+
+	c->plan->definition = rc ? NULL : c->out;
+	return rc;
+}
+
 static int compile_all(struct compile *c, struct err *e)
 {
 	begin_definition(c);
 	compile_check_level(c);
 	take_connections(c);
-	note_used(c);
+	take_aliases(c);
+	if (!c->text->is_diff || !has_problems(c))
+		note_used(c);
 	if (has_problems(c))
 		return 0;
 	compile_test(c);
 	take_syncs(c);
+	if (c->text->is_diff)
+		return end_diff(c, e);
 	compile_numbers(c);
 	compile_scripts(c);
 	compile_copies(c);

@@ -32,6 +32,27 @@ struct define_text *
 define_read_for(const Synod__Definition__Definition *current, struct bytes text,
 		const char *file, connector_list kinds,
 		struct config_problems *problems);
+struct define_source {
+	struct bytes text;
+	const char *file;
+	connector_list kinds;
+};
+/* The same of a definition whose tables are only compared. It may name
+ * connections that it does not describe, and one connection as both `from` and
+ * `to`. define_plan then only compiles it, and checks nothing that replication
+ * would need. current NULL: it is not known. */
+struct define_text *
+define_read_diff(const Synod__Definition__Definition *current,
+		 const struct define_source *source,
+		 struct config_problems *problems);
+/* Drops its other syncs. False: it has none of this name. */
+bool define_choose_sync(struct define_text *d, const char *name);
+/* One that a sync names and the text does not describe; NULL: none. */
+const char *define_foreign_connection(const struct define_text *d);
+/* The problems into a response, which borrows from them. */
+struct Synod__Admin__DefineResponse;
+void define_put_problems(struct config_problems *p,
+			 struct Synod__Admin__DefineResponse *out);
 void define_text_free(struct define_text *d); /* NULL is allowed */
 
 /* How much there is of each. */

@@ -114,7 +114,8 @@ static const struct table_side *find_key_user(const struct table_work *w)
 
 static bool is_keyless(const struct table_work *w)
 {
-	return !w->sync->is_two_way && w->c->env->level >= LEVEL_KEYLESS &&
+	return (!w->sync->is_two_way || w->c->text->is_diff) &&
+	       w->c->env->level >= LEVEL_KEYLESS &&
 	       table_count_keys(&w->sides[0].schema) == 0 &&
 	       w->text->n_keys == 0 && !find_key_user(w);
 }
@@ -176,6 +177,12 @@ bool table_may_lack_key(struct table_work *w, const struct table_side *s)
 	table_report(w, s->node->place, PROBLEM_KEY,
 		     "table '%.64s' of '%.64s' has no primary key",
 		     s->schema.table, s->name);
+	if (w->c->text->is_diff) {
+		config_problem_note(w->c->problems,
+				    "name the columns that identify a row, "
+				    "such as key: [account, day]");
+		return false;
+	}
 	line_put(&l, "rows cannot be told apart without one: give it a primary "
 		     "key, or a unique index over columns that are NOT NULL");
 	put_way_out(&l, w);

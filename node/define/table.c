@@ -139,7 +139,8 @@ static void describe_side(struct table_work *w, struct table_side *s,
 			     "table '%.64s' of '%.64s' cannot be given "
 			     "columns: leave 'schema: evolve' out",
 			     table, s->name);
-	} else if (s->schema.is_unlogged && w->text->called) {
+	} else if (s->schema.is_unlogged && w->text->called &&
+		   !c->text->is_diff) {
 		/* Who names it gets the repair from the check. */
 		table_report(w, s->node->place, PROBLEM_BAD_VALUE,
 			     "table '%.64s' of '%.64s' has no changes in "
@@ -238,8 +239,10 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	out->connection_id = s->connection->definition->id;
 	out->is_site = s->connection->definition->list[0] != '\0';
 	out->table = lend(s->schema.table);
-	out->is_source = w->sync->is_two_way || i == 0;
-	out->is_target = w->sync->is_two_way || i > 0;
+	/* Only a diff gets here with two ways and no key. */
+	const bool is_two_way = w->sync->is_two_way && w->fields[0].is_key;
+	out->is_source = is_two_way || i == 0;
+	out->is_target = is_two_way || i > 0;
 	out->tells_before = w->sync->is_two_way && s->schema.tells_before;
 	out->wants_history = s->schema.wants_history;
 	out->n_columns = w->n_fields;
@@ -366,18 +369,23 @@ Synod__Definition__Table *compile_table(struct compile *c,
 	w.sides = arena_zero(c->arena, w.n_sides, sizeof(w.sides[0]));
 	for (size_t i = 0; i < w.n_sides; i++)
 		describe_side(&w, &w.sides[i], s->members[i].text);
-	table_use(&w);
+	if (!c->text->is_diff)
+		table_use(&w);
 	if (!is_everywhere(&w) || w.is_bad) {
 		table_tell_pair(&w);
 		return NULL;
 	}
 	w.was = lookup_table_named(lookup_sync_named(c->env->current, s->name),
 				   w.sides[0].schema.table);
+	if (c->text->is_diff)
+		table_diff_prepare(&w);
 	table_take_generated(&w);
 	table_take_fields(&w);
 	table_take_unwritten(&w);
 	table_drop_theirs(&w);
-	if (!w.is_bad)
+	if (!w.is_bad && c->text->is_diff)
+		table_diff_key(&w);
+	else if (!w.is_bad)
 		table_adopt_key(&w);
 	if (!w.is_bad)
 		table_find_key(&w);

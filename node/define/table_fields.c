@@ -441,10 +441,12 @@ static void report_types(struct table_work *w, const struct table_field *f,
 	for (size_t i = 0; i < types->n_notes; i++) {
 		if (!types->notes[i].is_fatal)
 			continue;
-		config_problem_add(w->c->problems, f->place, PROBLEM_TYPES,
-				   "column '%.64s' cannot be synced without "
-				   "loss",
-				   f->columns[0]->name);
+		config_problem_add(
+			w->c->problems, f->place, PROBLEM_TYPES,
+			"column '%.64s' cannot be %s", f->columns[0]->name,
+			w->c->text->is_diff
+				? "compared; leave it out with 'except'"
+				: "synced without loss");
 		config_problem_note(w->c->problems, "%s", types->notes[i].text);
 	}
 	w->is_bad = true;
@@ -534,10 +536,12 @@ void table_find_type(struct table_work *w, const struct table_field *f,
 		.n = n,
 		.is_two_way = w->sync->is_two_way,
 		.is_key = f->is_key,
-		.is_lossy = f->is_lossy,
+		.is_lossy = f->is_lossy || w->c->text->is_diff,
 		.was = lookup_field(w->was, out->name),
 		.arena = w->c->arena};
 	bool is_found = compile_type(&field, out, &types);
+	/* Nothing is written, so nothing is lost: every digit counts. */
+	out->is_lossy &= !w->c->text->is_diff;
 	for (size_t i = 0; i < types.n_notes; i++)
 		types.notes[i].into = side_of[types.notes[i].into];
 	table_tell_type(w, out, &types);

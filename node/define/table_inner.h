@@ -102,6 +102,14 @@ bool table_may_lack_key(struct table_work *w, const struct table_side *s);
 void table_check_keyless(struct table_work *w,
 			 const Synod__Definition__Table *t);
 
+/* -- diff.c: tables that are only compared (define_text.is_diff) ---- */
+/* Before the fields are paired. Generated columns count, and a key that is
+ * written down replaces those of the tables. */
+void table_diff_prepare(struct table_work *w);
+/* Instead of table_adopt_key: the written key, or else the first primary key
+ * whose columns all sides have, or else none. */
+void table_diff_key(struct table_work *w);
+
 /* -- refers.c ------------------------------------------------------- */
 /* What Side.columns has of the field: with its refers_to, where the column can
  * take that. One that no side takes is reported. */

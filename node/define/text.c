@@ -92,18 +92,18 @@ static void read_settings(struct define_text *d,
 	d->settings = kept.settings;
 	d->lists = kept.lists;
 	d->n_lists = kept.n_lists;
+	d->is_diff = kept.is_diff;
 }
 
-/* current NULL: it is not known. */
+/* Takes d, which is empty. current NULL: it is not known. */
 static struct define_text *
-read_text(const Synod__Definition__Definition *current, struct bytes text,
-	  const char *file, connector_list kinds,
-	  struct config_problems *problems)
+read_text(struct define_text *d, const Synod__Definition__Definition *current,
+	  const struct define_source *source, struct config_problems *problems)
 {
-	struct define_text *d = mem_zero(1, sizeof *d);
+	const struct bytes text = source->text;
 	size_t before = problems->n;
 
-	config_problems_about(problems, file, text);
+	config_problems_about(problems, source->file, text);
 	config_settings_init(&d->settings);
 	d->settings.is_brief = true;
 	yaml_tree_read(&d->tree, text, problems);
@@ -113,7 +113,7 @@ read_text(const Synod__Definition__Definition *current, struct bytes text,
 		define_sites_write_out(d, problems);
 		mark_namesakes(d->tree.root);
 		read_settings(d, problems);
-		define_check(d, kinds, problems);
+		define_check(d, source->kinds, problems);
 	}
 	if (problems->n == before)
 		return d;
@@ -125,7 +125,8 @@ struct define_text *define_read(struct bytes text, const char *file,
 				connector_list kinds,
 				struct config_problems *problems)
 {
-	return read_text(NULL, text, file, kinds, problems);
+	return read_text(mem_zero(1, sizeof(struct define_text)), NULL,
+			 &(struct define_source){text, file, kinds}, problems);
 }
 
 struct define_text *
@@ -136,8 +137,20 @@ define_read_for(const Synod__Definition__Definition *current, struct bytes text,
 	static const Synod__Definition__Definition none =
 		SYNOD__DEFINITION__DEFINITION__INIT;
 
-	return read_text(current ? current : &none, text, file, kinds,
-			 problems);
+	return read_text(mem_zero(1, sizeof(struct define_text)),
+			 current ? current : &none,
+			 &(struct define_source){text, file, kinds}, problems);
+}
+
+struct define_text *
+define_read_diff(const Synod__Definition__Definition *current,
+		 const struct define_source *source,
+		 struct config_problems *problems)
+{
+	struct define_text *d = mem_zero(1, sizeof *d);
+
+	d->is_diff = true;
+	return read_text(d, current, source, problems);
 }
 
 void define_text_free(struct define_text *d)

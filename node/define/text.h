@@ -204,6 +204,9 @@ struct define_sync {
 	/* Who takes part, as declared: between, or from and then to. */
 	struct define_name *members;
 	size_t n_members;
+	/* Of a diff within this connection, whose members are called "from" and
+	 * "to"; otherwise NULL. */
+	const char *only_connection;
 	bool is_two_way;
 };
 
@@ -219,6 +222,7 @@ struct define_text {
 	struct define_script *scripts;
 	size_t n_scripts;
 	const struct yaml_node *scripts_key;
+	bool is_diff; /* read by define_read_diff */
 	struct yaml_tree tree;
 	struct config_settings settings; /* brief; its arena holds the rest */
 };

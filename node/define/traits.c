@@ -71,12 +71,31 @@ static const char *find_heal_lack(const struct define_sync *s, size_t member,
 			 "deletes of that time";
 }
 
+/* The same where the sides are only compared. */
+static const char *find_diff_lack(const struct define_sync *s, size_t member,
+				  const struct compile_connection *k)
+{
+	const struct connector_traits *t = &k->connector->traits;
+
+	if (!k->connector->read.open)
+		return "cannot be read back";
+	if (t->takes_what_comes && (s->is_two_way || member == 0))
+		return "takes its columns from the other side: name it in 'to'";
+	/* Records get their keys from the id map of the connection. */
+	if (t->has_book && k->place.line > 0)
+		return "can only be compared as a connection of a cluster: "
+		       "leave it out of 'connections' and give --endpoint";
+	return NULL;
+}
+
 void compile_check_kind(struct compile *c, const struct define_sync *s,
 			size_t member, const struct compile_connection *k)
 {
 	if (!k->connector)
 		return; /* compile_test says so */
-	const char *lack = find_lack(s, member, k->connector);
+	const char *lack = c->text->is_diff
+				   ? find_diff_lack(s, member, k)
+				   : find_lack(s, member, k->connector);
 
 	if (lack) {
 		config_problem_add(

@@ -1,2 +1,3 @@
 # Comparisons that a person waits for, in a node or in synodctl.
-synod_room(synod_diff SOURCES differ.c NEEDS synod_task)
+synod_room(synod_diff SOURCES answer.c diff.c differ.c keyed.c
+  NEEDS synod_define synod_kinds synod_task)

@@ -1,5 +1,7 @@
 #include "node/diff/differ.h"
 
+#include <string.h>
+
 #include "base/thread.h"
 
 enum {
@@ -41,9 +43,10 @@ static void differ_alike(void *ctx, size_t side, struct reader_row *row)
 
 void differ_init(struct differ *d, size_t rows_max)
 {
-	struct arena *arena = &d->report.arena;
+	struct arena *arena = &d->arena;
 
 	arena_init(arena, 65536);
+	arena_init(&d->report.arena, 65536);
 	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
 	d->table = "";
 	d->results = arena_zero(arena, LIMIT_TABLES, sizeof(void *));
@@ -82,6 +85,7 @@ void differ_clear(struct differ *d)
 			close_table(&d->tables[i]);
 	pthread_mutex_destroy(&d->lock);
 	arena_free(&d->report.arena);
+	arena_free(&d->arena);
 }
 
 void differ_interrupt(void *differ)
@@ -109,12 +113,14 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 	t->n_keys = d->n_keys;
 	t->n_equal = t->n_failures = 0;
 	t->due_us = 0;
-	t->out = d->results[d->n_results++] =
-		arena_alloc(&d->report.arena, sizeof *t->out);
-	synod__admin__compare_table__init(t->out);
-	t->out->name = table->table->name;
-	if (describe_open(&t->describe, &d->spec, &d->ports, table, &e)) {
-		t->out->problem = arena_strdup(&d->report.arena, e.text);
+	t->result = arena_zero(&d->arena, 1, sizeof *t->result);
+	t->result->table = table;
+	d->results[d->n_results++] = &t->result->out;
+	synod__admin__compare_table__init(&t->result->out);
+	t->result->out.name = table->table->name;
+	if (describe_open(&t->describe, &d->spec, &d->ports, table, &e) ||
+	    (d->adapt && d->adapt(d, &t->describe, &e))) {
+		t->result->out.problem = arena_strdup(&d->arena, e.text);
 		close_table(t);
 		return;
 	}
@@ -127,7 +133,7 @@ static void open_table(struct differ *d, const struct catalog_table *table,
 		.has_arrived = differ_has_arrived,
 		.now_us = differ_now_us,
 		.alike = sides->alike ? differ_alike : NULL,
-		.still_us = DIFFER_STILL_US,
+		.still_us = d->still_us ? d->still_us : DIFFER_STILL_US,
 	};
 	set_compare(t, compare_new(&spec));
 }
@@ -145,7 +151,7 @@ static struct differ_table *next_table(struct differ *d)
 		       (table = catalog_at(d->spec.catalog, d->next));
 		     d->next++)
 			if (table->is_current &&
-			    table->sync->id == d->sync_id &&
+			    (!d->sync_id || table->sync->id == d->sync_id) &&
 			    (!d->table_id || table->table->id == d->table_id))
 				open_table(d, table, t);
 		if (t->differ && (!next || t->due_us < next->due_us))
@@ -154,34 +160,82 @@ static struct differ_table *next_table(struct differ *d)
 	return next;
 }
 
+/* The rows that the report still takes. */
+static size_t report_room(const struct differ *d)
+{
+	const struct differ_report *r = &d->report;
+
+	if (!d->keys && r->arena.used_bytes >= LIMIT_TAIL_BYTES)
+		return 0;
+	if (d->paged_rows_max && d->paged_rows_max - d->n_shown < r->max - r->n)
+		return (size_t)(d->paged_rows_max - d->n_shown);
+	return r->max - r->n;
+}
+
+static void count_undescribed(struct differ_table *t)
+{
+	const connection_set first =
+		catalog_bit(t->describe.sides.tables[0].side->connection_id);
+
+	for (size_t i = 0; i < t->n_keys; i++) {
+		const struct compare_difference *f = &t->found[i];
+
+		t->result->n_of_kind[!(f->present & first) ? DIFFER_EXTRA
+				     : f->differing & ~f->present
+					     ? DIFFER_MISSING
+					     : DIFFER_CHANGED]++;
+	}
+	t->n_keys = 0;
+}
+
+static void add_to_report(struct differ_table *t, Synod__Admin__CompareRow *row,
+			  struct bytes log_key)
+{
+	struct differ_report *r = &t->differ->report;
+	const char *first = t->describe.sides.list[0].target.connection->name;
+	enum differ_kind kind = DIFFER_CHANGED;
+
+	if (row->n_lacking)
+		kind = strcmp(row->lacking[0], first) == 0 ? DIFFER_EXTRA
+							   : DIFFER_MISSING;
+	r->rows[r->n++] = (struct differ_row){t->describe.table->table->id,
+					      log_key, row, kind};
+	t->result->n_of_kind[kind]++;
+	t->differ->n_shown++;
+}
+
 static int describe_some(struct differ *d, struct differ_table *t,
 			 struct err *e)
 {
-	struct differ_report *r = &d->report;
-	const bool is_full =
-		!d->keys && r->arena.used_bytes >= LIMIT_TAIL_BYTES;
-	const size_t room = is_full ? 0 : r->max - r->n;
 	Synod__Admin__CompareRow *rows[DESCRIBE_ROWS];
 	struct bytes log_keys[DESCRIBE_ROWS];
-	size_t n = t->n_keys < DESCRIBE_ROWS ? t->n_keys : DESCRIBE_ROWS;
+	size_t n = report_room(d);
 
-	n = n < room ? n : room;
-	const int rc =
-		describe_rows(&t->describe,
-			      &(struct describe_request){t->keys, n, &r->arena,
-							 rows, log_keys},
-			      e);
+	if (n == 0) {
+		d->is_page_out = d->n_shown < d->paged_rows_max;
+		if (!d->is_page_out)
+			count_undescribed(t);
+		return 1;
+	}
+	n = n < t->n_keys ? n : t->n_keys;
+	n = n < DESCRIBE_ROWS ? n : DESCRIBE_ROWS;
+	const struct describe_request request = {t->keys, n, &d->report.arena,
+						 rows, log_keys};
+	const int rc = describe_rows(&t->describe, &request, e);
+
 	if (rc)
 		return rc;
 	for (size_t i = 0; i < n; i++) {
-		t->n_equal += !rows[i];
 		if (rows[i])
-			r->rows[r->n++] = (struct differ_row){
-				t->describe.table->table->id,
-				d->keys ? t->keys[i] : log_keys[i], rows[i]};
+			add_to_report(t, rows[i],
+				      d->keys ? t->keys[i] : log_keys[i]);
+		else
+			t->n_equal++;
 	}
 	t->keys += n;
-	t->n_keys = room ? t->n_keys - n : 0;
+	t->n_keys -= n;
+	if (!d->keys)
+		t->found += n;
 	return 1;
 }
 
@@ -196,8 +250,8 @@ static int compare_some(struct differ *d, struct differ_table *t,
 	compare_figures_of(t->compare, &f);
 	d->n_read = f.n_read;
 	d->n_estimate = f.n_estimate;
-	t->out->n_differing = f.n_differing - t->n_equal;
-	t->out->n_moving = f.n_moving;
+	t->result->out.n_differing = f.n_differing - t->n_equal;
+	t->result->out.n_moving = f.n_moving;
 	if (rc < 0) {
 		t->describe.side = f.side;
 		return err_wrap(
@@ -205,6 +259,7 @@ static int compare_some(struct differ *d, struct differ_table *t,
 			t->describe.sides.list[f.side].target.connection->name);
 	}
 	t->n_keys = compare_take(t->compare, &t->keys, KEYS_BYTES);
+	t->found = compare_differences(t->compare);
 	return t->n_keys ? 1 : rc;
 }
 
@@ -212,15 +267,15 @@ static void count_rows(struct differ *d, struct differ_table *t)
 {
 	const struct compare_sides *sides = &t->describe.sides;
 
-	t->out->sides = arena_zero(&d->report.arena, sides->n, sizeof(void *));
+	t->result->out.sides = arena_zero(&d->arena, sides->n, sizeof(void *));
 	for (size_t i = 0; i < sides->n; i++) {
 		Synod__Admin__CompareSide *s =
-			arena_alloc(&d->report.arena, sizeof *s);
+			arena_alloc(&d->arena, sizeof *s);
 
 		synod__admin__compare_side__init(s);
 		s->connection = sides->list[i].target.connection->name;
 		s->n_rows = compare_rows(t->compare, i);
-		t->out->sides[t->out->n_sides++] = s;
+		t->result->out.sides[t->result->out.n_sides++] = s;
 	}
 }
 
@@ -237,13 +292,18 @@ int differ_step(void *differ, int64_t *wait_us, struct err *e)
 	struct differ_table *t = next_table(d);
 	int64_t pause_us = 0;
 
+	if (d->is_page_out) {
+		arena_clear(&d->report.arena);
+		d->report.n = 0;
+		d->is_page_out = false;
+	}
 	if (!t)
 		return 0;
 	*wait_us = t->due_us - differ_now_us(t);
 	if (*wait_us > 0)
 		return 1;
 	*wait_us = 0;
-	d->table = t->out->name;
+	d->table = t->result->out.name;
 	const int rc = t->n_keys ? describe_some(d, t, e)
 				 : compare_some(d, t, &pause_us, e);
 	t->n_failures = rc < 0 ? t->n_failures + 1 : 0;
@@ -251,10 +311,10 @@ int differ_step(void *differ, int64_t *wait_us, struct err *e)
 	if (rc == 0) {
 		count_rows(d, t);
 	} else if (is_error_of_table(rc)) {
-		t->out->problem = arena_strdup(&d->report.arena, e->text);
-		t->out->n_differing = t->out->n_moving = 0;
+		t->result->out.problem = arena_strdup(&d->arena, e->text);
+		t->result->out.n_differing = t->result->out.n_moving = 0;
 	} else if (t->n_failures < TRIES) {
-		return 1;
+		return d->is_page_out ? BACKGROUND_PAUSED : 1;
 	} else {
 		d->failed_id = t->describe.sides.list[t->describe.side]
 				       .target.connection->id;

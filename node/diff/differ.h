@@ -20,14 +20,24 @@ enum {
 	DIFFER_TABLES = 8
 };
 
+/* Missing: on another side than the first. Extra: the first side lacks it. */
+enum differ_kind { DIFFER_MISSING, DIFFER_EXTRA, DIFFER_CHANGED, DIFFER__N };
+
+struct differ_result {
+	Synod__Admin__CompareTable out; /* first: `results` points here */
+	const struct catalog_table *table;
+	uint64_t n_of_kind[DIFFER__N];
+};
+
 /* The rows that are shown, of all tables. */
 struct differ_row {
 	uint32_t table_id;
 	struct bytes key; /* as given; otherwise that of its dead letters */
 	Synod__Admin__CompareRow *row;
+	enum differ_kind kind;
 };
 struct differ_report {
-	struct arena arena; /* of all results */
+	struct arena arena;
 	struct differ_row *rows;
 	size_t n, max; /* differences beyond max are only counted */
 };
@@ -37,8 +47,9 @@ struct differ_table {
 	struct differ *differ; /* NULL: the slot is free */
 	struct describe describe;
 	struct compare *compare;
-	Synod__Admin__CompareTable *out;
+	struct differ_result *result;
 	const struct bytes *keys; /* found, and not described yet */
+	const struct compare_difference *found; /* one per key */
 	size_t n_keys;
 	uint64_t n_equal; /* found, but equal when they were described */
 	int64_t due_us;
@@ -50,7 +61,15 @@ struct differ {
 	 */
 	struct task_spec spec;
 	struct task_ports ports;
-	uint32_t sync_id, table_id; /* table 0: all */
+	uint32_t sync_id, table_id; /* 0: all */
+	int64_t still_us;           /* 0: DIFFER_STILL_US */
+	/* Not 0: the report is one page of at most so many rows in all. When it
+	 * is full, differ_step returns BACKGROUND_PAUSED; the next one empties
+	 * it.
+	 */
+	uint64_t paged_rows_max;
+	/* May be NULL. Changes how a table is read; an error is its problem. */
+	int (*adapt)(struct differ *d, struct describe *table, struct err *e);
 	/* Not NULL: nothing is scanned, only these rows of it are described. */
 	const struct bytes *keys;
 	size_t n_keys;
@@ -64,6 +83,9 @@ struct differ {
 	size_t n_results;
 	uint32_t failed_id; /* the connection that an error is about, or 0 */
 
+	struct arena arena; /* of the results and the keys */
+	uint64_t n_shown;
+	bool is_page_out;
 	size_t next;          /* place in the catalog */
 	pthread_mutex_t lock; /* of each table's `compare` */
 	struct differ_table tables[DIFFER_TABLES];

@@ -440,6 +440,6 @@ if(LDAP_FOUND)
     LABELS "it;nightly" TIMEOUT 900 RUN_SERIAL ON)
 endif()
 
-foreach(topic conflicts health keyless retries rollback setup)
+foreach(topic conflicts diff health keyless retries rollback setup)
   include(${CMAKE_CURRENT_SOURCE_DIR}/${topic}.cmake)
 endforeach()

@@ -34,6 +34,7 @@ static const char pair[] =
 static const char *const calls[][3] = {
 	{"sync show", "one"},
 	{"sync compare", "one"},
+	{"reconcile diff", "-f @pair.yaml"},
 	{"reconcile run", "one --wait 1ms"},
 	{"sync pause", "one"},
 	{"sync resume", "one"},

@@ -17,6 +17,7 @@ static const struct {
 	{"sync show", "stock"},
 	{"sync compare", "stock"},
 	{"reconcile run", "stock"},
+	{"reconcile diff", "-f FILE"},
 	{"sync pause", "stock"},
 	{"sync resume", "stock"},
 	{"sync move", "berlin/capture --to n3"},
@@ -139,8 +140,11 @@ static void call_line(const struct ctl_command *command, const char *file,
 	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
 		if (strcmp(calls[i].name, name) == 0)
 			args = calls[i].args;
-	snprintf(line, len, "--endpoint ipc:///n1 -q -y -o json %s %s", name,
-		 strcmp(args, "FILE") == 0 ? file : args);
+	const char *word = strstr(args, "FILE");
+
+	snprintf(line, len, "--endpoint ipc:///n1 -q -y -o json %s %.*s%s",
+		 name, (int)(word ? (size_t)(word - args) : strlen(args)), args,
+		 word ? file : "");
 }
 
 /* All nodes have told how they are. */

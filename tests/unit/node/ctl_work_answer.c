@@ -570,6 +570,29 @@ static void answer_secrets(Synod__Admin__Response *response)
 	response->secret = &all;
 }
 
+static void answer_differences(struct work *w,
+			       const Synod__Admin__Request *request,
+			       Synod__Admin__Response *response)
+{
+	switch (request->body_case) {
+	case SYNOD__ADMIN__REQUEST__BODY_GAP:
+		answer_gap(request->gap, response);
+		break;
+	case SYNOD__ADMIN__REQUEST__BODY_COMPARE:
+		answer_compare(w, request->compare, response);
+		break;
+	case SYNOD__ADMIN__REQUEST__BODY_DIFF:
+		work_answer_diff(w, response);
+		break;
+	case SYNOD__ADMIN__REQUEST__BODY_RECONCILE:
+		work_answer_reconcile(w, request->reconcile, response);
+		break;
+	default:
+		answer_rest(request, response);
+		break;
+	}
+}
+
 void work_answer(struct fake *f, const char *url,
 		 const Synod__Admin__Request *request,
 		 Synod__Admin__Response *response)
@@ -628,21 +651,12 @@ void work_answer(struct fake *f, const char *url,
 	case SYNOD__ADMIN__REQUEST__BODY_REVOKE:
 		work_answer_access(request, response);
 		break;
-	case SYNOD__ADMIN__REQUEST__BODY_GAP:
-		answer_gap(request->gap, response);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_COMPARE:
-		answer_compare(w, request->compare, response);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_RECONCILE:
-		work_answer_reconcile(w, request->reconcile, response);
-		break;
 	case SYNOD__ADMIN__REQUEST__BODY_TAIL:
 	case SYNOD__ADMIN__REQUEST__BODY_APPEND:
 		answer_log(request, response);
 		break;
 	default:
-		answer_rest(request, response);
+		answer_differences(w, request, response);
 		break;
 	}
 }

@@ -122,3 +122,24 @@ void work_answer_reconcile(struct work *w,
 	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_RECONCILE;
 	response->reconcile = &r->page;
 }
+
+/* The first table, with its first difference. */
+void work_answer_diff(struct work *w, Synod__Admin__Response *response)
+{
+	static _Thread_local Synod__Admin__DiffResponse body;
+	static _Thread_local Synod__Admin__DiffTable table, *tables[1];
+	static _Thread_local Synod__Admin__DiffRow row, *rows[1];
+
+	synod__admin__diff_response__init(&body);
+	synod__admin__diff_table__init(tables[0] = &table);
+	synod__admin__diff_row__init(rows[0] = &row);
+	fill_difference(&w->reconcile, 0, 0);
+	row.difference = w->reconcile.row_list[0];
+	table.state = &w->reconcile.tables[0];
+	body.is_done = true;
+	body.rows = rows;
+	body.tables = tables;
+	body.n_rows = body.n_tables = 1;
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_DIFF;
+	response->diff = &body;
+}

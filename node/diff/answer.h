@@ -1,0 +1,19 @@
+/* Answer: the results of a diff in the messages that `reconcile report` prints.
+ * They live in the arena, and borrow from the differ and the plan. */
+#ifndef NODE_DIFF_ANSWER_H
+#define NODE_DIFF_ANSWER_H
+
+#include "node/define/define.h"
+#include "node/diff/differ.h"
+
+Synod__Admin__DifferenceField *
+answer_field(const Synod__Admin__CompareField *from, struct arena *arena);
+/* The rows of the differ's report. */
+void answer_rows(const struct differ *d, struct arena *arena,
+		 Synod__Admin__DiffResponse *out);
+/* The tables that were compared, and those that a pattern matches and that
+ * could not be. */
+void answer_tables(const struct differ *d, const struct define_plan *plan,
+		   struct arena *arena, Synod__Admin__DiffResponse *out);
+
+#endif
