@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "node/run/runner_task.h"
 
 enum {
@@ -99,27 +100,51 @@ static bool is_compared(struct runner_task *t)
 	return is;
 }
 
-/* The time of the report by which a capture says that it compares a copy, if
- * this task writes one of the two sides; else 0. */
+struct awaited {
+	uint32_t connection_id, sync_id;
+	const struct catalog *catalog;
+	bool is_due;
+};
+
+static void find_due_replica(const struct kv *kv, void *arg)
+{
+	struct awaited *a = arg;
+	struct ledger_copy copy = {0};
+
+	while (!a->is_due && ledger_copy_next(kv, &copy)) {
+		const struct catalog_table *table =
+			catalog_table(a->catalog, copy.table_id);
+
+		a->is_due = table && table->sync->id == a->sync_id &&
+			    copy.connection_id == a->connection_id;
+	}
+}
+
+/* The time at which a capture last reported a resynchronization, if that may
+ * wait for this task: it is of the task's own connection, or a replica that the
+ * task writes is due. Otherwise 0. */
 static int64_t find_comparison(struct runner_task *t)
 {
 	struct view *view = decided_view(&t->run->ground->machine.decided);
-	int64_t stamp_us = 0;
+	struct awaited a = {task_connection(t->id), task_sync(t->id),
+			    t->spec.catalog, false};
+	int64_t own_us = 0, any_us = 0;
 
 	for (size_t i = 0; view && i < view->tasks.n; i++) {
 		const struct task *task = &view->tasks.list[i];
-		const bool is_own =
-			task_connection(task->id) == task_connection(t->id);
 
-		if (task_kind(task->id) == TASK_CAPTURE &&
-		    task->code == ERR_GAP && task->reported_us > stamp_us &&
-		    capture_names_copy(
-			    task->text,
-			    is_own ? NULL : t->spec.target.connection->name))
-			stamp_us = task->reported_us;
+		if (task_kind(task->id) != TASK_CAPTURE ||
+		    task->code != ERR_GAP)
+			continue;
+		if (task_connection(task->id) == a.connection_id)
+			own_us = task->reported_us;
+		if (task->reported_us > any_us)
+			any_us = task->reported_us;
 	}
 	view_unref(view);
-	return stamp_us;
+	if (any_us > own_us)
+		runner_state(t, find_due_replica, &a);
+	return a.is_due ? any_us : own_us;
 }
 
 /* A comparison waits several times for word that all has arrived, which is all

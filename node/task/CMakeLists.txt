@@ -66,6 +66,10 @@ synod_room(synod_task
     capture/window.c
     reconcile/alike.c
     reconcile/background.c
+    reconcile/cause_cascade.c
+    reconcile/cause_gap.c
+    reconcile/cause_replica.c
+    reconcile/cause_stranded.c
     reconcile/compare.c
     reconcile/compare_confirm.c
     reconcile/compare_keyless.c
@@ -77,14 +81,13 @@ synod_room(synod_task
     reconcile/compare_set.c
     reconcile/compare_sides.c
     reconcile/describe.c
+    reconcile/engine.c
     reconcile/estate.c
     reconcile/family.c
-    reconcile/heal.c
     reconcile/healed.c
     reconcile/inventory.c
-    reconcile/mend.c
-    reconcile/retell.c
-    reconcile/review.c
+    reconcile/order.c
+    reconcile/scan.c
     reconcile/tail.c
     reconcile/tail_again.c
     reconcile/tail_find.c

@@ -55,6 +55,7 @@ struct task_spec {
 	uint32_t level;      /* of the cluster, when it began: proto/level.h */
 	/* change_writer.apart_min; 0: LIMIT_APART_BYTES. */
 	size_t apart_min;
+	uint32_t rules_off; /* for the simulator: reconcile/rules.h */
 	/* What its expressions count into; NULL: nowhere. */
 	const struct script_meters *scripts;
 };

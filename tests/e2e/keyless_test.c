@@ -137,7 +137,7 @@ static void test_lost_slot_reloads_the_table(void **state)
 		"END; END LOOP; END $$");
 	rig_wait_equal(&r, HITS);
 	acts_wait_event(&r.stage, "gap_healed");
-	expect(&r, "events", 0, "; 3 rows were told again");
+	expect(&r, "events", 0, "; 3 rows were sent again");
 	expect(&r, "gap show a", 0, "(all rows)");
 	rig_finish(&r);
 }

@@ -7,6 +7,7 @@
 #include "proto/codec.h"
 #include "proto/delta.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 /* Positions up to this size are stored whole: a delta would save little. */
 enum { WHOLE_POSITION_BYTES = 64 };
@@ -62,13 +63,24 @@ static void set_positions(const struct capture *c, struct bytes to,
 	batch->to = codec_lend(to);
 }
 
+/* Rows that are looked up for one replica are no news to a broker. */
+static void name_replica(const struct capture *c, Synod__Command__Batch *batch)
+{
+	const struct reconcile_job *j =
+		reconcile_job(c->reconcile, &cause_replica);
+	const struct connector_table *t = j ? j->request.item.table : NULL;
+
+	if (!t || !lookup_rowless(t->table))
+		return;
+	batch->mend_table_id = t->table->id;
+	batch->mend_id = j->request.item.replica_id;
+}
+
 /* tail: NULL, unless it leaves a gap. */
 static struct blob *seal_batch(struct capture *c, struct bytes to,
 			       const struct bytes *tail)
 {
 	Synod__Command__Batch batch = SYNOD__COMMAND__BATCH__INIT;
-	const struct ledger_copy alone =
-		tail ? (struct ledger_copy){0} : capture_mend_alone(c);
 	struct value_buf names = {0}, delta = {0};
 
 	batch.task_id = c->spec->id;
@@ -94,8 +106,8 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	batch.altered_ids = c->altered.ids;
 	batch.n_altered_ids = c->altered.n;
 	c->altered.n = 0;
-	batch.mend_table_id = alone.table_id;
-	batch.mend_id = alone.connection_id;
+	if (!tail)
+		name_replica(c, &batch);
 	/* Marks are only where every node can read them. */
 	batch.kept = codec_lend(value_buf_view(&c->writer.omitted));
 	if (c->spec->level >= LEVEL_OMITTED)

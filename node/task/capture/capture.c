@@ -23,16 +23,20 @@ struct capture *capture_new(const struct task_spec *spec,
 	return c;
 }
 
+static void end_reconciliation(struct capture *c)
+{
+	reconcile_free(c->reconcile);
+	c->reconcile = NULL;
+	capture_gap_end(c);
+}
+
 /* No other thread sees the handle any more when it is closed. */
 static void close_handle(struct capture *c)
 {
 	struct capture_handle *h = c->handle;
 
-	capture_gap_end(c);
-	capture_review_end(c);
-	capture_mend_end(c);
+	end_reconciliation(c);
 	capture_sift_end(c);
-	capture_retell_end(c);
 	pthread_mutex_lock(&c->lock);
 	c->handle = NULL;
 	pthread_mutex_unlock(&c->lock);
@@ -372,9 +376,7 @@ static int64_t start_source(struct capture *c)
 				capture_pause_hint(c, hint, sizeof hint));
 		return handle_error(c, &e);
 	}
-	capture_gap_end(c);
-	capture_review_end(c);
-	capture_mend_end(c);
+	end_reconciliation(c);
 	capture_altered_end(c);
 	c->n_spans = 0;
 	if (c->spec->connector->capture.start(c->handle,
@@ -382,7 +384,7 @@ static int64_t start_source(struct capture *c)
 		return handle_error(c, &e);
 	capture_gap_begin(c);
 	capture_sift_begin(c);
-	capture_retell_end(c);
+	c->reconcile = reconcile_new(c);
 	c->is_torn = false;
 	c->is_full = false;
 	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
@@ -456,8 +458,9 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 	if (c->window.n && capture_has_book(c) &&
 	    wait_ms > CAPTURE_BOOK_POLL_MS)
 		wait_ms = CAPTURE_BOOK_POLL_MS;
-	if (capture_mend_is_busy(c) && wait_ms > CAPTURE_MEND_POLL_MS)
-		wait_ms = CAPTURE_MEND_POLL_MS;
+	if (wait_ms > CAPTURE_RECONCILE_POLL_MS &&
+	    reconcile_is_busy(c->reconcile))
+		wait_ms = CAPTURE_RECONCILE_POLL_MS;
 	change_writer_clear(&c->writer);
 	c->writer.is_apart_later = c->convert != NULL;
 	c->writer.tells_unread = c->spec->level >= LEVEL_UNREAD;
@@ -482,10 +485,8 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 		capture_stall_idle(c);
 	if (has_moved && convert_polled(c)) {
 		capture_halt_forget(c);
-		capture_gap_judge(c);
-		capture_mend_count(c);
+		reconcile_polled(c->reconcile);
 		capture_sift(c);
-		capture_retell_filter(c);
 		capture_batch_propose(c);
 	}
 	return 0;
@@ -534,7 +535,7 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 		return fail_and_retry(c, &e, capture_full_hint);
 	if (c->is_torn && capture_refused_find(c, &e))
 		return fail_and_retry(c, &e, capture_refused_hint);
-	if (c->is_torn)
+	if (c->is_torn || !c->reconcile)
 		return start_again(c);
 	if (wants_to_shrink(c) || wants_reopen(c)) {
 		c->large_us = 0;
@@ -550,9 +551,7 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 	capture_healed_step(c);
 	capture_stall_step(c);
 	capture_refused_step(c);
-	if (capture_gap_step(c, &e) || capture_retell_step(c, &e) ||
-	    capture_review_step(c, &e) || capture_spans_step(c, &e) ||
-	    capture_mend_step(c, &e))
+	if (reconcile_step(c->reconcile, &e) || capture_spans_step(c, &e))
 		return handle_error(c, &e);
 	return poll_source(c, wait_ms);
 }

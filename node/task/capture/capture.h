@@ -24,9 +24,6 @@ void capture_figures_of(const struct capture *c, struct capture_figures *out);
 /* Any thread. True: for LIMIT_STUCK_MS it has neither delivered a batch nor
  * found its source idle. */
 bool capture_is_stuck(struct capture *c, struct task_stuck *out);
-/* Does a capture that reports this text compare a copy of that connection?
- * NULL: of any. */
-bool capture_names_copy(const char *text, const char *connection);
 /* Any thread: make a step that blocks in the connector return: a stop. */
 void capture_wake(struct capture *c);
 

@@ -5,10 +5,10 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "cluster/core/ledger/heal/copy.h"
 #include "node/task/capture/capture.h"
 #include "node/task/capture/window.h"
 #include "node/task/convert.h"
+#include "node/task/reconcile/engine.h"
 #include "node/task/reconcile/inventory.h"
 
 /* A pause that the task wants and that is not in the state yet. */
@@ -40,45 +40,14 @@ struct capture_span {
 	struct value_buf to; /* the position that told it */
 };
 
-/* Rows that wait at other sides are told again: reconcile/retell.c. */
-struct capture_retell {
-	size_t table;  /* that is asked for next */
-	uint64_t upto; /* letters of it that were asked for */
-	uint64_t newest, known;
-	int64_t due_us, rest_us;
-	struct map *asked; /* digests of one-way rows whose answer is due */
-};
-
-/* Rows that foreign keys took along here alone: reconcile/review.c. */
-struct capture_review {
-	struct review *at_hand; /* NULL: it rests */
-	struct family *family;  /* the review's own, as long as there is one */
-	int64_t family_us;      /* when that was read */
-	int64_t due_us;         /* the next look for work */
-	uint64_t looked_index;  /* what was decided at the last one */
-	int64_t rested_us;      /* by then it has made up for its reading */
-	size_t next_sync;       /* place in the definition */
-	bool is_told;           /* that it cannot be done */
-	struct partial_review
-		*partials; /* one a sync that was reviewed in part */
-	size_t n_partials;
-};
-
-/* Copies that are compared with their source: reconcile/mend.c. */
-struct capture_mend {
-	struct mend *at_hand;    /* NULL: it rests */
-	struct ledger_copy last; /* whose turn it was */
-	int64_t due_us;
-	bool is_told; /* that one is */
-	bool is_left; /* one of this round is still to be */
-	/* As long as any is: of one way, and of two. */
-	struct family *families[2];
-	/* Copies that have all rows, and some that wait to be deleted. */
-	struct ledger_copy *filled;
-	size_t n_filled;
-	/* All up to this entry has arrived at that apply task. */
-	uint32_t settled_id;
-	uint64_t settled;
+/* The tables that are resynchronized after a gap: capture/gap.c. */
+struct capture_gap {
+	struct capture_healing *list;
+	bool *is_finished; /* one for each */
+	size_t n;
+	struct tail *tail; /* NULL: no table lacks one */
+	uint64_t begun_index;
+	int64_t begun_us;
 };
 
 /* Tables that an ALTER may have changed: capture/altered.c. */
@@ -154,8 +123,8 @@ enum {
 	CAPTURE_POLL_MS = 10,
 	/* Likewise where there is a book: writes wait for those fates. */
 	CAPTURE_BOOK_POLL_MS = 2,
-	/* A comparison of a copy takes one step between two polls. */
-	CAPTURE_MEND_POLL_MS = 50,
+	/* Reconciliation takes its steps between two polls. */
+	CAPTURE_RECONCILE_POLL_MS = 20,
 	/* Small batches under way at once. */
 	CAPTURE_GATHER_COUNT = 2,
 	CAPTURE_BATCH_MIN = 16 << 10,
@@ -213,9 +182,8 @@ struct capture {
 	struct capture_halt halt;
 	struct capture_span spans[CAPTURE_SPANS]; /* oldest first */
 	size_t n_spans;
-	struct capture_retell retell;
-	struct capture_review review;
-	struct capture_mend mend;
+	struct reconcile *reconcile; /* NULL: the source has not started */
+	bool is_replica_reported;    /* by reconcile/cause_replica.c */
 	struct capture_altered altered;
 	struct capture_refused refused;
 	struct capture_sift sift;
@@ -225,6 +193,17 @@ struct capture {
 static inline uint32_t capture_connection(const struct capture *c)
 {
 	return task_connection(c->spec->id);
+}
+
+static inline const char *capture_name(const struct capture *c)
+{
+	return catalog_name(c->spec->catalog, capture_connection(c), "");
+}
+
+static inline uint32_t capture_sync_of(const struct capture *c,
+				       const struct connector_table *t)
+{
+	return catalog_table(c->spec->catalog, t->table->id)->sync->id;
 }
 
 static inline int64_t capture_now(const struct capture *c)
@@ -311,23 +290,12 @@ bool capture_gap_is_resyncing(const struct capture *c);
  * the sync? Until then a comparison would take them for rows that went here. */
 bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
 		       connection_set without);
-/* Between two polls: give the source the rows that differ. */
-int capture_gap_step(struct capture *c, struct err *e);
-/* Whether a field of the table is merged by add-deltas. */
-bool capture_has_counters(const Synod__Definition__Table *t);
-/* Behind a poll: whose rows win, where the source lacks a tail. */
-void capture_gap_judge(struct capture *c);
-/* Both count rows that are sent again, and return their number: the keys of a
- * probe, or for a table without a key the loaded rows of the polled batch. */
-uint64_t capture_count_probed(struct capture *c,
-			      const struct connector_table *t, size_t n_keys);
-uint64_t capture_count_reloaded(struct capture *c,
-				const struct connector_table *t);
 void capture_gap_figures(const struct capture *c, struct capture_figures *out);
 
 /* -- reconcile/turn.c: several sides heal one table --------------------------
  */
 struct capture_turn {
+	bool is_peek;   /* set by the caller: no inventory is read */
 	bool is_first;  /* it is the elder */
 	bool is_behind; /* others have just told their rows */
 	/* Not empty: only what this side did since then counts. The caller
@@ -382,35 +350,6 @@ bool capture_halt_begin(struct capture *c, const struct err *e);
 bool capture_halt_waits(struct capture *c);
 /* It went on. */
 void capture_halt_forget(struct capture *c);
-
-/* -- reconcile/retell.c: rows that wait elsewhere ----------------------------
- */
-/* Between two polls. */
-int capture_retell_step(struct capture *c, struct err *e);
-/* After a poll, when its changes have the form of the log: removes the rows
- * that were looked up and are as their dead letters have them. */
-void capture_retell_filter(struct capture *c);
-/* The source is closed, or starts again. */
-void capture_retell_end(struct capture *c);
-
-/* -- reconcile/review.c: rows that went here alone ---------------------------
- */
-/* Between two polls. */
-int capture_review_step(struct capture *c, struct err *e);
-/* The source is closed, or begun anew: what it was asked for is void. */
-void capture_review_end(struct capture *c);
-
-/* -- reconcile/mend.c: copies that are not what they should be ---------------
- */
-/* Likewise. */
-int capture_mend_step(struct capture *c, struct err *e);
-/* Is a copy compared, or the next one about to be? */
-bool capture_mend_is_busy(const struct capture *c);
-void capture_mend_end(struct capture *c);
-/* After each poll: counts the rows of a table that is reloaded. */
-void capture_mend_count(struct capture *c);
-/* The copy that rows which are looked up now are for alone; zeroes: none. */
-struct ledger_copy capture_mend_alone(const struct capture *c);
 
 /* -- capture/sift.c: loads of sites that join, and for them ---------------- */
 /* The source has started; it is closed. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
 #include "node/task/capture/inner.h"

@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/conflict/policy.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "node/task/capture/inner.h"
+#include "proto/counter.h"
 
 /* -- where it goes on ------------------------------------------------------ */
 struct standing {
@@ -93,16 +94,6 @@ static void add_contested(void *ctx, struct bytes key)
 	inventory_add(ctx, ledger_inventory_number(key));
 }
 
-bool capture_has_counters(const Synod__Definition__Table *t)
-{
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (t->fields[i]->policy &&
-		    t->fields[i]->policy->rule ==
-			    SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS)
-			return true;
-	return false;
-}
-
 static void read_known(const struct kv *kv, void *arg)
 {
 	const struct turns *x = arg;
@@ -111,7 +102,7 @@ static void read_known(const struct kv *kv, void *arg)
 	if (x->out->has_followers)
 		inventory_read(&x->out->inventory, kv,
 			       ledger_estate_stock(t->id));
-	if (capture_has_counters(t))
+	if (counter_is_in(t))
 		ledger_estate_contested(kv, t->id, add_contested,
 					&x->out->contested);
 }
@@ -157,7 +148,8 @@ bool capture_estate_turn(const struct capture *c, const struct catalog_table *t,
 	out->is_of_estate = out->is_first = true;
 	out->is_behind = x.sides.owing != t->sources;
 	out->has_followers = x.sides.owing != catalog_bit(id);
-	p->state(p->ctx, read_known, &x);
+	if (!out->is_peek)
+		p->state(p->ctx, read_known, &x);
 	inventory_sort(&out->inventory);
 	inventory_sort(&out->contested);
 	return true;

@@ -136,8 +136,13 @@ const bool *family_refers(const struct family *f, size_t table)
 	return f->refers[table];
 }
 
-bool family_goes_before(const struct family *f, size_t child, size_t parent)
+bool family_refers_to(const struct family *f,
+		      const struct connector_table *child_table,
+		      const struct connector_table *parent_table)
 {
+	const size_t child = (size_t)(child_table - f->tables->list);
+	const size_t parent = (size_t)(parent_table - f->tables->list);
+
 	for (size_t i = 0; i < f->n && !f->has_circle[child]; i++)
 		if (f->ties[i].child == child && f->ties[i].parent == parent)
 			return child != parent;

@@ -18,9 +18,11 @@ void family_close(struct family *f); /* NULL is allowed */
 
 /* Of the table at this place, one a field: it refers to another row. */
 const bool *family_refers(const struct family *f, size_t table);
-/* Places of two tables: have rows of the first to be deleted before those of
- * the second? Never so that tables would wait for each other. */
-bool family_goes_before(const struct family *f, size_t child, size_t parent);
+/* Must rows of the child be deleted before those of the parent? Never true for
+ * tables that would then wait for each other. */
+bool family_refers_to(const struct family *f,
+		      const struct connector_table *child_table,
+		      const struct connector_table *parent_table);
 enum family_doubt {
 	FAMILY_SOUND,
 	FAMILY_DOUBTED,

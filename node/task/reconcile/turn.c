@@ -85,7 +85,7 @@ bool capture_turn_take(const struct capture *c,
 	out->is_behind = before != 0;
 	out->is_first = !x.put_back.owing && x.elder.connection_id == id &&
 			!x.elder.has_healed;
-	if (p->state && (x.put_back.owing & catalog_bit(id)) &&
+	if (p->state && !out->is_peek && (x.put_back.owing & catalog_bit(id)) &&
 	    !table->is_restore &&
 	    any_owes(c, t->table, ~(before | catalog_bit(id)))) {
 		p->state(p->ctx, read_inventory, &x);

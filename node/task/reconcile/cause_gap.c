@@ -1,0 +1,261 @@
+/* Cause: the source lost our replication position, was restored, or is a
+ * standby that lacks the last transactions (docs/why/gap.md). The position
+ * lists the tables to resynchronize, and the connector knows from it who wins.
+ * When several sides are affected, turn.c decides in which order they go. */
+#include <inttypes.h>
+
+#include "node/task/capture/inner.h"
+#include "node/task/reconcile/tail.h"
+
+enum {
+	GAP_LOOK_US = 100 * 1000,
+	GAP_WAIT_REPORT_US = 5 * 1000 * 1000,
+};
+
+/* An item's tag is its place in capture_gap.list. */
+struct resync {
+	struct capture_turn turn; /* of the request in progress */
+	uint64_t n_repaired;      /* rows of all tables */
+	connection_set unread;    /* targets that cannot be compared */
+	bool has_failed, is_wait_reported;
+	/* What was in flight to any of the tables has arrived, or will have
+	 * when the request in progress ends. */
+	bool is_settled, settles_all;
+};
+
+static const struct capture_healing *healing_of(const struct reconcile_job *j)
+{
+	return &j->capture->gap->list[j->request.item.tag];
+}
+
+static void list_gap(struct reconcile_job *j)
+{
+	const struct capture *c = j->capture;
+
+	for (uint32_t i = 0; c->gap && i < c->gap->n; i++) {
+		const struct reconcile_item item = {
+			.table = task_tables_find(&c->tables,
+						  c->gap->list[i].table_id),
+			.tag = i};
+
+		if (!c->gap->is_finished[i])
+			reconcile_add(j, item);
+	}
+}
+
+static void report_gap_wait(struct reconcile_job *j,
+			    const struct connector_table *t)
+{
+	struct resync *x = j->data;
+	struct err e = {0};
+
+	if (x->is_wait_reported ||
+	    capture_now(j->capture) - j->capture->gap->begun_us <
+		    GAP_WAIT_REPORT_US)
+		return;
+	x->is_wait_reported = true;
+	err_set(&e, ERR_GAP,
+		"the cluster was restored: table %s waits until all of its "
+		"sources have been read again",
+		t->side->table);
+	capture_report(j->capture, &e,
+		       "it continues when each source is reachable and no "
+		       "two-way sync that writes to it is paused");
+}
+
+static bool is_gap_ready(struct reconcile_job *j,
+			 const struct reconcile_item *item)
+{
+	const struct capture *c = j->capture;
+	struct capture_turn turn = {.is_peek = true};
+
+	if (!capture_is_loaded(c, item->table, 0))
+		return false;
+	const bool is_ready = capture_turn_take(c, &c->gap->list[item->tag],
+						c->gap->begun_index, &turn);
+	if (turn.awaits_past)
+		report_gap_wait(j, item->table);
+	return is_ready;
+}
+
+static bool are_all_loaded(const struct capture *c)
+{
+	for (size_t i = 0; i < c->gap->n; i++)
+		if (!c->gap->is_finished[i] &&
+		    !capture_is_loaded(
+			    c,
+			    task_tables_find(&c->tables,
+					     c->gap->list[i].table_id),
+			    0))
+			return false;
+	return true;
+}
+
+static bool begin_gap(struct reconcile_job *j)
+{
+	const struct capture *c = j->capture;
+	const struct capture_healing *table = healing_of(j);
+	struct reconcile_request *q = &j->request;
+	struct resync *x = j->data;
+	const bool is_two_way = q->item.table->is_two_way;
+
+	/* If its turn has passed since is_ready, it is listed again. */
+	if (!capture_turn_take(c, table, c->gap->begun_index, &x->turn))
+		return false;
+	x->is_settled &= !x->turn.is_behind;
+	x->settles_all = x->is_settled || are_all_loaded(c);
+	q->winner = is_two_way && table->is_restore ? RECONCILE_OTHERS
+						    : RECONCILE_THIS;
+	q->writer = table->lacks_tail ? tail_writer(c->gap->tail) : 0;
+	q->ends_gap = true;
+	q->rules = (struct compare_spec){
+		.is_settled = x->is_settled,
+		.is_parted = is_two_way && !table->is_restore,
+		.inventory = inventory_count(&x->turn.inventory)
+				     ? &x->turn.inventory
+				     : NULL,
+		.leaves_lacking = x->turn.has_followers && !table->is_restore &&
+				  !q->item.table->table->keeps_deleted,
+		.contested = &x->turn.contested};
+	return true;
+}
+
+static void report_gap(const struct reconcile_job *j, const struct err *e)
+{
+	const struct resync *x = j->data;
+	const char *hint = "synodctl gap list";
+
+	if (x->unread)
+		hint = "synodctl gap list  # a target that cannot be compared "
+		       "gets all rows again, and may miss deletes";
+	else if (j->request.winner == RECONCILE_OTHERS)
+		hint = "synodctl gap list  # it is an older copy, or another "
+		       "system: where it differs the others win";
+	else if (healing_of(j)->lacks_tail)
+		hint = "synodctl gap list  # a standby took over, and gets "
+		       "back what it lacks";
+	capture_report(j->capture, e, hint);
+}
+
+static void gap_started(struct reconcile_job *j)
+{
+	const struct catalog *catalog = j->capture->spec->catalog;
+	const struct connector_table *t = j->request.item.table;
+	struct resync *x = j->data;
+	struct err e = {0};
+
+	for (size_t i = 0; i < t->table->n_sides; i++) {
+		const uint32_t id = t->table->sides[i]->connection_id;
+
+		if (j->sides.unread & ~x->unread & catalog_bit(id))
+			task_event(
+				j->capture->ports, "deletes_missed",
+				&(struct err_subject){0},
+				"%s: %s cannot be compared: it gets all rows "
+				"of the resynchronized tables again, and may "
+				"miss deletes",
+				capture_name(j->capture),
+				catalog_name(catalog, id, ""));
+	}
+	x->unread |= j->sides.unread;
+	err_set(&e, ERR_GAP,
+		"changes were missed: table %s is compared with the other "
+		"sides",
+		t->side->table);
+	if (!x->has_failed)
+		report_gap(j, &e);
+}
+
+/* A row that is missing here may instead be new on a side that also has a gap.
+ */
+static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
+{
+	const struct capture *c = j->capture;
+	const struct connector_table *t = j->request.item.table;
+	const struct resync *x = j->data;
+
+	if (!batch->are_missing || !t->is_two_way)
+		return true;
+	const enum capture_missing missing = capture_turn_missing(
+		c, &x->turn, t->table,
+		(capture_now(c) - c->gap->begun_us) / 1000);
+	if (missing == MISSING_UNSAID)
+		batch->n = 0;
+	return missing != MISSING_EARLY;
+}
+
+static void end_gap(struct reconcile_job *j, enum reconcile_outcome outcome)
+{
+	struct resync *x = j->data;
+	struct err e = {0};
+
+	x->n_repaired += j->n_repaired;
+	x->has_failed = outcome == RECONCILE_FAILED;
+	if (x->has_failed) {
+		err_set(&e, j->error.code,
+			"changes were missed: table %s is not resynchronized "
+			"yet: %.*s",
+			j->request.item.table->side->table, TASK_TEXT_MAX / 2,
+			j->error.text);
+		report_gap(j, &e);
+		return;
+	}
+	x->is_settled = x->settles_all;
+	j->capture->gap->is_finished[j->request.item.tag] =
+		outcome == RECONCILE_FINISHED;
+}
+
+/* The event does not claim that the sides are equal: a target may have refused
+ * some of the rows. */
+static void end_gap_round(struct reconcile_job *j)
+{
+	struct capture *c = j->capture;
+	const struct resync *x = j->data;
+	const struct err_subject about = {.n_rows = x->n_repaired};
+
+	for (size_t i = 0; c->gap && i < c->gap->n; i++)
+		if (!c->gap->is_finished[i])
+			return;
+	if (!c->gap)
+		return;
+	task_event(c->ports, "gap_healed", &about,
+		   "%s: %zu tables were resynchronized%s; %" PRIu64
+		   " rows were sent again, in %" PRId64 " ms",
+		   capture_name(c), c->gap->n,
+		   x->unread ? ", and a target may lack deletes" : "",
+		   x->n_repaired, (capture_now(c) - c->gap->begun_us) / 1000);
+	task_count(c->ports, TASK_COUNT_AGREED, c->gap->n);
+	capture_report(c, NULL, NULL);
+	capture_gap_end(c);
+}
+
+static void gap_polled(struct reconcile_job *j)
+{
+	struct capture *c = j->capture;
+
+	if (c->gap && c->gap->tail)
+		tail_judge(c->gap->tail, &c->writer);
+}
+
+static void clear_gap(struct reconcile_job *j)
+{
+	struct resync *x = j->data;
+
+	inventory_clear(&x->turn.inventory);
+	inventory_clear(&x->turn.contested);
+}
+
+const struct reconcile_cause cause_gap = {
+	.data_bytes = sizeof(struct resync),
+	.rest_us = GAP_LOOK_US,
+	.uses_foreign_keys = true,
+	.list = list_gap,
+	.is_ready = is_gap_ready,
+	.begin = begin_gap,
+	.started = gap_started,
+	.decide = decide_gap,
+	.end = end_gap,
+	.end_round = end_gap_round,
+	.polled = gap_polled,
+	.clear = clear_gap,
+};

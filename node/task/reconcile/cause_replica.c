@@ -1,0 +1,252 @@
+/* Cause: a replica may no longer match its source, because it was emptied,
+ * replaced or restored, or because its definition has changed. The ledger lists
+ * those (cluster/core/ledger/heal/copy.h). Each is compared with the source
+ * alone, so other replicas may be unreachable, and the source wins. In a
+ * two-way sync the source is the first side, or the one whose filter changed.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cluster/core/ledger/heal/copy.h"
+#include "node/task/capture/inner.h"
+#include "proto/level.h"
+
+struct replicas {
+	uint64_t begun_index; /* what was decided when the request began */
+	bool has_begun;       /* any request, in this round */
+	/* Everything up to this entry has arrived at that apply task. */
+	uint32_t settled_id;
+	uint64_t settled_index;
+};
+
+/* An item's tag is ledger_copy.source_id, its index the entry that asked. */
+static struct ledger_copy copy_of_item(const struct reconcile_item *item)
+{
+	return (struct ledger_copy){item->table->table->id, item->replica_id,
+				    item->tag};
+}
+
+static uint32_t apply_task_of(const struct capture *c,
+			      const struct reconcile_item *item)
+{
+	return task_apply_id(capture_sync_of(c, item->table), item->replica_id);
+}
+
+static bool is_replica_written(const struct capture *c,
+			       const struct reconcile_item *item)
+{
+	const struct task_ports *p = c->ports;
+	const uint32_t task_id = apply_task_of(c, item);
+
+	return p->reached(p->ctx, task_id) &&
+	       !p->is_paused(p->ctx, task_sync(task_id), 0) &&
+	       !p->is_paused(p->ctx, task_sync(task_id),
+			     item->table->table->id);
+}
+
+/* Is the replica a site that was removed and has been added again? */
+static bool has_returned(const struct capture *c,
+			 const struct reconcile_item *item)
+{
+	const Synod__Definition__Side *side = catalog_side(
+		catalog_table(c->spec->catalog, item->table->table->id),
+		item->replica_id);
+
+	return side && side->inventory_id;
+}
+
+static void add_due_replicas(const struct kv *kv, void *arg)
+{
+	struct reconcile_job *j = arg;
+	struct ledger_copy copy = {0};
+
+	while (ledger_copy_next(kv, &copy)) {
+		const struct reconcile_item item = {
+			.table = task_tables_find(&j->capture->tables,
+						  copy.table_id),
+			.replica_id = copy.connection_id,
+			.tag = copy.source_id};
+
+		if (!item.table)
+			continue;
+		const uint32_t source_id =
+			copy.source_id
+				? copy.source_id
+				: item.table->table->sides[0]->connection_id;
+
+		if (source_id == capture_connection(j->capture) &&
+		    is_replica_written(j->capture, &item))
+			reconcile_add(j, item);
+	}
+}
+
+static void list_replicas(struct reconcile_job *j)
+{
+	const struct task_ports *p = j->capture->ports;
+
+	((struct replicas *)j->data)->has_begun = false;
+	if (p->state && p->reached && capture_gap_heals(j->capture))
+		p->state(p->ctx, add_due_replicas, j);
+}
+
+/* A site that has returned must first load all of its tables: a delete could
+ * cascade to their rows by a foreign key that only the site has. */
+static bool is_replica_ready(struct reconcile_job *j,
+			     const struct reconcile_item *item)
+{
+	const struct capture *c = j->capture;
+	const size_t n = has_returned(c, item) ? c->tables.n : 0;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct reconcile_item other = {
+			.table = &c->tables.list[i],
+			.replica_id = item->replica_id};
+
+		if (is_replica_written(c, &other) &&
+		    !capture_is_loaded(c, other.table,
+				       ~catalog_bit(item->replica_id)))
+			return false;
+	}
+	return is_replica_written(c, item) &&
+	       capture_is_loaded(c, item->table, 0) &&
+	       !task_owes(c->spec, c->ports, item->table->table->id,
+			  item->table->side);
+}
+
+static void read_replica_request(const struct kv *kv, void *arg)
+{
+	struct reconcile_request *q = arg;
+
+	q->item.index = ledger_copy_asked(kv, copy_of_item(&q->item));
+	q->rules.spares_others =
+		ledger_copy_is_doubt(kv, copy_of_item(&q->item));
+}
+
+static bool begin_replica(struct reconcile_job *j)
+{
+	const struct capture *c = j->capture;
+	struct reconcile_request *q = &j->request;
+	struct replicas *x = j->data;
+
+	c->ports->state(c->ports->ctx, read_replica_request, q);
+	q->winner = RECONCILE_THIS;
+	q->awaits_arrival = true;
+	q->rules.is_settled = x->settled_id == apply_task_of(c, &q->item) &&
+			      x->settled_index >= q->item.index &&
+			      !has_returned(c, &q->item);
+	x->begun_index = capture_decided(c);
+	x->has_begun = true;
+	return q->item.index != 0;
+}
+
+/* why: what prevents the comparison; NULL: it is running. */
+static void report_replica(const struct reconcile_job *j, const struct err *why)
+{
+	const struct reconcile_item *item = &j->request.item;
+	struct capture *c = j->capture;
+	struct err e = {0};
+
+	err_set(&e, why ? why->code : ERR_GAP,
+		"copy %s: table %s may differ from its source, and %s%.*s",
+		catalog_name(c->spec->catalog, item->replica_id, ""),
+		item->table->table->name,
+		why ? "cannot be compared yet: " : "is being resynchronized",
+		TASK_TEXT_MAX / 2, why ? why->text : "");
+	capture_report(c, &e,
+		       why ? task_hint(why->code)
+			   : "no action is needed: rows that differ from the "
+			     "source are written again");
+	c->is_replica_reported = true;
+}
+
+static void replica_started(struct reconcile_job *j)
+{
+	report_replica(j, NULL);
+}
+
+static bool is_replica_valid(struct reconcile_job *j)
+{
+	return is_replica_written(j->capture, &j->request.item);
+}
+
+/* In a two-way sync, a row on its way to this side would look deleted. */
+static bool has_replica_arrived(const struct reconcile_job *j, uint64_t index)
+{
+	const struct task_ports *p = j->capture->ports;
+	const uint32_t task_id = apply_task_of(j->capture, &j->request.item);
+	const uint32_t own_id = task_apply_id(task_sync(task_id),
+					      capture_connection(j->capture));
+
+	return p->reached(p->ctx, task_id) >= index &&
+	       (!j->request.item.table->is_two_way ||
+		p->reached(p->ctx, own_id) >= index);
+}
+
+/* If the command is lost, the replica is compared once more. */
+static void finish_replica(const struct reconcile_job *j)
+{
+	const struct reconcile_item *item = &j->request.item;
+	struct capture *c = j->capture;
+	Synod__Command__Mended body = SYNOD__COMMAND__MENDED__INIT;
+	struct err_subject about = {.n_rows = j->n_repaired};
+
+	body.task_id = c->spec->id;
+	body.epoch = c->spec->epoch;
+	body.table_id = item->table->table->id;
+	body.connection_id = item->replica_id;
+	body.source_id = item->tag;
+	body.index = item->index;
+	task_propose(c->ports, &body.base, ++c->last_ticket);
+	snprintf(about.table, sizeof about.table, "%s",
+		 item->table->side->table);
+	task_event(c->ports, "copy_mended", &about,
+		   "%.63s: table %.100s %s; %" PRIu64 " rows were sent again",
+		   catalog_name(c->spec->catalog, item->replica_id, ""),
+		   item->table->table->name,
+		   j->sides.unread ? "cannot be compared, and may lack deletes"
+				   : "was resynchronized with its source",
+		   j->n_repaired);
+}
+
+static void end_replica(struct reconcile_job *j, enum reconcile_outcome outcome)
+{
+	const uint32_t task_id = apply_task_of(j->capture, &j->request.item);
+	struct replicas *x = j->data;
+
+	if (outcome == RECONCILE_FAILED)
+		report_replica(j, &j->error);
+	if (outcome == RECONCILE_FAILED || outcome == RECONCILE_CANCELLED)
+		return;
+	if (x->settled_id != task_id ||
+	    x->settled_index < j->request.item.index)
+		x->settled_index = x->begun_index;
+	x->settled_id = task_id;
+	if (outcome == RECONCILE_FINISHED)
+		finish_replica(j);
+}
+
+/* The report is withdrawn one round later, when the state has the result. */
+static void end_replica_round(struct reconcile_job *j)
+{
+	struct capture *c = j->capture;
+
+	if (((struct replicas *)j->data)->has_begun || !c->is_replica_reported)
+		return;
+	capture_report(c, NULL, NULL);
+	c->is_replica_reported = false;
+}
+
+const struct reconcile_cause cause_replica = {
+	.data_bytes = sizeof(struct replicas),
+	.level = LEVEL_SITES,
+	.rest_us = CAPTURE_LOOK_US,
+	.uses_foreign_keys = true,
+	.list = list_replicas,
+	.is_ready = is_replica_ready,
+	.begin = begin_replica,
+	.started = replica_started,
+	.is_valid = is_replica_valid,
+	.has_arrived = has_replica_arrived,
+	.end = end_replica,
+	.end_round = end_replica_round,
+};
