@@ -46,6 +46,8 @@ synod_room(synod_node
     admin/propose.c
     admin/read.c
     admin/reconcile.c
+    admin/repair.c
+    admin/repair_plan.c
     admin/recover.c
     admin/resolve.c
     admin/schema.c

@@ -35,9 +35,14 @@ const struct role_line role_lines[] = {
 	{"compare", NULL, ROLE_OPERATOR, TRACE_NONE, "sync table"},
 	/* A report exports rows in bulk, so each page is recorded. */
 	{"reconcile", "REPORT", ROLE_OPERATOR, TRACE_ANYWAY, "sync table"},
+	{"repair", "JOURNAL", ROLE_OPERATOR, TRACE_NONE, "id sync"},
+	{"repair", "PLAN", ROLE_OPERATOR, TRACE_NONE, "id sync table"},
 	{"reconcile", "VALUES", ROLE_OPERATOR, TRACE_NONE, ""},
 
 	{"reconcile", "RUN", ROLE_OPERATOR, TRACE_BEFORE, "sync table"},
+	{"repair", "START", ROLE_OPERATOR, TRACE_BEFORE,
+	 "sync table winner plan"},
+	{"repair", "UNDO", ROLE_OPERATOR, TRACE_BEFORE, "id"},
 	{"append", NULL, ROLE_OPERATOR, TRACE_SUM, ""},
 	{"transfer", NULL, ROLE_OPERATOR, TRACE_ANYWAY, "to"},
 	{"pause", "is_paused", ROLE_OPERATOR, TRACE_BEFORE,

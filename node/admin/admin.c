@@ -209,6 +209,7 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_PAGE] = admin_page,
 		[SYNOD__ADMIN__REQUEST__BODY_RECOVER] = admin_recover,
 		[SYNOD__ADMIN__REQUEST__BODY_RECONCILE] = admin_reconcile,
+		[SYNOD__ADMIN__REQUEST__BODY_REPAIR] = admin_repair,
 	};
 	size_t kind = r->body_case;
 

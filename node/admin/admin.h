@@ -191,6 +191,7 @@ admin_handler admin_backup;                         /* backup.c */
 admin_handler admin_gap;                            /* gap.c */
 admin_handler admin_compare, admin_diff;            /* compare.c */
 admin_handler admin_reconcile;                      /* reconcile.c */
+admin_handler admin_repair;                         /* repair.c */
 admin_handler admin_limit;                          /* limit.c */
 admin_handler admin_debug;                          /* debug.c */
 

@@ -4,6 +4,7 @@
 
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/reconcile/verification.h"
+#include "cluster/core/ledger/repair/repair.h"
 #include "node/admin/overview.h"
 #include "node/define/define.h"
 #include "proto/level.h"
@@ -106,6 +107,20 @@ static void fill_obstacle(const struct reading *r,
 	}
 }
 
+static void fill_hold(const struct reading *r, const struct kv *kv,
+		      const Synod__Definition__Table *table,
+		      Synod__Admin__TableVerification *v)
+{
+	const struct catalog_table *t =
+		catalog_table(r->o->view->catalog, table->id);
+	const enum repair_hold hold = t ? repair_hold(kv, t) : REPAIR_NOT_HELD;
+
+	if (hold)
+		v->failure = overview_text(
+			r->o, "%s%snot repaired automatically: %s", v->failure,
+			v->failure[0] ? "; " : "", repair_hold_text(hold));
+}
+
 static void read_verifications(const struct kv *kv, void *ctx)
 {
 	struct reading *r = ctx;
@@ -119,6 +134,7 @@ static void read_verifications(const struct kv *kv, void *ctx)
 		verification_table_read(kv, table->id, &t);
 		fill_result(&t, v);
 		fill_obstacle(r, table, &t.problem, v);
+		fill_hold(r, kv, table, v);
 		if (t.problem.obstacle && !t.problem.is_total)
 			fill_unread(r->o, table, t.problem.left_out, v);
 		const int64_t due_us = verification_due_us(&t, &r->settings);

@@ -39,20 +39,32 @@ int act_run(struct ctl *c, const ProtobufCMessage *body, const char *name,
 	return rc;
 }
 
+static bool read_id(const char *text, uint64_t *id)
+{
+	char *end = NULL;
+
+	errno = 0;
+	*id = strtoull(text, &end, 10);
+	return *text >= '0' && *text <= '9' && !*end && !errno && *id;
+}
+
 int act_ids(struct ctl *c, char letter, uint64_t *ids)
 {
 	for (int i = 0; i < c->n_args; i++) {
 		const char *text = c->args[i];
-		char *end = NULL;
 		if (text[0] == letter && text[1] == '-')
 			text += 2;
-		errno = 0;
-		ids[i] = strtoull(text, &end, 10);
-		if (*text < '0' || *text > '9' || *end || errno || !ids[i])
+		if (!read_id(text, &ids[i]))
 			return ctl_usage(c, "'%.32s' is not the number of one",
 					 c->args[i]);
 	}
 	return 0;
+}
+
+int act_number(struct ctl *c, const char *text, uint64_t *id)
+{
+	return read_id(text, id) ? 0
+				 : ctl_usage(c, "'%.32s' is not an id", text);
 }
 
 int act_revision(struct ctl *c, uint32_t *revision)

@@ -16,6 +16,8 @@ int act_run(struct ctl *c, const ProtobufCMessage *body, const char *name,
 /* Numbers of an argument list, "41" or with that letter in front, "c-41". Into
  * ids (c->n_args of them). 0, or the exit code. */
 int act_ids(struct ctl *c, char letter, uint64_t *ids);
+/* An id that a flag gives. 0, or the exit code. */
+int act_number(struct ctl *c, const char *text, uint64_t *id);
 /* The first argument as the number of a revision. 0, or the exit code. */
 int act_revision(struct ctl *c, uint32_t *revision);
 

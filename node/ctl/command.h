@@ -50,6 +50,9 @@ struct ctl_command {
 	X(command_reconcile_run)        \
 	X(command_reconcile_status)     \
 	X(command_reconcile_report)     \
+	X(command_reconcile_repair)     \
+	X(command_reconcile_journal)    \
+	X(command_reconcile_undo)       \
 	X(command_reconcile_diff)       \
 	X(command_conflict_list)        \
 	X(command_conflict_show)        \

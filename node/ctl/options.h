@@ -72,6 +72,7 @@ struct ctl_options {
 	bool is_standby, no_wait; /* node add */
 	const char *ring;         /* backup verify */
 	bool is_brief;            /* schema pending */
+	bool is_dry_run;          /* reconcile repair, undo */
 	bool is_unpin;            /* sync move */
 	bool is_sql;              /* connection setup */
 	int64_t wait_ms;          /* 0: do not wait */

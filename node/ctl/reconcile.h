@@ -46,6 +46,12 @@ int reconcile_ask(struct ctl *c, struct stop *stop,
 		  const Synod__Admin__ReconcileRequest *body,
 		  struct link_answer *out);
 
+/* -- reconcile_run.c ------------------------------------------------------- */
+/* Waits for the verification that the entry `request` asked for, or with 0 asks
+ * for one, and then reads the scope again. 0, or the exit code. */
+int reconcile_verify(struct ctl *c, struct stop *stop,
+		     struct reconcile_scope *s, uint64_t request);
+
 /* -- reconcile_status.c ---------------------------------------------------- */
 /* The state to show. request: the log index of the request that the command
  * waited for, or 0. Only an answer to it counts as a result then. */

@@ -187,6 +187,21 @@ static int wait_for_result(struct run *r)
 	}
 }
 
+int reconcile_verify(struct ctl *c, struct stop *stop,
+		     struct reconcile_scope *s, uint64_t request)
+{
+	struct run r = {.c = c, .stop = *stop, .scope = *s, .request = request};
+	int rc = request ? 0 : file_request(&r);
+
+	if (rc == 0)
+		rc = wait_for_result(&r);
+	if (r.is_shown)
+		(void)fputs("\r\033[K", c->world->err);
+	*stop = r.stop;
+	*s = r.scope;
+	return rc;
+}
+
 /* -- the verdict ----------------------------------------------------------- */
 
 /* As for `sync compare`, brokers, files and the tables that each side keeps to

@@ -36,6 +36,8 @@ static const char *const calls[][3] = {
 	{"sync compare", "one"},
 	{"reconcile diff", "-f @pair.yaml"},
 	{"reconcile run", "one --wait 1ms"},
+	{"reconcile repair", "one --plan 1"},
+	{"reconcile undo", "1"},
 	{"sync pause", "one"},
 	{"sync resume", "one"},
 	{"sync move", "one/b/apply --to n1"},

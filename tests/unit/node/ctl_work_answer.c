@@ -584,6 +584,9 @@ static void answer_differences(struct work *w,
 	case SYNOD__ADMIN__REQUEST__BODY_DIFF:
 		work_answer_diff(w, response);
 		break;
+	case SYNOD__ADMIN__REQUEST__BODY_REPAIR:
+		work_answer_repair(w, request->repair, response);
+		break;
 	case SYNOD__ADMIN__REQUEST__BODY_RECONCILE:
 		work_answer_reconcile(w, request->reconcile, response);
 		break;

@@ -143,3 +143,39 @@ void work_answer_diff(struct work *w, Synod__Admin__Response *response)
 	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_DIFF;
 	response->diff = &body;
 }
+
+/* One row of paris is to be updated, and every repair has done that. */
+void work_answer_repair(struct work *w, const Synod__Admin__RepairRequest *in,
+			Synod__Admin__Response *response)
+{
+	static char before[] = "qty=9", after[] = "qty=7";
+	static char *befores[] = {before}, *afters[] = {after};
+	static Synod__Admin__RepairPlanLine line, *lines[] = {&line};
+	static Synod__Admin__RepairInfo info, *infos[] = {&info};
+	static Synod__Admin__RepairRowInfo row, *rows[] = {&row};
+	static Synod__Admin__RepairResponse body;
+
+	if (in->action == SYNOD__ADMIN__REPAIR_REQUEST__ACTION__START ||
+	    in->action == SYNOD__ADMIN__REPAIR_REQUEST__ACTION__UNDO) {
+		file_request(w, response);
+		return;
+	}
+	synod__admin__repair_plan_line__init(&line);
+	synod__admin__repair_info__init(&info);
+	synod__admin__repair_row_info__init(&row);
+	synod__admin__repair_response__init(&body);
+	work_text(&line.table, "items");
+	work_text(&line.connection, "paris");
+	line.n_updates = info.n_updated = 1;
+	info.id = in->id;
+	row.before = befores;
+	row.after = afters;
+	row.n_before = row.n_after = body.n_lines = body.n_repairs = 1;
+	body.lines = lines;
+	body.repairs = infos;
+	body.rows = rows;
+	body.n_rows = in->limit && !in->only_skipped;
+	body.plan = body.applied_index = REQUEST_INDEX;
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_REPAIR;
+	response->repair = &body;
+}

@@ -1,0 +1,294 @@
+/* Requests to plan, start and undo repairs, and to read their journal. */
+#include "node/admin/repair.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/phrase.h"
+#include "cluster/core/command.h"
+#include "cluster/core/control.h"
+#include "node/admin/cells.h"
+#include "node/admin/masked.h"
+#include "proto/level.h"
+
+enum { JOURNAL_PAGE_ROWS = 500, CELL_LINE_MAX = 1024 };
+
+/* -- the journal ----------------------------------------------------------- */
+static void add_repair_info(struct repair_answer *a,
+			    const struct repair_record *r)
+{
+	const Synod__Definition__Sync *sync =
+		catalog_sync(a->catalog, r->sync_id);
+	Synod__Admin__RepairInfo *info = arena_alloc(a->arena, sizeof *info);
+
+	synod__admin__repair_info__init(info);
+	info->id = r->id;
+	info->sync = command_text(sync ? sync->name : "");
+	info->author = arena_strdup(a->arena, r->author);
+	info->winner = command_text(catalog_name(a->catalog, r->winner_id, ""));
+	info->undo_id = r->undo_id;
+	info->undone_by = r->undone_by;
+	info->started_us = r->started_us;
+	info->ended_us = r->n_pending ? 0 : r->ended_us;
+	info->n_pending = r->n_pending;
+	info->n_inserted = r->n_actions[REPAIR_INSERT];
+	info->n_updated = r->n_actions[REPAIR_UPDATE];
+	info->n_deleted = r->n_actions[REPAIR_DELETE];
+	info->n_reloaded = r->n_actions[REPAIR_RELOAD];
+	info->is_truncated = r->is_truncated;
+	info->problem = arena_strdup(a->arena, r->problem);
+	a->body.repairs[a->body.n_repairs++] = info;
+}
+
+static void list_repair_infos(const struct kv *kv, struct repair_answer *a)
+{
+	struct repair_record r = {0};
+	size_t n = 0;
+
+	while (repair_journal_next(kv, r.id, &r))
+		n++;
+	a->body.repairs = arena_zero(a->arena, n + 1, sizeof(void *));
+	for (r.id = 0; repair_journal_next(kv, r.id, &r);)
+		if (!a->sync || a->sync->id == r.sync_id)
+			add_repair_info(a, &r);
+}
+
+/* The fields of `image`; if `other` is a row too, only those that differ. A
+ * table that is no longer known may have had masked ones. */
+static size_t list_image(struct repair_answer *a, const struct catalog_table *t,
+			 struct bytes image, struct bytes other, char ***out)
+{
+	struct cells_row row = {.change = image, .form = CELLS_SHORT};
+	const size_t n_cells =
+		image_is_delete(image)
+			? 0
+			: admin_cells(a->arena, t, image, row.form, &row.cells);
+	const bool is_update = n_cells && !image_is_delete(other);
+	size_t n = 0;
+
+	*out = arena_zero(a->arena, n_cells + 1, sizeof(char *));
+	if (is_update)
+		admin_cells_compare(a->arena, t, &row, other);
+	for (size_t i = 0; i < n_cells; i++) {
+		const Synod__Admin__Cell *cell = row.cells[i];
+		char line[CELL_LINE_MAX] = "";
+
+		if (cell->is_absent ||
+		    (is_update ? !cell->differs : cell->is_key))
+			continue;
+		phrase_add(line, sizeof line, "%s=%s", cell->name,
+			   !t || masked_is_field(t->table, cell->name)
+				   ? MASKED_TEXT
+				   : cell->value);
+		(*out)[n++] = arena_strdup(a->arena, line);
+	}
+	return n;
+}
+
+static void add_row_info(struct repair_answer *a, const struct repair_row *row)
+{
+	static const char *const actions[] = {"insert", "update", "delete",
+					      "reload"};
+	static const char *const undos[] = {
+		[UNDO_NOT_TRIED] = "",
+		[UNDO_DONE] = "undone",
+		[UNDO_WRITTEN_SINCE] = "skipped: written since",
+		[UNDO_BUSY] =
+			"skipped: in flight, in conflict or a dead letter",
+		[UNDO_IMPOSSIBLE] = "skipped: cannot be restored"};
+	const struct catalog_table *t =
+		catalog_table(a->catalog, row->table_id);
+	Synod__Admin__RepairRowInfo *info = arena_alloc(a->arena, sizeof *info);
+
+	synod__admin__repair_row_info__init(info);
+	info->table = command_text(t ? t->table->name : "(removed)");
+	info->connection =
+		command_text(catalog_name(a->catalog, row->connection_id, ""));
+	info->action = command_text(actions[repair_row_action(row)]);
+	info->undo = command_text(undos[row->undo]);
+	info->index = row->index;
+	a->body.rows[a->body.n_rows++] = info;
+	if (repair_row_action(row) == REPAIR_RELOAD)
+		return;
+	info->key = admin_key(a->arena, t, image_decode(row->after).key);
+	info->n_before =
+		list_image(a, t, row->before, row->after, &info->before);
+	info->n_after = list_image(a, t, row->after, row->before, &info->after);
+}
+
+static void list_row_infos(const struct kv *kv, struct repair_answer *a)
+{
+	const Synod__Admin__RepairRequest *in = a->in;
+	const size_t limit =
+		in->limit < JOURNAL_PAGE_ROWS ? in->limit : JOURNAL_PAGE_ROWS;
+	struct repair_row row = {.repair_id = in->id,
+				 .table_id = (uint32_t)(in->cursor >> 32U),
+				 .number = (uint32_t)in->cursor};
+
+	a->body.rows = arena_zero(a->arena, limit + 1, sizeof(void *));
+	while (limit && repair_journal_next_row(kv, &row)) {
+		if (!in->only_skipped || row.undo != UNDO_DONE)
+			add_row_info(a, &row);
+		if (a->body.n_rows == limit ||
+		    a->arena->used_bytes >= LIMIT_TAIL_BYTES) {
+			a->body.cursor =
+				(uint64_t)row.table_id << 32U | row.number;
+			return;
+		}
+	}
+}
+
+static void read_repair_answer(const struct kv *kv, void *ctx)
+{
+	struct repair_answer *a = ctx;
+	const bool is_journal =
+		a->in->action == SYNOD__ADMIN__REPAIR_REQUEST__ACTION__JOURNAL;
+	struct control_summary summary;
+	struct repair_record r;
+
+	control_summary(kv, &summary);
+	a->body.applied_index = summary.applied_index;
+	if (!a->in->id) {
+		(is_journal ? list_repair_infos : repair_plan_differences)(kv,
+									   a);
+		return;
+	}
+	if (!repair_journal_get(kv, a->in->id, &r)) {
+		err_set(&a->e, ERR_NOTFOUND,
+			"the journal has no repair %" PRIu64, a->in->id);
+		return;
+	}
+	a->body.repairs = arena_zero(a->arena, 1, sizeof(void *));
+	add_repair_info(a, &r);
+	if (is_journal)
+		list_row_infos(kv, a);
+	else if (r.undo_id)
+		err_set(&a->e, ERR_INVALID,
+			"%" PRIu64 " is itself an undo; to repeat the repair, "
+			"run `synodctl reconcile repair`",
+			r.id);
+	else
+		repair_plan_undo(kv, a, &r);
+}
+
+/* -- requests -------------------------------------------------------------- */
+static void propose_repair(struct admin *admin, struct door_request *request,
+			   const struct repair_answer *a)
+{
+	Synod__Command__Repair body;
+
+	synod__command__repair__init(&body);
+	if (a->n_table_ids == 0) {
+		admin_refuse(request, ERR_CHANGED,
+			     "nothing of the plan is left to write",
+			     "synodctl reconcile status");
+		return;
+	}
+	body.sync_id = a->sync->id;
+	body.table_ids = a->table_ids;
+	body.n_table_ids = a->n_table_ids;
+	body.winner_id = a->winner_id;
+	body.plan_index = a->body.plan;
+	body.undo_id = a->in->id;
+	/* Without an author it would count as automatic. */
+	body.author =
+		command_text(a->in->author[0] ? a->in->author : "unknown");
+	body.time_us = clock_wall_us(&admin->ground->clock);
+	admin_do(admin, request, &body.base, "it has started",
+		 "synodctl reconcile status");
+}
+
+static bool find_repair_winner(struct admin *admin,
+			       struct door_request *request,
+			       struct repair_answer *a)
+{
+	const Synod__Definition__Connection *c =
+		admin_find_connection(admin, request, a->in->winner);
+	char text[ERR_TEXT_MAX];
+
+	for (size_t i = 0; c && i < a->sync->n_tables; i++) {
+		const Synod__Definition__Table *t = a->sync->tables[i];
+
+		if ((a->table && a->table != t) ||
+		    (catalog_table(a->catalog, t->id)->sources &
+		     catalog_bit(c->id)))
+			continue;
+		snprintf(text, sizeof text,
+			 "%s cannot win: it is not a source of table %.200s",
+			 c->name, t->name);
+		admin_refuse(request, ERR_INVALID, text, "synodctl sync list");
+		return false;
+	}
+	a->winner_id = c ? c->id : 0;
+	return c != NULL;
+}
+
+/* False: the request was refused. */
+static bool find_repair_scope(struct admin *admin, struct door_request *request,
+			      struct repair_answer *a)
+{
+	const Synod__Admin__RepairRequest *in = a->in;
+	const bool is_journal =
+		in->action == SYNOD__ADMIN__REPAIR_REQUEST__ACTION__JOURNAL;
+
+	if (in->id || (is_journal && !in->sync[0]))
+		return true;
+	a->sync = admin_find_sync(admin, request, in->sync);
+	if (!a->sync || is_journal)
+		return a->sync != NULL;
+	if (verification_settings_of(a->sync).is_repair_refused) {
+		admin_refuse(
+			request, ERR_REFUSED,
+			"the sync is declared with `repair: never`; change "
+			"that to `propose` to allow repairs",
+			"synodctl config export");
+		return false;
+	}
+	if (in->table[0]) {
+		a->table = admin_find_table(a->sync, request, in->table);
+		if (!a->table)
+			return false;
+	}
+	return !in->winner[0] || find_repair_winner(admin, request, a);
+}
+
+void admin_repair(struct admin *admin, struct door_request *request,
+		  const Synod__Admin__Request *asked)
+{
+	const Synod__Admin__RepairRequest *in = asked->repair;
+	const bool is_undo =
+		in->action == SYNOD__ADMIN__REPAIR_REQUEST__ACTION__UNDO;
+	const bool is_start =
+		in->action == SYNOD__ADMIN__REPAIR_REQUEST__ACTION__START;
+	struct repair_answer a = {.arena = &admin->arena,
+				  .catalog = runner_catalog(admin->run),
+				  .in = in,
+				  .body = SYNOD__ADMIN__REPAIR_RESPONSE__INIT};
+
+	if (admin->ground->members.level < LEVEL_RECONCILE) {
+		admin_refuse(request, ERR_REFUSED,
+			     "repairs need cluster level 4: upgrade all nodes",
+			     "synodctl node list -o wide");
+		return;
+	}
+	if (is_undo ? !in->id : is_start && (in->id || !in->plan)) {
+		admin_refuse(request, ERR_INVALID,
+			     "a repair needs a plan, and an undo an id", NULL);
+		return;
+	}
+	if (!find_repair_scope(admin, request, &a))
+		return;
+	state_read(admin->ground->state, read_repair_answer, &a);
+	if (is_start && in->plan > a.body.applied_index)
+		err_set(&a.e, ERR_CHANGED, "this node has no plan %" PRIu64,
+			in->plan);
+	if (a.e.code)
+		admin_refuse(request, a.e.code, a.e.text,
+			     in->id ? "synodctl reconcile journal"
+				    : "synodctl reconcile status");
+	else if (is_start || is_undo)
+		propose_repair(admin, request, &a);
+	else
+		admin_reply(request, &a.body.base);
+}

@@ -1,0 +1,28 @@
+/* What the files that answer a RepairRequest share. Loop thread. */
+#ifndef NODE_ADMIN_REPAIR_H
+#define NODE_ADMIN_REPAIR_H
+
+#include "cluster/core/ledger/repair/repair.h"
+#include "node/admin/admin.h"
+
+/* One request while the state is read. Everything lives in the arena. */
+struct repair_answer {
+	struct arena *arena;
+	const struct catalog *catalog;
+	const Synod__Admin__RepairRequest *in;
+	const Synod__Definition__Sync *sync;   /* of a plan */
+	const Synod__Definition__Table *table; /* NULL: all */
+	uint32_t winner_id;
+	Synod__Admin__RepairResponse body;
+	uint32_t *table_ids; /* that the plan writes to */
+	size_t n_table_ids;
+	struct err e;
+};
+
+/* -- repair_plan.c: lines, plan and table_ids ------------------------------ */
+void repair_plan_differences(const struct kv *kv, struct repair_answer *a);
+/* Also sets a->sync. */
+void repair_plan_undo(const struct kv *kv, struct repair_answer *a,
+		      const struct repair_record *r);
+
+#endif

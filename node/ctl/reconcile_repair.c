@@ -1,0 +1,501 @@
+/* synodctl reconcile repair and undo: show a plan, have it confirmed, start it
+ * and wait. The work is in the replicated state, so any node can be asked how
+ * far it is. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/phrase.h"
+#include "base/shell.h"
+#include "node/ctl/act.h"
+#include "node/ctl/command.h"
+#include "node/ctl/repair.h"
+
+enum {
+	SAMPLE_ROWS = 10,
+	SKIPPED_ROWS = 100,
+	POLL_MS = 100,
+	/* How long no node may answer, or the repair make no progress. */
+	SILENCE_MS = 60 * 1000,
+	STALL_MS = 10 * 60 * 1000
+};
+
+struct repair {
+	struct ctl *c;
+	struct stop stop;
+	Synod__Admin__RepairRequest body;
+	Synod__Admin__RepairPlanLine total; /* of the plan */
+	uint64_t id;
+	struct link_answer progress; /* the last one */
+	char hint[LINK_HINT_MAX];
+};
+
+/* -- the plan -------------------------------------------------------------- */
+static const struct column plan_columns[] = {
+	{"table", "TABLE", COLUMN_TEXT, 0},
+	{"side", "SIDE", COLUMN_TEXT, 0},
+	{"inserts", "INSERTS", COLUMN_NUMBER, 0},
+	{"updates", "UPDATES", COLUMN_NUMBER, 0},
+	{"deletes", "DELETES", COLUMN_NUMBER, 0},
+	{"skipped", "SKIPPED", COLUMN_NUMBER, COLUMN_IS_SPARSE},
+	{"reload", NULL, COLUMN_BOOL, COLUMN_IS_HIDDEN},
+	{"note", "NOTE", COLUMN_TEXT, COLUMN_IS_SPARSE},
+};
+
+static const char *note_of_line(const struct repair *r,
+				const Synod__Admin__RepairPlanLine *l)
+{
+	if (l->is_reload)
+		return r->body.id ? "was reloaded, which cannot be undone"
+				  : "no key: reloaded, which cannot be undone";
+	if (!l->connection[0])
+		return "counted but not listed; found by comparing again";
+	if (!l->n_skipped)
+		return "";
+	return r->body.id ? "a mapping cannot restore the skipped rows"
+			  : "skipped rows are dead letters";
+}
+
+static void put_plan_line(struct repair *r,
+			  const Synod__Admin__RepairPlanLine *l)
+{
+	struct output *o = &r->c->output;
+	const char *note = note_of_line(r, l);
+	const struct cell cells[] = {
+		cell_text(l->table),       cell_filled(l->connection),
+		cell_number(l->n_inserts), cell_number(l->n_updates),
+		cell_number(l->n_deletes), cell_some(l->n_skipped),
+		cell_bool(l->is_reload),   cell_filled(note),
+	};
+
+	_Static_assert(N_OF(cells) == N_OF(plan_columns), "one a column");
+	output_row(o, cells);
+	/* The other formats have no lists aside. */
+	if (!output_is_table(o) && !output_is_json(o))
+		ctl_note(r->c,
+			 "plan: table %s%s%s: %" PRIu64 " to insert, %" PRIu64
+			 " to update, %" PRIu64 " to delete%s%s",
+			 l->table, l->connection[0] ? " on " : "",
+			 l->connection, l->n_inserts, l->n_updates,
+			 l->n_deletes, note[0] ? "; " : "", note);
+	r->total.n_inserts += l->n_inserts;
+	r->total.n_updates += l->n_updates;
+	r->total.n_deletes += l->n_deletes;
+	r->total.is_reload |= l->is_reload && !r->body.id;
+}
+
+static void put_plan(struct repair *r, const Synod__Admin__RepairResponse *plan)
+{
+	struct output *o = &r->c->output;
+
+	output_aside_begin(o, "plan", plan_columns, N_OF(plan_columns));
+	for (size_t i = 0; i < plan->n_lines; i++)
+		put_plan_line(r, plan->lines[i]);
+	output_aside_end(o);
+	(void)fflush(o->file);
+}
+
+static uint64_t planned_rows(const struct repair *r)
+{
+	return r->total.n_inserts + r->total.n_updates + r->total.n_deletes;
+}
+
+static void describe_plan(const struct repair *r, char *buf, size_t cap)
+{
+	buf[0] = '\0';
+	phrase_add(buf, cap,
+		   "%" PRIu64 " to insert, %" PRIu64 " to update, %" PRIu64
+		   " to delete.%s",
+		   r->total.n_inserts, r->total.n_updates, r->total.n_deletes,
+		   r->total.is_reload ? " Tables without a key are reloaded, "
+					"which cannot be undone."
+				      : "");
+}
+
+/* -- starting and waiting -------------------------------------------------- */
+/* Ctrl-C ends the program while it asks. */
+static int confirm_and_start(struct repair *r,
+			     Synod__Admin__RepairRequest__Action action)
+{
+	struct ctl *c = r->c;
+	char effect[CTL_LINE_MAX];
+	struct err e = {0};
+
+	describe_plan(r, effect, sizeof effect);
+	stop_end(&r->stop);
+	int rc = c->options.plan ? 0 : ctl_confirm(c, effect);
+
+	if (stop_begin(&r->stop, &e) && rc == 0)
+		rc = ctl_fail(c, &e, NULL);
+	r->body.action = action;
+	if (rc == 0)
+		rc = act_ask(c, &r->body.base);
+	if (rc)
+		return rc;
+	r->id = c->response->done->index;
+	output_summary_number(&c->output, "id", r->id);
+	phrase_add(r->hint, sizeof r->hint,
+		   "synodctl reconcile journal %" PRIu64, r->id);
+	return 0;
+}
+
+/* NULL: the last poll failed. */
+static const Synod__Admin__RepairInfo *progress_of(const struct repair *r)
+{
+	const Synod__Admin__Response *response = r->progress.response;
+
+	if (r->progress.e.code || !response ||
+	    response->body_case != SYNOD__ADMIN__RESPONSE__BODY_REPAIR ||
+	    response->repair->n_repairs != 1)
+		return NULL;
+	return response->repair->repairs[0];
+}
+
+static uint64_t rows_written(const Synod__Admin__RepairInfo *info)
+{
+	return info->n_inserted + info->n_updated + info->n_deleted;
+}
+
+static void show_repair_progress(const struct repair *r,
+				 const Synod__Admin__RepairInfo *info)
+{
+	const struct ctl *c = r->c;
+
+	if (!c->world->is_in_tty || c->options.is_quiet)
+		return;
+	(void)fputs("\r\033[K", c->world->err);
+	if (info && info->n_pending)
+		(void)fprintf(c->world->err,
+			      "%" PRIu64 " of %" PRIu64 " rows written",
+			      rows_written(info), planned_rows(r));
+	(void)fflush(c->world->err);
+}
+
+/* 0: it has ended, and progress_of says how. A node that lags behind does not
+ * know the id yet; like one that is gone, it is passed over. */
+static int await_repair(struct repair *r)
+{
+	Synod__Admin__RepairRequest body;
+	struct link *link = &r->c->link;
+	int64_t idle_ms = 0, silent_ms = 0;
+	uint64_t seen = 0;
+
+	synod__admin__repair_request__init(&body);
+	body.id = r->id;
+	while (idle_ms < STALL_MS && silent_ms < SILENCE_MS &&
+	       !stop_wait(&r->stop, POLL_MS)) {
+		link_answer_clear(&r->progress);
+		link_call_any(link, &body.base, (int)r->c->options.timeout_ms,
+			      &r->progress);
+		const Synod__Admin__RepairInfo *info = progress_of(r);
+
+		show_repair_progress(r, info);
+		if (info && info->n_pending == 0)
+			return 0;
+		const uint64_t now =
+			info ? rows_written(info) - info->n_pending : seen;
+
+		idle_ms = now == seen ? idle_ms + POLL_MS : 0;
+		silent_ms = info ? 0 : silent_ms + POLL_MS;
+		seen = now;
+		if (info)
+			continue;
+		link_forgive(link);
+		link->current = (link->current + 1) % link->n_ends;
+	}
+	show_repair_progress(r, NULL);
+	return ctl_pending(r->c, r->hint,
+			   "%s %" PRIu64
+			   " has not finished and continues in the cluster",
+			   r->body.id ? "undo" : "repair", r->id);
+}
+
+/* 0: no table has failed. */
+static int report_outcome(struct repair *r)
+{
+	const Synod__Admin__RepairInfo *info = progress_of(r);
+	const char *kind = r->body.id ? "undo" : "repair";
+	struct ctl *c = r->c;
+
+	if (!info)
+		return ctl_fail_answer(c, "a repair");
+	if (!output_is_table(&c->output))
+		repair_put_info(&c->output, kind, info);
+	ctl_note(c,
+		 "%s %" PRIu64 ": %" PRIu64 " inserted, %" PRIu64
+		 " updated, %" PRIu64 " deleted%s",
+		 kind, r->id, info->n_inserted, info->n_updated,
+		 info->n_deleted,
+		 info->n_reloaded ? "; tables without a key reloaded" : "");
+	if (!r->body.id && rows_written(info))
+		ctl_note(c, "to undo it: synodctl reconcile undo %" PRIu64,
+			 r->id);
+	if (!info->problem[0])
+		return 0;
+	return ctl_error(c, ERR_REFUSED, r->hint, "%s %" PRIu64 " stopped: %s",
+			 kind, r->id, info->problem);
+}
+
+static int run_with_stop(struct ctl *c, int (*run)(struct repair *r))
+{
+	struct repair r = {.c = c};
+	struct err e = {0};
+
+	c->output.has_whole_lines = true;
+	synod__admin__repair_request__init(&r.body);
+	r.body.action = SYNOD__ADMIN__REPAIR_REQUEST__ACTION__PLAN;
+	if (stop_begin(&r.stop, &e))
+		return ctl_fail(c, &e, NULL);
+	const int rc = run(&r);
+
+	stop_end(&r.stop);
+	link_answer_clear(&r.progress);
+	return rc;
+}
+
+/* -- repair ---------------------------------------------------------------- */
+static uint64_t count_differing(const struct reconcile_tables *t)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < t->n; i++)
+		n += parity_differing(t->list[i].state);
+	return n;
+}
+
+/* An old result without differences says nothing about now. */
+static bool needs_verification(const struct reconcile_tables *t)
+{
+	for (size_t i = 0; i < t->n; i++)
+		if (t->list[i].state->is_requested ||
+		    parity_state_of(t->list[i].state) == PARITY_PENDING)
+			return true;
+	return count_differing(t) == 0;
+}
+
+static int show_repair_plan(struct repair *r, struct reconcile_scope *s)
+{
+	struct ctl *c = r->c;
+	struct reconcile_report samples = {.limit = SAMPLE_ROWS};
+
+	if (c->options.table)
+		r->body.table = s->tables.list[0].state->table;
+	/* A refusal should not come after a long verification. */
+	int rc = repair_ask(c, &r->body);
+
+	if (rc == 0 && !r->body.plan && needs_verification(&s->tables)) {
+		ctl_note(c, "verifying first");
+		rc = reconcile_verify(c, &r->stop, s, 0);
+		if (rc == 0 && c->options.table)
+			r->body.table = s->tables.list[0].state->table;
+		if (rc == 0)
+			rc = repair_ask(c, &r->body);
+	}
+	if (rc)
+		return rc;
+	reconcile_report(c, &r->stop, &s->tables, &samples);
+	if (output_is_table(&c->output) && c->response->repair->n_lines)
+		(void)fputc('\n', c->output.file);
+	put_plan(r, c->response->repair);
+	r->body.plan = c->response->repair->plan;
+	output_summary_number(&c->output, "plan_id", r->body.plan);
+	reconcile_note_unverified(c, &s->tables, 0);
+	return r->stop.is_asked ? ctl_fail(c, &samples.e, NULL) : 0;
+}
+
+static int judge_repair(struct repair *r, const struct reconcile_scope *s)
+{
+	const uint64_t n = count_differing(&s->tables);
+
+	output_summary_number(&r->c->output, "remaining", n);
+	if (n) {
+		ctl_note(r->c,
+			 "%" PRIu64 " row%s still; see synodctl reconcile "
+			 "report %s",
+			 n, n == 1 ? " differs" : "s differ",
+			 SHELL_Q(r->body.sync));
+		return EXIT_DIFFERENT;
+	}
+	for (size_t i = 0; i < s->tables.n; i++)
+		if (parity_state_of(s->tables.list[i].state) ==
+		    PARITY_UNVERIFIABLE)
+			return ctl_error(r->c, ERR_SCHEMA,
+					 "synodctl reconcile status",
+					 "table %s could not be verified",
+					 s->tables.list[i].state->table);
+	ctl_note(r->c, r->id ? "verified: no row differs"
+			     : "no row differs: nothing to repair");
+	return EXIT_DONE;
+}
+
+static int carry_out_repair(struct repair *r, struct reconcile_scope *s)
+{
+	struct ctl *c = r->c;
+	char effect[CTL_LINE_MAX];
+
+	if (planned_rows(r) == 0 && !r->total.is_reload)
+		return judge_repair(r, s);
+	if (c->options.is_dry_run) {
+		describe_plan(r, effect, sizeof effect);
+		ctl_note(c,
+			 "%s Nothing was written; to apply this plan, replace "
+			 "--dry-run by --plan %" PRIu64,
+			 effect, r->body.plan);
+		return EXIT_DONE;
+	}
+	int rc = confirm_and_start(r,
+				   SYNOD__ADMIN__REPAIR_REQUEST__ACTION__START);
+
+	if (rc == 0)
+		rc = await_repair(r);
+	if (rc == 0)
+		rc = report_outcome(r);
+	if (rc == 0)
+		rc = reconcile_verify(
+			c, &r->stop, s,
+			r->progress.response->repair->applied_index);
+	return rc ? rc : judge_repair(r, s);
+}
+
+static int repair_sync(struct repair *r)
+{
+	struct ctl *c = r->c;
+	struct reconcile_scope s;
+
+	if (c->options.plan && act_number(c, c->options.plan, &r->body.plan))
+		return EXIT_USAGE;
+	r->body.sync = c->args[0];
+	r->body.winner = ctl_text(c->options.source);
+	int rc = reconcile_scope_read(c, &s);
+
+	if (rc == 0)
+		rc = show_repair_plan(r, &s);
+	if (rc == 0)
+		rc = carry_out_repair(r, &s);
+	reconcile_scope_clear(&s);
+	return rc;
+}
+
+static int run_reconcile_repair(struct ctl *c)
+{
+	return run_with_stop(c, repair_sync);
+}
+
+#define OPTION_DRY_RUN \
+	OPTION_SWITCH("dry-run", 0, is_dry_run, "show the plan, write nothing")
+
+static const struct ctl_flag repair_flags[] = {
+	OPTION_TEXT("table", 0, "T", table, "only this table"),
+	OPTION_TEXT("from", 0, "CONNECTION", source,
+		    "of a two-way sync: this side wins, and rows that it lacks "
+		    "are deleted on the others"),
+	OPTION_DRY_RUN,
+	OPTION_TEXT("plan", 0, "ID", plan,
+		    "apply the plan that --dry-run showed, without asking"),
+	{0},
+};
+
+const struct ctl_command command_reconcile_repair = {
+	.noun = "reconcile",
+	.verb = "repair",
+	.args = "SYNC",
+	.summary = "make the sides equal where they differ",
+	.detail =
+		"Shows sample rows and what it would insert, update and "
+		"delete on each side, and asks. It verifies first unless "
+		"differences are recorded. One way the source wins. Two ways "
+		"a row that exists wins over a missing one, and for different "
+		"values the sync's authority, or else its first side. Rows "
+		"that have changed since the plan are left alone. Every "
+		"replaced row is journaled, for `reconcile undo`. Exits with "
+		"0 if no row differs afterwards, and 6 if some do.",
+	.flags = repair_flags,
+	.examples =
+		{"synodctl reconcile repair stock",
+		 "synodctl reconcile repair stock --dry-run",
+		 "synodctl reconcile repair stock --table items --from paris "
+		 "--yes"},
+	.risk = RISK_DISRUPTIVE,
+	.args_max = 1,
+	.without_args = "which sync?",
+	.run = run_reconcile_repair,
+};
+
+/* -- undo ------------------------------------------------------------------ */
+static int name_skipped(struct repair *r, bool is_truncated)
+{
+	struct ctl *c = r->c;
+	uint64_t n = 0;
+
+	r->body.only_skipped = true;
+	const int rc = repair_put_rows(c, r->body, SKIPPED_ROWS, &n);
+
+	if (rc || (n == 0 && !is_truncated))
+		return rc;
+	r->hint[0] = '\0';
+	phrase_add(r->hint, sizeof r->hint,
+		   "synodctl reconcile journal %" PRIu64, r->body.id);
+	if (n == 0)
+		return ctl_error(c, ERR_CHANGED, r->hint,
+				 "newer repairs have displaced rows from the "
+				 "journal, which were not restored");
+	return ctl_error(c, ERR_CHANGED, r->hint,
+			 "%s%" PRIu64 " row%s not restored",
+			 n == SKIPPED_ROWS ? "at least " : "", n,
+			 n == 1 ? " was" : "s were");
+}
+
+static int undo_repair(struct repair *r)
+{
+	struct ctl *c = r->c;
+	uint64_t n = 0;
+	int rc = act_ids(c, 'r', &r->body.id);
+
+	if (rc == 0)
+		rc = repair_ask(c, &r->body);
+	if (rc)
+		return rc;
+	const bool is_truncated = c->response->repair->repairs[0]->is_truncated;
+
+	repair_begin_rows(&c->output);
+	put_plan(r, c->response->repair);
+	if (output_is_table(&c->output) && c->response->repair->n_lines)
+		(void)fputc('\n', c->output.file);
+	if (c->options.is_dry_run)
+		return repair_put_rows(c, r->body, SAMPLE_ROWS, &n);
+	if (planned_rows(r) == 0) {
+		ctl_note(c, "nothing is left that can be undone");
+		return name_skipped(r, is_truncated);
+	}
+	rc = confirm_and_start(r, SYNOD__ADMIN__REPAIR_REQUEST__ACTION__UNDO);
+	if (rc == 0)
+		rc = await_repair(r);
+	if (rc == 0)
+		rc = report_outcome(r);
+	return rc ? rc : name_skipped(r, is_truncated);
+}
+
+static int run_reconcile_undo(struct ctl *c)
+{
+	return run_with_stop(c, undo_repair);
+}
+
+static const struct ctl_flag undo_flags[] = {OPTION_DRY_RUN, {0}};
+
+const struct ctl_command command_reconcile_undo = {
+	.noun = "reconcile",
+	.verb = "undo",
+	.args = "ID",
+	.summary = "put back the rows that a repair replaced",
+	.detail = "Writes the journaled rows back to exactly the sides that "
+		  "the repair changed, so the sides differ again. Rows that "
+		  "have been written since are skipped and listed; it then "
+		  "exits with 4. The undo is journaled too, and `repair: auto` "
+		  "leaves these tables to an operator while the rows differ.",
+	.flags = undo_flags,
+	.examples = {"synodctl reconcile undo 4711",
+		     "synodctl reconcile undo 4711 --yes"},
+	.risk = RISK_DISRUPTIVE,
+	.args_max = 1,
+	.without_args = "which repair?",
+	.run = run_reconcile_undo,
+};
