@@ -590,7 +590,6 @@ static const struct config_field sync_fields[] = {
 	LATER("delivery", "Tuning of deliveries is planned."),
 	LATER("retry", "Tuning of retries is planned."),
 	LATER("breaker", "A breaker for slow targets is planned."),
-	LATER("reconcile", "Regular comparison of the sides is planned."),
 	LATER("flags", "Rolling out single fields is planned."),
 	LATER("alerts", "Thresholds for alerts are planned."),
 	{0},

@@ -60,6 +60,60 @@ static void test_same_text_changes_nothing(void **state)
 	fake_plan_clear(&a);
 }
 
+static void test_reconcile_is_live_and_keeps_tables(void **state)
+{
+	struct fake_plan a, b, c;
+
+	fake_world.level = LEVEL_RECONCILE;
+	plan_next(&a, &b, TWO STOCK,
+		  TWO STOCK "    reconcile: { every: 90m, repair: auto, "
+			    "share: 20% }\n",
+		  false);
+	fake_plan(&c, TWO STOCK "    reconcile: off\n", b.plan.definition,
+		  false);
+
+	assert_string_equal(b.lines, "~ sync stock | live | reconcile  every "
+				     "6h, repair propose, share 5%  ->  every "
+				     "90m, repair auto, share 20%\n");
+	assert_contains(c.lines, "share 20%  ->  off\n");
+	assert_true(
+		definition_same(&a.plan.definition->syncs[0]->tables[0]->base,
+				&c.plan.definition->syncs[0]->tables[0]->base));
+	fake_plan_clear(&c);
+	fake_plan_clear(&b);
+	fake_plan_clear(&a);
+}
+
+static void test_reconcile_defaults_need_no_new_level(void **state)
+{
+	struct fake_plan a, b;
+
+	fake_world.level = LEVEL_RECONCILE;
+	plan_next(&a, &b, TWO STOCK,
+		  TWO STOCK "    reconcile: { every: 6h, repair: propose }\n",
+		  false);
+
+	assert_string_equal(b.lines, "");
+	assert_null(b.plan.definition->syncs[0]->reconcile);
+	fake_plan_clear(&b);
+	fake_plan_clear(&a);
+}
+
+static void test_bad_reconcile_is_refused(void **state)
+{
+	fake_world.level = LEVEL_RECONCILE;
+	assert_refused(TWO STOCK "    reconcile: { share: 5 }\n", "such as 5%");
+	assert_refused(TWO STOCK "    reconcile: { share: 0% }\n",
+		       "1% to 100%");
+	assert_refused(TWO STOCK "    reconcile: { every: 0s }\n", "1s to");
+	assert_refused(TWO STOCK "    reconcile: { repair: yes }\n",
+		       "propose|auto|never");
+	assert_refused(TWO STOCK "    reconcile: false\n", "on|off");
+
+	fake_world.level = LEVEL_RECONCILE - 1;
+	assert_refused(TWO STOCK "    reconcile: off\n", "all upgraded");
+}
+
 static void test_policy_is_live_and_keeps_ids(void **state)
 {
 	struct fake_plan a, b;
@@ -432,6 +486,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_two_ways_keep_their_id_for_less),
 		TEST(test_same_text_changes_nothing),
+		TEST(test_reconcile_is_live_and_keeps_tables),
+		TEST(test_reconcile_defaults_need_no_new_level),
+		TEST(test_bad_reconcile_is_refused),
 		TEST(test_policy_is_live_and_keeps_ids),
 		TEST(test_a_side_that_tells_more_stays_the_same_table),
 		TEST(test_other_fields_make_another_table),

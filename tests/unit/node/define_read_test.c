@@ -172,7 +172,6 @@ static void test_what_is_not_built_is_named(void **state)
 		"    delivery: { batch: 500 }\n"
 		"    retry: {}\n"
 		"    breaker: {}\n"
-		"    reconcile: {}\n"
 		"    flags: {}\n"
 		"    alerts: {}\n";
 	static const char *const expected[] = {
@@ -182,10 +181,9 @@ static void test_what_is_not_built_is_named(void **state)
 		"t.yaml:14:5: error: 'delivery' is not built yet",
 		"t.yaml:15:5: error: 'retry' is not built yet",
 		"t.yaml:16:5: error: 'breaker' is not built yet",
-		"t.yaml:17:5: error: 'reconcile' is not built yet",
-		"t.yaml:18:5: error: 'flags' is not built yet",
-		"t.yaml:19:5: error: 'alerts' is not built yet",
-		"t.yaml: 8 problems",
+		"t.yaml:17:5: error: 'flags' is not built yet",
+		"t.yaml:18:5: error: 'alerts' is not built yet",
+		"t.yaml: 7 problems",
 		NULL,
 	};
 
