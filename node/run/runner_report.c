@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/reconcile/barrier.h"
 #include "node/run/runner_task.h"
 
 enum {
@@ -184,6 +185,29 @@ static bool is_applied_known(struct runner_task *t, uint64_t applied)
 	return is_known;
 }
 
+struct sync_barrier {
+	uint32_t sync_id;
+	uint64_t index;
+};
+
+static void read_sync_barrier(const struct kv *kv, void *arg)
+{
+	struct sync_barrier *b = arg;
+
+	b->index = ledger_barrier_awaited(kv, b->sync_id);
+}
+
+/* A verification waits for the task to get from `known` to `upto`. */
+static bool has_passed_barrier(struct runner_task *t, uint64_t known,
+			       uint64_t upto)
+{
+	struct sync_barrier b = {.sync_id = task_sync(t->id)};
+
+	if (upto > known)
+		runner_state(t, read_sync_barrier, &b);
+	return known < b.index && b.index <= upto;
+}
+
 /* A table that took another one's place is loaded when the cluster knows that
  * we are behind the entry that brought it (view_may_load), and one that a site
  * has joined likewise; and a capture waits for who comes to its spans. */
@@ -192,7 +216,8 @@ static bool is_waited_for(struct runner_task *t, uint64_t upto)
 	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const struct task *task = view ? tasks_find(&view->tasks, t->id) : NULL;
 	const struct catalog_table *table;
-	bool is = task && task->upto < apply_awaited(t->apply);
+	bool is = task && (task->upto < apply_awaited(t->apply) ||
+			   has_passed_barrier(t, task->upto, upto));
 
 	for (size_t i = 0; task && (table = catalog_at(view->catalog, i));
 	     i++) {

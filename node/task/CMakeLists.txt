@@ -66,10 +66,12 @@ synod_room(synod_task
     capture/window.c
     reconcile/alike.c
     reconcile/background.c
+    reconcile/barrier.c
     reconcile/cause_cascade.c
     reconcile/cause_gap.c
     reconcile/cause_replica.c
     reconcile/cause_stranded.c
+    reconcile/cause_verify.c
     reconcile/compare.c
     reconcile/compare_confirm.c
     reconcile/compare_keyless.c
@@ -93,5 +95,8 @@ synod_room(synod_task
     reconcile/tail_find.c
     reconcile/tail_judge.c
     reconcile/turn.c
+    reconcile/verify_report.c
+    reconcile/verify_schedule.c
+    reconcile/verify_sides.c
   NEEDS synod_base synod_proto synod_core synod_connectors synod_script
     synod_seal)

@@ -75,7 +75,8 @@ foreach(test
     stopped
     tills
     types
-    unread)
+    unread
+    verify)
   synod_test(e2e.${test} LABELS it TIMEOUT 900
     SOURCES ${test}_test.c NEEDS e2e_rig)
 endforeach()

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "node/task/capture/inner.h"
+#include "node/task/reconcile/verify.h"
 #include "proto/level.h"
 
 /* -- its life -------------------------------------------------------------- */
@@ -20,6 +21,7 @@ struct capture *capture_new(const struct task_spec *spec,
 	change_writer_init(&c->writer);
 	c->writer.apart_min = task_apart_min(spec);
 	c->batch_bytes = LIMIT_BATCH_BYTES;
+	c->verifier = verifier_new(c);
 	return c;
 }
 
@@ -27,6 +29,7 @@ static void end_reconciliation(struct capture *c)
 {
 	reconcile_free(c->reconcile);
 	c->reconcile = NULL;
+	c->answer = (struct barrier_answer){0};
 	capture_gap_end(c);
 }
 
@@ -53,6 +56,7 @@ void capture_free(struct capture *c)
 	if (!c)
 		return;
 	close_handle(c);
+	verifier_free(c->verifier);
 	blob_unref(c->unsent);
 	cargo_list_free(&c->cargo);
 	window_free(&c->window);
@@ -459,7 +463,8 @@ static int64_t poll_source(struct capture *c, int wait_ms)
 	    wait_ms > CAPTURE_BOOK_POLL_MS)
 		wait_ms = CAPTURE_BOOK_POLL_MS;
 	if (wait_ms > CAPTURE_RECONCILE_POLL_MS &&
-	    reconcile_is_busy(c->reconcile))
+	    (reconcile_is_busy(c->reconcile) || verifier_is_busy(c->verifier) ||
+	     c->answer.phase != BARRIER_IDLE))
 		wait_ms = CAPTURE_RECONCILE_POLL_MS;
 	change_writer_clear(&c->writer);
 	c->writer.is_apart_later = c->convert != NULL;
@@ -551,7 +556,8 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 	capture_healed_step(c);
 	capture_stall_step(c);
 	capture_refused_step(c);
-	if (reconcile_step(c->reconcile, &e) || capture_spans_step(c, &e))
+	if (reconcile_step(c->reconcile, &e) || barrier_answer_step(c, &e) ||
+	    capture_spans_step(c, &e))
 		return handle_error(c, &e);
 	return poll_source(c, wait_ms);
 }
@@ -589,6 +595,8 @@ int64_t capture_step(struct capture *c, int wait_ms)
 	int64_t wait_us = step_by_state(c, wait_ms);
 
 	capture_desk_step(c);
+	const int64_t look_us = verifier_step(c->verifier);
+
 	capture_stall_end(c);
-	return wait_us;
+	return wait_us < look_us ? wait_us : look_us;
 }

@@ -8,6 +8,7 @@
 #include "node/task/capture/capture.h"
 #include "node/task/capture/window.h"
 #include "node/task/convert.h"
+#include "node/task/reconcile/barrier.h"
 #include "node/task/reconcile/engine.h"
 #include "node/task/reconcile/inventory.h"
 
@@ -183,7 +184,9 @@ struct capture {
 	struct capture_span spans[CAPTURE_SPANS]; /* oldest first */
 	size_t n_spans;
 	struct reconcile *reconcile; /* NULL: the source has not started */
-	bool is_replica_reported;    /* by reconcile/cause_replica.c */
+	struct verifier *verifier;
+	struct barrier_answer answer;
+	bool is_replica_reported; /* by reconcile/cause_replica.c */
 	struct capture_altered altered;
 	struct capture_refused refused;
 	struct capture_sift sift;
