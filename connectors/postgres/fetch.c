@@ -450,14 +450,44 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 	return error;
 }
 
-/* The text of a row is what a reader gets, with every value delimited and NULL
- * unlike the empty string. The hash functions of the types themselves would not
- * do: they ignore the sign of a numeric, and fold a bigint into 32 bits. */
+/* The binary form of the common types takes half the time of their text. It
+ * includes the OID, so narrower types are widened. Other types have OIDs that
+ * differ between servers, and go as text, which is marked by being a varchar.
+ */
+static void add_hashed_column(const struct fetch *f, size_t field,
+			      struct sql *sql)
+{
+	static const struct {
+		uint32_t oid;
+		const char *type;
+	} binary[] = {
+		{16, "bool"},        {17, "bytea"},         {20, "int8"},
+		{21, "int8"},        {23, "int8"},          {25, "text"},
+		{700, "float4"},     {701, "float8"},       {1042, "bpchar"},
+		{1043, "text"},      {1082, "date"},        {1083, "time"},
+		{1114, "timestamp"}, {1184, "timestamptz"}, {1700, "numeric"},
+		{2950, "uuid"},      {3802, "jsonb"}};
+	const struct schema_column *c =
+		pg_schema_find(f->schema, f->table->side->columns[field]);
+
+	for (size_t i = 0; c && i < sizeof binary / sizeof *binary; i++)
+		if (binary[i].oid == c->oid) {
+			sql_add(sql, "t.c%zu::%s", field, binary[i].type);
+			return;
+		}
+	sql_add(sql, "row(t.c%zu)::varchar", field);
+}
+
+/* record_send delimits each value, and tells NULL from an empty one; the array
+ * is the only way to hash a bytea before version 18. The hash functions of the
+ * types themselves would not do: they ignore the sign of a numeric, and fold a
+ * bigint into 32 bits. */
 static void add_checksum(const struct fetch *f,
 			 const struct reader_range *range, int n_keys,
 			 struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
+	size_t n = 0;
 
 	sql_add(sql, "select ");
 	for (size_t i = 0; i < t->n_fields; i++)
@@ -465,9 +495,13 @@ static void add_checksum(const struct fetch *f,
 			sql_add(sql, "(array_agg(t.c%zu))[%zu], ", i,
 				range->max_rows);
 	sql_add(sql,
-		"count(*), sum(hashtextextended(t::text collate \"C\", "
-		"%" PRIu64 ")) from (select true",
-		range->seed >> 1);
+		"count(*), sum(hash_array_extended(array[record_send(row(");
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (!t->fields[i]->is_retired) {
+			sql_comma(sql, n++);
+			add_hashed_column(f, i, sql);
+		}
+	sql_add(sql, "))], %" PRIu64 ")) from (select true", range->seed >> 1);
 	add_fields(f, sql);
 	add_behind(f, n_keys, (uint32_t)range->max_rows, sql);
 	sql_add(sql, ") as t(is_row");
@@ -506,7 +540,7 @@ static int take_checksum(const struct fetch *f, const PGresult *r,
 	const struct bytes text = bytes_at(r, 0, n_keys + 1);
 
 	sum->n_rows = strtoull(PQgetvalue(r, 0, n_keys), NULL, 10);
-	sum->sum = digest64_seed(text.data, text.len, sum->sum);
+	sum->sum = digest64(text.data, text.len);
 	if (sum->n_rows < sum->max_rows)
 		return 0;
 	for (int i = 0; i < n_keys; i++)
@@ -521,12 +555,9 @@ static int take_checksum(const struct fetch *f, const PGresult *r,
 int pg_fetch_checksum_finish(const struct fetch *f, struct session *s,
 			     struct fetch_checksum *sum, struct err *e)
 {
-	const char *encoding = PQparameterStatus(s->conn, "server_encoding");
 	PGresult *r = NULL;
 	int error = pg_session_finish(s, "compute a checksum", &r, e);
 
-	/* The same bytes are other characters in another encoding. */
-	sum->sum = encoding ? digest64(encoding, strlen(encoding)) : 0;
 	if (!error)
 		error = take_checksum(f, r, sum, e);
 	PQclear(r);

@@ -123,11 +123,84 @@ static void test_reader_finds_rows_by_their_keys(void **state)
 	close_reader();
 }
 
+static int try_checksum(size_t max_rows, struct reader_checksum *out)
+{
+	const struct reader_range range = {.max_rows = max_rows, .seed = 7};
+
+	must(connector_postgres.read.checksum_start(reader, &range, &why));
+	return connector_postgres.read.checksum_finish(reader, out, &why);
+}
+
+static uint64_t checksum(void)
+{
+	struct reader_checksum sum = {0};
+
+	must(try_checksum(10, &sum));
+	return sum.sum;
+}
+
+static void test_checksums_match_across_oids_widths_and_settings(void **state)
+{
+	static const char rest[] =
+		"m mood, l mood[], i interval, c char(3), z timestamptz); "
+		"insert into t values "
+		"(1, 'a', 'ok', '{ok}', '1 day', 'x', '2024-01-01 00:00+00')";
+	static const char *const changes[] = {
+		"m = null",       "l = '{}'",
+		"l = null",       "l = '{null}'",
+		"i = '24 hours'", "c = ''",
+		"c = null",       "z = z + '1 microsecond'"};
+	char sql[512];
+
+	snprintf(sql, sizeof sql,
+		 "create type mood as enum ('ok'); create table t(id int "
+		 "primary key, v varchar(5), %s",
+		 rest);
+	open_reader("narrow", sql);
+	uint64_t before = checksum();
+
+	close_reader();
+	snprintf(sql, sizeof sql,
+		 "alter database wide set timezone = 'Asia/Tokyo'; alter "
+		 "database wide set intervalstyle = iso_8601; "
+		 "create type mood as enum ('bad', 'ok'); create table t(id "
+		 "bigint primary key, v text, %s",
+		 rest);
+	open_reader("wide", sql);
+	assert_true(checksum() == before);
+	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+		snprintf(sql, sizeof sql, "update t set %s", changes[i]);
+		rig_run(&rig, sql);
+		assert_true(checksum() != before);
+		before = checksum();
+	}
+	close_reader();
+}
+
+static void test_a_range_of_citext_keys_ends_in_their_order(void **state)
+{
+	struct reader_checksum sum = {0};
+
+	open_reader("folded",
+		    "create extension citext; create table t(id citext primary "
+		    "key); "
+		    "insert into t values ('a'), ('B'), ('c'), ('D')");
+	must(try_checksum(2, &sum));
+	connector_postgres.read.seek(reader, sum.last);
+	read_all(10);
+	assert_string_equal(seen, " \"c\" \"D\"");
+	close_reader();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reader_reads_many_and_large_rows),
 		cmocka_unit_test(test_reader_finds_rows_by_their_keys),
+		cmocka_unit_test(
+			test_checksums_match_across_oids_widths_and_settings),
+		cmocka_unit_test(
+			test_a_range_of_citext_keys_ends_in_their_order),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
