@@ -100,8 +100,9 @@ static void add_recorded(struct report_page *p, const struct kv *kv,
 	const connection_set present = recorded->present;
 
 	d->key = key_text(p->arena, p->table, key_of(d));
-	d->kind = command_text(verification_kind_name(verification_kind_of(
-		present, sides, verification_owner(p->table))));
+	d->kind = command_text(verification_kind_name(
+		verification_kind_of(present, present | recorded->differing,
+				     verification_owner(p->table))));
 	d->n_having = list_names(p, present, &d->having);
 	/* A side that lacks a row and does not differ is not meant to have it.
 	 */
@@ -244,7 +245,7 @@ static void read_values_page(const struct kv *kv, void *ctx)
 
 		d->key = is_key_masked ? key_text(p->arena, p->table, row->key)
 				       : row->row->key;
-		d->letter = find_letter(kv, t, row->key);
+		d->letter = find_letter(kv, t, row->log_key);
 		d->fields = arena_zero(p->arena, row->row->n_fields,
 				       sizeof(void *));
 		for (; d->n_fields < row->row->n_fields; d->n_fields++)

@@ -59,9 +59,10 @@ void reconcile_put_unverified(struct output *o, const char *sync,
 			      uint64_t request)
 {
 	const enum parity_state state = reconcile_state(v, request);
-	Synod__Admin__Difference d = SYNOD__ADMIN__DIFFERENCE__INIT;
+	Synod__Admin__Difference d;
 	char reason[PARITY_REASON_MAX];
 
+	synod__admin__difference__init(&d);
 	if (o->format != OUTPUT_CSV || state == PARITY_EQUAL ||
 	    state == PARITY_DIFFERS)
 		return;
@@ -86,10 +87,10 @@ static int check_page(struct link_answer *a)
 /* From the node that gave the page. */
 static int read_values(struct page *p)
 {
-	Synod__Admin__ReconcileRequest body =
-		SYNOD__ADMIN__RECONCILE_REQUEST__INIT;
+	Synod__Admin__ReconcileRequest body;
 	struct link *link = &p->c->link;
 
+	synod__admin__reconcile_request__init(&body);
 	body.action = SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__VALUES;
 	body.id = p->recorded.response->reconcile->id;
 	for (int64_t ms = POLL_FIRST_MS;; ms += ms < POLL_MAX_MS ? ms / 2 : 0) {

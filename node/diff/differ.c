@@ -189,7 +189,7 @@ static void count_undescribed(struct differ_table *t)
 }
 
 static void add_to_report(struct differ_table *t, Synod__Admin__CompareRow *row,
-			  struct bytes log_key)
+			  struct bytes key, struct bytes log_key)
 {
 	struct differ_report *r = &t->differ->report;
 	const char *first = t->describe.sides.list[0].target.connection->name;
@@ -198,8 +198,8 @@ static void add_to_report(struct differ_table *t, Synod__Admin__CompareRow *row,
 	if (row->n_lacking)
 		kind = strcmp(row->lacking[0], first) == 0 ? DIFFER_EXTRA
 							   : DIFFER_MISSING;
-	r->rows[r->n++] = (struct differ_row){t->describe.table->table->id,
-					      log_key, row, kind};
+	r->rows[r->n++] = (struct differ_row){t->describe.table->table->id, key,
+					      row, kind, log_key};
 	t->result->n_of_kind[kind]++;
 	t->differ->n_shown++;
 }
@@ -228,7 +228,8 @@ static int describe_some(struct differ *d, struct differ_table *t,
 	for (size_t i = 0; i < n; i++) {
 		if (rows[i])
 			add_to_report(t, rows[i],
-				      d->keys ? t->keys[i] : log_keys[i]);
+				      d->keys ? t->keys[i] : log_keys[i],
+				      log_keys[i]);
 		else
 			t->n_equal++;
 	}

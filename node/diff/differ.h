@@ -35,6 +35,7 @@ struct differ_row {
 	struct bytes key; /* as given; otherwise that of its dead letters */
 	Synod__Admin__CompareRow *row;
 	enum differ_kind kind;
+	struct bytes log_key; /* that of its dead letters, in any case */
 };
 struct differ_report {
 	struct arena arena;
