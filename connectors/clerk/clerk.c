@@ -288,13 +288,11 @@ int clerk_leave_gap(struct capture_handle *h, struct bytes position,
 	int rc = clerk_position_read(c, position, e);
 
 	for (size_t i = 0; rc == 0 && i < c->setup.n_tables; i++) {
-		const struct connector_table *t = &c->setup.tables[i];
 		struct position_table *at =
-			position_find(&c->tables, t->table->id);
+			position_find(&c->tables, c->setup.tables[i].table->id);
 
 		if (at)
-			rc = healing_begin(at, &c->setup, POSITION_HEALING,
-					   t->side->table, e);
+			rc = healing_begin(at, &c->setup, POSITION_HEALING, e);
 	}
 	c->batch++;
 	*is_restore = false;

@@ -4,8 +4,6 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/sql.h"
-#include "proto/keyless.h"
-#include "proto/limits.h"
 
 /* -- behind a gap ---------------------------------------------------------- */
 /* A domain that is gone was deleted: that says nothing of the others. */
@@ -78,24 +76,11 @@ static int judge_gap(struct capture_handle *h, const struct position *was,
 	return error == ERR_GAP ? 0 : error;
 }
 
-static int make_heal(const struct capture_handle *h, struct position_table *t,
-		     enum position_heal how, struct err *e)
-{
-	size_t i = align_place(&h->setup, t->id);
-
-	return healing_begin(
-		t, &h->setup, how,
-		i < h->setup.n_tables ? h->setup.tables[i].side->table : NULL,
-		e);
-}
-
 int my_capture_heal_all(const struct capture_handle *h, struct position *p,
 			enum position_heal how, struct err *e)
 {
-	int error = 0;
+	const int error = healing_begin_all(&p->tables, &h->setup, how, e);
 
-	for (size_t i = 0; i < p->tables.n && !error; i++)
-		error = make_heal(h, &p->tables.list[i], how, e);
 	my_position_fold(p);
 	return error;
 }
@@ -109,8 +94,8 @@ static int leave_missed(struct capture_handle *h, struct position *p,
 	for (size_t i = 0; i < p->tables.n && !error; i++)
 		if (p->tables.list[i].is_missed &&
 		    p->tables.list[i].state != POSITION_LOADING)
-			error = make_heal(h, &p->tables.list[i],
-					  POSITION_HEALING, e);
+			error = healing_begin(&p->tables.list[i], &h->setup,
+					      POSITION_HEALING, e);
 	my_position_fold(p);
 	return error;
 }
@@ -263,32 +248,23 @@ bool my_capture_has_loaded(struct bytes position, uint32_t table_id)
 int my_capture_probe(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e)
 {
-	bool is_restore;
-	size_t i = align_place(&h->setup, probe->table_id);
+	struct probe *p = &h->probe;
+	int rc = healing_accept_probe(&h->at.tables, &h->setup, probe,
+				      &p->asked, e);
 
-	if (i < h->setup.n_tables && keyless_is(h->setup.tables[i].table))
-		return keyless_load_probe(&h->at.tables, probe, e);
-	if (h->probe.is_open)
-		return err_set(e, ERR_BUSY, "rows are being looked up");
-	int error = healing_check_probe(&h->at.tables, &h->setup, probe,
-					&is_restore, e);
-	if (!error && probe->is_last) {
-		error = my_capture_side(h, e);
-		if (!error)
-			error = my_capture_look_at_place(h, &h->resynced_place,
-							 e);
-		h->resynced_ms = wait_now_ms();
-	}
-	if (error)
-		return error;
-	const struct probe_want want = {.table = &h->setup.tables[i],
-					.schema = &h->schemas[i],
-					.keys = probe->keys,
-					.n = probe->n,
-					.is_last = probe->is_last,
-					.is_restore = is_restore};
-	my_probe_put(&h->probe, &want);
-	return 0;
+	if (rc <= 0)
+		return rc;
+	my_fetch_init(&p->fetch, p->asked.table,
+		      &h->schemas[p->asked.table - h->setup.tables], &p->arena);
+	if (!probe->is_last)
+		return 0;
+	rc = my_capture_side(h, e);
+	if (rc == 0)
+		rc = my_capture_look_at_place(h, &h->resynced_place, e);
+	h->resynced_ms = wait_now_ms();
+	if (rc)
+		my_probe_drop(p);
+	return rc;
 }
 
 /* Rows without a position that is another one would not be taken. */
@@ -323,7 +299,7 @@ static void end_probe(struct capture_handle *h)
 	struct position_table *t =
 		position_find(&h->at.tables, h->probe.fetch.table->table->id);
 
-	if (h->probe.is_last && t) {
+	if (h->probe.asked.is_last && t) {
 		/* Compared, but not with what was missed meanwhile. */
 		if (!t->is_missed) {
 			t->state = POSITION_LOADED;
@@ -420,9 +396,9 @@ int my_capture_probe_step(struct capture_handle *h,
 	struct probe *p = &h->probe;
 	uint64_t order;
 
-	if (!p->is_open)
+	if (!p->asked.table)
 		return 0;
-	if (p->n_items == 0 && p->next < p->n) {
+	if (p->n_items == 0 && p->next < p->asked.n) {
 		if (p->tried_ms && wait_now_ms() - p->tried_ms < LOAD_RETRY_MS)
 			return 0;
 		int error = my_capture_side(h, e);
@@ -444,8 +420,8 @@ int my_capture_probe_step(struct capture_handle *h,
 		count_probe(h, position_find(&h->at.tables,
 					     p->fetch.table->table->id));
 	}
-	if (p->n_items == 0 && p->next == p->n &&
-	    (!p->is_last || has_passed_comparison(h)))
+	if (p->n_items == 0 && p->next == p->asked.n &&
+	    (!p->asked.is_last || has_passed_comparison(h)))
 		end_probe(h);
 	return 0;
 }

@@ -314,7 +314,7 @@ static int wait_for_more(struct capture_handle *h, int64_t wait_ms,
 		return err_set(e, ERR_TIMEOUT,
 			       "the server has been silent for %d s",
 			       CONNECTOR_CALL_MS / 1000);
-	if ((h->load.table || h->probe.is_open) &&
+	if ((h->load.table || h->probe.asked.table) &&
 	    wait_ms > CAPTURE_LOAD_LOOK_MS)
 		wait_ms = CAPTURE_LOAD_LOOK_MS;
 	if (wait_ms > CAPTURE_TURN_MS)

@@ -319,7 +319,7 @@ void my_capture_note(struct capture_handle *h, uint32_t table_id,
 		my_history_note_late(&h->load.history, table_id, key,
 				     h->txn.place);
 	else if (t->state == POSITION_LOADING || position_heals(t) ||
-		 h->probe.is_open)
+		 h->probe.asked.table)
 		my_history_note(&h->load.history, table_id, key, h->txn.place);
 }
 

@@ -5,6 +5,7 @@
 #define CONNECTORS_MYSQL_PROBE_H
 
 #include "connectors/mysql/load.h"
+#include "connectors/stream/healing.h"
 
 enum {
 	/* Looked up with one statement. */
@@ -12,17 +13,14 @@ enum {
 };
 
 struct probe {
-	bool is_open; /* keys wait, or rows */
-	bool is_last; /* the table is healed behind them */
-	bool is_restore;
+	struct healing_probe asked;
 	struct fetch fetch;
-	struct bytes *keys;
-	size_t n, next, next_read; /* next_read: the first of the items */
-	/* Looked up and not given: absent where there are no values. */
+	size_t next, next_read; /* of the keys; next_read: of the first item */
+	/* Looked up and not given; their values borrow from rows. */
+	MYSQL_RES *rows;
 	struct probe_item {
-		struct bytes key, values;
-		const char *unread; /* why this field cannot be read */
-		uint32_t field;
+		struct bytes key;
+		struct value *values; /* NULL: absent */
 	} * items;
 	size_t n_items, next_item;
 	uint64_t place, passed; /* as of a load */
@@ -35,16 +33,6 @@ void my_probe_init(struct probe *p);
 void my_probe_free(struct probe *p);
 /* Forget what waits. */
 void my_probe_drop(struct probe *p);
-/* What it is for. */
-struct probe_want {
-	const struct connector_table *table;
-	const struct my_schema_table *schema;
-	const struct bytes *keys; /* copied */
-	size_t n;
-	bool is_last, is_restore;
-};
-/* It must not be open. */
-void my_probe_put(struct probe *p, const struct probe_want *want);
 /* Look the next ones up. 1: rows wait for the stream to pass `place`; 0: not
  * yet, try again soon. */
 int my_probe_read(struct probe *p, struct my_session *s, struct history *h,

@@ -170,8 +170,5 @@ int pg_capture_probe_step(struct capture_handle *h,
 /* Which server answers now, as seen from the position; no stream stays. */
 int pg_capture_identify(struct capture_handle *h, struct position *p,
 			struct stream_identity *now, struct err *e);
-/* Its tables heal so, unless the others win more as it is. ERR_SCHEMA. */
-int pg_capture_heal_all(const struct capture_handle *h, struct position *p,
-			enum position_heal how, struct err *e);
 
 #endif

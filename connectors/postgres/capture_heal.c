@@ -1,22 +1,9 @@
 #include "connectors/postgres/capture.h"
 
-#include "base/check.h"
 #include "connectors/postgres/gap.h"
 #include "connectors/postgres/slot.h"
-#include "proto/keyless.h"
-#include "proto/limits.h"
 
 /* -- behind a gap ---------------------------------------------------------- */
-static int make_heal(const struct capture_handle *h, struct position_table *t,
-		     enum position_heal how, struct err *e)
-{
-	size_t i = align_place(&h->setup, t->id);
-
-	return healing_begin(t, &h->setup, how,
-			     i < h->setup.n_tables ? h->schemas[i].path : NULL,
-			     e);
-}
-
 /* The stream goes on where it stood; only these tables were not in it. */
 static int leave_tables(struct capture_handle *h, struct position *p,
 			struct err *e)
@@ -35,18 +22,9 @@ static int leave_tables(struct capture_handle *h, struct position *p,
 			continue;
 		error = pg_capture_check_another(h, i, t, e);
 		if (!error)
-			error = make_heal(h, t, POSITION_HEALING, e);
+			error = healing_begin(t, &h->setup, POSITION_HEALING,
+					      e);
 	}
-	return error;
-}
-
-int pg_capture_heal_all(const struct capture_handle *h, struct position *p,
-			enum position_heal how, struct err *e)
-{
-	int error = 0;
-
-	for (size_t i = 0; i < p->tables.n && !error; i++)
-		error = make_heal(h, &p->tables.list[i], how, e);
 	return error;
 }
 
@@ -79,8 +57,9 @@ static int leave_gap(struct capture_handle *h, struct position *p,
 	if (kind == GAP_TABLES)
 		return leave_tables(h, p, e);
 	pg_position_rewind(p, 0);
-	return pg_capture_heal_all(
-		h, p, *is_restore ? POSITION_RESTORING : POSITION_HEALING, e);
+	return healing_begin_all(
+		&p->tables, &h->setup,
+		*is_restore ? POSITION_RESTORING : POSITION_HEALING, e);
 }
 
 int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
@@ -145,7 +124,7 @@ static int take_over(struct capture_handle *h, struct position *p,
 	pg_position_rewind(p, lsn);
 	if (lsn)
 		p->timeline = now.timeline;
-	error = pg_capture_heal_all(h, p, POSITION_HEALING, e);
+	error = healing_begin_all(&p->tables, &h->setup, POSITION_HEALING, e);
 	healing_reload_parts(&p->tables, &h->setup);
 	return error ? error : lsn != 0;
 }
@@ -216,29 +195,15 @@ bool pg_capture_has_loaded(struct bytes position, uint32_t table_id)
 int pg_capture_probe(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e)
 {
-	bool is_restore;
-	size_t place = align_place(&h->setup, probe->table_id), bytes = 0;
+	struct probe *p = &h->probe;
+	const int rc = healing_accept_probe(&h->at.tables, &h->setup, probe,
+					    &p->asked, e);
 
-	if (place < h->setup.n_tables &&
-	    keyless_is(h->setup.tables[place].table))
-		return keyless_load_probe(&h->at.tables, probe, e);
-	if (h->probe.fetch.table)
-		return err_set(e, ERR_BUSY, "rows are being looked up");
-	int error = healing_check_probe(&h->at.tables, &h->setup, probe,
-					&is_restore, e);
-	if (error)
-		return error;
-	for (size_t i = 0; i < probe->n; i++)
-		bytes += probe->keys[i].len;
-	CHECK(probe->n <= 1 || bytes <= LIMIT_PROBE_BYTES);
-	const struct probe_want want = {
-		.fetch = {&h->setup.tables[place], &h->schemas[place]},
-		.writer = (uint32_t)probe->writer,
-		.keys = probe->keys,
-		.n = probe->n,
-		.is_last = probe->is_last,
-		.is_restore = is_restore};
-	pg_probe_put(&h->probe, &want);
+	if (rc <= 0)
+		return rc;
+	p->fetch = (struct fetch){
+		p->asked.table, &h->schemas[p->asked.table - h->setup.tables]};
+	p->limit = PROBE_KEYS_FIRST;
 	/* What went with a partition a moment ago is not lost. */
 	if (probe->are_lost)
 		h->looked_ms = 0;
@@ -250,7 +215,7 @@ static void end_probe(struct capture_handle *h)
 	struct position_table *t =
 		position_find(&h->at.tables, h->probe.fetch.table->table->id);
 
-	if (h->probe.is_last && t)
+	if (h->probe.asked.is_last && t)
 		t->heal = POSITION_WHOLE;
 	pg_probe_drop(&h->probe);
 	h->given_lsn = 0; /* progress, though no row may have passed */
@@ -278,7 +243,7 @@ int pg_capture_probe_step(struct capture_handle *h,
 	int error = pg_capture_side(h, e);
 	if (error)
 		return error;
-	if (!p->rows && p->given < p->n) {
+	if (!p->rows && p->given < p->asked.n) {
 		if (p->read_at_ms &&
 		    wait_now_ms() - p->read_at_ms < LOAD_RETRY_MS)
 			return 0;
@@ -297,7 +262,7 @@ int pg_capture_probe_step(struct capture_handle *h,
 		error = give_probed(h, room, e);
 	if (!error && !p->rows)
 		p->read_at_ms = 0; /* the next ones need not wait */
-	if (!error && !p->rows && p->given == p->n)
+	if (!error && !p->rows && p->given == p->asked.n)
 		end_probe(h);
 	return error;
 }

@@ -4,7 +4,6 @@
 
 #include "base/map.h"
 #include "connectors/fold.h"
-#include "connectors/stream/healing.h"
 
 static void drop_answer(struct probe *p)
 {
@@ -20,43 +19,22 @@ static void drop_answer(struct probe *p)
 void pg_probe_init(struct probe *p)
 {
 	*p = (struct probe){0};
-	arena_init(&p->key_arena, (size_t)16 << 10);
 	arena_init(&p->arena, (size_t)16 << 10);
 }
 
 void pg_probe_drop(struct probe *p)
 {
 	drop_answer(p);
-	arena_clear(&p->key_arena);
+	healing_drop_probe(&p->asked);
 	p->fetch = (struct fetch){0};
-	p->keys = NULL;
-	p->n = p->next = p->given = p->n_again = 0;
-	p->is_last = false;
+	p->next = p->given = p->n_again = 0;
 	p->read_at_ms = 0;
 }
 
 void pg_probe_free(struct probe *p)
 {
-	drop_answer(p);
-	arena_free(&p->key_arena);
-	arena_free(&p->arena);
-}
-
-void pg_probe_put(struct probe *p, const struct probe_want *want)
-{
 	pg_probe_drop(p);
-	p->fetch = want->fetch;
-	p->is_last = want->is_last;
-	p->is_restore = want->is_restore;
-	p->writer = want->writer;
-	p->n = want->n;
-	p->limit = PROBE_KEYS_FIRST;
-	p->keys = arena_alloc(&p->key_arena, (p->n + 1) * sizeof *p->keys);
-	for (size_t i = 0; i < p->n; i++)
-		p->keys[i] = (struct bytes){arena_copy(&p->key_arena,
-						       want->keys[i].data,
-						       want->keys[i].len),
-					    want->keys[i].len};
+	arena_free(&p->arena);
 }
 
 /* -- looking up ------------------------------------------------------------ */
@@ -81,12 +59,12 @@ static void index_answer(struct probe *p)
 int pg_probe_read(struct probe *p, struct session *s, const struct history *h,
 		  struct err *e)
 {
-	size_t left = p->n - p->given;
+	size_t left = p->asked.n - p->given;
 	size_t n = left < p->limit ? left : p->limit;
-	const struct fetch_keys keys = {.list = p->keys + p->given,
+	const struct fetch_keys keys = {.list = p->asked.keys + p->given,
 					.n = n,
 					.arena = &p->arena,
-					.wants_writer = p->writer != 0};
+					.wants_writer = p->asked.writer != 0};
 
 	drop_answer(p);
 	p->read_at_ms = wait_now_ms();
@@ -125,12 +103,13 @@ static int place_in_answer(const struct probe *p, struct bytes key)
 static enum txn_kind txn_kind_of(const struct probe *p, struct bytes key)
 {
 	const uint64_t next = p->point.snapshot.xmax;
-	const int row = p->writer ? place_in_answer(p, key) : -1;
+	const int row = p->asked.writer ? place_in_answer(p, key) : -1;
 
 	if (row < 0)
-		return p->is_restore ? TXN_RESTORE : TXN_HEAL;
+		return p->asked.is_restore ? TXN_RESTORE : TXN_HEAL;
 	uint64_t id = pg_history_full_xid(pg_fetch_writer(p->rows, row), next);
-	return id > pg_history_full_xid(p->writer, next) && id < next
+	return id > pg_history_full_xid((uint32_t)p->asked.writer, next) &&
+			       id < next
 		       ? TXN_HEAL
 		       : TXN_RESTORE;
 }
@@ -140,13 +119,13 @@ static int give_probed_key(struct probe *p, const struct history *h,
 			   const struct load_room *room, struct err *e)
 {
 	const Synod__Definition__Table *t = p->fetch.table->table;
-	struct bytes key = p->keys[p->given];
+	struct bytes key = p->asked.keys[p->given];
 	struct change_row row;
 
 	enum history_verdict verdict =
 		pg_history_judge(h, t->id, key, &p->point.snapshot);
 	if (verdict == HISTORY_PARTLY)
-		p->keys[p->n_again++] = key;
+		p->asked.keys[p->n_again++] = key;
 	if (verdict != HISTORY_NEWEST)
 		return 1;
 	arena_clear(&p->arena);
@@ -171,7 +150,7 @@ int pg_probe_give(struct probe *p, const struct history *h,
 
 	change_begin(room->w, TXN_HEAL, connector_wall_us());
 	while (p->given < p->next && result > 0) {
-		change_turn(room->w, txn_kind_of(p, p->keys[p->given]),
+		change_turn(room->w, txn_kind_of(p, p->asked.keys[p->given]),
 			    room->w->stamp_us);
 		result = give_probed_key(p, h, room, e);
 		if (result > 0)
@@ -184,8 +163,8 @@ int pg_probe_give(struct probe *p, const struct history *h,
 	change_end(room->w);
 	if (p->given == p->next)
 		drop_answer(p);
-	if (p->given == p->n && p->n_again) {
-		p->n = p->n_again;
+	if (p->given == p->asked.n && p->n_again) {
+		p->asked.n = p->n_again;
 		p->given = p->next = p->n_again = 0;
 	}
 	return 0;

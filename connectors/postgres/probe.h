@@ -6,6 +6,7 @@
 #define CONNECTORS_POSTGRES_PROBE_H
 
 #include "connectors/postgres/load.h"
+#include "connectors/stream/healing.h"
 
 enum {
 	/* Looked up with one statement: the first one, and at most. */
@@ -14,12 +15,9 @@ enum {
 };
 
 struct probe {
+	struct healing_probe asked;
 	struct fetch fetch; /* of no table: nothing is looked up */
-	bool is_last;       /* the table is healed behind them */
-	bool is_restore;
-	uint32_t writer;    /* capture_probe; 0: none */
-	struct bytes *keys; /* in key_arena */
-	size_t n, next;     /* next: not looked up yet */
+	size_t next;        /* of the keys: not looked up yet */
 	size_t limit;
 	/* Of one answer; NULL: none waits. */
 	PGresult *rows;
@@ -28,22 +26,13 @@ struct probe {
 	size_t given;   /* keys before it are done with, */
 	size_t n_again; /* save so many, which stand in front of all now */
 	int64_t read_at_ms;
-	struct arena key_arena, arena;
+	struct arena arena;
 };
 
 void pg_probe_init(struct probe *p);
 void pg_probe_free(struct probe *p);
 /* Forget what waits. */
 void pg_probe_drop(struct probe *p);
-struct probe_want {
-	struct fetch fetch;
-	const struct bytes *keys; /* copied */
-	size_t n;
-	bool is_last, is_restore;
-	uint32_t writer;
-};
-/* Nothing waits. */
-void pg_probe_put(struct probe *p, const struct probe_want *want);
 /* Does an answer wait, and has the stream come to where it may be given? */
 bool pg_probe_is_due(const struct probe *p, uint64_t passed_lsn);
 /* Look the next ones up. 1: they wait for the stream to pass point.ready_lsn;

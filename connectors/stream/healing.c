@@ -1,13 +1,18 @@
 #include "connectors/stream/healing.h"
 
+#include <stdlib.h>
+#include <string.h>
+
+#include "connectors/stream/keyless.h"
 #include "connectors/where.h"
+#include "proto/keyless.h"
 
 /* Once the others win, they do until it is healed: what a gap on top of that
  * hides is not told from what was lost. Rows of a load that went out before may
  * be gone since, so such a table heals, too. What was begun without a load may
  * differ on purpose: a person decides. */
 int healing_begin(struct position_table *t, const struct capture_setup *setup,
-		  enum position_heal how, const char *name, struct err *e)
+		  enum position_heal how, struct err *e)
 {
 	size_t place = align_place(setup, t->id);
 	bool is_paused = place == setup->n_tables;
@@ -20,13 +25,16 @@ int healing_begin(struct position_table *t, const struct capture_setup *setup,
 		}
 		return 0;
 	}
-	if (!is_paused && !setup->tables[place].wants_load)
+	if (!is_paused && !setup->tables[place].wants_load) {
+		const char *name = setup->tables[place].side->table;
+
 		return err_set_about(
 			e, ERR_SCHEMA, name, NULL,
 			"table %s: changes of it were missed; to bring them, "
 			"remove `load: none` from the sync before you resume "
 			"it",
 			name);
+	}
 	position_renew(t);
 	t->member = 0;
 	t->is_missed = false;
@@ -34,6 +42,17 @@ int healing_begin(struct position_table *t, const struct capture_setup *setup,
 	    (t->heal != POSITION_REGAINING || how == POSITION_RESTORING))
 		t->heal = how;
 	return 0;
+}
+
+int healing_begin_all(struct position_tables *p,
+		      const struct capture_setup *setup, enum position_heal how,
+		      struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < p->n && rc == 0; i++)
+		rc = healing_begin(&p->list[i], setup, how, e);
+	return rc;
 }
 
 void healing_reload_parts(struct position_tables *p,
@@ -85,6 +104,44 @@ int healing_check_probe(const struct position_tables *p,
 			       probe->table_id);
 	*is_restore = probe->are_lost || at->heal == POSITION_RESTORING;
 	return 0;
+}
+
+int healing_accept_probe(struct position_tables *p,
+			 const struct capture_setup *setup,
+			 const struct capture_probe *probe,
+			 struct healing_probe *out, struct err *e)
+{
+	const size_t place = align_place(setup, probe->table_id);
+	size_t bytes = 0;
+
+	if (place < setup->n_tables && keyless_is(setup->tables[place].table))
+		return keyless_load_probe(p, probe, e);
+	if (out->table)
+		return err_set(e, ERR_BUSY, "rows are being looked up");
+	const int rc =
+		healing_check_probe(p, setup, probe, &out->is_restore, e);
+	if (rc)
+		return rc;
+	for (size_t i = 0; i < probe->n; i++)
+		bytes += probe->keys[i].len;
+	out->table = &setup->tables[place];
+	out->n = probe->n;
+	out->is_last = probe->is_last;
+	out->writer = probe->writer;
+	out->keys = mem_alloc((out->n + 1) * sizeof *out->keys + bytes);
+	uint8_t *at = (uint8_t *)(out->keys + out->n);
+	for (size_t i = 0; i < out->n; at += out->keys[i++].len) {
+		out->keys[i] = (struct bytes){at, probe->keys[i].len};
+		if (out->keys[i].len)
+			memcpy(at, probe->keys[i].data, out->keys[i].len);
+	}
+	return 1;
+}
+
+void healing_drop_probe(struct healing_probe *probe)
+{
+	free(probe->keys);
+	*probe = (struct healing_probe){0};
 }
 
 int healing_row(const struct connector_table *t, struct bytes key,

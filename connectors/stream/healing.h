@@ -7,10 +7,13 @@
 #include "connectors/stream/align.h"
 
 /* The table heals so, unless the others win more as it is; a load of it begins
- * anew. ERR_SCHEMA, which calls it `name`: it was begun without a load. One
- * that is paused needs no name. */
+ * anew. ERR_SCHEMA: it was begun without a load. */
 int healing_begin(struct position_table *t, const struct capture_setup *setup,
-		  enum position_heal how, const char *name, struct err *e);
+		  enum position_heal how, struct err *e);
+/* Likewise, all tables of the position. */
+int healing_begin_all(struct position_tables *p,
+		      const struct capture_setup *setup, enum position_heal how,
+		      struct err *e);
 /* As capture_healing of seam/capture.h, but for is_numbered. */
 size_t healing_list(const struct position_tables *p,
 		    const struct capture_setup *setup,
@@ -21,6 +24,22 @@ int healing_check_probe(const struct position_tables *p,
 			const struct capture_setup *setup,
 			const struct capture_probe *probe, bool *is_restore,
 			struct err *e);
+
+/* A capture_probe that waits for its answer. Zeroed, there is none. */
+struct healing_probe {
+	const struct connector_table *table; /* of the setup; NULL: none */
+	struct bytes *keys;                  /* owned */
+	size_t n;
+	bool is_last, is_restore;
+	uint64_t writer;
+};
+/* As capture.probe, for a source that answers one probe at a time. 1: it waits
+ * in *out; 0: a table without a key is loaded again instead; or an error. */
+int healing_accept_probe(struct position_tables *p,
+			 const struct capture_setup *setup,
+			 const struct capture_probe *probe,
+			 struct healing_probe *out, struct err *e);
+void healing_drop_probe(struct healing_probe *probe);
 /* What is said of a key that was looked up, and has these values (NULL: no row
  * has it). 1: *out, which borrows both; 0: nothing, for the row left `where`
  * and stays with the others; or the error of `where`. */

@@ -9,7 +9,7 @@
 enum { TABLE = 7, PAUSED = 8, GONE = 9 };
 
 static Synod__Definition__Table table = {.id = TABLE};
-static Synod__Definition__Side side;
+static Synod__Definition__Side side = {.table = (char[]){"t"}};
 static struct connector_table planned = {.table = &table, .side = &side};
 static uint32_t paused = PAUSED;
 static const struct capture_setup setup = {
@@ -47,12 +47,12 @@ static void test_once_the_others_win_they_go_on_winning(void **state)
 
 	planned.wants_load = true;
 	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
-		assert_int_equal(
-			healing_begin(&t, &setup, steps[i][0], "t", NULL), 0);
+		assert_int_equal(healing_begin(&t, &setup, steps[i][0], NULL),
+				 0);
 		assert_int_equal(t.heal, steps[i][1]);
 	}
 	planned.wants_load = false;
-	assert_int_equal(healing_begin(&t, &setup, POSITION_HEALING, "t", NULL),
+	assert_int_equal(healing_begin(&t, &setup, POSITION_HEALING, NULL),
 			 ERR_SCHEMA);
 }
 

@@ -37,8 +37,7 @@ static int resynchronize(const struct source *h, struct place *p,
 
 		if (how != POSITION_WHOLE || is_swapped(h->session.server, t))
 			rc = healing_begin(t, &h->setup,
-					   how ? how : POSITION_HEALING,
-					   server_table_name(t->id), e);
+					   how ? how : POSITION_HEALING, e);
 	}
 	p->timeline = h->session.server->timeline;
 	place_write(p, out);
