@@ -95,11 +95,8 @@ static void plan_difference(const struct kv *kv, struct table_plan *p,
 		if (!(d->differing & (winner | catalog_bit(id))) ||
 		    (!had_row && !has_row))
 			continue;
-		if (keyless_is(p->table->table))
-			line_of(p, id)->is_reload = true;
-		else if (is_a_letter(kv, p->table,
-				     p->table->sources | catalog_bit(id),
-				     d->key))
+		if (is_a_letter(kv, p->table,
+				p->table->sources | catalog_bit(id), d->key))
 			line_of(p, id)->n_skipped++;
 		else
 			count_write(line_of(p, id), had_row, has_row);
@@ -118,6 +115,13 @@ static void plan_unlisted(struct table_plan *p, const uint64_t *n)
 	*(is_first || !p->table->is_two_way ? &line->n_deletes
 					    : &line->n_inserts) +=
 		n[VERIFICATION_EXTRA];
+}
+
+/* The rows go through the log as a load, which every target gets. */
+static void plan_reload(struct table_plan *p)
+{
+	for (connection_set s = p->table->targets; s; s &= s - 1)
+		line_of(p, connection_first(s))->is_reload = true;
 }
 
 static void plan_table(const struct kv *kv, struct table_plan *p)
@@ -140,6 +144,10 @@ static void plan_table(const struct kv *kv, struct table_plan *p)
 			p->table->table->name, a->in->winner);
 	if (plan > a->body.plan)
 		a->body.plan = plan;
+	if (keyless_is(p->table->table)) {
+		plan_reload(p);
+		return;
+	}
 	while (verification_difference_next(kv, id, &walk, &d)) {
 		uint64_t *n = &v.result.n_differing[verification_kind_of(
 			d.present, v.result.sides,
@@ -149,8 +157,7 @@ static void plan_table(const struct kv *kv, struct table_plan *p)
 		if (repair_is_planned(&v.result, &d, plan))
 			plan_difference(kv, p, &d, v.result.sides);
 	}
-	if (has_unlisted && v.result.index <= plan &&
-	    !keyless_is(p->table->table))
+	if (has_unlisted && v.result.index <= plan)
 		plan_unlisted(p, v.result.n_differing);
 }
 

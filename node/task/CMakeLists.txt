@@ -69,6 +69,7 @@ synod_room(synod_task
     reconcile/barrier.c
     reconcile/cause_cascade.c
     reconcile/cause_gap.c
+    reconcile/cause_repair.c
     reconcile/cause_replica.c
     reconcile/cause_stranded.c
     reconcile/cause_verify.c
@@ -89,6 +90,8 @@ synod_room(synod_task
     reconcile/healed.c
     reconcile/inventory.c
     reconcile/order.c
+    reconcile/repair_page.c
+    reconcile/repair_rows.c
     reconcile/scan.c
     reconcile/tail.c
     reconcile/tail_again.c

@@ -28,8 +28,8 @@ enum {
 
 /* While the first has work, the others are suspended. */
 static const struct reconcile_cause *const causes[] = {
-	&cause_gap, &cause_stranded, &cause_cascade, &cause_replica,
-	&cause_verify};
+	&cause_gap,     &cause_stranded, &cause_cascade,
+	&cause_replica, &cause_repair,   &cause_verify};
 enum { N_CAUSES = sizeof causes / sizeof causes[0] };
 
 enum job_state {
@@ -62,7 +62,7 @@ struct job {
 	struct scan *scan;
 	struct reconcile_batch batch;
 	struct bytes whole_table; /* the key of a table without one */
-	bool has_children, has_deferred, has_probed;
+	bool has_deferred, has_probed;
 	uint64_t ticket, watermark; /* of the last batch with its rows */
 };
 
@@ -219,10 +219,10 @@ static void complete_request(struct job *j)
 		q->keys = &j->whole_table;
 		q->n_keys = 1;
 	}
-	j->has_children &= q->winner == RECONCILE_THIS &&
-			   job_obeys(j, RECONCILE_DEFER_DELETES);
+	j->shared.has_children &= q->winner == RECONCILE_THIS &&
+				  job_obeys(j, RECONCILE_DEFER_DELETES);
 	q->rules.is_parted |=
-		j->has_children || q->winner == RECONCILE_EXISTING;
+		j->shared.has_children || q->winner == RECONCILE_EXISTING;
 	q->rules.is_settled |= !job_obeys(j, RECONCILE_SETTLE);
 	j->has_deferred = j->has_probed = false;
 }
@@ -232,7 +232,7 @@ static int step_choose(struct job *j, struct err *e)
 	struct reconcile_job *s = &j->shared;
 	struct reconcile_item item;
 
-	while (order_next(&j->order, s, &item, &j->has_children)) {
+	while (order_next(&j->order, s, &item, &j->shared.has_children)) {
 		s->request = (struct reconcile_request){.item = item};
 		if (!s->cause->begin(s)) {
 			order_end(&j->order, RECONCILE_FINISHED);
@@ -270,7 +270,7 @@ static int step_decide(struct job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 
-	j->batch.is_deferred = j->batch.are_missing && j->has_children;
+	j->batch.is_deferred = j->batch.are_missing && j->shared.has_children;
 	if (s->cause->decide && !s->cause->decide(s, &j->batch))
 		return STEP_WAIT;
 	if (j->batch.n == 0 || s->request.winner == RECONCILE_NOBODY)

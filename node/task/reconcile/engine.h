@@ -106,7 +106,7 @@ struct reconcile_cause {
 	void (*clear)(struct reconcile_job *j);
 };
 extern const struct reconcile_cause cause_gap, cause_replica, cause_cascade,
-	cause_stranded, cause_verify;
+	cause_stranded, cause_repair, cause_verify;
 
 /* -- what a cause sees ----------------------------------------------------- */
 struct reconcile_job {
@@ -120,6 +120,7 @@ struct reconcile_job {
 
 	/* Of the request in progress; item.table is NULL without one. */
 	struct reconcile_request request;
+	bool has_children; /* tables whose deletes must come before its own */
 	struct compare_sides sides;
 	struct compare *compare; /* the worker's, save in decide and end */
 	struct compare_figures figures;
