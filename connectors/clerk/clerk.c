@@ -131,6 +131,50 @@ int clerk_confirm(struct capture_handle *h, struct bytes position,
 	return 0;
 }
 
+/* A listing that is under way began too early, and is followed by another. */
+static bool has_listed_since(struct lister *l, int64_t since_us)
+{
+	if (l->done_us < since_us)
+		l->due_us = 0;
+	return l->done_us >= since_us;
+}
+
+/* Where the API does not list deleted records, only a sweep finds them. */
+static bool catch_up_shelf(struct clerk *c, struct shelf *s, bool is_new)
+{
+	const struct service_table *t = s->table;
+	const bool needs_sweep = !t->can_list_deleted && t->compare_us;
+	bool is_done = !s->has_due || !t->can_get;
+
+	if (!t->can_list)
+		return is_done;
+	if (is_new && needs_sweep)
+		clerk_sweep_ask(s);
+	is_done &= has_listed_since(&s->changes, c->catch_up_us);
+	if (t->can_list_deleted)
+		is_done &= has_listed_since(&s->deleted, c->catch_up_us);
+	return is_done && (!needs_sweep || s->swept_us);
+}
+
+int clerk_catch_up(struct capture_handle *h, bool is_new, struct err *e)
+{
+	struct clerk *c = &h->clerk;
+	bool is_done = true;
+
+	if (is_new)
+		c->catch_up_us = 0;
+	if (!c->is_ready)
+		return 0;
+	const bool is_first = c->catch_up_us == 0;
+
+	if (is_first)
+		c->catch_up_us = clerk_now(c);
+	for (size_t i = 0; i < c->n_shelves; i++)
+		if (c->shelves[i].sources)
+			is_done &= catch_up_shelf(c, &c->shelves[i], is_first);
+	return is_done && !is_first;
+}
+
 void clerk_interrupt(struct capture_handle *h)
 {
 	clerk_tray_wake(h->clerk.tray, &h->clerk.is_woken);

@@ -37,6 +37,7 @@ bool clerk_has_loaded(struct bytes position, uint32_t table_id);
 bool clerk_owes(struct bytes position, uint32_t table_id, uint32_t load);
 void clerk_figures(struct capture_handle *h, struct capture_figures *out);
 void clerk_interrupt(struct capture_handle *h);
+int clerk_catch_up(struct capture_handle *h, bool is_new, struct err *e);
 void clerk_close(struct capture_handle *h);
 
 int clerk_apply_open(const struct apply_setup *setup, struct apply_handle **out,
@@ -63,6 +64,7 @@ void clerk_reader_close(struct reader_handle *h);
 		    .start = clerk_start,             \
 		    .poll = clerk_poll,               \
 		    .confirm = clerk_confirm,         \
+		    .catch_up = clerk_catch_up,       \
 		    .leave_gap = clerk_leave_gap,     \
 		    .healing = clerk_healing,         \
 		    .probe = clerk_probe,             \

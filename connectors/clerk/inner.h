@@ -186,6 +186,7 @@ struct clerk {
 	struct sweep *sweep;
 	size_t next_reader;
 	int64_t inbox_us;
+	int64_t catch_up_us;     /* when capture.catch_up began */
 	struct value_buf probes; /* table id, kind of transaction, key */
 	size_t probes_at;
 };

@@ -144,6 +144,9 @@ struct capture_handle {
 	/* A table is resynchronized once the stream has passed this place. */
 	uint64_t resynced_place;
 	int64_t resynced_ms; /* when that place was read */
+	/* Likewise for capture.catch_up. */
+	uint64_t catch_up_place;
+	int64_t catch_up_ms;
 	struct capture_figures figures;
 };
 
@@ -168,6 +171,7 @@ size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
 int my_capture_probe(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e);
+int my_capture_catch_up(struct capture_handle *h, bool is_new, struct err *e);
 bool my_capture_owes(struct bytes position, uint32_t table_id, uint32_t load);
 bool my_capture_has_loaded(struct bytes position, uint32_t table_id);
 void my_capture_figures(struct capture_handle *h, struct capture_figures *out);

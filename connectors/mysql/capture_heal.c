@@ -282,16 +282,37 @@ static void count_probe(struct capture_handle *h, struct position_table *t)
 	h->is_news = true;
 }
 
-/* The comparison cannot see a write that we have overwritten before it. Only
- * the stream shows that, so the table stays marked until it has got so far. */
-static bool has_passed_comparison(const struct capture_handle *h)
+/* read_ms: when the server said that its binary log ended at the place. */
+static bool has_passed_place(const struct capture_handle *h, uint64_t place,
+			     int64_t read_ms)
 {
 	uint64_t order;
 
 	return (my_position_order(h->now.file, h->now.pos, &order) &&
-		order >= h->resynced_place) ||
-	       (h->in.event.kind == BINLOG_HEARTBEAT &&
-		h->heard_ms > h->resynced_ms);
+		order >= place) ||
+	       (h->in.event.kind == BINLOG_HEARTBEAT && h->heard_ms > read_ms);
+}
+
+/* The comparison cannot see a write that we have overwritten before it. Only
+ * the stream shows that, so the table stays marked until it has got so far. */
+static bool has_passed_comparison(const struct capture_handle *h)
+{
+	return has_passed_place(h, h->resynced_place, h->resynced_ms);
+}
+
+int my_capture_catch_up(struct capture_handle *h, bool is_new, struct err *e)
+{
+	int error = is_new ? my_capture_side(h, e) : 0;
+
+	if (is_new && !error) {
+		error = my_capture_look_at_place(h, &h->catch_up_place, e);
+		/* An earlier heartbeat may still be on its way. */
+		h->catch_up_ms = wait_now_ms() + STREAM_HEARTBEAT_MS;
+	}
+	if (error)
+		return error;
+	return !h->txn.is_open && !h->in.is_waiting && !h->xa.committed &&
+	       has_passed_place(h, h->catch_up_place, h->catch_up_ms);
 }
 
 static void end_probe(struct capture_handle *h)

@@ -307,6 +307,7 @@ static int mysql_run(const struct connector_target *t,
 		.capture.take_over = my_capture_take_over,                     \
 		.capture.leave_gap = my_capture_leave_gap,                     \
 		.capture.healing = my_capture_healing,                         \
+		.capture.catch_up = my_capture_catch_up,                       \
 		.capture.owes = my_capture_owes,                               \
 		.capture.has_loaded = my_capture_has_loaded,                   \
 		.capture.probe = my_capture_probe,                             \

@@ -70,6 +70,9 @@ struct capture_handle {
 	struct position at;  /* behind what was given */
 	uint64_t given_lsn;  /* of the last position that was given */
 	uint64_t passed_lsn; /* how far the stream has come */
+	/* capture.catch_up: where the WAL ended, and when that was read. */
+	uint64_t catch_up_lsn;
+	int64_t catch_up_ms;
 	/* The stream began in front of the anchor of our position: what comes
 	 * was given, until the anchor has come. */
 	bool is_anchor_due;
@@ -95,6 +98,7 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		    struct err *e);
 int pg_capture_confirm(struct capture_handle *h, struct bytes position,
 		       struct err *e);
+int pg_capture_catch_up(struct capture_handle *h, bool is_new, struct err *e);
 int pg_capture_take_over(struct capture_handle *h, struct bytes position,
 			 bool wants_past, struct value_buf *out, struct err *e);
 int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,

@@ -152,6 +152,26 @@ void pg_capture_push(struct capture_handle *h, int64_t *since_ms)
 	}
 }
 
+/* The insert position also covers commits that are not flushed yet. */
+int pg_capture_catch_up(struct capture_handle *h, bool is_new, struct err *e)
+{
+	int error = is_new ? pg_capture_side(h, e) : 0;
+
+	if (is_new && !error) {
+		h->catch_up_ms = wait_now_ms();
+		error = pg_session_number(
+			&h->side, "select pg_current_wal_insert_lsn() - '0/0'",
+			&h->catch_up_lsn, e);
+	}
+	if (error)
+		return error;
+	if (h->passed_lsn >= h->catch_up_lsn ||
+	    (h->at.lsn >= h->catch_up_lsn && h->at.n_cut == 0))
+		return 1;
+	pg_capture_push(h, &h->catch_up_ms);
+	return 0;
+}
+
 /* One step of the load, between transactions. 1: the batch ends here. */
 static int load_step(struct capture_handle *h, const struct load_room *room,
 		     struct err *e)

@@ -309,6 +309,7 @@ const struct connector connector_postgres = {
 	.capture.gap_unnoticed_ms = CAPTURE_LOOK_MS * 3 / 2,
 	.capture.has_loaded = pg_capture_has_loaded,
 	.capture.probe = pg_capture_probe,
+	.capture.catch_up = pg_capture_catch_up,
 	.capture.arrived = pg_capture_arrived,
 	.capture.withdraw = pg_capture_withdraw,
 	.capture.span = pg_capture_span,
