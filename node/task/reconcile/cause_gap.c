@@ -3,6 +3,7 @@
  * lists the tables to resynchronize, and the connector knows from it who wins.
  * When several sides are affected, turn.c decides in which order they go. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "node/task/capture/inner.h"
 #include "node/task/reconcile/tail.h"
@@ -14,10 +15,11 @@ enum {
 
 /* An item's tag is its place in capture_gap.list. */
 struct resync {
-	struct capture_turn turn; /* of the request in progress */
-	uint64_t n_repaired;      /* rows of all tables */
-	connection_set unread;    /* targets that cannot be compared */
-	bool has_failed, is_wait_reported;
+	struct capture_turn turn;        /* of the request in progress */
+	uint64_t n_repaired;             /* rows of all tables */
+	connection_set unread;           /* targets that cannot be compared */
+	char failure[TASK_TEXT_MAX / 2]; /* of the last request; or empty */
+	bool is_wait_reported;
 	/* What was in flight to any of the tables has arrived, or will have
 	 * when the request in progress ends. */
 	bool is_settled, settles_all;
@@ -158,12 +160,14 @@ static void gap_started(struct reconcile_job *j)
 				catalog_name(catalog, id, ""));
 	}
 	x->unread |= j->sides.unread;
+	/* Also after a failure: only with this code do idle apply tasks report
+	 * the progress that the comparison waits for. */
 	err_set(&e, ERR_GAP,
 		"changes were missed: table %s is compared with the other "
-		"sides",
-		t->side->table);
-	if (!x->has_failed)
-		report_gap(j, &e);
+		"sides%s%.*s",
+		t->side->table, x->failure[0] ? " again, after: " : "",
+		TASK_TEXT_MAX / 2, x->failure);
+	report_gap(j, &e);
 }
 
 /* A row that is missing here may instead be new on a side that also has a gap.
@@ -190,8 +194,10 @@ static void end_gap(struct reconcile_job *j, enum reconcile_outcome outcome)
 	struct err e = {0};
 
 	x->n_repaired += j->n_repaired;
-	x->has_failed = outcome == RECONCILE_FAILED;
-	if (x->has_failed) {
+	snprintf(x->failure, sizeof x->failure, "%.*s",
+		 (int)sizeof x->failure - 1,
+		 outcome == RECONCILE_FAILED ? j->error.text : "");
+	if (outcome == RECONCILE_FAILED) {
 		err_set(&e, j->error.code,
 			"changes were missed: table %s is not resynchronized "
 			"yet: %.*s",
