@@ -196,13 +196,14 @@ static void test_writes_while_the_slot_is_lost(void **state)
 	expect_nothing_lost(&r);
 }
 
-static void test_a_truncate_after_a_lost_slot_is_reported(void **state)
+static void test_a_truncate_after_a_lost_slot_is_journaled(void **state)
 {
 	struct rig r;
 
 	begin(&r, SIDE_POSTGRES, SIDE_MARIADB);
 	write_while_down(&r, DROP_SLOT WRITES_OF_A, "TRUNCATE part");
-	acts_wait_event(&r.stage, "truncate_unverified");
+	wait_journaled(&r, "1");
+	wait_journaled(&r, "30");
 	rig_wait_equal(&r, ALL_ROWS);
 	rig_finish(&r);
 }
@@ -287,7 +288,8 @@ int main(void)
 		cmocka_unit_test(test_statements_count_among_rows_that_change),
 		cmocka_unit_test(test_statements_meet_a_truncate),
 		cmocka_unit_test(test_writes_while_the_slot_is_lost),
-		cmocka_unit_test(test_a_truncate_after_a_lost_slot_is_reported),
+		cmocka_unit_test(
+			test_a_truncate_after_a_lost_slot_is_journaled),
 		cmocka_unit_test(test_statements_meet_a_large_transaction),
 		cmocka_unit_test(test_a_lost_slot_meets_a_large_transaction),
 		cmocka_unit_test(

@@ -290,6 +290,8 @@ void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen);
 /* Before the echo counts: the rows that its transaction overwrote. */
 void difference_settle_overwritten(struct ledger_turn *t, uint32_t task_id,
 				   uint64_t applied);
+/* The connection has had a gap: what was overwritten there is journaled. */
+void difference_note_gap(struct ledger_turn *t, uint32_t connection_id);
 void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id);
 void difference_images(struct bytes record, image_visit visit, void *ctx);
 

@@ -10,11 +10,13 @@
 
 enum { READ_ROWS = 1000 };
 
-/* Keys of the rows that the target has. */
+/* The rows that the target has, by key. */
 struct reading {
 	struct apply *a;
 	uint32_t table_id;
 	struct map *keys;
+	bool keeps_values;
+	size_t max;
 	struct err why; /* a row that cannot be told */
 };
 
@@ -33,7 +35,8 @@ static void take_target_key(void *ctx, const struct reader_row *row)
 						   .n_values = row->n_values});
 	if (convert_change(x->a->convert, &there, &x->why) == 0 &&
 	    change_decode(value_buf_view(&there), &c) == 0)
-		map_put(x->keys, c.key, (struct bytes){0});
+		map_put(x->keys, c.key,
+			x->keeps_values ? c.whole : (struct bytes){0});
 	value_buf_free(&there);
 }
 
@@ -49,8 +52,7 @@ static int read_target_keys(struct reading *x,
 		return rc;
 	do
 		rc = spec->connector->read.next(h, READ_ROWS, &sink, e);
-	while (rc > 0 && !x->why.code &&
-	       map_count(x->keys) <= LIMIT_EMPTIED_ROWS);
+	while (rc > 0 && !x->why.code && map_count(x->keys) <= x->max);
 	spec->connector->read.close(h);
 	if (rc >= 0 && x->why.code)
 		return err_set(e, x->why.code, "%s", x->why.text);
@@ -63,6 +65,18 @@ static int read_target_keys(struct reading *x,
 				 "delete what refers to them",
 				 table->side->table, LIMIT_EMPTIED_ROWS),
 			 table->side->table, NULL);
+}
+
+int emptied_read(struct apply *a, const struct connector_table *table,
+		 struct map *rows, struct err *e)
+{
+	struct reading x = {.a = a,
+			    .table_id = table->table->id,
+			    .keys = rows,
+			    .keeps_values = true,
+			    .max = READ_ROWS};
+
+	return read_target_keys(&x, table, e);
 }
 
 /* And of those that the group itself writes in front of that. Not of those that
@@ -109,8 +123,10 @@ static int put_delete(struct apply *a, const struct apply_row *whole,
 static int expand_truncate(struct apply *a, size_t at, struct err *e)
 {
 	const struct apply_row whole = a->group.rows[at];
-	struct reading x = {
-		.a = a, .table_id = whole.change.table_id, .keys = map_new()};
+	struct reading x = {.a = a,
+			    .table_id = whole.change.table_id,
+			    .keys = map_new(),
+			    .max = LIMIT_EMPTIED_ROWS};
 	struct bytes key = {0}, none;
 	int rc = read_target_keys(&x, whole.table, e);
 

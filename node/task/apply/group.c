@@ -327,6 +327,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	row.tells_rest =
 		entry->is_batch && !d->is_decided &&
 		catalog_tells_cascades(a->spec->catalog, entry->source_id);
+	g->sources |= entry->is_batch ? catalog_bit(entry->source_id) : 0;
 	g->n_changes += row.change.op != CHANGE_READ;
 	if (d->stamp_us > g->stamp_us)
 		g->stamp_us = d->stamp_us;

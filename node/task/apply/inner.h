@@ -352,12 +352,14 @@ bool past_take(struct apply *a, const struct apply_rejects *rejects);
 void overwrite_free(struct overwrite *o);
 /* 0: the group may be written; 1: not in this step; an error of the target. */
 int overwrite_step(struct apply *a, struct err *e);
+/* The target has answered a write with these. */
+void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects);
 /* CHECK: a report waits for the echo of its change. If the target's capture has
  * had a gap since, an empty transaction takes the place of a lost one. */
 int overwrite_repeat_echo(struct apply *a, struct err *e);
 struct overwritten {
 	struct bytes existing; /* the target's row, a READ; empty: none */
-	bool is_loading;       /* its table is still loaded from the target */
+	Synod__Command__Difference__Origin origin;
 };
 /* apply/letter.c: the ledger hears of it before this row of the group, the nth
  * of its entry, is written. */
@@ -419,6 +421,10 @@ void pairs_look(struct apply *a);
 bool pairs_meets_omitted(const struct apply *a, const struct apply_reject *r);
 
 /* -- WRITE, apply/emptied.c: a TRUNCATE row by row ------------------------- */
+/* The target's rows, each a READ under its key. ERR_LIMIT: there are more than
+ * about a thousand. */
+int emptied_read(struct apply *a, const struct connector_table *table,
+		 struct map *rows, struct err *e);
 /* The target refuses to empty a table. 1: each of its rows is to be deleted for
  * itself, and the group goes again, once their letters are decided; 0: no, or
  * it is part of a large transaction. */

@@ -392,7 +392,7 @@ void letters_report(struct apply *a, size_t row, uint32_t nth,
 	struct letter *l = letter_add(&a->letters, LETTER_OVERWRITES, row);
 
 	l->nth = nth;
-	l->is_loading = report->is_loading;
+	l->origin = report->origin;
 	if (report->existing.len)
 		value_buf_set(&l->existing, report->existing);
 	else
@@ -469,7 +469,7 @@ static bool send_difference(struct apply *a, struct letter *l)
 	if (l->kind == LETTER_OVERWRITES) {
 		d.is_overwritten = true;
 		d.ordinal = l->nth;
-		d.origin = origin_of(l->is_loading ? TXN_LOAD : TXN_HEAL);
+		d.origin = l->origin;
 	}
 	return proposal_send(a, &l->proposal, &d.base);
 }

@@ -4,9 +4,12 @@
  * they are a conflict: cluster/core/ledger/heal/uncaptured.h. The change is
  * then written as usual.
  *
- * Writes may have been missed while the table is being resynchronized, and as
- * long as the capture has not shown that it works. In the initial load the
- * target may have a row that the rules of its columns protect.
+ * Writes may have been missed while the table is being resynchronized, as long
+ * as the capture has not shown that it works, and where the target calls a row
+ * newer than the log. A side that is being resynchronized may also have made
+ * its change without the row that is here, or send a row that was deleted here.
+ * In the initial load the target may have a row that the rules of its columns
+ * protect.
  *
  * A transaction that is written in pieces cannot stop for a report. So all its
  * pieces are checked in a pass of their own, before the first is written. */
@@ -22,16 +25,24 @@ enum {
 	 * keep coming at least so often. */
 	OVERWRITE_ECHO_US = 1000 * 1000,
 	OVERWRITE_REPEAT_US = 100 * 1000, /* between two empty transactions */
+	OVERWRITE_ROUNDS = 3, /* of reports; then a busy row is written */
 	/* So long after a row was omitted the target may lack that version. */
 	OVERWRITE_OMITTED_US = 60 * 1000 * 1000
 };
 
-enum doubt { DOUBT_UNKNOWN, DOUBT_NONE, DOUBT_LOADING, DOUBT_MISSED };
+enum doubt {
+	DOUBT_UNKNOWN,
+	DOUBT_NONE,
+	DOUBT_LOADING,
+	DOUBT_UNPROVEN, /* the capture may turn out to have a gap */
+	DOUBT_GAP       /* it has one, or the source of the row has */
+};
 
 /* One check of the rows of a group. */
 struct check {
 	struct apply *a;
-	bool is_capture_unproven;
+	size_t first; /* row of the group that is checked */
+	bool is_capture_unproven, has_truncate;
 	struct value_buf position; /* of the target's capture */
 	enum doubt *doubts;        /* one a table of the task */
 	struct apply_row *probes;  /* ask what the target has under a key */
@@ -42,7 +53,10 @@ struct check {
 void overwrite_free(struct overwrite *o)
 {
 	map_free(o->written);
-	o->written = NULL;
+	map_free(o->suspects);
+	map_free(o->reported);
+	o->written = o->suspects = o->reported = NULL;
+	o->n_rounds = 0;
 }
 
 /* -- which tables ---------------------------------------------------------- */
@@ -75,6 +89,19 @@ static bool is_capture_unproven(struct apply *a)
 		!p->is_captured(p->ctx));
 }
 
+static bool has_source_gap(const struct apply *a,
+			   const struct catalog_table *table)
+{
+	connection_set rest = a->group.sources & table->sources &
+			      ~catalog_bit(apply_connection(a));
+
+	for (; rest; rest &= rest - 1)
+		if (task_owes(a->spec, a->ports, table->table->id,
+			      catalog_side(table, connection_first(rest))))
+			return true;
+	return false;
+}
+
 static enum doubt find_doubt(const struct check *c,
 			     const struct connector_table *t)
 {
@@ -90,10 +117,10 @@ static enum doubt find_doubt(const struct check *c,
 	if (initial_has_rules(table) && !catalog_is_load_off(table->sync) &&
 	    capture->has_loaded && !capture->has_loaded(position, id))
 		return DOUBT_LOADING;
-	if (c->is_capture_unproven ||
-	    (capture->owes && capture->owes(position, id, t->side->load)))
-		return DOUBT_MISSED;
-	return DOUBT_NONE;
+	if ((capture->owes && capture->owes(position, id, t->side->load)) ||
+	    has_source_gap(c->a, table))
+		return DOUBT_GAP;
+	return c->is_capture_unproven ? DOUBT_UNPROVEN : DOUBT_NONE;
 }
 
 static enum doubt doubt_of(struct check *c, uint32_t table_id)
@@ -119,71 +146,115 @@ static bool has_any_doubt(struct check *c)
 }
 
 /* -- which rows ------------------------------------------------------------ */
+static bool has_digest(const struct map *set, uint64_t digest)
+{
+	struct bytes unused;
+
+	return set &&
+	       map_get(set,
+		       (struct bytes){(const uint8_t *)&digest, sizeof digest},
+		       &unused);
+}
+
+/* False: the set has it already. */
+static bool add_digest(struct map **set, uint64_t digest)
+{
+	if (has_digest(*set, digest))
+		return false;
+	if (!*set)
+		*set = map_new();
+	map_put(*set, (struct bytes){(const uint8_t *)&digest, sizeof digest},
+		(struct bytes){0});
+	return true;
+}
+
 /* False: the transaction has written that row before. An empty key stands for
  * the whole table. */
 static bool note_written(struct overwrite *o, uint32_t table_id,
 			 struct bytes key)
 {
-	const uint64_t row = task_row_digest(table_id, key);
-	const uint64_t all = task_row_digest(table_id, (struct bytes){0});
-	const struct bytes name = {(const uint8_t *)&row, sizeof row};
-	struct bytes unused;
-
-	if (!o->written)
-		o->written = map_new();
-	if (map_get(o->written, name, &unused) ||
-	    map_get(o->written,
-		    (struct bytes){(const uint8_t *)&all, sizeof all}, &unused))
-		return false;
-	map_put(o->written, name, name);
-	return true;
+	return !has_digest(o->written,
+			   task_row_digest(table_id, (struct bytes){0})) &&
+	       add_digest(&o->written, task_row_digest(table_id, key));
 }
 
-static bool overwrites(const struct apply *a, const struct apply_row *row)
+static bool overwrites(const struct apply_row *row)
 {
 	const enum change_op op = row->change.op;
 
-	/* An older copy of the target gets the others again. */
 	return (op == CHANGE_PUT || op == CHANGE_PATCH ||
 		op == CHANGE_DELETE) &&
-	       row->change.key.len && row->index > a->lost;
+	       row->change.key.len;
 }
 
-/* The rows of a whole table are not read first. A target that logs before
- * images reports them itself, because there it is a DELETE. */
-static void warn_of_truncate(struct check *c, const struct apply_row *row)
+/* A restored side has sent it without knowing whether it was deleted here. */
+static bool may_revive(const struct apply_row *row)
+{
+	return apply_row_may_be_past(row) &&
+	       (row->kind == TXN_RESTORE || row->kind == TXN_LOCAL ||
+		row->kind == TXN_SEGMENT);
+}
+
+void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects)
+{
+	if (rejects->n == 0 || a->large.is_on || !is_supported(a))
+		return;
+	for (size_t i = 0; i < rejects->n; i++) {
+		if (rejects->list[i].verdict != APPLY_NEWER)
+			continue;
+		(void)add_digest(
+			&a->overwrite.suspects,
+			apply_row_digest(&a->sent[rejects->list[i].row]));
+	}
+}
+
+/* The target has called it newer. If a gap hides that write, it also hides that
+ * the row was omitted. An omitted version is still on the other sides then, and
+ * they report it; an omitted delete has left nothing. */
+static bool is_suspect(const struct apply *a, size_t i)
+{
+	const struct apply_row *row = &a->group.rows[i];
+
+	return a->overwrite.suspects &&
+	       (!a->group.is_out[i] || row->change.op == CHANGE_DELETE) &&
+	       has_digest(a->overwrite.suspects, apply_row_digest(row));
+}
+
+static enum doubt doubt_of_row(struct check *c, const struct apply_row *row)
+{
+	const enum doubt doubt = doubt_of(c, row->change.table_id);
+	const bool is_known = row->index <= c->a->lost || may_revive(row);
+
+	return is_known && doubt != DOUBT_LOADING && row->table->is_two_way &&
+			       row->table->side->is_source
+		       ? DOUBT_GAP
+		       : doubt;
+}
+
+static bool is_chosen(struct check *c, size_t i)
 {
 	struct apply *a = c->a;
-	const uint32_t id = row->change.table_id;
+	const struct apply_row *row = &a->group.rows[i];
 
-	if (row->change.op != CHANGE_TRUNCATE || row->index <= a->lost ||
-	    doubt_of(c, id) != DOUBT_MISSED ||
-	    (catalog_current(a->spec->catalog, id)->log_overwrites &
-	     catalog_bit(apply_connection(a))))
-		return;
-	task_event(
-		a->ports, "truncate_unverified", NULL,
-		"%.64s: applying a TRUNCATE to table %.64s while its capture "
-		"may have missed writes; rows from such writes are removed "
-		"without a conflict, and only a backup has them",
-		catalog_name(a->spec->catalog, apply_connection(a), ""),
-		row->table->side->table);
+	if (!is_suspect(a, i) &&
+	    (a->group.is_out[i] || doubt_of_row(c, row) == DOUBT_NONE))
+		return false;
+	if (!note_written(&a->overwrite, row->change.table_id, row->change.key))
+		return false;
+	c->has_truncate |= row->change.op == CHANGE_TRUNCATE;
+	return overwrites(row) || may_revive(row) ||
+	       (apply_row_may_be_past(row) && row->index <= a->lost);
 }
 
 static void choose_rows(struct check *c)
 {
-	struct apply *a = c->a;
-	const struct group *g = &a->group;
+	const struct group *g = &c->a->group;
 
-	for (size_t i = g->n_checked; i < g->n_whole; i++) {
+	for (size_t i = c->first; i < g->n_whole; i++) {
 		const struct apply_row *row = &g->rows[i];
 		const uint32_t id = row->change.table_id;
 
-		if (g->is_out[i] || doubt_of(c, id) == DOUBT_NONE ||
-		    !note_written(&a->overwrite, id, row->change.key))
-			continue;
-		warn_of_truncate(c, row);
-		if (!overwrites(a, row))
+		if (!is_chosen(c, i))
 			continue;
 		if (!c->probes) {
 			c->probes = mem_zero(g->n_whole, sizeof *c->probes);
@@ -209,9 +280,16 @@ static bool is_expected(struct apply *a, const struct apply_row *row,
 	const struct change *c = &row->change;
 	struct change found;
 
+	const bool is_read = c->op == CHANGE_READ;
+
 	if (!existing.len)
-		return c->is_insert || c->op == CHANGE_DELETE;
-	if (!c->has_before || change_decode(existing, &found) ||
+		return is_read ? !may_revive(row)
+			       : c->is_insert || c->op == CHANGE_DELETE;
+	/* It is going to be APPLY_DIFFERS, which counts unless it is replayed.
+	 */
+	if (is_read && row->index > a->lost)
+		return true;
+	if (!(c->has_before || is_read) || change_decode(existing, &found) ||
 	    found.n_values != c->n_values)
 		return false;
 	struct value *there = arena_alloc(
@@ -220,7 +298,8 @@ static bool is_expected(struct apply *a, const struct apply_row *row,
 
 	for (uint32_t i = 0; i < c->n_values; i++)
 		before[i] = (struct value){.state = VALUE_ABSENT};
-	if (change_values(&found, there) || change_before(c, before))
+	if (change_values(&found, there) ||
+	    (c->has_before && change_before(c, before)))
 		return false;
 	for (uint32_t i = 0; i < c->n_values; i++) {
 		const struct value *was = value_is_told(&before[i])
@@ -248,6 +327,25 @@ static void distrust_old_values(struct apply *a, struct apply_row *row)
 	row->change.has_before = false;
 }
 
+static Synod__Command__Difference__Origin origin_of_doubt(enum doubt doubt)
+{
+	if (doubt == DOUBT_LOADING)
+		return SYNOD__COMMAND__DIFFERENCE__ORIGIN__LOAD;
+	return doubt == DOUBT_GAP ? SYNOD__COMMAND__DIFFERENCE__ORIGIN__RESTORE
+				  : SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
+}
+
+/* False: an earlier check of the group has reported the same. */
+static bool note_report(struct apply *a, const struct apply_row *row,
+			const struct overwritten *report)
+{
+	return a->large.is_on ||
+	       add_digest(&a->overwrite.reported,
+			  digest64_seed(
+				  report->existing.data, report->existing.len,
+				  apply_row_digest(row) + report->origin));
+}
+
 /* Several deliveries of an entry may share an ordinal: they are counted. */
 static void report_rows(struct check *c, const struct apply_rejects *rejects)
 {
@@ -267,8 +365,7 @@ static void report_rows(struct check *c, const struct apply_rejects *rejects)
 			.existing =
 				found[i] ? value_buf_view(&found[i]->existing)
 					 : (struct bytes){0},
-			.is_loading = doubt_of(c, row->change.table_id) ==
-				      DOUBT_LOADING};
+			.origin = origin_of_doubt(doubt_of_row(c, row))};
 
 		while (g->rows[first].index != row->index)
 			first++;
@@ -276,7 +373,8 @@ static void report_rows(struct check *c, const struct apply_rejects *rejects)
 			found[i] ? found[i]->verdict == APPLY_DIFFERS
 				 : are_all_read;
 
-		if (!is_read || is_expected(a, row, report.existing))
+		if (!is_read || is_expected(a, row, report.existing) ||
+		    !note_report(a, row, &report))
 			continue;
 		distrust_old_values(a, row);
 		letters_report(a, c->rows[i], (uint32_t)(c->rows[i] - first),
@@ -306,6 +404,64 @@ static int read_rows(struct check *c, struct err *e)
 	return rc;
 }
 
+/* -- a TRUNCATE ------------------------------------------------------------ */
+static void warn_of_truncate(struct apply *a, const struct apply_row *row)
+{
+	task_event(
+		a->ports, "truncate_unverified", NULL,
+		"%.64s: applying a TRUNCATE to table %.64s while its capture "
+		"may have missed writes; the table is too large for the "
+		"conflict journal, so only a backup has rows from such writes",
+		catalog_name(a->spec->catalog, apply_connection(a), ""),
+		row->table->side->table);
+}
+
+/* A target that logs before images reports the rows itself, because there it is
+ * a DELETE. Only a small table is read. */
+static int report_truncate(struct check *c, size_t at, struct err *e)
+{
+	enum { NTH_FIRST = 1 << 30 }; /* after all rows of an entry */
+	struct apply *a = c->a;
+	const struct apply_row *row = &a->group.rows[at];
+	const enum doubt doubt = doubt_of_row(c, row);
+	struct overwritten report = {.origin = origin_of_doubt(doubt)};
+	struct bytes key = {0};
+	struct err why = {0};
+
+	if (doubt < DOUBT_UNPROVEN ||
+	    (catalog_table(a->spec->catalog, row->change.table_id)
+		     ->log_overwrites &
+	     catalog_bit(apply_connection(a))))
+		return 0;
+	struct map *rows = map_new();
+	const int rc = emptied_read(a, row->table, rows, &why);
+
+	while (rc == 0 &&
+	       map_seek(rows, key, key.len > 0, &key, &report.existing))
+		if (note_report(a, row, &report))
+			letters_report(a, at,
+				       NTH_FIRST + a->overwrite.n_truncated++ %
+							   NTH_FIRST,
+				       &report);
+	map_free(rows);
+	if (rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_CLOSED)
+		return err_copy(e, &why);
+	if (rc)
+		warn_of_truncate(a, row);
+	return 0;
+}
+
+static int report_truncates(struct check *c, struct err *e)
+{
+	const struct group *g = &c->a->group;
+	int rc = 0;
+
+	for (size_t i = c->first; i < g->n_whole && rc == 0; i++)
+		if (!g->is_out[i] && g->rows[i].change.op == CHANGE_TRUNCATE)
+			rc = report_truncate(c, i, e);
+	return rc;
+}
+
 /* -- a step ---------------------------------------------------------------- */
 static int check_group(struct apply *a, struct err *e)
 {
@@ -320,6 +476,12 @@ static int check_group(struct apply *a, struct err *e)
 	task_position(a->ports, apply_connection(a), &c.position);
 	if (g->n_checked == 0 && l->check != LARGE_CHECKING)
 		overwrite_free(&a->overwrite);
+	if (l->is_on) {
+		c.first = g->n_checked;
+	} else {
+		map_free(a->overwrite.written);
+		a->overwrite.written = NULL;
+	}
 	if (l->is_on && l->check == LARGE_UNCHECKED)
 		l->check =
 			!l->has_begun && !a->rebuild.n_open && has_any_doubt(&c)
@@ -329,6 +491,8 @@ static int check_group(struct apply *a, struct err *e)
 		choose_rows(&c);
 	if (c.n)
 		rc = read_rows(&c, e);
+	if (rc == 0 && c.has_truncate)
+		rc = report_truncates(&c, e);
 	g->n_checked = g->n_whole;
 	value_buf_free(&c.position);
 	free(c.doubts);
@@ -378,16 +542,26 @@ static int pass_piece(struct apply *a, struct err *e)
 	return rc;
 }
 
+/* Users go on writing while reports or dead letters are on their way, so the
+ * rows are read again before each attempt. */
+static bool is_check_due(const struct apply *a)
+{
+	return a->group.n_checked < a->group.n_whole ||
+	       (a->group.n_whole && !a->large.is_on &&
+		a->overwrite.n_rounds < OVERWRITE_ROUNDS);
+}
+
 int overwrite_step(struct apply *a, struct err *e)
 {
 	if (a->large.check == LARGE_CHECKED || !is_supported(a))
 		return 0;
-	if (a->group.n_checked < a->group.n_whole) {
+	if (is_check_due(a)) {
 		int rc = check_group(a, e);
 
 		if (rc)
 			return rc;
 		if (a->letters.n) {
+			a->overwrite.n_rounds++;
 			letters_step(a);
 			return 1;
 		}

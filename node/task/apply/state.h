@@ -64,7 +64,8 @@ struct group {
 	size_t n_replayed; /* rows of letters among those that are sent */
 	bool writes_over;  /* and omits none */
 	uint64_t at;       /* the last entry that was looked at */
-	connection_set open; /* connections whose transaction goes on */
+	connection_set sources; /* of the batches that have rows in it */
+	connection_set open;    /* connections whose transaction goes on */
 	/* apply_row.txn: the last that was given, and that of each source. */
 	uint32_t n_txns, txns[CATALOG_CONNECTIONS + 1];
 	/* Where the last one stands: its entry, and its number there. */
@@ -143,10 +144,10 @@ struct letter {
 	 * that is there goes now, and not when the letters are replayed. What
 	 * it refers to may have another key by then, and so would the row. */
 	bool is_written;
-	/* LETTER_OVERWRITES: its place among the rows of its entry, and whether
-	 * its table is still being loaded from the target. */
+	/* LETTER_OVERWRITES: its place among the rows of its entry, and why it
+	 * is reported. */
 	uint32_t nth;
-	bool is_loading;
+	Synod__Command__Difference__Origin origin;
 };
 struct letters {
 	struct letter *list;
@@ -191,6 +192,11 @@ struct overwrite {
 	uint64_t gap_index; /* no echo is missing because of this gap */
 	int64_t looked_us, echoed_us, repeated_us;
 	struct map *written; /* rows of the transaction so far; or NULL */
+	/* Of these, rows that the target has called newer; or NULL. */
+	struct map *suspects;
+	struct map *reported; /* versions, likewise */
+	unsigned n_rounds;    /* checks of the group that led to reports */
+	uint32_t n_truncated; /* numbers the reports of a TRUNCATE */
 };
 
 /* -- apply/span.c: rows that stand in their source --------------------------

@@ -185,6 +185,7 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 	else if (rc == 0)
 		end_written_group(a, group->n, from_us);
 	rejects_convert(a, rejects);
+	overwrite_suspect(a, rejects);
 	if (rc == ERR_DATA && group->is_arranged && rejects->n == 0)
 		a->group.is_order_fixed = true;
 	else if (rc == ERR_DATA &&

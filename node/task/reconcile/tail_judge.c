@@ -113,6 +113,9 @@ static enum verdict judge_row(const struct tail *t, const struct change *c,
 		return is_there && (facts & ROW_GONE) && !t->places[0].is_old
 			       ? IS_DELETED
 			       : IS_LOST;
+	/* As a lost row it is journaled where it comes back. */
+	if (is_there && (row.facts & ROW_GONE))
+		return IS_LOST;
 	return is_there && row.index && !(facts & ROW_WAS_THERE) &&
 			       (table & TABLE_NUMBERED)
 		       ? IS_ANOTHER

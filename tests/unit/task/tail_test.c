@@ -287,7 +287,8 @@ static void test_a_row_that_was_written_since_is_not(void **state)
 	told(w, OWN, "u1d2d3");
 	assert_int_equal(promote(w), 1);
 	told(w, OWN, "u3");
-	expect(w, TXN_HEAL, "r1r2", "ss");
+	/* Row 2 comes back to the others, and they journal that. */
+	expect(w, TXN_HEAL, "r1r2", "so");
 	expect(w, TXN_RESTORE, "r3", "s");
 }
 

@@ -440,9 +440,15 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 		row_note(r, ROW_LACKS,
 			 bit); /* whatever it had: that is not what it has */
 	if (is_unwatched_change(t, r, c)) {
+		/* Its maker has seen the head, unless a cascade took that. */
+		if (r->maker != c->maker || t->l->figures.n_parked_keys)
+			uncaptured_journal(t, r, c, false);
 		winner.is_read = winner.is_own = false;
 		verdict_crown(t, r, &winner, verdict_audience(t, r, c));
 	} else if (!r->is_read) {
+		if (c->origin == ORIGIN_RESTORE &&
+		    !(image_is_delete(c->image) && r->is_insert))
+			uncaptured_journal(t, r, c, true);
 		if (!initial_merge_late(t, r, c, false))
 			drop_read(t, r, c);
 	} else if (r->maker == c->maker || ((r->has | r->judged) & bit)) {
@@ -516,6 +522,9 @@ static void claim_parked(struct ledger_turn *t, struct row *r,
 
 	t->l->figures.n_reads_dropped++;
 	if (!is_nowhere(t, r, c)) {
+		if (r->is_known &&
+		    (t->is_restoring || uncaptured_is_possible(t, c->maker)))
+			uncaptured_journal(t, r, c, true);
 		withhold_claim(t, c);
 		return;
 	}
@@ -542,10 +551,24 @@ static bool proves_row(const struct ledger_turn *t,
 	return c->told->op == CHANGE_DELETE;
 }
 
+/* Its maker had the head, has reported no delete, and yet inserts the row: a
+ * cascade of a delete that we applied took the head along. */
+static bool has_vanished(const struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c)
+{
+	return r->is_known && (r->has & maker_bit(c->maker)) &&
+	       t->l->figures.n_parked_keys && !c->is_read && c->told &&
+	       c->told->is_insert && !image_is_delete(r->image) &&
+	       catalog_tells_inserts(t->w->catalog, c->maker);
+}
+
 /* A change that was made without the head, a row that was read. */
 static void replace_read(struct ledger_turn *t, struct row *r,
 			 const struct ledger_claim *c)
 {
+	if (!r->is_uncaptured && r->origin != ORIGIN_LOAD &&
+	    !image_is_delete(r->image))
+		uncaptured_journal(t, r, c, false);
 	if (r->is_uncaptured)
 		uncaptured_resolve(t, r, c);
 	else if (!initial_merge_change(t, r, c))
@@ -571,6 +594,8 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 		turn_save(t, r);
 		return;
 	}
+	if (has_vanished(t, r, c))
+		uncaptured_journal(t, r, c, false);
 	if (!r->is_known)
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	else if (c->is_read)

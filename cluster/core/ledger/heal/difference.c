@@ -8,6 +8,7 @@
  *
  * A row that a change is about to overwrite (uncaptured.h) waits in the same
  * way, and is settled just before the echo of that change counts. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -49,10 +50,9 @@ struct difference {
 	enum policy_origin origin;
 };
 
-/* The row that came, when no record of it is left. Its maker is the other
- * connection; of several, the first in the order of the sync. */
-static void revive_row(struct ledger_turn *t, struct row *r, uint32_t target_id,
-		       const struct difference *d)
+/* Of the row that came, when no record of it is left: the other connection; of
+ * several, the first in the order of the sync. */
+static uint32_t guess_maker(const struct ledger_turn *t, uint32_t target_id)
 {
 	const Synod__Definition__Sync *sync = t->table->sync;
 	uint32_t maker = 0;
@@ -62,6 +62,51 @@ static void revive_row(struct ledger_turn *t, struct row *r, uint32_t target_id,
 		if (id != target_id && (t->table->sources & catalog_bit(id)))
 			maker = id;
 	}
+	return maker;
+}
+
+/* No verdict has recorded what the target had, and it is gone now, or back. */
+static void journal_replaced(struct ledger_turn *t, const struct row *r,
+			     uint32_t target_id, const struct difference *d)
+{
+	const struct change came = image_decode(d->came);
+	const bool is_head = r->is_known && r->index == d->index;
+	struct value_buf buf = {0};
+	struct journal_record j = {.a_ordinal = is_head ? r->ordinal : 0};
+
+	j.c = (struct ledger_conflict){
+		.ordinal = t->ordinal,
+		.is_a_winner = true,
+		.key = came.key,
+		.a = {.connection_id =
+			      is_head ? r->maker : guess_maker(t, target_id),
+		      .index = d->index,
+		      .change = image_of(&buf, &came)},
+		.b = {.connection_id = target_id,
+		      .index = t->w->index,
+		      .change = d->existing},
+		.kind = CONFLICT_GAP,
+		.rule = "replaced",
+		.time_us = t->time_us};
+	snprintf(j.c.reason, sizeof j.c.reason,
+		 image_is_delete(d->existing)
+			 ? "the row was written to %.63s during a "
+			   "resynchronization; it may have been deleted there"
+			 : "a row of %.63s was replaced during a "
+			   "resynchronization, by a side that may not have had "
+			   "that version",
+		 catalog_name(t->w->catalog, target_id, "a connection"));
+	if (!image_is_same(j.c.a.change, d->existing) &&
+	    !restored_is_alike(t, j.c.a.change, d->existing))
+		journal_insert(t, &j);
+	value_buf_free(&buf);
+}
+
+static void revive_row(struct ledger_turn *t, struct row *r, uint32_t target_id,
+		       const struct difference *d)
+{
+	const uint32_t maker = guess_maker(t, target_id);
+
 	row_crown(r, &(struct row_head){.index = d->index,
 					.maker = maker,
 					.is_read = true,
@@ -93,6 +138,12 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 		if (d->origin == ORIGIN_LOAD &&
 		    initial_merge_late(t, r, &claim, true))
 			turn_save(t, r);
+		/* A change has overtaken the row that was read. */
+		if (d->origin != ORIGIN_LOAD && !t->estate &&
+		    t->w->level >= LEVEL_RECONCILE &&
+		    vvec_get(&r->vector, target_id) < d->index &&
+		    !image_is_same(r->image, d->existing))
+			journal_replaced(t, r, target_id, d);
 		return;
 	}
 	if (r->maker == target_id || (r->judged & bit))
@@ -126,7 +177,7 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 }
 
 /* The apply task reports in doubt; the capture knows whether it missed writes.
- */
+ * ORIGIN_RESTORE: a gap is known, here or at the source of the change. */
 static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 			       const struct difference *d)
 {
@@ -139,15 +190,25 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 					     .ordinal = t->ordinal,
 					     .is_read = true,
 					     .image = d->existing};
-	const bool is_possible = uncaptured_is_possible(t, target_id);
+	const bool is_offer = came.op == CHANGE_READ;
+	const bool is_possible = !is_offer &&
+				 uncaptured_is_possible(t, target_id) &&
+				 d->index > turn_seen(t, target_id);
 
-	if (!is_possible && d->origin != ORIGIN_LOAD)
+	if (!is_possible && d->origin == ORIGIN_HEAL)
 		return;
 	struct row *r = verdict_load(t, came.key);
+	const bool is_change = r->is_known && !r->is_read;
+	const bool is_new_row = is_offer && r->is_known && r->is_insert &&
+				image_is_delete(d->existing);
 
-	if (is_possible)
+	if (is_possible && is_change)
 		uncaptured_take(t, r, &found);
-	else if (r->is_known && !r->is_read &&
+	else if (is_possible && uncaptured_take(t, r, &found))
+		return;
+	else if (d->origin != ORIGIN_LOAD && !is_new_row)
+		journal_replaced(t, r, target_id, d);
+	else if (d->origin == ORIGIN_LOAD && is_change && !is_offer &&
 		 initial_merge_late(t, r, &initial, came.has_before))
 		turn_save(t, r);
 }
@@ -205,11 +266,14 @@ static void settle_difference(struct ledger_turn *t, uint32_t target_id,
 	const struct bytes delivered = value_read_bytes(&in);
 
 	/* The old values of a change say what the target should have had. */
-	if (is_overwritten)
+	d.existing = copy_image(&existing, value_read_bytes(&in));
+	c = image_decode(d.existing);
+	if (image_op(delivered) == CHANGE_TRUNCATE)
+		image_delete(&came, c.table_id, c.key);
+	else if (is_overwritten)
 		value_buf_set(&came, delivered);
 	d.came = is_overwritten ? value_buf_view(&came)
 				: copy_image(&came, delivered);
-	d.existing = copy_image(&existing, value_read_bytes(&in));
 	d.origin = (enum policy_origin)value_read_varint(&in);
 	CHECK(!in.is_bad && !change_decode(d.came, &c));
 	t->table = catalog_table(t->w->catalog, c.table_id);
@@ -279,6 +343,36 @@ void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen)
 	settle_waiting(t, task_id, seen, false);
 }
 
+/* The origin is the last byte of a record. */
+static void note_task_gap(struct ledger_turn *t, uint32_t task_id)
+{
+	struct value_buf *buf = &t->m->record;
+	struct key at = key_of_u32(KEY_DIFFERENCE, task_id);
+	struct bytes value;
+
+	while (next_waiting(t->w->kv, &at, UINT64_MAX, &value)) {
+		const uint32_t ordinal = key_get_u32(key_bytes(&at), 13);
+
+		if ((ordinal & OVERWRITTEN_BIT) &&
+		    value.data[value.len - 1] == ORIGIN_HEAL) {
+			value_buf_set(buf, value);
+			buf->data[buf->len - 1] = ORIGIN_RESTORE;
+			key_put(t->w->kv, at, value_buf_view(buf));
+		}
+		at = waiting_key(task_id, get_u64_be(at.data + 5), ordinal + 1);
+	}
+}
+
+void difference_note_gap(struct ledger_turn *t, uint32_t connection_id)
+{
+	const Synod__Definition__Definition *d =
+		catalog_definition(t->w->catalog);
+
+	for (size_t i = 0; t->w->level >= LEVEL_UNCAPTURED && i < d->n_syncs;
+	     i++)
+		note_task_gap(t, task_apply_id(d->syncs[i]->id, connection_id));
+}
+
 void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id)
 {
 	struct key at = key_of_u32(KEY_DIFFERENCE, task_id);
@@ -298,7 +392,8 @@ static bool is_row(struct bytes whole, unsigned of,
 {
 	struct change c;
 
-	if (change_decode(whole, &c) || !(of >> c.op & 1) || c.key.len == 0)
+	if (change_decode(whole, &c) || !(of >> c.op & 1) ||
+	    (c.key.len == 0) != (c.op == CHANGE_TRUNCATE))
 		return false;
 	*table = catalog_table(w->catalog, c.table_id);
 	return *table != NULL;
@@ -309,7 +404,8 @@ static bool are_of_one_row(struct bytes a, struct bytes b)
 	struct change x, y;
 
 	return !change_decode(a, &x) && !change_decode(b, &y) &&
-	       x.table_id == y.table_id && bytes_compare(x.key, y.key) == 0;
+	       x.table_id == y.table_id &&
+	       (x.op == CHANGE_TRUNCATE || bytes_compare(x.key, y.key) == 0);
 }
 
 static bool take_difference(struct ledger *l, const struct ledger_world *w,
@@ -317,8 +413,8 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 {
 	const unsigned row = 1U << CHANGE_READ | 1U << CHANGE_PUT;
 	const unsigned read = row | 1U << CHANGE_ABSENT;
-	const unsigned change =
-		1U << CHANGE_PUT | 1U << CHANGE_PATCH | 1U << CHANGE_DELETE;
+	const unsigned change = row | 1U << CHANGE_PATCH | 1U << CHANGE_DELETE |
+				1U << CHANGE_TRUNCATE;
 	struct bytes came = codec_bytes(c->change);
 	struct bytes existing = codec_bytes(c->existing);
 	const struct catalog_table *table;
@@ -343,16 +439,23 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	if (c->is_overwritten ? !(table->sources & catalog_bit(target_id))
 			      : is_again)
 		return false;
+	const bool is_seen = memory_seen(l->memory, c->task_id) >= c->index;
+	/* A restored target gets entries again whose echoes are long past. */
+	const bool is_replayed =
+		is_seen && c->is_overwritten &&
+		c->origin == SYNOD__COMMAND__DIFFERENCE__ORIGIN__RESTORE &&
+		ledger_cargo_is_there(w->kv, came);
+
 	/* Nobody tells what such a target has applied: nothing to wait for. */
-	if (!(table->sources & catalog_bit(target_id))) {
+	if (!(table->sources & catalog_bit(target_id)) || is_replayed) {
 		struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
 		write_record(&l->memory->merged, c);
 		settle_difference(&t, target_id,
 				  value_buf_view(&l->memory->merged), c->index,
-				  false);
+				  c->is_overwritten);
 		return true;
 	}
-	if (memory_seen(l->memory, c->task_id) >= c->index)
+	if (is_seen)
 		return false; /* it was told before, and is settled */
 	wait_for_echo(l, w, &key, c);
 	l->memory->counts.n_waiting += !is_again;

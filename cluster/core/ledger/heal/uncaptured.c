@@ -1,5 +1,7 @@
 #include "cluster/core/ledger/heal/uncaptured.h"
 
+#include <stdio.h>
+
 #include "base/check.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/estate.h"
@@ -265,6 +267,28 @@ static void record_overwritten(struct ledger_turn *t, struct row *r,
 			  "writes; the change stays"};
 	struct vvec vector = {.n = 0};
 
+	vvec_raise(&vector, c->maker, t->w->index);
+	journal_add(t, r, c,
+		    &(struct journal_verdict){.kind = CONFLICT_GAP,
+					      .verdict = &verdict,
+					      .vector = &vector});
+}
+
+void uncaptured_journal(struct ledger_turn *t, const struct row *r,
+			const struct ledger_claim *c, bool is_head_winner)
+{
+	struct policy_verdict verdict = {.is_a_winner = is_head_winner,
+					 .rule = "replaced"};
+	struct vvec vector = {.n = 0};
+
+	if (t->w->level < LEVEL_UNCAPTURED ||
+	    (c->is_read && c->origin == ORIGIN_LOAD) ||
+	    (is_head_winner && is_known_version(t, r, c->image)))
+		return;
+	snprintf(verdict.reason, sizeof verdict.reason,
+		 "%.63s did not have the expected row; a cascade, a restore or "
+		 "an uncaptured write changed it",
+		 catalog_name(t->w->catalog, c->maker, "a connection"));
 	vvec_raise(&vector, c->maker, t->w->index);
 	journal_add(t, r, c,
 		    &(struct journal_verdict){.kind = CONFLICT_GAP,
