@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "node/task/reconcile/rules.h"
 #include "tests/sim/product/reconcile/scenario.h"
 
 static const char help[] =
@@ -49,6 +50,11 @@ static bool rule_off(struct rules_off *off, const char *name)
 	if (strcmp(name, text) == 0) \
 		return off->field = true;
 	WORLD_RULES(RULE)
+#undef RULE
+#define RULE(rule, text)             \
+	if (strcmp(name, text) == 0) \
+		return (off->reconcile |= 1U << (rule)) != 0;
+	RECONCILE_RULES(RULE)
 #undef RULE
 	return false;
 }
@@ -159,6 +165,7 @@ static int list_rules(void)
 {
 #define RULE(field, text) puts(text);
 	WORLD_RULES(RULE)
+	RECONCILE_RULES(RULE)
 #undef RULE
 	return 0;
 }

@@ -14,13 +14,13 @@ for rule in $("$sim" --rules); do
 	fi
 done
 
-while read -r rule seeds; do
+while read -r rule seeds mode; do
 	case $rule in '' | '#'*) continue ;; esac
 	if [ "$seeds" = none ]; then
 		echo "$rule: nothing to be shown"
 		continue
 	fi
-	out=$("$sim" --seeds "$seeds" --without "$rule" --until-bad 2>/dev/null)
+	out=$("$sim" ${mode:+"$mode"} --seeds "$seeds" --without "$rule" --until-bad 2>/dev/null)
 	code=$?
 	if [ $code -ne 1 ]; then
 		echo "$rule: no violation in $seeds seeds (exit $code)" >&2
@@ -29,7 +29,7 @@ while read -r rule seeds; do
 	fi
 	# The rule must be what makes the difference.
 	first=$(echo "$out" | sed 's/.*"first_bad":\([0-9]*\).*/\1/')
-	if ! "$sim" --seed "$first" >/dev/null; then
+	if ! "$sim" ${mode:+"$mode"} --seed "$first" >/dev/null; then
 		echo "$rule: seed $first fails with it too" >&2
 		bad=1
 	else

@@ -46,6 +46,7 @@ struct rules_off {
 #define RULE(field, name) bool field;
 	WORLD_RULES(RULE)
 #undef RULE
+	uint32_t reconcile; /* as task_spec.rules_off */
 };
 
 /* clang-format off */
@@ -65,7 +66,7 @@ struct rules_off {
 #define WORLD_RECONCILE_COUNTS(X) \
 	X(lost_positions) X(restores) X(promotions) X(unseen_edits) \
 	X(unseen_truncates) X(swaps) X(cluster_restores) X(tails) \
-	X(takeovers) X(probes) X(cascades)
+	X(takeovers) X(probes) X(cascades) X(checksums)
 /* clang-format on */
 
 struct counts {

@@ -91,7 +91,7 @@ void backup_restore(struct world *w, int64_t down_us)
 	struct refounding_report report;
 	struct control control;
 
-	oracle_read_journal(w, &newest_member(w)->kv);
+	oracle_abandon(w, &newest_member(w)->kv);
 	how.index = log_abandon(w);
 	map_free(w->origin.map);
 	w->origin = (struct origin){member_copy_map(backup->map), how.index,

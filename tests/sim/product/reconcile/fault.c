@@ -59,12 +59,19 @@ static void rewind_server(struct server *s, bool is_backup, int64_t end_us)
 }
 
 /* The backup is older than anything that the log retains. */
-static void forget_log(struct world *w)
+static void forget_log(const struct server *s)
 {
+	struct world *w = s->w;
 	const struct member *m = &w->members[w->leader ? w->leader : 1];
 	uint64_t low =
 		m->control.tasks.n ? tasks_low_index(&m->control.tasks) : 0;
 
+	const uint64_t seen =
+		ledger_seen(&m->kv, task_apply_id(SYNC_PAIR, s->id));
+
+	/* The real log retains thousands of entries before that. */
+	if (w->scenario->first_table == 1 && seen < low)
+		low = seen;
 	if (low > w->scenario->floor)
 		w->scenario->floor = low;
 	world_trace(w, "the log is deleted up to %llu",
@@ -89,7 +96,7 @@ int64_t fault_inject(struct world *w, enum fault fault)
 	case FAULT_STANDBY:
 		rewind_server(s, fault == FAULT_RESTORE, w->now_us + down_us);
 		if (fault == FAULT_RESTORE && world_chance(w, 0.3))
-			forget_log(w);
+			forget_log(s);
 		break;
 	case FAULT_UNSEEN:
 		users_edit_unseen(s, table_id);

@@ -21,13 +21,13 @@ uint32_t oracle_write(const struct server *s, const struct transaction *t,
 		.key = write->key,
 		.server_id = s->id,
 		.replaced = replaced,
+		.tombstone =
+			t->contents.rows[write->table_id][write->key].tombstone,
 		.insert = replaced ? o->versions[replaced].insert : uid,
 		.stamp_us = t->stamp_us,
 		.is_delete = flags & WRITE_DELETES,
 		.is_unseen = flags & WRITE_IS_UNSEEN,
-		.noticed_us = s->is_unpublished[write->table_id]
-				      ? s->swap_noticed_us
-				      : 0};
+		.is_unpublished = s->is_unpublished[write->table_id]};
 	world_trace(s->w, "USER of %u %s row %u/%u uid %u link %u over %u%s",
 		    s->id, flags & WRITE_DELETES ? "deletes" : "puts",
 		    write->table_id, write->key, uid, write->after.link,
@@ -35,28 +35,37 @@ uint32_t oracle_write(const struct server *s, const struct transaction *t,
 	return uid;
 }
 
+/* Was the row written because a comparison had read it? A resynchronization
+ * cannot tell a row that was deleted unseen from one inserted in the gap. */
+static bool is_repair(const struct world *w, const struct apply_row *row,
+		      bool was_deleted)
+{
+	const Synod__Command__Command *c = w->log[row->index].view.tree;
+
+	if (w->log[row->index].view.kind == COMMAND_OTHER)
+		return c->body_case == SYNOD__COMMAND__COMMAND__BODY_REPAIR;
+	return row->kind == TXN_RESTORE ||
+	       (row->kind == TXN_HEAL && !was_deleted);
+}
+
 static void note_overwritten(const struct server *s, uint32_t table_id,
 			     uint32_t key, const struct apply_group *g)
 {
 	const struct tuple *was = &s->now.rows[table_id][key];
 	const uint32_t uid = was->uid ? was->uid : was->tombstone;
-	bool is_repair = false;
+	const struct apply_row *row = g->rows, *end = g->rows + g->n;
 
-	for (size_t i = 0; i < g->n; i++) {
-		const struct apply_row *row = &g->rows[i];
-
-		if (row->change.table_id == table_id &&
-		    server_key_number(row->change.key) == key) {
-			is_repair = row->kind == TXN_HEAL ||
-				    row->kind == TXN_RESTORE;
-			break;
-		}
-	}
-	if (!uid || is_repair)
+	while (row < end && (row->change.table_id != table_id ||
+			     server_key_number(row->change.key) != key))
+		row++;
+	if (!uid || (row < end && is_repair(s->w, row, !was->uid)))
 		return;
 	struct version *v = &s->w->scenario->oracle.versions[uid];
 
-	v->is_overwritten |= v->is_unseen || s->w->now_us < v->noticed_us;
+	v->is_replaced |= v->server_id == s->id;
+	v->is_overwritten |=
+		v->is_unseen ||
+		(v->is_unpublished && !progress_is_resynchronized(s, table_id));
 }
 
 void oracle_applied(const struct server *s, const struct transaction *t,
@@ -116,7 +125,7 @@ static void note_journaled(struct oracle *o, struct bytes image)
 		o->versions[server_uid(&c)].is_journaled = true;
 }
 
-void oracle_read_journal(struct world *w, const struct kv *kv)
+static void read_journal(struct world *w, const struct kv *kv)
 {
 	struct oracle *o = &w->scenario->oracle;
 	struct ledger_conflict c;
@@ -171,6 +180,17 @@ static void read_log(struct world *w)
 	}
 }
 
+void oracle_abandon(struct world *w, const struct kv *kv)
+{
+	struct oracle *o = &w->scenario->oracle;
+
+	read_journal(w, kv);
+	read_log(w);
+	for (size_t uid = 1; uid <= o->n; uid++)
+		o->versions[uid].is_abandoned |= o->versions[uid].is_replaced &&
+						 !o->versions[uid].is_logged;
+}
+
 /* -- the verdict ----------------------------------------------------------- */
 const char *oracle_difference(const struct world *w)
 {
@@ -198,41 +218,54 @@ const char *oracle_difference(const struct world *w)
 	return NULL;
 }
 
+/* It was lost with its server before anything had read it. */
+static bool is_lost(const struct version *v)
+{
+	return v->is_discarded && !v->is_logged;
+}
+
 static bool is_excused(const struct oracle *o, const struct version *v)
 {
-	/* It was lost with its server before anything had read it. */
-	if (v->is_discarded && !v->is_logged)
-		return true;
 	/* Nothing hinted at the write, and an ordinary replicated change
 	 * replaced it before a comparison had read it. */
 	if (v->is_overwritten && !v->is_logged)
+		return true;
+	/* It lost a conflict that the old cluster had not journaled yet. The
+	 * restored one cannot tell it from those that were. */
+	if (v->is_abandoned)
 		return true;
 	/* An operator chose between two rows with the same unique value. */
 	return v->stamp_us <= o->resolved_us[v->table_id][v->key];
 }
 
-static void judge_put(struct world *w, uint32_t uid, uint32_t final)
+/* final: the uid of the row at the end. */
+static bool is_accounted(const struct oracle *o, uint32_t uid, uint32_t final)
 {
-	const struct oracle *o = &w->scenario->oracle;
-	struct version *v = &o->versions[uid];
+	const struct version *v = &o->versions[uid];
 
-	v->is_settled |= uid == final || v->is_journaled;
-	if (!v->is_settled && !is_excused(o, v))
-		world_bad(w, "undone: row %u/%u uid %u of server %u",
-			  v->table_id, v->key, uid, v->server_id);
+	if (!v->is_delete)
+		return uid == final || v->is_journaled;
+	return !final || o->versions[final].insert != v->insert ||
+	       o->journaled_us[v->table_id][v->key] >= v->stamp_us;
 }
 
-static void judge_delete(struct world *w, uint32_t uid, uint32_t final)
+static void judge_version(struct world *w, uint32_t uid)
 {
-	const struct oracle *o = &w->scenario->oracle;
+	struct oracle *o = &w->scenario->oracle;
 	struct version *v = &o->versions[uid];
-	const bool is_back = final && o->versions[final].insert == v->insert;
+	const uint32_t final =
+		w->scenario->servers[1].now.rows[v->table_id][v->key].uid;
 
-	v->is_settled =
-		!is_back || o->journaled_us[v->table_id][v->key] >= v->stamp_us;
-	if (!v->is_settled && !is_excused(o, v))
-		world_bad(w,
-			  "revived: row %u/%u that uid %u of server %u deleted",
+	v->is_settled |= is_accounted(o, uid, final) || is_excused(o, v);
+	if (v->is_settled && v->replaced)
+		o->versions[v->replaced].is_settled = true;
+	if (v->is_settled && v->tombstone && is_excused(o, v))
+		o->versions[v->tombstone].is_settled = true;
+	if (!v->is_settled && !is_lost(v))
+		world_bad(w, "%s: row %u/%u uid %u of server %u",
+			  v->is_delete     ? "revived"
+			  : v->is_cascaded ? "cascaded"
+					   : "undone",
 			  v->table_id, v->key, uid, v->server_id);
 }
 
@@ -240,21 +273,9 @@ void oracle_judge(struct world *w)
 {
 	struct oracle *o = &w->scenario->oracle;
 
-	oracle_read_journal(w, &w->members[1].kv);
+	read_journal(w, &w->members[1].kv);
 	read_log(w);
-	for (uint32_t uid = (uint32_t)o->n; uid > 0; uid--) {
-		const struct version *v = &o->versions[uid];
-		const uint32_t final = w->scenario->servers[1]
-					       .now.rows[v->table_id][v->key]
-					       .uid;
-
-		if (!scenario_is_two_way(v->table_id))
-			continue;
-		if (v->is_delete)
-			judge_delete(w, uid, final);
-		else
-			judge_put(w, uid, final);
-		if (v->replaced && v->is_settled)
-			o->versions[v->replaced].is_settled = true;
-	}
+	for (uint32_t uid = (uint32_t)o->n; uid > 0; uid--)
+		if (scenario_is_two_way(o->versions[uid].table_id))
+			judge_version(w, uid);
 }

@@ -16,15 +16,20 @@
 /* One write of a user; its place in the list is its uid. */
 struct version {
 	uint32_t table_id, key, server_id;
-	uint32_t replaced; /* the version that the user saw; 0: an insert */
-	uint32_t insert;   /* the version that began this life of the row */
+	uint32_t replaced;  /* the version that the user saw; 0: an insert */
+	uint32_t tombstone; /* of an insert: the delete that it followed */
+	uint32_t insert;    /* the version that began this life of the row */
 	int64_t stamp_us;
-	int64_t noticed_us; /* until then it is as good as unseen */
+	bool is_unpublished; /* unseen until the swap of its table is noticed */
 	bool is_delete;
 	bool is_unseen;      /* no stream shows it, and nothing hints at it */
 	bool is_discarded;   /* its server went back to before it */
 	bool is_logged;      /* it has reached the change log */
 	bool is_overwritten; /* by a replicated change, while unseen */
+	bool is_replaced;    /* by an apply task, on its own server */
+	bool is_abandoned; /* then the cluster was lost before it had read it */
+	bool is_cascaded;  /* a delete of its parent, applied by a task, took it
+			    */
 	bool is_journaled, is_settled;
 };
 
@@ -48,8 +53,8 @@ void oracle_applied(const struct server *s, const struct transaction *t,
 void oracle_discard(const struct server *s, int64_t stamp_us);
 /* An operator decides this conflict. */
 void oracle_resolved(struct world *w, const struct ledger_conflict *c);
-/* Called for each state that is about to be lost. */
-void oracle_read_journal(struct world *w, const struct kv *kv);
+/* The cluster is about to be lost; kv is its last state. */
+void oracle_abandon(struct world *w, const struct kv *kv);
 
 /* The first row that differs, as text; NULL: the sides are equal. */
 const char *oracle_difference(const struct world *w);

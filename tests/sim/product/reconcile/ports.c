@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/core/ledger/reconcile/barrier.h"
 #include "node/task/peers.h"
 #include "node/task/waiting.h"
 #include "tests/sim/product/reconcile/session.h"
@@ -130,13 +131,17 @@ static bool port_is_hindered(void *ctx, uint32_t sync_id)
 
 static const struct connector *port_connector(void *ctx, const char *type)
 {
-	return session_connector(type);
+	const struct runner *r = ctx;
+
+	return session_connector(r->w, type);
 }
 
 void ports_equip(struct runner *r, struct task_ports *p)
 {
-	r->spec.connector = session_connector(r->spec.target.connection->type);
+	r->spec.connector =
+		session_connector(r->w, r->spec.target.connection->type);
 	r->spec.is_inline = true;
+	r->spec.rules_off = r->w->off.reconcile;
 	r->spec.scratch = r->w->scratch;
 	r->spec.refounded_index = r->w->origin.index;
 	p->state = port_state;
@@ -202,7 +207,8 @@ static bool is_compared(const struct tasks *tasks)
 {
 	for (size_t i = 0; i < tasks->n; i++)
 		if (task_kind(tasks->list[i].id) == TASK_CAPTURE &&
-		    tasks->list[i].code == ERR_GAP)
+		    tasks->list[i].code == ERR_GAP &&
+		    tasks->list[i].state == reported_state(TASK_RUNNING))
 			return true;
 	return false;
 }
@@ -215,7 +221,11 @@ static void report_progress(struct runner *r, const struct task *known)
 	if (r->w->now_us < r->hint_us)
 		return;
 	r->hint_us = r->w->now_us + (int64_t)LIMIT_CHECKPOINT_MS * 1000 / 2;
+	const uint64_t barrier =
+		ledger_barrier_awaited(&r->m->kv, task_sync(r->spec.id));
+
 	if (body.applied == known->applied &&
+	    !(known->upto < barrier && barrier <= body.upto) &&
 	    !(is_compared(tasks_of(r)) && body.upto > known->upto))
 		return;
 	body.task_id = r->spec.id;
@@ -230,6 +240,12 @@ void ports_step(struct runner *r)
 	const struct task *known = tasks_find(tasks_of(r), r->spec.id);
 	int64_t busy_us = rng_range(&w->rng, 200, 3000);
 
+	/* The daemon restarts a task that was fenced and is still its own. */
+	if (r->state == TASK_ENDED) {
+		r->m->has_news = true;
+		runner_stop(r);
+		return;
+	}
 	r->blocked_us = 0;
 	int64_t wait_us = r->capture ? capture_step(r->capture, POLL_MS)
 				     : apply_step(r->apply, 0);
@@ -245,10 +261,6 @@ void ports_step(struct runner *r)
 		busy_us = rng_range(&w->rng, 20000, 400000);
 	r->busy_until_us = w->now_us + busy_us;
 	r->due_us = w->now_us + r->blocked_us + wait_us;
-	/* The daemon starts a task again that was fenced and is still its own.
-	 */
-	if (r->state == TASK_ENDED) {
-		r->m->has_news = true;
-		runner_stop(r);
-	}
+	if (r->state == TASK_ENDED)
+		r->busy_until_us += REPORT_US;
 }

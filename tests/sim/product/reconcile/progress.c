@@ -21,6 +21,15 @@ bool progress_is_loaded(struct world *w)
 	return true;
 }
 
+bool progress_is_resynchronized(const struct server *s, uint32_t table_id)
+{
+	for (uint64_t id = 1; id <= WORLD_NODES; id++)
+		if (!place_owes(ledger_position(&s->w->members[id].kv, s->id),
+				table_id, 0))
+			return false;
+	return true;
+}
+
 static const char *pending_capture(const struct world *w, uint32_t id)
 {
 	const struct server *s = &w->scenario->servers[id];

@@ -8,6 +8,8 @@ struct reader {
 	struct session session;
 	uint32_t table_id;
 	uint32_t last_key;
+	struct reader_checksum checksum;
+	struct value_buf last;
 };
 
 static int turn_reader(struct reader_handle *handle,
@@ -79,6 +81,46 @@ static int find_rows(struct reader_handle *handle, const struct bytes *keys,
 	return rc;
 }
 
+static void seek_key(struct reader_handle *handle, struct bytes after)
+{
+	((struct reader *)handle)->last_key = server_key_number(after);
+}
+
+/* The sides of a comparison agree on a short range, as if the table were large.
+ */
+static int start_checksum(struct reader_handle *handle,
+			  const struct reader_range *range, struct err *e)
+{
+	struct reader *h = (struct reader *)handle;
+	const uint64_t max_rows = 2 + range->seed % SERVER_KEYS;
+	struct reader_checksum *out = &h->checksum;
+
+	*out = (struct reader_checksum){0};
+	for (uint32_t key = server_key_number(range->after) + 1;
+	     key <= SERVER_KEYS && !out->last.len; key++) {
+		const struct tuple *r =
+			&h->session.server->now.rows[h->table_id][key];
+		const uint32_t row[] = {key, r->uid, r->link};
+
+		if (!r->uid)
+			continue;
+		out->sum += digest64_seed(row, sizeof row, range->seed);
+		if (++out->n_rows == max_rows)
+			out->last = server_key(key, &h->last);
+	}
+	h->session.w->counts.checksums++;
+	return session_check(&h->session, e);
+}
+
+static int finish_checksum(struct reader_handle *handle,
+			   struct reader_checksum *out, struct err *e)
+{
+	struct reader *h = (struct reader *)handle;
+
+	*out = h->checksum;
+	return session_check(&h->session, e);
+}
+
 static uint64_t estimate_rows(struct reader_handle *handle)
 {
 	return SERVER_KEYS;
@@ -90,11 +132,21 @@ static void interrupt_reader(struct reader_handle *handle)
 
 static void close_reader(struct reader_handle *handle)
 {
-	free(handle);
+	struct reader *h = (struct reader *)handle;
+
+	if (h)
+		value_buf_free(&h->last);
+	free(h);
 }
 
-void reader_equip(struct connector_read *r)
+void reader_equip(struct connector_read *r, enum search search)
 {
+	if (search != SEARCH_SCAN)
+		r->seek = seek_key;
+	if (search == SEARCH_CHECKSUMS) {
+		r->checksum_start = start_checksum;
+		r->checksum_finish = finish_checksum;
+	}
 	r->open = open_reader;
 	r->turn = turn_reader;
 	r->next = next_rows;

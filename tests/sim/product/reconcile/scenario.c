@@ -72,6 +72,7 @@ static void choose_world(struct world *w)
 	const uint64_t syncs = rng_below(&w->rng, 10);
 
 	s->fault = (enum fault)(w->seed % FAULT__N);
+	s->search = (enum search)(w->seed / FAULT__N % SEARCH__N);
 	s->n_servers = world_chance(w, 0.6) ? 2 : 3;
 	s->first_table = syncs < 7 ? 1 : 3;
 	s->last_table = syncs < 6 ? 2 : 4;

@@ -21,6 +21,9 @@ enum fault {
 };
 const char *fault_name(enum fault fault);
 
+/* The best way of comparing that the connector offers. */
+enum search { SEARCH_SCAN, SEARCH_RANGES, SEARCH_CHECKSUMS, SEARCH__N };
+
 /* A copy of the replicated state. */
 struct backup {
 	struct map *map; /* NULL: none was taken */
@@ -29,6 +32,7 @@ struct backup {
 
 struct scenario {
 	enum fault fault;
+	enum search search;
 	uint32_t n_servers;
 	uint32_t first_table, last_table; /* those that are replicated */
 	struct constraints constraints;
@@ -91,6 +95,8 @@ void ports_step(struct runner *r);
 /* -- progress.c ------------------------------------------------------------ */
 /* Have all sources given all their rows once? */
 bool progress_is_loaded(struct world *w);
+/* Do all nodes know that the table is being resynchronized? */
+bool progress_is_resynchronized(const struct server *s, uint32_t table_id);
 /* What the product has still to do; NULL: nothing. */
 const char *progress_pending(struct world *w);
 /* Decides open conflicts, as an operator would. */

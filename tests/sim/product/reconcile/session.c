@@ -81,11 +81,12 @@ const char *session_type(const struct server *s)
 	return types[s->has_binlog];
 }
 
-const struct connector *session_connector(const char *type)
+const struct connector *session_connector(const struct world *w,
+					  const char *type)
 {
-	static struct connector kinds[2];
+	static struct connector kinds[SEARCH__N][2];
 	const bool has_binlog = strcmp(type, types[1]) == 0;
-	struct connector *k = &kinds[has_binlog];
+	struct connector *k = &kinds[w->scenario->search][has_binlog];
 
 	if (strcmp(type, types[has_binlog]) != 0)
 		return NULL;
@@ -100,6 +101,6 @@ const struct connector *session_connector(const char *type)
 	source_equip(&k->capture);
 	source_gap_equip(&k->capture);
 	target_equip(&k->apply);
-	reader_equip(&k->read);
+	reader_equip(&k->read, w->scenario->search);
 	return k;
 }

@@ -24,7 +24,8 @@ bool session_constraint(const struct world *w, uint32_t table_id,
 			struct reference *out);
 const char *session_type(const struct server *s);
 /* NULL: no such type. */
-const struct connector *session_connector(const char *type);
+const struct connector *session_connector(const struct world *w,
+					  const char *type);
 
 /* -- place.c: a position in the stream --------------------------------------
  */
@@ -49,6 +50,7 @@ struct source {
 	struct session session;
 	struct capture_setup setup;
 	struct place at;
+	size_t goal; /* of capture.catch_up */
 	bool is_new; /* its position was never given */
 	bool is_probing, is_restore;
 	struct capture_probe probe; /* its keys: */
@@ -79,6 +81,6 @@ int target_rows_write(struct target *h, const struct apply_group *g,
 struct refs_ask target_rows_ask(struct target *h);
 
 /* -- reader.c -------------------------------------------------------------- */
-void reader_equip(struct connector_read *r);
+void reader_equip(struct connector_read *r, enum search search);
 
 #endif

@@ -127,7 +127,8 @@ static bool read_transaction(struct source *h, struct change_writer *w)
 		}
 		change_end(w);
 	}
-	value_buf_varint(&w->writers, t->xid);
+	if (t->echo_task || t->n)
+		value_buf_varint(&w->writers, t->xid);
 	h->at.offset = 0;
 	h->at.seq++;
 	return true;
@@ -262,6 +263,15 @@ static int confirm_position(struct capture_handle *handle,
 	return 0;
 }
 
+static int catch_up(struct capture_handle *handle, bool is_new, struct err *e)
+{
+	struct source *h = (struct source *)handle;
+
+	if (is_new)
+		h->goal = h->session.server->n;
+	return check_slot(h, e) ? e->code : h->at.seq >= h->goal;
+}
+
 static size_t list_healing(struct capture_handle *handle,
 			   struct capture_healing *out, size_t max)
 {
@@ -299,6 +309,7 @@ void source_equip(struct connector_capture *c)
 	c->start = start_source;
 	c->poll = poll_source;
 	c->confirm = confirm_position;
+	c->catch_up = catch_up;
 	c->healing = list_healing;
 	c->probe = probe_rows;
 	c->has_loaded = place_has_loaded;

@@ -121,6 +121,9 @@ static int delete_row(struct writing *x, uint32_t table_id, uint32_t key)
 	       (child = server_find_link(c, table_id + 1, key, 0))) {
 		if (x->constraints->on_delete != REFERENCE_CASCADE)
 			return ERR_BUSY;
+		x->h->session.w->scenario->oracle
+			.versions[c->rows[table_id + 1][child].uid]
+			.is_cascaded = true;
 		set_row(x, table_id + 1, child, (struct tuple){0});
 		x->h->session.w->counts.cascades++;
 	}

@@ -4,6 +4,8 @@
 
 enum { HOT_KEYS = 3, LINKS = 2 * SERVER_KEYS };
 
+enum removal { REMOVAL_LOGGED, REMOVAL_HIDDEN, REMOVAL_TRUNCATED };
+
 struct user {
 	struct server *s;
 	struct transaction *t;
@@ -22,7 +24,7 @@ static const struct constraints *constraints_of(const struct user *u)
 
 /* -- statements ------------------------------------------------------------ */
 static void remove_row(struct user *u, uint32_t table_id, uint32_t key,
-		       bool is_logged)
+		       enum removal how)
 {
 	struct write write = {.table_id = table_id, .key = key};
 
@@ -30,16 +32,20 @@ static void remove_row(struct user *u, uint32_t table_id, uint32_t key,
 		return;
 	write.after.tombstone = oracle_write(
 		u->s, u->t, &write,
-		WRITE_DELETES | (u->is_unseen ? WRITE_IS_UNSEEN : 0));
-	server_set(u->s, u->t, &write, is_logged && !u->is_unseen);
+		WRITE_DELETES |
+			(u->is_unseen || how == REMOVAL_HIDDEN ? WRITE_IS_UNSEEN
+							       : 0));
+	server_set(u->s, u->t, &write, how == REMOVAL_LOGGED && !u->is_unseen);
 }
 
 /* Without a cascade the application deletes the children first. */
 static void delete_row(struct user *u, uint32_t table_id, uint32_t key)
 {
 	const struct constraints *c = constraints_of(u);
-	const bool are_children_logged =
-		c->on_delete != REFERENCE_CASCADE || !u->s->has_binlog;
+	const enum removal of_children =
+		c->on_delete == REFERENCE_CASCADE && u->s->has_binlog
+			? REMOVAL_HIDDEN
+			: REMOVAL_LOGGED;
 	uint32_t children[SERVER_KEYS];
 	size_t n = 0;
 
@@ -49,10 +55,10 @@ static void delete_row(struct user *u, uint32_t table_id, uint32_t key)
 		if (u->t->contents.rows[table_id + 1][child].link == key)
 			children[n++] = child;
 	if (c->on_delete == REFERENCE_CASCADE)
-		remove_row(u, table_id, key, true);
+		remove_row(u, table_id, key, REMOVAL_LOGGED);
 	for (size_t i = 0; i < n; i++)
-		remove_row(u, table_id + 1, children[i], are_children_logged);
-	remove_row(u, table_id, key, true);
+		remove_row(u, table_id + 1, children[i], of_children);
+	remove_row(u, table_id, key, REMOVAL_LOGGED);
 }
 
 static uint32_t choose_link(const struct user *u, uint32_t table_id,
@@ -98,7 +104,7 @@ static void change_row(struct user *u, uint32_t table_id, uint32_t key)
 static void truncate_table(struct user *u, uint32_t table_id)
 {
 	for (uint32_t key = 1; key <= SERVER_KEYS; key++)
-		remove_row(u, table_id, key, false);
+		remove_row(u, table_id, key, REMOVAL_TRUNCATED);
 	if (!u->is_unseen)
 		server_log_truncate(u->s, u->t, table_id);
 	u->s->w->counts.truncates++;
