@@ -199,13 +199,13 @@ int pg_alter_ddl(struct session *s, const char *sql, struct err *e)
 	for (int i = 1; !error; i++) {
 		error = pg_session_run(s, sql, &why);
 		if (error != ERR_BUSY || i == ATTEMPTS ||
-		    !strstr(why.text, "(55P03)"))
+		    strcmp(s->sqlstate, "55P03") != 0)
 			break;
 		why = (struct err){0};
 		error = pg_session_wait(s, false, PAUSE_MS, &why) < 0 ? why.code
 								      : 0;
 	}
-	if (error == ERR_BUSY && strstr(why.text, "(57014)"))
+	if (error == ERR_BUSY && strcmp(s->sqlstate, "57014") == 0)
 		return err_set(
 			e, ERR_SCHEMA,
 			"the change would lock the table for more than 2 s "

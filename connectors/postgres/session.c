@@ -440,13 +440,17 @@ static int collect_results(struct session *s, const char *what, PGresult **out,
 	PGresult *kept = NULL, *r;
 	int error = pg_session_flush(s, e), failure = 0;
 
-	s->is_reference = false;
+	s->sqlstate[0] = '\0';
 	while (!error) {
 		error = pg_session_result(s, &r, e);
 		if (error || !r)
 			break;
 		if (!is_good(r)) {
-			s->is_reference = pg_session_has_state(r, "23503");
+			const char *state =
+				PQresultErrorField(r, PG_DIAG_SQLSTATE);
+
+			snprintf(s->sqlstate, sizeof s->sqlstate, "%s",
+				 state ? state : "");
 			failure = pg_session_fail(r, what, e);
 			PQclear(r);
 			continue;
