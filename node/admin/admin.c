@@ -98,8 +98,9 @@ void admin_reply_packed(struct door_request *request, struct blob *frame)
 	send_answer(request, frame, false);
 }
 
-void admin_refuse(struct door_request *request, int code, const char *text,
-		  const char *hint)
+static void send_problem(struct door_request *request, int code,
+			 const char *text, const char *hint,
+			 Synod__Admin__Problem__Declined declined)
 {
 	Synod__Admin__Problem problem;
 	Synod__Admin__Response response = SYNOD__ADMIN__RESPONSE__INIT;
@@ -109,8 +110,23 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 	problem.name = command_text(err_name(code));
 	problem.text = command_text(text);
 	problem.hint = command_text(hint ? hint : "");
+	problem.declined = declined;
 	response.problem = &problem;
 	send_answer(request, codec_seal(CODEC_RESPONSE, &response.base), true);
+}
+
+void admin_refuse(struct door_request *request, int code, const char *text,
+		  const char *hint)
+{
+	send_problem(request, code, text, hint,
+		     SYNOD__ADMIN__PROBLEM__DECLINED__NOT_SAID);
+}
+
+void admin_decline(struct door_request *request, int code, const char *text,
+		   const char *hint)
+{
+	send_problem(request, code, text, hint,
+		     SYNOD__ADMIN__PROBLEM__DECLINED__NOT_READY);
 }
 
 void *admin_messages(const ProtobufCMessageDescriptor *type, size_t n)
@@ -216,9 +232,10 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 	if (kind < sizeof(handlers) / sizeof(handlers[0]) && handlers[kind])
 		handlers[kind](admin, request, r);
 	else
-		admin_refuse(request, ERR_INVALID,
+		send_problem(request, ERR_INVALID,
 			     "this node does not know the request",
-			     "use a synodctl of the same version");
+			     "use a synodctl of the same version",
+			     SYNOD__ADMIN__PROBLEM__DECLINED__UNKNOWN_REQUEST);
 }
 
 /* r: NULL when it does not decode. */

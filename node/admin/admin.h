@@ -106,6 +106,9 @@ void admin_reply_packed(struct door_request *request, struct blob *frame);
 /* Answer that it failed. hint may be NULL. */
 void admin_refuse(struct door_request *request, int code, const char *text,
 		  const char *hint);
+/* Likewise, because this node is not ready: the client asks another one. */
+void admin_decline(struct door_request *request, int code, const char *text,
+		   const char *hint);
 
 /* n messages of that type, each as its init leaves it, for a list of an answer.
  * The caller frees the list, and they go with it. */

@@ -189,9 +189,9 @@ static void begin_backup(struct admin *admin, struct door_request *request)
 		return;
 	}
 	if (ground->phase != NODE_RUNNING || !ground->members.has_cluster) {
-		admin_refuse(request, ERR_BUSY,
-			     "this node has nothing of a cluster yet",
-			     "ask another node");
+		admin_decline(request, ERR_BUSY,
+			      "this node has nothing of a cluster yet",
+			      "ask another node");
 		return;
 	}
 	struct backup *b = admin->backup = mem_zero(1, sizeof *b);

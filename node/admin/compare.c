@@ -92,6 +92,7 @@ static void add_left_out(struct admin *admin, uint32_t sync_id,
 		snprintf(text, sizeof text, "left out: %.450s", l->why);
 		t->name = arena_strdup(arena, l->table);
 		t->problem = arena_strdup(arena, text);
+		t->is_left_out = true;
 		body->tables = arena_widen(arena, body->tables, body->n_tables,
 					   1, sizeof body->tables[0]);
 		body->tables[body->n_tables++] = t;

@@ -212,9 +212,9 @@ static void take_wish(struct admin *admin, struct door_request *request,
 
 	/* What a newcomer knows of the members is history. */
 	if (self->role == ROSTER_GONE || self->is_quarantined) {
-		admin_refuse(request, ERR_REFUSED,
-			     "this node is no full member",
-			     "ask one that is: synodctl --endpoint URL");
+		admin_decline(request, ERR_REFUSED,
+			      "this node is no full member",
+			      "ask one that is: synodctl --endpoint URL");
 		return;
 	}
 	/* The cluster's level may have risen a moment ago. */
@@ -237,9 +237,9 @@ void admin_members(struct admin *admin, struct door_request *request,
 	const Synod__Admin__MembersRequest *in = asked->members;
 
 	if (!admin->ground->replica)
-		admin_refuse(request, ERR_NO_LEADER,
-			     "this node waits for the others",
-			     "ask a member: synodctl --endpoint URL");
+		admin_decline(request, ERR_NO_LEADER,
+			      "this node waits for the others",
+			      "ask a member: synodctl --endpoint URL");
 	else if (in->action == SYNOD__ADMIN__MEMBERS_REQUEST__ACTION__SHOW)
 		answer(admin, request, node_config_id(in->name));
 	else

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "node/admin/overview.h"
 #include "node/run/rate.h"
 
@@ -142,6 +143,30 @@ static void fill_stall(struct overview *o, Synod__Admin__TaskInfo *out)
 			out->phase_doing);
 }
 
+struct replica_search {
+	const struct catalog *catalog;
+	Synod__Admin__TaskInfo *capture;
+};
+
+/* Is a replica due to be resynchronized with this source? */
+static void find_replica_of_source(const struct kv *kv, void *arg)
+{
+	const struct replica_search *s = arg;
+	struct ledger_copy copy = {0};
+
+	while (!s->capture->is_of_replica && ledger_copy_next(kv, &copy)) {
+		const struct catalog_table *t =
+			catalog_table(s->catalog, copy.table_id);
+
+		s->capture->is_of_replica =
+			t &&
+			task_connection(s->capture->id) ==
+				(copy.source_id
+					 ? copy.source_id
+					 : t->table->sides[0]->connection_id);
+	}
+}
+
 Synod__Admin__TaskInfo *overview_task_info(struct overview *o,
 					   const struct task *t)
 {
@@ -176,5 +201,9 @@ Synod__Admin__TaskInfo *overview_task_info(struct overview *o,
 			members_name(&o->admin->ground->members, t->pinned_id));
 	fill_progress(o, t, out);
 	fill_stall(o, out);
+	if (!out->n_tables_healing && (strcmp(out->state, "healing") == 0 ||
+				       strcmp(out->state, "gap") == 0))
+		state_read(o->admin->ground->state, find_replica_of_source,
+			   &(struct replica_search){c, out});
 	return out;
 }

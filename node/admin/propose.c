@@ -51,6 +51,11 @@ void admin_do(struct admin *admin, struct door_request *request,
 	if (!admin_propose(admin, body, (struct deed){plain_done, admin, call},
 			   &e))
 		return;
-	admin_refuse(request, e.code, e.text, ground_propose_hint(e.code));
+	if (admin->ground->phase < NODE_RUNNING)
+		admin_decline(request, e.code, e.text,
+			      ground_propose_hint(e.code));
+	else
+		admin_refuse(request, e.code, e.text,
+			     ground_propose_hint(e.code));
 	free(call);
 }

@@ -215,11 +215,13 @@ static bool is_behind(const struct trail *t)
 
 static void refuse_early(const struct trail *t, struct door_request *request)
 {
-	refuse_unrecorded(
-		request,
-		t->admin->ground->view.leader_id ? ERR_BUSY : ERR_NO_LEADER,
-		"this node is new or being rebuilt, and has not caught up "
-		"with the cluster yet");
+	const int code =
+		t->admin->ground->view.leader_id ? ERR_BUSY : ERR_NO_LEADER;
+
+	admin_decline(request, code,
+		      "nothing was done: this node is new or being rebuilt, "
+		      "and has not caught up with the cluster yet",
+		      ground_propose_hint(code));
 }
 
 /* True: it waits, or is refused. None overtakes those that wait, for appends

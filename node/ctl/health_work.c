@@ -147,6 +147,13 @@ static bool is_only_paused(const struct overview *o,
 	return n_paused > 0;
 }
 
+static const char *without_code(const Synod__Admin__TaskInfo *t)
+{
+	const char *space = strchr(t->problem, ' ');
+
+	return space ? space + 1 : t->problem;
+}
+
 static void judge_progress(struct health *h, const Synod__Admin__TaskInfo *t)
 {
 	char text[WORK_PROGRESS_MAX];
@@ -158,10 +165,8 @@ static void judge_progress(struct health *h, const Synod__Admin__TaskInfo *t)
 		health_add(h, HEALTH_OK, "synodctl status --watch",
 			   "%.100s loads: %s", t->name, text);
 	}
-	/* Behind its code; the source itself has missed nothing then. */
-	const char *text_of_copy = strchr(t->problem, ' ');
-	if (text_of_copy && strncmp(text_of_copy, " copy ", 6) == 0) {
-		health_add(h, HEALTH_WARN, next, "%.300s", text_of_copy + 1);
+	if (t->is_of_replica) {
+		health_add(h, HEALTH_WARN, next, "%.300s", without_code(t));
 	} else if (strcmp(t->state, "gap") == 0) {
 		health_add(h, HEALTH_WARN, next,
 			   "%.63s did not tell all changes and cannot "
@@ -176,9 +181,8 @@ static void judge_progress(struct health *h, const Synod__Admin__TaskInfo *t)
 			   "%.100s",
 			   t->connection, t->table_healing, text);
 	} else if (strcmp(t->state, "healing") == 0) {
-		health_add(h, HEALTH_WARN, next,
-			   "%.63s did not tell all changes and heals",
-			   t->connection);
+		health_add(h, HEALTH_WARN, next, "%.63s: %.240s", t->connection,
+			   without_code(t));
 	}
 }
 
@@ -186,7 +190,6 @@ static void judge_progress(struct health *h, const Synod__Admin__TaskInfo *t)
 static void judge_running(struct health *h, const struct overview *o,
 			  const Synod__Admin__TaskInfo *t, const char *next)
 {
-	const char *text = strchr(t->problem, ' ');
 	bool is_wait = t->code == ERR_BUSY;
 
 	health_about(h, "connection %s", t->connection);
@@ -194,7 +197,7 @@ static void judge_running(struct health *h, const struct overview *o,
 		h->harm = harm_of(o, t->connection);
 	health_add(h, is_wait ? HEALTH_OK : HEALTH_WARN,
 		   HEALTH_STEP(t->hint, next), "%.63s: %.240s", t->connection,
-		   text ? text + 1 : t->problem);
+		   without_code(t));
 }
 
 static void judge_task(struct health *h, const struct overview *o,

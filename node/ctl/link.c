@@ -280,11 +280,23 @@ int link_code(int code)
 	return is_known ? code : ERR_SYSTEM;
 }
 
-/* The words are those of every release. Such a node has done nothing. */
-static bool is_older(const struct link_answer *a)
+/* Nodes before level 4 do not set Problem.declined. These are their texts. */
+static Synod__Admin__Problem__Declined
+why_declined(const Synod__Admin__Problem *p)
 {
-	return a->e.code == ERR_INVALID &&
-	       strcmp(a->e.text, "this node does not know the request") == 0;
+	static const char *const not_ready[] = {
+		"nothing was done: this node is new",
+		"this node waits for the others", "this node is no full member",
+		"this node has nothing of a cluster yet"};
+
+	if (p->declined)
+		return p->declined;
+	if (strcmp(p->text, "this node does not know the request") == 0)
+		return SYNOD__ADMIN__PROBLEM__DECLINED__UNKNOWN_REQUEST;
+	for (size_t i = 0; i < sizeof not_ready / sizeof *not_ready; i++)
+		if (strncmp(p->text, not_ready[i], strlen(not_ready[i])) == 0)
+			return SYNOD__ADMIN__PROBLEM__DECLINED__NOT_READY;
+	return p->declined;
 }
 
 /* A problem is an answer too: it becomes the error, its hint the hint. */
@@ -293,14 +305,18 @@ static int take_problem(struct link_answer *out)
 	const Synod__Admin__Problem *p = out->response->problem;
 	if (!p)
 		return 0;
+	const Synod__Admin__Problem__Declined declined = why_declined(p);
 	int code = link_code(p->code);
 	if (code == 0)
 		code = ERR_SYSTEM; /* a problem without a code is one */
 	err_set(&out->e, code, "%s", p->text[0] ? p->text : err_sentence(code));
+	out->is_declined =
+		declined != SYNOD__ADMIN__PROBLEM__DECLINED__NOT_SAID;
 	snprintf(out->hint, sizeof out->hint, "%s",
-		 is_older(out) ? "it runs an older version: upgrade it, or "
-				 "name a node that is upgraded with --endpoint"
-			       : p->hint);
+		 declined == SYNOD__ADMIN__PROBLEM__DECLINED__UNKNOWN_REQUEST
+			 ? "it runs an older version: upgrade it, or "
+			   "name a node that is upgraded with --endpoint"
+			 : p->hint);
 	protobuf_c_message_free_unpacked(&out->response->base, NULL);
 	out->response = NULL;
 	return code;
@@ -368,19 +384,6 @@ static bool is_unsent(const struct link_answer *a)
 		a->e.code == ERR_CLOSED || a->e.code == ERR_PERMISSION);
 }
 
-/* The node has done nothing, and another one may well: it is older, or is no
- * member yet. */
-static bool is_passed_over(const struct link_answer *a)
-{
-	static const char undone[] = "nothing was done: this node is new";
-
-	return is_older(a) ||
-	       strncmp(a->e.text, undone, sizeof undone - 1) == 0 ||
-	       strcmp(a->e.text, "this node waits for the others") == 0 ||
-	       strcmp(a->e.text, "this node is no full member") == 0 ||
-	       strcmp(a->e.text, "this node has nothing of a cluster yet") == 0;
-}
-
 int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
 		  struct link_answer *out)
 {
@@ -396,13 +399,13 @@ int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
 		if (i > 0)
 			link_answer_clear(out);
 		rc = link_call(l, l->current, body, timeout_ms, out);
-		if (rc == 0 || !(is_unsent(out) || is_passed_over(out)))
+		if (rc == 0 || !(is_unsent(out) || out->is_declined))
 			return rc;
 		/* A fault of our own files is the same at each endpoint. */
 		if (i > 0 && strcmp(before, out->e.text) != 0)
 			phrase_add(others, sizeof others, "; %.200s", before);
 	}
-	if (l->n_ends > 1 && !is_passed_over(out)) {
+	if (l->n_ends > 1 && !out->is_declined) {
 		char text[sizeof out->e.text];
 		snprintf(text, sizeof text, "%s", out->e.text);
 		rc = err_set(

@@ -52,7 +52,8 @@ struct link_answer {
 	Synod__Admin__Response *response; /* NULL when e.code is set */
 	struct err e;
 	char hint[LINK_HINT_MAX];
-	bool is_local; /* the error did not come from a node */
+	bool is_local;    /* the error did not come from a node */
+	bool is_declined; /* the node did nothing; another one may be able to */
 	/* On the wire: the wall clock half-way, and how long it took. */
 	int64_t middle_us, took_us;
 };

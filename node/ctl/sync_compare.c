@@ -210,20 +210,13 @@ static void put_differing_row(struct output *o,
 	}
 }
 
-static bool is_left_out(const Synod__Admin__CompareTable *t)
-{
-	static const char head[] = "left out: ";
-
-	return strncmp(t->problem, head, sizeof head - 1) == 0;
-}
-
 static bool is_compared(const Synod__Admin__CompareResponse *r,
 			const char *connection)
 {
 	for (size_t i = 0; i < r->n_tables; i++) {
 		const Synod__Admin__CompareTable *t = r->tables[i];
 
-		if (t->problem[0] && !is_left_out(t))
+		if (t->problem[0] && !t->is_left_out)
 			return true; /* the verdict tells */
 		for (size_t j = 0; j < t->n_sides; j++)
 			if (strcmp(t->sides[j]->connection, connection) == 0)
@@ -330,7 +323,7 @@ static int judge_comparison(struct ctl *c,
 	}
 	if (bad)
 		return ctl_error(c, ERR_SCHEMA,
-				 is_left_out(bad)
+				 bad->is_left_out
 					 ? "synodctl config plan -f FILE  # or "
 					   "name it in `except` of the sync"
 					 : "synodctl connection test NAME",

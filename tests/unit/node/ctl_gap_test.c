@@ -91,6 +91,21 @@ static void test_what_cannot_heal_says_why(void **state)
 		"yet\nnext     synodctl connection test paris\n");
 }
 
+static void test_problem_of_a_replica_is_no_gap(void **state)
+{
+	struct fake *f = *state;
+	struct work *w = f->ctx;
+
+	work_text(&w->tasks[0].state, "gap");
+	work_text(&w->tasks[0].problem, "network: paris does not answer");
+	w->tasks[0].is_of_replica = true;
+
+	assert_done(f, ONE "status -o table");
+
+	assert_contains(f->out, "problem  paris does not answer\n");
+	assert_lacks(f->out, "did not tell");
+}
+
 static void test_time_left_is_left_out_when_nobody_knows(void **state)
 {
 	struct fake *f = *state;
@@ -180,6 +195,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_healing_is_shown_table_by_table),
 		TEST(test_what_cannot_heal_says_why),
+		TEST(test_problem_of_a_replica_is_no_gap),
 		TEST(test_time_left_is_left_out_when_nobody_knows),
 		TEST(test_gaps_are_read_off_their_events),
 		TEST(test_rows_behind_a_gap_come_in_pages),
