@@ -289,6 +289,9 @@ synod_test(e2e.compare LABELS it TIMEOUT 300
 synod_test(e2e.reconcile_commands LABELS it TIMEOUT 300
   SOURCES reconcile_commands_test.c NEEDS e2e_rig)
 
+synod_test(e2e.compare_keys LABELS it TIMEOUT 300
+  SOURCES compare_keys_test.c NEEDS e2e_rig PkgConfig::JANSSON)
+
 synod_test(e2e.reports LABELS it TIMEOUT 900
   SOURCES reports_test.c NEEDS e2e_rig)
 set_tests_properties(e2e.reports PROPERTIES
