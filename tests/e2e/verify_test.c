@@ -42,7 +42,8 @@ static struct seen look_at(struct rig *r, const char *sync)
 		.n_verified_total = v->n_verified_total,
 		.answered_index = v->answered_index};
 
-	(void)snprintf(seen.failure, sizeof seen.failure, "%s", v->failure);
+	(void)snprintf(seen.failure, sizeof seen.failure, "%s%s", v->failure,
+		       v->obstacle_text);
 	answer_free(answer);
 	return seen;
 }
@@ -75,11 +76,11 @@ static struct seen wait_differing(struct rig *r, uint64_t n)
 /* Returns the index of the request. */
 static uint64_t ask_run(struct rig *r)
 {
-	Synod__Admin__ReconcileRequest body =
-		SYNOD__ADMIN__RECONCILE_REQUEST__INIT;
+	Synod__Admin__ReconcileRequest body;
 	Synod__Admin__Request request = SYNOD__ADMIN__REQUEST__INIT;
 	char sync[] = "pair";
 
+	synod__admin__reconcile_request__init(&body);
 	body.action = SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__RUN;
 	body.sync = sync;
 	request.body_case = SYNOD__ADMIN__REQUEST__BODY_RECONCILE;
@@ -101,14 +102,19 @@ static struct seen wait_answered(struct rig *r, uint64_t index)
 	return seen;
 }
 
-/* Rows 1 to n_rows at a, and the sync until b has them. */
-static void begin(struct rig *r, int n_rows, const char *lines)
+static void insert_rows(struct rig *r, int n_rows)
 {
-	rig_run_both(r, CUST);
 	link_oncef(&r->a,
 		   "WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 "
 		   "FROM s WHERE i < %d) INSERT INTO cust SELECT i, i FROM s",
 		   n_rows);
+}
+
+/* Rows 1 to n_rows at a, and the sync until b has them. */
+static void begin(struct rig *r, int n_rows, const char *lines)
+{
+	rig_run_both(r, CUST);
+	insert_rows(r, n_rows);
 	rig_define(r, lines);
 	acts_wait_number(&r->stage, &r->b, COUNT, n_rows);
 	stage_wait_running(&r->stage);
@@ -223,6 +229,37 @@ static void test_run_names_a_pause_and_a_dead_side(void **state)
 	rig_finish(&r);
 }
 
+static void test_other_replicas_are_verified_without_a_dead_one(void **state)
+{
+	struct side c;
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_POSTGRES);
+	side_sqlite(&c, "c", r.dir);
+	rig_run_both(&r, CUST);
+	link_once(&c, CUST);
+	insert_rows(&r, 20);
+	stage_definef(&r.stage,
+		      "synod: 1\nconnections:\n%s%s%ssyncs:\n  pair:\n"
+		      "    from: a\n    to: [b, c]\n    tables: [cust]\n",
+		      r.a.yaml, r.b.yaml, c.yaml);
+	acts_wait_number(&r.stage, &r.b, COUNT, 20);
+	acts_wait_number(&r.stage, &c, COUNT, 20);
+	rig_stop_postgres(&r, 1);
+
+	struct seen seen = wait_answered(&r, ask_run(&r));
+
+	assert_int_equal(seen.n_rows, 20);
+	assert_int_equal(strncmp(seen.failure, "b: ", 3), 0);
+
+	link_once(&c, "UPDATE cust SET n = 0 WHERE id = 5");
+	seen = wait_answered(&r, ask_run(&r));
+	if (seen.n_changed != 1)
+		stage_fail(&r.stage, "the row was not found: %s", seen.failure);
+	rig_start_postgres(&r, 1);
+	rig_finish(&r);
+}
+
 /* The WAL sender of b stands still, so its capture lags without an error. */
 static void test_change_that_is_not_captured_yet_is_no_difference(void **state)
 {
@@ -305,6 +342,8 @@ int main(void)
 		cmocka_unit_test(test_run_names_a_pause_and_a_dead_side),
 		cmocka_unit_test(
 			test_change_that_is_not_captured_yet_is_no_difference),
+		cmocka_unit_test(
+			test_other_replicas_are_verified_without_a_dead_one),
 		cmocka_unit_test(test_no_false_alarm_between_two_postgres),
 		cmocka_unit_test(
 			test_no_false_alarm_between_postgres_and_mariadb),
