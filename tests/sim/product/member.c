@@ -115,8 +115,8 @@ static void compare(struct member *m, uint64_t index)
 		e->outcome = blob_copy(outcome.data, outcome.len);
 		if (!m->w->scenario)
 			trace_outcome(m, index, outcome);
-		else if (m->w->is_traced)
-			trace_entry(m, index);
+		else
+			scenario_decided(m, index);
 		m->w->counts.void_batches +=
 			is_refused && e->view.kind == COMMAND_BATCH;
 		return;

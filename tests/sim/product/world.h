@@ -66,7 +66,8 @@ struct rules_off {
 #define WORLD_RECONCILE_COUNTS(X) \
 	X(lost_positions) X(restores) X(promotions) X(unseen_edits) \
 	X(unseen_truncates) X(swaps) X(cluster_restores) X(tails) \
-	X(takeovers) X(probes) X(cascades) X(checksums)
+	X(takeovers) X(probes) X(cascades) X(checksums) \
+	X(verified_rows) X(repaired_rows) X(manual_repairs)
 /* clang-format on */
 
 struct counts {

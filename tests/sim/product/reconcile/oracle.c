@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/reconcile/verification.h"
+#include "cluster/core/ledger/repair/journal.h"
 #include "tests/sim/product/reconcile/scenario.h"
 
 /* -- what happens ---------------------------------------------------------- */
@@ -35,15 +37,19 @@ uint32_t oracle_write(const struct server *s, const struct transaction *t,
 	return uid;
 }
 
+static bool is_command(const struct world *w, uint64_t index,
+		       Synod__Command__Command__BodyCase body)
+{
+	const struct command_view *v = &w->log[index].view;
+
+	return v->kind == COMMAND_OTHER && v->tree &&
+	       v->tree->body_case == body;
+}
+
 /* Was the row written because a comparison had read it? A resynchronization
  * cannot tell a row that was deleted unseen from one inserted in the gap. */
-static bool is_repair(const struct world *w, const struct apply_row *row,
-		      bool was_deleted)
+static bool is_compared(const struct apply_row *row, bool was_deleted)
 {
-	const Synod__Command__Command *c = w->log[row->index].view.tree;
-
-	if (w->log[row->index].view.kind == COMMAND_OTHER)
-		return c->body_case == SYNOD__COMMAND__COMMAND__BODY_REPAIR;
 	return row->kind == TXN_RESTORE ||
 	       (row->kind == TXN_HEAL && !was_deleted);
 }
@@ -58,10 +64,17 @@ static void note_overwritten(const struct server *s, uint32_t table_id,
 	while (row < end && (row->change.table_id != table_id ||
 			     server_key_number(row->change.key) != key))
 		row++;
-	if (!uid || (row < end && is_repair(s->w, row, !was->uid)))
+	if (!uid)
 		return;
 	struct version *v = &s->w->scenario->oracle.versions[uid];
 
+	if (row < end && is_command(s->w, row->index,
+				    SYNOD__COMMAND__COMMAND__BODY_REPAIR)) {
+		v->is_repaired = true;
+		return;
+	}
+	if (row < end && is_compared(row, !was->uid))
+		return;
 	v->is_replaced |= v->server_id == s->id;
 	v->is_overwritten |=
 		v->is_unseen ||
@@ -86,6 +99,24 @@ void oracle_applied(const struct server *s, const struct transaction *t,
 				    s->id, g->to_index, id, key, r->uid,
 				    r->link, was->uid);
 		}
+	}
+}
+
+/* Without a fault, only a constraint can make the sides differ for a while. */
+void oracle_decided(const struct member *m, uint64_t index)
+{
+	struct world *w = m->w;
+	const struct scenario *s = w->scenario;
+	struct verification_table v;
+
+	if (s->has_faulted || w->counts.letters || w->counts.cascades ||
+	    !is_command(w, index, SYNOD__COMMAND__COMMAND__BODY_VERIFIED))
+		return;
+	for (uint32_t id = s->first_table; id <= s->last_table; id++) {
+		verification_table_read(&m->kv, id, &v);
+		if (verification_n_differing(&v.result))
+			world_bad(w, "alarm: entry %" PRIu64 " about table %u",
+				  index, id);
 	}
 }
 
@@ -117,30 +148,41 @@ void oracle_resolved(struct world *w, const struct ledger_conflict *c)
 }
 
 /* -- what the cluster has recorded ----------------------------------------- */
-static void note_journaled(struct oracle *o, struct bytes image)
+static void note_entry(struct world *w, struct bytes image, uint64_t index)
 {
-	struct change c;
+	struct oracle *o = &w->scenario->oracle;
+	const struct change c = image_decode(image);
+	int64_t *time_us =
+		&o->journaled_us[c.table_id][server_key_number(c.key)];
+	const int64_t at_us = w->log[index].at_us + world_wall(w) - w->now_us;
 
-	if (change_decode(image, &c) == 0 && server_uid(&c))
+	if (server_uid(&c))
 		o->versions[server_uid(&c)].is_journaled = true;
+	if (at_us > *time_us)
+		*time_us = at_us;
 }
 
 static void read_journal(struct world *w, const struct kv *kv)
 {
-	struct oracle *o = &w->scenario->oracle;
+	struct repair_record repair = {0};
+	struct verification_table v;
 	struct ledger_conflict c;
 
 	for (uint64_t id = 1; ledger_next_conflict(kv, id, &c); id = c.id + 1) {
-		int64_t *time_us =
-			&o->journaled_us[c.table_id][server_key_number(c.key)];
-		const int64_t at_us =
-			w->log[c.index].at_us + world_wall(w) - w->now_us;
-
-		note_journaled(o, c.a.change);
-		note_journaled(o, c.b.change);
-		if (at_us > *time_us)
-			*time_us = at_us;
+		note_entry(w, c.a.change, c.index);
+		note_entry(w, c.b.change, c.index);
 		w->counts.conflicts++;
+	}
+	while (repair_journal_next(kv, repair.id, &repair)) {
+		struct repair_row row = {.repair_id = repair.id};
+
+		while (repair_journal_next_row(kv, &row))
+			note_entry(w, row.before, row.index);
+		w->counts.repaired_rows += repair.n_rows;
+	}
+	for (uint32_t id = 1; id <= WORLD_TABLES; id++) {
+		verification_table_read(kv, id, &v);
+		w->counts.verified_rows += v.n_rows_verified;
 	}
 }
 
@@ -276,6 +318,8 @@ void oracle_judge(struct world *w)
 	read_journal(w, &w->members[1].kv);
 	read_log(w);
 	for (uint32_t uid = (uint32_t)o->n; uid > 0; uid--)
-		if (scenario_is_two_way(o->versions[uid].table_id))
+		if (scenario_is_two_way(o->versions[uid].table_id) ||
+		    (o->versions[uid].server_id != 1 &&
+		     o->versions[uid].is_repaired))
 			judge_version(w, uid);
 }

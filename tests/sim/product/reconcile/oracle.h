@@ -5,7 +5,11 @@
  *   undone  each write to a two-way table is the final version of its row, or
  *           is in the journal, or a user replaced it with one that is;
  *   revived a row that a user deleted from a two-way table exists only if the
- *           journal says that it came back.
+ *           journal says that it came back;
+ *   alarm   no verification reports a difference before there is a cause.
+ *
+ * A replica is overwritten by design. Of its own writes the journal must have
+ * those that a repair replaces.
  *
  * The exceptions, each with its reason, are in is_excused() of oracle.c. */
 #ifndef TESTS_SIM_PRODUCT_RECONCILE_ORACLE_H
@@ -30,6 +34,7 @@ struct version {
 	bool is_abandoned; /* then the cluster was lost before it had read it */
 	bool is_cascaded;  /* a delete of its parent, applied by a task, took it
 			    */
+	bool is_repaired;  /* a repair has replaced it */
 	bool is_journaled, is_settled;
 };
 
@@ -51,6 +56,8 @@ void oracle_applied(const struct server *s, const struct transaction *t,
 		    const struct apply_group *g);
 /* The server loses what was committed after that time. */
 void oracle_discard(const struct server *s, int64_t stamp_us);
+/* The node has just decided this entry. */
+void oracle_decided(const struct member *m, uint64_t index);
 /* An operator decides this conflict. */
 void oracle_resolved(struct world *w, const struct ledger_conflict *c);
 /* The cluster is about to be lost; kv is its last state. */

@@ -1,6 +1,7 @@
 /* Whether the product has finished its work, and what operators do for it. */
 #include <stdio.h>
 
+#include "cluster/core/ledger/repair/repair.h"
 #include "tests/sim/product/reconcile/session.h"
 
 static const struct member *leader_of(const struct world *w)
@@ -60,6 +61,21 @@ static const char *pending_task(const struct world *w, const struct task *t)
 						: NULL;
 }
 
+static const char *pending_verification(const struct world *w)
+{
+	const struct scenario *s = w->scenario;
+	const int64_t changed_us = s->changed_us + world_wall(w) - w->now_us;
+	struct verification_table v;
+
+	for (uint32_t id = s->first_table; id <= s->last_table; id++) {
+		verification_table_read(&leader_of(w)->kv, id, &v);
+		if (verification_status_of(&v) != VERIFICATION_EQUAL ||
+		    v.result.begun_us < changed_us)
+			return "a table is not verified as equal";
+	}
+	return NULL;
+}
+
 const char *progress_pending(struct world *w)
 {
 	const struct member *m = leader_of(w);
@@ -74,7 +90,7 @@ const char *progress_pending(struct world *w)
 		return "a conflict stays open";
 	for (size_t i = 0; i < tasks->n && !what; i++)
 		what = pending_task(w, &tasks->list[i]);
-	return what;
+	return what || oracle_difference(w) ? what : pending_verification(w);
 }
 
 /* Without force, so a row that has changed since is kept as it is. */
@@ -96,6 +112,29 @@ static void resolve_conflict(struct world *w, const struct ledger_conflict *c)
 	w->counts.resolves++;
 }
 
+static void confirm_repair(struct world *w, uint32_t table_id)
+{
+	const struct member *m = leader_of(w);
+	const struct repair_table state =
+		repair_journal_table(&m->kv, table_id);
+	Synod__Command__Repair body;
+
+	if (!m->control.catalog || repair_table_is_running(&state) ||
+	    !repair_hold(&m->kv, catalog_table(m->control.catalog, table_id)))
+		return;
+	uint32_t ids[] = {(table_id - 1) | 1, ((table_id - 1) | 1) + 1};
+
+	synod__command__repair__init(&body);
+	body.sync_id = world_sync(table_id);
+	body.table_ids = ids;
+	body.n_table_ids = 2;
+	body.plan_index = m->applied;
+	body.author = command_text("ann");
+	body.time_us = world_wall(w);
+	log_body(w, &body.base);
+	w->counts.manual_repairs++;
+}
+
 void progress_resolve(struct world *w)
 {
 	const struct kv *kv = &leader_of(w)->kv;
@@ -108,4 +147,7 @@ void progress_resolve(struct world *w)
 	     id = c.id + 1)
 		if (c.state == CONFLICT_OPEN)
 			resolve_conflict(w, &c);
+	for (uint32_t id = w->scenario->first_table;
+	     id <= w->scenario->last_table; id++)
+		confirm_repair(w, id);
 }

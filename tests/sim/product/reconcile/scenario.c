@@ -46,6 +46,13 @@ void scenario_wake_capture(struct world *w, uint32_t server_id)
 	}
 }
 
+void scenario_decided(struct member *m, uint64_t index)
+{
+	if (m->w->is_traced)
+		trace_entry(m, index);
+	oracle_decided(m, index);
+}
+
 /* -- what the seed decides ------------------------------------------------- */
 static void choose_servers(struct world *w)
 {

@@ -40,6 +40,7 @@ struct scenario {
 	double break_chance; /* of a session, at each call */
 	bool has_outages;    /* of nodes and servers */
 	int64_t write_us;    /* between two transactions of users, on average */
+	bool has_faulted;
 	int64_t last_stamp_us;
 	int64_t changed_us; /* a row was last written by an apply task */
 	/* Ports pretend that the log up to here was deleted. */
@@ -53,6 +54,8 @@ void scenario_free(struct scenario *s); /* NULL is allowed */
 /* A commit time that no other transaction has. */
 int64_t scenario_stamp(struct world *w);
 void scenario_wake_capture(struct world *w, uint32_t server_id);
+/* This node is the first that has decided the entry. */
+void scenario_decided(struct member *m, uint64_t index);
 static inline bool scenario_is_two_way(uint32_t table_id)
 {
 	return world_sync(table_id) == SYNC_PAIR;
@@ -99,7 +102,8 @@ bool progress_is_loaded(struct world *w);
 bool progress_is_resynchronized(const struct server *s, uint32_t table_id);
 /* What the product has still to do; NULL: nothing. */
 const char *progress_pending(struct world *w);
-/* Decides open conflicts, as an operator would. */
+/* Decides open conflicts, and confirms repairs that are held, as an operator
+ * would. */
 void progress_resolve(struct world *w);
 
 /* -- trace.c --------------------------------------------------------------- */

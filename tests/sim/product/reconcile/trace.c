@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cluster/core/ledger/reconcile/verification.h"
 #include "tests/sim/product/reconcile/scenario.h"
 
 static void trace_change(struct world *w, const char *head,
@@ -83,6 +84,24 @@ static void trace_journal(struct member *m, uint64_t index)
 				    c.rule);
 }
 
+static void trace_verification(struct member *m, uint64_t index)
+{
+	const struct scenario *s = m->w->scenario;
+	struct verification_difference d;
+	struct verification_table v;
+
+	for (uint32_t id = s->first_table; id <= s->last_table; id++) {
+		struct verification_walk walk = {0};
+
+		verification_table_read(&m->kv, id, &v);
+		while (v.result.index == index &&
+		       verification_difference_next(&m->kv, id, &walk, &d))
+			world_trace(m->w,
+				    "entry %" PRIu64 ":   row %u/%u differs",
+				    index, id, server_key_number(d.key));
+	}
+}
+
 static void trace_command(struct world *w, uint64_t index,
 			  const Synod__Command__Command *c)
 {
@@ -121,6 +140,7 @@ void trace_entry(struct member *m, uint64_t index)
 	for (uint32_t id = 1; id <= w->scenario->n_servers; id++)
 		trace_deliveries(m, index, id);
 	trace_journal(m, index);
+	trace_verification(m, index);
 }
 
 void trace_tables(struct world *w)
