@@ -317,6 +317,8 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 		if (in->is_paused)
 			ledger_elder_pause(&world, in->table_id,
 					   in->connection_id);
+		else /* Changes may have been skipped, as with `load: none`. */
+			verification_outdate(&world, in->table_id);
 	}
 	struct control_note note = {.type = in->is_paused ? "sync_paused"
 							  : "sync_resumed",

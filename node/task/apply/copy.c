@@ -4,12 +4,14 @@
  * and only when it was touched is the trace of our last writes looked for.
  * What was seen goes to the ledger, for the next owner. A loss is there before
  * anything more is written: the source's capture mends it (reconcile/mend.c).
- */
+ * What is only suspected, because somebody else wrote or nobody looked, is left
+ * to an early verification. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/reconcile/verification.h"
 #include "connectors/sql/create.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/trace.h"
@@ -22,6 +24,8 @@ enum {
 	/* It was filled so often, and never seen with a row: its triggers put
 	 * them elsewhere. */
 	COPY_VAIN = 3,
+	/* By then apply_sight.touch has stopped moving for our own write. */
+	COPY_QUIET_US = LIMIT_SIGHT_MS * 1000,
 };
 
 struct copy_table {
@@ -39,6 +43,12 @@ struct copy_table {
 	uint64_t loss_at; /* what was decided when it was noticed */
 	unsigned n_vain;
 	int64_t calm_us, rest_us; /* witnesses and trace wait so long */
+	bool is_sent;             /* rows of it are being written */
+	int64_t quiet_us;         /* COPY_QUIET_US after the last of them */
+	bool was_quiet;           /* at the last look, and ever since */
+	bool was_unwatched;       /* since a verification began */
+	uint64_t suspected_at;    /* what was decided then; 0: no suspicion */
+	bool wants_verification;  /* for that, and none is due already */
 };
 
 /* One turn of looking. */
@@ -222,6 +232,7 @@ void copy_send(struct apply *a, const struct apply_group *g)
 		size_t at = (size_t)(g->rows[i].table - a->tables.list);
 		if (at >= x->n || !x->tables[at].is_watched)
 			continue;
+		x->tables[at].is_sent = true;
 		witness_send(&x->tables[at].witness, &g->rows[i].change);
 		if (keyless_is(g->rows[i].table->table))
 			continue;
@@ -235,18 +246,57 @@ void copy_written(struct apply *a, size_t n_rows)
 	struct copy *x = &a->copy;
 
 	for (size_t i = 0; x->is_on && i < x->n; i++) {
-		struct witness *w = &x->tables[i].witness;
+		struct copy_table *t = &x->tables[i];
+		struct witness *w = &t->witness;
+
 		if (!a->group.span_source || n_rows == 0) {
 			witness_commit(w);
-		} else if (a->group.rows[0].change.table_id ==
-			   x->tables[i].id) {
-			w->expects_rows = w->is_written = true;
-			trace_forget(&x->tables[i].trace);
+		} else if (a->group.rows[0].change.table_id == t->id) {
+			w->expects_rows = w->is_written = t->is_sent = true;
+			trace_forget(&t->trace);
+		}
+		if (t->is_sent) {
+			t->quiet_us = apply_now(a) + COPY_QUIET_US;
+			t->is_sent = t->was_quiet = false;
 		}
 	}
 }
 
 /* -- the ledger ------------------------------------------------------------ */
+static void read_suspicion(const struct kv *kv, struct copy_table *t)
+{
+	struct verification_table v;
+
+	verification_table_read(kv, t->id, &v);
+	if (v.stale_index > t->suspected_at ||
+	    v.answered_index > t->suspected_at)
+		t->suspected_at = 0;
+	t->wants_verification =
+		t->suspected_at && v.stale_index <= v.answered_index;
+}
+
+static void suspect_table(struct apply *a, struct copy_table *t)
+{
+	if (a->spec->level >= LEVEL_RECONCILE &&
+	    !verification_settings_of(apply_sync(a)).is_off)
+		t->suspected_at = apply_decided(a);
+}
+
+/* Nobody looked while the target was closed. A table that was never verified
+ * is about to be. */
+static void find_verified(const struct kv *kv, void *arg)
+{
+	struct apply *a = arg;
+	struct verification_table v;
+
+	for (size_t i = 0; i < a->copy.n; i++) {
+		struct copy_table *t = &a->copy.tables[i];
+
+		verification_table_read(kv, t->id, &v);
+		t->was_unwatched = v.answered_index || v.run.begun_index;
+	}
+}
+
 static void read_told(const struct kv *kv, void *arg)
 {
 	struct apply *a = arg;
@@ -260,14 +310,17 @@ static void read_told(const struct kv *kv, void *arg)
 		if (t->told.loss_index > t->loss_at)
 			t->loss = NULL;
 		t->is_cleared |= t->told.is_cleared;
+		if (t->suspected_at)
+			read_suspicion(kv, t);
 	}
 }
 
 static bool has_news_to_tell(const struct copy_table *t)
 {
 	return t->loss || t->is_cleared != t->told.is_cleared ||
-	       (t->seen.stamp && (t->seen.stamp != t->told.stamp ||
-				  t->has_rows != t->told.has_rows));
+	       (t->seen.stamp &&
+		(t->wants_verification || t->seen.stamp != t->told.stamp ||
+		 t->has_rows != t->told.has_rows));
 }
 
 static void propose_sights(struct apply *a, Synod__Command__Sight **list,
@@ -306,7 +359,7 @@ static void tell_sights(struct apply *a)
 		s->has_rows = t->has_rows;
 		s->is_cleared = t->is_cleared;
 		s->loss = command_text(t->loss ? t->loss : "");
-		s->is_doubt = t->loss && t->is_doubt;
+		s->is_doubt = t->loss ? t->is_doubt : t->wants_verification;
 		x->has_loss |= t->loss != NULL;
 		n++;
 	}
@@ -385,6 +438,18 @@ static bool may_be_compacted(const struct copy_table *t,
 	       (s->last == t->last.last || t->witness.is_written);
 }
 
+/* The server does not say who wrote, so only a table that we have left alone
+ * for a while shows the writes of others. */
+static void judge_touch(struct looking *l, struct copy_table *t,
+			const struct apply_sight *s, bool has_touch)
+{
+	if (l->is_first ? t->was_unwatched
+			: has_touch && t->was_quiet && !t->is_sent &&
+				  s->touch != t->last.touch)
+		suspect_table(l->a, t);
+	t->was_quiet = !t->is_sent && apply_now(l->a) >= t->quiet_us;
+}
+
 static void judge_sight(struct looking *l, size_t at,
 			const struct apply_sight *s)
 {
@@ -393,6 +458,7 @@ static void judge_sight(struct looking *l, size_t at,
 	const uint64_t was = t->seen.stamp ? t->seen.stamp : t->told.stamp;
 	bool are_ends_known = !s->first;
 
+	judge_touch(l, t, s, !keyless_is(l->a->tables.list[at].table));
 	if (!t->seen.stamp && !w->is_written)
 		w->expects_rows = t->told.has_rows;
 	if (t->loss) {
@@ -524,6 +590,18 @@ static void end_round(struct apply *a)
 	x->next = 0;
 }
 
+/* The next look comes as soon as the table that was written last is quiet. */
+static int64_t until_next_look_us(const struct apply *a)
+{
+	int64_t quiet_us = 0;
+
+	for (size_t i = 0; i < a->copy.n; i++)
+		if (a->copy.tables[i].quiet_us > quiet_us)
+			quiet_us = a->copy.tables[i].quiet_us;
+	quiet_us -= apply_now(a);
+	return quiet_us > 0 ? quiet_us : (int64_t)LIMIT_SIGHT_MS * 1000;
+}
+
 /* Behind the opening all tables at once: a row that is written hides that its
  * table was empty. */
 static int look_at_copy(struct apply *a, struct err *e)
@@ -534,10 +612,12 @@ static int look_at_copy(struct apply *a, struct err *e)
 	const int64_t end_us = from_us + (int64_t)LIMIT_SIGHT_TURN_MS * 1000;
 	int rc = 0;
 
-	if (l.is_first)
+	if (l.is_first) {
 		a->ports->state(a->ports->ctx, read_told, a);
-	else if (x->next == 0)
+		a->ports->state(a->ports->ctx, find_verified, a);
+	} else if (x->next == 0) {
 		rc = look_at_checkpoint(a, e);
+	}
 	while (rc == 0 && x->next < x->n) {
 		size_t at = x->next++;
 		rc = x->tables[at].is_watched ? look_at_table(&l, at, e) : 0;
@@ -551,8 +631,8 @@ static int look_at_copy(struct apply *a, struct err *e)
 		return rc;
 	const int64_t least_us = (int64_t)LIMIT_SIGHT_MS * 1000;
 	int64_t rest_us = (apply_now(a) - from_us) * LIMIT_SIGHT_SHARE;
-	if (x->next == x->n && !l.is_first && rest_us < least_us)
-		rest_us = least_us;
+	if (x->next == x->n && !l.is_first && rest_us < until_next_look_us(a))
+		rest_us = until_next_look_us(a);
 	x->due_us = apply_now(a) +
 		    (rest_us < 4 * least_us ? rest_us : 4 * least_us);
 	x->is_fresh = false;

@@ -456,6 +456,46 @@ static void test_barrier_is_asked_and_passed(void **state)
 			 m->control.summary.applied_index);
 }
 
+static void suspect(struct machine *m, int64_t time_us)
+{
+	const struct ledger_world world = {
+		.kv = view(m),
+		.catalog = m->control.catalog,
+		.level = LEVEL_NOW,
+		.index = m->control.summary.applied_index};
+
+	verification_suspect(&world, ITEM, time_us);
+}
+
+/* A run of one second. Returns the time at which it ended. */
+static int64_t complete_run(struct machine *m)
+{
+	Synod__Command__Verified__Table r = begin(m, STEP(COMPLETE));
+
+	r.begun_us = r.time_us - SECOND_US;
+	send(m, r, 0, 0);
+	return r.time_us;
+}
+
+static void test_suspicions_bring_a_run_forward_and_back_off(void **state)
+{
+	enum { HOUR_S = 3600 };
+	struct machine *m = *state;
+	int64_t ended_us = complete_run(m);
+
+	for (int64_t rest_s = 5; rest_s <= 20; rest_s *= 2) {
+		suspect(m, ended_us);
+		suspect(m, ended_us);
+		assert_int_equal(status_of(m), VERIFICATION_EQUAL);
+		assert_int_equal(due_us_of(m), ended_us + rest_s * SECOND_US);
+		ended_us = complete_run(m);
+		assert_true(due_us_of(m) >
+			    ended_us + (int64_t)HOUR_S * SECOND_US);
+	}
+	suspect(m, ended_us + (int64_t)HOUR_S * SECOND_US);
+	assert_int_equal(due_us_of(m), ended_us + (int64_t)5 * SECOND_US);
+}
+
 #define TEST(name) \
 	cmocka_unit_test_setup_teardown(name, setup, machine_teardown)
 
@@ -469,6 +509,7 @@ int main(void)
 		TEST(test_request_needs_a_run_that_began_after_it),
 		TEST(test_problems_are_never_equal_and_back_off),
 		TEST(test_lost_position_outdates_result_and_run),
+		TEST(test_suspicions_bring_a_run_forward_and_back_off),
 		TEST(test_automatic_repair_does_not_loop),
 		TEST(test_records_follow_the_definition),
 		TEST(test_keys_are_hashed_with_encryption),

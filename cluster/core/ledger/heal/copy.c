@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger/reconcile/verification.h"
 #include "proto/level.h"
 
 enum {
@@ -123,8 +124,11 @@ bool ledger_copy_take_sights(const struct ledger_world *w,
 		const struct ledger_copy copy = {
 			.table_id = in->list[i]->table_id,
 			.connection_id = task_connection(in->task_id)};
-		if (side_of_copy(w->catalog, copy))
-			take_sight(w, copy, in->list[i]);
+		if (!side_of_copy(w->catalog, copy))
+			continue;
+		take_sight(w, copy, in->list[i]);
+		if (in->list[i]->is_doubt && !in->list[i]->loss[0])
+			verification_suspect(w, copy.table_id, in->time_us);
 	}
 	return true;
 }

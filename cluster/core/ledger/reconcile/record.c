@@ -91,6 +91,8 @@ static void write_table(struct value_buf *buf,
 	value_buf_varint(buf, t->request_index);
 	value_buf_varint(buf, t->answered_index);
 	value_buf_varint(buf, t->stale_index);
+	value_buf_zigzag(buf, t->suspected_us);
+	value_buf_varint(buf, t->n_suspicions);
 	value_buf_varint(buf, t->repaired_index);
 	value_buf_varint(buf, t->auto_repair_index);
 	value_buf_varint(buf, t->n_rows_verified);
@@ -120,6 +122,8 @@ void verification_table_read(const struct kv *kv, uint32_t table_id,
 	out->request_index = value_read_varint(&in);
 	out->answered_index = value_read_varint(&in);
 	out->stale_index = value_read_varint(&in);
+	out->suspected_us = value_read_zigzag(&in);
+	out->n_suspicions = (uint32_t)value_read_varint(&in);
 	out->repaired_index = value_read_varint(&in);
 	out->auto_repair_index = value_read_varint(&in);
 	out->n_rows_verified = value_read_varint(&in);

@@ -10,6 +10,8 @@
 #include "proto/level.h"
 
 enum { US_PER_S = 1000 * 1000, RETRY_S = 15, RETRY_DOUBLINGS = 7 };
+/* From a result to the run that a suspicion causes: 5 s to about 10 minutes. */
+enum { SUSPECT_S = 5, SUSPECT_DOUBLINGS = 7 };
 
 /* -- readers --------------------------------------------------------------- */
 struct verification_settings
@@ -83,18 +85,13 @@ const char *verification_kind_name(enum verification_kind kind)
 	return names[kind];
 }
 
-int64_t verification_due_us(const struct verification_table *t,
+static int64_t scheduled_us(const struct verification_table *t,
 			    const struct verification_settings *settings)
 {
 	const struct verification_problem *p = &t->problem;
 	const int64_t every_us = (int64_t)settings->every_s * US_PER_S;
 
-	if (verification_is_requested(t))
-		return 0;
-	if (settings->is_off)
-		return INT64_MAX;
-	if (t->stale_index > t->answered_index ||
-	    (t->run.begun_index && t->run.updated_us > p->time_us))
+	if (t->run.begun_index && t->run.updated_us > p->time_us)
 		return 0;
 	if (p->obstacle == VERIFICATION_NO_OBSTACLE)
 		return t->result.index ? t->result.updated_us + every_us : 0;
@@ -109,6 +106,20 @@ int64_t verification_due_us(const struct verification_table *t,
 	if (!p->is_total && n >= RETRY_DOUBLINGS)
 		wait_us = every_us;
 	return p->time_us + (wait_us < every_us ? wait_us : every_us);
+}
+
+int64_t verification_due_us(const struct verification_table *t,
+			    const struct verification_settings *settings)
+{
+	if (verification_is_requested(t))
+		return 0;
+	if (settings->is_off)
+		return INT64_MAX;
+	const int64_t due_us = scheduled_us(t, settings);
+
+	return t->stale_index > t->answered_index && t->suspected_us < due_us
+		       ? t->suspected_us
+		       : due_us;
 }
 
 /* -- shared steps ---------------------------------------------------------- */
@@ -131,6 +142,8 @@ static void outdate(const struct ledger_world *w, struct record *r)
 {
 	record_drop_run(r);
 	r->table.stale_index = w->index;
+	r->table.suspected_us = 0;
+	r->table.n_suspicions = 0;
 	r->table.auto_repair_index = 0;
 	r->table.version = w->index;
 }
@@ -357,6 +370,38 @@ void verification_outdate_source(const struct ledger_world *w,
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
 		if (t->sources & catalog_bit(connection_id))
 			verification_outdate(w, t->table->id);
+}
+
+/* A table that takes long to verify rests in proportion. */
+static int64_t rest_us_of(const struct verification_table *t, uint32_t n)
+{
+	const int64_t least_us = (int64_t)SUSPECT_S * US_PER_S << n;
+	const int64_t rest_us =
+		(t->result.updated_us - t->result.begun_us) * (n + 1);
+
+	return rest_us > least_us ? rest_us : least_us;
+}
+
+void verification_suspect(const struct ledger_world *w, uint32_t table_id,
+			  int64_t time_us)
+{
+	struct record r;
+	struct verification_table *t = &r.table;
+
+	if (w->level < LEVEL_RECONCILE ||
+	    !catalog_current(w->catalog, table_id))
+		return;
+	record_open(&r, w->kv, table_id);
+	if (t->stale_index <= t->answered_index) {
+		if (time_us >
+		    t->result.updated_us + rest_us_of(t, SUSPECT_DOUBLINGS))
+			t->n_suspicions = 0;
+		t->suspected_us =
+			t->result.updated_us + rest_us_of(t, t->n_suspicions);
+		t->n_suspicions += t->n_suspicions < SUSPECT_DOUBLINGS;
+	}
+	t->stale_index = w->index;
+	record_save(&r);
 }
 
 void verification_note_repair(const struct ledger_world *w, uint32_t table_id,

@@ -89,8 +89,11 @@ struct verification_table {
 	 */
 	uint64_t request_index, answered_index;
 	/* This entry outdated the result: a repair, a resynchronization or a
-	 * revision. A run that begins after it is due. */
+	 * revision. A run that begins after it is due: at once, or at
+	 * suspected_us if the entry only raised a suspicion. */
 	uint64_t stale_index;
+	int64_t suspected_us;
+	uint32_t n_suspicions;   /* in close succession */
 	uint64_t repaired_index; /* at which the last repair ended */
 	/* `repair: auto`: the result of this entry calls for a repair; 0: none
 	 * is due. verification_note_repair ends that. */
@@ -189,6 +192,10 @@ void verification_outdate(const struct ledger_world *w, uint32_t table_id);
 /* Likewise of all tables that this connection is a source of. */
 void verification_outdate_source(const struct ledger_world *w,
 				 uint32_t connection_id);
+/* The sides may have come to differ. The table is verified early, and a run in
+ * progress continues. Suspicions that keep coming are followed less often. */
+void verification_suspect(const struct ledger_world *w, uint32_t table_id,
+			  int64_t time_us);
 /* A repair or its undo has finished the table, or given up: a verification is
  * due at once. After an operator's, this entry counts as a request. */
 void verification_note_repair(const struct ledger_world *w, uint32_t table_id,
