@@ -121,6 +121,18 @@ static void fill_hold(const struct reading *r, const struct kv *kv,
 			v->failure[0] ? "; " : "", repair_hold_text(hold));
 }
 
+/* An outdated result must not count as equal. A mere suspicion leaves it. */
+static void note_outdated(const struct verification_table *t,
+			  Synod__Admin__TableVerification *v)
+{
+	if (v->obstacle != OBSTACLE(CLEAR) || v->result != RESULT(COMPLETE) ||
+	    t->stale_index <= t->answered_index || t->suspected_us)
+		return;
+	v->obstacle = OBSTACLE(LOADING);
+	v->obstacle_text = command_text(
+		"the last result is outdated, and a new verification is due");
+}
+
 static void read_verifications(const struct kv *kv, void *ctx)
 {
 	struct reading *r = ctx;
@@ -135,6 +147,7 @@ static void read_verifications(const struct kv *kv, void *ctx)
 		fill_result(&t, v);
 		fill_obstacle(r, table, &t.problem, v);
 		fill_hold(r, kv, table, v);
+		note_outdated(&t, v);
 		if (t.problem.obstacle && !t.problem.is_total)
 			fill_unread(r->o, table, t.problem.left_out, v);
 		const int64_t due_us = verification_due_us(&t, &r->settings);

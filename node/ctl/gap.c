@@ -8,7 +8,9 @@
 #include "base/bytes.h"
 #include "node/ctl/command.h"
 #include "node/ctl/events.h"
+#include "node/ctl/overview.h"
 #include "node/ctl/work.h"
+#include "proto/parity.h"
 
 enum {
 	COUNT_DEFAULT = 100,
@@ -21,6 +23,7 @@ struct gap {
 	char name[LIMIT_NAME_BYTES + 1]; /* of the connection */
 	uint64_t n_rows;
 	bool lacks_deletes; /* a target may */
+	bool is_incomplete; /* dead letters or differences remain */
 };
 
 struct gaps {
@@ -145,8 +148,43 @@ static const struct column list_columns[] = {
 	{"rule", "WHO WINS", COLUMN_TEXT, COLUMN_IS_WIDE},
 };
 
+static bool has_unequal_sides(const Synod__Admin__SyncInfo *sync)
+{
+	const Synod__Admin__SyncVerification *v = sync->verification;
+
+	for (size_t i = 0; v && i < v->n_tables; i++)
+		if (parity_differing(v->tables[i]))
+			return true;
+	return sync->letters > 0;
+}
+
+/* The events only say that the rows were sent again. Whether the targets took
+ * them shows in the syncs of the connection. 0, or the exit code. */
+static int mark_incomplete(struct ctl *c, struct gaps *g)
+{
+	struct overview o;
+	const int rc = overview_ask(c, OVERVIEW_ANYONE, &o);
+
+	for (size_t i = 0; rc == 0 && i < o.all->n_syncs; i++) {
+		const Synod__Admin__SyncInfo *sync = o.all->syncs[i];
+		const size_t n = has_unequal_sides(sync) ? sync->n_tasks : 0;
+
+		for (size_t j = 0; j < n; j++) {
+			struct gap *gap =
+				newest_of(g, sync->tasks[j]->connection);
+
+			if (gap)
+				gap->is_incomplete = true;
+		}
+	}
+	overview_clear(&o);
+	return rc;
+}
+
 static const char *state_of_gap(const struct gap *gap)
 {
+	if (gap->healed && gap->is_incomplete && !gap->lacks_deletes)
+		return "incomplete";
 	if (gap->healed)
 		return gap->lacks_deletes ? "resent" : "healed";
 	return gap->left ? "healing" : "gap";
@@ -192,6 +230,8 @@ static int run_gap_list(struct ctl *c)
 	size_t n = 0, skip = 0;
 	uint64_t max = c->options.count ? c->options.count : COUNT_DEFAULT;
 	int rc = read_gaps(c, &g);
+	if (rc == 0 && g.n > 0)
+		rc = mark_incomplete(c, &g);
 	for (size_t i = 0; i < g.n; i++)
 		n += is_gap_of(&g.list[i], only);
 	if (!c->options.is_all && n > max)
@@ -229,9 +269,10 @@ const struct ctl_command command_gap_list = {
 		  "if nothing were missing. STATE is gap until it goes on, "
 		  "healing while its tables are compared with the other "
 		  "sides, then healed; or resent, where a target cannot be "
-		  "compared and may lack deletes. ROWS were told again. As far "
-		  "back as "
-		  "events are kept.",
+		  "compared and may lack deletes. The newest gap of a "
+		  "connection is incomplete while one of its syncs has dead "
+		  "letters or rows that differ. ROWS were sent again. As far "
+		  "back as events are kept.",
 	.flags = list_flags,
 	.examples = {"synodctl gap list", "synodctl gap list crm -o wide"},
 	.risk = RISK_READ,

@@ -108,12 +108,12 @@ static const char *color_of(const char *word)
 		{"paused", "yellow"},     {"degraded", "yellow"},
 		{"open", "yellow"},       {"healing", "yellow"},
 		{"gap", "red"},           {"warn", "yellow"},
-		{"unreachable", "red"},   {"blocked", "red"},
-		{"unassigned", "red"},    {"stopped", "red"},
-		{"fail", "red"},          {"unknown_fate", "red"},
-		{"stalled", "red"},       {"refused", "red"},
-		{"held", "red"},          {"differs", "red"},
-		{"equal", "green"},
+		{"incomplete", "yellow"}, {"unreachable", "red"},
+		{"blocked", "red"},       {"unassigned", "red"},
+		{"stopped", "red"},       {"fail", "red"},
+		{"unknown_fate", "red"},  {"stalled", "red"},
+		{"refused", "red"},       {"held", "red"},
+		{"differs", "red"},       {"equal", "green"},
 	};
 	for (size_t i = 0; i < N_OF(colors); i++)
 		if (strcmp(colors[i].word, word) == 0)

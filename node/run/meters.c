@@ -59,8 +59,9 @@ static void add_capture(struct stats *s, struct runner_task *t,
 				 label);
 	m->agreed_s = stats_series(
 		s, METRIC_GAUGE, "synod_heal_last_success_timestamp_seconds",
-		"When the tables of this side were last found to agree with "
-		"the others behind a gap, since 1970; 0: not by this process.",
+		"When the last resynchronization of this side ended, since "
+		"1970; 0: not by this process. synod_reconcile_state says "
+		"whether the sides are equal.",
 		label);
 	m->left_out = stats_series(
 		s, METRIC_COUNTER, "synod_capture_filtered_total",
