@@ -307,6 +307,8 @@ static void consider_table(struct verifier *v, struct verify_slot *s)
 	k.index = p->state(p->ctx, read_candidate, &k);
 	if (k.index < k.record.version)
 		k.index = k.record.version;
+	if (k.index < k.record.stale_index)
+		k.index = k.record.stale_index;
 	if (k.index < k.record.request_index)
 		k.index = k.record.request_index;
 	s->urgency = find_urgency(v, s, &k.record);
