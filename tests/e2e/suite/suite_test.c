@@ -223,6 +223,55 @@ static void tight_limits(void **state)
 	suite_wait_whole(s, true);
 }
 
+/* The number that follows `text` in what the command prints. */
+static unsigned long long reconcile(struct suite *s, const char *words,
+				    const char *text)
+{
+	const struct acts_said said =
+		acts_synodctl(&s->rig.stage, SYNODCTL_PATH, words);
+	const char *found = strstr(said.text, text);
+
+	if (said.code != 0 || !found)
+		stage_fail(&s->rig.stage, "%s: %s", words, said.text);
+	const unsigned long long n = strtoull(found + strlen(text), NULL, 10);
+
+	free(said.text);
+	return n;
+}
+
+/* The target has a wrong record and an extra one, and lacks one: the source has
+ * corrected them by writes that its triggers took for Synod's own. */
+static void repair_and_undo(void **state)
+{
+	static const char repair[] = "reconcile repair pair --yes 2>&1";
+	static const char each[] = "1 inserted, 1 updated, 1 deleted";
+	char undo[64];
+
+	if (!connectors_find(suite.adapter->type)->read.open)
+		skip();
+	struct suite *s = begin_fresh(state, false);
+
+	suite_put(s, N_ROUND);
+	link_once(&s->rig.a, "UPDATE item SET n = 0 WHERE ref = 2;"
+			     "UPDATE item SET ref = 9999 WHERE ref = 3");
+	assert_true(suite_define(s));
+	reconcile(s, "reconcile run pair 2>&1", "all sides are equal");
+	link_oncef(
+		&s->rig.a,
+		"BEGIN IMMEDIATE; UPDATE _synod_state SET applying = (SELECT "
+		"side FROM _synod_capture); UPDATE item SET ref = 3 WHERE "
+		"ref = 9999; UPDATE item SET n = %d * ref; UPDATE "
+		"_synod_state SET applying = ''; COMMIT",
+		SUITE_FACTOR);
+
+	(void)snprintf(undo, sizeof undo, "reconcile undo %llu --yes 2>&1",
+		       reconcile(s, repair, "reconcile undo "));
+	suite_wait_whole(s, false);
+	reconcile(s, undo, each);
+	reconcile(s, repair, each);
+	end_in_order(s);
+}
+
 /* -- no kind is left out --------------------------------------------------- */
 static void test_every_kind_has_an_adapter(void **state)
 {
@@ -263,7 +312,8 @@ int main(int argc, char **argv)
 	const struct CMUnitTest kinds[] = {
 		cmocka_unit_test(test_every_kind_has_an_adapter)};
 	const struct CMUnitTest sources[] = {CASES(source)};
-	const struct CMUnitTest targets[] = {CASES(target)};
+	const struct CMUnitTest targets[] = {CASES(target),
+					     CASE(target, repair_and_undo)};
 	int n_failed = 0;
 
 	if (argc < 2)

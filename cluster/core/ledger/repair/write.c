@@ -78,25 +78,22 @@ static enum repair_undo find_obstacle(struct ledger_turn *t,
 
 /* -- sending --------------------------------------------------------------- */
 /* A delete is a removal: it waits for rows that refer to it, since a cascade
- * would delete them without a journal entry. One way a row goes as one that was
- * read, for a target may skip a change that it remembers having written. */
+ * would delete them without a journal entry. */
 static void emit_repaired(struct ledger_turn *t, connection_set side,
 			  struct bytes image)
 {
 	const struct change c = image_decode(image);
 	struct value_buf *buf = &t->m->image;
 
-	buf->len = 0;
-	if (c.op == CHANGE_DELETE)
+	if (c.op == CHANGE_DELETE) {
+		buf->len = 0;
 		change_encode(buf, &(struct change_row){.op = CHANGE_DELETE,
 							.table_id = c.table_id,
 							.key = c.key,
 							.is_early = true});
-	else
-		value_buf_set(buf, image);
-	if (c.op == CHANGE_PUT && !t->table->is_two_way)
-		buf->data[0] = CHANGE_READ;
-	turn_emit_aside(t, side, value_buf_view(buf));
+		image = value_buf_view(buf);
+	}
+	turn_emit_aside(t, side, image);
 }
 
 /* Later changes of the row must reach a side that has it. */
