@@ -186,6 +186,7 @@ e2e_at_once(mend it "test_lost_rows_of_p*" "test_lost_rows_of_m*"
   "test_older_rows_of_s*" "test_older_rows_b*" "test_where_*" "test_conflict_*")
 synod_test_mysql(e2e.mend_mysql8 test_e2e_mend LABELS it nightly
   FILTER "test_*_rows_of_m*")
+e2e_at_once(repair it "test_*_way_*" "test_rel*" "test_fil*" "test_auto_*")
 e2e_at_once(paused it "test_from*" "test_*_and_*")
 e2e_at_once(rebuild it "test_postgres*" "test_mariadb*" "test_sqlite*"
   "test_a_l*" "test_a_n*" "test_a_s*" "test_what_*")
