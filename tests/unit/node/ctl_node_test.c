@@ -132,6 +132,31 @@ static void metrics(struct fake *f, const char *url,
 	response->metrics = &done;
 }
 
+static void decline_at_n1(struct fake *f, const char *url,
+			  const Synod__Admin__Request *request,
+			  Synod__Admin__Response *response)
+{
+	if (!strstr(url, "n1")) {
+		metrics(f, url, request, response);
+		return;
+	}
+	fake_problem(response, ERR_BUSY, "in whatever words", "");
+	response->problem->declined =
+		SYNOD__ADMIN__PROBLEM__DECLINED__NOT_READY;
+}
+
+static void test_a_node_that_declines_is_passed_over(void **state)
+{
+	struct fake f;
+
+	fake_init(&f, decline_at_n1);
+
+	assert_done(&f, ALL "metrics");
+
+	assert_int_equal(f.n_calls, 2);
+	fake_clear(&f);
+}
+
 static void test_metrics_are_text_or_rows(void **state)
 {
 	struct fake f;
@@ -257,6 +282,7 @@ int main(void)
 		cmocka_unit_test(test_a_refusal_of_the_leader_ends_the_search),
 		cmocka_unit_test(test_nothing_disruptive_happens_unasked),
 		cmocka_unit_test(test_only_yes_is_yes),
+		cmocka_unit_test(test_a_node_that_declines_is_passed_over),
 		cmocka_unit_test(test_metrics_are_text_or_rows),
 		cmocka_unit_test(test_an_answer_to_another_question_is_refused),
 		cmocka_unit_test(test_a_strange_problem_is_still_an_error),
