@@ -4,26 +4,22 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "node/task/reconcile/compare_set.h"
 #include "node/task/spool.h"
 
-/* A record: varint note, varint its number, the key. */
-struct record {
-	uint64_t digest, nth;
-	struct bytes key;
-	enum sweep_note note;
-};
+enum { BUCKET_SEED = 1 }; /* unlike the seed of a compare_set */
 
 struct sweep {
-	struct spool *spool;
-	/* Notes are numbered from 1; SWEEP_THERE is in front of all. */
+	struct spool *spool; /* records: varint note, varint its number, key */
+	/* Notes are numbered from 1; SWEEP_THERE precedes all others. */
 	uint64_t last, emptied, watermark;
 	bool is_complete;
 	struct value_buf buf;
 };
 
-/* All that was noted of one key. */
-struct story {
-	enum sweep_note end; /* the last that says whether it is there */
+/* The summary of all notes of one key. */
+struct key_history {
+	enum sweep_note end; /* the last that says whether the row exists */
 	uint64_t end_nth;
 	bool was_there, was_removed, is_needed;
 };
@@ -56,7 +52,9 @@ int sweep_note(struct sweep *s, enum sweep_note note, struct bytes key,
 	value_buf_varint(&s->buf, note);
 	value_buf_varint(&s->buf, note == SWEEP_THERE ? 0 : ++s->last);
 	value_buf_put(&s->buf, key.data, key.len);
-	return spool_put(s->spool, digest64(key.data, key.len) % SWEEP_BUCKETS,
+	return spool_put(s->spool,
+			 digest64_seed(key.data, key.len, BUCKET_SEED) %
+				 SWEEP_BUCKETS,
 			 value_buf_view(&s->buf), e);
 }
 
@@ -76,54 +74,39 @@ void sweep_watermark(struct sweep *s)
 }
 
 /* -- one bucket ------------------------------------------------------------ */
-static int by_key_and_number(const void *a, const void *b)
+struct bucket {
+	struct compare_set keys;
+	struct key_history *histories; /* one for each key */
+	size_t cap;
+};
+
+/* Records come in any order. */
+static void join_note(const struct sweep *s, struct bucket *b,
+		      struct bytes record)
 {
-	const struct record *x = a, *y = b;
+	struct value_reader in = value_reader(record);
+	const enum sweep_note note = (enum sweep_note)value_read_varint(&in);
+	const uint64_t nth = value_read_varint(&in);
+	const size_t n = b->keys.n;
 
-	if (x->digest != y->digest)
-		return x->digest < y->digest ? -1 : 1;
-	int order = bytes_compare(x->key, y->key);
-	return order ? order : (x->nth > y->nth) - (x->nth < y->nth);
-}
+	CHECK(!in.is_bad);
+	b->histories = mem_room(b->histories, n, &b->cap, sizeof *b->histories);
+	b->histories[n] = (struct key_history){0};
+	struct key_history *x = &b->histories[compare_set_add(
+		&b->keys, (struct bytes){in.at, (size_t)(in.end - in.at)})];
 
-/* Those of one key together, and in their order. They lend from all. */
-static struct record *sort_records(const struct value_buf *all, size_t *n)
-{
-	struct value_reader in = value_reader(value_buf_view(all));
-	struct record *list = NULL;
-	size_t cap = 0;
-
-	for (*n = 0; in.at != in.end; ++*n) {
-		struct value_reader one = value_reader(value_read_bytes(&in));
-
-		list = mem_room(list, *n, &cap, sizeof *list);
-		struct record *r = &list[*n];
-		r->note = (enum sweep_note)value_read_varint(&one);
-		r->nth = value_read_varint(&one);
-		CHECK(!in.is_bad && !one.is_bad);
-		r->key = (struct bytes){one.at, (size_t)(one.end - one.at)};
-		r->digest = digest64(r->key.data, r->key.len);
+	x->was_there |= note == SWEEP_THERE || note == SWEEP_WRITTEN;
+	x->was_removed |= note == SWEEP_REMOVED;
+	x->is_needed |= nth > s->watermark && note != SWEEP_REMOVED;
+	if (note != SWEEP_TOUCHED && nth > x->end_nth) {
+		x->end = note;
+		x->end_nth = nth;
 	}
-	if (*n)
-		qsort(list, *n, sizeof *list, by_key_and_number);
-	return list;
 }
 
-static void add_to_story(const struct sweep *s, const struct record *r,
-			 struct story *x)
-{
-	x->was_there |= r->note == SWEEP_THERE || r->note == SWEEP_WRITTEN;
-	x->was_removed |= r->note == SWEEP_REMOVED;
-	x->is_needed |= r->nth > s->watermark && r->note != SWEEP_REMOVED;
-	if (r->note == SWEEP_TOUCHED)
-		return;
-	x->end = r->note;
-	x->end_nth = r->nth;
-}
-
-/* True: it goes. */
-static bool judge_story(const struct sweep *s, const struct story *x,
-			struct sweep_counts *counts)
+/* True: the row must be deleted. */
+static bool count_history(const struct sweep *s, const struct key_history *x,
+			  struct sweep_counts *counts)
 {
 	if (x->end_nth < s->emptied || x->end == SWEEP_REMOVED)
 		return x->was_there || (x->was_removed && !s->is_complete);
@@ -140,22 +123,24 @@ static int walk_bucket(struct sweep *s, size_t bucket,
 		       struct sweep_counts *counts, struct err *e)
 {
 	struct value_buf all = {0};
-	struct story story = {0};
-	size_t n = 0;
-	int rc = spool_read(s->spool, bucket, &all, e);
-	struct record *list = rc || !all.len ? NULL : sort_records(&all, &n);
+	struct bucket b = {.keys = {.n_sides = 1}};
+	const int rc = spool_read(s->spool, bucket, &all, e);
 
-	for (size_t i = 0; i < n; i++) {
-		add_to_story(s, &list[i], &story);
-		if (i + 1 < n && !bytes_compare(list[i].key, list[i + 1].key))
+	if (rc == 0 && all.len)
+		for (struct value_reader in =
+			     value_reader(value_buf_view(&all));
+		     in.at != in.end;)
+			join_note(s, &b, value_read_bytes(&in));
+	for (size_t i = 0; i < b.keys.n; i++) {
+		if (!count_history(s, &b.histories[i], counts))
 			continue;
-		bool goes = judge_story(s, &story, counts);
-		counts->n_going += goes;
-		if (goes && sink)
-			sink->take(sink->ctx, list[i].key, story.is_needed);
-		story = (struct story){0};
+		counts->n_going++;
+		if (sink)
+			sink->take(sink->ctx, compare_set_key(&b.keys, i),
+				   b.histories[i].is_needed);
 	}
-	free(list);
+	compare_set_clear(&b.keys);
+	free(b.histories);
 	value_buf_free(&all);
 	return rc;
 }
