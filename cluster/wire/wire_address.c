@@ -52,16 +52,6 @@ int wire_ipc_path_check(const char *path, struct err *e)
 	return 0;
 }
 
-int wire_ipc_url(char url[WIRE_URL_MAX], const char *path, struct err *e)
-{
-	int rc = wire_ipc_path_check(path, e);
-
-	if (rc)
-		return rc;
-	snprintf(url, WIRE_URL_MAX, "ipc://%s", path);
-	return 0;
-}
-
 bool wire_is_loopback(const char *host)
 {
 	struct in_addr v4;

@@ -15,10 +15,7 @@ enum { WIRE_URL_MAX = LIMIT_ADDRESS_BYTES + 32 };
 int wire_url(char url[WIRE_URL_MAX], bool is_tls, const char *host,
 	     unsigned port, struct err *e);
 
-/* "ipc://path". ERR_LIMIT when a unix socket cannot have so long a path. */
-int wire_ipc_url(char url[WIRE_URL_MAX], const char *path, struct err *e);
-
-/* The same check for a path that came inside a url. */
+/* ERR_LIMIT when a unix socket cannot have so long a path. */
 int wire_ipc_path_check(const char *path, struct err *e);
 
 #endif

@@ -119,15 +119,6 @@ int pg_watch_read(struct session *s, const struct watch_place *p,
 	return 0;
 }
 
-bool pg_watch_must_run(const struct watch *w)
-{
-	for (size_t i = 0; i < w->n; i++)
-		if (!w->list[i].is_always &&
-		    trigger_must_run(w->list[i].look.kind))
-			return true;
-	return false;
-}
-
 /* One that cannot be looked into may. */
 bool pg_watch_fills(const struct watch_place *p, const struct watch *w,
 		    const char *column)

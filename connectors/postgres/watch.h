@@ -1,7 +1,6 @@
 /* Watch: triggers and rules of the application that look on when rows of a
- * table are written, and whether they have to for rows that arrive. Whoever
- * writes rows in a session in which they rest (session_replication_role) asks
- * pg_watch_must_run first. One thread. */
+ * table are written, and whether they have to for rows that arrive.
+ * One thread. */
 #ifndef CONNECTORS_POSTGRES_WATCH_H
 #define CONNECTORS_POSTGRES_WATCH_H
 
@@ -39,8 +38,6 @@ struct watch_place {
 };
 int pg_watch_read(struct session *s, const struct watch_place *p,
 		  struct watch *out, struct err *e);
-/* Is there one that only this side can have run? */
-bool pg_watch_must_run(const struct watch *w);
 /* Does one of them fill this column of a new row? */
 bool pg_watch_fills(const struct watch_place *p, const struct watch *w,
 		    const char *column);
