@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "bench/args_option.h"
+#include "bench/pair.h"
 #include "cluster/wire/profile.h"
 
 static const struct {
@@ -35,6 +36,9 @@ static const struct {
 		 "changes a second while two PostgreSQL are written to"},
 	[SCENARIO_EVENTS] =
 		{"events", "rate, latency and memory from PostgreSQL to Kafka"},
+	[SCENARIO_RECONCILE] =
+		{"reconcile",
+		 "time to verify two PostgreSQL tables, beside reladiff"},
 	[SCENARIO_SCALE] = {"scale",
 			    "CPU and memory of nodes whose syncs are idle"},
 	[SCENARIO_PAGE] = {"page",
@@ -114,6 +118,8 @@ static void args_defaults(struct args *a)
 	}
 	if (a->scenario == SCENARIO_SCALE || a->scenario == SCENARIO_PAGE)
 		a->seconds = 10;
+	if (a->scenario == SCENARIO_RECONCILE)
+		a->n_rows = 10000000;
 	if (a->scenario == SCENARIO_SOAK)
 		a->seconds = 60;
 	if (a->scenario == SCENARIO_MEMORY) {
@@ -207,6 +213,11 @@ static int args_check(const struct args *a, struct err *e)
 		return err_set(
 			e, ERR_INVALID,
 			"events takes one --rate and one --per-transaction");
+	if (a->scenario == SCENARIO_RECONCILE && a->n_rows < PAIR_ROWS_MIN)
+		return err_set(e, ERR_INVALID,
+			       "--rows: reconcile needs at least %d to plant "
+			       "its differences",
+			       PAIR_ROWS_MIN);
 	if (a->scenario == SCENARIO_GUARD && !a->baseline)
 		return err_set(e, ERR_INVALID, "guard needs --baseline FILE");
 	if (a->scenario == SCENARIO_LOAD &&

@@ -358,7 +358,7 @@ const struct option args_options[] = {
 	 "measured time of a run, after a warm-up (5)"},
 	{"--runs", "N",
 	 IN(SCENARIO_LOG) | IN(SCENARIO_ELECTION) | IN(SCENARIO_FAILOVER) |
-		 IN(SCENARIO_EVENTS) | IN_CONTESTS,
+		 IN(SCENARIO_EVENTS) | IN(SCENARIO_RECONCILE) | IN_CONTESTS,
 	 set_runs,
 	 "runs of each case (log: 1, with --vs 3; election: 20; failover: "
 	 "30; others: 1)"},
@@ -388,6 +388,8 @@ const struct option args_options[] = {
 	{"--seconds", "S", IN(SCENARIO_EVENTS), set_seconds, "for so long (5)"},
 	{"--rows", "N", IN(SCENARIO_SNAPSHOT), set_rows,
 	 "in the table (5000000)"},
+	{"--rows", "N", IN(SCENARIO_RECONCILE), set_rows,
+	 "in each table (10000000)"},
 	{"--rate", "LIST", IN(SCENARIO_LATENCY), set_rates,
 	 "commits a second (200,2000)"},
 	{"--per-transaction", "LIST", IN(SCENARIO_DRAIN), set_per_transaction,

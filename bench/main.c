@@ -35,6 +35,7 @@ int main(int argc, char **argv)
 		[SCENARIO_SNAPSHOT] = run_snapshot,
 		[SCENARIO_TWOWAY] = run_twoway,
 		[SCENARIO_EVENTS] = run_events,
+		[SCENARIO_RECONCILE] = run_reconcile,
 		[SCENARIO_SCALE] = run_scale,
 		[SCENARIO_PAGE] = run_page,
 		[SCENARIO_SOAK] = run_soak,

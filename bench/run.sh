@@ -3,7 +3,7 @@
 # servers and nodes on loopback, runs in turn.
 #
 #   sh bench/run.sh [SCENARIO...]  log failover drain latency snapshot twoway
-#                                  events scale soak (all)
+#                                  events reconcile scale soak (all)
 #   sh bench/run.sh guard          small; fails when a ratio of bench/baseline.json
 #                                  is worse than its margin allows
 #   sh bench/run.sh baseline       the same, and the ratios are written there
@@ -22,6 +22,10 @@ out=${OUT:-build/bench}
 baseline=bench/baseline.json
 goal=report
 
+reladiff_make() {
+	python3 -m venv "$home" && "$home/bin/pip" install reladiff==0.6.0 psycopg2-binary
+}
+
 case ${1:-} in
 guard | baseline)
 	goal=$1
@@ -31,7 +35,7 @@ guard | baseline)
 	out=$out/guard
 	set -- drain latency snapshot twoway
 	;;
-'') set -- log failover drain latency snapshot twoway events scale soak ;;
+'') set -- log failover drain latency snapshot twoway events reconcile scale soak ;;
 esac
 
 packages="build postgres"
@@ -41,8 +45,9 @@ case " $* " in *" events "*) packages="$packages java" ;; esac
 # shellcheck disable=SC2086 # a list of words
 packages_install $packages
 case " $* " in *" events "*) kafka_install ;; esac
+case " $* " in *" reconcile "*) server_install reladiff reladiff python3 reladiff_make ;; esac
 cmake --preset release >/dev/null
-cmake --build --preset release --target synodd synod-bench
+cmake --build --preset release --target synodd synodctl synod-bench
 bench=build/release/bench/synod-bench
 synodd=build/release/node/synodd
 
@@ -58,6 +63,7 @@ for scenario; do
 	failover) options="--runs $((runs * 6))" ;;
 	drain) options="--changes $((10000 * percent)) $against" ;;
 	snapshot) options="--rows $((50000 * percent)) $against" ;;
+	reconcile) options="--rows $((100000 * percent)) --runs $runs" ;;
 	latency)
 		options="--seconds $seconds $against"
 		[ "$goal" = report ] || options="--rate 200 --seconds 3 $against"

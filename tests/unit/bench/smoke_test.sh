@@ -63,6 +63,10 @@ soak)
 	smoke --seconds 2 --seed 3 -- '"seed":3' '"verdict":"equal"' \
 		'"rate_s":{"median":'
 	;;
+reconcile)
+	smoke --rows 5000 -- '"step":"equal"' '"wall_s":' '"rss_mib":' \
+		'"found":1000' '"repaired":1000'
+	;;
 snapshot) smoke --rows 5000 -- '"rows":5000' '"rate_s":' ;;
 twoway)
 	smoke --changes 1000 -- '"keys":"spread"' '"keys":"hot"' \
