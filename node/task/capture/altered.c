@@ -1,7 +1,7 @@
 /* An ALTER that may have changed rows of a table of which a target keeps none.
  * To heal the table would tell that one all rows again. So the batch that
  * passes the ALTER names the table, and the ledger has each other copy compared
- * by itself (reconcile/mend.c). */
+ * by itself (reconcile/cause_replica.c). */
 #include <stdlib.h>
 
 #include "node/task/capture/inner.h"
