@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/heal/doubt.h"
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "node/task/capture/inner.h"
+#include "node/task/reconcile/rules.h"
 #include "proto/level.h"
 
 enum {
@@ -124,7 +125,11 @@ static void advance_barrier(struct barrier *b, struct capture *c)
 
 	c->ports->state(c->ports->ctx, read_barrier_view, &v);
 	ask_sources(b, c, v.unasked);
-	b->behind = v.unpassed ? v.unpassed : find_late_targets(b, c, v.index);
+	b->behind = reconcile_obeys(c->spec, RECONCILE_BARRIER_SOURCES)
+			    ? v.unpassed
+			    : 0;
+	if (!b->behind && reconcile_obeys(c->spec, RECONCILE_BARRIER_TARGETS))
+		b->behind = find_late_targets(b, c, v.index);
 	if (v.is_releasing) {
 		b->behind = b->sides;
 		b->is_second = false;

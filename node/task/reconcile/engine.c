@@ -224,6 +224,8 @@ static void complete_request(struct job *j)
 	q->rules.is_parted |=
 		j->shared.has_children || q->winner == RECONCILE_EXISTING;
 	q->rules.is_settled |= !job_obeys(j, RECONCILE_SETTLE);
+	if (q->rules.still_us && !job_obeys(j, RECONCILE_STILL))
+		q->rules.still_us = 1;
 	j->has_deferred = j->has_probed = false;
 }
 

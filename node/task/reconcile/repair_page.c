@@ -10,6 +10,7 @@
 #include "cluster/core/ledger/repair/watch.h"
 #include "node/task/capture/inner.h"
 #include "node/task/reconcile/background.h"
+#include "node/task/reconcile/rules.h"
 #include "proto/codec.h"
 
 enum page_state { PAGE_WATCH, PAGE_SETTLE, PAGE_READ, PAGE_WRITE, PAGE_ARRIVE };
@@ -215,7 +216,8 @@ static void interrupt_page_rows(void *ctx)
  * read. */
 static int step_page_settle(struct repair_page *p, struct err *e)
 {
-	if (!barrier_has_passed(p->barrier, p->watch_index))
+	if (reconcile_obeys(p->spec.spec, RECONCILE_REPAIR_SETTLES) &&
+	    !barrier_has_passed(p->barrier, p->watch_index))
 		return 0;
 	if (repair_rows_open(&p->spec, &p->rows, e))
 		return e->code;

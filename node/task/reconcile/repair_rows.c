@@ -5,6 +5,7 @@
 #include "base/thread.h"
 #include "connectors/odd.h"
 #include "node/task/reconcile/compare_part.h"
+#include "node/task/reconcile/rules.h"
 
 enum {
 	CHUNK_KEYS = 500,
@@ -339,7 +340,8 @@ static bool is_as_planned(struct repair_rows *r, const struct repair_key *key,
 	}
 	compare_parts(cells, r->sides.list, r->sides.n);
 	return compare_differs(cells, r->sides.n, &r->sides.tables[0]) &&
-	       key->digest == compare_digest_cells(cells, r->sides.n);
+	       (key->digest == compare_digest_cells(cells, r->sides.n) ||
+		!reconcile_obeys(r->spec.spec, RECONCILE_AS_PLANNED));
 }
 
 static bool offers_row(const struct repair_rows *r, const struct side_row *row,

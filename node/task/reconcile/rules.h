@@ -14,7 +14,21 @@
 	/* A request is finished only when its repairs are in the log. */ \
 	X(RECONCILE_AWAIT_COMMIT, "await-commit") \
 	/* The request says which side wins. */ \
-	X(RECONCILE_WINNER, "winner")
+	X(RECONCILE_WINNER, "winner") \
+	/* A difference is reported only if it stood still for a while. */ \
+	X(RECONCILE_STILL, "still") \
+	/* A barrier waits until the sources have caught up with their systems. */ \
+	X(RECONCILE_BARRIER_SOURCES, "barrier-sources") \
+	/* And until the targets have applied what the sources told. */ \
+	X(RECONCILE_BARRIER_TARGETS, "barrier-targets") \
+	/* A repair reads its rows after a barrier. */ \
+	X(RECONCILE_REPAIR_SETTLES, "repair-settles") \
+	/* It writes only rows that are as they were planned. */ \
+	X(RECONCILE_AS_PLANNED, "as-planned") \
+	/* Rows are read before a change replaces them in a gap. */ \
+	X(RECONCILE_JOURNAL_REPLACED, "journal-replaced") \
+	/* So are the rows that a foreign key deletes with them. */ \
+	X(RECONCILE_JOURNAL_CASCADES, "journal-cascades")
 /* clang-format on */
 
 enum reconcile_rule {
