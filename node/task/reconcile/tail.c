@@ -98,7 +98,7 @@ static void take_tail_place(void *arg, const Synod__Command__Batch *b)
 	if (b->task_id != t->spec->id ||
 	    !tail_place_read(codec_bytes(b->tail), place))
 		return;
-	t->is_sent |= t->n == 0 && b->changes.len;
+	t->is_sent |= t->n == 0 && b->changes.len && !place->is_partial;
 	t->ends[t->n++] = t->index;
 	t->is_known = !place->is_again;
 }
@@ -162,18 +162,24 @@ void tail_follow(struct tail *t)
 	t->is_polled = true;
 }
 
-static void read_tails(struct tail *t)
+/* Leaves t->index before the oldest of them. False: the log lacks one. */
+static bool find_tails(struct tail *t)
 {
 	const struct task_ports *p = t->ports;
 
 	for (t->index = p->decided(p->ctx); !t->is_known; t->index--)
 		if (t->index == 0 || t->n == TAILS_MAX ||
 		    p->batch(p->ctx, t->index, take_tail_place, t))
-			return;
+			return false;
 	for (size_t i = 0; i < t->n; i++)
 		if (t->places[i].redone_after < t->index)
 			t->index = t->places[i].redone_after;
-	tail_follow(t);
+	return true;
+}
+
+bool tail_is_partial(const struct tail *t)
+{
+	return t->n == 1 && t->places[0].is_partial;
 }
 
 struct tail *tail_read(const struct task_spec *spec,
@@ -198,7 +204,13 @@ struct tail *tail_read(const struct task_spec *spec,
 		tail_free(t);
 		return NULL;
 	}
-	read_tails(t);
+	if (!find_tails(t))
+		return t;
+	/* Our own deletes may cascade to rows that the tail does not name. */
+	for (size_t i = 0; tail_is_partial(t) && i < n; i++)
+		tail_note(t, &(struct change){.table_id = tables[i].table_id},
+			  ROW_LOST);
+	tail_follow(t);
 	return t;
 }
 

@@ -18,6 +18,9 @@ struct tail_place {
 	uint64_t writer; /* capture_past */
 	bool is_again;   /* likewise */
 	bool is_old;     /* LIMIT_TAIL_DELETES_S */
+	/* It was too large to be sent again in full, and the stream reports all
+	 * later writes. So each row that the stream does not report is lost. */
+	bool is_partial;
 };
 /* False: that is none. */
 bool tail_place_read(struct bytes tail, struct tail_place *out);
@@ -40,8 +43,9 @@ int tail_find(const struct tail_question *q, const struct tail_answer *out,
 
 /* -- tail_again.c ---------------------------------------------------------- */
 /* The tail's changes as TXN_LOST, in their order, as far as they can be told
- * once more; none where one batch does not hold them. */
-void tail_again(const struct tail_question *q, const struct tail_place *place,
+ * once more. False: one batch does not hold them, and out has at most the
+ * deletes and changes of keys. */
+bool tail_again(const struct tail_question *q, const struct tail_place *place,
 		struct change_writer *out);
 
 /* -- tail.c: which rows are in it ------------------------------------------ */

@@ -5,17 +5,29 @@
 #include "base/map.h"
 #include "node/task/reconcile/tail.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 #include "proto/limits.h"
+
+/* Which changes are sent. Foreign keys act on the last two kinds, so a
+ * comparison cannot stand in for them. */
+enum selection { SELECT_ALL, SELECT_DELETES, SELECT_KEY_CHANGES, SELECT__N };
 
 struct again {
 	const struct tail_question *q;
 	const struct tail_place *place;
 	uint64_t index;
+	enum selection selection;
 	/* Rows that other sides changed, too, or that were told in part: the
 	 * ledger may have made something else of them. */
 	struct map *others;
 	struct change_writer *out; /* NULL: these are looked for */
 };
+
+static bool is_selected(const struct again *x, const struct change *c)
+{
+	return x->selection == SELECT_ALL || c->is_key_changed ||
+	       (x->selection == SELECT_DELETES && c->op == CHANGE_DELETE);
+}
 
 static void take_lost_change(struct again *x, const struct change *c,
 			     bool is_plain)
@@ -31,7 +43,8 @@ static void take_lost_change(struct again *x, const struct change *c,
 		return;
 	if (!x->out && !is_plain)
 		map_put(x->others, name, name);
-	if (x->out && is_plain && !map_get(x->others, name, &found)) {
+	if (x->out && is_plain && is_selected(x, c) &&
+	    !map_get(x->others, name, &found)) {
 		change_turn(x->out, TXN_LOST, c->stamp_us);
 		change_add_again(x->out, c);
 	}
@@ -76,16 +89,20 @@ static bool read_lost(struct again *x, uint64_t last)
 	return true;
 }
 
-void tail_again(const struct tail_question *q, const struct tail_place *place,
+bool tail_again(const struct tail_question *q, const struct tail_place *place,
 		struct change_writer *out)
 {
 	const uint64_t last = q->ports->decided(q->ports->ctx);
+	const enum selection end =
+		q->spec->level >= LEVEL_RECONCILE ? SELECT__N : SELECT_DELETES;
 	struct again x = {.q = q, .place = place, .others = map_new()};
+	const bool is_read = read_lost(&x, last);
 
-	if (read_lost(&x, last)) {
-		x.out = out;
-		if (!read_lost(&x, last))
-			change_writer_clear(out);
+	x.out = out;
+	while (is_read && x.selection < end && !read_lost(&x, last)) {
+		change_writer_clear(out);
+		x.selection++;
 	}
 	map_free(x.others);
+	return is_read && x.selection == SELECT_ALL;
 }

@@ -6,6 +6,7 @@
 #include "node/task/reconcile/tail.h"
 #include "proto/codec.h"
 #include "proto/delta.h"
+#include "proto/level.h"
 #include "proto/limits.h"
 
 /* Looked at in front of the tail, for the checkpoints that the source has. */
@@ -34,6 +35,8 @@ static void place_write(const struct tail_place *p, struct value_buf *out)
 	value_buf_varint(out, p->writer);
 	value_buf_varint(out, p->is_again);
 	value_buf_varint(out, p->is_old);
+	if (p->is_partial)
+		value_buf_varint(out, 1);
 }
 
 bool tail_place_read(struct bytes tail, struct tail_place *out)
@@ -46,7 +49,10 @@ bool tail_place_read(struct bytes tail, struct tail_place *out)
 	out->writer = value_read_varint(&in);
 	out->is_again = value_read_varint(&in) != 0;
 	out->is_old = value_read_varint(&in) != 0;
-	return !in.is_bad;
+	if (in.is_bad)
+		return false;
+	out->is_partial = value_read_varint(&in) != 0; /* absent reads as 0 */
+	return true;
 }
 
 static void take_echo(struct search *s, const struct change_txn *echo)
@@ -165,9 +171,10 @@ int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	s.place.is_again |= past.is_again;
 	s.place.is_old = q->ports->wall_us(q->ports->ctx) - s.first_us >
 			 (int64_t)LIMIT_TAIL_DELETES_S * 1000 * 1000;
-	place_write(&s.place, out->tail);
 	if (past.is_told && !s.place.is_old)
-		tail_again(q, &s.place, out->changes);
+		s.place.is_partial = !tail_again(q, &s.place, out->changes) &&
+				     q->spec->level >= LEVEL_RECONCILE;
+	place_write(&s.place, out->tail);
 	*out->n_changes = s.n_changes;
 	return 1;
 }

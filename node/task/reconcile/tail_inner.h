@@ -44,6 +44,8 @@ struct tail {
 struct tail_row tail_row_of(const struct tail *t, uint32_t table_id,
 			    struct bytes key);
 unsigned tail_table_facts(const struct tail *t, uint32_t table_id);
+/* tail_place.is_partial, of the only tail. */
+bool tail_is_partial(const struct tail *t);
 /* what: ROW_LOST, ROW_REDONE, ROW_TOLD; 0: it gets to the source otherwise. */
 void tail_note(struct tail *t, const struct change *c, unsigned what);
 void tail_note_echo(struct tail *t, const struct change_txn *txn);

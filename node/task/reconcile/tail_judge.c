@@ -95,7 +95,7 @@ static bool is_lost(const struct tail *t, const struct change *c,
 		return false;
 	if (c->op == CHANGE_READ)
 		return kind == TXN_RESTORE || !tail_writer(t);
-	return !(facts & ROW_WAS_THERE);
+	return !(facts & ROW_WAS_THERE) || tail_is_partial(t);
 }
 
 static enum verdict judge_row(const struct tail *t, const struct change *c,
