@@ -30,9 +30,9 @@ int healing_begin(struct position_table *t, const struct capture_setup *setup,
 
 		return err_set_about(
 			e, ERR_SCHEMA, name, NULL,
-			"table %s: changes of it were missed; to bring them, "
-			"remove `load: none` from the sync before you resume "
-			"it",
+			"table %s: changes of it were missed; resume it and "
+			"run `reconcile repair`, or remove `load: none` from "
+			"the sync before you resume it",
 			name);
 	}
 	position_renew(t);
