@@ -39,15 +39,13 @@ synod_room(synod_task
     apply/refill.c
     apply/replay.c
     apply/safe.c
+    apply/sample.c
     apply/scout.c
     apply/slice.c
     apply/span.c
     apply/sweep.c
-    apply/trace.c
-    apply/traces.c
     apply/wait.c
     apply/whole.c
-    apply/witness.c
     apply/write.c
     capture/altered.c
     capture/batch.c

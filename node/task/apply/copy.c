@@ -1,11 +1,10 @@
 /* Copy: nobody captures the target of a one-way sync, so its apply task looks
  * whether it still is what it was left as (docs/why/gap.md). A glance at each
- * table costs two rows; only when their ends have moved are witnesses asked,
- * and only when it was touched is the trace of our last writes looked for.
+ * table costs two rows; only when it has changed is its sample checked.
  * What was seen goes to the ledger, for the next owner. A loss is there before
- * anything more is written: the source's capture mends it (reconcile/mend.c).
- * What is only suspected, because somebody else wrote or nobody looked, is left
- * to an early verification. */
+ * anything more is written: the source's capture mends it
+ * (reconcile/cause_replica.c). What is only suspected, because somebody else
+ * wrote or nobody looked, is left to an early verification. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,8 +13,7 @@
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "connectors/sql/create.h"
 #include "node/task/apply/inner.h"
-#include "node/task/apply/trace.h"
-#include "node/task/apply/witness.h"
+#include "node/task/apply/sample.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 
@@ -36,13 +34,14 @@ struct copy_table {
 	struct apply_sight
 		last; /* likewise, also with ends that are in doubt */
 	bool has_rows, is_cleared;
-	struct witness witness;
-	struct trace trace;
-	const char *loss; /* not in the ledger yet; or NULL */
-	bool is_doubt;    /* with that: Sight.is_doubt */
-	uint64_t loss_at; /* what was decided when it was noticed */
+	struct sample sample;
+	bool expects_rows;
+	bool is_written, is_emptied; /* by us, since the last look */
+	const char *loss;            /* not in the ledger yet; or NULL */
+	bool is_doubt;               /* with that: Sight.is_doubt */
+	uint64_t loss_at;            /* what was decided when it was noticed */
 	unsigned n_vain;
-	int64_t calm_us, rest_us; /* witnesses and trace wait so long */
+	int64_t calm_us, rest_us; /* the sample is not checked before */
 	bool is_sent;             /* rows of it are being written */
 	int64_t quiet_us;         /* COPY_QUIET_US after the last of them */
 	bool was_quiet;           /* at the last look, and ever since */
@@ -66,7 +65,7 @@ bool copy_keeps(const Synod__Definition__Table *t, const struct change *c)
 		(c->op == CHANGE_DELETE && !c->is_key_changed && !c->heir.len));
 }
 
-/* A kind without apply.find has no ends, witnesses or trace. Its stamp changes
+/* A kind without apply.find has no ends and no sample. Its stamp changes
  * when it knows by itself that a table may be wrong. */
 static bool has_only_stamps(const struct apply *a)
 {
@@ -76,10 +75,8 @@ static bool has_only_stamps(const struct apply *a)
 /* -- the tables ------------------------------------------------------------ */
 void copy_free(struct copy *x)
 {
-	for (size_t i = 0; i < x->n; i++) {
-		witness_free(&x->tables[i].witness);
-		trace_free(&x->tables[i].trace);
-	}
+	for (size_t i = 0; i < x->n; i++)
+		sample_free(&x->tables[i].sample);
 	free(x->tables);
 	x->tables = NULL;
 	x->n = 0;
@@ -109,10 +106,15 @@ static void list_tables(struct apply *a)
 	x->n = a->tables.n;
 }
 
+static void forget_rows(struct copy_table *t)
+{
+	sample_forget(&t->sample);
+	t->expects_rows = false;
+}
+
 static void note_loss(struct apply *a, struct copy_table *t, const char *why)
 {
-	witness_forget(&t->witness);
-	trace_forget(&t->trace);
+	forget_rows(t);
 	t->loss = why;
 	t->is_doubt = false;
 	t->loss_at = apply_decided(a);
@@ -135,20 +137,20 @@ static void calm_table(struct apply *a, struct copy_table *t)
 
 /* One row that is changed or missing does not say that an older table has taken
  * its place: rows that its owner has put there stay. */
-static void judge_trace(struct apply *a, size_t at, uint64_t touch)
+static void judge_sample(struct apply *a, size_t at, uint64_t touch)
 {
 	struct copy_table *t = &a->copy.tables[at];
 	const int verdict = apply_now(a) < t->calm_us
-				    ? TRACE_WHOLE
-				    : traces_check(a, at, &t->trace, touch);
+				    ? SAMPLE_INTACT
+				    : sample_check(&t->sample, a, at, touch);
 
-	if (verdict <= TRACE_WHOLE)
+	if (verdict <= SAMPLE_INTACT)
 		return;
 	note_loss(a, t,
-		  verdict == TRACE_UNDONE
+		  verdict == SAMPLE_REPLACED
 			  ? "what was written last is undone"
 			  : "somebody has changed or deleted rows");
-	t->is_doubt = verdict != TRACE_UNDONE;
+	t->is_doubt = verdict != SAMPLE_REPLACED;
 	calm_table(a, t);
 }
 
@@ -187,9 +189,9 @@ bool copy_begin(struct apply *a, uint64_t applied)
 	list_tables(a);
 	/* An older state gets again what it lacks. */
 	for (size_t i = 0; applied < a->applied && i < x->n; i++)
-		witness_forget(&x->tables[i].witness);
+		forget_rows(&x->tables[i]);
 	for (size_t i = 0; applied != a->applied && i < x->n; i++)
-		trace_forget(&x->tables[i].trace);
+		sample_forget_recent(&x->tables[i].sample);
 	x->is_fresh = true;
 	x->next = 0;
 	x->due_us = 0;
@@ -210,10 +212,10 @@ static void judge_hidden(struct apply *a, const struct apply_group *g)
 	for (size_t i = 0; i < g->n; i++) {
 		size_t at = (size_t)(g->rows[i].table - a->tables.list);
 		if (at >= x->n || at == judged ||
-		    !trace_is_hidden_by(&x->tables[at].trace,
-					&g->rows[i].change))
+		    !sample_is_overwritten_by(&x->tables[at].sample,
+					      &g->rows[i].change))
 			continue;
-		judge_trace(a, at, ~x->tables[at].trace.touch);
+		judge_sample(a, at, ~x->tables[at].sample.touch);
 		judged = at;
 	}
 }
@@ -227,16 +229,20 @@ void copy_send(struct apply *a, const struct apply_group *g)
 	if (x->is_on && !g->has_begun)
 		judge_hidden(a, g);
 	for (size_t i = 0; x->is_on && !g->has_begun && i < x->n; i++)
-		witness_undo(&x->tables[i].witness);
+		sample_end(&x->tables[i].sample, false);
 	for (size_t i = 0; x->is_on && i < g->n; i++) {
 		size_t at = (size_t)(g->rows[i].table - a->tables.list);
 		if (at >= x->n || !x->tables[at].is_watched)
 			continue;
-		x->tables[at].is_sent = true;
-		witness_send(&x->tables[at].witness, &g->rows[i].change);
-		if (keyless_is(g->rows[i].table->table))
-			continue;
-		trace_send(&x->tables[at].trace, &g->rows[i].change);
+		struct copy_table *t = &x->tables[at];
+		const enum change_op op = g->rows[i].change.op;
+
+		t->is_sent = t->is_written = true;
+		t->is_emptied |= op == CHANGE_TRUNCATE;
+		t->expects_rows &= op != CHANGE_TRUNCATE &&
+				   op != CHANGE_DELETE && op != CHANGE_ABSENT &&
+				   op != CHANGE_MOVE;
+		sample_send(&t->sample, &g->rows[i].change);
 		x->has_news = true;
 	}
 }
@@ -247,13 +253,12 @@ void copy_written(struct apply *a, size_t n_rows)
 
 	for (size_t i = 0; x->is_on && i < x->n; i++) {
 		struct copy_table *t = &x->tables[i];
-		struct witness *w = &t->witness;
 
 		if (!a->group.span_source || n_rows == 0) {
-			witness_commit(w);
+			sample_end(&t->sample, true);
 		} else if (a->group.rows[0].change.table_id == t->id) {
-			w->expects_rows = w->is_written = t->is_sent = true;
-			trace_forget(&t->trace);
+			t->expects_rows = t->is_written = t->is_sent = true;
+			sample_forget_recent(&t->sample);
 		}
 		if (t->is_sent) {
 			t->quiet_us = apply_now(a) + COPY_QUIET_US;
@@ -370,26 +375,6 @@ static void tell_sights(struct apply *a)
 }
 
 /* -- looking --------------------------------------------------------------- */
-/* 1: a witness is gone; 0: no; an error: nobody can tell now. */
-static int ask_witnesses(struct looking *l, size_t at)
-{
-	const struct task_spec *spec = l->a->spec;
-	const struct connector *k = spec->connector;
-	const struct connector_table *table = &l->a->tables.list[at];
-	struct err e = {0};
-
-	int rc = l->reader ? k->read.turn(l->reader, table, &e)
-			   : k->read.open(&spec->target, table, &l->reader, &e);
-	if (rc == 0)
-		rc = witness_ask(&l->a->copy.tables[at].witness, k, l->reader,
-				 &e);
-	if (rc < 0 || !k->read.turn) {
-		k->read.close(l->reader);
-		l->reader = NULL;
-	}
-	return rc;
-}
-
 /* It has rows, and is the table that it was. False: that says nothing yet. */
 static bool judge_ends(struct looking *l, size_t at,
 		       const struct apply_sight *s)
@@ -397,11 +382,11 @@ static bool judge_ends(struct looking *l, size_t at,
 	struct copy_table *t = &l->a->copy.tables[at];
 
 	if (s->first == t->seen.first &&
-	    (s->last == t->seen.last || t->witness.is_written))
+	    (s->last == t->seen.last || t->is_written))
 		return true;
 	if (l->is_first || apply_now(l->a) < t->calm_us)
 		return false;
-	int rc = ask_witnesses(l, at);
+	int rc = sample_check_anchors(&t->sample, l->a, at, &l->reader);
 	if (rc > 0) {
 		note_loss(l->a, t,
 			  "rows are gone that the source did not delete");
@@ -412,7 +397,7 @@ static bool judge_ends(struct looking *l, size_t at,
 
 /* Soon behind a write: what happens to a row before it was read back would be
  * taken for our own doing. What fails is left to the next look. */
-static void take_traces(struct apply *a)
+static void read_back_samples(struct apply *a)
 {
 	struct copy *x = &a->copy;
 	const int64_t least_us = (int64_t)LIMIT_TRACE_MS * 1000,
@@ -420,8 +405,8 @@ static void take_traces(struct apply *a)
 	int rc = 0;
 
 	for (size_t i = 0; i < x->n && rc >= 0; i++)
-		if (x->tables[i].trace.has_news)
-			rc = traces_take(a, i, &x->tables[i].trace);
+		if (x->tables[i].sample.has_unread)
+			rc = sample_read_back(&x->tables[i].sample, a, i);
 	const int64_t rest_us = (apply_now(a) - from_us) * LIMIT_TRACE_SHARE;
 	x->take_us = apply_now(a) + (rest_us > least_us ? rest_us : least_us);
 	x->has_news = false;
@@ -435,7 +420,7 @@ static bool may_be_compacted(const struct copy_table *t,
 	if (!s->first || !t->last.stamp)
 		return s->first != 0;
 	return s->first == t->last.first &&
-	       (s->last == t->last.last || t->witness.is_written);
+	       (s->last == t->last.last || t->is_written);
 }
 
 /* The server does not say who wrote, so only a table that we have left alone
@@ -454,23 +439,22 @@ static void judge_sight(struct looking *l, size_t at,
 			const struct apply_sight *s)
 {
 	struct copy_table *t = &l->a->copy.tables[at];
-	struct witness *w = &t->witness;
 	const uint64_t was = t->seen.stamp ? t->seen.stamp : t->told.stamp;
 	bool are_ends_known = !s->first;
 
 	judge_touch(l, t, s, !keyless_is(l->a->tables.list[at].table));
-	if (!t->seen.stamp && !w->is_written)
-		w->expects_rows = t->told.has_rows;
+	if (!t->seen.stamp && !t->is_written)
+		t->expects_rows = t->told.has_rows;
 	if (t->loss) {
 		are_ends_known = false;
 	} else if (has_only_stamps(l->a)) {
 		if (was && was != s->stamp)
 			note_loss(l->a, t, "a write may have come too late");
 		l->is_another |= t->loss && !l->is_first;
-	} else if (was && was != s->stamp && !w->is_emptied) {
+	} else if (was && was != s->stamp && !t->is_emptied) {
 		const bool is_doubt = may_be_compacted(t, s) &&
-				      traces_check(l->a, at, &t->trace,
-						   s->touch) != TRACE_UNDONE;
+				      sample_check(&t->sample, l->a, at,
+						   s->touch) != SAMPLE_REPLACED;
 
 		note_loss(l->a, t, "it was made anew, emptied or rebuilt");
 		t->is_doubt = is_doubt;
@@ -483,8 +467,9 @@ static void judge_sight(struct looking *l, size_t at,
 	} else if (s->first) {
 		are_ends_known = judge_ends(l, at, s);
 		if (!t->loss && !l->is_first)
-			judge_trace(l->a, at, s->touch);
-	} else if (witness_expects_rows(w) && t->n_vain < COPY_VAIN) {
+			judge_sample(l->a, at, s->touch);
+	} else if ((t->expects_rows || sample_has_anchor(&t->sample)) &&
+		   t->n_vain < COPY_VAIN) {
 		note_loss(l->a, t, "it was emptied");
 		t->n_vain++;
 	}
@@ -494,8 +479,8 @@ static void judge_sight(struct looking *l, size_t at,
 	t->last = *s;
 	t->has_rows = s->first != 0;
 	t->n_vain = t->has_rows ? 0 : t->n_vain;
-	w->expects_rows = t->has_rows && !t->loss;
-	w->is_written = w->is_emptied = false;
+	t->expects_rows = t->has_rows && !t->loss;
+	t->is_written = t->is_emptied = false;
 }
 
 /* Once nothing of the table's former shape is left to be written. */
@@ -657,7 +642,7 @@ int copy_step(struct apply *a, struct err *e)
 		if (rc)
 			return rc;
 	} else if (is_between && x->has_news && apply_now(a) >= x->take_us) {
-		take_traces(a);
+		read_back_samples(a);
 	}
 	if (x->has_loss)
 		return 1;

@@ -161,12 +161,6 @@ void copy_written(struct apply *a, size_t n_rows);
  * is not deleted. */
 bool copy_keeps(const Synod__Definition__Table *t, const struct change *c);
 
-/* -- CHECK, apply/traces.c: our last writes to a copy ---------------------- */
-/* As trace_check and trace_take, of the table at this place. */
-struct trace;
-int traces_check(struct apply *a, size_t at, struct trace *t, uint64_t touch);
-int traces_take(struct apply *a, size_t at, struct trace *t);
-
 /* -- PARK, apply/letter.c: rows that are not written ----------------------- */
 void letters_clear(struct letters *l);
 void letters_free(struct letters *l);
