@@ -34,8 +34,7 @@ Synod__Admin__TableVerification *work_add_verified(struct work *w,
 
 static void file_request(struct work *w, Synod__Admin__Response *response)
 {
-	static Synod__Admin__DoneResponse done =
-		SYNOD__ADMIN__DONE_RESPONSE__INIT;
+	static Synod__Admin__DoneResponse done;
 	struct work_reconcile *r = &w->reconcile;
 
 	for (size_t i = 0; i < r->sync.n_tables; i++) {
@@ -47,6 +46,7 @@ static void file_request(struct work *w, Synod__Admin__Response *response)
 		v->answered_index = r->is_slow ? 0 : REQUEST_INDEX;
 	}
 	r->n_requests++;
+	synod__admin__done_response__init(&done);
 	done.index = w->overview.decided_index = REQUEST_INDEX;
 	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
 	response->done = &done;
