@@ -20,6 +20,12 @@ struct page {
 	Synod__Admin__ReconcileRequest request;
 	struct link_answer recorded, values;
 	bool has_values;
+	/* Of all pages so far. Nodes give rows in the order of a hash, so they
+	 * are sorted before they are shown. */
+	struct reconcile_row *rows;
+	size_t n_rows;
+	Synod__Admin__Response **responses; /* that the rows borrow from */
+	size_t n_responses;
 };
 
 /* -- rows ------------------------------------------------------------------ */
@@ -41,17 +47,55 @@ find_current(const struct page *p, const Synod__Admin__Difference *d)
 	return NULL;
 }
 
-static void put_recorded(const struct page *p,
-			 const Synod__Admin__Difference *d)
+static void keep_response(struct page *p, struct link_answer *a)
 {
-	struct reconcile_row row = {.sync = p->table->sync->name,
-				    .table = p->table->state->table,
-				    .recorded = d,
-				    .current = find_current(p, d)};
+	p->responses = mem_grow(p->responses,
+				(p->n_responses + 1) * sizeof p->responses[0]);
+	p->responses[p->n_responses++] = a->response;
+	a->response = NULL;
+}
 
-	if (!row.current)
-		row.note = p->has_values ? "equal now" : "not read again";
-	reconcile_put_row(&p->c->output, &row);
+static void keep_page(struct page *p)
+{
+	const Synod__Admin__ReconcileResponse *r =
+		p->recorded.response->reconcile;
+
+	p->rows = mem_grow(p->rows,
+			   (p->n_rows + r->n_rows + 1) * sizeof p->rows[0]);
+	for (size_t i = 0; i < r->n_rows; i++) {
+		struct reconcile_row *row = &p->rows[p->n_rows++];
+
+		*row = (struct reconcile_row){
+			.sync = p->table->sync->name,
+			.table = p->table->state->table,
+			.recorded = r->rows[i],
+			.current = find_current(p, r->rows[i])};
+		if (!row->current)
+			row->note =
+				p->has_values ? "equal now" : "not read again";
+	}
+	keep_response(p, &p->recorded);
+	if (p->has_values)
+		keep_response(p, &p->values);
+}
+
+static int by_key(const void *left, const void *right)
+{
+	const struct reconcile_row *a = left, *b = right;
+
+	return strverscmp(a->recorded->key, b->recorded->key);
+}
+
+static void put_kept_rows(struct page *p)
+{
+	if (p->n_rows)
+		qsort(p->rows, p->n_rows, sizeof p->rows[0], by_key);
+	for (size_t i = 0; i < p->n_rows; i++)
+		reconcile_put_row(&p->c->output, &p->rows[i]);
+	for (size_t i = 0; i < p->n_responses; i++)
+		synod__admin__response__free_unpacked(p->responses[i], NULL);
+	free(p->responses);
+	free(p->rows);
 }
 
 void reconcile_put_unverified(struct output *o, const char *sync,
@@ -168,16 +212,13 @@ static bool put_table_rows(struct page *p)
 		const Synod__Admin__ReconcileResponse *r =
 			p->recorded.response->reconcile;
 
-		for (size_t i = 0; i < r->n_rows; i++)
-			put_recorded(p, r->rows[i]);
+		keep_page(p);
 		report->n_shown += r->n_rows;
 		if (r->n_rows == 0 || r->cursor.len == 0)
 			break;
-		body->cursor.data = mem_grow(body->cursor.data, r->cursor.len);
-		body->cursor.len = r->cursor.len;
-		memcpy(body->cursor.data, r->cursor.data, r->cursor.len);
+		body->cursor = r->cursor;
 	}
-	free(body->cursor.data);
+	put_kept_rows(p);
 	link_answer_clear(&p->recorded);
 	link_answer_clear(&p->values);
 	return is_read;
