@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/control.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/repair/repair.h"
 #include "node/admin/overview.h"
@@ -137,7 +138,10 @@ static void read_verifications(const struct kv *kv, void *ctx)
 {
 	struct reading *r = ctx;
 	const int64_t now_us = clock_wall_us(&r->o->admin->ground->clock);
+	struct control_summary summary;
 
+	control_summary(kv, &summary);
+	r->out->state_index = summary.applied_index;
 	for (size_t i = 0; i < r->sync->n_tables; i++) {
 		const Synod__Definition__Table *table = r->sync->tables[i];
 		Synod__Admin__TableVerification *v = add_entry(r, table->name);

@@ -160,6 +160,17 @@ static int give_up(struct run *r)
 			   flow.state == FLOW_HELD ? flow.trouble : "");
 }
 
+/* A node that lags behind still has the previous result. */
+static bool has_seen_request(const struct run *r)
+{
+	const struct overview *o = &r->scope.overview;
+	const Synod__Admin__SyncInfo *sync = overview_sync(o, r->c->args[0]);
+
+	if (!sync || !sync->verification)
+		return o->all->decided_index >= r->request;
+	return sync->verification->state_index >= r->request;
+}
+
 /* 0: the scope has the result; otherwise the exit code. */
 static int wait_for_result(struct run *r)
 {
@@ -170,8 +181,7 @@ static int wait_for_result(struct run *r)
 	for (int64_t ms = POLL_FIRST_MS;; ms += ms < POLL_MAX_MS ? ms / 4 : 0) {
 		reconcile_scope_clear(&r->scope);
 		overview_try(c, NULL, OVERVIEW_EVERYONE, o);
-		/* A node that lags behind still has the previous result. */
-		if (o->all && o->all->decided_index >= r->request) {
+		if (o->all && has_seen_request(r)) {
 			const int rc = reconcile_scope_select(c, &r->scope);
 
 			if (rc || take_progress(r))

@@ -63,10 +63,10 @@ static void check_export(struct rig *r)
 
 	assert_int_equal(count_parts(csv, ",missing,,a,(present),b,(absent),"),
 			 1201);
-	assert_int_equal(count_parts(csv, ",id=1,changed,n,a,0,b,-5,"), 1);
+	assert_int_equal(count_parts(csv, ",id=101,changed,n,a,0,b,-5,"), 1);
 	assert_int_equal(
 		count_parts(csv,
-			    ",id=2,changed,mail,a,(withheld),b,(withheld),"),
+			    ",id=102,changed,mail,a,(withheld),b,(withheld),"),
 		1);
 	assert_int_equal(count_parts(csv, ",id=9000,extra,,b,(present),a,"), 1);
 	assert_int_equal(count_parts(csv, "(absent),dead letter 1,"), 1);
@@ -82,9 +82,11 @@ static void test_edits_of_a_replica_are_reported(void **state)
 	open_replica(&r);
 	must_print(&r, "reconcile run pair -o table", EQUAL, "pair  equal");
 
-	link_once(&r.b, "DELETE FROM person WHERE id > 800");
-	link_once(&r.b, "UPDATE person SET n = -5 WHERE id = 1");
-	link_once(&r.b, "UPDATE person SET mail = 'x' WHERE id = 2");
+	/* Not the rows written last: the apply task notices their loss by
+	 * itself, and resynchronizes the table. */
+	link_once(&r.b, "DELETE FROM person WHERE id BETWEEN 201 AND 1400");
+	link_once(&r.b, "UPDATE person SET n = -5 WHERE id = 101");
+	link_once(&r.b, "UPDATE person SET mail = 'x' WHERE id = 102");
 	link_once(&r.b, "INSERT INTO person VALUES (9000, 0, NULL)");
 	link_once(&r.b, "CREATE TRIGGER closed BEFORE INSERT ON person BEGIN "
 			"SELECT raise(ABORT, 'closed'); END");

@@ -121,6 +121,9 @@ static void test_an_earlier_result_does_not_answer_a_run(void **state)
 	struct work *w = f->ctx;
 
 	work_add_verified(w, "items");
+	w->reconcile.is_lagging = true;
+	assert_exit(f, ONE "reconcile run stock --wait 1ms", EXIT_PENDING);
+	w->reconcile.is_lagging = false;
 	w->reconcile.is_slow = true;
 	assert_fails(f, ONE "reconcile run stock --wait 1ms", EXIT_PENDING,
 		     "continues in the cluster");
@@ -181,6 +184,7 @@ static void test_report_reads_all_pages(void **state)
 	add_differing(f)->n_changed = 999;
 	assert_done(f, ONE "reconcile report");
 	assert_int_equal(count_lines(f->out), 1000);
+	assert_true(strstr(f->out, "\tid=99\t") < strstr(f->out, "\tid=100\t"));
 	assert_contains(f->out, "\tid=999\t");
 	assert_done(f, ONE "reconcile report stock --limit 7");
 	assert_int_equal(count_lines(f->out), 7);

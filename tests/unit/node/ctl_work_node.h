@@ -25,7 +25,8 @@ struct work_reconcile {
 	Synod__Admin__SyncVerification sync;
 	Synod__Admin__TableVerification tables[WORK_VERIFIED];
 	Synod__Admin__TableVerification *table_list[WORK_VERIFIED];
-	bool is_slow; /* a request is never answered */
+	bool is_slow;    /* a request is never answered */
+	bool is_lagging; /* the state does not have the request yet */
 	bool is_equal_now;
 	unsigned n_requests;
 	Synod__Admin__ReconcileResponse page;

@@ -17,6 +17,7 @@ Synod__Admin__TableVerification *work_add_verified(struct work *w,
 		r->sync.every_us = INT64_C(6) * 3600 * 1000000;
 		work_text(&r->sync.repair, "propose");
 		r->sync.share_percent = 5;
+		r->sync.state_index = UINT32_MAX;
 		r->sync.tables = r->table_list;
 		w->sync.verification = &r->sync;
 	}
@@ -40,13 +41,15 @@ static void file_request(struct work *w, Synod__Admin__Response *response)
 	for (size_t i = 0; i < r->sync.n_tables; i++) {
 		Synod__Admin__TableVerification *v = &r->tables[i];
 
-		if (v->obstacle && v->obstacle != WORK_OBSTACLE(OFF))
+		if (r->is_lagging ||
+		    (v->obstacle && v->obstacle != WORK_OBSTACLE(OFF)))
 			continue;
 		v->is_requested = r->is_slow;
 		v->answered_index = r->is_slow ? 0 : REQUEST_INDEX;
 	}
 	r->n_requests++;
 	synod__admin__done_response__init(&done);
+	r->sync.state_index = r->is_lagging ? 0 : UINT32_MAX;
 	done.index = w->overview.decided_index = REQUEST_INDEX;
 	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
 	response->done = &done;
