@@ -73,6 +73,9 @@ static const char *type_of(const Synod__Command__Command *c)
 		protobuf_c_message_descriptor_get_field(c->base.descriptor,
 							(unsigned)c->body_case);
 
+	/* "barrier" is the type of Raft's own entry. */
+	if (c->body_case == SYNOD__COMMAND__COMMAND__BODY_BARRIER)
+		return "catch_up";
 	return field ? field->name : "unknown";
 }
 
