@@ -60,6 +60,7 @@ struct verify_report;
 struct verify_outbox {
 	struct verify_report **list; /* the first n_sent are in `sealed` */
 	size_t n, cap, n_sent, bytes;
+	size_t n_awaited; /* reports that an operator waits for */
 	struct blob *sealed;
 	unsigned n_attempts;
 	int64_t due_us; /* of the oldest unsent report, or of a repetition */

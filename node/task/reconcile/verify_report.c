@@ -24,6 +24,7 @@ struct verify_report {
 	 * reports in it must agree in this number. */
 	uint64_t news;
 	size_t bytes;
+	bool is_awaited;
 	struct value_buf cursor, differences;
 	uint32_t left_out_ids[CATALOG_CONNECTIONS + 1];
 	char reason[TASK_TEXT_MAX];
@@ -56,6 +57,8 @@ static struct verify_report *add_report(struct verifier *v,
 			   sizeof(struct verify_report *));
 	o->list[o->n++] = r;
 	o->bytes += r->bytes;
+	r->is_awaited = slot->urgency == VERIFY_REQUESTED;
+	o->n_awaited += r->is_awaited;
 	slot->n_reports++;
 	return r;
 }
@@ -123,6 +126,7 @@ static void drop_reports(struct verify_outbox *o, size_t n)
 		r->slot->n_reports--;
 		r->slot->urgency = VERIFY_NOT_DUE;
 		o->bytes -= r->bytes;
+		o->n_awaited -= r->is_awaited;
 		value_buf_free(&r->cursor);
 		value_buf_free(&r->differences);
 		free(r);
@@ -132,7 +136,6 @@ static void drop_reports(struct verify_outbox *o, size_t n)
 	o->n -= n;
 	o->n_sent = 0;
 	o->n_attempts = 0;
-	o->due_us = 0;
 	blob_unref(o->sealed);
 	o->sealed = NULL;
 }
@@ -218,8 +221,10 @@ void verify_outbox_step(struct verifier *v, bool is_urgent)
 	if (o->sealed)
 		c->ports->state(c->ports->ctx, read_arrival, &arrival);
 	if (arrival.has_arrived ||
-	    (o->n_attempts >= ATTEMPTS_MAX && now_us >= o->due_us))
+	    (o->n_attempts >= ATTEMPTS_MAX && now_us >= o->due_us)) {
 		drop_reports(o, arrival.has_arrived ? o->n_sent : o->n);
+		o->due_us = now_us + GATHER_US;
+	}
 	if (!o->sealed && o->n &&
 	    (is_urgent || now_us >= o->due_us || !verify_outbox_has_room(o)))
 		seal_reports(v);

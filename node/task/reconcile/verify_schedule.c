@@ -368,6 +368,13 @@ static void check_chosen(struct verifier *v)
 		run->phase = VERIFY_IDLE;
 }
 
+/* Reports are collected only while more of their kind are coming. */
+static bool are_reports_urgent(const struct verifier *v)
+{
+	return !v->has_more && (v->run.phase == VERIFY_IDLE ||
+				(v->outbox.n_awaited && !v->run.is_requested));
+}
+
 int64_t verifier_step(struct verifier *v)
 {
 	const struct task_ports *p = v->capture->ports;
@@ -388,6 +395,6 @@ int64_t verifier_step(struct verifier *v)
 	if (v->has_more)
 		v->has_more = !consider_tables(v, VERIFY_REQUESTED) ||
 			      !consider_tables(v, VERIFY_SCHEDULED);
-	verify_outbox_step(v, v->run.phase == VERIFY_IDLE && !v->has_more);
+	verify_outbox_step(v, are_reports_urgent(v));
 	return verifier_is_busy(v) ? LOOK_US : US_PER_S;
 }
