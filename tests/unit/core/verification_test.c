@@ -101,9 +101,9 @@ static uint64_t epoch_of(const struct machine *m, uint32_t id)
 static Synod__Command__Verified__Table
 begin(struct machine *m, Synod__Command__Verified__Step step)
 {
-	Synod__Command__Verified__Table r =
-		SYNOD__COMMAND__VERIFIED__TABLE__INIT;
+	Synod__Command__Verified__Table r;
 
+	synod__command__verified__table__init(&r);
 	r.table_id = ITEM;
 	r.base_version = item_of(m).version;
 	r.step = step;

@@ -420,7 +420,8 @@ void verification_note_repair(const struct ledger_world *w, uint32_t table_id,
 	record_save(&r);
 }
 
-/* Do the sides have to hold other rows or values than before? */
+/* Do the sides have to hold other rows or values than before, or does a cursor
+ * no longer fit them? */
 static bool has_other_rows(const struct catalog_table *was,
 			   const struct catalog_table *t)
 {
@@ -429,7 +430,8 @@ static bool has_other_rows(const struct catalog_table *was,
 		return true;
 	for (size_t i = 0; i < t->table->n_fields; i++)
 		if (was->table->fields[i]->is_retired !=
-		    t->table->fields[i]->is_retired)
+			    t->table->fields[i]->is_retired ||
+		    was->table->fields[i]->type != t->table->fields[i]->type)
 			return true;
 	for (size_t i = 0; i < t->table->n_sides; i++) {
 		const Synod__Definition__Side *s = t->table->sides[i];
@@ -437,6 +439,7 @@ static bool has_other_rows(const struct catalog_table *was,
 			catalog_side(was, s->connection_id);
 
 		if (!old || old->load != s->load ||
+		    strcmp(old->table, s->table) != 0 ||
 		    definition_tells_otherwise(was->table, s) ||
 		    definition_holds_otherwise(was->table, s))
 			return true;
