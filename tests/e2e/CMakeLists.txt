@@ -314,7 +314,7 @@ set_tests_properties(e2e.forms_nightly PROPERTIES
 add_executable(test_e2e_released
   release.c released_life.c released_test.c)
 target_link_libraries(test_e2e_released
-  PRIVATE e2e_rig PkgConfig::JANSSON synod_strict)
+  PRIVATE e2e_divergence PkgConfig::JANSSON synod_strict)
 function(e2e_released name commit)
   add_test(NAME e2e.${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/released.sh
     ${PROJECT_SOURCE_DIR} ${commit} sh ${CMAKE_CURRENT_SOURCE_DIR}/at_once.sh
@@ -323,11 +323,12 @@ function(e2e_released name commit)
   set_tests_properties(e2e.${name} PROPERTIES
     LABELS it TIMEOUT 3600 SKIP_RETURN_CODE 77 COST -1)
 endfunction()
-e2e_released(released_level2 4f8aa62 "test_the_directories_*")
+e2e_released(released_level2 4f8aa62 "test_the_directories_*"
+  "test_upgrade_during_a_*")
 e2e_released(released_level2_rolling 4f8aa62
   "test_the_release_*" "test_two_*" "test_a_backup_of_two_*" "test_a_d*")
 e2e_released(released_level3 6977305e
-  "test_the_directories_*" "test_a_backup_of_the_*")
+  "test_the_directories_*" "test_a_backup_of_the_*" "test_upgrade_during_two_*")
 e2e_released(released_level3_rolling 6977305e "test_the_release_*")
 
 # The programs once more, with the kinds that are for tests.

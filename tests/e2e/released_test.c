@@ -17,6 +17,7 @@
 #include "proto/level.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/audit.h"
+#include "tests/e2e/divergence.h"
 #include "tests/e2e/load.h"
 #include "tests/e2e/release.h"
 #include "tests/e2e/released_life.h"
@@ -466,12 +467,119 @@ static void test_the_directories_of_the_release_open_whole(void **state)
 	close_world(&w);
 }
 
+/* -- an upgrade during repairs --------------------------------------------- */
+#define STOCK "SELECT id, n FROM stock ORDER BY id"
+#define TARIFF "SELECT id, n FROM tariff ORDER BY id"
+
+static void define_for_repairs(struct world *w)
+{
+	static const char tables[] =
+		"CREATE TABLE stock (id bigint PRIMARY KEY, n bigint);"
+		"CREATE TABLE tariff (id bigint PRIMARY KEY, n bigint)";
+
+	for (int i = 0; i < SIDES; i++) {
+		load_create_table(w->sides[i], "item");
+		link_once(w->sides[i], tables);
+	}
+	link_once(&w->rig.b, "INSERT INTO stock SELECT seq, 1 FROM "
+			     "seq_1_to_200; INSERT INTO tariff SELECT * FROM "
+			     "stock");
+	stage_definef(&w->rig.stage,
+		      "synod: 1\nconnections:\n%s%s%ssyncs:\n"
+		      "  pair: { between: [a, b], tables: [item, stock] }\n"
+		      "  tariffs: { from: b, to: c, tables: [tariff] }\n",
+		      w->rig.a.yaml, w->rig.b.yaml, w->c.yaml);
+	stage_wait_running(&w->rig.stage);
+	rig_wait_equal(&w->rig, STOCK);
+	stage_wait_equal(&w->rig.stage, &w->rig.b, &w->c, TARIFF);
+	rig_settle(&w->rig);
+}
+
+/* The next slot begins after the transaction that drops this one. */
+static void lose_position(struct world *w)
+{
+	rig_run_as_admin(
+		&w->rig, 0,
+		"UPDATE stock SET n = 2 WHERE id <= 20; DELETE FROM stock "
+		"WHERE id > 190; DO $$ BEGIN LOOP BEGIN PERFORM "
+		"pg_terminate_backend(active_pid) FROM pg_replication_slots "
+		"WHERE active; PERFORM pg_drop_replication_slot(slot_name) "
+		"FROM pg_replication_slots; EXIT; EXCEPTION WHEN object_in_use "
+		"THEN PERFORM pg_sleep(0.01); END; END LOOP; END $$");
+	stage_wait_logged(&w->rig.stage, "gap_left");
+}
+
+/* Nobody asks for that, and the definition is the one that the release took. */
+static void expect_verified(struct world *w, const char *table)
+{
+	divergence_wait_line(&w->rig.stage, "reconcile status", table, "equal");
+}
+
+/* A lock at b keeps the release from finishing its comparisons. Only releases
+ * from level 3 on notice an emptied replica. */
+static void upgrade_during_repairs(bool empties_replica)
+{
+	static const enum release_end ends[STAGE_NODES] = {
+		RELEASE_STOPPED, RELEASE_KILLED, RELEASE_STOPPED};
+	struct world w;
+	struct stage *s = &w.rig.stage;
+	struct load *writers[2];
+
+	open_world(&w);
+	define_for_repairs(&w);
+	rig_start_appending(&w.rig, 20, writers);
+	struct side_link *lock = link_dial(&w.rig.b);
+
+	link_must(lock, "LOCK TABLES stock WRITE, tariff WRITE");
+	lose_position(&w);
+	if (empties_replica) {
+		link_once(&w.c, "DELETE FROM tariff");
+		acts_wait_event(s, "copy_lost");
+	}
+	for (unsigned i = 0; i < STAGE_NODES; i++) {
+		release_replace(s, i, NULL, ends[i]);
+		load_await(writers, 2, load_confirmed(writers[0]) + 5);
+	}
+	wait_level(&w);
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		assert_false(stage_log_says(s, i, "gap_healed"));
+	side_hang_up(lock);
+
+	acts_wait_number(s, &w.rig.b, "SELECT sum(n) FROM stock", 190 + 20);
+	stage_wait_equal(s, &w.rig.b, &w.c, TARIFF);
+	load_stop(writers, 2);
+	rig_wait_equal(&w.rig, STOCK);
+	rig_wait_equal(&w.rig, "SELECT id, uid FROM item ORDER BY id");
+	assert_int_equal(
+		link_number_once(&w.rig.a, "SELECT count(*) FROM item "
+					   "WHERE uid NOT LIKE 'settle%'"),
+		load_confirmed(writers[0]) + load_confirmed(writers[1]));
+	expect_verified(&w, "stock");
+	expect_verified(&w, "item");
+	if (empties_replica)
+		expect_verified(&w, "tariff");
+	load_free(writers, 2);
+	rig_finish(&w.rig);
+}
+
+static void test_upgrade_during_a_resynchronization(void **state)
+{
+	upgrade_during_repairs(false);
+}
+
+static void test_upgrade_during_two_repairs(void **state)
+{
+	upgrade_during_repairs(true);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_release_is_replaced_under_way),
 		cmocka_unit_test(
 			test_the_directories_of_the_release_open_whole),
+		cmocka_unit_test(test_upgrade_during_a_resynchronization),
+		cmocka_unit_test(test_upgrade_during_two_repairs),
 		cmocka_unit_test(test_a_backup_of_the_release_is_restored),
 		cmocka_unit_test(test_two_releases_live_side_by_side),
 		cmocka_unit_test(test_a_backup_of_two_releases_is_restored),
