@@ -36,6 +36,7 @@ struct repair_work {
 	/* Unlisted differences that the plan still covers, by whether the first
 	 * side lacks the row. */
 	uint64_t n_covered[2];
+	uint64_t n_written;
 	bool is_compared, is_running;
 	struct verification_walk walk;
 	uint32_t number; /* of the last journal row that was read */
@@ -224,10 +225,12 @@ static void end_repair_round(struct reconcile_job *j)
 
 	if (j->error.code)
 		x->problem = j->error;
-	if (j->n_left == 0)
+	if (j->n_left == 0) {
 		x->stalled_us = 0;
-	else if (x->stalled_us == 0)
+		x->problem.code = 0;
+	} else if (x->stalled_us == 0) {
 		x->stalled_us = capture_now(j->capture);
+	}
 }
 
 /* While a capture is stopped or has a gap, its side may hold application writes
@@ -401,7 +404,10 @@ static void read_work(const struct kv *kv, void *arg)
 	struct reconcile_job *j = arg;
 	struct repair_work *w = &((struct repair_job *)j->data)->work;
 
-	*w = (struct repair_work){0};
+	*w = (struct repair_work){
+		.n_written = repair_journal_table(
+				     kv, j->request.item.table->table->id)
+				     .n_rows};
 	w->is_running =
 		repair_journal_get(kv, j->request.item.index, &w->repair);
 	if (w->is_running && !w->repair.undo_id)
@@ -431,12 +437,15 @@ static bool begin_repair(struct reconcile_job *j)
 static void read_is_running(const struct kv *kv, void *arg)
 {
 	const struct reconcile_job *j = arg;
+	struct repair_job *x = j->data;
 	const struct repair_table state =
 		repair_journal_table(kv, j->request.item.table->table->id);
 
-	((struct repair_job *)j->data)->work.is_running =
-		repair_table_is_running(&state) &&
-		state.repair_id == j->request.item.index;
+	x->work.is_running = repair_table_is_running(&state) &&
+			     state.repair_id == j->request.item.index;
+	if (state.n_rows != x->work.n_written)
+		x->stalled_us = 0;
+	x->work.n_written = state.n_rows;
 }
 
 static bool is_repair_valid(struct reconcile_job *j)
@@ -499,7 +508,6 @@ static bool decide_repair(struct reconcile_job *j,
 	if (!batch->is_deferred)
 		batch->n = 0;
 	close_page(x);
-	x->stalled_us = 0;
 	if (!x->work.is_compared)
 		read_repair_state(j, read_next_keys);
 	return true;

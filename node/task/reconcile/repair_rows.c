@@ -140,12 +140,25 @@ static bool is_chunk_too_large(const struct repair_rows *r)
 	return r->n > 1 && r->arena.used_bytes > CHUNK_BYTES;
 }
 
-static bool is_row_unreadable(const struct reader_row *row)
+/* The values for an image. A target may have no column for a field, which is
+ * NULL there. NULL: the log cannot hold the row. */
+static const struct value *whole_values(struct repair_rows *r,
+					const struct reader_row *row)
 {
-	for (uint32_t i = 0; i < row->n_values; i++)
-		if (row->values[i].state == VALUE_UNREAD)
-			return true;
-	return change_size(row->values, row->n_values) > LIMIT_ROW_BYTES;
+	struct value *values = arena_copy(&r->arena, row->values,
+					  row->n_values * sizeof *values);
+
+	for (uint32_t i = 0; i < row->n_values; i++) {
+		if (values[i].state == VALUE_UNREAD)
+			return NULL;
+		if (value_is_told(&values[i]))
+			continue;
+		if (side_at(r, r->side)->is_source)
+			return NULL;
+		values[i] = (struct value){.state = VALUE_NULL};
+	}
+	return change_size(values, row->n_values) > LIMIT_ROW_BYTES ? NULL
+								    : values;
 }
 
 static void keep_side_row(struct repair_rows *r, const struct repair_key *key,
@@ -164,7 +177,9 @@ static void keep_side_row(struct repair_rows *r, const struct repair_key *key,
 					 &r->buf),
 		.is_there = true,
 		.is_in = row->is_in};
-	out->is_unreadable = is_row_unreadable(row);
+	const struct value *values = whole_values(r, row);
+
+	out->is_unreadable = !values;
 	if (r->spec.is_undo || out->is_unreadable)
 		return;
 	r->buf.len = 0;
@@ -172,7 +187,7 @@ static void keep_side_row(struct repair_rows *r, const struct repair_key *key,
 		      &(struct change_row){.op = CHANGE_PUT,
 					   .table_id = r->table->table->id,
 					   .key = key->key,
-					   .values = row->values,
+					   .values = values,
 					   .n_values = row->n_values});
 	out->image = (struct bytes){
 		arena_copy(&r->arena, r->buf.data, r->buf.len), r->buf.len};

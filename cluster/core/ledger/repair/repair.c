@@ -200,7 +200,7 @@ static void start_table(const struct ledger_world *w, struct repair_record *r,
 		 r->undo_id ? "undo" : "repair", r->id);
 	end_repaired_table(w, table_id,
 			   (struct repair_end){r->started_us, problem});
-	if (r->undo_id || !r->author[0])
+	if (r->undo_id)
 		state.suspended_by =
 			repair_journal_table(w->kv, table_id).suspended_by;
 	repair_journal_put_table(w->kv, table_id, &state);
