@@ -45,7 +45,6 @@ struct copy_table {
 	bool is_sent;             /* rows of it are being written */
 	int64_t quiet_us;         /* COPY_QUIET_US after the last of them */
 	bool was_quiet;           /* at the last look, and ever since */
-	bool was_unwatched;       /* since a verification began */
 	uint64_t suspected_at;    /* what was decided then; 0: no suspicion */
 	bool wants_verification;  /* for that, and none is due already */
 };
@@ -287,21 +286,6 @@ static void suspect_table(struct apply *a, struct copy_table *t)
 		t->suspected_at = apply_decided(a);
 }
 
-/* Nobody looked while the target was closed. A table that was never verified
- * is about to be. */
-static void find_verified(const struct kv *kv, void *arg)
-{
-	struct apply *a = arg;
-	struct verification_table v;
-
-	for (size_t i = 0; i < a->copy.n; i++) {
-		struct copy_table *t = &a->copy.tables[i];
-
-		verification_table_read(kv, t->id, &v);
-		t->was_unwatched = v.answered_index || v.run.begun_index;
-	}
-}
-
 static void read_told(const struct kv *kv, void *arg)
 {
 	struct apply *a = arg;
@@ -424,11 +408,12 @@ static bool may_be_compacted(const struct copy_table *t,
 }
 
 /* The server does not say who wrote, so only a table that we have left alone
- * for a while shows the writes of others. */
+ * for a while shows the writes of others. While the target was closed, nobody
+ * looked. */
 static void judge_touch(struct looking *l, struct copy_table *t,
 			const struct apply_sight *s, bool has_touch)
 {
-	if (l->is_first ? t->was_unwatched
+	if (l->is_first ? t->told.is_known
 			: has_touch && t->was_quiet && !t->is_sent &&
 				  s->touch != t->last.touch)
 		suspect_table(l->a, t);
@@ -597,12 +582,10 @@ static int look_at_copy(struct apply *a, struct err *e)
 	const int64_t end_us = from_us + (int64_t)LIMIT_SIGHT_TURN_MS * 1000;
 	int rc = 0;
 
-	if (l.is_first) {
+	if (l.is_first)
 		a->ports->state(a->ports->ctx, read_told, a);
-		a->ports->state(a->ports->ctx, find_verified, a);
-	} else if (x->next == 0) {
+	else if (x->next == 0)
 		rc = look_at_checkpoint(a, e);
-	}
 	while (rc == 0 && x->next < x->n) {
 		size_t at = x->next++;
 		rc = x->tables[at].is_watched ? look_at_table(&l, at, e) : 0;

@@ -179,7 +179,7 @@ static bool awaits_first_run(const struct verifier *v, struct candidate *k)
 					 : FIRST_DELAY_US;
 
 	if (k->is_requested || t->result.index || t->run.index ||
-	    is_outdated(t))
+	    (is_outdated(t) && t->suspected_us <= verifier_wall_us(v)))
 		return false;
 	if (!s->loaded_us)
 		s->loaded_us = now_us;
@@ -192,7 +192,7 @@ static bool awaits_first_run(const struct verifier *v, struct candidate *k)
 	}
 	if (now_us >= s->loaded_us + delay_us)
 		return false;
-	s->retry_us = now_us + delay_us / 2;
+	s->retry_us = now_us + (is_outdated(t) ? BLOCKED_US : delay_us / 2);
 	return true;
 }
 

@@ -481,9 +481,12 @@ static void test_suspicions_bring_a_run_forward_and_back_off(void **state)
 {
 	enum { HOUR_S = 3600 };
 	struct machine *m = *state;
+
+	suspect(m, SECOND_US);
+	assert_int_equal(item_of(m).suspected_us, (int64_t)16 * SECOND_US);
 	int64_t ended_us = complete_run(m);
 
-	for (int64_t rest_s = 5; rest_s <= 20; rest_s *= 2) {
+	for (int64_t rest_s = 10; rest_s <= 40; rest_s *= 2) {
 		suspect(m, ended_us);
 		suspect(m, ended_us);
 		assert_int_equal(status_of(m), VERIFICATION_EQUAL);

@@ -12,6 +12,8 @@
 enum { US_PER_S = 1000 * 1000, RETRY_S = 15, RETRY_DOUBLINGS = 7 };
 /* From a result to the run that a suspicion causes: 5 s to about 10 minutes. */
 enum { SUSPECT_S = 5, SUSPECT_DOUBLINGS = 7 };
+/* From a suspicion to the first run of a table, which may still be starting. */
+enum { SUSPECT_FIRST_S = 15 };
 
 /* -- readers --------------------------------------------------------------- */
 struct verification_settings
@@ -397,7 +399,10 @@ void verification_suspect(const struct ledger_world *w, uint32_t table_id,
 		    t->result.updated_us + rest_us_of(t, SUSPECT_DOUBLINGS))
 			t->n_suspicions = 0;
 		t->suspected_us =
-			t->result.updated_us + rest_us_of(t, t->n_suspicions);
+			t->result.index
+				? t->result.updated_us +
+					  rest_us_of(t, t->n_suspicions)
+				: time_us + (int64_t)SUSPECT_FIRST_S * US_PER_S;
 		t->n_suspicions += t->n_suspicions < SUSPECT_DOUBLINGS;
 	}
 	t->stale_index = w->index;
