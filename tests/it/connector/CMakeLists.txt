@@ -44,7 +44,7 @@ synod_test_mysql(connector.mariadb11 test_connector_mysql LABELS it
 synod_test_mysql(connector.mariadb11_nightly test_connector_mysql
   LABELS it nightly SERVER mariadb11/bin/mariadbd)
 string(JOIN " " cases *_in_order *_resumes_* *_cuts_* *_our_own_* *_takes_over_*
-  *_is_exact_* *_obey_where *_finds_one test_gap_is_*)
+  *_is_exact_* *_obey_where *_finds_one test_gap_is_* *checksum*)
 synod_test_mysql(connector.mysql8 test_connector_mysql LABELS it
   FILTER "${cases}")
 set_property(TEST connector.mysql8 APPEND PROPERTY ENVIRONMENT SYNOD_GTIDS=1)
