@@ -397,6 +397,7 @@ target_sources(test_e2e_api_cases PRIVATE world.c)
 target_link_libraries(test_e2e_api_cases PRIVATE e2e_api_rig)
 target_compile_definitions(test_e2e_api_cases PRIVATE
   CASES_DIR="${CMAKE_CURRENT_SOURCE_DIR}/cases")
+synod_test(e2e.verify_api LABELS it SOURCES verify_api_test.c NEEDS e2e_api_rig)
 synod_test(e2e.api_cost LABELS it SOURCES api_cost_test.c NEEDS e2e_api_rig)
 set_tests_properties(e2e.api_cost PROPERTIES RUN_SERIAL ON)
 add_test(NAME e2e.api_cost_nightly COMMAND test_e2e_api_cost)

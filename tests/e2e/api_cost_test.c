@@ -108,7 +108,8 @@ static void define(struct meter *m, const char *key)
 		"          call: GET /item?since={since:ms}&after={page}\n"
 		"          next: next\n"
 		"          every: %dms\n"
-		"syncs:\n  pair: { from: api, to: a, tables: [item] }\n",
+		"syncs:\n  pair: { from: api, to: a, tables: [item], "
+		"reconcile: off }\n",
 		m->rig.a.yaml, mock_port(m->mock), key, EVERY_MS);
 }
 
