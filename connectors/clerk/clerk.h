@@ -54,6 +54,8 @@ int clerk_reader_next(struct reader_handle *h, size_t max,
 		      const struct reader_sink *sink, struct err *e);
 int clerk_reader_find(struct reader_handle *h, const struct bytes *keys,
 		      size_t n, const struct reader_sink *sink, struct err *e);
+void clerk_reader_normalize(struct reader_handle *h, struct bytes key,
+			    struct value *values, struct arena *arena);
 uint64_t clerk_reader_estimate(struct reader_handle *h);
 void clerk_reader_interrupt(struct reader_handle *h);
 void clerk_reader_close(struct reader_handle *h);
@@ -82,6 +84,7 @@ void clerk_reader_close(struct reader_handle *h);
 	.read = {.open = (reader_open),               \
 		 .next = clerk_reader_next,           \
 		 .find = clerk_reader_find,           \
+		 .normalize = clerk_reader_normalize, \
 		 .estimate = clerk_reader_estimate,   \
 		 .interrupt = clerk_reader_interrupt, \
 		 .close = clerk_reader_close}

@@ -172,6 +172,7 @@ static void take_payload(struct clerk *c, struct shelf *s, struct bytes payload)
 static bool take_post(struct clerk *c, struct bytes value)
 {
 	struct book_post post;
+	struct clerk_entry entry;
 	struct shelf *s = book_post_read(value, &post)
 				  ? clerk_shelf_find(c, post.table)
 				  : NULL;
@@ -182,6 +183,13 @@ static bool take_post(struct clerk *c, struct bytes value)
 					 clerk_now(c) + CLERK_SHARED_US);
 		return true;
 	}
+	/* In a table that is only written, a record that carries one of our
+	 * keys belongs to the sync. */
+	if (s && !s->sources && s->is_written && !post.is_payload &&
+	    s->table->key != SERVICE_KEY_ID &&
+	    post.content.len <= SERVICE_ID_MAX &&
+	    !clerk_register_by_id(&s->entries, post.content, &entry))
+		clerk_due_add(c, s, post.content);
 	if (!s || !s->sources)
 		return !s || !post.is_payload;
 	if (post.is_payload)

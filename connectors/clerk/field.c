@@ -6,11 +6,7 @@
 #include "connectors/json.h"
 #include "connectors/text.h"
 
-enum {
-	UUID_BYTES = 16,
-	/* No system cuts a text that is shorter. */
-	CUT_MIN = 20
-};
+enum { UUID_BYTES = 16 };
 
 size_t clerk_field_find(const struct service_table *t, const char *name)
 {
@@ -171,7 +167,7 @@ static bool is_rounded_time(int64_t sent_us, int64_t there_us)
 static bool is_cut(struct bytes sent, struct bytes there)
 {
 	return (there.len == sent.len ||
-		(there.len >= CUT_MIN && there.len < sent.len)) &&
+		(there.len >= CLERK_CUT_MIN && there.len < sent.len)) &&
 	       memcmp(sent.data, there.data, there.len) == 0;
 }
 

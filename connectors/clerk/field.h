@@ -12,6 +12,8 @@
 /* A digest has 47 bits and is never 0. In the register the lowest one says that
  * the other sides have the value in the form in which we sent it. */
 enum { CLERK_DIGEST_BYTES = 6, CLERK_BENT = 1 };
+/* No system cuts a text to fewer bytes. */
+enum { CLERK_CUT_MIN = 20 };
 
 /* The place of the field of this name; t->n_fields: there is none. */
 size_t clerk_field_find(const struct service_table *t, const char *name);

@@ -1,16 +1,31 @@
 /* Reader: a table as it stands, for whoever compares it. It goes through the
  * register and asks for each record by its id, since a listing may be late; of
  * a table that can only be listed it takes the listing. One that cannot be read
- * at all is empty: a copy there gets all rows again. */
+ * at all is empty: a copy there gets all rows again.
+ *
+ * A verification lists the table first. That finds records which the register
+ * lacks, and saves the request for each that is listed as the register has it.
+ */
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "connectors/clerk/clerk.h"
 #include "connectors/clerk/inner.h"
+#include "connectors/clerk/normal.h"
 #include "connectors/where.h"
 
-/* Until the owner has heard a knock. */
-enum { KNOCK_HEARD_US = 500 * 1000 };
+enum {
+	KNOCK_HEARD_US = 500 * 1000, /* until the owner has heard a knock */
+	/* Unknown records that one scan passes to the owner, and how long it
+	 * waits for the next of them to be registered. */
+	HINTS_MAX = 1000,
+	HINT_WAIT_US = 5 * 1000 * 1000,
+	HINT_LOOK_US = 50 * 1000,
+	/* A scan that fails begins anew, so it sits out a pause that the API
+	 * asks for, up to this long and this often in a row. */
+	PAUSE_MAX_US = 120 * 1000 * 1000,
+	PAUSES_MAX = 5
+};
 
 struct reader_handle {
 	const struct connector_node *node;
@@ -25,6 +40,12 @@ struct reader_handle {
 	struct arena life, turn;
 	struct clerk_name at;
 	struct value_buf cursor;
+	unsigned n_pauses;
+
+	/* Of a verification. */
+	bool must_list;
+	struct map *given; /* keys that the listing has given */
+	struct map *hints; /* ids that the owner was told of */
 };
 
 int clerk_reader_open(const struct connector_target *t,
@@ -69,6 +90,9 @@ int clerk_reader_open(const struct connector_target *t,
 					.number = clerk_name_table(of->name),
 					.arena = &h->turn};
 	h->at = clerk_register_begin(&h->entries);
+	h->must_list = table->wants_unknown && of->can_get && of->can_list;
+	h->given = map_new();
+	h->hints = map_new();
 	*out = h;
 	return 0;
 }
@@ -86,13 +110,29 @@ static struct service_call call_of(struct reader_handle *h)
 	    (is_new || now_us >= h->knock_us + CLERK_KNOCK_US)) {
 		h->knock_us = now_us;
 		h->node->knock(h->node->ctx, h->book.connection_id,
-			       h->entries.table->name);
+			       h->entries.table->name, (struct bytes){0});
 		s->share(s->ctx, now_us + CLERK_SHARED_US);
 		if (is_new)
 			clerk_tray_rest(h->tray, KNOCK_HEARD_US, &h->is_woken);
 	}
 	return (struct service_call){
 		h->place, s->now_us(s->ctx) + CLERK_KNOCK_US, &h->turn};
+}
+
+/* Takes what a call of the service has returned. True: it is to be repeated. */
+static bool has_paused(struct reader_handle *h, int rc)
+{
+	struct capture_requests figures = {0};
+
+	h->n_pauses = rc == ERR_BUSY ? h->n_pauses + 1 : 0;
+	if (rc != ERR_BUSY || h->n_pauses > PAUSES_MAX ||
+	    !h->source.table->wants_unknown)
+		return false;
+	h->service.figures(h->service.ctx, &figures);
+	if (figures.is_circuit_open || figures.rest_us > PAUSE_MAX_US)
+		return false;
+	clerk_tray_rest(h->tray, figures.rest_us, &h->is_woken);
+	return true;
 }
 
 static void give_record(struct reader_handle *h, struct bytes key,
@@ -143,7 +183,7 @@ static int give_by_id(struct reader_handle *h,
 			const int rc = h->service.get(h->service.ctx, &call,
 						      records + i, end - i, e);
 
-			if (rc)
+			if (!has_paused(h, rc) && rc)
 				return rc;
 		}
 		if (records[i].state == RECORD_NAMED &&
@@ -181,24 +221,125 @@ static int give_page(struct reader_handle *h, struct value_buf *cursor,
 	return !page.is_last;
 }
 
+/* -- the listing of a verification ----------------------------------------- */
+static bool is_as_registered(struct reader_handle *h,
+			     const struct clerk_entry *entry,
+			     const struct record *r)
+{
+	if (r->state != RECORD_WHOLE)
+		return false;
+	for (size_t i = 1; i < h->entries.table->n_fields; i++)
+		if (!clerk_register_knows(&h->entries, entry, i, &r->values[i]))
+			return false;
+	return true;
+}
+
+/* Only the owner can give a record its key, so it is told to read this one: in
+ * a source any record, in a target one that may carry a key. In a target whose
+ * ids are our keys, the record is a row as it is. */
+static int take_unknown(struct reader_handle *h, const struct record *r,
+			const struct reader_sink *sink, struct err *e)
+{
+	const struct service_table *t = h->entries.table;
+	const bool is_source = h->source.table->side->is_source;
+
+	if (t->key == SERVICE_KEY_ID && !is_source) {
+		const struct value v =
+			clerk_key_value(r->id, t->fields[0].type, &h->turn);
+		const struct clerk_entry entry = {
+			.key = clerk_key_pack(&v, &h->turn), .id = r->id};
+
+		return entry.key.len ? give_by_id(h, &entry, 1, sink, e) : 0;
+	}
+	if (!h->node->knock || map_count(h->hints) == HINTS_MAX ||
+	    (!is_source &&
+	     (t->key == SERVICE_KEY_OURS ||
+	      (r->state == RECORD_WHOLE && r->values[0].state != VALUE_SET))))
+		return 0;
+	map_put(h->hints, r->id, (struct bytes){0});
+	h->node->knock(h->node->ctx, h->book.connection_id, t->name, r->id);
+	return 0;
+}
+
+/* The owner may decline a record, so this ends when none is registered any
+ * more. */
+static void await_hints(struct reader_handle *h)
+{
+	struct clerk_entry entry;
+	struct bytes id, none;
+
+	for (int64_t waited_us = 0;
+	     waited_us < HINT_WAIT_US &&
+	     map_seek(h->hints, (struct bytes){0}, false, &id, &none);) {
+		arena_clear(&h->turn);
+		if (clerk_register_by_id(&h->entries, id, &entry)) {
+			map_delete(h->hints, entry.id);
+			waited_us = 0;
+			continue;
+		}
+		clerk_tray_rest(h->tray, HINT_LOOK_US, &h->is_woken);
+		waited_us += HINT_LOOK_US;
+	}
+}
+
+static int verify_page(struct reader_handle *h, const struct reader_sink *sink,
+		       struct err *e)
+{
+	const struct service_call call = call_of(h);
+	struct service_page page = {0};
+	struct clerk_entry entry;
+	int rc = h->service.list(h->service.ctx, &call,
+				 value_buf_view(&h->cursor), &page, e);
+
+	if (has_paused(h, rc) || rc == 0)
+		return 1;
+	for (size_t i = 0; i < page.n && rc >= 0; i++) {
+		const struct record *r = &page.records[i];
+
+		if (r->state == RECORD_DELETED || r->id.len == 0)
+			continue;
+		if (!clerk_register_by_id(&h->entries, r->id, &entry)) {
+			rc = take_unknown(h, r, sink, e);
+		} else if (is_as_registered(h, &entry, r)) {
+			const size_t n_before = map_count(h->given);
+
+			map_put(h->given, entry.key, (struct bytes){0});
+			if (map_count(h->given) > n_before)
+				give_record(h, entry.key, r, sink);
+		}
+	}
+	if (rc < 0)
+		return rc;
+	value_buf_set(&h->cursor, page.cursor);
+	h->must_list = !page.is_last;
+	if (page.is_last)
+		await_hints(h);
+	return 1;
+}
+
+/* -- the reader ------------------------------------------------------------ */
 int clerk_reader_next(struct reader_handle *h, size_t max,
 		      const struct reader_sink *sink, struct err *e)
 {
 	const struct service_table *t = h->entries.table;
 	struct clerk_entry entries[CLERK_READS_MAX];
-	size_t n = 0;
+	struct bytes none;
+	size_t n = 0, n_seen = 0;
 
 	arena_clear(&h->turn);
 	if (!t->can_get)
 		return t->can_list && !t->is_push
 			       ? give_page(h, &h->cursor, NULL, sink, e)
 			       : 0;
-	while (n < CLERK_READS_MAX &&
-	       clerk_register_next(&h->entries, &h->at, &entries[n]))
-		n++;
+	if (h->must_list)
+		return verify_page(h, sink, e);
+	for (; n_seen < CLERK_READS_MAX &&
+	       clerk_register_next(&h->entries, &h->at, &entries[n]);
+	     n_seen++)
+		n += !map_get(h->given, entries[n].key, &none);
 	const int rc = give_by_id(h, entries, n, sink, e);
 
-	return rc ? rc : n == CLERK_READS_MAX;
+	return rc ? rc : n_seen == CLERK_READS_MAX;
 }
 
 static struct bytes pack_row_key(struct reader_handle *h, struct bytes row_key)
@@ -259,6 +400,35 @@ int clerk_reader_find(struct reader_handle *h, const struct bytes *keys,
 	return rc;
 }
 
+void clerk_reader_normalize(struct reader_handle *h, struct bytes key,
+			    struct value *values, struct arena *arena)
+{
+	const Synod__Definition__Table *t = h->source.table->table;
+	struct clerk_register entries = h->entries;
+	struct clerk_entry entry;
+
+	arena_clear(&h->turn);
+	entries.arena = arena;
+	if (!h->source.fields ||
+	    !clerk_register_get(&entries, pack_row_key(h, key), &entry) ||
+	    !clerk_normal_has_any(&entry))
+		return;
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const size_t field = h->source.fields[i];
+
+		if (field == 0 || field == SIZE_MAX ||
+		    !value_is_told(&values[i]))
+			continue;
+		struct value v = clerk_field_convert(
+			&values[i], h->entries.table->fields[field].type,
+			arena);
+
+		if (clerk_normal_find(&entries, &entry, field, &v))
+			values[i] = clerk_field_convert(&v, t->fields[i]->type,
+							arena);
+	}
+}
+
 uint64_t clerk_reader_estimate(struct reader_handle *h)
 {
 	return clerk_shelf_count(&h->entries);
@@ -278,6 +448,8 @@ void clerk_reader_close(struct reader_handle *h)
 	clerk_tray_close(h->tray);
 	clerk_book_clear(&h->book);
 	value_buf_free(&h->cursor);
+	map_free(h->given);
+	map_free(h->hints);
 	arena_free(&h->life);
 	arena_free(&h->turn);
 	free(h);

@@ -21,10 +21,12 @@ struct connector_books {
 
 struct connector_node {
 	struct connector_books books;
-	/* Puts a hint without an id into the inbox of a connection: a node that
-	 * does not own it is sending it requests, too. It may be lost. NULL:
-	 * there is no other node. */
-	void (*knock)(void *ctx, uint32_t connection_id, const char *table);
+	/* Puts a hint into the inbox of a connection: the record of this id is
+	 * to be read. With an empty id: a node that does not own the connection
+	 * is sending it requests, too. It may be lost. NULL: nobody takes
+	 * hints. */
+	void (*knock)(void *ctx, uint32_t connection_id, const char *table,
+		      struct bytes id);
 	void *ctx;
 	/* Where the node file lets requests go although they would be refused:
 	 * "HOST", "HOST:PORT" or "ADDRESS/BITS". */

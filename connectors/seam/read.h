@@ -65,6 +65,13 @@ struct connector_read {
 			      const struct reader_range *range, struct err *e);
 	int (*checksum_finish)(struct reader_handle *h,
 			       struct reader_checksum *out, struct err *e);
+	/* Optional. The values that another side has for the row become what
+	 * this system made of them when they were written, as far as that is
+	 * known without asking it. Absent ones stay; new ones live in the
+	 * arena.
+	 */
+	void (*normalize)(struct reader_handle *h, struct bytes key,
+			  struct value *values, struct arena *arena);
 	/* Rows of the table, an estimate. */
 	uint64_t (*estimate)(struct reader_handle *h);
 	void (*interrupt)(struct reader_handle *h);

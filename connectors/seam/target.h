@@ -69,6 +69,9 @@ struct connector_table {
 	/* Capture: a target wants to know which changes are inserts, and the
 	 * old values of the others, although the table goes by one way. */
 	bool wants_history;
+	/* Read: the table is verified, so records that the id map of an API
+	 * lacks count, too. */
+	bool wants_unknown;
 	uint32_t load_chunk; /* rows a chunk */
 	/* Capture: a column that is neither synced nor in side->ignored, or a
 	 * synced one whose native type was widened, is ERR_SCHEMA: in front of

@@ -3,6 +3,7 @@
 #include "cluster/core/books.h"
 #include "cluster/core/command.h"
 #include "node/run/runner_task.h"
+#include "proto/codec.h"
 
 /* -- the books ------------------------------------------------------------- */
 /* Each call is one read of the durable state, which an image waits for. So a
@@ -74,7 +75,8 @@ struct connector_books runner_books(struct running *run)
 					.position = port_book_position};
 }
 
-void runner_knock(void *ctx, uint32_t connection_id, const char *table)
+void runner_knock(void *ctx, uint32_t connection_id, const char *table,
+		  struct bytes id)
 {
 	struct running *run = ctx;
 	Synod__Command__Inbox__Item item, *items = &item;
@@ -85,6 +87,7 @@ void runner_knock(void *ctx, uint32_t connection_id, const char *table)
 	inbox.connection_id = connection_id;
 	inbox.table = command_text(table);
 	inbox.time_us = clock_wall_us(&run->ground->clock);
+	item.content = codec_lend(id);
 	inbox.items = &items;
 	inbox.n_items = 1;
 	struct blob *sealed = command_seal_body(&inbox.base);

@@ -185,7 +185,8 @@ int runner_post(struct running *run, struct blob *command, uint64_t serial,
 
 /* -- runner_book.c: connections that have a book --------------------------- */
 struct connector_books runner_books(struct running *run);
-void runner_knock(void *ctx, uint32_t connection_id, const char *table);
+void runner_knock(void *ctx, uint32_t connection_id, const char *table,
+		  struct bytes id);
 /* task_ports.beside */
 uint64_t runner_beside(void *ctx, uint32_t task_id);
 /* Does an apply task wait for this capture to write its rows? Then a full log

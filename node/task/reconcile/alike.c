@@ -24,6 +24,7 @@ struct alike {
 	bool drops_empty;          /* all copies do */
 	struct convert **converts; /* one a side */
 	const struct value **theirs;
+	struct reader_handle **normalizers; /* one a side; mostly NULL */
 	struct arena arena;
 };
 
@@ -55,19 +56,26 @@ static enum way way_of(const struct alike *a, uint32_t field)
 	return !is_final ? WAY_BOTH : is_one ? WAY_TO : WAY_NONE;
 }
 
+static bool is_normalizing(const struct compare_side *s)
+{
+	return s->connector->read.normalize && s->table->side->is_target;
+}
+
 int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 	      size_t n, struct alike **out, struct err *e)
 {
 	size_t n_mappings = 0;
-	bool drops_empty = n > 1;
+	bool drops_empty = n > 1, normalizes = false;
 	int rc = 0;
 
 	for (size_t i = 1; i < n; i++)
 		drops_empty &= sides[i].connector->traits.drops_empty;
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		n_mappings += sides[i].table->side->n_mappings;
+		normalizes |= is_normalizing(&sides[i]);
+	}
 	*out = NULL;
-	if (n_mappings == 0 && !drops_empty)
+	if (n_mappings == 0 && !drops_empty && !normalizes)
 		return 0;
 	struct alike *a = mem_zero(1, sizeof *a);
 	a->sides = sides;
@@ -75,6 +83,7 @@ int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 	a->drops_empty = drops_empty;
 	a->converts = mem_zero(n, sizeof(a->converts[0]));
 	a->theirs = mem_zero(n, sizeof(a->theirs[0]));
+	a->normalizers = mem_zero(n, sizeof(struct reader_handle *));
 	arena_init(&a->arena, 4096);
 	size_t n_fields = sides[0].table->table->n_fields;
 	a->ways = mem_zero(n_fields, sizeof(a->ways[0]));
@@ -98,8 +107,12 @@ void alike_free(struct alike *a)
 {
 	if (!a)
 		return;
-	for (size_t i = 0; i < a->n; i++)
+	for (size_t i = 0; i < a->n; i++) {
 		convert_free(a->converts[i]);
+		if (a->normalizers[i])
+			a->sides[i].connector->read.close(a->normalizers[i]);
+	}
+	free(a->normalizers);
 	free(a->converts);
 	free(a->theirs);
 	free(a->ways);
@@ -156,6 +169,31 @@ static bool is_mapped_anywhere(const struct alike *a, uint32_t field)
 	return false;
 }
 
+/* Gives the fields that side `by` maps, or the others, the form in which its
+ * system has stored them. values: in that side's types. */
+static void normalize(struct alike *a, size_t by, const struct reader_row *row,
+		      bool are_mapped, struct value *values)
+{
+	const struct compare_side *s = &a->sides[by];
+	struct value *own =
+		arena_zero(&a->arena, s->table->table->n_fields, sizeof *own);
+
+	/* If it cannot be opened, neither can that side be read. */
+	if (!a->normalizers[by] &&
+	    s->connector->read.open(&s->target, s->table, &a->normalizers[by],
+				    NULL))
+		return;
+	for (uint32_t i = 0; i < row->n_values; i++)
+		if (are_mapped ? mapping_of(s, i) != NULL
+			       : !is_mapped_anywhere(a, i))
+			own[i] = values[i];
+	s->connector->read.normalize(a->normalizers[by], row->key, own,
+				     &a->arena);
+	for (uint32_t i = 0; i < row->n_values; i++)
+		if (own[i].state != VALUE_ABSENT)
+			values[i] = own[i];
+}
+
 /* These fields of the row, into out. False: an expression fails,
  * and out is as it was. */
 static bool make_alike(struct alike *a, size_t side,
@@ -180,6 +218,16 @@ static bool make_alike(struct alike *a, size_t side,
 		if (convert_values(a->converts[i], CONVERT_TO_SIDE, &from,
 				   &a->theirs[i], NULL))
 			return false;
+	for (size_t i = 0; i < a->n; i++) {
+		if (i == side || !is_normalizing(&a->sides[i]) ||
+		    !a->sides[i].table->side->n_mappings)
+			continue;
+		struct value *theirs = arena_copy(&a->arena, a->theirs[i],
+						  from.n * sizeof *theirs);
+
+		normalize(a, i, row, true, theirs);
+		a->theirs[i] = theirs;
+	}
 	for (uint32_t i = fields.first; i < fields.end; i++) {
 		out[i] = from.values[i];
 		if (a->ways[i] == WAY_NONE)
@@ -207,6 +255,9 @@ void alike_row(struct alike *a, size_t side, struct reader_row *row)
 				(void)make_alike(a, side, row,
 						 (struct fields){i, i + 1},
 						 values);
+	for (size_t i = 0; i < a->n; i++)
+		if (i != side && is_normalizing(&a->sides[i]))
+			normalize(a, i, row, false, values);
 	for (uint32_t i = 0; i < n; i++)
 		drop_empty(a, &values[i]);
 	row->values = values;

@@ -2,7 +2,9 @@
  * mappings. A mapping may lose something (a text in small letters), so a field
  * counts as what all the sides that map it would make of it: two rows are alike
  * when no side could tell them apart there. A one-way copy without a way back
- * has just that; where such a field has several forms, it does not count.
+ * has just that; where such a field has several forms, it does not count. A
+ * value that an API normalized when it was written counts as the API has stored
+ * it.
  *
  * One thread at a time. */
 #ifndef NODE_TASK_RECONCILE_ALIKE_H
@@ -13,8 +15,9 @@
 
 struct alike;
 
-/* Borrows all of it. *out is NULL where no side has a mapping, and some copy
- * tells an empty text from NULL. ERR_INVALID: an expression does not compile.
+/* Borrows all of it. *out is NULL where no side maps or normalizes, and some
+ * copy tells an empty text from NULL. ERR_INVALID: an expression does not
+ * compile.
  */
 int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 	      size_t n, struct alike **out, struct err *e);

@@ -66,7 +66,7 @@ static const struct connector *as_empty(const struct connector *k,
 }
 
 /* One that makes its own tables may refuse to give a table back. */
-static bool can_be_read(const struct compare_side *s)
+static bool can_be_read(const struct compare_side *s, struct err *why)
 {
 	const struct connector *k = s->connector;
 	struct reader_handle *h = NULL;
@@ -77,7 +77,10 @@ static bool can_be_read(const struct compare_side *s)
 	const int rc = k->read.open(&s->target, s->table, &h, &e);
 
 	k->read.close(h);
-	return rc != ERR_REFUSED && rc != ERR_SCHEMA;
+	if (rc != ERR_REFUSED && rc != ERR_SCHEMA)
+		return true;
+	*why = e;
+	return false;
 }
 
 /* -- the sides ------------------------------------------------------------- */
@@ -102,7 +105,7 @@ static int add_side(struct compare_sides *s, const struct asker *a,
 	s->list[s->n] =
 		(struct compare_side){connector, a->spec->target, table};
 	s->list[s->n].target.connection = c;
-	if (!s->owns_first && !can_be_read(&s->list[s->n])) {
+	if (!s->owns_first && !can_be_read(&s->list[s->n], &s->why_unread)) {
 		s->list[s->n].connector = as_empty(connector, &s->arena);
 		s->unread |= catalog_bit(side->connection_id);
 	}
@@ -174,6 +177,7 @@ int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 
 	init_sides(s, a.table);
 	s->tables[0] = *first;
+	s->tables[0].wants_unknown = of->wants_unknown;
 	s->list[0] = (struct compare_side){spec->connector, spec->target,
 					   &s->tables[0]};
 	s->n = 1;

@@ -12,6 +12,7 @@ struct compare_sides {
 	size_t n;
 	struct alike *alike;   /* NULL: rows are compared as they are */
 	connection_set unread; /* cannot be read, and count as empty */
+	struct err why_unread; /* of one of them; code 0: it has no reader */
 	bool owns_first;
 	struct arena arena; /* tables as their sides have them */
 };
@@ -20,6 +21,7 @@ struct compare_first {
 	const struct connector_table *table;
 	uint32_t only_id;       /* the one connection to compare with; 0: all */
 	connection_set without; /* these are left out */
+	bool wants_unknown;     /* as in connector_table */
 };
 /* The table as spec's own connection has it, borrowed with its condition
  * as spec and ports are. The others are those that its changes go to, and in a

@@ -124,7 +124,8 @@ int scan_start(struct reconcile_job *j, struct scan **out, struct err *e)
 	const struct capture *c = j->capture;
 	const struct reconcile_request *q = &j->request;
 	const struct compare_first first = {q->item.table, q->item.replica_id,
-					    q->without};
+					    q->without,
+					    q->winner == RECONCILE_NOBODY};
 	struct scan *s = mem_zero(1, sizeof *s);
 	const struct background_spec worker = {.ports = c->ports,
 					       .is_inline = c->spec->is_inline,
