@@ -68,8 +68,9 @@ int mart_reader_open(const struct connector_target *t,
 	mart_own(&o, h->own);
 	if (rc == ERR_NETWORK || (rc == 0 && access(h->duck.path, F_OK)))
 		rc = err_set(e, ERR_REFUSED,
-			     "%.300s is not on this host: ask the node that "
-			     "writes it",
+			     "the file is not on this host: ask the node that "
+			     "writes it, or move "
+			     "the source's capture there (sync move): %.300s",
 			     h->duck.path);
 	if (rc == 0 && (rc = warehouse_read_options(&o, &settings, e)) == 0) {
 		h->mirror =

@@ -1,6 +1,7 @@
 /* Periods of a target that is written seldom (apply.period_us). Rows wait in
  * the log and nowhere else: the group does not end before its time, and is then
  * one transaction of the target, a large one if need be. */
+#include "cluster/core/ledger/reconcile/barrier.h"
 #include "node/task/apply/inner.h"
 
 enum {
@@ -48,8 +49,17 @@ int64_t period_left_us(const struct apply *a)
 	return p->written_us && left_us > 0 ? left_us : 0;
 }
 
+static void hasten_for_barrier(const struct kv *kv, void *arg)
+{
+	struct apply *a = arg;
+
+	if (ledger_barrier_awaited(kv, task_sync(a->spec->id)) > a->upto)
+		a->period.every_us = PERIOD_HASTE_US;
+}
+
 /* A source compares nothing before all that it has told is written, on every
- * side: a long period would hold up the healing of all of them. */
+ * side: a long period would hold up the healing and the verification of all of
+ * them. */
 static void hasten_for_heal(struct apply *a)
 {
 	struct period *p = &a->period;
@@ -60,6 +70,8 @@ static void hasten_for_heal(struct apply *a)
 	p->asked_us = apply_now(a);
 	if (apply_do_others_heal(a))
 		p->every_us = PERIOD_HASTE_US;
+	else if (a->ports->state && a->spec->connector->read.open)
+		a->ports->state(a->ports->ctx, hasten_for_barrier, a);
 }
 
 void period_look(struct apply *a)

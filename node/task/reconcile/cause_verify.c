@@ -75,11 +75,21 @@ static void give_up_sides(struct reconcile_job *j, connection_set sides,
 /* The comparison takes a side that refuses to be read for an empty one. */
 static void run_started(struct reconcile_job *j)
 {
+	const struct err *why = &j->sides.why_unread;
 	connection_set unread = run_of(j)->sides.compared;
 
 	for (size_t i = 0; i < j->sides.n; i++)
 		unread &= ~catalog_bit(
 			j->sides.list[i].table->side->connection_id);
+	/* A file on another host is not write-only: somebody has to act. */
+	if (why->code && !unread) {
+		give_up_sides(j, j->sides.unread,
+			      why->code == ERR_REFUSED
+				      ? VERIFICATION_FAILED
+				      : VERIFICATION_UNREADABLE,
+			      why->text);
+		return;
+	}
 	unread |= j->sides.unread;
 	if (unread)
 		give_up_sides(j, unread, VERIFICATION_UNREADABLE,
