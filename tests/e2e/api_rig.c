@@ -109,7 +109,7 @@ void api_rig_sync(struct api_rig *r, struct api_words words)
 		"        delete: DELETE /api/item/{id}\n"
 		"        %s\n        %s\n        %s\n"
 		"        %s\n        %s\n        %s\n"
-		"syncs:\n  pair: { between: [a, api], tables: [item] }\n",
+		"syncs:\n  pair: { %s, tables: [item] }\n",
 		r->rig.a.yaml, mock_port(r->mock), or_empty(words.connection),
 		r->key,
 		words.fields
@@ -118,7 +118,8 @@ void api_rig_sync(struct api_rig *r, struct api_words words)
 		API_EVERY_MS, words.key ? words.key : way[0], way[1],
 		or_empty(way[2]),
 		words.update ? words.update : "update: PATCH /api/item/{id}",
-		or_empty(words.table[0]), or_empty(words.table[1]));
+		or_empty(words.table[0]), or_empty(words.table[1]),
+		words.is_one_way ? "from: a, to: api" : "between: [a, api]");
 	stage_wait_running(r->stage);
 }
 

@@ -41,6 +41,7 @@ struct api_words {
 	const char *table[2];
 	/* In place of those of its way; and of all fields beside the key. */
 	const char *key, *fields;
+	bool is_one_way; /* from a to the API */
 };
 
 void api_rig_open(struct api_rig *r, enum side_kind kind, enum api_way way);

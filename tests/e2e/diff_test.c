@@ -278,6 +278,7 @@ int main(void)
 		cmocka_unit_test(test_sqlite_with_a_declared_key_and_without),
 		cmocka_unit_test(test_duckdb_is_only_read),
 	};
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	const int n_failed = cmocka_run_group_tests(tests, NULL, NULL);
 
 	free(said);
