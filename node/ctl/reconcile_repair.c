@@ -409,11 +409,9 @@ const struct ctl_command command_reconcile_repair = {
 		"replaced row is journaled, for `reconcile undo`. Exits with "
 		"0 if no row differs afterwards, and 6 if some do.",
 	.flags = repair_flags,
-	.examples =
-		{"synodctl reconcile repair stock",
-		 "synodctl reconcile repair stock --dry-run",
-		 "synodctl reconcile repair stock --table items --from paris "
-		 "--yes"},
+	.examples = {"synodctl reconcile repair stock",
+		     "synodctl reconcile repair stock --dry-run",
+		     "synodctl reconcile repair stock --from paris --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
 	.without_args = "which sync?",
