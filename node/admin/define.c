@@ -180,6 +180,8 @@ static void fill_change(const struct define_change *from, char mark[2],
 	out->marks = from->labels;
 	out->likewise = command_text(from->likewise ? from->likewise : "");
 	out->is_repeated = from->is_repeated;
+	out->is_login_refused = from->is_login_refused;
+	out->needs_authority = from->needs_authority;
 }
 
 /* revision and index 0: nothing was put in force. */

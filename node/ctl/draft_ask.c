@@ -250,10 +250,12 @@ static int ask_file(struct draft *d, const char **path)
 	return rc;
 }
 
+/* Nodes before level 4 say so only by the repair that they propose. */
 static bool wants_authority(const Synod__Admin__DefineResponse *r)
 {
 	for (size_t i = 0; i < r->n_changes; i++)
-		if (strncmp(r->changes[i]->repair, "initial:", 8) == 0)
+		if (r->changes[i]->needs_authority ||
+		    strncmp(r->changes[i]->repair, "initial:", 8) == 0)
 			return true;
 	return false;
 }

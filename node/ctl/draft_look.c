@@ -120,9 +120,7 @@ static int fail_check(struct draft *d, const Synod__Admin__DefineChange *x)
 		if (strncmp(x->what, "connection ", 11) == 0 &&
 		    strcmp(x->what + 11, d->sides[i].name) == 0)
 			d->failed = &d->sides[i];
-	/* The repair of a log in that failed makes the account. */
-	d->is_password_refused =
-		!x->table[0] && x->repair[0] && strstr(x->text, "password");
+	d->is_password_refused = x->is_login_refused;
 	(void)snprintf(hint, sizeof hint, "%s%s",
 		       d->is_password_refused
 			       ? "only if there is no such account: "

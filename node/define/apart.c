@@ -258,6 +258,7 @@ static void tell_apart(struct compile *c, const struct compile_meeting *m,
 
 	change->table = table;
 	change->shape = lost;
+	change->needs_authority = true;
 	change->repair = line_format(
 		c->plan, "initial: { authority: %s }",
 		lookup_connection_name(c->out, m->sync->connection_ids[0]));

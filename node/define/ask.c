@@ -50,6 +50,7 @@ void compile_down(struct compile *c, struct compile_connection *k,
 		return;
 	const struct connector_target target = compile_target(c, k);
 	change->repair = k->connector->account(&target, c->arena);
+	change->is_login_refused = change->repair != NULL;
 }
 
 /* A node that cannot log in is no reason: a SQLite file is on one host, and a

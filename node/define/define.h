@@ -104,6 +104,7 @@ struct define_change {
 	 * was said already. */
 	const char *likewise;
 	bool is_repeated;
+	bool is_login_refused, needs_authority; /* as in DefineChange */
 };
 
 /* A table that a pattern means, and that not all sides have: what `apply` could
