@@ -344,7 +344,7 @@ const struct ctl_command command_reconcile_diff = {
 	.noun = "reconcile",
 	.verb = "diff",
 	.args = "[SYNC]",
-	.summary = "compare tables that are not synced, also without a cluster",
+	.summary = "compare tables that are not synced",
 	.detail = "FILE is a definition that is never applied: its syncs pair "
 		  "the tables. Nothing is written, and a read-only account is "
 		  "enough. With an endpoint a node compares, and FILE may name "
