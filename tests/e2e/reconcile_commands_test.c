@@ -108,6 +108,14 @@ static void test_edits_of_a_replica_are_reported(void **state)
 	stage_start(&r.stage, 0);
 	stage_wait_ready(&r.stage);
 	must_print(&r, "audit list -o csv", EQUAL, "reconcile run");
+
+	/* A replay brings the next verification forward. */
+	link_once(&r.b, "DROP TRIGGER closed");
+	acts_on_letters(&r.stage, "pair", true);
+	acts_wait_metric(&r.stage,
+			 "synod_reconcile_differences{sync=\"pair\","
+			 "table=\"public.person\",kind=\"missing\"}",
+			 NODES * INT64_C(1200));
 	rig_close(&r);
 }
 

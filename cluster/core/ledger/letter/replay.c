@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/letter/chain.h"
 #include "cluster/core/ledger/letter/last.h"
+#include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
 
@@ -308,16 +309,26 @@ static bool release_chain(struct ledger_turn *t,
 	r->is_known = false;
 	t->table = catalog_table(t->w->catalog, letter->table_id);
 	bool is_current = t->table && t->table->is_current;
+	struct verification_difference d;
+	const bool ends_difference =
+		is_replay && is_current &&
+		verification_difference_find(t->w->kv, letter->table_id,
+					     letter->key, &d);
+
 	if (is_current && t->table->is_two_way)
 		verdict_load(t, letter->key);
 	if (r->is_known) {
 		release_head(t, r, &key, is_replay);
+		end_chain(t, &key, &c);
 	} else if (is_replay && is_current && emit_chain(t, &key) &&
 		   !t->table->is_two_way) {
 		begin_replay(t, &key, &c);
-		return true;
+	} else {
+		end_chain(t, &key, &c);
 	}
-	end_chain(t, &key, &c);
+	/* Otherwise the row is reported until the next scheduled run. */
+	if (ends_difference)
+		verification_suspect(t->w, t->table->table->id, t->time_us);
 	return true;
 }
 
