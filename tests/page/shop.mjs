@@ -24,7 +24,8 @@ connections:
 ${connections.join('\n')}
 syncs:
   stock: { between: [berlin, paris], tables: [items], conflicts: { default: queue } }
-  orders: { from: berlin, to: reports, tables: [orders] }
+  # A discarded letter is a difference, which the schedule would find at some point.
+  orders: { from: berlin, to: reports, tables: [orders], reconcile: off }
   people: { from: berlin, to: reports, tables: [people], schema: pause }
 `,
   });

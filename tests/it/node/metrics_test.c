@@ -299,18 +299,34 @@ static char *metrics_of_other_systems(void)
 	return text;
 }
 
+static void request_verification(struct fleet *f)
+{
+	static char sync[] = "stock";
+	Synod__Admin__Request request = SYNOD__ADMIN__REQUEST__INIT;
+	Synod__Admin__ReconcileRequest body;
+
+	synod__admin__reconcile_request__init(&body);
+	body.action = SYNOD__ADMIN__RECONCILE_REQUEST__ACTION__RUN;
+	body.sync = sync;
+	request.body_case = SYNOD__ADMIN__REQUEST__BODY_RECONCILE;
+	request.reconcile = &body;
+	synod__admin__response__free_unpacked(ask_node(f, 0, &request), NULL);
+}
+
 /* Of three nodes at work, and of other systems. The caller frees it. */
 static char *all_metrics(struct fleet *f)
 {
-	static const char *const wanted[] = {"\nsynod_conflicts_total{"};
+	static const char *const wanted[] = {"\nsynod_conflicts_total{",
+					     "\nsynod_reconcile_differences{"};
 	char *all = NULL, *text = metrics_of_other_systems();
 	size_t len = 0;
 	FILE *out = open_memstream(&all, &len);
 
 	assert_true(fputs(text, out) >= 0);
 	free(text);
+	request_verification(f);
 	for (unsigned i = 0; i < 3; i++) {
-		text = wait_text(f, i, wanted, 1);
+		text = wait_text(f, i, wanted, 2);
 		assert_true(fputs(text, out) >= 0);
 		free(text);
 	}
