@@ -260,6 +260,24 @@ int my_fetch_these(const struct fetch *f, const struct bytes *keys, size_t n,
 	return 0;
 }
 
+int my_fetch_matching(const struct fetch *f, const struct reader_match *match,
+		      struct sql *sql, struct err *e)
+{
+	int error = 0;
+
+	for (size_t i = 0; i < match->n && !error; i++) {
+		const uint32_t field = match->fields[i];
+
+		sql_add(sql, i ? " AND " : " WHERE ");
+		add_ordered(f, field, sql);
+		sql_add(sql, " = ");
+		error = my_types_literal(sql, f->columns[field]->native,
+					 &match->values[i], e);
+	}
+	sql_add(sql, " LIMIT %zu", match->max_rows);
+	return error;
+}
+
 void my_fetch_order(const struct fetch *f, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;

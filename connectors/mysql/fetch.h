@@ -34,6 +34,9 @@ int my_fetch_between(const struct fetch *f, struct bytes after,
 /* Or these rows. */
 int my_fetch_these(const struct fetch *f, const struct bytes *keys, size_t n,
 		   struct sql *sql, struct err *e);
+/* Or those that match. */
+int my_fetch_matching(const struct fetch *f, const struct reader_match *match,
+		      struct sql *sql, struct err *e);
 void my_fetch_order(const struct fetch *f, struct sql *sql);
 
 /* The next row of the result, all fields; lends from it and the arena. False:

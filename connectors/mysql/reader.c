@@ -259,6 +259,26 @@ int my_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 	return error;
 }
 
+int my_reader_find_by(struct reader_handle *h, const struct reader_match *match,
+		      const struct reader_sink *sink, struct err *e)
+{
+	struct sql sql = {0};
+	MYSQL_RES *r;
+
+	my_fetch_select(&h->fetch, &sql);
+	int error = my_fetch_matching(&h->fetch, match, &sql, e);
+
+	if (!error)
+		error = my_session_query(&h->session, sql.text, &r, e);
+	sql_free(&sql);
+	if (error)
+		return error;
+	const int64_t bytes = pour_rows(h, r, sink, e);
+
+	mysql_free_result(r);
+	return bytes < 0 ? (int)bytes : 0;
+}
+
 void my_reader_seek(struct reader_handle *h, struct bytes after)
 {
 	value_buf_set(&h->at, after);

@@ -19,6 +19,8 @@ int my_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e);
 int my_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 		   const struct reader_sink *sink, struct err *e);
+int my_reader_find_by(struct reader_handle *h, const struct reader_match *match,
+		      const struct reader_sink *sink, struct err *e);
 void my_reader_seek(struct reader_handle *h, struct bytes after);
 int my_reader_checksum_start(struct reader_handle *h,
 			     const struct reader_range *range, struct err *e);

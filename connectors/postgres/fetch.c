@@ -388,6 +388,37 @@ int pg_fetch_these(const struct fetch *f, struct session *s,
 	return error;
 }
 
+int pg_fetch_matching(const struct fetch *f, struct session *s,
+		      const struct reader_match *match, PGresult **out,
+		      struct err *e)
+{
+	struct session_call call = {.n = (int)match->n};
+	struct sql sql = {0};
+	struct arena arena;
+	int error = 0;
+
+	CHECK(match->n > 0 && match->n <= FETCH_KEYS_MAX);
+	arena_init(&arena, 1024);
+	add_select(f, false, &sql);
+	for (size_t i = 0; i < match->n && !error; i++) {
+		struct value_buf buf = {0};
+
+		error = value_to_text(&match->values[i], &buf, e);
+		call.params[i] = text_in(&arena, &buf);
+		value_buf_free(&buf);
+		pg_sql_add(&sql, " %s r.{%s}", i ? "and" : "where",
+			   f->table->side->columns[match->fields[i]]);
+		sql_add(&sql, " = $%zu", i + 1);
+	}
+	sql_add(&sql, " limit %zu) t on true", match->max_rows);
+	call.sql = sql.text;
+	if (!error)
+		error = call_in_path(s, &call, out, e);
+	sql_free(&sql);
+	arena_free(&arena);
+	return error;
+}
+
 static struct bytes bytes_at(const PGresult *r, int row, int place)
 {
 	return (struct bytes){(const uint8_t *)PQgetvalue(r, row, place),

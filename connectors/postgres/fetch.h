@@ -44,6 +44,11 @@ int pg_fetch_these(const struct fetch *f, struct session *s,
 		   const struct fetch_keys *keys, PGresult **out,
 		   struct err *e);
 
+/* As find_by of seam/read.h. */
+int pg_fetch_matching(const struct fetch *f, struct session *s,
+		      const struct reader_match *match, PGresult **out,
+		      struct err *e);
+
 /* The key of the row that stands `limit` rows behind another one, appended to
  * out; nothing: there are fewer. */
 int pg_fetch_bound(const struct fetch *f, struct session *s,

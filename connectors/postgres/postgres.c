@@ -337,6 +337,7 @@ const struct connector connector_postgres = {
 	.read.turn = pg_reader_turn,
 	.read.next = pg_reader_next,
 	.read.find = pg_reader_find,
+	.read.find_by = pg_reader_find_by,
 	.read.seek = pg_reader_seek,
 	.read.checksum_start = pg_reader_checksum_start,
 	.read.checksum_finish = pg_reader_checksum_finish,

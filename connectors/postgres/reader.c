@@ -218,6 +218,19 @@ int pg_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 	return error < 0 ? error : 0;
 }
 
+int pg_reader_find_by(struct reader_handle *h, const struct reader_match *match,
+		      const struct reader_sink *sink, struct err *e)
+{
+	PGresult *r = NULL;
+	int rc = pg_fetch_matching(&h->fetch, &h->session, match, &r, e);
+
+	if (rc)
+		return rc;
+	rc = pour_rows(h, r, sink, e);
+	PQclear(r);
+	return rc < 0 ? rc : 0;
+}
+
 void pg_reader_seek(struct reader_handle *h, struct bytes after)
 {
 	value_buf_set(&h->behind, after);

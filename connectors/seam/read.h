@@ -19,6 +19,14 @@ struct reader_sink {
 	void (*row)(void *ctx, const struct reader_row *row);
 };
 
+/* Rows that have these values, none of them NULL, in these fields. */
+struct reader_match {
+	const uint32_t *fields;
+	const struct value *values;
+	size_t n;
+	size_t max_rows;
+};
+
 /* The first max_rows rows whose key follows `after` in the table's own order.
  */
 struct reader_range {
@@ -54,6 +62,10 @@ struct connector_read {
 	/* These rows; those that are not there are passed over. */
 	int (*find)(struct reader_handle *h, const struct bytes *keys, size_t n,
 		    const struct reader_sink *sink, struct err *e);
+	/* Optional. In any order; afterwards `next` must not be called. */
+	int (*find_by)(struct reader_handle *h,
+		       const struct reader_match *match,
+		       const struct reader_sink *sink, struct err *e);
 	/* `next` continues after this key, which the table had at some time;
 	 * empty: at the first row. With it, `find` is cheap and sees what is
 	 * committed before each call. NULL: a comparison scans the whole table

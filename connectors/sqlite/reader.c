@@ -199,6 +199,45 @@ int sqlite_reader_find(struct reader_handle *h, const struct bytes *keys,
 	return 0;
 }
 
+static int prepare_match(struct reader_handle *h,
+			 const struct reader_match *match, sqlite3_stmt **out,
+			 struct err *e)
+{
+	const Synod__Definition__Side *side = h->t.ct.side;
+	struct sql s = {0};
+
+	sqlite_sql_select(&s, &h->t.ct);
+	sqlite_sql_slice(&s, " WHERE ", side);
+	for (size_t i = 0; i < match->n; i++)
+		sqlite_sql_add(&s, " %s {%s} = ?",
+			       i || side->n_constants ? "AND" : "WHERE",
+			       side->columns[match->fields[i]]);
+	sql_add(&s, " LIMIT %zu", match->max_rows);
+	int rc = sqlite_db_prepare(&h->db, s.text, out, e);
+
+	sql_free(&s);
+	for (size_t i = 0; i < match->n && rc == 0; i++)
+		rc = sqlite_types_bind(*out, (int)i + 1,
+				       &h->t.fields[match->fields[i]],
+				       &match->values[i], e);
+	return rc;
+}
+
+int sqlite_reader_find_by(struct reader_handle *h,
+			  const struct reader_match *match,
+			  const struct reader_sink *sink, struct err *e)
+{
+	sqlite3_stmt *stmt = NULL;
+
+	sqlite_db_call(&h->db, 0);
+	int rc = prepare_match(h, match, &stmt, e);
+
+	while (rc >= 0 && (rc = sqlite_db_step(&h->db, stmt, e)) == 1)
+		rc = pour_row(h, stmt, NULL, sink, e);
+	sqlite3_finalize(stmt);
+	return rc;
+}
+
 void sqlite_reader_seek(struct reader_handle *h, struct bytes after)
 {
 	value_buf_set(&h->last, after);

@@ -306,6 +306,7 @@ const struct connector connector_sqlite = {
 	.read.open = sqlite_reader_open,
 	.read.next = sqlite_reader_next,
 	.read.find = sqlite_reader_find,
+	.read.find_by = sqlite_reader_find_by,
 	.read.seek = sqlite_reader_seek,
 	.read.checksum_start = sqlite_reader_checksum_start,
 	.read.checksum_finish = sqlite_reader_checksum_finish,

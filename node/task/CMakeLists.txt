@@ -15,6 +15,7 @@ synod_room(synod_task
     apply/arrange.c
     apply/await.c
     apply/backoff.c
+    apply/cascade.c
     apply/convert.c
     apply/copy.c
     apply/emptied.c

@@ -208,6 +208,41 @@ static void test_a_truncate_after_a_lost_slot_is_journaled(void **state)
 	rig_finish(&r);
 }
 
+#define FAMILY                                                                \
+	"CREATE TABLE shop (id BIGINT PRIMARY KEY); CREATE TABLE sale (id "   \
+	"BIGINT PRIMARY KEY, shop BIGINT, FOREIGN KEY (shop) REFERENCES "     \
+	"shop (id) ON DELETE CASCADE); CREATE TABLE line (id BIGINT PRIMARY " \
+	"KEY, sale BIGINT, FOREIGN KEY (sale) REFERENCES sale (id) ON "       \
+	"DELETE CASCADE); INSERT INTO shop VALUES (1), (2)"
+#define CHILDREN \
+	"INSERT INTO sale VALUES (30, 1); INSERT INTO line VALUES (40, 30)"
+
+/* Neither side's log ever has the two rows. */
+static void meet_cascade(enum side_kind kind, const char *uncaptured)
+{
+	struct rig r;
+
+	rig_open(&r, kind, SIDE_SQLITE);
+	rig_run_both(&r, FAMILY);
+	rig_sync(&r, "    between: [b, a]\n    tables: [shop, sale, line]\n");
+	acts_wait_in_flight(&r.stage, false);
+	write_while_down(&r, uncaptured, "DELETE FROM shop WHERE id = 1");
+	wait_journaled(&r, "30");
+	wait_journaled(&r, "40");
+	wait_on_both(&r, "SELECT count(*) FROM line", 0);
+	rig_finish(&r);
+}
+
+static void test_statements_meet_a_cascade(void **state)
+{
+	meet_cascade(SIDE_MARIADB, STATEMENTS CHILDREN);
+}
+
+static void test_a_lost_slot_meets_a_cascade(void **state)
+{
+	meet_cascade(SIDE_POSTGRES, DROP_SLOT CHILDREN);
+}
+
 /* It is written in pieces, and its echo fills several batches. */
 static void meet_large_transaction(enum side_kind kind, const char *uncaptured)
 {
@@ -290,6 +325,8 @@ int main(void)
 		cmocka_unit_test(test_writes_while_the_slot_is_lost),
 		cmocka_unit_test(
 			test_a_truncate_after_a_lost_slot_is_journaled),
+		cmocka_unit_test(test_statements_meet_a_cascade),
+		cmocka_unit_test(test_a_lost_slot_meets_a_cascade),
 		cmocka_unit_test(test_statements_meet_a_large_transaction),
 		cmocka_unit_test(test_a_lost_slot_meets_a_large_transaction),
 		cmocka_unit_test(

@@ -84,6 +84,7 @@ void apply_free(struct apply *a)
 	copy_free(&a->copy);
 	large_free(&a->large);
 	overwrite_free(&a->overwrite);
+	free(a->overwrite.cascades.keys);
 	group_free(&a->group);
 	task_tables_free(&a->tables);
 	free(a->omits);

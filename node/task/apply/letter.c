@@ -453,9 +453,26 @@ static Synod__Command__Difference__Origin origin_of(enum txn_kind kind)
 	}
 }
 
+/* False: the report is about the row of the change itself. */
+static bool encode_cascaded(const struct apply_row *row, const struct letter *l,
+			    struct value_buf *out)
+{
+	struct change c;
+
+	if (row->change.op != CHANGE_DELETE ||
+	    change_decode(value_buf_view(&l->existing), &c) ||
+	    task_row_digest(c.table_id, c.key) == apply_row_digest(row))
+		return false;
+	change_encode(out, &(struct change_row){.op = CHANGE_ABSENT,
+						.table_id = c.table_id,
+						.key = c.key});
+	return true;
+}
+
 static bool send_difference(struct apply *a, struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
+	struct value_buf cascaded = {0};
 	Synod__Command__Difference d = SYNOD__COMMAND__DIFFERENCE__INIT;
 
 	d.task_id = a->spec->id;
@@ -470,8 +487,13 @@ static bool send_difference(struct apply *a, struct letter *l)
 		d.is_overwritten = true;
 		d.ordinal = l->nth;
 		d.origin = l->origin;
+		if (encode_cascaded(row, l, &cascaded))
+			d.change = codec_lend(value_buf_view(&cascaded));
 	}
-	return proposal_send(a, &l->proposal, &d.base);
+	const bool is_sent = proposal_send(a, &l->proposal, &d.base);
+
+	value_buf_free(&cascaded);
+	return is_sent;
 }
 
 /* What the command names goes in front of it. */

@@ -17,7 +17,8 @@
 
 #include "base/map.h"
 #include "cluster/core/ledger/conflict/initial.h"
-#include "node/task/apply/inner.h"
+#include "node/task/apply/cascade.h"
+#include "node/task/reconcile/rules.h"
 #include "proto/level.h"
 
 enum {
@@ -35,7 +36,8 @@ enum doubt {
 	DOUBT_NONE,
 	DOUBT_LOADING,
 	DOUBT_UNPROVEN, /* the capture may turn out to have a gap */
-	DOUBT_GAP       /* it has one, or the source of the row has */
+	DOUBT_SOURCE,   /* the source of the row has a gap */
+	DOUBT_GAP       /* the capture has one */
 };
 
 /* One check of the rows of a group. */
@@ -45,6 +47,7 @@ struct check {
 	bool is_capture_unproven, has_truncate;
 	struct value_buf position; /* of the target's capture */
 	enum doubt *doubts;        /* one a table of the task */
+	enum doubt any_doubt;      /* for rows that a foreign key deletes */
 	struct apply_row *probes;  /* ask what the target has under a key */
 	size_t *rows;              /* of each probe, its place in the group */
 	size_t n;
@@ -90,10 +93,11 @@ static bool is_capture_unproven(struct apply *a)
 }
 
 static bool has_source_gap(const struct apply *a,
-			   const struct catalog_table *table)
+			   const struct catalog_table *table,
+			   connection_set sources)
 {
-	connection_set rest = a->group.sources & table->sources &
-			      ~catalog_bit(apply_connection(a));
+	connection_set rest =
+		sources & table->sources & ~catalog_bit(apply_connection(a));
 
 	for (; rest; rest &= rest - 1)
 		if (task_owes(a->spec, a->ports, table->table->id,
@@ -117,9 +121,10 @@ static enum doubt find_doubt(const struct check *c,
 	if (initial_has_rules(table) && !catalog_is_load_off(table->sync) &&
 	    capture->has_loaded && !capture->has_loaded(position, id))
 		return DOUBT_LOADING;
-	if ((capture->owes && capture->owes(position, id, t->side->load)) ||
-	    has_source_gap(c->a, table))
+	if (capture->owes && capture->owes(position, id, t->side->load))
 		return DOUBT_GAP;
+	if (has_source_gap(c->a, table, c->a->group.sources))
+		return DOUBT_SOURCE;
 	return c->is_capture_unproven ? DOUBT_UNPROVEN : DOUBT_NONE;
 }
 
@@ -195,6 +200,12 @@ static bool may_revive(const struct apply_row *row)
 		row->kind == TXN_SEGMENT);
 }
 
+/* A side that has a gap has read it. It may have been deleted in a gap here. */
+static bool is_healed(const struct apply_row *row)
+{
+	return apply_row_may_be_past(row) && row->kind == TXN_HEAL;
+}
+
 void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects)
 {
 	if (rejects->n == 0 || a->large.is_on || !is_supported(a))
@@ -225,6 +236,8 @@ static enum doubt doubt_of_row(struct check *c, const struct apply_row *row)
 	const enum doubt doubt = doubt_of(c, row->change.table_id);
 	const bool is_known = row->index <= c->a->lost || may_revive(row);
 
+	if (!is_known && is_healed(row) && doubt == DOUBT_SOURCE)
+		return c->is_capture_unproven ? DOUBT_UNPROVEN : DOUBT_NONE;
 	return is_known && doubt != DOUBT_LOADING && row->table->is_two_way &&
 			       row->table->side->is_source
 		       ? DOUBT_GAP
@@ -236,13 +249,14 @@ static bool is_chosen(struct check *c, size_t i)
 	struct apply *a = c->a;
 	const struct apply_row *row = &a->group.rows[i];
 
+	c->has_truncate |= row->change.op == CHANGE_TRUNCATE;
 	if (!is_suspect(a, i) &&
 	    (a->group.is_out[i] || doubt_of_row(c, row) == DOUBT_NONE))
 		return false;
 	if (!note_written(&a->overwrite, row->change.table_id, row->change.key))
 		return false;
-	c->has_truncate |= row->change.op == CHANGE_TRUNCATE;
 	return overwrites(row) || may_revive(row) ||
+	       (is_healed(row) && doubt_of_row(c, row) != DOUBT_LOADING) ||
 	       (apply_row_may_be_past(row) && row->index <= a->lost);
 }
 
@@ -283,7 +297,7 @@ static bool is_expected(struct apply *a, const struct apply_row *row,
 	const bool is_read = c->op == CHANGE_READ;
 
 	if (!existing.len)
-		return is_read ? !may_revive(row)
+		return is_read ? !may_revive(row) && !is_healed(row)
 			       : c->is_insert || c->op == CHANGE_DELETE;
 	/* It is going to be APPLY_DIFFERS, which counts unless it is replayed.
 	 */
@@ -331,8 +345,9 @@ static Synod__Command__Difference__Origin origin_of_doubt(enum doubt doubt)
 {
 	if (doubt == DOUBT_LOADING)
 		return SYNOD__COMMAND__DIFFERENCE__ORIGIN__LOAD;
-	return doubt == DOUBT_GAP ? SYNOD__COMMAND__DIFFERENCE__ORIGIN__RESTORE
-				  : SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
+	return doubt >= DOUBT_SOURCE
+		       ? SYNOD__COMMAND__DIFFERENCE__ORIGIN__RESTORE
+		       : SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
 }
 
 /* False: an earlier check of the group has reported the same. */
@@ -404,7 +419,23 @@ static int read_rows(struct check *c, struct err *e)
 	return rc;
 }
 
-/* -- a TRUNCATE ------------------------------------------------------------ */
+/* -- rows that no change names --------------------------------------------- */
+static void report_taken(struct apply *a, const struct apply_row *row,
+			 const struct overwritten *report)
+{
+	enum { NTH_FIRST = 1 << 30 }; /* after all rows of an entry */
+
+	if (note_report(a, row, report))
+		letters_report(a, (size_t)(row - a->group.rows),
+			       NTH_FIRST + a->overwrite.n_taken++ % NTH_FIRST,
+			       report);
+}
+
+static bool is_passing(int rc)
+{
+	return rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_CLOSED;
+}
+
 static void warn_of_truncate(struct apply *a, const struct apply_row *row)
 {
 	task_event(
@@ -416,14 +447,27 @@ static void warn_of_truncate(struct apply *a, const struct apply_row *row)
 		row->table->side->table);
 }
 
+/* The target cannot call its rows newer, so a capture that reports a problem
+ * counts at once. */
+static enum doubt doubt_of_truncate(struct check *c,
+				    const struct apply_row *row)
+{
+	const struct task_ports *p = c->a->ports;
+	const enum doubt doubt = doubt_of_row(c, row);
+
+	if (doubt != DOUBT_NONE || !row->table->is_two_way ||
+	    !row->table->side->is_source)
+		return doubt;
+	return p->is_captured(p->ctx) ? DOUBT_NONE : DOUBT_UNPROVEN;
+}
+
 /* A target that logs before images reports the rows itself, because there it is
  * a DELETE. Only a small table is read. */
 static int report_truncate(struct check *c, size_t at, struct err *e)
 {
-	enum { NTH_FIRST = 1 << 30 }; /* after all rows of an entry */
 	struct apply *a = c->a;
 	const struct apply_row *row = &a->group.rows[at];
-	const enum doubt doubt = doubt_of_row(c, row);
+	const enum doubt doubt = doubt_of_truncate(c, row);
 	struct overwritten report = {.origin = origin_of_doubt(doubt)};
 	struct bytes key = {0};
 	struct err why = {0};
@@ -438,13 +482,9 @@ static int report_truncate(struct check *c, size_t at, struct err *e)
 
 	while (rc == 0 &&
 	       map_seek(rows, key, key.len > 0, &key, &report.existing))
-		if (note_report(a, row, &report))
-			letters_report(a, at,
-				       NTH_FIRST + a->overwrite.n_truncated++ %
-							   NTH_FIRST,
-				       &report);
+		report_taken(a, row, &report);
 	map_free(rows);
-	if (rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_CLOSED)
+	if (is_passing(rc))
 		return err_copy(e, &why);
 	if (rc)
 		warn_of_truncate(a, row);
@@ -460,6 +500,90 @@ static int report_truncates(struct check *c, struct err *e)
 		if (!g->is_out[i] && g->rows[i].change.op == CHANGE_TRUNCATE)
 			rc = report_truncate(c, i, e);
 	return rc;
+}
+
+static enum doubt doubt_of_child(struct check *c,
+				 const struct apply_row *deleted,
+				 uint32_t table_id)
+{
+	const enum doubt parent = doubt_of_row(c, deleted);
+	const enum doubt child = doubt_of(c, table_id);
+	const enum doubt most = parent > child ? parent : child;
+
+	return most > c->any_doubt ? most : c->any_doubt;
+}
+
+static bool is_child_wanted(void *ctx, const struct apply_row *deleted,
+			    const struct connector_table *child)
+{
+	return child->is_two_way && child->side->is_source &&
+	       doubt_of_child(ctx, deleted, child->table->id) >= DOUBT_UNPROVEN;
+}
+
+static void report_child(void *ctx, const struct apply_row *deleted,
+			 const struct change *child)
+{
+	struct check *c = ctx;
+	const enum doubt doubt = doubt_of_child(c, deleted, child->table_id);
+
+	report_taken(c->a, deleted,
+		     &(struct overwritten){.existing = child->whole,
+					   .origin = origin_of_doubt(doubt)});
+}
+
+/* Wider than for the row of a change. The target cannot call a child newer, so
+ * a capture that reports a problem counts at once; and the delete may be a
+ * verdict, which has no source. */
+static enum doubt find_any_doubt(const struct apply *a)
+{
+	for (size_t i = 0; i < a->tables.n; i++) {
+		const struct catalog_table *table = catalog_current(
+			a->spec->catalog, a->tables.list[i].table->id);
+
+		if (table && has_source_gap(a, table, table->sources))
+			return DOUBT_SOURCE;
+	}
+	return a->ports->is_captured(a->ports->ctx) ? DOUBT_NONE
+						    : DOUBT_UNPROVEN;
+}
+
+static bool has_delete_in_doubt(struct check *c)
+{
+	const struct group *g = &c->a->group;
+	size_t i = c->first;
+
+	while (i < g->n_whole &&
+	       (g->is_out[i] || g->rows[i].change.op != CHANGE_DELETE))
+		i++;
+	if (i == g->n_whole)
+		return false;
+	c->any_doubt = find_any_doubt(c->a);
+	return c->any_doubt != DOUBT_NONE || g->rows[i].index <= c->a->lost ||
+	       has_any_doubt(c);
+}
+
+static int report_cascades(struct check *c, struct err *e)
+{
+	const struct cascade_sink sink = {c, is_child_wanted, report_child};
+	struct apply *a = c->a;
+	struct err why = {0};
+
+	if (a->spec->level < LEVEL_RECONCILE || !has_delete_in_doubt(c) ||
+	    !reconcile_obeys(a->spec, RECONCILE_JOURNAL_CASCADES))
+		return 0;
+	const int rc = cascade_read(a, c->first, &sink, &why);
+
+	if (is_passing(rc))
+		return err_copy(e, &why);
+	if (rc)
+		task_event(
+			a->ports, "cascade_unverified", NULL,
+			"%.64s: deleting rows during a resynchronization; "
+			"the conflict journal lacks some rows that a "
+			"foreign key deletes with them: %.80s",
+			catalog_name(a->spec->catalog, apply_connection(a), ""),
+			why.text);
+	return 0;
 }
 
 /* -- a step ---------------------------------------------------------------- */
@@ -489,10 +613,12 @@ static int check_group(struct apply *a, struct err *e)
 				: LARGE_CHECKED;
 	if (l->check != LARGE_CHECKED)
 		choose_rows(&c);
-	if (c.n)
+	if (c.n && reconcile_obeys(a->spec, RECONCILE_JOURNAL_REPLACED))
 		rc = read_rows(&c, e);
 	if (rc == 0 && c.has_truncate)
 		rc = report_truncates(&c, e);
+	if (rc == 0 && l->check != LARGE_CHECKED)
+		rc = report_cascades(&c, e);
 	g->n_checked = g->n_whole;
 	value_buf_free(&c.position);
 	free(c.doubts);

@@ -185,6 +185,13 @@ struct omit {
 };
 
 /* -- apply/overwrite.c: rows that may hold uncaptured writes --------------- */
+/* The target's foreign keys that delete rows; apply/cascade.c. */
+struct cascades {
+	struct refs_key *keys;
+	size_t n;
+	uint64_t announced; /* they were read at this opening of the target */
+	int64_t expires_us;
+};
 struct overwrite {
 	uint64_t announced; /* the entry at which the target was opened */
 	uint64_t opened_at; /* an echo beyond it shows that the capture works */
@@ -196,7 +203,8 @@ struct overwrite {
 	struct map *suspects;
 	struct map *reported; /* versions, likewise */
 	unsigned n_rounds;    /* checks of the group that led to reports */
-	uint32_t n_truncated; /* numbers the reports of a TRUNCATE */
+	uint32_t n_taken;     /* numbers reports of a TRUNCATE or a cascade */
+	struct cascades cascades;
 };
 
 /* -- apply/span.c: rows that stand in their source --------------------------

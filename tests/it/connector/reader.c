@@ -90,6 +90,31 @@ static void test_reader_reads_many_rows_and_finds_one(void **state)
 	rig_kind.connector->read.close(reader);
 }
 
+static void test_reader_finds_rows_by_other_columns(void **state)
+{
+	const uint32_t fields[] = {1, 2};
+	const struct value values[] = {
+		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7},
+		{.state = VALUE_SET,
+		 .type = VALUE_TEXT,
+		 .bytes = {(const uint8_t *)"it's", 4}}};
+	struct reader_match match = {fields, values, 2, 10};
+	const struct connector_read *read = &rig_kind.connector->read;
+
+	suite_open("create table t(id bigint primary key, a bigint, b "
+		   "varchar(5)); insert into t values (1, 7, 'x'), (2, 7, "
+		   "'it''s'), (3, 8, 'it''s'), (4, null, null), (5, 7, null)");
+	sink_must(try_open());
+	sink_must(read->find_by(reader, &match, &to, &sink.why));
+	expect_seen("2,7,\"it's\" ");
+	match.n = 1;
+	match.max_rows = 2;
+	n_seen = 0;
+	sink_must(read->find_by(reader, &match, &to, &sink.why));
+	assert_int_equal(n_seen, 2);
+	read->close(reader);
+}
+
 static const char three[] = "create table t(id bigint primary key, a text); "
 			    "insert into t values (1, 'a'), (2, 'b'), (3, 'c')";
 
@@ -303,6 +328,7 @@ static void test_a_checksum_covers_the_end_of_a_long_value(void **state)
 const struct CMUnitTest suite_reader[] = {
 	cmocka_unit_test(test_reader_gives_all_rows_in_the_order_of_the_key),
 	cmocka_unit_test(test_reader_reads_many_rows_and_finds_one),
+	cmocka_unit_test(test_reader_finds_rows_by_other_columns),
 	cmocka_unit_test(test_reader_goes_on_behind_a_search),
 	cmocka_unit_test(test_reader_sees_what_is_committed),
 	cmocka_unit_test(test_reader_says_what_is_outside_of_where),

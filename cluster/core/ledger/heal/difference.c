@@ -102,6 +102,66 @@ static void journal_replaced(struct ledger_turn *t, const struct row *r,
 	value_buf_free(&buf);
 }
 
+/* A foreign key deletes the row along with another one. */
+static void journal_cascaded(struct ledger_turn *t, uint32_t target_id,
+			     const struct difference *d)
+{
+	const struct change gone = image_decode(d->came);
+	struct value_buf buf = {0};
+	struct journal_record j = {0};
+
+	image_delete(&buf, gone.table_id, gone.key);
+	j.c = (struct ledger_conflict){
+		.ordinal = t->ordinal,
+		.is_a_winner = true,
+		.key = gone.key,
+		.a = {.connection_id = guess_maker(t, target_id),
+		      .index = d->index,
+		      .change = value_buf_view(&buf)},
+		.b = {.connection_id = target_id,
+		      .index = t->w->index,
+		      .change = d->existing},
+		.kind = CONFLICT_GAP,
+		.rule = "cascade",
+		.time_us = t->time_us};
+	snprintf(j.c.reason, sizeof j.c.reason,
+		 "a foreign key of %.63s deleted the row along with its parent "
+		 "during a resynchronization",
+		 catalog_name(t->w->catalog, target_id, "a connection"));
+	journal_insert(t, &j);
+	value_buf_free(&buf);
+}
+
+/* The target changed the row before it got what a restored side had read, and
+ * that change now replaces the restored side's version. */
+static void journal_overtaken(struct ledger_turn *t, const struct row *r,
+			      uint32_t target_id, const struct difference *d)
+{
+	const struct change came = image_decode(d->came);
+	const uint32_t restored_id = guess_maker(t, target_id);
+	struct value_buf buf = {0};
+	struct journal_record j = {.a_ordinal = r->ordinal};
+
+	j.c = (struct ledger_conflict){.ordinal = t->ordinal,
+				       .is_a_winner = true,
+				       .key = came.key,
+				       .a = {.connection_id = r->maker,
+					     .index = r->index,
+					     .change = r->image},
+				       .b = {.connection_id = restored_id,
+					     .index = d->index,
+					     .change = image_of(&buf, &came)},
+				       .kind = CONFLICT_GAP,
+				       .rule = "replaced",
+				       .time_us = t->time_us};
+	snprintf(j.c.reason, sizeof j.c.reason,
+		 "%.63s changed the row while a restored side, which had "
+		 "another version, was resynchronized",
+		 catalog_name(t->w->catalog, r->maker, "a connection"));
+	journal_insert(t, &j);
+	value_buf_free(&buf);
+}
+
 static void revive_row(struct ledger_turn *t, struct row *r, uint32_t target_id,
 		       const struct difference *d)
 {
@@ -139,11 +199,16 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 		    initial_merge_late(t, r, &claim, true))
 			turn_save(t, r);
 		/* A change has overtaken the row that was read. */
-		if (d->origin != ORIGIN_LOAD && !t->estate &&
-		    t->w->level >= LEVEL_RECONCILE &&
-		    vvec_get(&r->vector, target_id) < d->index &&
-		    !image_is_same(r->image, d->existing))
-			journal_replaced(t, r, target_id, d);
+		if (d->origin == ORIGIN_LOAD || t->estate ||
+		    t->w->level < LEVEL_RECONCILE)
+			return;
+		if (!image_is_same(r->image, d->existing)) {
+			if (vvec_get(&r->vector, target_id) < d->index)
+				journal_replaced(t, r, target_id, d);
+		} else if (d->origin == ORIGIN_RESTORE && !r->is_insert &&
+			   r->maker == target_id) {
+			journal_overtaken(t, r, target_id, d);
+		}
 		return;
 	}
 	if (r->maker == target_id || (r->judged & bit))
@@ -202,7 +267,9 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 	const bool is_new_row = is_offer && r->is_known && r->is_insert &&
 				image_is_delete(d->existing);
 
-	if (is_possible && is_change)
+	if (came.op == CHANGE_ABSENT)
+		journal_cascaded(t, target_id, d);
+	else if (is_possible && is_change)
 		uncaptured_take(t, r, &found);
 	else if (is_possible && uncaptured_take(t, r, &found))
 		return;
@@ -414,7 +481,8 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	const unsigned row = 1U << CHANGE_READ | 1U << CHANGE_PUT;
 	const unsigned read = row | 1U << CHANGE_ABSENT;
 	const unsigned change = row | 1U << CHANGE_PATCH | 1U << CHANGE_DELETE |
-				1U << CHANGE_TRUNCATE;
+				1U << CHANGE_TRUNCATE |
+				(w->level >= LEVEL_RECONCILE ? read : 0);
 	struct bytes came = codec_bytes(c->change);
 	struct bytes existing = codec_bytes(c->existing);
 	const struct catalog_table *table;
