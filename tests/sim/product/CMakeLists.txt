@@ -44,9 +44,16 @@ sim_test(sim.product_veil LABEL unit
   COMMAND synod-sim-product --veil --seeds 30)
 sim_test(sim.product_api_veil LABEL unit
   COMMAND synod-sim-product --api --veil --seeds 10)
+sim_test(sim.product_reconcile LABEL unit
+  COMMAND synod-sim-product --reconcile --seeds 450 --covered)
+sim_test(sim.product_reconcile_seeds LABEL unit
+  COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
+    ${here}/reconcile/seeds.txt --reconcile)
 set_tests_properties(sim.product PROPERTIES COST 120)
 sim_test(sim.product_night LABEL nightly
   COMMAND synod-sim-product --seeds 500000 --from 1000000
     --covered)
+sim_test(sim.product_reconcile_night LABEL nightly
+  COMMAND synod-sim-product --reconcile --seeds 20000 --covered)
 sim_test(sim.product_api_night LABEL nightly
   COMMAND synod-sim-product --api --seeds 50000 --from 1000000 --covered)

@@ -68,6 +68,8 @@ struct rules_off {
 	X(unseen_truncates) X(swaps) X(cluster_restores) X(tails) \
 	X(takeovers) X(probes) X(cascades) X(checksums) \
 	X(verified_rows) X(repaired_rows) X(manual_repairs)
+/* Known limits of the product that their oracle met. */
+#define WORLD_LIMIT_COUNTS(X) X(crossed_cascades) X(double_gap_revivals)
 /* clang-format on */
 
 struct counts {
@@ -75,6 +77,7 @@ struct counts {
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
 	WORLD_RECONCILE_COUNTS(COUNT)
+	WORLD_LIMIT_COUNTS(COUNT)
 #undef COUNT
 };
 

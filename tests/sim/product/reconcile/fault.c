@@ -88,7 +88,6 @@ int64_t fault_inject(struct world *w, enum fault fault)
 
 	world_trace(w, "FAULT %s: server %u, table %u", fault_name(fault),
 		    s->id, table_id);
-	sc->has_faulted |= fault != FAULT_NONE;
 	switch (fault) {
 	case FAULT_POSITION:
 		lose_position(s, w->now_us + down_us);

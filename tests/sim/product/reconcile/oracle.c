@@ -73,6 +73,8 @@ static void note_overwritten(const struct server *s, uint32_t table_id,
 		v->is_repaired = true;
 		return;
 	}
+	v->is_reread |= row < end && row->kind == TXN_HEAL && !was->uid &&
+			s->has_had_gap;
 	if (row < end && is_compared(row, !was->uid))
 		return;
 	v->is_replaced |= v->server_id == s->id;
@@ -102,14 +104,48 @@ void oracle_applied(const struct server *s, const struct transaction *t,
 	}
 }
 
-/* Without a fault, only a constraint can make the sides differ for a while. */
+void oracle_cascaded(struct world *w, uint32_t uid)
+{
+	const struct scenario *s = w->scenario;
+	struct version *v = &s->oracle.versions[uid];
+	bool has_gap = false;
+
+	for (uint32_t id = 1; id <= s->n_servers; id++)
+		has_gap |= progress_is_resynchronized(&s->servers[id],
+						      v->table_id);
+	v->is_cascaded = true;
+	v->is_crossed |= !has_gap;
+}
+
+/* Only one fault, on the source of a one-way sync: then nothing but the order
+ * of the resynchronization can be in the way. */
+void oracle_refused(const struct server *s, const struct apply_row *row)
+{
+	const struct counts *n = &s->w->counts;
+
+	if (row->kind == TXN_HEAL &&
+	    !scenario_is_two_way(row->change.table_id) &&
+	    s->w->scenario->fault == FAULT_POSITION && n->gaps == 1)
+		world_bad(s->w,
+			  "order: row %u/%u is deleted before its children",
+			  row->change.table_id,
+			  server_key_number(row->change.key));
+}
+
+static bool has_cause(const struct counts *n)
+{
+	return n->unseen_edits || n->unseen_truncates || n->swaps ||
+	       n->letters || n->cascades;
+}
+
+/* Without an unseen change, only a constraint can keep the sides apart. */
 void oracle_decided(const struct member *m, uint64_t index)
 {
 	struct world *w = m->w;
 	const struct scenario *s = w->scenario;
 	struct verification_table v;
 
-	if (s->has_faulted || w->counts.letters || w->counts.cascades ||
+	if (has_cause(&w->counts) ||
 	    !is_command(w, index, SYNOD__COMMAND__COMMAND__BODY_VERIFIED))
 		return;
 	for (uint32_t id = s->first_table; id <= s->last_table; id++) {
@@ -125,9 +161,8 @@ void oracle_discard(const struct server *s, int64_t stamp_us)
 	struct oracle *o = &s->w->scenario->oracle;
 
 	for (size_t uid = 1; uid <= o->n; uid++)
-		if (o->versions[uid].server_id == s->id &&
-		    o->versions[uid].stamp_us > stamp_us)
-			o->versions[uid].is_discarded = true;
+		if (o->versions[uid].stamp_us > stamp_us)
+			o->versions[uid].lost_at |= catalog_bit(s->id);
 }
 
 static uint32_t key_of_image(struct bytes image)
@@ -201,6 +236,41 @@ static void note_logged(struct oracle *o, const struct change *c)
 			o->versions[uid].is_logged = true;
 }
 
+/* A dead letter of a parent may wait for any of its children. */
+static bool is_near_letter(const struct oracle *o, const struct change *c)
+{
+	const uint32_t parent_id = (c->table_id - 1) | 1;
+
+	for (uint32_t key = 1; key <= SERVER_KEYS; key++)
+		if (o->was_refused[parent_id][key] ||
+		    (c->table_id == parent_id &&
+		     o->was_refused[parent_id + 1][key]))
+			return true;
+	return o->was_refused[c->table_id][server_key_number(c->key)];
+}
+
+static void note_refused(struct oracle *o, const Synod__Command__DeadLetter *d)
+{
+	struct change c;
+
+	if (change_decode((struct bytes){d->change.data, d->change.len}, &c) ==
+	    0)
+		o->was_refused[c.table_id][server_key_number(c.key)] = true;
+}
+
+static void check_healed(struct world *w, const Synod__Command__Batch *b,
+			 const struct change *c)
+{
+	const uint32_t id = task_connection(b->task_id);
+
+	/* The row of a dead letter is looked up and sent in the same way. */
+	if (scenario_is_two_way(c->table_id) &&
+	    !is_near_letter(&w->scenario->oracle, c) &&
+	    !w->scenario->servers[id].has_had_gap)
+		world_bad(w, "overruled: row %u/%u by server %u", c->table_id,
+			  server_key_number(c->key), id);
+}
+
 static void read_log(struct world *w)
 {
 	struct change_reader r;
@@ -211,14 +281,22 @@ static void read_log(struct world *w)
 		const struct entry *e = &w->log[index];
 		const Synod__Command__Batch *b = &e->view.batch;
 
+		if (is_command(w, index,
+			       SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER))
+			note_refused(&w->scenario->oracle,
+				     e->view.tree->dead_letter);
 		if (e->view.kind != COMMAND_BATCH || e->is_refused ||
 		    !e->is_decided)
 			continue;
 		change_reader_init(
 			&r, (struct bytes){b->changes.data, b->changes.len});
-		while (change_next_txn(&r, &txn) > 0)
-			while (change_next(&r, &c) > 0)
+		while (change_next_txn(&r, &txn) > 0) {
+			while (change_next(&r, &c) > 0) {
 				note_logged(&w->scenario->oracle, &c);
+				if (txn.kind == TXN_HEAL)
+					check_healed(w, b, &c);
+			}
+		}
 	}
 }
 
@@ -260,10 +338,16 @@ const char *oracle_difference(const struct world *w)
 	return NULL;
 }
 
-/* It was lost with its server before anything had read it. */
-static bool is_lost(const struct version *v)
+/* It was lost with its server before anything had read it, or all servers went
+ * back to before it. */
+static bool is_lost(const struct world *w, const struct version *v)
 {
-	return v->is_discarded && !v->is_logged;
+	bool is_anywhere = false;
+
+	for (uint32_t id = 1; id <= w->scenario->n_servers; id++)
+		is_anywhere |= !(v->lost_at & catalog_bit(id));
+	return !is_anywhere ||
+	       ((v->lost_at & catalog_bit(v->server_id)) && !v->is_logged);
 }
 
 static bool is_excused(const struct oracle *o, const struct version *v)
@@ -291,6 +375,15 @@ static bool is_accounted(const struct oracle *o, uint32_t uid, uint32_t final)
 	       o->journaled_us[v->table_id][v->key] >= v->stamp_us;
 }
 
+/* Here the product could write a journal entry, and does not. They are counted;
+ * docs/TESTING.md describes them. */
+static bool is_known_limit(struct world *w, const struct version *v)
+{
+	w->counts.crossed_cascades += v->is_crossed;
+	w->counts.double_gap_revivals += v->is_reread;
+	return v->is_crossed || v->is_reread;
+}
+
 static void judge_version(struct world *w, uint32_t uid)
 {
 	struct oracle *o = &w->scenario->oracle;
@@ -299,11 +392,13 @@ static void judge_version(struct world *w, uint32_t uid)
 		w->scenario->servers[1].now.rows[v->table_id][v->key].uid;
 
 	v->is_settled |= is_accounted(o, uid, final) || is_excused(o, v);
+	v->is_settled =
+		v->is_settled || (!is_lost(w, v) && is_known_limit(w, v));
 	if (v->is_settled && v->replaced)
 		o->versions[v->replaced].is_settled = true;
 	if (v->is_settled && v->tombstone && is_excused(o, v))
 		o->versions[v->tombstone].is_settled = true;
-	if (!v->is_settled && !is_lost(v))
+	if (!v->is_settled && !is_lost(w, v))
 		world_bad(w, "%s: row %u/%u uid %u of server %u",
 			  v->is_delete     ? "revived"
 			  : v->is_cascaded ? "cascaded"

@@ -6,12 +6,15 @@
  *           is in the journal, or a user replaced it with one that is;
  *   revived a row that a user deleted from a two-way table exists only if the
  *           journal says that it came back;
- *   alarm   no verification reports a difference before there is a cause.
+ *   alarm   no verification reports a difference before there is a cause;
+ *   overruled  only a side that had a gap imposes its rows on the others;
+ *   order   a resynchronization deletes children before their parents.
  *
  * A replica is overwritten by design. Of its own writes the journal must have
  * those that a repair replaces.
  *
- * The exceptions, each with its reason, are in is_excused() of oracle.c. */
+ * The exceptions, each with its reason, are in is_excused() of oracle.c, and
+ * two known limits of the product in is_known_limit(). */
 #ifndef TESTS_SIM_PRODUCT_RECONCILE_ORACLE_H
 #define TESTS_SIM_PRODUCT_RECONCILE_ORACLE_H
 
@@ -24,17 +27,19 @@ struct version {
 	uint32_t tombstone; /* of an insert: the delete that it followed */
 	uint32_t insert;    /* the version that began this life of the row */
 	int64_t stamp_us;
+	connection_set lost_at; /* servers that went back to before it */
 	bool is_unpublished; /* unseen until the swap of its table is noticed */
 	bool is_delete;
 	bool is_unseen;      /* no stream shows it, and nothing hints at it */
-	bool is_discarded;   /* its server went back to before it */
 	bool is_logged;      /* it has reached the change log */
 	bool is_overwritten; /* by a replicated change, while unseen */
 	bool is_replaced;    /* by an apply task, on its own server */
 	bool is_abandoned; /* then the cluster was lost before it had read it */
-	bool is_cascaded;  /* a delete of its parent, applied by a task, took it
-			    */
-	bool is_repaired;  /* a repair has replaced it */
+	bool is_cascaded;  /* deleted with its parent by an apply task */
+	bool is_crossed;   /* while no side was known to have a gap */
+	bool is_reread;   /* a delete; two sides had gaps, the other had the row
+			   */
+	bool is_repaired; /* a repair has replaced it */
 	bool is_journaled, is_settled;
 };
 
@@ -45,6 +50,7 @@ struct oracle {
 	 * decision of an operator about it. */
 	int64_t journaled_us[WORLD_TABLES + 1][SERVER_KEYS + 1];
 	int64_t resolved_us[WORLD_TABLES + 1][SERVER_KEYS + 1];
+	bool was_refused[WORLD_TABLES + 1][SERVER_KEYS + 1]; /* a dead letter */
 };
 
 enum { WRITE_DELETES = 1, WRITE_IS_UNSEEN = 2 };
@@ -54,6 +60,10 @@ uint32_t oracle_write(const struct server *s, const struct transaction *t,
 /* An apply task is about to commit these rows. */
 void oracle_applied(const struct server *s, const struct transaction *t,
 		    const struct apply_group *g);
+/* A foreign key deletes this version for an apply task. */
+void oracle_cascaded(struct world *w, uint32_t uid);
+/* A foreign key forbids this delete. */
+void oracle_refused(const struct server *s, const struct apply_row *row);
 /* The server loses what was committed after that time. */
 void oracle_discard(const struct server *s, int64_t stamp_us);
 /* The node has just decided this entry. */

@@ -81,6 +81,21 @@ static int find_rows(struct reader_handle *handle, const struct bytes *keys,
 	return rc;
 }
 
+/* Only the link refers to other rows. */
+static int find_linked(struct reader_handle *handle,
+		       const struct reader_match *match,
+		       const struct reader_sink *sink, struct err *e)
+{
+	struct reader *h = (struct reader *)handle;
+	const int rc = session_check(&h->session, e);
+
+	for (uint32_t key = 1; key <= SERVER_KEYS && rc == 0; key++)
+		if (h->session.server->now.rows[h->table_id][key].link ==
+		    match->values[0].i64)
+			give_row(h, key, sink);
+	return rc;
+}
+
 static void seek_key(struct reader_handle *handle, struct bytes after)
 {
 	((struct reader *)handle)->last_key = server_key_number(after);
@@ -151,6 +166,7 @@ void reader_equip(struct connector_read *r, enum search search)
 	r->turn = turn_reader;
 	r->next = next_rows;
 	r->find = find_rows;
+	r->find_by = find_linked;
 	r->estimate = estimate_rows;
 	r->interrupt = interrupt_reader;
 	r->close = close_reader;

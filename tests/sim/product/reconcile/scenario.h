@@ -40,7 +40,6 @@ struct scenario {
 	double break_chance; /* of a session, at each call */
 	bool has_outages;    /* of nodes and servers */
 	int64_t write_us;    /* between two transactions of users, on average */
-	bool has_faulted;
 	int64_t last_stamp_us;
 	int64_t changed_us; /* a row was last written by an apply task */
 	/* Ports pretend that the log up to here was deleted. */

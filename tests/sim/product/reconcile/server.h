@@ -70,6 +70,7 @@ struct server {
 	 * transactions. Otherwise like PostgreSQL. */
 	bool has_binlog;
 	bool logs_before;
+	bool has_had_gap;
 	struct contents now;
 	struct transaction **stream;
 	size_t n, cap;

@@ -230,6 +230,9 @@ static int poll_source(struct capture_handle *handle, size_t bytes_max,
 
 	if (check_slot(h, e) || source_gap_check(h, &h->at, e))
 		return e->code;
+	/* Too rare otherwise: rows were asked for, and never come. */
+	if (h->is_probing && h->probe.n && world_chance(world, 0.05))
+		return err_set(e, ERR_NETWORK, "the connection broke");
 	bool has_moved = h->is_new || h->at.seq < s->n;
 	uint64_t n_left =
 		has_moved ? 1 + rng_below(&world->rng, POLL_TRANSACTIONS_MAX)

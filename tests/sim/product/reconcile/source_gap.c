@@ -32,6 +32,7 @@ static int resynchronize(const struct source *h, struct place *p,
 {
 	int rc = 0;
 
+	h->session.server->has_had_gap = true;
 	for (size_t i = 0; i < p->tables.n && rc == 0; i++) {
 		struct position_table *t = &p->tables.list[i];
 

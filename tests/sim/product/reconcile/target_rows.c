@@ -121,9 +121,8 @@ static int delete_row(struct writing *x, uint32_t table_id, uint32_t key)
 	       (child = server_find_link(c, table_id + 1, key, 0))) {
 		if (x->constraints->on_delete != REFERENCE_CASCADE)
 			return ERR_BUSY;
-		x->h->session.w->scenario->oracle
-			.versions[c->rows[table_id + 1][child].uid]
-			.is_cascaded = true;
+		oracle_cascaded(x->h->session.w,
+				c->rows[table_id + 1][child].uid);
 		set_row(x, table_id + 1, child, (struct tuple){0});
 		x->h->session.w->counts.cascades++;
 	}
@@ -167,7 +166,10 @@ static int run_statement(struct writing *x, const struct apply_row *row)
 	case CHANGE_DELETE:
 		if (c->op == CHANGE_ABSENT && !may_write)
 			return ERR_CHANGED;
-		return delete_row(x, c->table_id, server_key_number(c->key));
+		rc = delete_row(x, c->table_id, server_key_number(c->key));
+		if (rc)
+			oracle_refused(x->h->session.server, row);
+		return rc;
 	case CHANGE_READ:
 		if (now->uid == result_of(x->h, row).uid &&
 		    now->link == result_of(x->h, row).link)
