@@ -138,9 +138,10 @@ static void read_repeat(const struct kv *kv, void *arg)
 	r->is_repeated = ledger_last_is_repeated(kv, &r->place, r->change);
 }
 
-/* Its source looks a row up for as long as it waits (reconcile/retell.c), and
- * mostly finds what the letters have. Of two ways the ledger keeps that back,
- * which must hear of each row that it has sent and that is not written. */
+/* Its source looks a row up for as long as it waits
+ * (reconcile/cause_stranded.c), and mostly finds what the letters have. Of two
+ * ways the ledger keeps that back, which must hear of each row that it has sent
+ * and that is not written. */
 static bool is_repeated(const struct apply *a, const struct apply_row *row)
 {
 	struct repeat_read r = {apply_place(a, row, row->change.key),
