@@ -435,6 +435,7 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 {
 	connection_set bit = maker_bit(c->maker);
 	struct ledger_claim winner = *c;
+	const bool had_head = r->has & bit;
 
 	if (c->origin == ORIGIN_RESTORE)
 		row_note(r, ROW_LACKS,
@@ -446,8 +447,10 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 		winner.is_read = winner.is_own = false;
 		verdict_crown(t, r, &winner, verdict_audience(t, r, c));
 	} else if (!r->is_read) {
+		/* A new row that has not arrived there was not deleted. */
 		if (c->origin == ORIGIN_RESTORE &&
-		    !(image_is_delete(c->image) && r->is_insert))
+		    !(image_is_delete(c->image) && r->is_insert &&
+		      (!had_head || r->maker == c->maker)))
 			uncaptured_journal(t, r, c, true);
 		if (!initial_merge_late(t, r, c, false))
 			drop_read(t, r, c);

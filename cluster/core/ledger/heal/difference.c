@@ -242,7 +242,8 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 }
 
 /* The apply task reports in doubt; the capture knows whether it missed writes.
- * ORIGIN_RESTORE: a gap is known, here or at the source of the change. */
+ * ORIGIN_RESTORE: a gap is known, here or at the source of the change.
+ * ORIGIN_EDIT: that, and the target has had a gap since it reported. */
 static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 			       const struct difference *d)
 {
@@ -266,10 +267,12 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 	const bool is_change = r->is_known && !r->is_read;
 	const bool is_new_row = is_offer && r->is_known && r->is_insert &&
 				image_is_delete(d->existing);
+	const bool is_superseded =
+		d->origin == ORIGIN_EDIT && r->index != d->index;
 
 	if (came.op == CHANGE_ABSENT)
 		journal_cascaded(t, target_id, d);
-	else if (is_possible && is_change)
+	else if (is_possible && is_change && !is_superseded)
 		uncaptured_take(t, r, &found);
 	else if (is_possible && uncaptured_take(t, r, &found))
 		return;
@@ -419,11 +422,14 @@ static void note_task_gap(struct ledger_turn *t, uint32_t task_id)
 
 	while (next_waiting(t->w->kv, &at, UINT64_MAX, &value)) {
 		const uint32_t ordinal = key_get_u32(key_bytes(&at), 13);
+		const uint8_t origin = value.data[value.len - 1];
 
 		if ((ordinal & OVERWRITTEN_BIT) &&
-		    value.data[value.len - 1] == ORIGIN_HEAL) {
+		    (origin == ORIGIN_HEAL || origin == ORIGIN_RESTORE)) {
 			value_buf_set(buf, value);
-			buf->data[buf->len - 1] = ORIGIN_RESTORE;
+			buf->data[buf->len - 1] = origin == ORIGIN_HEAL
+							  ? ORIGIN_RESTORE
+							  : ORIGIN_EDIT;
 			key_put(t->w->kv, at, value_buf_view(buf));
 		}
 		at = waiting_key(task_id, get_u64_be(at.data + 5), ordinal + 1);
