@@ -69,7 +69,8 @@ struct rules_off {
 	X(takeovers) X(probes) X(cascades) X(checksums) \
 	X(verified_rows) X(repaired_rows) X(manual_repairs)
 /* Known limits of the product that their oracle met. */
-#define WORLD_LIMIT_COUNTS(X) X(crossed_cascades) X(double_gap_revivals)
+#define WORLD_LIMIT_COUNTS(X) \
+	X(crossed_cascades) X(double_gap_revivals) X(letter_deadlocks)
 /* clang-format on */
 
 struct counts {

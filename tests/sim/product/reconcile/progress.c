@@ -135,6 +135,30 @@ static void confirm_repair(struct world *w, uint32_t table_id)
 	w->counts.manual_repairs++;
 }
 
+void progress_discard(struct world *w)
+{
+	uint64_t ids[WORLD_TABLES * SERVER_KEYS * 16];
+	Synod__Command__Letters body;
+	struct ledger_letter l;
+
+	synod__command__letters__init(&body);
+	for (uint64_t id = 1; body.n_ids < sizeof ids / sizeof *ids &&
+			      ledger_next_letter(&leader_of(w)->kv, id, &l);
+	     id = l.id + 1) {
+		ids[body.n_ids++] = l.id;
+		if (l.code == ERR_EXISTS && scenario_is_two_way(l.table_id))
+			users_free_value(w, l.table_id,
+					 server_key_number(l.key));
+	}
+	if (body.n_ids == 0)
+		return;
+	body.ids = ids;
+	body.author = command_text("ann");
+	body.time_us = world_wall(w);
+	log_body(w, &body.base);
+	w->counts.letter_deadlocks++;
+}
+
 void progress_resolve(struct world *w)
 {
 	const struct kv *kv = &leader_of(w)->kv;

@@ -72,6 +72,8 @@ void declaration_propose(struct world *w);
 void users_fill(struct world *w);
 /* One transaction on one server. */
 void users_write(struct world *w);
+/* The parent row gives up its unique value. */
+void users_free_value(struct world *w, uint32_t table_id, uint32_t key);
 /* These change a table, and no stream shows it. */
 void users_edit_unseen(struct server *s, uint32_t table_id);
 void users_truncate_unseen(struct server *s, uint32_t table_id);
@@ -104,6 +106,9 @@ const char *progress_pending(struct world *w);
 /* Decides open conflicts, and confirms repairs that are held, as an operator
  * would. */
 void progress_resolve(struct world *w);
+/* Dead letters that wait for each other keep a repair from their rows. The
+ * operator discards them, and ends each clash of unique values by hand. */
+void progress_discard(struct world *w);
 
 /* -- trace.c --------------------------------------------------------------- */
 /* For --trace: the entry was just decided by this node. */

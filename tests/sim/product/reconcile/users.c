@@ -152,6 +152,25 @@ void users_write(struct world *w)
 	server_commit(u.s, u.t);
 }
 
+void users_free_value(struct world *w, uint32_t table_id, uint32_t key)
+{
+	struct scenario *s = w->scenario;
+	struct write write = {.table_id = table_id, .key = key};
+
+	for (uint32_t id = 1; id <= s->n_servers; id++) {
+		struct server *server = &s->servers[id];
+
+		if (!server->now.rows[table_id][key].link)
+			continue;
+		struct transaction *t = server_begin(server);
+
+		write.after.uid = oracle_write(server, t, &write, 0);
+		server_set(server, t, &write, true);
+		server_commit(server, t);
+		return;
+	}
+}
+
 void users_edit_unseen(struct server *s, uint32_t table_id)
 {
 	struct user u = {s, server_begin(s), true};
