@@ -69,7 +69,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
 	WORLD_RECONCILE_COUNTS(COUNT)
-	WORLD_LIMIT_COUNTS(COUNT)
+	WORLD_RARE_COUNTS(COUNT)
 #undef COUNT
 	to->drain_ms_max = most;
 }
@@ -115,7 +115,7 @@ static void print_sum(const struct args *a, const struct sum *sum)
 	}
 	if (a->reconciles) {
 		WORLD_RECONCILE_COUNTS(COUNT)
-		WORLD_LIMIT_COUNTS(COUNT)
+		WORLD_RARE_COUNTS(COUNT)
 	}
 #undef COUNT
 	printf("}\n");

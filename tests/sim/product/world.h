@@ -67,10 +67,11 @@ struct rules_off {
 	X(lost_positions) X(restores) X(promotions) X(unseen_edits) \
 	X(unseen_truncates) X(swaps) X(cluster_restores) X(tails) \
 	X(takeovers) X(probes) X(cascades) X(checksums) \
-	X(verified_rows) X(repaired_rows) X(manual_repairs)
-/* Known limits of the product that their oracle met. */
-#define WORLD_LIMIT_COUNTS(X) \
-	X(crossed_cascades) X(double_gap_revivals) X(letter_deadlocks)
+	X(verified_rows) X(repaired_rows)
+/* Too rare for --covered. All but the first are known limits of the product. */
+#define WORLD_RARE_COUNTS(X) \
+	X(manual_repairs) X(crossed_cascades) X(double_gap_revivals) \
+	X(letter_deadlocks)
 /* clang-format on */
 
 struct counts {
@@ -78,7 +79,7 @@ struct counts {
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
 	WORLD_RECONCILE_COUNTS(COUNT)
-	WORLD_LIMIT_COUNTS(COUNT)
+	WORLD_RARE_COUNTS(COUNT)
 #undef COUNT
 };
 
