@@ -27,6 +27,9 @@ enum {
 	OVERWRITE_ECHO_US = 1000 * 1000,
 	OVERWRITE_REPEAT_US = 100 * 1000, /* between two empty transactions */
 	OVERWRITE_ROUNDS = 3, /* of reports; then a busy row is written */
+	/* A search of all tables for a gap takes one part in so many of the
+	 * time. */
+	OVERWRITE_SEARCH_SHARE = 100,
 	/* So long after a row was omitted the target may lack that version. */
 	OVERWRITE_OMITTED_US = 60 * 1000 * 1000
 };
@@ -547,6 +550,38 @@ static enum doubt find_any_doubt(const struct apply *a)
 						    : DOUBT_UNPROVEN;
 }
 
+/* Each table costs a pass over a position, which lists all tables. So a recent
+ * search that found nothing stands while no capture reports a problem. */
+static bool is_known_calm(const struct check *c)
+{
+	const struct apply *a = c->a;
+	const Synod__Definition__Sync *sync = apply_sync(a);
+
+	if (apply_now(a) >= a->overwrite.calm_us || c->is_capture_unproven ||
+	    !a->ports->heard)
+		return false;
+	const connection_set heard = a->ports->heard(a->ports->ctx, sync->id);
+
+	for (size_t i = 0; i < sync->n_connection_ids; i++)
+		if (!(heard & catalog_bit(sync->connection_ids[i])))
+			return false;
+	return true;
+}
+
+static bool search_doubt(struct check *c)
+{
+	struct apply *a = c->a;
+	const int64_t from_us = apply_now(a);
+
+	c->any_doubt = find_any_doubt(a);
+	const bool is_found = c->any_doubt != DOUBT_NONE || has_any_doubt(c);
+	const int64_t took_us = apply_now(a) - from_us;
+
+	a->overwrite.calm_us =
+		is_found ? 0 : from_us + took_us * OVERWRITE_SEARCH_SHARE;
+	return is_found;
+}
+
 static bool has_delete_in_doubt(struct check *c)
 {
 	const struct group *g = &c->a->group;
@@ -557,9 +592,11 @@ static bool has_delete_in_doubt(struct check *c)
 		i++;
 	if (i == g->n_whole)
 		return false;
-	c->any_doubt = find_any_doubt(c->a);
-	return c->any_doubt != DOUBT_NONE || g->rows[i].index <= c->a->lost ||
-	       has_any_doubt(c);
+	const bool is_replayed = g->rows[i].index <= c->a->lost;
+
+	if (!is_replayed && is_known_calm(c))
+		return false;
+	return search_doubt(c) || is_replayed;
 }
 
 static int report_cascades(struct check *c, struct err *e)
