@@ -24,6 +24,8 @@ enum {
 	PAGE_KEYS = 5000,
 	/* A table that makes no progress for so long is given up. */
 	REPAIR_PATIENCE_US = 60 * 1000 * 1000,
+	/* The longest wait for a barrier, while all tasks seem to run. */
+	REPAIR_BARRIER_US = 300 * 1000 * 1000,
 	/* An automatic repair waits so long for the results of other tables,
 	 * which its rows may refer to. */
 	REPAIR_GATHER_US = 10 * 1000 * 1000,
@@ -450,13 +452,19 @@ static void read_is_running(const struct kv *kv, void *arg)
 
 static bool is_repair_valid(struct reconcile_job *j)
 {
-	struct repair_work *w = &((struct repair_job *)j->data)->work;
+	struct repair_job *x = j->data;
+	struct repair_work *w = &x->work;
 
 	read_repair_state(j, read_is_running);
-	(void)barrier_step(&((struct repair_job *)j->data)->barrier,
-			   j->capture);
-	return w->is_running && !w->error.code &&
-	       !check_repairable(j, &w->error);
+	if (barrier_step(&x->barrier, j->capture) > REPAIR_BARRIER_US) {
+		err_set(&w->error, ERR_TIMEOUT,
+			"replication lags too far behind");
+		x->stalled_us = x->barrier.begun_us;
+	}
+	if (w->is_running && !w->error.code && !check_repairable(j, &w->error))
+		return true;
+	/* The request ends when that no longer has to wait for the worker. */
+	return !repair_page_cancel(x->page);
 }
 
 static bool has_repair_arrived(const struct reconcile_job *j, uint64_t index)
@@ -493,7 +501,8 @@ static bool decide_repair(struct reconcile_job *j,
 {
 	struct repair_job *x = j->data;
 
-	if (x->work.error.code || check_repairable(j, &x->work.error))
+	if (!x->work.is_running || x->work.error.code ||
+	    check_repairable(j, &x->work.error))
 		return false;
 	if (keyless_is(j->request.item.table->table))
 		return true;

@@ -63,6 +63,7 @@ struct job {
 	struct reconcile_batch batch;
 	struct bytes whole_table; /* the key of a table without one */
 	bool has_deferred, has_probed;
+	bool is_cancelled;          /* and its worker has not ended yet */
 	uint64_t ticket, watermark; /* of the last batch with its rows */
 };
 
@@ -387,8 +388,13 @@ static int run_job(struct job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
 
-	if (s->request.item.table && s->cause->is_valid &&
-	    !s->cause->is_valid(s)) {
+	if (!j->is_cancelled && s->request.item.table && s->cause->is_valid)
+		j->is_cancelled = !s->cause->is_valid(s);
+	if (j->is_cancelled) {
+		/* A worker that is still connecting cannot be interrupted. */
+		if (!scan_cancel(j->scan))
+			return STEP_WAIT;
+		j->is_cancelled = false;
 		end_request(j, RECONCILE_CANCELLED);
 		j->state = JOB_CHOOSE;
 	}

@@ -60,6 +60,11 @@ void repair_page_free(struct repair_page *p)
 	free(p);
 }
 
+bool repair_page_cancel(struct repair_page *p)
+{
+	return !p || !p->worker || background_cancel(p->worker);
+}
+
 bool repair_page_has_deferred(const struct repair_page *p)
 {
 	return p->has_deferred;

@@ -17,6 +17,8 @@ struct repair_page *repair_page_new(struct capture *c, struct barrier *barrier,
 				    uint64_t repair_id,
 				    const struct repair_spec *spec);
 void repair_page_free(struct repair_page *p); /* NULL is allowed */
+/* As background_cancel; no step may follow. NULL is allowed. */
+bool repair_page_cancel(struct repair_page *p);
 /* 1: call it again; 0: the targets have all its writes. */
 int repair_page_step(struct repair_page *p, struct err *e);
 /* Were deletes left out (repair_spec.defers_deletes)? */

@@ -164,6 +164,11 @@ int scan_poll(struct scan *s, struct reconcile_batch *out, struct err *e)
 	return rc;
 }
 
+bool scan_cancel(struct scan *s)
+{
+	return !s || !s->worker || background_cancel(s->worker);
+}
+
 void scan_stop(struct scan *s)
 {
 	if (!s || !s->worker)

@@ -14,6 +14,8 @@ int scan_start(struct reconcile_job *j, struct scan **out, struct err *e);
  * BACKGROUND_PAUSED the batch is valid until the next call, which resumes the
  * comparison. */
 int scan_poll(struct scan *s, struct reconcile_batch *out, struct err *e);
+/* As background_cancel. NULL is allowed. */
+bool scan_cancel(struct scan *s);
 /* Ends the worker. j->compare stays readable. NULL is allowed in both. */
 void scan_stop(struct scan *s);
 void scan_free(struct scan *s);
