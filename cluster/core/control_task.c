@@ -35,7 +35,7 @@ static void reload_catalog(struct control_turn *t)
 	ledger_estate_follow(&world);
 	verification_follow(&world, before);
 	ledger_barrier_follow(&world);
-	repair_follow(&world);
+	repair_follow(&world, before);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);
 	catalog_free(before);

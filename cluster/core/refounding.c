@@ -11,6 +11,7 @@
 #include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/reconcile/verification.h"
+#include "cluster/core/ledger/repair/repair.h"
 #include "proto/level.h"
 
 static const char book_reason[] =
@@ -145,6 +146,7 @@ void refounding_apply(struct control *c, const struct kv *kv,
 	const struct ledger_world world = control_world(&t);
 
 	ledger_estate_begin(&c->ledger, &world);
+	repair_restore(&world, r->time_us);
 	verification_restore(&world);
 	leave_log(&t);
 	take_tables(&t, r->time_us, out);

@@ -189,7 +189,8 @@ void repair_plan_undo(const struct kv *kv, struct repair_answer *a,
 			catalog_current(a->catalog, row.table_id);
 
 		if (!t || row.undo == UNDO_DONE ||
-		    (row.connection_id && !catalog_side(t, row.connection_id)))
+		    (repair_row_action(&row) != REPAIR_RELOAD &&
+		     !catalog_side(t, row.connection_id)))
 			continue;
 		if (t != p.table)
 			p = (struct table_plan){.answer = a, .table = t};

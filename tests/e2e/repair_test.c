@@ -137,6 +137,27 @@ static void test_one_way_follows_its_plan_and_is_undone(void **state)
 	rig_finish(&r);
 }
 
+static void test_one_way_resynchronization_leaves_an_undo(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, CUST);
+	begin(&r, 20, ONE_WAY TABLES);
+	add_last_rows(&r);
+	link_once(&r.b, "UPDATE cust SET n = 50 WHERE id = 6");
+	expect_of(&r, "undo", repair(&r, ""), DONE, "1 updated");
+
+	link_once(&r.b, "DELETE FROM cust WHERE id <> 6");
+	acts_wait_number(&r.stage, &r.b, COUNT, 23);
+	acts_wait_event(&r.stage, "copy_mended");
+
+	assert_int_equal(link_number_once(&r.b, SUM), 210 + 49 * 6);
+	repair(&r, "");
+	rig_wait_equal(&r, ROWS);
+	rig_finish(&r);
+}
+
 static void test_two_way_keeps_rows_unless_a_side_is_named(void **state)
 {
 	struct rig r;
@@ -291,6 +312,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_one_way_follows_its_plan_and_is_undone),
+		cmocka_unit_test(test_one_way_resynchronization_leaves_an_undo),
 		cmocka_unit_test(
 			test_two_way_keeps_rows_unless_a_side_is_named),
 		cmocka_unit_test(test_related_rows_are_all_journaled),

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/repair/undone.h"
 #include "node/task/capture/inner.h"
 #include "proto/level.h"
 
@@ -17,6 +18,8 @@ struct replicas {
 	/* Everything up to this entry has arrived at that apply task. */
 	uint32_t settled_id;
 	uint64_t settled_index;
+	struct repair_undone undone; /* on the replica of the request */
+	bool has_left_undone;
 };
 
 /* An item's tag is ledger_copy.source_id, its index the entry that asked. */
@@ -136,6 +139,7 @@ static bool begin_replica(struct reconcile_job *j)
 			      !has_returned(c, &q->item);
 	x->begun_index = capture_decided(c);
 	x->has_begun = true;
+	x->has_left_undone = false;
 	return q->item.index != 0;
 }
 
@@ -182,6 +186,42 @@ static bool has_replica_arrived(const struct reconcile_job *j, uint64_t index)
 		p->reached(p->ctx, own_id) >= index);
 }
 
+static void read_undone_rows(const struct kv *kv, void *arg)
+{
+	const struct reconcile_job *j = arg;
+
+	repair_undone_read(&((struct replicas *)j->data)->undone, kv,
+			   copy_of_item(&j->request.item));
+}
+
+static bool skip_undone_rows(struct reconcile_job *j,
+			     struct reconcile_batch *batch)
+{
+	const struct task_ports *p = j->capture->ports;
+	const connection_set replica = catalog_bit(j->request.item.replica_id);
+	struct replicas *x = j->data;
+	size_t n = 0;
+
+	if (!j->compare) /* the table has no key */
+		return true;
+	const struct compare_difference *found =
+		compare_differences(j->compare);
+
+	p->state(p->ctx, read_undone_rows, j);
+	for (size_t i = 0; i < batch->n; i++)
+		if (!repair_undone_has(&x->undone, found[i].key,
+				       (found[i].present & replica) != 0))
+			batch->keys[n++] = batch->keys[i];
+	x->has_left_undone |= n < batch->n;
+	batch->n = n;
+	return true;
+}
+
+static void forget_undone_rows(struct reconcile_job *j)
+{
+	repair_undone_free(&((struct replicas *)j->data)->undone);
+}
+
 /* If the command is lost, the replica is compared once more. */
 static void finish_replica(const struct reconcile_job *j)
 {
@@ -200,12 +240,15 @@ static void finish_replica(const struct reconcile_job *j)
 	snprintf(about.table, sizeof about.table, "%s",
 		 item->table->side->table);
 	task_event(c->ports, "copy_mended", &about,
-		   "%.63s: table %.100s %s; %" PRIu64 " rows were sent again",
+		   "%.63s: table %.100s %s; %" PRIu64 " rows were sent again%s",
 		   catalog_name(c->spec->catalog, item->replica_id, ""),
 		   item->table->table->name,
 		   j->sides.unread ? "cannot be compared, and may lack deletes"
 				   : "was resynchronized with its source",
-		   j->n_repaired);
+		   j->n_repaired,
+		   ((const struct replicas *)j->data)->has_left_undone
+			   ? ", but none that an undo has put back"
+			   : "");
 }
 
 static void end_replica(struct reconcile_job *j, enum reconcile_outcome outcome)
@@ -213,6 +256,7 @@ static void end_replica(struct reconcile_job *j, enum reconcile_outcome outcome)
 	const uint32_t task_id = apply_task_of(j->capture, &j->request.item);
 	struct replicas *x = j->data;
 
+	forget_undone_rows(j);
 	if (outcome == RECONCILE_FAILED)
 		report_replica(j, &j->error);
 	if (outcome == RECONCILE_FAILED || outcome == RECONCILE_CANCELLED)
@@ -247,6 +291,8 @@ const struct reconcile_cause cause_replica = {
 	.started = replica_started,
 	.is_valid = is_replica_valid,
 	.has_arrived = has_replica_arrived,
+	.decide = skip_undone_rows,
 	.end = end_replica,
 	.end_round = end_replica_round,
+	.clear = forget_undone_rows,
 };

@@ -6,6 +6,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/repair/repair.h"
+#include "cluster/core/ledger/repair/undone.h"
 #include "cluster/core/ledger/repair/watch.h"
 #include "commands.h"
 #include "ledger_pair.h"
@@ -369,6 +370,146 @@ static void test_undo_skips_what_was_written_since(void **state)
 	assert_int_equal(sent(r, undo(r, RIG_COPY, false), EAST), NOTHING);
 }
 
+static void undo_copy(struct rig *r, uint64_t id)
+{
+	assert_true(start(r, RIG_COPY, "bob", id));
+	watch(r, RIG_COPY);
+	assert_int_not_equal(sent(r, undo(r, RIG_COPY, false), EAST), NOTHING);
+	finish(r, RIG_COPY);
+}
+
+/* The definition's last connection is north. */
+static void set_connections(struct rig *r, size_t n)
+{
+	struct catalog *before = r->catalog;
+
+	r->copy->n_connection_ids = r->copy->tables[0]->n_sides = n;
+	r->pair->n_connection_ids = r->pair->tables[0]->n_sides = n;
+	r->declare.d.n_connections = n;
+	r->catalog = NULL;
+	redeclare(r);
+	const struct ledger_world w = rig_world(r);
+
+	repair_follow(&w, before);
+	catalog_free(before);
+}
+
+static void test_undo_spares_the_next_side_with_that_id(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t id = start(r, RIG_COPY, "ann", 0);
+
+	watch(r, RIG_COPY);
+	repair(r, RIG_COPY, NORTH, TWO(5, 7));
+	repair(r, RIG_COPY, EAST, TWO(5, 7));
+	finish(r, RIG_COPY);
+	set_connections(r, 2);
+	set_connections(r, 3);
+	start(r, RIG_COPY, "bob", id);
+	watch(r, RIG_COPY);
+
+	assert_int_equal(sent(r, undo(r, RIG_COPY, false), NORTH), NOTHING);
+	struct repair_row journaled = first_row_of(r, id);
+
+	assert_int_equal(journaled.undo, UNDO_IMPOSSIBLE);
+	assert_true(repair_journal_next_row(&r->kv, &journaled));
+	assert_int_equal(journaled.connection_id, EAST);
+	assert_false(journaled.is_irreversible);
+}
+
+static void test_restore_ends_a_running_repair(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t id = start(r, RIG_COPY, "ann", 0);
+
+	watch(r, RIG_COPY);
+	const Synod__Command__Repair late =
+		step(r, RIG_COPY, SYNOD__COMMAND__REPAIR__STEP__WRITE);
+	const struct ledger_world w = rig_world(r);
+
+	repair_restore(&w, 2000);
+
+	const struct repair_record record = record_of(r, id);
+
+	assert_int_equal(record.n_pending, 0);
+	assert_non_null(strstr(record.problem, "restored"));
+	assert_false(write_as(r, late, EAST, TWO(5, 7)));
+}
+
+/* -- a resynchronization after an undo ------------------------------------- */
+static void report_loss(struct rig *r, uint32_t side)
+{
+	Synod__Command__Sights c = SYNOD__COMMAND__SIGHTS__INIT;
+	Synod__Command__Sight sight;
+	Synod__Command__Sight *list = &sight;
+
+	synod__command__sight__init(&sight);
+	c.task_id = task_apply_id(RIG_COPY, side);
+	c.epoch = rig_epoch(r, c.task_id);
+	c.list = &list;
+	c.n_list = 1;
+	sight.table_id = RIG_COPY;
+	sight.loss = command_text("it was emptied");
+	rig_tidy(r);
+	const struct ledger_world w = rig_world(r);
+
+	assert_true(ledger_copy_take_sights(&w, &c));
+}
+
+static bool is_left(struct rig *r, struct repair_undone *u, uint32_t side,
+		    bool is_on_replica)
+{
+	struct value_buf key = key_of_first_row();
+
+	repair_undone_read(u, &r->kv, (struct ledger_copy){RIG_COPY, side, 0});
+	const bool is =
+		repair_undone_has(u, value_buf_view(&key), is_on_replica);
+
+	value_buf_free(&key);
+	return is;
+}
+
+static void test_resynchronization_leaves_undone_rows(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t insert = repair_copy(r, TWO(0, 5));
+	const uint64_t update = repair_copy(r, TWO(5, 7));
+	struct repair_undone east = {0}, north = {0};
+
+	report_loss(r, EAST);
+	report_loss(r, NORTH);
+	assert_false(is_left(r, &east, EAST, true));
+	undo_copy(r, update);
+	assert_true(is_left(r, &east, EAST, true));
+	assert_false(is_left(r, &east, EAST, false));
+	assert_false(is_left(r, &north, NORTH, true));
+	undo_copy(r, insert);
+	assert_true(is_left(r, &east, EAST, false));
+	assert_false(is_left(r, &east, EAST, true));
+	repair_copy(r, TWO(0, 7));
+	assert_false(is_left(r, &east, EAST, false));
+	repair_undone_free(&east);
+	repair_undone_free(&north);
+}
+
+static void test_altered_source_overwrites_undone_rows(void **state)
+{
+	struct rig *r = *state;
+	Synod__Command__Batch batch = SYNOD__COMMAND__BATCH__INIT;
+	uint32_t table_id = RIG_COPY;
+	struct repair_undone east = {0};
+
+	undo_copy(r, repair_copy(r, TWO(5, 7)));
+	batch.altered_ids = &table_id;
+	batch.n_altered_ids = 1;
+	const struct ledger_world w = rig_world(r);
+
+	ledger_copy_take_altered(&w, &batch);
+
+	assert_false(is_left(r, &east, EAST, true));
+	repair_undone_free(&east);
+}
+
 /* -- `repair: auto` -------------------------------------------------------- */
 static void declare_repair(struct rig *r,
 			   Synod__Definition__Reconcile__Repair repair)
@@ -382,7 +523,8 @@ static void declare_repair(struct rig *r,
 
 /* A verification that an operator asked for lists the first row, or only counts
  * extra rows. */
-static enum repair_hold verify(struct rig *r, uint64_t n_rows, uint64_t n_extra)
+static enum repair_hold verify_without(struct rig *r, uint64_t n_rows,
+				       uint64_t n_extra, uint32_t absent_id)
 {
 	Synod__Command__Verified c = SYNOD__COMMAND__VERIFIED__INIT;
 	Synod__Command__Verified__Table t;
@@ -393,6 +535,9 @@ static enum repair_hold verify(struct rig *r, uint64_t n_rows, uint64_t n_extra)
 
 	synod__command__verified__table__init(&t);
 	verification_table_read(&r->kv, RIG_COPY, &v);
+	/* Without east, another row differs. */
+	if (absent_id)
+		key.data[key.len - 1] ^= 1;
 	if (n_extra == 0)
 		verification_difference_write(
 			&items, &(struct verification_difference){
@@ -407,6 +552,10 @@ static enum repair_hold verify(struct rig *r, uint64_t n_rows, uint64_t n_extra)
 	t.base_version = v.version;
 	t.step = SYNOD__COMMAND__VERIFIED__STEP__COMPLETE;
 	t.begun_index = r->index;
+	t.left_out_ids = &absent_id;
+	t.n_left_out_ids = absent_id != 0;
+	if (absent_id)
+		t.obstacle = SYNOD__COMMAND__VERIFIED__OBSTACLE__FAILED;
 	t.n_rows = n_rows;
 	t.n_extra = n_extra;
 	t.n_missing = n_extra == 0;
@@ -418,6 +567,11 @@ static enum repair_hold verify(struct rig *r, uint64_t n_rows, uint64_t n_extra)
 	value_buf_free(&items);
 	value_buf_free(&key);
 	return repair_hold(&r->kv, catalog_table(r->catalog, RIG_COPY));
+}
+
+static enum repair_hold verify(struct rig *r, uint64_t n_rows, uint64_t n_extra)
+{
+	return verify_without(r, n_rows, n_extra, 0);
 }
 
 static void test_auto_stops_before_large_deletes(void **state)
@@ -450,6 +604,40 @@ static void test_auto_does_not_redo_an_undo(void **state)
 	assert_false(start(r, RIG_COPY, "", 0));
 	repair_copy(r, TWO(0, 7));
 	assert_int_equal(verify(r, 100, 0), REPAIR_NOT_HELD);
+}
+
+static void test_undo_outlasts_the_absence_of_its_side(void **state)
+{
+	struct rig *r = *state;
+
+	declare_repair(r, SYNOD__DEFINITION__RECONCILE__REPAIR__AUTO);
+	undo_copy(r, repair_copy(r, TWO(0, 7)));
+	assert_int_equal(verify(r, 100, 0), REPAIR_HELD_UNDONE);
+	assert_int_equal(verify_without(r, 100, 0, EAST), REPAIR_NOT_HELD);
+	assert_true(start(r, RIG_COPY, "", 0));
+	finish(r, RIG_COPY);
+
+	assert_int_equal(verify(r, 100, 0), REPAIR_HELD_UNDONE);
+}
+
+static void test_second_undo_does_not_hide_the_first(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t older = repair_copy(r, TWO(0, 5));
+	const uint64_t newer = repair_copy(r, TWO(5, 7));
+	size_t n = 0;
+
+	undo_copy(r, newer);
+	undo_copy(r, older);
+
+	struct repair_row undone = {
+		.repair_id =
+			repair_journal_table(&r->kv, RIG_COPY).suspended_by,
+		.table_id = RIG_COPY};
+
+	while (repair_journal_next_undone(&r->kv, &undone))
+		n++;
+	assert_int_equal(n, 2);
 }
 
 static void test_never_refuses_a_repair_but_not_an_undo(void **state)
@@ -531,8 +719,14 @@ int main(void)
 		TEST(test_row_in_flight_is_left),
 		TEST(test_undo_restores_one_side_once),
 		TEST(test_undo_skips_what_was_written_since),
+		TEST(test_undo_spares_the_next_side_with_that_id),
+		TEST(test_restore_ends_a_running_repair),
+		TEST(test_resynchronization_leaves_undone_rows),
+		TEST(test_altered_source_overwrites_undone_rows),
 		TEST(test_auto_stops_before_large_deletes),
 		TEST(test_auto_does_not_redo_an_undo),
+		TEST(test_undo_outlasts_the_absence_of_its_side),
+		TEST(test_second_undo_does_not_hide_the_first),
 		TEST(test_never_refuses_a_repair_but_not_an_undo),
 		TEST(test_oldest_repairs_make_room),
 		TEST(test_repair_that_fills_the_journal_stops),

@@ -147,6 +147,24 @@ bool repair_journal_next_row(const struct kv *kv, struct repair_row *row)
 	return true;
 }
 
+bool repair_journal_next_undone(const struct kv *kv, struct repair_row *row)
+{
+	struct repair_record r = {.id = row->repair_id};
+	struct repair_row next = *row;
+
+	while (!repair_journal_next_row(kv, &next) ||
+	       next.table_id != row->table_id) {
+		do {
+			if (!repair_journal_next(kv, r.id, &r))
+				return false;
+		} while (!r.undo_id);
+		next = (struct repair_row){.repair_id = r.id,
+					   .table_id = row->table_id};
+	}
+	*row = next;
+	return true;
+}
+
 void repair_journal_images(struct bytes record, image_visit visit, void *ctx)
 {
 	struct repair_row row;

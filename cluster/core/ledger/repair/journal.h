@@ -66,8 +66,8 @@ struct repair_table {
 	uint64_t repair_id;
 	uint64_t ended_index; /* 0: it is running */
 	uint64_t n_rows;      /* that it has written there */
-	/* While a row that this undo wrote differs, `repair: auto` leaves the
-	 * table to an operator. */
+	/* The first undo since the last repair. While a row differs that it or
+	 * a later one wrote, `repair: auto` leaves the table to an operator. */
 	uint64_t suspended_by;
 };
 
@@ -85,6 +85,9 @@ bool repair_journal_next(const struct kv *kv, uint64_t after,
 /* The row after *row in the same repair, by table and number. To start, set
  * only repair_id, and perhaps table_id. */
 bool repair_journal_next_row(const struct kv *kv, struct repair_row *row);
+/* Likewise, but only of row->table_id, and it continues with the later undos.
+ * To start, set repair_id to an undo. False leaves *row as it is. */
+bool repair_journal_next_undone(const struct kv *kv, struct repair_row *row);
 struct repair_table repair_journal_table(const struct kv *kv,
 					 uint32_t table_id);
 enum repair_action repair_row_action(const struct repair_row *row);

@@ -24,7 +24,7 @@ static bool deletes_too_much(const struct catalog_table *t,
 		n * 100 > (result->n_rows + n) * LIMIT_REPAIR_DELETES_PERCENT);
 }
 
-/* May a row that this undo wrote be among the differences? */
+/* May a row that this undo or a later one wrote be among the differences? */
 static bool has_undone_row(const struct kv *kv, uint32_t table_id,
 			   uint64_t undo_id)
 {
@@ -34,7 +34,7 @@ static bool has_undone_row(const struct kv *kv, uint32_t table_id,
 
 	if (!repair_journal_get(kv, undo_id, &undo) || undo.is_truncated)
 		return true;
-	while (repair_journal_next_row(kv, &row) && row.table_id == table_id)
+	while (repair_journal_next_undone(kv, &row))
 		if (verification_difference_find(
 			    kv, table_id, image_decode(row.after).key, &d))
 			return true;
@@ -107,7 +107,44 @@ static void end_repaired_table(const struct ledger_world *w, uint32_t table_id,
 		verification_note_repair(w, table_id, n_rows, !r.author[0]);
 }
 
-void repair_follow(const struct ledger_world *w)
+/* The id of a removed connection is given to the next new one, which an undo
+ * must not mistake for it. */
+static void forget_connections(const struct ledger_world *w,
+			       const struct catalog *before)
+{
+	struct repair_record r = {0};
+	connection_set removed = 0;
+
+	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
+		if (catalog_connection(before, id) &&
+		    !catalog_connection(w->catalog, id))
+			removed |= catalog_bit(id);
+	while (removed && repair_journal_next(w->kv, r.id, &r)) {
+		struct repair_row row = {.repair_id = r.id};
+
+		while (repair_journal_next_row(w->kv, &row)) {
+			if (!row.connection_id ||
+			    !(removed & catalog_bit(row.connection_id)))
+				continue;
+			row.connection_id = 0;
+			row.is_irreversible = true;
+			repair_journal_put_row(w->kv, &row);
+		}
+	}
+}
+
+void repair_restore(const struct ledger_world *w, int64_t time_us)
+{
+	const struct repair_end end = {
+		time_us, "the cluster was restored or recovered; run it again"};
+	struct key at = key_table(KEY_REPAIR_TABLE);
+	struct bytes value;
+
+	while (key_next(w->kv, &at, 1 + TABLE_ID_BYTES, &value))
+		end_repaired_table(w, key_id(&at), end);
+}
+
+void repair_follow(const struct ledger_world *w, const struct catalog *before)
 {
 	const struct repair_end gone = {0, "a table was removed from the sync"};
 	struct key at = key_table(KEY_REPAIR_TABLE);
@@ -123,6 +160,7 @@ void repair_follow(const struct ledger_world *w)
 	while (repair_journal_next(w->kv, r.id, &r))
 		if (!catalog_sync(w->catalog, r.sync_id))
 			repair_journal_remove(w->kv, r.id);
+	forget_connections(w, before);
 }
 
 /* -- starting -------------------------------------------------------------- */
@@ -190,6 +228,17 @@ static int check_start(const struct ledger_world *w,
 	return rc;
 }
 
+/* The rows of an undo may still differ on a side that was not compared. */
+static bool keeps_suspension(const struct kv *kv, const struct repair_record *r,
+			     uint32_t table_id)
+{
+	struct verification_table v;
+
+	verification_table_read(kv, table_id, &v);
+	return r->undo_id ||
+	       (!r->author[0] && v.problem.obstacle > VERIFICATION_UNREADABLE);
+}
+
 static void start_table(const struct ledger_world *w, struct repair_record *r,
 			uint32_t table_id)
 {
@@ -200,7 +249,7 @@ static void start_table(const struct ledger_world *w, struct repair_record *r,
 		 r->undo_id ? "undo" : "repair", r->id);
 	end_repaired_table(w, table_id,
 			   (struct repair_end){r->started_us, problem});
-	if (r->undo_id)
+	if (keeps_suspension(w->kv, r, table_id))
 		state.suspended_by =
 			repair_journal_table(w->kv, table_id).suspended_by;
 	repair_journal_put_table(w->kv, table_id, &state);
@@ -257,7 +306,7 @@ static int write_repair(struct ledger_turn *t, const Synod__Command__Repair *c,
 
 	repair_journal_put(w->kv, &r);
 	state->n_rows += r.n_rows - n_before;
-	if (r.undo_id && state->n_rows)
+	if (r.undo_id && state->n_rows && !state->suspended_by)
 		state->suspended_by = r.id;
 	repair_journal_put_table(w->kv, c->table_id, state);
 	if (!is_whole)

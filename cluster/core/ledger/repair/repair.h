@@ -23,8 +23,11 @@
 int repair_take(struct ledger *l, const struct ledger_world *w,
 		const Synod__Command__Repair *c, struct err *e);
 /* Another revision is in force: repairs end for tables that are gone, and the
- * journal forgets syncs that are. */
-void repair_follow(const struct ledger_world *w);
+ * journal forgets the syncs and connections that are. */
+void repair_follow(const struct ledger_world *w, const struct catalog *before);
+/* The cluster was founded anew: running repairs end, because the old cluster
+ * may have finished or undone them since. */
+void repair_restore(const struct ledger_world *w, int64_t time_us);
 
 /* Did the plan of this index show that difference? Those of a run that was
  * still in progress then were stored, but not visible. */
