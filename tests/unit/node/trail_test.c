@@ -49,6 +49,12 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 	node.refusal = code;
 }
 
+void admin_decline(struct door_request *request, int code, const char *text,
+		   const char *hint)
+{
+	admin_refuse(request, code, text, hint);
+}
+
 int admin_propose(struct admin *admin, const ProtobufCMessage *body,
 		  struct deed deed, struct err *e)
 {
