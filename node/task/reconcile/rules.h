@@ -17,7 +17,7 @@
 	X(RECONCILE_WINNER, "winner") \
 	/* A difference is reported only if it stood still for a while. */ \
 	X(RECONCILE_STILL, "still") \
-	/* A barrier waits until the sources have caught up with their systems. */ \
+	/* A barrier waits until the sources have caught up. */ \
 	X(RECONCILE_BARRIER_SOURCES, "barrier-sources") \
 	/* And until the targets have applied what the sources told. */ \
 	X(RECONCILE_BARRIER_TARGETS, "barrier-targets") \
