@@ -248,6 +248,9 @@ char *value_print(const struct value *v, char *buf, size_t cap)
 		print_set(&o, v);
 	else if (v->state == VALUE_ODD)
 		print_odd(&o, value_odd_body(v));
+	else if (v->state == VALUE_UNREAD)
+		put(&o, "(unreadable: %.*s)", (int)v->bytes.len,
+		    (const char *)v->bytes.data);
 	else
 		put(&o, "%s", words[v->state]);
 	if (o.is_cut)

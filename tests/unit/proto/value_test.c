@@ -265,6 +265,7 @@ static void test_value_prints_for_people(void **state)
 {
 	check_print((struct value){.state = VALUE_NULL}, "NULL");
 	check_print((struct value){.state = VALUE_ABSENT}, "(absent)");
+	check_print(value_unread("not UTF-8"), "(unreadable: not UTF-8)");
 	check_print(typed_value(VALUE_TEXT, "a \"b\"\n"),
 		    "\"a \\\"b\\\"\\x0a\"");
 	check_print(typed_value(VALUE_DECIMAL, "1.50"), "1.50");
