@@ -191,6 +191,36 @@ static void test_api_may_round_what_it_is_sent(void **state)
 	api_rig_finish(&r);
 }
 
+static void test_write_only_api_is_not_verifiable(void **state)
+{
+	struct api_rig r;
+
+	api_rig_open(&r, SIDE_SQLITE, API_BY_ONCE);
+	stage = r.stage;
+	api_rig_insert(&r, 0, 3);
+	stage_definef(
+		stage,
+		"synod: 1\nconnections:\n%s  api:\n    type: http\n"
+		"    url: http://127.0.0.1:%u\n"
+		"    auth: { bearer: secret://token }\n"
+		"    tables:\n      item:\n"
+		"        fields: { ref: text, title: text, note: text, qty: "
+		"int64, body: text }\n"
+		"        key: { field: ref }\n"
+		"        upsert: PUT /api/item/by/ref/{key}\n"
+		"        delete: DELETE /api/item/{id}\n"
+		"syncs:\n  pair: { from: a, to: api, tables: [item], "
+		"reconcile: { repair: auto } }\n",
+		r.rig.a.yaml, mock_port(r.mock));
+	api_rig_wait_records(&r, 3);
+
+	verify(FAILED);
+
+	must_say("unverifiable");
+	must_say("api: its rows cannot be read back");
+	api_rig_finish(&r);
+}
+
 /* -- a directory ----------------------------------------------------------- */
 static void test_ldap(void **state)
 {
@@ -377,6 +407,7 @@ int main(void)
 		cmocka_unit_test(test_api_keeps_records_without_our_key),
 		cmocka_unit_test(test_api_in_both_directions),
 		cmocka_unit_test(test_api_may_round_what_it_is_sent),
+		cmocka_unit_test(test_write_only_api_is_not_verifiable),
 		cmocka_unit_test(test_ldap),
 		cmocka_unit_test(test_duckdb),
 		cmocka_unit_test(test_duckdb_on_another_host),

@@ -51,21 +51,32 @@ static void drop_all(struct verify_sides *s,
 	snprintf(s->reason, sizeof s->reason, "%s", reason);
 }
 
+/* The reader of a write-only API table gives no rows, as if it were empty. */
+static bool can_read_side(const struct capture *c,
+			  const Synod__Definition__Side *side)
+{
+	const struct connector *k =
+		task_connector(c->spec, c->ports, side->connection_id);
+
+	/* An API table that wants history is sent messages. */
+	if (!k || !k->read.open || side->keeps_no_rows ||
+	    (k->traits.has_book && side->wants_history))
+		return false;
+	return !k->trees.is_unreadable ||
+	       !k->trees.is_unreadable(catalog_connection(c->spec->catalog,
+							  side->connection_id),
+				       side->table);
+}
+
 static void drop_unreadable(struct verify_sides *s, const struct capture *c,
 			    const struct catalog_table *t)
 {
 	connection_set unreadable = 0;
 
-	for (size_t i = 0; i < t->table->n_sides; i++) {
-		const Synod__Definition__Side *side = t->table->sides[i];
-		const struct connector *k =
-			task_connector(c->spec, c->ports, side->connection_id);
-
-		/* An API table that wants history is sent messages. */
-		if (!k || !k->read.open || side->keeps_no_rows ||
-		    (k->traits.has_book && side->wants_history))
-			unreadable |= catalog_bit(side->connection_id);
-	}
+	for (size_t i = 0; i < t->table->n_sides; i++)
+		if (!can_read_side(c, t->table->sides[i]))
+			unreadable |=
+				catalog_bit(t->table->sides[i]->connection_id);
 	verify_sides_drop(s, c, unreadable, VERIFICATION_UNREADABLE,
 			  "its rows cannot be read back");
 }
