@@ -215,6 +215,14 @@ int connector_table_gone(const struct connector_table *t, struct err *e)
 			     "table %s is gone", t->side->table);
 }
 
+int connector_null_key(const struct connector_table *t, struct err *e)
+{
+	return err_set(e, ERR_DATA,
+		       "table %.100s: the key of a row is NULL; choose another "
+		       "`key`, or exclude the row with `where`",
+		       t->side->table);
+}
+
 int connector_column_gone(const char *path, const char *column, struct err *e)
 {
 	err_set_about(e, ERR_SCHEMA, path, column,

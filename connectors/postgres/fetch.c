@@ -14,6 +14,7 @@
 
 /* Columns in front of the fields: the snapshot, and whether there is a row. */
 enum { FETCH_SNAPSHOT, FETCH_IS_ROW, FETCH_FIELDS };
+enum { FETCH_RANGE_PAGES = 512 }; /* of all partitions together */
 
 /* -- statements ------------------------------------------------------------ */
 /* Names are those of the table, r: a name alone may also be that of a column of
@@ -336,10 +337,64 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 	return error;
 }
 
+/* A row takes at least 28 bytes of a page. Access method 2 is heap. */
+int pg_fetch_first_pages(const struct fetch *f, struct session *s,
+			 struct fetch_pages *out, struct err *e)
+{
+	struct sql sql = {0};
+	PGresult *r = NULL;
+
+	sql_add(&sql,
+		"select max(pg_relation_size(c.oid)) / b, count(*), b / 28, "
+		"current_setting('server_version_num')::int >= 140000 from "
+		"pg_class c, (values (%" PRIu32 "::oid, "
+		"current_setting('block_size')::int)) v(t, b) where c.relkind "
+		"<> 'p' and c.oid = any (t || array(select relid::oid from "
+		"pg_partition_tree(t))) and has_table_privilege(t, 'select') "
+		"group by b having bool_and(c.relam = 2)",
+		f->schema->oid);
+	const int error = pg_session_query(s, sql.text, &r, e);
+
+	sql_free(&sql);
+	if (error)
+		return error;
+	*out = (struct fetch_pages){0};
+	if (PQntuples(r) > 0) {
+		const uint64_t n_heaps =
+			strtoull(PQgetvalue(r, 0, 1), NULL, 10);
+		const uint64_t n = (FETCH_RANGE_PAGES + n_heaps - 1) / n_heaps;
+
+		out->n_total = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+		out->n = out->n_total > n ? n : 0;
+		out->rows_max =
+			(unsigned)strtoul(PQgetvalue(r, 0, 2), NULL, 10);
+		out->has_tid_range_scan = PQgetvalue(r, 0, 3)[0] == 't';
+	}
+	PQclear(r);
+	return 0;
+}
+
+/* Before version 14 only a list of ctids avoids a scan of the whole table. */
+static void add_pages(const struct fetch_pages *p, struct sql *sql)
+{
+	if (p->has_tid_range_scan)
+		sql_add(sql,
+			" where r.ctid >= '(%" PRIu64
+			",0)' and r.ctid < '(%" PRIu64 ",0)'",
+			p->first, p->first + p->n);
+	else
+		sql_add(sql,
+			" where r.ctid = any (array(select ('(' || p || ',' || "
+			"i || ')')::tid from generate_series(%" PRIu64
+			", %" PRIu64 ") p, generate_series(1, %u) i))",
+			p->first, p->first + p->n - 1, p->rows_max);
+}
+
 /* The lock comes before the snapshot: an older one sees a table as empty once
  * it was truncated or rewritten. */
 int pg_fetch_scan_begin(const struct fetch *f, struct session *s,
-			PGresult **out, struct err *e)
+			const struct fetch_pages *pages, PGresult **out,
+			struct err *e)
 {
 	struct sql sql = {0};
 
@@ -348,9 +403,13 @@ int pg_fetch_scan_begin(const struct fetch *f, struct session *s,
 		      "idle_in_transaction_session_timeout = '10min'; lock "
 		      "table ");
 	pg_schema_rows(f->schema, &sql);
-	sql_add(&sql, " in access share mode; declare synod_rows no scroll "
-		      "cursor for select null, true");
+	sql_add(&sql,
+		" in access share mode; %sdeclare synod_rows no scroll "
+		"cursor for select null, true",
+		pages->n ? "set local enable_seqscan = off; " : "");
 	add_fields(f, &sql);
+	if (pages->n)
+		add_pages(pages, &sql);
 	const int error = pg_session_run(s, sql.text, e);
 	sql_free(&sql);
 	return error ? error

@@ -25,11 +25,23 @@ struct fetch_from {
 int pg_fetch_behind(const struct fetch *f, struct session *s,
 		    const struct fetch_from *from, PGresult **out,
 		    struct err *e);
+/* A range of pages of a table, or of each of its partitions. */
+struct fetch_pages {
+	uint64_t first, n; /* n is 0 for the whole table */
+	uint64_t n_total;  /* when the table was measured */
+	bool has_tid_range_scan;
+	unsigned rows_max; /* of one page */
+};
+/* The first range. It is the whole table if that is small, is not an ordinary
+ * heap, or if the role may not read ctid. */
+int pg_fetch_first_pages(const struct fetch *f, struct session *s,
+			 struct fetch_pages *out, struct err *e);
 /* Of a table without a key. The first begins a read-only transaction and gives
  * an answer that names its snapshot; ERR_BUSY: the table is locked. The second
  * gives the next rows of that snapshot. The caller ends the transaction. */
 int pg_fetch_scan_begin(const struct fetch *f, struct session *s,
-			PGresult **out, struct err *e);
+			const struct fetch_pages *pages, PGresult **out,
+			struct err *e);
 int pg_fetch_scan(struct session *s, uint32_t limit, PGresult **out,
 		  struct err *e);
 /* These rows, in any order. A row that the server takes for equal to a key is

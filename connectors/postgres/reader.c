@@ -26,6 +26,8 @@ struct reader_handle {
 	size_t limit;
 	size_t checksum_rows; /* of the checksum that was started */
 	bool is_scanning;     /* a table without a key, in a transaction */
+	bool must_split;      /* its scan is to be split into ranges */
+	struct fetch_pages pages;
 	struct arena schema_arena, arena;
 };
 
@@ -60,6 +62,8 @@ int pg_reader_turn(struct reader_handle *h, const struct connector_table *t,
 	h->fetch = (struct fetch){t, &h->schema};
 	h->limit = READER_ROWS_FIRST;
 	h->behind.len = 0;
+	h->must_split = false;
+	h->pages = (struct fetch_pages){0};
 	int error = pg_schema_read(&h->session, t->side->table,
 				   &h->schema_arena, &h->schema, e);
 	if (error == ERR_NOTFOUND)
@@ -145,7 +149,7 @@ int pg_reader_snapshot(struct reader_handle *h, const struct history *history,
 		       struct fetch_point *out, struct err *e)
 {
 	PGresult *r = NULL;
-	int rc = pg_fetch_scan_begin(&h->fetch, &h->session, &r, e);
+	int rc = pg_fetch_scan_begin(&h->fetch, &h->session, &h->pages, &r, e);
 
 	h->is_scanning = true;
 	if (rc == 0 && out)
@@ -154,11 +158,31 @@ int pg_reader_snapshot(struct reader_handle *h, const struct history *history,
 	return rc;
 }
 
+static int begin_range(struct reader_handle *h, struct err *e)
+{
+	const int rc = h->must_split
+			       ? pg_fetch_first_pages(&h->fetch, &h->session,
+						      &h->pages, e)
+			       : 0;
+
+	h->must_split = false;
+	return rc ? rc : pg_reader_snapshot(h, NULL, NULL, e);
+}
+
+/* 1: another one follows. */
+static int end_range(struct reader_handle *h, struct err *e)
+{
+	const int rc = end_scan(h, e);
+
+	h->pages.first += h->pages.n;
+	return rc ? rc : h->pages.n && h->pages.first < h->pages.n_total;
+}
+
 static int scan_next(struct reader_handle *h, uint32_t limit,
 		     const struct reader_sink *sink, struct err *e)
 {
 	PGresult *r = NULL;
-	int n = h->is_scanning ? 0 : pg_reader_snapshot(h, NULL, NULL, e);
+	int n = h->is_scanning ? 0 : begin_range(h, e);
 
 	if (n == 0)
 		n = pg_fetch_scan(&h->session, limit, &r, e);
@@ -167,7 +191,7 @@ static int scan_next(struct reader_handle *h, uint32_t limit,
 	PQclear(r);
 	if (n < 0)
 		return n;
-	return (uint32_t)n < limit ? end_scan(h, e) : 1;
+	return (uint32_t)n < limit ? end_range(h, e) : 1;
 }
 
 int pg_reader_next(struct reader_handle *h, size_t max,
@@ -234,6 +258,7 @@ int pg_reader_find_by(struct reader_handle *h, const struct reader_match *match,
 void pg_reader_seek(struct reader_handle *h, struct bytes after)
 {
 	value_buf_set(&h->behind, after);
+	h->must_split = keyless_is(h->fetch.table->table);
 }
 
 int pg_reader_checksum_start(struct reader_handle *h,

@@ -69,7 +69,11 @@ struct connector_read {
 	/* `next` continues after this key, which the table had at some time;
 	 * empty: at the first row. With it, `find` is cheap and sees what is
 	 * committed before each call. NULL: a comparison scans the whole table
-	 * and cannot be resumed. Never called for a table without a key. */
+	 * and cannot be resumed.
+	 *
+	 * A table without a key is read in one snapshot, unless this is called
+	 * first, with no key. Then it may be read in many short transactions,
+	 * which can miss or repeat a row that is written meanwhile. */
 	void (*seek)(struct reader_handle *h, struct bytes after);
 	/* Optional, with seek. In two calls, so that all sides work at the same
 	 * time; after a successful start only finish or close may follow. */

@@ -72,6 +72,9 @@ struct connector_table {
 	/* Read: the table is verified, so records that the id map of an API
 	 * lacks count, too. */
 	bool wants_unknown;
+	/* Read: where a key can be NULL, such a row is an error (ERR_DATA) if
+	 * it takes part, instead of being skipped. */
+	bool refuses_null_keys;
 	uint32_t load_chunk; /* rows a chunk */
 	/* Capture: a column that is neither synced nor in side->ignored, or a
 	 * synced one whose native type was widened, is ERR_SCHEMA: in front of
@@ -125,6 +128,8 @@ static inline bool connector_has_parts(const struct connector_table *t)
 int connector_table_gone(const struct connector_table *t, struct err *e);
 /* Likewise, the table of this path has no such column. */
 int connector_column_gone(const char *path, const char *column, struct err *e);
+/* ERR_DATA, for connector_table.refuses_null_keys. */
+int connector_null_key(const struct connector_table *t, struct err *e);
 
 /* ERR_DATA: what was read there is one, and the log may not have it yet. */
 int connector_table_takes(const struct connector_table *t,

@@ -21,14 +21,47 @@ struct reader_handle {
 	struct value_buf last; /* key; empty: none yet */
 	struct value_buf key;
 	struct reader_checksum checksum;
+	/* Of a table without a key. */
+	bool has_rowid, reads_by_rowid;
+	int64_t next_rowid;
 };
+
+/* Unless it is declared NOT NULL, a primary key of SQLite can be NULL. */
+static int check_null_keys(struct reader_handle *h, struct err *e)
+{
+	const struct captured_image image = {0, true, h->t.n};
+	const struct captured_room room = {&h->row, h->values};
+	const Synod__Definition__Side *side = h->t.ct.side;
+	sqlite3_stmt *stmt = NULL;
+	struct sql s = {0};
+
+	sqlite_sql_select(&s, &h->t.ct);
+	sqlite_sql_slice(&s, " WHERE ", side);
+	sql_add(&s, " %s (", side->n_constants ? "AND" : "WHERE");
+	for (uint32_t i = 0; i < h->t.n_key; i++)
+		sqlite_sql_add(&s, "%s{%s} IS NULL", i ? " OR " : "",
+			       side->columns[i]);
+	sql_add(&s, ")");
+	int rc = sqlite_db_prepare(&h->db, s.text, &stmt, e);
+
+	sql_free(&s);
+	while (rc == 0 && (rc = sqlite_db_step(&h->db, stmt, e)) == 1) {
+		arena_clear(&h->row);
+		sqlite_captured_values(&h->t, stmt, &image, &room);
+		rc = sqlite_captured_is_in(&h->t, h->values, e);
+		if (rc > 0)
+			rc = connector_null_key(&h->t.ct, e);
+	}
+	sqlite3_finalize(stmt);
+	return rc;
+}
 
 int sqlite_reader_open(const struct connector_target *t,
 		       const struct connector_table *table,
 		       struct reader_handle **out, struct err *e)
 {
 	struct reader_handle *h = mem_zero(1, sizeof(*h));
-	struct table found;
+	struct table found = {0};
 
 	arena_init(&h->arena, 4096);
 	arena_init(&h->row, 4096);
@@ -44,10 +77,14 @@ int sqlite_reader_open(const struct connector_target *t,
 	if (rc == 0 && h->t.n_key)
 		rc = sqlite_captured_prepare(&h->t, &h->db, CAPTURED_BEHIND,
 					     &h->behind, e);
+	if (rc == 0 && h->t.n_key && table->refuses_null_keys)
+		rc = check_null_keys(h, e);
 	if (rc) {
 		sqlite_reader_close(h);
 		return rc;
 	}
+	h->has_rowid =
+		found.has_rowid && !sqlite_table_column(&found, "_rowid_");
 	*out = h;
 	return 0;
 }
@@ -148,6 +185,49 @@ static int scan_next(struct reader_handle *h, size_t max,
 	return rc < 0 ? rc : 1;
 }
 
+/* Selects the fields, and after them the rowid. */
+static int prepare_by_rowid(struct reader_handle *h, struct err *e)
+{
+	const struct connector_table *t = &h->t.ct;
+	struct sql s = {0};
+
+	sql_add(&s, "SELECT ");
+	for (size_t i = 0; i < t->table->n_fields; i++)
+		if (t->table->fields[i]->is_retired)
+			sql_add(&s, "NULL, ");
+		else
+			sqlite_sql_add(&s, "{%s}, ", t->side->columns[i]);
+	sqlite_sql_add(&s,
+		       "_rowid_ FROM {%s} WHERE _rowid_ >= ? ORDER BY _rowid_",
+		       t->side->table);
+	const int rc = sqlite_db_prepare(&h->db, s.text, &h->behind, e);
+
+	sql_free(&s);
+	return rc;
+}
+
+static int next_by_rowid(struct reader_handle *h, size_t max,
+			 const struct reader_sink *sink, struct err *e)
+{
+	if (sqlite_db_take_interrupt(&h->db))
+		return err_set(e, ERR_CLOSED, "interrupted");
+	sqlite_db_call(&h->db, 0);
+	int rc = h->behind ? 0 : prepare_by_rowid(h, e);
+
+	if (rc)
+		return rc;
+	(void)sqlite3_bind_int64(h->behind, 1, h->next_rowid);
+	for (size_t n = 0; (rc = sqlite_db_step(&h->db, h->behind, e)) == 1;
+	     n++) {
+		h->next_rowid = sqlite3_column_int64(h->behind, (int)h->t.n);
+		if (n == max ||
+		    (rc = pour_row(h, h->behind, NULL, sink, e)) < 0)
+			break;
+	}
+	(void)sqlite3_reset(h->behind);
+	return rc;
+}
+
 int sqlite_reader_next(struct reader_handle *h, size_t max,
 		       const struct reader_sink *sink, struct err *e)
 {
@@ -155,6 +235,8 @@ int sqlite_reader_next(struct reader_handle *h, size_t max,
 	struct value_buf next = {0}; /* the last key that was given */
 	size_t n = 0;
 
+	if (h->reads_by_rowid)
+		return next_by_rowid(h, max, sink, e);
 	if (keyless_is(h->t.ct.table))
 		return scan_next(h, max, sink, e);
 	int rc = begin_reading(h, value_buf_view(&h->last), &stmt, e);
@@ -241,6 +323,8 @@ int sqlite_reader_find_by(struct reader_handle *h,
 void sqlite_reader_seek(struct reader_handle *h, struct bytes after)
 {
 	value_buf_set(&h->last, after);
+	h->reads_by_rowid = keyless_is(h->t.ct.table) && h->has_rowid;
+	h->next_rowid = INT64_MIN;
 }
 
 /* Of the values as they are stored, each with its storage class. */

@@ -309,8 +309,9 @@ static void step_give(struct compare *c)
 	c->phase = c->is_searched ? COMPARE_DONE : COMPARE_SEARCH;
 }
 
-/* A table without a key is scanned in one snapshot, which a pause would keep
- * open. Its pauses are made up for when the side is closed. */
+/* The scan of a table without a key has a transaction or a statement open
+ * between two steps, which a pause would prolong. Its pauses are made up for
+ * when the side is closed. */
 static void plan_pause(struct compare *c, int64_t start_us)
 {
 	const int64_t share = c->spec.share_percent, now_us = compare_now_us(c);

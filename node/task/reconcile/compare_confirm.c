@@ -168,6 +168,29 @@ static int look_again(struct compare *c, struct err *e)
 	return rc;
 }
 
+static bool has_unchanged(const struct compare *c)
+{
+	for (size_t i = 0; i < c->batch.n; i++)
+		if (c->verdicts[i] == COMPARE_UNCHANGED)
+			return true;
+	return false;
+}
+
+/* A table without a key is scanned in many short transactions, so a row that is
+ * rewritten with the same values can be missed or counted twice in every scan.
+ * Only what is about to be confirmed is worth a scan in one snapshot. */
+static int look_last(struct compare *c, bool has_arrived, struct err *e)
+{
+	int rc = look_again(c, e);
+
+	if (rc <= 0 || !c->is_keyless || !has_arrived || !has_unchanged(c))
+		return rc;
+	c->needs_snapshot = true;
+	rc = look_again(c, e);
+	c->needs_snapshot = false;
+	return rc;
+}
+
 /* A report must not show a row in flight, and a repair must not miss a row. So
  * what is undecided at the end is only counted for the one, and confirmed for
  * the other. 1: another round follows. */
@@ -242,7 +265,7 @@ int compare_confirm_step(struct compare *c, int64_t *wait_us, struct err *e)
 		*wait_us = COMPARE_POLL_US;
 		return is_late_sample_due(c, now_us) ? look_again(c, e) : 1;
 	}
-	const int rc = look_again(c, e);
+	const int rc = look_last(c, has_arrived, e);
 
 	return rc > 0 ? end_round(c, has_arrived) : rc;
 }

@@ -84,6 +84,7 @@ struct compare {
 	unsigned round;
 	unsigned n_samples, n_looks; /* of this round: planned, and done */
 	bool has_seen_writes;
+	bool needs_snapshot; /* for this look at a table without a key */
 	uint64_t watermark;
 	int64_t round_us, watermark_us, look_us;
 

@@ -26,7 +26,10 @@ enum {
 	/* A range grows at most, and is narrowed, by this factor. */
 	RANGE_FACTOR = 4,
 	/* Between two checksums, where those keep differing. */
-	WINDOWS_MAX = 64
+	WINDOWS_MAX = 64,
+	/* A reader skips rows whose key it cannot read, but cannot move past a
+	 * whole page of them. Its pages grow during the first calls. */
+	EMPTY_PAGES_MAX = 100
 };
 
 void compare_range_init(struct compare *c)
@@ -202,8 +205,14 @@ static int read_window(struct compare *c, size_t side, struct err *e)
 	c->figures.side = side;
 	r->n_window = 0;
 	read->seek(r->handle, value_buf_view(&r->position));
-	while (rc > 0 && r->n_window == 0)
+	for (int i = 0; rc > 0 && r->n_window == 0; i++) {
+		if (i == EMPTY_PAGES_MAX)
+			return err_set(e, ERR_DATA,
+				       "table %s: too many consecutive rows "
+				       "have a key that cannot be read",
+				       c->spec.sides[side].table->side->table);
 		rc = read->next(r->handle, c->ranges.window_rows, &sink, e);
+	}
 	r->is_at_end = rc == 0;
 	return rc < 0 ? rc : 0;
 }

@@ -33,9 +33,12 @@ int compare_open_side(struct compare *c, size_t side, struct err *e)
 		return 0;
 	const int rc = s->connector->read.open(&s->target, s->table, &h, e);
 
-	if (rc == 0)
-		exchange_handle(c, side, h);
-	return rc;
+	if (rc)
+		return rc;
+	if (c->is_keyless && !c->needs_snapshot && s->connector->read.seek)
+		s->connector->read.seek(h, (struct bytes){0});
+	exchange_handle(c, side, h);
+	return 0;
 }
 
 void compare_close_side(struct compare *c, size_t side)

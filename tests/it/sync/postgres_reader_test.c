@@ -192,11 +192,52 @@ static void test_a_range_of_citext_keys_ends_in_their_order(void **state)
 	close_reader();
 }
 
+/* A TRUNCATE gets its lock between two ranges, and ends the scan early. */
+static void scan_in_ranges(const char *database, const char *create)
+{
+	enum { ROWS = 8000 }; /* 7 to a page */
+	char sql[512];
+	int more = 1;
+
+	(void)snprintf(sql, sizeof sql,
+		       "%s; insert into t select i, repeat('x', 1000) from "
+		       "generate_series(1, %d) i",
+		       create, ROWS);
+	open_reader(database, sql);
+	connector_postgres.read.seek(reader, (struct bytes){0});
+	read_all(1000);
+	assert_int_equal(n_seen, ROWS);
+
+	forget();
+	must(connector_postgres.read.turn(reader, &rig.tables[0], &why));
+	connector_postgres.read.seek(reader, (struct bytes){0});
+	while (more) {
+		more = connector_postgres.read.next(reader, 1000, &sink, &why);
+		must(more);
+		rig_run(&rig, "do $$ begin lock table t nowait; truncate t; "
+			      "exception when lock_not_available then end $$");
+	}
+	assert_in_range(n_seen, 1, ROWS / 2);
+	close_reader();
+}
+
+static void test_keyless_scan_releases_its_lock_between_ranges(void **state)
+{
+	scan_in_ranges("ranges", "create table t(i int, v text)");
+	scan_in_ranges("partitions",
+		       "create table t(i int, v text) partition by hash (i); "
+		       "create table t0 partition of t for values with "
+		       "(modulus 2, remainder 0); create table t1 partition of "
+		       "t for values with (modulus 2, remainder 1)");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reader_reads_many_and_large_rows),
 		cmocka_unit_test(test_reader_finds_rows_by_their_keys),
+		cmocka_unit_test(
+			test_keyless_scan_releases_its_lock_between_ranges),
 		cmocka_unit_test(
 			test_checksums_match_across_oids_widths_and_settings),
 		cmocka_unit_test(

@@ -149,11 +149,54 @@ static void test_reader_can_be_interrupted(void **state)
 	fixture_close(&f);
 }
 
+static void add_first_value(void *ctx, const struct reader_row *row)
+{
+	*(int64_t *)ctx += row->values[0].i64;
+}
+
+/* The sum of column n. The last row is deleted after the first call. */
+static int64_t sum_keyless(const char *sql)
+{
+	struct fixture f;
+	struct err e = {0};
+	int64_t sum = 0;
+	const struct reader_sink sink = {&sum, add_first_value};
+	int rc;
+
+	fixture_open(&f, sql);
+	fixture_table(&f, 1, "p");
+	struct reader_handle *h = open_reader(&f);
+
+	connector_sqlite.read.seek(h, (struct bytes){0});
+	while ((rc = connector_sqlite.read.next(h, 2, &sink, &e)) == 1)
+		fixture_exec(&f, "DELETE FROM p WHERE n = 1000");
+	assert_int_equal(rc, 0);
+	connector_sqlite.read.close(h);
+	fixture_close(&f);
+	return sum;
+}
+
+static void test_keyless_scan_lets_writers_in(void **state)
+{
+	assert_int_equal(
+		sum_keyless("PRAGMA journal_mode=DELETE; CREATE TABLE p(n "
+			    "INTEGER); INSERT INTO p(rowid, n) VALUES (-5, 1), "
+			    "(0, 10), (7, 10), (8, 1000), "
+			    "(9223372036854775807, 100)"),
+		121);
+	/* This column hides the rowid, so the table is read in one snapshot. */
+	assert_int_equal(
+		sum_keyless("CREATE TABLE p(n INTEGER, _ROWID_ INTEGER); "
+			    "INSERT INTO p(n) VALUES (1), (10), (10), (1000)"),
+		1021);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reader_reads_in_the_order_of_the_key),
 		cmocka_unit_test(test_reader_finds_keys),
+		cmocka_unit_test(test_keyless_scan_lets_writers_in),
 		cmocka_unit_test(test_reader_can_be_interrupted),
 	};
 

@@ -22,9 +22,13 @@ static int64_t *rows[SIDES];
 static bool *is_out[SIDES];
 static size_t n_rows;
 static int fail_in; /* calls until a reader breaks; 0: never */
+/* A row of the first side that only a scan without seek finds; 0: none. */
+static size_t moving_row;
+static int n_snapshots; /* readers that were closed without a seek */
 
 struct reader_handle {
 	size_t side, at;
+	bool has_sought;
 };
 
 static int fake_open(const struct connector_target *t,
@@ -47,7 +51,8 @@ static void give(const struct reader_handle *h, size_t k,
 	};
 	struct value_buf key = {0};
 
-	if (rows[h->side][k] == 0)
+	if (rows[h->side][k] == 0 ||
+	    (k && k == moving_row && h->side == 0 && h->has_sought))
 		return;
 	change_key(&key, values, 1);
 	sink->row(sink->ctx,
@@ -92,6 +97,7 @@ static void fake_seek(struct reader_handle *h, struct bytes after)
 	if (after.len)
 		assert_int_equal(change_key_values(after, &v, 1), 1);
 	h->at = (size_t)(v.i64 + 1);
+	h->has_sought = true;
 }
 
 static uint64_t fake_estimate(struct reader_handle *h)
@@ -105,6 +111,7 @@ static void fake_interrupt(struct reader_handle *h)
 
 static void fake_close(struct reader_handle *h)
 {
+	n_snapshots += !h->has_sought;
 	free(h);
 }
 
@@ -188,7 +195,8 @@ static void rig_init(struct rig *r, size_t n)
 {
 	*r = (struct rig){.has_arrived = true};
 	n_rows = n;
-	fail_in = 0;
+	fail_in = n_snapshots = 0;
+	moving_row = 0;
 	for (size_t s = 0; s < SIDES; s++) {
 		rows[s] = mem_zero(n + 1, sizeof(int64_t));
 		is_out[s] = mem_zero(n + 1, sizeof(bool));
@@ -468,6 +476,46 @@ static void test_it_waits_for_arrivals_only_so_long(void **state)
 	rig_free(&r);
 }
 
+static uint64_t count_keyless_differences(struct rig *r)
+{
+	struct compare_figures f;
+	const struct bytes *keys;
+	int64_t wait_us = 0;
+	struct err e;
+	int rc;
+
+	compare_free(r->c);
+	r->fields[0].is_key = false;
+	r->spec.still_us = 1000;
+	r->c = compare_new(&r->spec);
+	while ((rc = compare_step(r->c, &wait_us, &e)) > 0) {
+		r->now_us += wait_us;
+		(void)compare_take(r->c, &keys, 1000);
+	}
+	assert_int_equal(rc, 0);
+	compare_figures_of(r->c, &f);
+	return f.n_differing;
+}
+
+static void test_only_a_snapshot_confirms_a_keyless_difference(void **state)
+{
+	struct rig r;
+
+	if (!fake.read.seek)
+		return; /* every scan is a snapshot */
+	rig_init(&r, 10);
+	rows[0][3] = 77;
+	r.arrive = arrive_late;
+	assert_int_equal(count_keyless_differences(&r), 0);
+	assert_int_equal(n_snapshots, 0);
+
+	moving_row = 5;
+	rows[1][7] = 0;
+	assert_int_equal(count_keyless_differences(&r), 1);
+	assert_int_equal(n_snapshots, SIDES);
+	rig_free(&r);
+}
+
 /* -- errors ---------------------------------------------------------------- */
 static void test_it_goes_on_behind_an_error(void **state)
 {
@@ -485,6 +533,32 @@ static void test_it_goes_on_behind_an_error(void **state)
 		assert_int_equal(f.n_read, 6999);
 		rig_free(&r);
 	}
+}
+
+static int stuck_next(struct reader_handle *h, size_t max,
+		      const struct reader_sink *sink, struct err *e)
+{
+	return 1;
+}
+
+static void test_a_reader_that_cannot_advance_fails(void **state)
+{
+	struct connector stuck = fake;
+	struct err e = {0};
+	int64_t wait_us;
+	struct rig r;
+	int rc = 1;
+
+	if (!fake.read.seek)
+		return; /* a scan has no position */
+	rig_init(&r, 10);
+	stuck.read.next = stuck_next;
+	r.compared[1].connector = &stuck;
+	while (rc > 0)
+		rc = compare_step(r.c, &wait_us, &e);
+	assert_int_equal(rc, ERR_DATA);
+	assert_contains(e.text, "a key that cannot be read");
+	rig_free(&r);
 }
 
 static void test_no_folder_is_said(void **state)
@@ -623,6 +697,9 @@ int main(void)
 		cmocka_unit_test(test_it_waits_for_arrivals_only_so_long),
 		cmocka_unit_test(test_it_goes_on_behind_an_error),
 		cmocka_unit_test(test_no_folder_is_said),
+		cmocka_unit_test(test_a_reader_that_cannot_advance_fails),
+		cmocka_unit_test(
+			test_only_a_snapshot_confirms_a_keyless_difference),
 		cmocka_unit_test(test_spool_gives_back_what_it_got),
 	};
 
