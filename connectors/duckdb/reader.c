@@ -13,6 +13,7 @@ enum {
 	PAGE_ROWS_MAX = 65536,
 	PAGE_BYTES = 8 << 20, /* and the row that goes beyond */
 	CELL_BYTES = 32,      /* what a value costs beside its text */
+	NULL_KEY_ROWS_MAX = 1000,
 	ARENA_BYTES = 16384
 };
 
@@ -135,11 +136,17 @@ static void add_cells(const struct mirror *m)
 								 : "::VARCHAR");
 }
 
+static void add_has_key(const struct mirror *m)
+{
+	for (size_t i = 0; i < m->table.n_keys; i++)
+		duck_add(m->duck, "%sc%zu IS NOT NULL", i ? " AND " : "", i);
+}
+
 static void add_is_behind(const struct mirror *m, const char *const *last)
 {
 	struct duck *d = m->duck;
 
-	duck_add(d, " WHERE (");
+	duck_add(d, " AND (");
 	add_keys(m);
 	for (size_t i = 0; i < m->table.n_keys; i++) {
 		const struct warehouse_column *c = &m->table.columns[i];
@@ -153,6 +160,7 @@ static void add_is_behind(const struct mirror *m, const char *const *last)
 	duck_add(d, ")");
 }
 
+/* The joins drop a key with a NULL, so a page of them would end the scan. */
 static void add_page(const struct reader_handle *h)
 {
 	const struct mirror *m = &h->mirror;
@@ -161,7 +169,8 @@ static void add_page(const struct reader_handle *h)
 	add_living(m);
 	duck_add(d, ", page AS (SELECT ");
 	add_keys(m);
-	duck_add(d, " FROM t");
+	duck_add(d, " FROM t WHERE ");
+	add_has_key(m);
 	if (h->last)
 		add_is_behind(m, h->last);
 	duck_add(d, " ORDER BY ALL LIMIT %zu), sized AS (SELECT ",
@@ -262,12 +271,14 @@ static int give_row(struct reader_handle *h, const char *const *cells,
 	h->key.len = 0;
 	change_key_read(&h->key, values, (uint32_t)t->n_keys);
 	/* Nobody else can have a row without one. */
-	if (h->key.len == 0)
+	if (h->key.len == 0 && !t->of->refuses_null_keys)
 		return 0;
 	const int where = where_is_met(t->of, values, n, e);
 
 	if (where < 0)
 		return where;
+	if (h->key.len == 0)
+		return where == WHERE_TRUE ? connector_null_key(t->of, e) : 0;
 	sink->row(sink->ctx,
 		  &(struct reader_row){value_buf_view(&h->key), values, n,
 				       where == WHERE_TRUE});
@@ -287,6 +298,22 @@ static int give_rows(struct reader_handle *h, struct duck_rows *rows,
 	return rc;
 }
 
+static int check_null_keys(struct reader_handle *h,
+			   const struct reader_sink *sink, struct err *e)
+{
+	struct duck_rows rows = {.arena = &h->page_arena};
+	const int rc = enter(h, e);
+
+	if (rc)
+		return rc;
+	add_living(&h->mirror);
+	add_cells(&h->mirror);
+	duck_add(&h->duck, " FROM t WHERE NOT (");
+	add_has_key(&h->mirror);
+	duck_add(&h->duck, ") LIMIT %d", NULL_KEY_ROWS_MAX);
+	return give_rows(h, &rows, sink, e);
+}
+
 int mart_reader_next(struct reader_handle *h, size_t max,
 		     const struct reader_sink *sink, struct err *e)
 {
@@ -301,8 +328,12 @@ int mart_reader_next(struct reader_handle *h, size_t max,
 	add_page(h);
 	h->last = NULL;
 	arena_clear(&h->page_arena);
-	if ((rc = give_rows(h, &rows, sink, e)) || rows.n == 0)
+	if ((rc = give_rows(h, &rows, sink, e)))
 		return rc;
+	if (rows.n == 0)
+		return h->mirror.table.of->refuses_null_keys
+			       ? check_null_keys(h, sink, e)
+			       : 0;
 	h->last = rows.cells + (rows.n - 1) * h->mirror.table.n;
 	return 1;
 }

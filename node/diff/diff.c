@@ -168,6 +168,7 @@ static int adapt_table(struct differ *differ, struct describe *table,
 	for (size_t i = 0; i < table->sides.n; i++) {
 		const int rc = is_key_enforced(&table->sides.list[i], e);
 
+		table->sides.tables[i].refuses_null_keys = true;
 		if (rc < 0)
 			return rc;
 		if (rc == 0)

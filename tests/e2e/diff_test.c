@@ -239,6 +239,12 @@ static void test_sqlite_with_a_declared_key_and_without(void **state)
 	assert_int_equal(
 		link_number_once(&rig.a, "SELECT count(*) FROM sqlite_master"),
 		1);
+
+	rig_run_both(&rig,
+		     "CREATE TABLE tags (name TEXT PRIMARY KEY, n INTEGER)");
+	link_once(&rig.b, "INSERT INTO tags VALUES (NULL, 1)");
+	diff_says("from: a, to: b, tables: [tags]", FAILED,
+		  "the key of a row is NULL");
 	rig_finish(&rig);
 }
 
@@ -267,6 +273,11 @@ static void test_duckdb_is_only_read(void **state)
 	diff_says("from: b, to: a, tables: [sums]", USAGE, "name it in 'to'");
 
 	peer_run(&mart, "cmp m.db before && test ! -e m.db.lock");
+
+	peer_run(&mart, DUCKDB "/bin/duckdb -init /dev/null m.db \"INSERT INTO "
+			       "sums VALUES (NULL, 'd')\"");
+	diff_says("from: a, to: b, tables: [sums]", FAILED,
+		  "the key of a row is NULL");
 	rig_finish(&rig);
 	peer_close(&mart);
 }
