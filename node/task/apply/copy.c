@@ -121,6 +121,24 @@ static void note_loss(struct apply *a, struct copy_table *t, const char *why)
 	a->copy.tell_us = 0;
 }
 
+static void suspect_table(struct apply *a, struct copy_table *t)
+{
+	if (a->spec->level >= LEVEL_RECONCILE &&
+	    !verification_settings_of(apply_sync(a)).is_off)
+		t->suspected_at = apply_decided(a);
+}
+
+/* With `repair: never`, rows that were edited by hand are only reported. True:
+ * the table is verified early, and not resynchronized. */
+static bool leave_to_verification(struct apply *a, struct copy_table *t)
+{
+	if (!verification_settings_of(apply_sync(a)).is_repair_refused)
+		return false;
+	forget_rows(t);
+	suspect_table(a, t);
+	return true;
+}
+
 /* The target's own foreign keys may take rows along, again and again. */
 static void calm_table(struct apply *a, struct copy_table *t)
 {
@@ -143,7 +161,7 @@ static void judge_sample(struct apply *a, size_t at, uint64_t touch)
 				    ? SAMPLE_INTACT
 				    : sample_check(&t->sample, a, at, touch);
 
-	if (verdict <= SAMPLE_INTACT)
+	if (verdict <= SAMPLE_INTACT || leave_to_verification(a, t))
 		return;
 	note_loss(a, t,
 		  verdict == SAMPLE_REPLACED
@@ -279,13 +297,6 @@ static void read_suspicion(const struct kv *kv, struct copy_table *t)
 		t->suspected_at && v.stale_index <= v.answered_index;
 }
 
-static void suspect_table(struct apply *a, struct copy_table *t)
-{
-	if (a->spec->level >= LEVEL_RECONCILE &&
-	    !verification_settings_of(apply_sync(a)).is_off)
-		t->suspected_at = apply_decided(a);
-}
-
 static void read_told(const struct kv *kv, void *arg)
 {
 	struct apply *a = arg;
@@ -371,7 +382,7 @@ static bool judge_ends(struct looking *l, size_t at,
 	if (l->is_first || apply_now(l->a) < t->calm_us)
 		return false;
 	int rc = sample_check_anchors(&t->sample, l->a, at, &l->reader);
-	if (rc > 0) {
+	if (rc > 0 && !leave_to_verification(l->a, t)) {
 		note_loss(l->a, t,
 			  "rows are gone that the source did not delete");
 		calm_table(l->a, t);
@@ -441,7 +452,9 @@ static void judge_sight(struct looking *l, size_t at,
 				      sample_check(&t->sample, l->a, at,
 						   s->touch) != SAMPLE_REPLACED;
 
-		note_loss(l->a, t, "it was made anew, emptied or rebuilt");
+		if (!is_doubt || !leave_to_verification(l->a, t))
+			note_loss(l->a, t,
+				  "it was made anew, emptied or rebuilt");
 		t->is_doubt = is_doubt;
 		l->is_another |= !l->is_first;
 	} else if (keyless_is(l->a->tables.list[at].table) &&
