@@ -302,6 +302,25 @@ static int show_repair_plan(struct repair *r, struct reconcile_scope *s)
 	return r->stop.is_asked ? ctl_fail(c, &samples.e, NULL) : 0;
 }
 
+/* Rows may differ there, and the repair has not seen them. */
+static bool is_unverified(const Synod__Admin__TableVerification *v)
+{
+	const enum parity_state state = parity_state_of(v);
+
+	return state == PARITY_UNVERIFIABLE || state == PARITY_PAUSED ||
+	       (v->n_unread && !v->is_unread_write_only);
+}
+
+static int fail_unverified(struct ctl *c,
+			   const Synod__Admin__TableVerification *v)
+{
+	char reason[PARITY_REASON_MAX];
+
+	return ctl_error(c, ERR_SCHEMA, "synodctl reconcile status",
+			 "table %s could not be verified: %s", v->table,
+			 parity_reason(v, reason));
+}
+
 static int judge_repair(struct repair *r, const struct reconcile_scope *s)
 {
 	const uint64_t n = count_differing(&s->tables);
@@ -316,12 +335,13 @@ static int judge_repair(struct repair *r, const struct reconcile_scope *s)
 		return EXIT_DIFFERENT;
 	}
 	for (size_t i = 0; i < s->tables.n; i++)
-		if (parity_state_of(s->tables.list[i].state) ==
-		    PARITY_UNVERIFIABLE)
-			return ctl_error(r->c, ERR_SCHEMA,
-					 "synodctl reconcile status",
-					 "table %s could not be verified",
-					 s->tables.list[i].state->table);
+		if (is_unverified(s->tables.list[i].state))
+			return fail_unverified(r->c, s->tables.list[i].state);
+	/* With --plan nothing was verified first. */
+	if (!r->id && r->c->options.plan)
+		return ctl_error(r->c, ERR_CHANGED, "synodctl reconcile status",
+				 "plan %s has no rows left to repair",
+				 r->c->options.plan);
 	ctl_note(r->c, r->id ? "verified: no row differs"
 			     : "no row differs: nothing to repair");
 	return EXIT_DONE;
@@ -407,7 +427,8 @@ const struct ctl_command command_reconcile_repair = {
 		"values the sync's authority, or else its first side. Rows "
 		"that have changed since the plan are left alone. Every "
 		"replaced row is journaled, for `reconcile undo`. Exits with "
-		"0 if no row differs afterwards, and 6 if some do.",
+		"0 if no row differs afterwards, 6 if some do, and 1 if a "
+		"table is paused or a side could not be verified.",
 	.flags = repair_flags,
 	.examples = {"synodctl reconcile repair stock",
 		     "synodctl reconcile repair stock --dry-run",

@@ -158,6 +158,48 @@ static void test_one_way_resynchronization_leaves_an_undo(void **state)
 	rig_finish(&r);
 }
 
+/* With other settings, these edits make the apply task resynchronize. */
+static void test_one_way_never_only_reports_edits(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, CUST);
+	begin(&r, 20, ONE_WAY TABLES "    reconcile: { repair: never }\n");
+	add_last_rows(&r);
+	expect(&r, "run pair", DONE, "all sides are equal");
+	link_once(&r.b, "BEGIN; DELETE FROM cust WHERE id IN (1, 10, 103);"
+			"UPDATE cust SET n = 5 WHERE id > 100; COMMIT");
+	const int64_t edited = link_number_once(&r.b, SUM);
+
+	acts_wait_event(&r.stage, "differences_found");
+	expect(&r, "run pair", DIFFERENT, "5 rows differ");
+	assert_int_equal(link_number_once(&r.b, SUM), edited);
+
+	link_once(&r.b, "DELETE FROM cust");
+	rig_wait_equal(&r, ROWS);
+	rig_finish(&r);
+}
+
+static void test_one_way_claims_nothing_unverified(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, CUST);
+	begin(&r, 5, ONE_WAY TABLES);
+	expect(&r, "repair pair --plan 1", CHANGED, "has no rows left");
+	expect(&r, "repair pair --yes", DONE, "nothing to repair");
+
+	const struct acts_said said =
+		acts_synodctl(&r.stage, SYNODCTL_PATH, "sync pause pair --yes");
+
+	assert_int_equal(said.code, DONE);
+	free(said.text);
+	expect(&r, "repair pair --yes", FAILED, "the sync is paused");
+	rig_finish(&r);
+}
+
 static void test_two_way_keeps_rows_unless_a_side_is_named(void **state)
 {
 	struct rig r;
@@ -313,6 +355,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_one_way_follows_its_plan_and_is_undone),
 		cmocka_unit_test(test_one_way_resynchronization_leaves_an_undo),
+		cmocka_unit_test(test_one_way_never_only_reports_edits),
+		cmocka_unit_test(test_one_way_claims_nothing_unverified),
 		cmocka_unit_test(
 			test_two_way_keeps_rows_unless_a_side_is_named),
 		cmocka_unit_test(test_related_rows_are_all_journaled),
