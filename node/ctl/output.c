@@ -138,6 +138,31 @@ static char *join_lines(const char *lines)
 	return text;
 }
 
+/* libsmartcols shows a control character as \x0a, but those four characters as
+ * \x5cx0a. So it gets the character where a text is escaped already. */
+static void set_cell_text(struct libscols_line *line, size_t position,
+			  const char *text)
+{
+	char *plain = mem_strdup(text), *to = plain;
+
+	for (const char *at = text; *at; at++) {
+		*to++ = *at;
+		if (at[0] != '\\' || at[1] != 'x' ||
+		    strspn(at + 2, "0123456789abcdef") < 2)
+			continue;
+		const char digits[] = {at[2], at[3], '\0'};
+		const unsigned long code = strtoul(digits, NULL, 16);
+
+		if ((code > 0 && code < ' ') || code == 0x7f) {
+			to[-1] = (char)code;
+			at += 3;
+		}
+	}
+	*to = '\0';
+	CHECK(scols_line_set_data(line, position, plain) == 0);
+	free(plain);
+}
+
 static void table_cell(struct output *o, struct libscols_line *line,
 		       size_t position, const struct column *column,
 		       const struct cell *cell)
@@ -153,7 +178,7 @@ static void table_cell(struct output *o, struct libscols_line *line,
 		output_put_shown(column, cell->number, buf);
 		text = buf;
 	}
-	CHECK(scols_line_set_data(line, position, text) == 0);
+	set_cell_text(line, position, text);
 	const char *color = color_of(text);
 	if (o->has_color && color && column->flags & COLUMN_IS_STATE)
 		scols_cell_set_color(scols_line_get_cell(line, position),

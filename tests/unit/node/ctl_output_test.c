@@ -73,6 +73,20 @@ static void test_a_table_is_aligned_and_readable(void **state)
 		"node-2    91884  3.1 GiB  6h12m  2026-11-20 08:19:02  -\n");
 }
 
+static void test_a_table_escapes_a_control_character_once(void **state)
+{
+	struct scene s;
+
+	begin(&s, OUTPUT_TABLE);
+	row(&s, "a\\x0ab", 5, "c\\x1b\td");
+	output_end(&s.output, "node.list", NULL);
+	assert_text(
+		&s,
+		"NODE    APPLIED      LOG     UP  TIME                 TEXT\n"
+		"a\\x0ab        5  3.1 GiB  6h12m  2026-11-20 08:19:02  "
+		"c\\x1b\\x09d\n");
+}
+
 static void test_wide_has_every_column_with_a_title(void **state)
 {
 	struct scene s;
@@ -422,6 +436,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_table_is_aligned_and_readable),
+		cmocka_unit_test(test_a_table_escapes_a_control_character_once),
 		cmocka_unit_test(test_wide_has_every_column_with_a_title),
 		cmocka_unit_test(test_tsv_is_raw_and_escaped),
 		cmocka_unit_test(test_csv_is_quoted_and_has_no_formula),
