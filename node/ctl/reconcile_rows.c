@@ -91,6 +91,13 @@ static void put_absences(struct output *o, struct line l)
 	}
 }
 
+/* Without a key, the count of each side already shows which one lacks the row.
+ */
+static bool has_counts(const Synod__Admin__Difference *d)
+{
+	return d && d->n_fields && strcmp(d->fields[0]->name, "(rows)") == 0;
+}
+
 void reconcile_put_row(struct output *o, const struct reconcile_row *row)
 {
 	const Synod__Admin__Difference *d = row->recorded, *now = row->current;
@@ -108,7 +115,8 @@ void reconcile_put_row(struct output *o, const struct reconcile_row *row)
 	if (row->note)
 		phrase_add(note, sizeof note, "%s%s", note[0] ? "; " : "",
 			   row->note);
-	put_absences(o, l);
+	if (!has_counts(now))
+		put_absences(o, l);
 	for (size_t i = 0; now && i < now->n_fields; i++)
 		put_field(o, l, now->fields[i]);
 	if (o->n_rows > n_before)

@@ -235,6 +235,10 @@ static void test_sqlite_with_a_declared_key_and_without(void **state)
 			  "INTO sums VALUES ('tue', 1, 30)");
 	diff_says("from: a, to: b, tables: [sums]", DIFFERENT,
 		  "total=30\",changed,(rows),a,1,b,2,");
+	link_once(&rig.b, "INSERT INTO sums VALUES ('wed', 1, 40)");
+	diff_says("from: a, to: b, tables: [sums]", DIFFERENT,
+		  "total=40\",extra,(rows),a,0,b,1,");
+	assert_int_equal(count_said("total=40"), 1);
 
 	assert_int_equal(
 		link_number_once(&rig.a, "SELECT count(*) FROM sqlite_master"),
