@@ -240,9 +240,11 @@ static void test_related_rows_are_all_journaled(void **state)
 			  "body TEXT)");
 	begin(&r, 10, ONE_WAY "    tables: [line, cust]\n");
 	add_last_rows(&r);
-	link_once(&r.a, "INSERT INTO line VALUES (1, 1), (2, 5), (97, 1), (98, "
-			"1), (99, 1)");
-	acts_wait_number(&r.stage, &r.b, lines, 297);
+	/* The apply task samples the first and last rows, but not row 40. */
+	link_once(&r.a,
+		  "INSERT INTO line VALUES (1, 1), (2, 1), (3, 1), (40, 5), "
+		  "(97, 1), (98, 1), (99, 1)");
+	acts_wait_number(&r.stage, &r.b, lines, 340);
 	link_once(&r.b,
 		  "BEGIN; DELETE FROM cust WHERE id = 5;"
 		  "INSERT INTO cust VALUES (50, 1, 'w'); INSERT INTO line "
@@ -250,12 +252,12 @@ static void test_related_rows_are_all_journaled(void **state)
 
 	const uint64_t id = repair(&r, "");
 
-	assert_int_equal(link_number_once(&r.b, lines), 297);
+	assert_int_equal(link_number_once(&r.b, lines), 340);
 	stage_kill_all(&r.stage);
 	stage_start_all(&r.stage);
 	stage_wait_ready(&r.stage);
 	expect_of(&r, "undo", id, DONE, "2 inserted, 0 updated, 2 deleted");
-	assert_int_equal(link_number_once(&r.b, lines), 297 - 2 + 70);
+	assert_int_equal(link_number_once(&r.b, lines), 340 - 40 + 70);
 	assert_int_equal(
 		link_number_once(&r.b, "SELECT sum(length(body)) FROM line"),
 		3000000);
