@@ -219,6 +219,8 @@ static void end_gap_round(struct reconcile_job *j)
 	const struct resync *x = j->data;
 	const struct err_subject about = {.n_rows = x->n_repaired};
 
+	if (j->error.code && !x->failure[0])
+		capture_report(c, &j->error, "synodctl gap list");
 	for (size_t i = 0; c->gap && i < c->gap->n; i++)
 		if (!c->gap->is_finished[i])
 			return;
@@ -255,6 +257,7 @@ const struct reconcile_cause cause_gap = {
 	.data_bytes = sizeof(struct resync),
 	.rest_us = GAP_LOOK_US,
 	.uses_foreign_keys = true,
+	.needs_foreign_keys = true,
 	.list = list_gap,
 	.is_ready = is_gap_ready,
 	.begin = begin_gap,

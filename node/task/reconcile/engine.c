@@ -161,7 +161,8 @@ static int read_foreign_keys(void *ctx, int64_t *wait_us, struct err *e)
 	return rc;
 }
 
-/* Without the foreign keys, rows wait for each other as dead letters. */
+/* Without the foreign keys, one-way rows wait for each other as dead letters.
+ * A two-way delete that is refused would bring its row back. */
 static int step_relate(struct job *j, struct err *e)
 {
 	struct reconcile_job *s = &j->shared;
@@ -170,8 +171,9 @@ static int step_relate(struct job *j, struct err *e)
 					     .is_inline = c->spec->is_inline,
 					     .ctx = j,
 					     .step = read_foreign_keys};
-	const bool is_wanted = s->cause->needs_foreign_keys ||
-			       (s->cause->uses_foreign_keys && s->n_listed > 1);
+	const bool is_wanted = s->cause->uses_foreign_keys
+				       ? s->n_listed > 1
+				       : s->cause->needs_foreign_keys;
 	struct err why = {0};
 
 	if (!j->relating &&
@@ -186,7 +188,7 @@ static int step_relate(struct job *j, struct err *e)
 	background_stop(j->relating);
 	j->relating = NULL;
 	j->keys_us = capture_now(c);
-	if (rc == 0 || !s->cause->needs_foreign_keys)
+	if (!s->cause->needs_foreign_keys || !lacks_foreign_keys(j, true))
 		return STEP_YES;
 	s->error = why;
 	return end_round(j);

@@ -74,7 +74,8 @@ struct reconcile_cause {
 	uint32_t level;    /* the lowest cluster level that it works at */
 	int64_t rest_us;   /* between two rounds */
 	/* Whether tables are ordered by their foreign keys (job.foreign_keys),
-	 * and whether the round fails if those cannot be read. */
+	 * and whether the round fails if those of two-way tables cannot be
+	 * read. */
 	bool uses_foreign_keys, needs_foreign_keys;
 
 	/* Starts a round: calls reconcile_add for each table that is due. */
