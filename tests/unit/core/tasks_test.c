@@ -384,10 +384,11 @@ static void test_drained_nodes_are_bounded(void **state)
 static void test_a_pause_stores_whether_its_column_exists(void **state)
 {
 	struct world *w = *state;
-	Synod__Command__Pause c = SYNOD__COMMAND__PAUSE__INIT;
+	Synod__Command__Pause c;
 	char column[] = "price";
 	struct tasks stored;
 
+	synod__command__pause__init(&c);
 	c.sync_id = STOCK;
 	c.is_paused = true;
 	c.code = ERR_SCHEMA;
