@@ -17,7 +17,7 @@
 
 #include "base/map.h"
 #include "cluster/core/ledger/conflict/initial.h"
-#include "node/task/apply/cascade.h"
+#include "node/task/apply/overwrite_inner.h"
 #include "node/task/reconcile/rules.h"
 #include "proto/level.h"
 
@@ -27,33 +27,8 @@ enum {
 	OVERWRITE_ECHO_US = 1000 * 1000,
 	OVERWRITE_REPEAT_US = 100 * 1000, /* between two empty transactions */
 	OVERWRITE_ROUNDS = 3, /* of reports; then a busy row is written */
-	/* A search of all tables for a gap takes one part in so many of the
-	 * time. */
-	OVERWRITE_SEARCH_SHARE = 100,
 	/* So long after a row was omitted the target may lack that version. */
 	OVERWRITE_OMITTED_US = 60 * 1000 * 1000
-};
-
-enum doubt {
-	DOUBT_UNKNOWN,
-	DOUBT_NONE,
-	DOUBT_LOADING,
-	DOUBT_UNPROVEN, /* the capture may turn out to have a gap */
-	DOUBT_SOURCE,   /* the source of the row has a gap */
-	DOUBT_GAP       /* the capture has one */
-};
-
-/* One check of the rows of a group. */
-struct check {
-	struct apply *a;
-	size_t first; /* row of the group that is checked */
-	bool is_capture_unproven, has_truncate;
-	struct value_buf position; /* of the target's capture */
-	enum doubt *doubts;        /* one a table of the task */
-	enum doubt any_doubt;      /* for rows that a foreign key deletes */
-	struct apply_row *probes;  /* ask what the target has under a key */
-	size_t *rows;              /* of each probe, its place in the group */
-	size_t n;
 };
 
 void overwrite_free(struct overwrite *o)
@@ -95,9 +70,9 @@ static bool is_capture_unproven(struct apply *a)
 		!p->is_captured(p->ctx));
 }
 
-static bool has_source_gap(const struct apply *a,
-			   const struct catalog_table *table,
-			   connection_set sources)
+bool overwrite_has_source_gap(const struct apply *a,
+			      const struct catalog_table *table,
+			      connection_set sources)
 {
 	connection_set rest =
 		sources & table->sources & ~catalog_bit(apply_connection(a));
@@ -109,7 +84,7 @@ static bool has_source_gap(const struct apply *a,
 	return false;
 }
 
-static enum doubt find_doubt(const struct check *c,
+static enum doubt find_doubt(const struct overwrite_check *c,
 			     const struct connector_table *t)
 {
 	const struct connector_capture *capture =
@@ -126,12 +101,12 @@ static enum doubt find_doubt(const struct check *c,
 		return DOUBT_LOADING;
 	if (capture->owes && capture->owes(position, id, t->side->load))
 		return DOUBT_GAP;
-	if (has_source_gap(c->a, table, c->a->group.sources))
+	if (overwrite_has_source_gap(c->a, table, c->a->group.sources))
 		return DOUBT_SOURCE;
 	return c->is_capture_unproven ? DOUBT_UNPROVEN : DOUBT_NONE;
 }
 
-static enum doubt doubt_of(struct check *c, uint32_t table_id)
+enum doubt overwrite_doubt_of(struct overwrite_check *c, uint32_t table_id)
 {
 	const struct task_tables *tables = &c->a->tables;
 	const struct connector_table *t = task_tables_find(tables, table_id);
@@ -145,10 +120,11 @@ static enum doubt doubt_of(struct check *c, uint32_t table_id)
 	return *doubt;
 }
 
-static bool has_any_doubt(struct check *c)
+bool overwrite_has_any_doubt(struct overwrite_check *c)
 {
 	for (size_t i = 0; i < c->a->tables.n; i++)
-		if (doubt_of(c, c->a->tables.list[i].table->id) != DOUBT_NONE)
+		if (overwrite_doubt_of(c, c->a->tables.list[i].table->id) !=
+		    DOUBT_NONE)
 			return true;
 	return false;
 }
@@ -234,9 +210,10 @@ static bool is_suspect(const struct apply *a, size_t i)
 	       has_digest(a->overwrite.suspects, apply_row_digest(row));
 }
 
-static enum doubt doubt_of_row(struct check *c, const struct apply_row *row)
+enum doubt overwrite_doubt_of_row(struct overwrite_check *c,
+				  const struct apply_row *row)
 {
-	const enum doubt doubt = doubt_of(c, row->change.table_id);
+	const enum doubt doubt = overwrite_doubt_of(c, row->change.table_id);
 	const bool is_known = row->index <= c->a->lost || may_revive(row);
 
 	if (!is_known && is_healed(row) && doubt == DOUBT_SOURCE)
@@ -247,23 +224,24 @@ static enum doubt doubt_of_row(struct check *c, const struct apply_row *row)
 		       : doubt;
 }
 
-static bool is_chosen(struct check *c, size_t i)
+static bool is_chosen(struct overwrite_check *c, size_t i)
 {
 	struct apply *a = c->a;
 	const struct apply_row *row = &a->group.rows[i];
 
 	c->has_truncate |= row->change.op == CHANGE_TRUNCATE;
-	if (!is_suspect(a, i) &&
-	    (a->group.is_out[i] || doubt_of_row(c, row) == DOUBT_NONE))
+	if (!is_suspect(a, i) && (a->group.is_out[i] ||
+				  overwrite_doubt_of_row(c, row) == DOUBT_NONE))
 		return false;
 	if (!note_written(&a->overwrite, row->change.table_id, row->change.key))
 		return false;
 	return overwrites(row) || may_revive(row) ||
-	       (is_healed(row) && doubt_of_row(c, row) != DOUBT_LOADING) ||
+	       (is_healed(row) &&
+		overwrite_doubt_of_row(c, row) != DOUBT_LOADING) ||
 	       (apply_row_may_be_past(row) && row->index <= a->lost);
 }
 
-static void choose_rows(struct check *c)
+static void choose_rows(struct overwrite_check *c)
 {
 	const struct group *g = &c->a->group;
 
@@ -344,7 +322,7 @@ static void distrust_old_values(struct apply *a, struct apply_row *row)
 	row->change.has_before = false;
 }
 
-static Synod__Command__Difference__Origin origin_of_doubt(enum doubt doubt)
+Synod__Command__Difference__Origin overwrite_origin_of_doubt(enum doubt doubt)
 {
 	if (doubt == DOUBT_LOADING)
 		return SYNOD__COMMAND__DIFFERENCE__ORIGIN__LOAD;
@@ -353,9 +331,8 @@ static Synod__Command__Difference__Origin origin_of_doubt(enum doubt doubt)
 		       : SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
 }
 
-/* False: an earlier check of the group has reported the same. */
-static bool note_report(struct apply *a, const struct apply_row *row,
-			const struct overwritten *report)
+bool overwrite_note_report(struct apply *a, const struct apply_row *row,
+			   const struct overwritten *report)
 {
 	return a->large.is_on ||
 	       add_digest(&a->overwrite.reported,
@@ -365,7 +342,8 @@ static bool note_report(struct apply *a, const struct apply_row *row,
 }
 
 /* Several deliveries of an entry may share an ordinal: they are counted. */
-static void report_rows(struct check *c, const struct apply_rejects *rejects)
+static void report_rows(struct overwrite_check *c,
+			const struct apply_rejects *rejects)
 {
 	struct apply *a = c->a;
 	const struct group *g = &a->group;
@@ -383,7 +361,8 @@ static void report_rows(struct check *c, const struct apply_rejects *rejects)
 			.existing =
 				found[i] ? value_buf_view(&found[i]->existing)
 					 : (struct bytes){0},
-			.origin = origin_of_doubt(doubt_of_row(c, row))};
+			.origin = overwrite_origin_of_doubt(
+				overwrite_doubt_of_row(c, row))};
 
 		while (g->rows[first].index != row->index)
 			first++;
@@ -392,7 +371,7 @@ static void report_rows(struct check *c, const struct apply_rejects *rejects)
 				 : are_all_read;
 
 		if (!is_read || is_expected(a, row, report.existing) ||
-		    !note_report(a, row, &report))
+		    !overwrite_note_report(a, row, &report))
 			continue;
 		distrust_old_values(a, row);
 		letters_report(a, c->rows[i], (uint32_t)(c->rows[i] - first),
@@ -402,7 +381,7 @@ static void report_rows(struct check *c, const struct apply_rejects *rejects)
 }
 
 /* A transaction of probes alone writes nothing, and the checkpoint stays. */
-static int read_rows(struct check *c, struct err *e)
+static int read_rows(struct overwrite_check *c, struct err *e)
 {
 	struct apply *a = c->a;
 	const struct apply_group probes = {.rows = c->probes,
@@ -422,216 +401,15 @@ static int read_rows(struct check *c, struct err *e)
 	return rc;
 }
 
-/* -- rows that no change names --------------------------------------------- */
-static void report_taken(struct apply *a, const struct apply_row *row,
-			 const struct overwritten *report)
-{
-	enum { NTH_FIRST = 1 << 30 }; /* after all rows of an entry */
-
-	if (note_report(a, row, report))
-		letters_report(a, (size_t)(row - a->group.rows),
-			       NTH_FIRST + a->overwrite.n_taken++ % NTH_FIRST,
-			       report);
-}
-
-static bool is_passing(int rc)
-{
-	return rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_CLOSED;
-}
-
-static void warn_of_truncate(struct apply *a, const struct apply_row *row)
-{
-	task_event(
-		a->ports, "truncate_unverified", NULL,
-		"%.64s: applying a TRUNCATE to table %.64s while its capture "
-		"may have missed writes; the table is too large for the "
-		"conflict journal, so only a backup has rows from such writes",
-		catalog_name(a->spec->catalog, apply_connection(a), ""),
-		row->table->side->table);
-}
-
-/* The target cannot call its rows newer, so a capture that reports a problem
- * counts at once. */
-static enum doubt doubt_of_truncate(struct check *c,
-				    const struct apply_row *row)
-{
-	const struct task_ports *p = c->a->ports;
-	const enum doubt doubt = doubt_of_row(c, row);
-
-	if (doubt != DOUBT_NONE || !row->table->is_two_way ||
-	    !row->table->side->is_source)
-		return doubt;
-	return p->is_captured(p->ctx) ? DOUBT_NONE : DOUBT_UNPROVEN;
-}
-
-/* A target that logs before images reports the rows itself, because there it is
- * a DELETE. Only a small table is read. */
-static int report_truncate(struct check *c, size_t at, struct err *e)
-{
-	struct apply *a = c->a;
-	const struct apply_row *row = &a->group.rows[at];
-	const enum doubt doubt = doubt_of_truncate(c, row);
-	struct overwritten report = {.origin = origin_of_doubt(doubt)};
-	struct bytes key = {0};
-	struct err why = {0};
-
-	if (doubt < DOUBT_UNPROVEN ||
-	    (catalog_table(a->spec->catalog, row->change.table_id)
-		     ->log_overwrites &
-	     catalog_bit(apply_connection(a))))
-		return 0;
-	struct map *rows = map_new();
-	const int rc = emptied_read(a, row->table, rows, &why);
-
-	while (rc == 0 &&
-	       map_seek(rows, key, key.len > 0, &key, &report.existing))
-		report_taken(a, row, &report);
-	map_free(rows);
-	if (is_passing(rc))
-		return err_copy(e, &why);
-	if (rc)
-		warn_of_truncate(a, row);
-	return 0;
-}
-
-static int report_truncates(struct check *c, struct err *e)
-{
-	const struct group *g = &c->a->group;
-	int rc = 0;
-
-	for (size_t i = c->first; i < g->n_whole && rc == 0; i++)
-		if (!g->is_out[i] && g->rows[i].change.op == CHANGE_TRUNCATE)
-			rc = report_truncate(c, i, e);
-	return rc;
-}
-
-static enum doubt doubt_of_child(struct check *c,
-				 const struct apply_row *deleted,
-				 uint32_t table_id)
-{
-	const enum doubt parent = doubt_of_row(c, deleted);
-	const enum doubt child = doubt_of(c, table_id);
-	const enum doubt most = parent > child ? parent : child;
-
-	return most > c->any_doubt ? most : c->any_doubt;
-}
-
-static bool is_child_wanted(void *ctx, const struct apply_row *deleted,
-			    const struct connector_table *child)
-{
-	return child->is_two_way && child->side->is_source &&
-	       doubt_of_child(ctx, deleted, child->table->id) >= DOUBT_UNPROVEN;
-}
-
-static void report_child(void *ctx, const struct apply_row *deleted,
-			 const struct change *child)
-{
-	struct check *c = ctx;
-	const enum doubt doubt = doubt_of_child(c, deleted, child->table_id);
-
-	report_taken(c->a, deleted,
-		     &(struct overwritten){.existing = child->whole,
-					   .origin = origin_of_doubt(doubt)});
-}
-
-/* Wider than for the row of a change. The target cannot call a child newer, so
- * a capture that reports a problem counts at once; and the delete may be a
- * verdict, which has no source. */
-static enum doubt find_any_doubt(const struct apply *a)
-{
-	for (size_t i = 0; i < a->tables.n; i++) {
-		const struct catalog_table *table = catalog_current(
-			a->spec->catalog, a->tables.list[i].table->id);
-
-		if (table && has_source_gap(a, table, table->sources))
-			return DOUBT_SOURCE;
-	}
-	return a->ports->is_captured(a->ports->ctx) ? DOUBT_NONE
-						    : DOUBT_UNPROVEN;
-}
-
-/* Each table costs a pass over a position, which lists all tables. So a recent
- * search that found nothing stands while no capture reports a problem. */
-static bool is_known_calm(const struct check *c)
-{
-	const struct apply *a = c->a;
-	const Synod__Definition__Sync *sync = apply_sync(a);
-
-	if (apply_now(a) >= a->overwrite.calm_us || c->is_capture_unproven ||
-	    !a->ports->heard)
-		return false;
-	const connection_set heard = a->ports->heard(a->ports->ctx, sync->id);
-
-	for (size_t i = 0; i < sync->n_connection_ids; i++)
-		if (!(heard & catalog_bit(sync->connection_ids[i])))
-			return false;
-	return true;
-}
-
-static bool search_doubt(struct check *c)
-{
-	struct apply *a = c->a;
-	const int64_t from_us = apply_now(a);
-
-	c->any_doubt = find_any_doubt(a);
-	const bool is_found = c->any_doubt != DOUBT_NONE || has_any_doubt(c);
-	const int64_t took_us = apply_now(a) - from_us;
-
-	a->overwrite.calm_us =
-		is_found ? 0 : from_us + took_us * OVERWRITE_SEARCH_SHARE;
-	return is_found;
-}
-
-static bool has_delete_in_doubt(struct check *c)
-{
-	const struct group *g = &c->a->group;
-	size_t i = c->first;
-
-	while (i < g->n_whole &&
-	       (g->is_out[i] || g->rows[i].change.op != CHANGE_DELETE))
-		i++;
-	if (i == g->n_whole)
-		return false;
-	const bool is_replayed = g->rows[i].index <= c->a->lost;
-
-	if (!is_replayed && is_known_calm(c))
-		return false;
-	return search_doubt(c) || is_replayed;
-}
-
-static int report_cascades(struct check *c, struct err *e)
-{
-	const struct cascade_sink sink = {c, is_child_wanted, report_child};
-	struct apply *a = c->a;
-	struct err why = {0};
-
-	if (a->spec->level < LEVEL_RECONCILE || !has_delete_in_doubt(c) ||
-	    !reconcile_obeys(a->spec, RECONCILE_JOURNAL_CASCADES))
-		return 0;
-	const int rc = cascade_read(a, c->first, &sink, &why);
-
-	if (is_passing(rc))
-		return err_copy(e, &why);
-	if (rc)
-		task_event(
-			a->ports, "cascade_unverified", NULL,
-			"%.64s: deleting rows during a resynchronization; "
-			"the conflict journal lacks some rows that a "
-			"foreign key deletes with them: %.80s",
-			catalog_name(a->spec->catalog, apply_connection(a), ""),
-			why.text);
-	return 0;
-}
-
 /* -- a step ---------------------------------------------------------------- */
 static int check_group(struct apply *a, struct err *e)
 {
 	struct group *g = &a->group;
 	struct large *l = &a->large;
-	struct check c = {.a = a,
-			  .is_capture_unproven = is_capture_unproven(a),
-			  .doubts =
-				  mem_zero(a->tables.n + 1, sizeof *c.doubts)};
+	struct overwrite_check c = {
+		.a = a,
+		.is_capture_unproven = is_capture_unproven(a),
+		.doubts = mem_zero(a->tables.n + 1, sizeof *c.doubts)};
 	int rc = 0;
 
 	task_position(a->ports, apply_connection(a), &c.position);
@@ -644,18 +422,18 @@ static int check_group(struct apply *a, struct err *e)
 		a->overwrite.written = NULL;
 	}
 	if (l->is_on && l->check == LARGE_UNCHECKED)
-		l->check =
-			!l->has_begun && !a->rebuild.n_open && has_any_doubt(&c)
-				? LARGE_CHECKING
-				: LARGE_CHECKED;
+		l->check = !l->has_begun && !a->rebuild.n_open &&
+					   overwrite_has_any_doubt(&c)
+				   ? LARGE_CHECKING
+				   : LARGE_CHECKED;
 	if (l->check != LARGE_CHECKED)
 		choose_rows(&c);
 	if (c.n && reconcile_obeys(a->spec, RECONCILE_JOURNAL_REPLACED))
 		rc = read_rows(&c, e);
 	if (rc == 0 && c.has_truncate)
-		rc = report_truncates(&c, e);
+		rc = overwrite_report_truncates(&c, e);
 	if (rc == 0 && l->check != LARGE_CHECKED)
-		rc = report_cascades(&c, e);
+		rc = overwrite_report_cascades(&c, e);
 	g->n_checked = g->n_whole;
 	value_buf_free(&c.position);
 	free(c.doubts);

@@ -1,0 +1,51 @@
+/* Shared by the files that report the rows which a group is about to replace.
+ */
+#ifndef NODE_TASK_APPLY_OVERWRITE_INNER_H
+#define NODE_TASK_APPLY_OVERWRITE_INNER_H
+
+#include "node/task/apply/inner.h"
+
+/* Why the target may hold writes that the log does not know. */
+enum doubt {
+	DOUBT_UNKNOWN,
+	DOUBT_NONE,
+	DOUBT_LOADING,
+	DOUBT_UNPROVEN, /* the capture may turn out to have a gap */
+	DOUBT_SOURCE,   /* the source of the row has a gap */
+	DOUBT_GAP       /* the capture has one */
+};
+
+/* One check of the rows of a group. */
+struct overwrite_check {
+	struct apply *a;
+	size_t first; /* row of the group that is checked */
+	bool is_capture_unproven, has_truncate;
+	struct value_buf position; /* of the target's capture */
+	enum doubt *doubts;        /* one a table of the task */
+	enum doubt any_doubt;      /* for rows that a foreign key deletes */
+	struct apply_row *probes;  /* ask what the target has under a key */
+	size_t *rows;              /* of each probe, its place in the group */
+	size_t n;
+};
+
+/* -- overwrite.c ----------------------------------------------------------- */
+enum doubt overwrite_doubt_of(struct overwrite_check *c, uint32_t table_id);
+enum doubt overwrite_doubt_of_row(struct overwrite_check *c,
+				  const struct apply_row *row);
+bool overwrite_has_any_doubt(struct overwrite_check *c);
+/* Is another one of these sources still resynchronizing the table? */
+bool overwrite_has_source_gap(const struct apply *a,
+			      const struct catalog_table *table,
+			      connection_set sources);
+Synod__Command__Difference__Origin overwrite_origin_of_doubt(enum doubt doubt);
+/* False: an earlier check of the group has reported the same. */
+bool overwrite_note_report(struct apply *a, const struct apply_row *row,
+			   const struct overwritten *report);
+
+/* -- overwrite_indirect.c -------------------------------------------------- */
+/* Both fail only for an error that passes; other rows that cannot be read are
+ * named in an event. */
+int overwrite_report_truncates(struct overwrite_check *c, struct err *e);
+int overwrite_report_cascades(struct overwrite_check *c, struct err *e);
+
+#endif
