@@ -5,7 +5,8 @@
  * request: which sides, what counts as a difference, and who wins. The engine
  * runs one job for each cause, through the state table in engine.c. It never
  * writes to a database: the capture looks the differing keys up at one point of
- * its stream, and they travel through the log like any other change.
+ * its stream, and they travel through the log like any other change. A cause
+ * that journals what it replaces proposes its rows itself, in `decide`.
  *
  * The engine stores nothing. What is due follows from the replicated state, so
  * the next owner of the task finds the same work. It runs on the capture's
@@ -40,7 +41,8 @@ struct reconcile_request {
 	/* What counts as a difference. The engine fills in the sides, the
 	 * folder and the callbacks. Borrowed until cause.end. */
 	struct compare_spec rules;
-	/* If n_keys is not 0, these rows are repaired without a comparison. */
+	/* If n_keys is not 0, these rows are repaired without a comparison.
+	 * cause.decide may put the next ones here. */
 	struct bytes *keys;
 	size_t n_keys;
 	uint64_t writer;     /* as capture_probe.writer */
