@@ -30,6 +30,11 @@ static void test_ports_in_use_are_left_out(void **state)
 				   .sin_port = htons((uint16_t)(p.first + 1)),
 				   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	int fd = socket(AF_INET, SOCK_STREAM, 0);
+	const int on = 1;
+
+	/* The block's last user may have left the port in TIME_WAIT. */
+	assert_int_equal(
+		setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
 	assert_int_equal(bind(fd, (struct sockaddr *)&addr, sizeof addr), 0);
 	assert_int_equal(listen(fd, 1), 0);
 
