@@ -77,6 +77,24 @@ static void test_resolve_refuses_another_row(void **state)
 	assert_int_equal(first_conflict(r).state, CONFLICT_OPEN);
 }
 
+static void test_a_pick_does_not_revive_a_version_deleted_since(void **state)
+{
+	struct rig *r = *state;
+	struct decision d;
+
+	r->pair->policy->rule = SYNOD__DEFINITION__POLICY__RULE__QUEUE;
+	erase(r, WEST, 100);
+	put(r, EAST, 8, 200);
+	erase(r, EAST, 300);
+	decide(&d, 1)->body.connection_id = EAST;
+	assert_false(take(r, &d));
+	assert_int_equal(first_conflict(r).state, CONFLICT_OPEN);
+	decide(&d, 1)->body.connection_id = EAST;
+	d.body.is_forced = true;
+	assert_true(take(r, &d));
+	assert_int_equal(sent(r, r->index, WEST), 8);
+}
+
 static void test_undo_puts_fields_back(void **state)
 {
 	struct rig *r = *state;
@@ -136,6 +154,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		PAIR(test_resolve_takes_a_row_of_its_own),
 		PAIR(test_resolve_refuses_another_row),
+		PAIR(test_a_pick_does_not_revive_a_version_deleted_since),
 		PAIR(test_undo_puts_fields_back),
 		PAIR(test_a_script_without_an_answer_asks_a_person),
 	};

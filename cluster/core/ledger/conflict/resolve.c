@@ -136,6 +136,23 @@ static bool is_gone(const struct row *row)
 	return row->is_known && image_is_delete(row->image);
 }
 
+/* A delete won, and a side has deleted the row since the chosen version was
+ * made. That left the head as it was. */
+static bool is_deleted_again(struct resolution *r, const struct row *row)
+{
+	struct journal_record from;
+	struct credits credits;
+
+	if (!is_gone(row))
+		return false;
+	credits_read(&r->turn, row, 0, &credits);
+	const struct credit *again =
+		credits_find(&credits, CREDIT_DELETED_AGAIN, 0);
+
+	return again && journal_read(r->turn.w->kv, r->from_id, &from) &&
+	       (uint64_t)again->stamp_us >= from.c.index;
+}
+
 /* What the choice writes is no longer as the verdict left it. */
 static bool writes_over(const struct resolution *r, const struct row *row)
 {
@@ -148,7 +165,7 @@ static bool writes_over(const struct resolution *r, const struct row *row)
 
 /* Who chose this has not seen what the row is by now. Of a row at rest the
  * ledger knows nothing: who takes a verdict back has looked at a database. */
-static bool is_overtaken(const struct resolution *r, const struct row *row)
+static bool is_overtaken(struct resolution *r, const struct row *row)
 {
 	bool is_patch = image_op(r->image) == CHANGE_PATCH;
 
@@ -159,7 +176,7 @@ static bool is_overtaken(const struct resolution *r, const struct row *row)
 	if (r->command->is_undo)
 		return writes_over(r, row);
 	if (!is_patch)
-		return !is_still(r, row);
+		return !is_still(r, row) || is_deleted_again(r, row);
 	return question_has_left(row, &r->j) || writes_over(r, row);
 }
 

@@ -10,6 +10,7 @@
 #include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
 
@@ -262,6 +263,11 @@ void verdict_dismiss(struct ledger_turn *t, struct row *r,
 static void join_head(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c)
 {
+	if (r->n_open && image_is_delete(c->image) &&
+	    t->w->level >= LEVEL_RECONCILE)
+		credits_add(t, r,
+			    &(struct credit){CREDIT_DELETED_AGAIN, 0,
+					     (int64_t)t->w->index});
 	row_note(r, ROW_AGREES, maker_bit(c->maker));
 	row_confirm(r);
 	if (c->stamp_us > r->stamp_us)

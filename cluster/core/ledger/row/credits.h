@@ -21,6 +21,10 @@
 /* In place of the stamp an entry: a person deleted the row as the connection
  * had it then, before the log did. */
 #define CREDIT_DISMISSED (UINT32_MAX - 3)
+/* In place of the stamp the last entry in which a side deleted the row while
+ * the head was a delete already and a conflict was open. Its connection is 0.
+ */
+#define CREDIT_DELETED_AGAIN (UINT32_MAX - 4)
 
 struct credits {
 	struct credit rest, *list;
