@@ -165,6 +165,12 @@ static bool omit_row(struct apply *a, const struct apply_row *row,
 	if (!omit_may(a, row) || g->mark.len > MARK_MAX ||
 	    !has_only_changes(a, row, is_newer) || !is_patient(a, row))
 		return false;
+	if (is_newer && row->is_there) {
+		struct omit *k = &a->omits[apply_row_digest(row) % OMIT_ROWS];
+
+		k->newer_index = g->whole_index;
+		k->next_index = 0;
+	}
 	if (!g->omitted)
 		g->omitted =
 			arena_alloc(&g->arena, g->n_whole * sizeof *g->omitted);
@@ -231,6 +237,29 @@ void omit_look(struct apply *a)
 	for (size_t i = 0; i < n; i++)
 		if (is_newer[i] && !g->is_out[rows[i]])
 			omit_row(a, &g->rows[rows[i]], false);
+}
+
+bool omit_is_unexplained(struct apply *a, const struct apply_row *row)
+{
+	if (!a->omits || !a->ports->overtaken)
+		return false;
+	const uint64_t digest = apply_row_digest(row);
+	struct omit *k = &a->omits[digest % OMIT_ROWS];
+
+	if (k->digest != digest || !k->newer_index ||
+	    row->index <= k->newer_index)
+		return false;
+	if (!k->next_index)
+		k->next_index = row->index;
+	if (row->index != k->next_index || row->change.op != CHANGE_PUT ||
+	    row->is_there)
+		return false;
+	struct ledger_place place = apply_place(a, row, row->change.key);
+	bool has_changed = false;
+
+	place.index = 0; /* any change since the row came into flight */
+	(void)a->ports->overtaken(a->ports->ctx, &place, 1, &has_changed);
+	return !has_changed;
 }
 
 /* -- what the target knows ------------------------------------------------- */

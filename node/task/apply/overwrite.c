@@ -224,14 +224,24 @@ enum doubt overwrite_doubt_of_row(struct overwrite_check *c,
 		       : doubt;
 }
 
+static bool is_in_doubt(struct overwrite_check *c, size_t i)
+{
+	const struct group *g = &c->a->group;
+
+	return is_suspect(c->a, i) ||
+	       (!g->is_out[i] &&
+		overwrite_doubt_of_row(c, &g->rows[i]) != DOUBT_NONE);
+}
+
 static bool is_chosen(struct overwrite_check *c, size_t i)
 {
 	struct apply *a = c->a;
 	const struct apply_row *row = &a->group.rows[i];
 
 	c->has_truncate |= row->change.op == CHANGE_TRUNCATE;
-	if (!is_suspect(a, i) && (a->group.is_out[i] ||
-				  overwrite_doubt_of_row(c, row) == DOUBT_NONE))
+	if (!is_in_doubt(c, i) &&
+	    (a->group.is_out[i] || a->spec->level < LEVEL_RECONCILE ||
+	     !omit_is_unexplained(a, row)))
 		return false;
 	if (!note_written(&a->overwrite, row->change.table_id, row->change.key))
 		return false;
@@ -357,12 +367,15 @@ static void report_rows(struct overwrite_check *c,
 	}
 	for (size_t i = 0; i < c->n; i++) {
 		struct apply_row *row = &g->rows[c->rows[i]];
+		const bool is_unexplained = !is_in_doubt(c, c->rows[i]);
 		const struct overwritten report = {
 			.existing =
 				found[i] ? value_buf_view(&found[i]->existing)
 					 : (struct bytes){0},
 			.origin = overwrite_origin_of_doubt(
-				overwrite_doubt_of_row(c, row))};
+				is_unexplained
+					? DOUBT_GAP
+					: overwrite_doubt_of_row(c, row))};
 
 		while (g->rows[first].index != row->index)
 			first++;
@@ -370,6 +383,10 @@ static void report_rows(struct overwrite_check *c,
 			found[i] ? found[i]->verdict == APPLY_DIFFERS
 				 : are_all_read;
 
+		/* A target may call a row newer that nobody has changed, so
+		 * without another doubt only a missing row counts. */
+		if (found[i] && is_unexplained)
+			continue;
 		if (!is_read || is_expected(a, row, report.existing) ||
 		    !overwrite_note_report(a, row, &report))
 			continue;

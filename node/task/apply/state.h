@@ -182,6 +182,9 @@ struct omit {
 	uint64_t digest, upto; /* of its name; the log had so much then */
 	int64_t last_us;
 	unsigned n; /* changes, one after the other */
+	/* The last entry of which the target called an update newer, or 0; and
+	 * the entry that delivered the row next, or 0. */
+	uint64_t newer_index, next_index;
 };
 
 /* -- apply/overwrite.c: rows that may hold uncaptured writes --------------- */
