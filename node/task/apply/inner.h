@@ -346,6 +346,8 @@ bool past_take(struct apply *a, const struct apply_rejects *rejects);
 void overwrite_free(struct overwrite *o);
 /* 0: the group may be written; 1: not in this step; an error of the target. */
 int overwrite_step(struct apply *a, struct err *e);
+/* The group has a TRUNCATE that must wait for an echo from the target. */
+bool overwrite_awaits_echo(struct apply *a);
 /* The target has answered a write with these. */
 void overwrite_suspect(struct apply *a, const struct apply_rejects *rejects);
 /* CHECK: a report waits for the echo of its change. If the target's capture has

@@ -23,7 +23,7 @@
 
 enum {
 	/* A capture that reports a problem counts as working while its echoes
-	 * keep coming at least so often. */
+	 * keep coming at least so often. A TRUNCATE waits so long for one. */
 	OVERWRITE_ECHO_US = 1000 * 1000,
 	OVERWRITE_REPEAT_US = 100 * 1000, /* between two empty transactions */
 	OVERWRITE_ROUNDS = 3, /* of reports; then a busy row is written */
@@ -457,6 +457,30 @@ static int check_group(struct apply *a, struct err *e)
 	free(c.probes);
 	free(c.rows);
 	return rc;
+}
+
+/* The failure of a capture reaches the log late. A missing echo shows it
+ * earlier. */
+bool overwrite_awaits_echo(struct apply *a)
+{
+	const struct task_ports *p = a->ports;
+	const struct group *g = &a->group;
+	struct overwrite *o = &a->overwrite;
+	size_t i = 0;
+
+	if (g->n_checked || a->large.has_begun || !is_supported(a))
+		return false;
+	while (i < g->n_whole &&
+	       !overwrite_is_unlogged_truncate(a, &g->rows[i]))
+		i++;
+	if (i == g->n_whole || p->seen(p->ctx) >= a->applied ||
+	    !p->is_captured(p->ctx))
+		return false;
+	if (o->truncate_index != g->rows[i].index) {
+		o->truncate_index = g->rows[i].index;
+		o->truncate_us = apply_now(a) + OVERWRITE_ECHO_US;
+	}
+	return apply_now(a) < o->truncate_us;
 }
 
 /* Again and again: the new stream may begin some time after the gap was left.

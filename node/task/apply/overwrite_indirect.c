@@ -52,7 +52,18 @@ static enum doubt doubt_of_truncate(struct overwrite_check *c,
 }
 
 /* A target that logs before images reports the rows itself, because there it is
- * a DELETE. Only a small table is read. */
+ * a DELETE. */
+bool overwrite_is_unlogged_truncate(const struct apply *a,
+				    const struct apply_row *row)
+{
+	return row->change.op == CHANGE_TRUNCATE &&
+	       row->table->side->is_source &&
+	       !(catalog_table(a->spec->catalog, row->change.table_id)
+			 ->log_overwrites &
+		 catalog_bit(apply_connection(a)));
+}
+
+/* Only a small table is read. */
 static int report_truncate(struct overwrite_check *c, size_t at, struct err *e)
 {
 	struct apply *a = c->a;
@@ -63,10 +74,7 @@ static int report_truncate(struct overwrite_check *c, size_t at, struct err *e)
 	struct bytes key = {0};
 	struct err why = {0};
 
-	if (doubt < DOUBT_UNPROVEN ||
-	    (catalog_table(a->spec->catalog, row->change.table_id)
-		     ->log_overwrites &
-	     catalog_bit(apply_connection(a))))
+	if (doubt < DOUBT_UNPROVEN || !overwrite_is_unlogged_truncate(a, row))
 		return 0;
 	struct map *rows = map_new();
 	const int rc = emptied_read(a, row->table, rows, &why);

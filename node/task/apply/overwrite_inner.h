@@ -43,6 +43,9 @@ bool overwrite_note_report(struct apply *a, const struct apply_row *row,
 			   const struct overwritten *report);
 
 /* -- overwrite_indirect.c -------------------------------------------------- */
+/* A TRUNCATE of a captured table whose own log will not list the rows. */
+bool overwrite_is_unlogged_truncate(const struct apply *a,
+				    const struct apply_row *row);
 /* Both fail only for an error that passes; other rows that cannot be read are
  * named in an event. */
 int overwrite_report_truncates(struct overwrite_check *c, struct err *e);

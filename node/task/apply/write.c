@@ -217,7 +217,7 @@ struct apply_turn phase_write(struct apply *a)
 	struct apply_group group;
 	int64_t from_us = apply_now(a);
 
-	if (!may_write(a))
+	if (!may_write(a) || overwrite_awaits_echo(a))
 		return apply_waits(APPLY_WAIT_US);
 	if (!a->large.is_on)
 		a->converted_us = 0; /* of an attempt that failed */
