@@ -113,6 +113,23 @@ static bool take_given_change(struct resolution *r)
 }
 
 /* -- the row --------------------------------------------------------------- */
+/* The row has these values already. */
+static bool has_values(const struct row *r, struct bytes image)
+{
+	return r->is_known && question_is_there(r->image, image);
+}
+
+/* A verdict that an echo brings about has the same index and ordinal as the
+ * next change of that entry. Only the values tell the two apart. */
+static bool is_outcome(const struct resolution *r,
+		       const struct journal_record *j, const struct row *row)
+{
+	return journal_is_head(j, row) &&
+	       (r->turn.w->level < LEVEL_RECONCILE ||
+		row->index != j->c.index ||
+		has_values(row, question_outcome(&j->c)));
+}
+
 /* It is still as the verdict left it. A version of a conflict that is settled
  * with a merged one is held against its own verdict. */
 static bool is_still(const struct resolution *r, const struct row *row)
@@ -120,15 +137,9 @@ static bool is_still(const struct resolution *r, const struct row *row)
 	struct journal_record from;
 
 	if (!is_merged(&r->j.c) || r->from_id == r->j.c.id)
-		return journal_is_head(&r->j, row);
+		return is_outcome(r, &r->j, row);
 	CHECK(journal_read(r->turn.w->kv, r->from_id, &from));
-	return journal_is_head(&from, row);
-}
-
-/* The row has these values already. */
-static bool has_values(const struct row *r, struct bytes image)
-{
-	return r->is_known && question_is_there(r->image, image);
+	return is_outcome(r, &from, row);
 }
 
 static bool is_gone(const struct row *row)
