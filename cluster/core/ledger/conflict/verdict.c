@@ -461,6 +461,11 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 		if (!initial_merge_late(t, r, c, false))
 			drop_read(t, r, c);
 	} else if (r->maker == c->maker || ((r->has | r->judged) & bit)) {
+		/* A restored side has read the row twice, and an uncaptured
+		 * write came between. It is sent the first version. */
+		if (r->maker == c->maker && r->origin == ORIGIN_RESTORE &&
+		    c->origin == ORIGIN_RESTORE)
+			uncaptured_journal(t, r, c, true);
 		drop_read(t, r, c);
 	} else if (is_head(t, r, c)) {
 		row_note(r, ROW_JUDGED, bit);
