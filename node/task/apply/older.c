@@ -122,7 +122,10 @@ static void take_restore(void *arg, const Synod__Command__Batch *b)
 
 /* Only where the others win: their rows then have all that came before the gap,
  * and the heal brings it. Rows that they have deleted since stay, and come back
- * to them, as those do that the log never had. */
+ * to them, as those do that the log never had.
+ *
+ * Changes that the target never had are still applied if the log retains them:
+ * their source may be restored too, and then only the log has them. */
 bool older_gives_up(struct apply *a)
 {
 	const struct task_ports *p = a->ports;
@@ -134,9 +137,15 @@ bool older_gives_up(struct apply *a)
 	o->sought = max_of(o->sought, max_of(a->lost, a->upto));
 	while (!l.is_found && o->sought < p->decided(p->ctx))
 		(void)p->batch(p->ctx, ++o->sought, take_restore, &l);
-	if (l.is_found)
+	if (!l.is_found)
+		return false;
+	if (a->upto < a->lost && a->spec->level >= LEVEL_RECONCILE) {
+		a->upto = a->lost;
+		o->sought--; /* found again if that is not far enough */
+	} else {
 		a->upto = o->sought - 1;
-	return l.is_found;
+	}
+	return true;
 }
 
 /* Nobody can compare it, and what it lacks of the history is gone. */
