@@ -256,16 +256,21 @@ static bool is_row_there(const struct undo *u)
 	return u->in->now.len > 0;
 }
 
-/* Is the row as the verdict left it? */
+/* Is the row as the verdict left it? False if the journal has no value of it.
+ */
 static bool is_untouched(const struct undo *u)
 {
 	const Synod__Definition__Table *t = u->in->table->table;
+	bool has_value = false;
 
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (value_is_told(&u->left[i]) &&
-		    !is_same_value(t->fields[i], &u->left[i], &u->now[i]))
+	for (size_t i = 0; i < t->n_fields; i++) {
+		if (!value_is_told(&u->left[i]))
+			continue;
+		if (!is_same_value(t->fields[i], &u->left[i], &u->now[i]))
 			return false;
-	return true;
+		has_value = true;
+	}
+	return has_value;
 }
 
 /* The verdict deleted the row. */
