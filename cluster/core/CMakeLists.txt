@@ -72,6 +72,7 @@ synod_room(synod_core
     ledger/heal/testimony.c
     ledger/heal/testimony_verdict.c
     ledger/heal/uncaptured.c
+    ledger/heal/undelivered.c
     ledger/letter/chain.c
     ledger/letter/last.c
     ledger/letter/letter.c

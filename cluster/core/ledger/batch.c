@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/testimony.h"
 #include "cluster/core/ledger/heal/uncaptured.h"
+#include "cluster/core/ledger/heal/undelivered.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/part/part.h"
@@ -502,8 +503,10 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 	/* A load that begins anew behind a gap tells what was missed, too. */
 	if (c->is_behind_gap || to.len == 0)
 		ledger_join_forget(w, 0, source_id);
-	if (c->is_behind_gap)
+	if (c->is_behind_gap) {
 		difference_note_gap(&turn, source_id);
+		undelivered_journal(&turn, c);
+	}
 	ledger_copy_take_altered(w, c);
 	if (s.n_changes)
 		repair_watch_batch(w, changes);

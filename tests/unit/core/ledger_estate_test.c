@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cluster/core/ledger/heal/estate.h"
+#include "cluster/core/ledger/row/image.h"
 #include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
@@ -303,6 +304,29 @@ static void test_sides_write_on_before_the_last_answer(void **state)
 	in_each_order(the_row_moves_on);
 }
 
+static void test_a_restore_journals_the_sides_testimony(void **state)
+{
+	struct world *w = calloc(1, sizeof *w);
+	struct rig *r = &w->rig;
+	struct rig_row kept;
+	bool has_note;
+
+	begin(w, false);
+	write_row(w, WEST, TWO(11, OLD), 100);
+	rig_gap(r, EAST, true);
+	rig_gap(r, WEST, false);
+	assert_int_equal(figures(r).n_conflicts, 0);
+
+	rig_gap(r, WEST, true);
+
+	assert_int_equal(figures(r).n_conflicts, 1);
+	const struct change lost = image_decode(first_conflict(r).b.change);
+	rig_decode(&lost, &kept, &has_note);
+	assert_int_equal(kept.uid, 11);
+	rig_free(r);
+	free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -311,6 +335,7 @@ int main(void)
 		cmocka_unit_test(test_fields_are_merged),
 		cmocka_unit_test(test_each_addition_counts_once),
 		cmocka_unit_test(test_sides_write_on_before_the_last_answer),
+		cmocka_unit_test(test_a_restore_journals_the_sides_testimony),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

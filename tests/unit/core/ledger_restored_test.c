@@ -666,6 +666,21 @@ static void test_a_person_sees_what_a_site_has_corrected(void **state)
 	cmocka_unit_test_setup_teardown(test, setup_sum, pair_teardown)
 #define CASE(test) cmocka_unit_test_setup_teardown(test, setup, pair_teardown)
 
+static void test_a_second_restore_journals_an_open_offer(void **state)
+{
+	struct rig *r = *state;
+
+	write_anew(r, 7);
+	rig_gap(r, EAST, true);
+	assert_int_equal(figures(r).n_conflicts, 0);
+
+	rig_gap(r, WEST, true);
+
+	assert_int_equal(figures(r).n_conflicts, 1);
+	assert_int_equal(first_conflict(r).b.connection_id, WEST);
+	assert_true(first_conflict(r).is_a_winner);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -683,6 +698,7 @@ int main(void)
 		CASE(test_a_new_row_is_no_rival_of_itself),
 		CASE(test_a_new_row_that_has_arrived_is_as_any_other),
 		CASE(test_other_tables_of_the_side_are_not_doubted),
+		CASE(test_a_second_restore_journals_an_open_offer),
 		SUM_CASE(test_the_answer_to_a_heal_is_no_earlier_offer),
 		SUM_CASE(test_a_row_like_the_offer_is_not_made_from_it),
 		HUB_CASE(test_a_hub_takes_no_key_from_a_site),

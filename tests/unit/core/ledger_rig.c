@@ -259,6 +259,7 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 	b.time_us = (int64_t)r->index;
 	b.kept.data = r->omitted.data;
 	b.kept.len = r->omitted.len;
+	b.is_behind_gap = r->is_behind_gap;
 	b.restoring_ids = &r->restoring_id;
 	b.n_restoring_ids = r->restoring_id != 0;
 	b.resyncing_ids = &r->resyncing_id;
@@ -271,7 +272,16 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 	bool is_taken = rig_take(r, COMMAND(BATCH, batch, &b));
 	value_buf_free(&names);
 	r->omitted.len = 0;
+	r->is_behind_gap = false;
 	return is_taken;
+}
+
+void rig_gap(struct rig *r, uint32_t connection_id, bool is_restored)
+{
+	r->is_behind_gap = true;
+	r->restoring_id = is_restored;
+	CHECK(rig_batch(r, connection_id, &(struct change_writer){0}));
+	r->restoring_id = 0;
 }
 
 void rig_reload(struct rig *r)

@@ -36,6 +36,7 @@ struct rig {
 	struct rig_entry *log;       /* log[0] is first_index */
 	size_t n_log, cap_log;
 	struct value_buf omitted; /* for the next batch: proto/omitted.h */
+	bool is_behind_gap;       /* likewise */
 	uint32_t restoring_id;    /* likewise all batches: a table, or 0 */
 	uint32_t resyncing_id;    /* likewise */
 	/* Notes are so large that changes only name them (proto/cargo.h). */
@@ -65,6 +66,8 @@ bool rig_take(struct rig *r, const Synod__Command__Command *c);
 /* A batch of the connection, behind its position; to: one further. */
 bool rig_batch(struct rig *r, uint32_t connection_id,
 	       const struct change_writer *w);
+/* An empty batch after a gap; is_restored: table 1 is an older copy. */
+void rig_gap(struct rig *r, uint32_t connection_id, bool is_restored);
 /* A table is paused or goes on. */
 void rig_pause(struct rig *r, uint32_t table_id, bool is_paused);
 void rig_tidy(struct rig *r);

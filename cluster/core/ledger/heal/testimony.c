@@ -388,6 +388,21 @@ bool testimony_is_contested(struct ledger_turn *t, const struct row *r,
 	return false;
 }
 
+void testimony_visit_side(struct ledger_turn *t, uint32_t connection_id,
+			  testimony_visit visit)
+{
+	struct name at = start_of_table(t->table->table->id);
+	struct bytes record;
+	struct testimony x;
+
+	while (next_record(t->w->kv, &at, OF_TABLE, &record)) {
+		arena_clear(&t->m->arena);
+		if (at.data[OF_ROW] == connection_id && load(t, &at, &x) &&
+		    x.image.len && !x.is_verdict)
+			visit(t, connection_id, &x);
+	}
+}
+
 void ledger_estate_contested(const struct kv *kv, uint32_t table_id,
 			     void (*take)(void *ctx, struct bytes key),
 			     void *ctx)

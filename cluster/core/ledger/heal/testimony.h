@@ -60,6 +60,12 @@ void testimony_follow_head(struct ledger_turn *t, const struct row *r,
 			   uint32_t except_id);
 bool testimony_is_there(struct ledger_turn *t, const struct row *r,
 			uint32_t connection_id);
+/* Shows what the side's own applications did to each row; no verdict and no
+ * TRUNCATE. Clears the arena before each row. */
+typedef void (*testimony_visit)(struct ledger_turn *t, uint32_t connection_id,
+				const struct testimony *x);
+void testimony_visit_side(struct ledger_turn *t, uint32_t connection_id,
+			  testimony_visit visit);
 void testimony_forget_side(struct ledger_turn *t, const struct row *r,
 			   uint32_t connection_id);
 /* Of all sides. */

@@ -1,0 +1,16 @@
+/* Writes that the log has, but that no other side is known to have: testimony
+ * after a cluster restore (testimony.h), and the offers of a restored side
+ * (restored.h). Both count only while their own side still has the row. When
+ * that side goes back to an older state, the conflict journal keeps them.
+ *
+ * Internal to the ledger. */
+#ifndef CLUSTER_CORE_LEDGER_HEAL_UNDELIVERED_H
+#define CLUSTER_CORE_LEDGER_HEAL_UNDELIVERED_H
+
+#include "cluster/core/ledger/internal.h"
+
+/* Call for a batch that follows a gap, before its changes are taken. Changes
+ * nothing but the journal, and only if the source has gone back. */
+void undelivered_journal(struct ledger_turn *t, const Synod__Command__Batch *b);
+
+#endif
