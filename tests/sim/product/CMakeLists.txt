@@ -8,6 +8,7 @@ synod_program(synod-sim-product
     reconcile/place.c
     reconcile/ports.c
     reconcile/progress.c
+    reconcile/promise.c
     reconcile/reader.c
     reconcile/scenario.c
     reconcile/server.c
@@ -49,6 +50,10 @@ sim_test(sim.product_reconcile LABEL unit
 sim_test(sim.product_reconcile_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/reconcile/seeds.txt --reconcile)
+foreach(promise lagging refilled alternating planned)
+  sim_test(sim.product_promise_${promise} LABEL unit
+    COMMAND synod-sim-product --promise ${promise} --seeds 50 --covered)
+endforeach()
 set_tests_properties(sim.product PROPERTIES COST 120)
 sim_test(sim.product_night LABEL nightly
   COMMAND synod-sim-product --seeds 500000 --from 1000000

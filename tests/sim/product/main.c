@@ -17,6 +17,7 @@ static const char help[] =
 	"       synod-sim-product --seed S [--without RULE]... [--trace] "
 	"[--api]\n"
 	"       synod-sim-product --reconcile [--fault NAME] ...\n"
+	"       synod-sim-product --promise NAME ...\n"
 	"       synod-sim-product --rules\n"
 	"\n"
 	"Runs control state, ledger, placement and tasks of three nodes over "
@@ -28,6 +29,8 @@ static const char help[] =
 	"--fault: only those of the seeds that have this fault: none,\n"
 	"  position, restore, standby, unseen, truncate, swap, cluster, "
 	"mixed.\n"
+	"--promise: a directed scenario of --reconcile: lagging, refilled,\n"
+	"  alternating, planned.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"exit code: 0 no violation, 1 violations, 64 usage\n";
 
@@ -37,6 +40,7 @@ struct args {
 	bool is_traced, is_until_bad, is_covered, has_api, has_veil;
 	bool reconciles, has_fault;
 	enum fault fault;
+	enum promise promise;
 };
 
 struct sum {
@@ -69,6 +73,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
 	WORLD_RECONCILE_COUNTS(COUNT)
+	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
 #undef COUNT
 	to->drain_ms_max = most;
@@ -85,7 +90,7 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->has_veil = a->has_veil;
 	w->scratch = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
 	if (a->reconciles)
-		scenario_run(w);
+		scenario_run(w, a->promise);
 	else
 		world_run(w);
 	if (w->is_bad) {
@@ -117,6 +122,9 @@ static void print_sum(const struct args *a, const struct sum *sum)
 		WORLD_RECONCILE_COUNTS(COUNT)
 		WORLD_RARE_COUNTS(COUNT)
 	}
+	if (a->promise) {
+		WORLD_PROMISE_COUNTS(COUNT)
+	}
 #undef COUNT
 	printf("}\n");
 }
@@ -131,7 +139,9 @@ static bool is_covered(const struct counts *c, const struct args *a)
 		fprintf(stderr, "never happened: " #name "\n"); \
 		is_good = false;                                \
 	}
-	if (a->reconciles) {
+	if (a->promise) {
+		WORLD_PROMISE_COUNTS(COVERED)
+	} else if (a->reconciles) {
 		WORLD_RECONCILE_COUNTS(COVERED)
 		COVERED(letters)
 		COVERED(conflicts)
@@ -160,6 +170,15 @@ static bool parse_fault(const char *name, struct args *a)
 	for (a->fault = 0; a->fault < FAULT__N; a->fault++)
 		if (strcmp(name, fault_name(a->fault)) == 0)
 			return a->has_fault = true;
+	return false;
+}
+
+static bool parse_promise(const char *name, struct args *a)
+{
+	for (a->promise = PROMISE_NONE + 1; a->promise < PROMISE__N;
+	     a->promise++)
+		if (strcmp(name, promise_name(a->promise)) == 0)
+			return a->reconciles = true;
 	return false;
 }
 
@@ -196,6 +215,8 @@ static bool parse(int option, struct args *a)
 		return a->reconciles = true;
 	case 'F':
 		return parse_fault(optarg, a);
+	case 'P':
+		return parse_promise(optarg, a);
 	case 'a':
 		return a->has_api = true;
 	default:
@@ -217,6 +238,7 @@ int main(int argc, char **argv)
 		{"veil", no_argument, NULL, 'v'},
 		{"reconcile", no_argument, NULL, 'R'},
 		{"fault", required_argument, NULL, 'F'},
+		{"promise", required_argument, NULL, 'P'},
 		{"rules", no_argument, NULL, 'r'},
 		{0},
 	};

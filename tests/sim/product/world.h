@@ -68,6 +68,8 @@ struct rules_off {
 	X(unseen_truncates) X(swaps) X(cluster_restores) X(tails) \
 	X(takeovers) X(probes) X(cascades) X(checksums) \
 	X(verified_rows) X(repaired_rows)
+/* Those of the directed scenarios: how often a promise was checked. */
+#define WORLD_PROMISE_COUNTS(X) X(promises)
 /* Too rare for --covered. All but the first are known limits of the product. */
 #define WORLD_RARE_COUNTS(X) \
 	X(manual_repairs) X(crossed_cascades) X(double_gap_revivals) \
@@ -79,6 +81,7 @@ struct counts {
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
 	WORLD_RECONCILE_COUNTS(COUNT)
+	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
 #undef COUNT
 };

@@ -46,7 +46,9 @@ static void declare_family(struct world *w, struct declare *a,
 	sync->reconcile = arena_alloc(&a->arena, sizeof *sync->reconcile);
 	synod__definition__reconcile__init(sync->reconcile);
 	sync->reconcile->every_s = 2 + (uint32_t)(w->seed % 5);
-	sync->reconcile->repair = SYNOD__DEFINITION__RECONCILE__REPAIR__AUTO;
+	if (s->promise != PROMISE_PLANNED)
+		sync->reconcile->repair =
+			SYNOD__DEFINITION__RECONCILE__REPAIR__AUTO;
 	if (is_two_way)
 		declare_policy(w, a, sync);
 	for (uint32_t id = parent_id; id <= parent_id + 1; id++)

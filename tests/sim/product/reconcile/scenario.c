@@ -52,6 +52,7 @@ void scenario_decided(struct member *m, uint64_t index)
 	if (m->w->is_traced)
 		trace_entry(m, index);
 	oracle_decided(m, index);
+	promise_decided(m->w, index);
 }
 
 /* -- what the seed decides ------------------------------------------------- */
@@ -74,7 +75,7 @@ static void choose_servers(struct world *w)
 	}
 }
 
-static void choose_world(struct world *w)
+static void choose_world(struct world *w, enum promise promise)
 {
 	struct scenario *s = w->scenario = mem_zero(1, sizeof *s);
 	const uint64_t syncs = rng_below(&w->rng, 10);
@@ -92,6 +93,9 @@ static void choose_world(struct world *w)
 	s->has_outages = world_chance(w, 0.4);
 	s->write_us = rng_range(&w->rng, 60, 400) * 1000;
 	w->has_good_log = true;
+	s->promise = promise;
+	if (promise)
+		promise_prepare(w);
 	world_trace(w, "%s: tables %u to %u, unique %d, foreign key %s",
 		    fault_name(s->fault), s->first_table, s->last_table,
 		    s->constraints.has_unique,
@@ -102,7 +106,7 @@ static void choose_world(struct world *w)
 }
 
 /* -- the phases ------------------------------------------------------------ */
-static void pass_time(struct world *w, int64_t for_us)
+void scenario_pass_time(struct world *w, int64_t for_us)
 {
 	const int64_t end_us = w->now_us + for_us;
 
@@ -136,7 +140,7 @@ static void run_users(struct world *w, int64_t min_ms, int64_t max_ms)
 	while (!w->is_bad && w->now_us < end_us) {
 		const int64_t pause_us = rng_range(&w->rng, 0, 2 * s->write_us);
 
-		pass_time(w, pause_us);
+		scenario_pass_time(w, pause_us);
 		users_write(w);
 		if (s->has_outages &&
 		    world_chance(w, 0.4 * (double)pause_us / SECOND_US))
@@ -149,7 +153,7 @@ static void load_tables(struct world *w)
 	const int64_t end_us = w->now_us + LOAD_US;
 
 	while (!w->is_bad && (!progress_is_loaded(w) || oracle_difference(w))) {
-		pass_time(w, SECOND_US / 10);
+		scenario_pass_time(w, SECOND_US / 10);
 		if (w->now_us > end_us)
 			world_bad(w, "stuck: the initial load does not end");
 	}
@@ -157,7 +161,7 @@ static void load_tables(struct world *w)
 		w->scenario->servers[id].loaded = w->scenario->servers[id].n;
 }
 
-static void run_fault(struct world *w)
+void scenario_run_fault(struct world *w)
 {
 	enum fault fault = w->scenario->fault;
 
@@ -181,7 +185,7 @@ static void drain(struct world *w)
 	w->is_calm = true;
 	world_trace(w, "calm");
 	while (!w->is_bad && w->now_us - busy_us < QUIET_US) {
-		pass_time(w, SECOND_US);
+		scenario_pass_time(w, SECOND_US);
 		const char *difference = oracle_difference(w);
 		const char *pending = progress_pending(w);
 
@@ -209,19 +213,25 @@ static void drain(struct world *w)
 		w->counts.drain_ms_max = ms;
 }
 
-void scenario_run(struct world *w)
+void scenario_run(struct world *w, enum promise promise)
 {
 	world_init(w);
-	choose_world(w);
+	choose_world(w, promise);
 	w->is_calm = true;
-	pass_time(w, SECOND_US / 10);
+	scenario_pass_time(w, SECOND_US / 10);
 	declaration_propose(w);
 	users_fill(w);
 	load_tables(w);
-	w->is_calm = false;
-	run_fault(w);
+	w->is_calm = promise != PROMISE_NONE;
+	if (promise)
+		promise_run(w);
+	else
+		scenario_run_fault(w);
 	if (w->scenario->fault == FAULT_MIXED)
-		run_fault(w);
+		scenario_run_fault(w);
+	/* Its plan leaves differences, and nothing repairs them. */
+	if (promise == PROMISE_PLANNED)
+		return;
 	drain(w);
 	if (w->is_traced)
 		trace_tables(w);

@@ -5,6 +5,7 @@
 #define TESTS_SIM_PRODUCT_RECONCILE_SCENARIO_H
 
 #include "tests/sim/product/reconcile/oracle.h"
+#include "tests/sim/product/reconcile/promise.h"
 #include "tests/sim/product/reconcile/server.h"
 
 enum fault {
@@ -32,6 +33,7 @@ struct backup {
 
 struct scenario {
 	enum fault fault;
+	enum promise promise;
 	enum search search;
 	uint32_t n_servers;
 	uint32_t first_table, last_table; /* those that are replicated */
@@ -48,7 +50,10 @@ struct scenario {
 	struct oracle oracle;
 };
 
-void scenario_run(struct world *w);
+void scenario_run(struct world *w, enum promise promise);
+void scenario_pass_time(struct world *w, int64_t for_us);
+/* Users write before, during and after the scenario's fault. */
+void scenario_run_fault(struct world *w);
 void scenario_free(struct scenario *s); /* NULL is allowed */
 /* A commit time that no other transaction has. */
 int64_t scenario_stamp(struct world *w);
@@ -76,6 +81,7 @@ void users_write(struct world *w);
 void users_free_value(struct world *w, uint32_t table_id, uint32_t key);
 /* These change a table, and no stream shows it. */
 void users_edit_unseen(struct server *s, uint32_t table_id);
+void users_put_unseen(struct server *s, uint32_t table_id, uint32_t key);
 void users_truncate_unseen(struct server *s, uint32_t table_id);
 void users_swap(struct server *s, uint32_t table_id);
 

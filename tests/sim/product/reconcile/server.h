@@ -81,6 +81,7 @@ struct server {
 	uint32_t timeline;
 	uint64_t slot_epoch, boot;
 	int64_t down_until_us, stream_down_until_us;
+	int64_t lookups_from_us; /* no look-up in the stream ends earlier */
 	uint32_t touches[WORLD_TABLES + 1];
 	/* A swapped table has a new identity, and is missing from the stream
 	 * until a capture starts. Captures notice that after a delay. */

@@ -171,7 +171,8 @@ static bool answer_probe(struct source *h, struct change_writer *w)
 {
 	const struct capture_probe *p = &h->probe;
 
-	if (!h->is_probing)
+	if (!h->is_probing ||
+	    h->session.w->now_us < h->session.server->lookups_from_us)
 		return false;
 	h->is_probing = false;
 	for (size_t i = 0; i < p->n; i++) {

@@ -180,6 +180,14 @@ void users_edit_unseen(struct server *s, uint32_t table_id)
 	server_commit(s, u.t);
 }
 
+void users_put_unseen(struct server *s, uint32_t table_id, uint32_t key)
+{
+	struct user u = {s, server_begin(s), true};
+
+	put_row(&u, table_id, key);
+	server_commit(s, u.t);
+}
+
 void users_truncate_unseen(struct server *s, uint32_t table_id)
 {
 	struct user u = {s, server_begin(s), true};
