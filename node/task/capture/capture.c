@@ -393,7 +393,13 @@ static int64_t start_source(struct capture *c)
 	c->is_full = false;
 	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
 	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
-	if ((c->state != TASK_RUNNING || c->stall.is_load_held) &&
+	/* The batch that ended a gap may have been taken after all, and then no
+	 * job is left to withdraw the report. */
+	const bool is_gap_over =
+		!c->gap && c->desk.own.e.code && !c->is_replica_reported;
+
+	if ((c->state != TASK_RUNNING || c->stall.is_load_held ||
+	     is_gap_over) &&
 	    !c->refused.is_reported)
 		capture_report(c, NULL, NULL);
 	c->stall.is_load_held = false;

@@ -54,6 +54,9 @@ foreach(promise lagging refilled alternating planned)
   sim_test(sim.product_promise_${promise} LABEL unit
     COMMAND synod-sim-product --promise ${promise} --seeds 50 --covered)
 endforeach()
+sim_test(sim.product_lagging_seeds LABEL unit
+  COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
+    ${here}/reconcile/lagging_seeds.txt --promise=lagging)
 set_tests_properties(sim.product PROPERTIES COST 120)
 sim_test(sim.product_night LABEL nightly
   COMMAND synod-sim-product --seeds 500000 --from 1000000
