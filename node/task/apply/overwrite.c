@@ -153,13 +153,17 @@ static bool add_digest(struct map **set, uint64_t digest)
 }
 
 /* False: the transaction has written that row before. An empty key stands for
- * the whole table. */
+ * a TRUNCATE. */
 static bool note_written(struct overwrite *o, uint32_t table_id,
 			 struct bytes key)
 {
-	return !has_digest(o->written,
-			   task_row_digest(table_id, (struct bytes){0})) &&
-	       add_digest(&o->written, task_row_digest(table_id, key));
+	return add_digest(&o->written, task_row_digest(table_id, key));
+}
+
+static bool was_truncated(const struct overwrite *o, uint32_t table_id)
+{
+	return has_digest(o->written,
+			  task_row_digest(table_id, (struct bytes){0}));
 }
 
 static bool overwrites(const struct apply_row *row)
@@ -264,7 +268,10 @@ static void choose_rows(struct overwrite_check *c)
 		if (!c->probes) {
 			c->probes = mem_zero(g->n_whole, sizeof *c->probes);
 			c->rows = mem_zero(g->n_whole, sizeof *c->rows);
+			c->is_truncated =
+				mem_zero(g->n_whole, sizeof *c->is_truncated);
 		}
+		c->is_truncated[c->n] = was_truncated(&c->a->overwrite, id);
 		c->rows[c->n] = i;
 		c->probes[c->n++] =
 			(struct apply_row){.table = row->table,
@@ -351,6 +358,40 @@ bool overwrite_note_report(struct apply *a, const struct apply_row *row,
 				  apply_row_digest(row) + report->origin));
 }
 
+/* One for each probe, for the caller to free: the log has a change that the
+ * target made after this one was sent. It may have brought the row, so an
+ * insert or a delete no longer explains that the row is missing. */
+static bool *find_overtaken(struct overwrite_check *c)
+{
+	const struct apply *a = c->a;
+	bool *is_overtaken = mem_zero(c->n, sizeof *is_overtaken);
+
+	if (a->spec->level < LEVEL_RECONCILE || !a->ports->overtaken)
+		return is_overtaken;
+	struct ledger_place *places = mem_zero(c->n, sizeof *places);
+
+	for (size_t i = 0; i < c->n; i++) {
+		const struct apply_row *row = &a->group.rows[c->rows[i]];
+
+		places[i] = apply_place(a, row, row->change.key);
+		/* A verdict sends the target's own row in the same entry. */
+		places[i].index -= row->change.op != CHANGE_DELETE;
+	}
+	(void)a->ports->overtaken(a->ports->ctx, places, c->n, is_overtaken);
+	free(places);
+	return is_overtaken;
+}
+
+static bool may_hide_delete(struct overwrite_check *c,
+			    const struct apply_row *row)
+{
+	const enum doubt doubt = overwrite_doubt_of_row(c, row);
+
+	return overwrites(row) &&
+	       (doubt == DOUBT_GAP ||
+		(doubt >= DOUBT_UNPROVEN && c->is_capture_unproven));
+}
+
 /* Several deliveries of an entry may share an ordinal: they are counted. */
 static void report_rows(struct overwrite_check *c,
 			const struct apply_rejects *rejects)
@@ -358,6 +399,7 @@ static void report_rows(struct overwrite_check *c,
 	struct apply *a = c->a;
 	const struct group *g = &a->group;
 	const struct apply_reject **found = mem_zero(c->n, sizeof(void *));
+	bool *is_overtaken = find_overtaken(c);
 	bool are_all_read = true;
 	size_t first = 0;
 
@@ -382,18 +424,23 @@ static void report_rows(struct overwrite_check *c,
 		const bool is_read =
 			found[i] ? found[i]->verdict == APPLY_DIFFERS
 				 : are_all_read;
+		const bool may_be_deleted =
+			!found[i] && is_overtaken[i] && may_hide_delete(c, row);
 
 		/* A target may call a row newer that nobody has changed, so
 		 * without another doubt only a missing row counts. */
 		if (found[i] && is_unexplained)
 			continue;
-		if (!is_read || is_expected(a, row, report.existing) ||
-		    !overwrite_note_report(a, row, &report))
+		if (!may_be_deleted && (c->is_truncated[i] ||
+					is_expected(a, row, report.existing)))
+			continue;
+		if (!is_read || !overwrite_note_report(a, row, &report))
 			continue;
 		distrust_old_values(a, row);
 		letters_report(a, c->rows[i], (uint32_t)(c->rows[i] - first),
 			       &report);
 	}
+	free(is_overtaken);
 	free(found);
 }
 
@@ -456,6 +503,7 @@ static int check_group(struct apply *a, struct err *e)
 	free(c.doubts);
 	free(c.probes);
 	free(c.rows);
+	free(c.is_truncated);
 	return rc;
 }
 

@@ -26,6 +26,8 @@ struct overwrite_check {
 	struct apply_row *probes;  /* ask what the target has under a key */
 	size_t *rows;              /* of each probe, its place in the group */
 	size_t n;
+	/* Of each probe: an earlier TRUNCATE reports the row if it exists. */
+	bool *is_truncated;
 };
 
 /* -- overwrite.c ----------------------------------------------------------- */

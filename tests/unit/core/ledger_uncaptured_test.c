@@ -299,6 +299,22 @@ static void test_a_report_is_dropped_if_nothing_was_missed(void **state)
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
 
+/* East wins against a delete that it has yet to get, and then lacks the row. */
+static void test_a_delete_under_way_does_not_explain_a_missing_row(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t index = erase(r, WEST, 100);
+
+	put_update(r, EAST, &TWO(7, 7), TWO(8, 7), 200);
+	const uint64_t last = put_update(r, WEST, &TWO(8, 7), TWO(9, 7), 300);
+	const uint64_t before = figures(r).n_conflicts;
+
+	east_reports(r, index, TWO(0, 0));
+	r->resyncing_id = 1;
+	echo(r, EAST, last);
+	assert_int_equal(figures(r).n_conflicts, before + 1);
+}
+
 static void test_an_older_level_decides_as_it_did(void **state)
 {
 	struct rig *r = *state;
@@ -330,6 +346,7 @@ int main(void)
 		TEST(test_a_captured_update_carries_an_uncaptured_one),
 		TEST(test_equal_increments_both_count),
 		TEST(test_a_report_is_dropped_if_nothing_was_missed),
+		TEST(test_a_delete_under_way_does_not_explain_a_missing_row),
 		TEST(test_an_older_level_decides_as_it_did),
 	};
 

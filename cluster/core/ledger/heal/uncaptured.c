@@ -309,6 +309,21 @@ static void send_winner(struct ledger_turn *t, struct row *r,
 	turn_save(t, r);
 }
 
+/* The side changed the row after the change that it is about to get, and lacks
+ * the row now. A delete among the versions under way does not explain that,
+ * unless it is the side's own. */
+static bool may_be_deleted_since(const struct ledger_turn *t,
+				 const struct row *r,
+				 const struct uncaptured_row *found)
+{
+	if (t->w->level < LEVEL_RECONCILE || !is_superseded(r, found) ||
+	    !image_is_delete(found->image) || image_is_delete(r->image))
+		return false;
+	const struct bytes own = recorded_row(t, r, found->connection_id);
+
+	return !own.len || !image_is_delete(own);
+}
+
 /* The head stays. Remembering the row keeps a second report of it silent. */
 static void keep_in_journal(struct ledger_turn *t, struct row *r,
 			    const struct ledger_claim *c,
@@ -316,8 +331,9 @@ static void keep_in_journal(struct ledger_turn *t, struct row *r,
 {
 	/* Increments can take a counter to any version that is under way. */
 	const bool is_ambiguous =
-		found->is_logged && counter_is_in(t->table->table) &&
-		image_is_row(r->image) && image_is_row(c->image);
+		(found->is_logged && counter_is_in(t->table->table) &&
+		 image_is_row(r->image) && image_is_row(c->image)) ||
+		may_be_deleted_since(t, r, found);
 
 	if (r->is_read || (!is_ambiguous && is_known_version(t, r, c->image)))
 		return;
