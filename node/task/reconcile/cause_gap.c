@@ -20,9 +20,10 @@ struct resync {
 	connection_set unread;           /* targets that cannot be compared */
 	char failure[TASK_TEXT_MAX / 2]; /* of the last request; or empty */
 	bool is_wait_reported;
-	/* What was in flight to any of the tables has arrived, or will have
-	 * when the request in progress ends. */
+	/* What was in flight to any of the tables of that sync has arrived, or
+	 * will have when the request in progress ends. */
 	bool is_settled, settles_all;
+	uint32_t sync_id;
 };
 
 static const struct capture_healing *healing_of(const struct reconcile_job *j)
@@ -100,11 +101,13 @@ static bool begin_gap(struct reconcile_job *j)
 	struct reconcile_request *q = &j->request;
 	struct resync *x = j->data;
 	const bool is_two_way = q->item.table->is_two_way;
+	const uint32_t sync_id = capture_sync_of(c, q->item.table);
 
 	/* If its turn has passed since is_ready, it is listed again. */
 	if (!capture_turn_take(c, table, c->gap->begun_index, &x->turn))
 		return false;
-	x->is_settled &= !x->turn.is_behind;
+	x->is_settled &= !x->turn.is_behind && sync_id == x->sync_id;
+	x->sync_id = sync_id;
 	x->settles_all = x->is_settled || are_all_loaded(c);
 	q->winner = is_two_way && table->is_restore ? RECONCILE_OTHERS
 						    : RECONCILE_THIS;
