@@ -23,6 +23,11 @@ enum {
 	/* Of a large batch in a table where no write has been seen. */
 	FEW_SAMPLES = 3,
 	LARGE_BATCH_ROWS = 5000,
+	/* Without ranges a look may cost a full scan, or a request for each
+	 * row. So a batch is large sooner and gets one sample then, and
+	 * sampling ends when it is this far behind its schedule. */
+	LARGE_SCANNED_BATCH_ROWS = 32,
+	SCANNED_OVERRUN_US = 3 * 1000 * 1000,
 	/* Between the samples that are taken while a watermark is awaited: at
 	 * least this, and this part of the wait so far. */
 	LATE_SAMPLE_US = 250 * 1000,
@@ -100,20 +105,22 @@ void compare_take_watermark(struct compare *c)
 	c->watermark_us = compare_now_us(c);
 }
 
+static unsigned count_samples(const struct compare *c)
+{
+	if (!c->spec.still_us)
+		return 0;
+	if (c->has_seen_writes)
+		return SAMPLES;
+	if (c->has_ranges)
+		return c->batch.n >= LARGE_BATCH_ROWS ? FEW_SAMPLES : SAMPLES;
+	return c->batch.n >= LARGE_SCANNED_BATCH_ROWS ? 1 : SAMPLES;
+}
+
 static void begin_round(struct compare *c)
 {
 	c->n_looks = 0;
 	c->round_us = compare_now_us(c);
-	/* Without ranges a look costs a full scan, or a request for each row.
-	 */
-	if (!c->spec.still_us)
-		c->n_samples = 0;
-	else if (!c->has_ranges)
-		c->n_samples = 1;
-	else if (c->batch.n >= LARGE_BATCH_ROWS && !c->has_seen_writes)
-		c->n_samples = FEW_SAMPLES;
-	else
-		c->n_samples = SAMPLES;
+	c->n_samples = count_samples(c);
 	if (c->n_samples == 0)
 		compare_take_watermark(c);
 }
@@ -237,9 +244,15 @@ static int take_sample(struct compare *c, int64_t *wait_us, struct err *e)
 	}
 	const int rc = look_again(c, e);
 
-	if (rc > 0 && c->has_ranges && c->has_seen_writes)
+	if (rc <= 0)
+		return rc;
+	c->n_looks++;
+	if (!c->has_ranges &&
+	    c->look_us - c->round_us > c->spec.still_us + SCANNED_OVERRUN_US)
+		c->n_samples = c->n_looks;
+	else if (c->has_seen_writes)
 		c->n_samples = SAMPLES;
-	if (rc > 0 && ++c->n_looks == c->n_samples)
+	if (c->n_looks == c->n_samples)
 		compare_take_watermark(c);
 	return rc;
 }
@@ -247,7 +260,7 @@ static int take_sample(struct compare *c, int64_t *wait_us, struct err *e)
 /* Where replication lags, a row can change and change back meanwhile. */
 static bool is_late_sample_due(const struct compare *c, int64_t now_us)
 {
-	return c->n_samples == SAMPLES &&
+	return c->has_ranges && c->n_samples == SAMPLES &&
 	       now_us - c->look_us >=
 		       LATE_SAMPLE_US +
 			       (now_us - c->watermark_us) / LATE_SAMPLE_DIVISOR;

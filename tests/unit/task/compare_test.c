@@ -14,7 +14,7 @@
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
-enum { SIDES = 2, ROWS_MAX = 300000 };
+enum { SIDES = 2, ROWS_MAX = 300000, SLOW_FIND_US = 5000000 };
 
 /* -- tables in memory ------------------------------------------------------ */
 /* Row k of a side: its value; 0: it is not there. */
@@ -24,7 +24,9 @@ static size_t n_rows;
 static int fail_in; /* calls until a reader breaks; 0: never */
 /* A row of the first side that only a scan without seek finds; 0: none. */
 static size_t moving_row;
-static int n_snapshots; /* readers that were closed without a seek */
+static int n_snapshots;        /* readers that were closed without a seek */
+static int n_look_ups;         /* on the first side */
+static int64_t *slow_clock_us; /* not NULL: each look-up advances it */
 
 struct reader_handle {
 	size_t side, at;
@@ -82,6 +84,9 @@ static int fake_next(struct reader_handle *h, size_t max,
 static int fake_find(struct reader_handle *h, const struct bytes *keys,
 		     size_t n, const struct reader_sink *sink, struct err *e)
 {
+	n_look_ups += h->side == 0;
+	if (slow_clock_us)
+		*slow_clock_us += SLOW_FIND_US;
 	for (size_t i = 0; i < n; i++) {
 		struct value v;
 		assert_int_equal(change_key_values(keys[i], &v, 1), 1);
@@ -434,6 +439,33 @@ static void test_a_difference_that_stands_still_is_real(void **state)
 	rig_free(&r);
 }
 
+static int count_look_ups(size_t n_differing, bool is_slow)
+{
+	struct rig r;
+
+	rig_init(&r, 100);
+	for (size_t k = 0; k < n_differing; k++)
+		rows[0][k] = 777;
+	n_look_ups = 0;
+	slow_clock_us = is_slow ? &r.now_us : NULL;
+	const uint64_t n_found = run_still(&r).n_differing;
+
+	slow_clock_us = NULL;
+	assert_int_equal(n_found, n_differing);
+	rig_free(&r);
+	return n_look_ups;
+}
+
+/* The last look follows the watermark. */
+static void test_a_scanned_side_is_sampled_while_that_is_cheap(void **state)
+{
+	const int n_costly = fake.read.seek ? 16 : 1;
+
+	assert_int_equal(count_look_ups(1, false), 16 + 1);
+	assert_int_equal(count_look_ups(100, false), n_costly + 1);
+	assert_int_equal(count_look_ups(1, true), n_costly + 1);
+}
+
 static void test_people_hear_of_no_row_that_never_rests(void **state)
 {
 	struct rig r;
@@ -691,6 +723,8 @@ int main(void)
 			test_what_was_on_its_way_and_is_gone_is_a_difference),
 		cmocka_unit_test(test_a_row_that_never_rests_is_given_at_last),
 		cmocka_unit_test(test_a_difference_that_stands_still_is_real),
+		cmocka_unit_test(
+			test_a_scanned_side_is_sampled_while_that_is_cheap),
 		cmocka_unit_test(test_people_hear_of_no_row_that_never_rests),
 		cmocka_unit_test(
 			test_nothing_is_real_while_changes_are_under_way),

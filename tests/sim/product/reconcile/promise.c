@@ -31,9 +31,6 @@ void promise_prepare(struct world *w)
 		return;
 	s->first_table = s->promise == PROMISE_PLANNED ? 1 : 3;
 	s->last_table = s->first_table + 1;
-	/* A connector that can only scan gets one sample, which is too few. */
-	if (s->promise == PROMISE_ALTERNATING && s->search == SEARCH_SCAN)
-		s->search = SEARCH_RANGES;
 }
 
 /* -- shared steps ---------------------------------------------------------- */
