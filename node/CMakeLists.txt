@@ -33,7 +33,6 @@ synod_room(synod_node
     admin/gap.c
     admin/letters.c
     admin/limit.c
-    admin/masked.c
     admin/members.c
     admin/named.c
     admin/newest.c

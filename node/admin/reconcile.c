@@ -8,7 +8,6 @@
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
-#include "node/admin/masked.h"
 #include "node/diff/answer.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -170,7 +169,8 @@ static int begin_reading(struct admin *admin, struct report_page *p,
 	const struct comparison_wish wish = {.sync = p->table->sync,
 					     .table = p->table->table,
 					     .keys = keys,
-					     .n_keys = p->body.n_rows};
+					     .n_keys = p->body.n_rows,
+					     .withholds_masked = true};
 
 	for (size_t i = 0; i < p->body.n_rows; i++)
 		keys[i] = key_of(p->body.rows[i]);
@@ -218,23 +218,10 @@ struct values_page {
 	Synod__Admin__ReconcileResponse *body;
 };
 
-static Synod__Admin__DifferenceField *
-split_field(const struct values_page *p, const Synod__Admin__CompareField *from)
-{
-	Synod__Admin__DifferenceField *f = answer_field(from, p->arena);
-
-	if (masked_is_field(p->table->table, from->name))
-		for (size_t i = 0; i < f->n_values; i++)
-			f->values[i] = command_text(MASKED_TEXT);
-	return f;
-}
-
 static void read_values_page(const struct kv *kv, void *ctx)
 {
 	const struct values_page *p = ctx;
 	const Synod__Definition__Table *t = p->table->table;
-	/* Without a key, all values of a row stand in its place. */
-	const bool is_key_masked = keyless_is(t) && masked_is_field(t, NULL);
 	size_t bytes = 0;
 
 	p->body->rows = arena_zero(p->arena, p->report->n, sizeof(void *));
@@ -243,14 +230,13 @@ static void read_values_page(const struct kv *kv, void *ctx)
 		Synod__Admin__Difference *d =
 			new_difference(p->arena, row->key);
 
-		d->key = is_key_masked ? key_text(p->arena, p->table, row->key)
-				       : row->row->key;
+		d->key = row->row->key;
 		d->letter = find_letter(kv, t, row->log_key);
 		d->fields = arena_zero(p->arena, row->row->n_fields,
 				       sizeof(void *));
 		for (; d->n_fields < row->row->n_fields; d->n_fields++)
-			d->fields[d->n_fields] =
-				split_field(p, row->row->fields[d->n_fields]);
+			d->fields[d->n_fields] = answer_field(
+				row->row->fields[d->n_fields], p->arena);
 		bytes += synod__admin__difference__get_packed_size(d);
 		p->body->is_cut = bytes > LIMIT_TAIL_BYTES;
 		if (p->body->is_cut)

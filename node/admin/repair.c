@@ -9,7 +9,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/control.h"
 #include "node/admin/cells.h"
-#include "node/admin/masked.h"
+#include "node/task/reconcile/masked.h"
 #include "proto/level.h"
 
 enum { JOURNAL_PAGE_ROWS = 500, CELL_LINE_MAX = 1024 };

@@ -89,6 +89,7 @@ synod_room(synod_task
     reconcile/family.c
     reconcile/healed.c
     reconcile/inventory.c
+    reconcile/masked.c
     reconcile/order.c
     reconcile/repair_page.c
     reconcile/repair_rows.c

@@ -218,6 +218,8 @@ static void test_postgres_and_mariadb(void **state)
 }
 
 /* -- files ----------------------------------------------------------------- */
+#define HASHED_DAY "{ a: day, b: day, to_b: sha256(v) }"
+
 static void test_sqlite_with_a_declared_key_and_without(void **state)
 {
 	rig_open(&rig, SIDE_SQLITE, SIDE_SQLITE);
@@ -239,6 +241,17 @@ static void test_sqlite_with_a_declared_key_and_without(void **state)
 	diff_says("from: a, to: b, tables: [sums]", DIFFERENT,
 		  "total=40\",extra,(rows),a,0,b,1,");
 	assert_int_equal(count_said("total=40"), 1);
+	diff_says("from: a, to: b, tables: [{ table: sums, fields: [shop, "
+		  "total, " HASHED_DAY "] }]",
+		  DIFFERENT, "day=(withheld)");
+	assert_int_equal(count_said("mon"), 0);
+	diff_says("from: a, to: b, tables: [{ table: sums, key: total, where: "
+		  "{ a: total < 30, b: total < 30 }, fields: [" HASHED_DAY
+		  "] }]",
+		  DIFFERENT, "total=10,changed,day,a,(withheld),b,(withheld),");
+	diff_says("from: a, to: b, tables: [{ table: sums, key: " HASHED_DAY
+		  " }]",
+		  USAGE, "no expression can change it");
 
 	assert_int_equal(
 		link_number_once(&rig.a, "SELECT count(*) FROM sqlite_master"),

@@ -10,6 +10,7 @@
 #include "connectors/odd.h"
 #include "node/task/reconcile/compare_keyless.h"
 #include "node/task/reconcile/compare_part.h"
+#include "node/task/reconcile/masked.h"
 #include "proto/keyless.h"
 
 enum { BATCH_ROWS = 200, TEXT_MAX = 256, KEY_FIELDS_MAX = 64 };
@@ -129,8 +130,12 @@ static void keep_version(void *ctx, size_t place, const struct reader_row *row)
 
 		v->digests[i] =
 			compare_digest_value(f, &alike.values[i], &b->buf);
-		v->texts[i] = arena_strdup(
-			&b->arena, print_value(f, &row->values[i], buf));
+		if (d->withholds_masked && masked_is_field(b->table, f->name))
+			v->texts[i] = MASKED_TEXT;
+		else
+			v->texts[i] = arena_strdup(
+				&b->arena,
+				print_value(f, &row->values[i], buf));
 	}
 }
 

@@ -1,4 +1,4 @@
-#include "node/admin/masked.h"
+#include "node/task/reconcile/masked.h"
 
 #include <string.h>
 
@@ -17,8 +17,7 @@ bool masked_is_field(const Synod__Definition__Table *table, const char *name)
 		for (size_t j = 0; j < side->n_mappings; j++) {
 			const Synod__Definition__Mapping *m = side->mappings[j];
 
-			if ((!name || strcmp(table->fields[m->field]->name,
-					     name) == 0) &&
+			if (strcmp(table->fields[m->field]->name, name) == 0 &&
 			    (is_hiding(m->to) || is_hiding(m->from)))
 				return true;
 		}

@@ -1,8 +1,8 @@
 /* Masked: the fields that a side receives only masked or hashed. Reports are
  * passed on to people who may see that side alone, so they withhold the values
  * of these fields. Pure; any thread. */
-#ifndef NODE_ADMIN_MASKED_H
-#define NODE_ADMIN_MASKED_H
+#ifndef NODE_TASK_RECONCILE_MASKED_H
+#define NODE_TASK_RECONCILE_MASKED_H
 
 #include <stdbool.h>
 
@@ -10,7 +10,8 @@
 
 #define MASKED_TEXT "(withheld)"
 
-/* name NULL: is any field of the table masked? */
+/* Never true of a key field: a definition with an expression on one is refused.
+ */
 bool masked_is_field(const Synod__Definition__Table *table, const char *name);
 
 #endif
