@@ -262,12 +262,21 @@ static uint64_t count_differing(const struct reconcile_tables *t)
 	return n;
 }
 
+/* `reconcile: off` says nothing about the verifications that were requested. */
+static enum parity_state
+state_for_repair(const Synod__Admin__TableVerification *v)
+{
+	const enum parity_state state = parity_state_of(v);
+
+	return state == PARITY_OFF ? parity_result_of(v) : state;
+}
+
 /* An old result without differences says nothing about now. */
 static bool needs_verification(const struct reconcile_tables *t)
 {
 	for (size_t i = 0; i < t->n; i++)
 		if (t->list[i].state->is_requested ||
-		    parity_state_of(t->list[i].state) == PARITY_PENDING)
+		    state_for_repair(t->list[i].state) == PARITY_PENDING)
 			return true;
 	return count_differing(t) == 0;
 }
@@ -305,8 +314,12 @@ static int show_repair_plan(struct repair *r, struct reconcile_scope *s)
 /* Rows may differ there, and the repair has not seen them. */
 static bool is_unverified(const Synod__Admin__TableVerification *v)
 {
-	const enum parity_state state = parity_state_of(v);
+	const enum parity_state state = state_for_repair(v);
 
+	/* A pending table may have a result, which is merely due again. */
+	if (state == PARITY_PENDING &&
+	    v->result != SYNOD__ADMIN__TABLE_VERIFICATION__RESULT__COMPLETE)
+		return true;
 	return state == PARITY_UNVERIFIABLE || state == PARITY_PAUSED ||
 	       (v->n_unread && !v->is_unread_write_only);
 }
@@ -334,16 +347,26 @@ static int judge_repair(struct repair *r, const struct reconcile_scope *s)
 			 SHELL_Q(r->body.sync));
 		return EXIT_DIFFERENT;
 	}
-	for (size_t i = 0; i < s->tables.n; i++)
-		if (is_unverified(s->tables.list[i].state))
-			return fail_unverified(r->c, s->tables.list[i].state);
 	/* With --plan nothing was verified first. */
 	if (!r->id && r->c->options.plan)
 		return ctl_error(r->c, ERR_CHANGED, "synodctl reconcile status",
 				 "plan %s has no rows left to repair",
 				 r->c->options.plan);
-	ctl_note(r->c, r->id ? "verified: no row differs"
-			     : "no row differs: nothing to repair");
+	uint64_t n_moving = 0;
+
+	for (size_t i = 0; i < s->tables.n; i++) {
+		if (is_unverified(s->tables.list[i].state))
+			return fail_unverified(r->c, s->tables.list[i].state);
+		n_moving += s->tables.list[i].state->n_moving;
+	}
+	if (n_moving)
+		ctl_note(r->c,
+			 "no difference was found, but %" PRIu64
+			 " row%s changed too often to compare",
+			 n_moving, phrase_s(n_moving));
+	else
+		ctl_note(r->c, r->id ? "verified: no row differs"
+				     : "no row differs: nothing to repair");
 	return EXIT_DONE;
 }
 

@@ -1,4 +1,4 @@
-/* synodctl reconcile run, status and report, and verification in other
+/* synodctl reconcile run, status, report and repair, and verification in other
  * commands: what they print, and how they end. */
 #include <stdio.h>
 #include <string.h>
@@ -244,6 +244,27 @@ static void test_keys_are_reported_when_a_side_is_down(void **state)
 	assert_exit(f, ONE "reconcile run stock", EXIT_DIFFERENT);
 }
 
+/* -- repair ---------------------------------------------------------------- */
+
+static void test_repair_does_not_call_an_unread_table_equal(void **state)
+{
+	struct fake *f = *state;
+	Synod__Admin__TableVerification *v = work_add_verified(f->ctx, "items");
+
+	v->n_moving = 3;
+	assert_fails(f, ONE "reconcile repair stock --yes", EXIT_DONE,
+		     "but 3 rows changed too often");
+	v->n_moving = 0;
+	v->result = SYNOD__ADMIN__TABLE_VERIFICATION__RESULT__FAILED;
+	work_text(&v->failure, "paris: no route");
+	v->obstacle = WORK_OBSTACLE(OFF);
+	assert_fails(f, ONE "reconcile repair stock --yes", EXIT_FAILED,
+		     "could not be verified: paris: no route");
+	v->obstacle = WORK_OBSTACLE(LOADING);
+	assert_fails(f, ONE "reconcile repair stock --yes", EXIT_FAILED,
+		     "could not be verified");
+}
+
 /* -- status ---------------------------------------------------------------- */
 
 static void test_status_shows_schedule_and_progress(void **state)
@@ -316,6 +337,7 @@ int main(void)
 		TEST(test_csv_is_safe_and_names_unverified_tables),
 		TEST(test_a_row_that_is_equal_now_says_so),
 		TEST(test_keys_are_reported_when_a_side_is_down),
+		TEST(test_repair_does_not_call_an_unread_table_equal),
 		TEST(test_status_shows_schedule_and_progress),
 		TEST(test_differences_are_a_problem_of_health),
 		TEST(test_status_stays_short_with_many_tables),
