@@ -51,6 +51,8 @@ int reconcile_ask(struct ctl *c, struct stop *stop,
  * for one, and then reads the scope again. 0, or the exit code. */
 int reconcile_verify(struct ctl *c, struct stop *stop,
 		     struct reconcile_scope *s, uint64_t request);
+/* The monotonic clock, for deadlines. */
+int64_t reconcile_steady_ms(void);
 
 /* -- reconcile_status.c ---------------------------------------------------- */
 /* The state to show. request: the log index of the request that the command

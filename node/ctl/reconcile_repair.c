@@ -14,6 +14,8 @@ enum {
 	SAMPLE_ROWS = 10,
 	SKIPPED_ROWS = 100,
 	POLL_MS = 100,
+	/* Without progress for so long, the next endpoint is asked. */
+	DOUBT_MS = 2000,
 	/* How long no node may answer, or the repair make no progress. */
 	SILENCE_MS = 60 * 1000,
 	STALL_MS = 10 * 60 * 1000
@@ -171,17 +173,19 @@ static void show_repair_progress(const struct repair *r,
 }
 
 /* 0: it has ended, and progress_of says how. A node that lags behind does not
- * know the id yet; like one that is gone, it is passed over. */
+ * know the id yet, and one that is cut off from the others never sees the end;
+ * like one that is gone, they are passed over. */
 static int await_repair(struct repair *r)
 {
 	Synod__Admin__RepairRequest body;
 	struct link *link = &r->c->link;
-	int64_t idle_ms = 0, silent_ms = 0;
-	uint64_t seen = 0;
+	int64_t now_ms = reconcile_steady_ms();
+	int64_t progress_ms = now_ms, answer_ms = now_ms, seen = INT64_MIN;
 
 	synod__admin__repair_request__init(&body);
 	body.id = r->id;
-	while (idle_ms < STALL_MS && silent_ms < SILENCE_MS &&
+	while (now_ms - progress_ms < STALL_MS &&
+	       now_ms - answer_ms < SILENCE_MS &&
 	       !stop_wait(&r->stop, POLL_MS)) {
 		link_answer_clear(&r->progress);
 		link_call_any(link, &body.base, (int)r->c->options.timeout_ms,
@@ -191,13 +195,17 @@ static int await_repair(struct repair *r)
 		show_repair_progress(r, info);
 		if (info && info->n_pending == 0)
 			return 0;
-		const uint64_t now =
-			info ? rows_written(info) - info->n_pending : seen;
+		const int64_t done =
+			info ? (int64_t)rows_written(info) - info->n_pending
+			     : seen;
 
-		idle_ms = now == seen ? idle_ms + POLL_MS : 0;
-		silent_ms = info ? 0 : silent_ms + POLL_MS;
-		seen = now;
-		if (info)
+		now_ms = reconcile_steady_ms();
+		answer_ms = info ? now_ms : answer_ms;
+		if (done > seen) {
+			seen = done;
+			progress_ms = now_ms;
+		}
+		if (info && now_ms - progress_ms < DOUBT_MS)
 			continue;
 		link_forgive(link);
 		link->current = (link->current + 1) % link->n_ends;

@@ -30,7 +30,7 @@ struct run {
 	char hint[LINK_HINT_MAX];
 };
 
-static int64_t steady_ms(void)
+int64_t reconcile_steady_ms(void)
 {
 	const struct clock clock = clock_system();
 
@@ -135,7 +135,7 @@ static bool take_progress(struct run *r)
 		return true;
 	if (progress != r->progress ||
 	    flow_of(t->list[0].sync).state != FLOW_HELD)
-		r->progress_ms = steady_ms();
+		r->progress_ms = reconcile_steady_ms();
 	r->progress = progress;
 	show_run_progress(r, n_awaited, current);
 	return false;
@@ -177,7 +177,7 @@ static int wait_for_result(struct run *r)
 	struct ctl *c = r->c;
 	struct overview *o = &r->scope.overview;
 
-	r->began_ms = r->progress_ms = steady_ms();
+	r->began_ms = r->progress_ms = reconcile_steady_ms();
 	for (int64_t ms = POLL_FIRST_MS;; ms += ms < POLL_MAX_MS ? ms / 4 : 0) {
 		reconcile_scope_clear(&r->scope);
 		overview_try(c, NULL, OVERVIEW_EVERYONE, o);
@@ -189,8 +189,10 @@ static int wait_for_result(struct run *r)
 		}
 		const bool is_late =
 			c->options.wait_ms
-				? steady_ms() - r->began_ms > c->options.wait_ms
-				: steady_ms() - r->progress_ms > PATIENCE_MS;
+				? reconcile_steady_ms() - r->began_ms >
+					  c->options.wait_ms
+				: reconcile_steady_ms() - r->progress_ms >
+					  PATIENCE_MS;
 
 		if (is_late || stop_wait(&r->stop, ms))
 			return give_up(r);

@@ -265,6 +265,25 @@ static void test_repair_does_not_call_an_unread_table_equal(void **state)
 		     "could not be verified");
 }
 
+/* n1 is cut off from the others after it has started the undo. */
+static void never_finish_at_n1(struct fake *f, const char *url,
+			       const Synod__Admin__Request *request,
+			       Synod__Admin__Response *response)
+{
+	work_answer(f, url, request, response);
+	if (response->body_case == SYNOD__ADMIN__RESPONSE__BODY_REPAIR)
+		response->repair->repairs[0]->n_pending =
+			strstr(url, "n1") != NULL;
+}
+
+static void test_the_end_of_an_undo_is_learned_from_any_node(void **state)
+{
+	struct fake *f = *state;
+
+	f->node = never_finish_at_n1;
+	assert_fails(f, TWO "reconcile undo 900 --yes", EXIT_DONE, "1 updated");
+}
+
 /* -- status ---------------------------------------------------------------- */
 
 static void test_status_shows_schedule_and_progress(void **state)
@@ -338,6 +357,7 @@ int main(void)
 		TEST(test_a_row_that_is_equal_now_says_so),
 		TEST(test_keys_are_reported_when_a_side_is_down),
 		TEST(test_repair_does_not_call_an_unread_table_equal),
+		TEST(test_the_end_of_an_undo_is_learned_from_any_node),
 		TEST(test_status_shows_schedule_and_progress),
 		TEST(test_differences_are_a_problem_of_health),
 		TEST(test_status_stays_short_with_many_tables),
