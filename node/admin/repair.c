@@ -86,7 +86,27 @@ static size_t list_image(struct repair_answer *a, const struct catalog_table *t,
 	return n;
 }
 
-static void add_row_info(struct repair_answer *a, const struct repair_row *row)
+/* The dead letter that the undo of this row has become; 0: there is none. The
+ * journal only knows that the write was sent. */
+static uint64_t find_undo_letter(const struct kv *kv,
+				 const struct repair_row *row)
+{
+	const struct repair_table last =
+		repair_journal_table(kv, row->table_id);
+	struct ledger_letter letter;
+
+	if (row->undo != UNDO_DONE || last.repair_id != row->undone_by)
+		return 0;
+	const uint64_t id = ledger_parked(kv, row->connection_id, row->table_id,
+					  image_decode(row->after).key);
+
+	if (!id || !ledger_next_letter(kv, id, &letter))
+		return 0;
+	return !last.ended_index || letter.index <= last.ended_index ? id : 0;
+}
+
+static void add_row_info(struct repair_answer *a, const struct repair_row *row,
+			 uint64_t letter_id)
 {
 	static const char *const actions[] = {"insert", "update", "delete",
 					      "reload"};
@@ -100,13 +120,17 @@ static void add_row_info(struct repair_answer *a, const struct repair_row *row)
 	const struct catalog_table *t =
 		catalog_table(a->catalog, row->table_id);
 	Synod__Admin__RepairRowInfo *info = arena_alloc(a->arena, sizeof *info);
+	char refused[48];
 
 	synod__admin__repair_row_info__init(info);
 	info->table = command_text(t ? t->table->name : "(removed)");
 	info->connection =
 		command_text(catalog_name(a->catalog, row->connection_id, ""));
 	info->action = command_text(actions[repair_row_action(row)]);
-	info->undo = command_text(undos[row->undo]);
+	(void)snprintf(refused, sizeof refused, "refused: dead letter %" PRIu64,
+		       letter_id);
+	info->undo =
+		arena_strdup(a->arena, letter_id ? refused : undos[row->undo]);
 	info->index = row->index;
 	a->body.rows[a->body.n_rows++] = info;
 	if (repair_row_action(row) == REPAIR_RELOAD)
@@ -128,8 +152,10 @@ static void list_row_infos(const struct kv *kv, struct repair_answer *a)
 
 	a->body.rows = arena_zero(a->arena, limit + 1, sizeof(void *));
 	while (limit && repair_journal_next_row(kv, &row)) {
-		if (!in->only_skipped || row.undo != UNDO_DONE)
-			add_row_info(a, &row);
+		const uint64_t letter_id = find_undo_letter(kv, &row);
+
+		if (!in->only_skipped || row.undo != UNDO_DONE || letter_id)
+			add_row_info(a, &row, letter_id);
 		if (a->body.n_rows == limit ||
 		    a->arena->used_bytes >= LIMIT_TAIL_BYTES) {
 			a->body.cursor =

@@ -538,7 +538,8 @@ const struct ctl_command command_reconcile_undo = {
 	.summary = "put back the rows that a repair replaced",
 	.detail = "Writes the journaled rows back to exactly the sides that "
 		  "the repair changed, so the sides differ again. Rows that "
-		  "have been written since are skipped and listed; it then "
+		  "have been written since, or that a side refuses, are "
+		  "listed; it then "
 		  "exits with 4. The undo is journaled too, and `repair: auto` "
 		  "leaves these tables to an operator while the rows differ.",
 	.flags = undo_flags,

@@ -158,6 +158,33 @@ static void test_one_way_resynchronization_leaves_an_undo(void **state)
 	rig_finish(&r);
 }
 
+static void test_one_way_undo_names_a_refused_row(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, CUST);
+	begin(&r, 20, ONE_WAY TABLES);
+	add_last_rows(&r);
+	link_once(&r.b, "UPDATE cust SET n = -1 WHERE id IN (6, 7)");
+	const uint64_t id = repair(&r, "");
+
+	link_once(&r.b,
+		  "CREATE TRIGGER sane BEFORE UPDATE ON cust WHEN new.id = 6 "
+		  "AND new.n < 0 BEGIN SELECT raise(ABORT, 'negative'); END");
+	expect_of(&r, "undo", id, CHANGED,
+		  "id=6\tb\tupdate\tn=-1\tn=1\trefused: dead letter 1");
+	assert_int_equal(link_number_once(&r.b, SUM), 210 - 2 * 7);
+
+	link_once(&r.b, "DROP TRIGGER sane");
+	acts_on_letters(&r.stage, "pair", true);
+	acts_wait_number(&r.stage, &r.b, SUM, 210 - 2 * (6 + 7));
+	acts_wait_letters(&r.stage, 0);
+	expect_of(&r, "journal", id, DONE,
+		  "id=6\tb\tupdate\tn=-1\tn=1\tundone");
+	rig_finish(&r);
+}
+
 /* With other settings, these edits make the apply task resynchronize. */
 static void test_one_way_never_only_reports_edits(void **state)
 {
@@ -357,6 +384,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_one_way_follows_its_plan_and_is_undone),
 		cmocka_unit_test(test_one_way_resynchronization_leaves_an_undo),
+		cmocka_unit_test(test_one_way_undo_names_a_refused_row),
 		cmocka_unit_test(test_one_way_never_only_reports_edits),
 		cmocka_unit_test(test_one_way_claims_nothing_unverified),
 		cmocka_unit_test(
