@@ -1,6 +1,7 @@
-/* Comparison: the tables of a sync compared for a person who asks, one after
- * the other (differ.h), on a thread of its own. It lives as long as somebody
- * asks how far it is, and gives its answer once. Loop thread. */
+/* Comparison: database reads that a client polls for, each on a thread of its
+ * own: `sync compare`, the values of a page of `reconcile report` (both by
+ * node/diff/differ.h), or `reconcile diff` (node/diff/diff.h). It is cancelled
+ * when nobody has polled for LIMIT_COMPARE_QUIET_MS. Loop thread. */
 #ifndef NODE_ADMIN_COMPARISON_H
 #define NODE_ADMIN_COMPARISON_H
 
