@@ -237,6 +237,15 @@ static bool is_in_doubt(struct overwrite_check *c, size_t i)
 		overwrite_doubt_of_row(c, &g->rows[i]) != DOUBT_NONE);
 }
 
+/* After a TRUNCATE of any table the target is not asked whether the row of an
+ * update exists (omit_expect), so it cannot call a missing one newer. */
+static bool is_unasked(const struct overwrite_check *c,
+		       const struct apply_row *row)
+{
+	return c->has_truncate && row->is_there && row->table->is_two_way &&
+	       row->table->side->is_source;
+}
+
 static bool is_chosen(struct overwrite_check *c, size_t i)
 {
 	struct apply *a = c->a;
@@ -245,7 +254,7 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 	c->has_truncate |= row->change.op == CHANGE_TRUNCATE;
 	if (!is_in_doubt(c, i) &&
 	    (a->group.is_out[i] || a->spec->level < LEVEL_RECONCILE ||
-	     !omit_is_unexplained(a, row)))
+	     !(omit_is_unexplained(a, row) || is_unasked(c, row))))
 		return false;
 	if (!note_written(&a->overwrite, row->change.table_id, row->change.key))
 		return false;
@@ -415,7 +424,7 @@ static void report_rows(struct overwrite_check *c,
 				found[i] ? value_buf_view(&found[i]->existing)
 					 : (struct bytes){0},
 			.origin = overwrite_origin_of_doubt(
-				is_unexplained
+				is_unexplained && !row->is_there
 					? DOUBT_GAP
 					: overwrite_doubt_of_row(c, row))};
 

@@ -63,7 +63,8 @@ bool overwrite_is_unlogged_truncate(const struct apply *a,
 		 catalog_bit(apply_connection(a)));
 }
 
-/* Only a small table is read. */
+/* Only a small table is read. A row that the target has called newer may be the
+ * only sign of a capture that hangs, but is too common for a warning. */
 static int report_truncate(struct overwrite_check *c, size_t at, struct err *e)
 {
 	struct apply *a = c->a;
@@ -73,8 +74,12 @@ static int report_truncate(struct overwrite_check *c, size_t at, struct err *e)
 					     overwrite_origin_of_doubt(doubt)};
 	struct bytes key = {0};
 	struct err why = {0};
+	const bool is_suspected = doubt == DOUBT_NONE &&
+				  row->table->is_two_way &&
+				  a->overwrite.suspects;
 
-	if (doubt < DOUBT_UNPROVEN || !overwrite_is_unlogged_truncate(a, row))
+	if ((doubt < DOUBT_UNPROVEN && !is_suspected) ||
+	    !overwrite_is_unlogged_truncate(a, row))
 		return 0;
 	struct map *rows = map_new();
 	const int rc = emptied_read(a, row->table, rows, &why);
@@ -85,7 +90,7 @@ static int report_truncate(struct overwrite_check *c, size_t at, struct err *e)
 	map_free(rows);
 	if (is_passing(rc))
 		return err_copy(e, &why);
-	if (rc)
+	if (rc && !is_suspected)
 		warn_of_truncate(a, row);
 	return 0;
 }
