@@ -461,10 +461,11 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 		if (!initial_merge_late(t, r, c, false))
 			drop_read(t, r, c);
 	} else if (r->maker == c->maker || ((r->has | r->judged) & bit)) {
-		/* A restored side has read the row twice, and an uncaptured
-		 * write came between. It is sent the first version. */
-		if (r->maker == c->maker && r->origin == ORIGIN_RESTORE &&
-		    c->origin == ORIGIN_RESTORE)
+		/* A restored side has read or offered the row before, and an
+		 * uncaptured write followed. It is sent the first version. */
+		if (r->maker == c->maker && c->origin == ORIGIN_RESTORE &&
+		    (r->origin == ORIGIN_RESTORE ||
+		     (row_is_edit(r) && !image_is_delete(c->image))))
 			uncaptured_journal(t, r, c, true);
 		drop_read(t, r, c);
 	} else if (is_head(t, r, c)) {
