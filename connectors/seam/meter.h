@@ -15,6 +15,15 @@ enum meter {
 	METER_DELETES,
 	METER_FILES,
 	METER_FILE_SIZE, /* set */
+	METER_SESSIONS,  /* set */
+	/* Large groups: written in parallel, or the reason why not. */
+	METER_GROUPS_PARALLEL,
+	METER_GROUPS_ONE_SESSION,
+	METER_GROUPS_CAPTURED,
+	METER_GROUPS_ROUND_TRIP,
+	METER_GROUPS_DEPENDENT,
+	METER_GROUPS_NO_CONNECTION,
+	METER_GROUPS_ROLLED_BACK,
 	/* -- of a source, from the first of these on -- */
 	METER_READ,
 	METER_UNMATCHED, /* read, and of no table */

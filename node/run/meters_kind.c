@@ -13,6 +13,14 @@ static const char *const series[METER__N] = {
 	[METER_DELETES] = "synod_apply_deletes_total",
 	[METER_FILES] = "synod_apply_files_total",
 	[METER_FILE_SIZE] = "synod_apply_file_bytes",
+	[METER_SESSIONS] = "synod_apply_sessions",
+	[METER_GROUPS_PARALLEL] = "synod_apply_large_groups_total",
+	[METER_GROUPS_ONE_SESSION] = "synod_apply_large_groups_total",
+	[METER_GROUPS_CAPTURED] = "synod_apply_large_groups_total",
+	[METER_GROUPS_ROUND_TRIP] = "synod_apply_large_groups_total",
+	[METER_GROUPS_DEPENDENT] = "synod_apply_large_groups_total",
+	[METER_GROUPS_NO_CONNECTION] = "synod_apply_large_groups_total",
+	[METER_GROUPS_ROLLED_BACK] = "synod_apply_large_groups_total",
 	[METER_READ] = "synod_capture_messages_total",
 	[METER_UNMATCHED] = "synod_capture_unmatched_total",
 	[METER_WAITING] = "synod_capture_waiting_messages",
@@ -23,6 +31,13 @@ static const char *const series[METER__N] = {
 
 /* Behind the label of the task. */
 static const char *const labels[METER__N] = {
+	[METER_GROUPS_PARALLEL] = ",result=\"parallel\"",
+	[METER_GROUPS_ONE_SESSION] = ",result=\"one_session\"",
+	[METER_GROUPS_CAPTURED] = ",result=\"captured\"",
+	[METER_GROUPS_ROUND_TRIP] = ",result=\"round_trip\"",
+	[METER_GROUPS_DEPENDENT] = ",result=\"dependent\"",
+	[METER_GROUPS_NO_CONNECTION] = ",result=\"no_connection\"",
+	[METER_GROUPS_ROLLED_BACK] = ",result=\"rolled_back\"",
 	[METER_FILES_READ] = ",result=\"read\"",
 	[METER_FILES_REFUSED] = ",result=\"refused\"",
 };
