@@ -1,5 +1,7 @@
 #include "base/mailbox.h"
 
+#include <sched.h>
+
 #include "base/check.h"
 
 static void mailbox_lock(struct mailbox *m)
@@ -37,16 +39,19 @@ static bool post_note(struct mailbox *m, struct note *n, bool is_bounded)
 		mailbox_unlock(m);
 		return false;
 	}
-	bool was_empty = m->head == NULL;
+	const bool must_wake = m->head == NULL && m->wake;
 	n->next = NULL;
 	*m->tail = n;
 	m->tail = &n->next;
 	m->bytes += n->size_bytes;
-	/* Under the lock, against the habit: so no wake runs any more once
-	 * mailbox_close has returned, and its ctx may die. */
-	if (was_empty && m->wake)
-		m->wake(m->wake_ctx);
+	if (must_wake)
+		atomic_fetch_add(&m->n_waking, 1);
 	mailbox_unlock(m);
+	/* An owner that was woken under the lock would at once block on it. */
+	if (must_wake) {
+		m->wake(m->wake_ctx);
+		atomic_fetch_sub(&m->n_waking, 1);
+	}
 	return true;
 }
 
@@ -71,11 +76,21 @@ struct note *mailbox_take(struct mailbox *m)
 	return notes;
 }
 
+bool mailbox_is_empty(struct mailbox *m)
+{
+	mailbox_lock(m);
+	const bool is_empty = m->head == NULL;
+	mailbox_unlock(m);
+	return is_empty;
+}
+
 void mailbox_close(struct mailbox *m)
 {
 	mailbox_lock(m);
 	m->is_closed = true;
 	mailbox_unlock(m);
+	while (atomic_load(&m->n_waking) > 0)
+		sched_yield();
 }
 
 void mailbox_destroy(struct mailbox *m)
