@@ -155,11 +155,12 @@ static int open_loop(struct node *n, struct err *e)
 	struct loop_hooks hooks = {
 		.ctx = n, .turn = node_turn, .signal = node_signal};
 
+	n->loop.mailbox = &n->ground.mailbox;
 	n->loop.lag_us = n->ground.stats.loop_lag_us;
 	n->loop.turn_us = n->ground.stats.loop_turn_us;
 	if (loop_open(&n->loop, &hooks, signals, e))
 		return e->code;
-	mailbox_init(&n->ground.mailbox, LIMIT_INBOX_BYTES, loop_wake,
+	mailbox_init(&n->ground.mailbox, LIMIT_INBOX_BYTES, loop_notify,
 		     &n->loop);
 	n->has_mailbox = true;
 	return 0;
@@ -246,6 +247,7 @@ static int open_wire(struct node *n, struct err *e)
 		.is_insecure = cfg->is_insecure,
 		.hello = peers_hello(n),
 		.owner = &n->ground.mailbox,
+		.loop = &n->loop.uv,
 		.admit = peers_admit,
 		.admit_ctx = n,
 	};
@@ -272,6 +274,7 @@ static int open_door(struct node *n, struct err *e)
 		.tls = {cfg->tls.ca, cfg->tls.cert, cfg->tls.key},
 		.is_insecure = cfg->is_insecure,
 		.owner = &n->ground.mailbox,
+		.loop = &n->loop.uv,
 	};
 
 	if (door_open(&n->door, &door, e))

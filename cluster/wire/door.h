@@ -42,6 +42,7 @@ struct door_config {
 	const char *server_name; /* unused by the server */
 	bool is_insecure;
 	struct mailbox *owner;
+	struct uv_loop_s *loop; /* the owner's */
 };
 
 int door_open(struct door **out, const struct door_config *cfg, struct err *e);

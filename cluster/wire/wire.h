@@ -1,4 +1,4 @@
-/* The wire: frames between nodes over nng, PUSH -> PULL, one connection per
+/* The wire: frames between nodes over TCP or TLS, one connection per
  * direction and channel. It knows connections and frames; what is inside a
  * frame is none of its business, except for the hello that opens each one.
  *
@@ -22,9 +22,9 @@
  * - A connection that breaks is reported at once: fail-over waits for it. One
  *   that is idle repeats its hello, so that a silent peer is known as dead.
  *
- * nng's threads call back; they only leave notes in the owner's mailbox.
- * Functions: owner's thread, except where they say otherwise. Below is nng's
- * byte stream, not its sockets: docs/internals/design/nng-streams.md. */
+ * The sockets belong to the owner's libuv loop, and only make progress while it
+ * runs. Their callbacks only leave notes in the owner's mailbox. Functions:
+ * owner's thread, except where they say otherwise. */
 #ifndef CLUSTER_WIRE_WIRE_H
 #define CLUSTER_WIRE_WIRE_H
 
@@ -94,6 +94,8 @@ struct wire_tls {
 	const char *ca_file, *cert_file, *key_file; /* PEM; NULL: no TLS */
 };
 
+struct uv_loop_s;
+
 struct wire_config {
 	struct wire_peer self; /* with the address to listen at */
 	/* Host and port at which others reach us; without a host: as self. */
@@ -105,7 +107,8 @@ struct wire_config {
 	bool is_insecure;        /* allow plain TCP beyond loopback */
 	struct wire_hello hello; /* of this node, at start */
 	struct mailbox *owner;
-	/* May this incarnation of a peer speak? nng thread; must not block.
+	struct uv_loop_s *loop; /* the owner's */
+	/* May this incarnation of a peer speak? Must not call the wire.
 	 * Pinning is the owner's business, on NOTE_WIRE_HELLO. */
 	bool (*admit)(void *ctx, const struct wire_hello *hello);
 	void *admit_ctx;
@@ -116,7 +119,8 @@ struct wire;
 /* ERR_NETWORK (address in use, not local), ERR_TLS (file and reason),
  * ERR_INVALID (no TLS, not loopback, not insecure). */
 int wire_open(struct wire **out, const struct wire_config *cfg, struct err *e);
-void wire_close(struct wire *w); /* NULL is allowed */
+/* NULL is allowed. The loop frees the last memory in its next iteration. */
+void wire_close(struct wire *w);
 /* ERR_TLS: wire_open would refuse these files for that node, or peers with the
  * same CA file would. The key may be left out. Opens no socket; any thread. */
 int wire_check_tls(const struct wire_tls *tls, const char *node,
@@ -132,12 +136,21 @@ void wire_remove_peer(struct wire *w, uint64_t peer);
 int wire_check_address(const struct wire *w, const struct wire_peer *peer,
 		       struct err *e);
 
-/* Takes the frame. False: no connection or queue full; it was dropped. */
+/* Takes the frame, and writes it to the socket before it returns, unless the
+ * socket is full or the frame is large: the loop then writes the rest. False:
+ * no connection or queue full; it was dropped. */
 bool wire_send(struct wire *w, uint64_t peer, enum wire_channel channel,
 	       struct blob *frame);
+/* Reads what has arrived without waiting for the loop to poll. An owner that
+ * was stalled calls this before it decides that a peer is silent. */
+void wire_read_now(struct wire *w);
 /* Bytes queued and in flight to a peer on a channel. */
 size_t wire_queued(struct wire *w, uint64_t peer, enum wire_channel channel);
 bool wire_is_up(struct wire *w, uint64_t peer);
+/* Nothing listens on the peer's RAFT port (the last dial ended in
+ * ECONNREFUSED), and it has no RAFT connection to us. A NOTE_WIRE_DOWN reports
+ * the change to true, if the peer was connected before. */
+bool wire_is_refused(struct wire *w, uint64_t peer);
 /* For some seconds a node has taken our connections at that peer's address, and
  * none of its own is accepted here. An older version that refuses us gives no
  * other sign. */

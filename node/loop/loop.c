@@ -1,33 +1,34 @@
 #include "node/loop/loop.h"
 
+#include <errno.h>
 #include <signal.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "base/check.h"
 
-static void schedule_turn(struct loop *l, int64_t wait_us);
+enum {
+	NS_PER_US = 1000,
+	NS_PER_MS = 1000 * 1000,
+	/* Work that arrives during a turn gets another turn without a poll in
+	 * between, within these limits. */
+	BURST_TURNS = 4,
+	BURST_NS = 200 * NS_PER_US,
+	STALL_NS = (LOOP_TURN_MS_MAX + 15) * NS_PER_MS,
+};
 
-static void run_turn(struct loop *l)
+static bool has_work(struct loop *l)
 {
-	uint64_t begin_ns = uv_hrtime();
-	int64_t wait_us = l->hooks.turn(l->hooks.ctx);
-
-	histogram_add(l->turn_us, (uv_hrtime() - begin_ns) / 1000);
-	/* Before 1.45, libuv runs timers that are due again and again, without
-	 * checking whether it was stopped. */
-	if (!l->is_stopped)
-		schedule_turn(l, wait_us);
+	return atomic_load(&l->is_wanted) || !mailbox_is_empty(l->mailbox);
 }
 
+/* The timer's purpose is to end the poll. It fires only if it expires between
+ * two polls, and the turn then still waits for the sockets to be read. */
 static void on_timer(uv_timer_t *timer)
 {
 	struct loop *l = timer->data;
-	uint64_t now_ns = uv_hrtime();
 
-	/* What stood in front of the timer: other turns, or a machine that did
-	 * not let us run. Raft's deadlines are late by as much. */
-	histogram_add(l->lag_us,
-		      now_ns > l->due_ns ? (now_ns - l->due_ns) / 1000 : 0);
-	run_turn(l);
+	atomic_store(&l->is_wanted, true);
 }
 
 /* libuv's timers count milliseconds from a clock that it reads once a round. */
@@ -38,13 +39,69 @@ static void schedule_turn(struct loop *l, int64_t wait_us)
 	if (wait_us < (int64_t)LOOP_TURN_MS_MAX * 1000)
 		wait_ms = wait_us <= 0 ? 0 : (uint64_t)(wait_us + 999) / 1000;
 	uv_update_time(&l->uv);
-	l->due_ns = uv_hrtime() + wait_ms * 1000000;
+	l->due_ms = uv_now(&l->uv) + wait_ms;
+	l->due_ns = uv_hrtime() + wait_ms * NS_PER_MS;
 	CHECK(uv_timer_start(&l->timer, on_timer, wait_ms, 0) == 0);
 }
 
-static void on_wake(uv_async_t *async)
+/* Returns microseconds until the next turn is needed. */
+static int64_t run_turns(struct loop *l, uint64_t first_ns)
 {
-	run_turn(async->data);
+	uint64_t begin_ns = first_ns;
+
+	for (int i = 1;; i++) {
+		/* The exchange orders the turn after a waker's writes. */
+		(void)atomic_exchange(&l->is_wanted, false);
+		const int64_t wait_us = l->hooks.turn(l->hooks.ctx);
+		const uint64_t end_ns = uv_hrtime();
+
+		histogram_add(l->turn_us, (end_ns - begin_ns) / NS_PER_US);
+		if (l->is_stopped || i == BURST_TURNS ||
+		    end_ns - first_ns > BURST_NS ||
+		    (wait_us > 0 && !has_work(l)))
+			return wait_us;
+		begin_ns = end_ns;
+	}
+}
+
+/* The flag is set before the last check for work, and a waker reads it after it
+ * has published its work. At least one of the two sees the other. */
+static void before_poll(uv_prepare_t *prepare)
+{
+	struct loop *l = prepare->data;
+
+	atomic_store(&l->is_polling, true);
+	if (!has_work(l))
+		return;
+	atomic_store(&l->is_polling, false);
+	CHECK(uv_timer_start(&l->timer, on_timer, 0, 0) == 0);
+}
+
+static void after_poll(uv_check_t *check)
+{
+	struct loop *l = check->data;
+	const bool is_due = uv_now(&l->uv) >= l->due_ms;
+
+	atomic_store(&l->is_polling, false);
+	if (l->is_stopped || (!is_due && !has_work(l)))
+		return;
+	const uint64_t now_ns = uv_hrtime();
+	/* Other callbacks or a busy machine delayed the turn. Raft's deadlines
+	 * are late by as much. */
+	if (is_due)
+		histogram_add(l->lag_us,
+			      now_ns > l->due_ns
+				      ? (now_ns - l->due_ns) / NS_PER_US
+				      : 0);
+	schedule_turn(l, run_turns(l, now_ns));
+}
+
+static void on_wake(uv_poll_t *poll, int status, int events)
+{
+	struct loop *l = poll->data;
+	eventfd_t count;
+
+	(void)eventfd_read(l->wake_fd, &count);
 }
 
 static void on_signal(uv_signal_t *signal, int signum)
@@ -52,7 +109,7 @@ static void on_signal(uv_signal_t *signal, int signum)
 	struct loop *l = signal->data;
 
 	l->hooks.signal(l->hooks.ctx, signum);
-	run_turn(l);
+	loop_wake(l);
 }
 
 static int watch_signals(struct loop *l, const int *signals)
@@ -72,26 +129,43 @@ static int watch_signals(struct loop *l, const int *signals)
 	return rc;
 }
 
+/* uv_async_t would write to its descriptor even while the loop is awake, and
+ * makes the loop spin in sched_yield until a preempted waker continues. */
+static int watch_wakes(struct loop *l)
+{
+	l->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+	if (l->wake_fd < 0)
+		return uv_translate_sys_error(errno);
+	const int rc = uv_poll_init(&l->uv, &l->wake, l->wake_fd);
+
+	l->wake.data = l;
+	return rc ? rc : uv_poll_start(&l->wake, UV_READABLE, on_wake);
+}
+
+static int start_handles(struct loop *l, const int *signals)
+{
+	CHECK(uv_timer_init(&l->uv, &l->timer) == 0);
+	CHECK(uv_prepare_init(&l->uv, &l->prepare) == 0);
+	CHECK(uv_check_init(&l->uv, &l->check) == 0);
+	l->timer.data = l->prepare.data = l->check.data = l;
+	CHECK(uv_prepare_start(&l->prepare, before_poll) == 0);
+	CHECK(uv_check_start(&l->check, after_poll) == 0);
+	const int rc = watch_wakes(l);
+
+	return rc ? rc : watch_signals(l, signals);
+}
+
 int loop_open(struct loop *l, const struct loop_hooks *hooks,
 	      const int *signals, struct err *e)
 {
 	int rc = uv_loop_init(&l->uv);
 
-	if (rc)
-		return err_set(e, ERR_SYSTEM,
-			       "could not start the event loop: %s; check the "
-			       "limit on open files (LimitNOFILE)",
-			       uv_strerror(rc));
-	l->is_open = true;
-	l->hooks = *hooks;
-	thread_own(&l->owner);
-	rc = uv_async_init(&l->uv, &l->async, on_wake);
-	l->async.data = l;
-	if (!rc)
-		rc = uv_timer_init(&l->uv, &l->timer);
-	l->timer.data = l;
-	if (!rc)
-		rc = watch_signals(l, signals);
+	if (rc == 0) {
+		l->is_open = true;
+		l->hooks = *hooks;
+		thread_own(&l->owner);
+		rc = start_handles(l, signals);
+	}
 	if (rc)
 		return err_set(e, ERR_SYSTEM,
 			       "could not start the event loop: %s; check the "
@@ -100,11 +174,30 @@ int loop_open(struct loop *l, const struct loop_hooks *hooks,
 	return 0;
 }
 
+/* The loop's own thread is here only from a callback, after the wait. */
+void loop_notify(void *loop)
+{
+	struct loop *l = loop;
+
+	if (atomic_exchange(&l->is_polling, false) &&
+	    !thread_is_owner(&l->owner))
+		CHECK(eventfd_write(l->wake_fd, 1) == 0);
+}
+
 void loop_wake(void *loop)
 {
 	struct loop *l = loop;
 
-	uv_async_send(&l->async);
+	atomic_store(&l->is_wanted, true);
+	loop_notify(l);
+}
+
+bool loop_was_stalled(struct loop *l)
+{
+	const uint64_t before_ns = l->asked_ns;
+
+	l->asked_ns = uv_hrtime();
+	return l->asked_ns - before_ns > STALL_NS;
 }
 
 void loop_run(struct loop *l)
@@ -133,5 +226,7 @@ void loop_close(struct loop *l)
 	uv_walk(&l->uv, close_handle, NULL);
 	uv_run(&l->uv, UV_RUN_DEFAULT);
 	CHECK(uv_loop_close(&l->uv) == 0);
+	if (l->wake_fd >= 0)
+		close(l->wake_fd);
 	l->is_open = false;
 }

@@ -2,7 +2,7 @@
  * it: who is in quarantine, what our hello says, which connection is kept. The
  * decisions are cluster/core/admission.h's.
  *
- * Loop thread, except peers_admit. */
+ * Loop thread. */
 #ifndef NODE_LOOP_PEERS_H
 #define NODE_LOOP_PEERS_H
 
@@ -30,7 +30,7 @@ void peers_read_state(struct node *n);
 void peers_refresh(struct node *n);
 /* Members may have come or gone, or time has passed. */
 void peers_turn(struct node *n);
-/* The wire asks: may this incarnation speak? nng thread. */
+/* The wire asks: may this incarnation speak? */
 bool peers_admit(void *node, const struct wire_hello *hello);
 
 #endif
