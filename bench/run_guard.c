@@ -4,7 +4,9 @@
  *
  * The file: {"margin_percent": 40, "ratios": [{"case": {"scenario": "drain",
  * "per_transaction": 10}, "figure": "ratio", "better": "more", "is": 0.8}]}. A
- * figure of "synod" is named by its own name. */
+ * figure of "synod" is named by its own name. An entry may have its own
+ * "margin_percent", and is skipped if it is "optional" and was not measured:
+ * counts have tight margins, but need root. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,6 +62,12 @@ static int judge_ratio(json_t *ratio, double now, double margin, struct err *e)
 {
 	const char *better =
 		json_string_value(json_object_get(ratio, "better"));
+	const json_t *own_margin = json_object_get(ratio, "margin_percent");
+	const bool is_skipped =
+		isnan(now) && json_is_true(json_object_get(ratio, "optional"));
+
+	if (own_margin)
+		margin = json_number_value(own_margin) / 100;
 	double was = json_number_value(json_object_get(ratio, "is"));
 	bool is_less = better && strcmp(better, "less") == 0;
 	double worst = is_less ? was * (1 + margin) : was * (1 - margin);
@@ -67,13 +75,16 @@ static int judge_ratio(json_t *ratio, double now, double margin, struct err *e)
 	char *text = json_dumps(json_object_get(ratio, "case"), JSON_COMPACT);
 
 	printf("%-6s %-60s %s: %.2f, was %.2f, %s %.2f\n",
-	       isnan(now) ? "ABSENT"
-	       : is_good  ? "ok"
-			  : "WORSE",
+	       is_skipped   ? "skip"
+	       : isnan(now) ? "ABSENT"
+	       : is_good    ? "ok"
+			    : "WORSE",
 	       text ? text : "",
 	       json_string_value(json_object_get(ratio, "figure")), now, was,
 	       is_less ? "at most" : "at least", worst);
 	free(text);
+	if (is_skipped)
+		return 0;
 	if (isnan(now))
 		return err_set(e, ERR_NOTFOUND, "a ratio was not measured");
 	return is_good ? 0

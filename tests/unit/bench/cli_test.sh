@@ -83,6 +83,12 @@ guard 0 1.3 2.9
 sed -i 's/"n": 2/"n": 3/' "$TMPDIR/was"
 guard 3 2 2
 says 'ABSENT'
+sed -i 's/"figure": "x"/&, "optional": true, "margin_percent": 5/' "$TMPDIR/was"
+guard 0 2 2
+says 'skip.*"n":3'
+sed -i 's/"n": 3/"n": 2/' "$TMPDIR/was"
+guard 0 2 2.6
+guard 1 2 2.7
 rm "$TMPDIR/was" "$TMPDIR/now"
 
 expect 0 "$bench" fleet --synodd "$synodd" --nodes 1
