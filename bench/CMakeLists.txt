@@ -36,7 +36,8 @@ synod_room(synod_bench_core
 
 synod_program(synod-bench
   SOURCES
-    churn.c contest.c interrupt.c main.c pair.c run_drain.c run_election.c run_failover.c
+    churn.c contest.c counts.c interrupt.c main.c pair.c plot.c
+    run_drain.c run_election.c run_failover.c
     run_fleet.c run_guard.c run_latency.c run_load.c run_log.c run_memory.c run_report.c
     run_catchup.c
     run_page.c run_reconcile.c run_scale.c run_snapshot.c run_soak.c run_twoway.c

@@ -107,6 +107,8 @@ struct args {
 	unsigned n_sites;
 	uint64_t seed; /* 0: not given */
 	bool keep_files;
+	bool wants_counts; /* see bench/counts.h */
+	bool wants_svg;
 	const char *input; /* NULL: stdin; borrowed */
 	const char *baseline;
 	bool is_written; /* the baseline, instead of read */

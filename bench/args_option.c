@@ -329,6 +329,18 @@ static int set_keep(struct args *a, const char *value, struct err *e)
 	return 0;
 }
 
+static int set_counts(struct args *a, const char *value, struct err *e)
+{
+	a->wants_counts = true;
+	return 0;
+}
+
+static int set_svg(struct args *a, const char *value, struct err *e)
+{
+	a->wants_svg = true;
+	return 0;
+}
+
 static int set_input(struct args *a, const char *value, struct err *e)
 {
 	a->input = value;
@@ -408,6 +420,9 @@ const struct option args_options[] = {
 	 "rows in both tables together (100000)"},
 	{"--rate", "LIST", IN(SCENARIO_LATENCY), set_rates,
 	 "commits per second (200,2000)"},
+	{"--counts", NULL, IN(SCENARIO_LATENCY), set_counts,
+	 "also count the nodes' system calls, wake-ups, context switches, "
+	 "messages and fsyncs per commit (needs root)"},
 	{"--per-transaction", "LIST", IN(SCENARIO_DRAIN), set_per_transaction,
 	 "changes per source transaction (10,1)"},
 	{"--endpoint", "URL[,URL]", IN(SCENARIO_LOG), set_endpoint,
@@ -468,6 +483,8 @@ const struct option args_options[] = {
 	 "file with the baseline ratios and their tolerance"},
 	{"--write", NULL, IN(SCENARIO_GUARD), set_write,
 	 "save the current ratios as the new baseline"},
+	{"--svg", NULL, IN(SCENARIO_REPORT), set_svg,
+	 "print one chart of the comparisons instead of HTML"},
 	{"--input", "FILE", IN_READS, set_input,
 	 "file with the last JSON line of each scenario (stdin)"},
 	{"--help", NULL, IN_ALL, set_help, "show this help; -h for short"},

@@ -39,6 +39,11 @@ static const char *const gauge_names[GAUGE__N] = {
 	[GAUGE_ALL_CPU] = "all_cpu_s",
 	[GAUGE_OWN_MIB] = "rss_mib",
 	[GAUGE_PEAK_MIB] = "vm_hwm_mib",
+	[GAUGE_COUNTS + COUNT_SYSCALLS] = "syscalls_per_commit",
+	[GAUGE_COUNTS + COUNT_WAKEUPS] = "wakeups_per_commit",
+	[GAUGE_COUNTS + COUNT_SWITCHES] = "switches_per_commit",
+	[GAUGE_COUNTS + COUNT_MESSAGES] = "messages_per_commit",
+	[GAUGE_COUNTS + COUNT_FSYNCS] = "fsyncs_per_commit",
 };
 
 static int count_servers(const struct contest *c)

@@ -7,6 +7,7 @@
 #include <jansson.h>
 
 #include "bench/args.h"
+#include "bench/counts.h"
 #include "bench/relay.h"
 
 /* What a run can measure; NAN where it did not. */
@@ -28,7 +29,8 @@ enum gauge {
 			*/
 	GAUGE_OWN_MIB, /* of the largest node */
 	GAUGE_PEAK_MIB, /* likewise, with mapped files */
-	GAUGE__N
+	GAUGE_COUNTS,   /* per commit; one for each enum count_kind */
+	GAUGE__N = GAUGE_COUNTS + COUNT__N
 };
 
 struct reading {

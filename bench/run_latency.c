@@ -51,19 +51,36 @@ static int floor_of(struct heat *h, struct reading *out, struct err *e)
 	return rc;
 }
 
+static int take_counts(struct counts *counts, uint64_t n_commits,
+		       struct reading *out, struct err *e)
+{
+	double totals[COUNT__N];
+	const int rc = counts_read(counts, totals, e);
+
+	for (int k = 0; k < COUNT__N && rc == 0; k++)
+		out->v[GAUGE_COUNTS + k] = totals[k] / (double)n_commits;
+	return rc;
+}
+
 static int measure_latency(struct heat *h, struct reading *out, struct err *e)
 {
 	static struct latency l;
 	const struct pace p = pace_of(h);
-	uint64_t n_written;
+	struct counts *counts = NULL;
+	uint64_t n_written = 0;
 	int rc = heat_load(h, LATENCY_ROWS, e);
 
+	if (rc == 0 && h->contest->args->wants_counts && h->relay.fleet)
+		rc = counts_start(&counts, h->relay.fleet, e);
 	if (rc == 0)
 		rc = heat_measure(h, e);
 	if (rc == 0)
 		rc = pace_run(&p, &l, &n_written, e);
+	if (rc == 0 && counts)
+		rc = take_counts(counts, n_written, out, e);
 	if (rc == 0)
 		rc = heat_take(h, out, e);
+	counts_free(counts);
 	if (rc)
 		return rc;
 	out->v[GAUGE_P50] = latency_ms(&l, 0.5);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "bench/plot.h"
 #include "bench/result.h"
 #include "bench/run.h"
 
@@ -138,8 +139,12 @@ int run_report(const struct args *a)
 
 	if (result_read(a->input, &lines, &e))
 		return run_error(&e);
-	printf("%s", page_head);
-	json_array_foreach(lines, i, line) print_scenario(line);
+	if (a->wants_svg) {
+		plot_print(lines);
+	} else {
+		printf("%s", page_head);
+		json_array_foreach(lines, i, line) print_scenario(line);
+	}
 	json_decref(lines);
 	return RUN_OK;
 }

@@ -42,6 +42,8 @@ drain)
 	smoke --changes 2000 --per-transaction 10 --vs native -- \
 		'"per_transaction":10' '"rate_s":' '"relay_cpu_s":' '"peer":' \
 		'"ratio":' '"durability":"fsync'
+	"$bench" report --svg --input "$TMPDIR/out" |
+		grep -q '>native [0-9]* changes/s<' || fail "the chart has no bar"
 	;;
 election)
 	smoke --runs 1 --kind leader-kill -- '"kind":"leader-kill"' \
@@ -52,8 +54,12 @@ failover)
 		'"kind":"owner-cut"' '"pause_ms":{"median":' '"arrived":'
 	;;
 latency)
-	smoke --rate 100 --seconds 1 -- \
-		'"commits_s":100' '"p50_ms":' '"p99_ms":' '"floor_ms":'
+	smoke --rate 100 --seconds 1 --counts -- \
+		'"commits_s":100' '"p50_ms":' '"p99_ms":' '"floor_ms":' \
+		'"messages_per_commit":'
+	grep -q 'tracepoints are unavailable' "$TMPDIR/progress" ||
+		grep -q '"syscalls_per_commit":{"median":[1-9]' "$TMPDIR/out" ||
+		fail "no system calls were counted"
 	;;
 scale)
 	smoke --nodes 3 --syncs 2 --seconds 0.2 -- '"nodes":3' '"syncs":2' \
