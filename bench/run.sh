@@ -7,9 +7,13 @@
 #   sh bench/run.sh guard          small; fails when a ratio of bench/baseline.json
 #                                  is worse than its margin allows
 #   sh bench/run.sh baseline       the same, and the ratios are written there
+#   sh bench/run.sh profile SCENARIO [OPTION...]
+#                                  run `synod-bench SCENARIO OPTION...` under perf
+#                                  and print where the CPU time went (as root)
 #
 # Environment: VS (native, or pglogical), RUNS (5), PERCENT of the full size (100),
-# OUT, the folder of the results (build/bench): SCENARIO.json and report.html.
+# OUT, the folder of the results (build/bench): SCENARIO.json, report.html and
+# report.svg.
 # Installs the Debian packages that are missing (with sudo when not root).
 set -eu
 cd "$(dirname "$0")/.."
@@ -35,10 +39,16 @@ guard | baseline)
 	out=$out/guard
 	set -- drain latency snapshot twoway
 	;;
+profile)
+	goal=profile
+	shift
+	[ $# -gt 0 ] || set -- latency --rate 200
+	;;
 '') set -- log failover drain latency snapshot twoway events reconcile catchup scale soak ;;
 esac
 
 packages="build postgres"
+[ "$goal" != profile ] || packages="$packages perf"
 [ "$vs" != pglogical ] || packages="$packages pglogical"
 case " $* " in *" log "*) packages="$packages etcd" ;; esac
 case " $* " in *" events "*) packages="$packages java" ;; esac
@@ -52,6 +62,17 @@ bench=build/release/bench/synod-bench
 synodd=build/release/node/synodd
 
 mkdir -p "$out"
+if [ "$goal" = profile ]; then
+	perf record --quiet -o "$out/perf.data" -- \
+		"$bench" "$@" --synodd "$synodd"
+	for keys in comm comm,dso,symbol; do
+		printf '\nCPU time by %s:\n' "$keys"
+		perf report -i "$out/perf.data" --stdio --quiet \
+			--percent-limit 0.3 --sort "$keys" | grep .
+	done
+	printf '\nTo explore it: perf report -i %s\n' "$out/perf.data"
+	exit
+fi
 rm -f "$out"/*.json
 # Of each run of log and latency.
 seconds=$(awk "BEGIN { s = 5 * $percent / 100; print s < 0.5 ? 0.5 : s }")
@@ -67,7 +88,7 @@ for scenario; do
 	catchup) options="--changes $((12000 * percent)) --rows $((1000 * percent))" ;;
 	latency)
 		options="--seconds $seconds $against"
-		[ "$goal" = report ] || options="--rate 200 --seconds 3 $against"
+		[ "$goal" = report ] || options="--rate 200 --seconds 3 --counts $against"
 		;;
 	twoway)
 		options="--changes $((4000 * percent)) --runs $runs"
@@ -88,6 +109,7 @@ done
 
 if [ "$goal" = report ]; then
 	cat "$out"/*.json | "$bench" report >"$out/report.html"
+	cat "$out"/*.json | "$bench" report --svg >"$out/report.svg"
 	echo "$out/report.html"
 else
 	write=
