@@ -300,7 +300,17 @@ struct connector_apply {
 	 * has told all that was committed there by then; 0: not yet. */
 	int (*is_told)(struct apply_handle *h, struct bytes position,
 		       struct err *e);
-	/* Errors as of write, save ERR_DATA. */
+	/* As a write that waits, for rows whose entry is not committed yet.
+	 * It neither waits for the target's replies nor tries anything again,
+	 * and only commit, rollback or close may follow. A rollback leaves no
+	 * effect, and the target rolls back by itself if nothing follows
+	 * within a fraction of a second. 1: that cannot be guaranteed for these
+	 * rows, and nothing was sent. NULL: it never can. */
+	int (*speculate)(struct apply_handle *h, const struct apply_group *g,
+			 struct err *e);
+	/* Errors as of write, save ERR_DATA. After speculate also 1: the target
+	 * did not take the group, nothing is written, and write finds out why.
+	 */
 	int (*commit)(struct apply_handle *h, struct err *e);
 	/* What was written stays, whatever happens to the target: before it is
 	 * told to anybody that the log may forget it. NULL: it always does. */

@@ -492,6 +492,8 @@ static void port_count(void *ctx, const struct task_count *c)
 	case TASK_COUNT_NETTED:
 		metric_add(m->netted, (int64_t)c->n);
 		return;
+	case TASK_COUNT_SPECULATED:
+		return;
 	case TASK_COUNT_GAP:
 		metric_add(m->gaps, (int64_t)c->n);
 		return;

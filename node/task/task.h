@@ -63,7 +63,7 @@ struct task_spec {
 
 /* An entry as an apply task reads it. */
 struct task_entry {
-	uint64_t index;
+	uint64_t index, term;
 	bool is_batch;
 	bool is_replay;       /* somebody has dead letters tried again */
 	bool is_automatic;    /* a task did, not an operator */
@@ -83,15 +83,24 @@ enum task_count_kind {
 	TASK_COUNT_APPLIED,  /* rows of a target transaction */
 	TASK_COUNT_RETRY,
 	TASK_COUNT_LETTER,
-	TASK_COUNT_REPLAYED, /* rows of letters that are written now */
-	TASK_COUNT_REFUSED,  /* likewise, and refused again */
-	TASK_COUNT_GAP,      /* the source lost our place */
-	TASK_COUNT_HEALED,   /* rows that were looked up behind a gap */
-	TASK_COUNT_AGREED,   /* tables that agree behind it: all there are */
-	TASK_COUNT_LEFT_OUT, /* changes that `where` keeps from the others */
-	TASK_COUNT_NETTED,   /* changes that a net batch merged into others */
-	TASK_COUNT_FAILED,   /* a row did not pass a rule; again at each attempt
-			      */
+	TASK_COUNT_REPLAYED,   /* rows of letters that are written now */
+	TASK_COUNT_REFUSED,    /* likewise, and refused again */
+	TASK_COUNT_GAP,        /* the source lost our place */
+	TASK_COUNT_HEALED,     /* rows that were looked up behind a gap */
+	TASK_COUNT_AGREED,     /* tables that agree behind it: all there are */
+	TASK_COUNT_LEFT_OUT,   /* changes that `where` keeps from the others */
+	TASK_COUNT_NETTED,     /* changes that a net batch merged into others */
+	TASK_COUNT_SPECULATED, /* a speculative transaction has ended */
+	TASK_COUNT_FAILED, /* a row did not pass a rule; again at each attempt
+			    */
+};
+/* How a speculative target transaction ended. */
+enum task_speculation {
+	TASK_SPECULATION_COMMITTED,
+	TASK_SPECULATION_MISMATCH, /* the log or the ledger decided otherwise */
+	TASK_SPECULATION_TIMEOUT,  /* the entry was not decided in time */
+	TASK_SPECULATION_FAILED,   /* in the target */
+	TASK_SPECULATION__N
 };
 struct task_count {
 	enum task_count_kind kind;
@@ -104,6 +113,7 @@ struct task_count {
 	int64_t converted_us; /* of that: rules and transforms of the rows */
 	uint64_t index;
 	const Synod__Definition__Quality *rule; /* failed: which */
+	enum task_speculation speculation;
 };
 
 /* A dead letter whose row waits for others (ERR_NOTFOUND, ERR_EXISTS; ERR_BUSY
@@ -158,6 +168,13 @@ struct task_ports {
 	 * reaches back to there. */
 	int (*next_entry)(void *ctx, uint64_t after, struct task_entry *out,
 			  uint64_t *upto, struct err *e);
+	/* For a task that has read the log up to `after`: a small batch that
+	 * this node has received and that is likely to be the task's next
+	 * entry. It may never be committed, and has no outcome yet. Lent until
+	 * the next call of this port or of next_entry. False: there is none,
+	 * and the task is woken for the next one. NULL: there never is. */
+	bool (*pending_batch)(void *ctx, uint64_t after,
+			      struct task_entry *out);
 	/* The position that the ledger has for a capture task, appended to
 	 * buf, and the entry as of which that is: decided by now, even if
 	 * `decided` does not say so yet. */
