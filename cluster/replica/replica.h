@@ -68,6 +68,10 @@ struct replica_config {
 	 * all the same, because the way down depends on it? NULL: none. Pure.
 	 */
 	bool (*is_vital)(struct bytes payload);
+	/* How long this command and its commit may be withheld from a passive
+	 * follower (replica_set_passive), which may be the one that proposed
+	 * it. NULL: not at all. Pure. */
+	int64_t (*max_delay_us)(struct bytes payload, bool is_proposer);
 	/* For tests only: rules of the guard that are switched off, bits of
 	 * enum guard_rule; 0 otherwise. */
 	uint64_t rules_off;
@@ -135,6 +139,9 @@ int replica_propose(struct replica *r, struct bytes payload, uint64_t tag,
 void replica_need_log(struct replica *r, uint64_t need, uint64_t first);
 /* The log's quota is (no longer) nearly full: refuse (accept) proposals. */
 void replica_set_full(struct replica *r, bool is_full);
+/* Nothing on this node waits for routine commands. While it follows, the leader
+ * may send it those in fewer, larger groups (see max_delay_us). */
+void replica_set_passive(struct replica *r, bool is_passive);
 /* Hand leadership to a member, 0: to the best one. Ends with transferred(). */
 int replica_transfer(struct replica *r, uint64_t to, struct err *e);
 
@@ -177,6 +184,8 @@ struct replica_view {
 	bool is_conf_open;
 	uint64_t n_elections, n_recreated, n_fed_entries, n_installs;
 	uint64_t n_backfilled; /* entries fetched for the log's front */
+	uint64_t n_early;      /* commits by the leader's stored index */
+	uint64_t n_deferred;   /* messages withheld from passive followers */
 	uint64_t log_missing;  /* entries that replica_need_log lacks */
 };
 void replica_view(const struct replica *r, struct replica_view *out);

@@ -109,6 +109,17 @@ void log_close(struct log_store *s);
  * are borrowed until the completion. */
 void log_append(struct log_store *s, const struct log_entry *entries, size_t n,
 		uint64_t ticket);
+/* As log_append, but a small append does not wake the writer, so that the owner
+ * can write it without two thread switches. True: it was staged, and the owner
+ * must call log_write_staged before it waits. No earlier request may be without
+ * its completion. */
+bool log_stage(struct log_store *s, const struct log_entry *entries, size_t n,
+	       uint64_t ticket);
+/* Blocks for one disk write. True: the staged append is durable, and there is
+ * no completion note. False: the writer has it, and a note follows; that is the
+ * case while the writer is busy or the disk has recently been slow. Another
+ * thread may make requests in the owner's name meanwhile. */
+bool log_write_staged(struct log_store *s);
 /* n entries with consecutive indexes in front of the first one, in one commit
  * with the new first index: readers never see a hole, and neither does a
  * restart. Only when the last of them is right before the first index still as

@@ -25,13 +25,16 @@
 /* LIMIT_APPLY_RECORDS, _BYTES and _WRITES of proto/limits.h: one transaction.
  * STATE_GATHER_US: a transaction is open for so long, or longer where commits
  * are dear, unless a quarter of what it may hold has gathered: the state's
- * fsyncs must not stand in the way of the log's. STATE_STEP_RECORDS, _WRITES:
- * after so many the hook is called. STATE_KEY_BYTES_MAX: LIMIT_KEY_BYTES. */
+ * fsyncs must not stand in the way of the log's. STATE_LAZY_US: how long it may
+ * stay open instead while entries keep coming and nobody waits for it (the hook
+ * `may_linger`). STATE_STEP_RECORDS, _WRITES: after so many the hook is called.
+ * STATE_KEY_BYTES_MAX: LIMIT_KEY_BYTES. */
 #define STATE_COMMIT_BYTES ((size_t)16 << 20)
 enum {
 	STATE_COMMIT_RECORDS = 16384,
 	STATE_COMMIT_WRITES = 8192,
 	STATE_GATHER_US = 50000,
+	STATE_LAZY_US = 500000,
 	STATE_STEP_RECORDS = 256,
 	STATE_STEP_WRITES = 1024,
 	STATE_KEY_BYTES_MAX = 511
@@ -68,6 +71,12 @@ struct state_machine {
 	 * are applied, and not yet durable. State thread, inside the
 	 * transaction. May be NULL. */
 	void (*applied)(void *ctx, uint64_t index);
+	/* After `applied`: true if nothing that was applied since the last
+	 * commit needs to be durable soon. NULL: never. */
+	bool (*may_linger)(void *ctx);
+	/* Is this entry, if it is small, cheap enough for state_decide? Pure.
+	 * NULL: none is. */
+	bool (*is_cheap)(const struct log_entry *entry);
 	/* Calls fn for state_read, with the kv as the machine's readers are to
 	 * see it. Any thread. NULL: as it is stored. */
 	void (*read)(const struct kv *kv, void (*fn)(const struct kv *, void *),
@@ -100,6 +109,10 @@ void state_close(struct state_store *s);
 /* -- owner's thread ---------------------------------------------------- */
 /* Entries up to index are committed and durable in the log: apply them. */
 void state_commit(struct state_store *s, uint64_t index);
+/* As state_commit, but while the state thread is idle in an open transaction,
+ * the caller applies a few small entries itself, which saves a thread switch.
+ * The hooks `apply` and `applied` then run on the caller's thread. */
+void state_decide(struct state_store *s, uint64_t index);
 /* As log_set_quota. */
 void state_set_quota(struct state_store *s, size_t bytes);
 size_t state_quota_most(struct state_store *s);
@@ -124,6 +137,9 @@ void state_read(struct state_store *s, void (*fn)(const struct kv *, void *),
 void state_read_steps(struct state_store *s,
 		      void (*fn)(const struct kv *, void *), void *ctx,
 		      const bool *has_more);
+/* Somebody reads the durable state or waits for it: for the next second no
+ * transaction lingers beyond STATE_GATHER_US. */
+void state_hurry(struct state_store *s);
 /* Durable. Gives a reference to conf. */
 void state_point(struct state_store *s, struct state_point *out);
 /* As log_is_full, for the quota and the disk of the state. */

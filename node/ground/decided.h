@@ -49,6 +49,10 @@ struct decided {
 	struct decided_refusal refusals[DECIDED_REFUSALS];
 	size_t n_refusals;
 	uint64_t forgotten; /* up to this entry refusals may be missing */
+	/* Called before decided_wait blocks; may be NULL. Set before other
+	 * threads run. */
+	void (*hurry)(void *ctx);
+	void *hurry_ctx;
 };
 
 void decided_init(struct decided *d, size_t bytes_max);

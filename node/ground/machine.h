@@ -15,6 +15,7 @@ struct machine {
 	struct control control; /* state thread */
 	unsigned pending;       /* changed by the open transaction, likewise */
 	unsigned step;          /* changed since applied() was called, too */
+	bool is_awaited;        /* it has more than routine entries, too */
 	struct view_catalog *catalog; /* that of the newest view, likewise */
 	atomic_uint changed;          /* durable and not yet taken, bits */
 	atomic_uint live;             /* the same, decided */
