@@ -130,6 +130,7 @@ synod_room(synod_node
     run/meters.c run/meters_kind.c
     run/notice.c
     run/notifier.c
+    run/pending.c
     run/probe.c
     run/rate.c
     run/referee.c

@@ -195,6 +195,7 @@ static int open_stores(struct node *n, struct err *e)
 	if (log_open(&n->ground.log, &log, e))
 		return e->code;
 	snprintf(path, sizeof(path), "%s/state", cfg->data);
+	pending_init(&n->run.pending);
 	machine_init(&n->ground.machine, on_decided, n);
 	n->ground.machine.hear = on_command;
 	n->ground.machine.control.speaks = n->ground.level;
@@ -435,6 +436,7 @@ void node_close(struct node *n)
 	log_close(n->ground.log);
 	replica_close(n->ground.replica);
 	runner_close(&n->run); /* it heard of the proposals that were left */
+	pending_clear(&n->run.pending);
 	blob_unref(n->first_entry);
 	hard_state_close(n->hard);
 	sealing_close(n->sealing);

@@ -92,6 +92,7 @@ static void disk_append(void *ctx, const struct log_entry *entries,
 {
 	struct node *n = ctx;
 
+	pending_add(&n->run, entries, count);
 	note_wanted(n);
 	log_append(n->ground.log, entries, count, ticket);
 }

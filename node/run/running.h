@@ -15,6 +15,7 @@
 #include "node/run/fitness.h"
 #include "node/run/join.h"
 #include "node/run/meters.h"
+#include "node/run/pending.h"
 #include "node/run/probe.h"
 #include "node/run/referee.h"
 #include "node/run/regain.h"
@@ -24,6 +25,7 @@ struct running {
 	struct ground *ground;
 	struct assigner assigner;
 	struct runner runner;
+	struct pending pending;
 	struct forget *forgets; /* runner_forget.c */
 	struct figures figures;
 	struct fitness fitness;
