@@ -168,6 +168,11 @@ struct apply_span {
 	const Synod__Definition__Side *source_side;
 	struct bytes span;             /* the value of CHANGE_SPAN */
 	uint64_t from_index, to_index; /* as of a group */
+	/* Finds the span that follows the entry `after`, if the log has one by
+	 * now and no row for this target is in between. `out` is valid until
+	 * the next call. NULL: there is no read-ahead. */
+	bool (*next)(void *ctx, uint64_t after, struct apply_span *out);
+	void *ctx;
 };
 /* Is told of foreign keys: the two tables as sides name them, lent for the
  * call, and whether rows change or go with the row that they refer to. */
@@ -239,9 +244,13 @@ struct connector_apply {
 	/* Write the rows of a span and move the checkpoint, in one target
 	 * transaction. 1: they cannot be had so, e says why, and nothing was
 	 * written; errors as of write, save ERR_DATA. NULL: its capture gives
-	 * no spans. */
+	 * no spans. Spans that s->next returned may still be in progress
+	 * afterward. Each is committed only by its own call. */
 	int (*span)(struct apply_handle *h, const struct apply_span *s,
 		    uint64_t *n_rows, struct err *e);
+	/* Rolls back the spans in progress, which must precede any write, and
+	 * closes the sessions that were opened for spans. Optional. */
+	void (*end_spans)(struct apply_handle *h);
 	/* Rows that were refused with ERR_NOTFOUND: what they bring and what
 	 * they need, added to r (connectors/refs.h), in order; also columns
 	 * that hold their values, as they are declared by now. Between two
