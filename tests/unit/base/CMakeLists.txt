@@ -9,7 +9,7 @@ foreach(noun arena base64 check clock digest err fault fingerprint map rng shell
 endforeach()
 synod_test(base.log_json LABELS unit
   SOURCES log_json_test.c NEEDS synod_base test_death PkgConfig::JANSSON)
-foreach(noun bytes histogram log mailbox metrics thread)
+foreach(noun bytes histogram log mailbox metrics thread wakeup)
   synod_test(base.${noun} LABELS unit threads
     SOURCES ${noun}_test.c NEEDS synod_base test_death)
 endforeach()
