@@ -110,15 +110,14 @@ void pg_capture_close(struct capture_handle *h)
 int pg_capture_confirm(struct capture_handle *h, struct bytes position,
 		       struct err *e)
 {
-	struct position p;
+	uint64_t lsn = 0;
 
 	if (position.len == 0 || !h->is_streaming)
 		return 0;
-	int error = pg_position_read(&p, position, e);
+	int error = pg_position_lsn(position, &lsn, e);
 	if (error)
 		return error;
-	pg_stream_confirm(&h->stream, p.lsn);
-	pg_position_free(&p);
+	pg_stream_confirm(&h->stream, lsn);
 	return pg_stream_tell(&h->stream, e);
 }
 

@@ -23,7 +23,7 @@ enum {
 	/* Longest time that changes wait for others; and between two looks. */
 	CAPTURE_GATHER_MS = 20,
 	/* Longest wait without a look at what is due. */
-	CAPTURE_TURN_MS = 100,
+	CAPTURE_TURN_MS = 200,
 	/* Messages between two of them: of a large echo nothing fills the
 	 * room, and the server wants to hear of us meanwhile. */
 	CAPTURE_TURN_FRAMES = 4096,

@@ -48,8 +48,28 @@ static int read_position_table(struct value_reader *r, struct position *p)
 	return 0;
 }
 
-static int read_position_body(struct value_reader *r, struct position *p)
+static int fail_corrupt(struct err *e)
 {
+	return err_set(e, ERR_CORRUPT,
+		       "the stored replication position is corrupt" ADVICE_BUG);
+}
+
+/* Everything before the tables. */
+static int read_position_head(struct value_reader *r, struct position *p,
+			      struct err *e)
+{
+	const uint64_t version = value_read_varint(r);
+
+	if (version < POSITION_VERSION || version > POSITION_SEAM)
+		return err_set(e, ERR_FORMAT,
+			       "the stored replication position has an unknown "
+			       "format version; a newer version of Synod "
+			       "probably wrote it, so upgrade this node");
+	p->has_leaves = version >= POSITION_LEAVES;
+	if (version == POSITION_SEAM) {
+		p->seam_lsn = value_read_varint(r);
+		p->is_before_seam = value_read_varint(r);
+	}
 	p->system_id = value_read_varint(r);
 	p->timeline = (uint32_t)value_read_varint(r);
 	p->lsn = value_read_varint(r);
@@ -59,7 +79,13 @@ static int read_position_body(struct value_reader *r, struct position *p)
 	p->anchor.xid = (uint32_t)value_read_varint(r);
 	p->anchor.us = value_read_zigzag(r);
 	p->publication = (uint32_t)value_read_varint(r);
+	return r->is_bad ? fail_corrupt(e) : 0;
+}
+
+static int read_position_tables(struct value_reader *r, struct position *p)
+{
 	uint64_t n = value_read_varint(r);
+
 	if (r->is_bad || n > LIMIT_TABLES)
 		return ERR_CORRUPT;
 	for (uint64_t i = 0; i < n; i++)
@@ -72,26 +98,27 @@ int pg_position_read(struct position *out, struct bytes b, struct err *e)
 {
 	struct value_reader r = value_reader(b);
 	struct position p = {0};
+	const int rc = read_position_head(&r, &p, e);
 
-	uint64_t version = value_read_varint(&r);
-	if (version < POSITION_VERSION || version > POSITION_SEAM)
-		return err_set(e, ERR_FORMAT,
-			       "the stored replication position has an unknown "
-			       "format version; a newer version of Synod "
-			       "probably wrote it, so upgrade this node");
-	p.has_leaves = version >= POSITION_LEAVES;
-	if (version == POSITION_SEAM) {
-		p.seam_lsn = value_read_varint(&r);
-		p.is_before_seam = value_read_varint(&r);
-	}
-	if (read_position_body(&r, &p)) {
+	if (rc)
+		return rc;
+	if (read_position_tables(&r, &p)) {
 		pg_position_free(&p);
-		return err_set(e, ERR_CORRUPT,
-			       "the stored replication position is "
-			       "corrupt" ADVICE_BUG);
+		return fail_corrupt(e);
 	}
 	*out = p;
 	return 0;
+}
+
+int pg_position_lsn(struct bytes b, uint64_t *out, struct err *e)
+{
+	struct value_reader r = value_reader(b);
+	struct position p = {0};
+	const int rc = read_position_head(&r, &p, e);
+
+	if (rc == 0)
+		*out = p.lsn;
+	return rc;
 }
 
 void pg_position_write(const struct position *p, struct value_buf *buf)

@@ -36,6 +36,9 @@ struct position {
 
 /* ERR_CORRUPT, ERR_FORMAT; out is to be freed when 0. */
 int pg_position_read(struct position *out, struct bytes b, struct err *e);
+/* Reads only the LSN, in a time that does not depend on the number of tables.
+ */
+int pg_position_lsn(struct bytes b, uint64_t *out, struct err *e);
 void pg_position_write(const struct position *p, struct value_buf *buf);
 void pg_position_free(struct position *p);
 /* It goes on at an earlier place; 0: from now, with what is there then. */

@@ -22,6 +22,11 @@ enum {
 	/* Said again though nothing moved: the server must not think that we
 	 * are gone (wal_sender_timeout). */
 	STREAM_REPEAT_MS = 10000,
+	/* libpq asks for at least twice as much in each read, so a read that
+	 * returns less has emptied the socket. */
+	STREAM_SHORT_READ_BYTES = 4096,
+	/* For so long, an empty socket is not read unless poll() says so. */
+	STREAM_EMPTY_US = 1000,
 };
 /* Or until so much WAL hangs on it. */
 #define STREAM_TELL_BYTES ((uint64_t)1 << 20)
@@ -204,6 +209,33 @@ static int fail_ended(struct stream *s, struct err *e)
 	return error;
 }
 
+/* With encryption, a read returns only one record, and poll() does not see what
+ * the library has buffered. */
+static bool is_known_empty(const struct stream *s)
+{
+	return s->empty_us && s->burst_bytes < STREAM_SHORT_READ_BYTES &&
+	       connector_now_us() - s->empty_us < STREAM_EMPTY_US &&
+	       !PQsslInUse(s->session.conn) && !PQgssEncInUse(s->session.conn);
+}
+
+/* Like PQgetCopyData(), but reads the socket if that may bring a frame. */
+static int read_frame(struct stream *s)
+{
+	enum { READ_FAILED = -2 };
+	int len = PQgetCopyData(s->session.conn, &s->buf, 1);
+
+	if (len == 0 && !is_known_empty(s)) {
+		if (!PQconsumeInput(s->session.conn))
+			return READ_FAILED;
+		s->burst_bytes = 0;
+		s->empty_us = connector_now_us();
+		len = PQgetCopyData(s->session.conn, &s->buf, 1);
+	}
+	if (len > 0)
+		s->burst_bytes += (size_t)len;
+	return len;
+}
+
 int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
 {
 	if (s->is_unread) {
@@ -213,14 +245,8 @@ int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
 	}
 	PQfreemem(s->buf);
 	s->buf = NULL;
-	int len = PQgetCopyData(s->session.conn, &s->buf, 1);
-	if (len == 0) {
-		if (!PQconsumeInput(s->session.conn))
-			return err_set(e, ERR_NETWORK,
-				       "the replication stream failed: %.300s",
-				       PQerrorMessage(s->session.conn));
-		len = PQgetCopyData(s->session.conn, &s->buf, 1);
-	}
+	const int len = read_frame(s);
+
 	if (len == 0)
 		return 0;
 	if (len == -1)
@@ -245,7 +271,10 @@ void pg_stream_unread(struct stream *s)
 
 int pg_stream_wait(struct stream *s, int64_t wait_ms, struct err *e)
 {
-	return pg_session_wait(&s->session, false, wait_ms, e);
+	const int rc = pg_session_wait(&s->session, false, wait_ms, e);
+
+	s->empty_us = rc == 0 ? connector_now_us() : 0;
+	return rc;
 }
 
 void pg_stream_confirm(struct stream *s, uint64_t lsn)

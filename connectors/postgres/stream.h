@@ -19,6 +19,8 @@ struct stream {
 	uint64_t told;      /* and what the server knows of it */
 	int64_t told_at_ms;
 	bool wants_keepalive;
+	size_t burst_bytes; /* of the frames since the socket was last read */
+	int64_t empty_us;   /* when the socket was known to be empty; or 0 */
 };
 
 struct stream_identity {
