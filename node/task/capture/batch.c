@@ -132,7 +132,7 @@ static void launch_batch(struct capture *c, const struct value_buf *to,
 	struct change span;
 
 	CHECK(!c->unsent);
-	struct flight *f = window_push(&c->window);
+	struct flight *f = window_push(&c->window, capture_now(c));
 	cargo_list_join(&c->cargo, &c->writer.cargo);
 	c->unsent = seal_batch(c, value_buf_view(to), tail);
 	f->ticket = ++c->last_ticket;
@@ -141,7 +141,6 @@ static void launch_batch(struct capture *c, const struct value_buf *to,
 		c->large_us = capture_now(c);
 	f->n_changes = c->writer.n_changes;
 	f->stamp_us = c->writer.n_changes ? c->writer.stamp_us : 0;
-	f->from_us = capture_now(c);
 	f->deadline_us = INT64_MAX;
 	f->span_table = change_is_span(changes, &span) ? span.table_id : 0;
 	value_buf_set(&f->to, value_buf_view(to));

@@ -538,18 +538,14 @@ static bool wants_reopen(struct capture *c)
 		task_tables_may_load_more(&c->tables, c->ports));
 }
 
-/* Each entry costs three nodes a turn of their disks and threads, however
- * little is in it. So where the source ran dry behind the last batch, what
- * comes next gathers while enough is under way: nothing of it would be there
- * sooner. When it has become more than one batch holds, batches follow at once
- * again. A kind with a book writes within its polls, and is not kept from them.
+/* A connector with a book writes within its polls, so those are never delayed.
  */
-static bool may_gather(struct capture *c)
+static int64_t group_delay_us(struct capture *c)
 {
-	size_t n = c->window.n;
-
-	return n >= CAPTURE_GATHER_COUNT && !capture_has_book(c) &&
-	       window_at(&c->window, n - 1)->bytes < c->batch_bytes / 2;
+	return capture_has_book(c)
+		       ? 0
+		       : window_delay_us(&c->window, c->batch_bytes / 2,
+					 capture_now(c));
 }
 
 static int64_t run_capture(struct capture *c, int wait_ms)
@@ -572,7 +568,11 @@ static int64_t run_capture(struct capture *c, int wait_ms)
 	}
 	if (!capture_batch_send(c))
 		return CAPTURE_BUSY_US;
-	if (!window_has_room(&c->window) || may_gather(c) ||
+	const int64_t delay_us = group_delay_us(c);
+
+	if (delay_us && delay_us < CAPTURE_POLL_MS * 1000)
+		return delay_us;
+	if (delay_us || !window_has_room(&c->window) ||
 	    !capture_sift_is_ready(c))
 		return CAPTURE_POLL_MS * 1000;
 	capture_healed_step(c);

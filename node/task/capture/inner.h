@@ -127,8 +127,6 @@ enum {
 	CAPTURE_BOOK_POLL_MS = 2,
 	/* Reconciliation takes its steps between two polls. */
 	CAPTURE_RECONCILE_POLL_MS = 20,
-	/* Small batches under way at once. */
-	CAPTURE_GATHER_COUNT = 2,
 	CAPTURE_BATCH_MIN = 16 << 10,
 	CAPTURE_RESTART_US_MAX = 2 * 1000 * 1000,
 	CAPTURE_LOOK_US = 1000 * 1000,

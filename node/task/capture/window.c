@@ -27,15 +27,41 @@ struct flight *window_at(struct window *w, size_t i)
 	return &w->list[(w->first + i) % LIMIT_CAPTURE_WINDOW_COUNT];
 }
 
-struct flight *window_push(struct window *w)
+struct flight *window_push(struct window *w, int64_t now_us)
 {
 	CHECK(w->n < LIMIT_CAPTURE_WINDOW_COUNT);
 	struct flight *f = window_at(w, w->n++);
 	struct value_buf to = f->to;
 
 	to.len = 0;
-	*f = (struct flight){.to = to};
+	*f = (struct flight){.from_us = now_us, .to = to};
+	w->previous_us = w->newest_us;
+	w->newest_us = now_us;
 	return f;
+}
+
+/* An entry costs every node an fsync and several context switches, however
+ * little it holds. So the next small batch follows when all earlier ones are
+ * committed, or after WINDOW_SPACING_US for each one that is not. On a fast
+ * network that leaves one batch in flight. With a long round trip, the number
+ * in flight and the added delay both grow only with its square root.
+ *
+ * When commits are further apart than the spacing, the result will be there
+ * before the next one. Waiting for it would cost a wake-up and save nothing. */
+int64_t window_delay_us(struct window *w, size_t full_bytes, int64_t now_us)
+{
+	int64_t n_pending = 0;
+
+	for (size_t i = 0; i < w->n; i++)
+		n_pending += !window_at(w, i)->is_known;
+	if (n_pending == 0 || window_at(w, w->n - 1)->bytes >= full_bytes)
+		return 0;
+	if (n_pending == 1 &&
+	    w->newest_us - w->previous_us >= WINDOW_SPACING_US)
+		return 0;
+	const int64_t due_us = w->newest_us + n_pending * WINDOW_SPACING_US;
+
+	return due_us > now_us ? due_us - now_us : 0;
 }
 
 void window_pop(struct window *w, size_t n)

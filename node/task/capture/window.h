@@ -23,14 +23,22 @@ struct window {
 	struct flight list[LIMIT_CAPTURE_WINDOW_COUNT];
 	size_t first, n, bytes;
 	uint64_t n_changes;
+	/* When the newest batch and the one before it were added. */
+	int64_t newest_us, previous_us;
 };
+
+enum { WINDOW_SPACING_US = 2000 };
 
 void window_free(struct window *w);
 /* Forget all of them. */
 void window_clear(struct window *w);
 bool window_has_room(const struct window *w);
 /* The new youngest one; its `to` is empty and keeps its memory. */
-struct flight *window_push(struct window *w);
+struct flight *window_push(struct window *w, int64_t now_us);
+/* Group commit: how long the task should wait for a result before it reads the
+ * source again, so that the commits that arrive meanwhile share one log entry.
+ * 0: it reads now. A batch of full_bytes or more shows a backlog. */
+int64_t window_delay_us(struct window *w, size_t full_bytes, int64_t now_us);
 /* By age, 0 is the oldest. */
 struct flight *window_at(struct window *w, size_t i);
 /* The oldest n are done with. */

@@ -401,20 +401,20 @@ static void test_capture_refuses_changes_without_a_new_position(void **state)
 	assert_int_equal(r->n_proposed, 0);
 }
 
-static void test_capture_lets_small_batches_gather_behind_two(void **state)
+static void test_capture_lets_small_batches_gather(void **state)
 {
 	struct rig *r = *state;
 
+	steps(r, 10);
 	for (char next = 'b'; next <= 'd'; next++) {
 		r->next = next;
-		steps(r, 3);
+		capture_step(r->capture, 0);
 	}
 	assert_int_equal(r->n_proposed, 2);
 	assert_int_equal(r->next, 'd'); /* the source is not even asked */
 	commit(r, 0, 6);
-	r->decided = 6;
-	r->position = 'b';
-	step(r);
+	commit(r, 1, 7);
+	capture_step(r->capture, 0);
 	assert_int_equal(r->n_proposed, 3);
 }
 
@@ -742,7 +742,7 @@ int main(void)
 		TEST(test_capture_tells_how_long_the_order_took),
 		TEST(test_capture_begins_anew_when_a_batch_is_refused),
 		TEST(test_capture_refuses_changes_without_a_new_position),
-		TEST(test_capture_lets_small_batches_gather_behind_two),
+		TEST(test_capture_lets_small_batches_gather),
 		TEST(test_capture_a_changed_table_is_paused_alone),
 		TEST(test_capture_a_table_without_a_right_is_paused_alone),
 		TEST(test_capture_takes_a_resumed_table_in_again),
