@@ -62,6 +62,20 @@ static void show_command(struct machine *m, uint64_t index,
 			       refusal->text);
 }
 
+/* Housekeeping concerns no task, unless it releases rows. */
+static bool concerns_tasks(const Synod__Command__Command *c,
+			   struct bytes outcome)
+{
+	switch (c->body_case) {
+	case SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT:
+	case SYNOD__COMMAND__COMMAND__BODY_TASK_REPORT:
+	case SYNOD__COMMAND__COMMAND__BODY_TIDY:
+		return outcome.len > 0;
+	default:
+		return true;
+	}
+}
+
 static void tell_listener(struct machine *m, const struct command_view *v,
 			  struct bytes outcome)
 {
@@ -71,11 +85,7 @@ static void tell_listener(struct machine *m, const struct command_view *v,
 				.source_id = task_connection(v->batch.task_id),
 				.changes = codec_bytes(v->batch.changes),
 				.outcome = outcome});
-	else if (v->kind == COMMAND_OTHER &&
-		 v->tree->body_case !=
-			 SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT &&
-		 v->tree->body_case !=
-			 SYNOD__COMMAND__COMMAND__BODY_TASK_REPORT)
+	else if (v->kind == COMMAND_OTHER && concerns_tasks(v->tree, outcome))
 		m->hear(m->wake_ctx, NULL);
 }
 
@@ -180,10 +190,8 @@ static void on_applied(void *ctx, uint64_t index)
 	if (m->control.veil.is_moving)
 		atomic_store(&m->is_behind, true);
 	decided_publish(d, index);
-	if (changed) {
-		atomic_fetch_or(&m->live, changed);
-		m->wake(m->wake_ctx, changed);
-	}
+	atomic_fetch_or(&m->live, changed);
+	m->wake(m->wake_ctx, changed);
 }
 
 static void on_flush(void *ctx, const struct kv *kv)

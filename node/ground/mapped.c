@@ -7,7 +7,12 @@
 
 #include "node/ground/ground.h"
 
-enum { MAPPED_US = 5 * 1000, CALM_US = 100 * 1000 };
+enum {
+	MAPPED_US = 5 * 1000,
+	CALM_US = 100 * 1000,
+	/* Less growth between two checks cannot matter within CALM_US. */
+	CALM_BYTES = 256 << 10
+};
 
 /* Third number of statm: pages that are mapped from files. The file stays open:
  * to open one there costs more than all else that an idle turn does. */
@@ -50,11 +55,14 @@ void mapped_look(struct ground *ground)
 					    now_us + MAPPED_US))
 		return;
 	size_t bytes = mapped_bytes(&ground->mapped);
-	bool is_same = atomic_exchange(&ground->mapped.bytes, bytes) == bytes;
+	const bool is_calm =
+		bytes <
+		atomic_exchange(&ground->mapped.bytes, bytes) + CALM_BYTES;
 
-	atomic_store(&ground->mapped.calm_us, is_same ? now_us + CALM_US : 0);
+	atomic_store(&ground->mapped.calm_us, is_calm ? now_us + CALM_US : 0);
 	if (bytes < LIMIT_MAPPED_BYTES)
 		return;
+	atomic_store(&ground->mapped.calm_us, 0);
 	log_let_go(ground->log);
 	state_let_go(ground->state);
 }

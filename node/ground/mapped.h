@@ -26,8 +26,8 @@ void mapped_close(struct ground *ground);
 /* Whoever reads much calls it often: it looks every few milliseconds at most.
  * Nothing before mapped_start. Any thread. */
 void mapped_look(struct ground *ground);
-/* The same for a turn that may have read nothing: ten times a second, as long
- * as the map does not change. */
+/* The same for a caller that has read little or nothing: ten times a second, as
+ * long as the map grows slowly. */
 void mapped_glance(struct ground *ground);
 
 #endif

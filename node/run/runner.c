@@ -59,6 +59,10 @@ void runner_pause(struct running *run)
 
 void runner_resume(struct running *run)
 {
+	/* A snapshot replaces entries that nobody has announced to the tasks.
+	 */
+	runner_hear(run, NULL);
+	runner_wake(run, 0);
 	pthread_rwlock_unlock(&run->runner.stores);
 }
 

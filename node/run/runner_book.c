@@ -112,7 +112,9 @@ uint64_t runner_beside(void *ctx, uint32_t task_id)
 		if (other->id != task_id)
 			continue;
 		pthread_mutex_lock(&other->lock);
-		upto = other->upto > upto ? other->upto : upto;
+		const uint64_t reached = runner_progress(other);
+
+		upto = reached > upto ? reached : upto;
 		pthread_mutex_unlock(&other->lock);
 	}
 	pthread_mutex_unlock(&r->lock);

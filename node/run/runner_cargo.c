@@ -74,20 +74,15 @@ static int post_content(struct runner_task *t, struct blob *content,
 static int await_piece(struct runner_task *t, struct blob *piece)
 {
 	const int64_t until_us = thread_now_us() + PIECE_WAIT_US;
-	int rc = 0;
 
-	pthread_mutex_lock(&t->lock);
-	while (rc == 0 && atomic_load(&piece->refs) > 1) {
-		if (t->is_stopping)
-			rc = ERR_CLOSED;
-		else if (thread_now_us() >= until_us)
-			rc = ERR_TIMEOUT;
-		else
-			thread_wait_until(&t->wake, &t->lock,
-					  thread_now_us() + PIECE_LOOK_US);
+	while (atomic_load(&piece->refs) > 1) {
+		if (atomic_load(&t->is_stopping))
+			return ERR_CLOSED;
+		if (thread_now_us() >= until_us)
+			return ERR_TIMEOUT;
+		(void)wakeup_wait_for(&t->wakeup, PIECE_LOOK_US);
 	}
-	pthread_mutex_unlock(&t->lock);
-	return rc;
+	return 0;
 }
 
 /* The task's thread reads the spool, because the loop must not wait for a disk,

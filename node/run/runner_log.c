@@ -12,7 +12,10 @@
 enum {
 	/* One look into the log: what it copies, and what it passes over. */
 	WINDOW_ENTRIES = 256,
-	WINDOW_SCAN = 4096
+	WINDOW_SCAN = 4096,
+	/* After a smaller read, the event loop's check of the mapped memory is
+	 * soon enough. */
+	WINDOW_MAPPED_BYTES = 16 << 10
 };
 #define WINDOW_BYTES ((size_t)1 << 20)
 
@@ -183,6 +186,7 @@ static int fill_window(struct runner_task *t, uint64_t after, uint64_t limit,
 	struct runner_window *w = &t->window;
 	struct log_reader reader;
 	struct log_entry entry;
+	size_t read_bytes = 0;
 
 	w->from = w->to = after;
 	w->n = w->next = w->len = 0;
@@ -196,10 +200,12 @@ static int fill_window(struct runner_task *t, uint64_t after, uint64_t limit,
 		if (rc)
 			break;
 		take_entry(t, &entry);
+		read_bytes += entry.len;
 		log_read_release(&reader);
 		w->to++;
 	}
 	log_read_end(&reader);
+	w->is_large = read_bytes >= WINDOW_MAPPED_BYTES;
 	/* What was found in front of it is good. */
 	return w->to > after ? 0 : rc;
 }
@@ -274,7 +280,8 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 	pthread_rwlock_rdlock(&r->stores);
 	int rc = fill_window(t, after, limit, e);
 	pthread_rwlock_unlock(&r->stores);
-	mapped_look(t->run->ground);
+	if (w->is_large)
+		mapped_look(t->run->ground);
 	if (rc)
 		return rc;
 	if (lend_next(w, after, out))

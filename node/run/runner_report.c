@@ -57,7 +57,7 @@ static void propose_checkpoint(struct runner_task *t, uint64_t applied,
 	body.n_rows = t->n_rows;
 	body.time_us = clock_wall_us(&t->run->ground->clock);
 	struct blob *sealed = command_seal_body(&body.base);
-	if (runner_offer(t, sealed, ++t->ticket | (uint64_t)1 << 63) == 0) {
+	if (runner_offer(t, sealed, 0) == 0) {
 		t->told_applied = applied;
 		t->told_upto = upto;
 		t->n_rows = 0;
@@ -586,6 +586,7 @@ bool runner_figures(struct running *run, uint32_t task_id,
 	for (struct runner_task *t = run->runner.list; t; t = t->next) {
 		if (t->id != task_id || t->is_abandoned)
 			continue;
+		pthread_mutex_lock(&run->runner.lock);
 		pthread_mutex_lock(&t->lock);
 		*out = (struct runner_figures){
 			.epoch = t->spec.epoch,
@@ -595,7 +596,7 @@ bool runner_figures(struct running *run, uint32_t task_id,
 			.lag_p50_us = t->lag_p50_us,
 			.lag_p99_us = t->lag_p99_us,
 			.applied = t->applied,
-			.upto = t->upto,
+			.upto = runner_progress(t),
 			.is_starting = task_kind(t->id) == TASK_CAPTURE &&
 				       !t->has_begun,
 			.capture = t->figures,
@@ -603,6 +604,7 @@ bool runner_figures(struct running *run, uint32_t task_id,
 				t, ground_now_us(run->ground)),
 		};
 		pthread_mutex_unlock(&t->lock);
+		pthread_mutex_unlock(&run->runner.lock);
 		return t->is.state == GOAL_RUNNING || out->stuck.for_us;
 	}
 	return false;

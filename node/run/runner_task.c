@@ -11,35 +11,33 @@
 /* -- from other threads ---------------------------------------------------- */
 void runner_task_wake(struct runner_task *t)
 {
-	pthread_mutex_lock(&t->lock);
-	t->is_woken = true;
-	pthread_cond_signal(&t->wake);
-	pthread_mutex_unlock(&t->lock);
+	wakeup_signal(&t->wakeup);
 }
 
 void runner_task_stop(struct runner_task *t)
 {
+	atomic_store(&t->is_stopping, true);
 	pthread_mutex_lock(&t->lock);
-	t->is_stopping = true;
 	if (t->capture)
 		capture_wake(t->capture);
 	if (t->apply)
 		apply_wake(t->apply);
-	pthread_cond_signal(&t->wake);
 	pthread_mutex_unlock(&t->lock);
+	wakeup_signal(&t->wakeup);
 }
 
 void runner_task_fate(struct runner_task *t, const struct task_fate *fate)
 {
+	if (fate->ticket == 0)
+		return;
 	struct runner_fate *f = mem_zero(1, sizeof(*f));
 
 	f->fate = *fate;
 	pthread_mutex_lock(&t->lock);
 	*t->fates_tail = f;
 	t->fates_tail = &f->next;
-	t->is_woken = true;
-	pthread_cond_signal(&t->wake);
 	pthread_mutex_unlock(&t->lock);
+	wakeup_signal(&t->wakeup);
 }
 
 bool runner_task_asks(struct runner_task *t)
@@ -78,7 +76,6 @@ static struct runner_fate *take_fates(struct runner_task *t)
 	struct runner_fate *fates = t->fates;
 	t->fates = NULL;
 	t->fates_tail = &t->fates;
-	t->is_woken = false;
 	pthread_mutex_unlock(&t->lock);
 	return fates;
 }
@@ -98,26 +95,6 @@ static void give_fates(struct runner_task *t)
 	}
 }
 
-static bool is_stopping(struct runner_task *t)
-{
-	pthread_mutex_lock(&t->lock);
-	bool is = t->is_stopping;
-	pthread_mutex_unlock(&t->lock);
-	return is;
-}
-
-static void wait_for_work(struct runner_task *t, int64_t wait_us)
-{
-	if (wait_us <= 0)
-		return;
-	const int64_t until_us = thread_now_us() + wait_us;
-	pthread_mutex_lock(&t->lock);
-	bool has_time = true;
-	while (!t->is_woken && !t->is_stopping && has_time)
-		has_time = thread_wait_until(&t->wake, &t->lock, until_us);
-	pthread_mutex_unlock(&t->lock);
-}
-
 void runner_task_note_figures(struct runner_task *t)
 {
 	struct capture_figures figures = {0};
@@ -135,14 +112,10 @@ void runner_task_note_figures(struct runner_task *t)
 		atomic_store(&t->run->figures.has_news, true);
 }
 
-static bool is_site(const struct runner_task *t)
-{
-	return t->spec.target.connection->list[0];
-}
-
-/* How long a site's task may go without a look around: longer, when the cluster
- * has decided nothing since its last one. */
-static int site_wait_ms(struct runner_task *t)
+/* How long a task without work may sleep. It still has periodic checks of its
+ * system to do, and if the log has grown, entries to skip and a checkpoint to
+ * propose. */
+static int idle_wait_ms(struct runner_task *t)
 {
 	uint64_t decided = atomic_load(&t->run->ground->machine.decided.index);
 	bool is_quiet = decided == t->last_decided && !t->rest_us;
@@ -151,20 +124,40 @@ static int site_wait_ms(struct runner_task *t)
 	return is_quiet ? LIMIT_SIGHT_MS : TASK_IDLE_MS;
 }
 
-static int64_t work_once(struct runner_task *t)
+/* Nothing wakes a capture task inside its connector. Sites are many, so they
+ * notice requests later. */
+static int64_t step_capture(struct runner_task *t)
 {
-	if (t->capture) {
-		int64_t wait_us =
-			capture_step(t->capture, is_site(t) ? site_wait_ms(t)
-							    : RUNNER_POLL_MS);
-		runner_task_note_figures(t);
-		return capture_state(t->capture) == TASK_ENDED ? -1 : wait_us;
-	}
+	const bool is_site = t->spec.target.connection->list[0];
+	const int64_t wait_us = capture_step(
+		t->capture, is_site ? idle_wait_ms(t) : RUNNER_POLL_MS);
+
+	runner_task_note_figures(t);
+	return capture_state(t->capture) == TASK_ENDED ? -1 : wait_us;
+}
+
+static int64_t step_apply(struct runner_task *t)
+{
+	atomic_store(&t->is_idle, false);
+	const uint64_t decided =
+		atomic_load(&t->run->ground->machine.decided.index);
 	int64_t wait_us = apply_step(t->apply, 0);
+
 	if (apply_state(t->apply) == TASK_ENDED)
 		return -1;
-	int64_t due_us = runner_checkpoint(t);
-	return due_us < wait_us ? due_us : wait_us;
+	const int64_t due_us = runner_checkpoint(t);
+
+	wait_us = due_us < wait_us ? due_us : wait_us;
+	atomic_store(&t->is_idle,
+		     apply_state(t->apply) == TASK_RUNNING &&
+			     wait_us >= (int64_t)TASK_IDLE_MS * 1000 &&
+			     t->upto >= decided);
+	return wait_us;
+}
+
+static int64_t work_once(struct runner_task *t)
+{
+	return t->capture ? step_capture(t) : step_apply(t);
 }
 
 /* -- opening: not all at once ---------------------------------------------- */
@@ -267,9 +260,10 @@ static bool has_come_to_rest(struct runner_task *t)
 /* However long a task says that it has nothing to do. */
 static int64_t longest_wait_us(struct runner_task *t)
 {
-	bool may_sleep = is_site(t) && t->apply && state_of(t) == TASK_RUNNING;
+	const int ms =
+		atomic_load(&t->is_idle) ? idle_wait_ms(t) : TASK_IDLE_MS;
 
-	return (int64_t)(may_sleep ? site_wait_ms(t) : TASK_IDLE_MS) * 1000;
+	return (int64_t)ms * 1000;
 }
 
 static void *task_main(void *ctx);
@@ -297,7 +291,7 @@ static void *task_main(void *ctx)
 	thread_join(&t->thread_before);
 	thread_be_patient();
 	progress_watch(&t->moved_us);
-	while (!is_stopping(t)) {
+	while (!atomic_load(&t->is_stopping)) {
 		give_fates(t);
 		atomic_store(&t->step_us, ground_now_us(t->run->ground));
 		int64_t wait_us = step_task(t);
@@ -308,7 +302,7 @@ static void *task_main(void *ctx)
 			return NULL;
 		if (wait_us >= (int64_t)TASK_IDLE_MS * 1000)
 			wait_us = longest_wait_us(t);
-		wait_for_work(t, wait_us);
+		(void)wakeup_wait_for(&t->wakeup, wait_us);
 	}
 	atomic_store(&t->step_us, ground_now_us(t->run->ground));
 	close_task(t);
@@ -320,7 +314,6 @@ static void *task_main(void *ctx)
 int runner_task_start(struct running *run, struct runner_task *t, struct err *e)
 {
 	CHECK(pthread_mutex_init(&t->lock, NULL) == 0);
-	thread_cond_init(&t->wake);
 	t->fates_tail = &t->fates;
 	t->state = TASK_STARTING;
 	t->ports = runner_ports(t);
@@ -347,7 +340,6 @@ void runner_task_free(struct runner_task *t)
 		t->fates = f->next;
 		free(f);
 	}
-	pthread_cond_destroy(&t->wake);
 	pthread_mutex_destroy(&t->lock);
 	view_catalog_unref(t->good);
 	view_unref(t->view);

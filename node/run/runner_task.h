@@ -4,6 +4,7 @@
 #define NODE_RUN_RUNNER_TASK_H
 
 #include "base/thread.h"
+#include "base/wakeup.h"
 #include "node/run/rate.h"
 #include "node/run/runner.h"
 #include "node/run/running.h"
@@ -33,6 +34,7 @@ struct runner_window {
 	/* The last call found nothing new. If the next one does not either, the
 	 * task is idle, and the room is given back. */
 	bool is_spent;
+	bool is_large; /* filling it read enough to check the mapped memory */
 };
 
 /* A rule of the sync's quality: rows that did not pass it. */
@@ -56,6 +58,17 @@ struct runner_meters {
 	struct runner_rule *rules;
 	size_t n_rules;
 	struct meter_board board; /* for its connector */
+};
+
+/* Which decided entries matter to a task: runner_wake.c. Under runner.lock. */
+struct runner_interest {
+	connection_set sources; /* 0: not computed yet */
+	/* Since the last runner_wake(): an entry has work for the task; one of
+	 * its sources had a batch. */
+	bool is_concerned, is_related;
+	bool was_awaited; /* checkpoints were, at the last runner_wake() */
+	/* The entries in (skipped_from, skipped_to] have no work for it. */
+	uint64_t skipped_from, skipped_to;
 };
 
 struct runner_task {
@@ -84,7 +97,6 @@ struct runner_task {
 	uint64_t n_rows; /* since the last checkpoint */
 	uint64_t lags[RUNNER_LAGS];
 	size_t n_lags;
-	uint64_t ticket;
 	uint64_t last_decided; /* when it last began to wait */
 	uint64_t rest_total;   /* total, when it last worked */
 	int64_t rest_us;       /* it rests from then on; 0: it does */
@@ -100,13 +112,20 @@ struct runner_task {
 	_Atomic int64_t step_us;  /* when its step began; 0: it is in none */
 	_Atomic int64_t moved_us; /* base/progress.h */
 
+	/* An apply task has processed every decided entry and waits for nothing
+	 * but new rows. Written by its thread. */
+	atomic_bool is_idle;
+
+	/* -- any thread -- */
+	struct wakeup wakeup;
+	atomic_bool is_stopping;
+
 	/* -- under lock -- */
 	pthread_mutex_t lock;
-	pthread_cond_t wake;     /* monotonic */
 	struct capture *capture; /* one of the two, until the thread ends */
 	struct apply *apply;
 	struct runner_fate *fates, **fates_tail;
-	bool is_woken, is_stopping, is_over;
+	bool is_over;
 	/* The newest catalog that is as good as ours for this task: how far it
 	 * may read is known by it. */
 	struct view_catalog *good;
@@ -127,9 +146,7 @@ struct runner_task {
 	uint64_t applied, upto;              /* as by apply_progress */
 	int64_t started_us, first_change_us; /* 0: none yet */
 
-	/* -- state thread: runner_wake.c -- */
-	bool is_concerned;
-	connection_set fed_by; /* whose last batch was for it */
+	struct runner_interest interest;
 
 	/* -- loop -- */
 	int64_t report_due_us; /* not before */
@@ -171,13 +188,20 @@ void runner_task_ended(struct runner_task *t);
 /* Joins its last thread, which has ended or never began. */
 void runner_task_free(struct runner_task *t);
 
+/* -- runner_wake.c: which entries wake it ---------------------------------- */
+/* The index up to which an apply task has nothing left to write. This includes
+ * entries that it was not woken for. The caller holds runner.lock and the
+ * task's lock. */
+uint64_t runner_progress(const struct runner_task *t);
+
 /* -- runner_ports.c: what it may ask --------------------------------------- */
 struct task_ports runner_ports(struct runner_task *t);
 /* A look at the state, which no image replaces meanwhile. Returns up to where
  * it has all entries at least. */
 uint64_t runner_state(void *ctx, void (*read)(const struct kv *kv, void *arg),
 		      void *arg);
-/* Propose from the task's thread: the port, and for the runner itself. */
+/* Propose from the task's thread: the port, and for the runner itself. With
+ * ticket 0 the task is not told the result. */
 int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket);
 /* Likewise from any thread, for the task of this serial; 0: for none. */
 int runner_post(struct running *run, struct blob *command, uint64_t serial,

@@ -61,6 +61,8 @@ synod_test(node.config_combine LABELS unit SOURCES config_combine_test.c
   NEEDS synod_config)
 synod_test(node.config_splice LABELS unit SOURCES config_splice_test.c
   NEEDS synod_config)
+synod_test(node.runner_wake LABELS unit
+  SOURCES runner_wake_test.c NEEDS synod_node test_task_fixture)
 synod_test(node.differ LABELS unit
   SOURCES differ_test.c NEEDS synod_node test_task_fixture)
 if(TARGET synod_sqlite)
