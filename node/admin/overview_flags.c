@@ -8,7 +8,7 @@
 #include "proto/flag.h"
 #include "proto/keyless.h"
 
-struct pending {
+struct flag_scan {
 	const Synod__Definition__Sync *sync;
 	Synod__Admin__SyncInfo *out;
 	uint64_t switch_index;
@@ -16,7 +16,7 @@ struct pending {
 
 static void read_pending_copies(const struct kv *kv, void *ctx)
 {
-	const struct pending *p = ctx;
+	const struct flag_scan *p = ctx;
 	struct control_summary summary;
 
 	control_summary(kv, &summary);
@@ -76,7 +76,7 @@ void overview_flags(struct overview *o, const Synod__Definition__Sync *sync,
 		sync_is_shadow(sync)
 			? write_gate_mode(catalog, sync->id)
 			: write_gate_at(catalog, sync->id, UINT64_MAX);
-	struct pending p = {sync, out, period.from};
+	struct flag_scan p = {sync, out, period.from};
 
 	if (sync->is_two_way)
 		return;
