@@ -118,6 +118,7 @@ synod_room(synod_node
     loop/supply.c
     page/page.c
     run/assign.c
+    run/liveness.c
     run/errands.c
     run/evolve.c
     run/evolve_work.c

@@ -18,6 +18,9 @@
 #include "node/run/notifier.h"
 #include "node/run/runner_forget.h"
 
+_Static_assert(2 * LOOP_TURN_MS_MAX <= LIVENESS_TURN_MS,
+	       "an idle loop must not look like a stalled one");
+
 /* -- the turn -------------------------------------------------------------- */
 /* The watchdog hears of us only while the disk answers as well. */
 static void watchdog_turn(struct node *n, int64_t now_us)
@@ -76,6 +79,7 @@ static void on_decided(void *ctx, unsigned changed)
 static int64_t turn_tasks(struct node *n)
 {
 	unsigned changed = machine_take_live(&n->ground.machine);
+	int64_t lease_us = liveness_turn(&n->run);
 	int64_t wait_us = runner_turn(&n->run, changed);
 	int64_t plan_us = assign_turn(&n->run, changed);
 
@@ -86,6 +90,7 @@ static int64_t turn_tasks(struct node *n)
 	errands_turn(&n->run);
 	prober_turn(&n->run);
 	figures_turn(&n->run, ground_now_us(&n->ground));
+	wait_us = lease_us < wait_us ? lease_us : wait_us;
 	return plan_us < wait_us ? plan_us : wait_us;
 }
 

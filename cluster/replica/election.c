@@ -19,9 +19,25 @@
 
 #define ROUND_FLOOR ((uint64_t)1 << 62)
 
-/* Whoever said no may notice a moment later that the leader is gone. The pause
- * before it is asked again doubles, up to a heartbeat. */
-enum { ASK_AGAIN_MS = 20 };
+enum {
+	/* Whoever said no may notice a moment later that the leader is gone.
+	 * The pause before it is asked again doubles, up to a heartbeat. */
+	ASK_AGAIN_MS = 20,
+	/* After the connection to the leader broke. It may be restored, and the
+	 * survivors must not all stand at once and split the vote. */
+	DOWN_FIRST_MS = 10,
+	DOWN_STEP_MS = 30,
+	DOWN_SPREAD_MS = 10,
+	/* After the leader's process was found dead. */
+	GONE_STEP_MS = 5,
+	GONE_ASK_AGAIN_MS = 2,
+	/* This fraction of libraft's random timeout is added to the patience.
+	 * election_give_way settles the ties that remain. */
+	PATIENCE_SPREAD = 32,
+	/* Ticks that are further apart than a heartbeat and this are a stall.
+	 */
+	STALL_MS = 20,
+};
 
 static unsigned *timeout_of(struct raft *raft)
 {
@@ -42,6 +58,14 @@ static unsigned count_voters(const struct raft *raft)
 static bool may_stand(const struct replica *r)
 {
 	return !r->is_self_quarantined && guard_is_voter(&r->raft, r->cfg.id);
+}
+
+static void tick_within(struct replica *r, raft_time delay_ms)
+{
+	const int64_t due_us = replica_now(r) + (int64_t)delay_ms * 1000;
+
+	if (due_us < r->next_tick_us)
+		r->next_tick_us = due_us;
 }
 
 static void stand(struct replica *r)
@@ -78,6 +102,7 @@ static void ask_voters(struct replica *r, raft_time now)
 			send_message(r, s->id, false, &v.base);
 	}
 	el->again_ms = now + el->pause_ms;
+	tick_within(r, el->pause_ms);
 	if (2 * el->pause_ms <= r->cfg.heartbeat_ms)
 		el->pause_ms *= 2;
 }
@@ -86,6 +111,7 @@ static void begin_round(struct replica *r, raft_time now)
 {
 	struct raft *raft = &r->raft;
 	unsigned least = raft->election_timeout;
+	const bool is_urgent = r->election.is_lost_gone;
 
 	if (raft->state == RAFT_FOLLOWER)
 		raft->follower_state.current_leader.id = 0;
@@ -96,7 +122,7 @@ static void begin_round(struct replica *r, raft_time now)
 		.term = raft->current_term,
 		.timer_start = now,
 		.willing = 1u << guard_server(raft, raft->id),
-		.pause_ms = ASK_AGAIN_MS,
+		.pause_ms = is_urgent ? GONE_ASK_AGAIN_MS : ASK_AGAIN_MS,
 	};
 	ask_voters(r, now);
 }
@@ -110,6 +136,9 @@ void election_review(struct replica *r)
 	    (replica_leader(r) != 0 || r->raft.current_term != el->term ||
 	     r->raft.election_timer_start != el->timer_start || !may_stand(r)))
 		el->round = 0;
+	if (el->lost_id &&
+	    (replica_leader(r) != 0 || r->raft.current_term != el->term))
+		*el = (struct election){0};
 }
 
 void election_start(struct replica *r)
@@ -121,25 +150,71 @@ void election_start(struct replica *r)
 		stand(r);
 }
 
+/* -- a silent leader, a silent quorum -------------------------------------- */
+void replica_set_patience(struct replica *r, unsigned patience_ms)
+{
+	r->patience_ms = patience_ms;
+}
+
+/* A node that did not run, or waited for its disk, could not hear the others.
+ * They may have been stalled for the same reason. */
+static void excuse_stall(struct replica *r, raft_time now)
+{
+	struct raft *raft = &r->raft;
+	const raft_time due = r->ticked_ms + r->cfg.heartbeat_ms + STALL_MS;
+
+	r->ticked_ms = now;
+	if (!r->patience_ms || now <= due || replica_leader(r) == 0)
+		return;
+	raft->election_timer_start += now - due;
+	if (raft->election_timer_start > now)
+		raft->election_timer_start = now;
+}
+
+/* A leader's timer says when to check that a quorum has answered. */
+static void tick_leader(struct replica *r, raft_time now)
+{
+	struct raft *raft = &r->raft;
+	const raft_time start = raft->election_timer_start;
+	const bool is_early = now - start < r->patience_ms;
+
+	if (is_early)
+		raft->election_timer_start = now;
+	r->tick(&r->io);
+	if (is_early && raft->state == RAFT_LEADER)
+		raft->election_timer_start = start;
+}
+
+static unsigned patient_timeout(const struct replica *r, unsigned timeout)
+{
+	const unsigned least = r->raft.election_timeout;
+
+	if (r->patience_ms <= least || timeout < least ||
+	    replica_leader(r) == 0)
+		return timeout;
+	return r->patience_ms + (timeout - least) / PATIENCE_SPREAD;
+}
+
 void election_tick(struct replica *r)
 {
 	struct raft *raft = &r->raft;
+	const raft_time now = r->io.time(&r->io);
 
+	excuse_stall(r, now);
 	if (raft->state == RAFT_LEADER) {
-		r->tick(&r->io);
+		tick_leader(r, now);
 		return;
 	}
 	/* The tick has other work, too: it ends a transfer that takes long. */
 	unsigned timeout = *timeout_of(raft);
 	*timeout_of(raft) = UINT_MAX;
 	raft_time start = raft->election_timer_start;
-	raft_time now = r->io.time(&r->io);
 	raft->election_timer_start = now;
 	r->tick(&r->io);
 	raft->election_timer_start = start;
 	*timeout_of(raft) = timeout;
 
-	if (now - start < timeout) {
+	if (now - start < patient_timeout(r, timeout)) {
 		if (r->election.round != 0 && now >= r->election.again_ms)
 			ask_voters(r, now);
 	} else if (!may_stand(r)) {
@@ -152,6 +227,62 @@ void election_tick(struct replica *r)
 	}
 }
 
+/* -- a dead leader --------------------------------------------------------- */
+/* How many of the surviving voters go before this node. */
+static unsigned rank_without(const struct raft *raft, uint64_t lost_id)
+{
+	unsigned rank = 0;
+
+	for (unsigned i = 0; i < raft->configuration.n; i++) {
+		const struct raft_server *s = &raft->configuration.servers[i];
+
+		rank += s->id < raft->id && s->id != lost_id &&
+			s->role == RAFT_VOTER;
+	}
+	return rank;
+}
+
+/* Raft's safety does not depend on time, so the timer may be cut short. */
+static void expire_timer_in(struct replica *r, raft_time delay_ms)
+{
+	const raft_time now = r->io.time(&r->io);
+	const raft_time timeout = *timeout_of(&r->raft);
+
+	if (now + delay_ms > timeout)
+		r->raft.election_timer_start =
+			delay_ms < timeout ? now + delay_ms - timeout : now;
+}
+
+void replica_peer_down(struct replica *r, uint64_t peer)
+{
+	struct raft *raft = &r->raft;
+
+	if (!r->is_running || raft->state != RAFT_FOLLOWER ||
+	    raft->follower_state.current_leader.id != peer)
+		return;
+	raft->follower_state.current_leader.id = 0;
+	r->election =
+		(struct election){.lost_id = peer, .term = raft->current_term};
+	expire_timer_in(r, DOWN_FIRST_MS +
+				   rank_without(raft, peer) * DOWN_STEP_MS +
+				   rng_below(&r->rng, DOWN_SPREAD_MS));
+}
+
+void replica_peer_gone(struct replica *r, uint64_t peer)
+{
+	struct election *el = &r->election;
+
+	if (!r->is_running || el->lost_id != peer || el->is_lost_gone)
+		return;
+	const raft_time delay_ms =
+		(raft_time)rank_without(&r->raft, peer) * GONE_STEP_MS;
+
+	el->is_lost_gone = true;
+	expire_timer_in(r, delay_ms);
+	tick_within(r, delay_ms);
+}
+
+/* -- the other voters ------------------------------------------------------ */
 void election_take_answer(struct replica *r, const struct peer *p,
 			  const Synod__Peer__VoteResult *answer)
 {
@@ -180,4 +311,9 @@ void election_give_way(struct replica *r, struct peer *p,
 	p->answered_round = v->term;
 	if (order > 0 || (order == 0 && v->candidate_id < r->cfg.id))
 		r->election.round = 0;
+	/* It cannot get our vote, so there is no point in waiting for it. */
+	if (order < 0 && r->election.is_lost_gone) {
+		expire_timer_in(r, 0);
+		tick_within(r, 0);
+	}
 }

@@ -232,6 +232,9 @@ struct election {
 	unsigned willing; /* bits by position in the configuration */
 	raft_time again_ms;
 	unsigned pause_ms;
+	/* The leader whose connection broke, until a round begins; 0: none. */
+	uint64_t lost_id;
+	bool is_lost_gone; /* and its process is dead */
 };
 
 enum change_kind { CHANGE_NONE, CHANGE_ADD, CHANGE_ASSIGN, CHANGE_REMOVE };
@@ -292,6 +295,8 @@ struct replica {
 	struct peer **peers; /* each stays where it is until the turn ends */
 	size_t n_peers;
 	struct election election;
+	unsigned patience_ms; /* see replica_set_patience */
+	raft_time ticked_ms;
 	struct proposals proposals;
 	struct image_server server;
 	struct image_client client;

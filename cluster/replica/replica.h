@@ -111,6 +111,13 @@ void replica_peer_up(struct replica *r, uint64_t peer);
 /* The connection broke: its process may be dead. If it led, an election starts
  * within tens of milliseconds instead of an election timeout. */
 void replica_peer_down(struct replica *r, uint64_t peer);
+/* After replica_peer_down: a new connection was refused, so its process is
+ * dead. If it led, the election starts now. */
+void replica_peer_gone(struct replica *r, uint64_t peer);
+/* A follower tolerates a silent leader this long, and a leader a silent quorum,
+ * not counting its own stalls. Up to election_ms, the timeout stays a random
+ * one of up to twice election_ms. Without this call, stalls count. */
+void replica_set_patience(struct replica *r, unsigned patience_ms);
 void replica_disk_done(struct replica *r, uint64_t ticket);
 void replica_applied(struct replica *r, uint64_t index);
 /* n == 0: the log does not reach back to the index. Borrowed. */

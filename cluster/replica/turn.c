@@ -158,33 +158,6 @@ void replica_peer_up(struct replica *r, uint64_t peer)
 	peers_get(r, peer)->trip.waited = 0; /* not the time that it was away */
 }
 
-/* Raft's safety does not depend on time. When the connection to the leader
- * breaks, its process is most likely gone: stand for election within tens of
- * milliseconds, staggered so that the survivors do not split the vote, and late
- * enough that the other one has seen it too and does not refuse. */
-void replica_peer_down(struct replica *r, uint64_t peer)
-{
-	enum { FIRST_MS = 10, STEP_MS = 30, SPREAD_MS = 10 };
-	unsigned rank = 0;
-
-	if (!r->is_running || r->raft.state != RAFT_FOLLOWER ||
-	    r->raft.follower_state.current_leader.id != peer)
-		return;
-	for (unsigned i = 0; i < r->raft.configuration.n; i++) {
-		const struct raft_server *s = &r->raft.configuration.servers[i];
-		if (s->id < r->raft.id && s->id != peer &&
-		    s->role == RAFT_VOTER)
-			rank++;
-	}
-	raft_time now = r->io.time(&r->io);
-	raft_time delay =
-		FIRST_MS + rank * STEP_MS + rng_below(&r->rng, SPREAD_MS);
-	raft_time timeout = r->raft.follower_state.randomized_election_timeout;
-	r->raft.follower_state.current_leader.id = 0;
-	if (now + delay > timeout)
-		r->raft.election_timer_start = now + delay - timeout;
-}
-
 void replica_quarantine(struct replica *r, uint64_t peer, bool is_on)
 {
 	struct peer *p;

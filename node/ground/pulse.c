@@ -2,37 +2,104 @@
 
 #include "proto/limits.h"
 
-/* A node that is alone is told to stop its tasks while the others still wait
- * for it, and has some time to do it. */
-_Static_assert(LIMIT_LEASE_MS + 500 <= LIMIT_SILENT_MS,
-	       "who is cut off stops before its tasks are given away");
+enum {
+	MS = 1000,
+	LOST_US = LIMIT_LOST_MS * MS,
+	SILENT_US = LIMIT_SILENT_MS * MS,
+	LEASE_MAX_US = LIMIT_LEASE_MS * MS,
+	/* The shortest lease belongs to the default election timeout. A longer
+	 * timeout lengthens it in proportion. */
+	LEASE_MIN_US = 670 * MS,
+	ELECTION_DEFAULT_US = 400 * MS,
+	/* Each change of the lease is announced, so it changes in steps. */
+	LEASE_STEP_US = 40 * MS,
+	/* For an owner to stop its tasks. */
+	STOP_US = 70 * MS,
+	/* An observation counts for one to two windows. */
+	WINDOW_US = 10000 * MS,
+	/* The lease is at least this multiple of the longest delay. */
+	DELAY_FACTOR = 5,
+	MISTAKEN_DELAY_FACTOR = 8,
+	MISTAKEN_US = 60000 * MS,
+	/* An election takes two round trips, and gets half of any extension. */
+	TRIP_FACTOR = 4,
+};
 
-static int64_t later(int64_t a, int64_t b)
+_Static_assert(LIMIT_LEASE_MS + 500 <= LIMIT_SILENT_MS,
+	       "a partitioned node stops before its tasks are reassigned");
+
+static int64_t larger(int64_t a, int64_t b)
 {
 	return a > b ? a : b;
 }
 
-int64_t pulse_due_us(const struct pulse *p, int64_t since_us)
+static int64_t smaller(int64_t a, int64_t b)
 {
-	const int64_t lost_us = (int64_t)LIMIT_LOST_MS * 1000;
-	const int64_t silent_us = (int64_t)LIMIT_SILENT_MS * 1000;
-
-	if (!p->is_connected && p->down_us)
-		return later(p->down_us, since_us) + lost_us;
-	return later(p->heard_us, since_us) + silent_us;
+	return a < b ? a : b;
 }
 
-bool pulse_is_lost(const struct pulse *p, int64_t since_us, int64_t now_us)
+/* -- one member ------------------------------------------------------------ */
+void pulse_hear(struct pulse *p, int64_t now_us)
 {
-	if (p->lost_us && !p->is_connected && p->heard_us < p->lost_us)
-		return true;
-	return now_us >= pulse_due_us(p, since_us);
+	p->heard_us = p->quiet_us = now_us;
 }
 
-void pulse_stall(struct pulse *p, int64_t since_us, int64_t from_us)
+void pulse_break(struct pulse *p, int64_t now_us)
 {
-	if (pulse_is_lost(p, since_us, from_us))
-		p->lost_us = from_us;
+	p->down_us = p->broke_us = now_us;
+	p->due_term = 0;
+}
+
+static void postpone(int64_t *at_us, int64_t stall_us, int64_t now_us)
+{
+	if (*at_us)
+		*at_us = smaller(*at_us + stall_us, now_us);
+}
+
+void pulse_excuse(struct pulse *p, int64_t stall_us, int64_t now_us)
+{
+	postpone(&p->broke_us, stall_us, now_us);
+	postpone(&p->quiet_us, stall_us, now_us);
+	postpone(&p->asked_us, stall_us, now_us);
+}
+
+static int64_t lost_at_us(const struct pulse *p)
+{
+	const int64_t silent_us = larger(p->quiet_us, p->asked_us) + SILENT_US;
+
+	if (p->is_connected || !p->broke_us)
+		return silent_us;
+	return smaller(silent_us, p->broke_us + (p->is_refused ? 0 : LOST_US));
+}
+
+static int64_t suspect_at_us(const struct pulse *p, int64_t deadline_us)
+{
+	return smaller(larger(p->quiet_us, p->asked_us) + deadline_us,
+		       p->quiet_us + SILENT_US);
+}
+
+enum pulse_verdict pulse_judge(const struct pulse *p, int64_t deadline_us,
+			       int64_t now_us)
+{
+	if (now_us >= lost_at_us(p))
+		return PULSE_LOST;
+	return now_us >= suspect_at_us(p, deadline_us) ? PULSE_SUSPECT
+						       : PULSE_WELL;
+}
+
+int64_t pulse_due_us(const struct pulse *p, int64_t deadline_us, int64_t now_us)
+{
+	const int64_t lost_us = lost_at_us(p);
+	const int64_t suspect_us = suspect_at_us(p, deadline_us);
+
+	if (now_us >= lost_us)
+		return INT64_MAX;
+	return now_us >= suspect_us ? lost_us : smaller(suspect_us, lost_us);
+}
+
+bool pulse_is_silent(const struct pulse *p, int64_t now_us)
+{
+	return now_us - p->quiet_us >= SILENT_US;
 }
 
 int64_t pulse_detect_us(const struct pulse *p, int64_t now_us)
@@ -55,7 +122,98 @@ int64_t pulse_quorum_us(const int64_t *heard_us, size_t n_others)
 		for (size_t j = 0; j < n_others; j++)
 			n += heard_us[j] >= heard_us[i];
 		if (n >= needed)
-			best = later(best, heard_us[i]);
+			best = larger(best, heard_us[i]);
 	}
 	return best;
+}
+
+/* -- the timeouts ---------------------------------------------------------- */
+static struct pulse_window *window_at(struct pulse_timing *t, int64_t now_us)
+{
+	const int64_t number = now_us / WINDOW_US;
+	struct pulse_window *w = &t->windows[number % 2];
+
+	if (w->number != number)
+		*w = (struct pulse_window){.number = number};
+	return w;
+}
+
+/* A delay that outlasted the lease was an outage, and says little about the
+ * next heartbeat. If the longest timeout would have covered it, though, the
+ * short one has caused a failover that was not needed. */
+void pulse_note_delay(struct pulse_timing *t, int64_t delay_us, int64_t now_us)
+{
+	struct pulse_window *w = window_at(t, now_us);
+
+	if (delay_us <= w->delay_us || delay_us >= SILENT_US)
+		return;
+	if (delay_us < pulse_lease_us(t, now_us))
+		w->delay_us = delay_us;
+	else
+		t->mistaken_us = now_us;
+}
+
+void pulse_note_trip(struct pulse_timing *t, int64_t trip_us, int64_t now_us)
+{
+	struct pulse_window *w = window_at(t, now_us);
+
+	if (!w->trip_us || trip_us < w->trip_us)
+		w->trip_us = trip_us;
+}
+
+static int64_t shortest_lease_us(const struct pulse_timing *t)
+{
+	const int64_t scaled_us =
+		t->election_us * LEASE_MIN_US / ELECTION_DEFAULT_US;
+
+	return smaller(larger(scaled_us, LEASE_MIN_US), LEASE_MAX_US);
+}
+
+int64_t pulse_lease_us(const struct pulse_timing *t, int64_t now_us)
+{
+	const int64_t base_us = shortest_lease_us(t);
+	const bool was_mistaken =
+		t->mistaken_us && now_us - t->mistaken_us < MISTAKEN_US;
+	const int64_t factor =
+		was_mistaken ? MISTAKEN_DELAY_FACTOR : DELAY_FACTOR;
+	int64_t more_us = was_mistaken ? LEASE_STEP_US : 0, trip_us = 0;
+
+	for (size_t i = 0; i < 2; i++) {
+		const struct pulse_window *w = &t->windows[i];
+
+		if (now_us / WINDOW_US - w->number > 1)
+			continue;
+		more_us = larger(more_us, factor * w->delay_us - base_us);
+		if (w->trip_us && (!trip_us || w->trip_us < trip_us))
+			trip_us = w->trip_us;
+	}
+	more_us += TRIP_FACTOR * trip_us;
+	return smaller(base_us + more_us - more_us % LEASE_STEP_US,
+		       LEASE_MAX_US);
+}
+
+/* The owner may have heard one more heartbeat than the leader heard answers. */
+int64_t pulse_deadline_us(const struct pulse_timing *t, int64_t lease_us)
+{
+	if (!lease_us)
+		return SILENT_US;
+	const int64_t slack_us = larger(lease_us - LEASE_MIN_US, 0) / 2;
+
+	return smaller(lease_us + t->heartbeat_us + STOP_US + slack_us,
+		       SILENT_US);
+}
+
+int64_t pulse_patience_us(const struct pulse_timing *t, int64_t lease_us)
+{
+	const int64_t base_us = shortest_lease_us(t);
+
+	if (base_us == LEASE_MAX_US)
+		return t->election_us;
+	return t->election_us * 3 / 2 + larger(lease_us - base_us, 0) / 2;
+}
+
+/* This is more than two heartbeats, so a healthy node never reaches it. */
+int64_t pulse_keepalive_us(const struct pulse_timing *t)
+{
+	return larger(t->election_us, ELECTION_DEFAULT_US) * 7 / 10;
 }

@@ -328,7 +328,9 @@ void peers_up(struct node *n, uint64_t peer)
 	if (!member || member->is_connected)
 		return;
 	member->is_connected = member->pulse.is_connected = true;
-	member->pulse.heard_us = ground_now_us(&n->ground);
+	member->pulse.is_refused = false;
+	liveness_hear(&n->run, member);
+	atomic_store(&n->run.figures.has_news, true); /* our lease */
 	assign_hurry(&n->run);
 	log_event(LOG_INFO, "peer_up", "member=%s", member->name);
 	if (n->ground.replica)
@@ -351,7 +353,7 @@ void peers_down(struct node *n, uint64_t peer)
 	bool is_up = wire_is_up(n->ground.wire, peer);
 	if (member->is_connected && !is_up) {
 		log_event(LOG_INFO, "peer_down", "member=%s", member->name);
-		member->pulse.down_us = ground_now_us(&n->ground);
+		pulse_break(&member->pulse, ground_now_us(&n->ground));
 		assign_hurry(&n->run);
 	}
 	member->is_connected = member->pulse.is_connected = is_up;
@@ -362,7 +364,7 @@ void peers_alive(struct node *n, uint64_t peer)
 	struct member *member = members_find_peer(&n->ground.members, peer);
 
 	if (member)
-		member->pulse.heard_us = ground_now_us(&n->ground);
+		liveness_hear(&n->run, member);
 }
 
 /* -- what the state says --------------------------------------------------- */

@@ -215,6 +215,8 @@ static void on_confirmed(void *ctx, uint64_t peer, int64_t took_us)
 	struct node *n = ctx;
 
 	stats_confirmed(&n->ground, peer, took_us);
+	pulse_note_trip(&n->run.liveness.timing, took_us,
+			ground_now_us(&n->ground));
 }
 
 static void on_transferred(void *ctx, int code)

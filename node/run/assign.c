@@ -9,17 +9,12 @@
 #include "cluster/core/command.h"
 #include "node/run/running.h"
 
-enum {
-	LOOK_US = 1000 * 1000,
-	/* The loop itself stood still (a stopped process, a starved machine):
-	 * what it did not hear then is no silence. */
-	STALL_US = 400 * 1000
-};
+enum { LOOK_US = 1000 * 1000 };
 
 void assign_open(struct running *run)
 {
-	run->assigner.since_us = run->assigner.turn_us =
-		ground_now_us(run->ground);
+	run->assigner.turn_us = ground_now_us(run->ground);
+	liveness_open(run);
 }
 
 void assign_hurry(struct running *run)
@@ -32,9 +27,25 @@ static bool is_well(struct running *run, struct member *m)
 {
 	if (m == members_self(&run->ground->members))
 		return run->ground->phase != NODE_LEAVING && !m->is_quarantined;
-	return !m->is_quarantined &&
-	       !pulse_is_lost(&m->pulse, run->assigner.since_us,
-			      ground_now_us(run->ground));
+	return !m->is_quarantined && liveness_judge(run, m) == PULSE_WELL;
+}
+
+/* A system that stores no checkpoint cannot reject a former owner. Its tasks
+ * stay with a suspected node until even the longest lease is over. */
+static bool awaits_lease(struct running *run, const struct task *t)
+{
+	struct members *m = &run->ground->members;
+	const struct member *owner = members_find(m, t->node_id);
+
+	if (!owner || owner == members_self(m) ||
+	    liveness_judge(run, owner) != PULSE_SUSPECT)
+		return false;
+	const Synod__Definition__Connection *connection = catalog_connection(
+		run->runner.view->catalog, task_connection(t->id));
+	const struct connector *type =
+		connection ? connectors_find(connection->type) : NULL;
+
+	return !type || !type->traits.stores_checkpoint;
 }
 
 static int by_id(const void *a, const void *b)
@@ -229,7 +240,7 @@ static void propose_move(struct running *run, const struct placement_move *move)
 	if (is_proposed(p, move))
 		return;
 	struct assign_move *m = take_move(p);
-	if (!m || !t)
+	if (!m || !t || awaits_lease(run, t))
 		return;
 	if (is_leaving_move(run, t))
 		told.reason = "drain"; /* the node is well, and going */
@@ -282,28 +293,12 @@ static bool may_assign(const struct running *run)
 	return run->ground->phase == NODE_LEAVING || ground_leads(run->ground);
 }
 
-static void note_stall(struct running *run, int64_t now_us)
-{
-	struct assigner *p = &run->assigner;
-
-	if (now_us - p->turn_us > STALL_US) {
-		for (size_t i = 0; i < run->ground->members.n; i++)
-			pulse_stall(&run->ground->members.list[i].pulse,
-				    p->since_us, p->turn_us);
-		p->since_us = now_us;
-	}
-	p->turn_us = now_us;
-}
-
 bool assign_is_heard(struct running *run, const struct member *m)
 {
-	int64_t now_us = ground_now_us(run->ground);
-
 	if (m == members_self(&run->ground->members) || !m->is_connected ||
 	    !run->ground->replica || m->facts.is_blank)
 		return m->is_connected;
-	note_stall(run, now_us); /* it may be the first thing after one */
-	return !pulse_is_lost(&m->pulse, run->assigner.since_us, now_us);
+	return !liveness_is_silent(run, m);
 }
 
 /* When somebody's silence is long enough. */
@@ -313,9 +308,8 @@ static int64_t next_due_us(struct running *run, int64_t now_us)
 
 	for (size_t i = 0; i < run->ground->members.n; i++) {
 		struct member *m = &run->ground->members.list[i];
-		int64_t at = pulse_due_us(&m->pulse, run->assigner.since_us);
-		if (i != run->ground->members.self && at > now_us &&
-		    at < due_us)
+		int64_t at = liveness_due_us(run, m);
+		if (i != run->ground->members.self && at < due_us)
 			due_us = at;
 	}
 	return due_us;
@@ -329,7 +323,7 @@ int64_t assign_turn(struct running *run, unsigned changed)
 	const unsigned of_tasks =
 		CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
 
-	note_stall(run, now_us);
+	p->turn_us = now_us;
 	if (!may_assign(run))
 		return LOOK_US;
 	if (!(changed & of_tasks) && now_us < p->look_us)

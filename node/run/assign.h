@@ -41,7 +41,6 @@ struct assigner {
 	int64_t last_assigned_us; /* wall clock */
 	int64_t look_us;          /* not before, unless something changed */
 	int64_t turn_us;          /* the last turn */
-	int64_t since_us;         /* see pulse.h */
 };
 
 void assign_open(struct running *run);

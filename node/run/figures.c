@@ -97,6 +97,7 @@ static struct blob *all_of_ours(struct running *run)
 	body.n_tasks = at;
 	body.tasks = list;
 	body.fitness = &run->fitness.told;
+	body.lease_ms = (uint32_t)(run->liveness.lease_us / 1000);
 	body.wall_us = clock_wall_us(&run->ground->clock);
 	struct blob *frame = codec_seal(CODEC_FIGURES, &body.base);
 	free(list);
@@ -173,7 +174,15 @@ static void retain_figures(struct running *run, uint64_t peer,
 			   Synod__Peer__Figures *said)
 {
 	struct figures_peer *p = find_peer(&run->figures, peer);
+	struct member *m = members_find(&run->ground->members, peer);
+	const int64_t lease_ms = said->lease_ms < LIMIT_LEASE_MS
+					 ? said->lease_ms
+					 : LIMIT_LEASE_MS;
 
+	if (m && m->pulse.lease_us != lease_ms * 1000) {
+		m->pulse.lease_us = lease_ms * 1000;
+		assign_hurry(run);
+	}
 	if (!p)
 		p = find_peer(&run->figures, 0);
 	if (!p) {

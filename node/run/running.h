@@ -14,6 +14,7 @@
 #include "node/run/figures.h"
 #include "node/run/fitness.h"
 #include "node/run/join.h"
+#include "node/run/liveness.h"
 #include "node/run/meters.h"
 #include "node/run/pending.h"
 #include "node/run/probe.h"
@@ -23,6 +24,7 @@
 
 struct running {
 	struct ground *ground;
+	struct liveness liveness;
 	struct assigner assigner;
 	struct runner runner;
 	struct pending pending;
