@@ -88,7 +88,6 @@ static void net_run(struct apply *a, size_t from, size_t n, size_t *to)
 	const size_t *numbers =
 		arena_copy(arena, a->sent_row + from, n * sizeof *numbers);
 	const bool *is_cancelled = find_cancelled(arena, rows, n);
-	const size_t first = *to;
 
 	for (int pass = 0; pass < 2; pass++)
 		for (size_t i = 0; i < n; i++) {
@@ -98,8 +97,6 @@ static void net_run(struct apply *a, size_t from, size_t n, size_t *to)
 			a->sent[*to].is_end = false;
 			a->sent_row[(*to)++] = numbers[i];
 		}
-	if (*to > first)
-		a->sent[*to - 1].is_end = rows[n - 1].is_end;
 }
 
 size_t keyless_net(struct apply *a, size_t n)

@@ -268,6 +268,25 @@ static bool join_halves(struct puts *x, struct apply_row *sent, size_t n)
 	return has_pair;
 }
 
+/* A target must not commit between a delete that is left out and the row that
+ * takes its place: readers would see a row that the source did not have. */
+static void forbid_commits(struct puts *x, const bool *is_left_out)
+{
+	struct apply_row *sent = x->a->sent;
+	uint64_t until = 0;
+
+	for (size_t i = 0; i < x->n_sent; i++) {
+		const struct change *c = &sent[i].change;
+		const size_t last =
+			is_left_out[i] ? last_put(x, c->table_id, c->key) : 0;
+
+		if (last && sent[last - 1].index > until)
+			until = sent[last - 1].index;
+		if (sent[i].index < until)
+			sent[i].is_end = false;
+	}
+}
+
 size_t pairs_join(struct apply *a, size_t n)
 {
 	struct puts moves = {.a = a, .n_sent = n};
@@ -280,6 +299,7 @@ size_t pairs_join(struct apply *a, size_t n)
 	for (size_t i = 0; i < n; i++)
 		is_left_out[i] = is_spare(&puts, i) || is_again(&puts, i) ||
 				 is_kept_delete(&a->sent[i]);
+	forbid_commits(&puts, is_left_out);
 	for (size_t i = 0; i < n; i++) {
 		if (is_left_out[i])
 			continue;

@@ -35,6 +35,10 @@ static void fill_sent(struct apply *a, struct apply_group *out)
 		a->sent[out->n++] = g->rows[i];
 	}
 	omit_expect(a, a->sent, out->n);
+	/* These write rows in another place than that of their log entry. */
+	if (a->large.is_on || a->rebuild.n_open || a->translate)
+		for (size_t i = 0; i < out->n; i++)
+			a->sent[i].is_end = false;
 }
 
 static void count_applied(struct apply *a, struct task_count *count,
