@@ -6,6 +6,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "connectors/contract.h"
+#include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/history.h"
@@ -234,7 +235,7 @@ int pg_apply_flush(struct apply_handle *h, struct err *e)
 	    !pg_session_run(&h->session, "set synchronous_commit = on", e))
 		h->is_lazy = false;
 	if (!h->is_lazy)
-		pg_apply_close_second(h); /* it was lazy, too */
+		pg_parallel_disconnect(h); /* they were lazy, too */
 	return error;
 }
 
@@ -292,35 +293,27 @@ void pg_apply_rest(const struct apply_handle *h, struct apply_rest *r)
 	r->from = h->n_calls + r->wait;
 }
 
-/* Two-way, the ledger has to hear of a group as one; and a constraint that is
- * checked at the end may be one between rows. */
-static bool may_halve(const struct apply_handle *h)
-{
-	for (size_t i = 0; i < h->setup.n_tables; i++)
-		if (h->setup.tables[i].is_two_way)
-			return false;
-	return !h->has_deferrable && !h->setup.is_application;
-}
-
 static void write_uncaptured_sql(struct apply_handle *h)
 {
+	enum { SCHEMA_PUBLICATION_VERSION = 150000 };
 	struct sql *s = &h->uncaptured_sql;
 
 	sql_init(s);
 	pg_sql_add(s,
-		   "select 1 / (count(*) = 0)::int from pg_publication_rel "
-		   "where prrelid = '{%s.%s}'::regclass",
-		   h->options.schema, CHECKPOINT_TABLE);
+		   "select 1 / (count(*) = 0)::int from pg_class c, "
+		   "pg_publication p where c.oid = '{%s.%s}'::regclass and "
+		   "(puballtables or exists (select from pg_publication_rel "
+		   "where prpubid = p.oid and prrelid = c.oid)%s)",
+		   h->options.schema, CHECKPOINT_TABLE,
+		   PQserverVersion(h->session.conn) < SCHEMA_PUBLICATION_VERSION
+			   ? ""
+			   : " or exists (select from pg_publication_namespace "
+			     "where pnpubid = p.oid and pnnspid = "
+			     "c.relnamespace)");
 }
 
-/* Of an owner that stands still the second session may hold rows and not the
- * checkpoint, by which a new one would find it. So the server ends it, before
- * anybody takes over. */
-static const char second_settings[] =
-	"set lock_timeout = 5000; "
-	"set idle_in_transaction_session_timeout = 1000";
-
-int pg_apply_open_second(struct apply_handle *h, struct err *e)
+int pg_apply_open_extra(struct apply_handle *h, struct apply_handle **out,
+			struct err *e)
 {
 	struct apply_handle *s = mem_zero(1, sizeof *s);
 
@@ -335,10 +328,7 @@ int pg_apply_open_second(struct apply_handle *h, struct err *e)
 	s->arrays = mem_zero(h->n_arrays + 1, sizeof *s->arrays);
 	arena_init(&s->arena, (size_t)64 << 10);
 	pg_apply_forget_statements(s);
-	h->second = s;
 	int error = dial_target(s, e);
-	if (!error)
-		error = pg_session_run(&s->session, second_settings, e);
 	if (!error)
 		error = set_planner(s, e);
 	if (!error)
@@ -346,7 +336,9 @@ int pg_apply_open_second(struct apply_handle *h, struct err *e)
 	if (!error && h->is_lazy)
 		error = be_lazy(s, e);
 	if (error)
-		pg_apply_close_second(h);
+		pg_apply_close_extra(s);
+	else
+		*out = s;
 	return error;
 }
 
@@ -364,11 +356,9 @@ static void free_own(struct apply_handle *h)
 	free(h);
 }
 
-void pg_apply_close_second(struct apply_handle *h)
+void pg_apply_close_extra(struct apply_handle *extra)
 {
-	if (h->second)
-		free_own(h->second);
-	h->second = NULL;
+	free_own(extra);
 }
 
 static int take_checkpoint(struct apply_handle *h, uint64_t *index,
@@ -417,6 +407,8 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		error = dial_target(h, e);
 	if (!error)
 		error = take_checkpoint(h, &index, e);
+	if (!error)
+		error = pg_parallel_open(h, e);
 	for (size_t i = 0; i < setup->n_tables && !error; i++) {
 		error = read_target(h, i, e);
 		if (!error && setup->is_application)
@@ -437,7 +429,6 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	}
 	pg_checkpoint_prepare(h);
 	write_uncaptured_sql(h);
-	h->may_halve = may_halve(h);
 	*applied_index = index;
 	*out = h;
 	return 0;
@@ -447,7 +438,7 @@ void pg_apply_close(struct apply_handle *h)
 {
 	if (!h)
 		return;
-	pg_apply_close_second(h);
+	pg_parallel_close(h);
 	pg_apply_close_source(h);
 	pg_watchdog_close(&h->watchdog);
 	pg_session_close(&h->session);
@@ -483,6 +474,8 @@ int pg_apply_numbers(struct apply_handle *h, struct err *e)
 	size_t n = h->setup.n_tables;
 	struct arena arena;
 
+	/* This is the one call that an idle task makes regularly. */
+	pg_parallel_disconnect_idle(h);
 	arena_init(&arena, 4096);
 	struct pg_numbers_place *places =
 		arena_alloc(&arena, (n + 1) * sizeof *places);

@@ -4,7 +4,7 @@
  *   checkpoint.c    the fence, and where the checkpoint moves
  *   apply_write.c   a group, and what it means when it is refused
  *   apply_pipe.c    its rows as one pipeline
- *   apply_halves.c  a large one in two sessions
+ *   apply_parallel.h  a large one on several sessions
  *   sets.c    the rows of a group as sets
  *   apply_set.c     a set as one statement over arrays
  *   apply_copy.c    a set of rows that were read, by COPY
@@ -121,7 +121,7 @@ struct apply_handle {
 	struct options options;
 	struct wait_bell bell;
 	struct session session;
-	struct pg_watchdog watchdog; /* of the second session, too */
+	struct pg_watchdog watchdog; /* of additional sessions, too */
 	struct apply_target *targets;
 	struct arena schema_arena;
 	bool has_deferrable;
@@ -148,12 +148,8 @@ struct apply_handle {
 	uint64_t n_again;  /* calls that were refused, and written anew in a
 			      simpler way */
 	bool is_open; /* a transaction of several calls waits for the next */
-	/* Large groups go in two sessions: apply_halves.c. */
-	bool may_halve;
-	struct apply_handle *second; /* NULL: not now. It borrows from this */
-	struct sql uncaptured_sql;   /* fails where the target is captured */
-	struct apply_rest no_halves;
-	uint64_t n_unhalved;        /* calls since the last that went so */
+	struct parallel *parallel;  /* NULL in an additional session */
+	struct sql uncaptured_sql;  /* fails where the target is captured */
 	struct span_source *source; /* NULL: no span was read yet */
 	const char *at_work; /* the table whose statement runs; or NULL */
 	/* Foreign keys of the tables, once they were asked for. */
@@ -194,16 +190,16 @@ int pg_apply_limit(struct apply_target *t, size_t i, struct err *e);
 /* What follows is too large for one send: see watchdog.h. */
 void pg_apply_arm(struct apply_handle *h, int stall_s);
 
-/* The second session, with what it needs of a handle; the same errors. */
-int pg_apply_open_second(struct apply_handle *h, struct err *e);
-void pg_apply_close_second(struct apply_handle *h); /* if there is one */
-
-/* -- apply_halves.c ---------------------------------------------------------
- * 1: the group is written; 0: nothing of it is, and it goes the usual way. */
-int pg_apply_halves(struct apply_handle *h, const struct apply_group *g,
-		    struct err *e);
+/* An additional session that can write rows. It borrows from h, and has the
+ * same application_name, by which a new owner and the watchdog find it. */
+int pg_apply_open_extra(struct apply_handle *h, struct apply_handle **out,
+			struct err *e);
+void pg_apply_close_extra(struct apply_handle *extra);
 
 /* -- apply_write.c --------------------------------------------------------- */
+/* The part of pg_apply_write that writes the group on the handle's session. */
+int pg_apply_write_serial(struct apply_handle *h, const struct apply_group *g,
+			  struct apply_rejects *rejects, struct err *e);
 /* Is the session of no use any more? */
 static inline bool pg_apply_is_broken(int code)
 {

@@ -24,7 +24,7 @@ struct sent {
  * spared. Only what the last one says counts. */
 enum way { WAY_ROWS, WAY_SETS, WAY_COPY };
 
-/* What of a transaction is written (apply_halves.c). */
+/* What of a transaction is written (apply_parts.c). */
 enum share {
 	SHARE_WHOLE, /* all that the group says */
 	SHARE_OPEN,  /* the same without its commit */

@@ -3,6 +3,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_pipe.h"
 
 /* -- the end --------------------------------------------------------------- */
@@ -21,7 +22,6 @@ static int refuse_end(struct writing *w, const struct err *why, struct err *e)
 static void note_deferred(struct apply_handle *h)
 {
 	h->has_deferrable = true;
-	h->may_halve = false;
 	h->row_rules = NULL;
 }
 
@@ -335,6 +335,12 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 	return error;
 }
 
+int pg_apply_write_serial(struct apply_handle *h, const struct apply_group *g,
+			  struct apply_rejects *rejects, struct err *e)
+{
+	return write_call(&(struct writing){.h = h, .g = g}, rejects, e);
+}
+
 int pg_apply_rollback(struct apply_handle *h, struct err *e)
 {
 	const bool was_open = h->is_open;
@@ -404,8 +410,6 @@ static void arm_watchdog(struct apply_handle *h, const struct apply_group *g)
 int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 		   struct apply_rejects *rejects, struct err *e)
 {
-	struct writing w = {.h = h, .g = g};
-
 	*rejects = (struct apply_rejects){0};
 	if (!pg_session_is_open(&h->session))
 		return err_set(
@@ -422,11 +426,7 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 	}
 	arena_clear(&h->arena);
 	h->session.silent_ms = apply_group_silent_ms(g);
-	error = pg_apply_halves(h, g, e);
-	if (error == 0)
-		error = write_call(&w, rejects, e);
-	else if (error == 1)
-		error = 0;
+	error = pg_parallel_write(h, g, rejects, e);
 	h->session.silent_ms = CONNECTOR_CALL_MS;
 	if (error == ERR_PERMISSION)
 		error = pg_apply_denied(h, e);

@@ -162,9 +162,9 @@ void pg_checkpoint_name(const struct apply_handle *h,
 		 h->options.cluster, h->setup.task_id, h->setup.epoch);
 }
 
-static int end_older(void *ctx, struct err *e)
+static int end_sessions(struct apply_handle *h, bool only_writers,
+			struct err *e)
 {
-	struct apply_handle *h = ctx;
 	char name[CHECKPOINT_NAME_BYTES], epoch[24];
 
 	snprintf(name, sizeof name, "synod:%s:%" PRIu32 ":", h->options.cluster,
@@ -176,10 +176,24 @@ static int end_older(void *ctx, struct err *e)
 		"starts_with(application_name, $1) and pid <> pg_backend_pid() "
 		"and substr(application_name, length($1) + 1) ~ '^[0-9]+$' and "
 		"substr(application_name, length($1) + 1)::numeric <= "
-		"$2::numeric",
-		2,
-		{name, epoch}};
+		"$2::numeric and (backend_xid is not null or not $3::bool)",
+		3,
+		{name, epoch, only_writers ? "t" : "f"}};
 	return pg_session_call(&h->session, &call, NULL, e);
+}
+
+static int end_older(void *ctx, struct err *e)
+{
+	return end_sessions(ctx, false, e);
+}
+
+int pg_checkpoint_end_writers(struct apply_handle *h, struct err *e)
+{
+	struct err why = {0};
+
+	return pg_apply_is_broken(end_sessions(h, true, &why))
+		       ? err_copy(e, &why)
+		       : 0;
 }
 
 static int take_task_row(void *ctx, bool is_patient, uint64_t *applied_index,

@@ -37,6 +37,10 @@ void pg_checkpoint_name(const struct apply_handle *h,
 /* As fence_take. */
 int pg_checkpoint_take(struct apply_handle *h, uint64_t *applied_index,
 		       struct err *e);
+/* After that: ends the sessions of former owners that have locked rows but not
+ * the checkpoint, as those of parallel apply do. They cannot commit, so it is
+ * no error if the server does not allow it. */
+int pg_checkpoint_end_writers(struct apply_handle *h, struct err *e);
 /* Once has_marks is known: the one statement that moves it, into
  * checkpoint_sql. It divides by zero unless the row moves. */
 void pg_checkpoint_prepare(struct apply_handle *h);

@@ -8,8 +8,11 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "connectors/postgres/split.h"
 #include "connectors/session/option.h"
 #include "connectors/stream/after.h"
+
+enum { APPLY_SESSIONS_LEVEL = 4 };
 
 static const char *const tls_words[] = {"disable",   "prefer",      "require",
 					"verify-ca", "verify-full", NULL};
@@ -77,6 +80,14 @@ const struct connector_option pg_options_list[] = {
 		"for the WAL flush once per second instead of at every commit.",
 	 .preset = "auto",
 	 .words = commit_words},
+	{.name = "apply_sessions",
+	 .doc = "Maximum number of sessions on which a one-way sync writes a "
+		"backlog to this database; 1 turns parallel apply off. The "
+		"default is 1 on a node with one or two CPUs, and otherwise "
+		"one less than its CPUs, at most 4.",
+	 .max = SPLIT_PARTS_MAX,
+	 .is_number = true,
+	 .level = APPLY_SESSIONS_LEVEL},
 	{.name = NULL},
 };
 
@@ -149,6 +160,21 @@ static int read_after(struct options *o, const struct option_source *s,
 	return 0;
 }
 
+static int read_sessions(struct options *o, const struct option_source *s,
+			 struct err *e)
+{
+	const char *text = option_find(s, "apply_sessions");
+
+	o->apply_sessions = text ? strtoul(text, NULL, 10) : 0;
+	if (!text ||
+	    (o->apply_sessions >= 1 && o->apply_sessions <= SPLIT_PARTS_MAX))
+		return 0;
+	return err_set(e, ERR_INVALID,
+		       "option apply_sessions is out of range; use 1 to %d, or "
+		       "remove it",
+		       SPLIT_PARTS_MAX);
+}
+
 int pg_options_read(struct options *o, const struct connector_target *t,
 		    struct err *e)
 {
@@ -182,6 +208,8 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 				    "synchronous_commit", e);
 	if (!error)
 		error = read_after(o, &s, e);
+	if (!error)
+		error = read_sessions(o, &s, e);
 	if (!error)
 		error = option_read_login(&s, &o->password, e);
 	if (error) {

@@ -30,6 +30,7 @@ struct options {
 	uint64_t after_lsn; /* 0: where its slot stands */
 	char schema[OPTIONS_NAME_MAX];
 	char synchronous_commit[16];
+	size_t apply_sessions; /* 0: automatic */
 	char cluster[OPTIONS_CLUSTER_DIGITS + 1];
 };
 

@@ -39,6 +39,12 @@ const struct metric_info metric_table[] = {
 	 "Size in bytes of the target's database file (DuckDB)."},
 	{"synod_apply_files_total", METRIC_COUNTER, "sync, side",
 	 "Number of data files that were completed on this target."},
+	{"synod_apply_large_groups_total", METRIC_COUNTER, "sync, side, result",
+	 "Number of groups of changes that were large enough for parallel "
+	 "apply "
+	 "(PostgreSQL). result is parallel, or the reason why not: "
+	 "one_session, captured, round_trip, dependent, no_connection or "
+	 "rolled_back."},
 	{"synod_apply_messages_total", METRIC_COUNTER, "sync, side",
 	 "Number of messages sent to this broker, including tombstones."},
 	{"synod_apply_repeats_total", METRIC_COUNTER, "sync, side",
@@ -49,6 +55,10 @@ const struct metric_info metric_table[] = {
 	{"synod_apply_sent_bytes_total", METRIC_COUNTER, "sync, side",
 	 "Bytes sent to this target: uncompressed keys and values for a "
 	 "broker, the stored size for files."},
+	{"synod_apply_sessions", METRIC_GAUGE, "sync, side",
+	 "Number of sessions across which this target may spread its next "
+	 "backlog (PostgreSQL). It is 1 unless the last large group was "
+	 "suitable for parallel apply."},
 	{"synod_apply_stuck_seconds", METRIC_GAUGE, "sync, side",
 	 "Time in seconds for which writing to this target has made no "
 	 "progress (from 5 seconds on), or 0 if it is progressing or idle. No "

@@ -66,6 +66,7 @@ foreach(test
     mapping
     mariadb
     pair
+    parallel
     people
     referee
     references

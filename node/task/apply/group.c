@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/metrics.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "connectors/text.h"
 #include "node/task/apply/gate.h"
@@ -438,8 +439,10 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 		g->open = 0;
 	g->at = g->last = entry->index;
 	if (g->open == 0 && !whole_goes_on(a, g->at)) {
-		if (g->n > g->n_whole)
+		if (g->n > g->n_whole) {
 			g->rows[g->n - 1].is_end = true;
+			g->n_ends++;
+		}
 		g->n_whole = g->n;
 		g->whole_index = g->at;
 	}
@@ -552,12 +555,26 @@ static int gather_entry(struct apply *a, const struct task_entry *entry,
 	return 0;
 }
 
+/* A target that writes on several sessions needs an entry for each, however
+ * slow it is. Its meter says how many it has. */
+static bool lacks_entries(const struct apply *a)
+{
+	const struct meter_board *board = a->spec->target.meters;
+	const struct metric *sessions =
+		board ? board->of[METER_SESSIONS] : NULL;
+	const struct group *g = &a->group;
+
+	return sessions && (int64_t)g->n_ends < metric_get(sessions) &&
+	       g->n_changes == g->n && group_bytes(g) < LIMIT_APPLY_GROUP_BYTES;
+}
+
 /* What is cut waits for its end, and what is whole in front of it does not wait
  * with it. */
 static bool is_done(const struct apply *a)
 {
 	return a->large.end || a->group.span_source || rebuild_is_busy(a) ||
-	       (a->group.n_whole && group_is_full(&a->group));
+	       (a->group.n_whole && group_is_full(&a->group) &&
+		!lacks_entries(a));
 }
 
 static size_t look_max(const struct apply *a)

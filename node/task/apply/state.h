@@ -80,6 +80,7 @@ struct group {
 	/* Up to here all transactions are whole. */
 	size_t n_whole;
 	uint64_t whole_index;
+	size_t n_ends;        /* rows with is_end */
 	int64_t stamp_us;     /* of the newest of these rows */
 	uint32_t span_source; /* it is a span of this connection; 0: rows */
 	bool is_prepared;     /* parked keys have been looked for */

@@ -49,13 +49,10 @@ static void make_move(struct change *c)
 static int write_group(struct apply_handle *h, struct rig_group *g,
 		       struct apply_rejects *rejects)
 {
-	uint64_t n = sink.middle ? 2 : 1;
-
 	g->group.from_index = sink.applied;
-	g->group.to_index = sink.applied + n;
+	g->group.to_index = sink.applied + 1;
 	for (size_t i = 0; i < g->group.n; i++) {
-		g->rows[i].index = sink.applied + (i < sink.middle ? 1 : n);
-		g->rows[i].is_end = i + 1 == sink.middle;
+		g->rows[i].index = sink.applied + 1;
 		g->rows[i].is_update = sink.are_updates;
 		if (sink.are_moves && g->rows[i].change.heir.len)
 			make_move(&g->rows[i].change);
@@ -71,7 +68,7 @@ static int write_group(struct apply_handle *h, struct rig_group *g,
 	int error = rig_kind.connector->apply.write(h, &g->group, rejects,
 						    &sink.why);
 	if (!error && !g->group.goes_on && !g->group.waits)
-		sink.applied += n;
+		sink.applied++;
 	free(g->rows);
 	return error;
 }

@@ -17,8 +17,7 @@ struct sink {
 	bool are_updates;  /* their source says so */
 	bool are_moves;    /* deletes with an heir, as the task makes them */
 	struct bytes mark; /* of the next groups */
-	int per_txn;   /* so many rows were one transaction; 0: nobody knows */
-	size_t middle; /* an entry ends behind so many rows; 0: none does */
+	int per_txn; /* so many rows were one transaction; 0: nobody knows */
 	struct err why;
 	struct apply_rejects rejects; /* of the last sink_refuse */
 };
