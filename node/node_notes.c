@@ -127,6 +127,9 @@ void node_drop_note(struct note *note)
 
 bool node_take_notes(struct node *n)
 {
+	/* Otherwise the timeouts would blame the peers for our own stall. */
+	if (loop_was_stalled(&n->loop))
+		wire_read_now(n->ground.wire);
 	struct note *note = mailbox_take(&n->ground.mailbox);
 	bool any = note != NULL;
 

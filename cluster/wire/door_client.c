@@ -156,7 +156,7 @@ static struct door_call *find_call(struct door_client *c, struct bytes id_bytes)
 		       : NULL;
 }
 
-static bool on_received(void *ctx, struct wire_stream *s, struct bytes id,
+static void on_received(void *ctx, struct wire_stream *s, struct bytes id,
 			struct blob *frame)
 {
 	struct door_client *c = ctx;
@@ -166,12 +166,11 @@ static bool on_received(void *ctx, struct wire_stream *s, struct bytes id,
 	if (!call) { /* too late */
 		thread_unlock(&c->lock);
 		blob_unref(frame);
-		return true;
+		return;
 	}
 	struct door_end end = end_call(c, call, 0, frame);
 	thread_unlock(&c->lock);
 	run_done(c, &end);
-	return true;
 }
 
 int64_t door_next_dial_us(struct door_client *c)

@@ -2,8 +2,6 @@
 
 #include <errno.h>
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -12,7 +10,7 @@
 #include <unistd.h>
 
 #include "cluster/wire/wire_address.h"
-#include "cluster/wire/wire_listener.h"
+#include "cluster/wire/wire_tcp.h"
 
 enum { STREAM = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, PORT_DIGITS = 8 };
 
@@ -38,11 +36,23 @@ static bool listen_at_path(int fd, const struct sockaddr_un *at)
 	       listen(fd, SOMAXCONN) == 0;
 }
 
+static int check_path(const char *path, struct err *e)
+{
+	struct stat st;
+
+	if (lstat(path, &st) != 0 || S_ISSOCK(st.st_mode))
+		return 0;
+	return err_set(e, ERR_EXISTS,
+		       "%s exists and is not a socket; choose another path for "
+		       "admin.socket",
+		       path);
+}
+
 int door_port_open_local(const char *path, int *fd, struct err *e)
 {
 	struct sockaddr_un at = {.sun_family = AF_UNIX};
 
-	if (wire_ipc_path_check(path, e) || wire_listener_check_path(path, e))
+	if (wire_ipc_path_check(path, e) || check_path(path, e))
 		return e->code;
 	snprintf(at.sun_path, sizeof(at.sun_path), "%s", path);
 	int made = socket(AF_UNIX, STREAM, 0);
@@ -63,23 +73,6 @@ int door_port_open_local(const char *path, int *fd, struct err *e)
 		       path, strerror(why));
 }
 
-/* Connections inherit the options. Below 0: minus errno. */
-static int listen_at_address(const struct addrinfo *at)
-{
-	int fd = socket(at->ai_family, STREAM, 0), on = 1;
-
-	if (fd >= 0 &&
-	    !setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) &&
-	    !setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on)) &&
-	    !setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) &&
-	    !bind(fd, at->ai_addr, at->ai_addrlen) && !listen(fd, SOMAXCONN))
-		return fd;
-	int why = errno;
-	if (fd >= 0)
-		close(fd);
-	return -why;
-}
-
 static int listen_at_host(const char *host, unsigned port)
 {
 	struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
@@ -95,7 +88,7 @@ static int listen_at_host(const char *host, unsigned port)
 	for (const struct addrinfo *at = all;
 	     at && (fd == -EADDRNOTAVAIL || fd == -EAFNOSUPPORT);
 	     at = at->ai_next)
-		fd = listen_at_address(at);
+		fd = wire_tcp_listen_at(at);
 	freeaddrinfo(all);
 	return fd;
 }
@@ -119,12 +112,5 @@ int door_port_open_remote(const struct door_config *cfg, int *fd, struct err *e)
 		*fd = made;
 		return 0;
 	}
-	if (made == -EADDRINUSE)
-		return wire_listener_why(url, NNG_EADDRINUSE, e);
-	if (made == -EADDRNOTAVAIL)
-		return wire_listener_why(url, NNG_EADDRINVAL, e);
-	return err_set(e, ERR_NETWORK,
-		       "could not listen on %s: %s; check admin.listen in the "
-		       "node file",
-		       url, strerror(-made));
+	return wire_tcp_listen_failed(url, -made, "admin.listen", e);
 }

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/check.h"
+#include "cluster/wire/wire_ssl.h"
 #include "cluster/wire/wire_tls.h"
 #include "proto/role.h"
 
@@ -112,91 +112,17 @@ int door_read_certificate(const char *path, struct caller *out, struct err *e)
 }
 
 /* -- our own --------------------------------------------------------------- */
-static bool trust_authorities(SSL_CTX *context, const char *pem)
-{
-	X509_STORE *store = SSL_CTX_get_cert_store(context);
-	BIO *in = BIO_new_mem_buf(pem, -1);
-	bool is_good = false;
-	X509 *ca;
-
-	while ((ca = PEM_read_bio_X509(in, NULL, NULL, NULL))) {
-		is_good |= X509_STORE_add_cert(store, ca) == 1;
-		X509_free(ca);
-	}
-	BIO_free(in);
-	/* As between nodes: each of the file counts, not only a root. */
-	return is_good &&
-	       X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-}
-
-/* Authorities in between stand behind the certificate, in its file. */
-static bool use_certificate(SSL_CTX *context, const char *pem)
-{
-	BIO *in = BIO_new_mem_buf(pem, -1);
-	X509 *cert = PEM_read_bio_X509(in, NULL, NULL, NULL);
-	bool is_good = cert && SSL_CTX_use_certificate(context, cert) == 1;
-
-	X509_free(cert);
-	while (is_good && (cert = PEM_read_bio_X509(in, NULL, NULL, NULL))) {
-		is_good = SSL_CTX_add1_chain_cert(context, cert) == 1;
-		X509_free(cert);
-	}
-	BIO_free(in);
-	return is_good;
-}
-
-static bool use_key(SSL_CTX *context, const char *pem)
-{
-	BIO *in = BIO_new_mem_buf(pem, -1);
-	EVP_PKEY *key = PEM_read_bio_PrivateKey(in, NULL, NULL, NULL);
-	bool is_good = key && SSL_CTX_use_PrivateKey(context, key) == 1;
-
-	EVP_PKEY_free(key);
-	BIO_free(in);
-	return is_good && SSL_CTX_check_private_key(context) == 1;
-}
-
-/* No session is taken up again: each connection shows its certificate, and
- * keeps the one that it has shown. */
-static SSL_CTX *new_context(void)
-{
-	SSL_CTX *context = SSL_CTX_new(TLS_server_method());
-
-	CHECK(context);
-	CHECK(SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1);
-	SSL_CTX_set_options(context, SSL_OP_NO_TICKET |
-					     SSL_OP_NO_RENEGOTIATION |
-					     SSL_OP_CIPHER_SERVER_PREFERENCE |
-					     SSL_OP_IGNORE_UNEXPECTED_EOF);
-	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-	SSL_CTX_set_num_tickets(context, 0);
-	SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
-	SSL_CTX_set_verify(context,
-			   SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
-			   NULL);
-	return context;
-}
-
-static int fill_context(SSL_CTX *context, const struct wire_pem *pem,
+static int open_context(struct door_tls *t, const struct wire_pem *pem,
 			struct err *e)
 {
 	if (!pem->cert)
 		return err_set(e, ERR_TLS,
 			       "a node needs a certificate and its key; set "
 			       "tls.cert and tls.key in the node file");
-	if (!trust_authorities(context, pem->ca))
-		return err_set(e, ERR_TLS,
-			       "%s cannot be used as a CA certificate; check "
-			       "it with synodctl cert check",
-			       pem->ca_file);
-	if (use_certificate(context, pem->cert) && use_key(context, pem->key))
-		return 0;
-	const char *why = ERR_reason_error_string(ERR_peek_last_error());
-	return err_set(e, ERR_TLS,
-		       "%s or its key cannot be used for the admin endpoint: "
-		       "%s (ECDSA P-256 and RSA are supported); reissue it "
-		       "with such a key",
-		       pem->cert_file, why ? why : "rejected by OpenSSL");
+	t->until_s = pem->cert_until_s;
+	if (!t->until_s || (pem->ca_until_s && pem->ca_until_s < t->until_s))
+		t->until_s = pem->ca_until_s;
+	return wire_ssl_context(pem, " for the admin endpoint", &t->context, e);
 }
 
 int door_tls_open(struct door_tls *t, const struct wire_tls *files,
@@ -208,13 +134,8 @@ int door_tls_open(struct door_tls *t, const struct wire_tls *files,
 	*t = (struct door_tls){0};
 	if (rc)
 		return rc;
-	t->context = new_context();
-	t->until_s = pem.cert_until_s;
-	if (!t->until_s || (pem.ca_until_s && pem.ca_until_s < t->until_s))
-		t->until_s = pem.ca_until_s;
-	rc = fill_context(t->context, &pem, e);
+	rc = open_context(t, &pem, e);
 	wire_pem_clear(&pem);
-	ERR_clear_error();
 	if (rc)
 		door_tls_close(t);
 	return rc;

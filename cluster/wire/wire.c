@@ -8,6 +8,14 @@
 #include "base/log.h"
 #include "cluster/wire/wire_inner.h"
 
+/* A full frame of Raft messages passes in one go. Bulk data must not delay the
+ * next heartbeat, so it takes smaller steps. */
+size_t wire_round_bytes(enum wire_channel channel)
+{
+	return channel == WIRE_RAFT ? 2 * LIMIT_FRAME_FILL_BYTES
+				    : LIMIT_FRAME_FILL_BYTES / 2;
+}
+
 void wire_note_free(struct wire_note *n)
 {
 	blob_unref(n->frame);
@@ -19,8 +27,7 @@ void wire_note_free(struct wire_note *n)
 static void post_note(struct wire *w, struct wire_note *n)
 {
 	n->note.size_bytes = sizeof *n;
-	if (atomic_load(&w->is_closing) ||
-	    !mailbox_post_always(w->owner, &n->note))
+	if (w->is_closing || !mailbox_post_always(w->owner, &n->note))
 		wire_note_free(n);
 }
 
@@ -38,9 +45,9 @@ void wire_post(struct wire *w, enum wire_note_kind kind, uint64_t peer,
 }
 
 /* Somebody dials in a loop: one note a second. */
-static bool is_due(const struct wire *w, int64_t *last_us)
+static bool is_due(int64_t *last_us)
 {
-	int64_t now_us = wire_now_us(w);
+	int64_t now_us = thread_now_us();
 
 	if (*last_us && now_us - *last_us < 1000 * WIRE_US_PER_MS)
 		return false;
@@ -50,7 +57,7 @@ static bool is_due(const struct wire *w, int64_t *last_us)
 
 void wire_report_stranger(struct wire *w, const struct wire_greeting *g)
 {
-	if (!is_due(w, &w->stranger_us[g->hello.node_id % LIMIT_PEERS]))
+	if (!is_due(&w->stranger_us[g->hello.node_id % LIMIT_PEERS]))
 		return;
 	struct wire_note *n = mem_zero(1, sizeof *n);
 	n->note.kind = NOTE_WIRE_STRANGER;
@@ -68,8 +75,8 @@ void wire_report_refused(struct wire *w, struct wire_link *link, uint64_t id,
 {
 	int64_t *last_us = link ? link->known.refused_us : w->refused_us;
 
-	wire_count(&w->counters.hellos_refused, 1);
-	if (verdict->is_stranger || !is_due(w, &last_us[verdict->reason]))
+	w->stats.hellos_refused++;
+	if (verdict->is_stranger || !is_due(&last_us[verdict->reason]))
 		return;
 	struct wire_note *n = mem_zero(1, sizeof *n);
 	n->note.kind = NOTE_WIRE_REFUSED;
@@ -81,6 +88,24 @@ void wire_report_refused(struct wire *w, struct wire_link *link, uint64_t id,
 }
 
 /* -- opening --------------------------------------------------------------- */
+
+static void before_poll(uv_prepare_t *prepare)
+{
+	struct wire *w = prepare->data;
+
+	w->handshake_us = 0;
+}
+
+static void open_handles(struct wire *w)
+{
+	CHECK(uv_timer_init(w->loop, &w->watch) == 0);
+	CHECK(uv_prepare_init(w->loop, &w->prepare) == 0);
+	w->watch.data = w->prepare.data = w;
+	w->n_handles = 2;
+	CHECK(uv_prepare_start(&w->prepare, before_poll) == 0);
+	w->looked_us = thread_now_us();
+	wire_watch_wake(w);
+}
 
 static struct wire *new_wire(const struct wire_config *cfg)
 {
@@ -95,10 +120,10 @@ static struct wire *new_wire(const struct wire_config *cfg)
 	w->owner = cfg->owner;
 	w->admit = cfg->admit;
 	w->admit_ctx = cfg->admit_ctx;
-	w->clock = clock_system();
+	w->loop = cfg->loop;
 	w->hello = cfg->hello;
-	CHECK(pthread_mutex_init(&w->lock, NULL) == 0);
-	thread_cond_init(&w->changed);
+	open_handles(w);
+	wire_links_open(w);
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		w->ins[i].wire = w;
 	for (int c = 0; c < WIRE__CHANNELS; c++)
@@ -156,7 +181,7 @@ static int find_address(struct wire *w, struct err *e)
 static int add_peers(struct wire *w, const struct wire_config *cfg,
 		     struct err *e)
 {
-	int rc = wire_links_open(w, e);
+	int rc = 0;
 
 	for (size_t i = 0; i < cfg->n_peers && rc == 0; i++)
 		rc = wire_add_peer(w, &cfg->peers[i], e);
@@ -174,17 +199,11 @@ int wire_open(struct wire **out, const struct wire_config *cfg, struct err *e)
 		rc = wire_trust_load(&w->trust, &cfg->tls, w->self.name,
 				     w->cluster_name, e);
 	if (rc == 0)
-		rc = wire_reaper_start(&w->reaper, e);
-	if (rc == 0)
 		rc = add_peers(w, cfg, e);
 	if (rc == 0)
 		rc = find_address(w, e);
 	for (int c = 0; c < WIRE__CHANNELS && rc == 0; c++)
-		rc = wire_port_open(&w->ports[c], wire_trust_server(&w->trust),
-				    e);
-	if (rc == 0)
-		rc = thread_start(&w->watch, "wire-watch", wire_watch_main, w,
-				  e);
+		rc = wire_port_open(&w->ports[c], e);
 	if (rc) {
 		wire_close(w);
 		return rc;
@@ -195,32 +214,29 @@ int wire_open(struct wire **out, const struct wire_config *cfg, struct err *e)
 
 /* -- closing --------------------------------------------------------------- */
 
-static void free_wire(struct wire *w)
+static void on_closed(uv_handle_t *handle)
 {
-	wire_trust_clear(&w->trust);
-	CHECK(pthread_cond_destroy(&w->changed) == 0);
-	CHECK(pthread_mutex_destroy(&w->lock) == 0);
-	free(w);
+	struct wire *w = handle->data;
+
+	if (--w->n_handles == 0)
+		free(w);
 }
 
 void wire_close(struct wire *w)
 {
 	if (!w)
 		return;
-	thread_lock(&w->lock);
-	atomic_store(&w->is_closing, true);
-	CHECK(pthread_cond_signal(&w->changed) == 0);
-	thread_unlock(&w->lock);
-	/* First what makes connections, then the connections, then what their
-	 * events touch. */
-	thread_join(&w->watch);
+	w->is_closing = true;
+	/* The ports close first, so that a peer's next dial is refused. */
 	for (int c = 0; c < WIRE__CHANNELS; c++)
-		wire_port_close(&w->ports[c]);
-	wire_ins_close(w);
-	wire_links_stop(w);
-	wire_reaper_stop(&w->reaper);
+		wire_listener_close(w->ports[c].listener);
+	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
+		if (w->ins[i].conn)
+			wire_in_lose(&w->ins[i], true);
 	wire_links_close(w);
-	free_wire(w);
+	wire_trust_clear(&w->trust);
+	uv_close((uv_handle_t *)&w->watch, on_closed);
+	uv_close((uv_handle_t *)&w->prepare, on_closed);
 }
 
 /* -- the owner's questions ------------------------------------------------- */
@@ -233,16 +249,25 @@ bool wire_send(struct wire *w, uint64_t peer, enum wire_channel channel,
 	CHECK(frame->len > 0 && frame->len <= LIMIT_FRAME_BYTES);
 	if (link)
 		return wire_out_send(&link->out[channel], frame);
-	wire_count(&w->counters.frames_dropped, 1);
+	w->stats.frames_dropped++;
 	blob_unref(frame);
 	return false;
+}
+
+void wire_read_now(struct wire *w)
+{
+	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
+		if (w->ins[i].is_accepted)
+			wire_conn_read(w->ins[i].conn);
 }
 
 size_t wire_queued(struct wire *w, uint64_t peer, enum wire_channel channel)
 {
 	struct wire_link *link = wire_link_find(w, peer);
 
-	return link ? wire_out_queued(&link->out[channel]) : 0;
+	return link ? link->out[channel].queued_bytes +
+			       link->out[channel].sending_bytes
+		    : 0;
 }
 
 bool wire_has_address(struct wire *w, uint64_t peer)
@@ -257,12 +282,24 @@ bool wire_is_up(struct wire *w, uint64_t peer)
 {
 	struct wire_link *link = wire_link_find(w, peer);
 
-	return link && wire_out_is_up(&link->out[WIRE_RAFT]);
+	return link && link->out[WIRE_RAFT].is_up;
+}
+
+bool wire_is_refused(struct wire *w, uint64_t peer)
+{
+	const struct wire_link *link = wire_link_find(w, peer);
+
+	if (!link || !link->out[WIRE_RAFT].is_port_closed)
+		return false;
+	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
+		if (w->ins[i].is_accepted && w->ins[i].link == link &&
+		    w->ins[i].channel == WIRE_RAFT)
+			return false;
+	return true;
 }
 
 void wire_set_hello(struct wire *w, const struct wire_hello *hello)
 {
-	thread_lock(&w->lock);
 	struct wire_hello before = w->hello;
 	w->hello = *hello;
 	/* A peer should not learn only by chance that this node is no longer
@@ -271,17 +308,6 @@ void wire_set_hello(struct wire *w, const struct wire_hello *hello)
 	if (!wire_hello_equal(&before, hello))
 		for (size_t i = 0; i < LIMIT_PEERS; i++)
 			wire_link_say_hello(&w->links[i]);
-	thread_unlock(&w->lock);
-}
-
-static int renew_link(struct wire *w, struct wire_link *link, struct err *e)
-{
-	nng_tls_config *tls;
-	int rc = wire_trust_client(&w->trust, link->peer.name, &tls, e);
-
-	for (int c = 0; c < WIRE__CHANNELS && rc == 0; c++)
-		wire_out_set_tls(&link->out[c], tls);
-	return rc;
 }
 
 int wire_reload_tls(struct wire *w, const struct wire_tls *tls, struct err *e)
@@ -291,42 +317,13 @@ int wire_reload_tls(struct wire *w, const struct wire_tls *tls, struct err *e)
 			       "enabling or disabling TLS requires a restart "
 			       "of the node");
 	/* The running ones stay when the new ones are bad. */
-	int rc = wire_trust_load(&w->trust, tls, w->self.name, w->cluster_name,
-				 e);
-	for (int c = 0; c < WIRE__CHANNELS && rc == 0; c++) {
-		int rv = wire_listener_set_tls(&w->ports[c].listener,
-					       wire_trust_server(&w->trust));
-		if (rv)
-			rc = err_set(e, ERR_TLS,
-				     "could not load the new certificates: %s; "
-				     "check them with synodctl cert check",
-				     nng_strerror(rv));
-	}
-	for (size_t i = 0; i < LIMIT_PEERS && rc == 0; i++)
-		if (w->links[i].peer.id)
-			rc = renew_link(w, &w->links[i], e);
-	return rc;
-}
-
-static uint64_t read_counter(atomic_uint_fast64_t *counter)
-{
-	return atomic_load_explicit(counter, memory_order_relaxed);
+	return wire_trust_load(&w->trust, tls, w->self.name, w->cluster_name,
+			       e);
 }
 
 void wire_stats(struct wire *w, struct wire_stats *out)
 {
-	struct wire_counters *c = &w->counters;
-
-	*out = (struct wire_stats){
-		.frames_sent = read_counter(&c->frames_sent),
-		.bytes_sent = read_counter(&c->bytes_sent),
-		.frames_dropped = read_counter(&c->frames_dropped),
-		.hellos_refused = read_counter(&c->hellos_refused),
-		.auth_failures = read_counter(&c->auth_failures),
-		.frames_received = read_counter(&c->frames_received),
-		.bytes_received = read_counter(&c->bytes_received),
-		.frames_bad = read_counter(&c->frames_bad),
-		.ca_until_s = w->trust.pem.ca_until_s,
-		.cert_until_s = w->trust.pem.cert_until_s,
-	};
+	*out = w->stats;
+	out->ca_until_s = w->trust.ca_until_s;
+	out->cert_until_s = w->trust.cert_until_s;
 }

@@ -1,12 +1,12 @@
 /* What a hello does to the connection it came over: accept it, keep it waiting
- * for a proof, or refuse it. Runs on nng threads. */
+ * for a proof, or refuse it. */
 #include <inttypes.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "cluster/wire/wire_inner.h"
 
-/* A greeting on its way to a verdict. Under wire.lock. */
+/* A greeting on its way to a verdict. */
 struct arrival {
 	struct wire *wire;
 	struct wire_in *in;
@@ -29,7 +29,7 @@ static struct wire_in *find_living(struct arrival *a)
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++) {
 		struct wire_in *in = &a->wire->ins[i];
 
-		if (in->stream && in != a->in && in->is_accepted &&
+		if (in->conn && in != a->in && in->is_accepted &&
 		    in->link == a->link &&
 		    a->now_us - in->heard_us <
 			    (int64_t)LIMIT_ALIVE_MS * WIRE_US_PER_MS)
@@ -120,7 +120,7 @@ static void replace_older(struct arrival *a)
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++) {
 		struct wire_in *in = &a->wire->ins[i];
 
-		if (!in->stream || in == a->in || in->link != a->link ||
+		if (!in->conn || in == a->in || in->link != a->link ||
 		    !in->is_accepted ||
 		    (in->hello.boot == boot && in->channel != a->in->channel))
 			continue;
@@ -150,6 +150,8 @@ static void take_in(struct arrival *a)
 	break_stale(a);
 	if (link->known.boot != hello->boot)
 		link->known.clone_first_us = link->known.clone_last_us = 0;
+	if (!a->in->is_accepted)
+		link->out[WIRE_RAFT].is_port_closed = false;
 	a->in->is_accepted = true;
 	a->in->awaits_proof = false;
 	a->in->heard_us = a->now_us;
@@ -162,13 +164,13 @@ static void take_in(struct arrival *a)
 			  a->in->channel, hello);
 }
 
-/* The incarnation is judged by the owner, without our lock. */
+/* The incarnation is judged by the owner. */
 static bool is_admitted(struct wire *w, const struct wire_hello *hello)
 {
 	return !w->admit || w->admit(w->admit_ctx, hello);
 }
 
-static void weigh_hello(struct arrival *a, bool admitted)
+static void weigh_hello(struct arrival *a)
 {
 	struct wire_verdict v;
 	struct wire_judge judge = {
@@ -191,7 +193,7 @@ static void weigh_hello(struct arrival *a, bool admitted)
 		refuse_hello(a, &v);
 		return;
 	}
-	if (!admitted) {
+	if (!is_admitted(a->wire, &a->greeting->hello)) {
 		wire_verdict_set(
 			&v, WIRE_REFUSED_INCARNATION,
 			"%s has a different data directory (incarnation "
@@ -204,50 +206,43 @@ static void weigh_hello(struct arrival *a, bool admitted)
 		return;
 	}
 	a->in->link = a->link;
-	wire_stream_set_limit(a->in->stream, LIMIT_FRAME_BYTES);
+	wire_conn_set_limits(
+		a->in->conn,
+		(struct wire_conn_limits){LIMIT_FRAME_BYTES,
+					  wire_round_bytes(a->in->channel)});
 	if (!is_proven(a))
 		a->in->awaits_proof = !a->in->is_accepted;
 	else if (!is_clone(a))
 		take_in(a);
 }
 
-static void refuse_unread(struct wire_in *in, struct wire_stream *s,
-			  const struct err *e)
+static void refuse_unread(struct wire_in *in, const struct err *e)
 {
 	struct wire *w = in->wire;
 	struct wire_verdict v;
 
 	wire_verdict_set(&v, WIRE_REFUSED_FORMAT, "%.200s", e->text);
-	wire_count(&w->counters.frames_bad, 1);
-	thread_lock(&w->lock);
-	if (in->stream == s) {
-		wire_report_refused(w, in->link, 0, in->channel, &v);
-		wire_in_lose(in, false);
-	}
-	thread_unlock(&w->lock);
+	w->stats.frames_bad++;
+	wire_report_refused(w, in->link, 0, in->channel, &v);
+	wire_in_lose(in, false);
 }
 
-void wire_accept(struct wire_in *in, struct wire_stream *s, struct bytes frame)
+void wire_accept(struct wire_in *in, struct bytes frame)
 {
 	struct wire *w = in->wire;
 	struct wire_greeting g;
 	struct err e;
 
 	if (wire_greeting_read(frame, &g, &e)) {
-		refuse_unread(in, s, &e);
+		refuse_unread(in, &e);
 		return;
 	}
-	bool admitted = is_admitted(w, &g.hello);
-
-	thread_lock(&w->lock);
 	struct arrival a = {
 		.wire = w,
 		.in = in,
 		.link = wire_link_find(w, g.hello.node_id),
 		.greeting = &g,
-		.now_us = wire_now_us(w),
+		.now_us = thread_now_us(),
 	};
-	if (in->stream == s && !in->is_refused) /* otherwise it is over */
-		weigh_hello(&a, admitted);
-	thread_unlock(&w->lock);
+	weigh_hello(&a);
 }

@@ -1,7 +1,7 @@
 /* The few facts of an X.509 certificate that messages need: until when it is
  * good, for which names, and whether a key belongs to it. Not a verification:
- * that is mbedTLS's work at each connection; what is not understood here counts
- * as good. Pure: bytes in, facts out. Any thread. */
+ * that is the TLS library's work at each connection; what is not understood
+ * here counts as good. Pure: bytes in, facts out. Any thread. */
 #ifndef CLUSTER_WIRE_WIRE_CERT_H
 #define CLUSTER_WIRE_WIRE_CERT_H
 

@@ -10,12 +10,6 @@ void wire_dialer_init(struct wire_dialer *d, nng_tls_config *tls)
 	*d = (struct wire_dialer){.tls = tls};
 }
 
-void wire_dialer_set_tls(struct wire_dialer *d, nng_tls_config *tls)
-{
-	d->tls = tls;
-	d->url[0] = '\0';
-}
-
 static int set_options(nng_stream_dialer *sd, nng_tls_config *tls)
 {
 	int rv = nng_stream_dialer_set_bool(sd, NNG_OPT_TCP_NODELAY, true);

@@ -1,4 +1,4 @@
-/* nng's dialer for a peer or a door, at the url that it has now.
+/* nng's dialer for the admin client.
  *
  * nng 1.5.2 says that a dial has timed out before it has ended its own part of
  * it, and aborts the process when the same dialer dials in between. So a dialer
@@ -22,8 +22,6 @@ struct wire_dialer {
 };
 
 void wire_dialer_init(struct wire_dialer *d, nng_tls_config *tls);
-/* For the dials that begin from now on. */
-void wire_dialer_set_tls(struct wire_dialer *d, nng_tls_config *tls);
 
 /* Get ready for this url, as a dial does by itself. 0, or a code of nng. */
 int wire_dialer_aim(struct wire_dialer *d, const char *url);

@@ -3,45 +3,36 @@
  *   wire.c          open, close, and the owner's questions
  *   wire_link.c     the places of peers, who come and go
  *   wire_out.c      what we dial: one connection per peer and channel
- *   wire_dialer.c   nng's dialer for it, made anew when it is worn
  *   wire_name.c     the threads that look up names
  *   wire_knock.c    whether anybody listens at an address
  *   wire_in.c       what is dialed to us: one listener per channel
  *   wire_hello.c    the hello: packing, reading, judging (pure)
  *   wire_accept.c   what a hello that was read does to connections
  *   wire_refusal.c  why a connection is refused, told to its dialer
- *   wire_watch.c    the thread that dials, and sees silence
- *   wire_stream.c   one connection: greeting and frames on nng's byte stream
- *   wire_listener.c one listening address
- *   wire_reaper.c   the thread that frees broken streams
- *   wire_tls.c      certificates, checked before nng gets them
- *   wire_trust.c    those in use, as nng wants them
+ *   wire_watch.c    the timer that dials, and sees silence
+ *   wire_conn.c     one connection in the loop: greeting and frames
+ *   wire_socket.c   its bytes, with or without TLS
+ *   wire_listener.c one listening socket in the loop
+ *   wire_tcp.c      listening and connecting
+ *   wire_tls.c      certificates, checked before a TLS library gets them
+ *   wire_ssl.c      OpenSSL's contexts
+ *   wire_trust.c    the certificates in use
  *   wire_cert.c     the few facts of a certificate that we tell (pure)
  *   wire_address.c  urls and loopback (pure)
  *
- * Locks: wire.lock guards peers and incoming connections, wire_out.lock one
- * outgoing connection; wire.lock is taken first. Notes are posted under the
- * lock that guards the fact they report: else an UP could overtake the DOWN
- * that followed it. nng completes every operation on a thread of its own and
- * never inside our call, so its functions may be called under these locks. */
+ * Everything here belongs to the thread of the owner's loop. */
 #ifndef CLUSTER_WIRE_WIRE_INNER_H
 #define CLUSTER_WIRE_WIRE_INNER_H
 
-#include <nng/nng.h>
-#include <nng/supplemental/tls/tls.h>
-#include <pthread.h>
-#include <stdatomic.h>
+#include <uv.h>
 
-#include "base/clock.h"
 #include "base/thread.h"
 #include "cluster/wire/wire.h"
 #include "cluster/wire/wire_address.h"
-#include "cluster/wire/wire_dialer.h"
+#include "cluster/wire/wire_conn.h"
 #include "cluster/wire/wire_hello.h"
 #include "cluster/wire/wire_listener.h"
 #include "cluster/wire/wire_name.h"
-#include "cluster/wire/wire_reaper.h"
-#include "cluster/wire/wire_stream.h"
 #include "cluster/wire/wire_trust.h"
 #include "proto/codec.h"
 #include "proto/limits.h"
@@ -53,37 +44,32 @@ struct wire_queued {
 	struct blob *frame;
 };
 
-/* What we dial: owner, watch and nng threads, under lock. */
+/* What we dial. */
 struct wire_out {
 	struct wire *wire;
 	struct wire_link *link;
 	enum wire_channel channel;
-	nng_aio *dial_aio;
-	bool has_lock;
-
-	pthread_mutex_t lock; /* guards what follows */
-	struct wire_dialer dialer;
-	uint64_t peer; /* who is dialed; 0: nobody */
-	bool is_dialing;
-	bool is_stale;     /* that dial goes where the link led before */
-	int64_t asked_us;  /* for the address of this dial; 0: not yet */
-	int64_t redial_us; /* not before */
-	struct wire_stream *stream; /* the connection, NULL: none */
-	bool is_ready;              /* its greetings are through */
-	bool is_busy;               /* a frame is on its way to the kernel */
-	bool is_up;                 /* hello said (and proof, under TLS) */
-	bool is_hello_sent;         /* what is on its way is a hello */
-	bool is_proven;             /* and it carries the peer's token */
-	struct blob *hello;         /* to be said before anything queued */
+	uint64_t peer;          /* who is dialed; 0: nobody */
+	int64_t asked_us;       /* for the address of this dial; 0: not yet */
+	int64_t redial_us;      /* not before */
+	int n_quick_dials;      /* that skip the name lookup and the backoff */
+	int64_t hurried_us;     /* when those were last granted; 0: never */
+	bool is_port_closed;    /* the last dial ended in ECONNREFUSED */
+	struct wire_conn *conn; /* from the dial on; NULL: none */
+	bool is_ready;          /* its greetings are through */
+	bool is_up;             /* hello said (and proof, under TLS) */
+	bool is_hello_sent;     /* what is on its way is a hello */
+	bool is_proven;         /* and it carries the peer's token */
+	struct blob *hello;     /* to be said before anything queued */
 	bool hello_is_proven;
 	struct wire_queued *head, **tail;
 	size_t queued_bytes, sending_bytes;
-	int64_t added_us, sent_us; /* connected; last frame went */
+	int64_t added_us, sent_us; /* dialed; last frame went */
 	int64_t ready_us;          /* when the last one that was ready ended */
 	int backoff_ms;
 };
 
-/* What is known of a peer. Under wire.lock. */
+/* What is known of a peer. */
 struct wire_known {
 	uint8_t token[WIRE_TOKEN_BYTES]; /* ours for this peer, this boot */
 	uint8_t echo[WIRE_TOKEN_BYTES];  /* theirs for us */
@@ -101,7 +87,7 @@ struct wire_known {
 	int64_t refusal_first_us, refusal_last_us;
 };
 
-/* The place of a peer. Only the owner writes peer and name, under wire.lock. */
+/* The place of a peer. */
 struct wire_link {
 	struct wire_peer peer;  /* id 0: the place is free */
 	struct wire_name *name; /* of its host */
@@ -109,11 +95,12 @@ struct wire_link {
 	struct wire_out out[WIRE__CHANNELS];
 };
 
-/* An incoming connection. Under wire.lock. stream NULL: the place is free. */
+/* An incoming connection. conn NULL: the place is free. */
 struct wire_in {
 	struct wire *wire; /* never changes */
 	enum wire_channel channel;
-	struct wire_stream *stream;
+	struct wire_conn *conn;
+	struct blob *refusal; /* to be sent */
 	int64_t added_us, heard_us;
 	bool is_accepted;
 	bool is_ready;     /* its greetings are through */
@@ -127,13 +114,7 @@ struct wire_in {
 struct wire_port {
 	struct wire *wire;
 	enum wire_channel channel;
-	struct wire_listener listener;
-};
-
-struct wire_counters {
-	atomic_uint_fast64_t frames_sent, bytes_sent, frames_dropped;
-	atomic_uint_fast64_t frames_received, bytes_received, frames_bad;
-	atomic_uint_fast64_t hellos_refused, auth_failures;
+	struct wire_listener *listener;
 };
 
 struct wire {
@@ -144,102 +125,83 @@ struct wire {
 	struct mailbox *owner;
 	bool (*admit)(void *ctx, const struct wire_hello *hello);
 	void *admit_ctx;
-	struct clock clock;
-	struct wire_counters counters;
+	uv_loop_t *loop;
+	struct wire_stats stats;
 
 	struct wire_port ports[WIRE__CHANNELS];
 	struct wire_link links[LIMIT_PEERS];
 	struct wire_trust trust;
 
-	pthread_mutex_t lock;
-	pthread_cond_t changed; /* is_closing, redial_us: for the watch */
-	atomic_bool is_closing; /* written under lock */
+	bool is_closing;
 	struct wire_hello hello;
 	struct wire_in ins[LIMIT_WIRE_CONNECTIONS];
 	int64_t refused_us[WIRE_REFUSED__N]; /* of those that have no link */
 	/* When strangers were told of last; some share a place, by their id. */
 	int64_t stranger_us[LIMIT_PEERS];
-	struct thread watch;
-	struct wire_reaper reaper;
+
+	uv_timer_t watch;
+	uv_prepare_t prepare;
+	int n_handles;        /* the last one to close frees the wire */
+	int64_t looked_us;    /* when the watch last checked the connections */
+	int64_t handshake_us; /* see wire_conn_config */
 };
 
-static inline int64_t wire_now_us(const struct wire *w)
-{
-	return clock_mono_us(&w->clock);
-}
-
-static inline void wire_count(atomic_uint_fast64_t *counter, uint64_t n)
-{
-	atomic_fetch_add_explicit(counter, n, memory_order_relaxed);
-}
-
 /* -- wire.c ---------------------------------------------------------------- */
+/* What a channel moves in one loop iteration, in each direction. */
+size_t wire_round_bytes(enum wire_channel channel);
 /* A fact about a peer, to the owner. Never refused: their number is bounded by
- * the connections that came and went. Under the lock that guards the fact. */
+ * the connections that came and went. */
 void wire_post(struct wire *w, enum wire_note_kind kind, uint64_t peer,
 	       enum wire_channel channel, const struct wire_hello *hello);
-/* Count and report a refusal, once per peer, reason and second. Under
- * wire.lock. link NULL: a stranger, id is what it claims to be. */
+/* Count and report a refusal, once per peer, reason and second. link NULL: a
+ * stranger, id is what it claims to be. */
 void wire_report_refused(struct wire *w, struct wire_link *link, uint64_t id,
 			 enum wire_channel channel,
 			 const struct wire_verdict *verdict);
-
-/* Tell of a stranger, once a second. Under wire.lock. */
+/* Tell of a stranger, once a second. */
 void wire_report_stranger(struct wire *w, const struct wire_greeting *g);
 
 /* -- wire_link.c ----------------------------------------------------------- */
-int wire_links_open(struct wire *w, struct err *e);
-/* As wire_out_stop and wire_out_close, for all. */
-void wire_links_stop(struct wire *w);
+void wire_links_open(struct wire *w);
 void wire_links_close(struct wire *w);
-/* NULL: it is no peer. Owner's thread, or under wire.lock. */
+/* NULL: it is no peer. */
 struct wire_link *wire_link_find(struct wire *w, uint64_t id);
-/* On all channels. Under wire.lock. */
+/* On all channels. */
 void wire_link_say_hello(struct wire_link *link);
 
 /* -- wire_out.c ------------------------------------------------------------ */
-int wire_out_open(struct wire_out *o, struct err *e);
 /* Its link leads elsewhere now: what it has ends, and it dials this peer at
- * once; 0: nobody. Under wire.lock. */
-void wire_out_aim(struct wire_out *o, uint64_t peer, nng_tls_config *tls);
-/* Ends dialing: no stream comes to be any more. Then close, when the reaper has
- * nothing to get from it. */
-void wire_out_stop(struct wire_out *o);
-void wire_out_close(struct wire_out *o);
+ * once; 0: nobody. */
+void wire_out_aim(struct wire_out *o, uint64_t peer);
 /* When it should be dialed; INT64_MAX: it is connected or being dialed. */
-int64_t wire_out_dial_us(struct wire_out *o);
+int64_t wire_out_dial_us(const struct wire_out *o);
 void wire_out_dial(struct wire_out *o);
-/* Free what dialing has left over. The watch, with no lock held. */
-void wire_out_sweep(struct wire_out *o);
-void wire_out_set_tls(struct wire_out *o, nng_tls_config *tls);
+/* A RAFT connection with the peer broke. If o has none, it dials at once, to
+ * learn whether the process is gone. At most once a second. */
+void wire_out_hurry(struct wire_out *o);
 bool wire_out_send(struct wire_out *o, struct blob *frame); /* takes frame */
-size_t wire_out_queued(struct wire_out *o);
-bool wire_out_is_up(struct wire_out *o);
 /* Has a node been at the other end since then, whatever it made of us? */
-bool wire_out_was_answered(struct wire_out *o, int64_t since_us);
-/* Say hello (again), before anything that is queued. Under wire.lock. */
+bool wire_out_was_answered(const struct wire_out *o, int64_t since_us);
+/* Say hello (again), before anything that is queued. */
 void wire_out_say_hello(struct wire_out *o);
-/* The same, when nothing was sent for a while: keeps the other side sure that
- * we live. Under wire.lock. */
-void wire_out_probe(struct wire_out *o, int64_t now_us);
-/* Break the connection if it was made before this moment; a new one is
- * dialed. */
+/* Ends a connection that has missed a deadline. An idle one repeats its hello,
+ * which keeps the other side sure that we live. */
+void wire_out_check(struct wire_out *o, int64_t now_us);
+/* End the connection if it was dialed before this moment; a new one is dialed.
+ */
 void wire_out_break(struct wire_out *o, int64_t before_us);
 
 /* -- wire_in.c ------------------------------------------------------------- */
-int wire_port_open(struct wire_port *p, nng_tls_config *tls, struct err *e);
-void wire_port_close(struct wire_port *p);
-/* After the ports: give all that is left to the reaper. */
-void wire_ins_close(struct wire *w);
-/* The connection is lost: its place is free, the reaper has the stream.
- * is_silent: no DOWN, it was replaced or never counted. Under wire.lock. */
+int wire_port_open(struct wire_port *p, struct err *e);
+/* Closes the connection and frees its place. is_silent: no DOWN, it was
+ * replaced or never counted. */
 void wire_in_lose(struct wire_in *in, bool is_silent);
 
 /* -- wire_accept.c --------------------------------------------------------- */
-/* A hello came in over this stream of a place. nng thread, no lock held. */
-void wire_accept(struct wire_in *in, struct wire_stream *s, struct bytes frame);
+/* A hello came in over this connection. */
+void wire_accept(struct wire_in *in, struct bytes frame);
 
-/* -- wire_refusal.c: all under wire.lock ----------------------------------- */
+/* -- wire_refusal.c -------------------------------------------------------- */
 /* As wire_in_lose, after the dialer has been told why. */
 void wire_refusal_send(struct wire_in *in, const struct wire_verdict *v);
 /* A frame came back over what we dialed; nothing of it is trusted. */
@@ -248,6 +210,7 @@ void wire_refusal_note(struct wire_out *o, const char *reason,
 		       const char *text);
 
 /* -- wire_watch.c ---------------------------------------------------------- */
-void *wire_watch_main(void *wire);
+/* A redial_us has changed: run the watch in the next loop iteration. */
+void wire_watch_wake(struct wire *w);
 
 #endif

@@ -1,6 +1,5 @@
 /* Links: the places for peers. All of them are made when the wire opens and
- * stay until it closes, so that no thread of nng ever looks at one that is
- * gone; a peer that comes is given a free one. */
+ * stay until it closes; a peer that comes is given a free one. */
 #include <stdio.h>
 #include <string.h>
 
@@ -24,7 +23,7 @@ static struct wire_link *find_free_link(struct wire *w)
 	return NULL;
 }
 
-int wire_links_open(struct wire *w, struct err *e)
+void wire_links_open(struct wire *w)
 {
 	for (size_t i = 0; i < LIMIT_PEERS; i++)
 		for (int c = 0; c < WIRE__CHANNELS; c++) {
@@ -33,24 +32,15 @@ int wire_links_open(struct wire *w, struct err *e)
 			o->wire = w;
 			o->link = &w->links[i];
 			o->channel = (enum wire_channel)c;
-			if (wire_out_open(o, e))
-				return e->code;
+			o->tail = &o->head;
 		}
-	return 0;
-}
-
-void wire_links_stop(struct wire *w)
-{
-	for (size_t i = 0; i < LIMIT_PEERS; i++)
-		for (int c = 0; c < WIRE__CHANNELS; c++)
-			wire_out_stop(&w->links[i].out[c]);
 }
 
 void wire_links_close(struct wire *w)
 {
 	for (size_t i = 0; i < LIMIT_PEERS; i++) {
 		for (int c = 0; c < WIRE__CHANNELS; c++)
-			wire_out_close(&w->links[i].out[c]);
+			wire_out_aim(&w->links[i].out[c], 0);
 		wire_name_close(w->links[i].name);
 	}
 }
@@ -78,23 +68,20 @@ int wire_check_address(const struct wire *w, const struct wire_peer *p,
 	return wire_url(url, w->is_tls, p->host, p->port, e);
 }
 
-/* Under wire.lock. */
 static void lose_incoming(struct wire *w, const struct wire_link *link)
 {
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
-		if (w->ins[i].stream && w->ins[i].link == link)
+		if (w->ins[i].conn && w->ins[i].link == link)
 			wire_in_lose(&w->ins[i], false);
 }
 
 /* Where the link leads from now on; takes name. What is known of a peer that
  * only moves stays. */
 static void aim_link(struct wire *w, struct wire_link *link,
-		     const struct wire_peer *peer, struct wire_name *name,
-		     nng_tls_config *tls)
+		     const struct wire_peer *peer, struct wire_name *name)
 {
 	struct wire_name *former = link->name;
 
-	thread_lock(&w->lock);
 	if (link->peer.id != peer->id) {
 		lose_incoming(w, link);
 		link->known = (struct wire_known){0};
@@ -103,9 +90,7 @@ static void aim_link(struct wire *w, struct wire_link *link,
 	link->peer = *peer;
 	link->name = name;
 	for (int c = 0; c < WIRE__CHANNELS; c++)
-		wire_out_aim(&link->out[c], peer->id, tls);
-	CHECK(pthread_cond_signal(&w->changed) == 0);
-	thread_unlock(&w->lock);
+		wire_out_aim(&link->out[c], peer->id);
 	wire_name_close(former);
 }
 
@@ -118,7 +103,6 @@ static bool is_same_peer(const struct wire_peer *a, const struct wire_peer *b)
 int wire_add_peer(struct wire *w, const struct wire_peer *peer, struct err *e)
 {
 	struct wire_link *link = wire_link_find(w, peer->id);
-	nng_tls_config *tls = NULL;
 	struct wire_name *name;
 
 	CHECK(peer->id);
@@ -138,12 +122,10 @@ int wire_add_peer(struct wire *w, const struct wire_peer *peer, struct err *e)
 			       "list, synodctl node remove NAME)",
 			       peer->name, LIMIT_PEERS);
 	int rc = wire_check_address(w, peer, e);
-	if (rc == 0 && w->is_tls)
-		rc = wire_trust_client(&w->trust, peer->name, &tls, e);
 	if (rc == 0)
 		rc = wire_name_open(&name, peer->host, e);
 	if (rc == 0)
-		aim_link(w, link, peer, name, tls);
+		aim_link(w, link, peer, name);
 	return rc;
 }
 
@@ -153,7 +135,7 @@ void wire_remove_peer(struct wire *w, uint64_t peer)
 	struct wire_link *link = wire_link_find(w, peer);
 
 	if (link)
-		aim_link(w, link, &nobody, NULL, NULL);
+		aim_link(w, link, &nobody, NULL);
 }
 
 void wire_drop_peer(struct wire *w, uint64_t peer)
@@ -162,11 +144,9 @@ void wire_drop_peer(struct wire *w, uint64_t peer)
 
 	if (!link)
 		return;
-	thread_lock(&w->lock);
 	lose_incoming(w, link);
 	for (int c = 0; c < WIRE__CHANNELS; c++)
 		wire_out_break(&link->out[c], INT64_MAX);
-	thread_unlock(&w->lock);
 }
 
 /* -- what one peer is told ------------------------------------------------- */
@@ -183,10 +163,8 @@ void wire_set_recorded(struct wire *w, uint64_t peer, uint64_t incarnation)
 
 	if (!link || link->known.recorded == incarnation)
 		return;
-	thread_lock(&w->lock);
 	link->known.recorded = incarnation;
 	wire_link_say_hello(link);
-	thread_unlock(&w->lock);
 }
 
 void wire_set_standing(struct wire *w, uint64_t peer,
@@ -196,8 +174,6 @@ void wire_set_standing(struct wire *w, uint64_t peer,
 
 	if (!link || link->known.standing == standing)
 		return;
-	thread_lock(&w->lock);
 	link->known.standing = standing;
 	wire_link_say_hello(link);
-	thread_unlock(&w->lock);
 }

@@ -1,132 +1,88 @@
 #include "cluster/wire/wire_listener.h"
 
-#include <sys/stat.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
-#include "base/thread.h"
+#include "base/bytes.h"
+#include "base/check.h"
 
-enum { PAUSE_MS = 20 };
+enum { ACCEPTS_MAX = 16, PAUSE_MS = 20 };
 
-static void accept_next(struct wire_listener *l)
+struct wire_listener {
+	uv_poll_t poll;
+	uv_timer_t pause;
+	int n_handles;
+	int fd;
+	void (*accepted)(void *ctx, int fd);
+	void *ctx;
+};
+
+static void on_readable(uv_poll_t *poll, int status, int events);
+
+static void on_pause_over(uv_timer_t *timer)
 {
-	l->is_pausing = false;
-	thread_lock(&l->lock);
-	nng_stream_listener_accept(l->listener, l->aio);
-	thread_unlock(&l->lock);
+	struct wire_listener *l = timer->data;
+
+	CHECK(uv_poll_start(&l->poll, UV_READABLE, on_readable) == 0);
 }
 
-static void accept_done(void *arg)
+static void pause_listener(struct wire_listener *l)
 {
-	struct wire_listener *l = arg;
-	int rv = nng_aio_result(l->aio);
+	CHECK(uv_poll_stop(&l->poll) == 0);
+	CHECK(uv_timer_start(&l->pause, on_pause_over, PAUSE_MS, 0) == 0);
+}
 
-	if (rv == NNG_EINTR) { /* wire_listener_set_tls */
-		accept_next(l);
+static void on_readable(uv_poll_t *poll, int status, int events)
+{
+	struct wire_listener *l = poll->data;
+
+	if (status < 0) {
+		pause_listener(l);
 		return;
 	}
-	if (l->is_pausing) {
-		if (rv == 0)
-			accept_next(l);
-		return;
-	}
-	switch (rv) {
-	case 0:
-		l->accepted(l->ctx, nng_aio_get_output(l->aio, 0));
-		accept_next(l);
-		break;
-	case NNG_ECLOSED:
-	case NNG_ECANCELED:
-		break; /* wire_listener_close */
-	default:
-		/* No descriptors, no memory: others may give some back. */
-		l->is_pausing = true;
-		nng_sleep_aio(PAUSE_MS, l->aio);
+	for (int i = 0; i < ACCEPTS_MAX; i++) {
+		const int fd = accept4(l->fd, NULL, NULL,
+				       SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+		if (fd < 0) {
+			if (errno != EAGAIN && errno != ECONNABORTED)
+				pause_listener(l);
+			return;
+		}
+		l->accepted(l->ctx, fd);
 	}
 }
 
-static int set_options(struct wire_listener *l,
-		       const struct wire_listener_config *cfg)
+struct wire_listener *wire_listener_open(uv_loop_t *loop, int fd,
+					 void (*accepted)(void *ctx, int fd),
+					 void *ctx)
 {
-	nng_stream_listener *sl = l->listener;
+	struct wire_listener *l = mem_alloc(sizeof *l);
 
-	if (cfg->ipc_mode)
-		return nng_stream_listener_set_int(sl, NNG_OPT_IPC_PERMISSIONS,
-						   cfg->ipc_mode);
-	int rv = nng_stream_listener_set_bool(sl, NNG_OPT_TCP_NODELAY, true);
-	if (rv == 0)
-		rv = nng_stream_listener_set_bool(sl, NNG_OPT_TCP_KEEPALIVE,
-						  true);
-	if (rv == 0 && cfg->tls)
-		rv = wire_listener_set_tls(l, cfg->tls);
-	return rv;
+	*l = (struct wire_listener){
+		.n_handles = 2, .fd = fd, .accepted = accepted, .ctx = ctx};
+	CHECK(uv_poll_init(loop, &l->poll, fd) == 0);
+	CHECK(uv_timer_init(loop, &l->pause) == 0);
+	l->poll.data = l->pause.data = l;
+	CHECK(uv_poll_start(&l->poll, UV_READABLE, on_readable) == 0);
+	return l;
 }
 
-int wire_listener_open(struct wire_listener *l,
-		       const struct wire_listener_config *cfg)
+static void on_closed(uv_handle_t *handle)
 {
-	l->accepted = cfg->accepted;
-	l->ctx = cfg->ctx;
-	l->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
-	int rv = nng_stream_listener_alloc(&l->listener, cfg->url);
-	if (rv == 0)
-		rv = set_options(l, cfg);
-	if (rv == 0)
-		rv = nng_aio_alloc(&l->aio, accept_done, l);
-	if (rv == 0)
-		rv = nng_stream_listener_listen(l->listener);
-	if (rv == 0)
-		accept_next(l);
-	return rv;
-}
+	struct wire_listener *l = handle->data;
 
-/* nng gives a connection its certificates when it begins to wait for it, and
- * the next one may come in months: so the wait has to begin anew. */
-int wire_listener_set_tls(struct wire_listener *l, nng_tls_config *tls)
-{
-	thread_lock(&l->lock);
-	int rv = nng_stream_listener_set_ptr(l->listener, NNG_OPT_TLS_CONFIG,
-					     tls);
-	if (rv == 0 && l->aio)
-		nng_aio_abort(l->aio, NNG_EINTR);
-	thread_unlock(&l->lock);
-	return rv;
+	if (--l->n_handles == 0)
+		free(l);
 }
 
 void wire_listener_close(struct wire_listener *l)
 {
-	if (l->listener)
-		nng_stream_listener_close(l->listener);
-	if (l->aio) {
-		nng_aio_stop(l->aio);
-		nng_aio_free(l->aio);
-	}
-	if (l->listener)
-		nng_stream_listener_free(l->listener);
-	*l = (struct wire_listener){0};
-}
-
-int wire_listener_check_path(const char *path, struct err *e)
-{
-	struct stat st;
-
-	if (lstat(path, &st) != 0 || S_ISSOCK(st.st_mode))
-		return 0;
-	return err_set(e, ERR_EXISTS,
-		       "%s exists and is not a socket; choose another path for "
-		       "admin.socket",
-		       path);
-}
-
-int wire_listener_why(const char *url, int rv, struct err *e)
-{
-	const char *cause =
-		rv == NNG_EADDRINUSE
-			? ": another process is using the port; stop it, or "
-			  "change the port in the node file"
-		: rv == NNG_EADDRINVAL
-			? ": the address does not belong to this host; correct "
-			  "it in the node file"
-			: "";
-
-	return err_set(e, ERR_NETWORK, "could not listen on %s: %s%s", url,
-		       nng_strerror(rv), cause);
+	if (!l)
+		return;
+	uv_close((uv_handle_t *)&l->poll, on_closed);
+	uv_close((uv_handle_t *)&l->pause, on_closed);
+	close(l->fd);
 }

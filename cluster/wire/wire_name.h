@@ -1,8 +1,7 @@
 /* The name of a peer's host, looked up by a thread of its own.
  *
- * nng has four threads for all look-ups of a process, and addresses wait in the
- * same queue as names: a name server that is silent would keep us from every
- * peer. So nng gets addresses only, and a name holds up nobody but itself.
+ * getaddrinfo blocks, and a shared pool of threads could be filled by a name
+ * server that does not answer. This way a name delays only its own peer.
  *
  * While the name server gives no answer, the last one stays good. A host that
  * is an address has no thread. Any thread; only wire_name_look_up waits. */

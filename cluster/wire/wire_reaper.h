@@ -1,6 +1,6 @@
 /* The reaper: frees broken streams. A stream may not be freed from inside its
  * own events, and freeing waits for nng; so whoever loses one gives it to this
- * thread. One per wire and per door. */
+ * thread. One per admin client. */
 #ifndef CLUSTER_WIRE_WIRE_REAPER_H
 #define CLUSTER_WIRE_WIRE_REAPER_H
 

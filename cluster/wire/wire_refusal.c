@@ -33,8 +33,8 @@ void wire_refusal_send(struct wire_in *in, const struct wire_verdict *v)
 	m.refusal_reason = words.reason;
 	m.refusal_text = words.text;
 	in->is_refused = true;
-	wire_stream_send(in->stream, (struct bytes){0},
-			 codec_seal(CODEC_HELLO, &m.base));
+	in->refusal = codec_seal(CODEC_HELLO, &m.base);
+	wire_conn_flush(in->conn);
 }
 
 /* It goes into log lines and onto terminals. */
@@ -49,7 +49,7 @@ static void copy_printable(char *dst, size_t cap, const char *src)
 void wire_refusal_note(struct wire_out *o, const char *reason, const char *text)
 {
 	struct wire_known *k = &o->link->known;
-	const int64_t now_us = wire_now_us(o->wire);
+	const int64_t now_us = thread_now_us();
 
 	if (!k->refusal_last_us || now_us - k->refusal_last_us > REFUSAL_OLD_US)
 		k->refusal_first_us = now_us;
@@ -73,22 +73,18 @@ void wire_refusal_take(struct wire_out *o, struct bytes frame)
 	synod__peer__hello__free_unpacked(m, NULL);
 }
 
-static bool is_welcome(struct wire_out *o, int64_t now_us)
+static bool is_welcome(const struct wire_out *o, int64_t now_us)
 {
-	thread_lock(&o->lock);
-	const bool is = o->is_up && now_us - o->added_us > REFUSAL_OVER_US;
-	thread_unlock(&o->lock);
-	return is;
+	return o->is_up && now_us - o->added_us > REFUSAL_OVER_US;
 }
 
 bool wire_refusal_of(struct wire *w, uint64_t peer, struct wire_refusal *out)
 {
 	struct wire_link *link = wire_link_find(w, peer);
-	const int64_t now_us = wire_now_us(w);
+	const int64_t now_us = thread_now_us();
 
 	if (!link)
 		return false;
-	thread_lock(&w->lock);
 	struct wire_known *k = &link->known;
 	if (is_welcome(&link->out[WIRE_RAFT], now_us))
 		k->refusal_last_us = 0;
@@ -98,6 +94,5 @@ bool wire_refusal_of(struct wire *w, uint64_t peer, struct wire_refusal *out)
 		k->refusal_last_us - k->refusal_first_us >= REFUSAL_LASTS_US;
 	if (is_refused)
 		*out = k->refusal;
-	thread_unlock(&w->lock);
 	return is_refused;
 }

@@ -21,8 +21,7 @@ enum { HEAD_MAX = 1 + LENGTH_BYTES + WIRE_PREFIX_MAX };
 struct wire_stream {
 	nng_stream *raw;
 	struct wire_stream_config cfg;
-	atomic_bool is_broken, is_breaking;
-	nng_aio *end;            /* brings the news of wire_stream_break */
+	atomic_bool is_broken;
 	atomic_uint n_greetings; /* through: ours and theirs */
 	/* An operation that starts on a closed TLS stream can neither end nor
 	 * be cancelled. So operations start under this lock, and only while
@@ -234,10 +233,11 @@ static bool take_part(struct wire_stream *s)
 		struct blob *frame = s->rx_frame;
 
 		s->rx_frame = NULL;
-		return s->cfg.events->received(
+		s->cfg.events->received(
 			s->cfg.ctx, s,
 			(struct bytes){s->rx_prefix, s->cfg.prefix_bytes},
 			frame);
+		return true;
 	}
 	if (s->rx_frame)
 		rv = NNG_EAGAIN;
@@ -261,29 +261,17 @@ static void receive_done(void *arg)
 		fail_stream(s, rv);
 		return;
 	}
-	/* After wire_stream_resume it was a pause, of no bytes. */
 	if (s->rx_frame)
 		s->rx_at += nng_aio_count(s->rx);
 	else
 		s->to += nng_aio_count(s->rx);
-	/* When an event has said false, s may already belong to the next turn
-	 * on another thread: nothing of it is touched after that. */
+	/* Once the next read has started, s may belong to another thread. */
 	while (take_part(s))
-		if (atomic_load(&s->is_breaking) || atomic_load(&s->is_broken))
+		if (atomic_load(&s->is_broken))
 			return;
 }
 
-void wire_stream_resume(struct wire_stream *s)
-{
-	nng_sleep_aio(0, s->rx);
-}
-
 /* -- life ------------------------------------------------------------------ */
-
-static void end_done(void *arg)
-{
-	fail_stream(arg, NNG_ECLOSED);
-}
 
 struct wire_stream *wire_stream_new(nng_stream *raw,
 				    const struct wire_stream_config *cfg)
@@ -297,7 +285,6 @@ struct wire_stream *wire_stream_new(nng_stream *raw,
 	s->buf = mem_alloc(BUFFER_BYTES);
 	CHECK(nng_aio_alloc(&s->tx, send_done, s) == 0);
 	CHECK(nng_aio_alloc(&s->rx, receive_done, s) == 0);
-	CHECK(nng_aio_alloc(&s->end, end_done, s) == 0);
 	/* Of no byte moved at all: slow is not dead. */
 	nng_aio_set_timeout(s->tx, LIMIT_SEND_MS);
 	nng_aio_set_timeout(s->rx, LIMIT_HELLO_MS);
@@ -310,21 +297,6 @@ void wire_stream_start(struct wire_stream *s)
 	read_more(s);
 }
 
-void wire_stream_set_limit(struct wire_stream *s, size_t len_max)
-{
-	s->cfg.len_max = len_max;
-}
-
-void wire_stream_break(struct wire_stream *s)
-{
-	if (atomic_exchange(&s->is_breaking, true))
-		return;
-	close_raw(s);
-	/* A receive that is under way ends with it; but there may be none at
-	 * this moment. */
-	nng_sleep_aio(0, s->end);
-}
-
 void wire_stream_free(struct wire_stream *s)
 {
 	if (!s)
@@ -333,10 +305,8 @@ void wire_stream_free(struct wire_stream *s)
 	close_raw(s);
 	nng_aio_stop(s->tx);
 	nng_aio_stop(s->rx);
-	nng_aio_stop(s->end);
 	nng_aio_free(s->tx);
 	nng_aio_free(s->rx);
-	nng_aio_free(s->end);
 	nng_stream_free(s->raw);
 	CHECK(pthread_rwlock_destroy(&s->gate) == 0);
 	blob_unref(s->tx_frame);

@@ -293,7 +293,7 @@ int wire_pem_check(const struct wire_tls *tls, const char *own_name,
 		   struct err *e)
 {
 	struct wire_pem pem = {0};
-	nng_tls_config *cfg = NULL;
+	SSL_CTX *context = NULL;
 	int rc = load_pem_files(&pem, tls, own_name, e);
 
 	if (rc == 0)
@@ -301,9 +301,8 @@ int wire_pem_check(const struct wire_tls *tls, const char *own_name,
 	if (rc == 0)
 		rc = check_uses(&pem, e);
 	if (rc == 0 && pem.key)
-		rc = wire_pem_server(&pem, &cfg, e);
-	if (cfg)
-		nng_tls_config_free(cfg);
+		rc = wire_pem_node(&pem, &context, e);
+	SSL_CTX_free(context);
 	wire_pem_clear(&pem);
 	return rc;
 }
@@ -361,14 +360,19 @@ static int make_config(nng_tls_mode mode, const struct wire_pem *pem,
 	return rc;
 }
 
-int wire_pem_server(const struct wire_pem *pem, nng_tls_config **out,
-		    struct err *e)
+int wire_pem_node(const struct wire_pem *pem, SSL_CTX **out, struct err *e)
 {
+	nng_tls_config *cfg = NULL;
+
 	if (!pem->cert)
 		return err_set(e, ERR_TLS,
 			       "a node needs a certificate and its key; set "
 			       "tls.cert and tls.key in the node file");
-	return make_config(NNG_TLS_MODE_SERVER, pem, out, e);
+	int rc = make_config(NNG_TLS_MODE_SERVER, pem, &cfg, e);
+	if (rc)
+		return rc;
+	nng_tls_config_free(cfg);
+	return wire_ssl_context(pem, "", out, e);
 }
 
 int wire_pem_client(const struct wire_pem *pem, const char *server_name,

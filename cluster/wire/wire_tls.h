@@ -1,6 +1,6 @@
 /* Certificates: read, checked with messages that say what to do, and made into
- * configurations for nng. nng itself says no more than "crypto error", and only
- * when a peer connects.
+ * configurations for OpenSSL (nodes) and nng (the admin client). The libraries
+ * themselves say little, and only when a peer connects.
  *
  * Any thread. A struct wire_pem holds a private key: clear it soon. */
 #ifndef CLUSTER_WIRE_WIRE_TLS_H
@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "cluster/wire/wire.h"
+#include "cluster/wire/wire_ssl.h"
 
 struct wire_pem {
 	char *ca, *cert,
@@ -28,14 +29,14 @@ int wire_pem_load(struct wire_pem *pem, const struct wire_tls *tls,
 void wire_pem_clear(struct wire_pem *pem);
 /* ERR_TLS: its certificate surely leads to none of its CAs. */
 int wire_pem_check_issuer(const struct wire_pem *pem, struct err *e);
-/* Both checks and that of mbedTLS, and nothing is kept. The key may be left
- * out; e is not NULL. */
+/* Both checks and those of wire_pem_node, and nothing is kept. The key may be
+ * left out; e is not NULL. */
 int wire_pem_check(const struct wire_tls *tls, const char *own_name,
 		   struct err *e);
 
-/* A server demands a client certificate of the CA. */
-int wire_pem_server(const struct wire_pem *pem, nng_tls_config **out,
-		    struct err *e);
+/* The context for connections between nodes. ERR_TLS also if Mbed TLS rejects
+ * the files, because synodctl and nodes of earlier releases use it. */
+int wire_pem_node(const struct wire_pem *pem, SSL_CTX **out, struct err *e);
 /* A client accepts only a certificate of the CA that carries server_name:
  * mbedTLS 2.28 checks no name at all when it is told none. */
 int wire_pem_client(const struct wire_pem *pem, const char *server_name,

@@ -1,10 +1,9 @@
 #include "cluster/wire/wire_trust.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/log.h"
+#include "cluster/wire/wire_tls.h"
 
 enum { SERVER_NAME_BYTES = 2 * LIMIT_NAME_BYTES + 16 };
 
@@ -24,21 +23,11 @@ int wire_check_tls(const struct wire_tls *tls, const char *node,
 	return wire_pem_check(tls, name, e ? e : &local);
 }
 
-static void retain_config(struct wire_trust *t, const char *node,
-			  nng_tls_config *config)
-{
-	t->list = mem_grow(t->list, (t->n + 1) * sizeof(*t->list));
-	struct wire_trusted *last = &t->list[t->n++];
-
-	snprintf(last->node, sizeof last->node, "%s", node);
-	last->config = config;
-}
-
 int wire_trust_load(struct wire_trust *t, const struct wire_tls *tls,
 		    const char *node, const char *cluster, struct err *e)
 {
 	char name[SERVER_NAME_BYTES];
-	nng_tls_config *config;
+	SSL_CTX *context;
 	struct wire_pem pem;
 	struct err why;
 
@@ -50,49 +39,33 @@ int wire_trust_load(struct wire_trust *t, const struct wire_tls *tls,
 	if (wire_pem_check_issuer(&pem, &why))
 		log_event(LOG_WARN, "certificate_foreign", "why=%s",
 			  LOG_Q(why.text));
-	rc = wire_pem_server(&pem, &config, e);
-	if (rc) {
-		wire_pem_clear(&pem);
-		return rc;
+	rc = wire_pem_node(&pem, &context, e);
+	if (rc == 0) {
+		SSL_CTX_free(t->context);
+		t->context = context;
+		t->ca_until_s = pem.ca_until_s;
+		t->cert_until_s = pem.cert_until_s;
+		snprintf(t->cluster, sizeof t->cluster, "%s", cluster);
 	}
-	wire_pem_clear(&t->pem);
-	t->pem = pem;
-	/* The names of the files were only lent. */
-	t->pem.ca_file = "tls.ca";
-	t->pem.cert_file = "tls.cert";
-	snprintf(t->cluster, sizeof t->cluster, "%s", cluster);
-	t->first = t->n;
-	retain_config(t, "", config);
-	return 0;
+	wire_pem_clear(&pem);
+	return rc;
 }
 
 void wire_trust_clear(struct wire_trust *t)
 {
-	for (size_t i = 0; i < t->n; i++)
-		nng_tls_config_free(t->list[i].config);
-	free(t->list);
-	wire_pem_clear(&t->pem);
+	SSL_CTX_free(t->context);
 	*t = (struct wire_trust){0};
 }
 
-nng_tls_config *wire_trust_server(const struct wire_trust *t)
+SSL *wire_trust_server(const struct wire_trust *t)
 {
-	return t->n ? t->list[t->first].config : NULL;
+	return t->context ? wire_ssl_server(t->context) : NULL;
 }
 
-int wire_trust_client(struct wire_trust *t, const char *node,
-		      nng_tls_config **out, struct err *e)
+SSL *wire_trust_client(const struct wire_trust *t, const char *node)
 {
 	char name[SERVER_NAME_BYTES];
 
-	for (size_t i = t->first + 1; i < t->n; i++)
-		if (strcmp(t->list[i].node, node) == 0) {
-			*out = t->list[i].config;
-			return 0;
-		}
 	server_name(name, node, t->cluster);
-	int rc = wire_pem_client(&t->pem, name, out, e);
-	if (rc == 0)
-		retain_config(t, node, *out);
-	return rc;
+	return t->context ? wire_ssl_client(t->context, name) : NULL;
 }

@@ -1,17 +1,14 @@
-/* The watch: a thread that dials, and that looks at all connections a few times
+/* The watch: a timer that dials, and that looks at all connections a few times
  * a second and closes those that nothing else would: a stranger that never said
  * hello, a peer that fell silent (its machine lost power, or the network drops
  * packets: nobody closes such a connection). A peer repeats its hello when it
  * has nothing else to say, so silence means something. */
-#include <errno.h>
-#include <time.h>
-
 #include "base/check.h"
 #include "cluster/wire/wire_inner.h"
 
 enum {
 	WATCH_US = 250 * WIRE_US_PER_MS,
-	/* Slept so long: the process was stopped, not the peers. */
+	/* So late: this loop was stalled, not the peers. */
 	OVERSLEPT_US = 4 * WATCH_US,
 	/* Who is refused has dialed again within this time. */
 	ANSWERED_US = 2 * LIMIT_RECONNECT_MS_MAX * WIRE_US_PER_MS,
@@ -53,7 +50,7 @@ static void look_at_in(struct wire *w, struct wire_in *in, int64_t now_us)
 	if (!in->is_accepted) {
 		if (!is_older_than(in->added_us, now_us, LIMIT_HELLO_MS))
 			return;
-		if (in->is_refused)
+		if (in->is_refused || !in->is_ready)
 			wire_in_lose(in, true);
 		else
 			refuse_stranger(w, in);
@@ -82,34 +79,28 @@ static void look_at_link(struct wire *w, struct wire_link *link, int64_t now_us)
 	else if (!link->known.mute_us)
 		link->known.mute_us = now_us;
 	for (int c = 0; c < WIRE__CHANNELS; c++)
-		wire_out_probe(&link->out[c], now_us);
+		wire_out_check(&link->out[c], now_us);
 }
 
 bool wire_is_mute(struct wire *w, uint64_t peer)
 {
 	const struct wire_link *link = wire_link_find(w, peer);
 
-	thread_lock(&w->lock);
-	bool is = link && link->known.mute_us;
-	thread_unlock(&w->lock);
-	return is;
+	return link && link->known.mute_us;
 }
 
 bool wire_is_shunned(struct wire *w, uint64_t peer)
 {
 	const struct wire_link *link = wire_link_find(w, peer);
 
-	thread_lock(&w->lock);
-	bool is = link && link->known.mute_us &&
-		  wire_now_us(w) - link->known.mute_us > SHUNS_US;
-	thread_unlock(&w->lock);
-	return is;
+	return link && link->known.mute_us &&
+	       thread_now_us() - link->known.mute_us > SHUNS_US;
 }
 
 static void look_at_ins(struct wire *w, int64_t now_us)
 {
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
-		if (w->ins[i].stream)
+		if (w->ins[i].conn)
 			look_at_in(w, &w->ins[i], now_us);
 	for (size_t i = 0; i < LIMIT_PEERS; i++)
 		look_at_link(w, &w->links[i], now_us);
@@ -119,8 +110,13 @@ static void look_at_ins(struct wire *w, int64_t now_us)
 static void forgive_silence(struct wire *w, int64_t now_us)
 {
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
-		if (w->ins[i].stream)
+		if (w->ins[i].conn)
 			w->ins[i].heard_us = w->ins[i].added_us = now_us;
+	for (size_t i = 0; i < LIMIT_PEERS; i++)
+		for (int c = 0; c < WIRE__CHANNELS; c++)
+			if (w->links[i].out[c].conn)
+				wire_conn_restart_deadline(
+					w->links[i].out[c].conn, now_us);
 }
 
 /* Dial what is due; when is the next one? */
@@ -141,37 +137,28 @@ static int64_t dial_due(struct wire *w, int64_t now_us)
 	return next_us;
 }
 
-/* It waits for nng's threads, and they may wait for our lock. */
-static void sweep_dialers(struct wire *w)
+static void on_timer(uv_timer_t *timer)
 {
-	thread_unlock(&w->lock);
-	for (size_t i = 0; i < LIMIT_PEERS; i++)
-		for (int c = 0; c < WIRE__CHANNELS; c++)
-			wire_out_sweep(&w->links[i].out[c]);
-	thread_lock(&w->lock);
+	struct wire *w = timer->data;
+	const int64_t now_us = thread_now_us();
+
+	if (now_us - w->looked_us > OVERSLEPT_US)
+		forgive_silence(w, now_us);
+	if (now_us - w->looked_us >= WATCH_US) {
+		look_at_ins(w, now_us);
+		w->looked_us = now_us;
+	}
+	int64_t next_us = dial_due(w, now_us);
+	if (next_us > w->looked_us + WATCH_US)
+		next_us = w->looked_us + WATCH_US;
+	/* Never 0: before 1.45, libuv would run it again without polling. */
+	const int64_t wait_ms =
+		next_us > now_us ? (next_us - now_us) / WIRE_US_PER_MS + 1 : 1;
+	uv_update_time(w->loop);
+	CHECK(uv_timer_start(timer, on_timer, (uint64_t)wait_ms, 0) == 0);
 }
 
-void *wire_watch_main(void *arg)
+void wire_watch_wake(struct wire *w)
 {
-	struct wire *w = arg;
-
-	thread_lock(&w->lock);
-	int64_t looked_us = wire_now_us(w);
-	while (!w->is_closing) {
-		int64_t now_us = wire_now_us(w);
-		int64_t next_us = dial_due(w, now_us);
-
-		if (now_us - looked_us > OVERSLEPT_US)
-			forgive_silence(w, now_us);
-		if (now_us - looked_us >= WATCH_US) {
-			look_at_ins(w, now_us);
-			looked_us = now_us;
-		}
-		if (next_us > looked_us + WATCH_US)
-			next_us = looked_us + WATCH_US;
-		(void)thread_wait_until(&w->changed, &w->lock, next_us);
-		sweep_dialers(w);
-	}
-	thread_unlock(&w->lock);
-	return NULL;
+	CHECK(uv_timer_start(&w->watch, on_timer, 0, 0) == 0);
 }

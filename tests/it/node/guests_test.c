@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/digest.h"
@@ -41,7 +40,7 @@ static void wait_log(struct fleet *f, unsigned i, const char *text)
 		must(fleet_check_alive(f, &e), &e);
 		if (ms > WAIT_MS)
 			fail_msg("%s does not say %s", fleet_name(f, i), text);
-		nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
+		rig_run(10);
 	}
 }
 

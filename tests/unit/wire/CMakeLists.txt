@@ -11,13 +11,14 @@ synod_test(wire.name LABELS unit threads SOURCES test_name.c
   NEEDS wire_rig ${CMAKE_DL_LIBS})
 synod_test(wire.peers LABELS unit threads SOURCES test_peers.c NEEDS wire_rig)
 synod_test(wire.tls LABELS unit threads SOURCES test_tls.c NEEDS wire_rig)
+synod_test(wire.conn LABELS unit threads SOURCES test_conn.c NEEDS wire_rig)
 foreach(noun door door_open door_visitors)
   synod_test(wire.${noun} LABELS unit threads SOURCES test_${noun}.c
     NEEDS wire_rig)
 endforeach()
 
 # What ThreadSanitizer says about nng itself.
-set_tests_properties(wire.name wire.peers
+set_tests_properties(wire.name wire.peers wire.conn
   wire.link wire.refuse wire.tls wire.door wire.door_open
   wire.door_visitors PROPERTIES ENVIRONMENT
   "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/../../tsan.supp"

@@ -28,13 +28,13 @@ static void run(const struct certs *c, const char *const argv[])
 		fail_msg("%s %s failed, see %s/err", argv[0], argv[1], c->dir);
 }
 
-static void make_ca(const struct certs *c, const char *name)
+void certs_make_twin_ca(const struct certs *c, const char *name, const char *of)
 {
 	char key[80], pem[80], subject[80];
 
 	snprintf(key, sizeof key, "%s.key", name);
 	snprintf(pem, sizeof pem, "%s.pem", name);
-	snprintf(subject, sizeof subject, "/CN=%s", name);
+	snprintf(subject, sizeof subject, "/CN=%s", of);
 	run(c, (const char *const[]){"openssl", "req", "-x509", "-newkey", "ec",
 				     "-pkeyopt", "ec_paramgen_curve:P-256",
 				     "-nodes", "-keyout", key, "-out", pem,
@@ -66,8 +66,8 @@ void certs_make(struct certs *c)
 {
 	snprintf(c->dir, sizeof c->dir, "/tmp/synod-certs-XXXXXX");
 	assert_non_null(mkdtemp(c->dir));
-	make_ca(c, "ca");
-	make_ca(c, "foreign");
+	certs_make_twin_ca(c, "ca", "ca");
+	certs_make_twin_ca(c, "foreign", "foreign");
 }
 
 static void write_extensions(const struct certs *c, const char *dns_name)
@@ -108,6 +108,18 @@ void certs_issue(const struct certs *c, const char *name, const char *dns_name,
 				     "-nodes", "-keyout", key, "-out", csr,
 				     "-subj", "/CN=node", NULL});
 	sign(c, name, ca, days);
+}
+
+void certs_issue_without_ids(const struct certs *c, const char *name,
+			     const char *dns_name, const char *ca)
+{
+	certs_issue(c, name, dns_name, ca, 30);
+	FILE *f = fopen(certs_path(c, "ext"), "ae");
+
+	assert_non_null(f);
+	fputs("subjectKeyIdentifier=none\nauthorityKeyIdentifier=none\n", f);
+	assert_int_equal(fclose(f), 0);
+	sign(c, name, ca, 30);
 }
 
 void certs_issue_subject(const struct certs *c, const char *name,

@@ -10,6 +10,9 @@ struct certs {
 
 /* An empty directory with two CAs: "ca" and "foreign". */
 void certs_make(struct certs *c);
+/* NAME.pem and NAME.key: a CA with a new key and the subject of another. */
+void certs_make_twin_ca(const struct certs *c, const char *name,
+			const char *of);
 /* A CA with an extension that mbedTLS does not know and must not pass over. */
 void certs_make_constrained_ca(const struct certs *c, const char *file);
 /* NAME.pem: that CA once more, ending in so many days. */
@@ -21,6 +24,8 @@ void certs_issue(const struct certs *c, const char *name, const char *dns_name,
 		 const char *ca, int days);
 void certs_issue_rsa(const struct certs *c, const char *name,
 		     const char *dns_name, const char *ca);
+void certs_issue_without_ids(const struct certs *c, const char *name,
+			     const char *dns_name, const char *ca);
 /* The same of "ca" for a person: subject is as "/OU=admin/CN=ada". */
 void certs_issue_subject(const struct certs *c, const char *name,
 			 const char *subject);

@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/endian.h"
+#include "base/thread.h"
 #include "bench/ports.h"
 #include "proto/codec.h"
 #include "proto/limits.h"
@@ -33,14 +33,53 @@ uint16_t rig_free_ports(void)
 	return first;
 }
 
-static void woken(void *ctx)
+static void on_timer(uv_timer_t *timer)
 {
-	struct rig_node *n = ctx;
+	uv_stop(timer->loop);
+}
 
-	CHECK(pthread_mutex_lock(&n->lock) == 0);
-	n->is_woken = true;
-	CHECK(pthread_cond_signal(&n->changed) == 0);
-	CHECK(pthread_mutex_unlock(&n->lock) == 0);
+static uv_timer_t step_timer;
+
+uv_loop_t *rig_loop(void)
+{
+	static uv_loop_t loop; /* goes with the process */
+
+	if (!step_timer.loop) {
+		CHECK(uv_loop_init(&loop) == 0);
+		CHECK(uv_timer_init(&loop, &step_timer) == 0);
+	}
+	return &loop;
+}
+
+void rig_step(int wait_ms)
+{
+	uv_update_time(rig_loop());
+	uv_timer_start(&step_timer, on_timer, (uint64_t)wait_ms, 0);
+	uv_run(rig_loop(), UV_RUN_ONCE);
+}
+
+void rig_run(int ms)
+{
+	const int64_t until_us = thread_now_us() + (int64_t)ms * 1000;
+
+	while (thread_now_us() < until_us)
+		rig_step(1);
+}
+
+static int64_t deadline_us(void)
+{
+	return thread_now_us() + (int64_t)RIG_WAIT_MS * 1000;
+}
+
+static void wait_readable(int fd)
+{
+	const int64_t until_us = deadline_us();
+	struct pollfd p = {.fd = fd, .events = POLLIN};
+
+	while (poll(&p, 1, 0) != 1) {
+		assert_true(thread_now_us() < until_us);
+		rig_step(1);
+	}
 }
 
 static void init(struct rig_node *n, uint64_t id, uint16_t port)
@@ -49,11 +88,10 @@ static void init(struct rig_node *n, uint64_t id, uint16_t port)
 	n->self = (struct wire_peer){.id = id, .port = port};
 	snprintf(n->self.name, sizeof n->self.name, "n%d", (int)id);
 	snprintf(n->self.host, sizeof n->self.host, "127.0.0.1");
-	CHECK(pthread_mutex_init(&n->lock, NULL) == 0);
-	CHECK(pthread_cond_init(&n->changed, NULL) == 0);
 	n->tail = &n->head;
 	n->cfg = (struct wire_config){
 		.cluster_name = "demo",
+		.loop = rig_loop(),
 		.hello = {.node_id = id,
 			  .incarnation = 1000 + id,
 			  .boot = 2000 + id,
@@ -88,7 +126,7 @@ void rig_open(struct rig_node *n)
 	struct err e;
 
 	CHECK(!n->wire);
-	mailbox_init(&n->mailbox, LIMIT_INBOX_BYTES, woken, n);
+	mailbox_init(&n->mailbox, LIMIT_INBOX_BYTES, NULL, NULL);
 	n->cfg.self = n->self;
 	n->cfg.peers = n->peers;
 	n->cfg.n_peers = n->n_peers;
@@ -113,6 +151,7 @@ void rig_close(struct rig_node *n)
 		return;
 	wire_close(n->wire);
 	n->wire = NULL;
+	rig_step(0);
 	mailbox_close(&n->mailbox);
 	free_notes(mailbox_take(&n->mailbox));
 	mailbox_destroy(&n->mailbox);
@@ -124,17 +163,6 @@ void rig_close(struct rig_node *n)
 void rig_free(struct rig_node *n)
 {
 	rig_close(n);
-	CHECK(pthread_cond_destroy(&n->changed) == 0);
-	CHECK(pthread_mutex_destroy(&n->lock) == 0);
-}
-
-static struct timespec deadline(void)
-{
-	struct timespec t;
-
-	CHECK(clock_gettime(CLOCK_REALTIME, &t) == 0);
-	t.tv_sec += RIG_WAIT_MS / 1000;
-	return t;
 }
 
 static void collect(struct rig_node *n)
@@ -174,23 +202,14 @@ static struct wire_note *pick(struct rig_node *n, int kind, uint64_t peer,
 struct wire_note *rig_wait(struct rig_node *n, int kind, uint64_t peer,
 			   enum wire_channel channel)
 {
-	struct timespec until = deadline();
+	const int64_t until_us = deadline_us();
 
-	for (;;) {
-		CHECK(pthread_mutex_lock(&n->lock) == 0);
-		n->is_woken = false;
-		CHECK(pthread_mutex_unlock(&n->lock) == 0);
+	for (;; rig_step(10)) {
 		collect(n);
 		struct wire_note *found = pick(n, kind, peer, channel);
 		if (found)
 			return found;
-		int rc = 0;
-		CHECK(pthread_mutex_lock(&n->lock) == 0);
-		while (!n->is_woken && rc == 0)
-			rc = pthread_cond_timedwait(&n->changed, &n->lock,
-						    &until);
-		CHECK(pthread_mutex_unlock(&n->lock) == 0);
-		if (rc)
+		if (thread_now_us() > until_us)
 			fail_msg("%s: no note %d about %d on channel %d",
 				 n->self.name, kind, (int)peer, (int)channel);
 	}
@@ -214,12 +233,11 @@ void rig_expect(struct rig_node *n, int kind, uint64_t peer,
 void rig_expect_refusal(struct rig_node *node, uint64_t peer, const char *text)
 {
 	enum { NAP_MS = 20, NAPS = 3000 };
-	const struct timespec nap = {.tv_nsec = NAP_MS * 1000000L};
 	struct wire_refusal r;
 
 	for (int i = 0; !wire_refusal_of(node->wire, peer, &r); i++) {
 		assert_true(i < NAPS);
-		nanosleep(&nap, NULL);
+		rig_run(NAP_MS);
 	}
 	assert_non_null(strstr(r.text, text));
 }
@@ -268,7 +286,7 @@ int rig_tcp(uint16_t port)
 	return fd;
 }
 
-/* The header that both sides of an nng connection send. */
+/* The header that both sides of a connection send. */
 static void shake_hands(int fd, uint8_t protocol)
 {
 	uint8_t head[8] = {0, 'S', 'P', 0, 0, protocol, 0, 0};
@@ -276,6 +294,7 @@ static void shake_hands(int fd, uint8_t protocol)
 
 	assert_int_equal(send(fd, head, sizeof head, MSG_NOSIGNAL),
 			 sizeof head);
+	wait_readable(fd);
 	assert_int_equal(recv(fd, answer, sizeof answer, MSG_WAITALL),
 			 sizeof answer);
 }
@@ -308,6 +327,7 @@ int rig_tcp_listen(uint16_t port)
 
 int rig_tcp_pull(int listener)
 {
+	wait_readable(listener);
 	int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
 
 	assert_true(fd >= 0);
@@ -328,11 +348,10 @@ void rig_tcp_message(int fd, const void *data, size_t len)
 
 void rig_tcp_expect_close(int fd)
 {
-	struct pollfd p = {.fd = fd, .events = POLLIN};
 	char buf[256];
 
 	for (;;) {
-		assert_int_equal(poll(&p, 1, RIG_WAIT_MS), 1);
+		wait_readable(fd);
 		if (recv(fd, buf, sizeof buf, 0) <= 0)
 			return;
 	}

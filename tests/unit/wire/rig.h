@@ -1,10 +1,11 @@
 /* A rig for tests of the wire: nodes on loopback in one process, each with a
  * mailbox and a way to wait for a note with a deadline. The test's thread owns
- * every node. */
+ * every node. They share one event loop, which runs only while a function of
+ * the rig waits. */
 #ifndef TESTS_UNIT_WIRE_RIG_H
 #define TESTS_UNIT_WIRE_RIG_H
 
-#include <pthread.h>
+#include <uv.h>
 
 #include "base/mailbox.h"
 #include "cluster/wire/wire.h"
@@ -18,11 +19,14 @@ struct rig_node {
 	struct wire_config cfg;
 	struct wire *wire;
 	struct mailbox mailbox;
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	bool is_woken;
 	struct note *head, **tail; /* taken and not yet waited for */
 };
+
+uv_loop_t *rig_loop(void);
+/* One iteration of the loop, which waits at most that long for an event. */
+void rig_step(int wait_ms);
+/* Run the loop for that long. */
+void rig_run(int ms);
 
 /* Two neighbouring ports that nobody uses. */
 uint16_t rig_free_ports(void);
@@ -63,9 +67,9 @@ uint64_t rig_frame_number(const struct wire_note *note);
 
 /* A raw TCP connection to the node; -1 never: fails the test. */
 int rig_tcp(uint16_t port);
-/* Speak enough of nng's protocol that the node takes us for a PUSH socket. */
+/* Exchange greetings, so that the node takes us for a PUSH socket. */
 int rig_tcp_push(uint16_t port);
-/* Send len bytes as one nng message. */
+/* Send len bytes as one frame. */
 void rig_tcp_message(int fd, const void *data, size_t len);
 /* Listen in the place of a node's port; rig_tcp_pull accepts one connection
  * and answers like a PULL socket, which then reads nothing. */

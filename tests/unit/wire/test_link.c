@@ -91,17 +91,6 @@ static void test_hello_tells_what_is_on_record(void **state)
 	rig_free_all(nodes, 3);
 }
 
-/* The last frame may be there before its sender hears that it has gone. */
-static void expect_sent(struct rig_node *node, uint64_t peer)
-{
-	const struct timespec pause = {0, 1000000};
-
-	for (int i = 0; wire_queued(node->wire, peer, WIRE_RAFT) > 0; i++) {
-		assert_true(i < 10000);
-		nanosleep(&pause, NULL);
-	}
-}
-
 static void test_frames_keep_their_order(void **state)
 {
 	enum { FRAMES = 2000 };
@@ -115,7 +104,7 @@ static void test_frames_keep_their_order(void **state)
 				      rig_frame(i, 64 + (size_t)i * 7)));
 	for (uint64_t i = 0; i < FRAMES; i++)
 		expect_frame(&nodes[1], 1, WIRE_RAFT, i);
-	expect_sent(&nodes[0], 2);
+	assert_int_equal(wire_queued(nodes[0].wire, 2, WIRE_RAFT), 0);
 	wire_stats(nodes[1].wire, &stats);
 	assert_int_equal(stats.frames_received, FRAMES);
 	assert_int_equal(stats.frames_bad, 0);
@@ -157,6 +146,73 @@ static void test_broken_connection_is_reported_at_once(void **state)
 	assert_true(now_ms() - t0 < 1000);
 	assert_false(wire_is_up(nodes[0].wire, 2));
 	assert_false(wire_send(nodes[0].wire, 2, WIRE_RAFT, rig_frame(1, 64)));
+	rig_free_all(nodes, 2);
+}
+
+/* The loop does not run between the send and the read. */
+static void test_frame_passes_without_the_loop(void **state)
+{
+	struct rig_node nodes[2];
+	const int64_t until = now_ms() + RIG_WAIT_MS;
+
+	rig_make(nodes, 2);
+	rig_open_all(nodes, 2);
+
+	assert_true(wire_send(nodes[0].wire, 2, WIRE_RAFT, rig_frame(1, 64)));
+
+	assert_int_equal(wire_queued(nodes[0].wire, 2, WIRE_RAFT), 0);
+	while (!rig_has(&nodes[1], NOTE_WIRE_FRAME, 1)) {
+		assert_true(now_ms() < until);
+		wire_read_now(nodes[1].wire);
+	}
+	rig_free_all(nodes, 2);
+}
+
+static void test_bulk_frame_takes_many_iterations(void **state)
+{
+	struct rig_node nodes[2];
+	size_t n_steps = 0;
+
+	rig_make(nodes, 2);
+	rig_open_all(nodes, 2);
+
+	/* The first frames make the kernel's buffers grow. */
+	for (uint64_t i = 0; i < 3; i++) {
+		assert_true(wire_send(nodes[0].wire, 2, WIRE_BULK,
+				      rig_frame(i, LIMIT_FRAME_BYTES)));
+		assert_true(wire_send(nodes[0].wire, 2, WIRE_RAFT,
+				      rig_frame(i, 64)));
+		expect_frame(&nodes[1], 1, WIRE_RAFT, i);
+		for (n_steps = 0; !rig_has(&nodes[1], NOTE_WIRE_FRAME, 1);
+		     n_steps++) {
+			assert_true(n_steps < RIG_WAIT_MS);
+			rig_step(1);
+		}
+		expect_frame(&nodes[1], 1, WIRE_BULK, i);
+		assert_true(n_steps >=
+			    LIMIT_FRAME_BYTES / LIMIT_FRAME_FILL_BYTES);
+	}
+	rig_free_all(nodes, 2);
+}
+
+static void test_closed_port_of_a_former_peer_is_reported(void **state)
+{
+	struct rig_node nodes[2];
+
+	rig_make(nodes, 2);
+	rig_open_all(nodes, 2);
+	assert_false(wire_is_refused(nodes[0].wire, 2));
+
+	rig_close(&nodes[1]);
+
+	/* One for each direction, and one for the port. */
+	for (int i = 0; i < 3; i++)
+		rig_expect(&nodes[0], NOTE_WIRE_DOWN, 2, WIRE_RAFT);
+	assert_true(wire_is_refused(nodes[0].wire, 2));
+	nodes[1].cfg.hello.boot++;
+	rig_open(&nodes[1]);
+	rig_join(&nodes[1], &nodes[0]);
+	assert_false(wire_is_refused(nodes[0].wire, 2));
 	rig_free_all(nodes, 2);
 }
 
@@ -247,9 +303,7 @@ static void test_idle_connection_repeats_its_hello(void **state)
 	rig_open_all(nodes, 2);
 	wire_stats(nodes[0].wire, &before);
 	do {
-		struct timespec pause = {.tv_nsec = 20000000};
-
-		nanosleep(&pause, NULL);
+		rig_run(20);
 		wire_stats(nodes[0].wire, &after);
 		assert_true(now_ms() < until);
 	} while (after.frames_sent < before.frames_sent + 2);
@@ -287,6 +341,7 @@ static int open_code(struct rig_node *n, char *text, size_t len)
 		wire_close(w);
 	else
 		snprintf(text, len, "%s", e.text);
+	rig_step(0);
 	mailbox_close(&n->mailbox);
 	for (struct note *at = mailbox_take(&n->mailbox); at;) {
 		struct note *next = at->next;
@@ -371,6 +426,9 @@ int main(void)
 		cmocka_unit_test(test_frames_keep_their_order),
 		cmocka_unit_test(test_largest_frame_passes),
 		cmocka_unit_test(test_broken_connection_is_reported_at_once),
+		cmocka_unit_test(test_frame_passes_without_the_loop),
+		cmocka_unit_test(test_bulk_frame_takes_many_iterations),
+		cmocka_unit_test(test_closed_port_of_a_former_peer_is_reported),
 		cmocka_unit_test(test_restarted_peer_is_met_again),
 		cmocka_unit_test(test_broken_connection_drops_its_queue),
 		cmocka_unit_test(test_full_queue_drops_and_counts),

@@ -67,7 +67,7 @@ static void wait_count(atomic_int *count, int min, int max)
 {
 	for (int i = 0; *count < min || *count > max; i++) {
 		assert_true(i < RIG_WAIT_MS);
-		nap();
+		rig_run(1);
 	}
 }
 

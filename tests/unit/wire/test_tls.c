@@ -50,13 +50,11 @@ static void expect_talk(struct rig_node *from, struct rig_node *to)
 	 * dropped, as Raft expects. */
 	number++;
 	for (int i = 0; i < 1000; i++) {
-		struct timespec pause = {.tv_nsec = 10000000};
-
 		if (wire_send(from->wire, to->self.id, WIRE_RAFT,
 			      rig_frame(number, 64)) &&
 		    rig_has(to, NOTE_WIRE_FRAME, from->self.id))
 			break;
-		nanosleep(&pause, NULL);
+		rig_run(10);
 	}
 	struct wire_note *n =
 		rig_wait(to, NOTE_WIRE_FRAME, from->self.id, WIRE_RAFT);
@@ -245,7 +243,6 @@ static void test_new_certificates_serve_new_connections(void **state)
 	rig_free_all(nodes, 2);
 }
 
-/* A port waits for a connection with what it had when it began to wait. */
 static void test_the_first_connection_meets_new_certificates(void **state)
 {
 	struct rig_node nodes[2];
@@ -281,13 +278,13 @@ static void expect_bad(struct wire_tls tls, const char *name, const char *text)
 static void expect_good(struct wire_tls tls, const char *name)
 {
 	struct wire_pem pem;
-	nng_tls_config *cfg = NULL;
+	SSL_CTX *cfg = NULL;
 	struct err e = {0};
 
 	if (wire_pem_load(&pem, &tls, name, &e) ||
-	    wire_pem_server(&pem, &cfg, &e))
+	    wire_pem_node(&pem, &cfg, &e))
 		fail_msg("%s", e.text);
-	nng_tls_config_free(cfg);
+	SSL_CTX_free(cfg);
 	wire_pem_clear(&pem);
 }
 
@@ -389,17 +386,52 @@ static void test_every_ca_of_the_file_counts(void **state)
 	rig_free_all(n, 2);
 }
 
+static void test_cas_of_one_name_need_no_key_ids(void **state)
+{
+	static const char *const orders[][2] = {{"twin.pem", "ca.pem"},
+						{"ca.pem", "twin.pem"}};
+	struct rig_node n[2];
+
+	certs_make_twin_ca(&certs, "twin", "ca");
+	certs_issue_without_ids(&certs, "bare1", "n1.demo.synod", "ca");
+	certs_issue_without_ids(&certs, "bare2", "n2.demo.synod", "twin");
+	for (size_t i = 0; i < 2; i++) {
+		join_files(orders[i][0], orders[i][1]);
+		rig_make(n, 2);
+		n[0].cfg.tls = certs_tls(&certs, "both", "bare1");
+		n[1].cfg.tls = certs_tls(&certs, "both", "bare2");
+
+		rig_open_all(n, 2);
+
+		rig_free_all(n, 2);
+	}
+}
+
+static void test_wildcard_covers_a_name_with_an_underscore(void **state)
+{
+	struct rig_node n[2];
+
+	make_tls(n, 2);
+	snprintf(n[1].self.name, sizeof n[1].self.name, "n_2");
+	n[0].peers[0] = n[1].self;
+	n[1].cfg.tls = certs_tls(&certs, "ca", "any");
+
+	rig_open_all(n, 2);
+
+	rig_free_all(n, 2);
+}
+
 static void test_ca_that_mbedtls_refuses_is_explained(void **state)
 {
 	struct wire_tls tls = certs_tls(&certs, "narrow", "n1");
-	nng_tls_config *cfg;
+	SSL_CTX *cfg;
 	struct wire_pem pem;
 	struct err e;
 
 	certs_make_constrained_ca(&certs, "narrow.pem");
 	assert_int_equal(wire_pem_load(&pem, &tls, NULL, &e), 0);
 
-	assert_int_equal(wire_pem_server(&pem, &cfg, &e), ERR_TLS);
+	assert_int_equal(wire_pem_node(&pem, &cfg, &e), ERR_TLS);
 
 	assert_contains(e.text, "nameConstraints");
 	wire_pem_clear(&pem);
@@ -440,6 +472,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files_are_checked_with_clear_words),
 		cmocka_unit_test(test_every_ca_of_the_file_counts),
+		cmocka_unit_test(test_cas_of_one_name_need_no_key_ids),
+		cmocka_unit_test(
+			test_wildcard_covers_a_name_with_an_underscore),
 		cmocka_unit_test(test_ca_that_mbedtls_refuses_is_explained),
 		cmocka_unit_test(test_damaged_certificates_harm_nobody),
 		cmocka_unit_test(test_nodes_with_certificates_meet),
