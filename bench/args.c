@@ -37,8 +37,9 @@ static const struct {
 					     "tables, compared with reladiff"},
 	[SCENARIO_CATCHUP] = {"catchup", "time for a target to catch up, in "
 					 "order and by net batches"},
-	[SCENARIO_SCALE] = {"scale",
-			    "CPU and memory of nodes whose syncs are idle"},
+	[SCENARIO_SCALE] =
+		{"scale",
+		 "start-up time, CPU and memory with many syncs or tables"},
 	[SCENARIO_PAGE] =
 		{"page", "CPU of a node with 100 open web UIs, and with none"},
 	[SCENARIO_SOAK] =

@@ -105,6 +105,8 @@ struct args {
 	unsigned n_syncs;
 	uint64_t sites[ARGS_LIST_MAX];
 	unsigned n_sites;
+	uint64_t tables[ARGS_LIST_MAX];
+	unsigned n_tables;
 	uint64_t seed; /* 0: not given */
 	bool keep_files;
 	bool wants_counts; /* see bench/counts.h */

@@ -315,6 +315,19 @@ static int set_sites(struct args *a, const char *value, struct err *e)
 		value, LIMIT_CONNECTIONS - 1);
 }
 
+static int set_tables(struct args *a, const char *value, struct err *e)
+{
+	const struct list l = {count_read, 1, LIMIT_TABLES, a->tables,
+			       &a->n_tables};
+
+	if (list_read(&l, value))
+		return 0;
+	return err_set(e, ERR_INVALID,
+		       "--tables %s: expected numbers such as 100,400, each at "
+		       "most %d",
+		       value, LIMIT_TABLES);
+}
+
 static int set_seed(struct args *a, const char *value, struct err *e)
 {
 	if (count_read(value, &a->seed) && a->seed > 0)
@@ -467,6 +480,8 @@ const struct option args_options[] = {
 	 "numbers of syncs to measure (1,10,100)"},
 	{"--sites", "LIST", IN(SCENARIO_SCALE), set_sites,
 	 "also measure a hub with this many SQLite files (none)"},
+	{"--tables", "LIST", IN(SCENARIO_SCALE), set_tables,
+	 "also measure one sync of this many tables (none)"},
 	{"--seconds", "S", IN(SCENARIO_SCALE) | IN(SCENARIO_PAGE), set_seconds,
 	 "measurement time per case (10)"},
 	{"--seconds", "S", IN(SCENARIO_SOAK), set_seconds,

@@ -72,7 +72,9 @@ static int say_refused(const Synod__Admin__DefineResponse *r, struct err *e)
 	return err_set(e, ERR_INVALID, "%s", r->problems);
 }
 
-int work_define(struct fleet *f, const char *text, struct err *e)
+static int submit_definition(struct fleet *f, const char *text,
+			     Synod__Admin__DefineRequest__Action action,
+			     struct err *e)
 {
 	Synod__Admin__DefineRequest body;
 	Synod__Admin__Request question;
@@ -80,7 +82,7 @@ int work_define(struct fleet *f, const char *text, struct err *e)
 
 	synod__admin__define_request__init(&body);
 	synod__admin__request__init(&question);
-	body.action = SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY;
+	body.action = action;
 	body.text = text_of(text);
 	body.file = text_of("bench.yaml");
 	body.author = text_of("synod-bench");
@@ -94,6 +96,18 @@ int work_define(struct fleet *f, const char *text, struct err *e)
 		rc = say_refused(r, e);
 	answer_free(answer);
 	return rc;
+}
+
+int work_define(struct fleet *f, const char *text, struct err *e)
+{
+	return submit_definition(
+		f, text, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY, e);
+}
+
+int work_plan(struct fleet *f, const char *text, struct err *e)
+{
+	return submit_definition(f, text,
+				 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN, e);
 }
 
 static int ask_overview(struct fleet *f, Synod__Admin__Response **answer,

@@ -13,6 +13,8 @@ int work_ask(struct fleet *f, const Synod__Admin__Request *question,
 	     Synod__Admin__Response **answer, struct err *e);
 /* Declare a text. ERR_INVALID with the first problem. */
 int work_define(struct fleet *f, const char *text, struct err *e);
+/* Like work_define(), but only makes the plan. */
+int work_plan(struct fleet *f, const char *text, struct err *e);
 /* Every task runs and has loaded what there was. */
 int work_wait_running(struct fleet *f, struct err *e);
 int work_wait_running_for(struct fleet *f, int timeout_ms, struct err *e);

@@ -83,6 +83,8 @@ static void test_args_read_each_option(void **state)
 	assert_int_equal(a.n_sizes_of_fleet, 2);
 	assert_int_equal(a.sizes_of_fleet[1], 5);
 	assert_int_equal(a.syncs[0], 7);
+	assert_int_equal(parse("scale --tables 100,400"), 0);
+	assert_int_equal(a.tables[1], 400);
 	assert_int_equal(parse("soak --nodes 5 --seed 9"), 0);
 	assert_int_equal(a.nodes, 5);
 	assert_int_equal(a.seed, 9);
@@ -148,6 +150,7 @@ static void test_args_refuse_what_they_do_not_know(void **state)
 		"load --sync s --postgres a --postgres b --rate 1,2",
 		"scale --nodes 0",
 		"scale --syncs 100000",
+		"scale --tables 100000",
 		"soak --seed 0",
 		"drain --per-transaction 0",
 		"latency --rate 0",

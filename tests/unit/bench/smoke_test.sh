@@ -62,7 +62,8 @@ latency)
 		fail "no system calls were counted"
 	;;
 scale)
-	smoke --nodes 3 --syncs 2 --seconds 0.2 -- '"nodes":3' '"syncs":2' \
+	smoke --nodes 3 --syncs 2 --tables 3 --seconds 0.2 -- '"nodes":3' \
+		'"syncs":2' '"tables":3' '"plan_s":' '"commit_cpu_us":' \
 		'"idle_cpu_percent":{"median":' '"rss_mib":{"median":'
 	;;
 soak)
