@@ -7,6 +7,7 @@
  *   apply_parallel.h  a large one on several sessions
  *   sets.c    the rows of a group as sets
  *   apply_set.c     a set as one statement over arrays
+ *   apply_speculate.c  a transaction begun before its entry is committed
  *   apply_copy.c    a set of rows that were read, by COPY
  *   apply_span.c    rows of a load that are read from their source
  *   apply_sql.c     the statement of a row, and of a set
@@ -107,6 +108,10 @@ struct apply_target {
 	/* One a field, for the unique ones; NULL: not read yet. */
 	const char **spares;
 	uint64_t bound_call; /* in which heirs.bound was read last */
+	/* For speculative writes: one may have an effect that a rollback does
+	 * not undo; when that is checked again. */
+	bool is_unsafe;
+	int64_t guard_due_us;
 };
 
 static inline bool pg_apply_may_be_bound(const struct apply_target *t,
@@ -148,7 +153,8 @@ struct apply_handle {
 	uint64_t n_again;  /* calls that were refused, and written anew in a
 			      simpler way */
 	bool is_open; /* a transaction of several calls waits for the next */
-	struct parallel *parallel;  /* NULL in an additional session */
+	struct speculative *speculative; /* in the arena; NULL: none is open */
+	struct parallel *parallel;       /* NULL in an additional session */
 	struct sql uncaptured_sql;  /* fails where the target is captured */
 	struct span_source *source; /* NULL: no span was read yet */
 	const char *at_work; /* the table whose statement runs; or NULL */

@@ -41,21 +41,38 @@ static int send_checkpoint(struct writing *w, struct err *e)
 	return error;
 }
 
-static int send_uncaptured(struct writing *w, struct err *e)
+int pg_pipe_send_prepared(struct writing *w, struct sent what, const char *sql,
+			  const struct apply_params *params, struct err *e)
 {
-	const struct apply_params none = {0};
 	unsigned n = 0;
+	const int error = pg_apply_send_text(w->h, sql, params, &n, e);
 
-	int error = pg_apply_send_text(w->h, w->h->uncaptured_sql.text, &none,
-				       &n, e);
-	note_sent(w, (struct sent){.step = STEP_BEGIN}, n);
+	note_sent(w, what, n);
 	return error;
+}
+
+static int send_fixed(struct writing *w, enum step step, const char *sql,
+		      struct err *e)
+{
+	return pg_pipe_send_prepared(w, (struct sent){.step = step}, sql,
+				     &(struct apply_params){0}, e);
+}
+
+static int send_long_timeouts(struct writing *w, struct err *e)
+{
+	char sql[160];
+
+	snprintf(sql, sizeof sql,
+		 "select set_config('idle_in_transaction_session_timeout', "
+		 "'%d', true), set_config('lock_timeout', '%d', true)",
+		 APPLY_PAUSE_MS,
+		 w->h->setup.is_application ? APPLY_LOCK_MS
+					    : APPLY_LOCK_LONG_MS);
+	return send_text(w, STEP_BEGIN, sql, e);
 }
 
 static int send_begin(struct writing *w, struct err *e)
 {
-	const bool is_application = w->h->setup.is_application;
-	char pause[160];
 	int error;
 
 	/* What a call writes can be undone without the calls before it: to find
@@ -68,22 +85,20 @@ static int send_begin(struct writing *w, struct err *e)
 	if (!error && w->h->has_deferrable)
 		error = send_text(w, STEP_BEGIN, "set constraints all deferred",
 				  e);
-	snprintf(pause, sizeof pause,
-		 "select set_config('idle_in_transaction_session_timeout', "
-		 "'%d', true), set_config('lock_timeout', '%d', true)",
-		 APPLY_PAUSE_MS,
-		 is_application ? APPLY_LOCK_MS : APPLY_LOCK_LONG_MS);
 	if (!error && w->g->goes_on)
-		error = send_text(w, STEP_BEGIN, pause, e);
-	if (error || is_application)
+		error = send_long_timeouts(w, e);
+	if (!error && w->send_guards)
+		error = w->send_guards(w, e);
+	if (error || w->h->setup.is_application)
 		return error;
-	return w->share == SHARE_FIRST ? send_uncaptured(w, e)
-				       : send_checkpoint(w, e);
+	return w->share == SHARE_FIRST
+		       ? send_fixed(w, STEP_BEGIN, w->h->uncaptured_sql.text, e)
+		       : send_checkpoint(w, e);
 }
 
 const char *pg_pipe_end(const struct writing *w)
 {
-	if (w->share == SHARE_OPEN || w->share == SHARE_FIRST)
+	if (w->share == SHARE_OPEN || w->share == SHARE_FIRST || w->g->waits)
 		return NULL;
 	if (!w->g->goes_on)
 		return "commit";
@@ -190,12 +205,13 @@ static int take_result(struct writing *w, const struct sent *s, struct err *e)
 	return error;
 }
 
-static int take_all(struct writing *w, struct err *e)
+/* The results of the first n_sent statements, and of the sync after them. */
+static int take_results(struct writing *w, size_t n_sent, struct err *e)
 {
 	PGresult *r = NULL;
 	int error = 0;
 
-	while (w->n_taken < w->n_sent && !error)
+	while (w->n_taken < n_sent && !error)
 		error = take_result(w, &w->sent[w->n_taken++], e);
 	if (!error)
 		error = pg_session_result(&w->h->session, &r, e);
@@ -233,7 +249,7 @@ static int close_pipeline(struct writing *w, struct err *e)
 
 static int leave_pipeline(struct writing *w, struct err *e)
 {
-	int error = take_all(w, e);
+	int error = take_results(w, w->n_sent, e);
 
 	if (!error && !PQexitPipelineMode(w->h->session.conn))
 		return refuse_pipeline(w, e);
@@ -346,10 +362,10 @@ static void begin_sending(struct writing *w)
 	struct arena *arena = &w->h->arena;
 	size_t n = w->g->n;
 
-	/* Each step of a row may have to be prepared; five before them, one
-	 * behind. */
-	w->sent = arena_alloc(arena,
-			      (2 * APPLY_STEPS_MAX * n + 8) * sizeof *w->sent);
+	/* Each step of a row and its guard may have to be prepared, and so may
+	 * the statements around them. */
+	w->sent = arena_alloc(arena, (2 * (APPLY_STEPS_MAX + 1) * n + 12) *
+					     sizeof *w->sent);
 	w->has_met = arena_alloc(arena, (n + 1) * sizeof *w->has_met);
 	memset(w->has_met, 0, (n + 1) * sizeof *w->has_met);
 	w->n_sent = w->n_taken = 0;
@@ -388,6 +404,20 @@ int pg_pipe_take(struct writing *w, struct err *e)
 		w->failed = (struct sent){.step = STEP_ROW};
 	}
 	return error;
+}
+
+int pg_pipe_finish(struct writing *w, bool commits, struct err *e)
+{
+	const size_t n_before = w->n_sent;
+	int error = send_fixed(
+		w, STEP_END, commits && !w->unsent.code ? "commit" : "rollback",
+		e);
+
+	if (!error)
+		error = close_pipeline(w, e);
+	if (!error)
+		error = take_results(w, n_before, e);
+	return error ? error : pg_pipe_take(w, e);
 }
 
 int pg_pipe_run(struct writing *w, struct err *e)

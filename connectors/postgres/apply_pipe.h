@@ -38,6 +38,9 @@ struct writing {
 	struct sets sets;
 	enum way way;
 	enum share share;
+	/* Adds at most one statement for each row, and one more, after BEGIN.
+	 * May be NULL. */
+	int (*send_guards)(struct writing *w, struct err *e);
 	struct sent *sent;
 	size_t n_sent, n_taken; /* results of the latter are here */
 	bool *has_met;          /* a READ or ABSENT met a row */
@@ -63,6 +66,12 @@ int pg_pipe_send(struct writing *w, struct err *e);
 int pg_pipe_take(struct writing *w, struct err *e);
 /* Both. */
 int pg_pipe_run(struct writing *w, struct err *e);
+/* In place of pg_pipe_take for a group that waits: sends COMMIT or ROLLBACK,
+ * and only then reads all results. With w->code set, nothing was committed. */
+int pg_pipe_finish(struct writing *w, bool commits, struct err *e);
+/* Adds a statement that is prepared once for the session. */
+int pg_pipe_send_prepared(struct writing *w, struct sent what, const char *sql,
+			  const struct apply_params *params, struct err *e);
 /* How the call ends when all is well; NULL: not at all. */
 const char *pg_pipe_end(const struct writing *w);
 /* As if the call had not been. */

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "connectors/postgres/alter.h"
-#include "connectors/postgres/apply.h"
+#include "connectors/postgres/apply_speculate.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/foreign.h"
@@ -331,7 +331,9 @@ const struct connector connector_postgres = {
 	.apply.refer = pg_apply_refer,
 	.apply.is_referred = pg_apply_is_referred,
 	.apply.open_reader = pg_apply_open_reader,
-	.apply.rollback = pg_apply_rollback,
+	.apply.speculate = pg_speculate_begin,
+	.apply.commit = pg_speculate_commit,
+	.apply.rollback = pg_speculate_rollback,
 	.apply.referrers = pg_apply_referrers,
 	.apply.numbers = pg_apply_numbers,
 	.apply.checkpoint = pg_apply_checkpoint,

@@ -59,6 +59,12 @@ const struct metric_info metric_table[] = {
 	 "Number of sessions across which this target may spread its next "
 	 "backlog (PostgreSQL). It is 1 unless the last large group was "
 	 "suitable for parallel apply."},
+	{"synod_apply_speculative_total", METRIC_COUNTER, "sync, side, result",
+	 "Number of target transactions that began before their log entry was "
+	 "committed (PostgreSQL), by result: `committed`, or rolled back as "
+	 "`mismatch` (the entry was replaced, or needed a decision), `timeout` "
+	 "(the quorum was slow) or `failed` (in the target). After a rollback, "
+	 "the change is applied in the ordinary way."},
 	{"synod_apply_stuck_seconds", METRIC_GAUGE, "sync, side",
 	 "Time in seconds for which writing to this target has made no "
 	 "progress (from 5 seconds on), or 0 if it is progressing or idle. No "

@@ -99,6 +99,21 @@ static struct metric *replay_series(struct stats *s, const char *label,
 	return stats_series(s, "synod_dlq_replayed_total", buf);
 }
 
+static void add_speculation(struct stats *s, struct runner_meters *m,
+			    const char *label)
+{
+	static const char *const results[TASK_SPECULATION__N] = {
+		"committed", "mismatch", "timeout", "failed"};
+	char buf[METRIC_LABEL_MAX];
+
+	for (size_t i = 0; i < TASK_SPECULATION__N; i++) {
+		(void)snprintf(buf, sizeof buf, "%.220s,result=\"%.12s\"",
+			       label, results[i]);
+		m->speculated[i] =
+			stats_series(s, "synod_apply_speculative_total", buf);
+	}
+}
+
 static void add_apply(struct stats *s, struct runner_task *t, const char *label)
 {
 	struct runner_meters *m = &t->meters;
@@ -119,6 +134,8 @@ static void add_apply(struct stats *s, struct runner_task *t, const char *label)
 	m->first_us = step_series(s, "transform", label);
 	m->second_us = step_series(s, "apply", label);
 	add_rules(s, t);
+	if (t->spec.connector->apply.speculate)
+		add_speculation(s, m, label);
 	m->replicated_us =
 		stats_series(s, "synod_replicated_time_seconds", label);
 }

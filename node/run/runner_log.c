@@ -13,6 +13,9 @@ enum {
 	/* One look into the log: what it copies, and what it passes over. */
 	WINDOW_ENTRIES = 256,
 	WINDOW_SCAN = 4096,
+	/* A small window is kept between commits that follow each other. */
+	WINDOW_KEEP_BYTES = 16 << 10,
+	WINDOW_KEEP_US = 500 * 1000,
 	/* After a smaller read, the event loop's check of the mapped memory is
 	 * soon enough. */
 	WINDOW_MAPPED_BYTES = 16 << 10
@@ -20,7 +23,7 @@ enum {
 #define WINDOW_BYTES ((size_t)1 << 20)
 
 struct runner_entry {
-	uint64_t index;
+	uint64_t index, term;
 	uint32_t source_id;
 	bool is_batch, is_replay, is_automatic, is_own_gap, is_batch_request;
 	int64_t time_us;
@@ -32,6 +35,7 @@ void runner_window_free(struct runner_window *w)
 {
 	free(w->entries);
 	free(w->block);
+	blob_unref(w->pending);
 	*w = (struct runner_window){0};
 }
 
@@ -131,7 +135,7 @@ static bool is_batch_request(const struct runner_task *t,
 static void take_entry(struct runner_task *t, const struct log_entry *from)
 {
 	struct runner_window *w = &t->window;
-	struct runner_entry entry = {.index = from->index};
+	struct runner_entry entry = {.index = from->index, .term = from->term};
 	struct command_view v;
 
 	if (!machine_open_command(&v, from))
@@ -191,6 +195,7 @@ static int fill_window(struct runner_task *t, uint64_t after, uint64_t limit,
 	w->from = w->to = after;
 	w->n = w->next = w->len = 0;
 	w->is_spent = false;
+	w->filled_us = ground_now_us(t->run->ground);
 	int rc = log_read_begin(t->run->ground->log, &reader, e);
 	if (rc)
 		return rc;
@@ -226,6 +231,7 @@ static bool lend_next(struct runner_window *w, uint64_t after,
 	const struct runner_entry *entry = &w->entries[w->next];
 	*out = (struct task_entry){
 		.index = entry->index,
+		.term = entry->term,
 		.is_batch = entry->is_batch,
 		.is_replay = entry->is_replay,
 		.is_automatic = entry->is_automatic,
@@ -243,6 +249,14 @@ static bool lend_next(struct runner_window *w, uint64_t after,
 			window_bytes(w, entry->writers_at, entry->writers_len),
 	};
 	return true;
+}
+
+static bool is_window_kept(const struct runner_task *t)
+{
+	const struct runner_window *w = &t->window;
+
+	return w->block_cap <= WINDOW_KEEP_BYTES &&
+	       ground_now_us(t->run->ground) - w->filled_us < WINDOW_KEEP_US;
 }
 
 int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
@@ -265,7 +279,7 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 	if (w->to > after)
 		after = w->to;
 	if (after >= limit) {
-		if (w->is_spent)
+		if (w->is_spent && !is_window_kept(t))
 			runner_window_free(w);
 		w->is_spent = true;
 		*upto = after;
@@ -288,6 +302,23 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		return 1;
 	*upto = w->to;
 	return 0;
+}
+
+/* A task that may not read all that is decided, because of a ceiling or a new
+ * definition, would wait for the entry in vain. */
+bool runner_pending_batch(void *ctx, uint64_t after, struct task_entry *out)
+{
+	struct runner_task *t = ctx;
+	struct runner_window *w = &t->window;
+
+	blob_unref(w->pending);
+	w->pending = pending_find(&t->run->pending, &t->spec, after, out);
+	if (!w->pending)
+		return false;
+	const uint64_t decided =
+		atomic_load(&t->run->ground->machine.decided.index);
+
+	return !runner_ceiling(t) && runner_decided(t) >= decided;
 }
 
 bool runner_has_no_rows(struct runner_task *t, uint64_t index)

@@ -271,7 +271,8 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 
 int64_t runner_checkpoint(struct runner_task *t)
 {
-	if (apply_state(t->apply) != TASK_RUNNING)
+	if (apply_state(t->apply) != TASK_RUNNING ||
+	    apply_is_speculating(t->apply))
 		return INT64_MAX;
 	const int64_t now_us = ground_now_us(t->run->ground);
 	const int64_t interval_us = find_interval_us(t, now_us);

@@ -31,8 +31,10 @@ struct runner_window {
 	size_t n, cap, next;
 	uint8_t *block;
 	size_t len, block_cap;
+	struct blob *pending; /* what runner_pending_batch has lent */
+	int64_t filled_us;
 	/* The last call found nothing new. If the next one does not either, the
-	 * task is idle, and the room is given back. */
+	 * task is idle, and the room may be given back. */
 	bool is_spent;
 	bool is_large; /* filling it read enough to check the mapped memory */
 };
@@ -50,6 +52,7 @@ struct runner_meters {
 	struct metric *agreed_s, *left_out;
 	struct metric *replayed, *refused; /* letters, tried again */
 	struct metric *replicated_us, *netted;
+	struct metric *speculated[TASK_SPECULATION__N];
 	struct histogram *lag_us, *took_us;
 	struct histogram *n_rows; /* of a target transaction */
 	/* Steps of a change's way: capture and order, or transform and apply.
@@ -221,6 +224,7 @@ bool runner_is_awaited(struct runner_task *t);
 uint64_t runner_decided(void *ctx);
 int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		      uint64_t *upto, struct err *e);
+bool runner_pending_batch(void *ctx, uint64_t after, struct task_entry *out);
 int runner_batch(void *ctx, uint64_t index,
 		 void (*take)(void *arg, const Synod__Command__Batch *b),
 		 void *arg);

@@ -55,6 +55,7 @@ synod_room(synod_task
     apply/scout.c
     apply/slice.c
     apply/span.c
+    apply/speculation.c
     apply/streamed.c
     apply/sweep.c
     apply/wait.c

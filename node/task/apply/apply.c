@@ -11,6 +11,8 @@
  *                                  ▼
  *                      SPAN ◀── REPLAY ─▶ WRITE ─▶ LATCH or AWAIT
  *
+ * An idle task may go from GATHER straight to LATCH: speculation.h.
+ *
  * A transaction that is too large for memory is no machine of its own: GATHER
  * gives it piece by piece, and WRITE leaves the target's transaction open. */
 #include "node/task/apply/apply.h"
@@ -46,7 +48,7 @@ static const struct {
 	[APPLY_GATHER] =
 		{"gather",
 		 "it is reading the change log or waiting for a capture task",
-		 1U << APPLY_PARK},
+		 1U << APPLY_PARK | 1U << APPLY_LATCH},
 	[APPLY_REPLAY] = {"replay", "it is loading dead letters for replay",
 			  1U << APPLY_SPAN | 1U << APPLY_WRITE},
 	[APPLY_SPAN] = {"span",
@@ -58,8 +60,8 @@ static const struct {
 			 "write the rows",
 			 0},
 	[APPLY_LATCH] = {"latch",
-			 "it is waiting for the target's capture task before "
-			 "it commits",
+			 "it is waiting for the change log or the target's "
+			 "capture task before it commits",
 			 0},
 	[APPLY_DRY_RUN] = {"dry_run",
 			   "it is checking rows in shadow mode, or waiting for "
@@ -157,6 +159,11 @@ void apply_fate(struct apply *a, const struct task_fate *fate)
 	dry_run_fate(a, fate);
 	for (size_t i = 0; i < a->letters.n; i++)
 		proposal_fate(&a->letters.list[i].proposal, fate);
+}
+
+bool apply_is_speculating(const struct apply *a)
+{
+	return a->latch.is_on && a->latch.is_speculative;
 }
 
 bool apply_is_awaiting(struct apply *a)
@@ -322,8 +329,11 @@ static struct apply_turn phase_gather(struct apply *a)
 		if (has_more || left_us || a->group.last != last ||
 		    (a->group.n == 0 && !a->large.is_on))
 			apply_got_on(a);
-		if (!has_more && !left_us && a->group.n == 0 && !a->large.is_on)
+		if (!has_more && !left_us && a->group.n == 0 &&
+		    !a->large.is_on) {
 			breaker_idle(a);
+			return speculation_begin(a, wait_us);
+		}
 		if (left_us && left_us < wait_us)
 			wait_us = left_us;
 		return apply_waits(has_more ? 0 : wait_us);

@@ -316,6 +316,21 @@ void copy_written(struct apply *a, size_t n_rows)
 	}
 }
 
+/* The server's statistics count the rows, which must not be taken for writes of
+ * others. */
+void copy_rolled_back(struct apply *a, const struct apply_group *g)
+{
+	struct copy *x = &a->copy;
+
+	for (size_t i = 0; x->is_on && i < g->n; i++) {
+		struct copy_table *t =
+			&x->tables[g->rows[i].table - a->tables.list];
+
+		t->quiet_us = apply_now(a) + COPY_QUIET_US;
+		t->was_quiet = false;
+	}
+}
+
 /* -- the ledger ------------------------------------------------------------ */
 static void read_suspicion(const struct kv *kv, struct copy_table *t)
 {
@@ -670,7 +685,8 @@ int copy_step(struct apply *a, struct err *e)
 
 	if (!x->is_on)
 		return 0;
-	const bool is_between = !a->group.is_prepared && !a->large.is_on;
+	const bool is_between = !a->group.is_prepared && !a->large.is_on &&
+				!apply_defers_checks(a);
 	if (x->has_loss && !x->is_fresh) {
 		tell_sights(a);
 	} else if (x->is_fresh || (is_between && apply_now(a) >= x->due_us)) {

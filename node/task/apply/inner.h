@@ -86,6 +86,14 @@ static inline void apply_got_on(struct apply *a)
 	atomic_store(&a->busy_us, 0);
 }
 
+/* While changes keep arriving, periodic checks of the target run right after a
+ * write. Otherwise the change that wakes the task would wait for them. */
+static inline bool apply_defers_checks(const struct apply *a)
+{
+	return a->written_us && a->caught_up_us > a->written_us &&
+	       apply_now(a) - a->written_us < APPLY_BUSY_US;
+}
+
 /* -- OPEN, apply/open.c: the target is opened, and closed again ------------ */
 struct apply_turn phase_open(struct apply *a);
 void apply_close_target(struct apply *a);
@@ -163,6 +171,8 @@ bool copy_resynchronize(struct apply *a, size_t place, uint64_t index,
 /* These rows are about to be written; all of the group, so many, are. */
 void copy_send(struct apply *a, const struct apply_group *g);
 void copy_written(struct apply *a, size_t n_rows);
+/* The rows were sent speculatively, and rolled back. */
+void copy_rolled_back(struct apply *a, const struct apply_group *g);
 /* `deletes: keep`: is it nothing for the copies? A row that gets another key
  * is not deleted. */
 bool copy_keeps(const Synod__Definition__Table *t, const struct change *c);
@@ -342,6 +352,9 @@ bool span_is(const struct task_entry *entry);
 int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e);
 
 /* -- WRITE, apply/write.c: the last four phases ---------------------------- */
+/* Turns the group into what the target gets, for rows that need no lookup, rule
+ * or expression. False: the target would not take one of them. */
+bool write_prepare_plain(struct apply *a, struct apply_group *out);
 struct apply_turn phase_write(struct apply *a);
 struct apply_turn phase_await(struct apply *a);
 struct apply_turn phase_latch(struct apply *a);
@@ -357,6 +370,8 @@ bool past_take(struct apply *a, const struct apply_rejects *rejects);
 void overwrite_free(struct overwrite *o);
 /* 0: the group may be written; 1: not in this step; an error of the target. */
 int overwrite_step(struct apply *a, struct err *e);
+/* Would overwrite_step read the target for one of the group's changes? */
+bool overwrite_has_doubt(struct apply *a);
 /* The group has a TRUNCATE that must wait for an echo from the target. */
 bool overwrite_awaits_echo(struct apply *a);
 /* The target has answered a write with these. */
@@ -389,6 +404,8 @@ bool omit_newer(struct apply *a, struct apply_rejects *rejects);
 bool omit_rows(struct apply *a, const size_t *rows, size_t n);
 /* May a row of the group be omitted at all; may this one? */
 bool omit_is_on(const struct apply *a);
+/* Was this row omitted lately, or called newer and not sent again since? */
+bool omit_is_remembered(const struct apply *a, const struct apply_row *row);
 /* The row is sent again after the target called an update of it newer. */
 bool omit_is_resent(struct apply *a, const struct apply_row *row);
 bool omit_may(const struct apply *a, const struct apply_row *row);

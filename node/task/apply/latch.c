@@ -61,6 +61,7 @@ bool latch_wants(const struct apply *a)
 void latch_begin(struct apply *a, size_t n, int64_t from_us)
 {
 	a->latch.is_on = true;
+	a->latch.is_speculative = false;
 	a->latch.n = n;
 	a->latch.from_us = from_us;
 	a->latch.heard = 0;

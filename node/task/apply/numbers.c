@@ -30,7 +30,7 @@ int numbers_step(struct apply *a, struct err *e)
 			   from_us - a->older.gap_us < NUMBERS_HEAL_US;
 	const int64_t least_us = heals ? NUMBERS_GAP_US : NUMBERS_US;
 	bool is_behind = !heals && apply_decided(a) > a->upto + NUMBERS_ENTRIES;
-	if (!c->apply.numbers ||
+	if (!c->apply.numbers || (!heals && apply_defers_checks(a)) ||
 	    from_us < l->due_us + (is_behind ? NUMBERS_BUSY_US : 0))
 		return 0;
 	int n = c->apply.numbers(a->handle, &why);

@@ -239,6 +239,16 @@ void omit_look(struct apply *a)
 			omit_row(a, &g->rows[rows[i]], false);
 }
 
+bool omit_is_remembered(const struct apply *a, const struct apply_row *row)
+{
+	const uint64_t digest = apply_row_digest(row);
+	const struct omit *k = a->omits ? &a->omits[digest % OMIT_ROWS] : NULL;
+
+	return k && k->digest == digest &&
+	       (apply_now(a) - k->last_us <= OMIT_REST_US ||
+		(k->newer_index && !k->next_index));
+}
+
 bool omit_is_resent(struct apply *a, const struct apply_row *row)
 {
 	if (!a->omits)

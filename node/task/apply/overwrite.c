@@ -516,6 +516,25 @@ static int check_group(struct apply *a, struct err *e)
 	return rc;
 }
 
+bool overwrite_has_doubt(struct apply *a)
+{
+	if (!is_supported(a))
+		return false;
+	struct overwrite_check c = {
+		.a = a,
+		.is_capture_unproven = is_capture_unproven(a),
+		.doubts = mem_zero(a->tables.n + 1, sizeof *c.doubts)};
+	bool has_doubt = false;
+
+	task_position(a->ports, apply_connection(a), &c.position);
+	for (size_t i = 0; i < a->group.n_whole && !has_doubt; i++)
+		has_doubt = overwrite_doubt_of_row(&c, &a->group.rows[i]) !=
+			    DOUBT_NONE;
+	value_buf_free(&c.position);
+	free(c.doubts);
+	return has_doubt;
+}
+
 /* The failure of a capture reaches the log late. A missing echo shows it
  * earlier. */
 bool overwrite_awaits_echo(struct apply *a)

@@ -16,6 +16,7 @@
 #include "node/task/apply/net.h"
 #include "node/task/apply/rebuild.h"
 #include "node/task/apply/schedule.h"
+#include "node/task/apply/speculation.h"
 #include "node/task/quality.h"
 
 /* -- apply.c has their picture --------------------------------------------- */
@@ -320,7 +321,8 @@ struct await {
 /* -- apply/latch.c: written, and not committed yet ------------------------- */
 struct latch {
 	bool is_on;
-	size_t n; /* rows that were written */
+	bool is_speculative; /* it waits for its own entry: speculation.h */
+	size_t n;            /* rows that were written */
 	int64_t from_us, until_us;
 	uint64_t heard; /* digest of the capture's position */
 	/* Up to here the log was asked which rows of the group have newer
@@ -353,6 +355,7 @@ enum {
 	APPLY_LOOK_LARGE = 64,     /* likewise, of a large one */
 	APPLY_TELL_US = 1000 * 1000,
 	APPLY_WAIT_US = 10 * 1000,
+	APPLY_BUSY_US = 200 * 1000, /* after a write, another one is likely */
 };
 
 /* The tables as the target has them, with their constants: apply/slice.c. */
@@ -390,6 +393,7 @@ struct apply {
 	uint64_t settled; /* up to there it survives a crash of the target */
 	uint64_t upto;    /* nothing between these two concerns the target */
 	int64_t caught_up_us; /* when the log was last read to its end */
+	int64_t written_us;   /* when a group was last committed; 0: never */
 	int64_t converted_us; /* what rules and transforms took so far */
 	struct proposal announcement; /* see announce_step */
 	struct group group;
@@ -400,6 +404,7 @@ struct apply {
 	struct omit *omits; /* OMIT_ROWS of them, once a row was omitted */
 	struct await await;
 	struct latch latch;
+	struct speculation speculation;
 	struct overwrite overwrite;
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;

@@ -124,6 +124,7 @@ static void end_written_group(struct apply *a, size_t n, int64_t from_us)
 	else
 		pace_group(a, n, apply_now(a) - from_us);
 	a->is_fresh = false;
+	a->written_us = apply_now(a);
 	breaker_written(a);
 	count_applied(a, &count, apply_now(a) - from_us);
 	count_replayed(a);
@@ -234,6 +235,21 @@ static bool may_write(const struct apply *a)
 	       !a->ports->has_lease || a->ports->has_lease(a->ports->ctx);
 }
 
+bool write_prepare_plain(struct apply *a, struct apply_group *out)
+{
+	struct apply_rejects rejects = {0};
+	struct err e = {0};
+
+	fill_sent(a, out);
+	out->n = keyless_net(a, out->n);
+	out->is_arranged = arrange(a, out->n);
+	const int rc = sent_convert(a, out->n, &rejects, &e);
+
+	apply_rejects_clear(&rejects);
+	out->n = pairs_join(a, out->n);
+	return rc == 0;
+}
+
 struct apply_turn phase_write(struct apply *a)
 {
 	struct answer answer = {0};
@@ -312,7 +328,8 @@ struct apply_turn phase_latch(struct apply *a)
 {
 	struct err e = {0};
 	int64_t wait_us = 0;
-	int rc = latch_step(a, &wait_us, &e);
+	int rc = a->latch.is_speculative ? speculation_step(a, &wait_us, &e)
+					 : latch_step(a, &wait_us, &e);
 
 	if (rc < 0)
 		return apply_waits(apply_fail(a, &e));
