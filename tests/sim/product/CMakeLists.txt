@@ -2,6 +2,7 @@
 synod_program(synod-sim-product
   SOURCES api.c api_judge.c apply.c capture.c connector.c database.c judge.c log.c main.c member.c people.c runner.c service.c world.c
     breaker.c
+    speculation.c
     reconcile/backup.c
     reconcile/declaration.c
     reconcile/fault.c
@@ -50,6 +51,16 @@ sim_test(sim.product_breaker LABEL sim
   COMMAND synod-sim-product --breaker --seeds 1000 --covered)
 sim_test(sim.product_api_breaker LABEL sim
   COMMAND synod-sim-product --api --breaker --seeds 200 --covered)
+sim_test(sim.product_speculate_smoke LABEL unit
+  COMMAND synod-sim-product --speculate --seeds 10 --covered)
+sim_test(sim.product_speculate LABEL sim
+  COMMAND synod-sim-product --speculate --seeds 1500 --covered)
+sim_test(sim.product_speculate_breaker LABEL sim
+  COMMAND synod-sim-product --speculate --breaker --seeds 200 --covered)
+sim_test(sim.product_speculate_reconcile LABEL sim
+  COMMAND synod-sim-product --speculate --reconcile --seeds 450 --covered)
+sim_test(sim.product_speculate_night LABEL nightly
+  COMMAND synod-sim-product --speculate --seeds 50000 --from 1000000 --covered)
 sim_test(sim.product_veil LABEL unit
   COMMAND synod-sim-product --veil --seeds 30)
 sim_test(sim.product_api_veil LABEL unit

@@ -7,6 +7,7 @@
 #include "base/endian.h"
 #include "tests/sim/product/breaker.h"
 #include "tests/sim/product/link.h"
+#include "tests/sim/product/speculation.h"
 
 struct apply_handle {
 	struct link link;
@@ -288,6 +289,7 @@ int sim_apply_write(struct apply_handle *h, const struct apply_group *g,
 
 	if (rc)
 		return rc;
+	speculations_writing(l->runner);
 	breakers_writing(l->runner);
 	bool is_ours = cp->epoch == l->epoch &&
 		       (cp->applied == g->from_index || cp->applied == 0);
@@ -322,6 +324,24 @@ int sim_apply_write(struct apply_handle *h, const struct apply_group *g,
 		return 0;
 	l->w->counts.lost_commits++;
 	return err_set(e, ERR_NETWORK, "broke behind the commit");
+}
+
+int sim_apply_speculate(struct apply_handle *h, const struct apply_group *g,
+			struct err *e)
+{
+	return link_check(&h->link, e) ? e->code
+				       : speculations_begin(h->link.runner, g);
+}
+
+int sim_apply_commit(struct apply_handle *h, struct err *e)
+{
+	return speculations_commit(h->link.runner, h, e);
+}
+
+int sim_apply_rollback(struct apply_handle *h, struct err *e)
+{
+	speculations_roll_back(h->link.runner);
+	return link_check(&h->link, e);
 }
 
 void sim_apply_interrupt(struct apply_handle *h)

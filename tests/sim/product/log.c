@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "tests/sim/product/world.h"
+#include "tests/sim/product/speculation.h"
 
 static struct proposal *push(struct world *w)
 {
@@ -14,7 +14,9 @@ static struct proposal *push(struct world *w)
 			w->proposals, w->cap_proposals * sizeof(*w->proposals));
 	}
 	struct proposal *p = &w->proposals[w->n_proposals++];
-	*p = (struct proposal){.commit_us = INT64_MAX, .fate_us = INT64_MAX};
+	*p = (struct proposal){.commit_us = INT64_MAX,
+			       .fate_us = INT64_MAX,
+			       .term = ++w->next_term};
 	return p;
 }
 
@@ -69,6 +71,7 @@ int log_propose(struct runner *r, struct blob *command, uint64_t ticket)
 		p->commit_us = r->cargo_us;
 	if (p->fate_us != INT64_MAX && p->fate_us <= r->cargo_us)
 		p->fate_us = r->cargo_us;
+	speculations_proposed(r, p);
 	return 0;
 }
 
@@ -238,7 +241,9 @@ static void commit(struct world *w, struct proposal *p)
 {
 	uint64_t index = append(w, p->command);
 
+	w->log[index].term = p->term;
 	p->commit_us = INT64_MAX;
+	p->batch.is_batch = false;
 	if (p->fate.code)
 		return;
 	p->fate.index = index;

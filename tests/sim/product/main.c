@@ -25,6 +25,7 @@ static const char help[] =
 	"simulated log and three simulated databases; one seed is one run.\n"
 	"--api: the third side is an API, behind the clerk.\n"
 	"--breaker: the syncs have a circuit breaker with a webhook.\n"
+	"--speculate: apply tasks write before their entry is committed.\n"
 	"--veil: on the way, the state begins to hide the keys of rows.\n"
 	"--reconcile: faults make the sides differ, and they are repaired.\n"
 	"--fault: only those of the seeds that have this fault: none,\n"
@@ -40,7 +41,7 @@ struct args {
 	struct rules_off off;
 	bool is_traced, is_until_bad, is_covered, has_api, has_veil;
 	bool reconciles, has_fault;
-	bool has_breaker;
+	bool has_breaker, speculates;
 	enum fault fault;
 	enum promise promise;
 };
@@ -75,6 +76,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
 	WORLD_BREAKER_COUNTS(COUNT)
+	WORLD_SPECULATION_COUNTS(COUNT)
 	WORLD_RECONCILE_COUNTS(COUNT)
 	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_FLAG_COUNTS(COUNT)
@@ -94,6 +96,7 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->has_api = a->has_api;
 	w->has_veil = a->has_veil;
 	w->has_breaker = a->has_breaker && !a->reconciles;
+	w->speculates = a->speculates;
 	w->scratch = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
 	if (a->reconciles)
 		scenario_run(w, a->promise);
@@ -126,6 +129,9 @@ static void print_sum(const struct args *a, const struct sum *sum)
 	}
 	if (a->has_breaker) {
 		WORLD_BREAKER_COUNTS(COUNT)
+	}
+	if (a->speculates) {
+		WORLD_SPECULATION_COUNTS(COUNT)
 	}
 	if (a->reconciles) {
 		WORLD_RECONCILE_COUNTS(COUNT)
@@ -162,7 +168,9 @@ static bool is_covered(const struct counts *c, const struct args *a)
 	if (a->promise == PROMISE_FLAGS) {
 		WORLD_FLAG_COUNTS(COVERED)
 	}
-	if (a->promise) {
+	if (a->speculates) {
+		WORLD_SPECULATION_COUNTS(COVERED)
+	} else if (a->promise) {
 		WORLD_PROMISE_COUNTS(COVERED)
 	} else if (a->reconciles) {
 		WORLD_RECONCILE_COUNTS(COVERED)
@@ -238,6 +246,8 @@ static bool parse(int option, struct args *a)
 		return a->is_covered = true;
 	case 'B':
 		return a->has_breaker = true;
+	case 'S':
+		return a->speculates = true;
 	case 'v':
 		return a->has_veil = true;
 	case 'R':
@@ -265,6 +275,7 @@ int main(int argc, char **argv)
 		{"covered", no_argument, NULL, 'c'},
 		{"api", no_argument, NULL, 'a'},
 		{"breaker", no_argument, NULL, 'B'},
+		{"speculate", no_argument, NULL, 'S'},
 		{"veil", no_argument, NULL, 'v'},
 		{"reconcile", no_argument, NULL, 'R'},
 		{"fault", required_argument, NULL, 'F'},

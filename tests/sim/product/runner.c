@@ -7,6 +7,7 @@
 #include "tests/sim/product/api.h"
 #include "tests/sim/product/breaker.h"
 #include "tests/sim/product/reconcile/scenario.h"
+#include "tests/sim/product/speculation.h"
 
 /* -- ports ----------------------------------------------------------------- */
 static int port_propose(void *ctx, struct blob *command, uint64_t ticket)
@@ -83,7 +84,8 @@ static int port_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 
 		if (!concerns(x))
 			continue;
-		*out = (struct task_entry){.index = i, .is_batch = is_batch};
+		*out = (struct task_entry){
+			.index = i, .term = x->term, .is_batch = is_batch};
 		/* Only the clerk is told: the other seeds mean what they meant.
 		 */
 		out->is_replay = r->spec.is_inline && x->view.tree &&
@@ -109,10 +111,10 @@ static int port_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		if (r->w->off.give_back && is_batch &&
 		    out->source_id == task_connection(r->spec.id))
 			out->outcome = (struct bytes){0};
-		return 1;
+		return speculations_read(r, 1, out);
 	}
 	*upto = decided;
-	return 0;
+	return speculations_read(r, 0, out);
 }
 
 static uint64_t port_position(void *ctx, uint32_t task_id,
@@ -235,6 +237,7 @@ static void port_count(void *ctx, const struct task_count *c)
 {
 	struct runner *r = ctx;
 
+	speculations_counted(r, c);
 	if (c->kind == TASK_COUNT_LETTER)
 		r->w->counts.letters++;
 	if (c->kind == TASK_COUNT_NETTED)
@@ -264,6 +267,7 @@ static struct task_ports *ports_of(struct runner *r)
 		.fetch = port_fetch,
 		.decided = port_decided,
 		.next_entry = port_next_entry,
+		.pending_batch = r->w->speculates ? speculations_pending : NULL,
 		.position = port_position,
 		.parking = port_parking,
 		.replay = port_replay,
@@ -437,6 +441,7 @@ void runner_step(struct runner *r)
 		r->state = capture_state(r->capture);
 	} else {
 		wait_us = apply_step(r->apply, 0);
+		speculations_stepped(r, wait_us);
 		r->state = apply_state(r->apply);
 		if (r->state == TASK_RUNNING)
 			propose_hint(r);

@@ -33,15 +33,18 @@ enum {
 
 /* Rules that can be switched off in the simulated parts, to see that the
  * simulation finds out. */
-#define WORLD_RULES(X)                    \
-	X(log_from, "from-position")      \
-	X(log_epoch, "log-epoch")         \
-	X(target_fence, "target-fence")   \
-	X(echo, "echo")                   \
-	X(give_back, "give-back")         \
-	X(mark, "mark")                   \
-	X(breaker_state, "breaker-state") \
-	X(replay_place, "replay-place")
+#define WORLD_RULES(X)                            \
+	X(log_from, "from-position")              \
+	X(log_epoch, "log-epoch")                 \
+	X(target_fence, "target-fence")           \
+	X(echo, "echo")                           \
+	X(give_back, "give-back")                 \
+	X(mark, "mark")                           \
+	X(breaker_state, "breaker-state")         \
+	X(replay_place, "replay-place")           \
+	X(speculation_waits, "speculation-waits") \
+	X(speculation_term, "speculation-term")   \
+	X(speculation_outcome, "speculation-outcome")
 
 struct rules_off {
 #define RULE(field, name) bool field;
@@ -68,6 +71,10 @@ struct rules_off {
 	X(breaker_opens) X(breaker_closes) X(breaker_probes) \
 	X(breaker_takeovers) X(breaker_outdated) X(breaker_slow_writes) \
 	X(breaker_overdue) X(notice_repeats)
+/* Those of --speculate. */
+#define WORLD_SPECULATION_COUNTS(X) \
+	X(speculation_commits) X(speculation_replaced) X(speculation_refused) \
+	X(speculation_outcomes) X(speculation_timeouts) X(speculation_failures)
 /* Those of the reconciliation worlds. */
 #define WORLD_RECONCILE_COUNTS(X) \
 	X(lost_positions) X(restores) X(promotions) X(unseen_edits) \
@@ -95,6 +102,7 @@ struct counts {
 	WORLD_COUNTS(COUNT)
 	WORLD_API_COUNTS(COUNT)
 	WORLD_BREAKER_COUNTS(COUNT)
+	WORLD_SPECULATION_COUNTS(COUNT)
 	WORLD_RECONCILE_COUNTS(COUNT)
 	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_FLAG_COUNTS(COUNT)
@@ -154,6 +162,14 @@ struct breaker_events {
 	bool is_open[WORLD_DBS + 1];
 	uint64_t n_events, n_received, received_index;
 };
+/* What speculation.c knows of an apply task. */
+struct speculation_watch {
+	struct task_entry entry; /* that it was shown last */
+	bool is_waiting;         /* for the next one */
+	bool is_open;            /* the target has these rows, since then */
+	struct apply_group group;
+	int64_t begun_us;
+};
 struct runner {
 	struct world *w;
 	struct member *m;
@@ -172,6 +188,7 @@ struct runner {
 	int64_t cargo_us; /* its last piece is in the log */
 	uint64_t hinted;
 	struct breaker_watch breaker;
+	struct speculation_watch speculation;
 	/* Of the reconciliation worlds: no step before busy_until_us; the last
 	 * poll would have waited for blocked_us. */
 	int64_t busy_until_us, blocked_us, report_us;
@@ -199,6 +216,7 @@ struct entry {
 	struct blob *outcome; /* as the first node decided */
 	bool is_decided, is_refused;
 	int64_t at_us;
+	uint64_t term; /* of its proposal */
 };
 struct proposal {
 	struct blob *command;
@@ -207,6 +225,8 @@ struct proposal {
 	int64_t fate_us;
 	struct task_fate fate;
 	bool has_fate;
+	uint64_t term;           /* no other proposal has it */
+	struct task_entry batch; /* with --speculate, if it is one */
 };
 
 /* The state that a restored cluster starts from. */
@@ -230,6 +250,7 @@ struct world {
 	/* At some time the veil is drawn, and moves two records an entry. */
 	bool has_veil;
 	bool has_breaker; /* breaker.h */
+	bool speculates;  /* speculation.h */
 	struct breaker_events breakers[SYNC_BANK + 1];
 	struct api *api;
 	struct scenario *scenario; /* reconcile/scenario.h; or NULL */
@@ -247,7 +268,7 @@ struct world {
 	size_t n_log, cap_log;
 	struct proposal *proposals;
 	size_t n_proposals, cap_proposals;
-	uint64_t leader, next_instance, next_uid;
+	uint64_t leader, next_instance, next_uid, next_term;
 	int64_t leader_change_us, plan_us;
 	struct map *saw; /* uid -> the uid that its writer saw */
 	struct counts counts;

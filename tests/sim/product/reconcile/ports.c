@@ -7,6 +7,7 @@
 #include "node/task/peers.h"
 #include "node/task/waiting.h"
 #include "tests/sim/product/reconcile/session.h"
+#include "tests/sim/product/speculation.h"
 
 enum {
 	POLL_MS = 100, /* that a capture may wait for its source */
@@ -250,6 +251,7 @@ void ports_step(struct runner *r)
 	int64_t wait_us = r->capture ? capture_step(r->capture, POLL_MS)
 				     : apply_step(r->apply, 0);
 
+	speculations_stepped(r, wait_us);
 	r->state =
 		r->capture ? capture_state(r->capture) : apply_state(r->apply);
 	report_state(r, known);

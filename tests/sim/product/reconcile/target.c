@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "tests/sim/product/reconcile/session.h"
+#include "tests/sim/product/speculation.h"
 
 enum { WRITER_LOGGED = 1, WRITER_OWN };
 
@@ -135,6 +136,7 @@ static int write_group(struct apply_handle *handle, const struct apply_group *g,
 	const struct checkpoint *c = checkpoint_of(h, &s->now);
 
 	CHECK(apply_is_one_call(g));
+	speculations_writing(h->session.runner);
 	if (session_check(&h->session, e))
 		return e->code;
 	if (c->epoch != h->setup.epoch || c->applied != g->from_index)
@@ -151,6 +153,28 @@ static int write_group(struct apply_handle *handle, const struct apply_group *g,
 	h->open = NULL;
 	/* The answer to the commit may be lost. */
 	return rc ? rc : session_check(&h->session, e);
+}
+
+static int speculate(struct apply_handle *handle, const struct apply_group *g,
+		     struct err *e)
+{
+	struct session *s = &((struct target *)handle)->session;
+
+	return session_check(s, e) ? e->code : speculations_begin(s->runner, g);
+}
+
+static int commit_speculation(struct apply_handle *handle, struct err *e)
+{
+	return speculations_commit(((struct target *)handle)->session.runner,
+				   handle, e);
+}
+
+static int roll_back(struct apply_handle *handle, struct err *e)
+{
+	struct session *s = &((struct target *)handle)->session;
+
+	speculations_roll_back(s->runner);
+	return session_check(s, e);
 }
 
 /* -- foreign keys ---------------------------------------------------------- */
@@ -252,6 +276,9 @@ void target_equip(struct connector_apply *a)
 {
 	a->open = open_target;
 	a->write = write_group;
+	a->speculate = speculate;
+	a->commit = commit_speculation;
+	a->rollback = roll_back;
 	a->refer = refer_rows;
 	a->is_referred = is_referred;
 	a->referrers = list_referrers;
