@@ -4,8 +4,8 @@
  * one connection. No request is ever sent twice: an append must not happen
  * twice.
  *
- * Server side: a thread of its own, on plain sockets. Requests are notes for
- * the owner, and say who calls; answer each one exactly once.
+ * Server side: a thread admits clients, and the owner's loop serves them. Its
+ * requests are notes that say who calls; answer each one exactly once.
  * Client side: any threads. */
 #ifndef CLUSTER_WIRE_DOOR_H
 #define CLUSTER_WIRE_DOOR_H
@@ -53,7 +53,7 @@ void door_reply(struct door_request *rq, struct blob *response);
 /* The request waits for news, and takes the place of no other one meanwhile.
  * False: LIMIT_DOOR_WAITING do so already. Once a request; owner's thread. */
 bool door_set_aside(struct door_request *rq);
-void door_close(struct door *d); /* NULL is allowed */
+void door_close(struct door *d); /* owner's thread; NULL is allowed */
 /* Clients that ended before they could ask, because certificates were not
  * believed. Any thread. */
 uint64_t door_auth_failures(struct door *d);
@@ -76,7 +76,7 @@ int door_find_groups(const char *const names[ROLE__N], const char *ipc_path,
 		     struct door_groups *out, struct err *e);
 /* For the next request of each local client. A file has one group only: with
  * any of these everybody may connect, and who is in none of them, nor in that
- * of the socket, comes as a stranger. Any thread. */
+ * of the socket, comes as a stranger. Owner's thread. */
 int door_set_groups(struct door *d, const struct door_groups *groups,
 		    struct err *e);
 /* The caller that the first certificate of a PEM file would be. */

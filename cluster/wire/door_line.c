@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <netdb.h>
-#include <openssl/err.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +18,8 @@ enum { GREETING_BYTES = 8, LENGTH_BYTES = 8, IPC_MARK = 1, US_PER_MS = 1000 };
 /* In the REQ protocol the highest bit of a request's number is set: without it
  * a frame would be one that passed a device, and there are none here. */
 enum { ID_MARK = 0x80 };
+/* What a line reads in one round, and writes of an answer in one call. */
+enum { ROUND_BYTES = 1 << 20 };
 enum { PASSWD_BYTES = 4096, PORT_DIGITS = 8, HOST_DIGITS = 48 };
 
 /* -- life ------------------------------------------------------------------ */
@@ -41,13 +42,10 @@ static struct door_line *new_line(int fd, SSL *ssl)
 {
 	struct door_line *l = mem_zero(1, sizeof(*l));
 
-	l->fd = fd;
-	l->ssl = ssl;
+	wire_socket_open(&l->socket, fd, ssl);
 	l->greet_until_us =
 		thread_now_us() + (int64_t)LIMIT_HELLO_MS * US_PER_MS;
-	if (ssl)
-		CHECK(SSL_set_fd(ssl, fd) == 1);
-	else
+	if (!ssl)
 		begin_greeting(l);
 	return l;
 }
@@ -58,10 +56,10 @@ static bool read_groups(struct door_line *l, gid_t primary)
 	socklen_t len = 0;
 
 	/* Without room it fails, and says how much it needs. */
-	(void)getsockopt(l->fd, SOL_SOCKET, SO_PEERGROUPS, NULL, &len);
+	(void)getsockopt(l->socket.fd, SOL_SOCKET, SO_PEERGROUPS, NULL, &len);
 	l->groups = mem_alloc(len + sizeof(gid_t));
-	if (len &&
-	    getsockopt(l->fd, SOL_SOCKET, SO_PEERGROUPS, l->groups, &len))
+	if (len && getsockopt(l->socket.fd, SOL_SOCKET, SO_PEERGROUPS,
+			      l->groups, &len))
 		return false;
 	l->n_groups = len / sizeof(gid_t);
 	l->groups[l->n_groups++] = primary;
@@ -117,8 +115,7 @@ struct door_line *door_line_new_remote(int fd, SSL *ssl)
 
 void door_line_free(struct door_line *l)
 {
-	SSL_free(l->ssl);
-	close(l->fd);
+	wire_socket_close(&l->socket);
 	free(l->groups);
 	blob_unref(l->request);
 	blob_unref(l->response);
@@ -129,7 +126,8 @@ void door_line_free(struct door_line *l)
 
 bool door_line_wants_room(const struct door_line *l)
 {
-	return l->read_wants_room || l->out_from < l->out_to;
+	return l->state == LINE_SHAKING ? l->socket.is_full
+					: l->out_from < l->out_to;
 }
 
 int64_t door_line_deadline_us(const struct door_line *l)
@@ -140,62 +138,46 @@ int64_t door_line_deadline_us(const struct door_line *l)
 }
 
 /* -- bytes ----------------------------------------------------------------- */
-static enum line_step step_of_socket(ssize_t got, size_t *n)
+static enum line_step step_of(ssize_t got, size_t *n)
 {
 	*n = got > 0 ? (size_t)got : 0;
-	if (got > 0)
-		return LINE_DONE;
-	return got < 0 && (errno == EAGAIN || errno == EINTR) ? LINE_WAITS
-							      : LINE_BROKEN;
-}
-
-static enum line_step step_of_tls(int why)
-{
-	ERR_clear_error(); /* it is the thread's, and would be the next line's
-			    */
-	if (why == SSL_ERROR_NONE)
-		return LINE_DONE;
-	return why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE
-		       ? LINE_WAITS
-		       : LINE_BROKEN;
+	return got > 0 ? LINE_DONE : got == 0 ? LINE_WAITS : LINE_BROKEN;
 }
 
 static enum line_step read_bytes(struct door_line *l, uint8_t *buf, size_t cap,
 				 size_t *n)
 {
-	if (!l->ssl)
-		return step_of_socket(recv(l->fd, buf, cap, 0), n);
-	int why = SSL_get_error(l->ssl, SSL_read_ex(l->ssl, buf, cap, n));
-	l->read_wants_room = why == SSL_ERROR_WANT_WRITE;
-	return step_of_tls(why);
+	return step_of(wire_socket_read(&l->socket, buf, cap), n);
 }
 
 static enum line_step write_bytes(struct door_line *l, size_t *n)
 {
-	const uint8_t *buf = l->out + l->out_from;
-	size_t len = l->out_to - l->out_from;
+	const struct bytes rest = {l->out + l->out_from,
+				   l->out_to - l->out_from};
 
-	if (!l->ssl)
-		return step_of_socket(send(l->fd, buf, len, MSG_NOSIGNAL), n);
-	return step_of_tls(
-		SSL_get_error(l->ssl, SSL_write_ex(l->ssl, buf, len, n)));
+	return step_of(wire_socket_write(&l->socket, (struct bytes){0}, rest),
+		       n);
+}
+
+void door_line_begin_round(struct door_line *l)
+{
+	l->socket.read_budget = ROUND_BYTES;
+	l->socket.is_full = false;
 }
 
 /* -- reading --------------------------------------------------------------- */
 static enum line_step shake_hands(struct door_line *l)
 {
-	int why = SSL_get_error(l->ssl, SSL_accept(l->ssl));
-	enum line_step step = step_of_tls(why);
+	const int rc = wire_socket_handshake(&l->socket);
 
-	l->read_wants_room = why == SSL_ERROR_WANT_WRITE;
-	if (step == LINE_DONE && door_tls_caller(l->ssl, &l->caller)) {
+	if (rc > 0 && door_tls_caller(l->socket.ssl, &l->caller)) {
 		begin_greeting(l);
 		return LINE_DONE;
 	}
-	if (step != LINE_DONE && why != SSL_ERROR_SSL)
-		return step;
+	if (rc <= 0 && rc != -WIRE_SOCKET_ETLS)
+		return rc == 0 ? LINE_WAITS : LINE_BROKEN;
 	l->state = LINE_REFUSED;
-	(void)shutdown(l->fd, SHUT_WR);
+	(void)shutdown(l->socket.fd, SHUT_WR);
 	return LINE_UNBELIEVED;
 }
 
@@ -203,12 +185,11 @@ static enum line_step shake_hands(struct door_line *l)
  * never see the alert that says what is wrong. */
 static enum line_step read_to_the_end(struct door_line *l)
 {
-	size_t n;
+	const ssize_t n = recv(l->socket.fd, l->in, sizeof(l->in), 0);
 
-	return step_of_socket(recv(l->fd, l->in, sizeof(l->in), 0), &n) ==
-			       LINE_BROKEN
-		       ? LINE_BROKEN
-		       : LINE_WAITS;
+	return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR))
+		       ? LINE_WAITS
+		       : LINE_BROKEN;
 }
 
 static enum line_step take_greeting(struct door_line *l)
@@ -284,6 +265,15 @@ static enum line_step read_on(struct door_line *l)
 	return step;
 }
 
+enum line_step door_line_greet(struct door_line *l)
+{
+	enum line_step step = LINE_DONE;
+
+	while (step == LINE_DONE && l->state != LINE_OPEN)
+		step = read_on(l);
+	return step;
+}
+
 enum line_step door_line_read(struct door_line *l, struct blob **request)
 {
 	while (!l->request || l->request_at < l->request->len) {
@@ -332,8 +322,9 @@ void door_line_send(struct door_line *l, const uint8_t id[DOOR_LINE_ID_BYTES],
 
 enum line_step door_line_write(struct door_line *l)
 {
-	while (l->out_from < l->out_to) {
-		size_t n = 0;
+	for (size_t written = 0, n = 0; l->out_from < l->out_to; written += n) {
+		if (written >= ROUND_BYTES)
+			return LINE_WAITS;
 		enum line_step step = write_bytes(l, &n);
 
 		if (step != LINE_DONE)

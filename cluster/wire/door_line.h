@@ -5,7 +5,7 @@
  *   shaking hands ──▶ greeting ──▶ open
  *         └──▶ refused: what still comes is read, so that the alert arrives
  *
- * One thread. */
+ * One thread at a time. */
 #ifndef CLUSTER_WIRE_DOOR_LINE_H
 #define CLUSTER_WIRE_DOOR_LINE_H
 
@@ -13,6 +13,7 @@
 #include <sys/types.h>
 
 #include "base/bytes.h"
+#include "cluster/wire/wire_socket.h"
 #include "proto/caller.h"
 
 enum { DOOR_LINE_ID_BYTES = 4, DOOR_LINE_BUFFER_BYTES = 16 << 10 };
@@ -27,14 +28,11 @@ enum line_step {
 };
 
 struct door_line {
-	int fd;
-	SSL *ssl;
+	struct wire_socket socket;
 	enum line_state state;
 	struct caller caller; /* of a user without his role: groups decide */
 	gid_t *groups;
 	size_t n_groups;
-	/* TLS may have to write in order to read. */
-	bool read_wants_room;
 	int64_t greet_until_us, send_until_us;
 
 	uint8_t in[DOOR_LINE_BUFFER_BYTES];
@@ -55,12 +53,16 @@ struct door_line *door_line_new_local(int fd);
 struct door_line *door_line_new_remote(int fd, SSL *ssl);
 void door_line_free(struct door_line *l);
 
-/* LINE_DONE gives a request, whose number stands in l->id. */
+/* Allows a limited amount of reading. Call it when the socket is ready. */
+void door_line_begin_round(struct door_line *l);
+/* LINE_DONE: the line is open. Its first requests may be buffered already. */
+enum line_step door_line_greet(struct door_line *l);
+/* Of an open line. LINE_DONE gives a request, whose number is in l->id. */
 enum line_step door_line_read(struct door_line *l, struct blob **request);
 /* Takes response. Only when door_line_write has said LINE_DONE. */
 void door_line_send(struct door_line *l, const uint8_t id[DOOR_LINE_ID_BYTES],
 		    struct blob *response);
-/* LINE_DONE: nothing is left to write. */
+/* Writes a limited amount. LINE_DONE: nothing is left to write. */
 enum line_step door_line_write(struct door_line *l);
 
 bool door_line_wants_room(const struct door_line *l);

@@ -1,6 +1,6 @@
-/* The node's side of the door: one thread that lets clients in, reads their
- * requests and writes the answers. It holds the lock only between calls to the
- * system, so the owner never waits for a client. */
+/* The node's side of the door: opening and closing, and the thread that accepts
+ * clients, identifies and greets them, and then passes them to the owner's
+ * loop. It holds the lock only between calls to the system. */
 #include "cluster/wire/door_server.h"
 
 #include <errno.h>
@@ -13,8 +13,9 @@
 #include <unistd.h>
 
 #include "cluster/wire/door_port.h"
+#include "cluster/wire/wire_ssl.h"
 
-/* Requests of one client, and new clients, before the others get their turn. */
+/* New clients, before the others get their turn. */
 enum { TURN_MAX = 16 };
 /* Without file descriptors: others may give some back meanwhile. */
 enum { PAUSE_US = 20000, US_PER_MS = 1000 };
@@ -24,17 +25,9 @@ enum { AT_WAKE, AT_IPC, AT_REMOTE, AT_CLIENTS };
 struct watch {
 	struct pollfd fds[AT_CLIENTS + LIMIT_DOOR_CLIENTS];
 	struct door_conn *conns[AT_CLIENTS + LIMIT_DOOR_CLIENTS];
-	bool is_due[AT_CLIENTS + LIMIT_DOOR_CLIENTS]; /* whatever poll says */
 	size_t n;
 	int64_t until_us, pause_until_us;
 };
-
-void door_rouse(struct door *d)
-{
-	if (!d->is_woken && d->wake_fd >= 0)
-		CHECK(eventfd_write(d->wake_fd, 1) == 0);
-	d->is_woken = true;
-}
 
 /* -- clients come and go --------------------------------------------------- */
 /* Under lock. NULL: there is no room for him. */
@@ -61,8 +54,7 @@ static struct door_conn *place_for(struct door *d, const struct door_line *l)
 static struct door_line *new_remote_line(struct door *d, int fd)
 {
 	thread_lock(&d->lock);
-	SSL *ssl = d->tls.context ? SSL_new(d->tls.context) : NULL;
-	CHECK(ssl || !d->tls.context);
+	SSL *ssl = d->tls.context ? wire_ssl_server(d->tls.context) : NULL;
 	thread_unlock(&d->lock);
 	return door_line_new_remote(fd, ssl);
 }
@@ -72,7 +64,7 @@ static void let_in(struct door *d, struct door_line *l)
 	thread_lock(&d->lock);
 	struct door_conn *c = place_for(d, l);
 	if (c)
-		*c = (struct door_conn){.door = d, .line = l, .tail = &c->head};
+		c->line = l;
 	thread_unlock(&d->lock);
 	if (!c)
 		door_line_free(l);
@@ -97,110 +89,39 @@ static void accept_clients(struct door *d, struct watch *w, int port_fd)
 	}
 }
 
-static void lose_conn(struct door_conn *c)
+static void greet_client(struct door *d, struct door_conn *c)
 {
 	struct door_line *l = c->line;
 
-	thread_lock(&c->door->lock);
-	door_slot_leave(c);
-	c->line = NULL;
-	thread_unlock(&c->door->lock);
-	door_line_free(l);
-}
+	door_line_begin_round(l);
+	const enum line_step step = door_line_greet(l);
+	const bool is_lost = step == LINE_BROKEN ||
+			     door_line_write(l) == LINE_BROKEN ||
+			     door_line_deadline_us(l) <= thread_now_us();
 
-/* -- one client ------------------------------------------------------------ */
-static bool may_read(struct door_conn *c)
-{
-	thread_lock(&c->door->lock);
-	bool may = !c->parked && !c->is_breaking && !c->door->is_closed;
-	thread_unlock(&c->door->lock);
-	return may;
-}
-
-/* False: the client has gone. */
-static bool read_requests(struct door_conn *c)
-{
-	struct door *d = c->door;
-
-	c->may_have_more = true;
-	for (int i = 0; i < TURN_MAX && may_read(c); i++) {
-		struct blob *frame = NULL;
-		enum line_step step = door_line_read(c->line, &frame);
-
-		thread_lock(&d->lock);
-		d->n_auth_failures += step == LINE_UNBELIEVED;
-		if (frame)
-			door_slot_take(c, frame);
-		thread_unlock(&d->lock);
-		if (step != LINE_DONE) {
-			c->may_have_more = false;
-			return step != LINE_BROKEN;
-		}
-	}
-	return true;
-}
-
-/* The answer before has gone. NULL: there is no other. */
-static struct blob *next_answer(struct door_conn *c)
-{
-	struct blob *response = NULL;
-
-	thread_lock(&c->door->lock);
-	if (c->sending)
-		door_slot_free(c->sending);
-	c->sending = c->head;
-	if (c->sending) {
-		response = c->sending->response;
-		c->sending->response = NULL;
-		c->head = c->sending->next;
-	}
-	if (!c->head)
-		c->tail = &c->head;
-	thread_unlock(&c->door->lock);
-	return response;
-}
-
-static bool write_answers(struct door_conn *c)
-{
-	enum line_step step;
-	struct blob *response;
-
-	while ((step = door_line_write(c->line)) == LINE_DONE &&
-	       (response = next_answer(c)))
-		door_line_send(c->line, c->sending->id, response);
-	return step != LINE_BROKEN;
-}
-
-static void serve_conn(struct door_conn *c, const struct pollfd *p)
-{
-	bool is_heard = (p->revents & ~POLLOUT) || c->may_have_more ||
-			c->line->read_wants_room;
-	/* One that is not read would else be reported for ever. */
-	bool is_gone =
-		!(p->events & POLLIN) && (p->revents & (POLLHUP | POLLERR));
-
-	if (is_gone || (is_heard && !read_requests(c)) || !write_answers(c) ||
-	    door_line_deadline_us(c->line) <= thread_now_us())
-		lose_conn(c);
+	thread_lock(&d->lock);
+	d->n_auth_failures += step == LINE_UNBELIEVED;
+	if (is_lost)
+		c->line = NULL;
+	else
+		c->is_open = step == LINE_DONE;
+	thread_unlock(&d->lock);
+	if (is_lost)
+		door_line_free(l);
+	else if (step == LINE_DONE)
+		CHECK(uv_async_send(&d->admitted) == 0);
 }
 
 /* -- the thread ------------------------------------------------------------ */
-static void watch_conn(struct watch *w, struct door_conn *c, int64_t now_us)
+static void watch_conn(struct watch *w, struct door_conn *c)
 {
-	int64_t until_us = door_line_deadline_us(c->line);
-	bool wants_room = door_line_wants_room(c->line);
+	const int64_t until_us = door_line_deadline_us(c->line);
 
-	if (c->is_breaking)
-		(void)shutdown(c->line->fd, SHUT_RDWR);
-	bool is_read = !c->parked && !c->is_breaking;
-	if ((is_read && c->may_have_more) || (c->head && !c->sending))
-		until_us = now_us;
 	w->conns[w->n] = c;
-	w->is_due[w->n] = until_us <= now_us;
-	w->fds[w->n++] =
-		(struct pollfd){.fd = c->line->fd,
-				.events = (short)((is_read ? POLLIN : 0) |
-						  (wants_room ? POLLOUT : 0))};
+	w->fds[w->n++] = (struct pollfd){.fd = c->line->socket.fd,
+					 .events = door_line_wants_room(c->line)
+							   ? POLLIN | POLLOUT
+							   : POLLIN};
 	if (until_us < w->until_us)
 		w->until_us = until_us;
 }
@@ -218,10 +139,9 @@ static bool fill_watch(struct door *d, struct watch *w, int64_t now_us)
 	w->n = AT_CLIENTS;
 	w->until_us = is_pausing ? w->pause_until_us : INT64_MAX;
 	thread_lock(&d->lock);
-	d->is_woken = false;
 	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++)
-		if (d->conns[i].line)
-			watch_conn(w, &d->conns[i], now_us);
+		if (d->conns[i].line && !d->conns[i].is_open)
+			watch_conn(w, &d->conns[i]);
 	bool is_open = !d->is_closed;
 	thread_unlock(&d->lock);
 	return is_open;
@@ -230,7 +150,6 @@ static bool fill_watch(struct door *d, struct watch *w, int64_t now_us)
 static bool make_turn(struct door *d, struct watch *w)
 {
 	int64_t now_us = thread_now_us();
-	eventfd_t count;
 
 	if (!fill_watch(d, w, now_us))
 		return false;
@@ -240,11 +159,11 @@ static bool make_turn(struct door *d, struct watch *w)
 			      : (int)((w->until_us - now_us) / US_PER_MS) + 1;
 	if (poll(w->fds, w->n, wait_ms) < 0)
 		return true;
-	if (w->fds[AT_WAKE].revents)
-		(void)eventfd_read(d->wake_fd, &count);
+	now_us = thread_now_us();
 	for (size_t i = AT_CLIENTS; i < w->n; i++)
-		if (w->fds[i].revents || w->is_due[i])
-			serve_conn(w->conns[i], &w->fds[i]);
+		if (w->fds[i].revents ||
+		    door_line_deadline_us(w->conns[i]->line) <= now_us)
+			greet_client(d, w->conns[i]);
 	for (size_t i = AT_IPC; i < AT_CLIENTS; i++)
 		if (w->fds[i].revents)
 			accept_clients(d, w, w->fds[i].fd);
@@ -258,13 +177,6 @@ static void *door_main(void *arg)
 
 	while (make_turn(d, &w))
 		;
-	/* The last answers go as far as the kernel takes them at once. */
-	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++) {
-		if (!d->conns[i].line)
-			continue;
-		(void)write_answers(&d->conns[i]);
-		lose_conn(&d->conns[i]);
-	}
 	return NULL;
 }
 
@@ -305,14 +217,14 @@ int door_reload_tls(struct door *d, const struct wire_tls *tls, struct err *e)
 	return 0;
 }
 
-static struct door *new_door(struct mailbox *owner)
+static struct door *new_door(const struct door_config *cfg)
 {
 	struct door *d = mem_zero(1, sizeof *d);
 
-	d->owner = owner;
+	d->owner = cfg->owner;
 	d->ipc_fd = d->remote_fd = d->wake_fd = -1;
 	d->parked_tail = &d->parked;
-	atomic_init(&d->refs, 1);
+	door_conns_open(d, cfg->loop);
 	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
 	for (size_t i = 0; i < DOOR_SLOTS; i++) {
 		d->slots[i].door = d;
@@ -353,7 +265,7 @@ static int open_parts(struct door *d, const struct door_config *cfg,
 
 int door_open(struct door **out, const struct door_config *cfg, struct err *e)
 {
-	struct door *d = new_door(cfg->owner);
+	struct door *d = new_door(cfg);
 	struct err unread;
 	int rc = open_parts(d, cfg, e ? e : &unread);
 
@@ -373,8 +285,9 @@ void door_close(struct door *d)
 		(void)unlink(d->ipc_path);
 	thread_lock(&d->lock);
 	d->is_closed = true;
-	door_rouse(d);
 	thread_unlock(&d->lock);
+	if (d->wake_fd >= 0)
+		CHECK(eventfd_write(d->wake_fd, 1) == 0);
 	thread_join(&d->thread);
 	const int fds[] = {d->ipc_fd, d->remote_fd, d->wake_fd};
 	for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
@@ -382,5 +295,5 @@ void door_close(struct door *d)
 			close(fds[i]);
 	door_tls_close(&d->tls);
 	free(d->ipc_path);
-	door_unref(d);
+	door_conns_close(d);
 }

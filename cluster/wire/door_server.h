@@ -1,10 +1,16 @@
-/* Inside the node's side of the door: what door_server.c (the thread that reads
- * and writes), door_slot.c (requests between it and the owner) and door_user.c
- * (roles of this host's users) share. */
+/* Inside the node's side of the door. These files share it:
+ *
+ *   door_server.c  opening and closing, and the thread that admits clients
+ *   door_conn.c    admitted clients, in the owner's loop
+ *   door_slot.c    the requests that the owner holds
+ *   door_user.c    roles of this host's users
+ *
+ * Admission has a thread because it looks up user names, which can block, and
+ * because anybody can make it compute TLS handshakes. */
 #ifndef CLUSTER_WIRE_DOOR_SERVER_H
 #define CLUSTER_WIRE_DOOR_SERVER_H
 
-#include <stdatomic.h>
+#include <uv.h>
 
 #include "base/thread.h"
 #include "cluster/wire/door.h"
@@ -26,12 +32,16 @@ struct door_slot {
 };
 
 struct door_conn {
-	struct door *door; /* never changes */
-	/* The door's thread alone changes these, and uses the line. Others read
-	 * its caller and its id, under the lock, while a request is parked. */
+	/* These two change under the lock. The thread uses the line until it
+	 * sets is_open, and the loop from then on. */
 	struct door_line *line; /* NULL: the place is free */
-	bool may_have_more;     /* than the socket would tell */
+	bool is_open;
 
+	/* The loop's. */
+	struct door *door;
+	uv_poll_t *poll; /* NULL: the loop has not taken it over */
+	int interest;
+	bool is_due; /* it has work that its socket would not report */
 	bool is_breaking;
 	struct door_slot *sending; /* whose answer is on its way */
 	struct door_slot *head, **tail;
@@ -46,27 +56,39 @@ struct door {
 	gid_t ipc_group;
 	int ipc_fd, remote_fd, wake_fd; /* -1: none */
 	struct thread thread;
-	/* One for the door, one for each request that the owner holds: who
-	 * takes the last one away frees the door. */
-	atomic_uint refs;
+	uv_async_t admitted; /* the thread has opened a line */
 
-	pthread_mutex_t lock; /* guards what follows */
-	bool is_closed, is_woken;
+	/* The loop's. */
+	uv_idle_t idle;   /* runs while a client is due */
+	uv_timer_t timer; /* runs while an answer waits for its socket */
+	/* One for each of the handles above and for each request that the owner
+	 * holds. Dropping the last one frees the door. */
+	unsigned refs;
+	struct door_slot slots[DOOR_SLOTS];
+	struct door_slot *free, *spare;
+	struct door_conn *parked, **parked_tail;
+
+	/* Guards what follows. The loop reads without it what only the loop
+	 * writes: is_closed, groups and was_widened. */
+	pthread_mutex_t lock;
+	bool is_closed;
 	struct door_tls tls;
 	struct door_groups groups;
 	bool was_widened; /* the socket's mode has not kept strangers out */
-	struct door_slot slots[DOOR_SLOTS];
-	struct door_slot *free, *spare;
 	struct door_conn conns[LIMIT_DOOR_CLIENTS];
-	struct door_conn *parked, **parked_tail;
 	uint64_t n_auth_failures;
 };
 
+/* -- in the loop ----------------------------------------------------------- */
 void door_unref(struct door *d);
-
-/* -- with the lock --------------------------------------------------------- */
-/* The thread looks at all its clients again. */
-void door_rouse(struct door *d);
+void door_conns_open(struct door *d, uv_loop_t *loop);
+/* After the thread has ended: sends the last answers as far as the kernel takes
+ * them at once, and closes all clients and handles. */
+void door_conns_close(struct door *d);
+/* Serves the client in the next iteration, even if its socket is not ready. */
+void door_conn_wake(struct door_conn *c);
+/* Writes the answers that wait. This may close the client. */
+void door_conn_flush(struct door_conn *c);
 /* Takes frame, the request that the line has just read: to the owner, or it is
  * parked. */
 void door_slot_take(struct door_conn *c, struct blob *frame);
@@ -74,7 +96,9 @@ void door_slot_take(struct door_conn *c, struct blob *frame);
 void door_slot_free(struct door_slot *s);
 /* The client has gone. */
 void door_slot_leave(struct door_conn *c);
-/* Who is at that line, with the role that the groups give him now. */
+
+/* In the loop, or with the lock. Who is at that line, with the role that the
+ * groups give him now. */
 struct caller door_user_caller(const struct door *d, const struct door_line *l);
 
 #endif

@@ -15,13 +15,13 @@
 
 void door_unref(struct door *d)
 {
-	if (atomic_fetch_sub(&d->refs, 1) > 1)
+	if (--d->refs > 0)
 		return;
 	CHECK(pthread_mutex_destroy(&d->lock) == 0);
 	free(d);
 }
 
-/* -- slots: under lock ----------------------------------------------------- */
+/* -- slots ----------------------------------------------------------------- */
 
 /* Give the request to the owner. False when its mailbox is full: only the owner
  * can write an answer, so the client is told in the one way that is left. */
@@ -40,10 +40,10 @@ static bool hand_to_owner(struct door_slot *s, struct door_conn *c,
 	s->state = SLOT_WORKING;
 	s->conn = c;
 	memcpy(s->id, c->line->id, sizeof(s->id));
-	atomic_fetch_add(&d->refs, 1);
+	d->refs++;
 	if (mailbox_post(d->owner, &rq->note))
 		return true;
-	atomic_fetch_sub(&d->refs, 1); /* never the last: the door has one */
+	d->refs--; /* never the last: the door is open */
 	blob_unref(frame);
 	free(rq);
 	s->state = SLOT_FREE;
@@ -81,7 +81,7 @@ void door_slot_free(struct door_slot *s)
 
 		c->parked = NULL;
 		bool is_taken = hand_to_owner(s, c, frame);
-		door_rouse(d);
+		door_conn_wake(c);
 		if (is_taken)
 			return;
 	}
@@ -156,7 +156,6 @@ void door_reply(struct door_request *rq, struct blob *response)
 	struct door *d = s->door;
 	struct door_conn *c;
 
-	thread_lock(&d->lock);
 	CHECK(s->state == SLOT_WORKING);
 	c = s->conn;
 	if (c && response && !d->is_closed) {
@@ -165,12 +164,11 @@ void door_reply(struct door_request *rq, struct blob *response)
 		s->next = NULL;
 		*c->tail = s;
 		c->tail = &s->next;
-		door_rouse(d);
+		door_conn_flush(c);
 	} else {
 		blob_unref(response);
 		door_slot_free(s);
 	}
-	thread_unlock(&d->lock);
 	blob_unref(rq->frame);
 	free(rq);
 	door_unref(d);
@@ -183,7 +181,6 @@ bool door_set_aside(struct door_request *rq)
 	struct door_slot *s = rq->slot;
 	struct door *d = s->door;
 
-	thread_lock(&d->lock);
 	CHECK(s->state == SLOT_WORKING && !s->is_aside);
 	struct door_slot *spare = d->spare;
 	if (spare) {
@@ -192,6 +189,5 @@ bool door_set_aside(struct door_request *rq)
 		spare->is_aside = false;
 		door_slot_free(spare);
 	}
-	thread_unlock(&d->lock);
 	return spare != NULL;
 }

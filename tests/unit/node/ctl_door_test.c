@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "base/check.h"
 #include "cluster/wire/door.h"
@@ -19,9 +20,9 @@ struct server {
 	struct mailbox mailbox;
 	struct door *door;
 	pthread_t thread;
-	pthread_mutex_t lock;
-	pthread_cond_t woken;
-	bool is_woken, is_stopping;
+	uv_loop_t loop;
+	uv_async_t wake;
+	atomic_bool is_stopping;
 	char folder[64], path[96], url[128];
 };
 
@@ -29,10 +30,7 @@ static void wake(void *ctx)
 {
 	struct server *s = ctx;
 
-	pthread_mutex_lock(&s->lock);
-	s->is_woken = true;
-	pthread_cond_signal(&s->woken);
-	pthread_mutex_unlock(&s->lock);
+	CHECK(uv_async_send(&s->wake) == 0);
 }
 
 static struct blob *make_answer(struct blob *frame)
@@ -56,15 +54,8 @@ static void *serve(void *ctx)
 {
 	struct server *s = ctx;
 
-	for (;;) {
-		pthread_mutex_lock(&s->lock);
-		while (!s->is_woken && !s->is_stopping)
-			pthread_cond_wait(&s->woken, &s->lock);
-		bool is_stopping = s->is_stopping;
-		s->is_woken = false;
-		pthread_mutex_unlock(&s->lock);
-		if (is_stopping)
-			return NULL;
+	while (!atomic_load(&s->is_stopping)) {
+		uv_run(&s->loop, UV_RUN_ONCE);
 		struct note *note = mailbox_take(&s->mailbox);
 		while (note) {
 			struct note *next = note->next;
@@ -73,6 +64,7 @@ static void *serve(void *ctx)
 			note = next;
 		}
 	}
+	return NULL;
 }
 
 static void folder_make(struct server *s)
@@ -87,11 +79,13 @@ static void server_start(struct server *s)
 {
 	struct err e = {0};
 
-	*s = (struct server){.lock = PTHREAD_MUTEX_INITIALIZER,
-			     .woken = PTHREAD_COND_INITIALIZER};
+	*s = (struct server){0};
+	CHECK(uv_loop_init(&s->loop) == 0);
+	CHECK(uv_async_init(&s->loop, &s->wake, NULL) == 0);
 	folder_make(s);
 	mailbox_init(&s->mailbox, MAILBOX_BYTES, wake, s);
-	struct door_config cfg = {.ipc_path = s->path, .owner = &s->mailbox};
+	struct door_config cfg = {
+		.ipc_path = s->path, .owner = &s->mailbox, .loop = &s->loop};
 	if (door_open(&s->door, &cfg, &e))
 		fail_msg("%s", e.text);
 	assert_int_equal(pthread_create(&s->thread, NULL, serve, s), 0);
@@ -99,14 +93,15 @@ static void server_start(struct server *s)
 
 static void server_stop(struct server *s)
 {
-	pthread_mutex_lock(&s->lock);
-	s->is_stopping = true;
-	pthread_cond_signal(&s->woken);
-	pthread_mutex_unlock(&s->lock);
+	atomic_store(&s->is_stopping, true);
+	wake(s);
 	pthread_join(s->thread, NULL);
 	door_close(s->door);
 	mailbox_close(&s->mailbox);
 	mailbox_destroy(&s->mailbox);
+	uv_close((uv_handle_t *)&s->wake, NULL);
+	uv_run(&s->loop, UV_RUN_DEFAULT);
+	assert_int_equal(uv_loop_close(&s->loop), 0);
 	unlink(s->path);
 	assert_int_equal(rmdir(s->folder), 0);
 }

@@ -10,16 +10,6 @@
 #include "rig.h"
 #include "tests/unit/unit.h"
 
-static void woken(void *ctx)
-{
-	struct host *h = ctx;
-
-	CHECK(pthread_mutex_lock(&h->lock) == 0);
-	h->is_woken = true;
-	CHECK(pthread_cond_signal(&h->changed) == 0);
-	CHECK(pthread_mutex_unlock(&h->lock) == 0);
-}
-
 static bool says(const struct door_request *rq, const char *text)
 {
 	return rq->frame->len >= strlen(text) &&
@@ -51,41 +41,33 @@ static void *host_main(void *ctx)
 {
 	struct host *h = ctx;
 
-	for (;;) {
-		CHECK(pthread_mutex_lock(&h->lock) == 0);
-		while (!h->is_woken)
-			CHECK(pthread_cond_wait(&h->changed, &h->lock) == 0);
-		h->is_woken = false;
-		bool is_stopping = h->is_stopping;
-		bool may_go_on = h->may_go_on;
-		h->may_go_on = false;
-		CHECK(pthread_mutex_unlock(&h->lock) == 0);
+	while (!atomic_exchange(&h->is_stopping, false)) {
 		struct note *notes = mailbox_take(&h->mailbox);
+
 		while (notes) {
 			struct note *next = notes->next;
 
 			serve(h, (struct door_request *)notes);
 			notes = next;
 		}
-		if (may_go_on || is_stopping)
+		if (atomic_exchange(&h->may_go_on, false))
 			release_held(h);
-		if (is_stopping)
-			return NULL;
+		uv_run(&h->loop, UV_RUN_ONCE);
 	}
+	return NULL;
 }
 
-static void tell(struct host *h, bool *flag)
+static void wake_host(void *ctx)
 {
-	CHECK(pthread_mutex_lock(&h->lock) == 0);
-	*flag = true;
-	h->is_woken = true;
-	CHECK(pthread_cond_signal(&h->changed) == 0);
-	CHECK(pthread_mutex_unlock(&h->lock) == 0);
+	struct host *h = ctx;
+
+	CHECK(uv_async_send(&h->wake) == 0);
 }
 
 void host_go_on(struct host *h)
 {
-	tell(h, &h->may_go_on);
+	atomic_store(&h->may_go_on, true);
+	wake_host(h);
 }
 
 void host_prepare(struct host *h)
@@ -95,9 +77,9 @@ void host_prepare(struct host *h)
 	assert_non_null(mkdtemp(h->dir));
 	snprintf(h->path, sizeof h->path, "%s/admin.sock", h->dir);
 	snprintf(h->url, sizeof h->url, "ipc://%s", h->path);
-	CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
-	CHECK(pthread_cond_init(&h->changed, NULL) == 0);
-	mailbox_init(&h->mailbox, LIMIT_INBOX_BYTES, woken, h);
+	CHECK(uv_loop_init(&h->loop) == 0);
+	CHECK(uv_async_init(&h->loop, &h->wake, NULL) == 0);
+	mailbox_init(&h->mailbox, LIMIT_INBOX_BYTES, wake_host, h);
 }
 
 void host_open(struct host *h, struct door_config cfg)
@@ -105,6 +87,7 @@ void host_open(struct host *h, struct door_config cfg)
 	struct err e;
 
 	cfg.owner = &h->mailbox;
+	cfg.loop = &h->loop;
 	if (door_open(&h->door, &cfg, &e) ||
 	    thread_start(&h->thread, "door-host", host_main, h, &e))
 		fail_msg("%s", e.text);
@@ -128,16 +111,27 @@ static void drain(struct host *h)
 	}
 }
 
-void host_stop(struct host *h)
+void host_close(struct host *h)
 {
-	tell(h, &h->is_stopping);
+	if (!h->door)
+		return;
+	atomic_store(&h->is_stopping, true);
+	wake_host(h);
 	thread_join(&h->thread);
 	door_close(h->door);
+	h->door = NULL;
+}
+
+void host_stop(struct host *h)
+{
+	host_close(h);
+	release_held(h);
 	mailbox_close(&h->mailbox);
 	drain(h);
 	mailbox_destroy(&h->mailbox);
-	CHECK(pthread_cond_destroy(&h->changed) == 0);
-	CHECK(pthread_mutex_destroy(&h->lock) == 0);
+	uv_close((uv_handle_t *)&h->wake, NULL);
+	uv_run(&h->loop, UV_RUN_DEFAULT);
+	assert_int_equal(uv_loop_close(&h->loop), 0);
 	(void)unlink(h->path);
 	assert_int_equal(rmdir(h->dir), 0);
 }

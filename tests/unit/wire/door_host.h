@@ -5,6 +5,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <uv.h>
 
 #include "base/mailbox.h"
 #include "base/thread.h"
@@ -16,9 +17,9 @@
 struct host {
 	struct door *door;
 	struct mailbox mailbox;
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	bool is_woken, is_stopping, may_go_on;
+	uv_loop_t loop; /* the thread's, while that runs */
+	uv_async_t wake;
+	atomic_bool is_stopping, may_go_on;
 	struct thread thread;
 	struct door_request *held[LIMIT_DOOR_REQUESTS];
 	size_t n_held;
@@ -29,7 +30,9 @@ struct host {
 /* A folder and a mailbox: no thread and no door yet. */
 void host_prepare(struct host *h);
 void host_open(struct host *h, struct door_config cfg);
-/* Both, with a local door only. */
+/* Closes the door and stops the thread; what is held stays so. */
+void host_close(struct host *h);
+/* host_prepare and host_open, with a local door only. */
 void host_start(struct host *h);
 /* Answer what is held. */
 void host_go_on(struct host *h);

@@ -208,16 +208,14 @@ static void test_lost_node_ends_the_call(void **state)
 	host_wait_seen(&h, 1);
 	/* The door closes before the answer: at once, not after the deadline.
 	 * The host answers later: nobody hears it. */
-	struct door_request *held = h.held[0];
 	struct timespec t0, t1;
 	clock_gettime(CLOCK_MONOTONIC, &t0);
-	door_close(h.door);
-	h.door = NULL;
+	host_close(&h);
 	wait_load(&load, 1);
 	clock_gettime(CLOCK_MONOTONIC, &t1);
 	assert_true(t1.tv_sec - t0.tv_sec < RIG_WAIT_MS / 2000);
 	assert_int_equal(load.n_failed, 1);
-	assert_non_null(held);
+	assert_int_equal(h.n_held, 1);
 	/* Nobody is there: certainly not sent. */
 	assert_int_equal(door_call(c, hold, 50, &answer, &e), ERR_NETWORK);
 	door_hang_up(c);
@@ -237,10 +235,8 @@ static void test_node_that_comes_back_is_found_again(void **state)
 	struct door_client *c = host_dial(h.url, 1);
 	for (int round = 0; round < 20; round++) {
 		host_expect_echo(c, "before");
-		door_close(h.door);
-		struct door_config cfg = {.ipc_path = h.path,
-					  .owner = &h.mailbox};
-		assert_int_equal(door_open(&h.door, &cfg, &e), 0);
+		host_close(&h);
+		host_open(&h, (struct door_config){.ipc_path = h.path});
 		/* The first one may still go into the old connection. */
 		for (int i = 0; i < 2; i++) {
 			rc = door_call(c, ping, RIG_WAIT_MS, &answer, &e);

@@ -15,9 +15,11 @@ static int open_code(struct host *h, struct door_config cfg, struct err *e)
 	struct door *d;
 
 	cfg.owner = &h->mailbox;
+	cfg.loop = rig_loop();
 	int rc = door_open(&d, &cfg, e);
 	if (rc == 0)
 		door_close(d);
+	rig_step(0);
 	return rc;
 }
 
