@@ -4,9 +4,9 @@
  *          ▲                                                 │
  *          └───── fates, one a value ◀── nng thread ◀────────┘
  *
- * The lock guards everything in struct synod_load below it. The nng thread only
- * notes latencies and puts clients back into the line; requests are packed and
- * sent by the dispatcher alone. */
+ * The lock guards everything in struct synod_load below it. The nng thread
+ * notes latencies and puts clients back into the line. It also sends their next
+ * request if that is small, because waking the dispatcher would take longer. */
 #include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -54,6 +54,7 @@ struct synod_load {
 	unsigned n_requests; /* under way */
 	size_t flying_bytes;
 	struct err failed; /* the first failure ends the run */
+	bool has_begun;    /* the dispatcher has marked the start */
 };
 
 struct shipment {
@@ -90,6 +91,8 @@ static void fate_note(struct synod_load *l, uint32_t client, int code,
 		load_line_push(&l->line, client);
 }
 
+static void ship(struct synod_load *l);
+
 static void shipment_done(void *ctx, int code, struct blob *response)
 {
 	struct shipment *s = ctx;
@@ -120,7 +123,12 @@ static void shipment_done(void *ctx, int code, struct blob *response)
 		l->failed = why;
 	l->n_requests--;
 	l->flying_bytes -= s->bytes;
-	pthread_cond_signal(&l->changed);
+	if (!why.code && !l->failed.code && now_us < l->end_us &&
+	    (l->has_begun || now_us < l->begin_us) &&
+	    l->line.n * l->spec->size < SYNOD_SHIP_BYTES)
+		ship(l);
+	else
+		pthread_cond_signal(&l->changed);
 	pthread_mutex_unlock(&l->lock);
 	answer_free(answer);
 	blob_unref(response);
@@ -211,7 +219,6 @@ static void wait_change(struct synod_load *l)
 static void synod_load_run(struct synod_load *l)
 {
 	const struct load_spec *spec = l->spec;
-	bool has_begun = false;
 	int64_t now_us = clock_mono_us(&l->clock);
 
 	pthread_mutex_lock(&l->lock);
@@ -220,8 +227,8 @@ static void synod_load_run(struct synod_load *l)
 		load_line_push(&l->line, i);
 	}
 	while (now_us < l->end_us || l->n_requests > 0) {
-		if (!has_begun && now_us >= l->begin_us) {
-			has_begun = true;
+		if (!l->has_begun && now_us >= l->begin_us) {
+			l->has_begun = true;
 			pthread_mutex_unlock(&l->lock);
 			if (spec->mark)
 				spec->mark(spec->ctx, 0);
