@@ -117,7 +117,7 @@ static void enqueue_request(struct log_store *s, struct log_request *r)
 	*s->tail = r;
 	s->tail = &r->next;
 	/* While the writer is in a commit it looks again by itself. */
-	bool is_wanted = s->is_writer_waiting;
+	bool is_wanted = s->is_writer_waiting && !r->is_staged;
 	pthread_mutex_unlock(&s->lock);
 	/* Unlocked: the writer would wake up only to wait for the lock. */
 	if (is_wanted)
@@ -145,15 +145,33 @@ static struct log_request *entries_request(struct log_store *s,
 	return r;
 }
 
-void log_append(struct log_store *s, const struct log_entry *entries, size_t n,
-		uint64_t ticket)
+static struct log_request *append_request(struct log_store *s,
+					  const struct log_entry *entries,
+					  size_t n, uint64_t ticket)
 {
 	struct log_request *r =
 		entries_request(s, REQUEST_APPEND, entries, n, ticket);
 
 	CHECK(entries[0].index == s->queued_last + 1);
 	s->queued_last += n;
+	return r;
+}
+
+void log_append(struct log_store *s, const struct log_entry *entries, size_t n,
+		uint64_t ticket)
+{
+	enqueue_request(s, append_request(s, entries, n, ticket));
+}
+
+bool log_stage(struct log_store *s, const struct log_entry *entries, size_t n,
+	       uint64_t ticket)
+{
+	struct log_request *r = append_request(s, entries, n, ticket);
+	const bool is_staged = log_may_stage(s, r);
+
+	r->is_staged = is_staged;
 	enqueue_request(s, r);
+	return is_staged;
 }
 
 void log_prepend(struct log_store *s, const struct log_entry *entries, size_t n,

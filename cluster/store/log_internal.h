@@ -31,7 +31,8 @@ struct log_request {
 	struct log_request *next;
 	enum request_kind kind;
 	uint64_t index, term;
-	bool *is_done; /* somebody waits for it; no note then. Under lock */
+	bool is_staged; /* the owner may write it (log_write_staged) */
+	bool *is_done;  /* somebody waits for it; no note then. Under lock */
 	size_t n_entries, payload_bytes;
 	struct log_entry entries[];
 };
@@ -59,6 +60,9 @@ struct log_store {
 	pthread_cond_t wake, done;
 	struct log_request *head, **tail;
 	bool is_closing, is_writer_waiting;
+	/* The owner uses the writer's fields; the writer wants them back. */
+	bool is_lent, is_writer_blocked;
+	int64_t intake_us; /* moving average of one write to the intake */
 	struct log_bounds bounds;
 	struct key_ids keys; /* env_keys.h; only the writer changes them */
 	bool is_full, is_short;
@@ -82,6 +86,9 @@ static inline struct log_sealer log_sealer_of(const struct log_store *s)
 
 /* log_writer.c */
 void *log_writer_main(void *ctx);
+/* Is this append small enough for the intake, and the disk fast enough for the
+ * owner to wait for it? */
+bool log_may_stage(struct log_store *s, const struct log_request *r);
 
 /* log_commit.c: the writer, or log_open before there is one. */
 /* The requests and the intake's runs are in LMDB on return. */

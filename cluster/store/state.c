@@ -25,6 +25,12 @@ enum { LATE_US = 3 * STATE_GATHER_US };
  * more pages than there are. */
 enum { GATHER_TIMES = 40, GATHER_US_MAX = 8 * STATE_GATHER_US };
 enum { SMALL_BYTES = STATE_COMMIT_WRITES * 4096, SMALL_WRITES_TIMES = 4 };
+/* Retention waits for the durable state, and a small log fills quickly. */
+enum { LINGER_BYTES = 512 << 10 };
+/* What the owner applies in one call. If that takes longer than OWNER_US, as
+ * when pages must be read from disk, the thread does all work for a while. */
+enum { OWNER_RECORDS = 64, OWNER_BYTES = 16 << 10 };
+enum { OWNER_US = 2000, OWNER_PAUSE_TIMES = 20 };
 
 static int create_state(MDB_txn *txn, const MDB_dbi *dbi, struct err *e)
 {
@@ -57,9 +63,11 @@ static int64_t gather_us(const struct state_store *s)
 static void batch_begin(struct state_store *s)
 {
 	struct state_batch *b = &s->batch;
+	const int64_t now_us = thread_now_us();
 	/* Only this thread replaces the point; it may read it unlocked. */
 	*b = (struct state_batch){.point = s->point,
-				  .due_us = thread_now_us() + gather_us(s),
+				  .due_us = now_us + gather_us(s),
+				  .latest_us = now_us + STATE_LAZY_US,
 				  .n_writes_max = STATE_COMMIT_WRITES};
 	if (s->env.used_bytes <= SMALL_BYTES)
 		b->n_writes_max *= SMALL_WRITES_TIMES;
@@ -106,6 +114,31 @@ static bool batch_is_full(const struct state_batch *b)
 	       b->kv.n_writes >= b->n_writes_max;
 }
 
+/* It is committed: not to have it whole is damage, whatever the code. */
+static void check_read(int rc, const struct err *e)
+{
+	if (rc)
+		env_stop("state_apply_failed", "%s%s", e->text,
+			 strstr(e->text, ADVICE_REBUILD) ? "" : ADVICE_REBUILD);
+}
+
+/* When the entries stop coming, the state is durable as soon as it would be
+ * without lingering. */
+static void end_step(struct state_store *s)
+{
+	const struct state_machine *m = &s->cfg.machine;
+	struct state_batch *b = &s->batch;
+
+	if (m->applied)
+		m->applied(m->ctx, b->point.index);
+	b->linger_us = 0;
+	if (!m->may_linger || b->bytes >= LINGER_BYTES ||
+	    !m->may_linger(m->ctx))
+		return;
+	const int64_t pause_us = thread_now_us() + STATE_GATHER_US;
+	b->linger_us = pause_us < b->latest_us ? pause_us : b->latest_us;
+}
+
 /* A part of what is there: whoever waits for a decision need not wait for all
  * that was committed behind it. */
 static void apply_step(struct state_store *s, uint64_t target)
@@ -114,25 +147,49 @@ static void apply_step(struct state_store *s, uint64_t target)
 	struct kv kv = state_kv_of(&b->kv);
 	size_t n = b->n_records, bytes = b->bytes, writes = b->kv.n_writes;
 	struct log_reader reader;
+	struct log_entry entry;
 	struct err e = {0};
-	int rc = log_read_begin(s->cfg.log, &reader, &e);
-	while (!rc && b->point.index < target && !batch_is_full(b) &&
+
+	check_read(log_read_begin(s->cfg.log, &reader, &e), &e);
+	while (b->point.index < target && !batch_is_full(b) &&
 	       b->n_records - n < STATE_STEP_RECORDS &&
 	       b->bytes - bytes < STEP_BYTES &&
 	       b->kv.n_writes - writes < STATE_STEP_WRITES) {
-		struct log_entry entry;
-		rc = log_read(&reader, b->point.index + 1, &entry, &e);
-		if (!rc)
-			apply_entry(s, &kv, &entry);
+		check_read(log_read(&reader, b->point.index + 1, &entry, &e),
+			   &e);
+		apply_entry(s, &kv, &entry);
 	}
-	/* It is committed: not to have it whole is damage, whatever the code.
-	 */
-	if (rc)
-		env_stop("state_apply_failed", "%s%s", e.text,
-			 strstr(e.text, ADVICE_REBUILD) ? "" : ADVICE_REBUILD);
 	log_read_end(&reader);
-	if (s->cfg.machine.applied)
-		s->cfg.machine.applied(s->cfg.machine.ctx, b->point.index);
+	end_step(s);
+}
+
+/* The owner's step. It reads only from the write-ahead buffer, whose entries
+ * are small and in memory. LMDB ties a write transaction to its thread only by
+ * the lock that begin takes and commit releases; the state thread does both. */
+static void apply_cheap(struct state_store *s, uint64_t target)
+{
+	struct state_batch *b = &s->batch;
+	struct kv kv = state_kv_of(&b->kv);
+	const size_t n = b->n_records, bytes = b->bytes;
+	struct log_reader reader;
+	struct log_entry entry;
+	struct err e = {0};
+
+	check_read(log_read_begin(s->cfg.log, &reader, &e), &e);
+	const bool is_buffered =
+		reader.n_intake > 0 &&
+		reader.intake->run[0].first <= b->point.index + 1;
+	while (is_buffered && b->point.index < target && !batch_is_full(b)) {
+		check_read(log_read(&reader, b->point.index + 1, &entry, &e),
+			   &e);
+		if (b->bytes - bytes + entry.len > OWNER_BYTES ||
+		    !s->cfg.machine.is_cheap(&entry))
+			break;
+		apply_entry(s, &kv, &entry);
+	}
+	log_read_end(&reader);
+	if (b->n_records > n)
+		end_step(s);
 }
 
 static void publish_point(struct state_store *s,
@@ -203,6 +260,16 @@ static void wait_for_room(struct state_store *s)
 	s->is_full = env_is_full(&s->env);
 }
 
+/* Under lock, with an open transaction. */
+static int64_t commit_due_us(const struct state_store *s)
+{
+	const struct state_batch *b = &s->batch;
+
+	return s->awaited <= s->point.index && b->linger_us > b->due_us
+		       ? b->linger_us
+		       : b->due_us;
+}
+
 /* Enough has gathered, or for long enough. What is there already is applied
  * first, one commit for all, as long as that takes no longer than a few. */
 static bool is_commit_due(const struct state_store *s)
@@ -210,7 +277,7 @@ static bool is_commit_due(const struct state_store *s)
 	const struct state_batch *b = &s->batch;
 	if (!b->txn)
 		return false;
-	int64_t late_us = thread_now_us() - b->due_us;
+	int64_t late_us = thread_now_us() - commit_due_us(s);
 	if (batch_is_full(b) || late_us >= LATE_US)
 		return true;
 	return s->target == b->point.index &&
@@ -226,26 +293,32 @@ static bool is_reseal_due(const struct state_store *s)
 	return !s->batch.txn && state_seal_due_us(s) <= thread_now_us();
 }
 
+/* Under lock. */
+static void wait_once(struct state_store *s)
+{
+	s->is_waiting = true;
+	if (s->batch.txn)
+		(void)thread_wait_until(&s->wake, &s->lock, commit_due_us(s));
+	else if (s->is_short)
+		wait_for_room(s);
+	else if (state_seal_due_us(s) != INT64_MAX)
+		(void)thread_wait_until(&s->wake, &s->lock, s->reseal_due_us);
+	else
+		pthread_cond_wait(&s->wake, &s->lock);
+	s->is_waiting = false;
+	s->is_blocked = true;
+	while (s->is_lent)
+		pthread_cond_wait(&s->wake, &s->lock);
+	s->is_blocked = false;
+}
+
 static enum work wait_for_work(struct state_store *s, uint64_t *target)
 {
 	enum work work = WORK_APPLY;
 	pthread_mutex_lock(&s->lock);
 	while (!s->is_closing && s->target <= applied_index(s) &&
-	       !is_commit_due(s) && !is_reseal_due(s)) {
-		s->wake_at = applied_index(s) + 1;
-		if (s->batch.txn)
-			(void)thread_wait_until(&s->wake, &s->lock,
-						s->batch.due_us);
-		else if (s->is_short)
-			wait_for_room(s);
-		else if (state_seal_due_us(s) != INT64_MAX)
-			(void)thread_wait_until(&s->wake, &s->lock,
-						s->reseal_due_us);
-		else
-			pthread_cond_wait(&s->wake, &s->lock);
-	}
-	/* Awake: nobody needs to call. */
-	s->wake_at = UINT64_MAX;
+	       !is_commit_due(s) && !is_reseal_due(s))
+		wait_once(s);
 	if (s->is_closing)
 		work = WORK_END;
 	else if (is_commit_due(s))
@@ -373,21 +446,69 @@ void state_close(struct state_store *s)
 
 /* -- callers ----------------------------------------------------------- */
 
-void state_commit(struct state_store *s, uint64_t index)
+/* Releases the lock. The thread is signaled once for each wait, and after the
+ * unlock so that it does not wake up only to wait for the lock. */
+static void unlock_and_wake(struct state_store *s, bool has_work)
+{
+	const bool is_wanted =
+		!s->is_lent && (s->is_blocked || (s->is_waiting && has_work));
+
+	if (is_wanted)
+		s->is_waiting = false;
+	pthread_mutex_unlock(&s->lock);
+	if (is_wanted)
+		pthread_cond_signal(&s->wake);
+}
+
+/* Takes the lock. True: the target has moved. */
+static bool lock_and_raise(struct state_store *s, uint64_t index)
 {
 	if (!s->owner_thread.is_bound)
 		thread_own(&s->owner_thread);
 	ON_THREAD(&s->owner_thread);
 	pthread_mutex_lock(&s->lock);
-	if (index > s->target)
-		s->target = index;
-	/* Signal once per wait, not once per call. */
-	bool is_wanted = s->target >= s->wake_at;
-	if (is_wanted)
-		s->wake_at = UINT64_MAX;
+	if (index <= s->target)
+		return false;
+	s->target = index;
+	return true;
+}
+
+void state_commit(struct state_store *s, uint64_t index)
+{
+	unlock_and_wake(s, lock_and_raise(s, index));
+}
+
+void state_decide(struct state_store *s, uint64_t index)
+{
+	const int64_t start_us = thread_now_us();
+	const bool is_new = lock_and_raise(s, index);
+
+	if (!is_new || !s->cfg.machine.is_cheap || !s->is_waiting ||
+	    s->is_lent || !s->batch.txn || start_us < s->borrow_us ||
+	    index - s->batch.point.index > OWNER_RECORDS) {
+		unlock_and_wake(s, is_new);
+		return;
+	}
+	s->is_lent = true;
 	pthread_mutex_unlock(&s->lock);
-	if (is_wanted)
-		pthread_cond_signal(&s->wake);
+	apply_cheap(s, index);
+	const int64_t took_us = thread_now_us() - start_us;
+	pthread_mutex_lock(&s->lock);
+	s->is_lent = false;
+	if (took_us > OWNER_US)
+		s->borrow_us = start_us + OWNER_PAUSE_TIMES * took_us;
+	unlock_and_wake(s,
+			s->target > s->batch.point.index || is_commit_due(s));
+}
+
+void state_hurry(struct state_store *s)
+{
+	pthread_mutex_lock(&s->lock);
+	const bool is_new =
+		s->awaited <= s->point.index && s->target > s->point.index;
+
+	s->awaited = s->target;
+	unlock_and_wake(s, is_new);
 }
 
 void state_begin_anew(struct state_store *s, const struct state_point *point,

@@ -137,8 +137,8 @@ void state_read(struct state_store *s, void (*fn)(const struct kv *, void *),
 void state_read_steps(struct state_store *s,
 		      void (*fn)(const struct kv *, void *), void *ctx,
 		      const bool *has_more);
-/* Somebody reads the durable state or waits for it: for the next second no
- * transaction lingers beyond STATE_GATHER_US. */
+/* Somebody reads the durable state or waits for it: the entries that are
+ * committed so far do not linger beyond STATE_GATHER_US. */
 void state_hurry(struct state_store *s);
 /* Durable. Gives a reference to conf. */
 void state_point(struct state_store *s, struct state_point *out);

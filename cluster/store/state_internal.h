@@ -70,6 +70,8 @@ struct state_batch {
 	struct state_point point; /* what it will stand at; owns conf */
 	size_t n_records, bytes, n_writes_max;
 	int64_t due_us; /* when it should be committed */
+	/* Later, if it may linger: after a pause, and at the latest. */
+	int64_t linger_us, latest_us;
 };
 
 struct state_store {
@@ -79,12 +81,16 @@ struct state_store {
 	atomic_int n_copying;          /* images that are being made */
 	struct thread thread;
 	struct thread_owner owner_thread; /* who committed first */
+	int64_t borrow_us; /* the owner applies nothing before this time */
 
 	/* -- under lock -- */
 	pthread_mutex_t lock;
 	pthread_cond_t wake; /* monotonic */
 	uint64_t target;     /* committed */
-	uint64_t wake_at;    /* target at which the thread wants to know */
+	uint64_t awaited;    /* target at the last state_hurry */
+	bool is_waiting;     /* the thread is, and has not been signaled */
+	/* The owner applies entries; the thread wants the batch back. */
+	bool is_lent, is_blocked;
 	bool is_closing, is_full;
 	size_t bytes_used, bytes_max; /* of the quota */
 	bool is_short;            /* the waiting thread should look for room */

@@ -89,8 +89,16 @@ static void append(struct worker *w, uint8_t buf[][SCRIPT_ENTRY_MAX])
 	for (uint64_t i = 0; i < n; i++)
 		entries[i] = script_entry(w->last + 1 + i, w->term, buf[i]);
 	say((struct mark){MARK_APPEND, ++w->ticket, w->last + 1, n, w->term});
-	log_append(w->s.log, entries, n, w->ticket);
 	w->last += n;
+	/* As the node does: the first request of a burst is its own to write.
+	 */
+	if (w->done + 1 != w->ticket) {
+		log_append(w->s.log, entries, n, w->ticket);
+	} else if (log_stage(w->s.log, entries, n, w->ticket) &&
+		   log_write_staged(w->s.log)) {
+		w->done = w->ticket;
+		say((struct mark){MARK_DONE, .a = w->done});
+	}
 }
 
 static void truncate_tail(struct worker *w)
