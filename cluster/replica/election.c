@@ -46,15 +46,6 @@ static unsigned *timeout_of(struct raft *raft)
 		       : &raft->candidate_state.randomized_election_timeout;
 }
 
-static unsigned count_voters(const struct raft *raft)
-{
-	unsigned n = 0;
-
-	for (unsigned i = 0; i < raft->configuration.n; i++)
-		n += raft->configuration.servers[i].role == RAFT_VOTER;
-	return n;
-}
-
 static bool may_stand(const struct replica *r)
 {
 	return !r->is_self_quarantined && guard_is_voter(&r->raft, r->cfg.id);
@@ -76,7 +67,7 @@ static void stand(struct replica *r)
 	/* GUARD_ALONE: libraft lets the only voter lead in whatever term it is.
 	 * After a crash it would write other entries under the index and term
 	 * of some that it had sent and not stored. */
-	if (count_voters(raft) == 1 && rule_on(r, GUARD_ALONE)) {
+	if (guard_count_voters(raft) == 1 && rule_on(r, GUARD_ALONE)) {
 		r->io.set_term(&r->io, ++raft->current_term);
 		raft->voted_for = raft->id;
 		r->io.set_vote(&r->io, raft->id);
@@ -144,7 +135,8 @@ void election_review(struct replica *r)
 void election_start(struct replica *r)
 {
 	r->election.round = 0;
-	if (count_voters(&r->raft) != 1 || !guard_is_voter(&r->raft, r->cfg.id))
+	if (guard_count_voters(&r->raft) != 1 ||
+	    !guard_is_voter(&r->raft, r->cfg.id))
 		return;
 	if (may_stand(r) || !rule_on(r, GUARD_START))
 		stand(r);
@@ -220,7 +212,8 @@ void election_tick(struct replica *r)
 	} else if (!may_stand(r)) {
 		if (rule_on(r, GUARD_FORGET))
 			guard_forget_silent_leader(raft);
-	} else if (count_voters(raft) == 1 || !rule_on(r, GUARD_PRE_VOTE)) {
+	} else if (guard_count_voters(raft) == 1 ||
+		   !rule_on(r, GUARD_PRE_VOTE)) {
 		stand(r);
 	} else {
 		begin_round(r, now);
@@ -294,7 +287,7 @@ void election_take_answer(struct replica *r, const struct peer *p,
 		return;
 	el->willing |= 1u << guard_server(&r->raft, p->id);
 	if (2 * (unsigned)__builtin_popcount(el->willing) >
-	    count_voters(&r->raft))
+	    guard_count_voters(&r->raft))
 		stand(r);
 }
 

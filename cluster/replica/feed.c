@@ -18,16 +18,6 @@
  *                  disk does not ────┘                              │
  *                  reach back ─▶ IMAGE ─has it─▶ PROBE    memory ───┴─▶ OFF */
 
-static const struct raft_progress *progress_of(const struct replica *r,
-					       const struct peer *p)
-{
-	unsigned at = guard_server(&r->raft, p->id);
-
-	if (!is_leader(r) || at == r->raft.configuration.n)
-		return NULL;
-	return &r->raft.leader_state.progress[at];
-}
-
 static void feed_probe(struct replica *r, struct peer *p, raft_index next)
 {
 	struct feed *f = &p->feed;
@@ -154,7 +144,7 @@ static void confirm_chunks(struct replica *r, struct peer *p, raft_index last)
  * its "snapshot" is installed. */
 static bool is_caught_up(const struct replica *r, const struct peer *p)
 {
-	const struct raft_progress *pr = progress_of(r, p);
+	const struct raft_progress *pr = replica_progress(r, p->id);
 	raft_index match = p->feed.match;
 
 	return pr && match >= pr->snapshot_index && match > 0 &&

@@ -83,6 +83,15 @@ bool guard_is_voter(const struct raft *r, raft_id id)
 	       r->configuration.servers[at].role == RAFT_VOTER;
 }
 
+unsigned guard_count_voters(const struct raft *r)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < r->configuration.n; i++)
+		n += r->configuration.servers[i].role == RAFT_VOTER;
+	return n;
+}
+
 int guard_compare_log(const struct raft *r, const struct raft_request_vote *v)
 {
 	raft_index last = guard_last_index(r);

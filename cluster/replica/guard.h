@@ -54,7 +54,17 @@
 	X(GUARD_ALONE, "new-term-alone",                                    \
 	  "the only voter leads one term twice")                            \
 	X(GUARD_START, "start-as-follower",                                 \
-	  "a founder that lost its disk leads a second cluster")
+	  "a founder that lost its disk leads a second cluster")            \
+	X(GUARD_EARLY_STORED, "early-stored",                               \
+	  "a follower commits what only it has on disk")                    \
+	X(GUARD_EARLY_QUORUM, "early-quorum",                               \
+	  "two of four or more voters commit")                              \
+	X(GUARD_EARLY_VOTER, "early-voter",                                 \
+	  "a member without a vote counts itself")                          \
+	X(GUARD_EARLY_TERM, "early-own-term",                               \
+	  "a follower commits entries of old terms by counting")            \
+	X(GUARD_EARLY_ADMITTED, "early-admitted",                           \
+	  "a node that has forgotten its votes counts itself")
 
 enum guard_rule {
 #define GUARD_ENUM(rule, name, without) rule,
@@ -74,6 +84,7 @@ const struct raft_entry *guard_entry(const struct raft *r, raft_index index);
 unsigned guard_server(const struct raft *r, raft_id id);
 bool guard_is_member(const struct raft *r, raft_id id);
 bool guard_is_voter(const struct raft *r, raft_id id);
+unsigned guard_count_voters(const struct raft *r);
 /* Above 0: the candidate's log is newer than ours; 0: they end alike. */
 int guard_compare_log(const struct raft *r, const struct raft_request_vote *v);
 

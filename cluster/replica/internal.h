@@ -9,6 +9,8 @@
  *   io.c         raft_io: what libraft calls
  *   receive.c    messages on their way to libraft, through the guard
  *   send.c       messages on their way out; one frame per peer and turn
+ *   pace.c       leader: which followers get entries at once
+ *   notice.c     commit notices; early commit on a follower
  *   proposals.c  proposals, groups, forwarding
  *   proposals_fate.c   what became of them
  *   proposals_queue.c  where they wait
@@ -40,8 +42,10 @@ enum {
 	REPLICA_PROPOSAL_ID_BYTES = 16, /* boot, seq */
 	REPLICA_ENTRY_HEAD_BYTES = 13,  /* in a block: term, type, len */
 	REPLICA_TICK_US = 10 * 1000,
-	REPLICA_TELL_US = 1000,
 };
+
+/* raft_progress.state, whose names libraft does not export. */
+enum { PROGRESS_PROBE, PROGRESS_PIPELINE };
 
 /* -- frames on their way out -- */
 struct outbox {
@@ -54,8 +58,10 @@ struct send_entries {
 	raft_index prev;
 	raft_term prev_term, term;
 	raft_index commit;
+	raft_index stored; /* see notice_stored */
 	const struct raft_entry *entries;
 	unsigned n;
+	bool is_notice;
 };
 
 struct shared_frame {
@@ -102,13 +108,31 @@ struct round_trip {
 	int64_t from_us;
 };
 
+/* -- leader: when a follower gets entries and notices (pace.c) -- */
+struct pace {
+	bool is_passive; /* by its last reply */
+	bool is_needed;  /* for the quorum of the newest group */
+	int64_t trip_us; /* moving average; 0: not known */
+	/* Nothing up to this entry is withheld, and since when. */
+	raft_index released_index;
+	int64_t released_us;
+	/* The entries after it; own: those that the follower proposed. */
+	struct pace_held {
+		unsigned n, n_own;
+		size_t bytes, own_bytes;
+		int64_t due_us;
+	} held;
+};
+
 struct peer {
 	uint64_t id;
 	bool is_quarantined;
 	struct outbox outbox[2]; /* [1]: bulk */
 	struct feed feed;
 	raft_index told_commit; /* what we told it in this term */
+	bool commits_early;     /* by its last reply */
 	struct round_trip trip;
+	struct pace pace;
 	uint64_t answered_round; /* of its pre-vote, while we had no leader */
 	/* AppendEntries were cut short: the last entry really sent. */
 	raft_index cut;
@@ -271,6 +295,7 @@ struct replica {
 
 	/* what the AppendEntries being handled has proved */
 	raft_index verified;
+	bool is_notice; /* it gets no reply unless it is rejected */
 	bool must_recreate;
 	raft_index base_index;
 	raft_term base_term;
@@ -283,8 +308,8 @@ struct replica {
 	bool seen_asking;
 	raft_index seen_applied, durable_applied;
 	struct lag lag;
-	raft_index seen_commit; /* and since when; see turn.c, tell_commit */
-	int64_t seen_commit_us;
+	raft_index seen_commit;
+	int64_t hedge_us; /* the next commit is late at this time (pace.c) */
 	size_t uncompacted_bytes; /* appended since libraft last forgot */
 	raft_index compacted_at;
 
@@ -301,7 +326,7 @@ struct replica {
 	struct image_server server;
 	struct image_client client;
 	struct backfill backfill;
-	bool is_self_quarantined;
+	bool is_self_quarantined, is_passive;
 
 	/* what the owner wants; done in the next turn that may */
 	struct raft_transfer transfer;
@@ -320,7 +345,7 @@ struct replica {
 	raft_term led_term;     /* the newest in which a leader was heard */
 
 	uint64_t n_elections, n_recreated, n_fed_entries, n_installs;
-	uint64_t n_backfilled;
+	uint64_t n_backfilled, n_early, n_deferred;
 };
 
 static inline bool rule_on(const struct replica *r, enum guard_rule rule)
@@ -331,6 +356,17 @@ static inline bool rule_on(const struct replica *r, enum guard_rule rule)
 static inline bool is_leader(const struct replica *r)
 {
 	return r->is_running && r->raft.state == RAFT_LEADER;
+}
+
+/* NULL: this node does not lead, or the peer is not a member. */
+static inline const struct raft_progress *
+replica_progress(const struct replica *r, uint64_t peer)
+{
+	const unsigned at = guard_server(&r->raft, peer);
+
+	if (!is_leader(r) || at == r->raft.configuration.n)
+		return NULL;
+	return &r->raft.leader_state.progress[at];
 }
 
 /* -- replica.c -- */
@@ -394,6 +430,34 @@ void send_raft(struct replica *r, const struct raft_message *m);
 void send_correct_progress(struct replica *r);
 void send_flush(struct replica *r);
 void send_clear(struct replica *r);
+
+/* -- pace.c -- */
+/* The first n waiting proposals are about to be appended. */
+void pace_plan(struct replica *r, unsigned n);
+/* The log has a new entry that every follower gets at once. */
+void pace_release_all(struct replica *r);
+/* Are the entries after prev withheld from this member for now? */
+bool pace_defers(const struct replica *r, const struct peer *p,
+		 raft_index prev);
+bool pace_wants_notice(const struct peer *p);
+void pace_note_trip(struct pace *pace, int64_t took_us);
+/* Before the tick: release the followers that are due. */
+void pace_turn(struct replica *r);
+int64_t pace_due_us(const struct replica *r); /* INT64_MAX: never */
+
+/* -- notice.c -- */
+/* Leader: up to here, an entry of this term is committed as soon as this peer
+ * has it on disk. 0: it takes more than that. */
+raft_index notice_stored(const struct replica *r, const struct peer *p);
+/* Leader: how far a follower that accepts the message commits. */
+raft_index notice_proves(const struct replica *r, const struct send_entries *s);
+/* Leader: will the peer see this commit in its own log without delay? */
+bool notice_is_told(struct replica *r, uint64_t peer, raft_index index);
+/* At the end of a turn, to the followers that no other message has told. */
+void notice_send_all(struct replica *r);
+/* Follower: raise the message's commit index by the leader's stored index. */
+void notice_commit_early(struct replica *r, struct raft_append_entries *a,
+			 raft_index stored);
 
 /* -- proposals.c -- */
 void proposals_take_forward(struct replica *r, struct peer *p,

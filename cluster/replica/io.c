@@ -279,6 +279,8 @@ static int io_method_append(struct raft_io *io, struct raft_io_append *req,
 		r->uncompacted_bytes += entries[i].buf.len;
 	}
 	r->append_next += n;
+	if (is_leader(r) && entries[0].type != RAFT_COMMAND)
+		pace_release_all(r);
 	struct disk_op *op = op_push(r);
 	op->req = req;
 	op->cb = cb;

@@ -150,6 +150,7 @@ static bool submit_here(struct replica *r)
 	}
 	if (n == 0)
 		return false;
+	pace_plan(r, n);
 	struct raft_apply *req = mem_zero(1, sizeof(*req));
 	if (raft_apply(&r->raft, req, bufs, n, group_applied)) {
 		free(req); /* they wait on */

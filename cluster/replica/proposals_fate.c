@@ -48,7 +48,8 @@ void proposals_decide(struct replica *r, struct proposal *p, int code,
 	}
 	if (p->origin != 0) {
 		/* Silence leaves it to the origin, which sees the same log. */
-		if (code == 0 || code == ERR_BUSY)
+		if ((code == 0 && !notice_is_told(r, p->origin, index)) ||
+		    code == ERR_BUSY)
 			tell_origin(r, p, code, index);
 		return;
 	}

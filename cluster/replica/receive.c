@@ -164,9 +164,10 @@ static Synod__Peer__Message **next_message(struct replica *r, struct peer *p)
 
 /* Group commit on a follower: messages that waited for the disk and go on right
  * where this one ends are written with it. Only when all of it is new here, at
- * the very end of our log: then libraft frees each batch. */
+ * the very end of our log: then libraft frees each batch. Commit notices among
+ * them are merged, too. */
 static void gather_entries(struct replica *r, struct peer *p,
-			   struct raft_append_entries *a)
+			   struct raft_append_entries *a, raft_index *stored)
 {
 	size_t bytes = 0;
 
@@ -178,24 +179,29 @@ static void gather_entries(struct replica *r, struct peer *p,
 				     SYNOD__PEER__MESSAGE__BODY_APPEND_ENTRIES)
 			return;
 		Synod__Peer__AppendEntries *in = (*next)->append_entries;
-		if (in->term != a->term || in->n_entries == 0 ||
+		if (in->term != a->term ||
+		    (in->n_entries == 0 && !in->is_notice) ||
 		    in->prev_index != a->prev_log_index + a->n_entries ||
 		    in->prev_term != a->entries[a->n_entries - 1].term ||
 		    a->n_entries + in->n_entries > LIMIT_MESSAGE_ENTRIES ||
 		    bytes + in->block.len > r->cfg.group_bytes ||
 		    !block_is_valid(in))
 			return;
-		bytes += in->block.len;
+		if (in->leader_commit > a->leader_commit)
+			a->leader_commit = in->leader_commit;
+		if (in->leader_stored > *stored)
+			*stored = in->leader_stored;
+		r->inbox->at++;
 		unsigned n = in->n_entries;
+		if (n == 0)
+			continue;
+		bytes += in->block.len;
 		struct raft_entry *more = block_take(in);
 		a->entries = raft_realloc(a->entries,
 					  (a->n_entries + n) * sizeof(*more));
 		memcpy(a->entries + a->n_entries, more, n * sizeof(*more));
 		raft_free(more);
 		a->n_entries += n;
-		if (in->leader_commit > a->leader_commit)
-			a->leader_commit = in->leader_commit;
-		r->inbox->at++;
 	}
 }
 
@@ -207,6 +213,26 @@ static bool is_new_at_end(const struct replica *r,
 	return a->n_entries > 0 && a->term == r->raft.current_term &&
 	       a->prev_log_index == last &&
 	       (last == 0 || a->prev_log_term == guard_term_of(&r->raft, last));
+}
+
+/* libraft would commit the entries that are already on disk only after it has
+ * written the new ones. */
+static void commit_before_write(struct replica *r, struct peer *p,
+				const struct raft_append_entries *a)
+{
+	struct raft_message m = {.type = RAFT_IO_APPEND_ENTRIES};
+	struct raft_append_entries *notice = &m.append_entries;
+
+	*notice = *a;
+	notice->entries = NULL;
+	notice->n_entries = 0;
+	guard_clamp_commit(notice);
+	if (notice->leader_commit <= r->raft.commit_index)
+		return;
+	r->is_notice = true;
+	hand_to_raft(r, p, &m);
+	r->is_notice = false;
+	replica_after_event(r);
 }
 
 static void receive_append(struct replica *r, struct peer *p,
@@ -226,8 +252,14 @@ static void receive_append(struct replica *r, struct peer *p,
 	a->n_entries = in->n_entries;
 	a->entries = block_take(in);
 	void *batch = a->entries ? a->entries[0].batch : NULL;
-	if (is_new_at_end(r, a))
-		gather_entries(r, p, a);
+	const bool is_notice = in->is_notice && in->n_entries == 0;
+	const bool is_new = is_new_at_end(r, a);
+	raft_index stored = in->leader_stored;
+	if (is_new)
+		gather_entries(r, p, a, &stored); /* may free `in` */
+	notice_commit_early(r, a, stored);
+	if (is_new)
+		commit_before_write(r, p, a);
 
 	raft_index last = a->prev_log_index + a->n_entries;
 	if (a->term >= r->raft.current_term) {
@@ -251,7 +283,9 @@ static void receive_append(struct replica *r, struct peer *p,
 	/* What a success may confirm: the end of this message, or what is
 	 * committed here, which every later leader has. */
 	r->verified = last > r->raft.commit_index ? last : r->raft.commit_index;
+	r->is_notice = is_notice;
 	hand_to_raft(r, p, &m);
+	r->is_notice = false;
 }
 
 /* -- the other messages -- */
@@ -272,9 +306,10 @@ static void end_trip(struct replica *r, struct peer *p,
 	    res->last_log_index < trip->waited)
 		return;
 	trip->waited = 0;
+	const int64_t took_us = replica_now(r) - trip->from_us;
+	pace_note_trip(&p->pace, took_us);
 	if (r->cfg.events.confirmed)
-		r->cfg.events.confirmed(r->cfg.events.ctx, p->id,
-					replica_now(r) - trip->from_us);
+		r->cfg.events.confirmed(r->cfg.events.ctx, p->id, took_us);
 }
 
 static void receive_result(struct replica *r, struct peer *p,
@@ -290,6 +325,8 @@ static void receive_result(struct replica *r, struct peer *p,
 	/* libraft would take over its term before it looks who it is. */
 	if (rule_on(r, GUARD_STRANGER) && at == r->raft.configuration.n)
 		return;
+	p->commits_early = in->commits_early;
+	p->pace.is_passive = in->is_passive;
 	end_trip(r, p, res);
 	if (is_leader(r) && res->term == r->raft.current_term &&
 	    p->feed.mode != FEED_OFF && feed_result(r, p, res))

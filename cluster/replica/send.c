@@ -135,7 +135,8 @@ static bool is_same_range(const struct send_entries *a,
 			  const struct send_entries *b)
 {
 	return a->prev == b->prev && a->prev_term == b->prev_term &&
-	       a->term == b->term && a->commit == b->commit && a->n == b->n;
+	       a->term == b->term && a->commit == b->commit &&
+	       a->stored == b->stored && a->n == b->n;
 }
 
 /* Followers that keep up are sent the same bytes: a large message is packed and
@@ -185,9 +186,7 @@ void send_append(struct replica *r, uint64_t peer, bool bulk,
 
 	if (!p)
 		return;
-	raft_index told = s->prev + s->n;
-	if (told > s->commit)
-		told = s->commit;
+	const raft_index told = notice_proves(r, s);
 	if (told > p->told_commit)
 		p->told_commit = told;
 	if (s->n > 0)
@@ -196,6 +195,8 @@ void send_append(struct replica *r, uint64_t peer, bool bulk,
 	a.prev_index = s->prev;
 	a.prev_term = s->prev_term;
 	a.leader_commit = s->commit;
+	a.leader_stored = s->stored;
+	a.is_notice = s->is_notice;
 	a.n_entries = s->n;
 	size_t block = block_size(s->entries, s->n);
 	if (s->n > 0 && block >= r->cfg.chunk_bytes / 64) {
@@ -239,7 +240,7 @@ static void send_log(struct replica *r, struct peer *p,
 {
 	unsigned at = guard_server(&r->raft, p->id);
 	const struct raft_progress *pr = &r->raft.leader_state.progress[at];
-	bool is_probe = pr->state == 0;
+	bool is_probe = pr->state == PROGRESS_PROBE;
 	size_t window = 4 * r->cfg.chunk_bytes, sent = 0;
 	raft_index limit = send_limit(r, p);
 	struct send_entries s = {
@@ -247,6 +248,7 @@ static void send_log(struct replica *r, struct peer *p,
 		.prev_term = a->prev_log_term,
 		.term = a->term,
 		.commit = a->leader_commit,
+		.stored = notice_stored(r, p),
 	};
 
 	if (a->n_entries > 0 && !is_probe)
@@ -287,19 +289,26 @@ void send_correct_progress(struct replica *r)
 		if (!is_leader(r) || at == r->raft.configuration.n)
 			continue;
 		struct raft_progress *pr = &r->raft.leader_state.progress[at];
-		if (pr->state == 1 && pr->next_index > p->cut + 1)
+		if (pr->state == PROGRESS_PIPELINE &&
+		    pr->next_index > p->cut + 1)
 			pr->next_index = p->cut + 1;
 	}
 }
 
 static void send_entries_of(struct replica *r, const struct raft_message *m)
 {
+	const struct raft_append_entries *a = &m->append_entries;
 	struct peer *p = peers_get(r, m->server_id);
 
-	if (p->feed.mode != FEED_OFF)
+	if (p->feed.mode != FEED_OFF) {
 		feed_heartbeat(r, p); /* it has no use for anything else */
-	else
-		send_log(r, p, &m->append_entries);
+	} else if (a->n_entries > 0 && pace_defers(r, p, a->prev_log_index)) {
+		p->is_cut = true;
+		p->cut = a->prev_log_index;
+		r->n_deferred++;
+	} else {
+		send_log(r, p, a);
+	}
 }
 
 /* GUARD_ACK: libraft confirms all that it has stored, which may include a stale
@@ -311,6 +320,10 @@ static void send_result(struct replica *r, const struct raft_message *m)
 	const struct raft_append_entries_result *res =
 		&m->append_entries_result;
 
+	if (r->is_notice && res->rejected == 0)
+		return;
+	a.commits_early = true;
+	a.is_passive = r->is_passive;
 	a.term = res->term;
 	a.rejected = res->rejected;
 	a.last_index = res->last_log_index;

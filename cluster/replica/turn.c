@@ -37,6 +37,7 @@ static bool work_once(struct replica *r)
 		any = true;
 	}
 	any |= deliver_waiting(r);
+	pace_turn(r);
 	any |= tick_if_due(r);
 	if (!replica_is_writing(r))
 		any |= replica_propose_barrier(r);
@@ -50,56 +51,67 @@ static bool work_once(struct replica *r)
 	return any && !r->is_fatal;
 }
 
-static void send_commit(struct replica *r, const struct raft_progress *pr,
-			struct peer *p)
+/* -- the next turn -- */
+static bool has_business(const struct replica *r)
 {
-	struct send_entries s = {
-		.prev = pr->match_index,
-		.prev_term = guard_term_of(&r->raft, pr->match_index),
-		.term = r->raft.current_term,
-		.commit = r->raft.commit_index,
-	};
-
-	if (s.prev_term != 0)
-		send_append(r, p->id, false, &s);
+	return r->proposals.n_owned > 0 || r->proposals.waiting.n > 0 ||
+	       r->transfer_state != TRANSFER_NONE || r->is_changing ||
+	       r->election.round != 0 || r->election.lost_id != 0 ||
+	       r->client.is_active || r->backfill.is_running ||
+	       backfill_missing(r) > 0 || replica_leader(r) == 0;
 }
 
-/* libraft tells followers what is committed with its next message only: under
- * load at once, else with a heartbeat. Tasks on a follower should not wait that
- * long, and a client should read on any node what it wrote. So a commit gets a
- * message of its own: at once when no entry is behind it, else when none has
- * carried it for a moment. Returns the time until then. */
-static int64_t tell_commit(struct replica *r, int64_t now)
+/* In libraft's milliseconds; 0: a follower needs the regular tick. */
+static raft_time next_heartbeat_ms(struct replica *r)
 {
-	raft_index commit = r->raft.commit_index;
-	int64_t wait = REPLICA_TICK_US;
+	const raft_index last = guard_last_index(&r->raft);
+	raft_time due = INT64_MAX / 1000;
 
-	if (!is_leader(r))
-		return wait;
-	if (commit != r->seen_commit) {
-		r->seen_commit = commit;
-		r->seen_commit_us = now;
-	}
-	int64_t left = guard_last_index(&r->raft) == commit
-			       ? 0
-			       : r->seen_commit_us + REPLICA_TELL_US - now;
 	for (unsigned i = 0; i < r->raft.configuration.n; i++) {
-		uint64_t id = r->raft.configuration.servers[i].id;
+		const struct raft_server *s = &r->raft.configuration.servers[i];
 		const struct raft_progress *pr =
 			&r->raft.leader_state.progress[i];
-		struct peer *p = id == r->cfg.id ? NULL : peers_get(r, id);
-		raft_index known = pr->match_index;
 
-		if (known > commit)
-			known = commit;
-		if (!p || p->feed.mode != FEED_OFF || known <= p->told_commit)
+		if (s->id == r->cfg.id || s->role == RAFT_SPARE)
 			continue;
-		if (left <= 0)
-			send_commit(r, pr, p);
-		else if (left < wait)
-			wait = left;
+		const struct peer *p = peers_get(r, s->id);
+		if (p->feed.mode != FEED_OFF ||
+		    (pr->state == PROGRESS_PIPELINE && pr->next_index <= last &&
+		     !pace_defers(r, p, pr->next_index - 1)))
+			return 0;
+		if (pr->last_send + r->cfg.heartbeat_ms < due)
+			due = pr->last_send + r->cfg.heartbeat_ms;
 	}
-	return wait;
+	return due;
+}
+
+/* Any turn ticks if that is due. But while the next heartbeat or the election
+ * timer is the only deadline, a tick is not worth a wake-up of its own. */
+static int64_t tick_due_us(struct replica *r)
+{
+	if (has_business(r))
+		return r->next_tick_us;
+	const int64_t latest_us =
+		r->next_tick_us + (int64_t)r->cfg.heartbeat_ms * 1000;
+	const raft_time due_ms = is_leader(r) ? next_heartbeat_ms(r)
+					      : r->raft.election_timer_start +
+							r->cfg.election_ms;
+	const int64_t due_us = (int64_t)due_ms * 1000;
+
+	if (due_us < r->next_tick_us)
+		return r->next_tick_us;
+	return due_us < latest_us ? due_us : latest_us;
+}
+
+static int64_t wait_us(struct replica *r)
+{
+	if (replica_is_writing(r)) /* the disk's completion comes first */
+		return REPLICA_TICK_US;
+	const int64_t tick_us = tick_due_us(r), pace_us = pace_due_us(r);
+	const int64_t us =
+		(pace_us < tick_us ? pace_us : tick_us) - replica_now(r);
+
+	return us > 0 ? us : 0;
 }
 
 int64_t replica_turn(struct replica *r)
@@ -112,19 +124,13 @@ int64_t replica_turn(struct replica *r)
 	r->is_turning = true;
 	for (int i = 0; i < ROUNDS_MAX && work_once(r); i++)
 		;
-	int64_t now = replica_now(r);
-	proposals_expire(r, now);
-	int64_t tell = tell_commit(r, now);
+	proposals_expire(r, replica_now(r));
+	notice_send_all(r);
 	replica_harden(r);
 	send_flush(r);
 	peers_sweep(r);
 	r->is_turning = false;
-	if (replica_is_writing(r)) /* the disk's completion comes first */
-		return tell;
-	int64_t wait = r->next_tick_us - replica_now(r);
-	if (tell < wait)
-		wait = tell;
-	return wait > 0 ? wait : 0;
+	return wait_us(r);
 }
 
 /* -- what happened -- */

@@ -40,6 +40,8 @@ void replica_view(const struct replica *r, struct replica_view *out)
 		.n_fed_entries = r->n_fed_entries,
 		.n_installs = r->n_installs,
 		.n_backfilled = r->n_backfilled,
+		.n_early = r->n_early,
+		.n_deferred = r->n_deferred,
 		.log_missing = backfill_missing(r),
 	};
 }

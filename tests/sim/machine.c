@@ -132,6 +132,22 @@ static void on_fatal(void *ctx, const char *why)
 		world_violation(m->world, m, "fatal: %s", why);
 }
 
+/* Commands of all three sorts: urgent ones, and short and long delays. */
+static int64_t max_delay_us(struct bytes payload, bool is_proposer)
+{
+	if (payload.len % 16 == 1)
+		return 0;
+	if (payload.len % 16 == 2)
+		return is_proposer ? 0 : 2000;
+	return 20000;
+}
+
+/* Tasks come and go, on each machine at its own times. */
+static bool is_passive(const struct machine *m)
+{
+	return (machine_mono(m) / 150000 + m->number) % 4 != 0;
+}
+
 static struct replica_config config_of(struct machine *m)
 {
 	const struct plan *p = &m->world->plan;
@@ -156,6 +172,7 @@ static struct replica_config config_of(struct machine *m)
 			   .changed = on_changed,
 			   .transferred = on_transferred,
 			   .fatal = on_fatal},
+		.max_delay_us = max_delay_us,
 		.rules_off = rules_off,
 		.cache_bytes = p->cache_bytes,
 		.chunk_bytes = p->chunk_bytes,
@@ -193,6 +210,8 @@ void machine_start(struct machine *m)
 		world_violation(w, m, "start: %s", e.text);
 		return;
 	}
+	if (rng_chance(&w->rng, 0.5))
+		replica_set_patience(m->replica, w->plan.election_ms * 3 / 2);
 	machine_wake(m);
 	for (unsigned i = 0; i < w->plan.nodes; i++) {
 		if (i == m->number)
@@ -239,6 +258,7 @@ static void turn(struct machine *m, const struct event *e)
 	if (low > m->disk.state.index)
 		low = m->disk.state.index; /* it knows no better */
 	replica_need_log(m->replica, low + 1, m->disk.first_index);
+	replica_set_passive(m->replica, is_passive(m));
 	int64_t due_us = replica_turn(m->replica);
 	oracle_turn(m);
 	if (m->is_cut) {
@@ -351,6 +371,9 @@ static void peer_down(struct machine *m, unsigned peer)
 
 	world_trace(w, m, "hears that %u is gone", peer);
 	replica_peer_down(m->replica, w->machines[peer].id);
+	/* Also of a live peer: a firewall can refuse connections. */
+	if (rng_chance(&w->rng, 0.5))
+		replica_peer_gone(m->replica, w->machines[peer].id);
 	net_join(w, m->number, peer, world_delay(w, 20000));
 }
 

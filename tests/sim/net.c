@@ -1,5 +1,9 @@
 #include "tests/sim/net.h"
 
+#include "base/check.h"
+#include "proto/codec.h"
+#include "proto/limits.h"
+#include "proto/peer.pb-c.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/world.h"
 
@@ -18,6 +22,34 @@ static struct blob *spoil(struct world *w, struct blob *frame)
 	bad->data[at] ^= (uint8_t)(1 + rng_below(&w->rng, 255));
 	w->counts.garbage++;
 	return bad;
+}
+
+/* Older releases neither send nor read these fields. Takes the frame. */
+static struct blob *without_new_fields(struct blob *frame)
+{
+	struct bytes payload;
+
+	CHECK(codec_open(CODEC_ENVELOPE, blob_bytes(frame), LIMIT_FRAME_BYTES,
+			 &payload, NULL) == 0);
+	Synod__Peer__Envelope *all =
+		synod__peer__envelope__unpack(NULL, payload.len, payload.data);
+	CHECK(all != NULL);
+	for (size_t i = 0; i < all->n_messages; i++) {
+		Synod__Peer__Message *m = all->messages[i];
+
+		if (m->body_case == SYNOD__PEER__MESSAGE__BODY_APPEND_ENTRIES) {
+			m->append_entries->leader_stored = 0;
+			m->append_entries->is_notice = false;
+		}
+		if (m->body_case == SYNOD__PEER__MESSAGE__BODY_APPEND_RESULT) {
+			m->append_result->commits_early = false;
+			m->append_result->is_passive = false;
+		}
+	}
+	struct blob *older = codec_seal(CODEC_ENVELOPE, &all->base);
+	synod__peer__envelope__free_unpacked(all, NULL);
+	blob_unref(frame);
+	return older;
 }
 
 /* Takes the frame. */
@@ -65,6 +97,8 @@ static void send_frame(void *ctx, uint64_t peer, struct blob *frame, bool bulk)
 		blob_unref(frame);
 		return;
 	}
+	if (w->plan.older & (1u << m->number | 1u << dst))
+		frame = without_new_fields(frame);
 	trace_frame(w, m, (unsigned)dst, frame);
 	if (w->net.links[m->number][dst].cut_until > w->now ||
 	    in_weather(w, &w->net.loss)) {

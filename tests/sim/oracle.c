@@ -92,6 +92,42 @@ static unsigned leader_of(const struct oracle *o, const struct machine *m)
 	return m->number;
 }
 
+static uint64_t last_term_of(const struct disk *d)
+{
+	const struct record *r = disk_record(d, disk_last_index(d));
+
+	return r ? r->term : d->base_term;
+}
+
+static bool is_as_new(const struct disk *a, const struct disk *b)
+{
+	if (last_term_of(a) != last_term_of(b))
+		return last_term_of(a) > last_term_of(b);
+	return disk_last_index(a) >= disk_last_index(b);
+}
+
+/* A quorum of copies is not enough if a voter without the entry could still be
+ * elected and overwrite it (Raft paper, figure 8). */
+static void judge_rivals(struct machine *m, uint64_t index, unsigned have)
+{
+	struct world *w = m->world;
+	const unsigned voters = w->oracle.voters;
+
+	for (unsigned i = 0; i < w->plan.nodes; i++) {
+		unsigned votes = 0;
+
+		for (unsigned k = 0; k < w->plan.nodes; k++)
+			if (is_as_new(&w->machines[i].disk,
+				      &w->machines[k].disk))
+				votes |= 1u << k;
+		if (((voters & ~have) >> i & 1) && is_majority(voters, votes))
+			world_violation(w, m,
+					"entry %llu is committed, but %u could "
+					"be elected without it",
+					U(index), i);
+	}
+}
+
 /* Was the entry on the disks of a quorum when it was first called committed?
  * While the membership changes, by the old one or by the new one, which a
  * leader uses before it is durable anywhere. */
@@ -114,6 +150,11 @@ static void judge_quorum(struct machine *m, uint64_t index,
 	}
 	unsigned leader = leader_of(o, m);
 	bool is_good = is_majority(o->voters, have);
+	bool is_changing = false;
+	for (size_t i = 0; i < o->n_changes; i++)
+		is_changing |= o->changes[i].index > o->n_truths;
+	if (is_good && !is_changing)
+		judge_rivals(m, index, have);
 	for (size_t i = 0; i < o->n_changes && !is_good; i++)
 		is_good = o->changes[i].index > o->n_truths &&
 			  o->changes[i].node == leader &&
@@ -385,6 +426,8 @@ void oracle_turn(struct machine *m)
 				U(before.commit_index),
 				U(m->view.commit_index));
 	w->counts.recreated += m->view.n_recreated - before.n_recreated;
+	w->counts.early += m->view.n_early - before.n_early;
+	w->counts.deferred += m->view.n_deferred - before.n_deferred;
 	if (m->view.state == REPLICA_LEADER)
 		judge_leader(m);
 	fates_judge_deadlines(m);

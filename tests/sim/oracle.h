@@ -2,7 +2,8 @@
  *
  *   - one leader per term, and it has every committed entry;
  *   - the same entry at the same index on all nodes, durable on a quorum when
- *     it is first called committed, never truncated afterwards;
+ *     it is first called committed, out of reach of any candidate that lacks
+ *     it, and never truncated afterwards;
  *   - a node votes once per term and never goes back in terms;
  *   - states with equal index are equal; they never go back;
  *   - the fates of proposals are true (fates.h).

@@ -43,7 +43,7 @@ enum fault {
 struct plan {
 	unsigned nodes;
 	unsigned n_founders; /* the first machines; the others begin empty */
-	unsigned older;      /* bits: machines that know no pre-vote */
+	unsigned older;      /* bits: machines of an older release */
 	int64_t haste;       /* faults last that many times shorter */
 	int64_t step_gap_us; /* mean time between two steps of members.h */
 	unsigned n_voters, voters_min;

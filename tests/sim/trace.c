@@ -12,12 +12,15 @@ static void append_text(const Synod__Peer__Message *m, char *out, size_t len)
 	switch (m->body_case) {
 	case SYNOD__PEER__MESSAGE__BODY_APPEND_ENTRIES:
 		snprintf(out, len,
-			 "append term %llu prev %llu/%llu n %u commit %llu",
+			 "append term %llu prev %llu/%llu n %u commit %llu "
+			 "stored %llu%s",
 			 (unsigned long long)m->append_entries->term,
 			 (unsigned long long)m->append_entries->prev_index,
 			 (unsigned long long)m->append_entries->prev_term,
 			 m->append_entries->n_entries,
-			 (unsigned long long)m->append_entries->leader_commit);
+			 (unsigned long long)m->append_entries->leader_commit,
+			 (unsigned long long)m->append_entries->leader_stored,
+			 m->append_entries->is_notice ? " notice" : "");
 		break;
 	case SYNOD__PEER__MESSAGE__BODY_APPEND_RESULT:
 		snprintf(out, len,

@@ -30,6 +30,8 @@
 	X(transfers)    \
 	X(roles)        \
 	X(recreated)    \
+	X(early)        \
+	X(deferred)     \
 	X(fed)          \
 	X(images)       \
 	X(installs)     \
