@@ -6,6 +6,7 @@
 #include <sys/resource.h>
 
 #include "base/clock.h"
+#include "base/thread_proxy.h"
 
 enum { THREAD_NAME_MAX = 15 };
 
@@ -64,15 +65,27 @@ void thread_leave(struct thread *t)
 	t->is_running = false;
 }
 
+static _Thread_local struct thread_owner acting_for;
+
+void thread_act_for(pthread_t thread)
+{
+	acting_for = (struct thread_owner){thread, true};
+}
+
+static pthread_t identity(void)
+{
+	return acting_for.is_bound ? acting_for.id : pthread_self();
+}
+
 void thread_own(struct thread_owner *o)
 {
-	o->id = pthread_self();
+	o->id = identity();
 	o->is_bound = true;
 }
 
 bool thread_is_owner(const struct thread_owner *o)
 {
-	return !o->is_bound || pthread_equal(o->id, pthread_self());
+	return !o->is_bound || pthread_equal(o->id, identity());
 }
 
 int64_t thread_now_us(void)

@@ -87,6 +87,7 @@ synod_room(synod_node
     ground/members.c
     ground/metric_table.c
     ground/pulse.c
+    ground/routine.c
     ground/stats.c
     ground/view.c
     ground/worker.c
@@ -113,6 +114,7 @@ synod_room(synod_node
     loop/reload.c
     loop/retention.c
     loop/sealing.c
+    loop/stand_in.c
     loop/start.c
     loop/stop.c
     loop/supply.c

@@ -14,9 +14,11 @@
 #include "node/admin/alerter.h"
 #include "node/loop/doors.h"
 #include "node/loop/notify.h"
+#include "node/loop/stand_in.h"
 #include "node/rescue/refound.h"
 #include "node/run/notifier.h"
 #include "node/run/runner_forget.h"
+#include "node/run/runner_task.h"
 
 _Static_assert(2 * LOOP_TURN_MS_MAX <= LIVENESS_TURN_MS,
 	       "an idle loop must not look like a stalled one");
@@ -63,12 +65,17 @@ static void on_command(void *ctx, const struct delivery_source *batch)
 	runner_hear(&n->run, batch);
 }
 
-/* The state thread has decided something. */
+static void hurry_state(void *state)
+{
+	state_hurry(state);
+}
+
+/* Something was decided, on the state thread or in port_disk_work. */
 static void on_decided(void *ctx, unsigned changed)
 {
 	struct node *n = ctx;
 
-	mapped_look(&n->ground);
+	mapped_glance(&n->ground);
 	runner_wake(&n->run, changed);
 	if (changed & ~(unsigned)CONTROL_CHANGED_LEDGER)
 		loop_wake(&n->loop);
@@ -94,6 +101,17 @@ static int64_t turn_tasks(struct node *n)
 	return plan_us < wait_us ? plan_us : wait_us;
 }
 
+/* An apply task waits for every entry. A capture task needs only the results of
+ * its proposals at once, unless its connector keeps state in the log. */
+static bool is_passive(const struct node *n)
+{
+	for (const struct runner_task *t = n->run.runner.list; t; t = t->next)
+		if (task_kind(t->id) != TASK_CAPTURE ||
+		    catalog_has_book(t->spec.catalog, task_connection(t->id)))
+			return false;
+	return true;
+}
+
 /* Everything that waits goes to the replica before its turn, and once more if
  * something came meanwhile: what arrives together is written together. */
 static int64_t turn_replica(struct node *n)
@@ -109,6 +127,7 @@ static int64_t turn_replica(struct node *n)
 			break;
 		if (i > 0 && !any)
 			return wait_us;
+		replica_set_passive(n->ground.replica, is_passive(n));
 		wait_us = replica_turn(n->ground.replica);
 		replica_view(n->ground.replica, &n->ground.view);
 		lead_propose(n);
@@ -157,8 +176,10 @@ static int open_loop(struct node *n, struct err *e)
 {
 	static const int signals[LOOP_SIGNALS] = {SIGTERM, SIGINT, SIGHUP,
 						  SIGUSR2};
-	struct loop_hooks hooks = {
-		.ctx = n, .turn = node_turn, .signal = node_signal};
+	struct loop_hooks hooks = {.ctx = n,
+				   .turn = node_turn,
+				   .signal = node_signal,
+				   .between = port_disk_work};
 
 	n->loop.mailbox = &n->ground.mailbox;
 	n->loop.lag_us = n->ground.stats.loop_lag_us;
@@ -168,7 +189,7 @@ static int open_loop(struct node *n, struct err *e)
 	mailbox_init(&n->ground.mailbox, LIMIT_INBOX_BYTES, loop_notify,
 		     &n->loop);
 	n->has_mailbox = true;
-	return 0;
+	return stand_in_open(&n->stand_in, &n->loop, e);
 }
 
 static int open_stores(struct node *n, struct err *e)
@@ -217,6 +238,8 @@ static int open_stores(struct node *n, struct err *e)
 		.clock = n->ground.clock};
 	if (state_open(&n->ground.state, &state, e))
 		return e->code;
+	n->ground.machine.decided.hurry = hurry_state;
+	n->ground.machine.decided.hurry_ctx = n->ground.state;
 	machine_load(&n->ground.machine, n->ground.state);
 	supply_open(n);
 	gauges_read_ledger(n);
@@ -406,6 +429,7 @@ void node_close(struct node *n)
 	signal(SIGALRM, give_up);
 	alarm(LIMIT_STOP_MS / 1000);
 	n->is_closing = true;
+	stand_in_close(n->stand_in);
 	http_close(n->http);
 	page_stop(n->page);
 	hooks_stop(n->hooks);

@@ -76,7 +76,7 @@ struct node {
 	uint64_t disk_wanted, disk_done; /* requests given and completed */
 	int64_t disk_moved_us;           /* when the last one completed */
 	uint64_t staged_ticket;          /* of log_stage; 0: none */
-	uint64_t state_given;            /* state_wanted at the last turn */
+	uint64_t state_given;            /* of which the state has been told */
 	struct stand_in *stand_in;       /* runs the loop during a slow write */
 	uint8_t *read_buf;               /* lent by loop/port_disk.c */
 	size_t read_cap;
@@ -144,11 +144,9 @@ void retention_turn(struct node *n);
 /* -- ports ----------------------------------------------------------------- */
 struct replica_disk port_disk(struct node *n);
 void port_disk_done(struct node *n, uint64_t ticket);
-/* After the replica's turn: have the state process what was committed. */
-void port_disk_decide(struct node *n);
-/* Between two turns, when the frames have left: write the staged append. True:
- * another turn is due at once. */
-bool port_disk_write(struct node *n);
+/* The loop's `between` hook, when the turn's frames have left: process what was
+ * committed, and write the staged append. */
+void port_disk_work(void *node);
 struct replica_net port_net(struct node *n);
 
 #endif

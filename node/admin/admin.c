@@ -282,6 +282,9 @@ void admin_request(struct admin *admin, struct door_request *request)
 	struct err e = {0};
 	Synod__Admin__Request *r = open_request(admin, request->frame, &e);
 
+	/* A client that polls sees the state as of its previous request. */
+	if (r && r->body_case != SYNOD__ADMIN__REQUEST__BODY_APPEND)
+		state_hurry(admin->ground->state);
 	request->mark = counters_of_request(&admin->ground->stats, r);
 	if (!r)
 		admin_refuse(request, e.code, e.text, NULL);

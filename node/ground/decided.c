@@ -224,6 +224,8 @@ bool decided_wait(struct decided *d, uint64_t index, int64_t wait_us)
 	const int64_t until_us = thread_now_us() + wait_us;
 	bool has_time = true;
 
+	if (d->hurry && decided_saved(d) < index)
+		d->hurry(d->hurry_ctx);
 	pthread_mutex_lock(&d->lock);
 	while (d->durable < index && has_time)
 		has_time = thread_wait_until(&d->saved, &d->lock, until_us);

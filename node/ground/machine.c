@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "cluster/core/books.h"
 #include "cluster/core/command.h"
+#include "node/ground/routine.h"
 #include "proto/codec.h"
 
 /* The store knows no proto: what it commits at once is named there, too. */
@@ -89,6 +90,14 @@ static void tell_listener(struct machine *m, const struct command_view *v,
 		m->hear(m->wake_ctx, NULL);
 }
 
+/* Does it leave more in the state than positions, versions and counters? */
+static bool is_notable(const struct machine *m, uint64_t index,
+		       const Synod__Command__Batch *batch)
+{
+	return m->control.ledger.letters_at == index || batch->book.len ||
+	       batch->cargo.len || batch->is_behind_gap;
+}
+
 static void show_entry(struct machine *m, const struct kv *kv,
 		       const struct log_entry *entry)
 {
@@ -99,6 +108,9 @@ static void show_entry(struct machine *m, const struct kv *kv,
 		decided_add(&m->decided, entry->index, outcome);
 	if (!machine_open_command(&v, entry))
 		return;
+	m->is_awaited |= v.kind == COMMAND_BATCH
+				 ? is_notable(m, entry->index, &v.batch)
+				 : outcome.len > 0;
 	if (v.kind == COMMAND_BATCH)
 		show_batch(m, kv, entry->index, &v.batch);
 	else if (v.kind == COMMAND_OTHER)
@@ -149,6 +161,7 @@ static void on_apply(void *ctx, const struct kv *kv,
 		.type = (enum control_type)entry->type,
 		.payload = {entry->data, entry->len},
 	};
+	const uint64_t n_conflicts = m->control.ledger.figures.n_conflicts;
 	unsigned changed = control_apply(&m->control, kv, &e);
 
 	/* Nothing of it may reach the disk: the newer program goes on here. */
@@ -159,6 +172,8 @@ static void on_apply(void *ctx, const struct kv *kv,
 	}
 	m->pending |= changed;
 	m->step |= changed;
+	m->is_awaited |= !routine_is_entry(entry) ||
+			 m->control.ledger.figures.n_conflicts != n_conflicts;
 	show_entry(m, kv, entry);
 	if (changed & CONTROL_CHANGED_DEFINITION) {
 		renew_catalog(m, kv, entry->index);
@@ -194,6 +209,15 @@ static void on_applied(void *ctx, uint64_t index)
 	m->wake(m->wake_ctx, changed);
 }
 
+static bool may_linger(void *ctx)
+{
+	const struct machine *m = ctx;
+	const unsigned routine =
+		CONTROL_CHANGED_LEDGER | CONTROL_CHANGED_PROGRESS;
+
+	return !m->is_awaited && !(m->pending & ~routine);
+}
+
 static void on_flush(void *ctx, const struct kv *kv)
 {
 	struct machine *m = ctx;
@@ -209,6 +233,7 @@ static void on_committed(void *ctx, uint64_t index)
 	if (m->pending)
 		atomic_fetch_or(&m->changed, m->pending);
 	m->pending = 0;
+	m->is_awaited = false;
 }
 
 void machine_init(struct machine *m, void (*wake)(void *, unsigned), void *ctx)
@@ -244,6 +269,8 @@ struct state_machine machine_hooks(struct machine *m)
 		.flush = on_flush,
 		.committed = on_committed,
 		.applied = on_applied,
+		.may_linger = may_linger,
+		.is_cheap = routine_is_entry,
 		.read = veil_read,
 	};
 }

@@ -174,6 +174,11 @@ int loop_open(struct loop *l, const struct loop_hooks *hooks,
 	return 0;
 }
 
+void loop_interrupt(struct loop *l)
+{
+	CHECK(eventfd_write(l->wake_fd, 1) == 0);
+}
+
 /* The loop's own thread is here only from a callback, after the wait. */
 void loop_notify(void *loop)
 {
@@ -181,7 +186,7 @@ void loop_notify(void *loop)
 
 	if (atomic_exchange(&l->is_polling, false) &&
 	    !thread_is_owner(&l->owner))
-		CHECK(eventfd_write(l->wake_fd, 1) == 0);
+		loop_interrupt(l);
 }
 
 void loop_wake(void *loop)
@@ -200,11 +205,20 @@ bool loop_was_stalled(struct loop *l)
 	return l->asked_ns - before_ns > STALL_NS;
 }
 
-void loop_run(struct loop *l)
+bool loop_run_once(struct loop *l)
 {
 	ON_THREAD(&l->owner);
+	if (!l->is_stopped)
+		uv_run(&l->uv, UV_RUN_ONCE);
+	return !l->is_stopped;
+}
+
+void loop_run(struct loop *l)
+{
 	schedule_turn(l, 0);
-	uv_run(&l->uv, UV_RUN_DEFAULT);
+	while (loop_run_once(l))
+		if (l->hooks.between)
+			l->hooks.between(l->hooks.ctx);
 }
 
 void loop_stop(struct loop *l)

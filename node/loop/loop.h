@@ -26,6 +26,8 @@ struct loop_hooks {
 	 * needed at the latest. */
 	int64_t (*turn)(void *ctx);
 	void (*signal)(void *ctx, int signum);
+	/* After each iteration of loop_run, outside libuv. May be NULL. */
+	void (*between)(void *ctx);
 };
 
 struct loop {
@@ -62,6 +64,10 @@ void loop_notify(void *loop);
 bool loop_was_stalled(struct loop *l);
 /* Until loop_stop. */
 void loop_run(struct loop *l);
+/* For stand_in.h: one iteration without `between`, or false if the loop has
+ * been stopped. loop_interrupt ends its wait, from any thread. */
+bool loop_run_once(struct loop *l);
+void loop_interrupt(struct loop *l);
 void loop_stop(struct loop *l);
 /* Nobody may wake it any more. */
 void loop_close(struct loop *l);

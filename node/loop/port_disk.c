@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "node/loop/stand_in.h"
 #include "node/node.h"
 
 /* -- at start and after an install: blocking ------------------------------- */
@@ -61,7 +62,7 @@ static bool disk_read(void *ctx, uint64_t index, struct log_entry *out)
 	return rc == 0;
 }
 
-/* Raft must not answer anybody before this is durable, so the loop waits for
+/* Raft must not answer anybody before this is durable, so the turn waits for
  * the disk here, and only here: one 4 KiB overwrite of a preallocated file. */
 static void disk_set_hard_state(void *ctx, uint64_t term, uint64_t vote)
 {
@@ -94,7 +95,10 @@ static void disk_append(void *ctx, const struct log_entry *entries,
 
 	pending_add(&n->run, entries, count);
 	note_wanted(n);
-	log_append(n->ground.log, entries, count, ticket);
+	if (n->disk_wanted != n->disk_done + 1)
+		log_append(n->ground.log, entries, count, ticket);
+	else if (log_stage(n->ground.log, entries, count, ticket))
+		n->staged_ticket = ticket;
 }
 
 static void disk_truncate(void *ctx, uint64_t index, uint64_t ticket)
@@ -140,7 +144,32 @@ static void disk_commit(void *ctx, uint64_t index)
 	struct node *n = ctx;
 
 	n->state_wanted = index;
-	state_commit(n->ground.state, index);
+}
+
+/* Decisions first: tasks wait for them, and they take microseconds. */
+void port_disk_work(void *node)
+{
+	struct node *n = node;
+	struct state_store *state = n->ground.state;
+	struct log_store *log = n->ground.log;
+	const uint64_t ticket = n->staged_ticket;
+	const uint64_t index =
+		n->state_wanted > n->state_given ? n->state_wanted : 0;
+
+	if (!ticket && !index)
+		return;
+	n->staged_ticket = 0;
+	n->state_given = n->state_wanted;
+	stand_in_begin(n->stand_in);
+	if (index)
+		state_decide(state, index);
+	const bool is_written = ticket && log_write_staged(log);
+	const bool was_covered = stand_in_end(n->stand_in);
+
+	if (is_written)
+		port_disk_done(n, ticket);
+	if (is_written || was_covered)
+		loop_wake(&n->loop);
 }
 
 /* -- entries for a follower, off the loop ---------------------------------- */

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/rng.h"
+#include "node/ground/routine.h"
 #include "node/loop/retention.h"
 #include "node/node.h"
 
@@ -252,6 +253,7 @@ int start_replica(struct node *n, struct err *e)
 		.disk = port_disk(n),
 		.net = port_net(n),
 		.is_vital = retention_is_vital,
+		.max_delay_us = routine_max_delay_us,
 		.events = {.ctx = n,
 			   .fate = on_fate,
 			   .changed = on_changed,

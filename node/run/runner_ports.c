@@ -54,6 +54,7 @@ uint64_t runner_state(void *ctx, void (*read)(const struct kv *kv, void *arg),
 	struct runner_task *t = ctx;
 	uint64_t upto = decided_saved(&t->run->ground->machine.decided);
 
+	state_hurry(t->run->ground->state); /* for the next call */
 	pthread_rwlock_rdlock(&t->run->runner.stores);
 	state_read(t->run->ground->state, read, arg);
 	pthread_rwlock_unlock(&t->run->runner.stores);

@@ -1,6 +1,6 @@
 # Real processes on loopback.
 set(support support.c support.h)
-foreach(test cluster election http rebuild refuse signals)
+foreach(test cluster election http rebuild refuse signals stall)
   synod_test(it.${test} LABELS it TIMEOUT 600
     SOURCES ${test}_test.c ${support} NEEDS synod_fleet)
   target_compile_definitions(test_it_${test}
@@ -25,6 +25,15 @@ target_link_libraries(image_shim PRIVATE ${CMAKE_DL_LIBS})
 target_compile_definitions(test_it_rebuild PRIVATE
   IMAGE_SHIM="$<TARGET_FILE:image_shim>")
 add_dependencies(test_it_rebuild image_shim)
+
+add_library(stall_shim SHARED stall_shim.c)
+target_compile_definitions(stall_shim PRIVATE _GNU_SOURCE)
+target_compile_options(stall_shim PRIVATE -Wall -Wextra -Werror)
+target_link_libraries(stall_shim PRIVATE ${CMAKE_DL_LIBS})
+target_compile_definitions(test_it_stall PRIVATE
+  STALL_SHIM="$<TARGET_FILE:stall_shim>")
+add_dependencies(test_it_stall stall_shim)
+set_property(TEST it.stall APPEND PROPERTY LABELS threads)
 
 synod_test(it.define LABELS it threads TIMEOUT 300
   SOURCES define_test.c ${support} NEEDS synod_fleet PkgConfig::SQLITE3)
