@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/metrics.h"
+#include "base/rng.h"
 #include "connectors/postgres/apply_parallel.h"
 
 enum { ENTRY = 100, ENTRIES = 4, ROWS = ENTRY * ENTRIES };
@@ -393,6 +394,107 @@ static void test_an_interrupt_ends_all_sessions(void **state)
 	sink_close();
 }
 
+/* -- random groups --------------------------------------------------------- */
+enum { KEYS = 3000, RANDOM_GROUPS = 30 };
+
+/* The source: parents with a unique value, and children that refer to it. */
+struct source {
+	struct rng rng;
+	int64_t values[2][KEYS];   /* of t and u; 0: no row */
+	int64_t parent_of[KEYS];   /* of a child */
+	unsigned n_children[KEYS]; /* of a parent */
+	int64_t last_value, freed_value;
+};
+
+/* False: the change would violate a constraint. */
+static bool change_source(struct source *s, size_t table, int64_t id)
+{
+	const int64_t parent = (int64_t)rng_below(&s->rng, KEYS);
+	const bool is_delete = rng_chance(&s->rng, 0.1);
+	int64_t *value = &s->values[table][id];
+
+	if (table == 1 ? !s->values[0][parent] : s->n_children[id] > 0)
+		return false;
+	if (table == 1) {
+		s->n_children[s->parent_of[id]] -= *value != 0;
+		s->n_children[parent] += !is_delete;
+		s->parent_of[id] = parent;
+		*value = is_delete ? 0 : s->values[0][parent];
+		return true;
+	}
+	const int64_t was = *value;
+	const bool reuses = s->freed_value && rng_chance(&s->rng, 0.005);
+
+	*value = is_delete ? 0 : reuses ? s->freed_value : ++s->last_value;
+	if (reuses || !s->freed_value)
+		s->freed_value = was;
+	return true;
+}
+
+static void draw_changes(struct source *s)
+{
+	for (int i = 0; i < ROWS;) {
+		const size_t table = rng_below(&s->rng, 2);
+		const int64_t id = (int64_t)rng_below(&s->rng, KEYS);
+		char text[24];
+
+		if (!change_source(s, table, id))
+			continue;
+		(void)snprintf(text, sizeof text, "%lld",
+			       (long long)s->values[table][id]);
+		changes[i].table = (uint32_t)table + 1;
+		put(i++, id, s->values[table][id] ? text : NULL);
+	}
+}
+
+static void expect_table(const char *sql, const int64_t *values)
+{
+	long long sum = 0;
+	char text[24];
+
+	for (int64_t id = 0; id < KEYS; id++)
+		sum += values[id] * (id + 1);
+	(void)snprintf(text, sizeof text, "%lld", sum);
+	sink_expect(sql, text);
+}
+
+/* Some of their dependencies have claims and some have not. The back-offs are
+ * often forgotten, so that both kinds occur. SYNOD_SEED=N repeats a run. */
+static void test_random_groups_end_as_their_source(void **state)
+{
+	static struct source s;
+	const char *text = getenv("SYNOD_SEED");
+	uint64_t seed;
+
+	rng_entropy(&seed, sizeof seed);
+	seed = text ? strtoull(text, NULL, 10) : seed % 1000000;
+	print_message("SYNOD_SEED=%llu\n", (unsigned long long)seed);
+	rng_init(&s.rng, seed);
+	open_with("drawn",
+		  "create table t(id bigint primary key, a text unique); "
+		  "create table u(id bigint primary key, a text references "
+		  "t(a)); create index on u(a)",
+		  "4");
+	for (int i = 0; i < RANDOM_GROUPS; i++) {
+		struct parallel *p = sink.apply->parallel;
+
+		if (i % 3)
+			p->no_split = p->ordered[0] = p->ordered[1] =
+				(struct apply_rest){0};
+		draw_changes(&s);
+		sink_must(write_changes());
+		expect_table("select sum(a::int8 * (id + 1)) from t",
+			     s.values[0]);
+		expect_table("select sum(a::int8 * (id + 1)) from u",
+			     s.values[1]);
+	}
+	print_message("%lld parallel, %lld rolled back\n",
+		      (long long)metric_get(&series[METER_GROUPS_PARALLEL]),
+		      (long long)metric_get(&series[METER_GROUPS_ROLLED_BACK]));
+	assert_true(metric_get(&series[METER_GROUPS_PARALLEL]) > 0);
+	sink_close();
+}
+
 /* -- fencing --------------------------------------------------------------- */
 static void test_an_older_epoch_commits_no_part(void **state)
 {
@@ -445,6 +547,7 @@ int main(void)
 		cmocka_unit_test(test_a_lost_session_is_no_error),
 		cmocka_unit_test(test_the_application_wins_a_deadlock),
 		cmocka_unit_test(test_an_interrupt_ends_all_sessions),
+		cmocka_unit_test(test_random_groups_end_as_their_source),
 		cmocka_unit_test(test_an_older_epoch_commits_no_part),
 		cmocka_unit_test(test_a_new_owner_ends_a_part_that_holds_rows),
 	};
