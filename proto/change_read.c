@@ -4,6 +4,8 @@
 #include "base/check.h"
 #include "proto/change_form.h"
 #include "proto/change_times.h"
+#include "proto/change_view.h"
+#include "proto/value_scan.h"
 
 static struct bytes bytes_between(const uint8_t *from, const uint8_t *to)
 {
@@ -12,7 +14,7 @@ static struct bytes bytes_between(const uint8_t *from, const uint8_t *to)
 
 static uint32_t read_u32(struct value_reader *r)
 {
-	uint64_t n = value_read_varint(r);
+	uint64_t n = value_take_varint(r);
 
 	if (n <= UINT32_MAX)
 		return (uint32_t)n;
@@ -22,14 +24,32 @@ static uint32_t read_u32(struct value_reader *r)
 
 static void read_values(struct value_reader *r, const struct change *c)
 {
-	struct value v;
+	const uint8_t tag_min = is_whole(c->op) ? VALUE_NULL : VALUE_ABSENT;
+	const uint8_t *at = r->at, *end = r->end;
 
-	for (uint32_t i = 0; i < c->n_values; i++) {
-		if (!value_read(r, &v))
-			return;
-		if (is_whole(c->op) && !value_is_told(&v))
+	for (uint32_t i = c->n_values; i > 0; i--) {
+		const uint8_t *next = value_scan(at, end);
+
+		if (!next || *at < tag_min) {
 			r->is_bad = true;
+			return;
+		}
+		at = next;
 	}
+	r->at = at;
+}
+
+/* Equal values have equal encodings, unless one is the name of a large value.
+ */
+static bool are_equal(struct bytes a, struct bytes b)
+{
+	if (a.data[0] == b.data[0])
+		return a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
+	struct value_reader left = value_reader(a), right = value_reader(b);
+	struct value x, y;
+
+	return value_read(&left, &x) && value_read(&right, &y) &&
+	       value_equal(&x, &y);
 }
 
 /* Old values stand by ascending field, each beside another value that the
@@ -37,18 +57,20 @@ static void read_values(struct value_reader *r, const struct change *c)
 static void read_before(struct value_reader *r, struct change *c)
 {
 	const uint8_t *from = r->at;
-	uint64_t n = value_read_varint(r), next = 0;
-	struct value_reader values = value_reader(c->values);
+	uint64_t n = value_take_varint(r), next = 0;
+	struct value_reader values = value_scan_begin(c->values);
 
 	for (; n > 0 && !r->is_bad; n--) {
-		struct value now = {0}, was;
-		uint64_t field = value_read_varint(r);
+		const uint64_t field = value_take_varint(r);
+		struct bytes now = {0};
+
 		r->is_bad |= field < next || field >= c->n_values;
-		while (!r->is_bad && next <= field && value_read(&values, &now))
-			next++;
-		if (value_read(r, &was) &&
-		    (!value_is_told(&was) || !value_is_told(&now) ||
-		     value_equal(&was, &now)))
+		for (; !r->is_bad && next <= field; next++)
+			now = value_take_encoded(&values);
+		const struct bytes was = value_take_encoded(r);
+
+		if (!value_encoded_is_told(was) ||
+		    !value_encoded_is_told(now) || are_equal(was, now))
 			r->is_bad = true;
 	}
 	c->before = bytes_between(from, r->at);
@@ -60,7 +82,7 @@ static void read_behind(struct value_reader *r, struct change *c)
 		read_before(r, c);
 		return;
 	}
-	c->heir = value_read_bytes(r);
+	c->heir = value_take_bytes(r);
 	r->is_bad |= c->heir.len == 0;
 	c->has_before = false;
 }
@@ -94,13 +116,10 @@ static bool is_sound(const struct change *c)
 	return !has_no_key(c->op) || c->key.len == 0;
 }
 
-/* The next change of a buffer; false and bad when there is none, and then c is
- * of no use. Each field is set, and none twice: this is done for every change
- * on every node. */
-static bool read_change(struct value_reader *r, struct change *c)
+/* Everything before the values. Each field is set, and none twice: this is done
+ * for every change on every node. */
+static bool read_head(struct value_reader *r, struct change *c)
 {
-	const uint8_t *from = r->at;
-
 	if (r->is_bad || r->at == r->end) {
 		r->is_bad = true;
 		return false;
@@ -112,17 +131,25 @@ static bool read_change(struct value_reader *r, struct change *c)
 	c->has_before = byte & FLAG_BEFORE;
 	c->is_early = byte & FLAG_EARLY;
 	c->table_id = read_u32(r);
-	c->key = value_read_bytes(r);
+	c->key = value_take_bytes(r);
 	c->old_key =
-		c->op == CHANGE_MOVE ? value_read_bytes(r) : (struct bytes){0};
+		c->op == CHANGE_MOVE ? value_take_bytes(r) : (struct bytes){0};
 	c->n_values = read_u32(r);
 	c->before = c->heir = (struct bytes){0};
 	c->stamp_us = 0;
 	c->origin = NULL;
-	if (r->is_bad || !is_sound(c)) {
-		r->is_bad = true;
+	r->is_bad |= !is_sound(c);
+	return !r->is_bad;
+}
+
+/* The next change of a buffer; false and bad when there is none, and then c is
+ * of no use. */
+static bool read_change(struct value_reader *r, struct change *c)
+{
+	const uint8_t *from = r->at;
+
+	if (!read_head(r, c))
 		return false;
-	}
 	const uint8_t *values = r->at;
 	read_values(r, c);
 	c->values = bytes_between(values, r->at);
@@ -203,7 +230,7 @@ static int skip_rest(struct change_reader *r)
 int change_next_txn(struct change_reader *r, struct change_txn *out)
 {
 	struct change_txn t = {0};
-	int rc = skip_rest(r);
+	int rc = r->n_left || r->in.is_bad ? skip_rest(r) : 0;
 
 	if (rc)
 		return rc;
@@ -213,7 +240,7 @@ int change_next_txn(struct change_reader *r, struct change_txn *out)
 	t.kind = (enum txn_kind)(byte & ~FLAG_TIMES);
 	if (byte == TXN_ECHO) {
 		t.task_id = read_u32(&r->in);
-		t.applied_index = value_read_varint(&r->in);
+		t.applied_index = value_take_varint(&r->in);
 	} else if (t.kind > 0 && t.kind < TXN__N && t.kind != TXN_ECHO) {
 		t.stamp_us = value_read_zigzag(&r->in);
 		t.n_changes = read_u32(&r->in);
@@ -242,6 +269,47 @@ int change_decode(struct bytes whole, struct change *out)
 		return ERR_CORRUPT;
 	*out = c;
 	return 0;
+}
+
+int change_view(struct bytes whole, struct change *out)
+{
+	struct value_reader r = value_scan_begin(whole);
+
+	if (!read_head(&r, out))
+		return ERR_CORRUPT;
+	if (out->has_before)
+		return change_decode(whole, out);
+	out->values = bytes_between(r.at, r.end);
+	out->whole = whole;
+	return 0;
+}
+
+struct bytes change_base(const struct change *c, struct arena *arena)
+{
+	const size_t head_len =
+		(size_t)(c->before.data - c->whole.data) - c->values.len;
+	uint8_t *out =
+		arena_alloc(arena, head_len + c->n_values + c->before.len);
+	struct value_reader r = value_scan_begin(c->before);
+	uint8_t *at = out + head_len;
+	uint32_t next = 0;
+
+	CHECK(c->has_before);
+	memcpy(out, c->whole.data, head_len);
+	out[0] = CHANGE_PATCH;
+	for (uint64_t n = value_take_varint(&r); n > 0; n--, next++) {
+		const uint64_t field = value_take_varint(&r);
+		const struct bytes was = value_take_encoded(&r);
+
+		CHECK(was.len && field >= next && field < c->n_values);
+		for (; next < field; next++)
+			*at++ = VALUE_ABSENT;
+		memcpy(at, was.data, was.len);
+		at += was.len;
+	}
+	for (; next < c->n_values; next++)
+		*at++ = VALUE_ABSENT;
+	return bytes_between(out, at);
 }
 
 static struct bytes moved_bytes(struct bytes part, struct bytes whole,
@@ -281,8 +349,8 @@ int change_before(const struct change *c, struct value *out)
 	CHECK(c->has_before);
 	for (uint32_t i = 0; i < c->n_values; i++)
 		out[i] = (struct value){.state = VALUE_ABSENT};
-	for (uint64_t n = value_read_varint(&r); n > 0; n--) {
-		uint64_t field = value_read_varint(&r);
+	for (uint64_t n = value_take_varint(&r); n > 0; n--) {
+		uint64_t field = value_take_varint(&r);
 		if (r.is_bad || field >= c->n_values ||
 		    !value_read(&r, &out[field]))
 			return ERR_CORRUPT;

@@ -32,7 +32,9 @@ static bool is_all_zero(struct bytes b)
 	return true;
 }
 
-static bool split_decimal(struct bytes b, struct parts *out)
+/* Inlined, so that a mere check does not build the parts. */
+static inline __attribute__((always_inline)) bool
+split_decimal(struct bytes b, struct parts *out)
 {
 	struct parts p = {0};
 	size_t at = 0;
@@ -73,7 +75,7 @@ static bool parse_decimal(struct bytes b, struct parts *out)
 	else if (text_is(b, "-Infinity"))
 		*out = (struct parts){.rank = -1};
 	else
-		return split_decimal(b, out);
+		return false;
 	return true;
 }
 
@@ -81,6 +83,8 @@ bool decimal_is_canonical(struct bytes text)
 {
 	struct parts p;
 
+	if (text.len && text.data[text.len - 1] <= '9')
+		return split_decimal(text, &p);
 	return parse_decimal(text, &p);
 }
 

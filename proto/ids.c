@@ -1,6 +1,7 @@
 #include "proto/ids.h"
 
 #include "base/endian.h"
+#include "proto/value_scan.h"
 
 enum { HAS_UPPER = 1 };
 
@@ -21,16 +22,16 @@ static connection_set join_halves(uint64_t lower, uint64_t upper)
 
 void connection_set_write(struct value_buf *buf, connection_set s)
 {
-	value_buf_varint(buf, lower_of(s));
+	value_add_varint(buf, lower_of(s));
 	if (upper_of(s))
-		value_buf_varint(buf, upper_of(s));
+		value_add_varint(buf, upper_of(s));
 }
 
 connection_set connection_set_read(struct value_reader *r)
 {
-	uint64_t lower = value_read_varint(r);
+	uint64_t lower = value_take_varint(r);
 
-	return join_halves(lower, lower & HAS_UPPER ? value_read_varint(r) : 0);
+	return join_halves(lower, lower & HAS_UPPER ? value_take_varint(r) : 0);
 }
 
 size_t connection_set_put(uint8_t *at, connection_set s)

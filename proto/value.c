@@ -6,9 +6,7 @@
 #include "base/check.h"
 #include "base/endian.h"
 #include "proto/decimal.h"
-
-/* The tag byte of a set value is this and its type. */
-enum { TAG_ODD = 3, TAG_SET = 16 };
+#include "proto/value_scan.h"
 
 /* The one NaN of each size that is written: the quiet one of IEEE 754. */
 #define NAN_F32 UINT32_C(0x7fc00000)
@@ -32,20 +30,28 @@ const char *value_type_name(enum value_type type)
 }
 
 /* -- writing --------------------------------------------------------------- */
+static __attribute__((noinline)) void grow_buf(struct value_buf *buf,
+					       size_t len)
+{
+	size_t cap = buf->cap ? buf->cap : 64;
+
+	CHECK(len <= SIZE_MAX / 4 && buf->len <= SIZE_MAX / 4);
+	while (cap - buf->len < len)
+		cap *= 2;
+	buf->data = mem_grow(buf->data, cap);
+	buf->cap = cap;
+}
+
 void value_buf_put(struct value_buf *buf, const void *data, size_t len)
 {
 	if (len == 0)
 		return;
-	CHECK(len <= SIZE_MAX / 4 && buf->len <= SIZE_MAX / 4);
-	if (buf->cap - buf->len < len) {
-		size_t cap = buf->cap ? buf->cap : 64;
-		while (cap - buf->len < len)
-			cap *= 2;
-		buf->data = mem_grow(buf->data, cap);
-		buf->cap = cap;
-	}
-	memcpy(buf->data + buf->len, data, len);
+	if (buf->cap - buf->len < len)
+		grow_buf(buf, len);
+	uint8_t *at = buf->data + buf->len;
+
 	buf->len += len;
+	memcpy(at, data, len);
 }
 
 static inline void put_byte(struct value_buf *buf, uint8_t byte)
@@ -58,19 +64,16 @@ static inline void put_byte(struct value_buf *buf, uint8_t byte)
 
 void value_buf_varint(struct value_buf *buf, uint64_t n)
 {
-	uint8_t out[10];
-	size_t len = 0;
+	const size_t len = (size_t)(70 - __builtin_clzll(n | 1)) / 7;
 
-	if (n < 0x80) {
-		put_byte(buf, (uint8_t)n);
-		return;
-	}
-	while (n >= 0x80) {
-		out[len++] = (uint8_t)(n | 0x80);
-		n >>= 7;
-	}
-	out[len++] = (uint8_t)n;
-	value_buf_put(buf, out, len);
+	if (buf->cap - buf->len < len)
+		grow_buf(buf, len);
+	uint8_t *at = buf->data + buf->len;
+
+	buf->len += len;
+	for (; n >= 0x80; n >>= 7)
+		*at++ = (uint8_t)(n | 0x80);
+	*at = (uint8_t)n;
 }
 
 void value_buf_zigzag(struct value_buf *buf, int64_t n)
@@ -82,7 +85,7 @@ void value_buf_zigzag(struct value_buf *buf, int64_t n)
 
 void value_buf_bytes(struct value_buf *buf, struct bytes b)
 {
-	value_buf_varint(buf, b.len);
+	value_add_varint(buf, b.len);
 	value_buf_put(buf, b.data, b.len);
 }
 
@@ -205,7 +208,7 @@ void value_write(struct value_buf *buf, const struct value *v)
 {
 	if (v->state == VALUE_ODD) {
 		CHECK(v->bytes.len >= VALUE_ODD_HEAD);
-		put_byte(buf, TAG_ODD);
+		put_byte(buf, VALUE_TAG_ODD);
 		value_buf_bytes(buf, v->bytes);
 		return;
 	}
@@ -215,7 +218,7 @@ void value_write(struct value_buf *buf, const struct value *v)
 		return;
 	}
 	CHECK(is_type(v->type));
-	put_byte(buf, (uint8_t)(TAG_SET + v->type));
+	put_byte(buf, (uint8_t)(VALUE_TAG_SET + v->type));
 	write_body(buf, v);
 }
 
@@ -245,11 +248,7 @@ size_t value_size(const struct value *v)
 /* -- reading --------------------------------------------------------------- */
 struct value_reader value_reader(struct bytes b)
 {
-	struct value_reader r = {.at = b.data, .end = b.data};
-
-	if (b.len)
-		r.end = b.data + b.len;
-	return r;
+	return value_scan_begin(b);
 }
 
 static size_t bytes_left(const struct value_reader *r)
@@ -269,9 +268,8 @@ static const uint8_t *take_bytes(struct value_reader *r, size_t len)
 	return at;
 }
 
-/* Behind the varint at `at`; NULL: there is none. */
-static inline const uint8_t *scan_varint(const uint8_t *at, const uint8_t *end,
-					 uint64_t *out)
+const uint8_t *value_scan_bytewise(const uint8_t *at, const uint8_t *end,
+				   uint64_t *out)
 {
 	uint64_t n = 0;
 
@@ -292,7 +290,8 @@ static inline const uint8_t *scan_varint(const uint8_t *at, const uint8_t *end,
 uint64_t value_read_varint(struct value_reader *r)
 {
 	uint64_t n = 0;
-	const uint8_t *at = r->is_bad ? NULL : scan_varint(r->at, r->end, &n);
+	const uint8_t *at =
+		r->is_bad ? NULL : value_scan_varint(r->at, r->end, &n);
 
 	if (at)
 		r->at = at;
@@ -315,15 +314,7 @@ int64_t value_read_zigzag(struct value_reader *r)
 
 struct bytes value_read_bytes(struct value_reader *r)
 {
-	uint64_t len = value_read_varint(r);
-
-	if (r->is_bad || len == 0)
-		return (struct bytes){0};
-	if (len > bytes_left(r)) {
-		r->is_bad = true;
-		return (struct bytes){0};
-	}
-	return (struct bytes){take_bytes(r, (size_t)len), (size_t)len};
+	return value_take_bytes(r);
 }
 
 static bool read_i32(struct value_reader *r, int32_t *out)
@@ -424,39 +415,33 @@ static bool read_body(struct value_reader *r, struct value *v)
 	}
 }
 
-/* Most values by far: a number, or a text of which nothing has to be known.
- * False: it is another one, or bad, and nothing was read. */
+/* Most values by far: a number, a string or a decimal. False: it is another
+ * one, or bad, and nothing was read. */
 static inline bool read_common(struct value_reader *r, struct value *out)
 {
-	unsigned type = *r->at - (unsigned)TAG_SET;
-	uint64_t n;
+	const unsigned bit = value_tag_bit(*r->at);
+	uint64_t n = 0;
 
-	const uint8_t *at = scan_varint(r->at + 1, r->end, &n);
+	if (!(bit &
+	      (VALUE_ZIGZAG_TYPES | VALUE_STRING_TYPES | 1 << VALUE_DECIMAL)))
+		return false;
+	const uint8_t *at = value_scan_varint(r->at + 1, r->end, &n);
+
 	if (!at)
 		return false;
-	switch (type) {
-	case VALUE_INT64:
-	case VALUE_DATE:
-	case VALUE_TIME:
-	case VALUE_DATETIME:
-	case VALUE_TIMESTAMP:
+	if (bit & VALUE_ZIGZAG_TYPES) {
 		out->i64 = zigzag(n);
-		break;
-	case VALUE_TEXT:
-	case VALUE_BYTES:
-	case VALUE_JSON:
-	case VALUE_ENUM:
-	case VALUE_NATIVE:
-		if (n == 0 || n > (size_t)(r->end - at))
+	} else {
+		const struct bytes body = {at, (size_t)n};
+
+		if (n == 0 || n > (size_t)(r->end - at) ||
+		    (bit == 1U << VALUE_DECIMAL && !decimal_is_canonical(body)))
 			return false;
-		out->bytes = (struct bytes){at, (size_t)n};
+		out->bytes = body;
 		at += n;
-		break;
-	default:
-		return false;
 	}
 	out->state = VALUE_SET;
-	out->type = (enum value_type)type;
+	out->type = (enum value_type)(*r->at - VALUE_TAG_SET);
 	r->at = at;
 	return true;
 }
@@ -471,14 +456,14 @@ static __attribute__((noinline)) bool read_any(struct value_reader *r,
 		return false;
 	if (*tag <= VALUE_NULL) {
 		v.state = (enum value_state) * tag;
-	} else if (*tag == TAG_ODD) {
+	} else if (*tag == VALUE_TAG_ODD) {
 		v.state = VALUE_ODD;
 		v.bytes = value_read_bytes(r);
 		r->is_bad |= v.bytes.len < VALUE_ODD_HEAD;
-	} else if (*tag > TAG_SET &&
-		   is_type((enum value_type)(*tag - TAG_SET))) {
+	} else if (*tag > VALUE_TAG_SET &&
+		   is_type((enum value_type)(*tag - VALUE_TAG_SET))) {
 		v.state = VALUE_SET;
-		v.type = (enum value_type)(*tag - TAG_SET);
+		v.type = (enum value_type)(*tag - VALUE_TAG_SET);
 		if (!read_body(r, &v))
 			r->is_bad = true;
 	} else {
@@ -493,4 +478,12 @@ static __attribute__((noinline)) bool read_any(struct value_reader *r,
 bool value_read(struct value_reader *r, struct value *out)
 {
 	return (bytes_left(r) > 0 && read_common(r, out)) || read_any(r, out);
+}
+
+const uint8_t *value_scan_any(const uint8_t *at, const uint8_t *end)
+{
+	struct value_reader r = {at, end, false};
+	struct value v;
+
+	return read_any(&r, &v) ? r.at : NULL;
 }

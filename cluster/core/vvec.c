@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "proto/value_scan.h"
 
 /* Where the connection is, or would be. */
 static size_t vvec_place(const struct vvec *v, uint32_t connection_id)
@@ -77,23 +78,23 @@ void vvec_copy(struct vvec *out, const struct vvec *v)
 
 void vvec_write(struct value_buf *buf, const struct vvec *v)
 {
-	value_buf_varint(buf, v->n);
+	value_add_varint(buf, v->n);
 	for (size_t i = 0; i < v->n; i++) {
-		value_buf_varint(buf, v->items[i].connection_id);
-		value_buf_varint(buf, v->items[i].index);
+		value_add_varint(buf, v->items[i].connection_id);
+		value_add_varint(buf, v->items[i].index);
 	}
 }
 
 bool vvec_read(struct value_reader *r, struct vvec *out)
 {
-	uint64_t n = value_read_varint(r), before = 0;
+	uint64_t n = value_take_varint(r), before = 0;
 
 	out->n = 0;
 	if (r->is_bad || n > VVEC_MAX)
 		return false;
 	for (size_t i = 0; i < n; i++) {
-		uint64_t id = value_read_varint(r);
-		uint64_t index = value_read_varint(r);
+		uint64_t id = value_take_varint(r);
+		uint64_t index = value_take_varint(r);
 		if (r->is_bad || id > UINT32_MAX || index == 0 ||
 		    (i > 0 && id <= before))
 			return false;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "draw_value.h"
+#include "proto/change_view.h"
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
@@ -216,14 +217,34 @@ static void test_change_nothing_stands_behind_a_segment(void **state)
 	change_writer_free(&w);
 }
 
+static void check_base(const struct change *c, const struct value *before)
+{
+	struct value_buf expected = {0};
+	struct arena arena;
+
+	arena_init(&arena, 4096);
+	change_encode(&expected, &(struct change_row){.op = CHANGE_PATCH,
+						      .table_id = c->table_id,
+						      .key = c->key,
+						      .values = before,
+						      .n_values = c->n_values});
+	assert_int_equal(bytes_compare(change_base(c, &arena),
+				       value_buf_view(&expected)),
+			 0);
+	value_buf_free(&expected);
+	arena_free(&arena);
+}
+
 static void write_again(struct change_writer *w, const struct change *c)
 {
 	struct value *values = mem_zero(c->n_values + 1, sizeof *values);
 	struct value *before = mem_zero(c->n_values + 1, sizeof *before);
 
 	assert_int_equal(change_values(c, values), 0);
-	if (c->has_before)
+	if (c->has_before) {
 		assert_int_equal(change_before(c, before), 0);
+		check_base(c, before);
+	}
 	for (uint32_t i = 0; i < c->n_values; i++)
 		if (before[i].state == VALUE_ABSENT)
 			before[i] = values[i];
@@ -264,6 +285,11 @@ static void copy_all(struct bytes from, struct change_writer *to)
 			assert_int_equal(change_decode(c.whole, &alone), 0);
 			assert_int_equal(alone.op, c.op);
 			write_again(to, &c);
+			assert_int_equal(change_view(c.whole, &alone), 0);
+			assert_int_equal(bytes_compare(alone.key, c.key), 0);
+			assert_int_equal(bytes_compare(alone.values, c.values),
+					 0);
+			assert_int_equal(bytes_compare(alone.heir, c.heir), 0);
 		}
 		if (t.kind == TXN_SEGMENT)
 			change_segment(to);

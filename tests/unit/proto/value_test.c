@@ -6,6 +6,7 @@
 
 #include "draw_value.h"
 #include "proto/decimal.h"
+#include "proto/value_scan.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
@@ -70,6 +71,66 @@ static void test_value_refuses_every_truncation(void **state)
 		for (size_t len = 0; len < buf.len; len++)
 			assert_false(reads(buf.data, len, NULL));
 		assert_true(reads(buf.data, buf.len, NULL));
+		value_buf_free(&buf);
+		arena_clear(&arena);
+	}
+	arena_free(&arena);
+}
+
+/* Short buffers are read bytewise and longer ones by words. */
+static void test_value_varints_of_every_length(void **state)
+{
+	for (unsigned bits = 0; bits < 64; bits++) {
+		const uint64_t n = ((uint64_t)1 << bits) |
+				   (0x5a3c96e1d2b4f078U >> (63 - bits));
+		struct value_buf buf = {0};
+
+		value_add_varint(&buf, n);
+		const size_t len = buf.len;
+
+		assert_int_equal(len, bits / 7 + 1);
+		for (int n_padding = 0; n_padding < 10; n_padding++) {
+			struct value_reader r =
+				value_reader(value_buf_view(&buf));
+
+			assert_true(value_take_varint(&r) == n);
+			assert_ptr_equal(r.at, buf.data + len);
+			value_buf_put(&buf, "\xff", 1);
+		}
+		/* The same number with a needless zero byte. */
+		struct value_reader r = value_reader(value_buf_view(&buf));
+
+		buf.data[len - 1] |= 0x80;
+		buf.data[len] = 0;
+		value_take_varint(&r);
+		assert_true(r.is_bad);
+		value_buf_free(&buf);
+	}
+}
+
+/* Nodes of different versions must agree on which batches are valid. */
+static void test_value_scan_accepts_what_the_general_reader_does(void **state)
+{
+	struct arena arena;
+	struct rng rng;
+
+	arena_init(&arena, 4096);
+	rng_init(&rng, 5);
+	for (int i = 0; i < ROUNDS; i++) {
+		struct value_buf buf = {0};
+		struct value v = draw_any(&rng, &arena);
+
+		value_write(&buf, &v);
+		value_buf_put(&buf, "123456789", rng_below(&rng, 10));
+		if (rng_below(&rng, 2))
+			buf.data[rng_below(&rng, buf.len < 4 ? buf.len : 4)] =
+				(uint8_t)rng_below(&rng, 256);
+		buf.len -= rng_below(&rng, 2);
+		struct value_reader r = value_reader(value_buf_view(&buf));
+		const uint8_t *expected = value_scan_any(r.at, r.end);
+
+		assert_ptr_equal(value_scan(r.at, r.end), expected);
+		assert_ptr_equal(value_read(&r, &v) ? r.at : NULL, expected);
 		value_buf_free(&buf);
 		arena_clear(&arena);
 	}
@@ -318,6 +379,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_value_reads_what_it_wrote),
 		cmocka_unit_test(test_value_refuses_every_truncation),
+		cmocka_unit_test(test_value_varints_of_every_length),
+		cmocka_unit_test(
+			test_value_scan_accepts_what_the_general_reader_does),
 		cmocka_unit_test(test_value_equal_is_equal_bytes),
 		cmocka_unit_test(test_value_refuses_what_is_not_canonical),
 		cmocka_unit_test(test_value_a_bad_reader_stays_bad),
