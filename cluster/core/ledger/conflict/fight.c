@@ -17,7 +17,9 @@
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/change_view.h"
 #include "proto/level.h"
+#include "proto/value_scan.h"
 
 static bool is_merging(const struct ledger_turn *t)
 {
@@ -25,21 +27,6 @@ static bool is_merging(const struct ledger_turn *t)
 }
 
 /* -- what a claim was made from -------------------------------------------- */
-/* The old values that a change tells, as a PATCH. */
-static struct bytes told_base(struct ledger_turn *t, const struct change *c)
-{
-	struct value *values =
-		arena_alloc(&t->m->arena, (c->n_values + 1) * sizeof *values);
-	const struct change_row row = {.op = CHANGE_PATCH,
-				       .table_id = c->table_id,
-				       .key = c->key,
-				       .values = values,
-				       .n_values = c->n_values};
-
-	CHECK(!change_before(c, values));
-	return image_encode(&row, &t->m->arena);
-}
-
 /* Empty: not known. */
 static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 			    const struct ledger_claim *c)
@@ -50,7 +37,7 @@ static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 	    image_is_delete(c->image))
 		return (struct bytes){0};
 	if (c->told->has_before)
-		return told_base(t, c->told);
+		return change_base(c->told, &t->m->arena);
 	if (r->is_known && (r->has & bit))
 		return image_is_row(r->image) ? r->image : (struct bytes){0};
 	/* Other sides have versions on record for heal/uncaptured.h alone. */
@@ -136,13 +123,12 @@ static struct bytes credit_claim(struct ledger_turn *t, const struct row *r,
 	credits_read(t, r, n, &m);
 	drop_shares(&m);
 	for (uint32_t i = 0; i < n; i++) {
-		const uint8_t *a_at = a.at, *b_at = b.at;
-		struct value x, y;
-		CHECK(value_read(&a, &x) && value_read(&b, &y));
-		size_t a_len = (size_t)(a.at - a_at);
-		size_t b_len = (size_t)(b.at - b_at);
-		if (x.state < VALUE_NULL || y.state < VALUE_NULL ||
-		    (a_len == b_len && memcmp(a_at, b_at, a_len) == 0))
+		const struct bytes x = value_take_encoded(&a);
+		const struct bytes y = value_take_encoded(&b);
+
+		CHECK(x.len && y.len);
+		if (!value_encoded_is_told(x) || !value_encoded_is_told(y) ||
+		    (x.len == y.len && memcmp(x.data, y.data, x.len) == 0))
 			continue;
 		set_credit(&m, i, c, is_descendant);
 	}

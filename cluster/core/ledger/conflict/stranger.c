@@ -43,9 +43,9 @@ bool stranger_is(struct ledger_turn *t, const struct row *r,
 {
 	struct value_buf buf = {0};
 	struct credits m;
-	size_t n = read_strangers(t, r, &m);
+	size_t n = r->has & maker_bit(c->maker) ? 0 : read_strangers(t, r, &m);
 
-	if (n == 0 || (r->has & maker_bit(c->maker)))
+	if (n == 0)
 		return false;
 	int64_t digest = digest_of_values(image_overlay(&buf, c->image, base));
 	value_buf_free(&buf);

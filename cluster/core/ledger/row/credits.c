@@ -1,23 +1,24 @@
 #include "cluster/core/ledger/row/credits.h"
 
 #include "base/check.h"
+#include "proto/value_scan.h"
 
 static void decode_credits(struct arena *arena, struct bytes from, size_t more,
 			   struct credits *m)
 {
-	struct value_reader in = value_reader(from);
+	struct value_reader in = value_scan_begin(from);
 
 	m->n = 0;
 	if (from.len) {
-		m->rest.connection_id = (uint32_t)value_read_varint(&in);
+		m->rest.connection_id = (uint32_t)value_take_varint(&in);
 		m->rest.stamp_us = value_read_zigzag(&in);
-		m->n = (size_t)value_read_varint(&in);
+		m->n = (size_t)value_take_varint(&in);
 	}
 	CHECK(m->n <= from.len);
 	m->list = arena_alloc(arena, (m->n + more + 1) * sizeof m->list[0]);
 	for (size_t i = 0; i < m->n; i++) {
-		m->list[i].field = (uint32_t)value_read_varint(&in);
-		m->list[i].connection_id = (uint32_t)value_read_varint(&in);
+		m->list[i].field = (uint32_t)value_take_varint(&in);
+		m->list[i].connection_id = (uint32_t)value_take_varint(&in);
 		m->list[i].stamp_us = value_read_zigzag(&in);
 	}
 	CHECK(!in.is_bad);
@@ -61,17 +62,20 @@ struct credit *credits_of_fields(const struct row *r, struct arena *arena)
 
 struct bytes credits_write(struct ledger_turn *t, const struct credits *m)
 {
-	struct value_buf buf = {0};
+	enum { CREDIT_BYTES_MAX = 5 + 5 + 10 };
+	/* It cannot grow, so it can live in the arena. */
+	struct value_buf buf = {.cap = (m->n + 1) * CREDIT_BYTES_MAX + 10};
 
-	value_buf_varint(&buf, m->rest.connection_id);
+	buf.data = arena_alloc(&t->m->arena, buf.cap);
+	value_add_varint(&buf, m->rest.connection_id);
 	value_buf_zigzag(&buf, m->rest.stamp_us);
-	value_buf_varint(&buf, m->n);
+	value_add_varint(&buf, m->n);
 	for (size_t i = 0; i < m->n; i++) {
-		value_buf_varint(&buf, m->list[i].field);
-		value_buf_varint(&buf, m->list[i].connection_id);
+		value_add_varint(&buf, m->list[i].field);
+		value_add_varint(&buf, m->list[i].connection_id);
 		value_buf_zigzag(&buf, m->list[i].stamp_us);
 	}
-	return value_buf_end(&buf, &t->m->arena);
+	return value_buf_view(&buf);
 }
 
 struct credit *credits_find(struct credits *m, uint32_t number,

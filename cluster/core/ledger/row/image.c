@@ -3,12 +3,13 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "proto/change_view.h"
 
 struct change image_decode(struct bytes image)
 {
 	struct change c;
 
-	CHECK(!change_decode(image, &c));
+	CHECK(!change_view(image, &c));
 	return c;
 }
 
@@ -223,8 +224,9 @@ struct bytes image_overlay(struct value_buf *buf, struct bytes under,
 
 	if ((op != CHANGE_PATCH && !is_put(op)) || image_is_delete(under))
 		return over;
-	if (change_decode(under, &a) || change_decode(over, &b) ||
-	    !is_part(&a, &b))
+	if (change_view(under, &a) || change_view(over, &b) || !is_part(&a, &b))
+		return over;
+	if (change_decode(under, &a) || change_decode(over, &b))
 		return over;
 	bool is_full = is_put(a.op) || is_put(b.op);
 	uint8_t byte = is_full ? CHANGE_PUT : CHANGE_PATCH;

@@ -7,6 +7,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row/row_life.h"
+#include "proto/value_scan.h"
 
 enum {
 	FLAG_READ = 1,
@@ -151,16 +152,16 @@ static void read_side(struct value_reader *in, struct row_side *s)
 {
 	uint64_t at = 0;
 
-	s->connection_id = (uint32_t)value_read_varint(in);
-	s->gap_from = value_read_varint(in);
-	s->gap_to = value_read_varint(in);
-	s->read_upto = value_read_varint(in);
-	s->partly_at = value_read_varint(in);
-	s->n = (uint32_t)value_read_varint(in);
+	s->connection_id = (uint32_t)value_take_varint(in);
+	s->gap_from = value_take_varint(in);
+	s->gap_to = value_take_varint(in);
+	s->read_upto = value_take_varint(in);
+	s->partly_at = value_take_varint(in);
+	s->n = (uint32_t)value_take_varint(in);
 	CHECK(s->n <= LIMIT_ROW_DELIVERIES);
 	for (uint32_t i = 0; i < s->n; i++) {
-		at += value_read_varint(in);
-		uint64_t where = value_read_varint(in);
+		at += value_take_varint(in);
+		uint64_t where = value_take_varint(in);
 		s->list[i] = (struct row_step){at, (uint32_t)(where >> 2),
 					       where & STEP_DOUBLE,
 					       where & STEP_DELETE};
@@ -169,19 +170,19 @@ static void read_side(struct value_reader *in, struct row_side *s)
 
 static void read_olds(struct value_reader *in, struct row *r)
 {
-	r->n_olds = (size_t)value_read_varint(in);
+	r->n_olds = (size_t)value_take_varint(in);
 	CHECK(r->n_olds <= ROW_OLDS);
 	for (size_t i = 0; i < r->n_olds; i++) {
-		r->olds[i].index = value_read_varint(in);
+		r->olds[i].index = value_take_varint(in);
 		r->olds[i].mask = connection_set_read(in);
-		r->olds[i].image = value_read_bytes(in);
+		r->olds[i].image = value_take_bytes(in);
 	}
 }
 
 /* What is read here was written by row_save and checked by the store. */
 static void read_row_record(struct row *r, struct bytes value)
 {
-	struct value_reader in = value_reader(value);
+	struct value_reader in = value_scan_begin(value);
 
 	CHECK(value.len > 0);
 	r->is_known = true;
@@ -191,25 +192,25 @@ static void read_row_record(struct row *r, struct bytes value)
 	r->is_insert = flags & FLAG_INSERT;
 	r->is_key_changed = flags & FLAG_KEY_CHANGED;
 	r->is_uncaptured = flags & FLAG_UNCAPTURED;
-	r->saved_index = value_read_varint(&in);
-	r->index = value_read_varint(&in);
-	r->ordinal = (uint32_t)value_read_varint(&in);
-	r->maker = (uint32_t)value_read_varint(&in);
+	r->saved_index = value_take_varint(&in);
+	r->index = value_take_varint(&in);
+	r->ordinal = (uint32_t)value_take_varint(&in);
+	r->maker = (uint32_t)value_take_varint(&in);
 	r->stamp_us = value_read_zigzag(&in);
-	r->wait_id = (uint32_t)value_read_varint(&in);
-	r->wait_index = value_read_varint(&in);
-	r->n_open = (uint32_t)value_read_varint(&in);
+	r->wait_id = (uint32_t)value_take_varint(&in);
+	r->wait_index = value_take_varint(&in);
+	r->n_open = (uint32_t)value_take_varint(&in);
 	r->has = connection_set_read(&in);
 	r->spared = connection_set_read(&in);
 	r->sent = connection_set_read(&in);
 	r->judged = connection_set_read(&in);
 	CHECK(vvec_read(&in, &r->vector));
-	r->n_sides = (size_t)value_read_varint(&in);
+	r->n_sides = (size_t)value_take_varint(&in);
 	CHECK(r->n_sides <= VVEC_MAX);
 	for (size_t i = 0; i < r->n_sides; i++)
 		read_side(&in, &r->sides[i]);
 	read_olds(&in, r);
-	r->credits = value_read_bytes(&in);
+	r->credits = value_take_bytes(&in);
 	CHECK(!in.is_bad);
 	r->image = (struct bytes){in.at, (size_t)(in.end - in.at)};
 }
@@ -217,13 +218,13 @@ static void read_row_record(struct row *r, struct bytes value)
 static void skip_varints(struct value_reader *in, unsigned n)
 {
 	while (n--)
-		value_read_varint(in);
+		value_take_varint(in);
 }
 
 void row_images(struct bytes record, image_visit visit, void *ctx)
 {
 	enum { NUMBERS = 8, SETS = 4, SIDE_NUMBERS = 5 };
-	struct value_reader in = value_reader(record);
+	struct value_reader in = value_scan_begin(record);
 	struct vvec vector;
 
 	in.at++; /* flags */
@@ -231,16 +232,16 @@ void row_images(struct bytes record, image_visit visit, void *ctx)
 	for (int i = 0; i < SETS; i++)
 		connection_set_read(&in);
 	CHECK(vvec_read(&in, &vector));
-	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
+	for (uint64_t n = value_take_varint(&in); n > 0; n--) {
 		skip_varints(&in, SIDE_NUMBERS);
-		skip_varints(&in, 2 * (unsigned)value_read_varint(&in));
+		skip_varints(&in, 2 * (unsigned)value_take_varint(&in));
 	}
-	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
+	for (uint64_t n = value_take_varint(&in); n > 0; n--) {
 		skip_varints(&in, 1);
 		connection_set_read(&in);
-		visit(ctx, value_read_bytes(&in));
+		visit(ctx, value_take_bytes(&in));
 	}
-	value_read_bytes(&in); /* credits */
+	value_take_bytes(&in); /* credits */
 	CHECK(!in.is_bad);
 	visit(ctx, (struct bytes){in.at, (size_t)(in.end - in.at)});
 }
@@ -288,16 +289,16 @@ static void write_side(struct value_buf *buf, const struct row_side *s)
 {
 	uint64_t at = 0;
 
-	value_buf_varint(buf, s->connection_id);
-	value_buf_varint(buf, s->gap_from);
-	value_buf_varint(buf, s->gap_to);
-	value_buf_varint(buf, s->read_upto);
-	value_buf_varint(buf, s->partly_at);
-	value_buf_varint(buf, s->n);
+	value_add_varint(buf, s->connection_id);
+	value_add_varint(buf, s->gap_from);
+	value_add_varint(buf, s->gap_to);
+	value_add_varint(buf, s->read_upto);
+	value_add_varint(buf, s->partly_at);
+	value_add_varint(buf, s->n);
 	for (uint32_t i = 0; i < s->n; i++) {
 		const struct row_step *step = &s->list[i];
-		value_buf_varint(buf, step->index - at);
-		value_buf_varint(buf,
+		value_add_varint(buf, step->index - at);
+		value_add_varint(buf,
 				 (uint64_t)step->ordinal << 2 |
 					 (step->is_double ? STEP_DOUBLE : 0) |
 					 (step->is_delete ? STEP_DELETE : 0));
@@ -320,9 +321,9 @@ static uint8_t flags_of(const struct row *r)
 
 static void write_olds(struct value_buf *buf, const struct row *r)
 {
-	value_buf_varint(buf, r->n_olds);
+	value_add_varint(buf, r->n_olds);
 	for (size_t i = 0; i < r->n_olds; i++) {
-		value_buf_varint(buf, r->olds[i].index);
+		value_add_varint(buf, r->olds[i].index);
 		connection_set_write(buf, r->olds[i].mask);
 		value_buf_bytes(buf, r->olds[i].image);
 	}
@@ -337,20 +338,20 @@ void row_save(struct row *r, const struct kv *kv, struct value_buf *buf)
 
 	buf->len = 0;
 	value_buf_put(buf, &flags, 1);
-	value_buf_varint(buf, r->saved_index);
-	value_buf_varint(buf, r->index);
-	value_buf_varint(buf, r->ordinal);
-	value_buf_varint(buf, r->maker);
+	value_add_varint(buf, r->saved_index);
+	value_add_varint(buf, r->index);
+	value_add_varint(buf, r->ordinal);
+	value_add_varint(buf, r->maker);
 	value_buf_zigzag(buf, r->stamp_us);
-	value_buf_varint(buf, r->wait_id);
-	value_buf_varint(buf, r->wait_index);
-	value_buf_varint(buf, r->n_open);
+	value_add_varint(buf, r->wait_id);
+	value_add_varint(buf, r->wait_index);
+	value_add_varint(buf, r->n_open);
 	connection_set_write(buf, r->has);
 	connection_set_write(buf, r->spared);
 	connection_set_write(buf, r->sent);
 	connection_set_write(buf, r->judged);
 	vvec_write(buf, &r->vector);
-	value_buf_varint(buf, r->n_sides);
+	value_add_varint(buf, r->n_sides);
 	for (size_t i = 0; i < r->n_sides; i++)
 		write_side(buf, &r->sides[i]);
 	write_olds(buf, r);
