@@ -79,7 +79,9 @@ static void where_key(const struct apply_target *t, size_t n, struct sql *out)
 
 /* Fails, as the root of a negative number, where the row's writer is not known
  * (writers.h). Without a horizon everybody is. The settings are read once for a
- * statement, and only when it meets a row. */
+ * statement, and only when it meets a row. The list must be parsed inside the
+ * subquery, or the server parses it again for each row. The outer cast only
+ * makes ANY treat the subquery as an array. */
 static void known_writer(const struct apply_target *t, const char *begin,
 			 const char *of, struct sql *out)
 {
@@ -90,8 +92,8 @@ static void known_writer(const struct apply_target *t, const char *begin,
 			" and (select age(nullif(current_setting("
 			"'synod.horizon', true), '')::xid)), true) or %sxmin "
 			"= any ((select nullif("
-			"current_setting('synod.known', true), ''))::xid[]) "
-			"then 1 else -1 end)::float8) = 1",
+			"current_setting('synod.known', true), '')::xid[])"
+			"::xid[]) then 1 else -1 end)::float8) = 1",
 			begin, of, of);
 }
 

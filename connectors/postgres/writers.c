@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Smaller ones are no transactions. */
@@ -33,26 +32,37 @@ static void forget_writers(struct writers *w, uint64_t below)
 	w->n = n;
 }
 
-static int by_xid(const void *a, const void *b)
+/* IDs arrive in commit order, which is nearly ascending. */
+static size_t place_of_writer(const struct writers *w, uint64_t id)
 {
-	const uint64_t *x = a, *y = b;
+	size_t at = w->n;
 
-	return *x < *y ? -1 : *x > *y;
+	while (at > 0 && w->known[at - 1] >= id)
+		at--;
+	return at;
+}
+
+static bool is_listed(const struct writers *w, uint64_t id)
+{
+	const size_t at = place_of_writer(w, id);
+
+	return at < w->n && w->known[at] == id;
 }
 
 static void add_writer(struct writers *w, uint64_t id)
 {
+	if (id < w->horizon || is_listed(w, id))
+		return;
+	/* Something runs for very long there. */
+	if (w->n == WRITERS_KNOWN)
+		forget_writers(w, w->known[WRITERS_KNOWN / 2] + 1);
 	if (id < w->horizon)
 		return;
-	for (size_t i = w->n; i-- > 0;)
-		if (w->known[i] == id)
-			return;
-	/* Something runs for very long there. */
-	if (w->n == WRITERS_KNOWN) {
-		qsort(w->known, w->n, sizeof w->known[0], by_xid);
-		forget_writers(w, w->known[WRITERS_KNOWN / 2] + 1);
-	}
-	w->known[w->n++] = id;
+	const size_t at = place_of_writer(w, id);
+
+	memmove(w->known + at + 1, w->known + at,
+		(w->n++ - at) * sizeof w->known[0]);
+	w->known[at] = id;
 }
 
 void pg_writers_add_own(struct writers *w, const struct writers_own *own)
@@ -96,21 +106,26 @@ bool pg_writers_know(const struct writers *w, uint32_t id)
 {
 	uint64_t whole = whole_id(w, id);
 
-	if (id < FIRST_ID || whole < w->horizon)
-		return true;
-	for (size_t i = 0; i < w->n; i++)
-		if (w->known[i] == whole)
-			return true;
-	return false;
+	return id < FIRST_ID || whole < w->horizon || is_listed(w, whole);
 }
 
 void pg_writers_print(const struct writers *w, char horizon[16],
 		      struct sql *known)
 {
+	/* Written backward: one printf for each ID would cost more than the
+	 * rest of a small transaction. */
+	char list[WRITERS_KNOWN * sizeof "4294967295" + 1];
+	char *at = list + sizeof list;
 	uint32_t id = (uint32_t)w->horizon;
 
 	snprintf(horizon, 16, "%" PRIu32, id < FIRST_ID ? FIRST_ID : id);
-	sql_add(known, "{");
-	for (size_t i = 0; i < w->n; i++)
-		sql_add(known, "%" PRIu32 ",", (uint32_t)w->known[i]);
+	*--at = '\0';
+	for (size_t i = w->n; i-- > 0;) {
+		*--at = ',';
+		id = (uint32_t)w->known[i];
+		do
+			*--at = (char)('0' + id % 10);
+		while (id /= 10);
+	}
+	sql_add(known, "{%s", at);
 }

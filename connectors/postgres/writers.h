@@ -27,7 +27,7 @@ struct writers_own {
 
 struct writers {
 	uint64_t horizon;
-	uint64_t known[WRITERS_KNOWN]; /* none is below the horizon */
+	uint64_t known[WRITERS_KNOWN]; /* ascending, from the horizon on */
 	size_t n;
 	struct writers_own own[WRITERS_OWN]; /* not yet given by the capture */
 	size_t n_own;

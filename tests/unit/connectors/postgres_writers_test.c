@@ -50,12 +50,42 @@ static void test_who_wrote_long_ago_is_known(void **state)
 	assert_true(pg_writers_know(&w, 2));
 }
 
+static void test_the_list_is_sorted_and_bounded(void **state)
+{
+	struct writers w;
+	struct sql known = {0};
+	char horizon[16];
+
+	pg_writers_begin(&w, 4294967290);
+	learn(&w, 4294967296 + 7);
+	learn(&w, 4294967295);
+	learn(&w, 4294967296 + 7);
+	learn(&w, 4294967296 + 5);
+	pg_writers_print(&w, horizon, &known);
+	assert_string_equal(horizon, "4294967290");
+	assert_string_equal(known.text, "{4294967295,5,7,");
+	sql_free(&known);
+
+	pg_writers_begin(&w, 4000000000);
+	for (uint32_t i = WRITERS_KNOWN; i > 0; i--)
+		learn(&w, 4000000000 + 2 * i);
+	pg_writers_print(&w, horizon, &known);
+	assert_int_equal(known.len, 1 + 11 * WRITERS_KNOWN);
+	sql_free(&known);
+	learn(&w, 4000000001);
+	for (uint32_t i = 1; i <= WRITERS_KNOWN; i++)
+		assert_true(pg_writers_know(&w, 4000000000 + 2 * i));
+	assert_true(pg_writers_know(&w, 4000000001));
+	assert_false(pg_writers_know(&w, 4000000000 + 2 * WRITERS_KNOWN - 1));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_who_was_told_is_known),
 		cmocka_unit_test(test_numbers_go_round),
 		cmocka_unit_test(test_who_wrote_long_ago_is_known),
+		cmocka_unit_test(test_the_list_is_sorted_and_bounded),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
