@@ -276,6 +276,19 @@ static bool is_rest(const struct capture_handle *h, const struct relation *r,
 			     &h->setup.tables[r->uses[0].table], m, out);
 }
 
+/* The rows of an echo matter only to a read of their table that is in progress.
+ */
+static bool is_row_needed(struct capture_handle *h, const struct relation *r)
+{
+	for (size_t i = 0; h->txn.is_echo && i < r->n_uses; i++) {
+		const uint32_t id = h->setup.tables[r->uses[i].table].table->id;
+
+		if (is_being_read(h, id) || is_looked_up(h, id))
+			return true;
+	}
+	return !h->txn.is_echo;
+}
+
 static int take_stream_row(struct capture_handle *h, const struct relation *r,
 			   const struct pgoutput_message *m,
 			   const struct load_room *room, struct err *e)
@@ -390,7 +403,7 @@ static int take_counted_message(struct capture_handle *h,
 			return stop_before(h, r->why, room, e);
 		if (r->is_checkpoint)
 			take_checkpoint(h, r, m, room->w);
-		else
+		else if (is_row_needed(h, r))
 			taken = take_stream_row(h, r, m, room, e);
 	}
 	if (taken > 0)
