@@ -28,11 +28,15 @@ bool pg_binary_has(const struct schema_column *c, enum value_type type)
 }
 
 /* -- pieces ---------------------------------------------------------------- */
-static uint8_t *big_endian(uint8_t *at, uint64_t n, unsigned size)
+static inline uint8_t *big_endian(uint8_t *at, uint64_t n, unsigned size)
 {
-	for (unsigned i = size; i-- > 0;)
-		*at++ = (uint8_t)(n >> (8 * i));
-	return at;
+	const uint8_t all[8] = {(uint8_t)(n >> 56), (uint8_t)(n >> 48),
+				(uint8_t)(n >> 40), (uint8_t)(n >> 32),
+				(uint8_t)(n >> 24), (uint8_t)(n >> 16),
+				(uint8_t)(n >> 8),  (uint8_t)n};
+
+	memcpy(at, all + sizeof all - size, size);
+	return at + size;
 }
 
 static void put_length(struct value_buf *out, size_t len)
@@ -43,7 +47,8 @@ static void put_length(struct value_buf *out, size_t len)
 	value_buf_put(out, head, sizeof head);
 }
 
-static void put_big_endian(struct value_buf *out, uint64_t n, unsigned size)
+static inline void put_big_endian(struct value_buf *out, uint64_t n,
+				  unsigned size)
 {
 	uint8_t body[4 + 8];
 

@@ -18,14 +18,21 @@ static uint16_t take_u16(struct cursor *c)
 	return (uint16_t)cursor_big(c, 2);
 }
 
-static uint32_t take_u32(struct cursor *c)
+/* Compilers turn this expression, but not a loop, into one load. */
+static inline uint32_t take_u32(struct cursor *c)
 {
-	return (uint32_t)cursor_big(c, 4);
+	const uint8_t *at = cursor_take(c, 4);
+
+	return at ? (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 |
+			       (uint32_t)at[2] << 8 | at[3]
+		  : 0;
 }
 
-static uint64_t take_u64(struct cursor *c)
+static inline uint64_t take_u64(struct cursor *c)
 {
-	return cursor_big(c, 8);
+	const uint64_t high = take_u32(c);
+
+	return high << 32 | take_u32(c);
 }
 
 /* Never beyond 64 bits, whatever the server says. */
@@ -95,7 +102,7 @@ void pgoutput_status(uint8_t out[PGOUTPUT_STATUS_BYTES], uint64_t lsn,
 }
 
 /* -- messages -------------------------------------------------------------- */
-static void take_value(struct cursor *c, struct pgoutput_value *out)
+static inline void take_value(struct cursor *c, struct pgoutput_value *out)
 {
 	uint8_t kind = take_u8(c);
 

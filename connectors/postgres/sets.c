@@ -1,6 +1,5 @@
 #include "connectors/postgres/sets.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -409,12 +408,36 @@ static uint64_t rank_of(const struct value *v)
 	return rank;
 }
 
-static int by_rank(const void *a, const void *b)
+/* A stable radix sort, which skips the bytes in which all rows agree. Returns
+ * whichever of the two arrays holds the result. */
+static struct ranked *sort_ranked(struct ranked *rows, struct ranked *spare,
+				  size_t n)
 {
-	const struct ranked *x = a, *y = b;
-	int i = x->rank[0] == y->rank[0];
+	uint64_t differs[2] = {0};
 
-	return (x->rank[i] > y->rank[i]) - (x->rank[i] < y->rank[i]);
+	for (size_t i = 1; i < n; i++) {
+		differs[0] |= rows[i].rank[0] ^ rows[0].rank[0];
+		differs[1] |= rows[i].rank[1] ^ rows[0].rank[1];
+	}
+	for (unsigned byte = 0; byte < 16; byte++) {
+		const unsigned word = byte < 8, shift = byte % 8 * 8;
+
+		if (!(uint8_t)(differs[word] >> shift))
+			continue;
+		uint32_t next[UINT8_MAX + 2] = {0};
+		struct ranked *sorted = spare;
+
+		for (size_t i = 0; i < n; i++)
+			next[(uint8_t)(rows[i].rank[word] >> shift) + 1]++;
+		for (size_t i = 1; i <= UINT8_MAX; i++)
+			next[i] += next[i - 1];
+		for (size_t i = 0; i < n; i++)
+			sorted[next[(uint8_t)(rows[i].rank[word] >> shift)]++] =
+				rows[i];
+		spare = rows;
+		rows = sorted;
+	}
+	return rows;
 }
 
 /* Rows that are neighbours in the index are found sooner one behind the other:
@@ -422,7 +445,7 @@ static int by_rank(const void *a, const void *b)
 static void sort_set(struct sorter *p, struct apply_set *s)
 {
 	uint32_t n_fields = (uint32_t)s->target->table->table->n_fields;
-	struct ranked *rows = arena_alloc(p->arena, s->n * sizeof *rows);
+	struct ranked *rows = arena_alloc(p->arena, 2 * s->n * sizeof *rows);
 	struct value *key = arena_alloc(p->arena, (n_fields + 1) * sizeof *key);
 	size_t n = 0;
 
@@ -436,7 +459,7 @@ static void sort_set(struct sorter *p, struct apply_set *s)
 					    row};
 	}
 	CHECK(n == s->n);
-	qsort(rows, n, sizeof *rows, by_rank);
+	rows = sort_ranked(rows, rows + n, n);
 	for (size_t i = 0; i < n; i++)
 		rows[i].row->next = i + 1 < n ? rows[i + 1].row : NULL;
 	s->first = rows[0].row;

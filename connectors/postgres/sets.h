@@ -19,13 +19,15 @@
 #define CONNECTORS_POSTGRES_SETS_H
 
 #include "connectors/postgres/apply.h"
+#include "proto/limits.h"
 
 enum {
 	/* A set of fewer rows is written row by row: measured, see
 	 * docs/internals/design/libpq.md. */
 	APPLY_SET_ROWS_MIN = 16,
-	/* One statement. Beyond: another set. */
-	APPLY_SET_ROWS_MAX = 1000,
+	/* One statement. Beyond: another set. Each set is sorted by itself, so
+	 * the larger it is, the more of its rows share a page. */
+	APPLY_SET_ROWS_MAX = LIMIT_APPLY_GROUP_ROWS,
 	/* Sets that a row is compared with to find its own. Beyond: a new one.
 	 */
 	APPLY_SETS_BACK = 16,

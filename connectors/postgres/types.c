@@ -104,7 +104,7 @@ int pg_types_read(const struct types_from *from, struct bytes text,
 	enum value_type type =
 		(enum value_type)from->table->table->fields[from->field]->type;
 
-	while (is_padded(from) && text.len && text.data[text.len - 1] == ' ')
+	while (text.len && text.data[text.len - 1] == ' ' && is_padded(from))
 		text.len--;
 	int error = text_to_value(type, text, from->arena, out, e);
 
