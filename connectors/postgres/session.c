@@ -216,35 +216,37 @@ static int connect_wait(struct session *s, const char *host, struct err *e)
  * older servers do not know these settings. */
 static int set_newer(struct session *s, struct err *e)
 {
-#define SET_NEWER(check_ms)                                             \
-	"select pg_catalog.set_config(name, case name when "            \
-	"'client_connection_check_interval' then '" check_ms            \
-	"' else '0' end, "                                              \
-	"false) from pg_catalog.pg_settings where name in "             \
-	"('client_connection_check_interval', 'idle_session_timeout', " \
-	"'transaction_timeout')"
+	enum { IDLE_VERSION = 140000, TRANSACTION_VERSION = 170000 };
+	static const char format[] =
+		"set client_connection_check_interval = %d; set "
+		"idle_session_timeout = 0%s";
+	const int version = PQserverVersion(s->conn);
+	const char *more = version >= TRANSACTION_VERSION
+				   ? "; set transaction_timeout = 0"
+				   : "";
 	struct err why = {0};
 
-	int error = pg_session_run(s, SET_NEWER("1000"), &why);
+	if (version < IDLE_VERSION)
+		return 0;
+	int error = pg_session_runf(s, &why, format, 1000, more);
 	if (error == ERR_DATA)
-		return pg_session_run(s, SET_NEWER("0"), e);
+		return pg_session_runf(s, e, format, 0, more);
 	return error ? err_set(e, error, "%s", why.text) : 0;
-#undef SET_NEWER
 }
 
 /* A pooler that is told to ignore `options` lets us in without our settings,
  * and hands what we set later to its other clients. */
 static int check_own(struct session *s, const char *host, struct err *e)
 {
-	int n = pg_session_count(
-		s,
-		"select where pg_catalog.current_setting('search_path') "
-		"operator(pg_catalog.=) ''",
-		e);
+	PGresult *r = NULL;
+	const int error = pg_session_query(s, "show search_path", &r, e);
 
-	if (n < 0)
-		return n;
-	return n ? 0 : err_set(e, ERR_INVALID, "%s: %s", host, pooler_way);
+	if (error)
+		return error;
+	const bool is_own = PQntuples(r) == 1 && PQgetlength(r, 0, 0) == 0;
+
+	PQclear(r);
+	return is_own ? 0 : err_set(e, ERR_INVALID, "%s: %s", host, pooler_way);
 }
 
 /* A server without an encoding would look for UTF-8 in what was never said to
