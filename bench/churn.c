@@ -159,10 +159,18 @@ int churn_differing(struct side_link *a, struct side_link *b, uint64_t *out,
 
 int churn_compare(struct side_link *a, struct side_link *b, struct err *e)
 {
-	static const char sql[] =
-		"SELECT count(*), sum(hashtextextended(item::text, 0)) "
-		"FROM item";
+	return churn_compare_table(a, b, "item", e);
+}
+
+int churn_compare_table(struct side_link *a, struct side_link *b,
+			const char *table, struct err *e)
+{
 	struct side_rows ours = {0}, theirs = {0};
+	char sql[160];
+
+	snprintf(sql, sizeof(sql),
+		 "SELECT count(*), sum(hashtextextended(t::text, 0)) FROM %s t",
+		 table);
 	int rc = side_query(a, sql, &ours, e);
 
 	if (rc == 0)

@@ -42,6 +42,9 @@ int churn_mark(struct side_link *from, unsigned mark, struct err *e);
 int churn_wait_mark(struct side_link *to, unsigned mark, int timeout_ms,
 		    struct err *e);
 /* ERR_CORRUPT when the two tables are not the same, row by row. */
+int churn_compare_table(struct side_link *a, struct side_link *b,
+			const char *table, struct err *e);
+/* The same for "item". */
 int churn_compare(struct side_link *a, struct side_link *b, struct err *e);
 /* How many rows one of the two has otherwise, or does not have. */
 int churn_differing(struct side_link *a, struct side_link *b, uint64_t *out,

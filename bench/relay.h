@@ -55,6 +55,8 @@ struct relay {
 	struct relay_spec spec;
 	struct side sides[2];
 	struct side_link *links[2];
+	/* relay_begin also includes the tables item_1 to item_N. */
+	unsigned n_more_tables;
 	struct fleet *fleet; /* RELAY_SYNOD */
 	struct watch watch;  /* of its nodes */
 	bool has_watch;

@@ -70,6 +70,19 @@ static int use_of_native(struct relay *r, struct relay_use *out, struct err *e)
 	return rc;
 }
 
+/* The statement is `before`, the table's name, and `after`. */
+static int add_tables(struct relay *r, const char *before, const char *after,
+		      struct err *e)
+{
+	char sql[256];
+
+	snprintf(sql, sizeof(sql),
+		 "DO $$ BEGIN FOR i IN 1 .. %u LOOP EXECUTE $s$%sitem_$s$ || i "
+		 "|| $s$%s$s$; END LOOP; END $$",
+		 r->n_more_tables, before, after);
+	return r->n_more_tables ? side_run(r->links[0], sql, e) : 0;
+}
+
 /* -- native ---------------------------------------------------------------- */
 static int native_open(struct relay *r, struct err *e)
 {
@@ -88,6 +101,10 @@ static int native_begin(struct relay *r, struct err *e)
 {
 	char dsn[256], sql[512];
 
+	int rc = add_tables(r, "ALTER PUBLICATION p ADD TABLE ", "", e);
+
+	if (rc)
+		return rc;
 	/* Slots share a name space on a server. */
 	dsn_of(r, 0, dsn);
 	snprintf(sql, sizeof(sql),
@@ -149,8 +166,12 @@ static int subscribe(struct relay *r, int from, bool is_copied, struct err *e)
 
 static int pglogical_begin(struct relay *r, struct err *e)
 {
-	int rc = subscribe(r, 0, true, e);
+	int rc = add_tables(
+		r, "SELECT pglogical.replication_set_add_table('default', '",
+		"')", e);
 
+	if (rc == 0)
+		rc = subscribe(r, 0, true, e);
 	return rc || !r->spec.is_two_way ? rc : subscribe(r, 1, false, e);
 }
 

@@ -49,9 +49,10 @@ static int begin_nodes(struct relay *r, struct err *e)
 	}
 	snprintf(text, sizeof(text),
 		 "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n"
-		 "    %s\n    tables: [public.item]\n",
+		 "    %s\n    tables: [public.item%s]\n",
 		 r->sides[0].yaml, r->sides[1].yaml,
-		 r->spec.is_two_way ? "between: [a, b]" : "from: a\n    to: b");
+		 r->spec.is_two_way ? "between: [a, b]" : "from: a\n    to: b",
+		 r->n_more_tables ? ", 'public.item_*'" : "");
 	return work_define(r->fleet, text, e);
 }
 

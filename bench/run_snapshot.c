@@ -1,5 +1,5 @@
-/* synod-bench snapshot: a table that is there before, until the target has it.
- */
+/* synod-bench snapshot: the initial load of existing tables, from the start of
+ * replication until the target has every row. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -8,45 +8,124 @@
 #include "bench/contest.h"
 #include "bench/run.h"
 
+/* The tables are item and item_1 to item_N, all with the same rows. */
+struct snapshot {
+	unsigned n_tables;
+	uint64_t n_table_rows;
+};
+
+static int create_tables(struct heat *h, struct err *e)
+{
+	const struct snapshot *s = h->param;
+	int rc = churn_fill(h->relay.links[0], s->n_table_rows, e);
+	char sql[160];
+
+	for (unsigned i = 1; i < s->n_tables && rc == 0; i++) {
+		(void)snprintf(sql, sizeof(sql),
+			       "CREATE TABLE item_%u (LIKE item INCLUDING ALL)",
+			       i);
+		for (int side = 0; side < 2 && rc == 0; side++)
+			rc = side_run(h->relay.links[side], sql, e);
+		(void)snprintf(sql, sizeof(sql),
+			       "INSERT INTO item_%u SELECT * FROM item", i);
+		if (rc == 0)
+			rc = side_run(h->relay.links[0], sql, e);
+	}
+	h->relay.n_more_tables = s->n_tables - 1;
+	return rc || s->n_tables == 1
+		       ? rc
+		       : side_run(h->relay.links[0], "VACUUM ANALYZE", e);
+}
+
+/* As in heat_arrive, a table is counted only when its last row is there. */
+static int wait_for_tables(struct heat *h, struct err *e)
+{
+	const struct snapshot *s = h->param;
+	int rc = heat_arrive(h, s->n_table_rows, e);
+	char sql[160];
+
+	for (unsigned i = 1; i < s->n_tables && rc == 0; i++) {
+		(void)snprintf(sql, sizeof(sql),
+			       "SELECT coalesce((SELECT id - (SELECT count(*) "
+			       "FROM item_%u) FROM item_%u WHERE id = %" PRIu64
+			       "), 1)",
+			       i, i, s->n_table_rows);
+		rc = relay_wait_zero(h->relay.links[1], sql, e);
+	}
+	return rc;
+}
+
+static int compare_tables(struct heat *h, struct err *e)
+{
+	const struct snapshot *s = h->param;
+	int rc = churn_compare(h->relay.links[0], h->relay.links[1], e);
+	char name[32];
+
+	for (unsigned i = 1; i < s->n_tables && rc == 0; i++) {
+		(void)snprintf(name, sizeof(name), "item_%u", i);
+		rc = churn_compare_table(h->relay.links[0], h->relay.links[1],
+					 name, e);
+	}
+	return rc;
+}
+
 static int snapshot(struct heat *h, struct reading *out, struct err *e)
 {
 	const struct clock clock = clock_system();
-	const uint64_t *n_rows = h->param;
-	int rc = churn_fill(h->relay.links[0], *n_rows, e);
+	const struct snapshot *s = h->param;
+	int rc = create_tables(h, e);
 
 	if (rc == 0)
 		rc = heat_measure(h, e);
 	int64_t begin_us = clock_mono_us(&clock);
 	if (rc == 0)
-		rc = heat_arrive(h, *n_rows, e);
+		rc = wait_for_tables(h, e);
 	int64_t took_us = clock_mono_us(&clock) - begin_us;
 	if (rc == 0)
 		rc = heat_take(h, out, e);
 	if (rc)
 		return rc;
-	out->v[GAUGE_RATE] = (double)*n_rows * 1e6 / (double)took_us;
-	return churn_compare(h->relay.links[0], h->relay.links[1], e);
+	out->v[GAUGE_RATE] =
+		(double)(s->n_table_rows * s->n_tables) * 1e6 / (double)took_us;
+	return compare_tables(h, e);
+}
+
+static int run_case(struct contest *contest, unsigned n_tables, struct err *e)
+{
+	const uint64_t n_asked = contest->args->n_rows;
+	const struct snapshot s = {n_tables,
+				   (n_asked + n_tables - 1) / n_tables};
+	const uint64_t n_rows = s.n_table_rows * n_tables;
+	char title[96], tables[32] = "";
+
+	if (n_tables > 1)
+		(void)snprintf(tables, sizeof(tables), " in %u tables",
+			       n_tables);
+	(void)snprintf(title, sizeof(title),
+		       "snapshot: %" PRIu64 " rows of 150 B%s", n_rows, tables);
+	const struct contest_case k = {
+		.run = snapshot,
+		.param = &s,
+		.gauge = GAUGE_RATE,
+		.title = title,
+		.row = json_pack("{s:s, s:I}", "scenario", "snapshot", "rows",
+				 (json_int_t)n_rows)};
+
+	if (n_tables > 1)
+		json_object_set_new(k.row, "tables", json_integer(n_tables));
+	return contest_run(contest, &k, e);
 }
 
 int run_snapshot(const struct args *a)
 {
 	struct contest contest;
 	struct err e = {0};
-	char title[96];
 	int rc = contest_open(&contest, a, &e);
 
-	snprintf(title, sizeof(title), "snapshot: %" PRIu64 " rows of 150 B",
-		 a->n_rows);
-	if (rc == 0) {
-		const struct contest_case k = {
-			.run = snapshot,
-			.param = &a->n_rows,
-			.gauge = GAUGE_RATE,
-			.title = title,
-			.row = json_pack("{s:s, s:I}", "scenario", "snapshot",
-					 "rows", (json_int_t)a->n_rows)};
-		rc = contest_run(&contest, &k, &e);
-	}
+	if (rc == 0 && a->n_tables == 0)
+		rc = run_case(&contest, 1, &e);
+	for (unsigned i = 0; i < a->n_tables && rc == 0; i++)
+		rc = run_case(&contest, (unsigned)a->tables[i], &e);
 	contest_close(&contest, rc == 0);
 	return rc ? run_error(&e) : RUN_OK;
 }
