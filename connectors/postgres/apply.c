@@ -439,7 +439,7 @@ void pg_apply_close(struct apply_handle *h)
 	if (!h)
 		return;
 	pg_parallel_close(h);
-	pg_apply_close_source(h);
+	pg_apply_end_spans(h);
 	pg_watchdog_close(&h->watchdog);
 	pg_session_close(&h->session);
 	wait_bell_close(&h->bell);

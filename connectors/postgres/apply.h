@@ -155,9 +155,9 @@ struct apply_handle {
 	bool is_open; /* a transaction of several calls waits for the next */
 	struct speculative *speculative; /* in the arena; NULL: none is open */
 	struct parallel *parallel;       /* NULL in an additional session */
-	struct sql uncaptured_sql;  /* fails where the target is captured */
-	struct span_source *source; /* NULL: no span was read yet */
-	const char *at_work; /* the table whose statement runs; or NULL */
+	struct sql uncaptured_sql; /* fails where the target is captured */
+	struct span_pool *spans;   /* NULL: no session is open for spans */
+	const char *at_work;       /* the table whose statement runs; or NULL */
 	/* Foreign keys of the tables, once they were asked for. */
 	struct refs_key *refs;
 	size_t n_refs;
@@ -375,8 +375,7 @@ int pg_apply_copy(struct apply_handle *h, const struct apply_set *s,
 /* -- apply_span.c ---------------------------------------------------------- */
 int pg_apply_span(struct apply_handle *h, const struct apply_span *s,
 		  uint64_t *n_rows, struct err *e);
-struct span_source;
-void pg_apply_close_source(struct apply_handle *h); /* if there is one */
+void pg_apply_end_spans(struct apply_handle *h);
 
 /* -- apply_refs.c ----------------------------------------------------------
  * As seam/apply.h says; outside of a pipeline. */

@@ -28,6 +28,11 @@ static const char spare_sql[] =
 	"datname = current_database()) - count(*) filter (where datname = "
 	"current_database()))) from pg_stat_activity";
 
+int pg_parallel_count_spare(struct session *s, uint64_t *out, struct err *e)
+{
+	return pg_session_number(s, spare_sql, out, e);
+}
+
 /* -- sessions -------------------------------------------------------------- */
 /* The task puts at least this many log entries into a group, if it has them. */
 static void announce_sessions(const struct apply_handle *h, size_t n)
@@ -114,7 +119,7 @@ static int connect_extra(struct apply_handle *h, size_t n, struct err *e)
 
 	if (p->n_extra >= n || h->n_calls < p->no_connection.from)
 		return 0;
-	int error = pg_session_number(&h->session, spare_sql, &n_spare, &why);
+	int error = pg_parallel_count_spare(&h->session, &n_spare, &why);
 
 	if (pg_apply_is_broken(error))
 		return err_copy(e, &why);

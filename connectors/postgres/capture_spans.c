@@ -15,11 +15,13 @@ enum {
 	SPANS_IDLE_MS = 60000,
 	SPANS_TOUCH_MS = 10000,
 	SPANS_KEYS_MAX = 4096, /* left out of one */
-	SPANS_SAMPLE = 100,    /* rows, to know how large they are */
+	/* A table may have grown since it was measured this long ago. */
+	SPANS_PLAN_MS = 1000,
 };
-/* Smaller tables come through the log sooner than a session is open. */
-#define SPANS_TABLE_BYTES ((uint64_t)8 << 20)
-#define SPANS_BYTES ((uint64_t)32 << 20) /* one of them, about */
+/* Less than this comes through the log sooner than the sessions are open. */
+#define SPANS_LOAD_BYTES ((uint64_t)8 << 20)
+/* A smaller table uses a span only to avoid waiting for those before it. */
+#define SPANS_TABLE_BYTES ((uint64_t)128 << 10)
 #define SPANS_KEYS_BYTES ((size_t)512 << 10)
 
 static struct bytes span_of(const struct value_buf *b)
@@ -54,7 +56,6 @@ static void forget_spans(struct spans *s)
 	close_snapshot(s);
 	s->is_on = false;
 	s->n = 0;
-	s->arrived = 0;
 }
 
 void pg_spans_free(struct spans *s)
@@ -109,11 +110,15 @@ static int open_snapshot(struct capture_handle *h,
 	}
 	if (!n)
 		n = pg_fetch_judge(r, &h->side, &h->load.history, &s->point, e);
+	const int error =
+		n > 0 ? pg_load_flush(&h->load, &h->side, &s->point, e) : 0;
+	if (error)
+		n = error;
 	if (n > 0) {
 		snprintf(s->token, sizeof s->token, "%s", PQgetvalue(r, 0, 1));
 		s->snapshot = strdup(PQgetvalue(r, 0, 0));
 		CHECK(s->snapshot);
-		s->is_open = true;
+		s->is_open = s->is_burst = true;
 		if (s->point.snapshot.xmax > h->load.newest_xid)
 			h->load.newest_xid = s->point.snapshot.xmax;
 		h->load.retained_xmin = s->point.snapshot.xmin;
@@ -139,26 +144,61 @@ static int touch_snapshot(struct spans *s, struct err *e)
 }
 
 /* -- which tables ---------------------------------------------------------- */
-/* Rows of about SPANS_BYTES; 0: the table is small, or nobody can tell. */
-static uint64_t span_rows(struct capture_handle *h)
+static bool may_span(const struct capture_handle *h, const struct fetch *f)
 {
-	const struct schema_table *t = h->load.fetch.schema;
-	PGresult *r = NULL;
-	struct sql sql = {0};
-	uint64_t n = 0;
+	return f->table->may_span && f->schema->kind == 'r' &&
+	       !f->schema->is_inherited && !keyless_is(f->table->table) &&
+	       f->table->table->id != h->spans.refused_id;
+}
 
-	sql_add(&sql,
-		"select pg_table_size(%u), (select coalesce(avg("
-		"pg_column_size(r.*)), 0)::bigint + 1 from (select * from ",
-		t->oid);
-	pg_schema_rows(t, &sql);
-	sql_add(&sql, " limit %d) as r)", SPANS_SAMPLE);
-	if (!pg_session_query(&h->side, sql.text, &r, NULL) &&
-	    strtoull(PQgetvalue(r, 0, 0), NULL, 10) >= SPANS_TABLE_BYTES)
-		n = SPANS_BYTES / strtoull(PQgetvalue(r, 0, 1), NULL, 10) + 1;
-	PQclear(r);
-	sql_free(&sql);
-	return n;
+static struct fetch table_at(const struct capture_handle *h, size_t place)
+{
+	return (struct fetch){&h->setup.tables[place], &h->schemas[place]};
+}
+
+/* NULL if the table is not waiting for its load. */
+static struct position_table *position_to_load(const struct capture_handle *h,
+					       const struct fetch *f)
+{
+	struct position_table *at =
+		position_find(&h->at.tables, f->table->table->id);
+
+	return at && at->state == POSITION_LOADING && !f->table->is_load_put_off
+		       ? at
+		       : NULL;
+}
+
+static bool is_load_large(struct capture_handle *h)
+{
+	uint32_t *oids = mem_zero(h->setup.n_tables + 1, sizeof *oids);
+	size_t n = 0;
+
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		const struct fetch f = table_at(h, i);
+
+		if (may_span(h, &f) && position_to_load(h, &f))
+			oids[n++] = f.schema->oid;
+	}
+	const bool is_large = n > 1 && pg_span_plan_total(&h->side, oids, n,
+							  SPANS_TABLE_BYTES) >=
+					       SPANS_LOAD_BYTES;
+
+	free(oids);
+	return is_large;
+}
+
+static bool is_worth_spans(struct capture_handle *h,
+			   const struct span_plan *plan)
+{
+	struct spans *s = &h->spans;
+	const bool is_large = plan->bytes >= SPANS_LOAD_BYTES;
+
+	if (plan->bytes < SPANS_TABLE_BYTES && s->n == 0)
+		return false;
+	if (s->small == SPANS_SMALL_UNKNOWN)
+		s->small = is_large || is_load_large(h) ? SPANS_SMALL_YES
+							: SPANS_SMALL_NO;
+	return is_large || s->small == SPANS_SMALL_YES;
 }
 
 /* A number that no earlier run had, also when the position was lost. */
@@ -178,14 +218,59 @@ void pg_spans_choose(struct capture_handle *h, struct position_table *at)
 
 	forget_spans(s);
 	h->load.is_apart = false;
-	if (!f->table->may_span || f->schema->kind != 'r' ||
-	    f->schema->is_inherited || keyless_is(f->table->table))
+	if (!may_span(h, f) || !pg_span_plan(f, &h->side, &s->plan))
 		return;
-	s->n_rows = (uint32_t)span_rows(h);
-	s->is_on = h->load.is_apart = s->n_rows > 0;
+	h->load.limit = s->plan.n_chunk_rows;
+	s->is_on = h->load.is_apart = is_worth_spans(h, &s->plan);
+	s->is_last_table = false;
 	s->begun_ms = 0;
 	if (s->is_on)
 		pg_spans_void(at);
+}
+
+/* The table that is loaded after the one at hand; NULL if there is none. */
+static struct position_table *find_next_table(struct capture_handle *h,
+					      struct fetch *out)
+{
+	bool is_after = false;
+
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		*out = table_at(h, h->load_order[i]);
+		struct position_table *at =
+			is_after ? position_to_load(h, out) : NULL;
+
+		if (at)
+			return at;
+		is_after |= out->table == h->load.fetch.table;
+	}
+	return NULL;
+}
+
+/* Only a table with spans may follow spans that are outstanding. If those
+ * become void, so do its own; rows in the log would arrive before their
+ * parents. */
+static void continue_with_next_table(struct capture_handle *h)
+{
+	struct spans *s = &h->spans;
+	struct span_plan plan;
+	struct fetch f;
+
+	if (!s->is_all_told || s->is_last_table || s->is_worn || !s->is_burst ||
+	    h->load.n_again)
+		return;
+	struct position_table *at = find_next_table(h, &f);
+
+	s->is_last_table = !at || !may_span(h, &f) ||
+			   !pg_span_plan(&f, &h->side, &plan) ||
+			   !is_worth_spans(h, &plan);
+	if (s->is_last_table)
+		return;
+	pg_load_choose(&h->load, f.table, f.schema);
+	h->load.count.n_to_load = h->load.count.n_loaded + plan.n_rows_left;
+	s->plan = plan;
+	s->is_all_told = false;
+	value_buf_set(&s->after, (struct bytes){at->key, at->key_len});
+	pg_spans_void(at);
 }
 
 /* -- telling --------------------------------------------------------------- */
@@ -194,7 +279,7 @@ bool pg_spans_are_due(const struct capture_handle *h)
 	const struct spans *s = &h->spans;
 
 	return s->is_on && s->is_open && !s->is_worn && !s->is_all_told &&
-	       s->n < SPANS_AHEAD && h->load.n_again == 0 && !h->load.rows &&
+	       s->is_burst && h->load.n_again == 0 && !h->load.rows &&
 	       h->passed_lsn >= s->point.ready_lsn;
 }
 
@@ -247,18 +332,24 @@ static int find_upto(struct capture_handle *h, struct value_buf *out,
 {
 	struct spans *s = &h->spans;
 	const struct fetch_from from = {.key = span_of(&s->after),
-					.limit = s->n_rows,
-					.arena = &h->load.arena};
+					.limit = s->plan.n_span_rows,
+					.arena = &h->load.arena,
+					.is_dense = s->plan.is_dense};
 
 	arena_clear(&h->load.arena);
 	out->len = 0;
+	if (s->plan.is_one_span && s->begun_ms < s->plan.at_ms + SPANS_PLAN_MS)
+		return 0;
 	int error = pg_session_run(&s->session, "savepoint synod_span", e);
 	if (!error)
 		error = pg_fetch_bound(&h->load.fetch, &s->session, &from, out,
 				       e);
 	return error ? error
-		     : pg_session_run(&s->session,
-				      "rollback to savepoint synod_span", e);
+		     : pg_session_run(
+			       &s->session,
+			       "rollback to savepoint synod_span; release "
+			       "synod_span",
+			       e);
 }
 
 static int tell_span(struct capture_handle *h, struct position_table *at,
@@ -275,6 +366,9 @@ static int tell_span(struct capture_handle *h, struct position_table *at,
 	}
 	int error = find_upto(h, &told->upto, e);
 	if (!error) {
+		told->table_id = at->id;
+		told->n_rows = pg_span_plan_take(&s->plan);
+		told->has_arrived = false;
 		told->n_told = ++at->n_told;
 		const struct span span = {.run = at->run,
 					  .number = told->n_told,
@@ -284,48 +378,72 @@ static int tell_span(struct capture_handle *h, struct position_table *at,
 					  .upto = span_of(&told->upto),
 					  .without = span_of(&without)};
 		write_span_change(w, at->id, &span);
-		s->n++;
+		s->is_burst = ++s->n < SPANS_AHEAD;
 		s->after.len = 0;
 		value_buf_put(&s->after, told->upto.data, told->upto.len);
 		s->is_all_told = told->upto.len == 0;
 	}
 	value_buf_free(&without);
-	return error ? error : 1;
+	if (error)
+		return error;
+	continue_with_next_table(h);
+	return 1;
 }
 
 /* -- and then -------------------------------------------------------------- */
 /* The oldest one is written everywhere, and so is what was read again for it.
  */
-static void pass_oldest_span(struct capture_handle *h,
-			     struct position_table *at)
+static void pass_oldest_span(struct capture_handle *h)
 {
 	struct spans *s = &h->spans;
-	struct spans_told oldest = s->told[0];
+	const struct spans_told oldest = s->told[0];
+	struct position_table *at =
+		position_find(&h->at.tables, oldest.table_id);
+	const bool is_at_hand = h->load.fetch.table->table->id == at->id;
 
-	h->load.count.n_loaded += s->n_rows;
+	h->load.count.n_loaded += oldest.n_rows;
+	if (!is_at_hand) {
+		h->load.count.n_begun += oldest.n_rows;
+		h->load.count.n_to_load += oldest.n_rows;
+	}
 	at->n_written = oldest.n_told;
 	position_reach(at, span_of(&oldest.upto));
-	if (oldest.upto.len == 0) {
-		at->state = POSITION_LOADED;
+	s->n--;
+	memmove(s->told, s->told + 1, s->n * sizeof *s->told);
+	s->told[s->n] = oldest; /* its memory */
+	s->is_burst |= s->n <= SPANS_AHEAD / 2;
+	h->given_lsn = 0; /* progress, though no row may have passed */
+	if (oldest.upto.len)
+		return;
+	at->state = POSITION_LOADED;
+	if (is_at_hand) {
 		h->load.fetch = (struct fetch){0};
 		h->load.is_apart = false;
 		forget_spans(s);
-	} else {
-		s->n--;
-		memmove(s->told, s->told + 1, s->n * sizeof *s->told);
-		s->told[s->n] = oldest; /* its memory */
 	}
-	h->given_lsn = 0; /* progress, though no row may have passed */
 }
 
-/* What was told and is not written goes with the snapshot. */
-static void begin_anew(struct capture_handle *h, struct position_table *at)
+/* What was told and is not written goes with the snapshot. If that includes an
+ * earlier table, the load returns to it. */
+static void begin_anew(struct capture_handle *h)
 {
-	close_snapshot(&h->spans);
+	struct spans *s = &h->spans;
+	const uint32_t at_hand = h->load.fetch.table->table->id;
+	const bool goes_back = s->n && s->told[0].table_id != at_hand;
+
+	for (size_t i = 0; i < s->n; i++)
+		if (s->told[i].table_id != at_hand && s->told[i].upto.len == 0)
+			pg_spans_void(position_find(&h->at.tables,
+						    s->told[i].table_id));
+	pg_spans_void(position_find(&h->at.tables, at_hand));
+	close_snapshot(s);
 	pg_load_drop(&h->load);
-	h->spans.n = 0;
-	pg_spans_void(at);
+	s->n = 0;
 	h->given_lsn = 0;
+	if (goes_back) {
+		h->load.fetch = (struct fetch){0};
+		s->is_on = h->load.is_apart = false;
+	}
 }
 
 static int step_spans(struct capture_handle *h, struct position_table *at,
@@ -333,30 +451,36 @@ static int step_spans(struct capture_handle *h, struct position_table *at,
 {
 	struct spans *s = &h->spans;
 
-	while (s->n && s->told[0].n_told <= s->arrived)
-		pass_oldest_span(h, at);
+	while (s->n && s->told[0].has_arrived)
+		pass_oldest_span(h);
 	if (!s->is_on)
 		return 0;
 	int64_t age_ms = wait_now_ms() - s->begun_ms;
 	s->is_worn |= s->is_open && age_ms > SPANS_AGE_MS;
 	/* Some target does not come to those that were told. */
-	if (s->is_open && age_ms > 2 * SPANS_AGE_MS)
-		begin_anew(h, at);
+	if (s->is_open && age_ms > 2 * SPANS_AGE_MS) {
+		begin_anew(h);
+		return 0;
+	}
 	if (s->is_worn && s->n == 0)
 		close_snapshot(s);
 	if (!s->is_open) {
 		int n = open_snapshot(h, at, e);
+		if (n > 0)
+			pg_capture_push(h, &s->pushed_ms);
 		return n < 0 ? n : 0;
 	}
 	int error = touch_snapshot(s, e);
 	if (error) { /* the server has ended it */
-		begin_anew(h, at);
+		begin_anew(h);
 		return error == ERR_CLOSED ? error : 0;
 	}
 	if (h->passed_lsn < s->point.ready_lsn)
 		pg_capture_push(h, &s->pushed_ms);
+	continue_with_next_table(h);
 	if (!pg_spans_are_due(h))
 		return 0;
+	at = position_find(&h->at.tables, h->load.fetch.table->table->id);
 	return w->buf.len ? 1 : tell_span(h, at, w, e);
 }
 
@@ -367,7 +491,7 @@ int pg_spans_step(struct capture_handle *h, struct position_table *at,
 
 	/* Its session may stand in the middle of an answer. */
 	if (n == ERR_CLOSED && h->spans.is_open)
-		begin_anew(h, at);
+		begin_anew(h);
 	return n;
 }
 
@@ -382,24 +506,37 @@ int pg_capture_arrived(struct capture_handle *h, struct bytes position,
 	int error = pg_position_read(&p, position, e);
 	if (error)
 		return error;
-	const struct position_table *t =
-		position_find(&p.tables, h->load.fetch.table->table->id);
-	if (t && t->n_told > h->spans.arrived)
-		h->spans.arrived = t->n_told;
+	for (size_t i = 0; i < h->spans.n; i++) {
+		struct spans_told *told = &h->spans.told[i];
+		const struct position_table *t =
+			position_find(&p.tables, told->table_id);
+
+		told->has_arrived |= t && t->n_told >= told->n_told;
+	}
 	pg_position_free(&p);
 	return 0;
 }
 
+/* The task forgets all outstanding spans, so all become void. Each refusal
+ * costs a second, which is too much to risk again for a small table. */
 void pg_capture_withdraw(struct capture_handle *h, uint32_t table_id)
 {
-	struct position_table *at = position_find(&h->at.tables, table_id);
+	struct spans *s = &h->spans;
 
-	if (!h->spans.is_on || !at ||
-	    h->load.fetch.table->table->id != table_id)
+	while (s->n && s->told[0].has_arrived && !h->load.rows &&
+	       !h->load.n_again)
+		pass_oldest_span(h);
+	if (!s->is_on)
 		return;
-	begin_anew(h, at);
-	forget_spans(&h->spans);
-	h->load.is_apart = false;
+	const bool is_at_hand = h->load.fetch.table->table->id == table_id;
+
+	if (s->n == 0 && !is_at_hand)
+		return;
+	begin_anew(h);
+	s->refused_id = table_id;
+	s->small = SPANS_SMALL_NO;
+	if (is_at_hand)
+		s->is_on = h->load.is_apart = false;
 }
 
 enum span_state pg_capture_span(struct bytes position, uint32_t table_id,

@@ -130,6 +130,11 @@ static int these_sql(const struct fetch *f, bool wants_writer, struct sql *sql)
 	return n;
 }
 
+bool pg_fetch_needs_path(const struct schema_column *c)
+{
+	return !c->is_exact && c->type != VALUE_TEXT;
+}
+
 /* The operators of a type that an extension made stand in its schema. Texts of
  * the catalog depend on the path, so it is there for the one statement. */
 static bool needs_path(const struct fetch *f)
@@ -142,7 +147,7 @@ static bool needs_path(const struct fetch *f)
 				? pg_schema_find(f->schema,
 						 f->table->side->columns[i])
 				: NULL;
-		if (c && !c->is_exact && c->type != VALUE_TEXT)
+		if (c && pg_fetch_needs_path(c))
 			return true;
 	}
 	return false;
@@ -524,6 +529,27 @@ static int take_bound_key(const struct fetch *f, const PGresult *r,
 	return 0;
 }
 
+/* An interval of n integers holds at most n rows. The sum is a numeric, because
+ * it may overflow the key's type. */
+static void add_dense_bound(const struct fetch *f, bool has_key, uint32_t limit,
+			    struct sql *sql)
+{
+	sql_add(sql, " where ");
+	add_key_columns(f, sql);
+	sql_add(sql, " > (select least(%" PRIu32 " + ", limit - 1);
+	if (has_key) {
+		sql_add(sql, "$1::numeric, %" PRId64 ")::bigint", INT64_MAX);
+	} else {
+		sql_add(sql, "min(");
+		add_key_columns(f, sql);
+		sql_add(sql, ")::numeric, %" PRId64 ")::bigint from ",
+			INT64_MAX);
+		pg_schema_rows(f->schema, sql);
+		sql_add(sql, " as r");
+	}
+	sql_add(sql, ") order by 1 limit 1");
+}
+
 int pg_fetch_bound(const struct fetch *f, struct session *s,
 		   const struct fetch_from *from, struct value_buf *out,
 		   struct err *e)
@@ -540,8 +566,12 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 	sql_add(&sql, " from ");
 	pg_schema_rows(f->schema, &sql);
 	sql_add(&sql, " as r");
-	add_order(f, call.n, &sql);
-	sql_add(&sql, " offset %u limit 1", from->limit - 1);
+	if (from->is_dense) {
+		add_dense_bound(f, call.n > 0, from->limit, &sql);
+	} else {
+		add_order(f, call.n, &sql);
+		sql_add(&sql, " offset %u limit 1", from->limit - 1);
+	}
 	call.sql = sql.text;
 	error = run_fetch(f, s, &call, &r, e);
 	sql_free(&sql);
@@ -729,13 +759,16 @@ int pg_fetch_judge(const PGresult *r, struct session *s,
 		return err_set(e, ERR_CORRUPT,
 			       "the server returned an invalid "
 			       "snapshot" ADVICE_RECURS);
-	int error = pg_session_query(s, "select pg_current_wal_insert_lsn()",
+	int error = pg_session_query(s,
+				     "select pg_current_wal_insert_lsn(), "
+				     "pg_current_wal_flush_lsn()",
 				     &lsn, e);
 	if (error) {
 		pg_fetch_point_free(&p);
 		return error;
 	}
 	p.ready_lsn = pg_slot_lsn(PQgetvalue(lsn, 0, 0));
+	p.is_unflushed = pg_slot_lsn(PQgetvalue(lsn, 0, 1)) < p.ready_lsn;
 	PQclear(lsn);
 	pg_fetch_point_free(out);
 	*out = p;

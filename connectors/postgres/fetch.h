@@ -21,6 +21,8 @@ struct fetch_from {
 	struct bytes key;
 	uint32_t limit;
 	struct arena *arena;
+	/* For pg_fetch_bound: the key is one integer column with few gaps. */
+	bool is_dense;
 };
 int pg_fetch_behind(const struct fetch *f, struct session *s,
 		    const struct fetch_from *from, PGresult **out,
@@ -62,7 +64,8 @@ int pg_fetch_matching(const struct fetch *f, struct session *s,
 		      struct err *e);
 
 /* The key of the row that stands `limit` rows behind another one, appended to
- * out; nothing: there are fewer. */
+ * out; nothing: there are fewer. A dense key is computed instead of counted, so
+ * fewer rows may be in between. */
 int pg_fetch_bound(const struct fetch *f, struct session *s,
 		   const struct fetch_from *from, struct value_buf *out,
 		   struct err *e);
@@ -81,6 +84,9 @@ int pg_fetch_checksum_finish(const struct fetch *f, struct session *s,
 			     struct fetch_checksum *sum, struct err *e);
 
 /* -- keys as SQL has them -------------------------------------------------- */
+/* Whether comparing this key column needs the schemas of the extensions in the
+ * search path. */
+bool pg_fetch_needs_path(const struct schema_column *c);
 enum { FETCH_KEYS_MAX = 32 };
 struct fetch_texts {
 	const char *list[FETCH_KEYS_MAX]; /* one a column of the key */
@@ -112,6 +118,8 @@ uint32_t pg_fetch_writer(const PGresult *r, int row);
 struct fetch_point {
 	struct history_snapshot snapshot;
 	uint64_t ready_lsn; /* everything it may hold was written before */
+	/* The stream cannot get there until the server flushes more WAL. */
+	bool is_unflushed;
 };
 /* Right behind the call that gave it. 1; 0: the history does not reach back so
  * far, read the rows again. */

@@ -100,6 +100,9 @@ int pg_load_read(struct load *l, struct session *s,
 	int n = l->n_again ? read_again(l, s, e) : read_next_chunk(l, s, at, e);
 	if (!n)
 		n = pg_fetch_judge(l->rows, s, &l->history, &l->point, e);
+	const int error = n > 0 ? pg_load_flush(l, s, &l->point, e) : 0;
+	if (error)
+		n = error;
 	if (l->point.snapshot.xmax > l->newest_xid)
 		l->newest_xid = l->point.snapshot.xmax;
 	if (n <= 0) {
@@ -129,11 +132,28 @@ bool pg_load_is_due(const struct load *l, uint64_t passed_lsn)
 	return l->rows && passed_lsn >= l->point.ready_lsn;
 }
 
+static const char nudge_sql[] =
+	"select pg_logical_emit_message(true, 'synod', '')";
+
+int pg_load_flush(struct load *l, struct session *s,
+		  const struct fetch_point *point, struct err *e)
+{
+	struct err why = {0};
+
+	if (!point->is_unflushed || l->is_flush_denied)
+		return 0;
+	const int error = pg_session_run(s, nudge_sql, &why);
+
+	if (error == ERR_NETWORK || error == ERR_TIMEOUT || error == ERR_CLOSED)
+		return err_set(e, error, "%s", why.text);
+	l->is_flush_denied = error != 0;
+	return 0;
+}
+
 void pg_load_nudge(struct session *s)
 {
 	/* Refused (a read-only source): then it moves when others write. */
-	(void)pg_session_run(
-		s, "select pg_logical_emit_message(true, 'synod', '')", NULL);
+	(void)pg_session_run(s, nudge_sql, NULL);
 }
 
 /* -- giving ---------------------------------------------------------------- */

@@ -30,6 +30,7 @@ struct load {
 	uint64_t retained_xmin;
 	struct fetch_point point;
 	int64_t read_at_ms; /* or the last try */
+	bool is_flush_denied;
 	uint32_t limit;
 	struct load_count count;
 	struct origin_place origin; /* of the rows that are given: load_place */
@@ -67,5 +68,10 @@ int pg_load_give(struct load *l, const struct load_room *room,
 		 struct position_table *at, struct err *e);
 /* Something in the server has to be written for the stream to move on. */
 void pg_load_nudge(struct session *s);
+/* Does that at once if the stream cannot reach the point otherwise: an idle
+ * server does not flush WAL that no commit waits for. Fails only if the session
+ * is broken. */
+int pg_load_flush(struct load *l, struct session *s,
+		  const struct fetch_point *point, struct err *e);
 
 #endif

@@ -323,6 +323,7 @@ const struct connector connector_postgres = {
 	.capture.withdraw = pg_capture_withdraw,
 	.capture.span = pg_capture_span,
 	.apply.span = pg_apply_span,
+	.apply.end_spans = pg_apply_end_spans,
 	.capture.figures = pg_capture_figures,
 	.capture.interrupt = pg_capture_interrupt,
 	.capture.close = pg_capture_close,

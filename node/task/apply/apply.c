@@ -352,9 +352,10 @@ static struct apply_turn phase_replay(struct apply *a)
 		return fail_to_read(a, &e);
 	if (!letters_step(a))
 		return wait_for_letters(a);
-	return apply_goes_to(a->group.span_source && !a->group.is_out[0]
-				     ? APPLY_SPAN
-				     : APPLY_WRITE);
+	if (a->group.span_source && !a->group.is_out[0])
+		return apply_goes_to(APPLY_SPAN);
+	span_before_write(a);
+	return apply_goes_to(APPLY_WRITE);
 }
 
 /* -- the walk -------------------------------------------------------------- */
@@ -433,5 +434,5 @@ static int64_t step_by_state(struct apply *a)
 
 int64_t apply_step(struct apply *a, int wait_ms)
 {
-	return breaker_step(a, step_by_state(a));
+	return span_step(a, breaker_step(a, step_by_state(a)));
 }

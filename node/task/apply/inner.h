@@ -350,6 +350,12 @@ bool span_is(const struct task_entry *entry);
 /* 1: its rows, *n of them, are written; 0: not yet, or they come behind it and
  * the group is over, *wait_us. */
 int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e);
+/* Rolls back spans that were begun ahead: a write could wait for their locks.
+ */
+void span_before_write(struct apply *a);
+/* After each step: closes idle sessions. Returns the wait, possibly shortened.
+ */
+int64_t span_step(struct apply *a, int64_t wait_us);
 
 /* -- WRITE, apply/write.c: the last four phases ---------------------------- */
 /* Turns the group into what the target gets, for rows that need no lookup, rule

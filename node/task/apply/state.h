@@ -225,6 +225,9 @@ struct overwrite {
 struct spanned {
 	uint64_t refused; /* this entry: it was tried */
 	uint64_t awaited; /* the capture waits to hear that we got so far */
+	uint64_t ahead;   /* the newest one that may be in progress */
+	bool is_open;     /* the connector may have sessions for spans */
+	int64_t used_us;
 };
 
 /* -- apply/wait.c: rows that wait for rows that they refer to -------------- */

@@ -4,7 +4,8 @@ synod_test(sync.pg_server LABELS it TIMEOUT 300
   SOURCES pg_server_test.c NEEDS synod_pg_server)
 
 set(nouns adding altered apply capture copy differential follow gap load
-  newer news parallel pieces preflight reader repair servers sets spans watch)
+  newer news parallel pieces preflight reader repair servers sets span_workers
+  spans watch)
 foreach(noun ${nouns} pooler)
   synod_test(sync.postgres_${noun} LABELS it TIMEOUT 300
     SOURCES postgres_${noun}_test.c NEEDS synod_postgres_rig)

@@ -229,6 +229,7 @@ static void test_spans_bring_rows_past_the_log(void **state)
 	assert_int_equal(flow.n_copied, 200000);
 	must_be_equal();
 	/* Nobody stays there. */
+	connector_postgres.apply.end_spans(sink.apply);
 	while (strcmp(rig_text(&flow.source,
 			       "select count(*) from pg_stat_activity "
 			       "where application_name = "
@@ -457,7 +458,7 @@ static void test_spans_go_on_when_they_were_interrupted(void **state)
 	PQfinish(c);
 	flow.wait_ms = 20;
 	load_all();
-	assert_int_equal(flow.n_spans, 1);
+	assert_int_equal(flow.n_spans, 2);
 	must_be_equal();
 	close_flow();
 }

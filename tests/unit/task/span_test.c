@@ -9,6 +9,8 @@ static struct {
 	bool is_refused;
 	unsigned n_asked;
 	uint64_t from, to;
+	uint64_t last_ahead; /* of the spans that followed the last one */
+	unsigned n_ended;
 } span;
 
 static enum span_state span_state(struct bytes position, uint32_t table_id,
@@ -29,8 +31,16 @@ static int apply_span(struct apply_handle *h, const struct apply_span *s,
 	}
 	span.from = s->from_index;
 	span.to = s->to_index;
+	span.last_ahead = s->to_index;
+	for (struct apply_span next; s->next(s->ctx, span.last_ahead, &next);)
+		span.last_ahead = next.to_index;
 	*n_rows = 1000;
 	return 0;
+}
+
+static void end_spans(struct apply_handle *h)
+{
+	span.n_ended++;
 }
 
 static uint64_t position(void *ctx, uint32_t task_id, struct value_buf *buf)
@@ -65,10 +75,11 @@ static int setup(void **state)
 	rig_open(r, RIG_ONE_WAY);
 	r->connector.capture.span = span_state;
 	r->connector.apply.span = apply_span;
+	r->connector.apply.end_spans = end_spans;
 	r->ports.position = position;
 	span.state = SPAN_OFFERED;
 	span.is_refused = false;
-	span.n_asked = 0;
+	span.n_asked = span.n_ended = 0;
 	return 0;
 }
 
@@ -99,6 +110,43 @@ static void test_span_is_written_in_its_turn(void **state)
 	rig_steps(r, 2);
 	assert_int_equal(r->writes[1].from, 5);
 	assert_int_equal(r->writes[1].to, 6);
+}
+
+static void test_read_ahead_stops_at_rows(void **state)
+{
+	struct rig *r = *state;
+
+	add_span(r, 3);
+	add_span(r, 5);
+	RIG_TXN(r, 6, 2);
+	add_span(r, 7);
+	rig_steps(r, 2);
+	assert_int_equal(span.to, 3);
+	assert_int_equal(span.last_ahead, 5);
+	rig_step(r);
+	assert_int_equal(span.from, 3);
+	assert_int_equal(span.to, 5);
+	r->applied = 5;
+	rig_steps(r, 2);
+	assert_int_equal(span.to, 7);
+	assert_int_equal(span.n_ended, 0);
+	r->now_us += INT64_C(2) * 1000 * 1000;
+	rig_steps(r, 2);
+	assert_int_equal(span.n_ended, 1);
+}
+
+static void test_void_span_is_rolled_back(void **state)
+{
+	struct rig *r = *state;
+
+	add_span(r, 3);
+	add_span(r, 5);
+	rig_steps(r, 2);
+	assert_int_equal(span.last_ahead, 5);
+	span.state = SPAN_VOID;
+	rig_step(r);
+	assert_int_equal(span.n_ended, 1);
+	assert_int_equal(span.n_asked, 1);
 }
 
 /* Whoever asks may ask again and again; the target is tried once. */
@@ -159,6 +207,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_span_is_written_in_its_turn),
+		TEST(test_read_ahead_stops_at_rows),
+		TEST(test_void_span_is_rolled_back),
 		TEST(test_span_that_is_refused_waits_until_it_is_void),
 		TEST(test_span_is_refused_again_behind_a_start),
 		TEST(test_span_that_is_gone_stops_the_target),
