@@ -22,6 +22,7 @@ enum {
 	/* A fleet has room for so many replacements: all nodes, twice. */
 	FAILOVER_REPLACEMENTS = FLEET_NODES_MAX - FAILOVER_NODES,
 	FAILOVER_LOOK_MS = 100,
+	FAILOVER_SIGNAL_US = 5000,
 };
 
 #define FAILOVER_TASK "a/capture"
@@ -117,6 +118,10 @@ static int measure_failover(struct failover *f, struct err *e)
 	rc = inject_fault(f, e);
 	if (rc)
 		return rc;
+	/* A signal takes a moment, and rows may still get through until then.
+	 */
+	const int64_t failed_us = clock_mono_us(&f->clock) + FAILOVER_SIGNAL_US;
+
 	/* A drain is no outage: the longest pause is the figure. Else the time
 	 * to the first row that was confirmed after the fault. */
 	if (f->kind == FAIL_DRAIN)
@@ -124,7 +129,7 @@ static int measure_failover(struct failover *f, struct err *e)
 				      fault_us + FAILOVER_AFTER_MS * 1000LL,
 				      &at_us, e);
 	else
-		rc = flow_wait(f->flow, fault_us, FAILOVER_WAIT_MS, &at_us, e);
+		rc = flow_wait(f->flow, failed_us, FAILOVER_WAIT_MS, &at_us, e);
 	if (rc)
 		return rc;
 	int64_t took_us = f->kind == FAIL_DRAIN ? at_us : at_us - fault_us;
