@@ -357,6 +357,12 @@ void peers_down(struct node *n, uint64_t peer)
 		assign_hurry(&n->run);
 	}
 	member->is_connected = member->pulse.is_connected = is_up;
+	member->pulse.is_refused = wire_is_refused(n->ground.wire, peer);
+	if (!member->pulse.is_refused)
+		return;
+	assign_hurry(&n->run);
+	if (n->ground.replica)
+		replica_peer_gone(n->ground.replica, peer);
 }
 
 void peers_alive(struct node *n, uint64_t peer)
