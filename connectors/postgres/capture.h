@@ -79,7 +79,7 @@ struct capture_handle {
 	/* What the server sent last had been committed so long before, both by
 	 * its clock. */
 	int64_t late_us;
-	int64_t given_ms, asked_ms, looked_ms, heard_ms;
+	int64_t started_ms, given_ms, asked_ms, looked_ms, heard_ms;
 	struct capture_txn txn;
 	struct moved moved;
 	struct value_buf mark; /* of the echo at hand: proto/omitted.h */
@@ -97,6 +97,9 @@ int pg_capture_open(const struct capture_setup *setup,
 		    struct capture_handle **out, struct err *e);
 int pg_capture_start(struct capture_handle *h, struct bytes position,
 		     struct err *e);
+/* The stream has started. Measures the server's clock, and postpones the first
+ * periodic check, most of which the start has just done. */
+void pg_capture_begin_polling(struct capture_handle *h);
 int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		    struct change_writer *w, struct value_buf *position,
 		    struct err *e);

@@ -260,6 +260,16 @@ static int look_clock(struct capture_handle *h, struct err *e)
 	return error;
 }
 
+void pg_capture_begin_polling(struct capture_handle *h)
+{
+	h->started_ms = h->given_ms = h->heard_ms = wait_now_ms();
+	h->looked_ms = h->started_ms - CAPTURE_LOOK_MS + CAPTURE_TURN_MS;
+	if (look_clock(h, NULL) == 0)
+		return;
+	pg_session_close(&h->side);
+	h->looked_ms = 0;
+}
+
 static int look_around(struct capture_handle *h, struct err *e)
 {
 	struct slot_state slot;
@@ -339,13 +349,17 @@ static int wait_for_more(struct capture_handle *h, int64_t left_ms,
 
 /* A server that is behind sends row by row, and each would wake us for itself
  * and stand in an entry with few others. What is late already may come an
- * eighth later: so much time it has to become more. */
+ * eighth later: so much time it has to become more. Changes that waited for a
+ * failover are late for another reason, so the wait starts small. */
 static int64_t gather_until(const struct capture_handle *h)
 {
+	const int64_t now_ms = wait_now_ms();
+	const int64_t ramp_ms = 2 + now_ms - h->started_ms;
 	int64_t ms = h->late_us / 8000;
 
-	return wait_now_ms() +
-	       (ms < CAPTURE_GATHER_MS ? ms : CAPTURE_GATHER_MS);
+	if (ms > ramp_ms)
+		ms = ramp_ms;
+	return now_ms + (ms < CAPTURE_GATHER_MS ? ms : CAPTURE_GATHER_MS);
 }
 
 /* True: there may be more than a moment ago. In one nap: whoever looks in

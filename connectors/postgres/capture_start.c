@@ -212,6 +212,7 @@ static int begin_again(struct capture_handle *h,
 		return error;
 	if (h->at.timeline != now->timeline && h->at.lsn > now->branch_lsn)
 		h->at.lsn = now->branch_lsn;
+	h->figures.retained_bytes = slot.retained_bytes;
 	h->at.timeline = now->timeline;
 	h->is_anchor_due = slot.confirmed_lsn < h->at.anchor.lsn;
 	*from = h->is_anchor_due ? slot.confirmed_lsn : h->at.lsn;
@@ -346,6 +347,6 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 	h->is_streaming = true;
 	/* 0: the first poll gives a position, with or without changes. */
 	h->given_lsn = has_position_moved(h, position) ? 0 : h->at.lsn;
-	h->given_ms = h->heard_ms = wait_now_ms();
+	pg_capture_begin_polling(h);
 	return 0;
 }

@@ -206,7 +206,7 @@ static int take_task_row(void *ctx, bool is_patient, uint64_t *applied_index,
 
 	int error = pg_session_run(&h->session,
 				   is_patient ? "set lock_timeout = 5000"
-					      : "set lock_timeout = 100",
+					      : "set lock_timeout = 20",
 				   e);
 	if (error)
 		return error;

@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SLOT_LOOK_MS = 5 };
+/* The pause between two looks at a slot that is in use doubles up to this. */
+enum { SLOT_LOOK_MS_MAX = 8 };
 
 uint64_t pg_slot_lsn(const char *text)
 {
@@ -107,11 +108,12 @@ static bool is_newer(const char *name, const struct options *o, uint64_t epoch)
 static int free_once(struct session *s, const struct options *o, uint64_t epoch,
 		     struct err *e)
 {
+	/* A new session takes milliseconds to plan a join with
+	 * pg_stat_activity, and a failover waits for it. */
 	static const char query[] =
-		"select s.active_pid, a.application_name from "
-		"pg_replication_slots s left join pg_stat_activity a on a.pid "
-		"= s.active_pid where s.slot_name = $1 and s.active_pid is not "
-		"null";
+		"select active_pid, (select application_name from "
+		"pg_stat_get_activity(active_pid)) from pg_replication_slots "
+		"where slot_name = $1 and active_pid is not null";
 	PGresult *r;
 
 	int error = pg_session_query_with(s, query, o->slot, &r, e);
@@ -140,7 +142,7 @@ int pg_slot_free(struct session *s, const struct options *o, uint64_t epoch,
 {
 	int64_t end_us = connector_now_us() + (int64_t)CONNECTOR_CALL_MS * 1000;
 
-	for (;;) {
+	for (int wait_ms = 1;; wait_ms *= wait_ms < SLOT_LOOK_MS_MAX ? 2 : 1) {
 		int n = free_once(s, o, epoch, e);
 		if (n != 0)
 			return n > 0 ? 0 : n;
@@ -151,7 +153,7 @@ int pg_slot_free(struct session *s, const struct options *o, uint64_t epoch,
 				"process; Synod retries until it is free (see "
 				"active_pid in pg_replication_slots)",
 				o->slot);
-		n = pg_session_wait(s, false, SLOT_LOOK_MS, e);
+		n = pg_session_wait(s, false, wait_ms, e);
 		if (n < 0)
 			return n;
 	}
