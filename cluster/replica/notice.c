@@ -24,9 +24,7 @@ static raft_index smaller(raft_index a, raft_index b)
 /* -- leader -- */
 raft_index notice_stored(const struct replica *r, const struct peer *p)
 {
-	/* The replies of a quarantined peer are dropped, so it never gets here.
-	 */
-	if (!p->commits_early)
+	if (!p->commits_early || p->is_quarantined)
 		return 0;
 	if (rule_on(r, GUARD_EARLY_QUORUM) &&
 	    guard_count_voters(&r->raft) > EARLY_VOTERS_MAX)
@@ -103,7 +101,9 @@ static raft_term term_in_leader(const struct replica *r,
 	return guard_term_of(&r->raft, index);
 }
 
-/* libraft acts on the commit index only when the entries are on our disk. */
+/* libraft acts on the commit index only when the message's entries are on our
+ * disk. The raised index holds only as a whole: it must not be clamped later.
+ */
 void notice_commit_early(struct replica *r, struct raft_append_entries *a,
 			 raft_index stored)
 {

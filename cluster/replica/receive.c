@@ -216,9 +216,11 @@ static bool is_new_at_end(const struct replica *r,
 }
 
 /* libraft would commit the entries that are already on disk only after it has
- * written the new ones. */
+ * written the new ones. The new ones do not count toward an early commit here:
+ * until they are on disk, they protect no entry of an older term. */
 static void commit_before_write(struct replica *r, struct peer *p,
-				const struct raft_append_entries *a)
+				const struct raft_append_entries *a,
+				raft_index stored)
 {
 	struct raft_message m = {.type = RAFT_IO_APPEND_ENTRIES};
 	struct raft_append_entries *notice = &m.append_entries;
@@ -227,6 +229,7 @@ static void commit_before_write(struct replica *r, struct peer *p,
 	notice->entries = NULL;
 	notice->n_entries = 0;
 	guard_clamp_commit(notice);
+	notice_commit_early(r, notice, stored);
 	if (notice->leader_commit <= r->raft.commit_index)
 		return;
 	r->is_notice = true;
@@ -255,11 +258,11 @@ static void receive_append(struct replica *r, struct peer *p,
 	const bool is_notice = in->is_notice && in->n_entries == 0;
 	const bool is_new = is_new_at_end(r, a);
 	raft_index stored = in->leader_stored;
-	if (is_new)
+	if (is_new) {
 		gather_entries(r, p, a, &stored); /* may free `in` */
+		commit_before_write(r, p, a, stored);
+	}
 	notice_commit_early(r, a, stored);
-	if (is_new)
-		commit_before_write(r, p, a);
 
 	raft_index last = a->prev_log_index + a->n_entries;
 	if (a->term >= r->raft.current_term) {
