@@ -81,6 +81,8 @@ struct args {
 	uint64_t per_transaction[ARGS_LIST_MAX];
 	unsigned n_per_transaction;
 	uint64_t n_changes, n_rows;
+	uint64_t n_sessions;  /* apply_sessions; 0: not given */
+	uint64_t stall_every; /* rows; 0: the target never stalls */
 	uint64_t rates[ARGS_LIST_MAX];
 	unsigned n_rates;
 	char endpoints[LIMIT_NODES][LIMIT_ADDRESS_BYTES + 1];

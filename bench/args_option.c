@@ -109,6 +109,24 @@ static int set_changes(struct args *a, const char *value, struct err *e)
 		       "--changes %s: expected 100 to 1000000000", value);
 }
 
+static int set_sessions(struct args *a, const char *value, struct err *e)
+{
+	if (count_read(value, &a->n_sessions) && a->n_sessions >= 1 &&
+	    a->n_sessions <= 16)
+		return 0;
+	return err_set(e, ERR_INVALID, "--sessions %s: expected 1 to 16",
+		       value);
+}
+
+static int set_stall(struct args *a, const char *value, struct err *e)
+{
+	if (count_read(value, &a->stall_every) && a->stall_every >= 1 &&
+	    a->stall_every <= 1000000)
+		return 0;
+	return err_set(e, ERR_INVALID,
+		       "--stall-every %s: expected 1 to 1000000", value);
+}
+
 static int set_warm(struct args *a, const char *value, struct err *e)
 {
 	if (count_read(value, &a->n_warm) && a->n_warm <= 1000000)
@@ -440,6 +458,10 @@ const struct option args_options[] = {
 	 "messages and fsyncs per commit (needs root)"},
 	{"--per-transaction", "LIST", IN(SCENARIO_DRAIN), set_per_transaction,
 	 "changes per source transaction (10,1)"},
+	{"--sessions", "N", IN(SCENARIO_DRAIN), set_sessions,
+	 "apply_sessions of the target (automatic)"},
+	{"--stall-every", "N", IN(SCENARIO_DRAIN), set_stall,
+	 "the target waits 1 ms at one row in N, as for a disk read (never)"},
 	{"--endpoint", "URL[,URL]", IN(SCENARIO_LOG), set_endpoint,
 	 "use this cluster instead of a temporary one"},
 	{"--endpoint", "URL[,URL]", IN(SCENARIO_LOAD), set_endpoint,
