@@ -11,6 +11,14 @@
 
 enum { PAUSE_MS = 10, VALUE_BYTES = 100 };
 
+/* NULL removes it. */
+static void set_variable(const char *name, const char *value)
+{
+	/* No other thread of this test reads the environment. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
+	assert_int_equal(value ? setenv(name, value, 1) : unsetenv(name), 0);
+}
+
 static uint64_t commit_index_of(struct fleet *f, unsigned i)
 {
 	Synod__Admin__Response *answer = status_of(f, i);
@@ -39,9 +47,9 @@ static bool hang_a_follower(const char *flag)
 	const unsigned victim = (leader + 1) % 3;
 
 	fleet_kill(f, victim);
-	setenv("LD_PRELOAD", STALL_SHIM, 1);
+	set_variable("LD_PRELOAD", STALL_SHIM);
 	const int rc = fleet_start(f, victim, &e);
-	unsetenv("LD_PRELOAD");
+	set_variable("LD_PRELOAD", NULL);
 	must(rc, &e);
 	must(fleet_wait_ready(f, WAIT_MS, &leader, &e), &e);
 	fleet_equal(f);
@@ -69,7 +77,7 @@ static void test_a_node_answers_while_its_write_hangs(void **state)
 
 	assert_non_null(mkdtemp(dir));
 	join(flag, sizeof(flag), dir, "/flag");
-	setenv("STALL_FILE", flag, 1);
+	set_variable("STALL_FILE", flag);
 	/* On a disk that is always slow, the loop's thread never writes. */
 	for (int i = 0; i < 3 && !hang_a_follower(flag); i++)
 		print_message("the log thread made the write\n");

@@ -27,7 +27,8 @@ static int64_t read_stepping_clock(void *step_us)
 {
 	static _Atomic int64_t now_us = 1;
 
-	return now_us += atomic_load((_Atomic int64_t *)step_us);
+	return atomic_fetch_add(&now_us,
+				atomic_load((_Atomic int64_t *)step_us));
 }
 
 static void open_log(struct fixture *f, _Atomic int64_t *step_us)
