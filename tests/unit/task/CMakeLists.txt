@@ -21,7 +21,7 @@ endforeach()
 add_library(test_apply_rig STATIC apply_rig.c)
 target_link_libraries(test_apply_rig
   PUBLIC test_task_fixture PRIVATE synod_strict)
-foreach(test apply await cargo cuts flags large letter net numbers omit pair quality span wait)
+foreach(test apply await cargo cuts flags large letter net numbers omit pair quality span speculation wait)
   synod_test(task.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS test_apply_rig)
 endforeach()
