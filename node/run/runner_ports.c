@@ -494,6 +494,7 @@ static void port_count(void *ctx, const struct task_count *c)
 		metric_add(m->netted, (int64_t)c->n);
 		return;
 	case TASK_COUNT_SPECULATED:
+		metric_add(m->speculated[c->speculation], 1);
 		return;
 	case TASK_COUNT_GAP:
 		metric_add(m->gaps, (int64_t)c->n);
@@ -568,6 +569,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.fetch = runner_fetch,
 		.decided = runner_decided,
 		.next_entry = runner_next_entry,
+		.pending_batch = runner_pending_batch,
 		.position = port_position,
 		.parking = port_parking,
 		.is_foreign = runner_is_foreign,
