@@ -74,6 +74,7 @@ foreach(test
     restored
     settle
     sites
+    speculation
     spans
     stopped
     tills

@@ -29,7 +29,8 @@ static bool is_task_plain(const struct apply *a)
 	       a->whole.state == WHOLE_OFF && !a->rebuild.n_open &&
 	       !a->rebuild.has_emptying && !a->rebuild.is_decided &&
 	       !rebuild_is_busy(a) && !circuit->is_open &&
-	       !circuit->n_failures && !a->is_slow;
+	       !circuit->n_failures && !a->is_slow &&
+	       a->spanned.ahead <= a->applied;
 }
 
 /* The ledger decides where the rows of a filtered table go. Expressions are

@@ -5,7 +5,7 @@ synod_test(sync.pg_server LABELS it TIMEOUT 300
 
 set(nouns adding altered apply capture copy differential follow gap load
   newer news parallel pieces preflight reader repair servers sets span_workers
-  spans watch)
+  spans speculate watch)
 foreach(noun ${nouns} pooler)
   synod_test(sync.postgres_${noun} LABELS it TIMEOUT 300
     SOURCES postgres_${noun}_test.c NEEDS synod_postgres_rig)
