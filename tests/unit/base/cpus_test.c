@@ -25,6 +25,8 @@ static int remove_file(const char *path, const struct stat *s, int type,
 
 static int remove_root(void **state)
 {
+	/* The test has one thread. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	return nftw(root, remove_file, 8, FTW_DEPTH | FTW_PHYS);
 }
 
