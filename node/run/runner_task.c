@@ -37,6 +37,8 @@ void runner_task_fate(struct runner_task *t, const struct task_fate *fate)
 	*t->fates_tail = f;
 	t->fates_tail = &f->next;
 	pthread_mutex_unlock(&t->lock);
+	if (fate->code == 0 && task_kind(t->id) == TASK_APPLY)
+		runner_await(t, fate->index);
 	wakeup_signal(&t->wakeup);
 }
 

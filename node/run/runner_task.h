@@ -69,6 +69,7 @@ struct runner_interest {
 	/* Since the last runner_wake(): an entry has work for the task; one of
 	 * its sources had a batch. */
 	bool is_concerned, is_related;
+	uint64_t proposed_index; /* committed and not decided yet; or 0 */
 	bool was_awaited; /* checkpoints were, at the last runner_wake() */
 	/* The entries in (skipped_from, skipped_to] have no work for it. */
 	uint64_t skipped_from, skipped_to;
@@ -192,6 +193,8 @@ void runner_task_ended(struct runner_task *t);
 void runner_task_free(struct runner_task *t);
 
 /* -- runner_wake.c: which entries wake it ---------------------------------- */
+/* Wakes the task when this entry, which it proposed, has been decided. */
+void runner_await(struct runner_task *t, uint64_t index);
 /* The index up to which an apply task has nothing left to write. This includes
  * entries that it was not woken for. The caller holds runner.lock and the
  * task's lock. */

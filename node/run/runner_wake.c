@@ -7,6 +7,7 @@
  *   any other batch of its sources          -                 woken
  *   a batch of another source               -                 -
  *   a checkpoint or a report                -                 -
+ *   an entry whose result it waits for      woken             woken
  *   any other command                       woken             woken
  *
  * The sources of an apply task are the connections of its sync, and the source
@@ -14,7 +15,8 @@
  * entries on its timer. While a resynchronization or retention waits for the
  * checkpoints of all tasks, every batch wakes all of them.
  *
- * Runs on the thread that decides entries, except for runner_progress(). */
+ * Runs on the thread that decides entries, except for runner_await() and
+ * runner_progress(). */
 #include "cluster/core/outcome.h"
 #include "node/run/runner_task.h"
 
@@ -183,8 +185,12 @@ void runner_wake(struct running *run, unsigned changed)
 
 	for (struct runner_task *t = r->list; t; t = t->next) {
 		struct runner_interest *in = &t->interest;
+		const bool has_result =
+			in->proposed_index && in->proposed_index <= index;
 
-		if (must_wake(t, changed, is_awaited))
+		if (has_result)
+			in->proposed_index = 0;
+		if (has_result || must_wake(t, changed, is_awaited))
 			runner_task_wake(t);
 		if (in->is_concerned || !in->skipped_to)
 			in->skipped_from = index;
@@ -193,6 +199,13 @@ void runner_wake(struct running *run, unsigned changed)
 		in->was_awaited = is_awaited;
 	}
 	pthread_mutex_unlock(&r->lock);
+}
+
+void runner_await(struct runner_task *t, uint64_t index)
+{
+	pthread_mutex_lock(&t->run->runner.lock);
+	t->interest.proposed_index = index;
+	pthread_mutex_unlock(&t->run->runner.lock);
 }
 
 uint64_t runner_progress(const struct runner_task *t)

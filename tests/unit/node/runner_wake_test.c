@@ -200,6 +200,14 @@ static void test_other_commands_wake_all_tasks(void **state)
 	assert_int_equal(publish(0), 0);
 }
 
+static void test_a_task_is_woken_when_its_proposal_is_decided(void **state)
+{
+	runner_await(&rig.tasks[FROM_1], 2);
+	assert_int_equal(publish(CONTROL_CHANGED_PROGRESS), 0);
+	assert_int_equal(publish(CONTROL_CHANGED_PROGRESS), 1 << FROM_1);
+	assert_int_equal(publish(CONTROL_CHANGED_PROGRESS), 0);
+}
+
 static void test_a_resynchronization_wakes_all_tasks(void **state)
 {
 	struct task capture = {.id = task_capture_id(1), .code = ERR_GAP};
@@ -239,6 +247,7 @@ int main(void)
 		TEST(test_a_resolved_conflict_wakes_the_side_that_lost),
 		TEST(test_unusual_batches_wake_all_tasks_of_the_source),
 		TEST(test_other_commands_wake_all_tasks),
+		TEST(test_a_task_is_woken_when_its_proposal_is_decided),
 		TEST(test_a_resynchronization_wakes_all_tasks),
 		TEST(test_progress_includes_only_entries_without_rows),
 	};
