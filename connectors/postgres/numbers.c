@@ -5,25 +5,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/postgres/schema.h"
 #include "connectors/postgres/sql.h"
 #include "proto/limits.h"
 
 /* The bytes of the narrowest integer among the key k and all columns that refer
  * to it, directly or through other foreign keys. pg_depend has the index that
- * pg_constraint lacks. */
+ * pg_constraint lacks. OFFSET 0 keeps each step an index lookup. */
 #define NARROWEST                                                              \
 	"(with recursive r (rel, num) as (select k.oid, k.attnum union "       \
-	"select "                                                              \
-	"f.conrelid, f.conkey[array_position(f.confkey, r.num)] from r join "  \
-	"pg_depend d on d.refclassid = 'pg_class'::regclass and d.refobjid = " \
-	"r.rel and d.refobjsubid = r.num and d.classid = "                     \
-	"'pg_constraint'::regclass join pg_constraint f on f.oid = d.objid "   \
-	"and "                                                                 \
-	"f.confrelid = r.rel and r.num = any (f.confkey)) select "             \
-	"min(x.attlen) "                                                       \
-	"from r join pg_attribute x on x.attrelid = r.rel and x.attnum = "     \
-	"r.num "                                                               \
-	"and x.attlen in (2, 4, 8))"
+	"select f.* from r, lateral (select conrelid, "                        \
+	"conkey[array_position(confkey, r.num)] from pg_constraint where oid " \
+	"= any (array(" SCHEMA_DEPENDENTS "= r.rel and refobjsubid = r.num)) " \
+	"and confrelid = r.rel and r.num = any (confkey) offset 0) f) select " \
+	"min(x.attlen) from r join pg_attribute x on x.attrelid = r.rel and "  \
+	"x.attnum = r.num and x.attlen in (2, 4, 8))"
 
 /* A key that is one number, and refers to nothing: k. Its sequence is that of
  * its column. Where the column has no default at all, the application asks
@@ -277,7 +273,13 @@ int pg_numbers_read(struct session *s, const struct pg_numbers_place *places,
 		sql_add(&oids, "%s%u", i ? "," : "{",
 			numbers_may_meet(places[i].table) ? places[i].oid : 0);
 	sql_add(&oids, n ? "}" : "{}");
-	int error = pg_session_query_with(s, find_sql, oids.text, &r, e);
+	/* Each idle task asks every few seconds, and planning costs the server
+	 * more than the query. A plan for any list is good for short ones. */
+	enum { CACHED_TABLES_MAX = 16 };
+	const struct session_call call = {find_sql, 1, {oids.text}};
+	int error = n <= CACHED_TABLES_MAX
+			    ? pg_session_call_cached(s, &call, &r, e)
+			    : pg_session_call(s, &call, &r, e);
 	sql_free(&oids);
 	if (error)
 		return error;

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "connectors/postgres/schema.h"
+
 /* 0 column, 1 statement. What extensions bring comes with them; of all else the
  * catalog has the parts. A domain counts as what it stands for, save in an
  * array, which has its name. */
@@ -9,7 +11,7 @@ static const char types_sql[] =
 	"with recursive chain(num, oid, depth) as (select attnum, atttypid, 0 "
 	"from pg_attribute where attrelid = $1::oid and attnum > 0 and not "
 	"attisdropped union all select num, t.typbasetype, depth + 1 from "
-	"chain join pg_type t on t.oid = chain.oid where t.typtype = 'd'), "
+	"chain " SCHEMA_CHAIN_TYPE " where t.typtype = 'd'), "
 	"base as (select distinct on (num) * from chain order by num, depth "
 	"desc), own as (select base.num, e.*, n.nspname, format_type(e.oid, "
 	"null) as name from base join pg_type t on t.oid = base.oid join "

@@ -663,6 +663,8 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 		if (!error)
 			error = check_own_table(p, &server, e);
 	}
+	if (!error)
+		error = pg_schema_reuse_plans(p->session, true, e);
 	for (size_t i = 0; i < p->n && !error; i++) {
 		struct schema_table t;
 		bool is_there;
@@ -678,6 +680,8 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 				.oid = t.oid,
 				.path = t.path};
 	}
+	if (!error)
+		error = pg_schema_reuse_plans(p->session, false, e);
 	if (!error)
 		error = pg_preflight_numbers(p, numbered, n_numbered, e);
 	if (!error && p->n && has_source(p) && !server.is_too_old)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/map.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/sql.h"
 
@@ -24,6 +25,7 @@ struct found {
 	bool misses_added; /* see add_locked */
 	bool is_all;       /* FOR ALL TABLES, or of whole schemas */
 	PGresult *tables;  /* schema, name, membership, is it cut? */
+	struct map *names; /* of those tables */
 	char *comment;     /* or NULL */
 };
 
@@ -35,10 +37,55 @@ static uint32_t number_at(const PGresult *r, int row, int column)
 static void found_clear(struct found *f)
 {
 	PQclear(f->tables);
+	map_free(f->names);
 	free(f->comment);
 	*f = (struct found){0};
 }
 
+/* -- tables by name: a source may have thousands --------------------------- */
+static struct bytes key_of(const char *schema, const char *name,
+			   struct value_buf *buf)
+{
+	value_buf_put(buf, schema, strlen(schema) + 1);
+	value_buf_put(buf, name, strlen(name));
+	return value_buf_view(buf);
+}
+
+static void put_name(struct map *m, const char *schema, const char *name,
+		     int row)
+{
+	struct value_buf key = {0};
+
+	map_put(m, key_of(schema, name, &key),
+		(struct bytes){(const uint8_t *)&row, sizeof row});
+	value_buf_free(&key);
+}
+
+/* Returns the row that was stored with the name, or -1. */
+static int find_name(const struct map *m, const char *schema, const char *name)
+{
+	struct value_buf key = {0};
+	struct bytes value;
+	int row = -1;
+
+	if (map_get(m, key_of(schema, name, &key), &value))
+		memcpy(&row, value.data, sizeof row);
+	value_buf_free(&key);
+	return row;
+}
+
+/* The schema is in the given column, and the table in the next one. */
+static struct map *index_names(const PGresult *r, int column)
+{
+	struct map *m = map_new();
+
+	for (int i = 0; i < PQntuples(r); i++)
+		put_name(m, PQgetvalue(r, i, column),
+			 PQgetvalue(r, i, column + 1), i);
+	return m;
+}
+
+/* -- the publication ------------------------------------------------------- */
 /* Mended by the releases of May 2025. */
 static bool misses_added(int version)
 {
@@ -88,17 +135,16 @@ static int read_publication(struct session *s, const struct options *o,
 		"= c.relnamespace left join pg_publication_rel r on "
 		"r.prpubid = p.oid and r.prrelid = t.relid where p.pubname = "
 		"$1";
-	return pg_session_call(s, &call, &f->tables, e);
+	error = pg_session_call(s, &call, &f->tables, e);
+	if (!error)
+		f->names = index_names(f->tables, 0);
+	return error;
 }
 
 static bool is_published(const struct found *f, const char *schema,
 			 const char *name)
 {
-	for (int i = 0; i < PQntuples(f->tables); i++)
-		if (strcmp(PQgetvalue(f->tables, i, 0), schema) == 0 &&
-		    strcmp(PQgetvalue(f->tables, i, 1), name) == 0)
-			return true;
-	return false;
+	return find_name(f->names, schema, name) >= 0;
 }
 
 /* A table may be planned twice, for two syncs. */
@@ -129,17 +175,16 @@ static size_t list_cut(const struct publication_spec *p, const struct found *f,
 {
 	size_t n = 0;
 
-	for (int i = 0; i < PQntuples(f->tables); i++)
-		for (size_t j = 0; j < p->n; j++) {
-			const struct schema_table *t = &p->tables[j];
-			if (PQgetvalue(f->tables, i, 3)[0] != 't' ||
-			    is_repeated(p, j) ||
-			    strcmp(PQgetvalue(f->tables, i, 0), t->schema) ||
-			    strcmp(PQgetvalue(f->tables, i, 1), t->name))
-				continue;
-			sql_comma(sql, n++);
-			pg_schema_rows(t, sql);
-		}
+	for (size_t i = 0; i < p->n; i++) {
+		const struct schema_table *t = &p->tables[i];
+		const int row = find_name(f->names, t->schema, t->name);
+
+		if (row < 0 || PQgetvalue(f->tables, row, 3)[0] != 't' ||
+		    is_repeated(p, i))
+			continue;
+		sql_comma(sql, n++);
+		pg_schema_rows(t, sql);
+	}
 	return n;
 }
 
@@ -260,16 +305,6 @@ int pg_publication_missing(struct session *s, const struct publication_spec *p,
 	return error;
 }
 
-/* A publication holds tables by their oids: one that was renamed stays in it,
- * and what has its name now is not in it. */
-static bool is_member_named(const PGresult *r, int row,
-			    const struct schema_table *t)
-{
-	return number_at(r, row, 1) == t->oid &&
-	       strcmp(PQgetvalue(r, row, 3), t->schema) == 0 &&
-	       strcmp(PQgetvalue(r, row, 4), t->name) == 0;
-}
-
 int pg_publication_look(struct session *s, const struct publication_spec *p,
 			struct arena *arena, struct publication_members *out,
 			struct err *e)
@@ -291,20 +326,20 @@ int pg_publication_look(struct session *s, const struct publication_spec *p,
 	*out = (struct publication_members){
 		.list = arena_alloc(arena, (p->n + 1) * sizeof *out->list),
 		.is_in = arena_alloc(arena, (p->n + 1) * sizeof *out->is_in)};
+	struct map *names = index_names(r, 3);
+
+	out->oid = PQntuples(r) ? number_at(r, 0, 0) : 0;
+	/* A publication holds tables by their oids: one that was renamed stays
+	 * in it, and what has its name now is not in it. */
 	for (size_t i = 0; i < p->n; i++) {
-		out->list[i] = 0;
-		out->is_in[i] = false;
+		const struct schema_table *t = &p->tables[i];
+		const int row = find_name(names, t->schema, t->name);
+		const uint32_t relid = row < 0 ? 0 : number_at(r, row, 1);
+
+		out->is_in[i] = relid && relid == t->oid;
+		out->list[i] = out->is_in[i] ? number_at(r, row, 2) : 0;
 	}
-	for (int row = 0; row < PQntuples(r); row++) {
-		uint32_t relid = number_at(r, row, 1);
-		out->oid = number_at(r, row, 0);
-		for (size_t i = 0; i < p->n; i++) {
-			if (!relid || !is_member_named(r, row, &p->tables[i]))
-				continue;
-			out->is_in[i] = true;
-			out->list[i] = number_at(r, row, 2);
-		}
-	}
+	map_free(names);
 	PQclear(r);
 	return 0;
 }
@@ -346,18 +381,17 @@ static int drop_surplus(struct session *s, const struct publication_spec *p,
 {
 	struct sql sql, members;
 	size_t n = 0;
+	struct map *wanted = map_new();
 
+	put_name(wanted, p->options->schema, CHECKPOINT_TABLE, 0);
+	for (size_t i = 0; i < p->n; i++)
+		put_name(wanted, p->tables[i].schema, p->tables[i].name, 0);
 	sql_init(&sql);
 	sql_init(&members);
 	for (int i = 0; i < PQntuples(f->tables); i++) {
 		const char *schema = PQgetvalue(f->tables, i, 0);
 		const char *name = PQgetvalue(f->tables, i, 1);
-		bool is_wanted = strcmp(schema, p->options->schema) == 0 &&
-				 strcmp(name, CHECKPOINT_TABLE) == 0;
-		for (size_t j = 0; j < p->n && !is_wanted; j++)
-			is_wanted = strcmp(schema, p->tables[j].schema) == 0 &&
-				    strcmp(name, p->tables[j].name) == 0;
-		if (is_wanted)
+		if (find_name(wanted, schema, name) >= 0)
 			continue;
 		if (n == 0)
 			pg_sql_add(&sql, "alter publication {%s} drop table ",
@@ -369,6 +403,7 @@ static int drop_surplus(struct session *s, const struct publication_spec *p,
 	if (n)
 		note_taken_out(p, f, members.text, &sql);
 	int error = n ? pg_session_run(s, sql.text, e) : 0;
+	map_free(wanted);
 	sql_free(&members);
 	sql_free(&sql);
 	/* A superuser made it for us: what is too much does no harm. */

@@ -27,7 +27,8 @@ static const char find_sql[] =
  * it.
  *
  * These are asked for each of thousands of tables: every look into the catalog
- * goes by an index. */
+ * goes by an index. Where EXISTS would make the planner hope for an early match
+ * in a sequential scan, the rows are counted instead. */
 static const char table_sql[] =
 	"with c as (select * from pg_class where oid = $1::oid), "
 	"leaf as (select * from pg_class where oid = any(array(select oid from "
@@ -65,7 +66,7 @@ static const char table_sql[] =
 	"and indpred is null and indexprs is null and idx.names "
 	"operator(pg_catalog.@>) key.names and idx.names "
 	"operator(pg_catalog.<@) key.names), "
-	"exists (select from pg_constraint where conrelid = c.oid and "
+	"(select count(*) > 0 from pg_constraint where conrelid = c.oid and "
 	"condeferrable) or exists (select from referrer where confrelid = "
 	"c.oid and condeferrable), "
 	"exists (select from referrer where confrelid = c.oid), "
@@ -79,12 +80,15 @@ static const char table_sql[] =
 	"exists (select from leaf where reltoastrelid <> 0) or not exists "
 	"(select from leaf), "
 	"(select names::text from key), c.relpersistence = 'p', "
-	"exists (select from pg_constraint where contype = 'f' and conrelid = "
+	"(select count(*) > 0 from pg_constraint where contype = 'f' and "
+	"conrelid = "
 	"any(part.oids)), "
-	"exists (select from pg_index i where i.indrelid = any(part.oids) and "
+	"(select count(*) > 0 from pg_index i where i.indrelid = "
+	"any(part.oids) and "
 	"(i.indisunique or i.indisexclusion) and not i.indisprimary), "
-	"exists (select from pg_trigger where tgrelid = any(part.oids) and not "
-	"tgisinternal and tgenabled in ('O', 'A')) or exists (select from "
+	"(select count(*) > 0 from pg_trigger where tgrelid = any(part.oids) "
+	"and not tgisinternal and tgenabled in ('O', 'A')) or (select count(*) "
+	"> 0 from "
 	"pg_rewrite where ev_class = any(part.oids)), "
 	"exists (select from referrer where confdeltype in ('c', 'n', 'd')), "
 	"exists (select from referrer f where confupdtype in ('c', 'n', 'd') "
@@ -112,7 +116,7 @@ static const char columns_sql[] =
 	"$1::oid) "
 	"and attnum > 0 and not attisdropped union all select num, "
 	"t.typbasetype, case when t.typtypmod >= 0 then t.typtypmod else mod "
-	"end, depth + 1 from chain join pg_type t on t.oid = chain.oid where "
+	"end, depth + 1 from chain " SCHEMA_CHAIN_TYPE " where "
 	"t.typtype = 'd'), base as (select distinct on (num) * from chain "
 	"order by num, depth desc) "
 	"select a.attname, t.oid, t.typtype, case t.typtype when 'e' then "
@@ -346,6 +350,18 @@ int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 	columns_of(r, arena, has_toast, out);
 	PQclear(r);
 	return 0;
+}
+
+int pg_schema_reuse_plans(struct session *s, bool is_on, struct err *e)
+{
+	enum { PLAN_CACHE_MODE_FROM = 120000 };
+
+	if (PQserverVersion(s->conn) < PLAN_CACHE_MODE_FROM)
+		return 0;
+	return pg_session_run(s,
+			      is_on ? "set plan_cache_mode = force_generic_plan"
+				    : "reset plan_cache_mode",
+			      e);
 }
 
 void pg_schema_rows(const struct schema_table *t, struct sql *out)

@@ -7,11 +7,18 @@
 
 /* SQL for the ids of the constraints that depend on a table: "= its oid" has to
  * follow. No index leads from a table to the foreign keys that mean it, but one
- * of pg_depend does. */
-#define SCHEMA_DEPENDENTS                                                      \
-	"select objid from pg_depend where classid = "                         \
-	"'pg_constraint'::regclass and refclassid = 'pg_class'::regclass and " \
-	"refobjid "
+ * of pg_depend does. The cast keeps the planner from the index on classid,
+ * which would read the constraints of all tables. */
+#define SCHEMA_DEPENDENTS                                          \
+	"select objid from pg_depend where classid::bigint = "     \
+	"'pg_constraint'::regclass::oid::bigint and refclassid = " \
+	"'pg_class'::regclass and refobjid "
+
+/* SQL that joins the type of each row of `chain` as t. OFFSET 0 makes it an
+ * index lookup; a plain join reads all types, of which each table has two. */
+#define SCHEMA_CHAIN_TYPE                                                  \
+	"cross join lateral (select typtype, typbasetype, typtypmod from " \
+	"pg_type where oid = chain.oid offset 0) t"
 
 struct schema_column {
 	const char *name;
@@ -102,5 +109,10 @@ int pg_schema_match(const struct schema_table *t,
 		    const struct connector_table *planned, struct err *e);
 /* Has it any key by now? ERR_SCHEMA. */
 int pg_schema_has_key(const struct schema_table *t, struct err *e);
+
+/* Turn this on while the catalog is read table by table. Otherwise the server
+ * plans each query anew for at least five tables, and planning takes several
+ * times as long as running it. */
+int pg_schema_reuse_plans(struct session *s, bool is_on, struct err *e);
 
 #endif

@@ -6,6 +6,20 @@ size_t align_place(const struct capture_setup *setup, uint32_t table_id)
 {
 	size_t i = 0;
 
+	/* A task lists its tables by ID, but the interface does not promise it.
+	 */
+	for (size_t end = setup->n_tables; i < end;) {
+		const size_t at = i + (end - i) / 2;
+		const uint32_t id = setup->tables[at].table->id;
+
+		if (id == table_id)
+			return at;
+		if (id < table_id)
+			i = at + 1;
+		else
+			end = at;
+	}
+	i = 0;
 	while (i < setup->n_tables && setup->tables[i].table->id != table_id)
 		i++;
 	return i;

@@ -274,9 +274,20 @@ const struct connector_table *task_tables_about(const struct task_tables *t,
 const struct connector_table *task_tables_find(const struct task_tables *t,
 					       uint32_t table_id)
 {
-	for (size_t i = 0; i < t->n; i++)
-		if (t->list[i].table->id == table_id)
-			return &t->list[i];
+	size_t from = 0, to = t->n;
+
+	/* The list is in the catalog's order, which is by ID. */
+	while (from < to) {
+		const size_t at = from + (to - from) / 2;
+		const uint32_t id = t->list[at].table->id;
+
+		if (id == table_id)
+			return &t->list[at];
+		if (id < table_id)
+			from = at + 1;
+		else
+			to = at;
+	}
 	return NULL;
 }
 
