@@ -131,6 +131,8 @@ static int idle_wait_ms(struct runner_task *t)
 static int64_t step_capture(struct runner_task *t)
 {
 	const bool is_site = t->spec.target.connection->list[0];
+
+	capture_note_command(t->capture, atomic_load(&t->command_index));
 	const int64_t wait_us = capture_step(
 		t->capture, is_site ? idle_wait_ms(t) : RUNNER_POLL_MS);
 
@@ -318,6 +320,7 @@ int runner_task_start(struct running *run, struct runner_task *t, struct err *e)
 	CHECK(pthread_mutex_init(&t->lock, NULL) == 0);
 	t->fates_tail = &t->fates;
 	t->state = TASK_STARTING;
+	t->command_index = atomic_load(&run->ground->machine.decided.index);
 	t->ports = runner_ports(t);
 	t->started_us = t->seen_us = ground_now_us(run->ground);
 	t->rest_us = t->started_us + REST_US;

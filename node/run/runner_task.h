@@ -123,6 +123,7 @@ struct runner_task {
 	/* -- any thread -- */
 	struct wakeup wakeup;
 	atomic_bool is_stopping;
+	_Atomic uint64_t command_index; /* for capture_note_command() */
 
 	/* -- under lock -- */
 	pthread_mutex_t lock;

@@ -188,6 +188,8 @@ void runner_wake(struct running *run, unsigned changed)
 		const bool has_result =
 			in->proposed_index && in->proposed_index <= index;
 
+		if (in->is_concerned && task_kind(t->id) == TASK_CAPTURE)
+			atomic_store(&t->command_index, index);
 		if (has_result)
 			in->proposed_index = 0;
 		if (has_result || must_wake(t, changed, is_awaited))

@@ -22,6 +22,7 @@ struct capture *capture_new(const struct task_spec *spec,
 	change_writer_init(&c->writer);
 	c->writer.apart_min = task_apart_min(spec);
 	c->batch_bytes = LIMIT_BATCH_BYTES;
+	c->command_index = UINT64_MAX;
 	c->verifier = verifier_new(c);
 	return c;
 }
@@ -85,6 +86,11 @@ void capture_wake(struct capture *c)
 	if (c->handle)
 		c->spec->connector->capture.interrupt(c->handle);
 	pthread_mutex_unlock(&c->lock);
+}
+
+void capture_note_command(struct capture *c, uint64_t index)
+{
+	c->command_index = index;
 }
 
 enum task_state capture_state(const struct capture *c)

@@ -19,6 +19,9 @@ void capture_free(struct capture *c);
  * microseconds until the next call at the latest; 0: at once. */
 int64_t capture_step(struct capture *c, int wait_ms);
 void capture_fate(struct capture *c, const struct task_fate *fate);
+/* The index of the newest decided entry that is not a batch or a checkpoint.
+ * A task that is told reads the state less often in search of requests. */
+void capture_note_command(struct capture *c, uint64_t index);
 enum task_state capture_state(const struct capture *c);
 void capture_figures_of(const struct capture *c, struct capture_figures *out);
 /* Any thread. True: for LIMIT_STUCK_MS it has neither delivered a batch nor

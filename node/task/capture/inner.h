@@ -156,6 +156,8 @@ struct capture {
 	size_t n_brought;
 	int64_t large_us; /* the last batch since there was a large one; or 0 */
 	uint64_t last_ticket;
+	uint64_t
+		command_index; /* capture_note_command(); UINT64_MAX: unknown */
 	bool is_torn;    /* a batch did not count: begin at the ledger's */
 	unsigned n_torn; /* in a row */
 	int64_t torn_due_us, look_us;

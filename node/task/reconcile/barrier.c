@@ -185,6 +185,11 @@ static bool is_answer_due(struct capture *c)
 	if (now_us < a->look_us ||
 	    (!a->wanted && a->looked_index >= capture_decided(c)))
 		return false;
+	/* Reading the state makes the node commit it, and batches alone ask for
+	 * no barrier. */
+	if (!a->wanted && a->looked_index >= c->command_index &&
+	    now_us < a->look_us + CAPTURE_LOOK_US)
+		return false;
 	a->look_us = now_us + BARRIER_LOOK_US;
 	a->looked_index =
 		c->ports->state(c->ports->ctx, read_own_barrier, &own);
