@@ -136,6 +136,33 @@ static int64_t turn_replica(struct node *n)
 	return n->ground.replica ? 0 : wait_us;
 }
 
+/* A node that has only exchanged heartbeats for a while sleeps until the next
+ * one. Otherwise it also polls for the deadlines that have no timer. */
+static int64_t limit_sleep(struct node *n, int64_t wait_us)
+{
+	enum { QUIET_US = 250 * 1000 };
+	const int64_t busy_max_us = (int64_t)LOOP_TURN_MS_MAX * 1000;
+	const int64_t quiet_max_us = (int64_t)LOOP_SLEEP_MS_MAX * 1000;
+	const int64_t now_us = ground_now_us(&n->ground);
+	struct replica_view view = n->ground.view;
+
+	if (n->ground.phase != NODE_RUNNING || !n->ground.replica ||
+	    !view.leader_id || view.last_index != n->busy_index)
+		n->busy_us = now_us;
+	n->busy_index = view.last_index;
+	if (now_us - n->busy_us < QUIET_US || wait_us <= busy_max_us)
+		return wait_us < busy_max_us ? wait_us : busy_max_us;
+	/* Something may have been proposed since the replica's turn. */
+	replica_view(n->ground.replica, &view);
+	if (view.proposals) {
+		n->busy_us = now_us;
+		return 0;
+	}
+	wait_us = wait_us < quiet_max_us ? wait_us : quiet_max_us;
+	liveness_sleep(&n->run, wait_us - busy_max_us);
+	return wait_us;
+}
+
 static int64_t node_turn(void *ctx)
 {
 	struct node *n = ctx;
@@ -158,7 +185,7 @@ static int64_t node_turn(void *ctx)
 	stop_consider(n);
 	if (n->ground.phase == NODE_STOPPING)
 		loop_stop(&n->loop);
-	return wait_us;
+	return limit_sleep(n, wait_us);
 }
 
 static void node_signal(void *ctx, int signum)

@@ -86,6 +86,8 @@ struct node {
 	int64_t leave_from_us; /* of a deferred shutdown; 0: there is none */
 	bool has_drained;
 	bool is_handing_over;
+	int64_t busy_us;     /* when it last had more to do than heartbeats */
+	uint64_t busy_index; /* the end of the log at that time */
 	int64_t housekeeping_us, retention_us, archive_us; /* not before */
 	int64_t watchdog_us, watchdog_next_us;             /* 0: no watchdog */
 	bool has_config, has_mailbox;

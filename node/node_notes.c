@@ -77,6 +77,9 @@ static void take_applied(struct node *n, struct state_applied *applied)
 
 static void take_note(struct node *n, struct note *note)
 {
+	/* A frame that brings work changes the log. */
+	if (note->kind != NOTE_WIRE_FRAME)
+		n->busy_us = ground_now_us(&n->ground);
 	switch (note->kind) {
 	case NOTE_LOG_DONE:
 		port_disk_done(n, ((struct log_done *)note)->ticket);

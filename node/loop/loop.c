@@ -14,7 +14,7 @@ enum {
 	 * between, within these limits. */
 	BURST_TURNS = 4,
 	BURST_NS = 200 * NS_PER_US,
-	STALL_NS = (LOOP_TURN_MS_MAX + 15) * NS_PER_MS,
+	STALL_MS = 25,
 };
 
 static bool has_work(struct loop *l)
@@ -34,11 +34,12 @@ static void on_timer(uv_timer_t *timer)
 /* libuv's timers count milliseconds from a clock that it reads once a round. */
 static void schedule_turn(struct loop *l, int64_t wait_us)
 {
-	uint64_t wait_ms = LOOP_TURN_MS_MAX;
+	uint64_t wait_ms = LOOP_SLEEP_MS_MAX;
 
-	if (wait_us < (int64_t)LOOP_TURN_MS_MAX * 1000)
+	if (wait_us < (int64_t)LOOP_SLEEP_MS_MAX * 1000)
 		wait_ms = wait_us <= 0 ? 0 : (uint64_t)(wait_us + 999) / 1000;
 	uv_update_time(&l->uv);
+	l->sleep_ms = wait_ms;
 	l->due_ms = uv_now(&l->uv) + wait_ms;
 	l->due_ns = uv_hrtime() + wait_ms * NS_PER_MS;
 	CHECK(uv_timer_start(&l->timer, on_timer, wait_ms, 0) == 0);
@@ -200,9 +201,12 @@ void loop_wake(void *loop)
 bool loop_was_stalled(struct loop *l)
 {
 	const uint64_t before_ns = l->asked_ns;
+	const uint64_t extra_ms = l->sleep_ms > LOOP_TURN_MS_MAX
+					  ? l->sleep_ms - LOOP_TURN_MS_MAX
+					  : 0;
 
 	l->asked_ns = uv_hrtime();
-	return l->asked_ns - before_ns > STALL_NS;
+	return l->asked_ns - before_ns > (STALL_MS + extra_ms) * NS_PER_MS;
 }
 
 bool loop_run_once(struct loop *l)

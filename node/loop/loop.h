@@ -14,8 +14,11 @@
 #include "base/thread.h"
 
 enum {
-	/* The turn runs at least this often: deadlines are looked at then. */
+	/* The turn of a busy node runs at least this often, because not every
+	 * deadline has a timer. */
 	LOOP_TURN_MS_MAX = 10,
+	/* No turn can ask for a longer sleep. */
+	LOOP_SLEEP_MS_MAX = 100,
 };
 
 enum { LOOP_SIGNALS = 4 };
@@ -44,6 +47,7 @@ struct loop {
 	struct histogram *lag_us, *turn_us;
 	struct mailbox *mailbox; /* the turn empties it */
 	uint64_t due_ns, due_ms; /* of the next turn; due_ms: libuv's clock */
+	uint64_t sleep_ms;       /* that the last turn asked for */
 	uint64_t asked_ns;       /* the last call of loop_was_stalled */
 	atomic_bool is_wanted;   /* a turn, even if there are no notes */
 	atomic_bool is_polling;  /* only wake_fd can end the wait early */
@@ -59,7 +63,7 @@ void loop_wake(void *loop);
 /* The mailbox's wake function: as loop_wake, but there is no further turn if
  * the current one takes the note. */
 void loop_notify(void *loop);
-/* True if much more than LOOP_TURN_MS_MAX has passed since the last call: the
+/* True if much more than the planned sleep has passed since the last call: the
  * process was frozen or a call blocked, so the last poll is out of date. */
 bool loop_was_stalled(struct loop *l);
 /* Until loop_stop. */

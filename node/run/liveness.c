@@ -32,11 +32,12 @@ static int64_t excuse_stall(struct running *run)
 	struct liveness *l = &run->liveness;
 	struct members *m = &run->ground->members;
 	const int64_t now_us = ground_now_us(run->ground);
-	const int64_t stall_us = now_us - l->awake_us - TURN_US;
+	const int64_t stall_us = now_us - l->awake_us - l->extra_us - TURN_US;
 
 	if (!l->awake_us)
 		return now_us;
 	l->awake_us = now_us;
+	l->extra_us = 0;
 	if (stall_us <= 0)
 		return now_us;
 	for (size_t i = 0; i < m->n; i++)
@@ -44,6 +45,11 @@ static int64_t excuse_stall(struct running *run)
 	l->renewed_us += stall_us;
 	pulse_note_delay(&l->timing, stall_us + TURN_US, now_us);
 	return now_us;
+}
+
+void liveness_sleep(struct running *run, int64_t extra_us)
+{
+	run->liveness.extra_us = extra_us;
 }
 
 static bool is_leading(const struct running *run)

@@ -21,7 +21,8 @@ struct liveness {
 	int64_t contact_us;      /* the latest members_quorum_us */
 	int64_t renewed_us;      /* the lease runs from here */
 	int64_t awake_us;        /* when this thread was last seen to run */
-	int64_t sent_us;         /* the last sign of life that it gave */
+	int64_t extra_us; /* how much longer than usual it planned to sleep */
+	int64_t sent_us;  /* the last sign of life that it gave */
 	uint64_t term, leader_id;
 	bool has_sent; /* a Raft message, since the last turn */
 	bool is_expired;
@@ -32,6 +33,9 @@ void liveness_open(struct running *run);
 /* Call in each iteration, after the replica and before the tasks. Returns the
  * microseconds until the lease ends. */
 int64_t liveness_turn(struct running *run);
+/* The event loop is about to sleep this much longer than usual, which is not a
+ * stall. */
+void liveness_sleep(struct running *run, int64_t extra_us);
 /* A frame has arrived from the member. */
 void liveness_hear(struct running *run, struct member *m);
 /* The leader's verdict on another member. A follower hears other followers
