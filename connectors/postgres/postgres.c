@@ -171,6 +171,7 @@ static int postgres_describe_all(const struct connector_target *t,
 	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
+	error = pg_schema_reuse_plans(&v.session, true, e);
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
 		describe_table(&v.session, &looks[i], arena, &why);
