@@ -12,7 +12,7 @@ synod_test(wire.name LABELS unit threads SOURCES test_name.c
 synod_test(wire.peers LABELS unit threads SOURCES test_peers.c NEEDS wire_rig)
 synod_test(wire.tls LABELS unit threads SOURCES test_tls.c NEEDS wire_rig)
 synod_test(wire.conn LABELS unit threads SOURCES test_conn.c NEEDS wire_rig)
-foreach(noun door door_open door_visitors)
+foreach(noun door door_loop door_open door_visitors)
   synod_test(wire.${noun} LABELS unit threads SOURCES test_${noun}.c
     NEEDS wire_rig)
 endforeach()
