@@ -1,5 +1,5 @@
 /* Certificates, made and examined with OpenSSL's libcrypto. Keys are P-256 and
- * signatures SHA-256, which the mbedTLS of the wire accepts.
+ * signatures SHA-256, which both OpenSSL and Mbed TLS accept.
  *
  * A key that is there is used again: so a renewal replaces one file, and what a
  * death left half done is finished by the same call. It knows nothing of a
