@@ -291,6 +291,20 @@ void election_take_answer(struct replica *r, const struct peer *p,
 		stand(r);
 }
 
+/* Its leader is dead, or has been silent for so long that it would vote for
+ * another, but its own timer has not run out. */
+static bool has_given_up_leader(struct replica *r)
+{
+	const struct raft *raft = &r->raft;
+	const raft_time silent_ms =
+		r->io.time(&r->io) - raft->election_timer_start;
+
+	return r->election.is_lost_gone ||
+	       (r->patience_ms && r->election.round == 0 &&
+		raft->state == RAFT_FOLLOWER &&
+		silent_ms >= raft->election_timeout);
+}
+
 /* Two that ask at the same moment would both be told yes, and split the vote.
  * The newer log goes first, and of equal ones the lower id. But one that asks
  * again after our answer may be deaf, and must not hold us back for ever. */
@@ -305,7 +319,7 @@ void election_give_way(struct replica *r, struct peer *p,
 	if (order > 0 || (order == 0 && v->candidate_id < r->cfg.id))
 		r->election.round = 0;
 	/* It cannot get our vote, so there is no point in waiting for it. */
-	if (order < 0 && r->election.is_lost_gone) {
+	if (order < 0 && has_given_up_leader(r)) {
 		expire_timer_in(r, 0);
 		tick_within(r, 0);
 	}

@@ -1,5 +1,5 @@
-/* Which messages a commit takes: three replicas in virtual time, on disks and
- * a network that move only when the test says so. */
+/* Which messages a commit takes, and when an election begins: three replicas in
+ * virtual time, on disks and a network that move only when the test says so. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -444,6 +444,93 @@ static void test_nothing_is_deferred_while_round_trips_are_long(void **state)
 	assert_int_equal(rig->b->counts.groups, 1);
 }
 
+/* -- elections ------------------------------------------------------------- */
+/* All have just heard from each other, and tolerate 600 ms of silence. */
+static uint64_t make_patient(struct rig *rig)
+{
+	for (int i = 0; i < NODES; i++)
+		replica_set_patience(rig->members[i].replica, 600);
+	commit(rig, rig->leader, URGENT);
+	return view_of(rig->leader).term;
+}
+
+static bool has_new_leader(const struct rig *rig)
+{
+	return view_of(rig->a).state == REPLICA_LEADER ||
+	       view_of(rig->b).state == REPLICA_LEADER;
+}
+
+static void test_a_silent_leader_is_replaced_after_the_patience(void **state)
+{
+	struct rig *rig = *state;
+
+	make_patient(rig);
+	rig->leader->is_frozen = true;
+	pass(rig, 595000);
+	assert_false(has_new_leader(rig));
+	pass(rig, 35000);
+	assert_true(has_new_leader(rig));
+}
+
+static void test_a_leader_is_patient_with_a_silent_quorum(void **state)
+{
+	struct rig *rig = *state;
+
+	make_patient(rig);
+	replica_set_patience(rig->leader->replica, 1000);
+	rig->a->is_frozen = rig->b->is_frozen = true;
+	pass(rig, 990000);
+	assert_int_equal(view_of(rig->leader).state, REPLICA_LEADER);
+	pass(rig, 1050000);
+	assert_int_not_equal(view_of(rig->leader).state, REPLICA_LEADER);
+}
+
+static void test_a_common_stall_elects_nobody(void **state)
+{
+	struct rig *rig = *state;
+	const uint64_t term = make_patient(rig);
+
+	rig->now_us += 5000000;
+	rig->leader->is_frozen = true; /* it resumes last */
+	pass(rig, 100000);
+	rig->leader->is_frozen = false;
+	pass(rig, 1500000);
+	assert_int_equal(view_of(rig->leader).state, REPLICA_LEADER);
+	assert_int_equal(view_of(rig->a).term, term);
+}
+
+static void test_a_dead_leader_is_replaced_at_once(void **state)
+{
+	struct rig *rig = *state;
+
+	make_patient(rig);
+	rig->leader->is_frozen = true;
+	replica_peer_down(rig->a->replica, rig->leader->id);
+	replica_peer_down(rig->b->replica, rig->leader->id);
+	pass(rig, 5000);
+	assert_false(has_new_leader(rig));
+	replica_peer_gone(rig->a->replica, rig->leader->id);
+	replica_peer_gone(rig->b->replica, rig->leader->id);
+	settle(rig);
+	assert_true(has_new_leader(rig));
+}
+
+static void test_a_candidate_with_an_older_log_wakes_the_newer(void **state)
+{
+	struct rig *rig = *state;
+
+	make_patient(rig);
+	rig->b->is_frozen = true;
+	commit(rig, rig->leader, URGENT);
+	while (rig->b->n_frames > 0)
+		blob_unref(rig->b->frames[--rig->b->n_frames]);
+	rig->b->is_frozen = false;
+	rig->leader->is_frozen = true;
+	replica_set_patience(rig->b->replica, 401);
+	pass(rig, 430000);
+	assert_int_equal(view_of(rig->a).state, REPLICA_LEADER);
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -461,6 +548,11 @@ int main(void)
 		T(test_one_of_two_passive_followers_makes_the_quorum),
 		T(test_a_stalled_follower_delays_only_one_commit),
 		T(test_nothing_is_deferred_while_round_trips_are_long),
+		T(test_a_silent_leader_is_replaced_after_the_patience),
+		T(test_a_leader_is_patient_with_a_silent_quorum),
+		T(test_a_common_stall_elects_nobody),
+		T(test_a_dead_leader_is_replaced_at_once),
+		T(test_a_candidate_with_an_older_log_wakes_the_newer),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
