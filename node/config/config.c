@@ -237,8 +237,10 @@ static const struct config_field limit_fields[] = {
 static const struct config_field raft_fields[] = {
 	{.name = "election",
 	 .kind = FIELD_DURATION,
-	 .doc = "The election timeout: how long the leader may be silent "
-		"before the other nodes elect a new one.",
+	 .doc = "The minimum election timeout. A silent leader is replaced "
+		"after about 1.5 times this long, or later on a busy machine. "
+		"A higher value also delays the failover of a silent node's "
+		"tasks, up to 2 s.",
 	 .preset = "400ms",
 	 .offset = offsetof(struct node_raft, election_ms),
 	 .min = LIMIT_ELECTION_MS_MIN,

@@ -12,7 +12,7 @@ enum {
 	LEASE_MIN_US = 670 * MS,
 	ELECTION_DEFAULT_US = 400 * MS,
 	/* Each change of the lease is announced, so it changes in steps. */
-	LEASE_STEP_US = 40 * MS,
+	LEASE_STEP_US = 20 * MS,
 	/* For an owner to stop its tasks. */
 	STOP_US = 70 * MS,
 	/* An observation counts for one to two windows. */

@@ -334,6 +334,8 @@ int64_t assign_turn(struct running *run, unsigned changed)
 		return p->look_us - now_us;
 	struct placement_move *moves = mem_zero(in.tasks->n, sizeof(*moves));
 	size_t count = placement_moves(&in, moves);
+	const size_t n_before = p->n_used;
+
 	for (size_t i = 0; i < count; i++) {
 		const struct task *t = tasks_find(in.tasks, moves[i].task_id);
 		if (run->ground->phase != NODE_LEAVING ||
@@ -341,6 +343,9 @@ int64_t assign_turn(struct running *run, unsigned changed)
 			propose_move(run, &moves[i]);
 	}
 	free(moves);
+	/* The replica has had its turn, and sends the proposals in the next. */
+	if (p->n_used > n_before)
+		return 0;
 	return p->look_us > now_us ? p->look_us - now_us : 0;
 }
 

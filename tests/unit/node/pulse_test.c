@@ -178,10 +178,10 @@ static void test_false_suspicion_makes_it_wary(void **state)
 	pulse_note_delay(&t, 5000 * MS, START); /* a real outage */
 	assert_int_equal(lease_ms(&t, 0), 670);
 	pulse_note_delay(&t, 900 * MS, START);
-	assert_int_equal(lease_ms(&t, 0), 710);
+	assert_int_equal(lease_ms(&t, 0), 690);
 	pulse_note_delay(&t, 130 * MS, START);
 	assert_int_equal(lease_ms(&t, 0), 1030);
-	assert_int_equal(lease_ms(&t, 59999), 710);
+	assert_int_equal(lease_ms(&t, 59999), 690);
 	assert_int_equal(lease_ms(&t, 60000), 670);
 }
 
