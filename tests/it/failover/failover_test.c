@@ -88,9 +88,12 @@ static void start_nodes(struct world *w)
 {
 	struct err e = {0};
 
+	/* The writer thread has not been started yet. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	assert_int_equal(setenv("LD_PRELOAD", SLOW_DISK_SHIM, 1), 0);
 	const int rc = fleet_start_all(w->fleet, &e);
 
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	assert_int_equal(unsetenv("LD_PRELOAD"), 0);
 	must(rc, &e);
 	must(fleet_wait_ready(w->fleet, WAIT_MS, &w->leader, &e), &e);
