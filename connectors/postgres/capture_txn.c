@@ -510,7 +510,7 @@ int pg_capture_take(struct capture_handle *h,
 				       ? another_history(h, e)
 				       : 1;
 		/* Between transactions it says: all before this was sent. */
-		if (!h->txn.is_open && frame->end_lsn > h->at.lsn &&
+		if (!h->txn.is_open && frame->end_lsn >= h->at.lsn &&
 		    h->at.n_cut == 0) {
 			h->at.lsn = frame->end_lsn;
 			if (frame->end_lsn > h->passed_lsn)
