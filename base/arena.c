@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/arena_adopt.h"
 #include "base/bytes.h"
 #include "base/check.h"
 
@@ -136,4 +137,20 @@ void arena_free(struct arena *a)
 	free_blocks(a->head);
 	a->head = NULL;
 	a->used_bytes = 0;
+}
+
+void arena_adopt(struct arena *to, struct arena *from)
+{
+	struct arena_block **place = to->head ? &to->head->next : &to->head;
+	struct arena_block *last = from->head;
+
+	if (!last)
+		return;
+	while (last->next)
+		last = last->next;
+	last->next = *place;
+	*place = from->head;
+	to->used_bytes += from->used_bytes;
+	from->head = NULL;
+	from->used_bytes = 0;
 }

@@ -24,6 +24,7 @@ synod_room(synod_define
     evolve_ddl.c
     evolve_look.c
     explain.c
+    fanout.c
     first.c
     fit.c
     flags.c

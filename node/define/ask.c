@@ -1,11 +1,13 @@
 /* What the databases say of a definition: can they be reached, and what stands
  * in the way. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/sql/online.h"
 #include "node/define/compile.h"
 #include "node/define/errand.h"
+#include "node/define/fanout.h"
 #include "node/define/mode.h"
 #include "proto/lookup.h"
 
@@ -237,25 +239,45 @@ static int check_planned(void *ctx, const struct connector_table *tables,
 	return compile_ask_tables(x->c, &k, out, e);
 }
 
+struct check_answer {
+	struct connector_findings found;
+	int code;
+	struct err e;
+};
+
+static int check_connection(struct compile *c, size_t i, void *ctx)
+{
+	const struct compile_connection *k = &c->connections[i];
+	struct check_answer *a = (struct check_answer *)ctx + i;
+	struct tables_check x = {c, k};
+	const struct mode_check check = {.tables = k->tables,
+					 .n = k->n_tables,
+					 .ctx = &x,
+					 .sync_of = planned_sync,
+					 .check = check_planned,
+					 .env = c->env};
+
+	*a = (struct check_answer){.found.arena = c->arena};
+	if (k->n_tables > 0 && !k->is_down && !k->stand_in)
+		a->code = mode_check_tables(&check, &a->found, &a->e);
+	return a->code;
+}
+
 static void check_all(struct compile *c, struct connector_findings *found)
 {
+	struct check_answer *answers =
+		mem_zero(c->out->n_connections + 1, sizeof *answers);
+
+	fanout_run(c, check_connection, answers);
 	for (size_t i = 0; i < c->out->n_connections; i++) {
-		struct compile_connection *k = &c->connections[i];
-		struct tables_check x = {c, k};
-		const struct mode_check check = {.tables = k->tables,
-						 .n = k->n_tables,
-						 .ctx = &x,
-						 .sync_of = planned_sync,
-						 .check = check_planned,
-						 .env = c->env};
-		struct err e = {0};
-		found[i] = (struct connector_findings){.arena = c->arena};
-		if (k->n_tables == 0 || k->is_down || k->stand_in ||
-		    !mode_check_tables(&check, &found[i], &e))
+		found[i] = answers[i].found;
+		found[i].arena = c->arena;
+		if (!answers[i].code)
 			continue;
-		compile_down(c, k, &e);
+		compile_down(c, &c->connections[i], &answers[i].e);
 		found[i].n = 0;
 	}
+	free(answers);
 }
 
 void compile_check(struct compile *c)

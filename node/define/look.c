@@ -7,6 +7,7 @@
 #include "connectors/references.h"
 #include "node/define/compile.h"
 #include "node/define/errand.h"
+#include "node/define/fanout.h"
 
 bool compile_names(struct compile *c, struct compile_connection *k)
 {
@@ -118,31 +119,45 @@ void compile_look_orphans(struct compile *c, const struct compile_connection *k,
 	table->n_keys = l.schema.n_keys;
 }
 
-static void look_at_wanted(struct compile *c, struct compile_connection *k)
-{
-	struct connector_look *looks =
-		arena_alloc(c->arena, k->n_wanted * sizeof(looks[0]));
-	struct err e = {0};
+struct look_answer {
+	struct connector_look *looks; /* NULL: nothing was asked */
+	int code;
+	struct err e;
+};
 
+static int look_at_wanted(struct compile *c, size_t place, void *ctx)
+{
+	const struct compile_connection *k = &c->connections[place];
+	struct look_answer *a = (struct look_answer *)ctx + place;
+
+	if (k->n_wanted == 0 || k->is_down)
+		return 0;
+	*a = (struct look_answer){
+		.looks = arena_alloc(c->arena, k->n_wanted * sizeof *a->looks)};
 	for (size_t i = 0; i < k->n_wanted; i++)
-		looks[i] = (struct connector_look){.name = k->wanted[i],
-						   .wants_keys = true};
-	if (compile_describe_all(c, k, looks, k->n_wanted, &e)) {
-		compile_down(c, k, &e);
-		return;
-	}
-	for (size_t i = 0; i < k->n_wanted; i++)
-		remember_look(k, &looks[i]);
+		a->looks[i] = (struct connector_look){.name = k->wanted[i],
+						      .wants_keys = true};
+	a->code = compile_describe_all(c, k, a->looks, k->n_wanted, &a->e);
+	return a->code;
 }
 
 void compile_look(struct compile *c)
 {
+	struct look_answer *answers =
+		mem_zero(c->out->n_connections + 1, sizeof *answers);
+
+	fanout_run(c, look_at_wanted, answers);
 	for (size_t i = 0; i < c->out->n_connections; i++) {
 		struct compile_connection *k = &c->connections[i];
-		if (k->n_wanted > 0 && !k->is_down)
-			look_at_wanted(c, k);
+		const struct look_answer *a = &answers[i];
+
+		if (a->code)
+			compile_down(c, k, &a->e);
+		for (size_t j = 0; a->looks && !a->code && j < k->n_wanted; j++)
+			remember_look(k, &a->looks[j]);
 		k->n_wanted = 0;
 	}
+	free(answers);
 }
 
 void compile_forget(struct compile *c)
