@@ -77,8 +77,9 @@ static int add_tables(struct relay *r, const char *before, const char *after,
 	char sql[256];
 
 	snprintf(sql, sizeof(sql),
-		 "DO $$ BEGIN FOR i IN 1 .. %u LOOP EXECUTE $s$%sitem_$s$ || i "
-		 "|| $s$%s$s$; END LOOP; END $$",
+		 "DO $do$ BEGIN FOR i IN 1 .. %u LOOP EXECUTE $s$%sitem_$s$ || "
+		 "i "
+		 "|| $s$%s$s$; END LOOP; END $do$",
 		 r->n_more_tables, before, after);
 	return r->n_more_tables ? side_run(r->links[0], sql, e) : 0;
 }
