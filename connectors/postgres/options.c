@@ -83,8 +83,8 @@ const struct connector_option pg_options_list[] = {
 	{.name = "apply_sessions",
 	 .doc = "Maximum number of sessions on which a one-way sync writes a "
 		"backlog to this database; 1 turns parallel apply off. The "
-		"default is 1 on a node with one or two CPUs, and otherwise "
-		"one less than its CPUs, at most 4.",
+		"default is 1 on a node with one CPU, and otherwise one less "
+		"than its CPUs, at least 2 and at most 4.",
 	 .max = SPLIT_PARTS_MAX,
 	 .is_number = true,
 	 .level = APPLY_SESSIONS_LEVEL},

@@ -171,11 +171,12 @@ bool split_pays(const struct split *s, size_t n)
 
 /* -- how many parts -------------------------------------------------------- */
 /* One CPU is left for the node itself, in case it shares the machine with the
- * target. */
+ * target. Two CPUs still get two sessions: with one, the target falls behind
+ * the capture, and then finishes a backlog on a single CPU. */
 size_t split_default_sessions(size_t n_cpus)
 {
 	if (n_cpus <= 2)
-		return 1;
+		return n_cpus == 2 ? 2 : 1;
 	return n_cpus > DEFAULT_SESSIONS_MAX ? DEFAULT_SESSIONS_MAX
 					     : n_cpus - 1;
 }

@@ -228,9 +228,9 @@ static void test_parts_follow_the_target_and_the_link(void **state)
 	assert_int_equal(split_pace_parts(&pace, 100, 4, 100), 4);
 }
 
-static void test_the_default_needs_more_than_two_cpus(void **state)
+static void test_the_default_needs_more_than_one_cpu(void **state)
 {
-	static const size_t sessions[] = {1, 1, 2, 3, 4, 4};
+	static const size_t sessions[] = {1, 2, 2, 3, 4, 4};
 
 	for (size_t i = 0; i < sizeof sessions / sizeof *sessions; i++)
 		assert_int_equal(split_default_sessions(i + 1), sessions[i]);
@@ -242,7 +242,7 @@ int main(void)
 		cmocka_unit_test(test_any_interleaving_shows_a_prefix),
 		cmocka_unit_test(test_only_conflicting_rows_wait),
 		cmocka_unit_test(test_parts_follow_the_target_and_the_link),
-		cmocka_unit_test(test_the_default_needs_more_than_two_cpus),
+		cmocka_unit_test(test_the_default_needs_more_than_one_cpu),
 	};
 
 	return cmocka_run_group_tests_name("connectors.postgres_split", tests,
