@@ -469,6 +469,24 @@ static int look_partitions(struct apply_handle *h, struct err *e)
 	return 0;
 }
 
+/* With set_planner(), the catalog query would join its list of tables in nested
+ * loops, which is quadratic. */
+static int read_numbers(struct apply_handle *h,
+			const struct pg_numbers_place *places,
+			struct pg_numbers *out, struct err *e)
+{
+	enum { NESTED_TABLES_MAX = 64 };
+	const size_t n = h->setup.n_tables;
+
+	if (n <= NESTED_TABLES_MAX)
+		return pg_numbers_read(&h->session, places, n, out, e);
+	int rc = pg_session_run(&h->session, "reset enable_hashjoin", e);
+
+	if (rc == 0)
+		rc = pg_numbers_read(&h->session, places, n, out, e);
+	return rc ? rc : set_planner(h, e);
+}
+
 int pg_apply_numbers(struct apply_handle *h, struct err *e)
 {
 	size_t n = h->setup.n_tables;
@@ -488,7 +506,7 @@ int pg_apply_numbers(struct apply_handle *h, struct err *e)
 				   .user = h->options.user,
 				   .is_watch = true,
 				   .may_pass = h->setup.is_behind_gap};
-	int rc = pg_numbers_read(&h->session, places, n, &found, e);
+	int rc = read_numbers(h, places, &found, e);
 	if (!rc && found.n)
 		rc = numbers_tell(places[found.list[0].place].path,
 				  found.list[0].text, (int)found.n, e);
