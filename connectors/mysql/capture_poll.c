@@ -27,14 +27,14 @@ enum {
 
 /* -- stream ---------------------------------------------------------------- */
 /* 1: there is an event; 0: none now. Within a transaction the rest is sure to
- * come, and is waited for. */
-static int next_event(struct capture_handle *h, struct bytes *out,
-		      struct err *e)
+ * come, and is waited for. is_readable: a wait has just said so. */
+static int next_event(struct capture_handle *h, bool is_readable,
+		      struct bytes *out, struct err *e)
 {
 	bool must_look =
 		!h->txn.is_open || ++h->n_events % CAPTURE_BELL_EVENTS == 0;
 
-	if (must_look && !my_stream_has_more(&h->stream)) {
+	if (must_look && !is_readable && !my_stream_has_more(&h->stream)) {
 		int n = my_stream_wait(&h->stream, 0, e);
 		if (n < 0 || (n == 0 && !h->txn.is_open))
 			return n;
@@ -83,7 +83,7 @@ static bool is_at_end(const struct capture_handle *h)
 
 /* 1: no more for now; 0: there is no room for more. */
 static int drain_binlog(struct capture_handle *h, const struct load_room *room,
-			struct err *e)
+			bool is_readable, struct err *e)
 {
 	struct bytes event;
 	int n;
@@ -105,7 +105,8 @@ static int drain_binlog(struct capture_handle *h, const struct load_room *room,
 		} else if (h->xa.committed) {
 			n = my_capture_xa_step(h, room, e);
 		} else {
-			n = next_event(h, &event, e);
+			n = next_event(h, is_readable, &event, e);
+			is_readable = false;
 			if (n == 0 && is_at_end(h))
 				h->live_us = connector_wall_us();
 			if (n <= 0)
@@ -332,8 +333,8 @@ static int run_poll(struct capture_handle *h, const struct load_room *room,
 {
 	struct change_writer *w = room->w;
 
-	for (;;) {
-		int n = drain_binlog(h, room, e);
+	for (bool is_readable = false;;) {
+		int n = drain_binlog(h, room, is_readable, e);
 		if (n < 0)
 			return n;
 		if (n == 0)
@@ -354,6 +355,7 @@ static int run_poll(struct capture_handle *h, const struct load_room *room,
 		n = wait_for_more(h, end_ms - wait_now_ms(), e);
 		if (n < 0)
 			return n;
+		is_readable = n > 0;
 	}
 }
 
