@@ -115,11 +115,11 @@ void log_append(struct log_store *s, const struct log_entry *entries, size_t n,
  * its completion. */
 bool log_stage(struct log_store *s, const struct log_entry *entries, size_t n,
 	       uint64_t ticket);
-/* Blocks for one disk write. True: the staged append is durable, and there is
- * no completion note. False: the writer has it, and a note follows; that is the
- * case while the writer is busy or the disk has recently been slow. Another
- * thread may make requests in the owner's name meanwhile. */
-bool log_write_staged(struct log_store *s);
+/* Blocks for one disk write. True: the append that was staged with this ticket
+ * is durable, and there is no completion note. False: the writer has taken it,
+ * or will, and completes it with a note. Another thread may make requests in
+ * the owner's name meanwhile. */
+bool log_write_staged(struct log_store *s, uint64_t ticket);
 /* n entries with consecutive indexes in front of the first one, in one commit
  * with the new first index: readers never see a hole, and neither does a
  * restart. Only when the last of them is right before the first index still as

@@ -116,15 +116,17 @@ bool log_may_stage(struct log_store *s, const struct log_request *r)
 
 /* The staged request and the size of its run, if the writer is idle and the
  * intake has room. Otherwise NULL, and the writer gets on with it. */
-static struct log_request *borrow_intake(struct log_store *s, size_t *bytes)
+static struct log_request *borrow_intake(struct log_store *s, uint64_t ticket,
+					 size_t *bytes)
 {
 	pthread_mutex_lock(&s->lock);
 	CHECK(!s->is_lent);
 	struct log_request *r = s->head;
 	const bool is_waiting = r && s->is_writer_waiting;
+	const bool is_ours =
+		is_waiting && r->is_staged && r->done.ticket == ticket;
 
-	*bytes =
-		is_waiting && r->is_staged && !r->next ? intake_bytes(s, r) : 0;
+	*bytes = is_ours && !r->next ? intake_bytes(s, r) : 0;
 	if (*bytes) {
 		s->is_lent = true;
 		s->head = NULL;
@@ -138,12 +140,12 @@ static struct log_request *borrow_intake(struct log_store *s, size_t *bytes)
 	return NULL;
 }
 
-bool log_write_staged(struct log_store *s)
+bool log_write_staged(struct log_store *s, uint64_t ticket)
 {
 	size_t bytes;
 
 	ON_THREAD(&s->owner_thread);
-	struct log_request *r = borrow_intake(s, &bytes);
+	struct log_request *r = borrow_intake(s, ticket, &bytes);
 	if (!r)
 		return false;
 	write_intake(s, r, bytes);

@@ -163,7 +163,7 @@ void port_disk_work(void *node)
 	stand_in_begin(n->stand_in);
 	if (index)
 		state_decide(state, index);
-	const bool is_written = ticket && log_write_staged(log);
+	const bool is_written = ticket && log_write_staged(log, ticket);
 	const bool was_covered = stand_in_end(n->stand_in);
 
 	if (is_written)

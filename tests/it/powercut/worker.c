@@ -95,7 +95,7 @@ static void append(struct worker *w, uint8_t buf[][SCRIPT_ENTRY_MAX])
 	if (w->done + 1 != w->ticket) {
 		log_append(w->s.log, entries, n, w->ticket);
 	} else if (log_stage(w->s.log, entries, n, w->ticket) &&
-		   log_write_staged(w->s.log)) {
+		   log_write_staged(w->s.log, w->ticket)) {
 		w->done = w->ticket;
 		say((struct mark){MARK_DONE, .a = w->done});
 	}

@@ -14,7 +14,7 @@ static bool stage(struct fixture *f, uint64_t index, size_t len)
 {
 	struct log_entry entry = entry_make(index, 1, len);
 	const bool is_written = log_stage(f->log, &entry, 1, ++f->ticket) &&
-				log_write_staged(f->log);
+				log_write_staged(f->log, f->ticket);
 
 	if (!is_written)
 		fixture_wait(f, f->ticket);
@@ -93,10 +93,27 @@ static void test_a_later_request_keeps_its_order(void **state)
 	struct log_entry entry = entry_make(last + 1, 1, 50);
 	assert_true(log_stage(f->log, &entry, 1, ++f->ticket));
 	log_truncate(f->log, last + 1, ++f->ticket);
-	assert_false(log_write_staged(f->log));
+	assert_false(log_write_staged(f->log, f->ticket - 1));
 	fixture_wait(f, f->ticket);
 	entry_free(&entry);
 	assert_int_equal(fixture_read_code(f, last + 1), ERR_NOTFOUND);
+}
+
+/* While the owner was delayed, the writer completed its append, and the
+ * stand-in staged the next one. */
+static void test_a_late_owner_leaves_a_newer_append_alone(void **state)
+{
+	static _Atomic int64_t step_us = 1;
+	struct fixture *f = *state;
+
+	open_log(f, &step_us);
+	const uint64_t last = stage_until_written(f, 1);
+	struct log_entry entry = entry_make(last + 1, 1, 50);
+	assert_true(log_stage(f->log, &entry, 1, ++f->ticket));
+	assert_false(log_write_staged(f->log, f->ticket - 1));
+	fixture_wait(f, f->ticket);
+	entry_free(&entry);
+	fixture_check_log(f, 1, last + 1, 1);
 }
 
 static void test_a_slow_disk_is_left_to_the_writer(void **state)
@@ -285,6 +302,7 @@ int main(void)
 		T(test_the_owner_writes_without_a_note),
 		T(test_the_writer_takes_what_the_buffer_cannot),
 		T(test_a_later_request_keeps_its_order),
+		T(test_a_late_owner_leaves_a_newer_append_alone),
 		T(test_a_slow_disk_is_left_to_the_writer),
 		T(test_the_owner_applies_cheap_entries),
 		T(test_the_thread_applies_all_others),
