@@ -163,6 +163,21 @@ static int64_t limit_sleep(struct node *n, int64_t wait_us)
 	return wait_us;
 }
 
+/* A thread or a socket that does not end must not keep the process. */
+static void give_up(int signum)
+{
+	/* It is one write. */
+	/* NOLINTNEXTLINE(bugprone-signal-handler,cert-sig30-c) */
+	log_last_words("synodd: shutdown timed out");
+	_exit(EX_SOFTWARE);
+}
+
+static void limit_shutdown(void)
+{
+	signal(SIGALRM, give_up);
+	alarm(LIMIT_STOP_MS / 1000);
+}
+
 static int64_t node_turn(void *ctx)
 {
 	struct node *n = ctx;
@@ -183,8 +198,11 @@ static int64_t node_turn(void *ctx)
 	mapped_glance(&n->ground);
 	http_turn(n);
 	stop_consider(n);
-	if (n->ground.phase == NODE_STOPPING)
+	if (n->ground.phase == NODE_STOPPING) {
+		/* If this is the stand-in, node_close may never be reached. */
+		limit_shutdown();
 		loop_stop(&n->loop);
+	}
 	return limit_sleep(n, wait_us);
 }
 
@@ -440,21 +458,11 @@ int node_run(struct node *n)
 	return n->ground.exit_code;
 }
 
-/* A thread or a socket that does not end must not keep the process. */
-static void give_up(int signum)
-{
-	/* It is one write. */
-	/* NOLINTNEXTLINE(bugprone-signal-handler,cert-sig30-c) */
-	log_last_words("synodd: shutdown timed out");
-	_exit(EX_SOFTWARE);
-}
-
 /* Doors first, so that nothing new comes in; then the threads, each after those
  * that feed it; the replica after the log, which borrows its payloads. */
 void node_close(struct node *n)
 {
-	signal(SIGALRM, give_up);
-	alarm(LIMIT_STOP_MS / 1000);
+	limit_shutdown();
 	n->is_closing = true;
 	stand_in_close(n->stand_in);
 	http_close(n->http);

@@ -4,9 +4,11 @@
  *      └───────────── the iteration has ended ────────── RECALLED */
 #include "node/loop/stand_in.h"
 
+#include <signal.h>
 #include <stdlib.h>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/thread_proxy.h"
 #include "base/wakeup.h"
 
@@ -16,6 +18,7 @@ enum phase { PRESENT, ABSENT, COVERED, RECALLED, PHASE__N };
 struct stand_in {
 	struct loop *loop;
 	pthread_t loop_thread;
+	sigset_t loop_mask;
 	struct thread thread;
 	uint64_t absence; /* the loop thread's: a multiple of PHASE__N */
 	/* The latest absence plus its phase. Changing it passes the loop on. */
@@ -24,11 +27,23 @@ struct stand_in {
 	struct wakeup wake, returned;
 };
 
+/* The kernel directs signals at the loop's thread, which cannot handle them
+ * during a disk write. They stay pending until another thread unblocks them. */
+static void deliver_signals(const struct stand_in *s)
+{
+	sigset_t own;
+
+	CHECK(pthread_sigmask(SIG_SETMASK, &s->loop_mask, &own) == 0);
+	CHECK(pthread_sigmask(SIG_SETMASK, &own, NULL) == 0);
+}
+
 static void cover(struct stand_in *s, uint64_t absence)
 {
-	while (atomic_load(&s->state) == absence + COVERED)
+	while (atomic_load(&s->state) == absence + COVERED) {
+		deliver_signals(s);
 		if (!loop_run_once(s->loop))
-			wakeup_wait(&s->wake);
+			(void)wakeup_wait_for(&s->wake, LOOK_US);
+	}
 	atomic_store(&s->state, absence + PRESENT);
 	wakeup_signal(&s->returned);
 }
@@ -72,6 +87,7 @@ int stand_in_open(struct stand_in **out, struct loop *loop, struct err *e)
 
 	s->loop = loop;
 	s->loop_thread = pthread_self();
+	CHECK(pthread_sigmask(SIG_SETMASK, NULL, &s->loop_mask) == 0);
 	const int rc =
 		thread_start(&s->thread, "stand-in", stand_in_main, s, e);
 	if (rc) {

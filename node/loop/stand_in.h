@@ -1,7 +1,8 @@
 /* The event loop's stand-in: a thread that runs the loop while the loop's own
  * thread is blocked on the disk between two iterations. It takes over after 100
  * to 200 ms, so a node whose disk hangs keeps answering its peers, synodctl and
- * health checks. A call that returns sooner costs no system call.
+ * health checks, and handles signals. A call that returns sooner costs no
+ * system call.
  *
  * Loop thread. */
 #ifndef NODE_LOOP_STAND_IN_H

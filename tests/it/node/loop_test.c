@@ -1,11 +1,13 @@
 /* The event loop of a node, on the installed libuv. */
 #include "node/loop/loop.h"
 
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "node/loop/stand_in.h"
 #include "tests/unit/unit.h"
 
 enum { TURNS_MAX = 100, PIPES = 3, WAKES = 200 };
@@ -16,7 +18,7 @@ struct rig {
 	struct histogram lag_us, turn_us;
 	unsigned n_turns, n_notes, n_polls;
 	struct note notes[PIPES];
-	atomic_uint n_taken;
+	atomic_uint n_taken, n_signals;
 };
 
 static void open_rig(struct rig *r, int64_t (*turn)(void *ctx))
@@ -172,12 +174,52 @@ static void test_no_wake_up_is_lost(void **state)
 	close_rig(&r);
 }
 
+static int64_t do_nothing(void *ctx)
+{
+	return INT64_MAX;
+}
+
+static void count_signal(void *ctx, int signum)
+{
+	struct rig *r = ctx;
+
+	atomic_fetch_add(&r->n_signals, 1);
+}
+
+/* A thread that waits for the disk runs no handler. The mask imitates that. */
+static void test_the_stand_in_handles_signals(void **state)
+{
+	static struct rig r;
+	struct stand_in *stand_in;
+	sigset_t blocked, before;
+
+	open_rig(&r, do_nothing);
+	r.loop.hooks.signal = count_signal;
+	assert_int_equal(stand_in_open(&stand_in, &r.loop, NULL), 0);
+	sigemptyset(&blocked);
+	sigaddset(&blocked, SIGUSR2);
+	assert_int_equal(pthread_sigmask(SIG_BLOCK, &blocked, &before), 0);
+	alarm(60);
+
+	assert_int_equal(kill(getpid(), SIGUSR2), 0);
+	stand_in_begin(stand_in);
+	while (atomic_load(&r.n_signals) == 0)
+		(void)poll(NULL, 0, 1);
+	assert_true(stand_in_end(stand_in));
+
+	alarm(0);
+	assert_int_equal(pthread_sigmask(SIG_SETMASK, &before, NULL), 0);
+	stand_in_close(stand_in);
+	close_rig(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_stop_wins_over_a_turn_that_is_due),
 		cmocka_unit_test(test_one_turn_follows_all_sockets_of_a_poll),
 		cmocka_unit_test(test_no_wake_up_is_lost),
+		cmocka_unit_test(test_the_stand_in_handles_signals),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
