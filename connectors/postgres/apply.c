@@ -297,14 +297,16 @@ static void write_uncaptured_sql(struct apply_handle *h)
 {
 	enum { SCHEMA_PUBLICATION_VERSION = 150000 };
 	struct sql *s = &h->uncaptured_sql;
+	const char *table = pg_sql_print(&h->schema_arena, "{%s.%s}",
+					 h->options.schema, CHECKPOINT_TABLE);
 
 	sql_init(s);
 	pg_sql_add(s,
 		   "select 1 / (count(*) = 0)::int from pg_class c, "
-		   "pg_publication p where c.oid = '{%s.%s}'::regclass and "
+		   "pg_publication p where c.oid = {'%s'}::regclass and "
 		   "(puballtables or exists (select from pg_publication_rel "
 		   "where prpubid = p.oid and prrelid = c.oid)%s)",
-		   h->options.schema, CHECKPOINT_TABLE,
+		   table,
 		   PQserverVersion(h->session.conn) < SCHEMA_PUBLICATION_VERSION
 			   ? ""
 			   : " or exists (select from pg_publication_namespace "

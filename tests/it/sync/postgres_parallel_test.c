@@ -177,6 +177,18 @@ static void test_foreign_keys_and_unique_values_are_awaited(void **state)
 	sink_close();
 }
 
+static void test_the_checkpoint_schema_may_have_quotes(void **state)
+{
+	open_with("quotes", TABLE, "4");
+	rig_option(&sink.target, "schema", "it's \"ours\"");
+	sink_reopen(11);
+	fill(1, "a");
+	sink_must(write_changes());
+	sink_expect(TRANSACTIONS, "4");
+	expect_count(METER_GROUPS_PARALLEL, 1);
+	sink_close();
+}
+
 static void test_one_entry_asks_for_more(void **state)
 {
 	struct call c = {.entry_rows = ROWS};
@@ -536,6 +548,7 @@ int main(void)
 			test_a_key_in_several_parts_ends_as_its_last_change),
 		cmocka_unit_test(
 			test_foreign_keys_and_unique_values_are_awaited),
+		cmocka_unit_test(test_the_checkpoint_schema_may_have_quotes),
 		cmocka_unit_test(test_one_entry_asks_for_more),
 		cmocka_unit_test(test_the_reason_for_a_serial_write_is_counted),
 		cmocka_unit_test(test_a_published_checkpoint_stays_first),
