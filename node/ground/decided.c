@@ -219,19 +219,36 @@ uint64_t decided_saved(struct decided *d)
 	return index;
 }
 
-bool decided_wait(struct decided *d, uint64_t index, int64_t wait_us)
+static bool wait_until_durable(struct decided *d, uint64_t index,
+			       int64_t until_us)
 {
-	const int64_t until_us = thread_now_us() + wait_us;
 	bool has_time = true;
 
-	if (d->hurry && decided_saved(d) < index)
-		d->hurry(d->hurry_ctx);
 	pthread_mutex_lock(&d->lock);
 	while (d->durable < index && has_time)
 		has_time = thread_wait_until(&d->saved, &d->lock, until_us);
 	bool is_there = d->durable >= index;
 	pthread_mutex_unlock(&d->lock);
 	return is_there;
+}
+
+/* The hook hurries only the entries that the store already has. So it is called
+ * again until the entry has been decided. */
+bool decided_wait(struct decided *d, uint64_t index, int64_t wait_us)
+{
+	enum { HURRY_AGAIN_US = 5000 };
+	const int64_t until_us = thread_now_us() + wait_us;
+
+	while (d->hurry && decided_saved(d) < index) {
+		const bool is_decided = atomic_load(&d->index) >= index;
+		const int64_t again_us = thread_now_us() + HURRY_AGAIN_US;
+
+		d->hurry(d->hurry_ctx);
+		if (is_decided || again_us >= until_us)
+			break;
+		(void)wait_until_durable(d, index, again_us);
+	}
+	return wait_until_durable(d, index, until_us);
 }
 
 bool decided_refusal(struct decided *d, uint64_t index,

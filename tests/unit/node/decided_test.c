@@ -171,6 +171,29 @@ static void test_what_is_published_is_there(void **state)
 	decided_clear(&d);
 }
 
+/* A store that saves only what it had when it was hurried, and that gets the
+ * next entry just afterward. */
+static void save_then_decide(void *ctx)
+{
+	struct decided *d = ctx;
+	const uint64_t index = atomic_load(&d->index);
+
+	decided_durable(d, index);
+	decided_publish(d, index + 1);
+}
+
+static void test_a_wait_hurries_an_entry_that_comes_later(void **state)
+{
+	struct decided d;
+
+	(void)state;
+	decided_init(&d, 1 << 20);
+	d.hurry = save_then_decide;
+	d.hurry_ctx = &d;
+	assert_true(decided_wait(&d, 2, 5000000));
+	decided_clear(&d);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -180,6 +203,7 @@ int main(void)
 		cmocka_unit_test(test_position_is_the_newest),
 		cmocka_unit_test(test_refusals_are_told_by_index),
 		cmocka_unit_test(test_what_is_published_is_there),
+		cmocka_unit_test(test_a_wait_hurries_an_entry_that_comes_later),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
