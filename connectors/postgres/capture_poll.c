@@ -22,8 +22,10 @@ enum {
 	CAPTURE_NUDGE_MS = 300,
 	/* Longest time that changes wait for others; and between two looks. */
 	CAPTURE_GATHER_MS = 20,
-	/* Longest wait without a look at what is due. */
+	/* Longest wait without a look at what is due; and the same when the
+	 * server has been told everything. */
 	CAPTURE_TURN_MS = 200,
+	CAPTURE_IDLE_TURN_MS = 1000,
 	/* Messages between two of them: of a large echo nothing fills the
 	 * room, and the server wants to hear of us meanwhile. */
 	CAPTURE_TURN_FRAMES = 4096,
@@ -342,8 +344,12 @@ static int wait_for_more(struct capture_handle *h, int64_t left_ms,
 	if ((h->load.fetch.table || h->probe.fetch.table) &&
 	    wait_ms > CAPTURE_LOAD_LOOK_MS)
 		wait_ms = CAPTURE_LOAD_LOOK_MS;
-	if (wait_ms > CAPTURE_TURN_MS)
-		wait_ms = CAPTURE_TURN_MS;
+	const int64_t turn_ms = h->stream.confirmed > h->stream.told
+					? CAPTURE_TURN_MS
+					: CAPTURE_IDLE_TURN_MS;
+
+	if (wait_ms > turn_ms)
+		wait_ms = turn_ms;
 	return pg_stream_wait(&h->stream, wait_ms > 0 ? wait_ms : 0, e);
 }
 

@@ -126,15 +126,33 @@ static int idle_wait_ms(struct runner_task *t)
 	return is_quiet ? LIMIT_SIGHT_MS : TASK_IDLE_MS;
 }
 
-/* Nothing wakes a capture task inside its connector. Sites are many, so they
- * notice requests later. */
+/* Nothing wakes a capture task inside its connector, so it returns to look for
+ * requests. Where there are many such tasks, each looks less often while no
+ * commands come. Sites always do. */
+static int capture_wait_ms(struct runner_task *t)
+{
+	enum { MS_PER_CONNECTION = 100, FEW_CONNECTIONS = 4 };
+	const int64_t now_us = ground_now_us(t->run->ground);
+	const uint64_t command = atomic_load(&t->command_index);
+	const size_t n = catalog_definition(t->spec.catalog)->n_connections;
+
+	if (t->spec.target.connection->list[0])
+		return idle_wait_ms(t);
+	if (command != t->last_command || !t->command_us) {
+		t->last_command = command;
+		t->command_us = now_us;
+	}
+	if (n <= FEW_CONNECTIONS ||
+	    now_us - t->command_us < (int64_t)LIMIT_SIGHT_MS * 1000)
+		return RUNNER_POLL_MS;
+	return n < TASK_IDLE_MS / MS_PER_CONNECTION ? (int)n * MS_PER_CONNECTION
+						    : TASK_IDLE_MS;
+}
+
 static int64_t step_capture(struct runner_task *t)
 {
-	const bool is_site = t->spec.target.connection->list[0];
-
 	capture_note_command(t->capture, atomic_load(&t->command_index));
-	const int64_t wait_us = capture_step(
-		t->capture, is_site ? idle_wait_ms(t) : RUNNER_POLL_MS);
+	const int64_t wait_us = capture_step(t->capture, capture_wait_ms(t));
 
 	runner_task_note_figures(t);
 	return capture_state(t->capture) == TASK_ENDED ? -1 : wait_us;

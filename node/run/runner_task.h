@@ -102,6 +102,8 @@ struct runner_task {
 	uint64_t lags[RUNNER_LAGS];
 	size_t n_lags;
 	uint64_t last_decided; /* when it last began to wait */
+	uint64_t last_command; /* a capture task's command_index then */
+	int64_t command_us;    /* when that last changed */
 	uint64_t rest_total;   /* total, when it last worked */
 	int64_t rest_us;       /* it rests from then on; 0: it does */
 	struct runner_rollback {
