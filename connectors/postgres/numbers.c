@@ -18,8 +18,9 @@
 	"conkey[array_position(confkey, r.num)] from pg_constraint where oid " \
 	"= any (array(" SCHEMA_DEPENDENTS "= r.rel and refobjsubid = r.num)) " \
 	"and confrelid = r.rel and r.num = any (confkey) offset 0) f) select " \
-	"min(x.attlen) from r join pg_attribute x on x.attrelid = r.rel and "  \
-	"x.attnum = r.num and x.attlen in (2, 4, 8))"
+	"min(x.attlen) from r, lateral (select attlen from pg_attribute "      \
+	"where attrelid = r.rel and attnum = r.num offset 0) x where "         \
+	"x.attlen in (2, 4, 8))"
 
 /* A key that is one number, and refers to nothing: k. Its sequence is that of
  * its column. Where the column has no default at all, the application asks

@@ -21,6 +21,14 @@ static const char find_sql[] =
 	"order by c.relname = $2::text desc, n.nspname = $1::text desc, "
 	"n.nspname = 'public' desc, n.nspname limit 1";
 
+/* The rows of a catalog that belong to part.oids, as i. With = ANY, the planner
+ * reads the whole catalog for each table until there are thousands. */
+#define OF_PART(catalog, column)                                    \
+	"unnest(part.oids) o (id), lateral (select * from " catalog \
+	" where " column " = o.id offset 0) i "
+#define PART_INDEXES OF_PART("pg_index", "indrelid")
+#define PART_CONSTRAINTS OF_PART("pg_constraint", "conrelid")
+
 /* leaf: what holds the rows, the table itself or all its partitions. key: the
  * columns of the primary key, or of the index that is the replica identity, or
  * of the one that connectors/unique.h chooses. referrer: foreign keys that mean
@@ -45,8 +53,7 @@ static const char table_sql[] =
 	"and indpred is null and indexprs is null and not exists (select from "
 	"pg_attribute a where a.attrelid = i.indrelid and a.attnum = "
 	"any((i.indkey::int2[])[0:i.indnkeyatts - 1]) and not a.attnotnull) as "
-	"is_whole from pg_index i where i.indrelid = any(array(select oid "
-	"from leaf union select oid from c)) and i.indisunique and "
+	"is_whole from part, " PART_INDEXES "where i.indisunique and "
 	"i.indisvalid and not i.indisexclusion), "
 	"key as (select coalesce((select names from idx, c where indrelid = "
 	"c.oid and indisprimary), (select names from idx, c where indrelid = "
@@ -80,11 +87,8 @@ static const char table_sql[] =
 	"exists (select from leaf where reltoastrelid <> 0) or not exists "
 	"(select from leaf), "
 	"(select names::text from key), c.relpersistence = 'p', "
-	"(select count(*) > 0 from pg_constraint where contype = 'f' and "
-	"conrelid = "
-	"any(part.oids)), "
-	"(select count(*) > 0 from pg_index i where i.indrelid = "
-	"any(part.oids) and "
+	"(select count(*) > 0 from " PART_CONSTRAINTS "where contype = 'f'), "
+	"(select count(*) > 0 from " PART_INDEXES "where "
 	"(i.indisunique or i.indisexclusion) and not i.indisprimary), "
 	"(select count(*) > 0 from pg_trigger where tgrelid = any(part.oids) "
 	"and not tgisinternal and tgenabled in ('O', 'A')) or (select count(*) "
