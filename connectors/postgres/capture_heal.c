@@ -172,7 +172,9 @@ bool pg_capture_owes(struct bytes position, uint32_t table_id, uint32_t load)
 {
 	struct position p = {0};
 
-	if (position.len == 0 || pg_position_read(&p, position, NULL))
+	if (position.len == 0 ||
+	    (table_id ? pg_position_read_one(&p, position, table_id)
+		      : pg_position_read(&p, position, NULL)))
 		return false;
 	bool owes = position_owes(&p.tables, table_id, load);
 	pg_position_free(&p);
@@ -183,7 +185,7 @@ bool pg_capture_has_loaded(struct bytes position, uint32_t table_id)
 {
 	struct position p = {0};
 
-	if (position.len == 0 || pg_position_read(&p, position, NULL))
+	if (position.len == 0 || pg_position_read_one(&p, position, table_id))
 		return false;
 	bool has_loaded =
 		position_has_loaded(position_find(&p.tables, table_id));

@@ -110,6 +110,53 @@ int pg_position_read(struct position *out, struct bytes b, struct err *e)
 	return 0;
 }
 
+static void skip_varints(struct value_reader *r, unsigned n)
+{
+	const uint8_t *at = r->at;
+
+	while (n && at != r->end)
+		n -= *at++ < 0x80;
+	r->at = at;
+	r->is_bad |= n > 0;
+}
+
+/* Skips what read_position_table() reads after the ID. */
+static void skip_position_table(struct value_reader *r, bool has_leaves)
+{
+	enum { BEFORE_KEY = 2, AFTER_KEY = 12 };
+
+	skip_varints(r, BEFORE_KEY);
+	(void)value_read_bytes(r);
+	skip_varints(r, AFTER_KEY + has_leaves);
+}
+
+static int find_position_table(struct value_reader *r, struct position *p,
+			       uint32_t table_id)
+{
+	for (uint64_t n = value_read_varint(r); n > 0 && !r->is_bad; n--) {
+		struct value_reader table = *r;
+
+		if (value_read_varint(r) == table_id)
+			return read_position_table(&table, p);
+		skip_position_table(r, p->has_leaves);
+	}
+	return r->is_bad ? ERR_CORRUPT : 0;
+}
+
+int pg_position_read_one(struct position *out, struct bytes b,
+			 uint32_t table_id)
+{
+	struct value_reader r = value_reader(b);
+	struct position p = {0};
+	int rc = read_position_head(&r, &p, NULL);
+
+	if (rc == 0)
+		rc = find_position_table(&r, &p, table_id);
+	if (rc == 0)
+		*out = p;
+	return rc;
+}
+
 int pg_position_lsn(struct bytes b, uint64_t *out, struct err *e)
 {
 	struct value_reader r = value_reader(b);
