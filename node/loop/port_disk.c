@@ -156,6 +156,7 @@ void port_disk_work(void *node)
 	const uint64_t index =
 		n->state_wanted > n->state_given ? n->state_wanted : 0;
 
+	pending_announce(&n->run);
 	if (!ticket && !index)
 		return;
 	n->staged_ticket = 0;

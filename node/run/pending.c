@@ -128,14 +128,27 @@ void pending_add(struct running *run, const struct log_entry *entries,
 		const struct pending_entry entry =
 			describe_entry(run, &entries[i]);
 
-		if (!store_entry(&run->pending, entries[i].index, &entry))
+		if (store_entry(&run->pending, entries[i].index, &entry))
+			run->pending.unannounced_bits |=
+				1U << entries[i].index % PENDING_ENTRIES;
+	}
+}
+
+/* Only the loop writes the entries, so it reads them without the lock. */
+void pending_announce(struct running *run)
+{
+	struct pending *p = &run->pending;
+
+	for (size_t i = 0; p->unannounced_bits >> i; i++) {
+		if (!(p->unannounced_bits >> i & 1))
 			continue;
 		for (struct runner_task *t = run->runner.list; t; t = t->next)
 			if (task_kind(t->id) == TASK_APPLY &&
 			    t->spec.connector->apply.speculate &&
-			    has_rows_for(&entry, t->id))
+			    has_rows_for(&p->entries[i], t->id))
 				runner_task_wake(t);
 	}
+	p->unannounced_bits = 0;
 }
 
 /* -- task threads ---------------------------------------------------------- */

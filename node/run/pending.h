@@ -37,15 +37,21 @@ struct pending {
 	uint64_t awaited_bits; /* syncs with a task that wants to be woken */
 	/* So many more appends are stored, unless a task asks again. */
 	unsigned n_appends_left;
+	/* Entries that tasks wait for and have not been woken for: a bit for
+	 * each slot. Only the event loop uses it, without the lock. */
+	unsigned unannounced_bits;
 };
 
 void pending_init(struct pending *p);
 /* Also accepts a zeroed one. */
 void pending_clear(struct pending *p);
-/* These entries are about to be appended to the log. Wakes the idle apply tasks
- * that have rows in them. Event loop. */
+/* These entries are about to be appended to the log. Event loop. */
 void pending_add(struct running *run, const struct log_entry *entries,
 		 size_t count);
+/* Wakes the idle apply tasks that have rows in the added entries. Call it after
+ * the entries have been sent to the followers: a woken task and its database
+ * may take the loop's CPU for a millisecond. Event loop. */
+void pending_announce(struct running *run);
 /* As task_ports.pending_batch. Returns a reference to the changes that *out
  * lends from, or NULL if there is no such batch. */
 struct blob *pending_find(struct pending *p, const struct task_spec *task,
