@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/arena_adopt.h"
 #include "base/bytes.h"
 #include "base/check.h"
 

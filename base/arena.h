@@ -26,5 +26,9 @@ void *arena_widen(struct arena *a, const void *list, size_t n, size_t n_more,
 void *arena_zero(struct arena *a, size_t n, size_t item_bytes);
 void arena_clear(struct arena *a); /* everything dies, one block is kept */
 void arena_free(struct arena *a);
+/* Moves the allocations of `from` to `to`, for a thread that has built a result
+ * in an arena of its own. The caller must own both. Pointers into `from` stay
+ * valid for as long as those into `to`, and `from` is empty afterward. */
+void arena_adopt(struct arena *to, struct arena *from);
 
 #endif

@@ -1,6 +1,6 @@
 #include "node/define/fanout.h"
 
-#include "base/arena_adopt.h"
+#include "base/arena.h"
 #include "base/thread.h"
 
 enum { THREADS_MAX = 4, BLOCK_BYTES = 16 << 10 };
