@@ -1,5 +1,6 @@
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/advice.h"
 #include "base/log.h"
@@ -70,17 +71,19 @@ static int post_content(struct runner_task *t, struct blob *content,
 	return ERR_CLOSED;
 }
 
-/* The loop drops its reference when it is done with a piece. */
+/* The loop drops its reference when it is done with a piece. The task's wakeup
+ * is left alone, because a signal is meant for the wait after this step. */
 static int await_piece(struct runner_task *t, struct blob *piece)
 {
 	const int64_t until_us = thread_now_us() + PIECE_WAIT_US;
+	const struct timespec pause = {.tv_nsec = PIECE_LOOK_US * 1000L};
 
 	while (atomic_load(&piece->refs) > 1) {
 		if (atomic_load(&t->is_stopping))
 			return ERR_CLOSED;
 		if (thread_now_us() >= until_us)
 			return ERR_TIMEOUT;
-		(void)wakeup_wait_for(&t->wakeup, PIECE_LOOK_US);
+		(void)nanosleep(&pause, NULL);
 	}
 	return 0;
 }
