@@ -159,6 +159,21 @@ int64_t apply_fail_letters(struct apply *a, const char *why)
 }
 
 /* -- starting -------------------------------------------------------------- */
+/* A write that failed may have committed a part of its group, or all of it. */
+static void count_committed(const struct apply *a, uint64_t applied)
+{
+	const struct group *g = &a->group;
+	uint64_t n = 0;
+
+	if (apply_has_book(a))
+		return;
+	for (size_t i = 0; i < g->n_whole; i++)
+		n += !g->is_out[i] && g->rows[i].index > a->applied &&
+		     g->rows[i].index <= applied;
+	if (n)
+		task_count(a->ports, TASK_COUNT_APPLIED, n);
+}
+
 /* Behind the target's own checkpoint; behind the hint where that was given at
  * this very checkpoint, for then nothing in between concerned the target. */
 static void begin_at(struct apply *a, uint64_t applied)
@@ -171,6 +186,7 @@ static void begin_at(struct apply *a, uint64_t applied)
 		upto = a->gate.period.from;
 	if (a->applied == applied && a->upto > upto)
 		upto = a->upto;
+	count_committed(a, applied);
 	a->applied = applied;
 	a->upto = upto;
 	large_clear(a);

@@ -66,6 +66,42 @@ static void test_each_session_gets_an_entry(void **state)
 	assert_int_equal(end_of_first_group(*state, 4), 6);
 }
 
+static struct {
+	struct rig *rig;
+	struct connector_apply whole;
+	uint64_t n_counted; /* before the second write */
+} partial;
+
+/* The first write commits only two rows. */
+static int write_partially(struct apply_handle *h, const struct apply_group *g,
+			   struct apply_rejects *rejects, struct err *e)
+{
+	struct apply_group part = *g;
+
+	partial.n_counted = partial.rig->counted.n;
+	if (partial.rig->n_writes)
+		return partial.whole.write(h, g, rejects, e);
+	assert_int_equal(g->n, 3);
+	part.n = 2;
+	part.to_index = g->rows[1].index;
+	assert_int_equal(partial.whole.write(h, &part, rejects, e), 0);
+	return err_set(e, ERR_CLOSED, "only a part was committed");
+}
+
+static void test_a_committed_part_is_counted(void **state)
+{
+	struct rig *r = partial.rig = *state;
+
+	partial.whole = r->connector.apply;
+	r->connector.apply.write = write_partially;
+	for (int64_t key = 1; key <= 3; key++)
+		add_change(r, 2 + (uint64_t)key, CHANGE_PUT, key);
+	rig_steps(r, 10);
+	assert_int_equal(r->n_writes, 2);
+	assert_int_equal(partial.n_counted, 2);
+	assert_int_equal(r->counted.n, 1);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, rig_setup, rig_teardown)
 
 int main(void)
@@ -74,6 +110,7 @@ int main(void)
 		TEST(test_no_commit_between_a_delete_and_its_insert),
 		TEST(test_one_session_gets_one_full_entry),
 		TEST(test_each_session_gets_an_entry),
+		TEST(test_a_committed_part_is_counted),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
