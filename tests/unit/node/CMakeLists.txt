@@ -16,6 +16,8 @@ synod_test(node.define_traits LABELS unit
   NEEDS synod_define synod_kinds synod_kinds_testing)
 synod_test(node.define_api LABELS unit SOURCES define_api_test.c define_fake.c
   NEEDS synod_define synod_http)
+synod_test(node.fanout LABELS unit threads SOURCES fanout_test.c
+  NEEDS synod_define)
 synod_test(node.vote LABELS unit SOURCES vote_test.c NEEDS synod_diff)
 synod_test(node.secrets LABELS unit SOURCES secrets_test.c NEEDS synod_define)
 
