@@ -125,20 +125,29 @@ uint32_t pg_span_plan_take(struct span_plan *p)
 	return n;
 }
 
+/* pg_table_size waits for an exclusive lock, and the capture would wait too.
+ * The timeout is for a lock that is requested during the statement. */
 uint64_t pg_span_plan_total(struct session *s, const uint32_t *oids, size_t n,
 			    uint64_t bytes_min)
 {
 	struct sql sql = {0};
+	PGresult *r = NULL;
 	uint64_t total = 0;
 
-	sql_add(&sql, "select sum(bytes) from unnest('{");
+	sql_add(&sql, "set local lock_timeout = 50; select sum(bytes) from "
+		      "(select unnest('{");
 	for (size_t i = 0; i < n; i++)
 		sql_add(&sql, "%s%u", i ? "," : "", oids[i]);
 	sql_add(&sql,
-		"}'::oid[]) t, pg_table_size(t) bytes where bytes >= %" PRIu64,
+		"}'::oid[]) except select relation from pg_locks where mode = "
+		"'AccessExclusiveLock' and database = (select oid from "
+		"pg_database where datname = current_database())) t(id), "
+		"pg_table_size(id) bytes where bytes >= %" PRIu64,
 		bytes_min);
-	if (pg_session_number(s, sql.text, &total, NULL))
-		total = 0;
+	if (PQsendQuery(s->conn, sql.text) &&
+	    pg_session_finish(s, "could not measure the tables", &r, NULL) == 0)
+		total = number_at(r, 0);
+	PQclear(r);
 	sql_free(&sql);
 	return total;
 }

@@ -21,7 +21,8 @@ bool pg_span_plan(const struct fetch *f, struct session *s,
 		  struct span_plan *out);
 /* Accounts for one span, and returns its estimated number of rows. */
 uint32_t pg_span_plan_take(struct span_plan *p);
-/* The total size of the tables that have at least bytes_min; 0 on failure. */
+/* The total size of the tables that have at least bytes_min and are not locked
+ * exclusively; 0 on failure. */
 uint64_t pg_span_plan_total(struct session *s, const uint32_t *oids, size_t n,
 			    uint64_t bytes_min);
 
