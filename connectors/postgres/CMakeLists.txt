@@ -9,7 +9,7 @@ synod_room(synod_postgres
           apply.c apply_write.c apply_pipe.c sets.c apply_set.c apply_copy.c binary.c apply_sql.c
           apply_send.c apply_reject.c apply_rule.c apply_newer.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_denied.c writers.c watch.c watchdog.c heir.c
           apply_parallel.c apply_claims.c apply_parts.c split.c
-          apply_speculate.c
+          apply_speculate.c apply_guard.c
           keyless.c capture_keyless.c
           look.c after.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::PQ)

@@ -4,6 +4,7 @@
  * rules or cascades. The claims on unique values and foreign keys avoid errors
  * and lock waits, after which the group would be written serially. */
 #include "base/digest.h"
+#include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "proto/keyless.h"
 
@@ -169,6 +170,9 @@ int pg_claims_make(struct apply_handle *h, const struct apply_group *g,
 	struct claiming c = {.h = h, .arena = &h->parallel->arena};
 	struct claims made = {0};
 	struct apply_target *t = NULL;
+	const struct apply_target **used =
+		arena_alloc(c.arena, h->setup.n_tables * sizeof(void *));
+	size_t n_used = 0;
 
 	for (size_t i = 0; i < g->n; i++)
 		if (!is_plain(g, &g->rows[i]))
@@ -184,6 +188,7 @@ int pg_claims_make(struct apply_handle *h, const struct apply_group *g,
 		if (!error && !c.tables[t - h->targets].is_listed) {
 			if (has_twin(&c, t))
 				return 0;
+			used[n_used++] = t;
 			error = list_keys(&c, t, &c.tables[t - h->targets], e);
 		}
 		if (error)
@@ -191,6 +196,7 @@ int pg_claims_make(struct apply_handle *h, const struct apply_group *g,
 		made.has_ordered |= pg_claims_is_ordered(h, t);
 		made.rows[i] = claim_row(&c, t, row);
 	}
+	made.guard = pg_guard_params(used, n_used, c.arena);
 	*out = made;
 	return 1;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/cpus.h"
+#include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/checkpoint.h"
 
 enum {
@@ -350,6 +351,8 @@ int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,
 	rc = pg_parts_write(h, &x, e);
 	if (rc)
 		return rc;
+	if (x.is_outdated)
+		return pg_guard_reconnect(e);
 	if (x.n_committed < x.split.n_parts) {
 		learn_from_failure(h, &x);
 		return x.n_committed ? write_rest(h, &x, rejects, e)

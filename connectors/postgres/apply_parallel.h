@@ -51,8 +51,9 @@ void pg_parallel_disconnect_idle(struct apply_handle *h);
 
 /* -- apply_claims.c -------------------------------------------------------- */
 struct claims {
-	struct split_row *rows; /* one per row of the group */
-	bool has_ordered;       /* some table is in parallel.ordered */
+	struct split_row *rows;    /* one per row of the group */
+	bool has_ordered;          /* some table is in parallel.ordered */
+	struct apply_params guard; /* for the group's tables: apply_guard.h */
 };
 /* 1: *out is set, in the arena of h->parallel; 0: the group has a row that
  * rules out any split. An error is the session's. */
@@ -71,7 +72,8 @@ struct parts {
 	/* Set by pg_parts_write. The committed parts end at `index`. */
 	size_t n_committed;
 	uint64_t index;
-	bool is_captured;                   /* the checkpoint is published */
+	bool is_outdated; /* the guard has found a new side effect */
+	bool is_captured; /* the checkpoint is published */
 	const struct apply_target *culprit; /* whose statement failed; or NULL
 					     */
 };

@@ -95,7 +95,10 @@ static int commit_part(struct apply_handle *h, const struct parts *p,
 
 	if (error || w->code || w->share == SHARE_WHOLE)
 		return error;
-	*w = (struct writing){.h = w->h, .g = &part->late, .share = SHARE_LAST};
+	*w = (struct writing){.h = w->h,
+			      .g = &part->late,
+			      .share = SHARE_LAST,
+			      .guard = &p->claims.guard};
 	error = send_rows(h, p, w, e);
 	return error ? error : pg_pipe_take(w, e);
 }
@@ -108,6 +111,7 @@ static void find_culprit(struct apply_handle *h, struct parts *p,
 	if (w->code != ERR_DATA && w->code != ERR_BUSY)
 		return;
 	p->is_captured = w->failed.step == STEP_BEGIN && w->is_missing;
+	p->is_outdated = w->failed.step == STEP_GUARD && w->is_missing;
 	if (w->failed.set)
 		t = w->failed.set->target;
 	else if (w->failed.row)

@@ -6,6 +6,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/checkpoint.h"
 
 /* Rows handed to libpq between two looks at the socket. */
@@ -389,7 +390,11 @@ int pg_pipe_send(struct writing *w, struct err *e)
 	if (pg_apply_is_broken(unsent))
 		return err_set(e, unsent, "%s", w->unsent.text);
 	w->unsent.code = unsent;
-	if (!unsent && !w->code && !w->has_read && pg_pipe_end(w))
+	if (!unsent && !w->code && w->guard)
+		error = pg_pipe_send_prepared(w,
+					      (struct sent){.step = STEP_GUARD},
+					      pg_guard_sql, w->guard, e);
+	if (!error && !unsent && !w->code && !w->has_read && pg_pipe_end(w))
 		error = send_text(w, STEP_END, pg_pipe_end(w), e);
 	return error ? error : close_pipeline(w, e);
 }

@@ -12,6 +12,7 @@ enum step {
 	STEP_ROW,
 	STEP_SET,
 	STEP_TYPES, /* of the set before it */
+	STEP_GUARD,
 	STEP_END
 };
 struct sent {
@@ -41,6 +42,9 @@ struct writing {
 	/* Adds at most one statement for each row, and one more, after BEGIN.
 	 * May be NULL. */
 	int (*send_guards)(struct writing *w, struct err *e);
+	/* The parameters of pg_guard_sql, which then follows the rows; or NULL.
+	 */
+	const struct apply_params *guard;
 	struct sent *sent;
 	size_t n_sent, n_taken; /* results of the latter are here */
 	bool *has_met;          /* a READ or ABSENT met a row */

@@ -17,6 +17,7 @@
 #include "base/advice.h"
 #include "base/cpus.h"
 #include "base/progress.h"
+#include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/span_worker.h"
@@ -28,7 +29,7 @@ enum {
 	LOOK_AHEAD_MS = 5,
 	LOOK_BUSY_MS = 250,
 	/* After repeated failures, up to this many spans are written alone. */
-	ALONE_MAX = 64,
+	ALONE_MAX = 63,
 };
 
 struct span_pool {
@@ -38,6 +39,8 @@ struct span_pool {
 	size_t n_busy, n_max;
 	struct wait_bell news;
 	bool is_blocked; /* the next span cannot start before a commit */
+	/* Spans that are still to be written alone, and how many that will be
+	 * after the next failure: 0, 1, 3, 7 and so on. A commit halves it. */
 	unsigned n_alone, n_alone_next;
 };
 
@@ -226,6 +229,19 @@ static int commit_span(struct session *to, struct err *e)
 	return error ? error : 1;
 }
 
+/* Returns 1 if the table has a new trigger, rule or cascade. */
+static int check_guard(struct span_worker *w, struct err *e)
+{
+	struct session *to = &w->to->session;
+	const struct apply_params p =
+		pg_guard_params(&w->copy.target, 1, &w->to->arena);
+	const struct session_call call = {
+		pg_guard_sql, 2, {p.texts[0], p.texts[1]}};
+	const int error = pg_session_call(to, &call, NULL, e);
+
+	return error == ERR_DATA ? 1 : error;
+}
+
 /* Returns 1 if the span is committed, and 0 if it has to be written alone. */
 static int commit_oldest(struct apply_handle *h, const struct apply_span *s,
 			 struct err *e)
@@ -237,13 +253,18 @@ static int commit_oldest(struct apply_handle *h, const struct apply_span *s,
 		return err_set(e, w->result, "%s", w->why.text);
 	if (w->result != 1)
 		return 0;
+	int error = check_guard(w, e);
+
+	if (error > 0)
+		return pg_guard_reconnect(e);
 	/* The task may have lost the right to flush since the session opened.
 	 */
-	int error = pg_session_runf(
-		&w->to->session, e, "%s%s", h->uncaptured_sql.text,
-		w->to->is_lazy && !h->is_lazy ? "; set synchronous_commit = on"
-					      : "");
-
+	if (!error)
+		error = pg_session_runf(
+			&w->to->session, e, "%s%s", h->uncaptured_sql.text,
+			w->to->is_lazy && !h->is_lazy
+				? "; set synchronous_commit = on"
+				: "");
 	if (!error)
 		error = pg_checkpoint_move(w->to, s->from_index, s->to_index,
 					   e);
@@ -291,6 +312,7 @@ static int write_by_worker(struct apply_handle *h, const struct apply_span *s,
 		rc = commit_oldest(h, s, e);
 	if (rc > 0) {
 		*n_rows = p->queue[0]->copy.n_rows;
+		p->n_alone_next /= 2;
 		rotate_queue(p);
 		return 1;
 	}

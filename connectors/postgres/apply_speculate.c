@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_pipe.h"
 
 /* Also in the statement below. */
@@ -32,14 +33,8 @@ enum { GUARD_US = 1000 * 1000 };
 /* clang-format off */
 static const char guard_sql[] =
 	"select 1 / (not ("
-	"exists (select from pg_catalog.pg_trigger "
-		"where tgrelid = (select $1::oid) and tgenabled in ('O', 'A') "
-		"and (not tgisinternal or not (select $3::bool) and tgfoid in ("
-		"'pg_catalog.\"RI_FKey_cascade_del\"'::regproc, "
-		"'pg_catalog.\"RI_FKey_setnull_del\"'::regproc, "
-		"'pg_catalog.\"RI_FKey_setdefault_del\"'::regproc))) or "
-	"exists (select from pg_catalog.pg_rewrite "
-		"where ev_class = (select $1::oid)) or "
+	GUARD_HAS_SIDE_EFFECTS("array[(select $1::oid)]", "(select $3::bool)")
+	" or "
 	"exists (select from pg_catalog.pg_constraint "
 		"where conrelid = (select $1::oid) and contype = 'c' and "
 		IS_VOLATILE("conbin") ") or "
@@ -233,8 +228,6 @@ static int end_transaction(struct apply_handle *h, bool commits, struct err *e)
 
 	CHECK(s);
 	struct writing *w = &s->writing;
-	const bool may_have_expired =
-		connector_now_us() - s->sent_us >= (int64_t)IDLE_MS * 1000;
 
 	h->speculative = NULL;
 	int error = pg_pipe_finish(w, commits, e);
@@ -246,6 +239,12 @@ static int end_transaction(struct apply_handle *h, bool commits, struct err *e)
 	if (!error)
 		return w->code != 0;
 	pg_session_close(&h->session);
+	/* This thread may have been delayed at any point before its send. The
+	 * server's reason is often lost with the connection. */
+	const bool may_have_expired =
+		error == ERR_NETWORK &&
+		connector_now_us() - s->sent_us >= (int64_t)IDLE_MS * 1000;
+
 	return may_have_expired
 		       ? err_set(e, ERR_CLOSED,
 				 "reconnecting because a speculative "

@@ -207,8 +207,14 @@ static void test_one_entry_asks_for_more(void **state)
 /* -- when it is not used --------------------------------------------------- */
 static void expect_serial(enum meter why, const char *n_transactions)
 {
+	char sql[128];
+
 	fill(1, "a");
 	sink_must(write_changes());
+	/* Each check connects, and the previous one may not have exited yet. */
+	(void)snprintf(sql, sizeof sql, "alter role %.64s connection limit -1",
+		       sink.target.user);
+	postgres_rig_super(&sink.target, sql);
 	sink_expect(TRANSACTIONS, n_transactions);
 	sink_expect("select count(*) from t", "400");
 	sink_expect_checkpoint("4");
@@ -253,6 +259,50 @@ static void test_a_published_checkpoint_stays_first(void **state)
 	open_with("all_published", TABLE, "4");
 	postgres_rig_super(&sink.target, "create publication p for all tables");
 	expect_serial(METER_GROUPS_CAPTURED, "2");
+}
+
+#define FUNCTION                                                          \
+	"create function f() returns trigger language plpgsql as 'begin " \
+	"return new; end'; "
+
+/* Only the first part, which is an ordinary transaction, is committed. After
+ * the reconnect, the side effect is known and stops nothing. */
+static void test_a_new_side_effect_reopens_the_target(void **state)
+{
+	static const char *const cases[][3] = {
+		{"new_trigger", TABLE,
+		 FUNCTION "create trigger f before insert on t for each row "
+			  "execute function f()"},
+		{"new_rule", TABLE,
+		 "create rule r as on delete to t do also notify deleted"},
+		{"new_cascade", TABLE,
+		 "create table c(id bigint references t on delete cascade)"},
+		{"new_update",
+		 "create table t(id bigint primary key, a text unique)",
+		 "create table c(a text references t(a) on update cascade)"},
+		{"new_leaf",
+		 "create table t(id bigint primary key, a text) partition by "
+		 "range (id); create table p partition of t default",
+		 FUNCTION "create trigger f before insert on p for each row "
+			  "execute function f()"},
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		open_with(cases[i][0], cases[i][1], "4");
+		fill(1, "a");
+		sink_must(write_changes());
+		expect_count(METER_GROUPS_PARALLEL, 1);
+		rig_run(&sink.target, cases[i][2]);
+		fill(1001, "b");
+		assert_int_equal(write_changes(), ERR_CLOSED);
+		sink_reopen(10);
+		assert_int_equal(sink.applied, 5);
+		sink_expect("select count(*) from t", "500");
+		fill(2001, "c");
+		sink_must(write_changes());
+		expect_count(METER_GROUPS_ROLLED_BACK, 0);
+		sink_close();
+	}
 }
 
 /* -- when something goes wrong --------------------------------------------- */
@@ -552,6 +602,7 @@ int main(void)
 		cmocka_unit_test(test_one_entry_asks_for_more),
 		cmocka_unit_test(test_the_reason_for_a_serial_write_is_counted),
 		cmocka_unit_test(test_a_published_checkpoint_stays_first),
+		cmocka_unit_test(test_a_new_side_effect_reopens_the_target),
 		cmocka_unit_test(
 			test_a_rejected_row_in_the_first_part_undoes_all),
 		cmocka_unit_test(

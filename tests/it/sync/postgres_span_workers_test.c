@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "base/thread.h"
+#include "connectors/postgres/apply.h"
+#include "connectors/postgres/span_plan.h"
 
 enum { WAIT_US = 60 * 1000 * 1000, SPANS_MAX = 16 };
 
@@ -34,17 +36,25 @@ static void fill_table(const char *table, const char *key, unsigned n_rows)
 	rig_run(&load.source, sql);
 }
 
-static void open_load(const char *name, const char *key, unsigned n_rows)
+static void open_load_with(const char *name, const char *create,
+			   const char *key, unsigned n_rows)
 {
 	char sink_name[32];
 
 	load = (struct load){0};
 	rig_open(&load.source, name);
-	rig_run(&load.source, "create table t(id bigint primary key, a text)");
+	rig_run(&load.source, create);
 	fill_table("t", key, n_rows);
 	rig_plan(&load.source, 1, "t", true)->may_span = true;
 	(void)snprintf(sink_name, sizeof sink_name, "%s_to", name);
-	sink_open(sink_name, "");
+	rig_open_with(&sink.target, sink_name, create)->is_two_way = false;
+	sink_must(sink_open_apply(10, &sink.apply));
+}
+
+static void open_load(const char *name, const char *key, unsigned n_rows)
+{
+	open_load_with(name, "create table t(id bigint primary key, a text)",
+		       key, n_rows);
 }
 
 static void close_load(void)
@@ -264,6 +274,62 @@ static void test_keys_at_the_ends_of_their_type(void **state)
 	load_keys("sparse", "(i - 17500) * 500000000000000");
 }
 
+/* As text, all keys with a capital letter would come first. */
+static void test_citext_keys_are_divided_in_their_own_order(void **state)
+{
+	open_load_with("folded",
+		       "create extension citext; create table t(id citext "
+		       "collate \"C\" primary key, a text)",
+		       "(array['k', 'K'])[i % 2 + 1] || lpad(i::text, 6, '0')",
+		       35000);
+	await_spans(2);
+	sink_must(write_span(sink.apply));
+	sink_expect("select count(*) = max(substr(id, 2)::int) and count(*) < "
+		    "35000 from t",
+		    "t");
+	write_rest();
+	assert_int_equal(load.n_copied, 35000);
+	close_load();
+}
+
+static void test_new_trigger_stops_the_workers(void **state)
+{
+	open_load("triggered", "i", 35000);
+	await_spans(2);
+	rig_run(&sink.target,
+		"create function f() returns trigger language plpgsql as "
+		"'begin return new; end'; create trigger f before insert on t "
+		"for each row execute function f()");
+	assert_int_equal(write_span(sink.apply), ERR_CLOSED);
+	sink_reopen(10);
+	assert_int_equal(write_span(sink.apply), 1);
+	sink_expect("select count(*) from t", "0");
+	close_load();
+}
+
+static void test_locked_table_is_left_out_of_the_total_size(void **state)
+{
+	uint32_t oids[2];
+
+	sink_open("sizes", "");
+	rig_run(&sink.target,
+		"create table u(a text); insert into u values ('u')");
+	oids[0] = sink.apply->targets[0].schema.oid;
+	oids[1] = (uint32_t)strtoul(
+		rig_text(&sink.target, "select 'u'::regclass::oid"), NULL, 10);
+	const uint64_t bytes = strtoull(
+		rig_text(&sink.target, "select pg_table_size('u')"), NULL, 10);
+	void *application = rig_kind.dial(&sink.target);
+
+	assert_true(pg_span_plan_total(&sink.apply->session, oids, 2, 0) >
+		    bytes);
+	rig_run_in(&sink.target, application, "begin; lock table t");
+	assert_int_equal(pg_span_plan_total(&sink.apply->session, oids, 2, 0),
+			 bytes);
+	rig_kind.hang_up(application);
+	sink_close();
+}
+
 /* The child's span is in the log, but its rows need the parents' commit. */
 static void test_child_table_follows_its_parent(void **state)
 {
@@ -307,6 +373,11 @@ int main(void)
 		cmocka_unit_test(
 			test_captured_target_copies_one_span_at_a_time),
 		cmocka_unit_test(test_keys_at_the_ends_of_their_type),
+		cmocka_unit_test(
+			test_citext_keys_are_divided_in_their_own_order),
+		cmocka_unit_test(test_new_trigger_stops_the_workers),
+		cmocka_unit_test(
+			test_locked_table_is_left_out_of_the_total_size),
 		cmocka_unit_test(test_child_table_follows_its_parent),
 	};
 

@@ -155,6 +155,21 @@ static void test_the_server_releases_the_locks_of_a_frozen_node(void **state)
 	sink_close();
 }
 
+/* The commit begins in time, and the session ends after the idle timeout. */
+static void test_a_session_that_ends_during_the_commit_is_no_error(void **state)
+{
+	sink_open("delayed", "");
+	rig_run(&sink.target,
+		"create function quit(text) returns bool stable language "
+		"plpgsql as 'begin perform pg_sleep(0.3); return "
+		"pg_terminate_backend(pg_backend_pid()); end'; alter table t "
+		"add check (quit(a))");
+	sink_must(speculate_row(CHANGE_PUT, 1, "late"));
+	assert_int_equal(commit(), ERR_CLOSED);
+	sink_expect_rows("");
+	sink_close();
+}
+
 static void test_known_side_effects_are_declined(void **state)
 {
 	sink_open("known", "");
@@ -215,6 +230,8 @@ int main(void)
 		cmocka_unit_test(test_the_replies_are_not_awaited),
 		cmocka_unit_test(
 			test_the_server_releases_the_locks_of_a_frozen_node),
+		cmocka_unit_test(
+			test_a_session_that_ends_during_the_commit_is_no_error),
 		cmocka_unit_test(test_known_side_effects_are_declined),
 		cmocka_unit_test(test_later_side_effects_stop_the_rows),
 	};

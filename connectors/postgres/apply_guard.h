@@ -1,0 +1,39 @@
+/* Guard: finds triggers, rules and cascades that were created after the target
+ * was opened. Creating one needs a lock that conflicts with any write, so a
+ * check that follows a transaction's rows misses none that they have fired. */
+#ifndef CONNECTORS_POSTGRES_APPLY_GUARD_H
+#define CONNECTORS_POSTGRES_APPLY_GUARD_H
+
+#include "connectors/postgres/apply.h"
+
+/* An SQL condition: writing one of the tables in the array `oids` may run a
+ * trigger, a rule or a cascade. Cascading deletes do not count if the condition
+ * `is_delete_known` holds. It must find nothing that pg_schema_read does not,
+ * or reopening the target would not satisfy it. */
+/* clang-format off */
+#define GUARD_HAS_SIDE_EFFECTS(oids, is_delete_known) \
+	"((select count(*) > 0 from pg_catalog.pg_trigger " \
+		"where tgrelid = any(" oids ") and tgenabled in ('O', 'A') " \
+		"and (not tgisinternal or (select " \
+		"confdeltype in ('c', 'n', 'd') and not " is_delete_known \
+		" or confupdtype in ('c', 'n', 'd') and not exists (" \
+			"select from pg_catalog.pg_index " \
+			"where indrelid = confrelid and indisprimary and " \
+			"confkey operator(pg_catalog.<@) indkey::int2[] " \
+			"offset 0) " \
+		"from pg_catalog.pg_constraint f where f.oid = tgconstraint " \
+		"and confrelid = tgrelid))) or " \
+	"(select count(*) > 0 from pg_catalog.pg_rewrite " \
+		"where ev_class = any(" oids ")))"
+/* clang-format on */
+
+/* Fails, as a division by zero, if one of the tables or their partitions has a
+ * side effect that its apply_target does not show. */
+extern const char pg_guard_sql[];
+/* The two parameters of pg_guard_sql, in the arena. */
+struct apply_params pg_guard_params(const struct apply_target *const *targets,
+				    size_t n, struct arena *arena);
+/* Returns ERR_CLOSED, on which the task reopens the target. */
+int pg_guard_reconnect(struct err *e);
+
+#endif
