@@ -84,7 +84,9 @@ const struct connector_option pg_options_list[] = {
 	 .doc = "Maximum number of sessions on which a one-way sync writes a "
 		"backlog to this database; 1 turns parallel apply off. The "
 		"default is 1 on a node with one CPU, and otherwise one less "
-		"than its CPUs, at least 2 and at most 4.",
+		"than its CPUs, at least 2 and at most 4. If set, it also "
+		"limits the sessions that copy an initial load, of which "
+		"there are at most 4.",
 	 .max = SPLIT_PARTS_MAX,
 	 .is_number = true,
 	 .level = APPLY_SESSIONS_LEVEL},
