@@ -63,7 +63,8 @@ const char *connector_flaw(const struct connector *c)
 		{"referred rows", !a->is_referred, 1, a->refer != NULL},
 		{"copies", !a->checkpoint + !a->look, 2, a->open && r->open},
 		{"traces", !a->find + !a->count + !a->run, 3, a->look != NULL},
-		{"waiting", !a->is_told + !a->commit, 2, a->open},
+		{"waiting", (!a->is_told && !a->speculate) + !a->commit, 2,
+		 a->open},
 		{"read",
 		 !r->open + !r->next + !r->find + !r->estimate + !r->interrupt +
 			 !r->close,
