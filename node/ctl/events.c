@@ -186,7 +186,8 @@ const struct ctl_command command_events = {
 		  "failure was detected, ELECT from then until a new leader "
 		  "was elected, ASSIGN from then until the node's tasks were "
 		  "reassigned, and FIRST from then until a new owner "
-		  "replicated its first change.",
+		  "replicated its first change, not counting the time that "
+		  "it waited for an idle source.",
 	.flags = flags,
 	.examples = {"synodctl events", "synodctl events -n 100 -o json",
 		     "synodctl events --follow",

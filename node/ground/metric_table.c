@@ -171,7 +171,8 @@ const struct metric_info metric_table[] = {
 	{"synod_failover_duration_seconds", METRIC_HISTOGRAM, "phase",
 	 "Duration in seconds of each phase of a failover: detecting the "
 	 "failure (detect), electing a leader (elect), reassigning the tasks "
-	 "(assign), and replicating a task's first change (first_change)."},
+	 "(assign), and replicating a task's first change (first_change), "
+	 "which excludes the time that the task waited for an idle source."},
 	{"synod_heal_compared_rows", METRIC_GAUGE, "side",
 	 "Number of rows read so far, on all sides, from the table that is "
 	 "being resynchronized."},

@@ -355,6 +355,8 @@ static void port_report(void *ctx, enum task_state state, const struct err *e,
 	if (t->capture)
 		runner_task_note_figures(t);
 	pthread_mutex_lock(&t->lock);
+	if (state == TASK_RUNNING && t->state != TASK_RUNNING)
+		t->running_us = ground_now_us(t->run->ground);
 	t->state = state;
 	t->code = e ? e->code : 0;
 	advice_copy(t->text, sizeof(t->text), e && e->code ? e->text : "");
@@ -424,15 +426,29 @@ static void port_event(void *ctx, const char *type, const char *text,
 		  next[0] ? " next=" : "", next[0] ? LOG_Q(next) : "");
 }
 
-static void note_first_change(struct runner_task *t)
+/* How long the running task had to wait until the source committed the change.
+ * The caller holds the lock. */
+static int64_t idle_us(const struct runner_task *t, const struct task_count *c,
+		       int64_t now_us)
+{
+	const int64_t committed_us = now_us - c->lag_us;
+
+	if (!c->stamp_us || !t->running_us || committed_us < t->running_us)
+		return 0;
+	return committed_us - t->running_us;
+}
+
+static void note_first_change(struct runner_task *t, const struct task_count *c)
 {
 	bool is_first;
 
 	pthread_mutex_lock(&t->lock);
 	is_first = !t->first_change_us;
 	if (is_first) {
+		const int64_t now_us = ground_now_us(t->run->ground);
+
 		t->first_change_us =
-			ground_now_us(t->run->ground) - t->started_us;
+			now_us - t->started_us - idle_us(t, c, now_us);
 		if (t->first_change_us < 1)
 			t->first_change_us = 1;
 		t->is_news = true;
@@ -528,7 +544,7 @@ static void port_count(void *ctx, const struct task_count *c)
 	t->total += c->n;
 	pthread_mutex_unlock(&t->lock);
 	if (c->n)
-		note_first_change(t);
+		note_first_change(t, c);
 }
 
 static int64_t port_now_us(void *ctx)

@@ -152,6 +152,7 @@ struct runner_task {
 	uint64_t lag_p50_us, lag_p99_us;
 	uint64_t applied, upto;              /* as by apply_progress */
 	int64_t started_us, first_change_us; /* 0: none yet */
+	int64_t running_us; /* when it last entered TASK_RUNNING; 0: never */
 
 	struct runner_interest interest;
 
