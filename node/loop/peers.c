@@ -352,7 +352,10 @@ void peers_down(struct node *n, uint64_t peer)
 	lead_peer_down(n, peer);
 	bool is_up = wire_is_up(n->ground.wire, peer);
 	if (member->is_connected && !is_up) {
-		log_event(LOG_INFO, "peer_down", "member=%s", member->name);
+		log_event(LOG_WARN, "peer_down", "member=%s next=%s",
+			  member->name,
+			  LOG_Q("unless the member was stopped on purpose, "
+				"check its process and the network"));
 		pulse_break(&member->pulse, ground_now_us(&n->ground));
 		assign_hurry(&n->run);
 	}

@@ -55,12 +55,28 @@ static int by_id(const void *a, const void *b)
 	return (x->id > y->id) - (x->id < y->id);
 }
 
-/* Whoever led then: a new leader must not begin with balancing. */
-static int64_t last_assigned_us(const struct running *run)
+/* A silent node counts as healthy until its deadline, which may pass only after
+ * the election that its silence has caused. */
+static bool has_unconfirmed_peer(struct running *run)
+{
+	struct members *m = &run->ground->members;
+
+	for (size_t i = 0; i < m->n; i++)
+		if (i != m->self && is_well(run, &m->list[i]) &&
+		    m->list[i].pulse.heard_us < run->ground->election.won_us)
+			return true;
+	return false;
+}
+
+/* Balancing waits for some time after this, whichever leader assigned. It also
+ * waits until a new leader knows which nodes are alive. */
+static int64_t last_assigned_us(struct running *run)
 {
 	const struct tasks *tasks = &run->runner.view->tasks;
 	int64_t last = run->assigner.last_assigned_us;
 
+	if (has_unconfirmed_peer(run))
+		return clock_wall_us(&run->ground->clock);
 	for (size_t i = 0; i < tasks->n; i++) {
 		if (tasks->list[i].assigned_us > last)
 			last = tasks->list[i].assigned_us;
@@ -169,13 +185,15 @@ static void end_loss(struct running *run, struct assign_loss *l)
 	if (l->elect_us)
 		histogram_add(s->failover_elect_us, l->elect_us);
 	histogram_add(s->failover_assign_us, assign_us);
-	log_event(LOG_INFO, "failover",
+	log_event(LOG_WARN, "failover",
 		  "member=%s tasks=%zu detect_us=%llu elect_us=%llu "
-		  "assign_us=%llu",
+		  "assign_us=%llu next=%s",
 		  members_name(&run->ground->members, l->node_id), l->n_moved,
 		  (unsigned long long)l->detect_us,
 		  (unsigned long long)l->elect_us,
-		  (unsigned long long)assign_us);
+		  (unsigned long long)assign_us,
+		  LOG_Q("synodctl status  # the member's tasks have moved to "
+			"other nodes; find out why it failed"));
 	propose_failover(run, l, assign_us);
 }
 
@@ -190,6 +208,21 @@ static bool is_proposed(const struct assigner *p,
 			return true;
 	}
 	return false;
+}
+
+/* The view shows an assignment only some time after its commit, so the same
+ * move may be proposed again. The state machine accepts at most one of them.
+ * Returns the free slot that still describes the committed move, or NULL. */
+static struct assign_move *find_committed(struct assigner *p,
+					  const struct placement_move *move)
+{
+	for (size_t i = 0; move->expected_epoch && i < LIMIT_TASKS; i++) {
+		struct assign_move *m = &p->moves[i];
+		if (!m->is_used && m->task_id == move->task_id &&
+		    m->expected_epoch == move->expected_epoch)
+			return m;
+	}
+	return NULL;
 }
 
 static struct assign_move *take_move(struct assigner *p)
@@ -239,12 +272,14 @@ static void propose_move(struct running *run, const struct placement_move *move)
 
 	if (is_proposed(p, move))
 		return;
-	struct assign_move *m = take_move(p);
+	/* A repeated move has no reason in its slot, and is not counted. */
+	struct assign_move *repeated = find_committed(p, move);
+	struct assign_move *m = repeated ? repeated : take_move(p);
 	if (!m || !t || awaits_lease(run, t))
 		return;
 	if (is_leaving_move(run, t))
 		told.reason = "drain"; /* the node is well, and going */
-	else if (strcmp(move->reason, "node_lost") == 0)
+	else if (!repeated && strcmp(move->reason, "node_lost") == 0)
 		loss = begin_loss(run, t->node_id);
 	if (propose_assign(run, &told, loss,
 			   NODE_TAG_ASSIGN | (uint64_t)(m - p->moves)))
@@ -253,7 +288,7 @@ static void propose_move(struct running *run, const struct placement_move *move)
 				  .task_id = move->task_id,
 				  .expected_epoch = move->expected_epoch,
 				  .lost_id = loss ? loss->node_id : 0,
-				  .reason = told.reason};
+				  .reason = repeated ? NULL : told.reason};
 	p->n_used++;
 	if (loss)
 		loss->n_open++;
@@ -268,7 +303,9 @@ void assign_fate(struct running *run, uint64_t tag, int code)
 	struct assign_move m = p->moves[i];
 	p->moves[i].is_used = false;
 	p->n_used--;
-	if (!code) {
+	if (code) {
+		p->moves[i] = (struct assign_move){0};
+	} else if (m.reason) {
 		p->last_assigned_us = clock_wall_us(&run->ground->clock);
 		meters_assigned(&run->ground->stats, m.reason);
 	}

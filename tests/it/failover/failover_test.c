@@ -275,6 +275,37 @@ static void test_unfenced_task_outwaits_the_longest_lease(void **state)
 	assert_true(now_us() - from_us > LIMIT_LEASE_MS * 1000LL);
 }
 
+/* -- a dead node ----------------------------------------------------------- */
+static void wait_for_warning(struct world *w, const char *event)
+{
+	const int64_t end_us = now_us() + WAIT_MS * 1000LL;
+	char text[256];
+
+	for (unsigned i = 0;; i = (i + 1) % NODES) {
+		(void)snprintf(text, sizeof text,
+			       "level=warn node=%.64s event=%.64s ",
+			       fleet_name(w->fleet, i), event);
+		if (count_lines(w, text))
+			return;
+		assert_true(now_us() < end_us);
+		hold_ms(5);
+	}
+}
+
+static void test_dead_node_and_lost_quorum_are_warnings(void **state)
+{
+	struct world *w = *state;
+	struct err e = {0};
+
+	must(work_move(w->fleet, "copy/b/apply", w->follower, &e), &e);
+	fleet_kill(w->fleet, w->follower);
+	wait_for_warning(w, "peer_down");
+	wait_for_warning(w, "failover");
+	wait_for_new_row(w);
+	fleet_kill(w->fleet, w->leader);
+	wait_for_warning(w, "lease_expired");
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int main(void)
@@ -287,6 +318,7 @@ int main(void)
 		TEST(test_very_slow_disk_of_a_follower),
 		TEST(test_cpu_overload),
 		TEST(test_unfenced_task_outwaits_the_longest_lease),
+		TEST(test_dead_node_and_lost_quorum_are_warnings),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
