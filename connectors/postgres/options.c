@@ -86,7 +86,8 @@ const struct connector_option pg_options_list[] = {
 		"default is 1 on a node with one CPU, and otherwise one less "
 		"than its CPUs, at least 2 and at most 4. If set, it also "
 		"limits the sessions that copy an initial load, of which "
-		"there are at most 4.",
+		"there are at most 4. It applies to targets only, and has no "
+		"effect on a connection that is only a source.",
 	 .max = SPLIT_PARTS_MAX,
 	 .is_number = true,
 	 .level = APPLY_SESSIONS_LEVEL},

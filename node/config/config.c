@@ -239,8 +239,11 @@ static const struct config_field raft_fields[] = {
 	 .kind = FIELD_DURATION,
 	 .doc = "The minimum election timeout. A silent leader is replaced "
 		"after about 1.5 times this long, or later on a busy machine. "
-		"A higher value also delays the failover of a silent node's "
-		"tasks, up to 2 s.",
+		"The tasks of a silent node move after about 2.5 times this "
+		"long minus 200 ms, but at least 0.8 s and at most 2 s: 0.8 s "
+		"at `400ms`, 1.3 s at `600ms` and 2 s from `900ms`. A busy "
+		"machine lengthens that, also to at most 2 s. If the silent "
+		"node was the leader, its tasks also wait for the election.",
 	 .preset = "400ms",
 	 .offset = offsetof(struct node_raft, election_ms),
 	 .min = LIMIT_ELECTION_MS_MIN,
