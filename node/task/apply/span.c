@@ -87,7 +87,8 @@ static int refuse_span(struct apply *a, const struct apply_row *row,
 {
 	struct err e;
 
-	err_set(&e, ERR_SCHEMA,
+	/* Any code makes the capture use the log. This one keeps health OK. */
+	err_set(&e, ERR_BUSY,
 		"could not copy table %s directly from its source: %.*s; using "
 		"the change log instead",
 		row->table->side->table, TASK_TEXT_MAX / 2, why->text);

@@ -159,7 +159,7 @@ static void test_span_that_is_refused_waits_until_it_is_void(void **state)
 	RIG_TXN(r, 6, 2);
 	rig_steps(r, 10);
 	assert_int_equal(span.n_asked, 1);
-	assert_int_equal(r->problem.code, ERR_SCHEMA);
+	assert_int_equal(r->problem.code, ERR_BUSY);
 	assert_true(upto(r) < 5);
 	span.state = SPAN_VOID;
 	rig_steps(r, 3);
@@ -178,7 +178,7 @@ static void test_span_is_refused_again_behind_a_start(void **state)
 	span.is_refused = true;
 	add_span(r, 5);
 	rig_steps(r, 5);
-	assert_int_equal(r->problem.code, ERR_SCHEMA);
+	assert_int_equal(r->problem.code, ERR_BUSY);
 	r->is_paused = true;
 	span.state = SPAN_GONE; /* it fails, and comes back */
 	rig_step(r);
@@ -186,7 +186,7 @@ static void test_span_is_refused_again_behind_a_start(void **state)
 	span.state = SPAN_OFFERED;
 	r->now_us += INT64_C(600) * 1000 * 1000;
 	rig_steps(r, 5);
-	assert_int_equal(r->problem.code, ERR_SCHEMA);
+	assert_int_equal(r->problem.code, ERR_BUSY);
 	assert_int_equal(span.n_asked, 2);
 }
 
