@@ -126,6 +126,7 @@ void pg_capture_figures(struct capture_handle *h, struct capture_figures *out)
 	load_figures(&h->load.count, h->load.fetch.table, &h->at.tables,
 		     &h->setup, &h->figures);
 	*out = h->figures;
+	pg_spans_figures(h, out);
 	out->silent_ms = h->is_streaming ? wait_now_ms() - h->heard_ms : 0;
 }
 

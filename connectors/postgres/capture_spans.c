@@ -224,8 +224,10 @@ void pg_spans_choose(struct capture_handle *h, struct position_table *at)
 	s->is_on = h->load.is_apart = is_worth_spans(h, &s->plan);
 	s->is_last_table = false;
 	s->begun_ms = 0;
-	if (s->is_on)
-		pg_spans_void(at);
+	if (!s->is_on)
+		return;
+	h->load.count.n_to_load = h->load.count.n_loaded + s->plan.n_rows_left;
+	pg_spans_void(at);
 }
 
 /* The table that is loaded after the one at hand; NULL if there is none. */
@@ -367,6 +369,7 @@ static int tell_span(struct capture_handle *h, struct position_table *at,
 	int error = find_upto(h, &told->upto, e);
 	if (!error) {
 		told->table_id = at->id;
+		told->n_rows_before = s->plan.n_rows_taken;
 		told->n_rows = pg_span_plan_take(&s->plan);
 		told->has_arrived = false;
 		told->n_told = ++at->n_told;
@@ -493,6 +496,38 @@ int pg_spans_step(struct capture_handle *h, struct position_table *at,
 	if (n == ERR_CLOSED && h->spans.is_open)
 		begin_anew(h);
 	return n;
+}
+
+static void count_span(const struct spans_told *told, bool is_first,
+		       struct capture_figures *out)
+{
+	out->n_to_load += told->n_rows;
+	for (size_t i = 0; i < out->n_tables_loading && i < CAPTURE_LOADING_MAX;
+	     i++) {
+		struct capture_loading *l = &out->loading[i];
+
+		if (l->table_id != told->table_id)
+			continue;
+		if (is_first)
+			l->n_loaded = told->n_rows_before;
+		l->n_to_load = told->n_rows_before + told->n_rows;
+	}
+}
+
+void pg_spans_figures(const struct capture_handle *h,
+		      struct capture_figures *out)
+{
+	const struct spans *s = &h->spans;
+	const uint32_t at_hand = out->table_loading;
+
+	if (!s->is_on || s->n == 0)
+		return;
+	for (size_t i = 0; i < s->n && s->told[i].table_id != at_hand; i++)
+		count_span(&s->told[i],
+			   i == 0 || s->told[i - 1].table_id !=
+					     s->told[i].table_id,
+			   out);
+	out->table_loading = s->told[0].table_id;
 }
 
 /* -- what the task says ---------------------------------------------------- */

@@ -29,6 +29,7 @@ struct spans_told {
 	bool has_arrived; /* all targets have written it */
 	uint64_t n_told;  /* of the position that told it */
 	struct value_buf upto;
+	uint64_t n_rows_before; /* in the earlier spans of its table */
 };
 
 /* Whether tables that alone are not worth the sessions use spans, too. */
@@ -65,6 +66,9 @@ void pg_spans_void(struct position_table *at);
 void pg_spans_choose(struct capture_handle *h, struct position_table *at);
 /* Could one be told if nothing stood in front of it in the batch? */
 bool pg_spans_are_due(const struct capture_handle *h);
+/* Adds the outstanding spans of tables before the one at hand. */
+void pg_spans_figures(const struct capture_handle *h,
+		      struct capture_figures *out);
 /* One step, between transactions. 1: the batch ends here. */
 int pg_spans_step(struct capture_handle *h, struct position_table *at,
 		  struct change_writer *w, struct err *e);

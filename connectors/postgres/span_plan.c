@@ -122,6 +122,7 @@ uint32_t pg_span_plan_take(struct span_plan *p)
 				   : p->n_span_rows;
 
 	p->n_rows_left -= n;
+	p->n_rows_taken += n;
 	return n;
 }
 

@@ -10,6 +10,7 @@ struct span_plan {
 	int64_t at_ms;
 	uint64_t bytes;
 	uint64_t n_rows_left; /* that are in no span yet */
+	uint64_t n_rows_taken;
 	uint32_t n_span_rows;
 	uint32_t n_chunk_rows; /* of the first chunk, if it uses the log */
 	bool is_one_span;
