@@ -30,6 +30,10 @@ enum {
 	LOOK_BUSY_MS = 250,
 	/* After repeated failures, up to this many spans are written alone. */
 	ALONE_MAX = 63,
+	/* How often the target is asked about a silent worker, and for how long
+	 * its work counts as progress. */
+	SILENT_ASK_MS = 2000,
+	SILENT_MAX_MS = 60000,
 };
 
 struct span_pool {
@@ -184,12 +188,54 @@ static int start_next(struct apply_handle *h, const struct apply_span *s,
 	return rc < 0 ? rc : !p->is_blocked;
 }
 
+/* A period in which a worker has neither sent nor received data. */
+struct silence {
+	int64_t since_ms, asked_ms;
+	bool is_stalled;
+};
+
+/* Lock waits are not excluded, because a worker's lock_timeout ends them. */
+static const char is_working_sql[] =
+	"select from pg_catalog.pg_stat_activity where pid = $1::int and state "
+	"= 'active' and coalesce(wait_event_type, '') not in ('Client', "
+	"'Timeout', 'Extension')";
+
+/* The target checks foreign keys at the end of a COPY, and sends nothing
+ * meanwhile. That is progress. Reporting it as a slow statement would also make
+ * the capture withdraw the spans. */
+static int watch_worker(struct apply_handle *h, struct span_worker *w,
+			struct silence *s, struct err *e)
+{
+	const int64_t now_ms = wait_now_ms();
+
+	if (atomic_exchange(&w->moved_us, 0)) {
+		progress_note();
+		atomic_store(&w->is_slow, false);
+		*s = (struct silence){now_ms, now_ms, false};
+	}
+	if (!s->is_stalled && now_ms - s->asked_ms >= SILENT_ASK_MS) {
+		const int n = pg_session_count_with(&h->session, is_working_sql,
+						    (uint32_t)w->to_pid, e);
+
+		if (pg_apply_is_broken(n))
+			return n;
+		s->asked_ms = now_ms;
+		s->is_stalled = n <= 0 || now_ms - s->since_ms > SILENT_MAX_MS;
+		if (!s->is_stalled)
+			progress_note();
+	}
+	if (s->is_stalled && atomic_exchange(&w->is_slow, false))
+		h->session.on_slow(h->session.ctx);
+	return 0;
+}
+
 /* Keeps the other workers busy until the oldest has finished. */
 static int await_oldest(struct apply_handle *h, const struct apply_span *s,
 			struct err *e)
 {
 	struct span_pool *p = h->spans;
 	struct span_worker *oldest = p->queue[0];
+	struct silence silence = {wait_now_ms(), wait_now_ms(), false};
 
 	for (;;) {
 		struct pollfd news = {.fd = p->news.fd, .events = POLLIN};
@@ -204,10 +250,9 @@ static int await_oldest(struct apply_handle *h, const struct apply_span *s,
 		pg_apply_arm(h, CONNECTOR_LONG_CALL_MS / 1000);
 		if (atomic_load(&oldest->stage) >= SPAN_STAGE_DONE)
 			return 0;
-		if (atomic_exchange(&oldest->moved_us, 0))
-			progress_note();
-		if (atomic_exchange(&oldest->is_slow, false))
-			h->session.on_slow(h->session.ctx);
+		rc = watch_worker(h, oldest, &silence, e);
+		if (rc < 0)
+			return rc;
 		rc = wait_for_socket(&news, &h->bell,
 				     p->n_busy < p->n_max && !p->is_blocked
 					     ? LOOK_AHEAD_MS

@@ -94,22 +94,16 @@ static struct fetch_keys keys_of(const struct span_query *q,
 	return keys;
 }
 
-static int add_without(const struct span_query *q, struct bytes without,
-		       struct sql *out, struct err *e)
+void pg_span_filter_sql(const struct span_query *q, const char *const *arrays,
+			bool is_included, struct sql *out)
 {
-	const struct fetch_keys keys = keys_of(q, without);
-	size_t n_columns = count_keys(q->table);
-	struct fetch_texts texts;
+	const size_t n_columns = count_keys(q->table);
 
-	if (keys.n == 0)
-		return 0;
-	int error = pg_fetch_key_arrays(&keys, n_columns, &texts, e);
-	if (error)
-		return error;
-	sql_add(out, " and not exists (select from unnest(");
+	sql_add(out, " and %sexists (select from unnest(",
+		is_included ? "" : "not ");
 	for (size_t i = 0; i < n_columns; i++) {
 		sql_comma(out, i);
-		pg_sql_add(out, "{'%s'}::text[]", texts.list[i]);
+		pg_sql_add(out, "{'%s'}::text[]", arrays[i]);
 	}
 	sql_add(out, ") as k(");
 	for (size_t i = 0; i < n_columns; i++)
@@ -124,29 +118,68 @@ static int add_without(const struct span_query *q, struct bytes without,
 			n++;
 		}
 	sql_add(out, "))");
-	return 0;
 }
 
-int pg_span_sql(const struct span_query *q, const struct span *s,
-		struct sql *out, struct err *e)
+static int add_without(const struct span_query *q, struct bytes without,
+		       struct sql *out, struct err *e)
+{
+	const struct fetch_keys keys = keys_of(q, without);
+	struct fetch_texts texts;
+
+	if (keys.n == 0)
+		return 0;
+	const int error =
+		pg_fetch_key_arrays(&keys, count_keys(q->table), &texts, e);
+
+	if (!error)
+		pg_span_filter_sql(q, texts.list, false, out);
+	return error;
+}
+
+static int add_range(const struct span_query *q, const struct span *s,
+		     struct sql *out, struct err *e)
 {
 	struct sql_path path;
-	size_t n = 0;
 
 	if (!pg_sql_parse_path(q->side->table, q->arena, &path))
 		return err_set(e, ERR_INVALID,
 			       "%s is not a valid table name; use schema.name",
 			       q->side->table);
+	pg_sql_add(out, " from {%s.%s} as r where true", path.schema,
+		   path.name);
+	const int error = add_bound(q, ">", s->after, out, e);
+
+	return error ? error : add_bound(q, "<=", s->upto, out, e);
+}
+
+int pg_span_sql(const struct span_query *q, const struct span *s,
+		struct sql *out, struct err *e)
+{
+	size_t n = 0;
+
 	sql_add(out, "select ");
 	for (size_t i = 0; i < q->table->n_fields; i++)
 		if (!q->table->fields[i]->is_retired) {
 			sql_comma(out, n++);
 			pg_sql_add(out, "r.{%s}", q->side->columns[i]);
 		}
-	pg_sql_add(out, " from {%s.%s} as r where true", path.schema,
-		   path.name);
-	int error = add_bound(q, ">", s->after, out, e);
-	if (!error)
-		error = add_bound(q, "<=", s->upto, out, e);
+	const int error = add_range(q, s, out, e);
+
 	return error ? error : add_without(q, s->without, out, e);
+}
+
+int pg_span_keys_sql(const struct span_query *q, const struct span *s,
+		     struct sql *out, struct err *e)
+{
+	sql_add(out, "select count(*)");
+	for (size_t i = 0; i < q->table->n_fields; i++)
+		if (q->table->fields[i]->is_key)
+			pg_sql_add(out, ", array_agg(r.{%s}::text)",
+				   q->side->columns[i]);
+	sql_add(out, " from (select ");
+	add_keys(q, out);
+	const int error = add_range(q, s, out, e);
+
+	sql_add(out, " limit %d) as r", SPAN_KEYS_MAX + 1);
+	return error;
 }

@@ -38,4 +38,15 @@ struct span_query {
 int pg_span_sql(const struct span_query *q, const struct span *s,
 		struct sql *out, struct err *e);
 
+/* A query for at most SPAN_KEYS_MAX + 1 keys that the table has within the
+ * span's bounds. Its one row has their number, and then a text array for each
+ * key column. */
+enum { SPAN_KEYS_MAX = 10000 };
+int pg_span_keys_sql(const struct span_query *q, const struct span *s,
+		     struct sql *out, struct err *e);
+/* Restricts the query of pg_span_sql to the keys in such arrays, or to all
+ * other keys. */
+void pg_span_filter_sql(const struct span_query *q, const char *const *arrays,
+			bool is_included, struct sql *out);
+
 #endif

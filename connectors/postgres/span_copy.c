@@ -11,7 +11,12 @@ enum {
 	FIRST_USER_OID = 16384,
 	/* The size to which libpq's input buffer is grown. */
 	READ_BYTES = 128 << 10,
+	/* The source ends a session that accepts no rows for this long, so that
+	 * a frozen node does not keep its table lock and snapshot. */
+	UNREAD_MS = 10000,
 };
+/* Which rows of the span a COPY reads, by whether the target has their key. */
+enum span_part { PART_ALL, PART_MISSING, PART_EXISTING };
 /* The columns of the query that checks the source table. */
 enum { CHECK_SNAPSHOT, CHECK_SAME_FILE, CHECK_FIELDS };
 
@@ -85,13 +90,14 @@ static int query_source(struct span_copy *x, PGresult **out, struct err *e)
 	pg_sql_add(&sql,
 		   "begin isolation level repeatable read read only; set "
 		   "transaction snapshot {'%s'}; set local "
-		   "max_parallel_workers_per_gather = 0; select "
+		   "max_parallel_workers_per_gather = 0; set local "
+		   "tcp_user_timeout = %d; select "
 		   "pg_current_snapshot(), (select relfilenode = "
 		   "pg_relation_filenode(oid) from pg_class where oid = "
 		   "{'%s'}::regclass)",
 		   pg_sql_print(arena, "%.*s", (int)x->span.token.len,
 				(const char *)x->span.token.data),
-		   name);
+		   UNREAD_MS, name);
 	for (size_t i = 0; i < x->target->table->table->n_fields; i++)
 		if (x->fields[i])
 			pg_sql_add(&sql, ", r.{%s}", side->columns[i]);
@@ -210,25 +216,35 @@ void pg_span_copy_end(struct span_copy *x)
 }
 
 /* -- from one COPY to the other -------------------------------------------- */
-static int begin_copy(struct span_copy *x, struct err *e)
+static struct span_query query_of(struct span_copy *x,
+				  const Synod__Definition__Side *side)
 {
-	struct session *from = x->from;
 	size_t n_fields = x->target->table->table->n_fields;
 	const char **types =
 		arena_alloc(&x->to->arena, (n_fields + 1) * sizeof *types);
-	struct sql sql = {0};
-	PGresult *r = NULL;
 
 	for (size_t i = 0; i < n_fields; i++)
 		types[i] = x->target->columns[i]
 				   ? x->target->columns[i]->type_name
 				   : NULL;
-	const struct span_query query = {.table = x->target->table->table,
-					 .side = x->source_side,
-					 .types = types,
-					 .arena = &x->to->arena};
+	return (struct span_query){.table = x->target->table->table,
+				   .side = side,
+				   .types = types,
+				   .arena = &x->to->arena};
+}
+
+static int begin_copy(struct span_copy *x, enum span_part part, struct err *e)
+{
+	const struct span_query query = query_of(x, x->source_side);
+	struct session *from = x->from;
+	struct sql sql = {0};
+	PGresult *r = NULL;
+
 	sql_add(&sql, "copy (");
 	int error = pg_span_sql(&query, &x->span, &sql, e);
+	if (part != PART_ALL)
+		pg_span_filter_sql(&query, x->existing, part == PART_EXISTING,
+				   &sql);
 	sql_add(&sql, ") to stdout%s", x->is_binary ? " (format binary)" : "");
 	if (!error && !PQsendQuery(from->conn, sql.text))
 		error = err_set(e, ERR_NETWORK, "%.300s",
@@ -253,7 +269,7 @@ static int end_copy(struct span_copy *x, struct err *e)
 	if (!error && PQresultStatus(r) != PGRES_COMMAND_OK)
 		error = pg_session_fail(r, "copy", e);
 	if (!error)
-		x->n_rows = strtoull(PQcmdTuples(r), NULL, 10);
+		x->n_rows += strtoull(PQcmdTuples(r), NULL, 10);
 	PQclear(r);
 	if (!error)
 		error = pg_session_result(from, &end, e);
@@ -343,10 +359,14 @@ static int copy_span(struct span_copy *x, const char *sql, bool *is_there,
 	return error ? error : 1;
 }
 
-static int copy_in(struct span_copy *x, bool *is_there, struct err *e)
+static int copy_in(struct span_copy *x, enum span_part part, bool *is_there,
+		   struct err *e)
 {
 	struct sql sql = {0};
+	const int error = begin_copy(x, part, e);
 
+	if (error)
+		return error == ERR_CLOSED ? error : 0;
 	pg_apply_copy_sql(x->target, x->fields, &sql);
 	sql_add(&sql, "%s", x->is_binary ? " (format binary)" : "");
 	int n = copy_span(x, sql.text, is_there, e);
@@ -354,36 +374,114 @@ static int copy_in(struct span_copy *x, bool *is_there, struct err *e)
 	return n;
 }
 
-/* The stream has already delivered some of the rows. */
-static int write_over_span(struct span_copy *x, struct err *e)
+/* Frees the statement, and returns as pg_span_copy_run. */
+static int run_on_target(struct span_copy *x, struct sql *sql, struct err *e)
 {
-	struct session *to = &x->to->session;
-	bool is_there;
-	struct sql sql = {0};
-	int n = 0;
+	const int error = pg_session_run(&x->to->session, sql->text, e);
 
-	int error = begin_copy(x, e);
+	sql_free(sql);
+	return is_transient(error) ? error : !error;
+}
+
+static int create_temporary(struct span_copy *x, struct err *e)
+{
+	struct sql sql = {0};
+
+	sql_add(&sql, "create temporary table synod_span on commit drop as ");
+	pg_apply_none_sql(x->target, x->fields, &sql);
+	return run_on_target(x, &sql, e);
+}
+
+static int fill_temporary(struct span_copy *x, enum span_part part,
+			  struct err *e)
+{
+	bool is_there;
+	const int error = begin_copy(x, part, e);
+
 	if (error)
 		return error == ERR_CLOSED ? error : 0;
-	sql_add(&sql, "rollback to synod_span; create temporary table "
-		      "synod_span on commit drop as ");
-	pg_apply_none_sql(x->target, x->fields, &sql);
-	error = pg_session_run(to, sql.text, e);
-	if (!error) {
-		sql_clear(&sql);
-		sql_add(&sql, "copy " SPAN_TEMP " from stdin%s",
-			x->is_binary ? " (format binary)" : "");
-		n = copy_span(x, sql.text, &is_there, e);
-	}
-	if (n > 0) {
-		sql_clear(&sql);
-		pg_apply_over_sql(x->target, x->fields, SPAN_TEMP, &sql);
-		error = pg_session_run(to, sql.text, e);
-	}
+	return copy_span(x,
+			 x->is_binary ? "copy " SPAN_TEMP
+					" from stdin (format binary)"
+				      : "copy " SPAN_TEMP " from stdin",
+			 &is_there, e);
+}
+
+static int merge_temporary(struct span_copy *x, struct err *e)
+{
+	struct sql sql = {0};
+
+	pg_apply_over_sql(x->target, x->fields, SPAN_TEMP, &sql);
+	return run_on_target(x, &sql, e);
+}
+
+static int undo_span(struct span_copy *x, struct err *e)
+{
+	x->n_rows = 0;
+	return pg_session_run(&x->to->session, "rollback to synod_span", e);
+}
+
+/* Returns the number of keys, or an error. */
+static int find_existing(struct span_copy *x, struct err *e)
+{
+	const struct span_query query = query_of(x, x->target->table->side);
+	struct sql sql = {0};
+	PGresult *r = NULL;
+	int error = pg_span_keys_sql(&query, &x->span, &sql, e);
+
+	if (!error)
+		error = pg_session_query(&x->to->session, sql.text, &r, e);
 	sql_free(&sql);
-	if (is_transient(error))
+	if (error)
 		return error;
-	return error ? 0 : n;
+	const int n = (int)strtol(PQgetvalue(r, 0, 0), NULL, 10);
+
+	x->existing = arena_alloc(query.arena,
+				  (size_t)PQnfields(r) * sizeof *x->existing);
+	for (int i = 1; i < PQnfields(r); i++)
+		x->existing[i - 1] =
+			arena_strdup(query.arena, PQgetvalue(r, 0, i));
+	PQclear(r);
+	return n;
+}
+
+/* Rows that the target already has, usually from the stream, go through the
+ * temporary table, and the others straight into the table. The source divides
+ * the rows, so a wrong list of keys can cause a collision but cannot lose one.
+ *
+ * All rows are read before the target checks foreign keys, which may take
+ * longer than the source lets a transaction idle. */
+static int write_rows(struct span_copy *x, bool *is_there, struct err *e)
+{
+	const int n_existing = find_existing(x, e);
+	const bool is_split = n_existing <= SPAN_KEYS_MAX;
+
+	if (n_existing == 0)
+		return copy_in(x, PART_ALL, is_there, e);
+	int rc = n_existing < 0 ? n_existing : create_temporary(x, e);
+
+	if (is_transient(rc))
+		return rc;
+	if (rc <= 0) { /* a plain COPY needs fewer privileges */
+		rc = undo_span(x, e);
+		return rc ? rc : copy_in(x, PART_ALL, is_there, e);
+	}
+	rc = fill_temporary(x, is_split ? PART_EXISTING : PART_ALL, e);
+	if (rc > 0 && is_split)
+		rc = copy_in(x, PART_MISSING, is_there, e);
+	return rc > 0 ? merge_temporary(x, e) : rc;
+}
+
+/* After a collision, for example if the target sorts keys differently. */
+static int rewrite_rows(struct span_copy *x, struct err *e)
+{
+	int rc = undo_span(x, e);
+
+	if (rc == 0)
+		rc = create_temporary(x, e);
+	if (rc > 0)
+		rc = fill_temporary(x, PART_ALL, e);
+	return rc > 0 ? merge_temporary(x, e) : rc;
 }
 
 static int check_target_types(struct span_copy *x, struct err *e)
@@ -406,12 +504,9 @@ int pg_span_copy_run(struct span_copy *x, struct err *e)
 
 	if (error)
 		return error;
-	error = begin_copy(x, e);
-	if (error)
-		return error == ERR_CLOSED ? error : 0;
-	int n = copy_in(x, &is_there, e);
+	int n = write_rows(x, &is_there, e);
 
 	if (n == 0 && is_there)
-		n = write_over_span(x, e);
+		n = rewrite_rows(x, e);
 	return n > 0 ? check_target_types(x, e) : n;
 }

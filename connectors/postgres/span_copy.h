@@ -21,6 +21,8 @@ struct span_copy {
 	/* The rest is private and starts as zero. */
 	uint8_t *fields;
 	bool is_binary;
+	/* Keys that the target has in the range: an array for each column. */
+	const char **existing;
 	bool has_target_failed;
 	size_t buffered_bytes; /* relayed since the last read of the socket */
 };

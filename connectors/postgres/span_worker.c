@@ -134,6 +134,7 @@ int pg_span_worker_start(struct span_worker *w, struct apply_handle *h,
 	to->silent_ms = CONNECTOR_LONG_CALL_MS;
 	to->on_slow = note_slow;
 	to->ctx = w;
+	w->to_pid = PQbackendPID(to->conn);
 	arena_clear(&w->to->arena);
 	w->copy.to = w->to;
 	w->news = news;

@@ -26,6 +26,7 @@ struct span_worker {
 	struct options options;
 	struct session from;
 	struct apply_handle *to;
+	int to_pid; /* of its server process */
 	struct wait_bell cancel;
 	struct wait_bell *news; /* rings when the stage changes */
 	struct thread thread;

@@ -6,10 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/thread.h"
 #include "connectors/postgres/apply.h"
 #include "connectors/postgres/span_plan.h"
+#include "connectors/postgres/span_worker.h"
 
 enum { WAIT_US = 60 * 1000 * 1000, SPANS_MAX = 16 };
 
@@ -361,6 +363,136 @@ static void test_child_table_follows_its_parent(void **state)
 	close_load();
 }
 
+static void await_load_sessions(const char *condition, const char *count)
+{
+	const int64_t end_us = thread_now_us() + WAIT_US;
+	const struct timespec nap = {.tv_nsec = 50000000};
+	char sql[256];
+
+	(void)snprintf(sql, sizeof sql,
+		       "select count(*) from pg_stat_activity where datname = "
+		       "current_database() and query like 'copy %%' and %s",
+		       condition);
+	while (strcmp(rig_text(&load.source, sql), count) != 0) {
+		assert_true(thread_now_us() < end_us);
+		nanosleep(&nap, NULL);
+	}
+}
+
+/* To the source, a worker that stops reading looks like a frozen node. */
+static void test_source_ends_a_copy_that_nobody_reads(void **state)
+{
+	struct span_worker w = {0};
+	struct apply_span s;
+
+	open_load("frozen", "i", 70000);
+	await_spans(1);
+	assert_true(find_span(NULL, 0, &s));
+	sink_must(pg_span_worker_assign(&w, &s, &sink.apply->targets[0],
+					&sink.why));
+	w.copy.to = sink.apply;
+	sink_must(pg_span_worker_connect(&w, NULL, &sink.why));
+	sink_must(pg_span_copy_begin(&w.copy, &sink.why));
+	assert_true(PQsendQuery(w.from.conn, "copy public.t to stdout"));
+	await_load_sessions("wait_event = 'ClientWrite'", "1");
+	await_load_sessions("true", "0");
+	rig_run(&load.source, "alter table t add b int");
+	pg_span_worker_close(&w);
+	close_load();
+}
+
+/* The sequence counts attempts to insert, also those that are rolled back. */
+static void count_inserts(void)
+{
+	rig_run(&sink.target, "create sequence attempts; alter table t add "
+			      "check (nextval('attempts') > 0) not valid");
+}
+
+static void test_existing_rows_do_not_restart_the_copy(void **state)
+{
+	open_load_with("existing",
+		       "create table t(id text, a text, n int default 7, "
+		       "primary key (n, id))",
+		       "lpad(i::text, 6, '0') || ' \"\\,''{}'", 35000);
+	rig_run(&sink.target,
+		"insert into t select lpad(i::text, 6, '0') || ' \"\\,''{}', "
+		"'old' from generate_series(1000, 35000, 1000) i");
+	count_inserts();
+	await_spans(2);
+	write_rest();
+	assert_int_equal(load.n_copied, 35000);
+	/* An existing row is checked for the insert and for the update. */
+	sink_expect("select last_value from attempts", "35035");
+	close_load();
+}
+
+static void test_full_target_is_overwritten_in_one_attempt(void **state)
+{
+	open_load("overwritten", "i", 35000);
+	rig_run(&sink.target, "insert into t select i, 'old' from "
+			      "generate_series(1, 35000) i");
+	count_inserts();
+	await_spans(2);
+	write_rest();
+	assert_int_equal(load.n_copied, 35000);
+	sink_expect("select last_value from attempts", "70000");
+	close_load();
+}
+
+static void count_slow(void *ctx)
+{
+	++*(unsigned *)ctx;
+}
+
+/* One row keeps the target busy for longer than a call may take. */
+static void test_busy_target_is_not_reported_as_slow(void **state)
+{
+	unsigned n_slow = 0;
+
+	open_load("working", "i", 35000);
+	rig_run(&sink.target,
+		"create function work() returns boolean language plpgsql as "
+		"'begin while clock_timestamp() < statement_timestamp() + "
+		"interval ''13 s'' loop end loop; return true; end'; alter "
+		"table t add check (case when id = 35000 then work() else true "
+		"end)");
+	await_spans(2);
+	sink.apply->session.on_slow = count_slow;
+	sink.apply->session.ctx = &n_slow;
+	write_rest();
+	assert_int_equal(n_slow, 0);
+	close_load();
+}
+
+static void test_estimate_includes_all_outstanding_tables(void **state)
+{
+	open_load("estimate", "i", 35000);
+	rig_run(&load.source, "create table u(id bigint primary key references "
+			      "t, a text)");
+	fill_table("u", "i", 20);
+	rig_run(&load.source, "analyze t, u");
+	rig_plan(&load.source, 2, "u", true)->may_span = true;
+	await_spans(3);
+	struct capture_figures f = rig_figures(&load.source);
+
+	assert_in_range(f.n_to_load, 30000, 40000);
+	assert_int_equal(f.table_loading, 1);
+	assert_int_equal(f.loading[0].n_loaded, 0);
+	assert_int_equal(f.loading[0].n_to_load, f.n_to_load - 20);
+	const uint64_t n_total = f.n_to_load;
+
+	sink_must(connector_postgres.capture.arrived(
+		load.source.capture, value_buf_view(&load.spans[0].position),
+		&sink.why));
+	poll_source();
+	f = rig_figures(&load.source);
+	assert_int_equal(f.n_to_load, n_total);
+	assert_in_range(f.n_loaded, 10000, 25000);
+	assert_int_equal(f.loading[0].n_loaded, f.n_loaded);
+	assert_int_equal(f.loading[0].n_to_load, n_total - 20);
+	close_load();
+}
+
 int main(void)
 {
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
@@ -379,6 +511,12 @@ int main(void)
 		cmocka_unit_test(
 			test_locked_table_is_left_out_of_the_total_size),
 		cmocka_unit_test(test_child_table_follows_its_parent),
+		cmocka_unit_test(test_source_ends_a_copy_that_nobody_reads),
+		cmocka_unit_test(test_existing_rows_do_not_restart_the_copy),
+		cmocka_unit_test(
+			test_full_target_is_overwritten_in_one_attempt),
+		cmocka_unit_test(test_busy_target_is_not_reported_as_slow),
+		cmocka_unit_test(test_estimate_includes_all_outstanding_tables),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, sink_tear_down);
