@@ -85,14 +85,15 @@ static const char CHANGE_PARTS[] =
 	"DELETE FROM part WHERE id % 500 = 1; "
 	"UPDATE part SET name = 'moved' || id WHERE id % 500 = 2";
 
-/* Somebody reads the rows of a span, and cannot write them. */
+/* A span is in progress. With a locked target, it stops before its COPY. */
 static void wait_copying(struct rig *r)
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 	struct side_link *link = link_dial(&r->a);
 
 	while (link_number(link, "SELECT count(*) FROM pg_stat_activity WHERE "
-				 "query LIKE 'copy (select%'") == 0) {
+				 "query LIKE 'copy (select%' OR query LIKE "
+				 "'begin%set transaction snapshot%'") == 0) {
 		if (stage_now_ms() > until)
 			stage_fail(&r->stage, "no target reads the table");
 		stage_nap_ms(5);
