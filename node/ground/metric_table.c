@@ -210,8 +210,8 @@ const struct metric_info metric_table[] = {
 	 "Total number of rows that the initial load has to read, as estimated "
 	 "by the source."},
 	{"synod_load_tables", METRIC_GAUGE, "side",
-	 "Number of tables of this source whose initial load has not "
-	 "finished."},
+	 "Number of tables of this source that the initial load has yet to "
+	 "read. Targets may receive the rows later."},
 	{"synod_loop_lag_seconds", METRIC_HISTOGRAM, "",
 	 "Delay in seconds with which the event loop's timer fired."},
 	{"synod_loop_turn_seconds", METRIC_HISTOGRAM, "",
