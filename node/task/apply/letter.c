@@ -94,6 +94,15 @@ static bool is_lost(const struct apply *a, const struct apply_row *row)
 	return row->table->is_two_way && row->index <= a->lost;
 }
 
+/* A restored target gets again a one-way row that it had applied. That row came
+ * before the dead letters of its key, so it does not wait for them, and the
+ * ledger would not accept it as one. */
+static bool was_applied(const struct apply *a, const struct apply_row *row)
+{
+	return !row->table->is_two_way && a->applied < a->lost &&
+	       row->index <= a->lost;
+}
+
 /* What the rows are that it would have deleted nobody knows: a person repeats
  * it. */
 static void tell_truncate(const struct apply *a, const struct apply_row *row)
@@ -182,6 +191,8 @@ static void look_at_parking(struct apply *a, size_t i, bool is_replayed)
 		a->group.is_out[i] = true;
 	else if (is_passed_over(a, row))
 		pass_over(a, i);
+	else if (where != PARKING_REPLAY && was_applied(a, row))
+		return;
 	else if (where == PARKING_WAITS)
 		follow_parked(a, i);
 	else if (is_from_parked(a, row))
