@@ -97,6 +97,8 @@ static int teardown(void **state)
 	mailbox_destroy(&ground->mailbox);
 	catalog_free(ground->machine.control.catalog);
 	declare_free(&rig.declare);
+	/* The test has only this thread. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	return nftw(rig.dir, remove_path, 4, FTW_DEPTH | FTW_PHYS);
 }
 
