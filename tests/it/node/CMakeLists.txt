@@ -34,6 +34,7 @@ target_compile_definitions(test_it_stall PRIVATE
   STALL_SHIM="$<TARGET_FILE:stall_shim>")
 add_dependencies(test_it_stall stall_shim)
 set_property(TEST it.stall APPEND PROPERTY LABELS threads)
+add_dependencies(tests_threads test_it_stall)
 
 synod_test(it.define LABELS it threads TIMEOUT 300
   SOURCES define_test.c ${support} NEEDS synod_fleet PkgConfig::SQLITE3)
