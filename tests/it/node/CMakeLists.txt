@@ -41,7 +41,7 @@ synod_test(it.define LABELS it threads TIMEOUT 300
 target_compile_definitions(test_it_define
   PRIVATE SYNODD="$<TARGET_FILE:synodd>")
 add_dependencies(test_it_define synodd)
-set_tests_properties(it.define PROPERTIES ENVIRONMENT
+set_tests_properties(it.define it.stall PROPERTIES ENVIRONMENT
   "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp")
 
 # The daemon's own threads under TSan, too: loop, workers, state, log.

@@ -20,6 +20,6 @@ endforeach()
 # What ThreadSanitizer says about nng itself.
 set_tests_properties(wire.name wire.peers wire.conn
   wire.link wire.refuse wire.tls wire.door wire.door_open
-  wire.door_visitors PROPERTIES ENVIRONMENT
+  wire.door_loop wire.door_visitors PROPERTIES ENVIRONMENT
   "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/../../tsan.supp"
   TIMEOUT 120)
