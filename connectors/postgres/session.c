@@ -24,6 +24,10 @@ static const char settings[] =
 	"-c default_transaction_isolation=read\\ committed "
 	"-c default_transaction_deferrable=off -c wal_sender_timeout=60000 "
 	"-c jit=off";
+/* The server ends a session that does not read its result, so that a frozen
+ * node loses its table locks and its snapshot. A replication stream holds
+ * neither, and is left unread on purpose while the log is full. */
+static const char unread_setting[] = " -c tcp_user_timeout=10000";
 
 /* libpq ends its messages with a newline, and they may have several lines. */
 static int fail_text(int code, const char *what, const char *text,
@@ -64,15 +68,17 @@ static void start_connection(struct session *s, const struct session_spec *spec,
 	const char *commit = strcmp(o->synchronous_commit, "auto") == 0
 				     ? "on"
 				     : o->synchronous_commit;
-	char options[sizeof settings + 128];
+	char options[sizeof settings + sizeof unread_setting + 128];
 	const char *keys[20], *values[20];
 	size_t n = 0;
 #define PUT(key, value) (keys[n] = (key), values[n] = (value), n++)
 
 	/* A database that takes no writes may have been frozen for a move: what
 	 * was written until then is still told, and nothing else comes in. */
-	snprintf(options, sizeof options, "%s%s%s -c synchronous_commit=%s",
-		 settings, spec->has_own_zone ? "" : " -c timezone=UTC",
+	snprintf(options, sizeof options, "%s%s%s%s -c synchronous_commit=%s",
+		 settings,
+		 spec->kind == SESSION_REPLICATION ? "" : unread_setting,
+		 spec->has_own_zone ? "" : " -c timezone=UTC",
 		 spec->is_local ? " -c default_transaction_read_only=off" : "",
 		 spec->is_local ? "local" : commit);
 	PUT("host", host);

@@ -11,9 +11,6 @@ enum {
 	FIRST_USER_OID = 16384,
 	/* The size to which libpq's input buffer is grown. */
 	READ_BYTES = 128 << 10,
-	/* The source ends a session that accepts no rows for this long, so that
-	 * a frozen node does not keep its table lock and snapshot. */
-	UNREAD_MS = 10000,
 };
 /* Which rows of the span a COPY reads, by whether the target has their key. */
 enum span_part { PART_ALL, PART_MISSING, PART_EXISTING };
@@ -90,14 +87,13 @@ static int query_source(struct span_copy *x, PGresult **out, struct err *e)
 	pg_sql_add(&sql,
 		   "begin isolation level repeatable read read only; set "
 		   "transaction snapshot {'%s'}; set local "
-		   "max_parallel_workers_per_gather = 0; set local "
-		   "tcp_user_timeout = %d; select "
+		   "max_parallel_workers_per_gather = 0; select "
 		   "pg_current_snapshot(), (select relfilenode = "
 		   "pg_relation_filenode(oid) from pg_class where oid = "
 		   "{'%s'}::regclass)",
 		   pg_sql_print(arena, "%.*s", (int)x->span.token.len,
 				(const char *)x->span.token.data),
-		   UNREAD_MS, name);
+		   name);
 	for (size_t i = 0; i < x->target->table->table->n_fields; i++)
 		if (x->fields[i])
 			pg_sql_add(&sql, ", r.{%s}", side->columns[i]);

@@ -371,12 +371,32 @@ static void await_load_sessions(const char *condition, const char *count)
 
 	(void)snprintf(sql, sizeof sql,
 		       "select count(*) from pg_stat_activity where datname = "
-		       "current_database() and query like 'copy %%' and %s",
+		       "current_database() and query ~ '^(copy|table) ' and %s",
 		       condition);
 	while (strcmp(rig_text(&load.source, sql), count) != 0) {
 		assert_true(thread_now_us() < end_us);
 		nanosleep(&nap, NULL);
 	}
+}
+
+/* Chunks of a load, lookups and comparisons read in this way. */
+static void test_source_ends_a_query_that_nobody_reads(void **state)
+{
+	struct span_worker w = {0};
+	struct apply_span s;
+
+	open_load("unread", "i", 70000);
+	await_spans(1);
+	assert_true(find_span(NULL, 0, &s));
+	sink_must(pg_span_worker_assign(&w, &s, &sink.apply->targets[0],
+					&sink.why));
+	sink_must(pg_span_worker_connect(&w, NULL, &sink.why));
+	assert_true(PQsendQuery(w.from.conn, "table public.t"));
+	await_load_sessions("wait_event = 'ClientWrite'", "1");
+	await_load_sessions("true", "0");
+	rig_run(&load.source, "alter table t add b int");
+	pg_span_worker_close(&w);
+	close_load();
 }
 
 /* To the source, a worker that stops reading looks like a frozen node. */
@@ -512,6 +532,7 @@ int main(void)
 			test_locked_table_is_left_out_of_the_total_size),
 		cmocka_unit_test(test_child_table_follows_its_parent),
 		cmocka_unit_test(test_source_ends_a_copy_that_nobody_reads),
+		cmocka_unit_test(test_source_ends_a_query_that_nobody_reads),
 		cmocka_unit_test(test_existing_rows_do_not_restart_the_copy),
 		cmocka_unit_test(
 			test_full_target_is_overwritten_in_one_attempt),
