@@ -35,10 +35,15 @@ int pg_parallel_count_spare(struct session *s, uint64_t *out, struct err *e)
 }
 
 /* -- sessions -------------------------------------------------------------- */
-/* The task puts at least this many log entries into a group, if it has them. */
 static void announce_sessions(const struct apply_handle *h, size_t n)
 {
+	h->parallel->n_sessions = n;
 	meter_set(h->setup.target.meters, METER_SESSIONS, n);
+}
+
+size_t pg_parallel_count_sessions(const struct apply_handle *h)
+{
+	return h->parallel->n_sessions;
 }
 
 int pg_parallel_open(struct apply_handle *h, struct err *e)
@@ -47,7 +52,7 @@ int pg_parallel_open(struct apply_handle *h, struct err *e)
 
 	arena_init(&p->arena, (size_t)64 << 10);
 	p->ordered = mem_zero(h->setup.n_tables + 1, sizeof *p->ordered);
-	p->sessions_max = 1;
+	p->sessions_max = p->n_sessions = 1;
 	if (h->setup.is_application)
 		return 0;
 	for (size_t i = 0; i < h->setup.n_tables; i++)

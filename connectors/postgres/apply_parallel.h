@@ -15,6 +15,7 @@
 
 struct parallel {
 	size_t sessions_max; /* the handle's own included */
+	size_t n_sessions;   /* that a large group would get now */
 	bool is_bidirectional;
 	struct apply_handle *extra[SPLIT_PARTS_MAX - 1];
 	size_t n_extra;
@@ -36,6 +37,8 @@ struct parallel {
 /* Sets h->parallel, also if it fails. It opens no session yet. */
 int pg_parallel_open(struct apply_handle *h, struct err *e);
 void pg_parallel_close(struct apply_handle *h);
+/* As apply.count_sessions. */
+size_t pg_parallel_count_sessions(const struct apply_handle *h);
 /* How many more sessions Synod may open on that server for the sake of speed.
  */
 int pg_parallel_count_spare(struct session *s, uint64_t *out, struct err *e);

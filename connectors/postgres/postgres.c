@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "connectors/postgres/alter.h"
+#include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_speculate.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/checkpoint.h"
@@ -325,6 +326,7 @@ const struct connector connector_postgres = {
 	.capture.span = pg_capture_span,
 	.apply.span = pg_apply_span,
 	.apply.end_spans = pg_apply_end_spans,
+	.apply.count_sessions = pg_parallel_count_sessions,
 	.capture.figures = pg_capture_figures,
 	.capture.interrupt = pg_capture_interrupt,
 	.capture.close = pg_capture_close,

@@ -251,6 +251,10 @@ struct connector_apply {
 	/* Rolls back the spans in progress, which must precede any write, and
 	 * closes the sessions that were opened for spans. Optional. */
 	void (*end_spans)(struct apply_handle *h);
+	/* On how many sessions it would write a large group now. The task puts
+	 * at least that many log entries into a group, if it has them. NULL:
+	 * one. */
+	size_t (*count_sessions)(const struct apply_handle *h);
 	/* Rows that were refused with ERR_NOTFOUND: what they bring and what
 	 * they need, added to r (connectors/refs.h), in order; also columns
 	 * that hold their values, as they are declared by now. Between two

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/metrics.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "connectors/text.h"
 #include "node/task/apply/gate.h"
@@ -556,15 +555,14 @@ static int gather_entry(struct apply *a, const struct task_entry *entry,
 }
 
 /* A target that writes on several sessions needs an entry for each, however
- * slow it is. Its meter says how many it has. */
+ * slow it is. */
 static bool lacks_entries(const struct apply *a)
 {
-	const struct meter_board *board = a->spec->target.meters;
-	const struct metric *sessions =
-		board ? board->of[METER_SESSIONS] : NULL;
+	const struct connector_apply *target = &a->spec->connector->apply;
 	const struct group *g = &a->group;
 
-	return sessions && (int64_t)g->n_ends < metric_get(sessions) &&
+	return target->count_sessions && a->handle &&
+	       g->n_ends < target->count_sessions(a->handle) &&
 	       g->n_changes == g->n && group_bytes(g) < LIMIT_APPLY_GROUP_BYTES;
 }
 

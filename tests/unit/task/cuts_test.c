@@ -2,7 +2,6 @@
  * gets. */
 #include "apply_rig.h"
 
-#include "base/metrics.h"
 #include "tests/unit/unit.h"
 
 enum { ENTRY_ROWS = 600, ENTRIES = 6 };
@@ -33,16 +32,20 @@ static void test_no_commit_between_a_delete_and_its_insert(void **state)
 	assert_true(r->last.rows[2].is_end);
 }
 
-/* Each entry is larger than the task's first group. */
-static uint64_t end_of_first_group(struct rig *r, int64_t n_sessions)
+static size_t n_target_sessions;
+
+static size_t count_sessions(const struct apply_handle *h)
 {
-	static struct metric sessions = {.kind = METRIC_GAUGE};
-	static const struct meter_board board = {.of[METER_SESSIONS] =
-							 &sessions};
+	return n_target_sessions;
+}
+
+/* Each entry is larger than the task's first group. */
+static uint64_t end_of_first_group(struct rig *r, size_t n_sessions)
+{
 	int64_t keys[ENTRY_ROWS];
 
-	metric_set(&sessions, n_sessions);
-	r->spec.target.meters = &board;
+	n_target_sessions = n_sessions;
+	r->connector.apply.count_sessions = count_sessions;
 	for (int64_t i = 0; i < ENTRIES; i++) {
 		for (int64_t j = 0; j < ENTRY_ROWS; j++)
 			keys[j] = 1 + i * ENTRY_ROWS + j;
