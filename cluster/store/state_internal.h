@@ -1,15 +1,20 @@
-/* Inside the state: what state.c (the thread), state_kv.c, state_image.c and
+/* Inside the state: what state.c (the thread), the other state_*.c files and
  * store_install.c share.
  *
  * dbi "kv":
  *   key    1..511 bytes of the state machine
  *   value  u64 checksum: XXH3-64 of the value, seed = XXH3-64 of the key;
  *          then the value. In a sealed state that is the sealed form
- * (cipher.h), with the key as its context dbi "meta", key "point", value,
- * little-endian: 0  u64 checksum    XXH3-64 over bytes 8.. to the end 8  u32
- * format      1; 2: the values are sealed (env_keys.h) 12  u32 conf length,
- * 0xffffffff: there is none 16  u64 applied index 24  u64 applied term 32  u64
- * conf index 40  conf: payload of that entry */
+ *          (cipher.h), with the key as its context
+ *
+ * dbi "meta", key "point", value, little-endian:
+ *    0  u64 checksum    XXH3-64 over bytes 8.. to the end
+ *    8  u32 format      1; 2: the values are sealed (env_keys.h)
+ *   12  u32 conf length, 0xffffffff: there is none
+ *   16  u64 applied index
+ *   24  u64 applied term
+ *   32  u64 conf index
+ *   40  conf: payload of that entry */
 #ifndef CLUSTER_STORE_STATE_INTERNAL_H
 #define CLUSTER_STORE_STATE_INTERNAL_H
 
