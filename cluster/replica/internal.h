@@ -436,7 +436,7 @@ void send_clear(struct replica *r);
 void pace_plan(struct replica *r, unsigned n);
 /* The log has a new entry that every follower gets at once. */
 void pace_release_all(struct replica *r);
-/* Are the entries after prev withheld from this member for now? */
+/* Are the entries after prev withheld until this member's next group? */
 bool pace_defers(const struct replica *r, const struct peer *p,
 		 raft_index prev);
 bool pace_wants_notice(const struct peer *p);

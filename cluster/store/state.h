@@ -1,5 +1,7 @@
 /* The state on disk: what the state machines decide from the committed log, in
- * an LMDB environment of its own, written by one thread with group commit.
+ * an LMDB environment of its own, written with group commit by the state
+ * thread. While that is idle, the owner may apply small entries in its place
+ * (state_decide); "state thread" below then means the owner.
  *
  * The thread reads committed entries from the log (zero copy) and applies them
  * at once, in a transaction that stays open: only its commit is gathered. What
@@ -23,9 +25,9 @@
 #include "cluster/store/log.h"
 
 /* LIMIT_APPLY_RECORDS, _BYTES and _WRITES of proto/limits.h: one transaction.
- * STATE_GATHER_US: a transaction is open for so long, or longer where commits
- * are dear, unless a quarter of what it may hold has gathered: the state's
- * fsyncs must not stand in the way of the log's. STATE_LAZY_US: how long it may
+ * STATE_GATHER_US: a transaction stays open this long, or longer where commits
+ * are expensive, unless it is a quarter full, so that the state's fsyncs do
+ * not delay the log's. STATE_LAZY_US: how long it may
  * stay open instead while entries keep coming and nobody waits for it (the hook
  * `may_linger`). STATE_STEP_RECORDS, _WRITES: after so many the hook is called.
  * STATE_KEY_BYTES_MAX: LIMIT_KEY_BYTES. */

@@ -7,7 +7,8 @@
  * Outcomes stay in memory up to LIMIT_OUTCOME_WINDOW_BYTES; older ones are read
  * from the state, so one that is not durable there is never let go.
  *
- * Writer: the state thread (before it runs: the loop). Readers: any thread. */
+ * Writer: the state thread, or the event loop while that is idle or has not
+ * started. Readers: any thread. */
 #ifndef NODE_GROUND_DECIDED_H
 #define NODE_GROUND_DECIDED_H
 

@@ -102,7 +102,8 @@ void runner_close(struct running *run);
  * microseconds until it wants to look again. */
 int64_t runner_turn(struct running *run, unsigned changed);
 /* Of each command that is decided: the batch that it is, or NULL. Then, for all
- * of them: tell the tasks that they concern. State thread. */
+ * of them: tell the tasks that they concern. State thread, or the event loop
+ * in its place. */
 void runner_hear(struct running *run, const struct delivery_source *batch);
 void runner_wake(struct running *run, unsigned changed);
 /* A note of kind NOTE_TASK_*; takes it. */

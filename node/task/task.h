@@ -86,7 +86,7 @@ enum task_count_kind {
 	TASK_COUNT_REPLAYED,   /* rows of letters that are written now */
 	TASK_COUNT_REFUSED,    /* likewise, and refused again */
 	TASK_COUNT_GAP,        /* the source lost our place */
-	TASK_COUNT_HEALED,     /* rows that were looked up behind a gap */
+	TASK_COUNT_HEALED,     /* rows re-read after a lost position */
 	TASK_COUNT_AGREED,     /* tables that agree behind it: all there are */
 	TASK_COUNT_LEFT_OUT,   /* changes that `where` keeps from the others */
 	TASK_COUNT_NETTED,     /* changes that a net batch merged into others */
