@@ -93,6 +93,7 @@ pkg_check_modules(XML REQUIRED libxml-2.0)
 pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
 pkg_check_modules(NATS IMPORTED_TARGET libnats)
 pkg_check_modules(LDAP IMPORTED_TARGET ldap)
+pkg_check_modules(MONGOC IMPORTED_TARGET libmongoc-1.0)
 pkg_check_modules(ZSTD IMPORTED_TARGET libzstd)
 find_program(PROTOC_C protoc-c REQUIRED)
 

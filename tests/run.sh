@@ -149,6 +149,8 @@ step_servers() {
 	keycloak_install
 	kubernetes_install
 	vault_install
+	mongodb_install
+	opensearch_install
 	[ "$1" = nightly ] || return 0
 	s3_install
 	mysql_install 8.0 mysql80

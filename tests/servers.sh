@@ -238,6 +238,15 @@ kafka_make() {
 		-DoutputDirectory="$home/jars"
 }
 
+mongodb_install() {
+	server_install "MongoDB 8.0" mongodb micromamba conda_make mongodb=8.0
+}
+
+opensearch_install() {
+	server_install "OpenSearch 2.19" opensearch micromamba \
+		conda_make opensearch=2.19
+}
+
 # An OpenID provider, for tests/stories.
 keycloak_install() {
 	server_install "Keycloak 26" keycloak mvn keycloak_make
