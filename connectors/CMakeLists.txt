@@ -16,6 +16,7 @@ synod_room(synod_connectors
 add_subdirectory(aws)
 add_subdirectory(clerk)
 add_subdirectory(event)
+add_subdirectory(httpclient)
 add_subdirectory(inflow)
 add_subdirectory(richtext)
 add_subdirectory(socket)

@@ -1,2 +1,2 @@
-synod_room(synod_aws SOURCES aws.c sigv4.c
-  NEEDS synod_connectors PkgConfig::CURL PkgConfig::CRYPTO)
+synod_room(synod_aws SOURCES aws.c credentials.c sigv4.c
+  NEEDS synod_connectors synod_httpclient PkgConfig::CRYPTO)

@@ -1,5 +1,5 @@
 /* AWS: signed requests to one service of AWS, or to a server that speaks as it
- * does, on libcurl. They go only where session/reach.h lets them. Keys come
+ * does, over HTTP. They go only where session/reach.h lets them. Keys come
  * from the connection alone, never from the host.
  *
  * A client belongs to one thread, but for aws_interrupt. */
@@ -33,7 +33,7 @@
 	 .is_path = true}
 /* clang-format on */
 
-enum { AWS_HEADERS_MAX = 4, AWS_ANSWER_BYTES_MAX = 16 << 20 };
+enum { AWS_HEADERS_MAX = 4 };
 
 struct aws_request {
 	const char *method;
