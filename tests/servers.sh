@@ -240,6 +240,11 @@ kafka_make() {
 
 mongodb_install() {
 	server_install "MongoDB 8.0" mongodb micromamba conda_make mongodb=8.0
+	server_install pymongo pymongo python3 pymongo_make
+}
+
+pymongo_make() {
+	python3 -m pip install --quiet --only-binary :all: --target "$home" pymongo
 }
 
 opensearch_install() {

@@ -1,2 +1,2 @@
-synod_room(synod_mongodb SOURCES mongodb.c
+synod_room(synod_mongodb SOURCES mongodb.c checkpoint.c
   NEEDS synod_connectors PkgConfig::MONGOC)
