@@ -17,7 +17,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 36, 46}},
+	{COMMAND(command), {19, 20, 36, 47}},
 	{COMMAND(append), {1, 1, 1, 1}},
 	{COMMAND(event), {8, 8, 14, 14}},
 	{COMMAND(member), {4, 4, 4, 4}},
@@ -27,7 +27,11 @@ static const struct highest table[] = {
 	{COMMAND(quota), {-1, -1, 3, 3}},
 	{COMMAND(revision), {6, 6, 6, 6}},
 	{COMMAND(assign), {7, 7, 8, 10}},
-	{COMMAND(batch), {6, 9, 19, 21}},
+	{COMMAND(batch), {6, 9, 19, 22}},
+	{COMMAND(snapshot_progress), {-1, -1, -1, 6}},
+	{COMMAND(snapshot), {-1, -1, -1, 10}},
+	{COMMAND(snapshot__step), {-1, -1, -1, 4}},
+	{COMMAND(snapshot__table), {-1, -1, -1, 3}},
 	{COMMAND(checkpoint), {9, 9, 11, 11}},
 	{COMMAND(task_report), {8, 8, 8, 8}},
 	{COMMAND(task_report__state), {3, 3, 3, 3}},

@@ -135,6 +135,8 @@ enum {
 	LEVEL_SHADOW = 4,
 	/* Connections have a zone, and members a pinned role. */
 	LEVEL_ZONES = 4,
+	/* An operator can request an incremental snapshot. */
+	LEVEL_SNAPSHOT = 4,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

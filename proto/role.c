@@ -51,6 +51,11 @@ const struct role_line role_lines[] = {
 	 "sync tables at_us where"},
 	{"repair", "RESTORE", ROLE_OPERATOR, TRACE_BEFORE, "id skips_unknown"},
 	{"repair", "UNDO", ROLE_OPERATOR, TRACE_BEFORE, "id"},
+	/* A condition shows values of rows. */
+	{"snapshot", "LIST", ROLE_OPERATOR, TRACE_NONE, "id sync"},
+	{"snapshot", "START", ROLE_OPERATOR, TRACE_BEFORE,
+	 "sync tables where target"},
+	{"snapshot", "CANCEL", ROLE_OPERATOR, TRACE_BEFORE, "id"},
 	{"append", NULL, ROLE_OPERATOR, TRACE_SUM, ""},
 	{"transfer", NULL, ROLE_OPERATOR, TRACE_ANYWAY, "to"},
 	{"pause", "is_paused", ROLE_OPERATOR, TRACE_BEFORE,

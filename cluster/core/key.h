@@ -85,6 +85,7 @@ enum key_letter {
 	KEY_CHAIN_PASSED = 'u',
 	KEY_UNREAD = 'U',
 	KEY_HELD_EXPORT = '#',
+	KEY_SNAPSHOT = '$',
 	KEY_VERIFICATION = '3', /* of a table */
 	KEY_VERIFIED_ROW = '4', /* that differs */
 	KEY_BARRIER = '5',

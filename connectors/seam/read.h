@@ -45,6 +45,16 @@ struct reader_checksum {
 	struct bytes last;
 };
 
+/* A range of a table, of which only the matching rows are wanted. */
+struct reader_selection {
+	struct bytes after; /* a key of this table; empty: from the start */
+	size_t max_rows;    /* of the range, matching or not */
+	size_t max_matches; /* the range ends early at so many */
+	/* Set by the call: the key that ends the range, lent until the next
+	 * call. Empty if the range reaches the end of the table. */
+	struct bytes last;
+};
+
 struct connector_read {
 	/* A session of its own that reads a table, in the order of its key. */
 	int (*open)(const struct connector_target *t,
@@ -86,6 +96,12 @@ struct connector_read {
 	 * first, with no key. Then it may be read in many short transactions,
 	 * which can miss or repeat a row that is written meanwhile. */
 	void (*seek)(struct reader_handle *h, struct bytes after);
+	/* Optional, with seek, for a table with a key. The rows of a range, in
+	 * the order of `next`. The system leaves out rows that it can tell do
+	 * not meet the side's `where`, and may give NULL for the fields that
+	 * are neither in the key nor in `where`. */
+	int (*select)(struct reader_handle *h, struct reader_selection *range,
+		      const struct reader_sink *sink, struct err *e);
 	/* Optional, with seek. In two calls, so that all sides work at the same
 	 * time; after a successful start only finish or close may follow. */
 	int (*checksum_start)(struct reader_handle *h,
