@@ -89,6 +89,10 @@ struct connector_traits {
 	/* It has no schema of its own: where its connection declares none,
 	 * columns and key are those of the first target. */
 	bool gives_what_fits;
+	/* Its tables are collections of documents, also as a target. `describe`
+	 * reports only the key and the whole document, and the plan derives the
+	 * columns from the other sides (node/define/documents.c). */
+	bool has_documents;
 
 	/* -- as a target -- */
 	/* A group is written as a whole or not at all. Without: each row has
