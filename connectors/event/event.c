@@ -4,11 +4,14 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/map.h"
 #include "connectors/event/maker.h"
 #include "connectors/text.h"
 #include "connectors/text_scan.h"
 
 enum { ARENA_BYTES = 16384 };
+/* A buffer that one large row has blown up is given back. */
+enum { KEPT_BYTES_MAX = 1 << 20 };
 
 int event_place_compare(const struct event_place *a,
 			const struct event_place *b)
@@ -81,6 +84,7 @@ int event_open(const struct apply_setup *setup,
 	struct event_maker *m = mem_zero(1, sizeof *m);
 
 	m->setup = setup;
+	m->schemas = map_new();
 	arena_init(&m->arena, ARENA_BYTES);
 	if (style_read(options, manner, &m->style, e) || read_headers(m, e))
 		goto fail;
@@ -88,8 +92,7 @@ int event_open(const struct apply_setup *setup,
 	m->layouts = arena_zero(&m->arena, setup->n_tables, sizeof *m->layouts);
 	m->counts = arena_zero(&m->arena, setup->n_tables, sizeof *m->counts);
 	for (size_t i = 0; i < setup->n_tables; i++)
-		if (layout_init(&m->layouts[i], &m->style, &setup->tables[i],
-				&m->arena, e))
+		if (layout_init(&m->layouts[i], m, &setup->tables[i], e))
 			goto fail;
 	*out = m;
 	return 0;
@@ -103,9 +106,22 @@ void event_close(struct event_maker *m)
 	if (!m)
 		return;
 	arena_free(&m->arena);
+	map_free(m->schemas);
 	value_buf_free(&m->buf);
+	value_buf_free(&m->converted);
 	value_buf_free(&m->txn);
 	free(m);
+}
+
+struct bytes maker_take(struct value_buf *b, struct arena *arena)
+{
+	const struct bytes copy = {
+		(const uint8_t *)arena_text(arena, b->data, b->len), b->len};
+
+	b->len = 0;
+	if (b->cap > KEPT_BYTES_MAX)
+		value_buf_free(b);
+	return copy;
 }
 
 size_t maker_table(const struct event_maker *m, const struct apply_row *row)

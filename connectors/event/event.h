@@ -41,6 +41,8 @@ struct event_header {
 	struct bytes value;
 };
 
+struct event_schema;
+
 struct event_message {
 	const char *topic;
 	struct bytes key;                   /* data NULL: it has none */
@@ -49,6 +51,8 @@ struct event_message {
 	size_t n_headers;
 	struct event_place place;
 	const char *id; /* CLUSTER8-TASK-INDEX-ORDINAL-PIECE */
+	/* For event_convert; see convert.h. */
+	const struct event_schema *key_schema, *value_schema;
 };
 
 struct event_messages {
@@ -76,7 +80,8 @@ int event_open(const struct apply_setup *setup,
 void event_close(struct event_maker *m); /* NULL is allowed */
 
 /* The messages of a row, perhaps none; they live in the arena, or as long as
- * the maker. ERR_DATA: it cannot be told, and is to be a reject. */
+ * the maker. ERR_DATA: it cannot be told, and is to be a reject. Any other
+ * error is that of the serializer (convert.h). */
 int event_make(struct event_maker *m, const struct apply_row *row,
 	       struct arena *arena, struct event_messages *out, struct err *e);
 /* For the meters: these were sent; so many were not, as the broker has them. */

@@ -277,7 +277,7 @@ void form_init(struct form *f, const struct style *s,
 	if (f->type == VALUE_JSON && t->origin &&
 	    strcmp(t->origin->type, "mariadb") == 0)
 		f->schema_name = NULL; /* it is a longtext with a check there */
-	put_text(&b, f->name);
+	put_text(&b, schema_adjust_field(f->name, s->field_names, arena));
 	put_char(&b, ':');
 	f->label = value_buf_end(&b, arena);
 	form_put_preset(&b, f, arena);
@@ -413,6 +413,6 @@ void form_put_schema(struct value_buf *b, const struct form *f, bool is_key)
 		put_bytes(b, f->preset);
 	}
 	put_raw(b, ",\"field\":");
-	put_text(b, f->name);
+	put_bytes(b, (struct bytes){f->label.data, f->label.len - 1});
 	put_char(b, '}');
 }

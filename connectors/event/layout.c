@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "connectors/event/maker.h"
 #include "connectors/event/put.h"
 
 enum { STEPS_MAX = 96 + STYLE_ITEMS_MAX };
@@ -11,6 +12,7 @@ enum { STEPS_MAX = 96 + STYLE_ITEMS_MAX };
 
 struct draft {
 	struct layout *l;
+	struct event_maker *m;
 	const struct style *s;
 	struct arena *arena;
 	struct value_buf b; /* the text of the next step */
@@ -73,11 +75,25 @@ static const char *fill(struct draft *d, const char *pattern)
 	return end_text(d);
 }
 
+static const char *name_schemas(struct draft *d)
+{
+	const struct origin_table *o = &d->l->origin;
+
+	if (d->s->schema_names == SCHEMA_ADJUST_NONE)
+		return fill(d, "{prefix}.{schema}.{table}");
+	put_raw(&d->b, d->s->prefix);
+	put_char(&d->b, '.');
+	put_raw(&d->b, o->schema[0] ? o->schema : o->database);
+	put_char(&d->b, '.');
+	put_raw(&d->b, o->table);
+	return schema_adjust_name(end_text(d), d->s->schema_names, d->arena);
+}
+
 static int find_topic(struct draft *d, struct err *e)
 {
 	const struct connector_table *t = d->l->table;
 
-	d->name = fill(d, "{prefix}.{schema}.{table}");
+	d->name = name_schemas(d);
 	d->l->topic = fill(d, d->s->topic);
 	if (!d->l->topic)
 		return err_set(e, ERR_INVALID,
@@ -267,7 +283,7 @@ static void begin_row_schema(struct draft *d)
 
 static void begin_envelope_schema(struct draft *d)
 {
-	put_raw(&d->b, "{\"schema\":" STRUCT);
+	put_raw(&d->b, STRUCT);
 	begin_row_schema(d);
 	end_struct(d, true, ".Value");
 	put_raw(&d->b, ",\"field\":\"before\"},");
@@ -291,19 +307,37 @@ static void put_envelope_schema(struct draft *d)
 	put_part_schema(d, "");
 	put_added_schema(d);
 	end_struct(d, false, ".Envelope");
-	put_raw(&d->b, ",\"version\":2},\"payload\":");
+	put_raw(&d->b, ",\"version\":2}");
 }
 
-static void make_key_head(struct draft *d)
+static const struct event_schema *end_schema(struct draft *d)
 {
-	put_raw(&d->b, "{\"schema\":" STRUCT);
+	const struct event_schema *s =
+		event_schema(d->m, value_buf_view(&d->b));
+
+	value_buf_free(&d->b);
+	return s;
+}
+
+static void make_schemas(struct draft *d)
+{
+	put_raw(&d->b, STRUCT);
 	for (size_t i = 0; i < d->l->n_keys; i++) {
 		form_put_schema(&d->b, d->l->keys[i].form, true);
 		put_char(&d->b, ',');
 	}
 	end_struct(d, false, ".Key");
-	put_raw(&d->b, "},\"payload\":");
-	d->l->key_head = value_buf_end(&d->b, d->arena);
+	put_char(&d->b, '}');
+	d->l->key_schema = end_schema(d);
+	if (d->s->format == FORMAT_ROW) {
+		begin_row_schema(d);
+		put_added_schema(d);
+		end_struct(d, false, ".Value");
+		put_char(&d->b, '}');
+	} else {
+		put_envelope_schema(d);
+	}
+	d->l->value_schema = end_schema(d);
 }
 
 /* -- steps ----------------------------------------------------------------- */
@@ -340,7 +374,7 @@ static void add_end(struct draft *d)
 	for (size_t i = 0; i < d->n_added; i++)
 		add_member(d, d->added[i].name, d->added[i].fact);
 	put_raw(&d->b, d->s->format == FORMAT_CLOUDEVENTS ? "}" : "");
-	add_step(d, d->s->has_schemas ? "}}" : "}", STEP_END, FACT_NULL);
+	add_step(d, d->s->has_data_schema ? "}}" : "}", STEP_END, FACT_NULL);
 }
 
 static void add_rows(struct draft *d)
@@ -351,8 +385,11 @@ static void add_rows(struct draft *d)
 
 static void lay_envelope(struct draft *d)
 {
-	if (d->s->has_schemas)
+	if (d->s->has_data_schema) {
+		put_raw(&d->b, "{\"schema\":");
 		put_envelope_schema(d);
+		put_raw(&d->b, ",\"payload\":");
+	}
 	add_rows(d);
 	put_raw(&d->b, ",\"source\":{");
 	add_part(d, "source");
@@ -363,13 +400,6 @@ static void lay_envelope(struct draft *d)
 
 static void lay_row(struct draft *d)
 {
-	if (d->s->has_schemas) {
-		put_raw(&d->b, "{\"schema\":");
-		begin_row_schema(d);
-		put_added_schema(d);
-		end_struct(d, false, ".Value");
-		put_raw(&d->b, "},\"payload\":");
-	}
 	add_step(d, "{", STEP_COLUMNS, FACT_NULL);
 	add_end(d);
 }
@@ -416,20 +446,22 @@ static void lay_cloud_event(struct draft *d)
 		lay_envelope(d);
 		return;
 	}
-	if (d->s->has_schemas) {
+	if (d->s->has_data_schema) {
+		put_raw(&d->b, "{\"schema\":");
 		begin_envelope_schema(d);
 		end_struct(d, false, ".Data");
 		put_raw(&d->b, "},\"payload\":");
 	}
 	add_rows(d);
-	add_step(d, d->s->has_schemas ? "}}}" : "}}", STEP_END, FACT_NULL);
+	add_step(d, d->s->has_data_schema ? "}}}" : "}}", STEP_END, FACT_NULL);
 }
 
-int layout_init(struct layout *l, const struct style *s,
-		const struct connector_table *t, struct arena *arena,
-		struct err *e)
+int layout_init(struct layout *l, struct event_maker *m,
+		const struct connector_table *t, struct err *e)
 {
-	struct draft d = {.l = l, .s = s, .arena = arena};
+	const struct style *s = &m->style;
+	struct arena *arena = &m->arena;
+	struct draft d = {.l = l, .m = m, .s = s, .arena = arena};
 
 	*l = (struct layout){
 		.table = t,
@@ -443,8 +475,8 @@ int layout_init(struct layout *l, const struct style *s,
 	if (find_topic(&d, e) || find_added(&d, e))
 		return ERR_INVALID;
 	find_forms(&d);
-	if (s->has_schemas)
-		make_key_head(&d);
+	if (event_needs_schemas(m))
+		make_schemas(&d);
 	if (s->format == FORMAT_ROW)
 		lay_row(&d);
 	else if (s->format == FORMAT_CLOUDEVENTS)

@@ -39,15 +39,16 @@ struct layout {
 		size_t nth;
 	} * keys;
 	size_t n_keys;
-	struct bytes key_head; /* the schema; empty: a key has none */
+	/* NULL unless a converter needs them. */
+	const struct event_schema *key_schema, *value_schema;
 	struct step *steps;
 	struct layout_header headers[STYLE_ITEMS_MAX];
 	size_t n_headers;
 };
 
-/* Borrows the style and the table. ERR_INVALID: an option. */
-int layout_init(struct layout *l, const struct style *s,
-		const struct connector_table *t, struct arena *arena,
-		struct err *e);
+/* Borrows the table, and uses the maker's style, arena and schemas.
+ * ERR_INVALID: an option. */
+int layout_init(struct layout *l, struct event_maker *m,
+		const struct connector_table *t, struct err *e);
 
 #endif

@@ -9,8 +9,6 @@
 /* The other key, four of the context, a second __op, the id, and either the
  * unchanged columns or where the row has moved to. */
 enum { OWN_HEADERS_MAX = 8 };
-/* A buffer that one large row has blown up is given back. */
-enum { KEPT_BYTES_MAX = 1 << 20 };
 
 #define CONTEXT "__debezium.context."
 
@@ -34,15 +32,7 @@ struct work {
 /* What was written, as a copy in the arena. */
 static struct bytes take(struct work *w)
 {
-	struct value_buf *b = w->pen.b;
-	struct bytes copy = {
-		(const uint8_t *)arena_text(w->pen.arena, b->data, b->len),
-		b->len};
-
-	b->len = 0;
-	if (b->cap > KEPT_BYTES_MAX)
-		value_buf_free(b);
-	return copy;
+	return maker_take(w->pen.b, w->pen.arena);
 }
 
 static int put_value(struct work *w, const struct form *f,
@@ -102,10 +92,8 @@ static struct bytes take_header(struct work *w)
 
 static int make_key(struct work *w, struct bytes key, struct bytes *out)
 {
-	put_bytes(w->pen.b, w->l->key_head);
 	if (put_key(w, key))
 		return ERR_DATA;
-	put_raw(w->pen.b, w->l->key_head.len ? "}" : "");
 	*out = take(w);
 	return 0;
 }
@@ -131,6 +119,11 @@ static int make_keys(struct work *w, struct bytes key, struct bytes other)
 	if (other.len && w->facts.op == 'd' && is_inherited(w) &&
 	    make_key(w, other, &w->moved_to))
 		return ERR_DATA;
+	if (w->moved_to.len && w->m->style.has_schemas && w->l->key_schema) {
+		convert_put_wrapped(w->pen.b, w->l->key_schema->text,
+				    w->moved_to);
+		w->moved_to = take(w);
+	}
 	if (other.len) {
 		if (put_key(w, other))
 			return ERR_DATA;
@@ -270,7 +263,7 @@ static struct bytes list_unchanged(struct work *w)
 		    old_of(w, f) || (!is_custom && cell_has_placeholder(f)))
 			continue;
 		put_char(b, b->len ? ',' : '[');
-		put_text(b, f->name);
+		put_bytes(b, (struct bytes){f->label.data, f->label.len - 1});
 	}
 	if (b->len == 0)
 		return (struct bytes){0};
@@ -332,7 +325,9 @@ static struct event_message *add_message(struct work *w, bool is_second)
 	*to = (struct event_message){.topic = w->l->topic,
 				     .key = w->key_json,
 				     .place = {row->index, row->ordinal, piece},
-				     .id = (const char *)take(w).data};
+				     .id = (const char *)take(w).data,
+				     .key_schema = w->l->key_schema,
+				     .value_schema = w->l->value_schema};
 	w->facts.id = to->id;
 	add_headers(w, to, is_second);
 	return to;
@@ -474,7 +469,11 @@ int event_make(struct event_maker *m, const struct apply_row *row,
 	if (tells_transaction(&w))
 		find_round(&w);
 	int rc = tell_change(&w, &row->change);
+	for (size_t i = 0; rc == 0 && i < out->n; i++)
+		rc = event_convert(m, &out->list[i], arena, e);
 	if (rc)
 		out->n = 0;
-	return rc;
+	return rc == ERR_SCHEMA || rc == ERR_PERMISSION
+		       ? err_about(e, rc, row->table->side->table, NULL)
+		       : rc;
 }

@@ -20,6 +20,10 @@ struct event_maker {
 	size_t n_headers;
 	struct value_buf buf;
 
+	struct map *schemas; /* text to the address of its event_schema */
+	struct event_serializer serializer;
+	struct value_buf converted;
+
 	struct maker_count *counts; /* one a table */
 	struct maker_count total;
 	struct event_place last; /* of the last row that was counted */
@@ -29,5 +33,10 @@ struct event_maker {
 
 /* The place in the setup of the table of a row. */
 size_t maker_table(const struct event_maker *m, const struct apply_row *row);
+/* Empties the buffer, and returns what it held as a copy in the arena. */
+struct bytes maker_take(struct value_buf *b, struct arena *arena);
+/* Appends what JsonConverter writes with schemas.enable. */
+void convert_put_wrapped(struct value_buf *b, struct bytes schema,
+			 struct bytes json);
 
 #endif

@@ -69,6 +69,44 @@ static unsigned read_deletes(struct reading *r, const struct style *s)
 							    : way;
 }
 
+static unsigned read_word_or(struct reading *r, const char *name,
+			     const char *const *words, unsigned otherwise)
+{
+	return option_find(r->options, name) ? read_word(r, name, words)
+					     : otherwise;
+}
+
+static void read_converters(struct reading *r, struct style *s)
+{
+	const bool has_schemas = is_on(r, "schemas");
+
+	s->value.encoding = read_word(r, "encoding", convert_encodings);
+	s->key.encoding = read_word_or(r, "key_encoding", convert_encodings,
+				       s->value.encoding == ENCODING_AVRO
+					       ? ENCODING_AVRO
+					       : ENCODING_JSON);
+	/* A CloudEvent has the schema inside its data. */
+	s->value.has_schema = has_schemas && s->format != FORMAT_CLOUDEVENTS;
+	s->key.has_schema =
+		read_word_or(r, "key_schemas", event_words_switch, has_schemas);
+	const bool has_avro = s->key.encoding == ENCODING_AVRO ||
+			      s->value.encoding == ENCODING_AVRO;
+	const unsigned names =
+		has_avro ? SCHEMA_ADJUST_AVRO : SCHEMA_ADJUST_NONE;
+
+	s->has_schemas = has_schemas || s->key.has_schema || has_avro;
+	s->schema_names =
+		read_word_or(r, "schema_names", convert_adjustments, names);
+	s->field_names =
+		read_word_or(r, "field_names", convert_adjustments, names);
+	s->has_data_schema = has_schemas && s->format == FORMAT_CLOUDEVENTS;
+	if (s->format == FORMAT_CLOUDEVENTS &&
+	    s->value.encoding != ENCODING_JSON)
+		r->rc = err_set(r->e, ERR_INVALID,
+				"format cloudevents is always JSON; remove the "
+				"option encoding, or choose another format");
+}
+
 int style_read(const struct option_source *options,
 	       const struct event_manner *manner, struct style *out,
 	       struct err *e)
@@ -82,7 +120,7 @@ int style_read(const struct option_source *options,
 	s.bytes = read_word(&r, "bytes", event_words_bytes);
 	s.is_exact = read_word(&r, "values", event_words_values);
 	s.is_interval_text = read_word(&r, "interval", event_words_interval);
-	s.has_schemas = is_on(&r, "schemas");
+	read_converters(&r, &s);
 	s.has_tombstones = is_on(&r, "tombstones") && !s.lacks_headers;
 	s.has_truncates = is_on(&r, "truncates") && s.format != FORMAT_ROW;
 	s.has_transactions = is_on(&r, "transaction_metadata");

@@ -3,20 +3,30 @@
 #ifndef CONNECTORS_EVENT_STYLE_H
 #define CONNECTORS_EVENT_STYLE_H
 
-#include "connectors/event/event.h"
+#include "connectors/event/convert.h"
 
 enum { FORMAT_DEBEZIUM, FORMAT_ROW, FORMAT_CLOUDEVENTS };
 enum { DECIMAL_PRECISE, DECIMAL_STRING, DECIMAL_DOUBLE };
 enum { UNIT_ADAPTIVE, UNIT_CONNECT, UNIT_ISO, UNIT_MICRO, UNIT_NANO };
 enum { BINARY_BYTES, BINARY_BASE64, BINARY_URL_SAFE, BINARY_HEX };
 enum { DELETES_TOMBSTONE, DELETES_DROP, DELETES_REWRITE, DELETES_BOTH };
+enum { ENCODING_JSON, ENCODING_AVRO, ENCODING_STRING, ENCODING_BYTES };
 
 /* Of each list that an option has. */
 enum { STYLE_ITEMS_MAX = 32 };
 
+struct style_converter {
+	unsigned encoding;
+	bool has_schema; /* JSON: the schema is part of each message */
+};
+
 struct style {
+	struct style_converter key, value;
+	enum schema_adjustment schema_names, field_names;
 	unsigned format, decimal, time, bytes, deletes;
-	bool has_schemas, is_exact, is_interval_text;
+	bool has_schemas;     /* each value must fit the type in its schema */
+	bool has_data_schema; /* a CloudEvent includes the schema of its data */
+	bool is_exact, is_interval_text;
 	bool has_tombstones, has_truncates, has_transactions, has_context;
 	bool lacks_headers;
 	const char *prefix, *topic, *unavailable;

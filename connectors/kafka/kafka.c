@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/event/convert.h"
 #include "connectors/event/kind.h"
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/checkpoint.h"
@@ -75,6 +76,7 @@ static const struct connector_option options[] = {
 	 .preset = "compare",
 	 .words = keys_words},
 	EVENT_OPTIONS,
+	CONVERT_OPTIONS,
 	INFLOW_OPTIONS,
 	INFLOW_START_OPTION,
 	{.name = "lost",
