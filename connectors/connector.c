@@ -62,7 +62,7 @@ const char *connector_flaw(const struct connector *c)
 		{"references", !a->refer, 1, a->open},
 		{"referred rows", !a->is_referred, 1, a->refer != NULL},
 		{"copies", !a->checkpoint + !a->look, 2, a->open && r->open},
-		{"traces", !a->find + !a->count + !a->run, 3, a->look != NULL},
+		{"traces", !a->find + !a->count, 2, a->look != NULL},
 		{"waiting", (!a->is_told && !a->speculate) + !a->commit, 2,
 		 a->open},
 		{"read",

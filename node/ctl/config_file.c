@@ -184,6 +184,23 @@ static int check_definition(struct ctl *c, struct config_file *f,
 	return rc;
 }
 
+const struct connector *config_file_connector(const struct config_file *f,
+					      const char *connection)
+{
+	const struct bytes text = {(const uint8_t *)f->text, f->len};
+	struct config_problems problems;
+
+	config_problems_init(&problems);
+	struct define_text *d =
+		define_read(text, f->name, connectors_at, &problems);
+	const struct connector *found =
+		d ? define_connector_of(d, connection) : NULL;
+
+	define_text_free(d);
+	config_problems_clear(&problems);
+	return found;
+}
+
 int config_file_load(struct ctl *c, const char *path, struct config_file *f)
 {
 	struct err e = {0};

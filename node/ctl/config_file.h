@@ -4,6 +4,8 @@
 
 #include "node/ctl/ctl.h"
 
+struct connector;
+
 struct config_file {
 	const char *name; /* as problems call it */
 	char *text;       /* with absolute paths */
@@ -22,6 +24,10 @@ int config_file_open_diff(struct ctl *c, const char *path,
 			  struct config_file *f);
 /* The same of a file that is no definition: it is only read. */
 int config_file_load(struct ctl *c, const char *path, struct config_file *f);
+/* The connector of a connection in an opened definition; NULL if the file does
+ * not describe that connection. */
+const struct connector *config_file_connector(const struct config_file *f,
+					      const char *connection);
 /* What follows -f in a command that reads it again. */
 const char *config_file_word(const struct config_file *f);
 void config_file_clear(struct config_file *f);

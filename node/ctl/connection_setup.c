@@ -21,7 +21,8 @@ struct item {
 struct items {
 	struct item *list;
 	size_t n;
-	bool has_tables; /* that are made first */
+	bool has_tables;    /* that are made first */
+	bool is_javascript; /* otherwise the repairs are SQL */
 };
 
 /* -- the script ------------------------------------------------------------ */
@@ -37,8 +38,13 @@ static enum section section_of(const struct item *i)
 	return i->labels & FINDING_CHOICE ? SECTION_CHOICE : SECTION_NOW;
 }
 
+static const char *comment_prefix(const struct items *all)
+{
+	return all->is_javascript ? "//" : "--";
+}
+
 /* Why, over lines that fit. */
-static void put_comment(FILE *out, const char *text)
+static void put_comment(FILE *out, const struct items *all, const char *text)
 {
 	enum { WIDTH = 76 };
 
@@ -50,7 +56,7 @@ static void put_comment(FILE *out, const char *text)
 				;
 			cut = cut ? cut : WIDTH;
 		}
-		fprintf(out, "-- %.*s\n", (int)cut, text);
+		fprintf(out, "%s %.*s\n", comment_prefix(all), (int)cut, text);
 		text += cut;
 		text += *text == ' ' || *text == '\n';
 	}
@@ -71,7 +77,8 @@ static void put_statement(FILE *out, const char *sql)
 }
 
 /* A statement that is not to be run with the others. */
-static void put_commented_out(FILE *out, const char *sql)
+static void put_commented_out(FILE *out, const struct items *all,
+			      const char *sql)
 {
 	char *text = NULL;
 	size_t len = 0;
@@ -82,21 +89,23 @@ static void put_commented_out(FILE *out, const char *sql)
 	fclose(lines);
 	for (const char *at = text; *at;) {
 		size_t n = strcspn(at, "\n");
-		fprintf(out, "-- %.*s\n", (int)n, at);
+		fprintf(out, "%s %.*s\n", comment_prefix(all), (int)n, at);
 		at += n + (at[n] != 0);
 	}
 	free(text);
 }
 
-static void put_item(FILE *out, const struct item *i, enum section section,
+static void put_item(FILE *out, const struct items *all, const struct item *i,
 		     struct sql_script *live)
 {
 	if (!i->repair[0])
 		return;
-	if (section == SECTION_HAND || i->labels & FINDING_BY_HAND)
-		put_comment(out, i->repair);
+	if (i->labels & FINDING_BY_HAND)
+		put_comment(out, all, i->repair);
 	else if (!live)
-		put_commented_out(out, i->repair);
+		put_commented_out(out, all, i->repair);
+	else if (all->is_javascript)
+		fprintf(out, "%s\n", i->repair);
 	else if (!sql_script_add(live, i->repair, out))
 		put_statement(out, i->repair);
 }
@@ -132,15 +141,15 @@ static size_t put_section(FILE *out, const struct items *all,
 			continue;
 		if (n++ == 0 && head) {
 			fputc('\n', out);
-			put_comment(out, head);
+			put_comment(out, all, head);
 		}
 		/* Said once for all tables that share it. */
 		if (!why || strcmp(why, x->text) != 0) {
 			fputc('\n', out);
-			put_comment(out, x->text);
+			put_comment(out, all, x->text);
 		}
 		why = x->text;
-		put_item(out, x, section, live);
+		put_item(out, all, x, live);
 	}
 	return n;
 }
@@ -168,9 +177,12 @@ static void put_script(struct ctl *c, const struct items *all, FILE *out)
 	const char *name = c->args[0];
 
 	fprintf(out,
-		"-- Synod setup script for %s. Run it as a database "
-		"administrator.\n-- On PostgreSQL, that means a superuser.\n",
-		name);
+		"%s Synod setup script for %s. Run it as a database "
+		"administrator.\n%s\n",
+		comment_prefix(all), name,
+		all->is_javascript
+			? "// It is JavaScript: mongosh URI --file SCRIPT"
+			: "-- On PostgreSQL, that means a superuser.");
 	size_t n = put_live(out, all);
 	n += put_section(out, all, SECTION_HAND,
 			 "== Manual steps: these cannot be done in SQL, or "
@@ -191,7 +203,8 @@ static void put_script(struct ctl *c, const struct items *all, FILE *out)
 		      "exist.\n",
 		      out);
 	if (n == 0)
-		fputs("-- There is nothing to do.\n", out);
+		fprintf(out, "%s There is nothing to do.\n",
+			comment_prefix(all));
 }
 
 /* -- for programs ---------------------------------------------------------- */
@@ -288,12 +301,34 @@ static void take_findings(const Synod__Admin__ConnectionResponse *r,
 	}
 }
 
+/* A document store is set up in mongosh. `file` is NULL, or a definition that
+ * may describe the connection. */
+static bool has_javascript_setup(struct ctl *c, const struct config_file *file)
+{
+	const struct connector *connector =
+		file ? config_file_connector(file, c->args[0]) : NULL;
+
+	if (!connector) {
+		struct overview o = {0};
+
+		overview_try(c, NULL, OVERVIEW_ANYONE, &o);
+		const Synod__Admin__ConnectionInfo *info =
+			o.all ? overview_connection(&o, c->args[0]) : NULL;
+
+		connector = info ? connectors_find(info->type) : NULL;
+		overview_clear(&o);
+	}
+	return connector && connector->traits.has_documents;
+}
+
 /* Of a definition that need not be in force yet. */
 static int ask_for_findings(struct ctl *c, struct items *out)
 {
 	struct config_wanted w = {.creates = c->options.is_create};
 	int rc = config_file_open(c, c->options.file, &w.file);
 
+	if (rc == 0)
+		out->is_javascript = has_javascript_setup(c, &w.file);
 	if (rc == 0)
 		rc = config_plan_ask(
 			c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
@@ -339,6 +374,7 @@ static int ask_in_force(struct ctl *c, struct items *out)
 						find_waiting_revision(c)};
 	int rc = 0;
 
+	out->is_javascript = has_javascript_setup(c, NULL);
 	if (w.rollback_to) {
 		rc = config_plan_ask(
 			c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
@@ -347,7 +383,7 @@ static int ask_in_force(struct ctl *c, struct items *out)
 		if (rc || has_joining_repair(out))
 			return rc;
 		free(out->list);
-		*out = (struct items){0};
+		*out = (struct items){.is_javascript = out->is_javascript};
 	}
 	rc = ask_connection(c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST,
 			    "");
@@ -381,7 +417,8 @@ static int run_connection_setup(struct ctl *c)
 
 static const struct ctl_flag flags[] = {
 	OPTION_SWITCH("sql", 0, is_sql,
-		      "print the script as SQL (the default and only format)"),
+		      "print the script (the default); for MongoDB it is "
+		      "JavaScript"),
 	OPTION_TEXT("file", 'f', "FILE", file,
 		    "use this definition file, which need not be applied yet"),
 	OPTION_SWITCH("create", 0, is_create,
@@ -400,8 +437,8 @@ const struct ctl_command command_connection_setup = {
 		  "script covers the tables of the active definition; run it "
 		  "again after anything that resets sequences or "
 		  "auto-increment values. Run the script as an administrator "
-		  "(on PostgreSQL, a superuser) with psql, mariadb, mysql or "
-		  "sqlite3. It is safe on a busy "
+		  "(on PostgreSQL, a superuser) with psql, mariadb, mysql, "
+		  "sqlite3 or mongosh. It is safe on a busy "
 		  "database: it uses short lock timeouts and retries. This "
 		  "command itself changes nothing.",
 	.flags = flags,

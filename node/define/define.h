@@ -54,6 +54,9 @@ define_read_diff(const Synod__Definition__Definition *current,
 bool define_choose_sync(struct define_text *d, const char *name);
 /* One that a sync names and the text does not describe; NULL: none. */
 const char *define_foreign_connection(const struct define_text *d);
+/* NULL if the text does not describe this connection. */
+const struct connector *define_connector_of(const struct define_text *d,
+					    const char *connection);
 /* The problems into a response, which borrows from them. */
 struct Synod__Admin__DefineResponse;
 void define_put_problems(struct config_problems *p,

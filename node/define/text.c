@@ -220,6 +220,15 @@ bool define_has_connection(const struct define_text *d, const char *name)
 	return false;
 }
 
+const struct connector *define_connector_of(const struct define_text *d,
+					    const char *connection)
+{
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (strcmp(d->connections[i].name, connection) == 0)
+			return d->connections[i].connector;
+	return NULL;
+}
+
 bool define_is_member(const struct define_sync *s, const char *connection)
 {
 	for (size_t i = 0; i < s->n_members; i++)
