@@ -48,6 +48,10 @@ struct apply_row {
 	 * did not tell; and the place of the change there. */
 	const struct value *old;
 	const struct origin_place *origin;
+	/* For a target of events, if both halves of a key change are in the
+	 * call: the delete has the new row here and the insert has the old one,
+	 * with one value for each field. Otherwise NULL. */
+	const struct value *other_half;
 	struct bytes told_old; /* the task's own: change_origin.old */
 	/* CHANGE_READ: over what is there if it differs; else it is reported as
 	 * APPLY_DIFFERS. CHANGE_ABSENT likewise: what is there is deleted or

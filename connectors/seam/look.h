@@ -123,7 +123,11 @@ enum finding_label {
 	/* A note that is said once for all tables of its shape. */
 	FINDING_ALIKE = 128,
 	/* It only matters once a sync in shadow mode goes live. */
-	FINDING_WHEN_LIVE = 256
+	FINDING_WHEN_LIVE = 256,
+	/* It only matters if the table's source does not send old rows. */
+	FINDING_NEEDS_OLD_ROW = 512,
+	/* It only matters if all tables of the connection were checked. */
+	FINDING_ALL_TABLES = 1024
 };
 struct connector_findings {
 	struct arena *arena; /* the caller's: every text lives there */

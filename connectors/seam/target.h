@@ -24,8 +24,9 @@ enum {
 int64_t connector_now_us(void);
 int64_t connector_wall_us(void);
 
-struct connector_store; /* login.h */
-struct capture_export;  /* export.h */
+struct connector_store;       /* login.h */
+struct capture_export;        /* export.h */
+struct connector_expressions; /* expression.h */
 
 /* Resolves "secret://NAME"; a value without that prefix is itself. ERR_NOTFOUND
  * names the places that were looked into. Any thread. */
@@ -45,6 +46,8 @@ struct connector_target {
 	const char *base_dir; /* for relative paths of files; or NULL */
 	const struct connector_node *node; /* NULL: no node runs it */
 	const struct meter_board *meters;  /* NULL: no task asks */
+	/* Set for connector.check and for tasks. */
+	const struct connector_expressions *expressions;
 };
 
 /* Asks Side.condition about a row that tells all fields that it looks at: 1, it

@@ -13,6 +13,7 @@
 #include "node/define/before.h"
 #include "node/define/define.h"
 #include "node/define/mode.h"
+#include "node/script/script_expression.h"
 
 struct connection_job {
 	struct job job; /* first */
@@ -185,7 +186,8 @@ struct connector_target admin_target(struct admin *admin,
 		.cluster = cluster,
 		.secrets = &admin->run->runner.secrets_port,
 		.node = &admin->run->runner.node,
-		.base_dir = ground_base_dir(admin->ground)};
+		.base_dir = ground_base_dir(admin->ground),
+		.expressions = &script_expressions};
 }
 
 static int ask_connector(struct connection_job *j)

@@ -9,6 +9,8 @@
 #include "node/define/errand.h"
 #include "node/define/fanout.h"
 #include "node/define/mode.h"
+#include "node/script/script_expression.h"
+#include "proto/keyless.h"
 #include "proto/lookup.h"
 
 struct connector_target define_target(const struct define_env *env,
@@ -18,7 +20,8 @@ struct connector_target define_target(const struct define_env *env,
 					 .cluster = env->cluster,
 					 .secrets = env->secrets,
 					 .node = env->node,
-					 .base_dir = env->base_dir};
+					 .base_dir = env->base_dir,
+					 .expressions = &script_expressions};
 }
 
 struct connector_target compile_target(const struct compile *c,
@@ -166,6 +169,33 @@ static bool is_in_force(const struct compile *c, uint32_t connection_id,
 	return false;
 }
 
+/* The source of a table without a key always sends whole rows. */
+static bool sends_old_rows(struct compile *c, const Synod__Definition__Table *t)
+{
+	const Synod__Definition__Side *source = t->sides[0];
+	const struct connector_schema *schema = compile_described(
+		compile_connection_of(c, source->connection_id), source->table);
+
+	return keyless_is(t) || (schema && schema->tells_before);
+}
+
+static bool is_moot(struct compile *c, const struct compile_connection *k,
+		    const struct connector_finding *f)
+{
+	if (f->labels & FINDING_ALL_TABLES && c->only_sync)
+		return true;
+	if (f->labels & FINDING_FIRST &&
+	    is_in_force(c, k->definition->id, f->table))
+		return true;
+	if (!(f->labels & FINDING_NEEDS_OLD_ROW) || !f->table)
+		return false;
+	for (size_t i = 0; i < k->n_tables; i++)
+		if (strcmp(k->tables[i].side->table, f->table) == 0 &&
+		    !sends_old_rows(c, k->tables[i].table))
+			return false;
+	return true;
+}
+
 static void take_findings(struct compile *c, size_t i,
 			  const struct connector_findings *found)
 {
@@ -173,8 +203,7 @@ static void take_findings(struct compile *c, size_t i,
 		const struct connector_finding *f = &found[i].list[j];
 		if (compile_refer(c, i, f, found))
 			continue;
-		if (f->labels & FINDING_FIRST &&
-		    is_in_force(c, c->connections[i].definition->id, f->table))
+		if (is_moot(c, &c->connections[i], f))
 			continue;
 		enum line_kind kind =
 			f->labels & FINDING_NOTE ? LINE_NOTE : LINE_WARNING;

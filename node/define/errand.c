@@ -4,6 +4,7 @@
 #include "connectors/origin.h"
 #include "connectors/references.h"
 #include "node/define/lend.h"
+#include "node/script/script_expression.h"
 
 /* Tables that are described by one errand: its answer is one frame. */
 enum { LOOKS_MAX = 100 };
@@ -583,7 +584,8 @@ void errand_do(const Synod__Peer__ErrandQuestion *question,
 				     .cluster = question->cluster,
 				     .secrets = env->secrets,
 				     .node = env->node,
-				     .base_dir = env->base_dir},
+				     .base_dir = env->base_dir,
+				     .expressions = &script_expressions},
 			  .arena = arena,
 			  .out = out};
 

@@ -118,16 +118,12 @@ static void check_paths(struct check *c, const struct define_connection *k)
 	}
 }
 
-static void check_option(struct check *c, const struct connector *k,
+static void check_scalar(struct check *c, const struct connector_option *o,
 			 const struct yaml_node *key)
 {
-	const struct connector_option *o = find_option(k, key->text);
-	int64_t number = 0;
-	if (!o) {
-		report_option(c, k, key);
-		return;
-	}
 	const struct yaml_node *node = define_value(c->problems, key);
+	int64_t number = 0;
+
 	if (!node)
 		return;
 	check_secret(c, o, node);
@@ -146,6 +142,114 @@ static void check_option(struct check *c, const struct connector *k,
 		config_problem_note(c->problems, "allowed: 1 to %" PRId64,
 				    o->max);
 	}
+}
+
+/* -- nested options -------------------------------------------------------- */
+
+static void report_nested_key(struct check *c, const struct connector_option *o,
+			      const struct yaml_node *key)
+{
+	struct config_nearest near = config_nearest_init(key->text);
+
+	for (const struct connector_option *w = o->below; w->name; w++)
+		config_nearest_try(&near, w->name);
+	config_problem_add(c->problems, key->place, PROBLEM_UNKNOWN_KEY,
+			   "unknown key '%.64s' in '%s'", key->text, o->name);
+	config_problem_guess(c->problems, near.best,
+			     "to list the valid keys: synodctl explain "
+			     "connections.TYPE");
+}
+
+static void check_nested(struct check *c, const struct connector_option *o,
+			 const struct yaml_node *key);
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the table of options. */
+static void check_mapping(struct check *c, const struct connector_option *o,
+			  const struct yaml_node *node)
+{
+	if (!node || node->kind == TREE_BROKEN)
+		return;
+	if (node->kind != TREE_MAPPING) {
+		config_problem_add(c->problems, node->place, PROBLEM_BAD_TYPE,
+				   "'%s' must be written as %s", o->name,
+				   o->form);
+		config_problem_note(c->problems, "%s", o->doc);
+		return;
+	}
+	for (const struct yaml_node *key = node->first; key; key = key->next) {
+		const struct yaml_node *first = node->first;
+		const struct connector_option *w =
+			key->text ? define_word(o->below, key->text) : NULL;
+
+		if (!key->text)
+			continue;
+		while (!first->text || strcmp(first->text, key->text) != 0)
+			first = first->next;
+		if (first != key)
+			config_problem_add(c->problems, key->place,
+					   PROBLEM_CONFLICT,
+					   "'%.64s' appears twice in '%s'; "
+					   "remove one",
+					   key->text, o->name);
+		else if (!w)
+			report_nested_key(c, o, key);
+		else if (w->below)
+			check_nested(c, w, key);
+		else
+			check_scalar(c, w, key);
+	}
+}
+
+/* A mapping, or a list of them if the option's form is one.
+ * NOLINTNEXTLINE(misc-no-recursion): as deep as the table of options. */
+static void check_nested(struct check *c, const struct connector_option *o,
+			 const struct yaml_node *key)
+{
+	const struct yaml_node *node = key->value;
+
+	if (!node || node->kind != TREE_LIST || o->form[0] != '[') {
+		check_mapping(c, o, node);
+		return;
+	}
+	for (node = node->first; node; node = node->next)
+		check_mapping(c, o, node);
+}
+
+/* The cluster stores a nested option as JSON. */
+static void store_options(struct check *c, struct define_connection *k)
+{
+	const struct connector_option *options = k->connector->options;
+	size_t n = 0;
+
+	while (options[n].name)
+		n++;
+	const char **stored =
+		arena_zero(&c->text->tree.arena, n, sizeof *stored);
+	for (size_t i = 0; i < n; i++) {
+		const struct yaml_node *key =
+			define_key(&k->options, options[i].name);
+
+		stored[i] = key && options[i].is_tree
+				    ? define_json(c->text, key)
+				    : define_given(k, &options[i]);
+	}
+	k->stored = stored;
+	k->is_stored = true;
+}
+
+/* Returns whether the option is nested. */
+static bool check_option(struct check *c, const struct connector *k,
+			 const struct yaml_node *key)
+{
+	const struct connector_option *o = find_option(k, key->text);
+
+	if (!o)
+		report_option(c, k, key);
+	else if (o->is_tree)
+		check_nested(c, o, key);
+	else
+		check_scalar(c, o, key);
+	return o && o->is_tree;
 }
 
 static void report_type(struct check *c, const struct define_connection *k)
@@ -215,8 +319,11 @@ static void check_connection(struct check *c, struct define_connection *k)
 		define_check_trees(c->text, k, c->problems);
 		return;
 	}
+	bool has_nested = false;
 	for (size_t i = 0; i < k->options.n; i++)
-		check_option(c, k->connector, k->options.keys[i]);
+		has_nested |= check_option(c, k->connector, k->options.keys[i]);
+	if (has_nested && c->text->tree.is_whole)
+		store_options(c, k);
 	for (const struct connector_option *o = k->connector->options;
 	     o && o->name; o++) {
 		if (!o->is_required || define_key(&k->options, o->name))

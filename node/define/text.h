@@ -40,11 +40,11 @@ struct define_connection {
 	struct define_name *sites;
 	size_t n_sites;
 	const struct connector *connector; /* NULL: unknown, reported */
-	/* Of a kind with trees: by the place of each option what the cluster
-	 * keeps, or NULL. is_stored: the text was whole enough for that. */
+	/* If it has nested options: what the cluster stores for each option, or
+	 * NULL. is_stored: the text was complete enough for that. */
 	const char **stored;
 	bool is_stored;
-	struct connector_tree *tree; /* all options, if is_stored */
+	struct connector_tree *tree; /* all options, with trees.vet */
 };
 
 /* Of a field, of its table, or of the sync: the widest one counts. */
@@ -332,6 +332,8 @@ const struct yaml_node *define_value(struct config_problems *problems,
 /* The options of a kind with trees; sets k->stored. */
 void define_check_trees(struct define_text *d, struct define_connection *k,
 			struct config_problems *problems);
+/* The value of a key as JSON, in the arena of the text. */
+const char *define_json(struct define_text *d, const struct yaml_node *key);
 
 /* -- text.c --------------------------------------------------------- */
 /* NULL: there is none of that name, or no text. */

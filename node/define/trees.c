@@ -118,6 +118,13 @@ static struct connector_tree *tree_of(struct trees *t,
 	return out;
 }
 
+const char *define_json(struct define_text *d, const struct yaml_node *key)
+{
+	struct trees t = {.arena = &d->tree.arena};
+
+	return connector_tree_json(tree_of(&t, key, true, false), t.arena);
+}
+
 static struct connector_tree *written_tree(struct trees *t)
 {
 	const struct define_connection *k = t->k;

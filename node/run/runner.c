@@ -10,6 +10,7 @@
 #include "node/run/external_secrets.h"
 #include "node/run/runner_forget.h"
 #include "node/run/runner_task.h"
+#include "node/script/script_expression.h"
 #include "node/task/translate/translate.h"
 
 enum {
@@ -247,7 +248,8 @@ static void start_task(struct running *run, const struct view *before,
 			   .cluster = r->cluster,
 			   .secrets = &r->secrets_port,
 			   .node = &r->node,
-			   .base_dir = ground_base_dir(run->ground)},
+			   .base_dir = ground_base_dir(run->ground),
+			   .expressions = &script_expressions},
 		.start_index = task->born_index,
 		.hint_applied = task->applied,
 		.hint_upto = task->upto,

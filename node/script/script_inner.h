@@ -150,4 +150,9 @@ struct script_scan {
 };
 void script_scan(lua_State *L, struct script_scan *scan);
 
+/* As script_asks, for a row in another variable, which the text may also use as
+ * a whole. */
+void script_asks_of(const char *text, const char *variable, script_field each,
+		    void *ctx);
+
 #endif

@@ -384,3 +384,19 @@ int script_asks(const char *text, script_field each, void *ctx, size_t *at,
 	}
 	return 0;
 }
+
+void script_asks_of(const char *text, const char *variable, script_field each,
+		    void *ctx)
+{
+	struct walk w = {0};
+
+	for (begin_walk(&w, text); w.token.kind; next_token(&w)) {
+		struct bytes name;
+
+		if (w.token.kind == 'a' && is_word(w.token.text, variable) &&
+		    w.before.kind != '.' && w.before.kind != ':' &&
+		    take_field(&w, &name))
+			each(ctx, name,
+			     (size_t)((const char *)name.data - text));
+	}
+}

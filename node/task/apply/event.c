@@ -193,6 +193,21 @@ static bool lacks_values(const struct apply_row *row)
 	return false;
 }
 
+/* A change has no values for columns that were added later. */
+static const struct value *all_values(struct apply *a,
+				      const struct apply_row *row)
+{
+	const size_t n_fields = row->table->table->n_fields;
+	struct value *values =
+		arena_alloc(&a->group.arena, n_fields * sizeof *values);
+
+	for (size_t i = 0; i < n_fields; i++)
+		values[i] = i < row->change.n_values
+				    ? row->values[i]
+				    : (struct value){.state = VALUE_ABSENT};
+	return values;
+}
+
 /* Only in the rows that are sent: of a row of the group, old_key would say that
  * it has to wait for that key. */
 void event_pair(struct apply *a, size_t n)
@@ -211,7 +226,12 @@ void event_pair(struct apply *a, size_t n)
 		row->change.is_key_changed = row->change.is_insert = true;
 		row->change.old_key = gone->change.key;
 		row->is_update = row->is_there = false;
-		if (i > 0 && a->sent_row[i - 1] == at - 1)
-			row[-1].is_inherited = lacks_values(row);
+		if (i == 0 || a->sent_row[i - 1] != at - 1)
+			continue;
+		row[-1].is_inherited = lacks_values(row);
+		if (!gone->old)
+			continue;
+		row[-1].other_half = all_values(a, row);
+		row->other_half = gone->old;
 	}
 }

@@ -1,0 +1,9 @@
+/* The Lua implementation of connectors/seam/expression.h. */
+#ifndef NODE_SCRIPT_SCRIPT_EXPRESSION_H
+#define NODE_SCRIPT_SCRIPT_EXPRESSION_H
+
+#include "connectors/seam/expression.h"
+
+extern const struct connector_expressions script_expressions;
+
+#endif
