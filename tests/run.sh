@@ -145,6 +145,7 @@ step_servers() {
 	postgres_install 13 18
 	trackers_install
 	writers_install
+	confluent_install
 	openapi_install
 	keycloak_install
 	kubernetes_install

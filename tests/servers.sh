@@ -238,6 +238,16 @@ kafka_make() {
 		-DoutputDirectory="$home/jars"
 }
 
+# Confluent's Kafka client and Avro serializers, for tests/stories.
+confluent_install() {
+	server_install confluent-kafka confluent python3 confluent_make
+}
+
+confluent_make() {
+	python3 -m pip install --quiet --only-binary :all: --target "$home" \
+		'confluent-kafka[avro]'
+}
+
 mongodb_install() {
 	server_install "MongoDB 8.0" mongodb micromamba conda_make mongodb=8.0
 	server_install pymongo pymongo python3 pymongo_make
