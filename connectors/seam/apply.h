@@ -67,6 +67,8 @@ struct apply_row {
 	 * knows with what this one was written. */
 	uint32_t txn;
 	bool is_cut; /* of one that stands in several entries */
+	/* It is between two entries of such a one, and no part of it. */
+	bool is_interposed;
 	/* CHANGE_PUT: as far as the log knows, the target has the row. Where it
 	 * has not, somebody deleted it there just now, and a connector whose
 	 * rows say who wrote them calls it APPLY_NEWER. */
@@ -129,9 +131,19 @@ struct apply_reject {
 	 * another key that has a value which must be unique, if it is that. */
 	struct value_buf existing;
 };
+/* Schema changes of one log entry, for a target of events. */
+struct apply_ddl {
+	const struct connector_table *table; /* one of the same source */
+	struct bytes packed;                 /* synod.ddl.Changes */
+	uint64_t index;
+	bool is_leading;    /* they precede the entry's rows; else they follow */
+	bool is_interposed; /* as of a row */
+};
 struct apply_group {
 	const struct apply_row *rows;
 	size_t n;
+	const struct apply_ddl *ddl; /* in the order of the log */
+	size_t n_ddl;
 	uint64_t from_index; /* the checkpoint that the target must have */
 	uint64_t to_index;   /* and has afterwards */
 	/* What is too large for one call comes in several, one target
@@ -340,6 +352,11 @@ struct connector_apply {
 	 * then in one transaction; sooner where that is much. NULL, 0: as soon
 	 * as there is something. */
 	int64_t (*period_us)(const struct apply_handle *h);
+	/* Both, or NULL. The interval at which the target's readers want a sign
+	 * of life, 0: never; and the call that gives one, between two writes
+	 * and only while the sync's sources are being captured. */
+	int64_t (*heartbeat_us)(const struct apply_handle *h);
+	int (*heartbeat)(struct apply_handle *h, struct err *e);
 	void (*interrupt)(struct apply_handle *h);
 	void (*close)(struct apply_handle *h); /* NULL is allowed */
 };

@@ -28,6 +28,10 @@ struct capture_desk {
 	void (*event)(void *ctx, const char *type, const struct err *e);
 	/* For capture_hand_over. */
 	void (*altered)(void *ctx, uint32_t table_id);
+	/* A packed synod.ddl.Changes about this table (0: about a database). It
+	 * is logged with the next position, if a target wants it. */
+	void (*schema_change)(void *ctx, uint32_t table_id,
+			      struct bytes packed);
 };
 
 struct capture_setup {

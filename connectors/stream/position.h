@@ -63,6 +63,9 @@ struct position_table {
 	 * out meanwhile); 0: not known, or all tables are. */
 	uint32_t member;
 	struct position_shape shape;
+	/* Level 4: a digest of what was last published of its columns
+	 * (describe.h); 0: nothing was. */
+	uint32_t described;
 };
 
 /* Zero it, use it, position_free. A pointer into the list holds until a table
