@@ -144,6 +144,19 @@ const char *event_topic(const struct event_maker *m, size_t table)
 	return m->layouts[table].topic;
 }
 
+bool event_is_routed(const struct event_maker *m, size_t table)
+{
+	return m->layouts[table].is_routed;
+}
+
+bool event_has_other_topics(const struct event_maker *m)
+{
+	for (size_t i = 0; i < m->setup->n_tables; i++)
+		if (event_is_routed(m, i))
+			return true;
+	return false;
+}
+
 bool event_id_read(const struct event_maker *m, struct bytes id,
 		   struct event_place *out)
 {

@@ -51,6 +51,11 @@ struct event_message {
 	size_t n_headers;
 	struct event_place place;
 	const char *id; /* CLUSTER8-TASK-INDEX-ORDINAL-PIECE */
+	/* -- only with event_manner.takes_any_topic -- */
+	bool is_routed; /* the topic depends on the row's values */
+	bool has_partition;
+	int64_t partition;
+	int64_t time_ms; /* its timestamp; 0: the time at which it is sent */
 	/* For event_convert; see convert.h. */
 	const struct event_schema *key_schema, *value_schema;
 };
@@ -68,6 +73,8 @@ struct event_manner {
 	/* It has no headers: the id stands in the value, too, and there are no
 	 * tombstones. */
 	bool lacks_headers;
+	/* A message may name any topic, and a partition. */
+	bool takes_any_topic;
 };
 
 struct event_maker;
@@ -90,6 +97,10 @@ void event_count(const struct event_maker *m, const struct event_message *list,
 void event_count_repeats(const struct event_maker *m, size_t n);
 /* The topic of the table at this place of the setup. */
 const char *event_topic(const struct event_maker *m, size_t table);
+/* True: the table's messages may go to other topics than that one. */
+bool event_is_routed(const struct event_maker *m, size_t table);
+/* True: some message may go to a topic that event_topic does not name. */
+bool event_has_other_topics(const struct event_maker *m);
 
 /* For connector.check: what is wrong with the options, and what the format
  * loses of these tables. */

@@ -31,6 +31,7 @@ struct layout {
 	const struct connector_table *table;
 	struct origin_table origin;
 	const char *topic;
+	bool is_routed;     /* see event_is_routed */
 	struct form *forms; /* in the order of the source's columns */
 	size_t n_forms;
 	/* In the order of its primary key; nth: in the key of a change. */

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "base/advice.h"
-#include "base/check.h"
 #include "connectors/session/wait.h"
 
 /* Quick: so often the checkpoint follows the messages. */
@@ -19,25 +18,10 @@ struct pass {
 	 * for which of its messages. */
 	bool is_careful;
 	size_t row;
+	const struct connector_table *table; /* of that row */
 	struct event_place last; /* of the last message that was made */
 	bool has_sent;
 };
-
-static size_t topic_of(const struct apply_handle *h, uint32_t table_id)
-{
-	size_t low = 0, high = h->setup.n_tables;
-
-	while (high - low > 1) {
-		size_t middle = low + (high - low) / 2;
-
-		if (h->routes[middle].table_id <= table_id)
-			low = middle;
-		else
-			high = middle;
-	}
-	CHECK(h->routes[low].table_id == table_id);
-	return h->routes[low].topic;
-}
 
 static void reject(struct apply_rejects *rejects, size_t row, const char *why,
 		   bool is_remembered)
@@ -50,36 +34,61 @@ static void reject(struct apply_rejects *rejects, size_t row, const char *why,
 }
 
 static int topic_takes(const struct kafka_topic *t,
-		       const struct event_messages *made, struct err *e)
+		       const struct event_message *m, struct err *e)
 {
-	for (size_t i = 0; i < made->n; i++) {
-		size_t n = kafka_message_bytes(&made->list[i]);
+	const size_t n = kafka_message_bytes(m);
 
-		if (n > t->bytes_max)
-			return err_set(e, ERR_DATA,
-				       "the message is %zu bytes, but topic %s "
-				       "accepts at most %zu; raise the topic's "
-				       "max.message.bytes",
-				       n, t->name, t->bytes_max);
-		if (t->is_compacted && !made->list[i].key.data)
-			return err_set(
-				e, ERR_DATA,
-				"the message has no key, but topic %s is "
-				"compacted; give the table a key, discard the "
-				"change if it is a truncate, or use a topic "
-				"without compaction",
-				t->name);
-	}
-	return 0;
+	if (n > t->bytes_max)
+		return err_set(e, ERR_DATA,
+			       "the message is %zu bytes, but topic %s accepts "
+			       "at most %zu; raise the topic's "
+			       "max.message.bytes",
+			       n, t->name, t->bytes_max);
+	if (t->is_compacted && !m->key.data)
+		return err_set(e, ERR_DATA,
+			       "the message has no key, but topic %s is "
+			       "compacted; give the table a key, discard the "
+			       "change if it is a truncate, or use a topic "
+			       "without compaction",
+			       t->name);
+	if (m->has_partition &&
+	    (m->partition < 0 || m->partition >= t->n_partitions))
+		return err_set(e, ERR_DATA,
+			       "the message is for partition %" PRId64
+			       ", but topic %s has %d partitions; add "
+			       "partitions to the topic",
+			       m->partition, t->name, t->n_partitions);
+	return m->time_ms ? kafka_topic_takes_time(t, m->time_ms, e) : 0;
 }
 
-static int send_message(struct pass *p, size_t topic,
+static int store(struct apply_handle *h, struct kafka_producer *p,
+		 struct err *e)
+{
+	const int rc = kafka_outputs_record(h, p, e);
+
+	h->stored_index = h->at.index;
+	h->stored_ms = wait_now_ms();
+	return rc ? rc : kafka_checkpoint_send(p, &h->records, &h->at, e);
+}
+
+/* Makes what has been sent durable, together with a checkpoint. */
+static int commit_sent(struct pass *p, struct err *e)
+{
+	int rc = kafka_producer_drain(p->producer, e);
+
+	rc = rc ? rc : store(p->handle, p->producer, e);
+	return rc ? rc : kafka_producer_commit(p->producer, e);
+}
+
+static int send_message(struct pass *p, size_t output,
 			const struct event_message *m, struct err *e)
 {
 	struct apply_handle *h = p->handle;
-	int partition =
-		kafka_partition_of(m->key, h->topics[topic].n_partitions);
-	struct event_place *end = &h->ends[topic][partition];
+	struct kafka_output *o = &h->outputs[output];
+	const int partition =
+		m->has_partition
+			? (int)m->partition
+			: kafka_partition_of(m->key, o->topic.n_partitions);
 
 	/* It would be taken for one that is there, and lost. */
 	if (event_place_compare(&m->place, &p->last) <= 0)
@@ -88,30 +97,102 @@ static int send_message(struct pass *p, size_t topic,
 			       m->id);
 	p->last = m->place;
 	if (event_place_compare(&m->place, &h->at.sent) <= 0 ||
-	    event_place_compare(&m->place, end) <= 0) {
+	    event_place_compare(&m->place, &o->ends[partition]) <= 0) {
 		event_count_repeats(h->maker, 1);
 		return 0;
 	}
+	o->is_written = true;
+	if (h->is_quick && output >= h->n_fixed && !o->is_listed) {
+		kafka_outputs_list(h, o);
+		const int rc = commit_sent(p, e);
+
+		if (rc)
+			return rc;
+	}
+	o->used_ms = h->stored_ms;
 	event_count(h->maker, m, 1);
 	h->at.sent = m->place;
 	p->has_sent = true;
-	return kafka_producer_send(p->producer, topic, partition, m, e);
+	return kafka_producer_send(p->producer, output, partition, m, e);
 }
 
-/* Behind a reject rows are only looked at: places have to rise. */
+/* Closes the topics that are not those of the tables, and opens the producers
+ * for the message sizes that are known by now. */
+static int reopen(struct pass *p, struct err *e)
+{
+	struct apply_handle *h = p->handle;
+
+	if (kafka_outputs_are_full(h))
+		kafka_outputs_unlist(h, true);
+	int rc = commit_sent(p, e);
+	rc = rc ? rc : kafka_apply_connect(h, e);
+	p->producer = &h->producers[h->turn];
+	return rc;
+}
+
+/* A bad value in a routing column costs only its row. */
+static int find_output(struct pass *p, const struct event_message *m,
+		       size_t *out, struct err *e)
+{
+	struct apply_handle *h = p->handle;
+	const int rc = kafka_outputs_find(h, m->topic, out, e);
+
+	if (m->is_routed && (rc == ERR_INVALID || rc == ERR_PERMISSION))
+		return e->code = ERR_DATA;
+	if (rc)
+		return p->table && (rc == ERR_SCHEMA || rc == ERR_PERMISSION)
+			       ? err_about(e, rc, p->table->side->table, NULL)
+			       : rc;
+	if (*out >= h->n_fixed)
+		h->outputs[*out].table = p->table;
+	return topic_takes(&h->outputs[*out].topic, m, e);
+}
+
+static int find_outputs(struct pass *p, const struct event_messages *made,
+			size_t *outputs, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < made->n; i++)
+		rc = find_output(p, &made->list[i], &outputs[i], e);
+	return rc;
+}
+
+/* Sends all of the messages, or rejects the current row. After a reject,
+ * messages are only checked: places have to rise. */
+static int send_messages(struct pass *p, const struct event_messages *made,
+			 struct err *e)
+{
+	struct apply_handle *h = p->handle;
+	size_t outputs[EVENT_MESSAGES_MAX];
+	int rc = kafka_outputs_are_full(h) ? reopen(p, e) : 0;
+
+	/* Sizes only widen, so this ends. */
+	while (rc == 0) {
+		rc = find_outputs(p, made, outputs, e);
+		if (rc == ERR_DATA) {
+			reject(p->rejects, p->row, e->text, true);
+			return 0;
+		}
+		if (rc || kafka_producer_fits(p->producer, &h->sizes))
+			break;
+		rc = reopen(p, e);
+	}
+	for (size_t i = 0; rc == 0 && p->rejects->n == 0 && i < made->n; i++)
+		rc = send_message(p, outputs[i], &made->list[i], e);
+	return rc;
+}
+
 static int send_row(struct pass *p, const struct apply_row *row, struct err *e)
 {
 	struct apply_handle *h = p->handle;
-	size_t topic = topic_of(h, row->table->table->id);
 	struct event_messages made;
 
 	arena_clear(&h->arena);
+	p->table = row->table;
 	int rc = event_make(h->maker, row, &h->arena, &made, e);
-	bool is_made = rc == 0;
-	if (is_made)
-		rc = topic_takes(&h->topics[topic], &made, e);
 	if (rc == ERR_DATA) {
-		reject(p->rejects, p->row, e->text, is_made);
+		reject(p->rejects, p->row, e->text, false);
 		return 0;
 	}
 	/* Readers order it against other partitions. Without a transaction it
@@ -121,8 +202,7 @@ static int send_row(struct pass *p, const struct apply_row *row, struct err *e)
 		(row->change.op == CHANGE_TRUNCATE || row->is_inherited);
 	if (rc == 0 && is_barrier)
 		rc = kafka_producer_drain(p->producer, e);
-	for (size_t i = 0; rc == 0 && p->rejects->n == 0 && i < made.n; i++)
-		rc = send_message(p, topic, &made.list[i], e);
+	rc = rc ? rc : send_messages(p, &made, e);
 	return rc == 0 && (p->is_careful || is_barrier)
 		       ? kafka_producer_drain(p->producer, e)
 		       : rc;
@@ -137,14 +217,7 @@ static void reach(struct apply_handle *h, uint64_t index)
 		return;
 	h->at.loose_ms = h->is_quick ? (uint64_t)connector_wall_us() / 1000 : 0;
 	h->at.layout = h->layout;
-}
-
-static int store(struct apply_handle *h, struct kafka_producer *p,
-		 struct err *e)
-{
-	h->stored_index = h->at.index;
-	h->stored_ms = wait_now_ms();
-	return kafka_checkpoint_send(p, &h->records, &h->at, e);
+	kafka_outputs_unlist(h, !h->is_quick);
 }
 
 static int end_pass(struct pass *p, const struct apply_group *g, struct err *e)
@@ -179,6 +252,7 @@ static int run_pass(struct pass *p, const struct apply_group *g, struct err *e)
 	}
 	rc = rc ? rc : end_pass(p, g, e);
 	h->is_connected = rc == 0;
+	kafka_tail_close(&h->tail);
 	return kafka_apply_blame(h, p->producer->failed_topic, rc, e);
 }
 

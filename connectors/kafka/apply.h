@@ -1,5 +1,5 @@
-/* What the two halves of the target share: apply_open.c takes the task over,
- * apply.c writes.
+/* What the files of the target share: apply_open.c takes the task over,
+ * apply_topics.c provides the topics, and apply.c writes.
  *
  * Nothing is ever aborted, and no transaction stays open between two calls,
  * which would hold up each reader of the topics. What a call has sent of a
@@ -8,6 +8,7 @@
 #ifndef CONNECTORS_KAFKA_APPLY_H
 #define CONNECTORS_KAFKA_APPLY_H
 
+#include "base/map.h"
 #include "connectors/kafka/checkpoint.h"
 
 /* Transactional ids of a task, used in turn. A broker refuses the next
@@ -16,9 +17,24 @@
  * used: the number can only rise. */
 enum { KAFKA_IDS = 2 };
 
-struct kafka_route {
-	uint32_t table_id;
-	size_t topic;
+/* Topics that are open besides those of the tables. At this limit the task
+ * commits, closes them all, and continues. */
+enum { KAFKA_OPEN_TOPICS_MAX = 1000 };
+
+/* A topic that the task writes to. */
+struct kafka_output {
+	char *name;
+	struct kafka_topic topic;
+	/* The table that an error of the topic is about, or NULL. */
+	const struct connector_table *table;
+	/* By partition: our last message there, if it may follow the
+	 * checkpoint. */
+	struct event_place *ends;
+
+	/* -- of a topic that was first seen in a message -- */
+	bool is_listed; /* in kafka_checkpoint.topics */
+	bool is_written, is_recorded;
+	int64_t used_ms; /* apply_handle.stored_ms at its last message */
 };
 
 struct apply_handle {
@@ -29,13 +45,16 @@ struct apply_handle {
 	struct event_maker *maker;
 	struct arena arena; /* of one row */
 
-	struct kafka_topic *topics; /* the first has the checkpoints */
-	size_t n_topics;
-	struct kafka_route *routes; /* one a table, by id */
-	/* For each topic, by partition: our last message there, where some may
-	 * stand behind the checkpoint. */
-	struct event_place **ends;
-	uint64_t ends_index; /* the highest of those that were read back */
+	/* The checkpoint topic, those of the tables up to n_fixed, and then the
+	 * others. */
+	struct kafka_output *outputs;
+	size_t n_outputs, n_fixed, outputs_cap, last_output;
+	struct map *output_index; /* by name */
+	struct kafka_sizes sizes; /* of all topics that were ever open */
+	struct value_buf listed;  /* what at.topics points to */
+	struct map *recorded;     /* of kafka_checkpoint_read_topics, or NULL */
+	struct kafka_tail tail;   /* open only within a call that needs it */
+	uint64_t ends_index;      /* the highest of those that were read back */
 	uint64_t layout;
 
 	struct kafka_producer producers[KAFKA_IDS]; /* quick: the first */
@@ -51,6 +70,37 @@ struct apply_handle {
 /* Ends what the handle had under way, takes the task over, and learns what is
  * there. ERR_FENCED. */
 int kafka_apply_connect(struct apply_handle *h, struct err *e);
+/* Into h->at, by h->tail. ERR_FENCED. ERR_INVALID: it was deleted. */
+int kafka_apply_read_checkpoint(struct apply_handle *h, struct err *e);
+/* A digest of the options that name the tables' topics. */
+uint64_t kafka_apply_naming(const struct apply_handle *h);
+/* False: it is not a message of this task. */
+bool kafka_apply_place_of(const struct apply_handle *h,
+			  const rd_kafka_message_t *m, struct event_place *out);
+
+/* -- apply_topics.c -------------------------------------------------------- */
+int kafka_outputs_init(struct apply_handle *h, struct err *e);
+void kafka_outputs_clear(struct apply_handle *h);
+/* These three are steps of kafka_apply_connect. The first creates the missing
+ * topics of the tables and closes all others. The second opens those that the
+ * checkpoint lists. If the checkpoint was lost, the third opens each topic of
+ * the cluster that has a message of this task among its newest. */
+int kafka_outputs_provide(struct apply_handle *h, struct err *e);
+int kafka_outputs_adopt_listed(struct apply_handle *h, struct err *e);
+int kafka_outputs_adopt_written(struct apply_handle *h, struct err *e);
+/* The index in h->outputs of a topic, which is opened or created if necessary.
+ * ERR_INVALID, ERR_PERMISSION: it cannot be used, and the handle still can.
+ * ERR_SCHEMA: the task has written to it, and it was deleted. */
+int kafka_outputs_find(struct apply_handle *h, const char *name, size_t *out,
+		       struct err *e);
+bool kafka_outputs_are_full(const struct apply_handle *h);
+/* Add a topic to the list in h->at; remove the idle ones, or all. Remove topics
+ * only when h->at covers all messages that were sent. */
+void kafka_outputs_list(struct apply_handle *h, struct kafka_output *o);
+void kafka_outputs_unlist(struct apply_handle *h, bool is_all);
+/* Sends the record of each topic that was written and has none yet. */
+int kafka_outputs_record(struct apply_handle *h, struct kafka_producer *p,
+			 struct err *e);
 /* Says which table an error of this topic is about; returns code. */
 int kafka_apply_blame(const struct apply_handle *h, const char *topic, int code,
 		      struct err *e);

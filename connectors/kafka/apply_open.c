@@ -21,59 +21,10 @@ enum {
 	SKEW_MS = 15 * 60 * 1000,
 };
 
-int kafka_apply_blame(const struct apply_handle *h, const char *topic, int code,
-		      struct err *e)
-{
-	for (size_t i = 0; (code == ERR_PERMISSION || code == ERR_SCHEMA) &&
-			   i < h->setup.n_tables;
-	     i++)
-		if (strcmp(event_topic(h->maker, i), topic) == 0)
-			return err_about(e, code,
-					 h->setup.tables[i].side->table, NULL);
-	return code;
-}
-
-static int compare_routes(const void *a, const void *b)
-{
-	const struct kafka_route *x = a, *y = b;
-
-	return (x->table_id > y->table_id) - (x->table_id < y->table_id);
-}
-
-static int list_topics(struct apply_handle *h, struct err *e)
-{
-	size_t n = h->setup.n_tables;
-
-	h->topics = mem_zero(n + 1, sizeof *h->topics);
-	h->ends = mem_zero(n + 1, sizeof(struct event_place *));
-	h->routes = mem_zero(n + 1, sizeof *h->routes);
-	h->topics[h->n_topics++].name = h->records.topic;
-	for (size_t i = 0; i < n; i++) {
-		const char *name = event_topic(h->maker, i);
-		size_t at = 0;
-
-		while (at < h->n_topics &&
-		       strcmp(h->topics[at].name, name) != 0)
-			at++;
-		if (at == 0)
-			return err_set(e, ERR_INVALID,
-				       "topic %s is reserved for checkpoints; "
-				       "choose another topic for the table",
-				       name);
-		if (at == h->n_topics)
-			h->topics[h->n_topics++].name = name;
-		h->routes[i] =
-			(struct kafka_route){h->setup.tables[i].table->id, at};
-	}
-	qsort(h->routes, n, sizeof *h->routes, compare_routes);
-	return 0;
-}
-
-static int read_checkpoint(struct apply_handle *h, struct kafka_tail *tail,
-			   struct err *e)
+int kafka_apply_read_checkpoint(struct apply_handle *h, struct err *e)
 {
 	bool has_claimed = h->at.epoch == h->setup.epoch;
-	int rc = kafka_checkpoint_read(tail, &h->records, e);
+	int rc = kafka_checkpoint_read(&h->tail, &h->records, e);
 
 	h->at = h->records.newest;
 	if (rc == 0 && h->at.epoch > h->setup.epoch)
@@ -102,89 +53,24 @@ static int read_checkpoint(struct apply_handle *h, struct kafka_tail *tail,
 	return 0;
 }
 
-static uint64_t naming_of(const struct apply_handle *h)
+static uint32_t digest_of(const struct apply_handle *h, const char *option)
 {
-	const char *prefix = option_find(&h->options, "prefix");
-	const char *topic = option_find(&h->options, "topic");
+	const char *text = option_find(&h->options, option);
 
-	return (uint64_t)kafka_murmur2(bytes_of_text(prefix ? prefix : ""))
-		       << 32 |
-	       kafka_murmur2(bytes_of_text(topic));
+	return kafka_murmur2(bytes_of_text(text ? text : ""));
 }
 
-/* A topic that was made anew unasked would pass for the whole table. */
-static int refuse_deleted(const struct apply_handle *h, struct err *e)
+uint64_t kafka_apply_naming(const struct apply_handle *h)
 {
-	if (h->at.naming != naming_of(h) ||
-	    kafka_option_is(&h->options, "lost", "skip"))
-		return 0;
-	for (size_t i = 0; i < h->setup.n_tables; i++) {
-		const struct kafka_topic *t = &h->topics[h->routes[i].topic];
+	static const char *const routing[] = {"routes", "outbox"};
+	uint64_t digest =
+		(uint64_t)digest_of(h, "prefix") << 32 | digest_of(h, "topic");
 
-		if (t->n_partitions || h->routes[i].table_id > h->at.table_id)
-			continue;
-		err_set(e, ERR_SCHEMA,
-			"topic %s was deleted along with its messages; "
-			"re-create it or set lost: skip on the connection to "
-			"deliver the pending changes",
-			t->name);
-		return kafka_apply_blame(h, t->name, ERR_SCHEMA, e);
-	}
-	return 0;
-}
-
-/* All are ordered before the first is waited for. */
-static int order_topics(struct apply_handle *h, struct kafka_tail *tail,
-			struct err *e)
-{
-	bool is_missing = false;
-
-	for (size_t i = 1; i < h->n_topics; i++) {
-		int rc = kafka_topic_count(&tail->asker, &h->topics[i], e);
-
-		if (rc)
-			return kafka_apply_blame(h, h->topics[i].name, rc, e);
-		is_missing |= h->topics[i].n_partitions == 0;
-	}
-	if (!is_missing)
-		return 0;
-	int rc = read_checkpoint(h, tail, e);
-	rc = rc ? rc : refuse_deleted(h, e);
-	for (size_t i = 1; rc == 0 && i < h->n_topics; i++) {
-		const char *name = h->topics[i].name;
-
-		if (h->topics[i].n_partitions == 0)
-			rc = kafka_apply_blame(
-				h, name,
-				kafka_topic_order(&tail->asker, name, e), e);
-	}
-	return rc;
-}
-
-static int provide_topics(struct apply_handle *h, struct kafka_tail *tail,
-			  struct err *e)
-{
-	struct kafka_client *c = &tail->asker;
-	int rc = kafka_checkpoint_provide(c, &h->topics[0], e);
-
-	rc = rc ? rc : order_topics(h, tail, e);
-	h->layout = 0;
-	for (size_t i = 1; rc == 0 && i < h->n_topics; i++) {
-		struct kafka_topic *t = &h->topics[i];
-
-		rc = t->n_partitions ? 0 : kafka_topic_provide(c, t, NULL, e);
-		rc = rc ? rc : kafka_topic_learn(c, t, e);
-		if (rc)
-			return kafka_apply_blame(h, t->name, rc, e);
-		free(h->ends[i]);
-		h->ends[i] =
-			mem_zero((size_t)t->n_partitions, sizeof **h->ends);
-		/* A topic of one partition has all keys there, so that a table
-		 * may come or go without a change of the digest. */
-		h->layout += (uint64_t)kafka_murmur2(bytes_of_text(t->name)) *
-			     (uint64_t)(t->n_partitions - 1);
-	}
-	return rc;
+	/* Without these options it must stay what earlier releases stored. */
+	for (size_t i = 0; i < sizeof routing / sizeof routing[0]; i++)
+		if (option_find(&h->options, routing[i]))
+			digest += digest_of(h, routing[i]);
+	return digest;
 }
 
 static void close_producers(struct apply_handle *h)
@@ -201,8 +87,7 @@ static int open_producers(struct apply_handle *h, bool has_ids, struct err *e)
 	const struct kafka_producer_spec spec = {.options = &h->options,
 						 .is_interrupted =
 							 &h->is_interrupted,
-						 .topics = h->topics,
-						 .n_topics = h->n_topics,
+						 .sizes = h->sizes,
 						 .id = has_ids ? id : NULL};
 	int rc = 0;
 
@@ -215,16 +100,28 @@ static int open_producers(struct apply_handle *h, bool has_ids, struct err *e)
 	return rc;
 }
 
-static int fence(struct apply_handle *h, struct kafka_tail *tail, struct err *e)
+static int fence(struct apply_handle *h, struct err *e)
 {
-	int rc = h->is_quick ? read_checkpoint(h, tail, e) : 0;
+	int rc = h->is_quick ? kafka_apply_read_checkpoint(h, e) : 0;
 
 	/* Quick needs no ids, unless the last owner had them. */
 	if (rc == 0 && (!h->is_quick || (h->at.epoch && !h->at.loose_ms))) {
 		rc = open_producers(h, true, e);
-		rc = rc ? rc : read_checkpoint(h, tail, e);
+		rc = rc ? rc : kafka_apply_read_checkpoint(h, e);
 	}
 	return rc || !h->is_quick ? rc : open_producers(h, false, e);
+}
+
+bool kafka_apply_place_of(const struct apply_handle *h,
+			  const rd_kafka_message_t *m, struct event_place *out)
+{
+	rd_kafka_headers_t *headers = NULL;
+	const void *id = NULL;
+	size_t len = 0;
+
+	return !rd_kafka_message_headers(m, &headers) &&
+	       !rd_kafka_header_get_last(headers, EVENT_ID_HEADER, &id, &len) &&
+	       id && event_id_read(h->maker, (struct bytes){id, len}, out);
 }
 
 struct reading {
@@ -238,13 +135,8 @@ static bool take_end(void *ctx, const rd_kafka_message_t *m)
 	struct apply_handle *h = r->handle;
 	struct event_place *end = &r->ends[m->partition], place;
 	int64_t time_ms = rd_kafka_message_timestamp(m, NULL);
-	rd_kafka_headers_t *headers = NULL;
-	const void *id = NULL;
-	size_t len = 0;
 
-	if (rd_kafka_message_headers(m, &headers) ||
-	    rd_kafka_header_get_last(headers, "synod-id", &id, &len) || !id ||
-	    !event_id_read(h->maker, (struct bytes){id, len}, &place))
+	if (!kafka_apply_place_of(h, m, &place))
 		return time_ms > 0 &&
 		       (uint64_t)time_ms + SKEW_MS < h->at.loose_ms;
 	if (event_place_compare(&place, end) > 0)
@@ -254,20 +146,19 @@ static bool take_end(void *ctx, const rd_kafka_message_t *m)
 	return true;
 }
 
-static int read_ends(struct apply_handle *h, struct kafka_tail *tail,
-		     struct err *e)
+static int read_ends(struct apply_handle *h, struct err *e)
 {
 	int rc = 0;
 
 	h->ends_index = 0;
-	for (size_t i = 1; rc == 0 && h->at.loose_ms && i < h->n_topics; i++) {
-		const struct kafka_topic *t = &h->topics[i];
-		struct reading r = {h, h->ends[i]};
+	for (size_t i = 1; rc == 0 && h->at.loose_ms && i < h->n_outputs; i++) {
+		const struct kafka_topic *t = &h->outputs[i].topic;
+		struct reading r = {h, h->outputs[i].ends};
 		const struct kafka_search search = {t->name, t->n_partitions,
 						    take_end, &r};
 
-		rc = kafka_apply_blame(h, t->name,
-				       kafka_tail_search(tail, &search, e), e);
+		rc = kafka_apply_blame(
+			h, t->name, kafka_tail_search(&h->tail, &search, e), e);
 		/* Keys have moved: that a later message is in a partition no
 		 * longer says that this one is. It is better sent twice. */
 		if (h->at.layout != h->layout)
@@ -280,13 +171,15 @@ static int read_ends(struct apply_handle *h, struct kafka_tail *tail,
 /* The checkpoint has gone. The cluster knows one that is a moment older, and
  * the partitions say what has come behind it. Nobody knows any more how many
  * there were: that is harmless only where transactions have left no holes. */
-static int regain(struct apply_handle *h, struct kafka_tail *tail,
-		  struct err *e)
+static int regain(struct apply_handle *h, struct err *e)
 {
+	int rc = kafka_outputs_adopt_written(h, e);
+
+	if (rc)
+		return rc;
 	h->at.loose_ms = 1;
 	h->at.layout = h->is_quick ? ~h->layout : h->layout;
-	int rc = read_ends(h, tail, e);
-
+	rc = read_ends(h, e);
 	if (h->ends_index)
 		h->at.index = h->setup.known_index;
 	return rc;
@@ -298,9 +191,12 @@ static int claim(struct apply_handle *h, struct err *e)
 	int rc = 0;
 
 	h->at.epoch = h->setup.epoch;
-	h->at.naming = naming_of(h);
+	h->at.naming = kafka_apply_naming(h);
 	if (h->setup.n_tables)
-		h->at.table_id = h->routes[h->setup.n_tables - 1].table_id;
+		h->at.table_id = 0;
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		if (h->setup.tables[i].table->id > h->at.table_id)
+			h->at.table_id = h->setup.tables[i].table->id;
 	if (h->is_quick && (!h->at.loose_ms || h->ends_index <= h->at.index)) {
 		h->at.loose_ms = (uint64_t)connector_wall_us() / 1000;
 		h->at.layout = h->layout;
@@ -320,18 +216,17 @@ static int claim(struct apply_handle *h, struct err *e)
 
 int kafka_apply_connect(struct apply_handle *h, struct err *e)
 {
-	struct kafka_tail tail = {0};
-
 	close_producers(h);
-	int rc = kafka_tail_open(&tail, &h->options, &h->is_interrupted, e);
-	rc = rc ? rc : provide_topics(h, &tail, e);
-	rc = rc ? rc : fence(h, &tail, e);
+	kafka_tail_close(&h->tail);
+	int rc = kafka_tail_open(&h->tail, &h->options, &h->is_interrupted, e);
+	rc = rc ? rc : kafka_outputs_provide(h, e);
+	rc = rc ? rc : fence(h, e);
+	rc = rc ? rc : kafka_outputs_adopt_listed(h, e);
 	if (rc == 0)
-		rc = !h->at.epoch && h->setup.known_index
-			     ? regain(h, &tail, e)
-			     : read_ends(h, &tail, e);
+		rc = !h->at.epoch && h->setup.known_index ? regain(h, e)
+							  : read_ends(h, e);
 	rc = rc ? rc : claim(h, e);
-	kafka_tail_close(&tail);
+	kafka_tail_close(&h->tail);
 	h->is_connected = rc == 0;
 	return rc;
 }
@@ -339,7 +234,6 @@ int kafka_apply_connect(struct apply_handle *h, struct err *e)
 int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		     uint64_t *applied_index, struct err *e)
 {
-	static const struct event_manner manner;
 	struct apply_handle *h = mem_zero(1, sizeof *h);
 
 	h->setup = *setup;
@@ -350,8 +244,9 @@ int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		.cluster = setup->target.cluster,
 		.task_id = setup->task_id};
 	arena_init(&h->arena, ARENA_BYTES);
-	int rc = event_open(&h->setup, &h->options, &manner, &h->maker, e);
-	rc = rc ? rc : list_topics(h, e);
+	int rc =
+		event_open(&h->setup, &h->options, &kafka_manner, &h->maker, e);
+	rc = rc ? rc : kafka_outputs_init(h, e);
 	rc = rc ? rc : kafka_apply_connect(h, e);
 	if (rc) {
 		kafka_apply_close(h);
@@ -378,10 +273,7 @@ void kafka_apply_close(struct apply_handle *h)
 	close_producers(h);
 	event_close(h->maker);
 	arena_free(&h->arena);
-	for (size_t i = 0; i < h->n_topics; i++)
-		free(h->ends[i]);
-	free(h->ends);
-	free(h->routes);
-	free(h->topics);
+	kafka_outputs_clear(h);
+	kafka_records_clear(&h->records);
 	free(h);
 }

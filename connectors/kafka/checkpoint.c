@@ -6,7 +6,15 @@
 #include "connectors/json_walk.h"
 #include "connectors/text.h"
 
-enum { KEY_BYTES = 96, VALUE_BYTES_MAX = 256 };
+enum { KEY_BYTES = 96 + KAFKA_TOPIC_NAME_MAX, NUMBERS_BYTES = 256 };
+
+#define TOPIC_KEY "%s/%" PRIu32 "/topic/"
+
+void kafka_records_clear(struct kafka_records *l)
+{
+	value_buf_free(&l->topics);
+	l->newest.topics = (struct bytes){0};
+}
 
 int kafka_checkpoint_fits(const struct kafka_topic *t, struct err *e)
 {
@@ -34,14 +42,21 @@ int kafka_checkpoint_provide(struct kafka_client *c, struct kafka_topic *t,
 	return rc ? rc : kafka_checkpoint_fits(t, e);
 }
 
-static bool read_number(struct bytes value, const char *name, uint64_t *out)
+static struct bytes member_of(struct bytes object, const char *name)
 {
-	struct json_walk w = json_walk(value);
+	struct json_walk w = json_walk(object);
 
 	while (json_walk_next(&w))
 		if (bytes_compare(w.name, bytes_of_text(name)) == 0)
-			return text_read_u64(w.value, out) == 0;
-	return false;
+			return w.value;
+	return (struct bytes){0};
+}
+
+static bool read_number(struct bytes object, const char *name, uint64_t *out)
+{
+	const struct bytes value = member_of(object, name);
+
+	return value.len && text_read_u64(value, out) == 0;
 }
 
 bool kafka_checkpoint_parse(struct bytes value, struct kafka_checkpoint *out)
@@ -61,6 +76,9 @@ bool kafka_checkpoint_parse(struct bytes value, struct kafka_checkpoint *out)
 	/* A record without these says of no table that it had its topic. */
 	(void)read_number(value, "\"table\"", &c.table_id);
 	(void)read_number(value, "\"naming\"", &c.naming);
+	const struct bytes topics = member_of(value, "\"topics\"");
+	if (topics.len && topics.data[0] == '"')
+		c.topics = (struct bytes){topics.data + 1, topics.len - 2};
 	c.sent.ordinal = (uint32_t)ordinal;
 	c.sent.piece = (uint32_t)piece;
 	*out = c;
@@ -124,6 +142,10 @@ static bool take_record(void *ctx, const rd_kafka_message_t *m)
 	r->is_bad =
 		!kafka_checkpoint_parse((struct bytes){m->payload, m->len}, c);
 	c->epoch = epoch;
+	if (!r->is_bad) {
+		value_buf_set(&r->records->topics, c->topics);
+		c->topics = value_buf_view(&r->records->topics);
+	}
 	/* What a transaction wrote is the last word of all owners before it.
 	 * Another record may be a late one. */
 	return !c->loose_ms;
@@ -157,8 +179,8 @@ static int send_record(struct kafka_producer *p, const struct kafka_records *l,
 
 	snprintf(key, sizeof key, "%s/%" PRIu32 "/%" PRIu64, l->cluster,
 		 l->task_id, epoch);
-	const struct event_message m = {.key = bytes_of_text(key),
-					.value = value};
+	const struct event_message m = {
+		.topic = l->topic, .key = bytes_of_text(key), .value = value};
 	return kafka_producer_send(p, 0, 0, &m, e);
 }
 
@@ -166,16 +188,28 @@ int kafka_checkpoint_send(struct kafka_producer *p,
 			  const struct kafka_records *l,
 			  const struct kafka_checkpoint *c, struct err *e)
 {
-	char value[VALUE_BYTES_MAX];
+	static const char topics[] = ",\"topics\":\"";
+	char numbers[NUMBERS_BYTES];
+	struct value_buf value = {0};
 
-	snprintf(value, sizeof value,
+	snprintf(numbers, sizeof numbers,
 		 "{\"index\":%" PRIu64 ",\"sent\":%" PRIu64
 		 ",\"ordinal\":%" PRIu32 ",\"piece\":%" PRIu32
 		 ",\"loose_ms\":%" PRIu64 ",\"layout\":%" PRIu64
-		 ",\"table\":%" PRIu64 ",\"naming\":%" PRIu64 "}",
+		 ",\"table\":%" PRIu64 ",\"naming\":%" PRIu64,
 		 c->index, c->sent.index, c->sent.ordinal, c->sent.piece,
 		 c->loose_ms, c->layout, c->table_id, c->naming);
-	return send_record(p, l, c->epoch, bytes_of_text(value), e);
+	value_buf_put(&value, numbers, strlen(numbers));
+	/* A topic name has no character that JSON escapes. */
+	if (c->topics.len) {
+		value_buf_put(&value, topics, sizeof topics - 1);
+		value_buf_put(&value, c->topics.data, c->topics.len);
+		value_buf_put(&value, "\"", 1);
+	}
+	value_buf_put(&value, "}", 1);
+	const int rc = send_record(p, l, c->epoch, value_buf_view(&value), e);
+	value_buf_free(&value);
+	return rc;
 }
 
 int kafka_checkpoint_sweep(struct kafka_producer *p, struct kafka_records *l,
@@ -188,5 +222,65 @@ int kafka_checkpoint_sweep(struct kafka_producer *p, struct kafka_records *l,
 			rc = send_record(p, l, l->epochs[i], (struct bytes){0},
 					 e);
 	l->n_epochs = 0;
+	return rc;
+}
+
+/* -- records of topics ----------------------------------------------------- */
+static int send_topic(struct kafka_producer *p, const struct kafka_records *l,
+		      struct bytes name, struct bytes value, struct err *e)
+{
+	char key[KEY_BYTES];
+
+	snprintf(key, sizeof key, TOPIC_KEY "%.*s", l->cluster, l->task_id,
+		 (int)name.len, (const char *)name.data);
+	const struct event_message m = {
+		.topic = l->topic, .key = bytes_of_text(key), .value = value};
+	return kafka_producer_send(p, 0, 0, &m, e);
+}
+
+int kafka_checkpoint_send_topic(struct kafka_producer *p,
+				const struct kafka_records *l, const char *name,
+				struct err *e)
+{
+	return send_topic(p, l, bytes_of_text(name), bytes_of_text("{}"), e);
+}
+
+struct topic_reading {
+	char head[KEY_BYTES];
+	struct map *names;
+};
+
+static bool take_topic(void *ctx, const rd_kafka_message_t *m)
+{
+	const struct topic_reading *r = ctx;
+	const size_t len = strlen(r->head);
+	const uint8_t *key = m->key;
+
+	if (m->payload && m->key_len > len && memcmp(key, r->head, len) == 0)
+		map_put(r->names, (struct bytes){key + len, m->key_len - len},
+			bytes_of_text(""));
+	return false;
+}
+
+int kafka_checkpoint_read_topics(struct kafka_tail *tail,
+				 const struct kafka_records *l,
+				 struct map *names, struct err *e)
+{
+	struct topic_reading r = {.names = names};
+	const struct kafka_search search = {l->topic, 1, take_topic, &r};
+
+	snprintf(r.head, sizeof r.head, TOPIC_KEY, l->cluster, l->task_id);
+	return kafka_tail_search(tail, &search, e);
+}
+
+int kafka_checkpoint_sweep_topics(struct kafka_producer *p,
+				  const struct kafka_records *l,
+				  const struct map *names, struct err *e)
+{
+	struct bytes name = bytes_of_text(""), unused;
+	int rc = 0;
+
+	while (rc == 0 && map_seek(names, name, true, &name, &unused))
+		rc = send_topic(p, l, name, (struct bytes){0}, e);
 	return rc;
 }

@@ -1,9 +1,12 @@
 /* Checkpoint: how far a task has written, as a record of a compacted topic that
  * all tasks share. Its key is CLUSTER/TASK/EPOCH: so compaction cannot put what
- * an older owner writes late in the place of a newer one's. One thread. */
+ * an older owner writes late in the place of a newer one's. A record with the
+ * key CLUSTER/TASK/topic/NAME says that the task has written to that topic.
+ * One thread. */
 #ifndef CONNECTORS_KAFKA_CHECKPOINT_H
 #define CONNECTORS_KAFKA_CHECKPOINT_H
 
+#include "base/map.h"
 #include "connectors/kafka/producer.h"
 #include "connectors/kafka/tail.h"
 
@@ -22,6 +25,9 @@ struct kafka_checkpoint {
 	/* Tables up to this id have had their topics, while the options that
 	 * name those had this digest. */
 	uint64_t table_id, naming;
+	/* With loose_ms: the topics, other than those of the tables, that such
+	 * messages may be in. Names separated by commas; borrowed. */
+	struct bytes topics;
 };
 
 /* The records of one task. */
@@ -32,7 +38,9 @@ struct kafka_records {
 	struct kafka_checkpoint newest;
 	uint64_t epochs[KAFKA_EPOCHS_MAX];
 	size_t n_epochs;
+	struct value_buf topics; /* what newest.topics points to */
 };
+void kafka_records_clear(struct kafka_records *l);
 
 /* Makes the topic where it is missing. ERR_INVALID: it would forget. */
 int kafka_checkpoint_provide(struct kafka_client *c, struct kafka_topic *t,
@@ -49,6 +57,20 @@ int kafka_checkpoint_send(struct kafka_producer *p,
 /* Removes the records that were read, save that of this epoch. */
 int kafka_checkpoint_sweep(struct kafka_producer *p, struct kafka_records *l,
 			   uint64_t kept_epoch, struct err *e);
+
+/* Records that the task has written to a topic. */
+int kafka_checkpoint_send_topic(struct kafka_producer *p,
+				const struct kafka_records *l, const char *name,
+				struct err *e);
+/* Adds the names of those topics to the map. It reads the whole checkpoint
+ * topic. */
+int kafka_checkpoint_read_topics(struct kafka_tail *tail,
+				 const struct kafka_records *l,
+				 struct map *names, struct err *e);
+/* Removes the records of these topics. */
+int kafka_checkpoint_sweep_topics(struct kafka_producer *p,
+				  const struct kafka_records *l,
+				  const struct map *names, struct err *e);
 
 /* Of a record's value; all but the epoch. False: it is none. Pure. */
 bool kafka_checkpoint_parse(struct bytes value, struct kafka_checkpoint *out);

@@ -8,7 +8,7 @@
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/checkpoint.h"
 
-enum { PARTITIONS_MAX = 100000, REPLICAS_MAX = 100 };
+const struct event_manner kafka_manner = {.takes_any_topic = true};
 
 static const char *const tls_words[] = {"disable", "require", "verify-full",
 					NULL};
@@ -60,12 +60,13 @@ static const struct connector_option options[] = {
 	 .doc = "Number of partitions of the topics that Synod creates. The "
 		"default is the brokers' setting.",
 	 .is_number = true,
-	 .max = PARTITIONS_MAX},
+	 .max = KAFKA_PARTITIONS_MAX},
 	{.name = "replicas",
 	 .doc = "Replication factor of the topics that Synod creates. The "
 		"default is the brokers' setting.",
 	 .is_number = true,
-	 .max = REPLICAS_MAX},
+	 .max = KAFKA_REPLICAS_MAX},
+	KAFKA_CREATION_OPTIONS,
 	{.name = "checkpoints",
 	 .doc = "Compacted topic in which Synod stores its checkpoints.",
 	 .preset = "_synod_checkpoint"},
@@ -129,14 +130,15 @@ static int kafka_test(const struct connector_target *t, char *text, size_t cap,
 }
 
 static int remove_records(const struct option_source *o,
-			  const struct kafka_topic *topic,
-			  struct kafka_records *records, struct err *e)
+			  struct kafka_records *records,
+			  const struct map *topics, struct err *e)
 {
-	const struct kafka_producer_spec spec = {
-		.options = o, .topics = topic, .n_topics = 1};
+	const struct kafka_producer_spec spec = {.options = o};
 	struct kafka_producer p;
 	int rc = kafka_producer_open(&p, &spec, e);
 
+	/* A repeated call finds the topics only while a checkpoint is left. */
+	rc = rc ? rc : kafka_checkpoint_sweep_topics(&p, records, topics, e);
 	rc = rc ? rc : kafka_checkpoint_sweep(&p, records, 0, e);
 	rc = rc ? rc : kafka_producer_drain(&p, e);
 	kafka_producer_close(&p);
@@ -152,6 +154,7 @@ static int kafka_forget(const struct connector_target *t, uint32_t task_id,
 	struct kafka_records records = {
 		.topic = topic.name, .cluster = t->cluster, .task_id = task_id};
 	struct kafka_tail tail = {0};
+	struct map *topics = map_new();
 	int rc = kafka_tail_open(&tail, &o, NULL, e);
 
 	if (rc == 0) {
@@ -161,10 +164,14 @@ static int kafka_forget(const struct connector_target *t, uint32_t task_id,
 	}
 	if (rc == 0 && topic.n_partitions)
 		rc = kafka_checkpoint_read(&tail, &records, e);
+	if (rc == 0 && records.n_epochs)
+		rc = kafka_checkpoint_read_topics(&tail, &records, topics, e);
 	kafka_tail_close(&tail);
-	return rc || !records.n_epochs
-		       ? rc
-		       : remove_records(&o, &topic, &records, e);
+	if (rc == 0 && records.n_epochs)
+		rc = remove_records(&o, &records, topics, e);
+	kafka_records_clear(&records);
+	map_free(topics);
+	return rc;
 }
 
 const struct connector connector_kafka = {

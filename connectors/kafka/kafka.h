@@ -6,7 +6,9 @@
 #ifndef CONNECTORS_KAFKA_KAFKA_H
 #define CONNECTORS_KAFKA_KAFKA_H
 
-#include "connectors/session/option.h"
+#include "connectors/event/event.h"
+
+extern const struct event_manner kafka_manner;
 
 struct option_source kafka_options(const struct connector_target *t);
 bool kafka_option_is(const struct option_source *options, const char *name,

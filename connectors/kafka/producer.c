@@ -50,19 +50,36 @@ static void note_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m,
 		 rd_kafka_topic_name(m->rkt));
 }
 
+void kafka_sizes_add(struct kafka_sizes *s, size_t bytes_max)
+{
+	if (bytes_max && (!s->least || bytes_max < s->least))
+		s->least = bytes_max;
+	if (bytes_max > s->most)
+		s->most = bytes_max;
+}
+
+/* A batch that a topic refuses is not split, so none may be larger than the
+ * strictest allows. */
+static size_t batch_bytes(const struct kafka_sizes *s)
+{
+	return s->least && s->least < BATCH_BYTES ? s->least : BATCH_BYTES;
+}
+
+bool kafka_producer_fits(const struct kafka_producer *p,
+			 const struct kafka_sizes *sizes)
+{
+	return batch_bytes(&p->sizes) <= batch_bytes(sizes) &&
+	       p->sizes.most >= sizes->most;
+}
+
 static int open_client(struct kafka_producer *p, const char *id, struct err *e)
 {
 	char batch[NUMBER_BYTES], message[NUMBER_BYTES], queue[NUMBER_BYTES];
-	size_t least = BATCH_BYTES, most = MESSAGE_BYTES_MIN;
+	const size_t least = batch_bytes(&p->sizes);
+	const size_t most = p->sizes.most > MESSAGE_BYTES_MIN
+				    ? p->sizes.most
+				    : MESSAGE_BYTES_MIN;
 
-	/* A batch that a topic refuses is not split, so none may be larger than
-	 * the strictest allows. */
-	for (size_t i = 0; i < p->n_topics; i++) {
-		size_t n = p->topics[i].bytes_max;
-
-		least = n && n < least ? n : least;
-		most = n > most ? n : most;
-	}
 	snprintf(batch, sizeof batch, "%zu", least - least / GROWTH_PART);
 	snprintf(message, sizeof message, "%zu", most);
 	snprintf(queue, sizeof queue, "%zu",
@@ -129,19 +146,12 @@ int kafka_producer_open(struct kafka_producer *p,
 		.client = {.options = spec->options,
 			   .is_interrupted = spec->is_interrupted,
 			   .delivered = note_delivery},
-		.topics = spec->topics,
-		.n_topics = spec->n_topics,
+		.sizes = spec->sizes,
 		.has_transactions = spec->id != NULL};
 	int rc = open_client(p, spec->id, e);
 
 	if (rc)
 		return rc;
-	p->handles = mem_zero(p->n_topics + 1, sizeof(rd_kafka_topic_t *));
-	for (size_t i = 0; i < p->n_topics; i++) {
-		p->handles[i] = rd_kafka_topic_new(p->client.rk,
-						   p->topics[i].name, NULL);
-		CHECK(p->handles[i]);
-	}
 	return spec->id ? call(p, rd_kafka_init_transactions,
 			       "could not initialize transactions", e)
 			: 0;
@@ -154,8 +164,9 @@ void kafka_producer_close(struct kafka_producer *p)
 						     RD_KAFKA_PURGE_F_INFLIGHT);
 		rd_kafka_poll(p->client.rk, 0);
 	}
-	for (size_t i = 0; p->handles && i < p->n_topics; i++)
-		rd_kafka_topic_destroy(p->handles[i]);
+	for (size_t i = 0; i < p->n_handles; i++)
+		if (p->handles[i])
+			rd_kafka_topic_destroy(p->handles[i]);
 	free(p->handles);
 	kafka_client_close(&p->client);
 	*p = (struct kafka_producer){0};
@@ -205,6 +216,22 @@ int kafka_producer_drain(struct kafka_producer *p, struct err *e)
 	return rc < 0 ? rc : 0;
 }
 
+static rd_kafka_topic_t *handle_of(struct kafka_producer *p, size_t topic,
+				   const char *name)
+{
+	if (topic >= p->n_handles) {
+		p->handles = mem_grow(p->handles,
+				      (topic + 1) * sizeof(rd_kafka_topic_t *));
+		while (p->n_handles <= topic)
+			p->handles[p->n_handles++] = NULL;
+	}
+	if (!p->handles[topic])
+		p->handles[topic] =
+			rd_kafka_topic_new(p->client.rk, name, NULL);
+	CHECK(p->handles[topic]);
+	return p->handles[topic];
+}
+
 static rd_kafka_resp_err_t enqueue(struct kafka_producer *p, size_t topic,
 				   int partition, const struct event_message *m)
 {
@@ -215,11 +242,11 @@ static rd_kafka_resp_err_t enqueue(struct kafka_producer *p, size_t topic,
 				    m->headers[i].value.data,
 				    (ssize_t)m->headers[i].value.len);
 	rd_kafka_resp_err_t code = rd_kafka_producev(
-		p->client.rk, RD_KAFKA_VTYPE_RKT, p->handles[topic],
-		RD_KAFKA_VTYPE_PARTITION, (int32_t)partition,
-		RD_KAFKA_VTYPE_MSGFLAGS, RD_KAFKA_MSG_F_COPY,
-		RD_KAFKA_VTYPE_KEY, m->key.data, m->key.len,
-		RD_KAFKA_VTYPE_VALUE, m->value.data, m->value.len,
+		p->client.rk, RD_KAFKA_VTYPE_RKT, handle_of(p, topic, m->topic),
+		RD_KAFKA_VTYPE_TIMESTAMP, m->time_ms, RD_KAFKA_VTYPE_PARTITION,
+		(int32_t)partition, RD_KAFKA_VTYPE_MSGFLAGS,
+		RD_KAFKA_MSG_F_COPY, RD_KAFKA_VTYPE_KEY, m->key.data,
+		m->key.len, RD_KAFKA_VTYPE_VALUE, m->value.data, m->value.len,
 		RD_KAFKA_VTYPE_HEADERS, headers, RD_KAFKA_VTYPE_END);
 	if (code)
 		rd_kafka_headers_destroy(headers);
@@ -252,9 +279,7 @@ int kafka_producer_send(struct kafka_producer *p, size_t topic, int partition,
 		return 0;
 	/* An earlier message may be why. */
 	int rc = kafka_producer_drain(p, e);
-	return rc ? rc
-		  : kafka_client_fail(&p->client, code, p->topics[topic].name,
-				      e);
+	return rc ? rc : kafka_client_fail(&p->client, code, m->topic, e);
 }
 
 int kafka_producer_commit(struct kafka_producer *p, struct err *e)

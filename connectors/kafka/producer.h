@@ -6,11 +6,17 @@
 #include "connectors/event/event.h"
 #include "connectors/kafka/topic.h"
 
+/* The smallest and the largest max.message.bytes of some topics; 0: none. */
+struct kafka_sizes {
+	size_t least, most;
+};
+void kafka_sizes_add(struct kafka_sizes *s, size_t bytes_max);
+
 struct kafka_producer {
 	struct kafka_client client; /* the first member */
-	const struct kafka_topic *topics;
-	rd_kafka_topic_t **handles;
-	size_t n_topics;
+	struct kafka_sizes sizes;
+	rd_kafka_topic_t **handles; /* NULL until their first message */
+	size_t n_handles;
 	bool has_transactions, has_begun;
 	int64_t heard_ms; /* of the last report */
 	/* The first message that was not delivered: why, and its topic. */
@@ -22,8 +28,7 @@ struct kafka_producer {
 struct kafka_producer_spec {
 	const struct option_source *options;
 	atomic_bool *is_interrupted; /* or NULL */
-	const struct kafka_topic *topics;
-	size_t n_topics;
+	struct kafka_sizes sizes;    /* of the topics that it is for */
 	/* NULL: no transactions. Else whoever had this id is fenced, and what
 	 * he has open ends, before the producer is open. */
 	const char *id;
@@ -34,7 +39,12 @@ int kafka_producer_open(struct kafka_producer *p,
 /* What is not sent yet is dropped. Accepts any state, and a zeroed one. */
 void kafka_producer_close(struct kafka_producer *p);
 
-/* Copies it, and waits while too much is under way. topic: a place in the list.
+/* False: it must be opened again before it can write to such topics. */
+bool kafka_producer_fits(const struct kafka_producer *p,
+			 const struct kafka_sizes *sizes);
+
+/* Copies it, and waits while too much is under way. topic: a small number that
+ * the caller uses for m->topic, and for no other, while the producer is open.
  * ERR_DATA, here and below: a broker has refused some message as it is. */
 int kafka_producer_send(struct kafka_producer *p, size_t topic, int partition,
 			const struct event_message *m, struct err *e);

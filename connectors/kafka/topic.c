@@ -1,5 +1,6 @@
 #include "connectors/kafka/topic.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,6 +10,7 @@
 enum {
 	BYTES_PRESET = 1048588, /* Kafka's own */
 	BYTES_MAX = 64 << 20,   /* whatever a topic allows */
+	ARENA_BYTES = 4096,
 	WHAT_BYTES = KAFKA_TOPIC_NAME_MAX + 40,
 };
 
@@ -55,6 +57,31 @@ bool kafka_topic_is_name(const char *name)
 
 	return len && !name[len] && len <= KAFKA_TOPIC_NAME_MAX &&
 	       strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+}
+
+int kafka_topic_misnamed(const char *name, struct err *e)
+{
+	return err_set(e, ERR_INVALID,
+		       "'%.100s' is not a valid topic name; a name must have 1 "
+		       "to %d characters from A-Z, a-z, 0-9 and ._-",
+		       name, KAFKA_TOPIC_NAME_MAX);
+}
+
+int kafka_topic_takes_time(const struct kafka_topic *t, int64_t time_ms,
+			   struct err *e)
+{
+	const int64_t ahead_ms = time_ms - connector_wall_us() / 1000;
+	const int64_t max = ahead_ms > 0 ? t->future_ms_max : t->past_ms_max;
+
+	if (t->is_broker_time || !max || llabs(ahead_ms) <= max)
+		return 0;
+	return err_set(
+		e, ERR_DATA,
+		"the message's timestamp is %lld ms in the %s, but topic "
+		"%s allows %" PRId64 " ms; check the column's time "
+		"zone, or raise the topic's message.timestamp.%s.max.ms",
+		llabs(ahead_ms), ahead_ms > 0 ? "future" : "past", t->name, max,
+		ahead_ms > 0 ? "after" : "before");
 }
 
 int kafka_topic_denied(const char *name, const char *right, struct err *e)
@@ -142,21 +169,24 @@ static int judge_creation(struct kafka_client *c, const char *name,
 			       "Create permission; create the topic manually, "
 			       "or grant the permission with an ACL",
 			       name);
+	if (code == RD_KAFKA_RESP_ERR_INVALID_CONFIG)
+		return err_set(e, ERR_INVALID,
+			       "the brokers reject the settings for topic %s "
+			       "(%s); correct topic_config or topic_groups",
+			       name, words ? words : "no reason given");
 	snprintf(what, sizeof what,
 		 "topic %s does not exist and could not be created (%s)", name,
 		 words ? words : "no reason given");
 	return kafka_client_fail(c, code, what, e);
 }
 
-static int create(struct kafka_client *c, const char *name,
-		  const struct kafka_setting *settings, bool is_trial,
-		  struct err *e)
+static int request(struct kafka_client *c, const char *name,
+		   const struct kafka_creation *creation, bool is_trial,
+		   struct err *e)
 {
+	const struct kafka_setting *settings = creation->settings;
 	rd_kafka_NewTopic_t *wish = rd_kafka_NewTopic_new(
-		name,
-		settings ? 1
-			 : kafka_option_number(c->options, "partitions", -1),
-		kafka_option_number(c->options, "replicas", -1), NULL, 0);
+		name, creation->n_partitions, creation->n_replicas, NULL, 0);
 	rd_kafka_AdminOptions_t *how = rd_kafka_AdminOptions_new(
 		c->rk, RD_KAFKA_ADMIN_OP_CREATETOPICS);
 	rd_kafka_queue_t *queue = rd_kafka_queue_new(c->rk);
@@ -176,6 +206,31 @@ static int create(struct kafka_client *c, const char *name,
 	rc = judge_creation(c, name, answer, e);
 	rd_kafka_event_destroy(answer);
 	return rc;
+}
+
+static int create(struct kafka_client *c, const char *name,
+		  const struct kafka_setting *settings, bool is_trial,
+		  struct err *e)
+{
+	struct kafka_creation creation = {
+		1, kafka_option_number(c->options, "replicas", -1), settings,
+		0};
+	struct arena arena;
+	int rc = 0;
+
+	arena_init(&arena, ARENA_BYTES);
+	if (!settings && !kafka_option_is(c->options, "checkpoints", name))
+		rc = kafka_creation_of_topic(c->options, name, &arena,
+					     &creation, e);
+	rc = rc ? rc : request(c, name, &creation, is_trial, e);
+	arena_free(&arena);
+	return rc;
+}
+
+int kafka_topic_try_settings(struct kafka_client *c, const char *name,
+			     const struct kafka_creation *how, struct err *e)
+{
+	return request(c, name, how, true, e);
 }
 
 int kafka_topic_order(struct kafka_client *c, const char *name, struct err *e)
@@ -204,6 +259,30 @@ int kafka_topic_provide(struct kafka_client *c, struct kafka_topic *t,
 	return rc;
 }
 
+#define TIMESTAMP "message.timestamp."
+
+static void lower_limit(int64_t *limit, const char *value)
+{
+	const int64_t n = strtoll(value, NULL, 10);
+
+	if (!*limit || n < *limit)
+		*limit = n;
+}
+
+/* Before Kafka 3.6, difference.max.ms was the limit in both directions. */
+static void take_time_limit(struct kafka_topic *t, const char *name,
+			    const char *value)
+{
+	const bool is_both = strcmp(name, "difference.max.ms") == 0;
+
+	if (is_both || strcmp(name, "before.max.ms") == 0)
+		lower_limit(&t->past_ms_max, value);
+	if (is_both || strcmp(name, "after.max.ms") == 0)
+		lower_limit(&t->future_ms_max, value);
+	if (strcmp(name, "type") == 0)
+		t->is_broker_time = strcmp(value, "LogAppendTime") == 0;
+}
+
 static void take_setting(struct kafka_topic *t,
 			 const rd_kafka_ConfigEntry_t *entry)
 {
@@ -219,6 +298,8 @@ static void take_setting(struct kafka_topic *t,
 		t->is_expiring = strstr(value, "delete") != NULL;
 	} else if (value && strcmp(name, "delete.retention.ms") == 0) {
 		t->tombstone_ms = strtoll(value, NULL, 10);
+	} else if (value && strncmp(name, TIMESTAMP, strlen(TIMESTAMP)) == 0) {
+		take_time_limit(t, name + strlen(TIMESTAMP), value);
 	}
 }
 
@@ -252,7 +333,8 @@ int kafka_topic_learn(struct kafka_client *c, struct kafka_topic *t,
 	if (results && n)
 		code = rd_kafka_ConfigResource_error(results[0]);
 	t->bytes_max = BYTES_PRESET;
-	t->is_compacted = t->is_expiring = false;
+	t->is_compacted = t->is_expiring = t->is_broker_time = false;
+	t->past_ms_max = t->future_ms_max = 0;
 	t->is_secret = code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
 		       code == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE;
 	for (size_t i = 0; i < n_entries; i++)
