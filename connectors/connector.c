@@ -59,6 +59,7 @@ const char *connector_flaw(const struct connector *c)
 		 k->open && a->open},
 		{"apply", !a->open + !a->write + !a->interrupt + !a->close, 4,
 		 true},
+		{"heartbeats", !a->heartbeat + !a->heartbeat_us, 2, a->open},
 		{"references", !a->refer, 1, a->open},
 		{"referred rows", !a->is_referred, 1, a->refer != NULL},
 		{"copies", !a->checkpoint + !a->look, 2, a->open && r->open},

@@ -8,6 +8,7 @@
  *   capture_overwritten.c  what our own writes replace meanwhile
  *   capture_cascade.c  what foreign keys do meanwhile
  *   capture_altered.c  an ALTER among them
+ *   capture_ddl.c    schema changes, for targets that publish them
  *   capture_gone.c   a table that went, and is perhaps back
  *   capture_txn.c    events of the stream to transactions of the writer
  *   capture_query.c  those that are texts: statements, DDL, ends
@@ -90,6 +91,15 @@ struct capture_columns {
 	int64_t read_ms;    /* when rows of it were, for a load; 0: none */
 };
 
+/* Schema changes for targets that publish them. */
+struct capture_ddl {
+	/* Tables that are still to be described, sorted; in schema_arena. */
+	const struct table_name **pending;
+	size_t n, next;
+	bool is_first;   /* no table had been described before this start */
+	bool ends_batch; /* a statement was reported; no change may follow it */
+};
+
 struct capture_handle {
 	struct capture_setup setup;
 	struct my_options options;
@@ -134,6 +144,7 @@ struct capture_handle {
 	unsigned n_events; /* since the last look at the bell */
 	struct capture_txn txn;
 	struct capture_xa xa;
+	struct capture_ddl ddl;
 	/* Why the stream cannot go on, for when what is before was given; code
 	 * 0: it can. */
 	struct err stop;
@@ -215,6 +226,17 @@ int my_capture_xa_step(struct capture_handle *h, const struct load_room *room,
 bool my_capture_is_named(const struct table_name *table,
 			 const struct statement_name *name,
 			 struct bytes database);
+/* At a start, once the position has its tables. */
+void my_capture_ddl_start(struct capture_handle *h);
+/* First in each poll. 1: give the position at once; more is to be described. */
+int my_capture_ddl_step(struct capture_handle *h, struct err *e);
+/* The statement at hand, which has been accepted; `text` is UTF-8. */
+int my_capture_ddl_take(struct capture_handle *h, const struct statement *s,
+			struct bytes text, struct err *e);
+/* Statements were lost in a gap: the tables are to be described again. */
+void my_capture_ddl_miss(struct position_tables *p);
+/* Where the event at hand is in the binlog. Borrows from h. */
+struct origin_place my_capture_origin(struct capture_handle *h);
 /* The transaction at hand is open in the writer, and what is added next stands
  * where the stream does. */
 void my_capture_turn(struct capture_handle *h, struct change_writer *w);

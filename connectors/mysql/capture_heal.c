@@ -140,6 +140,7 @@ static int leave_gap(struct capture_handle *h, struct position *p,
 		if (error != ERR_GAP)
 			return error ? error : leave_missed(h, p, e);
 	}
+	my_capture_ddl_miss(&p->tables);
 	return leave_all(h, p, is_restore, e);
 }
 

@@ -95,7 +95,7 @@ static int drain_binlog(struct capture_handle *h, const struct load_room *room,
 		 * hears what came after them, and the definition has to follow
 		 * an ALTER. */
 		if (!h->txn.is_open &&
-		    (h->has_new_miss || h->stop.code ||
+		    (h->has_new_miss || h->stop.code || h->ddl.ends_batch ||
 		     change_writer_bytes(room->w) >= room->bytes_max))
 			return 0;
 		if (has_rows_due(h))
@@ -304,7 +304,7 @@ static void give_position(struct capture_handle *h, struct value_buf *position)
 {
 	my_capture_xa_note(h);
 	my_position_write(&h->at, position);
-	h->is_news = false;
+	h->is_news = h->ddl.ends_batch = false;
 	h->has_new_miss &= h->txn.is_open;
 	h->given_ms = wait_now_ms();
 }
@@ -374,6 +374,8 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	if (n < 0)
 		return n;
 	n = look_around(h, e);
+	if (!n)
+		n = my_capture_ddl_step(h, e);
 	if (!n)
 		n = run_poll(h, &room, wait_now_ms() + wait_ms, e);
 	/* It may have been left in the middle of an answer. */

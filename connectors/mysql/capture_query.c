@@ -255,6 +255,8 @@ int my_capture_query(struct capture_handle *h, const struct load_room *room,
 	if (!is_read && s.kind >= STATEMENT_TRUNCATE)
 		my_capture_miss(h);
 	int error = take_statement(h, &s, room, e);
+	if (!error)
+		error = my_capture_ddl_take(h, &s, text, e);
 	if (!error && h->txn.is_alone)
 		my_capture_commit(h, room->w);
 	return error;

@@ -283,6 +283,7 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 	/* A first poll gives a position, with or without changes. */
 	align_tables(&h->at.tables, &h->setup);
 	my_position_fold(&h->at);
+	my_capture_ddl_start(h);
 	h->is_news = has_position_moved(h, position);
 	h->given_ms = h->is_news ? 0 : wait_now_ms();
 	h->heard_ms = h->begun_ms = wait_now_ms();

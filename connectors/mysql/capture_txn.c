@@ -349,13 +349,11 @@ static void spell_gtid(struct capture_handle *h)
 	snprintf(text + len, CAPTURE_GTID_TEXT - len, ":%" PRIu64, g->seq);
 }
 
-void my_capture_turn(struct capture_handle *h, struct change_writer *w)
+struct origin_place my_capture_origin(struct capture_handle *h)
 {
-	if (!w->is_open)
-		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
 	if (h->txn.gtid.seq && !h->txn.gtid_text[0])
 		spell_gtid(h);
-	w->place = (struct origin_place){
+	return (struct origin_place){
 		.at = h->in.pos ? h->in.pos : h->now.pos,
 		.file = {(const uint8_t *)h->now.file, strlen(h->now.file)},
 		.gtid = {(const uint8_t *)h->txn.gtid_text,
@@ -365,6 +363,13 @@ void my_capture_turn(struct capture_handle *h, struct change_writer *w)
 		.time_s = h->txn.is_timed ? 0 : h->in.event.time_s,
 		.row = (uint32_t)h->in.n_rows,
 		.order = h->txn.n_rows + 1};
+}
+
+void my_capture_turn(struct capture_handle *h, struct change_writer *w)
+{
+	if (!w->is_open)
+		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
+	w->place = my_capture_origin(h);
 }
 
 void my_capture_cut(struct capture_handle *h)

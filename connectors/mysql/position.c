@@ -45,7 +45,7 @@ static int read_position_table(struct value_reader *r,
 {
 	uint32_t id = read_u32(r);
 	uint64_t state = value_read_varint(r);
-	uint32_t load = read_u32(r);
+	uint64_t load = value_read_varint(r);
 	struct bytes key = value_read_bytes(r);
 	uint64_t is_missed = value_read_varint(r);
 
@@ -56,7 +56,7 @@ static int read_position_table(struct value_reader *r,
 	struct position_table *t =
 		position_add(p, id, (enum position_state)(state - heal));
 	t->heal = (enum position_heal)heal;
-	t->load = load;
+	position_set_counters(t, load);
 	t->is_missed = is_missed;
 	if (key.len)
 		position_reach(t, key);
@@ -69,7 +69,7 @@ static void write_position_table(const struct position_table *t,
 	CHECK(t->state == POSITION_LOADED || !position_heals(t));
 	value_buf_varint(buf, t->id);
 	value_buf_varint(buf, (uint64_t)t->state + t->heal);
-	value_buf_varint(buf, t->load);
+	value_buf_varint(buf, position_counters(t));
 	value_buf_bytes(buf, (struct bytes){t->key, t->key_len});
 	value_buf_varint(buf, t->is_missed);
 }

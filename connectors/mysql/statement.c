@@ -239,6 +239,25 @@ static struct statement read_create(struct bytes at)
 		       : nothing;
 }
 
+struct statement my_statement_read_created(struct bytes text, bool *is_index)
+{
+	struct token t;
+
+	if (!accept_word(&text, "create"))
+		return nothing;
+	if (accept_word(&text, "table"))
+		return of_tables(STATEMENT_REPLACE, text, false);
+	if (accept_word(&text, "or"))
+		accept_word(&text, "replace");
+	if (!accept_word(&text, "unique") && !accept_word(&text, "fulltext"))
+		accept_word(&text, "spatial");
+	*is_index = accept_word(&text, "index");
+	while (*is_index && next_token(&text, &t))
+		if (is_key_word(&t, "on"))
+			return of_tables(STATEMENT_REPLACE, text, false);
+	return nothing;
+}
+
 static bool is_cascading(struct bytes at)
 {
 	struct token t;

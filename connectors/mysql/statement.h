@@ -1,7 +1,8 @@
 /* Statement: what the text of a QUERY event means for tables that are captured.
  * Rows do not come as text; what does is how transactions end, what happens to
  * whole tables, and changes of sessions that write statements instead of rows.
- * A text may hold passwords: nothing of it is ever given on.
+ * A text may hold passwords: only DDL of captured tables is ever passed on, and
+ * only for a target that publishes schema changes.
  *
  * Pure; any thread. */
 #ifndef CONNECTORS_MYSQL_STATEMENT_H
@@ -54,6 +55,10 @@ struct statement {
 /* Behind an ALTER of ours that makes a column wider: all values stay. */
 #define MY_STATEMENT_WIDENS " /* synod: wider */"
 struct statement my_statement_read(struct bytes text);
+
+/* Of a STATEMENT_OTHER: for CREATE TABLE and CREATE INDEX, a STATEMENT_REPLACE
+ * that names the table. */
+struct statement my_statement_read_created(struct bytes text, bool *is_index);
 
 /* A table or a database that a statement names: TRUNCATE, DROP, RENAME (each
  * in turn), REPLACE, ALTER and DROP_DATABASE. The bytes of a name as they

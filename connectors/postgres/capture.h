@@ -72,6 +72,7 @@ struct capture_handle {
 	struct arena look_arena; /* of a look at the publication */
 
 	struct position at;  /* behind what was given */
+	size_t n_described;  /* tables that describe_declared has checked */
 	uint64_t given_lsn;  /* of the last position that was given */
 	uint64_t passed_lsn; /* how far the stream has come */
 	/* capture.catch_up: where the WAL ended, and when that was read. */

@@ -7,6 +7,7 @@
 #include "connectors/postgres/after.h"
 #include "connectors/postgres/capture_keyless.h"
 #include "connectors/postgres/foreign.h"
+#include "connectors/stream/describe.h"
 #include "proto/keyless.h"
 
 enum {
@@ -382,6 +383,18 @@ static int run_poll(struct capture_handle *h, const struct load_room *room,
 	}
 }
 
+/* 1: give the position at once. The rest of a cut transaction must come with
+ * the next one, though. */
+static int describe_tables(struct capture_handle *h)
+{
+	const enum describe_result result = describe_declared(
+		&h->setup, &h->at.tables, h->at.lsn, &h->n_described);
+
+	if (result != DESCRIBE_NOTHING)
+		h->given_lsn = 0;
+	return result == DESCRIBE_MORE && !h->at.n_cut;
+}
+
 int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		    struct change_writer *w, struct value_buf *position,
 		    struct err *e)
@@ -400,6 +413,8 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		wait_ms = CAPTURE_CHECK_WAIT_MS;
 	if (!n)
 		n = pg_after_cross(h, e);
+	if (!n)
+		n = describe_tables(h);
 	if (!n)
 		n = run_poll(h, &room, wait_now_ms() + wait_ms, e);
 	/* It may have been left in the middle of an answer. */

@@ -251,6 +251,7 @@ static void reset_capture(struct capture_handle *h)
 	h->is_streaming = false;
 	h->passed_lsn = 0;
 	h->is_anchor_due = false;
+	h->n_described = 0;
 	h->altered_sum = 0;
 	h->is_heal_due = false;
 	pg_probe_drop(&h->probe);

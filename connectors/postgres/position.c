@@ -27,13 +27,13 @@ static int read_table(struct value_reader *r, struct position_tables *p,
 	shape.files = value_read_varint(r);
 	if (has_leaves)
 		shape.leaves = value_read_varint(r);
-	if (r->is_bad || id > UINT32_MAX || load > UINT32_MAX ||
-	    run > UINT32_MAX || member > UINT32_MAX || n > UINT32_MAX ||
-	    n_live > n || state >= POSITION__N || heal >= POSITION_HEAL__N)
+	if (r->is_bad || id > UINT32_MAX || run > UINT32_MAX ||
+	    member > UINT32_MAX || n > UINT32_MAX || n_live > n ||
+	    state >= POSITION__N || heal >= POSITION_HEAL__N)
 		return ERR_CORRUPT;
 	struct position_table *t =
 		position_add(p, (uint32_t)id, (enum position_state)state);
-	t->load = (uint32_t)load;
+	position_set_counters(t, load);
 	t->heal = (enum position_heal)heal;
 	t->n_told = n_told;
 	t->run = (uint32_t)run;
@@ -64,7 +64,7 @@ static void write_plain_table(const struct position_table *t,
 {
 	value_buf_varint(buf, t->id);
 	value_buf_varint(buf, t->state);
-	value_buf_varint(buf, t->load);
+	value_buf_varint(buf, position_counters(t));
 	value_buf_bytes(buf, (struct bytes){t->key, t->key_len});
 	value_buf_varint(buf, t->heal);
 	value_buf_varint(buf, t->n_told);

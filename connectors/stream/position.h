@@ -68,6 +68,18 @@ struct position_table {
 	uint32_t described;
 };
 
+/* `load` and `described` are stored as one number, which older releases can
+ * read as long as nothing has been described. */
+static inline uint64_t position_counters(const struct position_table *t)
+{
+	return (uint64_t)t->described << 32 | t->load;
+}
+static inline void position_set_counters(struct position_table *t, uint64_t n)
+{
+	t->load = (uint32_t)n;
+	t->described = (uint32_t)(n >> 32);
+}
+
 /* Zero it, use it, position_free. A pointer into the list holds until a table
  * is added or dropped. Writing keeps the encoded tables in blocks, and encodes
  * only the blocks again whose tables differ from the last time. */

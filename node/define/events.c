@@ -49,12 +49,29 @@ static char *take_name(struct arena *arena, const char **at)
 	return name;
 }
 
-static const char *database_of(const Synod__Definition__Connection *c)
+static const char *option_or(const Synod__Definition__Connection *c,
+			     const char *name, const char *otherwise)
 {
 	for (size_t i = 0; i < c->n_options; i++)
-		if (strcmp(c->options[i]->name, "database") == 0)
+		if (strcmp(c->options[i]->name, name) == 0)
 			return c->options[i]->value;
-	return c->name;
+	return otherwise;
+}
+
+static const char *database_of(const Synod__Definition__Connection *c)
+{
+	return option_or(c, "database", c->name);
+}
+
+static bool wants_ddl(const struct table_work *w)
+{
+	for (size_t i = 1; i < w->n_sides; i++)
+		if (wants_events(&w->sides[i]) &&
+		    strcmp(option_or(w->sides[i].connection->definition,
+				     "schema_changes", ""),
+			   "true") == 0)
+			return true;
+	return false;
 }
 
 static Synod__Definition__Origin *make_origin(struct arena *arena,
@@ -198,5 +215,6 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 		tell_generated(w, t->name);
 	}
 	source->origin = make_origin(arena, &w->sides[0]);
+	source->origin->wants_ddl = wants_ddl(w);
 	table_declare(w, source);
 }

@@ -143,6 +143,7 @@ static void add_batch(struct collection *x, const Synod__Command__Batch *old)
 		value_buf_put(&x->cargo, old->cargo.data, old->cargo.len);
 	batch.changes = old->changes;
 	batch.origins = old->origins;
+	batch.schema_changes = old->schema_changes;
 	batch.cargo = old->cargo;
 	batch.is_clock_off = old->is_clock_off;
 	add_command(x->carry, &batch.base);
@@ -156,7 +157,8 @@ static void take_entry(struct collection *x, const struct log_entry *entry)
 	    command_view_open(&v, (struct bytes){entry->data, entry->len},
 			      NULL))
 		return;
-	if (v.kind == COMMAND_BATCH && v.batch.changes.len &&
+	if (v.kind == COMMAND_BATCH &&
+	    (v.batch.changes.len || v.batch.schema_changes.len) &&
 	    task_connection(v.batch.task_id) <= CATALOG_CONNECTIONS) {
 		const uint64_t after =
 			x->sources[task_connection(v.batch.task_id)].after;

@@ -29,6 +29,7 @@ struct runner_entry {
 	int64_t time_us;
 	size_t changes_at, changes_len, outcome_at, outcome_len;
 	size_t writers_at, writers_len, origins_at, origins_len;
+	size_t ddl_at, ddl_len;
 };
 
 void runner_window_free(struct runner_window *w)
@@ -175,6 +176,9 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 		entry.origins_at =
 			retain_bytes(w, codec_bytes(v.batch.origins));
 		entry.origins_len = v.batch.origins.len;
+		entry.ddl_at =
+			retain_bytes(w, codec_bytes(v.batch.schema_changes));
+		entry.ddl_len = v.batch.schema_changes.len;
 	}
 	command_view_clear(&v);
 	if (!is_wanted && !is_told && !entry.is_batch_request)
@@ -245,6 +249,8 @@ static bool lend_next(struct runner_window *w, uint64_t after,
 			window_bytes(w, entry->outcome_at, entry->outcome_len),
 		.origins =
 			window_bytes(w, entry->origins_at, entry->origins_len),
+		.schema_changes =
+			window_bytes(w, entry->ddl_at, entry->ddl_len),
 		.writers =
 			window_bytes(w, entry->writers_at, entry->writers_len),
 	};

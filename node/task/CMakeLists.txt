@@ -22,12 +22,14 @@ synod_room(synod_task
     apply/constraints.c
     apply/convert.c
     apply/copy.c
+    apply/ddl.c
     apply/dry_run.c
     apply/emptied.c
     apply/event.c
     apply/gate.c
     apply/flags.c
     apply/group.c
+    apply/heartbeat.c
     apply/keyless.c
     apply/kin.c
     apply/large.c
@@ -65,6 +67,7 @@ synod_room(synod_task
     capture/batch.c
     capture/capture.c
     capture/clock.c
+    capture/ddl.c
     capture/desk.c
     capture/form.c
     capture/full.c

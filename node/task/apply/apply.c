@@ -312,6 +312,8 @@ static struct apply_turn phase_gather(struct apply *a)
 		return fail_to_read(a, &e);
 	if (!is_watched(a))
 		return apply_waits(APPLY_WAIT_US);
+	if (heartbeat_step(a, &e))
+		return apply_waits(apply_fail(a, &e));
 	const uint64_t last = a->group.last;
 	int rc = group_gather(a, &has_more, &e);
 	if (rc > 0 && let_in(a))
@@ -325,7 +327,8 @@ static struct apply_turn phase_gather(struct apply *a)
 	if (rc == 0) {
 		const int64_t left_us = a->schedule.first ? schedule_left_us(a)
 							  : period_left_us(a);
-		int64_t wait_us = (int64_t)TASK_IDLE_MS * 1000;
+		int64_t wait_us =
+			heartbeat_wait_us(a, (int64_t)TASK_IDLE_MS * 1000);
 
 		/* A large transaction makes progress while its segments come.
 		 */

@@ -341,6 +341,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	row.kind = d->kind;
 	row.commit_us = d->stamp_us;
 	find_txn(a, entry, d, &row);
+	row.is_interposed = !entry->is_batch && g->open;
 	row.is_replay = entry->is_replay;
 	row.is_automatic = entry->is_automatic;
 	row.is_authority = is_authority(a, d, entry);
@@ -415,6 +416,8 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 	int rc = group_deliveries(a, entry, &r);
 
 	origin_reader_init(&origins, entry->origins);
+	if (rc == 0 && stores_rows && !r.is_void)
+		rc = ddl_take(a, entry, true);
 	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0) {
 		rc = 0;
 		if (!table_of_delivery(a, &d) ||
@@ -429,6 +432,8 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 		if (stores_rows)
 			rc = take_delivery(a, entry, &d, &origins, e);
 	}
+	if (rc == 0 && stores_rows && !r.is_void)
+		rc = ddl_take(a, entry, false);
 	if (rc)
 		return rc;
 	if (n)

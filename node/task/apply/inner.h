@@ -279,6 +279,19 @@ int event_push(struct apply *a, const struct change_origin *origin,
 /* Of the n rows that are to be written, second halves get their old key. */
 void event_pair(struct apply *a, size_t n);
 
+/* -- GATHER, apply/ddl.c: schema changes for a target of events ------------ */
+#define DDL_ORDINAL UINT32_MAX /* of the row that holds them */
+/* Adds those that precede, or follow, the rows of the entry. ERR_CORRUPT. */
+int ddl_take(struct apply *a, const struct task_entry *entry, bool is_leading);
+/* Sets the list of what is to be written. */
+void ddl_fill(struct apply *a, struct apply_group *out);
+
+/* -- GATHER, apply/heartbeat.c --------------------------------------------- */
+/* Sends one if it is due. Errors as of apply.write. */
+int heartbeat_step(struct apply *a, struct err *e);
+/* Shortens a wait, so that the next one is on time. */
+int64_t heartbeat_wait_us(const struct apply *a, int64_t wait_us);
+
 /* -- GATHER, apply/large.c: one too large for memory ----------------------- */
 void large_free(struct large *l);
 /* Off, and the group begins anew behind apply.upto; keeps memory. */

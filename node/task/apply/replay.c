@@ -50,6 +50,7 @@ static int expand_chain(struct apply *a, size_t at, struct bytes list,
 				       (unsigned long long)stand_in.index);
 		row.index = stand_in.index;
 		row.ordinal = stand_in.ordinal + (uint32_t)(*n)++;
+		row.is_interposed = stand_in.is_interposed;
 		row.is_replay = stand_in.is_replay;
 		row.is_automatic = stand_in.is_automatic;
 		row.is_authority = stand_in.is_authority;

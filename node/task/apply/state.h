@@ -424,6 +424,7 @@ struct apply {
 	bool is_slow;       /* and it was said */
 	struct err held_up; /* why the last group could not be written yet */
 	uint64_t last_ticket;
+	int64_t heartbeat_due_us;
 	int64_t large_us; /* the last write since there was a large one; or 0 */
 };
 

@@ -34,6 +34,8 @@ static void fill_sent(struct apply *a, struct apply_group *out)
 		a->sent_row[out->n] = i;
 		a->sent[out->n++] = g->rows[i];
 	}
+	if (apply_tells_events(a))
+		ddl_fill(a, out);
 	omit_expect(a, a->sent, out->n);
 	/* These write rows in another place than that of their log entry. */
 	if (a->large.is_on || a->rebuild.n_open || a->translate)

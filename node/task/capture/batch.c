@@ -112,6 +112,9 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	batch.kept = codec_lend(value_buf_view(&c->writer.omitted));
 	if (c->spec->level >= LEVEL_OMITTED)
 		batch.writers = codec_lend(value_buf_view(&c->writer.writers));
+	if (!tail)
+		batch.schema_changes = codec_lend(value_buf_view(&c->ddl));
+	c->ddl.len = 0;
 	batch.book = codec_lend(value_buf_view(&c->writer.book));
 	batch.origins = codec_lend(value_buf_view(&c->writer.origins.buf));
 	for (size_t i = 0; i < c->cargo.n; i++)

@@ -68,6 +68,7 @@ void capture_free(struct capture *c)
 	value_buf_free(&c->proposed);
 	value_buf_free(&c->position);
 	value_buf_free(&c->ledger);
+	value_buf_free(&c->ddl);
 	for (size_t i = 0; i < CAPTURE_SPANS; i++)
 		value_buf_free(&c->spans[i].to);
 	change_writer_free(&c->writer);
@@ -397,6 +398,7 @@ static int64_t start_source(struct capture *c)
 	}
 	end_reconciliation(c);
 	capture_altered_end(c);
+	c->ddl.len = 0;
 	c->n_spans = 0;
 	if (c->spec->connector->capture.start(c->handle,
 					      value_buf_view(&c->proposed), &e))

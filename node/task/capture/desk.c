@@ -183,5 +183,6 @@ struct capture_desk capture_desk(struct capture *c)
 		.report = desk_report,
 		.event = desk_event,
 		.altered = desk_altered,
+		.schema_change = capture_ddl_note,
 	};
 }

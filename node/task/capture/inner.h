@@ -190,6 +190,7 @@ struct capture {
 	struct barrier_answer answer;
 	bool is_replica_reported; /* by reconcile/cause_replica.c */
 	struct capture_altered altered;
+	struct value_buf ddl; /* Batch.schema_changes of the next batch */
 	struct capture_refused refused;
 	struct capture_sift sift;
 	struct capture_asked desk;
@@ -372,6 +373,9 @@ void capture_altered_note(struct capture *c, uint32_t table_id);
 void capture_altered_references(struct capture *c);
 /* The source begins anew, and finds again what the log does not have. */
 void capture_altered_end(struct capture *c);
+
+/* -- capture/ddl.c: capture_desk.schema_change ----------------------------- */
+void capture_ddl_note(void *ctx, uint32_t table_id, struct bytes packed);
 
 /* -- capture/span.c: rows that targets read from the source ---------------- */
 /* The ledger has taken this batch. */
