@@ -1,7 +1,8 @@
 #include "connectors/event/nested.h"
 
-const struct connector_tree *nested_read(const struct option_source *options,
-					 const char *name, struct arena *arena)
+const struct connector_tree *nested_option(const struct option_source *options,
+					   const char *name,
+					   struct arena *arena)
 {
 	const char *json = option_find(options, name);
 

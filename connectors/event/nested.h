@@ -10,8 +10,9 @@
 
 /* The mapping of an option, or the first one of its list; `next` links the
  * others. NULL: the option is not set. */
-const struct connector_tree *nested_read(const struct option_source *options,
-					 const char *name, struct arena *arena);
+const struct connector_tree *nested_option(const struct option_source *options,
+					   const char *name,
+					   struct arena *arena);
 /* The value of a key of the mapping, which may be NULL, or `otherwise`. */
 const char *nested_text(const struct connector_tree *mapping, const char *key,
 			const char *otherwise);

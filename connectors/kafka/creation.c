@@ -45,7 +45,7 @@ bool kafka_creation_of_group(const struct option_source *options, size_t group,
 			     struct arena *arena, struct kafka_creation *out)
 {
 	const struct connector_tree *g =
-		group ? nested_read(options, "topic_groups", arena) : NULL;
+		group ? nested_option(options, "topic_groups", arena) : NULL;
 
 	for (size_t i = 1; g && i < group; i++)
 		g = g->next;
@@ -53,7 +53,7 @@ bool kafka_creation_of_group(const struct option_source *options, size_t group,
 		return false;
 	const struct connector_tree *config =
 		g ? connector_tree_at(g, "config")
-		  : nested_read(options, "topic_config", arena);
+		  : nested_option(options, "topic_config", arena);
 	struct kafka_setting *s =
 		arena_zero(arena, connector_tree_count(config) + 1, sizeof *s);
 
@@ -89,7 +89,7 @@ int kafka_creation_of_topic(const struct option_source *options,
 
 	/* All groups are compiled, so that any topic reveals a bad one. */
 	for (const struct connector_tree *g =
-		     nested_read(options, "topic_groups", arena);
+		     nested_option(options, "topic_groups", arena);
 	     g; g = g->next, n++) {
 		struct err why = {0};
 		const int rc = is_member(g, name, arena, &why);
