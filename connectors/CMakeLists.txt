@@ -13,6 +13,7 @@ synod_room(synod_connectors
     stream/position.c stream/rows.c
   NEEDS synod_base synod_proto)
 
+add_subdirectory(avro)
 add_subdirectory(aws)
 add_subdirectory(clerk)
 add_subdirectory(event)

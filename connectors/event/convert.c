@@ -71,43 +71,13 @@ static bool put_decoded(struct value_buf *b, struct bytes quoted)
 	return is_base64;
 }
 
-/* Makes a big-endian two's complement number positive. True: it was not. */
-static bool take_sign(struct value_buf *n)
+static void put_decimal(struct value_buf *b, struct bytes quoted, int scale)
 {
-	unsigned carry = 1;
+	struct value_buf unscaled = {0};
 
-	if (!n->len || n->data[0] < 0x80)
-		return false;
-	for (size_t i = n->len; i--; carry >>= 8) {
-		carry += (uint8_t)~n->data[i];
-		n->data[i] = (uint8_t)carry;
-	}
-	return true;
-}
-
-static void put_decimal(struct value_buf *b, struct bytes quoted, int64_t scale)
-{
-	struct value_buf n = {0}, digits = {0}; /* the last digit first */
-
-	put_decoded(&n, quoted);
-	put_raw(b, take_sign(&n) ? "-" : "");
-	for (bool has_more = true; has_more || (int64_t)digits.len <= scale;) {
-		unsigned rest = 0;
-
-		has_more = false;
-		for (size_t i = 0; i < n.len; i++, rest %= 10) {
-			rest = rest << 8 | n.data[i];
-			n.data[i] = (uint8_t)(rest / 10);
-			has_more |= n.data[i] != 0;
-		}
-		put_char(&digits, (char)('0' + rest));
-	}
-	for (size_t i = digits.len; i--;) {
-		put_char(b, (char)digits.data[i]);
-		put_raw(b, i && (int64_t)i == scale ? "." : "");
-	}
-	value_buf_free(&n);
-	value_buf_free(&digits);
+	put_decoded(&unscaled, quoted);
+	put_decimal_text(b, value_buf_view(&unscaled), scale);
+	value_buf_free(&unscaled);
 }
 
 static void put_java(struct value_buf *b, const struct schema *s,
@@ -144,7 +114,7 @@ static void put_java(struct value_buf *b, const struct schema *s,
 	const char first = (char)json.data[0];
 
 	if (first == '"' && schema_is_named(s, SCHEMA_DECIMAL))
-		put_decimal(b, json, schema_number(s, "scale", 0));
+		put_decimal(b, json, (int)schema_number(s, "scale", 0));
 	else if (first == '"')
 		json_unquote(json, b);
 	else if ((first == '{' || first == '[') && s->type >= SCHEMA_ARRAY)

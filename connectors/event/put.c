@@ -134,6 +134,50 @@ void put_real(struct value_buf *b, double d, bool is_f32)
 	put_i64(b, magnitude);
 }
 
+/* Makes a big-endian two's complement number positive. True: it was not. */
+static bool take_sign(struct value_buf *n)
+{
+	unsigned carry = 1;
+
+	if (!n->len || n->data[0] < 0x80)
+		return false;
+	for (size_t i = n->len; i--; carry >>= 8) {
+		carry += (uint8_t)~n->data[i];
+		n->data[i] = (uint8_t)carry;
+	}
+	return true;
+}
+
+void put_decimal_text(struct value_buf *b, struct bytes unscaled, int scale)
+{
+	struct value_buf n = {0}, digits = {0}; /* the last digit first */
+	size_t first = 0;                       /* the bytes before it are 0 */
+
+	put_bytes(&n, unscaled);
+	put_raw(b, take_sign(&n) ? "-" : "");
+	do {
+		unsigned rest = 0;
+
+		for (size_t i = first; i < n.len; i++, rest %= 10) {
+			rest = rest << 8 | n.data[i];
+			n.data[i] = (uint8_t)(rest / 10);
+		}
+		while (first < n.len && n.data[first] == 0)
+			first++;
+		put_char(&digits, (char)('0' + rest));
+	} while (first < n.len || (int64_t)digits.len <= scale);
+	for (size_t i = digits.len; i--;) {
+		put_char(b, (char)digits.data[i]);
+		put_raw(b, i && (int64_t)i == scale ? "." : "");
+	}
+	if (scale < 0) {
+		put_raw(b, "E+");
+		put_i64(b, -(int64_t)scale);
+	}
+	value_buf_free(&n);
+	value_buf_free(&digits);
+}
+
 static void put_escape(struct value_buf *b, uint32_t unit)
 {
 	char escape[JSON_ESCAPE_MAX];

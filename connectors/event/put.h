@@ -35,6 +35,8 @@ void put_i64(struct value_buf *b, int64_t n);
 void put_padded(struct value_buf *b, uint64_t n, size_t digits);
 /* As Java prints it: 1.0, 1.0E7; NaN and the infinities are texts. */
 void put_real(struct value_buf *b, double d, bool is_f32);
+/* The digits of a big-endian two's complement number times 10^-scale. */
+void put_decimal_text(struct value_buf *b, struct bytes unscaled, int scale);
 /* A text in its quotes. False: it is no UTF-8, and U+FFFD stands for each byte
  * that is none. */
 bool put_string(struct value_buf *b, struct bytes text);

@@ -175,7 +175,11 @@ static const char *adjust(const char *name, enum schema_adjustment how,
 	if (how == SCHEMA_ADJUST_NONE)
 		return name;
 	for (const char *at = name; *at;) {
-		const bool is_first = at == name;
+		/* Debezium overlooks a digit after a dot, which Avro rejects.
+		 */
+		const bool is_first =
+			at == name ||
+			(allows_dots && at[-1] == '.' && isdigit((uint8_t)*at));
 		const uint32_t c = next_character(&at);
 		const bool is_digit = c >= '0' && c <= '9';
 

@@ -246,9 +246,13 @@ static void fill_key(const struct reading *r)
 		return;
 	const struct cell *own = arena_copy(&r->in->scratch, t->cells, size);
 	(void)json_walk_whole(r->m->key, &json);
-	struct part p = unwrap(json);
+	const struct bytes schema = r->m->key_schema;
+	const struct part p =
+		schema.len ? (struct part){json, schema} : unwrap(json);
 	if (is_object(p.json))
 		fill_cells(r, p, "", t->n_keys);
+	else if (only < t->n_keys && schema.len && json.len)
+		t->cells[only] = (struct cell){CELL_JSON, json, schema};
 	else if (only < t->n_keys)
 		t->cells[only] = bare_cell(&t->fields[only], r->m->key);
 	for (size_t i = 0; i < t->n_keys; i++)
@@ -532,8 +536,9 @@ static const char *guess_why(struct bytes payload)
 	if (payload.len && payload.data[0] == '{')
 		return " (it is truncated or malformed, as with NaN or an "
 		       "extra comma)";
-	return payload.len && !payload.data[0] ? " (Avro is not supported)"
-					       : "";
+	return payload.len && !payload.data[0]
+		       ? " (for Avro in Kafka, set encoding: avro)"
+		       : "";
 }
 
 /* A payload that is no object is the one field that is left for it. */
@@ -570,10 +575,16 @@ void inflow_take_for(struct inflow *in, struct row_table *t,
 	in->manner.is_debezium = false;
 	if (m->value.data)
 		(void)json_walk_whole(m->value, &json);
-	const struct part p = unwrap(json);
+	if (m->unreadable) {
+		row_refuse(t, m, m->unreadable, w);
+		return;
+	}
+	const struct part p = m->value_schema.len && json.len
+				      ? (struct part){json, m->value_schema}
+				      : unwrap(json);
 	if (!m->value.data || (p.schema.len && p.json.data[0] == 'n')) {
 		/* The key of a tombstone is written as those before it were. */
-		in->manner.is_debezium = t->was_debezium;
+		in->manner.is_debezium = t->was_debezium || m->key_schema.len;
 		take_row(&r, (struct part){0}, true);
 		return;
 	}

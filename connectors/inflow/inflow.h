@@ -69,6 +69,11 @@ struct inflow_message {
 	bool is_object;     /* it has to be one: a line of a file */
 	/* The headers synod-unchanged and synod-moved-to; or empty. */
 	struct bytes unchanged, moved_to;
+	/* If the key or the value was decoded into JSON: what a Kafka Connect
+	 * schema would say of it. Otherwise empty. */
+	struct bytes key_schema, value_schema;
+	/* Not NULL: why it could not be decoded. It becomes a dead letter. */
+	const char *unreadable;
 	/* One a table of the setup: those that may take it. NULL: all. */
 	const bool *tables;
 };

@@ -9,6 +9,7 @@
 #define CONNECTORS_KAFKA_APPLY_H
 
 #include "base/map.h"
+#include "connectors/avro/serializer.h"
 #include "connectors/kafka/checkpoint.h"
 
 /* Transactional ids of a task, used in turn. A broker refuses the next
@@ -43,6 +44,8 @@ struct apply_handle {
 	atomic_bool is_interrupted;
 	bool is_quick;
 	struct event_maker *maker;
+	struct registry *registry; /* these two are NULL without Avro */
+	struct serializer *serializer;
 	struct arena arena; /* of one row */
 
 	/* The checkpoint topic, those of the tables up to n_fixed, and then the

@@ -246,6 +246,8 @@ int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	arena_init(&h->arena, ARENA_BYTES);
 	int rc =
 		event_open(&h->setup, &h->options, &kafka_manner, &h->maker, e);
+	rc = rc ? rc : registry_open(&h->options, &h->registry, e);
+	h->serializer = serializer_new(&h->options, h->registry, h->maker);
 	rc = rc ? rc : kafka_outputs_init(h, e);
 	rc = rc ? rc : kafka_apply_connect(h, e);
 	if (rc) {
@@ -260,6 +262,7 @@ int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 void kafka_apply_interrupt(struct apply_handle *h)
 {
 	atomic_store(&h->is_interrupted, true);
+	registry_interrupt(h->registry);
 }
 
 void kafka_apply_close(struct apply_handle *h)
@@ -272,6 +275,8 @@ void kafka_apply_close(struct apply_handle *h)
 		rd_kafka_flush(h->producers[0].client.rk, 4 * KAFKA_STEP_MS);
 	close_producers(h);
 	event_close(h->maker);
+	serializer_free(h->serializer);
+	registry_close(h->registry);
 	arena_free(&h->arena);
 	kafka_outputs_clear(h);
 	kafka_records_clear(&h->records);

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "connectors/avro/deserializer.h"
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/feed.h"
 #include "connectors/kafka/landmark.h"
@@ -47,7 +48,9 @@ struct capture_handle {
 	struct option_source options;
 	atomic_bool is_interrupted;
 	struct kafka_client client;
-	struct kafka_tail asker; /* for kafka_feed_pop */
+	struct kafka_tail asker;   /* for kafka_feed_pop */
+	struct registry *registry; /* these two are NULL without Avro */
+	struct deserializer *deserializer;
 	rd_kafka_queue_t *queue;
 	struct follower *followers;
 	struct feed *feeds;
@@ -79,6 +82,8 @@ void kafka_capture_close(struct capture_handle *h)
 	stop_feeds(h);
 	kafka_client_close(&h->client);
 	kafka_tail_close(&h->asker);
+	deserializer_free(h->deserializer);
+	registry_close(h->registry);
 	for (size_t i = 0; i < h->n_followers; i++)
 		inflow_close(h->followers[i].inflow);
 	free(h->followers);
@@ -132,6 +137,8 @@ int kafka_capture_open(const struct capture_setup *setup,
 	h->feeds = mem_zero(setup->n_tables + 1, sizeof *h->feeds);
 	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
 		rc = add_follower(h, &setup->tables[i], e);
+	rc = rc ? rc : registry_open(&h->options, &h->registry, e);
+	h->deserializer = deserializer_new(&h->options, h->registry);
 	rc = rc ? rc : kafka_client_open(&h->client, settings, e);
 	if (rc)
 		kafka_capture_close(h);
@@ -469,15 +476,16 @@ static uint32_t digest_of(const rd_kafka_message_t *m)
 	return (uint32_t)digest64_seed(m->payload, m->len, d) | 1;
 }
 
-static void tell(struct capture_handle *h, struct follower *f,
-		 const rd_kafka_message_t *m, struct change_writer *w)
+static int tell(struct capture_handle *h, struct follower *f,
+		const rd_kafka_message_t *m, struct change_writer *w,
+		struct err *e)
 {
 	int64_t time_ms = rd_kafka_message_timestamp(m, NULL);
 	char place[PLACE_BYTES];
 
 	snprintf(place, sizeof place, "partition %d, offset %" PRId64,
 		 (int)m->partition, m->offset);
-	const struct inflow_message message = {
+	struct inflow_message message = {
 		.topic = h->feeds[f->feed].name,
 		.key = {m->key, m->key_len},
 		.value = {m->payload, m->len},
@@ -487,10 +495,17 @@ static void tell(struct capture_handle *h, struct follower *f,
 		.place = place,
 		.unchanged = kafka_feed_header(m, EVENT_UNCHANGED_HEADER),
 		.moved_to = kafka_feed_header(m, EVENT_MOVED_HEADER)};
+	const int rc = h->deserializer
+			       ? deserializer_read(h->deserializer, &message, e)
+			       : 0;
+
+	if (rc)
+		return rc;
 	inflow_take(f->inflow, &message, w);
 	h->newest_us = message.time_us;
 	if (time_ms > f->newest_ms)
 		f->newest_ms = time_ms;
+	return 0;
 }
 
 /* Offsets are missing in front of this record. If it has waited for our start,
@@ -546,13 +561,14 @@ static int take(struct capture_handle *h, const rd_kafka_message_t *m,
 		if (m->offset < at->next)
 			continue;
 		const bool is_hole = !is_end && m->offset > at->next;
-		const int rc = is_hole ? meet_hole(h, f, m, e) : 0;
+		int rc = is_hole ? meet_hole(h, f, m, e) : 0;
+		if (rc == 0 && !is_end)
+			rc = tell(h, f, m, w, e);
 		if (rc)
 			return rc;
 		at->next = m->offset + !is_end;
 		if (is_end)
 			continue;
-		tell(h, f, m, w);
 		at->last = m->offset;
 		at->digest = digest_of(m);
 	}
@@ -695,4 +711,5 @@ void kafka_capture_figures(struct capture_handle *h,
 void kafka_capture_interrupt(struct capture_handle *h)
 {
 	atomic_store(&h->is_interrupted, true);
+	registry_interrupt(h->registry);
 }

@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/avro/check.h"
+#include "connectors/avro/datum.h"
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/checkpoint.h"
 #include "connectors/kafka/keys.h"
@@ -19,6 +21,9 @@ struct survey {
 	struct kafka_tail tail;
 	struct apply_setup setup; /* of the tables that are written */
 	struct event_maker *maker;
+	struct avro_check avro; /* its registry is NULL without Avro */
+	bool has_registry_failed;
+	int64_t *key_ids; /* by table; NULL without Avro */
 	struct arena arena;
 	struct connector_findings *out;
 	/* The topics that exist; that of the checkpoints is the first. */
@@ -30,6 +35,11 @@ struct survey {
 static bool is_quick(const struct survey *s)
 {
 	return kafka_option_is(&s->options, "delivery", "quick");
+}
+
+static bool has_avro_keys(const struct survey *s, size_t table)
+{
+	return s->key_ids && s->key_ids[table] != AVRO_UNUSED;
 }
 
 /* The newest record of a partition that has a key. */
@@ -136,7 +146,30 @@ static bool has_our_bytes(struct survey *s, struct bytes ours,
 	struct bytes key = value_buf_end(&b, &s->arena);
 
 	*rebuilt = is_rebuilt ? key : ours;
-	return is_rebuilt && bytes_compare(key, theirs) == 0;
+	return is_rebuilt ? bytes_compare(key, theirs) == 0
+			  : kafka_key_is_same_struct(ours, theirs);
+}
+
+/* The bytes of an Avro key follow from its schema, and include the ID. */
+static bool compare_schema_ids(struct survey *s, size_t table,
+			       struct bytes theirs)
+{
+	const char *topic = event_topic(s->maker, table);
+	const int64_t id = datum_schema_id(theirs);
+
+	for (size_t i = 0; id >= 0 && i < s->setup.n_tables; i++)
+		if (s->key_ids[i] == id &&
+		    strcmp(event_topic(s->maker, i), topic) == 0)
+			return true;
+	connector_find(s->out, true, s->setup.tables[table].side->table, NULL,
+		       "topic %s has keys %s, which would split a row's "
+		       "history; set key_encoding, prefix, schema_names, "
+		       "decimal and time to match the previous producer, use "
+		       "another topic, or set keys: ignore",
+		       topic,
+		       id < 0 ? "that are not Avro"
+			      : "with another Avro schema ID than Synod's");
+	return false;
 }
 
 /* Several tables may share a topic: the key has to be that of one of them. */
@@ -146,6 +179,8 @@ static bool compare_bytes(struct survey *s, size_t table, struct bytes theirs)
 	struct bytes shown = {0}, rebuilt;
 	size_t at = 0;
 
+	if (has_avro_keys(s, table))
+		return compare_schema_ids(s, table, theirs);
 	for (size_t i = 0; i < s->setup.n_tables; i++) {
 		if (strcmp(event_topic(s->maker, i), topic) != 0)
 			continue;
@@ -260,8 +295,12 @@ static int compare_keys(struct survey *s, size_t table,
 	}
 	if (are_equal && has_keys)
 		compare_partitions(s, ours->side->table, t, samples);
-	if (are_equal && has_keys &&
-	    !kafka_option_is(&s->options, "schemas", "true"))
+	if (are_equal && has_keys && !has_avro_keys(s, table) &&
+	    !kafka_option_is(&s->options,
+			     option_find(&s->options, "key_schemas")
+				     ? "key_schemas"
+				     : "schemas",
+			     "true"))
 		warn_of_units(s, ours, t->name);
 	for (int i = 0; i < t->n_partitions; i++)
 		value_buf_free(&samples[i].key);
@@ -419,6 +458,36 @@ static void tell_promise(struct survey *s)
 	connector_find_label(s->out, FINDING_NOTE);
 }
 
+static int open_registry(struct survey *s, struct err *e)
+{
+	struct err why = {0};
+	size_t n_down;
+
+	s->avro = (struct avro_check){.options = &s->options, .out = s->out};
+	int rc = registry_open(&s->options, &s->avro.registry, &why);
+
+	if (s->avro.registry)
+		rc = registry_test(s->avro.registry, &n_down, &why);
+	s->has_registry_failed = rc != 0;
+	return tell(s, NULL, rc == ERR_TLS ? ERR_INVALID : rc, &why, e);
+}
+
+static int check_schemas(struct survey *s, struct err *e)
+{
+	struct err why = {0};
+	int rc = 0;
+
+	if (!s->avro.registry)
+		return 0;
+	s->key_ids = mem_zero(s->setup.n_tables, sizeof *s->key_ids);
+	for (size_t i = 0; rc == 0 && i < s->setup.n_tables; i++)
+		rc = tell(s, s->setup.tables[i].side->table,
+			  avro_check_target(&s->avro, s->maker, i,
+					    &s->key_ids[i], &why),
+			  &why, e);
+	return rc;
+}
+
 static int check_target(struct survey *s, struct err *e)
 {
 	struct err why = {0};
@@ -430,6 +499,7 @@ static int check_target(struct survey *s, struct err *e)
 		return 0;
 	tell_promise(s);
 	int rc = check_checkpoints(s, e);
+	rc = rc ? rc : check_schemas(s, e);
 	for (size_t i = 0; rc == 0 && i < s->setup.n_tables; i++)
 		rc = check_written(s, i, e);
 	if (rc == 0)
@@ -466,12 +536,18 @@ int kafka_check(const struct connector_target *t,
 	for (size_t i = 0; i < n; i++)
 		if (tables[i].side->is_target)
 			written[s.setup.n_tables++] = tables[i];
-	if (rc == 0 && s.setup.n_tables)
+	rc = rc ? rc : open_registry(&s, e);
+	if (rc == 0 && s.setup.n_tables && !s.has_registry_failed)
 		rc = check_target(&s, e);
 	inflow_check(&s.options, 0, tables, n, out);
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		if (tables[i].side->is_source)
 			rc = check_read(&s, tables[i].side->table, e);
+	for (size_t i = 0; s.avro.registry && i < n; i++)
+		if (tables[i].side->is_source)
+			avro_check_source(&s.avro, &tables[i]);
+	registry_close(s.avro.registry);
+	free(s.key_ids);
 	event_close(s.maker);
 	kafka_tail_close(&s.tail);
 	arena_free(&s.arena);

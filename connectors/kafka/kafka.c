@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "connectors/avro/options.h"
+#include "connectors/avro/registry.h"
 #include "connectors/event/convert.h"
 #include "connectors/event/kind.h"
 #include "connectors/inflow/inflow.h"
@@ -78,6 +80,7 @@ static const struct connector_option options[] = {
 	 .words = keys_words},
 	EVENT_OPTIONS,
 	CONVERT_OPTIONS,
+	AVRO_OPTIONS,
 	INFLOW_OPTIONS,
 	INFLOW_START_OPTION,
 	{.name = "lost",
@@ -110,6 +113,28 @@ int kafka_option_number(const struct option_source *o, const char *name,
 	return value ? (int)strtol(value, NULL, 10) : otherwise;
 }
 
+/* Appends to the text. */
+static int test_registry(const struct option_source *o, char *text, size_t cap,
+			 struct err *e)
+{
+	const size_t len = strlen(text);
+	struct registry *registry = NULL;
+	size_t n_down = 0;
+	int rc = registry_open(o, &registry, e);
+
+	if (!registry)
+		return rc;
+	rc = registry_test(registry, &n_down, e);
+	registry_close(registry);
+	if (n_down)
+		snprintf(text + len, cap - len,
+			 "; schema registry: %zu of its URLs unavailable",
+			 n_down);
+	else
+		snprintf(text + len, cap - len, "; schema registry: ok");
+	return rc;
+}
+
 static int kafka_test(const struct connector_target *t, char *text, size_t cap,
 		      struct err *e)
 {
@@ -126,7 +151,7 @@ static int kafka_test(const struct connector_target *t, char *text, size_t cap,
 		rd_kafka_metadata_destroy(m);
 	}
 	kafka_client_close(&c);
-	return rc;
+	return rc ? rc : test_registry(&o, text, cap, e);
 }
 
 static int remove_records(const struct option_source *o,

@@ -57,3 +57,12 @@ bool kafka_key_rebuild(struct bytes ours, struct bytes theirs,
 	value_buf_put(out, at, (size_t)(ours.data + ours.len - at));
 	return true;
 }
+
+bool kafka_key_is_same_struct(struct bytes ours, struct bytes theirs)
+{
+	const uint8_t *sign = memchr(ours.data, '=', ours.len);
+	const size_t len = sign ? (size_t)(sign - ours.data) + 1 : 0;
+
+	return len && ours.data[0] == 'S' && theirs.len >= len &&
+	       memcmp(ours.data, theirs.data, len) == 0;
+}

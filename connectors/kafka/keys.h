@@ -13,5 +13,8 @@
  * or by their form. */
 bool kafka_key_rebuild(struct bytes ours, struct bytes theirs,
 		       struct value_buf *out);
+/* The same question for keys that StringConverter makes of a struct, such as
+ * Struct{id=1}: do both start with the same field? */
+bool kafka_key_is_same_struct(struct bytes ours, struct bytes theirs);
 
 #endif

@@ -75,15 +75,17 @@ static bool pass_over_table(struct apply *a, const struct err *e)
 
 /* A right that rows of one table need holds up that table alone. What its
  * connections do meanwhile is told: none of them is blind. Events wait instead,
- * for nothing would bring back the changes and deletes of a pause. */
+ * for nothing would bring back the changes and deletes of a pause, unless the
+ * target asks for the pause with ERR_UNFIT. */
 static bool pause_named(struct apply *a, const struct err *e)
 {
 	const struct connector_table *named = task_tables_about(&a->tables, e);
 	Synod__Command__Pause pause;
 	char reason[TASK_TEXT_MAX];
 
-	if (e->code != ERR_PERMISSION || !named ||
-	    a->spec->connector->traits.wants_events)
+	if (!named ||
+	    (e->code != ERR_UNFIT && (e->code != ERR_PERMISSION ||
+				      a->spec->connector->traits.wants_events)))
 		return false;
 	snprintf(reason, sizeof reason, "%s: %.*s", err_name(e->code),
 		 TASK_TEXT_MAX - 32, e->text);
@@ -126,7 +128,8 @@ int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
 	a->held_up.code = is_held_up ? ERR_LOCKED : 0;
 	apply_close_target(a);
 	if (e->code == ERR_CLOSED ||
-	    (task_is_of_table(e->code) && pass_over_table(a, e))) {
+	    ((task_is_of_table(e->code) || e->code == ERR_UNFIT) &&
+	     pass_over_table(a, e))) {
 		a->state = TASK_STARTING;
 		return 0;
 	}

@@ -1,0 +1,168 @@
+#include "connectors/avro/serializer.h"
+
+#include <stdlib.h>
+
+#include "base/map.h"
+#include "connectors/avro/datum.h"
+#include "connectors/avro/options.h"
+#include "connectors/avro/translate.h"
+#include "connectors/event/put.h"
+
+enum { ARENA_BYTES = 16 << 10 };
+
+const char *const avro_subject_words[] = {"topic", "record", "topic-record",
+					  NULL};
+const char *const avro_rejected_words[] = {"pause", "wait", NULL};
+
+struct serializer {
+	const struct option_source *options;
+	struct registry *registry;
+	struct map *ids; /* by schema, key or value, and topic */
+	struct value_buf name;
+};
+
+static bool option_is(const struct option_source *options, const char *name,
+		      const char *word)
+{
+	const char *value = option_find(options, name);
+
+	return value && strcmp(value, word) == 0;
+}
+
+bool serializer_may_register(const struct option_source *options)
+{
+	return !option_is(options, "auto_register", "false");
+}
+
+int serializer_describe(const struct option_source *options,
+			const struct event_datum *datum, struct arena *arena,
+			struct registry_entry *out, struct err *e)
+{
+	const char *option = datum->is_key ? "key_subject" : "subject";
+	const char *part = datum->is_key ? "key" : "value";
+	const char *record = translate_record_name(&datum->schema->root);
+	const bool is_by_topic = option_is(options, option, "topic");
+	struct value_buf b = {0};
+
+	if (!is_by_topic && !record)
+		return err_set(e, ERR_DATA,
+			       "the %ss for topic %s are not records, so they "
+			       "have no name for a subject; set %s: topic",
+			       part, datum->topic, option);
+	if (translate_schema(&datum->schema->root, &b, e)) {
+		value_buf_free(&b);
+		return ERR_DATA;
+	}
+	out->schema = value_buf_end(&b, arena);
+	if (!option_is(options, option, "record")) {
+		put_raw(&b, datum->topic);
+		put_char(&b, '-');
+	}
+	put_raw(&b, is_by_topic ? part : record);
+	put_char(&b, 0);
+	out->subject = (const char *)value_buf_end(&b, arena).data;
+	return 0;
+}
+
+/* Resuming a table sends its current rows, but an outbox does not keep any. */
+static bool pauses_table(const struct option_source *options)
+{
+	return option_find(options, "rejected_schema")
+		       ? option_is(options, "rejected_schema", "pause")
+		       : !option_find(options, "outbox");
+}
+
+static int request_id(struct serializer *s, const struct event_datum *datum,
+		      struct arena *arena, uint32_t *id, struct err *e)
+{
+	const bool pauses = pauses_table(s->options);
+	const int rejected = pauses ? ERR_UNFIT : ERR_SCHEMA;
+	const char *then = pauses ? ", then resume the table" : "";
+	struct registry_entry entry;
+	struct err why = {0};
+
+	if (serializer_describe(s->options, datum, arena, &entry, &why))
+		return err_set(e, rejected, "%s%s", why.text, then);
+	const int rc =
+		serializer_may_register(s->options)
+			? registry_register(s->registry, &entry, id, &why)
+			: registry_find(s->registry, &entry, id, &why);
+
+	if (rc == ERR_NOTFOUND && !serializer_may_register(s->options))
+		return err_set(e, rejected,
+			       "subject %s does not have the schema, and "
+			       "auto_register is false; register the schema "
+			       "that synodctl config plan shows%s",
+			       entry.subject, then);
+	if (rc == ERR_UNFIT)
+		return err_set(e, rejected,
+			       "the schema registry rejects the schema for "
+			       "subject %s: %s; change the table or the "
+			       "subject's compatibility level%s",
+			       entry.subject, why.text, then);
+	return rc ? err_copy(e, &why) : 0;
+}
+
+static int find_id(struct serializer *s, const struct event_datum *datum,
+		   uint32_t *id, struct err *e)
+{
+	const size_t index = 2 * datum->schema->index + datum->is_key;
+	struct bytes known;
+	struct arena arena;
+
+	s->name.len = 0;
+	put_bytes(&s->name,
+		  (struct bytes){(const uint8_t *)&index, sizeof index});
+	put_raw(&s->name, datum->topic);
+	if (map_get(s->ids, value_buf_view(&s->name), &known)) {
+		memcpy(id, known.data, sizeof *id);
+		return 0;
+	}
+	arena_init(&arena, ARENA_BYTES);
+	const int rc = request_id(s, datum, &arena, id, e);
+
+	arena_free(&arena);
+	if (rc == 0)
+		map_put(s->ids, value_buf_view(&s->name),
+			(struct bytes){(const uint8_t *)id, sizeof *id});
+	return rc;
+}
+
+static int write_datum(void *ctx, const struct event_datum *datum,
+		       struct value_buf *out, struct err *e)
+{
+	uint32_t id = 0;
+	const int rc = find_id(ctx, datum, &id, e);
+
+	if (rc)
+		return rc;
+	uint8_t *header = put_room(out, DATUM_HEADER_BYTES);
+
+	for (int i = DATUM_HEADER_BYTES; i--; id >>= 8)
+		header[i] = (uint8_t)id;
+	return datum_encode(&datum->schema->root, datum->json, out, e);
+}
+
+struct serializer *serializer_new(const struct option_source *options,
+				  struct registry *registry,
+				  struct event_maker *maker)
+{
+	if (!registry)
+		return NULL;
+	struct serializer *s = mem_zero(1, sizeof *s);
+
+	s->options = options;
+	s->registry = registry;
+	s->ids = map_new();
+	event_set_serializer(maker, &(struct event_serializer){s, write_datum});
+	return s;
+}
+
+void serializer_free(struct serializer *s)
+{
+	if (!s)
+		return;
+	map_free(s->ids);
+	value_buf_free(&s->name);
+	free(s);
+}

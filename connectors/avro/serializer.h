@@ -1,0 +1,28 @@
+/* Serializer: writes keys and values as Avro in Confluent's wire format. It
+ * asks the registry once for each schema and subject, when the first message
+ * needs them. One thread. */
+#ifndef CONNECTORS_AVRO_SERIALIZER_H
+#define CONNECTORS_AVRO_SERIALIZER_H
+
+#include "connectors/avro/registry.h"
+#include "connectors/event/convert.h"
+
+struct serializer;
+
+/* Borrows all three, and becomes the maker's serializer. If the registry
+ * rejects a schema or Avro cannot express it, the maker then fails with
+ * ERR_UNFIT, which pauses the table, or with ERR_SCHEMA, which makes the task
+ * wait. Returns NULL if the registry is NULL. */
+struct serializer *serializer_new(const struct option_source *options,
+				  struct registry *registry,
+				  struct event_maker *maker);
+void serializer_free(struct serializer *s); /* NULL is allowed */
+
+/* The subject and the Avro schema for such a datum, whose `json` is not used.
+ * They live in the arena. ERR_DATA: there are none. */
+int serializer_describe(const struct option_source *options,
+			const struct event_datum *datum, struct arena *arena,
+			struct registry_entry *out, struct err *e);
+bool serializer_may_register(const struct option_source *options);
+
+#endif
