@@ -1,2 +1,12 @@
-synod_room(synod_mongodb SOURCES mongodb.c checkpoint.c
-  NEEDS synod_connectors PkgConfig::MONGOC)
+synod_room(synod_mongodb
+  SOURCES
+    checkpoint.c
+    client.c
+    document.c
+    extjson.c
+    field_read.c
+    field_write.c
+    mongodb.c
+    schema.c
+    transport.c
+  NEEDS synod_connectors synod_event PkgConfig::MONGOC)

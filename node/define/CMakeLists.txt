@@ -20,6 +20,7 @@ synod_room(synod_define
     create.c
     deletes.c
     diff.c
+    documents.c
     errand.c
     events.c evolve.c
     evolve_ddl.c

@@ -272,7 +272,9 @@ static bool gather_candidates(struct search *q)
 		struct compile_connection *k =
 			compile_connection(q->c, q->sync->members[i].text);
 		if (k && i > 0 && k->connector &&
-		    k->connector->traits.takes_what_comes) {
+		    (k->connector->traits.takes_what_comes ||
+		     (k->connector->traits.has_documents &&
+		      !q->sync->is_two_way))) {
 			take_what_comes(q, i, n_first);
 			continue;
 		}

@@ -287,7 +287,7 @@ static void check_table(struct check *c, const struct define_sync *s,
 {
 	check_sides(c, s, &t->sides, false);
 	check_pattern(c, s, t);
-	define_check_types(t, c->problems);
+	define_check_types(t, define_has_documents(c->d, s), c->problems);
 	for (size_t i = 0; i < s->n_members; i++) {
 		const char *name = s->members[i].text;
 		if (t->node->kind != TREE_MAPPING || define_side(t, name, NULL))

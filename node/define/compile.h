@@ -335,8 +335,9 @@ Synod__Definition__Table *compile_table(struct compile *c,
 					const struct define_table *t);
 
 /* -- fit.c ---------------------------------------------------------- */
-/* The columns of a source without a schema: those of the table in force. */
+/* The columns of a side without a schema: those of the table in force. */
 struct connector_schema compile_fitted(const Synod__Definition__Table *t,
+				       const Synod__Definition__Side *side,
 				       struct arena *arena);
 
 /* -- events.c ------------------------------------------------------- */

@@ -29,8 +29,9 @@ static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 			       s->connection ? s->connection->name
 					     : "(removed)");
 	s->target = define_target(v->env, s->connection);
-	if (s->was->is_source && s->connector->traits.gives_what_fits) {
-		s->schema = compile_fitted(v->was, &v->out->arena);
+	if (s->was->is_source ? s->connector->traits.gives_what_fits
+			      : s->connector->traits.has_documents) {
+		s->schema = compile_fitted(v->was, s->was, &v->out->arena);
 		return 0;
 	}
 	bool takes = s->was->is_target && s->connector->traits.takes_what_comes;
@@ -39,6 +40,8 @@ static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 					    &v->out->arena, &s->schema, e);
 	if (rc)
 		return err_wrap(e, s->connection->name);
+	if (s->connector->traits.has_documents)
+		s->schema = compile_fitted(v->was, s->was, &v->out->arena);
 	if (takes || s->schema.takes_what_comes) {
 		s->schema = connector_schema_like(
 			&v->sides[0].schema, s->was->table, &v->out->arena);

@@ -10,13 +10,31 @@ struct fit {
 	struct table_side *source;
 	const char *target; /* the connection of `like`; NULL: there is none */
 	struct connector_schema like;
-	bool is_lacking; /* a target is without the table */
 };
 
 /* -- declared types -------------------------------------------------------- */
 
-/* 0: it is none. What stands in brackets is for who reads the values. */
-static enum value_type type_called(const char *word)
+/* The types that say how a field of a document is stored, with the type of its
+ * values where no other side has a column for it. 0: it is none of them. */
+static enum value_type storage_called(const char *word)
+{
+	static const struct {
+		const char *name;
+		enum value_type type;
+	} types[] = {
+		{"objectid", VALUE_TEXT}, {"string", VALUE_TEXT},
+		{"int", VALUE_INT64},     {"long", VALUE_INT64},
+		{"double", VALUE_F64},    {"document", VALUE_JSON},
+	};
+
+	for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+		if (strcmp(types[i].name, word) == 0)
+			return types[i].type;
+	return 0;
+}
+
+/* What stands in brackets is for who reads the values. */
+enum value_type table_type_called(const char *word)
 {
 	static const struct {
 		const char *name;
@@ -42,7 +60,7 @@ static enum value_type type_called(const char *word)
 		if (strlen(types[i].name) == len &&
 		    strncmp(types[i].name, word, len) == 0)
 			return types[i].type;
-	return 0;
+	return storage_called(word);
 }
 
 bool define_source_fits(const struct define_text *d,
@@ -56,12 +74,13 @@ bool define_source_fits(const struct define_text *d,
 	return false;
 }
 
-void define_check_types(const struct define_table *t,
+void define_check_types(const struct define_table *t, bool has_documents,
 			struct config_problems *problems)
 {
 	for (size_t i = 0; i < t->n_types; i++) {
 		const struct define_named *d = &t->types[i];
-		if (!d->text || type_called(d->text))
+		if (!d->text || (table_type_called(d->text) &&
+				 (has_documents || !storage_called(d->text))))
 			continue;
 		config_problem_add(problems, d->key->place, PROBLEM_BAD_VALUE,
 				   "'%.64s' is not a valid type", d->text);
@@ -69,7 +88,11 @@ void define_check_types(const struct define_table *t,
 				    "write text, integer, decimal, "
 				    "'decimal(12,2)', number, bool, date, "
 				    "time, datetime, timestamp, interval, "
-				    "uuid, json or bytes");
+				    "uuid, json or bytes%s",
+				    has_documents
+					    ? "; or objectid, string, int, "
+					      "long, double or document"
+					    : "");
 	}
 }
 
@@ -118,8 +141,8 @@ static void add_column(struct fit *f, const char *name,
 		return;
 	if (there)
 		c = column_like(there);
-	if (declared) {
-		c.type = type_called(declared->text);
+	if (declared && !(there && storage_called(declared->text))) {
+		c.type = table_type_called(declared->text);
 		c.native = declared->text;
 	} else if (!f->target) {
 		table_report(f->w, f->source->node->place, PROBLEM_TYPES,
@@ -207,11 +230,8 @@ static void add_others(struct fit *f)
 
 /* -- the side -------------------------------------------------------------- */
 
-/* False: a target cannot be asked, which is reported as of that side. */
-static bool find_like(struct fit *f)
+bool table_find_like(const struct table_work *w, struct table_like *out)
 {
-	const struct table_work *w = f->w;
-
 	for (size_t i = 1; i < w->n_sides; i++) {
 		const char *member = w->sync->members[i].text;
 		const char *table = define_side(w->text, member, NULL);
@@ -222,16 +242,17 @@ static bool find_like(struct fit *f)
 
 		if (!k || k->is_down || !table)
 			return false;
-		if (k->connector->traits.takes_what_comes)
+		if (k->connector->traits.takes_what_comes ||
+		    k->connector->traits.has_documents)
 			continue;
 		int rc = compile_describe(w->c, k, table, &s, &e);
 		if (rc && rc != ERR_NOTFOUND)
 			return false;
-		f->is_lacking |= rc != 0;
+		out->is_lacking |= rc != 0;
 		if (rc || s.takes_what_comes)
 			continue;
-		f->target = member;
-		f->like = s;
+		out->connection = member;
+		out->schema = s;
 		break;
 	}
 	return true;
@@ -249,33 +270,41 @@ static void report_unknown(struct fit *f, const char *table)
 			    "id and types: { id: integer, ... } to the table");
 }
 
-void table_fit(struct table_work *w, const char *table)
+void table_fit_columns(struct table_work *w, struct table_side *s,
+		       const struct table_like *like)
 {
-	struct fit f = {.w = w, .source = &w->sides[0]};
+	struct fit f = {w, s, like->connection, like->schema};
 	const struct define_table *t = w->text;
 
-	if (!find_like(&f) ||
-	    (!f.target && f.is_lacking && !w->c->env->creates)) {
+	s->schema.columns =
+		arena_widen(w->c->arena, s->schema.columns, s->schema.n,
+			    t->n_keys + t->n_fields + t->n_types + f.like.n + 1,
+			    sizeof(struct connector_column));
+	add_written(&f);
+	add_others(&f);
+	if (table_count_keys(&s->schema) == 0)
+		report_unknown(&f, s->schema.table);
+}
+
+void table_fit(struct table_work *w, const char *table)
+{
+	struct table_like like = {0};
+
+	if (!table_find_like(w, &like) ||
+	    (!like.connection && like.is_lacking && !w->c->env->creates)) {
 		w->is_bad = true;
 		return;
 	}
-	f.source->schema = (struct connector_schema){
-		.table = table,
-		.columns = arena_zero(w->c->arena,
-				      t->n_keys + t->n_fields + t->n_types +
-					      f.like.n + 1,
-				      sizeof(struct connector_column))};
-	add_written(&f);
-	add_others(&f);
-	if (table_count_keys(&f.source->schema) == 0)
-		report_unknown(&f, table);
-	f.source->is_described = !w->is_bad;
+	w->sides[0].schema = (struct connector_schema){.table = table};
+	table_fit_columns(w, w->sides, &like);
+	w->sides[0].is_described = !w->is_bad;
 }
 
 void table_declare_fit(struct table_work *w, Synod__Definition__Table *t)
 {
 	if (!w->sides[0].connection->connector->traits.gives_what_fits) {
-		if (w->text->n_types)
+		if (w->text->n_types &&
+		    !define_has_documents(w->c->text, w->sync))
 			table_report(w, w->text->types[0].key->place,
 				     PROBLEM_CONFLICT,
 				     "'%.64s' has its own column types; remove "
@@ -287,9 +316,9 @@ void table_declare_fit(struct table_work *w, Synod__Definition__Table *t)
 }
 
 struct connector_schema compile_fitted(const Synod__Definition__Table *t,
+				       const Synod__Definition__Side *side,
 				       struct arena *arena)
 {
-	const Synod__Definition__Side *side = t->sides[0];
 	struct connector_schema out = {
 		.table = side->table,
 		.columns = arena_zero(arena, t->n_fields + 1,

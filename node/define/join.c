@@ -126,7 +126,10 @@ static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
 			compile_connection_of(j->c, t->sides[i]->connection_id)
 				->connector;
 		/* Who takes what comes has what its source has. */
-		const bool takes = k && k->traits.takes_what_comes;
+		const bool takes =
+			k &&
+			(k->traits.takes_what_comes ||
+			 (k->traits.has_documents && !t->sides[i]->is_source));
 
 		n += !has_table(j, t->sides[takes ? 0 : i]);
 	}

@@ -244,9 +244,9 @@ static const struct config_field table_fields[] = {
 	 .fields = field_fields},
 	{.name = "types",
 	 .kind = FIELD_NAMES,
-	 .doc = "For a source without a schema (a topic or files): the type of "
-		"each field, keyed by field name. Default: the column types of "
-		"the first target.",
+	 .doc = "For a source without a schema (a topic or files), and for a "
+		"MongoDB collection: the type of each field, keyed by field "
+		"name. Default: the column types of the other side.",
 	 ITEMS(define_table, types, define_named, key),
 	 .min = 1,
 	 .max = LIMIT_FIELDS,

@@ -136,7 +136,12 @@ static void describe_side(struct table_work *w, struct table_side *s,
 		return;
 	}
 	int rc = compile_describe(c, s->connection, table, &s->schema, &e);
-	if (rc == ERR_NOTFOUND) {
+	/* A collection that is only written is created by its first write. */
+	if (s->connection->connector->traits.has_documents &&
+	    (rc == 0 || (rc == ERR_NOTFOUND && s > w->sides &&
+			 !w->sync->is_two_way && !c->text->is_diff))) {
+		table_fit_documents(w, s, table);
+	} else if (rc == ERR_NOTFOUND) {
 		s->lacks = table;
 	} else if (rc == ERR_INVALID || rc == ERR_SCHEMA || rc == ERR_DATA ||
 		   rc == ERR_LIMIT) {
@@ -314,8 +319,8 @@ static void take_ties(const struct table_work *w, Synod__Definition__Table *t)
 				tie_fields(t, t->fields[j], t->fields[i]);
 }
 
-static void record_types(struct table_work *w, size_t at,
-			 Synod__Definition__Side *side)
+void table_record_side(struct table_work *w, size_t at,
+		       Synod__Definition__Side *side)
 {
 	struct arena *arena = w->c->arena;
 
@@ -348,7 +353,7 @@ static void table_record_types(struct table_work *w,
 
 		if (t->sides[i]->is_source && !t->sides[i]->declared &&
 		    (kind == NATIVE_POSTGRES || kind == NATIVE_MARIADB))
-			record_types(w, i, t->sides[i]);
+			table_record_side(w, i, t->sides[i]);
 	}
 }
 
@@ -373,6 +378,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 		take_mappings(w, i, t, t->sides[i]);
 	table_make_references(w, t);
 	table_declare_fit(w, t);
+	table_declare_documents(w, t);
 	table_check_loss(w, t);
 	table_take_events(w, t);
 	table_record_types(w, t);

@@ -42,6 +42,9 @@ struct table_work {
 __attribute__((format(printf, 4, 5))) void
 table_report(struct table_work *w, struct config_place place,
 	     enum problem_code code, const char *fmt, ...);
+/* Puts the column types of the side at this place into Side.declared. */
+void table_record_side(struct table_work *w, size_t at,
+		       Synod__Definition__Side *side);
 
 /* -- constant.c ----------------------------------------------------- */
 /* Those of a side that was described; its schema has their columns no more.
@@ -87,10 +90,31 @@ void table_look_alone(struct table_work *w, const struct table_side *s,
 		      const struct connector_schema *synced);
 
 /* -- fit.c ---------------------------------------------------------- */
+/* The table from which a side without a schema takes its columns. */
+struct table_like {
+	const char *connection; /* NULL: there is none */
+	struct connector_schema schema;
+	bool is_lacking; /* a target does not have the table */
+};
+/* For the first side. False: a target cannot be asked, which is reported for
+ * that side. */
+bool table_find_like(const struct table_work *w, struct table_like *out);
+/* Adds the columns that the definition names or declares, and those of like. */
+void table_fit_columns(struct table_work *w, struct table_side *s,
+		       const struct table_like *like);
+/* The type that a word in `types` names; 0: none. */
+enum value_type table_type_called(const char *word);
 /* Describes the first side, which has no schema of its own. */
 void table_fit(struct table_work *w, const char *table);
 /* Such a side is told how its fields were declared, and their defaults. */
 void table_declare_fit(struct table_work *w, Synod__Definition__Table *t);
+
+/* -- documents.c ---------------------------------------------------- */
+/* Describes a side that has documents. */
+void table_fit_documents(struct table_work *w, struct table_side *s,
+			 const char *table);
+/* Sets Side.declared of such sides, and warns of values that they change. */
+void table_declare_documents(struct table_work *w, Synod__Definition__Table *t);
 
 /* -- key.c ---------------------------------------------------------- */
 /* Before the fields are paired. Where `key` names a unique index of a source,

@@ -418,8 +418,13 @@ const char *define_column(const struct define_field *f, const char *connection,
 /* Does the text say that the source of the sync has no schema? */
 bool define_source_fits(const struct define_text *d,
 			const struct define_sync *s);
-void define_check_types(const struct define_table *t,
+void define_check_types(const struct define_table *t, bool has_documents,
 			struct config_problems *problems);
+
+/* -- documents.c ---------------------------------------------------- */
+/* Is a member of the sync a document store? */
+bool define_has_documents(const struct define_text *d,
+			  const struct define_sync *s);
 
 /* -- deletes.c ------------------------------------------------------ */
 void define_check_deletes(const struct define_sync *s,

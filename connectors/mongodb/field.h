@@ -1,0 +1,66 @@
+/* One column of a collection: the conversion between a BSON element and a
+ * value. Nothing is rounded or guessed; what does not fit is refused.
+ * docs/connectors/mongodb.md lists the rules. Pure; any thread. */
+#ifndef CONNECTORS_MONGODB_FIELD_H
+#define CONNECTORS_MONGODB_FIELD_H
+
+#include "proto/value.h"
+
+#include <bson/bson.h>
+
+/* How a column is stored, as `types` or the plan declared it. */
+enum mongodb_storage {
+	MONGODB_STORAGE_DEFAULT, /* follows from the column's type */
+	MONGODB_STORAGE_OBJECTID,
+	MONGODB_STORAGE_STRING,
+	MONGODB_STORAGE_INT,
+	MONGODB_STORAGE_LONG,
+	MONGODB_STORAGE_DOUBLE,
+	MONGODB_STORAGE_DOCUMENT,        /* all fields but _id, relaxed */
+	MONGODB_STORAGE_STRICT_DOCUMENT, /* all fields, as Debezium has them */
+	MONGODB_STORAGE_UPDATE,          /* Debezium's updateDescription */
+	MONGODB_STORAGE_JSON_ID,         /* Debezium's key */
+	MONGODB_STORAGE__N
+};
+
+struct mongodb_field {
+	const char *name; /* of the column; "" if it is retired */
+	/* Dotted; NULL if the column is not one field of the document. */
+	const char *path;
+	enum value_type type;
+	enum mongodb_storage storage;
+	bool is_key, is_lossy;
+	/* The value is written back or looked up, so only a BSON type that
+	 * writing would reproduce is read. */
+	bool is_reversible;
+};
+
+/* The storage that a declared type names. */
+enum mongodb_storage mongodb_storage_of(const char *declared);
+
+/* The result is set, NULL, or VALUE_UNREAD with the reason. It borrows from the
+ * document and the arena. */
+struct value mongodb_field_read(const struct mongodb_field *f,
+				const bson_iter_t *it, struct arena *arena);
+/* Appends a value that is not NULL under this name. ERR_DATA, about the column:
+ * BSON cannot store it, and nothing was appended. */
+int mongodb_field_append(const struct mongodb_field *f, const struct value *v,
+			 const char *name, bson_t *out, struct err *e);
+
+/* -- shared by field_read.c and field_write.c ------------------------------ */
+#define MONGODB_DAY_MS INT64_C(86400000)
+#define MONGODB_AMBIGUOUS                                                      \
+	"it contains a field such as $date, or a DBPointer, which JSON would " \
+	"turn into another type"
+
+/* A text key stands for an _id of any type: 24 hex digits for an ObjectId, a
+ * string for itself, and {"_id": VALUE} for the rest, including the strings
+ * that have one of these two forms. Each text stands for exactly one _id. */
+bool mongodb_text_is_oid(struct bytes text);
+/* True if the text has the third form; *holder must then be destroyed. */
+bool mongodb_text_is_wrapped_id(struct bytes text, bson_t *holder,
+				bson_iter_t *id);
+/* The double with the shortest decimal form of the float: 0.1f becomes 0.1. */
+double mongodb_widen_float(float f);
+
+#endif
