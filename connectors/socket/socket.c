@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -25,7 +26,7 @@ struct socket {
 	int fd;
 	SSL *tls; /* NULL: in clear */
 	const struct wait_bell *bell;
-	char name[NAME_BYTES];
+	char host[NAME_BYTES], name[NAME_BYTES];
 	uint8_t received[RECEIVE_BYTES];
 };
 
@@ -72,6 +73,7 @@ static int connect_to(struct socket *s, const struct addrinfo *a, struct err *e)
 			       "that host and port are correct",
 			       s->name, strerror(error));
 	(void)setsockopt(s->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, len);
+	(void)setsockopt(s->fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, len);
 	return 0;
 }
 
@@ -117,6 +119,17 @@ static int tls_events(const struct socket *s, int result)
 	return what == SSL_ERROR_WANT_WRITE ? POLLOUT : 0;
 }
 
+static bool load_authorities(SSL_CTX *ctx, const char *path)
+{
+	struct stat status;
+
+	if (!path[0])
+		return SSL_CTX_set_default_verify_paths(ctx);
+	if (stat(path, &status) == 0 && S_ISDIR(status.st_mode))
+		return SSL_CTX_load_verify_dir(ctx, path);
+	return SSL_CTX_load_verify_file(ctx, path);
+}
+
 static int load_files(SSL_CTX *ctx, const struct option_source *options,
 		      struct err *e)
 {
@@ -125,8 +138,7 @@ static int load_files(SSL_CTX *ctx, const struct option_source *options,
 
 	if (rc || (rc = option_path(cert, sizeof cert, options, "cert", e)))
 		return rc;
-	if (!(ca[0] ? SSL_CTX_load_verify_file(ctx, ca)
-		    : SSL_CTX_set_default_verify_paths(ctx)))
+	if (!load_authorities(ctx, ca))
 		return err_set(e, ERR_TLS,
 			       "option ca: could not read PEM certificates "
 			       "from %.200s; check that the file exists on "
@@ -172,7 +184,6 @@ static int shake_hands(struct socket *s, struct err *e)
 int socket_start_tls(struct socket *s, const struct option_source *options,
 		     bool verifies, struct err *e)
 {
-	char host[NAME_BYTES];
 	SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
 
 	CHECK(ctx && SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION));
@@ -183,19 +194,45 @@ int socket_start_tls(struct socket *s, const struct option_source *options,
 	SSL_CTX_set_default_passwd_cb_userdata(ctx, NULL);
 	s->tls = SSL_new(ctx);
 	SSL_CTX_free(ctx);
-	if (rc || (rc = option_copy(host, sizeof host, options, "host", e)))
+	if (rc)
 		return rc;
 	CHECK(s->tls && SSL_set_fd(s->tls, s->fd));
 	SSL_set_verify(s->tls, verifies ? SSL_VERIFY_PEER : SSL_VERIFY_NONE,
 		       NULL);
-	if (!SSL_set1_host(s->tls, host) ||
-	    !SSL_ctrl(s->tls, SSL_CTRL_SET_TLSEXT_HOSTNAME,
-		      TLSEXT_NAMETYPE_host_name, host))
+	/* Java's servers reject an IPv6 address as a server name. */
+	if (!SSL_set1_host(s->tls, s->host) ||
+	    (!strchr(s->host, ':') &&
+	     !SSL_ctrl(s->tls, SSL_CTRL_SET_TLSEXT_HOSTNAME,
+		       TLSEXT_NAMETYPE_host_name, s->host)))
 		return err_set(e, ERR_INVALID,
 			       "option host is not a valid host name; correct "
 			       "it in the connection");
 	ERR_clear_error();
 	return shake_hands(s, e);
+}
+
+int socket_connect(const struct socket_address *at,
+		   const struct option_source *options,
+		   const struct wait_bell *bell, struct socket **out,
+		   struct err *e)
+{
+	struct socket *s = mem_zero(1, sizeof *s);
+
+	s->fd = -1;
+	s->bell = bell;
+	(void)snprintf(s->host, sizeof s->host, "%s", at->host);
+	(void)snprintf(s->name, sizeof s->name, "%.255s:%.20s", at->host,
+		       at->port);
+	int rc = connect_host(s, at->host, at->port, e);
+
+	if (rc == 0 && strcmp(at->tls, "disable") != 0)
+		rc = socket_start_tls(s, options,
+				      strcmp(at->tls, "require") != 0, e);
+	if (rc)
+		socket_close(s);
+	else
+		*out = s;
+	return rc;
 }
 
 int socket_open(const struct option_source *options,
@@ -214,21 +251,13 @@ int socket_open(const struct option_source *options,
 		tls = option_find(options, "ca") || option_find(options, "cert")
 			      ? "verify-full"
 			      : "disable";
-	struct socket *s = mem_zero(1, sizeof *s);
+	return socket_connect(&(struct socket_address){host, port, tls},
+			      options, bell, out, e);
+}
 
-	s->fd = -1;
-	s->bell = bell;
-	snprintf(s->name, sizeof s->name, "%.255s:%.20s", host, port);
-	int rc = connect_host(s, host, port, e);
-
-	if (rc == 0 && strcmp(tls, "disable") != 0)
-		rc = socket_start_tls(s, options, strcmp(tls, "require") != 0,
-				      e);
-	if (rc)
-		socket_close(s);
-	else
-		*out = s;
-	return rc;
+int socket_fd(const struct socket *s)
+{
+	return s->fd;
 }
 
 void socket_drop_unsent(struct socket *s)

@@ -38,6 +38,18 @@ struct socket;
 int socket_open(const struct option_source *options,
 		const struct wait_bell *bell, struct socket **out,
 		struct err *e);
+/* Likewise for a server that the options do not name. Only `ca` and `cert` are
+ * read from them. */
+struct socket_address {
+	const char *host, *port;
+	const char *tls; /* one of socket_tls_words */
+};
+int socket_connect(const struct socket_address *at,
+		   const struct option_source *options,
+		   const struct wait_bell *bell, struct socket **out,
+		   struct err *e);
+/* For poll, once socket_receive has returned 0. */
+int socket_fd(const struct socket *s);
 /* TLS from here on, on one that was opened in clear. */
 int socket_start_tls(struct socket *s, const struct option_source *options,
 		     bool verifies, struct err *e);
