@@ -113,17 +113,16 @@ static int send_message(struct pass *p, size_t output,
 	event_count(h->maker, m, 1);
 	h->at.sent = m->place;
 	p->has_sent = true;
-	return kafka_producer_send(p->producer, output, partition, m, e);
+	return kafka_producer_send(p->producer, m, partition,
+				   o->topic.bytes_max, e);
 }
 
-/* Closes the topics that are not those of the tables, and opens the producers
- * for the message sizes that are known by now. */
+/* Closes the topics that are not those of the tables. */
 static int reopen(struct pass *p, struct err *e)
 {
 	struct apply_handle *h = p->handle;
 
-	if (kafka_outputs_are_full(h))
-		kafka_outputs_unlist(h, true);
+	kafka_outputs_unlist(h, true);
 	int rc = commit_sent(p, e);
 	rc = rc ? rc : kafka_apply_connect(h, e);
 	p->producer = &h->producers[h->turn];
@@ -167,16 +166,12 @@ static int send_messages(struct pass *p, const struct event_messages *made,
 	size_t outputs[EVENT_MESSAGES_MAX];
 	int rc = kafka_outputs_are_full(h) ? reopen(p, e) : 0;
 
-	/* Sizes only widen, so this ends. */
-	while (rc == 0) {
-		rc = find_outputs(p, made, outputs, e);
-		if (rc == ERR_DATA) {
-			reject(p->rejects, p->row, e->text, true);
-			return 0;
-		}
-		if (rc || kafka_producer_fits(p->producer, &h->sizes))
-			break;
-		rc = reopen(p, e);
+	if (rc)
+		return rc;
+	rc = find_outputs(p, made, outputs, e);
+	if (rc == ERR_DATA) {
+		reject(p->rejects, p->row, e->text, true);
+		return 0;
 	}
 	for (size_t i = 0; rc == 0 && p->rejects->n == 0 && i < made->n; i++)
 		rc = send_message(p, outputs[i], &made->list[i], e);
@@ -230,11 +225,10 @@ static int end_pass(struct pass *p, const struct apply_group *g, struct err *e)
 		reach(h, g->to_index);
 	if (rc || (!is_whole && !p->has_sent))
 		return rc;
-	if (h->is_quick)
-		return wait_now_ms() - h->stored_ms < STORE_MS
-			       ? 0
-			       : store(h, p->producer, e);
-	h->turn = (h->turn + 1) % KAFKA_IDS;
+	if (h->is_quick && wait_now_ms() - h->stored_ms < STORE_MS)
+		return 0;
+	if (!h->is_quick)
+		h->turn = (h->turn + 1) % KAFKA_IDS;
 	rc = store(h, p->producer, e);
 	return rc ? rc : kafka_producer_commit(p->producer, e);
 }
@@ -253,7 +247,7 @@ static int run_pass(struct pass *p, const struct apply_group *g, struct err *e)
 	rc = rc ? rc : end_pass(p, g, e);
 	h->is_connected = rc == 0;
 	kafka_tail_close(&h->tail);
-	return kafka_apply_blame(h, p->producer->failed_topic, rc, e);
+	return kafka_apply_blame(h, p->producer->cluster.failed_topic, rc, e);
 }
 
 /* The checkpoint may be an older one then, without transactions. */

@@ -13,9 +13,8 @@
 #include "connectors/kafka/checkpoint.h"
 
 /* Transactional ids of a task, used in turn. A broker refuses the next
- * transaction of an id while it writes the markers of the last, and librdkafka
- * 2.0 then rests for 20 ms. Each owner has to fence all that any release has
- * used: the number can only rise. */
+ * transaction of an id while it writes the markers of the last. Each owner has
+ * to fence all that any release has used: the number can only rise. */
 enum { KAFKA_IDS = 2 };
 
 /* Topics that are open besides those of the tables. At this limit the task
@@ -41,7 +40,8 @@ struct kafka_output {
 struct apply_handle {
 	struct apply_setup setup;
 	struct option_source options;
-	atomic_bool is_interrupted;
+	atomic_bool is_interrupted; /* for librdkafka's waits */
+	struct wait_bell bell;      /* for the producers' */
 	bool is_quick;
 	struct event_maker *maker;
 	struct registry *registry; /* these two are NULL without Avro */
@@ -53,7 +53,6 @@ struct apply_handle {
 	struct kafka_output *outputs;
 	size_t n_outputs, n_fixed, outputs_cap, last_output;
 	struct map *output_index; /* by name */
-	struct kafka_sizes sizes; /* of all topics that were ever open */
 	struct value_buf listed;  /* what at.topics points to */
 	struct map *recorded;     /* of kafka_checkpoint_read_topics, or NULL */
 	struct kafka_tail tail;   /* open only within a call that needs it */

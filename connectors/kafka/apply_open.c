@@ -87,7 +87,7 @@ static int open_producers(struct apply_handle *h, bool has_ids, struct err *e)
 	const struct kafka_producer_spec spec = {.options = &h->options,
 						 .is_interrupted =
 							 &h->is_interrupted,
-						 .sizes = h->sizes,
+						 .bell = &h->bell,
 						 .id = has_ids ? id : NULL};
 	int rc = 0;
 
@@ -244,8 +244,11 @@ int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		.cluster = setup->target.cluster,
 		.task_id = setup->task_id};
 	arena_init(&h->arena, ARENA_BYTES);
-	int rc =
-		event_open(&h->setup, &h->options, &kafka_manner, &h->maker, e);
+	int rc = wait_bell_open(&h->bell, e);
+
+	rc = rc ? rc
+		: event_open(&h->setup, &h->options, &kafka_manner, &h->maker,
+			     e);
 	rc = rc ? rc : registry_open(&h->options, &h->registry, e);
 	h->serializer = serializer_new(&h->options, h->registry, h->maker);
 	rc = rc ? rc : kafka_outputs_init(h, e);
@@ -262,6 +265,7 @@ int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 void kafka_apply_interrupt(struct apply_handle *h)
 {
 	atomic_store(&h->is_interrupted, true);
+	wait_bell_ring(&h->bell);
 	registry_interrupt(h->registry);
 }
 
@@ -270,9 +274,9 @@ void kafka_apply_close(struct apply_handle *h)
 	if (!h)
 		return;
 	/* It spares the next owner what he would pass over, and may fail. */
-	if (h->is_connected && h->stored_index != h->at.index &&
+	if (h->is_connected && h->is_quick && h->stored_index != h->at.index &&
 	    !kafka_checkpoint_send(&h->producers[0], &h->records, &h->at, NULL))
-		rd_kafka_flush(h->producers[0].client.rk, 4 * KAFKA_STEP_MS);
+		kafka_producer_finish(&h->producers[0]);
 	close_producers(h);
 	event_close(h->maker);
 	serializer_free(h->serializer);
@@ -280,5 +284,6 @@ void kafka_apply_close(struct apply_handle *h)
 	arena_free(&h->arena);
 	kafka_outputs_clear(h);
 	kafka_records_clear(&h->records);
+	wait_bell_close(&h->bell);
 	free(h);
 }

@@ -115,11 +115,10 @@ static uint64_t layout_of(const struct kafka_topic *t)
 }
 
 /* The topic has been counted and learned. */
-static void begin_output(struct apply_handle *h, struct kafka_output *o)
+static void begin_output(struct kafka_output *o)
 {
 	free(o->ends);
 	o->ends = mem_zero((size_t)o->topic.n_partitions, sizeof *o->ends);
-	kafka_sizes_add(&h->sizes, o->topic.bytes_max);
 }
 
 static int refuse_deleted(const char *name, struct err *e)
@@ -187,7 +186,7 @@ int kafka_outputs_provide(struct apply_handle *h, struct err *e)
 	rc = rc ? rc : order_fixed(h, e);
 	if (rc)
 		return rc;
-	begin_output(h, &h->outputs[0]);
+	begin_output(&h->outputs[0]);
 	for (size_t i = 1; i < h->n_fixed; i++) {
 		struct kafka_topic *t = &h->outputs[i].topic;
 
@@ -195,7 +194,7 @@ int kafka_outputs_provide(struct apply_handle *h, struct err *e)
 		rc = rc ? rc : kafka_topic_learn(c, t, e);
 		if (rc)
 			return kafka_apply_blame(h, t->name, rc, e);
-		begin_output(h, &h->outputs[i]);
+		begin_output(&h->outputs[i]);
 		h->layout += layout_of(t);
 	}
 	return 0;
@@ -266,7 +265,7 @@ static int adopt(struct apply_handle *h, const char *name, struct err *e)
 	if (rc)
 		return rc;
 	struct kafka_output *o = add_output(h, &t);
-	begin_output(h, o);
+	begin_output(o);
 	o->is_listed = true;
 	h->layout += layout_of(&t);
 	return 0;
@@ -389,7 +388,7 @@ static int open_output(struct apply_handle *h, const char *name, struct err *e)
 	}
 	rc = rc ? rc : kafka_topic_learn(c, &t, e);
 	if (rc == 0)
-		begin_output(h, add_output(h, &t));
+		begin_output(add_output(h, &t));
 	return rc;
 }
 

@@ -181,7 +181,7 @@ static int send_record(struct kafka_producer *p, const struct kafka_records *l,
 		 l->task_id, epoch);
 	const struct event_message m = {
 		.topic = l->topic, .key = bytes_of_text(key), .value = value};
-	return kafka_producer_send(p, 0, 0, &m, e);
+	return kafka_producer_send(p, &m, 0, 0, e);
 }
 
 int kafka_checkpoint_send(struct kafka_producer *p,
@@ -235,7 +235,7 @@ static int send_topic(struct kafka_producer *p, const struct kafka_records *l,
 		 (int)name.len, (const char *)name.data);
 	const struct event_message m = {
 		.topic = l->topic, .key = bytes_of_text(key), .value = value};
-	return kafka_producer_send(p, 0, 0, &m, e);
+	return kafka_producer_send(p, &m, 0, 0, e);
 }
 
 int kafka_checkpoint_send_topic(struct kafka_producer *p,

@@ -50,7 +50,6 @@ int kafka_checkpoint_fits(const struct kafka_topic *t, struct err *e);
 /* ERR_FORMAT: a record of this task cannot be read. */
 int kafka_checkpoint_read(struct kafka_tail *tail, struct kafka_records *l,
 			  struct err *e);
-/* The topic is the first of the producer's. */
 int kafka_checkpoint_send(struct kafka_producer *p,
 			  const struct kafka_records *l,
 			  const struct kafka_checkpoint *c, struct err *e);

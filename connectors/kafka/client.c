@@ -7,9 +7,6 @@
 
 #define CODE(name) RD_KAFKA_RESP_ERR_##name
 
-/* Older ones send their nonce twice. */
-enum { SCRAM_VERSION = 0x02060100 };
-
 static const struct meaning {
 	rd_kafka_resp_err_t code;
 	int class;
@@ -29,8 +26,7 @@ static const struct meaning {
 	 "and these must match the advertised host names"},
 	{CODE(_AUTHENTICATION), ERR_PERMISSION,
 	 "check the options user, password and sasl"},
-	{CODE(SASL_AUTHENTICATION_FAILED), ERR_PERMISSION,
-	 "check the options user, password and sasl"},
+	{CODE(UNKNOWN), ERR_BUSY, "see the broker's log"},
 	{CODE(TOPIC_AUTHORIZATION_FAILED), ERR_PERMISSION,
 	 "grant the user Describe on the topic, plus Read, Write or Create as "
 	 "needed"},
@@ -97,24 +93,20 @@ int kafka_client_fail(struct kafka_client *c, rd_kafka_resp_err_t code,
 	const char *why = rd_kafka_err2str(code);
 	rd_kafka_resp_err_t cause =
 		rd_kafka_fatal_error(c->rk, fatal, sizeof fatal);
+	const bool is_vague =
+		code == CODE(_TIMED_OUT) || code == CODE(_TRANSPORT);
+	struct err tunnel = {0};
 
+	if (is_vague && c->tunnel && kafka_tunnel_error(c->tunnel, &tunnel))
+		return err_set(e, tunnel.code, "%s: %s", what, tunnel.text);
 	if (cause) {
 		code = cause;
 		why = fatal;
-	} else if (c->trouble &&
-		   (code == CODE(_TIMED_OUT) || code == CODE(_TRANSPORT))) {
+	} else if (c->trouble && is_vague) {
 		code = c->trouble;
 		why = c->trouble_text;
 	}
 	struct meaning m = meaning_of(code);
-	if (code == CODE(_AUTHENTICATION) && strstr(why, "credentials") &&
-	    strstr(why, "SCRAM") && rd_kafka_version() < SCRAM_VERSION)
-		return err_set(e, m.class,
-			       "%s: SCRAM authentication failed; check user "
-			       "and password, and note that Kafka 4 requires "
-			       "librdkafka 2.6.1 or later (the node has %s), "
-			       "sasl: plain or a client certificate",
-			       what, rd_kafka_version_str());
 	if (code == CODE(_SSL) && !strstr(why, "certificate"))
 		m.way = "use the brokers' TLS port, or set tls: disable if "
 			"they have none";
@@ -152,13 +144,15 @@ int kafka_client_may_wait(struct kafka_client *c, int64_t since_ms,
 	return 0;
 }
 
-int kafka_client_metadata(struct kafka_client *c, rd_kafka_topic_t *topic,
+static int fetch_metadata(struct kafka_client *c, bool has_all_topics,
+			  rd_kafka_topic_t *topic,
 			  const struct rd_kafka_metadata **out, struct err *e)
 {
 	const char *what = "could not fetch topic metadata";
 	int64_t since_ms = wait_now_ms();
 
-	while (rd_kafka_metadata(c->rk, !topic, topic, out, KAFKA_REQUEST_MS)) {
+	while (rd_kafka_metadata(c->rk, has_all_topics, topic, out,
+				 KAFKA_REQUEST_MS)) {
 		int rc = kafka_client_may_wait(c, since_ms, what, e);
 
 		if (rc)
@@ -168,6 +162,18 @@ int kafka_client_metadata(struct kafka_client *c, rd_kafka_topic_t *topic,
 	rd_kafka_poll(c->rk, 0);
 	c->trouble = 0;
 	return 0;
+}
+
+int kafka_client_metadata(struct kafka_client *c, rd_kafka_topic_t *topic,
+			  const struct rd_kafka_metadata **out, struct err *e)
+{
+	return fetch_metadata(c, !topic, topic, out, e);
+}
+
+int kafka_client_brokers(struct kafka_client *c,
+			 const struct rd_kafka_metadata **out, struct err *e)
+{
+	return fetch_metadata(c, false, NULL, out, e);
 }
 
 /* The library's own text is left out: it may repeat the value. */
@@ -196,12 +202,13 @@ static int set_all(rd_kafka_conf_t *conf, const struct kafka_setting *s,
 	return rc;
 }
 
-static int set_tls(rd_kafka_conf_t *conf, const struct option_source *o,
+static int set_tls(rd_kafka_conf_t *conf, const struct kafka_login *login,
 		   struct err *e)
 {
 	char ca[PATH_MAX], cert[PATH_MAX];
-	bool is_checked = !kafka_option_is(o, "tls", "require");
+	bool is_checked = strcmp(login->tls, "require") != 0;
 	const struct kafka_setting settings[] = {
+		{"security.protocol", "ssl"},
 		{"ssl.ca.location", ca},
 		{"ssl.certificate.location", cert},
 		{"ssl.key.location", cert},
@@ -210,47 +217,26 @@ static int set_tls(rd_kafka_conf_t *conf, const struct option_source *o,
 		{"ssl.endpoint.identification.algorithm",
 		 is_checked ? "https" : "none"},
 		{NULL, NULL}};
-	int rc = option_path(ca, sizeof ca, o, "ca", e);
+	int rc = option_path(ca, sizeof ca, login->options, "ca", e);
 
-	rc = rc ? rc : option_path(cert, sizeof cert, o, "cert", e);
+	rc = rc ? rc
+		: option_path(cert, sizeof cert, login->options, "cert", e);
 	return rc ? rc : set_all(conf, settings, e);
 }
 
-static int set_login(rd_kafka_conf_t *conf, const struct option_source *o,
-		     struct err *e)
+static int connect_tunnel(int fd, const struct sockaddr *address, int len,
+			  const char *broker, void *opaque)
 {
-	char *password = NULL;
-	int rc = option_secret(o, "password", &password, e);
-	const char *mechanism = "PLAIN";
+	const struct kafka_client *c = opaque;
 
-	if (rc == 0 && !password)
-		return err_set(e, ERR_INVALID,
-			       "option user requires option password; add it "
-			       "to the connection");
-	if (kafka_option_is(o, "sasl", "scram-sha-256"))
-		mechanism = "SCRAM-SHA-256";
-	if (kafka_option_is(o, "sasl", "scram-sha-512"))
-		mechanism = "SCRAM-SHA-512";
-	rc = rc ? rc : set(conf, "sasl.mechanism", mechanism, e);
-	rc = rc ? rc : set(conf, "sasl.username", option_find(o, "user"), e);
-	rc = rc ? rc : set(conf, "sasl.password", password, e);
-	option_wipe(password);
-	return rc;
+	return kafka_tunnel_connect(c->tunnel, fd, broker);
 }
 
-static int set_connection(rd_kafka_conf_t *conf, const struct option_source *o,
+static int set_connection(rd_kafka_conf_t *conf, struct kafka_client *c,
 			  struct err *e)
 {
-	static const char *const protocols[2][2] = {
-		{"plaintext", "ssl"}, {"sasl_plaintext", "sasl_ssl"}};
-	bool has_user = option_find(o, "user") != NULL;
-	bool has_tls = option_find(o, "tls")
-			       ? !kafka_option_is(o, "tls", "disable")
-			       : has_user || option_find(o, "ca") ||
-					 option_find(o, "cert");
 	const struct kafka_setting settings[] = {
-		{"bootstrap.servers", option_find(o, "brokers")},
-		{"security.protocol", protocols[has_user][has_tls]},
+		{"bootstrap.servers", option_find(c->options, "brokers")},
 		{"client.id", "synod"},
 		{"socket.nagle.disable", "true"},
 		{"socket.keepalive.enable", "true"},
@@ -260,15 +246,16 @@ static int set_connection(rd_kafka_conf_t *conf, const struct option_source *o,
 		{"allow.auto.create.topics", "false"},
 		{"log_level", "0"},
 		{NULL, NULL}};
-	int rc = set_all(conf, settings, e);
+	int rc = kafka_login_open(&c->login, c->options, e);
 
-	if (rc == 0 && !has_user && option_find(o, "password"))
-		return err_set(e, ERR_INVALID,
-			       "option password requires option user; add it "
-			       "to the connection");
-	if (rc == 0 && has_tls)
-		rc = set_tls(conf, o, e);
-	return rc || !has_user ? rc : set_login(conf, o, e);
+	rc = rc ? rc : set_all(conf, settings, e);
+	if (rc == 0 && c->login.has_sasl) {
+		c->tunnel = kafka_tunnel_open(&c->login);
+		rd_kafka_conf_set_connect_cb(conf, connect_tunnel);
+	} else if (rc == 0 && strcmp(c->login.tls, "disable") != 0) {
+		rc = set_tls(conf, &c->login, e);
+	}
+	return rc;
 }
 
 /* No topic is asked for: a large cluster has very many. */
@@ -285,7 +272,9 @@ static int greet(struct kafka_client *c, struct err *e)
 
 		if (rc)
 			return rc;
-		if (c->are_all_down && c->trouble)
+		if (c->are_all_down &&
+		    (c->tunnel ? kafka_tunnel_error(c->tunnel, NULL)
+			       : c->trouble))
 			return kafka_client_fail(c, CODE(_TRANSPORT), what, e);
 	}
 	rd_kafka_metadata_destroy(m);
@@ -299,20 +288,16 @@ int kafka_client_open(struct kafka_client *c,
 {
 	rd_kafka_conf_t *conf = rd_kafka_conf_new();
 	char why[ERR_TEXT_MAX / 2];
-	int rc = set_connection(conf, c->options, e);
+	int rc = set_connection(conf, c, e);
 
 	rc = rc ? rc : set_all(conf, settings, e);
 	rd_kafka_conf_set_opaque(conf, c);
 	rd_kafka_conf_set_log_cb(conf, NULL);
 	rd_kafka_conf_set_error_cb(conf, note_trouble);
-	if (c->delivered)
-		rd_kafka_conf_set_dr_msg_cb(conf, c->delivered);
 	c->trouble = 0;
 	c->are_all_down = false;
 	c->rk = rc ? NULL
-		   : rd_kafka_new(c->delivered ? RD_KAFKA_PRODUCER
-					       : RD_KAFKA_CONSUMER,
-				  conf, why, sizeof why);
+		   : rd_kafka_new(RD_KAFKA_CONSUMER, conf, why, sizeof why);
 	if (c->rk)
 		return greet(c, e);
 	rd_kafka_conf_destroy(conf);
@@ -325,5 +310,8 @@ void kafka_client_close(struct kafka_client *c)
 {
 	if (c->rk)
 		rd_kafka_destroy(c->rk);
+	kafka_tunnel_close(c->tunnel);
+	kafka_login_close(&c->login);
 	c->rk = NULL;
+	c->tunnel = NULL;
 }

@@ -2,13 +2,14 @@
  * what its errors mean to us.
  *
  * It belongs to one thread, and stays where it was opened. The library has
- * threads of its own, which never call us. */
+ * threads of its own, which call nothing but the tunnel. */
 #ifndef CONNECTORS_KAFKA_CLIENT_H
 #define CONNECTORS_KAFKA_CLIENT_H
 
 #include <librdkafka/rdkafka.h>
 
 #include "connectors/kafka/kafka.h"
+#include "connectors/kafka/tunnel.h"
 
 enum {
 	/* The library cannot be woken, so it is asked to wait no longer than
@@ -25,11 +26,10 @@ struct kafka_client {
 	/* -- set before it is opened; all but the first may be NULL -- */
 	const struct option_source *options;
 	atomic_bool *is_interrupted;
-	/* Makes it a producer. The opaque is this client. */
-	void (*delivered)(rd_kafka_t *rk, const rd_kafka_message_t *m,
-			  void *opaque);
 
 	rd_kafka_t *rk;
+	struct kafka_login login;
+	struct kafka_tunnel *tunnel; /* only with SASL */
 	/* The last thing that went wrong with a connection: a call that fails
 	 * says no more than that its time is up. */
 	rd_kafka_resp_err_t trouble;
@@ -49,6 +49,9 @@ int kafka_client_may_wait(struct kafka_client *c, int64_t since_ms,
 /* Of one topic, or of all if that is NULL; for rd_kafka_metadata_destroy. */
 int kafka_client_metadata(struct kafka_client *c, rd_kafka_topic_t *topic,
 			  const struct rd_kafka_metadata **out, struct err *e);
+/* Likewise, but only the list of brokers. */
+int kafka_client_brokers(struct kafka_client *c,
+			 const struct rd_kafka_metadata **out, struct err *e);
 
 /* The class, an ERR_ code, of one of the library's. */
 int kafka_error_class(rd_kafka_resp_err_t code);

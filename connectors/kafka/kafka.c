@@ -12,10 +12,6 @@
 
 const struct event_manner kafka_manner = {.takes_any_topic = true};
 
-static const char *const tls_words[] = {"disable", "require", "verify-full",
-					NULL};
-static const char *const sasl_words[] = {"plain", "scram-sha-256",
-					 "scram-sha-512", NULL};
 static const char *const delivery_words[] = {"transactions", "quick", NULL};
 static const char *const compression_words[] = {"none", "lz4",  "snappy",
 						"zstd", "gzip", NULL};
@@ -27,19 +23,12 @@ static const struct connector_option options[] = {
 	 .doc = "Comma-separated list of bootstrap brokers, as in "
 		"k1:9092,k2:9092.",
 	 .is_required = true},
-	{.name = "user", .doc = "User name for SASL authentication."},
-	{.name = "password",
-	 .doc = "Password for SASL authentication, as secret://NAME.",
-	 .is_secret = true},
-	{.name = "sasl",
-	 .doc = "SASL mechanism.",
-	 .preset = "plain",
-	 .words = sasl_words},
+	KAFKA_LOGIN_OPTIONS,
 	{.name = "tls",
 	 .doc = "TLS mode. Only verify-full checks the brokers' certificates "
-		"and host names. The default is verify-full if user, ca or "
-		"cert is set, and disable otherwise.",
-	 .words = tls_words},
+		"and host names. The default is verify-full with SASL, ca or "
+		"cert, and disable otherwise.",
+	 .words = socket_tls_words},
 	{.name = "ca",
 	 .doc = "File with the certificate authority (CA) that signed the "
 		"brokers' certificates. The default is the host's trust store.",

@@ -1,294 +1,346 @@
+/* A message goes into the open batch of its partition. When enough has come
+ * together, or on a drain, all open batches are finished and get their sequence
+ * numbers. They are sent in the order of the list, one for each partition in a
+ * request, and leave the list only when a broker has acknowledged them.
+ *
+ * After any failure all connections are closed, and the whole list is sent
+ * again. The brokers recognize the batches that they already have. */
 #include "connectors/kafka/producer.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "connectors/session/wait.h"
 
 enum {
-	QUEUE_BYTES = 16 << 20,
-	BATCH_BYTES = 1000000,
-	/* The library takes no smaller limit. */
-	MESSAGE_BYTES_MIN = 1000,
-	/* Heads of a batch and a record; the two lengths of a header. */
-	HEADS_BYTES = 61 + 36,
-	HEADER_BYTES = 10,
-	/* What does not compress grows: by less than this part. */
-	GROWTH_PART = 16,
-	NUMBER_BYTES = 24,
+	OPEN_BYTES_MAX = 512 << 10,
+	/* A request has more only if it is a single batch. */
+	REQUEST_BYTES_MAX = 1000000,
+	/* This bounds the responses that wait while we are still sending. */
+	REQUEST_BATCHES_MAX = 128,
+	/* For each broker. It remembers five batches of a partition. */
+	IN_FLIGHT_MAX = 5,
+	ACKS_ALL = -1,
+	VERSION_LOG_START = 5,
 };
 
-size_t kafka_message_bytes(const struct event_message *m)
-{
-	size_t n = HEADS_BYTES + m->key.len + m->value.len;
+struct kafka_pending {
+	struct kafka_pending *next;
+	struct kafka_destination *to;
+	struct kafka_batch batch;
+	bool is_finished;
+	/* While it is in flight: where to, and in which request. */
+	struct kafka_broker *broker;
+	uint32_t request;
+};
 
-	for (size_t i = 0; i < m->n_headers; i++)
-		n += HEADER_BYTES + strlen(m->headers[i].name) +
-		     m->headers[i].value.len;
-	return n;
+static void remove_pending(struct kafka_producer *p, struct kafka_pending **at)
+{
+	struct kafka_pending *gone = *at;
+
+	*at = gone->next;
+	if (!*at)
+		p->end = at;
+	value_buf_free(&gone->batch.data);
+	free(gone);
 }
 
-/* Messages that are purged because another one failed may be reported before
- * that one. */
-static bool has_cause(const struct kafka_producer *p)
+/* -- requests -------------------------------------------------------------- */
+static void put_records(struct value_buf *body, struct kafka_destination *d)
 {
-	return p->failure && p->failure != RD_KAFKA_RESP_ERR__PURGE_QUEUE &&
-	       p->failure != RD_KAFKA_RESP_ERR__PURGE_INFLIGHT;
+	kafka_put_bytes(body, value_buf_view(&d->sending->batch.data));
+	d->sending = NULL;
 }
 
-static void note_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m,
-			  void *opaque)
+/* Sends this batch, and those after it that can share its request. */
+static int send_request(struct kafka_producer *p, struct kafka_pending *first,
+			struct kafka_broker *broker, struct err *e)
 {
-	struct kafka_producer *p = opaque;
+	struct kafka_destination *list[REQUEST_BATCHES_MAX];
+	size_t n = 0, n_bytes = 0;
 
-	p->heard_ms = 0;
-	if (!m->err || has_cause(p))
-		return;
-	p->failure = m->err;
-	snprintf(p->failed_topic, sizeof p->failed_topic, "%s",
-		 rd_kafka_topic_name(m->rkt));
-}
-
-void kafka_sizes_add(struct kafka_sizes *s, size_t bytes_max)
-{
-	if (bytes_max && (!s->least || bytes_max < s->least))
-		s->least = bytes_max;
-	if (bytes_max > s->most)
-		s->most = bytes_max;
-}
-
-/* A batch that a topic refuses is not split, so none may be larger than the
- * strictest allows. */
-static size_t batch_bytes(const struct kafka_sizes *s)
-{
-	return s->least && s->least < BATCH_BYTES ? s->least : BATCH_BYTES;
-}
-
-bool kafka_producer_fits(const struct kafka_producer *p,
-			 const struct kafka_sizes *sizes)
-{
-	return batch_bytes(&p->sizes) <= batch_bytes(sizes) &&
-	       p->sizes.most >= sizes->most;
-}
-
-static int open_client(struct kafka_producer *p, const char *id, struct err *e)
-{
-	char batch[NUMBER_BYTES], message[NUMBER_BYTES], queue[NUMBER_BYTES];
-	const size_t least = batch_bytes(&p->sizes);
-	const size_t most = p->sizes.most > MESSAGE_BYTES_MIN
-				    ? p->sizes.most
-				    : MESSAGE_BYTES_MIN;
-
-	snprintf(batch, sizeof batch, "%zu", least - least / GROWTH_PART);
-	snprintf(message, sizeof message, "%zu", most);
-	snprintf(queue, sizeof queue, "%zu",
-		 (most > QUEUE_BYTES ? most : QUEUE_BYTES) / 1024 + 1);
-	const struct kafka_setting settings[] = {
-		{"transactional.id", id},
-		{"transaction.timeout.ms", id ? "30000" : NULL},
-		/* As long as the library waits anyway, before it tells the
-		 * coordinator of a transaction's partitions. */
-		{"linger.ms", id ? "1" : NULL},
-		{"enable.idempotence", "true"},
-		/* Without transactions the end of a partition says what is
-		 * there, so nothing may pass a message that fails. A broker
-		 * that does not know us yet would let a second request do so.
-		 */
-		{"enable.gapless.guarantee", id ? NULL : "true"},
-		{"max.in.flight", id ? NULL : "1"},
-		{"compression.codec",
-		 option_find(p->client.options, "compression")},
-		{"batch.size", batch},
-		{"message.max.bytes", message},
-		{"queue.buffering.max.kbytes", queue},
-		{NULL, NULL}};
-	return kafka_client_open(&p->client, settings, e);
-}
-
-static int fail_with(struct kafka_producer *p, rd_kafka_error_t *error,
-		     const char *what, struct err *e)
-{
-	rd_kafka_resp_err_t code = rd_kafka_error_code(error);
-	bool may_abort = rd_kafka_error_txn_requires_abort(error);
-
-	rd_kafka_error_destroy(error);
-	int rc = kafka_client_fail(&p->client, code, what, e);
-	return rc == ERR_NETWORK && may_abort
-		       ? err_reword(e, ERR_BUSY, "%s: %s", what,
-				    rd_kafka_err2str(code))
-		       : rc;
-}
-
-/* A call of these that runs out of time goes on when it is made again. */
-static int call(struct kafka_producer *p,
-		rd_kafka_error_t *(*fn)(rd_kafka_t *rk, int wait_ms),
-		const char *what, struct err *e)
-{
-	int64_t since_ms = wait_now_ms();
-
-	for (rd_kafka_error_t *error;
-	     (error = fn(p->client.rk, KAFKA_REQUEST_MS));) {
-		if (!rd_kafka_error_is_retriable(error))
-			return fail_with(p, error, what, e);
-		rd_kafka_error_destroy(error);
-		int rc = kafka_client_may_wait(&p->client, since_ms, what, e);
-		if (rc)
-			return rc;
+	for (struct kafka_pending *b = first; b && n < REQUEST_BATCHES_MAX;
+	     b = b->next) {
+		if (b->broker || b->to->sending ||
+		    b->to->leader != first->to->leader)
+			continue;
+		n_bytes += b->batch.data.len;
+		if (n && n_bytes > REQUEST_BYTES_MAX)
+			break;
+		b->broker = broker;
+		b->request = broker->n_sent;
+		b->to->sending = b;
+		list[n++] = b->to;
 	}
+	struct value_buf *body = kafka_broker_begin(broker, KAFKA_PRODUCE);
+
+	kafka_put_string(body, p->coordinator.transactional_id);
+	kafka_put_int(body, KAFKA_INT16, ACKS_ALL);
+	kafka_put_int(body, KAFKA_INT32, CONNECTOR_CALL_MS);
+	kafka_cluster_put_partitions(body, list, n, put_records);
+	return kafka_cluster_transport(kafka_broker_send(broker, e));
+}
+
+/* One partition's result in a response. */
+struct result {
+	struct kafka_broker *broker;
+	uint32_t request;
+	struct bytes topic;
+	int64_t partition, code;
+};
+
+static bool is_in_request(const struct kafka_pending *b, const struct result *r)
+{
+	return b->broker == r->broker && b->request == r->request;
+}
+
+static int take_result(struct kafka_producer *p, const struct result *r,
+		       struct err *e)
+{
+	struct kafka_pending **at = &p->first;
+
+	while (*at &&
+	       !(is_in_request(*at, r) &&
+		 (*at)->to->partition == r->partition &&
+		 !bytes_compare(bytes_of_text((*at)->to->topic), r->topic)))
+		at = &(*at)->next;
+	if (!*at)
+		return kafka_broker_malformed(r->broker, e);
+	if (r->code && r->code != RD_KAFKA_RESP_ERR_DUPLICATE_SEQUENCE_NUMBER)
+		return kafka_cluster_refusal(&p->cluster, r->code,
+					     (*at)->to->topic, true, e);
+	remove_pending(p, at);
+	p->cluster.progress_ms = wait_now_ms();
 	return 0;
+}
+
+static int receive_response(struct kafka_producer *p,
+			    struct kafka_broker *broker, struct err *e)
+{
+	struct result result = {broker, broker->n_answered, {0}, 0, 0};
+	struct value_reader r = {0};
+	int rc = kafka_cluster_transport(kafka_broker_receive(broker, &r, e));
+
+	for (size_t n_topics = rc ? 0 : kafka_get_count(&r); n_topics && !rc;
+	     n_topics--) {
+		result.topic = kafka_get_string(&r);
+		for (size_t n = kafka_get_count(&r); n && !rc; n--) {
+			result.partition = kafka_get_int(&r, KAFKA_INT32);
+			result.code = kafka_get_int(&r, KAFKA_INT16);
+			kafka_get_int(&r, KAFKA_INT64); /* offset */
+			kafka_get_int(&r, KAFKA_INT64); /* append time */
+			if (broker->versions[KAFKA_PRODUCE] >=
+			    VERSION_LOG_START)
+				kafka_get_int(&r, KAFKA_INT64);
+			rc = r.is_bad ? kafka_broker_malformed(broker, e)
+				      : take_result(p, &result, e);
+		}
+	}
+	for (const struct kafka_pending *b = p->first; b && !rc; b = b->next)
+		if (is_in_request(b, &result))
+			rc = kafka_broker_malformed(broker, e);
+	return rc;
+}
+
+static struct kafka_pending *first_unsent(const struct kafka_producer *p)
+{
+	struct kafka_pending *b = p->first;
+
+	while (b && b->broker)
+		b = b->next;
+	return b;
+}
+
+/* Without a transaction, the last message of a partition must show what the
+ * partition has. A broker that does not know us yet would accept a second
+ * request after a failed first one, so only one is in flight. */
+static int transmit(struct kafka_producer *p, struct err *e)
+{
+	const uint32_t in_flight_max =
+		p->coordinator.transactional_id ? IN_FLIGHT_MAX : 1;
+	struct kafka_broker *broker = NULL;
+	int rc = 0;
+
+	for (struct kafka_pending *b = p->first; b && !rc; b = b->next)
+		rc = kafka_cluster_leader(&p->cluster, b->to, &broker, e);
+	for (struct kafka_pending *b; rc == 0 && (b = first_unsent(p));) {
+		rc = kafka_cluster_leader(&p->cluster, b->to, &broker, e);
+		if (rc == 0)
+			rc = broker->n_sent - broker->n_answered < in_flight_max
+				     ? send_request(p, b, broker, e)
+				     : receive_response(p, broker, e);
+	}
+	while (rc == 0 && p->is_draining && p->first)
+		rc = receive_response(p, p->first->broker, e);
+	return rc;
+}
+
+/* -- attempts, for kafka_cluster_retry ------------------------------------- */
+static int try_init(void *ctx, struct err *e)
+{
+	return kafka_coordinator_init(ctx, e);
+}
+
+static int try_commit(void *ctx, struct err *e)
+{
+	return kafka_coordinator_commit(ctx, e);
+}
+
+static int try_add_partitions(void *ctx, struct err *e)
+{
+	struct kafka_producer *p = ctx;
+	size_t n = 0;
+
+	for (const struct kafka_pending *b = p->first; b; b = b->next)
+		n++;
+	struct kafka_destination **list =
+		(struct kafka_destination **)mem_zero(n + 1, sizeof(void *));
+
+	n = 0;
+	for (struct kafka_pending *b = p->first; b; b = b->next)
+		if (b->to->transaction != p->transaction) {
+			b->to->transaction = p->transaction;
+			list[n++] = b->to;
+		}
+	const int rc =
+		n ? kafka_coordinator_add(&p->coordinator, list, n, e) : 0;
+
+	for (size_t i = 0; rc && i < n; i++)
+		list[i]->transaction = 0;
+	free((void *)list);
+	p->has_begun |= n > 0;
+	return rc;
+}
+
+static int try_transmit(void *ctx, struct err *e)
+{
+	struct kafka_producer *p = ctx;
+	const int rc = transmit(p, e);
+
+	if (rc == 0)
+		return 0;
+	kafka_cluster_reset(&p->cluster);
+	for (struct kafka_pending *b = p->first; b; b = b->next)
+		b->broker = NULL;
+	return rc;
+}
+
+/* -- the interface --------------------------------------------------------- */
+static void finish_batches(struct kafka_producer *p)
+{
+	for (struct kafka_pending *b = p->first; b; b = b->next) {
+		struct kafka_destination *d = b->to;
+
+		if (b->is_finished)
+			continue;
+		kafka_batch_finish(&b->batch, &p->coordinator.identity,
+				   d->sequence, p->codec);
+		b->is_finished = true;
+		d->open = NULL;
+		d->sequence =
+			(int32_t)(((int64_t)d->sequence + b->batch.n_records) &
+				  INT32_MAX);
+	}
+	p->open_bytes = 0;
+}
+
+static int flush(struct kafka_producer *p, bool is_draining, struct err *e)
+{
+	struct kafka_cluster *c = &p->cluster;
+	int rc = kafka_client_may_wait(&c->client, wait_now_ms(),
+				       "could not produce messages", e);
+
+	finish_batches(p);
+	p->is_draining = is_draining;
+	if (rc == 0 && p->coordinator.transactional_id)
+		rc = kafka_cluster_retry(c, try_add_partitions, p, e);
+	return rc ? rc : kafka_cluster_retry(c, try_transmit, p, e);
+}
+
+int kafka_producer_send(struct kafka_producer *p, const struct event_message *m,
+			int partition, size_t bytes_max, struct err *e)
+{
+	struct kafka_destination *d =
+		kafka_cluster_destination(&p->cluster, m->topic, partition);
+	const size_t n_bytes = kafka_message_bytes(m);
+
+	if (!bytes_max || bytes_max > REQUEST_BYTES_MAX)
+		bytes_max = REQUEST_BYTES_MAX;
+	if (!d->open || d->open->batch.data.len + n_bytes > bytes_max) {
+		d->open = mem_zero(1, sizeof *d->open);
+		d->open->to = d;
+		*p->end = d->open;
+		p->end = &d->open->next;
+	}
+	kafka_batch_add(&d->open->batch, m,
+			m->time_ms ? m->time_ms : connector_wall_us() / 1000);
+	p->open_bytes += n_bytes;
+	return p->open_bytes < OPEN_BYTES_MAX ? 0 : flush(p, false, e);
+}
+
+int kafka_producer_drain(struct kafka_producer *p, struct err *e)
+{
+	return p->first ? flush(p, true, e) : 0;
+}
+
+int kafka_producer_commit(struct kafka_producer *p, struct err *e)
+{
+	const int rc = kafka_producer_drain(p, e);
+
+	if (rc || !p->has_begun)
+		return rc;
+	p->has_begun = false;
+	p->transaction++;
+	return kafka_cluster_retry(&p->cluster, try_commit, &p->coordinator, e);
+}
+
+void kafka_producer_finish(struct kafka_producer *p)
+{
+	struct pollfd nothing = {.fd = -1};
+
+	CHECK(!p->coordinator.transactional_id);
+	p->cluster.is_closing = true;
+	p->cluster.client.is_interrupted = NULL;
+	(void)wait_for_socket(&nothing, p->cluster.bell, 0, NULL);
+	(void)kafka_producer_drain(p, NULL);
+}
+
+static enum kafka_codec codec_of(const struct option_source *options)
+{
+	static const char *const names[KAFKA_CODEC__N] = {
+		"none", "gzip", "snappy", "lz4", "zstd"};
+
+	for (unsigned i = 0; i < KAFKA_CODEC__N; i++)
+		if (kafka_option_is(options, "compression", names[i]))
+			return (enum kafka_codec)i;
+	return KAFKA_UNCOMPRESSED;
 }
 
 int kafka_producer_open(struct kafka_producer *p,
 			const struct kafka_producer_spec *spec, struct err *e)
 {
 	*p = (struct kafka_producer){
-		.client = {.options = spec->options,
-			   .is_interrupted = spec->is_interrupted,
-			   .delivered = note_delivery},
-		.sizes = spec->sizes,
-		.has_transactions = spec->id != NULL};
-	int rc = open_client(p, spec->id, e);
+		.cluster = {.client = {.options = spec->options,
+				       .is_interrupted = spec->is_interrupted},
+			    .bell = spec->bell},
+		.coordinator = {.cluster = &p->cluster,
+				.transactional_id =
+					spec->id ? mem_strdup(spec->id) : NULL},
+		.codec = codec_of(spec->options),
+		.end = &p->first,
+		.transaction = 1};
+	const int rc = kafka_cluster_open(&p->cluster, e);
 
-	if (rc)
-		return rc;
-	return spec->id ? call(p, rd_kafka_init_transactions,
-			       "could not initialize transactions", e)
-			: 0;
+	return rc ? rc
+		  : kafka_cluster_retry(&p->cluster, try_init, &p->coordinator,
+					e);
 }
 
 void kafka_producer_close(struct kafka_producer *p)
 {
-	if (p->client.rk) {
-		rd_kafka_purge(p->client.rk, RD_KAFKA_PURGE_F_QUEUE |
-						     RD_KAFKA_PURGE_F_INFLIGHT);
-		rd_kafka_poll(p->client.rk, 0);
-	}
-	for (size_t i = 0; i < p->n_handles; i++)
-		if (p->handles[i])
-			rd_kafka_topic_destroy(p->handles[i]);
-	free(p->handles);
-	kafka_client_close(&p->client);
+	while (p->first)
+		remove_pending(p, &p->first);
+	kafka_broker_close(&p->coordinator.broker);
+	free(p->coordinator.transactional_id);
+	kafka_cluster_close(&p->cluster);
 	*p = (struct kafka_producer){0};
-}
-
-static int fail_delivery(struct kafka_producer *p, struct err *e)
-{
-	char what[sizeof p->failed_topic + NUMBER_BYTES];
-
-	snprintf(what, sizeof what, "topic %s", p->failed_topic);
-	/* Without transactions a refusal is fatal, and that would be told. */
-	if (kafka_error_class(p->failure) == ERR_DATA)
-		return err_set(e, ERR_DATA, "%s: %s", what,
-			       rd_kafka_err2str(p->failure));
-	return kafka_client_fail(&p->client, p->failure, what, e);
-}
-
-/* One step of a wait for reports. 1: there is none to come. */
-static int hear(struct kafka_producer *p, bool wants_all, struct err *e)
-{
-	/* A flush keeps a core busy for as long as the coordinator has not
-	 * answered. */
-	if (wants_all && !p->has_transactions)
-		rd_kafka_flush(p->client.rk, KAFKA_STEP_MS);
-	else if (rd_kafka_outq_len(p->client.rk))
-		rd_kafka_poll(p->client.rk, KAFKA_STEP_MS);
-	bool is_empty = wants_all && !rd_kafka_outq_len(p->client.rk);
-
-	if (!p->heard_ms)
-		p->heard_ms = wait_now_ms();
-	int rc = is_empty ? 1
-			  : kafka_client_may_wait(&p->client, p->heard_ms,
-						  "could not produce messages",
-						  e);
-	return has_cause(p) || (p->failure && rc) ? fail_delivery(p, e) : rc;
-}
-
-int kafka_producer_drain(struct kafka_producer *p, struct err *e)
-{
-	int rc = 0;
-
-	p->heard_ms = 0;
-	while (rc == 0)
-		rc = hear(p, true, e);
-	if (rc > 0)
-		p->client.trouble = 0;
-	return rc < 0 ? rc : 0;
-}
-
-static rd_kafka_topic_t *handle_of(struct kafka_producer *p, size_t topic,
-				   const char *name)
-{
-	if (topic >= p->n_handles) {
-		p->handles = mem_grow(p->handles,
-				      (topic + 1) * sizeof(rd_kafka_topic_t *));
-		while (p->n_handles <= topic)
-			p->handles[p->n_handles++] = NULL;
-	}
-	if (!p->handles[topic])
-		p->handles[topic] =
-			rd_kafka_topic_new(p->client.rk, name, NULL);
-	CHECK(p->handles[topic]);
-	return p->handles[topic];
-}
-
-static rd_kafka_resp_err_t enqueue(struct kafka_producer *p, size_t topic,
-				   int partition, const struct event_message *m)
-{
-	rd_kafka_headers_t *headers = rd_kafka_headers_new(m->n_headers);
-
-	for (size_t i = 0; i < m->n_headers; i++)
-		rd_kafka_header_add(headers, m->headers[i].name, -1,
-				    m->headers[i].value.data,
-				    (ssize_t)m->headers[i].value.len);
-	rd_kafka_resp_err_t code = rd_kafka_producev(
-		p->client.rk, RD_KAFKA_VTYPE_RKT, handle_of(p, topic, m->topic),
-		RD_KAFKA_VTYPE_TIMESTAMP, m->time_ms, RD_KAFKA_VTYPE_PARTITION,
-		(int32_t)partition, RD_KAFKA_VTYPE_MSGFLAGS,
-		RD_KAFKA_MSG_F_COPY, RD_KAFKA_VTYPE_KEY, m->key.data,
-		m->key.len, RD_KAFKA_VTYPE_VALUE, m->value.data, m->value.len,
-		RD_KAFKA_VTYPE_HEADERS, headers, RD_KAFKA_VTYPE_END);
-	if (code)
-		rd_kafka_headers_destroy(headers);
-	return code;
-}
-
-int kafka_producer_send(struct kafka_producer *p, size_t topic, int partition,
-			const struct event_message *m, struct err *e)
-{
-	rd_kafka_resp_err_t code;
-
-	if (p->has_transactions && !p->has_begun) {
-		rd_kafka_error_t *error =
-			rd_kafka_begin_transaction(p->client.rk);
-
-		if (error)
-			return fail_with(p, error,
-					 "could not begin a transaction", e);
-		p->has_begun = true;
-	}
-	p->heard_ms = 0;
-	while ((code = enqueue(p, topic, partition, m)) ==
-	       RD_KAFKA_RESP_ERR__QUEUE_FULL) {
-		int rc = hear(p, false, e);
-
-		if (rc)
-			return rc;
-	}
-	if (!code)
-		return 0;
-	/* An earlier message may be why. */
-	int rc = kafka_producer_drain(p, e);
-	return rc ? rc : kafka_client_fail(&p->client, code, m->topic, e);
-}
-
-int kafka_producer_commit(struct kafka_producer *p, struct err *e)
-{
-	int rc = kafka_producer_drain(p, e);
-
-	if (rc || !p->has_begun)
-		return rc;
-	p->has_begun = false;
-	return call(p, rd_kafka_commit_transaction,
-		    "could not commit a transaction", e);
 }

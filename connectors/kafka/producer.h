@@ -1,59 +1,55 @@
-/* Producer: sends messages, in transactions or without, and learns what became
- * of them. Behind an error it can only be closed. One thread. */
+/* Writes messages to Kafka, with transactions or only idempotently. It speaks
+ * the protocol itself; docs/internals/design/kafka-producer.md gives the
+ * reason.
+ *
+ * It has no thread, so messages leave only within its calls. It retries what is
+ * safe to retry. After an error it can only be closed, and its transaction is
+ * never committed. One thread. */
 #ifndef CONNECTORS_KAFKA_PRODUCER_H
 #define CONNECTORS_KAFKA_PRODUCER_H
 
-#include "connectors/event/event.h"
-#include "connectors/kafka/topic.h"
+#include "connectors/kafka/coordinator.h"
 
-/* The smallest and the largest max.message.bytes of some topics; 0: none. */
-struct kafka_sizes {
-	size_t least, most;
-};
-void kafka_sizes_add(struct kafka_sizes *s, size_t bytes_max);
-
+/* It must stay where it was opened. */
 struct kafka_producer {
-	struct kafka_client client; /* the first member */
-	struct kafka_sizes sizes;
-	rd_kafka_topic_t **handles; /* NULL until their first message */
-	size_t n_handles;
-	bool has_transactions, has_begun;
-	int64_t heard_ms; /* of the last report */
-	/* The first message that was not delivered: why, and its topic. */
-	rd_kafka_resp_err_t failure;
-	char failed_topic[KAFKA_TOPIC_NAME_MAX + 1];
+	struct kafka_cluster cluster;
+	struct kafka_coordinator coordinator;
+	enum kafka_codec codec;
+	/* The batches that are not acknowledged, oldest first. */
+	struct kafka_pending *first, **end;
+	size_t open_bytes;    /* of those that still take messages */
+	uint64_t transaction; /* the number of the current or next one */
+	bool has_begun;       /* the coordinator knows of it */
+	bool is_draining;
 };
 
-/* All is borrowed until the producer is closed. */
+/* All is borrowed until the producer is closed, except for the ID. */
 struct kafka_producer_spec {
 	const struct option_source *options;
-	atomic_bool *is_interrupted; /* or NULL */
-	struct kafka_sizes sizes;    /* of the topics that it is for */
-	/* NULL: no transactions. Else whoever had this id is fenced, and what
-	 * he has open ends, before the producer is open. */
+	/* To interrupt the producer, set one and ring the other. May be NULL.
+	 */
+	atomic_bool *is_interrupted;
+	const struct wait_bell *bell;
+	/* The transactional ID, or NULL. Opening fences earlier producers with
+	 * this ID, and ends their open transaction. */
 	const char *id;
 };
 
 int kafka_producer_open(struct kafka_producer *p,
 			const struct kafka_producer_spec *spec, struct err *e);
-/* What is not sent yet is dropped. Accepts any state, and a zeroed one. */
+/* Discards what was not sent. Accepts any state, and a zeroed one. */
 void kafka_producer_close(struct kafka_producer *p);
 
-/* False: it must be opened again before it can write to such topics. */
-bool kafka_producer_fits(const struct kafka_producer *p,
-			 const struct kafka_sizes *sizes);
-
-/* Copies it, and waits while too much is under way. topic: a small number that
- * the caller uses for m->topic, and for no other, while the producer is open.
- * ERR_DATA, here and below: a broker has refused some message as it is. */
-int kafka_producer_send(struct kafka_producer *p, size_t topic, int partition,
-			const struct event_message *m, struct err *e);
-/* Until the brokers have all that was sent. */
+/* Copies the message, and waits while too much is unacknowledged. bytes_max is
+ * the topic's max.message.bytes, or 0 for Kafka's default. ERR_DATA, here and
+ * below: a broker has rejected the content of some message. */
+int kafka_producer_send(struct kafka_producer *p, const struct event_message *m,
+			int partition, size_t bytes_max, struct err *e);
+/* Waits until the brokers have all messages. */
 int kafka_producer_drain(struct kafka_producer *p, struct err *e);
-/* Likewise, and commits it. */
+/* Likewise, and commits the transaction if there is one. */
 int kafka_producer_commit(struct kafka_producer *p, struct err *e);
-
-/* What it takes at most in a batch of its own. Pure. */
-size_t kafka_message_bytes(const struct event_message *m);
+/* Before closing: tries to drain for a moment, even after an interrupt. */
+void kafka_producer_finish(struct kafka_producer *p);
 
 #endif

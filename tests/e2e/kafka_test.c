@@ -221,7 +221,7 @@ static void test_login_is_verified_both_ways(void **state)
 	kafka_rig_set(&r, "password", "barley");
 
 	assert_int_equal(try_connection(&r), ERR_TLS);
-	assert_contains(r.e.text, "ca must contain");
+	assert_contains(r.e.text, "set `ca` to its CA");
 	kafka_rig_set(&r, "ca", ca);
 	assert_int_equal(try_connection(&r), ERR_PERMISSION);
 	assert_lacks(r.e.text, "barley");
@@ -232,13 +232,8 @@ static void test_login_is_verified_both_ways(void **state)
 	kafka_rig_close(&r);
 
 	kafka_rig_set(&r, "brokers", kafka_peer_brokers());
-	/* The broker closes the connection; whether librdkafka takes that for
-	 * a TLS error depends on timing. Both hints name the cause. */
-	const int rc = try_connection(&r);
-
-	assert_true(rc == ERR_TLS || rc == ERR_NETWORK);
-	assert_contains(r.e.text, rc == ERR_TLS ? "brokers' TLS port"
-						: "options brokers and tls");
+	assert_int_equal(try_connection(&r), ERR_TLS);
+	assert_contains(r.e.text, "its TLS port");
 
 	snprintf(ca, sizeof ca, "127.0.0.1:%u", kafka_peer_files()->port);
 	kafka_rig_init(&r, ca, "nobody");

@@ -117,12 +117,14 @@ class Broker:
     `properties` override its settings. `listeners` maps the names of more
     listeners to their protocols, as in {"SCRAM": "SASL_PLAINTEXT"}, and
     self.listeners then has their addresses. With `attach`, it uses the broker
-    that already runs at that address.
+    that already runs at that address. With `join`, which is a Broker and a new
+    node ID, it becomes another broker of that cluster.
     """
 
     def __init__(self, story, properties=None, listeners=None, jars=(),
-                 java_options=(), attach=None):
+                 java_options=(), attach=None, join=None):
         self.story = story
+        self._first, self._node = join or (self, 1)
         self.brokers = attach
         self._java = {"jars": jars, "options": java_options}
         if not attach:
@@ -138,13 +140,15 @@ class Broker:
         self.listeners = {name: f"127.0.0.1:{self.story.port()}"
                           for name in protocols}
         self.brokers = self.listeners["PLAINTEXT"]
-        controller = f"127.0.0.1:{self.story.port()}"
+        self.controller = f"127.0.0.1:{self.story.port()}"
+        is_first = self._first is self
         advertised = ",".join(f"{n}://{a}" for n, a in self.listeners.items())
         self.home = Path(tempfile.mkdtemp(prefix="kafka.", dir=self.story.dir))
         self._file = _write_properties(self.home / "broker.properties", {
-            "process.roles": "broker,controller", "node.id": 1,
-            "controller.quorum.voters": f"1@{controller}",
-            "listeners": f"{advertised},CONTROLLER://{controller}",
+            "process.roles": "broker" + is_first * ",controller",
+            "node.id": self._node,
+            "controller.quorum.voters": f"1@{self._first.controller}",
+            "listeners": advertised + is_first * f",CONTROLLER://{self.controller}",
             "advertised.listeners": advertised,
             "controller.listener.names": "CONTROLLER",
             "inter.broker.listener.name": "PLAINTEXT",
@@ -166,7 +170,7 @@ class Broker:
 
     def _format(self):
         """Formatting takes a JVM, so its result is kept beside the jars."""
-        blank = HOME / "blank"
+        blank = HOME / ("blank" if self._node == 1 else f"blank{self._node}")
         if blank.exists():
             shutil.copytree(blank, self.home / "data")
             return
@@ -496,9 +500,12 @@ class KafkaStory(Story):
         cls.shared = Story()
         cls.shared.setUp()
         cls.addClassCleanup(cls.shared.doCleanups)
-        cls.broker = Broker(cls.shared, **cls.BROKER,
-                            attach=os.environ.get("SYNOD_KAFKA"))
+        cls.broker = cls.start_broker()
         cls._connect = None
+
+    @classmethod
+    def start_broker(cls):
+        return Broker(cls.shared, **cls.BROKER, attach=os.environ.get("SYNOD_KAFKA"))
 
     def setUp(self):
         super().setUp()

@@ -58,6 +58,8 @@ endforeach()
 if(RDKAFKA_FOUND)
   synod_test(connectors.kafka LABELS unit
     SOURCES kafka_test.c NEEDS synod_kafka PkgConfig::RDKAFKA)
+  synod_test(connectors.kafka_wire LABELS unit
+    SOURCES kafka_wire_test.c NEEDS synod_kafka PkgConfig::RDKAFKA)
 endif()
 
 synod_test(connectors.spoken LABELS unit
