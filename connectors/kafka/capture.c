@@ -1,5 +1,5 @@
-/* Topics as a source. There is no consumer group: the position stands in our
- * log, which takes it from one owner only.
+/* Topics as a source. The position is stored in our log, which takes it from
+ * one owner only. The consumer group gets only a copy (group.h).
  *
  * Each table has offsets of its own, as it may be paused or added while another
  * one goes on with the same topic. The topic is read from the lowest.
@@ -17,6 +17,7 @@
 #include "connectors/avro/deserializer.h"
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/feed.h"
+#include "connectors/kafka/group.h"
 #include "connectors/kafka/landmark.h"
 #include "connectors/kafka/position.h"
 #include "connectors/session/wait.h"
@@ -56,6 +57,9 @@ struct capture_handle {
 	struct feed *feeds;
 	size_t n_followers, n_feeds, next_look;
 	struct kafka_position position;
+	struct kafka_group group;
+	struct value_buf confirmed; /* the last position that the log has */
+	bool is_published;          /* to the group */
 	int64_t started_ms, looked_ms, newest_us; /* the first since 1970 */
 };
 
@@ -80,6 +84,8 @@ void kafka_capture_close(struct capture_handle *h)
 	if (!h)
 		return;
 	stop_feeds(h);
+	kafka_group_close(&h->group);
+	value_buf_free(&h->confirmed);
 	kafka_client_close(&h->client);
 	kafka_tail_close(&h->asker);
 	deserializer_free(h->deserializer);
@@ -140,11 +146,13 @@ int kafka_capture_open(const struct capture_setup *setup,
 	rc = rc ? rc : registry_open(&h->options, &h->registry, e);
 	h->deserializer = deserializer_new(&h->options, h->registry);
 	rc = rc ? rc : kafka_client_open(&h->client, settings, e);
-	if (rc)
+	if (rc) {
 		kafka_capture_close(h);
-	else
-		*out = h;
-	return rc;
+		return rc;
+	}
+	kafka_group_open(&h->group, &h->client);
+	*out = h;
+	return 0;
 }
 
 /* What a topic has now. */
@@ -443,6 +451,7 @@ int kafka_capture_start(struct capture_handle *h, struct bytes position,
 	stop_feeds(h);
 	h->started_ms = connector_wall_us() / 1000;
 	h->queue = rd_kafka_queue_new(h->client.rk);
+	kafka_capture_confirm(h, position, e);
 	int rc = kafka_position_read(&h->position, position, e);
 	if (rc == 0)
 		find_marks(h);
@@ -676,6 +685,31 @@ static int read_records(struct capture_handle *h, struct turn *t, int wait_ms,
 	}
 }
 
+/* Of the tables that read one topic, the slowest counts. */
+static void publish_offsets(struct capture_handle *h)
+{
+	rd_kafka_topic_partition_list_t *offsets =
+		rd_kafka_topic_partition_list_new(1);
+	struct kafka_position confirmed = {0};
+	const int rc = kafka_position_read(&confirmed,
+					   value_buf_view(&h->confirmed), NULL);
+
+	for (size_t i = 0; rc == 0 && i < h->n_followers; i++) {
+		const struct follower *f = &h->followers[i];
+		const size_t mark = kafka_position_mark(
+			&confirmed, f->setup.tables->table->id);
+		const struct kafka_mark *m = &confirmed.marks[mark];
+
+		for (int p = 0; p < m->n_partitions; p++)
+			kafka_group_add_offset(offsets, h->feeds[f->feed].name,
+					       p, m->partitions[p].next);
+	}
+	kafka_group_publish(&h->group, offsets);
+	h->is_published = true;
+	rd_kafka_topic_partition_list_destroy(offsets);
+	kafka_position_clear(&confirmed);
+}
+
 int kafka_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		       struct change_writer *w, struct value_buf *position,
 		       struct err *e)
@@ -684,6 +718,8 @@ int kafka_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	int rc = kafka_client_may_wait(&h->client, wait_now_ms(),
 				       "could not fetch messages", e);
 
+	if (kafka_group_is_due(&h->group, !h->is_published, &h->setup.desk))
+		publish_offsets(h);
 	if (rc == 0 && h->n_feeds && wait_now_ms() - h->looked_ms >= LOOK_MS)
 		rc = watch_feed(h, h->next_look++ % h->n_feeds, e);
 	rc = rc ? rc : read_records(h, &turn, wait_ms, e);
@@ -694,10 +730,11 @@ int kafka_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	return rc;
 }
 
-/* Topics forget by their own rules. */
 int kafka_capture_confirm(struct capture_handle *h, struct bytes position,
 			  struct err *e)
 {
+	value_buf_set(&h->confirmed, position);
+	h->is_published = false;
 	return 0;
 }
 

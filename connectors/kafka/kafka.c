@@ -72,6 +72,11 @@ static const struct connector_option options[] = {
 	AVRO_OPTIONS,
 	INFLOW_OPTIONS,
 	INFLOW_START_OPTION,
+	{.name = "group",
+	 .doc = "As a source: the consumer group to which Synod publishes its "
+		"offsets for monitoring, or none. The default is synod- "
+		"followed by the name of this connection.",
+	 .level = 4},
 	{.name = "lost",
 	 .doc = "Whether to stop or continue when source messages were deleted "
 		"before they were read, or when a target topic or its "

@@ -1,0 +1,185 @@
+"""SCRAM and OAuth against a real broker, as target and as source, and the
+consumer group that shows a source's lag."""
+
+import base64
+import json
+import subprocess
+import time
+
+from harness import Cluster, MockApi, Response, Sqlite, main, route, wait_until
+from harness.kafka import Broker, KafkaStory
+
+SECURITY = "org.apache.kafka.common.security"
+PASSWORD = "sésame, =open"
+TOKEN_LIFE_S = 4
+
+
+def encode(value):
+    return base64.urlsafe_b64encode(json.dumps(value).encode()).decode().rstrip("=")
+
+
+def make_token(life_s):
+    """Without further settings, the broker checks only the claims."""
+    claims = {"sub": "synod", "scope": "kafka", "exp": time.time() + life_s}
+    return f"{encode({'alg': 'none'})}.{encode(claims)}."
+
+
+class TokenEndpoint(MockApi):
+    issued = 0
+
+    @route("POST", "/token")
+    def token(self, request):
+        login = base64.b64decode(request.headers["Authorization"].split()[1])
+        if login.decode() != f"synod:{PASSWORD}":
+            return Response(401, {"error": "invalid_client"})
+        assert request.form == {"grant_type": "client_credentials",
+                                "scope": "kafka read&write"}
+        self.issued += 1
+        return Response(200, {"access_token": make_token(TOKEN_LIFE_S),
+                              "expires_in": TOKEN_LIFE_S})
+
+
+class Login(KafkaStory):
+    @classmethod
+    def start_broker(cls):
+        cls.ca = cls.shared.dir / "ca.pem"
+        key, both = cls.shared.dir / "key.pem", cls.shared.dir / "both.pem"
+        subprocess.run(
+            ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+             "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=broker",
+             "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key,
+             "-out", cls.ca], check=True, capture_output=True)
+        both.write_text(key.read_text() + cls.ca.read_text())
+        scram = f"{SECURITY}.scram.ScramLoginModule required;"
+        return Broker(cls.shared, listeners={"SECURE": "SASL_SSL"}, properties={
+            "ssl.keystore.type": "PEM", "ssl.keystore.location": both,
+            "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+            "connections.max.reauth.ms": 3600000,
+            "listener.name.secure.scram-sha-256.sasl.jaas.config": scram,
+            "listener.name.secure.scram-sha-512.sasl.jaas.config": scram,
+            "listener.name.secure.oauthbearer.sasl.jaas.config":
+                f"{SECURITY}.oauthbearer.OAuthBearerLoginModule required "
+                'unsecuredLoginStringClaim_sub="broker" '
+                'unsecuredValidatorRequiredScope="kafka";'})
+
+    def setUp(self):
+        super().setUp()
+        self.cluster = Cluster(self)
+        self.cluster.secret("right", PASSWORD)
+        self.cluster.secret("wrong", "barley")
+        self.source, self.copy = Sqlite(self, "source"), Sqlite(self, "copy")
+        for database in self.source, self.copy:
+            database.sql("CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT)")
+
+    def definition(self, **options):
+        """From one database through a topic to the other."""
+        secure = {"brokers": self.broker.listeners["SECURE"],
+                  "tls": "verify-full", "ca": str(self.ca), **options}
+        return f"""
+synod: 1
+connections:
+  source: {self.source.connection()}
+  copy: {self.copy.connection()}
+  producer: {self.broker.connection(**secure, topic="item")}
+  consumer: {self.broker.connection(**secure)}
+syncs:
+  produce: {{ from: source, to: producer, tables: [item] }}
+  consume: {{ from: consumer, to: copy, tables: [item] }}
+"""
+
+    def start(self, **options):
+        self.broker.create_topic("item", partitions=2)
+        self.cluster.apply(self.definition(**options))
+        self.replicate()
+
+    def replicate(self):
+        self.source.sql("INSERT INTO item (name) VALUES ('a'), ('b'), ('c')")
+        query = "SELECT * FROM item ORDER BY id"
+        self.wait_equal(lambda: self.copy.sql(query), self.source.sql(query))
+
+    def assert_refused(self, message, **options):
+        plan = self.cluster.plan(self.definition(**options))
+        text = " ".join((plan.stdout + plan.stderr).split())
+        self.assertNotEqual(plan.returncode, 0)
+        self.assertIn(message, text)
+        self.assertNotIn("barley", text + self.cluster.logs())
+
+    def add_scram_user(self, bits):
+        from confluent_kafka import admin
+        mechanism = getattr(admin.ScramMechanism, f"SCRAM_SHA_{bits}")
+        self.broker.admin.alter_user_scram_credentials([
+            admin.UserScramCredentialUpsertion(
+                "synod", admin.ScramCredentialInfo(mechanism, 4096),
+                PASSWORD.encode())])["synod"].result()
+        return {"sasl": f"scram-sha-{bits}", "user": "synod"}
+
+    def lag(self, group):
+        """As kafka-consumer-groups computes it; None without offsets."""
+        from confluent_kafka import ConsumerGroupTopicPartitions, admin
+        client = self.broker.admin
+        offsets = client.list_consumer_group_offsets(
+            [ConsumerGroupTopicPartitions(group)])[group].result().topic_partitions
+        if not offsets:
+            return None
+        ends = client.list_offsets({at: admin.OffsetSpec.latest() for at in offsets})
+        return (sum(end.result().offset for end in ends.values()) -
+                sum(at.offset for at in offsets))
+
+    def test_short_scram_sha_512(self):
+        login = self.add_scram_user(512)
+        self.assert_refused("check the options user, password and sasl",
+                            **login, password="secret://wrong")
+        self.assert_refused("does not offer the SASL mechanism PLAIN",
+                            user="synod", password="secret://wrong")
+        self.start(**login, password="secret://right")
+        self.wait_equal(lambda: self.lag("synod-consumer"), 0)
+
+    def test_scram_sha_256_and_lag(self):
+        self.start(**self.add_scram_user(256), password="secret://right",
+                   group="replica")
+        self.wait_equal(lambda: self.lag("replica"), 0)
+        self.cluster.kill("n1")
+        for key in 100, 101:
+            self.broker.produce("item", {"id": key}, {"id": key, "name": "late"})
+        self.assertEqual(self.lag("replica"), 2)
+        self.cluster.start("n1")
+        self.wait_equal(lambda: self.lag("replica"), 0)
+        self.wait_equal(lambda: len(self.copy.sql("SELECT * FROM item")), 5)
+
+    def test_oauth_tokens_are_renewed(self):
+        endpoint = TokenEndpoint(self, "tokens")
+        login = {"sasl": "oauthbearer", "user": "synod", "group": "none",
+                 "token_url": f"{endpoint.url}/token",
+                 "token_scope": "kafka read&write", "sasl_extensions": "pool=p-1"}
+        self.assert_refused("HTTP 401 invalid_client", **login,
+                            password="secret://wrong")
+        self.start(**login, password="secret://right")
+        # The broker closes each connection when its token expires.
+        issued, until = endpoint.issued, time.monotonic() + 3 * TOKEN_LIFE_S
+        wait_until(lambda: self.replicate() or time.monotonic() > until)
+        self.assertGreater(endpoint.issued, issued)
+        ids = [dict(record.headers)["synod-id"] for record in self.broker.read("item")]
+        self.assertEqual(len(ids), len(self.source.sql("SELECT * FROM item")))
+        self.assertIsNone(self.lag("synod-consumer"))
+
+    def test_fixed_token(self):
+        self.cluster.secret("expired", make_token(-60))
+        self.cluster.secret("token", make_token(3600))
+        self.assert_refused("the broker rejected the token",
+                            sasl="oauthbearer", token="secret://expired")
+        self.start(sasl="oauthbearer", token="secret://token")
+
+    def test_iam_token_reaches_the_broker(self):
+        """Only Amazon's brokers can verify it; see kafka_wire_test.c."""
+        self.assert_refused("kafka-cluster:Connect", sasl="aws-msk-iam",
+                            region="eu-central-1", access_key="secret://wrong",
+                            secret_key="secret://right")
+
+    def test_incomplete_options(self):
+        self.assert_refused("requires either token_url", sasl="oauthbearer")
+        self.assert_refused("option token requires sasl: oauthbearer",
+                            token="secret://right")
+
+
+if __name__ == "__main__":
+    main()
