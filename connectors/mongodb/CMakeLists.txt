@@ -1,5 +1,10 @@
 synod_room(synod_mongodb
   SOURCES
+    apply.c
+    apply_look.c
+    batch.c
+    batch_write.c
+    check.c
     checkpoint.c
     client.c
     document.c
@@ -7,6 +12,7 @@ synod_room(synod_mongodb
     field_read.c
     field_write.c
     mongodb.c
+    reader.c
     schema.c
     transport.c
   NEEDS synod_connectors synod_event PkgConfig::MONGOC)

@@ -8,12 +8,8 @@
 #ifndef CONNECTORS_MONGODB_CHECKPOINT_H
 #define CONNECTORS_MONGODB_CHECKPOINT_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/bytes.h"
-
-#include <bson/bson.h>
+#include "connectors/fence/fence.h"
+#include "connectors/mongodb/client.h"
 
 #define MONGODB_CHECKPOINTS "synod_checkpoint"
 
@@ -27,5 +23,23 @@ struct mongodb_echo {
  * false if it is not a checkpoint of this cluster. Any thread. */
 bool mongodb_checkpoint_echo(const bson_t *document, const char *cluster,
 			     struct mongodb_echo *out);
+
+/* Stores the owner's epoch, after aborting a transaction that an earlier owner
+ * has left open. ERR_FENCED: the checkpoint has a newer epoch. */
+int mongodb_checkpoint_take(struct mongodb_client *c,
+			    const struct fence_owner *owner, uint64_t *applied,
+			    struct err *e);
+/* The first statement of the group's transaction. ERR_FENCED: the checkpoint is
+ * not the owner's, or not at from_index. */
+int mongodb_checkpoint_move(struct mongodb_client *c,
+			    const struct fence_owner *owner,
+			    const struct apply_group *g, struct err *e);
+/* *applied is 0 if there is no checkpoint. */
+int mongodb_checkpoint_read(struct mongodb_client *c,
+			    const struct fence_owner *owner, uint64_t *applied,
+			    struct err *e);
+/* Implements connector.forget. */
+int mongodb_forget(const struct connector_target *t, uint32_t task_id,
+		   struct err *e);
 
 #endif

@@ -1,8 +1,8 @@
 /* The connector for MongoDB replica sets: its options and its functions. */
-#include <stdio.h>
-
-#include "connectors/mongodb/client.h"
-#include "connectors/mongodb/document.h"
+#include "connectors/mongodb/apply.h"
+#include "connectors/mongodb/check.h"
+#include "connectors/mongodb/checkpoint.h"
+#include "connectors/mongodb/reader.h"
 #include "connectors/mongodb/schema.h"
 
 /* The cluster feature version that knows this connector. */
@@ -70,48 +70,24 @@ struct option_source mongodb_options(const struct connector_target *t)
 	return (struct option_source){t, options};
 }
 
-static int mongodb_test(const struct connector_target *t, char *text,
-			size_t cap, struct err *e)
-{
-	struct mongodb_client c;
-	struct mongodb_hello hello;
-	int rc = mongodb_client_open(&c, t, e);
-
-	rc = rc ? rc : mongodb_hello(&c, &hello, e);
-	if (rc == 0)
-		snprintf(text, cap, "MongoDB, replica set %s",
-			 hello.replica_set);
-	mongodb_client_close(&c);
-	return rc;
-}
-
-static int mongodb_check(const struct connector_target *t,
-			 const struct connector_table *tables, size_t n,
-			 struct connector_findings *out, struct err *e)
-{
-	for (size_t i = 0; i < n; i++)
-		mongodb_mapping_check(&tables[i], out);
-	return 0;
-}
-
-/* A change stream leaves nothing on the server. */
-static int mongodb_forget(const struct connector_target *t, uint32_t task_id,
-			  struct err *e)
-{
-	return 0;
-}
-
 const struct connector connector_mongodb = {
 	.type = "mongodb",
 	.options = options,
 	.test = mongodb_test,
+	.round_trip = mongodb_round_trip,
+	.account = mongodb_account,
 	.describe = mongodb_describe,
 	.describe_all = mongodb_describe_all,
 	.tables = mongodb_tables,
 	.refuses = mongodb_refuses,
 	.check = mongodb_check,
 	.forget = mongodb_forget,
+	.apply = MONGODB_APPLY,
+	.read = MONGODB_READ,
 	.types = mongodb_types,
 	.n_types = MONGODB_N_TYPES,
-	.traits = {.has_documents = true, .tells_inserts = true},
+	.traits = {.has_documents = true,
+		   .tells_inserts = true,
+		   .has_transactions = true,
+		   .stores_checkpoint = true},
 };

@@ -1,0 +1,39 @@
+/* Writes to MongoDB: the functions of connector.apply. A group of rows and the
+ * checkpoint are one transaction, which a majority of the replica set has in
+ * its journal when `write` returns. */
+#ifndef CONNECTORS_MONGODB_APPLY_H
+#define CONNECTORS_MONGODB_APPLY_H
+
+#include "connectors/connector.h"
+
+int mongodb_apply_open(const struct apply_setup *setup,
+		       struct apply_handle **out, uint64_t *applied_index,
+		       struct err *e);
+int mongodb_apply_write(struct apply_handle *h, const struct apply_group *g,
+			struct apply_rejects *rejects, struct err *e);
+bool mongodb_apply_has_marks(const struct apply_handle *h);
+void mongodb_apply_interrupt(struct apply_handle *h);
+void mongodb_apply_close(struct apply_handle *h);
+
+/* -- apply_look.c ---------------------------------------------------------- */
+int mongodb_apply_checkpoint(struct apply_handle *h, uint64_t *out,
+			     struct err *e);
+int mongodb_apply_look(struct apply_handle *h, size_t table,
+		       struct apply_sight *out, struct err *e);
+int mongodb_apply_find(struct apply_handle *h, const struct apply_row *row,
+		       uint64_t *digest, struct err *e);
+int mongodb_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
+			struct err *e);
+
+#define MONGODB_APPLY                                                     \
+	{                                                                 \
+		.open = mongodb_apply_open, .write = mongodb_apply_write, \
+		.has_marks = mongodb_apply_has_marks,                     \
+		.checkpoint = mongodb_apply_checkpoint,                   \
+		.look = mongodb_apply_look, .find = mongodb_apply_find,   \
+		.count = mongodb_apply_count,                             \
+		.interrupt = mongodb_apply_interrupt,                     \
+		.close = mongodb_apply_close                              \
+	}
+
+#endif

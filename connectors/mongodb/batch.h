@@ -1,0 +1,109 @@
+/* What the files of apply share. A batch is a run of rows of one transaction.
+ * Its documents are read first, its rows are applied to them in memory
+ * (batch.c), and only the differences are written (batch_write.c). A field
+ * whose value does not change thus keeps its BSON type, and a document that
+ * changes many times is written once. One thread. */
+#ifndef CONNECTORS_MONGODB_BATCH_H
+#define CONNECTORS_MONGODB_BATCH_H
+
+#include "base/map.h"
+#include "connectors/fence/fence.h"
+#include "connectors/mongodb/client.h"
+#include "connectors/mongodb/document.h"
+
+struct target_collection {
+	struct mongodb_mapping *mapping;
+	/* As they were when the target was opened. */
+	bool has_validator;
+	bool *is_unique; /* of each field: it is in a unique index */
+};
+
+struct apply_handle {
+	struct connector_target target;
+	struct mongodb_client client;
+	struct fence_owner owner;
+	struct target_collection *collections;
+	size_t n_collections;
+	bool may_mark;
+};
+
+/* A document as it is stored, and its values. Empty: there is none. */
+struct batch_image {
+	struct bytes document;
+	const struct value *values;
+};
+
+/* One key of a batch. */
+struct batch_item {
+	struct batch_item *next; /* of its collection, in order of first use */
+	struct bytes key;
+	struct bytes id; /* the document {_id: ...} */
+	struct batch_image stored;
+	/* What the result derives from: `stored`, the document of the key that
+	 * it had before, or nothing. */
+	struct batch_image base;
+	struct value *values;    /* the result; NULL: there is no document */
+	size_t n_rows, last_row; /* that wrote it */
+};
+
+struct batch_collection {
+	struct target_collection *target;
+	struct batch_item *first, *last;
+	size_t n_items;
+	bool has_move;
+};
+
+/* How the rows of one call are tried. Any failed write aborts a MongoDB
+ * transaction, so what is learned from it is used in the next attempt. */
+struct attempt {
+	struct apply_handle *handle;
+	const struct apply_group *group;
+	struct apply_rejects *rejects;
+	bool *is_skipped; /* of each row: it or its key was rejected */
+	/* A batch has one row for each key, so an error names its row. */
+	bool is_stepwise;
+	/* A validator has refused a temporary field or value. */
+	bool avoids_lock_field, avoids_temporary_values;
+	/* A filter for the document that has the unique value which the last
+	 * rejected row needs, or NULL. */
+	bson_t *duplicate;
+};
+
+struct batch {
+	struct attempt *attempt;
+	struct arena arena;
+	struct map *items;                    /* by collection and key */
+	struct batch_collection *collections; /* as in the handle */
+};
+
+/* The transaction has failed, and `attempt` says how to try it again. */
+enum { BATCH_RETRY = 1 };
+
+/* -- apply.c --------------------------------------------------------------- */
+struct target_collection *mongodb_collection_of(const struct apply_handle *h,
+						const struct apply_row *row);
+/* Does the server's code say that a transaction was too long or too large? */
+bool mongodb_is_transaction_limit(uint32_t code);
+
+/* -- batch.c --------------------------------------------------------------- */
+/* Writes rows from *next on in the open transaction, and advances *next. Unless
+ * it returns 0, the transaction must be aborted. ERR_DATA: see the rejects. */
+int mongodb_batch_apply(struct attempt *a, size_t *next, struct err *e);
+/* Adds a reject with ERR_DATA, and returns it. */
+struct apply_reject *mongodb_batch_reject(struct attempt *a, size_t row,
+					  const char *text);
+/* Appends the document as a CHANGE_READ; nothing if it does not fit a row. */
+void mongodb_batch_encode(struct mongodb_mapping *m, const bson_t *document,
+			  struct value_buf *out);
+/* Do both have the same value, wherever the second has one? */
+bool mongodb_batch_is_equal(const struct mongodb_mapping *m,
+			    const struct value *stored,
+			    const struct value *values);
+
+/* -- batch_write.c --------------------------------------------------------- */
+/* Results as of mongodb_batch_apply. */
+int mongodb_batch_write(struct batch *b, const struct batch_collection *c,
+			struct err *e);
+int mongodb_batch_truncate(struct attempt *a, size_t row, struct err *e);
+
+#endif

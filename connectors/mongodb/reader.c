@@ -1,0 +1,298 @@
+#include "connectors/mongodb/reader.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/advice.h"
+#include "connectors/mongodb/element.h"
+#include "connectors/where.h"
+
+enum { ARENA_BYTES = 16 << 10, LOOKUP_KEYS = 2000, LOOKUP_BYTES = 1 << 20 };
+
+struct reader_handle {
+	struct mongodb_client client;
+	struct connector_table table;
+	struct mongodb_mapping *mapping;
+	struct arena row;
+	/* `next` continues after this document. A seek sets only its key, and
+	 * an _id that fits no key sets only the other. */
+	struct value_buf last_key;
+	bson_t *last_id;
+	/* -- of the current call -- */
+	const struct reader_sink *sink;
+	size_t n_read;
+};
+
+/* -- by key ---------------------------------------------------------------- */
+/* In a filter these would be patterns or operators, not values. */
+static bool is_valid_id(bson_iter_t *id)
+{
+	bson_iter_t field;
+
+	if (BSON_ITER_HOLDS_DOCUMENT(id) && bson_iter_recurse(id, &field))
+		while (bson_iter_next(&field))
+			if (bson_iter_key(&field)[0] == '$')
+				return false;
+	return !BSON_ITER_HOLDS_REGEX(id) && !BSON_ITER_HOLDS_ARRAY(id) &&
+	       !BSON_ITER_HOLDS_UNDEFINED(id);
+}
+
+int mongodb_lookup_id(const struct mongodb_mapping *m, struct bytes key,
+		      bson_t *out, struct err *e)
+{
+	const int rc = mongodb_id_append(m, key, "_id", out, e);
+	bson_iter_t id;
+
+	if (rc || (element_find(out, "_id", &id) && is_valid_id(&id)))
+		return rc;
+	return err_set(e, ERR_DATA,
+		       "an _id cannot be an array, a regular expression or a "
+		       "document with a field that begins with $" ADVICE_VALUE);
+}
+
+/* Names only top-level fields, because the server refuses a path together with
+ * its parent, and would hide a parent that is not a document. */
+static void append_projection(const struct mongodb_mapping *m, bson_t *command)
+{
+	bson_t fields = BSON_INITIALIZER;
+	bson_iter_t it;
+
+	if (m->whole)
+		return;
+	for (size_t i = 0; i < m->n_fields; i++) {
+		const char *path = m->fields[i].path;
+		const int len = path ? (int)strcspn(path, ".") : 0;
+
+		if (len && !bson_iter_init_find_w_len(&it, &fields, path, len))
+			bson_append_bool(&fields, path, len, true);
+	}
+	BSON_APPEND_DOCUMENT(command, "projection", &fields);
+	bson_destroy(&fields);
+}
+
+/* Fills the array from the key at *next on, and returns its length. */
+static uint32_t list_ids(const struct mongodb_lookup *l, size_t *next,
+			 bson_t *ids)
+{
+	uint32_t n = 0;
+
+	while (*next < l->n && n < LOOKUP_KEYS && ids->len < LOOKUP_BYTES) {
+		bson_t id = BSON_INITIALIZER;
+		bson_iter_t it;
+		char name[16];
+
+		if (!mongodb_lookup_id(l->mapping, l->keys[(*next)++], &id,
+				       NULL) &&
+		    element_find(&id, "_id", &it)) {
+			(void)snprintf(name, sizeof name, "%u", n);
+			n += bson_append_iter(ids, name, -1, &it);
+		}
+		bson_destroy(&id);
+	}
+	return n;
+}
+
+int mongodb_lookup(struct mongodb_client *c, const struct mongodb_lookup *l,
+		   struct err *e)
+{
+	const char *collection = l->mapping->table->side->table;
+	int rc = 0;
+
+	for (size_t next = 0; rc == 0 && next < l->n;) {
+		bson_t ids = BSON_INITIALIZER;
+
+		if (list_ids(l, &next, &ids)) {
+			bson_t *command = BCON_NEW(
+				"find", BCON_UTF8(collection), "filter", "{",
+				"_id", "{", "$in", BCON_ARRAY(&ids), "}", "}",
+				"batchSize", BCON_INT32(LOOKUP_KEYS + 1));
+
+			if (!l->wants_unmapped)
+				append_projection(l->mapping, command);
+			rc = mongodb_query(c, command, l->each, l->ctx, e);
+		}
+		bson_destroy(&ids);
+	}
+	return rc;
+}
+
+/* -- the handle ------------------------------------------------------------ */
+void mongodb_reader_seek(struct reader_handle *h, struct bytes after)
+{
+	value_buf_set(&h->last_key, after);
+	bson_destroy(h->last_id);
+	h->last_id = NULL;
+}
+
+/* A missing source must not look empty: its rows would be deleted elsewhere. */
+int mongodb_reader_turn(struct reader_handle *h,
+			const struct connector_table *table, struct err *e)
+{
+	struct mongodb_collection info;
+
+	mongodb_mapping_free(h->mapping);
+	h->table = *table;
+	h->mapping = mongodb_mapping_new(&h->table);
+	mongodb_reader_seek(h, (struct bytes){0});
+	const int rc = mongodb_collection_info(&h->client, table->side->table,
+					       &info, e);
+
+	if (rc == 0 && !info.exists && table->side->is_source)
+		return connector_table_gone(table, e);
+	return rc;
+}
+
+int mongodb_reader_open(const struct connector_target *t,
+			const struct connector_table *table,
+			struct reader_handle **out, struct err *e)
+{
+	struct reader_handle *h = mem_zero(1, sizeof *h);
+
+	arena_init(&h->row, ARENA_BYTES);
+	int rc = mongodb_client_open(&h->client, t, e);
+
+	rc = rc ? rc : mongodb_reader_turn(h, table, e);
+	if (rc)
+		mongodb_reader_close(h);
+	else
+		*out = h;
+	return rc;
+}
+
+void mongodb_reader_close(struct reader_handle *h)
+{
+	if (!h)
+		return;
+	mongodb_client_close(&h->client);
+	mongodb_mapping_free(h->mapping);
+	arena_free(&h->row);
+	value_buf_free(&h->last_key);
+	bson_destroy(h->last_id);
+	free(h);
+}
+
+void mongodb_reader_interrupt(struct reader_handle *h)
+{
+	mongodb_client_interrupt(&h->client);
+}
+
+/* -- rows ------------------------------------------------------------------ */
+static struct reader_row read_row(struct reader_handle *h,
+				  const bson_t *document)
+{
+	const size_t n = h->mapping->n_fields;
+
+	arena_clear(&h->row);
+	struct value *values = arena_zero(&h->row, n, sizeof *values);
+
+	mongodb_document_read(h->mapping, document, &h->row, values);
+	return (struct reader_row){
+		.key = mongodb_document_key(h->mapping, values, &h->row),
+		.values = values,
+		.n_values = (uint32_t)n};
+}
+
+static int emit_row(struct reader_handle *h, struct reader_row *row,
+		    struct err *e)
+{
+	if (!row->key.len)
+		return h->table.refuses_null_keys
+			       ? connector_null_key(&h->table, e)
+			       : 0;
+	const int verdict =
+		where_is_met(&h->table, row->values, row->n_values, e);
+
+	if (verdict < 0)
+		return verdict;
+	row->is_in = verdict == WHERE_TRUE;
+	h->sink->row(h->sink->ctx, row);
+	return 0;
+}
+
+static int take_found(void *ctx, const bson_t *document, struct err *e)
+{
+	struct reader_row row = read_row(ctx, document);
+
+	return emit_row(ctx, &row, e);
+}
+
+int mongodb_reader_find(struct reader_handle *h, const struct bytes *keys,
+			size_t n, const struct reader_sink *sink, struct err *e)
+{
+	const struct mongodb_lookup lookup = {.mapping = h->mapping,
+					      .keys = keys,
+					      .n = n,
+					      .each = take_found,
+					      .ctx = h};
+
+	h->sink = sink;
+	return mongodb_lookup(&h->client, &lookup, e);
+}
+
+static int take_next(void *ctx, const bson_t *document, struct err *e)
+{
+	struct reader_handle *h = ctx;
+	struct reader_row row = read_row(h, document);
+	bson_t *id = bson_new();
+	bson_iter_t it;
+
+	if (element_find(document, "_id", &it))
+		(void)bson_append_iter(id, "_id", -1, &it);
+	/* The lower bound is inclusive. */
+	const bool is_repeated =
+		h->n_read++ == 0 && row.key.len &&
+		bytes_compare(row.key, value_buf_view(&h->last_key)) == 0;
+
+	mongodb_reader_seek(h, row.key);
+	h->last_id = id;
+	return is_repeated ? 0 : emit_row(h, &row, e);
+}
+
+/* $gt would only match _ids of the same BSON type; an index bound does not. */
+int mongodb_reader_next(struct reader_handle *h, size_t max,
+			const struct reader_sink *sink, struct err *e)
+{
+	if (!h->last_id && h->last_key.len) {
+		h->last_id = bson_new();
+		if (mongodb_lookup_id(h->mapping, value_buf_view(&h->last_key),
+				      h->last_id, e))
+			return ERR_DATA;
+	}
+	const size_t limit = (max ? max : 1) + (h->last_id != NULL);
+	bson_t *command = BCON_NEW("find", BCON_UTF8(h->table.side->table),
+				   "hint", "{", "_id", BCON_INT32(1), "}",
+				   "sort", "{", "_id", BCON_INT32(1), "}",
+				   "limit", BCON_INT64((int64_t)limit),
+				   "batchSize", BCON_INT64((int64_t)limit));
+
+	if (h->last_id)
+		BSON_APPEND_DOCUMENT(command, "min", h->last_id);
+	append_projection(h->mapping, command);
+	h->sink = sink;
+	h->n_read = 0;
+	const int rc = mongodb_query(&h->client, command, take_next, h, e);
+
+	return rc ? rc : h->n_read == limit;
+}
+
+void mongodb_reader_normalize(struct reader_handle *h, struct bytes key,
+			      struct value *values, struct arena *arena)
+{
+	mongodb_document_normalize(h->mapping, values, arena);
+}
+
+uint64_t mongodb_reader_estimate(struct reader_handle *h)
+{
+	bson_t reply;
+	bson_iter_t it;
+	const int rc = mongodb_command(
+		&h->client, BCON_NEW("count", BCON_UTF8(h->table.side->table)),
+		&reply, NULL);
+	const int64_t n =
+		element_find(&reply, "n", &it) ? bson_iter_as_int64(&it) : 0;
+
+	bson_destroy(&reply);
+	if (rc == ERR_CLOSED) /* The next call has to report it. */
+		mongodb_client_interrupt(&h->client);
+	return n > 0 ? (uint64_t)n : 0;
+}
