@@ -251,6 +251,13 @@ confluent_make() {
 mongodb_install() {
 	server_install "MongoDB 8.0" mongodb micromamba conda_make mongodb=8.0
 	server_install pymongo pymongo python3 pymongo_make
+	server_install mongosh mongosh npm mongosh_make
+}
+
+mongosh_make() {
+	mkdir -p "$home" &&
+		npm install --prefix "$home" --ignore-scripts --omit=optional \
+			--no-package-lock --no-audit --no-fund mongosh@2.3.8
 }
 
 pymongo_make() {

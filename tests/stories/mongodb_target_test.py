@@ -1,0 +1,215 @@
+"""MongoDB as a one-way target: what is written, what is rejected, and setup."""
+
+import datetime
+import decimal
+import os
+import signal
+import subprocess
+
+from harness import BUILD, Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from harness.mongodb import Mongodb, bson
+
+MONGOSH = BUILD.parent / "mongosh/node_modules/.bin/mongosh"
+ITEM = "CREATE TABLE item (id integer PRIMARY KEY, name text, n integer)"
+
+
+def definition(source, target, tables="item", way="from: sql, to: docs", **options):
+    return (f"synod: 1\nconnections:\n  sql: {source.connection()}\n"
+            f"  docs: {target.connection(**options)}\n"
+            f"syncs:\n  s: {{ {way}, tables: [{tables}] }}\n")
+
+
+class Target(Story):
+    def start(self, source, tables="item", size=1):
+        self.cluster = Cluster(self, size)
+        self.cluster.apply(definition(source, self.db, tables))
+
+    def open(self, **options):
+        self.mongo = Mongodb(self, **options)
+        self.db = self.mongo.database("shop")
+
+    def expect(self, documents, collection="item"):
+        self.wait_equal(lambda: list(self.db[collection].find().sort("_id")), documents)
+
+    def letters(self):
+        return self.cluster.run("dlq", "list", "-o", "json").stdout
+
+    def test_short_changes_keep_the_rest_of_a_document(self):
+        self.open()
+        sql = Sqlite(self, "sql")
+        sql.sql(f"{ITEM}; INSERT INTO item VALUES (1, 'a', 1), (2, '$name', NULL)")
+        self.start(sql)
+        self.expect([{"_id": 1, "name": "a", "n": 1}, {"_id": 2, "name": "$name"}])
+
+        sql.sql("BEGIN; UPDATE item SET n = 5 WHERE id = 1; UPDATE item SET name = NULL;"
+                "INSERT INTO item VALUES (3, 'c', 3), (4, 'd', 4);"
+                "DELETE FROM item WHERE id IN (2, 3); COMMIT")
+        self.expect([{"_id": 1, "n": 5}, {"_id": 4, "name": "d", "n": 4}])
+        self.db["item"].update_one({"_id": 4}, {"$set": {"own": [1], "n": bson.Int64(4)}})
+        sql.sql("UPDATE item SET name = 'e' WHERE id = 4")
+        self.expect([{"_id": 1, "n": 5}, {"_id": 4, "name": "e", "n": 4, "own": [1]}])
+        self.assertIsInstance(self.db["item"].find_one(4)["n"], bson.Int64)
+        self.assertEqual(self.cluster.run("sync", "compare", "s").returncode, 0)
+
+        self.db["item"].drop()
+        sql.sql("INSERT INTO item VALUES (5, 'f', 5)")
+        self.expect([{"_id": 1, "n": 5}, {"_id": 4, "name": "e", "n": 4},
+                     {"_id": 5, "name": "f", "n": 5}])
+
+    def test_keys_truncate_and_a_large_transaction(self):
+        self.open()
+        sql = Postgres(self).database("sql")
+        sql.sql(f"""{ITEM}; CREATE TABLE line (cart int, pos text, price numeric(8,2),
+            "to.city" text, at timestamptz(3), PRIMARY KEY (cart, pos));
+            INSERT INTO line VALUES (1, 'a', 1.50, NULL, '2020-01-02 03:04:05.678Z')""")
+        self.start(sql, "item, line")
+        line = {"_id": {"cart": 1, "pos": "a"},
+                "price": bson.Decimal128(decimal.Decimal("1.50")),
+                "at": datetime.datetime(2020, 1, 2, 3, 4, 5, 678000, datetime.timezone.utc)}
+        self.expect([line], "line")
+
+        self.db["line"].update_one({}, {"$set": {"own": True, "to": None}})
+        sql.sql("""UPDATE line SET pos = 'b', "to.city" = 'Oslo'""")
+        self.expect([{**line, "_id": {"cart": 1, "pos": "b"}, "own": True,
+                      "to": {"city": "Oslo"}}], "line")
+        sql.sql("TRUNCATE line")
+        self.expect([], "line")
+
+        sql.sql("INSERT INTO item SELECT i, repeat('x', 1000), i FROM generate_series(1, 12000) i;"
+                "UPDATE item SET n = -n WHERE id <= 100")
+        first = wait_until(lambda: self.db["item"].count_documents({}), "the transaction")
+        self.assertEqual(first, 12000)
+        self.assertEqual(self.db["item"].count_documents({"n": {"$lt": 0}}), 100)
+        self.assertEqual(self.cluster.run("sync", "compare", "s").returncode, 0)
+        self.assertEqual(self.cluster.dead_letters(), [])
+
+    def test_rejected_rows_become_dead_letters(self):
+        self.open()
+        self.db.collection("item", validator={"$jsonSchema": {"properties": {
+            "name": {"bsonType": "string"}, "n": {"minimum": 0}}}})
+        self.db["item"].create_index("name", unique=True, sparse=True)
+        sql = Postgres(self).database("sql")
+        sql.sql(f"{ITEM}; INSERT INTO item VALUES (1, 'a', 1), (2, 'b', 2)")
+        self.start(sql)
+        self.expect([{"_id": 1, "name": "a", "n": 1}, {"_id": 2, "name": "b", "n": 2}])
+
+        sql.sql("""UPDATE item SET name = CASE name WHEN 'a' THEN 'b' ELSE 'a' END;
+            INSERT INTO item VALUES (3, 'a', 3), (4, 'd', -4), (5, 'e', 5), (6, 'f', 6),
+                                    (7, repeat('x', 17 << 20), 7);
+            UPDATE item SET n = -6 WHERE id = 6""")
+        good = [{"_id": 1, "name": "b", "n": 1}, {"_id": 2, "name": "a", "n": 2},
+                {"_id": 5, "name": "e", "n": 5}, {"_id": 6, "name": "f", "n": 6}]
+        self.expect(good)
+        self.assertEqual(len(self.cluster.dead_letters()), 4)
+        for reason in "duplicate key", "failed validation", "16 MiB":
+            self.assertIn(reason, self.letters())
+
+        sql.sql("UPDATE item SET name = 'n' || id, n = id WHERE id IN (3, 4, 6, 7)")
+        self.wait_equal(lambda: [d["n"] for d in self.db["item"].find().sort("_id")],
+                        [1, 2, 3, 4, 5, 6, 7])
+
+    def test_an_application_transaction_wins(self):
+        self.open()
+        sql = Mariadb(self).database("db")
+        sql.sql(f"{ITEM}; INSERT INTO item VALUES (1, 'a', 1)")
+        self.start(sql)
+        self.expect([{"_id": 1, "name": "a", "n": 1}])
+
+        with self.mongo.client.start_session() as session, session.start_transaction():
+            self.db["item"].update_one({"_id": 1}, {"$set": {"own": 1}}, session=session)
+            sql.sql("UPDATE item SET n = 2")
+            wait_until(lambda: "WriteConflict" in self.cluster.run("status").stdout,
+                       "status to name the conflict")
+        self.expect([{"_id": 1, "name": "a", "n": 2, "own": 1}])
+
+    def test_a_new_owner_ends_the_transaction_of_a_frozen_one(self):
+        self.open(arguments=["--setParameter", "transactionLifetimeLimitSeconds=3600"])
+        sql = Postgres(self).database("sql")
+        sql.sql(ITEM)
+        self.start(sql, size=3)
+        old = self.cluster.owner("s/docs/apply")
+
+        sql.sql("INSERT INTO item SELECT i, repeat('x', 500), i FROM generate_series(1, 30000) i")
+        wait_until(lambda: self.mongo.client.admin.command(
+            "serverStatus")["transactions"]["currentOpen"], "an open transaction")
+        frozen = self.cluster.processes.pop(old)
+        frozen.send_signal(signal.SIGSTOP)
+        self.addCleanup(frozen.kill)
+        self.wait_equal(lambda: self.db["item"].count_documents({}), 30000)
+        sql.sql("DELETE FROM item WHERE id > 1")
+        self.wait_equal(lambda: self.db["item"].count_documents({}), 1)
+
+        frozen.send_signal(signal.SIGCONT)
+        self.cluster.processes[old] = frozen
+        self.cluster.wait_ready()
+        sql.sql("UPDATE item SET name = 'last'")
+        self.expect([{"_id": 1, "name": "last", "n": 1}])
+
+    def test_the_plan_names_what_cannot_work(self):
+        sql = Sqlite(self, "sql")
+        sql.sql(ITEM)
+        cluster = Cluster(self)
+
+        def refusal(db, **options):
+            done = cluster.plan(definition(sql, db, **options))
+            self.assertNotEqual(done.returncode, 0, done.stdout)
+            return done.stdout + done.stderr
+
+        self.assertIn("standalone", refusal(Mongodb(self, size=0).database("shop")))
+        server = Mongodb(self)
+        capped, view, plain = map(server.database, ["capped", "view", "plain"])
+        capped.collection("item", capped=True, size=4096)
+        view.collection("item", images=False, timeseries={"timeField": "at"})
+        plain.collection("item", images=False)
+        self.assertIn("capped", refusal(capped))
+        self.assertIn("time series", refusal(view))
+        self.assertIn("changeStreamPreAndPostImages", refusal(plain, way="between: [sql, docs]"))
+
+    def test_the_printed_setup_works_with_a_password_and_tls(self):
+        if not MONGOSH.exists():
+            self.skipTest("build/mongosh is missing")
+        ca, pem = self.dir / "ca.crt", self.dir / "server.pem"
+        subprocess.run(
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+            "-subj /CN=mongod -addext subjectAltName=IP:127.0.0.1 "
+            "-keyout server.key -out ca.crt".split(),
+            cwd=self.dir, check=True, capture_output=True)
+        pem.write_text(ca.read_text() + (self.dir / "server.key").read_text())
+        self.open(auth=True, tls=True, tlsCAFile=str(ca), arguments=[
+            "--tlsMode", "requireTLS", "--tlsCertificateKeyFile", pem, "--tlsCAFile", ca,
+            "--tlsAllowConnectionsWithoutCertificates"])
+        self.db.collection("item", images=False).insert_one({"_id": 1, "name": "a", "n": 1})
+        sql = Sqlite(self, "sql")
+        sql.sql(f"{ITEM}; INSERT INTO item VALUES (2, 'b', 2)")
+        self.cluster = Cluster(self)
+        self.cluster.secret("docs", "s3cret/@:")
+        login = {"way": "between: [sql, docs]", "user": 'syn"od', "password": "secret://docs",
+                 "tls": "verify-full"}
+        text = definition(sql, self.db, ca=str(ca), **login)
+
+        for _ in "the account", "its privileges":
+            self.assertNotEqual(self.cluster.plan(text).returncode, 0)
+            script = self.cluster.run("connection", "setup", "docs", "-f", "-", stdin=text)
+            (self.dir / "setup.js").write_text(script.stdout)
+            done = subprocess.run(
+                [MONGOSH, self.mongo.uri, "--tls", "--tlsCAFile", ca, "-u", "root", "-p", "root",
+                 "--quiet", "--eval", "disableTelemetry()", "--file", self.dir / "setup.js"],
+                env={**os.environ, "HOME": self.dir, "SYNOD_PASSWORD": "s3cret/@:",
+                     "MONGOSH_FORCE_DISABLE_TELEMETRY_FOR_TESTING": "1"},
+                stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 0, script.stdout + done.stdout + done.stderr)
+        self.assertNotEqual(self.cluster.plan(definition(sql, self.db, **login)).returncode, 0,
+                            "the certificate is not trusted")
+        self.cluster.apply(text)
+
+        self.expect([{"_id": 1, "name": "a", "n": 1}, {"_id": 2, "name": "b", "n": 2}])
+        self.db["item"].insert_one({"_id": 3})
+        self.wait_equal(lambda: sql.value("SELECT count(*) FROM item"), "3")
+        self.assertNotIn("s3cret", self.cluster.logs())
+
+        self.cluster.apply(text[:text.index("syncs:")] + "syncs: {}\n", "--prune", wait=False)
+        self.wait_equal(lambda: self.db["synod_checkpoint"].count_documents({}), 0)
+
+
+if __name__ == "__main__":
+    main()
