@@ -139,7 +139,7 @@ int search_table_init(struct search_table *out,
 			.type = (enum value_type)f->type,
 			.form = find_form(f, name),
 			.element = find_element_type(f->native)};
-		t.n_keys += f->is_key;
+		t.n_keys += f->is_key != 0;
 	}
 	const int rc = name_index(&t, option_find(&options, "index"), arena, e);
 
