@@ -18,11 +18,22 @@ struct item {
 	unsigned labels;
 	bool is_fatal;
 };
+/* The language of the repairs. */
+struct language {
+	const char *comment_prefix, *how_to_run;
+};
+static const struct language language_sql = {
+	"--", "On PostgreSQL, that means a superuser."};
+static const struct language language_javascript = {
+	"//", "It is JavaScript: mongosh URI --file SCRIPT"};
+static const struct language language_shell = {
+	"#", "It calls curl: ADMIN=USER:PASSWORD PASSWORD=NEW sh SCRIPT"};
+
 struct items {
 	struct item *list;
 	size_t n;
-	bool has_tables;    /* that are made first */
-	bool is_javascript; /* otherwise the repairs are SQL */
+	bool has_tables; /* that are made first */
+	const struct language *language;
 };
 
 /* -- the script ------------------------------------------------------------ */
@@ -38,11 +49,6 @@ static enum section section_of(const struct item *i)
 	return i->labels & FINDING_CHOICE ? SECTION_CHOICE : SECTION_NOW;
 }
 
-static const char *comment_prefix(const struct items *all)
-{
-	return all->is_javascript ? "//" : "--";
-}
-
 /* Why, over lines that fit. */
 static void put_comment(FILE *out, const struct items *all, const char *text)
 {
@@ -56,7 +62,8 @@ static void put_comment(FILE *out, const struct items *all, const char *text)
 				;
 			cut = cut ? cut : WIDTH;
 		}
-		fprintf(out, "%s %.*s\n", comment_prefix(all), (int)cut, text);
+		fprintf(out, "%s %.*s\n", all->language->comment_prefix,
+			(int)cut, text);
 		text += cut;
 		text += *text == ' ' || *text == '\n';
 	}
@@ -89,7 +96,8 @@ static void put_commented_out(FILE *out, const struct items *all,
 	fclose(lines);
 	for (const char *at = text; *at;) {
 		size_t n = strcspn(at, "\n");
-		fprintf(out, "%s %.*s\n", comment_prefix(all), (int)n, at);
+		fprintf(out, "%s %.*s\n", all->language->comment_prefix, (int)n,
+			at);
 		at += n + (at[n] != 0);
 	}
 	free(text);
@@ -104,7 +112,7 @@ static void put_item(FILE *out, const struct items *all, const struct item *i,
 		put_comment(out, all, i->repair);
 	else if (!live)
 		put_commented_out(out, all, i->repair);
-	else if (all->is_javascript)
+	else if (all->language != &language_sql)
 		fprintf(out, "%s\n", i->repair);
 	else if (!sql_script_add(live, i->repair, out))
 		put_statement(out, i->repair);
@@ -178,11 +186,9 @@ static void put_script(struct ctl *c, const struct items *all, FILE *out)
 
 	fprintf(out,
 		"%s Synod setup script for %s. Run it as a database "
-		"administrator.\n%s\n",
-		comment_prefix(all), name,
-		all->is_javascript
-			? "// It is JavaScript: mongosh URI --file SCRIPT"
-			: "-- On PostgreSQL, that means a superuser.");
+		"administrator.\n%s %s\n",
+		all->language->comment_prefix, name,
+		all->language->comment_prefix, all->language->how_to_run);
 	size_t n = put_live(out, all);
 	n += put_section(out, all, SECTION_HAND,
 			 "== Manual steps: these cannot be done in SQL, or "
@@ -204,7 +210,7 @@ static void put_script(struct ctl *c, const struct items *all, FILE *out)
 		      out);
 	if (n == 0)
 		fprintf(out, "%s There is nothing to do.\n",
-			comment_prefix(all));
+			all->language->comment_prefix);
 }
 
 /* -- for programs ---------------------------------------------------------- */
@@ -301,9 +307,11 @@ static void take_findings(const Synod__Admin__ConnectionResponse *r,
 	}
 }
 
-/* A document store is set up in mongosh. `file` is NULL, or a definition that
- * may describe the connection. */
-static bool has_javascript_setup(struct ctl *c, const struct config_file *file)
+/* A document store is set up in mongosh, and any other system that has accounts
+ * but no SQL in a shell. `file` is NULL, or a definition that may describe the
+ * connection. */
+static const struct language *find_language(struct ctl *c,
+					    const struct config_file *file)
 {
 	const struct connector *connector =
 		file ? config_file_connector(file, c->args[0]) : NULL;
@@ -318,7 +326,11 @@ static bool has_javascript_setup(struct ctl *c, const struct config_file *file)
 		connector = info ? connectors_find(info->type) : NULL;
 		overview_clear(&o);
 	}
-	return connector && connector->traits.has_documents;
+	if (connector && connector->traits.has_documents)
+		return &language_javascript;
+	return connector && connector->account && connector->kind == NATIVE_NONE
+		       ? &language_shell
+		       : &language_sql;
 }
 
 /* Of a definition that need not be in force yet. */
@@ -328,7 +340,7 @@ static int ask_for_findings(struct ctl *c, struct items *out)
 	int rc = config_file_open(c, c->options.file, &w.file);
 
 	if (rc == 0)
-		out->is_javascript = has_javascript_setup(c, &w.file);
+		out->language = find_language(c, &w.file);
 	if (rc == 0)
 		rc = config_plan_ask(
 			c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
@@ -374,7 +386,7 @@ static int ask_in_force(struct ctl *c, struct items *out)
 						find_waiting_revision(c)};
 	int rc = 0;
 
-	out->is_javascript = has_javascript_setup(c, NULL);
+	out->language = find_language(c, NULL);
 	if (w.rollback_to) {
 		rc = config_plan_ask(
 			c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
@@ -383,7 +395,7 @@ static int ask_in_force(struct ctl *c, struct items *out)
 		if (rc || has_joining_repair(out))
 			return rc;
 		free(out->list);
-		*out = (struct items){.is_javascript = out->is_javascript};
+		*out = (struct items){.language = out->language};
 	}
 	rc = ask_connection(c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST,
 			    "");
@@ -418,7 +430,8 @@ static int run_connection_setup(struct ctl *c)
 static const struct ctl_flag flags[] = {
 	OPTION_SWITCH("sql", 0, is_sql,
 		      "print the script (the default); for MongoDB it is "
-		      "JavaScript"),
+		      "JavaScript, and for OpenSearch and Elasticsearch a "
+		      "shell script"),
 	OPTION_TEXT("file", 'f', "FILE", file,
 		    "use this definition file, which need not be applied yet"),
 	OPTION_SWITCH("create", 0, is_create,
@@ -438,7 +451,7 @@ const struct ctl_command command_connection_setup = {
 		  "again after anything that resets sequences or "
 		  "auto-increment values. Run the script as an administrator "
 		  "(on PostgreSQL, a superuser) with psql, mariadb, mysql, "
-		  "sqlite3 or mongosh. It is safe on a busy "
+		  "sqlite3, mongosh or sh. It is safe on a busy "
 		  "database: it uses short lock timeouts and retries. This "
 		  "command itself changes nothing.",
 	.flags = flags,
