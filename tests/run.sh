@@ -152,6 +152,7 @@ step_servers() {
 	vault_install
 	mongodb_install
 	opensearch_install
+	elasticsearch_install
 	[ "$1" = nightly ] || return 0
 	s3_install
 	mysql_install 8.0 mysql80

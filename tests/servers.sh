@@ -266,7 +266,26 @@ pymongo_make() {
 
 opensearch_install() {
 	server_install "OpenSearch 2.19" opensearch micromamba \
-		conda_make opensearch=2.19
+		conda_make opensearch=2.19.1
+	server_install "OpenSearch's security plugin" opensearch-security mvn \
+		maven_unzip org.opensearch.plugin:opensearch-security:2.19.1.0:zip
+}
+
+# The distribution for plugin tests: the server and its security, without the
+# other modules.
+elasticsearch_install() {
+	server_install "Elasticsearch 8.19" elasticsearch mvn elasticsearch_make
+}
+
+elasticsearch_make() {
+	maven_unzip \
+		org.elasticsearch.distribution.integ-test-zip:elasticsearch:8.19.4:zip &&
+		mv "$home"/elasticsearch-*/* "$home" && chmod 755 "$home"/bin/*
+}
+
+maven_unzip() {
+	mvn -q -B dependency:copy -DoutputDirectory="$home" -Dartifact="$1" &&
+		python3 -m zipfile -e "$home"/*.zip "$home" && rm "$home"/*.zip
 }
 
 # An OpenID provider, for tests/stories.

@@ -493,7 +493,9 @@ static void judge_sight(struct looking *l, size_t at,
 		are_ends_known = false;
 	} else if (has_only_stamps(l->a)) {
 		if (was && was != s->stamp)
-			note_loss(l->a, t, "a write may have arrived too late");
+			note_loss(l->a, t,
+				  "the table was replaced, or a write may have "
+				  "arrived too late");
 		l->is_another |= t->loss && !l->is_first;
 	} else if (was && was != s->stamp && !t->is_emptied) {
 		const bool is_doubt = may_be_compacted(t, s) &&

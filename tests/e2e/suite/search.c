@@ -43,7 +43,8 @@ static void open_server(struct suite *s)
 static void read_index(struct suite *s)
 {
 	peer_run(&s->peer,
-		 "get() { curl -s --noproxy '*' \"http://127.0.0.1:%u/item/$1\"; "
+		 "get() { curl -s --noproxy '*' "
+		 "\"http://127.0.0.1:%u/item/$1\"; "
 		 "}; get _refresh >/dev/null; for refs in '%%3C5000' "
 		 "'%%3E=5000'; do get \"_search?size=10000&q=ref:$refs\"; done "
 		 "| { grep -o '{\"ref\":[^}]*}' || true; } >seen",

@@ -2,6 +2,7 @@
 
 import json
 import secrets
+import urllib.parse
 
 from .cluster import Cluster
 from .search import SearchServer
@@ -28,7 +29,7 @@ class SearchStory(Story):
 
     def _delete_indexes(self, server):
         for name in server.call("GET", f"/{self.prefix}*?expand_wildcards=all"):
-            server.call("DELETE", f"/{name}")
+            server.call("DELETE", "/" + urllib.parse.quote(name))
 
     def define(self, source, tables, sync="", **options):
         """Returns a definition. `options` are those of the connection."""
