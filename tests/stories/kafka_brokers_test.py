@@ -11,6 +11,7 @@ PARTITIONS = 6
 SETTINGS = {"broker.session.timeout.ms": 6000, "broker.heartbeat.interval.ms": 500,
             "transaction.state.log.replication.factor": 3,
             "transaction.state.log.num.partitions": 3,
+            "offsets.topic.replication.factor": 3,
             "default.replication.factor": 3, "min.insync.replicas": 2,
             "replica.lag.time.max.ms": 10000}
 
