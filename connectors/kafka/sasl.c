@@ -73,7 +73,7 @@ static void scram_first(struct kafka_sasl *s)
 }
 
 /* Removes NAME=VALUE from the front of the list. Empty if it is not there. */
-static struct bytes take_attribute(struct bytes *list, char name)
+static struct bytes take_attribute(struct bytes *list, uint8_t name)
 {
 	if (list->len < 2 || list->data[0] != name || list->data[1] != '=')
 		return bytes_of_text("");
