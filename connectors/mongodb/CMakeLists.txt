@@ -4,15 +4,25 @@ synod_room(synod_mongodb
     apply_look.c
     batch.c
     batch_write.c
+    capture.c
+    capture_check.c
+    capture_event.c
+    capture_image.c
+    capture_load.c
+    capture_start.c
     check.c
     checkpoint.c
     client.c
     document.c
+    event_decode.c
     extjson.c
     field_read.c
     field_write.c
     mongodb.c
+    position.c
     reader.c
     schema.c
+    snapshot.c
+    stream.c
     transport.c
   NEEDS synod_connectors synod_event PkgConfig::MONGOC)

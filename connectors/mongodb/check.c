@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "connectors/json.h"
+#include "connectors/mongodb/capture.h"
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/document.h"
 #include "connectors/mongodb/element.h"
@@ -453,8 +454,10 @@ int mongodb_check(const struct connector_target *t,
 	int rc = mongodb_client_open(&k.client, t, e);
 
 	rc = rc ? rc : check_deployment(&k, e);
-	if (rc > 0)
+	if (rc > 0) {
 		rc = check_tables(&k, tables, n, e);
+		rc = rc ? rc : mongodb_capture_check(t, tables, n, out, e);
+	}
 	mongodb_client_close(&k.client);
 	return rc;
 }

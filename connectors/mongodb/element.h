@@ -81,6 +81,17 @@ static inline void element_append_time(bson_t *document, const char *name,
 			      (uint32_t)time);
 }
 
+/* The name of an array's element, valid until the end of the caller's block. */
+#define ELEMENT_INDEX(i) element_index(i, (char[ELEMENT_INDEX_BYTES]){0})
+enum { ELEMENT_INDEX_BYTES = 16 };
+static inline const char *element_index(uint32_t i, char *digits)
+{
+	const char *name;
+
+	bson_uint32_to_string(i, &name, digits, ELEMENT_INDEX_BYTES);
+	return name;
+}
+
 /* 0 unless it is a date that microseconds can express. */
 static inline int64_t element_date_us(const bson_iter_t *it)
 {

@@ -1,5 +1,6 @@
 /* The connector for MongoDB replica sets: its options and its functions. */
 #include "connectors/mongodb/apply.h"
+#include "connectors/mongodb/capture.h"
 #include "connectors/mongodb/check.h"
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/reader.h"
@@ -82,6 +83,20 @@ const struct connector connector_mongodb = {
 	.refuses = mongodb_refuses,
 	.check = mongodb_check,
 	.forget = mongodb_forget,
+	.capture = {.open = mongodb_capture_open,
+		    .start = mongodb_capture_start,
+		    .poll = mongodb_capture_poll,
+		    .confirm = mongodb_capture_confirm,
+		    .catch_up = mongodb_capture_catch_up,
+		    .leave_gap = mongodb_capture_leave_gap,
+		    .take_over = mongodb_capture_take_over,
+		    .healing = mongodb_capture_healing,
+		    .probe = mongodb_capture_probe,
+		    .has_loaded = mongodb_position_has_loaded,
+		    .owes = mongodb_position_owes,
+		    .figures = mongodb_capture_figures,
+		    .interrupt = mongodb_capture_interrupt,
+		    .close = mongodb_capture_close},
 	.apply = MONGODB_APPLY,
 	.read = MONGODB_READ,
 	.types = mongodb_types,

@@ -1,0 +1,205 @@
+/* What a plan says about MongoDB as a source. */
+#include "connectors/mongodb/capture.h"
+#include "connectors/mongodb/document.h"
+#include "connectors/mongodb/element.h"
+#include "connectors/mongodb/stream.h"
+#include "connectors/stream/after.h"
+
+enum { SAMPLE_DOCUMENTS = 200, UNKNOWN_STAGE = 40324 };
+
+/* -- the stream ------------------------------------------------------------ */
+static int try_stream(struct mongodb_client *c,
+		      const struct mongodb_position *from, struct err *e)
+{
+	struct mongodb_stream s;
+	int rc =
+		mongodb_stream_open(&s, c, &(struct mongodb_watch){0}, from, e);
+
+	rc = rc ? rc : mongodb_stream_fetch(&s, 0, e);
+	const uint32_t error_code = c->error_code;
+
+	mongodb_stream_close(&s);
+	c->error_code = error_code;
+	return rc;
+}
+
+static int check_stream(struct mongodb_client *c, const struct mongodb_hello *h,
+			struct connector_findings *out, struct err *e)
+{
+	const struct mongodb_position now = {.time = h->majority_write,
+					     .is_by_time = true};
+	const int rc = try_stream(c, &now, e);
+
+	if (rc == ERR_PERMISSION)
+		connector_find(out, true, NULL, NULL,
+			       "the user may not open a change stream; grant "
+			       "it the role read on database %s",
+			       c->database);
+	else if (rc && c->error_code == UNKNOWN_STAGE)
+		connector_find(out, true, NULL, NULL,
+			       "the server cannot split large change events; "
+			       "upgrade it to MongoDB 6.0.9 or later");
+	else
+		return rc;
+	return 0;
+}
+
+static int check_token(struct mongodb_client *c, const struct mongodb_hello *h,
+		       const char *token, struct err *e)
+{
+	struct mongodb_position from = {0};
+	int rc = mongodb_position_after(&from, token, e);
+
+	if (rc == 0 && from.time > h->last_write)
+		rc = err_set(e, ERR_INVALID,
+			     "option after_token is later than the last write "
+			     "of this replica set; check that it is the one "
+			     "that the token came from");
+	rc = rc ? rc : try_stream(c, &from, e);
+	mongodb_position_free(&from);
+	return rc == ERR_GAP
+		       ? err_set(e, ERR_INVALID,
+				 "the oplog no longer reaches back to "
+				 "after_token; remove the option, and start "
+				 "with an initial load")
+		       : rc;
+}
+
+/* -- a sample of the documents --------------------------------------------- */
+struct sample {
+	struct mongodb_mapping *mapping;
+	struct arena *arena;
+	struct value *values;
+	size_t *n_present, *n_unfit; /* for each field */
+	const char **why;
+	size_t n;
+};
+
+static int sample_document(void *ctx, const bson_t *document, struct err *e)
+{
+	struct sample *s = ctx;
+	const struct mongodb_mapping *m = s->mapping;
+	struct arena scratch;
+	bson_iter_t it;
+
+	arena_init(&scratch, document->len);
+	mongodb_document_read(s->mapping, document, &scratch, s->values);
+	for (size_t i = 0; i < m->n_fields; i++) {
+		const struct value *v = &s->values[i];
+
+		s->n_present[i] +=
+			!m->fields[i].path ||
+			element_find(document, m->fields[i].path, &it);
+		if (v->state == VALUE_UNREAD && s->n_unfit[i]++ == 0)
+			s->why[i] = arena_text(s->arena, v->bytes.data,
+					       v->bytes.len);
+	}
+	arena_free(&scratch);
+	s->n++;
+	return 0;
+}
+
+/* A misspelled field would only ever be NULL, without any error. */
+static void report_sample(const struct sample *s, const char *table,
+			  struct connector_findings *out)
+{
+	for (size_t i = 0; s->n && i < s->mapping->n_fields; i++) {
+		const struct mongodb_field *f = &s->mapping->fields[i];
+
+		if (s->n_unfit[i])
+			connector_find(out, false, table, NULL,
+				       "%zu of %zu sampled documents would "
+				       "become dead letters because of column "
+				       "%s: %s",
+				       s->n_unfit[i], s->n, f->name, s->why[i]);
+		else if (!s->n_present[i])
+			connector_find(out, false, table, NULL,
+				       "none of %zu sampled documents has the "
+				       "field %s, so its column will be NULL; "
+				       "if the field has another name or path, "
+				       "pair the two in 'fields'",
+				       s->n, f->path);
+		else
+			continue;
+		connector_find_label(out, FINDING_FIRST);
+	}
+}
+
+static int check_sample(struct mongodb_client *c,
+			const struct connector_table *t,
+			struct connector_findings *out, struct err *e)
+{
+	const size_t n = t->table->n_fields;
+	struct sample s = {
+		.mapping = mongodb_mapping_new(t),
+		.arena = out->arena,
+		.values = arena_zero(out->arena, n, sizeof *s.values),
+		.n_present = arena_zero(out->arena, n, sizeof *s.n_present),
+		.n_unfit = arena_zero(out->arena, n, sizeof *s.n_unfit),
+		.why = arena_zero(out->arena, n, sizeof *s.why)};
+	int rc = mongodb_query(c,
+			       BCON_NEW("find", BCON_UTF8(t->side->table),
+					"limit", BCON_INT32(SAMPLE_DOCUMENTS),
+					"singleBatch", BCON_BOOL(true),
+					"batchSize",
+					BCON_INT32(SAMPLE_DOCUMENTS)),
+			       sample_document, &s, e);
+
+	report_sample(&s, t->side->table, out);
+	mongodb_mapping_free(s.mapping);
+	if (rc != ERR_PERMISSION)
+		return rc;
+	connector_find(out, true, t->side->table, NULL,
+		       "the user may not read the collection; grant it the "
+		       "role read on database %s",
+		       c->database);
+	return 0;
+}
+
+struct source_list {
+	const struct connector_table *tables;
+	size_t n;
+};
+
+static int check_sources(struct mongodb_client *c, const char *token,
+			 const struct source_list *list,
+			 struct connector_findings *out, struct err *e)
+{
+	struct mongodb_hello hello;
+	struct err why = {0};
+	int rc = mongodb_hello(c, &hello, e);
+
+	rc = rc ? rc : check_stream(c, &hello, out, e);
+	if (rc == 0 && token &&
+	    (after_check_tables(list->tables, list->n, out, &why) ||
+	     check_token(c, &hello, token, &why)))
+		rc = after_refuse(out, &why, e);
+	return rc;
+}
+
+int mongodb_capture_check(const struct connector_target *t,
+			  const struct connector_table *tables, size_t n,
+			  struct connector_findings *out, struct err *e)
+{
+	const struct option_source options = mongodb_options(t);
+	struct connector_table *sources =
+		arena_zero(out->arena, n, sizeof *sources);
+	struct mongodb_client c;
+	size_t n_sources = 0;
+
+	for (size_t i = 0; i < n; i++)
+		if (tables[i].side->is_source)
+			sources[n_sources++] = tables[i];
+	if (n_sources == 0)
+		return 0;
+	const struct source_list list = {sources, n_sources};
+	int rc = mongodb_client_open(&c, t, e);
+
+	rc = rc ? rc
+		: check_sources(&c, option_find(&options, "after_token"), &list,
+				out, e);
+	for (size_t i = 0; rc == 0 && i < n_sources; i++)
+		rc = check_sample(&c, &sources[i], out, e);
+	mongodb_client_close(&c);
+	return rc;
+}

@@ -1,0 +1,190 @@
+#include "connectors/mongodb/stream.h"
+
+#include <stdlib.h>
+
+#include "connectors/mongodb/checkpoint.h"
+#include "connectors/mongodb/element.h"
+
+enum { BATCH_EVENTS = 2000, FULL_BYTES = 8 << 20, ARENA_BYTES = 4096 };
+
+#define STREAM_COLLECTION "$cmd.aggregate"
+
+static void append_start(bson_t *stage, const struct mongodb_position *from)
+{
+	bson_t token;
+
+	if (from->is_by_time) {
+		element_append_time(stage, "startAtOperationTime", from->time);
+		return;
+	}
+	/* Unlike resumeAfter, this also continues after an invalidate event. */
+	BSON_APPEND_DOCUMENT_BEGIN(stage, "startAfter", &token);
+	bson_append_utf8(&token, "_data", -1, (const char *)from->token.data,
+			 (int)from->token.len);
+	bson_append_document_end(stage, &token);
+}
+
+/* The server must see the event of the resume token again, although its
+ * collection may no longer be watched. */
+static bson_t *make_filter(const struct mongodb_watch *watch, uint64_t time)
+{
+	bson_t names = BSON_INITIALIZER;
+
+	BSON_APPEND_UTF8(&names, "0", MONGODB_CHECKPOINTS);
+	for (uint32_t i = 0; i < watch->n_collections; i++)
+		bson_append_utf8(&names, ELEMENT_INDEX(i + 1), -1,
+				 watch->collections[i], -1);
+	/* clang-format off */
+	bson_t *filter = BCON_NEW("$or", "[",
+		"{", "ns.coll", "{", "$in", BCON_ARRAY(&names), "}", "}",
+		"{", "operationType", "{", "$in", "[",
+			"rename", "dropDatabase", "invalidate", "]", "}", "}",
+		"{", "clusterTime",
+			BCON_TIMESTAMP((int32_t)(time >> 32), (int32_t)time),
+		"}", "]");
+	/* clang-format on */
+
+	bson_destroy(&names);
+	return filter;
+}
+
+static bson_t *make_command(const struct mongodb_watch *watch,
+			    const struct mongodb_position *from)
+{
+	bson_t stage = BSON_INITIALIZER;
+	bson_t *filter = make_filter(watch, from->time);
+
+	append_start(&stage, from);
+	if (watch->wants_after)
+		BSON_APPEND_UTF8(&stage, "fullDocument", "whenAvailable");
+	if (watch->wants_before)
+		BSON_APPEND_UTF8(&stage, "fullDocumentBeforeChange",
+				 "whenAvailable");
+	/* clang-format off */
+	bson_t *command = BCON_NEW("aggregate", BCON_INT32(1),
+		"pipeline", "[",
+			"{", "$changeStream", BCON_DOCUMENT(&stage), "}",
+			"{", "$match", BCON_DOCUMENT(filter), "}",
+			"{", "$changeStreamSplitLargeEvent", "{", "}", "}", "]",
+		"cursor", "{", "batchSize", BCON_INT32(0), "}");
+	/* clang-format on */
+
+	bson_destroy(&stage);
+	bson_destroy(filter);
+	return command;
+}
+
+static int run_command(struct mongodb_stream *s, bson_t *command,
+		       struct mongodb_cursor *cursor, struct err *e)
+{
+	bson_destroy(s->reply);
+	s->n_events = 0;
+	s->end_token = (struct bytes){0};
+	int rc = mongodb_command(s->client, command, s->reply, e);
+
+	rc = rc ? rc : mongodb_cursor_read(s->reply, cursor, e);
+	s->cursor_id = rc ? 0 : cursor->id;
+	if (rc == ERR_GAP)
+		err_wrap(e, "the change stream cannot be resumed");
+	/* No row is at fault, so the task must not take it for one's. */
+	return rc == ERR_DATA ? err_reword(e, ERR_SYSTEM, "%s", e->text) : rc;
+}
+
+int mongodb_stream_open(struct mongodb_stream *s, struct mongodb_client *c,
+			const struct mongodb_watch *watch,
+			const struct mongodb_position *from, struct err *e)
+{
+	struct mongodb_cursor cursor;
+
+	*s = (struct mongodb_stream){
+		.client = c,
+		.reply = bson_aligned_alloc(_Alignof(bson_t), sizeof(bson_t))};
+	bson_init(s->reply);
+	arena_init(&s->joined, ARENA_BYTES);
+	const int rc = mongodb_client_pin(c, e);
+
+	return rc ? rc : run_command(s, make_command(watch, from), &cursor, e);
+}
+
+/* Returns true once `event` is the whole event. */
+static bool join_fragment(struct mongodb_stream *s, struct bytes encoded,
+			  struct mongodb_event *event)
+{
+	bson_t fragment;
+
+	if (!s->fragments)
+		s->fragments = bson_new();
+	if (element_view(encoded, &fragment))
+		bson_concat(s->fragments, &fragment);
+	if (event->fragment < event->n_fragments)
+		return false;
+	encoded = element_encoded(s->fragments);
+	encoded.data = arena_copy(&s->joined, encoded.data, encoded.len);
+	bson_destroy(s->fragments);
+	s->fragments = NULL;
+	(void)mongodb_event_decode(encoded, event);
+	return true;
+}
+
+static int read_events(struct mongodb_stream *s, bson_iter_t *batch,
+		       struct err *e)
+{
+	s->is_empty = true;
+	while (bson_iter_next(batch)) {
+		const struct bytes encoded = element_document_bytes(batch);
+
+		s->is_empty = false;
+		s->events = mem_room(s->events, s->n_events, &s->cap_events,
+				     sizeof *s->events);
+		struct mongodb_event *event = &s->events[s->n_events];
+
+		if (!mongodb_event_decode(encoded, event))
+			return err_set(e, ERR_CORRUPT,
+				       "MongoDB sent an invalid change event");
+		s->n_events +=
+			!event->n_fragments || join_fragment(s, encoded, event);
+	}
+	return 0;
+}
+
+int mongodb_stream_fetch(struct mongodb_stream *s, int wait_ms, struct err *e)
+{
+	struct mongodb_cursor cursor;
+	bson_iter_t token;
+
+	arena_free(&s->joined);
+	arena_init(&s->joined, ARENA_BYTES);
+	/* With maxTimeMS 0 the server would wait for a second. */
+	int rc = run_command(s,
+			     BCON_NEW("getMore", BCON_INT64(s->cursor_id),
+				      "collection", STREAM_COLLECTION,
+				      "batchSize", BCON_INT32(BATCH_EVENTS),
+				      "maxTimeMS",
+				      BCON_INT32(wait_ms > 0 ? wait_ms : 1)),
+			     &cursor, e);
+
+	rc = rc ? rc : read_events(s, &cursor.batch, e);
+	if (rc)
+		return rc;
+	s->is_full = s->n_events >= BATCH_EVENTS || s->reply->len > FULL_BYTES;
+	if (!s->fragments &&
+	    element_find(s->reply, "cursor.postBatchResumeToken._data", &token))
+		s->end_token = bytes_of_text(element_text(&token));
+	return 0;
+}
+
+void mongodb_stream_close(struct mongodb_stream *s)
+{
+	if (!s->client)
+		return;
+	mongodb_cursor_kill(
+		s->client,
+		&(struct mongodb_cursor){.id = s->cursor_id,
+					 .collection = STREAM_COLLECTION});
+	bson_destroy(s->reply);
+	bson_free(s->reply);
+	bson_destroy(s->fragments);
+	arena_free(&s->joined);
+	free(s->events);
+	*s = (struct mongodb_stream){0};
+}

@@ -1,0 +1,226 @@
+"""MongoDB as a source: the initial load, the change stream and its failures."""
+
+import datetime
+import json
+import threading
+import uuid
+
+from harness import Cluster, Postgres, Story, main, wait_until
+from harness.mongodb import Mongodb, bson, pymongo
+
+ITEM = "CREATE TABLE item (id bigint PRIMARY KEY, n bigint, note text)"
+
+
+class MongodbSource(Story):
+    def start(self, size=1, arguments=()):
+        self.server = Mongodb(self, size=size, arguments=arguments)
+        self.shop = self.server.database("shop")
+        self.pg = Postgres(self).database("copy")
+        self.cluster = Cluster(self)
+
+    def definition(self, tables, more=""):
+        return f"""
+synod: 1
+connections:
+  shop: {self.shop.connection()}
+  copy: {self.pg.connection()}
+syncs:
+  s: {{ from: shop, to: [copy], tables: {tables} {more} }}
+"""
+
+    def start_items(self, count, **options):
+        self.start(**options)
+        self.pg.sql(ITEM)
+        self.items = self.shop.collection("item", images=False)
+        self.items.insert_many({"_id": i, "n": 0} for i in range(count))
+
+    def wait_items(self):
+        expected = [(str(d["_id"]), str(d["n"]))
+                    for d in self.items.find({}, {"n": 1}).sort("_id")]
+        self.wait_equal(
+            lambda: self.pg.sql("SELECT id, n FROM item ORDER BY id"), expected)
+
+    def status(self):
+        return self.cluster.run("status").stdout
+
+    def test_short_columns_follow_the_target(self):
+        self.start()
+        self.pg.sql("""CREATE TABLE orders (id text PRIMARY KEY, total numeric,
+            placed timestamptz, city text, tags jsonb, token uuid, paid boolean,
+            misspelled text)""")
+        orders = self.shop.collection("orders", images=False)
+        first = bson.ObjectId("65a000000000000000000001")
+        orders.insert_one({
+            "_id": first, "total": bson.Decimal128("12.50"), "paid": True,
+            "placed": datetime.datetime(2024, 2, 29, 12, 0, 0, 5000),
+            "address": {"city": "Zürich"}, "tags": ["a", {"b": bson.Int64(1)}],
+            "token": bson.Binary.from_uuid(uuid.UUID(int=7))})
+        definition = self.definition(
+            "[{ table: orders, fields: [all, { shop: address.city, copy: city }] }]")
+        self.assertIn("has the field misspelled", self.cluster.plan(definition).stdout)
+        self.cluster.apply(definition)
+
+        def rows():
+            return self.pg.sql("""SELECT id, total, placed AT TIME ZONE 'UTC', city,
+                tags, token, paid FROM orders ORDER BY id COLLATE "C" """)
+        loaded = (str(first), "12.50", "2024-02-29 12:00:00.005", "Zürich",
+                  '["a", {"b": 1}]', str(uuid.UUID(int=7)), "t")
+        self.wait_equal(rows, [loaded])
+
+        orders.insert_many([{"_id": "bad", "total": "twelve"}, {"_id": "gone"},
+                            {"_id": "nulls", "total": None, "tags": None}])
+        orders.update_one({"_id": first}, {"$set": {"address.city": "Bern"},
+                                           "$unset": {"paid": 1}})
+        orders.delete_one({"_id": "gone"})
+        self.wait_equal(rows, [(*loaded[:3], "Bern", *loaded[4:6], None),
+                               ("nulls", None, None, None, "null", None, None)])
+        letters = wait_until(self.cluster.dead_letters)
+        self.assertEqual(len(letters), 1)
+        self.assertIn("BSON type string does not fit", json.dumps(letters))
+
+    def test_load_under_writers_with_mixed_ids(self):
+        self.start()
+        things = self.shop.collection("things", images=False)
+        ids = [bson.MinKey(), None, 1.5, bson.Decimal128("2.5"), {"a": 1}, True,
+               b"\0", datetime.datetime(2020, 1, 1), bson.Timestamp(1, 2),
+               bson.MaxKey(), "65a000000000000000000001", '{"_id":5}',
+               bson.ObjectId("65a000000000000000000001"),
+               *range(3, 300), *map(str, range(300)),
+               *(bson.ObjectId() for _ in range(300))]
+        things.insert_many({"_id": key, "tag": i, "n": 0} for i, key in enumerate(ids))
+        stop = threading.Event()
+
+        def write():
+            while not stop.is_set():
+                i = self.random.randrange(len(ids))
+                if self.random.random() < 0.1:
+                    things.delete_one({"_id": ids[i]})
+                else:
+                    things.update_one({"_id": ids[i]}, {"$inc": {"n": 1}, "$set": {"tag": i}},
+                                      upsert=True)
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            self.cluster.apply(self.definition("[things]", ", initial: { chunk: 3 }"),
+                               "--create")
+            wait_until(lambda: int(self.pg.value("SELECT count(*) FROM things")) > 30)
+            self.cluster.restart("n1")
+            wait_until(lambda: int(self.pg.value("SELECT count(*) FROM things")) > 600)
+        finally:
+            stop.set()
+            writer.join()
+        self.wait_equal(
+            lambda: sorted((int(tag), int(n)) for tag, n in self.pg.sql(
+                "SELECT document->>'tag', document->>'n' FROM things")),
+            sorted((d["tag"], d["n"]) for d in things.find()))
+        self.assertEqual(self.cluster.dead_letters(), [])
+
+    def test_large_transaction_and_large_event(self):
+        self.start_items(1)
+        self.pg.sql("""CREATE TABLE seen (xid bigint);
+            CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS
+            'BEGIN INSERT INTO public.seen VALUES (txid_current()); RETURN NULL; END';
+            CREATE TRIGGER see AFTER INSERT ON item FOR EACH ROW WHEN (NEW.n = 7)
+                EXECUTE FUNCTION see();
+            ALTER TABLE item ENABLE ALWAYS TRIGGER see""")
+        self.shop.db.command("collMod", "item", changeStreamPreAndPostImages={"enabled": True})
+        self.cluster.apply(self.definition("[item]"))
+        self.wait_items()
+        with self.server.client.start_session() as session:
+            with session.start_transaction():
+                self.items.insert_one({"_id": -1, "n": 0}, session=session)
+                session.abort_transaction()
+            with session.start_transaction():
+                self.items.insert_many(({"_id": i, "n": 7, "note": "x" * 300}
+                                        for i in range(1, 4501)), session=session)
+        self.wait_items()
+        self.assertEqual(self.pg.sql("SELECT count(*), count(DISTINCT xid) FROM seen"),
+                         [("4500", "1")])
+        # The event has the value twice: in the update, and in the post-image.
+        self.items.update_one({"_id": 0}, {"$set": {"note": "y" * (15 << 20)}})
+        self.wait_equal(lambda: self.pg.value("SELECT length(note) FROM item WHERE id = 0"),
+                        str(15 << 20))
+        self.cluster.restart("n1")
+        self.items.delete_one({"_id": 0})
+        self.wait_items()
+        self.assertNotIn("gap_found", self.cluster.logs())
+
+    def test_drop_and_rename_pause_the_table(self):
+        self.start_items(3)
+        self.pg.sql("CREATE TABLE other (id int PRIMARY KEY)")
+        other = self.shop.collection("other", images=False)
+        self.cluster.apply(self.definition("[item, other]"))
+        self.wait_items()
+        self.items.rename("old")
+        other.insert_one({"_id": 1})
+        wait_until(lambda: "was renamed to old" in self.status(), "the pause")
+        self.wait_equal(lambda: self.pg.sql("SELECT id FROM other"), [("1",)])
+
+        self.items.insert_many([{"_id": 2, "n": 5}, {"_id": 9, "n": 9}])
+        self.cluster.ctl("sync", "resume", "s", "--table", "item", "-y")
+        self.wait_items()
+
+        self.server.client.drop_database("shop")
+        wait_until(lambda: len(self.cluster.ctl("status")["summary"]["paused"]) == 2)
+        self.assertEqual(self.pg.value("SELECT count(*) FROM item"), "2")
+        self.items.insert_one({"_id": 4, "n": 4})
+        self.cluster.ctl("sync", "resume", "s", "--table", "item", "-y")
+        self.wait_items()
+
+    def test_lost_resume_token_is_repaired(self):
+        self.start_items(50, arguments=["--oplogSize", "1", "--syncdelay", "1"])
+        self.cluster.apply(self.definition("[item]"))
+        self.wait_items()
+        self.cluster.kill("n1")
+        self.items.delete_many({"_id": {"$lt": 10}})
+        self.items.update_many({"_id": {"$gt": 40}}, {"$set": {"n": 1}})
+        self.items.insert_one({"_id": 100, "n": 2})
+        oplog = self.server.client.local["oplog.rs"]
+        last = oplog.find_one(sort=[("$natural", -1)])["ts"]
+
+        def has_rolled_over():
+            self.shop["filler"].insert_one({"x": self.random.randbytes(300000)})
+            return oplog.find_one()["ts"] > last
+        wait_until(has_rolled_over, "the oplog to lose the position")
+        self.cluster.start("n1")
+        self.wait_items()
+        self.assertIn("gap_found", self.cluster.logs())
+        self.items.insert_one({"_id": 101, "n": 3})
+        self.wait_items()
+
+    def test_failover(self):
+        self.start_items(20, size=3)
+        self.cluster.apply(self.definition("[item]"))
+        for fail in (self.server.step_down, self.server.kill_primary):
+            self.items.update_many({}, {"$inc": {"n": 1}})
+            fail()
+
+            def write():
+                try:
+                    return self.items.update_many({}, {"$inc": {"n": 1}})
+                except pymongo.errors.AutoReconnect:
+                    return None
+            wait_until(write, "the new primary")
+            self.wait_items()
+        self.assertNotIn("gap_found", self.cluster.logs())
+
+    def test_bad_definitions_are_explained(self):
+        self.start_items(1)
+        self.shop.db.create_collection("recent", viewOn="item", pipeline=[])
+        for tables, message in [
+                ("[{ shop: itme, copy: item }]", "did you mean 'item'"),
+                ("[{ shop: recent, copy: item }]", "has no change stream"),
+                ("[{ table: item, key: { shop: code, copy: id } }]", "is _id, not 'code'"),
+                ("[{ table: item, fields: [{ shop: a.$b, copy: n }] }]", "begins with $")]:
+            done = self.cluster.plan(self.definition(tables))
+            self.assertIn(message, done.stdout + done.stderr)
+        for options, message in [
+                ({"after_token": "nonsense"}, "is not a resume token"),
+                ({"host": "user:hunter2@127.0.0.1"}, "option host must be a list")]:
+            done = self.cluster.plan(self.definition("[item]").replace(
+                self.shop.connection(), self.shop.connection(**options)))
+            self.assertIn(message, done.stdout + done.stderr)
+
+
+if __name__ == "__main__":
+    main()
