@@ -1,5 +1,6 @@
 #include "connectors/postgres/capture.h"
 
+#include "connectors/postgres/capture_keyless.h"
 #include "connectors/postgres/gap.h"
 #include "connectors/postgres/slot.h"
 
@@ -232,7 +233,30 @@ static int give_probed(struct capture_handle *h, const struct load_room *room,
 
 	if (t)
 		t->n_told++;
+	p->origin = (struct origin_place){.at = p->point.ready_lsn,
+					  .commit_before = h->at.anchor.lsn};
 	return pg_probe_give(p, &h->load.history, room, e);
+}
+
+/* As pg_probe_read. The history of a table that does not heal begins with the
+ * probe, so it lacks an earlier commit that still waits for a standby. */
+static int read_probed(struct capture_handle *h, struct err *e)
+{
+	struct probe *p = &h->probe;
+	const struct position_table *t =
+		position_find(&h->at.tables, p->fetch.table->table->id);
+	const int n = pg_probe_read(p, &h->side, &h->load.history, e);
+
+	if (n <= 0)
+		return n;
+	if (!pg_capture_sees_stream(&h->load, &p->point.snapshot) &&
+	    !(t && position_heals(t))) {
+		pg_probe_drop_answer(p);
+		return 0;
+	}
+	const int error = pg_load_flush(&h->load, &h->side, &p->point, e);
+
+	return error ? error : 1;
 }
 
 int pg_capture_probe_step(struct capture_handle *h,
@@ -249,7 +273,7 @@ int pg_capture_probe_step(struct capture_handle *h,
 		if (p->read_at_ms &&
 		    wait_now_ms() - p->read_at_ms < LOAD_RETRY_MS)
 			return 0;
-		int n = pg_probe_read(p, &h->side, &h->load.history, e);
+		int n = read_probed(h, e);
 		if (n <= 0)
 			return n;
 		if (p->point.snapshot.xmax > h->load.newest_xid)

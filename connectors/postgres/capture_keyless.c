@@ -17,7 +17,7 @@ static void note_writer(struct load *l, uint64_t xid)
 	l->writers[l->n_writers++] = xid;
 }
 
-static void forget_visible(struct load *l, const struct history_snapshot *s)
+bool pg_capture_sees_stream(struct load *l, const struct history_snapshot *s)
 {
 	size_t n = 0;
 
@@ -25,6 +25,7 @@ static void forget_visible(struct load *l, const struct history_snapshot *s)
 		if (!pg_history_sees(s, l->writers[i]))
 			l->writers[n++] = l->writers[i];
 	l->n_writers = n;
+	return n == 0;
 }
 
 int pg_capture_prune_writers(struct capture_handle *h, struct err *e)
@@ -34,12 +35,15 @@ int pg_capture_prune_writers(struct capture_handle *h, struct err *e)
 
 	if (h->load.n_writers < WRITERS_PRUNED_AT)
 		return 0;
-	const int error = pg_session_query(
-		&h->side, "select pg_current_snapshot()", &r, e);
+	int error = pg_capture_side(h, e);
+
+	if (!error)
+		error = pg_session_query(&h->side,
+					 "select pg_current_snapshot()", &r, e);
 	if (error)
 		return error;
 	if (pg_history_snapshot_parse(PQgetvalue(r, 0, 0), &now)) {
-		forget_visible(&h->load, &now);
+		(void)pg_capture_sees_stream(&h->load, &now);
 		pg_history_snapshot_free(&now);
 	}
 	PQclear(r);
@@ -51,11 +55,11 @@ int pg_capture_add(struct capture_handle *h, struct change_writer *w,
 {
 	struct load *l = &h->load;
 
+	note_writer(l, h->txn.xid);
 	if (!keyless_load_is_due(&h->at.tables, &h->setup, row->table_id)) {
 		change_add(w, row);
 		return 0;
 	}
-	note_writer(l, h->txn.xid);
 	return keyless_load_add(&l->keyless, w, row,
 				pg_history_sees(&l->point.snapshot, h->txn.xid),
 				e);
@@ -79,9 +83,7 @@ static int open_snapshot(struct capture_handle *h, struct err *e)
 	l->read_at_ms = wait_now_ms();
 	if (rc > 0 && l->point.snapshot.xmax > l->newest_xid)
 		l->newest_xid = l->point.snapshot.xmax;
-	if (rc > 0)
-		forget_visible(l, &l->point.snapshot);
-	if (rc <= 0 || l->n_writers) {
+	if (rc <= 0 || !pg_capture_sees_stream(l, &l->point.snapshot)) {
 		pg_reader_close(snapshot.reader);
 		return rc < 0 && rc != ERR_BUSY ? rc : 0;
 	}

@@ -11,7 +11,9 @@ int pg_capture_add(struct capture_handle *h, struct change_writer *w,
 /* One step of such a load, between transactions. */
 int pg_capture_keyless_step(struct capture_handle *h, struct position_table *at,
 			    const struct load_room *room, struct err *e);
-/* While tables wait for their load: bounds load.writers. */
+/* Does the snapshot see every transaction that the stream has brought? */
+bool pg_capture_sees_stream(struct load *l, const struct history_snapshot *s);
+/* Before each poll: bounds load.writers. */
 int pg_capture_prune_writers(struct capture_handle *h, struct err *e);
 
 #endif

@@ -211,8 +211,6 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	if (!at)
 		return 0;
 	int error = pg_capture_side(h, e);
-	if (!error)
-		error = pg_capture_prune_writers(h, e);
 	if (error)
 		return error;
 	if (keyless_is(h->load.fetch.table->table))
@@ -409,6 +407,8 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	if (h->has_references && h->txn.is_open)
 		value_buf_varint(&h->polled, h->txn.own_xid);
 	int n = pg_capture_check(h, e);
+	if (n == 0)
+		n = pg_capture_prune_writers(h, e);
 	if (h->check != CHECK_NONE && wait_ms > CAPTURE_CHECK_WAIT_MS)
 		wait_ms = CAPTURE_CHECK_WAIT_MS;
 	if (!n)

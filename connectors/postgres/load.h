@@ -39,7 +39,7 @@ struct load {
 
 	/* Of a table without a key; its snapshot is `point`. */
 	struct keyless_load keyless;
-	/* Transactions that changed such tables and may not be visible yet. */
+	/* Transactions of the stream that may not be visible yet. */
 	uint64_t *writers;
 	size_t n_writers, cap_writers;
 };

@@ -5,7 +5,7 @@
 #include "base/map.h"
 #include "connectors/fold.h"
 
-static void drop_answer(struct probe *p)
+void pg_probe_drop_answer(struct probe *p)
 {
 	PQclear(p->rows);
 	p->rows = NULL;
@@ -24,7 +24,7 @@ void pg_probe_init(struct probe *p)
 
 void pg_probe_drop(struct probe *p)
 {
-	drop_answer(p);
+	pg_probe_drop_answer(p);
 	healing_drop_probe(&p->asked);
 	p->fetch = (struct fetch){0};
 	p->next = p->given = p->n_again = 0;
@@ -66,13 +66,13 @@ int pg_probe_read(struct probe *p, struct session *s, const struct history *h,
 					.arena = &p->arena,
 					.wants_writer = p->asked.writer != 0};
 
-	drop_answer(p);
+	pg_probe_drop_answer(p);
 	p->read_at_ms = wait_now_ms();
 	int result = pg_fetch_these(&p->fetch, s, &keys, &p->rows, e);
 	if (!result)
 		result = pg_fetch_judge(p->rows, s, h, &p->point, e);
 	if (result <= 0) {
-		drop_answer(p);
+		pg_probe_drop_answer(p);
 		return result;
 	}
 	index_answer(p);
@@ -139,6 +139,7 @@ static int give_probed_key(struct probe *p, const struct history *h,
 		return n < 0 ? n : 1;
 	if (!load_has_room(room, key.len + change_size(values, row.n_values)))
 		return 0;
+	room->w->place = p->origin;
 	change_add(room->w, &row);
 	return 1;
 }
@@ -162,7 +163,7 @@ int pg_probe_give(struct probe *p, const struct history *h,
 	}
 	change_end(room->w);
 	if (p->given == p->next)
-		drop_answer(p);
+		pg_probe_drop_answer(p);
 	if (p->given == p->asked.n && p->n_again) {
 		p->asked.n = p->n_again;
 		p->given = p->next = p->n_again = 0;

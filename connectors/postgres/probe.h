@@ -26,6 +26,7 @@ struct probe {
 	size_t given;   /* keys before it are done with, */
 	size_t n_again; /* save so many, which stand in front of all now */
 	int64_t read_at_ms;
+	struct origin_place origin; /* of the rows that are given */
 	struct arena arena;
 };
 
@@ -33,6 +34,8 @@ void pg_probe_init(struct probe *p);
 void pg_probe_free(struct probe *p);
 /* Forget what waits. */
 void pg_probe_drop(struct probe *p);
+/* Forget only the answer that waits: its keys are looked up again. */
+void pg_probe_drop_answer(struct probe *p);
 /* Does an answer wait, and has the stream come to where it may be given? */
 bool pg_probe_is_due(const struct probe *p, uint64_t passed_lsn);
 /* Look the next ones up. 1: they wait for the stream to pass point.ready_lsn;
