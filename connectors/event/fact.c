@@ -61,12 +61,17 @@ const struct fact *fact_find(const char *name)
 	return NULL;
 }
 
+static bool is_incremental(const struct fact_source *s)
+{
+	return s->row->kind == TXN_HEAL || s->row->kind == TXN_RESTORE ||
+	       (s->place->load & ORIGIN_LOOKED_UP);
+}
+
 static const char *snapshot_of(const struct fact_source *s)
 {
 	const unsigned load = s->place->load;
 
-	if (s->row->kind == TXN_HEAL || s->row->kind == TXN_RESTORE ||
-	    (load & ORIGIN_LOOKED_UP))
+	if (is_incremental(s))
 		return "incremental";
 	if (s->op != 'r')
 		return "false";
@@ -208,6 +213,8 @@ void fact_put(struct value_buf *b, enum fact_way way,
 		put_clock(b, way, s);
 	else if (way == FACT_SEQUENCE)
 		put_sequence(b, s);
+	else if (way == FACT_LSN && is_incremental(s))
+		put_known(b, 0);
 	else if (way >= FACT_TXN_ID && way <= FACT_THREAD)
 		put_place(b, way, s->place);
 	else if (way == FACT_TRANSACTION)

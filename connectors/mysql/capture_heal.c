@@ -439,6 +439,11 @@ int my_capture_probe_step(struct capture_handle *h,
 		    order < p->passed ||
 		    !my_probe_is_settled(p, &h->load.history))
 			return 0;
+		p->origin =
+			(struct origin_place){.at = h->at.pos,
+					      .file = bytes_of_text(h->at.file),
+					      .gtid = my_capture_origin(h).gtid,
+					      .server_id = h->at.server_id};
 		int rc = my_probe_give(p, &h->load.history, room, e);
 		if (rc)
 			return rc;

@@ -151,6 +151,7 @@ int my_probe_give(struct probe *p, const struct history *h,
 
 	change_begin(room->w, p->asked.is_restore ? TXN_RESTORE : TXN_HEAL,
 		     connector_wall_us());
+	room->w->place = p->origin;
 	while (p->next_item < p->n_items && result > 0) {
 		result = give_item(p, h, room, &p->items[p->next_item], e);
 		p->next_item += result > 0;

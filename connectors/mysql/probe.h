@@ -26,6 +26,7 @@ struct probe {
 	uint64_t place, passed; /* as of a load */
 	struct doubt doubt;
 	int64_t tried_ms;
+	struct origin_place origin; /* of the rows that are given */
 	struct arena arena, item_arena;
 };
 

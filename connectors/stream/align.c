@@ -25,13 +25,15 @@ size_t align_place(const struct capture_setup *setup, uint32_t table_id)
 	return i;
 }
 
-/* A table without a load has no key in its position. One that was paused for
- * uncaptured writes gets this one, until it is resumed. */
+/* A table without a load has no key in its position, or a longer one that
+ * counts lookups. One that was paused for uncaptured writes gets this one,
+ * until it is resumed. */
 static const uint8_t paused_with_misses[] = {1};
 
 static bool has_pending_misses(const struct position_table *at)
 {
-	return at->state == POSITION_FOLLOWED && at->key_len > 0;
+	return at->state == POSITION_FOLLOWED &&
+	       at->key_len == sizeof paused_with_misses;
 }
 
 /* With a load declared by now it is resynchronized, which also brings deletes.

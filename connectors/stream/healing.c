@@ -32,9 +32,9 @@ int healing_begin(struct position_table *t, const struct capture_setup *setup,
 		return err_set_about(
 			e, ERR_SCHEMA, name, NULL,
 			"table %s: changes were missed; resume the table and "
-			"run `synodctl reconcile repair SYNC`, or remove "
-			"`load: none` from "
-			"the sync and then resume it",
+			"run `synodctl reconcile repair SYNC` or `sync "
+			"snapshot`, or remove `load: none` from the sync and "
+			"then resume it",
 			name);
 	}
 	position_renew(t);
@@ -169,6 +169,7 @@ int healing_row(const struct connector_table *t, struct bytes key,
 	*out = (struct change_row){.op = is_in ? CHANGE_READ : CHANGE_ABSENT,
 				   .table_id = t->table->id,
 				   .key = key,
+				   .is_event = t->wants_events,
 				   .values = is_in ? values : NULL,
 				   .n_values = is_in ? n : 0};
 	return 1;
