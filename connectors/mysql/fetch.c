@@ -11,6 +11,7 @@
 #include "connectors/limit.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
+#include "connectors/sql/filter.h"
 #include "connectors/text.h"
 
 enum { FETCH_KEYS_MAX = 32 };
@@ -35,14 +36,23 @@ static void add_from(const struct fetch *f, struct sql *sql)
 		     f->table->side);
 }
 
-static void add_select(const struct fetch *f, bool is_key_only, struct sql *sql)
+static bool is_key_field(const struct connector_table *t, size_t field)
+{
+	return t->table->fields[field]->is_key;
+}
+
+/* is_wanted NULL: all fields are. */
+static void add_select(const struct fetch *f,
+		       bool (*is_wanted)(const struct connector_table *t,
+					 size_t field),
+		       struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
 
 	sql_add(sql, "SELECT ");
 	for (size_t i = 0; i < t->n_fields; i++) {
 		sql_comma(sql, i);
-		if (f->columns[i] && (!is_key_only || t->fields[i]->is_key))
+		if (f->columns[i] && (!is_wanted || is_wanted(f->table, i)))
 			my_types_select(sql, f->table->side->columns[i],
 					f->columns[i]->native);
 		else
@@ -53,12 +63,17 @@ static void add_select(const struct fetch *f, bool is_key_only, struct sql *sql)
 
 void my_fetch_select(const struct fetch *f, struct sql *sql)
 {
-	add_select(f, false, sql);
+	add_select(f, NULL, sql);
 }
 
 void my_fetch_select_key(const struct fetch *f, struct sql *sql)
 {
-	add_select(f, true, sql);
+	add_select(f, is_key_field, sql);
+}
+
+void my_fetch_select_filtered(const struct fetch *f, struct sql *sql)
+{
+	add_select(f, sql_filter_needs, sql);
 }
 
 static void add_bytes(const struct fetch *f, size_t field, struct sql *sql)

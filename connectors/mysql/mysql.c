@@ -340,7 +340,7 @@ static int mysql_run(const struct connector_target *t,
 		.apply.open_reader = my_apply_open_reader,                     \
 		.apply.rollback = my_apply_rollback,                           \
 		.read.find_by = my_reader_find_by,                             \
-		.read.seek = my_reader_seek,                                   \
+		.read.seek = my_reader_seek, .read.select = my_reader_select,  \
 		.read.checksum_start = my_reader_checksum_start,               \
 		.read.checksum_finish = my_reader_checksum_finish,             \
 		.read.estimate = my_reader_estimate,                           \

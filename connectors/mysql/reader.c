@@ -8,6 +8,7 @@
 #include "connectors/fold.h"
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/fetch.h"
+#include "connectors/mysql/filter.h"
 #include "connectors/mysql/primary.h"
 #include "connectors/stream/load.h"
 #include "connectors/where.h"
@@ -29,8 +30,9 @@ struct reader_handle {
 	bool is_locking;            /* within my_reader_find_locked */
 	struct my_schema_table schema;
 	struct fetch fetch;
-	struct value_buf at;  /* key of the last row */
-	struct value_buf key; /* of the row at hand */
+	struct value_buf at;   /* key of the last row */
+	struct value_buf key;  /* of the row at hand */
+	struct value_buf last; /* of the range of my_reader_select */
 	size_t limit;
 	MYSQL_RES *scan; /* all rows of a table without a key; or NULL */
 	struct arena arena, row_arena;
@@ -123,6 +125,7 @@ void my_reader_close(struct reader_handle *h)
 	wait_bell_close(&h->bell);
 	value_buf_free(&h->at);
 	value_buf_free(&h->key);
+	value_buf_free(&h->last);
 	arena_free(&h->arena);
 	arena_free(&h->row_arena);
 	my_options_clear(&h->options);
@@ -338,17 +341,30 @@ void my_reader_seek(struct reader_handle *h, struct bytes after)
 	value_buf_set(&h->at, after);
 }
 
-/* Into h->key; empty if the table has fewer rows. */
+/* After my_fetch_between, which has appended from this length on. */
+static void add_filter(const struct reader_handle *h, size_t len,
+		       bool is_key_only, struct sql *sql)
+{
+	sql_add(sql, sql->len > len ? " AND " : " WHERE ");
+	my_filter_add(&h->fetch, is_key_only, sql);
+}
+
+/* Into h->key; empty if the table has fewer rows. With is_filtered, only rows
+ * count whose key may meet the side's `where`. */
 static int find_last_key(struct reader_handle *h,
-			 const struct reader_range *range, struct err *e)
+			 const struct reader_range *range, bool is_filtered,
+			 struct err *e)
 {
 	const Synod__Definition__Table *t = h->fetch.table->table;
 	struct sql sql = {0};
 	MYSQL_RES *r = NULL;
 
 	my_fetch_select_key(&h->fetch, &sql);
+	const size_t len = sql.len;
 	int error = my_fetch_behind(&h->fetch, range->after, &sql, e);
 
+	if (is_filtered)
+		add_filter(h, len, true, &sql);
 	my_fetch_order(&h->fetch, &sql);
 	sql_add(&sql, " LIMIT %zu, 1", range->max_rows - 1);
 	if (!error)
@@ -362,14 +378,65 @@ static int find_last_key(struct reader_handle *h,
 	if (!error && my_fetch_row(&h->fetch, r, &h->row_arena, values)) {
 		fold_key(t, values, &h->key);
 		if (h->key.len == 0)
-			error = err_set(
-				e, ERR_DATA,
-				"table %s: could not read a key; check for key "
-				"values that are invalid for their type",
-				h->schema.path);
+			error = load_refuse_key(h->fetch.table, e);
 	}
 	mysql_free_result(r);
 	return error;
+}
+
+/* 1: the range may have more rows. */
+static int select_some(struct reader_handle *h, size_t limit,
+		       const struct reader_sink *sink, struct err *e)
+{
+	struct sql sql = {0};
+	MYSQL_RES *r;
+
+	my_fetch_select_filtered(&h->fetch, &sql);
+	const size_t len = sql.len;
+	int error = my_fetch_between(&h->fetch, value_buf_view(&h->at),
+				     value_buf_view(&h->last), &sql, e);
+
+	add_filter(h, len, false, &sql);
+	my_fetch_order(&h->fetch, &sql);
+	sql_add(&sql, " LIMIT %zu", limit);
+	if (!error)
+		error = my_session_query(h->session, sql.text, &r, e);
+	sql_free(&sql);
+	if (error)
+		return error;
+	const uint64_t n_rows = mysql_num_rows(r);
+	const int64_t bytes = pour_rows(h, r, sink, e);
+
+	mysql_free_result(r);
+	if (bytes < 0)
+		return (int)bytes;
+	h->limit = load_next_limit(h->limit, READER_ROWS_MAX, n_rows,
+				   (size_t)bytes);
+	if (n_rows < limit)
+		return 0;
+	return h->key.len ? 1 : load_refuse_key(h->fetch.table, e);
+}
+
+int my_reader_select(struct reader_handle *h, struct reader_selection *range,
+		     const struct reader_sink *sink, struct err *e)
+{
+	const struct reader_range whole = {.after = range->after,
+					   .max_rows = range->max_rows};
+	int rc = find_last_key(h, &whole, true, e);
+
+	if (rc)
+		return rc;
+	value_buf_set(&h->at, range->after);
+	value_buf_set(&h->last, value_buf_view(&h->key));
+	rc = 1;
+	for (size_t left = range->max_matches; rc > 0 && left > 0;) {
+		const size_t limit = left < h->limit ? left : h->limit;
+
+		rc = select_some(h, limit, sink, e);
+		left -= limit;
+	}
+	range->last = value_buf_view(rc > 0 ? &h->at : &h->last);
+	return rc < 0 ? rc : 0;
 }
 
 /* The server answers DO at once, and goes on with the checksum. */
@@ -377,7 +444,7 @@ int my_reader_checksum_start(struct reader_handle *h,
 			     const struct reader_range *range, struct err *e)
 {
 	struct sql sql = {0};
-	int error = find_last_key(h, range, e);
+	int error = find_last_key(h, range, false, e);
 
 	sql_add(&sql, "DO 0; ");
 	my_fetch_select_checksum(&h->fetch, range->seed, &sql);

@@ -33,6 +33,8 @@ int my_reader_find_locked(struct reader_handle *h, const struct bytes *keys,
 int my_reader_find_by(struct reader_handle *h, const struct reader_match *match,
 		      const struct reader_sink *sink, struct err *e);
 void my_reader_seek(struct reader_handle *h, struct bytes after);
+int my_reader_select(struct reader_handle *h, struct reader_selection *range,
+		     const struct reader_sink *sink, struct err *e);
 int my_reader_checksum_start(struct reader_handle *h,
 			     const struct reader_range *range, struct err *e);
 int my_reader_checksum_finish(struct reader_handle *h,

@@ -7,6 +7,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "base/digest.h"
+#include "connectors/postgres/filter.h"
 #include "connectors/postgres/rows.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
@@ -32,6 +33,15 @@ static void add_key_columns(const struct fetch *f, struct sql *sql)
 		}
 }
 
+static void add_from(const struct fetch *f, struct sql *sql)
+{
+	sql_add(sql, " from ");
+	pg_schema_rows(f->schema, sql);
+	sql_add(sql, " as r");
+	/* As a join it holds whatever condition follows. */
+	pg_sql_slice(sql, " join (select) as part on ", f->table->side);
+}
+
 static void add_fields(const struct fetch *f, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
@@ -41,11 +51,7 @@ static void add_fields(const struct fetch *f, struct sql *sql)
 		if (!t->fields[i]->is_retired)
 			pg_sql_name(sql, f->table->side->columns[i]);
 	}
-	sql_add(sql, " from ");
-	pg_schema_rows(f->schema, sql);
-	sql_add(sql, " as r");
-	/* As a join it holds whatever condition follows. */
-	pg_sql_slice(sql, " join (select) as part on ", f->table->side);
+	add_from(f, sql);
 }
 
 /* An answer without a row names its snapshot, too. */
@@ -414,6 +420,66 @@ int pg_fetch_matching(const struct fetch *f, struct session *s,
 		error = call_in_path(s, &call, out, e);
 	sql_free(&sql);
 	arena_free(&arena);
+	return error;
+}
+
+/* As literals, because two keys may have more columns than a call has
+ * parameters. */
+static int add_key_bound(const struct fetch *f, const char *op,
+			 const struct fetch_from *key, struct sql *sql,
+			 struct err *e)
+{
+	struct fetch_texts texts = {.n = 0};
+	const int error =
+		key->key.len
+			? pg_fetch_key_texts(key->key, key->arena, &texts, e)
+			: 0;
+
+	if (error || texts.n == 0)
+		return error;
+	sql_add(sql, " and (");
+	add_key_columns(f, sql);
+	sql_add(sql, ") %s (", op);
+	for (size_t i = 0; i < texts.n; i++)
+		pg_sql_add(sql, "%s{'%s'}", i ? ", " : "", texts.list[i]);
+	sql_add(sql, ")");
+	return 0;
+}
+
+int pg_fetch_range(const struct fetch *f, struct session *s,
+		   const struct fetch_range *range, PGresult **out,
+		   struct err *e)
+{
+	const struct fetch_from *from = &range->from;
+	const struct fetch_from last = {range->last, .arena = from->arena};
+	const struct connector_table *t = f->table;
+	struct sql sql = {0};
+
+	sql_add(&sql, "select null, true");
+	for (size_t i = 0; i < t->table->n_fields; i++)
+		if (range->wants_end ? t->table->fields[i]->is_key
+				     : sql_filter_needs(t, i))
+			pg_sql_add(&sql, ", r.{%s}", t->side->columns[i]);
+		else
+			sql_add(&sql, ", null");
+	add_from(f, &sql);
+	const char *begin = add_keyed(f, &sql);
+
+	sql_add(&sql, "%s ", begin);
+	pg_filter_add(f, range->wants_end, &sql);
+	int error = add_key_bound(f, ">", from, &sql, e);
+
+	if (!error)
+		error = add_key_bound(f, "<=", &last, &sql, e);
+	sql_add(&sql, " order by ");
+	add_key_columns(f, &sql);
+	sql_add(&sql, " offset %u limit %u",
+		range->wants_end ? from->limit - 1 : 0,
+		range->wants_end ? 1 : from->limit);
+	if (!error)
+		error = run_fetch(f, s, &(struct session_call){.sql = sql.text},
+				  out, e);
+	sql_free(&sql);
 	return error;
 }
 

@@ -70,6 +70,19 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 		   const struct fetch_from *from, struct value_buf *out,
 		   struct err *e);
 
+/* For read.select: rows that may meet the side's `where`, with only the values
+ * that sql_filter_needs. */
+struct fetch_range {
+	struct fetch_from from;
+	struct bytes last; /* a key, inclusive; empty: to the end */
+	/* Instead, only the row at from.limit. All rows count that may meet the
+	 * comparisons of the key. */
+	bool wants_end;
+};
+int pg_fetch_range(const struct fetch *f, struct session *s,
+		   const struct fetch_range *range, PGresult **out,
+		   struct err *e);
+
 /* As checksum_start and checksum_finish of seam/read.h; the key that ends the
  * range is appended to `last`. */
 int pg_fetch_checksum_start(const struct fetch *f, struct session *s,

@@ -379,6 +379,7 @@ const struct connector connector_postgres = {
 	.read.find = pg_reader_find,
 	.read.find_by = pg_reader_find_by,
 	.read.seek = pg_reader_seek,
+	.read.select = pg_reader_select,
 	.read.checksum_start = pg_reader_checksum_start,
 	.read.checksum_finish = pg_reader_checksum_finish,
 	.read.estimate = pg_reader_estimate,

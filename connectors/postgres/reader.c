@@ -24,6 +24,7 @@ struct reader_handle {
 	struct fetch fetch;
 	struct value_buf behind; /* key of the last row that was given */
 	struct value_buf key;    /* of the row at hand */
+	struct value_buf last;   /* of the range of pg_reader_select */
 	size_t limit;
 	size_t checksum_rows; /* of the checksum that was started */
 	bool is_scanning;     /* a table without a key, in a transaction */
@@ -132,6 +133,7 @@ void pg_reader_close(struct reader_handle *h)
 	wait_bell_close(&h->bell);
 	value_buf_free(&h->behind);
 	value_buf_free(&h->key);
+	value_buf_free(&h->last);
 	arena_free(&h->arena);
 	arena_free(&h->schema_arena);
 	pg_options_clear(&h->options);
@@ -288,6 +290,67 @@ void pg_reader_seek(struct reader_handle *h, struct bytes after)
 {
 	value_buf_set(&h->behind, after);
 	h->must_split = keyless_is(h->fetch.table->table);
+}
+
+/* Into h->last; empty if the table ends before. */
+static int find_range_end(struct reader_handle *h, size_t n_rows, struct err *e)
+{
+	const struct fetch_range range = {.from = {value_buf_view(&h->behind),
+						   (uint32_t)n_rows, &h->arena},
+					  .wants_end = true};
+	PGresult *r = NULL;
+	struct value *values;
+
+	arena_clear(&h->arena);
+	h->last.len = 0;
+	int error = pg_fetch_range(&h->fetch, h->session, &range, &r, e);
+
+	if (!error && pg_fetch_count(r) > 0) {
+		pg_fetch_row(&h->fetch, &(struct fetch_row){r, 0, &h->arena},
+			     &values);
+		fold_key(h->fetch.table->table, values, &h->last);
+		if (h->last.len == 0)
+			error = load_refuse_key(h->fetch.table, e);
+	}
+	PQclear(r);
+	return error;
+}
+
+/* 1: the range may have more rows. */
+static int select_some(struct reader_handle *h, size_t limit,
+		       const struct reader_sink *sink, struct err *e)
+{
+	const struct fetch_range range = {.from = {value_buf_view(&h->behind),
+						   (uint32_t)limit, &h->arena},
+					  .last = value_buf_view(&h->last)};
+	PGresult *r = NULL;
+
+	arena_clear(&h->arena);
+	int n = pg_fetch_range(&h->fetch, h->session, &range, &r, e);
+
+	if (n == 0)
+		n = pour_rows(h, r, sink, e);
+	PQclear(r);
+	if (n < 0 || (size_t)n < limit)
+		return n < 0 ? n : 0;
+	return h->key.len ? 1 : load_refuse_key(h->fetch.table, e);
+}
+
+int pg_reader_select(struct reader_handle *h, struct reader_selection *range,
+		     const struct reader_sink *sink, struct err *e)
+{
+	value_buf_set(&h->behind, range->after);
+	const int error = find_range_end(h, range->max_rows, e);
+	int rc = error ? error : 1;
+
+	for (size_t left = range->max_matches; rc > 0 && left > 0;) {
+		const size_t limit = left < h->limit ? left : h->limit;
+
+		rc = select_some(h, limit, sink, e);
+		left -= limit;
+	}
+	range->last = value_buf_view(rc > 0 ? &h->behind : &h->last);
+	return rc < 0 ? rc : 0;
 }
 
 int pg_reader_checksum_start(struct reader_handle *h,

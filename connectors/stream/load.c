@@ -116,6 +116,14 @@ int load_refuse_keyless(const struct connector_table *t, uint64_t n_rows,
 			     t->side->table, n_rows);
 }
 
+int load_refuse_key(const struct connector_table *t, struct err *e)
+{
+	return err_set(e, ERR_DATA,
+		       "table %s: could not read a key; check for key values "
+		       "that are invalid for their type",
+		       t->side->table);
+}
+
 void load_figures(const struct load_count *count,
 		  const struct connector_table *at_hand,
 		  const struct position_tables *p,

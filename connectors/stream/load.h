@@ -54,6 +54,8 @@ void load_give_row(struct change_writer *w, const struct connector_table *t,
 /* ERR_SCHEMA: no row of a chunk has a key to go on behind. */
 int load_refuse_keyless(const struct connector_table *t, uint64_t n_rows,
 			struct err *e);
+/* ERR_DATA: the row that ends a range has none. */
+int load_refuse_key(const struct connector_table *t, struct err *e);
 
 /* Rows of all tables, since the capture was opened. */
 struct load_count {
