@@ -40,6 +40,7 @@ synod_room(synod_node
     admin/history_line.c
     admin/letters.c
     admin/export.c
+    admin/snapshot.c
     admin/limit.c
     admin/log_scan.c
     admin/login.c

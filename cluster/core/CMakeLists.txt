@@ -36,6 +36,7 @@ synod_room(synod_core
     roster.c
     roster_spread.c
     roster_wish.c
+    snapshot.c
     tasks.c
     tasks_obstacle.c
     vault.c

@@ -17,6 +17,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/quota.h"
+#include "cluster/core/snapshot.h"
 #include "proto/level.h"
 
 void control_init(struct control *c)
@@ -210,6 +211,9 @@ static void take_other(struct control_turn *t,
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_HELD_EXPORT:
 		held_export_take(t, in->held_export);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_SNAPSHOT:
+		snapshot_take(t, in->snapshot);
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_QUOTA:
 		quota_take(t, in->quota);

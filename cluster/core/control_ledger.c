@@ -15,6 +15,7 @@
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/outcome_archive.h"
+#include "cluster/core/snapshot.h"
 #include "cluster/core/write_gate.h"
 #include "proto/codec.h"
 #include "proto/level.h"
@@ -142,6 +143,7 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 			  "position; it was ignored, which is normal after a "
 			  "failover")) {
 		books_take_batch(t->kv, in);
+		snapshot_take_batch(t, in);
 		if (in->is_behind_gap)
 			verification_outdate_source(
 				&world, task_connection(in->task_id));

@@ -17,6 +17,7 @@
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/repair/repair.h"
 #include "cluster/core/revision.h"
+#include "cluster/core/snapshot.h"
 #include "cluster/core/write_gate.h"
 #include "proto/level.h"
 
@@ -127,6 +128,7 @@ void control_take_revision(struct control_turn *t,
 	catalog_free(after);
 	reload_catalog(t);
 	control_follow_alerts(t);
+	snapshot_follow(t, in->time_us);
 	t->changed |= CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
 	CHECK(revision_read(t->kv, catalog_revision(c->catalog), &r));
 	struct control_note note = {.type = "revision_applied",

@@ -7,6 +7,7 @@
 #include "cluster/core/command.h"
 #include "node/admin/export.h"
 #include "node/admin/log_scan.h"
+#include "node/admin/snapshot.h"
 #include "node/admin/token.h"
 #include "node/admin/trail.h"
 #include "proto/codec.h"
@@ -254,6 +255,7 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_RECOVER] = admin_recover,
 		[SYNOD__ADMIN__REQUEST__BODY_RECONCILE] = admin_reconcile,
 		[SYNOD__ADMIN__REQUEST__BODY_REPAIR] = admin_repair,
+		[SYNOD__ADMIN__REQUEST__BODY_SNAPSHOT] = admin_snapshot,
 	};
 	size_t kind = r->body_case;
 

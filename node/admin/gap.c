@@ -116,7 +116,7 @@ static bool take_gap_entry(struct gap_job *j, const struct log_entry *entry)
 		return true;
 	if (v.kind == COMMAND_BATCH &&
 	    v.batch.task_id == task_capture_id(j->connection_id) &&
-	    v.batch.changes.len &&
+	    v.batch.changes.len && !v.batch.snapshot &&
 	    !carried_is_void(j->admin->ground->state, j->at)) {
 		j->time_us = entry->time_us;
 		has_room = take_changes(j, (struct bytes){v.batch.changes.data,

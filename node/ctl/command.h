@@ -50,6 +50,10 @@ struct ctl_command {
 	X(command_sync_resume)          \
 	X(command_sync_batch)           \
 	X(command_sync_move)            \
+	X(command_sync_snapshot)        \
+	X(command_snapshot_list)        \
+	X(command_snapshot_wait)        \
+	X(command_snapshot_cancel)      \
 	X(command_flag_list)            \
 	X(command_flag_set)             \
 	X(command_flag_owner)           \

@@ -24,6 +24,7 @@ static const struct need needs[] = {
 	{"sync lag", ROLE_VIEWER},
 	{"sync stats", ROLE_VIEWER},
 	{"sync", ROLE_OPERATOR},
+	{"snapshot", ROLE_OPERATOR},
 	{"flag set", ROLE_ADMIN},
 	{"flag", ROLE_VIEWER},
 	{"reconcile status", ROLE_VIEWER},

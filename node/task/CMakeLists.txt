@@ -95,6 +95,10 @@ synod_room(synod_task
     reconcile/barrier.c
     reconcile/cause_cascade.c
     reconcile/cause_export.c
+    reconcile/cause_snapshot.c
+    reconcile/key_scan.c
+    reconcile/snapshot_page.c
+    reconcile/answers.c
     reconcile/cause_gap.c
     reconcile/cause_repair.c
     reconcile/cause_replica.c

@@ -329,6 +329,19 @@ class Operations(ApiStory):
         api.call("schema.show", id=change["id"])
         api.confirmed("schema.approve", "plan", id=change["id"])
 
+    def test_snapshots(self):
+        self.start()
+        self.databases()
+        self.replicate(ONE_WAY)
+        api = self.api
+        self.paris.sql("DELETE FROM item")
+        started, = api.rows("sync.snapshot", name="stock", table=["item"], where=["id = 2"])
+        done, = api.rows("snapshot.wait", id=started["id"])
+        self.assertEqual((done["state"], done["rows"]), ("finished", 1))
+        self.assertEqual(self.paris.sql("SELECT name FROM item"), [("bolt",)])
+        self.assertEqual(api.rows("snapshot.list", sync="stock"), [done])
+        api.call("snapshot.cancel", expect=404, id=done["id"])
+
     def test_migration_flags(self):
         self.start()
         self.databases()

@@ -23,10 +23,11 @@ extern const struct shape shape_action, shape_alert, shape_appended_value,
 	shape_revision, shape_revoked_certificate, shape_row_event,
 	shape_schema_change, shape_schema_step, shape_secret, shape_setup_step,
 	shape_shadow_difference, shape_shadow_refusal, shape_shadow_table,
-	shape_store_usage, shape_sync, shape_sync_mode, shape_sync_interval,
-	shape_sync_verification, shape_table, shape_table_verification,
-	shape_tapped_change, shape_task, shape_task_move, shape_undone_field,
-	shape_token, shape_type_mapping, shape_validation, shape_webhook;
+	shape_snapshot, shape_store_usage, shape_sync, shape_sync_mode,
+	shape_sync_interval, shape_sync_verification, shape_table,
+	shape_table_verification, shape_tapped_change, shape_task,
+	shape_task_move, shape_undone_field, shape_token, shape_type_mapping,
+	shape_validation, shape_webhook;
 
 #define TEXT(key)                                  \
 	{                                          \
@@ -174,6 +175,10 @@ static const struct results_entry results[] = {
 	{&command_sync_resume, {&shape_action}, NULL},
 	{&command_sync_batch, {&shape_action}, NULL},
 	{&command_sync_move, {&shape_action, &shape_task_move}, move_summary},
+	{&command_sync_snapshot, {&shape_snapshot}, NULL},
+	{&command_snapshot_list, {&shape_snapshot}, NULL},
+	{&command_snapshot_wait, {&shape_snapshot}, NULL},
+	{&command_snapshot_cancel, {&shape_action}, NULL},
 	{&command_flag_list, {&shape_flag}, NULL},
 	{&command_flag_set, {&shape_plan_change}, apply_summary},
 	{&command_flag_owner, {&shape_key_owner}, NULL},

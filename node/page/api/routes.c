@@ -38,6 +38,11 @@ const struct routes_entry routes_all[] = {
 	POST(sync_batch, "/syncs/{name}/batch", .args = "name"),
 	POST(sync_move, "/tasks/move", .args = "task"),
 
+	POST(sync_snapshot, "/syncs/{name}/snapshot", .args = "name"),
+	GET(snapshot_list, "/snapshots", .args = "sync?"),
+	GET(snapshot_wait, "/snapshots/{id}/result", .args = "id"),
+	POST(snapshot_cancel, "/snapshots/{id}/cancel", .args = "id"),
+
 	GET(flag_list, "/flags", .args = "sync?"),
 	POST(flag_set, "/syncs/{sync}/flags", .args = "sync target value"),
 	GET(flag_owner, "/syncs/{sync}/owners", .args = "sync target keys"),

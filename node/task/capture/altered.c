@@ -5,7 +5,9 @@
  * is named in the same way. */
 #include <stdlib.h>
 
+#include "cluster/core/snapshot.h"
 #include "node/task/capture/inner.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 /* A source may find one ALTER again with each statement in front of it. */
@@ -23,7 +25,10 @@ static void tell_altered(const struct capture *c, uint32_t table_id)
 		"%.80s: an ALTER TABLE may have changed, added or removed rows "
 		"without emitting changes; they are not re-sent to %.40s%s",
 		t->table->name, catalog_name(catalog, target_id, ""),
-		catalog_is_load_off(t->sync)
+		!snapshot_refusal(t, target_id) &&
+				c->spec->level >= LEVEL_SNAPSHOT
+			? " unless you run `synodctl sync snapshot`"
+		: catalog_is_load_off(t->sync)
 			? ""
 			: " unless you pause and resume the table");
 }

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "node/task/capture/inner.h"
+#include "node/task/reconcile/cause_snapshot.h"
 #include "proto/codec.h"
 #include "proto/delta.h"
 #include "proto/level.h"
@@ -106,7 +107,9 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	batch.altered_ids = c->altered.ids;
 	batch.n_altered_ids = c->altered.n;
 	c->altered.n = 0;
-	if (!tail)
+	if (!tail &&
+	    !snapshot_name_batch(reconcile_job(c->reconcile, &cause_snapshot),
+				 &batch))
 		name_replica(c, &batch);
 	/* Marks are only where every node can read them. */
 	batch.kept = codec_lend(value_buf_view(&c->writer.omitted));

@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "cluster/core/ledger/letter/last.h"
 #include "node/task/capture/inner.h"
+#include "node/task/reconcile/answers.h"
 #include "proto/keyless.h"
 
 enum {
@@ -174,9 +175,11 @@ static void read_answer(const struct kv *kv, void *arg)
 	}
 }
 
-static bool is_known_answer(const struct capture *c, struct stranded *x,
-			    const struct change *change)
+static bool is_new_answer(void *ctx, const struct change *change)
 {
+	const struct reconcile_job *j = ctx;
+	const struct capture *c = j->capture;
+	struct stranded *x = j->data;
 	const uint64_t digest = task_row_digest(change->table_id, change->key);
 	struct answer a = {catalog_table(c->spec->catalog, change->table_id),
 			   change, false};
@@ -184,7 +187,7 @@ static bool is_known_answer(const struct capture *c, struct stranded *x,
 	if ((change->op == CHANGE_READ || change->op == CHANGE_ABSENT) &&
 	    map_delete(x->asked, name_of(&digest)))
 		c->ports->state(c->ports->ctx, read_answer, &a);
-	return a.is_known;
+	return !a.is_known;
 }
 
 static bool has_answers(const struct change_writer *w)
@@ -204,11 +207,6 @@ static void filter_answers(struct reconcile_job *j)
 {
 	struct capture *c = j->capture;
 	struct stranded *x = j->data;
-	struct change_writer out;
-	struct origin_reader origins;
-	struct change_reader r;
-	struct change_txn txn;
-	struct change change;
 
 	/* Another cause needs every answer. */
 	if (x->asked && (!map_count(x->asked) ||
@@ -216,27 +214,7 @@ static void filter_answers(struct reconcile_job *j)
 		forget_asked(x);
 	if (!x->asked || !c->ports->state || !has_answers(&c->writer))
 		return;
-	change_writer_init(&out);
-	change_reader_again(&r, &origins, &c->writer);
-	while (change_next_txn(&r, &txn) > 0) {
-		const bool is_segment = txn.kind == TXN_SEGMENT;
-
-		if (txn.kind == TXN_ECHO) {
-			change_echo(&out, txn.task_id, txn.applied_index);
-			continue;
-		}
-		change_begin(&out, is_segment ? TXN_LOCAL : txn.kind,
-			     txn.stamp_us);
-		while (change_next(&r, &change) > 0)
-			if (txn.kind != TXN_HEAL ||
-			    !is_known_answer(c, x, &change))
-				change_add_again(&out, &change);
-		if (is_segment)
-			change_segment(&out);
-		else
-			change_end(&out);
-	}
-	change_writer_replace(&c->writer, &out);
+	answers_filter(&c->writer, is_new_answer, j);
 }
 
 const struct reconcile_cause cause_stranded = {

@@ -29,7 +29,7 @@ enum {
 /* While the first has work, the others are suspended. */
 static const struct reconcile_cause *const causes[] = {
 	&cause_gap,    &cause_stranded, &cause_cascade, &cause_replica,
-	&cause_repair, &cause_export,   &cause_verify};
+	&cause_repair, &cause_export,   &cause_verify,  &cause_snapshot};
 enum { N_CAUSES = sizeof causes / sizeof causes[0] };
 
 enum job_state {
@@ -70,6 +70,8 @@ struct job {
 struct reconcile {
 	struct capture *capture;
 	struct job jobs[N_CAUSES];
+	const struct job *exclusive; /* whose keys the source has; or NULL */
+	bool has_shared_keys;        /* those of other jobs may still wait */
 };
 
 static bool job_obeys(const struct job *j, enum reconcile_rule rule)
@@ -86,6 +88,11 @@ bool reconcile_has_arrived(const struct reconcile_job *j, uint64_t index)
 	return p->arrived(p->ctx,
 			  capture_sync_of(j->capture, j->request.item.table)) >=
 	       index;
+}
+
+bool reconcile_owns_answers(const struct reconcile_job *j)
+{
+	return j->capture->reconcile->exclusive == (const struct job *)j;
 }
 
 void reconcile_add(struct reconcile_job *j, struct reconcile_item item)
@@ -195,10 +202,17 @@ static int step_relate(struct job *j, struct err *e)
 }
 
 /* -- requests -------------------------------------------------------------- */
+static void end_exclusion(const struct job *j)
+{
+	if (reconcile_owns_answers(&j->shared))
+		j->shared.capture->reconcile->exclusive = NULL;
+}
+
 static void end_request(struct job *j, enum reconcile_outcome outcome)
 {
 	struct reconcile_job *s = &j->shared;
 
+	end_exclusion(j);
 	scan_stop(j->scan);
 	order_end(&j->order, outcome);
 	if (s->cause->end)
@@ -309,6 +323,29 @@ static void count_repaired(struct job *j, uint64_t n)
 		task_count(j->shared.capture->ports, TASK_COUNT_HEALED, n);
 }
 
+/* As probe_source, for keys: those of an exclusive request never wait in the
+ * source together with others. */
+static int probe_keys(struct job *j, const struct capture_probe *probe,
+		      struct err *e)
+{
+	struct reconcile *r = j->shared.capture->reconcile;
+	const struct capture_probe flush = {.table_id = probe->table_id};
+	const bool is_exclusive = j->shared.request.is_exclusive;
+	int rc = r->exclusive && r->exclusive != j ? STEP_WAIT : STEP_YES;
+
+	if (rc == STEP_YES && is_exclusive && r->has_shared_keys) {
+		rc = probe_source(j, &flush, e);
+		r->has_shared_keys = rc != STEP_YES;
+	}
+	if (rc == STEP_YES)
+		rc = probe_source(j, probe, e);
+	if (rc == STEP_YES && is_exclusive)
+		r->exclusive = j;
+	else if (rc == STEP_YES)
+		r->has_shared_keys = true;
+	return rc;
+}
+
 static int step_repair(struct job *j, struct err *e)
 {
 	const struct reconcile_request *q = &j->shared.request;
@@ -321,7 +358,7 @@ static int step_repair(struct job *j, struct err *e)
 		.n = j->batch.n,
 		.are_lost = do_others_win && job_obeys(j, RECONCILE_WINNER),
 		.writer = q->writer};
-	const int rc = probe_source(j, &probe, e);
+	const int rc = probe_keys(j, &probe, e);
 
 	j->has_probed |= rc == STEP_YES;
 	if (rc == STEP_YES && !keyless_is(q->item.table->table))
@@ -338,10 +375,14 @@ static int step_flush(struct job *j, struct err *e)
 		.is_last = q->ends_gap && !j->has_deferred};
 	const bool is_needed =
 		probe.is_last ||
-		(j->has_probed && job_obeys(j, RECONCILE_AWAIT_COMMIT));
+		(j->has_probed &&
+		 (q->is_exclusive || job_obeys(j, RECONCILE_AWAIT_COMMIT)));
+	const int rc = is_needed ? probe_source(j, &probe, e) : STEP_YES;
 
 	j->ticket = is_needed ? j->shared.capture->last_ticket : 0;
-	return is_needed ? probe_source(j, &probe, e) : STEP_YES;
+	if (rc == STEP_YES)
+		end_exclusion(j);
+	return rc;
 }
 
 /* A batch that the log refuses restarts the source, and the engine with it. */

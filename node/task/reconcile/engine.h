@@ -50,6 +50,9 @@ struct reconcile_request {
 	bool ends_gap;       /* as capture_probe.is_last */
 	bool awaits_arrival; /* finished only when the targets have the rows */
 	bool is_uncounted;   /* not in the metric of resynchronized rows */
+	/* From its first key until its last answer, no other job has rows
+	 * looked up. */
+	bool is_exclusive;
 };
 
 /* Confirmed differences. Valid during cause.decide. */
@@ -110,7 +113,8 @@ struct reconcile_cause {
 	void (*clear)(struct reconcile_job *j);
 };
 extern const struct reconcile_cause cause_gap, cause_replica, cause_cascade,
-	cause_stranded, cause_repair, cause_export, cause_verify;
+	cause_stranded, cause_repair, cause_export, cause_verify,
+	cause_snapshot;
 
 /* -- what a cause sees ----------------------------------------------------- */
 struct reconcile_job {
@@ -138,6 +142,9 @@ struct reconcile_job {
 void reconcile_add(struct reconcile_job *j, struct reconcile_item item);
 /* As cause.has_arrived, with its default. */
 bool reconcile_has_arrived(const struct reconcile_job *j, uint64_t index);
+/* In cause.polled: do all rows that were looked up answer its exclusive
+ * request? */
+bool reconcile_owns_answers(const struct reconcile_job *j);
 
 /* -- what the capture calls ------------------------------------------------ */
 struct reconcile;

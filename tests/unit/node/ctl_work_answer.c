@@ -618,6 +618,28 @@ static void answer_login(Synod__Admin__Response *response)
 	response->login = &login;
 }
 
+static void answer_snapshot(struct work *w,
+			    const Synod__Admin__Request *request,
+			    Synod__Admin__Response *response)
+{
+	static Synod__Admin__SnapshotResponse body;
+	static Synod__Admin__SnapshotInfo info, *list = &info;
+
+	if (request->snapshot->action !=
+	    SYNOD__ADMIN__SNAPSHOT_REQUEST__ACTION__LIST) {
+		answer_done(w, request, response);
+		return;
+	}
+	synod__admin__snapshot_response__init(&body);
+	synod__admin__snapshot_info__init(&info);
+	info.id = 900;
+	work_text(&info.state, "finished");
+	body.n_snapshots = 1;
+	body.snapshots = &list;
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_SNAPSHOT;
+	response->snapshot = &body;
+}
+
 static void answer_differences(struct work *w,
 			       const Synod__Admin__Request *request,
 			       Synod__Admin__Response *response)
@@ -641,6 +663,9 @@ static void answer_differences(struct work *w,
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_LOGIN:
 		answer_login(response);
+		break;
+	case SYNOD__ADMIN__REQUEST__BODY_SNAPSHOT:
+		answer_snapshot(w, request, response);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_REPAIR:
 		work_answer_repair(w, request->repair, response);

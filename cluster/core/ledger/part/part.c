@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
+#include "proto/level.h"
 
 static bool has_values(const struct change *c)
 {
@@ -245,6 +246,11 @@ void part_pass(struct ledger_turn *t, const struct change *c,
 		register_drop(t, was);
 	if (has_values(c))
 		register_put(t, c->key, &(struct holding){.holders = ways.in});
-	emit_gone(t, ways.left, CHANGE_DELETE, was);
+	/* A row that was looked up for one target is no news to the others. */
+	const connection_set spared =
+		kind == TXN_HEAL && t->w->level >= LEVEL_SNAPSHOT ? t->served
+								  : 0;
+
+	emit_gone(t, ways.left & ~spared, CHANGE_DELETE, was);
 	turn_emit(t, ways.in & ~t->served, (struct bytes){0});
 }

@@ -1,0 +1,33 @@
+#include "node/task/reconcile/answers.h"
+
+void answers_filter(struct change_writer *w,
+		    bool (*is_kept)(void *ctx, const struct change *answer),
+		    void *ctx)
+{
+	struct change_writer out;
+	struct origin_reader origins;
+	struct change_reader r;
+	struct change_txn txn;
+	struct change change;
+
+	change_writer_init(&out);
+	change_reader_again(&r, &origins, w);
+	while (change_next_txn(&r, &txn) > 0) {
+		const bool is_segment = txn.kind == TXN_SEGMENT;
+
+		if (txn.kind == TXN_ECHO) {
+			change_echo(&out, txn.task_id, txn.applied_index);
+			continue;
+		}
+		change_begin(&out, is_segment ? TXN_LOCAL : txn.kind,
+			     txn.stamp_us);
+		while (change_next(&r, &change) > 0)
+			if (txn.kind != TXN_HEAL || is_kept(ctx, &change))
+				change_add_again(&out, &change);
+		if (is_segment)
+			change_segment(&out);
+		else
+			change_end(&out);
+	}
+	change_writer_replace(w, &out);
+}

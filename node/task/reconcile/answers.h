@@ -1,0 +1,13 @@
+/* Answers: the rows of a poll that the source has looked up (TXN_HEAL). Pure.
+ */
+#ifndef NODE_TASK_RECONCILE_ANSWERS_H
+#define NODE_TASK_RECONCILE_ANSWERS_H
+
+#include "proto/change.h"
+
+/* Removes the answers for which is_kept returns false, and no other change. */
+void answers_filter(struct change_writer *w,
+		    bool (*is_kept)(void *ctx, const struct change *answer),
+		    void *ctx);
+
+#endif
