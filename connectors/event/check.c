@@ -124,7 +124,8 @@ static void check_loss(const struct layout *l, size_t loss,
 static void check_keyless(const struct style *s, const struct layout *l,
 			  struct connector_findings *out)
 {
-	if (s->format == FORMAT_ROW && keyless_is(l->table->table))
+	if (s->format == FORMAT_ROW && keyless_is(l->table->table) &&
+	    !l->route.n_keys && !l->route.outbox)
 		connector_find(out, false, l->table->side->table, NULL,
 			       "the table has no key and format row omits the "
 			       "old row, so consumers cannot tell which row "
@@ -169,7 +170,8 @@ static bool is_collision(const char *pattern, const struct layout *a,
 {
 	const struct origin_table *x = &a->origin, *y = &b->origin;
 
-	if (has_own_topic(a) || has_own_topic(b))
+	if (has_own_topic(a) || has_own_topic(b) || a->route.is_renamed ||
+	    b->route.is_renamed)
 		return false;
 	return (strstr(pattern, "{table}") &&
 		strcmp(x->table, y->table) != 0) ||
@@ -187,7 +189,9 @@ static bool check_pair(const struct style *s, const struct layout *l,
 	const char *table = l->table->side->table;
 	const struct origin_table *o = &other->origin;
 
-	if (strcmp(l->topic, other->topic) != 0)
+	if (strcmp(l->topic, other->topic) != 0 || l->route.outbox ||
+	    other->route.outbox ||
+	    bytes_compare(l->route.key_members, other->route.key_members) != 0)
 		return false;
 	if (is_collision(s->topic, l, other)) {
 		connector_find(
@@ -211,8 +215,12 @@ static bool check_pair(const struct style *s, const struct layout *l,
 		out, false, table, NULL,
 		"the table shares topic %s with table %s.%s; for consumers "
 		"that rely on the key, rows with equal keys overwrite each "
-		"other; add {table} to `topic` to separate them",
-		l->topic, schema_of(o), o->table);
+		"other; %s",
+		l->topic, schema_of(o), o->table,
+		l->route.is_renamed || other->route.is_renamed
+			? "give the rule merge: true and a key_field that "
+			  "distinguishes them"
+			: "add {table} to `topic` to separate them");
 	/* One topic for all tables is a choice. */
 	if (!strstr(s->topic, "{table}"))
 		connector_find_label(out, FINDING_NOTE | FINDING_ALIKE);
@@ -252,6 +260,7 @@ void event_check(const struct option_source *options,
 	}
 	check_style(&m->style, out);
 	check_topics(m, out);
+	route_check(m, out);
 	for (size_t i = 0; i < setup.n_tables; i++) {
 		check_keyless(&m->style, &m->layouts[i], out);
 		for (size_t k = 0; k < sizeof losses / sizeof losses[0]; k++)

@@ -82,29 +82,33 @@ int event_open(const struct apply_setup *setup,
 	       struct err *e)
 {
 	struct event_maker *m = mem_zero(1, sizeof *m);
+	int rc = ERR_INVALID;
 
 	m->setup = setup;
 	m->schemas = map_new();
 	arena_init(&m->arena, ARENA_BYTES);
-	if (style_read(options, manner, &m->style, e) || read_headers(m, e))
+	if (style_read(options, manner, &m->style, e) || read_headers(m, e) ||
+	    route_rules_read(options, manner, &m->arena, &m->rules, e))
 		goto fail;
 	make_names(m);
 	m->layouts = arena_zero(&m->arena, setup->n_tables, sizeof *m->layouts);
 	m->counts = arena_zero(&m->arena, setup->n_tables, sizeof *m->counts);
 	for (size_t i = 0; i < setup->n_tables; i++)
-		if (layout_init(&m->layouts[i], m, &setup->tables[i], e))
+		if ((rc = layout_init(&m->layouts[i], m, &setup->tables[i], e)))
 			goto fail;
 	*out = m;
 	return 0;
 fail:
 	event_close(m);
-	return ERR_INVALID;
+	return rc;
 }
 
 void event_close(struct event_maker *m)
 {
 	if (!m)
 		return;
+	for (size_t i = 0; m->layouts && i < m->setup->n_tables; i++)
+		route_clear(&m->layouts[i].route, m);
 	arena_free(&m->arena);
 	map_free(m->schemas);
 	value_buf_free(&m->buf);
@@ -147,6 +151,26 @@ const char *event_topic(const struct event_maker *m, size_t table)
 bool event_is_routed(const struct event_maker *m, size_t table)
 {
 	return m->layouts[table].is_routed;
+}
+
+bool event_is_partitioned(const struct event_maker *m, size_t table)
+{
+	const struct route *r = &m->layouts[table].route;
+
+	for (size_t i = 0; i < r->n_steps; i++)
+		if (r->steps[i].n_fields)
+			return true;
+	return false;
+}
+
+bool event_is_key(const struct event_maker *m, size_t table, size_t field)
+{
+	const struct route *r = &m->layouts[table].route;
+
+	for (size_t i = 0; i < r->n_keys; i++)
+		if (r->keys[i]->field == field)
+			return true;
+	return false;
 }
 
 bool event_has_other_topics(const struct event_maker *m)

@@ -73,13 +73,15 @@ struct event_manner {
 	/* It has no headers: the id stands in the value, too, and there are no
 	 * tombstones. */
 	bool lacks_headers;
+	bool lacks_keys; /* its messages have none */
 	/* A message may name any topic, and a partition. */
 	bool takes_any_topic;
 };
 
 struct event_maker;
 
-/* Borrows all until it is closed. ERR_INVALID: an option. */
+/* Borrows all until it is closed. ERR_INVALID: an option. ERR_SCHEMA: an
+ * option names a column that a table lacks. */
 int event_open(const struct apply_setup *setup,
 	       const struct option_source *options,
 	       const struct event_manner *manner, struct event_maker **out,
@@ -99,6 +101,10 @@ void event_count_repeats(const struct event_maker *m, size_t n);
 const char *event_topic(const struct event_maker *m, size_t table);
 /* True: the table's messages may go to other topics than that one. */
 bool event_is_routed(const struct event_maker *m, size_t table);
+/* True: routes choose the partition of the table's messages. */
+bool event_is_partitioned(const struct event_maker *m, size_t table);
+/* Is this field of the table part of its message key? */
+bool event_is_key(const struct event_maker *m, size_t table, size_t field);
 /* True: some message may go to a topic that event_topic does not name. */
 bool event_has_other_topics(const struct event_maker *m);
 

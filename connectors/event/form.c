@@ -396,7 +396,7 @@ bool form_has_null_elements(const struct form *f)
 	       !f->style->has_schemas;
 }
 
-void form_put_schema(struct value_buf *b, const struct form *f, bool is_key)
+void form_begin_schema(struct value_buf *b, const struct form *f, bool is_key)
 {
 	if (f->is_array) {
 		put_raw(b, "{\"type\":\"array\",\"items\":");
@@ -412,6 +412,11 @@ void form_put_schema(struct value_buf *b, const struct form *f, bool is_key)
 		put_raw(b, ",\"default\":");
 		put_bytes(b, f->preset);
 	}
+}
+
+void form_put_schema(struct value_buf *b, const struct form *f, bool is_key)
+{
+	form_begin_schema(b, f, is_key);
 	put_raw(b, ",\"field\":");
 	put_bytes(b, (struct bytes){f->label.data, f->label.len - 1});
 	put_char(b, '}');

@@ -60,6 +60,8 @@ void form_init(struct form *f, const struct style *s,
 bool form_has_null_elements(const struct form *f);
 /* Its member of a schema's "fields". */
 void form_put_schema(struct value_buf *b, const struct form *f, bool is_key);
+/* The same without the name of the field and the closing brace. */
+void form_begin_schema(struct value_buf *b, const struct form *f, bool is_key);
 /* The default that Debezium makes of origin.preset; nothing, where it has none.
  */
 void form_put_preset(struct value_buf *b, const struct form *f,

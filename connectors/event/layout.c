@@ -17,7 +17,6 @@ struct draft {
 	struct arena *arena;
 	struct value_buf b; /* the text of the next step */
 	size_t n_steps;
-	const char *name; /* what the names of its schemas begin with */
 	struct layout_header added[STYLE_ITEMS_MAX + 2];
 	const char *added_types[STYLE_ITEMS_MAX + 2];
 	size_t n_added;
@@ -93,7 +92,7 @@ static int find_topic(struct draft *d, struct err *e)
 {
 	const struct connector_table *t = d->l->table;
 
-	d->name = name_schemas(d);
+	d->l->schema_name = name_schemas(d);
 	d->l->topic = fill(d, d->s->topic);
 	if (!d->l->topic)
 		return err_set(e, ERR_INVALID,
@@ -230,8 +229,9 @@ static void end_struct(struct draft *d, bool is_optional, const char *last_name)
 {
 	end_members(d, is_optional ? "],\"optional\":true"
 				   : "],\"optional\":false");
-	put_raw(&d->b, ",\"name\":\"");
-	put_raw(&d->b, d->name);
+	put_raw(&d->b, ",\"name\":");
+	put_text(&d->b, d->l->schema_name);
+	d->b.len--;
 	put_raw(&d->b, last_name);
 	put_char(&d->b, '"');
 }
@@ -322,10 +322,11 @@ static const struct event_schema *end_schema(struct draft *d)
 static void make_schemas(struct draft *d)
 {
 	put_raw(&d->b, STRUCT);
-	for (size_t i = 0; i < d->l->n_keys; i++) {
-		form_put_schema(&d->b, d->l->keys[i].form, true);
-		put_char(&d->b, ',');
+	for (size_t i = 0; i < d->l->route.n_keys; i++) {
+		put_raw(&d->b, i ? "," : "");
+		form_put_schema(&d->b, d->l->route.keys[i], true);
 	}
+	put_bytes(&d->b, d->l->route.key_schemas);
 	end_struct(d, false, ".Key");
 	put_char(&d->b, '}');
 	d->l->key_schema = end_schema(d);
@@ -475,6 +476,9 @@ int layout_init(struct layout *l, struct event_maker *m,
 	if (find_topic(&d, e) || find_added(&d, e))
 		return ERR_INVALID;
 	find_forms(&d);
+	const int rc = route_init(l, m, e);
+	if (rc)
+		return rc;
 	if (event_needs_schemas(m))
 		make_schemas(&d);
 	if (s->format == FORMAT_ROW)

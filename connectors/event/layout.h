@@ -4,8 +4,7 @@
 #ifndef CONNECTORS_EVENT_LAYOUT_H
 #define CONNECTORS_EVENT_LAYOUT_H
 
-#include "connectors/event/fact.h"
-#include "connectors/event/form.h"
+#include "connectors/event/route.h"
 
 enum step_way {
 	STEP_END,
@@ -31,8 +30,10 @@ struct layout {
 	const struct connector_table *table;
 	struct origin_table origin;
 	const char *topic;
-	bool is_routed;     /* see event_is_routed */
-	struct form *forms; /* in the order of the source's columns */
+	bool is_routed; /* see event_is_routed */
+	struct route route;
+	const char *schema_name; /* what the names of its schemas begin with */
+	struct form *forms;      /* in the order of the source's columns */
 	size_t n_forms;
 	/* In the order of its primary key; nth: in the key of a change. */
 	struct layout_key {
@@ -48,7 +49,7 @@ struct layout {
 };
 
 /* Borrows the table, and uses the maker's style, arena and schemas.
- * ERR_INVALID: an option. */
+ * Errors are those of route_init. */
 int layout_init(struct layout *l, struct event_maker *m,
 		const struct connector_table *t, struct err *e);
 

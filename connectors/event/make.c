@@ -2,6 +2,7 @@
 #include "base/advice.h"
 #include "connectors/event/cell.h"
 #include "connectors/event/maker.h"
+#include "connectors/event/outbox.h"
 #include "connectors/event/put.h"
 #include "connectors/json.h"
 #include "proto/keyless.h"
@@ -23,10 +24,12 @@ struct work {
 	struct err *e;
 
 	/* Of the change at hand; a MOVE is two. */
-	struct value *key; /* in the order of the fields */
-	struct bytes key_json;
+	struct value *key; /* in the order of the fields; NULL: see the row */
 	struct event_header other_key; /* name NULL: it has none */
 	struct bytes moved_to;         /* EVENT_MOVED_HEADER; or empty */
+	/* What each of its messages starts from: topic, partition, key,
+	 * schemas, and the headers of an outbox row. */
+	struct event_message base;
 };
 
 /* What was written, as a copy in the arena. */
@@ -68,10 +71,9 @@ static int put_key(struct work *w, struct bytes key)
 
 /* Connect writes a header by other means than a key: with whole letters where
  * that one has their two halves. */
-static struct bytes take_header(struct work *w)
+static struct bytes to_header(struct work *w, struct bytes json)
 {
 	enum { PAIR_BYTES = 12 };
-	const struct bytes json = take(w);
 	uint8_t pair[PAIR_BYTES + 2] = {[0] = '"', [PAIR_BYTES + 1] = '"'};
 
 	for (size_t i = 0, len; i < json.len; i += len) {
@@ -110,29 +112,31 @@ static bool is_inherited(const struct work *w)
 	return row->is_inherited;
 }
 
-static int make_keys(struct work *w, struct bytes key, struct bytes other)
+static void name_other_key(struct work *w, struct bytes header,
+			   struct bytes key)
 {
-	w->other_key.name = NULL;
-	if (keyless_is(w->row->table->table))
-		return 0; /* a null key, as in Debezium */
-	w->moved_to = (struct bytes){0};
-	if (other.len && w->facts.op == 'd' && is_inherited(w) &&
-	    make_key(w, other, &w->moved_to))
-		return ERR_DATA;
-	if (w->moved_to.len && w->m->style.has_schemas && w->l->key_schema) {
-		convert_put_wrapped(w->pen.b, w->l->key_schema->text,
-				    w->moved_to);
+	w->other_key = (struct event_header){
+		w->facts.op == 'd' ? "__debezium.newkey" : "__debezium.oldkey",
+		to_header(w, header)};
+	if (w->facts.op != 'd' || !is_inherited(w))
+		return;
+	w->moved_to = key;
+	if (w->m->style.has_schemas && w->l->key_schema) {
+		convert_put_wrapped(w->pen.b, w->l->key_schema->text, key);
 		w->moved_to = take(w);
 	}
+}
+
+static int make_keys(struct work *w, struct bytes key, struct bytes other)
+{
+	if (keyless_is(w->row->table->table))
+		return 0; /* a null key, as in Debezium */
 	if (other.len) {
-		if (put_key(w, other))
+		if (make_key(w, other, &other))
 			return ERR_DATA;
-		w->other_key = (struct event_header){
-			w->facts.op == 'd' ? "__debezium.newkey"
-					   : "__debezium.oldkey",
-			take_header(w)};
+		name_other_key(w, other, other);
 	}
-	return make_key(w, key, &w->key_json);
+	return make_key(w, key, &w->base.key);
 }
 
 /* -- rows ------------------------------------------------------------------ */
@@ -141,7 +145,7 @@ static const struct value *old_of(const struct work *w, const struct form *f)
 {
 	const struct value *v = w->row->old ? &w->row->old[f->field] : NULL;
 
-	for (size_t i = 0; i < w->l->n_keys; i++)
+	for (size_t i = 0; w->key && i < w->l->n_keys; i++)
 		if (w->l->keys[i].form == f)
 			return &w->key[w->l->keys[i].nth];
 	return v && value_is_told(v) &&
@@ -276,8 +280,9 @@ static void add_headers(struct work *w, struct event_message *to,
 {
 	const struct event_maker *m = w->m;
 	struct event_header *h = arena_alloc(
-		w->pen.arena,
-		(OWN_HEADERS_MAX + m->n_headers + w->l->n_headers) * sizeof *h);
+		w->pen.arena, (OWN_HEADERS_MAX + m->n_headers +
+			       w->l->n_headers + w->base.n_headers) *
+				      sizeof *h);
 
 	to->headers = h;
 	if (w->other_key.name)
@@ -288,6 +293,8 @@ static void add_headers(struct work *w, struct event_message *to,
 		*h++ = header(CONTEXT "connectorName", w->l->origin.type);
 		*h++ = header(CONTEXT "runId", m->run_id);
 	}
+	for (size_t i = 0; i < w->base.n_headers; i++)
+		*h++ = w->base.headers[i];
 	for (size_t i = 0; i < w->l->n_headers; i++)
 		*h++ = (struct event_header){
 			w->l->headers[i].name,
@@ -322,12 +329,9 @@ static struct event_message *add_message(struct work *w, bool is_second)
 	put_u64(b, row->ordinal);
 	put_char(b, '-');
 	put_u64(b, piece);
-	*to = (struct event_message){.topic = w->l->topic,
-				     .key = w->key_json,
-				     .place = {row->index, row->ordinal, piece},
-				     .id = (const char *)take(w).data,
-				     .key_schema = w->l->key_schema,
-				     .value_schema = w->l->value_schema};
+	*to = w->base;
+	to->place = (struct event_place){row->index, row->ordinal, piece};
+	to->id = (const char *)take(w).data;
 	w->facts.id = to->id;
 	add_headers(w, to, is_second);
 	return to;
@@ -379,30 +383,100 @@ static void count(struct work *w)
 }
 
 /* -- changes --------------------------------------------------------------- */
-static int tell(struct work *w, char op, struct bytes key, struct bytes other)
+/* False: the options drop the event. */
+static bool begin_event(struct work *w, char op)
 {
 	const struct style *s = &w->m->style;
-	const bool is_flat_delete = op == 'd' && s->format == FORMAT_ROW;
 
 	w->facts.op = op;
+	w->other_key.name = NULL;
+	w->moved_to = (struct bytes){0};
+	w->base = (struct event_message){.topic = w->l->topic,
+					 .key_schema = w->l->key_schema,
+					 .value_schema = w->l->value_schema};
 	if (tells_transaction(w))
 		count(w);
-	if (is_flat_delete && s->deletes == DELETES_DROP)
-		return 0;
-	if (op != 't' && make_keys(w, key, other))
-		return ERR_DATA;
+	return op != 'd' || s->format != FORMAT_ROW ||
+	       s->deletes != DELETES_DROP;
+}
+
+static int add_messages(struct work *w)
+{
+	const struct style *s = &w->m->style;
+	const char op = w->facts.op;
+	const bool is_flat_delete = op == 'd' && s->format == FORMAT_ROW;
 	struct event_message *first = add_message(w, false);
 	if (is_flat_delete && s->deletes == DELETES_TOMBSTONE)
 		return 0;
 	if (put_steps(w))
 		return ERR_DATA;
 	first->value = take(w);
-	if (keyless_is(w->row->table->table))
+	if (!first->key.data)
 		return 0; /* a tombstone without a key deletes nothing */
 	if (is_flat_delete ? s->deletes == DELETES_BOTH
 			   : op == 'd' && s->has_tombstones)
 		add_message(w, true);
 	return 0;
+}
+
+static int tell(struct work *w, char op, struct bytes key, struct bytes other)
+{
+	if (!begin_event(w, op))
+		return 0;
+	return op != 't' && make_keys(w, key, other) ? ERR_DATA
+						     : add_messages(w);
+}
+
+/* The event's rows replace those of the change while it is written. */
+static int add_routed(struct work *w, const struct route_event *event)
+{
+	const struct apply_row *const row = w->row;
+	struct apply_row copy = *row;
+
+	w->base.topic = event->topic;
+	w->base.key = event->key;
+	w->base.is_routed = w->l->is_routed;
+	w->base.has_partition = event->has_partition;
+	w->base.partition = event->partition;
+	if (event->other_key.data)
+		name_other_key(w, event->other_header, event->other_key);
+	copy.old = event->before;
+	copy.values = event->after ? event->after : row->values;
+	w->row = &copy;
+	const int rc = add_messages(w);
+	w->row = row;
+	return rc;
+}
+
+static int add_outbox(struct work *w, const struct route_work *routing,
+		      const struct route_event *event)
+{
+	const int rc = outbox_make(routing, event, &w->base);
+
+	w->base.is_routed = true;
+	if (rc == 1 && event->other_key.data)
+		name_other_key(w, event->other_header, event->other_key);
+	if (rc == 1)
+		add_message(w, false);
+	return rc < 0 ? rc : 0;
+}
+
+static int route_messages(struct work *w)
+{
+	struct err why = {0};
+	const struct route_work routing = {w->m, w->l, &w->pen,
+					   w->e ? w->e : &why};
+	struct route_events events;
+	int rc = route_change(&routing, w->row, &events);
+
+	for (size_t i = 0; rc == 0 && i < events.n; i++) {
+		const struct route_event *event = &events.list[i];
+
+		if (begin_event(w, event->op))
+			rc = w->l->route.outbox ? add_outbox(w, &routing, event)
+						: add_routed(w, event);
+	}
+	return rc;
 }
 
 /* Before a table without a key is loaded again, readers must forget its rows:
@@ -419,6 +493,10 @@ static int tell_change(struct work *w, const struct change *c)
 {
 	const struct bytes none = {0};
 
+	if (c->op == CHANGE_TRUNCATE && !tells_truncate(w))
+		return 0;
+	if (w->l->route.is_active)
+		return route_messages(w);
 	switch (c->op) {
 	case CHANGE_READ:
 		return tell(w, 'r', c->key, none);
@@ -434,7 +512,7 @@ static int tell_change(struct work *w, const struct change *c)
 			return ERR_DATA;
 		return tell(w, 'c', c->key, c->old_key);
 	case CHANGE_TRUNCATE:
-		return tells_truncate(w) ? tell(w, 't', none, none) : 0;
+		return tell(w, 't', none, none);
 	default:
 		return err_set(w->e, ERR_DATA,
 			       "a change of type %s cannot be emitted as an "

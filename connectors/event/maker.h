@@ -13,6 +13,7 @@ struct maker_count {
 struct event_maker {
 	const struct apply_setup *setup;
 	struct style style;
+	struct route_rules rules;
 	struct arena arena;
 	struct layout *layouts; /* one a table of the setup */
 	const char *id_head, *run_id;

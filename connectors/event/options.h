@@ -4,6 +4,8 @@
 #ifndef CONNECTORS_EVENT_OPTIONS_H
 #define CONNECTORS_EVENT_OPTIONS_H
 
+#include "connectors/event/route_options.h"
+
 extern const char *const event_words_format[];
 extern const char *const event_words_switch[];
 extern const char *const event_words_decimal[];
@@ -85,7 +87,8 @@ extern const char *const event_words_deletes[];
 	 .preset = "true", .words = event_words_switch}, \
 	{.name = "headers", \
 	 .doc = "Fixed headers to add to every message, as in " \
-		"team=shop,stage=live."}
+		"team=shop,stage=live."}, \
+	ROUTE_OPTIONS
 /* clang-format on */
 
 #endif

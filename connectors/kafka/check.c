@@ -5,6 +5,7 @@
 #include "connectors/avro/check.h"
 #include "connectors/avro/datum.h"
 #include "connectors/inflow/inflow.h"
+#include "connectors/kafka/check_creation.h"
 #include "connectors/kafka/checkpoint.h"
 #include "connectors/kafka/keys.h"
 #include "connectors/kafka/rights.h"
@@ -13,8 +14,6 @@
 enum { ARENA_BYTES = 16 << 10, SHOWN_BYTES = 60, SHOWN_BEFORE = 20 };
 /* Of the newest keys of a partition, so many say how they were placed. */
 enum { HASHES_MAX = 32 };
-
-static const struct event_manner manner;
 
 struct survey {
 	struct option_source options;
@@ -89,6 +88,12 @@ static const char *sample_text(enum value_type type)
 	}
 }
 
+static bool is_message_key(const struct survey *s,
+			   const struct connector_table *t, size_t field)
+{
+	return event_is_key(s->maker, (size_t)(t - s->setup.tables), field);
+}
+
 /* Of a row that is made up; data NULL: none can be. */
 static struct bytes our_key(struct survey *s, const struct connector_table *t)
 {
@@ -103,12 +108,13 @@ static struct bytes our_key(struct survey *s, const struct connector_table *t)
 			(enum value_type)t->table->fields[i]->type;
 
 		values[i] = (struct value){.state = VALUE_NULL, .type = type};
-		if (!t->table->fields[i]->is_key)
+		if (!t->table->fields[i]->is_key && !is_message_key(s, t, i))
 			continue;
 		if (text_to_value(type, bytes_of_text(sample_text(type)),
 				  &s->arena, &values[i], NULL))
 			return (struct bytes){0};
-		key[n_key++] = values[i];
+		if (t->table->fields[i]->is_key)
+			key[n_key++] = values[i];
 	}
 	change_key(&encoded, key, (uint32_t)n_key);
 	const struct apply_row row = {
@@ -261,7 +267,7 @@ static void warn_of_units(struct survey *s, const struct connector_table *t,
 	for (size_t i = 0; i < t->table->n_fields; i++) {
 		uint32_t type = t->table->fields[i]->type;
 
-		if (!t->table->fields[i]->is_key ||
+		if (!is_message_key(s, t, i) ||
 		    (type != VALUE_DECIMAL && type != VALUE_BYTES &&
 		     type != VALUE_TIME && type != VALUE_DATETIME))
 			continue;
@@ -293,7 +299,7 @@ static int compare_keys(struct survey *s, size_t table,
 					  value_buf_view(&samples[i].key));
 		arena_clear(&s->arena);
 	}
-	if (are_equal && has_keys)
+	if (are_equal && has_keys && !event_is_partitioned(s->maker, table))
 		compare_partitions(s, ours->side->table, t, samples);
 	if (are_equal && has_keys && !has_avro_keys(s, table) &&
 	    !kafka_option_is(&s->options,
@@ -340,6 +346,8 @@ static int check_existing(struct survey *s, size_t table, struct kafka_topic *t,
 			"message above 1 MiB becomes a dead letter; grant the "
 			"user DescribeConfigs on the topic",
 			t->name);
+	if (rc == 0)
+		kafka_check_cleanup(&s->options, t, name, s->out);
 	if (t->is_compacted && is_quick(s))
 		connector_find(
 			s->out, false, name, NULL,
@@ -492,16 +500,20 @@ static int check_target(struct survey *s, struct err *e)
 {
 	struct err why = {0};
 
-	event_check(&s->options, &manner, s->setup.tables, s->setup.n_tables,
-		    s->out);
+	event_check(&s->options, &kafka_manner, s->setup.tables,
+		    s->setup.n_tables, s->out);
 	/* What is wrong with the options has just been said. */
-	if (event_open(&s->setup, &s->options, &manner, &s->maker, &why))
+	if (event_open(&s->setup, &s->options, &kafka_manner, &s->maker, &why))
 		return 0;
 	tell_promise(s);
 	int rc = check_checkpoints(s, e);
 	rc = rc ? rc : check_schemas(s, e);
 	for (size_t i = 0; rc == 0 && i < s->setup.n_tables; i++)
-		rc = check_written(s, i, e);
+		if (!event_is_routed(s->maker, i))
+			rc = check_written(s, i, e);
+	if (rc == 0)
+		rc = kafka_check_creation(&s->tail.asker, s->maker,
+					  s->setup.n_tables, s->out, e);
 	if (rc == 0)
 		check_rights(s);
 	return rc;

@@ -11,7 +11,8 @@
 enum { SYNC_S_MAX = 86400 };
 
 /* A subscriber that speaks MQTT 3 would see no headers. */
-const struct event_manner mqtt_manner = {.lacks_headers = true};
+const struct event_manner mqtt_manner = {.lacks_headers = true,
+					 .lacks_keys = true};
 
 static const struct connector_option options[] = {
 	SOCKET_OPTIONS,

@@ -52,14 +52,33 @@ static void close_expression(struct connector_expression *x)
 	free(x);
 }
 
+/* The text is compiled by itself first, so that errors refer to it as it was
+ * written. Then false, as in `row.is_urgent and "urgent"`, is made nil. */
+static int compile_text(struct connector_expression *x, const char *text,
+			struct err *e)
+{
+	static const char tail[] = "\n) or nil";
+	struct script_source source = {.name = "expression",
+				       .text = text,
+				       .parameters = "row, old, op, topic"};
+	struct value_buf whole = {0};
+
+	if (script_compile(x->script, &source, &x->function, NULL, e))
+		return ERR_INVALID;
+	value_buf_put(&whole, "(", 1);
+	value_buf_put(&whole, text, strlen(text));
+	value_buf_put(&whole, tail, sizeof tail);
+	source.text = (const char *)whole.data;
+	const int rc =
+		script_compile(x->script, &source, &x->function, NULL, e);
+	value_buf_free(&whole);
+	return rc;
+}
+
 static int compile_expression(const char *text,
 			      const struct expression_columns *columns,
 			      struct connector_expression **out, struct err *e)
 {
-	const struct script_source source = {.name = "expression",
-					     .text = text,
-					     .parameters =
-						     "row, old, op, topic"};
 	struct column_search search = {.columns = columns->names,
 				       .n = columns->n,
 				       .is_used = columns->is_used};
@@ -68,8 +87,7 @@ static int compile_expression(const char *text,
 	x->script = script_new();
 	x->names = script_names(x->script, columns->names, (uint32_t)columns->n,
 				e);
-	if (x->names < 0 ||
-	    script_compile(x->script, &source, &x->function, NULL, e) ||
+	if (x->names < 0 || compile_text(x, text, e) ||
 	    find_columns(text, &search, e)) {
 		close_expression(x);
 		return ERR_INVALID;

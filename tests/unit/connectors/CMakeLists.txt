@@ -92,6 +92,8 @@ synod_test(connectors.limit LABELS unit
 
 synod_test(connectors.event LABELS unit
   SOURCES event_test.c event_bed.c NEEDS synod_event m)
+synod_test(connectors.route LABELS unit
+  SOURCES route_test.c event_bed.c NEEDS synod_event synod_script m)
 
 synod_test(connectors.clerk_normal LABELS unit
   SOURCES clerk_normal_test.c NEEDS synod_clerk)

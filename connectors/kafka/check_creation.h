@@ -1,0 +1,17 @@
+/* What a plan says of topic_config and topic_groups. One thread. */
+#ifndef CONNECTORS_KAFKA_CHECK_CREATION_H
+#define CONNECTORS_KAFKA_CHECK_CREATION_H
+
+#include "connectors/kafka/topic.h"
+
+/* Asks the brokers whether they accept each group's settings, and lists the
+ * topics of the tables that get them. The client is a consumer. */
+int kafka_check_creation(struct kafka_client *c,
+			 const struct event_maker *maker, size_t n_tables,
+			 struct connector_findings *out, struct err *e);
+/* Of a table's topic that exists and has been learned. */
+void kafka_check_cleanup(const struct option_source *options,
+			 const struct kafka_topic *t, const char *table,
+			 struct connector_findings *out);
+
+#endif
