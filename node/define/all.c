@@ -516,7 +516,7 @@ static void report_none(struct compile *c, struct sync_work *w,
 }
 
 static void take_pattern(struct compile *c, struct sync_work *w,
-			 const struct define_table *item)
+			 const struct define_table *item, bool is_last)
 {
 	Synod__Definition__Sync *s = w->out;
 	struct found f;
@@ -531,7 +531,7 @@ static void take_pattern(struct compile *c, struct sync_work *w,
 				  sizeof s->left_out[0]);
 	for (size_t i = 0; i < f.n; i++)
 		try_table(c, w, &f.tables[i]);
-	if (w->out->n_tables == 0 && !c->is_broken &&
+	if (is_last && w->out->n_tables == 0 && !c->is_broken &&
 	    compile_lacking(c, w->text->name) == 0)
 		report_none(c, w, item, &f);
 	add_lone(c, w->text, &f);
@@ -540,11 +540,15 @@ static void take_pattern(struct compile *c, struct sync_work *w,
 
 void compile_patterns(struct compile *c, struct sync_work *w)
 {
+	size_t n_left = 0;
+
+	for (size_t i = 0; i < w->text->n_tables; i++)
+		n_left += w->text->tables[i].is_pattern;
 	for (size_t i = 0; i < w->text->n_tables; i++) {
 		if (!w->text->tables[i].is_pattern)
 			continue;
 		w->out->takes_tables = true;
-		take_pattern(c, w, &w->text->tables[i]);
+		take_pattern(c, w, &w->text->tables[i], --n_left == 0);
 	}
 }
 
@@ -554,19 +558,28 @@ void compile_patterns(struct compile *c, struct sync_work *w)
 static const char *find_alike(struct compile *c, struct compile_connection *k,
 			      const char *written, bool *is_ambiguous)
 {
-	const char *key = names_fold(c->arena, written, true);
-	const char *found = NULL;
-	size_t n = 0;
+	const char *key =
+		names_fold(c->arena, names_plain(c->arena, written), true);
+	const char *found = NULL, *with_capitals = NULL;
+	size_t n = 0, n_with_capitals = 0;
 
 	for (size_t i = 0; i < k->n_names; i++) {
 		const char *plain = names_plain(c->arena, k->names[i]);
-		if (names_match(written, plain))
-			return NULL;
+		if (names_match(written, plain)) {
+			/* Only a name without capitals needs no quotes. */
+			if (strcmp(names_fold(c->arena, plain, false), plain) ==
+			    0)
+				return NULL;
+			with_capitals = k->names[i];
+			n_with_capitals++;
+		}
 		if (strcmp(names_fold(c->arena, plain, true), key) != 0)
 			continue;
 		found = k->names[i];
 		n++;
 	}
+	if (n_with_capitals)
+		return n_with_capitals == 1 ? with_capitals : NULL;
 	*is_ambiguous = n > 1;
 	return n > 1 ? NULL : found;
 }
@@ -585,6 +598,18 @@ const struct define_table *compile_called(struct compile *c,
 		const char *written = define_side(t, member, NULL);
 		struct compile_connection *k = compile_connection(c, member);
 		bool is_ambiguous = false;
+		if (k && i > 0 && k->connector &&
+		    k->connector->traits.wants_events) {
+			const char *first =
+				define_side(t, s->members[0].text, NULL);
+
+			called[i] = (struct define_named){
+				.name = member,
+				.text = strcmp(written, first) == 0
+						? called[0].text
+						: written};
+			continue;
+		}
 		if (!k || !compile_names(c, k))
 			return t;
 		const char *name = find_alike(c, k, written, &is_ambiguous);

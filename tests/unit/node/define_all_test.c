@@ -203,6 +203,8 @@ static void test_names_that_are_alike_pair(void **state)
 	fake_plan_clear(&p);
 	expect(TEXT("[invoice_line]\n    names: alike"),
 	       "public.invoice_line=InvoiceLine(InvoiceLineId UnitPrice)");
+	expect(TEXT("[public.invoice_line]\n    names: alike"),
+	       "public.invoice_line=InvoiceLine(InvoiceLineId UnitPrice)");
 	assert_shows(TEXT("[media-type]\n    names: alike"),
 		     "several tables of 'a' match the name 'media-type'");
 }
@@ -210,6 +212,7 @@ static void test_names_that_are_alike_pair(void **state)
 static void test_a_text_that_means_nothing_is_refused(void **state)
 {
 	assert_shows(TEXT("nothing_*"), "no table that exists on all sides");
+	expect(TEXT("[nothing_*, log_a*]"), "public.log_a=log_a(id)");
 	assert_shows(TEXT("[film]\n    except: [log_*]"),
 		     "'except' requires 'tables: all'");
 	assert_shows(TEXT("[{ p: sales.*, a: item }]"),
