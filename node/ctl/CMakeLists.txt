@@ -30,11 +30,12 @@ target_sources(synod_ctl PRIVATE moment.c restore.c)
 target_sources(synod_ctl PRIVATE json_schema.c json_schema_command.c
   json_schema_connection.c)
 target_sources(synod_ctl PRIVATE diff_poller.c shadow_report.c)
+target_sources(synod_ctl PRIVATE config_import.c)
 include(templates.cmake)
 target_link_libraries(synod_ctl
   PUBLIC synod_base synod_proto synod_wire synod_config synod_define synod_kinds
     synod_seal PkgConfig::JANSSON
-  PRIVATE synod_backup synod_diff PkgConfig::SMARTCOLS synod_strict)
+  PRIVATE synod_backup synod_diff synod_import PkgConfig::SMARTCOLS synod_strict)
 
 synod_program(synodctl SOURCES main.c NEEDS synod_ctl)
 install(TARGETS synodctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

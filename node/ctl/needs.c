@@ -43,6 +43,7 @@ static const struct need needs[] = {
 	{"schema show", ROLE_VIEWER},
 	{"schema", ROLE_ADMIN},
 	{"config validate", ROLE_NONE},
+	{"config import-debezium", ROLE_NONE},
 	{"config schema", ROLE_NONE},
 	{"config history", ROLE_VIEWER},
 	{"config export", ROLE_VIEWER},

@@ -73,24 +73,25 @@ struct ctl_options {
 	int64_t since_ms;               /* 0: whenever */
 	struct ctl_texts values, nulls; /* conflict resolve */
 	bool is_force, is_all, is_open, is_keep;
-	bool is_standby, no_wait;        /* node add */
-	bool no_add;                     /* node set */
-	const char *ring;                /* backup verify */
-	bool is_brief;                   /* schema pending */
-	bool is_dry_run;                 /* reconcile repair, undo */
-	bool is_unpin;                   /* sync move */
-	bool is_yaml;                    /* connection schema */
-	bool is_sql;                     /* connection setup */
-	const char *at;                  /* restore */
-	struct ctl_texts tables, wheres; /* restore */
-	bool skips_unknown;              /* restore */
-	int64_t wait_ms;                 /* 0: do not wait */
-	const char *search;              /* dlq list */
-	uint64_t before;                 /* conflict list, dlq list */
-	uint64_t if_revision;            /* config apply, rollback */
-	bool wants_outline;              /* config validate */
-	bool is_complete;                /* config export */
-	const char *code, *verifier;     /* connection login */
+	bool is_standby, no_wait;               /* node add */
+	bool no_add;                            /* node set */
+	const char *ring;                       /* backup verify */
+	bool is_brief;                          /* schema pending */
+	bool is_dry_run;                        /* reconcile repair, undo */
+	bool is_unpin;                          /* sync move */
+	bool is_yaml;                           /* connection schema */
+	bool is_sql;                            /* connection setup */
+	const char *at;                         /* restore */
+	struct ctl_texts tables, wheres;        /* restore */
+	bool skips_unknown;                     /* restore */
+	int64_t wait_ms;                        /* 0: do not wait */
+	const char *search;                     /* dlq list */
+	uint64_t before;                        /* conflict list, dlq list */
+	uint64_t if_revision;                   /* config apply, rollback */
+	bool wants_outline;                     /* config validate */
+	bool is_complete;                       /* config export */
+	const char *code, *verifier;            /* connection login */
+	const char *worker, *brokers, *offsets; /* config import-debezium */
 	uint64_t from, count, limit;
 };
 

@@ -171,6 +171,9 @@ const struct routes_local routes_locals[] = {
 	 "turns the caller's local account or certificate into a token; an API "
 	 "client already has one, which also opens the web UI"},
 	{&command_backup_verify, "reads a backup file on the caller's machine"},
+	{&command_config_import_debezium,
+	 "reads files on the caller's machine, whose passwords no node should "
+	 "receive"},
 	{&command_cert_ca, CA_FILES},
 	{&command_cert_node, CA_FILES},
 	{&command_cert_user, CA_FILES},

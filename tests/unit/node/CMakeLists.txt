@@ -64,6 +64,8 @@ synod_test(node.admin_newest LABELS unit SOURCES admin_newest_test.c
   NEEDS synod_node)
 synod_test(node.config_combine LABELS unit SOURCES config_combine_test.c
   NEEDS synod_config)
+synod_test(node.import LABELS unit SOURCES import_test.c
+  NEEDS synod_import synod_kinds)
 synod_test(node.config_splice LABELS unit SOURCES config_splice_test.c
   NEEDS synod_config)
 synod_test(node.runner_wake LABELS unit

@@ -48,6 +48,7 @@ static const struct {
 	{"schema show", "3"},
 	{"schema approve", "3"},
 	{"schema reject", "3"},
+	{"config import-debezium", "connector.properties"},
 	{"config validate", "FILE"},
 	{"config plan", "FILE"},
 	{"config apply", "FILE"},
@@ -347,13 +348,19 @@ static void test_every_command_has_jsonl(void **state)
 
 /* Some commands write files where they are called. */
 static char folder[40];
+static const char connector[] = "connector.class=PostgresConnector\n"
+				"database.password=x\n";
 
 static int enter_folder(void **state)
 {
 	snprintf(folder, sizeof folder, "/tmp/synod-ctl-keys-XXXXXX");
 	if (!mkdtemp(folder) || setenv("XDG_CONFIG_HOME", folder, 1))
 		return -1;
-	return chdir(folder);
+	if (chdir(folder))
+		return -1;
+	FILE *file = fopen("connector.properties", "w");
+
+	return !file || fputs(connector, file) < 0 || fclose(file);
 }
 
 static int remove_one(const char *path, const struct stat *facts, int kind,
