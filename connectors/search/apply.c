@@ -13,8 +13,9 @@
 
 enum {
 	ARENA_BYTES = 64 << 10,
-	/* Stored documents are fetched until they take this much memory. */
-	FETCHED_BYTES_MAX = 32 << 20,
+	/* Small changes of large documents can take far more than the group. */
+	BATCH_BYTES = 32 << 20,
+	FETCH_BYTES = 8 << 20,
 	FETCH_ROWS = 128,
 };
 
@@ -34,9 +35,9 @@ struct batch {
 	struct arena arena;
 	struct search_write *writes;
 	size_t n_writes;
-	struct map *latest;  /* document to the position of its last write */
-	struct map *fetched; /* document to its version and source */
-	size_t fetched_bytes;
+	struct map *latest;   /* document to the position of its last write */
+	struct map *fetched;  /* document to its version and source */
+	size_t fetched_bytes; /* by the current fetch */
 	struct search_target *fetching;
 	struct value_buf buf;
 };
@@ -142,7 +143,8 @@ static int keep_document(void *ctx, size_t i,
 	map_put(b->fetched,
 		search_bulk_key(&b->handle->bulk, b->fetching, kept.id),
 		(struct bytes){(const uint8_t *)&kept, sizeof kept});
-	return 0;
+	/* The first row may need two documents. The others can wait. */
+	return i > 0 && b->fetched_bytes > FETCH_BYTES;
 }
 
 static bool find_fetched(struct batch *b, const struct search_target *target,
@@ -167,6 +169,7 @@ static int fetch_ahead(struct batch *b, const struct apply_row *rows, size_t n,
 	struct search_document known;
 
 	b->fetching = target_of(b->handle, rows);
+	b->fetched_bytes = 0;
 	for (size_t i = 0; i < n && ids.n + 2 <= sizeof list / sizeof *list;
 	     i++) {
 		if (rows[i].table != rows->table || !is_partial(b, &rows[i]))
@@ -217,7 +220,7 @@ static int find_previous(struct batch *b, const struct apply_row *rows,
 	    is_delete(latest->row))
 		latest = latest->previous;
 	if (!latest && id.len && !find_fetched(b, target, id, &stored)) {
-		if (fetch_ahead(b, rows, n, e))
+		if (fetch_ahead(b, rows, n, e) < 0)
 			return e->code;
 		CHECK(find_fetched(b, target, id, &stored));
 	}
@@ -317,7 +320,7 @@ static int add_row(struct batch *b, const struct apply_row *rows, size_t n,
 static bool ends_batch(const struct batch *b, const struct apply_row *row)
 {
 	return row->change.op == CHANGE_TRUNCATE ||
-	       (b->fetched_bytes > FETCHED_BYTES_MAX &&
+	       (b->n_writes && b->arena.used_bytes > BATCH_BYTES &&
 		!row->change.old_key.len);
 }
 
@@ -493,6 +496,9 @@ int search_apply_look(struct apply_handle *h, size_t table,
 	target->is_ready = false;
 	const int rc = prepare_target(h, target, e);
 
+	/* The task would replace the message by one about a dropped table. */
+	if (rc == ERR_SCHEMA)
+		return err_reword(e, ERR_INVALID, "%s", e->text);
 	if (rc)
 		return rc;
 	const uint64_t stamp =

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/endian.h"
+#include "connectors/search/document.h"
 
 enum {
 	/* More than an entry has changes. The gap also absorbs the increments
@@ -282,6 +283,31 @@ static void put_write(struct search_bulk *b, const struct search_write *w)
 	}
 }
 
+/* require_alias does not apply to deletes, and one with an external version
+ * creates a missing index, unless another item for that index forbids it. An
+ * update of a document that never exists does so and has no other effect. Its
+ * result comes after those of the writes, and is ignored. */
+static void put_guards(struct sending *s)
+{
+	struct value_buf *body = &s->bulk->body;
+
+	for (size_t i = 0; i < s->n_sent; i++)
+		s->sent[i]->target->is_guarded = false;
+	for (size_t i = 0; i < s->n_sent; i++)
+		s->sent[i]->target->is_guarded |= s->sent[i]->source.len > 0;
+	for (size_t i = 0; i < s->n_sent; i++) {
+		struct search_target *target = s->sent[i]->target;
+
+		if (target->is_guarded)
+			continue;
+		target->is_guarded = true;
+		search_put(body, "{\"update\":{\"_index\":");
+		search_put_string(body, target->index.alias);
+		search_put(body, ",\"_id\":\"" SEARCH_HASHED_ID_PREFIX
+				 "\"}}\n{\"doc\":{}}\n");
+	}
+}
+
 /* A request has at least one write, however large it is. */
 static void fill_request(struct sending *s)
 {
@@ -303,6 +329,7 @@ static void fill_request(struct sending *s)
 		put_write(b, w);
 		s->sent[s->n_sent++] = w;
 	}
+	put_guards(s);
 }
 
 /* The server forgets the version of a deleted document after index.gc_deletes.

@@ -23,7 +23,8 @@
 struct search_target {
 	struct search_table table;
 	struct search_index index;
-	bool is_ready; /* the index has its fields and its alias */
+	bool is_ready;   /* the index has its fields and its alias */
+	bool is_guarded; /* the current request cannot create the index */
 };
 
 enum search_write_state {

@@ -294,8 +294,17 @@ int search_client_connect(struct search_client *c, struct search_server *out,
 	    search_client_send(c, &r, &(struct err){0}) == ERR_CLOSED)
 		return err_set(e, ERR_CLOSED, "interrupted");
 	r.silence_ms = 0;
-	if (r.status != 200 && search_client_call(c, &r, e))
+	if (r.status != 200 && search_client_send(c, &r, e))
 		return e->code;
+	/* In Elasticsearch 8, GET / belongs to a module that may be missing. */
+	if (r.status == 405 &&
+	    httpclient_response_header(c->http, "X-elastic-product")[0]) {
+		*out = (struct search_server){.version = "(unknown version)"};
+		out->flat_type = find_flat_type(out);
+		return 0;
+	}
+	if (r.status != 200)
+		return search_report_response(&r, e);
 	search_json_text(SEARCH_JSON_AT(r.response, "version", "number"),
 			 out->version, sizeof out->version);
 	search_json_text(search_json_get(r.response, "tagline"), tagline,

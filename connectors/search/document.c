@@ -15,7 +15,6 @@ enum {
 	BASE64_CHUNK_BYTES = 3 * 256,
 };
 
-#define HASHED_ID_PREFIX "blake2b:"
 /* A flat field accepts only objects, so other JSON values are wrapped. */
 #define WRAPPER "_value"
 
@@ -63,7 +62,7 @@ static void hash_id(struct value_buf *id)
 
 	fingerprint(id->len ? id->data : (const uint8_t *)"", id->len, hash);
 	id->len = 0;
-	search_put(id, HASHED_ID_PREFIX);
+	search_put(id, SEARCH_HASHED_ID_PREFIX);
 	for (size_t i = 0; i < sizeof hash; i++) {
 		value_buf_put(id, &"0123456789abcdef"[hash[i] >> 4], 1);
 		value_buf_put(id, &"0123456789abcdef"[hash[i] & 15], 1);
@@ -75,8 +74,9 @@ bool search_document_put_id(struct bytes key, struct value_buf *out)
 	struct value_buf id = {0};
 	const bool is_valid = put_key_text(key, &id);
 
-	if (is_valid && (id.len == 0 || id.len > ID_BYTES_MAX ||
-			 starts_with(value_buf_view(&id), HASHED_ID_PREFIX)))
+	if (is_valid &&
+	    (id.len == 0 || id.len > ID_BYTES_MAX ||
+	     starts_with(value_buf_view(&id), SEARCH_HASHED_ID_PREFIX)))
 		hash_id(&id);
 	if (is_valid)
 		put_quoted(out, value_buf_view(&id));
@@ -124,32 +124,37 @@ static int put_json(const struct search_column *c, struct bytes text,
 	return 0;
 }
 
-/* The inverse of put_untyped: the letter of SQLite's storage class. */
-static char find_storage_class(struct bytes text, bool is_string)
+static bool is_integer(struct bytes text)
 {
 	int64_t integer;
 
+	return text_read_i64(text, &integer) == 0;
+}
+
+/* The letter of SQLite's storage class, as a value's JSON form implies it. */
+static char find_storage_class(struct bytes text, bool is_string)
+{
 	if (is_string)
 		return starts_with(text, "\\x") ? 'b' : 't';
-	return text_read_i64(text, &integer) == 0 ? 'i' : 'r';
+	return is_integer(text) ? 'i' : 'r';
 }
 
 static int put_untyped(struct bytes tagged, struct value_buf *out,
 		       struct err *e)
 {
 	const struct bytes text = {tagged.data + 1, tagged.len - 1};
-	const bool is_string =
-		(tagged.data[0] != 'i' && tagged.data[0] != 'r') ||
-		!search_is_number(text);
+	const char class = (char)tagged.data[0];
 
-	if (find_storage_class(text, is_string) != (char)tagged.data[0])
+	if ((class == 'i' || class == 'r') && search_is_number(text)) {
+		value_buf_put(out, text.data, text.len);
+		search_put(out, class == 'r' && is_integer(text) ? ".0" : "");
+		return 0;
+	}
+	if (find_storage_class(text, true) != class)
 		return err_set(e, ERR_DATA,
 			       "the value would be read back with another "
 			       "SQLite storage class; give the column a type");
-	if (is_string)
-		put_quoted(out, text);
-	else
-		value_buf_put(out, text.data, text.len);
+	put_quoted(out, text);
 	return 0;
 }
 
@@ -317,6 +322,10 @@ static struct bytes read_text(const struct search_column *c, struct bytes json,
 	if (start)
 		text.data[0] = (uint8_t)find_storage_class(
 			(struct bytes){text.data + 1, text.len - 1}, is_string);
+	/* put_untyped adds .0 to a whole real number. */
+	if (start && text.data[0] == 'r' && text.len > 3 &&
+	    memcmp(text.data + text.len - 2, ".0", 2) == 0)
+		text.len -= 2;
 	return keep(&text, arena);
 }
 
@@ -421,7 +430,7 @@ struct bytes search_document_read(const struct search_table *t,
 		values[t->columns[i].field].state = VALUE_NULL;
 	read_fields(t, document->source, arena, values);
 	/* A hash cannot be parsed, so the fields have to give the key. */
-	if (starts_with(id, HASHED_ID_PREFIX))
+	if (starts_with(id, SEARCH_HASHED_ID_PREFIX))
 		return match_key(values, t->n_keys, id, arena);
 	parse_id(t, id, arena, parts);
 	for (size_t i = 0; i < t->n_keys; i++)

@@ -6,6 +6,9 @@
 
 #include "connectors/search/table.h"
 
+/* A hash follows it, so no key has this prefix alone as its ID. */
+#define SEARCH_HASHED_ID_PREFIX "blake2b:"
+
 struct search_document {
 	struct bytes id;     /* as a JSON string */
 	struct bytes source; /* empty: the document does not exist */

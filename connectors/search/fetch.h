@@ -7,7 +7,8 @@
 #include "connectors/search/document.h"
 
 /* Is called for each ID, in order, with a document that is valid during the
- * call. It must not use the client. An error ends the fetch. */
+ * call. It must not use the client. Any result other than 0 ends the fetch,
+ * which returns it. */
 struct search_visitor {
 	void *ctx;
 	int (*visit)(void *ctx, size_t i,

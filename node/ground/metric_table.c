@@ -30,7 +30,8 @@ const struct metric_info metric_table[] = {
 	 "Bytes of rows written to this target."},
 	{"synod_apply_deletes_total", METRIC_COUNTER, "sync, side",
 	 "Number of directory entries that were removed, disabled or moved on "
-	 "this target (LDAP)."},
+	 "this target (LDAP), or of deleted documents (OpenSearch, "
+	 "Elasticsearch)."},
 	{"synod_apply_duration_seconds", METRIC_HISTOGRAM, "sync, side",
 	 "Duration in seconds of a transaction on this target."},
 	{"synod_apply_events_total", METRIC_COUNTER, "sync, side",
@@ -46,10 +47,12 @@ const struct metric_info metric_table[] = {
 	 "one_session, captured, round_trip, dependent, no_connection or "
 	 "rolled_back."},
 	{"synod_apply_messages_total", METRIC_COUNTER, "sync, side",
-	 "Number of messages sent to this broker, including tombstones."},
+	 "Number of messages sent to this broker, including tombstones, or of "
+	 "documents written to this search cluster."},
 	{"synod_apply_repeats_total", METRIC_COUNTER, "sync, side",
 	 "Number of messages or rows that were not re-sent because the target "
-	 "already had them (Kafka, JetStream, Redis, LDAP)."},
+	 "already had them (Kafka, JetStream, Redis, LDAP, OpenSearch, "
+	 "Elasticsearch)."},
 	{"synod_apply_retries_total", METRIC_COUNTER, "sync, side",
 	 "Number of times that the apply task of this target was retried."},
 	{"synod_apply_sent_bytes_total", METRIC_COUNTER, "sync, side",
@@ -71,8 +74,9 @@ const struct metric_info metric_table[] = {
 	 "lag is measured during that time. The count continues when the task "
 	 "moves to another node."},
 	{"synod_apply_throttled_total", METRIC_COUNTER, "sync, side",
-	 "Number of records that the target throttled (Kinesis). If it keeps "
-	 "growing, the stream needs more shards."},
+	 "Number of records that the target throttled (Kinesis, OpenSearch, "
+	 "Elasticsearch). If it keeps growing, the target needs more capacity, "
+	 "such as more shards."},
 	{"synod_auth_failures_total", METRIC_COUNTER, "at",
 	 "Number of connections that were closed because a certificate could "
 	 "not be verified (see also synod_wire_hellos_refused_total), on the "

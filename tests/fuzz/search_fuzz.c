@@ -78,7 +78,8 @@ static void read_document(struct bytes data, struct arena *arena)
 				   arena, values);
 	change_key(&key, parts, N_KEYS);
 	if (search_document_put_id(value_buf_view(&key), &id) &&
-	    !memmem(id.data, id.len, "blake2b:", strlen("blake2b:"))) {
+	    !memmem(id.data, id.len, SEARCH_HASHED_ID_PREFIX,
+		    strlen(SEARCH_HASHED_ID_PREFIX))) {
 		const struct search_document document = {value_buf_view(&id)};
 
 		CHECK(!bytes_compare(

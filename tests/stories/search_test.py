@@ -260,8 +260,9 @@ class Cases:
     def test_a_deleted_index_is_reported_and_refilled(self):
         self.start_items()
         self.server.call("DELETE", f"/{self.index}")
-        self.db.sql("INSERT INTO item VALUES (4, 'd')")
+        self.db.sql("DELETE FROM item WHERE id = 1")
         self.wait_status("was deleted")
+        self.db.sql("INSERT INTO item VALUES (4, 'd')")
         self.assertEqual(self.server.call("GET", f"/{self.index}*"), {})
 
         self.server.call("PUT", f"/{self.index}")
