@@ -80,7 +80,8 @@ static void read_document(struct bytes data, struct arena *arena)
 	if (search_document_put_id(value_buf_view(&key), &id) &&
 	    !memmem(id.data, id.len, SEARCH_HASHED_ID_PREFIX,
 		    strlen(SEARCH_HASHED_ID_PREFIX))) {
-		const struct search_document document = {value_buf_view(&id)};
+		const struct search_document document = {
+			.id = value_buf_view(&id)};
 
 		CHECK(!bytes_compare(
 			search_document_read(&t, &document, arena, values),
