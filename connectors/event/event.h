@@ -33,6 +33,8 @@ struct event_place {
 	uint32_t ordinal;
 	uint32_t piece; /* among the messages of that ordinal; with gaps */
 };
+/* No row has this ordinal; messages between two entries do (meta.h). */
+#define EVENT_ORDINAL_LAST UINT32_MAX
 int event_place_compare(const struct event_place *a,
 			const struct event_place *b);
 

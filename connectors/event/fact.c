@@ -138,6 +138,8 @@ static void put_transaction_id(struct value_buf *b, const struct fact_source *s)
 {
 	if (!s->total_order) {
 		put_raw(b, "null");
+	} else if (s->txn_name && s->txn_name[0]) {
+		put_text(b, s->txn_name);
 	} else if (s->place->gtid.len) {
 		put_string(b, s->place->gtid);
 	} else {

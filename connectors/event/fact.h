@@ -68,6 +68,7 @@ struct fact_source {
 	char op;
 	int64_t made_us;
 	uint64_t total_order, table_order; /* 0: it tells no transaction */
+	const char *txn_name; /* its ID; NULL or empty: the place has that */
 };
 /* As JSON. */
 void fact_put(struct value_buf *b, enum fact_way way,

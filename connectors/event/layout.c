@@ -31,7 +31,7 @@ static const char *end_text(struct draft *d)
 /* -- names ----------------------------------------------------------------- */
 /* A name of a table must not bring wildcards or levels into that of a topic.
  * As in Debezium, each letter that Kafka would refuse becomes a _. */
-static void put_name(struct value_buf *b, const char *name)
+void layout_put_name(struct value_buf *b, const char *name)
 {
 	for (; *name; name++) {
 		const uint8_t c = (uint8_t)*name;
@@ -61,7 +61,7 @@ static const char *fill(struct draft *d, const char *pattern)
 		       strncmp(pattern, words[i][0], strlen(words[i][0])) != 0)
 			i++;
 		if (i < n) {
-			put_name(&d->b, words[i][1]);
+			layout_put_name(&d->b, words[i][1]);
 			pattern += strlen(words[i][0]);
 		} else if (*pattern == '{' && pattern[1] != '{' &&
 			   strchr(pattern, '}')) {
@@ -292,15 +292,31 @@ static void begin_envelope_schema(struct draft *d)
 	put_raw(&d->b, ",\"field\":\"after\"},");
 }
 
-static void put_envelope_schema(struct draft *d)
+static void put_source_schema(struct draft *d)
 {
-	begin_envelope_schema(d);
 	put_raw(&d->b, STRUCT);
 	put_part_schema(d, "source");
 	end_members(d,
 		    "],\"optional\":false,\"name\":\"io.debezium.connector.");
-	put_name(&d->b, d->l->origin.type);
-	put_raw(&d->b, ".Source\",\"version\":1,\"field\":\"source\"}," STRUCT);
+	layout_put_name(&d->b, d->l->origin.type);
+	put_raw(&d->b, ".Source\",\"version\":1,\"field\":\"source\"}");
+}
+
+void layout_put_source_schema(struct value_buf *b,
+			      const struct origin_table *origin)
+{
+	struct layout l = {.origin = *origin};
+	struct draft d = {.l = &l, .b = *b};
+
+	put_source_schema(&d);
+	*b = d.b;
+}
+
+static void put_envelope_schema(struct draft *d)
+{
+	begin_envelope_schema(d);
+	put_source_schema(d);
+	put_raw(&d->b, "," STRUCT);
 	put_part_schema(d, "transaction");
 	end_members(d, "],\"optional\":true,\"name\":\"event.block\","
 		       "\"version\":1,\"field\":\"transaction\"},");
@@ -426,12 +442,12 @@ static void lay_cloud_event(struct draft *d)
 
 	add_step(d, "{\"id\":", STEP_FACT, FACT_ID);
 	put_raw(&d->b, ",\"source\":\"/debezium/");
-	put_name(&d->b, type);
+	layout_put_name(&d->b, type);
 	put_char(&d->b, '/');
-	put_name(&d->b, d->s->prefix);
+	layout_put_name(&d->b, d->s->prefix);
 	put_raw(&d->b,
 		"\",\"specversion\":\"1.0\",\"type\":\"io.debezium.connector.");
-	put_name(&d->b, type);
+	layout_put_name(&d->b, type);
 	add_step(d, ".DataChangeEvent\",\"time\":", STEP_FACT,
 		 FACT_COMMIT_TEXT);
 	put_raw(&d->b, ",\"datacontenttype\":\"application/json\"");

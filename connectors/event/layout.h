@@ -53,4 +53,10 @@ struct layout {
 int layout_init(struct layout *l, struct event_maker *m,
 		const struct connector_table *t, struct err *e);
 
+/* Appends a name, with _ for each character that a topic cannot have. */
+void layout_put_name(struct value_buf *b, const char *name);
+/* Appends the schema of an envelope's field `source`. */
+void layout_put_source_schema(struct value_buf *b,
+			      const struct origin_table *origin);
+
 #endif

@@ -275,6 +275,29 @@ static struct bytes list_unchanged(struct work *w)
 	return take(w);
 }
 
+size_t maker_add_context(const struct event_maker *m, const char *connector,
+			 struct event_header *out)
+{
+	if (!m->style.has_context)
+		return 0;
+	out[0] = header(CONTEXT "connectorLogicalName", m->style.prefix);
+	out[1] = header(CONTEXT "taskId", "0");
+	out[2] = header(CONTEXT "connectorName", connector);
+	out[3] = header(CONTEXT "runId", m->run_id);
+	return MAKER_CONTEXT_HEADERS;
+}
+
+void maker_put_id(const struct event_maker *m, const struct event_place *place,
+		  struct value_buf *b)
+{
+	put_raw(b, m->id_head);
+	put_u64(b, place->index);
+	put_char(b, '-');
+	put_u64(b, place->ordinal);
+	put_char(b, '-');
+	put_u64(b, place->piece);
+}
+
 static void add_headers(struct work *w, struct event_message *to,
 			bool is_second)
 {
@@ -287,12 +310,7 @@ static void add_headers(struct work *w, struct event_message *to,
 	to->headers = h;
 	if (w->other_key.name)
 		*h++ = w->other_key;
-	if (m->style.has_context) {
-		*h++ = header(CONTEXT "connectorLogicalName", m->style.prefix);
-		*h++ = header(CONTEXT "taskId", "0");
-		*h++ = header(CONTEXT "connectorName", w->l->origin.type);
-		*h++ = header(CONTEXT "runId", m->run_id);
-	}
+	h += maker_add_context(m, w->l->origin.type, h);
 	for (size_t i = 0; i < w->base.n_headers; i++)
 		*h++ = w->base.headers[i];
 	for (size_t i = 0; i < w->l->n_headers; i++)
@@ -321,16 +339,17 @@ static struct event_message *add_message(struct work *w, bool is_second)
 	const uint32_t piece =
 		row->nth * EVENT_MESSAGES_MAX + (uint32_t)w->out->n;
 	struct event_message *to = &w->out->list[w->out->n++];
-	struct value_buf *b = w->pen.b;
+	const struct event_place place = {row->index, row->ordinal, piece};
+	struct maker_order *order = w->m->order;
 
-	put_raw(b, w->m->id_head);
-	put_u64(b, row->index);
-	put_char(b, '-');
-	put_u64(b, row->ordinal);
-	put_char(b, '-');
-	put_u64(b, piece);
+	if (order && order->txn_name && !is_second) {
+		w->facts.txn_name = order->txn_name;
+		w->facts.total_order = ++order->total;
+		w->facts.table_order = ++order->table;
+	}
+	maker_put_id(w->m, &place, w->pen.b);
 	*to = w->base;
-	to->place = (struct event_place){row->index, row->ordinal, piece};
+	to->place = place;
 	to->id = (const char *)take(w).data;
 	w->facts.id = to->id;
 	add_headers(w, to, is_second);
@@ -359,14 +378,20 @@ static void find_round(struct work *w)
 	m->last_order = p->order;
 }
 
-static bool tells_transaction(const struct work *w)
+bool maker_is_in_txn(const struct layout *l, const struct apply_row *row,
+		     const struct origin_place *place)
 {
 	/* To a binlog, a TRUNCATE is no part of a transaction. */
-	if (w->row->change.op == CHANGE_TRUNCATE &&
-	    w->l->origin.kind == NATIVE_MARIADB)
+	if (row->change.op == CHANGE_TRUNCATE &&
+	    l->origin.kind == NATIVE_MARIADB)
 		return false;
-	return w->m->style.has_transactions && w->facts.place->order &&
-	       w->row->change.op != CHANGE_READ;
+	return place->order && row->change.op != CHANGE_READ;
+}
+
+static bool tells_transaction(const struct work *w)
+{
+	return w->m->style.has_transactions && !w->m->order &&
+	       maker_is_in_txn(w->l, w->row, w->facts.place);
 }
 
 static void count(struct work *w)

@@ -10,6 +10,13 @@ struct maker_count {
 	uint64_t n;
 };
 
+/* The events of a row's transaction so far. event_make adds those of the row.
+ */
+struct maker_order {
+	const char *txn_name; /* as of fact_source; NULL: the row is in none */
+	uint64_t total, table;
+};
+
 struct event_maker {
 	const struct apply_setup *setup;
 	struct style style;
@@ -25,6 +32,8 @@ struct event_maker {
 	struct event_serializer serializer;
 	struct value_buf converted;
 
+	/* Of the next row, if meta.h does the counting; else NULL. */
+	struct maker_order *order;
 	struct maker_count *counts; /* one a table */
 	struct maker_count total;
 	struct event_place last; /* of the last row that was counted */
@@ -34,6 +43,16 @@ struct event_maker {
 
 /* The place in the setup of the table of a row. */
 size_t maker_table(const struct event_maker *m, const struct apply_row *row);
+/* Has the change a position in a transaction of its source? */
+bool maker_is_in_txn(const struct layout *l, const struct apply_row *row,
+		     const struct origin_place *place);
+/* Appends the ID of the message at this place. */
+void maker_put_id(const struct event_maker *m, const struct event_place *place,
+		  struct value_buf *b);
+enum { MAKER_CONTEXT_HEADERS = 4 };
+/* Writes Debezium's context headers, if they are on; returns how many. */
+size_t maker_add_context(const struct event_maker *m, const char *connector,
+			 struct event_header *out);
 /* Empties the buffer, and returns what it held as a copy in the arena. */
 struct bytes maker_take(struct value_buf *b, struct arena *arena);
 /* Appends what JsonConverter writes with schemas.enable. */

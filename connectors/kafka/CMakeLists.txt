@@ -1,6 +1,6 @@
 pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy)
 synod_room(synod_kafka
-  SOURCES apply.c apply_open.c apply_topics.c check_creation.c batch.c broker.c capture.c check.c
+  SOURCES apply.c apply_open.c apply_topics.c check_creation.c batch.c broker.c capture.c check.c check_meta.c
     checkpoint.c client.c cluster.c coordinator.c creation.c feed.c group.c kafka.c
     keys.c landmark.c login.c merge.c msk.c position.c producer.c protocol.c rights.c
     sasl.c tail.c topic.c tunnel.c

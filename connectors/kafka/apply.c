@@ -157,10 +157,40 @@ static int find_outputs(struct pass *p, const struct event_messages *made,
 	return rc;
 }
 
-/* Sends all of the messages, or rejects the current row. After a reject,
- * messages are only checked: places have to rise. */
-static int send_messages(struct pass *p, const struct event_messages *made,
-			 struct err *e)
+/* No row is to blame for it, so nothing can become a dead letter. */
+static int refuse_meta(enum meta_topic topic, struct err *e)
+{
+	char option[64];
+
+	(void)snprintf(option, sizeof option, "option %s",
+		       event_meta_option(topic));
+	e->code = ERR_INVALID;
+	return err_wrap(e, option);
+}
+
+static int send_meta(void *ctx, enum meta_topic topic,
+		     const struct event_message *m, struct err *e)
+{
+	struct pass *p = ctx;
+	struct apply_handle *h = p->handle;
+	size_t output = 0;
+	const int rc = kafka_outputs_find(h, m->topic, &output, e);
+
+	if (rc)
+		return rc;
+	const struct kafka_topic *t = &h->outputs[output].topic;
+
+	if (topic_takes(t, m, e))
+		return refuse_meta(topic, e);
+	return topic == META_HEARTBEAT
+		       ? kafka_producer_send(p->producer, m, 0, t->bytes_max, e)
+		       : send_message(p, output, m, e);
+}
+
+/* Sends all of the messages, or rejects the row. After a reject, messages are
+ * only checked: places have to rise. */
+static int send_messages(struct pass *p, const struct apply_row *row,
+			 const struct event_messages *made, struct err *e)
 {
 	struct apply_handle *h = p->handle;
 	size_t outputs[EVENT_MESSAGES_MAX];
@@ -173,7 +203,10 @@ static int send_messages(struct pass *p, const struct event_messages *made,
 		reject(p->rejects, p->row, e->text, true);
 		return 0;
 	}
-	for (size_t i = 0; rc == 0 && p->rejects->n == 0 && i < made->n; i++)
+	if (rc || p->rejects->n)
+		return rc;
+	rc = event_meta_accept(h->meta, row, made, e);
+	for (size_t i = 0; rc == 0 && i < made->n; i++)
 		rc = send_message(p, outputs[i], &made->list[i], e);
 	return rc;
 }
@@ -185,7 +218,10 @@ static int send_row(struct pass *p, const struct apply_row *row, struct err *e)
 
 	arena_clear(&h->arena);
 	p->table = row->table;
-	int rc = event_make(h->maker, row, &h->arena, &made, e);
+	int rc = p->rejects->n ? 0 : event_meta_before(h->meta, row, e);
+	if (rc)
+		return rc;
+	rc = event_make(h->maker, row, &h->arena, &made, e);
 	if (rc == ERR_DATA) {
 		reject(p->rejects, p->row, e->text, false);
 		return 0;
@@ -197,7 +233,7 @@ static int send_row(struct pass *p, const struct apply_row *row, struct err *e)
 		(row->change.op == CHANGE_TRUNCATE || row->is_inherited);
 	if (rc == 0 && is_barrier)
 		rc = kafka_producer_drain(p->producer, e);
-	rc = rc ? rc : send_messages(p, &made, e);
+	rc = rc ? rc : send_messages(p, row, &made, e);
 	return rc == 0 && (p->is_careful || is_barrier)
 		       ? kafka_producer_drain(p->producer, e)
 		       : rc;
@@ -206,7 +242,11 @@ static int send_row(struct pass *p, const struct apply_row *row, struct err *e)
 static void reach(struct apply_handle *h, uint64_t index)
 {
 	h->at.index = index;
-	if (h->at.sent.index <= index)
+	/* Messages that lead the next entry are placed at the end of this one.
+	 */
+	if (h->at.sent.index < index ||
+	    (h->at.sent.index == index &&
+	     h->at.sent.ordinal != EVENT_ORDINAL_LAST))
 		h->at.sent = (struct event_place){0};
 	if (h->ends_index > index)
 		return;
@@ -233,21 +273,39 @@ static int end_pass(struct pass *p, const struct apply_group *g, struct err *e)
 	return rc ? rc : kafka_producer_commit(p->producer, e);
 }
 
-/* ERR_DATA: a broker has refused. Behind any error the handle knows nothing. */
+/* After any error the handle must connect again. */
+static int close_pass(struct pass *p, int rc, struct err *e)
+{
+	struct apply_handle *h = p->handle;
+	const char *failed = p->producer->cluster.failed_topic;
+
+	h->is_connected = rc == 0;
+	kafka_tail_close(&h->tail);
+	for (unsigned i = 0; rc == ERR_DATA && i < META__N; i++) {
+		const char *topic =
+			event_meta_topic(h->meta, (enum meta_topic)i);
+
+		if (topic && strcmp(topic, failed) == 0)
+			return refuse_meta((enum meta_topic)i, e);
+	}
+	return kafka_apply_blame(h, failed, rc, e);
+}
+
+/* ERR_DATA: a broker has refused. */
 static int run_pass(struct pass *p, const struct apply_group *g, struct err *e)
 {
 	struct apply_handle *h = p->handle;
 	int rc = 0;
 
 	p->producer = &h->producers[h->turn];
+	event_meta_rewind(h->meta, (struct meta_sink){p, send_meta});
 	while (rc == 0 && p->row < g->n) {
 		rc = send_row(p, &g->rows[p->row], e);
 		p->row += rc == 0;
 	}
-	rc = rc ? rc : end_pass(p, g, e);
-	h->is_connected = rc == 0;
-	kafka_tail_close(&h->tail);
-	return kafka_apply_blame(h, p->producer->cluster.failed_topic, rc, e);
+	if (rc == 0 && p->rejects->n == 0)
+		rc = event_meta_end(h->meta, e);
+	return close_pass(p, rc ? rc : end_pass(p, g, e), e);
 }
 
 /* The checkpoint may be an older one then, without transactions. */
@@ -275,6 +333,15 @@ static int write_carefully(struct apply_handle *h, const struct apply_group *g,
 	return connect_again(h, g, e);
 }
 
+static int refuse_unconnected(struct err *e)
+{
+	return err_set(e, ERR_NETWORK,
+		       "the connection to the brokers is unusable after a "
+		       "failed write; Synod reconnects and sends the pending "
+		       "changes, but if this persists, check the brokers with "
+		       "synodctl connection test");
+}
+
 int kafka_apply_write(struct apply_handle *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e)
 {
@@ -282,17 +349,13 @@ int kafka_apply_write(struct apply_handle *h, const struct apply_group *g,
 	struct err why = {0};
 
 	if (!h->is_connected)
-		return err_set(
-			e, ERR_NETWORK,
-			"the connection to the brokers is unusable after a "
-			"failed write; Synod reconnects and sends the pending "
-			"changes, but if this persists, check the brokers with "
-			"synodctl connection test");
+		return refuse_unconnected(e);
 	if (g->from_index != h->at.index)
 		return err_set(e, ERR_FENCED,
 			       "the checkpoint is at log index %" PRIu64
 			       ", expected %" PRIu64 ADVICE_FENCED,
 			       h->at.index, g->from_index);
+	event_meta_begin(h->meta, g);
 	int rc = run_pass(&p, g, &why);
 	if (rc == ERR_DATA)
 		rc = write_carefully(h, g, rejects, &why);
@@ -304,17 +367,34 @@ int kafka_apply_write(struct apply_handle *h, const struct apply_group *g,
 			  : 0;
 }
 
+int64_t kafka_apply_heartbeat_us(const struct apply_handle *h)
+{
+	return event_meta_heartbeat_us(h->meta);
+}
+
+/* It needs no checkpoint: one that is lost is not sent again. */
+int kafka_apply_heartbeat(struct apply_handle *h, struct err *e)
+{
+	struct pass p = {.handle = h, .producer = &h->producers[h->turn]};
+	struct err why = {0};
+
+	if (!h->is_connected)
+		return refuse_unconnected(e);
+	int rc = event_meta_heartbeat(h->meta,
+				      (struct meta_sink){&p, send_meta}, &why);
+
+	rc = rc ? rc : kafka_producer_commit(p.producer, &why);
+	if (!h->is_quick)
+		h->turn = (h->turn + 1) % KAFKA_IDS;
+	return close_pass(&p, rc, &why) ? err_copy(e, &why) : 0;
+}
+
 int kafka_apply_flush(struct apply_handle *h, struct err *e)
 {
 	struct kafka_producer *p = &h->producers[0];
 
 	if (!h->is_connected)
-		return err_set(
-			e, ERR_NETWORK,
-			"the connection to the brokers is unusable after a "
-			"failed write; Synod reconnects and sends the pending "
-			"changes, but if this persists, check the brokers with "
-			"synodctl connection test");
+		return refuse_unconnected(e);
 	if (!h->is_quick)
 		return 0;
 	int rc = h->stored_index == h->at.index ? 0 : store(h, p, e);

@@ -10,6 +10,7 @@
 
 #include "base/map.h"
 #include "connectors/avro/serializer.h"
+#include "connectors/event/meta.h"
 #include "connectors/kafka/checkpoint.h"
 
 /* Transactional ids of a task, used in turn. A broker refuses the next
@@ -44,6 +45,7 @@ struct apply_handle {
 	struct wait_bell bell;      /* for the producers' */
 	bool is_quick;
 	struct event_maker *maker;
+	struct event_meta *meta;   /* NULL: its topics are off */
 	struct registry *registry; /* these two are NULL without Avro */
 	struct serializer *serializer;
 	struct arena arena; /* of one row */

@@ -251,6 +251,7 @@ int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 			     e);
 	rc = rc ? rc : registry_open(&h->options, &h->registry, e);
 	h->serializer = serializer_new(&h->options, h->registry, h->maker);
+	rc = rc ? rc : event_meta_open(h->maker, &h->options, &h->meta, e);
 	rc = rc ? rc : kafka_outputs_init(h, e);
 	rc = rc ? rc : kafka_apply_connect(h, e);
 	if (rc) {
@@ -278,6 +279,7 @@ void kafka_apply_close(struct apply_handle *h)
 	    !kafka_checkpoint_send(&h->producers[0], &h->records, &h->at, NULL))
 		kafka_producer_finish(&h->producers[0]);
 	close_producers(h);
+	event_meta_close(h->meta);
 	event_close(h->maker);
 	serializer_free(h->serializer);
 	registry_close(h->registry);

@@ -328,7 +328,7 @@ int kafka_outputs_adopt_written(struct apply_handle *h, struct err *e)
 {
 	const struct rd_kafka_metadata *m = NULL;
 
-	if (!event_has_other_topics(h->maker))
+	if (!h->meta && !event_has_other_topics(h->maker))
 		return 0;
 	int rc = kafka_client_metadata(&h->tail.asker, NULL, &m, e);
 	if (rc)

@@ -6,6 +6,7 @@
 #include "connectors/avro/datum.h"
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/check_creation.h"
+#include "connectors/kafka/check_meta.h"
 #include "connectors/kafka/checkpoint.h"
 #include "connectors/kafka/keys.h"
 #include "connectors/kafka/rights.h"
@@ -514,6 +515,9 @@ static int check_target(struct survey *s, struct err *e)
 	if (rc == 0)
 		rc = kafka_check_creation(&s->tail.asker, s->maker,
 					  s->setup.n_tables, s->out, e);
+	if (rc == 0)
+		rc = kafka_check_meta(&s->tail.asker, s->maker, &s->setup,
+				      s->out, e);
 	if (rc == 0)
 		check_rights(s);
 	return rc;

@@ -7,6 +7,7 @@
 #include "connectors/avro/registry.h"
 #include "connectors/event/convert.h"
 #include "connectors/event/kind.h"
+#include "connectors/event/meta.h"
 #include "connectors/inflow/inflow.h"
 #include "connectors/kafka/checkpoint.h"
 
@@ -68,6 +69,7 @@ static const struct connector_option options[] = {
 	 .preset = "compare",
 	 .words = keys_words},
 	EVENT_OPTIONS,
+	META_OPTIONS,
 	CONVERT_OPTIONS,
 	AVRO_OPTIONS,
 	INFLOW_OPTIONS,
@@ -214,6 +216,8 @@ const struct connector connector_kafka = {
 	.apply = {.open = kafka_apply_open,
 		  .write = kafka_apply_write,
 		  .flush = kafka_apply_flush,
+		  .heartbeat_us = kafka_apply_heartbeat_us,
+		  .heartbeat = kafka_apply_heartbeat,
 		  .interrupt = kafka_apply_interrupt,
 		  .close = kafka_apply_close},
 };
