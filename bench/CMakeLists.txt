@@ -30,7 +30,7 @@ synod_room(synod_bench_core
   SOURCES
     args.c args_option.c args_value.c database.c etcd.c etcd_message.c figures.c grpc.c latency.c load.c
     load_etcd.c load_synod.c pace.c prober.c relay.c relay_pg.c relay_synod.c
-    relay_debezium.c result.c spread.c watch.c
+    relay_debezium.c registry_server.c result.c spread.c watch.c
   NEEDS synod_fleet synod_sides synod_pg_server synod_kafka_server
     PkgConfig::NGHTTP2 PkgConfig::JANSSON m)
 

@@ -211,7 +211,8 @@ static int args_check(const struct args *a, struct err *e)
 			       "pglogical for bidirectional replication");
 	if (a->has_rival && a->rival != RELAY_SYNOD &&
 	    a->rival != RELAY_ENCRYPTED &&
-	    (a->scenario == SCENARIO_EVENTS) != relay_is_debezium(a->rival))
+	    (a->scenario == SCENARIO_EVENTS) !=
+		    (relay_is_debezium(a->rival) || a->rival == RELAY_AVRO))
 		return err_set(e, ERR_INVALID,
 			       "--vs %s is not supported by this scenario; see "
 			       "synod-bench %s --help",

@@ -96,7 +96,7 @@ static int set_rival(struct args *a, const char *value, struct err *e)
 	return err_set(e, ERR_INVALID,
 		       "--vs %s: expected native, pglogical, encrypted or "
 		       "synod (to measure the machine's noise); for events, "
-		       "debezium or debezium-defaults",
+		       "debezium, debezium-defaults or avro",
 		       value);
 }
 
@@ -427,8 +427,8 @@ const struct option args_options[] = {
 	{"--changes", "N", IN(SCENARIO_TWOWAY), set_changes,
 	 "number of changes on both sides together (200000)"},
 	{"--vs", "RELAY", IN(SCENARIO_EVENTS), set_rival,
-	 "debezium (tuned) or debezium-defaults, on Kafka Connect; runs "
-	 "alternate"},
+	 "debezium (tuned) or debezium-defaults, on Kafka Connect, or avro "
+	 "(Synod with Avro in place of JSON); runs alternate"},
 	{"--delivery", "LIST", IN(SCENARIO_EVENTS), set_delivery,
 	 "delivery modes to measure: transactions,quick (both)"},
 	{"--warm", "N", IN(SCENARIO_EVENTS), set_warm,

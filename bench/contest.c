@@ -63,6 +63,8 @@ int contest_open(struct contest *c, const struct args *a, struct err *e)
 		rc = kafka_server_open(
 			&c->kafka,
 			&(struct kafka_server_spec){.is_measured = true}, e);
+	if (rc == 0 && a->has_rival && a->rival == RELAY_AVRO)
+		rc = registry_server_open(&c->registry, e);
 	for (int i = 0; i < count_servers(c) && rc == 0; i++)
 		rc = pg_server_open(&c->servers[i], conf, e);
 	return rc;
@@ -168,6 +170,7 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 		.servers = {c->servers[0], c->servers[1]},
 		.kafka = c->kafka,
 		.delivery = k->delivery,
+		.registry = c->registry.url,
 		.database = name,
 		.synodd = c->args->synodd,
 		.keep_files = c->args->keep_files,
@@ -315,5 +318,6 @@ void contest_close(struct contest *c, bool is_done)
 	for (int i = 0; i < 2; i++)
 		pg_server_close(c->servers[i]);
 	kafka_server_close(c->kafka);
+	registry_server_close(&c->registry);
 	json_decref(c->cases);
 }

@@ -8,6 +8,7 @@
 
 #include "bench/args.h"
 #include "bench/counts.h"
+#include "bench/registry_server.h"
 #include "bench/relay.h"
 
 /* What a run can measure; NAN where it did not. */
@@ -62,6 +63,7 @@ struct contest {
 	const struct args *args;
 	struct pg_server *servers[2];
 	struct kafka_server *kafka; /* of events, in place of the second one */
+	struct registry_server registry; /* only for RELAY_AVRO */
 	unsigned n_databases;
 	json_t *cases; /* the rows of those that have run */
 };

@@ -23,6 +23,7 @@ enum relay_kind {
 	RELAY_ENCRYPTED, /* Synod with a key for its data at rest */
 	RELAY_DEBEZIUM,  /* tuned */
 	RELAY_DEBEZIUM_DEFAULTS,
+	RELAY_AVRO, /* Synod, writing Avro to Kafka in place of JSON */
 	RELAY__N,
 };
 
@@ -45,6 +46,7 @@ struct relay_spec {
 	 * the topic. */
 	struct kafka_server *kafka;
 	const char *delivery; /* of Synod to it */
+	const char *registry; /* its URL, for RELAY_AVRO */
 	const char *database;
 	const char *synodd; /* NULL: beside this program */
 	bool keep_files;

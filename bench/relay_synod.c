@@ -7,13 +7,16 @@
 
 /* Nothing here is secret, and any key costs the same. */
 #define KEY_LINE "encryption: { command: 'printf %064d 1' }"
+#define REGISTRY_LINE "outbound: { allow: [127.0.0.1] }"
 
 static int open_fleet(struct relay *r, struct err *e)
 {
 	const struct fleet_config cfg = {
 		.synodd = r->spec.synodd,
 		.n_nodes = RELAY_NODES,
-		.node_lines = r->spec.kind == RELAY_ENCRYPTED ? KEY_LINE : NULL,
+		.node_lines = r->spec.kind == RELAY_ENCRYPTED ? KEY_LINE
+			      : r->spec.kind == RELAY_AVRO    ? REGISTRY_LINE
+							      : NULL,
 		.keep_files = r->spec.keep_files};
 	unsigned leader;
 	int rc = fleet_open(&r->fleet, &cfg, e);
@@ -32,14 +35,17 @@ static void close_fleet(struct relay *r)
 
 static int begin_nodes(struct relay *r, struct err *e)
 {
-	char text[4096];
+	char text[4096], avro[128] = "";
 
+	if (r->spec.kind == RELAY_AVRO)
+		snprintf(avro, sizeof(avro), ", encoding: avro, registry: '%s'",
+			 r->spec.registry);
 	if (r->spec.kafka)
 		snprintf(r->sides[1].yaml, sizeof(r->sides[1].yaml),
 			 "  b: { type: kafka, brokers: '%s', tls: disable, "
-			 "prefix: %s, delivery: %s }\n",
+			 "prefix: %s, delivery: %s%s }\n",
 			 kafka_server_brokers(r->spec.kafka), r->spec.database,
-			 r->spec.delivery);
+			 r->spec.delivery, avro);
 	/* Two-way syncs need whole rows of tables with large columns. */
 	for (int i = 0; i < 2 && r->spec.is_two_way; i++) {
 		int rc = side_run(r->links[i],

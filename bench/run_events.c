@@ -20,33 +20,67 @@ enum { MARK_LAST = 1, LOOK_MS = 100, SILENT_MS = 120000, KEY_BYTES = 32 };
 /* The topic has one partition, so a mark comes behind all else. */
 struct consumer {
 	struct kafka_reader *reader;
+	bool is_avro;
 	uint64_t n_changes;     /* loaded rows among them */
 	int64_t n_rows, id_sum; /* of the table that they make */
 	int64_t last_id;
 };
 
-/* Without a parser: the consumer shares the machine with what is measured. */
-static int consume(struct consumer *c, const struct kafka_record *r,
-		   struct err *e)
+/* These two use no parser, because the consumer shares the machine with what is
+ * measured. They return the event's op, or 0 if the record is not an event. */
+static char read_json(const struct kafka_record *r, int64_t *id)
 {
 	static const char field[] = "\"op\":\"";
 	char key[KEY_BYTES] = "";
 
-	if (!r->value.data)
-		return 0;
 	if (r->key.data && r->key.len < sizeof key)
 		memcpy(key, r->key.data, r->key.len);
-	const char *id = strchr(key, ':');
+	const char *colon = strchr(key, ':');
 	const char *op =
 		memmem(r->value.data, r->value.len - (r->value.len > 0), field,
 		       strlen(field));
-	if (!id || !op)
+	if (!colon || !op)
+		return 0;
+	*id = strtoll(colon + 1, NULL, 10);
+	return op[strlen(field)];
+}
+
+/* The key is a header and one long. In the value, three optional longs follow
+ * op: each is a union index and a varint, whose last byte alone is below 128.
+ */
+static char read_avro(const struct kafka_record *r, int64_t *id)
+{
+	enum { HEADER_BYTES = 5, N_TIMES = 3 };
+	size_t end = r->value.len;
+	uint64_t zigzag = 0;
+
+	for (size_t i = r->key.len; i > HEADER_BYTES; i--)
+		zigzag = zigzag << 7 | (r->key.data[i - 1] & 0x7fU);
+	*id = (int64_t)(zigzag >> 1 ^ -(zigzag & 1));
+	for (int i = 0; i < N_TIMES && end > HEADER_BYTES; i++) {
+		end--;
+		while (end > HEADER_BYTES && r->value.data[end - 1] >= 0x80)
+			end--;
+		end--;
+	}
+	if (end <= HEADER_BYTES || r->value.data[0] != 0 ||
+	    r->value.data[end - 2] != 2)
+		return 0;
+	return (char)r->value.data[end - 1];
+}
+
+static int consume(struct consumer *c, const struct kafka_record *r,
+		   struct err *e)
+{
+	if (!r->value.data)
+		return 0;
+	const char op = (c->is_avro ? read_avro : read_json)(r, &c->last_id);
+
+	if (!op)
 		return err_set(e, ERR_CORRUPT,
 			       "record %" PRId64 " is not a row change",
 			       r->offset);
-	op += strlen(field);
-	const int64_t more = *op == 'd' ? -1 : *op != 'u';
-	c->last_id = strtoll(id + 1, NULL, 10);
+	const int64_t more = op == 'd' ? -1 : op != 'u';
 	c->n_changes++;
 	c->n_rows += more;
 	c->id_sum += more * c->last_id;
@@ -176,7 +210,8 @@ static int time_commits(struct heat *h, struct consumer *c, struct reading *out,
 static int measure_events(struct heat *h, struct reading *out, struct err *e)
 {
 	struct consumer c = {.reader = kafka_reader_open(
-				     kafka_server_brokers(h->contest->kafka))};
+				     kafka_server_brokers(h->contest->kafka)),
+			     .is_avro = h->relay.spec.kind == RELAY_AVRO};
 
 	int rc = load_table(h, &c, churn_rows(h->param), e);
 	if (rc == 0)
