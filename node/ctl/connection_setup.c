@@ -49,19 +49,26 @@ static enum section section_of(const struct item *i)
 	return i->labels & FINDING_CHOICE ? SECTION_CHOICE : SECTION_NOW;
 }
 
-/* Why, over lines that fit. */
+enum { COMMENT_WIDTH = 76 };
+
+static bool has_long_word(const char *line, size_t len)
+{
+	for (size_t at = 0, n; at < len; at += n + 1)
+		if ((n = strcspn(line + at, " \n")) > COMMENT_WIDTH)
+			return true;
+	return false;
+}
+
+/* Why, over lines that fit. A line with a word that does not fit is a command
+ * or a URL, which would not work if it were cut. */
 static void put_comment(FILE *out, const struct items *all, const char *text)
 {
-	enum { WIDTH = 76 };
-
 	while (*text) {
 		size_t len = strcspn(text, "\n");
 		size_t cut = len;
-		if (len > WIDTH) {
-			for (cut = WIDTH; cut > 0 && text[cut] != ' '; cut--)
-				;
-			cut = cut ? cut : WIDTH;
-		}
+		if (len > COMMENT_WIDTH && !has_long_word(text, len))
+			for (cut = COMMENT_WIDTH; cut > 0 && text[cut] != ' ';)
+				cut--;
 		fprintf(out, "%s %.*s\n", all->language->comment_prefix,
 			(int)cut, text);
 		text += cut;
