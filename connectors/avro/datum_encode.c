@@ -220,10 +220,10 @@ static bool fail_field(struct encoder *c, const struct schema *field)
 	return false;
 }
 
-/* A missing member is null. */
+/* Empty if there is none. */
 static struct bytes find_member(struct bytes object, const char *name)
 {
-	struct bytes found = bytes_of_text("null");
+	struct bytes found = {0};
 	struct value_buf text = {0};
 
 	for (struct json_walk w = json_walk(object); json_walk_next(&w);
@@ -236,7 +236,8 @@ static struct bytes find_member(struct bytes object, const char *name)
 	return found;
 }
 
-/* The fields from `first` on. A member that is not a field would be lost. */
+/* The fields from `first` on. A missing member is null, and one that is not a
+ * field is an error, because it would be lost. */
 static bool encode_by_name(struct encoder *c, const struct schema *s,
 			   size_t first, struct bytes object)
 {
@@ -245,16 +246,18 @@ static bool encode_by_name(struct encoder *c, const struct schema *s,
 
 	while (json_walk_next(&w))
 		n_members++;
-	if (w.is_bad || n_members > s->n_children)
+	if (w.is_bad)
 		return false;
 	for (size_t i = first; i < s->n_children; i++) {
 		const struct schema *f = &s->children[i];
+		const struct bytes json = find_member(object, f->field);
 
-		if (!encode_text(c, f, find_member(object, f->field)))
+		n_members -= json.len > 0;
+		if (!encode_text(c, f, json.len ? json : bytes_of_text("null")))
 			return fail_field(c, f);
 	}
 	c->at = w.rest.at;
-	return true;
+	return n_members == first;
 }
 
 static bool encode_record(struct encoder *c, const struct schema *s)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/shell.h"
 #include "connectors/avro/datum.h"
 #include "connectors/avro/options.h"
 #include "connectors/avro/translate.h"
@@ -75,14 +76,12 @@ static bool pauses_table(const struct option_source *options)
 static int request_id(struct serializer *s, const struct event_datum *datum,
 		      struct arena *arena, uint32_t *id, struct err *e)
 {
-	const bool pauses = pauses_table(s->options);
-	const int rejected = pauses ? ERR_UNFIT : ERR_SCHEMA;
-	const char *then = pauses ? ", then resume the table" : "";
+	const int rejected = pauses_table(s->options) ? ERR_UNFIT : ERR_SCHEMA;
 	struct registry_entry entry;
 	struct err why = {0};
 
 	if (serializer_describe(s->options, datum, arena, &entry, &why))
-		return err_set(e, rejected, "%s%s", why.text, then);
+		return err_set(e, rejected, "%s", why.text);
 	const int rc =
 		serializer_may_register(s->options)
 			? registry_register(s->registry, &entry, id, &why)
@@ -91,15 +90,17 @@ static int request_id(struct serializer *s, const struct event_datum *datum,
 	if (rc == ERR_NOTFOUND && !serializer_may_register(s->options))
 		return err_set(e, rejected,
 			       "subject %s does not have the schema, and "
-			       "auto_register is false; register the schema "
-			       "that synodctl config plan shows%s",
-			       entry.subject, then);
+			       "auto_register is false; register it with the "
+			       "command that synodctl connection setup %s "
+			       "prints",
+			       entry.subject,
+			       SHELL_Q(s->options->target->connection->name));
 	if (rc == ERR_UNFIT)
 		return err_set(e, rejected,
-			       "the schema registry rejects the schema for "
+			       "the registry rejects the schema for "
 			       "subject %s: %s; change the table or the "
-			       "subject's compatibility level%s",
-			       entry.subject, why.text, then);
+			       "subject's compatibility level",
+			       entry.subject, why.text);
 	return rc ? err_copy(e, &why) : 0;
 }
 

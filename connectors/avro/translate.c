@@ -6,7 +6,6 @@
 
 #include "base/base64.h"
 #include "connectors/event/put.h"
-#include "connectors/text.h"
 
 #define UNNAMED "io.confluent.connect.avro.ConnectDefault"
 #define CONNECT "org.apache.kafka.connect.data."
@@ -172,8 +171,6 @@ static const char *add_record(struct translation *t, const struct schema *s)
 static int put_field(struct translation *t, const struct schema *record,
 		     const struct schema *f)
 {
-	float number;
-
 	if (!is_name(f->field))
 		return err_set(t->e, ERR_DATA,
 			       "'%.100s' is not a valid Avro field name; set "
@@ -197,11 +194,7 @@ static int put_field(struct translation *t, const struct schema *record,
 		return 0;
 	}
 	put_raw(t->b, ",\"default\":");
-	/* Java widens it to a double here, but not in connect.default. */
-	if (f->type == SCHEMA_FLOAT && text_read_f32(f->preset, &number) == 0)
-		put_real(t->b, number, false);
-	else
-		put_default(t, f);
+	put_default(t, f);
 	put_char(t->b, '}');
 	return 0;
 }

@@ -292,6 +292,7 @@ const char *cell_put(struct pen *p, const struct form *f, const struct value *v)
 		return "the text is not valid UTF-8; correct it in the source";
 	return f->style->has_schemas
 		       ? "the field's schema type cannot represent the value; "
-			 "correct it in the source, or set schemas: false"
+			 "correct it in the source, or use JSON with schemas: "
+			 "false"
 		       : NULL;
 }

@@ -189,6 +189,10 @@ static char *pause_hint(struct overview *o, const Synod__Definition__Sync *sync,
 			SHELL_Q(connection_name(o, p->connection_id)));
 	else if (p && p->code == ERR_PERMISSION)
 		first = "synodctl doctor  # fix what it reports; then run: ";
+	else if (p && p->code == ERR_UNFIT)
+		first = TASK_HINT_PLAN
+			"shows why the target rejects the table; "
+			"fix that, then run: ";
 	else if (p && evolve_is_pending(o->view->catalog, p, connection))
 		first = overview_text(
 			o,

@@ -87,8 +87,9 @@ static bool pause_named(struct apply *a, const struct err *e)
 	    (e->code != ERR_UNFIT && (e->code != ERR_PERMISSION ||
 				      a->spec->connector->traits.wants_events)))
 		return false;
-	snprintf(reason, sizeof reason, "%s: %.*s", err_name(e->code),
-		 TASK_TEXT_MAX - 32, e->text);
+	const int len =
+		snprintf(reason, sizeof reason, "%s: ", err_name(e->code));
+	advice_copy(reason + len, sizeof reason - (size_t)len, e->text);
 	synod__command__pause__init(&pause);
 	pause.sync_id = task_sync(a->spec->id);
 	pause.table_id = named->table->id;
