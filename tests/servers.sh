@@ -248,6 +248,20 @@ confluent_make() {
 		'confluent-kafka[avro]'
 }
 
+# A schema registry, and its Avro converter for Debezium.
+apicurio_install() {
+	server_install "Apicurio Registry 2.6" apicurio mvn apicurio_make
+}
+
+apicurio_make() {
+	mvn -q -B dependency:copy -DoutputDirectory="$home" \
+		-Dartifact=io.apicurio:apicurio-registry-app:2.6.13.Final:tar.gz:all &&
+		tar -xzf "$home"/*.tar.gz -C "$home" && rm "$home"/*.tar.gz &&
+		mv "$home"/*-runner.jar "$home/registry.jar" &&
+		mvn -q -B -f tests/kafka/avro-pom.xml dependency:copy-dependencies \
+			-DoutputDirectory="$home/converter"
+}
+
 mongodb_install() {
 	server_install "MongoDB 8.0" mongodb micromamba conda_make mongodb=8.0
 	server_install pymongo pymongo python3 pymongo_make

@@ -36,6 +36,7 @@ function(synod_fuzz name)
   endif()
 endfunction()
 
+synod_fuzz(avro SOURCES avro_fuzz.c NEEDS synod_avro)
 synod_fuzz(binlog ROUNDS 30000 SOURCES binlog_fuzz.c NEEDS synod_mysql)
 synod_fuzz(change ROUNDS 20000 SOURCES change_fuzz.c NEEDS synod_core)
 synod_fuzz(codec SOURCES codec_fuzz.c message_types.c NEEDS synod_proto)

@@ -90,6 +90,8 @@ target_compile_definitions(test_connectors_contract
 synod_test(connectors.limit LABELS unit
   SOURCES limit_test.c NEEDS synod_connectors)
 
+synod_test(connectors.avro LABELS unit
+  SOURCES avro_test.c event_bed.c NEEDS synod_avro m)
 synod_test(connectors.event LABELS unit
   SOURCES event_test.c event_bed.c NEEDS synod_event m)
 synod_test(connectors.route LABELS unit
