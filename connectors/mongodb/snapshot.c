@@ -34,28 +34,36 @@ static int read_at(struct mongodb_snapshot *s, const bson_t *find,
 			    is_exact ? "atClusterTime" : "afterClusterTime",
 			    s->time);
 	bson_append_document_end(command, &concern);
-	s->n = s->bytes = 0;
-	s->is_cut = false;
 	const int rc = mongodb_query(s->client, command, keep_document, s, e);
 
 	return rc > 0 ? 0 : rc;
 }
 
-/* Destroys the command. */
+/* Adds to the result, and destroys the command. */
 static int read_documents(struct mongodb_snapshot *s, bson_t *find,
 			  struct err *e)
 {
+	const size_t n = s->n;
 	int rc = read_at(s, find, true, e);
 
-	if (rc == ERR_BUSY && s->may_be_later)
+	if (rc == ERR_BUSY && s->may_be_later) {
+		s->n = n;
 		rc = read_at(s, find, false, e);
+	}
 	bson_destroy(find);
 	return rc;
+}
+
+static void clear_result(struct mongodb_snapshot *s)
+{
+	s->n = s->bytes = 0;
+	s->is_cut = false;
 }
 
 int mongodb_snapshot_find(struct mongodb_snapshot *s, const char *collection,
 			  bson_t *ids, struct err *e)
 {
+	clear_result(s);
 	return read_documents(s,
 			      BCON_NEW("find", BCON_UTF8(collection), "filter",
 				       "{", "_id", "{", "$in",
@@ -75,7 +83,16 @@ int mongodb_snapshot_scan(struct mongodb_snapshot *s, const char *collection,
 
 	if (element_view(from, &bound))
 		BSON_APPEND_DOCUMENT(find, "min", &bound);
-	return read_documents(s, find, e);
+	clear_result(s);
+	const int rc = read_documents(s, find, e);
+
+	if (rc || !from.len || s->is_cut || s->n == limit)
+		return rc;
+	/* With a lower bound, the scan ends before MaxKey. */
+	return read_documents(s,
+			      BCON_NEW("find", BCON_UTF8(collection), "filter",
+				       "{", "_id", BCON_MAXKEY, "}"),
+			      e);
 }
 
 void mongodb_snapshot_free(struct mongodb_snapshot *s)
