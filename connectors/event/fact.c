@@ -4,15 +4,17 @@
 
 /* The release whose records these are, and who has written them. */
 #define VERSION "3.7.1.Synod"
-#define ALL NATIVE_NONE
-#define PG NATIVE_POSTGRES
-#define MY NATIVE_MARIADB
+#define PG FACT_OF_POSTGRES
+#define MY FACT_OF_MARIADB
+#define MONGO FACT_OF_MONGODB
+#define TABLES (PG | MY | FACT_OF_OTHERS)
+#define ALL (TABLES | MONGO)
 
 const struct fact fact_list[] = {
 	{"", "op", FACT_OP, "string", true, ALL},
 	{"", "ts_ms", FACT_MADE_MS, "int64", false, ALL},
-	{"", "ts_us", FACT_MADE_US, "int64", false, ALL},
-	{"", "ts_ns", FACT_MADE_NS, "int64", false, ALL},
+	{"", "ts_us", FACT_MADE_US, "int64", false, TABLES},
+	{"", "ts_ns", FACT_MADE_NS, "int64", false, TABLES},
 	{"source", "version", FACT_VERSION, "string", true, ALL},
 	{"source", "connector", FACT_CONNECTOR, "string", true, ALL},
 	{"source", "name", FACT_NAME, "string", true, ALL},
@@ -23,7 +25,7 @@ const struct fact fact_list[] = {
 	{"source", "ts_us", FACT_COMMIT_US, "int64", false, ALL},
 	{"source", "ts_ns", FACT_COMMIT_NS, "int64", false, ALL},
 	{"source", "schema", FACT_SCHEMA, "string", true, PG},
-	{"source", "table", FACT_TABLE, "string", false, ALL},
+	{"source", "table", FACT_TABLE, "string", false, TABLES},
 	{"source", "txId", FACT_TXN_ID, "int64", false, PG},
 	{"source", "lsn", FACT_LSN, "int64", false, PG},
 	{"source", "xmin", FACT_NULL, "int64", false, PG},
@@ -36,6 +38,11 @@ const struct fact fact_list[] = {
 	{"source", "row", FACT_ROW, "int32", true, MY},
 	{"source", "thread", FACT_THREAD, "int64", false, MY},
 	{"source", "query", FACT_NULL, "string", false, MY},
+	{"source", "collection", FACT_TABLE, "string", true, MONGO},
+	{"source", "ord", FACT_ORD, "int32", true, MONGO},
+	{"source", "lsid", FACT_SESSION, "string", false, MONGO},
+	{"source", "txnNumber", FACT_TXN_NUMBER, "int64", false, MONGO},
+	{"source", "wallTime", FACT_WALL_TIME, "int64", false, MONGO},
 	{"transaction", "id", FACT_TRANSACTION_ID, "string", true, ALL},
 	{"transaction", "total_order", FACT_TOTAL_ORDER, "int64", true, ALL},
 	{"transaction", "data_collection_order", FACT_TABLE_ORDER, "int64",
@@ -43,9 +50,16 @@ const struct fact fact_list[] = {
 	{.name = NULL},
 };
 
+enum fact_sources fact_source_of(const struct origin_table *origin)
+{
+	if (origin->kind == NATIVE_POSTGRES || origin->kind == NATIVE_MARIADB)
+		return origin->kind == NATIVE_POSTGRES ? PG : MY;
+	return strcmp(origin->type, "mongodb") == 0 ? MONGO : FACT_OF_OTHERS;
+}
+
 bool fact_is_of(const struct fact *f, const struct origin_table *origin)
 {
-	return f->only == ALL || f->only == origin->kind;
+	return (f->sources & fact_source_of(origin)) != 0;
 }
 
 const struct fact *fact_find(const char *name)
@@ -120,7 +134,7 @@ static void put_known(struct value_buf *b, uint64_t n)
 
 static void put_sequence(struct value_buf *b, const struct fact_source *s)
 {
-	if (s->origin->kind != PG || !s->place->at) {
+	if (s->origin->kind != NATIVE_POSTGRES || !s->place->at) {
 		put_raw(b, "null");
 		return;
 	}
@@ -202,6 +216,24 @@ static void put_place(struct value_buf *b, enum fact_way way,
 		put_known(b, way == FACT_THREAD ? p->thread_id : 0);
 }
 
+/* `at` is the cluster time, and `file` the session of a transaction. */
+static void put_oplog_place(struct value_buf *b, enum fact_way way,
+			    const struct fact_source *s)
+{
+	const struct origin_place *p = s->place;
+
+	if (way == FACT_ORD)
+		put_u64(b, (uint32_t)p->at);
+	else if (way == FACT_WALL_TIME && s->op != 'r')
+		put_clock(b, FACT_COMMIT_MS, s);
+	else if (way == FACT_SESSION && p->file.len)
+		put_string(b, p->file);
+	else if (way == FACT_TXN_NUMBER && p->file.len)
+		put_u64(b, p->txn_id);
+	else
+		put_raw(b, "null");
+}
+
 void fact_put(struct value_buf *b, enum fact_way way,
 	      const struct fact_source *s)
 {
@@ -219,6 +251,10 @@ void fact_put(struct value_buf *b, enum fact_way way,
 		put_known(b, 0);
 	else if (way >= FACT_TXN_ID && way <= FACT_THREAD)
 		put_place(b, way, s->place);
+	else if (way >= FACT_ORD && way <= FACT_WALL_TIME)
+		put_oplog_place(b, way, s);
+	else if (way == FACT_IS_DELETED)
+		put_raw(b, s->op == 'd' ? "true" : "false");
 	else if (way == FACT_TRANSACTION)
 		put_transaction(b, s);
 	else if (way == FACT_TRANSACTION_ID)

@@ -33,14 +33,28 @@ enum fact_way {
 	FACT_POS,
 	FACT_ROW,
 	FACT_THREAD,
+	FACT_ORD,
+	FACT_SESSION,
+	FACT_TXN_NUMBER,
+	FACT_WALL_TIME,
 	FACT_TRANSACTION, /* with the next three in it */
 	FACT_TRANSACTION_ID,
 	FACT_TOTAL_ORDER,
 	FACT_TABLE_ORDER,
 	FACT_ID,
 	FACT_DELETED,
+	FACT_IS_DELETED, /* the same as a Boolean */
 	FACT__N
 };
+
+enum fact_sources {
+	FACT_OF_POSTGRES = 1,
+	FACT_OF_MARIADB = 2,
+	FACT_OF_MONGODB = 4,
+	FACT_OF_OTHERS = 8
+};
+/* The one that this origin is. */
+enum fact_sources fact_source_of(const struct origin_table *origin);
 
 struct fact {
 	const char *part; /* of the envelope: "source", "transaction", "" */
@@ -48,7 +62,7 @@ struct fact {
 	enum fact_way way;
 	const char *type; /* in a schema */
 	bool is_required;
-	enum native_kind only; /* NATIVE_NONE: each source has it */
+	unsigned sources; /* that have it: bits of enum fact_sources */
 };
 /* In the order in which an envelope has those of a part. */
 extern const struct fact fact_list[];

@@ -153,7 +153,8 @@ static int find_added(struct draft *d, struct err *e)
 	const struct style *s = d->s;
 
 	if (s->format == FORMAT_ROW && s->deletes >= DELETES_REWRITE)
-		add_text(d, "__deleted", FACT_DELETED);
+		add_text(d, "__deleted",
+			 d->l->document.body ? FACT_IS_DELETED : FACT_DELETED);
 	int n = read_added(d, s->add_fields, d->added + d->n_added,
 			   d->added_types + d->n_added, e);
 	if (n < 0)
@@ -200,6 +201,7 @@ static void find_forms(struct draft *d)
 			form_init(&l->forms[l->n_forms++], d->s, l->table, i,
 				  d->arena);
 	qsort(l->forms, l->n_forms, sizeof *l->forms, by_place);
+	l->document = document_find(l->forms, l->n_forms);
 	for (const struct form *f = l->forms; f < l->forms + l->n_forms; f++) {
 		if (!t->fields[f->field]->is_key)
 			continue;
@@ -284,6 +286,11 @@ static void begin_row_schema(struct draft *d)
 static void begin_envelope_schema(struct draft *d)
 {
 	put_raw(&d->b, STRUCT);
+	if (d->l->document.body) {
+		put_raw(&d->b, document_images_schema);
+		put_raw(&d->b, document_update_schema);
+		return;
+	}
 	begin_row_schema(d);
 	end_struct(d, true, ".Value");
 	put_raw(&d->b, ",\"field\":\"before\"},");
@@ -298,7 +305,10 @@ static void put_source_schema(struct draft *d)
 	put_part_schema(d, "source");
 	end_members(d,
 		    "],\"optional\":false,\"name\":\"io.debezium.connector.");
-	layout_put_name(&d->b, d->l->origin.type);
+	const bool is_mongodb =
+		fact_source_of(&d->l->origin) == FACT_OF_MONGODB;
+
+	layout_put_name(&d->b, is_mongodb ? "mongo" : d->l->origin.type);
 	put_raw(&d->b, ".Source\",\"version\":1,\"field\":\"source\"}");
 }
 
@@ -312,18 +322,30 @@ void layout_put_source_schema(struct value_buf *b,
 	*b = d.b;
 }
 
-static void put_envelope_schema(struct draft *d)
+static void put_transaction_schema(struct draft *d)
 {
-	begin_envelope_schema(d);
-	put_source_schema(d);
-	put_raw(&d->b, "," STRUCT);
+	put_raw(&d->b, STRUCT);
 	put_part_schema(d, "transaction");
 	end_members(d, "],\"optional\":true,\"name\":\"event.block\","
 		       "\"version\":1,\"field\":\"transaction\"},");
+}
+
+/* In the envelope of a document, the transaction comes last. */
+static void put_envelope_schema(struct draft *d)
+{
+	const bool is_document = d->l->document.body != NULL;
+
+	begin_envelope_schema(d);
+	put_source_schema(d);
+	put_char(&d->b, ',');
+	if (!is_document)
+		put_transaction_schema(d);
 	put_part_schema(d, "");
+	if (is_document)
+		put_transaction_schema(d);
 	put_added_schema(d);
 	end_struct(d, false, ".Envelope");
-	put_raw(&d->b, ",\"version\":2}");
+	put_raw(&d->b, is_document ? "}" : ",\"version\":2}");
 }
 
 static const struct event_schema *end_schema(struct draft *d)
@@ -398,6 +420,8 @@ static void add_rows(struct draft *d)
 {
 	add_step(d, "{\"before\":", STEP_BEFORE, FACT_NULL);
 	add_step(d, ",\"after\":", STEP_AFTER, FACT_NULL);
+	if (d->l->document.body)
+		add_step(d, ",\"updateDescription\":", STEP_UPDATE, FACT_NULL);
 }
 
 static void lay_envelope(struct draft *d)
@@ -410,8 +434,12 @@ static void lay_envelope(struct draft *d)
 	add_rows(d);
 	put_raw(&d->b, ",\"source\":{");
 	add_part(d, "source");
-	add_step(d, "},\"transaction\":", STEP_FACT, FACT_TRANSACTION);
+	put_char(&d->b, '}');
+	if (!d->l->document.body)
+		add_member(d, "transaction", FACT_TRANSACTION);
 	add_part(d, "");
+	if (d->l->document.body)
+		add_member(d, "transaction", FACT_TRANSACTION);
 	add_end(d);
 }
 
@@ -489,9 +517,15 @@ int layout_init(struct layout *l, struct event_maker *m,
 		.steps = arena_zero(arena, STEPS_MAX, sizeof *l->steps)};
 	if (t->origin)
 		l->origin = *t->origin;
+	find_forms(&d);
 	if (find_topic(&d, e) || find_added(&d, e))
 		return ERR_INVALID;
-	find_forms(&d);
+	if (l->document.body && s->format == FORMAT_ROW &&
+	    event_needs_schemas(m))
+		return err_set(e, ERR_INVALID,
+			       "collection %.64s has no schema for format: "
+			       "row; declare its fields in the table's types",
+			       l->origin.table);
 	const int rc = route_init(l, m, e);
 	if (rc)
 		return rc;

@@ -4,6 +4,7 @@
 #ifndef CONNECTORS_EVENT_LAYOUT_H
 #define CONNECTORS_EVENT_LAYOUT_H
 
+#include "connectors/event/document.h"
 #include "connectors/event/route.h"
 
 enum step_way {
@@ -12,6 +13,7 @@ enum step_way {
 	STEP_QUOTED, /* a fact; if it is a number, in quotes */
 	STEP_BEFORE,
 	STEP_AFTER,
+	STEP_UPDATE,  /* of a document */
 	STEP_COLUMNS, /* of the row, or of a deleted one; without braces */
 	STEP__N
 };
@@ -35,6 +37,7 @@ struct layout {
 	const char *schema_name; /* what the names of its schemas begin with */
 	struct form *forms;      /* in the order of the source's columns */
 	size_t n_forms;
+	struct document_forms document;
 	/* In the order of its primary key; nth: in the key of a change. */
 	struct layout_key {
 		const struct form *form;

@@ -62,7 +62,10 @@ static int put_key(struct work *w, struct bytes key)
 	for (size_t i = 0; i < l->n_keys; i++) {
 		put_char(w->pen.b, i ? ',' : '{');
 		put_bytes(w->pen.b, l->keys[i].form->label);
-		if (put_value(w, l->keys[i].form, &w->key[l->keys[i].nth]))
+		if (l->document.body && w->m->style.format == FORMAT_ROW)
+			document_put_plain(w->pen.b, w->key->bytes,
+					   w->pen.arena);
+		else if (put_value(w, l->keys[i].form, &w->key[l->keys[i].nth]))
 			return ERR_DATA;
 	}
 	put_char(w->pen.b, '}');
@@ -176,6 +179,11 @@ static int put_columns(struct work *w, bool is_past)
 {
 	int rc = 0;
 
+	if (w->l->document.body) {
+		document_put_fields(w->pen.b, &w->l->document, w->row,
+				    w->key->bytes, w->pen.arena);
+		return 0;
+	}
 	w->pen.is_past = is_past;
 	for (size_t i = 0; rc == 0 && i < w->l->n_forms; i++) {
 		if (i)
@@ -191,6 +199,10 @@ static int put_row(struct work *w, bool is_past)
 {
 	const char op = w->facts.op;
 
+	if (w->l->document.body) {
+		document_put_image(w->pen.b, &w->l->document, w->row, is_past);
+		return 0;
+	}
 	if (is_past ? op != 'd' && !(op == 'u' && w->row->old)
 		    : op == 'd' || op == 't') {
 		put_raw(w->pen.b, "null");
@@ -225,6 +237,8 @@ static int put_steps(struct work *w)
 			fact_put(w->pen.b, s->fact, &w->facts);
 		else if (s->way == STEP_QUOTED)
 			put_quoted(w, s->fact);
+		else if (s->way == STEP_UPDATE)
+			document_put_update(w->pen.b, &w->l->document, w->row);
 		else if (s->way == STEP_COLUMNS
 				 ? put_columns(w, w->facts.op == 'd')
 				 : put_row(w, s->way == STEP_BEFORE))

@@ -1,4 +1,5 @@
 /* From the events of the change stream to transactions of changes. */
+#include "connectors/event/put.h"
 #include "connectors/mongodb/capture_inner.h"
 #include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
@@ -121,7 +122,7 @@ static int make_rows(struct capture_handle *h, const struct mongodb_source *s,
 	return 0;
 }
 
-/* Events have the session as Debezium has it, in the place of a GTID. */
+/* As in Debezium, a transaction is named after its session and its number. */
 static void set_place(struct capture_handle *h,
 		      const struct mongodb_event *event,
 		      struct change_writer *w)
@@ -135,7 +136,12 @@ static void set_place(struct capture_handle *h,
 	(void)extjson_write_document(
 		&(struct extjson){.out = &text, .style = EXTJSON_STRICT},
 		&session);
+	const size_t session_len = text.len;
+
+	put_char(&text, ':');
+	put_u64(&text, event->txn_number);
 	w->place.gtid = value_buf_end(&text, &h->row_arena);
+	w->place.file = (struct bytes){w->place.gtid.data, session_len};
 	w->place.txn_id = event->txn_number;
 	w->place.order = h->at.n_open + 1;
 }

@@ -270,9 +270,16 @@ int mongodb_reader_next(struct reader_handle *h, size_t max,
 	append_projection(h->mapping, command);
 	h->sink = sink;
 	h->n_read = 0;
+	const bool has_bound = h->last_id != NULL;
 	const int rc = mongodb_query(&h->client, command, take_next, h, e);
 
-	return rc ? rc : h->n_read == limit;
+	if (rc || h->n_read == limit || !has_bound)
+		return rc ? rc : h->n_read == limit;
+	/* With a lower bound, the scan ends before MaxKey. */
+	return mongodb_query(&h->client,
+			     BCON_NEW("find", BCON_UTF8(h->table.side->table),
+				      "filter", "{", "_id", BCON_MAXKEY, "}"),
+			     take_next, h, e);
 }
 
 void mongodb_reader_normalize(struct reader_handle *h, struct bytes key,

@@ -66,8 +66,8 @@ int mongodb_snapshot_find(struct mongodb_snapshot *s, const char *collection,
 	clear_result(s);
 	return read_documents(s,
 			      BCON_NEW("find", BCON_UTF8(collection), "filter",
-				       "{", "_id", "{", "$in",
-				       BCON_ARRAY(ids), "}", "}"),
+				       "{", "_id", "{", "$in", BCON_ARRAY(ids),
+				       "}", "}"),
 			      e);
 }
 
