@@ -116,6 +116,7 @@ int import_debezium(const struct import_request *request, struct arena *arena,
 		import_converters(&t);
 		import_tables(&t);
 		import_source_rules(&t);
+		import_route_metadata(&t);
 		collect(&t, out);
 	}
 	json_decref(t.source);

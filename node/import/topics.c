@@ -1,6 +1,7 @@
 /* Topic names, message keys, metadata topics and the settings of new topics. */
 #include <string.h>
 
+#include "connectors/event/pattern.h"
 #include "node/import/translation.h"
 
 static void name_topics(struct translation *t)
@@ -189,4 +190,63 @@ void import_topics(struct translation *t)
 	add_heartbeats(t, o ? o->value : ".");
 	choose_keys(t);
 	create_topics(t);
+}
+
+/* -- routes of the metadata topics ----------------------------------------- */
+
+static const struct {
+	const char *option, *topic_option, *topic;
+} metadata_topics[] = {
+	{"transaction_events", "transaction_topic", "{prefix}.transaction"},
+	{"heartbeat", "heartbeat_topic", "__debezium-heartbeat.{prefix}"},
+	{"schema_changes", "schema_topic", "{prefix}"},
+};
+
+/* A route that is not valid renames nothing here, and fails the plan. */
+static const char *routed(struct translation *t, const char *topic)
+{
+	const json_t *routes = json_object_get(t->kafka, "routes");
+
+	for (size_t i = 0; i < json_array_size(routes); i++) {
+		const json_t *route = json_array_get(routes, i);
+		const char *replacement = import_text(route, "topic");
+		const struct pattern *match = NULL;
+		struct err e = {0};
+
+		if (*replacement &&
+		    pattern_compile(import_text(route, "match"), false,
+				    t->arena, &match, &e) == 0 &&
+		    pattern_check_replacement(match, replacement, &e) == 0)
+			(void)pattern_replace(match, replacement, &topic,
+					      t->arena, &e);
+	}
+	return topic;
+}
+
+void import_route_metadata(struct translation *t)
+{
+	static const char prefix[] = "{prefix}";
+
+	for (size_t i = 0; i < sizeof metadata_topics / sizeof *metadata_topics;
+	     i++) {
+		const char *key = metadata_topics[i].topic_option;
+		const char *on =
+			import_text(t->kafka, metadata_topics[i].option);
+		const char *topic = import_text(t->kafka, key);
+
+		if (!*on || strcmp(on, "false") == 0)
+			continue;
+		topic = *topic ? topic : metadata_topics[i].topic;
+		const char *at = strstr(topic, prefix);
+
+		if (at)
+			topic = import_format(t, "%.*s%s%s", (int)(at - topic),
+					      topic,
+					      import_text(t->kafka, "prefix"),
+					      at + strlen(prefix));
+		const char *renamed = routed(t, topic);
+
+		if (strcmp(renamed, topic) != 0)
+			import_put(t, NULL, t->kafka, key, renamed);
+	}
 }

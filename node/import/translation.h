@@ -163,6 +163,8 @@ void import_converters(struct translation *t);
 void import_tables(struct translation *t);
 /* Applies the tables of source_rules.c to all that is left. */
 void import_source_rules(struct translation *t);
+/* Connect's routers also rename the metadata topics, and `routes` do not. */
+void import_route_metadata(struct translation *t);
 /* The definition as YAML, with a comment on what is not honored. */
 const char *import_output(struct translation *t,
 			  const struct import_result *result);

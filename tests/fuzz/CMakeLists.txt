@@ -51,6 +51,7 @@ endif()
 synod_fuzz(define SOURCES define_fuzz.c NEEDS synod_define)
 synod_fuzz(discover SOURCES discover_fuzz.c NEEDS synod_http synod_config)
 synod_fuzz(hello SOURCES hello_fuzz.c NEEDS synod_wire)
+synod_fuzz(import ROUNDS 2000 SOURCES import_fuzz.c NEEDS synod_import)
 synod_fuzz(jwt ROUNDS 2000 SOURCES jwt_fuzz.c NEEDS synod_oidc)
 synod_fuzz(messages SOURCES messages_fuzz.c message_types.c NEEDS synod_proto)
 synod_fuzz(inflow SOURCES inflow_fuzz.c ../unit/connectors/inflow_rig.c

@@ -355,6 +355,10 @@ static void test_transforms(void **state)
 		 "synod: 1",
 		 "transforms.x.type:unsupported "
 		 "transforms.x.password:unsupported"},
+		{POSTGRES SMT "RegexRouter\ntransforms.x.regex=(shop.*)\n"
+			      "transforms.x.replacement=eu.$1\n"
+			      "provide.transaction.metadata=true",
+		 "transaction_topic: eu.shop.transaction", ""},
 		{POSTGRES "transforms=x", "synod: 1",
 		 "transforms:unsupported"}};
 
