@@ -164,12 +164,12 @@ static void start_snapshot(struct admin *admin, struct door_request *request,
 	struct start x = {.arena = &admin->arena,
 			  .catalog = runner_catalog(admin->run),
 			  .in = in,
-			  .sync = admin_find_sync(admin, request, in->sync),
-			  .body = SYNOD__COMMAND__SNAPSHOT__INIT};
+			  .sync = admin_find_sync(admin, request, in->sync)};
 	struct err e = {0};
 
 	if (!x.sync)
 		return;
+	synod__command__snapshot__init(&x.body);
 	int rc = check_start(&x, &e);
 
 	x.body.tables =
@@ -196,8 +196,9 @@ static void start_snapshot(struct admin *admin, struct door_request *request,
 static void cancel_snapshot(struct admin *admin, struct door_request *request,
 			    uint64_t id)
 {
-	Synod__Command__Snapshot body = SYNOD__COMMAND__SNAPSHOT__INIT;
+	Synod__Command__Snapshot body;
 
+	synod__command__snapshot__init(&body);
 	body.step = SYNOD__COMMAND__SNAPSHOT__STEP__CANCEL;
 	body.id = id;
 	body.author = admin_author(admin, request);

@@ -133,9 +133,9 @@ static void show_progress(struct waiter *w, const Synod__Admin__SnapshotInfo *s)
 static int ask_progress(struct waiter *w)
 {
 	struct ctl *c = w->c;
-	Synod__Admin__SnapshotRequest body =
-		SYNOD__ADMIN__SNAPSHOT_REQUEST__INIT;
+	Synod__Admin__SnapshotRequest body;
 
+	synod__admin__snapshot_request__init(&body);
 	body.id = w->id;
 	link_answer_clear(&w->answer);
 	if (link_call_any(&c->link, &body.base, (int)c->options.timeout_ms,
@@ -239,11 +239,11 @@ static int follow_snapshot(struct ctl *c, int64_t wait_ms,
 static int request_snapshot(struct waiter *w)
 {
 	struct ctl *c = w->c;
-	Synod__Admin__SnapshotRequest body =
-		SYNOD__ADMIN__SNAPSHOT_REQUEST__INIT;
+	Synod__Admin__SnapshotRequest body;
 	const struct ctl_options *o = &c->options;
 	char *tables[CTL_TEXTS_MAX], *wheres[CTL_TEXTS_MAX];
 
+	synod__admin__snapshot_request__init(&body);
 	for (; body.n_tables < o->tables.n; body.n_tables++)
 		tables[body.n_tables] = ctl_text(o->tables.list[body.n_tables]);
 	for (; body.n_where < o->wheres.n; body.n_where++)
@@ -311,12 +311,12 @@ const struct ctl_command command_sync_snapshot = {
 /* -- snapshot list, wait and cancel ---------------------------------------- */
 static int ask_snapshots(struct ctl *c, const char *sync, uint64_t id)
 {
-	Synod__Admin__SnapshotRequest body =
-		SYNOD__ADMIN__SNAPSHOT_REQUEST__INIT;
+	Synod__Admin__SnapshotRequest body;
 	const struct ctl_due due = {
 		.body_case = SYNOD__ADMIN__RESPONSE__BODY_SNAPSHOT,
 		.otherwise = "not a list of snapshots"};
 
+	synod__admin__snapshot_request__init(&body);
 	body.sync = ctl_text(sync);
 	body.id = id;
 	return ctl_ask(c, &body.base, &due);
@@ -393,8 +393,9 @@ const struct ctl_command command_snapshot_wait = {
 
 static int run_snapshot_cancel(struct ctl *c)
 {
-	Synod__Admin__SnapshotRequest body =
-		SYNOD__ADMIN__SNAPSHOT_REQUEST__INIT;
+	Synod__Admin__SnapshotRequest body;
+
+	synod__admin__snapshot_request__init(&body);
 	const int rc = act_number(c, c->args[0], &body.id);
 
 	body.action = SYNOD__ADMIN__SNAPSHOT_REQUEST__ACTION__CANCEL;

@@ -62,11 +62,12 @@ static int submit(struct machine *m, Synod__Command__Snapshot *body)
 static uint64_t start(struct machine *m, uint32_t target_id, uint32_t first,
 		      uint32_t second)
 {
-	Synod__Command__Snapshot body = SYNOD__COMMAND__SNAPSHOT__INIT;
-	Synod__Command__Snapshot__Table a =
-		SYNOD__COMMAND__SNAPSHOT__TABLE__INIT;
-	Synod__Command__Snapshot__Table b = a, *tables[] = {&a, &b};
+	Synod__Command__Snapshot body;
+	Synod__Command__Snapshot__Table a, b, *tables[] = {&a, &b};
 
+	synod__command__snapshot__init(&body);
+	synod__command__snapshot__table__init(&a);
+	b = a;
 	a.table_id = first;
 	a.filter = codec_lend(bytes_of_text("filter"));
 	b.table_id = second;
@@ -78,8 +79,9 @@ static uint64_t start(struct machine *m, uint32_t target_id, uint32_t first,
 
 static int cancel(struct machine *m, uint64_t id)
 {
-	Synod__Command__Snapshot body = SYNOD__COMMAND__SNAPSHOT__INIT;
+	Synod__Command__Snapshot body;
 
+	synod__command__snapshot__init(&body);
 	body.step = STEP(CANCEL);
 	body.id = id;
 	return submit(m, &body);
@@ -100,8 +102,9 @@ static Synod__Command__SnapshotProgress progress(uint64_t id, uint64_t n_rows,
 static int report(struct machine *m, Synod__Command__Snapshot__Step step,
 		  Synod__Command__SnapshotProgress p, const char *problem)
 {
-	Synod__Command__Snapshot body = SYNOD__COMMAND__SNAPSHOT__INIT;
+	Synod__Command__Snapshot body;
 
+	synod__command__snapshot__init(&body);
 	body.step = step;
 	body.task_id = task_capture_id(SHOP);
 	body.epoch = epoch_of(m, SHOP);
@@ -204,8 +207,9 @@ static void only_the_owner_of_its_source_reports(void **state)
 	struct machine *m = *state;
 	Synod__Command__SnapshotProgress p =
 		progress(start(m, EVENTS, ITEM, 0), 0, "");
-	Synod__Command__Snapshot body = SYNOD__COMMAND__SNAPSHOT__INIT;
+	Synod__Command__Snapshot body;
 
+	synod__command__snapshot__init(&body);
 	body.step = STEP(FINISH);
 	assert_int_equal(submit(m, &body), ERR_CHANGED);
 	body.progress = &p;
