@@ -74,6 +74,8 @@ foreach(promise lagging refilled alternating planned)
   sim_test(sim.product_promise_${promise} LABEL unit
     COMMAND synod-sim-product --promise ${promise} --seeds 50 --covered)
 endforeach()
+sim_test(sim.product_snapshot LABEL sim
+  COMMAND synod-sim-product --promise snapshot --seeds 300 --covered)
 sim_test(sim.product_switched LABEL sim
   COMMAND synod-sim-product --promise switched --seeds 1000 --covered)
 sim_test(sim.product_switched_smoke LABEL unit

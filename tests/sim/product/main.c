@@ -32,7 +32,7 @@ static const char help[] =
 	"  position, restore, standby, unseen, truncate, swap, cluster, "
 	"mixed.\n"
 	"--promise: a directed scenario of --reconcile: lagging, refilled,\n"
-	"  alternating, planned, flags, switched.\n"
+	"  alternating, planned, flags, switched, snapshot.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"exit code: 0 no violation, 1 violations, 64 usage\n";
 

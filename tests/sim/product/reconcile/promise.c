@@ -1,6 +1,8 @@
 #include "tests/sim/product/reconcile/promise.h"
 
 #include "cluster/core/ledger/repair/repair.h"
+#include "cluster/core/snapshot.h"
+#include "proto/codec.h"
 #include "tests/sim/product/reconcile/scenario.h"
 
 enum {
@@ -11,13 +13,14 @@ enum {
 	ALTERNATE_US = 8 * 1000 * MS_US,
 	/* The side whose rows lose a repair, and the first replica. */
 	SECOND_SIDE = 2,
+	N_SNAPSHOTS = 12,
 };
 
 const char *promise_name(enum promise promise)
 {
 	static const char *const names[PROMISE__N] = {
 		"",        "lagging", "refilled", "alternating",
-		"planned", "flags",   "switched"};
+		"planned", "flags",   "switched", "snapshot"};
 
 	return names[promise];
 }
@@ -38,6 +41,8 @@ void promise_prepare(struct world *w)
 	s->last_table = s->first_table + 1;
 	if (s->promise == PROMISE_FLAGS)
 		cutover_prepare(w);
+	if (s->promise == PROMISE_SNAPSHOT)
+		s->fault = w->seed % 2 ? FAULT_TRUNCATE : FAULT_POSITION;
 }
 
 /* -- shared steps ---------------------------------------------------------- */
@@ -128,10 +133,9 @@ static void run_refilled(struct world *w)
 	await_fact(w, is_idle, "the replica to be refilled");
 }
 
-void promise_decided(struct world *w, uint64_t index)
+static void check_refilled(struct world *w, const struct entry *e)
 {
 	const struct scenario *s = w->scenario;
-	const struct entry *e = &w->log[index];
 
 	if (s->promise != PROMISE_REFILLED || e->is_refused ||
 	    e->view.kind != COMMAND_OTHER || !e->view.tree ||
@@ -290,6 +294,83 @@ static void run_planned(struct world *w)
 	w->counts.promises++;
 }
 
+/* -- snapshot -------------------------------------------------------------- */
+static void request_snapshot(struct world *w, uint32_t table_id)
+{
+	Synod__Command__Snapshot body;
+	Synod__Command__Snapshot__Table table, *list = &table;
+
+	synod__command__snapshot__init(&body);
+	synod__command__snapshot__table__init(&table);
+	table.table_id = table_id;
+	body.tables = &list;
+	body.n_tables = 1;
+	body.target_id = SECOND_SIDE;
+	log_body(w, &body.base);
+}
+
+static bool have_snapshots_finished(struct world *w)
+{
+	struct snapshot s = {0};
+
+	while (snapshot_next(&current_leader(w)->kv, &s))
+		if (s.state != SNAPSHOT_FINISHED)
+			return false;
+	return true;
+}
+
+/* A row that overtook a newer change would fail the oracle's clause `alarm`. */
+static void run_snapshot(struct world *w)
+{
+	const struct scenario *s = w->scenario;
+
+	for (uint32_t i = 0; i < N_SNAPSHOTS; i++)
+		request_snapshot(w, s->first_table + i % 2);
+	w->is_calm = false;
+	scenario_run_fault(w);
+	w->is_calm = true;
+	await_fact(w, have_snapshots_finished, "the snapshots to finish");
+}
+
+/* Without read.seek, a snapshot begins again after a failover. */
+static void check_snapshot(struct world *w, const Synod__Command__Batch *b)
+{
+	struct scenario *s = w->scenario;
+	struct change_reader r;
+	struct change_txn txn;
+	struct change c;
+
+	change_reader_init(&r, codec_bytes(b->changes));
+	while (change_next_txn(&r, &txn) > 0)
+		while (txn.kind == TXN_HEAL && change_next(&r, &c) > 0) {
+			const uint32_t key = server_key_number(c.key);
+			uint64_t *last = &s->snapshot_ids[c.table_id][key];
+
+			if (c.op != CHANGE_READ ||
+			    c.table_id != b->mend_table_id)
+				world_bad(w,
+					  "foreign: a snapshot has row %u/%u",
+					  c.table_id, key);
+			if (*last == b->snapshot->id &&
+			    s->search != SEARCH_SCAN)
+				world_bad(w,
+					  "twice: a snapshot repeats row %u/%u",
+					  c.table_id, key);
+			*last = b->snapshot->id;
+		}
+	w->counts.promises++;
+}
+
+void promise_decided(struct world *w, uint64_t index)
+{
+	const struct entry *e = &w->log[index];
+
+	check_refilled(w, e);
+	if (!e->is_refused && e->view.kind == COMMAND_BATCH &&
+	    e->view.batch.snapshot)
+		check_snapshot(w, &e->view.batch);
+}
+
 void promise_run(struct world *w)
 {
 	static void (*const runs[PROMISE__N])(struct world *) = {
@@ -298,7 +379,8 @@ void promise_run(struct world *w)
 		[PROMISE_ALTERNATING] = run_alternating,
 		[PROMISE_PLANNED] = run_planned,
 		[PROMISE_FLAGS] = cutover_run,
-		[PROMISE_SWITCHED] = modes_run};
+		[PROMISE_SWITCHED] = modes_run,
+		[PROMISE_SNAPSHOT] = run_snapshot};
 
 	runs[w->scenario->promise](w);
 }

@@ -23,6 +23,9 @@ enum promise {
 	PROMISE_FLAGS,
 	/* Changes between shadow and live mode, with constraints: modes.h. */
 	PROMISE_SWITCHED,
+	/* Incremental snapshots finish under faults, beside resynchronizations,
+	 * and send no row twice. */
+	PROMISE_SNAPSHOT,
 	PROMISE__N
 };
 const char *promise_name(enum promise promise);

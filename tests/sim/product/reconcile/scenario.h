@@ -53,6 +53,8 @@ struct scenario {
 	struct oracle oracle;
 	struct cutover cutover;
 	struct modes modes;
+	/* Of each row: the last incremental snapshot that has sent it. */
+	uint64_t snapshot_ids[WORLD_TABLES + 1][SERVER_KEYS + 1];
 };
 
 void scenario_run(struct world *w, enum promise promise);
