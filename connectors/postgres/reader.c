@@ -295,9 +295,11 @@ void pg_reader_seek(struct reader_handle *h, struct bytes after)
 /* Into h->last; empty if the table ends before. */
 static int find_range_end(struct reader_handle *h, size_t n_rows, struct err *e)
 {
-	const struct fetch_range range = {.from = {value_buf_view(&h->behind),
-						   (uint32_t)n_rows, &h->arena},
-					  .wants_end = true};
+	const struct fetch_range range = {
+		.from = {.key = value_buf_view(&h->behind),
+			 .limit = (uint32_t)n_rows,
+			 .arena = &h->arena},
+		.wants_end = true};
 	PGresult *r = NULL;
 	struct value *values;
 
@@ -320,9 +322,11 @@ static int find_range_end(struct reader_handle *h, size_t n_rows, struct err *e)
 static int select_some(struct reader_handle *h, size_t limit,
 		       const struct reader_sink *sink, struct err *e)
 {
-	const struct fetch_range range = {.from = {value_buf_view(&h->behind),
-						   (uint32_t)limit, &h->arena},
-					  .last = value_buf_view(&h->last)};
+	const struct fetch_range range = {
+		.from = {.key = value_buf_view(&h->behind),
+			 .limit = (uint32_t)limit,
+			 .arena = &h->arena},
+		.last = value_buf_view(&h->last)};
 	PGresult *r = NULL;
 
 	arena_clear(&h->arena);
