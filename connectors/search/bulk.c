@@ -339,25 +339,11 @@ static int check_for_late_request(struct sending *s, struct err *e)
 {
 	struct search_state *state = s->bulk->state;
 	const int64_t age_us = connector_now_us() - state->stored_us;
-	bool is_late = false;
-	struct err why = {0};
 
 	for (size_t i = 0; i < s->n_sent; i++)
-		is_late |= age_us >= s->sent[i]->target->index.gc_deletes_us;
-	if (!is_late)
-		return 0;
-	int rc = search_state_check(state, &why);
-	const bool is_interrupted = rc == ERR_CLOSED;
-
-	/* The node stops its tasks when it notices that it stood still. */
-	if (is_interrupted)
-		rc = search_state_check(state, &why);
-	if (rc == ERR_FENCED &&
-	    search_state_request_resync(state, &(struct err){0}) == ERR_CLOSED)
-		(void)search_state_request_resync(state, &(struct err){0});
-	if (rc < 0)
-		return err_copy(e, &why);
-	return is_interrupted ? err_set(e, ERR_CLOSED, "interrupted") : 0;
+		if (age_us >= s->sent[i]->target->index.gc_deletes_us)
+			return search_state_resync_if_fenced(state, e);
+	return 0;
 }
 
 static void take_too_large(struct sending *s)

@@ -21,6 +21,7 @@ int search_state_init(struct search_state *s, struct search_client *c,
 {
 	*s = (struct search_state){
 		.client = c,
+		.target = t,
 		.index = option_find(&(struct option_source){t, search_options},
 				     "state_index")};
 	(void)snprintf(s->id, sizeof s->id, "%.32s-%" PRIu32, t->cluster,
@@ -186,6 +187,24 @@ int search_state_request_resync(struct search_state *s, struct err *e)
 
 	if (rc == 0)
 		s->n_resyncs = get_number(r.response, "_version");
+	return rc;
+}
+
+int search_state_resync_if_fenced(const struct search_state *s, struct err *e)
+{
+	struct search_state copy = *s;
+	struct search_server server;
+	struct search_request r;
+
+	if (search_client_open(s->target, &copy.client, e))
+		return e->code;
+	int rc = search_client_connect(copy.client, &server, e);
+
+	if (rc == 0)
+		rc = read_state(&copy, &r, e);
+	if (rc == ERR_FENCED)
+		(void)search_state_request_resync(&copy, &(struct err){0});
+	search_client_close(copy.client);
 	return rc;
 }
 

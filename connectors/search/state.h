@@ -14,6 +14,7 @@ enum { SEARCH_STATE_ID_BYTES = 64 };
 
 struct search_state {
 	struct search_client *client; /* borrowed */
+	const struct connector_target *target; /* borrowed */
 	const char *index;
 	char id[SEARCH_STATE_ID_BYTES];
 
@@ -51,6 +52,10 @@ int search_state_store(struct search_state *s, struct err *e);
  * stored here, 0 if it is not, or an error such as ERR_FENCED. */
 int search_state_check(struct search_state *s, struct err *e);
 int search_state_request_resync(struct search_state *s, struct err *e);
+/* Requests a resynchronization and returns ERR_FENCED if the task has a newer
+ * owner. It uses its own connection, because a node interrupts a task that has
+ * lost its ownership until the task has ended. */
+int search_state_resync_if_fenced(const struct search_state *s, struct err *e);
 int search_state_delete(struct search_state *s, struct err *e);
 
 bool search_state_knows_index(const struct search_state *s, const char *name);

@@ -190,8 +190,8 @@ class Urls(Faults):
 class Pressure(Faults):
     def make_server(self):
         server = SearchServer(self, self.KIND)
-        server.start({"http.max_content_length": "100kb",
-                      "indexing_pressure.memory.limit": "30kb"})
+        server.start({"http.max_content_length": "50kb",
+                      "indexing_pressure.memory.limit": "20kb"})
         return server
 
     def test_413_and_429_lose_nothing(self):
