@@ -246,10 +246,19 @@ class Avro(KafkaStory):
         ours, theirs = ([record for topic in topics
                          for record in self.broker.wait_records(1, prefix + topic)]
                         for prefix in ("", THEIRS))
-        for topic in topics:
-            for subject in f"{topic}-key", f"{topic}-value":
-                self.assert_same_schemas(THEIRS + subject, subject)
-        self.assertEqual([r[2:4] for r in theirs[:2]], [r[2:4] for r in ours[:2]])
+        optional, *subjects = [f"{topic}-{part}" for topic in topics
+                               for part in ("value", "key")]
+        # Apicurio's converter registers equal keys under their first topic only.
+        subjects.remove("outbox.event.note-key")
+        for subject in subjects:
+            self.assert_same_schemas(THEIRS + subject, subject)
+        # Confluent's converter keeps the union around an optional record, and
+        # Apicurio's does not.
+        self.assertEqual(
+            f'["null",{self.registry.versions(THEIRS + optional)[0]["schema"]}]',
+            self.registry.versions(optional)[0]["schema"])
+        self.assertEqual(b"\2" + theirs[0].value[5:], ours[0].value[5:])
+        self.assertEqual(theirs[1][2:4], ours[1][2:4])
         self.assertEqual(self.registry.decode(ours)[0][2:4],
                          ("k1", {"n": 1, "to": {"city": "Oslo"}, "all": [1.5]}))
         beat = self.broker.wait_records(1, "__debezium-heartbeat.shop")
