@@ -84,7 +84,8 @@ static int emit_chunk(struct capture_handle *h, struct chunk *chunk,
 			chunk->is_last = false;
 			break;
 		}
-		load_place(w, &chunk->place, i == chunk->first,
+		/* Debezium marks no document as the first of a snapshot. */
+		load_place(w, &chunk->place, false,
 			   chunk->is_last && i + 1 == chunk->end);
 		load_give_row(w, t, values, key, where != WHERE_FALSE);
 	}

@@ -26,6 +26,9 @@ struct extjson {
 	/* Set if the text would be read back as another value: the document has
 	 * a field such as "$date", or a DBPointer in Debezium's form. */
 	bool is_ambiguous;
+	/* Set if an array has JavaScript code, to which the parser of libbson
+	 * 1.23 gives an invalid index. */
+	bool has_code_in_array;
 };
 
 /* These return NULL, or why the value has no JSON form; `out` then has a part

@@ -130,6 +130,8 @@ static const char *append_json(const struct mongodb_field *f, struct slot s,
 		       "deeply, or has an integer of more than 64 bits";
 	const char *why = extjson_write_value(&j, &value);
 
+	if (j.has_code_in_array)
+		why = "JavaScript code cannot be written into an array";
 	if (!why && !f->is_lossy && !is_same_json(text, value_buf_view(&again)))
 		why = "BSON would change the JSON value: a number has more "
 		      "digits than a double, or a typed value such as $date is "

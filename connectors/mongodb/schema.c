@@ -41,8 +41,10 @@ const struct contract_row mongodb_types[MONGODB_N_TYPES] = {
 	ROW(JSON, "object|array|null|any of the above", SOME, SOME,
 	    "relaxed Extended JSON; no field named like $date; numbers that a "
 	    "long or a double represents"),
-	ROW(JSON, "timestamp|regex|javascript|minKey|maxKey", ALL, ALL, NULL),
-	ROW(JSON, "undefined|symbol|dbPointer|javascriptWithScope", ALL, ALL,
+	ROW(JSON, "timestamp|regex|minKey|maxKey", ALL, ALL, NULL),
+	ROW(JSON, "javascript|javascriptWithScope", ALL, SOME,
+	    "not as an element of an array"),
+	ROW(JSON, "undefined|symbol|dbPointer", ALL, ALL,
 	    NULL),
 	ROW(ENUM, "string", ALL, ALL, NULL),
 	ROW(BIT, "string", SOME, ALL, "only the digits 0 and 1"),

@@ -59,6 +59,10 @@ synod_fuzz(inflow SOURCES inflow_fuzz.c ../unit/connectors/inflow_rig.c
 if(RDKAFKA_FOUND)
   synod_fuzz(kafka ROUNDS 500 SOURCES kafka_fuzz.c NEEDS synod_kafka)
 endif()
+if(TARGET synod_mongodb)
+  synod_fuzz(mongodb SOURCES mongodb_fuzz.c ../unit/connectors/mongodb_bed.c
+    NEEDS synod_mongodb)
+endif()
 synod_fuzz(mqtt ROUNDS 50000 SOURCES mqtt_fuzz.c NEEDS synod_mqtt)
 synod_fuzz(resp ROUNDS 50000 SOURCES resp_fuzz.c NEEDS synod_redis)
 synod_fuzz(search ROUNDS 20000 SOURCES search_fuzz.c NEEDS synod_search)

@@ -103,3 +103,8 @@ synod_test(connectors.clerk_lookup LABELS unit
   SOURCES clerk_lookup_test.c NEEDS synod_clerk)
 synod_test(connectors.clerk_resume LABELS unit
   SOURCES clerk_resume_test.c NEEDS synod_clerk)
+
+if(TARGET synod_mongodb)
+  synod_test(connectors.mongodb LABELS unit
+    SOURCES mongodb_test.c mongodb_bed.c NEEDS synod_mongodb)
+endif()
