@@ -19,9 +19,13 @@ if(RDKAFKA_FOUND)
   synod_room(synod_kafka_server
     SOURCES kafka_reader.c kafka_server.c kafka_warm.c
     NEEDS synod_fleet PkgConfig::RDKAFKA)
-  set(run_events run_events.c)
 else()
   synod_room(synod_kafka_server SOURCES kafka_server.c NEEDS synod_fleet)
+endif()
+if(RDKAFKA_FOUND AND MONGOC_FOUND)
+  set(run_events run_events.c mongodb_server.c)
+  set(run_events_needs PkgConfig::MONGOC)
+else()
   set(run_events run_events_none.c)
 endif()
 
@@ -42,7 +46,7 @@ synod_program(synod-bench
     run_catchup.c
     run_page.c run_reconcile.c run_scale.c run_snapshot.c run_soak.c run_twoway.c
     target.c ${run_events}
-  NEEDS synod_bench_core)
+  NEEDS synod_bench_core ${run_events_needs})
 install(TARGETS synod-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 add_subdirectory(api)

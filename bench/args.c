@@ -32,7 +32,7 @@ static const struct {
 		{"twoway",
 		 "throughput of bidirectional PostgreSQL replication"},
 	[SCENARIO_EVENTS] =
-		{"events", "rate, latency and memory from PostgreSQL to Kafka"},
+		{"events", "rate, latency and memory from a database to Kafka"},
 	[SCENARIO_RECONCILE] = {"reconcile", "time to verify two PostgreSQL "
 					     "tables, compared with reladiff"},
 	[SCENARIO_CATCHUP] = {"catchup", "time for a target to catch up, in "
@@ -218,6 +218,9 @@ static int args_check(const struct args *a, struct err *e)
 			       "synod-bench %s --help",
 			       relay_name(a->rival),
 			       scenario_name(a->scenario));
+	if (a->is_from_mongodb && a->has_rival && a->rival == RELAY_AVRO)
+		return err_set(e, ERR_INVALID,
+			       "--vs avro requires --source postgresql");
 	if (a->scenario == SCENARIO_EVENTS &&
 	    (a->n_rates != 1 || a->n_per_transaction != 1))
 		return err_set(

@@ -93,12 +93,13 @@ struct args {
 	const char *databases[2]; /* HOST:PORT/DATABASE/USER */
 	unsigned n_databases;
 	bool is_json;
-	const char *synodd;  /* borrowed from argv; NULL: look for it */
-	unsigned elections;  /* bit set of enum election_kind */
-	unsigned fails;      /* bit set of enum fail_kind */
-	uint64_t n_warm;     /* transactions that the broker has before */
-	unsigned deliveries; /* bit set of enum delivery */
-	bool is_sqlite;      /* files instead of PostgreSQL */
+	const char *synodd;   /* borrowed from argv; NULL: look for it */
+	unsigned elections;   /* bit set of enum election_kind */
+	unsigned fails;       /* bit set of enum fail_kind */
+	bool is_from_mongodb; /* rather than from PostgreSQL */
+	uint64_t n_warm;      /* transactions that the broker has before */
+	unsigned deliveries;  /* bit set of enum delivery */
+	bool is_sqlite;       /* files instead of PostgreSQL */
 	uint64_t bytes;
 	unsigned nodes;
 	uint64_t sizes_of_fleet[ARGS_LIST_MAX];

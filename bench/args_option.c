@@ -269,6 +269,15 @@ static int set_delivery(struct args *a, const char *value, struct err *e)
 			  e);
 }
 
+static int set_source(struct args *a, const char *value, struct err *e)
+{
+	a->is_from_mongodb = strcmp(value, "mongodb") == 0;
+	if (a->is_from_mongodb || strcmp(value, "postgresql") == 0)
+		return 0;
+	return err_set(e, ERR_INVALID,
+		       "--source %s: expected postgresql or mongodb", value);
+}
+
 static int set_sqlite(struct args *a, const char *value, struct err *e)
 {
 	a->is_sqlite = true;
@@ -429,6 +438,8 @@ const struct option args_options[] = {
 	{"--vs", "RELAY", IN(SCENARIO_EVENTS), set_rival,
 	 "debezium (tuned) or debezium-defaults, on Kafka Connect, or avro "
 	 "(Synod with Avro in place of JSON); runs alternate"},
+	{"--source", "TYPE", IN(SCENARIO_EVENTS), set_source,
+	 "postgresql (the default), or mongodb, whose latency is not measured"},
 	{"--delivery", "LIST", IN(SCENARIO_EVENTS), set_delivery,
 	 "delivery modes to measure: transactions,quick (both)"},
 	{"--warm", "N", IN(SCENARIO_EVENTS), set_warm,

@@ -48,7 +48,7 @@ static const char *const gauge_names[GAUGE__N] = {
 
 static int count_servers(const struct contest *c)
 {
-	return c->kafka ? 1 : 2;
+	return c->args->is_from_mongodb ? 0 : c->kafka ? 1 : 2;
 }
 
 int contest_open(struct contest *c, const struct args *a, struct err *e)
@@ -99,7 +99,11 @@ int heat_arrive(struct heat *h, uint64_t n_rows, struct err *e)
 
 static void servers_cpu(const struct contest *c, struct reading *out)
 {
-	out->v[GAUGE_SOURCE_CPU] = pg_server_cpu_s(c->servers[0]);
+	out->v[GAUGE_SOURCE_CPU] = c->mongodb
+					   ? (double)process_family_cpu_us(
+						     c->mongodb->process.pid) /
+						     1e6
+					   : pg_server_cpu_s(c->servers[0]);
 	out->v[GAUGE_TARGET_CPU] =
 		c->kafka ? (double)process_family_cpu_us(
 				   kafka_server_broker(c->kafka)->pid) /
@@ -168,6 +172,7 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 	const struct relay_spec spec = {
 		.kind = kind,
 		.servers = {c->servers[0], c->servers[1]},
+		.mongodb_port = c->mongodb ? c->mongodb->port : 0,
 		.kafka = c->kafka,
 		.delivery = k->delivery,
 		.registry = c->registry.url,

@@ -64,6 +64,8 @@ struct contest {
 	struct pg_server *servers[2];
 	struct kafka_server *kafka; /* of events, in place of the second one */
 	struct registry_server registry; /* only for RELAY_AVRO */
+	/* In place of the first one; the scenario starts and sets it. */
+	const struct service *mongodb;
 	unsigned n_databases;
 	json_t *cases; /* the rows of those that have run */
 };

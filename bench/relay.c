@@ -53,7 +53,7 @@ bool relay_is_debezium(enum relay_kind kind)
 
 static int count_sides(const struct relay *r)
 {
-	return r->spec.kafka ? 1 : 2;
+	return r->spec.mongodb_port ? 0 : r->spec.kafka ? 1 : 2;
 }
 
 const char *relay_name(enum relay_kind kind)
@@ -102,7 +102,8 @@ void relay_close(struct relay *r)
 	if (r->has_watch)
 		watch_stop(&r->watch);
 	r->has_watch = false;
-	if (r->links[0] && r->links[count_sides(r) - 1])
+	if (r->spec.mongodb_port ||
+	    (r->links[0] && r->links[count_sides(r) - 1]))
 		calls_of(r)->close(r);
 	for (int i = 0; i < 2; i++)
 		side_hang_up(r->links[i]);

@@ -42,6 +42,7 @@ struct kafka_server;
 struct relay_spec {
 	enum relay_kind kind;
 	struct pg_server *servers[2];
+	uint16_t mongodb_port; /* in place of the first one, to Kafka; or 0 */
 	/* In place of the second one, or NULL. The database is the prefix of
 	 * the topic. */
 	struct kafka_server *kafka;

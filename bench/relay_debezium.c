@@ -1,4 +1,4 @@
-/* Debezium as a relay: its connector for PostgreSQL on one Kafka Connect. */
+/* Debezium as a relay: its connector for the source on one Kafka Connect. */
 #include <stdio.h>
 
 #include "bench/kafka_server.h"
@@ -24,17 +24,27 @@ static int begin_connect(struct relay *r, struct err *e)
 {
 	const struct relay_spec *s = &r->spec;
 	const bool is_tuned = s->kind == RELAY_DEBEZIUM;
-	char text[1024];
+	char source[512], text[1024];
 
-	snprintf(text, sizeof(text),
-		 "name=%s\ntopic.prefix=%s\n"
-		 "connector.class=io.debezium.connector.postgresql."
-		 "PostgresConnector\n"
-		 "database.hostname=%s\ndatabase.port=%u\n"
-		 "database.user=" PG_SERVER_USER "\ndatabase.password=\n"
-		 "database.dbname=%s\nplugin.name=pgoutput\n%s",
-		 s->database, s->database, pg_server_host(s->servers[0]),
-		 pg_server_port(s->servers[0]), s->database,
+	if (s->mongodb_port)
+		snprintf(source, sizeof(source),
+			 "connector.class=io.debezium.connector.mongodb."
+			 "MongoDbConnector\n"
+			 "mongodb.connection.string=mongodb://127.0.0.1:%u/"
+			 "?replicaSet=bench\ndatabase.include.list=%s\n",
+			 s->mongodb_port, s->database);
+	else
+		snprintf(source, sizeof(source),
+			 "connector.class=io.debezium.connector.postgresql."
+			 "PostgresConnector\n"
+			 "database.hostname=%s\ndatabase.port=%u\n"
+			 "database.user=" PG_SERVER_USER
+			 "\ndatabase.password=\n"
+			 "database.dbname=%s\nplugin.name=pgoutput\n",
+			 pg_server_host(s->servers[0]),
+			 pg_server_port(s->servers[0]), s->database);
+	snprintf(text, sizeof(text), "name=%s\ntopic.prefix=%s\n%s%s",
+		 s->database, s->database, source,
 		 is_tuned ? TUNED_CONNECTOR : "");
 	return kafka_server_connect_start(s->kafka, text,
 					  is_tuned ? TUNED_WORKER : NULL, e);

@@ -40,6 +40,11 @@ static int begin_nodes(struct relay *r, struct err *e)
 	if (r->spec.kind == RELAY_AVRO)
 		snprintf(avro, sizeof(avro), ", encoding: avro, registry: '%s'",
 			 r->spec.registry);
+	if (r->spec.mongodb_port)
+		snprintf(r->sides[0].yaml, sizeof(r->sides[0].yaml),
+			 "  a: { type: mongodb, host: '127.0.0.1:%u', "
+			 "database: %s }\n",
+			 r->spec.mongodb_port, r->spec.database);
 	if (r->spec.kafka)
 		snprintf(r->sides[1].yaml, sizeof(r->sides[1].yaml),
 			 "  b: { type: kafka, brokers: '%s', tls: disable, "
@@ -55,9 +60,10 @@ static int begin_nodes(struct relay *r, struct err *e)
 	}
 	snprintf(text, sizeof(text),
 		 "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n"
-		 "    %s\n    tables: [public.item%s]\n",
+		 "    %s\n    tables: [%sitem%s]\n",
 		 r->sides[0].yaml, r->sides[1].yaml,
 		 r->spec.is_two_way ? "between: [a, b]" : "from: a\n    to: b",
+		 r->spec.mongodb_port ? "" : "public.",
 		 r->n_more_tables ? ", 'public.item_*'" : "");
 	return work_define(r->fleet, text, e);
 }

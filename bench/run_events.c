@@ -1,4 +1,4 @@
-/* synod-bench events: from PostgreSQL to a consumer of Kafka that reads what is
+/* synod-bench events: from a database to a consumer of Kafka that reads what is
  * committed. One run loads a table, drains a backlog, and then measures single
  * commits, when a Java among the relays is warm. */
 #include <inttypes.h>
@@ -12,10 +12,13 @@
 #include "bench/kafka_reader.h"
 #include "bench/kafka_server.h"
 #include "bench/kafka_warm.h"
+#include "bench/mongodb_server.h"
 #include "bench/pace.h"
 #include "bench/run.h"
 
 enum { MARK_LAST = 1, LOOK_MS = 100, SILENT_MS = 120000, KEY_BYTES = 32 };
+
+static struct mongodb_server mongodb; /* with --source mongodb */
 
 /* The topic has one partition, so a mark comes behind all else. */
 struct consumer {
@@ -41,7 +44,7 @@ static char read_json(const struct kafka_record *r, int64_t *id)
 		       strlen(field));
 	if (!colon || !op)
 		return 0;
-	*id = strtoll(colon + 1, NULL, 10);
+	*id = strtoll(colon + 1 + (colon[1] == '"'), NULL, 10);
 	return op[strlen(field)];
 }
 
@@ -120,8 +123,10 @@ static int compare(struct heat *h, const struct consumer *c, struct err *e)
 	struct side_link *from = h->relay.links[0];
 	int64_t n_rows = 0, id_sum = 0;
 
-	int rc = side_number(from, "SELECT count(*) FROM item", &n_rows, e);
-	if (rc == 0)
+	int rc = from ? side_number(from, "SELECT count(*) FROM item", &n_rows,
+				    e)
+		      : mongodb_server_totals(&mongodb, &n_rows, &id_sum, e);
+	if (rc == 0 && from)
 		rc = side_number(from, "SELECT sum(id) FROM item", &id_sum, e);
 	if (rc == 0 && (n_rows != c->n_rows || id_sum != c->id_sum))
 		return err_set(e, ERR_CORRUPT,
@@ -131,16 +136,22 @@ static int compare(struct heat *h, const struct consumer *c, struct err *e)
 	return rc;
 }
 
-static int load_table(struct heat *h, struct consumer *c, uint64_t n_rows,
-		      struct err *e)
+static int open_topic(const struct heat *h, struct consumer *c,
+		      const char *schema, struct err *e)
 {
 	char topic[64];
 
-	snprintf(topic, sizeof(topic), "%s.public.item",
-		 h->relay.spec.database);
-	int rc = kafka_reader_make_topic(c->reader, topic, 1, e);
-	if (rc == 0)
-		rc = kafka_reader_add(c->reader, topic, SILENT_MS, e);
+	snprintf(topic, sizeof(topic), "%s.%s.item", h->relay.spec.database,
+		 schema);
+	const int rc = kafka_reader_make_topic(c->reader, topic, 1, e);
+
+	return rc ? rc : kafka_reader_add(c->reader, topic, SILENT_MS, e);
+}
+
+static int load_table(struct heat *h, struct consumer *c, uint64_t n_rows,
+		      struct err *e)
+{
+	int rc = open_topic(h, c, "public", e);
 	if (rc == 0)
 		rc = churn_fill(h->relay.links[0], n_rows, e);
 	if (rc == 0)
@@ -207,6 +218,61 @@ static int time_commits(struct heat *h, struct consumer *c, struct reading *out,
 	return rc;
 }
 
+/* The last document comes by the change stream, which shows that it is open. */
+static int load_collection(struct heat *h, struct consumer *c, struct err *e)
+{
+	const int64_t n = (int64_t)churn_rows(h->param);
+	int rc = open_topic(h, c, mongodb.database, e);
+
+	rc = rc ? rc : mongodb_server_fill(&mongodb, 1, n - 1, e);
+	rc = rc ? rc : relay_begin(&h->relay, e);
+	rc = rc ? rc : consume_until(c, (uint64_t)n - 1, e);
+	rc = rc ? rc : mongodb_server_fill(&mongodb, n, n, e);
+	return rc ? rc : consume_until(c, (uint64_t)n, e);
+}
+
+static int drain_oplog(struct heat *h, struct consumer *c, struct reading *out,
+		       struct err *e)
+{
+	const struct clock clock = clock_system();
+	const struct churn *churn = h->param;
+	const uint64_t n_all = churn_rows(churn) + churn->n_changes + 1;
+	int rc = mongodb_server_hold(&mongodb, true, e);
+
+	rc = rc ? rc : mongodb_server_churn(&mongodb, churn, e);
+	rc = rc ? rc : mongodb_server_fill(&mongodb, -MARK_LAST, -MARK_LAST, e);
+	if (rc == 0) {
+		bool has_come;
+
+		rc = consume_one(c, LOOK_MS, &has_come, e);
+		if (has_come)
+			return err_set(e, ERR_CORRUPT,
+				       "the server did not hold the backlog");
+	}
+	rc = rc ? rc : heat_measure(h, e);
+	const int64_t begin_us = clock_mono_us(&clock);
+
+	rc = rc ? rc : mongodb_server_hold(&mongodb, false, e);
+	rc = rc ? rc : consume_until(c, n_all, e);
+	out->v[GAUGE_RATE] = (double)churn->n_changes * 1e6 /
+			     (double)(clock_mono_us(&clock) - begin_us);
+	return rc ? rc : heat_take(h, out, e);
+}
+
+static int measure_mongodb(struct heat *h, struct reading *out, struct err *e)
+{
+	struct consumer c = {.reader = kafka_reader_open(
+				     kafka_server_brokers(h->contest->kafka))};
+
+	mongodb.database = h->relay.spec.database;
+	int rc = load_collection(h, &c, e);
+
+	rc = rc ? rc : drain_oplog(h, &c, out, e);
+	rc = rc ? rc : compare(h, &c, e);
+	kafka_reader_close(c.reader);
+	return rc;
+}
+
 static int measure_events(struct heat *h, struct reading *out, struct err *e)
 {
 	struct consumer c = {.reader = kafka_reader_open(
@@ -224,13 +290,52 @@ static int measure_events(struct heat *h, struct reading *out, struct err *e)
 	return rc;
 }
 
+static int run_delivery(struct contest *contest, const char *delivery,
+			struct err *e)
+{
+	const struct args *a = contest->args;
+	const struct churn churn = {a->n_changes, a->per_transaction[0]};
+	char title[160], latency[48] = "";
+
+	if (!a->is_from_mongodb)
+		snprintf(latency, sizeof(latency),
+			 "; then %" PRIu64 " commits a second", a->rates[0]);
+	snprintf(title, sizeof(title),
+		 "events%s, delivery %s: %" PRIu64 " changes, %" PRIu64
+		 " per transaction%s",
+		 a->is_from_mongodb ? " from MongoDB" : "", delivery,
+		 churn.n_changes, churn.per_transaction, latency);
+	const struct contest_case k = {
+		.run = a->is_from_mongodb ? measure_mongodb : measure_events,
+		.param = &churn,
+		.gauge = GAUGE_RATE,
+		.title = title,
+		.delivery = delivery,
+		.row = json_pack("{s:s, s:s*, s:s, s:I, s:I, s:I}", "scenario",
+				 "events", "source",
+				 a->is_from_mongodb ? "mongodb" : NULL,
+				 "delivery", delivery, "changes",
+				 (json_int_t)churn.n_changes, "per_transaction",
+				 (json_int_t)churn.per_transaction, "commits_s",
+				 (json_int_t)a->rates[0])};
+
+	return contest_run(contest, &k, e);
+}
+
 int run_events(const struct args *a)
 {
-	const struct churn churn = {a->n_changes, a->per_transaction[0]};
 	struct contest contest;
 	struct err e = {0};
+
+	if (a->is_from_mongodb && a->has_rival && relay_is_debezium(a->rival) &&
+	    mongodb_server_choose_jars(&e))
+		return run_error(&e);
 	int rc = contest_open(&contest, a, &e);
 
+	if (rc == 0 && a->is_from_mongodb) {
+		rc = mongodb_server_open(&mongodb, &e);
+		contest.mongodb = &mongodb.service;
+	}
 	if (rc == 0 && a->n_warm) {
 		fprintf(stderr,
 			"warming the broker: %" PRIu64 " transactions\n",
@@ -238,30 +343,11 @@ int run_events(const struct args *a)
 		rc = kafka_warm(kafka_server_brokers(contest.kafka), a->n_warm,
 				&e);
 	}
-	for (unsigned i = 0; rc == 0 && i < DELIVERY__N; i++) {
-		char title[160];
-		if (!(a->deliveries & 1U << i))
-			continue;
-		const char *delivery = delivery_name((enum delivery)i);
-		snprintf(title, sizeof(title),
-			 "events, delivery %s: %" PRIu64 " changes, %" PRIu64
-			 " per transaction; then %" PRIu64 " commits a second",
-			 delivery, churn.n_changes, churn.per_transaction,
-			 a->rates[0]);
-		const struct contest_case k = {
-			.run = measure_events,
-			.param = &churn,
-			.gauge = GAUGE_RATE,
-			.title = title,
-			.delivery = delivery,
-			.row = json_pack(
-				"{s:s, s:s, s:I, s:I, s:I}", "scenario",
-				"events", "delivery", delivery, "changes",
-				(json_int_t)churn.n_changes, "per_transaction",
-				(json_int_t)churn.per_transaction, "commits_s",
-				(json_int_t)a->rates[0])};
-		rc = contest_run(&contest, &k, &e);
-	}
+	for (unsigned i = 0; rc == 0 && i < DELIVERY__N; i++)
+		if (a->deliveries & 1U << i)
+			rc = run_delivery(&contest,
+					  delivery_name((enum delivery)i), &e);
 	contest_close(&contest, rc == 0);
+	mongodb_server_close(&mongodb);
 	return rc ? run_error(&e) : RUN_OK;
 }
