@@ -152,6 +152,7 @@ step_servers() {
 	kubernetes_install
 	vault_install
 	mongodb_install
+	debezium_mongodb_install
 	opensearch_install
 	elasticsearch_install
 	[ "$1" = nightly ] || return 0

@@ -274,6 +274,21 @@ mongosh_make() {
 			--no-package-lock --no-audit --no-fund mongosh@2.3.8
 }
 
+# Connect's class path for Debezium's MongoDB connector; after kafka_install.
+debezium_mongodb_install() {
+	server_install "Debezium for MongoDB" debezium-mongodb mvn \
+		debezium_mongodb_make
+}
+
+debezium_mongodb_make() {
+	[ -e build/kafka/complete ] &&
+		mvn -q -B -f tests/kafka/mongodb-pom.xml dependency:copy-dependencies \
+			-DincludeGroupIds=io.debezium,org.mongodb -DincludeScope=runtime \
+			-DoutputDirectory="$home/jars" &&
+		find build/kafka/jars/ -name '*.jar' ! -name 'debezium-*' \
+			-exec ln -sr {} "$home/jars" \;
+}
+
 pymongo_make() {
 	python3 -m pip install --quiet --only-binary :all: --target "$home" pymongo
 }

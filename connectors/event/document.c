@@ -82,12 +82,17 @@ void document_put_update(struct value_buf *b, const struct document_forms *d,
 }
 
 /* -- plain JSON ------------------------------------------------------------ */
+static bool is_name(struct bytes name, const char *quoted)
+{
+	return bytes_compare(name, bytes_of_text(quoted)) == 0;
+}
+
 static struct bytes member(struct bytes object, const char *quoted_name)
 {
 	if (!object.len || object.data[0] != '{')
 		return (struct bytes){0};
 	for (struct json_walk w = json_walk(object); json_walk_next(&w);)
-		if (text_is_word(w.name, quoted_name))
+		if (is_name(w.name, quoted_name))
 			return w.value;
 	return (struct bytes){0};
 }
@@ -139,21 +144,21 @@ static bool put_typed(struct value_buf *b, struct bytes object,
 	int64_t seconds;
 
 	for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++)
-		if (text_is_word(w->name, strings[i])) {
+		if (is_name(w->name, strings[i])) {
 			document_put_plain(b, base64.len ? base64 : w->value,
 					   arena);
 			return true;
 		}
-	if (text_is_word(w->name, "\"$numberLong\""))
+	if (is_name(w->name, "\"$numberLong\""))
 		return put_long(b, w->value, arena);
-	if (text_is_word(w->name, "\"$date\""))
+	if (is_name(w->name, "\"$date\""))
 		return put_date_ms(b, w->value, arena);
-	if (text_is_word(w->name, "\"$timestamp\"") &&
+	if (is_name(w->name, "\"$timestamp\"") &&
 	    text_read_i64(member(w->value, "\"t\""), &seconds) == 0) {
 		put_i64(b, (uint32_t)seconds * INT64_C(1000));
 		return true;
 	}
-	if (!text_is_word(w->name, "\"$regex\"") || !options.len)
+	if (!is_name(w->name, "\"$regex\"") || !options.len)
 		return false;
 	put_raw(b, "{\"regex\":");
 	document_put_plain(b, w->value, arena);

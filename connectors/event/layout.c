@@ -244,6 +244,7 @@ static void put_member(struct draft *d, const struct fact *f)
 		f->is_required || (f->part && f->way == FACT_TABLE &&
 				   d->l->origin.kind == NATIVE_POSTGRES);
 
+	is_required &= f->way != FACT_OP || !d->l->document.body;
 	put_raw(&d->b, "{\"type\":");
 	put_text(&d->b, f->type);
 	put_raw(&d->b,

@@ -1,5 +1,5 @@
 <!-- Debezium's MongoDB connector, whose latest release on Maven Central is older
-     than the one in pom.xml. It is therefore a Connect plugin with its own jars. -->
+     than the one in pom.xml. The two cannot share a class path. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>synod</groupId>

@@ -9,7 +9,7 @@ from harness import BUILD, Cluster, main
 from harness.kafka import THEIRS, KafkaStory, assert_same_records
 from harness.mongodb import Mongodb, bson
 
-PLUGINS = (BUILD.parent / "debezium-mongodb/plugins").resolve()
+JARS = (BUILD.parent / "debezium-mongodb/jars").resolve()
 
 
 def all_types():
@@ -36,9 +36,9 @@ def deprecated_types():
     return bson.raw_bson.RawBSONDocument((len(body) + 4).to_bytes(4, "little") + body)
 
 
-@unittest.skipUnless(PLUGINS.exists(), "Debezium's MongoDB connector is missing")
+@unittest.skipUnless(JARS.exists(), "Debezium's MongoDB connector is missing")
 class MongodbDebezium(KafkaStory):
-    CONNECT = {"properties": {"plugin.path": PLUGINS}}
+    CONNECT = {"base": JARS}
 
     @classmethod
     def setUpClass(cls):

@@ -115,6 +115,22 @@ syncs:
             sorted((d["tag"], d["n"]) for d in things.find()))
         self.assertEqual(self.cluster.dead_letters(), [])
 
+    def test_collection_to_collection_keeps_types(self):
+        self.start()
+        things, copy = self.shop["things"], self.server.database("copy")
+        things.insert_many([
+            {"_id": bson.Int64(1), "a": [1, 1.0, bson.Int64(1), bson.Decimal128("1.0")]},
+            {"_id": {"b": bson.ObjectId()}, "at": datetime.datetime(1960, 1, 1)},
+            {"_id": "gone"}])
+        self.cluster.apply(self.definition("all").replace(
+            self.pg.connection(), copy.connection()))
+        things.update_one({"_id": 1}, {"$set": {"r": bson.Regex("a", "i")}})
+        things.delete_one({"_id": "gone"})
+
+        def encoded(collection):
+            return [bson.encode(d) for d in collection.find().sort("_id")]
+        self.wait_equal(lambda: encoded(copy["things"]), encoded(things))
+
     def test_large_transaction_and_large_event(self):
         self.start_items(1)
         self.pg.sql("""CREATE TABLE seen (xid bigint);

@@ -57,8 +57,8 @@ class _Jvm:
     """The first run of a main class saves its loaded classes beside the jars
     when it ends, and later runs map that archive instead of loading them."""
 
-    def __init__(self, story, name, arguments, jars=(), options=()):
-        own = sorted(map(str, (HOME / "jars").glob("*.jar")))
+    def __init__(self, story, name, arguments, jars=(), options=(), base=None):
+        own = sorted(map(str, (base or HOME / "jars").glob("*.jar")))
         digest = hashlib.sha256("".join(own).encode()).hexdigest()[:8]
         self.archive = HOME / f"{name}-{digest}.jsa"
         self.draft = None
@@ -299,9 +299,11 @@ class Broker:
 class Connect:
     """A standalone Connect worker. Its default converters write JSON without
     schemas. `jars` are added to its class path, and `properties` override its
-    settings. With `attach`, it uses the worker that already runs at that URL."""
+    settings. With `attach`, it uses the worker that already runs at that URL.
+    `base` is a directory whose jars replace those of Kafka and Debezium."""
 
-    def __init__(self, story, broker, jars=(), properties=None, attach=None):
+    def __init__(self, story, broker, jars=(), properties=None, attach=None,
+                 base=None):
         self.broker = broker
         self.url = attach or f"http://127.0.0.1:{story.port()}"
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -317,7 +319,8 @@ class Connect:
             "offset.flush.interval.ms": 1000,
             "plugin.discovery": "service_load", **(properties or {})})
         jvm = _Jvm(story, "connect", [
-            "org.apache.kafka.connect.cli.ConnectStandalone", self.worker_file], jars)
+            "org.apache.kafka.connect.cli.ConnectStandalone", self.worker_file],
+            jars, base=base)
         jvm.wait_for(lambda: self.ask("GET", "/connectors") == [], "Connect")
 
     def ask(self, method, path, body=None):
