@@ -62,7 +62,7 @@ struct import_result {
 };
 
 /* The result lives in the arena. Fails with ERR_INVALID if a file cannot be
- * parsed or the connector's class is not supported. */
+ * parsed or the connector's class is not supported. e must not be NULL. */
 int import_debezium(const struct import_request *request, struct arena *arena,
 		    struct import_result *out, struct err *e);
 

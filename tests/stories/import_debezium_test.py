@@ -7,6 +7,7 @@ from harness import Cluster, Mariadb, Postgres, Story, main, wait_until
 from harness.cluster import SYNODCTL
 from harness.kafka import (CONNECTORS, JSON_CONVERTER, THEIRS, KafkaStory,
                            assert_same_records, debezium_config)
+from harness.mongodb import Mongodb
 
 NOT_HONORED = {"differs", "unsupported", "unknown", "missing"}
 TRANSFORMS = "org.apache.kafka.connect.transforms."
@@ -183,6 +184,31 @@ class BesideDebezium(KafkaStory):
             DELETE FROM item WHERE id = 1; INSERT INTO part VALUES (2, 8)""", (2, 6))
         self.assertEqual(self.broker.topics("shop"), ["shop-item", "shop.crm.part"])
         self.assertEqual(self.broker.topic_config("shop-item")["cleanup.policy"], "compact")
+
+    def test_two_databases(self):
+        server = Mariadb(self)
+        for name in "crm", "erp", "other":
+            db = server.database(name)
+            db.sql("CREATE TABLE Item (id int PRIMARY KEY); INSERT INTO Item VALUES (1)")
+        self.start_synod(debezium_config(db, "shop", {
+            "database.include.list": "crm,erp", "table.include.list": r".*\.item"}))
+        self.broker.wait_records(2, "shop.crm.Item", "shop.erp.Item")
+        db.sql("ALTER TABLE erp.Item ADD name text; INSERT INTO erp.Item VALUES (2, 'b')")
+        self.wait_equal(lambda: sum(b"ADD name" in record.value
+                                    for record in self.broker.read("shop")), 1)
+        self.assertEqual(self.broker.topics("shop."), ["shop.crm.Item", "shop.erp.Item"])
+
+    def test_mongodb(self):
+        server = Mongodb(self)
+        for name in "item", "audit":
+            server.database("crm")[name].insert_one({"_id": 1})
+        self.start_synod({
+            "connector.class": "io.debezium.connector.mongodb.MongoDbConnector",
+            "mongodb.connection.string": server.uri, "topic.prefix": "shop",
+            "collection.include.list": "crm.i.*"})
+        [record] = self.broker.wait_records(1, "shop.crm.item")
+        self.assertEqual(json.loads(json.loads(record.value)["after"]), {"_id": 1})
+        self.assertEqual(self.broker.topics("shop"), ["shop.crm.item"])
 
     def test_outbox(self):
         db = Postgres(self).database("crm")

@@ -390,6 +390,18 @@ static void test_passwords_become_secrets(void **state)
 		 "registry_user: me registry_password: "
 		 "secret://shop-registry_password",
 		 ""},
+		{POSTGRES SASL
+		 "producer.override.sasl.mechanism=OAUTHBEARER\n"
+		 "producer.override.sasl.oauthbearer.token.endpoint.url=https:/"
+		 "/idp\n"
+		 "producer.override.sasl.jaas.config=a.B required "
+		 "clientId='me' clientSecret='hunter2' extension_pool='p1';",
+		 "token_url: https://idp user: me password: "
+		 "secret://shop-kafka sasl_extensions: \"pool=p1\"",
+		 ""},
+		{POSTGRES SASL "producer.override.sasl.mechanism=AWS_MSK_IAM",
+		 "sasl: aws-msk-iam access_key: secret://shop-access_key",
+		 "producer.override.sasl.mechanism:differs"},
 		{MONGODB "mongodb.connection.string=mongodb://me:hunter2@m1/"
 			 "?tls=true&tlsCertificateKeyFilePassword=hunter2",
 		 "uri: \"mongodb://me@m1/?tls=true\" password: "
@@ -441,6 +453,7 @@ static void test_offsets_give_the_position(void **state)
 	struct import_result r =
 		translate(POSTGRES "plugin.name=pgoutput\nsnapshot.mode=always",
 			  NULL, OFFSETS("shop", "\"lsn_commit\": 77"));
+	struct err e = {0};
 
 	assert_has(&r, "after_slot: debezium after_lsn: 77");
 	assert_has(&r, "load: none");
@@ -451,7 +464,7 @@ static void test_offsets_give_the_position(void **state)
 		      OFFSETS("shop", "\"file\": \"b.01\", \"pos\": 4"));
 	assert_has(&r, "after_file: b.01 after_pos: 4");
 	for (size_t i = 0; i < N_OF(refused); i++)
-		assert_int_equal(run(POSTGRES, NULL, refused[i], &r, NULL),
+		assert_int_equal(run(POSTGRES, NULL, refused[i], &r, &e),
 				 ERR_INVALID);
 }
 
