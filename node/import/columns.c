@@ -246,8 +246,7 @@ static bool add_included(struct translation *t, const struct column_rule *rule,
 	return json_array_size(fields) > 0;
 }
 
-static void add_mask(struct translation *t, const char *expression,
-		     const char *column, json_t *entry)
+static void add_mask(const char *expression, const char *column, json_t *entry)
 {
 	if (find_column(json_object_get(entry, "except"), column) >= 0)
 		return;
@@ -260,9 +259,8 @@ static void add_mask(struct translation *t, const char *expression,
 
 	if (json_object_size(old) > 1 || (!old && !has_all))
 		return;
-	json_t *field =
-		json_pack("{s:s,s:s}", "column", column,
-			  import_format(t, "to_%s", t->kafka_name), expression);
+	json_t *field = json_pack("{s:s,s:s}", "column", column,
+				  IMPORT_EXPRESSION, expression);
 
 	if (old && (index > 0 || !has_all))
 		json_array_set_new(fields, (size_t)index, field);
@@ -281,7 +279,7 @@ static void apply_rule(struct translation *t, const struct column_rule *rule,
 		if (rule->expression && !names_is_pattern(name.table) &&
 		    !names_is_pattern(name.column) &&
 		    import_covers(name, table)) {
-			add_mask(t, rule->expression, name.column, entry);
+			add_mask(rule->expression, name.column, entry);
 			continue;
 		}
 		if (rule->expression)

@@ -233,7 +233,8 @@ static void use_apicurio(struct translation *t, const struct converter *c)
 		{IGNORE("apicurio.registry.as-confluent apicurio.*use-id "
 			"apicurio.registry.headers.enabled",
 			"Synod always writes Confluent's wire format")},
-		{IGNORE("apicurio.registry.find-latest schemas.enable",
+		{IGNORE("apicurio.registry.find-latest schemas.enable "
+			"apicurio.registry.dereference-schema",
 			"Synod looks up the schema of each table")},
 		{REJECT("apicurio.*", "Synod uses only the registry's "
 				      "Confluent-compatible API")},

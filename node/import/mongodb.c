@@ -20,6 +20,8 @@ static const struct import_rule rules[] = {
 		"an update always has the document as of that change")},
 	{IGNORE("capture.scope capture.target",
 		"Synod watches the database of each connection")},
+	{ONLY("provide.transaction.metadata", "false",
+	      "there is no transaction topic for MongoDB")},
 	{REJECT("field.exclude.list field.renames", no_masking)},
 	{REJECT("cursor.pipeline", "change streams are not filtered; select "
 				   "documents with the table's `where`")},

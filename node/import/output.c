@@ -77,7 +77,8 @@ static void put_block(FILE *out, json_t *value, int indent)
 	}
 }
 
-/* With several databases, each has its own connection and sync. */
+/* With several databases, each has its own connections and sync. Sharing
+ * the Kafka connection would make tables of the same name collide. */
 static const char *sync_name(struct translation *t, const char *database,
 			     const json_t *syncs)
 {
@@ -94,6 +95,53 @@ static const char *sync_name(struct translation *t, const char *database,
 		       : name;
 }
 
+static void name_expressions(struct translation *t, const json_t *tables,
+			     const char *connection)
+{
+	for (size_t i = 0; i < json_array_size(tables); i++) {
+		const json_t *fields =
+			json_object_get(json_array_get(tables, i), "fields");
+
+		for (size_t j = 0; j < json_array_size(fields); j++) {
+			json_t *field = json_array_get(fields, j);
+			json_t *text =
+				json_object_get(field, IMPORT_EXPRESSION);
+
+			if (!text)
+				continue;
+			json_object_set(field,
+					import_format(t, "to_%s", connection),
+					text);
+			json_object_del(field, IMPORT_EXPRESSION);
+		}
+	}
+}
+
+/* Connections must differ, so each of several names its database in `topic`. */
+static json_t *kafka_for(struct translation *t, const char *database)
+{
+	static const char schema[] = "{schema}";
+	json_t *kafka = json_copy(t->kafka);
+	const char *topic = import_text(kafka, "topic");
+
+	topic = *topic ? topic : "{prefix}.{schema}.{table}";
+	const char *at = strstr(topic, schema);
+
+	if (json_object_size(t->databases) == 1 || !at)
+		return kafka;
+	char *name = arena_zero(t->arena, strlen(database) + 1, 1), *end = name;
+
+	for (const char *c = database; *c; c++)
+		if (isalnum((unsigned char)*c) || *c == '-')
+			*end++ = *c;
+		else if ((signed char)*c >= (signed char)0xc0)
+			*end++ = '_'; /* Once for each UTF-8 character. */
+	import_put(t, NULL, kafka, "topic",
+		   import_format(t, "%.*s%s%s", (int)(at - topic), topic, name,
+				 at + strlen(schema)));
+	return kafka;
+}
+
 static json_t *make_definition(struct translation *t)
 {
 	json_t *connections = json_object(), *syncs = json_object();
@@ -104,19 +152,20 @@ static json_t *make_definition(struct translation *t)
 	{
 		const char *name = sync_name(t, database, syncs);
 		const char *from = import_format(t, "%s-db", name);
+		const char *to = import_format(t, "%s-kafka", name);
 		json_t *source = json_copy(t->source);
-		json_t *sync = json_pack("{s:s,s:s}", "from", from, "to",
-					 t->kafka_name);
+		json_t *sync = json_pack("{s:s,s:s}", "from", from, "to", to);
 
 		if (*database)
 			json_object_set_new(source, "database",
 					    json_string(database));
+		name_expressions(t, json_object_get(tables, "tables"), to);
 		json_object_update(sync, tables);
 		json_object_update(sync, t->sync);
 		json_object_set_new(connections, from, source);
+		json_object_set_new(connections, to, kafka_for(t, database));
 		json_object_set_new(syncs, name, sync);
 	}
-	json_object_set(connections, t->kafka_name, t->kafka);
 	return json_pack("{s:s,s:o,s:o}", "synod", "1", "connections",
 			 connections, "syncs", syncs);
 }

@@ -6,7 +6,7 @@
 #include "node/import/translation.h"
 
 /* Leaves room for the suffixes of connections and secrets. */
-enum { NAME_BYTES_MAX = 36 };
+enum { NAME_BYTES_MAX = 34 };
 
 static const struct {
 	const char *class, *type;
@@ -37,7 +37,6 @@ static void choose_names(struct translation *t)
 			name[len++] = '-';
 	name[len - (name[len - 1] == '-')] = 0;
 	t->name = name;
-	t->kafka_name = import_format(t, "%s-kafka", name);
 	import_mark(t, o, IMPORT_TRANSLATED, "the sync %s", name);
 }
 

@@ -32,7 +32,8 @@ static void add_transactions(struct translation *t, const char *delimiter)
 	const char *variable =
 		old ? strstr(old->value, "${database.server.name}") : NULL;
 
-	if (!import_is(import_get(t, "provide.transaction.metadata"), "true"))
+	if (t->type == SOURCE_MONGODB ||
+	    !import_is(import_get(t, "provide.transaction.metadata"), "true"))
 		name = old = NULL;
 	else if (name || strcmp(delimiter, ".") != 0)
 		import_put(t, name, t->kafka, "transaction_topic",

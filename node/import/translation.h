@@ -13,6 +13,9 @@
 
 enum { IMPORT_OPTIONS_MAX = 2000 };
 
+/* The key of a field's expression, until the output knows its connection. */
+#define IMPORT_EXPRESSION "to_"
+
 enum import_source {
 	SOURCE_POSTGRESQL = 1,
 	SOURCE_MYSQL = 2,
@@ -40,8 +43,7 @@ struct translation {
 
 	enum import_source type;
 	bool is_version_1, has_worker;
-	const char *name;       /* Of the sync; a valid name. */
-	const char *kafka_name; /* Of the Kafka connection. */
+	const char *name; /* Of the sync; a valid name. */
 	json_t *source, *kafka, *sync;
 	/* For each database, the `tables` and `except` of its sync. */
 	json_t *databases;

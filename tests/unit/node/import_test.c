@@ -240,8 +240,9 @@ static void test_tables(void **state)
 		 "except: [\"FILL_IN(tables)\"]",
 		 "table.exclude.list:unsupported"},
 		{MYSQL "table.include.list=crm.*,erp.all",
-		 "shop-crm: from: shop-crm-db to: shop-kafka tables: [all] "
-		 "shop-erp: from: shop-erp-db to: shop-kafka tables: - table: "
+		 "shop-crm: from: shop-crm-db to: shop-crm-kafka tables: [all] "
+		 "shop-erp: from: shop-erp-db to: shop-erp-kafka tables: - "
+		 "table: "
 		 "all",
 		 ""},
 		{MYSQL, "database: \"FILL_IN(database)\"",
