@@ -53,16 +53,6 @@ static void report_end(struct ddl_report *r, struct bytes statement)
 }
 
 /* -- columns --------------------------------------------------------------- */
-static bool has_on_update(struct ddl_report *r, const char *created,
-			  const char *column)
-{
-	const char *line =
-		strstr(created, my_sql_print(&r->arena, "\n  {%s} ", column));
-	const char *at = line ? strstr(line, " ON UPDATE ") : NULL;
-
-	return at && at < line + 1 + strcspn(line + 1, "\n");
-}
-
 /* `created` is the table's SHOW CREATE TABLE. */
 static void add_columns(struct ddl_report *r, const struct my_schema_table *t,
 			const char *created)
@@ -94,8 +84,7 @@ static void add_columns(struct ddl_report *r, const struct my_schema_table *t,
 		to->is_nullable = from->is_nullable;
 		to->key_place =
 			t->key && t->key->is_primary ? from->key_place : 0;
-		to->is_auto =
-			from->is_auto || has_on_update(r, created, from->name);
+		to->is_auto = from->is_auto;
 		c->columns[i] = to;
 	}
 }
