@@ -70,6 +70,14 @@ uint64_t kafka_apply_naming(const struct apply_handle *h)
 	for (size_t i = 0; i < sizeof routing / sizeof routing[0]; i++)
 		if (option_find(&h->options, routing[i]))
 			digest += digest_of(h, routing[i]);
+	/* A renamed table keeps its ID, but its new topic has never existed. */
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		const Synod__Definition__Table *t = h->setup.tables[i].table;
+
+		if (t->n_sides && t->sides[0]->former && t->sides[0]->former[0])
+			digest += kafka_murmur2(
+				bytes_of_text(event_topic(h->maker, i)));
+	}
 	return digest;
 }
 
