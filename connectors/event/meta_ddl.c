@@ -399,12 +399,14 @@ static int send_change(struct event_meta *x, const struct origin_table *source,
 		       const Synod__Ddl__Change *c, struct event_place place,
 		       struct err *e)
 {
+	/* Debezium has an empty name for none, except in a snapshot. */
+	const bool has_table = c->table[0] || !c->is_snapshot;
 	const struct origin_table origin = {.type = source->type,
 					    .kind = source->kind,
 					    .database = c->database,
 					    .schema = c->schema,
-					    .table = c->table[0] ? c->table
-								 : NULL};
+					    .table = has_table ? c->table
+							       : NULL};
 	struct meta_draft d = {
 		.topic = META_SCHEMA, .place = place, .connector = origin.type};
 

@@ -344,16 +344,20 @@ static bool find_renamed(struct ddl_match *m, struct table_name *out)
 	return is_found;
 }
 
+/* The words before the first name of a table. */
+static struct bytes head_of(const struct ddl_match *m)
+{
+	return (struct bytes){m->text.data,
+			      (size_t)(m->statement.names.data - m->text.data)};
+}
+
 /* Debezium has one such statement for each table, without the server's comment.
  */
 static struct bytes spell_drop(struct ddl_match *m)
 {
-	const struct bytes head = {
-		m->text.data, (size_t)(m->statement.names.data - m->text.data)};
-
 	return bytes_of_text(my_sql_print(
 		&m->report.arena, "DROP TABLE %s{%s.%s}",
-		my_statement_mentions(head, "exists") ? "IF EXISTS " : "",
+		my_statement_mentions(head_of(m), "exists") ? "IF EXISTS " : "",
 		m->table.database, m->table.name));
 }
 
@@ -384,12 +388,14 @@ static int match_table(struct ddl_match *m, struct err *e)
 		return match_database(m);
 	if (!find_renamed(m, &now) && !names_table(m))
 		return 0;
+	if (m->type == SYNOD__DDL__CHANGE__TYPE__DATABASE)
+		now.name = "";
 	report_begin(r, m->type, m->table_id, &now);
 	if (m->type == SYNOD__DDL__CHANGE__TYPE__DROP) {
 		report_end(r, spell_drop(m));
 		return 0;
 	}
-	const int rc = read_table(r, &created, e);
+	const int rc = now.name[0] ? read_table(r, &created, e) : 0;
 
 	if (rc == 0)
 		report_end(r, m->text);
@@ -435,10 +441,12 @@ static bool classify(struct ddl_match *m)
 		m->statement = my_statement_read_created(m->text, &is_index);
 	switch (m->statement.kind) {
 	case STATEMENT_REPLACE:
-		m->type = is_index ? SYNOD__DDL__CHANGE__TYPE__ALTER
-				   : SYNOD__DDL__CHANGE__TYPE__CREATE;
+		m->type = SYNOD__DDL__CHANGE__TYPE__CREATE;
 		break;
 	case STATEMENT_ALTER:
+		is_index = my_statement_mentions(head_of(m), "index");
+		m->type = SYNOD__DDL__CHANGE__TYPE__ALTER;
+		break;
 	case STATEMENT_RENAME:
 		m->type = SYNOD__DDL__CHANGE__TYPE__ALTER;
 		break;
@@ -449,6 +457,9 @@ static bool classify(struct ddl_match *m)
 	default:
 		return false;
 	}
+	/* CREATE INDEX and DROP INDEX leave the columns as they are. */
+	if (is_index)
+		m->type = SYNOD__DDL__CHANGE__TYPE__DATABASE;
 	return !m->statement.is_temporary;
 }
 
