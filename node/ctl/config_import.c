@@ -187,7 +187,7 @@ const struct ctl_command command_config_import_debezium = {
 	.noun = "config",
 	.verb = "import-debezium",
 	.args = "FILE",
-	.summary = "translate a Debezium connector into a definition, offline",
+	.summary = "translate a Debezium connector, offline",
 	.detail =
 		"FILE is the connector's JSON or properties, or a Strimzi "
 		"KafkaConnector resource; - is standard input. The definition "
@@ -197,10 +197,10 @@ const struct ctl_command command_config_import_debezium = {
 		"option is not honored. With -o json, the report is the result "
 		"and the definition is in the summary.",
 	.flags = flags,
-	.examples = {"synodctl config import-debezium connector.json --worker "
-		     "connect.properties > shop.yaml",
-		     "synodctl config import-debezium connector.json --brokers "
-		     "k1:9092 -o json"},
+	.examples = {"synodctl config import-debezium shop.json --worker "
+		     "connect.properties",
+		     "synodctl config import-debezium shop.json --brokers "
+		     "k1:9092 > shop.yaml"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "missing argument FILE: the connector's configuration",
