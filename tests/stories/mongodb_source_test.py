@@ -177,7 +177,8 @@ syncs:
         self.wait_items()
 
         self.server.client.drop_database("shop")
-        wait_until(lambda: len(self.cluster.ctl("status")["summary"]["paused"]) == 2)
+        wait_until(lambda: all(f"collection {name} was dropped" in self.status()
+                               for name in ("item", "other")), "both pauses")
         self.assertEqual(self.pg.value("SELECT count(*) FROM item"), "2")
         self.items.insert_one({"_id": 4, "n": 4})
         self.cluster.ctl("sync", "resume", "s", "--table", "item", "-y")
