@@ -299,6 +299,12 @@ int mongodb_error(struct mongodb_client *c, const bson_error_t *error,
 			       "could not log in to MongoDB: %.300s; check the "
 			       "options user, password and auth_source",
 			       error->message);
+	if (error->domain == MONGOC_ERROR_SERVER_SELECTION &&
+	    c->transport.failure[0])
+		return err_set(e, ERR_NETWORK,
+			       "no MongoDB primary is reachable; could not "
+			       "connect to %s",
+			       c->transport.failure);
 	if (error->domain == MONGOC_ERROR_SERVER_SELECTION)
 		return err_set(e, ERR_NETWORK,
 			       "no MongoDB primary is reachable: %.400s",

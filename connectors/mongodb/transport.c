@@ -138,18 +138,22 @@ static ssize_t stream_poll(mongoc_stream_poll_t *streams, size_t n,
 	struct pollfd *fds = mem_zero(n + 1, sizeof *fds);
 	ssize_t n_ready = 0;
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		fds[i] = (struct pollfd){
 			.fd = ((struct stream *)streams[i].stream)->fd,
 			.events = (short)streams[i].events};
+		if (fds[i].fd < 0)
+			timeout_ms = 0;
+	}
 	fds[n] = (struct pollfd){.fd = t->bell.fd, .events = POLLIN};
 	if (!t->is_interrupted && poll(fds, n + 1, timeout_ms) > 0 &&
 	    fds[n].revents)
 		t->is_interrupted = wait_for_socket(&(struct pollfd){.fd = -1},
 						    &t->bell, 0, NULL) < 0;
 	for (size_t i = 0; i < n; i++) {
-		streams[i].revents =
-			t->is_interrupted ? POLLERR : fds[i].revents;
+		streams[i].revents = t->is_interrupted || fds[i].fd < 0
+					     ? POLLERR | POLLHUP
+					     : fds[i].revents;
 		n_ready += streams[i].revents != 0;
 	}
 	free(fds);
@@ -267,9 +271,13 @@ mongoc_stream_t *mongodb_transport_connect(const mongoc_uri_t *uri,
 							     &t->tls, true);
 	if (stream)
 		return stream;
-	bson_set_error(error, MONGOC_ERROR_STREAM, MONGOC_ERROR_STREAM_CONNECT,
-		       "could not connect to %s: %s", host->host_and_port,
-		       why ? why : "TLS could not use the files in ca or cert");
-	stream_destroy(&s->base);
-	return NULL;
+	/* libmongoc 1.23 deadlocks if this fails during a scan of the members,
+	 * so the stream fails at its first use instead. */
+	snprintf(t->failure, sizeof t->failure, "%.100s: %s",
+		 host->host_and_port,
+		 why ? why : "TLS could not use the files in ca or cert");
+	if (s->fd >= 0)
+		close(s->fd);
+	s->fd = -1;
+	return &s->base;
 }

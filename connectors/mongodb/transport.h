@@ -15,11 +15,13 @@ struct mongodb_transport {
 	/* The bell has rung. All I/O fails until the owner clears this, so that
 	 * the driver cannot hide the interrupt by retrying. */
 	bool is_interrupted;
+	char failure[200]; /* why a connection last failed at once; or "" */
 	bool has_tls;
 	mongoc_ssl_opt_t tls;
 };
 
-/* A mongoc_stream_initiator_t, whose user data is the transport. */
+/* A mongoc_stream_initiator_t, whose user data is the transport. It never
+ * returns NULL. */
 mongoc_stream_t *mongodb_transport_connect(const mongoc_uri_t *uri,
 					   const mongoc_host_list_t *host,
 					   void *transport,

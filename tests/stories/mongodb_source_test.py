@@ -220,6 +220,11 @@ syncs:
             wait_until(write, "the new primary")
             self.wait_items()
         self.assertNotIn("gap_found", self.cluster.logs())
+        # From one live member, the driver discovers the dead one, too.
+        seed = f"127.0.0.1:{self.server.primary()}"
+        done = self.cluster.plan(self.definition("[item]").replace(self.server.hosts, seed))
+        self.assertNotIn("MongoDB", done.stdout + done.stderr)
+        self.assertIn(seed, done.stdout)
 
     def test_bad_definitions_are_explained(self):
         self.start_items(1)
@@ -232,6 +237,8 @@ syncs:
             done = self.cluster.plan(self.definition(tables))
             self.assertIn(message, done.stdout + done.stderr)
         for options, message in [
+                ({"host": f"127.0.0.1:{self.port()}"}, "no MongoDB primary is reachable"),
+                ({"ca": "/nonexistent.pem", "tls": "verify-full"}, "could not use the files"),
                 ({"after_token": "nonsense"}, "is not a resume token"),
                 ({"host": "user:hunter2@127.0.0.1"}, "option host must be a list")]:
             done = self.cluster.plan(self.definition("[item]").replace(
