@@ -129,9 +129,13 @@ static void read_stream(struct bytes in)
 static void read_statement(struct bytes text)
 {
 	struct statement s = my_statement_read(text);
-	struct bytes at = s.names;
 	struct statement_name name;
+	bool is_index = false;
 	size_t n = 0;
+
+	if (s.kind == STATEMENT_OTHER)
+		s = my_statement_read_created(text, &is_index);
+	struct bytes at = s.names;
 
 	while (my_statement_next_name(&s, &at, &name)) {
 		CHECK(name.name.data >= text.data &&

@@ -679,6 +679,31 @@ static void test_a_double_with_digits_is_what_a_select_says(void **state)
 	assert_true(v.f64 == 1.57);
 }
 
+static void expect_created(const char *sql, const char *table, bool is_index)
+{
+	bool is_found_index = false;
+	const struct statement s =
+		my_statement_read_created(bytes_of(sql), &is_found_index);
+	struct bytes at = s.names;
+	struct statement_name n;
+
+	assert_int_equal(my_statement_next_name(&s, &at, &n), table != NULL);
+	if (table)
+		assert_int_equal(bytes_compare(n.name, bytes_of(table)), 0);
+	assert_int_equal(is_found_index, is_index);
+}
+
+static void test_statement_names_what_it_creates(void **state)
+{
+	expect_created("/* x */ CREATE TABLE IF NOT EXISTS a.`t` (id int)", "t",
+		       false);
+	expect_created("create or replace unique index `on` on t(a)", "t",
+		       true);
+	expect_created("CREATE TEMPORARY TABLE t (id int)", NULL, false);
+	expect_created("CREATE TRIGGER x AFTER INSERT ON t", NULL, false);
+	expect_created("CREATE USER t IDENTIFIED BY 'on t'", NULL, false);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -702,6 +727,7 @@ int main(void)
 		cmocka_unit_test(test_gtids_are_found_in_another_history),
 		cmocka_unit_test(
 			test_gtids_advance_as_far_as_a_history_has_them),
+		cmocka_unit_test(test_statement_names_what_it_creates),
 		cmocka_unit_test(test_history_knows_what_is_newer),
 		cmocka_unit_test(test_charset_knows_what_iconv_does_not),
 		cmocka_unit_test(test_charset_is_what_the_server_means),

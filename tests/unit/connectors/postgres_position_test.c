@@ -15,6 +15,7 @@ static void write_position(bool has_leaves, struct value_buf *out)
 			position_add(&p.tables, i * ID_STEP, POSITION_LOADING);
 
 		t->load = i;
+		t->described = UINT32_MAX - i;
 		t->shape.files = UINT64_MAX - i;
 		t->shape.leaves = UINT64_MAX;
 		if (i % 2)
@@ -42,6 +43,8 @@ static void test_each_table_is_found_in_both_formats(void **state)
 			assert_int_equal(p.tables.n, i <= TABLES);
 			if (i <= TABLES) {
 				assert_int_equal(p.tables.list->load, i);
+				assert_int_equal(p.tables.list->described,
+						 UINT32_MAX - i);
 				assert_int_equal(p.tables.list->shape.files,
 						 UINT64_MAX - i);
 			}
