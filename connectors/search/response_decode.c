@@ -127,16 +127,16 @@ static uint64_t find_current_version(struct bytes reason)
 /* The cause often has the detail, such as why a value could not be parsed. */
 static void append_cause(struct bytes error, struct search_result *out)
 {
-	static const char separator[] = ": ";
-	const size_t at = strlen(out->reason) + strlen(separator);
+	const size_t len = strlen(out->reason), at = len + strlen(": ");
 
 	if (at + 1 >= sizeof out->reason)
 		return;
 	search_json_text(SEARCH_JSON_AT(error, "caused_by", "reason"),
 			 out->reason + at, sizeof out->reason - at);
-	if (out->reason[at])
-		memcpy(out->reason + at - strlen(separator), separator,
-		       strlen(separator));
+	if (out->reason[at]) {
+		out->reason[len] = ':';
+		out->reason[len + 1] = ' ';
+	}
 }
 
 void search_decode_error(int status, struct bytes object,

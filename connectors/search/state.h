@@ -13,7 +13,7 @@
 enum { SEARCH_STATE_ID_BYTES = 64 };
 
 struct search_state {
-	struct search_client *client; /* borrowed */
+	struct search_client *client;          /* borrowed */
 	const struct connector_target *target; /* borrowed */
 	const char *index;
 	char id[SEARCH_STATE_ID_BYTES];

@@ -56,7 +56,7 @@ static void make_columns(struct search_column columns[N_COLUMNS],
 
 static void read_document(struct bytes data, struct arena *arena)
 {
-	Synod__Definition__Field field = SYNOD__DEFINITION__FIELD__INIT;
+	Synod__Definition__Field field = {0};
 	Synod__Definition__Field *fields[N_COLUMNS];
 	const Synod__Definition__Table table = {.n_fields = N_COLUMNS,
 						.fields = fields};
