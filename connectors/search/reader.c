@@ -60,7 +60,7 @@ static int report_foreign_id(const struct reader_handle *h, struct bytes id,
 	return err_set_about(
 		e, ERR_DATA, h->table.of->side->table, NULL,
 		"index %.100s has a document whose ID %.*s matches no possible "
-		"key of the table; delete that document",
+		"key of the table; delete such documents",
 		h->table.index,
 		(int)(id.len < QUOTED_ID_BYTES ? id.len : QUOTED_ID_BYTES),
 		(const char *)id.data);
@@ -80,8 +80,9 @@ static int emit_row(void *ctx, size_t i, const struct search_document *document,
 	const struct bytes key = search_document_read(&h->table, document,
 						      &h->row_arena, values);
 
+	/* No row can stand for it. A resynchronization goes on regardless. */
 	if (!key.len)
-		return of->refuses_null_keys
+		return of->refuses_null_keys || of->wants_unknown
 			       ? report_foreign_id(h, document->id, e)
 			       : 0;
 	const int where = where_is_met(of, values, n, e);
