@@ -1,6 +1,7 @@
 /* Apply: the phases in which the target is written, and what follows from its
  * answer. */
 #include "base/check.h"
+#include "base/log.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
@@ -72,10 +73,16 @@ static void count_replayed(const struct apply *a)
  * may take so many times as long. */
 static void pace_group(struct apply *a, size_t n, int64_t took_us)
 {
-	enum { PATIENCE = 10 };
+	enum { PATIENCE = 10, DOCUMENTS_MIN = 200 };
 	bool is_patient = apply_has_book(a) || apply_tells_events(a);
 
 	group_pace(&a->group, n, is_patient ? took_us / PATIENCE : took_us);
+	/* The time of a document store may have gone into a majority commit or
+	 * into retries for one hot document, which fewer rows do not shorten.
+	 */
+	if (a->spec->connector->traits.has_documents &&
+	    a->group.most < DOCUMENTS_MIN)
+		a->group.most = DOCUMENTS_MIN;
 }
 
 /* Rows that stand in the way go to the ledger first; then the group is written
@@ -193,6 +200,29 @@ static bool abandon_net_batch(struct apply *a, struct answer *answer)
 	return true;
 }
 
+/* A document store limits the size and duration of a transaction, so trying it
+ * again as a whole would stall the sync for good. Each piece still commits with
+ * its checkpoint. False: it cannot be made smaller. */
+static bool split_transaction(struct apply *a, struct answer *answer)
+{
+	if (!a->spec->connector->traits.has_documents || !a->large.is_on)
+		return false;
+	if (abandon_net_batch(a, answer))
+		return true;
+	if (!rebuild_buckets(a, &answer->rejects)) {
+		if (a->large.end <= a->cut_upto)
+			return false;
+		a->cut_upto = a->large.end;
+		apply_close_target(a);
+		a->state = TASK_STARTING;
+	}
+	log_event(
+		LOG_WARN, "transaction_split", "connection=%s why=%s",
+		LOG_Q(catalog_name(a->spec->catalog, apply_connection(a), "")),
+		LOG_Q(answer->e.text));
+	return true;
+}
+
 /* Gives the wait until the next step, and clears the rejects. */
 static int64_t take_answer(struct apply *a, const struct apply_group *group,
 			   int64_t from_us, struct answer *answer)
@@ -204,11 +234,13 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 
 	if (rc == ERR_DATA && abandon_net_batch(a, answer))
 		return 0;
+	if (rc == ERR_LIMIT && split_transaction(a, answer))
+		return 0;
 	if (rc == 0 && a->net.phase == NET_WRITING)
 		group_pace(&a->group, group->n, apply_now(a) - from_us);
 	/* Fewer rows are less likely to collide with the application again. */
 	if (rc == ERR_BUSY && !a->large.is_on && group->n)
-		pace_group(a, group->n, apply_now(a) - from_us);
+		group_pace(&a->group, group->n, apply_now(a) - from_us);
 	if (rc == 0 && large_goes_on(a))
 		rc = piece_written(a, group->n, e);
 	else if (rc == 0)
