@@ -2,6 +2,7 @@ synod_room(synod_mongodb
   SOURCES
     apply.c
     apply_look.c
+    apply_refer.c
     batch.c
     batch_write.c
     capture.c

@@ -13,6 +13,13 @@ enum {
 	 * rejected rows. The task then goes on with a smaller group. */
 	RETRY_MS = 1000,
 	PAUSE_MS_MAX = 50,
+	/* Deletes cascade nowhere, so apply_group_silent_ms would allow far too
+	 * much, and hide a connection that a failover has left unanswered. */
+	STATEMENT_MS = 2 * CONNECTOR_CALL_MS,
+	/* A transaction beyond these gets no further rows. It stays in the
+	 * server's cache until it ends, and a full cache stalls all clients. */
+	TRANSACTION_MIB = 8,
+	TRANSACTION_S = 20,
 };
 
 /* The server's error codes. */
@@ -40,27 +47,54 @@ static int take_collection(void *ctx, const bson_t *document, struct err *e)
 	return 0;
 }
 
+static size_t find_field(const struct mongodb_mapping *m, const char *path)
+{
+	size_t i = 0;
+
+	while (i < m->n_fields &&
+	       (!m->fields[i].path || strcmp(m->fields[i].path, path) != 0))
+		i++;
+	return i;
+}
+
+/* Of the collection that was added last. */
 static int take_index(void *ctx, const bson_t *index, struct err *e)
 {
-	const struct target_collection *c = ctx;
-	bson_iter_t it;
-	bson_t key;
+	struct apply_handle *h = ctx;
+	const struct target_collection *c =
+		&h->collections[h->n_collections - 1];
+	struct refs_key key = {.child_id = c->mapping->table->table->id};
+	bson_iter_t it, field;
+	bool is_mapped = true;
 
 	if (!element_find(index, "unique", &it) || !bson_iter_as_bool(&it) ||
-	    !element_find(index, "key", &it) || !element_document(&it, &key))
+	    !element_find(index, "key", &it) ||
+	    !BSON_ITER_HOLDS_DOCUMENT(&it) || !bson_iter_recurse(&it, &field))
 		return 0;
-	for (size_t i = 0; i < c->mapping->n_fields; i++) {
-		const char *path = c->mapping->fields[i].path;
+	while (bson_iter_next(&field)) {
+		const size_t i = find_field(c->mapping, bson_iter_key(&field));
 
-		c->is_unique[i] |= path && bson_iter_init_find(&it, &key, path);
+		is_mapped &= i < c->mapping->n_fields && key.n < REFS_COLUMNS;
+		if (i < c->mapping->n_fields)
+			c->is_unique[i] = true;
+		if (is_mapped) {
+			key.columns[key.n] = c->mapping->fields[i].name;
+			key.fields[key.n++] = (uint32_t)i;
+		}
+	}
+	if (is_mapped) {
+		h->indexes = mem_grow(h->indexes,
+				      (h->n_indexes + 1) * sizeof *h->indexes);
+		h->indexes[h->n_indexes++] = key;
 	}
 	return 0;
 }
 
-static int open_collection(struct mongodb_client *client,
-			   const struct connector_table *t,
-			   struct target_collection *c, struct err *e)
+static int add_collection(struct apply_handle *h,
+			  const struct connector_table *t, struct err *e)
 {
+	struct mongodb_client *client = &h->client;
+	struct target_collection *c = &h->collections[h->n_collections++];
 	const char *name = t->side->table;
 	struct listed_collection listed = {0};
 
@@ -78,7 +112,7 @@ static int open_collection(struct mongodb_client *client,
 	if (listed.exists)
 		rc = mongodb_query(client,
 				   BCON_NEW("listIndexes", BCON_UTF8(name)),
-				   take_index, c, e);
+				   take_index, h, e);
 	else if (t->side->is_source)
 		return connector_table_gone(t, e);
 	else
@@ -99,7 +133,6 @@ int mongodb_apply_open(const struct apply_setup *setup,
 	h->owner = (struct fence_owner){h->target.cluster, setup->task_id,
 					setup->epoch};
 	h->may_mark = setup->may_mark;
-	h->n_collections = setup->n_tables;
 	h->collections = mem_zero(setup->n_tables + 1, sizeof *h->collections);
 	int rc = mongodb_client_open(&h->client, &h->target, e);
 
@@ -107,8 +140,7 @@ int mongodb_apply_open(const struct apply_setup *setup,
 		rc = mongodb_checkpoint_take(&h->client, &h->owner,
 					     applied_index, e);
 	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
-		rc = open_collection(&h->client, &setup->tables[i],
-				     &h->collections[i], e);
+		rc = add_collection(h, &setup->tables[i], e);
 	if (rc)
 		mongodb_apply_close(h);
 	else
@@ -126,6 +158,7 @@ void mongodb_apply_close(struct apply_handle *h)
 		free(h->collections[i].is_unique);
 	}
 	free(h->collections);
+	free(h->indexes);
 	free(h);
 }
 
@@ -171,8 +204,11 @@ static int begin_transaction(struct apply_handle *h,
 	bson_error_t error;
 
 	abort_transaction(&h->client);
+	h->begun_ms = wait_now_ms();
+	h->sent_bytes = 0;
 	mongoc_write_concern_set_w(write, MONGOC_WRITE_CONCERN_W_MAJORITY);
 	mongoc_write_concern_set_journal(write, true);
+	mongoc_write_concern_set_wtimeout_int64(write, CONNECTOR_CALL_MS);
 	mongoc_read_concern_set_level(read, MONGOC_READ_CONCERN_LEVEL_LOCAL);
 	mongoc_transaction_opts_set_write_concern(options, write);
 	mongoc_transaction_opts_set_read_concern(options, read);
@@ -206,40 +242,17 @@ bool mongodb_is_transaction_limit(uint32_t code)
 }
 
 /* -- rejected rows --------------------------------------------------------- */
-struct duplicate {
-	struct mongodb_mapping *mapping;
-	struct value_buf *row;
-};
-
-static int take_duplicate(void *ctx, const bson_t *document, struct err *e)
-{
-	const struct duplicate *d = ctx;
-
-	mongodb_batch_encode(d->mapping, document, d->row);
-	return 0;
-}
-
 /* Outside the transaction. The reject stands even if nothing is found. */
 static int find_duplicate(struct attempt *a, struct err *e)
 {
 	struct apply_reject *reject = &a->rejects->list[a->rejects->n - 1];
-	const struct apply_row *row = &a->group->rows[reject->row];
-	struct duplicate d = {mongodb_collection_of(a->handle, row)->mapping,
-			      &reject->existing};
-	struct change found;
-	const int rc = mongodb_query(
-		&a->handle->client,
-		BCON_NEW("find", BCON_UTF8(row->table->side->table), "filter",
-			 BCON_DOCUMENT(a->duplicate), "limit", BCON_INT32(1),
-			 "maxTimeMS", BCON_INT32(RETRY_MS)),
-		take_duplicate, &d, e);
+	const int rc =
+		mongodb_find_duplicate(a->handle, &a->group->rows[reject->row],
+				       a->duplicate, &reject->existing, e);
 
-	if (d.row->len && change_decode(value_buf_view(d.row), &found) == 0 &&
-	    bytes_compare(found.key, row->change.key) != 0)
+	if (reject->existing.len)
 		reject->code = ERR_EXISTS;
-	else
-		value_buf_free(d.row);
-	return a->handle->client.error_code ? 0 : rc;
+	return rc;
 }
 
 /* The task holds these back, so the next attempt must not write them either. */
@@ -322,32 +335,49 @@ static int explain_failure(const struct attempt *a, int rc, struct err *e)
 
 	if (rc == ERR_DATA && a->rejects->n)
 		return err_set(e, rc, "%.400s", a->rejects->list[0].text);
+	/* A full cache is reported as a write conflict, too. */
+	if (mongodb_is_transaction_limit(code) ||
+	    (a->group->has_begun &&
+	     (code == WRITE_CONFLICT || code == NO_SUCH_TRANSACTION)))
+		return err_set(
+			e, ERR_LIMIT,
+			"MongoDB aborted a large transaction (error %u): "
+			"it exceeded transactionLifetimeLimitSeconds or "
+			"the WiredTiger cache, or met another write; "
+			"raise these limits if this recurs",
+			code);
 	if (code == WRITE_CONFLICT)
 		return err_reword(e, rc,
 				  "other transactions keep writing the same "
-				  "documents (WriteConflict); Synod retries "
-				  "automatically");
-	if (mongodb_is_transaction_limit(code) ||
-	    (code == NO_SUCH_TRANSACTION && !apply_is_one_call(a->group)))
-		return err_set(
-			e, ERR_TIMEOUT,
-			"MongoDB aborted a large transaction (error %u); "
-			"if this recurs, raise the server's "
-			"transactionLifetimeLimitSeconds or its "
-			"WiredTiger cache size",
-			code);
+				  "documents, or the server's cache is full "
+				  "(WriteConflict)" ADVICE_RETRY);
 	return rc;
+}
+
+static int check_continuation(struct apply_handle *h, struct err *e)
+{
+	/* Its statements would otherwise be committed one by one. */
+	if (!mongoc_client_session_in_transaction(h->client.session))
+		return err_set(
+			e, ERR_BUSY,
+			"a large transaction has to start over" ADVICE_RETRY);
+	if (h->sent_bytes <= (size_t)TRANSACTION_MIB << 20 &&
+	    wait_now_ms() - h->begun_ms <= (int64_t)TRANSACTION_S * 1000)
+		return 0;
+	abort_transaction(&h->client);
+	return err_set(e, ERR_LIMIT,
+		       "the transaction exceeds %d MiB or %d s, which is too "
+		       "much for one MongoDB transaction",
+		       TRANSACTION_MIB, TRANSACTION_S);
 }
 
 int mongodb_apply_write(struct apply_handle *h, const struct apply_group *g,
 			struct apply_rejects *rejects, struct err *e)
 {
-	/* Its statements would otherwise be committed one by one. */
-	if (g->has_begun &&
-	    !mongoc_client_session_in_transaction(h->client.session))
-		return err_set(
-			e, ERR_BUSY,
-			"a large transaction has to start over" ADVICE_RETRY);
+	int rc = g->has_begun ? check_continuation(h, e) : 0;
+
+	if (rc)
+		return rc;
 	/* A call that continues a transaction has only one attempt. */
 	struct attempt a = {.handle = h,
 			    .group = g,
@@ -356,9 +386,8 @@ int mongodb_apply_write(struct apply_handle *h, const struct apply_group *g,
 			    .is_stepwise = g->has_begun,
 			    .avoids_lock_field = g->has_begun};
 
-	h->client.silent_ms = apply_group_silent_ms(g);
-	int rc = write_rows(&a, e);
-
+	h->client.silent_ms = STATEMENT_MS;
+	rc = write_rows(&a, e);
 	if (rc == 0 && !g->goes_on)
 		rc = commit_transaction(&h->client, e);
 	if (rc == ERR_DATA)

@@ -25,10 +25,18 @@ int mongodb_apply_find(struct apply_handle *h, const struct apply_row *row,
 int mongodb_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 			struct err *e);
 
+/* -- apply_refer.c --------------------------------------------------------- */
+int mongodb_apply_refer(struct apply_handle *h, const struct apply_row *rows,
+			size_t n, struct refs *r, struct err *e);
+int mongodb_apply_is_referred(struct apply_handle *h,
+			      const struct connector_table *t, struct err *e);
+
 #define MONGODB_APPLY                                                     \
 	{                                                                 \
 		.open = mongodb_apply_open, .write = mongodb_apply_write, \
 		.has_marks = mongodb_apply_has_marks,                     \
+		.refer = mongodb_apply_refer,                             \
+		.is_referred = mongodb_apply_is_referred,                 \
 		.checkpoint = mongodb_apply_checkpoint,                   \
 		.look = mongodb_apply_look, .find = mongodb_apply_find,   \
 		.count = mongodb_apply_count,                             \

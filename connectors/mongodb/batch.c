@@ -369,26 +369,40 @@ static void apply_in_memory(struct batch *b, size_t i)
 }
 
 /* -- the whole batch ------------------------------------------------------- */
-static int run_batch(struct batch *b, size_t *next, struct err *e)
+/* After a reject nothing more is written, but other rows are still examined. */
+static int run_collection(struct batch *b, const struct batch_collection *c,
+			  struct err *e)
 {
 	const struct attempt *a = b->attempt;
-	const size_t n = a->handle->n_collections;
-	const size_t n_rejects = a->rejects->n, first = *next;
-	int rc = 0;
+	const int rc = fetch_documents(b, c, e);
 
-	*next = add_rows(b, first);
-	for (size_t i = 0; rc == 0 && i < n; i++)
-		if (b->collections[i].n_items)
-			rc = fetch_documents(b, &b->collections[i], e);
-	for (size_t i = first; rc == 0 && i < *next; i++)
-		if (!a->is_skipped[i])
+	for (size_t i = b->first; rc == 0 && i < b->end; i++)
+		if (!a->is_skipped[i] &&
+		    collection_of(b, &a->group->rows[i]) == c)
 			apply_in_memory(b, i);
-	if (rc == 0 && a->rejects->n > n_rejects)
-		return ERR_DATA;
-	for (size_t i = 0; rc == 0 && i < n; i++)
-		if (b->collections[i].n_items)
-			rc = mongodb_batch_write(b, &b->collections[i], e);
-	return rc;
+	if (rc || a->rejects->n > b->n_earlier_rejects)
+		return rc;
+	return mongodb_batch_write(b, c, e);
+}
+
+/* Any write of an application between the start of the transaction and Synod's
+ * write of the same document is a conflict. So the collection that had the last
+ * one goes first. */
+static int run_batch(struct batch *b, struct err *e)
+{
+	struct apply_handle *h = b->attempt->handle;
+
+	for (size_t i = 0; i < h->n_collections; i++) {
+		const size_t place = (h->contended + i) % h->n_collections;
+		const struct batch_collection *c = &b->collections[place];
+		const int rc = c->n_items ? run_collection(b, c, e) : 0;
+
+		if (rc == ERR_BUSY)
+			h->contended = place;
+		if (rc)
+			return rc;
+	}
+	return b->attempt->rejects->n > b->n_earlier_rejects ? ERR_DATA : 0;
 }
 
 int mongodb_batch_apply(struct attempt *a, size_t *next, struct err *e)
@@ -400,12 +414,16 @@ int mongodb_batch_apply(struct attempt *a, size_t *next, struct err *e)
 		return a->is_skipped[row] ? 0
 					  : mongodb_batch_truncate(a, row, e);
 	}
-	struct batch b = {.attempt = a, .items = map_new()};
+	struct batch b = {.attempt = a,
+			  .first = row,
+			  .n_earlier_rejects = a->rejects->n,
+			  .items = map_new()};
 
 	arena_init(&b.arena, ARENA_BYTES);
 	b.collections = arena_zero(&b.arena, a->handle->n_collections,
 				   sizeof *b.collections);
-	const int rc = run_batch(&b, next, e);
+	*next = b.end = add_rows(&b, row);
+	const int rc = run_batch(&b, e);
 
 	map_free(b.items);
 	arena_free(&b.arena);

@@ -10,6 +10,7 @@
 #include "connectors/fence/fence.h"
 #include "connectors/mongodb/client.h"
 #include "connectors/mongodb/document.h"
+#include "connectors/refs.h"
 
 struct target_collection {
 	struct mongodb_mapping *mapping;
@@ -24,7 +25,13 @@ struct apply_handle {
 	struct fence_owner owner;
 	struct target_collection *collections;
 	size_t n_collections;
+	struct refs_key *indexes; /* unique ones whose fields are all mapped */
+	size_t n_indexes;
+	size_t contended; /* the collection with the last write conflict */
 	bool may_mark;
+	/* Of the open transaction. */
+	int64_t begun_ms;
+	size_t sent_bytes;
 };
 
 /* A document as it is stored, and its values. Empty: there is none. */
@@ -71,6 +78,8 @@ struct attempt {
 
 struct batch {
 	struct attempt *attempt;
+	size_t first, end; /* its rows in the group */
+	size_t n_earlier_rejects;
 	struct arena arena;
 	struct map *items;                    /* by collection and key */
 	struct batch_collection *collections; /* as in the handle */
@@ -84,6 +93,13 @@ struct target_collection *mongodb_collection_of(const struct apply_handle *h,
 						const struct apply_row *row);
 /* Does the server's code say that a transaction was too long or too large? */
 bool mongodb_is_transaction_limit(uint32_t code);
+
+/* -- apply_refer.c --------------------------------------------------------- */
+/* Appends a document that matches the filter and is not the row's own, as a
+ * CHANGE_READ; nothing if the server finds none in time. */
+int mongodb_find_duplicate(struct apply_handle *h, const struct apply_row *row,
+			   const bson_t *filter, struct value_buf *out,
+			   struct err *e);
 
 /* -- batch.c --------------------------------------------------------------- */
 /* Writes rows from *next on in the open transaction, and advances *next. Unless

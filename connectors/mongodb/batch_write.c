@@ -474,9 +474,10 @@ static int send_phase(struct writer *w, enum phase phase, struct err *e)
 	for (size_t next = 0; rc == 0 && next < w->phases[phase].n;) {
 		const size_t first = next;
 		bson_t reply, failure;
+		bson_t *command = new_command(w, phase, &next);
 
-		rc = mongodb_command(c, new_command(w, phase, &next), &reply,
-				     e);
+		w->attempt->handle->sent_bytes += command->len;
+		rc = mongodb_command(c, command, &reply, e);
 		if (rc == 0 && find_failure(&reply, &failure)) {
 			const size_t i =
 				(size_t)failure_number(&failure, "index");
@@ -547,13 +548,17 @@ int mongodb_batch_truncate(struct attempt *a, size_t row, struct err *e)
 	const char *collection = a->group->rows[row].table->side->table;
 	struct mongodb_client *c = &a->handle->client;
 	char text[CONNECTOR_TEXT_MAX];
+	const int64_t silent_ms = c->silent_ms;
 	bson_t reply, failure;
+
+	c->silent_ms = CONNECTOR_LONG_CALL_MS;
 	int rc = mongodb_command(c,
 				 BCON_NEW("delete", BCON_UTF8(collection),
 					  "deletes", "[", "{", "q", "{", "}",
 					  "limit", BCON_INT32(0), "}", "]"),
 				 &reply, e);
 
+	c->silent_ms = silent_ms;
 	if (rc == 0 && find_failure(&reply, &failure)) {
 		rc = classify_failure(c, &failure, e);
 		if (rc == 0) {

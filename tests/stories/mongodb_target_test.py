@@ -75,12 +75,27 @@ class Target(Story):
         sql.sql("TRUNCATE line")
         self.expect([], "line")
 
-        sql.sql("INSERT INTO item SELECT i, repeat('x', 1000), i FROM generate_series(1, 12000) i;"
+        sql.sql("INSERT INTO item SELECT i, 'x', i FROM generate_series(1, 12000) i;"
                 "UPDATE item SET n = -n WHERE id <= 100")
         first = wait_until(lambda: self.db["item"].count_documents({}), "the transaction")
         self.assertEqual(first, 12000)
         self.assertEqual(self.db["item"].count_documents({"n": {"$lt": 0}}), 100)
         self.assertEqual(self.cluster.run("sync", "compare", "s").returncode, 0)
+        self.assertEqual(self.cluster.dead_letters(), [])
+
+    def test_a_transaction_that_is_too_large_is_split(self):
+        self.open()
+        sql = Postgres(self).database("sql")
+        sql.sql(ITEM)
+        self.start(sql)
+
+        sql.sql("INSERT INTO item SELECT i, repeat('x', 2000), i FROM generate_series(1, 10000) i")
+        self.wait_equal(lambda: self.db["item"].count_documents({}), 10000)
+        self.assertIn("event=transaction_split", self.cluster.logs())
+        sql.sql("TRUNCATE item; INSERT INTO item SELECT i, repeat('y', 2000), -i "
+                "FROM generate_series(5001, 15000) i")
+        self.wait_equal(lambda: (self.db["item"].count_documents({"n": {"$lt": 0}}),
+                                 self.db["item"].count_documents({})), (10000, 10000))
         self.assertEqual(self.cluster.dead_letters(), [])
 
     def test_rejected_rows_become_dead_letters(self):
@@ -104,7 +119,8 @@ class Target(Story):
         for reason in "duplicate key", "failed validation", "16 MiB":
             self.assertIn(reason, self.letters())
 
-        sql.sql("UPDATE item SET name = 'n' || id, n = id WHERE id IN (3, 4, 6, 7)")
+        # Row 3 waits for the value that row 2 gives up.
+        sql.sql("UPDATE item SET name = 'n' || id, n = id WHERE id IN (2, 4, 6, 7)")
         self.wait_equal(lambda: [d["n"] for d in self.db["item"].find().sort("_id")],
                         [1, 2, 3, 4, 5, 6, 7])
 
@@ -129,7 +145,7 @@ class Target(Story):
         self.start(sql, size=3)
         old = self.cluster.owner("s/docs/apply")
 
-        sql.sql("INSERT INTO item SELECT i, repeat('x', 500), i FROM generate_series(1, 30000) i")
+        sql.sql("INSERT INTO item SELECT i, 'x', i FROM generate_series(1, 30000) i")
         wait_until(lambda: self.mongo.client.admin.command(
             "serverStatus")["transactions"]["currentOpen"], "an open transaction")
         frozen = self.cluster.processes.pop(old)
@@ -207,7 +223,10 @@ class Target(Story):
         self.wait_equal(lambda: sql.value("SELECT count(*) FROM item"), "3")
         self.assertNotIn("s3cret", self.cluster.logs())
 
-        self.cluster.apply(text[:text.index("syncs:")] + "syncs: {}\n", "--prune", wait=False)
+        sql.sql(ITEM.replace("item", "copy"))
+        self.db.collection("copy")
+        self.cluster.apply(text[:text.index("syncs:")] + "syncs:\n"
+                           "  back: { from: docs, to: sql, tables: [copy] }\n", "--prune")
         self.wait_equal(lambda: self.db["synod_checkpoint"].count_documents({}), 0)
 
 

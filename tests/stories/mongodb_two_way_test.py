@@ -21,11 +21,15 @@ AUDIT = """
 
 
 class Writer(threading.Thread):
-    """Calls write(random, n) with n = 1, 2, ... until it is stopped."""
+    """Calls write(random, n) with n = 1, 2, ... until it is stopped, but
+    only so far beyond the last advance(), so that a slow machine keeps up."""
+
+    AHEAD = 80
 
     def __init__(self, story, write):
         super().__init__(daemon=True)
         self.write, self.n, self.error = write, 0, None
+        self.limit = self.AHEAD
         self.stopping = threading.Event()
         story.addCleanup(self.stop)
         self.start()
@@ -34,13 +38,15 @@ class Writer(threading.Thread):
         chance = random.Random(f"{SEED} {self.write.__name__}")
         try:
             while not self.stopping.wait(0.02):
-                self.write(chance, self.n + 1)
-                self.n += 1
+                if self.n < self.limit:
+                    self.write(chance, self.n + 1)
+                    self.n += 1
         except Exception as error:
             self.error = error
 
     def advance(self, count):
         goal = self.n + count
+        self.limit = goal + self.AHEAD
         wait_until(lambda: self.n >= goal or self.error, "the writer")
         assert not self.error, repr(self.error)
 
@@ -204,7 +210,7 @@ class TwoWay(Story):
 
         def replicate_some():
             for writer in writers:
-                writer.advance(30)
+                writer.advance(10)
             marks = [OWN_ROWS + writer.n for writer in writers]
             wait_until(lambda: item.find_one({"_id": {"$gte": marks[0]}}) and sql.value(
                 f"SELECT 1 FROM item WHERE id <= {-marks[1]}"), "changes in both directions")
@@ -215,6 +221,8 @@ class TwoWay(Story):
         self.random.shuffle(faults)
         for fault in faults:
             replicate_some()
+            for writer in writers:
+                writer.advance(3)
             fault()
         replicate_some()
         for writer in writers:
