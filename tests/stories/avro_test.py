@@ -155,7 +155,7 @@ class Avro(KafkaStory):
         plain = self.broker.read(*self.broker.topics("json."))
         self.assertEqual(len(decoded), len(plain))
         for one, other in zip(decoded, plain):
-            # repr tells -0.0 from 0.0 and compares NaN.
+            # repr distinguishes -0.0 from 0.0 and compares NaN.
             self.assertEqual(repr(one.key), repr(unwrap(other.key)))
             wanted = unwrap(other.value)
             for part in ("before", "after", "op") if wanted else ():
@@ -504,7 +504,7 @@ class Avro(KafkaStory):
             '{"n": 1, "next": {"n": 2, "next": null}}', "Oslo", "new")])
         self.assertEqual(self.cluster.dead_letters(), [])
 
-    def test_source_tells_poison_from_outage(self):
+    def test_source_distinguishes_poison_from_outage(self):
         db = self.shop("a")
         gateway, options = self.gateway()
 
