@@ -207,7 +207,8 @@ static void test_data_is_decoded_or_rejected(void **state)
 		{"'int'", BYTES("\xff\xff\xff\xff\x7f"), "32 bits"},
 		{"{'type':'array','items':'null'}",
 		 BYTES("\xfe\xff\xff\xff\xff\x7f\0"), "too large"},
-		{"{'type':'record','name':'R','fields':[{'name':'r','type':'R'}]}",
+		{"{'type':'record','name':'R',"
+		 "'fields':[{'name':'r','type':'R'}]}",
 		 BYTES(""), "too deeply"},
 		{"'Missing'", BYTES(""), "unknown type"},
 	};
