@@ -39,3 +39,11 @@ int where_is_met(const struct connector_table *t, const struct value *values,
 		e->about.table_id = t->table->id;
 	return rc;
 }
+
+bool where_needs(const struct connector_table *t, size_t field)
+{
+	for (size_t i = 0; i < t->side->n_where; i++)
+		if (t->side->where[i]->field == field)
+			return !t->table->fields[field]->is_retired;
+	return t->table->fields[field]->is_key;
+}

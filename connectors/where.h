@@ -13,5 +13,8 @@
  * has another type than the value; or the expression takes too much. */
 int where_is_met(const struct connector_table *t, const struct value *values,
 		 uint32_t n, struct err *e);
+/* Is the field in the key or in `where`, so that read.select needs its values?
+ */
+bool where_needs(const struct connector_table *t, size_t field);
 
 #endif

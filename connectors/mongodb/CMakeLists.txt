@@ -19,6 +19,7 @@ synod_room(synod_mongodb
     extjson.c
     field_read.c
     field_write.c
+    filter.c
     mongodb.c
     position.c
     reader.c

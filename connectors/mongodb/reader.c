@@ -5,6 +5,8 @@
 
 #include "base/advice.h"
 #include "connectors/mongodb/element.h"
+#include "connectors/mongodb/filter.h"
+#include "connectors/stream/load.h"
 #include "connectors/where.h"
 
 enum { ARENA_BYTES = 16 << 10, LOOKUP_KEYS = 2000, LOOKUP_BYTES = 1 << 20 };
@@ -52,15 +54,21 @@ int mongodb_lookup_id(const struct mongodb_mapping *m, struct bytes key,
 
 /* Names only top-level fields, because the server refuses a path together with
  * its parent, and would hide a parent that is not a document. */
-static void append_projection(const struct mongodb_mapping *m, bson_t *command)
+static void append_projection(const struct mongodb_mapping *m, bool is_select,
+			      bson_t *command)
 {
 	bson_t fields = BSON_INITIALIZER;
 	bson_iter_t it;
 
-	if (m->whole)
+	if (m->whole && (!is_select ||
+			 where_needs(m->table, (size_t)(m->whole - m->fields))))
 		return;
+	if (is_select)
+		BSON_APPEND_BOOL(&fields, "_id", true);
 	for (size_t i = 0; i < m->n_fields; i++) {
-		const char *path = m->fields[i].path;
+		const char *path = !is_select || where_needs(m->table, i)
+					   ? m->fields[i].path
+					   : NULL;
 		const int len = path ? (int)strcspn(path, ".") : 0;
 
 		if (len && !bson_iter_init_find_w_len(&it, &fields, path, len))
@@ -108,7 +116,7 @@ int mongodb_lookup(struct mongodb_client *c, const struct mongodb_lookup *l,
 				"batchSize", BCON_INT32(LOOKUP_KEYS + 1));
 
 			if (!l->wants_unmapped)
-				append_projection(l->mapping, command);
+				append_projection(l->mapping, false, command);
 			rc = mongodb_query(c, command, l->each, l->ctx, e);
 		}
 		bson_destroy(&ids);
@@ -248,17 +256,22 @@ static int take_next(void *ctx, const bson_t *document, struct err *e)
 	return is_repeated ? 0 : emit_row(h, &row, e);
 }
 
-/* $gt would only match _ids of the same BSON type; an index bound does not. */
-int mongodb_reader_next(struct reader_handle *h, size_t max,
-			const struct reader_sink *sink, struct err *e)
+/* After a seek, only the key is known. */
+static int find_last_id(struct reader_handle *h, struct err *e)
 {
-	if (!h->last_id && h->last_key.len) {
-		h->last_id = bson_new();
-		if (mongodb_lookup_id(h->mapping, value_buf_view(&h->last_key),
-				      h->last_id, e))
-			return ERR_DATA;
-	}
-	const size_t limit = (max ? max : 1) + (h->last_id != NULL);
+	if (h->last_id || !h->last_key.len)
+		return 0;
+	h->last_id = bson_new();
+	return mongodb_lookup_id(h->mapping, value_buf_view(&h->last_key),
+				 h->last_id, e)
+		       ? ERR_DATA
+		       : 0;
+}
+
+/* $gt would only match _ids of the same BSON type; an index bound does not. */
+static bson_t *new_scan(const struct reader_handle *h, size_t limit,
+			bool is_select)
+{
 	bson_t *command = BCON_NEW("find", BCON_UTF8(h->table.side->table),
 				   "hint", "{", "_id", BCON_INT32(1), "}",
 				   "sort", "{", "_id", BCON_INT32(1), "}",
@@ -267,19 +280,92 @@ int mongodb_reader_next(struct reader_handle *h, size_t max,
 
 	if (h->last_id)
 		BSON_APPEND_DOCUMENT(command, "min", h->last_id);
-	append_projection(h->mapping, command);
-	h->sink = sink;
-	h->n_read = 0;
-	const bool has_bound = h->last_id != NULL;
-	const int rc = mongodb_query(&h->client, command, take_next, h, e);
+	append_projection(h->mapping, is_select, command);
+	return command;
+}
 
-	if (rc || h->n_read == limit || !has_bound)
-		return rc ? rc : h->n_read == limit;
-	/* With a lower bound, the scan ends before MaxKey. */
+/* With a lower bound, a scan ends before MaxKey. */
+static int read_max_key(struct reader_handle *h, struct err *e)
+{
 	return mongodb_query(&h->client,
 			     BCON_NEW("find", BCON_UTF8(h->table.side->table),
 				      "filter", "{", "_id", BCON_MAXKEY, "}"),
 			     take_next, h, e);
+}
+
+int mongodb_reader_next(struct reader_handle *h, size_t max,
+			const struct reader_sink *sink, struct err *e)
+{
+	if (find_last_id(h, e))
+		return ERR_DATA;
+	const bool has_bound = h->last_id != NULL;
+	const size_t limit = (max ? max : 1) + has_bound;
+
+	h->sink = sink;
+	h->n_read = 0;
+	const int rc = mongodb_query(&h->client, new_scan(h, limit, false),
+				     take_next, h, e);
+
+	if (rc || h->n_read == limit || !has_bound)
+		return rc ? rc : h->n_read == limit;
+	return read_max_key(h, e);
+}
+
+static int copy_document(void *ctx, const bson_t *document, struct err *e)
+{
+	*(bson_t **)ctx = bson_copy(document);
+	return 0;
+}
+
+/* The upper bound is exclusive, so `end` follows the matches. It may be NULL.
+ * 1: the collection may have more. */
+static int select_before(struct reader_handle *h, const bson_t *end,
+			 size_t max_matches, struct err *e)
+{
+	const bool has_bound = h->last_id != NULL;
+	const size_t limit = max_matches + has_bound;
+	bson_t *command = new_scan(h, limit, true);
+	bson_t max = BSON_INITIALIZER;
+	bson_iter_t id;
+
+	if (end && element_find(end, "_id", &id) &&
+	    bson_append_iter(&max, "_id", -1, &id))
+		BSON_APPEND_DOCUMENT(command, "max", &max);
+	bson_destroy(&max);
+	mongodb_filter_append(h->mapping, command);
+	int rc = mongodb_query(&h->client, command, take_next, h, e);
+
+	if (rc || h->n_read == limit)
+		return rc ? rc : 1;
+	if (!end)
+		return has_bound ? read_max_key(h, e) : 0;
+	rc = take_next(h, end, e);
+	return rc ? rc : 1;
+}
+
+int mongodb_reader_select(struct reader_handle *h,
+			  struct reader_selection *range,
+			  const struct reader_sink *sink, struct err *e)
+{
+	bson_t *end = NULL;
+
+	mongodb_reader_seek(h, range->after);
+	if (find_last_id(h, e))
+		return ERR_DATA;
+	bson_t *command = new_scan(h, 1, true);
+
+	BSON_APPEND_INT64(command, "skip", (int64_t)range->max_rows);
+	h->sink = sink;
+	h->n_read = 0;
+	int rc = mongodb_query(&h->client, command, copy_document, &end, e);
+
+	if (rc == 0)
+		rc = select_before(h, end, range->max_matches, e);
+	bson_destroy(end);
+	if (rc > 0 && h->last_key.len == 0)
+		return load_refuse_key(&h->table, e);
+	range->last = rc > 0 ? value_buf_view(&h->last_key) : (struct bytes){0};
+	return rc < 0 ? rc : 0;
 }
 
 void mongodb_reader_normalize(struct reader_handle *h, struct bytes key,

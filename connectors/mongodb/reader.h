@@ -18,21 +18,24 @@ int mongodb_reader_find(struct reader_handle *h, const struct bytes *keys,
 			size_t n, const struct reader_sink *sink,
 			struct err *e);
 void mongodb_reader_seek(struct reader_handle *h, struct bytes after);
+int mongodb_reader_select(struct reader_handle *h,
+			  struct reader_selection *range,
+			  const struct reader_sink *sink, struct err *e);
 void mongodb_reader_normalize(struct reader_handle *h, struct bytes key,
 			      struct value *values, struct arena *arena);
 uint64_t mongodb_reader_estimate(struct reader_handle *h);
 void mongodb_reader_interrupt(struct reader_handle *h);
 void mongodb_reader_close(struct reader_handle *h);
 
-#define MONGODB_READ                                                      \
-	{                                                                 \
-		.open = mongodb_reader_open, .turn = mongodb_reader_turn, \
-		.next = mongodb_reader_next, .find = mongodb_reader_find, \
-		.seek = mongodb_reader_seek,                              \
-		.normalize = mongodb_reader_normalize,                    \
-		.estimate = mongodb_reader_estimate,                      \
-		.interrupt = mongodb_reader_interrupt,                    \
-		.close = mongodb_reader_close                             \
+#define MONGODB_READ                                                          \
+	{                                                                     \
+		.open = mongodb_reader_open, .turn = mongodb_reader_turn,     \
+		.next = mongodb_reader_next, .find = mongodb_reader_find,     \
+		.seek = mongodb_reader_seek, .select = mongodb_reader_select, \
+		.normalize = mongodb_reader_normalize,                        \
+		.estimate = mongodb_reader_estimate,                          \
+		.interrupt = mongodb_reader_interrupt,                        \
+		.close = mongodb_reader_close                                 \
 	}
 
 /* Appends _id to an empty document. ERR_DATA: no document can have this key. */

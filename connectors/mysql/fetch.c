@@ -11,8 +11,8 @@
 #include "connectors/limit.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
-#include "connectors/sql/filter.h"
 #include "connectors/text.h"
+#include "connectors/where.h"
 
 enum { FETCH_KEYS_MAX = 32 };
 
@@ -73,7 +73,7 @@ void my_fetch_select_key(const struct fetch *f, struct sql *sql)
 
 void my_fetch_select_filtered(const struct fetch *f, struct sql *sql)
 {
-	add_select(f, sql_filter_needs, sql);
+	add_select(f, where_needs, sql);
 }
 
 static void add_bytes(const struct fetch *f, size_t field, struct sql *sql)

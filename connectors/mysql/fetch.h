@@ -25,7 +25,7 @@ void my_fetch_select_checksum(const struct fetch *f, uint64_t seed,
 			      struct sql *sql);
 /* Or their keys, with NULL for each other field. */
 void my_fetch_select_key(const struct fetch *f, struct sql *sql);
-/* Or only the values that sql_filter_needs. */
+/* Or only the values that where_needs. */
 void my_fetch_select_filtered(const struct fetch *f, struct sql *sql);
 /* Rows behind an encoded key, in the order of the key; empty: all. */
 int my_fetch_behind(const struct fetch *f, struct bytes key, struct sql *sql,

@@ -13,6 +13,7 @@
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/types.h"
 #include "connectors/text.h"
+#include "connectors/where.h"
 
 /* Columns in front of the fields: the snapshot, and whether there is a row. */
 enum { FETCH_SNAPSHOT, FETCH_IS_ROW, FETCH_FIELDS };
@@ -458,7 +459,7 @@ int pg_fetch_range(const struct fetch *f, struct session *s,
 	sql_add(&sql, "select null, true");
 	for (size_t i = 0; i < t->table->n_fields; i++)
 		if (range->wants_end ? t->table->fields[i]->is_key
-				     : sql_filter_needs(t, i))
+				     : where_needs(t, i))
 			pg_sql_add(&sql, ", r.{%s}", t->side->columns[i]);
 		else
 			sql_add(&sql, ", null");

@@ -71,7 +71,7 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 		   struct err *e);
 
 /* For read.select: rows that may meet the side's `where`, with only the values
- * that sql_filter_needs. */
+ * that where_needs. */
 struct fetch_range {
 	struct fetch_from from;
 	struct bytes last; /* a key, inclusive; empty: to the end */

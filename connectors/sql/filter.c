@@ -65,11 +65,3 @@ void sql_filter_add(const struct sql_filter *f, bool is_key_only,
 	}
 	sql_add(sql, ")");
 }
-
-bool sql_filter_needs(const struct connector_table *t, size_t field)
-{
-	for (size_t i = 0; i < t->side->n_where; i++)
-		if (t->side->where[i]->field == field)
-			return !t->table->fields[field]->is_retired;
-	return t->table->fields[field]->is_key;
-}

@@ -32,7 +32,5 @@ struct sql_filter {
  * comparisons of the first field, which the key's index can answer. */
 void sql_filter_add(const struct sql_filter *f, bool is_key_only,
 		    struct sql *sql);
-/* Does read.select need the values of this field? */
-bool sql_filter_needs(const struct connector_table *t, size_t field);
 
 #endif

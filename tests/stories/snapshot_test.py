@@ -9,6 +9,7 @@ from harness import (Cluster, Mariadb, Postgres, Sqlite, Story, main,
                      wait_until)
 from harness.kafka import (THEIRS, KafkaStory, assert_same_records,
                            debezium_config)
+from harness.mongodb import Mongodb
 from mocks.salesforce import Salesforce
 
 ITEM = ("CREATE TABLE item (id int PRIMARY KEY, version int NOT NULL, "
@@ -256,6 +257,31 @@ syncs:
         self.assertLess(self.check_transfer(shop, lambda: int(shop.sql(
             "SHOW GLOBAL STATUS LIKE 'Rows_sent'")[0][1])), 1000)
 
+    def test_mongodb_sends_only_matching_documents(self):
+        server, copy = Mongodb(self), Sqlite(self, "copy")
+        shop = server.database("shop")
+        shop.collection("item").insert_many(
+            {"_id": i, "version": i % 5000, "note": "n" * 200,
+             "country": "IS" if i in (7, 1000, 12345, 19999) else "DE"}
+            for i in range(20000))
+        copy.sql(ITEM)
+        cluster = Cluster(self)
+        cluster.apply(without_load(
+            {"shop": shop.connection(), "copy": copy.connection()},
+            copy="from: shop, to: copy, tables: [item]"))
+
+        def sent():
+            return server.client.admin.command("serverStatus")[
+                "metrics"]["document"]["returned"]
+        before = sent()
+        snapshot(cluster, "copy", "--table", "item", "--where",
+                 "country in ('IS', 'NO') or version >= 4999 and id < 10000")
+        self.assertEqual(ids(copy), [7, 1000, 4999, 9999, 12345, 19999])
+        self.assertLess(sent() - before, 1000)
+        [row] = snapshot(cluster, "copy", "--table", "item", "--where",
+                         "row.id % 4 == 0")
+        self.assertEqual(row["rows"], 5000)
+
     def test_a_row_does_not_overtake_a_commit_that_waits_for_a_standby(self):
         """Such a commit is in the stream, and readers still see the old row."""
         shop = Postgres(self, synchronous_commit="local",
@@ -370,6 +396,37 @@ class Events(KafkaStory):
 
     def test_sqlite_under_writers_and_kills(self):
         self.check_under_writers(Sqlite(self, "shop"))
+
+    def test_mongodb_under_a_writer_and_a_kill(self):
+        shop = Mongodb(self).database("shop")
+        items = shop.collection("item")
+        keys = [i if i % 2 else f"key{i}" for i in range(self.ROWS)]
+        items.insert_many({"_id": key, "n": n, "version": 0}
+                          for n, key in enumerate(keys))
+        cluster = Cluster(self)
+        cluster.apply(without_load(
+            {"shop": shop.connection(),
+             "events": self.broker.connection(prefix="shop", topic="items")},
+            events="from: shop, to: events, tables: [item]"))
+        number = cluster.ctl("sync", "snapshot", "events", "--table",
+                             "item")["result"][0]["id"]
+
+        def write_and_look():
+            items.update_many({"_id": {"$in": self.random.sample(keys, 50)}},
+                              {"$inc": {"version": 1}})
+            return listed(cluster, number)
+        wait_until(lambda: write_and_look()["rows"], "the first rows")
+        cluster.restart_owner("shop/capture")
+        wait_until(lambda: write_and_look()["state"] == "finished", "the snapshot", 300)
+        expected = {item["n"]: item["version"] for item in items.find()}
+
+        def read_all():
+            events = [json.loads(r.value) for r in self.broker.read("items")]
+            documents = (json.loads(event["after"]) for event in events)
+            return {d["n"]: d["version"] for d in documents} == expected and events
+        reads = [e for e in wait_until(read_all, "an equal topic") if e["op"] == "r"]
+        self.assertEqual({e["source"]["snapshot"] for e in reads}, {"incremental"})
+        self.assertEqual(len({json.loads(e["after"])["n"] for e in reads}), len(reads))
 
     def test_a_topic_cannot_be_read_again(self):
         copy = Sqlite(self, "copy")

@@ -1,0 +1,118 @@
+#include "connectors/mongodb/filter.h"
+
+#include <stdio.h>
+
+#define OP(name) SYNOD__DEFINITION__COMPARISON__OP__##name
+
+/* NULL: it is none that compares with a value. */
+static const char *operator_of(Synod__Definition__Comparison__Op op)
+{
+	static const char *const names[] = {[OP(EQ)] = "$eq", [OP(NE)] = "$ne",
+					    [OP(LT)] = "$lt", [OP(LE)] = "$lte",
+					    [OP(GT)] = "$gt", [OP(GE)] = "$gte",
+					    [OP(IN)] = "$in"};
+
+	return (size_t)op < sizeof names / sizeof *names ? names[op] : NULL;
+}
+
+/* Is every BSON value that is read as v equal to what v is written as, and in
+ * the same order? A collation orders strings differently, and a text column
+ * also takes an ObjectId. */
+static bool is_comparable(const struct mongodb_field *f, const struct value *v,
+			  bool is_equality)
+{
+	if (v->state != VALUE_SET || v->type != f->type || f->is_lossy)
+		return false;
+	if (is_equality &&
+	    (f->is_key || f->storage == MONGODB_STORAGE_OBJECTID))
+		return true;
+	switch (f->type) {
+	case VALUE_INT64:
+	case VALUE_UINT64:
+	case VALUE_BOOL:
+	case VALUE_DATE:
+	case VALUE_DATETIME:
+	case VALUE_TIMESTAMP:
+		return f->storage != MONGODB_STORAGE_STRING &&
+		       f->storage != MONGODB_STORAGE_DOUBLE;
+	case VALUE_TEXT:
+	case VALUE_ENUM:
+		return is_equality && !mongodb_text_is_oid(v->bytes);
+	default:
+		return false;
+	}
+}
+
+/* False: the server cannot make the comparison, and out is of no use. */
+static bool append_operator(const struct mongodb_field *f,
+			    const Synod__Definition__Comparison *c, bson_t *out)
+{
+	struct value_reader in =
+		value_reader((struct bytes){c->value.data, c->value.len});
+	const char *op = operator_of(c->op);
+	const bool is_list = c->op == OP(IN);
+	bson_t list = BSON_INITIALIZER;
+	bool is_usable = op != NULL;
+	struct value v;
+	char place[16];
+
+	if (c->op == OP(NOT_NULL))
+		return BSON_APPEND_BOOL(out, "$exists", true);
+	for (unsigned i = 0; is_usable && in.at != in.end; i++) {
+		(void)snprintf(place, sizeof place, "%u", i);
+		is_usable = value_read(&in, &v) &&
+			    is_comparable(f, &v, is_list || c->op == OP(EQ)) &&
+			    !mongodb_field_append(f, &v, is_list ? place : op,
+						  is_list ? &list : out, NULL);
+	}
+	if (is_usable && is_list)
+		BSON_APPEND_ARRAY(out, op, &list);
+	bson_destroy(&list);
+	return is_usable;
+}
+
+static void append_item(bson_t *array, const bson_t *item)
+{
+	char place[16];
+
+	(void)snprintf(place, sizeof place, "%u", bson_count_keys(array));
+	BSON_APPEND_DOCUMENT(array, place, item);
+}
+
+/* An empty document matches everything. */
+static void append_comparison(const struct mongodb_mapping *m,
+			      const Synod__Definition__Comparison *c,
+			      bson_t *all)
+{
+	const struct mongodb_field *f = &m->fields[c->field];
+	bson_t item = BSON_INITIALIZER, test = BSON_INITIALIZER;
+
+	if (f->path && append_operator(f, c, &test))
+		BSON_APPEND_DOCUMENT(&item, f->path, &test);
+	append_item(all, &item);
+	bson_destroy(&test);
+	bson_destroy(&item);
+}
+
+void mongodb_filter_append(const struct mongodb_mapping *m, bson_t *command)
+{
+	const Synod__Definition__Side *side = m->table->side;
+	bson_t any = BSON_INITIALIZER, filter = BSON_INITIALIZER;
+
+	for (size_t i = 0; i < side->n_where;) {
+		bson_t all = BSON_INITIALIZER, item = BSON_INITIALIZER;
+
+		do
+			append_comparison(m, side->where[i++], &all);
+		while (i < side->n_where && !side->where[i]->is_or);
+		BSON_APPEND_ARRAY(&item, "$and", &all);
+		append_item(&any, &item);
+		bson_destroy(&item);
+		bson_destroy(&all);
+	}
+	if (side->n_where)
+		BSON_APPEND_ARRAY(&filter, "$or", &any);
+	BSON_APPEND_DOCUMENT(command, "filter", &filter);
+	bson_destroy(&filter);
+	bson_destroy(&any);
+}
