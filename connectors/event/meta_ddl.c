@@ -302,7 +302,9 @@ static struct bytes make_table_id(struct event_meta *x,
 static void put_source(struct event_meta *x, const struct origin_table *origin,
 		       const Synod__Ddl__Change *c)
 {
-	static const Synod__Ddl__Place nowhere = SYNOD__DDL__PLACE__INIT;
+	Synod__Ddl__Place nowhere;
+
+	synod__ddl__place__init(&nowhere);
 	const Synod__Ddl__Place *p = c->place ? c->place : &nowhere;
 	const struct origin_place place = {.at = p->at,
 					   .file = bytes_of_text(p->file),

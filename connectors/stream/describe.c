@@ -76,12 +76,14 @@ static size_t describe_table(const struct capture_setup *setup,
 			     const struct connector_table *t,
 			     struct position_table *state, uint64_t at)
 {
-	Synod__Ddl__Change change = SYNOD__DDL__CHANGE__INIT;
-	Synod__Ddl__Place place = SYNOD__DDL__PLACE__INIT;
+	Synod__Ddl__Change change;
+	Synod__Ddl__Place place;
 	struct arena arena;
 	size_t len = 0;
 
 	arena_init(&arena, 4096);
+	synod__ddl__change__init(&change);
+	synod__ddl__place__init(&place);
 	change.table_id = t->table->id;
 	change.database = t->side->origin->database;
 	change.schema = t->side->origin->schema;

@@ -34,9 +34,8 @@ static bool is_for_target(const struct apply *a, const Synod__Ddl__Changes *all,
 	return false;
 }
 
-static struct selection select_changes(struct apply *a,
-				       const Synod__Ddl__Changes *all,
-				       bool is_leading)
+static struct selection
+select_changes(struct apply *a, const Synod__Ddl__Changes *all, bool is_leading)
 {
 	struct selection s = {.changes = SYNOD__DDL__CHANGES__INIT};
 

@@ -295,9 +295,11 @@ static struct apply_ddl ddl_of(uint64_t index, bool is_leading)
 static void report_column(const char *native, const char *preset)
 {
 	const struct capture_setup setup = {.desk.schema_change = collect};
-	Synod__Ddl__Change change = SYNOD__DDL__CHANGE__INIT;
-	Synod__Ddl__Column column = SYNOD__DDL__COLUMN__INIT, *list = &column;
+	Synod__Ddl__Change change;
+	Synod__Ddl__Column column, *list = &column;
 
+	synod__ddl__change__init(&change);
+	synod__ddl__column__init(&column);
 	column.native = arena_strdup(&bed.arena, native);
 	column.preset = arena_strdup(&bed.arena, preset);
 	change.type = SYNOD__DDL__CHANGE__TYPE__ALTER;
@@ -359,15 +361,17 @@ static void expect_described(const struct capture_setup *setup,
 static void test_declared_table_is_described_once(void **state)
 {
 	static char integer[] = "integer", text[] = "text";
-	Synod__Definition__Origin origin = SYNOD__DEFINITION__ORIGIN__INIT;
-	Synod__Definition__Declared id = SYNOD__DEFINITION__DECLARED__INIT;
-	Synod__Definition__Declared v = id, *declared[] = {&id, &v};
+	Synod__Definition__Origin origin;
+	Synod__Definition__Declared id, v, *declared[] = {&id, &v};
 	const struct capture_setup setup = {.tables = &bed.table,
 					    .n_tables = 1,
 					    .desk.schema_change = collect};
 	struct position_tables tables = {0};
 
 	assert_int_equal(open_meta(PG, "schema_changes=true"), 0);
+	synod__definition__origin__init(&origin);
+	synod__definition__declared__init(&id);
+	v = id;
 	id.native = v.native = integer;
 	id.key_place = id.place = 1;
 	origin.table = text;
