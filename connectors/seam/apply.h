@@ -136,7 +136,7 @@ struct apply_ddl {
 	const struct connector_table *table; /* one of the same source */
 	struct bytes packed;                 /* synod.ddl.Changes */
 	uint64_t index;
-	bool is_leading;    /* they precede the entry's rows; else they follow */
+	bool is_leading;    /* they precede its rows; else they follow */
 	bool is_interposed; /* as of a row */
 };
 struct apply_group {

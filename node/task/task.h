@@ -71,7 +71,8 @@ struct task_entry {
 	struct bytes changes; /* lent until the next call of the port */
 	struct bytes outcome; /* likewise */
 	struct bytes origins; /* likewise; only for a target of events */
-	struct bytes schema_changes; /* as origins */
+	/* Likewise Batch.schema_changes. */
+	struct bytes schema_changes;
 	/* Of a batch of the task's own connection: Batch.writers. */
 	struct bytes writers;
 	bool is_own_gap; /* likewise Batch.is_behind_gap */
