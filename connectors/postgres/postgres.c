@@ -144,6 +144,7 @@ static int describe_table(struct session *s, struct connector_look *l,
 	out->table = table.path;
 	out->n = table.n;
 	out->tells_before = table.identity == 'f' || is_ours;
+	out->needs_identity = is_ours;
 	out->is_unlogged = !table.is_logged;
 	out->columns = arena_alloc(arena, (table.n + 1) * sizeof *out->columns);
 	for (size_t i = 0; i < table.n; i++) {

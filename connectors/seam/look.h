@@ -47,7 +47,10 @@ struct connector_schema {
 	struct connector_column *columns;
 	size_t n;
 	bool tells_before; /* a capture of it says what updates changed */
-	bool is_unlogged;  /* no log has its changes, and a crash empties it */
+	/* But only after Synod has changed the table's replica identity, which
+	 * it does for a bidirectional sync alone. */
+	bool needs_identity;
+	bool is_unlogged; /* no log has its changes, and a crash empties it */
 	/* As the traits of these names, of this table alone. */
 	bool takes_what_comes, wants_history;
 	/* Its foreign keys, and values that are unique beside its key: those

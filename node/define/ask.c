@@ -176,7 +176,8 @@ static bool sends_old_rows(struct compile *c, const Synod__Definition__Table *t)
 	const struct connector_schema *schema = compile_described(
 		compile_connection_of(c, source->connection_id), source->table);
 
-	return keyless_is(t) || (schema && schema->tells_before);
+	return keyless_is(t) ||
+	       (schema && schema->tells_before && !schema->needs_identity);
 }
 
 static bool is_moot(struct compile *c, const struct compile_connection *k,

@@ -121,6 +121,7 @@ int errand_describe(struct errand *q, const char *name,
 	*out = (struct connector_schema){
 		.table = arena_strdup(q->arena, answer->table),
 		.tells_before = answer->tells_before,
+		.needs_identity = answer->needs_identity,
 		.is_unlogged = answer->is_unlogged,
 		.takes_what_comes = answer->takes_what_comes,
 		.wants_history = answer->wants_history,
@@ -173,6 +174,7 @@ static void take_schema(struct arena *arena,
 	l->schema = (struct connector_schema){
 		.table = arena_strdup(arena, from->table),
 		.tells_before = from->tells_before,
+		.needs_identity = from->needs_identity,
 		.is_unlogged = from->is_unlogged,
 		.takes_what_comes = from->takes_what_comes,
 		.wants_history = from->wants_history,
@@ -376,6 +378,7 @@ static int describe_table(struct doing *d, struct err *e)
 		return e->code;
 	out->table = lend(schema.table);
 	out->tells_before = schema.tells_before;
+	out->needs_identity = schema.needs_identity;
 	out->is_unlogged = schema.is_unlogged;
 	out->takes_what_comes = schema.takes_what_comes;
 	out->wants_history = schema.wants_history;
@@ -470,6 +473,7 @@ static int describe_all(struct doing *d, struct err *e)
 		to->columns = tell_columns(d->arena, &l->schema);
 		tell_keys(d->arena, &l->schema, to);
 		to->tells_before = l->schema.tells_before;
+		to->needs_identity = l->schema.needs_identity;
 		to->is_unlogged = l->schema.is_unlogged;
 		to->takes_what_comes = l->schema.takes_what_comes;
 		to->wants_history = l->schema.wants_history;

@@ -158,7 +158,8 @@ static void tell_lacks(struct table_work *w, const Synod__Definition__Table *t)
 		text = "its events contain only the key of a deleted row and "
 		       "no log position; INSERT OR REPLACE appears as an "
 		       "insert, even if the row existed";
-	else if (kind == NATIVE_POSTGRES && !s->schema.tells_before)
+	else if (kind == NATIVE_POSTGRES &&
+		 (!s->schema.tells_before || s->schema.needs_identity))
 		text = "its update events have no old row (`before` is null) "
 		       "and omit unchanged large values, and its delete events "
 		       "contain only the key; set REPLICA IDENTITY FULL to "
