@@ -117,6 +117,15 @@ static int send_message(struct pass *p, size_t output,
 				   o->topic.bytes_max, e);
 }
 
+/* Until the previous owner's messages are passed, their topics must stay open,
+ * or those messages would be sent again. */
+static bool must_reopen(const struct apply_handle *h,
+			const struct event_messages *made)
+{
+	return made->n && kafka_outputs_are_full(h) &&
+	       event_place_compare(&made->list[0].place, &h->last_end) > 0;
+}
+
 /* Closes the topics that are not those of the tables. */
 static int reopen(struct pass *p, struct err *e)
 {
@@ -194,7 +203,7 @@ static int send_messages(struct pass *p, const struct apply_row *row,
 {
 	struct apply_handle *h = p->handle;
 	size_t outputs[EVENT_MESSAGES_MAX];
-	int rc = kafka_outputs_are_full(h) ? reopen(p, e) : 0;
+	int rc = must_reopen(h, made) ? reopen(p, e) : 0;
 
 	if (rc)
 		return rc;
@@ -248,7 +257,7 @@ static void reach(struct apply_handle *h, uint64_t index)
 	    (h->at.sent.index == index &&
 	     h->at.sent.ordinal != EVENT_ORDINAL_LAST))
 		h->at.sent = (struct event_place){0};
-	if (h->ends_index > index)
+	if (h->last_end.index > index)
 		return;
 	h->at.loose_ms = h->is_quick ? (uint64_t)connector_wall_us() / 1000 : 0;
 	h->at.layout = h->layout;

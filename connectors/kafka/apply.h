@@ -58,7 +58,7 @@ struct apply_handle {
 	struct value_buf listed;  /* what at.topics points to */
 	struct map *recorded;     /* of kafka_checkpoint_read_topics, or NULL */
 	struct kafka_tail tail;   /* open only within a call that needs it */
-	uint64_t ends_index;      /* the highest of those that were read back */
+	struct event_place last_end; /* the highest that was read back */
 	uint64_t layout;
 
 	struct kafka_producer producers[KAFKA_IDS]; /* quick: the first */

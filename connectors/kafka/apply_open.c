@@ -149,8 +149,8 @@ static bool take_end(void *ctx, const rd_kafka_message_t *m)
 		       (uint64_t)time_ms + SKEW_MS < h->at.loose_ms;
 	if (event_place_compare(&place, end) > 0)
 		*end = place;
-	if (place.index > h->ends_index)
-		h->ends_index = place.index;
+	if (event_place_compare(&place, &h->last_end) > 0)
+		h->last_end = place;
 	return true;
 }
 
@@ -158,7 +158,7 @@ static int read_ends(struct apply_handle *h, struct err *e)
 {
 	int rc = 0;
 
-	h->ends_index = 0;
+	h->last_end = (struct event_place){0};
 	for (size_t i = 1; rc == 0 && h->at.loose_ms && i < h->n_outputs; i++) {
 		const struct kafka_topic *t = &h->outputs[i].topic;
 		struct reading r = {h, h->outputs[i].ends};
@@ -188,7 +188,7 @@ static int regain(struct apply_handle *h, struct err *e)
 	h->at.loose_ms = 1;
 	h->at.layout = h->is_quick ? ~h->layout : h->layout;
 	rc = read_ends(h, e);
-	if (h->ends_index)
+	if (h->last_end.index)
 		h->at.index = h->setup.known_index;
 	return rc;
 }
@@ -205,7 +205,8 @@ static int claim(struct apply_handle *h, struct err *e)
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		if (h->setup.tables[i].table->id > h->at.table_id)
 			h->at.table_id = h->setup.tables[i].table->id;
-	if (h->is_quick && (!h->at.loose_ms || h->ends_index <= h->at.index)) {
+	if (h->is_quick &&
+	    (!h->at.loose_ms || h->last_end.index <= h->at.index)) {
 		h->at.loose_ms = (uint64_t)connector_wall_us() / 1000;
 		h->at.layout = h->layout;
 	}

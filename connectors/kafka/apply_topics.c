@@ -256,7 +256,7 @@ static int adopt(struct apply_handle *h, const char *name, struct err *e)
 {
 	struct kafka_topic t = {.name = name};
 
-	if (index_of(h, name) < h->n_outputs || kafka_outputs_are_full(h))
+	if (index_of(h, name) < h->n_outputs)
 		return 0;
 	int rc = kafka_topic_count(&h->tail.asker, &t, e);
 	if (rc || !t.n_partitions)
@@ -316,7 +316,7 @@ static int adopt_if_ours(struct apply_handle *h,
 					    note_author, &a};
 
 	if (t->err || t->partition_cnt == 0 || is_internal(t->topic) ||
-	    index_of(h, t->topic) < h->n_outputs)
+	    index_of(h, t->topic) < h->n_outputs || kafka_outputs_are_full(h))
 		return 0;
 	const int rc = kafka_tail_search(&h->tail, &search, e);
 	if (rc)
