@@ -146,6 +146,7 @@ step_servers() {
 	trackers_install
 	writers_install
 	confluent_install
+	scripting_install
 	apicurio_install
 	openapi_install
 	keycloak_install

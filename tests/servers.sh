@@ -238,6 +238,19 @@ kafka_make() {
 		-DoutputDirectory="$home/jars"
 }
 
+# Debezium's ContentBasedRouter and a language for it, for tests/stories.
+scripting_install() {
+	server_install debezium-scripting scripting mvn scripting_make
+}
+
+scripting_make() {
+	for artifact in io.debezium:debezium-scripting:3.5.0.Final \
+		org.apache.groovy:groovy:4.0.27 org.apache.groovy:groovy-jsr223:4.0.27; do
+		mvn -q -B dependency:copy -DoutputDirectory="$home" \
+			-Dartifact="$artifact" || return
+	done
+}
+
 # Confluent's Kafka client and Avro serializers, for tests/stories.
 confluent_install() {
 	server_install confluent-kafka confluent python3 confluent_make

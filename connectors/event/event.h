@@ -82,8 +82,7 @@ struct event_manner {
 
 struct event_maker;
 
-/* Borrows all until it is closed. ERR_INVALID: an option. ERR_SCHEMA: an
- * option names a column that a table lacks. */
+/* Borrows all until it is closed. ERR_INVALID: an option. */
 int event_open(const struct apply_setup *setup,
 	       const struct option_source *options,
 	       const struct event_manner *manner, struct event_maker **out,

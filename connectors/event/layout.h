@@ -52,7 +52,7 @@ struct layout {
 };
 
 /* Borrows the table, and uses the maker's style, arena and schemas.
- * Errors are those of route_init. */
+ * ERR_INVALID: an option. */
 int layout_init(struct layout *l, struct event_maker *m,
 		const struct connector_table *t, struct err *e);
 

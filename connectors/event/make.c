@@ -466,7 +466,8 @@ static int tell(struct work *w, char op, struct bytes key, struct bytes other)
 						     : add_messages(w);
 }
 
-/* The event's rows replace those of the change while it is written. */
+/* The event's rows replace those of the change while it is written. The change
+ * of a document is always one event. */
 static int add_routed(struct work *w, const struct route_event *event)
 {
 	const struct apply_row *const row = w->row;
@@ -479,6 +480,16 @@ static int add_routed(struct work *w, const struct route_event *event)
 	w->base.partition = event->partition;
 	if (event->other_key.data)
 		name_other_key(w, event->other_header, event->other_key);
+	if (w->l->document.body) {
+		const struct value *image =
+			event->after ? event->after : event->before;
+
+		w->key = image ? arena_copy(w->pen.arena,
+					    &image[w->l->document.id->field],
+					    sizeof *image)
+			       : NULL;
+		return add_messages(w);
+	}
 	copy.old = event->before;
 	copy.values = event->after ? event->after : row->values;
 	w->row = &copy;

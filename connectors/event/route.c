@@ -235,6 +235,11 @@ static int apply_rules(struct layout *l, struct event_maker *m, struct err *e)
 		snprintf(what, sizeof what, "option routes, rule %zu", i + 1);
 		return err_wrap(e, what);
 	}
+	if (l->document.body && (r->has_own_key || r->splits_moves))
+		return err_set(e, ERR_SCHEMA,
+			       "message_keys and moves: delete do not apply to "
+			       "whole documents; declare the fields in the "
+			       "table's types");
 	r->is_active =
 		r->outbox || r->has_own_key || r->key_members.len || r->n_steps;
 	return 0;
@@ -242,7 +247,6 @@ static int apply_rules(struct layout *l, struct event_maker *m, struct err *e)
 
 int route_init(struct layout *l, struct event_maker *m, struct err *e)
 {
-	const char *table = l->table->side->table;
 	struct err why = {0};
 
 	l->route.is_read =
@@ -251,8 +255,11 @@ int route_init(struct layout *l, struct event_maker *m, struct err *e)
 		return 0;
 	if (why.code != ERR_SCHEMA)
 		return err_set(e, ERR_INVALID, "%s", why.text);
-	return err_set_about(e, ERR_SCHEMA, table, NULL, "table %s: %s", table,
-			     why.text);
+	/* A column may have been dropped since the plan. A pause would lose the
+	 * table's changes, and an error would stop the other tables. */
+	l->route.problem = arena_strdup(&m->arena, why.text);
+	l->route.is_active = l->is_routed = true;
+	return 0;
 }
 
 void route_clear(struct route *r, const struct event_maker *m)

@@ -80,6 +80,9 @@ struct route_step {
 struct route {
 	/* False: the messages need nothing of route_row.c. */
 	bool is_active;
+	/* Why the options do not fit the table, whose changes are then all
+	 * rejected; or NULL. */
+	const char *problem;
 	bool is_renamed; /* a rule has changed layout.topic */
 	const struct form **keys;
 	size_t n_keys;
@@ -96,7 +99,7 @@ struct route {
 
 /* Sets l->route and l->is_routed, and may change l->topic and l->schema_name.
  * The layout must have its forms.
- * ERR_INVALID: an option. ERR_SCHEMA: an option does not fit this table. */
+ * ERR_INVALID: an option. */
 int route_init(struct layout *l, struct event_maker *m, struct err *e);
 void route_clear(struct route *r, const struct event_maker *m);
 /* The column of this name, or NULL. */

@@ -157,6 +157,19 @@ static void check_table(const struct layout *l, struct connector_findings *out)
 
 void route_check(const struct event_maker *m, struct connector_findings *out)
 {
+	bool has_problem = false;
+
+	/* Without a table, so that a pattern does not just leave it out. */
+	for (size_t i = 0; i < m->setup->n_tables; i++) {
+		const struct layout *l = &m->layouts[i];
+
+		if (l->route.problem)
+			connector_find(out, true, NULL, NULL, "table %s: %s",
+				       l->table->side->table, l->route.problem);
+		has_problem |= l->route.problem != NULL;
+	}
+	if (has_problem)
+		return;
 	check_unused(&m->rules, out);
 	for (size_t i = 0; i < m->setup->n_tables; i++) {
 		const struct layout *l = &m->layouts[i];

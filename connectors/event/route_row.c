@@ -70,7 +70,7 @@ static int make_images(const struct route_work *w, const struct apply_row *row,
 	for (size_t i = 0; i < n_fields; i++) {
 		if (!is_known(&out->before[i]))
 			out->before[i] = (struct value){.state = VALUE_ABSENT};
-		else if (!value_is_told(&out->after[i]))
+		else if (!value_is_told(&out->after[i]) && !w->l->document.body)
 			out->after[i] = out->before[i];
 		/* The column was added after the change. */
 		if (!is_gone && i >= c->n_values &&
@@ -116,7 +116,10 @@ static int make_key(const struct route_work *w, const struct value *row,
 	for (size_t i = 0; i < r->n_keys; i++) {
 		put_char(b, i ? ',' : '{');
 		put_bytes(b, r->keys[i]->label);
-		if (route_put_column(w, r->keys[i], row))
+		if (w->l->document.body && w->m->style.format == FORMAT_ROW)
+			document_put_plain(b, row[r->keys[i]->field].bytes,
+					   w->pen->arena);
+		else if (route_put_column(w, r->keys[i], row))
 			return ERR_DATA;
 	}
 	if (r->n_keys == 0)
@@ -331,6 +334,8 @@ int route_change(const struct route_work *w, const struct apply_row *row,
 	struct images rows = {0};
 
 	out->n = 0;
+	if (w->l->route.problem)
+		return err_set(w->e, ERR_DATA, "%s", w->l->route.problem);
 	if (c->op == CHANGE_TRUNCATE)
 		return add_event(w, 't', &rows, out);
 	if (make_images(w, row, &rows))

@@ -9,6 +9,7 @@ import unittest
 from harness import Cluster, Mariadb, Postgres, main, wait_until
 from harness.kafka import (THEIRS, KafkaStory, assert_same_records,
                            debezium_config)
+from harness.mongodb import Mongodb
 from harness.story import BUILD
 
 SCRIPTING = sorted((BUILD.parent / "scripting").glob("*.jar"))
@@ -334,6 +335,23 @@ class Alone(RoutingStory):
              ("us", "c"), ("us", "d"), ("us", None)])
         self.wait_equal(lambda: len(self.cluster.dead_letters()), 1)
 
+    def test_merged_collections_of_mongodb(self):
+        self.db = Mongodb(self).database("app")
+        self.cluster = Cluster(self)
+        shards = [self.db.collection(name) for name in ("a", "b")]
+        self.cluster.apply(self.definition("a, b", format="row", deletes="rewrite", routes=[
+            {"topic": "all", "merge": True, "key_field": "from"},
+            {"expression": "op == 'd' and 'gone'"}]))
+        for count, collection in enumerate(shards):
+            collection.insert_one({"_id": "x", "n": 1})
+            self.wait_ours(count + 1)
+        shards[0].delete_one({"_id": "x"})
+        self.assertEqual(
+            [(r.topic, json.loads(r.key), json.loads(r.value).get("n")) for r in self.wait_ours(3)],
+            [("all", {"id": "x", "from": "shop.app.a"}, 1),
+             ("all", {"id": "x", "from": "shop.app.b"}, 1),
+             ("gone", {"id": "x", "from": "shop.app.a"}, None)])
+
     def test_a_bad_outbox_row_costs_only_itself(self):
         self.start(OUTBOX)
         self.broker.create_topic("small", config={"max.message.bytes": "2000"})
@@ -357,6 +375,33 @@ class Alone(RoutingStory):
             self.assertIn(text, letters)
         self.assertEqual(len(self.cluster.dead_letters()), len(bad))
 
+    def test_a_rejected_outbox_row_outlives_its_delete(self):
+        self.start(OUTBOX)
+        self.broker.create_topic("a.b")
+        self.cluster.apply(self.definition("outbox", outbox={"table": "outbox", "topic": "$1"}))
+        self.db.sql(f"""BEGIN; {outbox_row(1, 'a_b')}; DELETE FROM outbox; COMMIT;
+                        {outbox_row(2, 'c')}""")
+        self.wait_ours(1)
+        wait_until(self.cluster.dead_letters, "the dead letter")
+        self.broker.delete_topics(["a.b"])
+        self.cluster.ctl("dlq", "replay", "--all", "--sync", "shop", "--yes")
+        self.assertEqual(event_ids(self.wait_ours(2)), [1, 2])
+        self.wait_equal(self.cluster.dead_letters, [])
+
+    def test_a_dropped_routing_column_costs_only_its_table(self):
+        self.start(f"{OUTBOX}; {ORDERS}")
+        outbox = {"table": "outbox"}
+        self.cluster.apply(self.definition("outbox, orders", outbox=outbox, routes={
+            "table": "orders", "expression": "row.region"}))
+        self.db.sql("ALTER TABLE orders DROP region; INSERT INTO orders VALUES (1, 1)")
+        wait_until(lambda: "no synced column 'region'" in json.dumps(
+            self.cluster.dead_letters()), "the dead letter")
+        self.db.sql(outbox_row(1))
+        self.broker.wait_records(1, "outbox.event.Order")
+        self.cluster.apply(self.definition("outbox, orders", outbox=outbox))
+        self.cluster.ctl("dlq", "replay", "--all", "--sync", "shop", "--yes")
+        self.broker.wait_records(1, "shop.public.orders")
+
     def test_a_deleted_outbox_topic_is_not_replaced_in_silence(self):
         self.start(OUTBOX)
         options = {"outbox": {"table": "outbox"}}
@@ -378,7 +423,6 @@ class Alone(RoutingStory):
         for i in range(1, 7):
             self.db.sql(outbox_row(i, f"t{i % 3}"))
             self.wait_ours(i)
-        wait_until(lambda: all(task.get("applied", 1) for task in self.cluster.tasks()))
         self.cluster.kill("n1")
         self.broker.delete_topics(["_synod_checkpoint"])
         self.cluster.start("n1")

@@ -159,7 +159,7 @@ static void test_expression_routes_a_delete_by_its_old_row(void **state)
 	expect_in(emitted(by_v), "REPLICA IDENTITY FULL");
 	assert_int_equal(bed.e.code, ERR_DATA);
 	expect_in(emitted("routes={\"expression\":\"old.w\"}"), "column 'w'");
-	assert_int_equal(bed.e.code, ERR_SCHEMA);
+	assert_int_equal(bed.e.code, ERR_DATA);
 }
 
 static void test_a_moved_row_can_leave_its_old_topic(void **state)
