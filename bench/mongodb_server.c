@@ -37,6 +37,8 @@ int mongodb_server_choose_jars(struct err *e)
 			       "Debezium's MongoDB connector was not found; "
 			       "download it with debezium_mongodb_install in "
 			       "tests/servers.sh");
+	/* The benchmark has no other thread yet. */
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	(void)setenv(KAFKA_SERVER_JARS, jars, 1);
 	return 0;
 }
@@ -93,12 +95,14 @@ int mongodb_server_open(struct mongodb_server *s, struct err *e)
 		return rc;
 	(void)mkdir(s->service.data, S_IRWXU);
 	snprintf(port, sizeof port, "%u", s->service.port);
+	/* Flow control would throttle the writes while they are held. */
 	/* clang-format off */
 	const char *const argv[] = {
 		mongod, "--dbpath", s->service.data, "--bind_ip", "127.0.0.1",
 		"--port", port, "--nounixsocket", "--quiet", "--replSet", "bench",
 		"--oplogSize", "8192", "--wiredTigerCacheSizeGB", "2",
-		"--setParameter", "enableTestCommands=1", NULL};
+		"--setParameter", "enableTestCommands=1",
+		"--setParameter", "enableFlowControl=false", NULL};
 	/* clang-format on */
 
 	return service_start(&s->service, argv, accepts_writes, s, e);

@@ -20,6 +20,7 @@ enum {
  * there. The environment can only be changed before there are threads. */
 __attribute__((constructor)) static void disable_counters(void)
 {
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	(void)setenv("MONGOC_DISABLE_SHM", "1", 0);
 }
 

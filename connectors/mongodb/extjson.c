@@ -310,8 +310,8 @@ static const char *write_members(struct extjson *j, bson_iter_t *it,
 		if (n++)
 			put_syntax(j, ",");
 		j->has_code_in_array |=
-			is_array &&
-			(BSON_ITER_HOLDS_CODE(it) || BSON_ITER_HOLDS_CODEWSCOPE(it));
+			is_array && (BSON_ITER_HOLDS_CODE(it) ||
+				     BSON_ITER_HOLDS_CODEWSCOPE(it));
 		if (!is_array) {
 			j->is_ambiguous |= is_keyword(name);
 			why = write_string(j, name, bson_iter_key_len(it));

@@ -177,7 +177,7 @@ syncs:
         self.wait_items()
 
         self.server.client.drop_database("shop")
-        wait_until(lambda: all(f"collection {name} was dropped" in self.status()
+        wait_until(lambda: all(f"table {name} of s is paused" in self.status()
                                for name in ("item", "other")), "both pauses")
         self.assertEqual(self.pg.value("SELECT count(*) FROM item"), "2")
         self.items.insert_one({"_id": 4, "n": 4})
