@@ -99,8 +99,9 @@ int mongodb_server_open(struct mongodb_server *s, struct err *e)
 	/* clang-format off */
 	const char *const argv[] = {
 		mongod, "--dbpath", s->service.data, "--bind_ip", "127.0.0.1",
-		"--port", port, "--nounixsocket", "--quiet", "--replSet", "bench",
-		"--oplogSize", "8192", "--wiredTigerCacheSizeGB", "2",
+		"--port", port, "--nounixsocket", "--quiet",
+		"--replSet", "bench", "--oplogSize", "8192",
+		"--wiredTigerCacheSizeGB", "2",
 		"--setParameter", "enableTestCommands=1",
 		"--setParameter", "enableFlowControl=false", NULL};
 	/* clang-format on */

@@ -15,13 +15,15 @@ const char document_images_schema[] =
 /* clang-format off */
 const char document_update_schema[] =
 	"{\"type\":\"struct\",\"fields\":["
-	"{\"type\":\"array\",\"items\":{\"type\":\"string\",\"optional\":false},"
+	"{\"type\":\"array\","
+	"\"items\":{\"type\":\"string\",\"optional\":false},"
 	"\"optional\":true,\"field\":\"removedFields\"},"
 	JSON_STRING "\"updatedFields\"},"
 	"{\"type\":\"array\",\"items\":{\"type\":\"struct\",\"fields\":["
 	"{\"type\":\"string\",\"optional\":false,\"field\":\"field\"},"
 	"{\"type\":\"int32\",\"optional\":false,\"field\":\"size\"}],"
-	"\"optional\":false,\"name\":\"" STREAM "truncatedarray\",\"version\":1},"
+	"\"optional\":false,\"name\":\"" STREAM "truncatedarray\","
+	"\"version\":1},"
 	"\"optional\":true,\"field\":\"truncatedArrays\"}],"
 	"\"optional\":true,\"name\":\"" STREAM "updatedescription\","
 	"\"version\":1,\"field\":\"updateDescription\"},";

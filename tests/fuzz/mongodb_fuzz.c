@@ -2,12 +2,12 @@
  * What can be read from a document and written again is read the same way. */
 #include "replay.h"
 
-#include "../unit/connectors/mongodb_bed.h"
 #include "base/check.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/event_decode.h"
 #include "connectors/mongodb/position.h"
 #include "connectors/text.h"
+#include "tests/unit/connectors/mongodb_bed.h"
 
 enum { COLUMNS_MAX = 16, ARENA_BYTES = 16384 };
 
