@@ -305,7 +305,7 @@ struct connector_apply {
 	 * The handle goes on behind these. */
 	int (*look)(struct apply_handle *h, size_t table,
 		    struct apply_sight *out, struct err *e);
-	/* -- of their traces; all three, or NULL: then the stamp is all -- */
+	/* -- of their traces; both, or NULL: then the stamp is all -- */
 	/* A digest of what is there under the key of a CHANGE_ABSENT; 0: no
 	 * row. Errors as of look. */
 	int (*find)(struct apply_handle *h, const struct apply_row *row,
@@ -313,7 +313,7 @@ struct connector_apply {
 	/* Rows of the table at this place, up to LIMIT_COUNT_ROWS. Likewise. */
 	int (*count)(struct apply_handle *h, size_t table, uint64_t *n,
 		     struct err *e);
-	/* A statement of ours, however long it takes. */
+	/* A statement of ours, however long it takes. NULL: it has no SQL. */
 	int (*run)(struct apply_handle *h, const char *sql, struct err *e);
 	/* Does the checkpoint of this handle take marks, which a capture of the
 	 * connection finds there and adds to the writer's `omitted`? NULL: no.
