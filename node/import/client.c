@@ -13,16 +13,42 @@ static const struct import_scope scopes[] = {
 };
 enum { SCOPES = sizeof scopes / sizeof scopes[0] };
 
+/* Without the worker's file, only the schema history shows the login. */
+static struct import_scope scope_at(const struct translation *t, size_t i)
+{
+	if (t->has_worker || !scopes[i].is_worker)
+		return scopes[i];
+	return (struct import_scope){
+		*scopes[i].prefix ? "schema.history.internal.producer."
+				  : "database.history.producer.",
+		false};
+}
+
+static struct import_option *find_in(struct translation *t, size_t i,
+				     const char *name)
+{
+	const struct import_scope scope = scope_at(t, i);
+
+	return import_find(t, import_format(t, "%s%s", scope.prefix, name),
+			   scope.is_worker);
+}
+
 /* The setting that takes effect, or NULL. Marks those that it overrides. */
 static struct import_option *setting(struct translation *t, const char *name)
 {
 	struct import_option *first = NULL;
 
 	for (size_t i = 0; i < SCOPES; i++) {
-		struct import_option *o = import_find(
-			t, import_format(t, "%s%s", scopes[i].prefix, name),
-			scopes[i].is_worker);
+		struct import_option *o = find_in(t, i, name);
 
+		if (first && o && o->finding.is_worker &&
+		    first == import_find(t, name, false) &&
+		    strcmp(first->value, o->value) != 0)
+			import_mark(t, first, IMPORT_DIFFERS,
+				    "the definition has this value, but Kafka "
+				    "Connect uses the worker's; remove it, or "
+				    "write it as producer.override.%s",
+				    name);
 		if (first)
 			import_mark(t, o, IMPORT_NOT_NEEDED, "overridden by %s",
 				    first->finding.option);
@@ -173,7 +199,7 @@ static void log_in(struct translation *t)
 	for (const struct import_rule *r = sasl_rules; r->names; r++)
 		(void)setting(t, r->names);
 	for (size_t i = 0; i < SCOPES; i++)
-		import_apply(t, sasl_rules, scopes[i], t->kafka);
+		import_apply(t, sasl_rules, scope_at(t, i), t->kafka);
 	if (!setting(t, "sasl.mechanism"))
 		import_note(t, "sasl.mechanism", IMPORT_UNSUPPORTED,
 			    "its default is GSSAPI, but Synod does not support "
@@ -235,12 +261,13 @@ static void secure(struct translation *t)
 		return;
 	use_store(t, "truststore", "ca");
 	use_store(t, "keystore", "cert");
+	if (json_object_get(t->kafka, "cert"))
+		import_mark(
+			t, setting(t, "ssl.key.password"), IMPORT_UNSUPPORTED,
+			"Synod cannot read an encrypted private key; decrypt "
+			"it in the file of `cert` with openssl pkey");
 	for (size_t i = 0; i < SCOPES; i++) {
-		o = import_find(t,
-				import_format(t, "%sssl.endpoint.%s",
-					      scopes[i].prefix,
-					      "identification.algorithm"),
-				scopes[i].is_worker);
+		o = find_in(t, i, "ssl.endpoint.identification.algorithm");
 		if (import_is(o, ""))
 			import_mark(t, o, IMPORT_DIFFERS,
 				    "tls: verify-full checks the brokers' host "

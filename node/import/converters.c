@@ -207,7 +207,12 @@ static void use_avro(struct translation *t, const struct converter *c)
 	};
 	struct import_option *url = member(t, c, "schema.registry.url");
 	struct import_option *info = member(t, c, "basic.auth.user.info");
+	struct import_option *registers = member(t, c, "auto.register.schemas");
+	const char *shared = import_text(t->kafka, "auto_register");
 
+	if (*shared && !import_is(registers, shared))
+		import_mark(t, registers, IMPORT_UNSUPPORTED,
+			    "keys and values share one `auto_register`");
 	if (url)
 		put_registry(t, url, NULL);
 	info = info ? info
@@ -247,10 +252,12 @@ static void use_apicurio(struct translation *t, const struct converter *c)
 	if (!import_is(member(t, c, "apicurio.registry.as-confluent"),
 		       "true") ||
 	    !import_is(member(t, c, "apicurio.registry.headers.enabled"),
-		       "false"))
+		       "false") ||
+	    !import_is(member(t, c, "apicurio.registry.use-id"), "contentId"))
 		import_mark(t, c->option, IMPORT_DIFFERS,
-			    "Synod writes Confluent's wire format, not "
-			    "Apicurio's; configure the consumers for it");
+			    "Synod writes Confluent's wire format; configure "
+			    "the consumers with as-confluent=true and "
+			    "use-id=contentId");
 	import_apply(t, rules, c->scope, t->kafka);
 	import_require(
 		t, t->kafka, "registry",

@@ -287,11 +287,25 @@ static int take_over(struct translation *t, const json_t *root, struct err *e)
 	return 0;
 }
 
+/* With --offsets, the plan compares the tables with the publication. */
+static void check_publication(struct translation *t)
+{
+	struct import_option *o = import_get(t, "publication.autocreate.mode");
+
+	if (t->type == SOURCE_POSTGRESQL &&
+	    (import_is(o, "disabled") || import_is(o, "no_tables")))
+		import_mark(t, o, IMPORT_DIFFERS,
+			    "Synod creates its own publication; if yours omits "
+			    "tables, columns or rows, omit them with `tables`, "
+			    "`except` and `where`");
+}
+
 int import_position(struct translation *t, const struct import_file *offsets,
 		    struct err *e)
 {
 	if (!offsets->name) {
 		choose_snapshot(t);
+		check_publication(t);
 		return 0;
 	}
 	json_t *root = import_read_json(t, offsets, e);

@@ -27,6 +27,8 @@ enum { TEXT_BYTES = 4096 };
 #define UNWRAP SMT "io.debezium.transforms.ExtractNewRecordState\n"
 #define AVRO "value.converter=io.confluent.connect.avro.AvroConverter\n"
 #define SASL "producer.override.security.protocol=SASL_SSL\n"
+#define HISTORY "schema.history.internal.producer."
+#define APICURIO "value.converter.apicurio.registry."
 
 static struct arena arena;
 
@@ -297,6 +299,21 @@ static void test_values(void **state)
 	static const struct example examples[] = {
 		{POSTGRES, "delivery: quick prefix: shop schemas: true", ""},
 		{MYSQL "database.include.list=crm", "schema_changes: true", ""},
+		{POSTGRES "publication.autocreate.mode=disabled", "synod: 1",
+		 "publication.autocreate.mode:differs"},
+		{POSTGRES AVRO "value.converter.schema.registry.url=https://r\n"
+			       "value.converter.auto.register.schemas=false\n"
+			       "key.converter=AvroConverter\n"
+			       "key.converter.auto.register.schemas=true",
+		 "auto_register: false",
+		 "key.converter.auto.register.schemas:unsupported"},
+		{POSTGRES
+		 "value.converter=io.apicurio.registry.utils.converter."
+		 "AvroConverter\n" APICURIO
+		 "url=https://r/apis/registry/v2\n" APICURIO
+		 "as-confluent=true\n" APICURIO "headers.enabled=false",
+		 "registry: https://r/apis/ccompat/v7",
+		 "value.converter:differs"},
 		{POSTGRES "snapshot.mode=never", "initial: load: none", ""},
 		{POSTGRES
 		 "snapshot.mode=custom\ndecimal.handling.mode=round\n"
@@ -400,6 +417,18 @@ static void test_passwords_become_secrets(void **state)
 		 "token_url: https://idp user: me password: "
 		 "secret://shop-kafka sasl_extensions: \"pool=p1\"",
 		 ""},
+		{MYSQL "database.include.list=crm\n" HISTORY
+		       "security.protocol=SASL_SSL\n" HISTORY
+		       "sasl.mechanism=PLAIN\n" HISTORY
+		       "sasl.jaas.config=a.B required username=me "
+		       "password=hunter2;",
+		 "tls: verify-full sasl: plain user: me", ""},
+		{POSTGRES "producer.override.security.protocol=SSL\n"
+			  "producer.override.ssl.keystore.type=PEM\n"
+			  "producer.override.ssl.keystore.location=/me.pem\n"
+			  "producer.override.ssl.key.password=hunter2",
+		 "cert: /me.pem",
+		 "producer.override.ssl.key.password:unsupported"},
 		{POSTGRES SASL "producer.override.sasl.mechanism=AWS_MSK_IAM",
 		 "sasl: aws-msk-iam access_key: secret://shop-access_key",
 		 "producer.override.sasl.mechanism:differs"},
@@ -438,7 +467,7 @@ static void test_the_worker_provides_defaults(void **state)
 		&r,
 		"brokers: k1:9092 tls: disable compression: lz4 delivery: "
 		"transactions prefix: shop schemas: true key_schemas: false");
-	assert_not_honored(&r, "plugins:unknown");
+	assert_not_honored(&r, "bootstrap.servers:differs plugins:unknown");
 }
 
 #define OFFSETS(server, offset)                                         \
