@@ -1,5 +1,8 @@
 #include "connectors/kafka/broker.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/rng.h"
@@ -8,6 +11,8 @@
 
 enum {
 	RESPONSE_BYTES_MAX = 16 << 20,
+	/* Azure drops idle connections after 240 s, and AWS after 350 s. */
+	IDLE_MS = 180000,
 	NONCE_BYTES = 24,
 	QUOTE_BYTES = 200,
 };
@@ -25,6 +30,7 @@ static const struct {
 	[KAFKA_ADD_PARTITIONS] = {"AddPartitionsToTxn", 24, 0, 2},
 	[KAFKA_END_TRANSACTION] = {"EndTxn", 26, 0, 2},
 	[KAFKA_PRODUCE] = {"Produce", 0, 3, 7},
+	[KAFKA_OFFSET_COMMIT] = {"OffsetCommit", 8, 3, 4},
 };
 
 /* -- requests -------------------------------------------------------------- */
@@ -54,6 +60,7 @@ int kafka_broker_send(struct kafka_broker *b, struct err *e)
 	kafka_set_int(b->request.data, KAFKA_INT32,
 		      (int64_t)b->request.len - KAFKA_INT32);
 	b->n_sent++;
+	b->sent_ms = wait_now_ms();
 	return socket_send(b->socket, value_buf_view(&b->request), e);
 }
 
@@ -118,6 +125,29 @@ int kafka_broker_call(struct kafka_broker *b, struct value_reader *out,
 	const int rc = kafka_broker_send(b, e);
 
 	return rc ? rc : kafka_broker_receive(b, out, e);
+}
+
+int kafka_broker_find_coordinator(struct kafka_broker *b,
+				  struct kafka_lookup *lookup, struct err *e)
+{
+	struct value_buf *body = kafka_broker_begin(b, KAFKA_FIND_COORDINATOR);
+	struct kafka_address *at = &lookup->address;
+	struct value_reader r = {0};
+
+	kafka_put_string(body, lookup->key);
+	kafka_put_int(body, KAFKA_INT8, lookup->is_transactional);
+	const int rc = kafka_broker_call(b, &r, e);
+
+	if (rc)
+		return rc;
+	kafka_get_int(&r, KAFKA_INT32); /* throttle time */
+	lookup->code = kafka_get_int(&r, KAFKA_INT16);
+	kafka_get_string(&r);           /* error message */
+	kafka_get_int(&r, KAFKA_INT32); /* broker ID */
+	kafka_printable(kafka_get_string(&r), at->host, sizeof at->host);
+	(void)snprintf(at->port, sizeof at->port, "%" PRId32,
+		       (int32_t)kafka_get_int(&r, KAFKA_INT32));
+	return r.is_bad ? kafka_broker_malformed(b, e) : 0;
 }
 
 /* -- connecting ------------------------------------------------------------ */
@@ -267,4 +297,11 @@ void kafka_broker_close(struct kafka_broker *b)
 	value_buf_free(&b->request);
 	value_buf_free(&b->received);
 	*b = (struct kafka_broker){0};
+}
+
+void kafka_broker_close_if_idle(struct kafka_broker *b)
+{
+	if (b->socket && b->n_answered == b->n_sent &&
+	    wait_now_ms() - b->sent_ms >= IDLE_MS)
+		kafka_broker_close(b);
 }

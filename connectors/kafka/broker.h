@@ -18,6 +18,7 @@ enum kafka_api {
 	KAFKA_ADD_PARTITIONS,
 	KAFKA_END_TRANSACTION,
 	KAFKA_PRODUCE,
+	KAFKA_OFFSET_COMMIT,
 	KAFKA_API__N
 };
 
@@ -33,6 +34,7 @@ struct kafka_broker {
 	struct value_buf request, received;
 	size_t consumed; /* bytes of `received` that the last response took */
 	uint32_t n_sent, n_answered; /* also the correlation IDs */
+	int64_t sent_ms;             /* of the last request */
 	int timeout_ms; /* for a response; the owner may lower it */
 };
 
@@ -43,6 +45,8 @@ int kafka_broker_open(struct kafka_broker *b, const struct kafka_address *at,
 		      struct err *e);
 /* Discards what the network has not taken yet. Accepts a zeroed one. */
 void kafka_broker_close(struct kafka_broker *b);
+/* Closes a connection that a load balancer may have dropped without notice. */
+void kafka_broker_close_if_idle(struct kafka_broker *b);
 
 /* Starts a request, and returns the buffer to which its body is appended. The
  * body is the same in all versions that are negotiated. */
@@ -58,5 +62,15 @@ int kafka_broker_call(struct kafka_broker *b, struct value_reader *out,
 		      struct err *e);
 /* The error for a response that could not be decoded: ERR_NETWORK. */
 int kafka_broker_malformed(const struct kafka_broker *b, struct err *e);
+
+struct kafka_lookup {
+	const char *key; /* a consumer group, or a transactional ID */
+	bool is_transactional;
+	/* -- the response -- */
+	int64_t code;
+	struct kafka_address address;
+};
+int kafka_broker_find_coordinator(struct kafka_broker *b,
+				  struct kafka_lookup *lookup, struct err *e);
 
 #endif

@@ -146,11 +146,11 @@ int kafka_capture_open(const struct capture_setup *setup,
 	rc = rc ? rc : registry_open(&h->options, &h->registry, e);
 	h->deserializer = deserializer_new(&h->options, h->registry);
 	rc = rc ? rc : kafka_client_open(&h->client, settings, e);
+	rc = rc ? rc : kafka_group_open(&h->group, &h->client, e);
 	if (rc) {
 		kafka_capture_close(h);
 		return rc;
 	}
-	kafka_group_open(&h->group, &h->client);
 	*out = h;
 	return 0;
 }
@@ -706,7 +706,6 @@ static void publish_offsets(struct capture_handle *h)
 	}
 	kafka_group_publish(&h->group, offsets);
 	h->is_published = true;
-	rd_kafka_topic_partition_list_destroy(offsets);
 	kafka_position_clear(&confirmed);
 }
 

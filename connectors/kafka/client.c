@@ -66,6 +66,12 @@ static const struct meaning {
 	{CODE(_UNSUPPORTED_FEATURE), ERR_INVALID,
 	 "the brokers are too old or are not Kafka; if they do not support "
 	 "transactions, set delivery: quick"},
+	{CODE(UNSUPPORTED_COMPRESSION_TYPE), ERR_INVALID,
+	 "the brokers do not support this codec; change the option "
+	 "compression"},
+	{CODE(UNSUPPORTED_FOR_MESSAGE_FORMAT), ERR_INVALID,
+	 "the topic's message.format.version must be at least 0.11, and the "
+	 "brokers must support the codec of the option compression"},
 	{CODE(OFFSET_OUT_OF_RANGE), ERR_GAP, NULL},
 	{CODE(_AUTO_OFFSET_RESET), ERR_GAP, NULL},
 };
@@ -86,6 +92,15 @@ int kafka_error_class(rd_kafka_resp_err_t code)
 	return meaning_of(code).class;
 }
 
+/* With TLS 1.3 this alert arrives after the handshake, as a failed read. */
+static bool is_certificate_rejected(const char *why)
+{
+	const char *alert = strstr(why, " alert ");
+
+	return alert &&
+	       (strstr(alert, "certificate") || strstr(alert, "unknown ca"));
+}
+
 int kafka_client_fail(struct kafka_client *c, rd_kafka_resp_err_t code,
 		      const char *what, struct err *e)
 {
@@ -97,17 +112,23 @@ int kafka_client_fail(struct kafka_client *c, rd_kafka_resp_err_t code,
 		code == CODE(_TIMED_OUT) || code == CODE(_TRANSPORT);
 	struct err tunnel = {0};
 
-	if (is_vague && c->tunnel && kafka_tunnel_error(c->tunnel, &tunnel))
-		return err_set(e, tunnel.code, "%s: %s", what, tunnel.text);
-	if (cause) {
+	if (is_vague && c->tunnel && kafka_tunnel_error(c->tunnel, &tunnel)) {
+		why = tunnel.text;
+	} else if (cause) {
 		code = cause;
 		why = fatal;
 	} else if (c->trouble && is_vague) {
 		code = c->trouble;
 		why = c->trouble_text;
 	}
-	struct meaning m = meaning_of(code);
-	if (code == CODE(_SSL) && !strstr(why, "certificate"))
+	struct meaning m = tunnel.code ? (struct meaning){.class = tunnel.code}
+				       : meaning_of(code);
+
+	if (is_certificate_rejected(why))
+		m = (struct meaning){code, ERR_TLS,
+				     "set the option cert to a client "
+				     "certificate that the brokers trust"};
+	else if (code == CODE(_SSL) && !strstr(why, "certificate"))
 		m.way = "use the brokers' TLS port, or set tls: disable if "
 			"they have none";
 	return err_set(e, m.class, "%s: %s%s%s", what, why, m.way ? "; " : "",
@@ -301,9 +322,12 @@ int kafka_client_open(struct kafka_client *c,
 	if (c->rk)
 		return greet(c, e);
 	rd_kafka_conf_destroy(conf);
-	return rc ? rc
-		  : err_set(e, strstr(why, "ssl") ? ERR_TLS : ERR_INVALID, "%s",
-			    why);
+	if (rc || !strstr(why, "ssl"))
+		return rc ? rc : err_set(e, ERR_INVALID, "%s", why);
+	return err_set(e, ERR_TLS,
+		       "%s; ca must be a readable PEM file, and cert one with "
+		       "the certificate and its unencrypted private key",
+		       why);
 }
 
 void kafka_client_close(struct kafka_client *c)

@@ -134,12 +134,16 @@ void kafka_cluster_put_partitions(
 }
 
 /* -- errors ---------------------------------------------------------------- */
+/* TLS has worked when the cluster was opened. It fails later when a proxy
+ * accepts the connection for a broker that is restarting. */
 int kafka_cluster_transport(int rc)
 {
-	return rc == ERR_NETWORK || rc == ERR_TIMEOUT ? KAFKA_RETRY : rc;
+	return rc == ERR_NETWORK || rc == ERR_TIMEOUT || rc == ERR_TLS
+		       ? KAFKA_RETRY
+		       : rc;
 }
 
-static bool is_retriable(int64_t code)
+bool kafka_is_retriable(int64_t code)
 {
 	switch (code) {
 	case CODE(UNKNOWN_TOPIC_OR_PART):
@@ -176,7 +180,7 @@ int kafka_cluster_refusal(struct kafka_cluster *c, int64_t code,
 	const int rc = kafka_client_fail(&c->client, (rd_kafka_resp_err_t)code,
 					 is_topic ? subject : what, e);
 
-	return is_retriable(code) ? KAFKA_RETRY : rc;
+	return kafka_is_retriable(code) ? KAFKA_RETRY : rc;
 }
 
 int kafka_cluster_retry(struct kafka_cluster *c,
@@ -294,12 +298,28 @@ int kafka_cluster_leader(struct kafka_cluster *c, struct kafka_destination *d,
 	*out = &n->broker;
 	if (c->is_closing)
 		n->broker.timeout_ms = CLOSING_MS;
+	else
+		kafka_broker_close_if_idle(&n->broker);
 	return n->broker.socket
 		       ? 0
 		       : kafka_cluster_connect(c, &n->address, &n->broker, e);
 }
 
 /* The list can still have a dead broker, so we prefer the one that sent it. */
+bool kafka_choose_broker(const struct rd_kafka_metadata *m, unsigned turn,
+			 struct kafka_address *out)
+{
+	if (m->broker_cnt == 0)
+		return false;
+	int chosen = (int)(turn % (unsigned)m->broker_cnt);
+
+	for (int i = 0; i < m->broker_cnt; i++)
+		if (m->brokers[i].id == m->orig_broker_id)
+			chosen = i;
+	*out = address_of(&m->brokers[chosen]);
+	return true;
+}
+
 static int choose_broker(struct kafka_cluster *c, struct kafka_address *out,
 			 struct err *e)
 {
@@ -308,17 +328,12 @@ static int choose_broker(struct kafka_cluster *c, struct kafka_address *out,
 
 	if (rc)
 		return rc;
-	const int n = m->broker_cnt;
-	int chosen = n ? (int)(c->n_lookups++ % (unsigned)n) : 0;
+	const bool has_broker = kafka_choose_broker(m, c->n_lookups++, out);
 
-	for (int i = 0; i < n; i++)
-		if (m->brokers[i].id == m->orig_broker_id)
-			chosen = i;
-	if (n)
-		*out = address_of(&m->brokers[chosen]);
 	rd_kafka_metadata_destroy(m);
-	return kafka_cluster_refusal(c, n ? 0 : CODE(COORDINATOR_NOT_AVAILABLE),
-				     "the cluster has no broker", false, e);
+	return kafka_cluster_refusal(
+		c, has_broker ? 0 : CODE(COORDINATOR_NOT_AVAILABLE),
+		"the cluster has no broker", false, e);
 }
 
 int kafka_cluster_connect(struct kafka_cluster *c,

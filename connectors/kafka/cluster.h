@@ -57,6 +57,12 @@ void kafka_cluster_put_partitions(
 	struct value_buf *body, struct kafka_destination **list, size_t n,
 	void (*put_fields)(struct value_buf *, struct kafka_destination *));
 
+/* Any broker of the metadata; the caller counts `turn` up. False: none. */
+bool kafka_choose_broker(const struct rd_kafka_metadata *m, unsigned turn,
+			 struct kafka_address *out);
+/* Whether a request can be repeated after this error code of a broker. */
+bool kafka_is_retriable(int64_t code);
+
 /* The functions below may return KAFKA_RETRY. */
 
 /* The open connection to the partition's leader. It stays the same until

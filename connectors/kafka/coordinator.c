@@ -1,11 +1,8 @@
 #include "connectors/kafka/coordinator.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #define CODE(name) RD_KAFKA_RESP_ERR_##name
 
-enum { TRANSACTION_TIMEOUT_MS = 30000, KEY_TYPE_TRANSACTION = 1 };
+enum { TRANSACTION_TIMEOUT_MS = 30000 };
 
 /* Returns the response after its throttle time. */
 static int call(struct kafka_coordinator *c, struct value_reader *out,
@@ -39,35 +36,25 @@ static int refusal(struct kafka_coordinator *c, int64_t code, const char *what,
 
 static int connect_coordinator(struct kafka_coordinator *c, struct err *e)
 {
-	struct value_reader r = {0};
-	struct kafka_address at;
+	struct kafka_lookup lookup = {.key = c->transactional_id,
+				      .is_transactional = true};
 
+	kafka_broker_close_if_idle(&c->broker);
 	if (c->broker.socket)
 		return 0;
 	int rc = kafka_cluster_connect(c->cluster, NULL, &c->broker, e);
 
 	if (rc || !c->transactional_id)
 		return rc;
-	struct value_buf *body =
-		kafka_broker_begin(&c->broker, KAFKA_FIND_COORDINATOR);
-
-	kafka_put_string(body, c->transactional_id);
-	kafka_put_int(body, KAFKA_INT8, KEY_TYPE_TRANSACTION);
-	rc = call(c, &r, e);
-	if (rc)
-		return rc;
-	const int64_t code = kafka_get_int(&r, KAFKA_INT16);
-
-	kafka_get_string(&r);           /* error message */
-	kafka_get_int(&r, KAFKA_INT32); /* broker ID */
-	kafka_printable(kafka_get_string(&r), at.host, sizeof at.host);
-	(void)snprintf(at.port, sizeof at.port, "%" PRId32,
-		       (int32_t)kafka_get_int(&r, KAFKA_INT32));
-	if (r.is_bad)
-		return malformed(c, e);
+	rc = kafka_cluster_transport(
+		kafka_broker_find_coordinator(&c->broker, &lookup, e));
 	kafka_broker_close(&c->broker);
-	rc = refusal(c, code, "could not find the transaction coordinator", e);
-	return rc ? rc : kafka_cluster_connect(c->cluster, &at, &c->broker, e);
+	rc = rc ? rc
+		: refusal(c, lookup.code,
+			  "could not find the transaction coordinator", e);
+	return rc ? rc
+		  : kafka_cluster_connect(c->cluster, &lookup.address,
+					  &c->broker, e);
 }
 
 int kafka_coordinator_init(struct kafka_coordinator *c, struct err *e)

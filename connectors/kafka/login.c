@@ -13,6 +13,7 @@
 
 enum {
 	TOKEN_REQUEST_MS = 5000,
+	TOKEN_RETRY_MS = 2000,
 	TOKEN_RESPONSE_BYTES_MAX = 256 << 10,
 	/* If the endpoint states no lifetime, and the longest that we use. */
 	LIFETIME_DEFAULT_S = 60,
@@ -248,20 +249,25 @@ static int request_token(struct kafka_login *l, struct err *e)
 	return rc;
 }
 
-/* A token is replaced halfway through its life, and outlasts a failed try. */
+/* A token is replaced halfway through its life, and outlasts a failed try. The
+ * threads that waited for the lock share that failure, or each of them would
+ * wait for a frozen endpoint in turn. */
 static int oauth_token(struct kafka_login *l, char **out, struct err *e)
 {
-	struct err why = {0};
+	int rc = 0;
 
 	thread_lock(&l->lock);
-	const bool is_valid = wait_now_ms() < l->refresh_ms ||
-			      request_token(l, &why) == 0 ||
-			      wait_now_ms() < l->expiry_ms;
-
-	if (is_valid)
+	if (wait_now_ms() >= l->refresh_ms && wait_now_ms() >= l->retry_ms) {
+		l->failure = (struct err){0};
+		if (request_token(l, &l->failure))
+			l->retry_ms = wait_now_ms() + TOKEN_RETRY_MS;
+	}
+	if (l->failure.code && wait_now_ms() >= l->expiry_ms)
+		rc = err_copy(e, &l->failure);
+	else
 		*out = mem_strdup(l->token);
 	thread_unlock(&l->lock);
-	return is_valid ? 0 : err_copy(e, &why);
+	return rc;
 }
 
 int kafka_login_secret(struct kafka_login *l, char **out, struct err *e)

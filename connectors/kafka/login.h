@@ -67,6 +67,9 @@ struct kafka_login {
 	pthread_mutex_t lock; /* of http and the fields below */
 	char *token;
 	int64_t refresh_ms, expiry_ms;
+	struct err
+		failure; /* of the last request, which counts until retry_ms */
+	int64_t retry_ms;
 };
 
 /* Checks the options and reads the secrets, without connecting anywhere.

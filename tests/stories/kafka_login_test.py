@@ -1,5 +1,5 @@
-"""SCRAM and OAuth against a real broker, as target and as source, and the
-consumer group that shows a source's lag."""
+"""SCRAM, OAuth and client certificates against a real broker, as target and as
+source, and the consumer group that shows a source's lag."""
 
 import base64
 import json
@@ -26,9 +26,12 @@ def make_token(life_s):
 
 class TokenEndpoint(MockApi):
     issued = 0
+    is_down = False
 
     @route("POST", "/token")
     def token(self, request):
+        if self.is_down:
+            return Response(503, {"error": "maintenance"})
         login = base64.b64decode(request.headers["Authorization"].split()[1])
         if login.decode() != f"synod:{PASSWORD}":
             return Response(401, {"error": "invalid_client"})
@@ -49,9 +52,16 @@ class Login(KafkaStory):
              "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=broker",
              "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key,
              "-out", cls.ca], check=True, capture_output=True)
+        cls.cert = both
         both.write_text(key.read_text() + cls.ca.read_text())
         scram = f"{SECURITY}.scram.ScramLoginModule required;"
-        return Broker(cls.shared, listeners={"SECURE": "SASL_SSL"}, properties={
+        listeners = {"SECURE": "SASL_SSL", "MUTUAL": "SSL"}
+        return Broker(cls.shared, listeners=listeners, properties={
+            "listener.name.mutual.ssl.client.auth": "required",
+            "ssl.truststore.type": "PEM", "ssl.truststore.location": cls.ca,
+            "authorizer.class.name":
+                "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "allow.everyone.if.no.acl.found": "true",
             "ssl.keystore.type": "PEM", "ssl.keystore.location": both,
             "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
             "connections.max.reauth.ms": 3600000,
@@ -146,6 +156,56 @@ syncs:
         self.wait_equal(lambda: self.lag("replica"), 0)
         self.wait_equal(lambda: len(self.copy.sql("SELECT * FROM item")), 5)
 
+    def wait_not_published(self, advice):
+        wait_until(lambda: any(
+            "offsets_not_published" in line and advice in line
+            for line in self.cluster.logs().splitlines()), advice)
+
+    def test_group_without_permission(self):
+        from confluent_kafka import admin
+        acl = admin.AclBinding(
+            admin.ResourceType.GROUP, "private", admin.ResourcePatternType.LITERAL,
+            "User:ANONYMOUS", "*", admin.AclOperation.ALL,
+            admin.AclPermissionType.ALLOW)
+        self.broker.admin.create_acls([acl])[acl].result()
+        self.start(**self.add_scram_user(512), password="secret://right",
+                   group="private")
+        self.wait_not_published("grant the user Read on the group")
+        self.assertIsNone(self.lag("private"))
+
+    def test_group_with_consumers_is_left_alone(self):
+        from confluent_kafka import Consumer
+        self.broker.create_topic("other")
+        consumer = Consumer({"bootstrap.servers": self.broker.brokers,
+                             "group.id": "busy"})
+        self.addCleanup(consumer.close)
+        consumer.subscribe(["other"])
+        wait_until(lambda: consumer.poll(0.1) or consumer.assignment())
+        self.start(**self.add_scram_user(512), password="secret://right",
+                   group="busy")
+        self.wait_not_published("the group has active consumers")
+        self.assertIsNone(self.lag("busy"))
+
+    def test_group_follows_after_a_broker_crash(self):
+        self.start(**self.add_scram_user(512), password="secret://right",
+                   group="crash")
+        self.wait_equal(lambda: self.lag("crash"), 0)
+        self.broker.crash()
+        self.broker.start()
+        self.replicate()
+        self.wait_equal(lambda: self.lag("crash"), 0)
+
+    def test_client_certificate(self):
+        mutual = self.broker.listeners["MUTUAL"]
+        advice = "a client certificate that the brokers trust"
+        self.assert_refused(advice, brokers=mutual)
+        self.assert_refused(advice, brokers=mutual, user="synod",
+                            password="secret://wrong")
+        self.assert_refused("its unencrypted private key", brokers=mutual,
+                            cert=str(self.ca))
+        self.start(brokers=mutual, cert=str(self.cert), group="mutual")
+        self.wait_equal(lambda: self.lag("mutual"), 0)
+
     def test_oauth_tokens_are_renewed(self):
         endpoint = TokenEndpoint(self, "tokens")
         login = {"sasl": "oauthbearer", "user": "synod", "group": "none",
@@ -158,6 +218,11 @@ syncs:
         issued, until = endpoint.issued, time.monotonic() + 3 * TOKEN_LIFE_S
         wait_until(lambda: self.replicate() or time.monotonic() > until)
         self.assertGreater(endpoint.issued, issued)
+        endpoint.is_down = True
+        wait_until(lambda: "HTTP 503" in self.cluster.run("status").stdout,
+                   "the outage in the status")
+        endpoint.is_down = False
+        self.replicate()
         ids = [dict(record.headers)["synod-id"] for record in self.broker.read("item")]
         self.assertEqual(len(ids), len(self.source.sql("SELECT * FROM item")))
         self.assertIsNone(self.lag("synod-consumer"))

@@ -1,9 +1,12 @@
 /* What Synod itself sends to a Kafka broker, against other implementations. */
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/base64.h"
 #include "connectors/kafka/batch.h"
+#include "connectors/kafka/broker.h"
 #include "connectors/kafka/msk.h"
 #include "connectors/kafka/sasl.h"
 #include "tests/unit/unit.h"
@@ -155,6 +158,39 @@ static void test_batch_is_encoded_as_by_another_client(void **state)
 	}
 }
 
+static void test_only_an_idle_connection_is_closed(void **state)
+{
+	struct sockaddr_in in = {.sin_family = AF_INET,
+				 .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	const int listener = socket(AF_INET, SOCK_STREAM, 0);
+	socklen_t len = sizeof in;
+	struct kafka_broker b = {0};
+	char port[8];
+
+	assert_int_equal(bind(listener, (struct sockaddr *)&in, len), 0);
+	assert_int_equal(listen(listener, 1), 0);
+	assert_int_equal(getsockname(listener, (struct sockaddr *)&in, &len), 0);
+	(void)snprintf(port, sizeof port, "%d", ntohs(in.sin_port));
+	const struct socket_address at = {"127.0.0.1", port, "disable"};
+
+	assert_int_equal(socket_connect(&at, NULL, NULL, &b.socket, NULL), 0);
+	kafka_broker_begin(&b, KAFKA_API_VERSIONS);
+	assert_int_equal(kafka_broker_send(&b, NULL), 0);
+	b.n_answered++;
+	kafka_broker_close_if_idle(&b);
+	assert_non_null(b.socket);
+
+	b.sent_ms -= 240000;
+	b.n_sent++;
+	kafka_broker_close_if_idle(&b);
+	assert_non_null(b.socket);
+
+	b.n_answered++;
+	kafka_broker_close_if_idle(&b);
+	assert_null(b.socket);
+	close(listener);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -163,6 +199,7 @@ int main(void)
 		cmocka_unit_test(test_token_cannot_add_fields),
 		cmocka_unit_test(test_iam_token_is_signed_as_by_aws),
 		cmocka_unit_test(test_batch_is_encoded_as_by_another_client),
+		cmocka_unit_test(test_only_an_idle_connection_is_closed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
