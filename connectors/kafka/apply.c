@@ -205,6 +205,8 @@ static int send_messages(struct pass *p, const struct apply_row *row,
 	size_t outputs[EVENT_MESSAGES_MAX];
 	int rc = must_reopen(h, made) ? reopen(p, e) : 0;
 
+	if (rc == 0 && kafka_producer_is_overdue(p->producer))
+		rc = commit_sent(p, e);
 	if (rc)
 		return rc;
 	rc = find_outputs(p, made, outputs, e);

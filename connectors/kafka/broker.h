@@ -35,6 +35,9 @@ struct kafka_broker {
 	size_t consumed; /* bytes of `received` that the last response took */
 	uint32_t n_sent, n_answered; /* also the correlation IDs */
 	int64_t sent_ms;             /* of the last request */
+	/* For the producer: the broker reads nothing before then. 0: it has
+	 * never enforced a quota on this connection. */
+	int64_t throttled_ms;
 	int timeout_ms; /* for a response; the owner may lower it */
 };
 

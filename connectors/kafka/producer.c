@@ -21,6 +21,11 @@ enum {
 	IN_FLIGHT_MAX = 5,
 	ACKS_ALL = -1,
 	VERSION_LOG_START = 5,
+	/* Earlier versions delay the response instead of the next request. */
+	VERSION_THROTTLED_AFTER = 6,
+	/* Kafka averages a client's rate over this time by default. */
+	QUOTA_WINDOW_MS = 11000,
+	OVERDUE_MS = 2000,
 };
 
 struct kafka_pending {
@@ -51,13 +56,29 @@ static void put_records(struct value_buf *body, struct kafka_destination *d)
 	d->sending = NULL;
 }
 
+/* A broker that enforces a quota is silent, but has not failed. */
+static int wait_for_quota(struct kafka_producer *p,
+			  const struct kafka_broker *broker, struct err *e)
+{
+	const int64_t left_ms = broker->throttled_ms - wait_now_ms();
+	struct pollfd nothing = {.fd = -1};
+
+	if (left_ms <= 0 || p->cluster.is_closing)
+		return 0;
+	p->cluster.progress_ms = broker->throttled_ms;
+	return wait_for_socket(&nothing, p->cluster.bell, left_ms, e);
+}
+
 /* Sends this batch, and those after it that can share its request. */
 static int send_request(struct kafka_producer *p, struct kafka_pending *first,
 			struct kafka_broker *broker, struct err *e)
 {
 	struct kafka_destination *list[REQUEST_BATCHES_MAX];
 	size_t n = 0, n_bytes = 0;
+	const int rc = wait_for_quota(p, broker, e);
 
+	if (rc)
+		return rc;
 	for (struct kafka_pending *b = first; b && n < REQUEST_BATCHES_MAX;
 	     b = b->next) {
 		if (b->broker || b->to->sending ||
@@ -118,8 +139,11 @@ static int receive_response(struct kafka_producer *p,
 {
 	struct result result = {broker, broker->n_answered, {0}, 0, 0};
 	struct value_reader r = {0};
-	int rc = kafka_cluster_transport(kafka_broker_receive(broker, &r, e));
+	int rc = wait_for_quota(p, broker, e);
 
+	if (rc == 0)
+		rc = kafka_cluster_transport(
+			kafka_broker_receive(broker, &r, e));
 	for (size_t n_topics = rc ? 0 : kafka_get_count(&r); n_topics && !rc;
 	     n_topics--) {
 		result.topic = kafka_get_string(&r);
@@ -135,6 +159,11 @@ static int receive_response(struct kafka_producer *p,
 				      : take_result(p, &result, e);
 		}
 	}
+	const int64_t throttle_ms = rc ? 0 : kafka_get_int(&r, KAFKA_INT32);
+
+	if (throttle_ms > 0 &&
+	    broker->versions[KAFKA_PRODUCE] >= VERSION_THROTTLED_AFTER)
+		broker->throttled_ms = wait_now_ms() + throttle_ms;
 	for (const struct kafka_pending *b = p->first; b && !rc; b = b->next)
 		if (is_in_request(b, &result))
 			rc = kafka_broker_malformed(broker, e);
@@ -150,13 +179,31 @@ static struct kafka_pending *first_unsent(const struct kafka_producer *p)
 	return b;
 }
 
+static bool is_throttled(const struct kafka_broker *broker)
+{
+	return broker->throttled_ms &&
+	       wait_now_ms() - broker->throttled_ms < QUOTA_WINDOW_MS;
+}
+
 /* Without a transaction, the last message of a partition must show what the
  * partition has. A broker that does not know us yet would accept a second
  * request after a failed first one, so only one is in flight. */
+static bool may_send(const struct kafka_producer *p,
+		     const struct kafka_broker *broker)
+{
+	const uint32_t in_flight = broker->n_sent - broker->n_answered;
+	struct pollfd response = {socket_fd(broker->socket), POLLIN, 0};
+
+	if (in_flight == 0)
+		return true;
+	/* A response that has arrived may announce a quota. */
+	return p->coordinator.transactional_id && in_flight < IN_FLIGHT_MAX &&
+
+	       !is_throttled(broker) && poll(&response, 1, 0) == 0;
+}
+
 static int transmit(struct kafka_producer *p, struct err *e)
 {
-	const uint32_t in_flight_max =
-		p->coordinator.transactional_id ? IN_FLIGHT_MAX : 1;
 	struct kafka_broker *broker = NULL;
 	int rc = 0;
 
@@ -165,7 +212,7 @@ static int transmit(struct kafka_producer *p, struct err *e)
 	for (struct kafka_pending *b; rc == 0 && (b = first_unsent(p));) {
 		rc = kafka_cluster_leader(&p->cluster, b->to, &broker, e);
 		if (rc == 0)
-			rc = broker->n_sent - broker->n_answered < in_flight_max
+			rc = may_send(p, broker)
 				     ? send_request(p, b, broker, e)
 				     : receive_response(p, broker, e);
 	}
@@ -207,6 +254,8 @@ static int try_add_partitions(void *ctx, struct err *e)
 	for (size_t i = 0; rc && i < n; i++)
 		list[i]->transaction = 0;
 	free((void *)list);
+	if (n && !p->has_begun)
+		p->begun_ms = wait_now_ms();
 	p->has_begun |= n > 0;
 	return rc;
 }
@@ -291,6 +340,11 @@ int kafka_producer_commit(struct kafka_producer *p, struct err *e)
 	p->has_begun = false;
 	p->transaction++;
 	return kafka_cluster_retry(&p->cluster, try_commit, &p->coordinator, e);
+}
+
+bool kafka_producer_is_overdue(const struct kafka_producer *p)
+{
+	return p->has_begun && wait_now_ms() - p->begun_ms >= OVERDUE_MS;
 }
 
 void kafka_producer_finish(struct kafka_producer *p)

@@ -20,6 +20,7 @@ struct kafka_producer {
 	size_t open_bytes;    /* of those that still take messages */
 	uint64_t transaction; /* the number of the current or next one */
 	bool has_begun;       /* the coordinator knows of it */
+	int64_t begun_ms;
 	bool is_draining;
 };
 
@@ -49,6 +50,9 @@ int kafka_producer_send(struct kafka_producer *p, const struct event_message *m,
 int kafka_producer_drain(struct kafka_producer *p, struct err *e);
 /* Likewise, and commits the transaction if there is one. */
 int kafka_producer_commit(struct kafka_producer *p, struct err *e);
+/* Whether the transaction has been open for so long that it should be committed
+ * now. The brokers abort one that takes too long, and then its retry too. */
+bool kafka_producer_is_overdue(const struct kafka_producer *p);
 /* Before closing: tries to drain for a moment, even after an interrupt. */
 void kafka_producer_finish(struct kafka_producer *p);
 

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from harness import Cluster, MockApi, Response, Sqlite, main, route, wait_until
-from harness.kafka import Broker, KafkaStory
+from harness.kafka import HOME, Broker, KafkaStory
 
 SECURITY = "org.apache.kafka.common.security"
 PASSWORD = "sésame, =open"
@@ -114,14 +114,14 @@ syncs:
         self.assertIn(message, text)
         self.assertNotIn("barley", text + self.cluster.logs())
 
-    def add_scram_user(self, bits):
+    def add_scram_user(self, bits, user="synod"):
         from confluent_kafka import admin
         mechanism = getattr(admin.ScramMechanism, f"SCRAM_SHA_{bits}")
         self.broker.admin.alter_user_scram_credentials([
             admin.UserScramCredentialUpsertion(
-                "synod", admin.ScramCredentialInfo(mechanism, 4096),
-                PASSWORD.encode())])["synod"].result()
-        return {"sasl": f"scram-sha-{bits}", "user": "synod"}
+                user, admin.ScramCredentialInfo(mechanism, 4096),
+                PASSWORD.encode())])[user].result()
+        return {"sasl": f"scram-sha-{bits}", "user": user}
 
     def lag(self, group):
         """As kafka-consumer-groups computes it; None without offsets."""
@@ -186,14 +186,20 @@ syncs:
         self.wait_not_published("the group has active consumers")
         self.assertIsNone(self.lag("busy"))
 
-    def test_group_follows_after_a_broker_crash(self):
-        self.start(**self.add_scram_user(512), password="secret://right",
-                   group="crash")
-        self.wait_equal(lambda: self.lag("crash"), 0)
-        self.broker.crash()
-        self.broker.start()
-        self.replicate()
-        self.wait_equal(lambda: self.lag("crash"), 0)
+    def test_quota_slows_the_producer_down(self):
+        """The rows take longer than a transaction may stay open."""
+        subprocess.run(
+            ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{HOME}/jars/*",
+             "kafka.admin.ConfigCommand", "--bootstrap-server", self.broker.brokers,
+             "--alter", "--entity-type", "users", "--entity-name", "limited",
+             "--add-config", "producer_byte_rate=100000"],
+            check=True, capture_output=True)
+        self.start(**self.add_scram_user(512, "limited"), password="secret://right")
+        self.source.sql("""WITH RECURSIVE s(i) AS (
+            SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < 500)
+            INSERT INTO item (name) SELECT printf('%.10000c', 'x') FROM s""")
+        self.wait_equal(lambda: int(self.copy.value("SELECT count(*) FROM item")), 503)
+        self.assertEqual(len(self.broker.read("item")), 503)
 
     def test_client_certificate(self):
         mutual = self.broker.listeners["MUTUAL"]

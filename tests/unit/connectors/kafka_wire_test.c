@@ -169,7 +169,8 @@ static void test_only_an_idle_connection_is_closed(void **state)
 
 	assert_int_equal(bind(listener, (struct sockaddr *)&in, len), 0);
 	assert_int_equal(listen(listener, 1), 0);
-	assert_int_equal(getsockname(listener, (struct sockaddr *)&in, &len), 0);
+	assert_int_equal(getsockname(listener, (struct sockaddr *)&in, &len),
+			 0);
 	(void)snprintf(port, sizeof port, "%d", ntohs(in.sin_port));
 	const struct socket_address at = {"127.0.0.1", port, "disable"};
 
