@@ -8,7 +8,7 @@
 #include "proto/definition.pb-c.h"
 #include "proto/peer.pb-c.h"
 
-enum { TYPES_MAX = 256 };
+enum { TYPES_MAX = 512 };
 
 static const ProtobufCMessageDescriptor *types[TYPES_MAX];
 static size_t n_types;

@@ -9,7 +9,7 @@ trap 'rm -rf "$dir"' EXIT
 mkdir -p "$dir/tests"
 cp "$top/tests/run.sh" "$dir/tests"
 echo 'packages_install() { :; }' >"$dir/tests/packages.sh"
-sed -n 's/^\([a-z0-9]*_install()\) .*/\1 { :; }/p' "$top/tests/servers.sh" \
+sed -n 's/^\([a-z0-9_]*_install()\) .*/\1 { :; }/p' "$top/tests/servers.sh" \
 	>"$dir/tests/servers.sh"
 : >"$dir/tests/releases.txt"
 : >"$dir/tests/tiers.txt"
