@@ -139,6 +139,8 @@ step_servers() {
 	duckdb_install
 	playwright_install
 	kinesis_install
+	mongodb_install
+	elasticsearch_install
 	[ "$1" != push ] || return 0
 	mariadb11_install
 	mysql_install 8.4 mysql
@@ -152,10 +154,9 @@ step_servers() {
 	keycloak_install
 	kubernetes_install
 	vault_install
-	mongodb_install
+	mongosh_install
 	debezium_mongodb_install
 	opensearch_install
-	elasticsearch_install
 	[ "$1" = nightly ] || return 0
 	s3_install
 	mysql_install 8.0 mysql80

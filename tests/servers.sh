@@ -278,6 +278,9 @@ apicurio_make() {
 mongodb_install() {
 	server_install "MongoDB 8.0" mongodb micromamba conda_make mongodb=8.0
 	server_install pymongo pymongo python3 pymongo_make
+}
+
+mongosh_install() {
 	server_install mongosh mongosh npm mongosh_make
 }
 
