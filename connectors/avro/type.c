@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "connectors/avro/json.h"
 #include "connectors/event/put.h"
+#include "connectors/inflow/cell.h"
 #include "connectors/text.h"
 
 enum {
@@ -259,8 +260,7 @@ int type_parse(struct type_scope *scope, struct bytes text,
 }
 
 /* -- the Connect schema ---------------------------------------------------- */
-/* Of a union of null and one other type, that type. */
-static const struct type *without_null(const struct type *t)
+const struct type *type_without_null(const struct type *t)
 {
 	const struct type *found = t;
 	size_t n = 0;
@@ -273,16 +273,35 @@ static const struct type *without_null(const struct type *t)
 	return n == 1 ? found : t;
 }
 
-static void put_connect(const struct type_member *m, int depth,
-			struct value_buf *b)
+/* In JSON, bytes and strings look alike. Kafka Connect's strings get no name,
+ * because Debezium can write binary values as strings. */
+static const char *name_of(const struct type *t, bool is_of_connect)
 {
-	const struct type *t = without_null(m->type);
+	if (t->logical != LOGICAL_NONE)
+		return NULL;
+	if (t->base == TYPE_BYTES || t->base == TYPE_FIXED)
+		return CELL_BYTES;
+	return !is_of_connect &&
+			       (t->base == TYPE_STRING || t->base == TYPE_ENUM)
+		       ? CELL_STRING
+		       : NULL;
+}
 
+static void put_connect(const struct type_member *m, int depth,
+			bool is_of_connect, struct value_buf *b)
+{
+	const struct type *t = type_without_null(m->type);
+	const char *name = name_of(t, is_of_connect);
+
+	is_of_connect |= t->connect_name.len > 0;
 	put_raw(b, "{\"field\":");
 	put_bytes(b, m->label.len ? m->label : bytes_of_text("null"));
 	if (t->connect_name.len && t->logical == LOGICAL_NONE) {
 		put_raw(b, ",\"name\":");
 		put_bytes(b, t->connect_name);
+	} else if (name) {
+		put_raw(b, ",\"name\":");
+		put_text(b, name);
 	}
 	if (t->connect_parameters.len && t->base == TYPE_BYTES) {
 		put_raw(b, ",\"parameters\":");
@@ -290,13 +309,14 @@ static void put_connect(const struct type_member *m, int depth,
 	}
 	if (depth < CONNECT_DEPTH_MAX && t->base == TYPE_ARRAY) {
 		put_raw(b, ",\"items\":");
-		put_connect(t->members, depth + 1, b);
+		put_connect(t->members, depth + 1, is_of_connect, b);
 	} else if (depth < CONNECT_DEPTH_MAX && t->base == TYPE_RECORD) {
 		put_raw(b, ",\"fields\":[");
 		for (size_t i = 0;
 		     i < t->n_members && b->len < CONNECT_BYTES_MAX; i++) {
 			put_raw(b, i ? "," : "");
-			put_connect(&t->members[i], depth + 1, b);
+			put_connect(&t->members[i], depth + 1, is_of_connect,
+				    b);
 		}
 		put_char(b, ']');
 	}
@@ -305,5 +325,5 @@ static void put_connect(const struct type_member *m, int depth,
 
 void type_put_connect(const struct type *t, struct value_buf *out)
 {
-	put_connect(&(struct type_member){.type = t}, 0, out);
+	put_connect(&(struct type_member){.type = t}, 0, false, out);
 }

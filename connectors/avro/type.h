@@ -72,6 +72,8 @@ void type_scope_clear(struct type_scope *scope);
 /* Copies the text. ERR_DATA: it is not an Avro schema. */
 int type_parse(struct type_scope *scope, struct bytes text,
 	       const struct type **out, struct err *e);
+/* Of a union of null and one other type, that type; otherwise `t`. */
+const struct type *type_without_null(const struct type *t);
 /* Appends as much of a Kafka Connect schema as connectors/inflow uses: the
  * fields, with the names and parameters of their types. */
 void type_put_connect(const struct type *t, struct value_buf *out);

@@ -387,6 +387,19 @@ static int read_text(const struct cell *c, struct bytes text,
 	return read_plain(text, f, out, e);
 }
 
+/* As in Avro's schema resolution, bytes and strings convert as UTF-8. */
+static int read_literal(const struct cell *c, struct bytes text,
+			const struct cell_field *f, struct value *out,
+			struct err *e)
+{
+	if (f->type == VALUE_BYTES) {
+		*out = (struct value){VALUE_SET, VALUE_BYTES, .bytes = text};
+		return 0;
+	}
+	return f->type == VALUE_BIT ? read_plain(text, f, out, e)
+				    : read_text(c, text, f, out, e);
+}
+
 static int read_quoted(const struct cell *c, const struct cell_field *f,
 		       struct value *out, struct err *e)
 {
@@ -399,6 +412,13 @@ static int read_quoted(const struct cell *c, const struct cell_field *f,
 		return err_set(e, ERR_DATA,
 			       "the string has an invalid escape "
 			       "sequence" ADVICE_RESEND);
+	const struct bytes name = cell_member(c->schema, "name");
+	struct bytes raw;
+
+	if (cell_is(name, CELL_BYTES) && read_base64(text, f->arena, &raw))
+		return read_literal(c, raw, f, out, e);
+	if (cell_is(name, CELL_STRING) && !f->manner->has_encoded_bytes)
+		return read_literal(c, text, f, out, e);
 	int rc = read_precise(c, f, &text, e);
 	return rc < 0 ? rc : read_text(c, text, f, out, e);
 }

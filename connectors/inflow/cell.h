@@ -9,6 +9,11 @@
 /* Debezium's placeholder for a large value that an update did not touch. */
 #define CELL_UNAVAILABLE "__debezium_unavailable_value"
 
+/* Names in a cell's schema, for a JSON string that is known to be bytes in
+ * base64, or known to be a string that encodes nothing. */
+#define CELL_BYTES "synod.Bytes"
+#define CELL_STRING "synod.String"
+
 enum cell_kind {
 	CELL_MISSING,
 	CELL_JSON, /* one value, as it stands there */
@@ -26,7 +31,8 @@ struct cell {
 enum cell_decimal { CELL_UNSAID, CELL_PRECISE, CELL_DIGITS };
 struct cell_manner {
 	enum cell_decimal decimal;
-	bool is_hex;     /* bytes; else base64 */
+	bool is_hex;            /* bytes; else base64 */
+	bool has_encoded_bytes; /* even in a CELL_STRING */
 	int64_t unit_ns; /* of times that are numbers; 0: it is not said */
 	const char *unavailable; /* beside Debezium's own text; "": none */
 	bool is_debezium;        /* of the message at hand */

@@ -74,6 +74,7 @@ int inflow_open(const struct capture_setup *setup,
 		place_of(inflow_missings, inflow_written(options, "missing"));
 	int epoch = find_epoch(options);
 	const char *decimal = inflow_written(options, "decimal");
+	const char *bytes = inflow_written(options, "bytes");
 
 	if (missing < 0 || epoch < 0)
 		return err_set(e, ERR_INVALID,
@@ -85,8 +86,8 @@ int inflow_open(const struct capture_setup *setup,
 	in->missing = (enum row_missing)missing;
 	in->is_row = strcmp(inflow_written(options, "format"), "row") == 0;
 	in->manner.unit_ns = units_ns[epoch];
-	in->manner.is_hex =
-		strcmp(inflow_written(options, "bytes"), "hex") == 0;
+	in->manner.is_hex = strcmp(bytes, "hex") == 0;
+	in->manner.has_encoded_bytes = bytes[0] && strcmp(bytes, "bytes") != 0;
 	in->manner.unavailable = inflow_written(options, "unavailable");
 	if (decimal[0])
 		in->manner.decimal = strcmp(decimal, "precise") == 0
