@@ -39,9 +39,11 @@ static int check_subject(const struct avro_check *c, const char *table,
 		*id = found;
 	else if (rc == ERR_NOTFOUND && serializer_may_register(c->options))
 		rc = registry_check(c->registry, &entry, &why);
+	if (rc == ERR_UNFIT)
+		serializer_explain(c->registry, entry.subject, datum, &why);
 	if (rc == ERR_NOTFOUND)
 		report_unregistered(c, table, &entry);
-	else if (rc == ERR_UNFIT)
+	else if (rc == ERR_UNFIT || rc == ERR_DATA)
 		connector_find(
 			c->out, true, table, NULL,
 			"the schema registry would reject the schema for "
@@ -77,9 +79,10 @@ int avro_check_target(const struct avro_check *c, const struct event_maker *m,
 {
 	const struct layout *l = &m->layouts[table];
 	const char *name = l->table->side->table;
-	const struct event_datum key = {l->topic, true, l->key_schema, {0}};
-	const struct event_datum value = {
-		l->topic, false, l->value_schema, {0}};
+	const struct event_datum key = {
+		.topic = l->topic, .is_key = true, .schema = l->key_schema};
+	const struct event_datum value = {.topic = l->topic,
+					  .schema = l->value_schema};
 	int64_t value_id;
 	int rc = 0;
 

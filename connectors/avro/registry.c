@@ -304,7 +304,8 @@ static int post_schema(struct registry *r, const char *const path[2],
 		return err_set(e, ERR_NOTFOUND, "%s", read_reason(out, reason));
 	if ((out->status == 409 || out->status == 422) &&
 	    out->code != CODE_READ_ONLY)
-		return err_set(e, ERR_UNFIT, "%s", read_reason(out, reason));
+		return err_set(e, out->status == 409 ? ERR_UNFIT : ERR_DATA,
+			       "%s", read_reason(out, reason));
 	return fail_response(r, out, e);
 }
 
@@ -447,7 +448,10 @@ int registry_fetch(struct registry *r, const struct registry_address *address,
 	begin_request(r, address->subject ? "/subjects/" : "/schemas/ids/",
 		      address->subject);
 	put_raw(&r->path, address->subject ? "/versions/" : "");
-	put_i64(&r->path, address->number);
+	if (address->number == REGISTRY_LATEST)
+		put_raw(&r->path, "latest");
+	else
+		put_i64(&r->path, address->number);
 	put_raw(&r->path, address->subject ? "?deleted=true" : "");
 	const int rc = send_request(r, &response, e);
 

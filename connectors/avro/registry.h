@@ -29,7 +29,8 @@ struct registry_entry {
 	struct bytes schema;
 };
 
-/* ERR_UNFIT: the registry rejects the schema; the text is its reason. */
+/* ERR_UNFIT: the schema is incompatible. ERR_DATA, also from the next two: it
+ * is invalid. The text is the registry's reason. */
 int registry_register(struct registry *r, const struct registry_entry *entry,
 		      uint32_t *id, struct err *e);
 /* These two change nothing. ERR_NOTFOUND: the subject has no such version. */
@@ -42,6 +43,8 @@ int registry_check(struct registry *r, const struct registry_entry *entry,
 void registry_put_command(const struct registry *r,
 			  const struct registry_entry *entry,
 			  struct value_buf *out);
+
+enum { REGISTRY_LATEST = -1 };
 
 /* Without a subject, `number` is a schema ID; with one, it is a version. */
 struct registry_address {

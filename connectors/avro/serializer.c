@@ -46,7 +46,7 @@ int serializer_describe(const struct option_source *options,
 	struct value_buf b = {0};
 
 	if (!is_by_topic && !record)
-		return err_set(e, ERR_DATA,
+		return err_set(e, ERR_INVALID,
 			       "the %ss for topic %s are not records, so they "
 			       "have no name for a subject; set %s: topic",
 			       part, datum->topic, option);
@@ -65,6 +65,52 @@ int serializer_describe(const struct option_source *options,
 	return 0;
 }
 
+/* The first field of `s` that `old` lacks, and that old data cannot supply. */
+static const char *find_new_required(const struct schema *s,
+				     const struct type *old)
+{
+	const char *found = NULL;
+
+	old = type_without_null(old);
+	if (s->type != SCHEMA_STRUCT || old->base != TYPE_RECORD)
+		return NULL;
+	for (size_t i = 0; !found && i < s->n_children; i++) {
+		const struct schema *f = &s->children[i];
+		size_t k = 0;
+
+		while (k < old->n_members &&
+		       bytes_compare(old->members[k].label, f->label) != 0)
+			k++;
+		if (k < old->n_members)
+			found = find_new_required(f, old->members[k].type);
+		else if (!f->is_optional && translate_has_null_first(f))
+			found = f->field;
+	}
+	return found;
+}
+
+void serializer_explain(struct registry *registry, const char *subject,
+			const struct event_datum *datum, struct err *why)
+{
+	const struct registry_address latest = {subject, REGISTRY_LATEST};
+	struct registry_schema fetched = {0};
+	const struct type *old = NULL;
+	const char *field = NULL;
+	struct type_scope scope;
+	struct err ignored = {0};
+
+	type_scope_init(&scope);
+	if (!registry_fetch(registry, &latest, &scope.arena, &fetched,
+			    &ignored) &&
+	    !type_parse(&scope, bytes_of_text(fetched.text), &old, &ignored))
+		field = find_new_required(&datum->schema->root, old);
+	type_scope_clear(&scope);
+	if (field)
+		err_reword(why, why->code,
+			   "new field %.64s has no default: %.240s", field,
+			   why->text);
+}
+
 /* Resuming a table sends its current rows, but an outbox does not keep any. */
 static bool pauses_table(const struct option_source *options)
 {
@@ -77,15 +123,18 @@ static int request_id(struct serializer *s, const struct event_datum *datum,
 		      struct arena *arena, uint32_t *id, struct err *e)
 {
 	const int rejected = pauses_table(s->options) ? ERR_UNFIT : ERR_SCHEMA;
-	struct registry_entry entry;
+	/* Waiting would let one row block all others for good. */
+	const int invalid = datum->is_inferred ? ERR_DATA : rejected;
+	struct registry_entry entry = {0};
 	struct err why = {0};
+	int rc = serializer_describe(s->options, datum, arena, &entry, &why);
 
-	if (serializer_describe(s->options, datum, arena, &entry, &why))
-		return err_set(e, rejected, "%s", why.text);
-	const int rc =
-		serializer_may_register(s->options)
-			? registry_register(s->registry, &entry, id, &why)
-			: registry_find(s->registry, &entry, id, &why);
+	if (rc)
+		return err_set(e, rc == ERR_DATA ? invalid : rejected, "%s",
+			       why.text);
+	rc = serializer_may_register(s->options)
+		     ? registry_register(s->registry, &entry, id, &why)
+		     : registry_find(s->registry, &entry, id, &why);
 
 	if (rc == ERR_NOTFOUND && !serializer_may_register(s->options))
 		return err_set(e, rejected,
@@ -95,13 +144,19 @@ static int request_id(struct serializer *s, const struct event_datum *datum,
 			       "prints",
 			       entry.subject,
 			       SHELL_Q(s->options->target->connection->name));
-	if (rc == ERR_UNFIT)
-		return err_set(e, rejected,
-			       "the registry rejects the schema for "
-			       "subject %s: %s; change the table or the "
-			       "subject's compatibility level",
+	if (rc == ERR_DATA)
+		return err_set(e, invalid,
+			       "the registry considers the schema for subject "
+			       "%s invalid: %s; check the names and defaults "
+			       "of its fields",
 			       entry.subject, why.text);
-	return rc ? err_copy(e, &why) : 0;
+	if (rc != ERR_UNFIT)
+		return rc ? err_copy(e, &why) : 0;
+	serializer_explain(s->registry, entry.subject, datum, &why);
+	return err_set(e, rejected,
+		       "the registry rejects the schema for subject %s: %s; "
+		       "change the table or the subject's compatibility level",
+		       entry.subject, why.text);
 }
 
 static int find_id(struct serializer *s, const struct event_datum *datum,

@@ -171,6 +171,10 @@ static const char *add_record(struct translation *t, const struct schema *s)
 static int put_field(struct translation *t, const struct schema *record,
 		     const struct schema *f)
 {
+	if (!f->field[0])
+		return err_set(t->e, ERR_DATA,
+			       "a field has an empty name, which Avro does not "
+			       "allow; correct it in the source");
 	if (!is_name(f->field))
 		return err_set(t->e, ERR_DATA,
 			       "'%.100s' is not a valid Avro field name; set "

@@ -16,10 +16,13 @@ int translate_schema(const struct schema *s, struct value_buf *out,
 const char *translate_record_name(const struct schema *s);
 
 /* An optional value is a union with null. A default must be of the union's
- * first type, so null then comes second. */
+ * first type, so null then comes second. Java's Avro rejects a union whose
+ * default is NaN or an infinity, which are strings, so that one is omitted. */
 static inline bool translate_has_null_first(const struct schema *s)
 {
-	return !s->preset.len || s->type == SCHEMA_STRUCT;
+	return !s->preset.len || s->type == SCHEMA_STRUCT ||
+	       (s->is_optional && s->preset.data[0] == '"' &&
+		(s->type == SCHEMA_FLOAT || s->type == SCHEMA_DOUBLE));
 }
 
 #endif

@@ -188,10 +188,11 @@ int event_convert(struct event_maker *m, struct event_message *message,
 {
 	if (!event_needs_schemas(m))
 		return 0;
-	const struct event_datum key = {message->topic, true,
-					message->key_schema, message->key};
-	const struct event_datum value = {
-		message->topic, false, message->value_schema, message->value};
+	const struct event_datum key = {
+		message->topic, true, message->key_schema, message->key, false};
+	const struct event_datum value = {message->topic, false,
+					  message->value_schema, message->value,
+					  message->is_inferred};
 	const int rc = convert(m, &key, arena, &message->key, e);
 
 	return rc ? rc : convert(m, &value, arena, &message->value, e);

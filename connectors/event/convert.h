@@ -70,6 +70,7 @@ struct event_datum {
 	bool is_key;
 	const struct event_schema *schema;
 	struct bytes json;
+	bool is_inferred; /* the schema comes from the data */
 };
 
 /* Serializes Avro, which needs I/O and so is not part of the maker. */

@@ -60,6 +60,7 @@ struct event_message {
 	int64_t time_ms; /* its timestamp; 0: the time at which it is sent */
 	/* For event_convert; see convert.h. */
 	const struct event_schema *key_schema, *value_schema;
+	bool is_inferred; /* the value's schema comes from the row's data */
 };
 
 struct event_messages {

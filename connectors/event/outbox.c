@@ -230,6 +230,7 @@ static int make_value(const struct draft *d)
 	      payload_expand(text, &o->expansion, d->w->pen->arena, &p)))
 		warn(d->w, "outbox_payload_not_expanded",
 		     &o->payload_logged_us);
+	d->out->is_inferred = p.schema.len > 0;
 	if (o->n_envelope)
 		return make_envelope(d, &p);
 	d->out->value = p.json;

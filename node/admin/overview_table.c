@@ -192,7 +192,8 @@ static char *pause_hint(struct overview *o, const Synod__Definition__Sync *sync,
 	else if (p && p->code == ERR_UNFIT)
 		first = TASK_HINT_PLAN
 			"shows why the target rejects the table; "
-			"fix that, then run: ";
+			"consumers miss its deletes until you fix that and "
+			"run: ";
 	else if (p && evolve_is_pending(o->view->catalog, p, connection))
 		first = overview_text(
 			o,

@@ -355,7 +355,8 @@ class Avro(KafkaStory):
 
     def test_rejected_schema_pauses_its_table(self):
         db = self.reject_schema()
-        self.wait_status("paused", "reader union lacking", "sync resume s0 --table")
+        self.wait_status("paused", "new field must has no default", "reader union lacking",
+                         "miss its deletes", "sync resume s0 --table")
         db.sql("INSERT INTO b VALUES (2, 'second'); INSERT INTO a VALUES (3, '', 3)")
         self.assertEqual([row["id"] for row in self.rows(2, "b")], [1, 2])
         self.registry.set_compatibility("shop.public.a-value", "NONE")
@@ -371,6 +372,35 @@ class Avro(KafkaStory):
         records = self.registry.decode(self.broker.wait_records(5, "shop.public.a"))
         self.assertEqual([r.value and r.value["op"] for r in records],
                          ["r", "u", "c", "d", None])
+
+    def test_waiting_ends_when_the_table_is_corrected(self):
+        db = self.reject_schema(rejected_schema="wait")
+        db.sql("DELETE FROM a WHERE id = 2; ALTER TABLE a ALTER must DROP NOT NULL")
+        records = self.registry.decode(self.broker.wait_records(5, "shop.public.a"))
+        self.assertEqual([r.value and r.value["op"] for r in records],
+                         ["r", "u", "c", "d", None])
+
+    def test_default_that_avro_rejects(self):
+        db = self.shop("a")
+        db.sql("ALTER TABLE a ADD f float8 DEFAULT '-Infinity'")
+        self.cluster.apply(self.outflow(db, ["a"]))
+        self.assertEqual(self.rows(1, "a")[0]["f"], float("-inf"))
+
+    def test_outbox_payload_without_a_valid_schema(self):
+        db = self.shop()
+        db.sql("CREATE TABLE outbox (id serial PRIMARY KEY, aggregatetype text, "
+               "aggregateid text, payload jsonb)")
+        self.cluster.apply(self.outflow(
+            db, ["outbox"], outbox={"table": "public.outbox", "expand_json": True}))
+        for payload in ({"a": 1}, {"": 1}, {"a-b": 1, "a_b": 2},
+                        {"l": [[{"int": {"n": 1}}]]}, {"a": 2}):
+            db.sql(f"INSERT INTO outbox VALUES (DEFAULT, 'T', 'k', '{json.dumps(payload)}')")
+        records = self.registry.decode(self.broker.wait_records(2, "outbox.event.T"))
+        self.assertEqual([(r.key, r.value) for r in records],
+                         [("k", {"a": 1}), ("k", {"a": 2})])
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 3)
+        for why in ("empty name", "two fields", "invalid"):
+            self.assertIn(why, json.dumps(self.cluster.dead_letters()))
 
     # -- reaching the registry ---------------------------------------------------
 
@@ -503,6 +533,26 @@ class Avro(KafkaStory):
             "9223372036854775807", '{"a,b",é}', '{"x": -1}',
             '{"n": 1, "next": {"n": 2, "next": null}}', "Oslo", "new")])
         self.assertEqual(self.cluster.dead_letters(), [])
+
+    def test_source_converts_between_strings_and_bytes(self):
+        db = Postgres(self).database("shop")
+        db.sql("CREATE TABLE t (id int PRIMARY KEY, raw bytea, word text, doc jsonb, "
+               "flags bit(4))")
+        plain = record("T", id="int", raw="string", word=["null", "bytes"], doc="bytes",
+                       flags="string")
+        connect = {**record("C", id="int", raw="string"), "connect.name": "C"}
+        row = {"raw": "abcd", "word": "é".encode(), "doc": b'{"a": 1}', "flags": "0101"}
+        for i, (schema, values) in enumerate(
+                [(plain, row), (plain, {**row, "word": b"\xff"}), (connect, row)]):
+            datum = io.BytesIO()
+            fastavro.schemaless_writer(datum, schema, {"id": i, **values})
+            self.broker.produce("mixed", None, framed(
+                self.registry.register(schema["name"], schema), datum.getvalue()))
+        self.cluster.apply(self.inflow(db, {"events": "mixed", "db": "t"}))
+        self.wait_equal(lambda: db.sql("SELECT * FROM t ORDER BY id"), [
+            ("0", r"\x61626364", "é", '{"a": 1}', "0101"),
+            ("2", r"\x69b71d", None, None, None)])
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 1)
 
     def test_source_distinguishes_poison_from_outage(self):
         db = self.shop("a")

@@ -81,6 +81,9 @@ static void test_schemas_are_those_of_the_converter(void **state)
 	/* clang-format off */
 	static const char *const samples[][2] = {
 		{"{'type':'string','optional':true}", "['null','string']"},
+		{"{'type':'double','optional':true,'default':'NaN'}",
+		 "['null','double']"},
+		{STRUCT("{'type':'int32','field':''}", ""), NULL},
 		{"{'type':'int16','optional':true,'default':3}",
 		 "[{'type':'int','connect.default':3,'connect.type':'int16'},"
 		 "'null']"},
