@@ -207,6 +207,7 @@ int pg_capture_probe(struct capture_handle *h,
 	p->fetch = (struct fetch){
 		p->asked.table, &h->schemas[p->asked.table - h->setup.tables]};
 	p->limit = PROBE_KEYS_FIRST;
+	pg_capture_begin_lookup(&h->load);
 	/* What went with a partition a moment ago is not lost. */
 	if (probe->are_lost)
 		h->looked_ms = 0;
@@ -249,7 +250,8 @@ static int read_probed(struct capture_handle *h, struct err *e)
 
 	if (n <= 0)
 		return n;
-	if (!pg_capture_sees_stream(&h->load, &p->point.snapshot) &&
+	if ((pg_capture_waiters(&h->load, &p->point.snapshot) &
+	     LOAD_WAITS_LOOKUP) &&
 	    !(t && position_heals(t))) {
 		pg_probe_drop_answer(p);
 		return 0;

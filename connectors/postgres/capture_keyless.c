@@ -8,24 +8,34 @@ enum { WRITERS_PRUNED_AT = 4096 };
 
 /* A commit is in the stream before readers see it. A snapshot that lacks a
  * transaction which the stream has already passed would lose its changes. */
-static void note_writer(struct load *l, uint64_t xid)
+static struct load_writer *note_writer(struct load *l, uint64_t xid)
 {
-	if (l->n_writers && l->writers[l->n_writers - 1] == xid)
-		return;
-	l->writers = mem_room(l->writers, l->n_writers, &l->cap_writers,
-			      sizeof *l->writers);
-	l->writers[l->n_writers++] = xid;
+	if (!l->n_writers || l->writers[l->n_writers - 1].xid != xid) {
+		l->writers = mem_room(l->writers, l->n_writers, &l->cap_writers,
+				      sizeof *l->writers);
+		l->writers[l->n_writers++] = (struct load_writer){.xid = xid};
+	}
+	return &l->writers[l->n_writers - 1];
 }
 
-bool pg_capture_sees_stream(struct load *l, const struct history_snapshot *s)
+void pg_capture_begin_lookup(struct load *l)
 {
+	for (size_t i = 0; i < l->n_writers; i++)
+		l->writers[i].waiters |= LOAD_WAITS_LOOKUP;
+}
+
+unsigned pg_capture_waiters(struct load *l, const struct history_snapshot *s)
+{
+	unsigned waiters = 0;
 	size_t n = 0;
 
 	for (size_t i = 0; i < l->n_writers; i++)
-		if (!pg_history_sees(s, l->writers[i]))
+		if (!pg_history_sees(s, l->writers[i].xid)) {
+			waiters |= l->writers[i].waiters;
 			l->writers[n++] = l->writers[i];
+		}
 	l->n_writers = n;
-	return n == 0;
+	return waiters;
 }
 
 int pg_capture_prune_writers(struct capture_handle *h, struct err *e)
@@ -43,7 +53,7 @@ int pg_capture_prune_writers(struct capture_handle *h, struct err *e)
 	if (error)
 		return error;
 	if (pg_history_snapshot_parse(PQgetvalue(r, 0, 0), &now)) {
-		(void)pg_capture_sees_stream(&h->load, &now);
+		(void)pg_capture_waiters(&h->load, &now);
 		pg_history_snapshot_free(&now);
 	}
 	PQclear(r);
@@ -54,12 +64,13 @@ int pg_capture_add(struct capture_handle *h, struct change_writer *w,
 		   const struct change_row *row, struct err *e)
 {
 	struct load *l = &h->load;
+	struct load_writer *writer = note_writer(l, h->txn.xid);
 
-	note_writer(l, h->txn.xid);
 	if (!keyless_load_is_due(&h->at.tables, &h->setup, row->table_id)) {
 		change_add(w, row);
 		return 0;
 	}
+	writer->waiters |= LOAD_WAITS_KEYLESS;
 	return keyless_load_add(&l->keyless, w, row,
 				pg_history_sees(&l->point.snapshot, h->txn.xid),
 				e);
@@ -83,7 +94,8 @@ static int open_snapshot(struct capture_handle *h, struct err *e)
 	l->read_at_ms = wait_now_ms();
 	if (rc > 0 && l->point.snapshot.xmax > l->newest_xid)
 		l->newest_xid = l->point.snapshot.xmax;
-	if (rc <= 0 || !pg_capture_sees_stream(l, &l->point.snapshot)) {
+	if (rc <= 0 ||
+	    (pg_capture_waiters(l, &l->point.snapshot) & LOAD_WAITS_KEYLESS)) {
 		pg_reader_close(snapshot.reader);
 		return rc < 0 && rc != ERR_BUSY ? rc : 0;
 	}

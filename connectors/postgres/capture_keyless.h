@@ -11,8 +11,13 @@ int pg_capture_add(struct capture_handle *h, struct change_writer *w,
 /* One step of such a load, between transactions. */
 int pg_capture_keyless_step(struct capture_handle *h, struct position_table *at,
 			    const struct load_room *room, struct err *e);
-/* Does the snapshot see every transaction that the stream has brought? */
-bool pg_capture_sees_stream(struct load *l, const struct history_snapshot *s);
+/* A lookup begins. It waits for the transactions that the stream has brought so
+ * far, but not for later ones, which are in the history: with a synchronous
+ * standby, a busy server always has some that are not visible yet. */
+void pg_capture_begin_lookup(struct load *l);
+/* Forgets the transactions that the snapshot sees, and returns the waiters of
+ * the others. */
+unsigned pg_capture_waiters(struct load *l, const struct history_snapshot *s);
 /* Before each poll: bounds load.writers. */
 int pg_capture_prune_writers(struct capture_handle *h, struct err *e);
 

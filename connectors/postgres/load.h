@@ -12,6 +12,14 @@
 #include "connectors/postgres/rows.h"
 #include "connectors/stream/keyless.h"
 
+/* What has to wait until a transaction of the stream is visible. */
+enum load_waiter { LOAD_WAITS_KEYLESS = 1, LOAD_WAITS_LOOKUP = 2 };
+
+struct load_writer {
+	uint64_t xid;
+	unsigned waiters; /* of enum load_waiter */
+};
+
 struct load {
 	struct history history;
 	uint64_t newest_xid; /* a full number seen lately */
@@ -40,7 +48,7 @@ struct load {
 	/* Of a table without a key; its snapshot is `point`. */
 	struct keyless_load keyless;
 	/* Transactions of the stream that may not be visible yet. */
-	uint64_t *writers;
+	struct load_writer *writers;
 	size_t n_writers, cap_writers;
 };
 
