@@ -584,6 +584,19 @@ static const char *find_alike(struct compile *c, struct compile_connection *k,
 	return n > 1 ? NULL : found;
 }
 
+/* A target of events takes a name other than the source's for that of a topic.
+ * One that differs only in case, quotes or the default schema is no other. */
+static const char *name_for_events(struct compile *c, const char *written,
+				   const char *source_written,
+				   const char *source)
+{
+	return strcmp(written, source_written) == 0 &&
+			       names_match(names_plain(c->arena, written),
+					   names_plain(c->arena, source))
+		       ? source
+		       : written;
+}
+
 const struct define_table *compile_called(struct compile *c,
 					  const struct define_sync *s,
 					  const struct define_table *t)
@@ -605,9 +618,8 @@ const struct define_table *compile_called(struct compile *c,
 
 			called[i] = (struct define_named){
 				.name = member,
-				.text = strcmp(written, first) == 0
-						? called[0].text
-						: written};
+				.text = name_for_events(c, written, first,
+							called[0].text)};
 			continue;
 		}
 		if (!k || !compile_names(c, k))

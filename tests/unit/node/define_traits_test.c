@@ -14,6 +14,7 @@ static const struct fake_column columns[] = {
 	{"a", "sums", "sku", "TEXT", VALUE_TEXT, .is_key = true},
 	{"a", "sums", "made", "TEXT", VALUE_TEXT, .is_generated = true},
 	{"a", "heap", "sku", "TEXT", VALUE_TEXT, .is_nullable = true},
+	{"a", "InvoiceLine", "sku", "TEXT", VALUE_TEXT, .is_key = true},
 	{.table = NULL},
 };
 static struct connector other;
@@ -253,6 +254,30 @@ static void test_target_of_events_is_warned_of_a_cascade(void **state)
 	assert_true(warns(TO, "those rows stay unchanged here"));
 }
 
+static void expect_target_table(const char *sync, const char *table)
+{
+	struct fake_plan p;
+
+	plan(&p, "other", sync);
+	assert_string_equal(p.shown, "");
+	assert_string_equal(
+		p.plan.definition->syncs[0]->tables[0]->sides[1]->table, table);
+	fake_plan_clear(&p);
+}
+
+/* A name other than the source's is the topic, as in earlier releases. */
+static void test_alike_name_stays_the_topic(void **state)
+{
+	fake_world.level = LEVEL_EVENTS;
+	other.traits.takes_what_comes = other.traits.wants_events = true;
+	expect_target_table(
+		"from: a, to: b, names: alike, tables: [invoice_line]",
+		"invoice_line");
+	expect_target_table(
+		"from: a, to: b, names: alike, tables: [invoiceline]",
+		"InvoiceLine");
+}
+
 static size_t count_fields_of_sums(const char *source)
 {
 	char text[512];
@@ -316,6 +341,7 @@ int main(void)
 		TEST(test_place_for_one_writer_gets_no_second),
 		TEST(test_kind_that_takes_what_comes_renames_no_column),
 		TEST(test_target_of_events_is_warned_of_a_cascade),
+		TEST(test_alike_name_stays_the_topic),
 		TEST(test_events_have_generated_columns_that_are_told),
 		TEST(test_plan_warns_of_a_kind_that_cannot_heal),
 	};
