@@ -123,3 +123,13 @@ bool json_walk_next(struct json_walk *w)
 		    !take_value(&w->rest, w->depth, &w->value);
 	return !w->is_bad;
 }
+
+struct bytes json_walk_member(struct bytes object, const char *quoted_name)
+{
+	if (!object.len || object.data[0] != '{')
+		return (struct bytes){0};
+	for (struct json_walk w = json_walk(object); json_walk_next(&w);)
+		if (bytes_compare(w.name, bytes_of_text(quoted_name)) == 0)
+			return w.value;
+	return (struct bytes){0};
+}

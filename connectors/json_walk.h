@@ -22,5 +22,8 @@ bool json_walk_whole(struct bytes text, struct bytes *out);
 struct json_walk json_walk(struct bytes many);
 /* False: there is no more, or, with is_bad, that is no JSON. */
 bool json_walk_next(struct json_walk *w);
+/* The value of the first member with this name, which is given in its quotes.
+ * Empty if there is none, or the text is not an object. */
+struct bytes json_walk_member(struct bytes object, const char *quoted_name);
 
 #endif

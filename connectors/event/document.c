@@ -89,16 +89,6 @@ static bool is_name(struct bytes name, const char *quoted)
 	return bytes_compare(name, bytes_of_text(quoted)) == 0;
 }
 
-static struct bytes member(struct bytes object, const char *quoted_name)
-{
-	if (!object.len || object.data[0] != '{')
-		return (struct bytes){0};
-	for (struct json_walk w = json_walk(object); json_walk_next(&w);)
-		if (is_name(w.name, quoted_name))
-			return w.value;
-	return (struct bytes){0};
-}
-
 static struct bytes unquote(struct bytes quoted, struct arena *arena)
 {
 	struct value_buf text = {0};
@@ -125,7 +115,8 @@ static bool put_date_ms(struct value_buf *b, struct bytes date,
 	int64_t n;
 
 	if (date.data[0] == '{')
-		return put_long(b, member(date, "\"$numberLong\""), arena);
+		return put_long(b, json_walk_member(date, "\"$numberLong\""),
+				arena);
 	if (text_read_timestamp(unquote(date, arena), &n) == 0)
 		n /= 1000;
 	else if (text_read_i64(date, &n))
@@ -141,8 +132,8 @@ static bool put_typed(struct value_buf *b, struct bytes object,
 	static const char *const strings[] = {
 		"\"$oid\"",  "\"$numberDecimal\"", "\"$numberDouble\"",
 		"\"$code\"", "\"$symbol\"",        "\"$binary\""};
-	const struct bytes base64 = member(w->value, "\"base64\"");
-	const struct bytes options = member(object, "\"$options\"");
+	const struct bytes base64 = json_walk_member(w->value, "\"base64\"");
+	const struct bytes options = json_walk_member(object, "\"$options\"");
 	int64_t seconds;
 
 	for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++)
@@ -156,7 +147,7 @@ static bool put_typed(struct value_buf *b, struct bytes object,
 	if (is_name(w->name, "\"$date\""))
 		return put_date_ms(b, w->value, arena);
 	if (is_name(w->name, "\"$timestamp\"") &&
-	    text_read_i64(member(w->value, "\"t\""), &seconds) == 0) {
+	    text_read_i64(json_walk_member(w->value, "\"t\""), &seconds) == 0) {
 		put_i64(b, (uint32_t)seconds * INT64_C(1000));
 		return true;
 	}
@@ -213,8 +204,9 @@ static void put_changed(struct value_buf *b, struct bytes update,
 			struct arena *arena)
 {
 	const struct bytes updated =
-		unquote(member(update, "\"updatedFields\""), arena);
-	const struct bytes removed = member(update, "\"removedFields\"");
+		unquote(json_walk_member(update, "\"updatedFields\""), arena);
+	const struct bytes removed =
+		json_walk_member(update, "\"removedFields\"");
 
 	if (updated.len > strlen("{}")) {
 		put_members(b, updated, arena);

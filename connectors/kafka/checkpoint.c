@@ -42,19 +42,9 @@ int kafka_checkpoint_provide(struct kafka_client *c, struct kafka_topic *t,
 	return rc ? rc : kafka_checkpoint_fits(t, e);
 }
 
-static struct bytes member_of(struct bytes object, const char *name)
-{
-	struct json_walk w = json_walk(object);
-
-	while (json_walk_next(&w))
-		if (bytes_compare(w.name, bytes_of_text(name)) == 0)
-			return w.value;
-	return (struct bytes){0};
-}
-
 static bool read_number(struct bytes object, const char *name, uint64_t *out)
 {
-	const struct bytes value = member_of(object, name);
+	const struct bytes value = json_walk_member(object, name);
 
 	return value.len && text_read_u64(value, out) == 0;
 }
@@ -76,7 +66,7 @@ bool kafka_checkpoint_parse(struct bytes value, struct kafka_checkpoint *out)
 	/* A record without these says of no table that it had its topic. */
 	(void)read_number(value, "\"table\"", &c.table_id);
 	(void)read_number(value, "\"naming\"", &c.naming);
-	const struct bytes topics = member_of(value, "\"topics\"");
+	const struct bytes topics = json_walk_member(value, "\"topics\"");
 	if (topics.len && topics.data[0] == '"')
 		c.topics = (struct bytes){topics.data + 1, topics.len - 2};
 	c.sent.ordinal = (uint32_t)ordinal;
