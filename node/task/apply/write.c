@@ -239,7 +239,8 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 	if (rc == 0 && a->net.phase == NET_WRITING)
 		group_pace(&a->group, group->n, apply_now(a) - from_us);
 	/* Fewer rows are less likely to collide with the application again. */
-	if (rc == ERR_BUSY && !a->large.is_on && group->n)
+	if (rc == ERR_BUSY && !a->large.is_on && group->n &&
+	    apply_now(a) - from_us > (int64_t)LIMIT_APPLY_GROUP_MS * 1000)
 		group_pace(&a->group, group->n, apply_now(a) - from_us);
 	if (rc == 0 && large_goes_on(a))
 		rc = piece_written(a, group->n, e);
