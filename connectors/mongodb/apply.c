@@ -33,20 +33,6 @@ enum {
 };
 
 /* -- opening --------------------------------------------------------------- */
-struct listed_collection {
-	bool exists, has_validator;
-};
-
-static int take_collection(void *ctx, const bson_t *document, struct err *e)
-{
-	struct listed_collection *out = ctx;
-	bson_iter_t it;
-
-	out->exists = true;
-	out->has_validator = element_find(document, "options.validator", &it);
-	return 0;
-}
-
 static size_t find_field(const struct mongodb_mapping *m, const char *path)
 {
 	size_t i = 0;
@@ -96,20 +82,16 @@ static int add_collection(struct apply_handle *h,
 	struct mongodb_client *client = &h->client;
 	struct target_collection *c = &h->collections[h->n_collections++];
 	const char *name = t->side->table;
-	struct listed_collection listed = {0};
+	struct mongodb_collection info;
 
 	c->mapping = mongodb_mapping_new(t);
 	c->is_unique = mem_zero(c->mapping->n_fields, sizeof *c->is_unique);
-	int rc = mongodb_query(client,
-			       BCON_NEW("listCollections", BCON_INT32(1),
-					"filter", "{", "name", BCON_UTF8(name),
-					"}"),
-			       take_collection, &listed, e);
+	int rc = mongodb_collection_info(client, name, &info, e);
 
 	if (rc)
 		return rc;
-	c->has_validator = listed.has_validator;
-	if (listed.exists)
+	c->has_validator = info.has_validator;
+	if (info.exists)
 		rc = mongodb_query(client,
 				   BCON_NEW("listIndexes", BCON_UTF8(name)),
 				   take_index, h, e);
@@ -222,8 +204,8 @@ static int begin_transaction(struct apply_handle *h,
 			  : mongodb_error(&h->client, &error, e);
 }
 
-/* After a failure the outcome is unknown, so it is never retried here. The task
- * opens the target again, which reads the checkpoint. */
+/* The driver repeats a commit once. After a failure the outcome is unknown, and
+ * the task opens the target again, which reads the checkpoint. */
 static int commit_transaction(struct mongodb_client *c, struct err *e)
 {
 	bson_error_t error;

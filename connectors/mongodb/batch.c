@@ -110,7 +110,8 @@ static int add_item(struct batch *b, struct batch_collection *c,
 	if (find_item(b, c, key))
 		return 0;
 	bson_t id = BSON_INITIALIZER;
-	const int rc = mongodb_lookup_id(c->target->mapping, key, &id, e);
+	const int rc =
+		mongodb_id_append(c->target->mapping, key, "_id", &id, e);
 
 	if (rc == 0) {
 		struct batch_item *item =

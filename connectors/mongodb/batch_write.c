@@ -13,7 +13,6 @@ enum {
 	/* A command has the limit of a document. A larger statement goes alone.
 	 */
 	COMMAND_BYTES = 4 << 20,
-	DUPLICATE_KEY = 11000,
 	OUT_OF_DISK_SPACE = 14031,
 };
 
@@ -423,8 +422,8 @@ static int take_failure(struct writer *w, enum phase phase,
 	describe_failure(failure, text, sizeof text);
 	/* The index or the validator may be newer than the handle. */
 	mongodb_batch_reject(a, item->last_row, text)->is_remembered =
-		code == DUPLICATE_KEY || phase == PHASE_LOCK;
-	if (code == DUPLICATE_KEY)
+		code == MONGODB_DUPLICATE_KEY || phase == PHASE_LOCK;
+	if (code == MONGODB_DUPLICATE_KEY)
 		a->duplicate = new_duplicate_filter(failure);
 	return BATCH_RETRY;
 }
@@ -447,12 +446,10 @@ static bson_t *new_command(const struct writer *w, enum phase phase,
 	bson_append_array_begin(command, list, -1, &array);
 	for (unsigned n = 0; *next < w->phases[phase].n; n++, ++*next) {
 		const bson_t *body = w->phases[phase].list[*next].body;
-		char name[16];
 
 		if (n && array.len + body->len > COMMAND_BYTES)
 			break;
-		(void)snprintf(name, sizeof name, "%u", n);
-		BSON_APPEND_DOCUMENT(&array, name, body);
+		bson_append_document(&array, ELEMENT_INDEX(n), -1, body);
 	}
 	bson_append_array_end(command, &array);
 	return command;
@@ -548,17 +545,13 @@ int mongodb_batch_truncate(struct attempt *a, size_t row, struct err *e)
 	const char *collection = a->group->rows[row].table->side->table;
 	struct mongodb_client *c = &a->handle->client;
 	char text[CONNECTOR_TEXT_MAX];
-	const int64_t silent_ms = c->silent_ms;
 	bson_t reply, failure;
+	int rc = mongodb_long_command(
+		c,
+		BCON_NEW("delete", BCON_UTF8(collection), "deletes", "[", "{",
+			 "q", "{", "}", "limit", BCON_INT32(0), "}", "]"),
+		&reply, e);
 
-	c->silent_ms = CONNECTOR_LONG_CALL_MS;
-	int rc = mongodb_command(c,
-				 BCON_NEW("delete", BCON_UTF8(collection),
-					  "deletes", "[", "{", "q", "{", "}",
-					  "limit", BCON_INT32(0), "}", "]"),
-				 &reply, e);
-
-	c->silent_ms = silent_ms;
 	if (rc == 0 && find_failure(&reply, &failure)) {
 		rc = classify_failure(c, &failure, e);
 		if (rc == 0) {

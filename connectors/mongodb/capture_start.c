@@ -1,6 +1,7 @@
 /* Where a capture starts: at its position, for the first time, or after the
  * position was lost. */
 #include "connectors/mongodb/capture_inner.h"
+#include "connectors/mongodb/checkpoint.h"
 #include "connectors/mongodb/element.h"
 
 int mongodb_capture_reopen(struct capture_handle *h, struct err *e)
@@ -38,16 +39,32 @@ static void move_to_now(struct mongodb_position *p,
 	p->is_by_time = true;
 }
 
+/* A member that is cut off from the others claims to be the primary for some
+ * seconds more. Only the real one can complete a linearizable read. */
+static int confirm_primary(struct mongodb_client *c, struct err *e)
+{
+	const int rc = mongodb_command(
+		c,
+		BCON_NEW("find", MONGODB_CHECKPOINTS, "filter", "{", "_id", "",
+			 "}", "readConcern", "{", "level", "linearizable", "}",
+			 "maxTimeMS", BCON_INT32(MONGODB_SERVER_WAIT_MS)),
+		NULL, e);
+
+	return rc == ERR_PERMISSION ? 0 : rc;
+}
+
 /* A primary has every write that a majority has committed. */
-static int check_not_older(const struct mongodb_position *p,
+static int check_not_older(struct capture_handle *h,
 			   const struct mongodb_hello *hello, struct err *e)
 {
-	return hello->term < p->term || hello->last_write < p->time
-		       ? err_set(e, ERR_GAP,
-				 "the replica set is older than the "
-				 "replication position, so it was restored or "
-				 "replaced")
-		       : 0;
+	if (hello->term >= h->at.term && hello->last_write >= h->at.time)
+		return 0;
+	const int rc = confirm_primary(&h->client, e);
+
+	return rc ? rc
+		  : err_set(e, ERR_GAP,
+			    "the replica set is older than the replication "
+			    "position, so it was restored or replaced");
 }
 
 /* -- the identity of collections ------------------------------------------- */
@@ -116,7 +133,7 @@ static int find_start(struct capture_handle *h, struct bytes position,
 	if (position.len) {
 		const int rc = mongodb_position_read(&h->at, position, e);
 
-		return rc ? rc : check_not_older(&h->at, hello, e);
+		return rc ? rc : check_not_older(h, hello, e);
 	}
 	mongodb_position_free(&h->at);
 	move_to_now(&h->at, hello);
@@ -157,7 +174,7 @@ static int try_position(struct capture_handle *h, struct bytes position,
 
 	h->is_failed = true; /* until it is started */
 	rc = rc ? rc : greet_primary(h, hello, e);
-	rc = rc ? rc : check_not_older(&h->at, hello, e);
+	rc = rc ? rc : check_not_older(h, hello, e);
 	*is_restore = rc == ERR_GAP;
 	if (rc)
 		return rc;

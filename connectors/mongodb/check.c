@@ -333,21 +333,10 @@ static void check_writable(struct check *k, const char *table,
 }
 
 /* -- collections ----------------------------------------------------------- */
-struct table_check {
-	struct check *check;
-	const struct connector_table *table;
-};
-
-static void check_images(struct check *k, const char *name,
-			 const bson_t *collection)
+static void require_images(struct check *k, const char *name)
 {
 	struct arena *arena = k->out->arena;
-	bson_iter_t it;
 
-	if (element_find(collection,
-			 "options.changeStreamPreAndPostImages.enabled", &it) &&
-	    bson_iter_as_bool(&it))
-		return;
 	connector_find(k->out, true, name,
 		       print(arena,
 			     "db.getSiblingDB(%s).runCommand({collMod: %s, "
@@ -359,16 +348,13 @@ static void check_images(struct check *k, const char *name,
 		       "changeStreamPreAndPostImages");
 }
 
-static int check_options(void *ctx, const bson_t *collection, struct err *e)
+static void check_options(struct check *k, const struct connector_table *t,
+			  const struct mongodb_collection *info)
 {
-	const struct table_check *x = ctx;
-	const struct connector_table *t = x->table;
-	struct connector_findings *out = x->check->out;
+	struct connector_findings *out = k->out;
 	const char *name = t->side->table;
-	bson_iter_t it;
 
-	if (element_find(collection, "options.capped", &it) &&
-	    bson_iter_as_bool(&it)) {
+	if (info->is_capped) {
 		connector_find(
 			out, t->side->is_target, name, NULL, "%s",
 			t->side->is_target
@@ -381,33 +367,29 @@ static int check_options(void *ctx, const bson_t *collection, struct err *e)
 		if (t->side->is_target)
 			connector_find_label(out, FINDING_UNFIT);
 	}
-	if (t->side->is_target &&
-	    element_find(collection, "options.collation", &it))
+	if (t->side->is_target && info->has_collation)
 		connector_find(
 			out, false, name, NULL,
 			"the collection has a collation, so a row whose "
 			"key it considers equal to another one becomes a "
 			"dead letter");
-	if (t->is_two_way && t->side->is_source)
-		check_images(x->check, name, collection);
-	return 0;
+	if (t->is_two_way && t->side->is_source && !info->has_images)
+		require_images(k, name);
 }
 
 static int check_table(struct check *k, const struct connector_table *t,
 		       struct err *e)
 {
 	const char *name = t->side->table;
-	struct table_check x = {k, t};
+	struct mongodb_collection info;
 
 	mongodb_mapping_check(t, k->out);
 	if (t->side->is_target)
 		check_writable(k, name, name);
-	const int rc = mongodb_query(&k->client,
-				     BCON_NEW("listCollections", BCON_INT32(1),
-					      "filter", "{", "name",
-					      BCON_UTF8(name), "}"),
-				     check_options, &x, e);
+	const int rc = mongodb_collection_info(&k->client, name, &info, e);
 
+	if (rc == 0 && info.exists)
+		check_options(k, t, &info);
 	if (rc || !t->side->is_source)
 		return rc;
 	if (has_privilege(k, name, "find") &&

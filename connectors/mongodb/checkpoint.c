@@ -6,13 +6,11 @@
 
 #include "connectors/mongodb/element.h"
 
-enum { ID_BYTES = 64, DUPLICATE_KEY = 11000 };
-/* The server gives up before the client would, and so can say why. */
-enum { SERVER_WAIT_MS = CONNECTOR_CALL_MS - 2000 };
+enum { ID_BYTES = 64 };
 
 #define DURABLE                                                     \
 	"writeConcern", "{", "w", "majority", "j", BCON_BOOL(true), \
-		"wtimeout", BCON_INT32(SERVER_WAIT_MS), "}"
+		"wtimeout", BCON_INT32(MONGODB_SERVER_WAIT_MS), "}"
 
 struct stored {
 	int64_t epoch, applied;
@@ -182,17 +180,18 @@ int mongodb_checkpoint_take(struct mongodb_client *c,
 	if (rc)
 		return rc;
 	append_owner(c, owner, &fields);
-	rc = run_write(
-		c,
-		BCON_NEW("findAndModify", MONGODB_CHECKPOINTS, "query", "{",
-			 "_id", BCON_UTF8(format_id(owner, id)), "epoch", "{",
-			 "$lte", BCON_INT64((int64_t)owner->epoch), "}", "}",
-			 "update", "{", "$set", BCON_DOCUMENT(&fields),
-			 "$setOnInsert", "{", "applied", BCON_INT64(0), "}",
-			 "}", "upsert", BCON_BOOL(true), "new", BCON_BOOL(true),
-			 "maxTimeMS", BCON_INT32(SERVER_WAIT_MS), DURABLE),
-		&reply, e);
-	if (c->error_code == DUPLICATE_KEY)
+	rc = run_write(c,
+		       BCON_NEW("findAndModify", MONGODB_CHECKPOINTS, "query",
+				"{", "_id", BCON_UTF8(format_id(owner, id)),
+				"epoch", "{", "$lte",
+				BCON_INT64((int64_t)owner->epoch), "}", "}",
+				"update", "{", "$set", BCON_DOCUMENT(&fields),
+				"$setOnInsert", "{", "applied", BCON_INT64(0),
+				"}", "}", "upsert", BCON_BOOL(true), "new",
+				BCON_BOOL(true), "maxTimeMS",
+				BCON_INT32(MONGODB_SERVER_WAIT_MS), DURABLE),
+		       &reply, e);
+	if (c->error_code == MONGODB_DUPLICATE_KEY)
 		rc = fence_refuse_take(owner, e);
 	else if (rc == 0 && !element_find(&reply, "value.applied", &it))
 		rc = err_set(e, ERR_CORRUPT,

@@ -171,6 +171,10 @@ static int start_client(struct mongodb_client *c, mongoc_uri_t *uri,
 	/* The driver's retries cannot be interrupted; the task has its own. */
 	mongoc_uri_set_option_as_bool(uri, MONGOC_URI_SERVERSELECTIONTRYONCE,
 				      true);
+	/* A periodic scan would wait for a frozen secondary, even while a
+	 * transaction holds locks. An error starts a scan anyway. */
+	mongoc_uri_set_option_as_int32(uri, MONGOC_URI_HEARTBEATFREQUENCYMS,
+				       INT32_MAX);
 	/* With one host, the driver would not look for the primary. */
 	if (!mongoc_uri_has_option(uri, MONGOC_URI_DIRECTCONNECTION))
 		mongoc_uri_set_option_as_bool(uri, MONGOC_URI_DIRECTCONNECTION,
@@ -266,7 +270,7 @@ static int server_error_class(uint32_t code)
 	case 66:    /* ImmutableField */
 	case 121:   /* DocumentValidationFailure */
 	case 10334: /* BSONObjectTooLarge */
-	case 11000: /* DuplicateKey */
+	case MONGODB_DUPLICATE_KEY:
 		return ERR_DATA;
 	case 136: /* CappedPositionLost */
 	case MONGODB_STREAM_FATAL:
@@ -378,6 +382,42 @@ int mongodb_command(struct mongodb_client *c, bson_t *command, bson_t *reply,
 	return is_done ? 0 : mongodb_error(c, &error, e);
 }
 
+/* The client itself is in the middle of a call. */
+static bool is_still_primary(void *ctx, const char *host)
+{
+	struct mongodb_client *c = ctx;
+	struct mongodb_client probe = {.silent_ms = c->silent_ms,
+				       .transport.bell = c->transport.bell};
+	mongoc_uri_t *uri = mongoc_uri_copy(mongoc_client_get_uri(c->mongoc));
+	bson_error_t error;
+	mongoc_server_description_t *server =
+		start_client(&probe, uri, NULL)
+			? NULL
+			: mongoc_client_select_server(probe.mongoc, true, NULL,
+						      &error);
+	const bool is_primary =
+		server &&
+		strcmp(mongoc_server_description_host(server)->host_and_port,
+		       host) == 0;
+
+	mongoc_server_description_destroy(server);
+	mongoc_client_destroy(probe.mongoc);
+	mongoc_uri_destroy(uri);
+	c->transport.is_interrupted |= probe.transport.is_interrupted;
+	return is_primary && !c->transport.is_interrupted;
+}
+
+int mongodb_long_command(struct mongodb_client *c, bson_t *command,
+			 bson_t *reply, struct err *e)
+{
+	c->transport.is_primary = is_still_primary;
+	c->transport.ctx = c;
+	const int rc = mongodb_command(c, command, reply, e);
+
+	c->transport.is_primary = NULL;
+	return rc;
+}
+
 int mongodb_cursor_read(const bson_t *reply, struct mongodb_cursor *out,
 			struct err *e)
 {
@@ -471,6 +511,10 @@ static int take_collection(void *ctx, const bson_t *document, struct err *e)
 			     "options.changeStreamPreAndPostImages.enabled",
 			     &it) &&
 		bson_iter_as_bool(&it);
+	out->has_validator = element_find(document, "options.validator", &it);
+	out->has_collation = element_find(document, "options.collation", &it);
+	out->is_capped = element_find(document, "options.capped", &it) &&
+			 bson_iter_as_bool(&it);
 	if (element_find(document, "info.uuid", &it) &&
 	    element_binary(&it).len == sizeof out->uuid)
 		memcpy(out->uuid, element_binary(&it).data, sizeof out->uuid);

@@ -15,7 +15,10 @@ enum {
 	MONGODB_SNAPSHOT_UNAVAILABLE = 246,
 	MONGODB_STREAM_FATAL = 280,
 	MONGODB_STREAM_HISTORY_LOST = 286,
+	MONGODB_DUPLICATE_KEY = 11000,
 };
+/* The server gives up before the client would, and so can say why. */
+enum { MONGODB_SERVER_WAIT_MS = CONNECTOR_CALL_MS - 2000 };
 
 struct mongodb_client {
 	mongoc_client_t *mongoc;
@@ -54,6 +57,12 @@ int mongodb_error(struct mongodb_client *c, const bson_error_t *error,
 int mongodb_command(struct mongodb_client *c, bson_t *command, bson_t *reply,
 		    struct err *e);
 
+/* Likewise for a command that takes as long as the data is large. Whenever the
+ * server has been silent for silent_ms, a second connection checks that it is
+ * still the primary. */
+int mongodb_long_command(struct mongodb_client *c, bson_t *command,
+			 bson_t *reply, struct err *e);
+
 /* Sets server_id to the current primary. */
 int mongodb_client_pin(struct mongodb_client *c, struct err *e);
 
@@ -80,6 +89,7 @@ struct mongodb_collection {
 	bool exists;
 	bool is_view;    /* or a time series: it has no change stream */
 	bool has_images; /* changeStreamPreAndPostImages */
+	bool has_validator, has_collation, is_capped;
 	uint8_t uuid[16];
 };
 int mongodb_collection_info(struct mongodb_client *c, const char *name,

@@ -295,9 +295,12 @@ static bool is_valid_id(const bson_t *holder, const char *name)
 	    BSON_ITER_HOLDS_REGEX(&id) || BSON_ITER_HOLDS_ARRAY(&id) ||
 	    BSON_ITER_HOLDS_UNDEFINED(&id))
 		return false;
-	return !BSON_ITER_HOLDS_DOCUMENT(&id) || !bson_iter_recurse(&id, &it) ||
-	       !bson_iter_next(&it) || bson_iter_key(&it)[0] != '$' ||
-	       strcmp(bson_iter_key(&it), "$ref") == 0;
+	if (!BSON_ITER_HOLDS_DOCUMENT(&id) || !bson_iter_recurse(&id, &it) ||
+	    !bson_iter_next(&it) || bson_iter_key(&it)[0] != '$')
+		return true;
+	/* A DBRef is a value. */
+	return strcmp(bson_iter_key(&it), "$ref") == 0 && bson_iter_next(&it) &&
+	       strcmp(bson_iter_key(&it), "$id") == 0;
 }
 
 int mongodb_id_append(const struct mongodb_mapping *m, struct bytes key,

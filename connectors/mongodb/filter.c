@@ -1,6 +1,6 @@
 #include "connectors/mongodb/filter.h"
 
-#include <stdio.h>
+#include "connectors/mongodb/element.h"
 
 #define OP(name) SYNOD__DEFINITION__COMPARISON__OP__##name
 
@@ -54,12 +54,12 @@ static bool append_operator(const struct mongodb_field *f,
 	bson_t list = BSON_INITIALIZER;
 	bool is_usable = op != NULL;
 	struct value v;
-	char place[16];
 
 	if (c->op == OP(NOT_NULL))
 		return BSON_APPEND_BOOL(out, "$exists", true);
 	for (unsigned i = 0; is_usable && in.at != in.end; i++) {
-		(void)snprintf(place, sizeof place, "%u", i);
+		const char *place = ELEMENT_INDEX(i);
+
 		is_usable = value_read(&in, &v) &&
 			    is_comparable(f, &v, is_list || c->op == OP(EQ)) &&
 			    !mongodb_field_append(f, &v, is_list ? place : op,
@@ -73,10 +73,8 @@ static bool append_operator(const struct mongodb_field *f,
 
 static void append_item(bson_t *array, const bson_t *item)
 {
-	char place[16];
-
-	(void)snprintf(place, sizeof place, "%u", bson_count_keys(array));
-	BSON_APPEND_DOCUMENT(array, place, item);
+	bson_append_document(array, ELEMENT_INDEX(bson_count_keys(array)), -1,
+			     item);
 }
 
 /* An empty document matches everything. */

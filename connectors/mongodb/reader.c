@@ -1,9 +1,7 @@
 #include "connectors/mongodb/reader.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
-#include "base/advice.h"
 #include "connectors/mongodb/element.h"
 #include "connectors/mongodb/filter.h"
 #include "connectors/stream/load.h"
@@ -26,32 +24,6 @@ struct reader_handle {
 };
 
 /* -- by key ---------------------------------------------------------------- */
-/* In a filter these would be patterns or operators, not values. */
-static bool is_valid_id(bson_iter_t *id)
-{
-	bson_iter_t field;
-
-	if (BSON_ITER_HOLDS_DOCUMENT(id) && bson_iter_recurse(id, &field))
-		while (bson_iter_next(&field))
-			if (bson_iter_key(&field)[0] == '$')
-				return false;
-	return !BSON_ITER_HOLDS_REGEX(id) && !BSON_ITER_HOLDS_ARRAY(id) &&
-	       !BSON_ITER_HOLDS_UNDEFINED(id);
-}
-
-int mongodb_lookup_id(const struct mongodb_mapping *m, struct bytes key,
-		      bson_t *out, struct err *e)
-{
-	const int rc = mongodb_id_append(m, key, "_id", out, e);
-	bson_iter_t id;
-
-	if (rc || (element_find(out, "_id", &id) && is_valid_id(&id)))
-		return rc;
-	return err_set(e, ERR_DATA,
-		       "an _id cannot be an array, a regular expression or a "
-		       "document with a field that begins with $" ADVICE_VALUE);
-}
-
 /* Names only top-level fields, because the server refuses a path together with
  * its parent, and would hide a parent that is not a document. */
 static void append_projection(const struct mongodb_mapping *m, bool is_select,
@@ -85,17 +57,10 @@ static uint32_t list_ids(const struct mongodb_lookup *l, size_t *next,
 	uint32_t n = 0;
 
 	while (*next < l->n && n < LOOKUP_KEYS && ids->len < LOOKUP_BYTES) {
-		bson_t id = BSON_INITIALIZER;
-		bson_iter_t it;
-		char name[16];
+		const char *name = ELEMENT_INDEX(n);
 
-		if (!mongodb_lookup_id(l->mapping, l->keys[(*next)++], &id,
-				       NULL) &&
-		    element_find(&id, "_id", &it)) {
-			(void)snprintf(name, sizeof name, "%u", n);
-			n += bson_append_iter(ids, name, -1, &it);
-		}
-		bson_destroy(&id);
+		n += !mongodb_id_append(l->mapping, l->keys[(*next)++], name,
+					ids, NULL);
 	}
 	return n;
 }
@@ -262,10 +227,8 @@ static int find_last_id(struct reader_handle *h, struct err *e)
 	if (h->last_id || !h->last_key.len)
 		return 0;
 	h->last_id = bson_new();
-	return mongodb_lookup_id(h->mapping, value_buf_view(&h->last_key),
-				 h->last_id, e)
-		       ? ERR_DATA
-		       : 0;
+	return mongodb_id_append(h->mapping, value_buf_view(&h->last_key),
+				 "_id", h->last_id, e);
 }
 
 /* $gt would only match _ids of the same BSON type; an index bound does not. */

@@ -38,10 +38,6 @@ void mongodb_reader_close(struct reader_handle *h);
 		.close = mongodb_reader_close                                 \
 	}
 
-/* Appends _id to an empty document. ERR_DATA: no document can have this key. */
-int mongodb_lookup_id(const struct mongodb_mapping *m, struct bytes key,
-		      bson_t *out, struct err *e);
-
 struct mongodb_lookup {
 	const struct mongodb_mapping *mapping;
 	const struct bytes *keys;

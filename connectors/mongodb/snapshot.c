@@ -10,7 +10,8 @@ static int keep_document(void *ctx, const bson_t *document, struct err *e)
 {
 	struct mongodb_snapshot *s = ctx;
 
-	s->is_cut = s->bytes >= READ_BYTES_MAX;
+	/* The first document of a scan may be the last one of the previous. */
+	s->is_cut = s->n > 1 && s->bytes >= READ_BYTES_MAX;
 	if (s->is_cut)
 		return 1;
 	s->documents =

@@ -74,13 +74,15 @@ static bson_t *make_command(const struct mongodb_watch *watch,
 	return command;
 }
 
+/* A getMore returns only at a matching event or at the end of the oplog,
+ * however many writes of other collections come first. */
 static int run_command(struct mongodb_stream *s, bson_t *command,
 		       struct mongodb_cursor *cursor, struct err *e)
 {
 	bson_destroy(s->reply);
 	s->n_events = 0;
 	s->end_token = (struct bytes){0};
-	int rc = mongodb_command(s->client, command, s->reply, e);
+	int rc = mongodb_long_command(s->client, command, s->reply, e);
 
 	rc = rc ? rc : mongodb_cursor_read(s->reply, cursor, e);
 	s->cursor_id = rc ? 0 : cursor->id;

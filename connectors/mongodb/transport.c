@@ -14,12 +14,15 @@
 
 /* Differs from the driver's own stream types. */
 enum { STREAM_TYPE = 100, IOV_BATCH_MAX = 64 };
+enum { KEEPALIVE_S = 5 };
 
 struct stream {
 	mongoc_stream_t base;
 	struct mongodb_transport *transport;
 	int fd;
-	int error; /* of the last call */
+	int error;       /* of the last call */
+	bool is_reading; /* that call was a read */
+	char host[BSON_HOST_NAME_MAX + sizeof "[]:65535"];
 };
 
 static ssize_t fail(struct stream *s, int error)
@@ -34,13 +37,20 @@ static int wait_ready(struct stream *s, short events, int64_t timeout_ms)
 {
 	struct mongodb_transport *t = s->transport;
 	struct pollfd socket = {.fd = s->fd, .events = events};
+	int rc;
 
 	if (timeout_ms == 0)
 		return EAGAIN;
-	if (timeout_ms < 0 || timeout_ms > *t->silent_ms)
+	if (timeout_ms < 0)
 		timeout_ms = *t->silent_ms;
-	const int rc = wait_for_socket(&socket, &t->bell, timeout_ms, NULL);
+	do {
+		const int64_t wait_ms =
+			timeout_ms < *t->silent_ms ? timeout_ms : *t->silent_ms;
 
+		rc = wait_for_socket(&socket, &t->bell, wait_ms, NULL);
+		timeout_ms -= wait_ms;
+	} while (rc == 0 && timeout_ms > 0 && t->is_primary &&
+		 t->is_primary(t->ctx, s->host));
 	t->is_interrupted |= rc == ERR_CLOSED;
 	if (rc < 0)
 		return ECANCELED;
@@ -54,6 +64,7 @@ static ssize_t stream_readv(mongoc_stream_t *base, mongoc_iovec_t *iov,
 	size_t total = 0, at = 0;
 
 	s->error = 0;
+	s->is_reading = true;
 	for (size_t i = 0; i < n_iov;) {
 		if (s->transport->is_interrupted)
 			return fail(s, ECANCELED);
@@ -109,6 +120,7 @@ static ssize_t stream_writev(mongoc_stream_t *base, mongoc_iovec_t *iov,
 	size_t sent = 0, total = 0;
 
 	s->error = 0;
+	s->is_reading = false;
 	for (size_t i = 0; i < n_iov; i++)
 		total += iov[i].iov_len;
 	while (sent < total) {
@@ -128,8 +140,19 @@ static ssize_t stream_writev(mongoc_stream_t *base, mongoc_iovec_t *iov,
 	return (ssize_t)sent;
 }
 
+/* The TLS handshake happens within the driver's first write. While that awaits
+ * the server, the driver would spin on a socket that is always writable. */
+static short awaited_events(const mongoc_stream_poll_t *polled)
+{
+	const struct stream *s = (struct stream *)polled->stream;
+
+	return (short)(s->is_reading && s->error == EAGAIN ? POLLIN
+							   : polled->events);
+}
+
 /* The driver waits here for all members at once while it looks for the primary.
- * It would poll again after an error, so an interrupt fails each socket. */
+ * It would poll again after an error or a short wait, so an interrupt or the
+ * limit on silence fails each socket. */
 static ssize_t stream_poll(mongoc_stream_poll_t *streams, size_t n,
 			   int32_t timeout_ms)
 {
@@ -141,19 +164,25 @@ static ssize_t stream_poll(mongoc_stream_poll_t *streams, size_t n,
 	for (size_t i = 0; i < n; i++) {
 		fds[i] = (struct pollfd){
 			.fd = ((struct stream *)streams[i].stream)->fd,
-			.events = (short)streams[i].events};
-		if (fds[i].fd < 0)
+			.events = awaited_events(&streams[i])};
+		if (fds[i].fd < 0 || t->is_interrupted)
 			timeout_ms = 0;
 	}
 	fds[n] = (struct pollfd){.fd = t->bell.fd, .events = POLLIN};
-	if (!t->is_interrupted && poll(fds, n + 1, timeout_ms) > 0 &&
-	    fds[n].revents)
-		t->is_interrupted = wait_for_socket(&(struct pollfd){.fd = -1},
-						    &t->bell, 0, NULL) < 0;
+	const bool is_limited = timeout_ms > *t->silent_ms;
+	const int rc =
+		poll(fds, n + 1, is_limited ? (int)*t->silent_ms : timeout_ms);
+
+	if (fds[n].revents)
+		t->is_interrupted |= wait_for_socket(&(struct pollfd){.fd = -1},
+						     &t->bell, 0, NULL) < 0;
 	for (size_t i = 0; i < n; i++) {
-		streams[i].revents = t->is_interrupted || fds[i].fd < 0
-					     ? POLLERR | POLLHUP
-					     : fds[i].revents;
+		streams[i].revents = fds[i].revents;
+		if (fds[i].revents & fds[i].events)
+			streams[i].revents |= streams[i].events;
+		if (t->is_interrupted || fds[i].fd < 0 ||
+		    (rc == 0 && is_limited))
+			streams[i].revents = POLLERR | POLLHUP;
 		n_ready += streams[i].revents != 0;
 	}
 	free(fds);
@@ -198,11 +227,25 @@ static void stream_destroy(mongoc_stream_t *base)
 	free(base);
 }
 
+/* A connection can be lost while its server is still the primary. */
+static void set_options(int fd)
+{
+	static const int options[][3] = {
+		{IPPROTO_TCP, TCP_NODELAY, 1},
+		{SOL_SOCKET, SO_KEEPALIVE, 1},
+		{IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_S},
+		{IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_S},
+		{IPPROTO_TCP, TCP_USER_TIMEOUT, 2 * CONNECTOR_CALL_MS}};
+
+	for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+		(void)setsockopt(fd, options[i][0], options[i][1],
+				 &options[i][2], sizeof options[i][2]);
+}
+
 /* Returns an errno. The connection to a host's last address is left in
  * progress, so that a dead member does not delay the others. */
 static int connect_to(struct stream *s, const struct addrinfo *a)
 {
-	const int on = 1;
 	int error = 0;
 	socklen_t len = sizeof error;
 
@@ -212,8 +255,7 @@ static int connect_to(struct stream *s, const struct addrinfo *a)
 		       0);
 	if (s->fd < 0)
 		return errno;
-	(void)setsockopt(s->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-	(void)setsockopt(s->fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+	set_options(s->fd);
 	if (connect(s->fd, a->ai_addr, a->ai_addrlen) && errno != EINPROGRESS)
 		return errno;
 	if (a->ai_next)
@@ -263,6 +305,7 @@ mongoc_stream_t *mongodb_transport_connect(const mongoc_uri_t *uri,
 				      .should_retry = stream_should_retry},
 			     .transport = t,
 			     .fd = -1};
+	snprintf(s->host, sizeof s->host, "%s", host->host_and_port);
 	const char *why = connect_host(s, host);
 	mongoc_stream_t *stream = why ? NULL : &s->base;
 

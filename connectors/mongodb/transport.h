@@ -12,6 +12,10 @@
 struct mongodb_transport {
 	struct wait_bell bell;
 	const int64_t *silent_ms; /* limits each wait */
+	/* If set, a wait that reaches this limit goes on as long as the host is
+	 * still the primary. */
+	bool (*is_primary)(void *ctx, const char *host);
+	void *ctx;
 	/* The bell has rung. All I/O fails until the owner clears this, so that
 	 * the driver cannot hide the interrupt by retrying. */
 	bool is_interrupted;

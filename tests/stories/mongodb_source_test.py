@@ -205,6 +205,19 @@ syncs:
         self.items.insert_one({"_id": 101, "n": 3})
         self.wait_items()
 
+    def test_a_slow_scan_of_the_oplog_is_awaited(self):
+        self.start_items(1, arguments=["--setParameter", "enableTestCommands=1"])
+        self.cluster.apply(self.definition("[item]"))
+        self.wait_items()
+        admin = self.server.client.admin
+        before = admin.command("configureFailPoint", "failCommand", mode="alwaysOn", data={
+            "failCommands": ["getMore"], "appName": "synod",
+            "blockConnection": True, "blockTimeMS": 12000})["count"]
+        admin.command("waitForFailPoint", "failCommand", timesEntered=before + 1,
+                      maxTimeMS=60000)
+        self.items.insert_one({"_id": 1, "n": 1})
+        self.wait_items()
+
     def test_failover(self):
         self.start_items(20, size=3)
         self.cluster.apply(self.definition("[item]"))

@@ -163,6 +163,23 @@ class TwoWay(Story):
         self.db["item"].delete_one({"_id": 5})
         self.expect({1: (None, 10), 3: ("x", 3), 4: (None, 4)})
 
+    def test_a_frozen_primary_is_left(self):
+        self.open(size=3)
+        item = self.db.collection("item")
+        item.insert_many([{"_id": i, "n": i} for i in (1, 2)])
+        sql = Postgres(self).database("sql")
+        sql.sql(f"{ITEM}; INSERT INTO item VALUES (3, 'sql', 3)")
+        self.start(sql)
+        self.expect({1: (None, 1), 2: (None, 2), 3: ("sql", 3)})
+
+        self.mongo.freeze_primary()
+        sql.sql("DELETE FROM item WHERE id = 1")
+        wait_until(lambda: self.mongo.client.primary == ("127.0.0.1", self.mongo.primary()),
+                   "the application to find the new primary")
+        item.update_one({"_id": 2}, {"$set": {"n": 20}})
+        self.expect({2: (None, 20), 3: ("sql", 3)})
+        self.assertNotIn("gap_found", self.cluster.logs())
+
     def test_writers_on_both_sides_with_crashes_and_failovers(self):
         """Each application has rows of its own, whose n only rises, and inserts
         and deletes others. Both increment the same counters."""

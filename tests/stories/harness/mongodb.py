@@ -1,6 +1,7 @@
 """A real MongoDB replica set on loopback, reached through pymongo."""
 
 import json
+import signal
 import sys
 
 from .story import BUILD, wait_until
@@ -147,6 +148,11 @@ class Mongodb:
         self.kill(old)
         self.primary()
         return old
+
+    def freeze_primary(self):
+        """Stops the primary with its connections open, and waits for another one."""
+        self.processes.pop(self.primary()).send_signal(signal.SIGSTOP)
+        self.primary()
 
     def database(self, name):
         return MongodbDatabase(self, name)
