@@ -244,7 +244,12 @@ static void on_revised(void *room, void *ctx, int code, uint64_t index)
 	const char *why = deeds_refusal(run->ground);
 	struct err e = {0};
 
-	if (code)
+	/* Without a reason, the log has dropped the proposal: nothing is wrong
+	 * with the revision, so its table must not be paused. */
+	if (code == ERR_REFUSED && !why[0])
+		err_set(&e, ERR_NO_LEADER,
+			"the leader changed before the revision was committed");
+	else if (code)
 		err_set(&e, code, "%s", why[0] ? why : err_sentence(code));
 	end_work(ctx, code ? &e : NULL);
 }
