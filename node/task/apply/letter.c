@@ -359,6 +359,21 @@ static void refuse_key(struct apply *a, size_t row,
 	refuse_row(&a->letters, row, ERR_DATA, text);
 }
 
+/* It has no key under which it could wait in the ledger, and a replay would
+ * make consumers forget the rows that came after it. */
+static void skip_truncate(struct apply *a, size_t row, const char *why)
+{
+	const char *table = a->group.rows[row].table->side->table;
+	struct err_subject about = {0};
+
+	snprintf(about.table, sizeof about.table, "%s", table);
+	task_event(a->ports, "truncate_missed", &about,
+		   "table %.100s was truncated, but its consumers keep the "
+		   "rows, because the target rejected the event: %s",
+		   table, why);
+	a->group.is_out[row] = true;
+}
+
 void letters_take(struct apply *a, const struct apply_rejects *rejects)
 {
 	bool *has = letter_rows(a);
@@ -372,6 +387,11 @@ void letters_take(struct apply *a, const struct apply_rejects *rejects)
 			if (!has[row + 1])
 				refuse_key(a, row + 1, r);
 			has[row + 1] = true;
+			continue;
+		}
+		if (apply_tells_events(a) &&
+		    a->group.rows[row].change.op == CHANGE_TRUNCATE) {
+			skip_truncate(a, row, r->text);
 			continue;
 		}
 		a->group.rows[row].is_apart |= goes_apart(a, r);
