@@ -213,7 +213,7 @@ static int put_flag_value(struct ctl_options *o, const struct ctl_flag *f,
 	case FLAG_DURATION:
 		return put_duration(o, f, text ? text : f->preset, e);
 	case FLAG_AGE:
-		return put_age(o, f, text, e);
+		return put_age(o, f, text ? text : f->preset, e);
 	case FLAG_TEXTS:
 		return put_texts(o, f, text, e);
 	default:

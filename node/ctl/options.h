@@ -15,7 +15,7 @@ enum flag_kind {
 	FLAG_TEXT,     /* const char * */
 	FLAG_NUMBER,   /* uint64_t */
 	FLAG_DURATION, /* int64_t, milliseconds */
-	FLAG_AGE,      /* the same, of days, too: how long ago */
+	FLAG_AGE,      /* the same, but it may exceed an hour */
 	FLAG_TEXTS,    /* struct ctl_texts: may be given more than once */
 	FLAG_WORD      /* int, position in words */
 };
@@ -25,7 +25,7 @@ struct ctl_flag {
 	char letter;      /* 0: none */
 	enum flag_kind kind;
 	const char *value;  /* what help calls it, "URL"; NULL for a switch */
-	const char *preset; /* FLAG_DURATION: value of a bare flag, or NULL */
+	const char *preset; /* of a duration: value of a bare flag, or NULL */
 	const char *doc;
 	size_t offset; /* in struct ctl_options */
 	const char *const *words;

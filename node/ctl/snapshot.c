@@ -277,7 +277,7 @@ static const struct ctl_flag start_flags[] = {
 	OPTION_TEXT("to", 0, "TARGET", to,
 		    "the target that gets the rows, if the sync has several"),
 	{.name = "wait",
-	 .kind = FLAG_DURATION,
+	 .kind = FLAG_AGE,
 	 .value = "TIME",
 	 .preset = "24h",
 	 .doc = "wait until the target has the rows, for at most TIME (default "
@@ -371,8 +371,8 @@ static int run_snapshot_wait(struct ctl *c)
 }
 
 static const struct ctl_flag wait_flags[] = {
-	OPTION_DURATION("wait", 0, "TIME", wait_ms,
-			"wait at most TIME (default: until it ends)"),
+	OPTION_AGE("wait", 0, "TIME", wait_ms,
+		   "wait at most TIME (default: until it ends)"),
 	{0},
 };
 

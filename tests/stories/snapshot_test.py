@@ -35,7 +35,7 @@ def without_load(connections, **syncs):
 
 def snapshot(cluster, sync, *flags):
     """Returns the rows of `snapshot list` once the target has everything."""
-    return cluster.ctl("sync", "snapshot", sync, *flags, "--wait=50s")["result"]
+    return cluster.ctl("sync", "snapshot", sync, *flags, "--wait")["result"]
 
 
 def listed(cluster, number):
