@@ -154,5 +154,11 @@ int partition_choose(const struct route_work *w, const struct route_step *step,
 
 /* -- the plan -------------------------------------------------------------- */
 void route_check(const struct event_maker *m, struct connector_findings *out);
+/* How many partitions the table's rules choose from; 0: the key chooses. */
+int route_partitions(const struct event_maker *m, size_t table);
+/* The topic of a made-up row of an outbox table, in the arena. NULL: it is no
+ * outbox table, or its rules do not tell. */
+const char *route_sample_topic(const struct event_maker *m, size_t table,
+			       struct arena *arena);
 
 #endif

@@ -182,3 +182,34 @@ void route_check(const struct event_maker *m, struct connector_findings *out)
 		}
 	}
 }
+
+int route_partitions(const struct event_maker *m, size_t table)
+{
+	const struct route *r = &m->layouts[table].route;
+	int n = 0;
+
+	for (size_t i = 0; i < r->n_steps; i++)
+		if (r->steps[i].n_fields)
+			n = r->steps[i].rule->n_partitions;
+	return n;
+}
+
+const char *route_sample_topic(const struct event_maker *m, size_t table,
+			       struct arena *arena)
+{
+	const struct route *r = &m->layouts[table].route;
+	const char *topic = "Example";
+	struct err e = {0};
+
+	if (!r->outbox ||
+	    pattern_replace(r->outbox->route_match, r->outbox->topic, &topic,
+			    arena, &e) != 1)
+		return NULL;
+	for (const struct route_step *s = r->steps; s < r->steps + r->n_steps;
+	     s++)
+		if (s->expression ||
+		    (s->rule->topic && pattern_replace(s->match, s->rule->topic,
+						       &topic, arena, &e) < 0))
+			return NULL;
+	return topic;
+}

@@ -372,8 +372,15 @@ static int check_existing(struct survey *s, size_t table, struct kafka_topic *t,
 
 static int check_written(struct survey *s, size_t table, struct err *e)
 {
+	const struct kafka_fit fit = {&s->options, s->maker, table,
+				      s->setup.tables[table].side->table,
+				      s->out};
 	struct kafka_topic t = {.name = event_topic(s->maker, table)};
 	struct err why = {0};
+
+	kafka_check_outbox(&fit);
+	if (event_is_routed(s->maker, table))
+		return 0;
 	int rc = kafka_topic_count(&s->tail.asker, &t, &why);
 
 	if (kafka_option_is(&s->options, "checkpoints", t.name))
@@ -385,7 +392,9 @@ static int check_written(struct survey *s, size_t table, struct err *e)
 		rc = t.n_partitions
 			     ? check_existing(s, table, &t, &why)
 			     : kafka_topic_try(&s->tail.asker, t.name, &why);
-	return tell(s, s->setup.tables[table].side->table, rc, &why, e);
+	if (rc == 0)
+		kafka_check_fit(&fit, &t);
+	return tell(s, fit.table, rc, &why, e);
 }
 
 static int check_checkpoints(struct survey *s, struct err *e)
@@ -510,8 +519,7 @@ static int check_target(struct survey *s, struct err *e)
 	int rc = check_checkpoints(s, e);
 	rc = rc ? rc : check_schemas(s, e);
 	for (size_t i = 0; rc == 0 && i < s->setup.n_tables; i++)
-		if (!event_is_routed(s->maker, i))
-			rc = check_written(s, i, e);
+		rc = check_written(s, i, e);
 	if (rc == 0)
 		rc = kafka_check_creation(&s->tail.asker, s->maker,
 					  s->setup.n_tables, s->out, e);

@@ -1,6 +1,7 @@
 #include "connectors/kafka/check_creation.h"
 
 #include "connectors/event/put.h"
+#include "connectors/event/route.h"
 
 /* The brokers only validate a request for this topic. */
 #define TRIAL_TOPIC "synod-plan-trial"
@@ -153,4 +154,80 @@ void kafka_check_cleanup(const struct option_source *options,
 				       "not change existing topics; change it "
 				       "with kafka-configs.sh",
 				       t->name, s->value);
+}
+
+/* Fills in what the options say of a topic that Synod would create. */
+static struct kafka_topic as_created(const struct option_source *options,
+				     const char *name, struct arena *arena)
+{
+	struct kafka_topic t = {.name = name};
+	struct kafka_creation how;
+
+	if (kafka_creation_of_topic(options, name, arena, &how, NULL))
+		return t;
+	t.n_partitions = how.n_partitions > 0 ? how.n_partitions : 0;
+	for (const struct kafka_setting *s = how.settings; s->name; s++)
+		t.is_compacted |= strcmp(s->name, "cleanup.policy") == 0 &&
+				  strstr(s->value, "compact") != NULL;
+	return t;
+}
+
+void kafka_check_fit(const struct kafka_fit *f, const struct kafka_topic *found)
+{
+	const struct kafka_topic t =
+		found->n_partitions
+			? *found
+			: as_created(f->options, found->name, f->out->arena);
+	const int needed = route_partitions(f->maker, f->index);
+
+	if (t.n_partitions && t.n_partitions < needed)
+		connector_find(
+			f->out, true, f->table, NULL,
+			"partition_by chooses from %d partitions, but topic %s "
+			"%s only %d; lower the rule's `partitions`, or give "
+			"the topic more",
+			needed, t.name,
+			found->n_partitions ? "has" : "would be created with",
+			t.n_partitions);
+	if (t.is_compacted && kafka_option_is(f->options, "truncates", "true"))
+		connector_find(f->out, false, f->table, NULL,
+			       "a TRUNCATE is not emitted, because its message "
+			       "has no key and topic %s is compacted",
+			       t.name);
+}
+
+void kafka_check_outbox(const struct kafka_fit *f)
+{
+	const char *name =
+		route_sample_topic(f->maker, f->index, f->out->arena);
+
+	if (!name)
+		return;
+	if (!kafka_topic_is_name(name))
+		connector_find(
+			f->out, true, f->table, NULL,
+			"option outbox gives topics such as '%.100s', which is "
+			"not a valid name; write ${routedByValue} or $1 for "
+			"the column's value, and otherwise only A-Z, a-z, 0-9 "
+			"and ._-",
+			name);
+	else if (as_created(f->options, name, f->out->arena).is_compacted)
+		connector_find(
+			f->out, false, f->table, NULL,
+			"outbox topics such as %s are created compacted, so "
+			"Kafka deletes all but the last event of each key; "
+			"give them cleanup.policy: delete in topic_groups",
+			name);
+}
+
+void kafka_check_schema_topic(const struct option_source *options,
+			      const char *name, struct connector_findings *out)
+{
+	if (as_created(options, name, out->arena).is_compacted)
+		connector_find(
+			out, false, NULL, NULL,
+			"topic %s is created compacted, so Kafka deletes all "
+			"but the last schema change; give it cleanup.policy: "
+			"delete in topic_groups",
+			name);
 }

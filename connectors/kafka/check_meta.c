@@ -1,6 +1,7 @@
 #include "connectors/kafka/check_meta.h"
 
 #include "connectors/event/meta.h"
+#include "connectors/kafka/check_creation.h"
 #include "connectors/kafka/kafka.h"
 #include "connectors/kafka/topic.h"
 
@@ -63,6 +64,8 @@ int kafka_check_meta(struct kafka_client *asker, struct event_maker *maker,
 
 		if (!topic)
 			continue;
+		if (i == META_SCHEMA)
+			kafka_check_schema_topic(asker->options, topic, out);
 		const char *use = other_use(asker, maker, setup, topic);
 
 		rc = use ? err_set(&why, ERR_INVALID,

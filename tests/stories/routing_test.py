@@ -3,6 +3,7 @@ side with Debezium, in the plan, and with nodes that crash."""
 
 import collections
 import json
+import signal
 import threading
 import unittest
 
@@ -295,6 +296,10 @@ class Alone(RoutingStory):
                 ({"outbox": "outbox"}, "'outbox' must be written as"),
                 ({"outbox": {"table": "outbox", "key": "k"}}, "no synced column 'k'"),
                 ({"outbox": {"table": "outbox", "timestamp": "type"}}, "must be a timestamp"),
+                ({"outbox": {"table": "outbox", "topic": "e.{routedByValue}"}},
+                 "not a valid name"),
+                ({"partitions": 2, "routes": [{"partition_by": "id", "partitions": 6}]},
+                 "would be created with only 2"),
                 ({"routes": [{"match": "(", "topic": "x"}]}, "is invalid at offset 1"),
                 ({"routes": [{"match": ".*", "topic": "$1"}]}, "refers to a group"),
                 ({"routes": [{"topic": "a b"}]}, "at most 249 characters"),
@@ -319,7 +324,52 @@ class Alone(RoutingStory):
                      "rule 3 matches no table", "each delete becomes a dead letter",
                      "retention.ms=5000"]:
             self.assertIn(text, " ".join(done.stdout.split()))
+        for groups, is_warned in ([{"match": "x"}], True), ([{"match": ".*"}], False):
+            done = self.cluster.plan(self.definition(
+                "outbox, orders", outbox={"table": "outbox"}, truncates=True,
+                schema_changes=True, topic_config={"cleanup.policy": "compact"},
+                topic_groups=groups))
+            for text in ["the last event of each key", "the last schema change",
+                         "its message has no key"]:
+                self.assertEqual(text in " ".join(done.stdout.split()), is_warned, text)
         self.assertEqual(self.broker.topics(), [])
+
+    def test_a_truncate_does_not_block_a_compacted_topic(self):
+        self.start(ORDERS)
+        self.cluster.apply(self.definition(
+            "orders", truncates=True, topic_config={"cleanup.policy": "compact"}))
+        self.db.sql("INSERT INTO orders VALUES (0)")
+        self.wait_ours(1)
+        self.db.sql("TRUNCATE orders; INSERT INTO orders VALUES (1)")
+        self.wait_ours(2)
+        # This transaction is written in several pieces.
+        self.db.sql("""INSERT INTO orders SELECT generate_series(2, 29999);
+            TRUNCATE orders; INSERT INTO orders SELECT generate_series(30000, 59999)""")
+        self.assertEqual([json.loads(r.key)["id"] for r in self.wait_ours(60000)],
+                         list(range(60000)))
+        self.assertIn("truncate_missed", self.cluster.run("events").stdout)
+        self.assertEqual(self.cluster.dead_letters(), [])
+
+    def test_an_alter_during_an_election_loses_no_outbox_row(self):
+        """The capture's new revision goes to a leader that never commits it."""
+        self.start(OUTBOX, nodes=3)
+        self.cluster.apply(self.definition("outbox", outbox={"table": "outbox"}))
+        for i in range(1, 4):
+            self.db.sql(outbox_row(2 * i - 1))
+            self.wait_ours(2 * i - 1)
+            [leader] = [line.split()[0] for line in self.cluster.run(
+                "node", "list", "-o", "tsv").stdout.splitlines() if "leader" in line]
+            other = next(name for name in self.cluster.names if name != leader)
+            self.cluster.ctl("sync", "move", "db/capture", "--to", other, "--yes")
+            wait_until(lambda: self.cluster.owner("db/capture") == other, "the move")
+            self.cluster.wait_running()
+            self.cluster.processes[leader].send_signal(signal.SIGSTOP)
+            self.db.sql(f"ALTER TABLE outbox ADD c{i} int")
+            self.db.sql(f"{outbox_row(2 * i)}; DELETE FROM outbox")
+            try:
+                self.assertEqual(event_ids(self.wait_ours(2 * i)), list(range(1, 2 * i + 1)))
+            finally:
+                self.cluster.restart(leader)
 
     def test_moved_rows_leave_their_topic(self):
         self.start(f"{ORDERS}; ALTER TABLE orders REPLICA IDENTITY FULL")
