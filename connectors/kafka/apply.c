@@ -47,9 +47,8 @@ static int topic_takes(const struct kafka_topic *t,
 	if (t->is_compacted && !m->key.data)
 		return err_set(e, ERR_DATA,
 			       "the message has no key, but topic %s is "
-			       "compacted; give the table a key, discard the "
-			       "change if it is a truncate, or use a topic "
-			       "without compaction",
+			       "compacted; use a topic without compaction, or "
+			       "give the table a key if it has none",
 			       t->name);
 	if (m->has_partition &&
 	    (m->partition < 0 || m->partition >= t->n_partitions))
