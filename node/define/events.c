@@ -192,11 +192,13 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 	struct arena *arena = w->c->arena;
 	Synod__Definition__Side *source = t->sides[0];
 	const struct table_side *target = NULL;
+	bool shows_events = false; /* rather than the rows that result */
 
 	for (size_t i = 1; i < w->n_sides; i++) {
 		if (!wants_events(&w->sides[i]))
 			continue;
 		target = &w->sides[i];
+		shows_events |= !target->connection->connector->read.open;
 		t->sides[i]->wants_history = true;
 		t->sides[i]->keeps_no_rows =
 			target->connection->connector->traits.keeps_no_rows;
@@ -212,7 +214,8 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 		return;
 	}
 	if (!w->was || !w->was->sides[0]->origin) {
-		tell_lacks(w, t);
+		if (shows_events)
+			tell_lacks(w, t);
 		tell_generated(w, t->name);
 	}
 	source->origin = make_origin(arena, &w->sides[0]);
