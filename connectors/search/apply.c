@@ -46,8 +46,13 @@ static int prepare_target(struct apply_handle *h, struct search_target *target,
 		return e->code;
 	if (!index->exists)
 		return report_deleted(t, e);
-	if (search_index_complete(h->client, &h->server, t, index, e))
-		return e->code;
+	struct err why = {0};
+	const int rc =
+		search_index_complete(h->client, &h->server, t, index, &why);
+
+	if (rc && rc != ERR_DATA)
+		return err_copy(e, &why);
+	target->rejection = why;
 	if (!is_known) {
 		search_put(&h->state.indexes, t->index);
 		search_put(&h->state.indexes, ",");
@@ -129,6 +134,10 @@ int search_apply_write(struct apply_handle *h, const struct apply_group *g,
 {
 	int rc = 0;
 
+	/* The cause of a rejection may have been corrected meanwhile. */
+	for (size_t i = 0; i < h->targets.n; i++)
+		if (h->targets.list[i].rejection.code)
+			h->targets.list[i].is_ready = false;
 	for (size_t i = 0; rc == 0 && i < g->n; i++)
 		rc = prepare_target(
 			h, search_target_of(&h->targets, &g->rows[i]), e);

@@ -220,8 +220,11 @@ static int add_row(struct batch *b, const struct apply_row *rows, size_t n,
 	if (rows->change.op == CHANGE_MOVE)
 		add_delete(b, rows, rows->change.old_key);
 	b->buf.len = 0;
-	if (needs_previous && !previous.len && rows->change.op != CHANGE_PUT &&
-	    rows->change.op != CHANGE_READ) {
+	if (w.target->rejection.code) {
+		w.why = w.target->rejection.text;
+	} else if (needs_previous && !previous.len &&
+		   rows->change.op != CHANGE_PUT &&
+		   rows->change.op != CHANGE_READ) {
 		if (skip_without_document(b, &w))
 			return 0;
 		w.why = "the update omits unchanged values, and the index has "

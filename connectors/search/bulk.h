@@ -23,6 +23,9 @@
 struct search_target {
 	struct search_table table;
 	struct search_index index;
+	/* Set while the index cannot get the table's fields. Rows are then
+	 * rejected, so that the other tables continue. */
+	struct err rejection;
 	bool is_ready;   /* the index has its fields and its alias */
 	bool is_guarded; /* the current request cannot create the index */
 };

@@ -55,6 +55,25 @@ static bool is_field_name(const struct search_column *c)
 	       !strstr(c->name, "..") && c->name[strspn(c->name, " ")];
 }
 
+/* The server stores the field a.b in an object a, which leaves no room for a
+ * column a. */
+static void check_dotted_name(const struct search_table *t, const char *name,
+			      struct connector_findings *out)
+{
+	for (size_t i = 0; strchr(name, '.') && i < t->n_columns; i++) {
+		const char *other = t->columns[i].name;
+		const size_t len = strlen(other);
+
+		if (strncmp(name, other, len) == 0 && name[len] == '.')
+			connector_find(out, true, t->of->side->table, NULL,
+				       "columns \"%s\" and \"%s\" cannot both "
+				       "be fields, because a dot denotes an "
+				       "object; rename one, or leave it out "
+				       "with `fields`",
+				       other, name);
+	}
+}
+
 static void check_definition(const struct search_table *t,
 			     struct connector_findings *out)
 {
@@ -64,6 +83,8 @@ static void check_definition(const struct search_table *t,
 		connector_find(out, true, table, NULL,
 			       "an index cannot be shared through constant "
 			       "columns; give each table its own index");
+	for (size_t i = 0; i < t->n_columns; i++)
+		check_dotted_name(t, t->columns[i].name, out);
 	for (size_t i = 0; i < t->n_columns; i++)
 		if (!is_field_name(&t->columns[i]))
 			connector_find(out, true, table, NULL,
@@ -161,9 +182,18 @@ static int check_documents(struct checking *k, const struct search_table *t,
 	connector_find(k->out, false, t->of->side->table, NULL,
 		       "index %s already has documents; those whose ID is a "
 		       "key of the table are overwritten, and the others "
-		       "remain",
+		       "remain; if they have other IDs, use a new index, or "
+		       "searches find each row twice",
 		       t->index);
 	connector_find_label(k->out, FINDING_FIRST);
+	r.method = "POST";
+	r.body = bytes_of_text(
+		"{\"query\":{\"exists\":{\"field\":\"_routing\"}}}");
+	if (search_client_call(k->client, &r, e))
+		return e->code;
+	if (search_json_number(search_json_get(r.response, "count")))
+		connector_find(k->out, true, t->of->side->table, NULL,
+			       SEARCH_HAS_ROUTING, t->index);
 	return 0;
 }
 

@@ -208,7 +208,7 @@ static int put_value(const struct search_column *c, const struct value *v,
 	else if (v->type == VALUE_TEXT)
 		put_quoted(out, v->bytes);
 	else if (v->type == VALUE_NATIVE && c->form == SEARCH_FORM_ARRAY)
-		search_array_to_json(v->bytes, c->element, out);
+		search_array_to_json(v->bytes, c->indexed_as, out);
 	else if (v->type == VALUE_NATIVE && c->form == SEARCH_FORM_UNTYPED &&
 		 v->bytes.len)
 		return put_untyped(v->bytes, out, e);

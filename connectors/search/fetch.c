@@ -193,6 +193,7 @@ int search_scan_next(struct search_scan *s, struct arena *arena,
 			return search_report_malformed(&r, e);
 		ids.list[i] = (struct bytes){arena_copy(arena, id.data, id.len),
 					     id.len};
+		s->has_routing |= search_json_get(w.value, "_routing").len > 0;
 	}
 	s->n_seen += ids.n;
 	/* A request that was sent twice would have skipped a page. */

@@ -31,6 +31,9 @@ struct search_scan {
 	const char *index;
 	struct value_buf scroll_id; /* as a JSON string */
 	uint64_t n_total, n_seen;
+	/* A document was stored with a routing value, so its ID alone may not
+	 * lead to its shard. */
+	bool has_routing;
 };
 
 /* Gives the next IDs, in the arena; none at the end. The first call sees every

@@ -15,6 +15,11 @@ enum {
  * exceed Lucene's limit of 32,766 bytes. */
 #define LENIENT(type) "{\"type\":\"" type "\",\"ignore_malformed\":true}"
 #define KEYWORD "{\"type\":\"keyword\",\"ignore_above\":8191}"
+/* SQLite's dates are text, usually with a space in place of the T. */
+#define SQLITE_DATE                                                    \
+	"{\"type\":\"date\",\"ignore_malformed\":true,\"format\":\""   \
+	"strict_date_optional_time||uuuu-MM-dd HH:mm[:ss][.SSSSSSSSS]" \
+	"[.SSSSSSS][.SSSSSS][.SSS][XXX]\"}"
 
 static const char *const field_mappings[VALUE__N] = {
 	[VALUE_BOOL] = "{\"type\":\"boolean\"}",
@@ -56,7 +61,7 @@ struct bytes search_index_field(const struct search_index *index,
 	return field;
 }
 
-static const char *find_obstacle(struct bytes description,
+static const char *find_obstacle(struct bytes description, const char *name,
 				 const struct search_index *index)
 {
 	const struct bytes source = search_json_get(index->mappings, "_source");
@@ -76,6 +81,10 @@ static const char *find_obstacle(struct bytes description,
 		    "true"))
 		return "requires a routing value, which Synod does not send; "
 		       "use an index without _routing.required";
+	if (SEARCH_JSON_AT(description, "aliases", name, "index_routing").len ||
+	    SEARCH_JSON_AT(description, "aliases", name, "search_routing").len)
+		return "is an alias with a routing value, which can hide "
+		       "documents from Synod; use an alias without routing";
 	if (search_json_is(search_json_get(source, "enabled"), "false") ||
 	    search_json_get(source, "includes").len ||
 	    search_json_get(source, "excludes").len ||
@@ -142,7 +151,7 @@ static int read_description(const struct search_request *r,
 		SEARCH_JSON_AT(description, "aliases", index->alias).len;
 	read_settings(index);
 	find_flat_columns(index, t);
-	const char *obstacle = find_obstacle(description, index);
+	const char *obstacle = find_obstacle(description, t->index, index);
 
 	if (!obstacle && json_walk_next(&w))
 		obstacle = "is an alias of several indexes, so an update could "
@@ -198,11 +207,14 @@ static void put_field_mapping(const struct search_server *server,
 			      const struct search_column *c,
 			      struct value_buf *body)
 {
-	const enum value_type type =
-		c->form == SEARCH_FORM_ARRAY ? c->element : c->type;
+	const enum value_type type = c->indexed_as;
 
 	search_put_string(body, c->name);
 	search_put(body, ":");
+	if (c->form == SEARCH_FORM_UNTYPED && type == VALUE_DATETIME) {
+		search_put(body, SQLITE_DATE);
+		return;
+	}
 	if (type != VALUE_JSON || !server->flat_type) {
 		search_put(body, field_mappings[type]);
 		return;
@@ -213,35 +225,46 @@ static void put_field_mapping(const struct search_server *server,
 		   server->is_opensearch ? "}" : ",\"ignore_above\":4096}");
 }
 
-/* Returns how many fields it has written. An owner who has restricted dynamic
- * mapping decides about new fields, and dynamic templates decide about text. */
-static size_t put_missing_fields(const struct search_server *server,
-				 const struct search_table *t,
-				 const struct search_index *index,
-				 struct value_buf *body)
+/* Returns whether the mapping needs a change. An owner who has restricted
+ * dynamic mapping decides about new fields, and dynamic templates decide about
+ * text. */
+static bool put_missing_fields(const struct search_server *server,
+			       const struct search_table *t,
+			       const struct search_index *index,
+			       struct value_buf *body)
 {
 	const struct bytes dynamic =
 		search_json_get(index->mappings, "dynamic");
 	struct json_walk templates = search_json_walk(
 		search_json_get(index->mappings, "dynamic_templates"));
 	const bool has_templates = json_walk_next(&templates);
+	bool has_dynamic_text = false;
 	size_t n = 0;
 
 	if (dynamic.len && !search_json_is(dynamic, "true"))
-		return 0;
+		return false;
 	search_put(body, "{\"properties\":{");
 	for (size_t i = 0; i < t->n_columns; i++) {
 		const struct search_column *c = &t->columns[i];
 
 		if (c->form == SEARCH_FORM_ID ||
-		    (has_templates && c->type == VALUE_TEXT) ||
 		    search_index_field(index, c).len)
 			continue;
+		if (has_templates && c->type == VALUE_TEXT) {
+			has_dynamic_text = true;
+			continue;
+		}
 		search_put(body, n++ ? "," : "");
 		put_field_mapping(server, c, body);
 	}
-	search_put(body, "}}");
-	return n;
+	/* A first value such as 2026-01-31 would make a text column a date
+	 * field, which rejects the other rows. */
+	const bool guesses_dates =
+		has_dynamic_text &&
+		!search_json_get(index->mappings, "date_detection").len;
+
+	search_put(body, guesses_dates ? "},\"date_detection\":false}" : "}}");
+	return n > 0 || guesses_dates;
 }
 
 static int add_alias(struct search_client *c, const struct search_table *t,
@@ -261,6 +284,28 @@ static int add_alias(struct search_client *c, const struct search_table *t,
 		e);
 }
 
+static int add_fields(struct search_client *c, const struct search_table *t,
+		      struct bytes body, struct err *e)
+{
+	struct search_request r = {.method = "PUT",
+				   .index = t->index,
+				   .endpoint = "_mapping",
+				   .body = body,
+				   .silence_ms = CLUSTER_CHANGE_MS};
+	struct search_result result;
+	const int rc = search_client_send(c, &r, e);
+
+	if (rc || r.status == 200)
+		return rc;
+	search_decode_error(r.status, r.response, &result);
+	if (result.outcome != SEARCH_BAD_ROW)
+		return search_report(&result, t->index, e);
+	return err_set(e, ERR_DATA,
+		       "index %.80s rejected the table's fields: %s; correct "
+		       "its mapping or settings, then replay the dead letters",
+		       t->index, result.reason);
+}
+
 int search_index_complete(struct search_client *c,
 			  const struct search_server *server,
 			  struct search_table *t, struct search_index *index,
@@ -268,16 +313,11 @@ int search_index_complete(struct search_client *c,
 {
 	struct value_buf body = {0};
 	const bool lacks_fields = put_missing_fields(server, t, index, &body);
-	struct search_request r = {.method = "PUT",
-				   .index = t->index,
-				   .endpoint = "_mapping",
-				   .body = value_buf_view(&body),
-				   .silence_ms = CLUSTER_CHANGE_MS};
-	int rc = lacks_fields ? search_client_call(c, &r, e) : 0;
+	int rc = index->has_alias ? 0 : add_alias(c, t, index, e);
 
+	if (rc == 0 && lacks_fields)
+		rc = add_fields(c, t, value_buf_view(&body), e);
 	value_buf_free(&body);
-	if (rc == 0 && !index->has_alias)
-		rc = add_alias(c, t, index, e);
 	if (rc || (!lacks_fields && index->has_alias))
 		return rc;
 	return search_index_describe(c, t, index, e);

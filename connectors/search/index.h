@@ -12,6 +12,12 @@
 
 enum { SEARCH_NAME_BYTES = 256 };
 
+/* For the index's name. */
+#define SEARCH_HAS_ROUTING                                                  \
+	"index %.100s has documents with a routing value, which Synod can " \
+	"neither update nor delete; delete the documents that match the "   \
+	"query _exists_:_routing, or use a new index"
+
 struct search_index {
 	bool exists;
 	bool has_alias; /* `alias` exists */
@@ -31,7 +37,8 @@ int search_index_describe(struct search_client *c, struct search_table *t,
  * be empty. It is no error if the index exists. */
 int search_index_create(struct search_client *c, const char *name,
 			struct bytes body, struct err *e);
-/* Adds the missing fields and the alias to an index that was just described. */
+/* Adds the missing fields and the alias to an index that was just described.
+ * ERR_DATA: it has the alias, but the server has rejected the fields. */
 int search_index_complete(struct search_client *c,
 			  const struct search_server *server,
 			  struct search_table *t, struct search_index *index,

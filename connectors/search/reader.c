@@ -54,6 +54,13 @@ static int describe_once(struct reader_handle *h, struct err *e)
 	return 0;
 }
 
+/* Verification reports a document that no row can represent, whereas a
+ * resynchronization ignores it. */
+static bool is_verifying(const struct reader_handle *h)
+{
+	return h->table.of->refuses_null_keys || h->table.of->wants_unknown;
+}
+
 static int report_foreign_id(const struct reader_handle *h, struct bytes id,
 			     struct err *e)
 {
@@ -80,11 +87,9 @@ static int emit_row(void *ctx, size_t i, const struct search_document *document,
 	const struct bytes key = search_document_read(&h->table, document,
 						      &h->row_arena, values);
 
-	/* No row can stand for it. A resynchronization goes on regardless. */
 	if (!key.len)
-		return of->refuses_null_keys || of->wants_unknown
-			       ? report_foreign_id(h, document->id, e)
-			       : 0;
+		return is_verifying(h) ? report_foreign_id(h, document->id, e)
+				       : 0;
 	const int where = where_is_met(of, values, n, e);
 
 	if (where < 0)
@@ -109,11 +114,12 @@ int search_reader_next(struct reader_handle *h, size_t max,
 
 	arena_clear(&h->call_arena);
 	if (describe_once(h, e) ||
-	    (h->exists &&
-	     search_scan_next(&h->scan, &h->call_arena, &ids, e)) ||
-	    emit_rows(h, ids, sink, e))
+	    (h->exists && search_scan_next(&h->scan, &h->call_arena, &ids, e)))
 		return e->code;
-	return ids.n > 0;
+	if (h->scan.has_routing && is_verifying(h))
+		return err_set_about(e, ERR_DATA, h->table.of->side->table,
+				     NULL, SEARCH_HAS_ROUTING, h->table.index);
+	return emit_rows(h, ids, sink, e) ? e->code : ids.n > 0;
 }
 
 int search_reader_find(struct reader_handle *h, const struct bytes *keys,

@@ -102,6 +102,30 @@ static enum value_type find_element_type(const char *native)
 	return VALUE_TEXT;
 }
 
+/* SQLite enforces none of these types, but they show what a column is for. */
+static enum value_type find_declared_type(const char *declared)
+{
+	if (strcasestr(declared, "DATE") || strcasestr(declared, "TIMESTAMP"))
+		return VALUE_DATETIME;
+	if (strcasestr(declared, "NUM") == declared ||
+	    strcasestr(declared, "DEC") == declared ||
+	    strcasestr(declared, "MONEY"))
+		return VALUE_DECIMAL;
+	return VALUE_NATIVE;
+}
+
+static enum value_type find_indexed_type(const struct connector_table *of,
+					 const struct search_column *c)
+{
+	const Synod__Definition__Side *source = of->table->sides[0];
+
+	if (c->form == SEARCH_FORM_ARRAY)
+		return find_element_type(of->table->fields[c->field]->native);
+	if (c->form == SEARCH_FORM_UNTYPED && c->field < source->n_declared)
+		return find_declared_type(source->declared[c->field]->native);
+	return c->type;
+}
+
 static enum search_form find_form(const Synod__Definition__Field *f,
 				  const char *name)
 {
@@ -133,12 +157,13 @@ int search_table_init(struct search_table *out,
 
 		if (f->is_retired || !name[0])
 			continue;
-		t.columns[t.n_columns++] = (struct search_column){
-			.name = name,
-			.field = i,
-			.type = (enum value_type)f->type,
-			.form = find_form(f, name),
-			.element = find_element_type(f->native)};
+		struct search_column *c = &t.columns[t.n_columns++];
+
+		*c = (struct search_column){.name = name,
+					    .field = i,
+					    .type = (enum value_type)f->type,
+					    .form = find_form(f, name)};
+		c->indexed_as = find_indexed_type(of, c);
 		t.n_keys += f->is_key != 0;
 	}
 	const int rc = name_index(&t, option_find(&options, "index"), arena, e);

@@ -22,7 +22,9 @@ struct search_column {
 	size_t field;
 	enum value_type type;
 	enum search_form form;
-	enum value_type element; /* of an array: BOOL, INT64, F64 or TEXT */
+	/* Decides the field type. It differs from `type` for an array, where it
+	 * is BOOL, INT64, F64 or TEXT, and for an untyped column. */
+	enum value_type indexed_as;
 	/* A JSON column whose field accepts only objects. index.c sets it. */
 	bool is_flat;
 };

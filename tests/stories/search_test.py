@@ -207,6 +207,24 @@ class Cases:
         self.wait_items()
         self.wait_equal(self.cluster.dead_letters, [])
 
+    def test_rejected_fields_hold_up_no_other_table(self):
+        limit = "index.mapping.total_fields.limit"
+        self.server.call("PUT", f"/{self.index}", {"settings": {limit: 1}})
+        db = Sqlite(self, "shop")
+        db.sql("CREATE TABLE item (id integer PRIMARY KEY, name text);"
+               "CREATE TABLE other (id integer PRIMARY KEY);"
+               "INSERT INTO item VALUES (1, 'a'), (2, 'b')")
+        self.apply(db, "all")
+        self.wait_dead_letter("rejected the table's fields")
+        db.sql("DELETE FROM item WHERE id = 2; INSERT INTO other VALUES (1)")
+        self.wait_equal(lambda: set(self.server.search(f"{self.prefix}other")),
+                        {"1"})
+
+        self.server.call("PUT", f"/{self.index}/_settings", {limit: 1000})
+        self.cluster.ctl("dlq", "replay", "--all", "--yes")
+        self.wait_ids("1")
+        self.wait_equal(self.cluster.dead_letters, [])
+
     def test_a_blocked_index_makes_no_dead_letters(self):
         self.start_items()
         self.server.call("PUT", f"/{self.index}/_settings",
@@ -317,16 +335,18 @@ class Cases:
             db.sql(f"CREATE TABLE {name} (id integer PRIMARY KEY)")
         db.sql("CREATE TABLE meta (id integer PRIMARY KEY, _source text);"
                'CREATE TABLE "a b" (id integer PRIMARY KEY);'
-               "CREATE TABLE a_b (id integer PRIMARY KEY)")
+               "CREATE TABLE a_b (id integer PRIMARY KEY);"
+               'CREATE TABLE dots (id integer PRIMARY KEY, a int, "a.b" int)')
 
         done = self.cluster.plan(self.define(
-            db, '[fast, routed, bare, fixed, meta, "a b", a_b]'))
+            db, '[fast, routed, bare, fixed, meta, "a b", a_b, dots]'))
         self.assertNotEqual(done.returncode, 0)
         output = " ".join((done.stdout + done.stderr).split())
         for text in ("before they are on disk", "requires a routing value",
                      "does not store whole documents", "strict mapping",
-                     "not allowed for a field", "a_b too"):
+                     "not allowed for a field", "a_b too", "cannot both be"):
             self.assertIn(text, output)
+        self.assertNotIn("its events", output)
         self.assertEqual(self.server.call("GET", f"/{self.prefix}state*"), {})
 
         for options, text in (
@@ -345,6 +365,49 @@ class Cases:
         self.apply(db, "[item]")
         self.wait_ids(*"12345")
         self.assert_verified()
+
+    def test_sqlite_numbers_and_dates_are_indexed_as_declared(self):
+        db = Sqlite(self, "shop")
+        db.sql("CREATE TABLE item (id integer PRIMARY KEY, total NUMERIC(10,2),"
+               "at DATETIME); INSERT INTO item VALUES (1, 9.5, '2024-01-31'),"
+               "(2, 10, '2024-01-31 10:00:00'), (3, 11.25, '2024-01-31T10:00Z'),"
+               "(4, 100, '2024-01-31 12:00:00.123456+02:00'),"
+               "(5, 'n/a', 'never'), (6, x'00', 1706695200)")
+        self.apply(db, "[item]")
+        self.wait_ids(*"123456")
+        for query in ({"total": {"gte": 10}},
+                      {"at": {"gte": "2024-01-31T09:00", "lt": "2024-01-31T11:00"}}):
+            self.assertEqual(set(self.server.search(self.index, {"range": query})),
+                             set("234"), query)
+        self.assert_verified()
+
+    def test_text_that_looks_like_a_date_follows_the_dynamic_template(self):
+        self.server.call("PUT", f"/{self.index}", {"mappings": {
+            "properties": {"id": {"type": "long"}},
+            "dynamic_templates": [{"strings": {
+                "match_mapping_type": "string",
+                "mapping": {"type": "text", "analyzer": "keyword"}}}]}})
+        db = Sqlite(self, "shop")
+        db.sql("CREATE TABLE item (id integer PRIMARY KEY, name text);"
+               "INSERT INTO item VALUES (1, '2024-01-31'), (2, 'running shoes')")
+        self.apply(db, "[item]")
+        self.wait_ids("1", "2")
+        self.assertEqual(set(self.server.search(
+            self.index, {"term": {"name": "running shoes"}})), {"2"})
+
+    def test_documents_with_a_routing_value_are_reported(self):
+        db = Sqlite(self, "shop")
+        db.sql("CREATE TABLE item (id integer PRIMARY KEY);"
+               "INSERT INTO item VALUES (1)")
+        self.apply(db, "[item]")
+        self.wait_ids("1")
+        self.server.call(
+            "PUT", f"/{self.index}/_doc/1?routing=tenant&refresh=true", {"id": 1})
+        for done in (self.cluster.run("reconcile", "run", "s"),
+                     self.cluster.plan(self.definition)):
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("with a routing value",
+                          " ".join((done.stdout + done.stderr).split()))
 
 
 class OpenSearch(Cases, SearchStory):
