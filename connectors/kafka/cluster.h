@@ -21,6 +21,8 @@ struct kafka_destination {
 	/* -- for the producer -- */
 	int32_t sequence;              /* of the next record */
 	uint64_t transaction;          /* the last one to which it was added */
+	bool is_acknowledged;          /* some batch was */
+	bool is_blocked;               /* its first batch is in flight */
 	struct kafka_pending *open;    /* the batch that takes its messages */
 	struct kafka_pending *sending; /* while a request is written */
 };

@@ -81,7 +81,7 @@ static int send_request(struct kafka_producer *p, struct kafka_pending *first,
 		return rc;
 	for (struct kafka_pending *b = first; b && n < REQUEST_BATCHES_MAX;
 	     b = b->next) {
-		if (b->broker || b->to->sending ||
+		if (b->broker || b->to->sending || b->to->is_blocked ||
 		    b->to->leader != first->to->leader)
 			continue;
 		n_bytes += b->batch.data.len;
@@ -90,6 +90,7 @@ static int send_request(struct kafka_producer *p, struct kafka_pending *first,
 		b->broker = broker;
 		b->request = broker->n_sent;
 		b->to->sending = b;
+		b->to->is_blocked = !b->to->is_acknowledged;
 		list[n++] = b->to;
 	}
 	struct value_buf *body = kafka_broker_begin(broker, KAFKA_PRODUCE);
@@ -129,6 +130,8 @@ static int take_result(struct kafka_producer *p, const struct result *r,
 	if (r->code && r->code != RD_KAFKA_RESP_ERR_DUPLICATE_SEQUENCE_NUMBER)
 		return kafka_cluster_refusal(&p->cluster, r->code,
 					     (*at)->to->topic, true, e);
+	(*at)->to->is_acknowledged = true;
+	(*at)->to->is_blocked = false;
 	remove_pending(p, at);
 	p->cluster.progress_ms = wait_now_ms();
 	return 0;
@@ -185,10 +188,11 @@ static bool is_throttled(const struct kafka_broker *broker)
 	       wait_now_ms() - broker->throttled_ms < QUOTA_WINDOW_MS;
 }
 
-/* Without a transaction, the last message of a partition must show what the
- * partition has. A broker that does not know us yet would accept a second
- * request after a failed first one, so only one is in flight. */
+/* A partition that has no batch of ours accepts a second one after a failed
+ * first one, as is likely in a new topic. That costs a transaction. Without one
+ * it would lose messages, so there only one request is ever in flight. */
 static bool may_send(const struct kafka_producer *p,
+		     const struct kafka_destination *to,
 		     const struct kafka_broker *broker)
 {
 	const uint32_t in_flight = broker->n_sent - broker->n_answered;
@@ -198,8 +202,8 @@ static bool may_send(const struct kafka_producer *p,
 		return true;
 	/* A response that has arrived may announce a quota. */
 	return p->coordinator.transactional_id && in_flight < IN_FLIGHT_MAX &&
-
-	       !is_throttled(broker) && poll(&response, 1, 0) == 0;
+	       !to->is_blocked && !is_throttled(broker) &&
+	       poll(&response, 1, 0) == 0;
 }
 
 static int transmit(struct kafka_producer *p, struct err *e)
@@ -212,7 +216,7 @@ static int transmit(struct kafka_producer *p, struct err *e)
 	for (struct kafka_pending *b; rc == 0 && (b = first_unsent(p));) {
 		rc = kafka_cluster_leader(&p->cluster, b->to, &broker, e);
 		if (rc == 0)
-			rc = may_send(p, broker)
+			rc = may_send(p, b->to, broker)
 				     ? send_request(p, b, broker, e)
 				     : receive_response(p, broker, e);
 	}
@@ -268,8 +272,10 @@ static int try_transmit(void *ctx, struct err *e)
 	if (rc == 0)
 		return 0;
 	kafka_cluster_reset(&p->cluster);
-	for (struct kafka_pending *b = p->first; b; b = b->next)
+	for (struct kafka_pending *b = p->first; b; b = b->next) {
 		b->broker = NULL;
+		b->to->is_blocked = false;
+	}
 	return rc;
 }
 
