@@ -131,7 +131,8 @@ static void tell_missing_key(struct compile *c,
 		online_repair(k->connector->kind, change->repair, c->arena);
 }
 
-/* Files, topics and their like have no foreign keys to do it with. */
+/* Files, topics and collections have no foreign keys to do it with. In a
+ * bidirectional sync, a repair would bring the stale rows back. */
 static void tell_untold(struct compile *c,
 			const struct compile_connection *source,
 			const struct compile_connection *k,
@@ -141,7 +142,11 @@ static void tell_untold(struct compile *c,
 	const struct connector_table *parent =
 		compile_table_of(source, f->parent_id);
 
-	line_add(c->plan, LINE_WARNING, of_connection(k->definition->name),
+	line_add(c->plan,
+		 child->is_two_way && k->connector->traits.has_documents
+			 ? LINE_FAILED
+			 : LINE_WARNING,
+		 of_connection(k->definition->name),
 		 "%s: on %s, a foreign key to %s (%s) cascades to this table, "
 		 "and cascaded changes are not captured, so those rows stay "
 		 "unchanged here. If such cascades occur, make the foreign key "
@@ -170,7 +175,8 @@ bool compile_refer(struct compile *c, size_t source,
 		if (i == source || k->is_down || k->stand_in || !child ||
 		    !child->side->is_target)
 			continue;
-		if (k->connector->traits.wants_events)
+		if (k->connector->traits.wants_events ||
+		    k->connector->traits.has_documents)
 			tell_untold(c, &c->connections[source], k, &wanted);
 		else if (!find_key(&found[i], &wanted, &there, &replace) ||
 			 there.on_delete != wanted.on_delete ||
