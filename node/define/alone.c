@@ -43,6 +43,23 @@ static Synod__Definition__Side *lone_side(const struct table_work *w,
 	return out;
 }
 
+/* A collection's connector learns from Side.declared how a column is stored. */
+static void declare_columns(struct arena *arena,
+			    const struct connector_schema *synced,
+			    Synod__Definition__Side *side)
+{
+	side->declared =
+		arena_zero(arena, synced->n, sizeof(side->declared[0]));
+	for (size_t i = 0; i < synced->n; i++) {
+		const struct connector_column *c = &synced->columns[i];
+		Synod__Definition__Declared *d = arena_alloc(arena, sizeof *d);
+
+		synod__definition__declared__init(d);
+		d->native = lend(c->declared ? c->declared : c->native);
+		side->declared[side->n_declared++] = d;
+	}
+}
+
 static bool is_looked_at(const struct table_side *s)
 {
 	for (size_t i = 0; i < s->connection->n_tables; i++)
@@ -75,6 +92,8 @@ void table_look_alone(struct table_work *w, const struct table_side *s,
 			lone_field(arena, s->connection->connector->kind, c);
 		t->sides[0]->columns[t->sides[0]->n_columns++] = lend(c->name);
 	}
+	if (s->connection->connector->traits.has_documents)
+		declare_columns(arena, synced, t->sides[0]);
 	struct connector_table *out = compile_table_on(s->connection);
 	*out = (struct connector_table){
 		.table = t,

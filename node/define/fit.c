@@ -264,10 +264,13 @@ static void report_unknown(struct fit *f, const char *table)
 		     "the key of '%.64s' cannot be determined", table);
 	config_problem_note(
 		f->w->c->problems, "%s",
-		f->target ? "its target has no primary key; list the key "
-			    "fields in 'key'"
-			  : "no target has columns to infer it from; add key: "
-			    "id and types: { id: integer, ... } to the table");
+		!f->target ? "no target has columns to infer it from; add key: "
+			     "id and types: { id: integer, ... } to the table"
+		: f->source == f->w->sides
+			? "its target has no primary key; list the key "
+			  "fields in 'key'"
+			: "it has no primary key, and a document needs an _id; "
+			  "list the key fields in 'key'");
 }
 
 void table_fit_columns(struct table_work *w, struct table_side *s,

@@ -99,6 +99,10 @@ syncs:
                     things.update_one({"_id": ids[i]}, {"$inc": {"n": 1}, "$set": {"tag": i}},
                                       upsert=True)
         writer = threading.Thread(target=write)
+        plan = self.cluster.run("config", "plan", "--create", "-f", "-",
+                                stdin=self.definition("[things]"))
+        self.assertEqual(plan.returncode, 0, plan.stdout + plan.stderr)
+        self.assertNotIn("sampled documents", plan.stdout)
         writer.start()
         try:
             self.cluster.apply(self.definition("[things]", ", initial: { chunk: 3 }"),
