@@ -139,7 +139,8 @@ static int add_document(struct writer *w, enum phase phase,
 	return rc;
 }
 
-/* JSON that differs only in its formatting is left as it is stored. */
+/* A number with another scale, or JSON with other formatting, is left as it is
+ * stored, and so keeps its BSON type. */
 static bool is_changed(const struct writer *w, const struct batch_item *item,
 		       size_t i)
 {
@@ -148,11 +149,7 @@ static bool is_changed(const struct writer *w, const struct batch_item *item,
 
 	if (!w->mapping->fields[i].path || !value_is_told(now))
 		return false;
-	if (!value_is_told(was))
-		return true;
-	return w->mapping->fields[i].type == VALUE_JSON
-		       ? !worth_equal(was, now)
-		       : !value_equal(was, now);
+	return !value_is_told(was) || !worth_equal(was, now);
 }
 
 /* $set creates a missing parent, but fails on one that is null. */
