@@ -17,6 +17,7 @@ synod_room(synod_mongodb
     document.c
     event_decode.c
     extjson.c
+    field_array.c
     field_read.c
     field_write.c
     filter.c

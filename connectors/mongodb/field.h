@@ -16,6 +16,8 @@ enum mongodb_storage {
 	MONGODB_STORAGE_INT,
 	MONGODB_STORAGE_LONG,
 	MONGODB_STORAGE_DOUBLE,
+	MONGODB_STORAGE_TEXT_ARRAY,
+	MONGODB_STORAGE_INTEGER_ARRAY,
 	MONGODB_STORAGE_DOCUMENT,        /* all fields but _id, relaxed */
 	MONGODB_STORAGE_STRICT_DOCUMENT, /* all fields, as Debezium has them */
 	MONGODB_STORAGE_UPDATE,          /* Debezium's updateDescription */
@@ -47,7 +49,7 @@ struct value mongodb_field_read(const struct mongodb_field *f,
 int mongodb_field_append(const struct mongodb_field *f, const struct value *v,
 			 const char *name, bson_t *out, struct err *e);
 
-/* -- shared by field_read.c and field_write.c ------------------------------ */
+/* -- shared by the field_*.c files ----------------------------------------- */
 #define MONGODB_DAY_MS INT64_C(86400000)
 #define MONGODB_AMBIGUOUS                                                      \
 	"it contains a field such as $date, or a DBPointer, which JSON would " \
@@ -62,5 +64,11 @@ bool mongodb_text_is_wrapped_id(struct bytes text, bson_t *holder,
 				bson_iter_t *id);
 /* The double with the shortest decimal form of the float: 0.1f becomes 0.1. */
 double mongodb_widen_float(float f);
+/* For the two array storages, whose values are PostgreSQL's text of an array.
+ * Appending fails unless it has one dimension, which starts at 1. */
+struct value mongodb_array_read(const struct mongodb_field *f,
+				const bson_iter_t *array, struct arena *arena);
+bool mongodb_array_append(const struct mongodb_field *f, struct bytes text,
+			  const char *name, bson_t *out);
 
 #endif

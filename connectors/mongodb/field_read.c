@@ -370,6 +370,10 @@ struct value mongodb_field_read(const struct mongodb_field *f,
 		return take_text(f, wrap_id(it, &text), &text, arena);
 	if (BSON_ITER_HOLDS_NULL(it) || BSON_ITER_HOLDS_UNDEFINED(it))
 		return (struct value){.state = VALUE_NULL};
+	if (BSON_ITER_HOLDS_ARRAY(it) &&
+	    (f->storage == MONGODB_STORAGE_TEXT_ARRAY ||
+	     f->storage == MONGODB_STORAGE_INTEGER_ARRAY))
+		return mongodb_array_read(f, it, arena);
 	if (BSON_ITER_HOLDS_UTF8(it) && accepts_string(f))
 		return read_string(f, it, arena);
 	return read_typed(f, it, arena, &v) ? v : refuse(f, it, arena);

@@ -5,7 +5,7 @@
 
 #include "connectors/contract.h"
 
-enum { MONGODB_N_TYPES = 23 };
+enum { MONGODB_N_TYPES = 24 };
 extern const struct contract_row mongodb_types[MONGODB_N_TYPES];
 
 int mongodb_describe(const struct connector_target *t, const char *name,

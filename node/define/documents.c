@@ -103,6 +103,26 @@ static void add_defaults(struct table_work *w, struct table_side *s)
 }
 
 /* -- like another side's table --------------------------------------------- */
+/* A key is never an array, because _id cannot be one. */
+static const char *default_declaration(const struct connector_column *c)
+{
+	static const char *const arrays[][2] = {
+		{"text", "text[]"},        {"character varying", "text[]"},
+		{"smallint", "integer[]"}, {"integer", "integer[]"},
+		{"bigint", "integer[]"},
+	};
+
+	if (c->type != VALUE_NATIVE || c->is_key || !strstr(c->native, "[]"))
+		return value_type_name(c->type);
+	const size_t len = strcspn(c->native, "([");
+
+	for (size_t i = 0; i < sizeof arrays / sizeof arrays[0]; i++)
+		if (strlen(arrays[i][0]) == len &&
+		    strncmp(arrays[i][0], c->native, len) == 0)
+			return arrays[i][1];
+	return value_type_name(c->type);
+}
+
 /* `native` must not be taken for a declaration: MySQL has an int, too. */
 static void declare_like(const struct table_work *w, struct connector_schema *s)
 {
@@ -113,7 +133,7 @@ static void declare_like(const struct table_work *w, struct connector_schema *s)
 		const char *stated = stated_type(w->text, c->name);
 
 		c->preset = NULL;
-		c->declared = stated ? stated : value_type_name(c->type);
+		c->declared = stated ? stated : default_declaration(c);
 		if (!stated && n_others == 1 && !c->is_key &&
 		    strcmp(c->name, DOCUMENT) == 0 &&
 		    (c->type == VALUE_JSON || c->type == VALUE_TEXT))
@@ -208,23 +228,39 @@ static void check_loss(struct table_work *w, size_t side, size_t field,
 	const struct table_side *s = &w->sides[side];
 	const struct table_field *f = &w->fields[field];
 	const struct connector_column *c = f->columns[side];
-	const bool is_time =
+	const char *stated = stated_type(w->text, c->name);
+	const bool is_date =
 		(c->type == VALUE_TIMESTAMP || c->type == VALUE_DATETIME) &&
-		!stated_type(w->text, c->name);
+		!(stated && strcmp(stated, "string") == 0);
 
-	if (f->is_lossy && !f->is_key && !w->c->text->is_diff &&
-	    (is_time || c->type == VALUE_JSON))
-		out->is_lossy = true;
-	if (out->is_lossy || !is_time || !has_microseconds(w, f))
+	if (w->c->text->is_diff)
 		return;
+	if (f->is_lossy && !f->is_key && (is_date || c->type == VALUE_JSON))
+		out->is_lossy = true;
+	if (out->is_lossy || !is_date || !has_microseconds(w, f))
+		return;
+	if (f->is_lossy) {
+		line_add(w->c->plan, LINE_WARNING, of_connection(s->name),
+			 "column %s of %s: a BSON date has only milliseconds "
+			 "and a key is never truncated, so rows with "
+			 "microseconds become dead letters; add types: "
+			 "{ %s: string } to store them",
+			 c->name, s->schema.table, c->name)
+			->table = s->schema.table;
+		return;
+	}
+	/* Not a problem of the table, which a pattern would then leave out. */
 	struct define_change *change = line_add(
-		w->c->plan, LINE_WARNING, of_connection(s->name),
-		"column %s of %s: a BSON date has only milliseconds, so rows "
-		"with microseconds become dead letters; set lossy: allow to "
-		"truncate them, or add types: { %s: string }",
-		c->name, s->schema.table, c->name);
+		w->c->plan, LINE_FAILED, of_connection(s->name),
+		"%s: column %s has microseconds, and a BSON date only "
+		"milliseconds; set lossy: allow to truncate them, or add "
+		"types: { %s: string }",
+		s->schema.table, c->name, c->name);
 
 	change->table = s->schema.table;
+	change->shape = "columns have microseconds, and a BSON date only "
+			"milliseconds; set lossy: allow to truncate them, or "
+			"declare the columns as string in 'types'";
 }
 
 void table_declare_documents(struct table_work *w, Synod__Definition__Table *t)

@@ -2,6 +2,7 @@
 
 import datetime
 import decimal
+import json
 import os
 import signal
 import subprocess
@@ -82,6 +83,59 @@ class Target(Story):
         self.assertEqual(self.db["item"].count_documents({"n": {"$lt": 0}}), 100)
         self.assertEqual(self.cluster.run("sync", "compare", "s").returncode, 0)
         self.assertEqual(self.cluster.dead_letters(), [])
+
+    def test_the_plan_rejects_microseconds_unless_they_are_handled(self):
+        self.open()
+        sql = Postgres(self).database("sql")
+        sql.sql("""CREATE TABLE item (id int PRIMARY KEY, a timestamptz, b timestamp);
+            INSERT INTO item VALUES (1, '2020-01-02 03:04:05.678901Z', NULL)""")
+        self.cluster = Cluster(self)
+        for tables in "item", "'*'", "{ table: item, types: { a: timestamp, b: string } }":
+            plan = self.cluster.plan(definition(sql, self.db, tables))
+            self.assertNotEqual(plan.returncode, 0)
+            self.assertIn("set lossy: allow", plan.stdout + plan.stderr)
+
+        self.cluster.apply(definition(sql, self.db, """{ table: item, types: { b: string },
+            fields: [all, { column: a, lossy: allow }] }"""))
+        self.expect([{"_id": 1, "a": datetime.datetime(
+            2020, 1, 2, 3, 4, 5, 678000, datetime.timezone.utc)}])
+
+    def test_arrays_and_numbers_in_both_directions(self):
+        self.open()
+        words = ["a", "", None, "null", 'q"\\', "{x,y}", "two words", "é"]
+        item = self.db.collection("item")
+        item.insert_one({"_id": 1, "tags": words, "ids": [-1, None, 2**40], "price": 1.1})
+        sql = Postgres(self).database("sql")
+        sql.sql("""CREATE TABLE item (id int PRIMARY KEY, tags varchar(20)[], ids bigint[],
+            price numeric(8,2))""")
+        self.cluster = Cluster(self)
+        self.cluster.apply(definition(sql, self.db, way="between: [sql, docs]"))
+        self.wait_equal(lambda: json.loads(sql.value("SELECT to_json(tags) FROM item") or "[]"),
+                        words)
+
+        sql.sql("""INSERT INTO item SELECT 2, tags, ids FROM item;
+            UPDATE item SET ids = '{}' WHERE id = 1""")
+        self.expect([{"_id": 1, "tags": words, "ids": [], "price": 1.1},
+                     {"_id": 2, "tags": words, "ids": [-1, None, 2**40]}])
+        self.assertEqual(self.cluster.run("sync", "compare", "s").returncode, 0)
+
+        sql.sql("INSERT INTO item (id, ids) VALUES (3, '{{1},{2}}'), (4, '[0:0]={1}')")
+        item.insert_one({"_id": 5, "tags": ["a", 1]})
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 3)
+
+    def test_cascades_that_mariadb_does_not_log(self):
+        self.open()
+        sql = Mariadb(self).database("db")
+        sql.sql(f"""{ITEM}; CREATE TABLE part (id int PRIMARY KEY, item int,
+            FOREIGN KEY (item) REFERENCES item (id) ON DELETE CASCADE)""")
+        self.db.collection("item")
+        self.db.collection("part")
+        cluster = Cluster(self)
+        for way, is_accepted in ("from: sql, to: docs", True), ("between: [sql, docs]", False):
+            plan = cluster.plan(definition(sql, self.db, "item, part", way))
+            self.assertEqual(plan.returncode == 0, is_accepted, plan.stdout + plan.stderr)
+            self.assertIn("make the foreign key RESTRICT", plan.stdout)
+            self.assertNotIn("ADD FOREIGN KEY", plan.stdout)
 
     def test_a_transaction_that_is_too_large_is_split(self):
         self.open()
