@@ -117,7 +117,7 @@ static const struct {
 	{"types", FIELD_NAMES,
 	 "{'type': 'string', 'pattern': '^(text|integer|u?int64|decimal|number|"
 	 "f32|f64|bool|boolean|date|time|datetime|timestamp|interval|uuid|json|"
-	 "bytes)([(][0-9, ]*[)])?$'}"},
+	 "bytes|objectid|string|int|long|double|document)([(][0-9, ]*[)])?$'}"},
 	{"encryption", FIELD_BLOCK,
 	 "{'oneOf': [{'required': ['key']}, {'required': ['credential']},"
 	 " {'required': ['command']}]}"},
