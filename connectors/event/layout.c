@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "connectors/event/maker.h"
 #include "connectors/event/put.h"
 
@@ -502,6 +503,20 @@ static void lay_cloud_event(struct draft *d)
 	add_step(d, d->s->has_data_schema ? "}}}" : "}}", STEP_END, FACT_NULL);
 }
 
+/* Builds the schemas and the steps from the layout's forms. */
+static void lay_messages(struct draft *d)
+{
+	d->l->steps = arena_zero(d->arena, STEPS_MAX, sizeof *d->l->steps);
+	if (event_needs_schemas(d->m))
+		make_schemas(d);
+	if (d->s->format == FORMAT_ROW)
+		lay_row(d);
+	else if (d->s->format == FORMAT_CLOUDEVENTS)
+		lay_cloud_event(d);
+	else
+		lay_envelope(d);
+}
+
 int layout_init(struct layout *l, struct event_maker *m,
 		const struct connector_table *t, struct err *e)
 {
@@ -509,13 +524,11 @@ int layout_init(struct layout *l, struct event_maker *m,
 	struct arena *arena = &m->arena;
 	struct draft d = {.l = l, .m = m, .s = s, .arena = arena};
 
-	*l = (struct layout){
-		.table = t,
-		.origin = {.type = "synod",
-			   .database = "",
-			   .schema = "",
-			   .table = t->side->table},
-		.steps = arena_zero(arena, STEPS_MAX, sizeof *l->steps)};
+	*l = (struct layout){.table = t,
+			     .origin = {.type = "synod",
+					.database = "",
+					.schema = "",
+					.table = t->side->table}};
 	if (t->origin)
 		l->origin = *t->origin;
 	find_forms(&d);
@@ -530,13 +543,39 @@ int layout_init(struct layout *l, struct event_maker *m,
 	const int rc = route_init(l, m, e);
 	if (rc)
 		return rc;
-	if (event_needs_schemas(m))
-		make_schemas(&d);
-	if (s->format == FORMAT_ROW)
-		lay_row(&d);
-	else if (s->format == FORMAT_CLOUDEVENTS)
-		lay_cloud_event(&d);
-	else
-		lay_envelope(&d);
+	lay_messages(&d);
 	return 0;
+}
+
+static const struct layout *narrow(const struct layout *full,
+				   struct event_maker *m, size_t width)
+{
+	struct layout *l = arena_copy(&m->arena, full, sizeof *l);
+	struct draft d = {.l = l, .m = m, .s = &m->style, .arena = &m->arena};
+
+	l->forms = arena_zero(d.arena, full->n_forms + 1, sizeof *l->forms);
+	l->n_forms = 0;
+	for (size_t i = 0; i < full->n_forms; i++)
+		if (full->forms[i].field < width)
+			l->forms[l->n_forms++] = full->forms[i];
+	/* layout_init has accepted the same options. */
+	CHECK(find_added(&d, &(struct err){0}) == 0);
+	lay_messages(&d);
+	return l;
+}
+
+const struct layout *layout_for_width(struct layout *l, struct event_maker *m,
+				      size_t width)
+{
+	const size_t n_fields = l->table->table->n_fields;
+
+	/* The messages of an outbox or of documents do not list the columns. */
+	if (width >= n_fields || l->route.outbox || l->document.body)
+		return l;
+	if (!l->narrower)
+		l->narrower = arena_zero(&m->arena, n_fields,
+					 sizeof(struct layout *));
+	if (!l->narrower[width])
+		l->narrower[width] = narrow(l, m, width);
+	return l->narrower[width];
 }

@@ -49,12 +49,19 @@ struct layout {
 	struct step *steps;
 	struct layout_header headers[STYLE_ITEMS_MAX];
 	size_t n_headers;
+	/* Of layout_for_width, by width; NULL until one is needed. */
+	const struct layout **narrower;
 };
 
 /* Borrows the table, and uses the maker's style, arena and schemas.
  * ERR_INVALID: an option. */
 int layout_init(struct layout *l, struct event_maker *m,
 		const struct connector_table *t, struct err *e);
+/* The layout for a change that was captured when the table had only `width`
+ * fields (connectors/width.h). It has the same topic, key and routes, and is
+ * built once, in the maker's arena. */
+const struct layout *layout_for_width(struct layout *l, struct event_maker *m,
+				      size_t width);
 
 /* Appends a name, with _ for each character that a topic cannot have. */
 void layout_put_name(struct value_buf *b, const char *name);

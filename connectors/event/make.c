@@ -5,6 +5,7 @@
 #include "connectors/event/outbox.h"
 #include "connectors/event/put.h"
 #include "connectors/json.h"
+#include "connectors/width.h"
 #include "proto/keyless.h"
 
 /* The other key, four of the context, a second __op, the id, and either the
@@ -149,7 +150,7 @@ static const struct value *old_of(const struct work *w, const struct form *f)
 	const struct value *v = w->row->old ? &w->row->old[f->field] : NULL;
 
 	for (size_t i = 0; w->key && i < w->l->n_keys; i++)
-		if (w->l->keys[i].form == f)
+		if (w->l->keys[i].form->field == f->field)
 			return &w->key[w->l->keys[i].nth];
 	return v && value_is_told(v) &&
 			       !(v->state == VALUE_SET &&
@@ -263,10 +264,22 @@ static struct event_header header(const char *name, const char *value)
 	return (struct event_header){name, bytes_of_text(value)};
 }
 
+/* An absent value is that of a column which the row did not have yet, although
+ * it has a later one, or which the source did not send. */
+static bool lacks_value(const struct work *w, const struct form *f)
+{
+	if (f->field >= w->row->change.n_values)
+		return false;
+	const struct value *v = &w->row->values[f->field];
+
+	return (v->state == VALUE_UNCHANGED ||
+		(v->state == VALUE_ABSENT && !w->l->document.body)) &&
+	       !old_of(w, f);
+}
+
 /* The columns in which a reader would not recognize the placeholder. */
 static struct bytes list_unchanged(struct work *w)
 {
-	const struct apply_row *row = w->row;
 	const bool is_custom =
 		strcmp(w->m->style.unavailable, EVENT_UNAVAILABLE) != 0;
 	struct value_buf *b = w->pen.b;
@@ -276,9 +289,8 @@ static struct bytes list_unchanged(struct work *w)
 	for (size_t i = 0; i < w->l->n_forms; i++) {
 		const struct form *f = &w->l->forms[i];
 
-		if (f->field >= row->change.n_values ||
-		    row->values[f->field].state != VALUE_UNCHANGED ||
-		    old_of(w, f) || (!is_custom && cell_has_placeholder(f)))
+		if (!lacks_value(w, f) ||
+		    (!is_custom && cell_has_placeholder(f)))
 			continue;
 		put_char(b, b->len ? ',' : '[');
 		put_bytes(b, (struct bytes){f->label.data, f->label.len - 1});
@@ -578,7 +590,7 @@ int event_make(struct event_maker *m, const struct apply_row *row,
 	const size_t table = maker_table(m, row);
 	struct work w = {
 		.m = m,
-		.l = &m->layouts[table],
+		.l = layout_for_width(&m->layouts[table], m, width_of(row)),
 		.table = table,
 		.row = row,
 		.pen = {.b = &m->buf,

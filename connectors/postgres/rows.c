@@ -63,6 +63,7 @@ static int old_image(const struct rows_source *s,
 	}
 	out->is_there = true;
 	out->is_key_only = m->is_key_only;
+	out->n_told = s->use->n_told;
 	int where = out->is_key_only ? WHERE_UNKNOWN
 				     : where_is_met(s->of.table, out->values,
 						    (uint32_t)n, e);

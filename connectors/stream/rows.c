@@ -75,7 +75,7 @@ static void tell_old(const struct rows_table *t, const struct rows_image *old,
 	if (!row->is_event || !old->is_there)
 		return;
 	row->old = old->values;
-	row->n_old = (uint32_t)t->table->table->n_fields;
+	row->n_old = old->n_told;
 }
 
 static struct change_row *add_delete(struct rows_out *out,

@@ -469,6 +469,36 @@ class Avro(KafkaStory):
         self.assertEqual([row.get("late") for row in self.rows(2, "a")], [None, 2])
         self.assertEqual(self.cluster.dead_letters(), [])
 
+    def test_changes_from_before_a_rejected_column_are_sent(self):
+        db = self.shop("a", "b")
+        gateway, options = self.gateway()
+        self.cluster.apply(self.outflow(db, ["a", "b"], **options))
+        self.rows(1, "a"), self.rows(1, "b")
+        self.registry.set_compatibility("shop.public.a-value", "BACKWARD")
+        gateway.outage = 503, []
+        db.sql("ALTER TABLE b ADD late int; INSERT INTO b VALUES (2, '', 2)")
+        self.wait_status("is being retried: network: schema registry")
+        db.sql("INSERT INTO a VALUES (2, 'second')")
+        db.sql("DELETE FROM a WHERE id = 1")
+        self.wait_captured(db)
+        db.sql("ALTER TABLE a ADD must int NOT NULL DEFAULT 5;"
+               "ALTER TABLE a ALTER must DROP DEFAULT")
+        db.sql("INSERT INTO a VALUES (3, 'third', 3)")
+        self.wait_captured(db)
+        gateway.outage = None
+        self.wait_status("paused", "new field must has no default")
+        records = self.registry.decode(self.broker.wait_records(4, "shop.public.a"))
+        self.assertEqual(
+            [r.value and (r.value["before"], r.value["after"]) for r in records[1:]],
+            [(None, {"id": 2, "word": "second"}), ({"id": 1, "word": None}, None), None])
+        self.assertEqual(len(self.registry.versions("shop.public.a-value")), 1)
+
+    def wait_captured(self, db):
+        position = db.value("SELECT pg_current_wal_lsn()")
+        self.wait_equal(lambda: db.value(
+            f"SELECT bool_and(confirmed_flush_lsn >= '{position}') "
+            "FROM pg_replication_slots"), "t")
+
     # -- Kafka as a source -------------------------------------------------------
 
     def test_source_reads_any_producer(self):

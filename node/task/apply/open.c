@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/advice.h"
+#include "connectors/width.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gate.h"
@@ -73,6 +74,44 @@ static bool pass_over_table(struct apply *a, const struct err *e)
 	return has_passed;
 }
 
+/* The number of rows in the whole transactions before the table's width first
+ * changes; 0 if it does not, or if none of these rows is of the table. */
+static size_t count_before_alter(const struct group *g, uint32_t table_id)
+{
+	size_t width = 0, n = 0;
+
+	for (size_t i = 0; i < g->n_whole; i++) {
+		const struct apply_row *row = &g->rows[i];
+
+		if (row->change.table_id == table_id && !g->is_out[i]) {
+			if (width && width_of(row) != width)
+				return n;
+			width = width_of(row);
+		}
+		if (width && row->is_end)
+			n = i + 1;
+	}
+	return 0;
+}
+
+/* A pause discards the table's unsent changes, but the target may accept the
+ * schema of those from before a new column. The next group ends after them.
+ * The limit only falls until a write succeeds, so the retries end. */
+static bool shorten_group(struct apply *a, const struct err *e)
+{
+	const struct connector_table *named = task_tables_about(&a->tables, e);
+
+	if (e->code != ERR_UNFIT || !named || !apply_tells_events(a) ||
+	    a->large.is_on)
+		return false;
+	const size_t n = count_before_alter(&a->group, named->table->id);
+
+	if (n == 0 || n >= a->group.most)
+		return false;
+	a->group.most = n;
+	return true;
+}
+
 /* A right that rows of one table need holds up that table alone. What its
  * connections do meanwhile is told: none of them is blind. Events wait instead,
  * for nothing would bring back the changes and deletes of a pause, unless the
@@ -128,7 +167,7 @@ int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
 	a->held_up = *e;
 	a->held_up.code = is_held_up ? ERR_LOCKED : 0;
 	apply_close_target(a);
-	if (e->code == ERR_CLOSED ||
+	if (e->code == ERR_CLOSED || (is_of_group && shorten_group(a, e)) ||
 	    ((task_is_of_table(e->code) || e->code == ERR_UNFIT) &&
 	     pass_over_table(a, e))) {
 		a->state = TASK_STARTING;

@@ -530,6 +530,62 @@ static void test_many_rows_are_all_told(void **state)
 	assert_int_equal(n, N_ROWS);
 }
 
+/* -- changes from before an ALTER ------------------------------------------ */
+static void lay_required_integer(void)
+{
+	bed_lay_table(PG, VALUE_INT64, "integer");
+	bed.columns[1].is_nullable = false;
+	bed.values[1] = int_value(5);
+}
+
+static void test_older_change_has_its_own_columns_and_schema(void **state)
+{
+	static const char *const formats[] = {
+		"", "schemas=true", "format=cloudevents schemas=true",
+		"format=row schemas=true add_fields=op"};
+
+	for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+		lay_required_integer();
+		bed.definition.n_fields = bed.row.change.n_values = 1;
+		const char *before = bed_told(formats[i]);
+		const char *key = bed_text_of(bed.made.list[0].key);
+
+		bed.definition.n_fields = N_FIELDS;
+		const char *after = bed_told(formats[i]);
+		/* The processing time differs. */
+		assert_int_equal(strlen(after), strlen(before));
+		assert_null(strstr(after, "\"v\""));
+		expect_in(after, "{\"id\":1");
+		assert_string_equal(bed_text_of(bed.made.list[0].key), key);
+
+		bed.row.change.n_values = N_FIELDS;
+		assert_int_equal(bed_make(), 0);
+		expect_in(bed_text_of(bed.made.list[0].value),
+			  "{\"id\":1,\"v\":5");
+	}
+}
+
+static void test_older_delete_has_the_width_of_its_old_row(void **state)
+{
+	lay_required_integer();
+	bed.values[1] = (struct value){.state = VALUE_ABSENT};
+	bed.row.change.op = CHANGE_DELETE;
+	bed.row.change.n_values = 0;
+	bed.row.old = bed.values;
+	expect_in(bed_told(""), "\"before\":{\"id\":1,\"v\":0}");
+	bed.row.told_old = bed_key_of(1);
+	expect_in(bed_told(""), "\"before\":{\"id\":1}");
+}
+
+static void test_header_names_a_column_that_the_row_lacks(void **state)
+{
+	lay_required_integer();
+	bed.values[1] = (struct value){.state = VALUE_ABSENT};
+	expect_in(bed_told("schemas=true"), "\"v\":0");
+	assert_string_equal(bed_header_of(0, EVENT_UNCHANGED_HEADER),
+			    "[\"v\"]");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -561,6 +617,11 @@ int main(void)
 		cmocka_unit_test(test_cloud_event_has_our_id),
 		cmocka_unit_test(test_topics_and_wrong_options),
 		cmocka_unit_test(test_many_rows_are_all_told),
+		cmocka_unit_test(
+			test_older_change_has_its_own_columns_and_schema),
+		cmocka_unit_test(
+			test_older_delete_has_the_width_of_its_old_row),
+		cmocka_unit_test(test_header_names_a_column_that_the_row_lacks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, bed_clear);

@@ -290,9 +290,18 @@ static void test_payloads_are_expanded_without_loss(void **state)
 		assert_string_equal(expanded(strings[i], false), "(string)");
 }
 
+static void test_routed_change_lacks_a_later_column(void **state)
+{
+	lay(NULL);
+	bed.row.change.n_values = 1;
+	expect_in(emitted(BY_V), "{\"v\":null}");
+	expect_in(bed_text_of(bed.made.list[0].value), "\"after\":{\"id\":1}");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_routed_change_lacks_a_later_column),
 		cmocka_unit_test(test_patterns_behave_as_in_java),
 		cmocka_unit_test(test_rules_apply_in_order_on_any_broker),
 		cmocka_unit_test(
