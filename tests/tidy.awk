@@ -180,7 +180,7 @@ function check_text() {
 		finding(FNR, "a carriage return")
 	if (!is_text &&
 	    $0 ~ /(^|[^A-Za-z0-9_])(TO[D]O|FIX[M]E|X[X]X)([^A-Za-z0-9_]|$)/ &&
-	    $0 !~ /"TO[D]O"/)
+	    $0 !~ /"TO[D]O"|\[X[X]X\]/) # the latter is a time zone's format
 		finding(FNR, "unfinished work belongs into an issue")
 }
 
