@@ -165,13 +165,24 @@ static struct reader_row read_row(struct reader_handle *h,
 		.n_values = (uint32_t)n};
 }
 
+/* In a source such a document is a dead letter. In a replica nothing but a
+ * comparison would ever report it. */
+static int meet_unfit_id(const struct connector_table *t, struct err *e)
+{
+	if (!t->refuses_null_keys && !(t->wants_unknown && !t->side->is_source))
+		return 0;
+	return err_set(e, ERR_DATA,
+		       "collection %.100s has a document whose _id does not "
+		       "fit the table's key, so it cannot be compared; delete "
+		       "such documents, or declare the key's type in `types`",
+		       t->side->table);
+}
+
 static int emit_row(struct reader_handle *h, struct reader_row *row,
 		    struct err *e)
 {
 	if (!row->key.len)
-		return h->table.refuses_null_keys
-			       ? connector_null_key(&h->table, e)
-			       : 0;
+		return meet_unfit_id(&h->table, e);
 	const int verdict =
 		where_is_met(&h->table, row->values, row->n_values, e);
 

@@ -57,6 +57,17 @@ class Target(Story):
         self.expect([{"_id": 1, "n": 5}, {"_id": 4, "name": "e", "n": 4},
                      {"_id": 5, "name": "f", "n": 5}])
 
+    def test_a_document_with_another_type_of_id_is_not_equal(self):
+        self.open()
+        sql = Postgres(self).database("sql")
+        sql.sql(f"{ITEM}; INSERT INTO item VALUES (1, 'a', 1)")
+        self.start(sql)
+        self.expect([{"_id": 1, "name": "a", "n": 1}])
+        self.db["item"].insert_one({"name": "stray"})
+        done = self.cluster.run("sync", "compare", "s")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("_id does not fit", " ".join((done.stdout + done.stderr).split()))
+
     def test_keys_truncate_and_a_large_transaction(self):
         self.open()
         sql = Postgres(self).database("sql")
