@@ -146,6 +146,28 @@ static void set_place(struct capture_handle *h,
 	w->place.order = h->at.n_open + 1;
 }
 
+/* The plan required them, so they were disabled or have expired since. */
+static void report_missing_images(struct capture_handle *h,
+				  const struct mongodb_source *s,
+				  const struct mongodb_event *event)
+{
+	const struct capture_desk *desk = &h->setup.desk;
+	struct err what = {0};
+
+	if (!s->table->is_two_way || !s->wants_before || s->lacks_images ||
+	    event->before.len || event->operation == MONGODB_OP_INSERT ||
+	    !desk->event)
+		return;
+	h->sources[s - h->sources].lacks_images = true;
+	err_set(&what, ERR_INVALID,
+		"a change in collection %s has no pre-image, so a concurrent "
+		"change can be overwritten without a conflict record; enable "
+		"changeStreamPreAndPostImages on it, and keep the images as "
+		"long as the oplog",
+		event->collection);
+	desk->event(desk->ctx, "images_missing", &what);
+}
+
 static int take_change(struct capture_handle *h,
 		       const struct mongodb_event *event,
 		       const struct load_room *room, struct err *e)
@@ -165,6 +187,7 @@ static int take_change(struct capture_handle *h,
 
 	n = 0;
 	for (const struct mongodb_source *s = first; s && !rc; s = s->next) {
+		report_missing_images(h, s, event);
 		rc = make_rows(h, s, event, &rows[n], e);
 		size += rows_size(rows[n].list, rows[n].n);
 		has_events |= s->table->wants_events;

@@ -17,6 +17,7 @@ struct mongodb_source {
 	const struct connector_table *table;
 	struct mongodb_mapping *mapping;
 	bool wants_before, wants_after; /* of an update */
+	bool lacks_images;              /* that has been reported */
 	/* Another table of the same collection, in another sync; or NULL. */
 	struct mongodb_source *next;
 };

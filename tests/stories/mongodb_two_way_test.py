@@ -109,6 +109,15 @@ class TwoWay(Story):
     def test_short_sqlite(self):
         self.take_turns(Sqlite(self, "sql"))
 
+    def test_disabled_images_are_reported(self):
+        self.take_turns(Sqlite(self, "sql"))
+        self.assertNotIn("images_missing", self.cluster.logs())
+        self.db["item"].database.command(
+            "collMod", "item", changeStreamPreAndPostImages={"enabled": False})
+        self.db["item"].update_one({"_id": 3}, {"$set": {"n": 10}})
+        self.expect({3: ("merged", 10)})
+        wait_until(lambda: "images_missing" in self.cluster.logs(), "the event")
+
     def test_mariadb(self):
         self.take_turns(Mariadb(self).database("db"))
 
