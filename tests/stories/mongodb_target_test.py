@@ -64,9 +64,10 @@ class Target(Story):
         self.start(sql)
         self.expect([{"_id": 1, "name": "a", "n": 1}])
         self.db["item"].insert_one({"name": "stray"})
-        done = self.cluster.run("sync", "compare", "s")
-        self.assertNotEqual(done.returncode, 0)
-        self.assertIn("_id does not fit", " ".join((done.stdout + done.stderr).split()))
+        for command in ("reconcile", "run"), ("sync", "compare"):
+            done = self.cluster.run(*command, "s")
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("_id does not fit", " ".join((done.stdout + done.stderr).split()))
 
     def test_keys_truncate_and_a_large_transaction(self):
         self.open()

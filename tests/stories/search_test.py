@@ -276,9 +276,10 @@ class Cases:
         self.assert_verified()
 
         self.server.call("PUT", f"/{self.index}/_doc/stray", {"id": 1})
-        done = self.cluster.run("reconcile", "run", "s")
-        self.assertNotEqual(done.returncode, 0)
-        self.assertIn("stray", done.stdout + done.stderr)
+        for command in ("reconcile", "run"), ("sync", "compare"):
+            done = self.cluster.run(*command, "s")
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("stray", done.stdout + done.stderr)
 
     def test_a_deleted_index_is_reported_and_refilled(self):
         self.start_items()

@@ -59,7 +59,14 @@ int describe_open(struct describe *d, const struct task_spec *spec,
 				"`changes`; add one of them to the table",
 				c->name);
 	}
-	return compare_sides_open_table(&d->sides, spec, ports, table, e);
+	const int rc =
+		compare_sides_open_table(&d->sides, spec, ports, table, e);
+
+	/* For an API that would cost a listing of all its records. */
+	for (size_t i = 0; rc == 0 && i < d->sides.n; i++)
+		d->sides.tables[i].wants_unknown =
+			!d->sides.list[i].connector->traits.has_book;
+	return rc;
 }
 
 static void set_reader(struct describe *d, size_t side, struct reader_handle *h)
