@@ -413,13 +413,13 @@ class Cases:
 
 class OpenSearch(Cases, SearchStory):
     KIND = "opensearch"
+    test_short_updates_keep_unchanged_large_values = None
+    test_updates_keep_unchanged_large_values = (
+        Cases.test_short_updates_keep_unchanged_large_values)
 
 
 class Elasticsearch(Cases, SearchStory):
     KIND = "elasticsearch"
-    test_short_updates_keep_unchanged_large_values = None
-    test_updates_keep_unchanged_large_values = (
-        Cases.test_short_updates_keep_unchanged_large_values)
 
 
 if __name__ == "__main__":
