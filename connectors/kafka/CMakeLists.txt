@@ -1,4 +1,6 @@
-pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy)
+pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd)
+# batch.c loads it at run time.
+pkg_check_modules(SNAPPY REQUIRED snappy)
 synod_room(synod_kafka
   SOURCES apply.c apply_open.c apply_topics.c check_creation.c batch.c broker.c capture.c check.c check_meta.c
     checkpoint.c client.c cluster.c coordinator.c creation.c feed.c group.c kafka.c

@@ -1,10 +1,12 @@
 #define ZLIB_CONST
 #include "connectors/kafka/batch.h"
 
+#include <dlfcn.h>
 #include <pthread.h>
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "connectors/kafka/protocol.h"
 
 #include <lz4frame.h>
@@ -151,10 +153,29 @@ static size_t compress_gzip(struct bytes src, uint8_t *dst, size_t cap)
 	return rc == Z_STREAM_END ? z.total_out : 0;
 }
 
+/* Loaded at first use: Snappy brings in the system's libstdc++, which would
+ * keep a DuckDB library that needs a newer one from loading. */
+static __typeof__(snappy_compress) *snappy;
+
+static void load_snappy(void)
+{
+	void *library = dlopen("libsnappy.so.1", RTLD_NOW | RTLD_LOCAL);
+	const void *symbol = library ? dlsym(library, "snappy_compress") : NULL;
+
+	memcpy((void *)&snappy, (const void *)&symbol, sizeof symbol);
+	if (!snappy)
+		log_event(LOG_WARN, "snappy_missing",
+			  "next=\"install libsnappy1v5; until a restart, "
+			  "messages are not compressed\"");
+}
+
 static size_t compress_snappy(struct bytes src, uint8_t *dst, size_t cap)
 {
-	return snappy_compress((const char *)src.data, src.len, (char *)dst,
-			       &cap) == SNAPPY_OK
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	CHECK(pthread_once(&once, load_snappy) == 0);
+	return snappy && snappy((const char *)src.data, src.len, (char *)dst,
+				&cap) == SNAPPY_OK
 		       ? cap
 		       : 0;
 }
@@ -189,7 +210,7 @@ static bool compress_records(struct value_buf *data, enum kafka_codec codec)
 	const struct bytes records = {data->data + HEADER_BYTES,
 				      data->len - HEADER_BYTES};
 	/* Snappy has the worst case of the four. */
-	const size_t cap = snappy_max_compressed_length(records.len);
+	const size_t cap = 32 + records.len + records.len / 6;
 	uint8_t *compressed = mem_alloc(cap);
 	const size_t len = codecs[codec](records, compressed, cap);
 	const bool is_smaller = len && len < records.len;

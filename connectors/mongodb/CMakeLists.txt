@@ -1,3 +1,4 @@
+pkg_check_modules(BSON REQUIRED IMPORTED_TARGET libbson-1.0)
 synod_room(synod_mongodb
   SOURCES
     apply.c
@@ -15,6 +16,7 @@ synod_room(synod_mongodb
     checkpoint.c
     client.c
     document.c
+    driver.c
     event_decode.c
     extjson.c
     field_array.c
@@ -28,4 +30,6 @@ synod_room(synod_mongodb
     snapshot.c
     stream.c
     transport.c
-  NEEDS synod_connectors synod_event PkgConfig::MONGOC)
+  NEEDS synod_connectors synod_event PkgConfig::BSON ${CMAKE_DL_LIBS})
+# driver.c loads libmongoc at run time.
+target_include_directories(synod_mongodb SYSTEM PUBLIC ${MONGOC_INCLUDE_DIRS})

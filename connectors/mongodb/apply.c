@@ -171,8 +171,9 @@ struct target_collection *mongodb_collection_of(const struct apply_handle *h,
 /* If the server does not hear of it, the next owner kills the session. */
 static void abort_transaction(struct mongodb_client *c)
 {
-	if (mongoc_client_session_in_transaction(c->session))
-		(void)mongoc_client_session_abort_transaction(c->session, NULL);
+	if (libmongoc.client_session_in_transaction(c->session))
+		(void)libmongoc.client_session_abort_transaction(c->session,
+								 NULL);
 }
 
 /* The local read concern takes the newest snapshot. It needs no majority of its
@@ -180,26 +181,26 @@ static void abort_transaction(struct mongodb_client *c)
 static int begin_transaction(struct apply_handle *h,
 			     const struct apply_group *g, struct err *e)
 {
-	mongoc_transaction_opt_t *options = mongoc_transaction_opts_new();
-	mongoc_write_concern_t *write = mongoc_write_concern_new();
-	mongoc_read_concern_t *read = mongoc_read_concern_new();
+	mongoc_transaction_opt_t *options = libmongoc.transaction_opts_new();
+	mongoc_write_concern_t *write = libmongoc.write_concern_new();
+	mongoc_read_concern_t *read = libmongoc.read_concern_new();
 	bson_error_t error;
 
 	abort_transaction(&h->client);
 	h->begun_ms = wait_now_ms();
 	h->sent_bytes = 0;
-	mongoc_write_concern_set_w(write, MONGOC_WRITE_CONCERN_W_MAJORITY);
-	mongoc_write_concern_set_journal(write, true);
-	mongoc_write_concern_set_wtimeout_int64(write, CONNECTOR_CALL_MS);
-	mongoc_read_concern_set_level(read, MONGOC_READ_CONCERN_LEVEL_LOCAL);
-	mongoc_transaction_opts_set_write_concern(options, write);
-	mongoc_transaction_opts_set_read_concern(options, read);
-	const bool is_started = mongoc_client_session_start_transaction(
+	libmongoc.write_concern_set_w(write, MONGOC_WRITE_CONCERN_W_MAJORITY);
+	libmongoc.write_concern_set_journal(write, true);
+	libmongoc.write_concern_set_wtimeout_int64(write, CONNECTOR_CALL_MS);
+	libmongoc.read_concern_set_level(read, MONGOC_READ_CONCERN_LEVEL_LOCAL);
+	libmongoc.transaction_opts_set_write_concern(options, write);
+	libmongoc.transaction_opts_set_read_concern(options, read);
+	const bool is_started = libmongoc.client_session_start_transaction(
 		h->client.session, options, &error);
 
-	mongoc_read_concern_destroy(read);
-	mongoc_write_concern_destroy(write);
-	mongoc_transaction_opts_destroy(options);
+	libmongoc.read_concern_destroy(read);
+	libmongoc.write_concern_destroy(write);
+	libmongoc.transaction_opts_destroy(options);
 	return is_started ? mongodb_checkpoint_move(&h->client, &h->owner, g, e)
 			  : mongodb_error(&h->client, &error, e);
 }
@@ -210,7 +211,8 @@ static int commit_transaction(struct mongodb_client *c, struct err *e)
 {
 	bson_error_t error;
 
-	if (mongoc_client_session_commit_transaction(c->session, NULL, &error))
+	if (libmongoc.client_session_commit_transaction(c->session, NULL,
+							&error))
 		return 0;
 	const int rc = mongodb_error(c, &error, e);
 
@@ -339,7 +341,7 @@ static int explain_failure(const struct attempt *a, int rc, struct err *e)
 static int check_continuation(struct apply_handle *h, struct err *e)
 {
 	/* Its statements would otherwise be committed one by one. */
-	if (!mongoc_client_session_in_transaction(h->client.session))
+	if (!libmongoc.client_session_in_transaction(h->client.session))
 		return err_set(
 			e, ERR_BUSY,
 			"a large transaction has to start over" ADVICE_RETRY);

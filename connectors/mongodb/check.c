@@ -50,27 +50,27 @@ print(struct arena *arena, const char *format, ...)
 static const char *grant(const struct mongodb_client *c, const char *role,
 			 struct arena *arena)
 {
-	const mongoc_uri_t *uri = mongoc_client_get_uri(c->mongoc);
-	const char *user = mongoc_uri_get_username(uri);
+	const mongoc_uri_t *uri = libmongoc.client_get_uri(c->mongoc);
+	const char *user = libmongoc.uri_get_username(uri);
 
 	if (!user)
 		return NULL;
 	return print(arena,
 		     "db.getSiblingDB(%s).grantRolesToUser(%s, [{role: \"%s\", "
 		     "db: %s}]);",
-		     quote(arena, mongoc_uri_get_auth_source(uri)),
+		     quote(arena, libmongoc.uri_get_auth_source(uri)),
 		     quote(arena, user), role, quote(arena, c->database));
 }
 
 static const char *create_user(const struct mongodb_client *c,
 			       struct arena *arena)
 {
-	const mongoc_uri_t *uri = mongoc_client_get_uri(c->mongoc);
+	const mongoc_uri_t *uri = libmongoc.client_get_uri(c->mongoc);
 
-	if (!mongoc_uri_get_username(uri))
+	if (!libmongoc.uri_get_username(uri))
 		return NULL;
-	const char *user = quote(arena, mongoc_uri_get_username(uri));
-	const char *source = mongoc_uri_get_auth_source(uri);
+	const char *user = quote(arena, libmongoc.uri_get_username(uri));
+	const char *source = libmongoc.uri_get_auth_source(uri);
 	const char *password = strcmp(source, "$external") == 0
 				       ? ""
 				       : " pwd: process.env.SYNOD_PASSWORD || "

@@ -165,7 +165,7 @@ static void append_owner(const struct mongodb_client *c,
 		    BCON_INT64((int64_t)owner->epoch), "nonce",
 		    BCON_OID(&nonce));
 	BSON_APPEND_DOCUMENT(out, "session",
-			     mongoc_client_session_get_lsid(c->session));
+			     libmongoc.client_session_get_lsid(c->session));
 }
 
 int mongodb_checkpoint_take(struct mongodb_client *c,

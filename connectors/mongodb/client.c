@@ -1,7 +1,6 @@
 #include "connectors/mongodb/client.h"
 
 #include <limits.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -22,13 +21,6 @@ __attribute__((constructor)) static void disable_counters(void)
 {
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe) */
 	(void)setenv("MONGOC_DISABLE_SHM", "1", 0);
-}
-
-/* The driver's log would go to stderr, and can quote a connection string. */
-static void start_driver(void)
-{
-	mongoc_log_set_handler(NULL, NULL);
-	mongoc_init();
 }
 
 static bool is_supported_mechanism(const char *name)
@@ -55,20 +47,20 @@ static int parse_uri(const struct option_source *o, mongoc_uri_t **out,
 	char *text = uri ? bson_strdup(uri)
 			 : bson_strdup_printf("mongodb://%s/", host);
 
-	*out = mongoc_uri_new_with_error(text, &error);
+	*out = libmongoc.uri_new_with_error(text, &error);
 	bson_free(text);
 	if (!*out)
 		return err_set(e, ERR_INVALID, "option %s is not valid: %.200s",
 			       uri ? "uri" : "host",
 			       uri && strchr(uri, '@') ? "check its syntax"
 						       : error.message);
-	if (mongoc_uri_get_password(*out) ||
-	    mongoc_uri_has_option(*out,
-				  MONGOC_URI_TLSCERTIFICATEKEYFILEPASSWORD))
+	if (libmongoc.uri_get_password(*out) ||
+	    libmongoc.uri_has_option(*out,
+				     MONGOC_URI_TLSCERTIFICATEKEYFILEPASSWORD))
 		return err_set(e, ERR_INVALID,
 			       "option uri must not contain a password; set "
 			       "user, and password: secret://NAME");
-	if (!is_supported_mechanism(mongoc_uri_get_auth_mechanism(*out)))
+	if (!is_supported_mechanism(libmongoc.uri_get_auth_mechanism(*out)))
 		return err_set(
 			e, ERR_INVALID,
 			"option uri: this authMechanism is not supported; "
@@ -88,11 +80,11 @@ static int set_login(const struct option_source *o, mongoc_uri_t *uri,
 	if (rc)
 		return rc;
 	const bool is_valid =
-		(!user || mongoc_uri_set_username(uri, user)) &&
-		(!password || (mongoc_uri_get_username(uri) &&
-			       mongoc_uri_set_password(uri, password))) &&
-		(!source || mongoc_uri_set_auth_source(uri, source)) &&
-		(!set || mongoc_uri_set_option_as_utf8(
+		(!user || libmongoc.uri_set_username(uri, user)) &&
+		(!password || (libmongoc.uri_get_username(uri) &&
+			       libmongoc.uri_set_password(uri, password))) &&
+		(!source || libmongoc.uri_set_auth_source(uri, source)) &&
+		(!set || libmongoc.uri_set_option_as_utf8(
 				 uri, MONGOC_URI_REPLICASET, set));
 
 	option_wipe(password);
@@ -116,15 +108,15 @@ static int set_tls(const struct option_source *o, mongoc_uri_t *uri,
 			return ERR_INVALID;
 		if (!path[0])
 			continue;
-		mongoc_uri_set_option_as_utf8(uri, files[i][1], path);
+		libmongoc.uri_set_option_as_utf8(uri, files[i][1], path);
 		mode = mode ? mode : "verify-full";
 	}
 	if (mode) {
 		const bool is_on = strcmp(mode, "disable") != 0;
 
-		mongoc_uri_set_option_as_bool(uri, MONGOC_URI_TLS, is_on);
+		libmongoc.uri_set_option_as_bool(uri, MONGOC_URI_TLS, is_on);
 		if (is_on)
-			mongoc_uri_set_option_as_bool(
+			libmongoc.uri_set_option_as_bool(
 				uri, MONGOC_URI_TLSINSECURE,
 				strcmp(mode, "require") == 0);
 	}
@@ -134,57 +126,57 @@ static int set_tls(const struct option_source *o, mongoc_uri_t *uri,
 /* The texts are borrowed from the client's copy of the URI. */
 static void start_transport(struct mongodb_client *c)
 {
-	const mongoc_uri_t *uri = mongoc_client_get_uri(c->mongoc);
-	const bool is_insecure = mongoc_uri_get_option_as_bool(
+	const mongoc_uri_t *uri = libmongoc.client_get_uri(c->mongoc);
+	const bool is_insecure = libmongoc.uri_get_option_as_bool(
 		uri, MONGOC_URI_TLSINSECURE, false);
 
 	c->transport.silent_ms = &c->silent_ms;
-	c->transport.has_tls = mongoc_uri_get_tls(uri);
+	c->transport.has_tls = libmongoc.uri_get_tls(uri);
 	c->transport.tls = (mongoc_ssl_opt_t){
-		.ca_file = mongoc_uri_get_option_as_utf8(
+		.ca_file = libmongoc.uri_get_option_as_utf8(
 			uri, MONGOC_URI_TLSCAFILE, NULL),
-		.pem_file = mongoc_uri_get_option_as_utf8(
+		.pem_file = libmongoc.uri_get_option_as_utf8(
 			uri, MONGOC_URI_TLSCERTIFICATEKEYFILE, NULL),
-		.weak_cert_validation = mongoc_uri_get_option_as_bool(
+		.weak_cert_validation = libmongoc.uri_get_option_as_bool(
 			uri, MONGOC_URI_TLSALLOWINVALIDCERTIFICATES,
 			is_insecure),
-		.allow_invalid_hostname = mongoc_uri_get_option_as_bool(
+		.allow_invalid_hostname = libmongoc.uri_get_option_as_bool(
 			uri, MONGOC_URI_TLSALLOWINVALIDHOSTNAMES, is_insecure)};
-	mongoc_client_set_stream_initiator(c->mongoc, mongodb_transport_connect,
-					   &c->transport);
+	libmongoc.client_set_stream_initiator(
+		c->mongoc, mongodb_transport_connect, &c->transport);
 }
 
 static int start_client(struct mongodb_client *c, mongoc_uri_t *uri,
 			struct err *e)
 {
 	mongoc_read_prefs_t *primary =
-		mongoc_read_prefs_new(MONGOC_READ_PRIMARY);
+		libmongoc.read_prefs_new(MONGOC_READ_PRIMARY);
 	bson_error_t error;
 
-	mongoc_uri_set_read_prefs_t(uri, primary);
-	mongoc_read_prefs_destroy(primary);
-	if (!mongoc_uri_has_option(uri, MONGOC_URI_CONNECTTIMEOUTMS))
-		mongoc_uri_set_option_as_int32(uri, MONGOC_URI_CONNECTTIMEOUTMS,
-					       CONNECT_MS);
-	mongoc_uri_set_option_as_int32(uri, MONGOC_URI_SOCKETTIMEOUTMS,
-				       CONNECTOR_LONG_CALL_MS);
+	libmongoc.uri_set_read_prefs_t(uri, primary);
+	libmongoc.read_prefs_destroy(primary);
+	if (!libmongoc.uri_has_option(uri, MONGOC_URI_CONNECTTIMEOUTMS))
+		libmongoc.uri_set_option_as_int32(
+			uri, MONGOC_URI_CONNECTTIMEOUTMS, CONNECT_MS);
+	libmongoc.uri_set_option_as_int32(uri, MONGOC_URI_SOCKETTIMEOUTMS,
+					  CONNECTOR_LONG_CALL_MS);
 	/* The driver's retries cannot be interrupted; the task has its own. */
-	mongoc_uri_set_option_as_bool(uri, MONGOC_URI_SERVERSELECTIONTRYONCE,
-				      true);
+	libmongoc.uri_set_option_as_bool(uri, MONGOC_URI_SERVERSELECTIONTRYONCE,
+					 true);
 	/* A periodic scan would wait for a frozen secondary, even while a
 	 * transaction holds locks. An error starts a scan anyway. */
-	mongoc_uri_set_option_as_int32(uri, MONGOC_URI_HEARTBEATFREQUENCYMS,
-				       INT32_MAX);
+	libmongoc.uri_set_option_as_int32(uri, MONGOC_URI_HEARTBEATFREQUENCYMS,
+					  INT32_MAX);
 	/* With one host, the driver would not look for the primary. */
-	if (!mongoc_uri_has_option(uri, MONGOC_URI_DIRECTCONNECTION))
-		mongoc_uri_set_option_as_bool(uri, MONGOC_URI_DIRECTCONNECTION,
-					      false);
-	if (!mongoc_uri_get_appname(uri))
-		mongoc_uri_set_appname(uri, "synod");
-	c->mongoc = mongoc_client_new_from_uri_with_error(uri, &error);
+	if (!libmongoc.uri_has_option(uri, MONGOC_URI_DIRECTCONNECTION))
+		libmongoc.uri_set_option_as_bool(
+			uri, MONGOC_URI_DIRECTCONNECTION, false);
+	if (!libmongoc.uri_get_appname(uri))
+		libmongoc.uri_set_appname(uri, "synod");
+	c->mongoc = libmongoc.client_new_from_uri_with_error(uri, &error);
 	if (!c->mongoc)
 		return mongodb_error(c, &error, e);
-	mongoc_client_set_error_api(c->mongoc, MONGOC_ERROR_API_VERSION_2);
+	libmongoc.client_set_error_api(c->mongoc, MONGOC_ERROR_API_VERSION_2);
 	start_transport(c);
 	return 0;
 }
@@ -192,13 +184,13 @@ static int start_client(struct mongodb_client *c, mongoc_uri_t *uri,
 int mongodb_client_open(struct mongodb_client *c,
 			const struct connector_target *t, struct err *e)
 {
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	const struct option_source o = mongodb_options(t);
 	mongoc_uri_t *uri = NULL;
 
-	pthread_once(&once, start_driver);
 	*c = (struct mongodb_client){.database = option_find(&o, "database"),
 				     .silent_ms = CONNECTOR_CALL_MS};
+	if (mongodb_driver_load(e))
+		return ERR_INVALID;
 	if (!c->database || !c->database[0] || strpbrk(c->database, "/\\. \"$"))
 		return err_set(e, ERR_INVALID,
 			       "option database must name one MongoDB "
@@ -209,15 +201,17 @@ int mongodb_client_open(struct mongodb_client *c,
 	rc = rc ? rc : set_login(&o, uri, e);
 	rc = rc ? rc : set_tls(&o, uri, e);
 	rc = rc ? rc : start_client(c, uri, e);
-	mongoc_uri_destroy(uri);
+	libmongoc.uri_destroy(uri);
 	return rc;
 }
 
 void mongodb_client_close(struct mongodb_client *c)
 {
 	c->silent_ms = CLOSE_MS;
-	mongoc_client_session_destroy(c->session);
-	mongoc_client_destroy(c->mongoc);
+	if (c->mongoc) {
+		libmongoc.client_session_destroy(c->session);
+		libmongoc.client_destroy(c->mongoc);
+	}
 	wait_bell_close(&c->transport.bell);
 	*c = (struct mongodb_client){0};
 }
@@ -326,11 +320,11 @@ int mongodb_error(struct mongodb_client *c, const bson_error_t *error,
 /* A cursor can only be continued in the session that opened it. */
 static bool start_session(struct mongodb_client *c, bson_error_t *error)
 {
-	mongoc_session_opt_t *options = mongoc_session_opts_new();
+	mongoc_session_opt_t *options = libmongoc.session_opts_new();
 
-	mongoc_session_opts_set_causal_consistency(options, false);
-	c->session = mongoc_client_start_session(c->mongoc, options, error);
-	mongoc_session_opts_destroy(options);
+	libmongoc.session_opts_set_causal_consistency(options, false);
+	c->session = libmongoc.client_start_session(c->mongoc, options, error);
+	libmongoc.session_opts_destroy(options);
 	return c->session != NULL;
 }
 
@@ -340,12 +334,12 @@ static bool find_primary(struct mongodb_client *c, uint32_t *id,
 			 bson_error_t *error)
 {
 	mongoc_server_description_t *server =
-		mongoc_client_select_server(c->mongoc, true, NULL, error);
+		libmongoc.client_select_server(c->mongoc, true, NULL, error);
 
 	if (!server)
 		return false;
-	*id = mongoc_server_description_id(server);
-	mongoc_server_description_destroy(server);
+	*id = libmongoc.server_description_id(server);
+	libmongoc.server_description_destroy(server);
 	return true;
 }
 
@@ -367,11 +361,11 @@ int mongodb_command(struct mongodb_client *c, bson_t *command, bson_t *reply,
 	bool is_done =
 		(id || find_primary(c, &id, &error)) &&
 		(c->session || start_session(c, &error)) &&
-		mongoc_client_session_append(c->session, &options, &error);
+		libmongoc.client_session_append(c->session, &options, &error);
 
 	BSON_APPEND_INT32(&options, "serverId", (int32_t)id);
 	if (is_done)
-		is_done = mongoc_client_command_with_opts(
+		is_done = libmongoc.client_command_with_opts(
 			c->mongoc, c->database, command, NULL, &options, reply,
 			&error);
 	else if (reply)
@@ -388,21 +382,22 @@ static bool is_still_primary(void *ctx, const char *host)
 	struct mongodb_client *c = ctx;
 	struct mongodb_client probe = {.silent_ms = c->silent_ms,
 				       .transport.bell = c->transport.bell};
-	mongoc_uri_t *uri = mongoc_uri_copy(mongoc_client_get_uri(c->mongoc));
+	mongoc_uri_t *uri =
+		libmongoc.uri_copy(libmongoc.client_get_uri(c->mongoc));
 	bson_error_t error;
 	mongoc_server_description_t *server =
 		start_client(&probe, uri, NULL)
 			? NULL
-			: mongoc_client_select_server(probe.mongoc, true, NULL,
-						      &error);
+			: libmongoc.client_select_server(probe.mongoc, true,
+							 NULL, &error);
 	const bool is_primary =
 		server &&
-		strcmp(mongoc_server_description_host(server)->host_and_port,
+		strcmp(libmongoc.server_description_host(server)->host_and_port,
 		       host) == 0;
 
-	mongoc_server_description_destroy(server);
-	mongoc_client_destroy(probe.mongoc);
-	mongoc_uri_destroy(uri);
+	libmongoc.server_description_destroy(server);
+	libmongoc.client_destroy(probe.mongoc);
+	libmongoc.uri_destroy(uri);
 	c->transport.is_interrupted |= probe.transport.is_interrupted;
 	return is_primary && !c->transport.is_interrupted;
 }

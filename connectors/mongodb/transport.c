@@ -310,8 +310,8 @@ mongoc_stream_t *mongodb_transport_connect(const mongoc_uri_t *uri,
 	mongoc_stream_t *stream = why ? NULL : &s->base;
 
 	if (stream && t->has_tls)
-		stream = mongoc_stream_tls_new_with_hostname(stream, host->host,
-							     &t->tls, true);
+		stream = libmongoc.stream_tls_new_with_hostname(
+			stream, host->host, &t->tls, true);
 	if (stream)
 		return stream;
 	/* libmongoc 1.23 deadlocks if this fails during a scan of the members,

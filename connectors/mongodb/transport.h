@@ -5,9 +5,8 @@
 #ifndef CONNECTORS_MONGODB_TRANSPORT_H
 #define CONNECTORS_MONGODB_TRANSPORT_H
 
+#include "connectors/mongodb/driver.h"
 #include "connectors/session/wait.h"
-
-#include <mongoc/mongoc.h>
 
 struct mongodb_transport {
 	struct wait_bell bell;

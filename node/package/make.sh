@@ -78,12 +78,13 @@ bundle_libraries() {
 	mkdir -p lib/synod/mariadb share/doc/synod/libraries
 	client=$(ldd sbin/synodd | awk '/libmariadb/ { print $3 }')
 	cp "${client%/*}"/libmariadb3/plugin/*.so lib/synod/mariadb
-	# synodd loads it at run time, so ldd does not list it.
-	xml=$(dpkg-query -L libxml2 | grep '/libxml2\.so\.2$')
-	echo "$xml" >"$work/libraries"
+	# synodd loads these at run time, so ldd does not list them.
+	loaded=$(dpkg-query -L libxml2 libmongoc-1.0-0 libsnappy1v5 |
+		grep '\.so\.[0-9]*$')
+	echo "$loaded" >"$work/libraries"
 	dpkg-query -L libc6 | sed 's|.*/||' >"$work/glibc"
 	# shellcheck disable=SC2086 # a list of words
-	ldd $programs "$xml" lib/synod/mariadb/* | awk 'NR == FNR { glibc[$1]; next }
+	ldd $programs $loaded lib/synod/mariadb/* | awk 'NR == FNR { glibc[$1]; next }
 		$2 == "=>" && !($1 in glibc) { print $3 }' "$work/glibc" - |
 		sort -u >>"$work/libraries"
 	xargs cp -L -t lib/synod <"$work/libraries"

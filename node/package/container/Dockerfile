@@ -37,11 +37,13 @@ RUN ldd /out/bin/* | awk '$2 == "=>" { print "*/" $1 }' | sort -u \
 
 FROM ${BASE}
 COPY --from=build /out/packages /usr/share/synod/packages
-# synodd loads libxml2 at run time. curl is for health checks. The group root
+# synodd loads the three libraries at run time.
+# curl is for health checks. The group root
 # may write to the volume, for platforms that assign an arbitrary user ID.
 RUN apt-get update \
  && xargs apt-get install -y --no-install-recommends \
-      ca-certificates curl libxml2 </usr/share/synod/packages \
+      ca-certificates curl libmongoc-1.0-0 libsnappy1v5 libxml2 \
+      </usr/share/synod/packages \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/log/apt /var/log/*.log \
  && find / -xdev -type f -perm /6000 -exec chmod a-s {} + \
  && groupadd --gid 10001 synod \
