@@ -1,4 +1,4 @@
-/* Kafka as a target of events and as a source, by librdkafka.
+/* Kafka as a target of events and as a source.
  * docs/connectors/kafka.md is the manual.
  *
  * These are the functions of its table; connectors/connector.h has their

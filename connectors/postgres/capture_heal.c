@@ -239,8 +239,8 @@ static int give_probed(struct capture_handle *h, const struct load_room *room,
 	return pg_probe_give(p, &h->load.history, room, e);
 }
 
-/* As pg_probe_read. The history of a table that does not heal begins with the
- * probe, so it lacks an earlier commit that still waits for a standby. */
+/* As pg_probe_read. Unless a table is being resynchronized, its history begins
+ * with the probe, and lacks an earlier commit that waits for a standby. */
 static int read_probed(struct capture_handle *h, struct err *e)
 {
 	struct probe *p = &h->probe;
