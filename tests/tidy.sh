@@ -65,7 +65,7 @@ check_lines() {
 
 check_format() {
 	if ! command -v clang-format-14 >/dev/null; then
-		echo "tidy: no clang-format-14, the layout is not checked" >&2
+		echo "skipped: no clang-format-14, the layout is not checked" >&2
 		return 0
 	fi
 	code_files | xargs -r -P 2 -n 32 \
@@ -76,7 +76,7 @@ check_format() {
 
 check_scripts() {
 	if ! command -v shellcheck >/dev/null; then
-		echo "tidy: no shellcheck, the scripts are not checked" >&2
+		echo "skipped: no shellcheck, the scripts are not checked" >&2
 		return 0
 	fi
 	# shellcheck disable=SC2046 # no name has a blank

@@ -7,6 +7,7 @@
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/gap.h"
+#include "tests/unit/applicable.h"
 
 /* Whoever reads the slot is ended until it can be dropped. */
 static const char drop_slot[] =
@@ -191,14 +192,14 @@ static const struct gap backup_upgraded = {
 static void test_upgrade_keeps_what_was_written_behind_it(void **state)
 {
 	if (!getenv("SYNOD_UPGRADE"))
-		skip();
+		not_applicable("SYNOD_UPGRADE is not set");
 	gap_heals(&upgraded);
 }
 
 static void test_upgrade_of_an_older_state_is_one(void **state)
 {
 	if (!getenv("SYNOD_UPGRADE"))
-		skip();
+		not_applicable("SYNOD_UPGRADE is not set");
 	gap_heals(&backup_upgraded);
 }
 

@@ -12,6 +12,8 @@
 
 #include <jansson.h>
 
+#include "tests/unit/applicable.h"
+
 enum { TEXT_BYTES = 4096, PATH_BYTES = 1024 };
 
 /* Its folder has the lake, or a copy of it. */
@@ -216,7 +218,7 @@ void test_bucket_stands_the_ordeal(void **state)
 	char connection[TEXT_BYTES];
 
 	if (!getenv("SYNOD_S3"))
-		skip();
+		not_applicable("SYNOD_S3 is not set");
 	peer_open(&peer, BUILD_DIR "/seaweedfs/bin/weed");
 	start_seaweed();
 	snprintf(

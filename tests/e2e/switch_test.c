@@ -12,6 +12,7 @@
 #include "tests/e2e/acts.h"
 #include "tests/e2e/scribe.h"
 #include "tests/e2e/twins.h"
+#include "tests/unit/applicable.h"
 
 #define ALL_ROWS "SELECT id, n FROM book ORDER BY id"
 
@@ -503,7 +504,7 @@ static void test_postgres_killed(void **state)
 static void test_upgraded(void **state)
 {
 	if (!getenv("SYNOD_UPGRADE"))
-		skip();
+		not_applicable("SYNOD_UPGRADE is not set");
 	campaign(UPGRADED, SIDE_POSTGRES, SIDE_SQLITE);
 }
 

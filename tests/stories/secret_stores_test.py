@@ -302,7 +302,7 @@ class Stores(Story):
         try:
             vault.post("sys/namespaces/team")
         except AssertionError:
-            self.skipTest("this server has no namespaces")
+            self.skipTest("not applicable: this server has no namespaces")
         vault.namespace = "team"
         vault.furnish()
         vault.put("synod/shop", password=FIRST)

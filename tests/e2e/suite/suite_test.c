@@ -15,6 +15,7 @@
 #include "tests/e2e/acts.h"
 #include "tests/e2e/suite/adapters.h" /* written by health.cmake */
 #include "tests/e2e/suite/suite.h"
+#include "tests/unit/applicable.h"
 
 enum { N_USUAL = 1000, TIMES = 10, N_ROUND = 50 };
 
@@ -115,7 +116,7 @@ static void expect_recovery(struct suite *s)
 static void restart_of_the_server(void **state)
 {
 	if (!suite.adapter->set_down)
-		skip();
+		not_applicable("there is no server to restart");
 	struct suite *s = begin_running(state);
 
 	suite_put(s, N_ROUND);
@@ -128,12 +129,12 @@ static void restart_of_the_server(void **state)
 static void frozen_server(void **state)
 {
 	if (!suite.adapter->set_frozen)
-		skip();
+		not_applicable("there is no server to freeze");
 	struct suite *s = begin_running(state);
 
 	if (!s->adapter->set_frozen(s, true)) {
 		end_in_order(s);
-		skip();
+		not_applicable("the source cannot be frozen");
 	}
 	expect_outage(s);
 	s->adapter->set_frozen(s, false);
@@ -212,7 +213,7 @@ static void own_state_rolled_back(void **state)
 static void tight_limits(void **state)
 {
 	if (suite.adapter->has_no_limits)
-		skip();
+		not_applicable("the target has no limits");
 	struct suite *s = begin_fresh(state, true);
 
 	suite_put(s, usual_count());
@@ -248,7 +249,7 @@ static void repair_and_undo(void **state)
 	char undo[64];
 
 	if (!connectors_find(suite.adapter->type)->read.open)
-		skip();
+		not_applicable("the target cannot be read");
 	struct suite *s = begin_fresh(state, false);
 
 	suite_put(s, N_ROUND);

@@ -3,6 +3,7 @@
  * whose rows an ALTER has changed (alter.h). */
 #include "tests/it/connector/alter.h"
 #include "tests/it/connector/suite.h"
+#include "tests/unit/applicable.h"
 
 static void follow(bool stops_at_news)
 {
@@ -125,7 +126,7 @@ static const struct rig_alteration alterations[] = {
 static void open_altered(void)
 {
 	if (!rig_kind.alterations)
-		skip();
+		not_applicable("tables cannot be altered");
 	alter_open(rig, NULL);
 }
 

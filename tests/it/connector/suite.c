@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "tests/unit/applicable.h"
 
 enum { SUITE_CASES_MAX = 256 };
 
@@ -27,7 +28,7 @@ bool suite_has(enum rig_trait trait)
 void suite_needs(enum rig_trait trait)
 {
 	if (!suite_has(trait))
-		skip();
+		not_applicable("the connector lacks this trait");
 }
 
 void suite_expect_in(const char *text, const char *part)

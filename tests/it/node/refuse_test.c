@@ -14,6 +14,7 @@
 
 #include "bench/ports.h"
 #include "bench/scratch.h"
+#include "tests/unit/applicable.h"
 #include "tests/unit/wire/certs.h"
 
 /* A place for one node, and its ports. */
@@ -367,7 +368,7 @@ static void test_missing_permission(void **state)
 	struct place *p = *state;
 
 	if (geteuid() == 0)
-		skip();
+		not_applicable("root has every permission");
 	assert_int_equal(mkdir(p->data, 0500), 0);
 	expect_refused(p, EX_NOPERM, p->data);
 }

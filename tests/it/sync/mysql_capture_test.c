@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tests/unit/applicable.h"
+
 static struct rig rig;
 
 static int64_t next_stamp(void)
@@ -241,7 +243,7 @@ static void crash(off_t lacks)
 static void test_capture_passes_the_end_of_a_crashed_binlog(void **state)
 {
 	if (my_server_is_mysql())
-		skip(); /* it repairs the end itself */
+		not_applicable("MySQL repairs the binlog itself");
 	rig_open(&rig, "crashed");
 	rig_run(&rig, "create table t(id int primary key)");
 	rig_plan(&rig, 7, "t", true);
@@ -337,7 +339,7 @@ static void test_capture_passes_a_purge_of_what_it_had(void **state)
 static void test_capture_passes_gtids_with_tags(void **state)
 {
 	if (mysql_rig_mysql(mysql_rig_server(NULL)) < 80300)
-		skip();
+		not_applicable("tags need MySQL 8.3");
 	rig_open(&rig, "tagged");
 	rig_run(&rig, "create table t(id int primary key, a int)");
 	rig_plan(&rig, 7, "t", false);
@@ -352,7 +354,7 @@ static void test_capture_passes_gtids_with_tags(void **state)
 static void test_capture_goes_on_when_a_domain_was_deleted(void **state)
 {
 	if (my_server_is_mysql())
-		skip();
+		not_applicable("the server is not MariaDB");
 	rig_open(&rig, "domains");
 	rig_run(&rig, "create table t(id int primary key, a int)");
 	rig_plan(&rig, 7, "t", false);

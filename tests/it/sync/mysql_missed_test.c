@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/unit/applicable.h"
+
 static struct rig rig;
 
 /* t is synced; it can be reached through v, p, f and the trigger of other. */
@@ -90,7 +92,7 @@ static void test_missed_changes_heal_whoever_made_them(void **state)
 static void test_unreadable_changes_heal(void **state)
 {
 	if (!my_server_is_mysql())
-		skip();
+		not_applicable("the server is not MySQL");
 	heals("packed",
 	      "set binlog_transaction_compression = on; update t set a = 3",
 	      "2,3");
@@ -179,7 +181,7 @@ static void test_missed_changes_heal_behind_a_load(void **state)
 static void test_rows_that_go_behind_a_load_are_missed(void **state)
 {
 	if (mysql_rig_mysql(mysql_rig_server(NULL)) >= MYSQL_RIG_TELLS_CASCADES)
-		skip();
+		not_applicable("the server logs cascades");
 	rig_open(&rig, "cascades");
 	rig_run(&rig,
 		"create table t(id int primary key); create table child(id int "

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/unit/applicable.h"
+
 static struct rig rig;
 static struct err why;
 
@@ -439,7 +441,7 @@ static void test_preflight_knows_json_by_the_least_account(void **state)
 	struct connector_schema schema;
 
 	if (my_server_is_mysql()) /* where it is a type */
-		skip();
+		not_applicable("the server is not MariaDB");
 	rig_open(&rig, "leastj");
 	rig_run(&rig, "create table t(id int primary key, j json, `x``y` "
 		      "json not null, l longtext); revoke all "
@@ -466,7 +468,7 @@ static void test_preflight_knows_json_by_the_least_account(void **state)
 static void test_preflight_sees_cascades_by_the_least_account(void **state)
 {
 	if (mysql_rig_mysql(mysql_rig_server(NULL)) >= MYSQL_RIG_TELLS_CASCADES)
-		skip();
+		not_applicable("the server logs cascades");
 	rig_open_with(
 		&rig, "leastc",
 		"create table p(id int primary key); create table t(id int "

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "connectors/mysql/flavour.h"
+#include "tests/unit/applicable.h"
 
 static struct rig source, target;
 static struct apply_handle *apply;
@@ -268,7 +269,7 @@ static void carry_two(const char *first, const char *second)
 static void test_roundtrip_vectors(void **state)
 {
 	if (!is_as_new_as(110700, 90000))
-		skip();
+		not_applicable("the server is too old");
 	open_pair("vectors", "create table t(id int primary key, v vector(2))");
 
 	carry_two("insert into t values (1, x'0000803f000020c1')",
@@ -281,7 +282,7 @@ static void test_roundtrip_vectors(void **state)
 static void test_roundtrip_moments_behind_2038(void **state)
 {
 	if (!is_as_new_as(110500, UINT32_MAX))
-		skip();
+		not_applicable("the server is too old");
 	open_pair("late", "create table t(id int primary key, a timestamp(6))");
 
 	carry_two("insert into t values (1, '2040-01-01 00:00:00.5')",

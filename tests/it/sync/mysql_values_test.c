@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "tests/unit/applicable.h"
 
 static struct rig rig;
 
@@ -260,7 +261,7 @@ static void test_values_json(void **state)
 		NULL};
 
 	if (!my_server_is_mysql())
-		skip();
+		not_applicable("the server is not MySQL");
 	compare_ways("jsons", "create table t(id int primary key, a json)",
 		     inserts, 1 + 11 + 127 + 1 + 131 + 2 + 200 + 1);
 }

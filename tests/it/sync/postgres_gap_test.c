@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/unit/applicable.h"
+
 static struct rig gap_rig;
 
 static uint64_t epoch = 10;
@@ -112,7 +114,7 @@ static void test_a_slot_that_was_idle_names_the_setting(void **state)
 	if (strcmp(rig_text(&gap_rig, "show server_version_num"), "180000") <
 	    0) {
 		rig_close(&gap_rig);
-		skip();
+		not_applicable("the server is too old");
 	}
 	rig_stop(&gap_rig);
 	postgres_rig_super(

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/unit/applicable.h"
+
 static struct rig rig;
 static struct err why;
 
@@ -601,7 +603,7 @@ static void test_own_tables_get_their_identity_from_us(void **state)
 	/* Older servers publish all columns. */
 	if (strcmp(rig_text(&rig, "show server_version_num"), "150000") < 0) {
 		rig_close(&rig);
-		skip();
+		not_applicable("the server is too old");
 	}
 	rig_run(&rig, "create table t(id int primary key, big text); "
 		      "create table s(id int primary key, big text); "

@@ -13,6 +13,7 @@
 
 #include "base/thread.h"
 #include "connectors/postgres/session.h"
+#include "tests/unit/applicable.h"
 
 static struct rig *const rig = &sink.target;
 
@@ -23,7 +24,7 @@ static void needs_version(long major)
 	sink_must(pg_server_text(postgres_rig_server(NULL), "postgres",
 				 "show server_version_num", text, &sink.why));
 	if (strtol(text, NULL, 10) / 10000 < major)
-		skip();
+		not_applicable("the server is too old");
 }
 
 static void set_option(const char *name, const char *value)
@@ -448,7 +449,7 @@ static void test_a_key_that_ignores_case_is_warned_of(void **state)
 				 "'und-x-icu') from pg_collation"),
 		   "t") != 0) {
 		rig_close(rig);
-		skip(); /* built without ICU */
+		not_applicable("the server was built without ICU");
 	}
 	rig_run(rig, "create collation loose (provider = icu, locale "
 		     "= 'und-u-ks-level2', deterministic = false); "

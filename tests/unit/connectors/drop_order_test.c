@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "tests/unit/applicable.h"
 #include "tests/unit/connectors/drop_rig.h"
 
 #define FIELDS "*id int64|name text|price decimal"
@@ -218,7 +219,7 @@ static void test_copied_or_renamed_file_may_grow(void **state)
 	read_old_and_new(LEVEL_FILES);
 	if (!has_birth_times()) {
 		end();
-		skip();
+		not_applicable("the file system has no birth times");
 	}
 
 	copy("old.csv", "backup.csv", OLD);
