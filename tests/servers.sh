@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Sourced by tests/run.sh from the top folder: puts the servers that Debian 12
-# lacks, or would start, below build/. The tests of one that cannot be had are
-# skipped.
+# Sourced by tests/prepare.sh from the top folder: puts the servers that Debian 12
+# lacks, or would start, below build/. If one cannot be installed, its tests are
+# skipped, which fails the run in CI.
 
 # server_install NAME FOLDER TOOL COMMAND...: the command fills $home, with the
 # help of that tool.
@@ -33,8 +33,19 @@ conda_make() {
 postgres_install() {
 	for version in "$@"; do
 		server_install "PostgreSQL $version" "postgres$version" micromamba \
-			conda_make "postgresql=$version"
+			postgres_make "$version"
 	done
+}
+
+# PostgreSQL does not run as root. If the user postgres cannot reach the checkout,
+# as under /root, the server is installed in /var/tmp and linked from build/.
+postgres_make() {
+	if [ "$(id -u)" -eq 0 ] && ! runuser -u postgres -- test -x "$PWD/build"; then
+		public=$(mktemp -d /var/tmp/synod-postgres.XXXXXX) &&
+			chmod 755 "$public" && ln -s "$public/$1" "$home" || return
+		home=$public/$1
+	fi
+	conda_make "postgresql=$1"
 }
 
 # mysql_install VERSION FOLDER
