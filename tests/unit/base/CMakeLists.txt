@@ -18,5 +18,5 @@ add_test(NAME base.tidy COMMAND
   sh ${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.sh ${PROJECT_SOURCE_DIR})
 set_tests_properties(base.tidy PROPERTIES LABELS unit TIMEOUT 300)
 add_test(NAME base.run COMMAND
-  sh ${CMAKE_CURRENT_SOURCE_DIR}/run_test.sh ${PROJECT_SOURCE_DIR})
+  python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_test.py)
 set_tests_properties(base.run PROPERTIES LABELS unit TIMEOUT 300)

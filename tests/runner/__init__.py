@@ -1,0 +1,1 @@
+"""Runs the tests that CMake has registered. tests/run.sh is the entry point."""
