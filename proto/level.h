@@ -15,7 +15,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-enum { LEVEL_FIRST = 1, LEVEL_NOW = 4 };
+enum { LEVEL_FIRST = 1, LEVEL_NOW = 5 };
 
 /* From this level on: what a batch holds is no message and has no line there,
  * its changes may have times of their own (proto/change.h); a dead letter tells
@@ -137,6 +137,8 @@ enum {
 	LEVEL_ZONES = 4,
 	/* An operator can request an incremental snapshot. */
 	LEVEL_SNAPSHOT = 4,
+	/* Rows that Synod overwrites or deletes on its own are journaled. */
+	LEVEL_JOURNAL = 5,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

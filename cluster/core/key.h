@@ -94,6 +94,10 @@ enum key_letter {
 	KEY_REPAIR_TABLE = '8',
 	KEY_REPAIR_WATCH = '9',
 	KEY_RESTORE_FILTER = '?',
+	KEY_REPAIR_LAYOUT = '(',
+	KEY_REPAIR_INDEX = ')', /* journal rows by their key */
+	KEY_REPAIR_RECEIPT = '*',
+	KEY_BASELINE = '&',
 };
 /* The one exception, as it was released: this key is the letter alone, and so
  * stands in front of all rows at rest. */
