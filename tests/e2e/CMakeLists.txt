@@ -454,14 +454,14 @@ if(LDAP_FOUND)
   add_dependencies(test_e2e_ldap synodctl)
   add_test(NAME e2e.ldap_active COMMAND test_e2e_ldap active)
   set_tests_properties(e2e.ldap_active PROPERTIES
-    LABELS "it;nightly" TIMEOUT 900 RUN_SERIAL ON)
+    LABELS it TIMEOUT 900)
 endif()
 
-foreach(topic conflicts diff health keyless retries rollback setup)
+foreach(topic conflicts diff health keyless retries rollback setup versions)
   include(${CMAKE_CURRENT_SOURCE_DIR}/${topic}.cmake)
 endforeach()
 
-# e2e_short(NAME PATTERN): the cases of a long test that the push tier runs.
+# e2e_short(NAME PATTERN): the cases of a long test that CI runs.
 function(e2e_short name pattern)
   add_test(NAME e2e.${name}_short COMMAND test_e2e_${name})
   set_tests_properties(e2e.${name}_short PROPERTIES LABELS it TIMEOUT 900
@@ -471,3 +471,5 @@ e2e_short(pair "test_postgres_*_end_equal")
 e2e_short(repair test_one_way_follows_its_plan_and_is_undone)
 e2e_short(rollback "test_rollback_of_sqlite_and_postgres_*")
 e2e_short(stopped test_the_source_never_waits)
+e2e_short(switch "test_*_killed")
+e2e_short(verify "test_schedule_*")

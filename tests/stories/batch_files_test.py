@@ -78,7 +78,7 @@ class FilesStory(Story):
 
 
 class Formats(FilesStory):
-    def test_archives(self):
+    def test_short_archives(self):
         db = Sqlite(self, "db")
         db.sql(f"{ITEM}; CREATE TABLE other (id int PRIMARY KEY, name text)")
         self.start(db, {"i*": "item", "all*.zip#other*.csv": "other"})
@@ -148,7 +148,7 @@ class Formats(FilesStory):
         self.deliver("good.gz", gzip.compress(csv([1]).encode()))
         self.wait_ids([1])
 
-    def test_parquet_keeps_values(self):
+    def test_short_parquet_keeps_values(self):
         self.need_writers()
         db = Postgres(self, timezone="UTC").database("db")
         db.sql("""CREATE TABLE item (id bigint PRIMARY KEY, name text, price numeric(38,10),
@@ -212,7 +212,7 @@ class Formats(FilesStory):
             at timestamp, t time, ok boolean)""")
         self.start(db, {"*.xlsx#prices": "item"})
 
-    def test_workbooks(self):
+    def test_short_workbooks(self):
         self.start_books()
         rows = self.write_book("shared.xlsx", 1)
         rows += self.write_book("inline.xlsx", 3, constant_memory=True, date_1904=True)

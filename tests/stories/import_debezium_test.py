@@ -230,7 +230,7 @@ class BesideDebezium(KafkaStory):
             INSERT INTO outbox VALUES (1, 'order', '7', 'placed', '{"n": 2}');
             DELETE FROM outbox; INSERT INTO item VALUES (2)""", (1, 3))
 
-    def test_taking_over(self):
+    def test_short_taking_over(self):
         db = Postgres(self).database("crm")
         db.sql("CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1)")
         config = debezium_config(db, "shop")
