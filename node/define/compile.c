@@ -487,6 +487,16 @@ static int end_diff(struct compile *c, struct err *e)
 	return rc;
 }
 
+static void note_unreached(struct compile *c)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		const struct compile_connection *k = &c->connections[i];
+
+		if (k->node || k->away)
+			c->plan->unreached |= catalog_bit(k->definition->id);
+	}
+}
+
 static int compile_all(struct compile *c, struct err *e)
 {
 	begin_definition(c);
@@ -515,6 +525,7 @@ static int compile_all(struct compile *c, struct err *e)
 	compile_writers(c);
 	compile_check_netting(c);
 	compile_check(c);
+	note_unreached(c);
 	if (c->is_broken)
 		return 0;
 	int rc = settle_definition(c, e);

@@ -110,6 +110,8 @@ struct define_env {
 	const struct define_inventories *inventories; /* NULL: none is used */
 };
 
+struct line_counts; /* line.h */
+
 struct define_change {
 	char mark;                                     /* + ~ - ! = */
 	const char *what, *class_name, *text, *repair; /* repair may be NULL */
@@ -122,6 +124,7 @@ struct define_change {
 	const char *likewise;
 	bool is_repeated;
 	bool is_login_refused, needs_authority; /* as in DefineChange */
+	struct line_counts *counts;             /* NULL: it counts nothing */
 };
 
 /* A table that a pattern means, and that not all sides have: what `apply` could
@@ -145,6 +148,8 @@ struct define_plan {
 	struct define_change *changes;
 	size_t n_changes, changes_cap;
 	size_t n_failed; /* findings that stand in the way */
+	/* Connections that are away, or that only other nodes reach. */
+	connection_set unreached;
 	struct define_lone *lone;
 	size_t n_lone, lone_cap;
 	/* Of syncs of two sides: each table that a pattern has met. */
@@ -169,6 +174,12 @@ void define_plan_clear(struct define_plan *p);
 /* Make what sides lack, while the text is there. What could not be made is a
  * failed check of the plan. Then plan anew: the tables are known by then. */
 void define_create(const struct define_env *env, struct define_plan *p);
+
+/* Do two connections of this connector have one address? False if it has no
+ * options that form an address. */
+bool define_is_same_address(const struct connector *connector,
+			    const Synod__Definition__Connection *a,
+			    const Synod__Definition__Connection *b);
 
 /* The table of all keys that a definition may contain. */
 const struct config_field *define_fields(void);

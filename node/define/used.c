@@ -82,25 +82,24 @@ void compile_use(struct compile *c, const Synod__Definition__Sync *s)
 
 /* -- of the text ----------------------------------------------------------- */
 
-static const char *address_part(const struct compile_connection *k,
+static const char *address_part(const Synod__Definition__Connection *k,
 				const struct connector_option *o)
 {
 	const char *value = o->preset ? o->preset : "";
 
-	for (size_t i = 0; i < k->definition->n_options; i++)
-		if (strcmp(k->definition->options[i]->name, o->name) == 0)
-			value = k->definition->options[i]->value;
+	for (size_t i = 0; i < k->n_options; i++)
+		if (strcmp(k->options[i]->name, o->name) == 0)
+			value = k->options[i]->value;
 	return strcmp(value, "localhost") == 0 ? "127.0.0.1" : value;
 }
 
-static bool is_same_database(const struct compile_connection *a,
-			     const struct compile_connection *b)
+bool define_is_same_address(const struct connector *connector,
+			    const Synod__Definition__Connection *a,
+			    const Synod__Definition__Connection *b)
 {
 	bool has_address = false;
 
-	if (a == b || !a->connector || a->connector != b->connector)
-		return false;
-	for (const struct connector_option *o = a->connector->options;
+	for (const struct connector_option *o = connector->options;
 	     o && o->name; o++) {
 		if (o->is_address &&
 		    strcmp(address_part(a, o), address_part(b, o)) != 0)
@@ -108,6 +107,14 @@ static bool is_same_database(const struct compile_connection *a,
 		has_address |= o->is_address;
 	}
 	return has_address;
+}
+
+static bool is_same_database(const struct compile_connection *a,
+			     const struct compile_connection *b)
+{
+	return a != b && a->connector && a->connector == b->connector &&
+	       define_is_same_address(a->connector, a->definition,
+				      b->definition);
 }
 
 static bool is_in_force(struct compile *c, const struct use *use)

@@ -239,17 +239,31 @@ static void follow_where(const struct ledger_world *w,
 	}
 }
 
+static bool was_gate_closed(const struct catalog *before,
+			    const struct catalog_table *t)
+{
+	const struct catalog_table *old = catalog_current(before, t->table->id);
+
+	return old ? write_gate_is_closed(old)
+		   : sync_is_shadow(catalog_sync(before, t->sync->id));
+}
+
+bool ledger_copy_is_resynchronized(const struct catalog *before,
+				   const struct catalog_table *t,
+				   const Synod__Definition__Side *s)
+{
+	return !write_gate_is_closed(t) && s != t->table->sides[0] &&
+	       (is_comparison_due(before, t, s) ||
+		(was_gate_closed(before, t) && !catalog_is_load_off(t->sync)));
+}
+
 /* While the gate is closed, others write the table: what was seen of it no
  * longer holds, and it is compared once the gate opens. */
 static void follow_gate(const struct ledger_world *w,
 			const struct catalog *before,
 			const struct catalog_table *t, struct ledger_copy copy)
 {
-	const struct catalog_table *old =
-		catalog_current(before, copy.table_id);
-	const bool was_closed =
-		old ? write_gate_is_closed(old)
-		    : sync_is_shadow(catalog_sync(before, t->sync->id));
+	const bool was_closed = was_gate_closed(before, t);
 	Synod__Command__Sight unseen;
 
 	if (!side_of_copy(w->catalog, copy) ||

@@ -52,5 +52,10 @@ void ledger_copy_take_altered(const struct ledger_world *w,
  * `where`. */
 void ledger_copy_follow(const struct ledger_world *w,
 			const struct catalog *before);
+/* For plans: would that make this side equal to the first one, deletes
+ * included? The table belongs to the new revision. */
+bool ledger_copy_is_resynchronized(const struct catalog *before,
+				   const struct catalog_table *t,
+				   const Synod__Definition__Side *s);
 
 #endif
