@@ -106,14 +106,16 @@ static void find_outcome(struct runner_task *t, struct runner_entry *entry)
 	blob_unref(blob);
 }
 
-/* Without an outcome a batch goes to the other sides of its syncs. */
+/* Without an outcome a batch goes to the other sides of its syncs. In a
+ * bidirectional sync the target's own batches count, too: a conflict in one
+ * segment sends rows back, and they wait for the transaction's last segment. */
 static bool is_of_our_sync(const struct runner_task *t, uint32_t source_id)
 {
 	const Synod__Definition__Sync *sync =
 		catalog_sync(t->spec.catalog, task_sync(t->id));
 
 	if (source_id == task_connection(t->id))
-		return false;
+		return sync && sync->is_two_way;
 	/* Of a site that came behind our catalog, or has gone before it. */
 	if (sync && sync->is_two_way && sync->has_sites)
 		return true;
