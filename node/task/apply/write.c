@@ -223,6 +223,18 @@ static bool split_transaction(struct apply *a, struct answer *answer)
 	return true;
 }
 
+/* Sorting can break a valid history, for example one in which rows pass a
+ * unique value on. Only a refusal in log order says something about a row. */
+static bool may_blame_order(const struct apply_group *group,
+			    const struct apply_rejects *rejects)
+{
+	bool is_refused = rejects->n == 0;
+
+	for (size_t i = 0; i < rejects->n; i++)
+		is_refused |= rejects->list[i].verdict == APPLY_REFUSED;
+	return group->is_arranged && is_refused;
+}
+
 /* Gives the wait until the next step, and clears the rejects. */
 static int64_t take_answer(struct apply *a, const struct apply_group *group,
 			   int64_t from_us, struct answer *answer)
@@ -248,7 +260,7 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 		end_written_group(a, group->n, from_us);
 	rejects_convert(a, rejects);
 	overwrite_suspect(a, rejects);
-	if (rc == ERR_DATA && group->is_arranged && rejects->n == 0)
+	if (rc == ERR_DATA && may_blame_order(group, rejects))
 		a->group.is_order_fixed = true;
 	else if (rc == ERR_DATA &&
 		 (past_take(a, rejects) ||
@@ -329,6 +341,8 @@ struct apply_turn phase_write(struct apply *a)
 	else if (rc == 0)
 		group.n = pairs_join(a, group.n);
 	rebuild_spare(a, group.n);
+	/* What rules and conversions reject does not depend on the order. */
+	group.is_arranged &= rc == 0;
 	if (rc == 0)
 		copy_send(a, &group);
 	if (rc == 0)

@@ -431,6 +431,21 @@ static void test_rows_are_locked_in_the_order_of_their_keys(void **state)
 	ASSERT_KEYS(r, 2, 2, 70, 300);
 }
 
+static void test_only_the_log_order_leads_to_a_dead_letter(void **state)
+{
+	struct rig *r = *state;
+
+	r->connector.traits.locks_in_order = true;
+	r->refused_key = 2;
+	RIG_TXN(r, 3, 300, 2, 300);
+	for (int i = 0; i < 5 && !r->n_asked; i++)
+		rig_step(r);
+	r->refused_key = 0;
+	rig_steps(r, 3);
+	assert_int_equal(r->n_proposed, 0);
+	ASSERT_KEYS(r, 300, 2, 300);
+}
+
 /* Where it is stuck when so much time has passed; "": it is not. */
 static const char *stuck_phase(struct rig *r)
 {
@@ -505,6 +520,7 @@ int main(void)
 	cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_rows_are_locked_in_the_order_of_their_keys),
+		TEST(test_only_the_log_order_leads_to_a_dead_letter),
 		TEST(test_apply_gathers_what_is_there),
 		TEST(test_an_older_target_is_named_before_it_is_written),
 		TEST(test_apply_takes_more_before_a_row_waits),
