@@ -574,10 +574,12 @@ static bool waits_behind(const struct apply *a, size_t letter)
 	return false;
 }
 
-/* Perhaps an earlier announcement came in late, and ours is void. */
+/* Perhaps an earlier announcement came in late, and ours is void. All letters
+ * that named it count as one failed attempt. */
 static void note_ignored(struct apply *a, const struct letter *l)
 {
-	if (l->begun_index != a->announcement.index)
+	if (l->begun_index != a->announcement.index ||
+	    a->announcement.state != PROPOSAL_DONE)
 		return;
 	a->letters.n_ignored++;
 	a->announcement.state = PROPOSAL_WANTED;
@@ -604,7 +606,6 @@ static void conclude_letter(struct apply *a, struct letter *l)
 			 (where != PARKING_TAKEN && is_from_parked(a, row));
 	if (must_wait || (where != PARKING_TAKEN && l->kind == LETTER_REFUSED))
 		note_ignored(a, l);
-	a->letters.n_ignored++;
 	if (must_wait) {
 		l->proposal.state = PROPOSAL_WANTED;
 		return;

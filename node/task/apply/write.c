@@ -133,6 +133,7 @@ static void end_written_group(struct apply *a, size_t n, int64_t from_us)
 	else
 		pace_group(a, n, apply_now(a) - from_us);
 	a->is_fresh = false;
+	a->letters.n_ignored = 0;
 	a->written_us = apply_now(a);
 	breaker_written(a);
 	count_applied(a, &count, apply_now(a) - from_us);

@@ -354,6 +354,28 @@ static void test_letter_of_a_parked_key_that_is_not_taken_blocks(void **state)
 	assert_int_equal(r->n_writes, 0);
 }
 
+/* One command resolves many conflicts while changes of their rows are being
+ * added to the dead letters. The ledger ignores these, but is not full. */
+static void test_keys_that_are_released_together_do_not_block(void **state)
+{
+	enum { N = 8 };
+	struct rig *r = *state;
+
+	for (int64_t key = 1; key <= N; key++)
+		rig_park(r, key);
+	RIG_TXN(r, 3, 1, 2, 3, 4, 5, 6, 7, 8, 13);
+	r->refused_key = 13;
+	rig_steps(r, 3);
+	assert_int_equal(r->n_proposed, N);
+	r->n_parked = 0;
+	r->is_full = true;
+	for (size_t i = 0; i < N; i++)
+		rig_fate(r, i, 4 + i);
+	rig_steps(r, 3);
+	assert_int_equal(apply_state(r->apply), TASK_RUNNING);
+	assert_int_equal(r->n_proposed, N + 1);
+}
+
 static void test_letter_names_where_its_task_began(void **state)
 {
 	struct rig *r = *state;
@@ -514,6 +536,7 @@ int main(void)
 		TEST(test_letter_of_a_replay_is_a_letter_of_its_entry),
 		TEST(test_letters_that_are_tried_again_are_counted),
 		TEST(test_letter_of_a_parked_key_that_is_not_taken_blocks),
+		TEST(test_keys_that_are_released_together_do_not_block),
 		TEST(test_letter_names_where_its_task_began),
 		TEST(test_no_letter_of_what_an_older_target_had),
 		TEST(test_no_letter_of_what_it_had_of_a_paused_table),
