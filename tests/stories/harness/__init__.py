@@ -1,5 +1,11 @@
 """Harness for integration stories. See docs/internals/testing.md."""
 
+import sys
+from pathlib import Path
+
+# The soak test in bench/ provides the sandbox and the database servers.
+sys.path.append(str(Path(__file__).resolve().parents[3] / "bench"))
+
 from .api import Faults, MockApi, Proxy, Request, Response, route
 from .cluster import Cluster, template
 from .databases import Mariadb, Postgres, SqlError, Sqlite

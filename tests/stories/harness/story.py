@@ -5,21 +5,18 @@ import os
 import random
 import shutil
 import signal
-import socket
-import subprocess
 import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
+from soak.lab.sandbox import Sandbox
+
 SOURCE = Path(__file__).resolve().parents[3]
 BUILD = Path(os.environ.get("SYNOD_BUILD", SOURCE / "build/release")).resolve()
 SEED = int(os.environ.get("SYNOD_SEED") or random.randrange(1, 1 << 31))
 DEADLINE_S = int(os.environ.get("SYNOD_DEADLINE_S", 120))
-
-# The same blocks and locks as in bench/ports.c, which the other tests use.
-PORTS_LOW, PORTS_HIGH, PORTS_BLOCK = 20032, 32000, 64
 
 
 def wait_until(condition, what="a condition", timeout=DEADLINE_S):
@@ -41,37 +38,6 @@ def wait_until(condition, what="a condition", timeout=DEADLINE_S):
         time.sleep(0.1)
 
 
-def _reserve_block():
-    while True:
-        block = random.SystemRandom().randrange(
-            (PORTS_HIGH - PORTS_LOW) // PORTS_BLOCK)
-        lock = socket.socket(socket.AF_UNIX)
-        try:
-            lock.bind(f"\0synod-ports-{block}")
-            return lock, PORTS_LOW + block * PORTS_BLOCK
-        except OSError:
-            lock.close()
-
-
-def _is_free(port):
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind(("127.0.0.1", port))
-            return True
-        except OSError:
-            return False
-
-
-def _stop(process):
-    process.terminate()
-    try:
-        process.wait(10)
-    except subprocess.TimeoutExpired:
-        process.kill()
-        process.wait()
-
-
 class Story(unittest.TestCase):
     """A case with self.dir and self.random. A subclass calls super().setUp()."""
 
@@ -80,11 +46,8 @@ class Story(unittest.TestCase):
     def setUp(self):
         self.random = random.Random(SEED)
         self.dir = Path(tempfile.mkdtemp(prefix="story."))
-        self.dir.chmod(0o755)  # Servers may run as other users.
         self.addCleanup(self._remove_files)
-        lock, self._next_port = _reserve_block()
-        self._end_port = self._next_port + PORTS_BLOCK
-        self.addCleanup(lock.close)
+        self.sandbox = Sandbox(self.dir, self.addCleanup)
         self.reporters = []  # Each returns text to print after a failure.
 
     def _remove_files(self):
@@ -95,20 +58,11 @@ class Story(unittest.TestCase):
 
     def port(self, count=1):
         """Returns the first of `count` consecutive free loopback ports."""
-        for first in range(self._next_port, self._end_port - count + 1):
-            if all(map(_is_free, range(first, first + count))):
-                self._next_port = first + count
-                return first
-        raise RuntimeError("no free port is left in this test's block")
+        return self.sandbox.port(count)
 
     def spawn(self, name, command, **options):
         """Starts a process that logs to NAME.log and ends with the case."""
-        with open(self.dir / f"{name}.log", "ab") as log:
-            process = subprocess.Popen(
-                [str(word) for word in command], stdin=subprocess.DEVNULL,
-                stdout=log, stderr=log, **options)
-        self.addCleanup(_stop, process)
-        return process
+        return self.sandbox.spawn(name, command, **options)
 
     def wait_equal(self, read, expected, what="the expected state"):
         """Waits until read() returns `expected`, and shows a diff if not."""

@@ -1,0 +1,1 @@
+"""Temporary servers on loopback. The integration stories use them too."""
