@@ -49,4 +49,9 @@ synod_program(synod-bench
   NEEDS synod_bench_core ${run_events_needs})
 install(TARGETS synod-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
+# synod-soak looks for its package in ../share/synod.
+install(PROGRAMS synod-soak DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(DIRECTORY soak DESTINATION share/synod
+  FILES_MATCHING PATTERN "*.py" PATTERN __pycache__ EXCLUDE)
+
 add_subdirectory(api)

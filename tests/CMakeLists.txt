@@ -46,7 +46,7 @@ if(GOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld")
   string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=gold")
 endif()
 
-foreach(dir unit docs fuzz sim it chaos e2e stories apps page)
+foreach(dir unit docs fuzz sim it chaos e2e stories soak apps page)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})
   endif()

@@ -1,0 +1,1 @@
+"""The checks. None of them relies on Synod to compare rows."""

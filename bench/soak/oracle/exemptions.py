@@ -1,0 +1,15 @@
+"""Every exception that the oracle makes for what a seed did on purpose."""
+
+from dataclasses import dataclass, field
+
+
+@dataclass
+class Exemptions:
+    """A step sets its exemption before it acts, for the rest of the seed.
+    None of them affects what a database must contain at the end."""
+
+    # Synod had a documented reason to resynchronize. It then copies rows
+    # instead of transactions, reports that, and sends no deletes to a stream.
+    resynchronized: bool = False
+    # The test damaged these tables, so an alarm about them is true.
+    damaged_tables: set[str] = field(default_factory=set)

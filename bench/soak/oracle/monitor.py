@@ -1,0 +1,139 @@
+"""Reads the testbed and passes what it finds to the checkers."""
+
+import functools
+import threading
+
+from ..definition import SYNC
+from ..lab.sql import SqlError
+from ..run import POLL_S, Failure, NotYet, Verdict
+from ..shapes import STREAM
+from ..sides import Side
+from ..testbed import Testbed
+from ..workload.model import Model
+from ..workload.schema import Access
+from .alarms import false_alarms
+from .final import FinalChecker
+from .snapshots import SnapshotChecker
+from .stream import StreamChecker
+
+SNAPSHOT_INTERVAL_S = 0.3
+EVENTS_INTERVAL_S = 30
+
+
+class Monitor:
+    """Create it before the sync is applied."""
+
+    def __init__(self, bed: Testbed) -> None:
+        self._bed = bed
+        # Rows in a conflict may arrive apart from their transaction. So may
+        # the tables and columns that are added later, while they are loaded.
+        self._atomic_tables = [
+            table for table in bed.replicated_tables()
+            if table.access is Access.OWNED or not bed.shape.is_bidirectional]
+        self._lock = threading.Lock()  # Guards the next three fields.
+        self._stream = StreamChecker(bed.record, self._atomic_tables,
+                                     bed.exemptions)
+        self._last_entry = "0-0"
+        self._alarms: set[str] = set()
+
+    def start(self) -> None:
+        """Starts the continuous checks, once the initial load is done."""
+        bed = self._bed
+        for side in bed.replicas or bed.sources:
+            bed.run.start(functools.partial(self._watch_side, side))
+        bed.run.start(self._watch_events)
+        if bed.broker:
+            bed.run.start(self._watch_stream)
+
+    def wait_until_settled(self, what: str) -> None:
+        """Waits until all sides match the record and the cluster is healthy.
+        The writers must be idle."""
+        bed = self._bed
+        tables = bed.replicated_tables()
+        checker = FinalChecker(bed.record, tables)
+
+        def check_rows() -> None:
+            contents = {side.name: side.read(tables) for side in bed.sides}
+            if bed.broker:
+                contents[STREAM] = self._stream_contents(checker.model)
+            checker.check(contents)
+
+        def check() -> None:
+            check_rows()
+            self._check_health()
+            check_rows()
+        bed.run.retry(what, check)
+
+    def finish(self) -> None:
+        """Reports false alarms last, so that they hide no wrong rows."""
+        self._bed.cluster.check_alive()
+        self._read_events()
+        with self._lock:
+            self._stream.finish()
+            if self._alarms:
+                raise Failure(Verdict.FALSE_ALARM,
+                              "\n".join(sorted(self._alarms)))
+
+    def _check_health(self) -> None:
+        cluster = self._bed.cluster
+        state = cluster.rows("sync", "list")[0]["state"]
+        if state != "running":
+            raise NotYet(f"the rows are right, but the sync is {state}", state)
+        status = cluster.attempt("status", "--exit-code", "-o", "table")
+        if status.returncode:
+            raise NotYet(f"the rows are right, but health is not OK\n"
+                         f"{status.stdout}", "unhealthy", Verdict.FALSE_ALARM)
+
+    def _watch_side(self, side: Side) -> None:
+        bed = self._bed
+        checker = SnapshotChecker(side.name, bed.record)
+        while True:
+            bed.run.sleep(SNAPSHOT_INTERVAL_S)
+            try:
+                snapshot = side.read(self._atomic_tables)
+            except SqlError:  # The server is down, or a table is locked.
+                continue
+            if bed.exemptions.resynchronized:
+                return
+            damaged = bed.exemptions.damaged_tables
+            checker.check([table for table in self._atomic_tables
+                           if table.name not in damaged], snapshot)
+            bed.n_snapshots[side.name] += 1
+            bed.run.count("snapshots")
+
+    def _watch_stream(self) -> None:
+        while True:
+            self._bed.run.sleep(POLL_S)
+            self._read_stream()
+
+    def _read_stream(self) -> None:
+        assert self._bed.broker
+        with self._lock:
+            try:
+                entries = self._bed.broker.read_stream(SYNC, self._last_entry)
+            except OSError:  # The server is down.
+                return
+            for self._last_entry, message in entries:
+                self._stream.consume(message)
+        self._bed.run.count("messages", len(entries))
+
+    def _stream_contents(self, expected: Model) -> dict[str, list[str]]:
+        self._read_stream()
+        misses_deletes = self._bed.exemptions.resynchronized
+        with self._lock:
+            return {table.name: [
+                table.format(row)
+                for key, row in self._stream.copy.rows[table.name].items()
+                if key in expected.rows[table.name] or not misses_deletes]
+                for table in self._bed.replicated_tables()}
+
+    def _watch_events(self) -> None:
+        """The cluster does not keep all the events of a long run."""
+        while True:
+            self._bed.run.sleep(EVENTS_INTERVAL_S)
+            self._read_events()
+
+    def _read_events(self) -> None:
+        events = self._bed.cluster.rows("events", "-n", "1000")
+        with self._lock:
+            self._alarms.update(false_alarms(events, self._bed.exemptions))

@@ -1,0 +1,113 @@
+"""The course of one seed, from the initial load to the last check."""
+
+import functools
+import threading
+import time
+from random import Random
+
+from .oracle.monitor import Monitor
+from .plan import SECONDS_PER_STEP, Plan
+from .run import POLL_S
+from .steps import Kind, faults
+from .steps.defects import DEFECTS
+from .testbed import Testbed
+from .workload import transactions
+from .workload.writer import Writer
+
+ROLLBACK_SHARE = 0.03
+# If the steps take this many times longer than planned, the writers slow down.
+OVERTIME_FACTOR = 2
+
+
+class Scenario:
+    def __init__(self, plan: Plan, bed: Testbed) -> None:
+        self._plan = plan
+        self._bed = bed
+        self._run = bed.run
+        self._monitor = Monitor(bed)
+        self._steps_done = threading.Event()
+
+    def play(self) -> None:
+        """Returns if the seed is right, and raises Failure otherwise."""
+        self._start_sync()
+        self._monitor.start()
+        if self._plan.options.plant:
+            self._plant(self._plan.options.plant)
+        self._write_and_disturb()
+        if self._bed.shape.is_bidirectional:
+            self._end_with_conflict()
+        self._run.log("the writers have stopped")
+        self._monitor.wait_until_settled("the sides to converge")
+        conflicts = self._bed.cluster.ctl("conflict", "export")
+        self._run.count("conflicts", conflicts.count("\n"))
+        self._monitor.finish()
+
+    def _start_sync(self) -> None:
+        bed = self._bed
+        # A link accepts connections to a dead process, so seeds that have no
+        # partition go without, and test refused connections instead.
+        if self._plan.includes(faults.partition_database):
+            bed.add_links()
+        bed.cluster.create(with_links=self._plan.includes(faults.partition))
+        self._run.start(self._watch_nodes)
+        bed.cluster.leader()
+        bed.apply_definition()
+        self._monitor.wait_until_settled("the initial load")
+        self._run.log("the initial load is complete")
+
+    def _watch_nodes(self) -> None:
+        while True:
+            self._run.sleep(POLL_S)
+            self._bed.cluster.check_alive()
+
+    def _plant(self, defect: str) -> None:
+        writer = self._bed.writers[0]
+        transfer = transactions.transfer(writer)
+        self._bed.commit(writer, transfer)
+        self._monitor.wait_until_settled("a transfer to arrive")
+        self._run.log(f"planting a defect: {defect}")
+        with self._bed.paused():  # Synod could otherwise repair it first.
+            DEFECTS[defect](self._bed, transfer)
+
+    def _write_and_disturb(self) -> None:
+        run = self._run
+        writers = [run.start(functools.partial(self._write, writer))
+                   for writer in self._bed.writers]
+        steps = [run.start(functools.partial(self._perform_steps, kind))
+                 for kind in Kind]
+        run.sleep(self._plan.options.seconds)
+        run.wait_for(steps)
+        self._steps_done.set()
+        run.wait_for(writers)
+
+    def _write(self, writer: Writer) -> None:
+        options, rng = self._plan.options, writer.random
+        mix = (transactions.BIDIRECTIONAL_MIX
+               if self._bed.shape.is_bidirectional else transactions.MIX)
+        rate = options.rate / len(self._bed.writers)
+        overtime = time.monotonic() + options.seconds * OVERTIME_FACTOR
+        while not self._steps_done.is_set():
+            generate = rng.choices(list(mix), list(mix.values()))[0]
+            writer.commit(generate(writer), rng.random() < ROLLBACK_SHARE)
+            self._run.sleep(rng.expovariate(
+                rate if time.monotonic() < overtime else 1))
+
+    def _perform_steps(self, kind: Kind) -> None:
+        started = time.monotonic()
+        for index, step in enumerate(self._plan.steps[kind]):
+            rng = Random(f"{self._plan.seed} {kind.value} {index}")
+            late_s = time.monotonic() - started - index * SECONDS_PER_STEP
+            self._run.sleep(max(0, -late_s) + rng.uniform(0.3, 2))
+            self._run.log(step.name)
+            step.perform(self._bed, rng)
+            self._run.count(kind.value)
+
+    def _end_with_conflict(self) -> None:
+        """Makes the last write a large transaction with a certain conflict.
+        Later writes could otherwise hide a stall by ending it."""
+        bed = self._bed
+        rng = Random(f"{self._plan.seed} last conflict")
+        first, last = rng.sample(bed.writers, 2)
+        with bed.paused():
+            bed.commit(first, transactions.set_prices(first))
+            bed.commit(last, transactions.import_documents(last))

@@ -1,0 +1,95 @@
+"""Changes to the columns of replicated tables, made on one side at a time."""
+
+import dataclasses
+from collections.abc import Iterator
+from random import Random
+
+from ..lab.sql import SqlError
+from ..sides import Side
+from ..testbed import Testbed
+from ..workload.schema import Value
+from .registry import Kind, step
+
+GROUP = "migrations"
+
+
+def _in_turn(bed: Testbed, rng: Random) -> Iterator[Side]:
+    for side in rng.sample(bed.sides, len(bed.sides)):
+        yield side
+        bed.run.sleep(rng.choice((0, 1, 2)))
+
+
+def _alter(bed: Testbed, side: Side, statement: str, probe: str) -> None:
+    """Runs a statement that changes whether the query `probe` is valid. That
+    shows if an attempt took effect just before a crash."""
+    def is_valid() -> bool:
+        try:
+            side.db.sql(probe)
+            return True
+        except SqlError as error:
+            if "column" in str(error):
+                return False
+            raise
+
+    def attempt() -> None:
+        if is_valid() == was_valid:
+            side.db.sql(statement)
+    bed.run.log(f"  {side.name}: {statement}")
+    was_valid = bed.run.retry(f"a query on {side.name}", is_valid)
+    bed.run.retry(f"a migration on {side.name}", attempt)
+
+
+def _expect_column(bed: Testbed, name: str, column: str, kind: str,
+                   default: Value = None) -> None:
+    """Includes a column in the final check."""
+    table = bed.record.schema[name]
+    bed.record.schema[name] = dataclasses.replace(
+        table, columns={**table.columns, column: kind},
+        defaults={**table.defaults, column: default})
+
+
+@step(Kind.ACTION, GROUP)
+def add_column(bed: Testbed, rng: Random) -> None:
+    """Adds a column, which each writer uses as soon as its side has it."""
+    table = rng.choice(("customer", "stock"))
+    column = f"extra{len(bed.record.schema[table].columns)}"
+    default = rng.choice((None, None, 7))
+    for side in _in_turn(bed, rng):
+        _alter(bed, side, f"ALTER TABLE {table} ADD COLUMN {column} bigint "
+               f"DEFAULT {default or 'NULL'}",
+               f"SELECT max({column}) FROM {table}")
+        for writer in bed.writers:
+            if writer.side is side:
+                writer.new_columns.append((table, column))
+    _expect_column(bed, table, column, "bigint", default)
+
+
+@step(Kind.ACTION, GROUP)
+def widen_column(bed: Testbed, rng: Random) -> None:
+    """Raises the maximum length of a column."""
+    kind = f"varchar({50 + bed.run.counts[Kind.ACTION.value]})"
+    for side in _in_turn(bed, rng):
+        if side.WIDEN_COLUMN:
+            bed.sql(side, side.WIDEN_COLUMN.format("customer", "name", kind))
+
+
+# SQLite refuses to drop a column that a capture trigger refers to.
+@step(Kind.ACTION, GROUP, lambda shape: "sqlite" not in shape.sources)
+def drop_column(bed: Testbed, rng: Random) -> None:
+    """Drops an unused column, which pauses its table meanwhile."""
+    table = bed.record.schema["orders"]
+    bed.exemptions.resynchronized = True
+    for column in table.spare_columns:
+        for side in _in_turn(bed, rng):
+            _alter(bed, side, f"ALTER TABLE orders DROP COLUMN {column}",
+                   f"SELECT max({column}) FROM orders")
+    bed.record.schema["orders"] = dataclasses.replace(table, spare_columns={})
+
+
+@step(Kind.ACTION, GROUP)
+def include_column(bed: Testbed, rng: Random) -> None:
+    """Starts to replicate a column that the definition left out."""
+    bed.definition.tables["customer"] = []
+    bed.apply_definition()
+    for column, kind in bed.record.schema["customer"].spare_columns.items():
+        _expect_column(bed, "customer", column, kind)

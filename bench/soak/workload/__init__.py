@@ -1,0 +1,1 @@
+"""The application: a shop whose writers record what they commit."""

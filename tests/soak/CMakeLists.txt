@@ -1,0 +1,27 @@
+# Seeds of the soak test in bench/soak, and tests of that test.
+function(soak_test name label)
+  add_test(NAME soak.${name} COMMAND ${ARGN}
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/bench)
+  set(environment SYNOD=${PROJECT_BINARY_DIR}
+    PYTHONPATH=${PROJECT_SOURCE_DIR}/bench
+    MYPY_CACHE_DIR=${CMAKE_CURRENT_BINARY_DIR}/mypy)
+  set_tests_properties(soak.${name} PROPERTIES
+    LABELS ${label} TIMEOUT 1800 ENVIRONMENT "${environment}")
+endfunction()
+
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+soak_test(types unit mypy --strict soak synod-soak ${here})
+soak_test(style unit flake8 --jobs=1 --max-line-length=80 --max-complexity=10
+  soak synod-soak ${here})
+soak_test(oracle unit python3 -B ${here}/oracle_test.py)
+soak_test(command unit python3 -B ${here}/command_test.py)
+soak_test(planted it python3 -B ${here}/planted_test.py)
+soak_test(cleanup it python3 -B ${here}/cleanup_test.py)
+
+# One seed for each shape. Synod can still lose writes in the omitted steps; see
+# docs/operations/soak-test.md.
+foreach(seed RANGE 1 8)
+  soak_test(seed_${seed} it ${PROJECT_SOURCE_DIR}/bench/synod-soak ${seed}
+    --verbose --without migrations,table-pauses,lost-positions)
+endforeach()
+synod_runs(it synodd synodctl)
