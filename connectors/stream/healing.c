@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/advice.h"
+#include "base/map.h"
 #include "connectors/stream/keyless.h"
 #include "connectors/where.h"
 #include "proto/keyless.h"
@@ -113,13 +114,38 @@ int healing_check_probe(const struct position_tables *p,
 	return 0;
 }
 
+static void copy_distinct_keys(const struct capture_probe *probe,
+			       struct healing_probe *out)
+{
+	struct map *seen = map_new();
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < probe->n; i++)
+		bytes += probe->keys[i].len;
+	out->keys = mem_alloc((probe->n + 1) * sizeof *out->keys + bytes);
+	out->n = 0;
+	uint8_t *at = (uint8_t *)(out->keys + probe->n);
+
+	for (size_t i = 0; i < probe->n; i++) {
+		const struct bytes key = probe->keys[i];
+
+		map_put(seen, key, (struct bytes){0});
+		if (map_count(seen) == out->n)
+			continue;
+		out->keys[out->n++] = (struct bytes){at, key.len};
+		if (key.len)
+			memcpy(at, key.data, key.len);
+		at += key.len;
+	}
+	map_free(seen);
+}
+
 int healing_accept_probe(struct position_tables *p,
 			 const struct capture_setup *setup,
 			 const struct capture_probe *probe,
 			 struct healing_probe *out, struct err *e)
 {
 	const size_t place = align_place(setup, probe->table_id);
-	size_t bytes = 0;
 
 	if (place < setup->n_tables && keyless_is(setup->tables[place].table))
 		return keyless_load_probe(p, probe, e);
@@ -132,19 +158,10 @@ int healing_accept_probe(struct position_tables *p,
 		healing_check_probe(p, setup, probe, &out->is_restore, e);
 	if (rc)
 		return rc;
-	for (size_t i = 0; i < probe->n; i++)
-		bytes += probe->keys[i].len;
 	out->table = &setup->tables[place];
-	out->n = probe->n;
 	out->is_last = probe->is_last;
 	out->writer = probe->writer;
-	out->keys = mem_alloc((out->n + 1) * sizeof *out->keys + bytes);
-	uint8_t *at = (uint8_t *)(out->keys + out->n);
-	for (size_t i = 0; i < out->n; at += out->keys[i++].len) {
-		out->keys[i] = (struct bytes){at, probe->keys[i].len};
-		if (out->keys[i].len)
-			memcpy(at, probe->keys[i].data, out->keys[i].len);
-	}
+	copy_distinct_keys(probe, out);
 	return 1;
 }
 

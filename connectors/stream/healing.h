@@ -28,7 +28,7 @@ int healing_check_probe(const struct position_tables *p,
 /* A capture_probe that waits for its answer. Zeroed, there is none. */
 struct healing_probe {
 	const struct connector_table *table; /* of the setup; NULL: none */
-	struct bytes *keys;                  /* owned */
+	struct bytes *keys;                  /* owned; without duplicates */
 	size_t n;
 	bool is_last, is_restore;
 	uint64_t writer;

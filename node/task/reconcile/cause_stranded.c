@@ -58,13 +58,25 @@ static void list_stranded(struct reconcile_job *j)
 	x->is_listed = NULL;
 }
 
+/* A row that waits at several targets has a dead letter for each. */
+static bool is_key_taken(const struct stranded *x, size_t n, struct bytes key)
+{
+	struct value_reader in = value_reader(value_buf_view(&x->key_bytes));
+
+	for (size_t i = 0; i < n; i++)
+		if (bytes_compare(value_read_bytes(&in), key) == 0)
+			return true;
+	return false;
+}
+
 static bool take_stranded(void *arg, const struct task_stranded *s)
 {
 	struct reconcile_job *j = arg;
 	struct reconcile_request *q = &j->request;
 	struct stranded *x = j->data;
 
-	if (s->table_id != q->item.table->table->id)
+	if (s->table_id != q->item.table->table->id ||
+	    is_key_taken(x, q->n_keys, s->key))
 		return true;
 	if (q->n_keys == STRANDED_ROWS ||
 	    (q->n_keys && x->key_bytes.len + s->key.len > LIMIT_PROBE_BYTES)) {
