@@ -43,6 +43,14 @@ static void skip_bytes(struct bytes *at, size_t len)
 	at->len -= len;
 }
 
+/* Two dashes need a space or a control character after them. */
+static bool is_line_comment(struct bytes at)
+{
+	return begins_with(at, "#") ||
+	       (begins_with(at, "--") &&
+		(at.len == 2 || at.data[2] <= ' ' || at.data[2] == 0x7f));
+}
+
 static void skip_line(struct bytes *at)
 {
 	while (at->len && *at->data != '\n')
@@ -76,8 +84,7 @@ static void skip_blanks(struct bytes *at)
 	for (;;) {
 		if (at->len && is_blank(*at->data))
 			skip_bytes(at, 1);
-		else if (begins_with(*at, "#") || begins_with(*at, "-- ") ||
-			 begins_with(*at, "--\t") || begins_with(*at, "--\n"))
+		else if (is_line_comment(*at))
 			skip_line(at);
 		else if (skip_version(at))
 			continue;
@@ -162,6 +169,38 @@ static void accept_if_exists(struct bytes *at)
 	}
 }
 
+/* Skips the assignments of SET STATEMENT and the FOR after them. That word may
+ * also occur in a value: in parentheses, or as the name of a variable. */
+static bool skip_settings(struct bytes *at)
+{
+	size_t depth = 0;
+	struct token t;
+
+	for (;;) {
+		skip_blanks(at);
+		const bool is_variable = begins_with(*at, "@");
+
+		depth += begins_with(*at, "(");
+		depth -= depth && begins_with(*at, ")");
+		if (!next_token(at, &t) || (is_variable && !next_token(at, &t)))
+			return false;
+		if (!depth && !is_variable && is_key_word(&t, "for"))
+			return true;
+	}
+}
+
+/* MariaDB logs the prefix SET STATEMENT ... FOR, which may be repeated. It
+ * writes nothing, because its values cannot call stored functions. */
+static struct bytes without_prefix(struct bytes text)
+{
+	struct bytes at = text;
+
+	while (accept_word(&at, "set") && accept_word(&at, "statement") &&
+	       skip_settings(&at))
+		text = at;
+	return text;
+}
+
 /* -- kinds ----------------------------------------------------------------- */
 static struct statement of_tables(enum statement_kind kind, struct bytes at,
 				  bool is_temporary)
@@ -243,6 +282,7 @@ struct statement my_statement_read_created(struct bytes text, bool *is_index)
 {
 	struct token t;
 
+	text = without_prefix(text);
 	if (!accept_word(&text, "create"))
 		return nothing;
 	if (accept_word(&text, "table"))
@@ -310,6 +350,7 @@ static struct statement read_alter(struct bytes at)
 	accept_word(&at, "online");
 	accept_word(&at, "offline");
 	bool is_ignoring = accept_word(&at, "ignore");
+	accept_word(&at, "online");
 	if (!accept_word(&at, "table"))
 		return nothing;
 	struct statement s = of_tables(STATEMENT_ALTER, at, false);
@@ -432,7 +473,7 @@ static bool is_harmless_statement(const struct token *t, struct bytes behind)
 
 struct statement my_statement_read(struct bytes text)
 {
-	struct bytes at = text;
+	struct bytes at = without_prefix(text);
 	struct token t;
 
 	if (!next_token(&at, &t))
@@ -566,7 +607,7 @@ static void accept_options(struct bytes *at)
 
 bool my_statement_is_of_server(struct bytes text, struct bytes database)
 {
-	struct bytes at = text;
+	struct bytes at = without_prefix(text);
 	struct statement_name name;
 
 	bool is_insert =

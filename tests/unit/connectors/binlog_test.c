@@ -704,6 +704,56 @@ static void test_statement_names_what_it_creates(void **state)
 	expect_created("CREATE USER t IDENTIFIED BY 'on t'", NULL, false);
 }
 
+static void expect_prefix_is_ignored(const char *prefix)
+{
+	static const struct {
+		const char *sql, *names;
+		enum statement_kind kind;
+	} list[] = {
+		{"alter table t add n int", ".t;", STATEMENT_ALTER},
+		{"alter ignore online table t force", ".t;", STATEMENT_ALTER},
+		{"drop index i on t", ".t;", STATEMENT_ALTER},
+		{"truncate d.t", "d.t;", STATEMENT_TRUNCATE},
+		{"rename table a to b", ".a;.b;", STATEMENT_RENAME},
+		{"drop table t", ".t;", STATEMENT_DROP},
+		{"optimize table t", "", STATEMENT_OTHER},
+		{"analyze table t persistent for all", "", STATEMENT_OTHER},
+		{"set password for u = 'x'", "", STATEMENT_OTHER},
+		{"update t set a = 'for optimize'", "", STATEMENT_CHANGE},
+		{"analyze delete from t", "", STATEMENT_CHANGE},
+		{"create table u select f()", "", STATEMENT_CHANGE},
+	};
+	char sql[256];
+
+	for (size_t i = 0; i < sizeof list / sizeof *list; i++) {
+		snprintf(sql, sizeof sql, "%s%s", prefix, list[i].sql);
+		expect_names(sql, list[i].kind, list[i].names);
+	}
+	snprintf(sql, sizeof sql, "%screate index i on t(a)", prefix);
+	expect_created(sql, "t", true);
+	snprintf(sql, sizeof sql, "%sdelete from mysql.t", prefix);
+	assert_true(my_statement_is_of_server(bytes_of(sql), bytes_of("app")));
+}
+
+static void test_statement_ignores_harmless_prefixes(void **state)
+{
+	static const char *const prefixes[] = {
+		"SET STATEMENT lock_wait_timeout=5 FOR ",
+		"set statement a = 'x for (', b = \"for\", c = '(' for\n",
+		"/* for */ set /**/ statement a = 1 -- for drop\n for/**/",
+		"set statement a = substring('xy' from 1 for 1) for ",
+		"set statement a = @for, b = @@global.b for ",
+		"set statement a = 1 for set statement b = 2 for ",
+		"/*M!100102 set statement a = 1.5 for */ ",
+		"--\r\n-- a migration\r\n",
+	};
+
+	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+		expect_prefix_is_ignored(prefixes[i]);
+	expect_names("set statement a = (1 for optimize table t",
+		     STATEMENT_CHANGE, "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -728,6 +778,7 @@ int main(void)
 		cmocka_unit_test(
 			test_gtids_advance_as_far_as_a_history_has_them),
 		cmocka_unit_test(test_statement_names_what_it_creates),
+		cmocka_unit_test(test_statement_ignores_harmless_prefixes),
 		cmocka_unit_test(test_history_knows_what_is_newer),
 		cmocka_unit_test(test_charset_knows_what_iconv_does_not),
 		cmocka_unit_test(test_charset_is_what_the_server_means),
