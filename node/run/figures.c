@@ -87,11 +87,33 @@ static void pack_task(struct parcel *p, uint32_t task_id,
 	pack_tables(p, &f->capture);
 }
 
+struct clock_readings {
+	uint64_t peers[LIMIT_NODES];
+	int64_t us[LIMIT_NODES];
+};
+
+static void pack_clocks(const struct figures *f, struct clock_readings *r,
+			Synod__Peer__Figures *body)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < LIMIT_NODES; i++) {
+		if (!f->list[i].peer)
+			continue;
+		r->peers[n] = f->list[i].peer;
+		r->us[n++] = f->list[i].clock_reading_us;
+	}
+	body->clock_peers = r->peers;
+	body->clock_readings_us = r->us;
+	body->n_clock_peers = body->n_clock_readings_us = n;
+}
+
 /* Every task that runs here, and what time it is. */
 static struct blob *all_of_ours(struct running *run)
 {
 	size_t max = run->runner.view ? run->runner.view->tasks.n : 0, at = 0;
 	Synod__Peer__Figures body;
+	struct clock_readings readings;
 	struct runner_figures f;
 	struct parcel *parcels = mem_zero(max + 1, sizeof(*parcels));
 	Synod__Peer__TaskFigures **list = mem_zero(max + 1, sizeof(*list));
@@ -110,6 +132,7 @@ static struct blob *all_of_ours(struct running *run)
 	body.fitness = &run->fitness.told;
 	body.lease_ms = (uint32_t)(run->liveness.lease_us / 1000);
 	body.wall_us = clock_wall_us(&run->ground->clock);
+	pack_clocks(&run->figures, &readings, &body);
 	body.transfer_term = run->figures.transfer_term;
 	body.transfer_to = run->figures.transfer_to;
 	run->figures.transfer_term = run->figures.transfer_to = 0;
@@ -136,9 +159,6 @@ void figures_turn(struct running *run, int64_t now_us)
 	if (m->n < 2 || !is_time(&run->figures, now_us))
 		return;
 	atomic_store(&run->figures.has_news, false);
-	if (run->figures.due_us &&
-	    now_us - run->figures.due_us > FIGURES_EVERY_US / 2)
-		run->figures.clock_from_us = now_us + 2 * FIGURES_EVERY_US;
 	run->figures.due_us = now_us + FIGURES_EVERY_US;
 	struct blob *frame = all_of_ours(run);
 	for (size_t i = 0; i < m->n; i++) {
@@ -147,8 +167,7 @@ void figures_turn(struct running *run, int64_t now_us)
 				  WIRE_RAFT, blob_ref(frame));
 	}
 	blob_unref(frame);
-	if (now_us >= run->figures.clock_from_us)
-		figures_clock_turn(run, now_us);
+	figures_clock_turn(run, now_us);
 }
 
 void figures_ask_transfer(struct running *run, uint64_t to)
@@ -225,13 +244,11 @@ static void retain_figures(struct running *run, uint64_t peer,
 		synod__peer__figures__free_unpacked(said, NULL);
 		return;
 	}
-	forget_peer(p);
-	*p = (struct figures_peer){.peer = peer,
-				   .said = said,
-				   .heard_us = ground_now_us(run->ground),
-				   .clock_ahead_us =
-					   said->wall_us -
-					   clock_wall_us(&run->ground->clock)};
+	synod__peer__figures__free_unpacked(p->said, NULL);
+	p->peer = peer;
+	p->said = said;
+	p->heard_us = ground_now_us(run->ground);
+	figures_clock_take(run, p);
 }
 
 bool figures_take(struct running *run, uint64_t peer, const struct blob *frame)

@@ -26,7 +26,8 @@ enum {
 struct figures_peer {
 	uint64_t peer; /* 0: free */
 	int64_t heard_us;
-	int64_t clock_ahead_us; /* its clock minus ours */
+	int64_t clock_ahead_us;   /* its clock minus ours, as estimated */
+	int64_t clock_reading_us; /* that, less the delay of its last frame */
 	Synod__Peer__Figures *said;
 };
 
@@ -44,10 +45,7 @@ struct figures {
 	atomic_bool has_news; /* set by tasks */
 	/* Our clock minus that of most nodes; tasks read it, too. */
 	_Atomic int64_t clock_ahead_us;
-	bool is_clock_off; /* it was said */
-	/* Not compared before: what waited for a node that stood still tells an
-	 * old time. */
-	int64_t clock_from_us;
+	bool is_clock_off;           /* it was said */
 	struct figures_stuck *stuck; /* at most one a task */
 	size_t n_stuck;
 	int64_t stuck_due_us;
@@ -58,6 +56,8 @@ struct figures {
 void figures_forget(struct running *run, uint64_t peer);
 void figures_clear(struct figures *f);
 /* -- figures_clock.c: what time the others have ---------------------------- */
+/* Updates the peer's clock offset from p->said, which has just arrived. */
+void figures_clock_take(struct running *run, struct figures_peer *p);
 /* Compare; say it once when ours is too far from theirs. */
 void figures_clock_turn(struct running *run, int64_t now_us);
 

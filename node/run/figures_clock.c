@@ -7,6 +7,28 @@
 
 #include "node/run/running.h"
 
+/* A delay makes the sender's clock look late. So our reading of a peer is only
+ * a lower bound of its offset, and its reading of us gives the upper bound. The
+ * estimate starts at zero and moves only when a bound forces it to, which no
+ * delay does. Without an upper bound, a peer is never taken to be late. */
+void figures_clock_take(struct running *run, struct figures_peer *p)
+{
+	const Synod__Peer__Figures *said = p->said;
+	size_t i = 0;
+
+	p->clock_reading_us =
+		said->wall_us - clock_wall_us(&run->ground->clock);
+	while (i < said->n_clock_peers &&
+	       said->clock_peers[i] != run->ground->config.id)
+		i++;
+	if (i == said->n_clock_peers || i >= said->n_clock_readings_us)
+		p->clock_ahead_us = 0;
+	else if (-p->clock_ahead_us < said->clock_readings_us[i])
+		p->clock_ahead_us = -said->clock_readings_us[i];
+	if (p->clock_ahead_us < p->clock_reading_us)
+		p->clock_ahead_us = p->clock_reading_us;
+}
+
 static int by_time(const void *a, const void *b)
 {
 	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;

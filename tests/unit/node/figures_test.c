@@ -171,6 +171,46 @@ static void test_a_task_that_is_fenced_or_cannot_stop_is_stuck(void **state)
 	assert_string_equal(figures_stuck_judge(&t, now_us).phase, "fenced");
 }
 
+/* A frame arrives from a peer whose clock is ahead by offset_ms. It took
+ * here_ms, and our last frame took there_ms (negative: none has arrived).
+ * Returns the estimated offset. */
+static int64_t estimate_ms(struct node *n, int64_t offset_ms, int64_t here_ms,
+			   int64_t there_ms)
+{
+	uint64_t peers[] = {3, n->ground.config.id};
+	int64_t readings_us[] = {START_US, (-offset_ms - there_ms) * 1000};
+	Synod__Peer__Figures body;
+
+	synod__peer__figures__init(&body);
+	body.wall_us = now_us + (offset_ms - here_ms) * 1000;
+	body.clock_peers = peers;
+	body.clock_readings_us = readings_us;
+	body.n_clock_peers = body.n_clock_readings_us = there_ms < 0 ? 1 : 2;
+	struct blob *frame = codec_seal(CODEC_FIGURES, &body.base);
+	assert_true(figures_take(&n->run, OWNER, frame));
+	blob_unref(frame);
+	return n->run.figures.list[0].clock_ahead_us / 1000;
+}
+
+static void test_a_delay_is_not_a_clock_offset(void **state)
+{
+	assert_int_equal(estimate_ms(*state, 0, 800, -1), 0);
+	assert_int_equal(estimate_ms(*state, 0, 800, 1), 0);
+	assert_int_equal(estimate_ms(*state, 0, 1, 800), 0);
+	assert_int_equal(estimate_ms(*state, 0, 9000, 9000), 0);
+}
+
+static void test_a_clock_offset_lasts_until_it_is_corrected(void **state)
+{
+	for (int64_t sign = -1; sign <= 1; sign += 2) {
+		assert_int_equal(estimate_ms(*state, sign * 700, 1, 1),
+				 sign * 699);
+		assert_int_equal(estimate_ms(*state, sign * 700, 900, 900),
+				 sign * 699);
+		assert_int_equal(estimate_ms(*state, 0, 1, 1), sign);
+	}
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -180,6 +220,8 @@ int main(void)
 		TEST(test_a_long_call_is_stuck_only_when_no_data_moves),
 		TEST(test_a_task_that_is_fenced_or_cannot_stop_is_stuck),
 		TEST(test_a_report_is_believed_when_nothing_is_heard),
+		TEST(test_a_delay_is_not_a_clock_offset),
+		TEST(test_a_clock_offset_lasts_until_it_is_corrected),
 		TEST(test_a_wait_outlasts_the_owner_of_its_task),
 	};
 
