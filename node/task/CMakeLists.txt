@@ -59,6 +59,7 @@ synod_room(synod_task
     apply/span.c
     apply/speculation.c
     apply/streamed.c
+    apply/suspicion.c
     apply/sweep.c
     apply/wait.c
     apply/whole.c

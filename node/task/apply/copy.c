@@ -14,6 +14,7 @@
 #include "connectors/sql/create.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/sample.h"
+#include "node/task/apply/suspicion.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -25,6 +26,9 @@ enum {
 	COPY_VAIN = 3,
 	/* By then apply_sight.touch has stopped moving for our own write. */
 	COPY_QUIET_US = LIMIT_SIGHT_MS * 1000,
+	/* The stored stamp while a suspicion is open. It matches no table, so
+	 * the next owner of the task suspects the table, too. */
+	COPY_SUSPECT_STAMP = INT32_MAX - 1,
 };
 
 struct copy_table {
@@ -38,6 +42,8 @@ struct copy_table {
 		last; /* likewise, also with ends that are in doubt */
 	bool has_rows, is_cleared;
 	struct sample sample;
+	uint64_t revision; /* under which the sample was read */
+	struct suspicion suspicion;
 	bool expects_rows;
 	bool is_written, is_emptied; /* by us, since the last look */
 	const char *loss;            /* not in the ledger yet; or NULL */
@@ -52,6 +58,13 @@ struct copy_table {
 	uint64_t suspected_at;    /* what was decided then; 0: no suspicion */
 	bool wants_verification;  /* for that, and none is due already */
 };
+
+static const struct loss_sign
+	missing_rows =
+		{.reason = "rows are missing that the source did not delete"},
+	missed_delete = {.reason = "a delete did not find its row",
+			 .counts_extra = true},
+	truncation = {.reason = "the table was truncated"};
 
 /* One turn of looking. */
 struct looking {
@@ -105,6 +118,12 @@ static void list_tables(struct apply *a)
 					     ->is_current &&
 				     !flag_is_table_off(t->table);
 		list[i].is_shared = flag_has_any(t->table);
+		if (!list[i].is_watched)
+			list[i].suspicion = (struct suspicion){0};
+		/* A row's digest covers the columns that are replicated. */
+		if (list[i].revision != catalog_revision(a->spec->catalog))
+			sample_forget_recent(&list[i].sample);
+		list[i].revision = catalog_revision(a->spec->catalog);
 	}
 	copy_free(x);
 	x->tables = list;
@@ -120,11 +139,54 @@ static void forget_rows(struct copy_table *t)
 static void note_loss(struct apply *a, struct copy_table *t, const char *why)
 {
 	forget_rows(t);
+	t->suspicion = (struct suspicion){0};
 	t->loss = why;
 	t->is_doubt = false;
 	t->loss_at = apply_decided(a);
 	a->copy.has_loss = true;
 	a->copy.tell_us = 0;
+}
+
+/* is_proof: only a cascade could explain the sign in an intact table. */
+static void note_sign(struct apply *a, size_t at, struct loss_sign sign,
+		      bool is_proof)
+{
+	struct copy_table *t = &a->copy.tables[at];
+
+	forget_rows(t);
+	suspicion_raise(&t->suspicion, a, sign);
+	if (a->spec->level < LEVEL_RECONCILE ||
+	    (is_proof && !suspicion_may_be_cascade(a, at))) {
+		t->suspicion.state = SUSPICION_CONFIRMED;
+		a->copy.has_loss = true;
+	}
+}
+
+/* Related tables must be resynchronized together. So confirmed suspicions wait
+ * for the other verifications, and a proven loss includes all that are open. */
+static void settle_suspicions(struct apply *a)
+{
+	struct copy *x = &a->copy;
+	const bool is_proven = x->has_loss;
+	bool must_wait = false;
+
+	for (size_t i = 0; i < x->n && !is_proven; i++) {
+		struct suspicion *s = &x->tables[i].suspicion;
+
+		suspicion_step(s, a, x->tables[i].id);
+		must_wait |= s->state == SUSPICION_UNREQUESTED ||
+			     s->state == SUSPICION_VERIFYING;
+	}
+	for (size_t i = 0; i < x->n && !must_wait; i++) {
+		struct copy_table *t = &x->tables[i];
+		const struct suspicion s = t->suspicion;
+
+		if (is_proven ? s.state == SUSPICION_NONE
+			      : s.state != SUSPICION_CONFIRMED)
+			continue;
+		note_loss(a, t, s.sign.reason);
+		t->is_doubt = s.sign.keeps_extra;
+	}
 }
 
 static void suspect_table(struct apply *a, struct copy_table *t)
@@ -169,12 +231,13 @@ static void judge_sample(struct apply *a, size_t at, uint64_t touch)
 
 	if (verdict <= SAMPLE_INTACT || leave_to_verification(a, t))
 		return;
-	note_loss(a, t,
-		  verdict == SAMPLE_REPLACED
-			  ? "the most recent writes were rolled back"
-			  : "rows were changed or deleted directly in the "
-			    "replica");
-	t->is_doubt = verdict != SAMPLE_REPLACED;
+	const struct loss_sign sign = {
+		verdict == SAMPLE_EDITED
+			? "rows were changed or deleted directly in the replica"
+			: "the most recent writes were rolled back",
+		verdict == SAMPLE_EDITED, verdict == SAMPLE_REVIVED};
+
+	note_sign(a, at, sign, true);
 	calm_table(a, t);
 }
 
@@ -362,11 +425,16 @@ static void read_told(const struct kv *kv, void *arg)
 	}
 }
 
+static uint64_t stamp_to_store(const struct copy_table *t)
+{
+	return t->suspicion.state ? COPY_SUSPECT_STAMP : t->seen.stamp;
+}
+
 static bool has_news_to_tell(const struct copy_table *t)
 {
 	return t->loss || t->is_cleared != t->told.is_cleared ||
 	       (t->seen.stamp &&
-		(t->wants_verification || t->seen.stamp != t->told.stamp ||
+		(t->wants_verification || stamp_to_store(t) != t->told.stamp ||
 		 t->has_rows != t->told.has_rows));
 }
 
@@ -393,6 +461,7 @@ static void tell_sights(struct apply *a)
 		mem_zero(x->n + 1, sizeof(Synod__Command__Sight *));
 	size_t n = 0;
 
+	settle_suspicions(a);
 	a->ports->state(a->ports->ctx, read_told, a);
 	x->has_loss = false;
 	for (size_t i = 0; i < x->n; i++) {
@@ -402,7 +471,7 @@ static void tell_sights(struct apply *a)
 		Synod__Command__Sight *s = list[n] = &sights[n];
 		synod__command__sight__init(s);
 		s->table_id = t->id;
-		s->stamp = t->seen.stamp;
+		s->stamp = stamp_to_store(t);
 		s->has_rows = t->has_rows;
 		s->is_cleared = t->is_cleared;
 		s->loss = command_text(t->loss ? t->loss : "");
@@ -430,11 +499,10 @@ static bool judge_ends(struct looking *l, size_t at,
 		return false;
 	int rc = sample_check_anchors(&t->sample, l->a, at, &l->reader);
 	if (rc > 0 && !leave_to_verification(l->a, t)) {
-		note_loss(l->a, t,
-			  "rows are missing that the source did not delete");
+		note_sign(l->a, at, missing_rows, true);
 		calm_table(l->a, t);
 	}
-	return rc >= 0;
+	return rc == 0;
 }
 
 /* Soon behind a write: what happens to a row before it was read back would be
@@ -463,6 +531,28 @@ static bool may_be_compacted(const struct copy_table *t,
 		return s->first != 0;
 	return s->first == t->last.first &&
 	       (s->last == t->last.last || t->is_written);
+}
+
+/* An ALTER may also change how rows read, so only missing rows prove a loss. */
+static void judge_new_stamp(struct looking *l, size_t at,
+			    const struct apply_sight *s)
+{
+	struct copy_table *t = &l->a->copy.tables[at];
+	const int verdict = sample_check(&t->sample, l->a, at, s->touch);
+	const bool has_same_ends = may_be_compacted(t, s);
+	const struct loss_sign sign = {
+		"the table was re-created, truncated or rebuilt",
+		has_same_ends && verdict < SAMPLE_REPLACED,
+		verdict == SAMPLE_REVIVED ||
+			(!has_same_ends && !t->is_written)};
+
+	if (sign.keeps_extra && leave_to_verification(l->a, t))
+		return;
+	note_sign(l->a, at, sign,
+		  !t->is_shared && !keyless_is(l->a->tables.list[at].table) &&
+			  sample_has_anchor(&t->sample) &&
+			  sample_check_anchors(&t->sample, l->a, at,
+					       &l->reader) > 0);
 }
 
 /* The server does not say who wrote, so only a table that we have left alone
@@ -498,31 +588,24 @@ static void judge_sight(struct looking *l, size_t at,
 				  "arrived too late");
 		l->is_another |= t->loss && !l->is_first;
 	} else if (was && was != s->stamp && !t->is_emptied) {
-		const bool is_doubt = may_be_compacted(t, s) &&
-				      sample_check(&t->sample, l->a, at,
-						   s->touch) != SAMPLE_REPLACED;
-
-		if (!is_doubt || !leave_to_verification(l->a, t))
-			note_loss(l->a, t,
-				  "the table was re-created, truncated or "
-				  "rebuilt");
-		t->is_doubt = is_doubt;
+		judge_new_stamp(l, at, s);
 		l->is_another |= !l->is_first;
 	} else if (keyless_is(l->a->tables.list[at].table) &&
 		   (s->first || s->touch)) {
 		are_ends_known = true;
 		if (s->touch)
-			note_loss(l->a, t, "a delete did not find its row");
+			note_sign(l->a, at, missed_delete, true);
 	} else if (s->first) {
 		are_ends_known = judge_ends(l, at, s);
 		if (!t->loss && !l->is_first)
 			judge_sample(l->a, at, s->touch);
 	} else if ((t->expects_rows || sample_has_anchor(&t->sample)) &&
 		   t->n_vain < COPY_VAIN) {
-		note_loss(l->a, t, "the table was truncated");
+		/* The previous owner may have deleted the last rows. */
+		note_sign(l->a, at, truncation, t->seen.stamp != 0);
 		t->n_vain++;
 	}
-	if (are_ends_known || t->loss)
+	if (are_ends_known || t->loss || t->suspicion.state)
 		t->seen = are_ends_known ? *s : (struct apply_sight){0};
 	t->seen.stamp = s->stamp;
 	t->last = *s;

@@ -170,7 +170,7 @@ static int read_recent_rows(struct sample *s, struct apply *a, size_t place,
 			r->digest = digest;
 		r->is_read = true;
 		if (r->digest == 0 && digest != 0)
-			return SAMPLE_REPLACED;
+			return SAMPLE_REVIVED;
 		/* A row that is in both rings counts once. */
 		n_changed += r->digest != digest && i < SAMPLE_RING_ROWS;
 	}

@@ -45,8 +45,9 @@ struct sample {
 
 enum sample_verdict {
 	SAMPLE_INTACT,
-	SAMPLE_EDITED,  /* one row differs, or there are too few */
-	SAMPLE_REPLACED /* several differ, or a deleted one is back */
+	SAMPLE_EDITED,   /* one row differs, or there are too few */
+	SAMPLE_REPLACED, /* several differ */
+	SAMPLE_REVIVED   /* a deleted row is back */
 };
 
 void sample_free(struct sample *s);

@@ -144,7 +144,7 @@ static void test_sample_asks_again_behind_an_error(void **state)
 	assert_int_equal(look(&r), ERR_BUSY);
 	r.error = 0;
 
-	assert_int_equal(look(&r), SAMPLE_REPLACED);
+	assert_int_equal(look(&r), SAMPLE_REVIVED);
 	sample_free(&r.sample);
 }
 
