@@ -15,9 +15,7 @@ install_servers() {
 	kafka_install
 	confluent_install
 	playwright_install
-	kinesis_install
 	mongodb_install
-	elasticsearch_install
 	openapi_install
 	[ "$tier" != push ] || return 0
 	mariadb11_install
@@ -25,14 +23,16 @@ install_servers() {
 	mysql_install 8.4 mysql
 	mysql_install 9 mysql9
 	postgres_install 13 18
-	trackers_install
 	writers_install
-	scripting_install
 	apicurio_install
 	kubernetes_install
 	opensearch_install
+	kinesis_install
+	elasticsearch_install
 	s3_install
 	[ "$tier" != ci ] || return 0
+	trackers_install
+	scripting_install
 	keycloak_install
 	vault_install
 	mongosh_install
@@ -43,8 +43,9 @@ install_servers() {
 
 case $tier in
 quick | push) packages_install build test java ;;
-ci | full) packages_install build test java full ;;
-nightly) packages_install build test java full nightly ;;
+ci) packages_install build test java ci ;;
+full) packages_install build test java ci full ;;
+nightly) packages_install build test java ci full nightly ;;
 esac
 # Debian's package would conflict with a Node.js from elsewhere.
 command -v npm >/dev/null || packages_install node
