@@ -413,6 +413,11 @@ int my_session_send(struct my_session *s, const char *sql, size_t len,
 {
 	int result = 0, ready;
 
+	/* A failed rollback or an abandoned result has closed it. */
+	if (!my_session_is_open(s))
+		return err_set(
+			e, ERR_NETWORK,
+			"the connection to the server was lost" ADVICE_RETRY);
 	/* The library would take what the server still sends for the answer. */
 	if (s->is_broken)
 		return err_set(e, ERR_NETWORK,
