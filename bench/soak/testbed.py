@@ -55,8 +55,11 @@ class Testbed:
     def _create_tables(self, n_writers: int) -> Record:
         rng, shape = random.Random(f"{self.run.seed} schema"), self.shape
         # MariaDB's cascades are not in its binlog, so no stream can have them.
-        cascades = rng.random() < 0.7 and not (
-            shape.has_stream and isinstance(self.sources[0], MariadbSide))
+        is_unlogged = isinstance(self.sources[0], MariadbSide)
+        cascades = (self.run.seed % 3 != 2
+                    and not (is_unlogged and shape.has_stream))
+        if cascades and is_unlogged and not shape.is_bidirectional:
+            self.exemptions.unlogged_cascades.add("line")
         keyless = rng.random() < 0.4 and not shape.is_bidirectional
         log_old_rows = rng.random() < 0.4 or shape.is_bidirectional
         self.run.log(f"{shape}, {cascades=}, {keyless=}, {log_old_rows=}")

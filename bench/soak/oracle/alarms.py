@@ -1,5 +1,6 @@
 """Finds alarms for which the test gave no cause."""
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -17,7 +18,11 @@ def _is_false(event: Mapping[str, Any], exemptions: Exemptions) -> bool:
     match event["type"]:
         case "clock_off":  # All processes share one clock.
             return True
-        case "gap_found" | "schema_pending":
+        case "gap_found":
+            return not (exemptions.resynchronized or any(
+                re.search(rf"\b{table}\b.*cascade", event["text"])
+                for table in exemptions.unlogged_cascades))
+        case "schema_pending":
             return not exemptions.resynchronized
         case "copy_lost" | "differences_found":
             return not (exemptions.resynchronized

@@ -13,3 +13,6 @@ class Exemptions:
     resynchronized: bool = False
     # The test damaged these tables, so an alarm about them is true.
     damaged_tables: set[str] = field(default_factory=set)
+    # Cascades change these tables without a trace in the binlog. Soon after a
+    # one-way load, Synod reports that and compares the table as a precaution.
+    unlogged_cascades: set[str] = field(default_factory=set)
