@@ -25,6 +25,8 @@ void admin_close(struct admin *admin)
 {
 	backup_close(admin);
 	log_scans_close(admin);
+	free(admin->conflict_counts.syncs);
+	admin->conflict_counts.syncs = NULL;
 	deeds_close(admin->ground);
 	trail_free(admin->trail);
 	for (size_t i = 0; i < ADMIN_APPENDS; i++) {

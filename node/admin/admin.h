@@ -63,11 +63,23 @@ struct admin_ports {
 };
 
 /* What the files of this room share. */
+/* Conflicts by the place of their sync in a revision. The journal is too long
+ * to be read for each request, so only new entries are. */
+struct conflict_counts {
+	uint32_t revision;
+	uint64_t last_id;
+	uint64_t first_open_id, n_open;
+	struct {
+		uint64_t n, n_open;
+	} * syncs;
+};
+
 struct admin {
 	struct ground *ground;
 	struct running *run;
 	struct admin_ports ports;
 	struct comparisons comparisons;
+	struct conflict_counts conflict_counts;
 	struct log_scans *scans; /* log_scan.h; NULL until the first one */
 	struct alerter *alerter; /* alerter.h; NULL unless it has work */
 	struct backup *backup;   /* NULL: none is being made */

@@ -129,31 +129,69 @@ void overview_count_letters(struct overview *o)
 	state_read(o->admin->ground->state, count_only_letters, o);
 }
 
+static void count_if_open(struct overview *o, const struct ledger_conflict *c)
+{
+	struct conflict_counts *x = &o->admin->conflict_counts;
+
+	if (!conflict_is_open(c->state))
+		return;
+	if (x->n_open++ == 0)
+		x->first_open_id = c->id;
+	x->syncs[place_of_sync(o, c->sync_id)].n_open++;
+}
+
+/* No conflict is opened again, so the ledger's total shows whether any has been
+ * resolved since the last call. */
+static void count_conflicts(const struct kv *kv, struct overview *o,
+			    uint64_t n_open)
+{
+	struct conflict_counts *x = &o->admin->conflict_counts;
+	struct ledger_conflict *c = arena_alloc(o->arena, sizeof(*c));
+	const uint32_t revision = catalog_revision(o->view->catalog);
+
+	if (!x->syncs || x->revision != revision) {
+		free(x->syncs);
+		*x = (struct conflict_counts){.revision = revision};
+		x->syncs = mem_zero(o->all->n_syncs + 1, sizeof *x->syncs);
+	}
+	while (ledger_next_conflict(kv, x->last_id + 1, c)) {
+		x->last_id = c->id;
+		x->syncs[place_of_sync(o, c->sync_id)].n++;
+		count_if_open(o, c);
+	}
+	if (x->n_open == n_open)
+		return;
+	x->n_open = 0;
+	for (size_t i = 0; i <= o->all->n_syncs; i++)
+		x->syncs[i].n_open = 0;
+	for (uint64_t from = x->first_open_id;
+	     x->n_open < n_open && ledger_next_conflict(kv, from, c);
+	     from = c->id + 1)
+		count_if_open(o, c);
+}
+
 static void count_ledger(const struct kv *kv, void *ctx)
 {
 	struct overview *o = ctx;
+	const struct conflict_counts *x = &o->admin->conflict_counts;
 	struct ledger_figures figures;
-	struct ledger_conflict *c = arena_alloc(o->arena, sizeof(*c));
-	uint64_t from = 1;
 
 	ledger_figures(kv, &figures);
 	revision_read(kv, catalog_revision(o->view->catalog), &o->revision);
 	if (!o->all)
 		return;
 	count_letters(kv, o, figures.n_letters);
-	if (o->all->n_syncs == 1) {
-		o->conflicts[0] = figures.n_conflicts;
-		o->conflicts_open[0] = figures.n_conflicts_open;
-		o->unread[0] = figures.n_unread;
+	count_conflicts(kv, o, figures.n_conflicts_open);
+	for (size_t i = 0; i < o->all->n_syncs; i++) {
+		o->conflicts[i] = x->syncs[i].n;
+		o->conflicts_open[i] = x->syncs[i].n_open;
+	}
+	if (o->all->n_syncs != 1)
 		return;
-	}
-	for (int i = 0; i < COUNT_MAX && figures.n_conflicts &&
-			ledger_next_conflict(kv, from, c);
-	     i++, from = c->id + 1) {
-		size_t at = place_of_sync(o, c->sync_id);
-		o->conflicts[at]++;
-		o->conflicts_open[at] += c->state == CONFLICT_OPEN;
-	}
+	o->unread[0] = figures.n_unread;
+	/* The total includes those that the journal has dropped. */
+	if (o->conflicts[0] >= LIMIT_CONFLICTS)
+		o->conflicts[0] = figures.n_conflicts;
 }
 
 /* -- the answer ------------------------------------------------------------ */
