@@ -151,6 +151,10 @@ int large_piece(struct apply *a, struct err *e)
 		int rc = a->ports->next_entry(a->ports->ctx, g->at, &entry,
 					      &upto, e);
 
+		if (rc == 0 && upto > g->at && upto < a->large.end) {
+			g->at = upto;
+			continue;
+		}
 		if (rc == 0 || (rc > 0 && entry.index > a->large.end))
 			return err_set(e, ERR_CORRUPT,
 				       "log entry %llu is no longer "

@@ -74,6 +74,10 @@ static int scout_log(struct apply *a, scout_fn *take, struct err *e)
 					      &upto, e);
 		if (rc < 0)
 			return rc;
+		if (rc == 0 && upto > r->at && upto < r->end) {
+			r->at = upto;
+			return 0;
+		}
 		if (rc == 0 || entry.index > r->end)
 			return 1;
 		if ((rc = read_entry(a, &entry, take, e)))

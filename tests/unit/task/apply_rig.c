@@ -331,6 +331,10 @@ static int rig_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 	for (uint64_t i = after + 1; i <= r->decided; i++) {
 		const struct value_buf *b = &r->log[i].changes;
 
+		if (r->scan_max && i > after + r->scan_max) {
+			*upto = i - 1;
+			return 0;
+		}
 		if (i == r->request_at) {
 			*out = (struct task_entry){.index = i,
 						   .is_batch_request = true};

@@ -76,6 +76,7 @@ struct rig {
 	/* the log */
 	struct rig_entry log[RIG_LOG];
 	uint64_t decided, floor;
+	uint64_t scan_max; /* entries that one read skips; 0: no limit */
 	/* the node */
 	struct blob *proposed[RIG_PROPOSED];
 	uint64_t tickets[RIG_PROPOSED];

@@ -388,10 +388,24 @@ static void test_large_that_breaks_a_rule_is_refused_as_a_whole(void **state)
 	}
 }
 
+static void test_large_has_many_other_entries_between_segments(void **state)
+{
+	struct rig *r = *state;
+
+	r->scan_max = 10;
+	segments(r, FIRST, LAST - 1);
+	segment(r, LAST + 50, 0);
+	rig_steps(r, 20);
+	assert_int_equal(r->problem.code, 0);
+	assert_int_equal(r->n_writes, 1);
+	assert_int_equal(r->n_keys, TOTAL);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
+		TEST(test_large_has_many_other_entries_between_segments),
 		TEST(test_large_comes_in_pieces_of_one_transaction),
 		TEST(test_large_is_not_begun_before_its_end_is_there),
 		TEST(test_large_end_is_found_by_another_owner),
