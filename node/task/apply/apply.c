@@ -85,7 +85,7 @@ struct apply *apply_new(const struct task_spec *spec,
 	a->applied = spec->hint_applied;
 	a->upto = spec->hint_upto;
 	if (spec->stuck_us)
-		a->busy_us = apply_now(a) - (int64_t)spec->stuck_us;
+		a->stall.since_us = apply_now(a) - (int64_t)spec->stuck_us;
 	/* Without transactions nothing is gained by waiting for the end of one,
 	 * and what begins again would be written twice. */
 	if (apply_has_book(a) || (apply_tells_events(a) &&
@@ -171,9 +171,14 @@ bool apply_is_awaiting(struct apply *a)
 	return atomic_load(&a->phase) == APPLY_AWAIT;
 }
 
+void apply_note_log_end(struct apply *a, uint64_t index)
+{
+	a->log_end = index;
+}
+
 bool apply_is_stuck(struct apply *a, struct task_stuck *out)
 {
-	int64_t since_us = atomic_load(&a->busy_us);
+	int64_t since_us = atomic_load(&a->stall.since_us);
 	int64_t for_us = apply_now(a) - since_us;
 	enum apply_phase phase = atomic_load(&a->phase);
 
@@ -303,6 +308,20 @@ static int before_group(struct apply *a, struct err *e)
 	return rc;
 }
 
+/* It changes when the task has read something that its next write needs. */
+static uint64_t sum_cursors(const struct apply *a)
+{
+	return a->upto + a->group.heard_index + a->net.at + a->rebuild.at;
+}
+
+/* This compares positions, because a task that finds nothing to write may be
+ * mistaken. What follows a live period is not for the target. */
+static bool is_caught_up(const struct apply *a)
+{
+	return a->upto >= (a->log_end ? a->log_end : apply_decided(a)) ||
+	       a->upto >= a->gate.period.end;
+}
+
 static struct apply_turn phase_gather(struct apply *a)
 {
 	struct err e = {0};
@@ -314,7 +333,7 @@ static struct apply_turn phase_gather(struct apply *a)
 		return apply_waits(APPLY_WAIT_US);
 	if (heartbeat_step(a, &e))
 		return apply_waits(apply_fail(a, &e));
-	const uint64_t last = a->group.last;
+	const uint64_t cursors = sum_cursors(a);
 	int rc = group_gather(a, &has_more, &e);
 	if (rc > 0 && let_in(a))
 		rc = err_set(&e, ERR_CLOSED,
@@ -330,11 +349,10 @@ static struct apply_turn phase_gather(struct apply *a)
 		int64_t wait_us =
 			heartbeat_wait_us(a, (int64_t)TASK_IDLE_MS * 1000);
 
-		/* A large transaction makes progress while its segments come.
-		 */
-		if (has_more || left_us || a->group.last != last ||
-		    (a->group.n == 0 && !a->large.is_on))
+		if (left_us || is_caught_up(a))
 			apply_got_on(a);
+		else if (sum_cursors(a) != cursors)
+			stall_note_work(&a->stall);
 		if (!has_more && !left_us && a->group.n == 0 &&
 		    !a->large.is_on) {
 			breaker_idle(a);
@@ -420,8 +438,7 @@ static int64_t step_by_state(struct apply *a)
 {
 	if (a->state == TASK_ENDED)
 		return (int64_t)TASK_IDLE_MS * 1000;
-	if (!atomic_load(&a->busy_us))
-		atomic_store(&a->busy_us, apply_now(a));
+	stall_start(&a->stall, apply_now(a));
 	const int64_t rest_us = breaker_rest_us(a);
 
 	if (rest_us)

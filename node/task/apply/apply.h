@@ -38,6 +38,9 @@ void apply_safe(const struct apply *a, uint64_t *applied, uint64_t *upto);
 void apply_progress(const struct apply *a, uint64_t *applied, uint64_t *upto);
 /* Somebody waits to hear that it got so far; 0: nobody does. */
 uint64_t apply_awaited(const struct apply *a);
+/* Before a step: the last decided entry, even if the ports do not let the task
+ * read that far. The task has work until it gets there. */
+void apply_note_log_end(struct apply *a, uint64_t index);
 /* Any thread. True: it has had work for LIMIT_STUCK_MS and made no progress. */
 bool apply_is_stuck(struct apply *a, struct task_stuck *out);
 /* Is a replay to this side of each change, or of the row's last state? A target

@@ -391,6 +391,19 @@ static void follow_segment(struct apply *a, const struct task_entry *entry,
 		a->gate.open_from = entry->index;
 }
 
+/* Rows that only queue up after an unfinished transaction are no progress. */
+static void note_heard(struct group *g, const struct task_entry *entry,
+		       bool has_rows)
+{
+	if (!g->silent && !has_rows)
+		return;
+	g->silent &= g->open & ~catalog_bit(entry->source_id);
+	if (g->silent)
+		return;
+	g->silent = g->open;
+	g->heard_index = entry->index;
+}
+
 int group_deliveries(const struct apply *a, const struct task_entry *entry,
 		     struct delivery_reader *out)
 {
@@ -441,6 +454,8 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 	follow_segment(a, entry, &r, n > 0);
 	if (entry->index <= a->cut_upto)
 		g->open = 0;
+	if (entry->is_batch && !r.is_void)
+		note_heard(g, entry, n > 0);
 	g->at = g->last = entry->index;
 	if (g->open == 0 && !whole_goes_on(a, g->at)) {
 		if (g->n > g->n_whole) {

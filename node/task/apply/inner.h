@@ -83,7 +83,7 @@ static inline struct apply_turn apply_waits(int64_t wait_us)
 /* It has written something, or has nothing to write. */
 static inline void apply_got_on(struct apply *a)
 {
-	atomic_store(&a->busy_us, 0);
+	stall_reset(&a->stall);
 }
 
 /* While changes keep arriving, periodic checks of the target run right after a

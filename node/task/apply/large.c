@@ -16,16 +16,20 @@ void large_clear(struct apply *a)
 	struct large *l = &a->large;
 
 	*l = (struct large){.outs = l->outs, .cap = l->cap, .is_sorted = true};
+	stall_note_restart(&a->stall);
 	group_begin(&a->group, a->upto);
 }
 
 /* Empty again, in the midst of its transactions. */
 static void next_piece(struct group *g)
 {
-	connection_set open = g->open;
+	const connection_set open = g->open, silent = g->silent;
+	const uint64_t heard_index = g->heard_index;
 
 	group_begin(g, g->at);
 	g->open = open;
+	g->silent = silent;
+	g->heard_index = heard_index;
 }
 
 void large_begin(struct apply *a)
@@ -279,6 +283,7 @@ int large_again(struct apply *a, struct err *e)
 
 	if (rc)
 		return rc;
+	stall_note_restart(&a->stall);
 	l->is_undone = false;
 	l->n_rows = l->n_replayed = l->n_bytes = 0;
 	letters_clear(&a->letters);

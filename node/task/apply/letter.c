@@ -617,6 +617,7 @@ static void conclude_letter(struct apply *a, struct letter *l)
 	if (where != PARKING_TAKEN)
 		return;
 	a->letters.n_ignored = 0;
+	apply_got_on(a);
 	a->group.is_out[l->row] = !l->is_written;
 	if (letter_waits(l) || l->kind == LETTER_FOLLOWS)
 		waits_expect(a);

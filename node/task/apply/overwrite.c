@@ -596,7 +596,7 @@ static int pass_piece(struct apply *a, struct err *e)
 	int rc = large_written(a, 0, e);
 
 	a->large.has_begun = false;
-	apply_got_on(a);
+	stall_note_work(&a->stall);
 	return rc;
 }
 

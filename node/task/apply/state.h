@@ -17,6 +17,7 @@
 #include "node/task/apply/rebuild.h"
 #include "node/task/apply/schedule.h"
 #include "node/task/apply/speculation.h"
+#include "node/task/apply/stall.h"
 #include "node/task/quality.h"
 
 /* -- apply.c has their picture --------------------------------------------- */
@@ -72,6 +73,10 @@ struct group {
 	uint64_t at;       /* the last entry that was looked at */
 	connection_set sources; /* of the batches that have rows in it */
 	connection_set open;    /* connections whose transaction goes on */
+	/* Those that have had no batch since heard_index, which therefore
+	 * advances only while every unfinished transaction does. */
+	connection_set silent;
+	uint64_t heard_index;
 	/* apply_row.txn: the last that was given, and that of each source. */
 	uint32_t n_txns, txns[CATALOG_CONNECTIONS + 1];
 	/* Where the last one stands: its entry, and its number there. */
@@ -374,10 +379,10 @@ struct apply {
 	pthread_mutex_t lock; /* of handle: apply_wake is any thread's */
 	struct apply_handle *handle;
 	enum task_state state;
-	/* Any thread reads these two: the phase that it is in, or was in last,
-	 * and since when it has not got on; 0: it has nothing to do. */
+	/* The phase that it is in, or was in last. Any thread reads it. */
 	_Atomic enum apply_phase phase;
-	_Atomic int64_t busy_us;
+	struct stall stall;
+	uint64_t log_end; /* apply_note_log_end; 0: ports.decided */
 	struct task_retry retry;
 	struct breaker breaker;
 	struct apply_gate gate;

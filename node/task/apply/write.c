@@ -163,7 +163,7 @@ static const char stop_hint[] =
 
 static int piece_written(struct apply *a, size_t n, struct err *e)
 {
-	apply_got_on(a);
+	stall_note_work(&a->stall);
 	return large_written(a, n, e);
 }
 

@@ -342,12 +342,14 @@ static int rig_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		}
 		if (!r->log[i].is_there)
 			continue;
-		*out = (struct task_entry){.index = i,
-					   .is_batch = i != r->letters_at,
-					   .is_replay = i == r->letters_at,
-					   .time_us = r->log[i].time_us,
-					   .source_id = RIG_SOURCE,
-					   .changes = {b->data, b->len}};
+		*out = (struct task_entry){
+			.index = i,
+			.is_batch = i != r->letters_at,
+			.is_replay = i == r->letters_at,
+			.time_us = r->log[i].time_us,
+			.source_id = r->log[i].source_id ? r->log[i].source_id
+							 : RIG_SOURCE,
+			.changes = {b->data, b->len}};
 		return 1;
 	}
 	*upto = r->decided;

@@ -23,6 +23,7 @@ enum rig_break { RIG_WHOLE, RIG_BREAK_BEFORE, RIG_BREAK_BEHIND };
 struct rig_entry {
 	bool is_there;
 	struct value_buf changes;
+	uint32_t source_id; /* 0: RIG_SOURCE */
 	int64_t time_us;
 };
 struct rig_write {

@@ -514,11 +514,25 @@ static void test_apply_counts_on_where_it_was_stuck(void **state)
 	assert_string_equal(stuck_phase(r), "");
 }
 
+static void
+test_a_task_that_cannot_read_the_log_to_its_end_is_stuck(void **state)
+{
+	struct rig *r = *state;
+
+	apply_note_log_end(r->apply, 9);
+	rig_steps(r, 5);
+	assert_string_equal(stuck_phase(r), "gather");
+	r->decided = 9;
+	rig_step(r);
+	assert_string_equal(stuck_phase(r), "");
+}
+
 int main(void)
 {
 #define TEST(name) \
 	cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
+		TEST(test_a_task_that_cannot_read_the_log_to_its_end_is_stuck),
 		TEST(test_rows_are_locked_in_the_order_of_their_keys),
 		TEST(test_only_the_log_order_leads_to_a_dead_letter),
 		TEST(test_apply_gathers_what_is_there),

@@ -10,6 +10,7 @@ enum {
 	PIECE = 5, /* entries that make a full group */
 	LAST = FIRST + 2 * PIECE + 1,
 	TOTAL = (LAST - FIRST + 1) * ROWS,
+	SECOND_US = 1000000,
 };
 
 static int setup(void **state)
@@ -401,10 +402,56 @@ static void test_large_has_many_other_entries_between_segments(void **state)
 	assert_int_equal(r->n_keys, TOTAL);
 }
 
+static void test_only_its_own_segments_are_progress(void **state)
+{
+	struct rig *r = *state;
+
+	struct task_stuck stuck;
+
+	for (uint64_t i = FIRST; i < LAST; i++) {
+		segment(r, i, 0);
+		rig_steps(r, 3);
+		r->now_us += SECOND_US;
+		assert_false(apply_is_stuck(r->apply, &stuck));
+	}
+	for (uint64_t i = LAST; i < LAST + 10; i++) {
+		RIG_TXN(r, i, 1);
+		r->log[i].source_id = RIG_TARGET;
+		r->now_us += SECOND_US;
+		rig_steps(r, 3);
+	}
+	assert_true(apply_is_stuck(r->apply, &stuck));
+	segment(r, LAST + 10, 0);
+	rig_steps(r, 10);
+	assert_false(apply_is_stuck(r->apply, &stuck));
+}
+
+static void
+test_pieces_that_are_always_rolled_back_are_no_progress(void **state)
+{
+	struct rig *r = *state;
+
+	struct task_stuck stuck = {0};
+
+	segments(r, FIRST, LAST);
+	for (int i = 0; i < 1000 && r->n_opened < 10; i++) {
+		r->write_code = r->n_staged ? ERR_CLOSED : 0;
+		r->now_us += SECOND_US / 2;
+		rig_step(r);
+	}
+	r->write_code = 0;
+	for (int i = 0; i < 10 && !r->n_staged; i++)
+		rig_step(r);
+	assert_int_equal(r->n_writes, 0);
+	assert_true(apply_is_stuck(r->apply, &stuck));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
+		TEST(test_pieces_that_are_always_rolled_back_are_no_progress),
+		TEST(test_only_its_own_segments_are_progress),
 		TEST(test_large_has_many_other_entries_between_segments),
 		TEST(test_large_comes_in_pieces_of_one_transaction),
 		TEST(test_large_is_not_begun_before_its_end_is_there),
