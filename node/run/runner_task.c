@@ -213,9 +213,12 @@ static int take_opening(struct runner_task *t, int64_t *until_us)
  * opens, heals, waits for somebody) it does by the catalog in force. */
 static bool must_begin_anew(struct runner_task *t)
 {
+	struct task_stuck stuck;
+
 	pthread_mutex_lock(&t->lock);
 	bool must = t->is_outdated &&
-		    (t->is_curious || t->code || state_of(t) != TASK_RUNNING);
+		    (t->is_curious || t->code || state_of(t) != TASK_RUNNING ||
+		     (t->apply && apply_is_stuck(t->apply, &stuck)));
 	pthread_mutex_unlock(&t->lock);
 	return must;
 }

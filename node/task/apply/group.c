@@ -10,6 +10,7 @@
 #include "node/task/apply/streamed.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 enum {
 	BLOCK_BYTES = 64 * 1024,
@@ -387,6 +388,11 @@ static void follow_segment(struct apply *a, const struct task_entry *entry,
 	    gate_is_cut(a, entry->index))
 		return;
 	g->open |= bit;
+	/* A site that has joined since is not in the catalog either. */
+	a->removed &= ~bit;
+	if (entry->index <= a->announcement.index &&
+	    !lookup_takes_part(apply_sync(a), entry->source_id))
+		a->removed |= bit;
 	if (!was_open || r->txn > 1)
 		a->gate.open_from = entry->index;
 }
@@ -652,6 +658,9 @@ int group_gather(struct apply *a, bool *has_more, struct err *e)
 				a->upto = g->at;
 			if (g->n == 0 && !a->large.is_on)
 				schedule_caught_up(a);
+			/* The rest of their transactions will never come. */
+			if (upto >= a->announcement.index)
+				g->open &= ~a->removed;
 			period_look(a);
 			end_load(a, upto);
 			break;

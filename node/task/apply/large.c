@@ -24,9 +24,10 @@ void large_clear(struct apply *a)
 static void next_piece(struct group *g)
 {
 	const connection_set open = g->open, silent = g->silent;
-	const uint64_t heard_index = g->heard_index;
+	const uint64_t heard_index = g->heard_index, last = g->last;
 
 	group_begin(g, g->at);
+	g->last = last;
 	g->open = open;
 	g->silent = silent;
 	g->heard_index = heard_index;

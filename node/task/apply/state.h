@@ -405,6 +405,8 @@ struct apply {
 	int64_t converted_us; /* what rules and transforms took so far */
 	struct proposal announcement; /* see announce_step */
 	struct group group;
+	/* Sources of segments that had left the sync when the target opened. */
+	connection_set removed;
 	struct large large;
 	struct letters letters;
 	struct apply_row *sent; /* rows of the group without those left out */

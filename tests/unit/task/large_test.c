@@ -446,10 +446,25 @@ test_pieces_that_are_always_rolled_back_are_no_progress(void **state)
 	assert_true(apply_is_stuck(r->apply, &stuck));
 }
 
+static void test_the_last_segment_of_a_removed_side_is_not_awaited(void **state)
+{
+	struct rig *r = *state;
+
+	segments(r, FIRST, LAST - 1);
+	for (uint64_t i = FIRST; i < LAST; i++)
+		r->log[i].source_id = RIG_TARGET + 5;
+	RIG_TXN(r, LAST, 1000);
+	rig_steps(r, 10);
+	assert_int_equal(r->n_writes, 1);
+	assert_int_equal(r->applied, LAST);
+	assert_int_equal(r->n_keys, TOTAL - ROWS + 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
+		TEST(test_the_last_segment_of_a_removed_side_is_not_awaited),
 		TEST(test_pieces_that_are_always_rolled_back_are_no_progress),
 		TEST(test_only_its_own_segments_are_progress),
 		TEST(test_large_has_many_other_entries_between_segments),
