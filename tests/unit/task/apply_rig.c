@@ -308,7 +308,8 @@ static int rig_fetch(void *ctx, const struct cargo *name, uint8_t *out,
 	r->n_fetched++;
 	for (size_t i = 0; i < r->cargo.n; i++) {
 		const struct cargo_item *item = &r->cargo.items[i];
-		if (memcmp(item->digest, name->digest, sizeof item->digest))
+		if (memcmp(item->digest, name->digest, sizeof item->digest) !=
+		    0)
 			continue;
 		memcpy(out, item->content->data, name->len);
 		return 0;
