@@ -1,4 +1,5 @@
 #include <stdio.h>
+#include <string.h>
 
 #include "base/advice.h"
 #include "node/task/capture/inner.h"
@@ -14,6 +15,11 @@ static bool is_same_halt(const struct capture_halt *h, uint32_t table_id,
 	       now_us < h->until_us + (int64_t)LIMIT_EVOLVE_MS * 1000;
 }
 
+static bool has_command(const char *text)
+{
+	return strstr(text, "run: ") != NULL;
+}
+
 /* The stream has to go on without it; the state says why. */
 static void pause_halted(struct capture *c, const struct connector_table *table,
 			 const struct err *why, const char *further)
@@ -21,10 +27,14 @@ static void pause_halted(struct capture *c, const struct connector_table *table,
 	struct err e = *why;
 	char last[TASK_TEXT_MAX / 2 + 1];
 
-	/* The reason of a pause is shorter: what the table has comes first. */
+	/* The reason of a pause is short. The two texts share it, unless one
+	 * has a command, which needs most of the room. */
 	advice_copy(last, sizeof last, further);
-	err_reword(&e, ERR_SCHEMA, "%.*s; %s", TASK_TEXT_MAX / 2, why->text,
-		   last);
+	if (has_command(why->text))
+		e.code = ERR_SCHEMA;
+	else
+		err_reword(&e, ERR_SCHEMA, "%.*s; %s", TASK_TEXT_MAX / 2,
+			   why->text, has_command(further) ? further : last);
 	capture_pause_table(c, table, &e);
 }
 

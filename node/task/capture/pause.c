@@ -49,6 +49,11 @@ static void want_pause(struct capture *c, uint32_t table_id,
 	advice_copy(text,
 		    e->code == ERR_SCHEMA ? (size_t)room + 1 : sizeof text,
 		    e->text);
+	const size_t len = strlen(text);
+
+	/* A final semicolon of SQL doubles as the separator. */
+	if (e->code == ERR_SCHEMA && len && text[len - 1] == ';')
+		text[len - 1] = '\0';
 	if (e->code == ERR_SCHEMA)
 		snprintf(p.reason, sizeof p.reason,
 			 "%s: %s: %.*s; synodctl schema show %u",

@@ -154,9 +154,25 @@ static void test_hint_that_is_full_is_cut(void **state)
 	assert_true(strlen(buf) < TASK_TEXT_MAX);
 }
 
+static void test_a_command_is_kept_whole_or_left_out(void **state)
+{
+	static const char text[] =
+		"table t: this cause is so long that it has to be shortened; "
+		"add a key, or run: BEGIN; ALTER TABLE t ADD n int; COMMIT;";
+	char out[sizeof text];
+
+	for (size_t cap = 1; cap <= sizeof text; cap++) {
+		advice_copy(out, cap, text);
+		if (cap > 95 || strchr(out, ';'))
+			assert_string_equal(strchr(out, ';'),
+					    strchr(text, ';'));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_command_is_kept_whole_or_left_out),
 		cmocka_unit_test(test_hint_names_connection_and_sync),
 		cmocka_unit_test(test_hint_names_the_table_of_the_problem),
 		cmocka_unit_test(test_hint_of_each_error_is_a_command),
