@@ -98,6 +98,9 @@ static enum verify_urgency find_urgency(const struct verifier *v,
 	if (due_us == INT64_MAX ||
 	    !batching_is_open(s->table->sync->batching, verifier_wall_us(v)))
 		return VERIFY_NOT_DUE;
+	/* A pause may end at any time, and checking for that reads no rows. */
+	if (t->problem.obstacle == VERIFICATION_PAUSED)
+		return VERIFY_SCHEDULED;
 	if (early_us > EARLY_US_MAX)
 		early_us = EARLY_US_MAX;
 	if (t->problem.obstacle != VERIFICATION_NO_OBSTACLE)
@@ -185,6 +188,7 @@ static bool awaits_first_run(const struct verifier *v, struct candidate *k)
 					 : FIRST_DELAY_US;
 
 	if (k->is_requested || t->result.index || t->run.index ||
+	    t->problem.n_attempts ||
 	    (is_outdated(t) && t->suspected_us <= verifier_wall_us(v)))
 		return false;
 	if (!s->loaded_us)
