@@ -11,6 +11,7 @@
 #include <sysexits.h>
 
 #include "bench/ports.h"
+#include "proto/level.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/audit.h"
 #include "tests/e2e/load.h"
@@ -132,6 +133,16 @@ static void wait_said(struct life *l, unsigned i, const char *command,
 					text, said.text);
 		free(said.text);
 	}
+}
+
+static void wait_upgraded(struct life *l)
+{
+	char text[64];
+
+	(void)snprintf(text, sizeof text,
+		       "all nodes support cluster feature version %d",
+		       (int)LEVEL_NOW);
+	wait_said(l, N1, "events --type level_raised", text);
 }
 
 /* -- the cluster ----------------------------------------------------------- */
@@ -396,8 +407,7 @@ static void replace_a_founder(struct life *l)
 
 static void use_what_was_refused(struct life *l)
 {
-	wait_said(l, N1, "events",
-		  "all nodes support cluster feature version 4");
+	wait_upgraded(l);
 	expect(l, 0, "", "$new secret set crm <ext %s", at(l, N1));
 	expect(l, 0, "", "$new limit set log 1GiB %s", at(l, N1));
 	replace_a_founder(l);
@@ -442,6 +452,10 @@ void test_two_releases_live_side_by_side(void **state)
 /* All is lost but the file; n1 is the new cluster. */
 static void restore(struct life *l)
 {
+	char level[32];
+
+	/* Releases say "level" or "feature version". */
+	(void)snprintf(level, sizeof level, " %d, ", (int)LEVEL_NOW);
 	expect(l, 0, "", "$new backup verify fleet.backup");
 	stage_kill_all(l->stage);
 	fleet_forget(l->fleet, N2);
@@ -449,7 +463,7 @@ static void restore(struct life *l)
 	release_end(l->stage, N1, RELEASE_LOST);
 	expect(l, 0, "only member",
 	       "$newd --config n1.yaml --restore fleet.backup");
-	expect_no_way_back(l, N1, "speaks level 4");
+	expect_no_way_back(l, N1, level);
 	release_start(l->stage, N1, NULL);
 }
 
@@ -511,5 +525,134 @@ void test_a_directory_of_the_release_is_saved(void **state)
 	fleet_forget(l.fleet, N1);
 	expect(&l, 0, "only member", "$newd --config n2.yaml --recover --yes");
 	release_start(l.stage, N2, NULL);
+	finish_life(&l);
+}
+
+/* -- state that releases have from level 4 on ------------------------------ */
+#define PRICES "SELECT sum(n) FROM price"
+#define VISITS "SELECT n FROM visit ORDER BY n"
+
+static void open_encrypted(struct life *l)
+{
+	open_life(l, SIDE_POSTGRES);
+	expect(l, 0, "", "$old encryption keygen data.key");
+	stage_kill_all(l->stage);
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		add_line(l, i, ENCRYPTION);
+	stage_start_all(l->stage);
+	stage_wait_ready(l->stage);
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		expect_sealed(l, i);
+	begin_to_write(l);
+}
+
+/* A table without a key, a row's history, a journaled repair, a recorded
+ * difference, a token, a secret and a pinned task. */
+static void leave_state(struct life *l)
+{
+	struct rig *r = &l->rig;
+
+	rig_run_both(r, "CREATE TABLE price (id bigint PRIMARY KEY, n bigint);"
+			"CREATE TABLE visit (n bigint)");
+	link_once(&r->a, "ALTER TABLE visit REPLICA IDENTITY FULL;"
+			 "INSERT INTO visit VALUES (1), (1), (2);"
+			 "INSERT INTO price SELECT generate_series(1, 20), 1");
+	rig_sync(r, "    between: [a, b]\n    tables: [item]\n"
+		    "  copy: { from: a, to: b, tables: [price, visit], "
+		    "history: true }\n");
+	rig_wait_equal(r, VISITS);
+	link_once(&r->a, "UPDATE price SET n = 4711 WHERE id = 20;"
+			 "UPDATE price SET n = 1 WHERE id = 20");
+	rig_wait_equal(r, PRICES);
+	link_once(&r->b, "UPDATE price SET n = 7001 WHERE id = 10");
+	expect(l, 0, "", "$old reconcile repair copy --yes %s", at(l, N1));
+	acts_wait_number(l->stage, &r->b, PRICES, 20);
+	link_once(&r->b, "UPDATE price SET n = 501 WHERE id = 12");
+	expect(l, 6, "", "$old reconcile run copy %s", at(l, N1));
+	expect(l, 0, "", "$old reconcile journal -o name %s >repair",
+	       at(l, N1));
+	expect(l, 0, "", "$old token create deploy --role admin %s", at(l, N1));
+	expect(l, 0, "", "echo word | $old secret set crm %s", at(l, N1));
+	expect(l, 0, "", "$old sync move a/capture --to n2 --yes %s",
+	       at(l, N1));
+	write_on(l);
+}
+
+/* What a backup has, too. */
+static void check_saved_state(struct life *l)
+{
+	wait_said(l, N1, "reconcile journal $(cat repair)", "n=7001");
+	expect(l, 0, "", "$new audit verify %s", at(l, N1));
+	link_once(&l->rig.a, "UPDATE visit SET n = 3 WHERE n = 1");
+	rig_wait_equal(&l->rig, VISITS);
+}
+
+static void check_state(struct life *l)
+{
+	wait_upgraded(l);
+	stage_wait_running(l->stage);
+	for (unsigned i = 0; i < STAGE_NODES; i++) {
+		expect_sealed(l, i);
+		wait_said(l, i, "token list", "deploy");
+		assert_false(stage_log_says(l->stage, i, "gap_found"));
+	}
+	wait_said(l, N1, "secret list", "\tok");
+	wait_said(l, N1, "sync show copy -o wide", "pinned");
+	wait_said(l, N1, "history --sync copy --table price --key id=20",
+		  "4711");
+	wait_said(l, N1, "reconcile report copy", "501");
+	check_saved_state(l);
+	expect(l, 0, "", "$new reconcile undo $(cat repair) --yes %s",
+	       at(l, N1));
+	acts_wait_number(l->stage, &l->rig.b, PRICES, 20 + 7000 + 500);
+}
+
+void test_encrypted_state_opens_whole(void **state)
+{
+	struct life l;
+
+	open_encrypted(&l);
+	leave_state(&l);
+
+	stage_kill_all(l.stage);
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		fleet_set_program(l.fleet, i, SYNODD_PATH);
+	stage_start_all(l.stage);
+	stage_wait_ready(l.stage);
+
+	check_state(&l);
+	finish_life(&l);
+}
+
+void test_encrypted_state_is_restored(void **state)
+{
+	struct life l;
+
+	open_encrypted(&l);
+	leave_state(&l);
+
+	expect(&l, 0, "", "$old backup create fleet.backup %s", at(&l, N1));
+	write_on(&l);
+	restore(&l);
+
+	check_saved_state(&l);
+	finish_life(&l);
+}
+
+void test_encrypted_nodes_are_upgraded_in_turn(void **state)
+{
+	static const enum release_end ends[STAGE_NODES] = {
+		RELEASE_LOST, RELEASE_STOPPED, RELEASE_KILLED};
+	struct life l;
+
+	open_encrypted(&l);
+	leave_state(&l);
+
+	for (unsigned i = 0; i < STAGE_NODES; i++) {
+		release_replace(l.stage, i, NULL, ends[i]);
+		write_on(&l);
+	}
+
+	check_state(&l);
 	finish_life(&l);
 }

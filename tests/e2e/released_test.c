@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <sysexits.h>
+#include <unistd.h>
 
 #include <jansson.h>
 
@@ -374,14 +375,21 @@ static void close_world(struct world *w)
 /* Those that its manual shows: nobody has to write his own anew. */
 static void check_manual(struct world *w)
 {
-	static const char begin[] = "```yaml\n";
+	static const char begin[] = "```yaml\n", excerpt[] = "# excerpt";
 	char path[1200], command[64];
 	unsigned n = 0;
 
 	(void)snprintf(path, sizeof path, "%s/docs/DEFINITIONS.md", w->old.dir);
+	const bool is_guide = access(path, F_OK) != 0;
+
+	if (is_guide)
+		(void)snprintf(path, sizeof path,
+			       "%s/docs/guides/definitions.md", w->old.dir);
 	char *text = acts_read_file(path);
-	for (char *at = text; (at = strstr(at, begin)) != NULL; n++) {
+	for (char *at = text; (at = strstr(at, begin)) != NULL;) {
 		at += sizeof begin - 1;
+		if (strncmp(at, excerpt, sizeof excerpt - 1) == 0)
+			continue;
 		char *end = strstr(at, "```");
 		assert_non_null(end);
 		(void)snprintf(path, sizeof path, "%s/%u.yaml", w->rig.dir, n);
@@ -393,8 +401,9 @@ static void check_manual(struct world *w)
 			fail_msg("%s: %s", command, said.text);
 		said_free(&said);
 		at = end;
+		n++;
 	}
-	assert_true(n >= 5);
+	assert_true(n >= (is_guide ? 2 : 5));
 	free(text);
 }
 
@@ -585,6 +594,9 @@ int main(void)
 		cmocka_unit_test(test_two_releases_live_side_by_side),
 		cmocka_unit_test(test_a_backup_of_two_releases_is_restored),
 		cmocka_unit_test(test_a_directory_of_the_release_is_saved),
+		cmocka_unit_test(test_encrypted_state_opens_whole),
+		cmocka_unit_test(test_encrypted_state_is_restored),
+		cmocka_unit_test(test_encrypted_nodes_are_upgraded_in_turn),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
