@@ -121,7 +121,7 @@ int my_session_fail(struct my_session *s, const char *what, struct err *e)
 /* -- opening --------------------------------------------------------------- */
 static void set_tls(MYSQL *conn, const struct my_options *o, enum my_tls tls)
 {
-	my_bool yes = 1, verify = tls == MY_TLS_VERIFY;
+	my_bool yes = 1, verify = (my_bool)(tls == MY_TLS_VERIFY);
 
 	/* A server may ask for the password in clear: only where nobody else
 	 * can read it. */
