@@ -62,7 +62,9 @@ make_deb() {
 	arrange_for_debian
 	# It looks for a source package around the programs.
 	: >"$work/debian/control"
-	needs=$(cd "$work" && dpkg-shlibdeps -O --warnings=0 debian/synod/usr/*bin/*)
+	# shellcheck disable=SC2086 # a list of words
+	needs=$(cd "$work" && printf 'debian/synod/usr/%s\n' $programs |
+		xargs dpkg-shlibdeps -O --warnings=0)
 	find lib usr -type f | sort | xargs md5sum >DEBIAN/md5sums
 	sed -e "s/@VERSION@/$version/; s/@ARCH@/$arch/" \
 		-e "s/@MAINTAINER@/$maintainer/; s/@SIZE@/$(du -sk . | cut -f1)/" \
