@@ -11,12 +11,15 @@ from collections.abc import Iterator
 from typing import Any
 
 from .lab.link import Link
-from .lab.sandbox import Process, Sandbox
+from .lab.sandbox import Process, Sandbox, SetupError
 from .programs import Programs
 from .run import Failure, NotYet, Run, Verdict
 
 NODES = ("n1", "n2", "n3")
 COMMAND_TIMEOUT_S = 600
+# This outlasts every fault. A request that synodctl has given up on could
+# otherwise take effect after a later one, such as a pause after its resume.
+NODE_TIMEOUT = "30s"
 
 Reply = subprocess.CompletedProcess[str]
 
@@ -53,6 +56,16 @@ class Cluster:
                 "admin": {"socket": f"{home}.sock"},
                 "limits": {"log": "4GiB", "state": "2GiB"}}, indent=2))
             self.start(node)
+        self._run.retry("the nodes to start", self._check_started)
+
+    def _check_started(self) -> None:
+        for node, process in self._processes.items():
+            home = self._sandbox.dir / node
+            if process.poll() is not None:
+                log = home.with_suffix(".log").read_text(errors="replace")
+                raise SetupError(f"{node} did not start:\n{log}")
+            if not home.with_suffix(".sock").exists():
+                raise NotYet(f"{node} has no admin socket", node)
 
     def start(self, node: str) -> None:
         config = self._sandbox.dir / f"{node}.yaml"
@@ -102,7 +115,8 @@ class Cluster:
         try:
             reply = subprocess.run(
                 [self._programs.synodctl, "--endpoint", endpoints, "--yes",
-                 *args], stdin=subprocess.DEVNULL, capture_output=True,
+                 "--timeout", NODE_TIMEOUT, *args],
+                stdin=subprocess.DEVNULL, capture_output=True,
                 text=True, errors="replace", timeout=COMMAND_TIMEOUT_S,
                 env=self._env, check=False)
         except subprocess.TimeoutExpired as error:
