@@ -6,7 +6,7 @@ from harness import Cluster, Postgres, Sqlite, Story, main, wait_until
 
 
 class Status(Story):
-    def replicate(self, source, table):
+    def replicate(self, source, table, shape="from: a, to: b"):
         replica = Sqlite(self, "b")
         for side in source, replica:
             side.sql(f"CREATE TABLE {table} (id integer PRIMARY KEY)")
@@ -14,11 +14,11 @@ class Status(Story):
         cluster.apply(
             f"synod: 1\nconnections:\n  a: {source.connection()}\n"
             f"  b: {replica.connection()}\n"
-            f"syncs:\n  s: {{ from: a, to: b, tables: [{table}] }}\n")
+            f"syncs:\n  s: {{ {shape}, tables: [{table}] }}\n")
         return cluster
 
     def test_a_pause_is_no_reason_after_it_has_ended(self):
-        cluster = self.replicate(Sqlite(self, "a"), "t")
+        cluster = self.replicate(Sqlite(self, "a"), "t", "between: [a, b]")
         cluster.ctl("sync", "pause", "s", "--yes")
         # After so many attempts, a back-off would outlast the deadline.
         for _ in range(6):
