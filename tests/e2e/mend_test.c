@@ -11,6 +11,8 @@
 #define CUST "CREATE TABLE cust" COLUMNS
 #define CALM "CREATE TABLE calm(id INTEGER PRIMARY KEY)"
 #define ONE_WAY "    from: a\n    to: b\n"
+/* With verification, rows that may be manual edits are only reported. */
+#define UNVERIFIED "    reconcile: off\n"
 
 static const char PLAIN[] = ONE_WAY "    tables: [cust, calm]\n";
 static const char ROWS[] = "SELECT id, n, mail FROM cust ORDER BY id";
@@ -102,7 +104,7 @@ static void restore_table(enum side_kind copy, const char *emptying)
 			"INSERT INTO calm VALUES (1), (2), (3), (4), (5), (6);"
 			"INSERT INTO bell VALUES (1)");
 	link_once(&r.b, "INSERT INTO calm VALUES (100)");
-	rig_define(&r, ONE_WAY "    tables: [cust, calm, bell]\n");
+	rig_define(&r, ONE_WAY UNVERIFIED "    tables: [cust, calm, bell]\n");
 	acts_wait_number(&r.stage, &r.b, calm, 121);
 	stage_wait_running(&r.stage);
 	link_once(&r.a, "UPDATE cust SET n = 1 WHERE id = 2;"
@@ -226,7 +228,7 @@ static void test_related_rows_come_and_go_in_their_order(void **state)
 			 "CREATE TABLE line(id INTEGER PRIMARY KEY, bill "
 			 "INTEGER REFERENCES bill(id));"
 			 "CREATE TABLE bell(id INTEGER PRIMARY KEY)");
-	rig_sync(&r, ONE_WAY "    tables: [line, bill, bell]\n");
+	rig_sync(&r, ONE_WAY UNVERIFIED "    tables: [line, bill, bell]\n");
 	link_once(&r.a, "INSERT INTO bill VALUES (1);"
 			"INSERT INTO line VALUES (1, 1);"
 			"INSERT INTO bell VALUES (1)");

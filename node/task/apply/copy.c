@@ -15,6 +15,7 @@
 #include "node/task/apply/inner.h"
 #include "node/task/apply/sample.h"
 #include "node/task/apply/suspicion.h"
+#include "node/task/journal/edits.h"
 #include "proto/flag.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -60,8 +61,6 @@ struct copy_table {
 };
 
 static const struct loss_sign
-	missing_rows =
-		{.reason = "rows are missing that the source did not delete"},
 	missed_delete = {.reason = "a delete did not find its row",
 			 .counts_extra = true},
 	truncation = {.reason = "the table was truncated"};
@@ -73,13 +72,6 @@ struct looking {
 	bool is_first;                /* behind the opening: glances only */
 	bool is_another;              /* a table is */
 };
-
-bool copy_keeps(const Synod__Definition__Table *t, const struct change *c)
-{
-	return t->keeps_deleted &&
-	       (c->op == CHANGE_TRUNCATE || c->op == CHANGE_ABSENT ||
-		(c->op == CHANGE_DELETE && !c->is_key_changed && !c->heir.len));
-}
 
 /* A kind without apply.find has no ends and no sample. Its stamp changes
  * when it knows by itself that a table may be wrong. */
@@ -196,11 +188,13 @@ static void suspect_table(struct apply *a, struct copy_table *t)
 		t->suspected_at = apply_decided(a);
 }
 
-/* With `repair: never`, rows that were edited by hand are only reported. True:
- * the table is verified early, and not resynchronized. */
-static bool leave_to_verification(struct apply *a, struct copy_table *t)
+/* True: the sign may be a manual edit, so the table is only verified early.
+ * may_refill: `repair: propose` may still send the rows that are missing. */
+static bool leave_to_verification(struct apply *a, struct copy_table *t,
+				  bool may_refill)
 {
-	if (!verification_settings_of(apply_sync(a)).is_repair_refused)
+	if (!verification_settings_of(apply_sync(a)).is_repair_refused &&
+	    (may_refill || !edits_are_kept(apply_sync(a), a->spec->level)))
 		return false;
 	forget_rows(t);
 	suspect_table(a, t);
@@ -229,7 +223,7 @@ static void judge_sample(struct apply *a, size_t at, uint64_t touch)
 				    ? SAMPLE_INTACT
 				    : sample_check(&t->sample, a, at, touch);
 
-	if (verdict <= SAMPLE_INTACT || leave_to_verification(a, t))
+	if (verdict <= SAMPLE_INTACT || leave_to_verification(a, t, false))
 		return;
 	const struct loss_sign sign = {
 		verdict == SAMPLE_EDITED
@@ -498,8 +492,14 @@ static bool judge_ends(struct looking *l, size_t at,
 	if (l->is_first || apply_now(l->a) < t->calm_us)
 		return false;
 	int rc = sample_check_anchors(&t->sample, l->a, at, &l->reader);
-	if (rc > 0 && !leave_to_verification(l->a, t)) {
-		note_sign(l->a, at, missing_rows, true);
+	const bool is_emptied =
+		rc > 0 && sample_is_mostly_lost(&t->sample, l->a, at);
+	const struct loss_sign sign = {
+		"rows are missing that the source did not delete",
+		edits_are_kept(apply_sync(l->a), l->a->spec->level), false};
+
+	if (rc > 0 && !leave_to_verification(l->a, t, is_emptied)) {
+		note_sign(l->a, at, sign, true);
 		calm_table(l->a, t);
 	}
 	return rc == 0;
@@ -539,18 +539,21 @@ static void judge_new_stamp(struct looking *l, size_t at,
 {
 	struct copy_table *t = &l->a->copy.tables[at];
 	const int verdict = sample_check(&t->sample, l->a, at, s->touch);
+	const bool has_key = !keyless_is(l->a->tables.list[at].table);
+	const bool keeps_edits =
+		edits_are_kept(apply_sync(l->a), l->a->spec->level);
 	const bool has_same_ends = may_be_compacted(t, s);
 	const struct loss_sign sign = {
 		"the table was re-created, truncated or rebuilt",
-		has_same_ends && verdict < SAMPLE_REPLACED,
+		has_same_ends && verdict < (keeps_edits ? SAMPLE_REVIVED
+							: SAMPLE_REPLACED),
 		verdict == SAMPLE_REVIVED ||
 			(!has_same_ends && !t->is_written)};
 
-	if (sign.keeps_extra && leave_to_verification(l->a, t))
+	if (sign.keeps_extra && leave_to_verification(l->a, t, has_key))
 		return;
 	note_sign(l->a, at, sign,
-		  !t->is_shared && !keyless_is(l->a->tables.list[at].table) &&
-			  sample_has_anchor(&t->sample) &&
+		  !t->is_shared && has_key && sample_has_anchor(&t->sample) &&
 			  sample_check_anchors(&t->sample, l->a, at,
 					       &l->reader) > 0);
 }
@@ -593,7 +596,7 @@ static void judge_sight(struct looking *l, size_t at,
 	} else if (keyless_is(l->a->tables.list[at].table) &&
 		   (s->first || s->touch)) {
 		are_ends_known = true;
-		if (s->touch)
+		if (s->touch && !leave_to_verification(l->a, t, !s->first))
 			note_sign(l->a, at, missed_delete, true);
 	} else if (s->first) {
 		are_ends_known = judge_ends(l, at, s);

@@ -175,7 +175,13 @@ void copy_written(struct apply *a, size_t n_rows);
 void copy_rolled_back(struct apply *a, const struct apply_group *g);
 /* `deletes: keep`: is it nothing for the copies? A row that gets another key
  * is not deleted. */
-bool copy_keeps(const Synod__Definition__Table *t, const struct change *c);
+static inline bool copy_keeps(const Synod__Definition__Table *t,
+			      const struct change *c)
+{
+	return t->keeps_deleted &&
+	       (c->op == CHANGE_TRUNCATE || c->op == CHANGE_ABSENT ||
+		(c->op == CHANGE_DELETE && !c->is_key_changed && !c->heir.len));
+}
 
 /* -- PARK, apply/letter.c: rows that are not written ----------------------- */
 void letters_clear(struct letters *l);

@@ -81,7 +81,7 @@ void sample_send(struct sample *s, const struct change *c)
 	s->is_written = s->has_unread = s->wants_count = true;
 	if (c->op == CHANGE_TRUNCATE) {
 		sample_forget(s);
-		s->n_counted = 0;
+		s->n_counted = s->n_sent = 0;
 		return;
 	}
 	if (is_delete || c->op == CHANGE_MOVE) {
@@ -93,6 +93,7 @@ void sample_send(struct sample *s, const struct change *c)
 		s->n_least -= s->n_least > 0;
 	}
 	if (written.len) {
+		s->n_sent++;
 		(void)mark_unread(&s->deleted, written);
 		add_to_ring(&s->written, written);
 	}
@@ -202,9 +203,21 @@ static int check_row_count(struct sample *s, struct apply *a, size_t place)
 		return rc;
 	const bool has_lost = n < s->n_least;
 	s->n_least = s->n_counted = n;
+	s->n_sent = 0;
 	s->counted_us = now_us;
 	s->wants_count = false;
 	return has_lost ? SAMPLE_EDITED : SAMPLE_INTACT;
+}
+
+bool sample_is_mostly_lost(const struct sample *s, struct apply *a,
+			   size_t place)
+{
+	const uint64_t n_expected = s->n_counted ? s->n_counted : s->n_sent;
+	struct err e = {0};
+	uint64_t n = 0;
+
+	return a->spec->connector->apply.count(a->handle, place, &n, &e) == 0 &&
+	       n < LIMIT_COUNT_ROWS && 2 * n < n_expected;
 }
 
 int sample_check(struct sample *s, struct apply *a, size_t place,

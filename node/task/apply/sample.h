@@ -37,6 +37,7 @@ struct sample {
 	bool is_written; /* since then */
 	bool has_unread; /* rows wait for sample_read_back */
 	uint64_t n_least;
+	uint64_t n_sent; /* rows written since the last count */
 	/* The last count: whether it is outdated, its result and its time. */
 	bool wants_count;
 	uint64_t n_counted;
@@ -73,6 +74,9 @@ int sample_read_back(struct sample *s, struct apply *a, size_t place);
 /* Checks the recent rows and the count, unless nobody has touched the table. */
 int sample_check(struct sample *s, struct apply *a, size_t place,
 		 uint64_t touch);
+/* Has the table lost more than half of its rows? False after an error. */
+bool sample_is_mostly_lost(const struct sample *s, struct apply *a,
+			   size_t place);
 /* SAMPLE_REPLACED if an anchor is gone. Without an old anchor it takes one with
  * *reader, which it opens if that is NULL; the caller closes it. */
 int sample_check_anchors(struct sample *s, struct apply *a, size_t place,

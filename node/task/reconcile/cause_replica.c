@@ -11,6 +11,7 @@
 #include "cluster/core/ledger/repair/undone.h"
 #include "cluster/core/write_gate.h"
 #include "node/task/capture/inner.h"
+#include "node/task/journal/edits.h"
 #include "proto/level.h"
 
 struct replicas {
@@ -20,7 +21,7 @@ struct replicas {
 	uint32_t settled_id;
 	uint64_t settled_index;
 	struct repair_undone undone; /* on the replica of the request */
-	bool has_left_undone;
+	const char *excluded; /* rows that were left, for the event; or "" */
 };
 
 /* An item's tag is ledger_copy.source_id, its index the entry that asked. */
@@ -174,7 +175,7 @@ static bool begin_replica(struct reconcile_job *j)
 			      !has_returned(c, &q->item);
 	x->begun_index = capture_decided(c);
 	x->has_begun = true;
-	x->has_left_undone = false;
+	x->excluded = "";
 	return q->item.index != 0;
 }
 
@@ -229,8 +230,9 @@ static void read_undone_rows(const struct kv *kv, void *arg)
 			   copy_of_item(&j->request.item));
 }
 
-static bool skip_undone_rows(struct reconcile_job *j,
-			     struct reconcile_batch *batch)
+/* A resynchronization that is only a precaution must not overwrite edits. */
+static bool skip_kept_rows(struct reconcile_job *j,
+			   struct reconcile_batch *batch)
 {
 	const struct task_ports *p = j->capture->ports;
 	const connection_set replica = catalog_bit(j->request.item.replica_id);
@@ -241,13 +243,26 @@ static bool skip_undone_rows(struct reconcile_job *j,
 		return true;
 	const struct compare_difference *found =
 		compare_differences(j->compare);
+	const struct task_spec *spec = j->capture->spec;
+	const uint32_t sync_id =
+		capture_sync_of(j->capture, j->request.item.table);
+	const bool keeps_edits =
+		j->request.rules.spares_others &&
+		edits_are_kept(catalog_sync(spec->catalog, sync_id),
+			       spec->level);
 
 	p->state(p->ctx, read_undone_rows, j);
-	for (size_t i = 0; i < batch->n; i++)
-		if (!repair_undone_has(&x->undone, found[i].key,
-				       (found[i].present & replica) != 0))
+	for (size_t i = 0; i < batch->n; i++) {
+		const bool is_there = (found[i].present & replica) != 0;
+
+		if (repair_undone_has(&x->undone, found[i].key, is_there))
+			x->excluded =
+				", excluding rows that an undo has restored";
+		else if (keeps_edits && is_there)
+			x->excluded = ", excluding rows that were edited there";
+		else
 			batch->keys[n++] = batch->keys[i];
-	x->has_left_undone |= n < batch->n;
+	}
 	batch->n = n;
 	return true;
 }
@@ -275,9 +290,7 @@ static void finish_replica(const struct reconcile_job *j)
 			   ? "cannot be compared and may have missed deletes"
 			   : "was resynchronized with its source",
 		   j->n_repaired, j->n_repaired == 1 ? "row was" : "rows were",
-		   ((const struct replicas *)j->data)->has_left_undone
-			   ? ", excluding rows that an undo has restored"
-			   : "");
+		   ((const struct replicas *)j->data)->excluded);
 }
 
 static void end_replica(struct reconcile_job *j, enum reconcile_outcome outcome)
@@ -320,7 +333,7 @@ const struct reconcile_cause cause_replica = {
 	.started = replica_started,
 	.is_valid = is_replica_valid,
 	.has_arrived = has_replica_arrived,
-	.decide = skip_undone_rows,
+	.decide = skip_kept_rows,
 	.end = end_replica,
 	.end_round = end_replica_round,
 	.clear = forget_undone_rows,
