@@ -61,6 +61,7 @@ synod_room(synod_node
     admin/propose.c
     admin/read.c
     admin/reconcile.c
+    admin/put_back.c
     admin/repair.c
     admin/repair_plan.c
     admin/restore.c

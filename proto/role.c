@@ -50,7 +50,7 @@ const struct role_line role_lines[] = {
 	{"repair", "RESTORE_PLAN", ROLE_OPERATOR, TRACE_BEFORE,
 	 "sync tables at_us where"},
 	{"repair", "RESTORE", ROLE_OPERATOR, TRACE_BEFORE, "id skips_unknown"},
-	{"repair", "UNDO", ROLE_OPERATOR, TRACE_BEFORE, "id"},
+	{"repair", "UNDO", ROLE_OPERATOR, TRACE_BEFORE, "id is_forced"},
 	/* A condition shows values of rows. */
 	{"snapshot", "LIST", ROLE_OPERATOR, TRACE_NONE, "id sync"},
 	{"snapshot", "START", ROLE_OPERATOR, TRACE_BEFORE,

@@ -99,6 +99,7 @@ synod_room(synod_core
     ledger/reconcile/verification.c
     ledger/repair/journal.c
     ledger/repair/repair.c
+    ledger/repair/replaced.c
     ledger/repair/undone.c
     ledger/repair/watch.c
     ledger/repair/write.c

@@ -4,6 +4,7 @@
 
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/repair/repair.h"
+#include "cluster/core/ledger/repair/replaced.h"
 
 static void say_repair(struct control_turn *t, const struct repair_record *r,
 		       int64_t time_us)
@@ -35,6 +36,52 @@ static void say_repair(struct control_turn *t, const struct repair_record *r,
 			    r->id);
 }
 
+/* Whether the task's last entry has more than inserts. */
+static bool has_replaced(const struct kv *kv, uint32_t task_id,
+			 struct repair_record *r)
+{
+	return repair_journal_get(kv, replaced_receipt(kv, task_id).entry_id,
+				  r) &&
+	       r->n_rows > r->n_actions[REPAIR_INSERT];
+}
+
+static void take_replaced(struct control_turn *t,
+			  const Synod__Command__Repair *in)
+{
+	const struct ledger_world world = control_world(t);
+	const Synod__Definition__Sync *sync =
+		catalog_sync(world.catalog, task_sync(in->task_id));
+	struct repair_record r;
+	struct err e = {0};
+	const uint64_t reported_id =
+		has_replaced(t->kv, in->task_id, &r) ? r.id : 0;
+
+	if (replaced_take(&world, in, &e)) {
+		control_refuse(t, e.code, "%s", e.text);
+		return;
+	}
+	t->changed |= CONTROL_CHANGED_LEDGER;
+	if (in->step != SYNOD__COMMAND__REPAIR__STEP__RECORD)
+		return;
+	depot_release(&t->c->depot, t->kv, in->task_id);
+	if (!sync || !has_replaced(t->kv, in->task_id, &r) ||
+	    r.id == reported_id)
+		return;
+	const struct control_note note = {
+		.type = "rows_journaled",
+		.time_us = in->time_us,
+		.about = {.sync = sync->name,
+			  .connection = catalog_name(
+				  world.catalog, task_connection(in->task_id),
+				  "?")}};
+
+	control_say(
+		t, &note,
+		"sync %s is overwriting or deleting rows in %s; see the old "
+		"rows with synodctl reconcile journal %" PRIu64,
+		sync->name, note.about.connection, r.id);
+}
+
 void control_take_repair(struct control_turn *t,
 			 const Synod__Command__Repair *in)
 {
@@ -43,6 +90,10 @@ void control_take_repair(struct control_turn *t,
 	struct repair_record r;
 	struct err e = {0};
 
+	if (in->step >= SYNOD__COMMAND__REPAIR__STEP__BASELINE) {
+		take_replaced(t, in);
+		return;
+	}
 	if (repair_take(&t->c->ledger, &world, in, &e)) {
 		control_refuse(t, e.code, "%s", e.text);
 		return;

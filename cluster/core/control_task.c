@@ -16,6 +16,7 @@
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/repair/repair.h"
+#include "cluster/core/ledger/repair/replaced.h"
 #include "cluster/core/revision.h"
 #include "cluster/core/snapshot.h"
 #include "cluster/core/write_gate.h"
@@ -329,10 +330,13 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 		return;
 	}
 	t->changed |= CONTROL_CHANGED_TASKS;
-	if (was == (in->is_paused != 0))
-		return;
 	const struct ledger_world world = control_world(t);
 
+	/* The end of a pause is no consent to lose rows. */
+	if (!was)
+		replaced_release(&world, in);
+	if (was == (in->is_paused != 0))
+		return;
 	ledger_estate_follow(&world);
 	if (in->table_id) {
 		ledger_paused(&t->c->ledger, &world, in->table_id,

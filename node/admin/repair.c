@@ -17,16 +17,31 @@
 enum { JOURNAL_PAGE_ROWS = 500, CELL_LINE_MAX = 1024 };
 
 /* -- the journal ----------------------------------------------------------- */
-static void add_repair_info(struct repair_answer *a,
-			    const struct repair_record *r)
+/* The entry of a load or a resynchronization outlives its sync. */
+static char *sync_name_of(const struct kv *kv, struct repair_answer *a,
+			  const struct repair_record *r)
 {
 	const Synod__Definition__Sync *sync =
 		catalog_sync(a->catalog, r->sync_id);
+	struct repair_row row = {.repair_id = r->id};
+
+	if (!sync && repair_journal_next_row(kv, &row) &&
+	    layout_load(&a->layout, kv, &row))
+		sync = a->layout.table.sync;
+	return arena_strdup(a->arena, sync ? sync->name : "");
+}
+
+static void add_repair_info(const struct kv *kv, struct repair_answer *a,
+			    const struct repair_record *r)
+{
 	Synod__Admin__RepairInfo *info = arena_alloc(a->arena, sizeof *info);
 
 	synod__admin__repair_info__init(info);
 	info->id = r->id;
-	info->sync = command_text(sync ? sync->name : "");
+	info->sync = sync_name_of(kv, a, r);
+	if (r->cause && !r->undo_id)
+		info->cause = command_text(repair_kind_name(r));
+	info->is_direct = r->is_direct;
 	info->author = arena_strdup(a->arena, r->author);
 	info->winner = command_text(catalog_name(a->catalog, r->winner_id, ""));
 	info->undo_id = r->undo_id;
@@ -57,12 +72,29 @@ static void list_repair_infos(const struct kv *kv, struct repair_answer *a)
 		n++;
 	a->body.repairs = arena_zero(a->arena, n + 1, sizeof(void *));
 	for (r.id = 0; repair_journal_next(kv, r.id, &r);)
-		if (!a->sync || a->sync->id == r.sync_id)
-			add_repair_info(a, &r);
+		if (!a->sync ||
+		    strcmp(a->sync->name, sync_name_of(kv, a, &r)) == 0)
+			add_repair_info(kv, a, &r);
 }
 
-/* The fields of `image`; if `other` is a row too, only those that differ. A
- * table that is no longer known may have had masked ones. */
+/* A table that is no longer known may have had masked fields. A layout also has
+ * the columns that the definition leaves out, which may be confidential. */
+static bool is_withheld(const struct repair_answer *a,
+			const struct catalog_table *t, size_t field)
+{
+	if (!t || field >= t->table->n_fields)
+		return true;
+	const struct catalog_table *known =
+		catalog_table(a->catalog, t->table->id);
+	const char *name = t->table->fields[field]->name;
+
+	return masked_is_field(t->table, name) ||
+	       (t == &a->layout.table &&
+		(field + t->table->sides[0]->n_ignored >= t->table->n_fields ||
+		 (known && masked_is_field(known->table, name))));
+}
+
+/* The fields of `image`; if `other` is a row too, only those that differ. */
 static size_t list_image(struct repair_answer *a, const struct catalog_table *t,
 			 struct bytes image, struct bytes other, char ***out)
 {
@@ -85,9 +117,7 @@ static size_t list_image(struct repair_answer *a, const struct catalog_table *t,
 		    (is_update ? !cell->differs : cell->is_key))
 			continue;
 		phrase_add(line, sizeof line, "%s=%s", cell->name,
-			   !t || masked_is_field(t->table, cell->name)
-				   ? MASKED_TEXT
-				   : cell->value);
+			   is_withheld(a, t, i) ? MASKED_TEXT : cell->value);
 		(*out)[n++] = arena_strdup(a->arena, line);
 	}
 	return n;
@@ -195,10 +225,13 @@ static void add_row_info(struct repair_answer *a, const struct listed_row *l)
 	Synod__Admin__RepairRowInfo *info = arena_alloc(a->arena, sizeof *info);
 
 	synod__admin__repair_row_info__init(info);
-	info->table = command_text(t ? t->table->name : "(removed)");
+	info->table = arena_strdup(a->arena, t ? t->table->name : "(removed)");
 	info->connection = command_text(
 		catalog_name(a->catalog, row->connection_id,
 			     l->repair->at_us ? RESTORE_SIDES : ""));
+	if (t == &a->layout.table)
+		info->connection =
+			arena_strdup(a->arena, a->layout.connection->name);
 	info->action = command_text(
 		is_unknown ? "unknown" : actions[repair_row_action(row)]);
 	info->undo = describe_outcome(a, l, true);
@@ -243,7 +276,9 @@ static void list_row_infos(const struct kv *kv, struct repair_answer *a,
 
 	a->body.rows = arena_zero(a->arena, limit + 1, sizeof(void *));
 	while (limit && repair_journal_next_row(kv, &l.row)) {
-		l.table = catalog_table(a->catalog, l.row.table_id);
+		l.table = layout_load(&a->layout, kv, &l.row)
+				  ? &a->layout.table
+				  : catalog_table(a->catalog, l.row.table_id);
 		follow_last_write(kv, &l);
 		if (is_row_wanted(in, &l))
 			add_row_info(a, &l);
@@ -280,7 +315,7 @@ static void read_repair_answer(const struct kv *kv, void *ctx)
 		return;
 	}
 	a->body.repairs = arena_zero(a->arena, 1, sizeof(void *));
-	add_repair_info(a, &r);
+	add_repair_info(kv, a, &r);
 	if (is_journal && a->in->wants_plan && r.at_us && !r.undo_id)
 		repair_plan_restore(kv, a, &r, false);
 	if (is_journal)
@@ -427,6 +462,7 @@ void admin_repair(struct admin *admin, struct door_request *request,
 	if (!find_repair_scope(admin, request, &a))
 		return;
 	state_read(admin->ground->state, read_repair_answer, &a);
+	layout_unload(&a.layout);
 	if (is_start && in->plan > a.body.applied_index)
 		err_set(&a.e, ERR_CHANGED,
 			"repair plan %" PRIu64
@@ -437,6 +473,8 @@ void admin_repair(struct admin *admin, struct door_request *request,
 		admin_refuse(request, a.e.code, a.e.text,
 			     in->id ? "synodctl reconcile journal"
 				    : "synodctl reconcile status");
+	else if (is_undo && a.body.repairs[0]->is_direct)
+		admin_put_back(admin, request, in);
 	else if (is_start || is_undo)
 		propose_repair(admin, request, &a);
 	else

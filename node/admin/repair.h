@@ -4,6 +4,7 @@
 
 #include "cluster/core/ledger/repair/repair.h"
 #include "node/admin/admin.h"
+#include "node/task/journal/layout.h"
 
 /* Where a row of a repair names its connection. */
 #define RESTORE_SIDES "(all)"
@@ -19,7 +20,8 @@ struct repair_answer {
 	Synod__Admin__RepairResponse body;
 	uint32_t *table_ids; /* that the plan writes to */
 	size_t n_table_ids;
-	uint64_t n_unknown; /* rows that a restore has to leave out */
+	uint64_t n_unknown;          /* rows that a restore has to leave out */
+	struct layout_stored layout; /* the last one that was needed */
 	struct err e;
 };
 
@@ -31,6 +33,10 @@ void repair_plan_undo(const struct kv *kv, struct repair_answer *a,
 /* What a restore, or its undo, has left to write. Also sets a->sync. */
 void repair_plan_restore(const struct kv *kv, struct repair_answer *a,
 			 const struct repair_record *r, bool is_undo);
+
+/* -- put_back.c: the action UNDO of an entry with is_direct ---------------- */
+void admin_put_back(struct admin *admin, struct door_request *request,
+		    const Synod__Admin__RepairRequest *in);
 
 /* -- restore.c: the actions RESTORE_PLAN and RESTORE ----------------------- */
 void admin_restore(struct admin *admin, struct door_request *request,

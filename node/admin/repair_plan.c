@@ -261,12 +261,53 @@ void repair_plan_restore(const struct kv *kv, struct repair_answer *a,
 }
 
 /* -- an undo --------------------------------------------------------------- */
+static void plan_direct_undo(const struct kv *kv, struct repair_answer *a,
+			     uint64_t id)
+{
+	struct repair_row row = {.repair_id = id};
+	Synod__Admin__RepairPlanLine *line = NULL;
+	uint32_t table_id = 0;
+	size_t n = 0;
+
+	for (; repair_journal_next_row(kv, &row); n++)
+		row.number = UINT32_MAX;
+	a->body.lines = arena_zero(a->arena, n + 1, sizeof(void *));
+	row = (struct repair_row){.repair_id = id};
+	while (repair_journal_next_row(kv, &row)) {
+		const bool had_row = !image_is_delete(row.after);
+		const bool has_row = !image_is_delete(row.before);
+
+		if (row.undo == REPAIR_DONE ||
+		    !layout_load(&a->layout, kv, &row))
+			continue;
+		if (!line || row.table_id != table_id) {
+			line = arena_alloc(a->arena, sizeof *line);
+			synod__admin__repair_plan_line__init(line);
+			line->table = arena_strdup(a->arena,
+						   a->layout.table.table->name);
+			line->connection = arena_strdup(
+				a->arena, a->layout.connection->name);
+			a->body.lines[a->body.n_lines++] = line;
+			table_id = row.table_id;
+		}
+		if (row.is_irreversible)
+			line->n_skipped++;
+		else
+			count_write(line, had_row || !has_row, has_row);
+	}
+}
+
 void repair_plan_undo(const struct kv *kv, struct repair_answer *a,
 		      const struct repair_record *r)
 {
 	struct repair_row row = {.repair_id = r->id};
 	struct table_plan p = {0};
 
+	if (r->is_direct) {
+		if (a->in->action == SYNOD__ADMIN__REPAIR_REQUEST__ACTION__PLAN)
+			plan_direct_undo(kv, a, r->id);
+		return;
+	}
 	if (r->at_us) {
 		repair_plan_restore(kv, a, r, true);
 		return;

@@ -49,6 +49,7 @@ static void put_repair(struct output *o, const Synod__Admin__RepairInfo *r)
 		cell_number(r->id),
 		cell_text(r->sync),
 		cell_text(r->undo_id     ? "undo"
+			  : r->cause[0]  ? r->cause
 			  : r->at_us     ? "restore"
 			  : r->author[0] ? "repair"
 					 : "auto"),
@@ -198,8 +199,8 @@ static int run_reconcile_journal(struct ctl *c)
 	if (output_is_table(&c->output))
 		(void)fputc('\n', c->output.file);
 	if (r->repairs[0]->is_truncated)
-		ctl_note(c, "some rows of this repair were evicted from the "
-			    "journal by newer repairs");
+		ctl_note(c, "some rows of this entry did not fit into the "
+			    "journal, or were evicted by newer entries");
 	return repair_put_rows(
 		c, body, c->options.limit ? c->options.limit : UINT64_MAX, &n);
 }
@@ -215,10 +216,10 @@ const struct ctl_command command_reconcile_journal = {
 	.noun = "reconcile",
 	.verb = "journal",
 	.args = "[ID]",
-	.summary = "list past repairs and the rows they replaced",
-	.detail = "Without an ID, lists the repairs, restores and undos, with "
-		  "who "
-		  "started them and when. With an ID, lists each row that was "
+	.summary = "list the rows that repairs and loads replaced",
+	.detail = "Without an ID, lists the repairs, restores and undos, "
+		  "and the loads and resynchronizations that replaced rows. "
+		  "With an ID, lists each row that was "
 		  "written to each side, with its values before and after. "
 		  "Values of masked or hashed columns are withheld.",
 	.flags = flags,

@@ -42,8 +42,10 @@ static const char *note_of_line(const struct repair *r,
 			       ? "the change log lacks the skipped rows' past"
 			       : l->note;
 	if (l->is_reload)
-		return r->body.id ? "was reloaded, which cannot be undone"
-				  : "no key: reloaded, which cannot be undone";
+		return r->body.id
+			       ? "was reloaded; a resync entry has its old rows"
+			       : "no key: the reload cannot be undone, but the "
+				 "rows that it deletes are journaled";
 	if (!l->connection[0])
 		return "counted but not listed; the repair finds them by "
 		       "comparing again";
@@ -105,8 +107,7 @@ void repair_describe_plan(const struct repair *r, char *buf, size_t cap)
 		   "%" PRIu64 " to insert, %" PRIu64 " to update, %" PRIu64
 		   " to delete.%s",
 		   r->total.n_inserts, r->total.n_updates, r->total.n_deletes,
-		   r->total.is_reload ? " Tables without a key are reloaded, "
-					"which cannot be undone."
+		   r->total.is_reload ? " Tables without a key are reloaded."
 				      : "");
 }
 
@@ -120,8 +121,7 @@ void repair_take_id(struct repair *r, uint64_t id)
 		   "synodctl reconcile journal %" PRIu64, id);
 }
 
-int repair_confirm_and_start(struct repair *r,
-			     Synod__Admin__RepairRequest__Action action)
+static int confirm_plan(struct repair *r)
 {
 	struct ctl *c = r->c;
 	char effect[CTL_LINE_MAX];
@@ -133,6 +133,15 @@ int repair_confirm_and_start(struct repair *r,
 
 	if (stop_begin(&r->stop, &e) && rc == 0)
 		rc = ctl_fail(c, &e, NULL);
+	return rc;
+}
+
+int repair_confirm_and_start(struct repair *r,
+			     Synod__Admin__RepairRequest__Action action)
+{
+	struct ctl *c = r->c;
+	int rc = confirm_plan(r);
+
 	r->body.action = action;
 	if (rc == 0)
 		rc = act_ask(c, &r->body.base);
@@ -499,9 +508,18 @@ static int name_skipped(struct repair *r, bool is_truncated)
 	if (n == 0)
 		return ctl_error(
 			c, ERR_CHANGED, r->hint,
-			"some rows were not restored because newer "
-			"repairs evicted them from the journal; restore them "
+			"some rows were not restored because they did not fit "
+			"into the journal or were evicted; restore them "
 			"from a database backup if you need them");
+	if (r->plan && r->plan->repair->repairs[0]->is_direct &&
+	    !r->body.is_forced)
+		return ctl_error(c, ERR_CHANGED, r->hint,
+				 "%s%" PRIu64
+				 " row%s not restored; review the rows listed "
+				 "above, and add --force to overwrite those "
+				 "that have changed since",
+				 n == SKIPPED_ROWS ? "at least " : "", n,
+				 n == 1 ? " was" : "s were");
 	return ctl_error(c, ERR_CHANGED, r->hint,
 			 "%s%" PRIu64
 			 " row%s not restored; review the rows listed above "
@@ -509,6 +527,65 @@ static int name_skipped(struct repair *r, bool is_truncated)
 			 "any that wait as dead letters",
 			 n == SKIPPED_ROWS ? "at least " : "", n,
 			 n == 1 ? " was" : "s were");
+}
+
+/* One pass over the entry. The node writes a page of rows for each request. */
+static int put_back_pages(struct repair *r)
+{
+	const struct ctl_due due = {.body_case =
+					    SYNOD__ADMIN__RESPONSE__BODY_REPAIR,
+				    .otherwise = "not the result of an undo",
+				    .timeout_min_ms = SILENCE_MS};
+	struct ctl *c = r->c;
+
+	r->body.action = SYNOD__ADMIN__REPAIR_REQUEST__ACTION__UNDO;
+	do {
+		const int rc = ctl_ask(c, &r->body.base, &due);
+
+		if (rc)
+			return rc;
+		const Synod__Admin__RepairResponse *page = c->response->repair;
+
+		if (page->n_repairs != 1)
+			return ctl_fail_answer(c, "an undo");
+		if (page->applied_index)
+			r->seen_index = page->applied_index;
+		r->body.undo_id = page->repairs[0]->id;
+		r->body.cursor = page->cursor;
+	} while (r->body.cursor && !stop_wait(&r->stop, 0));
+	if (r->body.cursor || !r->body.undo_id)
+		return ctl_error(
+			c, ERR_CLOSED, NULL,
+			"the undo was interrupted; run it again to continue");
+	if (!r->id)
+		repair_take_id(r, r->body.undo_id);
+	return repair_await(r);
+}
+
+/* A row may need a parent or a unique value that a later row provides, so the
+ * passes are repeated for as long as they write anything. */
+static int put_back(struct repair *r)
+{
+	uint64_t n_before = UINT64_MAX, n = 0;
+	int rc = confirm_plan(r);
+
+	while (rc == 0 && n != n_before && n < repair_planned_rows(r)) {
+		n_before = n;
+		rc = put_back_pages(r);
+		if (rc == 0 && repair_progress(r))
+			n = rows_written(repair_progress(r));
+	}
+	return rc;
+}
+
+static int carry_out_undo(struct repair *r)
+{
+	if (r->plan->repair->repairs[0]->is_direct)
+		return put_back(r);
+	const int rc = repair_confirm_and_start(
+		r, SYNOD__ADMIN__REPAIR_REQUEST__ACTION__UNDO);
+
+	return rc ? rc : repair_await(r);
 }
 
 static int undo_repair(struct repair *r)
@@ -523,6 +600,12 @@ static int undo_repair(struct repair *r)
 		return rc;
 	const bool is_truncated = c->response->repair->repairs[0]->is_truncated;
 
+	r->body.is_forced = c->options.is_force;
+	if (r->body.is_forced && !c->response->repair->repairs[0]->is_direct)
+		return ctl_error(
+			c, ERR_INVALID, NULL,
+			"--force applies only to a load or a resynchronization "
+			"of an SQL database; run the undo without it");
 	r->is_restore = c->response->repair->repairs[0]->at_us != 0;
 	repair_begin_rows(&c->output);
 	repair_put_plan(r, c->response->repair);
@@ -535,10 +618,7 @@ static int undo_repair(struct repair *r)
 		return name_skipped(r, is_truncated);
 	}
 	r->plan = ctl_take_response(c);
-	rc = repair_confirm_and_start(
-		r, SYNOD__ADMIN__REPAIR_REQUEST__ACTION__UNDO);
-	if (rc == 0)
-		rc = repair_await(r);
+	rc = carry_out_undo(r);
 	r->body.only_skipped = true;
 	if (rc == 0)
 		rc = r->is_restore ? restore_conclude(r)
@@ -553,16 +633,24 @@ static int run_reconcile_undo(struct ctl *c)
 	return repair_run(c, undo_repair);
 }
 
-static const struct ctl_flag undo_flags[] = {OPTION_DRY_RUN, {0}};
+static const struct ctl_flag undo_flags[] = {
+	OPTION_DRY_RUN,
+	OPTION_SWITCH("force", 0, is_force,
+		      "for a load or a resynchronization, also overwrite rows "
+		      "that have changed since"),
+	{0},
+};
 
 const struct ctl_command command_reconcile_undo = {
 	.noun = "reconcile",
 	.verb = "undo",
 	.args = "ID",
-	.summary = "write back the rows that a repair or a restore replaced",
+	.summary = "write back the rows of an entry in the repair journal",
 	.detail = "Writes the journaled rows back to the sides that the repair "
 		  "changed, so the sides differ again; the undo of a `restore` "
-		  "writes all sides. Rows that have been "
+		  "writes all sides. The undo of a load or a resynchronization "
+		  "of an SQL database also works after the sync was paused, "
+		  "removed or reversed. Rows that have been "
 		  "written since, or that a side rejects, are listed and not "
 		  "restored; the command then exits with 4. The undo is "
 		  "journaled too, and `repair: auto` does not repair these "

@@ -91,6 +91,13 @@ synod_room(synod_task
     history/reach.c
     history/record.c
     history/scan.c
+    journal/census.c
+    journal/collect.c
+    journal/layout.c
+    journal/put_back.c
+    journal/recorder.c
+    journal/scope.c
+    journal/survey.c
     reconcile/alike.c
     reconcile/background.c
     reconcile/barrier.c

@@ -24,6 +24,7 @@
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/inner.h"
+#include "node/task/journal/recorder.h"
 
 static const struct {
 	const char *name, *doing; /* as `sync show` says them */
@@ -39,7 +40,8 @@ static const struct {
 		 1U << APPLY_CHECK},
 	[APPLY_CHECK] =
 		{"check",
-		 "it is checking whether the target was restored or replaced",
+		 "it is checking whether the target was restored or replaced, "
+		 "or journaling the rows that it will replace",
 		 1U << APPLY_PARK},
 	[APPLY_PARK] = {"park",
 			"it is waiting for its dead letters to be committed to "
@@ -104,6 +106,7 @@ void apply_free(struct apply *a)
 	letters_free(&a->letters);
 	backoff_free(&a->waits.backoff);
 	copy_free(&a->copy);
+	recorder_free(a);
 	large_free(&a->large);
 	overwrite_free(&a->overwrite);
 	free(a->overwrite.cascades.keys);
@@ -157,6 +160,7 @@ void apply_fate(struct apply *a, const struct task_fate *fate)
 	proposal_fate(&a->announcement, fate);
 	proposal_fate(&a->waits.replay, fate);
 	dry_run_fate(a, fate);
+	recorder_fate(a, fate);
 	for (size_t i = 0; i < a->letters.n; i++)
 		proposal_fate(&a->letters.list[i].proposal, fate);
 }
@@ -213,12 +217,15 @@ static struct apply_turn phase_announce(struct apply *a)
 static struct apply_turn phase_check(struct apply *a)
 {
 	struct err e = {0};
+	int64_t wait_us = APPLY_WAIT_US;
 	int rc = older_step(a, &e);
 
 	if (rc == 0)
 		rc = copy_step(a, &e);
+	if (rc == 0)
+		rc = recorder_step(a, &wait_us, &e);
 	if (rc)
-		return apply_waits(rc < 0 ? apply_fail(a, &e) : APPLY_WAIT_US);
+		return apply_waits(rc < 0 ? apply_fail(a, &e) : wait_us);
 	return apply_goes_to(APPLY_PARK);
 }
 

@@ -8,6 +8,7 @@
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
 #include "node/task/apply/streamed.h"
+#include "node/task/journal/recorder.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -337,6 +338,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	int rc = group_row(a, table_of_delivery(a, d), &d->change, &row, e);
 	if (rc)
 		return rc;
+	recorder_see(a, d);
 	row.index = entry->index;
 	row.ordinal = d->ordinal;
 	row.kind = d->kind;

@@ -9,6 +9,7 @@
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/inner.h"
+#include "node/task/journal/recorder.h"
 #include "proto/level.h"
 
 void apply_close_target(struct apply *a)
@@ -18,6 +19,7 @@ void apply_close_target(struct apply *a)
 	pthread_mutex_lock(&a->lock);
 	a->handle = NULL;
 	pthread_mutex_unlock(&a->lock);
+	recorder_close(a);
 	translate_apply_stop(a->translate);
 	if (h)
 		a->spec->connector->apply.close(h);
@@ -356,6 +358,7 @@ static int64_t open_target(struct apply *a)
 		begin_at(a, applied);
 	flags_begin(a);
 	rebuild_begin(a);
+	recorder_open(a);
 	a->spanned.refused = 0; /* nobody knows of it any more */
 	a->whole = (struct whole){0};
 	period_begin(a);

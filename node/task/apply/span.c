@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/inner.h"
+#include "node/task/journal/recorder.h"
 
 enum {
 	SPAN_LOOK_US = 20 * 1000,
@@ -121,6 +122,9 @@ static bool describe_span(struct apply *a, uint32_t source_id,
 			"sync");
 	else if (flags_restrict(a, row))
 		err_set(e, ERR_SCHEMA, "a part of it is switched off");
+	else if (recorder_covers(a, row))
+		err_set(e, ERR_SCHEMA,
+			"the rows that it replaces must be journaled");
 	else
 		return true;
 	return false;

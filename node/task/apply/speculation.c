@@ -2,6 +2,7 @@
 
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/inner.h"
+#include "node/task/journal/recorder.h"
 
 enum {
 	ROWS_MAX = 15,
@@ -94,7 +95,8 @@ static bool is_row_free(struct apply *a, const struct apply_row *row)
 	const struct task_ports *p = a->ports;
 	const struct ledger_place place = apply_place(a, row, row->change.key);
 
-	return !flags_restrict(a, row) && !omit_is_remembered(a, row) &&
+	return !flags_restrict(a, row) && !recorder_covers(a, row) &&
+	       !omit_is_remembered(a, row) &&
 	       !p->is_paused(p->ctx, task_sync(a->spec->id),
 			     row->change.table_id) &&
 	       p->parking(p->ctx, &place) == PARKING_NONE;

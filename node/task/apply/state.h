@@ -93,6 +93,7 @@ struct group {
 	bool is_order_fixed;  /* it was refused in another one */
 	bool is_expanded;     /* and chains stand in their places */
 	size_t n_checked;     /* rows that apply/overwrite.c has looked at */
+	size_t n_recorded;    /* 1 + n_whole when the recorder checked it */
 	size_t orphans_at;    /* n_whole when a row lacked what it refers to */
 };
 
@@ -387,6 +388,7 @@ struct apply {
 	struct breaker breaker;
 	struct apply_gate gate;
 	struct dry_run *dry_run;   /* NULL: none is open */
+	struct recorder *recorder; /* NULL: the target is not journaled */
 	struct task_tables tables; /* lent to the handle while it is open */
 	struct translate_apply *translate; /* NULL: they have no references */
 	struct convert *convert;           /* likewise of these tables */

@@ -5,6 +5,7 @@
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
+#include "node/task/journal/recorder.h"
 
 static void fill_sent(struct apply *a, struct apply_group *out)
 {
@@ -342,6 +343,8 @@ struct apply_turn phase_write(struct apply *a)
 	else if (rc == 0)
 		group.n = pairs_join(a, group.n);
 	rebuild_spare(a, group.n);
+	if (rc == 0 && (rc = recorder_check(a, group.n, &answer.e)))
+		return apply_waits(rc < 0 ? apply_fail(a, &answer.e) : 0);
 	/* What rules and conversions reject does not depend on the order. */
 	group.is_arranged &= rc == 0;
 	if (rc == 0)

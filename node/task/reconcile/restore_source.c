@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "connectors/worth.h"
 #include "node/task/reconcile/restore_advice.h"
+#include "proto/keyless.h"
 
 struct restore_source {
 	const struct repair_spec *spec;
@@ -102,7 +103,8 @@ int restore_source_open(const struct repair_spec *spec,
 	s->side = side;
 	arena_init(&s->arena, 65536);
 	if (find_generated(s, e) || k->open(&setup, &s->handle, &unused, e) ||
-	    k->open_reader(s->handle, side->table, &s->inside, e)) {
+	    (!keyless_is(side->table->table) &&
+	     k->open_reader(s->handle, side->table, &s->inside, e))) {
 		restore_source_close(s);
 		return err_wrap(e, name);
 	}
@@ -160,6 +162,7 @@ static int make_source_row(struct restore_source *s, struct bytes image,
 							  .key = c.key,
 							  .is_early = true},
 				     &s->arena));
+	c.is_insert = keyless_is(t);
 	CHECK(c.n_values <= t->n_fields);
 	CHECK(!change_values(&c, values));
 	for (uint32_t i = 0; i < c.n_values && rc == 0; i++)
@@ -250,6 +253,8 @@ static int check_replaced_rows(struct restore_source *s,
 {
 	const struct reader_sink sink = {s, take_committed_row};
 
+	if (keyless_is(s->side->table->table))
+		return 0;
 	for (size_t i = 0; i < s->n; i++)
 		s->items[i].is_expected =
 			image_is_delete(s->items[i].key->from);
@@ -299,6 +304,8 @@ static int check_stored_rows(struct restore_source *s, struct err *e)
 {
 	const struct reader_sink sink = {s, take_stored_row};
 
+	if (keyless_is(s->side->table->table))
+		return 0;
 	for (size_t i = 0; i < s->n; i++) {
 		s->items[i].is_expected = image_is_delete(s->items[i].key->to);
 		s->items[i].write->after.len = 0;

@@ -8,7 +8,11 @@
 
 enum {
 	RECORD_KEY_BYTES = 9,
+	LAYOUT_KEY_BYTES = 13,
 	ROW_KEY_BYTES = 17,
+	/* A load or a resynchronization counts as running for so long after its
+	 * last row. */
+	RUNNING_US = 60 * 1000 * 1000,
 	ROW_OVERHEAD_BYTES = 64, /* counted for each row besides its images */
 	EVICT_ROWS_MAX = 10000   /* for one new repair */
 };
@@ -58,6 +62,12 @@ static void read_repair(uint64_t id, struct bytes value,
 	r->at_us = value_read_zigzag(&in);
 	if (r->at_us)
 		read_restore_part(&in, r);
+	if (in.at != in.end) {
+		r->cause = (enum repair_cause)value_read_varint(&in);
+		r->task_id = (uint32_t)value_read_varint(&in);
+		r->is_direct = value_read_varint(&in) != 0;
+		r->insert_bytes = value_read_varint(&in);
+	}
 	CHECK(!in.is_bad);
 }
 
@@ -96,6 +106,12 @@ void repair_journal_put(const struct kv *kv, const struct repair_record *r)
 	value_buf_zigzag(&buf, r->at_us);
 	if (r->at_us)
 		write_restore_part(&buf, r);
+	if (r->cause) {
+		value_buf_varint(&buf, r->cause);
+		value_buf_varint(&buf, r->task_id);
+		value_buf_varint(&buf, r->is_direct);
+		value_buf_varint(&buf, r->insert_bytes);
+	}
 	key_put(kv, key_of_u64(KEY_REPAIR, r->id), value_buf_view(&buf));
 	value_buf_free(&buf);
 }
@@ -149,6 +165,7 @@ static void read_repair_row(struct bytes value, struct repair_row *row)
 	row->bytes = value_read_varint(&in);
 	row->restored = (enum repair_outcome)value_read_varint(&in);
 	row->note = value_read_bytes(&in);
+	row->name = in.at != in.end ? value_read_varint(&in) : 0;
 	CHECK(!in.is_bad);
 }
 
@@ -168,6 +185,8 @@ void repair_journal_put_row(const struct kv *kv, const struct repair_row *row)
 	value_buf_varint(&buf, row->bytes);
 	value_buf_varint(&buf, (uint64_t)row->restored);
 	value_buf_bytes(&buf, row->note);
+	if (row->name)
+		value_buf_varint(&buf, row->name);
 	key_put(kv, key_of_repair_row(row), value_buf_view(&buf));
 	value_buf_free(&buf);
 }
@@ -182,6 +201,36 @@ bool repair_journal_next_row(const struct kv *kv, struct repair_row *row)
 		return false;
 	row->table_id = key_get_u32(key_bytes(&key), RECORD_KEY_BYTES);
 	row->number = key_get_u32(key_bytes(&key), RECORD_KEY_BYTES + 4);
+	read_repair_row(value, row);
+	return true;
+}
+
+static struct key key_of_row_name(const struct repair_row *row)
+{
+	struct key key = key_of_u64(KEY_REPAIR_INDEX, row->repair_id);
+
+	key_u64(&key, row->name);
+	return key;
+}
+
+static void index_row(const struct kv *kv, const struct repair_row *row)
+{
+	uint8_t number[4];
+
+	put_u32(number, row->number);
+	key_put(kv, key_of_row_name(row),
+		(struct bytes){number, sizeof number});
+}
+
+bool repair_journal_find_row(const struct kv *kv, struct repair_row *row)
+{
+	struct bytes value;
+
+	if (!key_get(kv, key_of_row_name(row), &value))
+		return false;
+	row->number = get_u32(value.data);
+	if (!key_get(kv, key_of_repair_row(row), &value))
+		return false;
 	read_repair_row(value, row);
 	return true;
 }
@@ -223,6 +272,41 @@ enum repair_action repair_row_action(const struct repair_row *row)
 }
 
 /* -- tables ---------------------------------------------------------------- */
+static struct key key_of_layout(uint64_t id, uint32_t table_id)
+{
+	struct key key = key_of_u64(KEY_REPAIR_LAYOUT, id);
+
+	key_u32(&key, table_id);
+	return key;
+}
+
+struct bytes repair_journal_layout(const struct kv *kv, uint64_t id,
+				   uint32_t table_id)
+{
+	struct bytes value;
+
+	return key_get(kv, key_of_layout(id, table_id), &value)
+		       ? value
+		       : (struct bytes){0};
+}
+
+void repair_journal_put_layout(const struct kv *kv, uint64_t id,
+			       uint32_t table_id, struct bytes layout)
+{
+	if (layout.len)
+		key_put(kv, key_of_layout(id, table_id), layout);
+}
+
+static void remove_layouts(const struct kv *kv, uint64_t id)
+{
+	struct key at = key_of_u64(KEY_REPAIR_LAYOUT, id);
+	struct bytes value;
+
+	while (key_next(kv, &at, LAYOUT_KEY_BYTES, &value) &&
+	       get_u64_be(at.data + 1) == id)
+		key_del(kv, at);
+}
+
 struct repair_table repair_journal_table(const struct kv *kv, uint32_t table_id)
 {
 	struct repair_table t = {0};
@@ -295,8 +379,11 @@ static bool shrink_repair(const struct kv *kv, const struct repair_record *r,
 	if (repair_journal_next_row(kv, &row)) {
 		u->bytes -= r->is_plan ? 0 : row.bytes;
 		key_del(kv, key_of_repair_row(&row));
+		if (row.name)
+			key_del(kv, key_of_row_name(&row));
 		return true;
 	}
+	remove_layouts(kv, r->id);
 	key_del(kv, key_of_u64(KEY_REPAIR, r->id));
 	u->n_repairs--;
 	return false;
@@ -310,13 +397,23 @@ static bool is_in_use(const struct kv *kv, const struct repair_record *r)
 	       (repair_journal_get(kv, r->undone_by, &undo) && undo.n_pending);
 }
 
-/* False: all repairs are in use. */
-static bool shrink_oldest(const struct kv *kv, struct journal_usage *u)
+/* Two targets that are written at the same time must not evict each other. */
+static bool is_needed_by(const struct repair_record *r,
+			 const struct repair_record *writer)
+{
+	return writer && writer->cause &&
+	       (r->id == writer->id || r->id == writer->undo_id ||
+		(r->task_id && r->ended_us > writer->ended_us - RUNNING_US));
+}
+
+/* Makes room for `writer`, which may be NULL. False: all repairs are in use. */
+static bool shrink_oldest(const struct kv *kv, struct journal_usage *u,
+			  const struct repair_record *writer)
 {
 	struct repair_record r = {0};
 
 	while (repair_journal_next(kv, r.id, &r)) {
-		if (is_in_use(kv, &r))
+		if (is_in_use(kv, &r) || is_needed_by(&r, writer))
 			continue;
 		if (!r.is_truncated) {
 			r.is_truncated = true;
@@ -335,7 +432,7 @@ void repair_journal_add(const struct kv *kv, const struct repair_record *r)
 	repair_journal_put(kv, r);
 	u.n_repairs++;
 	for (int i = 0; i < EVICT_ROWS_MAX && u.n_repairs > LIMIT_REPAIRS; i++)
-		if (!shrink_oldest(kv, &u))
+		if (!shrink_oldest(kv, &u, r))
 			break;
 	write_usage(kv, &u);
 }
@@ -348,7 +445,7 @@ bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
 	bool has_room = true;
 
 	while (has_room && u.bytes + size > LIMIT_REPAIR_JOURNAL_BYTES)
-		has_room = shrink_oldest(kv, &u);
+		has_room = shrink_oldest(kv, &u, r);
 	/* What was journaled can always be undone. */
 	has_room |= r->undo_id != 0;
 	if (has_room) {
@@ -358,9 +455,27 @@ bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
 		row->number = ++r->n_rows;
 		r->n_actions[repair_row_action(row)]++;
 		repair_journal_put_row(kv, row);
+		if (row->name)
+			index_row(kv, row);
 	}
 	write_usage(kv, &u);
 	return has_room;
+}
+
+void repair_journal_amend_row(const struct kv *kv, struct repair_record *r,
+			      struct repair_row *row, struct bytes after)
+{
+	const uint64_t old_bytes = row->bytes;
+
+	r->n_actions[repair_row_action(row)]--;
+	row->after = after;
+	row->bytes = size_of_repair_row(row);
+	r->n_actions[repair_row_action(row)]++;
+	repair_journal_put_row(kv, row);
+	struct journal_usage u = read_usage(kv);
+
+	u.bytes = u.bytes - old_bytes + row->bytes;
+	write_usage(kv, &u);
 }
 
 void repair_journal_remove(const struct kv *kv, uint64_t id)
@@ -414,7 +529,7 @@ void repair_journal_trim(const struct kv *kv)
 
 	for (int i = 0;
 	     i < EVICT_ROWS_MAX && u.bytes > LIMIT_REPAIR_JOURNAL_BYTES; i++)
-		if (!shrink_oldest(kv, &u))
+		if (!shrink_oldest(kv, &u, NULL))
 			break;
 	write_usage(kv, &u);
 }

@@ -1,8 +1,9 @@
 /* The repair journal: each repair or undo that an operator or `repair: auto`
  * started, and every row that it wrote, with the row that it replaced. A row
  * enters the journal in the log entry that sends it, so no write of a repair
- * is missing here; those of a restore enter earlier, with its plan. Keys and
- * retention: docs/internals/format-state.md.
+ * is missing here; those of a restore enter earlier, with its plan. Loads and
+ * resynchronizations have entries too (replaced.h). Keys and retention:
+ * docs/internals/format-state.md.
  *
  * Pure. Readers work on any kv with a flushed state, and lend from it. */
 #ifndef CLUSTER_CORE_LEDGER_REPAIR_JOURNAL_H
@@ -17,6 +18,13 @@ enum repair_action {
 	REPAIR_DELETE,
 	REPAIR_RELOAD, /* of a table without a key; it has no images */
 	REPAIR__ACTIONS
+};
+
+enum repair_cause {
+	REPAIR_CAUSE_NONE, /* a repair or a restore */
+	REPAIR_CAUSE_LOAD,
+	REPAIR_CAUSE_RESYNC,
+	REPAIR_CAUSE__N
 };
 
 enum { REPAIR_PROBLEM_MAX = 480 };
@@ -45,6 +53,14 @@ struct repair_record {
 	uint32_t round;
 	bool is_deleting; /* this round writes nothing but deletes */
 	bool has_written, has_failed; /* in this round */
+
+	/* Of a load, a resynchronization and their direct undo; otherwise all
+	 * zero. plan_index then identifies the action, and `author` has allowed
+	 * it to exceed the journal. */
+	enum repair_cause cause;
+	uint32_t task_id;
+	bool is_direct; /* its undo writes the database, without the sync */
+	uint64_t insert_bytes;
 };
 
 /* What the latest undo, or a restore, did with a row. */
@@ -81,6 +97,7 @@ struct repair_row {
 	enum repair_outcome restored;
 	struct bytes note; /* on the last of the two outcomes, for people */
 	uint64_t bytes;    /* that it counts as in the journal */
+	uint64_t name;     /* a digest for repair_journal_find_row; or 0 */
 };
 
 /* The current or the last repair of a table. All zero: there was none. */
@@ -112,6 +129,9 @@ bool repair_journal_next_row(const struct kv *kv, struct repair_row *row);
 bool repair_journal_next_undone(const struct kv *kv, struct repair_row *row);
 struct repair_table repair_journal_table(const struct kv *kv,
 					 uint32_t table_id);
+/* The packed Repair.Layout of a table in an entry; empty if there is none. */
+struct bytes repair_journal_layout(const struct kv *kv, uint64_t id,
+				   uint32_t table_id);
 enum repair_action repair_row_action(const struct repair_row *row);
 
 /* -- for the ledger -------------------------------------------------------- */
@@ -123,7 +143,14 @@ void repair_journal_put(const struct kv *kv, const struct repair_record *r);
  * images must not be lent by the kv. */
 bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
 			    struct repair_row *row);
-/* Likewise into a plan, which evicts nothing. False: the plan would not fit
+/* The newest row with the repair_id, table_id and name of *row. */
+bool repair_journal_find_row(const struct kv *kv, struct repair_row *row);
+/* Stores the row with another `after`, and corrects the counts in r. */
+void repair_journal_amend_row(const struct kv *kv, struct repair_record *r,
+			      struct repair_row *row, struct bytes after);
+void repair_journal_put_layout(const struct kv *kv, uint64_t id,
+			       uint32_t table_id, struct bytes layout);
+/* Adds a row to a plan, which evicts nothing. False: the plan would not fit
  * into an empty journal. */
 bool repair_journal_plan_row(const struct kv *kv, struct repair_record *r,
 			     struct repair_row *row);

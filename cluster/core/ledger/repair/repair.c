@@ -7,6 +7,7 @@
 #include "base/advice.h"
 #include "base/shell.h"
 #include "cluster/core/ledger/reconcile/verification.h"
+#include "cluster/core/ledger/repair/replaced.h"
 #include "cluster/core/ledger/repair/restore.h"
 #include "cluster/core/ledger/repair/restore_write.h"
 #include "cluster/core/ledger/repair/watch.h"
@@ -82,6 +83,8 @@ const char *repair_hold_text(enum repair_hold hold)
 
 const char *repair_kind_name(const struct repair_record *r)
 {
+	if (r->cause && !r->undo_id)
+		return r->cause == REPAIR_CAUSE_LOAD ? "load" : "resync";
 	return r->undo_id ? "undo" : r->at_us ? "restore" : "repair";
 }
 
@@ -143,7 +146,7 @@ static void forget_connections(const struct ledger_world *w,
 			    !(removed & catalog_bit(row.connection_id)))
 				continue;
 			row.connection_id = 0;
-			row.is_irreversible = true;
+			row.is_irreversible |= !r.is_direct;
 			repair_journal_put_row(w->kv, &row);
 		}
 	}
@@ -180,9 +183,10 @@ void repair_follow(const struct ledger_world *w, const struct catalog *before)
 		key_del(w->kv, at);
 	}
 	while (repair_journal_next(w->kv, r.id, &r))
-		if (!catalog_sync(w->catalog, r.sync_id))
+		if (!r.cause && !catalog_sync(w->catalog, r.sync_id))
 			repair_journal_remove(w->kv, r.id);
 	forget_connections(w, before);
+	replaced_follow(w);
 }
 
 /* -- starting -------------------------------------------------------------- */
@@ -263,9 +267,9 @@ static int check_start(const struct ledger_world *w,
 			       "sync %s is declared with `repair: never`; "
 			       "change that setting to repair its tables",
 			       sync->name);
-	if (c->undo_id &&
-	    (!repair_journal_get(w->kv, c->undo_id, &undone) ||
-	     undone.undo_id || undone.is_plan || undone.sync_id != c->sync_id))
+	if (c->undo_id && (!repair_journal_get(w->kv, c->undo_id, &undone) ||
+			   undone.undo_id || undone.is_plan ||
+			   undone.is_direct || undone.sync_id != c->sync_id))
 		return err_set(
 			e, ERR_NOTFOUND,
 			"repair %" PRIu64

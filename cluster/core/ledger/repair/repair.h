@@ -29,7 +29,7 @@ void repair_follow(const struct ledger_world *w, const struct catalog *before);
  * may have finished or undone them since. */
 void repair_restore(const struct ledger_world *w, int64_t time_us);
 
-/* "repair", "restore" or "undo". */
+/* "repair", "restore", "load", "resync" or "undo". */
 const char *repair_kind_name(const struct repair_record *r);
 
 /* Did the plan of this index show that difference? Those of a run that was

@@ -1,0 +1,61 @@
+/* Journal entries for the rows that a load or a resynchronization replaces
+ * (docs/internals/design/overwrites.md). They use three steps of the Repair
+ * command, from LEVEL_JOURNAL on:
+ *
+ *   BASELINE  An apply task reports whether its tables had rows before a load.
+ *   RECORD    It reports rows that it is about to replace. It may repeat them.
+ *   PUT_BACK  A node reports what it has written back to the database.
+ *
+ * The rows have the target's own form, and the entry stores the layout of each
+ * table, so that it outlives its sync.
+ *
+ * Pure. The readers take any kv. */
+#ifndef CLUSTER_CORE_LEDGER_REPAIR_REPLACED_H
+#define CLUSTER_CORE_LEDGER_REPAIR_REPLACED_H
+
+#include "cluster/core/ledger/repair/journal.h"
+
+enum baseline_content {
+	BASELINE_UNKNOWN,
+	BASELINE_EMPTY,
+	BASELINE_FOREIGN, /* rows from before the table joined the sync */
+	BASELINE_WRITTEN, /* rows, after the sync had written the table */
+	BASELINE__N
+};
+
+/* What a target's table held when its latest load began. */
+struct baseline {
+	enum baseline_content content;
+	uint32_t load;  /* the sum of its sources' Side.load */
+	uint64_t index; /* of the entry that reported it */
+};
+struct baseline replaced_baseline(const struct kv *kv, uint32_t table_id,
+				  uint32_t connection_id);
+
+enum receipt_result {
+	RECEIPT_STORED,
+	RECEIPT_NO_INSERTS, /* stored, but the entry takes no more inserts */
+	RECEIPT_OVERFLOW,   /* the journal is full, and the task may proceed */
+	RECEIPT_HELD,       /* it is full, and the task must wait */
+	RECEIPT_RELEASED,   /* an operator has ended that wait */
+	RECEIPT__N
+};
+
+/* The result of the last command that was accepted from an apply task. */
+struct receipt {
+	uint64_t token, entry_id;
+	enum receipt_result result;
+};
+struct receipt replaced_receipt(const struct kv *kv, uint32_t task_id);
+
+/* Takes one of the three steps. After an error nothing has changed. */
+int replaced_take(const struct ledger_world *w, const Synod__Command__Repair *c,
+		  struct err *e);
+/* An operator has resumed a sync: its held tasks proceed without the journal.
+ */
+void replaced_release(const struct ledger_world *w,
+		      const Synod__Command__Pause *resume);
+/* Forgets the baselines and receipts of removed tables and syncs. */
+void replaced_follow(const struct ledger_world *w);
+
+#endif

@@ -1,0 +1,173 @@
+/* What the files of the recorder share (recorder.h). */
+#ifndef NODE_TASK_JOURNAL_INNER_H
+#define NODE_TASK_JOURNAL_INNER_H
+
+#include "base/map.h"
+#include "cluster/core/ledger/repair/replaced.h"
+#include "connectors/references.h"
+#include "node/task/apply/inner.h"
+#include "node/task/journal/layout.h"
+
+/* -- scope.c --------------------------------------------------------------- */
+struct scope_table {
+	struct baseline baseline;
+	/* It had rows before its first load, and no verification has shown yet
+	 * which of them are left. A streamed change may replace one. */
+	bool is_guarded;
+	uint64_t loaded_index; /* its load had ended by this entry; or 0 */
+	int64_t loaded_us;
+};
+
+/* The load or resynchronization that a group belongs to. */
+struct action {
+	uint64_t id;
+	enum repair_cause cause;
+	bool is_confirmed; /* by a plan */
+};
+
+struct scope {
+	struct scope_table *tables; /* one for each table of the task */
+	size_t n_guarded;
+	int64_t refresh_us;
+	/* Sets of row digests; NULL if empty. The rows of guarded tables that
+	 * need no further check, and other rows that need one. */
+	struct map *cleared, *suspected;
+	/* In a bidirectional sync, resolutions are checked while the target has
+	 * a gap, and until this time. */
+	bool has_gap;
+	int64_t resolving_us;
+	bool is_resolving_load;
+};
+
+/* Reads the baselines. Those that the state lacks are added to the command. */
+int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e);
+/* Reads them again, after the command was accepted. */
+void scope_read_baselines(struct apply *a);
+void scope_refresh(struct apply *a);
+struct action scope_action(struct apply *a, const struct apply_row *rows,
+			   size_t n);
+/* The row was checked, and was journaled or not. */
+void scope_checked(struct apply *a, const struct apply_row *row,
+		   bool is_journaled);
+/* Adds the digest to a set, which may be NULL. False: it was there. */
+bool scope_add_digest(struct map **set, uint64_t digest);
+
+/* -- survey.c -------------------------------------------------------------- */
+struct survey_table {
+	struct connector_table layout;
+	struct connector_table read; /* what its reader is opened with */
+	struct bytes packed;         /* of the layout; empty until it is sent */
+	uint32_t n_written;          /* leading fields that an update keeps */
+};
+
+/* A foreign key that deletes or changes rows when their parent is deleted. */
+struct survey_edge {
+	struct refs_key key;
+	struct survey_table *parent, *child;
+	bool is_cascade;
+	/* The referenced values of deleted parents, from `at` on. */
+	struct value_buf queue;
+	size_t at;
+};
+
+struct survey {
+	/* The task's tables, then those that refer to them. NULL: not read. */
+	struct survey_table *tables;
+	struct survey_edge *edges;
+	size_t n_tables, n_edges, cap_edges;
+	struct reader_handle *reader;
+	const struct survey_table *reader_table;
+	bool is_reader_inside; /* on the session of the task */
+	int64_t read_us, used_us;
+	struct arena arena;
+};
+
+int survey_read(struct apply *a, struct err *e);
+void survey_clear(struct apply *a);
+/* Makes survey.reader a reader of this table. */
+int survey_open_reader(struct apply *a, const struct survey_table *t,
+		       struct err *e);
+void survey_close_reader(struct apply *a);
+/* Reports that rows of this table are replaced without being journaled. */
+void survey_warn(struct apply *a, const char *table, const char *why);
+
+static inline bool recorder_is_transient(int code)
+{
+	return code == ERR_NETWORK || code == ERR_TIMEOUT ||
+	       code == ERR_CLOSED || code == ERR_BUSY;
+}
+
+/* -- census.c -------------------------------------------------------------- */
+struct census;
+
+/* If the source cannot be read, the census is empty. */
+struct census *census_open(struct apply *a, const struct connector_table *t);
+void census_close(struct census *c); /* NULL is allowed */
+/* Reads more of the source. False: the census is complete. */
+bool census_step(struct census *c);
+/* Removes one row with this digest. False: there is none. */
+bool census_take(struct census *c, uint64_t digest);
+
+/* -- collect.c ------------------------------------------------------------- */
+/* A row on its way to the journal. */
+struct collected {
+	struct survey_table *table;
+	Synod__Command__RepairRow row;
+	struct cargo_list cargo;
+};
+
+struct collector {
+	/* The writes to check, ordered by table, from `at` on. */
+	struct apply_row *writes;
+	size_t n_writes, cap_writes, at;
+	size_t n_keys_max;   /* of one read */
+	struct map *visited; /* rows whose fate is known; or NULL */
+	struct map *copies;  /* of rows without a key: how many were seen */
+
+	/* A whole table is being read, for a TRUNCATE or for this edge. */
+	struct survey_table *scanned;
+	struct survey_edge *edge;
+	struct value_buf parent; /* the edge's current values */
+	struct census *census;
+
+	struct layout_row *found; /* by the last read, in `scratch` */
+	size_t n_found, cap_found;
+	struct arena scratch;
+
+	struct collected *rows;
+	size_t n_rows, cap_rows, bytes;
+	struct arena images; /* of these rows */
+};
+
+/* Reads the target once. 1: there is more to do; 0: all writes are checked. */
+int collect_step(struct apply *a, struct err *e);
+void collect_drop_rows(struct collector *c);
+/* Ends the work on the group, and frees its memory. */
+void collect_clear(struct apply *a);
+
+/* -- recorder.c ------------------------------------------------------------ */
+struct recorder {
+	bool is_direct; /* as Repair.is_direct */
+	bool has_baselines;
+	bool needs_survey; /* before a large transaction begins */
+	struct scope scope;
+	struct survey survey;
+	struct collector collector;
+
+	struct action action;
+	enum receipt_result result; /* the latest one of that action */
+	bool has_replaced;          /* it has journaled more than inserts */
+	int64_t held_us; /* until then, a full journal is not asked again */
+	int64_t warned_us, pinged_us;
+
+	/* The command in flight, which lives in the arena; token 0: none. */
+	Synod__Command__Repair command;
+	struct arena arena;
+	struct proposal proposal;
+	struct cargo_list cargo;
+	size_t n_brought; /* of the large values */
+	size_t n_sent;    /* of the collected rows */
+	struct receipt receipt;
+};
+
+#endif

@@ -1,0 +1,151 @@
+#include "node/task/journal/put_back.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "node/task/journal/layout.h"
+#include "node/task/reconcile/restore_source.h"
+#include "proto/keyless.h"
+
+struct writing {
+	struct put_back *page;
+	struct connector_table table;
+	struct repair_key *keys; /* one for each row */
+	struct arena arena;
+};
+
+static int fetch_value(void *ctx, const struct cargo *name, uint8_t *out,
+		       struct err *e)
+{
+	const struct put_back *p = ctx;
+	const struct cargo_store *store = &p->target.node->cargo;
+	struct value_buf piece = {0};
+	int rc = 0;
+
+	for (size_t i = 0, at = 0; at < name->len; i++, at += piece.len) {
+		rc = store->read(store->ctx, name, i, &piece, e);
+		if (rc)
+			break;
+		CHECK(piece.len && at + piece.len <= name->len);
+		memcpy(out + at, piece.data, piece.len);
+	}
+	value_buf_free(&piece);
+	return rc;
+}
+
+static void take_present_row(void *ctx, const struct reader_row *row)
+{
+	struct writing *x = ctx;
+	const struct put_back *p = x->page;
+
+	for (size_t i = 0; i < p->n; i++) {
+		struct repair_write *w = &p->writes[i];
+		const struct repair_row *old = &p->rows[i];
+
+		if (bytes_compare(x->keys[i].key, row->key) != 0)
+			continue;
+		struct layout_row now = layout_row_copy(row, &x->arena);
+
+		w->before.len = 0;
+		layout_row_encode(p->table, &now, &w->before);
+		now.n_values = image_decode(old->after).n_values;
+		w->is_changed =
+			image_is_delete(old->after) ||
+			layout_row_digest(p->table, &now) != old->digest;
+		w->outcome = restore_source_matches(p->table, row, old->before,
+						    false)
+				     ? REPAIR_DONE
+				     : REPAIR_PENDING;
+	}
+}
+
+/* Leaves REPAIR_PENDING as the outcome of the rows that are to be written. */
+static int choose_rows(struct writing *x, struct reader_handle *reader,
+		       struct err *e)
+{
+	const struct put_back *p = x->page;
+	const struct reader_sink sink = {x, take_present_row};
+	struct bytes *keys = arena_zero(&x->arena, p->n, sizeof *keys);
+
+	for (size_t i = 0; i < p->n; i++) {
+		struct repair_write *w = &p->writes[i];
+
+		keys[i] = image_decode(p->rows[i].before).key;
+		x->keys[i] = (struct repair_key){.key = keys[i],
+						 .to = p->rows[i].before};
+		(void)image_delete(&w->before, p->table->id, keys[i]);
+		w->is_changed = !image_is_delete(p->rows[i].after);
+		if (image_is_delete(p->rows[i].before))
+			w->outcome = REPAIR_DONE;
+	}
+	if (!keyless_is(p->table) &&
+	    p->connector->read.find(reader, keys, p->n, &sink, e))
+		return e->code;
+	for (size_t i = 0; i < p->n; i++) {
+		struct repair_write *w = &p->writes[i];
+
+		x->keys[i].from = value_buf_view(&w->before);
+		w->is_changed &= w->outcome != REPAIR_DONE;
+		if (p->rows[i].is_irreversible)
+			w->outcome = REPAIR_IMPOSSIBLE;
+		else if (w->is_changed && !p->is_forced)
+			w->outcome = REPAIR_CHANGED;
+	}
+	return 0;
+}
+
+int put_back_write(struct put_back *p, struct err *e)
+{
+	Synod__Definition__Side own = *p->table->sides[0];
+	struct writing x = {
+		.page = p,
+		.table = {.table = p->table, .side = &own, .may_odd = true}};
+	const struct task_spec task = {.connector = p->connector};
+	const struct task_ports ports = {.ctx = p, .fetch = fetch_value};
+	const struct repair_spec spec = {.spec = &task, .ports = &ports};
+	const struct compare_side side = {.connector = p->connector,
+					  .target = p->target,
+					  .table = &x.table};
+	struct restore_source *writer = NULL;
+	struct reader_handle *reader = NULL;
+
+	/* The rows already have the target's own form. */
+	own.n_mappings = 0;
+	arena_init(&x.arena, 65536);
+	x.keys = arena_zero(&x.arena, p->n, sizeof *x.keys);
+	p->writes = mem_zero(p->n, sizeof *p->writes);
+	const struct repair_result writes = {.writes = p->writes, .n = p->n};
+	int rc = restore_source_open(&spec, &side, &writer, e);
+
+	if (rc == 0)
+		rc = p->connector->read.open(&p->target, &x.table, &reader, e);
+	if (rc == 0)
+		rc = choose_rows(&x, reader, e);
+	if (rc == 0)
+		rc = restore_source_write(writer, reader, x.keys, &writes, e);
+	p->connector->read.close(reader);
+	restore_source_close(writer);
+	arena_free(&x.arena);
+	if (rc != ERR_SCHEMA && rc != ERR_NOTFOUND)
+		return rc;
+	/* A dropped table or column must not keep the other tables back. */
+	for (size_t i = 0; i < p->n; i++) {
+		free(p->writes[i].note);
+		p->writes[i].note = mem_strdup(e->text);
+		p->writes[i].outcome = REPAIR_REJECTED;
+	}
+	return 0;
+}
+
+void put_back_clear(struct put_back *p)
+{
+	for (size_t i = 0; p->writes && i < p->n; i++) {
+		value_buf_free(&p->writes[i].before);
+		value_buf_free(&p->writes[i].after);
+		cargo_list_free(&p->writes[i].cargo);
+		free(p->writes[i].note);
+	}
+	free(p->writes);
+	p->writes = NULL;
+}

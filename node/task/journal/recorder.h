@@ -1,0 +1,37 @@
+/* The recorder puts the rows that an apply task is about to overwrite or
+ * delete, and that Synod may not have written, into the repair journal. The
+ * task writes a group only after the journal has them
+ * (docs/internals/design/overwrites.md). It runs on the task's thread.
+ *
+ *   recorder.c  the steps, and the commands for the change log
+ *   scope.c     which writes are checked, and the action that they belong to
+ *   survey.c    the target's tables, foreign keys and reader
+ *   collect.c   reads the rows that those writes replace
+ *   census.c    the source's rows of a table without a key
+ *
+ * Every function does nothing for a target that cannot be read back. */
+#ifndef NODE_TASK_JOURNAL_RECORDER_H
+#define NODE_TASK_JOURNAL_RECORDER_H
+
+#include "node/task/apply/state.h"
+
+/* The target was opened, or is about to be closed. */
+void recorder_open(struct apply *a);
+void recorder_close(struct apply *a);
+void recorder_free(struct apply *a);
+void recorder_fate(struct apply *a, const struct task_fate *fate);
+
+/* Continues the work in progress. 0: there is none left; 1: the task must not
+ * go on, and should call again after *wait_us. ERR_LIMIT: the journal is full,
+ * and an operator must decide. */
+int recorder_step(struct apply *a, int64_t *wait_us, struct err *e);
+/* Starts on the first n rows of apply.sent, once for each group. Returns as
+ * recorder_step. */
+int recorder_check(struct apply *a, size_t n, struct err *e);
+
+/* A delivery becomes a row of the group. */
+void recorder_see(struct apply *a, const struct delivery *d);
+/* Would the target be read before this row is written? */
+bool recorder_covers(const struct apply *a, const struct apply_row *row);
+
+#endif

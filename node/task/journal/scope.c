@@ -1,0 +1,394 @@
+#include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/reconcile/verification.h"
+#include "node/task/journal/inner.h"
+#include "node/task/journal/recorder.h"
+#include "proto/keyless.h"
+
+enum {
+	SET_ROWS_MAX = 250000,
+	REFRESH_US = 1000 * 1000,
+	/* How long a loaded table stays guarded if it cannot be verified. */
+	GUARD_US = 600 * 1000 * 1000,
+	/* Resolutions follow the rows that were compared within this time. */
+	RESOLVING_US = 30 * 1000 * 1000
+};
+
+/* -- sets ------------------------------------------------------------------ */
+static struct bytes digest_key(const uint64_t *digest)
+{
+	return (struct bytes){(const uint8_t *)digest, sizeof *digest};
+}
+
+static bool has_digest(const struct map *set, uint64_t digest)
+{
+	struct bytes unused;
+
+	return set && map_get(set, digest_key(&digest), &unused);
+}
+
+bool scope_add_digest(struct map **set, uint64_t digest)
+{
+	if (has_digest(*set, digest))
+		return false;
+	if (!*set)
+		*set = map_new();
+	map_put(*set, digest_key(&digest), (struct bytes){0});
+	return true;
+}
+
+static void add_bounded(struct map **set, uint64_t digest)
+{
+	if (!*set || map_count(*set) < SET_ROWS_MAX)
+		(void)scope_add_digest(set, digest);
+}
+
+/* -- baselines ------------------------------------------------------------- */
+static uint32_t load_of(const Synod__Definition__Table *t)
+{
+	uint32_t load = 0;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		load += t->sides[i]->is_source ? t->sides[i]->load : 0;
+	return load;
+}
+
+static bool loses_to_loads(const struct apply *a)
+{
+	const Synod__Definition__Sync *sync = apply_sync(a);
+	const uint32_t authority_id =
+		sync->initial ? sync->initial->authority_id : 0;
+
+	return !catalog_is_load_off(sync) &&
+	       (!sync->is_two_way ||
+		(authority_id && authority_id != apply_connection(a)));
+}
+
+static void read_baselines(const struct kv *kv, void *arg)
+{
+	const struct apply *a = arg;
+	struct scope *s = &a->recorder->scope;
+
+	s->n_guarded = 0;
+	s->refresh_us = 0;
+	for (size_t i = 0; i < a->tables.n; i++) {
+		const struct connector_table *table = &a->tables.list[i];
+		struct scope_table *t = &s->tables[i];
+
+		t->baseline = replaced_baseline(kv, table->table->id,
+						apply_connection(a));
+		t->is_guarded = t->baseline.content == BASELINE_FOREIGN &&
+				!table->is_two_way && !keyless_is(table->table);
+		s->n_guarded += t->is_guarded;
+	}
+}
+
+void scope_read_baselines(struct apply *a)
+{
+	(void)a->ports->state(a->ports->ctx, read_baselines, a);
+}
+
+static void note_row(void *ctx, const struct reader_row *row)
+{
+	*(bool *)ctx = true;
+}
+
+static int look_for_rows(struct apply *a, size_t place, bool *has_rows,
+			 struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	const struct reader_sink sink = {has_rows, note_row};
+	struct apply_sight sight = {0};
+	struct reader_handle *h = NULL;
+	int rc = 0;
+
+	if (k->apply.look && k->apply.find) {
+		rc = k->apply.look(a->handle, place, &sight, e);
+		*has_rows = sight.first != 0;
+		return rc;
+	}
+	if (k->read.open(&a->spec->target, &a->tables.list[place], &h, e))
+		return e->code;
+	do
+		rc = k->read.next(h, 1, &sink, e);
+	while (rc > 0 && !*has_rows);
+	k->read.close(h);
+	return rc < 0 ? rc : 0;
+}
+
+/* A table that is locked or unreadable counts as one with rows. One that does
+ * not exist is created by the first write. */
+static int find_baseline(struct apply *a, size_t place,
+			 Synod__Command__Repair *out, struct err *e)
+{
+	const Synod__Definition__Table *table = a->tables.list[place].table;
+	const struct catalog_table *t =
+		catalog_current(a->spec->catalog, table->id);
+	const struct baseline *old = &a->recorder->scope.tables[place].baseline;
+	struct err why = {0};
+	bool has_rows = false;
+
+	if (!t || (old->content && old->load == load_of(table)))
+		return 0;
+	const int rc = look_for_rows(a, place, &has_rows, &why);
+
+	if (rc != ERR_BUSY && recorder_is_transient(rc))
+		return err_copy(e, &why);
+	Synod__Command__Repair__Baseline *b =
+		arena_alloc(&a->recorder->arena, sizeof *b);
+	const bool is_new = !old->content && a->applied < t->order_at;
+
+	synod__command__repair__baseline__init(b);
+	b->table_id = table->id;
+	b->load = load_of(table);
+	b->content = is_new ? BASELINE_FOREIGN : BASELINE_WRITTEN;
+	if (!has_rows && (rc == 0 || rc == ERR_NOTFOUND))
+		b->content = BASELINE_EMPTY;
+	out->baselines[out->n_baselines++] = b;
+	return 0;
+}
+
+int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
+{
+	struct recorder *r = a->recorder;
+
+	r->scope.has_gap |= apply_sync(a)->is_two_way &&
+			    task_has_gap(a->spec, a->ports, 0,
+					 catalog_bit(apply_connection(a)));
+	if (!loses_to_loads(a))
+		return 0;
+	scope_read_baselines(a);
+	out->baselines = arena_zero(&r->arena, a->tables.n, sizeof(void *));
+	for (size_t i = 0; i < a->tables.n; i++)
+		if (find_baseline(a, i, out, e))
+			return e->code;
+	return 0;
+}
+
+/* -- guarded tables -------------------------------------------------------- */
+static bool is_verified_since(const struct apply *a,
+			      const struct verification_table *v,
+			      const struct baseline *baseline)
+{
+	return v->result.begun_index >= baseline->index &&
+	       (v->result.sides & catalog_bit(apply_connection(a)));
+}
+
+/* From then on, only the rows that the verification lists are checked. */
+static void read_verifications(const struct kv *kv, void *arg)
+{
+	const struct apply *a = arg;
+	struct scope *s = &a->recorder->scope;
+
+	for (size_t i = 0; i < a->tables.n; i++) {
+		const uint32_t id = a->tables.list[i].table->id;
+		struct verification_walk walk = {0};
+		struct verification_difference d;
+		struct verification_table v;
+
+		if (!s->tables[i].is_guarded)
+			continue;
+		verification_table_read(kv, id, &v);
+		if (!is_verified_since(a, &v, &s->tables[i].baseline))
+			continue;
+		s->tables[i].is_guarded = false;
+		while (verification_difference_next(kv, id, &walk, &d))
+			if (d.present & catalog_bit(apply_connection(a)))
+				add_bounded(&s->suspected,
+					    task_row_digest(id, d.key));
+	}
+}
+
+static bool has_guard_expired(struct apply *a, size_t place)
+{
+	const Synod__Definition__Table *table = a->tables.list[place].table;
+	struct scope_table *t = &a->recorder->scope.tables[place];
+
+	if (!t->loaded_index) {
+		if (task_has_to_load(a->spec, a->ports, table->id,
+				     table->sides[0]))
+			return false;
+		t->loaded_index = apply_decided(a);
+		t->loaded_us = apply_now(a);
+	}
+	return a->upto >= t->loaded_index &&
+	       (verification_settings_of(apply_sync(a)).is_off ||
+		apply_now(a) - t->loaded_us > GUARD_US);
+}
+
+void scope_refresh(struct apply *a)
+{
+	struct scope *s = &a->recorder->scope;
+
+	if ((!s->n_guarded && !s->has_gap) || apply_now(a) < s->refresh_us)
+		return;
+	s->refresh_us = apply_now(a) + REFRESH_US;
+	if (s->has_gap) {
+		s->has_gap = task_has_gap(a->spec, a->ports, 0,
+					  catalog_bit(apply_connection(a)));
+		s->resolving_us = apply_now(a) + RESOLVING_US;
+		s->is_resolving_load = false;
+		return;
+	}
+	(void)a->ports->state(a->ports->ctx, read_verifications, a);
+	s->n_guarded = 0;
+	for (size_t i = 0; i < a->tables.n; i++) {
+		struct scope_table *t = &s->tables[i];
+
+		t->is_guarded = t->is_guarded && !has_guard_expired(a, i);
+		s->n_guarded += t->is_guarded;
+	}
+	if (s->n_guarded)
+		return;
+	map_free(s->cleared);
+	s->cleared = NULL;
+}
+
+/* -- rows ------------------------------------------------------------------ */
+/* A bidirectional side is overwritten not by the rows that were compared, but
+ * by the resolutions that follow them. */
+void recorder_see(struct apply *a, const struct delivery *d)
+{
+	if (!a->recorder || !d->table->is_two_way)
+		return;
+	struct scope *s = &a->recorder->scope;
+
+	if (d->kind == TXN_HEAL || d->kind == TXN_RESTORE ||
+	    (d->kind == TXN_LOAD && loses_to_loads(a))) {
+		s->resolving_us = apply_now(a) + RESOLVING_US;
+		s->is_resolving_load = d->kind == TXN_LOAD;
+	}
+	if (d->is_decided && d->change.op != CHANGE_READ &&
+	    d->change.op != CHANGE_ABSENT && d->change.key.len &&
+	    apply_now(a) < s->resolving_us)
+		add_bounded(&s->suspected,
+			    task_row_digest(d->change.table_id, d->change.key));
+}
+
+static size_t place_of(const struct apply *a, const struct apply_row *row)
+{
+	return (size_t)(row->table - a->tables.list);
+}
+
+/* A source without a schema, such as a folder of exports, sends its ordinary
+ * changes as rows that were read. */
+static bool is_resync(const struct apply *a, const struct apply_row *row)
+{
+	const size_t place = place_of(a, row);
+
+	if (row->ordinal == SWEPT_ORDINAL && a->rebuild.kin.is_noted &&
+	    a->rebuild.kin.is_noted[place])
+		return true;
+	if (row->ordinal == SWEPT_ORDINAL
+		    ? !a->rebuild.tables ||
+			      !a->rebuild.tables[place].signs.n_absents
+		    : !row->is_authority || (row->kind != TXN_HEAL &&
+					     row->kind != TXN_RESTORE))
+		return false;
+	const struct connector *source = task_connector(
+		a->spec, a->ports, row->table->table->sides[0]->connection_id);
+
+	return !source || !source->traits.gives_what_fits;
+}
+
+bool recorder_covers(const struct apply *a, const struct apply_row *row)
+{
+	if (!a->recorder || place_of(a, row) >= a->tables.n)
+		return false;
+	const struct scope *s = &a->recorder->scope;
+	const struct scope_table *t = &s->tables[place_of(a, row)];
+	const enum change_op op = row->change.op;
+
+	if (op == CHANGE_MOVE || row->is_replay ||
+	    (keyless_is(row->table->table) && op != CHANGE_TRUNCATE))
+		return false;
+	if (op == CHANGE_SPAN || (row->kind == TXN_LOAD && row->is_authority))
+		return t->baseline.content != BASELINE_EMPTY &&
+		       loses_to_loads(a);
+	if (is_resync(a, row))
+		return true;
+	/* Repairs and manual resolutions have their own journal entries. */
+	if (!row->kind && row->is_authority)
+		return false;
+	if (t->is_guarded)
+		return !has_digest(s->cleared, apply_row_digest(row));
+	return s->suspected &&
+	       has_digest(s->suspected, apply_row_digest(row)) &&
+	       (row->is_authority ||
+		(op != CHANGE_READ && op != CHANGE_ABSENT));
+}
+
+/* A journaled row of a guarded table is checked again, so that the journal
+ * follows its later changes. */
+void scope_checked(struct apply *a, const struct apply_row *row,
+		   bool is_journaled)
+{
+	struct scope *s = &a->recorder->scope;
+	const uint64_t digest = apply_row_digest(row);
+
+	if (s->suspected)
+		(void)map_delete(s->suspected, digest_key(&digest));
+	if (s->tables[place_of(a, row)].is_guarded && !is_journaled)
+		add_bounded(&s->cleared, digest);
+}
+
+/* -- actions --------------------------------------------------------------- */
+static struct action action_of(const struct kv *kv, const struct apply *a,
+			       const struct apply_row *row)
+{
+	const struct scope *s = &a->recorder->scope;
+	const struct scope_table *t = &s->tables[place_of(a, row)];
+	const struct ledger_copy copy = {row->change.table_id,
+					 apply_connection(a), 0};
+	const struct repair_table repair =
+		repair_journal_table(kv, copy.table_id);
+	const uint64_t asked = ledger_copy_asked(kv, copy);
+	struct action action = {t->baseline.index, REPAIR_CAUSE_LOAD, true};
+	struct verification_table v;
+
+	if (row->table->is_two_way ? s->is_resolving_load : !is_resync(a, row))
+		return action;
+	action.cause = REPAIR_CAUSE_RESYNC;
+	verification_table_read(kv, copy.table_id, &v);
+	if (asked) {
+		action.is_confirmed =
+			asked != ledger_copy_sight(kv, copy).loss_index;
+		if (!action.is_confirmed || !t->is_guarded)
+			action.id = asked;
+	} else if (keyless_is(row->table->table) &&
+		   repair_table_is_running(&repair)) {
+		action.id = repair.repair_id;
+	} else if (t->baseline.load < CONNECTOR_COMPARE ||
+		   is_verified_since(a, &v, &t->baseline)) {
+		action.id = v.stale_index;
+		action.is_confirmed = false;
+	}
+	return action;
+}
+
+struct action_search {
+	const struct apply *a;
+	const struct apply_row *rows;
+	size_t n;
+	struct action found;
+};
+
+/* If a group has several actions, one that nobody has confirmed decides. */
+static void read_action(const struct kv *kv, void *arg)
+{
+	struct action_search *x = arg;
+
+	x->found = action_of(kv, x->a, x->rows);
+	for (size_t i = 1; i < x->n && x->found.is_confirmed; i++)
+		if (x->rows[i].table != x->rows[i - 1].table ||
+		    x->rows[i].kind != x->rows[i - 1].kind)
+			x->found = action_of(kv, x->a, &x->rows[i]);
+}
+
+struct action scope_action(struct apply *a, const struct apply_row *rows,
+			   size_t n)
+{
+	struct action_search x = {.a = a, .rows = rows, .n = n};
+
+	(void)a->ports->state(a->ports->ctx, read_action, &x);
+	return x.found;
+}

@@ -1,0 +1,200 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/task/journal/inner.h"
+
+enum { WARN_US = 60 * 1000 * 1000 };
+
+void survey_warn(struct apply *a, const char *table, const char *why)
+{
+	struct recorder *r = a->recorder;
+	struct err_subject about = {0};
+
+	if (r->warned_us && apply_now(a) - r->warned_us < WARN_US)
+		return;
+	r->warned_us = apply_now(a);
+	(void)snprintf(about.table, sizeof about.table, "%s", table);
+	task_event(a->ports, "rows_not_journaled", &about,
+		   "%.63s: could not read table %.100s, so rows that are "
+		   "replaced there are not journaled: %.150s",
+		   catalog_name(a->spec->catalog, apply_connection(a), ""),
+		   table, why);
+}
+
+/* -- the reader ------------------------------------------------------------ */
+void survey_close_reader(struct apply *a)
+{
+	struct survey *s = &a->recorder->survey;
+
+	if (s->reader)
+		a->spec->connector->read.close(s->reader);
+	s->reader = NULL;
+}
+
+/* An open transaction can lock an SQLite file against other sessions. */
+int survey_open_reader(struct apply *a, const struct survey_table *t,
+		       struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	struct survey *s = &a->recorder->survey;
+	const bool is_inside = k->kind == NATIVE_SQLITE && a->large.has_begun &&
+			       !a->translate && !a->recorder->collector.scanned;
+
+	if (s->reader && s->reader_table == t &&
+	    s->is_reader_inside == is_inside)
+		return 0;
+	s->reader_table = t;
+	if (s->reader && k->read.turn && !is_inside && !s->is_reader_inside)
+		return k->read.turn(s->reader, &t->read, e);
+	survey_close_reader(a);
+	s->is_reader_inside = is_inside;
+	return is_inside ? k->apply.open_reader(a->handle, &t->read, &s->reader,
+						e)
+			 : k->read.open(&a->spec->target, &t->read, &s->reader,
+					e);
+}
+
+/* -- tables ---------------------------------------------------------------- */
+struct listing {
+	struct arena *arena;
+	struct references cascades; /* only their tables are set */
+	struct connector_look *looks;
+	size_t n, cap;
+};
+
+static void add_look(struct listing *x, const char *table)
+{
+	x->looks = mem_room(x->looks, x->n, &x->cap, sizeof *x->looks);
+	x->looks[x->n++] =
+		(struct connector_look){.name = table, .wants_keys = true};
+}
+
+static bool has_look(const struct listing *x, const char *table)
+{
+	for (size_t i = 0; i < x->n; i++)
+		if (strcmp(x->looks[i].name, table) == 0)
+			return true;
+	return false;
+}
+
+static void take_referrer(void *ctx, const char *child, const char *parent,
+			  bool is_taken_along)
+{
+	struct listing *x = ctx;
+
+	if (is_taken_along)
+		*references_add(&x->cascades) = (struct reference){
+			.child_name = arena_strdup(x->arena, child),
+			.parent_name = arena_strdup(x->arena, parent)};
+}
+
+/* Describes the task's tables, and all that a delete there can cascade to. */
+static int list_tables(struct apply *a, struct listing *x, struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	const struct apply_referrers sink = {x, take_referrer};
+
+	for (size_t i = 0; i < a->tables.n; i++)
+		add_look(x, a->tables.list[i].side->table);
+	if (!k->read.find_by || !k->describe_all)
+		return 0;
+	if (k->apply.referrers && k->apply.referrers(a->handle, &sink, e))
+		return e->code;
+	for (size_t i = 0; i < x->n; i++)
+		for (size_t j = 0; j < x->cascades.n; j++) {
+			const struct reference *r = &x->cascades.list[j];
+
+			if (strcmp(r->parent_name, x->looks[i].name) == 0 &&
+			    !has_look(x, r->child_name))
+				add_look(x, r->child_name);
+		}
+	return k->describe_all(&a->spec->target, x->looks, x->n, x->arena, e);
+}
+
+static void lay_out_table(struct apply *a, size_t place,
+			  const struct connector_look *look)
+{
+	struct survey *s = &a->recorder->survey;
+	struct survey_table *t = &s->tables[place];
+
+	if (place < a->tables.n) {
+		const struct connector_table *synced = &a->tables.list[place];
+		const bool is_whole = a->recorder->is_direct && !look->code;
+
+		t->layout = layout_of_synced(
+			synced, is_whole ? &look->schema : NULL, &s->arena);
+		t->read = t->layout.side->n_ignored ? t->layout : *synced;
+		t->n_written = (uint32_t)synced->table->n_fields;
+	} else if (look->code) {
+		survey_warn(a, look->name, look->why);
+	} else {
+		t->layout = t->read = layout_of_other(
+			&look->schema, apply_connection(a), &s->arena);
+		t->n_written = (uint32_t)t->layout.table->n_fields;
+	}
+}
+
+static void add_edges(struct survey *s, struct survey_table *child,
+		      struct reference r)
+{
+	if (!r.parent_name || r.on_delete == REFERENCE_NOTHING)
+		return;
+	r.child = &child->read;
+	for (size_t i = 0; i < s->n_tables; i++) {
+		struct survey_edge edge = {.parent = &s->tables[i],
+					   .child = child,
+					   .is_cascade = r.on_delete ==
+							 REFERENCE_CASCADE};
+
+		r.parent = &edge.parent->read;
+		if (!r.parent->side ||
+		    strcmp(r.parent->side->table, r.parent_name) != 0)
+			continue;
+		const struct reference logged = reference_as_logged(&r);
+
+		if (!reference_key(&logged, &edge.key) || !edge.key.parent_id)
+			continue;
+		s->edges = mem_room(s->edges, s->n_edges, &s->cap_edges,
+				    sizeof edge);
+		s->edges[s->n_edges++] = edge;
+	}
+}
+
+int survey_read(struct apply *a, struct err *e)
+{
+	struct survey *s = &a->recorder->survey;
+	struct listing x = {.arena = &s->arena, .cascades.arena = &s->arena};
+
+	survey_clear(a);
+	arena_init(&s->arena, 16384);
+	if (list_tables(a, &x, e)) {
+		free(x.looks);
+		return e->code;
+	}
+	s->tables = arena_zero(&s->arena, x.n, sizeof *s->tables);
+	s->n_tables = x.n;
+	s->read_us = s->used_us = apply_now(a);
+	for (size_t i = 0; i < x.n; i++)
+		lay_out_table(a, i, &x.looks[i]);
+	for (size_t i = 0; i < x.n; i++) {
+		const struct connector_schema *found = &x.looks[i].schema;
+
+		if (x.looks[i].code || (i < a->tables.n && kin_heir(a, i) != i))
+			continue;
+		for (size_t j = 0; j < found->n_keys; j++)
+			add_edges(s, &s->tables[i], found->keys[j]);
+	}
+	free(x.looks);
+	return 0;
+}
+
+void survey_clear(struct apply *a)
+{
+	struct survey *s = &a->recorder->survey;
+
+	survey_close_reader(a);
+	free(s->edges);
+	arena_free(&s->arena);
+	*s = (struct survey){0};
+}

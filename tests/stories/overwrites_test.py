@@ -1,0 +1,256 @@
+"""Rows that a load or a resynchronization replaces are journaled, and
+`reconcile undo` puts them back."""
+
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+
+SCHEMA = """
+CREATE TABLE customer (id integer PRIMARY KEY, email varchar(40) NOT NULL UNIQUE);
+CREATE TABLE invoice (id integer PRIMARY KEY, customer_id integer NOT NULL,
+  amount integer NOT NULL,
+  FOREIGN KEY (customer_id) REFERENCES customer (id) ON DELETE CASCADE)
+"""
+# A column and tables that only the target has.
+OWN_SCHEMA = """
+ALTER TABLE customer ADD COLUMN remark varchar(20);
+CREATE TABLE note (id integer PRIMARY KEY, invoice_id integer, body varchar(20),
+  FOREIGN KEY (invoice_id) REFERENCES invoice (id) ON DELETE CASCADE);
+CREATE TABLE tag (note_id integer,
+  FOREIGN KEY (note_id) REFERENCES note (id) ON DELETE CASCADE);
+CREATE TABLE ticket (id integer PRIMARY KEY, customer_id integer,
+  FOREIGN KEY (customer_id) REFERENCES customer (id) ON DELETE SET NULL)
+"""
+SYNCED = ["SELECT id, email FROM customer", "SELECT * FROM invoice"]
+ALL = [f"SELECT * FROM {t}" for t in ("customer", "invoice", "note", "tag", "ticket")]
+TABLES = "tables: [customer, invoice]"
+FORWARD = f"from: src, to: dst, {TABLES}"
+
+
+def rows(db, queries=SYNCED):
+    return [sorted(db.sql(query), key=str) for query in queries]
+
+
+def fill(db, word, ids):
+    db.sql("INSERT INTO customer (id, email) VALUES " +
+           ",".join(f"({i}, '{word}{i}')" for i in ids))
+    db.sql("INSERT INTO invoice VALUES " +
+           ",".join(f"({i}, {i}, {len(word)})" for i in ids))
+
+
+class Overwrites(Story):
+    def start(self, source, target, schema=SCHEMA):
+        servers = {kind: kind(self) for kind in {source, target} - {Sqlite}}
+        self.src, self.dst = (
+            Sqlite(self, name) if kind is Sqlite else servers[kind].database(name)
+            for kind, name in ((source, "src"), (target, "dst")))
+        self.src.sql(schema)
+        self.dst.sql(schema)
+        self.cluster = Cluster(self)
+
+    def define(self, sync, wait=True):
+        self.cluster.apply(f"""
+synod: 1
+connections:
+  src: {self.src.connection()}
+  dst: {self.dst.connection()}
+""" + (f"syncs: {{ s: {{ {sync} }} }}" if sync else ""), "--prune", wait=wait and bool(sync))
+
+    def journal(self, *args):
+        return self.cluster.ctl("reconcile", "journal", *args)["result"]
+
+    def counts(self):
+        return [(e["kind"], e["inserted"], e["updated"], e["deleted"]) for e in self.journal()]
+
+    def undo(self, *flags, code=0):
+        entry = [e for e in self.journal() if e["kind"] != "undo"][-1]
+        done = self.cluster.run("reconcile", "undo", str(entry["id"]), "--yes", *flags)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+
+    def wait_arrival(self, queries=SYNCED):
+        wait_until(lambda: all(set(ours) <= set(theirs) for ours, theirs in zip(
+            rows(self.src, queries), rows(self.dst, queries))), "the source's rows")
+
+    def wait_same(self, queries=SYNCED):
+        self.wait_equal(lambda: rows(self.dst, queries), rows(self.src, queries))
+
+    def mix_up(self, source, target):
+        """Loads test rows over real ones, and returns the real ones."""
+        self.start(source, target)
+        fill(self.src, "testing", [*range(1, 21), 900])
+        fill(self.src, "real", range(21, 31))
+        fill(self.dst, "real", range(1, 101))
+        real = rows(self.dst)
+        self.define(FORWARD)
+        self.wait_arrival()
+        self.assertEqual(self.counts(), [("load", 2, 40, 0)])
+        return real
+
+    def test_short_undo_after_removal(self):
+        real = self.mix_up(Postgres, Postgres)
+        fill(self.src, "streamed", [31])
+        self.src.sql("UPDATE invoice SET amount = 0 WHERE id = 1")
+        self.wait_arrival()
+        self.assertEqual(self.cluster.run("reconcile", "run", "s").returncode, 6)
+        fill(self.src, "verified", [32])
+        self.wait_arrival()
+        self.define(None)
+        self.cluster.restart("n1")
+        self.cluster.wait_ready()
+        entry, = self.journal()
+        self.assertEqual(entry["sync"], "s")
+        self.assertIn("real32", str(self.journal(str(entry["id"]))))
+        self.undo()
+        self.assertEqual(rows(self.dst), real)
+
+    def test_undo_after_reversal(self):
+        real = self.mix_up(Postgres, Mariadb)
+        self.define(f"from: dst, to: src, {TABLES}")
+        self.wait_equal(lambda: rows(self.src), rows(self.dst))
+        self.cluster.ctl("reconcile", "undo", str(self.journal()[0]["id"]), "--yes")
+        self.assertEqual(rows(self.dst), real)
+        self.wait_equal(lambda: rows(self.src), real)
+
+    def test_short_undo_keeps_later_writes(self):
+        real = self.mix_up(Sqlite, Sqlite)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.dst.sql("UPDATE customer SET email = 'later' WHERE id = 3")
+        self.undo(code=4)
+        self.assertEqual(set(rows(self.dst)[0]) - set(real[0]), {("3", "later")})
+        self.undo("--force")
+        self.assertEqual(rows(self.dst), real)
+        self.assertIn("later", str(self.journal(str(self.journal()[-1]["id"]))))
+
+    def cut_over(self, target):
+        self.start(Sqlite, target)
+        self.dst.sql(OWN_SCHEMA)
+        fill(self.src, "c", range(1, 11))
+        fill(self.dst, "c", range(1, 41))
+        self.dst.sql("""
+            UPDATE customer SET remark = 'private';
+            UPDATE customer SET email = 'x' WHERE id = 1;
+            UPDATE customer SET email = 'c1' WHERE id = 2;
+            UPDATE customer SET email = 'c2' WHERE id = 1;
+            INSERT INTO note VALUES (1, 1, 'stays'), (2, 30, 'goes');
+            INSERT INTO tag VALUES (1), (2), (2);
+            INSERT INTO ticket VALUES (1, 1), (2, 30)""")
+        old = rows(self.dst, ALL)
+        self.define(FORWARD + ", mode: shadow")
+        self.define(FORWARD + ", mode: live")
+        self.wait_same()
+        self.assertEqual(self.dst.sql("SELECT * FROM tag"), [("1",)])
+        self.assertEqual([c[1:] for c in self.counts()], [(0, 3, 63)])
+        self.assertNotIn("private", str(self.journal(str(self.journal()[0]["id"]))))
+        self.define(FORWARD + ", mode: shadow")
+        self.undo()
+        self.assertEqual(rows(self.dst, ALL), old)
+
+    def test_cascades_postgres(self):
+        self.cut_over(Postgres)
+
+    def test_cascades_mariadb(self):
+        self.cut_over(Mariadb)
+
+    def test_short_cascades_sqlite(self):
+        self.cut_over(Sqlite)
+
+    def test_kill_during_load(self):
+        self.start(Postgres, Postgres)
+        fill(self.src, "testing", range(6000))
+        fill(self.dst, "real", range(6000))
+        real = rows(self.dst)
+        self.define(FORWARD, wait=False)
+        for n in sorted(self.random.sample(range(1, 9000), 2)):
+            wait_until(lambda: sum(c[2] for c in self.counts()) >= n, "journaled rows")
+            self.cluster.restart("n1")
+            self.cluster.wait_ready()
+        self.wait_arrival()
+        self.assertEqual(self.counts(), [("load", 0, 12000, 0)])
+        self.undo()
+        self.assertTrue(rows(self.dst) == real)
+
+    def test_authority(self):
+        self.start(Sqlite, Postgres)
+        fill(self.src, "testing", range(1, 6))
+        fill(self.dst, "real", range(1, 11))
+        real = rows(self.dst)
+        self.define(f"between: [src, dst], {TABLES}, initial: {{ authority: src }}")
+        wait_until(lambda: rows(self.src) == rows(self.dst), "equal sides")
+        self.assertEqual(self.counts(), [("load", 0, 10, 0)])
+        self.undo()
+        self.wait_equal(lambda: (rows(self.src), rows(self.dst)), (real, real))
+
+    def test_side_taken_for_restored(self):
+        self.start(Sqlite, Sqlite)
+        fill(self.src, "c", range(1, 11))
+        self.define(f"between: [src, dst], {TABLES}")
+        self.wait_same()
+        self.cluster.ctl("reconcile", "run", "s")
+        self.cluster.kill("n1")
+        for kind in "trigger", "table":
+            for name, in self.dst.sql(f"SELECT name FROM sqlite_master WHERE type = '{kind}' "
+                                      "AND name LIKE '%synod%'"):
+                self.dst.sql(f'DROP {kind} "{name}"')
+        self.dst.sql("UPDATE invoice SET amount = 77 WHERE id < 4")
+        newer = rows(self.dst)
+        self.cluster.start("n1")
+        self.wait_same()
+        self.assertEqual(self.counts(), [("resync", 0, 3, 0)])
+        self.cluster.run("reconcile", "run", "s")
+        self.undo()
+        self.wait_equal(lambda: (rows(self.src), rows(self.dst)), (newer, newer))
+
+    def lose_position(self, statements):
+        self.cluster.kill("n1")
+        wait_until(lambda: self.src.sql(
+            "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"))
+        self.dst.sql(statements)
+        self.cluster.start("n1")
+        self.cluster.wait_ready()
+
+    def test_table_without_key(self):
+        visits = ["SELECT * FROM visit"]
+        self.start(Postgres, Mariadb, "CREATE TABLE visit (page integer)")
+        self.src.sql("ALTER TABLE visit REPLICA IDENTITY FULL;"
+                     "INSERT INTO visit VALUES (1), (1), (2), (NULL)")
+        self.define("from: src, to: dst, tables: [visit]")
+        self.wait_same(visits)
+        self.assertEqual(self.counts(), [])
+        self.lose_position("INSERT INTO visit VALUES (1), (7), (7)")
+        self.wait_same(visits)
+        self.assertEqual(self.counts(), [("resync", 0, 0, 3)])
+        self.undo()
+        self.assertEqual(self.dst.sql("SELECT count(*), sum(page) FROM visit"), [("7", "19")])
+
+    def test_full_journal_waits(self):
+        count = "SELECT count(*) FROM file"
+        self.start(Postgres, Postgres, "CREATE TABLE file (id integer PRIMARY KEY, body text)")
+        self.src.sql("INSERT INTO file VALUES (0, '')")
+        self.define("from: src, to: dst, tables: [file]")
+        self.wait_same([count])
+        self.lose_position("INSERT INTO file SELECT i, repeat('x', 2000000) "
+                           "FROM generate_series(1, 140) i")
+        wait_until(lambda: self.assertRegex(
+            self.cluster.run("status", "-o", "table").stdout,
+            "public.file.*journal.*synodctl sync resume s") or True, "the wait", 180)
+        journaled = self.counts()[0][3]
+        self.assertGreaterEqual(int(self.dst.value(count)), 141 - journaled)
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_same([count])
+        self.undo(code=4)
+        self.assertEqual(self.dst.value(count + " WHERE body = repeat('x', 2000000)"),
+                         str(journaled))
+
+    def test_short_propose_keeps_edits(self):
+        self.start(Sqlite, Sqlite)
+        fill(self.src, "c", range(1, 11))
+        self.define(FORWARD)
+        self.wait_same()
+        self.cluster.ctl("reconcile", "run", "s")
+        self.dst.sql("UPDATE invoice SET amount = 77; DELETE FROM invoice WHERE id = 10")
+        edited = rows(self.dst)
+        wait_until(lambda: "differences_found" in self.cluster.run("events").stdout)
+        self.assertEqual(self.cluster.run("reconcile", "run", "s").returncode, 6)
+        self.assertEqual((rows(self.dst), self.counts()), (edited, []))
+
+
+if __name__ == "__main__":
+    main()
