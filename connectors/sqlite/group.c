@@ -22,10 +22,11 @@ struct group {
 	const struct apply_group *g;
 	struct apply_rejects *rejects;
 	struct bonds *bonds;
-	size_t *waiting; /* rows that a constraint refused so far */
+	struct refs_key *uniques; /* that bonds borrows */
+	size_t *waiting;          /* rows that a constraint refused so far */
 	size_t n_waiting;
 	struct step *steps;
-	size_t n_steps;
+	size_t n_steps, cap_steps;
 };
 
 static void reject_row(struct group *x, size_t row,
@@ -39,6 +40,8 @@ static void reject_row(struct group *x, size_t row,
 
 static void note_step(struct group *x, size_t row, bool is_yield)
 {
+	x->steps =
+		mem_room(x->steps, x->n_steps, &x->cap_steps, sizeof *x->steps);
 	x->steps[x->n_steps++] = (struct step){row, is_yield, false};
 }
 
@@ -75,11 +78,33 @@ static int attempt_row(struct group *x, size_t row, bool is_last, struct err *e)
 	return 1;
 }
 
+/* From the first row that waits, rows that want the same unique value keep
+ * their order. Otherwise a later one would take it for good. */
+static int bind_unique_values(struct group *x, size_t first, struct err *e)
+{
+	const int rc = sqlite_orphans_read(x->h, e);
+	size_t n = 0;
+
+	if (rc)
+		return rc;
+	x->uniques = mem_zero(x->h->n_refs + 1, sizeof *x->uniques);
+	for (size_t i = 0; i < x->h->n_refs; i++)
+		if (!x->h->refs[i].parent)
+			x->uniques[n++] = x->h->refs[i];
+	bonds_free(x->bonds);
+	x->bonds = bonds_new(x->g, x->uniques, n);
+	for (size_t i = 0; i < first; i++)
+		bonds_done(x->bonds, i);
+	return 0;
+}
+
 static int first_pass(struct group *x, struct err *e)
 {
 	for (size_t i = 0; i < x->g->n; i++) {
 		int rc = attempt_row(x, i, false, e);
 
+		if (rc == 0 && x->n_waiting == 0)
+			rc = bind_unique_values(x, i, e);
 		if (rc < 0)
 			return rc;
 		if (rc == 0)
@@ -126,12 +151,16 @@ static int retell_rejects(struct group *x, const char *savepoint, struct err *e)
 				      e);
 }
 
-/* Rows that others stop, once those have let go of their unique values. */
-static int settle_yielding(struct group *x, struct err *e)
+/* Rows that wait release their unique values and are tried again: all of them,
+ * or those that no earlier row holds back. 1: some are done. */
+static int yield_round(struct group *x, bool is_all, struct err *e)
 {
-	int rc = sqlite_db_exec(x->h->db, "SAVEPOINT \"whole\"", e);
+	const size_t n = x->n_waiting;
+	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < x->n_waiting; i++) {
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		if (!is_all && bonds_block(x->bonds, x->waiting[i]))
+			continue;
 		rc = sqlite_applied_yield(x->h, &x->g->rows[x->waiting[i]], e);
 		note_step(x, x->waiting[i], true);
 	}
@@ -139,6 +168,24 @@ static int settle_yielding(struct group *x, struct err *e)
 		rc = 1;
 	while (rc > 0 && x->n_waiting)
 		rc = next_pass(x, false, e);
+	return rc < 0 ? rc : x->n_waiting < n;
+}
+
+/* A row may take part in several swaps, each of which needs a round. The limit
+ * keeps rows that fail for another reason from making that quadratic. */
+static int settle_yielding(struct group *x, struct err *e)
+{
+	enum { STEPS_A_ROW = 16 };
+	int rc = sqlite_db_exec(x->h->db, "SAVEPOINT \"whole\"", e);
+
+	while (rc == 0 && x->n_waiting && x->n_steps < STEPS_A_ROW * x->g->n) {
+		rc = yield_round(x, false, e);
+		if (rc == 0)
+			rc = yield_round(x, true, e);
+		if (rc <= 0)
+			break;
+		rc = 0;
+	}
 	if (rc == 0 && x->n_waiting)
 		rc = next_pass(x, true, e);
 	if (rc >= 0 && x->rejects->n)
@@ -374,10 +421,10 @@ int sqlite_group_write(struct apply_handle *h, const struct apply_group *g,
 
 	x.bonds = bonds_new(g, NULL, 0);
 	x.waiting = mem_zero(g->n + 1, sizeof(*x.waiting));
-	x.steps = mem_zero(2 * g->n + 1, sizeof(*x.steps));
 	int rc = g->has_begun || g->goes_on ? write_piece(&x, e)
 					    : write_whole_group(&x, e);
 	bonds_free(x.bonds);
+	free(x.uniques);
 	free(x.waiting);
 	free(x.steps);
 	for (size_t i = 0; i < h->n_tables; i++)
