@@ -7,21 +7,31 @@ STATE = "SELECT id, pos, sold, (SELECT count(*) FROM sale) FROM item ORDER BY id
 
 
 class UniqueSwaps(Story):
-    def rotate(self, pos, is_deferred):
+    def rotate(self, pos, sold, is_deferred):
         """Passes positions around among a few rows, and returns the SQL."""
         ring = self.random.sample(sorted(pos), self.random.randint(2, 4))
         steps = [(row, pos[ring[i - 1]]) for i, row in enumerate(ring)]
         pos.update(steps)
-        if not is_deferred:
-            steps.insert(0, (ring[-1], SPARE))
-        return "".join(f"UPDATE item SET pos = {to} WHERE id = {row};" for row, to in steps)
+        updates = [f"UPDATE item SET pos = {to} WHERE id = {row};" for row, to in steps]
+        if is_deferred:
+            return "".join(updates)
+        row, to = steps[-1]
+        release, take = self.random.choice([
+            (f"UPDATE item SET pos = {SPARE} WHERE id = {row};", updates[-1]),
+            (f"DELETE FROM item WHERE id = {row};",
+             f"INSERT INTO item (id, pos, sold) VALUES ({row}, {to}, {sold[row]});")])
+        return release + "".join(updates[:-1]) + take
 
-    def replicate(self, src, dst, sync="from: src, to: dst", deferral="", **dst_options):
+    def replicate(self, src, dst, sync="from: src, to: dst", deferral="", has_notes=False,
+                  **dst_options):
         # The CHECK leaves no room for a temporary value of Synod's own.
+        check = "" if has_notes else f", CHECK (pos BETWEEN {SPARE} AND {ITEMS})"
         for side in src, dst:
             side.sql(f"CREATE TABLE item (id integer PRIMARY KEY, pos integer NOT NULL UNIQUE "
-                     f"{deferral}, sold integer, CHECK (pos BETWEEN {SPARE} AND {ITEMS}));"
+                     f"{deferral}, sold integer{check});"
                      "CREATE TABLE sale (id integer PRIMARY KEY)")
+        if has_notes:
+            dst.sql("ALTER TABLE item ADD note text")
         pos = {row: row for row in range(1, ITEMS + 1)}
         sold = dict.fromkeys(pos, 0)
 
@@ -34,12 +44,14 @@ class UniqueSwaps(Story):
                       f"  dst: {dst.connection(**dst_options)}\n"
                       f"syncs:\n  s: {{ {sync}, tables: [item, sale] }}\n")
         self.wait_equal(lambda: dst.sql(STATE), state(), "the initial load")
+        if has_notes:
+            dst.sql("UPDATE item SET note = 'local'")
         cluster.ctl("sync", "pause", "s", "--yes")
         history = [state()]
         for sale in range(TRANSACTIONS):
             if sale == TRANSACTIONS - 50:
                 cluster.ctl("sync", "resume", "s")
-            swap = self.rotate(pos, deferral) if self.random.random() < 0.2 else ""
+            swap = self.rotate(pos, sold, deferral) if self.random.random() < 0.2 else ""
             row = self.random.choice(sorted(pos))
             sold[row] += 1
             src.sql(f"BEGIN; {swap} UPDATE item SET sold = sold + 1 WHERE id = {row};"
@@ -75,6 +87,28 @@ class UniqueSwaps(Story):
 
     def test_mariadb_bidirectional(self):
         self.replicate(Sqlite(self, "src"), Mariadb(self).database("dst"), "between: [src, dst]")
+
+    def test_a_column_of_the_replica_survives_a_delete_and_insert(self):
+        dst = Sqlite(self, "dst")
+        self.replicate(Sqlite(self, "src"), dst, has_notes=True)
+        self.assertEqual(dst.value("SELECT count(note) FROM item"), str(ITEMS))
+
+    def test_short_parents_are_replaced_with_their_children(self):
+        src, dst = self.pair(Postgres(self))
+        for side in src, dst:
+            side.sql("CREATE TABLE item (id int PRIMARY KEY, pos int NOT NULL UNIQUE CHECK (pos > 0));"
+                     "CREATE TABLE part (id int PRIMARY KEY REFERENCES item)")
+        cluster = Cluster(self)
+        cluster.apply(f"synod: 1\nconnections:\n  src: {src.connection()}\n"
+                      f"  dst: {dst.connection()}\n"
+                      "syncs:\n  s: { from: src, to: dst, tables: [item, part] }\n")
+        for first, second in "12", "21", "12":
+            src.sql("DELETE FROM part; DELETE FROM item;"
+                    f"INSERT INTO item VALUES (1, {first}), (2, {second});"
+                    "INSERT INTO part VALUES (1), (2)")
+            self.wait_equal(lambda: dst.sql("SELECT pos FROM item NATURAL JOIN part ORDER BY id"),
+                            [(first,), (second,)])
+        self.assertNotIn("dead_letter", str(cluster.ctl("events")["result"]))
 
     def test_sqlite(self):
         self.replicate(Sqlite(self, "src"), Sqlite(self, "dst"))

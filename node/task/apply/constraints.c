@@ -13,6 +13,8 @@ struct reading {
 	struct apply *a;
 	struct arena *arena;
 	struct netting_table *tables;
+	/* One a table: a delete may destroy what the source cannot restore. */
+	bool *has_local_data;
 	bool *is_shared; /* one a table: another one has the same name */
 	struct references found; /* between the tables */
 };
@@ -160,6 +162,20 @@ static void take_keys(struct reading *x, size_t place,
 	}
 }
 
+static bool has_local_column(const struct connector_table *t,
+			     const struct connector_schema *schema)
+{
+	for (size_t i = 0; i < schema->n; i++) {
+		const uint32_t f = find_field(t, schema->columns[i].name);
+
+		if (!schema->columns[i].is_generated &&
+		    (f == t->table->n_fields ||
+		     t->table->fields[f]->is_retired))
+			return true;
+	}
+	return false;
+}
+
 static int describe_tables(struct reading *x, struct err *e)
 {
 	const struct task_spec *spec = x->a->spec;
@@ -184,6 +200,8 @@ static int describe_tables(struct reading *x, struct err *e)
 		if (looks->code)
 			return err_set(e, looks->code, "table %.100s: %.300s",
 				       looks->name, looks->why);
+		x->has_local_data[i] =
+			has_local_column(table_at(x, i), &looks->schema);
 		take_keys(x, i, &looks++->schema);
 	}
 	return rc;
@@ -232,7 +250,24 @@ static void describe_use(struct reading *x)
 		t->is_referenced |= kin->is_noted[i] || first->is_referenced;
 		t->has_other_key = first->has_other_key;
 		t->cascades_updates = first->cascades_updates;
+		/* Another side may have added a child that is not captured yet.
+		 */
+		x->has_local_data[i] |= kin->is_noted[i] || x->is_shared[i] ||
+					own->table->keeps_deleted ||
+					(own->is_two_way && t->is_referenced);
 	}
+	kin_spread_up(kin, x->has_local_data);
+}
+
+/* A delete releases unique values, and needs those of the row's children. */
+static bool *find_needed_deletes(const struct reading *x)
+{
+	bool *needs = arena_zero(x->arena, x->a->tables.n + 1, sizeof *needs);
+
+	for (size_t i = 0; i < x->a->tables.n; i++)
+		needs[i] = x->tables[i].is_unique && !x->has_local_data[i];
+	kin_spread_down(&x->a->rebuild.kin, needs);
+	return needs;
 }
 
 /* Tables that reference each other have no order, and then none is used. */
@@ -271,12 +306,14 @@ int constraints_read(struct constraints *c, struct apply *a, struct err *e)
 						    sizeof(bool)),
 			    .found = {.arena = &c->arena}};
 
+	x.has_local_data = arena_zero(&c->arena, a->tables.n + 1, sizeof(bool));
 	find_shared(&x);
 	if (kin_read(a, false, e) || describe_tables(&x, e))
 		return e->code;
 	describe_use(&x);
 	rank_tables(&x);
 	c->tables = x.tables;
+	c->needs_deletes = find_needed_deletes(&x);
 	c->read_us = apply_now(a);
 	return 0;
 }

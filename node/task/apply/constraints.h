@@ -1,5 +1,5 @@
 /* Constraints: the target's foreign keys and unique columns, in the form in
- * which netting needs them. On the apply task's thread. */
+ * which netting and pair.c need them. On the apply task's thread. */
 #ifndef NODE_TASK_APPLY_CONSTRAINTS_H
 #define NODE_TASK_APPLY_CONSTRAINTS_H
 
@@ -9,6 +9,8 @@ struct apply;
 
 struct constraints {
 	struct netting_table *tables; /* one a table of the task; or NULL */
+	/* Likewise: a delete is written even if the row is inserted again. */
+	bool *needs_deletes;
 	struct arena arena;
 	int64_t read_us;
 };

@@ -15,7 +15,10 @@
  * pair of one key: only what it is now is written. What refers to it there, and
  * what its source did not know of, stays. Where a source does not tell what it
  * lost with the row, the target has to delete it, too, to lose the same; a copy
- * only where that is anything. */
+ * only where that is anything.
+ *
+ * A change that is left out may have released a unique value which another row
+ * takes meanwhile. It is then written after all, if that destroys nothing. */
 #include <string.h>
 
 #include "base/digest.h"
@@ -31,6 +34,7 @@ struct puts {
 	size_t n; /* a power of two; 0: nobody has asked yet */
 	/* The same for MOVEs, by their new key; NULL: this is that one. */
 	struct puts *moves;
+	bool has_read_constraints;
 };
 
 /* -- the last PUT of a key ------------------------------------------------- */
@@ -171,6 +175,37 @@ void pairs_look(struct apply *a)
 }
 
 /* -- the whole ------------------------------------------------------------- */
+static size_t place_of_table(const struct puts *x, size_t at)
+{
+	return (size_t)(x->a->sent[at].table - x->a->tables.list);
+}
+
+static bool affects_unique_values(const struct constraints *c, size_t table)
+{
+	return c->tables[table].is_unique || c->needs_deletes[table];
+}
+
+/* Could a row between this change and the last PUT of its key need a unique
+ * value that it helps to release? If so, net.constraints has its tables.
+ * Reading them takes a connection, so it is not repeated for other tables. */
+static bool may_release_value(struct puts *x, size_t at, size_t last)
+{
+	struct apply *a = x->a;
+	struct constraints *c = &a->net.constraints;
+	const size_t table = place_of_table(x, at);
+	struct err e = {0};
+
+	if (last <= at + 1 || a->rebuild.n_open ||
+	    !a->spec->connector->apply.referrers || table >= a->tables.n ||
+	    (c->tables && !affects_unique_values(c, table)))
+		return false;
+	/* A net batch has borrowed them. */
+	if (!x->has_read_constraints && a->net.phase == NET_OFF)
+		(void)constraints_read(c, a, &e);
+	x->has_read_constraints = true;
+	return c->tables && affects_unique_values(c, table);
+}
+
 /* Is the row the second half of the one before it, and written over later? What
  * only tells a part of the row needs it to be there. */
 static bool is_spare(struct puts *x, size_t at)
@@ -186,6 +221,10 @@ static bool is_spare(struct puts *x, size_t at)
 	for (size_t i = at + 1; i < last; i++)
 		if (x->a->sent[i].change.op == CHANGE_PATCH)
 			return false;
+	/* In the middle of a cascade, its references may be out of date. */
+	if (may_release_value(x, at, last))
+		return x->a->net.constraints.tables[place_of_table(x, at)]
+			       .n_references > 0;
 	return last > at + 1;
 }
 
@@ -211,6 +250,9 @@ static bool is_again(struct puts *x, size_t at)
 	     (row->table->is_two_way || !row->kind || c->is_key_changed)))
 		return false;
 	size_t last = last_put(x, c->table_id, c->key);
+	if (!c->is_key_changed && may_release_value(x, at, last) &&
+	    x->a->net.constraints.needs_deletes[place_of_table(x, at)])
+		return false;
 	return last > at + 1 && !leaves_any(&x->a->sent[last - 1]) &&
 	       last_put(x->moves, c->table_id, c->key) <= at &&
 	       !(c->is_key_changed &&
