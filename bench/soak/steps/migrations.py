@@ -73,8 +73,7 @@ def widen_column(bed: Testbed, rng: Random) -> None:
             bed.sql(side, side.WIDEN_COLUMN.format("customer", "name", kind))
 
 
-# SQLite refuses to drop a column that a capture trigger refers to.
-@step(Kind.ACTION, GROUP, lambda shape: "sqlite" not in shape.sources)
+@step(Kind.ACTION, GROUP)
 def drop_column(bed: Testbed, rng: Random) -> None:
     """Drops an unused column, which pauses its table meanwhile."""
     table = bed.record.schema["orders"]
