@@ -8,6 +8,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/newest.h"
+#include "proto/batching.h"
 
 enum { LIST_MAX = 200, SCAN_MAX = 5000, ACT_MAX = 1000 };
 
@@ -317,6 +318,88 @@ void admin_letters(struct admin *admin, struct door_request *request,
 	admin_reply(request, &body.base);
 }
 
+/* -- replays in progress --------------------------------------------------- */
+/* The ledger ignores the replay of a row until its target has reported that it
+ * has passed the previous one, which an apply task may have started itself. */
+struct earlier_replays {
+	const struct catalog *catalog;
+	const Synod__Command__Letters *command;
+	bool has_failed; /* the target has already rejected one of them */
+	/* Syncs in which one waits for the next batch. */
+	const Synod__Definition__Sync *batched[ACT_MAX];
+	size_t n_batched;
+};
+
+static void add_batched(struct earlier_replays *r, uint32_t table_id)
+{
+	const struct catalog_table *t = catalog_current(r->catalog, table_id);
+
+	if (!t || !t->sync->batching)
+		return;
+	for (size_t i = 0; i < r->n_batched; i++)
+		if (r->batched[i] == t->sync)
+			return;
+	r->batched[r->n_batched++] = t->sync;
+}
+
+static void find_earlier_replays(const struct kv *kv, void *ctx)
+{
+	struct earlier_replays *r = ctx;
+	struct ledger_letter l;
+	struct chain chain;
+
+	for (size_t i = 0; i < r->command->n_ids; i++) {
+		if (!ledger_next_letter(kv, r->command->ids[i], &l) ||
+		    l.id != r->command->ids[i])
+			continue;
+		const struct chain_key key =
+			chain_of(l.connection_id, l.table_id, l.key);
+
+		if (!chain_read(kv, &key, &chain) || !chain.replay_at)
+			continue;
+		r->has_failed |= chain.again_id == l.id;
+		if (!chain.again_id)
+			add_batched(r, l.table_id);
+	}
+}
+
+static void ignore_fate(void *room, void *ctx, int code, uint64_t index)
+{
+}
+
+/* Makes sure that each row of a replay is tried after this moment. False: the
+ * request was refused, and synodctl repeats it. */
+static bool prepare_replay(struct admin *admin, struct door_request *request,
+			   const Synod__Command__Letters *command)
+{
+	struct earlier_replays r = {.catalog = runner_catalog(admin->run),
+				    .command = command};
+	Synod__Command__Event event;
+
+	state_read(admin->ground->state, find_earlier_replays, &r);
+	if (r.has_failed) {
+		admin_refuse(
+			request, ERR_BUSY,
+			"the target has not finished an earlier replay of "
+			"these rows; "
+			"make sure that the sync is running, and try again",
+			"synodctl status");
+		return false;
+	}
+	synod__command__event__init(&event);
+	event.type = command_text(BATCHING_REQUEST);
+	event.text = command_text("a replay of dead letters requested a batch");
+	event.time_us = command->time_us;
+	/* What keeps these from the log also fails the replay that follows. */
+	for (size_t i = 0; i < r.n_batched; i++) {
+		event.sync = r.batched[i]->name;
+		(void)admin_propose(admin, &event.base,
+				    (struct deed){ignore_fate, admin, NULL},
+				    NULL);
+	}
+	return true;
+}
+
 /* -- replay, discard ------------------------------------------------------- */
 /* One round of --all: as many letters as one command takes. */
 struct round {
@@ -453,6 +536,10 @@ static void act_on_all(struct admin *admin, struct door_request *request,
 	r->upto_id = found.upto_id;
 	body->ids = memcpy(r->named, r->ids, sizeof(r->ids));
 	body->n_ids = r->n = found.n;
+	if (r->is_replay && !prepare_replay(admin, request, body)) {
+		free(r);
+		return;
+	}
 	if (!r->is_replay)
 		state_read(admin->ground->state, name_last_letters, r);
 	if (!r->n && r->is_first && !r->next_id)
@@ -535,6 +622,8 @@ void admin_letters_act(struct admin *admin, struct door_request *request,
 		return;
 	body.ids = in->ids;
 	body.n_ids = in->n_ids;
+	if (in->is_replay && !prepare_replay(admin, request, &body))
+		return;
 	snprintf(text, sizeof(text), "%zu %s", body.n_ids,
 		 deed_of(in->is_replay));
 	admin_do(admin, request, &body.base, text, list_hint);

@@ -3,6 +3,7 @@
 #include "node/ctl/dlq.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 #include "base/advice.h"
 #include "base/bytes.h"
 #include "base/phrase.h"
+#include "base/thread.h"
 #include "node/ctl/act.h"
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
@@ -469,6 +471,32 @@ static int confirm_letters(struct ctl *c, const uint64_t *ids)
 	return rc;
 }
 
+/* A row whose replay has just failed cannot be replayed until the target's next
+ * checkpoint. Rows that fail after the first attempt are not waited for, since
+ * they have been tried since the command began. */
+static int ask_to_act(struct ctl *c, Synod__Admin__LettersActRequest *body,
+		      struct dlq_fate *fate)
+{
+	enum { BUSY_US = 15 * LIMIT_CHECKPOINT_MS * 1000, PAUSE_MS = 500 };
+	const int64_t until_us = thread_now_us() + BUSY_US;
+
+	for (;;) {
+		int rc = act_ask(c, &body->base);
+
+		if (!rc || !body->is_replay || thread_now_us() > until_us ||
+		    strcmp(c->failure.code, err_name(ERR_BUSY)) != 0)
+			return rc;
+		c->failure = (struct ctl_failure){0};
+		if (!body->upto_id) {
+			rc = dlq_fate_begin(c, fate);
+			if (rc)
+				return rc;
+			body->upto_id = fate->newest_id;
+		}
+		poll(NULL, 0, PAUSE_MS);
+	}
+}
+
 /* A node does some at a time, and says where to go on. One of an earlier
  * version does not: then its own words are shown. */
 static int act_on_all(struct ctl *c, Synod__Admin__LettersActRequest *body,
@@ -480,7 +508,7 @@ static int act_on_all(struct ctl *c, Synod__Admin__LettersActRequest *body,
 	synod__admin__done_response__init(&all);
 	all.text = text;
 	do {
-		rc = act_ask(c, &body->base);
+		rc = ask_to_act(c, body, fate);
 		if (rc)
 			break;
 
@@ -528,10 +556,13 @@ static int act_on_letters(struct ctl *c, uint64_t *ids, struct dlq_fate *fate)
 			 ids[0]);
 	else
 		snprintf(name, sizeof name, "%d dead letters", c->n_args);
-	int rc = act_run(c, &body.base, name, action);
-	if (rc == 0)
-		dlq_fate_add(fate, c->response->done->index);
-	return rc;
+	const int rc = ask_to_act(c, &body, fate);
+
+	if (rc)
+		return rc;
+	act_show(c, c->response->done, name, action);
+	dlq_fate_add(fate, c->response->done->index);
+	return 0;
 }
 
 static int run_act(struct ctl *c)

@@ -233,6 +233,37 @@ syncs:
         self.write_now()
         self.wait_equal(self.cluster.dead_letters, [])
 
+    def reject_a_row(self):
+        self.dst.sql("ALTER TABLE customer ADD CONSTRAINT few CHECK (points < 100) NOT VALID")
+        self.src.sql("UPDATE customer SET points = 100 WHERE id = 1")
+
+    def replay_after_the_fix(self):
+        self.dst.sql("ALTER TABLE customer DROP CONSTRAINT few")
+        self.cluster.ctl("dlq", "replay", "--all", "--yes")
+        self.wait_level()
+
+    def test_short_a_replay_follows_a_retry_that_has_just_failed(self):
+        """The replay must precede the next checkpoint, so this tries several times."""
+        self.start(Sqlite(self, "src"), Postgres(self).database("dst"), "")
+        for points in range(101, 105):
+            self.reject_a_row()
+            wait_until(self.cluster.dead_letters)
+            self.src.sql(f"UPDATE customer SET points = {points} WHERE id = 1")
+            wait_until(lambda: f"c1, {points}," in str(self.cluster.dead_letters()), "the retry")
+            self.replay_after_the_fix()
+            self.wait_equal(self.cluster.dead_letters, [])
+
+    def test_short_a_replay_releases_a_retry_that_waits_for_a_batch(self):
+        self.start(Sqlite(self, "src"), Postgres(self).database("dst"), closed_window())
+        self.reject_a_row()
+        self.write_now(self.cluster.dead_letters)
+        self.src.sql("UPDATE customer SET points = 101 WHERE id = 1")
+        self.wait_captured()
+        self.cluster.ctl("sync", "batch", "copy")
+        wait_until(lambda: "\tletters\t" in self.cluster.run(
+            "log", "tail", "-n", "100").stdout, "the retry")
+        self.replay_after_the_fix()
+
     def test_a_target_that_was_down_falls_back(self):
         server = Postgres(self)
         self.start(Postgres(self).database("src"), server.database("dst"),
