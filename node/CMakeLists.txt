@@ -24,6 +24,7 @@ synod_room(synod_node
     admin/amend.c
     admin/anew.c
     admin/append.c
+    admin/backlog.c
     admin/backup.c
     admin/backup_source.c
     admin/carried.c
@@ -58,6 +59,7 @@ synod_room(synod_node
     admin/overview_table.c
     admin/overview_task.c
     admin/overview_verification.c
+    admin/overwrites.c
     admin/propose.c
     admin/read.c
     admin/reconcile.c

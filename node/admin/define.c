@@ -9,10 +9,13 @@
 #include "cluster/core/command.h"
 #include "cluster/core/revision.h"
 #include "node/admin/admin.h"
+#include "node/admin/backlog.h"
 #include "node/admin/overview.h"
+#include "node/admin/overwrites.h"
 #include "node/admin/replay.h"
 #include "node/admin/stocktaking.h"
 #include "node/define/define.h"
+#include "node/define/line.h"
 
 /* Until a new cluster has an id. */
 enum { CLUSTER_WAIT_US = 3000 * 1000, CLUSTER_LOOK_MS = 10 };
@@ -41,6 +44,9 @@ struct plan_job {
 	struct log_scan *replay;         /* likewise */
 	uint64_t replay_id;              /* once the admin has taken that */
 	struct stocktaking *stocktaking; /* NULL: it has not come so far */
+	struct backlog *backlog; /* NULL: no target stops being written */
+	bool needs_barrier;      /* to deliver that before the revision */
+	uint64_t barrier_index;
 };
 
 static void free_plan_job(struct plan_job *j)
@@ -50,6 +56,7 @@ static void free_plan_job(struct plan_job *j)
 	if (j->current)
 		protobuf_c_message_free_unpacked(&j->current->base, NULL);
 	free(j->draining_ids);
+	backlog_free(j->backlog);
 	define_plan_clear(&j->plan);
 	admin_test_free(j->test);
 	log_scan_free(j->replay);
@@ -150,6 +157,38 @@ static void test_plan(struct plan_job *j)
 				       since_us);
 }
 
+static void take_inventories(struct plan_job *j)
+{
+	if (j->current && !j->needs_barrier && is_to_be_applied(j))
+		stocktaking_take(j->stocktaking, j->current,
+				 j->plan.definition);
+}
+
+static void run_delivery(struct job *job)
+{
+	struct plan_job *j = (struct plan_job *)job;
+
+	j->needs_barrier = !backlog_deliver(j->backlog, j->barrier_index);
+	take_inventories(j);
+}
+
+/* What a valid plan does to existing rows and to unwritten changes. */
+static void assess_plan(struct plan_job *j, const struct define_env *env)
+{
+	if (j->current)
+		j->backlog = backlog_new(j->admin, &j->plan, j->level);
+	if (j->wanted->action == SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY) {
+		j->needs_barrier = j->backlog && is_to_be_applied(j);
+		take_inventories(j);
+		return;
+	}
+	const bool has_backlog = j->backlog && backlog_preview(j->backlog);
+
+	/* The wizard asks for pairs before any table is chosen. */
+	if (j->plan.n_failed == 0 && !j->wanted->with_pairs)
+		overwrites_report(j->admin, env, has_backlog, &j->plan);
+}
+
 static void run_plan(struct job *job)
 {
 	struct plan_job *j = (struct plan_job *)job;
@@ -185,9 +224,8 @@ static void run_plan(struct job *job)
 	if (d && j->code == 0)
 		create_tables(j, d, &env);
 	define_text_free(d);
-	if (j->current && j->plan.definition && is_to_be_applied(j))
-		stocktaking_take(j->stocktaking, j->current,
-				 j->plan.definition);
+	if (j->plan.definition && j->plan.n_failed == 0 && j->problems.n == 0)
+		assess_plan(j, &env);
 	if (j->wanted->action == SYNOD__ADMIN__DEFINE_REQUEST__ACTION__TEST &&
 	    j->plan.definition)
 		test_plan(j);
@@ -224,6 +262,14 @@ static void fill_change(const struct define_change *from, char mark[2],
 	out->is_repeated = from->is_repeated;
 	out->is_login_refused = from->is_login_refused;
 	out->needs_authority = from->needs_authority;
+	if (!from->counts)
+		return;
+	out->target = command_text(from->counts->target);
+	out->n_overwritten = from->counts->n_overwritten;
+	out->n_deleted = from->counts->n_deleted;
+	out->n_unwritten = from->counts->n_unwritten;
+	out->accuracy =
+		command_text(line_accuracy_name(from->counts->accuracy));
 }
 
 /* revision and index 0: nothing was put in force. */
@@ -349,6 +395,24 @@ static bool has_changes(const struct define_plan *p)
 	return false;
 }
 
+/* A barrier that is refused must not keep an operator from removing the sync
+ * that has filled the log. */
+static void start_delivery(void *room, void *ctx, int code, uint64_t index)
+{
+	struct plan_job *j = ctx;
+
+	if (code == ERR_UNKNOWN_FATE || code == ERR_NO_LEADER) {
+		refuse_plan(j, ERR_NO_LEADER,
+			    "the leader was lost, or this node is shutting "
+			    "down; nothing was applied",
+			    "synodctl status");
+		return;
+	}
+	j->barrier_index = code ? 0 : index;
+	j->job.run = run_delivery;
+	worker_give(&j->admin->ground->definer, &j->job);
+}
+
 static void apply_plan(struct admin *admin, struct plan_job *j)
 {
 	const char *hash = j->wanted->plan_hash;
@@ -372,6 +436,9 @@ static void apply_plan(struct admin *admin, struct plan_job *j)
 		refuse_plan(j, ERR_CHANGED, why, "synodctl config plan");
 	} else if (!has_changes(&j->plan) && j->is_same_text) {
 		answer_plan(j, j->base_revision, 0);
+	} else if (j->needs_barrier) {
+		backlog_propose_barrier(
+			j->backlog, (struct deed){start_delivery, admin, j});
 	} else {
 		propose_piece(admin, j, 0, 0);
 	}

@@ -34,6 +34,65 @@ static bool has_unreached(const Synod__Admin__DefineResponse *r)
 	return false;
 }
 
+/* The sums of the lines of one class. */
+struct totals {
+	size_t n_lines;
+	uint64_t n_overwritten, n_deleted, n_unwritten;
+	const char *bound; /* precedes each number */
+	bool has_uncounted;
+};
+
+static struct totals totals_of(const Synod__Admin__DefineResponse *r,
+			       const char *class_name)
+{
+	struct totals t = {.bound = ""};
+
+	for (size_t i = 0; i < r->n_changes; i++) {
+		const Synod__Admin__DefineChange *d = r->changes[i];
+
+		if (strcmp(d->class_name, class_name) != 0)
+			continue;
+		t.n_lines++;
+		t.n_overwritten += d->n_overwritten;
+		t.n_deleted += d->n_deleted;
+		t.n_unwritten += d->n_unwritten;
+		if (strcmp(d->accuracy, "at_most") == 0)
+			t.bound = "up to ";
+		else if (strcmp(d->accuracy, "exact") != 0)
+			t.has_uncounted = true;
+	}
+	return t;
+}
+
+/* Appends a sentence for each way in which the plan loses data. */
+static void describe_losses(const Synod__Admin__DefineResponse *r, char *text,
+			    size_t cap)
+{
+	const struct totals rows = totals_of(r, "overwrite");
+	const struct totals lost = totals_of(r, "discarded");
+
+	if (rows.n_overwritten)
+		phrase_add(text, cap,
+			   " It overwrites %s%" PRIu64 " existing row%s.",
+			   rows.bound, rows.n_overwritten,
+			   phrase_s(rows.n_overwritten));
+	if (rows.n_deleted)
+		phrase_add(text, cap, " It deletes %s%" PRIu64 " row%s.",
+			   rows.bound, rows.n_deleted,
+			   phrase_s(rows.n_deleted));
+	if (lost.n_unwritten)
+		phrase_add(text, cap,
+			   " It discards %s%" PRIu64 " unwritten change%s.",
+			   lost.bound, lost.n_unwritten,
+			   phrase_s(lost.n_unwritten));
+	if (rows.has_uncounted || lost.has_uncounted)
+		phrase_add(text, cap,
+			   " It may affect data that could not be counted.");
+	if (totals_of(r, "irreversible").n_lines)
+		phrase_add(text, cap,
+			   " The repair journal may not hold all old rows.");
+}
+
 static void summarise_plan(struct ctl *c, const Synod__Admin__DefineResponse *r)
 {
 	output_summary_number(&c->output, "base_revision", r->base_revision);
@@ -45,6 +104,8 @@ static void summarise_plan(struct ctl *c, const Synod__Admin__DefineResponse *r)
 	output_summary_number(&c->output, "to_change", count_changes(r, "~"));
 	output_summary_number(&c->output, "to_delete", count_changes(r, "-"));
 	output_summary_number(&c->output, "checks_failed", r->n_failed);
+	output_summary_number(&c->output, "changes_discarded",
+			      totals_of(r, "discarded").n_unwritten);
 }
 
 /* The rows and the figures. 0, or the exit code when it cannot be done. */
@@ -171,17 +232,21 @@ const struct ctl_command command_config_plan = {
 	.verb = "plan",
 	.args = "[FILE]",
 	.summary = "preview the changes and list what blocks them",
-	.detail = "Checks the definition file against the databases and shows "
-		  "what `config apply` would do, without changing anything. "
-		  "Each line starts with + (added), ~ (changed), - (removed), "
-		  "= (unchanged) or ! (failed check or warning). CLASS is the "
-		  "impact of a change: live (no interruption), restart (tasks "
-		  "restart from their current position), reload (the rows are "
-		  "loaded again) or destructive (Synod's state for the object "
-		  "is deleted). A line of class promise or estimate is a "
-		  "note on how a connection will behave, and needs no action. "
-		  "A line that "
-		  "groups several tables counts as one failed check for each.",
+	.detail =
+		"Checks the definition file against the databases and shows "
+		"what `config apply` would do, without changing anything. "
+		"Each line starts with + (added), ~ (changed), - (removed), "
+		"= (unchanged) or ! (failed check or warning). CLASS is the "
+		"impact of a change: live (no interruption), restart (tasks "
+		"restart from their current position), reload (the rows are "
+		"loaded again) or destructive (Synod's state for the object "
+		"is deleted). Lines of class overwrite count the existing rows "
+		"that would be overwritten or deleted, and lines of class "
+		"unwritten or discarded the changes that have not reached "
+		"their target. A line of class promise or estimate is a "
+		"note on how a connection will behave, and needs no action. "
+		"A line that "
+		"groups several tables counts as one failed check for each.",
 	.flags = plan_flags,
 	.examples = {"synodctl config plan -f stock.yaml",
 		     "synodctl config plan stock.yaml --exit-code -o json",
@@ -194,8 +259,9 @@ const struct ctl_command command_config_plan = {
 
 /* -- apply ----------------------------------------------------------------- */
 
-/* Additions and rules that count from now on disturb nobody. A flag that the
- * command itself switches off is no surprise, unlike one in a stale file. */
+/* Additions that overwrite no rows, and rules that count from now on, disturb
+ * nobody. A flag that the command itself switches off is no surprise, unlike
+ * one in a stale file. */
 static bool is_harmless_plan(const struct config_wanted *w,
 			     const Synod__Admin__DefineResponse *r)
 {
@@ -207,20 +273,21 @@ static bool is_harmless_plan(const struct config_wanted *w,
 		    strcmp(d->class_name, "live") != 0)
 			return false;
 	}
-	return true;
+	return totals_of(r, "overwrite").n_lines == 0;
 }
 
 static int confirm_plan(struct ctl *c, const struct config_wanted *w,
 			const Synod__Admin__DefineResponse *r)
 {
-	char effect[256];
+	char effect[384];
 	char hint[LINK_HINT_MAX];
 	if (c->options.is_yes || is_harmless_plan(w, r))
 		return 0;
 	snprintf(effect, sizeof effect,
-		 "%zu to add, %zu to change, %zu to delete.",
+		 "The plan has %zu to add, %zu to change, %zu to delete.",
 		 count_changes(r, "+"), count_changes(r, "~"),
 		 count_changes(r, "-"));
+	describe_losses(r, effect, sizeof effect);
 	if (c->world->is_in_tty || (c->world->host && c->world->host->outcome))
 		return ctl_confirm(c, effect);
 	if (w->edited_revision)
@@ -241,6 +308,20 @@ static int confirm_plan(struct ctl *c, const struct config_wanted *w,
 		effect);
 }
 
+/* A target may have failed since the plan was shown. */
+static void note_discarded(struct ctl *c, const Synod__Admin__DefineResponse *r)
+{
+	const struct totals lost = totals_of(r, "discarded");
+
+	if (lost.n_unwritten)
+		ctl_note(c, "discarded %s%" PRIu64 " unwritten change%s",
+			 lost.bound, lost.n_unwritten,
+			 phrase_s(lost.n_unwritten));
+	if (lost.has_uncounted)
+		ctl_note(c, "changes that could not be counted may not have "
+			    "reached their targets");
+}
+
 static int commit_plan(struct ctl *c, const struct config_wanted *w)
 {
 	int rc = config_plan_ask(c, w,
@@ -254,6 +335,8 @@ static int commit_plan(struct ctl *c, const struct config_wanted *w)
 		rc = show_plan(c, w, r);
 	else
 		summarise_plan(c, r);
+	if (rc == 0)
+		note_discarded(c, r);
 	if (rc == 0 && r->index == 0)
 		ctl_note(c, "nothing to change: revision %u remains active",
 			 r->revision);
@@ -330,7 +413,8 @@ const struct ctl_command command_config_apply = {
 	.detail =
 		"Shows the plan and applies it as a new revision. It asks for "
 		"confirmation only if something would be restarted, reloaded "
-		"or removed. With --plan it does not ask, and exits with 4 if "
+		"or removed, or if existing rows would be overwritten. "
+		"With --plan it does not ask, and exits with 4 if "
 		"the plan has changed since. With --create it first creates "
 		"the tables that are missing on a side. Relative paths of "
 		"SQLite files are resolved against the directory of FILE.",

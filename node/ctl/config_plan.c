@@ -88,6 +88,11 @@ static const struct column columns[] = {
 	{"text", "TEXT", COLUMN_TEXT, 0},
 	{"repair", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 	{"table", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
+	{"target", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
+	{"overwritten", NULL, COLUMN_NUMBER, COLUMN_IS_HIDDEN},
+	{"deleted", NULL, COLUMN_NUMBER, COLUMN_IS_HIDDEN},
+	{"unwritten", NULL, COLUMN_NUMBER, COLUMN_IS_HIDDEN},
+	{"accuracy", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 };
 SHAPE(plan_change, columns);
 /* Through a pipe nobody reads a repair behind its text. */
@@ -137,6 +142,13 @@ static bool is_alike_change(const Synod__Admin__DefineChange *a,
 	       strcmp(finding_of(a), finding_of(b)) == 0;
 }
 
+static struct cell count_cell(const Synod__Admin__DefineChange *d, uint64_t n)
+{
+	return n || (d->accuracy[0] && strcmp(d->accuracy, "unknown") != 0)
+		       ? cell_number(n)
+		       : cell_none();
+}
+
 static void put_one(struct ctl *c, const Synod__Admin__DefineChange *d,
 		    const char *text, const char *repair)
 {
@@ -147,7 +159,12 @@ static void put_one(struct ctl *c, const Synod__Admin__DefineChange *d,
 			       cell_text(d->class_name),
 			       cell_text(text),
 			       cell_filled(repair),
-			       cell_filled(d->table)};
+			       cell_filled(d->table),
+			       cell_filled(d->target),
+			       count_cell(d, d->n_overwritten),
+			       count_cell(d, d->n_deleted),
+			       count_cell(d, d->n_unwritten),
+			       cell_filled(d->accuracy)};
 
 	output_row(&c->output, cells);
 }

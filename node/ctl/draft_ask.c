@@ -297,7 +297,7 @@ static int ask_winner(struct draft *d)
 				     ? "%3zu  %s wins; the rows of %s are kept "
 				       "in the conflict journal\n"
 				     : "%3zu  %s wins as the authority; the "
-				       "rows of %s are not kept\n",
+				       "rows of %s go to the repair journal\n",
 			     i + 1, d->sides[i % DRAFT_SIDES].name,
 			     d->sides[(i + 1) % DRAFT_SIDES].name);
 	if (wants_authority(d->c->response->define))

@@ -161,7 +161,7 @@ static void tell_first_load(struct compile *c, const Synod__Definition__Sync *s,
 	line_put(&l, "; ");
 	if (s->initial->authority_id)
 		line_put(&l, "rows that lose to this authority are not "
-			     "recorded anywhere, so back them up first");
+			     "recorded as conflicts");
 	else
 		line_put(&l,
 			 "the last %d losing rows are recorded: synodctl "

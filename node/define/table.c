@@ -172,6 +172,28 @@ static void describe_side(struct table_work *w, struct table_side *s,
 	}
 }
 
+/* A table has no definition until it exists on all sides, so the plan cannot
+ * read the new targets that have it already. */
+static void warn_uncounted(struct table_work *w, const struct table_side *from,
+			   const struct table_side *into)
+{
+	const struct line_counts counts = {.sync = w->sync->name,
+					   .table = from->schema.table,
+					   .target = into->name,
+					   .accuracy = LINE_UNKNOWN};
+
+	if (into == from || into->lacks || w->sync->initial.load == LOAD_NONE ||
+	    into->connection->connector->traits.takes_what_comes ||
+	    lookup_side(w->was, into->connection->definition->id))
+		return;
+	line_add_counts(
+		w->c->plan, LINE_OVERWRITE, &counts,
+		line_format(w->c->plan,
+			    "rows in %s may be replaced; they cannot be "
+			    "counted until all sides have the table",
+			    into->name));
+}
+
 /* False: a side lacks it. That is reported, or it is to be made. */
 static bool is_everywhere(struct table_work *w)
 {
@@ -186,6 +208,8 @@ static bool is_everywhere(struct table_work *w)
 			from = &w->sides[i];
 	}
 	for (size_t i = 0; i < w->n_sides; i++) {
+		if (is_lacking && may_create && from)
+			warn_uncounted(w, from, &w->sides[i]);
 		if (!w->sides[i].lacks)
 			continue;
 		if (may_create && from && mode_is_shadow(w->sync))

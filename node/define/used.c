@@ -101,18 +101,24 @@ bool define_is_same_address(const struct connector *connector,
 
 	for (const struct connector_option *o = connector->options;
 	     o && o->name; o++) {
-		if (o->is_address &&
+		const bool is_address =
+			o->is_address ||
+			(o->is_path && connector->traits.is_on_one_host);
+
+		if (is_address &&
 		    strcmp(address_part(a, o), address_part(b, o)) != 0)
 			return false;
-		has_address |= o->is_address;
+		has_address |= is_address;
 	}
 	return has_address;
 }
 
+/* Two hosts can have different files at one path. */
 static bool is_same_database(const struct compile_connection *a,
 			     const struct compile_connection *b)
 {
 	return a != b && a->connector && a->connector == b->connector &&
+	       !a->connector->traits.is_on_one_host &&
 	       define_is_same_address(a->connector, a->definition,
 				      b->definition);
 }

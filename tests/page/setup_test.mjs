@@ -96,9 +96,9 @@ pageTest('between two full databases nothing is applied before somebody says who
   await page.getByText('one row replaces the other').waitFor();
   assert.equal(await apply.count(), 0);
   const whose = page.getByRole('combobox', { name: 'Which side wins' });
-  await whose.selectOption('left as authority; the rows of right are not kept');
+  await whose.selectOption('left as authority; the rows of right go to the repair journal');
   await show.click();
-  await page.getByText(/row of left wins.*not recorded anywhere/).waitFor();
+  await page.getByText(/row of left wins.*not recorded as conflicts/).waitFor();
   await whose.selectOption('right; the rows of left are kept in the conflict journal');
   await show.click();
   await page.getByText(/row of right wins.*--kind initial/).waitFor();

@@ -87,7 +87,8 @@ static SHAPE(draft_note, note_columns);
 #define PLAN                                                          \
 	NUMBER("base_revision"), NUMBER("revision"), NUMBER("index"), \
 		TEXT("plan"), NUMBER("to_add"), NUMBER("to_change"),  \
-		NUMBER("to_delete"), NUMBER("checks_failed"), PROBLEMS
+		NUMBER("to_delete"), NUMBER("checks_failed"),         \
+		NUMBER("changes_discarded"), PROBLEMS
 #define DIFFERENCES(shape) \
 	NUMBER("differing"), NUMBER("shown"), ROWS("tables", shape)
 #define REPAIR \

@@ -6,7 +6,7 @@ import { el, said } from './dom.js';
 import { draft } from './draft.js';
 import { count } from './format.js';
 import { badge, command, muted } from './parts.js';
-import { labelled, planLines, refusal, setupScripts, textInput, working } from './setup_parts.js';
+import { isGrave, isWarning, labelled, planLines, refusal, setupScripts, textInput, working } from './setup_parts.js';
 
 const CHANGES_SHOWN = 12;
 
@@ -29,7 +29,7 @@ export function review({ base, text, rollbackTo, onstale, ondone }) {
   function offer(parameters, changes) {
     const op = rollbackTo ? 'config.rollback' : 'config.apply';
     const all = () => ({ ...parameters, ...rollbackTo && { definition: undefined, revision: rollbackTo }, if_revision: base.revision || undefined, message: message.value });
-    const nGrave = changes.filter(line => line.class === 'destructive').length;
+    const nGrave = changes.filter(line => isGrave(line) && line.class !== 'irreversible').length;
     const line = el('div');
     const oninput = () => line.replaceChildren(command(commandLine(op, all())));
     const apply = async () => {
@@ -53,7 +53,8 @@ export function review({ base, text, rollbackTo, onstale, ondone }) {
 
   function drawPlan({ result: changes, summary }, parameters) {
     const failedChecks = changes.filter(line => line.class === 'check failed');
-    const effects = changes.filter(line => line.change !== '!');
+    const effects = changes.filter(line => line.change !== '!' || isGrave(line));
+    const isProminent = line => isGrave(line) || ['reload', 'unwritten'].includes(line.class);
     const isIdle = summary.to_add + summary.to_change + summary.to_delete === 0;
     pruning.hidden = !prune.checked && !changes.some(line => line.class === 'kept');
     totals.textContent = `${summary.to_add} to add, ${summary.to_change} to change, ${summary.to_delete} to delete`;
@@ -62,9 +63,9 @@ export function review({ base, text, rollbackTo, onstale, ondone }) {
       planLines(failedChecks, 'failed checks'),
       isIdle && failedChecks.length === 0 && el('p', {}, text === base.text ? 'There is nothing to apply.' : 'Only the text changes. Replication is not affected.'),
       // What loses state or reloads rows must not hide among the rest.
-      planLines(effects.filter(line => ['destructive', 'reload'].includes(line.class)), '', Infinity),
-      planLines(effects.filter(line => !['destructive', 'reload'].includes(line.class)), 'changes', CHANGES_SHOWN),
-      planLines(changes.filter(line => line.change === '!' && line.class !== 'check failed'), 'warnings'),
+      planLines(effects.filter(isProminent), '', Infinity),
+      planLines(effects.filter(line => !isProminent(line)), 'changes', CHANGES_SHOWN),
+      planLines(changes.filter(isWarning), 'warnings'),
       ...setupScripts(changes, { definition: text, create: create.checked }),
       failedChecks.length === 0 && !(isIdle && text === base.text) && offer({ ...parameters, plan: summary.plan }, changes),
     ];

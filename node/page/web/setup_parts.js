@@ -39,7 +39,14 @@ export function copyable(what, text) {
     el('pre', { tabindex: 0, role: 'group', 'aria-label': what }, said(text)));
 }
 
-const TONES = { 'check failed': 'bad', warning: 'warn', 'left out': 'warn', destructive: 'bad', reload: 'warn', 'first load': 'warn' };
+const TONES = {
+  'check failed': 'bad', destructive: 'bad', overwrite: 'bad', irreversible: 'bad', discarded: 'bad',
+  warning: 'warn', 'left out': 'warn', reload: 'warn', 'first load': 'warn', unwritten: 'warn',
+};
+
+// Lines that lose state, rows or changes. They are never folded away.
+export const isGrave = line => ['destructive', 'overwrite', 'irreversible', 'discarded'].includes(line.class);
+export const isWarning = line => line.change === '!' && line.class !== 'check failed' && !isGrave(line);
 
 // Lines of a plan, as {what, class, text, repair}.
 export const findings = (lines, hasRepairs) => el('ul', { class: 'findings' }, lines.map(line =>

@@ -2,7 +2,7 @@
 import { call, change, commandLine } from './api.js';
 import { el, said } from './dom.js';
 import { badge, command } from './parts.js';
-import { card, choice, labelled, nameInput, planLines, refusal, setupScripts, working } from './setup_parts.js';
+import { card, choice, isGrave, isWarning, labelled, nameInput, planLines, refusal, setupScripts, working } from './setup_parts.js';
 
 // yaml.written() gives the definition; onchange: parameters() have changed; onpass: no check
 // has failed; ondone(sync, what to say).
@@ -10,7 +10,7 @@ export function planStep({ sides, name, yaml, onchange, onpass, ondone }) {
   const sync = nameInput({ value: name });
   const winners = (flag, title, fate) =>
     sides.names.map((side, i) => [`${flag} ${side}`, `${side}${title}; the rows of ${sides.names[1 - i]} ${fate}`]);
-  const winner = choice([['', 'choose'], ...winners('first', '', 'are kept in the conflict journal'), ...winners('authority', ' as authority', 'are not kept')]);
+  const winner = choice([['', 'choose'], ...winners('first', '', 'are kept in the conflict journal'), ...winners('authority', ' as authority', 'go to the repair journal')]);
   const question = labelled('Which side wins', winner);
   question.hidden = true;
   const status = el('div', { role: 'status' });
@@ -19,7 +19,7 @@ export function planStep({ sides, name, yaml, onchange, onpass, ondone }) {
   let nChanges = 0;
   let stranger = null; // a failed check of what is no part of this sync
 
-  function offer(draft, parameters) {
+  function offer(draft, parameters, changes) {
     const apply = async () => {
       const result = await change(answer, 'config.apply', parameters);
       if (result.exit) return refusal(result);
@@ -28,7 +28,7 @@ export function planStep({ sides, name, yaml, onchange, onpass, ondone }) {
     };
     return el('form', { class: 'stack', 'aria-label': 'Applying', onsubmit: working(answer, 'Applying…', apply) },
       command(commandLine('config.apply', parameters)),
-      el('div', { class: 'actions' }, el('button', { type: 'submit', class: 'primary' }, 'Apply this plan')));
+      el('div', { class: 'actions' }, el('button', { type: 'submit', class: changes.some(isGrave) ? 'grave' : 'primary' }, 'Apply this plan')));
   }
 
   async function plan() {
@@ -66,9 +66,9 @@ export function planStep({ sides, name, yaml, onchange, onpass, ondone }) {
       nFailed && el('h3', {}, 'Fix the failed checks, then show the plan again.'),
       planLines(changes.filter(line => line.class === 'check failed'), 'failed checks'),
       ...nFailed ? scripts : [],
-      planLines(changes.filter(line => line.change !== '!'), '', Infinity),
-      planLines(changes.filter(line => line.change === '!' && line.class !== 'check failed'), 'warnings'),
-      ...nFailed ? [] : [...scripts, offer(draft, { ...planned, plan: hash, if_revision: base || undefined })],
+      planLines(changes.filter(line => line.change !== '!' || isGrave(line)), '', Infinity),
+      planLines(changes.filter(isWarning), 'warnings'),
+      ...nFailed ? [] : [...scripts, offer(draft, { ...planned, plan: hash, if_revision: base || undefined }, changes)],
     ].filter(Boolean));
     shown.hidden = false;
     shown.focus();

@@ -287,7 +287,9 @@ static void test_a_sync_is_made_beside_one_that_is_down(void **state)
 	answer(&t, "you must choose an authority", "1");
 	answer(&t, "File to write the definition to [a-b.yaml]", "");
 	answer(&t, "Choose which side wins", "");
-	answer(&t, "4  b wins as the authority; the rows of a are not kept",
+	answer(&t,
+	       "4  b wins as the authority; the rows of a go to the repair "
+	       "journal",
 	       "4");
 	answer(&t, "first load", NULL);
 	answer(&t, "Apply this plan?", "yes");

@@ -121,7 +121,7 @@ static void test_the_plan_says_whose_rows_win_at_first(void **state)
 		 "columns the row of a wins"},
 		{TEXT(", initial: { authority: b }"),
 		 "row of b wins, including its NULLs; rows that lose to this "
-		 "authority are not recorded anywhere"}};
+		 "authority are not recorded as conflicts"}};
 	size_t n;
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

@@ -1,0 +1,606 @@
+#include "node/admin/backlog.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/phrase.h"
+#include "base/thread.h"
+#include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/reconcile/barrier.h"
+#include "cluster/core/write_gate.h"
+#include "node/admin/admin.h"
+#include "node/define/line.h"
+#include "proto/level.h"
+#include "proto/lookup.h"
+
+enum {
+	DELIVERY_S = 20,
+	/* If all apply tasks go on, only the captures are waited for. */
+	CAPTURE_S = 5,
+	/* Before a reversal, the old source must have no writes for so long. */
+	QUIET_MS = 1000,
+	LOOK_MS = 50,
+	SCAN_US = 2 * 1000 * 1000 /* one pass over the log */
+};
+
+/* One table on its way to one target. */
+struct route {
+	const struct catalog_table *table;
+	uint32_t target_id;
+	connection_set sources; /* whose capture for it ends */
+	bool is_kept; /* the target stays, and only these sites leave */
+	bool is_reversed;
+	bool is_drained;  /* its apply task goes on, and writes the rest */
+	bool is_reloaded; /* and its sources are read again */
+
+	/* As last measured. */
+	uint64_t position; /* the target has the log up to here */
+	uint64_t n_changes, n_letters;
+	bool is_incomplete; /* a load or a resynchronization is unfinished */
+};
+
+struct backlog {
+	struct admin *admin;
+	struct define_plan *plan;
+	const struct history_log *log;
+	struct view *base, *view; /* that has the tables; the newest */
+	struct route *routes;     /* by table and target */
+	size_t n, cap;
+	connection_set sources;
+	bool has_barriers, has_reversal, needs_targets;
+
+	uint64_t token;
+	connection_set unpassed; /* sources that have not passed the barrier */
+	uint64_t goal;           /* the last entry that counts */
+	bool is_cut;             /* the scan did not get there */
+	/* Not 0: a reversal has delivered the log up to here, and any later
+	 * change shows that an application still writes to the old source. */
+	uint64_t delivered;
+};
+
+/* -- which routes end ------------------------------------------------------ */
+/* A connection may have been renamed, so its address counts too. */
+static bool is_same_place(const struct backlog *b,
+			  const Synod__Definition__Side *old,
+			  const Synod__Definition__Side *side)
+{
+	if (strcmp(old->table, side->table) != 0)
+		return false;
+	const Synod__Definition__Connection *was =
+		catalog_connection(b->base->catalog, old->connection_id);
+	const Synod__Definition__Connection *now =
+		lookup_connection(b->plan->definition, side->connection_id);
+
+	return was && strcmp(was->type, now->type) == 0 &&
+	       (strcmp(was->name, now->name) == 0 ||
+		define_is_same_address(connectors_find(now->type), was, now));
+}
+
+static bool writes_to_source(const struct backlog *b,
+			     const Synod__Definition__Table *t,
+			     const Synod__Definition__Table *old)
+{
+	for (size_t i = 1; i < t->n_sides; i++)
+		for (size_t j = 0; j < old->n_sides; j++)
+			if (old->sides[j]->is_source &&
+			    is_same_place(b, old->sides[j], t->sides[i]))
+				return true;
+	return false;
+}
+
+static bool is_reversed(const struct backlog *b, const struct catalog *after,
+			const struct route *r)
+{
+	const Synod__Definition__Side *target =
+		catalog_side(r->table, r->target_id);
+	const struct catalog_table *t;
+
+	for (size_t i = 0; (t = catalog_at(after, i)); i++)
+		if (!t->is_two_way &&
+		    is_same_place(b, target, t->table->sides[0]) &&
+		    !catalog_current(b->base->catalog, t->table->id) &&
+		    writes_to_source(b, t->table, r->table->table))
+			return true;
+	return false;
+}
+
+static uint32_t task_of(const struct route *r)
+{
+	return task_apply_id(r->table->sync->id, r->target_id);
+}
+
+static void add_route(struct backlog *b, const struct catalog *after,
+		      struct route r)
+{
+	const struct catalog_table *t = r.table;
+	const Synod__Definition__Sync *sync = catalog_sync(after, t->sync->id);
+	const struct catalog_table *next = catalog_table(after, t->table->id);
+
+	r.sources = t->is_current ? t->sources & ~catalog_bit(r.target_id) : 0;
+	r.is_kept = next && catalog_side(next, r.target_id);
+	if (r.is_kept) {
+		/* The first side stands for all that stay. */
+		r.sources &= ~next->sources;
+		if (!r.sources ||
+		    r.target_id != next->table->sides[0]->connection_id)
+			return;
+	}
+	if (!tasks_find(&b->base->tasks, task_of(&r)))
+		return;
+	r.is_reversed = is_reversed(b, after, &r);
+	r.is_drained =
+		!r.is_reversed && lookup_takes_part(sync, r.target_id) &&
+		(sync->is_two_way || sync->connection_ids[0] != r.target_id);
+	r.is_reloaded = r.is_drained && !r.is_kept &&
+			!catalog_is_load_off(sync) &&
+			lookup_table_named(sync, t->table->name);
+	if (r.is_drained && !t->is_current)
+		return;
+	b->has_reversal |= r.is_reversed;
+	b->needs_targets |= !r.is_drained;
+	b->sources |= r.sources;
+	b->routes = mem_room(b->routes, b->n, &b->cap, sizeof r);
+	b->routes[b->n++] = r;
+}
+
+struct backlog *backlog_new(struct admin *admin, struct define_plan *plan,
+			    uint32_t level)
+{
+	struct backlog *b = mem_zero(1, sizeof *b);
+	struct catalog *after = catalog_of(plan->definition);
+	const struct catalog_table *t;
+
+	b->admin = admin;
+	b->plan = plan;
+	b->log = &admin->run->runner.history;
+	b->base = decided_view(&admin->ground->machine.decided);
+	b->has_barriers = level >= LEVEL_RECONCILE;
+	/* The log may also have changes of a table's earlier definitions. */
+	for (size_t i = 0; (t = catalog_at(b->base->catalog, i)); i++)
+		for (connection_set rest = t->targets;
+		     rest && !write_gate_is_closed(t); rest &= rest - 1)
+			add_route(b, after,
+				  (struct route){
+					  .table = t,
+					  .target_id = connection_first(rest)});
+	catalog_free(after);
+	if (b->n)
+		return b;
+	backlog_free(b);
+	return NULL;
+}
+
+void backlog_free(struct backlog *b)
+{
+	if (!b)
+		return;
+	view_unref(b->base);
+	view_unref(b->view);
+	free(b->routes);
+	free(b);
+}
+
+/* -- measuring ------------------------------------------------------------- */
+static uint64_t route_key(uint32_t table_id, uint32_t target_id)
+{
+	return (uint64_t)table_id << 32 | target_id;
+}
+
+static int compare_route(const void *key, const void *route)
+{
+	const struct route *r = route;
+	const uint64_t x = *(const uint64_t *)key;
+	const uint64_t y = route_key(r->table->table->id, r->target_id);
+
+	return (x > y) - (x < y);
+}
+
+static struct route *find_route(struct backlog *b, uint32_t table_id,
+				uint32_t target_id)
+{
+	const uint64_t key = route_key(table_id, target_id);
+
+	return bsearch(&key, b->routes, b->n, sizeof *b->routes, compare_route);
+}
+
+static void count_entry(struct backlog *b, const struct history_entry *entry,
+			connection_set targets)
+{
+	struct delivery_source source = {.outcome = entry->outcome};
+	struct delivery_reader reader;
+	struct command_view v;
+	struct delivery d;
+
+	if (!history_open_entry(entry, &v))
+		return;
+	if (v.kind == COMMAND_BATCH) {
+		source.source_id = task_connection(v.batch.task_id);
+		source.changes = (struct bytes){v.batch.changes.data,
+						v.batch.changes.len};
+	}
+	for (; targets; targets &= targets - 1) {
+		source.connection_id = connection_first(targets);
+		int rc = delivery_begin(&reader, b->base->catalog, &source);
+
+		while (rc >= 0 && (rc = delivery_next(&reader, &d)) > 0) {
+			struct route *r = find_route(b, d.change.table_id,
+						     source.connection_id);
+
+			if (r && entry->index > r->position)
+				r->n_changes++;
+		}
+		b->is_cut |= rc < 0;
+	}
+	command_view_clear(&v);
+}
+
+static uint64_t position_of(const struct backlog *b, const struct route *r)
+{
+	const struct task *t = tasks_find(&b->view->tasks, task_of(r));
+
+	if (!t || r->is_drained)
+		return UINT64_MAX;
+	if (b->delivered && r->is_reversed)
+		return b->delivered;
+	const uint64_t at = t->applied > t->upto ? t->applied : t->upto;
+
+	return at > t->born_index ? at : t->born_index;
+}
+
+static void count_changes(struct backlog *b)
+{
+	const int64_t until_us = thread_now_us() + SCAN_US;
+	struct history_page page = {0};
+	connection_set targets = 0;
+	uint64_t at = b->goal;
+
+	for (struct route *r = b->routes; r < b->routes + b->n; r++) {
+		if (b->delivered && !r->is_reversed) {
+			r->position = UINT64_MAX;
+			continue;
+		}
+		r->position = position_of(b, r);
+		r->n_changes = 0;
+		at = r->position < at ? r->position : at;
+		targets |= r->is_drained ? 0 : catalog_bit(r->target_id);
+	}
+	b->is_cut = false;
+	while (at < b->goal && thread_now_us() < until_us &&
+	       !history_read(b->log,
+			     (struct history_range){at + 1, b->goal, false},
+			     &page, NULL)) {
+		for (size_t i = 0; i < page.n; i++)
+			count_entry(b, &page.list[i], targets);
+		at += page.n;
+	}
+	b->is_cut |= at < b->goal;
+	history_page_free(&page);
+}
+
+/* All targets lack a row that its source could not capture. */
+static void count_letters(const struct kv *kv, void *ctx)
+{
+	struct backlog *b = ctx;
+	struct ledger_letter l = {0};
+
+	for (size_t i = 0; i < b->n; i++)
+		b->routes[i].n_letters = 0;
+	while (ledger_next_letter(kv, l.id + 1, &l)) {
+		const struct catalog_table *t =
+			catalog_table(b->base->catalog, l.table_id);
+		connection_set rest = t ? t->targets : 0;
+
+		if (rest & catalog_bit(l.connection_id))
+			rest = catalog_bit(l.connection_id);
+		for (; rest; rest &= rest - 1) {
+			struct route *r = find_route(b, l.table_id,
+						     connection_first(rest));
+
+			if (r)
+				r->n_letters++;
+		}
+	}
+}
+
+static void read_progress(const struct kv *kv, void *ctx)
+{
+	struct backlog *b = ctx;
+
+	for (connection_set rest = b->unpassed; rest; rest &= rest - 1) {
+		const uint32_t id = connection_first(rest);
+
+		if (b->token && ledger_barrier_of(kv, id).passed >= b->token)
+			b->unpassed &= ~catalog_bit(id);
+	}
+	for (struct route *r = b->routes; r < b->routes + b->n; r++)
+		r->is_incomplete =
+			r->is_reversed &&
+			ledger_copy_asked(
+				kv, (struct ledger_copy){r->table->table->id,
+							 r->target_id, 0});
+}
+
+static uint64_t capture_position(void *ctx, uint32_t task_id,
+				 struct value_buf *out)
+{
+	const struct history_log *log = ((struct backlog *)ctx)->log;
+
+	return log->position(log->ctx, task_connection(task_id), out);
+}
+
+static const struct connector *backlog_connector(void *ctx, const char *type)
+{
+	return connectors_find(type);
+}
+
+static bool is_loading(struct backlog *b, const struct route *r)
+{
+	const struct task_spec spec = {.catalog = b->base->catalog};
+	const struct task_ports ports = {.ctx = b,
+					 .position = capture_position,
+					 .connector = backlog_connector};
+
+	for (connection_set rest = r->sources; rest; rest &= rest - 1)
+		if (task_has_to_load(
+			    &spec, &ports, r->table->table->id,
+			    catalog_side(r->table, connection_first(rest))))
+			return !catalog_is_load_off(r->table->sync);
+	return false;
+}
+
+static void refresh_view(struct backlog *b)
+{
+	view_unref(b->view);
+	b->view = decided_view(&b->admin->ground->machine.decided);
+}
+
+static void set_goal(struct backlog *b)
+{
+	struct history_bounds bounds;
+
+	b->log->bounds(b->log->ctx, &bounds);
+	b->goal = bounds.last;
+}
+
+/* -- obstacles ------------------------------------------------------------- */
+static bool is_failing(const struct backlog *b, uint32_t task_id)
+{
+	const struct task *t = tasks_find(&b->view->tasks, task_id);
+
+	return t && (t->state == SYNOD__COMMAND__TASK_REPORT__STATE__RETRYING ||
+		     t->state == SYNOD__COMMAND__TASK_REPORT__STATE__BLOCKED);
+}
+
+/* Why waiting for the route's captures is pointless, or NULL. */
+static const char *capture_obstacle(const struct backlog *b,
+				    const struct route *r)
+{
+	if (tasks_pause_of(&b->view->tasks, r->table->sync->id,
+			   r->table->table->id))
+		return "the table is paused";
+	for (connection_set rest = r->sources; rest; rest &= rest - 1)
+		if (is_failing(b, task_capture_id(connection_first(rest))))
+			return "capture is failing";
+	return NULL;
+}
+
+/* Likewise for its target. */
+static const char *apply_obstacle(const struct backlog *b,
+				  const struct route *r)
+{
+	if (tasks_is_paused(&b->view->tasks, r->table->sync->id, 0))
+		return "the sync is paused";
+	return is_failing(b, task_of(r)) ? "writing to the target is failing"
+					 : NULL;
+}
+
+static bool has_changes(const struct backlog *b, const struct route *r)
+{
+	return r->n_changes || (b->is_cut && r->position < b->goal);
+}
+
+/* -- lines ----------------------------------------------------------------- */
+static struct line_counts route_counts(const struct backlog *b,
+				       const struct route *r, uint64_t n,
+				       enum line_accuracy accuracy)
+{
+	return (struct line_counts){
+		.sync = r->table->sync->name,
+		.table = r->table->table->name,
+		.target = catalog_name(b->base->catalog, r->target_id, ""),
+		.n_unwritten = n,
+		.accuracy = n ? accuracy : LINE_UNKNOWN};
+}
+
+/* The line begins with what the target lacks. */
+static void report_loss(struct backlog *b, const struct route *r,
+			const struct line_counts *counts, struct line *l,
+			const char *remedy)
+{
+	if (r->is_reversed)
+		line_put(l,
+			 ", and reversing the direction would lose that data; "
+			 "%s, or remove the sync first to accept the loss",
+			 remedy);
+	else
+		line_put(l, ", and will not receive that data");
+	line_add_counts(b->plan, r->is_reversed ? LINE_FAILED : LINE_DISCARDED,
+			counts, l->text);
+}
+
+static void report_changes(struct backlog *b, const struct route *r,
+			   bool is_final)
+{
+	/* A task reports its position a moment after it has written. */
+	const struct line_counts counts = route_counts(
+		b, r, r->n_changes, b->is_cut ? LINE_AT_LEAST : LINE_AT_MOST);
+	const char *why = apply_obstacle(b, r);
+	struct line l = {0};
+
+	if (b->delivered && r->is_reversed) {
+		line_put(&l, "new changes for %s are still being captured",
+			 counts.target);
+		report_loss(
+			b, r, &counts, &l,
+			"stop the applications that write to the old source");
+		return;
+	}
+	if (r->n_changes)
+		line_put(&l, "%s lacks %s%" PRIu64 " captured change%s",
+			 counts.target, line_bound(counts.accuracy),
+			 r->n_changes, phrase_s(r->n_changes));
+	else
+		line_put(&l, "%s may lack captured changes", counts.target);
+	if (why || is_final) {
+		line_put(&l, " because %s",
+			 why ? why : "it did not catch up in time");
+		report_loss(b, r, &counts, &l, "let the sync catch up");
+		return;
+	}
+	line_put(&l, ", which will be written first; after %d s, %s",
+		 DELIVERY_S,
+		 r->is_reversed ? "the definition is rejected instead"
+				: "the rest is discarded");
+	line_add_counts(b->plan, LINE_UNWRITTEN, &counts, l.text);
+}
+
+static void report_letters(struct backlog *b, const struct route *r)
+{
+	const struct line_counts counts =
+		route_counts(b, r, r->n_letters, LINE_EXACT);
+	struct line l = {0};
+
+	line_put(&l, "%s lacks %" PRIu64 " change%s in the dead-letter queue",
+		 counts.target, r->n_letters, phrase_s(r->n_letters));
+	if (!r->is_reloaded) {
+		report_loss(b, r, &counts, &l,
+			    "replay or discard the dead letters");
+		return;
+	}
+	line_put(&l, ", which the reload replaces with the current rows");
+	line_add_counts(b->plan, LINE_DISCARDED, &counts, l.text);
+}
+
+static void report_uncaptured(struct backlog *b, const struct route *r)
+{
+	const struct line_counts counts = route_counts(b, r, 0, LINE_UNKNOWN);
+	const char *why = capture_obstacle(b, r);
+	struct line l = {0};
+
+	if (!why && (b->unpassed & r->sources))
+		why = "capture did not catch up in time";
+	if (!why && r->is_incomplete)
+		why = "a load or resynchronization has not finished";
+	if (!why || r->is_reloaded)
+		return;
+	line_put(&l, "%s may lack uncaptured changes because %s", counts.target,
+		 why);
+	report_loss(b, r, &counts, &l, "let the sync catch up");
+}
+
+/* True: a reversed route has unwritten changes. */
+static bool report_routes(struct backlog *b, bool is_final)
+{
+	bool has_any = false;
+
+	b->log->state(b->log->ctx, count_letters, b);
+	for (const struct route *r = b->routes; r < b->routes + b->n; r++) {
+		has_any |= r->is_reversed && has_changes(b, r);
+		if (has_changes(b, r))
+			report_changes(b, r, is_final);
+		if (r->n_letters && !r->is_kept)
+			report_letters(b, r);
+		report_uncaptured(b, r);
+	}
+	return has_any;
+}
+
+bool backlog_preview(struct backlog *b)
+{
+	refresh_view(b);
+	set_goal(b);
+	count_changes(b);
+	return report_routes(b, false);
+}
+
+/* -- delivering ------------------------------------------------------------ */
+void backlog_propose_barrier(struct backlog *b, struct deed deed)
+{
+	Synod__Command__Barrier body = SYNOD__COMMAND__BARRIER__INIT;
+	uint32_t ids[CATALOG_CONNECTIONS + 1];
+
+	for (connection_set rest = b->sources; rest; rest &= rest - 1)
+		ids[body.n_asked_ids++] = connection_first(rest);
+	body.asked_ids = ids;
+	const int rc = b->has_barriers
+			       ? admin_propose(b->admin, &body.base, deed, NULL)
+			       : ERR_REFUSED;
+
+	if (rc)
+		deed.done(deed.room, deed.ctx, rc, 0);
+}
+
+static bool awaits_captures(struct backlog *b)
+{
+	bool awaits = false;
+
+	b->log->state(b->log->ctx, read_progress, b);
+	for (struct route *r = b->routes; r < b->routes + b->n; r++) {
+		r->is_incomplete |= r->is_reversed && is_loading(b, r);
+		if (!capture_obstacle(b, r))
+			awaits |= (b->token && (b->unpassed & r->sources)) ||
+				  (r->is_incomplete && !apply_obstacle(b, r));
+	}
+	return awaits;
+}
+
+static bool awaits_targets(struct backlog *b)
+{
+	count_changes(b);
+	for (const struct route *r = b->routes; r < b->routes + b->n; r++)
+		if (has_changes(b, r) && !apply_obstacle(b, r))
+			return !b->delivered;
+	return false;
+}
+
+static void wait_while(struct backlog *b, bool (*awaits)(struct backlog *b),
+		       int64_t until_us)
+{
+	refresh_view(b);
+	while (awaits(b) && thread_now_us() < until_us &&
+	       !worker_is_closing(&b->admin->ground->definer)) {
+		poll(NULL, 0, LOOK_MS);
+		refresh_view(b);
+	}
+}
+
+static bool is_reversal_delivered(const struct backlog *b)
+{
+	for (const struct route *r = b->routes; r < b->routes + b->n; r++)
+		if (r->is_reversed && (has_changes(b, r) || r->is_incomplete ||
+				       (b->unpassed & r->sources)))
+			return false;
+	return b->has_reversal;
+}
+
+bool backlog_deliver(struct backlog *b, uint64_t token)
+{
+	const int64_t until_us =
+		thread_now_us() +
+		(int64_t)(b->needs_targets ? DELIVERY_S : CAPTURE_S) * 1000000;
+
+	b->token = token;
+	b->unpassed = b->has_barriers ? b->sources : 0;
+	wait_while(b, awaits_captures, until_us);
+	set_goal(b);
+	wait_while(b, awaits_targets, until_us);
+	if (!b->delivered && is_reversal_delivered(b)) {
+		b->delivered = b->goal;
+		poll(NULL, 0, QUIET_MS);
+		return false;
+	}
+	report_routes(b, true);
+	return true;
+}

@@ -1,0 +1,287 @@
+#include "node/admin/overwrites.h"
+
+#include <inttypes.h>
+
+#include "base/phrase.h"
+#include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/write_gate.h"
+#include "node/admin/admin.h"
+#include "node/define/line.h"
+#include "node/diff/impact.h"
+#include "proto/level.h"
+#include "proto/lookup.h"
+
+/* What the repair journal needs for a row besides its two versions. */
+enum { JOURNAL_ROW_BYTES = 64 };
+
+struct overwrites {
+	struct admin *admin;
+	struct define_plan *plan;
+	struct catalog *before, *after;
+	struct impact_counter *counter;
+	uint32_t level;
+	bool has_backlog;
+};
+
+/* One target of one sync, which is what an entry of the journal holds. */
+struct target_total {
+	const Synod__Definition__Sync *sync;
+	const Synod__Definition__Connection *connection;
+	bool is_journaled, is_unbounded;
+	uint64_t bytes;
+};
+
+/* -- which tables are written ---------------------------------------------- */
+/* The side whose rows replace those of the others. */
+static const Synod__Definition__Side *
+winning_side(const struct catalog_table *t)
+{
+	const Synod__Definition__Policy *policy = t->sync->policy;
+	const Synod__Definition__Side *side =
+		catalog_side(t, t->sync->initial->authority_id);
+
+	if (!side && policy &&
+	    policy->rule == SYNOD__DEFINITION__POLICY__RULE__PREFER)
+		side = catalog_side(t, policy->prefer_id);
+	return side && side->is_source ? side : t->table->sides[0];
+}
+
+/* At another address, the connection may be another database. */
+static bool has_moved(const struct overwrites *o,
+		      const Synod__Definition__Side *side)
+{
+	const Synod__Definition__Connection *was =
+		catalog_connection(o->before, side->connection_id);
+	const struct connector *connector = connectors_find(was->type);
+
+	return connector->kind != NATIVE_NONE &&
+	       !define_is_same_address(
+		       connector, was,
+		       catalog_connection(o->after, side->connection_id));
+}
+
+/* Completes the request. False: the revision leaves the target's rows alone. */
+static bool is_rewritten(const struct overwrites *o, struct impact_request *r)
+{
+	const struct catalog_table *t = r->table;
+	const struct catalog_table *old =
+		catalog_current(o->before, t->table->id);
+
+	if (!r->target || !r->target->is_target || write_gate_is_closed(t))
+		return false;
+	r->deletes = ledger_copy_is_resynchronized(o->before, t, r->target);
+	r->source = r->deletes ? t->table->sides[0] : winning_side(t);
+	if (r->deletes)
+		return true;
+	if (r->source == r->target || catalog_is_load_off(t->sync))
+		return false;
+	/* With an inventory, only the applications' changes are replicated. */
+	if (!old)
+		return !t->table->inventory_id;
+	if (!catalog_side(old, r->source->connection_id) ||
+	    !catalog_side(old, r->target->connection_id))
+		return true;
+	r->deletes = !t->is_two_way &&
+		     (has_moved(o, r->source) || has_moved(o, r->target));
+	if (r->deletes)
+		return true;
+	r->first_field = old->table->n_fields;
+	return t->table->n_fields > r->first_field;
+}
+
+/* Conflict rules then choose the winner, and the conflict journal keeps the
+ * loser, as the line of class "first load" says. */
+static bool is_resolved_by_rules(const struct impact_request *r)
+{
+	return r->table->is_two_way && !r->deletes &&
+	       !r->table->sync->initial->authority_id;
+}
+
+/* -- one table ------------------------------------------------------------- */
+static struct line_counts counts_of(const struct overwrites *o,
+				    const struct impact_request *r,
+				    const struct impact_result *found)
+{
+	struct line_counts counts = {.n_overwritten = found->n_overwritten +
+						      found->n_unread,
+				     .n_deleted = found->n_deleted};
+
+	if (r->deletes && !r->table->table->keeps_deleted)
+		counts.n_deleted += found->is_compared ? found->n_unread
+						       : counts.n_overwritten;
+	if (found->is_partial && !found->n_unread)
+		counts.accuracy = LINE_AT_LEAST;
+	else if (found->is_partial || !found->is_compared || o->has_backlog ||
+		 (r->table->is_two_way &&
+		  (r->deletes || is_resolved_by_rules(r))))
+		counts.accuracy = LINE_AT_MOST;
+	return counts;
+}
+
+static void put_effect(struct line *l, const struct line_counts *counts,
+		       const char *source)
+{
+	const char *bound = line_bound(counts->accuracy);
+	const uint64_t n = counts->n_overwritten ? counts->n_overwritten
+						 : counts->n_deleted;
+
+	if (n == 0) {
+		line_put(l, "rows in %s may be replaced from %s",
+			 counts->target, source);
+		return;
+	}
+	line_put(l, "%s%" PRIu64 " row%s in %s will be %s", bound, n,
+		 phrase_s(n), counts->target,
+		 counts->n_overwritten ? "overwritten" : "deleted");
+	if (counts->n_overwritten && counts->n_deleted)
+		line_put(l, ", and %s%" PRIu64 " deleted,", bound,
+			 counts->n_deleted);
+	line_put(l, " to match %s", source);
+}
+
+static void put_basis(struct line *l, const struct impact_result *found)
+{
+	if (!found->is_compared)
+		line_put(l, "; the rows could not be compared");
+	else if (found->is_partial)
+		line_put(l,
+			 "; only the first %" PRIu64 " rows were compared, of "
+			 "which %" PRIu64 " will change",
+			 found->n_read,
+			 found->n_overwritten + found->n_deleted);
+	if (found->n_unread)
+		line_put(l, ", and the table's size is an estimate");
+}
+
+static void report_table(struct overwrites *o, const struct impact_request *r,
+			 struct target_total *total)
+{
+	struct line_counts counts = {.accuracy = LINE_UNKNOWN};
+	struct impact_result found = {0};
+	struct line l = {0};
+	struct err e = {0};
+	const int rc = impact_count(o->counter, r, &found, &e);
+
+	if (is_resolved_by_rules(r) && !found.is_compared)
+		return;
+	if (rc == 0 && !found.is_partial &&
+	    found.n_overwritten + found.n_deleted == 0)
+		return;
+	if (rc == 0)
+		counts = counts_of(o, r, &found);
+	counts.sync = total->sync->name;
+	counts.table = r->table->table->name;
+	counts.target = total->connection->name;
+	put_effect(&l, &counts,
+		   catalog_name(o->after, r->source->connection_id, ""));
+	if (rc)
+		line_put(&l, "; they could not be counted: %s", e.text);
+	else
+		put_basis(&l, &found);
+	line_add_counts(o->plan, LINE_OVERWRITE, &counts, l.text);
+	if (is_resolved_by_rules(r))
+		return;
+	total->is_journaled = true;
+	total->is_unbounded |= rc || counts.accuracy == LINE_AT_LEAST;
+	total->bytes += counts.n_overwritten *
+				(JOURNAL_ROW_BYTES + 2 * found.row_bytes) +
+			found.n_deleted * (JOURNAL_ROW_BYTES + found.row_bytes);
+}
+
+/* -- one target ------------------------------------------------------------ */
+static void report_journal(struct overwrites *o, const struct target_total *t)
+{
+	const struct line_subject what = of_sync(t->sync->name);
+	const char *name = t->connection->name;
+	const int limit_mib = LIMIT_REPAIR_JOURNAL_BYTES >> 20;
+
+	if (o->level < LEVEL_JOURNAL)
+		line_add(o->plan, LINE_IRREVERSIBLE, what,
+			 "the repair journal cannot keep the old rows of %s "
+			 "until all nodes are upgraded; back them up first",
+			 name);
+	else if (t->bytes > LIMIT_REPAIR_JOURNAL_BYTES)
+		line_add(o->plan, LINE_IRREVERSIBLE, what,
+			 "the old rows of %s need up to %" PRIu64 " MiB, but "
+			 "the repair journal holds only the first %d MiB; back "
+			 "them up first",
+			 name, (t->bytes >> 20) + 1, limit_mib);
+	else if (t->is_unbounded)
+		line_add(o->plan, LINE_IRREVERSIBLE, what,
+			 "the size of the old rows of %s is unknown, and the "
+			 "repair journal holds only the first %d MiB; back "
+			 "them up first",
+			 name, limit_mib);
+	else
+		line_add(o->plan, LINE_NOTE, what,
+			 "the repair journal keeps the old rows of %s; to put "
+			 "them back, see synodctl reconcile journal",
+			 name);
+}
+
+static void report_target(struct overwrites *o, struct target_total *total)
+{
+	const struct connector *k = connectors_find(total->connection->type);
+
+	if (!k || !k->read.open || k->traits.takes_what_comes)
+		return;
+	for (size_t i = 0; i < total->sync->n_tables &&
+			   !worker_is_closing(&o->admin->ground->definer);
+	     i++) {
+		struct impact_request r = {
+			.table = catalog_table(o->after,
+					       total->sync->tables[i]->id)};
+
+		r.target = catalog_side(r.table, total->connection->id);
+		if (!is_rewritten(o, &r))
+			continue;
+		if (!k->traits.has_book) {
+			report_table(o, &r, total);
+		} else if (!is_resolved_by_rules(&r)) {
+			/* Listing an API would use up its request limit. */
+			line_add(o->plan, LINE_FIRST_LOAD,
+				 of_connection(total->connection->name),
+				 "existing records that sync %s overwrites are "
+				 "neither counted nor kept in the repair "
+				 "journal; export them first",
+				 total->sync->name);
+			return;
+		}
+	}
+	if (total->is_journaled)
+		report_journal(o, total);
+}
+
+void overwrites_report(struct admin *admin, const struct define_env *env,
+		       bool has_backlog, struct define_plan *plan)
+{
+	const Synod__Definition__Definition none =
+		SYNOD__DEFINITION__DEFINITION__INIT;
+	const Synod__Definition__Definition *d = plan->definition;
+	struct overwrites o = {
+		.admin = admin,
+		.plan = plan,
+		.before = catalog_of(env->current ? env->current : &none),
+		.after = catalog_of(d),
+		.level = env->level,
+		.has_backlog = has_backlog};
+	const struct task_spec spec = {
+		.catalog = o.after,
+		.target = admin_target(admin, NULL, env->cluster),
+		.level = env->level,
+		.scripts = &admin->ground->stats.scripts};
+
+	o.counter = impact_new(&spec, plan->unreached);
+	for (size_t i = 0; i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_connection_ids; j++) {
+			struct target_total total = {
+				.sync = d->syncs[i],
+				.connection = lookup_connection(
+					d, d->syncs[i]->connection_ids[j])};
+
+			report_target(&o, &total);
+		}
+	impact_free(o.counter);
+	catalog_free(o.after);
+	catalog_free(o.before);
+}

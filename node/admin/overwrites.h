@@ -1,0 +1,17 @@
+/* The lines of a plan about existing rows that its loads and resynchronizations
+ * will overwrite or delete, and whether those can be put back.
+ *
+ * The definer's thread, which it blocks in the databases. */
+#ifndef NODE_ADMIN_OVERWRITES_H
+#define NODE_ADMIN_OVERWRITES_H
+
+#include "node/define/define.h"
+
+struct admin;
+
+/* The plan has a definition. has_backlog: changes are written before it takes
+ * effect, so rows that differ now may be equal by then. */
+void overwrites_report(struct admin *admin, const struct define_env *env,
+		       bool has_backlog, struct define_plan *plan);
+
+#endif
