@@ -2,6 +2,7 @@
 `reconcile undo` puts them back."""
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from harness.mongodb import Mongodb
 
 SCHEMA = """
 CREATE TABLE customer (id integer PRIMARY KEY, email varchar(40) NOT NULL UNIQUE);
@@ -151,6 +152,48 @@ connections:
 
     def test_short_cascades_sqlite(self):
         self.cut_over(Sqlite)
+
+    def refill(self, target, prepare):
+        """The deletes are one transaction that is written in pieces."""
+        self.start(Postgres, target)
+        self.dst.sql(OWN_SCHEMA + ";CREATE INDEX i ON invoice (customer_id);"
+                     "CREATE INDEX n ON note (invoice_id); CREATE INDEX t ON tag (note_id)")
+        fill(self.src, "c", range(4500))
+        self.dst.sql(prepare)
+        self.define(FORWARD + ", refill: { wait: 0s }")
+        self.wait_same()
+        self.dst.sql("INSERT INTO note (id, invoice_id) VALUES (1, 7); INSERT INTO tag VALUES " +
+                     ",".join(["(1)"] * 10001))
+        old = rows(self.dst, ALL)
+        self.src.sql("BEGIN; TRUNCATE customer, invoice;"
+                     "INSERT INTO customer VALUES (1, 'c1'); COMMIT")
+        self.wait_equal(lambda: self.dst.value("SELECT count(*) FROM customer"), "1")
+        self.assertEqual(self.counts(), [("resync", 0, 0, 4499 + 4500 + 1 + 10001)])
+        self.undo()
+        self.assertTrue(rows(self.dst, ALL) == old)
+
+    def test_refill_postgres(self):
+        self.refill(Postgres, """CREATE TYPE mood AS ENUM ('good');
+            ALTER TABLE note ADD mood mood DEFAULT 'good', ADD list int[] DEFAULT '{1}',
+              ADD at timestamptz DEFAULT now(), ADD doc jsonb DEFAULT '[1]',
+              ADD serial int GENERATED ALWAYS AS IDENTITY,
+              ADD twice int GENERATED ALWAYS AS (id * 2) STORED""")
+
+    def test_refill_sqlite(self):
+        self.refill(Sqlite, "ALTER TABLE note ADD at DATETIME DEFAULT '2020-01-01'")
+
+    def test_mongodb(self):
+        self.src, self.dst = Sqlite(self, "src"), Mongodb(self).database("dst")
+        self.src.sql(SCHEMA)
+        fill(self.src, "testing", [1, 3])
+        real = [{"_id": 1, "email": "real1"}, {"_id": 2, "email": "real2"}]
+        self.dst["customer"].insert_many(real)
+        self.cluster = Cluster(self)
+        self.define("from: src, to: dst, tables: [customer]")
+        wait_until(lambda: self.dst["customer"].find_one(3), "the load")
+        self.assertEqual(self.counts(), [("load", 1, 1, 0)])
+        self.undo()
+        self.assertEqual(list(self.dst["customer"].find().sort("_id")), real)
 
     def test_kill_during_load(self):
         self.start(Postgres, Postgres)

@@ -194,7 +194,7 @@ static void read_verifications(const struct kv *kv, void *arg)
 		while (verification_difference_next(kv, id, &walk, &d))
 			if (d.present & catalog_bit(apply_connection(a)))
 				add_bounded(&s->suspected,
-					    task_row_digest(id, d.key));
+					    recorder_digest(id, d.key));
 	}
 }
 
@@ -261,7 +261,7 @@ void recorder_see(struct apply *a, const struct delivery *d)
 	    d->change.op != CHANGE_ABSENT && d->change.key.len &&
 	    apply_now(a) < s->resolving_us)
 		add_bounded(&s->suspected,
-			    task_row_digest(d->change.table_id, d->change.key));
+			    recorder_digest(d->change.table_id, d->change.key));
 }
 
 static size_t place_of(const struct apply *a, const struct apply_row *row)
@@ -275,8 +275,9 @@ static bool is_resync(const struct apply *a, const struct apply_row *row)
 {
 	const size_t place = place_of(a, row);
 
-	if (row->ordinal == SWEPT_ORDINAL && a->rebuild.kin.is_noted &&
-	    a->rebuild.kin.is_noted[place])
+	if ((row->ordinal == SWEPT_ORDINAL ||
+	     row->change.op == CHANGE_TRUNCATE) &&
+	    a->rebuild.kin.is_noted && a->rebuild.kin.is_noted[place])
 		return true;
 	if (row->ordinal == SWEPT_ORDINAL
 		    ? !a->rebuild.tables ||
@@ -310,9 +311,9 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 	if (!row->kind && row->is_authority)
 		return false;
 	if (t->is_guarded)
-		return !has_digest(s->cleared, apply_row_digest(row));
+		return !has_digest(s->cleared, recorder_row_digest(row));
 	return s->suspected &&
-	       has_digest(s->suspected, apply_row_digest(row)) &&
+	       has_digest(s->suspected, recorder_row_digest(row)) &&
 	       (row->is_authority ||
 		(op != CHANGE_READ && op != CHANGE_ABSENT));
 }
@@ -323,7 +324,7 @@ void scope_checked(struct apply *a, const struct apply_row *row,
 		   bool is_journaled)
 {
 	struct scope *s = &a->recorder->scope;
-	const uint64_t digest = apply_row_digest(row);
+	const uint64_t digest = recorder_row_digest(row);
 
 	if (s->suspected)
 		(void)map_delete(s->suspected, digest_key(&digest));

@@ -218,9 +218,9 @@ static bool record_row(const struct ledger_world *w, struct repair_record *r,
 	const struct catalog_table *t =
 		catalog_table(w->catalog, after.table_id);
 	const uint32_t target_id = task_connection(r->task_id);
-	const uint64_t name =
-		digest64_seed(after.key.data, after.key.len,
-			      (uint64_t)in->number << 32U | after.table_id);
+	const uint64_t name = digest64(after.key.data, after.key.len) +
+			      ((uint64_t)after.table_id << 32U) +
+			      2 * (uint64_t)in->number;
 	struct repair_row old,
 		row = {.repair_id = r->id,
 		       .table_id = after.table_id,
