@@ -303,7 +303,8 @@ static const struct ctl_flag flags[] = {
 		    "connection whose row wins if a key already exists on both "
 		    "sides; the other row is kept in the conflict journal"),
 	OPTION_TEXT("authority", 0, "NAME", authority,
-		    "like --first, but the other row is not kept"),
+		    "like --first, but the other row is kept in the repair "
+		    "journal"),
 	OPTION_TEXT("sync", 0, "NAME", sync, "name of the new sync"),
 	OPTION_SWITCH("alone", 0, is_alone,
 		      "write only the new sync, without the active definition "
