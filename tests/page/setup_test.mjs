@@ -99,6 +99,8 @@ pageTest('between two full databases nothing is applied before somebody says who
   await whose.selectOption('left as authority; the rows of right go to the repair journal');
   await show.click();
   await page.getByText(/row of left wins.*not recorded as conflicts/).waitFor();
+  await page.getByText(/rows? in right will be overwritten to match left/).waitFor();
+  assert.equal(await apply.getAttribute('class'), 'grave');
   await whose.selectOption('right; the rows of left are kept in the conflict journal');
   await show.click();
   await page.getByText(/row of right wins.*--kind initial/).waitFor();
