@@ -50,6 +50,21 @@ static void add_loads(struct digest *d, const struct view *view,
 	}
 }
 
+/* A capture reads the other sides when it compares tables, so it must follow
+ * their addresses and logins. Sites come and go without restarting each other.
+ */
+static void add_peers(struct digest *d, const struct view *view,
+		      const Synod__Definition__Sync *sync, bool is_site)
+{
+	for (size_t i = 0; i < sync->n_connection_ids; i++) {
+		const Synod__Definition__Connection *k = catalog_connection(
+			view->catalog, sync->connection_ids[i]);
+
+		if (k && !(is_site && k->list[0]))
+			add_message(d, &k->base);
+	}
+}
+
 /* What all sites of a table have in common. */
 static void add_common(struct digest *d, const Synod__Definition__Table *t)
 {
@@ -141,8 +156,10 @@ static struct goal goal_of(const struct view *view, uint32_t task_id,
 		}
 		add_pauses(d, view, sync->id);
 		add_period(d, view, sync->id);
-		if (task_kind(task_id) == TASK_CAPTURE)
+		if (task_kind(task_id) == TASK_CAPTURE) {
 			add_loads(d, view, sync);
+			add_peers(d, view, sync, is_site);
+		}
 	}
 	goal.concern = digest_value(d);
 	digest_free(d);

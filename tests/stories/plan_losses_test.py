@@ -148,6 +148,17 @@ class Overwrites(PlanStory):
         b.sql("UPDATE item SET name = 'own' WHERE id < 3")
         self.assertEqual(self.counts(FORWARD), [("b", 3, 0, "exact")])
 
+    def test_a_target_at_a_new_address(self):
+        a, b, other = self.start(Sqlite, Sqlite, Sqlite)
+        fill(a, range(10), "a")
+        fill(other, range(6, 15), "own")
+        self.apply(FORWARD)
+        self.wait_same(a, b)
+        self.wait_equal(lambda: self.lines(None, "unwritten"), [])
+        other.name = "b"
+        self.dbs = {"a": a, "b": other}
+        self.check(FORWARD, other, 4, 5)
+
     def test_a_target_that_cannot_be_counted_asks(self):
         a, b, c = self.start(Sqlite, Sqlite, Sqlite)
         c.sql("DROP TABLE item")

@@ -153,7 +153,7 @@ static void test_only_what_concerns_a_task_starts_it_anew(void **state)
 
 	init(&w);
 	uint64_t a = concern(&w, 1), b = concern(&w, 2);
-	uint64_t apply_a = concern(&w, 65);
+	uint64_t apply_a = concern(&w, 65), apply_b = concern(&w, 66);
 	/* A connection is elsewhere now. */
 	Synod__Definition__Option option, *options[] = {&option};
 	synod__definition__option__init(&option);
@@ -163,7 +163,9 @@ static void test_only_what_concerns_a_task_starts_it_anew(void **state)
 	w.a.options = options;
 	assert_int_not_equal(concern(&w, 1), a);
 	assert_int_not_equal(concern(&w, 65), apply_a);
-	assert_int_equal(concern(&w, 2), b);
+	/* The other capture reads it in comparisons. */
+	assert_int_not_equal(concern(&w, 2), b);
+	assert_int_equal(concern(&w, 66), apply_b);
 }
 
 static void test_paused_table_starts_its_tasks_anew(void **state)
