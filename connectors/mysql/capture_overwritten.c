@@ -26,12 +26,18 @@ static bool may_hold_uncaptured(const struct capture_handle *h,
 		      (at->heal == POSITION_WHOLE && at->is_missed));
 }
 
+/* With the table ID as a seed, short keys of different tables would collide. */
+static uint64_t digest_row(uint32_t table_id, struct bytes key)
+{
+	return digest64(key.data, key.len) + table_id;
+}
+
 /* Only the first write of a row in a transaction replaces the side's own.
  * An empty key stands for rows of the table that were not noted. */
 static bool was_written(const struct capture_handle *h, uint32_t table_id,
 			struct bytes key)
 {
-	const uint64_t digest = digest64_seed(key.data, key.len, table_id);
+	const uint64_t digest = digest_row(table_id, key);
 	struct bytes unused;
 
 	return h->written &&
@@ -43,7 +49,7 @@ static bool was_written(const struct capture_handle *h, uint32_t table_id,
 static void note_written(struct capture_handle *h, uint32_t table_id,
 			 struct bytes key)
 {
-	const uint64_t digest = digest64_seed(key.data, key.len, table_id);
+	const uint64_t digest = digest_row(table_id, key);
 	const struct bytes name = {(const uint8_t *)&digest, sizeof digest};
 
 	if (!h->written)

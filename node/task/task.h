@@ -327,11 +327,12 @@ enum task_state task_retry_failed(struct task_retry *r, int code,
 /* RETRYING or BLOCKED: what is said of a task that this holds up, while its
  * handle stays open. */
 enum task_state task_state_hindered(int code);
-/* Stands for a row where two that are taken for one do no harm, or are told
- * apart afterwards. */
+/* Identifies a row within a task. The table ID must not be the seed of the
+ * hash: with small seeds, short keys of different tables often collide. */
 static inline uint64_t task_row_digest(uint32_t table_id, struct bytes key)
 {
-	return digest64_seed(key.data, key.len, table_id);
+	return digest64(key.data, key.len) +
+	       table_id * UINT64_C(0x9e3779b97f4a7c15);
 }
 
 /* Has a capture read all rows of the table? As of this entry. */

@@ -211,14 +211,14 @@ static bool match_found(struct collector *c, size_t n, struct layout_row *olds)
 	const struct apply_row *writes = &c->writes[c->at];
 
 	for (size_t i = 0; i < n; i++) {
-		keys[i] = (struct digested){recorder_row_digest(&writes[i]), i};
+		keys[i] = (struct digested){apply_row_digest(&writes[i]), i};
 		olds[i].key = writes[i].change.key;
 	}
 	digested_sort(keys, n);
 	for (size_t i = 0; i < c->n_found; i++) {
 		const uint64_t digest =
 			n == 1 ? keys[0].digest
-			       : recorder_digest(writes->change.table_id,
+			       : task_row_digest(writes->change.table_id,
 						 c->found[i].key);
 		size_t at = digested_find(keys, n, digest);
 
@@ -324,7 +324,7 @@ static void add_child(struct apply *a, const struct layout_row *row)
 
 	if (!keyless_is(edge->child->layout.table) &&
 	    !scope_add_digest(&c->visited,
-			      recorder_digest(edge->key.child_id, row->key)))
+			      task_row_digest(edge->key.child_id, row->key)))
 		return;
 	if (!edge->is_cascade) {
 		values = arena_copy(&c->scratch, row->values,
@@ -439,7 +439,7 @@ static bool take_parent(struct apply *a)
 	/* The group's own write of a child decides what becomes of it. */
 	for (size_t i = 0; i < c->n_writes; i++)
 		(void)scope_add_digest(&c->visited,
-				       recorder_row_digest(&c->writes[i]));
+				       apply_row_digest(&c->writes[i]));
 	return true;
 }
 

@@ -8,18 +8,6 @@
 #include "node/task/apply/inner.h"
 #include "node/task/journal/layout.h"
 
-/* With task_row_digest, short keys of different tables often collide. Here that
- * would leave a row out of the journal. */
-static inline uint64_t recorder_digest(uint32_t table_id, struct bytes key)
-{
-	return digest64(key.data, key.len) + ((uint64_t)table_id << 32U);
-}
-
-static inline uint64_t recorder_row_digest(const struct apply_row *row)
-{
-	return recorder_digest(row->change.table_id, row->change.key);
-}
-
 /* -- scope.c --------------------------------------------------------------- */
 struct scope_table {
 	struct baseline baseline;

@@ -194,7 +194,7 @@ static void read_verifications(const struct kv *kv, void *arg)
 		while (verification_difference_next(kv, id, &walk, &d))
 			if (d.present & catalog_bit(apply_connection(a)))
 				add_bounded(&s->suspected,
-					    recorder_digest(id, d.key));
+					    task_row_digest(id, d.key));
 	}
 }
 
@@ -261,7 +261,7 @@ void recorder_see(struct apply *a, const struct delivery *d)
 	    d->change.op != CHANGE_ABSENT && d->change.key.len &&
 	    apply_now(a) < s->resolving_us)
 		add_bounded(&s->suspected,
-			    recorder_digest(d->change.table_id, d->change.key));
+			    task_row_digest(d->change.table_id, d->change.key));
 }
 
 static size_t place_of(const struct apply *a, const struct apply_row *row)
@@ -311,9 +311,9 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 	if (!row->kind && row->is_authority)
 		return false;
 	if (t->is_guarded)
-		return !has_digest(s->cleared, recorder_row_digest(row));
+		return !has_digest(s->cleared, apply_row_digest(row));
 	return s->suspected &&
-	       has_digest(s->suspected, recorder_row_digest(row)) &&
+	       has_digest(s->suspected, apply_row_digest(row)) &&
 	       (row->is_authority ||
 		(op != CHANGE_READ && op != CHANGE_ABSENT));
 }
@@ -324,7 +324,7 @@ void scope_checked(struct apply *a, const struct apply_row *row,
 		   bool is_journaled)
 {
 	struct scope *s = &a->recorder->scope;
-	const uint64_t digest = recorder_row_digest(row);
+	const uint64_t digest = apply_row_digest(row);
 
 	if (s->suspected)
 		(void)map_delete(s->suspected, digest_key(&digest));

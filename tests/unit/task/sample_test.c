@@ -2,6 +2,7 @@
  * takes for our own doing, and what that costs. */
 #include "node/task/apply/sample.h"
 
+#include "base/map.h"
 #include "node/task/apply/inner.h"
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
@@ -207,6 +208,30 @@ static void test_sample_misses_an_anchor_unless_we_deleted_it(void **state)
 	sample_free(&r.sample);
 }
 
+static void test_rows_of_different_tables_have_different_digests(void **state)
+{
+	enum { TABLES = 4, KEYS = 2000 };
+	struct map *digests = map_new();
+	struct value_buf key = {0};
+
+	for (uint32_t i = 0; i < TABLES * KEYS; i++) {
+		const struct value v = {.state = VALUE_SET,
+					.type = VALUE_INT64,
+					.i64 = i / TABLES};
+
+		key.len = 0;
+		change_key(&key, &v, 1);
+		const uint64_t d =
+			task_row_digest(1 + i % TABLES, value_buf_view(&key));
+
+		map_put(digests, (struct bytes){(const uint8_t *)&d, sizeof d},
+			(struct bytes){0});
+	}
+	assert_int_equal(map_count(digests), TABLES * KEYS);
+	value_buf_free(&key);
+	map_free(digests);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -219,6 +244,8 @@ int main(void)
 		cmocka_unit_test(test_sample_counts_a_large_table_once),
 		cmocka_unit_test(
 			test_sample_misses_an_anchor_unless_we_deleted_it),
+		cmocka_unit_test(
+			test_rows_of_different_tables_have_different_digests),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
