@@ -85,6 +85,27 @@ static int64_t got(struct rig *r, uint32_t id, int64_t key)
 	return row.is_there ? row.uid : 0;
 }
 
+/* East refuses row 1 for its own row 2, which capture has not read yet. */
+static void test_clash_pick_journals_every_deleted_version(void **state)
+{
+	const struct rig_row wests = {.is_there = true, .key = 2, .uid = 8};
+	struct rig *r = *state;
+	struct ledger_conflict j;
+	struct rig_row kept;
+	struct change c;
+	bool has_note;
+
+	assert_true(rig_write(r, WEST, CHANGE_PUT, &wests, 100));
+	assert_true(rig_write(r, WEST, CHANGE_PUT, &ones, 200));
+	refuse(r, EAST, r->index, &ones, &twos);
+	assert_true(resolve(r, WEST, NULL));
+	assert_int_equal(got(r, WEST, 2), 0);
+	assert_true(ledger_next_conflict(&r->kv, 2, &j));
+	assert_int_equal(change_decode(j.a.change, &c), 0);
+	rig_decode(&c, &kept, &has_note);
+	assert_int_equal(kept.uid, wests.uid);
+}
+
 static void test_clash_is_one_conflict_with_both_rows(void **state)
 {
 	struct rig *r = *state;
@@ -435,6 +456,7 @@ int main(void)
 		CLASH_TEST(test_clash_that_was_over_long_ago_asks_nobody),
 		CLASH_TEST(test_clash_of_an_old_version_deletes_no_newer_one),
 		CLASH_TEST(test_clash_a_row_that_went_with_its_file_comes_back),
+		CLASH_TEST(test_clash_pick_journals_every_deleted_version),
 		CLASH_TEST(test_clash_goes_with_its_sync),
 	};
 

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/conflict/question.h"
+#include "cluster/core/ledger/heal/restored.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
@@ -25,6 +26,38 @@ static void crown_image(struct ledger_turn *t, struct bytes key,
 	verdict_crown(t, verdict_load(t, key), &claim, t->table->targets);
 	turn_save(t, &t->m->row);
 	t->ordinal++;
+}
+
+/* The conflict has the losing row as one target had it. Other sides may have
+ * another version, which the pick deletes too. */
+static void journal_other_version(struct ledger_turn *t, struct bytes recorded,
+				  uint32_t picked_id)
+{
+	const struct policy_verdict verdict = {
+		.rule = "replaced",
+		.reason = "the row was deleted to resolve a unique conflict; "
+			  "this entry keeps its latest version"};
+	const struct change loser = image_decode(recorded);
+	struct vvec vector = {.n = 0};
+	struct value_buf buf = {0};
+
+	if (t->w->level < LEVEL_JOURNAL)
+		return;
+	const struct row *r = verdict_load(t, loser.key);
+
+	if (!r->is_known || image_is_delete(r->image) ||
+	    restored_is_alike(t, r->image, recorded))
+		return;
+	const struct ledger_claim claim = {
+		.maker = picked_id,
+		.ordinal = t->ordinal,
+		.stamp_us = t->time_us,
+		.image = image_delete(&buf, loser.table_id, loser.key)};
+
+	journal_add(t, r, &claim,
+		    &(struct journal_verdict){.verdict = &verdict,
+					      .vector = &vector});
+	value_buf_free(&buf);
 }
 
 /* The row that was not picked. The side that had it when it refused the other
@@ -174,6 +207,8 @@ static void carry_out_pick(struct ledger_turn *t,
 {
 	bool is_moved = clash_has_moved(t, of);
 
+	if (!is_moved && !of->is_a_winner)
+		journal_other_version(t, of->a.change, of->b.connection_id);
 	if (!is_moved)
 		dismiss_row(t, loser_of(of), of->a.connection_id, of->b.index);
 	send_again(t, of, true);
@@ -297,6 +332,10 @@ bool clash_carry_out(struct ledger_turn *t, const Synod__Command__DeadLetter *c,
 	t->time_us = c->time_us;
 	open_remove(t->w->kv, &place);
 	note_loser(t, &j, rival);
+	if (bytes_compare(rival->key, loser_of(&j.c)) == 0)
+		journal_other_version(t, rival->whole,
+				      j.c.is_a_winner ? j.c.a.connection_id
+						      : j.c.b.connection_id);
 	dismiss_row(t, loser_of(&j.c), target_id, c->index);
 	send_again(t, &j.c, false);
 	settle_loser(t, &j.c);
