@@ -506,6 +506,7 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 		ledger_join_forget(w, 0, source_id);
 	if (c->is_behind_gap) {
 		difference_note_gap(&turn, source_id);
+		doubt_note_gap(w, source_id);
 		undelivered_journal(&turn, c);
 	}
 	ledger_copy_take_altered(w, c);

@@ -283,6 +283,12 @@ void doubt_deliver(struct ledger_turn *t, const struct row *r,
 void doubt_leave(struct ledger_turn *t, connection_set mask);
 /* A row of the turn's table is sent out of its turn. */
 void doubt_cross(struct ledger_turn *t);
+/* Can a concurrent delete have cascaded to the connection's version of a row
+ * that was logged at this index? */
+bool doubt_may_have_cascaded(const struct ledger_turn *t,
+			     uint32_t connection_id, uint64_t index);
+/* The connection has lost its replication position. */
+void doubt_note_gap(const struct ledger_world *w, uint32_t connection_id);
 /* Tables or tasks are gone. */
 void doubt_forget(const struct ledger_world *w);
 

@@ -17,6 +17,7 @@
 
 #include "base/map.h"
 #include "cluster/core/ledger/conflict/initial.h"
+#include "cluster/core/ledger/heal/doubt.h"
 #include "node/task/apply/overwrite_inner.h"
 #include "node/task/reconcile/rules.h"
 #include "proto/level.h"
@@ -65,8 +66,11 @@ static bool is_capture_unproven(struct apply *a)
 		o->echoed_us = now_us;
 	o->seen = seen;
 	o->looked_us = now_us;
+	/* With writes_over the target reports no row as newer, so a problem of
+	 * its capture counts at once. */
 	return seen <= o->opened_at ||
-	       (now_us - o->echoed_us >= OVERWRITE_ECHO_US &&
+	       ((a->group.writes_over ||
+		 now_us - o->echoed_us >= OVERWRITE_ECHO_US) &&
 		!p->is_captured(p->ctx));
 }
 
@@ -207,11 +211,70 @@ static bool is_suspect(const struct apply *a, size_t i)
 	       has_digest(a->overwrite.suspects, apply_row_digest(row));
 }
 
+static void read_overlap(const struct kv *kv, void *arg)
+{
+	struct overwrite_check *c = arg;
+	const struct task_spec *spec = c->a->spec;
+
+	c->do_gaps_overlap = ledger_do_gaps_overlap(
+		kv, catalog_table(spec->catalog, c->overlap_table_id),
+		apply_connection(c->a), spec->refounded_index);
+}
+
+/* A resynchronization reports no deletes while another side has a gap too. So
+ * that side can bring such a row back after the target has finished. */
+static bool do_gaps_overlap(struct overwrite_check *c,
+			    const struct apply_row *row)
+{
+	const struct task_ports *p = c->a->ports;
+
+	if (!p->state)
+		return false;
+	if (c->overlap_table_id != row->change.table_id) {
+		c->overlap_table_id = row->change.table_id;
+		p->state(p->ctx, read_overlap, c);
+	}
+	return c->do_gaps_overlap;
+}
+
+/* It writes nothing, and only makes the target report its row. */
+static bool is_question(const struct apply_row *row)
+{
+	return row->kind == TXN_HEAL && row->change.op == CHANGE_ABSENT &&
+	       !row->is_authority;
+}
+
+/* After a restore of the cluster, the ledger asks for a row that several sides
+ * have written before it sends one. A side that deleted it gives no answer. */
+static bool follows_question(const struct apply *a, const struct apply_row *row)
+{
+	return row > a->group.rows && is_question(row - 1) &&
+	       apply_is_same_row(row - 1, row);
+}
+
+/* A resolution has no source. While any side is resynchronized, it may rest on
+ * that side's row, and delete another version here. */
+static bool is_blind_delete(struct overwrite_check *c,
+			    const struct apply_row *row)
+{
+	if (row->kind || row->change.op != CHANGE_DELETE)
+		return false;
+	if (c->gap_table_id != row->change.table_id) {
+		c->gap_table_id = row->change.table_id;
+		c->has_other_gap = overwrite_has_source_gap(
+			c->a, c->gap_table_id, ~(connection_set)0);
+	}
+	return c->has_other_gap;
+}
+
 enum doubt overwrite_doubt_of_row(struct overwrite_check *c,
 				  const struct apply_row *row)
 {
 	const enum doubt doubt = overwrite_doubt_of(c, row->change.table_id);
-	const bool is_known = row->index <= c->a->lost || may_revive(row);
+	const bool is_known = row->index <= c->a->lost || may_revive(row) ||
+			      is_blind_delete(c, row) ||
+			      (is_healed(row) && (follows_question(c->a, row) ||
+						  do_gaps_overlap(c, row)));
 
 	if (!is_known && is_healed(row) && doubt == DOUBT_SOURCE)
 		return c->is_capture_unproven ? DOUBT_UNPROVEN : DOUBT_NONE;
@@ -248,6 +311,8 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 	if (!is_in_doubt(c, i) &&
 	    (a->group.is_out[i] || a->spec->level < LEVEL_RECONCILE ||
 	     !(omit_is_resent(a, row) || is_unasked(c, row))))
+		return false;
+	if (is_question(row))
 		return false;
 	if (!note_written(&a->overwrite, row->change.table_id, row->change.key))
 		return false;

@@ -28,6 +28,12 @@ struct overwrite_check {
 	size_t n;
 	/* Of each probe: an earlier TRUNCATE reports the row if it exists. */
 	bool *is_truncated;
+	/* The last answer of ledger_do_gaps_overlap(), and its table. */
+	uint32_t overlap_table_id;
+	bool do_gaps_overlap;
+	/* Likewise of overwrite_has_source_gap() for all sides. */
+	uint32_t gap_table_id;
+	bool has_other_gap;
 };
 
 /* -- overwrite.c ----------------------------------------------------------- */

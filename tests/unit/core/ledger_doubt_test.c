@@ -102,6 +102,42 @@ static void test_nothing_is_noted_before_its_level(void **state)
 	assert_int_equal(ledger_doubt_of(&r->kv, 1).gone, 0);
 }
 
+static void test_a_row_that_vanished_in_a_crossing_is_journaled(void **state)
+{
+	static char postgres[] = "postgres";
+	struct rig_row child = {
+		.is_there = true, .is_new = true, .key = 2, .uid = 3};
+	struct rig *r = *state;
+	struct ledger_conflict j;
+
+	r->declare.d.connections[EAST - 1]->type = postgres;
+	pair_declare(r);
+	/* Without a concurrent delete, the side has removed the row itself. */
+	put_another(r, EAST);
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &child, 2));
+	assert_false(ledger_next_conflict(&r->kv, 1, &j));
+	const uint64_t written = r->index;
+
+	echo(r, EAST, erase(r, WEST, 3));
+	child.uid++;
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &child, 4));
+	assert_int_equal(first_conflict(r).a.index, written);
+}
+
+static void test_gaps_overlap_only_if_both_sides_had_one(void **state)
+{
+	struct rig *r = *state;
+	const struct catalog_table *t = catalog_table(r->catalog, 1);
+
+	assert_false(ledger_do_gaps_overlap(&r->kv, t, WEST, 1));
+	rig_gap(r, WEST, false);
+	assert_false(ledger_do_gaps_overlap(&r->kv, t, WEST, 0));
+	assert_false(ledger_do_gaps_overlap(&r->kv, t, EAST, 0));
+	assert_true(ledger_do_gaps_overlap(&r->kv, t, EAST, 1));
+	rig_gap(r, EAST, false);
+	assert_true(ledger_do_gaps_overlap(&r->kv, t, WEST, 0));
+}
+
 #define TEST(name) \
 	cmocka_unit_test_setup_teardown(name, pair_setup, pair_teardown)
 
@@ -112,6 +148,8 @@ int main(void)
 		TEST(test_conflicts_without_a_delete_need_no_review),
 		TEST(test_a_delete_crosses_what_its_maker_has_not_seen),
 		TEST(test_a_delete_is_not_done_with_before_it_is_seen),
+		TEST(test_a_row_that_vanished_in_a_crossing_is_journaled),
+		TEST(test_gaps_overlap_only_if_both_sides_had_one),
 		TEST(test_nothing_is_noted_before_its_level),
 	};
 

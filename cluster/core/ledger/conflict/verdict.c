@@ -581,10 +581,12 @@ static bool proves_row(const struct ledger_turn *t,
 static bool has_vanished(const struct ledger_turn *t, const struct row *r,
 			 const struct ledger_claim *c)
 {
-	return r->is_known && (r->has & maker_bit(c->maker)) &&
-	       t->l->figures.n_parked_keys && !c->is_read && c->told &&
-	       c->told->is_insert && !image_is_delete(r->image) &&
-	       catalog_tells_inserts(t->w->catalog, c->maker);
+	if (!r->is_known || !(r->has & maker_bit(c->maker)) || c->is_read ||
+	    !c->told || !c->told->is_insert || image_is_delete(r->image) ||
+	    !catalog_tells_inserts(t->w->catalog, c->maker))
+		return false;
+	return t->l->figures.n_parked_keys ||
+	       (!r->is_read && doubt_may_have_cascaded(t, c->maker, r->index));
 }
 
 /* A change that was made without the head, a row that was read. */

@@ -242,10 +242,13 @@ static void decide_difference(struct ledger_turn *t, uint32_t target_id,
 }
 
 /* The row was missing because of a change that was captured after the report.
- * That change is resolved like any other. */
-static bool is_explained(const struct ledger_turn *t, const struct row *r,
+ * That change is resolved like any other. A restored target that applies the
+ * entry again may have lost such a change. */
+static bool is_explained(struct ledger_turn *t, const struct row *r,
 			 uint32_t target_id, const struct difference *d)
 {
+	if (t->w->level >= LEVEL_JOURNAL && d->index <= turn_seen(t, target_id))
+		return false;
 	return t->w->level >= LEVEL_RECONCILE && image_is_delete(d->existing) &&
 	       r->is_known && vvec_get(&r->vector, target_id) > d->index;
 }

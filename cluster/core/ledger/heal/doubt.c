@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/reconcile/verification.h"
 #include "proto/level.h"
 
 /* -- records --------------------------------------------------------------- */
@@ -11,6 +12,9 @@
  * a real one has GONE and SENT of what went to its connection, MOVED of what
  * that did without telling what went along, and the last two. */
 enum slot { CROSSED, GONE, MOVED, SENT, DONE_CROSSED, DONE_GONE, SLOT__N };
+/* In the record of a real apply task, the first slot has the entry with which
+ * its connection last left a gap. */
+static const enum slot GAP_LEFT = CROSSED;
 
 static struct key table_key(uint32_t table_id)
 {
@@ -154,6 +158,31 @@ void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c)
 		note_table(t, CROSSED);
 }
 
+bool doubt_may_have_cascaded(const struct ledger_turn *t,
+			     uint32_t connection_id, uint64_t index)
+{
+	const uint32_t sync_id = t->table->sync->id;
+	const struct key side = side_key(sync_id, connection_id);
+
+	return t->w->level >= LEVEL_JOURNAL &&
+	       read_slot(t->w->kv, side_key(sync_id, 0), CROSSED) >= index &&
+	       read_slot(t->w->kv, side, GONE) >
+		       read_slot(t->w->kv, side, DONE_GONE);
+}
+
+void doubt_note_gap(const struct ledger_world *w, uint32_t connection_id)
+{
+	const struct catalog_table *t;
+
+	if (w->level < LEVEL_JOURNAL)
+		return;
+	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
+		if (t->is_two_way && t->is_current &&
+		    (t->sources & catalog_bit(connection_id)))
+			raise_slot(w->kv, side_key(t->sync->id, connection_id),
+				   GAP_LEFT, w->index);
+}
+
 void doubt_forget(const struct ledger_world *w)
 {
 	struct key at = key_table(KEY_DOUBT_OF_TASK);
@@ -210,6 +239,30 @@ bool ledger_has_moved_silently(const struct kv *kv, uint32_t sync_id,
 	struct key key = side_key(sync_id, connection_id);
 
 	return read_slot(kv, key, MOVED) > read_slot(kv, key, DONE_GONE);
+}
+
+bool ledger_do_gaps_overlap(const struct kv *kv, const struct catalog_table *t,
+			    uint32_t connection_id, uint64_t restored_index)
+{
+	const connection_set own = catalog_bit(connection_id);
+	struct verification_table v;
+
+	verification_table_read(kv, t->table->id, &v);
+	const bool is_equal = !verification_n_differing(&v.result) &&
+			      !(t->sources & ~v.result.sides);
+	const uint64_t equal_index = is_equal ? v.result.begun_index : 0;
+	connection_set with_gap = 0;
+
+	for (connection_set rest = t->sources; rest; rest &= rest - 1) {
+		const uint32_t id = connection_first(rest);
+
+		if (read_slot(kv, side_key(t->sync->id, id), GAP_LEFT) >
+		    equal_index)
+			with_gap |= catalog_bit(id);
+	}
+	if (restored_index > equal_index)
+		return with_gap != 0;
+	return (with_gap & own) && (with_gap & ~own);
 }
 
 bool ledger_review_is_due(const struct kv *kv,

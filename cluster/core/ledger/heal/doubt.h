@@ -43,6 +43,12 @@ connection_set ledger_lagging(const struct kv *kv,
 			      const Synod__Definition__Sync *sync,
 			      uint64_t index);
 
+/* Have this side and another one both lost their positions since the table was
+ * last verified as equal? After a restore of the cluster, at restored_index,
+ * all sides resynchronize, so one lost position is enough. */
+bool ledger_do_gaps_overlap(const struct kv *kv, const struct catalog_table *t,
+			    uint32_t connection_id, uint64_t restored_index);
+
 /* The command. False: refused. */
 bool ledger_review(const struct ledger_world *w,
 		   const Synod__Command__Review *c);
