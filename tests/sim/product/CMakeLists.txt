@@ -2,7 +2,9 @@
 synod_program(synod-sim-product
   SOURCES api.c api_judge.c apply.c capture.c connector.c database.c judge.c log.c main.c member.c people.c runner.c service.c world.c
     breaker.c
+    excuse.c
     speculation.c
+    reconcile/alarm.c
     reconcile/backup.c
     reconcile/declaration.c
     reconcile/fault.c
@@ -25,7 +27,7 @@ synod_program(synod-sim-product
     reconcile/users.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/depot_audit.c
-  NEEDS synod_task synod_clerk synod_core)
+  NEEDS synod_task synod_clerk synod_core m)
 target_include_directories(synod-sim-product
   PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/core)
 
@@ -70,6 +72,8 @@ sim_test(sim.product_reconcile LABEL unit
 sim_test(sim.product_reconcile_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/reconcile/seeds.txt --reconcile)
+sim_test(sim.product_ceilings LABEL unit
+  COMMAND sh ${here}/ceilings.sh $<TARGET_FILE:synod-sim-product>)
 foreach(promise lagging refilled alternating planned)
   sim_test(sim.product_promise_${promise} LABEL unit
     COMMAND synod-sim-product --promise ${promise} --seeds 50 --covered)

@@ -111,8 +111,8 @@ static enum service_outcome change(struct world *w, const struct api_request *r,
 		return SERVICE_STALE;
 	*v = *now;
 	v->is_deleted = r->op == SERVICE_DELETE;
-	v->is_looked_for =
-		(r->has_image || v->is_deleted) && (is_guarded || !r->late_us);
+	v->is_overwrite = r->has_image || v->is_deleted;
+	v->is_blind = r->late_us && !is_guarded;
 	return SERVICE_DONE;
 }
 
@@ -188,7 +188,7 @@ static void write_version(struct world *w, struct api_version v)
 	if (!v.is_deleted)
 		v.image = database_next_image(w, v.image.uid);
 	v.is_theirs = true;
-	v.is_looked_for = false;
+	v.is_overwrite = false;
 	add_version(w, v, "user");
 	w->counts.api_edits++;
 }

@@ -27,10 +27,10 @@ struct api_version {
 	int64_t id, key, at_us;
 	bool has_key, is_deleted;
 	struct image image;
-	size_t before;  /* 0: the record begins here */
-	bool is_theirs; /* a person wrote the image */
-	/* We wrote over the one before, and could have known of it. */
-	bool is_looked_for;
+	size_t before;     /* 0: the record begins here */
+	bool is_theirs;    /* a person wrote the image */
+	bool is_overwrite; /* we replaced or deleted the previous image */
+	bool is_blind;     /* by a delayed request without a guard */
 };
 
 struct api_request {

@@ -1,16 +1,8 @@
 /* What must hold of the API, beside that it ends equal to the databases: no row
  * has two records (api.c looks at each create, too); in the end nothing is
  * asked but listings, and the book has no work left; and what a person wrote is
- * in the log, if we wrote over it.
- *
- * Three rules for databases cannot hold here:
- * - The bank is not whole at each moment, for rows are written one by one.
- * - The journal has each concurrent pair, but may have more. A person may write
- *   over a write of ours whose answer was lost, and nobody can tell that he saw
- *   it.
- * - A row may be written again, so none is counted: for the same reason, and
- *   where a group begins anew that had deleted its record.
- * And a late request without a guard writes over whatever came meanwhile. */
+ * in the log, if we wrote over it. The rules for databases that an API cannot
+ * keep are checked too, and counted as excuses. */
 #include "cluster/core/books.h"
 #include "connectors/clerk/clerk.h"
 #include "connectors/clerk/register.h"
@@ -146,7 +138,7 @@ static bool may_await_load(const struct world *w, const struct api_version *v)
 	for (const struct api_version *x = w->api->versions + 1; x < v; x++)
 		if (x->table_id == v->table_id && !x->is_theirs)
 			return false;
-	return w->is_lossy;
+	return w->gap_index != 0;
 }
 
 static void judge_told(struct world *w)
@@ -155,18 +147,54 @@ static void judge_told(struct world *w)
 	const bool *is_told = find_told(w);
 
 	for (size_t i = 1; i <= a->n_versions; i++) {
-		if (!a->versions[i].is_looked_for)
+		if (!a->versions[i].is_overwrite)
 			continue;
 		const struct api_version *v =
 			&a->versions[a->versions[i].before];
 
-		if (v->is_theirs && !is_told[v->image.uid] &&
-		    !may_await_load(w, v))
+		if (!v->is_theirs || is_told[v->image.uid])
+			continue;
+		if (a->versions[i].is_blind)
+			excuse_use(w, EXCUSE_API_LATE_WRITE, v->table_id,
+				   v->key);
+		else if (may_await_load(w, v))
+			excuse_use(w, EXCUSE_API_BEFORE_LOAD, v->table_id,
+				   v->key);
+		else
 			world_bad(w,
 				  "silence: table %u record %lld had uid %llu, "
 				  "which the log has not",
 				  v->table_id, (long long)v->id,
 				  (unsigned long long)v->image.uid);
+	}
+}
+
+/* -- whole transactions, written once ---------------------------------------
+ */
+static void judge_writes(struct world *w)
+{
+	const struct api *a = w->api;
+	bool *is_written =
+		arena_zero(&w->arena, w->next_uid + 1, sizeof *is_written);
+	int64_t sum = 0;
+
+	for (size_t i = 1; i <= a->n_versions; i++) {
+		const struct api_version *v = &a->versions[i];
+		const struct api_version *was =
+			v->before && !a->versions[v->before].is_deleted
+				? &a->versions[v->before]
+				: NULL;
+
+		if (v->is_theirs || v->is_deleted || (was && !v->is_overwrite))
+			continue;
+		if (is_written[v->image.uid])
+			excuse_use(w, EXCUSE_API_REWRITE, v->table_id, v->key);
+		is_written[v->image.uid] = true;
+		if (v->table_id != TABLE_BANK)
+			continue;
+		sum += v->image.amount - (was ? was->image.amount : 0);
+		if (sum != (int64_t)BANK_ACCOUNTS * BANK_EACH)
+			excuse_use(w, EXCUSE_API_PARTIAL, TABLE_BANK, v->key);
 	}
 }
 
@@ -183,4 +211,5 @@ void api_judge_end(struct world *w)
 		lay_down_table(w, &book, id);
 	clerk_book_clear(&book);
 	judge_told(w);
+	judge_writes(w);
 }

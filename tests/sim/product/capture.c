@@ -174,6 +174,7 @@ static int change_table(struct capture_handle *h, struct err *e)
 
 	if (t->table->id == TABLE_BANK)
 		return 0;
+	judge_note_gap(w);
 	w->counts.table_pauses++;
 	return err_set(e, ERR_SCHEMA, "table %s is another one",
 		       t->side->table);

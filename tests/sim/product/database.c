@@ -94,10 +94,10 @@ struct bytes database_values(struct world *w, int64_t key,
 bool database_image(struct bytes values, struct image *out)
 {
 	struct value_reader r = value_reader(values);
-	struct value v;
+	struct value key, v;
 	struct cargo name;
 
-	if (!value_read(&r, &v) || !value_read(&r, &v))
+	if (!value_read(&r, &key) || !value_read(&r, &v))
 		return false;
 	if (cargo_open(&v, &name) &&
 	    !map_get(contents, (struct bytes){name.digest, FINGERPRINT_BYTES},
@@ -146,7 +146,12 @@ void database_commit(struct world *w, struct database *d,
 	}
 	d->stream[d->n++] = *c;
 	w->counts.commits++;
-	judge_bank(w, d);
+	for (size_t i = 0; i < c->n; i++) {
+		if (c->ops[i].table_id == TABLE_BANK) {
+			judge_bank(w, d);
+			break;
+		}
+	}
 }
 
 enum { COPY_KEYS = 4 };

@@ -21,12 +21,21 @@ void judge_bank(struct world *w, const struct database *d)
 		sum += image.amount;
 		n++;
 	}
-	if (w->is_lossy)
-		return; /* half a transaction may be lost in a gap */
-	/* Before the load some of its rows may have come alone. */
-	if (n == BANK_ACCOUNTS && sum != BANK_ACCOUNTS * BANK_EACH)
+	if (n == 0 || (n == BANK_ACCOUNTS && sum == BANK_ACCOUNTS * BANK_EACH))
+		return;
+	if (n < BANK_ACCOUNTS)
+		excuse_use(w, EXCUSE_PARTIAL_IN_LOAD, TABLE_BANK, 0);
+	else if (w->dbs[1].lost)
+		excuse_use(w, EXCUSE_PARTIAL_AFTER_GAP, TABLE_BANK, 0);
+	else
 		world_bad(w, "the bank of %u holds %lld in %lld accounts",
 			  d->id, (long long)sum, (long long)n);
+}
+
+void judge_note_gap(struct world *w)
+{
+	if (!w->gap_index)
+		w->gap_index = w->n_log + 1;
 }
 
 /* -- quiet ----------------------------------------------------------------- */
@@ -227,12 +236,13 @@ struct oracle {
 	uint64_t heads[KEYS];  /* uid of the newest version */
 	uint32_t makers[KEYS]; /* whose capture told it */
 	uint32_t maker;        /* of the batch at hand */
-	bool is_blurred[KEYS]; /* a load took part: not followed */
+	bool is_blurred[KEYS]; /* a load took part */
+	bool is_dropped[KEYS]; /* after an excuse its history is unknown */
 	/* It was parked somewhere: when its letters are replayed nobody knows
 	 * any more what a target had of it, and the ledger says "conflict"
 	 * rather than lose one. */
 	bool is_doubtful[KEYS];
-	uint64_t next_conflict;
+	uint64_t last_conflicts[KEYS];
 };
 
 static uint64_t saw_of(const struct world *w, uint64_t uid)
@@ -262,17 +272,41 @@ static bool change_image(struct bytes whole, struct image *out)
 	       database_image(c.values, out);
 }
 
-/* The next conflict of the register in the journal. */
-static bool next_conflict(struct oracle *o, struct ledger_conflict *c)
+/* The next conflict between two writes to this row of the register. */
+static bool next_conflict(struct oracle *o, size_t k, struct ledger_conflict *c)
 {
-	while (ledger_next_conflict(&o->w->members[1].kv, o->next_conflict,
-				    c)) {
-		if (c->table_id == TABLE_REGISTER &&
-		    !o->is_blurred[key_number(c->key)])
+	while (ledger_next_conflict(&o->w->members[1].kv,
+				    o->last_conflicts[k] + 1, c)) {
+		if (c->table_id == TABLE_REGISTER && key_number(c->key) == k &&
+		    c->kind != CONFLICT_INITIAL)
 			return true;
-		o->next_conflict = c->id + 1;
+		o->last_conflicts[k] = c->id;
 	}
 	return false;
+}
+
+static void drop_row(struct oracle *o, enum excuse excuse, struct bytes key)
+{
+	o->is_dropped[key_number(key)] = true;
+	excuse_use(o->w, excuse, TABLE_REGISTER, key_value(key));
+}
+
+/* The journal disagrees with the writers' record about this row. */
+static void judge_mismatch(struct oracle *o, uint64_t index, struct bytes key,
+			   const char *what)
+{
+	struct world *w = o->w;
+
+	if (w->gap_index && index >= w->gap_index) {
+		drop_row(o, EXCUSE_JOURNAL_AFTER_GAP, key);
+	} else if (o->is_blurred[key_number(key)]) {
+		drop_row(o, EXCUSE_JOURNAL_AFTER_LOAD, key);
+	} else {
+		trace_key(w, TABLE_REGISTER, key_value(key));
+		world_bad(w, "entry %llu, key %lld: the journal %s",
+			  (unsigned long long)index, (long long)key_value(key),
+			  what);
+	}
 }
 
 /* Where a load had part in a row, who saw what is not known to its writers. */
@@ -313,33 +347,30 @@ static void judge_pair(struct oracle *o, uint64_t index, uint64_t head,
 
 	database_image(c->values, &made);
 	bool is_expected = head && !is_ancestor(o->w, head, made.uid);
-	bool is_there = next_conflict(o, &got) && got.index == index &&
+	bool is_there = next_conflict(o, k, &got) && got.index == index &&
 			bytes_compare(got.key, c->key) == 0 &&
 			change_image(got.b.change, &b) && b.uid == made.uid;
 	if (is_there) {
 		change_image(got.a.change, &a);
-		o->next_conflict = got.id + 1;
+		o->last_conflicts[k] = got.id;
 		o->w->counts.conflicts++;
 	}
 	o->heads[k] = made.uid;
 	o->makers[k] = o->maker;
-	if (is_there && (o->is_doubtful[k] || o->w->api))
-		is_expected = true;
-	/* Nobody is his own rival, save for what others had a part in. */
-	if (rival == o->maker)
-		is_expected = is_there;
-	if (is_there != is_expected)
-		trace_key(o->w, TABLE_REGISTER, key_value(c->key));
-	if (is_there != is_expected)
-		world_bad(o->w, "entry %llu: %llu against %llu %s",
-			  (unsigned long long)index,
-			  (unsigned long long)made.uid,
-			  (unsigned long long)head,
-			  is_expected ? "is not in the journal"
-				      : "is no conflict, the journal says so");
-	else if (is_there && a.uid != head)
-		world_bad(o->w, "entry %llu: another version in the journal",
-			  (unsigned long long)index);
+	if (is_there && a.uid != head)
+		judge_mismatch(o, index, c->key, "has another version");
+	else if (is_there && !is_expected && o->is_doubtful[k])
+		excuse_use(o->w, EXCUSE_EXTRA_CONFLICT, TABLE_REGISTER,
+			   key_value(c->key));
+	else if (is_there && !is_expected && o->w->api)
+		excuse_use(o->w, EXCUSE_API_EXTRA_CONFLICT, TABLE_REGISTER,
+			   key_value(c->key));
+	else if (is_expected && !is_there && o->w->counts.revisions)
+		drop_row(o, EXCUSE_CONFLICT_DROPPED, c->key);
+	else if (is_there != is_expected)
+		judge_mismatch(o, index, c->key,
+			       is_there ? "has a false conflict"
+					: "lacks a conflict");
 	/* What a person decided later is not what counted here. */
 	if (is_there && (got.resolved_us || got.is_a_winner)) {
 		o->heads[k] = a.uid;
@@ -396,7 +427,7 @@ static void judge_entry(struct oracle *o, uint64_t index)
 			size_t k = key_number(c.key);
 
 			if (c.table_id == TABLE_REGISTER &&
-			    txn.kind != TXN_LOAD && !o->is_blurred[k] &&
+			    txn.kind != TXN_LOAD && !o->is_dropped[k] &&
 			    !o->w->is_bad)
 				judge_pair(o, index, o->heads[k], &c);
 		}
@@ -405,16 +436,24 @@ static void judge_entry(struct oracle *o, uint64_t index)
 
 static void judge_journal(struct world *w)
 {
-	struct oracle o = {.w = w, .next_conflict = 1};
+	struct oracle o = {.w = w};
 	struct ledger_conflict left;
 
 	blur(&o);
 	doubt(&o);
 	for (uint64_t i = 1; i <= w->n_log; i++)
 		judge_entry(&o, i);
-	if (!w->is_bad && next_conflict(&o, &left))
-		world_bad(w, "conflict %llu of the journal is none",
-			  (unsigned long long)left.id);
+	for (uint64_t id = 1;
+	     !w->is_bad && ledger_next_conflict(&w->members[1].kv, id, &left);
+	     id = left.id + 1) {
+		const size_t k = key_number(left.key);
+
+		if (left.table_id == TABLE_REGISTER &&
+		    left.kind != CONFLICT_INITIAL && !o.is_dropped[k] &&
+		    left.id > o.last_conflicts[k])
+			judge_mismatch(&o, left.index, left.key,
+				       "has a false conflict");
+	}
 }
 
 /* What large values are kept of, and nothing else. */
@@ -435,6 +474,6 @@ void judge_end(struct world *w)
 		api_judge_end(w);
 	judge_equal(w);
 	judge_depots(w);
-	if (!w->is_bad && !w->is_lossy)
+	if (!w->is_bad)
 		judge_journal(w);
 }

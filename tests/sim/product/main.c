@@ -18,7 +18,7 @@ static const char help[] =
 	"[--api]\n"
 	"       synod-sim-product --reconcile [--fault NAME] ...\n"
 	"       synod-sim-product --promise NAME ...\n"
-	"       synod-sim-product --rules\n"
+	"       synod-sim-product --rules | --excuses\n"
 	"\n"
 	"Runs control state, ledger, placement and tasks of three nodes over "
 	"a\n"
@@ -34,10 +34,11 @@ static const char help[] =
 	"--promise: a directed scenario of --reconcile: lagging, refilled,\n"
 	"  alternating, planned, flags, switched, snapshot.\n"
 	"--covered: fail also when a kind of event never happened.\n"
-	"exit code: 0 no violation, 1 violations, 64 usage\n";
+	"--ceilings PERCENT: scale the ceilings of all excuses.\n"
+	"exit code: 0 passed, 1 violations or an exceeded ceiling, 64 usage\n";
 
 struct args {
-	uint64_t from, seeds;
+	uint64_t from, seeds, ceiling_percent;
 	struct rules_off off;
 	bool is_traced, is_until_bad, is_covered, has_api, has_veil;
 	bool reconciles, has_fault;
@@ -49,6 +50,7 @@ struct args {
 struct sum {
 	uint64_t violations, first_bad;
 	struct counts counts;
+	struct excuse_tally excuses[EXCUSE__N];
 };
 
 static bool rule_off(struct rules_off *off, const char *name)
@@ -102,6 +104,7 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 		scenario_run(w, a->promise);
 	else
 		world_run(w);
+	excuse_add_run(sum->excuses, w);
 	if (w->is_bad) {
 		fprintf(stderr, "violation seed=%llu %s%s%s\n",
 			(unsigned long long)seed,
@@ -115,7 +118,8 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	free(w);
 }
 
-static void print_sum(const struct args *a, const struct sum *sum)
+/* Returns false if an excuse has exceeded its ceiling. */
+static bool report_sum(const struct args *a, const struct sum *sum)
 {
 	printf("{\"seeds\":%llu,\"violations\":%llu,\"first_bad\":%llu",
 	       (unsigned long long)a->seeds,
@@ -147,7 +151,11 @@ static void print_sum(const struct args *a, const struct sum *sum)
 		WORLD_MODE_COUNTS(COUNT)
 	}
 #undef COUNT
+	printf(",");
+	const bool is_within = excuse_report(sum->excuses, a->ceiling_percent);
+
 	printf("}\n");
+	return is_within;
 }
 
 /* A campaign in which nothing of a kind happened has proved nothing of it. */
@@ -236,6 +244,8 @@ static bool parse(int option, struct args *a)
 	case 'o':
 		a->seeds = 1;
 		return parse_number(optarg, &a->from);
+	case 'C':
+		return parse_number(optarg, &a->ceiling_percent);
 	case 'w':
 		return rule_off(&a->off, optarg);
 	case 't':
@@ -281,9 +291,11 @@ int main(int argc, char **argv)
 		{"fault", required_argument, NULL, 'F'},
 		{"promise", required_argument, NULL, 'P'},
 		{"rules", no_argument, NULL, 'r'},
+		{"excuses", no_argument, NULL, 'e'},
+		{"ceilings", required_argument, NULL, 'C'},
 		{0},
 	};
-	struct args a = {.from = 1, .seeds = 100};
+	struct args a = {.from = 1, .seeds = 100, .ceiling_percent = 100};
 	struct sum sum = {0};
 	int option;
 
@@ -291,6 +303,10 @@ int main(int argc, char **argv)
 	while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (option == 'r')
 			return list_rules();
+		if (option == 'e') {
+			excuse_list();
+			return 0;
+		}
 		if (!parse(option, &a)) {
 			fputs(help, stderr);
 			return 64;
@@ -303,8 +319,9 @@ int main(int argc, char **argv)
 		if (sum.violations && a.is_until_bad)
 			break;
 	}
-	print_sum(&a, &sum);
+	const bool is_within = report_sum(&a, &sum);
+
 	if (a.is_covered && !is_covered(&sum.counts, &a))
 		return 1;
-	return sum.violations ? 1 : 0;
+	return sum.violations || !is_within ? 1 : 0;
 }

@@ -152,6 +152,7 @@ void people_revise(struct world *w)
 			generation = id / WORLD_TABLES + 1;
 	if (generation * WORLD_TABLES + WORLD_TABLES > WORLD_IDS)
 		return;
+	judge_note_gap(w);
 	world_declare(w, catalog_revision(c->catalog), generation);
 	w->counts.revisions++;
 }

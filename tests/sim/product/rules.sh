@@ -22,7 +22,7 @@ while read -r rule seeds mode; do
 	fi
 	out=$("$sim" ${mode:+"$mode"} --seeds "$seeds" --without "$rule" --until-bad 2>/dev/null)
 	code=$?
-	if [ $code -ne 1 ]; then
+	if [ $code -ne 1 ] || echo "$out" | grep -q '"violations":0,'; then
 		echo "$rule: no violation in $seeds seeds (exit $code)" >&2
 		bad=1
 		continue

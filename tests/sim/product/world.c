@@ -381,6 +381,7 @@ static void lose_stream(struct world *w)
 {
 	struct database *d = &w->dbs[1 + rng_below(&w->rng, WORLD_DBS)];
 
+	judge_note_gap(w);
 	d->lost = d->n;
 	d->boot++;
 }

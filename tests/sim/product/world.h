@@ -13,6 +13,7 @@
 #include "cluster/core/placement.h"
 #include "node/task/apply/apply.h"
 #include "node/task/capture/capture.h"
+#include "tests/sim/product/excuse.h"
 
 enum {
 	WORLD_NODES = 3,
@@ -91,10 +92,8 @@ struct rules_off {
 	X(flag_switches) X(flag_catch_ups) X(flag_switch_failovers) \
 	X(flag_catch_up_failovers) X(flag_job_writes) X(flag_partial_writes) \
 	X(flag_truncates) X(flag_replays)
-/* Too rare for --covered. All but the first are known limits of the product. */
-#define WORLD_RARE_COUNTS(X) \
-	X(manual_repairs) X(crossed_cascades) X(double_gap_revivals) \
-	X(letter_deadlocks)
+/* Too rare for --covered. */
+#define WORLD_RARE_COUNTS(X) X(manual_repairs)
 /* clang-format on */
 
 struct counts {
@@ -243,6 +242,7 @@ struct world {
 	/* Changes get lost to the capture (gaps, paused tables): no deletes
 	 * then, for a load does not tell of them, and no exact journal. */
 	bool is_lossy;
+	uint64_t gap_index; /* the next entry when that first happened, or 0 */
 	/* Rows are so large that all values but the key stand apart. */
 	bool has_cargo;
 	/* The third side is no database: api.h. */
@@ -272,6 +272,7 @@ struct world {
 	int64_t leader_change_us, plan_us;
 	struct map *saw; /* uid -> the uid that its writer saw */
 	struct counts counts;
+	uint64_t n_excused[EXCUSE__N];
 	bool is_bad;
 	char why[WORLD_WHY];
 };
@@ -381,6 +382,8 @@ uint64_t runner_floor(const struct runner *r);
 /* judge.c */
 bool judge_is_quiet(struct world *w);
 void judge_bank(struct world *w, const struct database *d);
+/* From now on, changes may be missing from the log. */
+void judge_note_gap(struct world *w);
 void judge_end(struct world *w);
 const char *judge_open(struct world *w);
 

@@ -218,9 +218,13 @@ static void run_old_job(struct world *w)
 
 	write.after.link = s->now.rows[PARENT][link].uid ? link : 0;
 	if (deletes)
-		write.after = (struct tuple){0};
+		write.after = (struct tuple){
+			.tombstone = oracle_write(
+				s, t, &write, WRITE_DELETES | WRITE_IS_UNSEEN)};
 	else if (owns_row)
 		write.after.uid = oracle_write(s, t, &write, WRITE_IS_UNSEEN);
+	else
+		alarm_note_cause(w, id, key, ALARM_UNCAPTURED);
 	world_trace(w, "JOB at %u: row %u/%u uid %u link %u", s->id, id, key,
 		    write.after.uid, write.after.link);
 	server_set(s, t, &write, false);

@@ -53,7 +53,7 @@ static size_t period_of(const struct modes *m, uint64_t index)
 	return n;
 }
 
-static bool is_in_shadow(const struct modes *m)
+bool modes_is_in_shadow(const struct modes *m)
 {
 	return m->n_switches % 2 == 1;
 }
@@ -181,13 +181,13 @@ static void note_revision(const struct member *node, uint64_t index)
 	struct modes *m = &node->w->scenario->modes;
 
 	if (sync_is_shadow(catalog_sync(node->control.catalog, SYNC_BANK)) ==
-	    is_in_shadow(m))
+	    modes_is_in_shadow(m))
 		return;
 	CHECK(m->n_switches < MODES_SWITCHES);
 	m->switches[m->n_switches++] = index;
 	memset(m->is_stopped, 0, sizeof m->is_stopped);
 	world_trace(node->w, "MODE %s after entry %" PRIu64,
-		    is_in_shadow(m) ? "shadow" : "live", index);
+		    modes_is_in_shadow(m) ? "shadow" : "live", index);
 }
 
 void modes_decided(const struct member *m, uint64_t index)
@@ -293,7 +293,8 @@ static void end_live(struct world *w)
 	int n_live = 0;
 
 	for (int i = 0; !w->is_bad && n_live < 3; i++) {
-		n_live = is_in_shadow(&w->scenario->modes) ? 0 : n_live + 1;
+		n_live = modes_is_in_shadow(&w->scenario->modes) ? 0
+								 : n_live + 1;
 		if (n_live == 0)
 			propose_mode(w, false);
 		if (i == MODES_PATIENCE)
@@ -305,15 +306,13 @@ static void end_live(struct world *w)
 void modes_run(struct world *w)
 {
 	w->is_calm = false;
-	/* Changes that shadow mode left out are a cause for differences. */
-	w->counts.unseen_edits++;
 	for (int64_t n = rng_range(&w->rng, 1, 8); n > 0 && !w->is_bad; n--) {
 		const int64_t most_ms = world_chance(w, 0.3) ? 100 : 5000;
 
 		run_period(w, rng_range(&w->rng, 1, most_ms) * MODES_MS_US);
 		if (world_chance(w, 0.2))
 			people_pause(w, SYNC_BANK, 0, world_chance(w, 0.5));
-		propose_mode(w, !is_in_shadow(&w->scenario->modes));
+		propose_mode(w, !modes_is_in_shadow(&w->scenario->modes));
 	}
 	end_live(w);
 	people_mend(w);

@@ -35,5 +35,6 @@ void modes_run(struct world *w);
 void modes_decided(const struct member *m, uint64_t index);
 /* An apply task is about to commit these rows. */
 void modes_applied(const struct server *s, const struct apply_group *g);
+bool modes_is_in_shadow(const struct modes *m);
 
 #endif

@@ -29,11 +29,24 @@ uint32_t oracle_write(const struct server *s, const struct transaction *t,
 		.stamp_us = t->stamp_us,
 		.is_delete = flags & WRITE_DELETES,
 		.is_unseen = flags & WRITE_IS_UNSEEN,
+		.is_hidden = flags & WRITE_IS_CASCADE,
 		.is_unpublished = s->is_unpublished[write->table_id]};
+	if ((flags & WRITE_IS_UNSEEN) || s->is_unpublished[write->table_id])
+		alarm_note_cause(s->w, write->table_id, write->key,
+				 ALARM_UNCAPTURED);
+	else if (flags & WRITE_IS_CASCADE)
+		alarm_note_cause(s->w, write->table_id, write->key,
+				 ALARM_CASCADED);
+	else if (flags & WRITE_DELETES)
+		alarm_note_cause(s->w, write->table_id, write->key,
+				 ALARM_DELETED);
 	world_trace(s->w, "USER of %u %s row %u/%u uid %u link %u over %u%s",
 		    s->id, flags & WRITE_DELETES ? "deletes" : "puts",
 		    write->table_id, write->key, uid, write->after.link,
-		    replaced, flags & WRITE_IS_UNSEEN ? " unseen" : "");
+		    replaced,
+		    flags & WRITE_IS_UNSEEN    ? " unseen"
+		    : flags & WRITE_IS_CASCADE ? " by cascade"
+					       : "");
 	return uid;
 }
 
@@ -52,6 +65,39 @@ static bool is_compared(const struct apply_row *row, bool was_deleted)
 {
 	return row->kind == TXN_RESTORE ||
 	       (row->kind == TXN_HEAL && !was_deleted);
+}
+
+/* Was the version written after the log had this delivery? */
+static bool is_newer_than(const struct world *w, const struct version *v,
+			  const struct apply_row *row)
+{
+	return v->stamp_us >=
+	       w->log[row->index].at_us + world_wall(w) - w->now_us;
+}
+
+/* What replaces a row that the group does not name is a cascade or a TRUNCATE.
+ */
+static enum excuse excuse_on_replica(const struct world *w,
+				     const struct version *v,
+				     const struct apply_row *named,
+				     const struct apply_group *g)
+{
+	for (const struct apply_row *row = g->rows; row < g->rows + g->n;
+	     row++) {
+		const enum change_op op = row->change.op;
+
+		if (named ? row != named
+			  : op != CHANGE_DELETE && op != CHANGE_ABSENT &&
+				    op != CHANGE_TRUNCATE)
+			continue;
+		if (row->kind != TXN_HEAL && row->kind != TXN_RESTORE &&
+		    row->kind != TXN_LOAD)
+			return w->scenario->promise ? EXCUSE_OLD_JOB_WRITE
+						    : EXCUSE_REPLICA_WRITE;
+		if (is_newer_than(w, v, row))
+			return EXCUSE_REPLICA_RACE;
+	}
+	return EXCUSE_NONE;
 }
 
 static void note_overwritten(const struct server *s, uint32_t table_id,
@@ -73,13 +119,17 @@ static void note_overwritten(const struct server *s, uint32_t table_id,
 		v->is_repaired = true;
 		return;
 	}
-	v->is_reread |= row < end && row->kind == TXN_HEAL && !was->uid &&
-			s->has_had_gap;
-	if (row < end && is_compared(row, !was->uid))
+	if (!scenario_is_two_way(table_id)) {
+		v->excuse =
+			excuse_on_replica(s->w, v, row < end ? row : NULL, g);
+		return;
+	}
+	if (row < end && is_compared(row, !was->uid) &&
+	    !(v->is_unseen && is_newer_than(s->w, v, row)))
 		return;
 	v->is_replaced |= v->server_id == s->id;
 	v->is_overwritten |=
-		v->is_unseen ||
+		v->is_unseen || v->is_hidden ||
 		(v->is_unpublished && !progress_is_resynchronized(s, table_id));
 }
 
@@ -113,47 +163,104 @@ void oracle_cascaded(struct world *w, uint32_t uid)
 	for (uint32_t id = 1; id <= s->n_servers; id++)
 		has_gap |= progress_is_resynchronized(&s->servers[id],
 						      v->table_id);
+	v->is_crossed |= !has_gap && scenario_is_two_way(v->table_id);
 	v->is_cascaded = true;
-	v->is_crossed |= !has_gap;
+	alarm_note_cause(w, v->table_id, v->key, ALARM_CASCADED);
 }
 
-/* Only one fault, on the source of a one-way sync: then nothing but the order
- * of the resynchronization can be in the way. */
 void oracle_refused(const struct server *s, const struct apply_row *row)
 {
-	const struct counts *n = &s->w->counts;
+	const uint32_t id = row->change.table_id;
+	const uint32_t key = server_key_number(row->change.key);
+	uint64_t *last_index = &s->w->scenario->oracle.blocked_index[id][key];
 
-	if (row->kind == TXN_HEAL &&
-	    !scenario_is_two_way(row->change.table_id) &&
-	    s->w->scenario->fault == FAULT_POSITION && n->gaps == 1)
+	if (row->kind != TXN_HEAL || *last_index == row->index)
+		return;
+	*last_index = row->index;
+	if (scenario_is_two_way(id))
+		excuse_use(s->w, EXCUSE_DELETE_BLOCKED, id, key);
+	else
 		world_bad(s->w,
-			  "order: row %u/%u is deleted before its children",
-			  row->change.table_id,
-			  server_key_number(row->change.key));
+			  "order: row %u/%u is deleted before its children", id,
+			  key);
 }
 
-static bool has_cause(const struct counts *n)
+static void note_rejected(struct world *w, const Synod__Command__DeadLetter *d)
 {
-	return n->unseen_edits || n->unseen_truncates || n->swaps ||
-	       n->letters || n->cascades;
+	const struct change c =
+		image_decode((struct bytes){d->change.data, d->change.len});
+
+	w->scenario->oracle.was_refused[c.table_id][server_key_number(c.key)] =
+		true;
+	alarm_note_cause(w, c.table_id, server_key_number(c.key),
+			 ALARM_REJECTED);
 }
 
-/* Without an unseen change, only a constraint can keep the sides apart. */
+static void check_healed(struct world *w, uint32_t server_id,
+			 const struct change *c)
+{
+	const uint32_t key = server_key_number(c->key);
+
+	if (!scenario_is_two_way(c->table_id) ||
+	    w->scenario->servers[server_id].has_had_gap)
+		return;
+	if (w->scenario->oracle.was_refused[c->table_id][key])
+		excuse_use(w, EXCUSE_REJECTED_ROW_RESENT, c->table_id, key);
+	else
+		world_bad(w, "overruled: row %u/%u by server %u", c->table_id,
+			  key, server_id);
+}
+
+static void note_logged(struct oracle *o, const struct change *c)
+{
+	if (server_uid(c))
+		o->versions[server_uid(c)].is_logged = true;
+	if (c->op != CHANGE_DELETE && c->op != CHANGE_TRUNCATE)
+		return;
+	/* By its time, which includes the cascades of the transaction. */
+	for (size_t uid = 1; uid <= o->n; uid++)
+		if (o->versions[uid].stamp_us == c->stamp_us &&
+		    o->versions[uid].table_id == c->table_id &&
+		    (!c->key.len ||
+		     o->versions[uid].key == server_key_number(c->key)))
+			o->versions[uid].is_logged = true;
+}
+
+static void read_batch(struct world *w, const Synod__Command__Batch *b)
+{
+	struct change_reader r;
+	struct change_txn txn;
+	struct change c;
+
+	change_reader_init(&r, (struct bytes){b->changes.data, b->changes.len});
+	while (change_next_txn(&r, &txn) > 0) {
+		while (change_next(&r, &c) > 0) {
+			note_logged(&w->scenario->oracle, &c);
+			if (c.op == CHANGE_DELETE)
+				alarm_clear_cause(w, c.table_id,
+						  server_key_number(c.key),
+						  ALARM_DELETED);
+			if (txn.kind == TXN_HEAL)
+				check_healed(w, task_connection(b->task_id),
+					     &c);
+		}
+	}
+}
+
 void oracle_decided(const struct member *m, uint64_t index)
 {
 	struct world *w = m->w;
-	const struct scenario *s = w->scenario;
-	struct verification_table v;
+	const struct entry *e = &w->log[index];
 
-	if (has_cause(&w->counts) ||
-	    !is_command(w, index, SYNOD__COMMAND__COMMAND__BODY_VERIFIED))
+	if (e->is_refused)
 		return;
-	for (uint32_t id = s->first_table; id <= s->last_table; id++) {
-		verification_table_read(&m->kv, id, &v);
-		if (verification_n_differing(&v.result))
-			world_bad(w, "alarm: entry %" PRIu64 " about table %u",
-				  index, id);
-	}
+	if (e->view.kind == COMMAND_BATCH)
+		read_batch(w, &e->view.batch);
+	else if (is_command(w, index,
+			    SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER))
+		note_rejected(w, e->view.tree->dead_letter);
+	else if (is_command(w, index, SYNOD__COMMAND__COMMAND__BODY_VERIFIED))
+		alarm_check(m, index);
 }
 
 void oracle_discard(const struct server *s, int64_t stamp_us)
@@ -163,23 +270,6 @@ void oracle_discard(const struct server *s, int64_t stamp_us)
 	for (size_t uid = 1; uid <= o->n; uid++)
 		if (o->versions[uid].stamp_us > stamp_us)
 			o->versions[uid].lost_at |= catalog_bit(s->id);
-}
-
-static uint32_t key_of_image(struct bytes image)
-{
-	struct change c;
-
-	return change_decode(image, &c) ? 0 : server_key_number(c.key);
-}
-
-void oracle_resolved(struct world *w, const struct ledger_conflict *c)
-{
-	int64_t *times = w->scenario->oracle.resolved_us[c->table_id];
-
-	if (c->kind != CONFLICT_UNIQUE)
-		return;
-	times[key_of_image(c->a.change)] = world_wall(w);
-	times[key_of_image(c->b.change)] = world_wall(w);
 }
 
 /* -- what the cluster has recorded ----------------------------------------- */
@@ -221,97 +311,41 @@ static void read_journal(struct world *w, const struct kv *kv)
 	}
 }
 
-static void note_logged(struct oracle *o, const struct change *c)
-{
-	if (server_uid(c))
-		o->versions[server_uid(c)].is_logged = true;
-	if (c->op != CHANGE_DELETE && c->op != CHANGE_TRUNCATE)
-		return;
-	/* By its time, which includes the cascades of the transaction. */
-	for (size_t uid = 1; uid <= o->n; uid++)
-		if (o->versions[uid].stamp_us == c->stamp_us &&
-		    o->versions[uid].table_id == c->table_id &&
-		    (!c->key.len ||
-		     o->versions[uid].key == server_key_number(c->key)))
-			o->versions[uid].is_logged = true;
-}
-
-/* A dead letter of a parent may wait for any of its children. */
-static bool is_near_letter(const struct oracle *o, const struct change *c)
-{
-	const uint32_t parent_id = (c->table_id - 1) | 1;
-
-	for (uint32_t key = 1; key <= SERVER_KEYS; key++)
-		if (o->was_refused[parent_id][key] ||
-		    (c->table_id == parent_id &&
-		     o->was_refused[parent_id + 1][key]))
-			return true;
-	return o->was_refused[c->table_id][server_key_number(c->key)];
-}
-
-static void note_refused(struct oracle *o, const Synod__Command__DeadLetter *d)
-{
-	struct change c;
-
-	if (change_decode((struct bytes){d->change.data, d->change.len}, &c) ==
-	    0)
-		o->was_refused[c.table_id][server_key_number(c.key)] = true;
-}
-
-static void check_healed(struct world *w, const Synod__Command__Batch *b,
-			 const struct change *c)
-{
-	const uint32_t id = task_connection(b->task_id);
-
-	/* The row of a dead letter is looked up and sent in the same way. */
-	if (scenario_is_two_way(c->table_id) &&
-	    !is_near_letter(&w->scenario->oracle, c) &&
-	    !w->scenario->servers[id].has_had_gap)
-		world_bad(w, "overruled: row %u/%u by server %u", c->table_id,
-			  server_key_number(c->key), id);
-}
-
-static void read_log(struct world *w)
-{
-	struct change_reader r;
-	struct change_txn txn;
-	struct change c;
-
-	for (size_t index = 1; index <= w->n_log; index++) {
-		const struct entry *e = &w->log[index];
-		const Synod__Command__Batch *b = &e->view.batch;
-
-		if (is_command(w, index,
-			       SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER))
-			note_refused(&w->scenario->oracle,
-				     e->view.tree->dead_letter);
-		if (e->view.kind != COMMAND_BATCH || e->is_refused ||
-		    !e->is_decided)
-			continue;
-		change_reader_init(
-			&r, (struct bytes){b->changes.data, b->changes.len});
-		while (change_next_txn(&r, &txn) > 0) {
-			while (change_next(&r, &c) > 0) {
-				note_logged(&w->scenario->oracle, &c);
-				if (txn.kind == TXN_HEAL)
-					check_healed(w, b, &c);
-			}
-		}
-	}
-}
-
 void oracle_abandon(struct world *w, const struct kv *kv)
 {
 	struct oracle *o = &w->scenario->oracle;
 
 	read_journal(w, kv);
-	read_log(w);
 	for (size_t uid = 1; uid <= o->n; uid++)
 		o->versions[uid].is_abandoned |= o->versions[uid].is_replaced &&
 						 !o->versions[uid].is_logged;
 }
 
 /* -- the verdict ----------------------------------------------------------- */
+bool oracle_has_two_gaps(const struct world *w)
+{
+	uint32_t n = 0;
+
+	for (uint32_t id = 1; id <= w->scenario->n_servers; id++)
+		n += w->scenario->servers[id].has_had_gap;
+	return n >= 2;
+}
+
+uint32_t oracle_differing_server(const struct world *w, uint32_t table_id,
+				 uint32_t key)
+{
+	const struct scenario *s = w->scenario;
+	const struct tuple *a = &s->servers[1].now.rows[table_id][key];
+
+	for (uint32_t id = 2; id <= s->n_servers; id++) {
+		const struct tuple *b = &s->servers[id].now.rows[table_id][key];
+
+		if (a->uid != b->uid || a->link != b->link)
+			return id;
+	}
+	return 0;
+}
+
 const char *oracle_difference(const struct world *w)
 {
 	static char text[WORLD_WHY];
@@ -319,20 +353,15 @@ const char *oracle_difference(const struct world *w)
 
 	for (uint32_t t = s->first_table; t <= s->last_table; t++) {
 		for (uint32_t key = 1; key <= SERVER_KEYS; key++) {
-			const struct tuple *a = &s->servers[1].now.rows[t][key];
+			const uint32_t id = oracle_differing_server(w, t, key);
 
-			for (uint32_t id = 2; id <= s->n_servers; id++) {
-				const struct tuple *b =
-					&s->servers[id].now.rows[t][key];
-
-				if (a->uid == b->uid && a->link == b->link)
-					continue;
-				snprintf(
-					text, sizeof text,
-					"row %u/%u is uid %u at 1 and %u at %u",
-					t, key, a->uid, b->uid, id);
-				return text;
-			}
+			if (!id)
+				continue;
+			snprintf(text, sizeof text,
+				 "row %u/%u is uid %u at 1 and %u at %u", t,
+				 key, s->servers[1].now.rows[t][key].uid,
+				 s->servers[id].now.rows[t][key].uid, id);
+			return text;
 		}
 	}
 	return NULL;
@@ -350,18 +379,16 @@ static bool is_lost(const struct world *w, const struct version *v)
 	       ((v->lost_at & catalog_bit(v->server_id)) && !v->is_logged);
 }
 
-static bool is_excused(const struct oracle *o, const struct version *v)
+/* Why Synod may have replaced this version without a journal entry. */
+static enum excuse find_excuse(const struct version *v)
 {
-	/* Nothing hinted at the write, and an ordinary replicated change
-	 * replaced it before a comparison had read it. */
 	if (v->is_overwritten && !v->is_logged)
-		return true;
-	/* It lost a conflict that the old cluster had not journaled yet. The
-	 * restored one cannot tell it from those that were. */
+		return v->is_unseen || v->is_unpublished
+			       ? EXCUSE_UNCAPTURED_WRITE
+			       : EXCUSE_UNLOGGED_CASCADE;
 	if (v->is_abandoned)
-		return true;
-	/* An operator chose between two rows with the same unique value. */
-	return v->stamp_us <= o->resolved_us[v->table_id][v->key];
+		return EXCUSE_LOST_WITH_CLUSTER;
+	return v->excuse;
 }
 
 /* final: the uid of the row at the end. */
@@ -371,17 +398,10 @@ static bool is_accounted(const struct oracle *o, uint32_t uid, uint32_t final)
 
 	if (!v->is_delete)
 		return uid == final || v->is_journaled;
+	if (!scenario_is_two_way(v->table_id) && !v->is_repaired)
+		return true;
 	return !final || o->versions[final].insert != v->insert ||
 	       o->journaled_us[v->table_id][v->key] >= v->stamp_us;
-}
-
-/* Here the product could write a journal entry, and does not. They are counted;
- * docs/internals/testing.md describes them. */
-static bool is_known_limit(struct world *w, const struct version *v)
-{
-	w->counts.crossed_cascades += v->is_crossed;
-	w->counts.double_gap_revivals += v->is_reread;
-	return v->is_crossed || v->is_reread;
 }
 
 static void judge_version(struct world *w, uint32_t uid)
@@ -391,23 +411,32 @@ static void judge_version(struct world *w, uint32_t uid)
 	const uint32_t final =
 		w->scenario->servers[1].now.rows[v->table_id][v->key].uid;
 
-	v->is_settled |= is_accounted(o, uid, final) || is_excused(o, v);
-	v->is_settled =
-		v->is_settled || (!is_lost(w, v) && is_known_limit(w, v));
-	if (v->is_settled && v->replaced)
-		o->versions[v->replaced].is_settled = true;
-	/* The unseen writes under an overwritten one are lost with it. */
+	const enum excuse excuse = find_excuse(v);
+
+	/* What hid this write also hid the earlier ones that it replaced. */
 	if (v->replaced && v->is_overwritten && !v->is_logged &&
-	    o->versions[v->replaced].is_unseen)
+	    (o->versions[v->replaced].is_unseen ||
+	     o->versions[v->replaced].is_unpublished))
 		o->versions[v->replaced].is_overwritten = true;
-	if (v->is_settled && v->tombstone && is_excused(o, v))
-		o->versions[v->tombstone].is_settled = true;
-	if (!v->is_settled && !is_lost(w, v))
+	if (v->tombstone && excuse)
+		o->versions[v->tombstone].excuse = excuse;
+	if (v->is_settled || is_accounted(o, uid, final)) {
+		o->versions[v->replaced].is_settled = true;
+	} else if (excuse) {
+		excuse_use(w, excuse, v->table_id, v->key);
+		o->versions[v->replaced].is_settled = true;
+	} else if (is_lost(w, v)) {
+		excuse_use(w, EXCUSE_LOST_WITH_SERVER, v->table_id, v->key);
+	} else if (v->is_crossed) {
+		excuse_use(w, EXCUSE_CROSSED_CASCADE, v->table_id, v->key);
+		o->versions[v->replaced].is_settled = true;
+	} else {
 		world_bad(w, "%s: row %u/%u uid %u of server %u",
 			  v->is_delete     ? "revived"
 			  : v->is_cascaded ? "cascaded"
 					   : "undone",
 			  v->table_id, v->key, uid, v->server_id);
+	}
 }
 
 void oracle_judge(struct world *w)
@@ -415,10 +444,8 @@ void oracle_judge(struct world *w)
 	struct oracle *o = &w->scenario->oracle;
 
 	read_journal(w, &w->members[1].kv);
-	read_log(w);
 	for (uint32_t uid = (uint32_t)o->n; uid > 0; uid--)
 		if (scenario_is_two_way(o->versions[uid].table_id) ||
-		    (o->versions[uid].server_id != 1 &&
-		     o->versions[uid].is_repaired))
+		    o->versions[uid].server_id != 1)
 			judge_version(w, uid);
 }

@@ -93,6 +93,42 @@ const char *progress_pending(struct world *w)
 	return what || oracle_difference(w) ? what : pending_verification(w);
 }
 
+/* Does a foreign key forbid deleting this parent row on some server? */
+static bool is_referenced(const struct scenario *s, struct bytes image)
+{
+	const struct change c = image_decode(image);
+
+	if (!s->constraints.has_foreign_key ||
+	    s->constraints.on_delete == REFERENCE_CASCADE)
+		return false;
+	for (uint32_t id = 1; id <= s->n_servers; id++)
+		if (server_find_link(&s->servers[id].now, c.table_id + 1,
+				     server_key_number(c.key), 0))
+			return true;
+	return false;
+}
+
+/* The change of `conflict resolve --set` that clears the unique column. */
+static ProtobufCBinaryData clear_link(struct world *w,
+				      const struct ledger_conflict *c)
+{
+	struct value values[SERVER_FIELDS];
+	struct value_buf buf = {0};
+
+	server_values(server_key_number(c->key), &(struct tuple){0}, values);
+	values[1].state = VALUE_ABSENT;
+	change_encode(&buf, &(struct change_row){.op = CHANGE_PATCH,
+						 .table_id = c->table_id,
+						 .key = c->key,
+						 .values = values,
+						 .n_values = SERVER_FIELDS});
+	const ProtobufCBinaryData change = {
+		buf.len, arena_copy(&w->arena, buf.data, buf.len)};
+
+	value_buf_free(&buf);
+	return change;
+}
+
 /* Without force, so a row that has changed since is kept as it is. */
 static void resolve_conflict(struct world *w, const struct ledger_conflict *c)
 {
@@ -102,12 +138,17 @@ static void resolve_conflict(struct world *w, const struct ledger_conflict *c)
 	body.conflict_id = c->id;
 	body.is_kept = c->kind != CONFLICT_UNIQUE && world_chance(w, 0.5);
 	body.is_forced = c->kind == CONFLICT_UNIQUE;
-	if (!body.is_kept)
+	/* A pick deletes one of the two rows, which their children can forbid.
+	 */
+	if (c->kind == CONFLICT_UNIQUE &&
+	    is_referenced(w->scenario, c->a.change) &&
+	    is_referenced(w->scenario, c->b.change))
+		body.change = clear_link(w, c);
+	else if (!body.is_kept)
 		body.connection_id = world_chance(w, 0.5) ? c->a.connection_id
 							  : c->b.connection_id;
 	body.author = command_text("ann");
 	body.time_us = world_wall(w);
-	oracle_resolved(w, c);
 	log_body(w, &body.base);
 	w->counts.resolves++;
 }
@@ -133,30 +174,6 @@ static void confirm_repair(struct world *w, uint32_t table_id)
 	body.time_us = world_wall(w);
 	log_body(w, &body.base);
 	w->counts.manual_repairs++;
-}
-
-void progress_discard(struct world *w)
-{
-	uint64_t ids[WORLD_TABLES * SERVER_KEYS * 16];
-	Synod__Command__Letters body;
-	struct ledger_letter l;
-
-	synod__command__letters__init(&body);
-	for (uint64_t id = 1; body.n_ids < sizeof ids / sizeof *ids &&
-			      ledger_next_letter(&leader_of(w)->kv, id, &l);
-	     id = l.id + 1) {
-		ids[body.n_ids++] = l.id;
-		if (l.code == ERR_EXISTS && scenario_is_two_way(l.table_id))
-			users_free_value(w, l.table_id,
-					 server_key_number(l.key));
-	}
-	if (body.n_ids == 0)
-		return;
-	body.ids = ids;
-	body.author = command_text("ann");
-	body.time_us = world_wall(w);
-	log_body(w, &body.base);
-	w->counts.letter_deadlocks++;
 }
 
 void progress_resolve(struct world *w)

@@ -352,7 +352,10 @@ static void check_snapshot(struct world *w, const Synod__Command__Batch *b)
 					  "foreign: a snapshot has row %u/%u",
 					  c.table_id, key);
 			if (*last == b->snapshot->id &&
-			    s->search != SEARCH_SCAN)
+			    s->search == SEARCH_SCAN)
+				excuse_use(w, EXCUSE_SNAPSHOT_RESTARTED,
+					   c.table_id, key);
+			else if (*last == b->snapshot->id)
 				world_bad(w,
 					  "twice: a snapshot repeats row %u/%u",
 					  c.table_id, key);

@@ -9,7 +9,6 @@ enum {
 	/* Longer than any delay after which the product acts by itself. */
 	QUIET_US = 8 * SECOND_US,
 	DRAIN_US = 150 * SECOND_US,
-	DISCARD_US = 90 * SECOND_US,
 	OPERATOR_US = 2 * SECOND_US,
 	REPLAY_US = 20 * SECOND_US,
 };
@@ -202,8 +201,6 @@ static void drain(struct world *w)
 			progress_resolve(w);
 		if ((w->now_us - from_us) % REPLAY_US == 0)
 			people_mend(w);
-		if (w->now_us - from_us == DISCARD_US)
-			progress_discard(w);
 		if (busy_us - from_us < DRAIN_US)
 			continue;
 		if (pending || !difference)

@@ -5,6 +5,7 @@
 #ifndef TESTS_SIM_PRODUCT_RECONCILE_SCENARIO_H
 #define TESTS_SIM_PRODUCT_RECONCILE_SCENARIO_H
 
+#include "tests/sim/product/reconcile/alarm.h"
 #include "tests/sim/product/reconcile/flags.h"
 #include "tests/sim/product/reconcile/modes.h"
 #include "tests/sim/product/reconcile/oracle.h"
@@ -51,6 +52,7 @@ struct scenario {
 	uint64_t floor;
 	struct backup backup;
 	struct oracle oracle;
+	struct alarm_row alarms[WORLD_TABLES + 1][SERVER_KEYS + 1];
 	struct cutover cutover;
 	struct modes modes;
 	/* Of each row: the last incremental snapshot that has sent it. */
@@ -86,8 +88,6 @@ void users_fill(struct world *w);
 void users_write(struct world *w);
 /* Empties a table that no row references. */
 void users_truncate(struct server *s, uint32_t table_id);
-/* The parent row gives up its unique value. */
-void users_free_value(struct world *w, uint32_t table_id, uint32_t key);
 /* These change a table, and no stream shows it. */
 void users_edit_unseen(struct server *s, uint32_t table_id);
 void users_put_unseen(struct server *s, uint32_t table_id, uint32_t key);
@@ -121,9 +121,6 @@ const char *progress_pending(struct world *w);
 /* Decides open conflicts, and confirms repairs that are held, as an operator
  * would. */
 void progress_resolve(struct world *w);
-/* Dead letters that wait for each other keep a repair from their rows. The
- * operator discards them, and ends each clash of unique values by hand. */
-void progress_discard(struct world *w);
 
 /* -- trace.c --------------------------------------------------------------- */
 /* For --trace: the entry was just decided by this node. */

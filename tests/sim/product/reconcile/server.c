@@ -60,6 +60,7 @@ void server_commit(struct server *s, struct transaction *t)
 	s->stream = mem_room(s->stream, s->n, &s->cap, sizeof *s->stream);
 	s->stream[s->n++] = t;
 	s->w->counts.commits++;
+	alarm_follow(s->w);
 	scenario_wake_capture(s->w, s->id);
 }
 
@@ -116,6 +117,7 @@ void server_rewind(struct server *s, struct timeline to)
 		s->first = s->n;
 	for (uint32_t id = 1; id <= WORLD_TABLES; id++)
 		s->touches[id]++;
+	alarm_follow(s->w);
 }
 
 /* -- rows in the forms of the product -------------------------------------- */

@@ -32,9 +32,8 @@ static void remove_row(struct user *u, uint32_t table_id, uint32_t key,
 		return;
 	write.after.tombstone = oracle_write(
 		u->s, u->t, &write,
-		WRITE_DELETES |
-			(u->is_unseen || how == REMOVAL_HIDDEN ? WRITE_IS_UNSEEN
-							       : 0));
+		WRITE_DELETES | (u->is_unseen ? WRITE_IS_UNSEEN : 0) |
+			(how == REMOVAL_HIDDEN ? WRITE_IS_CASCADE : 0));
 	server_set(u->s, u->t, &write, how == REMOVAL_LOGGED && !u->is_unseen);
 }
 
@@ -158,25 +157,6 @@ void users_truncate(struct server *s, uint32_t table_id)
 
 	truncate_table(&u, table_id);
 	server_commit(s, u.t);
-}
-
-void users_free_value(struct world *w, uint32_t table_id, uint32_t key)
-{
-	struct scenario *s = w->scenario;
-	struct write write = {.table_id = table_id, .key = key};
-
-	for (uint32_t id = 1; id <= s->n_servers; id++) {
-		struct server *server = &s->servers[id];
-
-		if (!server->now.rows[table_id][key].link)
-			continue;
-		struct transaction *t = server_begin(server);
-
-		write.after.uid = oracle_write(server, t, &write, 0);
-		server_set(server, t, &write, true);
-		server_commit(server, t);
-		return;
-	}
 }
 
 void users_edit_unseen(struct server *s, uint32_t table_id)
