@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/part/part.h"
+#include "proto/level.h"
 
 /* A change of the restored side, or several in a row. */
 struct edit {
@@ -464,6 +465,13 @@ static bool take_at_rest(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
+/* If the restore has undone the head, no side is left that could report it. */
+static bool is_undelivered(const struct ledger_turn *t, const struct row *r)
+{
+	return t->w->level >= LEVEL_JOURNAL && !r->is_read &&
+	       r->has == maker_bit(r->maker);
+}
+
 /* The ledger's own word that the maker has the head counts for nothing. */
 static bool take_in_flight(struct ledger_turn *t, struct row *r,
 			   const struct ledger_claim *c)
@@ -480,7 +488,8 @@ static bool take_in_flight(struct ledger_turn *t, struct row *r,
 	else if (has_head ? e.base.len > 0 : r->is_read)
 		fight(t, r, c);
 	else if (has_head &&
-		 (r->maker != c->maker || image_is_delete(c->image)))
+		 (r->maker != c->maker || image_is_delete(c->image) ||
+		  is_undelivered(t, r)))
 		prevail(t, r, c);
 	else
 		return false;
