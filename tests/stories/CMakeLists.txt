@@ -1,5 +1,5 @@
 # Each NAME_test.py is the test story.NAME. Its cases that are named test_short*
-# also form story.NAME_short, which tests/tiers.txt can name for the push tier.
+# also form story.NAME_short, which tests/tiers.txt can name for CI.
 function(synod_story name file)
   add_test(NAME story.${name} COMMAND python3 -B ${file})
   set_tests_properties(story.${name} PROPERTIES
