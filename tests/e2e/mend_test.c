@@ -409,7 +409,8 @@ static void test_deletes_stay_as_long_as_they_are_kept(void **state)
 	struct rig r;
 
 	begin(&r, SIDE_POSTGRES, SIDE_SQLITE,
-	      ONE_WAY "    deletes: keep\n    tables: [cust, calm]\n");
+	      ONE_WAY UNVERIFIED
+	      "    deletes: keep\n    tables: [cust, calm]\n");
 
 	link_once(&r.a, "DELETE FROM cust WHERE id = 1;"
 			"UPDATE cust SET id = 102 WHERE id = 2");
