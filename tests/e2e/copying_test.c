@@ -109,7 +109,7 @@ static void lose_owner(const char *task)
 	rig_run_both(&r, CREATE_PARTS);
 	link_once(&r.a, FILL_PARTS);
 	struct side_link *lock = link_dial(&r.b);
-	link_must(lock, "BEGIN; LOCK TABLE part");
+	link_must(lock, "BEGIN; LOCK TABLE part IN SHARE MODE");
 	rig_define(&r, "    from: a\n    to: b\n    tables: [part]\n");
 	wait_copying(&r);
 	link_once(&r.a, CHANGE_PARTS);

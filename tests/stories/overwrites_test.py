@@ -210,6 +210,20 @@ connections:
         self.undo()
         self.assertTrue(rows(self.dst) == real)
 
+    def test_change_before_second_cut_over_ends(self):
+        self.start(Sqlite, Sqlite)
+        fill(self.src, "c", range(10))
+        self.define(FORWARD)
+        self.wait_same()
+        self.define(FORWARD + ", mode: shadow")
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.dst.sql("UPDATE invoice SET amount = 77 WHERE id = 4")
+        self.define(FORWARD + ", mode: live", wait=False)
+        self.src.sql("UPDATE invoice SET amount = 5 WHERE id = 4")
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_same()
+        self.assertEqual([c[1:] for c in self.counts()], [(0, 1, 0)])
+
     def test_authority(self):
         self.start(Sqlite, Postgres)
         fill(self.src, "testing", range(1, 6))

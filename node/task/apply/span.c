@@ -233,7 +233,7 @@ int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e)
 		break;
 	}
 	*wait_us = SPAN_LOOK_US;
-	if (a->spanned.refused == row->index)
+	if (a->spanned.refused == row->index || recorder_is_undecided(a, row))
 		return 0;
 	int rc = copy_span(a, row, n, e);
 	if (rc > 0)

@@ -11,9 +11,12 @@
 /* -- scope.c --------------------------------------------------------------- */
 struct scope_table {
 	struct baseline baseline;
-	/* It had rows before its first load, and no verification has shown yet
-	 * which of them are left. A streamed change may replace one. */
+	/* It had rows before its first load or a cut-over, and no verification
+	 * has shown yet which of them are left. A streamed change may replace
+	 * one. */
 	bool is_guarded;
+	bool is_resync_due;
+	bool is_locked;        /* so its baseline is not known yet */
 	uint64_t loaded_index; /* its load had ended by this entry; or 0 */
 	int64_t loaded_us;
 };
@@ -29,6 +32,7 @@ struct scope {
 	struct scope_table *tables; /* one for each table of the task */
 	size_t n_guarded;
 	int64_t refresh_us;
+	int64_t retry_us; /* of the baselines of locked tables; or 0 */
 	/* Sets of row digests; NULL if empty. The rows of guarded tables that
 	 * need no further check, and other rows that need one. */
 	struct map *cleared, *suspected;

@@ -307,6 +307,9 @@ int recorder_step(struct apply *a, int64_t *wait_us, struct err *e)
 	*wait_us = RECEIPT_US;
 	if (r->collector.n_writes)
 		return record_group(a, wait_us, e);
+	if (r->scope.retry_us && apply_now(a) >= r->scope.retry_us &&
+	    !a->large.is_on)
+		r->has_baselines = false;
 	const int rc = r->has_baselines ? 0 : settle_baselines(a, e);
 
 	if (rc)

@@ -33,5 +33,7 @@ int recorder_check(struct apply *a, size_t n, struct err *e);
 void recorder_see(struct apply *a, const struct delivery *d);
 /* Would the target be read before this row is written? */
 bool recorder_covers(const struct apply *a, const struct apply_row *row);
+/* Does that depend on a table that is locked, and may turn out to be empty? */
+bool recorder_is_undecided(const struct apply *a, const struct apply_row *row);
 
 #endif

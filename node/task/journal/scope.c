@@ -63,6 +63,14 @@ static bool loses_to_loads(const struct apply *a)
 		(authority_id && authority_id != apply_connection(a)));
 }
 
+static uint64_t resync_index(const struct kv *kv, const struct apply *a,
+			     uint32_t table_id)
+{
+	return ledger_copy_asked(
+		kv, (struct ledger_copy){table_id, apply_connection(a), 0});
+}
+
+/* Before a cut-over from shadow mode or a flag, others wrote the table. */
 static void read_baselines(const struct kv *kv, void *arg)
 {
 	const struct apply *a = arg;
@@ -76,7 +84,15 @@ static void read_baselines(const struct kv *kv, void *arg)
 
 		t->baseline = replaced_baseline(kv, table->table->id,
 						apply_connection(a));
-		t->is_guarded = t->baseline.content == BASELINE_FOREIGN &&
+		const uint64_t switched = a->gate.period.from;
+		const bool is_cut_over =
+			switched &&
+			resync_index(kv, a, table->table->id) >= switched;
+
+		if (is_cut_over && t->baseline.index < switched)
+			t->baseline.index = switched;
+		t->is_guarded = (is_cut_over ||
+				 t->baseline.content == BASELINE_FOREIGN) &&
 				!table->is_two_way && !keyless_is(table->table);
 		s->n_guarded += t->is_guarded;
 	}
@@ -115,7 +131,7 @@ static int look_for_rows(struct apply *a, size_t place, bool *has_rows,
 	return rc < 0 ? rc : 0;
 }
 
-/* A table that is locked or unreadable counts as one with rows. One that does
+/* A table that is unreadable counts as one with rows. One that does
  * not exist is created by the first write. */
 static int find_baseline(struct apply *a, size_t place,
 			 Synod__Command__Repair *out, struct err *e)
@@ -123,15 +139,22 @@ static int find_baseline(struct apply *a, size_t place,
 	const Synod__Definition__Table *table = a->tables.list[place].table;
 	const struct catalog_table *t =
 		catalog_current(a->spec->catalog, table->id);
-	const struct baseline *old = &a->recorder->scope.tables[place].baseline;
+	struct scope *s = &a->recorder->scope;
+	const struct baseline *old = &s->tables[place].baseline;
 	struct err why = {0};
 	bool has_rows = false;
 
+	s->tables[place].is_locked = false;
 	if (!t || (old->content && old->load == load_of(table)))
 		return 0;
 	const int rc = look_for_rows(a, place, &has_rows, &why);
 
-	if (rc != ERR_BUSY && recorder_is_transient(rc))
+	if (rc == ERR_BUSY) {
+		s->tables[place].is_locked = true;
+		s->retry_us = apply_now(a) + REFRESH_US;
+		return 0;
+	}
+	if (recorder_is_transient(rc))
 		return err_copy(e, &why);
 	Synod__Command__Repair__Baseline *b =
 		arena_alloc(&a->recorder->arena, sizeof *b);
@@ -156,6 +179,7 @@ int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
 					 catalog_bit(apply_connection(a)));
 	if (!loses_to_loads(a))
 		return 0;
+	r->scope.retry_us = 0;
 	scope_read_baselines(a);
 	out->baselines = arena_zero(&r->arena, a->tables.n, sizeof(void *));
 	for (size_t i = 0; i < a->tables.n; i++)
@@ -188,6 +212,7 @@ static void read_verifications(const struct kv *kv, void *arg)
 		if (!s->tables[i].is_guarded)
 			continue;
 		verification_table_read(kv, id, &v);
+		s->tables[i].is_resync_due = resync_index(kv, a, id) != 0;
 		if (!is_verified_since(a, &v, &s->tables[i].baseline))
 			continue;
 		s->tables[i].is_guarded = false;
@@ -204,7 +229,8 @@ static bool has_guard_expired(struct apply *a, size_t place)
 	struct scope_table *t = &a->recorder->scope.tables[place];
 
 	if (!t->loaded_index) {
-		if (task_has_to_load(a->spec, a->ports, table->id,
+		if (t->is_resync_due ||
+		    task_has_to_load(a->spec, a->ports, table->id,
 				     table->sides[0]))
 			return false;
 		t->loaded_index = apply_decided(a);
@@ -291,6 +317,12 @@ static bool is_resync(const struct apply *a, const struct apply_row *row)
 	return !source || !source->traits.gives_what_fits;
 }
 
+bool recorder_is_undecided(const struct apply *a, const struct apply_row *row)
+{
+	return a->recorder && place_of(a, row) < a->tables.n &&
+	       a->recorder->scope.tables[place_of(a, row)].is_locked;
+}
+
 bool recorder_covers(const struct apply *a, const struct apply_row *row)
 {
 	if (!a->recorder || place_of(a, row) >= a->tables.n)
@@ -303,7 +335,8 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 	    (keyless_is(row->table->table) && op != CHANGE_TRUNCATE))
 		return false;
 	if (op == CHANGE_SPAN || (row->kind == TXN_LOAD && row->is_authority))
-		return t->baseline.content != BASELINE_EMPTY &&
+		return (t->is_locked ||
+			t->baseline.content != BASELINE_EMPTY) &&
 		       loses_to_loads(a);
 	if (is_resync(a, row))
 		return true;

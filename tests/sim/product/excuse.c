@@ -127,8 +127,8 @@ static const struct rule {
 	[EXCUSE_OLD_JOB_WRITE] = {
 		"old_job_write", has_old_job, 10.5, 40,
 		"Avoidable: an ordinary change replaced a row of the job "
-		"that wrote the replica before a cut-over. Rows could be "
-		"read first until the table is verified."},
+		"that wrote the replica under flags. Rows are read first "
+		"only from a cut-over until the next verification."},
 	[EXCUSE_REPLICA_RACE] = {
 		"replica_race", has_uncaptured, 0.002, 3,
 		"A replica was edited after a resynchronization had read the "
