@@ -28,7 +28,7 @@ static const struct cut cuts[UINT8_MAX + 1] = {
 	[KEY_SEEN] = {1, ALL},         [KEY_SEEN_AT] = {9, ALL},
 	[KEY_ESTATE] = {6, 22},        [KEY_CARGO] = {1, ALL},
 	[KEY_CARGO_PIECE] = {1, ALL},  [KEY_CARGO_OF_RECORD] = {1, ALL},
-	[KEY_VERIFIED_ROW] = {6, ALL},
+	[KEY_VERIFIED_ROW] = {6, ALL}, [KEY_REPAIR_INDEX] = {9, ALL},
 };
 
 /* -- where a record stands ------------------------------------------------- */

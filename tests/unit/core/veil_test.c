@@ -39,6 +39,7 @@ static struct bytes draw_key(struct world *w)
 		{'L', 2, 12, 3}, {'L', 2, 14, 0},  {'L', 2, 0, 0},
 		{'k', 9, 16, 0}, {'k', 9, 16, 12}, {'O', 5, 8, 8},
 		{'j', 9, 0, 0},  {'X', 3, 0, 0},   {'Z', 3, 0, 0},
+		{')', 9, 8, 0},
 	};
 	const size_t i = rng_u64(&w->rng) % (sizeof shapes / sizeof *shapes);
 	const size_t n_head = shapes[i].n_head, n_word = shapes[i].n_word;
@@ -89,6 +90,8 @@ static size_t ordered_bytes(struct bytes a, struct bytes b)
 	case 'p':
 	case 'H':
 		return 6;
+	case ')':
+		return 9;
 	case 'k':
 		return b.len >= 25 && memcmp(a.data, b.data, 25) == 0 ? 64 : 9;
 	case 'O':
