@@ -110,6 +110,35 @@ class UniqueSwaps(Story):
                             [(first,), (second,)])
         self.assertNotIn("dead_letter", str(cluster.ctl("events")["result"]))
 
+    def keep_children(self, action, statements):
+        """Only the target enforces the foreign key, so the source keeps the children."""
+        src, dst = Sqlite(self, "src"), Postgres(self).database("dst")
+        for side, key in (src, ""), (dst, f"REFERENCES item ON DELETE {action}"):
+            side.sql("CREATE TABLE item (id integer PRIMARY KEY, pos integer NOT NULL UNIQUE);"
+                     f"CREATE TABLE part (id integer PRIMARY KEY {key})")
+        src.sql("INSERT INTO item VALUES (1, 1), (2, 2); INSERT INTO part VALUES (1), (2)")
+        cluster = Cluster(self)
+        cluster.apply(f"synod: 1\nconnections:\n  src: {src.connection()}\n"
+                      f"  dst: {dst.connection()}\n"
+                      "syncs:\n  s: { from: src, to: dst, tables: [item, part] }\n")
+        self.wait_equal(lambda: dst.value("SELECT count(*) FROM part"), "2")
+        src.sql(f"BEGIN; {statements}; INSERT INTO item VALUES (3, 3); COMMIT")
+        wait_until(lambda: dst.sql("SELECT 1 FROM item WHERE id = 3"), "the transaction")
+        for query in "SELECT * FROM item ORDER BY id", "SELECT * FROM part ORDER BY id":
+            self.assertEqual(dst.sql(query), src.sql(query))
+
+    def test_short_replaced_parents_do_not_cascade(self):
+        self.keep_children("CASCADE", "DELETE FROM item; INSERT INTO item VALUES (1, 2), (2, 1)")
+
+    def test_replaced_parents_are_not_rejected(self):
+        self.keep_children("RESTRICT", "DELETE FROM item; INSERT INTO item VALUES (1, 8), (2, 9)")
+
+    def test_replaced_parents_in_a_large_transaction(self):
+        self.keep_children("RESTRICT", """
+            WITH RECURSIVE n(i) AS (SELECT 10 UNION ALL SELECT i + 1 FROM n WHERE i < 30123)
+            INSERT INTO item SELECT i, i FROM n;
+            DELETE FROM item WHERE id < 3; INSERT INTO item VALUES (1, 8), (2, 9)""")
+
     def test_sqlite(self):
         self.replicate(Sqlite(self, "src"), Sqlite(self, "dst"))
 

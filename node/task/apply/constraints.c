@@ -250,11 +250,12 @@ static void describe_use(struct reading *x)
 		t->is_referenced |= kin->is_noted[i] || first->is_referenced;
 		t->has_other_key = first->has_other_key;
 		t->cascades_updates = first->cascades_updates;
-		/* Another side may have added a child that is not captured yet.
-		 */
-		x->has_local_data[i] |= kin->is_noted[i] || x->is_shared[i] ||
-					own->table->keeps_deleted ||
-					(own->is_two_way && t->is_referenced);
+		/* Another side may have added a child that is not captured yet,
+		 * and the source may not have the target's cascade. */
+		x->has_local_data[i] |=
+			kin->is_noted[i] || kin->takes_along[i] ||
+			x->is_shared[i] || own->table->keeps_deleted ||
+			(own->is_two_way && t->is_referenced);
 	}
 	kin_spread_up(kin, x->has_local_data);
 }

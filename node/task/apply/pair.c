@@ -195,12 +195,14 @@ static bool may_release_value(struct puts *x, size_t at, size_t last)
 	const size_t table = place_of_table(x, at);
 	struct err e = {0};
 
-	if (last <= at + 1 || a->rebuild.n_open ||
+	if (last <= at + 2 || a->rebuild.n_open ||
 	    !a->spec->connector->apply.referrers || table >= a->tables.n ||
 	    (c->tables && !affects_unique_values(c, table)))
 		return false;
-	/* A net batch has borrowed them. */
-	if (!x->has_read_constraints && a->net.phase == NET_OFF)
+	/* A net batch has borrowed them, and an open transaction can lock an
+	 * SQLite file against that connection. */
+	if (!x->has_read_constraints && a->net.phase == NET_OFF &&
+	    !(a->large.has_begun && a->spec->connector->kind == NATIVE_SQLITE))
 		(void)constraints_read(c, a, &e);
 	x->has_read_constraints = true;
 	return c->tables && affects_unique_values(c, table);
@@ -250,9 +252,12 @@ static bool is_again(struct puts *x, size_t at)
 	     (row->table->is_two_way || !row->kind || c->is_key_changed)))
 		return false;
 	size_t last = last_put(x, c->table_id, c->key);
-	if (!c->is_key_changed && may_release_value(x, at, last) &&
-	    x->a->net.constraints.needs_deletes[place_of_table(x, at)])
+	if (!c->is_key_changed && !x->a->large.omits_optional_deletes &&
+	    may_release_value(x, at, last) &&
+	    x->a->net.constraints.needs_deletes[place_of_table(x, at)]) {
+		x->a->large.has_optional_deletes = true;
 		return false;
+	}
 	return last > at + 1 && !leaves_any(&x->a->sent[last - 1]) &&
 	       last_put(x->moves, c->table_id, c->key) <= at &&
 	       !(c->is_key_changed &&

@@ -128,6 +128,9 @@ struct large {
 	char why[CONNECTOR_TEXT_MAX];
 	/* For rows that it would overwrite: apply/overwrite.c. */
 	enum { LARGE_UNCHECKED, LARGE_CHECKING, LARGE_CHECKED } check;
+	/* Deletes of rows that are inserted again (apply/pair.c), also in an
+	 * ordinary group: some were written, and the target rejected one. */
+	bool has_optional_deletes, omits_optional_deletes;
 	bool is_sorted;   /* outs */
 	uint64_t looked;  /* up to here parked keys have been looked for */
 	uint64_t n_bytes; /* of the pieces that were written */

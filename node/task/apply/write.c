@@ -237,6 +237,25 @@ static bool may_blame_order(const struct apply_group *group,
 	return group->is_arranged && is_refused;
 }
 
+/* A source that does not enforce a foreign key can replace a row and keep its
+ * children. True: the next attempt updates such rows in place. */
+static bool omit_optional_deletes(struct apply *a,
+				  const struct apply_rejects *rejects)
+{
+	struct large *l = &a->large;
+
+	if (!l->has_optional_deletes || l->omits_optional_deletes ||
+	    l->is_refused)
+		return false;
+	for (size_t i = 0; i < rejects->n; i++)
+		l->omits_optional_deletes |=
+			a->sent[rejects->list[i].row].change.op ==
+			CHANGE_DELETE;
+	if (l->omits_optional_deletes && l->is_on)
+		large_undone(a);
+	return l->omits_optional_deletes;
+}
+
 /* Gives the wait until the next step, and clears the rejects. */
 static int64_t take_answer(struct apply *a, const struct apply_group *group,
 			   int64_t from_us, struct answer *answer)
@@ -268,7 +287,7 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 		 (past_take(a, rejects) ||
 		  (apply_has_book(a) ? omit_newer(a, rejects)
 				     : omit_again(a, rejects)) ||
-		  opens_again(a, rejects)))
+		  opens_again(a, rejects) || omit_optional_deletes(a, rejects)))
 		wait_us = 0;
 	else if (rc == ERR_DATA && !whole_begins(a, rejects) &&
 		 !group_may_grow(a, rejects, apply_now(a) - from_us))
