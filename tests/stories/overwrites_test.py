@@ -1,6 +1,8 @@
 """Rows that a load or a resynchronization replaces are journaled, and
 `reconcile undo` puts them back."""
 
+import itertools
+
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from harness.mongodb import Mongodb
 
@@ -119,6 +121,28 @@ connections:
         self.undo("--force")
         self.assertEqual(rows(self.dst), real)
         self.assertIn("later", str(self.journal(str(self.journal()[-1]["id"]))))
+
+    def test_short_backlog_is_not_journaled(self):
+        self.start(Sqlite, Sqlite)
+        fill(self.src, "testing", [1])
+        fill(self.dst, "real", [1])
+        self.define(FORWARD + ", reconcile: off")
+        self.wait_same()
+        ids = itertools.count(2)
+
+        def insert_unjournaled():
+            before = self.counts()
+            fill(self.src, "new", [next(ids)])
+            self.wait_same()
+            return self.counts() == before
+
+        wait_until(lambda: insert_unjournaled() and insert_unjournaled(), "the end of the load")
+        counts = self.counts()
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.src.sql("UPDATE invoice SET amount = 77")
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_same()
+        self.assertEqual(self.counts(), counts)
 
     def cut_over(self, target):
         self.start(Sqlite, target)

@@ -15,6 +15,7 @@ struct scope_table {
 	 * has shown yet which of them are left. A streamed change may replace
 	 * one. */
 	bool is_guarded;
+	bool has_expired; /* that guard has ended without a verification */
 	bool is_resync_due;
 	bool is_locked;        /* so its baseline is not known yet */
 	uint64_t loaded_index; /* its load had ended by this entry; or 0 */
@@ -32,7 +33,7 @@ struct scope {
 	struct scope_table *tables; /* one for each table of the task */
 	size_t n_guarded;
 	int64_t refresh_us;
-	int64_t retry_us; /* of the baselines of locked tables; or 0 */
+	int64_t retry_us; /* when baselines are reported again; or 0 */
 	/* Sets of row digests; NULL if empty. The rows of guarded tables that
 	 * need no further check, and other rows that need one. */
 	struct map *cleared, *suspected;

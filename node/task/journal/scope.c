@@ -131,6 +131,20 @@ static int look_for_rows(struct apply *a, size_t place, bool *has_rows,
 	return rc < 0 ? rc : 0;
 }
 
+static void add_baseline(struct apply *a, const Synod__Definition__Table *table,
+			 enum baseline_content content,
+			 Synod__Command__Repair *out)
+{
+	Synod__Command__Repair__Baseline *b =
+		arena_alloc(&a->recorder->arena, sizeof *b);
+
+	synod__command__repair__baseline__init(b);
+	b->table_id = table->id;
+	b->load = load_of(table);
+	b->content = content;
+	out->baselines[out->n_baselines++] = b;
+}
+
 /* A table that is unreadable counts as one with rows. One that does
  * not exist is created by the first write. */
 static int find_baseline(struct apply *a, size_t place,
@@ -145,8 +159,14 @@ static int find_baseline(struct apply *a, size_t place,
 	bool has_rows = false;
 
 	s->tables[place].is_locked = false;
-	if (!t || (old->content && old->load == load_of(table)))
+	if (!t)
 		return 0;
+	if (old->content && old->load == load_of(table)) {
+		if (old->content == BASELINE_FOREIGN &&
+		    s->tables[place].has_expired)
+			add_baseline(a, table, BASELINE_WRITTEN, out);
+		return 0;
+	}
 	const int rc = look_for_rows(a, place, &has_rows, &why);
 
 	if (rc == ERR_BUSY) {
@@ -156,17 +176,12 @@ static int find_baseline(struct apply *a, size_t place,
 	}
 	if (recorder_is_transient(rc))
 		return err_copy(e, &why);
-	Synod__Command__Repair__Baseline *b =
-		arena_alloc(&a->recorder->arena, sizeof *b);
-	const bool is_new = !old->content && a->applied < t->order_at;
-
-	synod__command__repair__baseline__init(b);
-	b->table_id = table->id;
-	b->load = load_of(table);
-	b->content = is_new ? BASELINE_FOREIGN : BASELINE_WRITTEN;
 	if (!has_rows && (rc == 0 || rc == ERR_NOTFOUND))
-		b->content = BASELINE_EMPTY;
-	out->baselines[out->n_baselines++] = b;
+		add_baseline(a, table, BASELINE_EMPTY, out);
+	else if (!old->content && a->applied < t->order_at)
+		add_baseline(a, table, BASELINE_FOREIGN, out);
+	else
+		add_baseline(a, table, BASELINE_WRITTEN, out);
 	return 0;
 }
 
@@ -260,7 +275,13 @@ void scope_refresh(struct apply *a)
 	for (size_t i = 0; i < a->tables.n; i++) {
 		struct scope_table *t = &s->tables[i];
 
-		t->is_guarded = t->is_guarded && !has_guard_expired(a, i);
+		if (t->is_guarded && has_guard_expired(a, i)) {
+			/* Otherwise each restart would guard it again. */
+			if (!t->has_expired)
+				s->retry_us = apply_now(a);
+			t->has_expired = true;
+			t->is_guarded = false;
+		}
 		s->n_guarded += t->is_guarded;
 	}
 	if (s->n_guarded)

@@ -46,11 +46,14 @@ static void put_baseline(const struct ledger_world *w, uint32_t connection_id,
 {
 	const struct baseline old =
 		replaced_baseline(w->kv, in->table_id, connection_id);
+	const bool is_same_load = old.content && old.load == in->load;
+	const bool ends_guard = old.content == BASELINE_FOREIGN &&
+				in->content == BASELINE_WRITTEN;
 	uint8_t v[BASELINE_BYTES];
 
-	if (in->content >= BASELINE__N || (old.content && old.load == in->load))
+	if (in->content >= BASELINE__N || (is_same_load && !ends_guard))
 		return;
-	put_u64(v, w->index);
+	put_u64(v, is_same_load ? old.index : w->index);
 	put_u32(v + 8, in->load);
 	v[12] = (uint8_t)in->content;
 	key_put(w->kv, baseline_key(in->table_id, connection_id),
