@@ -163,7 +163,7 @@ connections:
         self.wait_same()
         self.assertEqual(self.dst.sql("SELECT * FROM tag"), [("1",)])
         self.assertEqual([c[1:] for c in self.counts()], [(0, 3, 63)])
-        self.assertNotIn("private", str(self.journal(str(self.journal()[0]["id"]))))
+        self.assertNotRegex(str(self.journal(str(self.journal()[0]["id"]))), "private|goes")
         self.define(FORWARD + ", mode: shadow")
         self.undo()
         self.assertEqual(rows(self.dst, ALL), old)

@@ -99,6 +99,8 @@ struct connector_table layout_of_other(const struct connector_schema *schema,
 			add_column(t, &schema->columns[i], true, arena);
 	for (size_t i = 0; i < schema->n; i++)
 		add_column(t, &schema->columns[i], false, arena);
+	t->sides[0]->ignored = t->sides[0]->columns;
+	t->sides[0]->n_ignored = t->sides[0]->n_columns;
 	return table_of(t);
 }
 
