@@ -93,15 +93,6 @@ static void read_page(const struct kv *kv, void *ctx)
 	}
 }
 
-static const char *option_of(const Synod__Definition__Connection *c,
-			     const char *name)
-{
-	for (size_t i = 0; i < c->n_options; i++)
-		if (strcmp(c->options[i]->name, name) == 0)
-			return c->options[i]->value;
-	return "";
-}
-
 /* The name may belong to another database by now, so the address decides. A
  * current connection is preferred for its credentials. */
 static const Synod__Definition__Connection *
@@ -113,12 +104,7 @@ find_connection(const struct put_back_job *j)
 
 	if (!now || strcmp(now->type, old->type) != 0)
 		return old;
-	for (const struct connector_option *o = j->page.connector->options;
-	     o->name; o++)
-		if (o->is_address && strcmp(option_of(now, o->name),
-					    option_of(old, o->name)) != 0)
-			return old;
-	return now;
+	return define_is_same_address(j->page.connector, old, now) ? now : old;
 }
 
 static void write_page(struct job *job)

@@ -112,6 +112,16 @@ connections:
         self.assertEqual(rows(self.dst), real)
         self.wait_equal(lambda: rows(self.src), real)
 
+    def test_undo_after_the_name_moved_to_another_file(self):
+        real, damaged = self.mix_up(Sqlite, Sqlite), self.dst
+        self.define(None)
+        self.dst = Sqlite(self, "intended")
+        self.dst.sql(SCHEMA)
+        self.define(FORWARD)
+        self.wait_same()
+        self.undo()
+        self.assertEqual((rows(damaged), rows(self.dst)), (real, rows(self.src)))
+
     def test_short_undo_keeps_later_writes(self):
         real = self.mix_up(Sqlite, Sqlite)
         self.cluster.ctl("sync", "pause", "s", "--yes")
