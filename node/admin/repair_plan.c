@@ -313,8 +313,12 @@ void repair_plan_undo(const struct kv *kv, struct repair_answer *a,
 		return;
 	}
 	a->sync = catalog_sync(a->catalog, r->sync_id);
-	if (!a->sync)
+	if (!a->sync) {
+		err_set(&a->e, ERR_NOTFOUND,
+			"only its sync can undo this entry, and that sync was "
+			"removed; restore the rows manually from the journal");
 		return;
+	}
 	begin_plan(a);
 	while (repair_journal_next_row(kv, &row)) {
 		const struct catalog_table *t =

@@ -228,6 +228,9 @@ connections:
         self.assertEqual(self.counts(), [("load", 1, 1, 0)])
         self.undo()
         self.assertEqual(list(self.dst["customer"].find().sort("_id")), real)
+        self.define(None)
+        done = self.cluster.run("reconcile", "undo", str(self.journal()[0]["id"]), "--yes")
+        self.assertIn("that sync was removed", done.stdout + done.stderr)
 
     def test_kill_during_load(self):
         self.start(Postgres, Postgres)
