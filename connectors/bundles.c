@@ -49,7 +49,7 @@ static uint64_t name_of_value(size_t field, const struct apply_row *row)
 	if (field < row->change.n_values &&
 	    row->values[field].state == VALUE_SET &&
 	    value_to_text(&row->values[field], &text, NULL) == 0)
-		name = digest64_seed(text.data, text.len, id);
+		name = digest64(text.data, text.len) + id;
 	value_buf_free(&text);
 	return name;
 }

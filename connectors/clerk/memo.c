@@ -9,8 +9,10 @@ enum { MEMO_ENTRIES_MAX = 100000 };
 static void name_memo(enum memo_kind kind, const struct shelf *s,
 		      struct bytes id, uint8_t out[8])
 {
-	put_u64(out, digest64_seed(id.data, id.len,
-				   (uint64_t)kind << 32 | s->entries.number));
+	const uint64_t scope = (uint64_t)kind << 32 | s->entries.number;
+
+	/* With the scope as a seed, short IDs would collide. */
+	put_u64(out, digest64(id.data, id.len) + scope);
 }
 
 uint64_t clerk_memo_get(const struct clerk *c, enum memo_kind kind,

@@ -13,7 +13,7 @@ enum { RECENT_MAX = 4096 };
 /* -- what was told of late ------------------------------------------------- */
 static void name_recent(const struct shelf *s, struct bytes key, uint8_t out[8])
 {
-	put_u64(out, digest64_seed(key.data, key.len, s->entries.number));
+	put_u64(out, digest64(key.data, key.len) + s->entries.number);
 }
 
 static void put_recent(struct recent *r, const uint8_t name[8], uint64_t index)

@@ -17,7 +17,7 @@ struct waiting {
 
 static uint64_t name_row(const struct clerk_register *r, struct bytes key)
 {
-	return digest64_seed(key.data, key.len, r->number) | 1;
+	return (digest64(key.data, key.len) + r->number) << 1U | 1U;
 }
 
 static void add_needs(struct waiting *w, size_t row,

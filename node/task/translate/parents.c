@@ -247,8 +247,9 @@ uint64_t parents_name(struct parents *p, const struct parent *parent,
 {
 	const struct bytes text = text_of(p, by);
 
-	return digest64_seed(text.len ? text.data : (const uint8_t *)"",
-			     text.len, (uint64_t)(parent - p->list) + 1);
+	/* With the table's index as a seed, short keys would collide. */
+	return digest64(text.len ? text.data : (const uint8_t *)"", text.len) +
+	       (uint64_t)(parent - p->list);
 }
 
 void parents_explain(const struct parents_row *row, char *out, size_t cap)

@@ -105,6 +105,8 @@ synod_test(connectors.clerk_normal LABELS unit
   SOURCES clerk_normal_test.c NEEDS synod_clerk)
 synod_test(connectors.clerk_lookup LABELS unit
   SOURCES clerk_lookup_test.c NEEDS synod_clerk)
+synod_test(connectors.clerk_memo LABELS unit
+  SOURCES clerk_memo_test.c NEEDS synod_clerk)
 synod_test(connectors.clerk_resume LABELS unit
   SOURCES clerk_resume_test.c NEEDS synod_clerk)
 
