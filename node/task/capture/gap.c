@@ -82,16 +82,23 @@ static void note_restoring(struct capture *c, uint32_t table_id)
 	c->restoring_ids[c->n_restoring++] = table_id;
 }
 
+static bool has_two_way_table(const struct capture *c)
+{
+	for (size_t i = 0; i < c->tables.n; i++)
+		if (c->tables.list[i].is_two_way)
+			return true;
+	return false;
+}
+
 /* The source of a copy is right in any case. */
 static const char *who_wins(const struct capture *c, bool is_restore)
 {
 	if (!is_restore)
 		return GAP_GOES_ON "this side wins unless another side has "
 				   "changed the row since";
-	for (size_t i = 0; i < c->tables.n; i++)
-		if (c->tables.list[i].is_two_way)
-			return GAP_GOES_ON "the other sides win, because this "
-					   "database was restored or replaced";
+	if (has_two_way_table(c))
+		return GAP_GOES_ON "the other sides win, because this "
+				   "database was restored or replaced";
 	return GAP_GOES_ON "this side wins, although its database was restored "
 			   "or replaced";
 }
@@ -106,6 +113,9 @@ static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
 		return rc;
 	const int64_t restored_us = c->restored_us;
 
+	/* The other sides win in this case too: see tail_read. */
+	if (!is_restore && has_two_way_table(c))
+		is_restore = tail_is_unrecoverable(c->spec, c->ports);
 	/* This very batch says so: apply/older.c goes by it. */
 	for (size_t i = 0; is_restore && i < c->tables.n; i++) {
 		note_restoring(c, c->tables.list[i].table->id);

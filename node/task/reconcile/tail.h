@@ -40,6 +40,10 @@ struct tail_answer {
 /* As capture.leave_tail. */
 int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	      struct err *e);
+/* Is the source a standby that lost applied changes, has not confirmed any
+ * since, and cannot get them again because the log no longer has them? */
+bool tail_is_unrecoverable(const struct task_spec *spec,
+			   const struct task_ports *ports);
 
 /* -- tail_again.c ---------------------------------------------------------- */
 /* The tail's changes as TXN_LOST, in their order, as far as they can be told

@@ -178,3 +178,46 @@ int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	*out->n_changes = s.n_changes;
 	return 1;
 }
+
+/* The search for a promotion that no echo has followed. */
+struct promotion {
+	uint32_t task_id;
+	struct tail_place place;
+	bool is_found, has_echo;
+};
+
+static void find_promotion(void *arg, const Synod__Command__Batch *b)
+{
+	struct promotion *p = arg;
+	struct change_reader r;
+	struct change_txn txn;
+
+	if (b->task_id != p->task_id)
+		return;
+	p->is_found = tail_place_read(codec_bytes(b->tail), &p->place);
+	change_reader_init(&r, codec_bytes(b->changes));
+	while (change_next_txn(&r, &txn) > 0)
+		p->has_echo |= txn.kind == TXN_ECHO;
+}
+
+static void ignore_batch(void *arg, const Synod__Command__Batch *b)
+{
+}
+
+bool tail_is_unrecoverable(const struct task_spec *spec,
+			   const struct task_ports *ports)
+{
+	struct promotion p = {.task_id = spec->id};
+
+	if (!ports->batch || !spec->connector->capture.leave_tail)
+		return false;
+	const uint64_t last = ports->decided(ports->ctx);
+
+	for (uint64_t i = last; !p.is_found; i--)
+		if (i == 0 || p.has_echo || last - i >= TAIL_ECHO_ENTRIES ||
+		    ports->batch(ports->ctx, i, find_promotion, &p))
+			return false;
+	return p.place.redone_after < p.place.lost_after &&
+	       ports->batch(ports->ctx, p.place.redone_after + 1, ignore_batch,
+			    NULL) == ERR_NOTFOUND;
+}
