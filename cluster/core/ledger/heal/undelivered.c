@@ -86,7 +86,23 @@ static void journal_offer(struct ledger_turn *t, const struct row *r)
 	journal_write(t, r->maker, &x);
 }
 
-static void journal_offers(struct ledger_turn *t, uint32_t source_id)
+/* The restore may have undone a version that no other side has. A comparison
+ * can then find the sides equal, so if that version later wins a conflict, it
+ * must be sent to the restored side too. */
+static void mark_unsent(struct ledger_turn *t, struct row *r,
+			uint32_t source_id)
+{
+	const connection_set bit = catalog_bit(source_id);
+
+	if (t->w->level < LEVEL_JOURNAL || r->is_read || r->has != bit ||
+	    image_decode(r->image).key.len == 0)
+		return;
+	row_note(r, ROW_OWED, bit);
+	row_save(r, t->w->kv, &t->m->record);
+}
+
+static void visit_rows(struct ledger_turn *t, uint32_t source_id,
+		       bool is_restore)
 {
 	const struct key table = key_of_u32(KEY_ROW, t->table->table->id);
 	const struct kv *kv = t->w->kv;
@@ -105,6 +121,8 @@ static void journal_offers(struct ledger_turn *t, uint32_t source_id)
 		if (row_is_edit(r) && r->maker == source_id &&
 		    !(r->has & ~catalog_bit(source_id)))
 			journal_offer(t, r);
+		if (is_restore)
+			mark_unsent(t, r, source_id);
 	}
 }
 
@@ -122,7 +140,7 @@ void undelivered_journal(struct ledger_turn *t, const Synod__Command__Batch *b)
 			continue;
 		t->table = table;
 		testimony_visit_side(t, source_id, journal_write);
-		journal_offers(t, source_id);
+		visit_rows(t, source_id, b->tail.len == 0);
 	}
 	t->table = NULL;
 }

@@ -9,8 +9,9 @@
 
 #include "cluster/core/ledger/internal.h"
 
-/* Call for a batch that follows a gap, before its changes are taken. Changes
- * nothing but the journal, and only if the source has gone back. */
+/* Call for a batch that follows a gap, before its changes are taken. Does
+ * nothing unless the source has gone back. After a restore, versions that only
+ * the source had also count as not yet sent to it. */
 void undelivered_journal(struct ledger_turn *t, const Synod__Command__Batch *b);
 
 #endif
