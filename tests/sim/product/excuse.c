@@ -26,12 +26,17 @@ static bool has_uncaptured(const struct world *w)
 
 static bool has_old_job(const struct world *w)
 {
-	return w->counts.old_job_runs || w->counts.flag_job_writes;
+	return w->counts.old_job_runs;
+}
+
+static bool has_flag_job(const struct world *w)
+{
+	return w->counts.flag_job_writes;
 }
 
 static bool has_edited_replica(const struct world *w)
 {
-	return has_uncaptured(w) && !has_old_job(w);
+	return has_uncaptured(w) && !has_old_job(w) && !has_flag_job(w);
 }
 
 static bool has_foreign_key(const struct world *w)
@@ -115,20 +120,29 @@ static const struct rule {
 		"the row was deleted."},
 	[EXCUSE_CROSSED_CASCADE] = {
 		"crossed_cascade", has_cascade, 0.01, 3,
-		"Avoidable: a parent's delete cascaded to a concurrently "
-		"written child, and its other copies were replaced before a "
-		"check found the difference. The apply task would have to "
-		"read the children before every delete."},
+		"A parent's delete cascaded to a concurrently written child, "
+		"and its other copies were replaced before a check found the "
+		"difference. The child may not be captured yet, so avoiding "
+		"this takes a locking read of each child table for every "
+		"deleted parent."},
 	[EXCUSE_REPLICA_WRITE] = {
 		"replica_write", has_edited_replica, 0.36, 10,
 		"An ordinary change replaced an edit of a replica, which is "
 		"not captured. Only reading every row before writing it "
 		"would detect this."},
 	[EXCUSE_OLD_JOB_WRITE] = {
-		"old_job_write", has_old_job, 10.5, 40,
-		"Avoidable: an ordinary change replaced a row of the job "
-		"that wrote the replica under flags. Rows are read first "
-		"only from a cut-over until the next verification."},
+		"old_job_write", has_old_job, 0.09, 8,
+		"Avoidable: a lagging target applied the changes of a live "
+		"period after the sync had returned to shadow mode, and "
+		"replaced a row of the old job. It would have to read each "
+		"row of that backlog first, and would journal Synod's own "
+		"rows too."},
+	[EXCUSE_FLAG_JOB_WRITE] = {
+		"flag_job_write", has_flag_job, 10.5, 40,
+		"Avoidable: a change replaced a row of the old job after its "
+		"flag was switched on. The target would have to read each "
+		"row before writing it, from every switch until the table is "
+		"verified."},
 	[EXCUSE_REPLICA_RACE] = {
 		"replica_race", has_uncaptured, 0.002, 3,
 		"A replica was edited after a resynchronization had read the "
@@ -165,8 +179,9 @@ static const struct rule {
 	[EXCUSE_PARTIAL_IN_LOAD] = {
 		"partial_in_load", is_replication, 0.8, 24,
 		"A replica showed only some accounts during its initial "
-		"load. Avoidable only by hiding the table until the load "
-		"ends."},
+		"load. Avoiding this takes one transaction for the whole "
+		"load, which could not be resumed, or a second table and the "
+		"privilege to swap it in."},
 	[EXCUSE_PARTIAL_AFTER_GAP] = {
 		"partial_after_gap", has_gap, 0.13, 8,
 		"A replica showed a wrong sum after its source had lost its "
@@ -183,15 +198,18 @@ static const struct rule {
 		"saw what."},
 	[EXCUSE_CONFLICT_DROPPED] = {
 		"conflict_dropped", has_reload, 1.5, 12,
-		"Avoidable: a conflict is missing after a revision reloaded "
-		"the table. Such a revision drops open conflicts, and could "
-		"close them instead."},
+		"Avoidable: a revision reloaded the table and dropped its "
+		"open conflicts, as its plan announces. Keeping them takes "
+		"no reads, but a new conflict state without a winner, and "
+		"the old table definition for as long as the journal has "
+		"them."},
 	[EXCUSE_EXTRA_CONFLICT] = {
 		"extra_conflict", is_replication, 1.3, 100,
-		"Avoidable: after a dead letter or a manual resolution, "
-		"consecutive writes were journaled as a conflict. The ledger "
-		"does not track which version the side had, and assumes a "
-		"conflict."},
+		"After a dead letter or a manual resolution, consecutive "
+		"writes were journaled as a conflict. If the ledger does not "
+		"know which version a side had, it assumes a conflict. "
+		"Knowing it takes a before image from every source, or an "
+		"unbounded list of deliveries for each row."},
 	[EXCUSE_API_PARTIAL] = {
 		"api_partial", has_api, 33, 120,
 		"An API showed part of a transaction. It has no "
@@ -213,8 +231,10 @@ static const struct rule {
 	[EXCUSE_API_BEFORE_LOAD] = {
 		"api_before_load", has_api, 0.002, 2,
 		"Avoidable: a change overwrote a record that a postponed "
-		"initial load had not read yet. The change could wait for "
-		"the load."},
+		"initial load had not read yet. Changes are applied in "
+		"order, so waiting for the load would stop all tables of the "
+		"sync on that API. The alternative is a read before each "
+		"write until the load ends."},
 	/* clang-format on */
 };
 

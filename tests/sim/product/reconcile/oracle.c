@@ -75,6 +75,13 @@ static bool is_newer_than(const struct world *w, const struct version *v,
 	       w->log[row->index].at_us + world_wall(w) - w->now_us;
 }
 
+static enum excuse excuse_for_change(const struct scenario *s)
+{
+	if (s->promise == PROMISE_FLAGS)
+		return EXCUSE_FLAG_JOB_WRITE;
+	return s->promise ? EXCUSE_OLD_JOB_WRITE : EXCUSE_REPLICA_WRITE;
+}
+
 /* What replaces a row that the group does not name is a cascade or a TRUNCATE.
  */
 static enum excuse excuse_on_replica(const struct world *w,
@@ -92,8 +99,7 @@ static enum excuse excuse_on_replica(const struct world *w,
 			continue;
 		if (row->kind != TXN_HEAL && row->kind != TXN_RESTORE &&
 		    row->kind != TXN_LOAD)
-			return w->scenario->promise ? EXCUSE_OLD_JOB_WRITE
-						    : EXCUSE_REPLICA_WRITE;
+			return excuse_for_change(w->scenario);
 		if (is_newer_than(w, v, row))
 			return EXCUSE_REPLICA_RACE;
 	}
