@@ -56,7 +56,7 @@ read_both() {
 	incidents tracker synod_key title state assignee >"$home/tracker.rows"
 	incidents desk external_id subject status agent >"$home/desk.rows"
 }
-are_equal() { read_both && cmp -s "$home/tracker.rows" "$home/desk.rows"; }
+apis_are_equal() { read_both && cmp -s "$home/tracker.rows" "$home/desk.rows"; }
 desk_has() { [ "$(incidents desk subject | wc -l)" -ge "$1" ]; }
 
 write_api_definition() {
@@ -133,7 +133,7 @@ kill_api_owner() {
 }
 
 prove_apis() {
-	wait_for 30 "both sides to be equal (diff $home/tracker.rows $home/desk.rows)" are_equal
+	wait_for 30 "both sides to be equal (diff $home/tracker.rows $home/desk.rows)" apis_are_equal
 	issues=$(wc -l <"$home/tracker.rows")
 	tickets=$(wc -l <"$home/desk.rows")
 	step 6 "Check: all records read back from both servers, 0 differences" ""
