@@ -310,7 +310,7 @@ class Migration(Story):
         self.assertEqual(sum(table == "payment" for table, _ in versions),
                          self.writers.n_payments)
 
-    def move(self, n_nodes, again):
+    def move(self, n_nodes):
         self.run_job()
         self.cluster = Cluster(self, n_nodes)
         self.resynchronizations = []  # Ranges of audit.seq.
@@ -318,30 +318,29 @@ class Migration(Story):
         try:
             self.run_in_parallel()
             self.cut_over("nightly/dwh/apply")
-            if again:
-                self.go_back()
-                self.cut_over("shop/capture")
+            self.go_back()
+            self.cut_over("shop/capture")
             self.check_nothing_lost_or_repeated()
         finally:
             self.writers.stop()
 
-    def to_postgres(self, n_nodes, again):
+    def to_postgres(self, n_nodes):
         server = Postgres(self)
         self.create_tables(server.database("shop"), server.database("dwh"))
         self.prepare_postgres()
-        self.move(n_nodes, again)
+        self.move(n_nodes)
 
     def test_short_move(self):
-        self.to_postgres(1, again=False)
+        self.to_postgres(1)
 
     def test_move_and_back_postgres(self):
-        self.to_postgres(3, again=True)
+        self.to_postgres(3)
 
     def test_move_and_back_mariadb(self):
         self.create_tables(Postgres(self).database("shop"),
                            Mariadb(self).database("dwh"))
         self.prepare_mariadb()
-        self.move(3, again=True)
+        self.move(3)
 
 
 if __name__ == "__main__":
