@@ -211,9 +211,13 @@ static int fail_held(const struct apply *a, struct err *e)
 
 	return err_set(e, ERR_LIMIT,
 		       "table %.100s: the repair journal cannot hold the rows "
-		       "that a resynchronization would replace; back up the "
+		       "that a %s would replace; back up the "
 		       "table, then run synodctl sync resume %s",
-		       table, SHELL_Q(apply_sync(a)->name));
+		       table,
+		       r->action.cause == REPAIR_CAUSE_LOAD
+			       ? "load"
+			       : "resynchronization",
+		       SHELL_Q(apply_sync(a)->name));
 }
 
 static bool is_still_held(struct apply *a)

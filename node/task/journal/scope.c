@@ -1,5 +1,6 @@
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/verification.h"
+#include "cluster/core/revision.h"
 #include "node/task/journal/inner.h"
 #include "node/task/journal/recorder.h"
 #include "proto/keyless.h"
@@ -387,6 +388,50 @@ void scope_checked(struct apply *a, const struct apply_row *row,
 }
 
 /* -- actions --------------------------------------------------------------- */
+/* The revision that was active at this entry; zeros if it is no longer kept. */
+static struct revision revision_at(const struct kv *kv, uint64_t index)
+{
+	struct revision_current now = {0};
+	struct revision r;
+
+	(void)revision_current(kv, &now);
+	for (uint32_t n = now.revision; revision_read(kv, n, &r); n--)
+		if (r.index <= index)
+			return r;
+	return (struct revision){0};
+}
+
+/* Is this entry a revision whose plan a person has seen? Revisions that add
+ * matching tables or follow a schema change repeat the previous text. */
+static bool is_planned(const struct kv *kv, uint64_t index)
+{
+	const struct revision r = revision_at(kv, index);
+	struct bytes text;
+
+	if (r.index != index || !revision_text(kv, r.number, &text))
+		return false;
+	const uint64_t digest = digest64(text.data, text.len);
+
+	return r.number == 1 || (revision_text(kv, r.number - 1, &text) &&
+				 digest64(text.data, text.len) != digest);
+}
+
+static struct action load_action(const struct kv *kv, const struct apply *a,
+				 const struct apply_row *row)
+{
+	const struct baseline *b =
+		&a->recorder->scope.tables[place_of(a, row)].baseline;
+	uint64_t index =
+		revision_at(kv, b->index ? b->index : row->index).index;
+
+	/* A first load belongs to the revision that added its table. */
+	if (!load_of(row->table->table) && index != b->index)
+		index = catalog_table(a->spec->catalog, row->table->table->id)
+				->order_at;
+	return (struct action){b->index, REPAIR_CAUSE_LOAD,
+			       is_planned(kv, index)};
+}
+
 static struct action action_of(const struct kv *kv, const struct apply *a,
 			       const struct apply_row *row)
 {
@@ -397,7 +442,8 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 	const struct repair_table repair =
 		repair_journal_table(kv, copy.table_id);
 	const uint64_t asked = ledger_copy_asked(kv, copy);
-	struct action action = {t->baseline.index, REPAIR_CAUSE_LOAD, true};
+	struct action action = load_action(kv, a, row);
+	struct repair_record entry;
 	struct verification_table v;
 
 	if (row->table->is_two_way ? s->is_resolving_load : !is_resync(a, row))
@@ -405,13 +451,15 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 	action.cause = REPAIR_CAUSE_RESYNC;
 	verification_table_read(kv, copy.table_id, &v);
 	if (asked) {
-		action.is_confirmed =
-			asked != ledger_copy_sight(kv, copy).loss_index;
+		action.is_confirmed = is_planned(kv, asked);
 		if (!action.is_confirmed || !t->is_guarded)
 			action.id = asked;
 	} else if (keyless_is(row->table->table) &&
 		   repair_table_is_running(&repair)) {
 		action.id = repair.repair_id;
+		action.is_confirmed =
+			repair_journal_get(kv, action.id, &entry) &&
+			entry.author[0];
 	} else if (t->baseline.load < CONNECTOR_COMPARE ||
 		   is_verified_since(a, &v, &t->baseline)) {
 		action.id = v.stale_index;
