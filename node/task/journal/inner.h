@@ -15,6 +15,10 @@ struct scope_table {
 	 * has shown yet which of them are left. A streamed change may replace
 	 * one. */
 	bool is_guarded;
+	uint32_t first_bucket; /* lower ones were cut over and verified earlier
+				*/
+	uint64_t cut_over_index; /* the latest one that it is guarded for; or 0
+				  */
 	bool has_expired; /* that guard has ended without a verification */
 	bool is_resync_due;
 	bool is_locked;        /* so its baseline is not known yet */
@@ -51,6 +55,9 @@ void scope_read_baselines(struct apply *a);
 void scope_refresh(struct apply *a);
 struct action scope_action(struct apply *a, const struct apply_row *rows,
 			   size_t n);
+/* May this row of the task's table be one that Synod did not write? */
+bool scope_may_be_foreign(const struct apply *a, size_t place,
+			  struct bytes key);
 /* The row was checked, and was journaled or not. */
 void scope_checked(struct apply *a, const struct apply_row *row,
 		   bool is_journaled);

@@ -44,6 +44,8 @@ void recorder_open(struct apply *a)
 	struct recorder *r = a->recorder;
 
 	recorder_close(a);
+	map_free(r->scope.cleared);
+	r->scope.cleared = NULL;
 	free(r->scope.tables);
 	r->scope.tables = mem_zero(a->tables.n + 1, sizeof *r->scope.tables);
 	r->is_direct = k->apply.open_reader && !a->translate &&

@@ -1,6 +1,9 @@
+#include <stdlib.h>
+
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/revision.h"
+#include "node/script/bucket.h"
 #include "node/task/journal/inner.h"
 #include "node/task/journal/recorder.h"
 #include "proto/keyless.h"
@@ -71,7 +74,78 @@ static uint64_t resync_index(const struct kv *kv, const struct apply *a,
 		kv, (struct ledger_copy){table_id, apply_connection(a), 0});
 }
 
-/* Before a cut-over from shadow mode or a flag, others wrote the table. */
+static bool is_verified_since(const struct apply *a,
+			      const struct verification_table *v,
+			      const struct baseline *baseline)
+{
+	return v->result.begun_index >= baseline->index &&
+	       (v->result.sides & catalog_bit(apply_connection(a)));
+}
+
+/* The lowest bucket in which the revision at this index switched a part of the
+ * table on; FLAG_BUCKETS if there is none. */
+static uint32_t first_gained_bucket(const struct apply *a,
+				    const Synod__Definition__Table *table,
+				    uint64_t index)
+{
+	const uint32_t sync_id = task_sync(a->spec->id);
+	const struct write_gate_period before =
+		write_gate_at(a->spec->catalog, sync_id, index);
+	const struct write_gate_period after =
+		write_gate_at(a->spec->catalog, sync_id, index + 1);
+	uint32_t *was_off = mem_zero(2 * table->n_fields, sizeof *was_off);
+	uint32_t *is_off = was_off + table->n_fields, most = 0;
+
+	(void)write_gate_flags(&before, table, was_off);
+	(void)write_gate_flags(&after, table, is_off);
+	for (size_t i = 0; i < table->n_fields; i++)
+		if (is_off[i] < was_off[i] && was_off[i] > most)
+			most = was_off[i];
+	free(was_off);
+	return FLAG_BUCKETS - most;
+}
+
+/* Others wrote the keys from this bucket on, until this entry. */
+static void add_cut_over(struct scope_table *t, uint64_t index, uint32_t bucket)
+{
+	if (bucket == FLAG_BUCKETS)
+		return;
+	t->is_guarded = true;
+	if (t->first_bucket > bucket)
+		t->first_bucket = bucket;
+	if (t->cut_over_index < index)
+		t->cut_over_index = index;
+	if (t->baseline.index < index)
+		t->baseline.index = index;
+}
+
+/* A cut-over from shadow mode or by a flag counts until its resynchronization
+ * is written. The capture task ends that earlier, which outdates the result of
+ * the last verification. */
+static void read_guard(const struct kv *kv, const struct apply *a,
+		       const Synod__Definition__Table *table,
+		       struct scope_table *t)
+{
+	const uint32_t sync_id = task_sync(a->spec->id);
+	const uint64_t asked = resync_index(kv, a, table->id);
+	uint64_t index = UINT64_MAX;
+	struct verification_table v;
+
+	verification_table_read(kv, table->id, &v);
+	t->is_guarded = t->baseline.content == BASELINE_FOREIGN;
+	t->first_bucket =
+		t->is_guarded && !is_verified_since(a, &v, &t->baseline)
+			? 0
+			: FLAG_BUCKETS;
+	if (!asked && a->upto >= v.stale_index)
+		return;
+	if (a->gate.period.from > v.result.begun_index)
+		add_cut_over(t, a->gate.period.from, 0);
+	while ((index = write_gate_at(a->spec->catalog, sync_id, index).from) >
+	       v.result.begun_index)
+		add_cut_over(t, index, first_gained_bucket(a, table, index));
+}
+
 static void read_baselines(const struct kv *kv, void *arg)
 {
 	const struct apply *a = arg;
@@ -85,16 +159,9 @@ static void read_baselines(const struct kv *kv, void *arg)
 
 		t->baseline = replaced_baseline(kv, table->table->id,
 						apply_connection(a));
-		const uint64_t switched = a->gate.period.from;
-		const bool is_cut_over =
-			switched &&
-			resync_index(kv, a, table->table->id) >= switched;
-
-		if (is_cut_over && t->baseline.index < switched)
-			t->baseline.index = switched;
-		t->is_guarded = (is_cut_over ||
-				 t->baseline.content == BASELINE_FOREIGN) &&
-				!table->is_two_way && !keyless_is(table->table);
+		read_guard(kv, a, table->table, t);
+		t->is_guarded &=
+			!table->is_two_way && !keyless_is(table->table);
 		s->n_guarded += t->is_guarded;
 	}
 }
@@ -205,14 +272,6 @@ int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e)
 }
 
 /* -- guarded tables -------------------------------------------------------- */
-static bool is_verified_since(const struct apply *a,
-			      const struct verification_table *v,
-			      const struct baseline *baseline)
-{
-	return v->result.begun_index >= baseline->index &&
-	       (v->result.sides & catalog_bit(apply_connection(a)));
-}
-
 /* From then on, only the rows that the verification lists are checked. */
 static void read_verifications(const struct kv *kv, void *arg)
 {
@@ -345,6 +404,20 @@ bool recorder_is_undecided(const struct apply *a, const struct apply_row *row)
 	       a->recorder->scope.tables[place_of(a, row)].is_locked;
 }
 
+bool scope_may_be_foreign(const struct apply *a, size_t place, struct bytes key)
+{
+	const struct scope *s = &a->recorder->scope;
+	const struct scope_table *t = &s->tables[place];
+	const uint32_t id = a->tables.list[place].table->id;
+
+	if (t->is_guarded && (!t->first_bucket || !key.len ||
+			      (t->first_bucket < FLAG_BUCKETS &&
+			       bucket_of_key(key) >= t->first_bucket)))
+		return !has_digest(s->cleared, task_row_digest(id, key));
+	return s->suspected &&
+	       has_digest(s->suspected, task_row_digest(id, key));
+}
+
 bool recorder_covers(const struct apply *a, const struct apply_row *row)
 {
 	if (!a->recorder || place_of(a, row) >= a->tables.n)
@@ -365,11 +438,8 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 	/* Repairs and manual resolutions have their own journal entries. */
 	if (!row->kind && row->is_authority)
 		return false;
-	if (t->is_guarded)
-		return !has_digest(s->cleared, apply_row_digest(row));
-	return s->suspected &&
-	       has_digest(s->suspected, apply_row_digest(row)) &&
-	       (row->is_authority ||
+	return scope_may_be_foreign(a, place_of(a, row), row->change.key) &&
+	       (t->is_guarded || row->is_authority ||
 		(op != CHANGE_READ && op != CHANGE_ABSENT));
 }
 
@@ -379,11 +449,12 @@ void scope_checked(struct apply *a, const struct apply_row *row,
 		   bool is_journaled)
 {
 	struct scope *s = &a->recorder->scope;
+	const struct scope_table *t = &s->tables[place_of(a, row)];
 	const uint64_t digest = apply_row_digest(row);
 
 	if (s->suspected)
 		(void)map_delete(s->suspected, digest_key(&digest));
-	if (s->tables[place_of(a, row)].is_guarded && !is_journaled)
+	if (t->is_guarded && !is_journaled && row->index > t->cut_over_index)
 		add_bounded(&s->cleared, digest);
 }
 
