@@ -107,6 +107,22 @@ static void queue_children(struct survey_edge *edge,
 	value_buf_free(&values);
 }
 
+static bool is_triggered(const struct survey_edge *edge,
+			 const struct layout_row *before,
+			 const struct value *values)
+{
+	if (!values || !edge->is_on_update)
+		return !values && !edge->is_on_update;
+	for (size_t i = 0; i < edge->key.n; i++) {
+		const size_t field = edge->key.parent_fields[i];
+
+		if (field < before->n_values &&
+		    !worth_equal(&before->values[field], &values[field]))
+			return true;
+	}
+	return false;
+}
+
 /* values: the row after the write; NULL if it is deleted. An update leaves the
  * columns outside the sync alone, so they are not journaled. */
 static void add_row(struct apply *a, struct survey_table *t,
@@ -133,10 +149,10 @@ static void add_row(struct apply *a, struct survey_table *t,
 	out->row.is_irreversible =
 		before.is_partial || (is_keyless && values) ||
 		(!r->is_direct && (is_keyless || t->layout.side->n_mappings));
-	r->has_replaced |= before.values != NULL;
-	for (size_t i = 0; before.values && !values && i < r->survey.n_edges;
-	     i++)
-		if (r->survey.edges[i].parent == t)
+	r->has_replaced |= before.values && c->has_foreign_rows;
+	for (size_t i = 0; before.values && i < r->survey.n_edges; i++)
+		if (r->survey.edges[i].parent == t &&
+		    is_triggered(&r->survey.edges[i], &before, values))
 			queue_children(&r->survey.edges[i], &before);
 }
 
@@ -198,6 +214,8 @@ static void check_write(struct apply *a, struct survey_table *t,
 					  ? values || is_delete(write)
 					  : values && wants_insert(a, write);
 
+	if (is_journaled && scope_covers_row(a, write))
+		a->recorder->collector.has_foreign_rows = true;
 	if (is_journaled)
 		add_row(a, t, *old, values);
 	scope_checked(a, write, is_journaled);
@@ -320,6 +338,7 @@ static void add_child(struct apply *a, const struct layout_row *row)
 {
 	struct collector *c = &a->recorder->collector;
 	const struct survey_edge *edge = c->edge;
+	const size_t place = (size_t)(edge->child - a->recorder->survey.tables);
 	struct value *values = NULL;
 
 	if (!keyless_is(edge->child->layout.table) &&
@@ -333,6 +352,8 @@ static void add_child(struct apply *a, const struct layout_row *row)
 			values[edge->key.fields[i]] =
 				(struct value){.state = VALUE_NULL};
 	}
+	if (place < a->tables.n && scope_may_be_foreign(a, place, row->key))
+		c->has_foreign_rows = true;
 	add_row(a, edge->child, *row, values);
 }
 
@@ -453,6 +474,7 @@ static int take_write(struct apply *a, struct err *e)
 
 	if (write->change.op != CHANGE_TRUNCATE)
 		return check_writes(a, t, e);
+	c->has_foreign_rows = true;
 	begin_scan(a, t);
 	if (keyless_is(t->layout.table))
 		c->census = census_open(a, write->table);

@@ -19,7 +19,11 @@ struct scope_table {
 				*/
 	uint64_t cut_over_index; /* the latest one that it is guarded for; or 0
 				  */
-	bool has_expired; /* that guard has ended without a verification */
+	bool has_expired;  /* that guard has ended without a verification */
+	bool has_suspects; /* in scope.suspected */
+	/* The survey has shown that its deletes reach no table that is guarded
+	 * or has suspects. */
+	bool has_safe_deletes;
 	bool is_resync_due;
 	bool is_locked;        /* so its baseline is not known yet */
 	uint64_t loaded_index; /* its load had ended by this entry; or 0 */
@@ -58,6 +62,10 @@ struct action scope_action(struct apply *a, const struct apply_row *rows,
 /* May this row of the task's table be one that Synod did not write? */
 bool scope_may_be_foreign(const struct apply *a, size_t place,
 			  struct bytes key);
+/* Is the write checked for its own row, and not only for its cascades? */
+bool scope_covers_row(const struct apply *a, const struct apply_row *row);
+/* The survey was read. */
+void scope_follow_edges(struct apply *a);
 /* The row was checked, and was journaled or not. */
 void scope_checked(struct apply *a, const struct apply_row *row,
 		   bool is_journaled);
@@ -72,12 +80,13 @@ struct survey_table {
 	uint32_t n_written;          /* leading fields that an update keeps */
 };
 
-/* A foreign key that deletes or changes rows when their parent is deleted. */
+/* A foreign key that deletes or changes rows when their parent is deleted, or
+ * when its referenced values change. */
 struct survey_edge {
 	struct refs_key key;
 	struct survey_table *parent, *child;
-	bool is_cascade;
-	/* The referenced values of deleted parents, from `at` on. */
+	bool is_cascade, is_on_update;
+	/* The referenced values of such parents, from `at` on. */
 	struct value_buf queue;
 	size_t at;
 };
@@ -146,6 +155,8 @@ struct collector {
 	size_t n_found, cap_found;
 	struct arena scratch;
 
+	/* False: the rows are only ordinary deletes and their cascades. */
+	bool has_foreign_rows;
 	struct collected *rows;
 	size_t n_rows, cap_rows, bytes;
 	struct arena images; /* of these rows */

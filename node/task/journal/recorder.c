@@ -186,6 +186,8 @@ static void begin_record(struct apply *a)
 	const size_t n = r->collector.n_rows - r->n_sent;
 	size_t bytes = 0;
 
+	/* The rest of a cascade must follow the rows that are sent. */
+	r->collector.has_foreign_rows = true;
 	begin_command(a, SYNOD__COMMAND__REPAIR__STEP__RECORD);
 	c->plan_index = r->action.id;
 	c->cause = r->action.cause;
@@ -295,6 +297,8 @@ static int record_group(struct apply *a, int64_t *wait_us, struct err *e)
 		has_more = collect_step(a, e);
 		if (has_more < 0)
 			return has_more;
+		if (!has_more && !r->collector.has_foreign_rows)
+			break;
 		if (!has_more || r->collector.bytes >= COMMAND_BYTES)
 			rc = send_rows(a, e);
 	}

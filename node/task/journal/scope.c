@@ -162,6 +162,7 @@ static void read_baselines(const struct kv *kv, void *arg)
 		read_guard(kv, a, table->table, t);
 		t->is_guarded &=
 			!table->is_two_way && !keyless_is(table->table);
+		t->has_safe_deletes = false;
 		s->n_guarded += t->is_guarded;
 	}
 }
@@ -292,9 +293,11 @@ static void read_verifications(const struct kv *kv, void *arg)
 			continue;
 		s->tables[i].is_guarded = false;
 		while (verification_difference_next(kv, id, &walk, &d))
-			if (d.present & catalog_bit(apply_connection(a)))
+			if (d.present & catalog_bit(apply_connection(a))) {
+				s->tables[i].has_suspects = true;
 				add_bounded(&s->suspected,
 					    task_row_digest(id, d.key));
+			}
 	}
 }
 
@@ -418,10 +421,8 @@ bool scope_may_be_foreign(const struct apply *a, size_t place, struct bytes key)
 	       has_digest(s->suspected, task_row_digest(id, key));
 }
 
-bool recorder_covers(const struct apply *a, const struct apply_row *row)
+bool scope_covers_row(const struct apply *a, const struct apply_row *row)
 {
-	if (!a->recorder || place_of(a, row) >= a->tables.n)
-		return false;
 	const struct scope *s = &a->recorder->scope;
 	const struct scope_table *t = &s->tables[place_of(a, row)];
 	const enum change_op op = row->change.op;
@@ -441,6 +442,47 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 	return scope_may_be_foreign(a, place_of(a, row), row->change.key) &&
 	       (t->is_guarded || row->is_authority ||
 		(op != CHANGE_READ && op != CHANGE_ABSENT));
+}
+
+bool recorder_covers(const struct apply *a, const struct apply_row *row)
+{
+	if (!a->recorder || place_of(a, row) >= a->tables.n)
+		return false;
+	const struct scope *s = &a->recorder->scope;
+
+	if (scope_covers_row(a, row))
+		return true;
+	return row->change.op == CHANGE_DELETE && row->kind &&
+	       !row->table->is_two_way && a->spec->connector->read.find_by &&
+	       (s->n_guarded || (s->suspected && map_count(s->suspected))) &&
+	       !keyless_is(row->table->table) &&
+	       !s->tables[place_of(a, row)].has_safe_deletes;
+}
+
+void scope_follow_edges(struct apply *a)
+{
+	const struct survey *s = &a->recorder->survey;
+	struct scope_table *tables = a->recorder->scope.tables;
+	bool *reaches = mem_zero(s->n_tables + 1, sizeof *reaches);
+
+	for (bool has_grown = true; has_grown;) {
+		has_grown = false;
+		for (size_t i = 0; i < s->n_edges; i++) {
+			const size_t child =
+				(size_t)(s->edges[i].child - s->tables);
+			const size_t parent =
+				(size_t)(s->edges[i].parent - s->tables);
+			const bool is_exposed = child < a->tables.n &&
+						(tables[child].is_guarded ||
+						 tables[child].has_suspects);
+
+			if (!reaches[parent] && (is_exposed || reaches[child]))
+				has_grown = reaches[parent] = true;
+		}
+	}
+	for (size_t i = 0; i < a->tables.n; i++)
+		tables[i].has_safe_deletes = !reaches[i];
+	free(reaches);
 }
 
 /* A journaled row of a guarded table is checked again, so that the journal

@@ -58,7 +58,7 @@ int survey_open_reader(struct apply *a, const struct survey_table *t,
 /* -- tables ---------------------------------------------------------------- */
 struct listing {
 	struct arena *arena;
-	struct references cascades; /* only their tables are set */
+	struct references keys; /* only tables and on_delete are set */
 	struct connector_look *looks;
 	size_t n, cap;
 };
@@ -83,13 +83,15 @@ static void take_referrer(void *ctx, const char *child, const char *parent,
 {
 	struct listing *x = ctx;
 
-	if (is_taken_along)
-		*references_add(&x->cascades) = (struct reference){
-			.child_name = arena_strdup(x->arena, child),
-			.parent_name = arena_strdup(x->arena, parent)};
+	*references_add(&x->keys) = (struct reference){
+		.child_name = arena_strdup(x->arena, child),
+		.parent_name = arena_strdup(x->arena, parent),
+		.on_delete =
+			is_taken_along ? REFERENCE_CASCADE : REFERENCE_NOTHING};
 }
 
-/* Describes the task's tables, and all that a delete there can cascade to. */
+/* Describes the task's tables, those that refer to them, and all that a delete
+ * there can cascade to. */
 static int list_tables(struct apply *a, struct listing *x, struct err *e)
 {
 	const struct connector *k = a->spec->connector;
@@ -102,10 +104,12 @@ static int list_tables(struct apply *a, struct listing *x, struct err *e)
 	if (k->apply.referrers && k->apply.referrers(a->handle, &sink, e))
 		return e->code;
 	for (size_t i = 0; i < x->n; i++)
-		for (size_t j = 0; j < x->cascades.n; j++) {
-			const struct reference *r = &x->cascades.list[j];
+		for (size_t j = 0; j < x->keys.n; j++) {
+			const struct reference *r = &x->keys.list[j];
 
 			if (strcmp(r->parent_name, x->looks[i].name) == 0 &&
+			    (i < a->tables.n ||
+			     r->on_delete != REFERENCE_NOTHING) &&
 			    !has_look(x, r->child_name))
 				add_look(x, r->child_name);
 		}
@@ -135,10 +139,17 @@ static void lay_out_table(struct apply *a, size_t place,
 	}
 }
 
+static void add_edge(struct survey *s, struct survey_edge edge)
+{
+	s->edges = mem_room(s->edges, s->n_edges, &s->cap_edges, sizeof edge);
+	s->edges[s->n_edges++] = edge;
+}
+
+/* ON UPDATE CASCADE needs no edge, because the undo cascades too. */
 static void add_edges(struct survey *s, struct survey_table *child,
 		      struct reference r)
 {
-	if (!r.parent_name || r.on_delete == REFERENCE_NOTHING)
+	if (!r.parent_name)
 		return;
 	r.child = &child->read;
 	for (size_t i = 0; i < s->n_tables; i++) {
@@ -155,16 +166,20 @@ static void add_edges(struct survey *s, struct survey_table *child,
 
 		if (!reference_key(&logged, &edge.key) || !edge.key.parent_id)
 			continue;
-		s->edges = mem_room(s->edges, s->n_edges, &s->cap_edges,
-				    sizeof edge);
-		s->edges[s->n_edges++] = edge;
+		if (r.on_delete != REFERENCE_NOTHING)
+			add_edge(s, edge);
+		edge.is_cascade = false;
+		edge.is_on_update = true;
+		if (r.on_update != REFERENCE_NOTHING &&
+		    r.on_update != REFERENCE_CASCADE)
+			add_edge(s, edge);
 	}
 }
 
 int survey_read(struct apply *a, struct err *e)
 {
 	struct survey *s = &a->recorder->survey;
-	struct listing x = {.arena = &s->arena, .cascades.arena = &s->arena};
+	struct listing x = {.arena = &s->arena, .keys.arena = &s->arena};
 
 	survey_clear(a);
 	arena_init(&s->arena, 16384);
@@ -186,6 +201,7 @@ int survey_read(struct apply *a, struct err *e)
 			add_edges(s, &s->tables[i], found->keys[j]);
 	}
 	free(x.looks);
+	scope_follow_edges(a);
 	return 0;
 }
 
