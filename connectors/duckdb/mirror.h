@@ -24,6 +24,10 @@ struct mirror {
 	const char *const *own; /* their names; NULL: it has no such column */
 	char stage[DUCK_WORD_BYTES];
 
+	/* What mirror_learn did not find in the file. */
+	bool lacks_table, lacks_flag;
+	bool *lacks_column; /* one for each column */
+
 	/* -- while the file is open -- */
 	void *appender; /* NULL: there is no stage */
 	int64_t n_staged;

@@ -22,7 +22,9 @@ static const char *const type_names[VALUE__N] = {
 
 static const char *const own_types[MIRROR__OWN] = {
 	[MIRROR_SYNCED_AT] = "TIMESTAMPTZ",
-	[MIRROR_DELETED] = "BOOLEAN DEFAULT false",
+	/* Without the quotes, DuckDB adds the column with an UPDATE, after
+	   which it cannot commit another ALTER. */
+	[MIRROR_DELETED] = "BOOLEAN DEFAULT 'false'",
 	[MIRROR_DELETED_AT] = "TIMESTAMPTZ",
 	[MIRROR_INDEX] = "BIGINT"};
 
@@ -373,5 +375,13 @@ int mirror_learn(struct mirror *m, struct arena *arena, struct err *e)
 	for (size_t i = 0; rc == 0 && i < m->table.n; i++)
 		rc = shape_column(m, &m->table.columns[i], &there, e);
 	sql_clear(&m->duck->sql);
-	return rc;
+	if (rc)
+		return rc;
+	m->lacks_table = there.n == 0;
+	m->lacks_flag = !m->own || !m->own[MIRROR_DELETED] ||
+			!type_in(&there, m->own[MIRROR_DELETED]);
+	m->lacks_column = arena_zero(arena, m->table.n, sizeof(bool));
+	for (size_t i = 0; i < m->table.n; i++)
+		m->lacks_column[i] = !type_in(&there, m->table.columns[i].name);
+	return 0;
 }

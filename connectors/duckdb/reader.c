@@ -114,18 +114,33 @@ static void add_keys(const struct mirror *m)
 		duck_add(m->duck, "%sc%zu", i ? ", " : "", i);
 }
 
-/* The rows that are there as "t", with the columns of a stage. */
+/* The rows that are there as "t", with the columns of a stage. A plan reads
+ * before the table or its new columns are created, whereas verification must
+ * report that they are missing. */
 static void add_living(const struct mirror *m)
 {
 	struct duck *d = m->duck;
+	const bool may_lack =
+		!m->table.of->refuses_null_keys && !m->table.of->wants_unknown;
 
 	duck_add(d, "WITH t AS NOT MATERIALIZED (SELECT ");
-	for (size_t i = 0; i < m->table.n; i++)
-		duck_add(d, "%s{%s} AS c%zu", i ? ", " : "",
-			 m->table.columns[i].name, i);
+	for (size_t i = 0; i < m->table.n; i++) {
+		if (may_lack && m->lacks_column[i] &&
+		    (m->lacks_table || i >= m->table.n_keys)) {
+			duck_add(d, "NULL::");
+			mirror_add_type(d, &m->table.columns[i]);
+		} else {
+			duck_add(d, "{%s}", m->table.columns[i].name);
+		}
+		duck_add(d, " AS c%zu%s", i, i + 1 < m->table.n ? ", " : "");
+	}
+	if (may_lack && m->lacks_table) {
+		duck_add(d, " WHERE false)");
+		return;
+	}
 	duck_add(d, " FROM ");
 	mirror_add_name(m);
-	if (m->own[MIRROR_DELETED])
+	if (!m->lacks_flag)
 		duck_add(d, " WHERE {%s} IS NOT true", m->own[MIRROR_DELETED]);
 	duck_add(d, ")");
 }
