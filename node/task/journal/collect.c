@@ -4,6 +4,7 @@
 #include "base/endian.h"
 #include "connectors/odd.h"
 #include "connectors/seam/unwritten.h"
+#include "connectors/session/option.h"
 #include "connectors/worth.h"
 #include "node/task/journal/inner.h"
 #include "proto/codec.h"
@@ -192,13 +193,17 @@ static struct value *apply_values(struct apply *a,
 }
 
 /* An undo removes inserted rows, which frees their unique values. In a
- * bidirectional sync it would remove them from every side. */
+ * bidirectional sync it would remove them from every side. With the option
+ * `match`, an insert may in fact adopt an existing record. */
 static bool wants_insert(const struct apply *a, const struct apply_row *write)
 {
 	const struct recorder *r = a->recorder;
+	const struct option_source options = {&a->spec->target,
+					      a->spec->connector->options};
 
 	return !write->table->is_two_way && r->result != RECEIPT_NO_INSERTS &&
 	       write->change.op != CHANGE_PATCH &&
+	       !(options.list && option_find(&options, "match")) &&
 	       (r->has_replaced ||
 		(write->kind == TXN_LOAD &&
 		 r->scope.tables[write->table - a->tables.list].is_guarded));

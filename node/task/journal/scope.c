@@ -196,6 +196,9 @@ static int look_for_rows(struct apply *a, size_t place, bool *has_rows,
 	do
 		rc = k->read.next(h, 1, &sink, e);
 	while (rc > 0 && !*has_rows);
+	/* A directory lists only the entries that Synod has adopted. */
+	if (rc == 0 && k->read.estimate && k->read.estimate(h))
+		*has_rows = true;
 	k->read.close(h);
 	return rc < 0 ? rc : 0;
 }
