@@ -122,7 +122,7 @@ static void clear_column(const struct heir *h, size_t field)
 	} else {
 		line_add(c->plan, LINE_GONE, what,
 			 "column %s is no longer synced; its values in %s will "
-			 "be set to NULL",
+			 "be set to NULL, which cannot be undone",
 			 name, k->definition->name);
 		h->side->cleared[h->side->n_cleared++] = name;
 	}
