@@ -223,7 +223,7 @@ static void report_target(struct overwrites *o, struct target_total *total)
 {
 	const struct connector *k = connectors_find(total->connection->type);
 
-	if (!k || !k->read.open || k->traits.takes_what_comes)
+	if (!k || !k->read.open)
 		return;
 	for (size_t i = 0; i < total->sync->n_tables &&
 			   !worker_is_closing(&o->admin->ground->definer);

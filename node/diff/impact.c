@@ -247,6 +247,34 @@ static bool has_time(const struct counting *k, int64_t begun_us)
 			: (begun_us + start_us + BUDGET_US) / 2);
 }
 
+/* A directory lists only the entries that Synod has adopted. Its estimate
+ * includes the others, which are found by the source's keys. */
+static int count_unlisted(struct counting *k, int64_t begun_us,
+			  struct impact_result *out, struct err *e)
+{
+	const struct open_reader *r = k->readers[TARGET];
+	const uint64_t n_rows = r->read->estimate(r->handle);
+
+	if (n_rows <= out->n_read)
+		return 0;
+	if (!k->is_compared) {
+		out->n_overwritten = n_rows;
+		return 0;
+	}
+	k->side = SOURCE;
+	int rc = open_side(k, SOURCE, e);
+
+	if (rc)
+		return rc;
+	do
+		rc = count_page(k, SOURCE, e);
+	while (rc > 0 && has_time(k, begun_us));
+	out->n_overwritten = k->found[SOURCE].n_overwritten;
+	out->n_read = k->found[SOURCE].n_read;
+	out->is_partial = rc > 0;
+	return rc < 0 ? rc : 0;
+}
+
 static int scan_sides(struct counting *k, struct impact_result *out,
 		      struct err *e)
 {
@@ -270,11 +298,14 @@ static int scan_sides(struct counting *k, struct impact_result *out,
 
 	*out = k->found[rc ? TARGET : k->scanned];
 	out->n_read = k->found[TARGET].n_read;
-	out->row_bytes = k->n_sized ? k->bytes / k->n_sized : 0;
 	out->is_compared = k->is_compared;
 	out->is_partial = rc > 0;
 	out->n_unread = n_rows > out->n_read ? n_rows - out->n_read : 0;
-	return 0;
+	if (rc == 0 && k->scanned == TARGET &&
+	    k->sides.list[TARGET].connector->kind == NATIVE_NONE)
+		rc = count_unlisted(k, begun_us, out, e);
+	out->row_bytes = k->n_sized ? k->bytes / k->n_sized : 0;
+	return rc < 0 ? rc : 0;
 }
 
 static int count_table(struct counting *k, struct impact_result *out,
