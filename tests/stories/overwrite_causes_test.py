@@ -1,0 +1,139 @@
+"""Overwrites that no load of a confirmed plan causes directly: those of flags,
+of foreign keys and of automatic actions."""
+
+import hashlib
+
+from harness import Mariadb, Postgres, Sqlite, main, wait_until
+from plan_losses_test import TABLE, PlanStory, fill, rows
+
+SYNC = "from: a, to: b, tables: "
+
+
+class JournalStory(PlanStory):
+    def text(self, sync, name="s"):
+        return super().text(sync, name).replace(", reconcile: off", "")
+
+    def define(self, tables):
+        self.cluster.apply(self.text(SYNC + tables))
+
+    def journal(self):
+        return self.cluster.ctl("reconcile", "journal")["result"]
+
+    def undo_all(self):
+        for entry in reversed(self.journal()):
+            self.cluster.ctl("reconcile", "undo", str(entry["id"]), "--yes")
+
+
+class Causes(JournalStory):
+    def raise_flag(self, flag):
+        a, b = self.start(Sqlite, Sqlite)
+        theirs = [i for i in range(40) if int(
+            hashlib.sha256(str(i).encode()).hexdigest()[:8], 16) % 100 >= 50]
+        fill(a, range(40), "loaded")
+        self.define(f"[item], flags: {{ {flag}: 50% }}")
+        wait_until(lambda: rows(b), "the load")
+        self.cluster.ctl("reconcile", "run", "s")
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        b.sql("REPLACE INTO item VALUES " + ",".join(f"({i}, 'job')" for i in theirs))
+        a.sql("UPDATE item SET name = 'earlier'")
+        self.cluster.ctl("flag", "set", "s", flag, "on", "--yes")
+        a.sql("UPDATE item SET name = 'streamed'")
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_same(a, b)
+        self.cluster.ctl("reconcile", "run", "s")
+        self.undo_all()
+        self.assertEqual([i for i in range(40) if rows(b)[str(i)] == "job"], theirs)
+
+    def test_short_table_flag(self):
+        self.raise_flag("item")
+
+    def test_field_flag(self):
+        self.raise_flag("item.name")
+
+    def test_short_delete_cascades_to_an_older_row(self):
+        a, b = self.start(Sqlite, Sqlite)
+        for db in a, b:
+            db.sql("CREATE TABLE part (id integer PRIMARY KEY, "
+                   "name integer REFERENCES item (id) ON DELETE CASCADE)")
+            fill(db, [1, 2, 3], "same")
+        fill(b, [7], 3, "part")
+        self.define("[item, part]")
+        self.assertEqual(self.cluster.run("reconcile", "run", "s").returncode, 6)
+        # A task that starts reads that result before it writes.
+        self.cluster.restart("n1")
+        self.cluster.wait_ready()
+        for key in 2, 3:
+            self.assertEqual(self.journal(), [])
+            a.sql(f"DELETE FROM item WHERE id = {key}")
+            self.wait_same(a, b)
+        self.assertEqual(rows(b, "part"), {})
+        self.undo_all()
+        self.assertEqual((set(rows(b)), rows(b, "part")), ({"1", "3"}, {"7": "3"}))
+
+    def update_sets_null(self, kind):
+        a, b = self.start(Sqlite, kind)
+        for db, name in (a, "test"), (b, "real"):
+            db.sql("CREATE TABLE account (id integer PRIMARY KEY, name varchar(9) UNIQUE)")
+            fill(db, [1], name, "account")
+        b.sql("CREATE TABLE mail (id integer PRIMARY KEY, name varchar(9), "
+              "FOREIGN KEY (name) REFERENCES account (name) ON UPDATE SET NULL)")
+        fill(b, [5], "real", "mail")
+        self.define("[account]")
+        wait_until(lambda: rows(b, "mail") != {"5": "real"}, "the load")
+        self.undo_all()
+        self.assertEqual(rows(b, "mail"), {"5": "real"})
+
+    def test_short_update_sets_null(self):
+        self.update_sets_null(Sqlite)
+
+    def test_update_sets_null_postgres(self):
+        self.update_sets_null(Postgres)
+
+    def test_update_sets_null_mariadb(self):
+        self.update_sets_null(Mariadb)
+
+
+class FullJournal(JournalStory):
+    def setUp(self):
+        super().setUp()
+        self.a, self.b = self.start(Postgres, Postgres)
+
+    def enlarge(self, table):
+        self.b.sql(f"DELETE FROM {table}; INSERT INTO {table} SELECT i, repeat('x', 2000000) "
+                   "FROM generate_series(0, 139) i")
+
+    def n_large(self, table):
+        return int(self.b.value(f"SELECT count(*) FROM {table} WHERE octet_length(name) > 9"))
+
+    def assert_waits(self, table):
+        wait_until(lambda: not self.n_large(table) or "journal cannot hold"
+                   in self.cluster.run("status").stdout, "the wait", 180)
+        self.assertTrue(self.n_large(table))
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_equal(lambda: self.n_large(table), 0)
+
+    def test_planned_load_continues(self):
+        fill(self.a, range(140), "small")
+        self.enlarge("item")
+        self.apply(SYNC + "[item]", "--yes")
+        wait_until(lambda: not self.n_large("item"), "the load", 180)
+
+    def test_joining_table_waits(self):
+        self.define("all")
+        self.b.sql(TABLE.format("late"))
+        self.enlarge("late")
+        self.a.sql(TABLE.format("late") + "; INSERT INTO late SELECT generate_series(0, 139)")
+        self.assert_waits("late")
+
+    def test_resumed_table_waits(self):
+        fill(self.a, range(140), "small")
+        self.define("[item]")
+        self.wait_same(self.a, self.b)
+        self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
+        self.enlarge("item")
+        self.cluster.ctl("sync", "resume", "s", "--table", "item")
+        self.assert_waits("item")
+
+
+if __name__ == "__main__":
+    main()
