@@ -255,6 +255,10 @@ int my_apply_run(struct my_apply_writing *w, struct err *e);
  * to the rejects. */
 int my_apply_read(struct my_apply_writing *w, size_t from, size_t end,
 		  bool *to_insert, struct err *e);
+/* Locks those of these rows that exist. to_write[i] is false if the table
+ * already has the values of row from + i. */
+int my_apply_find_unequal(struct my_apply_writing *w, size_t from, size_t end,
+			  bool *to_write, struct err *e);
 /* 1: these rows of one table have each a key of its own, and the table has none
  * of them; 0; an error. */
 int my_apply_are_new(struct my_apply_writing *w, size_t from, size_t end,

@@ -5,6 +5,7 @@
 
 #include "base/map.h"
 #include "connectors/fold.h"
+#include "connectors/mysql/failure.h"
 #include "connectors/mysql/rows.h"
 #include "connectors/mysql/types.h"
 #include "connectors/worth.h"
@@ -17,6 +18,7 @@ struct looking {
 	bool *to_insert;    /* of each of them */
 	struct map *places; /* key -> place in the group */
 	MYSQL_RES *rows;    /* what is there */
+	bool overwrites;    /* rows that differ are written, not reported */
 };
 
 int my_apply_read_row(struct apply_handle *h, const struct my_apply_target *t,
@@ -92,18 +94,26 @@ static int compare_rows(const struct looking *l, struct err *e)
 	struct value_buf key = {0};
 	int rc;
 
-	while ((rc = my_apply_read_row(w->h, t, l->rows, values, e)) > 0) {
+	while ((rc = my_apply_read_row(w->h, t, l->rows, values, e)) != 0) {
 		struct bytes place;
 		size_t i;
+
+		if (rc < 0 && !l->overwrites)
+			break;
+		if (rc < 0) /* An unreadable row differs. */
+			continue;
 		key.len = 0;
 		fold_key(t->table->table, values, &key);
 		if (!map_get(l->places, (struct bytes){key.data, key.len},
 			     &place))
 			continue; /* equal to the server, and another one */
 		memcpy(&i, place.data, sizeof i);
-		l->to_insert[i - l->from] = false;
-		if (w->g->rows[i].change.op == CHANGE_ABSENT ||
-		    !is_same_as_there(t, &w->g->rows[i], values))
+		const bool differs =
+			w->g->rows[i].change.op == CHANGE_ABSENT ||
+			!is_same_as_there(t, &w->g->rows[i], values);
+
+		l->to_insert[i - l->from] = differs && l->overwrites;
+		if (differs && !l->overwrites)
 			report_differing(w, i, values, n);
 	}
 	value_buf_free(&key);
@@ -131,7 +141,7 @@ static int select_rows(struct looking *l, struct err *e)
 			error = my_apply_sql_key(t, key, &sql, e);
 			sql_put(&sql, ")", 1);
 		}
-		if (error) {
+		if (error && !l->overwrites) {
 			w->failure =
 				(struct my_apply_failure){.code = error,
 							  .step = MY_STEP_ROWS,
@@ -141,6 +151,8 @@ static int select_rows(struct looking *l, struct err *e)
 	}
 	if (is_list)
 		sql_put(&sql, ")", 1);
+	if (l->overwrites)
+		sql_add(&sql, " FOR UPDATE");
 	if (!error)
 		error = my_session_query(&w->h->session, sql.text, &l->rows, e);
 	sql_free(&sql);
@@ -171,6 +183,48 @@ int my_apply_read(struct my_apply_writing *w, size_t from, size_t end,
 	map_free(l.places);
 	mysql_free_result(l.rows);
 	return error;
+}
+
+/* The write will fail in the same way, and can name the row or the column. */
+static bool is_left_to_write(const struct my_session *s, int error)
+{
+	return !s->is_broken &&
+	       (error == ERR_DATA || error == ERR_SCHEMA ||
+		(error == ERR_SYSTEM &&
+		 my_failure_is_of_statement(mysql_errno(s->conn))));
+}
+
+int my_apply_find_unequal(struct my_apply_writing *w, size_t from, size_t end,
+			  bool *to_write, struct err *e)
+{
+	struct looking l = {.w = w,
+			    .from = from,
+			    .end = end,
+			    .to_insert = to_write,
+			    .overwrites = true};
+	struct my_apply_target *t;
+	struct err why = {0};
+
+	int error = my_apply_target_of(w->h, &w->g->rows[from], &t, e);
+	if (error)
+		return error;
+	l.t = t;
+	memset(to_write, true, (end - from) * sizeof *to_write);
+	w->h->at_work = t->table->side->table;
+	error = select_rows(&l, &why);
+	if (error)
+		return is_left_to_write(&w->h->session, error)
+			       ? 0
+			       : err_copy(e, &why);
+	l.places = map_new();
+	/* Only the first write of a key meets the row that was read. */
+	for (size_t i = end; mysql_num_rows(l.rows) && i-- > from;)
+		map_put(l.places, w->g->rows[i].change.key,
+			(struct bytes){(const uint8_t *)&i, sizeof i});
+	(void)compare_rows(&l, &why);
+	map_free(l.places);
+	mysql_free_result(l.rows);
+	return 0;
 }
 
 static bool are_distinct(const struct apply_row *rows, size_t n)

@@ -203,6 +203,8 @@ static size_t count_alike(const struct my_apply_writing *w,
 	while (from + n < w->g->n && n < most) {
 		const struct apply_row *next = &w->g->rows[from + n];
 		if (my_apply_op_of(next) != op ||
+		    (op == MY_APPLY_PUT &&
+		     next->change.op != first->change.op) ||
 		    next->table->table->id != first->table->table->id ||
 		    !my_apply_sql_is_alike(t, first, next))
 			break;
@@ -224,7 +226,8 @@ static void let_unlabelled(struct apply_handle *h, size_t from, unsigned n)
 struct run {
 	const struct my_apply_target *t;
 	size_t from, n;
-	const bool *to_insert; /* of each of them; NULL: all, or over them */
+	const bool *to_insert; /* of each of them; NULL: all */
+	bool is_upsert;
 };
 
 /* One INSERT, of the rows from *at on, until it is full. */
@@ -251,7 +254,7 @@ static int add_insert(struct my_apply_writing *w, const struct run *run,
 			return refuse_unsent(w, run->from + *at, error, e);
 		n_unlabelled += my_apply_sql_unlabelled(t, &rows[*at]);
 	}
-	if (!run->to_insert) {
+	if (run->is_upsert) {
 		my_apply_sql_over(t, &h->session.flavour, rows, &h->packet);
 		h->sent[h->n_sent - 1].n_rows = n_put;
 	}
@@ -262,7 +265,8 @@ static int add_insert(struct my_apply_writing *w, const struct run *run,
 static int put_run(struct my_apply_writing *w, const struct my_apply_target *t,
 		   size_t from, struct err *e)
 {
-	struct run run = {t, from, count_alike(w, t, from, RUN_ROWS), NULL};
+	struct run run = {t, from, count_alike(w, t, from, RUN_ROWS), NULL,
+			  true};
 	size_t at = 0;
 
 	int error = add_insert(w, &run, &at, e);
@@ -298,7 +302,9 @@ static int read_run(struct my_apply_writing *w, const struct my_apply_target *t,
 	if (!error)
 		error = my_apply_read(w, from, from + n, to_insert, e);
 	return error ? error
-		     : insert_all(w, &(struct run){t, from, n, to_insert}, e);
+		     : insert_all(w,
+				  &(struct run){t, from, n, to_insert, false},
+				  e);
 }
 
 /* -- a copy with a key of its own (key.h) ----------------------------------
@@ -339,7 +345,7 @@ static int apart_run(struct my_apply_writing *w,
 	if (rc > 0) {
 		bool *all = arena_alloc(&w->h->arena, n * sizeof *all);
 		memset(all, true, n * sizeof *all);
-		return insert_all(w, &(struct run){t, from, n, all}, e);
+		return insert_all(w, &(struct run){t, from, n, all, false}, e);
 	}
 	for (size_t i = from; i < from + n && rc == 0; i++) {
 		rc = put_half(w, t, i, false, e);
@@ -350,6 +356,39 @@ static int apart_run(struct my_apply_writing *w,
 }
 
 /* -- other runs ------------------------------------------------------------ */
+/* The server fires triggers even for a write that changes nothing, so rows of a
+ * load or a resynchronization that the table already has are left out. */
+static int overwrite_run(struct my_apply_writing *w,
+			 const struct my_apply_target *t, size_t from,
+			 struct err *e)
+{
+	const size_t n = count_alike(w, t, from, RUN_KEYS);
+	bool *to_write = arena_alloc(&w->h->arena, n * sizeof *to_write);
+	int rc = my_apply_run_flush(w, e);
+
+	if (rc == 0)
+		rc = my_apply_find_unequal(w, from, from + n, to_write, e);
+	if (rc == ERR_BUSY)
+		note_failure(w,
+			     &(struct my_apply_sent){.step = MY_STEP_ROWS,
+						     .row = from},
+			     rc, e);
+	if (rc)
+		return rc;
+	if (!t->has_own_key)
+		return insert_all(w, &(struct run){t, from, n, to_write, true},
+				  e);
+	if (!memchr(to_write, false, n * sizeof *to_write))
+		return apart_run(w, t, from, e);
+	for (size_t i = 0; i < n && rc == 0; i++) {
+		if (!to_write[i])
+			continue;
+		rc = put_half(w, t, from + i, false, e);
+		if (rc == 0)
+			rc = put_half(w, t, from + i, true, e);
+	}
+	return rc ? rc : (int)n;
+}
 
 /* A removal that others refer to fails with the number that RESTRICT has. */
 static int delete_run(struct my_apply_writing *w, struct my_apply_target *t,
@@ -454,6 +493,9 @@ static int run_at(struct my_apply_writing *w, size_t from, struct err *e)
 		return error;
 	switch (my_apply_op_of(&w->g->rows[from])) {
 	case MY_APPLY_PUT:
+		if (w->g->rows[from].change.op == CHANGE_READ &&
+		    !keyless_is(t->table->table))
+			return overwrite_run(w, t, from, e);
 		return t->has_own_key ? apart_run(w, t, from, e)
 				      : put_run(w, t, from, e);
 	case MY_APPLY_READ:

@@ -153,12 +153,13 @@ static void compare_list(const struct apply_target *t, const uint8_t *fields,
 	sql_add(out, ")");
 }
 
-static void or_update(const struct apply_target *t, const uint8_t *fields,
+/* False: the statement updates nothing. */
+static bool or_update(const struct apply_target *t, const uint8_t *fields,
 		      bool only_other, struct sql *out)
 {
 	size_t n = 0, len = out->len;
 	if (keyless_is(t->table->table))
-		return;
+		return false;
 
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!fields[i] || is_left_alone(t, i) || !is_settable(t, i))
@@ -169,7 +170,7 @@ static void or_update(const struct apply_target *t, const uint8_t *fields,
 	}
 	if (out->len == len) { /* nothing but the key */
 		sql_add(out, "nothing");
-		return;
+		return false;
 	}
 	/* As texts: some types have no equality, and equal is not the same
 	 * (1.0 and 1.00). */
@@ -181,6 +182,30 @@ static void or_update(const struct apply_target *t, const uint8_t *fields,
 	} else {
 		known_writer(t, " where", "t.", out);
 	}
+	return true;
+}
+
+/* A BEFORE INSERT trigger may have changed EXCLUDED, so only the parameters
+ * show that the row is equal. Tables with triggers are written row by row. */
+static void upsert_row(const struct apply_target *t, const uint8_t *fields,
+		       bool only_other, struct sql *out)
+{
+	put_insert(t, fields, out);
+	if (!or_update(t, fields, only_other, out) || !only_other ||
+	    !t->schema.is_watched)
+		return;
+	sql_add(out, " and ");
+	compare_list(t, fields, "t", out);
+	sql_add(out, " is distinct from row(");
+	for (size_t i = 0, n = 0, param = 0; i < t->table->table->n_fields;
+	     i++) {
+		param += fields[i] != 0;
+		if (!fields[i] || is_left_alone(t, i) || !is_settable(t, i))
+			continue;
+		sql_comma(out, n++);
+		sql_add(out, "$%zu::%s::text", param, t->columns[i]->type_name);
+	}
+	sql_add(out, ")");
 }
 
 /* Fails, with a division by zero, unless it meets a row or need not. */
@@ -341,8 +366,7 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 	switch (op) {
 	case APPLY_PUT:
 	case APPLY_READ_OVER:
-		put_insert(t, fields, out);
-		or_update(t, fields, op == APPLY_READ_OVER, out);
+		upsert_row(t, fields, op == APPLY_READ_OVER, out);
 		break;
 	case APPLY_READ:
 		put_insert(t, fields, out);
