@@ -66,11 +66,14 @@ static int dial_target(struct apply_handle *h, struct err *e)
 
 	snprintf(name, sizeof name, "synod:%s:%" PRIu32 ":%" PRIu64,
 		 h->options.cluster, h->setup.task_id, h->setup.epoch);
+	/* Guarded triggers skip every write to a target, including an undo. The
+	 * capture goes by the checkpoint, not by this label. */
+	const bool is_labelled =
+		!h->setup.is_application || h->setup.tables->side->is_target;
 	const struct my_session_spec spec = {.options = &h->options,
 					     .bell = &h->bell,
 					     .name = name,
-					     .is_labelled =
-						     !h->setup.is_application};
+					     .is_labelled = is_labelled};
 	int error = my_primary_open(&h->session, &spec, e);
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;

@@ -220,13 +220,30 @@ static int claim_group(struct apply_handle *h, const struct apply_group *g,
 	return rc ? rc : set_applying(h, h->tag, e);
 }
 
+/* Guarded triggers skip every write to a target, including an undo. Its tag
+ * names no connection, so the rows are still captured. */
+static int tag_undo(struct apply_handle *h, const char *tag, struct err *e)
+{
+	int64_t n = 0;
+
+	if (!h->setup_tables->side->is_target)
+		return 0;
+	const int rc = sqlite_db_number(h->db,
+					"SELECT count(*) FROM sqlite_schema "
+					"WHERE name = '_synod_state'",
+					0, &n, e);
+
+	return rc || n == 0 ? rc : set_applying(h, tag, e);
+}
+
 static int begin_group(struct apply_handle *h, const struct apply_group *g,
 		       struct apply_rejects *rejects, struct err *e)
 {
 	int rc = sqlite_db_begin(h->db, e);
 
-	if (rc == 0 && !h->is_application)
-		rc = claim_group(h, g, rejects, e);
+	if (rc == 0)
+		rc = h->is_application ? tag_undo(h, "undo", e)
+				       : claim_group(h, g, rejects, e);
 	if (rc == 0 && h->db->options.has_foreign_keys)
 		rc = sqlite_db_exec(h->db, "PRAGMA defer_foreign_keys=ON", e);
 	return rc;
@@ -254,8 +271,9 @@ static int write_in_turn(struct apply_handle *h, const struct apply_group *g,
 			sqlite_db_let_in(h->db);
 		return 0;
 	}
-	if (rc == 0 && !h->is_application)
-		rc = set_applying(h, "", e);
+	if (rc == 0)
+		rc = h->is_application ? tag_undo(h, "", e)
+				       : set_applying(h, "", e);
 	if (rc == 0)
 		rc = sqlite_db_commit(h->db, e);
 	if (rc)
