@@ -138,11 +138,9 @@ static void compare_connection(struct compare *k,
 void compare_setting(struct compare *k, struct line_subject what,
 		     const char *setting, const char *was, const char *now)
 {
-	bool is_live = strcmp(setting, "between") != 0;
-
 	if (strcmp(was, now) != 0)
-		line_add(k->plan, is_live ? LINE_LIVE : LINE_RESTART, what,
-			 "%s  %.400s  ->  %.400s", setting, was, now);
+		line_add(k->plan, LINE_LIVE, what, "%s  %.400s  ->  %.400s",
+			 setting, was, now);
 }
 
 static const char *initial_text(struct compare *k,
@@ -200,7 +198,9 @@ static void compare_settings(struct compare *k,
 
 	put_members(&a, k->old, was);
 	put_members(&b, k->new, s);
-	compare_setting(k, what, "between", a.text, b.text);
+	if (strcmp(a.text, b.text) != 0)
+		line_add(k->plan, LINE_RESTART, what, "%.400s (was %.400s)",
+			 b.text, a.text);
 	compare_policies(k, was, s, what);
 	compare_setting(k, what, "initial",
 			initial_text(k, k->old, was->initial),
