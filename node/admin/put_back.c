@@ -80,10 +80,15 @@ static void read_page(const struct kv *kv, void *ctx)
 			j->cursor = 0;
 			return;
 		}
-		if (row.undo != REPAIR_DONE && !fits_page(&j->page, &row))
+		/* Another pass would only fire the same trigger again. */
+		const bool is_settled = row.undo == REPAIR_DONE ||
+					(row.undo == REPAIR_UNEQUAL &&
+					 row.undone_by == j->in->undo_id);
+
+		if (!is_settled && !fits_page(&j->page, &row))
 			return;
 		j->cursor = (uint64_t)row.table_id << 32U | row.number;
-		if (row.undo == REPAIR_DONE)
+		if (is_settled)
 			continue;
 		row.before = copy_bytes(&j->arena, row.before);
 		row.after = copy_bytes(&j->arena, row.after);
@@ -155,8 +160,11 @@ static void list_results(struct put_back_job *j, Synod__Command__Repair *out)
 		synod__command__repair_row__init(row);
 		row->number = j->page.rows[i].number;
 		row->result = w->outcome;
+		row->digest = w->digest;
 		row->note = command_text(w->note ? w->note : "");
-		if (w->is_changed && w->outcome == REPAIR_DONE &&
+		if (w->is_changed &&
+		    (w->outcome == REPAIR_DONE ||
+		     w->outcome == REPAIR_UNEQUAL) &&
 		    bytes + w->before.len <= FORCED_BYTES)
 			row->before = codec_lend(value_buf_view(&w->before));
 		bytes += row->before.len;

@@ -205,6 +205,9 @@ static char *describe_outcome(struct repair_answer *a,
 	else if (outcome == REPAIR_CHANGED)
 		phrase_add(text, sizeof text, "skipped: changed since the %s",
 			   is_undo ? repair_kind_name(l->repair) : "plan");
+	else if (outcome == REPAIR_UNEQUAL && l->repair->is_direct)
+		phrase_add(text, sizeof text,
+			   "written, but changed by a trigger");
 	else if (outcome != REPAIR_PENDING)
 		phrase_add(text, sizeof text, "%s", texts[outcome]);
 	else if (!is_undo && is_restore && !l->repair->is_plan)

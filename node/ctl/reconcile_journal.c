@@ -142,9 +142,11 @@ static void put_journal_row(struct output *o,
 	free(after);
 }
 
-int repair_put_rows(struct ctl *c, Synod__Admin__RepairRequest body,
-		    uint64_t limit, uint64_t *n)
+int repair_list_rows(struct ctl *c, Synod__Admin__RepairRequest body,
+		     uint64_t limit, struct repair_listed *out)
 {
+	uint64_t *n = &out->n;
+
 	body.action = SYNOD__ADMIN__REPAIR_REQUEST__ACTION__JOURNAL;
 	do {
 		body.limit = limit - *n < UINT32_MAX ? (uint32_t)(limit - *n)
@@ -155,14 +157,31 @@ int repair_put_rows(struct ctl *c, Synod__Admin__RepairRequest body,
 			return rc;
 		const Synod__Admin__RepairResponse *r = c->response->repair;
 
-		for (size_t i = 0; i < r->n_rows; i++)
+		for (size_t i = 0; i < r->n_rows; i++) {
+			const char *undo = r->rows[i]->undo;
+
 			put_journal_row(&c->output, r->rows[i]);
+			out->has_later_change |=
+				strstr(undo, "skipped: changed since") == undo;
+			out->has_trigger_change |=
+				strstr(undo, "a trigger") != NULL;
+		}
 		*n += r->n_rows;
 		body.cursor = r->cursor;
 	} while (body.cursor && *n < limit);
 	if (!c->output.aside)
 		output_flush(&c->output);
 	return 0;
+}
+
+int repair_put_rows(struct ctl *c, Synod__Admin__RepairRequest body,
+		    uint64_t limit, uint64_t *n)
+{
+	struct repair_listed listed = {.n = *n};
+	const int rc = repair_list_rows(c, body, limit, &listed);
+
+	*n = listed.n;
+	return rc;
 }
 
 /* -- the command ----------------------------------------------------------- */

@@ -492,13 +492,32 @@ const struct ctl_command command_reconcile_repair = {
 };
 
 /* -- undo ------------------------------------------------------------------ */
+static const char *advise_on_skipped(const struct repair *r,
+				     const struct repair_listed *rows)
+{
+	if (!r->plan || !r->plan->repair->repairs[0]->is_direct)
+		return "review the rows listed above and correct them manually "
+		       "if needed, and discard any that wait as dead letters";
+	if (rows->has_later_change && !r->body.is_forced)
+		return "review the rows listed above, and add --force to "
+		       "overwrite those that an application or a trigger has "
+		       "changed, after making such triggers skip replicated "
+		       "rows (docs/guides/triggers.md)";
+	if (rows->has_trigger_change)
+		return "make the triggers of these tables skip replicated rows "
+		       "(docs/guides/triggers.md), then run the undo again";
+	return "remove the causes listed above and run the undo again, or "
+	       "correct the rows manually";
+}
+
 static int name_skipped(struct repair *r, bool is_truncated)
 {
 	struct ctl *c = r->c;
-	uint64_t n = 0;
+	struct repair_listed rows = {0};
 
 	r->body.only_skipped = true;
-	const int rc = repair_put_rows(c, r->body, SKIPPED_ROWS, &n);
+	const int rc = repair_list_rows(c, r->body, SKIPPED_ROWS, &rows);
+	const uint64_t n = rows.n;
 
 	if (rc || (n == 0 && !is_truncated))
 		return rc;
@@ -511,22 +530,10 @@ static int name_skipped(struct repair *r, bool is_truncated)
 			"some rows were not restored because they did not fit "
 			"into the journal or were evicted; restore them "
 			"from a database backup if you need them");
-	if (r->plan && r->plan->repair->repairs[0]->is_direct &&
-	    !r->body.is_forced)
-		return ctl_error(c, ERR_CHANGED, r->hint,
-				 "%s%" PRIu64
-				 " row%s not restored; review the rows listed "
-				 "above, and add --force to overwrite those "
-				 "that have changed since",
-				 n == SKIPPED_ROWS ? "at least " : "", n,
-				 n == 1 ? " was" : "s were");
-	return ctl_error(c, ERR_CHANGED, r->hint,
-			 "%s%" PRIu64
-			 " row%s not restored; review the rows listed above "
-			 "and correct them manually if needed, and discard "
-			 "any that wait as dead letters",
-			 n == SKIPPED_ROWS ? "at least " : "", n,
-			 n == 1 ? " was" : "s were");
+	return ctl_error(
+		c, ERR_CHANGED, r->hint, "%s%" PRIu64 " row%s not restored; %s",
+		n == SKIPPED_ROWS ? "at least " : "", n,
+		n == 1 ? " was" : "s were", advise_on_skipped(r, &rows));
 }
 
 /* One pass over the entry. The node writes a page of rows for each request. */

@@ -17,6 +17,13 @@ void repair_begin_rows(struct output *o);
 void repair_begin_rows_aside(struct output *o, const char *key);
 int repair_put_rows(struct ctl *c, Synod__Admin__RepairRequest body,
 		    uint64_t limit, uint64_t *n);
+/* Likewise, and finds out why an undo did not restore them. */
+struct repair_listed {
+	uint64_t n;
+	bool has_later_change, has_trigger_change;
+};
+int repair_list_rows(struct ctl *c, Synod__Admin__RepairRequest body,
+		     uint64_t limit, struct repair_listed *out);
 
 /* -- reconcile_repair.c: each int is 0 or the exit code -------------------- */
 struct repair {

@@ -39,6 +39,26 @@ def fill(db, word, ids):
            ",".join(f"({i}, {i}, {len(word)})" for i in ids))
 
 
+def stamp_invoices(db, kind, is_guarded):
+    """Creates or replaces triggers that add 100 to each amount that is written."""
+    guard = {Postgres: "current_setting('application_name') NOT LIKE 'synod:%'",
+             Mariadb: "@@skip_replication = 0",
+             Sqlite: "NOT EXISTS (SELECT 1 FROM _synod_state WHERE applying <> '')",
+             }[kind] if is_guarded else "true"
+    for event in "INSERT", "UPDATE":
+        db.sql({
+            Postgres: f"""CREATE OR REPLACE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql
+                AS 'BEGIN new.amount = new.amount + 100; RETURN new; END';
+                CREATE OR REPLACE TRIGGER on_{event} BEFORE {event} ON invoice FOR EACH ROW
+                WHEN ({guard}) EXECUTE FUNCTION stamp()""",
+            Mariadb: f"""CREATE OR REPLACE TRIGGER on_{event} BEFORE {event} ON invoice
+                FOR EACH ROW SET new.amount = new.amount + IF({guard}, 100, 0)""",
+            Sqlite: f"""DROP TRIGGER IF EXISTS on_{event};
+                CREATE TRIGGER on_{event} AFTER {event} ON invoice WHEN {guard}
+                BEGIN UPDATE invoice SET amount = amount + 100 WHERE id = new.id; END""",
+        }[kind])
+
+
 class Overwrites(Story):
     def start(self, source, target, schema=SCHEMA):
         servers = {kind: kind(self) for kind in {source, target} - {Sqlite}}
@@ -67,6 +87,7 @@ connections:
         entry = [e for e in self.journal() if e["kind"] != "undo"][-1]
         done = self.cluster.run("reconcile", "undo", str(entry["id"]), "--yes", *flags)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
 
     def wait_arrival(self, queries=SYNCED):
         wait_until(lambda: all(set(ours) <= set(theirs) for ours, theirs in zip(
@@ -107,6 +128,10 @@ connections:
     def test_undo_after_reversal(self):
         real = self.mix_up(Postgres, Mariadb)
         self.define(f"from: dst, to: src, {TABLES}")
+        path = self.dir / "definition.yaml"
+        path.write_text(path.read_text().replace("from: dst, to: src", "from: src, to: dst"))
+        self.assertIn("src -> dst (was dst -> src)",
+                      self.cluster.run("config", "plan", "-f", path).stdout)
         self.wait_equal(lambda: rows(self.src), rows(self.dst))
         self.cluster.ctl("reconcile", "undo", str(self.journal()[0]["id"]), "--yes")
         self.assertEqual(rows(self.dst), real)
@@ -215,6 +240,47 @@ connections:
 
     def test_refill_sqlite(self):
         self.refill(Sqlite, "ALTER TABLE note ADD at DATETIME DEFAULT '2020-01-01'")
+
+    def triggers(self, target):
+        self.start(Sqlite, target)
+        fill(self.src, "real", range(1, 601))
+        fill(self.dst, "real", range(1, 601))
+        self.src.sql("UPDATE invoice SET amount = 9 WHERE id IN (2, 600)")
+        real = rows(self.dst)
+        stamp_invoices(self.dst, target, False)
+        self.define(FORWARD)
+        stamped = "SELECT id FROM invoice WHERE amount > 100 ORDER BY id"
+        wait_until(lambda: ("600",) in self.dst.sql(stamped), "the load")
+        self.assertEqual(self.dst.sql(stamped), [("2",), ("600",)])
+        self.assertRegex(self.undo(code=4), "(?s)differs in amount.*--force.*trigger")
+        report = self.undo("--force", code=4)
+        self.assertIn("changed by a trigger: differs in amount", report)
+        stamp_invoices(self.dst, target, True)
+        self.dst.sql("UPDATE invoice SET amount = 50 WHERE id = 600")
+        self.undo(code=4)
+        self.assertEqual(self.dst.sql(stamped), [("600",)])
+        self.undo("--force")
+        self.assertEqual(rows(self.dst), real)
+        self.dst.sql("UPDATE invoice SET amount = 50 WHERE id = 7")
+        self.assertEqual(self.dst.sql(stamped), [("7",)])
+
+    def test_triggers_postgres(self):
+        self.triggers(Postgres)
+
+    def test_triggers_mariadb(self):
+        self.triggers(Mariadb)
+
+    def test_short_triggers_sqlite(self):
+        self.triggers(Sqlite)
+
+    def test_short_undo_reports_what_it_did(self):
+        self.mix_up(Sqlite, Sqlite)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.dst.sql("UPDATE invoice SET id = 901 WHERE id = 900")
+        report = self.undo(code=4)
+        self.assertIn("other rows still reference it", report)
+        self.assertNotIn("--force", report)
+        self.assertEqual(self.counts()[-1], ("undo", 0, 40, 0))
 
     def test_mongodb(self):
         self.src, self.dst = Sqlite(self, "src"), Mongodb(self).database("dst")

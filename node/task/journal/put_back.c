@@ -4,9 +4,13 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/phrase.h"
+#include "connectors/worth.h"
 #include "node/task/journal/layout.h"
 #include "node/task/reconcile/restore_source.h"
 #include "proto/keyless.h"
+
+enum { NOTE_BYTES = 200 };
 
 struct writing {
 	struct put_back *page;
@@ -34,6 +38,33 @@ static int fetch_value(void *ctx, const struct cargo *name, uint8_t *out,
 	return rc;
 }
 
+/* Names the columns in which the row differs from the image. The caller frees
+ * the text; NULL if there are none. */
+static char *name_differences(const struct writing *x,
+			      const struct layout_row *row, struct bytes image)
+{
+	const struct change c = image_decode(image);
+	struct value_reader in = value_reader(c.values);
+	char text[NOTE_BYTES] = "";
+	struct value v;
+
+	for (uint32_t i = 0; i < c.n_values && i < row->n_values; i++) {
+		CHECK(value_read(&in, &v));
+		if (!x->table.table->fields[i]->is_retired &&
+		    !worth_equal(&v, &row->values[i]))
+			phrase_add(text, sizeof text, "%s%s",
+				   text[0] ? ", " : "differs in ",
+				   x->table.side->columns[i]);
+	}
+	return text[0] ? mem_strdup(text) : NULL;
+}
+
+/* What Synod wrote last, which may have been in an earlier undo. */
+static struct bytes last_written(const struct repair_row *row)
+{
+	return row->undo == REPAIR_UNEQUAL ? row->before : row->after;
+}
+
 static void take_present_row(void *ctx, const struct reader_row *row)
 {
 	struct writing *x = ctx;
@@ -49,14 +80,17 @@ static void take_present_row(void *ctx, const struct reader_row *row)
 
 		w->before.len = 0;
 		layout_row_encode(p->table, &now, &w->before);
-		now.n_values = image_decode(old->after).n_values;
+		now.n_values = image_decode(last_written(old)).n_values;
 		w->is_changed =
-			image_is_delete(old->after) ||
+			image_is_delete(last_written(old)) ||
 			layout_row_digest(p->table, &now) != old->digest;
 		w->outcome = restore_source_matches(p->table, row, old->before,
 						    false)
-				     ? REPAIR_DONE
+				     ? REPAIR_UNNEEDED
 				     : REPAIR_PENDING;
+		if (w->is_changed && w->outcome == REPAIR_PENDING &&
+		    !p->is_forced && !w->note)
+			w->note = name_differences(x, &now, last_written(old));
 	}
 }
 
@@ -75,9 +109,9 @@ static int choose_rows(struct writing *x, struct reader_handle *reader,
 		x->keys[i] = (struct repair_key){.key = keys[i],
 						 .to = p->rows[i].before};
 		(void)image_delete(&w->before, p->table->id, keys[i]);
-		w->is_changed = !image_is_delete(p->rows[i].after);
+		w->is_changed = !image_is_delete(last_written(&p->rows[i]));
 		if (image_is_delete(p->rows[i].before))
-			w->outcome = REPAIR_DONE;
+			w->outcome = REPAIR_UNNEEDED;
 	}
 	if (!keyless_is(p->table) &&
 	    p->connector->read.find(reader, keys, p->n, &sink, e))
@@ -86,13 +120,36 @@ static int choose_rows(struct writing *x, struct reader_handle *reader,
 		struct repair_write *w = &p->writes[i];
 
 		x->keys[i].from = value_buf_view(&w->before);
-		w->is_changed &= w->outcome != REPAIR_DONE;
+		w->is_changed &= w->outcome != REPAIR_UNNEEDED;
 		if (p->rows[i].is_irreversible)
 			w->outcome = REPAIR_IMPOSSIBLE;
 		else if (w->is_changed && !p->is_forced)
 			w->outcome = REPAIR_CHANGED;
 	}
 	return 0;
+}
+
+/* The writer has read the rows back, and has kept those that differ. */
+static void report_trigger_changes(struct writing *x)
+{
+	const struct put_back *p = x->page;
+
+	for (size_t i = 0; i < p->n; i++) {
+		struct repair_write *w = &p->writes[i];
+
+		if (w->outcome != REPAIR_DONE || w->after.len == 0)
+			continue;
+		const struct change c = image_decode(value_buf_view(&w->after));
+		const struct layout_row stored = {
+			.values = arena_zero(&x->arena, c.n_values,
+					     sizeof(struct value)),
+			.n_values = image_decode(p->rows[i].before).n_values};
+
+		CHECK(!change_values(&c, stored.values));
+		w->outcome = REPAIR_UNEQUAL;
+		w->digest = layout_row_digest(p->table, &stored);
+		w->note = name_differences(x, &stored, p->rows[i].before);
+	}
 }
 
 int put_back_write(struct put_back *p, struct err *e)
@@ -124,6 +181,8 @@ int put_back_write(struct put_back *p, struct err *e)
 		rc = choose_rows(&x, reader, e);
 	if (rc == 0)
 		rc = restore_source_write(writer, reader, x.keys, &writes, e);
+	if (rc == 0)
+		report_trigger_changes(&x);
 	p->connector->read.close(reader);
 	restore_source_close(writer);
 	arena_free(&x.arena);

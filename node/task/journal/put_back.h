@@ -16,7 +16,9 @@ struct put_back {
 	bool is_forced; /* also rows that have changed since */
 
 	/* One for each row: its outcome and note, whether it had changed, and
-	 * in `before` what the database had. */
+	 * in `before` what the database had. REPAIR_UNNEEDED: it was as wanted
+	 * already. REPAIR_UNEQUAL: it was written, but a trigger changed it to
+	 * what has `digest`. */
 	struct repair_write *writes;
 };
 

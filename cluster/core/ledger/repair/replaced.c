@@ -205,7 +205,7 @@ static bool follows_row(const struct repair_row *old,
 {
 	const struct bytes before = codec_bytes(in->before);
 
-	return old->undo != REPAIR_DONE &&
+	return old->undo != REPAIR_DONE && old->undo != REPAIR_UNEQUAL &&
 	       (bytes_compare(old->before, before) == 0 ||
 		(old->digest == in->before_digest &&
 		 (image_is_delete(old->before) ||
@@ -281,6 +281,8 @@ static void take_record(const struct ledger_world *w,
 }
 
 /* -- PUT_BACK -------------------------------------------------------------- */
+/* A row that a trigger changed (REPAIR_UNEQUAL) remains to be undone. Its
+ * digest lets the next undo tell that change from a later one. */
 static void put_back_row(const struct ledger_world *w,
 			 struct repair_record *undo, uint32_t table_id,
 			 const Synod__Command__RepairRow *in)
@@ -298,11 +300,15 @@ static void put_back_row(const struct ledger_world *w,
 				       ? codec_bytes(in->before)
 				       : old.after);
 	value_buf_set(&after, old.before);
-	old.undo = (enum repair_outcome)in->result;
+	old.undo = in->result == REPAIR_UNNEEDED
+			   ? REPAIR_DONE
+			   : (enum repair_outcome)in->result;
+	if (old.undo == REPAIR_UNEQUAL)
+		old.digest = in->digest;
 	old.undone_by = undo->id;
 	old.note = bytes_of_text(in->note);
 	repair_journal_put_row(w->kv, &old);
-	if (old.undo == REPAIR_DONE)
+	if (in->result == REPAIR_DONE || in->result == REPAIR_UNEQUAL)
 		(void)repair_journal_add_row(
 			w->kv, undo,
 			&(struct repair_row){.table_id = table_id,
