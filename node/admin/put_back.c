@@ -10,13 +10,7 @@
 #include "node/task/journal/put_back.h"
 #include "proto/codec.h"
 
-enum {
-	PAGE_ROWS = 500,
-	PAGE_BYTES = 4 << 20,
-	PAGE_LOOK_ROWS = 100000,
-	/* Of the rows that --force has overwritten, in one log entry. */
-	FORCED_BYTES = 3 << 20
-};
+enum { PAGE_ROWS = 500, PAGE_BYTES = 4 << 20, PAGE_LOOK_ROWS = 100000 };
 
 struct put_back_job {
 	struct job job; /* first */
@@ -66,6 +60,11 @@ static bool fits_page(const struct put_back *page, const struct repair_row *row)
 	return page->n < PAGE_ROWS;
 }
 
+static uint64_t cursor_after(const struct repair_row *row)
+{
+	return (uint64_t)row->table_id << 32U | row->number;
+}
+
 static void read_page(const struct kv *kv, void *ctx)
 {
 	struct put_back_job *j = ctx;
@@ -87,7 +86,7 @@ static void read_page(const struct kv *kv, void *ctx)
 
 		if (!is_settled && !fits_page(&j->page, &row))
 			return;
-		j->cursor = (uint64_t)row.table_id << 32U | row.number;
+		j->cursor = cursor_after(&row);
 		if (is_settled)
 			continue;
 		row.before = copy_bytes(&j->arena, row.before);
@@ -121,7 +120,11 @@ static void write_page(struct job *job)
 	j->page.target = admin_target(j->admin, find_connection(j), j->cluster);
 	j->page.table = j->layout.table.table;
 	j->page.is_forced = j->in->is_forced;
+	const size_t n_read = j->page.n;
+
 	j->e.code = put_back_write(&j->page, &j->e);
+	if (j->page.n < n_read)
+		j->cursor = cursor_after(&j->page.rows[j->page.n - 1]);
 }
 
 /* -- the result ------------------------------------------------------------ */
@@ -148,8 +151,6 @@ static void answer_page(void *room, void *ctx, int code, uint64_t index)
 
 static void list_results(struct put_back_job *j, Synod__Command__Repair *out)
 {
-	size_t bytes = 0;
-
 	out->n_rows = j->page.n;
 	out->rows = arena_zero(&j->arena, j->page.n, sizeof(void *));
 	for (size_t i = 0; i < j->page.n; i++) {
@@ -163,11 +164,8 @@ static void list_results(struct put_back_job *j, Synod__Command__Repair *out)
 		row->digest = w->digest;
 		row->note = command_text(w->note ? w->note : "");
 		if (w->is_changed &&
-		    (w->outcome == REPAIR_DONE ||
-		     w->outcome == REPAIR_UNEQUAL) &&
-		    bytes + w->before.len <= FORCED_BYTES)
+		    (w->outcome == REPAIR_DONE || w->outcome == REPAIR_UNEQUAL))
 			row->before = codec_lend(value_buf_view(&w->before));
-		bytes += row->before.len;
 		out->rows[i] = row;
 	}
 }

@@ -282,6 +282,16 @@ connections:
         self.assertNotIn("--force", report)
         self.assertEqual(self.counts()[-1], ("undo", 0, 40, 0))
 
+    def test_short_force_journals_large_rows(self):
+        real = self.mix_up(Sqlite, Sqlite)
+        self.define(None)
+        self.dst.sql("UPDATE customer SET email = 'later' || id || "
+                     "hex(zeroblob(iif(id = 1, 2000000, 200000))) WHERE id <= 20")
+        self.assertIn("too large to journal", self.undo("--force", code=4))
+        self.assertEqual([row[0] for row in set(rows(self.dst)[0]) - set(real[0])], ["1"])
+        written = self.journal(str(self.journal()[-1]["id"]))
+        self.assertEqual(sum("later" in str(row["before"]) for row in written), 19)
+
     def test_mongodb(self):
         self.src, self.dst = Sqlite(self, "src"), Mongodb(self).database("dst")
         self.src.sql(SCHEMA)

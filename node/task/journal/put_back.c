@@ -10,7 +10,11 @@
 #include "node/task/reconcile/restore_source.h"
 #include "proto/keyless.h"
 
-enum { NOTE_BYTES = 200 };
+enum {
+	NOTE_BYTES = 200,
+	/* Of the rows that --force overwrites, in one log entry. */
+	FORCED_BYTES = 3 << 20
+};
 
 struct writing {
 	struct put_back *page;
@@ -129,6 +133,39 @@ static int choose_rows(struct writing *x, struct reader_handle *reader,
 	return 0;
 }
 
+static void drop_writes(struct put_back *p, size_t from)
+{
+	for (size_t i = from; p->writes && i < p->n; i++) {
+		value_buf_free(&p->writes[i].before);
+		value_buf_free(&p->writes[i].after);
+		cargo_list_free(&p->writes[i].cargo);
+		free(p->writes[i].note);
+	}
+	p->n = from;
+}
+
+static void limit_forced_rows(struct put_back *p)
+{
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < p->n; i++) {
+		struct repair_write *w = &p->writes[i];
+
+		if (!w->is_changed || w->outcome != REPAIR_PENDING)
+			continue;
+		if (w->before.len > FORCED_BYTES) {
+			w->outcome = REPAIR_REJECTED;
+			w->note = mem_strdup(
+				"its current version is too large to journal; "
+				"back up and clear its large values");
+			continue;
+		}
+		bytes += w->before.len;
+		if (bytes > FORCED_BYTES)
+			drop_writes(p, i);
+	}
+}
+
 /* The writer has read the rows back, and has kept those that differ. */
 static void report_trigger_changes(struct writing *x)
 {
@@ -172,13 +209,16 @@ int put_back_write(struct put_back *p, struct err *e)
 	arena_init(&x.arena, 65536);
 	x.keys = arena_zero(&x.arena, p->n, sizeof *x.keys);
 	p->writes = mem_zero(p->n, sizeof *p->writes);
-	const struct repair_result writes = {.writes = p->writes, .n = p->n};
 	int rc = restore_source_open(&spec, &side, &writer, e);
 
 	if (rc == 0)
 		rc = p->connector->read.open(&p->target, &x.table, &reader, e);
 	if (rc == 0)
 		rc = choose_rows(&x, reader, e);
+	if (rc == 0)
+		limit_forced_rows(p);
+	const struct repair_result writes = {.writes = p->writes, .n = p->n};
+
 	if (rc == 0)
 		rc = restore_source_write(writer, reader, x.keys, &writes, e);
 	if (rc == 0)
@@ -199,12 +239,7 @@ int put_back_write(struct put_back *p, struct err *e)
 
 void put_back_clear(struct put_back *p)
 {
-	for (size_t i = 0; p->writes && i < p->n; i++) {
-		value_buf_free(&p->writes[i].before);
-		value_buf_free(&p->writes[i].after);
-		cargo_list_free(&p->writes[i].cargo);
-		free(p->writes[i].note);
-	}
+	drop_writes(p, 0);
 	free(p->writes);
 	p->writes = NULL;
 }

@@ -22,8 +22,9 @@ struct put_back {
 	struct repair_write *writes;
 };
 
-/* After an error, some rows may have been written. In a table with a key,
- * another call recognizes them. */
+/* Reduces n if one log entry could not hold the changed rows that it
+ * overwrites. After an error, some rows may have been written. In a table with
+ * a key, another call recognizes them. */
 int put_back_write(struct put_back *p, struct err *e);
 void put_back_clear(struct put_back *p);
 
