@@ -131,18 +131,18 @@ static const struct rule {
 		"not captured. Only reading every row before writing it "
 		"would detect this."},
 	[EXCUSE_OLD_JOB_WRITE] = {
-		"old_job_write", has_old_job, 0.09, 8,
+		"old_job_write", has_old_job, 0.015, 6,
 		"Avoidable: a lagging target applied the changes of a live "
 		"period after the sync had returned to shadow mode, and "
 		"replaced a row of the old job. It would have to read each "
 		"row of that backlog first, and would journal Synod's own "
 		"rows too."},
 	[EXCUSE_FLAG_JOB_WRITE] = {
-		"flag_job_write", has_flag_job, 10.5, 40,
-		"Avoidable: a change replaced a row of the old job after its "
-		"flag was switched on. The target would have to read each "
-		"row before writing it, from every switch until the table is "
-		"verified."},
+		"flag_job_write", has_flag_job, 0.08, 8,
+		"Under flags, a change replaced an uncaptured write outside "
+		"a cut-over, or its cascade deleted a row of the old job. "
+		"Avoiding this takes a read of every row and its children "
+		"before the write."},
 	[EXCUSE_REPLICA_RACE] = {
 		"replica_race", has_uncaptured, 0.002, 3,
 		"A replica was edited after a resynchronization had read the "
