@@ -22,6 +22,7 @@
 
 enum {
 	FOREIGN_KEYS_CACHE_US = 60 * 1000 * 1000,
+	FOREIGN_KEYS_ATTEMPTS = 3, /* in one round, after transient errors */
 	/* After this long a request no longer shortens the capture's polls. */
 	URGENT_US = 10 * 1000 * 1000,
 };
@@ -58,6 +59,7 @@ struct job {
 	struct background *relating;
 	bool wants_keys[2]; /* as shared.foreign_keys */
 	int64_t keys_us;    /* when they were read */
+	unsigned n_key_failures;
 
 	struct scan *scan;
 	struct reconcile_batch batch;
@@ -194,6 +196,10 @@ static int step_relate(struct job *j, struct err *e)
 		return STEP_WAIT;
 	background_stop(j->relating);
 	j->relating = NULL;
+	if (rc && task_state_hindered(rc) == TASK_RETRYING &&
+	    ++j->n_key_failures < FOREIGN_KEYS_ATTEMPTS)
+		return STEP_WAIT;
+	j->n_key_failures = 0;
 	j->keys_us = capture_now(c);
 	if (!s->cause->needs_foreign_keys || !lacks_foreign_keys(j, true))
 		return STEP_YES;

@@ -58,6 +58,11 @@ static bool may_begin(const struct order *o, struct reconcile_job *j,
 	for (size_t i = 0; f && i < o->n; i++) {
 		const struct order_entry *other = &o->entries[i];
 
+		/* A one-way delete also reaches the other replicas. */
+		if (other->item.replica_id != item->replica_id &&
+		    !item->table->is_two_way &&
+		    family_refers_to(f, other->item.table, item->table))
+			*has_children |= is_item_ready(j, other);
 		if (other->state == ORDER_FINISHED ||
 		    other->item.replica_id != item->replica_id)
 			continue;
