@@ -60,6 +60,7 @@ struct my_apply_target {
 	bool reads_doubles; /* in JSON, as they are written: no json_spell.h */
 	bool logs_unchanged; /* it has counters, and is captured */
 	bool has_unchanged;  /* in this call a write may have changed nothing */
+	bool had_equal_rows; /* among the last ones of a load */
 	struct my_apply_heirs heirs;
 	const char *bound;   /* my_apply_is_bound; NULL: not read yet */
 	bool is_bound_fresh; /* in this call: a migration may add a foreign key

@@ -356,16 +356,38 @@ static int apart_run(struct my_apply_writing *w,
 }
 
 /* -- other runs ------------------------------------------------------------ */
-/* The server fires triggers even for a write that changes nothing, so rows of a
- * load or a resynchronization that the table already has are left out. */
-static int overwrite_run(struct my_apply_writing *w,
+/* Most loads meet no row, and a lookup would cost more than the insert. Returns
+ * the number of rows inserted, or 0 if the table may have one of them. */
+static int insert_if_new(struct my_apply_writing *w,
 			 const struct my_apply_target *t, size_t from,
 			 struct err *e)
+{
+	const struct run run = {t, from, count_alike(w, t, from, RUN_ROWS),
+				NULL, false};
+	size_t at = 0;
+	int rc = add_insert(w, &run, &at, e);
+
+	if (rc == 0)
+		rc = my_apply_run_flush(w, e);
+	if (rc != ERR_DATA || w->failure.is_warning || w->failure.is_unsent)
+		return rc ? rc : (int)at;
+	/* The server has rolled the statement back. */
+	w->failure = (struct my_apply_failure){0};
+	*e = (struct err){0};
+	return 0;
+}
+
+/* The server fires triggers even for a write that changes nothing, so rows of a
+ * load or a resynchronization that the table already has are left out. */
+static int overwrite_run(struct my_apply_writing *w, struct my_apply_target *t,
+			 size_t from, struct err *e)
 {
 	const size_t n = count_alike(w, t, from, RUN_KEYS);
 	bool *to_write = arena_alloc(&w->h->arena, n * sizeof *to_write);
 	int rc = my_apply_run_flush(w, e);
 
+	if (rc == 0 && !t->has_own_key && !t->had_equal_rows)
+		rc = insert_if_new(w, t, from, e);
 	if (rc == 0)
 		rc = my_apply_find_unequal(w, from, from + n, to_write, e);
 	if (rc == ERR_BUSY)
@@ -375,10 +397,12 @@ static int overwrite_run(struct my_apply_writing *w,
 			     rc, e);
 	if (rc)
 		return rc;
+	t->had_equal_rows =
+		memchr(to_write, false, n * sizeof *to_write) != NULL;
 	if (!t->has_own_key)
 		return insert_all(w, &(struct run){t, from, n, to_write, true},
 				  e);
-	if (!memchr(to_write, false, n * sizeof *to_write))
+	if (!t->had_equal_rows)
 		return apart_run(w, t, from, e);
 	for (size_t i = 0; i < n && rc == 0; i++) {
 		if (!to_write[i])
