@@ -21,6 +21,20 @@ static const char APPLIED[] =
 	"synod_apply_events_total{sync=\"pair\",side=\"b\"}";
 static const char COUNT[] = "SELECT count(*) FROM cust";
 
+/* Without verification, only the task that wrote a row notices its loss. On a
+ * busy machine, uneven round trips would move that task to another node. */
+static void pin_apply_task(struct rig *r)
+{
+	char words[64];
+
+	(void)snprintf(words, sizeof words,
+		       "sync move pair/b/apply --to n%u --wait --yes",
+		       stage_owner(&r->stage, "pair/b/apply") + 1);
+	struct acts_said said = acts_synodctl(&r->stage, SYNODCTL_PATH, words);
+	assert_int_equal(said.code, 0);
+	free(said.text);
+}
+
 /* Rows 1 to 20, n as their id. */
 static void begin(struct rig *r, enum side_kind a, enum side_kind b,
 		  const char *lines)
@@ -31,9 +45,9 @@ static void begin(struct rig *r, enum side_kind a, enum side_kind b,
 	for (int i = 1; i <= 20; i++)
 		link_mustf(l, "INSERT INTO cust VALUES (%d, %d, 'a@b')", i, i);
 	side_hang_up(l);
-	rig_define(r, lines);
+	rig_sync(r, lines);
+	pin_apply_task(r);
 	acts_wait_number(&r->stage, &r->b, COUNT, 20);
-	stage_wait_running(&r->stage);
 }
 
 /* -- what its owner does --------------------------------------------------- */
@@ -104,9 +118,9 @@ static void restore_table(enum side_kind copy, const char *emptying)
 			"INSERT INTO calm VALUES (1), (2), (3), (4), (5), (6);"
 			"INSERT INTO bell VALUES (1)");
 	link_once(&r.b, "INSERT INTO calm VALUES (100)");
-	rig_define(&r, ONE_WAY UNVERIFIED "    tables: [cust, calm, bell]\n");
+	rig_sync(&r, ONE_WAY UNVERIFIED "    tables: [cust, calm, bell]\n");
+	pin_apply_task(&r);
 	acts_wait_number(&r.stage, &r.b, calm, 121);
-	stage_wait_running(&r.stage);
 	link_once(&r.a, "UPDATE cust SET n = 1 WHERE id = 2;"
 			"UPDATE cust SET id = 5 WHERE id = 3");
 	rig_wait_equal(&r, ROWS);
@@ -229,6 +243,7 @@ static void test_related_rows_come_and_go_in_their_order(void **state)
 			 "INTEGER REFERENCES bill(id));"
 			 "CREATE TABLE bell(id INTEGER PRIMARY KEY)");
 	rig_sync(&r, ONE_WAY UNVERIFIED "    tables: [line, bill, bell]\n");
+	pin_apply_task(&r);
 	link_once(&r.a, "INSERT INTO bill VALUES (1);"
 			"INSERT INTO line VALUES (1, 1);"
 			"INSERT INTO bell VALUES (1)");
