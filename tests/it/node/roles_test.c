@@ -32,6 +32,7 @@ static const char pair[] =
  * Third: with what synodctl itself stops it in a cluster of one, before it asks
  * for the change. */
 static const char *const calls[][3] = {
+	{"check disk", "-w 100 -c 100"}, /* A full disk also exits with 2. */
 	{"sync show", "one"},
 	{"sync stats", "one"},
 	{"sync compare", "one"},
