@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import signal
 import socket
 import ssl
@@ -56,6 +57,7 @@ class Pod:
         project(self.tls, story.issue(name))
 
     def _command(self, *words):
+        words = [self.story.programs.get(word, word) for word in words]
         return [*AS_USER, "env", "-i",
                 *(f"{k}={v}" for k, v in self.env.items()), *map(str, words)]
 
@@ -148,6 +150,9 @@ class Container(Story):
                 ["unshare", "-mupf", "true"], check=False).returncode:
             self.skipTest("namespaces are not available")
         super().setUp()
+        # The pod's user may have no access to the build directory.
+        self.programs = {program: shutil.copy(program, self.dir)
+                         for program in (SYNODD, SYNODCTL)}
         self.raft = self.port(2)
         self.addresses = {}
         self.publish()
