@@ -479,6 +479,19 @@ int node_run(struct node *n)
 	return n->ground.exit_code;
 }
 
+/* Returns false if a plan, a schema change or a remote check is still waiting
+ * for a database. */
+static bool stop_database_workers(struct node *n)
+{
+	enum { WAIT_US = 3 * 1000 * 1000 };
+	const int64_t deadline_us = thread_now_us() + WAIT_US;
+
+	errands_stop(&n->run);
+	return worker_stop(&n->ground.definer, deadline_us) &&
+	       worker_stop(&n->run.evolver.worker, deadline_us) &&
+	       worker_stop(&n->run.errands.worker, deadline_us);
+}
+
 /* Doors first, so that nothing new comes in; then the threads, each after those
  * that feed it; the replica after the log, which borrows its payloads. */
 void node_close(struct node *n)
@@ -495,7 +508,7 @@ void node_close(struct node *n)
 	door_close(n->door);
 	wire_close(n->ground.wire);
 	if (!runner_stop(&n->run) || !comparisons_close(&n->admin) ||
-	    !prober_close(&n->run.prober)) {
+	    !prober_close(&n->run.prober) || !stop_database_workers(n)) {
 		/* A database holds a thread that uses all that follows. What is
 		 * durable is durable. */
 		log_event(LOG_WARN, "task_does_not_end",
@@ -507,7 +520,6 @@ void node_close(struct node *n)
 	}
 	alerter_close(&n->admin);
 	notifier_stop(&n->run);
-	errands_stop(&n->run);
 	evolver_close(&n->run);
 	regainer_close(&n->run.regainer);
 	referee_close(&n->run);

@@ -1,6 +1,10 @@
 #include "node/ground/worker.h"
 
+#include <time.h>
+
 #include "base/check.h"
+
+enum { STOP_POLL_NS = 10 * 1000 * 1000 };
 
 /* NULL: the worker closes. */
 static struct job *next_job(struct worker *w)
@@ -78,14 +82,33 @@ bool worker_is_closing(struct worker *w)
 	return is_closing;
 }
 
-void worker_close(struct worker *w)
+static void request_close(struct worker *w)
 {
-	if (!w->is_open)
-		return;
 	pthread_mutex_lock(&w->lock);
 	w->is_closing = true;
 	pthread_cond_signal(&w->filled);
 	pthread_mutex_unlock(&w->lock);
+}
+
+bool worker_stop(struct worker *w, int64_t deadline_us)
+{
+	if (!w->is_open)
+		return true;
+	request_close(w);
+	while (pthread_mutex_trylock(&w->busy)) {
+		if (thread_now_us() >= deadline_us)
+			return false;
+		nanosleep(&(struct timespec){.tv_nsec = STOP_POLL_NS}, NULL);
+	}
+	pthread_mutex_unlock(&w->busy);
+	return true;
+}
+
+void worker_close(struct worker *w)
+{
+	if (!w->is_open)
+		return;
+	request_close(w);
 	thread_join(&w->thread);
 	while (w->head) {
 		struct job *job = w->head;

@@ -44,6 +44,9 @@ void worker_pause(struct worker *w);
 void worker_resume(struct worker *w);
 /* For a job that is long: should it come to an end? Any thread. */
 bool worker_is_closing(struct worker *w);
+/* Starts no further job. Returns false if one is still running when
+ * thread_now_us() reaches the deadline; worker_close would then block. */
+bool worker_stop(struct worker *w, int64_t deadline_us);
 /* Finishes the job that runs, drops the rest. */
 void worker_close(struct worker *w);
 
