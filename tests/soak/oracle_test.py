@@ -51,6 +51,10 @@ class Oracle(unittest.TestCase):
         checker.check(TABLES, new)
         with self.assertRaisesRegex(Failure, "went back"):
             checker.check(TABLES, old)
+        checker.check(TABLES, old, max_rewinds=1)
+        checker.check(TABLES, new, max_rewinds=1)
+        with self.assertRaisesRegex(Failure, "went back"):
+            checker.check(TABLES, old, max_rewinds=1)
 
     def test_final_verdicts(self) -> None:
         old, new = self.commit(1), self.commit(2, *SALE)

@@ -1,5 +1,6 @@
 """Every exception that the oracle makes for what a seed did on purpose."""
 
+from collections import Counter
 from dataclasses import dataclass, field
 
 
@@ -16,3 +17,6 @@ class Exemptions:
     # Cascades change these tables without a trace in the binlog. Soon after a
     # one-way load, Synod reports that and compares the table as a precaution.
     unlogged_cascades: set[str] = field(default_factory=set)
+    # Crashes of each one-way PostgreSQL target. It commits asynchronously, so
+    # each crash may take it back once, to an earlier whole transaction.
+    rewinds: Counter[str] = field(default_factory=Counter)

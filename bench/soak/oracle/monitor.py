@@ -97,7 +97,8 @@ class Monitor:
                 return
             damaged = bed.exemptions.damaged_tables
             checker.check([table for table in self._atomic_tables
-                           if table.name not in damaged], snapshot)
+                           if table.name not in damaged], snapshot,
+                          bed.exemptions.rewinds[side.name])
             bed.n_snapshots[side.name] += 1
             bed.run.count("snapshots")
 

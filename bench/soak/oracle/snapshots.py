@@ -17,10 +17,16 @@ class SnapshotChecker:
         self._record = record
         self._model = record.initial_model()
         self._positions = record.positions([])
+        self._n_rewinds = 0
 
     def check(self, tables: Sequence[Table],
-              snapshot: Mapping[str, list[str]]) -> None:
+              snapshot: Mapping[str, list[str]], max_rewinds: int = 0) -> None:
         positions = self._record.positions(snapshot["txn"])
+        if self._n_rewinds < max_rewinds and any(
+                end < self._positions[w] for w, end in positions.items()):
+            self._n_rewinds += 1
+            self._model = self._record.initial_model()
+            self._positions = self._record.positions([])
         for writer, end in positions.items():
             start = self._positions[writer]
             if end < start:

@@ -91,6 +91,9 @@ def crash_database(bed: Testbed, rng: Random) -> None:
     """Crashes a database server or the broker."""
     name = rng.choice(list(bed.servers))
     bed.run.log(f"  crashing {name}")
+    bed.exemptions.rewinds.update(
+        name for side in bed.replicas
+        if side.name == name and isinstance(side, PostgresSide))
     bed.servers[name].crash()
     bed.run.sleep(rng.uniform(0, 2))
     bed.servers[name].start()
