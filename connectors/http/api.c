@@ -174,23 +174,52 @@ size_t api_find(const struct api *api, const char *table)
 	return i;
 }
 
-bool api_is_unreadable(const Synod__Definition__Connection *connection,
-		       const char *table)
+static bool test_table(const Synod__Definition__Connection *connection,
+		       const char *table,
+		       bool (*test)(const struct service_table *))
 {
 	struct arena arena;
 	struct api api = {0};
 	struct err e = {0};
-	bool is_unreadable = false;
+	bool holds = false;
 
 	arena_init(&arena, 16384);
 	if (api_read(connection, &arena, &api, &e) == 0)
 		for (size_t i = 0; i < api.n_tables; i++)
-			is_unreadable |=
-				strcmp(api.services[i].name, table) == 0 &&
-				!api.services[i].can_get &&
-				!api.services[i].can_list;
+			holds |= strcmp(api.services[i].name, table) == 0 &&
+				 test(&api.services[i]);
 	arena_free(&arena);
-	return is_unreadable;
+	return holds;
+}
+
+static bool has_no_reads(const struct service_table *t)
+{
+	return !t->can_get && !t->can_list;
+}
+
+bool api_is_unreadable(const Synod__Definition__Connection *connection,
+		       const char *table)
+{
+	return test_table(connection, table, has_no_reads);
+}
+
+/* A table that can only create records under new IDs replaces none. */
+static bool has_unread_writes(const struct service_table *t)
+{
+	const bool has_own_ids = t->key == SERVICE_KEY_ID;
+	const bool finds_keys = t->can_list || t->can_find;
+
+	if (t->is_push)
+		return false;
+	if (t->can_get)
+		return t->is_upsert && !has_own_ids && !finds_keys;
+	return t->is_upsert || has_own_ids || t->can_update || t->can_delete;
+}
+
+bool api_writes_unread(const Synod__Definition__Connection *connection,
+		       const char *table)
+{
+	return test_table(connection, table, has_unread_writes);
 }
 
 static struct connector_column describe_field(const struct api *api,

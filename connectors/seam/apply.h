@@ -95,6 +95,9 @@ struct apply_row {
 	/* The task's own note, of a row that is not given again: a target
 	 * without transactions has it. */
 	bool is_written;
+	/* For apply.await: the repair journal wants the record that this row
+	 * replaces, even if Synod has written it. */
+	bool wants_replaced;
 };
 /* Was it read elsewhere, and do the target's users change its table? Where they
  * have just deleted it, a connector that can tell calls it APPLY_NEWER, also in
@@ -110,6 +113,8 @@ enum apply_verdict {
 	/* Somebody changed the row there, and the log does not have it yet. */
 	APPLY_NEWER
 };
+/* Results of apply.await for a group that is not finished. */
+enum { APPLY_PENDING = 1, APPLY_PROGRESSING = 2 };
 #define APPLY_REMOVAL_WAITS                                                    \
 	"the row no longer belongs on this side and is deleted once no other " \
 	"row references it"
@@ -251,10 +256,13 @@ struct connector_apply {
 		     struct apply_rejects *rejects, struct err *e);
 	/* Not NULL: write only takes a copy of the group, and returns 1. This
 	 * waits up to wait_ms for what comes of it: as write, with is_written
-	 * in place of the group's; or 1, not yet, and a code in e says what
-	 * stands in the way meanwhile. Nothing else but close is called in
-	 * between. Rows up to the target's checkpoint are passed over, so
-	 * from_index may be an older one. */
+	 * in place of the group's; or APPLY_PENDING, and a code in e says what
+	 * blocks it meanwhile; or APPLY_PROGRESSING if the group has advanced
+	 * since the last call. With these two, rejects lists rows that are
+	 * about to replace a record (APPLY_DIFFERS), for the repair journal.
+	 * They are not written before the next call. Nothing else but close is
+	 * called in between. Rows up to the target's checkpoint are passed
+	 * over, so from_index may be an older one. */
 	int (*await)(struct apply_handle *h, int wait_ms, bool *is_written,
 		     struct apply_rejects *rejects, struct err *e);
 	/* Write the rows of a span and move the checkpoint, in one target

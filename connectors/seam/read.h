@@ -83,6 +83,12 @@ struct connector_read {
 	int (*find_locked)(struct reader_handle *h, const struct bytes *keys,
 			   size_t n, const struct reader_sink *sink,
 			   struct err *e);
+	/* Optional. Reads the record without a key that a write of this row
+	 * would adopt, if there is one, and gives it the row's key. ERR_DATA:
+	 * the write will be rejected. */
+	int (*find_adopted)(struct reader_handle *h,
+			    const struct reader_row *row,
+			    const struct reader_sink *sink, struct err *e);
 	/* Optional. In any order; afterwards `next` must not be called. */
 	int (*find_by)(struct reader_handle *h,
 		       const struct reader_match *match,

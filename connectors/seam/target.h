@@ -79,6 +79,10 @@ struct connector_table {
 	/* Read: the table is verified, so records that the id map of an API
 	 * lacks count, too. */
 	bool wants_unknown;
+	/* Read: for a plan, `next` also gives the records that a write may
+	 * adopt. Those whose key or values are not known have neither. An API
+	 * only lists its records, a page for each call. */
+	bool wants_adoptable;
 	/* Read: receives the content of streamed values, because the rows may
 	 * be written elsewhere. NULL: they are only hashed. */
 	struct cargo_list *streamed;

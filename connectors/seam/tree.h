@@ -97,6 +97,9 @@ struct connector_trees {
 	/* Is the table only written, so that its reader gives no rows? */
 	bool (*is_unreadable)(const Synod__Definition__Connection *connection,
 			      const char *table);
+	/* Can a write replace a record that could not be read before? */
+	bool (*writes_unread)(const Synod__Definition__Connection *connection,
+			      const char *table);
 	/* Adds to the options whatever keeps the tables of `current` working as
 	 * they do under `old`, although a built-in description has changed. */
 	void (*carry_over)(struct connector_tree *options,
