@@ -150,6 +150,7 @@ static int describe_table(struct my_session *s, struct connector_look *l,
 			.key_place = c->key_place,
 			.is_nullable = c->is_nullable,
 			.is_generated = c->is_generated,
+			.is_auto_updated = c->is_auto_updated,
 			.is_counted = c->is_auto || (c->is_key && rc > 0),
 			.preset = c->preset,
 		};

@@ -19,7 +19,8 @@ struct my_schema_column {
 	bool is_generated;
 	const char *preset; /* its default, an expression; NULL: none */
 	bool has_default;   /* or NULL, or a number of its own */
-	bool is_auto;       /* AUTO_INCREMENT */
+	bool is_auto_updated;
+	bool is_auto; /* AUTO_INCREMENT */
 	bool is_compressed;
 	const char *charset, *collation; /* "" when it has none */
 	uint64_t max_chars, max_octets;  /* 0 when it is not of characters */

@@ -18,6 +18,8 @@ struct connector_column {
 	bool is_key, is_nullable;
 	uint32_t key_place; /* in the primary key, from 1; 0: not known */
 	bool is_generated;  /* cannot be written */
+	/* Each update that omits it sets it: ON UPDATE CURRENT_TIMESTAMP. */
+	bool is_auto_updated;
 	/* Only its system gives it values, and these are synced. */
 	bool is_theirs;
 	/* Of a key: new rows get one that no database gives. */

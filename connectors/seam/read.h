@@ -5,6 +5,7 @@
 
 #include "connectors/seam/target.h"
 
+struct apply_referrers;
 struct reader_handle;
 /* One row, lent for the call: its key (change_key) and the values in the order
  * of the fields; is_in: it takes part (`where`). */
@@ -93,6 +94,9 @@ struct connector_read {
 	int (*find_by)(struct reader_handle *h,
 		       const struct reader_match *match,
 		       const struct reader_sink *sink, struct err *e);
+	/* Optional, with find_by. As apply.referrers. */
+	int (*referrers)(struct reader_handle *h,
+			 const struct apply_referrers *to, struct err *e);
 	/* `next` continues after this key, which the table had at some time;
 	 * empty: at the first row. With it, `find` is cheap and sees what is
 	 * committed before each call. NULL: a comparison scans the whole table
