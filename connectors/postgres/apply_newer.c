@@ -17,13 +17,13 @@ static bool is_writer_asked(const struct apply_row *row,
 		(pg_apply_has_heir(op) && row->may_stay));
 }
 
-/* Has the group written it, whatever was there? */
-static bool is_written_over(const struct apply_row *row,
-			    const struct apply_target *t)
+static bool leaves_row(const struct apply_row *row,
+		       const struct apply_target *t)
 {
-	enum apply_op op = pg_apply_op_of(row);
+	const enum change_op op = row->change.op;
 
-	return t->tells_writers && (op == APPLY_PUT || op == APPLY_PATCH);
+	return t->tells_writers &&
+	       (op == CHANGE_PUT || op == CHANGE_PATCH || op == CHANGE_READ);
 }
 
 struct asking {
@@ -142,19 +142,22 @@ int pg_apply_find_newer(struct apply_handle *h, const struct apply_group *g,
 int pg_apply_note_writers(struct apply_handle *h, const struct apply_group *g,
 			  struct err *e)
 {
-	/* Too many would push others out. */
-	enum { PARTS_MAX = 64 };
-	struct asking a = {.h = h, .g = g, .wants = is_written_over};
-	uint32_t last = 0;
-	size_t n = 0;
+	if (!h->has_marks)
+		return 0;
+	struct apply_row *rows =
+		arena_alloc(&h->arena, (g->n + 1) * sizeof *rows);
+	const struct apply_group written = {.rows = rows, .n = g->n};
+	struct asking a = {.h = h, .g = &written, .wants = leaves_row};
 
-	int error = h->has_marks ? ask_writers(&a, e) : 0;
-	for (size_t i = 0; h->has_marks && i < g->n && !error; i++) {
-		if (a.writers[i] == 0 || a.writers[i] == last)
-			continue;
-		last = a.writers[i];
-		if (n++ < PARTS_MAX)
-			pg_writers_add_subtxn(&h->writers, last);
+	for (size_t i = 0; i < g->n; i++) {
+		rows[i] = g->rows[i];
+		/* A moved row is found by its new key now. */
+		if (rows[i].change.op == CHANGE_MOVE)
+			rows[i].change.op = CHANGE_PUT;
 	}
+	const int error = ask_writers(&a, e);
+
+	for (size_t i = 0; i < g->n && !error; i++)
+		pg_writers_add_subtxn(&h->writers, h->own.id, a.writers[i]);
 	return error;
 }

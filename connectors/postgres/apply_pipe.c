@@ -106,6 +106,19 @@ const char *pg_pipe_end(const struct writing *w)
 	return w->g->has_begun ? "release savepoint synod_call" : NULL;
 }
 
+/* Each later piece of a large transaction is a subtransaction, which holds a
+ * lock on its own ID until it is released. See writers.h. */
+static int send_subtxn_query(struct writing *w, struct err *e)
+{
+	if (!w->h->has_marks || !w->g->has_begun || !pg_pipe_end(w))
+		return 0;
+	return send_text(
+		w, STEP_SUBTXN,
+		"select transactionid from pg_catalog.pg_locks where "
+		"pid = pg_backend_pid() and locktype = 'transactionid'",
+		e);
+}
+
 /* -- results --------------------------------------------------------------- */
 static void take_reads(struct writing *w, const struct sent *s, PGresult *r)
 {
@@ -138,6 +151,14 @@ static void take_own(struct apply_handle *h, const PGresult *r)
 		return;
 	h->own.id = strtoull(PQgetvalue(r, 0, 1), NULL, 10);
 	h->own.horizon = strtoull(PQgetvalue(r, 0, 2), NULL, 10);
+}
+
+static void take_subtxns(struct apply_handle *h, const PGresult *r)
+{
+	for (int i = 0; i < PQntuples(r); i++)
+		pg_writers_add_subtxn(
+			&h->writers, h->own.id,
+			(uint32_t)strtoul(PQgetvalue(r, i, 0), NULL, 10));
 }
 
 /* Was a row that should be there part of it? */
@@ -192,6 +213,8 @@ static int take_result(struct writing *w, const struct sent *s, struct err *e)
 		take_reads(w, s, r);
 	if (status == PGRES_TUPLES_OK && s->step == STEP_CHECKPOINT)
 		take_own(w->h, r);
+	if (status == PGRES_TUPLES_OK && s->step == STEP_SUBTXN)
+		take_subtxns(w->h, r);
 	note_failure(w, s, r);
 	PQclear(r);
 	error = pg_session_result(&w->h->session, &end, e);
@@ -394,6 +417,8 @@ int pg_pipe_send(struct writing *w, struct err *e)
 		error = pg_pipe_send_prepared(w,
 					      (struct sent){.step = STEP_GUARD},
 					      pg_guard_sql, w->guard, e);
+	if (!error && !unsent && !w->code)
+		error = send_subtxn_query(w, e);
 	if (!error && !unsent && !w->code && !w->has_read && pg_pipe_end(w))
 		error = send_text(w, STEP_END, pg_pipe_end(w), e);
 	return error ? error : close_pipeline(w, e);

@@ -13,6 +13,7 @@ enum step {
 	STEP_SET,
 	STEP_TYPES, /* of the set before it */
 	STEP_GUARD,
+	STEP_SUBTXN,
 	STEP_END
 };
 struct sent {

@@ -364,7 +364,10 @@ static int finish_trying(struct trying *t, struct err *e)
 	struct apply_handle *h = t->h;
 	const struct apply_group *g = t->g;
 	struct err why = {0};
+	int error = pg_apply_note_writers(h, g, e);
 
+	if (error)
+		return error;
 	t->is_done = true;
 	if (g->goes_on)
 		return g->has_begun
@@ -372,13 +375,9 @@ static int finish_trying(struct trying *t, struct err *e)
 						"release savepoint synod_call",
 						e)
 			       : 0;
-	int error =
-		h->has_deferrable
-			? pg_session_run(&h->session,
-					 "set constraints all immediate", &why)
-			: 0;
-	if (error == 0 && apply_is_one_call(g))
-		error = pg_apply_note_writers(h, g, &why);
+	if (h->has_deferrable)
+		error = pg_session_run(&h->session,
+				       "set constraints all immediate", &why);
 	if (error == 0)
 		return pg_session_run(&h->session, "commit", e);
 	/* Of several calls only the end says whether they hold. */

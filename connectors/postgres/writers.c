@@ -73,9 +73,10 @@ void pg_writers_add_own(struct writers *w, const struct writers_own *own)
 	w->own[w->n_own++] = *own;
 }
 
-void pg_writers_add_subtxn(struct writers *w, uint32_t id)
+void pg_writers_add_subtxn(struct writers *w, uint64_t parent, uint32_t id)
 {
-	add_writer(w, whole_id(w, id));
+	if (id >= FIRST_ID && whole_id(w, id) > parent)
+		add_writer(w, whole_id(w, id));
 }
 
 static void come_back(struct writers *w, uint64_t id)

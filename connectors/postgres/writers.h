@@ -37,8 +37,9 @@ struct writers {
 void pg_writers_begin(struct writers *w, uint64_t horizon);
 /* A transaction of ours was committed. */
 void pg_writers_add_own(struct writers *w, const struct writers_own *own);
-/* What a part of it wrote under, behind a savepoint. */
-void pg_writers_add_subtxn(struct writers *w, uint32_t id);
+/* Adds the ID of one of our subtransactions, unless it cannot be a child of
+ * `parent`: a row that we left unchanged keeps an older ID. */
+void pg_writers_add_subtxn(struct writers *w, uint64_t parent, uint32_t id);
 /* What the capture gave: ids as the stream has them, varints. */
 void pg_writers_learn(struct writers *w, struct bytes ids);
 bool pg_writers_know(const struct writers *w, uint32_t id);

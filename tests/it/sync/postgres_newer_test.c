@@ -4,6 +4,7 @@
 #include "tests/it/connector/postgres_rig.h"
 #include "tests/it/connector/sink.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/omitted.h"
@@ -139,6 +140,55 @@ static void test_whoever_was_before_us_is_known_when_we_come_back(void **state)
 	close_watching();
 }
 
+/* A swap of unique values is written in savepoints. Its rows must not look like
+ * an application's changes, or the next transaction would skip them. */
+static void test_rows_of_our_savepoints_are_written(void **state)
+{
+	enum { ROWS = 100 };
+	struct change_writer w;
+
+	open_watching("savepoints");
+	rig_run(&sink.target,
+		"update t set a = id; alter table t add unique (a)");
+	sink_reopen(12);
+	for (int round = 0; round < 2; round++) {
+		sink_begin(&w);
+		for (int id = 1; id <= ROWS; id++) {
+			char other[16];
+
+			(void)snprintf(other, sizeof other, "%d",
+				       ROWS + 1 - id);
+			sink_add(&w, CHANGE_PUT, id, other);
+		}
+		sink_add(&w, round ? CHANGE_PUT : CHANGE_READ, ROWS + 1, "x");
+		sink_accept(&w, false);
+	}
+	sink_expect("select a from t where id = 1", "100");
+	close_watching();
+}
+
+static void test_rows_of_our_large_transaction_are_written(void **state)
+{
+	static const enum sink_piece pieces[] = {SINK_FIRST, SINK_NEXT,
+						 SINK_LAST};
+	struct apply_rejects rejects;
+	struct change_writer w;
+
+	open_watching("pieces");
+	for (int i = 0; i < 3; i++) {
+		sink_begin(&w);
+		sink_add(&w, CHANGE_PUT, i + 1, "piece");
+		sink_must(
+			sink_write_piece(sink.apply, &w, pieces[i], &rejects));
+		if (pieces[i] == SINK_FIRST)
+			rig_run(&sink.target,
+				"update t set a = 'mine' where id = 4");
+	}
+	expect_newer(CHANGE_PUT, 1, 4, 3);
+	expect_written(CHANGE_PUT, 1, 3);
+	close_watching();
+}
+
 /* A frozen row keeps its writer's number for ever, and the numbers go round.
  * Its page is written back with one that is yet to come. */
 static void test_rows_of_long_ago_are_written(void **state)
@@ -216,6 +266,9 @@ int main(void)
 		cmocka_unit_test(test_rows_that_the_log_has_are_written),
 		cmocka_unit_test(
 			test_whoever_was_before_us_is_known_when_we_come_back),
+		cmocka_unit_test(test_rows_of_our_savepoints_are_written),
+		cmocka_unit_test(
+			test_rows_of_our_large_transaction_are_written),
 		cmocka_unit_test(test_rows_of_long_ago_are_written),
 		cmocka_unit_test(test_marks_come_with_the_echo),
 		cmocka_unit_test(test_an_older_checkpoint_gets_marks),

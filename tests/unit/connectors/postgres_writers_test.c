@@ -23,7 +23,9 @@ static void test_who_was_told_is_known(void **state)
 	learn(&w, 5001);
 	assert_false(pg_writers_know(&w, 5000));
 	assert_true(pg_writers_know(&w, 5001));
-	pg_writers_add_subtxn(&w, 5003);
+	pg_writers_add_subtxn(&w, 5001, 5003);
+	pg_writers_add_subtxn(&w, 5001, 5000);
+	assert_false(pg_writers_know(&w, 5000));
 	assert_true(pg_writers_know(&w, 5003));
 	assert_false(pg_writers_know(&w, 5002));
 }
