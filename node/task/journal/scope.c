@@ -47,15 +47,6 @@ static void add_bounded(struct map **set, uint64_t digest)
 }
 
 /* -- baselines ------------------------------------------------------------- */
-static uint32_t load_of(const Synod__Definition__Table *t)
-{
-	uint32_t load = 0;
-
-	for (size_t i = 0; i < t->n_sides; i++)
-		load += t->sides[i]->is_source ? t->sides[i]->load : 0;
-	return load;
-}
-
 static bool loses_to_loads(const struct apply *a)
 {
 	const Synod__Definition__Sync *sync = apply_sync(a);
@@ -212,7 +203,7 @@ static void add_baseline(struct apply *a, const Synod__Definition__Table *table,
 
 	synod__command__repair__baseline__init(b);
 	b->table_id = table->id;
-	b->load = load_of(table);
+	b->load = replaced_load_of(table);
 	b->content = content;
 	out->baselines[out->n_baselines++] = b;
 }
@@ -233,7 +224,7 @@ static int find_baseline(struct apply *a, size_t place,
 	s->tables[place].is_locked = false;
 	if (!t)
 		return 0;
-	if (old->content && old->load == load_of(table)) {
+	if (old->content && old->load == replaced_load_of(table)) {
 		if (old->content == BASELINE_FOREIGN &&
 		    s->tables[place].has_expired)
 			add_baseline(a, table, BASELINE_WRITTEN, out);
@@ -537,15 +528,13 @@ static struct action load_action(const struct kv *kv, const struct apply *a,
 {
 	const struct baseline *b =
 		&a->recorder->scope.tables[place_of(a, row)].baseline;
-	uint64_t index =
-		revision_at(kv, b->index ? b->index : row->index).index;
+	const uint64_t index =
+		replaced_baseline(kv, row->change.table_id, apply_connection(a))
+			.revision_index;
 
-	/* A first load belongs to the revision that added its table. */
-	if (!load_of(row->table->table) && index != b->index)
-		index = catalog_table(a->spec->catalog, row->table->table->id)
-				->order_at;
+	/* Earlier rows belong to a load that this revision did not start. */
 	return (struct action){b->index, REPAIR_CAUSE_LOAD,
-			       is_planned(kv, index)};
+			       row->index > index && is_planned(kv, index)};
 }
 
 static struct action action_of(const struct kv *kv, const struct apply *a,
@@ -565,6 +554,7 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 	if (row->table->is_two_way ? s->is_resolving_load : !is_resync(a, row))
 		return action;
 	action.cause = REPAIR_CAUSE_RESYNC;
+	action.is_confirmed = false;
 	verification_table_read(kv, copy.table_id, &v);
 	if (asked) {
 		action.is_confirmed = is_planned(kv, asked);
@@ -579,7 +569,6 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 	} else if (t->baseline.load < CONNECTOR_COMPARE ||
 		   is_verified_since(a, &v, &t->baseline)) {
 		action.id = v.stale_index;
-		action.is_confirmed = false;
 	}
 	return action;
 }

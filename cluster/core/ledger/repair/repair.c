@@ -186,7 +186,7 @@ void repair_follow(const struct ledger_world *w, const struct catalog *before)
 		if (!r.cause && !catalog_sync(w->catalog, r.sync_id))
 			repair_journal_remove(w->kv, r.id);
 	forget_connections(w, before);
-	replaced_follow(w);
+	replaced_follow(w, before);
 }
 
 /* -- starting -------------------------------------------------------------- */

@@ -5,12 +5,14 @@
 #include "base/advice.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 
 enum {
 	BASELINE_KEY_BYTES = 9,
-	BASELINE_BYTES = 13,
+	BASELINE_BYTES = 21,
 	RECEIPT_KEY_BYTES = 5,
 	RECEIPT_BYTES = 17,
 	/* Inserts destroy nothing, so they must not crowd out other rows. */
@@ -38,7 +40,29 @@ struct baseline replaced_baseline(const struct kv *kv, uint32_t table_id,
 	CHECK(v.len == BASELINE_BYTES);
 	return (struct baseline){.index = get_u64(v.data),
 				 .load = get_u32(v.data + 8),
-				 .content = (enum baseline_content)v.data[12]};
+				 .content = (enum baseline_content)v.data[12],
+				 .revision_index = get_u64(v.data + 13)};
+}
+
+static void store_baseline(const struct kv *kv, struct key key,
+			   const struct baseline *b)
+{
+	uint8_t v[BASELINE_BYTES];
+
+	put_u64(v, b->index);
+	put_u32(v + 8, b->load);
+	v[12] = (uint8_t)b->content;
+	put_u64(v + 13, b->revision_index);
+	key_put(kv, key, (struct bytes){v, sizeof v});
+}
+
+uint32_t replaced_load_of(const Synod__Definition__Table *t)
+{
+	uint32_t load = 0;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		load += t->sides[i]->is_source ? t->sides[i]->load : 0;
+	return load;
 }
 
 static void put_baseline(const struct ledger_world *w, uint32_t connection_id,
@@ -49,15 +73,15 @@ static void put_baseline(const struct ledger_world *w, uint32_t connection_id,
 	const bool is_same_load = old.content && old.load == in->load;
 	const bool ends_guard = old.content == BASELINE_FOREIGN &&
 				in->content == BASELINE_WRITTEN;
-	uint8_t v[BASELINE_BYTES];
+	const struct baseline now = {
+		.content = (enum baseline_content)in->content,
+		.load = in->load,
+		.index = is_same_load ? old.index : w->index,
+		.revision_index = old.revision_index};
 
-	if (in->content >= BASELINE__N || (is_same_load && !ends_guard))
-		return;
-	put_u64(v, is_same_load ? old.index : w->index);
-	put_u32(v + 8, in->load);
-	v[12] = (uint8_t)in->content;
-	key_put(w->kv, baseline_key(in->table_id, connection_id),
-		(struct bytes){v, sizeof v});
+	if (in->content < BASELINE__N && (!is_same_load || ends_guard))
+		store_baseline(w->kv, baseline_key(in->table_id, connection_id),
+			       &now);
 }
 
 struct receipt replaced_receipt(const struct kv *kv, uint32_t task_id)
@@ -106,11 +130,52 @@ void replaced_release(const struct ledger_world *w,
 	}
 }
 
-void replaced_follow(const struct ledger_world *w)
+/* A table is also loaded again for the sake of another target, or of its
+ * history. No plan counts what that replaces here (node/admin/overwrites.c). */
+static void follow_target(const struct ledger_world *w,
+			  const struct catalog *before,
+			  const struct catalog_table *t,
+			  const Synod__Definition__Side *target)
+{
+	const uint32_t id = t->table->id, target_id = target->connection_id;
+	const uint32_t authority_id =
+		t->sync->initial ? t->sync->initial->authority_id : 0;
+	const struct catalog_table *old = catalog_current(before, id);
+	const bool is_new = !old || !catalog_side(old, target_id) ||
+			    (catalog_side(t, authority_id) &&
+			     !catalog_side(old, authority_id)) ||
+			    ledger_copy_is_resynchronized(before, t, target);
+
+	if ((t->is_two_way && !authority_id) ||
+	    (!is_new &&
+	     replaced_load_of(old->table) == replaced_load_of(t->table)))
+		return;
+	struct baseline b = replaced_baseline(w->kv, id, target_id);
+
+	b.revision_index = is_new || t->table->n_fields > old->table->n_fields
+				   ? w->index
+				   : 0;
+	store_baseline(w->kv, baseline_key(id, target_id), &b);
+}
+
+static void follow_targets(const struct ledger_world *w,
+			   const struct catalog *before)
+{
+	const struct catalog_table *t;
+
+	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
+		for (size_t j = 0; t->is_current && j < t->table->n_sides; j++)
+			if (t->table->sides[j]->is_target)
+				follow_target(w, before, t, t->table->sides[j]);
+}
+
+void replaced_follow(const struct ledger_world *w, const struct catalog *before)
 {
 	struct key at = key_table(KEY_BASELINE);
 	struct bytes v;
 
+	if (w->level >= LEVEL_JOURNAL)
+		follow_targets(w, before);
 	while (key_next(w->kv, &at, BASELINE_KEY_BYTES, &v))
 		if (!catalog_side(catalog_current(w->catalog, key_id(&at)),
 				  key_get_u32(key_bytes(&at), 5)))

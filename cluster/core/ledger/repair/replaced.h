@@ -26,9 +26,14 @@ enum baseline_content {
 /* What a target's table held when its latest load began. */
 struct baseline {
 	enum baseline_content content;
-	uint32_t load;  /* the sum of its sources' Side.load */
+	uint32_t load;  /* as replaced_load_of */
 	uint64_t index; /* of the entry that reported it */
+	/* The revision that started the latest load or cut-over, which the task
+	 * may report much later. 0: a plan of it does not cover this target. */
+	uint64_t revision_index;
 };
+/* The sum of the sources' Side.load. */
+uint32_t replaced_load_of(const Synod__Definition__Table *t);
 struct baseline replaced_baseline(const struct kv *kv, uint32_t table_id,
 				  uint32_t connection_id);
 
@@ -55,7 +60,9 @@ int replaced_take(const struct ledger_world *w, const Synod__Command__Repair *c,
  */
 void replaced_release(const struct ledger_world *w,
 		      const Synod__Command__Pause *resume);
-/* Forgets the baselines and receipts of removed tables and syncs. */
-void replaced_follow(const struct ledger_world *w);
+/* Records the loads that a revision starts, and forgets the baselines and
+ * receipts of removed tables and syncs. */
+void replaced_follow(const struct ledger_world *w,
+		     const struct catalog *before);
 
 #endif
