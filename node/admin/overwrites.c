@@ -4,6 +4,7 @@
 
 #include "base/phrase.h"
 #include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/repair/journal.h"
 #include "cluster/core/write_gate.h"
 #include "node/admin/admin.h"
 #include "node/define/line.h"
@@ -19,6 +20,7 @@ struct overwrites {
 	struct define_plan *plan;
 	struct catalog *before, *after;
 	struct impact_counter *counter;
+	uint64_t journal_bytes; /* of the entries that exist */
 	uint32_t level;
 	bool has_backlog;
 };
@@ -217,6 +219,18 @@ static void report_journal(struct overwrites *o, const struct target_total *t)
 			 "the repair journal keeps the old rows of %s; to put "
 			 "them back, see synodctl reconcile journal",
 			 name);
+	if (o->level >= LEVEL_JOURNAL && o->journal_bytes &&
+	    o->journal_bytes + t->bytes > LIMIT_REPAIR_JOURNAL_BYTES)
+		line_add(o->plan, LINE_WARNING, what,
+			 "the old rows of %s will evict the oldest entries of "
+			 "the repair journal, which then cannot be undone; see "
+			 "synodctl reconcile journal",
+			 name);
+}
+
+static void read_journal_bytes(const struct kv *kv, void *ctx)
+{
+	*(uint64_t *)ctx = repair_journal_bytes(kv);
 }
 
 static void report_target(struct overwrites *o, struct target_total *total)
@@ -271,6 +285,7 @@ void overwrites_report(struct admin *admin, const struct define_env *env,
 		.level = env->level,
 		.scripts = &admin->ground->stats.scripts};
 
+	state_read(admin->ground->state, read_journal_bytes, &o.journal_bytes);
 	o.counter = impact_new(&spec, plan->unreached);
 	for (size_t i = 0; i < d->n_syncs; i++)
 		for (size_t j = 0; j < d->syncs[i]->n_connection_ids; j++) {

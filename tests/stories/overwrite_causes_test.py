@@ -100,20 +100,21 @@ class FullJournal(JournalStory):
 
     def enlarge(self, table):
         self.b.sql(f"DELETE FROM {table}; INSERT INTO {table} SELECT i, repeat('x', 2000000) "
-                   "FROM generate_series(0, 139) i")
+                   "FROM generate_series(0, 149) i")
 
     def n_large(self, table):
         return int(self.b.value(f"SELECT count(*) FROM {table} WHERE octet_length(name) > 9"))
 
-    def assert_waits(self, table):
+    def assert_waits(self, table, older=()):
         wait_until(lambda: not self.n_large(table) or "journal cannot hold"
                    in self.cluster.run("status").stdout, "the wait", 180)
         self.assertTrue(self.n_large(table))
+        self.assertEqual(self.journal()[:len(older)], list(older))
         self.cluster.ctl("sync", "resume", "s")
         self.wait_equal(lambda: self.n_large(table), 0)
 
     def test_planned_load_continues(self):
-        fill(self.a, range(140), "small")
+        fill(self.a, range(150), "small")
         self.enlarge("item")
         self.apply(SYNC + "[item]", "--yes")
         wait_until(lambda: not self.n_large("item"), "the load", 180)
@@ -122,11 +123,27 @@ class FullJournal(JournalStory):
         self.define("all")
         self.b.sql(TABLE.format("late"))
         self.enlarge("late")
-        self.a.sql(TABLE.format("late") + "; INSERT INTO late SELECT generate_series(0, 139)")
+        self.a.sql(TABLE.format("late") + "; INSERT INTO late SELECT generate_series(0, 149)")
         self.assert_waits("late")
 
+    def test_later_plan_does_not_confirm_a_reload(self):
+        fill(self.a, range(150), "small")
+        fill(self.b, [1], "real")
+        self.define("[item]")
+        self.wait_same(self.a, self.b)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        older = self.journal()
+        self.enlarge("item")
+        self.dbs["c"] = Sqlite(self, "c")
+        self.dbs["c"].sql(TABLE.format("item"))
+        wider = self.text("from: a, to: [b, c], tables: [item]")
+        self.cluster.apply(wider, wait=False)
+        self.cluster.apply(wider + "# Only a comment.\n", wait=False)
+        self.cluster.ctl("sync", "resume", "s")
+        self.assert_waits("item", older)
+
     def test_resumed_table_waits(self):
-        fill(self.a, range(140), "small")
+        fill(self.a, range(150), "small")
         self.define("[item]")
         self.wait_same(self.a, self.b)
         self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")

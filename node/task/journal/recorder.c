@@ -216,7 +216,8 @@ static int fail_held(const struct apply *a, struct err *e)
 	return err_set(e, ERR_LIMIT,
 		       "table %.100s: the repair journal cannot hold the rows "
 		       "that a %s would replace; back up the "
-		       "table, then run synodctl sync resume %s",
+		       "table, then run synodctl sync resume %s  # evicts "
+		       "older journal entries",
 		       table,
 		       r->action.cause == REPAIR_CAUSE_LOAD
 			       ? "load"

@@ -14,8 +14,13 @@ enum {
 	 * last row. */
 	RUNNING_US = 60 * 1000 * 1000,
 	ROW_OVERHEAD_BYTES = 64, /* counted for each row besides its images */
-	EVICT_ROWS_MAX = 10000   /* for one new repair */
+	EVICT_ROWS_MAX = 10000,  /* for one new repair */
+	/* Beyond the limit, so that a journal full of protected entries does
+	 * not stop every small automatic action. */
+	RESERVE_BYTES = 16 << 20
 };
+/* For so long after its end, an entry is protected from automatic actions. */
+#define PROTECTED_US (INT64_C(7) * 24 * 3600 * 1000 * 1000)
 
 /* -- repairs --------------------------------------------------------------- */
 static void read_journal_text(struct value_reader *in, char *out, size_t cap)
@@ -354,6 +359,11 @@ static struct journal_usage read_usage(const struct kv *kv)
 				      get_u64(value.data + 8)};
 }
 
+uint64_t repair_journal_bytes(const struct kv *kv)
+{
+	return read_usage(kv).bytes;
+}
+
 static void write_usage(const struct kv *kv, const struct journal_usage *u)
 {
 	uint8_t value[16];
@@ -406,14 +416,33 @@ static bool is_needed_by(const struct repair_record *r,
 		(r->task_id && r->ended_us > writer->ended_us - RUNNING_US));
 }
 
-/* Makes room for `writer`, which may be NULL. False: all repairs are in use. */
+/* Repairs evict each other as they did before LEVEL_JOURNAL. */
+static bool is_protected_from(const struct repair_record *r,
+			      const struct repair_record *writer)
+{
+	return (r->cause || writer->cause) && !writer->is_confirmed &&
+	       !writer->author[0] && !writer->undo_id &&
+	       r->ended_us > writer->started_us - PROTECTED_US;
+}
+
+struct eviction {
+	const struct repair_record *writer; /* that needs the room; or NULL */
+	bool spares_protected, has_spared;
+};
+
+/* False: no repair may be evicted. */
 static bool shrink_oldest(const struct kv *kv, struct journal_usage *u,
-			  const struct repair_record *writer)
+			  struct eviction *x)
 {
 	struct repair_record r = {0};
 
 	while (repair_journal_next(kv, r.id, &r)) {
-		if (is_in_use(kv, &r) || is_needed_by(&r, writer))
+		if (x->spares_protected && r.id != x->writer->id &&
+		    is_protected_from(&r, x->writer)) {
+			x->has_spared = true;
+			continue;
+		}
+		if (is_in_use(kv, &r) || is_needed_by(&r, x->writer))
 			continue;
 		if (!r.is_truncated) {
 			r.is_truncated = true;
@@ -432,7 +461,7 @@ void repair_journal_add(const struct kv *kv, const struct repair_record *r)
 	repair_journal_put(kv, r);
 	u.n_repairs++;
 	for (int i = 0; i < EVICT_ROWS_MAX && u.n_repairs > LIMIT_REPAIRS; i++)
-		if (!shrink_oldest(kv, &u, r))
+		if (!shrink_oldest(kv, &u, &(struct eviction){.writer = r}))
 			break;
 	write_usage(kv, &u);
 }
@@ -442,10 +471,17 @@ bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
 {
 	struct journal_usage u = read_usage(kv);
 	const uint64_t size = size_of_repair_row(row);
-	bool has_room = true;
+	struct eviction x = {.writer = r, .spares_protected = true};
 
-	while (has_room && u.bytes + size > LIMIT_REPAIR_JOURNAL_BYTES)
-		has_room = shrink_oldest(kv, &u, r);
+	while (!r->has_reserve && u.bytes + size > LIMIT_REPAIR_JOURNAL_BYTES)
+		if (!shrink_oldest(kv, &u, &x)) {
+			r->has_reserve = x.has_spared;
+			break;
+		}
+	bool has_room =
+		u.bytes + size <= (uint64_t)LIMIT_REPAIR_JOURNAL_BYTES +
+					  (r->has_reserve ? RESERVE_BYTES : 0);
+
 	/* What was journaled can always be undone. */
 	has_room |= r->undo_id != 0;
 	if (has_room) {
@@ -529,7 +565,7 @@ void repair_journal_trim(const struct kv *kv)
 
 	for (int i = 0;
 	     i < EVICT_ROWS_MAX && u.bytes > LIMIT_REPAIR_JOURNAL_BYTES; i++)
-		if (!shrink_oldest(kv, &u, NULL))
+		if (!shrink_oldest(kv, &u, &(struct eviction){0}))
 			break;
 	write_usage(kv, &u);
 }

@@ -61,6 +61,10 @@ struct repair_record {
 	uint32_t task_id;
 	bool is_direct; /* its undo writes the database, without the sync */
 	uint64_t insert_bytes;
+
+	/* Not stored, so they hold for one command. */
+	bool is_confirmed; /* by a plan */
+	bool has_reserve;  /* only protected entries were left to evict */
 };
 
 /* What the latest undo, or a restore, did with a row. */
@@ -132,6 +136,7 @@ struct repair_table repair_journal_table(const struct kv *kv,
 /* The packed Repair.Layout of a table in an entry; empty if there is none. */
 struct bytes repair_journal_layout(const struct kv *kv, uint64_t id,
 				   uint32_t table_id);
+uint64_t repair_journal_bytes(const struct kv *kv);
 enum repair_action repair_row_action(const struct repair_row *row);
 
 /* -- for the ledger -------------------------------------------------------- */
@@ -139,8 +144,9 @@ enum repair_action repair_row_action(const struct repair_row *row);
 void repair_journal_add(const struct kv *kv, const struct repair_record *r);
 void repair_journal_put(const struct kv *kv, const struct repair_record *r);
 /* Numbers the row and counts it in r, which the caller stores. The oldest
- * repairs make room. False: the journal is full of repairs that are in use. The
- * images must not be lent by the kv. */
+ * repairs make room. False: the journal is full of repairs that are in use, or
+ * too recent for an automatic action to evict. The images must not be lent by
+ * the kv. */
 bool repair_journal_add_row(const struct kv *kv, struct repair_record *r,
 			    struct repair_row *row);
 /* The newest row with the repair_id, table_id and name of *row. */

@@ -254,6 +254,7 @@ static void open_entry(const struct ledger_world *w,
 		if (is_continued_by(w->kv, &r, c))
 			*out = r;
 	out->plan_index = c->plan_index;
+	out->is_confirmed = c->is_confirmed != 0;
 	out->ended_us = c->time_us;
 	if (out->id == w->index)
 		repair_journal_add(w->kv, out);
