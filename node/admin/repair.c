@@ -77,21 +77,15 @@ static void list_repair_infos(const struct kv *kv, struct repair_answer *a)
 			add_repair_info(kv, a, &r);
 }
 
-/* A table that is no longer known may have had masked fields. A layout also has
- * the columns that the definition leaves out, which may be confidential. */
-static bool is_withheld(const struct repair_answer *a,
-			const struct catalog_table *t, size_t field)
+/* A table that is no longer known may have had masked fields. */
+static bool is_withheld(struct repair_answer *a, const struct catalog_table *t,
+			size_t field)
 {
 	if (!t || field >= t->table->n_fields)
 		return true;
-	const struct catalog_table *known =
-		catalog_table(a->catalog, t->table->id);
-	const char *name = t->table->fields[field]->name;
-
-	return masked_is_field(t->table, name) ||
-	       (t == &a->layout.table &&
-		(field + t->table->sides[0]->n_ignored >= t->table->n_fields ||
-		 (known && masked_is_field(known->table, name))));
+	if (t == &a->layout.table)
+		return layout_is_withheld(&a->layout, a->catalog, field);
+	return masked_is_field(t->table, t->table->fields[field]->name);
 }
 
 /* The fields of `image`; if `other` is a row too, only those that differ. */

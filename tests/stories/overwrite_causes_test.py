@@ -70,6 +70,23 @@ class Causes(JournalStory):
         self.undo_all()
         self.assertEqual((set(rows(b)), rows(b, "part")), ({"1", "3"}, {"7": "3"}))
 
+    def test_short_mask_of_another_side_outlives_the_sync(self):
+        a, b, _ = self.start(Sqlite, Sqlite, Sqlite)
+        fill(a, [1], "secret")
+        fill(b, [1], "old secret")
+        self.cluster.apply(self.text("""from: a, to: [b, c], tables: [{ table: item, fields:
+            [id, { a: name, b: name, c: name, to_c: "mask(v, 0, 1)" }] }]"""))
+        self.wait_same(a, b)
+        self.apply(None, "--yes")
+        # A removed table is forgotten by a revision 4,096 entries later.
+        self.cluster.ctl("log", "append", "-", stdin="x\n" * 4200)
+        self.cluster.apply(self.text(None) + "# Later.\n", wait=False)
+        shown = str(self.cluster.ctl("reconcile", "journal", str(self.journal()[0]["id"])))
+        self.assertIn("name=(withheld)", shown)
+        self.assertNotIn("secret", shown)
+        self.undo_all()
+        self.assertEqual(rows(b), {"1": "old secret"})
+
     def update_sets_null(self, kind):
         a, b = self.start(Sqlite, kind)
         for db, name in (a, "test"), (b, "real"):

@@ -128,6 +128,11 @@ static void lay_out_table(struct apply *a, size_t place,
 
 		t->layout = layout_of_synced(
 			synced, is_whole ? &look->schema : NULL, &s->arena);
+		layout_keep_masks(
+			&t->layout,
+			catalog_table(a->spec->catalog, synced->table->id)
+				->table,
+			&s->arena);
 		t->read = t->layout.side->n_ignored ? t->layout : *synced;
 		t->n_written = (uint32_t)synced->table->n_fields;
 	} else if (look->code) {
