@@ -189,6 +189,10 @@ const char *shape_filter(struct directory *d, const struct shape *s,
  * one whose key is only spelled alike. */
 int shape_find(struct directory *d, const struct shape *s, struct bytes key,
 	       struct entry *out, struct err *e);
+/* The filter for entries without a key whose `match` attribute has this value,
+ * or any value if it is empty. It lives in d->scratch. */
+const char *shape_match_filter(struct directory *d, const struct shape *s,
+			       struct bytes value);
 /* The text of an encoded key. ERR_DATA. */
 int shape_key(struct directory *d, struct bytes key, struct bytes *out,
 	      struct err *e);
@@ -326,6 +330,9 @@ int directory_read_next(struct reader_handle *h, size_t max,
 int directory_read_find(struct reader_handle *h, const struct bytes *keys,
 			size_t n, const struct reader_sink *sink,
 			struct err *e);
+int directory_read_adopted(struct reader_handle *h,
+			   const struct reader_row *row,
+			   const struct reader_sink *sink, struct err *e);
 uint64_t directory_read_estimate(struct reader_handle *h);
 void directory_read_interrupt(struct reader_handle *h);
 void directory_read_close(struct reader_handle *h);

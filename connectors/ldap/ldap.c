@@ -476,6 +476,7 @@ const struct connector connector_ldap = {
 	.read = {.open = directory_read_open,
 		 .next = directory_read_next,
 		 .find = directory_read_find,
+		 .find_adopted = directory_read_adopted,
 		 .estimate = directory_read_estimate,
 		 .interrupt = directory_read_interrupt,
 		 .close = directory_read_close},

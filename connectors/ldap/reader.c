@@ -3,6 +3,7 @@
  * What is listed and has no row is deleted, so other people's entries are only
  * told to who asks for their keys. */
 #include <stdlib.h>
+#include <strings.h>
 
 #include "connectors/ldap/directory.h"
 
@@ -65,22 +66,17 @@ static int read_cell(struct reader_handle *h, const struct entry *entry,
 	return rc;
 }
 
-static int read_row(struct reader_handle *h, struct bytes key,
-		    const struct reader_sink *sink, struct err *e)
+static int give_entry(struct reader_handle *h, struct bytes key,
+		      const struct entry *entry, const struct reader_sink *sink,
+		      struct err *e)
 {
 	struct directory *d = &h->d;
 	const struct shape *s = &h->shape;
 	struct refer_from at = {.shape = s};
-	struct entry entry = {0};
-
-	arena_clear(&d->scratch);
 	int rc = shape_key(d, key, &at.key, e);
 
-	/* A key of several entries is told as missing, and so gets its letter.
-	 */
-	if (rc || (rc = shape_find(d, s, at.key, &entry, e)) || !entry.dn ||
-	    (rc = row_is_gone(d, s, &entry, at.key, e)))
-		return rc > 0 || rc == ERR_DATA ? 0 : rc;
+	if (rc)
+		return rc;
 	struct value *values = arena_zero(&d->scratch, s->n, sizeof *values);
 
 	values[0] = name_to_value(&d->scratch, type_of(s, 0), at.key);
@@ -91,7 +87,7 @@ static int read_row(struct reader_handle *h, struct bytes key,
 		if (!s->columns[at.column].attribute &&
 		    at.column != s->container && at.column != s->groups)
 			continue;
-		if ((rc = read_cell(h, &entry, &at, &text, e)))
+		if ((rc = read_cell(h, entry, &at, &text, e)))
 			return rc;
 		values[at.column] =
 			name_to_value(&d->scratch, type_of(s, at.column), text);
@@ -99,6 +95,25 @@ static int read_row(struct reader_handle *h, struct bytes key,
 	sink->row(sink->ctx,
 		  &(struct reader_row){key, values, (uint32_t)s->n, true});
 	return 0;
+}
+
+static int read_row(struct reader_handle *h, struct bytes key,
+		    const struct reader_sink *sink, struct err *e)
+{
+	struct directory *d = &h->d;
+	const struct shape *s = &h->shape;
+	struct bytes text = {0};
+	struct entry entry = {0};
+
+	arena_clear(&d->scratch);
+	int rc = shape_key(d, key, &text, e);
+
+	/* A key of several entries is told as missing, and so gets its letter.
+	 */
+	if (rc || (rc = shape_find(d, s, text, &entry, e)) || !entry.dn ||
+	    (rc = row_is_gone(d, s, &entry, text, e)))
+		return rc > 0 || rc == ERR_DATA ? 0 : rc;
+	return give_entry(h, key, &entry, sink, e);
 }
 
 static int read_own_row(struct reader_handle *h, struct bytes key,
@@ -153,6 +168,39 @@ static int list_keys(struct reader_handle *h, struct err *e)
 	return entry_list(&h->d, &all, e);
 }
 
+/* The column of the `match` attribute; 0: the table adopts nothing. */
+static size_t match_column(const struct reader_handle *h)
+{
+	for (size_t i = 1; h->d.match && i < h->shape.n; i++)
+		if (h->shape.columns[i].attribute &&
+		    strcasecmp(h->shape.columns[i].attribute, h->d.match) == 0)
+			return i;
+	return 0;
+}
+
+static int take_adoptable(void *ctx, const struct entry *entry, struct err *e)
+{
+	const struct reader_sink *sink = ctx;
+
+	sink->row(sink->ctx, &(struct reader_row){0});
+	return 0;
+}
+
+static int list_adoptable(struct reader_handle *h, struct reader_sink sink,
+			  struct err *e)
+{
+	const char *const by[] = {h->d.match, NULL};
+	const struct entry_search all = {
+		.scope = LDAP_SCOPE_SUBTREE,
+		.filter =
+			shape_match_filter(&h->d, &h->shape, (struct bytes){0}),
+		.attributes = by,
+		.take = take_adoptable,
+		.ctx = &sink};
+
+	return entry_list(&h->d, &all, e);
+}
+
 int directory_read_open(const struct connector_target *t,
 			const struct connector_table *table,
 			struct reader_handle **out, struct err *e)
@@ -173,6 +221,10 @@ int directory_read_next(struct reader_handle *h, size_t max,
 			const struct reader_sink *sink, struct err *e)
 {
 	struct bytes key, none;
+
+	if (!h->keys && h->shape.table->wants_adoptable && match_column(h) &&
+	    list_adoptable(h, *sink, e))
+		return e->code;
 	int rc = h->keys ? 0 : list_keys(h, e);
 
 	for (size_t i = 0; rc == 0 && i < max; i++) {
@@ -193,6 +245,31 @@ int directory_read_find(struct reader_handle *h, const struct bytes *keys,
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = read_row(h, keys[i], sink, e);
 	return rc;
+}
+
+int directory_read_adopted(struct reader_handle *h,
+			   const struct reader_row *row,
+			   const struct reader_sink *sink, struct err *e)
+{
+	struct directory *d = &h->d;
+	const struct shape *s = &h->shape;
+	const size_t at = match_column(h);
+	struct entry entry = {0}, own = {0};
+	struct bytes text = {0};
+
+	if (!at || at >= row->n_values || !value_is_told(&row->values[at]))
+		return 0;
+	arena_clear(&d->scratch);
+	int rc = name_of_value(&d->scratch, &row->values[at], &text, e);
+
+	if (rc == 0 && text.len)
+		rc = entry_find(d, shape_match_filter(d, s, text),
+				s->attributes, &entry, e);
+	if (rc || !entry.dn)
+		return rc;
+	if (shape_key(d, row->key, &text, e) || shape_find(d, s, text, &own, e))
+		return e->code;
+	return own.dn ? 0 : give_entry(h, row->key, &entry, sink, e);
 }
 
 uint64_t directory_read_estimate(struct reader_handle *h)

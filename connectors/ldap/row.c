@@ -315,11 +315,7 @@ static int find_match(struct work *w, struct err *e)
 
 	if (w->entry.dn || !c || c->text.len == 0)
 		return 0;
-	return entry_find(d,
-			  name_format(&d->scratch, "(&%s(%s=%s)(!(%s=*)))",
-				      w->s->filter, d->match,
-				      name_escape(&d->scratch, c->text),
-				      w->s->columns[0].attribute),
+	return entry_find(d, shape_match_filter(d, w->s, c->text),
 			  w->s->attributes, &w->entry, e);
 }
 

@@ -99,6 +99,15 @@ int shape_find(struct directory *d, const struct shape *s, struct bytes key,
 	return rc;
 }
 
+const char *shape_match_filter(struct directory *d, const struct shape *s,
+			       struct bytes value)
+{
+	return name_format(&d->scratch, "(&%s(%s=%s)(!(%s=*)))", s->filter,
+			   d->match,
+			   value.len ? name_escape(&d->scratch, value) : "*",
+			   s->columns[0].attribute);
+}
+
 int shape_key(struct directory *d, struct bytes key, struct bytes *out,
 	      struct err *e)
 {
