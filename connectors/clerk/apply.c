@@ -46,8 +46,10 @@ int clerk_apply_await(struct apply_handle *h, int wait_ms, bool *is_written,
 {
 	int rc = clerk_tray_await(h->tray, h->job, wait_ms, &h->is_woken, e);
 
-	if (rc > 0)
+	if (rc > 0) {
+		clerk_tray_take_offers(h->tray, h->job, rejects);
 		return rc;
+	}
 	if (rc == 0)
 		rc = clerk_job_result(h->job, is_written, rejects, e);
 	clerk_tray_withdraw(h->tray, h->job);

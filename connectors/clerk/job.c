@@ -19,6 +19,7 @@ struct job *clerk_job_new(size_t n_orders)
 void clerk_job_free(struct job *job)
 {
 	clerk_referrers_free(job->referrers);
+	apply_rejects_clear(&job->offers);
 	arena_free(&job->arena);
 	free(job);
 }
@@ -137,6 +138,9 @@ struct job *clerk_job_of_group(uint32_t task_id, const struct apply_group *g)
 			.is_early = c->is_early,
 			.is_authority = row->is_authority,
 			.is_replay = row->is_replay,
+			.wants_replaced = row->wants_replaced,
+			.is_repair = !row->kind && row->is_authority &&
+				     !row->is_replay,
 			.is_approved = row->is_replay && !row->is_automatic};
 		o->row = copy_row(job, o, row);
 		o->row_before = copy_before(job, o, c);

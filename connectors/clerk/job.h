@@ -45,7 +45,9 @@ struct order {
 	const struct value *row, *row_before; /* one a column */
 	int64_t commit_us;
 	bool is_insert, is_key_changed, is_early, is_authority, is_replay;
-	bool is_approved; /* An operator has replayed it. */
+	bool is_approved;    /* An operator has replayed it. */
+	bool wants_replaced; /* as in apply_row */
+	bool is_repair; /* or a resolution: a journal has what it replaces */
 
 	/* -- the clerk's -- */
 	enum order_state state;
@@ -67,6 +69,9 @@ struct order {
 	const uint64_t *inherited;
 	size_t n_inherited;
 	bool must_look, was_put_off, was_created, was_searched;
+	bool is_rekeyed_own; /* It moved a record that Synod has written. */
+	/* It waits until job.n_released reaches this; 0: it offered nothing. */
+	size_t offer;
 	bool is_file_checked;     /* An update has the file of the record. */
 	bool is_alone;            /* as service_write.is_alone */
 	bool has_only_transition; /* An update has sent its other fields. */
@@ -113,11 +118,16 @@ struct job {
 	size_t n_open, n_stalls;
 	struct referrers *referrers; /* NULL until it deletes a record */
 	uint64_t answer_batch; /* it is answered when the log has this one */
+	size_t n_offered, n_released; /* records for the repair journal */
+	bool has_advanced;            /* since the last clerk_tray_tell */
 
 	/* -- under the lock of the tray -- */
 	struct job *next;
 	unsigned n_refs;
 	bool is_answered;
+	bool is_progressing;         /* since the last clerk_tray_await */
+	struct apply_rejects offers; /* that the apply task has yet to take */
+	size_t n_taken, n_journaled;
 	struct err
 		trouble; /* what stands in its way; answered: why it failed */
 };
@@ -141,11 +151,15 @@ void clerk_tray_close(struct clerk_tray *tray);
 /* Ends the waits on it, where *flag is set from now on. */
 void clerk_tray_wake(struct clerk_tray *tray, bool *flag);
 
-/* Of an apply task. 1: not yet; 0: the job has its result; ERR_CLOSED: it was
- * woken; or why the clerk gave it back. */
+/* Of an apply task. APPLY_PENDING or APPLY_PROGRESSING: not yet; 0: the job has
+ * its result; ERR_CLOSED: it was woken; or why the clerk gave it back. */
 void clerk_tray_put(struct clerk_tray *tray, struct job *job);
 int clerk_tray_await(struct clerk_tray *tray, struct job *job, int wait_ms,
 		     bool *is_woken, struct err *e);
+/* Moves the offered records to an empty list. The next clerk_tray_await
+ * releases their orders. */
+void clerk_tray_take_offers(struct clerk_tray *tray, struct job *job,
+			    struct apply_rejects *out);
 /* It has no more use for the job, answered or not. */
 void clerk_tray_withdraw(struct clerk_tray *tray, struct job *job);
 
@@ -161,7 +175,11 @@ void clerk_tray_serve(struct clerk_tray *tray, int n);
 struct job *clerk_tray_take(struct clerk_tray *tray);
 /* Until a job comes. False: it was woken. */
 bool clerk_tray_wait(struct clerk_tray *tray, int64_t wait_us, bool *is_woken);
-/* Says what stands in its way (NULL: nothing). False: it was withdrawn. */
+/* Passes a record to the apply task, and takes over offer->existing. */
+void clerk_tray_offer(struct clerk_tray *tray, struct job *job,
+		      const struct apply_reject *offer);
+/* Reports the job's progress and what blocks it (NULL: nothing), and updates
+ * n_released. False: it was withdrawn. */
 bool clerk_tray_tell(struct clerk_tray *tray, struct job *job,
 		     const struct err *trouble);
 /* Gives it back; failure: NULL, if it has its result. */

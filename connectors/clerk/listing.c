@@ -419,6 +419,23 @@ static void read_listed(struct clerk *c, const size_t *places, size_t n)
 	}
 }
 
+/* A listing that a job waits for counts as its progress. A table's first
+ * listing may in turn wait for that of any other. */
+static void advance_jobs(struct clerk *c, const struct shelf *s)
+{
+	for (struct job *job = c->jobs; job; job = job->next_taken) {
+		const struct shelf *own =
+			job->n_final < job->n_orders
+				? job->orders[job->n_final].shelf
+				: NULL;
+
+		job->has_advanced |=
+			clerk_listing_is_owed(s) ||
+			(s->is_listing_awaited && own &&
+			 (own == s || clerk_parent_shelf(c, own) == s));
+	}
+}
+
 static void work_page(struct clerk *c)
 {
 	struct pass *p = &c->pass;
@@ -446,6 +463,8 @@ static void work_page(struct clerk *c)
 	}
 	if (n)
 		read_listed(c, places, n);
+	if (p->at == p->page.n || p->page.records[p->at].id.len == 0)
+		advance_jobs(c, p->shelf);
 	while (p->at < p->page.n && p->page.records[p->at].id.len == 0)
 		p->at++;
 }

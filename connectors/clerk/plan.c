@@ -48,6 +48,7 @@ static void plan_move(struct clerk *c, struct job *job, struct order *o)
 			old.key = o->key;
 			old.lacks_key = s->table->key == SERVICE_KEY_FIELD &&
 					!old.is_keyless;
+			o->is_rekeyed_own = old.written.task_id != 0;
 			old.written = (struct clerk_place){0};
 			clerk_shelf_add(s, &old);
 			o->must_look = true;
@@ -375,13 +376,15 @@ static void step_order(struct clerk *c, struct job *job, struct order *o,
 	} else if ((o->behind && !clerk_order_is_final(o->behind)) ||
 		   (o->sibling && !is_sibling_final(o))) {
 		return;
-	} else if (may_write(c, o) && !is_in_round(r, o)) {
+	} else if (o->offer <= job->n_released && may_write(c, o) &&
+		   !is_in_round(r, o)) {
 		plan_order(c, job, o);
 	}
 	if (o->state == ORDER_PLANNED)
 		r->orders[r->n++] = o;
 	walk->n_steps += o->state != ORDER_WAITS;
 	walk->has_waiting |= !clerk_order_is_final(o);
+	job->has_advanced |= clerk_order_is_final(o);
 }
 
 static size_t size_round(const struct round *r, const struct job *job)
@@ -451,9 +454,10 @@ static bool begin_round(struct clerk *c, struct job *job)
 	r->n = r->at = r->n_sent = 0;
 	if (r->lease_us < LEASE_US)
 		r->lease_us = LEASE_US;
-	const bool has_got_on =
-		clerk_referrers_scan(c, job) || plan_job(c, job);
+	const bool has_scanned = clerk_referrers_scan(c, job);
+	const bool has_got_on = has_scanned || plan_job(c, job);
 
+	job->has_advanced |= has_scanned;
 	if (r->n == 0)
 		return has_got_on;
 	r->job = job;

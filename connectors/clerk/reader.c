@@ -414,6 +414,68 @@ static int verify_page(struct reader_handle *h, const struct reader_sink *sink,
 	return 1;
 }
 
+/* -- the listing of a plan ------------------------------------------------- */
+static bool may_be_matched(const struct service_table *t,
+			   const struct record *r)
+{
+	for (size_t i = 1; i < t->n_fields; i++)
+		if (t->fields[i].is_matched &&
+		    clerk_field_is_empty(&r->values[i]))
+			return false;
+	return clerk_field_has_match(t) || t->key == SERVICE_KEY_PARTS;
+}
+
+/* References and files would need further requests, so such rows are given
+ * without values. */
+static int give_adoptable(struct reader_handle *h, const struct record *r,
+			  const struct reader_sink *sink, struct err *e)
+{
+	const struct service_table *t = h->entries.table;
+	const bool is_whole = r->state == RECORD_WHOLE;
+	struct clerk_entry entry = {0};
+
+	if (!clerk_register_by_id(&h->entries, r->id, &entry) && is_whole)
+		entry.key = clerk_key_pack(&r->values[0], &h->turn);
+	if (is_whole && entry.key.len && !t->file_field &&
+	    !h->translator.is_translated[h->place])
+		return give_record(h, entry.key, r, sink, e);
+	if (!is_whole || entry.key.len || may_be_matched(t, r))
+		sink->row(sink->ctx, &(struct reader_row){0});
+	return 0;
+}
+
+/* A plan writes nothing to the log, so it does not ask the connection's owner
+ * for a share of the rate limit. */
+static int list_adoptable(struct reader_handle *h,
+			  const struct reader_sink *sink, struct err *e)
+{
+	const struct service_table *t = h->entries.table;
+	const struct service *s = &h->service;
+	const struct service_call call = {.table = h->place,
+					  .until_us = s->now_us(s->ctx) +
+						      CLERK_KNOCK_US,
+					  .arena = &h->turn};
+	struct service_page page = {0};
+
+	if (t->is_push || t->can_list_children ||
+	    (!t->can_update && !t->can_delete) ||
+	    (t->key == SERVICE_KEY_OURS && !clerk_field_has_match(t)) ||
+	    (t->key != SERVICE_KEY_ID && !t->can_list && !t->can_find))
+		return 0;
+	if (!t->can_list)
+		return err_set(e, ERR_INVALID,
+			       "table %s has no 'changes' request", t->name);
+	int rc = s->list(s->ctx, &call, value_buf_view(&h->cursor), &page, e);
+
+	if (rc <= 0)
+		return rc ? rc : 1;
+	for (size_t i = 0; i < page.n && rc >= 0; i++)
+		if (page.records[i].state != RECORD_DELETED)
+			rc = give_adoptable(h, &page.records[i], sink, e);
+	value_buf_set(&h->cursor, page.cursor);
+	return rc < 0 ? rc : !page.is_last;
+}
+
 /* -- the reader ------------------------------------------------------------ */
 int clerk_reader_next(struct reader_handle *h, size_t max,
 		      const struct reader_sink *sink, struct err *e)
@@ -426,6 +488,8 @@ int clerk_reader_next(struct reader_handle *h, size_t max,
 	size_t n = 0, n_seen = 0;
 
 	arena_clear(&h->turn);
+	if (h->source.table->wants_adoptable)
+		return list_adoptable(h, sink, e);
 	if (!t->can_get)
 		return t->can_list && !t->is_push
 			       ? give_page(h, &h->cursor, NULL, sink, e)

@@ -3,6 +3,7 @@
  * few at a time, so that little can happen between the look at a record and its
  * write. */
 #include "connectors/clerk/inner.h"
+#include "connectors/clerk/replaced.h"
 
 enum { LEASE_MAX_US = 120 * 1000 * 1000 };
 
@@ -61,7 +62,8 @@ static struct bytes id_to_look_at(struct clerk *c, const struct order *o)
 
 	return is_guarded && o->action == SERVICE_UPDATE && o->table &&
 			       o->table->is_two_way && o->op != CHANGE_READ &&
-			       !o->must_look
+			       !o->must_look &&
+			       !clerk_replaced_is_wanted(c, o, &entry)
 		       ? (struct bytes){0}
 		       : entry.id;
 }
@@ -313,6 +315,20 @@ static bool meets_edit(struct clerk *c, struct attempt *a,
 	return false;
 }
 
+static void offer_replaced(struct clerk *c, const struct attempt *a,
+			   const struct record *there)
+{
+	struct order *o = a->order;
+	const size_t n = o->shelf->table->n_fields;
+	bool *is_sent = o->action == SERVICE_UPDATE && !o->is_deactivation
+				? arena_zero(&c->turn, n, sizeof *is_sent)
+				: NULL;
+
+	for (size_t i = 1; is_sent && i < n; i++)
+		is_sent[i] = is_to_send(c, a, there, i);
+	clerk_replaced_offer(c, o, there, is_sent);
+}
+
 static bool prepare_change(struct clerk *c, struct attempt *a,
 			   const struct record *there)
 {
@@ -344,6 +360,8 @@ static bool prepare_change(struct clerk *c, struct attempt *a,
 			"API; discard this dead letter to keep it; if it must "
 			"go (it became private, for example), remove it there "
 			"first");
+	else if (there && clerk_replaced_is_wanted(c, o, &a->entry))
+		offer_replaced(c, a, there);
 	return o->state == ORDER_PLANNED;
 }
 
@@ -459,8 +477,10 @@ static bool work_slice(struct clerk *c)
 	}
 	if (n_list && !c->is_stopping)
 		send_slice(c, list, n_list);
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		n_left += orders[i]->state == ORDER_PLANNED;
+		r->job->has_advanced |= clerk_order_is_final(orders[i]);
+	}
 	r->n_sent += n - n_left;
 	r->at += n;
 	/* Only a slow budget leaves all of them, without a word. */

@@ -96,12 +96,19 @@ int clerk_tray_await(struct clerk_tray *tray, struct job *job, int wait_ms,
 {
 	const int64_t until_us = thread_now_us() + (int64_t)wait_ms * 1000;
 	bool has_time = wait_ms > 0;
-	int rc = 1;
 
 	thread_lock(&tray->lock);
-	while (has_time && !job->is_answered && !*is_woken)
+	if (job->n_journaled < job->n_taken) {
+		job->n_journaled = job->n_taken;
+		tray->has_news = true;
+		pthread_cond_broadcast(&tray->stir);
+	}
+	while (has_time && !job->is_answered && !job->offers.n && !*is_woken)
 		has_time =
 			thread_wait_until(&tray->stir, &tray->lock, until_us);
+	int rc = job->is_progressing ? APPLY_PROGRESSING : APPLY_PENDING;
+
+	job->is_progressing = false;
 	err_copy(e, &job->trouble);
 	if (job->is_answered)
 		rc = job->trouble.code;
@@ -111,6 +118,16 @@ int clerk_tray_await(struct clerk_tray *tray, struct job *job, int wait_ms,
 	*is_woken = false;
 	thread_unlock(&tray->lock);
 	return rc;
+}
+
+void clerk_tray_take_offers(struct clerk_tray *tray, struct job *job,
+			    struct apply_rejects *out)
+{
+	thread_lock(&tray->lock);
+	*out = job->offers;
+	job->offers = (struct apply_rejects){0};
+	job->n_taken += out->n;
+	thread_unlock(&tray->lock);
 }
 
 void clerk_tray_withdraw(struct clerk_tray *tray, struct job *job)
@@ -186,6 +203,14 @@ bool clerk_tray_wait(struct clerk_tray *tray, int64_t wait_us, bool *is_woken)
 	return !was_woken;
 }
 
+void clerk_tray_offer(struct clerk_tray *tray, struct job *job,
+		      const struct apply_reject *offer)
+{
+	thread_lock(&tray->lock);
+	apply_rejects_add(&job->offers, offer);
+	stir_and_unlock(tray);
+}
+
 bool clerk_tray_tell(struct clerk_tray *tray, struct job *job,
 		     const struct err *trouble)
 {
@@ -193,6 +218,9 @@ bool clerk_tray_tell(struct clerk_tray *tray, struct job *job,
 	job->trouble.code = 0;
 	if (trouble)
 		job->trouble = *trouble;
+	job->is_progressing |= job->has_advanced;
+	job->has_advanced = false;
+	job->n_released = job->n_journaled;
 	const bool is_wanted = job->n_refs > 1;
 
 	thread_unlock(&tray->lock);

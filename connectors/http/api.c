@@ -203,7 +203,7 @@ bool api_is_unreadable(const Synod__Definition__Connection *connection,
 	return test_table(connection, table, has_no_reads);
 }
 
-/* A table that can only create records under new IDs replaces none. */
+/* A write reaches an existing record only through its key. */
 static bool has_unread_writes(const struct service_table *t)
 {
 	const bool has_own_ids = t->key == SERVICE_KEY_ID;
@@ -213,7 +213,8 @@ static bool has_unread_writes(const struct service_table *t)
 		return false;
 	if (t->can_get)
 		return t->is_upsert && !has_own_ids && !finds_keys;
-	return t->is_upsert || has_own_ids || t->can_update || t->can_delete;
+	return t->is_upsert || has_own_ids ||
+	       (finds_keys && (t->can_update || t->can_delete));
 }
 
 bool api_writes_unread(const Synod__Definition__Connection *connection,

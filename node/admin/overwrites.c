@@ -190,6 +190,37 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 			found.n_deleted * (JOURNAL_ROW_BYTES + found.row_bytes);
 }
 
+/* An API limits its requests, so it is not asked for rows that conflict rules
+ * resolve. A table that wants history is sent messages, which replace nothing.
+ */
+static void report_api_table(struct overwrites *o,
+			     const struct impact_request *r,
+			     struct target_total *total)
+{
+	const struct connector *k = connectors_find(total->connection->type);
+	const struct line_counts counts = {.sync = total->sync->name,
+					   .table = r->table->table->name,
+					   .target = total->connection->name,
+					   .accuracy = LINE_UNKNOWN};
+	struct line l = {0};
+
+	if (is_resolved_by_rules(r) || r->target->wants_history)
+		return;
+	if (!k->trees.writes_unread ||
+	    !k->trees.writes_unread(total->connection, r->target->table)) {
+		report_table(o, r, total);
+		return;
+	}
+	put_effect(&l, &counts,
+		   catalog_name(o->after, r->source->connection_id, ""));
+	line_add_counts(o->plan, LINE_OVERWRITE, &counts, l.text);
+	line_add(o->plan, LINE_IRREVERSIBLE, of_sync(counts.sync),
+		 "table %s of %s cannot be read before a write, so its records "
+		 "may be overwritten without a way back; export them first, or "
+		 "describe its 'get' and 'changes' requests",
+		 r->target->table, counts.target);
+}
+
 /* -- one target ------------------------------------------------------------ */
 static void report_journal(struct overwrites *o, const struct target_total *t)
 {
@@ -249,18 +280,10 @@ static void report_target(struct overwrites *o, struct target_total *total)
 		r.target = catalog_side(r.table, total->connection->id);
 		if (!is_rewritten(o, &r))
 			continue;
-		if (!k->traits.has_book) {
+		if (k->traits.has_book)
+			report_api_table(o, &r, total);
+		else
 			report_table(o, &r, total);
-		} else if (!is_resolved_by_rules(&r)) {
-			/* Listing an API would use up its request limit. */
-			line_add(o->plan, LINE_FIRST_LOAD,
-				 of_connection(total->connection->name),
-				 "existing records that sync %s overwrites are "
-				 "neither counted nor kept in the repair "
-				 "journal; export them first",
-				 total->sync->name);
-			return;
-		}
 	}
 	if (total->is_journaled)
 		report_journal(o, total);

@@ -23,7 +23,8 @@ enum {
 	SMALL_BUDGET_US = 20 * 1000 * 1000,
 	GIVE_UP_US = 120 * 1000 * 1000,
 	/* A source up to this size settles the count for any target. */
-	SOURCE_ROWS = 20000
+	SOURCE_ROWS = 20000,
+	API_PAGES = 5 /* of one table, because an API limits its requests */
 };
 
 enum { SOURCE, TARGET, SIDES };
@@ -51,7 +52,9 @@ struct counting {
 	struct compare_set page;
 	size_t side, scanned; /* that is being read; that the page is from */
 	struct value_buf buf;
-	uint64_t n_sized, bytes;           /* of the target's rows */
+	uint64_t n_sized, bytes; /* of the target's rows */
+	uint64_t
+		n_adoptable; /* records of the target that cannot be compared */
 	struct impact_result found[SIDES]; /* by the scan of each side */
 };
 
@@ -141,6 +144,10 @@ static void take_counted_row(void *ctx, const struct reader_row *row)
 	const struct compare_side *s = &k->sides.list[k->side];
 	struct reader_row alike = *row;
 
+	if (!row->values) {
+		k->n_adoptable++;
+		return;
+	}
 	k->found[k->scanned].n_read += k->side == k->scanned;
 	if (!compare_scope_has_key(&k->sides.list[SOURCE], row->key) ||
 	    (k->side == TARGET &&
@@ -247,6 +254,19 @@ static bool has_time(const struct counting *k, int64_t begun_us)
 			: (begun_us + start_us + BUDGET_US) / 2);
 }
 
+static bool has_api_target(const struct counting *k)
+{
+	return k->sides.list[TARGET].connector->traits.has_book;
+}
+
+/* Any of them may be overwritten. A part of them is no bound at all. */
+static void count_adoptable(const struct counting *k, struct impact_result *out)
+{
+	out->is_compared = false;
+	if (!out->is_partial || out->n_unread)
+		out->n_overwritten += k->n_adoptable;
+}
+
 /* A directory lists only the entries that Synod has adopted. Its estimate
  * includes the others, which are found by the source's keys. */
 static int count_unlisted(struct counting *k, int64_t begun_us,
@@ -257,6 +277,11 @@ static int count_unlisted(struct counting *k, int64_t begun_us,
 
 	if (n_rows <= out->n_read)
 		return 0;
+	if (has_api_target(k)) {
+		if (k->n_adoptable < n_rows - out->n_read)
+			k->n_adoptable = n_rows - out->n_read;
+		return 0;
+	}
 	if (!k->is_compared) {
 		out->n_overwritten = n_rows;
 		return 0;
@@ -279,8 +304,11 @@ static int scan_sides(struct counting *k, struct impact_result *out,
 		      struct err *e)
 {
 	const int64_t begun_us = thread_now_us();
+	size_t n_pages_left = has_api_target(k) ? API_PAGES : SIZE_MAX;
 
 	k->side = TARGET;
+	k->sides.tables[TARGET].wants_adoptable = true;
+	k->n_adoptable = 0;
 	k->found[SOURCE] = k->found[TARGET] = (struct impact_result){0};
 	int rc = open_side(k, TARGET, e);
 
@@ -290,7 +318,7 @@ static int scan_sides(struct counting *k, struct impact_result *out,
 		rc = count_page(k, TARGET, e);
 		if (rc > 0 && is_source_worth_scanning(k))
 			rc = count_page(k, SOURCE, e);
-	} while (rc > 0 && has_time(k, begun_us));
+	} while (rc > 0 && --n_pages_left && has_time(k, begun_us));
 	if (rc < 0)
 		return rc;
 	const struct open_reader *r = k->readers[TARGET];
@@ -304,6 +332,8 @@ static int scan_sides(struct counting *k, struct impact_result *out,
 	if (rc == 0 && k->scanned == TARGET &&
 	    k->sides.list[TARGET].connector->kind == NATIVE_NONE)
 		rc = count_unlisted(k, begun_us, out, e);
+	if (k->n_adoptable)
+		count_adoptable(k, out);
 	out->row_bytes = k->n_sized ? k->bytes / k->n_sized : 0;
 	return rc < 0 ? rc : 0;
 }

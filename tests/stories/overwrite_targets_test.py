@@ -17,7 +17,7 @@ class Target:
     """The class that uses this provides rows()."""
 
     def source(self):
-        db = Sqlite(self, "src")
+        db = self.db = Sqlite(self, "src")
         db.sql(TABLE + "; INSERT INTO item VALUES ('a', 'test'), ('b', 'same'), ('d', 'new');" +
                TABLE.replace("item", "other") + "; INSERT INTO other VALUES ('a', 'new')")
         return db
@@ -94,20 +94,36 @@ class Ldap(Target, Story):
     def rows(self):
         return {entry["cn"][0]: entry["sn"][0] for entry in self.slapd.people().values()}
 
-    def start(self, **options):
+    def start(self, key="cn", more="", **options):
         self.slapd, self.cluster = Slapd(self), Cluster(self)
         self.cluster.secret("ldap", PASSWORD)
-        for key, name in REAL.items():
-            self.slapd.write(f"dn: cn={key},{PEOPLE}\nobjectClass: inetOrgPerson\nsn: {name}\n")
+        for cn, name in REAL.items():
+            self.slapd.write(f"dn: cn={cn},{PEOPLE}\nobjectClass: inetOrgPerson\nsn: {name}\n")
         return self.text(
             {"type": "ldap", "url": self.slapd.url, "ca": self.slapd.ca, "bind": ADMIN,
              "password": "secret://ldap", "base": PEOPLE, "rdn": "cn", "on_delete": "remove",
              **options},
-            "[{ src: item, dst: inetOrgPerson, key: { src: id, dst: cn }, "
-            "fields: [{ src: name, dst: sn }] }]")
+            "[{ src: item, dst: inetOrgPerson, key: { src: id, dst: %s }, "
+            "fields: [{ src: name, dst: sn }%s] }]" % (key, more))
 
     def test_short_ldap(self):
         self.load_and_undo(self.start())
+
+    def test_short_ldap_adopted_entries(self):
+        text = self.start("employeeNumber", ", { src: login, dst: cn }", match="cn")
+        self.db.sql("ALTER TABLE item ADD login text; UPDATE item SET login = id")
+        line, = self.counts(text)
+        self.assertIn(" 3 rows in dst", line["text"])
+        self.assertEqual(line["accuracy"], "at_most")
+        self.cluster.apply(text)
+        self.wait_equal(self.rows, {**REAL, "a": "test", "d": "new"})
+        self.db.sql("INSERT INTO item VALUES ('7', 'late', 'c');"
+                    "UPDATE item SET name = 'newer' WHERE id = 'd'")
+        self.wait_equal(self.rows, {**REAL, "a": "test", "c": "late", "d": "newer"})
+        entry, = self.cluster.ctl("reconcile", "journal")["result"]
+        self.assertEqual((entry["updated"], entry["inserted"]), (2, 0))
+        self.cluster.ctl("reconcile", "undo", str(entry["id"]), "--yes")
+        self.wait_equal(self.rows, {**REAL, "d": "newer"})
 
     def test_ldap_undo_removes_no_entry_under_match(self):
         text = self.start(match="sn")

@@ -6,6 +6,7 @@
 
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/inner.h"
+#include "node/task/journal/recorder.h"
 
 enum { AWAIT_MS = 100 };
 
@@ -76,6 +77,17 @@ static void tell_obstacle(struct apply *a, const struct err *e)
 				 e, task_hint(e));
 }
 
+bool await_is_journaling(struct apply *a)
+{
+	struct err e = {0};
+	const int rc = recorder_send(a, &e);
+
+	/* Reopening the target would read the same records again and again. */
+	if (rc < 0)
+		tell_obstacle(a, &e);
+	return rc != 0;
+}
+
 int await_step(struct apply *a, struct apply_rejects *rejects, struct err *e)
 {
 	struct await *w = &a->await;
@@ -89,12 +101,13 @@ int await_step(struct apply *a, struct apply_rejects *rejects, struct err *e)
 	free(is_written);
 	if (rc > 0) {
 		tell_obstacle(a, e);
-		/* It takes as long as the system and its budget say. */
 		if (e->code)
 			breaker_hindered(a, e);
 		else
 			apply_got_on(a);
-		return 1;
+		rc = recorder_take(a, rejects, e);
+		apply_rejects_clear(rejects);
+		return rc ? rc : 1;
 	}
 	w->is_on = false;
 	if (rc == 0 || rc == ERR_DATA)

@@ -487,6 +487,9 @@ int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
 void await_take_written(struct apply *a, const bool *is_written, size_t n);
 /* As slices_write; 1: not yet. */
 int await_step(struct apply *a, struct apply_rejects *rejects, struct err *e);
+/* True: the repair journal lacks records that the target has offered, and
+ * await_step must not be called yet. */
+bool await_is_journaling(struct apply *a);
 
 /* -- LATCH, apply/latch.c: written, and not committed yet ------------------ */
 /* Is the group to be written and not yet committed? */

@@ -391,6 +391,8 @@ struct apply_turn phase_await(struct apply *a)
 	enum { AWAIT_AGAIN_US = 1000 };
 	struct answer answer = {0};
 
+	if (await_is_journaling(a))
+		return apply_waits(APPLY_WAIT_US);
 	answer.code = await_step(a, &answer.rejects, &answer.e);
 	if (answer.code > 0)
 		return apply_waits(a->spec->is_inline ? APPLY_WAIT_US

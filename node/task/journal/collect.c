@@ -4,7 +4,7 @@
 #include "base/endian.h"
 #include "connectors/odd.h"
 #include "connectors/seam/unwritten.h"
-#include "connectors/session/option.h"
+#include "connectors/slice.h"
 #include "connectors/worth.h"
 #include "node/task/journal/inner.h"
 #include "proto/codec.h"
@@ -194,16 +194,13 @@ static struct value *apply_values(struct apply *a,
 
 /* An undo removes inserted rows, which frees their unique values. In a
  * bidirectional sync it would remove them from every side. With the option
- * `match`, an insert may in fact adopt an existing record. */
+ * `match`, an insert that is retried may still adopt an existing record. */
 static bool wants_insert(const struct apply *a, const struct apply_row *write)
 {
 	const struct recorder *r = a->recorder;
-	const struct option_source options = {&a->spec->target,
-					      a->spec->connector->options};
 
 	return !write->table->is_two_way && r->result != RECEIPT_NO_INSERTS &&
-	       write->change.op != CHANGE_PATCH &&
-	       !(options.list && option_find(&options, "match")) &&
+	       write->change.op != CHANGE_PATCH && !r->adopts &&
 	       (r->has_replaced ||
 		(write->kind == TXN_LOAD &&
 		 r->scope.tables[write->table - a->tables.list].is_guarded));
@@ -219,7 +216,8 @@ static void check_write(struct apply *a, struct survey_table *t,
 					  ? values || is_delete(write)
 					  : values && wants_insert(a, write);
 
-	if (is_journaled && scope_covers_row(a, write))
+	if (is_journaled &&
+	    (scope_covers_row(a, write) || scope_may_adopt(a, write)))
 		a->recorder->collector.has_foreign_rows = true;
 	if (is_journaled)
 		add_row(a, t, *old, values);
@@ -263,7 +261,9 @@ static int find_rows(struct apply *a, const struct survey_table *t, size_t n,
 	size_t n_keys = 0;
 
 	for (size_t i = c->at; i < c->at + n; i++)
-		if (odd_may_be_key(c->writes[i].change.key, k->kind))
+		if (odd_may_be_key(c->writes[i].change.key, k->kind) &&
+		    (!scope_may_adopt(a, &c->writes[i]) ||
+		     scope_covers_row(a, &c->writes[i])))
 			keys[n_keys++] = c->writes[i].change.key;
 	if (n_keys == 0)
 		return 0;
@@ -272,6 +272,35 @@ static int find_rows(struct apply *a, const struct survey_table *t, size_t n,
 	return rc ? rc
 		  : k->read.find(a->recorder->survey.reader, keys, n_keys,
 				 &sink, e);
+}
+
+/* Completes olds for the writes whose key was not found, or not looked up. */
+static int find_adopted(struct apply *a, const struct survey_table *t, size_t n,
+			struct layout_row *olds, struct err *e)
+{
+	struct collector *c = &a->recorder->collector;
+	const struct reader_sink sink = {c, take_found};
+
+	for (size_t i = 0; i < n; i++) {
+		const struct apply_row *write = &c->writes[c->at + i];
+		const struct reader_row row = {write->change.key, write->values,
+					       write->change.n_values, true};
+
+		if (olds[i].values || !scope_may_adopt(a, write))
+			continue;
+		c->n_found = 0;
+		int rc = survey_open_reader(a, t, e);
+
+		if (rc == 0)
+			rc = a->spec->connector->read.find_adopted(
+				a->recorder->survey.reader, &row, &sink, e);
+		if (rc && rc != ERR_DATA)
+			return rc;
+		*e = (struct err){0};
+		if (c->n_found)
+			olds[i] = c->found[0];
+	}
+	return 0;
 }
 
 static int check_writes(struct apply *a, struct survey_table *t, struct err *e)
@@ -294,6 +323,8 @@ static int check_writes(struct apply *a, struct survey_table *t, struct err *e)
 		c->at += n == 1;
 		return 0;
 	}
+	if (rc == 0)
+		rc = find_adopted(a, t, n, olds, e);
 	if (rc) {
 		rc = handle_failure(a, t, e);
 		c->at += rc ? 0 : n;
@@ -308,6 +339,43 @@ static int check_writes(struct apply *a, struct survey_table *t, struct err *e)
 			check_write(a, t, &writes[i], &olds[i]);
 	c->at += n;
 	return 0;
+}
+
+/* The offer has the form that connectors/clerk/replaced.h describes, and
+ * includes the side's constant columns. */
+void collect_offer(struct apply *a, const struct apply_row *write,
+		   struct bytes offer)
+{
+	static const struct value null = {.state = VALUE_NULL};
+	const size_t place = (size_t)(write->table - a->tables.list);
+	const Synod__Definition__Side *wide = a->slices.tables[place].side;
+	struct arena *scratch = &a->recorder->collector.scratch;
+	struct change c;
+
+	arena_clear(scratch);
+	CHECK(!change_decode(offer, &c));
+	struct value *after = arena_zero(scratch, c.n_values, sizeof null);
+	struct layout_row old = {
+		.key = write->change.op == CHANGE_MOVE && !c.has_before
+			       ? write->change.old_key
+			       : write->change.key,
+		.values = arena_zero(scratch, c.n_values, sizeof null)};
+
+	CHECK(!change_values(&c, after));
+	CHECK(!c.has_before || !change_before(&c, old.values));
+	for (size_t i = 0; i < c.n_values; i++) {
+		if (slice_constant(wide, wide->columns[i]))
+			continue;
+		const size_t at = old.n_values++;
+
+		old.is_partial |= !value_is_told(&after[i]);
+		after[at] = value_is_told(&after[i]) ? after[i] : null;
+		old.values[at] = value_is_told(&old.values[i]) ? old.values[i]
+							       : after[at];
+	}
+	add_row(a, &a->recorder->survey.tables[place], old,
+		c.has_before ? after : NULL);
+	scope_checked(a, write, true);
 }
 
 /* -- cascades and whole tables --------------------------------------------- */

@@ -64,6 +64,8 @@ bool scope_may_be_foreign(const struct apply *a, size_t place,
 			  struct bytes key);
 /* Is the write checked for its own row, and not only for its cascades? */
 bool scope_covers_row(const struct apply *a, const struct apply_row *row);
+/* May the write adopt a record without a key? */
+bool scope_may_adopt(const struct apply *a, const struct apply_row *row);
 /* The survey was read. */
 void scope_follow_edges(struct apply *a);
 /* The row was checked, and was journaled or not. */
@@ -164,6 +166,9 @@ struct collector {
 
 /* Reads the target once. 1: there is more to do; 0: all writes are checked. */
 int collect_step(struct apply *a, struct err *e);
+/* Collects a record that an API is about to replace by this write. */
+void collect_offer(struct apply *a, const struct apply_row *write,
+		   struct bytes offer);
 void collect_drop_rows(struct collector *c);
 /* Ends the work on the group, and frees its memory. */
 void collect_clear(struct apply *a);
@@ -171,6 +176,7 @@ void collect_clear(struct apply *a);
 /* -- recorder.c ------------------------------------------------------------ */
 struct recorder {
 	bool is_direct; /* as Repair.is_direct */
+	bool adopts;    /* records without a key, by the option `match` */
 	bool has_baselines;
 	bool needs_survey; /* before a large transaction begins */
 	struct scope scope;

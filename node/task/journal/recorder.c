@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/shell.h"
+#include "connectors/session/option.h"
 #include "node/task/journal/inner.h"
 #include "proto/codec.h"
 #include "proto/level.h"
@@ -29,15 +30,13 @@ static void end_command(struct recorder *r)
 	arena_init(&r->arena, 4096);
 }
 
-/* Reading an API costs a request for each row, and finds only the records that
- * Synod has mapped. */
 void recorder_open(struct apply *a)
 {
 	const struct connector *k = a->spec->connector;
+	const struct option_source options = {&a->spec->target, k->options};
 
 	if (a->spec->level < LEVEL_JOURNAL || !a->ports->state ||
-	    !k->read.open || !apply_sync(a) || apply_has_book(a) ||
-	    k->traits.keeps_no_rows)
+	    !k->read.open || !apply_sync(a) || k->traits.keeps_no_rows)
 		return;
 	if (!a->recorder)
 		a->recorder = mem_zero(1, sizeof *a->recorder);
@@ -48,6 +47,7 @@ void recorder_open(struct apply *a)
 	r->scope.cleared = NULL;
 	free(r->scope.tables);
 	r->scope.tables = mem_zero(a->tables.n + 1, sizeof *r->scope.tables);
+	r->adopts = k->read.find_adopted && option_find(&options, "match");
 	r->is_direct = k->apply.open_reader && !a->translate &&
 		       a->slices.tables == a->tables.list;
 }
@@ -249,6 +249,7 @@ static int send_rows(struct apply *a, struct err *e)
 		r->result = r->receipt.result;
 		if (r->result >= RECEIPT_HELD) {
 			r->held_us = apply_now(a) + HELD_US;
+			end_command(r);
 			return fail_held(a, e);
 		}
 		r->n_sent += r->command.n_rows;
@@ -342,6 +343,22 @@ static int by_table(const void *a, const void *b)
 	return (x->nth > y->nth) - (x->nth < y->nth);
 }
 
+static void choose_action(struct apply *a, const struct apply_row *writes,
+			  size_t n)
+{
+	struct recorder *r = a->recorder;
+	const struct action action = scope_action(a, writes, n);
+
+	if (action.id != r->action.id ||
+	    action.is_confirmed != r->action.is_confirmed) {
+		r->result = RECEIPT_STORED;
+		r->has_replaced = false;
+		if (!a->large.has_begun)
+			survey_clear(a);
+	}
+	r->action = action;
+}
+
 static void choose_writes(struct apply *a, size_t n)
 {
 	struct recorder *r = a->recorder;
@@ -358,16 +375,7 @@ static void choose_writes(struct apply *a, size_t n)
 	if (c->n_writes == 0)
 		return;
 	qsort(c->writes, c->n_writes, sizeof *c->writes, by_table);
-	const struct action action = scope_action(a, c->writes, c->n_writes);
-
-	if (action.id != r->action.id ||
-	    action.is_confirmed != r->action.is_confirmed) {
-		r->result = RECEIPT_STORED;
-		r->has_replaced = false;
-		if (!a->large.has_begun)
-			survey_clear(a);
-	}
-	r->action = action;
+	choose_action(a, c->writes, c->n_writes);
 }
 
 /* Foreign keys cannot be read while the target has an open transaction. */
@@ -394,6 +402,12 @@ int recorder_check(struct apply *a, size_t n, struct err *e)
 	struct recorder *r = a->recorder;
 	int64_t wait_us = 0;
 
+	if (apply_has_book(a)) {
+		for (size_t i = 0; i < n; i++)
+			a->sent[i].wants_replaced =
+				recorder_covers(a, &a->sent[i]);
+		return 0;
+	}
 	if (!r || a->group.n_recorded == a->group.n_whole + 1)
 		return 0;
 	a->group.n_recorded = a->group.n_whole + 1;
@@ -404,4 +418,36 @@ int recorder_check(struct apply *a, size_t n, struct err *e)
 		return 0;
 	r->pinged_us = apply_now(a);
 	return record_group(a, &wait_us, e);
+}
+
+/* -- an API ---------------------------------------------------------------- */
+int recorder_take(struct apply *a, const struct apply_rejects *offers,
+		  struct err *e)
+{
+	if (!a->recorder || offers->n == 0)
+		return 0;
+	struct apply_row *writes = mem_zero(offers->n, sizeof *writes);
+	size_t n = 0;
+
+	for (size_t i = 0; i < offers->n; i++) {
+		writes[n] = a->sent[offers->list[i].row];
+		writes[n].nth = (uint32_t)i;
+		n += task_tables_find(&a->tables, writes[n].change.table_id) !=
+		     NULL;
+	}
+	if (n)
+		choose_action(a, writes, n);
+	const int rc = a->recorder->survey.tables ? 0 : survey_read(a, e);
+
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		collect_offer(
+			a, &writes[i],
+			value_buf_view(&offers->list[writes[i].nth].existing));
+	free(writes);
+	return rc;
+}
+
+int recorder_send(struct apply *a, struct err *e)
+{
+	return a->recorder ? send_rows(a, e) : 0;
 }

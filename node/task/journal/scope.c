@@ -230,6 +230,11 @@ static int find_baseline(struct apply *a, size_t place,
 			add_baseline(a, table, BASELINE_WRITTEN, out);
 		return 0;
 	}
+	/* Its ID map says which records Synod has written. */
+	if (apply_has_book(a)) {
+		add_baseline(a, table, BASELINE_WRITTEN, out);
+		return 0;
+	}
 	const int rc = look_for_rows(a, place, &has_rows, &why);
 
 	if (rc == ERR_BUSY) {
@@ -438,13 +443,19 @@ bool scope_covers_row(const struct apply *a, const struct apply_row *row)
 		(op != CHANGE_READ && op != CHANGE_ABSENT));
 }
 
+bool scope_may_adopt(const struct apply *a, const struct apply_row *row)
+{
+	return a->recorder->adopts &&
+	       (row->change.op == CHANGE_PUT || row->change.op == CHANGE_READ);
+}
+
 bool recorder_covers(const struct apply *a, const struct apply_row *row)
 {
 	if (!a->recorder || place_of(a, row) >= a->tables.n)
 		return false;
 	const struct scope *s = &a->recorder->scope;
 
-	if (scope_covers_row(a, row))
+	if (scope_covers_row(a, row) || scope_may_adopt(a, row))
 		return true;
 	return row->change.op == CHANGE_DELETE && row->kind &&
 	       !row->table->is_two_way && a->spec->connector->read.find_by &&
@@ -551,7 +562,9 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 	struct repair_record entry;
 	struct verification_table v;
 
-	if (row->table->is_two_way ? s->is_resolving_load : !is_resync(a, row))
+	if (row->table->is_two_way
+		    ? s->is_resolving_load || !scope_covers_row(a, row)
+		    : !is_resync(a, row))
 		return action;
 	action.cause = REPAIR_CAUSE_RESYNC;
 	action.is_confirmed = false;

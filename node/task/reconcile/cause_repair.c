@@ -308,15 +308,19 @@ static void read_undo_keys(const struct kv *kv, struct repair_job *x,
 
 		w->sides = row.sides;
 		add_repair_key(
-			x, (struct repair_key){
-				   .key = after.key,
-				   .digest = row.digest,
-				   .number = row.number,
-				   .connection_id = row.connection_id,
-				   .n_values = after.n_values,
-				   .journal_bytes = row.before.len,
-				   .is_deleted = after.op == CHANGE_DELETE,
-				   .is_delete = image_is_delete(row.before)});
+			x,
+			(struct repair_key){
+				.key = after.key,
+				.from = {arena_copy(&x->arena, row.after.data,
+						    row.after.len),
+					 row.after.len},
+				.digest = row.digest,
+				.number = row.number,
+				.connection_id = row.connection_id,
+				.n_values = after.n_values,
+				.journal_bytes = row.before.len,
+				.is_deleted = after.op == CHANGE_DELETE,
+				.is_delete = image_is_delete(row.before)});
 	}
 }
 

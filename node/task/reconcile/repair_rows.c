@@ -453,6 +453,30 @@ static void plan_row(struct repair_rows *r, size_t at, enum row_fate fate)
 }
 
 /* -- an undo --------------------------------------------------------------- */
+/* The digest of the journaled row as the side has stored it. What an API makes
+ * of a value is known only after the write. */
+static uint64_t digest_stored(struct repair_rows *r, size_t side,
+			      const struct repair_key *key)
+{
+	const struct connector_read *read =
+		&r->sides.list[side].connector->read;
+	const Synod__Definition__Table *t = r->sides.tables[side].table;
+	struct change c;
+
+	if (!read->normalize || side_at(r, side)->n_mappings ||
+	    change_decode(key->from, &c) || c.n_values > t->n_fields)
+		return key->digest;
+	struct value *values =
+		arena_zero(&r->arena, t->n_fields, sizeof *values);
+	struct reader_row row = {key->key, values, c.n_values, true};
+
+	CHECK(!change_values(&c, values));
+	read->normalize(r->readers[side], key->key, values, &r->arena);
+	if (r->sides.alike)
+		alike_row(r->sides.alike, side, &row);
+	return compare_digest(t, &row, &r->buf);
+}
+
 static void plan_undo(struct repair_rows *r, size_t at, enum row_fate fate)
 {
 	const struct repair_key *key = &r->spec.keys[r->at + at];
@@ -471,9 +495,12 @@ static void plan_undo(struct repair_rows *r, size_t at, enum row_fate fate)
 	}
 	const struct compare_cell *now = &r->rows[at * r->sides.n + side].cell;
 
-	w->is_changed = key->is_deleted
-				? now->is_there
-				: !now->is_there || now->digest != key->digest;
+	w->is_changed =
+		key->is_deleted
+			? now->is_there
+			: !now->is_there ||
+				  (now->digest != key->digest &&
+				   now->digest != digest_stored(r, side, key));
 }
 
 /* Deletes first: they may free unique values that other rows need. */

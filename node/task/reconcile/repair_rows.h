@@ -27,7 +27,7 @@ struct repair_key {
 	bool is_delete;       /* undoing it is */
 	/* Restore: `number`, and the images that the row has to have and is to
 	 * get. A plan has only `to`, with the values of history_next, or why
-	 * that is unknown. */
+	 * that is unknown. An undo has `from`, the image that was written. */
 	struct bytes from, to;
 	const char *why_unknown;
 	bool was_started; /* an earlier attempt may have written it */

@@ -4,6 +4,7 @@
  * in the log, if we wrote over it. The rules for databases that an API cannot
  * keep are checked too, and counted as excuses. */
 #include "cluster/core/books.h"
+#include "cluster/core/ledger/repair/journal.h"
 #include "connectors/clerk/clerk.h"
 #include "connectors/clerk/register.h"
 #include "tests/sim/product/api.h"
@@ -100,7 +101,20 @@ static void note_change(bool *is_told, const struct change *c)
 		is_told[image.uid] = true;
 }
 
-/* By uid: in a batch of the API's capture, or in a difference. */
+static void note_replaced(bool *is_told, const struct kv *kv)
+{
+	struct repair_record entry = {0};
+	struct change c;
+
+	while (repair_journal_next(kv, entry.id, &entry))
+		for (struct repair_row row = {.repair_id = entry.id};
+		     repair_journal_next_row(kv, &row);)
+			if (change_decode(row.before, &c) == 0)
+				note_change(is_told, &c);
+}
+
+/* By uid: in a batch of the API's capture, in a difference, or in the repair
+ * journal. */
 static bool *find_told(struct world *w)
 {
 	bool *is_told = arena_zero(&w->arena, w->next_uid + 1, sizeof *is_told);
@@ -128,17 +142,8 @@ static bool *find_told(struct world *w)
 		if (change_decode(x.b.change, &c) == 0)
 			note_change(is_told, &c);
 	}
+	note_replaced(is_told, &w->members[1].kv);
 	return is_told;
-}
-
-/* Where a load is put off, a row that it has not told yet is written over, as
- * in a database. Such a one was there before our first write to its table. */
-static bool may_await_load(const struct world *w, const struct api_version *v)
-{
-	for (const struct api_version *x = w->api->versions + 1; x < v; x++)
-		if (x->table_id == v->table_id && !x->is_theirs)
-			return false;
-	return w->gap_index != 0;
 }
 
 static void judge_told(struct world *w)
@@ -156,9 +161,6 @@ static void judge_told(struct world *w)
 			continue;
 		if (a->versions[i].is_blind)
 			excuse_use(w, EXCUSE_API_LATE_WRITE, v->table_id,
-				   v->key);
-		else if (may_await_load(w, v))
-			excuse_use(w, EXCUSE_API_BEFORE_LOAD, v->table_id,
 				   v->key);
 		else
 			world_bad(w,

@@ -256,6 +256,15 @@ static int64_t port_wall(void *ctx)
 	return world_wall(((struct runner *)ctx)->w);
 }
 
+static uint64_t
+port_state(void *ctx, void (*read)(const struct kv *kv, void *arg), void *arg)
+{
+	const struct runner *r = ctx;
+
+	read(&r->m->kv, arg);
+	return r->m->applied;
+}
+
 static struct task_ports *ports_of(struct runner *r)
 {
 	struct task_ports *p = arena_alloc(&r->w->arena, sizeof *p);
@@ -285,6 +294,10 @@ static struct task_ports *ports_of(struct runner *r)
 		p->event = port_event;
 		p->beside = port_beside;
 	}
+	if (r->w->scenario ||
+	    (world_is_api(r->w, task_connection(r->spec.id)) &&
+	     task_kind(r->spec.id) == TASK_APPLY))
+		p->state = port_state;
 	if (r->w->scenario)
 		ports_equip(r, p);
 	return p;

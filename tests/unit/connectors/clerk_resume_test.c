@@ -343,10 +343,11 @@ static bool deliver(struct rig *r, const struct apply_group *g)
 
 	assert_int_equal(clerk_apply_open(&setup, &h, &checkpoint, NULL), 0);
 	assert_int_equal(clerk_apply_write(h, g, &rejects, NULL), 1);
-	for (int i = 0; rc == 1 && !r->is_killed && !r->is_dying; i++) {
+	for (int i = 0; rc > 0 && !r->is_killed && !r->is_dying; i++) {
 		assert_true(i < STEPS);
 		step(r);
 		rc = clerk_apply_await(h, 0, &is_done, &rejects, NULL);
+		apply_rejects_clear(&rejects);
 	}
 	clerk_apply_close(h);
 	if (!r->is_killed && !r->is_dying) {

@@ -20,15 +20,6 @@ static const struct tasks *tasks_of(const struct runner *r)
 }
 
 /* -- the state ------------------------------------------------------------- */
-static uint64_t
-port_state(void *ctx, void (*read)(const struct kv *kv, void *arg), void *arg)
-{
-	const struct runner *r = ctx;
-
-	read(&r->m->kv, arg);
-	return r->m->applied;
-}
-
 static uint64_t port_seen(void *ctx)
 {
 	const struct runner *r = ctx;
@@ -145,7 +136,6 @@ void ports_equip(struct runner *r, struct task_ports *p)
 	r->spec.rules_off = r->w->off.reconcile;
 	r->spec.scratch = r->w->scratch;
 	r->spec.refounded_index = r->w->origin.index;
-	p->state = port_state;
 	p->seen = port_seen;
 	p->waiting = port_waiting;
 	p->stranded = port_stranded;
