@@ -99,12 +99,14 @@ int await_step(struct apply *a, struct apply_rejects *rejects, struct err *e)
 	if (rc == ERR_DATA)
 		await_take_written(a, is_written, w->group.n);
 	free(is_written);
+	if (rc == APPLY_PROGRESSING || rc == ERR_DATA)
+		apply_got_on(a);
 	if (rc > 0) {
 		tell_obstacle(a, e);
 		if (e->code)
 			breaker_hindered(a, e);
 		else
-			apply_got_on(a);
+			stall_note_wait(&a->stall, apply_now(a));
 		rc = recorder_take(a, rejects, e);
 		apply_rejects_clear(rejects);
 		return rc ? rc : 1;

@@ -10,12 +10,16 @@
 
 /* A large transaction can take several passes although nothing is wrong. */
 enum { STALL_PASSES = 3 };
+/* An API may take this long for one row, because of its rate limit, a slow
+ * request or a listing that lags. */
+enum { STALL_AWAIT_US = 60 * 1000 * 1000 };
 
 struct stall {
 	_Atomic int64_t since_us; /* 0: the clock is stopped */
 	/* Since the last result: abandoned passes, and the units of work in the
 	 * current pass and in the longest of them. */
 	uint64_t n_passes, n_work, n_work_max;
+	int64_t awaited_us; /* since when the target has said "not yet"; or 0 */
 };
 
 static inline void stall_start(struct stall *s, int64_t now_us)
@@ -28,7 +32,18 @@ static inline void stall_start(struct stall *s, int64_t now_us)
 static inline void stall_reset(struct stall *s)
 {
 	s->n_passes = s->n_work = s->n_work_max = 0;
+	s->awaited_us = 0;
 	atomic_store(&s->since_us, 0);
+}
+
+/* The target has the group, and reports neither progress nor an error. */
+static inline void stall_note_wait(struct stall *s, int64_t now_us)
+{
+	if (!s->awaited_us)
+		s->awaited_us = now_us;
+	atomic_store(&s->since_us, now_us - s->awaited_us < STALL_AWAIT_US
+					   ? 0
+					   : s->awaited_us);
 }
 
 /* A part of the next transaction was read or written, and is not committed. */

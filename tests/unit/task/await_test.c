@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "apply_rig.h"
+#include "node/task/apply/stall.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 
@@ -13,7 +14,7 @@ static struct clerk {
 	int64_t keys[ROWS];
 	enum change_op ops[ROWS];
 	struct apply_group group;
-	bool is_pending;
+	bool is_pending, is_progressing;
 	int obstacle, refusal;
 	size_t newer_from; /* the first place at which newer_key is so */
 	size_t n_deletes;
@@ -50,7 +51,7 @@ static int await_group(struct apply_handle *h, int wait_ms, bool *is_written,
 	if (clerk.obstacle)
 		err_set(e, clerk.obstacle, "a person has to agree");
 	if (clerk.is_pending)
-		return 1;
+		return clerk.is_progressing ? APPLY_PROGRESSING : APPLY_PENDING;
 	for (size_t i = 0; i < clerk.group.n; i++) {
 		struct apply_reject x = {.row = i, .code = clerk.refusal};
 		const bool is_newer = clerk.keys[i] == r->newer_key &&
@@ -144,6 +145,34 @@ static void test_a_group_counts_when_it_is_written(void **state)
 	assert_int_equal(progress(r), 4);
 	ASSERT_KEYS(r, 1, 2, 3);
 	assert_true(apply_step(r->apply, 0) >= (int64_t)TASK_IDLE_MS * 1000);
+}
+
+static bool is_stuck_after(struct rig *r, int64_t wait_us,
+			   struct task_stuck *stuck)
+{
+	r->now_us += wait_us;
+	rig_steps(r, 2);
+	return apply_is_stuck(r->apply, stuck);
+}
+
+static void test_a_group_without_progress_is_a_stall(void **state)
+{
+	struct rig *r = *state;
+	struct task_stuck stuck;
+
+	clerk.is_pending = clerk.is_progressing = true;
+	RIG_TXN(r, 3, 1, 2);
+	rig_steps(r, 5);
+	assert_false(is_stuck_after(r, 10LL * STALL_AWAIT_US, &stuck));
+
+	clerk.is_progressing = false;
+	assert_false(is_stuck_after(r, STALL_AWAIT_US / 2, &stuck));
+	assert_true(is_stuck_after(r, STALL_AWAIT_US / 2, &stuck));
+	assert_string_equal(stuck.phase, "await");
+	assert_true(stuck.for_us >= STALL_AWAIT_US);
+
+	clerk.is_progressing = true;
+	assert_false(is_stuck_after(r, 0, &stuck));
 }
 
 static void test_what_stands_in_the_way_is_told(void **state)
@@ -286,6 +315,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		ONE_WAY(test_a_group_counts_when_it_is_written),
+		ONE_WAY(test_a_group_without_progress_is_a_stall),
 		ONE_WAY(test_what_stands_in_the_way_is_told),
 		ONE_WAY(test_a_refusal_repeats_nothing_and_does_not_wait),
 		ONE_WAY(test_a_delete_stays_out_behind_its_new_row),
