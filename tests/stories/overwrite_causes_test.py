@@ -109,6 +109,49 @@ class Causes(JournalStory):
     def test_update_sets_null_mariadb(self):
         self.update_sets_null(Mariadb)
 
+    def delete_sets_null(self, kind):
+        a, b = self.start(Sqlite, kind)
+        fill(a, [1], "same")
+        fill(b, [1, 2, 3], "same")
+        b.sql("""CREATE TABLE mail (sender integer, receiver integer, body varchar(9),
+              FOREIGN KEY (sender) REFERENCES item (id) ON DELETE SET NULL,
+              FOREIGN KEY (receiver) REFERENCES item (id) ON DELETE SET NULL);
+            INSERT INTO mail VALUES (2, 1, 'x'), (2, 1, 'x'), (3, 1, 'x'), (NULL, 1, 'x'),
+              (2, 3, 'both'), (2, 1, 'edited')""")
+        mails = "SELECT * FROM mail ORDER BY 3, 1"
+        old = b.sql(mails)
+        self.define("[item], mode: shadow")
+        self.define("[item]")
+        self.wait_same(a, b)
+        b.sql("UPDATE mail SET body = 'later' WHERE body = 'edited'")
+        undo = "reconcile", "undo", str(self.journal()[0]["id"]), "--yes"
+        self.assertEqual(self.cluster.run(*undo, "--force").returncode, 4)
+        self.assertEqual(b.sql(mails), [old[0], (None, "1", "later"), *old[2:]])
+        b.sql("UPDATE mail SET body = 'edited' WHERE body = 'later'")
+        self.cluster.ctl(*undo)
+        self.assertEqual(b.sql(mails), old)
+
+    def test_short_delete_sets_null(self):
+        self.delete_sets_null(Sqlite)
+
+    def test_delete_sets_null_postgres(self):
+        self.delete_sets_null(Postgres)
+
+    def test_delete_sets_null_mariadb(self):
+        self.delete_sets_null(Mariadb)
+
+    def test_automatic_timestamp(self):
+        a, b = self.start(Sqlite, Mariadb)
+        fill(a, [1], "test")
+        fill(b, [1], "real")
+        b.sql("ALTER TABLE item ADD own integer, "
+              "ADD at datetime DEFAULT '2020-01-01' ON UPDATE CURRENT_TIMESTAMP")
+        self.define("[item]")
+        self.wait_same(a, b)
+        b.sql("UPDATE item SET own = 7")
+        self.undo_all()
+        self.assertEqual(b.sql("SELECT name, own, year(at) FROM item"), [("real", "7", "2020")])
+
 
 class FullJournal(JournalStory):
     def setUp(self):

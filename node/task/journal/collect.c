@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "base/endian.h"
 #include "connectors/odd.h"
 #include "connectors/seam/unwritten.h"
@@ -124,31 +125,44 @@ static bool is_triggered(const struct survey_edge *edge,
 	return false;
 }
 
-/* values: the row after the write; NULL if it is deleted. An update leaves the
- * columns outside the sync alone, so they are not journaled. */
+/* A row without a key is put back by a delete and an insert, which needs all
+ * its columns and must not cascade. */
+static bool can_replace(const struct survey *s, const struct survey_table *t)
+{
+	for (size_t i = 0; i < s->n_edges; i++)
+		if (s->edges[i].parent == t)
+			return false;
+	return t->read.table->n_fields == t->layout.table->n_fields;
+}
+
+/* values: the row after the write; NULL if it is deleted. In a table with a
+ * key, the columns that an update leaves alone are not journaled. */
 static void add_row(struct apply *a, struct survey_table *t,
 		    struct layout_row before, struct value *values)
 {
 	struct recorder *r = a->recorder;
 	struct collector *c = &r->collector;
-	const struct layout_row after = {
-		.key = before.key, .values = values, .n_values = t->n_written};
 	const bool is_keyless = keyless_is(t->layout.table);
+	const struct layout_row after = {
+		.key = before.key,
+		.values = values,
+		.n_values = is_keyless ? before.n_values : t->n_written};
 
 	c->rows = mem_room(c->rows, c->n_rows, &c->cap_rows, sizeof *c->rows);
 	struct collected *out = &c->rows[c->n_rows++];
 
 	*out = (struct collected){.table = t};
-	if (values)
-		before.n_values = t->n_written;
+	if (values && !is_keyless && before.n_values > t->n_updated)
+		before.n_values = t->n_updated;
 	synod__command__repair_row__init(&out->row);
 	out->row.before = encode_image(a, out, &before);
 	out->row.after = encode_image(a, out, &after);
 	out->row.before_digest = digest_written(t, before);
-	out->row.digest = digest_written(t, after);
+	out->row.digest = layout_row_digest(t->layout.table, &after);
 	out->row.number = is_keyless ? count_copy(c, before.key) : 0;
 	out->row.is_irreversible =
-		before.is_partial || (is_keyless && values) ||
+		before.is_partial ||
+		(is_keyless && values && !can_replace(&r->survey, t)) ||
 		(!r->is_direct && (is_keyless || t->layout.side->n_mappings));
 	r->has_replaced |= before.values && c->has_foreign_rows;
 	for (size_t i = 0; before.values && i < r->survey.n_edges; i++)
@@ -407,27 +421,51 @@ static bool is_child(const struct collector *c, const struct layout_row *row)
 	return true;
 }
 
+static uint64_t visit_of(uint64_t row_digest, size_t edge)
+{
+	return digest64_seed(&edge, sizeof edge, row_digest);
+}
+
+/* The row after all foreign keys that have reached it; NULL if one deletes it.
+ */
+static struct value *apply_edges(struct recorder *r,
+				 const struct layout_row *row, uint64_t digest)
+{
+	struct collector *c = &r->collector;
+	struct value *out = arena_copy(&c->scratch, row->values,
+				       row->n_values * sizeof *out);
+
+	for (size_t i = 0; i < r->survey.n_edges; i++) {
+		const struct survey_edge *edge = &r->survey.edges[i];
+
+		if (edge->child != c->edge->child ||
+		    !scope_has_digest(c->visited, visit_of(digest, i)))
+			continue;
+		if (edge->is_cascade)
+			return NULL;
+		for (size_t j = 0; j < edge->key.n; j++)
+			out[edge->key.fields[j]] =
+				(struct value){.state = VALUE_NULL};
+	}
+	return out;
+}
+
 static void add_child(struct apply *a, const struct layout_row *row)
 {
 	struct collector *c = &a->recorder->collector;
+	const struct survey *s = &a->recorder->survey;
 	const struct survey_edge *edge = c->edge;
-	const size_t place = (size_t)(edge->child - a->recorder->survey.tables);
-	struct value *values = NULL;
+	const size_t place = (size_t)(edge->child - s->tables);
+	const uint64_t digest = task_row_digest(edge->key.child_id, row->key);
+	const bool is_new = scope_add_digest(
+		&c->visited, visit_of(digest, (size_t)(edge - s->edges)));
 
 	if (!keyless_is(edge->child->layout.table) &&
-	    !scope_add_digest(&c->visited,
-			      task_row_digest(edge->key.child_id, row->key)))
+	    (!is_new || scope_has_digest(c->visited, digest)))
 		return;
-	if (!edge->is_cascade) {
-		values = arena_copy(&c->scratch, row->values,
-				    row->n_values * sizeof *values);
-		for (size_t i = 0; i < edge->key.n; i++)
-			values[edge->key.fields[i]] =
-				(struct value){.state = VALUE_NULL};
-	}
 	if (place < a->tables.n && scope_may_be_foreign(a, place, row->key))
 		c->has_foreign_rows = true;
-	add_row(a, edge->child, *row, values);
+	add_row(a, edge->child, *row, apply_edges(a->recorder, row, digest));
 }
 
 static void end_search(struct apply *a)

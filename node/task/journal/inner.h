@@ -73,13 +73,15 @@ void scope_checked(struct apply *a, const struct apply_row *row,
 		   bool is_journaled);
 /* Adds the digest to a set, which may be NULL. False: it was there. */
 bool scope_add_digest(struct map **set, uint64_t digest);
+bool scope_has_digest(const struct map *set, uint64_t digest);
 
 /* -- survey.c -------------------------------------------------------------- */
 struct survey_table {
 	struct connector_table layout;
 	struct connector_table read; /* what its reader is opened with */
 	struct bytes packed;         /* of the layout; empty until it is sent */
-	uint32_t n_written;          /* leading fields that an update keeps */
+	uint32_t n_written;          /* leading fields that Synod writes */
+	uint32_t n_updated; /* with those that the database then sets */
 };
 
 /* A foreign key that deletes or changes rows when their parent is deleted, or
@@ -143,9 +145,10 @@ struct collector {
 	/* The writes to check, ordered by table, from `at` on. */
 	struct apply_row *writes;
 	size_t n_writes, cap_writes, at;
-	size_t n_keys_max;   /* of one read */
-	struct map *visited; /* rows whose fate is known; or NULL */
-	struct map *copies;  /* of rows without a key: how many were seen */
+	size_t n_keys_max; /* of one read */
+	/* The group's rows, and each row with each edge that has reached it. */
+	struct map *visited;
+	struct map *copies; /* of rows without a key: how many were seen */
 
 	/* A whole table is being read, for a TRUNCATE or for this edge. */
 	struct survey_table *scanned;

@@ -70,7 +70,8 @@ static struct connector_table table_of(const Synod__Definition__Table *t)
 
 struct connector_table layout_of_synced(const struct connector_table *t,
 					const struct connector_schema *schema,
-					struct arena *arena)
+					struct arena *arena,
+					uint32_t *n_updated)
 {
 	const size_t n = t->table->n_fields, n_more = schema ? schema->n : 0;
 	Synod__Definition__Table *out =
@@ -84,6 +85,10 @@ struct connector_table layout_of_synced(const struct connector_table *t,
 		out->fields[i] = t->table->fields[i];
 		side->columns[i] = t->side->columns[i];
 	}
+	for (size_t i = 0; i < n_more; i++)
+		if (schema->columns[i].is_auto_updated)
+			add_column(out, &schema->columns[i], false, arena);
+	*n_updated = (uint32_t)out->n_fields;
 	for (size_t i = 0; i < n_more; i++)
 		add_column(out, &schema->columns[i], false, arena);
 	side->connection_id = t->side->connection_id;

@@ -10,10 +10,12 @@
 #include "connectors/connector.h"
 
 /* The layout of a replicated table. Its Side.ignored names the columns that the
- * schema adds; schema may be NULL. It borrows from both, and from the arena. */
+ * schema adds; schema may be NULL. It borrows from both, and from the arena. An
+ * update of the replicated columns can change the first *n_updated. */
 struct connector_table layout_of_synced(const struct connector_table *t,
 					const struct connector_schema *schema,
-					struct arena *arena);
+					struct arena *arena,
+					uint32_t *n_updated);
 /* Likewise of any other table, under an ID that no definition uses. */
 struct connector_table layout_of_other(const struct connector_schema *schema,
 				       uint32_t connection_id,

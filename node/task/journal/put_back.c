@@ -12,6 +12,7 @@
 
 enum {
 	NOTE_BYTES = 200,
+	SCAN_ROWS = 1000,
 	/* Of the rows that --force overwrites, in one log entry. */
 	FORCED_BYTES = 3 << 20
 };
@@ -20,7 +21,8 @@ struct writing {
 	struct put_back *page;
 	struct connector_table table;
 	struct repair_key *keys; /* one for each row */
-	struct arena arena;
+	size_t n_sought;         /* updated rows of a table without a key */
+	struct arena arena, scratch;
 };
 
 static int fetch_value(void *ctx, const struct cargo *name, uint8_t *out,
@@ -98,6 +100,55 @@ static void take_present_row(void *ctx, const struct reader_row *row)
 	}
 }
 
+static void take_scanned_row(void *ctx, const struct reader_row *row)
+{
+	struct writing *x = ctx;
+	const struct put_back *p = x->page;
+
+	arena_clear(&x->scratch);
+	const struct layout_row now = layout_row_copy(row, &x->scratch);
+	const uint64_t digest = layout_row_digest(p->table, &now);
+
+	for (size_t i = 0; i < p->n; i++) {
+		struct repair_write *w = &p->writes[i];
+
+		if (!w->is_changed || p->rows[i].digest != digest)
+			continue;
+		w->is_changed = false;
+		w->before.len = 0;
+		layout_row_encode(p->table, &now, &w->before);
+		x->n_sought--;
+		return;
+	}
+}
+
+/* Without a key, a row that has changed since cannot be found, even by force.
+ */
+static int find_keyless_rows(struct writing *x, struct reader_handle *reader,
+			     struct err *e)
+{
+	const struct put_back *p = x->page;
+	const struct reader_sink sink = {x, take_scanned_row};
+	int rc = 1;
+
+	for (size_t i = 0; i < p->n; i++)
+		x->n_sought += p->writes[i].is_changed;
+	p->connector->read.seek(reader, (struct bytes){0});
+	while (rc > 0 && x->n_sought)
+		rc = p->connector->read.next(reader, SCAN_ROWS, &sink, e);
+	for (size_t i = 0; i < p->n; i++) {
+		struct repair_write *w = &p->writes[i];
+
+		if (!w->is_changed)
+			continue;
+		w->is_changed = false;
+		w->outcome = REPAIR_IMPOSSIBLE;
+		w->note = mem_strdup(
+			"it has changed since, and its table has no key");
+	}
+	return rc < 0 ? rc : 0;
+}
+
 /* Leaves REPAIR_PENDING as the outcome of the rows that are to be written. */
 static int choose_rows(struct writing *x, struct reader_handle *reader,
 		       struct err *e)
@@ -117,8 +168,9 @@ static int choose_rows(struct writing *x, struct reader_handle *reader,
 		if (image_is_delete(p->rows[i].before))
 			w->outcome = REPAIR_UNNEEDED;
 	}
-	if (!keyless_is(p->table) &&
-	    p->connector->read.find(reader, keys, p->n, &sink, e))
+	if (keyless_is(p->table)
+		    ? find_keyless_rows(x, reader, e)
+		    : p->connector->read.find(reader, keys, p->n, &sink, e))
 		return e->code;
 	for (size_t i = 0; i < p->n; i++) {
 		struct repair_write *w = &p->writes[i];
@@ -207,6 +259,7 @@ int put_back_write(struct put_back *p, struct err *e)
 	/* The rows already have the target's own form. */
 	own.n_mappings = 0;
 	arena_init(&x.arena, 65536);
+	arena_init(&x.scratch, 4096);
 	x.keys = arena_zero(&x.arena, p->n, sizeof *x.keys);
 	p->writes = mem_zero(p->n, sizeof *p->writes);
 	int rc = restore_source_open(&spec, &side, &writer, e);
@@ -226,6 +279,7 @@ int put_back_write(struct put_back *p, struct err *e)
 	p->connector->read.close(reader);
 	restore_source_close(writer);
 	arena_free(&x.arena);
+	arena_free(&x.scratch);
 	if (rc != ERR_SCHEMA && rc != ERR_NOTFOUND)
 		return rc;
 	/* A dropped table or column must not keep the other tables back. */

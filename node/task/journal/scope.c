@@ -23,7 +23,7 @@ static struct bytes digest_key(const uint64_t *digest)
 	return (struct bytes){(const uint8_t *)digest, sizeof *digest};
 }
 
-static bool has_digest(const struct map *set, uint64_t digest)
+bool scope_has_digest(const struct map *set, uint64_t digest)
 {
 	struct bytes unused;
 
@@ -32,7 +32,7 @@ static bool has_digest(const struct map *set, uint64_t digest)
 
 bool scope_add_digest(struct map **set, uint64_t digest)
 {
-	if (has_digest(*set, digest))
+	if (scope_has_digest(*set, digest))
 		return false;
 	if (!*set)
 		*set = map_new();
@@ -415,9 +415,9 @@ bool scope_may_be_foreign(const struct apply *a, size_t place, struct bytes key)
 	if (t->is_guarded && (!t->first_bucket || !key.len ||
 			      (t->first_bucket < FLAG_BUCKETS &&
 			       bucket_of_key(key) >= t->first_bucket)))
-		return !has_digest(s->cleared, task_row_digest(id, key));
+		return !scope_has_digest(s->cleared, task_row_digest(id, key));
 	return s->suspected &&
-	       has_digest(s->suspected, task_row_digest(id, key));
+	       scope_has_digest(s->suspected, task_row_digest(id, key));
 }
 
 bool scope_covers_row(const struct apply *a, const struct apply_row *row)

@@ -126,8 +126,9 @@ static void lay_out_table(struct apply *a, size_t place,
 		const struct connector_table *synced = &a->tables.list[place];
 		const bool is_whole = a->recorder->is_direct && !look->code;
 
-		t->layout = layout_of_synced(
-			synced, is_whole ? &look->schema : NULL, &s->arena);
+		t->layout = layout_of_synced(synced,
+					     is_whole ? &look->schema : NULL,
+					     &s->arena, &t->n_updated);
 		layout_keep_masks(
 			&t->layout,
 			catalog_table(a->spec->catalog, synced->table->id)
@@ -140,7 +141,8 @@ static void lay_out_table(struct apply *a, size_t place,
 	} else {
 		t->layout = t->read = layout_of_other(
 			&look->schema, apply_connection(a), &s->arena);
-		t->n_written = (uint32_t)t->layout.table->n_fields;
+		t->n_written = t->n_updated =
+			(uint32_t)t->layout.table->n_fields;
 	}
 }
 

@@ -178,25 +178,52 @@ static int make_source_row(struct restore_source *s, struct bytes image,
 	return rc;
 }
 
+static int add_source_row(struct restore_source *s, struct source_item item,
+			  struct bytes image, struct err *e)
+{
+	if (make_source_row(s, image, &s->rows[s->n], e))
+		return e->code;
+	s->keys[s->n] = item.key->key;
+	s->items[s->n++] = item;
+	return 0;
+}
+
+/* Without a key, an update is a delete by value and an insert. They share their
+ * outcome, so neither is written alone. */
+static int add_keyless_delete(struct restore_source *s, struct source_item item,
+			      struct err *e)
+{
+	if (!keyless_is(s->side->table->table) ||
+	    image_is_delete(item.key->from))
+		return 0;
+	if (add_source_row(s, item, item.key->from, e))
+		return e->code;
+	s->rows[s->n - 1].change.op = CHANGE_DELETE;
+	s->rows[s->n - 1].change.is_insert = false;
+	return 0;
+}
+
 static int gather_source_rows(struct restore_source *s,
 			      const struct repair_key *keys,
 			      const struct repair_result *writes, struct err *e)
 {
+	const size_t cap = 2 * writes->n + 1;
+
 	arena_clear(&s->arena);
-	s->rows = arena_zero(&s->arena, writes->n + 1, sizeof *s->rows);
-	s->keys = arena_zero(&s->arena, writes->n + 1, sizeof *s->keys);
-	s->items = arena_zero(&s->arena, writes->n + 1, sizeof *s->items);
-	s->rejected = arena_zero(&s->arena, writes->n + 1, sizeof *s->items);
+	s->rows = arena_zero(&s->arena, cap, sizeof *s->rows);
+	s->keys = arena_zero(&s->arena, cap, sizeof *s->keys);
+	s->items = arena_zero(&s->arena, cap, sizeof *s->items);
+	s->rejected = arena_zero(&s->arena, cap, sizeof *s->items);
 	s->n = s->n_rejected = 0;
 	s->is_culprit_unknown = false;
 	for (size_t i = 0; i < writes->n; i++) {
-		if (writes->writes[i].outcome != REPAIR_PENDING)
-			continue;
-		if (make_source_row(s, keys[i].to, &s->rows[s->n], e))
+		const struct source_item item = {.key = &keys[i],
+						 .write = &writes->writes[i]};
+
+		if (item.write->outcome == REPAIR_PENDING &&
+		    (add_keyless_delete(s, item, e) ||
+		     add_source_row(s, item, keys[i].to, e)))
 			return e->code;
-		s->keys[s->n] = keys[i].key;
-		s->items[s->n++] = (struct source_item){
-			.key = &keys[i], .write = &writes->writes[i]};
 	}
 	return 0;
 }
@@ -375,7 +402,7 @@ static void take_unnamed_reject(struct restore_source *s, const struct err *e)
 
 	snprintf(why.text, sizeof why.text, "%.*s", (int)sizeof why.text - 1,
 		 e->text);
-	if (s->n == 1)
+	if (s->n && s->items[0].write == s->items[s->n - 1].write)
 		take_source_reject(s, &why);
 	else
 		s->is_culprit_unknown = true;
