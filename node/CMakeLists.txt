@@ -67,6 +67,7 @@ synod_room(synod_node
     admin/repair.c
     admin/repair_plan.c
     admin/restore.c
+    admin/resume_preview.c
     admin/recover.c
     admin/replay.c
     admin/replay_route.c

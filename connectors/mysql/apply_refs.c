@@ -173,36 +173,10 @@ int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 	return rc < 0 ? rc : look_at_refs(h, rows, n, r, e);
 }
 
-/* An account that may only read and write rows sees that a key is there, and
- * not what it does: then it may do anything. */
 int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 		       struct err *e)
 {
-	const char *home = h->options.database;
-	struct arena arena;
-	MYSQL_RES *rows;
-	int error = my_session_query(
-		&h->session,
-		"SELECT k.table_schema, k.table_name, "
-		"k.referenced_table_schema, k.referenced_table_name, "
-		"COALESCE(r.delete_rule, '') NOT IN ('NO ACTION', 'RESTRICT') "
-		"FROM information_schema.key_column_usage k LEFT JOIN "
-		"information_schema.referential_constraints r ON "
-		"r.constraint_schema = k.constraint_schema AND r.table_name = "
-		"k.table_name AND r.constraint_name = k.constraint_name WHERE "
-		"k.referenced_table_name IS NOT NULL",
-		&rows, e);
-
-	if (error)
-		return error;
-	arena_init(&arena, 4096);
-	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
-		to->take(to->ctx, my_foreign_path(home, row[0], row[1], &arena),
-			 my_foreign_path(home, row[2], row[3], &arena),
-			 row[4][0] == '1');
-	arena_free(&arena);
-	mysql_free_result(rows);
-	return 0;
+	return my_foreign_referrers(&h->session, h->options.database, to, e);
 }
 
 int my_apply_is_referred(struct apply_handle *h,

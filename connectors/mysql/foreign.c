@@ -247,3 +247,34 @@ void my_foreign_verify(struct my_session *s, const struct my_schema_table *t,
 	}
 	of->keys = keys;
 }
+
+/* An account that may only read and write rows sees that a key is there, and
+ * not what it does: then it may do anything. */
+int my_foreign_referrers(struct my_session *s, const char *home,
+			 const struct apply_referrers *to, struct err *e)
+{
+	struct arena arena;
+	MYSQL_RES *rows;
+	int error = my_session_query(
+		s,
+		"SELECT k.table_schema, k.table_name, "
+		"k.referenced_table_schema, k.referenced_table_name, "
+		"COALESCE(r.delete_rule, '') NOT IN ('NO ACTION', 'RESTRICT') "
+		"FROM information_schema.key_column_usage k LEFT JOIN "
+		"information_schema.referential_constraints r ON "
+		"r.constraint_schema = k.constraint_schema AND r.table_name = "
+		"k.table_name AND r.constraint_name = k.constraint_name WHERE "
+		"k.referenced_table_name IS NOT NULL",
+		&rows, e);
+
+	if (error)
+		return error;
+	arena_init(&arena, 4096);
+	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
+		to->take(to->ctx, my_foreign_path(home, row[0], row[1], &arena),
+			 my_foreign_path(home, row[2], row[3], &arena),
+			 row[4][0] == '1');
+	arena_free(&arena);
+	mysql_free_result(rows);
+	return 0;
+}

@@ -340,6 +340,7 @@ static int mysql_run(const struct connector_target *t,
 		.read.open_beside = my_reader_open_beside,                     \
 		.apply.open_reader = my_apply_open_reader,                     \
 		.apply.rollback = my_apply_rollback,                           \
+		.read.referrers = my_reader_referrers,                         \
 		.read.find_by = my_reader_find_by,                             \
 		.read.seek = my_reader_seek, .read.select = my_reader_select,  \
 		.read.checksum_start = my_reader_checksum_start,               \

@@ -9,6 +9,7 @@
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/fetch.h"
 #include "connectors/mysql/filter.h"
+#include "connectors/mysql/foreign.h"
 #include "connectors/mysql/primary.h"
 #include "connectors/stream/load.h"
 #include "connectors/where.h"
@@ -334,6 +335,12 @@ int my_reader_find_by(struct reader_handle *h, const struct reader_match *match,
 
 	mysql_free_result(r);
 	return bytes < 0 ? (int)bytes : 0;
+}
+
+int my_reader_referrers(struct reader_handle *h,
+			const struct apply_referrers *to, struct err *e)
+{
+	return my_foreign_referrers(h->session, h->options.database, to, e);
 }
 
 void my_reader_seek(struct reader_handle *h, struct bytes after)

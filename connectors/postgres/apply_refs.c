@@ -208,32 +208,7 @@ int pg_apply_open_reader(struct apply_handle *h,
 int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 		       struct err *e)
 {
-	/* What partitions have of their table's key is passed over. */
-	static const char query[] =
-		"select m.nspname, t.relname, n.nspname, p.relname, "
-		"c.confdeltype not in ('a', 'r') from pg_constraint c "
-		"join pg_class t on t.oid = c.conrelid "
-		"join pg_namespace m on m.oid = t.relnamespace "
-		"join pg_class p on p.oid = c.confrelid "
-		"join pg_namespace n on n.oid = p.relnamespace "
-		"where c.contype = 'f' and c.conparentid = 0";
-	struct arena arena;
-	PGresult *r;
-
-	int error = pg_session_query(&h->session, query, &r, e);
-	if (error)
-		return error;
-	arena_init(&arena, 4096);
-	for (int i = 0; i < PQntuples(r); i++) {
-		const char *child = pg_sql_path(&arena, PQgetvalue(r, i, 0),
-						PQgetvalue(r, i, 1));
-		const char *parent = pg_sql_path(&arena, PQgetvalue(r, i, 2),
-						 PQgetvalue(r, i, 3));
-		to->take(to->ctx, child, parent, PQgetvalue(r, i, 4)[0] == 't');
-	}
-	arena_free(&arena);
-	PQclear(r);
-	return 0;
+	return pg_foreign_referrers(&h->session, to, e);
 }
 
 /* Only rows that are written: what is deleted, moved or emptied stands where it

@@ -378,6 +378,7 @@ const struct connector connector_postgres = {
 	.read.turn = pg_reader_turn,
 	.read.next = pg_reader_next,
 	.read.find = pg_reader_find,
+	.read.referrers = pg_reader_referrers,
 	.read.find_by = pg_reader_find_by,
 	.read.seek = pg_reader_seek,
 	.read.select = pg_reader_select,

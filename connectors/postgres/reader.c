@@ -5,6 +5,7 @@
 #include "connectors/fold.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/fetch.h"
+#include "connectors/postgres/foreign.h"
 #include "connectors/postgres/rows.h"
 #include "connectors/stream/load.h"
 #include "connectors/where.h"
@@ -284,6 +285,12 @@ int pg_reader_find_by(struct reader_handle *h, const struct reader_match *match,
 	rc = pour_rows(h, r, sink, e);
 	PQclear(r);
 	return rc < 0 ? rc : 0;
+}
+
+int pg_reader_referrers(struct reader_handle *h,
+			const struct apply_referrers *to, struct err *e)
+{
+	return pg_foreign_referrers(h->session, to, e);
 }
 
 void pg_reader_seek(struct reader_handle *h, struct bytes after)

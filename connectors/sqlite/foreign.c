@@ -178,3 +178,27 @@ void sqlite_foreign_verify(struct db *db, struct arena *arena,
 	}
 	of->keys = keys;
 }
+
+/* A foreign key may spell the name of its parent in another case. */
+int sqlite_foreign_referrers(struct db *db, const struct apply_referrers *to,
+			     struct err *e)
+{
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_db_prepare(
+		db,
+		"SELECT m.name, p.name, f.on_delete NOT IN ('NO ACTION', "
+		"'RESTRICT') FROM sqlite_master m, "
+		"pragma_foreign_key_list(m.name) f JOIN sqlite_master p ON "
+		"p.name = f.\"table\" COLLATE NOCASE WHERE m.type = 'table' "
+		"AND p.type = 'table'",
+		&stmt, e);
+
+	if (rc)
+		return rc;
+	while ((rc = sqlite_db_step(db, stmt, e)) == 1)
+		to->take(to->ctx, (const char *)sqlite3_column_text(stmt, 0),
+			 (const char *)sqlite3_column_text(stmt, 1),
+			 sqlite3_column_int(stmt, 2));
+	sqlite3_finalize(stmt);
+	return rc;
+}

@@ -176,45 +176,40 @@ int sqlite_apply_is_referred(struct apply_handle *h,
 	return rc ? rc : sqlite_writer_give(h->seat, is_referred(h, t, e));
 }
 
+struct respelling {
+	const struct apply_handle *h;
+	const struct apply_referrers *to;
+};
+
 /* SQLite knows a name in any case. */
 static const char *name_as_set_up(const struct apply_handle *h,
-				  sqlite3_stmt *stmt, int column)
+				  const char *name)
 {
-	const char *name = (const char *)sqlite3_column_text(stmt, column);
-
-	for (size_t i = 0; name && i < h->n_tables; i++)
+	for (size_t i = 0; i < h->n_tables; i++)
 		if (sqlite3_stricmp(h->setup_tables[i].side->table, name) == 0)
 			return h->setup_tables[i].side->table;
-	return name ? name : "";
+	return name;
 }
 
-static int list_referrers(struct apply_handle *h,
-			  const struct apply_referrers *to, struct err *e)
+static void respell_referrer(void *ctx, const char *child, const char *parent,
+			     bool is_taken_along)
 {
-	sqlite3_stmt *stmt = NULL;
-	int rc = sqlite_db_prepare(
-		h->db,
-		"SELECT m.name, f.\"table\", f.on_delete NOT IN ('NO ACTION', "
-		"'RESTRICT') FROM sqlite_master m, "
-		"pragma_foreign_key_list(m.name) f WHERE m.type = 'table'",
-		&stmt, e);
+	const struct respelling *x = ctx;
 
-	if (rc)
-		return rc;
-	while ((rc = sqlite_db_step(h->db, stmt, e)) == 1)
-		to->take(to->ctx, name_as_set_up(h, stmt, 0),
-			 name_as_set_up(h, stmt, 1),
-			 sqlite3_column_int(stmt, 2));
-	sqlite3_finalize(stmt);
-	return rc;
+	x->to->take(x->to->ctx, name_as_set_up(x->h, child),
+		    name_as_set_up(x->h, parent), is_taken_along);
 }
 
 int sqlite_apply_referrers(struct apply_handle *h,
 			   const struct apply_referrers *to, struct err *e)
 {
+	struct respelling x = {h, to};
+	const struct apply_referrers sink = {&x, respell_referrer};
 	int rc = sqlite_writer_take(h->seat, 0, e);
 
-	return rc ? rc : sqlite_writer_give(h->seat, list_referrers(h, to, e));
+	return rc ? rc
+		  : sqlite_writer_give(
+			    h->seat, sqlite_foreign_referrers(h->db, &sink, e));
 }
 
 int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,

@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "connectors/fold.h"
 #include "connectors/sqlite/captured.h"
+#include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/keyless.h"
 #include "connectors/sqlite/writer.h"
 #include "proto/keyless.h"
@@ -380,6 +381,13 @@ int sqlite_reader_find_by(struct reader_handle *h,
 		rc = pour_row(h, stmt, NULL, sink, e);
 	sqlite3_finalize(stmt);
 	return rc;
+}
+
+int sqlite_reader_referrers(struct reader_handle *h,
+			    const struct apply_referrers *to, struct err *e)
+{
+	sqlite_db_call(h->db, 0);
+	return sqlite_foreign_referrers(h->db, to, e);
 }
 
 void sqlite_reader_seek(struct reader_handle *h, struct bytes after)

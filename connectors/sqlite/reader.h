@@ -24,6 +24,8 @@ int sqlite_reader_find(struct reader_handle *h, const struct bytes *keys,
 int sqlite_reader_find_by(struct reader_handle *h,
 			  const struct reader_match *match,
 			  const struct reader_sink *sink, struct err *e);
+int sqlite_reader_referrers(struct reader_handle *h,
+			    const struct apply_referrers *to, struct err *e);
 void sqlite_reader_seek(struct reader_handle *h, struct bytes after);
 int sqlite_reader_checksum_start(struct reader_handle *h,
 				 const struct reader_range *range,

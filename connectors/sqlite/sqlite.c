@@ -309,6 +309,7 @@ const struct connector connector_sqlite = {
 	.read.open_beside = sqlite_reader_open_beside,
 	.read.next = sqlite_reader_next,
 	.read.find = sqlite_reader_find,
+	.read.referrers = sqlite_reader_referrers,
 	.read.find_by = sqlite_reader_find_by,
 	.read.seek = sqlite_reader_seek,
 	.read.checksum_start = sqlite_reader_checksum_start,

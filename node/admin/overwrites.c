@@ -3,17 +3,19 @@
 #include <inttypes.h>
 
 #include "base/phrase.h"
+#include "base/thread.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/repair/journal.h"
 #include "cluster/core/write_gate.h"
 #include "node/admin/admin.h"
 #include "node/define/line.h"
+#include "node/diff/dependents.h"
 #include "node/diff/impact.h"
 #include "proto/level.h"
-#include "proto/lookup.h"
 
 /* What the repair journal needs for a row besides its two versions. */
 enum { JOURNAL_ROW_BYTES = 64 };
+enum { PLAN_BUDGET_US = 8 * 1000 * 1000, RESUME_BUDGET_US = 2 * 1000 * 1000 };
 
 struct overwrites {
 	struct admin *admin;
@@ -21,6 +23,9 @@ struct overwrites {
 	struct catalog *before, *after;
 	struct impact_counter *counter;
 	uint64_t journal_bytes; /* of the entries that exist */
+	const char *cluster;
+	uint32_t resumed_id; /* a table; 0: a revision is planned */
+	int64_t budget_us, dependents_us; /* in all; left for foreign keys */
 	uint32_t level;
 	bool has_backlog;
 };
@@ -29,6 +34,7 @@ struct overwrites {
 struct target_total {
 	const Synod__Definition__Sync *sync;
 	const Synod__Definition__Connection *connection;
+	struct dependents *dependents;
 	bool is_journaled, is_unbounded;
 	uint64_t bytes;
 };
@@ -71,7 +77,10 @@ static bool is_rewritten(const struct overwrites *o, struct impact_request *r)
 
 	if (!r->target || !r->target->is_target || write_gate_is_closed(t))
 		return false;
-	r->deletes = ledger_copy_is_resynchronized(o->before, t, r->target);
+	if (o->resumed_id && t->table->id != o->resumed_id)
+		return false;
+	r->deletes = o->resumed_id ||
+		     ledger_copy_is_resynchronized(o->before, t, r->target);
 	r->source = r->deletes ? t->table->sides[0] : winning_side(t);
 	if (r->deletes)
 		return true;
@@ -166,6 +175,8 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 
 	if (is_resolved_by_rules(r) && !found.is_compared)
 		return;
+	if (rc == 0 && !is_resolved_by_rules(r))
+		dependents_add(total->dependents, r, &found);
 	if (rc == 0 && !found.is_partial &&
 	    found.n_overwritten + found.n_deleted == 0)
 		return;
@@ -222,6 +233,53 @@ static void report_api_table(struct overwrites *o,
 }
 
 /* -- one target ------------------------------------------------------------ */
+static void report_dependent(struct overwrites *o, struct target_total *total,
+			     const struct dependent_count *c)
+{
+	const uint64_t n = c->n_deleted + c->n_changed;
+	const struct line_counts counts = {.sync = total->sync->name,
+					   .table = c->table,
+					   .target = total->connection->name,
+					   .n_overwritten = c->n_changed,
+					   .n_deleted = c->n_deleted,
+					   .accuracy = !n ? LINE_UNKNOWN
+						       : c->is_partial
+							       ? LINE_AT_LEAST
+							       : LINE_EXACT};
+	const char *bound = line_bound(counts.accuracy);
+	struct line l = {0};
+
+	line_put(&l, "foreign keys in %s %s", counts.target,
+		 n ? "will"
+		   : "may delete or change rows, which were not counted");
+	if (c->n_deleted)
+		line_put(&l, " delete %s%" PRIu64 " row%s%s", bound,
+			 c->n_deleted, phrase_s(c->n_deleted),
+			 c->n_changed ? " and" : "");
+	if (c->n_changed)
+		line_put(&l, " clear references in %s%" PRIu64 " row%s", bound,
+			 c->n_changed, phrase_s(c->n_changed));
+	line_add_counts(o->plan, LINE_OVERWRITE, &counts, l.text);
+	total->is_unbounded |= c->is_partial;
+	total->bytes += n * JOURNAL_ROW_BYTES + c->bytes;
+}
+
+static void report_dependents(struct overwrites *o, struct target_total *total)
+{
+	const int64_t begun_us = thread_now_us();
+	const struct dependent_count *c;
+	struct err e = {0};
+
+	if (dependents_count(total->dependents, o->dependents_us, &e))
+		line_add(o->plan, LINE_WARNING, of_sync(total->sync->name),
+			 "the counts omit what the foreign keys of %s delete "
+			 "or change: %s",
+			 total->connection->name, e.text);
+	o->dependents_us -= thread_now_us() - begun_us;
+	for (size_t at = 0; (c = dependents_next(total->dependents, &at));)
+		report_dependent(o, total, c);
+}
+
 static void report_journal(struct overwrites *o, const struct target_total *t)
 {
 	const struct line_subject what = of_sync(t->sync->name);
@@ -285,41 +343,74 @@ static void report_target(struct overwrites *o, struct target_total *total)
 		else
 			report_table(o, &r, total);
 	}
+	report_dependents(o, total);
 	if (total->is_journaled)
 		report_journal(o, total);
+}
+
+static void report_sync(struct overwrites *o,
+			const Synod__Definition__Sync *sync)
+{
+	for (size_t i = 0; i < sync->n_connection_ids; i++) {
+		const struct connector_target target = admin_target(
+			o->admin,
+			catalog_connection(o->after, sync->connection_ids[i]),
+			o->cluster);
+		struct target_total total = {.sync = sync,
+					     .connection = target.connection,
+					     .dependents =
+						     dependents_new(&target)};
+
+		report_target(o, &total);
+		dependents_free(total.dependents);
+	}
+}
+
+static void report_definition(struct overwrites *o,
+			      const struct define_env *env,
+			      const Synod__Definition__Definition *d)
+{
+	const Synod__Definition__Definition none =
+		SYNOD__DEFINITION__DEFINITION__INIT;
+
+	o->before = catalog_of(env->current ? env->current : &none);
+	o->after = catalog_of(d);
+	o->cluster = env->cluster;
+	o->level = env->level;
+	o->dependents_us = o->budget_us / 2;
+	const struct task_spec spec = {
+		.catalog = o->after,
+		.target = admin_target(o->admin, NULL, env->cluster),
+		.level = env->level,
+		.scripts = &o->admin->ground->stats.scripts};
+
+	o->counter = impact_new(&spec, o->plan->unreached, o->budget_us);
+	for (size_t i = 0; i < d->n_syncs; i++)
+		report_sync(o, d->syncs[i]);
+	impact_free(o->counter);
+	catalog_free(o->after);
+	catalog_free(o->before);
 }
 
 void overwrites_report(struct admin *admin, const struct define_env *env,
 		       bool has_backlog, struct define_plan *plan)
 {
-	const Synod__Definition__Definition none =
-		SYNOD__DEFINITION__DEFINITION__INIT;
-	const Synod__Definition__Definition *d = plan->definition;
-	struct overwrites o = {
-		.admin = admin,
-		.plan = plan,
-		.before = catalog_of(env->current ? env->current : &none),
-		.after = catalog_of(d),
-		.level = env->level,
-		.has_backlog = has_backlog};
-	const struct task_spec spec = {
-		.catalog = o.after,
-		.target = admin_target(admin, NULL, env->cluster),
-		.level = env->level,
-		.scripts = &admin->ground->stats.scripts};
+	struct overwrites o = {.admin = admin,
+			       .plan = plan,
+			       .budget_us = PLAN_BUDGET_US,
+			       .has_backlog = has_backlog};
 
 	state_read(admin->ground->state, read_journal_bytes, &o.journal_bytes);
-	o.counter = impact_new(&spec, plan->unreached);
-	for (size_t i = 0; i < d->n_syncs; i++)
-		for (size_t j = 0; j < d->syncs[i]->n_connection_ids; j++) {
-			struct target_total total = {
-				.sync = d->syncs[i],
-				.connection = lookup_connection(
-					d, d->syncs[i]->connection_ids[j])};
+	report_definition(&o, env, plan->definition);
+}
 
-			report_target(&o, &total);
-		}
-	impact_free(o.counter);
-	catalog_free(o.after);
-	catalog_free(o.before);
+void overwrites_report_resume(struct admin *admin, const struct define_env *env,
+			      uint32_t table_id, struct define_plan *plan)
+{
+	struct overwrites o = {.admin = admin,
+			       .plan = plan,
+			       .budget_us = RESUME_BUDGET_US,
+			       .resumed_id = table_id};
+
+	report_definition(&o, env, env->current);
 }

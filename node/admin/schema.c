@@ -6,6 +6,7 @@
 #include "base/advice.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
+#include "node/admin/resume_preview.h"
 #include "node/run/evolve.h"
 
 /* One table of them. */
@@ -274,6 +275,11 @@ void admin_schema(struct admin *admin, struct door_request *request,
 		admin_refuse(request, ERR_NO_LEADER,
 			     "this node is not an active member yet",
 			     "try again, or connect to another node");
+		return;
+	}
+	if (body->action == SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW &&
+	    body->table[0]) {
+		resume_preview_answer(admin, request, body);
 		return;
 	}
 	struct schema_job *j = mem_zero(1, sizeof(*j));

@@ -47,6 +47,31 @@ int act_run(struct ctl *c, const ProtobufCMessage *body, const char *name,
 	return rc;
 }
 
+void act_preview_resume(struct ctl *c, const char *sync, const char *table)
+{
+	Synod__Admin__SchemaRequest body;
+	struct link_answer answer = {0};
+
+	if (c->options.is_quiet || output_is_json(&c->output))
+		return;
+	synod__admin__schema_request__init(&body);
+	body.action = SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW;
+	body.sync = ctl_text(sync);
+	body.table = ctl_text(table);
+	const int rc = link_call_any(&c->link, &body.base, ctl_timeout_ms(c, 0),
+				     &answer);
+	const Synod__Admin__Response *r = answer.response;
+
+	if (rc == 0 && r->body_case == SYNOD__ADMIN__RESPONSE__BODY_SCHEMA)
+		for (size_t i = 0; i < r->schema->n_overwrites; i++)
+			ctl_note(c, "%s", r->schema->overwrites[i]);
+	else if (rc == ERR_TIMEOUT || rc == ERR_UNKNOWN_FATE)
+		ctl_note(c,
+			 "the rows that will be replaced could not be counted "
+			 "in time; see synodctl reconcile journal afterward");
+	link_answer_clear(&answer);
+}
+
 static bool read_id(const char *text, uint64_t *id)
 {
 	char *end = NULL;

@@ -20,5 +20,8 @@ int act_ids(struct ctl *c, char letter, uint64_t *ids);
 int act_number(struct ctl *c, const char *text, uint64_t *id);
 /* The first argument as the number of a revision. 0, or the exit code. */
 int act_revision(struct ctl *c, uint32_t *revision);
+/* Notes which rows resuming this paused table will replace. It never fails, and
+ * leaves the last response alone. */
+void act_preview_resume(struct ctl *c, const char *sync, const char *table);
 
 #endif

@@ -234,9 +234,13 @@ static int run_schema_show(struct ctl *c)
 	rc = ask_schema(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id);
 	if (rc == 0 && c->response->schema->n_changes != 1)
 		rc = ctl_fail_answer(c, "that schema change");
-	if (rc == 0)
-		show_change(&c->output, c->response->schema->changes[0]);
-	return rc;
+	if (rc)
+		return rc;
+	const Synod__Admin__SchemaChange *k = c->response->schema->changes[0];
+
+	act_preview_resume(c, k->sync, k->table);
+	show_change(&c->output, k);
+	return 0;
 }
 
 const struct ctl_command command_schema_show = {
@@ -268,6 +272,7 @@ static int confirm_approval(struct ctl *c, uint64_t id, char hash[HASH_MAX])
 	const Synod__Admin__SchemaChange *k = c->response->schema->changes[0];
 	(void)snprintf(hash, HASH_MAX, "%s", k->plan_hash);
 	output_summary(&c->output, "plan", output_string(hash));
+	act_preview_resume(c, k->sync, k->table);
 	FILE *out = open_memstream(&effect, &len);
 	if (!out)
 		return ctl_error(c, ERR_NOMEM, NULL,

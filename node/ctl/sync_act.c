@@ -57,6 +57,8 @@ static int run_pause(struct ctl *c)
 
 static int run_resume(struct ctl *c)
 {
+	if (c->options.table)
+		act_preview_resume(c, c->args[0], c->options.table);
 	return set_pause(c, false);
 }
 

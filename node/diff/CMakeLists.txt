@@ -1,4 +1,4 @@
 # Comparisons that a person waits for, in a node or in synodctl.
 synod_room(synod_diff SOURCES answer.c diff.c differ.c impact.c keyed.c
-  asof.c past.c shadow.c shadow_table.c unlogged.c vote.c
+  asof.c dependents.c past.c shadow.c shadow_table.c unlogged.c vote.c
   NEEDS synod_define synod_kinds synod_task)

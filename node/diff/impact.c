@@ -15,8 +15,6 @@
 
 enum {
 	PAGE_ROWS = 500,
-	/* Each table may take half of what is left of this. */
-	BUDGET_US = 8 * 1000 * 1000,
 	/* Small tables are compared whole for longer. After that, only the
 	 * first page is, and in the end nothing is read at all. */
 	SMALL_ROWS = 2000,
@@ -38,7 +36,8 @@ struct impact_counter {
 	struct task_spec spec;
 	struct task_ports ports;
 	connection_set unreached;
-	int64_t start_us;
+	int64_t start_us, budget_us;
+	struct value_buf deleted_keys;
 	struct open_reader readers[CATALOG_CONNECTIONS + 1];
 };
 
@@ -64,13 +63,14 @@ static const struct connector *counter_connector(void *ctx, const char *type)
 }
 
 struct impact_counter *impact_new(const struct task_spec *spec,
-				  connection_set unreached)
+				  connection_set unreached, int64_t budget_us)
 {
 	struct impact_counter *c = mem_zero(1, sizeof *c);
 
 	c->spec = *spec;
 	c->ports.connector = counter_connector;
 	c->unreached = unreached;
+	c->budget_us = budget_us;
 	c->start_us = thread_now_us();
 	return c;
 }
@@ -87,6 +87,7 @@ void impact_free(struct impact_counter *c)
 {
 	for (size_t i = 0; i <= CATALOG_CONNECTIONS; i++)
 		close_reader(&c->readers[i]);
+	value_buf_free(&c->deleted_keys);
 	free(c);
 }
 
@@ -199,8 +200,9 @@ static int look_up_page(struct counting *k, struct err *e)
 	return rc;
 }
 
-static void count_pair(struct counting *k, struct compare_cell *cells)
+static void count_pair(struct counting *k, size_t at)
 {
+	struct compare_cell *cells = compare_set_cells(&k->page, at);
 	const struct compare_side *sides = k->sides.list;
 	struct impact_result *out = &k->found[k->scanned];
 	const bool is_sent = cells[SOURCE].is_in &&
@@ -212,7 +214,10 @@ static void count_pair(struct counting *k, struct compare_cell *cells)
 	if (!compare_differs(cells, SIDES, sides[SOURCE].table))
 		return;
 	out->n_overwritten += is_sent;
-	out->n_deleted += !is_sent && k->request->deletes;
+	if (!is_sent && k->request->deletes &&
+	    out->n_deleted++ < IMPACT_KEYS_MAX)
+		value_buf_bytes(&k->counter->deleted_keys,
+				compare_set_key(&k->page, at));
 }
 
 /* Reads the next rows of one side and looks them up in the other. Returns 1 if
@@ -228,7 +233,7 @@ static int count_page(struct counting *k, size_t side, struct err *e)
 	const int rc = more < 0 ? more : look_up_page(k, e);
 
 	for (size_t i = 0; rc == 0 && i < k->page.n; i++)
-		count_pair(k, compare_set_cells(&k->page, i));
+		count_pair(k, i);
 	return rc ? rc : more;
 }
 
@@ -251,7 +256,7 @@ static bool has_time(const struct counting *k, int64_t begun_us)
 	return thread_now_us() <
 	       (k->found[TARGET].n_read < SMALL_ROWS
 			? start_us + SMALL_BUDGET_US
-			: (begun_us + start_us + BUDGET_US) / 2);
+			: (begun_us + start_us + k->counter->budget_us) / 2);
 }
 
 static bool has_api_target(const struct counting *k)
@@ -309,6 +314,7 @@ static int scan_sides(struct counting *k, struct impact_result *out,
 	k->side = TARGET;
 	k->sides.tables[TARGET].wants_adoptable = true;
 	k->n_adoptable = 0;
+	k->counter->deleted_keys.len = 0;
 	k->found[SOURCE] = k->found[TARGET] = (struct impact_result){0};
 	int rc = open_side(k, TARGET, e);
 
@@ -326,6 +332,7 @@ static int scan_sides(struct counting *k, struct impact_result *out,
 
 	*out = k->found[rc ? TARGET : k->scanned];
 	out->n_read = k->found[TARGET].n_read;
+	out->deleted_keys = value_buf_view(&k->counter->deleted_keys);
 	out->is_compared = k->is_compared;
 	out->is_partial = rc > 0;
 	out->n_unread = n_rows > out->n_read ? n_rows - out->n_read : 0;

@@ -9,6 +9,8 @@
 
 #include "node/task/task.h"
 
+enum { IMPACT_KEYS_MAX = 10000 };
+
 struct impact_request {
 	const struct catalog_table *table;
 	const Synod__Definition__Side *source, *target;
@@ -28,14 +30,18 @@ struct impact_result {
 	 * remaining rows, or 0 if it has none. */
 	bool is_partial;
 	uint64_t n_unread;
+	/* Of the first IMPACT_KEYS_MAX deleted rows, as value_buf_bytes writes
+	 * them; lent until the next count. */
+	struct bytes deleted_keys;
 };
 
 struct impact_counter;
 
 /* Borrows the catalog, target and scripts of spec. The connections in
- * `unreached` are never contacted. */
+ * `unreached` are never contacted. Each large table may take half of what is
+ * left of the budget. */
 struct impact_counter *impact_new(const struct task_spec *spec,
-				  connection_set unreached);
+				  connection_set unreached, int64_t budget_us);
 void impact_free(struct impact_counter *c);
 /* An error means that the target could not be read. */
 int impact_count(struct impact_counter *c, const struct impact_request *request,

@@ -119,6 +119,68 @@ class Overwrites(PlanStory):
         self.apply(FORWARD + ", mode: shadow")
         self.check(FORWARD, b, 5, 8)
 
+    def dependents(self, kind):
+        a, b = self.start(Sqlite, kind)
+        fill(a, [1], "same")
+        fill(b, [1, 2, 3], "same")
+        for table, key, parent, action in (("note", "PRIMARY KEY", "item", "CASCADE"),
+                                           ("tag", "", "note", "CASCADE"),
+                                           ("ticket", "PRIMARY KEY", "item", "SET NULL"),
+                                           ("spared", "PRIMARY KEY", "ticket", "CASCADE")):
+            b.sql(f"CREATE TABLE {table} (id integer {key}, name integer, FOREIGN KEY (name) "
+                  f"REFERENCES {parent} (id) ON DELETE {action});"
+                  f"INSERT INTO {table} VALUES (1, 1), (2, 2), (3, 2), (4, 3)")
+        b.sql("INSERT INTO tag VALUES (2, 2)")
+        self.apply(FORWARD + ", mode: shadow")
+        self.assertEqual(
+            {line["table"].split(".")[-1]: (line["overwritten"], line["deleted"], line["accuracy"])
+             for line in self.lines(FORWARD, "overwrite")},
+            {"item": (0, 2, "exact"), "note": (0, 3, "exact"), "tag": (0, 4, "exact"),
+             "ticket": (3, 0, "exact")})
+        self.apply(FORWARD, "--yes")
+        self.wait_same(a, b)
+        self.assertEqual([b.value(f"SELECT count(name) FROM {table}")
+                          for table in ("note", "tag", "ticket", "spared")], list("1114"))
+
+    def test_short_dependents(self):
+        self.dependents(Sqlite)
+
+    def test_dependents_postgres(self):
+        self.dependents(Postgres)
+
+    def test_dependents_mariadb(self):
+        self.dependents(Mariadb)
+
+    def test_uncounted_dependents_are_named(self):
+        a, b = self.start(Sqlite, Sqlite)
+        fill(b, range(10100), "old")
+        b.sql("CREATE TABLE note (id integer REFERENCES item ON DELETE CASCADE);"
+              "INSERT INTO note VALUES (10099)")
+        self.apply(FORWARD + ", mode: shadow")
+        line = self.lines(FORWARD, "overwrite")[-1]
+        self.assertEqual((line["table"], line["accuracy"]), ("note", "unknown"))
+
+    def test_short_resume_and_approval_count(self):
+        a, b = self.start(Sqlite, Sqlite)
+        fill(a, range(5), "a")
+        self.apply(FORWARD + ", schema: pause")
+        self.wait_same(a, b)
+        self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
+        edit = "UPDATE item SET name = 'own' WHERE id < 2; INSERT INTO item VALUES (9, 'own')"
+        counts = "2 rows in b will be overwritten, and 1 deleted"
+        b.sql(edit)
+        done = self.cluster.run("sync", "resume", "s", "--table", "item")
+        self.assertEqual(done.returncode, 0, done)
+        self.assertIn(counts, done.stderr)
+        self.wait_same(a, b)
+        a.sql("ALTER TABLE item ADD size integer")
+        change, = wait_until(lambda: self.cluster.ctl("schema", "pending")["result"], "the pause")
+        b.sql(edit)
+        for verb in "show", "approve":
+            self.assertIn(counts, self.cluster.run("schema", verb, str(change["id"])).stderr)
+        self.cluster.ctl("schema", "approve", str(change["id"]), "--yes")
+        self.wait_same(a, b)
+
     def test_cut_over_by_flags(self):
         a, b = self.start(Sqlite, Sqlite)
         fill(a, range(200), "new")
