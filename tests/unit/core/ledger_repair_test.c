@@ -695,8 +695,9 @@ static void fill_journal(struct rig *r, struct repair_record *record)
 				   .before = value_buf_view(&image),
 				   .after = value_buf_view(&image)};
 
-	while (repair_journal_add_row(&r->kv, record, &large))
-		assert_true(record->n_rows < 100);
+	while (repair_journal_add_row(&r->kv, record, &large) &&
+	       record->n_rows < 2 * FITTING_ROWS)
+		continue;
 	cargo_list_free(&cargo);
 	value_buf_free(&image);
 	value_buf_free(&key);
@@ -746,6 +747,24 @@ static void test_automatic_actions_spare_recent_entries(void **state)
 	assert_int_equal(fill_on_day(r, 13, resync), FITTING_ROWS);
 }
 
+static void test_undo_evicts_only_undone_rows(void **state)
+{
+	struct rig *r = *state;
+	const struct repair_record load = {.cause = REPAIR_CAUSE_LOAD},
+				   undo = {.cause = REPAIR_CAUSE_LOAD,
+					   .undo_id = 2,
+					   .author = "ann"};
+	struct repair_row first = {.repair_id = 1}, left = first;
+
+	assert_int_equal(fill_on_day(r, 1, load), FITTING_ROWS);
+	assert_true(repair_journal_next_row(&r->kv, &first));
+	first.undo = REPAIR_DONE;
+	repair_journal_put_row(&r->kv, &first);
+	assert_int_equal(fill_on_day(r, 30, undo), 2 * FITTING_ROWS);
+	assert_true(repair_journal_next_row(&r->kv, &left));
+	assert_int_equal(left.number, 2);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, three_setup, pair_teardown)
 
 int main(void)
@@ -770,6 +789,7 @@ int main(void)
 		TEST(test_second_undo_does_not_hide_the_first),
 		TEST(test_never_refuses_a_repair_but_not_an_undo),
 		TEST(test_automatic_actions_spare_recent_entries),
+		TEST(test_undo_evicts_only_undone_rows),
 		TEST(test_oldest_repairs_make_room),
 		TEST(test_repair_that_fills_the_journal_stops),
 	};

@@ -416,12 +416,20 @@ static bool is_needed_by(const struct repair_record *r,
 		(r->task_id && r->ended_us > writer->ended_us - RUNNING_US));
 }
 
-/* Repairs evict each other as they did before LEVEL_JOURNAL. */
-static bool is_protected_from(const struct repair_record *r,
+/* True if the writer must not evict the next row of r. Repairs and their undos
+ * evict each other as they did before LEVEL_JOURNAL. */
+static bool is_protected_from(const struct kv *kv,
+			      const struct repair_record *r,
 			      const struct repair_record *writer)
 {
-	return (r->cause || writer->cause) && !writer->is_confirmed &&
-	       !writer->author[0] && !writer->undo_id &&
+	struct repair_row next = {.repair_id = r->id};
+
+	if ((!r->cause && !writer->cause) || writer->is_confirmed ||
+	    (writer->author[0] && !writer->undo_id))
+		return false;
+	if (repair_journal_next_row(kv, &next) && next.undo == REPAIR_DONE)
+		return false;
+	return writer->undo_id ||
 	       r->ended_us > writer->started_us - PROTECTED_US;
 }
 
@@ -438,7 +446,7 @@ static bool shrink_oldest(const struct kv *kv, struct journal_usage *u,
 
 	while (repair_journal_next(kv, r.id, &r)) {
 		if (x->spares_protected && r.id != x->writer->id &&
-		    is_protected_from(&r, x->writer)) {
+		    is_protected_from(kv, &r, x->writer)) {
 			x->has_spared = true;
 			continue;
 		}
