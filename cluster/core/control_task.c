@@ -332,8 +332,9 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 	t->changed |= CONTROL_CHANGED_TASKS;
 	const struct ledger_world world = control_world(t);
 
-	/* The end of a pause is no consent to lose rows. */
-	if (!was)
+	/* Neither the end of a pause nor resuming one table is consent to lose
+	 * rows. */
+	if (!was && !in->table_id)
 		replaced_release(&world, in);
 	if (was == (in->is_paused != 0))
 		return;

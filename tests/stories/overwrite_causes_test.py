@@ -170,6 +170,9 @@ class FullJournal(JournalStory):
                    in self.cluster.run("status").stdout, "the wait", 180)
         self.assertTrue(self.n_large(table))
         self.assertEqual(self.journal()[:len(older)], list(older))
+        held = self.journal()[-1]
+        self.cluster.ctl("sync", "resume", "s", "--table", "item")
+        self.assertEqual(self.journal()[-1]["author"], held["author"])
         self.cluster.ctl("sync", "resume", "s")
         self.wait_equal(lambda: self.n_large(table), 0)
 
