@@ -85,6 +85,7 @@ synod_room(synod_node
     admin/trail.c
     admin/transfer.c
     admin/undo.c
+    admin/undo_target.c
     admin/vet.c
     admin/work.c
     ground/custody.c

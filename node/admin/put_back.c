@@ -2,11 +2,10 @@
  * paused, removed or reversed by now, so no task is involved: the node writes
  * one page of the journal for each request, as an application would. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "cluster/core/command.h"
 #include "node/admin/repair.h"
-#include "node/define/define.h"
+#include "node/admin/undo_target.h"
 #include "node/task/journal/put_back.h"
 #include "proto/codec.h"
 
@@ -21,6 +20,7 @@ struct put_back_job {
 	struct view *view;
 	struct arena arena;
 	struct layout_stored layout;
+	const Synod__Definition__Connection *connection;
 	struct put_back page;
 	uint64_t cursor; /* of the next page; 0: there is none */
 	struct err e;
@@ -39,7 +39,8 @@ static void free_job(struct put_back_job *j)
 static void refuse_job(struct put_back_job *j, int code, const char *text)
 {
 	admin_refuse(j->request, code, text,
-		     "run the undo again on a node that reaches the database; "
+		     "run the undo again on a node that reaches the database, "
+		     "or with --to if it has moved; "
 		     "it continues where it stopped");
 	free_job(j);
 }
@@ -65,9 +66,8 @@ static uint64_t cursor_after(const struct repair_row *row)
 	return (uint64_t)row->table_id << 32U | row->number;
 }
 
-static void read_page(const struct kv *kv, void *ctx)
+static void read_page(const struct kv *kv, struct put_back_job *j)
 {
-	struct put_back_job *j = ctx;
 	struct repair_row row = {.repair_id = j->in->id,
 				 .table_id = (uint32_t)(j->in->cursor >> 32U),
 				 .number = (uint32_t)j->in->cursor};
@@ -97,18 +97,14 @@ static void read_page(const struct kv *kv, void *ctx)
 	}
 }
 
-/* The name may belong to another database by now, so the address decides. A
- * current connection is preferred for its credentials. */
-static const Synod__Definition__Connection *
-find_connection(const struct put_back_job *j)
+static void prepare_page(const struct kv *kv, void *ctx)
 {
-	const Synod__Definition__Connection *old = j->layout.connection;
-	const Synod__Definition__Connection *now =
-		catalog_connection_named(j->view->catalog, old->name);
+	struct put_back_job *j = ctx;
 
-	if (!now || strcmp(now->type, old->type) != 0)
-		return old;
-	return define_is_same_address(j->page.connector, old, now) ? now : old;
+	read_page(kv, j);
+	if (j->page.n)
+		j->connection = undo_target_find(
+			kv, j->view->catalog, &j->layout, j->in->winner, &j->e);
 }
 
 static void write_page(struct job *job)
@@ -117,7 +113,7 @@ static void write_page(struct job *job)
 
 	j->page.connector = connectors_find(j->layout.connection->type);
 	CHECK(j->page.connector);
-	j->page.target = admin_target(j->admin, find_connection(j), j->cluster);
+	j->page.target = admin_target(j->admin, j->connection, j->cluster);
 	j->page.table = j->layout.table.table;
 	j->page.is_forced = j->in->is_forced;
 	const size_t n_read = j->page.n;
@@ -211,8 +207,10 @@ void admin_put_back(struct admin *admin, struct door_request *request,
 	j->view = decided_view(&admin->ground->machine.decided);
 	ground_cluster_hex(admin->ground, j->cluster);
 	arena_init(&j->arena, 65536);
-	state_read(admin->ground->state, read_page, j);
-	if (j->page.n)
+	state_read(admin->ground->state, prepare_page, j);
+	if (j->e.code)
+		refuse_job(j, j->e.code, j->e.text);
+	else if (j->page.n)
 		worker_give(&admin->ground->definer, &j->job);
 	else
 		answer_page(admin, j, 0, 0);

@@ -5,6 +5,7 @@
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/repair/restore.h"
 #include "node/admin/repair.h"
+#include "node/admin/undo_target.h"
 #include "proto/keyless.h"
 
 /* The lines of one table, by connection id; 0 is for unlisted rows. */
@@ -281,12 +282,18 @@ static void plan_direct_undo(const struct kv *kv, struct repair_answer *a,
 		    !layout_load(&a->layout, kv, &row))
 			continue;
 		if (!line || row.table_id != table_id) {
+			const Synod__Definition__Connection *k =
+				undo_target_find(kv, a->catalog, &a->layout,
+						 a->in->winner, &a->e);
+
+			if (!k)
+				return;
 			line = arena_alloc(a->arena, sizeof *line);
 			synod__admin__repair_plan_line__init(line);
 			line->table = arena_strdup(a->arena,
 						   a->layout.table.table->name);
-			line->connection = arena_strdup(
-				a->arena, a->layout.connection->name);
+			line->connection = arena_strdup(a->arena, k->name);
+			line->note = undo_target_address(k, a->arena);
 			a->body.lines[a->body.n_lines++] = line;
 			table_id = row.table_id;
 		}

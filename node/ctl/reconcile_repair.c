@@ -41,6 +41,8 @@ static const char *note_of_line(const struct repair *r,
 		return l->n_skipped
 			       ? "the change log lacks the skipped rows' past"
 			       : l->note;
+	if (r->body.id && l->note[0])
+		return l->note;
 	if (l->is_reload)
 		return r->body.id
 			       ? "was reloaded; a resync entry has its old rows"
@@ -601,6 +603,7 @@ static int undo_repair(struct repair *r)
 	uint64_t n = 0;
 	int rc = act_ids(c, 'r', &r->body.id);
 
+	r->body.winner = ctl_text(c->options.to);
 	if (rc == 0)
 		rc = repair_ask(c, &r->body);
 	if (rc)
@@ -608,11 +611,13 @@ static int undo_repair(struct repair *r)
 	const bool is_truncated = c->response->repair->repairs[0]->is_truncated;
 
 	r->body.is_forced = c->options.is_force;
-	if (r->body.is_forced && !c->response->repair->repairs[0]->is_direct)
+	if ((r->body.is_forced || c->options.to) &&
+	    !c->response->repair->repairs[0]->is_direct)
 		return ctl_error(
 			c, ERR_INVALID, NULL,
-			"--force applies only to a load or a resynchronization "
-			"of an SQL database; run the undo without it");
+			"%s applies only to a load or a resynchronization of "
+			"an SQL database; run the undo without it",
+			c->options.to ? "--to" : "--force");
 	r->is_restore = c->response->repair->repairs[0]->at_us != 0;
 	repair_begin_rows(&c->output);
 	repair_put_plan(r, c->response->repair);
@@ -645,6 +650,9 @@ static const struct ctl_flag undo_flags[] = {
 	OPTION_SWITCH("force", 0, is_force,
 		      "for a load or a resynchronization, also overwrite rows "
 		      "that have changed since"),
+	OPTION_TEXT("to", 0, "CONNECTION", to,
+		    "for a load or a resynchronization, write to the current "
+		    "address of its connection because the database has moved"),
 	{0},
 };
 

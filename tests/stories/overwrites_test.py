@@ -147,6 +147,28 @@ connections:
         self.undo()
         self.assertEqual((rows(damaged), rows(self.dst)), (real, rows(self.src)))
 
+    def test_short_undo_after_the_database_moved(self):
+        real, old = self.mix_up(Sqlite, Sqlite), self.dst
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        stale = rows(old)
+        old.sql(f"VACUUM INTO '{self.dir}/moved.db'")
+        self.dst = Sqlite(self, "moved")
+        self.define(FORWARD, wait=False)
+        self.assertRegex(self.undo(code=4), "dst.db.*--to dst")
+        self.assertIn("belong to connection dst", self.undo("--to", "src", code=2))
+        self.assertIn("moved.db", self.undo("--to", "dst"))
+        self.assertEqual((rows(self.dst), rows(old)), (real, stale))
+
+    def test_undo_after_the_address_was_corrected(self):
+        real, damaged = self.mix_up(Sqlite, Sqlite), self.dst
+        self.cluster.run("reconcile", "run", "s")
+        self.dst = Sqlite(self, "intended")
+        self.dst.sql(SCHEMA)
+        self.define(FORWARD)
+        self.wait_same()
+        self.cluster.ctl("reconcile", "undo", str(self.journal()[0]["id"]), "--yes")
+        self.assertEqual((rows(damaged), rows(self.dst)), (real, rows(self.src)))
+
     def test_short_undo_keeps_later_writes(self):
         real = self.mix_up(Sqlite, Sqlite)
         self.cluster.ctl("sync", "pause", "s", "--yes")
