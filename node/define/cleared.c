@@ -1,6 +1,6 @@
 /* A column that is taken out of a one-way table often is so for what it holds.
- * So it is set to NULL in the copies, once (node/task/apply/copy.c). Where that
- * cannot be, or may not be meant, the plan says that the values stay. */
+ * So it is set to NULL in the copies, once (node/task/apply/clearing.c). Where
+ * that cannot be, or may not be meant, the plan says that the values stay. */
 #include <string.h>
 
 #include "cluster/core/write_gate.h"
@@ -122,7 +122,10 @@ static void clear_column(const struct heir *h, size_t field)
 	} else {
 		line_add(c->plan, LINE_GONE, what,
 			 "column %s is no longer synced; its values in %s will "
-			 "be set to NULL, which cannot be undone",
+			 "be set to NULL, including those that Synod did not "
+			 "write. They may be confidential, so this is not "
+			 "journaled and cannot be undone; back them up if you "
+			 "need them",
 			 name, k->definition->name);
 		h->side->cleared[h->side->n_cleared++] = name;
 	}

@@ -19,6 +19,7 @@ synod_room(synod_task
     apply/backoff.c
     apply/breaker.c
     apply/cascade.c
+    apply/clearing.c
     apply/constraints.c
     apply/convert.c
     apply/copy.c

@@ -87,6 +87,26 @@ class Causes(JournalStory):
         self.undo_all()
         self.assertEqual(rows(b), {"1": "old secret"})
 
+    def remove_column(self, options):
+        a, b = self.start(Sqlite, Sqlite)
+        fill(a, [1, 2], "private")
+        fill(b, [9], "own")
+        self.define("[item]")
+        self.wait_equal(lambda: len(rows(b)), 3)
+        done = self.apply(SYNC + f"[{{ table: item, except: [name]{options} }}]", "--yes")
+        wait_until(lambda: rows(b)["1"] is None and "9" not in rows(b), "the cleared column")
+        self.cluster.ctl("reconcile", "undo", str(self.journal()[-1]["id"]), "--yes")
+        return rows(b), done.stdout
+
+    def test_short_cleared_column_spares_own_rows(self):
+        found, plan = self.remove_column("")
+        self.assertEqual(found, {"1": None, "2": None, "9": "own"})
+        self.assertRegex(plan, r"not\s+journaled")
+
+    def test_cleared_column_does_not_return(self):
+        found, _ = self.remove_column(", where: { a: id < 2 }")
+        self.assertEqual(found, {"1": None, "2": None, "9": None})
+
     def update_sets_null(self, kind):
         a, b = self.start(Sqlite, kind)
         for db, name in (a, "test"), (b, "real"):

@@ -11,7 +11,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/verification.h"
-#include "connectors/sql/create.h"
+#include "node/task/apply/clearing.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/sample.h"
 #include "node/task/apply/suspicion.h"
@@ -618,34 +618,6 @@ static void judge_sight(struct looking *l, size_t at,
 	t->is_written = t->is_emptied = false;
 }
 
-/* Once nothing of the table's former shape is left to be written. */
-static int clear_columns(struct apply *a, size_t at, struct err *e)
-{
-	const struct connector *k = a->spec->connector;
-	const Synod__Definition__Side *side = a->tables.list[at].side;
-	struct copy_table *t = &a->copy.tables[at];
-	struct arena arena;
-	int rc = 0;
-
-	if (t->is_cleared || t->is_shared || side->n_cleared == 0 ||
-	    !k->apply.run || a->gate.period.end != UINT64_MAX ||
-	    a->upto < catalog_table(a->spec->catalog, t->id)->order_at)
-		return 0;
-	arena_init(&arena, 1024);
-	for (size_t i = 0; i < side->n_cleared && rc == 0; i++) {
-		const char *sql = create_emptying(k, side->table,
-						  side->cleared[i], &arena);
-		rc = k->apply.run(a->handle, sql, e);
-		if (rc == ERR_SCHEMA) /* its owner has dropped it */
-			rc = 0;
-		else if (rc)
-			err_wrap(e, sql);
-	}
-	arena_free(&arena);
-	t->is_cleared = rc == 0;
-	return rc;
-}
-
 static bool is_of_session(int code)
 {
 	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_CLOSED;
@@ -664,7 +636,7 @@ static int look_at_table(struct looking *l, size_t at, struct err *e)
 	if (rc == 0)
 		judge_sight(l, at, &sight);
 	if (rc == 0 && !l->is_first)
-		rc = clear_columns(a, at, &why);
+		rc = clearing_step(a, at, &a->copy.tables[at].is_cleared, &why);
 	if (is_of_session(rc))
 		return err_set(e, rc, "%s", why.text);
 	if (rc == 0 || rc == ERR_BUSY || p->code)

@@ -119,6 +119,19 @@ struct connector_table layout_of_other(const struct connector_schema *schema,
 	return table_of(t);
 }
 
+void layout_omit_cleared(struct connector_schema *schema,
+			 const Synod__Definition__Side *side,
+			 struct arena *arena)
+{
+	const struct connector_schema all = *schema;
+
+	schema->columns = arena_zero(arena, all.n + 1, sizeof *all.columns);
+	schema->n = 0;
+	for (size_t i = 0; i < all.n; i++)
+		if (!is_cleared(side, all.columns[i].name))
+			schema->columns[schema->n++] = all.columns[i];
+}
+
 void layout_keep_masks(const struct connector_table *layout,
 		       const Synod__Definition__Table *defined,
 		       struct arena *arena)

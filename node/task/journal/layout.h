@@ -20,6 +20,10 @@ struct connector_table layout_of_synced(const struct connector_table *t,
 struct connector_table layout_of_other(const struct connector_schema *schema,
 				       uint32_t connection_id,
 				       struct arena *arena);
+/* Gives the schema a copy of its columns without the side's cleared ones. */
+void layout_omit_cleared(struct connector_schema *schema,
+			 const Synod__Definition__Side *side,
+			 struct arena *arena);
 /* Lists the columns that any side of the table masks in the layout's
  * Side.cleared, because the definition may be gone when the rows are shown. */
 void layout_keep_masks(const struct connector_table *layout,

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/task/apply/clearing.h"
 #include "node/task/journal/inner.h"
 
 enum { WARN_US = 60 * 1000 * 1000 };
@@ -125,15 +126,16 @@ static void lay_out_table(struct apply *a, size_t place,
 	if (place < a->tables.n) {
 		const struct connector_table *synced = &a->tables.list[place];
 		const bool is_whole = a->recorder->is_direct && !look->code;
-
-		t->layout = layout_of_synced(synced,
-					     is_whole ? &look->schema : NULL,
-					     &s->arena, &t->n_updated);
-		layout_keep_masks(
-			&t->layout,
+		const Synod__Definition__Table *defined =
 			catalog_table(a->spec->catalog, synced->table->id)
-				->table,
-			&s->arena);
+				->table;
+		struct connector_schema schema = look->schema;
+
+		if (is_whole && !clearing_spares_deleted(defined))
+			layout_omit_cleared(&schema, synced->side, &s->arena);
+		t->layout = layout_of_synced(synced, is_whole ? &schema : NULL,
+					     &s->arena, &t->n_updated);
+		layout_keep_masks(&t->layout, defined, &s->arena);
 		t->read = t->layout.side->n_ignored ? t->layout : *synced;
 		t->n_written = (uint32_t)synced->table->n_fields;
 	} else if (look->code) {

@@ -1,0 +1,70 @@
+#include "node/task/apply/clearing.h"
+
+#include "cluster/core/ledger/heal/copy.h"
+#include "connectors/sql/create.h"
+#include "node/task/apply/inner.h"
+#include "proto/flag.h"
+
+bool clearing_spares_deleted(const Synod__Definition__Table *defined)
+{
+	for (size_t i = 0; i < defined->n_sides; i++) {
+		const Synod__Definition__Side *s = defined->sides[i];
+
+		if (s->n_where || s->n_holds || s->condition[0])
+			return false;
+	}
+	return true;
+}
+
+struct resync_query {
+	struct ledger_copy copy;
+	bool is_pending;
+};
+
+static void read_resync(const struct kv *kv, void *arg)
+{
+	struct resync_query *q = arg;
+
+	q->is_pending = ledger_copy_asked(kv, q->copy) != 0;
+}
+
+/* No change that has the columns may be left to write. */
+static bool is_clearing_due(struct apply *a, const struct catalog_table *t)
+{
+	struct resync_query q = {
+		.copy = {t->table->id, apply_connection(a), 0}};
+
+	if (flag_has_any(t->table) || a->gate.period.end != UINT64_MAX ||
+	    a->upto < t->order_at)
+		return false;
+	if (!a->recorder || !clearing_spares_deleted(t->table))
+		return true;
+	return a->ports->state(a->ports->ctx, read_resync, &q) >= t->order_at &&
+	       !q.is_pending;
+}
+
+int clearing_step(struct apply *a, size_t place, bool *is_done, struct err *e)
+{
+	const struct connector *k = a->spec->connector;
+	const struct connector_table *t = &a->tables.list[place];
+	struct arena arena;
+	int rc = 0;
+
+	if (*is_done || t->side->n_cleared == 0 || !k->apply.run ||
+	    !is_clearing_due(a, catalog_table(a->spec->catalog, t->table->id)))
+		return 0;
+	arena_init(&arena, 1024);
+	for (size_t i = 0; i < t->side->n_cleared && rc == 0; i++) {
+		const char *sql = create_emptying(k, t->side->table,
+						  t->side->cleared[i], &arena);
+
+		rc = k->apply.run(a->handle, sql, e);
+		if (rc == ERR_SCHEMA) /* The column was dropped. */
+			rc = 0;
+		else if (rc)
+			err_wrap(e, sql);
+	}
+	arena_free(&arena);
+	*is_done = rc == 0;
+	return rc;
+}
