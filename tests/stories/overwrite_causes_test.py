@@ -107,6 +107,25 @@ class Causes(JournalStory):
         found, _ = self.remove_column(", where: { a: id < 2 }")
         self.assertEqual(found, {"1": None, "2": None, "9": None})
 
+    def test_truncation_outlasts_a_restart(self):
+        a, b = self.start(Postgres, Sqlite)
+        b.sql("ALTER TABLE item ADD parent integer REFERENCES item (id)")
+        fill(a, range(9), "a")
+        self.define("[item], reconcile: { repair: never }")
+        self.wait_same(a, b)
+        self.cluster.ctl("reconcile", "run", "s")
+        a.server.crash()
+        start = self.cluster.ctl("log", "append", "x")["result"][0]["index"]
+        b.sql("DELETE FROM item")
+        wait_until(lambda: self.assertRegex(
+            self.cluster.run("log", "tail", "--from", str(start), "-n", "999").stdout,
+            "(?s)verify.*sights") or True, "the suspicion")
+        self.cluster.kill("n1")
+        b.sql("INSERT INTO item (id, name) VALUES (3, 'a')")
+        a.server.start()
+        self.cluster.start("n1")
+        self.wait_same(a, b)
+
     def update_sets_null(self, kind):
         a, b = self.start(Sqlite, kind)
         for db, name in (a, "test"), (b, "real"):

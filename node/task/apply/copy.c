@@ -30,6 +30,8 @@ enum {
 	/* The stored stamp while a suspicion is open. It matches no table, so
 	 * the next owner of the task suspects the table, too. */
 	COPY_SUSPECT_STAMP = INT32_MAX - 1,
+	/* Likewise, for a sign that no compaction or manual edit explains. */
+	COPY_DAMAGED_STAMP = INT32_MAX - 2,
 };
 
 struct copy_table {
@@ -421,7 +423,10 @@ static void read_told(const struct kv *kv, void *arg)
 
 static uint64_t stamp_to_store(const struct copy_table *t)
 {
-	return t->suspicion.state ? COPY_SUSPECT_STAMP : t->seen.stamp;
+	if (!t->suspicion.state)
+		return t->seen.stamp;
+	return t->suspicion.sign.keeps_extra ? COPY_SUSPECT_STAMP
+					     : COPY_DAMAGED_STAMP;
 }
 
 static bool has_news_to_tell(const struct copy_table *t)
@@ -543,10 +548,13 @@ static void judge_new_stamp(struct looking *l, size_t at,
 	const bool keeps_edits =
 		edits_are_kept(apply_sync(l->a), l->a->spec->level);
 	const bool has_same_ends = may_be_compacted(t, s);
+	const bool was_damaged =
+		!t->seen.stamp && t->told.stamp == COPY_DAMAGED_STAMP;
 	const struct loss_sign sign = {
 		"the table was re-created, truncated or rebuilt",
-		has_same_ends && verdict < (keeps_edits ? SAMPLE_REVIVED
-							: SAMPLE_REPLACED),
+		!was_damaged && has_same_ends &&
+			verdict < (keeps_edits ? SAMPLE_REVIVED
+					       : SAMPLE_REPLACED),
 		verdict == SAMPLE_REVIVED ||
 			(!has_same_ends && !t->is_written)};
 
