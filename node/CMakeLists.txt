@@ -25,6 +25,7 @@ synod_room(synod_node
     admin/anew.c
     admin/append.c
     admin/backlog.c
+    admin/backlog_deliver.c
     admin/backup.c
     admin/backup_source.c
     admin/carried.c

@@ -1,64 +1,18 @@
 #include "node/admin/backlog.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/phrase.h"
 #include "base/thread.h"
-#include "cluster/core/ledger/heal/copy.h"
-#include "cluster/core/ledger/reconcile/barrier.h"
 #include "cluster/core/write_gate.h"
-#include "node/admin/admin.h"
+#include "node/admin/backlog_inner.h"
 #include "node/define/line.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
-enum {
-	DELIVERY_S = 20,
-	/* If all apply tasks go on, only the captures are waited for. */
-	CAPTURE_S = 5,
-	/* Before a reversal, the old source must have no writes for so long. */
-	QUIET_MS = 1000,
-	LOOK_MS = 50,
-	SCAN_US = 2 * 1000 * 1000 /* one pass over the log */
-};
-
-/* One table on its way to one target. */
-struct route {
-	const struct catalog_table *table;
-	uint32_t target_id;
-	connection_set sources; /* whose capture for it ends */
-	bool is_kept; /* the target stays, and only these sites leave */
-	bool is_reversed;
-	bool is_drained;  /* its apply task goes on, and writes the rest */
-	bool is_reloaded; /* and its sources are read again */
-
-	/* As last measured. */
-	uint64_t position; /* the target has the log up to here */
-	uint64_t n_changes, n_letters;
-	bool is_incomplete; /* a load or a resynchronization is unfinished */
-};
-
-struct backlog {
-	struct admin *admin;
-	struct define_plan *plan;
-	const struct history_log *log;
-	struct view *base, *view; /* that has the tables; the newest */
-	struct route *routes;     /* by table and target */
-	size_t n, cap;
-	connection_set sources;
-	bool has_barriers, has_reversal, needs_targets;
-
-	uint64_t token;
-	connection_set unpassed; /* sources that have not passed the barrier */
-	uint64_t goal;           /* the last entry that counts */
-	bool is_cut;             /* the scan did not get there */
-	/* Not 0: a reversal has delivered the log up to here, and any later
-	 * change shows that an application still writes to the old source. */
-	uint64_t delivered;
-};
+enum { SCAN_US = 2 * 1000 * 1000 }; /* one pass over the log */
 
 /* -- which routes end ------------------------------------------------------ */
 /* A connection may have been renamed, so its address counts too. */
@@ -249,7 +203,7 @@ static uint64_t position_of(const struct backlog *b, const struct route *r)
 	return at > t->born_index ? at : t->born_index;
 }
 
-static void count_changes(struct backlog *b)
+void backlog_count_changes(struct backlog *b)
 {
 	const int64_t until_us = thread_now_us() + SCAN_US;
 	struct history_page page = {0};
@@ -304,59 +258,13 @@ static void count_letters(const struct kv *kv, void *ctx)
 	}
 }
 
-static void read_progress(const struct kv *kv, void *ctx)
-{
-	struct backlog *b = ctx;
-
-	for (connection_set rest = b->unpassed; rest; rest &= rest - 1) {
-		const uint32_t id = connection_first(rest);
-
-		if (b->token && ledger_barrier_of(kv, id).passed >= b->token)
-			b->unpassed &= ~catalog_bit(id);
-	}
-	for (struct route *r = b->routes; r < b->routes + b->n; r++)
-		r->is_incomplete =
-			r->is_reversed &&
-			ledger_copy_asked(
-				kv, (struct ledger_copy){r->table->table->id,
-							 r->target_id, 0});
-}
-
-static uint64_t capture_position(void *ctx, uint32_t task_id,
-				 struct value_buf *out)
-{
-	const struct history_log *log = ((struct backlog *)ctx)->log;
-
-	return log->position(log->ctx, task_connection(task_id), out);
-}
-
-static const struct connector *backlog_connector(void *ctx, const char *type)
-{
-	return connectors_find(type);
-}
-
-static bool is_loading(struct backlog *b, const struct route *r)
-{
-	const struct task_spec spec = {.catalog = b->base->catalog};
-	const struct task_ports ports = {.ctx = b,
-					 .position = capture_position,
-					 .connector = backlog_connector};
-
-	for (connection_set rest = r->sources; rest; rest &= rest - 1)
-		if (task_has_to_load(
-			    &spec, &ports, r->table->table->id,
-			    catalog_side(r->table, connection_first(rest))))
-			return !catalog_is_load_off(r->table->sync);
-	return false;
-}
-
-static void refresh_view(struct backlog *b)
+void backlog_refresh_view(struct backlog *b)
 {
 	view_unref(b->view);
 	b->view = decided_view(&b->admin->ground->machine.decided);
 }
 
-static void set_goal(struct backlog *b)
+void backlog_set_goal(struct backlog *b)
 {
 	struct history_bounds bounds;
 
@@ -373,9 +281,8 @@ static bool is_failing(const struct backlog *b, uint32_t task_id)
 		     t->state == SYNOD__COMMAND__TASK_REPORT__STATE__BLOCKED);
 }
 
-/* Why waiting for the route's captures is pointless, or NULL. */
-static const char *capture_obstacle(const struct backlog *b,
-				    const struct route *r)
+const char *backlog_capture_obstacle(const struct backlog *b,
+				     const struct route *r)
 {
 	if (tasks_pause_of(&b->view->tasks, r->table->sync->id,
 			   r->table->table->id))
@@ -386,9 +293,8 @@ static const char *capture_obstacle(const struct backlog *b,
 	return NULL;
 }
 
-/* Likewise for its target. */
-static const char *apply_obstacle(const struct backlog *b,
-				  const struct route *r)
+const char *backlog_apply_obstacle(const struct backlog *b,
+				   const struct route *r)
 {
 	if (tasks_is_paused(&b->view->tasks, r->table->sync->id, 0))
 		return "the sync is paused";
@@ -396,7 +302,7 @@ static const char *apply_obstacle(const struct backlog *b,
 					 : NULL;
 }
 
-static bool has_changes(const struct backlog *b, const struct route *r)
+bool backlog_has_changes(const struct backlog *b, const struct route *r)
 {
 	return r->n_changes || (b->is_cut && r->position < b->goal);
 }
@@ -436,7 +342,7 @@ static void report_changes(struct backlog *b, const struct route *r,
 	/* A task reports its position a moment after it has written. */
 	const struct line_counts counts = route_counts(
 		b, r, r->n_changes, b->is_cut ? LINE_AT_LEAST : LINE_AT_MOST);
-	const char *why = apply_obstacle(b, r);
+	const char *why = backlog_apply_obstacle(b, r);
 	struct line l = {0};
 
 	if (b->delivered && r->is_reversed) {
@@ -486,7 +392,7 @@ static void report_letters(struct backlog *b, const struct route *r)
 static void report_uncaptured(struct backlog *b, const struct route *r)
 {
 	const struct line_counts counts = route_counts(b, r, 0, LINE_UNKNOWN);
-	const char *why = capture_obstacle(b, r);
+	const char *why = backlog_capture_obstacle(b, r);
 	struct line l = {0};
 
 	if (!why && (b->unpassed & r->sources))
@@ -500,15 +406,14 @@ static void report_uncaptured(struct backlog *b, const struct route *r)
 	report_loss(b, r, &counts, &l, "let the sync catch up");
 }
 
-/* True: a reversed route has unwritten changes. */
-static bool report_routes(struct backlog *b, bool is_final)
+bool backlog_report_routes(struct backlog *b, bool is_final)
 {
 	bool has_any = false;
 
 	b->log->state(b->log->ctx, count_letters, b);
 	for (const struct route *r = b->routes; r < b->routes + b->n; r++) {
-		has_any |= r->is_reversed && has_changes(b, r);
-		if (has_changes(b, r))
+		has_any |= r->is_reversed && backlog_has_changes(b, r);
+		if (backlog_has_changes(b, r))
 			report_changes(b, r, is_final);
 		if (r->n_letters && !r->is_kept)
 			report_letters(b, r);
@@ -519,88 +424,8 @@ static bool report_routes(struct backlog *b, bool is_final)
 
 bool backlog_preview(struct backlog *b)
 {
-	refresh_view(b);
-	set_goal(b);
-	count_changes(b);
-	return report_routes(b, false);
-}
-
-/* -- delivering ------------------------------------------------------------ */
-void backlog_propose_barrier(struct backlog *b, struct deed deed)
-{
-	Synod__Command__Barrier body = SYNOD__COMMAND__BARRIER__INIT;
-	uint32_t ids[CATALOG_CONNECTIONS + 1];
-
-	for (connection_set rest = b->sources; rest; rest &= rest - 1)
-		ids[body.n_asked_ids++] = connection_first(rest);
-	body.asked_ids = ids;
-	const int rc = b->has_barriers
-			       ? admin_propose(b->admin, &body.base, deed, NULL)
-			       : ERR_REFUSED;
-
-	if (rc)
-		deed.done(deed.room, deed.ctx, rc, 0);
-}
-
-static bool awaits_captures(struct backlog *b)
-{
-	bool awaits = false;
-
-	b->log->state(b->log->ctx, read_progress, b);
-	for (struct route *r = b->routes; r < b->routes + b->n; r++) {
-		r->is_incomplete |= r->is_reversed && is_loading(b, r);
-		if (!capture_obstacle(b, r))
-			awaits |= (b->token && (b->unpassed & r->sources)) ||
-				  (r->is_incomplete && !apply_obstacle(b, r));
-	}
-	return awaits;
-}
-
-static bool awaits_targets(struct backlog *b)
-{
-	count_changes(b);
-	for (const struct route *r = b->routes; r < b->routes + b->n; r++)
-		if (has_changes(b, r) && !apply_obstacle(b, r))
-			return !b->delivered;
-	return false;
-}
-
-static void wait_while(struct backlog *b, bool (*awaits)(struct backlog *b),
-		       int64_t until_us)
-{
-	refresh_view(b);
-	while (awaits(b) && thread_now_us() < until_us &&
-	       !worker_is_closing(&b->admin->ground->definer)) {
-		poll(NULL, 0, LOOK_MS);
-		refresh_view(b);
-	}
-}
-
-static bool is_reversal_delivered(const struct backlog *b)
-{
-	for (const struct route *r = b->routes; r < b->routes + b->n; r++)
-		if (r->is_reversed && (has_changes(b, r) || r->is_incomplete ||
-				       (b->unpassed & r->sources)))
-			return false;
-	return b->has_reversal;
-}
-
-bool backlog_deliver(struct backlog *b, uint64_t token)
-{
-	const int64_t until_us =
-		thread_now_us() +
-		(int64_t)(b->needs_targets ? DELIVERY_S : CAPTURE_S) * 1000000;
-
-	b->token = token;
-	b->unpassed = b->has_barriers ? b->sources : 0;
-	wait_while(b, awaits_captures, until_us);
-	set_goal(b);
-	wait_while(b, awaits_targets, until_us);
-	if (!b->delivered && is_reversal_delivered(b)) {
-		b->delivered = b->goal;
-		poll(NULL, 0, QUIET_MS);
-		return false;
-	}
-	report_routes(b, true);
-	return true;
+	backlog_refresh_view(b);
+	backlog_set_goal(b);
+	backlog_count_changes(b);
+	return backlog_report_routes(b, false);
 }
