@@ -211,7 +211,7 @@ class FullJournal(JournalStory):
         self.assertEqual(self.journal()[:len(older)], list(older))
         held = self.journal()[-1]
         self.cluster.ctl("sync", "resume", "s", "--table", "item")
-        self.assertEqual(self.journal()[-1]["author"], held["author"])
+        self.assertEqual(self.journal()[-1]["by"], held["by"])
         self.cluster.ctl("sync", "resume", "s")
         self.wait_equal(lambda: self.n_large(table), 0)
 
