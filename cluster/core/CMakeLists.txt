@@ -56,6 +56,7 @@ synod_room(synod_core
     ledger/conflict/authority.c
     ledger/conflict/clash.c
     ledger/conflict/clash_resolve.c
+    ledger/conflict/dropped.c
     ledger/conflict/fight.c
     ledger/conflict/initial.c
     ledger/conflict/journal.c

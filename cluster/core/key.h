@@ -80,6 +80,7 @@ enum key_letter {
 	KEY_ESTATE = '2',
 	KEY_CONFLICT = 'j',
 	KEY_OPEN_CONFLICT = 'O',
+	KEY_CONFLICT_TABLE = '~', /* a dropped one */
 	KEY_LETTER = 'q',
 	KEY_CHAIN = 'k',
 	KEY_CHAIN_PASSED = 'u',

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/ledger/conflict/dropped.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/conflict/question.h"
 #include "cluster/core/ledger/row/image.h"
@@ -9,6 +10,11 @@
 #include "node/admin/newest.h"
 
 enum { LIST_MAX = 200, SCAN_MAX = 5000 };
+
+struct dropped_table {
+	struct catalog_table table; /* only its definition is set */
+	struct dropped_table *next;
+};
 
 /* One answer, built in the arena of the request while the kv lends. */
 struct conflicts_read {
@@ -20,8 +26,26 @@ struct conflicts_read {
 	Synod__Admin__ConflictInfo **list;
 	size_t n;
 	uint64_t next_id;
-	const struct kv *kv; /* while it lends */
+	const struct kv *kv;           /* while it lends */
+	struct dropped_table *dropped; /* those that were read */
 };
+
+/* NULL if its definition is no longer known. */
+static const struct catalog_table *
+table_of_conflict(struct conflicts_read *r, const struct ledger_conflict *c)
+{
+	for (const struct dropped_table *d = r->dropped; d; d = d->next)
+		if (d->table.table->id == c->table_id)
+			return &d->table;
+	const struct dropped_table found = {
+		.table.table = dropped_read(r->kv, c->table_id, r->arena),
+		.next = r->dropped};
+
+	if (!found.table.table)
+		return catalog_table(r->catalog, c->table_id);
+	r->dropped = arena_copy(r->arena, &found, sizeof found);
+	return &r->dropped->table;
+}
 
 static const char *side_name(const struct catalog *c, uint32_t id)
 {
@@ -38,8 +62,7 @@ static size_t cells_of(struct conflicts_read *r,
 		       const struct ledger_conflict *c, struct bytes change,
 		       Synod__Admin__Cell ***out)
 {
-	const struct catalog_table *table =
-		catalog_table(r->catalog, c->table_id);
+	const struct catalog_table *table = table_of_conflict(r, c);
 	struct cells_row row = {.change = change,
 				.form = r->in->is_whole ? CELLS_WHOLE
 							: CELLS_SHORT};
@@ -146,8 +169,7 @@ static void add_now(struct conflicts_read *r, const struct ledger_conflict *c,
 		    Synod__Admin__ConflictInfo *out)
 {
 	static const struct question all = {.is_of_row = true};
-	const struct catalog_table *table =
-		catalog_table(r->catalog, c->table_id);
+	const struct catalog_table *table = table_of_conflict(r, c);
 	const struct bytes was = question_outcome(c);
 	struct cells_row row = {.change = question_row(r->kv, c, r->arena),
 				.form = CELLS_SHORT};
@@ -195,8 +217,7 @@ static Synod__Admin__ConflictInfo *info_of(struct conflicts_read *r,
 					   const struct ledger_conflict *c)
 {
 	Synod__Admin__ConflictInfo *out = arena_alloc(r->arena, sizeof(*out));
-	const struct catalog_table *table =
-		catalog_table(r->catalog, c->table_id);
+	const struct catalog_table *table = table_of_conflict(r, c);
 	const Synod__Definition__Sync *sync =
 		catalog_sync(r->catalog, c->sync_id);
 
@@ -230,11 +251,11 @@ static bool is_table_called(const struct catalog_table *t, const char *name)
 	return t && strcmp(t->table->name, name) == 0;
 }
 
-static bool is_wanted_conflict(const struct conflicts_read *r,
+static bool is_wanted_conflict(struct conflicts_read *r,
 			       const struct ledger_conflict *c)
 {
 	const Synod__Admin__ConflictsRequest *in = r->in;
-	const struct catalog_table *t = catalog_table(r->catalog, c->table_id);
+	const struct catalog_table *t = table_of_conflict(r, c);
 
 	if (in->id)
 		return c->id == in->id;

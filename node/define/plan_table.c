@@ -8,6 +8,7 @@
 #include "node/define/compare.h"
 #include "node/define/flags.h"
 #include "proto/flag.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 #include "proto/value.h"
 
@@ -176,7 +177,7 @@ static bool lacks_field(const Synod__Definition__Table *was,
 /* What becomes of the rows of a table that is another one now. */
 static void put_fate(struct line *l, const Synod__Definition__Sync *s,
 		     const Synod__Definition__Table *was,
-		     const Synod__Definition__Table *t)
+		     const Synod__Definition__Table *t, uint32_t level)
 {
 	bool is_compared = false;
 
@@ -197,7 +198,10 @@ static void put_fate(struct line *l, const Synod__Definition__Sync *s,
 		line_put(l, "; rows that differ are resolved as in an initial "
 			    "load");
 	if (s->is_two_way)
-		line_put(l, "; open conflicts are discarded");
+		line_put(l, "; open conflicts are %s",
+			 level < LEVEL_JOURNAL
+				 ? "discarded"
+				 : "closed and stay in the journal");
 	if (s->is_two_way && lacks_field(was, t))
 		line_put(l, "; removed columns keep their values on each side");
 }
@@ -384,7 +388,7 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 		put_left(&l, former, t, k->compile->arena);
 		if (l.len == 0)
 			line_put(&l, "sides or conditions differ");
-		put_fate(&l, s, former, t);
+		put_fate(&l, s, former, t, k->compile->env->level);
 	} else {
 		put_fields(&l, t);
 	}

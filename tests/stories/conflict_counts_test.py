@@ -1,4 +1,4 @@
-"""The conflict counts of each sync when the journal is long."""
+"""The conflict counts of each sync when the journal is long, and after a table is dropped."""
 
 from harness import Cluster, Sqlite, Story, main, wait_until
 
@@ -35,6 +35,42 @@ class ConflictCounts(Story):
         self.wait_equal(counts, {"items": (MANY, 0), "deals": (2, 1)})
         cluster.apply(deals, "--prune")
         self.wait_equal(counts, {"deals": (2, 1)})
+
+    def test_short_a_reload_or_a_removal_keeps_the_values_of_an_open_conflict(self):
+        a, b = Sqlite(self, "a"), Sqlite(self, "b")
+        for side in a, b:
+            for table in "deal", "item":
+                side.sql(f"CREATE TABLE {table} "
+                         "(id integer PRIMARY KEY, n integer NOT NULL UNIQUE, note text)")
+        cluster = Cluster(self)
+
+        def apply(tables):
+            cluster.apply(
+                f"synod: 1\nconnections:\n  a: {a.connection()}\n  b: {b.connection()}\nsyncs:\n"
+                f"  s: {{ between: [a, b], tables: {tables}, conflicts: {{ default: queue }} }}\n",
+                "--prune")
+
+        def states():
+            return {conflict["table"]: conflict["state"]
+                    for conflict in cluster.ctl("conflict", "list")["result"]}
+
+        apply("[deal, item]")
+        cluster.ctl("sync", "pause", "s", "--yes")
+        wait_until(lambda: all(task["state"] == "paused" for task in cluster.tasks()
+                               if task["name"].endswith("/apply")), "the pause")
+        for side in a, b:
+            for table in "deal", "item":
+                side.sql(f"INSERT INTO {table} VALUES (1, 1, 'from {side.name}')")
+        self.wait_equal(states, {"deal": "open", "item": "open"})
+        cluster.ctl("sync", "resume", "s")
+        wait_until(lambda: a.sql("SELECT * FROM deal") == b.sql("SELECT * FROM deal"), "equal rows")
+        apply("[{ table: deal, key: n }]")
+        self.wait_equal(states, {"deal": "resolved", "item": "resolved"})
+        for number in 1, 2:
+            shown = str(cluster.ctl("conflict", "show", number))
+            for text in "note", "from a", "from b", "revision 2":
+                self.assertIn(text, shown)
+        self.assertEqual(cluster.ctl("sync", "list")["result"][0]["conflicts_open"], 0)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,8 @@
 /* Decisions about conflicts: by a person, by a script, and taken back. */
 
+#include "cluster/core/ledger/conflict/dropped.h"
 #include "ledger_pair.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 
 struct decision {
@@ -146,6 +148,48 @@ static void test_a_script_without_an_answer_asks_a_person(void **state)
 	assert_int_equal(figures(r).n_conflicts_open, 0);
 }
 
+static void drop_table_with_open_conflict(struct rig *r)
+{
+	fight(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	/* The catalog keeps a dropped table until the targets have passed it.
+	 */
+	((struct catalog_table *)(uintptr_t)catalog_table(r->catalog, 1))
+		->is_current = false;
+	const struct ledger_world world = rig_world(r);
+
+	ledger_follow(&r->ledger, &world);
+	r->pair->n_tables = 0;
+	pair_declare(r);
+	assert_null(catalog_table(r->catalog, 1));
+	assert_int_equal(figures(r).n_conflicts_open, 0);
+}
+
+static void test_a_conflict_outlives_its_table(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_conflict c;
+
+	drop_table_with_open_conflict(r);
+	assert_int_equal(first_conflict(r).state, CONFLICT_RESOLVED);
+	assert_string_equal(dropped_read(&r->kv, 1, &r->declare.arena)->name,
+			    "items");
+	r->declare.d.n_syncs = 0;
+	pair_declare(r);
+	assert_false(ledger_next_conflict(&r->kv, 1, &c));
+	assert_null(dropped_read(&r->kv, 1, &r->declare.arena));
+}
+
+static void test_an_older_cluster_drops_it_with_its_table(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_conflict c;
+
+	r->level = LEVEL_JOURNAL - 1;
+	drop_table_with_open_conflict(r);
+	assert_false(ledger_next_conflict(&r->kv, 1, &c));
+	assert_null(dropped_read(&r->kv, 1, &r->declare.arena));
+}
+
 #define PAIR(test) \
 	cmocka_unit_test_setup_teardown(test, pair_setup, pair_teardown)
 
@@ -157,6 +201,8 @@ int main(void)
 		PAIR(test_a_pick_does_not_revive_a_version_deleted_since),
 		PAIR(test_undo_puts_fields_back),
 		PAIR(test_a_script_without_an_answer_asks_a_person),
+		PAIR(test_a_conflict_outlives_its_table),
+		PAIR(test_an_older_cluster_drops_it_with_its_table),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* The conflict journal, "j" and the id: who fought whom, who won, by which rule
- * and why. Open ones stay as long as there is their table; of the others
+ * and why. Open ones stay open as long as their table exists; of the others
  * LIMIT_CONFLICTS are kept, the oldest go first. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -9,10 +9,12 @@
 #include "base/phrase.h"
 #include "cluster/core/depot.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger/conflict/dropped.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/image.h"
+#include "cluster/core/revision.h"
 #include "proto/level.h"
 
 enum { RULE_MAX = 32, RECORD_FORMAT = 2 };
@@ -285,6 +287,27 @@ static bool is_conflict_over(const struct ledger_world *w,
 		       : !catalog_sync(w->catalog, c->sync_id);
 }
 
+/* Both versions stay readable, as after a resolution with --keep. */
+static void close_by_revision(struct ledger *l, const struct ledger_world *w,
+			      uint64_t id)
+{
+	struct revision r = {.number = catalog_revision(w->catalog)};
+	struct journal_record j;
+	char author[32];
+
+	CHECK(journal_read(w->kv, id, &j));
+	(void)revision_read(w->kv, r.number, &r);
+	snprintf(author, sizeof author, "revision %" PRIu32, r.number);
+	snprintf(j.c.reason, sizeof j.c.reason,
+		 "the table was reloaded or removed while the conflict was "
+		 "open, so nobody chose a version; check the row in the "
+		 "databases");
+	journal_close(l, w->kv, &j,
+		      &(struct journal_end){.state = CONFLICT_RESOLVED,
+					    .time_us = r.time_us,
+					    .author = author});
+}
+
 void journal_forget(struct ledger *l, const struct ledger_world *w)
 {
 	struct ledger_conflict c;
@@ -295,12 +318,19 @@ void journal_forget(struct ledger *l, const struct ledger_world *w)
 		from = c.id + 1;
 		if (!is_conflict_over(w, &c))
 			continue;
+		if (w->level >= LEVEL_JOURNAL &&
+		    catalog_sync(w->catalog, c.sync_id)) {
+			close_by_revision(l, w, c.id);
+			continue;
+		}
 		if (conflict_is_open(c.state))
 			l->figures.n_conflicts_open--;
 		else
 			l->memory->counts.n_decided--;
 		remove_record(w->kv, &c);
 	}
+	if (w->level >= LEVEL_JOURNAL)
+		dropped_follow(w);
 }
 
 static void count_decided(struct ledger *l, const struct kv *kv)
