@@ -93,8 +93,8 @@ struct group {
 	bool is_order_fixed;  /* it was refused in another one */
 	bool is_expanded;     /* and chains stand in their places */
 	size_t n_checked;     /* rows that apply/overwrite.c has looked at */
-	size_t n_recorded;    /* 1 + n_whole when the recorder checked it */
-	size_t orphans_at;    /* n_whole when a row lacked what it refers to */
+	uint64_t recorded_digest; /* of what the recorder has checked */
+	size_t orphans_at; /* n_whole when a row lacked what it refers to */
 };
 
 /* A row of the group, to be found by apply_row_digest. */

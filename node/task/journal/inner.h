@@ -57,6 +57,8 @@ int scope_begin(struct apply *a, Synod__Command__Repair *out, struct err *e);
 /* Reads them again, after the command was accepted. */
 void scope_read_baselines(struct apply *a);
 void scope_refresh(struct apply *a);
+/* Call before the writes of a group are chosen. */
+void scope_prepare_replay(struct apply *a);
 struct action scope_action(struct apply *a, const struct apply_row *rows,
 			   size_t n);
 /* May this row of the task's table be one that Synod did not write? */

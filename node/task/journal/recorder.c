@@ -397,20 +397,38 @@ static int prepare_survey(struct apply *a, struct err *e)
 	return survey_read(a, e);
 }
 
+/* A delete is left out if the group inserts its row again, but is written after
+ * all if the target rejects that insert. The group then needs another check. */
+static uint64_t digest_attempt(const struct apply *a, size_t n)
+{
+	uint64_t digest = a->group.n_whole + 1;
+
+	for (size_t i = 0; i < n; i++)
+		if (a->sent[i].change.op == CHANGE_DELETE)
+			digest += apply_row_digest(&a->sent[i]);
+	return digest;
+}
+
 int recorder_check(struct apply *a, size_t n, struct err *e)
 {
 	struct recorder *r = a->recorder;
 	int64_t wait_us = 0;
 
 	if (apply_has_book(a)) {
+		scope_prepare_replay(a);
 		for (size_t i = 0; i < n; i++)
 			a->sent[i].wants_replaced =
 				recorder_covers(a, &a->sent[i]);
 		return 0;
 	}
-	if (!r || a->group.n_recorded == a->group.n_whole + 1)
+	if (!r)
 		return 0;
-	a->group.n_recorded = a->group.n_whole + 1;
+	const uint64_t digest = digest_attempt(a, n);
+
+	if (a->group.recorded_digest == digest)
+		return 0;
+	a->group.recorded_digest = digest;
+	scope_prepare_replay(a);
 	choose_writes(a, n);
 	if (prepare_survey(a, e))
 		return e->code;

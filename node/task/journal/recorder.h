@@ -25,8 +25,8 @@ void recorder_fate(struct apply *a, const struct task_fate *fate);
  * go on, and should call again after *wait_us. ERR_LIMIT: the journal is full,
  * and an operator must decide. */
 int recorder_step(struct apply *a, int64_t *wait_us, struct err *e);
-/* Starts on the first n rows of apply.sent, once for each group. Returns as
- * recorder_step. */
+/* Starts on the first n rows of apply.sent, unless it has checked them already.
+ * Returns as recorder_step. */
 int recorder_check(struct apply *a, size_t n, struct err *e);
 /* An API is not read by the recorder. Its connector reads each record before
  * the write anyway, and offers those that it replaces (apply.await). These two

@@ -112,13 +112,16 @@ static void add_cut_over(struct scope_table *t, uint64_t index, uint32_t bucket)
 
 /* A cut-over from shadow mode or by a flag counts until its resynchronization
  * is written. The capture task ends that earlier, which outdates the result of
- * the last verification. */
+ * the last verification. Switching the table off again cancels it, but a
+ * lagging target still writes the changes in between. */
 static void read_guard(const struct kv *kv, const struct apply *a,
 		       const Synod__Definition__Table *table,
 		       struct scope_table *t)
 {
 	const uint32_t sync_id = task_sync(a->spec->id);
 	const uint64_t asked = resync_index(kv, a, table->id);
+	const bool is_switched_off = write_gate_is_closed(
+		catalog_table(a->spec->catalog, table->id));
 	uint64_t index = UINT64_MAX;
 	struct verification_table v;
 
@@ -128,7 +131,7 @@ static void read_guard(const struct kv *kv, const struct apply *a,
 		t->is_guarded && !is_verified_since(a, &v, &t->baseline)
 			? 0
 			: FLAG_BUCKETS;
-	if (!asked && a->upto >= v.stale_index)
+	if (!asked && !is_switched_off && a->upto >= v.stale_index)
 		return;
 	if (a->gate.period.from > v.result.begun_index)
 		add_cut_over(t, a->gate.period.from, 0);
@@ -373,6 +376,31 @@ void recorder_see(struct apply *a, const struct delivery *d)
 			    task_row_digest(d->change.table_id, d->change.key));
 }
 
+/* A row of a load or a resynchronization that is queued after a dead letter has
+ * not been checked, and may be replayed long after the guard has ended. */
+static void suspect_queued_rows(const struct kv *kv, void *arg)
+{
+	const struct apply *a = arg;
+	struct scope *s = &a->recorder->scope;
+	struct ledger_letter l = {0};
+
+	while (ledger_next_letter(kv, l.id + 1, &l)) {
+		const enum change_op op = change_op_of(l.change);
+
+		if (l.connection_id == apply_connection(a) && l.behind_id &&
+		    (op == CHANGE_READ || op == CHANGE_ABSENT) &&
+		    task_tables_find(&a->tables, l.table_id))
+			add_bounded(&s->suspected,
+				    task_row_digest(l.table_id, l.key));
+	}
+}
+
+void scope_prepare_replay(struct apply *a)
+{
+	if (a->recorder && a->group.n_replayed && !apply_sync(a)->is_two_way)
+		(void)a->ports->state(a->ports->ctx, suspect_queued_rows, a);
+}
+
 static size_t place_of(const struct apply *a, const struct apply_row *row)
 {
 	return (size_t)(row->table - a->tables.list);
@@ -426,9 +454,13 @@ bool scope_covers_row(const struct apply *a, const struct apply_row *row)
 	const struct scope_table *t = &s->tables[place_of(a, row)];
 	const enum change_op op = row->change.op;
 
-	if (op == CHANGE_MOVE || row->is_replay ||
+	if (op == CHANGE_MOVE ||
 	    (keyless_is(row->table->table) && op != CHANGE_TRUNCATE))
 		return false;
+	if (row->is_replay)
+		return !row->table->is_two_way &&
+		       scope_may_be_foreign(a, place_of(a, row),
+					    row->change.key);
 	if (op == CHANGE_SPAN || (row->kind == TXN_LOAD && row->is_authority))
 		return (t->is_locked ||
 			t->baseline.content != BASELINE_EMPTY) &&
@@ -457,8 +489,9 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 
 	if (scope_covers_row(a, row) || scope_may_adopt(a, row))
 		return true;
-	return row->change.op == CHANGE_DELETE && row->kind &&
-	       !row->table->is_two_way && a->spec->connector->read.find_by &&
+	return row->change.op == CHANGE_DELETE &&
+	       (row->kind || row->is_replay) && !row->table->is_two_way &&
+	       a->spec->connector->read.find_by &&
 	       (s->n_guarded || (s->suspected && map_count(s->suspected))) &&
 	       !keyless_is(row->table->table) &&
 	       !s->tables[place_of(a, row)].has_safe_deletes;
