@@ -20,6 +20,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/map.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gate.h"
@@ -110,6 +111,7 @@ void apply_free(struct apply *a)
 	large_free(&a->large);
 	overwrite_free(&a->overwrite);
 	free(a->overwrite.cascades.keys);
+	map_free(a->overwrite.replayed);
 	group_free(&a->group);
 	task_tables_free(&a->tables);
 	free(a->omits);

@@ -9,12 +9,15 @@
  * newer than the log. A side that is being resynchronized may also have made
  * its change without the row that is here, or send a row that was deleted here.
  * In the initial load the target may have a row that the rules of its columns
- * protect.
+ * protect. And an insert may meet a row that a cascade has deleted only on the
+ * inserting side.
  *
  * A transaction that is written in pieces cannot stop for a report. So all its
  * pieces are checked in a pass of their own, before the first is written. */
 #include <stdlib.h>
 
+#include "base/digest.h"
+#include "base/endian.h"
 #include "base/map.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/heal/doubt.h"
@@ -28,6 +31,7 @@ enum {
 	OVERWRITE_ECHO_US = 1000 * 1000,
 	OVERWRITE_REPEAT_US = 100 * 1000, /* between two empty transactions */
 	OVERWRITE_ROUNDS = 3, /* of reports; then a busy row is written */
+	OVERWRITE_REPLAYED_MAX = 100000, /* then all of them are forgotten */
 	/* So long after a row was omitted the target may lack that version. */
 	OVERWRITE_OMITTED_US = 60 * 1000 * 1000
 };
@@ -127,14 +131,16 @@ bool overwrite_has_any_doubt(struct overwrite_check *c)
 }
 
 /* -- which rows ------------------------------------------------------------ */
+static struct bytes key_of_digest(const uint64_t *digest)
+{
+	return (struct bytes){(const uint8_t *)digest, sizeof *digest};
+}
+
 static bool has_digest(const struct map *set, uint64_t digest)
 {
 	struct bytes unused;
 
-	return set &&
-	       map_get(set,
-		       (struct bytes){(const uint8_t *)&digest, sizeof digest},
-		       &unused);
+	return set && map_get(set, key_of_digest(&digest), &unused);
 }
 
 /* False: the set has it already. */
@@ -144,8 +150,7 @@ static bool add_digest(struct map **set, uint64_t digest)
 		return false;
 	if (!*set)
 		*set = map_new();
-	map_put(*set, (struct bytes){(const uint8_t *)&digest, sizeof digest},
-		(struct bytes){0});
+	map_put(*set, key_of_digest(&digest), (struct bytes){0});
 	return true;
 }
 
@@ -267,14 +272,61 @@ static bool is_blind_delete(struct overwrite_check *c,
 	return c->has_other_gap;
 }
 
+static uint64_t place_digest(const struct apply_row *row)
+{
+	return digest64_seed(&row->ordinal, sizeof row->ordinal, row->index);
+}
+
+/* Is it the first change of its row since a replay wrote that row? */
+static bool follows_replay(const struct overwrite *o,
+			   const struct apply_row *row)
+{
+	if (!o->replayed || row->is_replay)
+		return false;
+	const uint64_t digest = apply_row_digest(row);
+	struct bytes next;
+
+	return map_get(o->replayed, key_of_digest(&digest), &next) &&
+	       (!next.len || get_u64(next.data) == place_digest(row));
+}
+
+static void track_replay(struct apply *a, const struct apply_row *row)
+{
+	struct overwrite *o = &a->overwrite;
+	const bool is_replayed = row->is_replay && row->change.op == CHANGE_PUT;
+	uint8_t next[8];
+
+	if (a->spec->level < LEVEL_JOURNAL ||
+	    (!is_replayed && !follows_replay(o, row)))
+		return;
+	const uint64_t digest = apply_row_digest(row);
+
+	if (!o->replayed || map_count(o->replayed) > OVERWRITE_REPLAYED_MAX) {
+		map_free(o->replayed);
+		o->replayed = map_new();
+	}
+	put_u64(next, place_digest(row));
+	map_put(o->replayed, key_of_digest(&digest),
+		(struct bytes){next, is_replayed ? 0 : sizeof next});
+}
+
+/* While a child waited here for its parent, that parent's delete may have
+ * cascaded to it on the other sides. If one of them then uses the key again,
+ * this target has the last copy, and the ledger has forgotten the row. */
+static bool reuses_key(const struct apply *a, const struct apply_row *row)
+{
+	return row->is_insert && follows_replay(&a->overwrite, row);
+}
+
 enum doubt overwrite_doubt_of_row(struct overwrite_check *c,
 				  const struct apply_row *row)
 {
 	const enum doubt doubt = overwrite_doubt_of(c, row->change.table_id);
-	const bool is_known = row->index <= c->a->lost || may_revive(row) ||
-			      is_blind_delete(c, row) ||
-			      (is_healed(row) && (follows_question(c->a, row) ||
-						  do_gaps_overlap(c, row)));
+	const bool is_known =
+		row->index <= c->a->lost || may_revive(row) ||
+		is_blind_delete(c, row) || reuses_key(c->a, row) ||
+		(is_healed(row) &&
+		 (follows_question(c->a, row) || do_gaps_overlap(c, row)));
 
 	if (!is_known && is_healed(row) && doubt == DOUBT_SOURCE)
 		return c->is_capture_unproven ? DOUBT_UNPROVEN : DOUBT_NONE;
@@ -330,6 +382,7 @@ static void choose_rows(struct overwrite_check *c)
 		const struct apply_row *row = &g->rows[i];
 		const uint32_t id = row->change.table_id;
 
+		track_replay(c->a, row);
 		if (!is_chosen(c, i))
 			continue;
 		if (!c->probes) {

@@ -226,6 +226,8 @@ struct overwrite {
 	uint64_t truncate_index; /* the last TRUNCATE that waited for an echo */
 	int64_t truncate_us;     /* the end of that wait */
 	struct cascades cascades;
+	/* Rows that a replay has written, with their next change; or NULL. */
+	struct map *replayed;
 };
 
 /* -- apply/span.c: rows that stand in their source --------------------------
