@@ -86,9 +86,14 @@ sim_test(sim.product_switched_smoke LABEL unit
   COMMAND synod-sim-product --promise switched --seeds 20 --covered)
 sim_test(sim.product_flags LABEL sim
   COMMAND synod-sim-product --promise flags --seeds 400 --covered)
-sim_test(sim.product_lagging_seeds LABEL unit
+foreach(promise lagging switched flags)
+  sim_test(sim.product_${promise}_seeds LABEL unit
+    COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
+      ${here}/reconcile/${promise}_seeds.txt --promise=${promise})
+endforeach()
+sim_test(sim.product_unexcused_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
-    ${here}/reconcile/lagging_seeds.txt --promise=lagging)
+    ${here}/reconcile/unexcused_seeds.txt --reconcile --ceilings=0)
 set_tests_properties(sim.product PROPERTIES COST 120)
 sim_test(sim.product_night LABEL nightly
   COMMAND synod-sim-product --seeds 500000 --from 1000000

@@ -24,19 +24,9 @@ static bool has_uncaptured(const struct world *w)
 	       w->counts.swaps;
 }
 
-static bool has_old_job(const struct world *w)
-{
-	return w->counts.old_job_runs;
-}
-
-static bool has_flag_job(const struct world *w)
-{
-	return w->counts.flag_job_writes;
-}
-
 static bool has_edited_replica(const struct world *w)
 {
-	return has_uncaptured(w) && !has_old_job(w) && !has_flag_job(w);
+	return has_uncaptured(w) && !w->counts.old_job_runs;
 }
 
 static bool has_foreign_key(const struct world *w)
@@ -119,30 +109,19 @@ static const struct rule {
 		"change brought the row back. Nothing in the log says that "
 		"the row was deleted."},
 	[EXCUSE_CROSSED_CASCADE] = {
-		"crossed_cascade", has_cascade, 0.01, 3,
-		"A parent's delete cascaded to a concurrently written child, "
-		"and its other copies were replaced before a check found the "
-		"difference. The child may not be captured yet, so avoiding "
-		"this takes a locking read of each child table for every "
-		"deleted parent."},
+		"crossed_cascade", has_cascade, 0.006, 3,
+		"Avoidable: a parent's delete cascaded to a concurrently "
+		"written child, and the other sides then lost their copy or "
+		"dead letter, by a second cascade, a gap, a restart or a "
+		"restore of the cluster. The ledger knows no foreign keys, "
+		"and may get the child before the delete. Avoiding this "
+		"takes a locking read of each child table for every deleted "
+		"parent."},
 	[EXCUSE_REPLICA_WRITE] = {
 		"replica_write", has_edited_replica, 0.36, 10,
 		"An ordinary change replaced an edit of a replica, which is "
 		"not captured. Only reading every row before writing it "
 		"would detect this."},
-	[EXCUSE_OLD_JOB_WRITE] = {
-		"old_job_write", has_old_job, 0.015, 6,
-		"Avoidable: a lagging target applied the changes of a live "
-		"period after the sync had returned to shadow mode, and "
-		"replaced a row of the old job. It would have to read each "
-		"row of that backlog first, and would journal Synod's own "
-		"rows too."},
-	[EXCUSE_FLAG_JOB_WRITE] = {
-		"flag_job_write", has_flag_job, 0.08, 8,
-		"Under flags, a change replaced an uncaptured write outside "
-		"a cut-over, or its cascade deleted a row of the old job. "
-		"Avoiding this takes a read of every row and its children "
-		"before the write."},
 	[EXCUSE_REPLICA_RACE] = {
 		"replica_race", has_uncaptured, 0.002, 3,
 		"A replica was edited after a resynchronization had read the "
@@ -196,13 +175,13 @@ static const struct rule {
 		"The journal differs from the writers' record after changes "
 		"were missed. The log lacks the versions that would show who "
 		"saw what."},
-	[EXCUSE_CONFLICT_DROPPED] = {
-		"conflict_dropped", has_reload, 1.5, 12,
-		"Avoidable: a revision reloaded the table and dropped its "
-		"open conflicts, as its plan announces. Keeping them takes "
-		"no reads, but a new conflict state without a winner, and "
-		"the old table definition for as long as the journal has "
-		"them."},
+	[EXCUSE_CONFLICT_IN_RELOAD] = {
+		"conflict_in_reload", has_reload, 0.2, 8,
+		"Avoidable: a concurrent write was logged after a revision "
+		"had reloaded its table, so the ledger ignored it. The load "
+		"finds it only if no earlier change has overwritten it. "
+		"Avoiding this takes capturing and resolving the old table "
+		"until all sides have passed the revision."},
 	[EXCUSE_EXTRA_CONFLICT] = {
 		"extra_conflict", is_replication, 1.3, 100,
 		"After a dead letter or a manual resolution, consecutive "
@@ -228,13 +207,6 @@ static const struct rule {
 		"api_late_write", has_api, 0.07, 4,
 		"A delayed request without a guard overwrote an edit. The "
 		"API offers no way to reject it."},
-	[EXCUSE_API_BEFORE_LOAD] = {
-		"api_before_load", has_api, 0.002, 2,
-		"Avoidable: a change overwrote a record that a postponed "
-		"initial load had not read yet. Changes are applied in "
-		"order, so waiting for the load would stop all tables of the "
-		"sync on that API. The alternative is a read before each "
-		"write until the load ends."},
 	/* clang-format on */
 };
 

@@ -236,6 +236,7 @@ struct oracle {
 	uint64_t heads[KEYS];  /* uid of the newest version */
 	uint32_t makers[KEYS]; /* whose capture told it */
 	uint32_t maker;        /* of the batch at hand */
+	bool is_reloaded;      /* the table has a new ID by this entry */
 	bool is_blurred[KEYS]; /* a load took part */
 	bool is_dropped[KEYS]; /* after an excuse its history is unknown */
 	/* It was parked somewhere: when its letters are replayed nobody knows
@@ -365,8 +366,8 @@ static void judge_pair(struct oracle *o, uint64_t index, uint64_t head,
 	else if (is_there && !is_expected && o->w->api)
 		excuse_use(o->w, EXCUSE_API_EXTRA_CONFLICT, TABLE_REGISTER,
 			   key_value(c->key));
-	else if (is_expected && !is_there && o->w->counts.revisions)
-		drop_row(o, EXCUSE_CONFLICT_DROPPED, c->key);
+	else if (is_expected && !is_there && o->is_reloaded)
+		drop_row(o, EXCUSE_CONFLICT_IN_RELOAD, c->key);
 	else if (is_there != is_expected)
 		judge_mismatch(o, index, c->key,
 			       is_there ? "has a false conflict"
@@ -407,6 +408,12 @@ static void judge_resolve(struct oracle *o, const struct entry *e)
 	o->is_doubtful[key_number(c.key)] = true;
 }
 
+static bool is_reload(const Synod__Command__Command *c)
+{
+	return c->body_case == SYNOD__COMMAND__COMMAND__BODY_REVISION &&
+	       c->revision->base_revision;
+}
+
 static void judge_entry(struct oracle *o, uint64_t index)
 {
 	const struct entry *e = &o->w->log[index];
@@ -414,8 +421,10 @@ static void judge_entry(struct oracle *o, uint64_t index)
 	struct change_txn txn;
 	struct change c;
 
-	if (e->view.kind == COMMAND_OTHER && !e->is_refused && e->view.tree)
+	if (e->view.kind == COMMAND_OTHER && !e->is_refused && e->view.tree) {
 		judge_resolve(o, e);
+		o->is_reloaded |= is_reload(e->view.tree);
+	}
 	if (e->view.kind != COMMAND_BATCH || e->is_refused)
 		return;
 	change_reader_init(&r, (struct bytes){e->view.batch.changes.data,

@@ -14,6 +14,7 @@ enum {
 	CHILD = 4,
 	LINK_FIELD = 2,
 	OFF = 100,
+	JOB_WRITE = WRITE_IS_UNSEEN | WRITE_IS_OLD_JOB,
 };
 
 /* By the documented formula, computed with another SHA-256. */
@@ -219,10 +220,10 @@ static void run_old_job(struct world *w)
 	write.after.link = s->now.rows[PARENT][link].uid ? link : 0;
 	if (deletes)
 		write.after = (struct tuple){
-			.tombstone = oracle_write(
-				s, t, &write, WRITE_DELETES | WRITE_IS_UNSEEN)};
+			.tombstone = oracle_write(s, t, &write,
+						  WRITE_DELETES | JOB_WRITE)};
 	else if (owns_row)
-		write.after.uid = oracle_write(s, t, &write, WRITE_IS_UNSEEN);
+		write.after.uid = oracle_write(s, t, &write, JOB_WRITE);
 	else
 		alarm_note_cause(w, id, key, ALARM_UNCAPTURED);
 	world_trace(w, "JOB at %u: row %u/%u uid %u link %u", s->id, id, key,

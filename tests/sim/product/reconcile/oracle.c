@@ -29,6 +29,8 @@ uint32_t oracle_write(const struct server *s, const struct transaction *t,
 		.stamp_us = t->stamp_us,
 		.is_delete = flags & WRITE_DELETES,
 		.is_unseen = flags & WRITE_IS_UNSEEN,
+		.is_of_old_job = (flags & WRITE_IS_OLD_JOB) ||
+				 s->w->scenario->promise == PROMISE_SWITCHED,
 		.is_hidden = flags & WRITE_IS_CASCADE,
 		.is_unpublished = s->is_unpublished[write->table_id]};
 	if ((flags & WRITE_IS_UNSEEN) || s->is_unpublished[write->table_id])
@@ -75,13 +77,6 @@ static bool is_newer_than(const struct world *w, const struct version *v,
 	       w->log[row->index].at_us + world_wall(w) - w->now_us;
 }
 
-static enum excuse excuse_for_change(const struct scenario *s)
-{
-	if (s->promise == PROMISE_FLAGS)
-		return EXCUSE_FLAG_JOB_WRITE;
-	return s->promise ? EXCUSE_OLD_JOB_WRITE : EXCUSE_REPLICA_WRITE;
-}
-
 /* What replaces a row that the group does not name is a cascade or a TRUNCATE.
  */
 static enum excuse excuse_on_replica(const struct world *w,
@@ -99,7 +94,8 @@ static enum excuse excuse_on_replica(const struct world *w,
 			continue;
 		if (row->kind != TXN_HEAL && row->kind != TXN_RESTORE &&
 		    row->kind != TXN_LOAD)
-			return excuse_for_change(w->scenario);
+			return v->is_of_old_job ? EXCUSE_NONE
+						: EXCUSE_REPLICA_WRITE;
 		if (is_newer_than(w, v, row))
 			return EXCUSE_REPLICA_RACE;
 	}

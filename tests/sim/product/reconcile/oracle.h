@@ -31,6 +31,7 @@ struct version {
 	bool is_delete;
 	bool is_unseen;      /* no stream shows it, and nothing hints at it */
 	bool is_hidden;      /* a cascade that the binlog omits */
+	bool is_of_old_job;  /* on a replica: written while Synod was off */
 	bool is_logged;      /* it has reached the change log */
 	bool is_overwritten; /* by a replicated change, while unseen */
 	bool is_replaced;    /* by an apply task, on its own server */
@@ -53,7 +54,12 @@ struct oracle {
 	uint64_t blocked_index[WORLD_TABLES + 1][SERVER_KEYS + 1];
 };
 
-enum { WRITE_DELETES = 1, WRITE_IS_UNSEEN = 2, WRITE_IS_CASCADE = 4 };
+enum {
+	WRITE_DELETES = 1,
+	WRITE_IS_UNSEEN = 2,
+	WRITE_IS_CASCADE = 4,
+	WRITE_IS_OLD_JOB = 8
+};
 /* A user is about to make this write. Returns its uid. */
 uint32_t oracle_write(const struct server *s, const struct transaction *t,
 		      const struct write *write, unsigned flags);
