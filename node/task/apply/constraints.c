@@ -318,3 +318,15 @@ int constraints_read(struct constraints *c, struct apply *a, struct err *e)
 	c->read_us = apply_now(a);
 	return 0;
 }
+
+void constraints_refresh(struct constraints *c, struct apply *a)
+{
+	enum { PAUSE_PER_READ = 20 };
+	const int64_t from_us = apply_now(a);
+	struct err e = {0};
+
+	if (from_us < c->refresh_us)
+		return;
+	(void)constraints_read(c, a, &e);
+	c->refresh_us = from_us + PAUSE_PER_READ * (apply_now(a) - from_us);
+}

@@ -13,11 +13,15 @@ struct constraints {
 	bool *needs_deletes;
 	struct arena arena;
 	int64_t read_us;
+	int64_t refresh_us; /* constraints_refresh does nothing until then */
 };
 
 /* Reads them from the open target, unless that was done a moment ago. After an
  * error there are no tables. */
 int constraints_read(struct constraints *c, struct apply *a, struct err *e);
+/* For a caller that can do with old constraints or none: reads them only so
+ * often that this takes a small share of the task's time, also if it fails. */
+void constraints_refresh(struct constraints *c, struct apply *a);
 void constraints_clear(struct constraints *c);
 
 #endif

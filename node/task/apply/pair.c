@@ -193,7 +193,6 @@ static bool may_release_value(struct puts *x, size_t at, size_t last)
 	struct apply *a = x->a;
 	struct constraints *c = &a->net.constraints;
 	const size_t table = place_of_table(x, at);
-	struct err e = {0};
 
 	if (last <= at + 2 || a->rebuild.n_open ||
 	    !a->spec->connector->apply.referrers || table >= a->tables.n ||
@@ -203,7 +202,7 @@ static bool may_release_value(struct puts *x, size_t at, size_t last)
 	 * SQLite file against that connection. */
 	if (!x->has_read_constraints && a->net.phase == NET_OFF &&
 	    !(a->large.has_begun && a->spec->connector->kind == NATIVE_SQLITE))
-		(void)constraints_read(c, a, &e);
+		constraints_refresh(c, a);
 	x->has_read_constraints = true;
 	return c->tables && affects_unique_values(c, table);
 }
