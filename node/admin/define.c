@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "cluster/core/command.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/revision.h"
 #include "node/admin/admin.h"
 #include "node/admin/backlog.h"
@@ -32,6 +33,8 @@ struct plan_job {
 	Synod__Definition__Definition *current; /* NULL: none */
 	uint32_t *draining_ids;                 /* as in define_env */
 	size_t n_draining;
+	const Synod__Definition__Side **uncleared; /* likewise */
+	size_t n_uncleared, uncleared_cap;
 	char cluster[2 * CONTROL_ID_BYTES + 1];
 	/* What came out. */
 	struct define_plan plan;
@@ -56,6 +59,7 @@ static void free_plan_job(struct plan_job *j)
 	if (j->current)
 		protobuf_c_message_free_unpacked(&j->current->base, NULL);
 	free(j->draining_ids);
+	free(j->uncleared);
 	backlog_free(j->backlog);
 	define_plan_clear(&j->plan);
 	admin_test_free(j->test);
@@ -87,6 +91,21 @@ static void find_draining(struct plan_job *j)
 
 /* -- on the definer -------------------------------------------------------- */
 
+static void find_uncleared(const struct kv *kv, struct plan_job *j,
+			   const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Side *s = t->sides[i];
+		const struct ledger_copy copy = {t->id, s->connection_id, 0};
+
+		if (s->n_cleared == 0 || ledger_copy_sight(kv, copy).is_cleared)
+			continue;
+		j->uncleared = mem_room(j->uncleared, j->n_uncleared,
+					&j->uncleared_cap, sizeof(void *));
+		j->uncleared[j->n_uncleared++] = s;
+	}
+}
+
 static void read_cluster(const struct kv *kv, void *ctx)
 {
 	struct plan_job *j = ctx;
@@ -95,6 +114,10 @@ static void read_cluster(const struct kv *kv, void *ctx)
 	if (!control_cluster(kv, &cluster))
 		return;
 	j->level = control_level(kv);
+	j->n_uncleared = 0;
+	for (size_t i = 0; j->current && i < j->current->n_syncs; i++)
+		for (size_t t = 0; t < j->current->syncs[i]->n_tables; t++)
+			find_uncleared(kv, j, j->current->syncs[i]->tables[t]);
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
 		snprintf(j->cluster + 2 * i, 3, "%02x", cluster.origin_id[i]);
 }
@@ -215,6 +238,8 @@ static void run_plan(struct job *job)
 		stocktaking_port(j->stocktaking);
 	env.inventories = &inventories;
 	env.level = j->level;
+	env.uncleared = j->uncleared;
+	env.n_uncleared = j->n_uncleared;
 	config_problems_init(&j->problems);
 	struct define_text *d = define_read_for(
 		j->current, (struct bytes){(const uint8_t *)text, strlen(text)},

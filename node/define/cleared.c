@@ -131,6 +131,20 @@ static void clear_column(const struct heir *h, size_t field)
 	}
 }
 
+/* An earlier plan promised to clear these columns, and that is still due. */
+static void keep_pending_columns(const struct heir *h)
+{
+	const struct define_env *env = h->c->env;
+	bool is_pending = false;
+
+	for (size_t i = 0; i < env->n_uncleared; i++)
+		is_pending |= env->uncleared[i] == h->old;
+	for (size_t i = 0; is_pending && i < h->old->n_cleared; i++)
+		if (!is_synced(h, h->old->cleared[i]))
+			h->side->cleared[h->side->n_cleared++] =
+				h->old->cleared[i];
+}
+
 static void clear_copies(struct heir *h)
 {
 	for (size_t i = 1; i < h->table->n_sides; i++) {
@@ -139,7 +153,9 @@ static void clear_copies(struct heir *h)
 		if (!h->old || h->old->is_source || h->side->n_cleared)
 			continue;
 		h->side->cleared = arena_alloc(
-			h->c->arena, h->old->n_columns * sizeof(char *));
+			h->c->arena, (h->old->n_columns + h->old->n_cleared) *
+					     sizeof(char *));
+		keep_pending_columns(h);
 		for (size_t j = 0; j < h->old->n_columns; j++)
 			clear_column(h, j);
 	}

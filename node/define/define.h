@@ -101,6 +101,9 @@ struct define_env {
 	/* Its syncs in shadow mode that still write earlier changes. */
 	const uint32_t *draining_ids;
 	size_t n_draining;
+	/* Its targets that have not cleared their removed columns yet. */
+	const Synod__Definition__Side *const *uncleared;
+	size_t n_uncleared;
 	bool prune;       /* what the text does not name goes; else it stays */
 	bool creates;     /* what a side lacks shall be made there */
 	bool tells_pairs; /* define_plan.pairs */

@@ -107,6 +107,20 @@ class Causes(JournalStory):
         found, _ = self.remove_column(", where: { a: id < 2 }")
         self.assertEqual(found, {"1": None, "2": None, "9": None})
 
+    def test_short_second_reload_still_clears_the_column(self):
+        a, b = self.start(Sqlite, Sqlite)
+        fill(a, [1], "private")
+        for side in (a, b):
+            side.sql("ALTER TABLE item ADD phone text")
+        self.define("[item]")
+        self.wait_equal(lambda: len(rows(b)), 1)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        for columns in ("name", "name, phone"):
+            self.cluster.apply(self.text(SYNC + f"[{{ table: item, except: [{columns}] }}]"),
+                               wait=False)
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_equal(lambda: rows(b), {"1": None})
+
     def test_truncation_outlasts_a_restart(self):
         a, b = self.start(Postgres, Sqlite)
         b.sql("ALTER TABLE item ADD parent integer REFERENCES item (id)")
