@@ -72,6 +72,9 @@ struct order {
 	bool is_rekeyed_own; /* It moved a record that Synod has written. */
 	/* It waits until job.n_released reaches this; 0: it offered nothing. */
 	size_t offer;
+	uint64_t offer_digest;
+	unsigned n_offers;
+	bool is_offer_confirmed;  /* by the read that followed it */
 	bool is_file_checked;     /* An update has the file of the record. */
 	bool is_alone;            /* as service_write.is_alone */
 	bool has_only_transition; /* An update has sent its other fields. */

@@ -1,13 +1,18 @@
 #include "connectors/clerk/replaced.h"
 
+#include "base/digest.h"
 #include "proto/level.h"
+
+/* A record that differs at every read is written after so many offers. */
+enum { OFFERS_MAX = 3 };
 
 static const struct value absent = {.state = VALUE_ABSENT};
 
 bool clerk_replaced_is_wanted(const struct clerk *c, const struct order *o,
 			      const struct clerk_entry *entry)
 {
-	if (c->setup.level < LEVEL_JOURNAL || !o->table || o->offer ||
+	if (c->setup.level < LEVEL_JOURNAL || !o->table ||
+	    o->is_offer_confirmed || o->n_offers == OFFERS_MAX ||
 	    o->was_created || o->inherited || entry->is_unfinished)
 		return false;
 	if (o->wants_replaced)
@@ -76,6 +81,17 @@ void clerk_replaced_offer(struct clerk *c, struct order *o,
 					   .values = values,
 					   .before = is_sent ? before : NULL,
 					   .n_values = (uint32_t)n});
+	const uint64_t digest =
+		digest64(offer.existing.data, offer.existing.len);
+
+	/* A user may have edited the record while the order waited. */
+	if (o->offer && o->offer_digest == digest) {
+		o->is_offer_confirmed = true;
+		value_buf_free(&offer.existing);
+		return;
+	}
+	o->offer_digest = digest;
+	o->n_offers++;
 	clerk_tray_offer(c->tray, job, &offer);
 	o->offer = ++job->n_offered;
 	o->state = ORDER_WAITS;

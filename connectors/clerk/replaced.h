@@ -9,7 +9,8 @@
 /* Must the order offer the entry's record before it changes it? */
 bool clerk_replaced_is_wanted(const struct clerk *c, const struct order *o,
 			      const struct clerk_entry *entry);
-/* Makes the order wait, unless it changes no column. is_sent has one element
+/* Makes the order wait, unless it changes no column or has offered the same
+ * values before. is_sent has one element
  * for each field, and is NULL for a delete.
  *
  * The offer is a PATCH. For an update it has the resulting row with the old

@@ -24,7 +24,7 @@ class People(MockApi):
 
     def __init__(self, story):
         self.records = {}
-        self.before_update = lambda: None
+        self.before_get = self.before_update = lambda: None
         self.full_listings_left = math.inf
         super().__init__(story)
 
@@ -48,6 +48,7 @@ class People(MockApi):
 
     @route("GET", r"/people/(\w+)")
     def get(self, request, login):
+        self.before_get()
         return self.records.get(login) or Response(404)
 
     @route("POST", "/people")
@@ -117,6 +118,19 @@ class Overwrites(Story):
         self.assertLessEqual(earlier.count("GET /people/a"), 3)  # to map, journal and write it
         self.undo(1)
         self.wait_equal(self.api.names, {**REAL, "d": "new"})
+
+    def test_short_edit_while_the_write_waits(self):
+        def edit_once_journaled():
+            if self.api.records["a"]["name"] == "real" and self.journal():
+                self.api.records["a"]["name"] = "edited"
+
+        self.api.before_get = edit_once_journaled
+        self.load(self.text())
+        self.api.before_get = lambda: None
+        entry, = self.journal()
+        self.assertIn("edited", str(self.cluster.ctl("reconcile", "journal", str(entry["id"]))))
+        self.cluster.run("reconcile", "undo", str(entry["id"]), "--yes")
+        self.wait_equal(lambda: self.api.names()["a"], "edited")
 
     def test_short_adopted_records(self):
         text = self.text(**MATCHED)
