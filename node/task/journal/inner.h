@@ -45,6 +45,8 @@ struct scope {
 	/* Sets of row digests; NULL if empty. The rows of guarded tables that
 	 * need no further check, and other rows that need one. */
 	struct map *cleared, *suspected;
+	uint64_t
+		letter_id; /* the last one that scope_prepare_replay has read */
 	/* In a bidirectional sync, resolutions are checked while the target has
 	 * a gap, and until this time. */
 	bool has_gap;

@@ -45,6 +45,7 @@ void recorder_open(struct apply *a)
 	recorder_close(a);
 	map_free(r->scope.cleared);
 	r->scope.cleared = NULL;
+	r->scope.letter_id = 0;
 	free(r->scope.tables);
 	r->scope.tables = mem_zero(a->tables.n + 1, sizeof *r->scope.tables);
 	r->adopts = k->read.find_adopted && option_find(&options, "match");

@@ -384,9 +384,10 @@ static void suspect_queued_rows(const struct kv *kv, void *arg)
 	struct scope *s = &a->recorder->scope;
 	struct ledger_letter l = {0};
 
-	while (ledger_next_letter(kv, l.id + 1, &l)) {
+	while (ledger_next_letter(kv, s->letter_id + 1, &l)) {
 		const enum change_op op = change_op_of(l.change);
 
+		s->letter_id = l.id;
 		if (l.connection_id == apply_connection(a) && l.behind_id &&
 		    (op == CHANGE_READ || op == CHANGE_ABSENT) &&
 		    task_tables_find(&a->tables, l.table_id))
