@@ -747,6 +747,18 @@ static void test_automatic_actions_spare_recent_entries(void **state)
 	assert_int_equal(fill_on_day(r, 13, resync), FITTING_ROWS);
 }
 
+static void test_many_automatic_repairs_spare_a_recent_load(void **state)
+{
+	struct rig *r = *state;
+	struct repair_record record = {.id = 1, .cause = REPAIR_CAUSE_LOAD};
+
+	repair_journal_add(&r->kv, &record);
+	for (uint64_t id = 2; id <= LIMIT_REPAIRS + 1; id++)
+		repair_journal_add(&r->kv, &(struct repair_record){.id = id});
+	assert_true(repair_journal_get(&r->kv, 1, &record));
+	assert_false(repair_journal_get(&r->kv, 2, &record));
+}
+
 static void test_undo_evicts_only_undone_rows(void **state)
 {
 	struct rig *r = *state;
@@ -789,6 +801,7 @@ int main(void)
 		TEST(test_second_undo_does_not_hide_the_first),
 		TEST(test_never_refuses_a_repair_but_not_an_undo),
 		TEST(test_automatic_actions_spare_recent_entries),
+		TEST(test_many_automatic_repairs_spare_a_recent_load),
 		TEST(test_undo_evicts_only_undone_rows),
 		TEST(test_oldest_repairs_make_room),
 		TEST(test_repair_that_fills_the_journal_stops),

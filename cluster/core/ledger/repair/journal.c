@@ -465,11 +465,13 @@ static bool shrink_oldest(const struct kv *kv, struct journal_usage *u,
 void repair_journal_add(const struct kv *kv, const struct repair_record *r)
 {
 	struct journal_usage u = read_usage(kv);
+	struct eviction sparing = {.writer = r, .spares_protected = true};
 
 	repair_journal_put(kv, r);
 	u.n_repairs++;
 	for (int i = 0; i < EVICT_ROWS_MAX && u.n_repairs > LIMIT_REPAIRS; i++)
-		if (!shrink_oldest(kv, &u, &(struct eviction){.writer = r}))
+		if (!shrink_oldest(kv, &u, &sparing) &&
+		    !shrink_oldest(kv, &u, &(struct eviction){.writer = r}))
 			break;
 	write_usage(kv, &u);
 }
