@@ -84,9 +84,12 @@ static const char *const count_keys[] = {
 			 "DATABASE()",
 };
 static const char *const odd_length[] = {
-	[SIDE_SQLITE] = "SELECT length(\"a b\") FROM \"Odd one\"",
-	[SIDE_POSTGRES] = "SELECT length(\"a b\") FROM \"Odd one\"",
-	[SIDE_MARIADB] = "SELECT length(`a b`) FROM `Odd one`",
+	[SIDE_SQLITE] =
+		"SELECT coalesce(sum(length(\"a b\")), 0) FROM \"Odd one\"",
+	[SIDE_POSTGRES] =
+		"SELECT coalesce(sum(length(\"a b\")), 0) FROM \"Odd one\"",
+	[SIDE_MARIADB] =
+		"SELECT coalesce(sum(length(`a b`)), 0) FROM `Odd one`",
 };
 
 static void try_pair(enum side_kind from, enum side_kind into)

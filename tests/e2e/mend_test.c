@@ -432,9 +432,11 @@ static void test_deletes_stay_as_long_as_they_are_kept(void **state)
 	link_once(&r.a, "TRUNCATE cust;"
 			"INSERT INTO cust VALUES (200, 0, NULL)");
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 510);
-	link_once(&r.b, "DELETE FROM cust WHERE id = 200; VACUUM");
+	/* Row 200 may not have been read back yet, but a new first row is
+	 * always noticed. The source no longer has row 1. */
+	link_once(&r.b, "DELETE FROM cust WHERE id IN (1, 200)");
 	acts_wait_event(&r.stage, "copy_mended");
-	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 510);
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 509);
 
 	rig_define(&r, PLAIN);
 	rig_wait_equal(&r, ROWS);

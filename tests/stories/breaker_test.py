@@ -256,8 +256,11 @@ class BreakerStory(Story):
         self.begin(["retry: { max: 200ms }",
                     "breaker: { open_after: 1, probe: 200ms,",
                     "  fallback: { behind: 100ms } }"])
+        self.wait_equal(lambda: self.show("tables")[0]["state"], "followed")
         self.write()
         self.wait_level()
+        # A target that loses its first commit is resynchronized, and has no backlog.
+        self.copy.sql("CHECKPOINT")
         n_events = len(self.event_types("fallback_"))
         self.server.crash()
         self.write()

@@ -127,15 +127,22 @@ static void test_copy_names_the_rows_that_are_refused(void **state)
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_READ, i, i == 123 ? "bad" : "known");
-	sink_add_values(&w, 1, CHANGE_READ, nul, 2);
-	sink_refuse(&w, true, 2);
+	sink_refuse(&w, true, 1);
 	assert_int_equal(sink.rejects.list[0].row, 123);
-	assert_int_equal(sink.rejects.list[1].row, MANY);
 	assert_non_null(strstr(sink.rejects.list[0].text, "check constraint"));
-	assert_non_null(strstr(sink.rejects.list[1].text, "NUL"));
+
+	/* In a group of its own, because a slow target names only the first. */
+	sink_reopen(11);
+	sink_begin(&w);
+	for (int i = 0; i < MANY; i++)
+		sink_add(&w, CHANGE_READ, i, "known");
+	sink_add_values(&w, 1, CHANGE_READ, nul, 2);
+	sink_refuse(&w, true, 1);
+	assert_int_equal(sink.rejects.list[0].row, MANY);
+	assert_non_null(strstr(sink.rejects.list[0].text, "NUL"));
 
 	/* What only the commit says. */
-	sink_reopen(11);
+	sink_reopen(12);
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_READ, i, i == 77 ? "unknown" : "known");
