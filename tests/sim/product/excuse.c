@@ -109,14 +109,15 @@ static const struct rule {
 		"change brought the row back. Nothing in the log says that "
 		"the row was deleted."},
 	[EXCUSE_CROSSED_CASCADE] = {
-		"crossed_cascade", has_cascade, 0.006, 3,
+		"crossed_cascade", has_cascade, 0.004, 3,
 		"Avoidable: a parent's delete cascaded to a concurrently "
 		"written child, and the other sides then lost their copy or "
 		"dead letter, by a second cascade, a gap, a restart or a "
 		"restore of the cluster. The ledger knows no foreign keys, "
 		"and may get the child before the delete. Avoiding this "
 		"takes a locking read of each child table for every deleted "
-		"parent."},
+		"parent, which would block the application until the journal "
+		"is committed. A read without locks leaves some cases."},
 	[EXCUSE_REPLICA_WRITE] = {
 		"replica_write", has_edited_replica, 0.36, 10,
 		"An ordinary change replaced an edit of a replica, which is "
