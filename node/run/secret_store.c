@@ -171,11 +171,16 @@ static void finish_update(struct secret_store *s, struct secret_update *u,
 static void on_update_decided(void *room, void *ctx, int code, uint64_t index)
 {
 	struct secret_store *s = room;
+	struct secret_update *u = ctx;
 
-	(void)index;
+	/* Without an index, the state machine has not refused the update. It
+	 * did not reach the log, because the leader changed or there was none.
+	 */
+	if (code == ERR_REFUSED && !index && u->is_conditional)
+		code = ERR_NO_LEADER;
 	s->is_proposing = false;
 	s->decided_us = ground_now_us(s->ground);
-	finish_update(s, ctx, code, deeds_refusal(s->ground));
+	finish_update(s, u, code, deeds_refusal(s->ground));
 }
 
 static int propose_update(struct secret_store *s, struct secret_update *u,

@@ -334,6 +334,27 @@ class Mock(LoginStory):
         self.check_flow()
         self.assertEqual(self.provider.n_refused, 0)
 
+    def test_a_new_token_survives_the_loss_of_the_leader(self):
+        self.start_sync(3)
+        owner = self.cluster.owner("api/capture")
+
+        def other_leader():
+            name = next((node["name"] for node in self.cluster.ctl("node", "list")["result"]
+                         if node["state"] == "leader"), None)
+            if name != owner:
+                return name
+            self.cluster.run("node", "transfer-leader", "-y")
+            return None
+        leader = wait_until(other_leader, "another node to lead")
+        self.check_flow()
+        # The owner forwards the new token to a leader that never appends it.
+        process = self.cluster.processes.pop(leader)
+        self.addCleanup(process.kill)
+        self.interrupt_refresh(lambda: process.send_signal(signal.SIGSTOP))
+        self.provider.expire()
+        self.check_flow()
+        self.assertEqual(self.provider.n_refused, 0)
+
     def test_a_revoked_grant_resumes_after_a_login(self):
         self.start_sync(1)
         self.provider.faults.once("fail_before", "/token")
