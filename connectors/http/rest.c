@@ -123,6 +123,7 @@ bool rest_is_contention(struct bytes body)
 		"exceptions.LockError",              /* Odoo */
 		"RCRD_HAS_BEEN_CHANGED",             /* NetSuite */
 		"Record has been changed",           /* its message */
+		"code on party must be unique",      /* Tryton assigns it. */
 		"deadlock", /* This and the rest come from SQL databases. */
 		"lock wait timeout",
 		"could not obtain lock",

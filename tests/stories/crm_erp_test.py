@@ -316,6 +316,15 @@ class CrmErp(Story):
         order, = self.erp.api.live("salesOrder")
         self.assertEqual(order["currency"], {"id": "4"})
 
+    def test_concurrent_customers_real_tryton(self):
+        """On SQLite, Tryton can give concurrent creates the same party code."""
+        self.prepare(SalesforceSide, TrytonSide)
+        for i in range(16):
+            self.win(self.add_deal(self.add_account(f"Firm {i}"), 1))
+        self.start()
+        self.wait_in_sync()
+        self.wait_equal(self.cluster.dead_letters, [])
+
     def run_with_faults(self, crm, erp):
         self.prepare(crm, erp, nodes=3)
         self.erp.add_customer("Walk-in")
