@@ -99,6 +99,7 @@ synod_room(synod_task
     journal/recorder.c
     journal/scope.c
     journal/survey.c
+    journal/truncate.c
     reconcile/alike.c
     reconcile/background.c
     reconcile/barrier.c

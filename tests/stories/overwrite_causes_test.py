@@ -24,6 +24,92 @@ class JournalStory(PlanStory):
             self.cluster.ctl("reconcile", "undo", str(entry["id"]), "--yes")
 
 
+class Truncates(JournalStory):
+    def verify(self, tables):
+        self.define(tables)
+        self.assertEqual(self.cluster.run("reconcile", "run", "s").returncode, 6)
+        # A task that starts reads that result before it writes.
+        self.cluster.restart("n1")
+        self.cluster.wait_ready()
+
+    def counts(self):
+        return [sum(e[what] for e in self.journal()) for what in ("updated", "deleted")]
+
+    def truncate(self, target, n_refilled):
+        a, b = self.start(Postgres, target)
+        for db in a, b:
+            fill(db, range(100, 600), "same")
+        fill(b, [1, 9001, 9002], "own")
+        self.verify("[item]")
+        for night in "first", "second":
+            a.sql("BEGIN; TRUNCATE item; INSERT INTO item "
+                  f"SELECT g, '{night}' FROM generate_series(1, {n_refilled}) g; COMMIT")
+            self.wait_same(a, b)
+            self.assertEqual(self.counts(), [1, 2] if n_refilled else [0, 3])
+        self.cluster.ctl("reconcile", "undo", str(self.journal()[0]["id"]), "--yes", "--force")
+        self.assertEqual(rows(b), {**rows(a), "1": "own", "9001": "own", "9002": "own"})
+
+    def test_short_truncate(self):
+        self.truncate(Postgres, 0)
+
+    def test_short_truncate_and_refill(self):
+        self.truncate(Sqlite, 300)
+
+    def test_truncate_and_large_refill(self):
+        self.truncate(Postgres, 9000)
+
+    def test_truncate_after_a_new_column(self):
+        a, b = self.start(Postgres, Sqlite)
+        for db in a, b:
+            fill(db, range(5), "same")
+        fill(b, [7], "own")
+        for db in a, b:
+            db.sql("ALTER TABLE item ADD size integer")
+        a.sql("UPDATE item SET size = 1")
+        self.verify("[{ table: item, fields: [name] }]")
+        self.verify("[{ table: item, fields: [name, size] }]")
+        a.sql("TRUNCATE item")
+        self.wait_same(a, b)
+        self.assertEqual(self.counts()[1], 1)
+
+    def test_truncate_cascades(self):
+        """Only `part` has its foreign key at the source too."""
+        a, b = self.start(Postgres, Postgres)
+        actions = {"part": "CASCADE", "note": "CASCADE", "ticket": "SET NULL"}
+        for db in a, b:
+            fill(db, range(50), "same")
+            for table, action in actions.items():
+                key = f"REFERENCES item ON DELETE {action}" if db is b or table == "part" else ""
+                db.sql(f"CREATE TABLE {table} (id integer PRIMARY KEY, name integer {key})")
+            fill(db, range(5), 3, "part")
+        for table in actions:
+            b.sql(f"INSERT INTO {table} VALUES (7, 3), (8, NULL)")
+        self.verify("[item, part, note, ticket]")
+        a.sql("TRUNCATE item CASCADE")
+        self.wait_same(a, b)
+        self.assertEqual(self.counts(), [1, 3])
+        fill(a, [3], "again")
+        self.wait_same(a, b)
+        self.undo_all()
+        for table in actions:
+            self.assertEqual((len(rows(b, table)), rows(b, table)["7"]), (2, "3"))
+
+    def test_truncate_without_a_key(self):
+        """Only a cut-over accepts such a target, and it has removed and journaled its own rows."""
+        a, b = self.start(Postgres, Postgres)
+        for db in a, b:
+            db.sql("ALTER TABLE item DROP CONSTRAINT item_pkey, REPLICA IDENTITY FULL")
+            fill(db, range(5), "same")
+        fill(b, [7], "own")
+        self.define("[item], mode: shadow")
+        self.define("[item]")
+        self.wait_same(a, b)
+        a.sql("TRUNCATE item")
+        self.wait_same(a, b)
+        self.undo_all()
+        self.assertEqual(rows(b), {"7": "own"})
+
+
 class Causes(JournalStory):
     def raise_flag(self, flag):
         a, b = self.start(Sqlite, Sqlite)

@@ -230,12 +230,17 @@ static void check_write(struct apply *a, struct survey_table *t,
 					  ? values || is_delete(write)
 					  : values && wants_insert(a, write);
 
+	if (write->ordinal == CASCADED_ORDINAL && old->values &&
+	    !truncate_reaches(a->recorder, t, old, &values))
+		return;
 	if (is_journaled &&
 	    (scope_covers_row(a, write) || scope_may_adopt(a, write)))
 		a->recorder->collector.has_foreign_rows = true;
 	if (is_journaled)
 		add_row(a, t, *old, values);
-	scope_checked(a, write, is_journaled);
+	/* The row may survive a cascade, and is then still not Synod's. */
+	if (write->ordinal != CASCADED_ORDINAL || !old->values)
+		scope_checked(a, write, is_journaled);
 }
 
 /* Sets olds, one for each write. False: a row was found under another spelling
@@ -636,10 +641,12 @@ void collect_clear(struct apply *a)
 	value_buf_free(&c->parent);
 	arena_free(&c->scratch);
 	arena_free(&c->images);
+	arena_free(&c->keys);
 	free(c->writes);
 	free(c->found);
 	free(c->rows);
 	*c = (struct collector){.n_keys_max = READ_KEYS_FIRST};
 	arena_init(&c->scratch, 65536);
 	arena_init(&c->images, 65536);
+	arena_init(&c->keys, 4096);
 }

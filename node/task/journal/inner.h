@@ -43,7 +43,8 @@ struct scope {
 	int64_t refresh_us;
 	int64_t retry_us; /* when baselines are reported again; or 0 */
 	/* Sets of row digests; NULL if empty. The rows of guarded tables that
-	 * need no further check, and other rows that need one. */
+	 * need no further check, and other rows that need one. The value of a
+	 * row that a verification has listed is its table ID and its key. */
 	struct map *cleared, *suspected;
 	uint64_t
 		letter_id; /* the last one that scope_prepare_replay has read */
@@ -70,6 +71,10 @@ bool scope_may_be_foreign(const struct apply *a, size_t place,
 bool scope_covers_row(const struct apply *a, const struct apply_row *row);
 /* May the write adopt a record without a key? */
 bool scope_may_adopt(const struct apply *a, const struct apply_row *row);
+/* The next unchecked row that a verification has listed. *at starts empty, and
+ * is lent like the key. Returns the row's table, or NULL at the end. */
+const struct connector_table *
+scope_next_suspect(const struct apply *a, struct bytes *at, struct bytes *key);
 /* The survey was read. */
 void scope_follow_edges(struct apply *a);
 /* The row was checked, and was journaled or not. */
@@ -86,6 +91,8 @@ struct survey_table {
 	struct bytes packed;         /* of the layout; empty until it is sent */
 	uint32_t n_written;          /* leading fields that Synod writes */
 	uint32_t n_updated; /* with those that the database then sets */
+	/* By the current group: directly, and also through cascades. */
+	bool is_truncated, is_emptied;
 };
 
 /* A foreign key that deletes or changes rows when their parent is deleted, or
@@ -150,6 +157,7 @@ struct collector {
 	struct apply_row *writes;
 	size_t n_writes, cap_writes, at;
 	size_t n_keys_max; /* of one read */
+	struct arena keys; /* of the writes that stand for a TRUNCATE */
 	/* The group's rows, and each row with each edge that has reached it. */
 	struct map *visited;
 	struct map *copies; /* of rows without a key: how many were seen */
@@ -179,6 +187,19 @@ void collect_offer(struct apply *a, const struct apply_row *write,
 void collect_drop_rows(struct collector *c);
 /* Ends the work on the group, and frees its memory. */
 void collect_clear(struct apply *a);
+
+/* -- truncate.c ------------------------------------------------------------ */
+enum { CASCADED_ORDINAL = SWEPT_ORDINAL - 1 };
+
+/* Replaces the collector's TRUNCATEs by deletes of the suspected rows, unless a
+ * whole table has to be read. Deletes in tables that are reached only through
+ * foreign keys have CASCADED_ORDINAL. Needs the survey. True: the writes have
+ * changed, and are unordered. */
+bool truncate_narrow(struct apply *a);
+/* For such a delete. False: the row is not affected. Otherwise *after is the
+ * row with its references cleared, or NULL if it is deleted. */
+bool truncate_reaches(struct recorder *r, const struct survey_table *t,
+		      const struct layout_row *row, struct value **after);
 
 /* -- recorder.c ------------------------------------------------------------ */
 struct recorder {

@@ -435,6 +435,9 @@ int recorder_check(struct apply *a, size_t n, struct err *e)
 		return e->code;
 	if (r->collector.n_writes == 0)
 		return 0;
+	if (truncate_narrow(a))
+		qsort(r->collector.writes, r->collector.n_writes,
+		      sizeof *r->collector.writes, by_table);
 	r->pinged_us = apply_now(a);
 	return record_group(a, &wait_us, e);
 }

@@ -1,5 +1,7 @@
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/endian.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/revision.h"
@@ -44,6 +46,43 @@ static void add_bounded(struct map **set, uint64_t digest)
 {
 	if (!*set || map_count(*set) < SET_ROWS_MAX)
 		(void)scope_add_digest(set, digest);
+}
+
+static void add_suspect(struct scope *s, uint32_t table_id, struct bytes key)
+{
+	const uint64_t digest = task_row_digest(table_id, key);
+	const size_t len = sizeof table_id + key.len;
+
+	add_bounded(&s->suspected, digest);
+	if (!key.len || !scope_has_digest(s->suspected, digest))
+		return;
+	uint8_t *value = mem_zero(len, 1);
+
+	put_u32(value, table_id);
+	memcpy(value + sizeof table_id, key.data, key.len);
+	map_put(s->suspected, digest_key(&digest), (struct bytes){value, len});
+	free(value);
+}
+
+const struct connector_table *
+scope_next_suspect(const struct apply *a, struct bytes *at, struct bytes *key)
+{
+	const struct map *set = a->recorder->scope.suspected;
+	struct bytes value;
+
+	while (set && map_seek(set, *at, true, at, &value)) {
+		const struct connector_table *t =
+			value.len ? task_tables_find(&a->tables,
+						     get_u32(value.data))
+				  : NULL;
+
+		if (!t)
+			continue;
+		*key = (struct bytes){value.data + sizeof(uint32_t),
+				      value.len - sizeof(uint32_t)};
+		return t;
+	}
+	return NULL;
 }
 
 /* -- baselines ------------------------------------------------------------- */
@@ -140,6 +179,21 @@ static void read_guard(const struct kv *kv, const struct apply *a,
 		add_cut_over(t, index, first_gained_bucket(a, table, index));
 }
 
+static void read_suspects(const struct kv *kv, const struct apply *a,
+			  size_t place)
+{
+	const uint32_t id = a->tables.list[place].table->id;
+	struct scope *s = &a->recorder->scope;
+	struct verification_walk walk = {0};
+	struct verification_difference d;
+
+	while (verification_difference_next(kv, id, &walk, &d))
+		if (d.present & catalog_bit(apply_connection(a))) {
+			s->tables[place].has_suspects = true;
+			add_suspect(s, id, d.key);
+		}
+}
+
 static void read_baselines(const struct kv *kv, void *arg)
 {
 	const struct apply *a = arg;
@@ -156,6 +210,11 @@ static void read_baselines(const struct kv *kv, void *arg)
 		read_guard(kv, a, table->table, t);
 		t->is_guarded &=
 			!table->is_two_way && !keyless_is(table->table);
+		/* A later load, as for a new column, keeps the extra rows. */
+		if (t->baseline.content == BASELINE_WRITTEN && !t->is_guarded &&
+		    !t->has_suspects && !table->is_two_way &&
+		    !keyless_is(table->table) && !apply_has_book(a))
+			read_suspects(kv, a, i);
 		t->has_safe_deletes = false;
 		s->n_guarded += t->is_guarded;
 	}
@@ -283,8 +342,6 @@ static void read_verifications(const struct kv *kv, void *arg)
 
 	for (size_t i = 0; i < a->tables.n; i++) {
 		const uint32_t id = a->tables.list[i].table->id;
-		struct verification_walk walk = {0};
-		struct verification_difference d;
 		struct verification_table v;
 
 		if (!s->tables[i].is_guarded)
@@ -294,12 +351,7 @@ static void read_verifications(const struct kv *kv, void *arg)
 		if (!is_verified_since(a, &v, &s->tables[i].baseline))
 			continue;
 		s->tables[i].is_guarded = false;
-		while (verification_difference_next(kv, id, &walk, &d))
-			if (d.present & catalog_bit(apply_connection(a))) {
-				s->tables[i].has_suspects = true;
-				add_bounded(&s->suspected,
-					    task_row_digest(id, d.key));
-			}
+		read_suspects(kv, a, i);
 	}
 }
 
@@ -490,7 +542,11 @@ bool recorder_covers(const struct apply *a, const struct apply_row *row)
 
 	if (scope_covers_row(a, row) || scope_may_adopt(a, row))
 		return true;
-	return row->change.op == CHANGE_DELETE &&
+	if (row->change.op == CHANGE_TRUNCATE &&
+	    s->tables[place_of(a, row)].has_suspects && map_count(s->suspected))
+		return true;
+	return (row->change.op == CHANGE_DELETE ||
+		row->change.op == CHANGE_TRUNCATE) &&
 	       (row->kind || row->is_replay) && !row->table->is_two_way &&
 	       a->spec->connector->read.find_by &&
 	       (s->n_guarded || (s->suspected && map_count(s->suspected))) &&
