@@ -174,6 +174,8 @@ const Synod__Definition__Sync *admin_find_sync(struct admin *admin,
 const Synod__Definition__Connection *
 admin_find_connection(struct admin *admin, struct door_request *request,
 		      const char *name);
+/* The name may omit the schema and differ in case. */
+bool admin_is_table_called(const char *is, const char *name);
 /* The one sync that has a table of this name, as admin_find_table takes it. */
 const Synod__Definition__Sync *admin_find_sync_of(struct admin *admin,
 						  struct door_request *request,

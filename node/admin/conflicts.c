@@ -8,6 +8,7 @@
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/newest.h"
+#include "proto/lookup.h"
 
 enum { LIST_MAX = 200, SCAN_MAX = 5000 };
 
@@ -246,9 +247,13 @@ static Synod__Admin__ConflictInfo *info_of(struct conflicts_read *r,
 	return out;
 }
 
+/* A table of the same sync with exactly this name takes precedence. */
 static bool is_table_called(const struct catalog_table *t, const char *name)
 {
-	return t && strcmp(t->table->name, name) == 0;
+	if (!t || !admin_is_table_called(t->table->name, name))
+		return false;
+	return strcmp(t->table->name, name) == 0 || !t->sync ||
+	       !lookup_table_named(t->sync, name);
 }
 
 static bool is_wanted_conflict(struct conflicts_read *r,

@@ -42,7 +42,7 @@ admin_find_connection(struct admin *admin, struct door_request *request,
 	return c;
 }
 
-static bool is_table_called(const char *is, const char *name)
+bool admin_is_table_called(const char *is, const char *name)
 {
 	const char *dot = strrchr(is, '.');
 
@@ -53,7 +53,7 @@ static bool is_table_called(const char *is, const char *name)
 static bool has_side_called(const Synod__Definition__Table *t, const char *name)
 {
 	for (size_t i = 0; i < t->n_sides; i++)
-		if (is_table_called(t->sides[i]->table, name))
+		if (admin_is_table_called(t->sides[i]->table, name))
 			return true;
 	return false;
 }
@@ -62,7 +62,7 @@ static bool has_side_called(const Synod__Definition__Table *t, const char *name)
 static bool matches_table(const Synod__Definition__Table *t, const char *name,
 			  bool is_own_name)
 {
-	return is_own_name ? is_table_called(t->name, name)
+	return is_own_name ? admin_is_table_called(t->name, name)
 			   : has_side_called(t, name);
 }
 
@@ -77,7 +77,8 @@ const Synod__Definition__Sync *admin_find_sync_of(struct admin *admin,
 	bool is_own_name = false;
 
 	for (size_t i = 0; (t = catalog_at(catalog, i)); i++)
-		if (t->is_current && is_table_called(t->table->name, table))
+		if (t->is_current &&
+		    admin_is_table_called(t->table->name, table))
 			is_own_name = true;
 	for (size_t i = 0; (t = catalog_at(catalog, i)); i++) {
 		if (!t->is_current ||
@@ -113,7 +114,7 @@ admin_find_table(const Synod__Definition__Sync *sync,
 
 		if (strcmp(is, name) == 0)
 			return sync->tables[i];
-		is_own_name = is_own_name || is_table_called(is, name);
+		is_own_name = is_own_name || admin_is_table_called(is, name);
 	}
 	for (size_t i = 0; i < sync->n_tables; i++) {
 		if (!matches_table(sync->tables[i], name, is_own_name))
