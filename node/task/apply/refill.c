@@ -204,6 +204,11 @@ static const char held_hint[] =
 	"not inserted again are deleted when the reload ends or times out "
 	"(refill.wait in the sync)";
 
+static bool is_only_compared(const struct rebuilt *t)
+{
+	return t->signs.n_absents && !t->signs.has_truncate;
+}
+
 void refill_tell(struct apply *a, bool is_hushed)
 {
 	struct rebuild *r = &a->rebuild;
@@ -225,10 +230,18 @@ void refill_tell(struct apply *a, bool is_hushed)
 	const char *name = a->tables.list[i].side->table;
 	if (r->n_open > 1)
 		snprintf(more, sizeof more, " (and %zu more)", r->n_open - 1);
-	err_set(&e, ERR_BUSY,
-		"table %.100s%s was truncated at the source; its old rows are "
-		"kept until it is reloaded, for at most %" PRId64 " s",
-		name, more, wait_us(a) / 1000000);
+	if (is_only_compared(&r->tables[i]))
+		err_set(&e, ERR_BUSY,
+			"table %.100s%s is being resynchronized; rows that the "
+			"source lacks are kept until that ends, for at most "
+			"%" PRId64 " s",
+			name, more, wait_us(a) / 1000000);
+	else
+		err_set(&e, ERR_BUSY,
+			"table %.100s%s was truncated at the source; its old "
+			"rows are "
+			"kept until it is reloaded, for at most %" PRId64 " s",
+			name, more, wait_us(a) / 1000000);
 	err_about(&e, ERR_BUSY, name, NULL);
 	const uint64_t digest = digest64(e.text, strlen(e.text));
 	if (is_hushed || r->told != digest)
@@ -244,11 +257,12 @@ void refill_tell_missed(const struct apply *a, size_t place)
 	snprintf(about.table, sizeof about.table, "%s",
 		 a->tables.list[place].side->table);
 	task_event(a->ports, "refill_missed", &about,
-		   "table %.100s was truncated at the source, and %" PRIu64
+		   "table %.100s %s at the source, and %" PRIu64
 		   " %s not inserted again within %" PRId64
 		   " s; deleting %s (raise refill.wait in the sync to allow "
 		   "more time)",
-		   about.table, about.n_rows,
-		   about.n_rows == 1 ? "row was" : "rows were",
+		   about.table,
+		   is_only_compared(t) ? "lacks rows" : "was truncated",
+		   about.n_rows, about.n_rows == 1 ? "row was" : "rows were",
 		   wait_us(a) / 1000000, about.n_rows == 1 ? "it" : "them");
 }
