@@ -100,7 +100,7 @@ static void add_route(struct backlog *b, const struct catalog *after,
 }
 
 struct backlog *backlog_new(struct admin *admin, struct define_plan *plan,
-			    uint32_t level)
+			    uint32_t base_revision, uint32_t level)
 {
 	struct backlog *b = mem_zero(1, sizeof *b);
 	struct catalog *after = catalog_of(plan->definition);
@@ -120,7 +120,7 @@ struct backlog *backlog_new(struct admin *admin, struct define_plan *plan,
 					  .table = t,
 					  .target_id = connection_first(rest)});
 	catalog_free(after);
-	if (b->n)
+	if (b->n && catalog_revision(b->base->catalog) <= base_revision)
 		return b;
 	backlog_free(b);
 	return NULL;

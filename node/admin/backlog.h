@@ -19,9 +19,9 @@ struct admin;
 struct backlog;
 
 /* Borrows the plan, which has a definition, and adds its lines there. NULL: the
- * plan stops writing no target. */
+ * plan stops writing no target, or is outdated and will be refused. */
 struct backlog *backlog_new(struct admin *admin, struct define_plan *plan,
-			    uint32_t level);
+			    uint32_t base_revision, uint32_t level);
 void backlog_free(struct backlog *b); /* any thread; NULL is allowed */
 
 /* Says what applying the plan would do. True: it would first write changes

@@ -199,7 +199,8 @@ static void run_delivery(struct job *job)
 static void assess_plan(struct plan_job *j, const struct define_env *env)
 {
 	if (j->current)
-		j->backlog = backlog_new(j->admin, &j->plan, j->level);
+		j->backlog = backlog_new(j->admin, &j->plan, j->base_revision,
+					 j->level);
 	if (j->wanted->action == SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY) {
 		j->needs_barrier = j->backlog && is_to_be_applied(j);
 		take_inventories(j);
