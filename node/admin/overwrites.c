@@ -11,6 +11,7 @@
 #include "node/define/line.h"
 #include "node/diff/dependents.h"
 #include "node/diff/impact.h"
+#include "proto/keyless.h"
 #include "proto/level.h"
 
 /* What the repair journal needs for a row besides its two versions. */
@@ -35,7 +36,7 @@ struct target_total {
 	const Synod__Definition__Sync *sync;
 	const Synod__Definition__Connection *connection;
 	struct dependents *dependents;
-	bool is_journaled, is_unbounded;
+	bool is_journaled, is_unbounded, keeps_extra;
 	uint64_t bytes;
 };
 
@@ -173,6 +174,9 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 	struct err e = {0};
 	const int rc = impact_count(o->counter, r, &found, &e);
 
+	total->keeps_extra |= found.may_have_extra && !r->deletes &&
+			      !r->first_field && !r->table->is_two_way &&
+			      !keyless_is(r->table->table);
 	if (is_resolved_by_rules(r) && !found.is_compared)
 		return;
 	if (rc == 0 && !is_resolved_by_rules(r))
@@ -182,6 +186,12 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 		return;
 	if (rc == 0)
 		counts = counts_of(o, r, &found);
+	/* The plan cannot tell which records are in the ID map. */
+	const bool spares_unmapped =
+		total->connection->has_book && counts.n_deleted;
+
+	if (spares_unmapped && counts.accuracy == LINE_EXACT)
+		counts.accuracy = LINE_AT_MOST;
 	counts.sync = total->sync->name;
 	counts.table = r->table->table->name;
 	counts.target = total->connection->name;
@@ -191,6 +201,9 @@ static void report_table(struct overwrites *o, const struct impact_request *r,
 		line_put(&l, "; they could not be counted: %s", e.text);
 	else
 		put_basis(&l, &found);
+	if (spares_unmapped)
+		line_put(&l, "; records that Synod has never written or "
+			     "matched are kept");
 	line_add_counts(o->plan, LINE_OVERWRITE, &counts, l.text);
 	if (is_resolved_by_rules(r))
 		return;
@@ -259,6 +272,8 @@ static void report_dependent(struct overwrites *o, struct target_total *total,
 	if (c->n_changed)
 		line_put(&l, " clear references in %s%" PRIu64 " row%s", bound,
 			 c->n_changed, phrase_s(c->n_changed));
+	if (n && c->follows_updates)
+		line_put(&l, ", and may update references");
 	line_add_counts(o->plan, LINE_OVERWRITE, &counts, l.text);
 	total->is_unbounded |= c->is_partial;
 	total->bytes += n * JOURNAL_ROW_BYTES + c->bytes;
@@ -344,6 +359,11 @@ static void report_target(struct overwrites *o, struct target_total *total)
 			report_table(o, &r, total);
 	}
 	report_dependents(o, total);
+	if (total->keeps_extra)
+		line_add(o->plan, LINE_NOTE, of_sync(total->sync->name),
+			 "in tables with a key, the load keeps any rows that "
+			 "only %s has",
+			 total->connection->name);
 	if (total->is_journaled)
 		report_journal(o, total);
 }

@@ -139,7 +139,21 @@ static void put_moved(struct line *l, const Synod__Definition__Table *a,
 	}
 }
 
-static void put_compared(struct line *l, const Synod__Definition__Table *t)
+static bool has_api_replica(const struct compare *k,
+			    const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Connection *c =
+			lookup_connection(k->new, t->sides[i]->connection_id);
+
+		if (c && c->has_book && !t->sides[i]->is_source)
+			return true;
+	}
+	return false;
+}
+
+static void put_compared(const struct compare *k, struct line *l,
+			 const Synod__Definition__Table *t)
 {
 	line_put(l,
 		 "; its replicas are resynchronized%s: rows that differ are "
@@ -154,6 +168,9 @@ static void put_compared(struct line *l, const Synod__Definition__Table *t)
 	else
 		line_put(l, "and rows that the source lacks or the filter "
 			    "excludes are deleted");
+	if (!t->keeps_deleted && has_api_replica(k, t))
+		line_put(l, ", except API records that Synod has never written "
+			    "or matched");
 }
 
 static bool has_where(const Synod__Definition__Table *t)
@@ -175,16 +192,16 @@ static bool lacks_field(const Synod__Definition__Table *was,
 }
 
 /* What becomes of the rows of a table that is another one now. */
-static void put_fate(struct line *l, const Synod__Definition__Sync *s,
-		     const Synod__Definition__Table *was,
-		     const Synod__Definition__Table *t, uint32_t level)
+static void put_fate(const struct compare *k, struct line *l,
+		     const Synod__Definition__Sync *s,
+		     const Synod__Definition__Table *t)
 {
 	bool is_compared = false;
 
 	for (size_t i = 0; i < t->n_sides; i++)
 		is_compared |= !t->sides[i]->is_source && t->sides[i]->load;
 	if (is_compared) {
-		put_compared(l, t);
+		put_compared(k, l, t);
 		return;
 	}
 	if (s->initial && s->initial->is_off)
@@ -197,13 +214,6 @@ static void put_fate(struct line *l, const Synod__Definition__Sync *s,
 	if (s->is_two_way && !(s->initial && s->initial->is_off))
 		line_put(l, "; rows that differ are resolved as in an initial "
 			    "load");
-	if (s->is_two_way)
-		line_put(l, "; open conflicts are %s",
-			 level < LEVEL_JOURNAL
-				 ? "discarded"
-				 : "closed and stay in the journal");
-	if (s->is_two_way && lacks_field(was, t))
-		line_put(l, "; removed columns keep their values on each side");
 }
 
 /* A setting that sides of a table may have otherwise than before, and what
@@ -294,7 +304,7 @@ static void compare_grown(struct compare *k, struct line_subject what,
 	if (is_read)
 		line_put(&l, "; the new data is loaded");
 	if (is_compared)
-		put_compared(&l, t);
+		put_compared(k, &l, t);
 	const bool is_switched_off = flag_gains(t, was) && !sync_is_shadow(s);
 	const enum line_kind kind = is_switched_off ? LINE_RESTART : LINE_LIVE;
 	if (is_switched_off)
@@ -388,7 +398,15 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 		put_left(&l, former, t, k->compile->arena);
 		if (l.len == 0)
 			line_put(&l, "sides or conditions differ");
-		put_fate(&l, s, former, t, k->compile->env->level);
+		put_fate(k, &l, s, t);
+		if (was->is_two_way)
+			line_put(&l, "; open conflicts are %s",
+				 k->compile->env->level < LEVEL_JOURNAL
+					 ? "discarded"
+					 : "closed and stay in the journal");
+		if (s->is_two_way && lacks_field(former, t))
+			line_put(&l, "; removed columns keep their values on "
+				     "each side");
 	} else {
 		put_fields(&l, t);
 	}

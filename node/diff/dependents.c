@@ -167,8 +167,11 @@ static void add_dependency(struct dependents *d, struct dependent *child,
 	r.parent = &edge.parent->layout;
 	if (r.child->table && r.parent->table)
 		(void)reference_key(&r, &edge.key);
-	if (r.on_update && !child->synced.table && may_update_parent(&edge))
-		child->count.is_partial = true;
+	if (r.on_update && !child->synced.table && may_update_parent(&edge)) {
+		child->count.follows_updates |=
+			r.on_update == REFERENCE_CASCADE;
+		child->count.is_partial |= r.on_update != REFERENCE_CASCADE;
+	}
 	if (!r.on_delete)
 		return;
 	d->edges = mem_room(d->edges, d->n_edges, &d->cap_edges, sizeof edge);
@@ -386,7 +389,8 @@ const struct dependent_count *dependents_next(const struct dependents *d,
 	while (*at < d->n) {
 		const struct dependent_count *c = &d->tables[(*at)++].count;
 
-		if (c->n_deleted || c->n_changed || c->is_partial)
+		if (c->n_deleted || c->n_changed || c->is_partial ||
+		    c->follows_updates)
 			return c;
 	}
 	return NULL;

@@ -13,6 +13,8 @@ struct dependent_count {
 	uint64_t n_deleted, n_changed;
 	uint64_t bytes;  /* of their old and new versions */
 	bool is_partial; /* there may be more */
+	/* By ON UPDATE CASCADE. Such rows are neither counted nor journaled. */
+	bool follows_updates;
 };
 
 struct dependents;

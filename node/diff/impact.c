@@ -210,6 +210,7 @@ static void count_pair(struct counting *k, size_t at)
 
 	if (!cells[TARGET].is_there)
 		return;
+	out->may_have_extra |= !is_sent;
 	compare_parts(cells, sides, SIDES);
 	if (!compare_differs(cells, SIDES, sides[SOURCE].table))
 		return;
@@ -332,6 +333,9 @@ static int scan_sides(struct counting *k, struct impact_result *out,
 
 	*out = k->found[rc ? TARGET : k->scanned];
 	out->n_read = k->found[TARGET].n_read;
+	out->may_have_extra = k->found[TARGET].may_have_extra || rc > 0 ||
+			      k->scanned != TARGET || k->n_adoptable ||
+			      (out->n_read && !k->is_compared);
 	out->deleted_keys = value_buf_view(&k->counter->deleted_keys);
 	out->is_compared = k->is_compared;
 	out->is_partial = rc > 0;

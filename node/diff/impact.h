@@ -22,7 +22,8 @@ struct impact_request {
 struct impact_result {
 	uint64_t n_read; /* rows of the target */
 	uint64_t n_overwritten, n_deleted;
-	uint64_t row_bytes; /* on average */
+	bool may_have_extra; /* rows that the source does not send */
+	uint64_t row_bytes;  /* on average */
 	/* False: the source could not be asked, so every row that was read
 	 * counts as overwritten. */
 	bool is_compared;

@@ -151,6 +151,15 @@ class Overwrites(Story):
         self.undo(1, 1)
         self.wait_equal(self.api.names, REAL)
 
+    def test_short_resynchronization_keeps_unwritten_records(self):
+        self.load(self.text())
+        text = self.text().replace("api: people,", """api: people, where: { src: "id <> 'd'" },""")
+        plan = self.cluster.run("config", "plan", "-f", "-", stdin=text).stdout
+        self.assertIn("except API records that Synod has never written", plan)
+        self.assertRegex(plan, "up to .* never written or matched are kept")
+        self.cluster.apply(text)
+        self.wait_equal(self.api.names, {**REAL, "a": "test"})
+
     def test_authority(self):
         text = self.text("between: [src, api], initial: { authority: src }")
         self.assert_asks(text, "1 row in api will be overwritten")

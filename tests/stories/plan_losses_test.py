@@ -112,6 +112,46 @@ class Overwrites(PlanStory):
         api.call("config.apply", definition=self.text(sync), **problem["confirmation"])
         self.wait_equal(lambda: rows(b, "more"), rows(a, "more"))
 
+    def test_short_load_keeps_extra_rows(self):
+        a, b = self.start(Sqlite, Sqlite)
+        fill(a, [1, 2], "same")
+        fill(b, [1], "same")
+        self.assertNotIn("the load keeps", str(self.lines(FORWARD, "promise")))
+        fill(b, [3], "own")
+        self.assertIn("keeps any rows that only b has", self.apply(FORWARD).stdout)
+        self.wait_equal(lambda: rows(b), {**rows(a), "3": "own"})
+        self.cluster.run("reconcile", "run", "s")
+        b.sql("DELETE FROM item WHERE id = 1")
+        self.assertIn("keeps any rows that only a has", str(self.lines(REVERSE, "promise")))
+
+    def test_short_one_way_closes_conflicts(self):
+        a, b = self.start(Postgres, Postgres)
+        fill(a, [1], "same")
+        self.apply("between: [a, b], tables: [item], conflicts: { default: queue }")
+        self.wait_same(a, b)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        for db in a, b:
+            db.sql(f"UPDATE item SET name = '{db.name}'")
+        self.cluster.ctl("sync", "resume", "s")
+        found = wait_until(lambda: self.cluster.ctl("conflict", "list")["result"], "a conflict")
+        for name, n in ("public.item", len(found)), ("item", len(found)), ("tem", 0):
+            listed = self.cluster.ctl("conflict", "list", "s", "--table", name)
+            self.assertEqual(len(listed["result"]), n)
+        self.assertIn("open conflicts are closed", str(self.lines(FORWARD, "reload")))
+
+    def test_short_cut_over_with_cascading_updates(self):
+        a, b = self.start(Sqlite, Sqlite)
+        a.sql("INSERT INTO item VALUES (1, 'new')")
+        b.sql("CREATE UNIQUE INDEX u ON item (name); INSERT INTO item VALUES (1, 'old'), (2, 'own');"
+              "CREATE TABLE login (name text PRIMARY KEY REFERENCES item (name) "
+              "ON UPDATE CASCADE ON DELETE CASCADE); INSERT INTO login SELECT name FROM item")
+        self.apply(FORWARD + ", mode: shadow")
+        self.assertEqual(self.lines(FORWARD, "irreversible"), [])
+        self.assertIn("delete 1 row, and may update", self.apply(FORWARD, "--yes").stdout)
+        self.wait_same(a, b)
+        self.assertIn("is being resynchronized", self.cluster.logs())
+        self.assertNotIn("was truncated", self.cluster.logs())
+
     def test_cut_over_from_shadow_mode(self):
         a, b = self.start(Mariadb, Postgres)
         fill(a, range(20), "new")
