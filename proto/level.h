@@ -139,6 +139,9 @@ enum {
 	LEVEL_SNAPSHOT = 4,
 	/* Rows that Synod overwrites or deletes on its own are journaled. */
 	LEVEL_JOURNAL = 5,
+	/* Capture continues through pauses and schema changes
+	 * (docs/internals/design/complete-log.md). */
+	LEVEL_COMPLETE_LOG = 5,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3
