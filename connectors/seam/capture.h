@@ -7,6 +7,7 @@
 
 struct capture_handle;
 struct connector_exports; /* export.h */
+struct capture_shape;     /* shape.h */
 
 /* What the task does for a kind, most of it for one that has a book. On its
  * thread, within a call of the handle. */
@@ -32,6 +33,9 @@ struct capture_desk {
 	 * is logged with the next position, if a target wants it. */
 	void (*schema_change)(void *ctx, uint32_t table_id,
 			      struct bytes packed);
+	/* A table has a new shape, which is valid only during the call. The
+	 * start or poll then fails with ERR_SCHEMA. May be NULL. */
+	void (*reshaped)(void *ctx, const struct capture_shape *shape);
 };
 
 struct capture_setup {

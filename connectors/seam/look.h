@@ -43,6 +43,14 @@ struct connector_column {
 	 * rows in table `references`, or the values of their column `by` if
 	 * that is not NULL. Both are NULL for any other column. */
 	const char *references, *by;
+	/* A number that the column keeps when it is renamed, and that no other
+	 * column of this table ever gets. 0: the catalog has none. A table that
+	 * is re-created or restored from a dump is numbered again. */
+	uint32_t id;
+	/* The value that existing rows got when the column was added, possibly
+	 * NULL, encoded as by proto/value.h. Empty: it is not known, or differs
+	 * between rows. Only for a new column of a capture_shape. */
+	struct bytes initial;
 };
 struct connector_schema {
 	const char *table; /* canonical name */
