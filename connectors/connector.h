@@ -113,6 +113,9 @@ struct connector_traits {
 	/* With that: it only passes them on, so no row is told to it again for
 	 * an ALTER, or because another target is compared. */
 	bool keeps_no_rows;
+	/* It writes each change with the columns that its table had at the
+	 * commit (apply_row.version). */
+	bool wants_versions;
 	/* Rows of a group are written, and locked, one after the other. */
 	bool locks_in_order;
 	/* A text or bytes of no length are NULL there. */

@@ -98,7 +98,8 @@ static bool append_lend(struct bytes in, struct bytes *value)
 }
 
 /* -- a batch without a copy ------------------------------------------------ */
-enum { TAG_BATCH = 9 << 3 | 2, FIELD_ORIGINS = 16, FIELD_DELTA = 20 };
+enum { TAG_BATCH = 9 << 3 | 2 };
+enum { FIELD_ORIGINS = 16, FIELD_DELTA = 20, FIELD_REVISION = 24 };
 enum { WIRE_VARINT = 0, WIRE_BYTES = 2 };
 
 static bool wide_varint_get(struct bytes *in, uint64_t *out)
@@ -139,9 +140,10 @@ static bool batch_field(unsigned field, struct bytes *in,
 
 	switch (field) {
 	case 1:
+	case FIELD_REVISION:
 		if (!wide_varint_get(in, &n) || n > UINT32_MAX)
 			return false;
-		b->task_id = (uint32_t)n;
+		*(field == 1 ? &b->task_id : &b->revision) = (uint32_t)n;
 		return true;
 	case 2:
 		return wide_varint_get(in, &b->epoch);
@@ -190,10 +192,11 @@ static bool batch_lend(struct bytes in, Synod__Command__Batch *b)
 	synod__command__batch__init(b);
 	while (in.len) {
 		unsigned tag = in.data[0], field = tag >> 3;
-		/* The tags of these two fields take two bytes. */
+		/* The tags of these fields take two bytes. */
 		const bool is_long =
 			(tag == (FIELD_ORIGINS << 3 | WIRE_BYTES) ||
-			 tag == (FIELD_DELTA << 3 | WIRE_BYTES)) &&
+			 tag == (FIELD_DELTA << 3 | WIRE_BYTES) ||
+			 tag == (FIELD_REVISION << 3 | WIRE_VARINT)) &&
 			in.len > 1 && in.data[1] == 1;
 
 		if (field <= last || (!is_long && (field >= sizeof(wire) ||
@@ -330,8 +333,10 @@ uint32_t command_level_sealed(struct bytes sealed)
 
 	if (frame_open(sealed, &body, NULL))
 		return LEVEL_BEYOND;
-	if (append_lend(body, &value) || batch_lend(body, &batch))
+	if (append_lend(body, &value))
 		return LEVEL_FIRST;
+	if (batch_lend(body, &batch))
+		return batch.revision ? LEVEL_COMPLETE_LOG : LEVEL_FIRST;
 	if (tree_open(body, &tree, NULL))
 		return LEVEL_BEYOND;
 	uint32_t level = command_level(tree);

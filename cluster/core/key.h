@@ -35,6 +35,8 @@ enum key_letter {
 	KEY_OLD_TABLE = 'o',  /* that the log may still name */
 	KEY_REVISION = 'r',
 	KEY_REVISION_TEXT = 'w',
+	KEY_TABLE_VERSION = '{',
+	KEY_SOURCE_REVISION = '}',
 	KEY_TASK = 't',
 	KEY_UNREACHABLE = 'h',
 	KEY_DRAINED = 'n',

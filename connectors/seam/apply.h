@@ -36,6 +36,11 @@ struct apply_setup {
 /* One row to be written, in order. */
 struct apply_row {
 	const struct connector_table *table;
+	/* With traits.wants_versions: the table as it was when the change was
+	 * captured, if it has changed since; otherwise NULL. Its fields are the
+	 * first ones of `table`. Valid until the handle is closed. */
+	const struct connector_table *version;
+	uint32_t revision; /* Batch.revision; 0: not recorded */
 	uint64_t index;
 	uint32_t ordinal;
 	uint32_t nth; /* among the rows of that ordinal, from 0 */
@@ -73,7 +78,8 @@ struct apply_row {
 	 * has not, somebody deleted it there just now, and a connector whose
 	 * rows say who wrote them calls it APPLY_NEWER. */
 	bool is_there;
-	/* CHANGE_PUT: its source says that it changed a row. */
+	/* CHANGE_PUT: its source says that it changed a row. If neither this
+	 * nor is_insert is set, it may have been either. */
 	bool is_update;
 	/* CHANGE_PUT: its source inserted the row, or replaced one by it. */
 	bool is_insert;
@@ -99,6 +105,12 @@ struct apply_row {
 	 * replaces, even if Synod has written it. */
 	bool wants_replaced;
 };
+/* The table that describes the row's values. */
+static inline const struct connector_table *
+apply_row_version(const struct apply_row *row)
+{
+	return row->version ? row->version : row->table;
+}
 /* Was it read elsewhere, and do the target's users change its table? Where they
  * have just deleted it, a connector that can tell calls it APPLY_NEWER, also in
  * a group that writes over all. */

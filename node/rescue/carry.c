@@ -142,6 +142,7 @@ static void add_batch(struct collection *x, const Synod__Command__Batch *old)
 	if (old->cargo.len)
 		value_buf_put(&x->cargo, old->cargo.data, old->cargo.len);
 	batch.changes = old->changes;
+	batch.revision = old->revision;
 	batch.origins = old->origins;
 	batch.schema_changes = old->schema_changes;
 	batch.cargo = old->cargo;

@@ -73,6 +73,7 @@ static struct pending_entry describe_entry(struct running *run,
 
 		entry.source_id = task_connection(v.batch.task_id);
 		entry.time_us = v.batch.time_us;
+		entry.revision = v.batch.revision;
 		if (changes.len <= BATCH_BYTES_MAX)
 			entry.sync_bits =
 				find_syncs(runner_catalog(run), changes);
@@ -196,6 +197,7 @@ struct blob *pending_find(struct pending *p, const struct task_spec *task,
 					   .term = entry->term,
 					   .is_batch = true,
 					   .source_id = entry->source_id,
+					   .revision = entry->revision,
 					   .changes = blob_bytes(changes),
 					   .time_us = entry->time_us};
 	} else {

@@ -22,6 +22,7 @@ struct task_spec;
 
 struct pending_entry {
 	uint64_t term;
+	uint32_t revision;
 	int64_t time_us;
 	uint32_t source_id;   /* 0: it is not a batch */
 	uint64_t sync_bits;   /* bit (ID % 64) of each sync that has rows */

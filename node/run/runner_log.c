@@ -24,7 +24,7 @@ enum {
 
 struct runner_entry {
 	uint64_t index, term;
-	uint32_t source_id;
+	uint32_t source_id, revision;
 	bool is_batch, is_replay, is_automatic, is_own_gap, is_batch_request;
 	int64_t time_us;
 	size_t changes_at, changes_len, outcome_at, outcome_len;
@@ -154,8 +154,10 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 					  : 0;
 	if (v.kind != COMMAND_APPEND)
 		find_outcome(t, &entry);
-	if (entry.is_batch)
+	if (entry.is_batch) {
 		entry.source_id = task_connection(v.batch.task_id);
+		entry.revision = v.batch.revision;
+	}
 	bool is_wanted = entry.outcome_len ||
 			 (entry.is_batch && is_of_our_sync(t, entry.source_id));
 	bool is_told = entry.is_batch &&
@@ -245,6 +247,7 @@ static bool lend_next(struct runner_window *w, uint64_t after,
 		.is_batch_request = entry->is_batch_request,
 		.time_us = entry->time_us,
 		.source_id = entry->source_id,
+		.revision = entry->revision,
 		.changes =
 			window_bytes(w, entry->changes_at, entry->changes_len),
 		.outcome =

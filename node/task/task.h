@@ -68,6 +68,7 @@ struct task_entry {
 	bool is_replay;       /* somebody has dead letters tried again */
 	bool is_automatic;    /* a task did, not an operator */
 	uint32_t source_id;   /* connection of the batch's task */
+	uint32_t revision;    /* Batch.revision; 0: not recorded */
 	struct bytes changes; /* lent until the next call of the port */
 	struct bytes outcome; /* likewise */
 	struct bytes origins; /* likewise; only for a target of events */

@@ -216,6 +216,7 @@ struct ledger_letter {
 	uint32_t ordinal, connection_id, table_id;
 	struct bytes key, change; /* lent */
 	struct bytes origin;      /* likewise; DeadLetter.origin */
+	uint32_t revision;        /* DeadLetter.revision */
 	uint64_t behind_id; /* waits behind this one; 0: it failed itself */
 	int32_t code;
 	char text[LEDGER_TEXT_MAX];
@@ -238,6 +239,7 @@ struct ledger_place {
 	 */
 	bool wants_history;
 	bool wants_origins; /* likewise, and behind each its letter's origin */
+	bool wants_revisions; /* and after that its revision, as a varint */
 };
 enum ledger_parking {
 	PARKING_NONE,  /* it is written */

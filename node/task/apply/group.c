@@ -339,6 +339,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	if (rc)
 		return rc;
 	recorder_see(a, d);
+	row.revision = entry->revision;
 	row.index = entry->index;
 	row.ordinal = d->ordinal;
 	row.kind = d->kind;

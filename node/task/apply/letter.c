@@ -460,6 +460,7 @@ static bool send_refused(struct apply *a, struct letter *l)
 	d.epoch = a->spec->epoch;
 	d.index = row->index;
 	d.ordinal = row->ordinal;
+	d.revision = row->revision;
 	d.change = codec_lend(row->change.whole);
 	d.code = a->spec->level < LEVEL_WAITS && letter_waits(l) ? ERR_DATA
 								 : l->code;

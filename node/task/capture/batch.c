@@ -86,6 +86,8 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 
 	batch.task_id = c->spec->id;
 	batch.epoch = c->spec->epoch;
+	if (c->spec->level >= LEVEL_COMPLETE_LOG && c->writer.n_changes)
+		batch.revision = catalog_revision(c->spec->catalog);
 	set_positions(c, to, &delta, &batch);
 	batch.changes = codec_lend(value_buf_view(&c->writer.buf));
 	if (tail && c->spec->level >= LEVEL_TAIL) {

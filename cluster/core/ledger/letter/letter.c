@@ -43,6 +43,8 @@ void letter_read(uint64_t id, struct bytes record, struct ledger_letter *out)
 	out->change = value_read_bytes(&in);
 	if (in.at != in.end)
 		out->origin = value_read_bytes(&in);
+	if (in.at != in.end)
+		out->revision = (uint32_t)value_read_varint(&in);
 	CHECK(!in.is_bad && in.at == in.end);
 	out->key = image_decode(out->change).key;
 }
@@ -110,8 +112,10 @@ void letter_put(struct ledger *l, const struct kv *kv,
 	value_buf_bytes(buf, (struct bytes){(const uint8_t *)letter->text,
 					    strlen(letter->text)});
 	value_buf_bytes(buf, letter->change);
-	if (letter->origin.len)
+	if (letter->origin.len || letter->revision)
 		value_buf_bytes(buf, letter->origin);
+	if (letter->revision)
+		value_buf_varint(buf, letter->revision);
 	key_put(kv, key_of_u64(KEY_LETTER, letter->id), value_buf_view(buf));
 	l->figures.n_letters++;
 	l->memory->counts.letter_bytes +=
@@ -148,6 +152,7 @@ static void put_letter(struct ledger *l, const struct kv *kv, uint64_t id,
 		.time_us = c->time_us,
 		.change = change.whole,
 		.origin = codec_bytes(c->origin),
+		.revision = c->revision,
 	};
 	snprintf(letter.text, sizeof(letter.text), "%s", c->text);
 	letter_put(l, kv, &letter);

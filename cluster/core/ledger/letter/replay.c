@@ -48,7 +48,7 @@ struct essence {
 	struct value_buf last; /* the change behind them */
 	struct value_buf merged;
 	bool has_moved;
-	bool takes_all, takes_origins;
+	bool takes_all, takes_origins, takes_revisions;
 };
 
 /* It takes along what refers to its row. */
@@ -109,6 +109,8 @@ static void essence_of(const struct kv *kv, const struct chain_key *chain,
 		essence_add(out, letter.change);
 		if (out->takes_origins)
 			value_buf_bytes(&out->done, letter.origin);
+		if (out->takes_revisions)
+			value_buf_varint(&out->done, letter.revision);
 	}
 }
 
@@ -116,8 +118,10 @@ void ledger_replay(const struct kv *kv, const struct ledger_place *p,
 		   struct value_buf *out)
 {
 	struct chain_key key = chain_of(p->connection_id, p->table_id, p->key);
-	struct essence e = {.takes_all = p->wants_history || p->wants_origins,
-			    .takes_origins = p->wants_origins};
+	struct essence e = {.takes_all = p->wants_history || p->wants_origins ||
+					 p->wants_revisions,
+			    .takes_origins = p->wants_origins,
+			    .takes_revisions = p->wants_revisions};
 
 	essence_of(kv, &key, p->index, &e);
 	value_buf_put(out, e.done.data, e.done.len);
