@@ -194,7 +194,11 @@ struct connector_capture {
 	int (*leave_gap)(struct capture_handle *h, struct bytes position,
 			 struct value_buf *out, bool *is_restore,
 			 struct err *e);
-	/* In front of that. 1: the source is a standby that took over without
+	/* After leave_gap: the checkpoints that apply tasks had committed in
+	 * the part of the stream that was skipped (proto/echo_history.h). Lent
+	 * by the handle. NULL: the stream reports them itself. */
+	struct bytes (*skipped_checkpoints)(struct capture_handle *h);
+	/* Before leave_gap. 1: the source is a standby that took over without
 	 * the end of what was told; out is where to go on, at best where it
 	 * left the other one, and its tables heal and lack a tail. 0: it is
 	 * none. NULL: this kind has no standbys. */
