@@ -1,21 +1,43 @@
 #include "connectors/mapping.h"
 
+#include <stdbool.h>
+
 #include "base/check.h"
+
+static bool lacks_field(const Synod__Definition__Table *t,
+			const Synod__Definition__Side *s, size_t field)
+{
+	return field < s->n_columns && !s->columns[field][0] &&
+	       !t->fields[field]->is_retired;
+}
 
 const Synod__Definition__Table *mapping_table(const Synod__Definition__Table *t,
 					      const Synod__Definition__Side *s,
 					      struct arena *arena)
 {
-	if (s->n_mappings == 0)
+	bool lacks_any = false;
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		lacks_any |= lacks_field(t, s, i);
+	if (s->n_mappings == 0 && !lacks_any)
 		return t;
 	Synod__Definition__Table *out = arena_copy(arena, t, sizeof *t);
 	out->fields = arena_copy(arena, t->fields,
 				 t->n_fields * sizeof(t->fields[0]));
+	for (size_t i = 0; i < t->n_fields; i++) {
+		if (!lacks_field(t, s, i))
+			continue;
+		Synod__Definition__Field *f =
+			arena_copy(arena, t->fields[i], sizeof *f);
+
+		f->is_retired = f->is_nullable = true;
+		out->fields[i] = f;
+	}
 	for (size_t i = 0; i < s->n_mappings; i++) {
 		const Synod__Definition__Mapping *m = s->mappings[i];
 		CHECK(m->field < t->n_fields);
 		Synod__Definition__Field *f =
-			arena_copy(arena, t->fields[m->field], sizeof *f);
+			arena_copy(arena, out->fields[m->field], sizeof *f);
 		f->type = m->type;
 		f->native = m->native;
 		out->fields[m->field] = f;
@@ -43,6 +65,7 @@ mapping_own_ids(const Synod__Definition__Table *t,
 
 		f->name = log->name;
 		f->former = log->former;
+		f->is_retired = log->is_retired;
 		f->is_key = log->is_key;
 		f->is_nullable = log->is_nullable;
 		out->fields[r->field] = f;

@@ -9,8 +9,8 @@
 #include "base/arena.h"
 #include "proto/definition.pb-c.h"
 
-/* The table with the types that its fields have on that side: t itself where
- * none is another one, else a copy that lives in the arena. */
+/* The table as that side has it: the fields have its types, and those that it
+ * lacks are retired. Either t itself or a copy in the arena. */
 const Synod__Definition__Table *mapping_table(const Synod__Definition__Table *t,
 					      const Synod__Definition__Side *s,
 					      struct arena *arena);

@@ -107,6 +107,42 @@ Synod__Definition__Field *lookup_field(const Synod__Definition__Table *t,
 	return NULL;
 }
 
+static bool has_alias(const Synod__Definition__Field *f, const char *name)
+{
+	for (size_t i = 0; i < f->n_aliases; i++)
+		if (strcmp(f->aliases[i], name) == 0)
+			return true;
+	return false;
+}
+
+/* An alias comes first, so that a rule stays with its column when another
+ * column takes the name. */
+size_t lookup_rule_field(const Synod__Definition__Table *t, const char *name)
+{
+	size_t found = SIZE_MAX;
+
+	for (size_t i = 0; t && i < t->n_fields; i++) {
+		const Synod__Definition__Field *f = t->fields[i];
+
+		if (f->is_retired)
+			continue;
+		if (has_alias(f, name))
+			return i;
+		if (found == SIZE_MAX && strcmp(f->name, name) == 0)
+			found = i;
+	}
+	return found;
+}
+
+Synod__Definition__Column *lookup_altered(const Synod__Definition__Side *s,
+					  size_t field)
+{
+	for (size_t i = 0; s && i < s->n_altered; i++)
+		if (s->altered[i]->field == field + 1)
+			return s->altered[i];
+	return NULL;
+}
+
 bool lookup_is_mapped(const Synod__Definition__Table *t, size_t field)
 {
 	for (size_t i = 0; t && i < t->n_sides; i++)

@@ -46,11 +46,17 @@ lookup_rowless(const Synod__Definition__Table *t);
 /* One that is not retired. */
 Synod__Definition__Field *lookup_field(const Synod__Definition__Table *t,
 				       const char *name);
+/* The place of the field that a rule or an expression means by this name, which
+ * may be an earlier one. SIZE_MAX: there is none, or it is retired. */
+size_t lookup_rule_field(const Synod__Definition__Table *t, const char *name);
 /* Has some side the field in a form of its own? */
 bool lookup_is_mapped(const Synod__Definition__Table *t, size_t field);
 
 /* -- in a side: is the column that of a field, is it known and not synced? - */
 bool lookup_is_synced(const Synod__Definition__Side *s, const char *column);
 bool lookup_is_ignored(const Synod__Definition__Side *s, const char *column);
+/* Its record in Side.altered for the field at this place. */
+Synod__Definition__Column *lookup_altered(const Synod__Definition__Side *s,
+					  size_t field);
 
 #endif

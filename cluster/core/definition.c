@@ -11,6 +11,7 @@
 #include "proto/flag.h"
 #include "proto/keyless.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 #include "proto/value.h"
 
 /* A task's id is its sync's times 64, and a connection's. */
@@ -214,6 +215,15 @@ static bool are_references(const Synod__Definition__Table *t,
 	return true;
 }
 
+/* Only level 5 has such records, and only there can a side lack a column. */
+static bool is_altered(const Synod__Definition__Table *t, size_t field)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (lookup_altered(t->sides[i], field))
+			return true;
+	return false;
+}
+
 static int check_side(const struct check *k, const Synod__Definition__Table *t,
 		      const Synod__Definition__Side *s)
 {
@@ -240,9 +250,13 @@ static int check_side(const struct check *k, const Synod__Definition__Table *t,
 	}
 	for (size_t i = 0; i < s->n_columns; i++) {
 		bool has_column = s->columns[i][0];
-		if (has_column == (t->fields[i]->is_retired != 0))
+		if (has_column == (t->fields[i]->is_retired != 0) &&
+		    (has_column || t->fields[i]->is_key || !is_altered(t, i)))
 			return bad_table(k, t, "a column has no name");
 	}
+	for (size_t i = 0; i < s->n_altered; i++)
+		if (s->altered[i]->field > t->n_fields)
+			return bad_table(k, t, "an altered column is invalid");
 	if (!are_comparisons(t, s->where, s->n_where) ||
 	    !are_comparisons(t, s->holds, s->n_holds))
 		return bad_table(k, t, "a condition is invalid");

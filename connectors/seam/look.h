@@ -51,6 +51,10 @@ struct connector_column {
 	 * NULL, encoded as by proto/value.h. Empty: it is not known, or differs
 	 * between rows. Only for a new column of a capture_shape. */
 	struct bytes initial;
+	/* Set only while a definition is compiled: the column's record in
+	 * Side.altered, and whether it is a placeholder for a missing one. */
+	const Synod__Definition__Column *altered;
+	bool is_absent;
 };
 struct connector_schema {
 	const char *table; /* canonical name */

@@ -23,6 +23,7 @@ struct evolver {
 	pthread_mutex_t lock;
 	struct evolver_case *cases; /* at most one a table */
 	size_t n;
+	struct reshaper *reshaper; /* takes reported shapes */
 	bool is_open;
 };
 

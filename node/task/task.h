@@ -283,6 +283,11 @@ struct task_ports {
 	 * as it is, and a person decides. NULL: nobody can do it. */
 	int (*evolve)(void *ctx, uint32_t table_id, const char *column,
 		      struct err *e);
+	/* Requests a revision with the shape that a capture has reported. It is
+	 * called repeatedly until that revision stops the task. An error: the
+	 * table cannot be captured in this shape. May be NULL. */
+	int (*reshape)(void *ctx, const struct capture_shape *shape,
+		       struct err *e);
 	/* Something worth counting; see task_count. */
 	void (*count)(void *ctx, const struct task_count *c);
 	int64_t (*now_us)(void *ctx); /* monotonic; any thread */
