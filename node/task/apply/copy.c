@@ -714,6 +714,7 @@ static int look_at_copy(struct apply *a, struct err *e)
 	struct looking l = {.a = a, .is_first = x->is_fresh};
 	const int64_t from_us = apply_now(a);
 	const int64_t end_us = from_us + (int64_t)LIMIT_SIGHT_TURN_MS * 1000;
+	size_t n_intact = x->next;
 	int rc = 0;
 
 	if (l.is_first)
@@ -723,11 +724,16 @@ static int look_at_copy(struct apply *a, struct err *e)
 	while (rc == 0 && x->next < x->n) {
 		size_t at = x->next++;
 		rc = x->tables[at].is_watched ? look_at_table(&l, at, e) : 0;
+		n_intact += !x->has_loss;
 		/* Relatives of a lost table are told with it, or its rows would
 		 * come without theirs. */
 		if (!l.is_first && !x->has_loss && apply_now(a) > end_us)
 			break;
 	}
+	/* The loss may have hit these after they were checked. */
+	for (size_t at = 0;
+	     rc == 0 && x->has_loss && !l.is_first && at < n_intact; at++)
+		rc = x->tables[at].is_watched ? look_at_table(&l, at, e) : 0;
 	a->spec->connector->read.close(l.reader);
 	if (rc)
 		return rc;
