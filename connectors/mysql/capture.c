@@ -96,6 +96,7 @@ void my_capture_close(struct capture_handle *h)
 	my_load_free(&h->load);
 	my_probe_free(&h->probe);
 	value_buf_free(&h->mark);
+	value_buf_free(&h->skipped_checkpoints);
 	map_free(h->written);
 	my_position_free(&h->at);
 	my_position_free(&h->now);

@@ -154,7 +154,8 @@ struct capture_handle {
 	MYSQL_RES *echoes;
 	uint64_t echoes_place;
 	struct value_buf mark; /* of the echo at hand: proto/omitted.h */
-	int64_t echoed_ms;     /* when the last echo was read */
+	struct value_buf skipped_checkpoints;
+	int64_t echoed_ms; /* when the last echo was read */
 	/* Rows that the echo at hand has written so far; NULL: none noted. */
 	struct map *written;
 	bool has_new_miss; /* a table was marked, and no position says so yet */
@@ -178,6 +179,7 @@ int my_capture_confirm(struct capture_handle *h, struct bytes position,
 		       struct err *e);
 int my_capture_take_over(struct capture_handle *h, struct bytes position,
 			 bool wants_past, struct value_buf *out, struct err *e);
+struct bytes my_capture_skipped_checkpoints(struct capture_handle *h);
 int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 			 struct value_buf *out, bool *is_restore,
 			 struct err *e);

@@ -135,13 +135,23 @@ static bool is_missed(const struct position *p)
 static int leave_gap(struct capture_handle *h, struct position *p,
 		     bool *is_restore, struct err *e)
 {
+	h->skipped_checkpoints.len = 0;
 	if (is_missed(p)) {
 		int error = my_capture_find_place(h, p, e);
 		if (error != ERR_GAP)
 			return error ? error : leave_missed(h, p, e);
 	}
 	my_capture_ddl_miss(&p->tables);
-	return leave_all(h, p, is_restore, e);
+	/* First, because an echo must not be ahead of the new position. */
+	const int error = my_checkpoint_list(&h->side, &h->options,
+					     h->setup.target.cluster,
+					     &h->skipped_checkpoints, e);
+	return error ? error : leave_all(h, p, is_restore, e);
+}
+
+struct bytes my_capture_skipped_checkpoints(struct capture_handle *h)
+{
+	return value_buf_view(&h->skipped_checkpoints);
 }
 
 int my_capture_leave_gap(struct capture_handle *h, struct bytes position,

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/advice.h"
+#include "proto/echo_history.h"
 
 /* The row of a task: its cluster and its id follow as arguments. */
 #define WHERE_TASK " WHERE cluster = {'%s'} AND task = %" PRIu32
@@ -366,7 +367,7 @@ void my_checkpoint_move(struct sql *sql, const struct my_options *o,
 	if (g->mark.len) {
 		sql_add(sql, ", mark = ");
 		my_sql_bytes(sql, g->mark.data, g->mark.len);
-	} else if (has_marks) {
+	} else if (has_marks && g->to_index != g->from_index) {
 		sql_add(sql, ", mark = NULL");
 	}
 	my_sql_add(sql,
@@ -402,4 +403,32 @@ int my_checkpoint_forget(struct my_session *s, const struct my_options *o,
 	if (error || !is_there)
 		return error;
 	return delete_row(s, &(struct place){my_options_schema(o), t}, e);
+}
+
+int my_checkpoint_list(struct my_session *s, const struct my_options *o,
+		       const char *cluster, struct value_buf *out,
+		       struct err *e)
+{
+	bool is_marked = false;
+	MYSQL_RES *rows;
+	MYSQL_ROW row;
+
+	int error = has_marks(s, o, &is_marked, e);
+	if (error || !is_marked)
+		return error;
+	error = my_session_queryf(s, &rows, e,
+				  "SELECT task, applied_index, mark FROM "
+				  "{%s.%s} WHERE cluster = {'%s'}",
+				  my_options_schema(o), MY_CHECKPOINT_TABLE,
+				  cluster);
+	if (error)
+		return error;
+	while ((row = mysql_fetch_row(rows)))
+		echo_history_add_checkpoint(
+			out, (uint32_t)strtoul(row[0], NULL, 10),
+			strtoull(row[1], NULL, 10),
+			(struct bytes){(const uint8_t *)row[2],
+				       mysql_fetch_lengths(rows)[2]});
+	mysql_free_result(rows);
+	return 0;
 }

@@ -56,4 +56,10 @@ int my_checkpoint_set_mark(struct my_session *s, const struct my_options *o,
 int my_checkpoint_forget(struct my_session *s, const struct my_options *o,
 			 const struct fence_owner *t, struct err *e);
 
+/* Appends the cluster's checkpoints, as proto/echo_history.h lists them. A
+ * database without a bidirectional sync has none that matter. */
+int my_checkpoint_list(struct my_session *s, const struct my_options *o,
+		       const char *cluster, struct value_buf *out,
+		       struct err *e);
+
 #endif

@@ -328,6 +328,7 @@ static int mysql_run(const struct connector_target *t,
 		.capture.close = my_capture_close,                             \
 		.capture.leave_tail = my_capture_leave_tail,                   \
 		.capture.take_over = my_capture_take_over,                     \
+		.capture.skipped_checkpoints = my_capture_skipped_checkpoints, \
 		.capture.leave_gap = my_capture_leave_gap,                     \
 		.capture.healing = my_capture_healing,                         \
 		.capture.catch_up = my_capture_catch_up,                       \

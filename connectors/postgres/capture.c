@@ -98,6 +98,7 @@ void pg_capture_close(struct capture_handle *h)
 	pg_probe_free(&h->probe);
 	pg_position_free(&h->at);
 	value_buf_free(&h->mark);
+	value_buf_free(&h->skipped_checkpoints);
 	pg_moved_free(&h->moved);
 	value_buf_free(&h->writers);
 	value_buf_free(&h->polled);

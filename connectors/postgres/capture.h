@@ -92,6 +92,7 @@ struct capture_handle {
 	struct capture_txn txn;
 	struct moved moved;
 	struct value_buf mark; /* of the echo at hand: proto/omitted.h */
+	struct value_buf skipped_checkpoints;
 	/* Ids of transactions since the last position, for pg_apply_learn. */
 	struct value_buf writers;
 	/* If a table has references: the IDs of the transactions of the
@@ -115,6 +116,7 @@ int pg_capture_is_visible(struct capture_handle *h, struct err *e);
 int pg_capture_catch_up(struct capture_handle *h, bool is_new, struct err *e);
 int pg_capture_take_over(struct capture_handle *h, struct bytes position,
 			 bool wants_past, struct value_buf *out, struct err *e);
+struct bytes pg_capture_skipped_checkpoints(struct capture_handle *h);
 int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 			 struct value_buf *out, bool *is_restore,
 			 struct err *e);

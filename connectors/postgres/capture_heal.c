@@ -1,6 +1,7 @@
 #include "connectors/postgres/capture.h"
 
 #include "connectors/postgres/capture_keyless.h"
+#include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/gap.h"
 #include "connectors/postgres/slot.h"
 
@@ -55,12 +56,23 @@ static int leave_gap(struct capture_handle *h, struct position *p,
 	if (kind < 0)
 		return err_set(e, kind, "%s", why.text);
 	*is_restore = kind == GAP_OTHER || kind == GAP_NONE;
+	h->skipped_checkpoints.len = 0;
 	if (kind == GAP_TABLES)
 		return leave_tables(h, p, e);
+	error = pg_checkpoint_list(&h->side, &h->options,
+				   h->setup.target.cluster,
+				   &h->skipped_checkpoints, e);
+	if (error && error != ERR_PERMISSION)
+		return error;
 	pg_position_rewind(p, 0);
 	return healing_begin_all(
 		&p->tables, &h->setup,
 		*is_restore ? POSITION_RESTORING : POSITION_HEALING, e);
+}
+
+struct bytes pg_capture_skipped_checkpoints(struct capture_handle *h)
+{
+	return value_buf_view(&h->skipped_checkpoints);
 }
 
 int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "connectors/postgres/apply.h"
 #include "connectors/postgres/sql.h"
+#include "proto/echo_history.h"
 
 /* "syno" in letters: of those who create our table. */
 enum { CHECKPOINT_LOCK = 0x73796e6f };
@@ -252,12 +253,14 @@ void pg_checkpoint_prepare(struct apply_handle *h)
 	pg_sql_add(s, "with u as (update {%s.%s}", h->options.schema,
 		   CHECKPOINT_TABLE);
 	/* A row at 0 has never been written by this task: then it begins where
-	 * the task was born. */
+	 * the task was born. A checkpoint that stays keeps its mark. */
 	sql_add(s,
 		" set applied_index = $4%s where cluster = $1 and task = $2 "
 		"and epoch = $3 and applied_index in (0, $5) returning 1) "
 		"select 1 / count(*)",
-		h->has_marks ? ", mark = $6" : "");
+		h->has_marks ? ", mark = case when applied_index = $4 then "
+			       "mark else $6::bytea end"
+			     : "");
 	if (h->has_marks)
 		sql_add(s, ", txid_current(), "
 			   "txid_snapshot_xmin(txid_current_snapshot()), "
@@ -345,4 +348,40 @@ int pg_checkpoint_forget(struct session *s, const struct options *o,
 	error = pg_session_call(s, &call, NULL, e);
 	sql_free(&sql);
 	return error;
+}
+
+int pg_checkpoint_list(struct session *s, const struct options *o,
+		       const char *cluster, struct value_buf *out,
+		       struct err *e)
+{
+	struct sql sql = {0};
+	PGresult *rows = NULL;
+	bool is_marked = false;
+
+	int error = has_marks(s, o, &is_marked, e);
+	if (error || !is_marked)
+		return error;
+	pg_sql_add(&sql,
+		   "select task, applied_index, mark from {%s.%s} where "
+		   "cluster = $1",
+		   o->schema, CHECKPOINT_TABLE);
+	error = pg_session_query_with(s, sql.text, cluster, &rows, e);
+	sql_free(&sql);
+	if (error)
+		return error;
+	for (int i = 0; i < PQntuples(rows); i++) {
+		size_t len = 0;
+		uint8_t *mark = PQunescapeBytea(
+			(const uint8_t *)PQgetvalue(rows, i, 2), &len);
+
+		CHECK(mark);
+		echo_history_add_checkpoint(
+			out,
+			(uint32_t)strtoul(PQgetvalue(rows, i, 0), NULL, 10),
+			strtoull(PQgetvalue(rows, i, 1), NULL, 10),
+			(struct bytes){mark, len});
+		PQfreemem(mark);
+	}
+	PQclear(rows);
+	return 0;
 }

@@ -51,4 +51,10 @@ int pg_checkpoint_send_move(struct apply_handle *h, const struct apply_group *g,
 int pg_checkpoint_move(struct apply_handle *h, uint64_t from_index,
 		       uint64_t to_index, struct err *e);
 
+/* Appends the cluster's checkpoints, as proto/echo_history.h lists them. A
+ * database without a bidirectional sync has none that matter. */
+int pg_checkpoint_list(struct session *s, const struct options *o,
+		       const char *cluster, struct value_buf *out,
+		       struct err *e);
+
 #endif

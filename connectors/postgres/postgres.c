@@ -335,6 +335,7 @@ const struct connector connector_postgres = {
 	.capture.poll = pg_capture_poll,
 	.capture.confirm = pg_capture_confirm,
 	.capture.take_over = pg_capture_take_over,
+	.capture.skipped_checkpoints = pg_capture_skipped_checkpoints,
 	.capture.leave_gap = pg_capture_leave_gap,
 	.capture.leave_tail = pg_capture_leave_tail,
 	.capture.healing = pg_capture_healing,

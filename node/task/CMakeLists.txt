@@ -25,6 +25,7 @@ synod_room(synod_task
     apply/copy.c
     apply/ddl.c
     apply/dry_run.c
+    apply/echo.c
     apply/emptied.c
     apply/event.c
     apply/gate.c

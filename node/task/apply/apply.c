@@ -109,6 +109,7 @@ void apply_free(struct apply *a)
 	copy_free(&a->copy);
 	recorder_free(a);
 	large_free(&a->large);
+	echo_free(&a->echo);
 	overwrite_free(&a->overwrite);
 	free(a->overwrite.cascades.keys);
 	map_free(a->overwrite.replayed);
@@ -222,6 +223,8 @@ static struct apply_turn phase_check(struct apply *a)
 	int64_t wait_us = APPLY_WAIT_US;
 	int rc = older_step(a, &e);
 
+	if (rc == 0)
+		rc = echo_await_capture(a, &e);
 	if (rc == 0)
 		rc = copy_step(a, &e);
 	if (rc == 0)

@@ -336,6 +336,7 @@ static int64_t open_target(struct apply *a)
 			&e) ||
 	    quality_new(a->spec, a->tables.list, a->tables.n, &a->quality, &e))
 		return apply_fail(a, &e);
+	echo_expect_capture(a);
 	if (a->spec->connector->apply.open(&setup, &h, &applied, &e))
 		return apply_fail(a, &e);
 	/* A new owner has it from the last Checkpoint of the log; but only a

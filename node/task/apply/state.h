@@ -12,6 +12,7 @@
 #include "cluster/core/write_gate.h"
 #include "node/task/apply/apply.h"
 #include "node/task/apply/backoff.h"
+#include "node/task/apply/echo.h"
 #include "node/task/apply/flags.h"
 #include "node/task/apply/net.h"
 #include "node/task/apply/rebuild.h"
@@ -423,6 +424,7 @@ struct apply {
 	struct latch latch;
 	struct speculation speculation;
 	struct overwrite overwrite;
+	struct apply_echo echo;
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;
 	struct whole whole;

@@ -24,7 +24,7 @@ static void fill_sent(struct apply *a, struct apply_group *out)
 		.has_begun = a->large.has_begun,
 		.goes_on = large_goes_on(a) && !sweeps_are_apart(&a->rebuild),
 		.is_checked = a->large.is_checked,
-		.mark = {g->mark.data, g->mark.len},
+		.mark = echo_mark(a),
 		.writes_over = g->writes_over || a->large.is_on,
 		.waits = latch_wants(a),
 	};

@@ -187,8 +187,6 @@ void capture_batch_propose(struct capture *c)
 void capture_batch_reset(struct capture *c, const struct value_buf *to,
 			 struct bytes tail)
 {
-	if (tail.len == 0)
-		change_writer_clear(&c->writer);
 	launch_batch(c, to, &tail);
 }
 

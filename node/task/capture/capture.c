@@ -347,6 +347,7 @@ static int64_t leave_gap(struct capture *c)
 		return 0;
 	}
 	if (!capture_gap_heals(c)) {
+		change_writer_clear(&c->writer);
 		capture_batch_reset(c, &nowhere, (struct bytes){0});
 	} else {
 		if (!c->handle && open_handle(c, &e))

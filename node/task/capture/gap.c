@@ -8,6 +8,7 @@
 #include "cluster/core/definition.h"
 #include "node/task/capture/inner.h"
 #include "node/task/reconcile/tail.h"
+#include "proto/echo_history.h"
 #include "proto/level.h"
 
 /* The last rows of a resynchronization are in flight for about this long. */
@@ -103,6 +104,28 @@ static const char *who_wins(const struct capture *c, bool is_restore)
 			   "or replaced";
 }
 
+/* These echoes settle the rows that apply tasks reported during the gap, so
+ * their batch already names the tables that may hold uncaptured writes. */
+static void recover_echoes(struct capture *c)
+{
+	const struct connector_capture *source = &c->spec->connector->capture;
+
+	if (!source->skipped_checkpoints ||
+	    c->spec->level < LEVEL_COMPLETE_LOG || !has_two_way_table(c))
+		return;
+	echo_history_replay(source->skipped_checkpoints(c->handle), &c->writer);
+	if (c->writer.buf.len == 0)
+		return;
+	c->resyncing_ids =
+		mem_grow(c->resyncing_ids, c->tables.n * sizeof(uint32_t));
+	c->n_resyncing = 0;
+	for (size_t i = 0; i < c->tables.n; i++)
+		if (c->tables.list[i].is_two_way)
+			c->resyncing_ids[c->n_resyncing++] =
+				c->tables.list[i].table->id;
+	c->resynced_us = capture_now(c) + GAP_RESTORED_US;
+}
+
 static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
 {
 	bool is_restore = false;
@@ -121,6 +144,9 @@ static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
 		note_restoring(c, c->tables.list[i].table->id);
 		c->restored_us = INT64_MAX;
 	}
+	change_writer_clear(&c->writer);
+	if (!is_restore)
+		recover_echoes(c);
 	capture_batch_reset(c, to, (struct bytes){0});
 	c->restored_us = restored_us;
 	tell_left(c, who_wins(c, is_restore));
