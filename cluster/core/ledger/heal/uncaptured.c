@@ -46,6 +46,8 @@ bool uncaptured_is_possible(const struct ledger_turn *t, uint32_t source_id)
 /* -- the version that each side has ---------------------------------------- */
 connection_set uncaptured_tracked(const struct ledger_turn *t)
 {
+	if (t->w->level >= LEVEL_COMPLETE_LOG)
+		return t->table->sources;
 	return t->w->level >= LEVEL_UNCAPTURED ? t->table->log_overwrites : 0;
 }
 
@@ -121,12 +123,24 @@ static struct bytes recorded_row(const struct ledger_turn *t,
 	return (struct bytes){0};
 }
 
-/* The apply task may have read the row before a later change of its side. */
-static bool is_superseded(const struct row *r,
-			  const struct uncaptured_row *found)
+static bool has_later_change(const struct row *r,
+			     const struct uncaptured_row *found)
 {
 	return found->change &&
 	       vvec_get(&r->vector, found->connection_id) > found->index;
+}
+
+/* The apply task may have read the row before a later change of its side. That
+ * cannot be a change from before a gap that the side has already left. */
+static bool is_superseded(const struct ledger_turn *t, const struct row *r,
+			  const struct uncaptured_row *found)
+{
+	if (!has_later_change(r, found))
+		return false;
+	const uint64_t gap_index = doubt_gap_index(t, found->connection_id);
+
+	return gap_index == t->w->index ||
+	       gap_index <= vvec_get(&r->vector, found->connection_id);
 }
 
 /* The row that a change was made from, as far as the change says. */
@@ -146,12 +160,12 @@ static struct bytes expected_row(struct ledger_turn *t, const struct row *r,
 	const struct row_side *s = deliveries_to(r, found->connection_id);
 	struct bytes row = {0};
 
-	if (is_superseded(r, found))
+	if (is_superseded(t, r, found))
 		return row;
 	/* Unless earlier deliveries were written, and their echo was lost. */
 	if (!found->change || !s || s->list[0].index >= found->index)
 		row = recorded_row(t, r, found->connection_id);
-	if (!row.len && found->change)
+	if (!row.len && found->change && !has_later_change(r, found))
 		row = row_told_by(t, r, found->change);
 	return row.len && image_is_whole(row) ? row : (struct bytes){0};
 }
@@ -316,7 +330,7 @@ static bool may_be_deleted_since(const struct ledger_turn *t,
 				 const struct row *r,
 				 const struct uncaptured_row *found)
 {
-	if (t->w->level < LEVEL_RECONCILE || !is_superseded(r, found) ||
+	if (t->w->level < LEVEL_RECONCILE || !has_later_change(r, found) ||
 	    !image_is_delete(found->image) || image_is_delete(r->image))
 		return false;
 	const struct bytes own = recorded_row(t, r, found->connection_id);
@@ -338,7 +352,7 @@ static void keep_in_journal(struct ledger_turn *t, struct row *r,
 	if (r->is_read || (!is_ambiguous && is_known_version(t, r, c->image)))
 		return;
 	record_overwritten(t, r, c);
-	if (is_superseded(r, found))
+	if (has_later_change(r, found))
 		return;
 	row_remember_exactly(
 		r, &(struct row_old){ROW_OWN, catalog_bit(c->maker), c->image});
