@@ -34,6 +34,12 @@ struct evolve_ask {
 	/* Only if evolution.hash is this one, else ERR_CHANGED; "": any. */
 	char hash[EVOLVE_HASH_MAX];
 	uint32_t revision; /* in force */
+	/* What the capture of connection `shape_at` has reported, or NULL. */
+	const struct capture_shape *shape;
+	uint32_t shape_at;
+	bool is_offline;      /* no database may be contacted */
+	bool is_halted;       /* a capture waits, and has reported no shape */
+	connection_set blind; /* sources that do not capture the table */
 };
 
 /* What a side has otherwise than the definition. */
@@ -60,6 +66,7 @@ struct evolution {
 	bool is_partial; /* EVOLVE_FOLLOW: not all sides could be asked */
 	/* Columns are gone, and none that has not just got another name. */
 	bool is_renamed;
+	bool needs_hold; /* delivery must be paused before the revision */
 	size_t n_joined;                       /* EVOLVE_JOIN: tables */
 	char message[LIMIT_MESSAGE_BYTES + 1]; /* of the revision */
 	/* Of all that a decision rests on: the revision, and the columns that

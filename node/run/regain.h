@@ -27,6 +27,8 @@ struct regainer {
 	 * looked at, and when the next ones are. */
 	uint32_t last_id;
 	int64_t columns_due_us;
+	uint32_t revision; /* at the last round */
+	int64_t revised_us, urgent_due_us;
 	unsigned n_idle; /* rounds in which nothing had come */
 };
 

@@ -93,6 +93,9 @@ enum script_loss script_loses(const char *text);
 /* The fields of a row by name. The names are told once for all rows. */
 int script_names(struct script *s, const char *const *names, uint32_t n,
 		 struct err *e); /* their number, or ERR_LIMIT */
+/* Makes `name` refer to the field at this place. May fail with ERR_LIMIT. */
+int script_alias(struct script *s, int names, const char *name, uint32_t place,
+		 struct err *e);
 
 struct script_row {
 	int names;
