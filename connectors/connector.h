@@ -130,6 +130,13 @@ struct connector_traits {
 	bool is_on_one_host;
 };
 
+/* What determines the topic, partition and key of a table's messages. */
+enum connector_addressing {
+	ADDRESSING_KEY,    /* the row's key alone */
+	ADDRESSING_ROW,    /* other columns, so a delete needs the old row */
+	ADDRESSING_OUTBOX, /* each inserted row is a message of its own */
+};
+
 struct connector {
 	const char *type; /* as a definition names it */
 	const struct connector_option *options;
@@ -177,6 +184,10 @@ struct connector {
 	 * contact the system. NULL: no column is. */
 	bool (*is_streamed)(const Synod__Definition__Connection *connection,
 			    const char *table, const char *column);
+	/* Of a target. It does not contact the system. NULL: by the key. */
+	enum connector_addressing (*addressing)(
+		const struct connector_target *t,
+		const struct connector_table *table);
 	/* What stands in the way of these tables. Changes nothing. */
 	int (*check)(const struct connector_target *t,
 		     const struct connector_table *tables, size_t n,

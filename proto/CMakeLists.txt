@@ -1,7 +1,7 @@
 # The .proto files are compiled into the build tree; nothing generated is kept.
 set(generated)
 foreach(file supply upkeep alerts batches ddl history login mode reconcile
-    repair schema snapshot peer command admin definition)
+    repair schema snapshot plan loss delivery peer command admin definition)
   add_custom_command(
     OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${file}.pb-c.c
            ${CMAKE_CURRENT_BINARY_DIR}/${file}.pb-c.h

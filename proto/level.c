@@ -17,7 +17,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 36, 47, 47}},
+	{COMMAND(command), {19, 20, 36, 47, 52}},
 	{COMMAND(append), {1, 1, 1, 1, 1}},
 	{COMMAND(event), {8, 8, 14, 14, 14}},
 	{COMMAND(member), {4, 4, 4, 4, 4}},
@@ -79,6 +79,11 @@ static const struct highest table[] = {
 	{COMMAND(dry_run__step), {-1, -1, -1, 2, 2}},
 	{COMMAND(dry_run__refusal), {-1, -1, -1, 4, 4}},
 	{COMMAND(dry_run__table), {-1, -1, -1, 6, 6}},
+	{COMMAND(loss), {-1, -1, -1, -1, 7}},
+	{COMMAND(key_index), {-1, -1, -1, -1, 8}},
+	{COMMAND(key_index__step), {-1, -1, -1, -1, 4}},
+	{COMMAND(backlog), {-1, -1, -1, -1, 6}},
+	{COMMAND(backlog__step), {-1, -1, -1, -1, 2}},
 	{COMMAND(inbox), {-1, -1, 5, 5, 5}},
 	{COMMAND(inbox__item), {-1, -1, 2, 2, 2}},
 	{COMMAND(roster), {-1, -1, 5, 6, 6}},
@@ -122,7 +127,7 @@ static const struct highest table[] = {
 	{DEFINITION(write_gate), {-1, -1, -1, 2, 2}},
 	{DEFINITION(gate_flag), {-1, -1, -1, 3, 3}},
 	{DEFINITION(batching), {-1, -1, -1, 3, 3}},
-	{DEFINITION(sync), {8, 9, 15, 22, 22}},
+	{DEFINITION(sync), {8, 9, 15, 22, 25}},
 	{DEFINITION(sync__schema), {2, 2, 2, 2, 2}},
 };
 

@@ -62,6 +62,7 @@ const struct role_line role_lines[] = {
 	 "sync table reason"},
 	{"pause", NULL, ROLE_OPERATOR, TRACE_BEFORE, "sync table"},
 	{"held_export", NULL, ROLE_OPERATOR, TRACE_BEFORE, "id is_accepted"},
+	{"acknowledge", NULL, ROLE_OPERATOR, TRACE_BEFORE, "sync table"},
 	{"batch", NULL, ROLE_OPERATOR, TRACE_BEFORE, "sync"},
 	{"move", NULL, ROLE_OPERATOR, TRACE_BEFORE, "task node"},
 	{"drain", "is_drained", ROLE_OPERATOR, TRACE_BEFORE, "node"},

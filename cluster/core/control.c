@@ -16,6 +16,7 @@
 #include "cluster/core/held_export.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
+#include "cluster/core/loss.h"
 #include "cluster/core/quota.h"
 #include "cluster/core/snapshot.h"
 #include "proto/level.h"
@@ -103,6 +104,19 @@ static bool take_alerting(struct control_turn *t,
 		return true;
 	case SYNOD__COMMAND__COMMAND__BODY_NOTIFIED:
 		control_take_notified(t, in->notified);
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* False: it is not a command of delivery.proto. */
+static bool take_delivery(struct control_turn *t,
+			  const Synod__Command__Command *in)
+{
+	switch (in->body_case) {
+	case SYNOD__COMMAND__COMMAND__BODY_LOSS:
+		loss_take(t, in->loss);
 		return true;
 	default:
 		return false;
@@ -280,7 +294,8 @@ static void take_command(struct control_turn *t, struct bytes payload)
 		take_append(t, v.value.len);
 	else if (v.kind == COMMAND_BATCH)
 		control_take_batch(t, &v.batch);
-	else if (!is_beyond(t, v.tree) && !take_alerting(t, v.tree))
+	else if (!is_beyond(t, v.tree) && !take_alerting(t, v.tree) &&
+		 !take_delivery(t, v.tree))
 		take_other(t, v.tree);
 	command_view_clear(&v);
 }

@@ -79,6 +79,7 @@ struct control_summary {
 	uint64_t n_others; /* barriers and configurations */
 	uint64_t n_bad;    /* did not parse or was refused */
 	uint64_t n_events_retained;
+	uint64_t log_bytes; /* of all entries since level 5 */
 };
 
 struct control {
@@ -97,6 +98,7 @@ struct control {
 	struct err refusal;  /* of the last entry; code 0: it was not refused */
 	bool has_outcome;    /* the last entry was the ledger's */
 	bool has_left_books; /* entries Tidy are wanted: books_are_behind */
+	bool has_left_keys;  /* likewise: key_index_has_garbage */
 	/* The last entry is beyond what this program speaks, refusal says how:
 	 * nothing may be committed any more, the process has to end. */
 	bool is_beyond;

@@ -17,6 +17,7 @@
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/repair/repair.h"
 #include "cluster/core/ledger/repair/replaced.h"
+#include "cluster/core/loss.h"
 #include "cluster/core/revision.h"
 #include "cluster/core/snapshot.h"
 #include "cluster/core/write_gate.h"
@@ -41,6 +42,7 @@ static void reload_catalog(struct control_turn *t)
 	verification_follow(&world, before);
 	ledger_barrier_follow(&world);
 	repair_follow(&world, before);
+	loss_follow(&world);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);
 	catalog_free(before);

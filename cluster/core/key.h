@@ -101,6 +101,9 @@ enum key_letter {
 	KEY_REPAIR_INDEX = ')', /* journal rows by their key */
 	KEY_REPAIR_RECEIPT = '*',
 	KEY_BASELINE = '&',
+	KEY_INDEXED_ROW = '<',
+	KEY_LOSS = '>',
+	KEY_DELIVERY = '|', /* key indexes and backlogs, by a second letter */
 };
 /* The one exception, as it was released: this key is the letter alone, and so
  * stands in front of all rows at rest. */

@@ -209,6 +209,14 @@ struct define_alerts {
 enum define_load { LOAD_MERGE, LOAD_NONE };
 enum define_base { BASE_IN_FLIGHT, BASE_KEEP };
 
+enum { DEFINE_BACKLOG_RESYNC, DEFINE_BACKLOG_HOLD };
+
+struct define_backlog {
+	int64_t limit;
+	int at_limit;
+	const struct yaml_node *limit_key, *at_limit_key;
+};
+
 struct define_sync {
 	const char *name;
 	const struct yaml_node *key;
@@ -228,6 +236,8 @@ struct define_sync {
 	int base; /* enum define_base */
 	const struct yaml_node *base_key;
 	bool keeps_history;
+	bool has_key_index;
+	struct define_backlog backlog;
 	int64_t batch_every_ms;
 	const char *batch_window;
 	const struct yaml_node *batch_every_key, *batch_window_key;
