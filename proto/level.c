@@ -97,7 +97,7 @@ static const struct highest table[] = {
 	{DEFINITION(field), {7, 10, 20, 21, 22}},
 	{DEFINITION(comparison), {3, 3, 4, 4, 4}},
 	{DEFINITION(comparison__op), {7, 8, 9, 9, 9}},
-	{DEFINITION(side), {9, 12, 28, 29, 34}},
+	{DEFINITION(side), {9, 12, 28, 29, 36}},
 	{DEFINITION(column), {-1, -1, -1, -1, 10}},
 	{DEFINITION(column__state), {-1, -1, -1, -1, 4}},
 	{DEFINITION(column__pending), {-1, -1, -1, -1, 5}},
@@ -106,7 +106,7 @@ static const struct highest table[] = {
 	{DEFINITION(declared), {-1, -1, 7, 7, 7}},
 	{DEFINITION(constant), {-1, -1, 4, 4, 4}},
 	{DEFINITION(mapping), {-1, 5, 5, 5, 6}},
-	{DEFINITION(table), {4, 6, 9, 10, 10}},
+	{DEFINITION(table), {4, 6, 9, 10, 12}},
 	{DEFINITION(quality), {-1, 4, 4, 4, 4}},
 	{DEFINITION(quality__on_fail), {-1, 2, 2, 2, 2}},
 	{DEFINITION(policy), {3, 7, 7, 7, 7}},
@@ -127,7 +127,8 @@ static const struct highest table[] = {
 	{DEFINITION(write_gate), {-1, -1, -1, 2, 2}},
 	{DEFINITION(gate_flag), {-1, -1, -1, 3, 3}},
 	{DEFINITION(batching), {-1, -1, -1, 3, 3}},
-	{DEFINITION(sync), {8, 9, 15, 22, 25}},
+	{DEFINITION(sync), {8, 9, 15, 22, 27}},
+	{DEFINITION(excluded), {-1, -1, -1, -1, 4}},
 	{DEFINITION(sync__schema), {2, 2, 2, 2, 2}},
 };
 

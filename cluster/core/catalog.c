@@ -123,6 +123,17 @@ static void sort_tables(struct catalog *c)
 		CHECK(c->tables[i - 1].table->id < c->tables[i].table->id);
 }
 
+static void link_predecessors(struct catalog *c, const struct catalog_table *t)
+{
+	for (size_t i = 0; i < t->table->n_predecessor_ids; i++) {
+		const struct catalog_table *old =
+			catalog_table(c, t->table->predecessor_ids[i]);
+
+		if (old && !old->is_current)
+			c->tables[old - c->tables].successor_id = t->table->id;
+	}
+}
+
 static size_t count_old(const struct kv *kv)
 {
 	struct revision_old old;
@@ -158,6 +169,9 @@ struct catalog *catalog_load(const struct kv *kv)
 		add_old(c, &old);
 	c->gates = write_gates_load(kv);
 	sort_tables(c);
+	for (size_t i = 0; i < c->n_tables; i++)
+		if (c->tables[i].is_current)
+			link_predecessors(c, &c->tables[i]);
 	return c;
 }
 

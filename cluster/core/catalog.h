@@ -26,6 +26,8 @@ struct catalog_table {
 	bool is_current;      /* false: only the log still names it */
 	uint64_t order_at;    /* index of the revision that brought it */
 	uint64_t dropped_at;  /* likewise, that dropped it; 0: is_current */
+	/* The current table that continues it under another key, or 0. */
+	uint32_t successor_id;
 };
 
 struct catalog;
@@ -84,6 +86,12 @@ size_t catalog_old_tables(const struct catalog *c);
 static inline bool catalog_is_load_off(const Synod__Definition__Sync *sync)
 {
 	return sync->initial && sync->initial->is_off;
+}
+
+/* Was the table? Its sides may then differ on purpose. */
+static inline bool catalog_skips_load(const struct catalog_table *t)
+{
+	return catalog_is_load_off(t->sync) && !t->table->has_joined;
 }
 
 static inline connection_set catalog_bit(uint32_t connection_id)

@@ -47,6 +47,7 @@ struct capture_setup {
 	 */
 	const uint32_t *paused;
 	const char *const *paused_names; /* on this side; NULL: not said */
+	const Synod__Definition__Table *const *paused_tables; /* likewise */
 	size_t n_paused;
 	uint32_t task_id;
 	uint64_t epoch;
@@ -54,6 +55,12 @@ struct capture_setup {
 	struct capture_desk desk;
 };
 bool capture_is_paused(const struct capture_setup *s, uint32_t table_id);
+/* The ID that a table of a stored position has now, after any key changes. */
+uint32_t capture_current_id(const struct capture_setup *s, uint32_t table_id);
+/* Reports that a table has this canonical name now. Returns ERR_SCHEMA. */
+int capture_report_rename(const struct capture_setup *s,
+			  const struct connector_table *t, const char *name,
+			  struct err *e);
 /* An ALTER may have changed rows of the table at this place, which no change
  * tells. In front of the first position that has passed it. True: the task sees
  * to it, as a target keeps no rows; false: the table has to heal. */

@@ -71,6 +71,9 @@ struct connector_schema {
 	 * have no parent_name. Only where connector_look asks for them. */
 	const struct reference *keys;
 	size_t n_keys;
+	/* Changes when another table takes its name. 0: unknown. */
+	uint64_t id;
+	bool is_id_stable; /* it survives any ALTER, and no other has it */
 };
 
 /* The table `name` of a side that takes what comes from `source`. */

@@ -37,6 +37,8 @@ struct capture_shape {
 	struct connector_schema schema;
 	struct shape_link *links; /* one for each column */
 	bool is_key_changed;      /* that key has other columns than before */
+	/* The table was renamed. Only table_id and schema.table are set. */
+	bool is_renamed;
 };
 
 /* Returns a deep copy in the arena. */

@@ -67,6 +67,9 @@ struct connector_table {
 	 * when the capture is opened without it. */
 	bool is_load_put_off;
 	bool is_two_way;
+	/* Apply: the table has another key and ID by now. Its remaining changes
+	 * are written by the old key, even if that has lost its index. */
+	bool is_superseded;
 	/* Capture: where the table is large, its targets may be told which rows
 	 * to read from the source by themselves (CHANGE_SPAN). */
 	bool may_span;
