@@ -19,6 +19,7 @@
 #include "cluster/core/write_gate.h"
 #include "proto/codec.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 
 struct ledger_world control_world(const struct control_turn *t)
 {
@@ -373,7 +374,7 @@ static bool is_healed(const struct control *c, const Synod__Command__Healed *in)
 
 	return task_kind(in->task_id) == TASK_CAPTURE &&
 	       tasks_is_owner(&c->tasks, in->task_id, in->epoch) && side &&
-	       side->load == in->load &&
+	       resend_stamp(side) == in->load &&
 	       !tasks_pause_of(&c->tasks, table->sync->id, in->table_id);
 }
 

@@ -2,6 +2,7 @@
 
 #include "cluster/core/definition.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 #include "proto/value.h"
 
 /* -- fields ---------------------------------------------------------------- */
@@ -146,7 +147,7 @@ static const char *side_refused(const Synod__Definition__Side *was,
 		return "the references of a side changed";
 	if (!is_same_constants(was, s))
 		return "the constants of a side changed";
-	if (s->load < was->load)
+	if (resend_stamp(s) < resend_stamp(was))
 		return "a requested load was withdrawn";
 	return NULL;
 }

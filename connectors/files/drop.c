@@ -14,6 +14,7 @@
 #include "connectors/duckdb/scan.h"
 #include "connectors/files/drop_inner.h"
 #include "connectors/files/files.h"
+#include "proto/resend.h"
 
 /* A poll starts no step after WORK_US. A step of a workbook or a Parquet file
  * can take longer, and is not interrupted. Folders are
@@ -216,7 +217,7 @@ int drop_start(struct capture_handle *h, struct bytes position, struct err *e)
 		drop_place_clear(&own->place);
 		own->place = (struct drop_place){
 			.table_id = t->table->id,
-			.load = t->side->load,
+			.load = resend_stamp(t->side),
 			.floor.changed_ns =
 				t->wants_load ? 0 : connector_wall_us() * 1000,
 			.below = {.n = UINT32_MAX, .changed_ns = INT64_MAX}};

@@ -21,6 +21,7 @@
 #include "connectors/kafka/landmark.h"
 #include "connectors/kafka/position.h"
 #include "connectors/session/wait.h"
+#include "proto/resend.h"
 
 enum {
 	/* So often one of the topics is asked for new partitions and for its
@@ -432,7 +433,7 @@ static void find_marks(struct capture_handle *h)
 		const struct connector_table *t = f->setup.tables;
 		uint32_t topic =
 			kafka_murmur2(bytes_of_text(h->feeds[f->feed].name));
-		uint32_t load = t->side->load % CONNECTOR_COMPARE;
+		uint32_t load = resend_count_reloads(resend_stamp(t->side));
 
 		f->mark = kafka_position_mark(p, t->table->id);
 		struct kafka_mark *m = &p->marks[f->mark];

@@ -2,6 +2,7 @@
 
 #include "base/digest.h"
 #include "connectors/inflow/topic.h"
+#include "proto/resend.h"
 
 enum { ARENA_BYTES = 4096 };
 
@@ -15,7 +16,7 @@ static uint32_t digest_of(const char *text)
 
 static uint32_t load_of(const struct connector_table *t)
 {
-	return t->side->load % CONNECTOR_COMPARE;
+	return resend_count_reloads(resend_stamp(t->side));
 }
 
 static bool read_former(struct subscriptions *s, struct value_reader *in)

@@ -3,7 +3,7 @@
  * both are stored in the position, after the number of messages:
  *
  *   varint number of filters, each with its length; then for each loaded table
- *   the varints id, Side.load and digest of its name
+ *   the varints id, resend_stamp and digest of its name
  *
  * Older releases write nothing there, and ignore it. Pure; one thread. */
 #ifndef CONNECTORS_MQTT_SUBSCRIPTIONS_H

@@ -235,7 +235,7 @@ struct connector_capture {
 	 * capture stood there? Reads nothing but the position. Any thread. */
 	bool (*has_loaded)(struct bytes position, uint32_t table_id);
 	/* Likewise: has it yet to heal the table, or to learn of this
-	 * Side.load? Table 0: has it any table to resynchronize? */
+	 * resend_stamp? Table 0: has it any table to resynchronize? */
 	bool (*owes)(struct bytes position, uint32_t table_id, uint32_t load);
 	/* So long a table may have a gap before a position says so. */
 	int gap_unnoticed_ms;

@@ -9,6 +9,7 @@
 #include "connectors/seam/origin.h"
 #include "proto/change.h"
 #include "proto/ids.h"
+#include "proto/resend.h"
 
 enum {
 	CONNECTOR_CALL_MS =
@@ -117,21 +118,13 @@ struct connector_table {
 	bool wants_events;
 	const struct origin_table *origin; /* of such a target; else NULL */
 };
-/* Side.load counts in its lower half how often the rows were to be told again,
- * and above how often they were to be compared with those of the other sides: a
- * position that has the same below is only compared. */
-enum { CONNECTOR_COMPARE = 1 << 16 };
-static inline bool connector_is_compared(uint32_t was, uint32_t now)
-{
-	return was != now && was % CONNECTOR_COMPARE == now % CONNECTOR_COMPARE;
-}
 
 /* Of a table that no position names yet: its copies have their rows from
  * before. It counts as loaded, and the task compares them with it. */
 static inline bool connector_is_put_back(const struct connector_table *t)
 {
 	return !t->is_two_way && t->wants_load &&
-	       connector_is_compared(0, t->side->load);
+	       resend_since(0, t->side) == RESEND_COMPARISON;
 }
 
 /* Does one of its sides hold only a part of the rows? */

@@ -18,7 +18,7 @@ struct position_table {
 	uint64_t n_probed;
 	uint64_t generation;  /* of its triggers when this began */
 	bool is_loaded;       /* or was never to be */
-	uint32_t load;        /* which one of the side's: Side.load */
+	uint32_t load;        /* the resend_stamp that it serves */
 	uint64_t n_loaded;    /* rows */
 	struct value_buf key; /* the last one loaded; empty: none yet */
 };

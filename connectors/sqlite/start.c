@@ -3,6 +3,7 @@
 
 #include "base/advice.h"
 #include "connectors/sqlite/capture.h"
+#include "proto/resend.h"
 
 /* -- the file -------------------------------------------------------------- */
 /* The time of a record; ERR_NOTFOUND. */
@@ -150,7 +151,7 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 	if (rc)
 		return rc;
 	new->n_fields = t->n;
-	new->load = t->ct.side->load;
+	new->load = resend_stamp(t->ct.side);
 	new->is_loaded = !t->ct.wants_load;
 	if (old && t->ct.wants_load) {
 		new->heal = old->heal;
@@ -159,7 +160,7 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 	if (!old && connector_is_put_back(&t->ct))
 		new->is_loaded = true;
 	else if (!old && t->ct.wants_load &&
-		 connector_is_compared(0, new->load))
+		 resend_since(0, t->ct.side) == RESEND_COMPARISON)
 		new->heal = POSITION_HEALING; /* behind its load */
 	if (!is_known)
 		return 0;
@@ -167,7 +168,8 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 		new->heal = sqlite_start_heal_of(h, t);
 	if (old->generation != new->generation && old->heal == POSITION_WHOLE)
 		return fail_lost(t, e);
-	bool is_compared = connector_is_compared(old->load, new->load);
+	bool is_compared =
+		resend_since(old->load, t->ct.side) == RESEND_COMPARISON;
 	if (is_compared && old->is_loaded && t->ct.wants_load &&
 	    new->heal == POSITION_WHOLE)
 		new->heal = POSITION_HEALING;

@@ -1,6 +1,7 @@
 #include "connectors/stream/align.h"
 
 #include "proto/level.h"
+#include "proto/resend.h"
 
 size_t align_place(const struct capture_setup *setup, uint32_t table_id)
 {
@@ -59,23 +60,23 @@ static void align_table(struct position_tables *p,
 		resume_with_misses(at, t);
 	if (!at && connector_is_put_back(t)) {
 		at = position_put(p, t->table->id, POSITION_LOADED);
-		at->load = t->side->load;
+		at->load = resend_stamp(t->side);
 	}
-	if (at && at->load == t->side->load)
+	if (at && resend_since(at->load, t->side) == RESEND_NOTHING)
 		return;
 	if (at && at->state == POSITION_LOADED && !position_heals(at) &&
-	    connector_is_compared(at->load, t->side->load)) {
+	    resend_since(at->load, t->side) == RESEND_COMPARISON) {
 		at->heal = POSITION_HEALING;
 		position_reach(at, (struct bytes){0});
 	}
 	if (at && at->state == POSITION_LOADED && position_heals(at)) {
-		at->load = t->side->load;
+		at->load = resend_stamp(t->side);
 		return;
 	}
-	bool is_compared = !at && connector_is_compared(0, t->side->load);
+	bool is_compared = !at && resend_since(0, t->side) == RESEND_COMPARISON;
 	at = position_put(p, t->table->id,
 			  t->wants_load ? POSITION_LOADING : POSITION_FOLLOWED);
-	at->load = t->side->load;
+	at->load = resend_stamp(t->side);
 	at->is_missed = false;
 	position_renew(at);
 	if (is_compared && t->wants_load) /* behind its load */

@@ -38,7 +38,7 @@ struct position_shape {
 struct position_table {
 	uint32_t id;
 	enum position_state state;
-	uint32_t load; /* which one of the side's: Side.load */
+	uint32_t load; /* the resend_stamp that it serves */
 	/* Where the load stands, of key_len bytes; NULL: at the beginning. An
 	 * encoded key; or the step counter of a table without one (keyless.c),
 	 * or the flag of a paused table that missed writes (align.c). */

@@ -167,6 +167,7 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 		    Synod__Definition__Table *t)
 {
 	const struct grow_spec spec = {
+		.level = c->env->level,
 		.authority_id = new->initial->authority_id,
 		.is_load_off = new->initial->is_off,
 		.may_filter = new->is_two_way && c->env->level >= LEVEL_SITES,
@@ -232,7 +233,7 @@ bool compile_take(struct compile *c, struct sync_work *w,
 	if (!t)
 		return false;
 	give_id(c, w->old, w->out, t);
-	compile_history(w, t);
+	compile_history(c, w, t);
 	mode_catch_up(c, w, t);
 	compile_take_sites(c, w, t);
 	remember_table(c, w->text, w->out, t);

@@ -244,7 +244,8 @@ Synod__Definition__Initial *compile_initial(struct compile *c,
 					    const struct define_sync *s);
 /* When `history` is switched on, a table that keeps its id is loaded again, so
  * that the log has its rows. */
-void compile_history(const struct sync_work *w, Synod__Definition__Table *t);
+void compile_history(const struct compile *c, const struct sync_work *w,
+		     Synod__Definition__Table *t);
 
 /* -- former.c -------------------------------------------------------
  * Which sites have left which tables; one that returns is an older copy. */
@@ -386,6 +387,7 @@ struct grow_spec {
 	/* Connections that have something of the new fields to tell; 0: all.
 	 */
 	connection_set givers;
+	uint32_t level;        /* of the cluster */
 	uint32_t authority_id; /* of the initial load; 0: nobody */
 	bool is_load_off;
 	bool is_told; /* values of new fields come with the stream: no load */

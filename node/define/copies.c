@@ -14,6 +14,7 @@
 #include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 static const char put_back[] =
 	"the table was synced before and becomes a replica again: rows that "
@@ -210,11 +211,11 @@ static void tell_loaded(struct compile *c, const Synod__Definition__Sync *s,
 		  line_format(c->plan, "%s (%.400s)", come_back, why));
 }
 
-static void have_compared(Synod__Definition__Table *t)
+static void have_compared(const struct compile *c, Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++)
 		if (t->sides[i]->is_source)
-			t->sides[i]->load += CONNECTOR_COMPARE;
+			resend_request_comparison(t->sides[i], c->env->level);
 }
 
 static void take_copy_back(struct compile *c, const Synod__Definition__Sync *s,
@@ -250,7 +251,7 @@ static void have_mended(struct compile *c, const Synod__Definition__Sync *s,
 
 		is_any_back |= is_back;
 		if (is_back || find_copy(&f->current, &copy))
-			t->sides[i]->load += CONNECTOR_COMPARE;
+			resend_request_comparison(t->sides[i], c->env->level);
 		else
 			is_any_new = true;
 	}
@@ -258,7 +259,7 @@ static void have_mended(struct compile *c, const Synod__Definition__Sync *s,
 		line_warn(c->plan, of_sync(s->name), t->name,
 			  t->keeps_deleted ? put_back_keeping : put_back);
 	if (!is_any_new && !s->keeps_history)
-		have_compared(t);
+		have_compared(c, t);
 }
 
 static void find_put_back(struct compile *c, const struct former *f)
@@ -316,7 +317,7 @@ static void make_up(struct compile *c, const struct catalog *catalog,
 		return;
 	}
 	line_warn(c->plan, of_sync(s->name), t->name, made_up);
-	have_compared(t);
+	have_compared(c, t);
 }
 
 void compile_put_back(struct compile *c)

@@ -261,6 +261,7 @@ int evolve_compile(struct evolve *v, struct err *e)
 {
 	const Synod__Definition__Initial *initial = v->sync->initial;
 	struct grow_spec spec = {
+		.level = v->env->level,
 		.authority_id = initial ? initial->authority_id : 0,
 		.is_load_off = initial && initial->is_off,
 		.may_retire = v->follows || v->ask->goal == EVOLVE_APPROVE,

@@ -9,6 +9,7 @@
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 /* Rows that are there got a value by the ALTER, and nobody tells of them. */
 static bool has_values(const struct evolve_side *s, const char *column)
@@ -158,7 +159,7 @@ void evolve_doubt_renamed(const struct evolve *v, Synod__Definition__Table *t)
 		const struct connector *k = v->sides[i].connector;
 
 		if (k->traits.takes_what_comes && k->read.open)
-			t->sides[i]->load += CONNECTOR_COMPARE;
+			resend_request_comparison(t->sides[i], v->env->level);
 	}
 }
 

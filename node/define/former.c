@@ -7,6 +7,7 @@
 #include "node/define/compile.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 #define BEFORE "this site was synced with the table before "
 static const char copy_back[] =
@@ -92,7 +93,7 @@ static void take_site_back(const struct returning *r)
 	const char *why = r->sync->is_two_way ? why_untold(r) : NULL;
 
 	if (!r->sync->is_two_way) {
-		r->side->load += CONNECTOR_COMPARE;
+		resend_request_comparison(r->side, r->c->env->level);
 		warn_of_site(r, r->table->keeps_deleted ? copy_back_keeping
 							: copy_back);
 	} else if (why) {

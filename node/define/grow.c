@@ -7,6 +7,7 @@
 #include "node/define/lend.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 #include "proto/value.h"
 
 /* -- the order of the fields ----------------------------------------------- */
@@ -250,21 +251,21 @@ static void raise_loads(const Synod__Definition__Table *was,
 			lookup_side(was, s->connection_id);
 		if (!old)
 			continue;
-		s->load = old->load;
+		resend_inherit(s, old);
 		s->inventory_id = old->inventory_id;
 		if (!s->is_source &&
 		    ((spec->may_mend && takes_otherwise(was, t, s)) ||
 		     (are_mended && !s->keeps_no_rows)))
-			s->load += CONNECTOR_COMPARE;
+			resend_request_comparison(s, spec->level);
 		if (spec->is_load_off || !s->is_source)
 			continue;
 		bool has_more =
 			has_fields && (givers & catalog_bit(s->connection_id));
 		if (s->connection_id == giver_id ||
 		    (has_more && !spec->is_compared))
-			s->load++;
+			resend_request_reload(s, spec->level);
 		else if (has_more)
-			s->load += CONNECTOR_COMPARE;
+			resend_request_comparison(s, spec->level);
 	}
 }
 
@@ -286,8 +287,10 @@ static void undo_order(struct arena *arena, Synod__Definition__Table *t,
 	for (size_t i = 0; i < t->n_fields; i++)
 		back[to[i]] = i;
 	reorder_fields(arena, t, back);
-	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->load = t->sides[i]->inventory_id = 0;
+	for (size_t i = 0; i < t->n_sides; i++) {
+		resend_clear(t->sides[i]);
+		t->sides[i]->inventory_id = 0;
+	}
 }
 
 /* Without those that are retired, which stand at its end. */

@@ -2,6 +2,7 @@
  * changes about that. */
 #include "node/define/compile.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 Synod__Definition__Initial *compile_initial(struct compile *c,
 					    const struct define_sync *s)
@@ -20,12 +21,14 @@ Synod__Definition__Initial *compile_initial(struct compile *c,
 
 /* A bidirectional load always goes through the log. So does that of a table
  * with a target of events, whose readers want no row twice. */
-void compile_history(const struct sync_work *w, Synod__Definition__Table *t)
+void compile_history(const struct compile *c, const struct sync_work *w,
+		     Synod__Definition__Table *t)
 {
 	if (!w->out->keeps_history || !w->old || w->old->keeps_history ||
 	    w->out->is_two_way || w->out->initial->is_off ||
 	    !lookup_table(w->old, t->id) || lookup_rowless(t))
 		return;
 	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->load += t->sides[i]->is_source != 0;
+		if (t->sides[i]->is_source)
+			resend_request_reload(t->sides[i], c->env->level);
 }

@@ -9,6 +9,7 @@
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 void mode_check_text(const struct define_sync *s,
 		     struct config_problems *problems)
@@ -78,7 +79,7 @@ void mode_catch_up(struct compile *c, const struct sync_work *w,
 	const struct connector_exports *x = k->connector->capture.exports;
 
 	if (x && x->is_on(k->definition))
-		t->sides[0]->load++;
+		resend_request_reload(t->sides[0], c->env->level);
 	else
 		line_warn(c->plan, of_sync(w->text->name), t->name,
 			  "its source cannot be compared, so rows that were "

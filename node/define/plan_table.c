@@ -10,6 +10,7 @@
 #include "proto/flag.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 #include "proto/value.h"
 
 static void put_fields(struct line *l, const Synod__Definition__Table *t)
@@ -74,7 +75,7 @@ static bool is_loaded(const Synod__Definition__Table *a,
 		const Synod__Definition__Side *was =
 			lookup_side(a, b->sides[i]->connection_id);
 		if (was && !was->is_source == !is_source &&
-		    was->load != b->sides[i]->load)
+		    resend_between(was, b->sides[i]))
 			return true;
 	}
 	return false;
@@ -199,7 +200,8 @@ static void put_fate(const struct compare *k, struct line *l,
 	bool is_compared = false;
 
 	for (size_t i = 0; i < t->n_sides; i++)
-		is_compared |= !t->sides[i]->is_source && t->sides[i]->load;
+		is_compared |=
+			!t->sides[i]->is_source && resend_stamp(t->sides[i]);
 	if (is_compared) {
 		put_compared(k, l, t);
 		return;

@@ -6,6 +6,7 @@
 #include "cluster/core/write_gate.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 static void add_message(struct digest *d, const ProtobufCMessage *m)
 {
@@ -74,7 +75,7 @@ static void add_common(struct digest *d, const Synod__Definition__Table *t)
 	add_message(d, &bare.base);
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side side = *t->sides[i];
-		side.load = 0;
+		resend_clear(&side);
 		if (!side.is_site)
 			add_message(d, &side.base);
 	}

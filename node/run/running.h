@@ -36,6 +36,7 @@ struct running {
 	struct errands errands;
 	struct prober prober;
 	struct notifier *notifier; /* notifier.h; NULL until it has work */
+	struct pruner *pruner;     /* pruner.h; NULL until its first turn */
 	struct evolver evolver;
 	struct joiner joiner;
 	struct regainer regainer;

@@ -10,6 +10,7 @@
 #include "node/task/task.h"
 #include "proto/flag.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 
 static bool is_left_out(const struct task_tables *t, uint32_t table_id)
 {
@@ -329,7 +330,7 @@ bool task_owes(const struct task_spec *spec, const struct task_ports *ports,
 		return false;
 	task_position(ports, side->connection_id, &position);
 	bool is_owed = k->capture.owes(value_buf_view(&position), table_id,
-				       side->load);
+				       resend_stamp(side));
 	value_buf_free(&position);
 	return is_owed;
 }

@@ -24,6 +24,7 @@
 #include "node/task/apply/overwrite_inner.h"
 #include "node/task/reconcile/rules.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 
 enum {
 	/* A capture that reports a problem counts as working while its echoes
@@ -100,7 +101,7 @@ static enum doubt find_doubt(const struct overwrite_check *c,
 	if (initial_has_rules(table) && !catalog_is_load_off(table->sync) &&
 	    capture->has_loaded && !capture->has_loaded(position, id))
 		return DOUBT_LOADING;
-	if (capture->owes && capture->owes(position, id, t->side->load))
+	if (capture->owes && capture->owes(position, id, resend_stamp(t->side)))
 		return DOUBT_GAP;
 	if (overwrite_has_source_gap(c->a, id, c->a->group.sources))
 		return DOUBT_SOURCE;

@@ -26,6 +26,7 @@
 #include "node/task/apply/keyless.h"
 #include "node/task/convert.h"
 #include "proto/keyless.h"
+#include "proto/resend.h"
 
 enum {
 	WAIT_US_MIN = 50 * 1000,
@@ -176,7 +177,7 @@ bool apply_do_others_heal(const struct apply *a)
 			    task_owes(a->spec, a->ports, 0, side))
 				with_gap |= bit;
 			asked |= bit;
-			if ((side->load || (with_gap & bit)) &&
+			if ((resend_stamp(side) || (with_gap & bit)) &&
 			    task_owes(a->spec, a->ports, t->id, side))
 				return true;
 		}

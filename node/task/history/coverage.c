@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/task/history/inner.h"
+#include "proto/resend.h"
 
 static struct source *source_of_batch(struct history *h)
 {
@@ -145,7 +146,7 @@ static void read_position(struct history *h, uint32_t id)
 	const struct catalog_table *t = history_form(h)->table;
 	const struct connector *k = connector_of_source(h, id);
 	const struct bytes at = value_buf_view(&h->positions.of[id]);
-	const uint32_t load = catalog_side(t, id)->load;
+	const uint32_t load = resend_stamp(catalog_side(t, id));
 	struct source *s = &h->coverage.sources[id];
 
 	s->is_spared = false;
@@ -179,8 +180,8 @@ static void settle_source(struct history *h, uint32_t id)
 static bool is_only_compared(const struct catalog_table *t)
 {
 	return !t->is_two_way &&
-	       connector_is_compared(
-		       0, catalog_side(t, connection_first(t->sources))->load);
+	       resend_since(0, catalog_side(t, connection_first(t->sources))) ==
+		       RESEND_COMPARISON;
 }
 
 static void begin_table(struct history *h)
@@ -214,11 +215,10 @@ static void follow_loads(struct history *h, const struct catalog_table *old)
 	for (connection_set left = t->sources; left; left &= left - 1) {
 		const uint32_t id = connection_first(left);
 		const Synod__Definition__Side *was = catalog_side(old, id);
-		const uint32_t load = catalog_side(t, id)->load;
 		struct source *s = &h->coverage.sources[id];
 
-		if (was && (was->load == load ||
-			    connector_is_compared(was->load, load)))
+		if (was &&
+		    resend_between(was, catalog_side(t, id)) != RESEND_RELOAD)
 			continue;
 		s->is_loading = true;
 		/* A table that is resynchronized is not read again. */

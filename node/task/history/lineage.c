@@ -8,6 +8,7 @@
 #include "connectors/text.h"
 #include "node/task/history/inner.h"
 #include "proto/codec.h"
+#include "proto/resend.h"
 
 struct revisions {
 	struct revision *list; /* newest first */
@@ -109,7 +110,7 @@ static bool is_grown_empty(const struct catalog_table *old,
 		const Synod__Definition__Side *was =
 			catalog_side(old, side->connection_id);
 
-		if (!was || was->load != side->load)
+		if (!was || resend_between(was, side))
 			return false;
 	}
 	return true;

@@ -9,6 +9,7 @@
 #include "node/task/journal/inner.h"
 #include "node/task/journal/recorder.h"
 #include "proto/keyless.h"
+#include "proto/resend.h"
 
 enum {
 	SET_ROWS_MAX = 250000,
@@ -669,7 +670,7 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 		action.is_confirmed =
 			repair_journal_get(kv, action.id, &entry) &&
 			entry.author[0];
-	} else if (t->baseline.load < CONNECTOR_COMPARE ||
+	} else if (resend_count_comparisons(t->baseline.load) == 0 ||
 		   is_verified_since(a, &v, &t->baseline)) {
 		action.id = v.stale_index;
 	}

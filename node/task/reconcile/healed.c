@@ -10,6 +10,7 @@
 #include "cluster/core/ledger/part/join.h"
 #include "node/task/capture/inner.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 
 enum { HEALED_TABLES = 64 }; /* at one look */
 
@@ -69,7 +70,7 @@ static void propose_healed(struct capture *c, const struct connector_table *t)
 	body.task_id = c->spec->id;
 	body.epoch = c->spec->epoch;
 	body.table_id = t->table->id;
-	body.load = t->side->load;
+	body.load = resend_stamp(t->side);
 	task_propose(c->ports, &body.base, ++c->last_ticket);
 }
 

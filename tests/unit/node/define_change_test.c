@@ -5,6 +5,7 @@
 #include "cluster/core/definition.h"
 #include "define_fake.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 #include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
@@ -274,7 +275,7 @@ static void test_a_column_that_came_is_loaded_in_place(void **state)
 	for (size_t i = 0; i < 2; i++) {
 		assert_string_equal(t->sides[i]->columns[1], "name");
 		assert_string_equal(t->sides[i]->columns[3], "loyalty");
-		assert_int_equal(t->sides[i]->load, 1);
+		assert_int_equal(resend_stamp(t->sides[i]), 1);
 	}
 	fake_plan_clear(&b);
 	fake_plan_clear(&a);
@@ -299,9 +300,9 @@ static void test_a_side_that_came_is_given_rows_by_one(void **state)
 		b.plan.definition->syncs[0]->tables[0];
 	assert_int_equal(t->id, 1);
 	assert_int_equal(t->n_sides, 3);
-	assert_int_equal(t->sides[0]->load, 1);
-	assert_int_equal(t->sides[1]->load, 0);
-	assert_int_equal(t->sides[2]->load, 0);
+	assert_int_equal(resend_stamp(t->sides[0]), 1);
+	assert_int_equal(resend_stamp(t->sides[1]), 0);
+	assert_int_equal(resend_stamp(t->sides[2]), 0);
 	fake_plan_clear(&b);
 	fake_plan_clear(&a);
 }

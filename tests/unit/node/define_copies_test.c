@@ -5,6 +5,7 @@
 #include "connectors/connector.h"
 #include "define_fake.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 #include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
@@ -39,7 +40,7 @@ static int setup(void **state)
 
 static uint32_t load_of(const Synod__Definition__Definition *d)
 {
-	return d->syncs[0]->tables[0]->sides[0]->load;
+	return resend_stamp(d->syncs[0]->tables[0]->sides[0]);
 }
 
 static void test_a_copy_that_is_put_back_is_compared(void **state)
@@ -49,8 +50,8 @@ static void test_a_copy_that_is_put_back_is_compared(void **state)
 	assert_int_equal(load_of(fake_next(&made, COPY("b"), NULL, true)), 0);
 	assert_int_equal(made.plan.definition->n_copies, 0);
 	assert_int_equal(fake_next(&gone, THREE, &made, true)->n_copies, 1);
-	assert_true(connector_is_compared(
-		0, load_of(fake_next(&back, COPY("b"), &gone, true))));
+	assert_int_equal(load_of(fake_next(&back, COPY("b"), &gone, true)),
+			 RESEND_COMPARISON_STEP);
 	assert_int_equal(back.plan.definition->n_copies, 0);
 	assert_contains(
 		back.lines,
@@ -110,8 +111,10 @@ static void test_another_filter_is_compared_in_place_of_a_load(void **state)
 		PEOPLE(ONE_WAY, ", where: { a: id > 5, on_leave: keep }"),
 		&made, true);
 
-	assert_true(connector_is_compared(0, table_of(&less)->sides[0]->load));
-	assert_true(connector_is_compared(0, table_of(&less)->sides[1]->load));
+	assert_int_equal(resend_since(0, table_of(&less)->sides[0]),
+			 RESEND_COMPARISON);
+	assert_int_equal(resend_since(0, table_of(&less)->sides[1]),
+			 RESEND_COMPARISON);
 	assert_says(&less, "rows that the source lacks or the filter excludes "
 			   "are deleted");
 	assert_says(&left, "rows that no longer match the filter are kept");

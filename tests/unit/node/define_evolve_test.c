@@ -6,6 +6,7 @@
 
 #include "define_items.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 #include "tests/unit/unit.h"
 
 #define ITEMS SKU("a"), NUMBER("a", "qty"), SKU("b"), NUMBER("b", "qty")
@@ -163,8 +164,8 @@ static void test_a_column_comes_to_the_other_side(void **state)
 	assert_int_equal(t->n_fields, 3);
 	assert_string_equal(t->fields[2]->name, "colour");
 	/* It began as NULL everywhere: the stream tells the rest. */
-	assert_int_equal(t->sides[0]->load, 0);
-	assert_int_equal(t->sides[1]->load, 0);
+	assert_int_equal(resend_stamp(t->sides[0]), 0);
+	assert_int_equal(resend_stamp(t->sides[1]), 0);
 	close_world(&w);
 }
 
@@ -225,7 +226,7 @@ static void test_it_is_repeated_safely(void **state)
 	assert_int_equal(evolve(&w), 0);
 	assert_int_equal(fake_world.n_altered, 1);
 	assert_int_equal(table_of(&w)->n_fields, 3);
-	assert_int_equal(table_of(&w)->sides[0]->load, 0);
+	assert_int_equal(resend_stamp(table_of(&w)->sides[0]), 0);
 	close_world(&w);
 }
 
@@ -271,7 +272,7 @@ static void test_a_constant_goes_along_and_rows_are_loaded(void **state)
 	assert_string_equal(w.evolution.ddl[0].text,
 			    "ALTER TABLE items ADD COLUMN colour TEXT DEFAULT "
 			    "'it''s'");
-	assert_int_equal(table_of(&w)->sides[0]->load, 1);
+	assert_int_equal(resend_stamp(table_of(&w)->sides[0]), 1);
 	assert_true(table_of(&w)->fields[2]->is_nullable);
 	close_world(&w);
 }
@@ -365,8 +366,8 @@ static void test_what_the_other_side_had_is_loaded(void **state)
 	assert_int_equal(evolve(&w), 0);
 	assert_int_equal(w.evolution.n_ddl, 0);
 	assert_int_equal(table_of(&w)->n_fields, 3);
-	assert_int_equal(table_of(&w)->sides[0]->load, 1);
-	assert_int_equal(table_of(&w)->sides[1]->load, 1);
+	assert_int_equal(resend_stamp(table_of(&w)->sides[0]), 1);
+	assert_int_equal(resend_stamp(table_of(&w)->sides[1]), 1);
 	close_world(&w);
 }
 

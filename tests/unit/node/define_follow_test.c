@@ -7,6 +7,7 @@
 #include "cluster/core/definition.h"
 #include "define_items.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 #include "tests/unit/unit.h"
 
 static const struct fake_column before[] = {
@@ -151,8 +152,8 @@ static void test_who_had_it_first_is_compared(void **state)
 				 ->sides[0]
 				 ->n_waiting,
 			 0);
-	assert_true(connector_is_compared(0, t->sides[0]->load));
-	assert_int_equal(t->sides[1]->load, 0);
+	assert_int_equal(resend_since(0, t->sides[0]), RESEND_COMPARISON);
+	assert_int_equal(resend_stamp(t->sides[1]), 0);
 	close_world(&w);
 }
 
@@ -162,8 +163,8 @@ static void test_what_the_streams_tell_needs_no_comparison(void **state)
 
 	assert_int_equal(follow(&w, before, both_have_it), 0);
 	assert_int_equal(table_of(&w)->n_fields, 4);
-	assert_int_equal(table_of(&w)->sides[0]->load, 0);
-	assert_int_equal(table_of(&w)->sides[1]->load, 0);
+	assert_int_equal(resend_stamp(table_of(&w)->sides[0]), 0);
+	assert_int_equal(resend_stamp(table_of(&w)->sides[1]), 0);
 	close_world(&w);
 }
 

@@ -5,6 +5,7 @@
 #include "connectors/slice.h"
 #include "define_fake.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 #include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
@@ -228,8 +229,9 @@ static void test_a_site_that_is_put_back_is_compared(void **state)
 
 	assert_int_equal(d->n_syncs, 3);
 	for (size_t i = 0; i < d->n_syncs; i++)
-		assert_int_equal(d->syncs[i]->tables[0]->sides[1]->load != 0,
-				 strcmp(d->syncs[i]->name, "s-2") == 0);
+		assert_int_equal(
+			resend_stamp(d->syncs[i]->tables[0]->sides[1]) != 0,
+			strcmp(d->syncs[i]->name, "s-2") == 0);
 	fake_plan_clear(&back);
 	fake_plan_clear(&gone);
 	fake_plan_clear(&made);

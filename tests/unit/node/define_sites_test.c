@@ -6,6 +6,7 @@
 #include "define_fake.h"
 #include "node/define/text.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
@@ -261,7 +262,7 @@ static void test_sites_come_and_go_and_their_tables_stay(void **state)
 	assert_int_equal(more->connections[3]->id, 5);
 	const Synod__Definition__Table *sale = more->syncs[0]->tables[0];
 	for (size_t i = 0; i < sale->n_sides; i++)
-		assert_int_equal(sale->sides[i]->load,
+		assert_int_equal(resend_stamp(sale->sides[i]),
 				 !sale->sides[i]->is_site);
 	fake_plan_clear(&c);
 	fake_plan_clear(&b);
@@ -292,8 +293,8 @@ static void test_a_site_that_returns_is_an_older_copy(void **state)
 	Synod__Definition__Side **price = back->syncs[1]->tables[0]->sides;
 	assert_int_equal(sale[2]->inventory_id, 77);
 	assert_int_equal(sale[3]->inventory_id, 0);
-	assert_int_equal(price[2]->load, CONNECTOR_COMPARE);
-	assert_int_equal(price[3]->load, 0);
+	assert_int_equal(resend_since(0, price[2]), RESEND_COMPARISON);
+	assert_int_equal(resend_stamp(price[3]), 0);
 	assert_plan_says(&c, "is out of date");
 	assert_plan_says(&c,
 			 "rows that the source does not have will be deleted");

@@ -7,6 +7,7 @@
 #include "cluster/core/write_gate.h"
 #include "proto/flag.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 
 enum {
 	KEY_BYTES = 1 + 4 + 4 + 4,
@@ -210,7 +211,8 @@ static bool is_comparison_due(const struct catalog *before,
 		return true;
 	if (!was && s->inventory_id)
 		return true;
-	return !s->is_source && s->load && (!was || was->load != s->load);
+	return !s->is_source && resend_stamp(s) &&
+	       (!was || resend_between(was, s));
 }
 
 /* Rows that leave a side of two ways only now are found by comparing: those of

@@ -47,9 +47,9 @@ bool ledger_copy_take_mended(const struct ledger_world *w,
 void ledger_copy_take_altered(const struct ledger_world *w,
 			      const Synod__Command__Batch *in);
 /* Another revision is in force: copies that are none any more are forgotten,
- * and those whose Side.load has risen are to be compared; so are sides of two
- * ways, too, that hold another part, have returned, or may lack rows of another
- * `where`. */
+ * and those whose resend_stamp has risen are to be compared; so are sides of
+ * two ways, too, that hold another part, have returned, or may lack rows of
+ * another `where`. */
 void ledger_copy_follow(const struct ledger_world *w,
 			const struct catalog *before);
 /* For plans: would that make this side equal to the first one, deletes

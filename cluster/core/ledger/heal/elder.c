@@ -4,6 +4,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 
 static void save_elder(const struct kv *kv, uint32_t table_id,
 		       struct ledger_elder x)
@@ -37,7 +38,7 @@ static uint32_t find_asked(const struct catalog_table *was,
 		const Synod__Definition__Side *side = t->table->sides[i];
 		const Synod__Definition__Side *old =
 			catalog_side(was, side->connection_id);
-		if (old && old->load != side->load)
+		if (old && resend_between(old, side))
 			return side->connection_id;
 	}
 	return 0;

@@ -13,6 +13,7 @@
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/estate.h"
 #include "proto/limits.h"
+#include "proto/resend.h"
 
 enum {
 	TABLE_KEY = 5,
@@ -231,7 +232,7 @@ static bool is_loaded_again(const struct catalog_table *was,
 		const Synod__Definition__Side *side = t->table->sides[i];
 		const Synod__Definition__Side *old =
 			catalog_side(was, side->connection_id);
-		if (!old || old->load != side->load)
+		if (!old || resend_between(old, side))
 			return true;
 	}
 	return false;

@@ -7,6 +7,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/row/row.h"
 #include "proto/keyless.h"
+#include "proto/resend.h"
 
 enum { KEY_BYTES = 1 + 4 + 4 };
 
@@ -165,11 +166,12 @@ void ledger_join_forget(const struct ledger_world *w, uint32_t table_id,
 static bool is_wanted_by_all(const struct catalog_table *was,
 			     const struct catalog_table *t, uint32_t source_id)
 {
-	const uint32_t before = catalog_side(was, source_id)->load;
-	const uint32_t now = catalog_side(t, source_id)->load;
+	const Synod__Definition__Side *before = catalog_side(was, source_id);
+	const Synod__Definition__Side *now = catalog_side(t, source_id);
 
-	return now != before &&
-	       (now != before + 1 || !(t->targets & ~was->targets) ||
+	return resend_between(before, now) &&
+	       (!resend_is_one_reload(before, now) ||
+		!(t->targets & ~was->targets) ||
 		t->table->n_fields != was->table->n_fields);
 }
 

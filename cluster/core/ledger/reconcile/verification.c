@@ -11,6 +11,7 @@
 #include "proto/codec.h"
 #include "proto/flag.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 
 enum { US_PER_S = 1000 * 1000, RETRY_S = 15, RETRY_DOUBLINGS = 7 };
 /* From a result to the run that a suspicion causes: 5 s to about 10 minutes. */
@@ -455,7 +456,7 @@ static bool has_other_rows(const struct catalog_table *was,
 		const Synod__Definition__Side *old =
 			catalog_side(was, s->connection_id);
 
-		if (!old || old->load != s->load ||
+		if (!old || resend_between(old, s) ||
 		    strcmp(old->table, s->table) != 0 ||
 		    definition_tells_otherwise(was->table, s) ||
 		    definition_holds_otherwise(was->table, s))

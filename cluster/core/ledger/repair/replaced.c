@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "proto/codec.h"
 #include "proto/level.h"
+#include "proto/resend.h"
 
 enum {
 	BASELINE_KEY_BYTES = 9,
@@ -61,7 +62,7 @@ uint32_t replaced_load_of(const Synod__Definition__Table *t)
 	uint32_t load = 0;
 
 	for (size_t i = 0; i < t->n_sides; i++)
-		load += t->sides[i]->is_source ? t->sides[i]->load : 0;
+		load += t->sides[i]->is_source ? resend_stamp(t->sides[i]) : 0;
 	return load;
 }
 

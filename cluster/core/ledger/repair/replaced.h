@@ -32,7 +32,7 @@ struct baseline {
 	 * may report much later. 0: a plan of it does not cover this target. */
 	uint64_t revision_index;
 };
-/* The sum of the sources' Side.load. */
+/* The sum of the sources' resend_stamp. */
 uint32_t replaced_load_of(const Synod__Definition__Table *t);
 struct baseline replaced_baseline(const struct kv *kv, uint32_t table_id,
 				  uint32_t connection_id);
