@@ -111,6 +111,13 @@ class Testbed:
         yield
         self.cluster.ctl("sync", "resume", SYNC, *flags)
 
+    def expect_hold(self, name: str) -> None:
+        """The children of a held table wait with it."""
+        self.exemptions.held_tables.add(name)
+        for table in self.record.schema.values():
+            if table.foreign_key and table.foreign_key.parent == name:
+                self.expect_hold(table.name)
+
     def sql(self, side: Side, statements: str) -> Rows:
         """Repeats statements until they succeed, also across a crash."""
         self.run.log(f"  {side.name}: {statements}")

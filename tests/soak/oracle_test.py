@@ -80,10 +80,11 @@ class Oracle(unittest.TestCase):
         self.assertIs(self.verdict(absent, written), Verdict.WRONG)
         self.assertIs(self.verdict(other, other), Verdict.WRONG)
 
-    def consume(self, order: str) -> None:
+    def consume(self, order: str, *held: str) -> None:
         """Passes the messages with these indexes to a new checker."""
         self.setUp()
-        checker = StreamChecker(self.record, TABLES, Exemptions())
+        checker = StreamChecker(self.record, TABLES,
+                                Exemptions(held_tables=set(held)))
         self.commit(1, SALE[0], SALE[0])
         self.commit(1, SALE[1])
         rows = [("account", {"id": 0, "balance": 1005}),
@@ -103,12 +104,19 @@ class Oracle(unittest.TestCase):
             with self.subTest(order), self.assertRaises(Failure):
                 self.consume(order)
 
+    def test_a_held_table_may_only_be_late(self) -> None:
+        self.consume("23401", "account")
+        for order in ("2341", "23410", "234011", "24301"):
+            with self.subTest(order), self.assertRaises(Failure):
+                self.consume(order, "account")
+
     def test_an_alarm_needs_a_cause(self) -> None:
         exemptions = Exemptions(damaged_tables={"region"})
         for kind, table, is_false in (
                 ("copy_lost", "public.region", False),
                 ("copy_lost", "public.line", True), ("clock_off", None, True),
                 ("dead_letter", "customer", True), ("gap_found", None, True),
+                ("gap_healed", None, True), ("copy_mended", None, True),
                 ("failover", None, False)):
             event = {"type": kind, "table": table, "text": ""}
             self.assertEqual(bool(false_alarms([event], exemptions)), is_false)

@@ -9,9 +9,14 @@ class Exemptions:
     """A step sets its exemption before it acts, for the rest of the seed.
     None of them affects what a database must contain at the end."""
 
-    # Synod had a documented reason to resynchronize. It then copies rows
-    # instead of transactions, reports that, and sends no deletes to a stream.
+    # A position was lost. Synod then copies rows instead of transactions, and
+    # reports that. Nothing else justifies a resynchronization.
     resynchronized: bool = False
+    # Delivery of these tables was held, so their changes may arrive after the
+    # rest of their transactions, and children may wait as dead letters.
+    held_tables: set[str] = field(default_factory=set)
+    # The sides had different columns in these tables for a while.
+    migrated_tables: set[str] = field(default_factory=set)
     # The test damaged these tables, so an alarm about them is true.
     damaged_tables: set[str] = field(default_factory=set)
     # Cascades change these tables without a trace in the binlog. Soon after a

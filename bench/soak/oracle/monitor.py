@@ -9,9 +9,8 @@ from ..run import POLL_S, Failure, NotYet, Verdict
 from ..shapes import STREAM
 from ..sides import Side
 from ..testbed import Testbed
-from ..workload.model import Model
 from ..workload.schema import Access
-from .alarms import false_alarms
+from .alarms import RESYNCHRONIZATIONS, false_alarms
 from .final import FinalChecker
 from .snapshots import SnapshotChecker
 from .stream import StreamChecker
@@ -30,11 +29,12 @@ class Monitor:
         self._atomic_tables = [
             table for table in bed.replicated_tables()
             if table.access is Access.OWNED or not bed.shape.is_bidirectional]
-        self._lock = threading.Lock()  # Guards the next three fields.
+        self._lock = threading.Lock()  # Guards the next four fields.
         self._stream = StreamChecker(bed.record, self._atomic_tables,
                                      bed.exemptions)
         self._last_entry = "0-0"
         self._alarms: set[str] = set()
+        self._resynchronizations: set[str] = set()
 
     def start(self) -> None:
         """Starts the continuous checks, once the initial load is done."""
@@ -55,7 +55,7 @@ class Monitor:
         def check_rows() -> None:
             contents = {side.name: side.read(tables) for side in bed.sides}
             if bed.broker:
-                contents[STREAM] = self._stream_contents(checker.model)
+                contents[STREAM] = self._stream_contents()
             checker.check(contents)
 
         def check() -> None:
@@ -69,6 +69,8 @@ class Monitor:
         self._bed.cluster.check_alive()
         self._read_events()
         with self._lock:
+            self._bed.run.count("resynchronizations",
+                                len(self._resynchronizations))
             self._stream.finish()
             if self._alarms:
                 raise Failure(Verdict.FALSE_ALARM,
@@ -95,9 +97,9 @@ class Monitor:
                 continue
             if bed.exemptions.resynchronized:
                 return
-            damaged = bed.exemptions.damaged_tables
+            exempt = bed.exemptions.damaged_tables | bed.exemptions.held_tables
             checker.check([table for table in self._atomic_tables
-                           if table.name not in damaged], snapshot,
+                           if table.name not in exempt], snapshot,
                           bed.exemptions.rewinds[side.name])
             bed.n_snapshots[side.name] += 1
             bed.run.count("snapshots")
@@ -118,14 +120,12 @@ class Monitor:
                 self._stream.consume(message)
         self._bed.run.count("messages", len(entries))
 
-    def _stream_contents(self, expected: Model) -> dict[str, list[str]]:
+    def _stream_contents(self) -> dict[str, list[str]]:
         self._read_stream()
-        misses_deletes = self._bed.exemptions.resynchronized
         with self._lock:
             return {table.name: [
                 table.format(row)
-                for key, row in self._stream.copy.rows[table.name].items()
-                if key in expected.rows[table.name] or not misses_deletes]
+                for row in self._stream.copy.rows[table.name].values()]
                 for table in self._bed.replicated_tables()}
 
     def _watch_events(self) -> None:
@@ -138,3 +138,6 @@ class Monitor:
         events = self._bed.cluster.rows("events", "-n", "1000")
         with self._lock:
             self._alarms.update(false_alarms(events, self._bed.exemptions))
+            self._resynchronizations.update(
+                str(event) for event in events
+                if event["type"] in RESYNCHRONIZATIONS)

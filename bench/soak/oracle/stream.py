@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from ..run import Failure, Verdict
 from ..workload.model import Effect, Model
 from ..workload.record import Record
-from ..workload.schema import KEY_RANGE, Key, Table
+from ..workload.schema import COUNTER, COUNTER_ALIAS, KEY_RANGE, Key, Table
 from .compare import differences
 from .exemptions import Exemptions
 
@@ -26,9 +26,12 @@ class StreamChecker:
         self._source = record.final_model()
         self._positions = record.lengths()
         self._pending: list[Effect] = []
+        # These changes of held tables are only compared at the end.
+        self._overdue: list[Effect] = []
 
     def consume(self, message: str) -> None:
-        event = json.loads(message)
+        event = json.loads(message.replace(f'"{COUNTER_ALIAS}":',
+                                           f'"{COUNTER}":'))
         table = self._record.schema[event["source"]["table"]]
         if event["op"] == "t":
             self.copy.rows[table.name].clear()
@@ -44,7 +47,8 @@ class StreamChecker:
     def finish(self) -> None:
         """No change may follow the last transaction."""
         if not self._exemptions.resynchronized:
-            self._expect("the end of the stream", [])
+            self._expect("the end of the stream", self._overdue,
+                         self._pending)
 
     def _end_transaction(self, txn_id: int) -> None:
         writer, index = divmod(txn_id, KEY_RANGE)
@@ -53,14 +57,19 @@ class StreamChecker:
             raise Failure(Verdict.WRONG, f"the stream has transaction {txn_id}"
                           f" after these commits by writer: {self._positions}")
         self._positions[writer] += 1
+        held = set(self._exemptions.held_tables)
+        effects = self._source.apply(history[index])
         self._expect(f"transaction {txn_id} in the stream",
-                     self._source.apply(history[index]))
+                     [e for e in effects if e.table not in held],
+                     [e for e in self._pending if e.table not in held])
+        self._overdue += [e for e in effects if e.table in held]
+        self._pending = [e for e in self._pending if e.table in held]
 
-    def _expect(self, where: str, effects: list[Effect]) -> None:
-        if found := differences(where, self._describe(effects),
-                                self._describe(self._pending)):
+    def _expect(self, where: str, expected: list[Effect],
+                actual: list[Effect]) -> None:
+        if found := differences(where, self._describe(expected),
+                                self._describe(actual)):
             raise Failure(Verdict.WRONG, "\n".join(found))
-        self._pending.clear()
 
     def _describe(self, effects: list[Effect]) -> Iterator[str]:
         """Numbers the changes of each row, because a database chooses the

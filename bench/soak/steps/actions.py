@@ -26,7 +26,7 @@ def pause_table(bed: Testbed, rng: Random) -> None:
     """Pauses one table."""
     table = rng.choice(BUSY_TABLES)
     bed.run.log(f"  pausing {table}")
-    bed.exemptions.resynchronized = True
+    bed.expect_hold(table)
     with bed.paused("--table", table):
         bed.run.sleep(rng.uniform(1, 6))
 

@@ -7,7 +7,7 @@ from random import Random
 from ..lab.sql import SqlError
 from ..sides import Side
 from ..testbed import Testbed
-from ..workload.schema import Value
+from ..workload.schema import COUNTER, COUNTER_ALIAS, Value
 from .registry import Kind, step
 
 GROUP = "migrations"
@@ -48,6 +48,12 @@ def _expect_column(bed: Testbed, name: str, column: str, kind: str,
         defaults={**table.defaults, column: default})
 
 
+def _expect_mismatch(bed: Testbed, table: str) -> None:
+    """A side is about to lose a column that its deliveries still name."""
+    bed.exemptions.migrated_tables.add(table)
+    bed.expect_hold(table)
+
+
 @step(Kind.ACTION, GROUP)
 def add_column(bed: Testbed, rng: Random) -> None:
     """Adds a column, which each writer uses as soon as its side has it."""
@@ -75,14 +81,28 @@ def widen_column(bed: Testbed, rng: Random) -> None:
 
 @step(Kind.ACTION, GROUP)
 def drop_column(bed: Testbed, rng: Random) -> None:
-    """Drops an unused column, which pauses its table meanwhile."""
+    """Drops an unused column."""
     table = bed.record.schema["orders"]
-    bed.exemptions.resynchronized = True
+    _expect_mismatch(bed, table.name)
     for column in table.spare_columns:
         for side in _in_turn(bed, rng):
             _alter(bed, side, f"ALTER TABLE orders DROP COLUMN {column}",
                    f"SELECT max({column}) FROM orders")
     bed.record.schema["orders"] = dataclasses.replace(table, spare_columns={})
+
+
+@step(Kind.ACTION, GROUP)
+def rename_column(bed: Testbed, rng: Random) -> None:
+    """Renames the counter on all sides, and then back."""
+    _expect_mismatch(bed, "account")
+    for old, new in (COUNTER, COUNTER_ALIAS), (COUNTER_ALIAS, COUNTER):
+        for side in _in_turn(bed, rng):
+            _alter(bed, side,
+                   f"ALTER TABLE account RENAME COLUMN {old} TO {new}",
+                   f"SELECT max({new}) FROM account")
+            for writer in bed.writers:
+                if writer.side is side:
+                    writer.counter_name = new
 
 
 @step(Kind.ACTION, GROUP)

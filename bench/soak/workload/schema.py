@@ -8,6 +8,8 @@ NULL = "-"
 N_ACCOUNTS, N_PRODUCTS, N_REGIONS = 12, 4, 20
 # Writer N generates keys and values from N * KEY_RANGE upward.
 KEY_RANGE = 1_000_000_000
+# A migration gives the counter its other name for a while.
+COUNTER, COUNTER_ALIAS = "balance", "credit"
 
 Value = int | str | None
 Row = Mapping[str, Value]

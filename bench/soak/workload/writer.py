@@ -9,7 +9,7 @@ from ..run import POLL_S, Failure, Run, Verdict
 from ..sides import Side
 from .model import Insert, Race, script
 from .record import Record, Transaction
-from .schema import KEY_RANGE, Key
+from .schema import COUNTER, KEY_RANGE, Key
 
 _VIOLATION = re.compile("duplicate (key value|entry)|unique constraint|"
                         "foreign key constraint", re.IGNORECASE)
@@ -27,6 +27,7 @@ class Writer:
         self.model = record.initial_model()
         # A migration adds (table, column) here once this side has the column.
         self.new_columns: list[tuple[str, str]] = []
+        self.counter_name = COUNTER
         self._run = run
         self._history = record.histories[number]
         self._numbers = itertools.count(number * KEY_RANGE)
@@ -52,8 +53,10 @@ class Writer:
         db = self.side.db
         txn_id = self.number * KEY_RANGE + len(self._history)
         changes = [*changes, Insert("txn", [{"id": txn_id}])]
+        statements = script(self.model.schema, changes).replace(
+            COUNTER, self.counter_name)
         try:
-            db.sql(f"{self.side.BEGIN}; {script(self.model.schema, changes)}")
+            db.sql(f"{self.side.BEGIN}; {statements}")
             if roll_back:
                 db.sql("ROLLBACK")
                 return False
