@@ -25,6 +25,7 @@ synod_room(synod_core
     definition_rule.c
     depot.c
     dry_run.c
+    loss.c
     outcome.c
     outcome_archive.c
     placement.c
