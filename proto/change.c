@@ -146,7 +146,8 @@ static void put_change(struct value_buf *buf, const struct change_row *c)
 		value_buf_bytes(buf, c->old_key);
 	value_buf_varint(buf, c->n_values);
 	for (uint32_t i = 0; i < c->n_values; i++) {
-		CHECK(!is_whole(c->op) || value_is_told(&c->values[i]));
+		CHECK(!is_whole(c->op) ||
+		      c->values[i].state != VALUE_UNCHANGED);
 		value_write(buf, &c->values[i]);
 	}
 	if (c->before)

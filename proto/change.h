@@ -26,7 +26,8 @@
  *   UNREAD carries three: the code of an error, the field (-1: none) and a
  *   text; as a fourth perhaps the bytes of a message. Its key is empty where
  *   that cannot be read either. In a dead letter it carries none, unless four.
- *   In a key nothing is absent or unchanged, nor in the values of PUT and READ.
+ *   In a key nothing is absent or unchanged. From level 5, a PUT or READ has an
+ *   absent value where its source lacks the column, but never an unchanged one.
  *   Old values are those of the fields that a PUT or PATCH made another one, by
  *   ascending field; none at all: it left the row as it was. A source that does
  *   not tell them writes no such list. Who merges needs them, nobody else.
@@ -65,7 +66,9 @@ enum change_op {
  * all others have these versions, and the source has not seen them. In front of
  * a change of the row, is_insert says that the source numbers such rows.
  * OVERWRITTEN (LEVEL_UNCAPTURED) precedes an echo: rows (READ, ABSENT) as they
- * were before that transaction of ours wrote them. */
+ * were before that transaction of ours wrote them.
+ * BACKFILL (level 5) holds an early PATCH for each row that was read, with the
+ * values of columns that another side has yet to get. */
 enum txn_kind {
 	TXN_LOCAL = 1,
 	TXN_ECHO,
@@ -75,6 +78,7 @@ enum txn_kind {
 	TXN_RESTORE,
 	TXN_LOST,
 	TXN_OVERWRITTEN,
+	TXN_BACKFILL,
 	TXN__N
 };
 

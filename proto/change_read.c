@@ -24,13 +24,13 @@ static uint32_t read_u32(struct value_reader *r)
 
 static void read_values(struct value_reader *r, const struct change *c)
 {
-	const uint8_t tag_min = is_whole(c->op) ? VALUE_NULL : VALUE_ABSENT;
+	const bool is_row = is_whole(c->op);
 	const uint8_t *at = r->at, *end = r->end;
 
 	for (uint32_t i = c->n_values; i > 0; i--) {
 		const uint8_t *next = value_scan(at, end);
 
-		if (!next || *at < tag_min) {
+		if (!next || (is_row && *at == VALUE_UNCHANGED)) {
 			r->is_bad = true;
 			return;
 		}

@@ -89,6 +89,8 @@ enum key_letter {
 	KEY_UNREAD = 'U',
 	KEY_HELD_EXPORT = '#',
 	KEY_SNAPSHOT = '$',
+	KEY_BACKFILL = ',', /* of a table, or of a single row */
+	KEY_BACKFILL_CELLS = ';',
 	KEY_VERIFICATION = '3', /* of a table */
 	KEY_VERIFIED_ROW = '4', /* that differs */
 	KEY_BARRIER = '5',
