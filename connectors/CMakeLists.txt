@@ -10,7 +10,7 @@ synod_room(synod_connectors
     sql/create.c sql/ddl.c sql/online.c sql/script.c sql/script_mysql.c
     sql/script_postgres.c sql/sql.c sql/filter.c
     stream/after.c stream/align.c stream/describe.c stream/healing.c stream/history.c stream/keyless.c stream/load.c
-    stream/position.c stream/rows.c
+    stream/layout.c stream/layout_codec.c stream/tracker.c stream/position.c stream/rows.c
   NEEDS synod_base synod_proto)
 
 add_subdirectory(avro)

@@ -9,6 +9,8 @@ enum {
 	BLOCK_TABLES = 32,
 	/* Added to the stored number of tables if their blocks have headers. */
 	COUNT_INDEXED = 1 << 20,
+	/* Likewise, if each table is followed by its layout. */
+	COUNT_LAYOUTS = 1 << 21,
 };
 _Static_assert((int)LIMIT_TABLES < (int)COUNT_INDEXED, "counts stay distinct");
 
@@ -20,6 +22,7 @@ struct position_block {
 
 struct position_cache {
 	const struct position_codec *codec;
+	bool has_layouts;
 	struct position_block *blocks; /* none before the first write */
 	size_t n;
 };
@@ -34,8 +37,10 @@ static void clear_cache(struct position_cache *c)
 
 void position_free(struct position_tables *p)
 {
-	for (size_t i = 0; i < p->n; i++)
+	for (size_t i = 0; i < p->n; i++) {
 		free(p->list[i].key);
+		free(p->list[i].layout);
+	}
 	free(p->list);
 	if (p->cache)
 		clear_cache(p->cache);
@@ -98,6 +103,7 @@ struct position_table *position_put(struct position_tables *p, uint32_t id,
 void position_drop(struct position_tables *p, size_t i)
 {
 	free(p->list[i].key);
+	free(p->list[i].layout);
 	memmove(&p->list[i], &p->list[i + 1], (p->n - i - 1) * sizeof *p->list);
 	p->n--;
 	if (p->cache)
@@ -147,6 +153,8 @@ static void encode_block(const struct position_tables *p, size_t first,
 		const struct position_table *t = &p->list[i];
 
 		p->cache->codec->write(t, &b->bytes);
+		if (p->has_layouts)
+			value_buf_bytes(&b->bytes, position_layout(t));
 		b->id_min = t->id < b->id_min ? t->id : b->id_min;
 		b->id_max = t->id > b->id_max ? t->id : b->id_max;
 	}
@@ -161,12 +169,14 @@ void position_write_tables(const struct position_tables *p,
 	const bool has_headers = p->is_indexed && p->n > BLOCK_TABLES;
 	struct position_cache *c = p->cache;
 
-	value_buf_varint(buf, p->n + (has_headers ? COUNT_INDEXED : 0));
+	value_buf_varint(buf, p->n + (has_headers ? COUNT_INDEXED : 0) +
+				      (p->has_layouts ? COUNT_LAYOUTS : 0));
 	if (p->n == 0)
 		return;
-	if (c->codec != codec) {
+	if (c->codec != codec || c->has_layouts != p->has_layouts) {
 		clear_cache(c);
 		c->codec = codec;
+		c->has_layouts = p->has_layouts;
 		c->n = (p->n + BLOCK_TABLES - 1) / BLOCK_TABLES;
 		c->blocks = mem_zero(c->n, sizeof *c->blocks);
 	}
@@ -196,6 +206,11 @@ static int read_run(const struct reading *x, struct value_reader *r, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		if (x->codec->read(r, x->p))
+			return ERR_CORRUPT;
+		if (x->p->has_layouts)
+			position_set_layout(&x->p->list[x->p->n - 1],
+					    value_read_bytes(r));
+		if (r->is_bad)
 			return ERR_CORRUPT;
 		if (x->table_id && x->p->list[0].id == x->table_id)
 			return 0;
@@ -235,6 +250,9 @@ int position_read_tables(struct position_tables *p,
 	const struct reading x = {p, codec, table_id};
 	uint64_t n = value_read_varint(r);
 
+	p->has_layouts = n >= COUNT_LAYOUTS;
+	if (p->has_layouts)
+		n -= COUNT_LAYOUTS;
 	p->is_indexed = n > COUNT_INDEXED + BLOCK_TABLES;
 	if (p->is_indexed)
 		n -= COUNT_INDEXED;
@@ -253,6 +271,18 @@ void position_reach(struct position_table *t, struct bytes key)
 		t->key = mem_alloc(key.len);
 		memcpy(t->key, key.data, key.len);
 	}
+}
+
+bool position_set_layout(struct position_table *t, struct bytes layout)
+{
+	if (bytes_compare(position_layout(t), layout) == 0)
+		return false;
+	t->layout = mem_grow(t->layout, layout.len + 1);
+	if (layout.len)
+		memcpy(t->layout, layout.data, layout.len);
+	t->layout_len = (uint32_t)layout.len;
+	t->n_layouts++;
+	return true;
 }
 
 void position_renew(struct position_table *t)

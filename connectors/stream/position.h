@@ -66,7 +66,18 @@ struct position_table {
 	/* Level 4: a digest of what was last published of its columns
 	 * (describe.h); 0: nothing was. */
 	uint32_t described;
+	/* Level 5: its columns at this position (layout.h); NULL: not known.
+	 * The counter shows a change behind an unchanged pointer. */
+	uint8_t *layout;
+	uint32_t layout_len, n_layouts;
 };
+
+static inline struct bytes position_layout(const struct position_table *t)
+{
+	return (struct bytes){t->layout, t->layout_len};
+}
+/* Copies the layout. Returns true if it differs from the last one. */
+bool position_set_layout(struct position_table *t, struct bytes layout);
 
 /* `load` and `described` are stored as one number, which older releases can
  * read as long as nothing has been described. */
@@ -88,6 +99,8 @@ struct position_tables {
 	size_t n;
 	/* Level 4: a stored block says which IDs it has and where it ends. */
 	bool is_indexed;
+	/* Level 5: each table is stored with its layout. */
+	bool has_layouts;
 	struct position_cache *cache;
 };
 void position_free(struct position_tables *p);
