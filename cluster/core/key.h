@@ -41,6 +41,7 @@ enum key_letter {
 	KEY_UNREACHABLE = 'h',
 	KEY_DRAINED = 'n',
 	KEY_PAUSE = 'z',
+	KEY_HOLD = '[',
 	KEY_FLOOR = 'f',
 	KEY_QUOTA = 'Z',
 	KEY_WRITE_GATE = '=',
@@ -70,6 +71,7 @@ enum key_letter {
 	KEY_EMPTIED_COPY = 'a', /* a one-way table */
 	KEY_PAUSED_HEADS = 'P',
 	KEY_WAITERS = 'y',
+	KEY_HELD_WAITERS = ']',
 	KEY_DIFFERENCE = 'g',
 	KEY_DOUBT_OF_TABLE = 'T',
 	KEY_DOUBT_OF_TASK = 'S',

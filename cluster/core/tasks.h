@@ -105,6 +105,8 @@ struct tasks {
 	size_t n_drained;
 	struct tasks_pause *pauses;
 	size_t n_pauses;
+	struct hold *holds; /* by task and table: cluster/core/hold.h */
+	size_t n_holds;
 };
 
 void tasks_load(struct tasks *t, const struct kv *kv);

@@ -44,6 +44,10 @@ struct apply_row {
 	uint64_t index;
 	uint32_t ordinal;
 	uint32_t nth; /* among the rows of that ordinal, from 0 */
+	/* A change that was held is written at the index of its release. This
+	 * is its own place in the log; otherwise 0. */
+	uint64_t held_index;
+	uint32_t held_ordinal;
 	struct change change;
 	enum txn_kind kind; /* of the transaction that it came in */
 	int64_t commit_us;  /* at its source, by that clock; 0: not known */

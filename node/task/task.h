@@ -79,6 +79,11 @@ struct task_entry {
 	bool is_own_gap; /* likewise Batch.is_behind_gap */
 	int64_t time_us; /* of a batch or a replay, by its proposer; or 0 */
 	bool is_batch_request; /* synodctl sync batch, for the task's sync */
+	/* Set by node/task/apply/release.c, not by the port. A release stands
+	 * for held entries, which are read under the release's index. */
+	bool is_release;
+	uint64_t held_index;    /* of such an entry, its own; otherwise 0 */
+	uint32_t first_ordinal; /* its place within the release */
 };
 
 enum task_count_kind {
@@ -244,6 +249,11 @@ struct task_ports {
 	/* An apply task's circuit breaker, as it was decided last. NULL: it is
 	 * not replicated. */
 	struct task_breaker (*breaker)(void *ctx);
+	/* The tasks with their holds, as of `decided` or later, lent for the
+	 * call. Any thread. NULL: nothing is ever held. */
+	void (*tasks)(void *ctx,
+		      void (*read)(const struct tasks *tasks, void *arg),
+		      void *arg);
 	/* Is the sync (or this table of it) paused? Table 0: the sync alone. */
 	bool (*is_paused)(void *ctx, uint32_t sync_id, uint32_t table_id);
 	/* Is this table paused by itself, and what the task's connection does
