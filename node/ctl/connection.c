@@ -107,7 +107,7 @@ static const struct column finding_columns[] = {
 };
 SHAPE(finding, finding_columns);
 
-static const char *level_of(const Synod__Admin__Finding *f)
+static const char *finding_level(const Synod__Admin__Finding *f)
 {
 	if (f->marks & FINDING_NOTE)
 		return "promise";
@@ -119,7 +119,7 @@ static void tell_findings(FILE *out, const Synod__Admin__ConnectionResponse *r)
 {
 	for (size_t i = 0; i < r->n_findings; i++) {
 		const Synod__Admin__Finding *f = r->findings[i];
-		fprintf(out, "\n%-8s %s%s%s\n", level_of(f), f->table,
+		fprintf(out, "\n%-8s %s%s%s\n", finding_level(f), f->table,
 			f->table[0] ? ": " : "", f->text);
 		if (f->repair[0])
 			fprintf(out, "fix      %s\n", f->repair);
@@ -134,7 +134,7 @@ static void note_findings(struct ctl *c,
 		return;
 	for (size_t i = 0; i < r->n_findings; i++) {
 		const Synod__Admin__Finding *f = r->findings[i];
-		ctl_note(c, "%s: %s%s%s", level_of(f), f->table,
+		ctl_note(c, "%s: %s%s%s", finding_level(f), f->table,
 			 f->table[0] ? ": " : "", f->text);
 		if (f->repair[0])
 			ctl_note(c, "  %s", f->repair);
@@ -149,7 +149,7 @@ static void put_findings(struct output *o,
 	for (size_t i = 0; !output_is_table(o) && i < r->n_findings; i++) {
 		const Synod__Admin__Finding *f = r->findings[i];
 		struct cell cells[] = {
-			cell_text(level_of(f)), cell_filled(f->table),
+			cell_text(finding_level(f)), cell_filled(f->table),
 			cell_text(f->text), cell_filled(f->repair)};
 		output_row(o, cells);
 	}
