@@ -8,7 +8,7 @@
 
 enum {
 	CONTROL_FORMAT = 1,
-	CONTROL_SUMMARY_BYTES = 88,
+	CONTROL_SUMMARY_BYTES = 88, /* without log_bytes, which may follow */
 	CONTROL_CLUSTER_BYTES = 24 + LIMIT_NAME_BYTES,
 	CONTROL_MEMBER_BYTES = 17 + 8 * CONTROL_RETIRED + LIMIT_NAME_BYTES,
 	CONTROL_LEVEL_BYTES = 12,
@@ -128,6 +128,8 @@ void control_take_veil(struct control_turn *t, const Synod__Command__Veil *in);
 /* One step, and the last thing that an entry does with the kv. */
 void control_move_veil(struct control_turn *t);
 
+/* Advances the floor (control_floor) as far as the apply tasks allow. */
+void control_move_floor(struct control_turn *t);
 /* What no target reads any more is let go of. */
 void control_forget(struct control_turn *t);
 

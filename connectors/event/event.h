@@ -110,6 +110,11 @@ bool event_is_key(const struct event_maker *m, size_t table, size_t field);
 /* True: some message may go to a topic that event_topic does not name. */
 bool event_has_other_topics(const struct event_maker *m);
 
+/* For connector.addressing. */
+enum connector_addressing event_addressing(const struct option_source *options,
+					   const struct event_manner *manner,
+					   const struct connector_table *table);
+
 /* For connector.check: what is wrong with the options, and what the format
  * loses of these tables. */
 void event_check(const struct option_source *options,

@@ -80,9 +80,10 @@ struct admin {
 	struct admin_ports ports;
 	struct comparisons comparisons;
 	struct conflict_counts conflict_counts;
-	struct log_scans *scans; /* log_scan.h; NULL until the first one */
-	struct alerter *alerter; /* alerter.h; NULL unless it has work */
-	struct backup *backup;   /* NULL: none is being made */
+	struct log_scans *scans;   /* log_scan.h; NULL until the first one */
+	struct alerter *alerter;   /* alerter.h; NULL unless it has work */
+	struct pressure *pressure; /* pressure.h; likewise */
+	struct backup *backup;     /* NULL: none is being made */
 	struct append_call appends[ADMIN_APPENDS];
 	struct waiting_call *waiting;
 	struct door_request *transfer; /* one at a time */

@@ -36,6 +36,14 @@ Synod__Admin__BreakerInfo *overview_breaker(struct overview *o,
 void overview_alerts(struct overview *o, const Synod__Definition__Sync *sync,
 		     Synod__Admin__SyncInfo *out);
 
+/* -- overview_delivery.c --------------------------------------------------- */
+/* An apply task needs no entry up to this one, apart from its held tables. */
+uint64_t overview_task_position(struct overview *o, const struct task *t);
+/* Adds the backlogs, key indexes and notices of the sync. Needs only admin,
+ * arena and view. */
+void overview_delivery(struct overview *o, const Synod__Definition__Sync *sync,
+		       Synod__Admin__SyncInfo *out);
+
 /* -- overview_task.c ------------------------------------------------------- */
 Synod__Admin__TaskInfo *overview_task_info(struct overview *o,
 					   const struct task *t);

@@ -10,9 +10,10 @@ struct compare_sides {
 	struct connector_table *tables; /* one a side */
 	struct compare_side *list;      /* [0]: the one in question */
 	size_t n;
-	struct alike *alike;   /* NULL: rows are compared as they are */
-	connection_set unread; /* cannot be read, and count as empty */
-	struct err why_unread; /* of one of them; code 0: it has no reader */
+	struct alike *alike;    /* NULL: rows are compared as they are */
+	connection_set unread;  /* cannot be read, and count as empty */
+	connection_set indexed; /* of these: the key index stands in */
+	struct err why_unread;  /* of one of them; code 0: it has no reader */
 	bool owns_first;
 	struct arena arena; /* tables as their sides have them */
 };
@@ -23,6 +24,10 @@ struct compare_first {
 	connection_set without; /* these are left out */
 	bool may_be_alone;      /* no other side is no error */
 	bool wants_unknown;     /* as in connector_table */
+	/* A target that cannot be read has the keys of the table's index, and
+	 * those that went after skipped_since, unless that is 0. */
+	bool uses_key_index;
+	uint64_t skipped_since;
 };
 /* The table as spec's own connection has it, borrowed with its condition
  * as spec and ports are. The others are those that its changes go to, and in a

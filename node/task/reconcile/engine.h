@@ -41,6 +41,8 @@ struct reconcile_request {
 	/* What counts as a difference. The engine fills in the sides, the
 	 * folder and the callbacks. Borrowed until cause.end. */
 	struct compare_spec rules;
+	bool uses_key_index; /* these two as in compare_first */
+	uint64_t skipped_since;
 	/* If n_keys is not 0, these rows are repaired without a comparison.
 	 * cause.decide may put the next ones here. */
 	struct bytes *keys;
@@ -101,6 +103,8 @@ struct reconcile_cause {
 	/* Sees each batch once before it is repaired, and may remove keys.
 	 * j->compare may be read. False: not yet, ask again. */
 	bool (*decide)(struct reconcile_job *j, struct reconcile_batch *batch);
+	/* After the last batch. False: not yet, ask again. */
+	bool (*may_finish)(struct reconcile_job *j);
 	/* Once for each begin that returned true. */
 	void (*end)(struct reconcile_job *j, enum reconcile_outcome outcome);
 	/* No item can begin any more; j->n_left of them are unfinished. It may
@@ -114,7 +118,7 @@ struct reconcile_cause {
 };
 extern const struct reconcile_cause cause_gap, cause_replica, cause_cascade,
 	cause_stranded, cause_repair, cause_export, cause_verify,
-	cause_snapshot;
+	cause_key_index, cause_snapshot;
 
 /* -- what a cause sees ----------------------------------------------------- */
 struct reconcile_job {

@@ -37,6 +37,10 @@ bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy);
  * As ledger_copy_asked. */
 uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy);
 
+/* Requests a comparison that also deletes, or withdraws any request. */
+void ledger_copy_request(const struct ledger_world *w, struct ledger_copy copy);
+void ledger_copy_cancel(const struct ledger_world *w, struct ledger_copy copy);
+
 /* False: refused, nothing has changed. */
 bool ledger_copy_take_sights(const struct ledger_world *w,
 			     const Synod__Command__Sights *in);
