@@ -1,8 +1,9 @@
 #include "connectors/mapping.h"
 
-#include <stdbool.h>
+#include <string.h>
 
 #include "base/check.h"
+#include "connectors/text.h"
 
 static bool lacks_field(const Synod__Definition__Table *t,
 			const Synod__Definition__Side *s, size_t field)
@@ -78,4 +79,41 @@ const Synod__Definition__Table *mapping_raw(const Synod__Definition__Table *t,
 					    struct arena *arena)
 {
 	return mapping_own_ids(mapping_table(t, s, arena), s, arena);
+}
+
+/* The length of a decimal's text without a fraction that is zero. */
+static size_t whole_length(struct bytes text)
+{
+	const uint8_t *point = memchr(text.data, '.', text.len);
+	size_t end = text.len;
+
+	while (point && text.data[end - 1] == '0')
+		end--;
+	return point && text.data + end == point + 1 ? end - 1 : text.len;
+}
+
+int mapping_cast(struct value *v, enum value_type type, struct arena *arena,
+		 struct err *e)
+{
+	const bool is_whole = type == VALUE_INT64 || type == VALUE_UINT64;
+	struct value_buf buf = {0};
+	struct value from = *v, out;
+
+	if (v->state != VALUE_SET || v->type == type)
+		return 0;
+	if (from.type == VALUE_BOOL && is_whole)
+		from = (struct value){.state = VALUE_SET,
+				      .type = VALUE_INT64,
+				      .i64 = v->boolean};
+	int rc = value_to_text(&from, &buf, e);
+	struct bytes text = value_buf_end(&buf, arena);
+
+	if (rc)
+		return rc;
+	if (from.type == VALUE_DECIMAL && is_whole)
+		text.len = whole_length(text);
+	rc = text_to_value(type, text, arena, &out, e);
+	if (rc == 0)
+		*v = out;
+	return rc;
 }

@@ -7,7 +7,9 @@
 #define CONNECTORS_MAPPING_H
 
 #include "base/arena.h"
+#include "base/err.h"
 #include "proto/definition.pb-c.h"
+#include "proto/value.h"
 
 /* The table as that side has it: the fields have its types, and those that it
  * lacks are retired. Either t itself or a copy in the arena. */
@@ -23,5 +25,9 @@ mapping_own_ids(const Synod__Definition__Table *t,
 const Synod__Definition__Table *mapping_raw(const Synod__Definition__Table *t,
 					    const Synod__Definition__Side *s,
 					    struct arena *arena);
+/* Gives a value another type by way of its text. NULL and absent values are
+ * left alone. ERR_DATA, ERR_LIMIT: that type has no such value. */
+int mapping_cast(struct value *v, enum value_type type, struct arena *arena,
+		 struct err *e);
 
 #endif

@@ -72,21 +72,35 @@ bool definition_holds_otherwise(const Synod__Definition__Table *was,
 		       !are_same(old->holds, s->holds, s->n_holds));
 }
 
+/* The next mapping from *at on, among the first n fields. Casts come and go
+ * with a migration. */
+static const Synod__Definition__Mapping *
+next_mapping(const Synod__Definition__Side *s, size_t n, size_t *at)
+{
+	while (*at < s->n_mappings) {
+		const Synod__Definition__Mapping *m = s->mappings[(*at)++];
+
+		if (m->field < n && !m->is_cast)
+			return m;
+	}
+	return NULL;
+}
+
 /* Of fields that came later there may be more. */
 static bool is_same_mappings(const Synod__Definition__Side *was,
 			     const Synod__Definition__Side *s)
 {
-	size_t n = 0;
+	for (size_t i = 0, j = 0;;) {
+		const Synod__Definition__Mapping *a =
+			next_mapping(was, was->n_columns, &i);
+		const Synod__Definition__Mapping *b =
+			next_mapping(s, was->n_columns, &j);
 
-	for (size_t i = 0; i < s->n_mappings; i++)
-		n += s->mappings[i]->field < was->n_columns;
-	if (n != was->n_mappings)
-		return false;
-	for (size_t i = 0; i < n; i++)
-		if (!definition_same(&was->mappings[i]->base,
-				     &s->mappings[i]->base))
+		if (!a || !b)
+			return a == b;
+		if (!definition_same(&a->base, &b->base))
 			return false;
-	return true;
+	}
 }
 
 static const Synod__Definition__Reference *
@@ -96,6 +110,11 @@ reference_of(const Synod__Definition__Side *s, size_t field)
 		if (s->references[i]->field == field)
 			return s->references[i];
 	return NULL;
+}
+
+static bool has_alias(const Synod__Definition__Field *f, const char *name)
+{
+	return f->n_aliases && strcmp(f->aliases[f->n_aliases - 1], name) == 0;
 }
 
 /* Values in the log must keep their meaning. */
@@ -111,7 +130,8 @@ static bool is_same_references(const Synod__Definition__Side *was,
 		if (!s->columns[i][0] || (!a && !b))
 			continue;
 		if (!a || !b || strcmp(a->table, b->table) != 0 ||
-		    strcmp(a->by->name, b->by->name) != 0)
+		    (strcmp(a->by->name, b->by->name) != 0 &&
+		     !has_alias(b->by, a->by->name)))
 			return false;
 	}
 	return true;
