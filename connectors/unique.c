@@ -1,6 +1,8 @@
 #include "connectors/unique.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "connectors/slice.h"
@@ -32,6 +34,28 @@ int unique_is_gone(const char *table, struct err *e)
 			"rows cannot be identified; re-create the index",
 			table),
 		table);
+}
+
+int unique_is_missing(const struct connector_table *planned, struct err *e)
+{
+	char key[128] = "";
+
+	for (size_t i = 0; i < planned->table->n_fields; i++) {
+		const size_t len = strlen(key);
+
+		if (planned->table->fields[i]->is_key)
+			(void)snprintf(key + len, sizeof key - len, "%s%s",
+				       len ? ", " : "",
+				       planned->side->columns[i]);
+	}
+	err_set(e, ERR_SCHEMA,
+		"table %s has no unique index on the replicated key (%s); give "
+		"all sides the same primary key",
+		planned->side->table, key);
+	err_about_away(e, ERR_SCHEMA, planned->side->table);
+	if (e)
+		e->about.table_id = planned->table->id;
+	return ERR_SCHEMA;
 }
 
 const struct unique *unique_key(struct unique *list, size_t n)

@@ -32,6 +32,8 @@ int unique_is_gone(const char *table, struct err *e);
 
 /* -- a one-way copy: any of them that holds the planned key will do -------- */
 bool unique_is_of_copy(const struct connector_table *planned);
+/* ERR_SCHEMA: a target has no unique index on the replicated key. */
+int unique_is_missing(const struct connector_table *planned, struct err *e);
 /* Was the column planned as one of the key? */
 bool unique_is_key(const struct connector_table *planned, const char *column);
 /* Are these the planned key and other columns that are synced? A partitioned

@@ -166,8 +166,9 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 		error = my_schema_match(&t->schema, t->table, e);
 	t->has_own_key = !error && my_key_is_other(&t->schema, t->table);
 	if (!error &&
-	    !(t->has_own_key && my_key_is_enforced(&t->schema, t->table)))
-		error = my_schema_has_key(&t->schema, t->table, e);
+	    !(t->has_own_key && my_key_is_enforced(&t->schema, t->table)) &&
+	    my_schema_has_key(&t->schema, t->table, NULL))
+		error = unique_is_missing(t->table, e);
 	if (!error)
 		error = my_collation_read(&h->session, t->table, e);
 	if (error)

@@ -158,6 +158,9 @@ struct capture_handle {
 	int64_t echoed_ms; /* when the last echo was read */
 	/* Rows that the echo at hand has written so far; NULL: none noted. */
 	struct map *written;
+	/* The ledger must learn that the other sides win before any row of a
+	 * re-created table. */
+	bool has_recreated;
 	bool has_new_miss; /* a table was marked, and no position says so yet */
 	/* A table is resynchronized once the stream has passed this place. */
 	uint64_t resynced_place;
@@ -321,9 +324,18 @@ void my_capture_let_others_win(struct capture_handle *h, size_t i);
 /* Others still may, behind a load: tables that heal for that wait for it. */
 bool my_capture_may_cascade(const struct capture_handle *h);
 /* Table i was dropped, or got another name. When there is one of its name again
- * it heals, or is to be resumed by a person: ERR_SCHEMA. */
+ * it heals. Otherwise as my_capture_missing. */
 int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 		    struct err *e);
+/* Table i does not exist: ERR_SCHEMA, which may report a rename. */
+int my_capture_missing(struct capture_handle *h, size_t i, struct err *e);
+/* Another table has taken the name of table i. If that one is empty or was
+ * created under this name, the other sides win. */
+void my_capture_replace(struct capture_handle *h, size_t i, bool is_created);
+/* Checks whether the statement at hand gives a table the name that a renamed
+ * one has left. ERR_SCHEMA reports it. */
+int my_capture_check_vacated(struct capture_handle *h, struct bytes text,
+			     struct err *e);
 /* The table as it is, once it is there, at most so much later. ERR_NOTFOUND. */
 int my_capture_await(struct capture_handle *h, size_t i, int64_t wait_ms,
 		     struct my_schema_table *out, struct err *e);

@@ -1,19 +1,25 @@
 /* A table that is dropped, or gets another name, is often back at once: a
  * migration puts a copy into its place, a dump is read back. What rows that one
- * brought along nobody is told, so it heals. */
+ * brought along nobody is told, so it heals. If the name stays free, the table
+ * is followed to its new one. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "connectors/lineage.h"
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/sql.h"
+#include "proto/level.h"
 
 enum {
 	/* The stream stands in front of it for so long. */
 	GONE_WAIT_MS = 3000,
 	GONE_LOOK_MS = 20,
-	/* Behind a DROP, among which what became of the name is looked for. */
+	/* How far the binlog is searched for what became of a name. */
 	GONE_EVENTS = 10000,
+	GONE_PAGES = 200,
 	/* Of SHOW BINLOG EVENTS. */
+	COLUMN_POS = 1,
 	COLUMN_TYPE = 2,
 	COLUMN_INFO = 5,
 };
@@ -67,75 +73,263 @@ static struct bytes split_shown(const char *shown, struct bytes *database)
 	return (struct bytes){(const uint8_t *)text, strlen(text)};
 }
 
+/* -- looking ahead in the binlog ------------------------------------------- */
 enum coming { COMES_LATER, COMES_RENAMED, COMES_ANEW };
 
-static enum coming coming_of(const struct table_name *table, const char *shown)
+struct search {
+	struct capture_handle *h;
+	/* Sees each statement. True ends the search. */
+	bool (*take)(struct search *s, struct bytes text,
+		     struct bytes database);
+	struct table_name table;
+	enum coming coming;
+	const char *new_name; /* canonical */
+};
+
+/* 1: the search continues at the new *at. */
+static int search_page(struct search *s, struct position *at, struct err *e)
 {
-	struct bytes database;
-	const struct bytes text = split_shown(shown, &database);
-	const struct statement s = my_statement_read(text);
+	MYSQL_RES *rows;
+	int rc = my_session_queryf(&s->h->side, &rows, e,
+				   "SHOW BINLOG EVENTS IN {'%s'} FROM %" PRIu64
+				   " LIMIT %d",
+				   at->file, at->pos, GONE_EVENTS);
+	MYSQL_ROW row;
+
+	if (rc)
+		return rc;
+	for (int n = 1; rc == 0 && (row = mysql_fetch_row(rows)); n++) {
+		const char *info = row[COLUMN_INFO] ? row[COLUMN_INFO] : "";
+		struct bytes database;
+		const struct bytes text = split_shown(info, &database);
+
+		if (!row[COLUMN_POS] || !row[COLUMN_TYPE])
+			break;
+		if (n == GONE_EVENTS) {
+			at->pos = strtoull(row[COLUMN_POS], NULL, 10);
+			rc = 1;
+		} else if (strcmp(row[COLUMN_TYPE], "Rotate") == 0) {
+			at->pos = 0;
+			rc = my_position_set_file(
+				at, (struct bytes){(const uint8_t *)info,
+						   strcspn(info, ";")});
+		} else if (strcmp(row[COLUMN_TYPE], "Query") == 0 &&
+			   s->take(s, text, database)) {
+			break;
+		}
+	}
+	mysql_free_result(rows);
+	return rc;
+}
+
+/* Only a broken connection is an error. A purged binlog shows nothing. */
+static int search_binlog(struct search *s, const struct position *from,
+			 struct err *e)
+{
+	struct position at = {.pos = from->pos};
+	int rc = from->file[0] &&
+		 my_position_set_file(&at, bytes_of_text(from->file));
+
+	for (int i = 0; rc > 0 && i < GONE_PAGES; i++)
+		rc = search_page(s, &at, e);
+	return rc < 0 && s->h->side.is_broken ? rc : 0;
+}
+
+static enum coming coming_of(const struct table_name *table, struct bytes text,
+			     struct bytes database)
+{
+	struct statement s = my_statement_read(text);
 	struct bytes at = s.names;
 	struct statement_renamed r;
+	struct statement_name name;
+	bool is_index = false;
 
 	while (my_statement_next_renamed(&s, &at, &r))
 		if (my_capture_is_named(table, &r.to, database))
 			return COMES_RENAMED;
-	return my_statement_mentions(text, "create") &&
-			       my_statement_mentions(text, table->name)
+	if (s.kind == STATEMENT_OTHER)
+		s = my_statement_read_created(text, &is_index);
+	at = s.names;
+	return s.kind == STATEMENT_REPLACE && !is_index && !s.is_temporary &&
+			       my_statement_next_name(&s, &at, &name) &&
+			       my_capture_is_named(table, &name, database)
 		       ? COMES_ANEW
 		       : COMES_LATER;
 }
 
-/* Has another table been given its name? That one was complete by then, which a
- * table that a dump makes is not. In doubt: no. */
-static bool is_replaced(struct capture_handle *h, size_t i)
+static bool find_coming(struct search *s, struct bytes text,
+			struct bytes database)
 {
-	enum coming coming = COMES_LATER;
+	s->coming = coming_of(&s->table, text, database);
+	return s->coming != COMES_LATER;
+}
+
+static const char *copy_name(struct arena *arena, struct bytes name)
+{
+	return arena_text(arena, name.len ? (const char *)name.data : "",
+			  name.len);
+}
+
+/* Follows the table from name to name, up to one that exists. */
+static bool find_new_name(struct search *s, struct bytes text,
+			  struct bytes database)
+{
+	const struct statement statement = my_statement_read(text);
+	struct arena *arena = &s->h->schema_arena;
+	struct bytes at = statement.names;
+	struct statement_renamed r;
+	struct my_schema_table now;
+	bool is_renamed = false;
+
+	/* After a swap, the table that has the name is the replicated one. */
+	if (coming_of(&s->table, text, database) != COMES_LATER)
+		return false;
+	while (my_statement_next_renamed(&statement, &at, &r)) {
+		if (!my_capture_is_named(&s->table, &r.from, database))
+			continue;
+		s->table.database = copy_name(
+			arena, r.to.database.len ? r.to.database : database);
+		s->table.name = copy_name(arena, r.to.name);
+		is_renamed = true;
+	}
+	if (is_renamed && !my_schema_read(&s->h->side,
+					  my_sql_path(arena, s->table.database,
+						      s->table.name),
+					  arena, &now, NULL))
+		s->new_name = now.path;
+	return s->new_name != NULL;
+}
+
+/* -- what follows ---------------------------------------------------------- */
+static bool parse_name(struct capture_handle *h, const char *text,
+		       struct arena *arena, struct table_name *out)
+{
+	struct sql_path path;
+
+	if (!text || !my_sql_parse_path(text, arena, &path))
+		return false;
+	*out = (struct table_name){
+		.database = path.schema ? path.schema : h->options.database,
+		.name = path.name};
+	return true;
+}
+
+int my_capture_missing(struct capture_handle *h, size_t i, struct err *e)
+{
+	const struct connector_table *t = &h->setup.tables[i];
+	struct search s = {.h = h, .take = find_new_name};
+	int error = 0;
+
+	if (h->setup.level >= LEVEL_COMPLETE_LOG &&
+	    parse_name(h, t->side->table, &h->schema_arena, &s.table))
+		error = search_binlog(&s, &h->at, e);
+	if (error)
+		return error;
+	if (s.new_name)
+		return capture_report_rename(&h->setup, t, s.new_name, e);
+	return err_about_away(e, connector_table_gone(t, e), t->side->table);
+}
+
+static bool is_empty(struct capture_handle *h, size_t i)
+{
 	MYSQL_RES *rows;
 
-	int error = my_session_queryf(
-		&h->side, &rows, NULL,
-		"SHOW BINLOG EVENTS IN {'%s'} FROM %" PRIu64 " LIMIT %d",
-		h->now.file, h->now.pos, GONE_EVENTS);
-	if (error)
+	if (my_capture_side(h, NULL) ||
+	    my_session_queryf(&h->side, &rows, NULL,
+			      "SELECT 1 FROM {%s.%s} LIMIT 1",
+			      h->names[i].database, h->names[i].name))
 		return false;
-	for (MYSQL_ROW row;
-	     coming == COMES_LATER && (row = mysql_fetch_row(rows));)
-		if (row[COLUMN_TYPE] && row[COLUMN_INFO] &&
-		    strcmp(row[COLUMN_TYPE], "Query") == 0)
-			coming = coming_of(&h->names[i], row[COLUMN_INFO]);
+	const bool is = !mysql_fetch_row(rows);
+
 	mysql_free_result(rows);
-	return coming == COMES_RENAMED;
+	return is;
+}
+
+void my_capture_replace(struct capture_handle *h, size_t i, bool is_created)
+{
+	if (h->setup.tables[i].is_two_way && (is_created || is_empty(h, i))) {
+		my_capture_let_others_win(h, i);
+		h->has_recreated = true;
+	}
+	my_capture_miss_one(h, i, my_missed_another);
+}
+
+/* A table that is created while it is paused starts empty, too. */
+static void check_paused(struct capture_handle *h, struct bytes text)
+{
+	const struct capture_setup *s = &h->setup;
+	struct table_name name;
+
+	for (size_t i = 0; s->paused_names && i < s->n_paused; i++) {
+		struct position_table *at =
+			position_find(&h->at.tables, s->paused[i]);
+
+		if (at && at->state == POSITION_LOADED && s->paused_tables &&
+		    s->paused_tables[i]->sides[0]->is_target &&
+		    parse_name(h, s->paused_names[i], &h->event_arena, &name) &&
+		    coming_of(&name, text, h->in.event.query.database) ==
+			    COMES_ANEW) {
+			at->heal = POSITION_RESTORING;
+			h->is_news = true;
+			h->given_ms = 0;
+		}
+	}
+}
+
+int my_capture_check_vacated(struct capture_handle *h, struct bytes text,
+			     struct err *e)
+{
+	const struct bytes database = h->in.event.query.database;
+	struct my_schema_table now;
+	struct table_name name;
+
+	if (h->txn.is_known || !(my_statement_mentions(text, "create") ||
+				 my_statement_mentions(text, "rename")))
+		return 0;
+	check_paused(h, text);
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		const struct connector_table *t = &h->setup.tables[i];
+		const char *vacated = lineage_vacated_name(t->table, t->side);
+
+		if (parse_name(h, vacated, &h->event_arena, &name) &&
+		    coming_of(&name, text, database) != COMES_LATER &&
+		    !my_capture_side(h, NULL) &&
+		    !my_schema_read(&h->side, vacated, &h->event_arena, &now,
+				    NULL))
+			return capture_report_rename(&h->setup, t, vacated, e);
+		/* The statement is read again after that report. MySQL also
+		 * logs a CREATE TABLE IF NOT EXISTS that does nothing. */
+		if (t->side->former[0] &&
+		    coming_of(&h->names[i], text, database) == COMES_ANEW &&
+		    (!h->names[i].former ||
+		     !my_statement_mentions(text, "exists")))
+			my_capture_replace(h, i, true);
+	}
+	return 0;
 }
 
 int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 		    struct err *e)
 {
-	const struct connector_table *t = &h->setup.tables[i];
+	const bool is_two_way = h->setup.tables[i].is_two_way;
+	struct search s = {.h = h, .take = find_coming, .table = h->names[i]};
 	struct my_schema_table now;
 
 	int error = my_capture_side(h, e);
 	if (!error)
 		error = my_capture_await(h, i, GONE_WAIT_MS, &now, e);
-	if (error && error != ERR_NOTFOUND)
-		return error;
-	/* While its rows are still being read back, ours would be in the way:
-	 * a person knows when that is done. */
-	if (is_dropped && t->is_two_way && (error || !is_replaced(h, i))) {
+	if (error == ERR_NOTFOUND && is_dropped && is_two_way)
 		my_capture_let_others_win(h, i);
-		return err_set_about(
-			e, ERR_SCHEMA, t->side->table, NULL,
-			"table %s was dropped%s; once it is fully restored, "
-			"resume it to resynchronize it from the other sides",
-			t->side->table, error ? "" : " and re-created");
-	}
-	if (error)
-		return err_about_away(
-			e,
-			err_set(e, ERR_SCHEMA, "table %s was %s",
-				t->side->table,
-				is_dropped ? "dropped" : "renamed"),
-			t->side->table);
-	my_capture_miss_one(h, i, my_missed_another);
-	return 0;
+	if (error == ERR_NOTFOUND)
+		return my_capture_missing(h, i, e);
+	if (!error && is_two_way)
+		error = search_binlog(&s, &h->now, e);
+	/* A renamed copy was complete when it got the name. In doubt, a dropped
+	 * table was not replaced by one. */
+	if (!error)
+		my_capture_replace(
+			h, i,
+			s.coming == COMES_ANEW ||
+				(s.coming == COMES_LATER && is_dropped));
+	return error;
 }

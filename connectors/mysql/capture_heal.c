@@ -163,6 +163,7 @@ int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	int error = my_capture_side(h, e);
 	if (!error)
 		error = my_position_read(&p, position, e);
+	align_successors(&p.tables, &h->setup);
 	if (!error)
 		error = leave_gap(h, &p, is_restore, e);
 	if (!error)
@@ -204,6 +205,7 @@ int my_capture_take_over(struct capture_handle *h, struct bytes position,
 	int rc = my_capture_side(h, e);
 	if (!rc)
 		rc = my_position_read(&p, position, e);
+	align_successors(&p.tables, &h->setup);
 	if (!rc)
 		rc = take_over(h, &p, wants_past, e);
 	if (rc >= 0)

@@ -91,7 +91,8 @@ int my_capture_missed(struct capture_handle *h, struct err *e)
 	if (h->txn.is_open || h->is_news)
 		return 0;
 	const struct position_table *t = first_missed(h, false);
-	if (!t && wait_now_ms() - h->begun_ms >= MISSED_AGAIN_MS)
+	if (!t && (h->has_recreated ||
+		   wait_now_ms() - h->begun_ms >= MISSED_AGAIN_MS))
 		t = first_missed(h, true);
 	if (!t)
 		return 0;

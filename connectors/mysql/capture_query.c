@@ -122,7 +122,7 @@ static int take_renamed(struct capture_handle *h, size_t i,
 	if (is_same && !h->names[i].former)
 		my_capture_let_others_win(h, i);
 	if (is_another)
-		my_capture_miss_one(h, i, my_missed_another);
+		my_capture_replace(h, i, false);
 	return is_away ? my_capture_gone(h, i, false, e) : 0;
 }
 
@@ -254,7 +254,9 @@ int my_capture_query(struct capture_handle *h, const struct load_room *room,
 		s.kind = STATEMENT_OTHER;
 	if (!is_read && s.kind >= STATEMENT_TRUNCATE)
 		my_capture_miss(h);
-	int error = take_statement(h, &s, room, e);
+	int error = my_capture_check_vacated(h, text, e);
+	if (!error)
+		error = take_statement(h, &s, room, e);
 	if (!error)
 		error = my_capture_ddl_take(h, &s, text, e);
 	if (!error && h->txn.is_alone)

@@ -80,12 +80,12 @@ static int read_schema(struct capture_handle *h, size_t i, struct err *e)
 
 	int error = my_capture_await(h, i, CAPTURE_START_WAIT_MS, schema, e);
 	if (error == ERR_NOTFOUND)
-		return connector_table_gone(t, e);
+		return my_capture_missing(h, i, e);
 	if (!error)
 		error = my_schema_match(schema, t, e);
 	if (!error)
 		error = check_declared(schema, t, e);
-	if (!error)
+	if (!error && !t->side->has_old_key)
 		error = my_schema_has_key(schema, t, e);
 	if (!error)
 		error = my_collation_read(&h->side, t, e);
@@ -217,7 +217,7 @@ static void reset_capture(struct capture_handle *h)
 	h->format = (struct binlog_format){.has_checksum = true};
 	my_capture_drop_echoes(h);
 	h->is_streaming = false;
-	h->is_other_file = false;
+	h->is_other_file = h->has_recreated = false;
 	h->started_s = 0;
 	h->figures.is_promoted = false;
 }
@@ -254,6 +254,7 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 	int error = my_capture_side(h, e);
 	if (!error && position.len)
 		error = my_position_read(&h->at, position, e);
+	align_successors(&h->at.tables, &h->setup);
 	if (!error)
 		error = read_charsets(h, e);
 	if (!error)

@@ -55,6 +55,7 @@ int my_capture_leave_tail(struct capture_handle *h, struct bytes position,
 	int rc = my_capture_side(h, e);
 	if (rc == 0)
 		rc = my_position_read(&p, position, e);
+	align_successors(&p.tables, &h->setup);
 	if (rc == 0)
 		rc = leave_tail(h, &p, past, &b, e);
 	if (rc > 0)

@@ -16,7 +16,8 @@ bool my_key_is_other(const struct my_schema_table *t,
 {
 	return !keyless_is(planned->table) &&
 	       !(t->key && unique_is_planned(t->key, planned)) &&
-	       (unique_is_of_copy(planned) || has_unique(t, planned));
+	       (unique_is_of_copy(planned) || planned->is_superseded ||
+		has_unique(t, planned));
 }
 
 bool my_key_is_enforced(const struct my_schema_table *t,
@@ -26,7 +27,7 @@ bool my_key_is_enforced(const struct my_schema_table *t,
 		if (!t->uniques[i].has_prefix &&
 		    unique_is_wider(&t->uniques[i], planned))
 			return true;
-	return has_unique(t, planned);
+	return planned->is_superseded || has_unique(t, planned);
 }
 
 /* -- the check ------------------------------------------------------------- */

@@ -138,6 +138,7 @@ static int describe_table(struct my_session *s, struct connector_look *l,
 		return rc;
 	out->table = table.path;
 	out->n = table.n;
+	out->id = table.created_s;
 	out->tells_before = true;
 	out->columns = arena_alloc(arena, (table.n + 1) * sizeof *out->columns);
 	for (size_t i = 0; i < table.n; i++) {

@@ -35,7 +35,8 @@ static int find_schema_table(struct my_session *s, const char *name,
 			name);
 	sql_add(&sql, "SELECT table_schema, table_name, engine, "
 		      "table_type <> 'BASE TABLE', table_schema = "
-		      "DATABASE(), create_options LIKE '%%partitioned%%' "
+		      "DATABASE(), create_options LIKE '%%partitioned%%', "
+		      "UNIX_TIMESTAMP(create_time) "
 		      "FROM information_schema.tables WHERE "
 		      "table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND "
 		      "table_schema = ");
@@ -54,6 +55,7 @@ static int find_schema_table(struct my_session *s, const char *name,
 		t->name = copy_cell(arena, row[1]);
 		t->engine = copy_cell(arena, row[2]);
 		t->is_versioned = is_yes(row[3]);
+		t->created_s = row[6] ? strtoull(row[6], NULL, 10) : 0;
 		t->is_partitioned = is_yes(row[5]);
 		t->path = my_sql_path(
 			arena, is_yes(row[4]) ? NULL : t->database, t->name);

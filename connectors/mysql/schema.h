@@ -28,8 +28,9 @@ struct my_schema_column {
 
 struct my_schema_table {
 	const char *database, *name;
-	const char *path; /* canonical; the database only where it is not that
-			     of the connection */
+	uint64_t created_s; /* most ALTERs change it, too */
+	const char *path;   /* canonical; the database only where it is not that
+			       of the connection */
 	const char *engine;
 	bool is_versioned; /* WITH SYSTEM VERSIONING */
 	bool is_partitioned;

@@ -95,9 +95,7 @@ static int read_key(struct apply_handle *h, struct apply_target *t,
 		t->lacks_index = n == 0;
 		return n < 0 ? n : 0;
 	}
-	const int error = pg_key_adopt(&h->session, t->table, &t->schema, e);
-
-	return error ? error : pg_schema_has_key(&t->schema, e);
+	return pg_key_require(&h->session, t->table, &t->schema, e);
 }
 
 static int read_target(struct apply_handle *h, size_t i, struct err *e)

@@ -150,13 +150,15 @@ int pg_capture_side(struct capture_handle *h, struct err *e);
  * ERR_SCHEMA. */
 int pg_capture_schemas(struct capture_handle *h, struct position *at,
 		       struct err *e);
-/* Table i of the setup is not there: ERR_SCHEMA, and whether it may come back.
- */
+/* Table i of the setup is not there: ERR_SCHEMA, which may report a rename. */
 int pg_capture_gone(struct capture_handle *h, size_t i,
 		    const struct position_table *was, struct err *e);
-/* Table i is not the one that was published. ERR_SCHEMA: that was dropped. */
-int pg_capture_check_another(struct capture_handle *h, size_t i,
-			     const struct position_table *was, struct err *e);
+/* ERR_SCHEMA reports that a table has taken the name of a renamed one. */
+int pg_capture_check_vacated(struct capture_handle *h, struct err *e);
+/* Table i is not the one that was published. 1: it did not bring the rows
+ * along, so the other sides must win. */
+int pg_capture_is_recreated(struct capture_handle *h, size_t i,
+			    const struct position_table *was, struct err *e);
 /* At a start: paused tables that were dropped, for which the others win. */
 int pg_capture_note_dropped(struct capture_handle *h, struct err *e);
 /* Open the replication connection; says who the server is. */

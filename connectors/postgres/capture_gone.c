@@ -1,49 +1,85 @@
 /* A table that is not there under its name, or another one that is. Our
  * publication holds tables by what they are: one that is still in it was
- * renamed, and often comes back. One that is not was dropped. What somebody
+ * renamed, and is followed. One that is not was dropped. What somebody
  * makes in its place is empty at first, and that its rows are missing there
  * says nothing: the other sides must not lose theirs for it. A copy that was
  * filled under another name is complete, and heals like any that is swapped in.
  */
 #include <inttypes.h>
+#include <string.h>
 
+#include "connectors/lineage.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/sql.h"
+#include "proto/level.h"
+
+/* The table of position_table.member. */
+static const char member_sql[] =
+	"select n.nspname, c.relname from pg_class c join pg_namespace n on "
+	"n.oid = c.relnamespace where c.relkind in ('r', 'p') and c.oid = "
+	"coalesce((select prrelid from pg_publication_rel where oid = "
+	"$1::oid), $1::oid)";
 
 /* 1: the publication still has what it was, or we took it out. */
 static int is_still_member(struct capture_handle *h, uint32_t member,
 			   struct err *e)
 {
-	int n = pg_session_count_with(
-		&h->side, "select from pg_publication_rel where oid = $1::oid",
-		member, e);
+	int n = pg_session_count_with(&h->side, member_sql, member, e);
 
 	return n ? n : pg_publication_took_out(&h->side, member, e);
 }
 
-static int fail_dropped(const struct connector_table *t, struct err *e)
+/* Reads the table that was captured, whatever its name. ERR_NOTFOUND. */
+static int read_member(struct capture_handle *h, uint32_t member,
+		       struct schema_table *out, struct err *e)
 {
-	return err_set_about(
-		e, ERR_SCHEMA, t->side->table, NULL,
-		"table %s was dropped; re-create or restore it, then resume it "
-		"to resynchronize it from the other sides",
-		t->side->table);
+	PGresult *r;
+	int error = pg_session_look(&h->side, member_sql, member, &r, e);
+
+	if (error)
+		return error;
+	error = PQntuples(r) == 0
+			? ERR_NOTFOUND
+			: pg_schema_read(&h->side,
+					 pg_sql_path(&h->look_arena,
+						     PQgetvalue(r, 0, 0),
+						     PQgetvalue(r, 0, 1)),
+					 &h->look_arena, out, e);
+	PQclear(r);
+	return error;
 }
 
 int pg_capture_gone(struct capture_handle *h, size_t i,
 		    const struct position_table *was, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
-	int rc = 1;
+	struct schema_table now;
+	const int error = was && h->setup.level >= LEVEL_COMPLETE_LOG
+				  ? read_member(h, was->member, &now, e)
+				  : ERR_NOTFOUND;
 
-	if (t->is_two_way && was && was->member)
-		rc = is_still_member(h, was->member, e);
-	if (rc < 0)
-		return rc;
-	if (rc == 0)
-		return fail_dropped(t, e);
+	if (!error)
+		return capture_report_rename(&h->setup, t, now.path, e);
+	if (error != ERR_NOTFOUND)
+		return error;
 	return err_about_away(e, connector_table_gone(t, e), t->side->table);
+}
+
+int pg_capture_check_vacated(struct capture_handle *h, struct err *e)
+{
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		const struct connector_table *t = &h->setup.tables[i];
+		const char *name = lineage_vacated_name(t->table, t->side);
+		struct schema_table now;
+
+		if (name &&
+		    !pg_schema_read(&h->side, name, &h->look_arena, &now,
+				    NULL) &&
+		    strcmp(now.path, name) == 0)
+			return capture_report_rename(&h->setup, t, name, e);
+	}
+	return 0;
 }
 
 /* 1: it had rows before it got its name. RENAME writes the table's row in
@@ -66,32 +102,64 @@ static int is_renamed_copy(struct capture_handle *h,
 	return n;
 }
 
-int pg_capture_check_another(struct capture_handle *h, size_t i,
-			     const struct position_table *was, struct err *e)
+/* 1: it has at least half as many rows as the table that it replaces, as far as
+ * a cheap count shows. */
+static int is_filled(struct capture_handle *h, const struct schema_table *t,
+		     const struct schema_table *old, struct err *e)
 {
-	const struct connector_table *t = &h->setup.tables[i];
+	struct sql sql = {0};
+
+	if (!t->can_select || !old->can_select)
+		return 0;
+	pg_sql_add(
+		&sql,
+		"select where 2 * (select count(*) from (select from {%s.%s} "
+		"limit 10000) a) >= (select count(*) from (select from "
+		"{%s.%s} limit 10000) b)",
+		t->schema, t->name, old->schema, old->name);
+	const int n = pg_session_count(&h->side, sql.text, e);
+
+	sql_free(&sql);
+	return n;
+}
+
+/* 1: it was only taken out of the publication. */
+static int is_same_table(struct capture_handle *h, size_t i,
+			 const struct position_table *was, struct err *e)
+{
 	const struct altered_spec spec = {
 		.options = &h->options, .tables = &h->schemas[i], .n = 1};
 	struct altered_table *now;
+	int rc = pg_publication_took_out(&h->side, was->member, e);
 
-	if (!t->is_two_way || !was->member || !was->shape.n)
-		return 0;
-	int rc = is_still_member(h, was->member, e);
-	if (rc)
-		return rc < 0 ? rc : 0;
-	rc = pg_altered_read(&h->side, &spec, &h->schema_arena, &now, e);
+	if (rc == 0)
+		rc = pg_altered_read(&h->side, &spec, &h->schema_arena, &now,
+				     e);
 	if (rc)
 		return rc;
 	const struct position_shape shape =
-		pg_altered_shape(now, t, was->shape.n);
-	/* It was only taken out of the publication. */
-	if (shape.definition == was->shape.definition ||
-	    shape.files == was->shape.files)
+		pg_altered_shape(now, &h->setup.tables[i], was->shape.n);
+
+	return was->shape.n && (shape.definition == was->shape.definition ||
+				shape.files == was->shape.files);
+}
+
+int pg_capture_is_recreated(struct capture_handle *h, size_t i,
+			    const struct position_table *was, struct err *e)
+{
+	struct schema_table old;
+
+	if (!h->setup.tables[i].is_two_way || !was->member)
 		return 0;
-	rc = is_renamed_copy(h, &h->schemas[i], e);
-	if (rc)
-		return rc < 0 ? rc : 0;
-	return fail_dropped(t, e);
+	int rc = read_member(h, was->member, &old, e);
+
+	if (rc == 0)
+		rc = is_filled(h, &h->schemas[i], &old, e);
+	else if (rc == ERR_NOTFOUND)
+		rc = is_same_table(h, i, was, e);
+	if (rc == 0)
+		rc = is_renamed_copy(h, &h->schemas[i], e);
+	return rc < 0 ? rc : rc == 0;
 }
 
 /* 1: such a copy stands in the place of a paused table, as after a migration

@@ -22,10 +22,13 @@ static int leave_tables(struct capture_handle *h, struct position *p,
 			position_find(&p->tables, h->setup.tables[i].table->id);
 		if (!t || pg_gap_is_member(t, &now, i))
 			continue;
-		error = pg_capture_check_another(h, i, t, e);
-		if (!error)
-			error = healing_begin(t, &h->setup, POSITION_HEALING,
-					      e);
+		const int rc = pg_capture_is_recreated(h, i, t, e);
+
+		error = rc < 0 ? rc
+			       : healing_begin(t, &h->setup,
+					       rc ? POSITION_RESTORING
+						  : POSITION_HEALING,
+					       e);
 	}
 	return error;
 }

@@ -63,6 +63,7 @@ int pg_capture_schemas(struct capture_handle *h, struct position *at,
 {
 	size_t n = h->setup.n_tables;
 
+	align_successors(&at->tables, &h->setup);
 	arena_clear(&h->schema_arena);
 	h->load_order = NULL;
 	h->schemas =
@@ -119,6 +120,8 @@ static int learn_publication(struct capture_handle *h, struct err *e)
 		const Synod__Definition__Table *t = h->setup.tables[i].table;
 		struct position_table *at = position_find(&h->at.tables, t->id);
 		at->member = now.list[i];
+		if (!at->member && h->setup.level >= LEVEL_COMPLETE_LOG)
+			at->member = h->schemas[i].oid;
 		at->shape = pg_capture_shape(h, i);
 	}
 	return 0;
@@ -196,6 +199,8 @@ int pg_capture_look_published(struct capture_handle *h, const PGresult *members,
 	pg_publication_members(members, &spec, &h->look_arena, &now);
 	const enum gap_kind kind = pg_gap_judge_publication(&gap, &now, &why);
 	int error = kind == GAP_TABLES ? look_for_gone(h, e) : 0;
+	if (!error)
+		error = pg_capture_check_vacated(h, e);
 	if (error)
 		return error;
 	return kind != GAP_NONE ? err_set(e, ERR_GAP, "%s", why.text) : 0;

@@ -108,7 +108,9 @@ bool pg_gap_is_member(const struct position_table *t,
 	if (!t->member &&
 	    (t->heal != POSITION_WHOLE || t->state == POSITION_LOADING))
 		return true;
-	return now->is_in[i] && (!t->member || t->member == now->list[i]);
+	return now->is_in[i] &&
+	       (!t->member || t->member == now->list[i] ||
+		(!now->list[i] && t->member == now->tables[i].oid));
 }
 
 enum gap_kind pg_gap_judge_publication(const struct gap_spec *p,

@@ -63,10 +63,12 @@ int pg_key_adopt(struct session *s, const struct connector_table *planned,
 	int error = pg_session_look(s, uniques_sql, t->oid, &r, e);
 	if (error)
 		return error;
-	const enum schema_key best = best_of(r, t, planned);
+	enum schema_key best = best_of(r, t, planned);
 
 	PQclear(r);
-	if (best != SCHEMA_KEY_UNIQUE && !unique_is_of_copy(planned))
+	if (best != SCHEMA_KEY_UNIQUE && planned->is_superseded)
+		best = SCHEMA_KEY_WIDER;
+	else if (best != SCHEMA_KEY_UNIQUE && !unique_is_of_copy(planned))
 		return 0;
 	t->key = best;
 	for (size_t i = 0; i < t->n; i++)
@@ -74,6 +76,15 @@ int pg_key_adopt(struct session *s, const struct connector_table *planned,
 			t->key != SCHEMA_KEY_NONE &&
 			unique_is_key(planned, t->columns[i].name);
 	return 0;
+}
+
+int pg_key_require(struct session *s, const struct connector_table *planned,
+		   struct schema_table *t, struct err *e)
+{
+	const int error = pg_key_adopt(s, planned, t, e);
+
+	return error || is_own(t, planned) ? error
+					   : unique_is_missing(planned, e);
 }
 
 /* -- the check ------------------------------------------------------------- */

@@ -11,6 +11,9 @@
  * table stays as it is. */
 int pg_key_adopt(struct session *s, const struct connector_table *planned,
 		 struct schema_table *t, struct err *e);
+/* Likewise for a target. ERR_SCHEMA: it cannot be written by that key. */
+int pg_key_require(struct session *s, const struct connector_table *planned,
+		   struct schema_table *t, struct err *e);
 /* What a table lacks whose key is not SCHEMA_KEY_OWN. */
 int pg_key_check(const struct preflight *p, const struct schema_table *t,
 		 const struct connector_table *planned, struct err *e);

@@ -143,6 +143,8 @@ static int describe_table(struct session *s, struct connector_look *l,
 		return is_ours;
 	out->table = table.path;
 	out->n = table.n;
+	out->id = table.oid;
+	out->is_id_stable = true;
 	out->tells_before = table.identity == 'f' || is_ours;
 	out->needs_identity = is_ours;
 	out->is_unlogged = !table.is_logged;

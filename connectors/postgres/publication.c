@@ -319,6 +319,7 @@ void pg_publication_members(const PGresult *r, const struct publication_spec *p,
 			    struct publication_members *out)
 {
 	*out = (struct publication_members){
+		.tables = p->tables,
 		.list = arena_alloc(arena, (p->n + 1) * sizeof *out->list),
 		.is_in = arena_alloc(arena, (p->n + 1) * sizeof *out->is_in)};
 	struct map *names = index_names(r, 3);

@@ -15,6 +15,7 @@ struct publication_spec {
  * not there, or does not tell all that is done), and of each table's membership
  * (0 where none is kept: it is for all tables). In the arena. */
 struct publication_members {
+	const struct schema_table *tables; /* those of the spec */
 	uint32_t oid;
 	uint32_t *list; /* one a table of the plan */
 	bool *is_in;

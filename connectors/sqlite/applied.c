@@ -318,6 +318,23 @@ static int look_up(struct writing *x, enum existing *out, struct err *e)
 	return 0;
 }
 
+/* ON CONFLICT needs an index, which a superseded key may have lost. */
+static int write_put(struct writing *x, struct err *e)
+{
+	enum existing existing = EXISTING_NONE;
+
+	if (x->t->ct->is_superseded) {
+		const int rc = look_up(x, &existing, e);
+
+		value_buf_free(&x->why->existing);
+		if (rc || existing == EXISTING_ODD)
+			return rc;
+	}
+	return write_values(
+		x, existing == EXISTING_NONE ? STATEMENT_PUT : STATEMENT_PATCH,
+		e);
+}
+
 static void note_differs(struct writing *x, const char *why)
 {
 	refuse_row(x, APPLIED_DIFFERS, why);
@@ -334,7 +351,7 @@ static int write_read(struct writing *x, struct err *e)
 	if (existing == EXISTING_NONE || x->row->is_authority) {
 		value_buf_free(&x->why->existing);
 		x->fate = APPLIED_DONE;
-		return write_values(x, STATEMENT_PUT, e);
+		return write_put(x, e);
 	}
 	if (existing == EXISTING_OTHER)
 		note_differs(x, "the row already exists with different values");
@@ -361,7 +378,7 @@ static int write_applied_row(struct writing *x, struct err *e)
 		return write_keyless(x, e);
 	switch (x->row->change.op) {
 	case CHANGE_PUT:
-		return write_values(x, STATEMENT_PUT, e);
+		return write_put(x, e);
 	case CHANGE_PATCH:
 		return write_values(x, STATEMENT_PATCH, e);
 	case CHANGE_MOVE:

@@ -40,7 +40,7 @@ static void put_sql(struct sql *s, const struct applied *t,
 			sql_add(s, "%s?%u", n++ ? ", " : ") VALUES (", i + 1);
 	}
 	sql_add(s, ")");
-	if (t->n_key == 0)
+	if (t->n_key == 0 || t->ct->is_superseded)
 		return;
 	for (uint32_t i = 0; i < t->n_key; i++) {
 		sqlite_sql_add(s, "%s{%s}", between, column_name(t, i));

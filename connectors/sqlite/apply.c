@@ -8,6 +8,7 @@
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/numbers.h"
 #include "connectors/sqlite/reader.h"
+#include "connectors/unique.h"
 
 /* -- tables ---------------------------------------------------------------- */
 static bool is_key_name(const struct applied *t, const char *name)
@@ -98,7 +99,10 @@ static int open_table(struct apply_handle *h, struct applied *t, struct err *e)
 		t->n_key++;
 	for (uint32_t i = 0; rc == 0 && i < t->n; i++)
 		rc = open_field(h, t, &table, i, e);
-	return rc ? rc : sqlite_key_check(t->ct, &table, e);
+	if (rc == 0 && !t->ct->is_superseded &&
+	    sqlite_key_check(t->ct, &table, NULL))
+		rc = unique_is_missing(t->ct, e);
+	return rc;
 }
 
 struct applied *sqlite_applied_table(struct apply_handle *h, uint32_t table_id)

@@ -151,6 +151,11 @@ int sqlite_probe_echoes(struct capture_handle *h, struct change_writer *w,
 /* Forget records before h->confirmed, some of them. */
 int sqlite_purge_some(struct capture_handle *h, struct err *e);
 
+/* Tables whose key has changed continue under their new IDs. */
+void sqlite_start_successors(struct capture_handle *h, struct position *p);
+bool sqlite_start_may_heal(const struct capture_handle *h,
+			   const struct captured *t);
+
 /* The functions of struct connector. */
 int sqlite_capture_open(const struct capture_setup *setup,
 			struct capture_handle **out, struct err *e);

@@ -10,8 +10,7 @@
  *   and records of a later time were made behind the restore: they are told
  *   like any others.
  *
- * A table that was begun without a load may differ on purpose, and nothing
- * tells that from what was missed: it is not healed, a person decides. */
+ * Before level 5, a table without a load is paused instead. */
 #include "connectors/sqlite/capture.h"
 #include "proto/level.h"
 
@@ -34,23 +33,17 @@ static int refuse(const struct captured *t, struct err *e)
 
 /* One that was being loaded is loaded anew. Rows of it that went out before may
  * be gone since: it heals behind the load. */
-static int leave_table(const struct captured *t,
-		       const struct position_table *old, enum position_heal why,
-		       struct position *p, struct err *e)
+static void leave_table(const struct position_table *old,
+			enum position_heal why, struct position *p)
 {
-	if (why == POSITION_WHOLE)
-		return 0;
-	if (!t->ct.wants_load)
-		return refuse(t, e);
 	struct position_table *new = sqlite_position_find(p, old->table_id);
 	bool was_begun = old->is_loaded || old->key.len > 0;
 
 	new->heal = was_begun ? worse(why, old->heal) : old->heal;
 	if (old->is_loaded)
-		return 0;
+		return;
 	new->n_loaded = 0;
 	new->key.len = 0;
-	return 0;
 }
 
 /* Were writes to this table missed, in a file that goes on? */
@@ -72,6 +65,7 @@ static int leave_tables(struct capture_handle *h, struct position *old,
 			enum position_heal what, struct position *new,
 			struct err *e)
 {
+	sqlite_start_successors(h, old);
 	for (size_t i = 0; i < old->n; i++) {
 		const struct position_table *was = &old->tables[i];
 		struct captured *t = sqlite_capture_table(h, was->table_id);
@@ -91,10 +85,13 @@ static int leave_tables(struct capture_handle *h, struct position *old,
 		}
 		if (what == POSITION_WHOLE)
 			rc = look(h, t, was, &why, e);
-		if (rc == 0)
-			rc = leave_table(t, was, why, new, e);
 		if (rc)
 			return rc;
+		if (why == POSITION_WHOLE)
+			continue;
+		if (!sqlite_start_may_heal(h, t))
+			return refuse(t, e);
+		leave_table(was, why, new);
 	}
 	return 0;
 }
@@ -153,7 +150,7 @@ static void reload_parts(struct capture_handle *h, struct position *p)
 		const struct captured *t =
 			sqlite_capture_table(h, at->table_id);
 
-		if (!t || !connector_has_parts(&t->ct))
+		if (!t || !t->ct.wants_load || !connector_has_parts(&t->ct))
 			continue;
 		at->is_loaded = false;
 		at->n_loaded = at->key.len = 0;

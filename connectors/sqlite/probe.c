@@ -52,6 +52,8 @@ static int probe_keyless(struct position_table *p,
 			       "running" ADVICE_WAIT);
 	if (probe->n)
 		sqlite_keyless_reload(p);
+	else if (probe->is_last)
+		p->heal = POSITION_WHOLE;
 	return 0;
 }
 

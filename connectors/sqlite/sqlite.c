@@ -70,6 +70,24 @@ static int read_ties(struct db *db, struct listing *tables,
 	return rc;
 }
 
+/* This scans the whole schema, so it is only read with the keys. */
+static int read_root_page(struct db *db, struct connector_schema *schema,
+			  struct err *e)
+{
+	struct sql s = {0};
+	int64_t page = 0;
+
+	sqlite_sql_add(&s,
+		       "SELECT rootpage FROM sqlite_schema WHERE type = "
+		       "'table' AND name = {'%s'}",
+		       schema->table);
+	const int rc = sqlite_db_number(db, s.text, 0, &page, e);
+
+	sql_free(&s);
+	schema->id = (uint64_t)page;
+	return rc;
+}
+
 static int describe_in(struct db *db, struct listing *tables,
 		       struct connector_look *l, struct arena *arena,
 		       struct err *e)
@@ -93,6 +111,8 @@ static int describe_in(struct db *db, struct listing *tables,
 	rc = read_ties(db, tables, &schema, e);
 	if (rc == 0 && l->wants_keys)
 		rc = sqlite_foreign_describe(db, &table, arena, &schema, e);
+	if (rc == 0 && l->wants_keys)
+		rc = read_root_page(db, &schema, e);
 	if (rc == 0 && l->wants_orphans)
 		sqlite_foreign_verify(db, arena, &schema);
 	l->schema = schema;

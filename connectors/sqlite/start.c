@@ -3,6 +3,7 @@
 
 #include "base/advice.h"
 #include "connectors/sqlite/capture.h"
+#include "proto/level.h"
 #include "proto/resend.h"
 
 /* -- the file -------------------------------------------------------------- */
@@ -103,6 +104,27 @@ int sqlite_start_check(struct capture_handle *h, const struct position *p,
 }
 
 /* -- its tables ------------------------------------------------------------ */
+void sqlite_start_successors(struct capture_handle *h, struct position *p)
+{
+	for (size_t i = 0; i < p->n; i++) {
+		struct position_table *t = &p->tables[i];
+
+		if (sqlite_capture_table(h, t->table_id))
+			continue;
+		const uint32_t id = capture_current_id(&h->setup, t->table_id);
+
+		if (id != t->table_id)
+			t->n_loaded = t->key.len = 0;
+		t->table_id = id;
+	}
+}
+
+bool sqlite_start_may_heal(const struct capture_handle *h,
+			   const struct captured *t)
+{
+	return t->ct.wants_load || h->setup.level >= LEVEL_COMPLETE_LOG;
+}
+
 static int fail_lost(const struct captured *t, struct err *e)
 {
 	return err_set(e, ERR_GAP,
@@ -153,7 +175,7 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 	new->n_fields = t->n;
 	new->load = resend_stamp(t->ct.side);
 	new->is_loaded = !t->ct.wants_load;
-	if (old && t->ct.wants_load) {
+	if (old && sqlite_start_may_heal(h, t)) {
 		new->heal = old->heal;
 		new->n_probed = old->n_probed;
 	}
@@ -213,6 +235,7 @@ static int merge_tables(struct capture_handle *h, struct err *e)
 	struct position merged = h->at;
 	int rc = 0;
 
+	sqlite_start_successors(h, &h->at);
 	merged.tables = NULL;
 	merged.n = merged.cap = 0;
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++) {

@@ -1,9 +1,45 @@
 /* Is what is captured still what it was? Looked at when a capture opens, and
  * again whenever the schema of the file has changed. */
+#include <stdio.h>
 #include <strings.h>
 
+#include "connectors/lineage.h"
 #include "connectors/origin.h"
 #include "connectors/sqlite/capture.h"
+#include "proto/level.h"
+
+static bool has_table(struct capture_handle *h, const char *name,
+		      struct arena *arena)
+{
+	struct table table;
+
+	return sqlite_table_read(&h->db, name, arena, &table, NULL) == 0;
+}
+
+/* A renamed table takes our triggers along. ERR_SCHEMA reports its new name. */
+static int check_name(struct capture_handle *h, const struct connector_table *t,
+		      struct arena *arena, struct err *e)
+{
+	const char *vacated = lineage_vacated_name(t->table, t->side);
+	struct listed trigger = {0};
+	char prefix[64];
+
+	if (h->setup.level < LEVEL_COMPLETE_LOG)
+		return 0;
+	if (vacated && has_table(h, vacated, arena))
+		return capture_report_rename(&h->setup, t, vacated, e);
+	const int rc =
+		sqlite_listing_read(&h->triggers.listing, &h->db, "trigger", e);
+
+	(void)snprintf(prefix, sizeof prefix, "_synod_%lld_t%u_",
+		       (long long)h->triggers.id, t->table->id);
+	if (rc ||
+	    !sqlite_listing_next(&h->triggers.listing, prefix, &trigger) ||
+	    strcasecmp(trigger.table, t->side->table) == 0 ||
+	    has_table(h, t->side->table, arena))
+		return rc;
+	return capture_report_rename(&h->setup, t, trigger.table, e);
+}
 
 int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 		       struct err *e)
@@ -11,8 +47,10 @@ int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 	enum triggers_state state = TRIGGERS_WHOLE;
 	bool is_remade = false;
 	struct table table;
-	int rc = sqlite_captured_read(t, &h->db, &h->arena, &table, e);
+	int rc = check_name(h, &t->ct, &h->arena, e);
 
+	if (rc == 0)
+		rc = sqlite_captured_read(t, &h->db, &h->arena, &table, e);
 	if (rc == 0)
 		rc = sqlite_triggers_look(&h->triggers, &t->ct, &table, &state,
 					  e);
@@ -170,7 +208,10 @@ int sqlite_verify_all(struct capture_handle *h, struct err *e)
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++) {
 		bool is_older = false;
 
-		rc = verify_table(h, &h->tables[i], &arena, &is_older, e);
+		rc = check_name(h, &h->tables[i].ct, &arena, e);
+		if (rc == 0)
+			rc = verify_table(h, &h->tables[i], &arena, &is_older,
+					  e);
 		/* It ends what was being read: the poll begins anew. */
 		if (rc == 0 && is_older)
 			rc = renew_triggers(h, &h->tables[i], &arena, e);

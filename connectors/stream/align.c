@@ -1,5 +1,6 @@
 #include "connectors/stream/align.h"
 
+#include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/resend.h"
 
@@ -24,6 +25,25 @@ size_t align_place(const struct capture_setup *setup, uint32_t table_id)
 	while (i < setup->n_tables && setup->tables[i].table->id != table_id)
 		i++;
 	return i;
+}
+
+void align_successors(struct position_tables *p,
+		      const struct capture_setup *setup)
+{
+	for (size_t i = 0; i < p->n; i++) {
+		struct position_table *at = &p->list[i];
+
+		if (align_place(setup, at->id) < setup->n_tables)
+			continue;
+		const uint32_t id = capture_current_id(setup, at->id);
+
+		if (id == at->id)
+			continue;
+		at->id = id;
+		/* Both depend on the order of the fields. */
+		at->shape = (struct position_shape){0};
+		position_renew(at);
+	}
 }
 
 /* A table without a load has no key in its position, or a longer one that
@@ -109,9 +129,33 @@ static bool rest_table(struct position_table *at, uint32_t level)
 	return true;
 }
 
+/* From level 5, a table that skipped its load counts as loaded. One without a
+ * key does not, because it could only be repaired by replacing all rows. */
+static void count_as_loaded(struct position_tables *p,
+			    const struct capture_setup *setup)
+{
+	for (size_t i = 0; setup->level >= LEVEL_COMPLETE_LOG && i < p->n;
+	     i++) {
+		struct position_table *at = &p->list[i];
+
+		if (at->state != POSITION_FOLLOWED)
+			continue;
+		const size_t place = align_place(setup, at->id);
+
+		if (has_pending_misses(at)) {
+			position_reach(at, (struct bytes){0});
+			at->heal = POSITION_HEALING;
+		}
+		if (position_heals(at) || place == setup->n_tables ||
+		    !keyless_is(setup->tables[place].table))
+			at->state = POSITION_LOADED;
+	}
+}
+
 void align_tables(struct position_tables *p, const struct capture_setup *setup)
 {
 	p->is_indexed = setup->level >= LEVEL_DELTA;
+	count_as_loaded(p, setup);
 	for (size_t i = p->n; i-- > 0;) {
 		struct position_table *at = &p->list[i];
 		bool is_kept = align_place(setup, at->id) < setup->n_tables ||
@@ -122,4 +166,5 @@ void align_tables(struct position_tables *p, const struct capture_setup *setup)
 	}
 	for (size_t j = 0; j < setup->n_tables; j++)
 		align_table(p, &setup->tables[j]);
+	count_as_loaded(p, setup);
 }

@@ -8,17 +8,21 @@
 #include "connectors/stream/keyless.h"
 #include "connectors/where.h"
 #include "proto/keyless.h"
+#include "proto/level.h"
 
 /* Once the others win, they do until it is healed: what a gap on top of that
  * hides is not told from what was lost. Rows of a load that went out before may
- * be gone since, so such a table heals, too. What was begun without a load may
- * differ on purpose: a person decides. */
+ * be gone since, so such a table heals, too. Before level 5, a table without a
+ * load is paused instead. */
 int healing_begin(struct position_table *t, const struct capture_setup *setup,
 		  enum position_heal how, struct err *e)
 {
 	size_t place = align_place(setup, t->id);
 	bool is_paused = place == setup->n_tables;
+	const bool needs_load = setup->level < LEVEL_COMPLETE_LOG;
 
+	if (!needs_load && t->state == POSITION_FOLLOWED)
+		t->state = POSITION_LOADED;
 	if (is_paused && t->state == POSITION_FOLLOWED) {
 		/* An older source must not win when it is resumed: align.c. */
 		if (how != POSITION_HEALING) {
@@ -27,7 +31,7 @@ int healing_begin(struct position_table *t, const struct capture_setup *setup,
 		}
 		return 0;
 	}
-	if (!is_paused && !setup->tables[place].wants_load) {
+	if (needs_load && !is_paused && !setup->tables[place].wants_load) {
 		const char *name = setup->tables[place].side->table;
 
 		return err_set_about(
@@ -65,7 +69,7 @@ void healing_reload_parts(struct position_tables *p,
 		struct position_table *t =
 			position_find(p, setup->tables[i].table->id);
 
-		if (t && position_heals(t) &&
+		if (t && position_heals(t) && setup->tables[i].wants_load &&
 		    connector_has_parts(&setup->tables[i]))
 			t->state = POSITION_LOADING;
 	}

@@ -7,7 +7,7 @@
 #include "connectors/stream/align.h"
 
 /* The table heals so, unless the others win more as it is; a load of it begins
- * anew. ERR_SCHEMA: it was begun without a load. */
+ * anew. ERR_SCHEMA: it has no load, and the level is below 5. */
 int healing_begin(struct position_table *t, const struct capture_setup *setup,
 		  enum position_heal how, struct err *e);
 /* Likewise, all tables of the position. */

@@ -281,6 +281,8 @@ int keyless_load_probe(struct position_tables *p,
 		return err_set(e, ERR_BUSY,
 			       "the table's initial load is still "
 			       "running" ADVICE_WAIT);
+	if (probe->n == 0 && probe->is_last && !at->is_missed)
+		at->heal = POSITION_WHOLE;
 	if (probe->n == 0)
 		return 0;
 	at->state = POSITION_LOADING;

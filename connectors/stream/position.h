@@ -60,7 +60,8 @@ struct position_table {
 	 * or compared; and spans up to here are written by all targets. */
 	uint64_t n_renewed, n_written;
 	/* That it is in the publication (an oid, another one when it was taken
-	 * out meanwhile); 0: not known, or all tables are. */
+	 * out meanwhile); from level 5 its own oid if all tables are. 0: not
+	 * known. */
 	uint32_t member;
 	struct position_shape shape;
 	/* Level 4: a digest of what was last published of its columns

@@ -117,7 +117,7 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 	const Synod__Definition__Initial *initial = table->sync->initial;
 	uint32_t chunk = initial ? initial->chunk : 0;
 	bool wants_load = task_kind(spec->id) == TASK_CAPTURE &&
-			  !catalog_is_load_off(table->sync);
+			  !catalog_skips_load(table);
 
 	t->list = mem_grow(t->list, (t->n + 1) * sizeof *t->list);
 	t->list[t->n++] = (struct connector_table){
@@ -127,6 +127,7 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 		.is_load_put_off =
 			wants_load && is_load_too_early(t, ports, table),
 		.is_two_way = table->is_two_way,
+		.is_superseded = table->successor_id != 0,
 		.wants_history = task_kind(spec->id) == TASK_CAPTURE &&
 				 (table->sync->keeps_history ||
 				  wants_history(spec, ports, table->table)),
@@ -183,6 +184,9 @@ static void add_resting(struct task_tables *t, const struct task_spec *spec,
 				   (t->n_paused + 1) * sizeof *t->paused_names);
 	t->paused_names[t->n_paused] =
 		catalog_side(table, task_connection(spec->id))->table;
+	t->paused_tables =
+		mem_grow(t->paused_tables, (t->n_paused + 1) * sizeof(void *));
+	t->paused_tables[t->n_paused] = table->table;
 	t->paused[t->n_paused++] = table->table->id;
 }
 
@@ -240,6 +244,7 @@ void task_tables_free(struct task_tables *t)
 	arena_free(&t->arena);
 	free(t->paused);
 	free(t->paused_names);
+	free(t->paused_tables);
 	*t = (struct task_tables){0};
 }
 

@@ -7,12 +7,17 @@
 #include <stdio.h>
 
 #include "base/phrase.h"
+#include "cluster/core/command.h"
+#include "cluster/core/loss.h"
 #include "cluster/core/write_gate.h"
 #include "node/task/capture/inner.h"
 #include "node/task/reconcile/tail.h"
+#include "proto/keyless.h"
+#include "proto/level.h"
 
 enum {
 	GAP_LOOK_US = 100 * 1000,
+	GAP_NOTICE_US = 1000 * 1000,
 	GAP_WAIT_REPORT_US = 5 * 1000 * 1000,
 };
 
@@ -27,6 +32,7 @@ struct resync {
 	 * will have when the request in progress ends. */
 	bool is_settled, settles_all;
 	uint32_t sync_id;
+	int64_t notice_us; /* when a notice may be proposed again */
 };
 
 static const struct capture_healing *healing_of(const struct reconcile_job *j)
@@ -69,6 +75,73 @@ static void report_gap_wait(struct reconcile_job *j,
 		       "bidirectional sync that writes to it is paused");
 }
 
+/* -- tables without an initial load ---------------------------------------- */
+/* Its targets may have rows of their own, which look like missed deletes. */
+static bool is_unloaded(const struct capture *c,
+			const struct connector_table *t)
+{
+	return catalog_skips_load(
+		catalog_table(c->spec->catalog, t->table->id));
+}
+
+struct notice {
+	const struct catalog_table *table;
+	uint64_t index;
+};
+
+static void read_notice(const struct kv *kv, void *arg)
+{
+	struct notice *n = arg;
+
+	n->index = loss_index(kv, n->table, 0);
+}
+
+/* True once the state has a notice about this gap. */
+static bool raise_notice(struct reconcile_job *j,
+			 const struct connector_table *t, const char *text)
+{
+	struct capture *c = j->capture;
+	struct resync *x = j->data;
+	struct notice n = {
+		.table = catalog_table(c->spec->catalog, t->table->id)};
+	Synod__Command__Loss loss;
+
+	if (!c->ports->state || c->spec->level < LEVEL_COMPLETE_LOG)
+		return true;
+	(void)c->ports->state(c->ports->ctx, read_notice, &n);
+	if (n.index > c->gap->begun_index)
+		return true;
+	if (capture_now(c) < x->notice_us)
+		return false;
+	x->notice_us = capture_now(c) + GAP_NOTICE_US;
+	synod__command__loss__init(&loss);
+	loss.table_id = t->table->id;
+	loss.text = command_text(text);
+	loss.time_us = c->ports->wall_us(c->ports->ctx);
+	(void)task_propose(c->ports, &loss.base, ++c->last_ticket);
+	return false;
+}
+
+static bool keep_extra_rows(struct reconcile_job *j,
+			    struct reconcile_batch *batch)
+{
+	if (!raise_notice(j, j->request.item.table,
+			  "deletes may have been missed, but with `load: none` "
+			  "rows that only a target has are kept; list them "
+			  "with synodctl sync compare"))
+		return false;
+	batch->n = 0;
+	return true;
+}
+
+/* A table without a key is resynchronized by replacing all rows. */
+static bool is_left_alone(const struct capture *c,
+			  const struct connector_table *t)
+{
+	return keyless_is(t->table) && is_unloaded(c, t);
+}
+
+/* -- requests -------------------------------------------------------------- */
 static bool is_gap_ready(struct reconcile_job *j,
 			 const struct reconcile_item *item)
 {
@@ -76,6 +149,12 @@ static bool is_gap_ready(struct reconcile_job *j,
 	struct capture_turn turn = {.is_peek = true};
 
 	if (!capture_is_loaded(c, item->table, 0))
+		return false;
+	if (is_left_alone(c, item->table) &&
+	    !raise_notice(j, item->table,
+			  "changes were missed, and with `load: none` a table "
+			  "without a key is not resynchronized; check it with "
+			  "synodctl sync compare"))
 		return false;
 	const bool is_ready = capture_turn_take(c, &c->gap->list[item->tag],
 						c->gap->begun_index, &turn);
@@ -119,9 +198,11 @@ static bool begin_gap(struct reconcile_job *j)
 	/* Its targets are compared when they are written again. */
 	q->is_skipped = write_gate_is_closed(
 		catalog_table(c->spec->catalog, q->item.table->table->id));
+	q->is_skipped |= is_left_alone(c, q->item.table);
 	q->rules = (struct compare_spec){
 		.is_settled = x->is_settled,
-		.is_parted = is_two_way && !table->is_restore,
+		.is_parted = is_two_way ? !table->is_restore
+					: is_unloaded(c, q->item.table),
 		.inventory = inventory_count(&x->turn.inventory)
 				     ? &x->turn.inventory
 				     : NULL,
@@ -187,6 +268,8 @@ static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
 	const struct connector_table *t = j->request.item.table;
 	const struct resync *x = j->data;
 
+	if (batch->are_missing && is_unloaded(c, t))
+		return keep_extra_rows(j, batch);
 	if (!batch->are_missing || !t->is_two_way)
 		return true;
 	const enum capture_missing missing = capture_turn_missing(

@@ -1,0 +1,16 @@
+/* Lineage: the earlier names and IDs of a replicated table
+ * (docs/internals/design/tables.md). Pure; any thread. */
+#ifndef CONNECTORS_LINEAGE_H
+#define CONNECTORS_LINEAGE_H
+
+#include "connectors/seam/capture.h"
+
+/* The name without its schema or database. */
+const char *lineage_unqualified(const char *table);
+/* A rename that no other side has repeated may be the first half of a swap.
+ * Returns the name under which a new table would replace this side's, or NULL.
+ */
+const char *lineage_vacated_name(const Synod__Definition__Table *t,
+				 const Synod__Definition__Side *side);
+
+#endif
