@@ -154,6 +154,7 @@ synod_room(synod_node
     run/probe.c
     run/round_trip.c
     run/rate.c
+    run/pruner.c
     run/referee.c
     run/referee_call.c
     run/regain.c

@@ -21,6 +21,7 @@
 #include "node/rescue/refound.h"
 #include "node/run/external_secrets.h"
 #include "node/run/notifier.h"
+#include "node/run/pruner.h"
 #include "node/run/runner_forget.h"
 #include "node/run/runner_task.h"
 
@@ -99,6 +100,7 @@ static int64_t turn_tasks(struct node *n)
 	evolver_turn(&n->run);
 	joiner_turn(&n->run);
 	regainer_turn(&n->run);
+	pruner_turn(&n->run);
 	referee_turn(&n->run);
 	errands_turn(&n->run);
 	prober_turn(&n->run);
@@ -550,6 +552,7 @@ void node_close(struct node *n)
 		mailbox_destroy(&n->ground.mailbox);
 	}
 	runner_forget_close(&n->run); /* one may have been among the notes */
+	pruner_close(&n->run);        /* likewise */
 	notifier_close(&n->run);
 	page_close(n->page);
 	custody_close(&n->ground.custody);

@@ -34,6 +34,7 @@ synod_room(synod_core
     quota.c
     refounding.c
     revision.c
+    table_version.c
     roster.c
     roster_spread.c
     roster_wish.c

@@ -16,6 +16,7 @@
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/outcome_archive.h"
 #include "cluster/core/snapshot.h"
+#include "cluster/core/table_version.h"
 #include "cluster/core/write_gate.h"
 #include "proto/codec.h"
 #include "proto/level.h"
@@ -144,6 +145,7 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 			  "position; it was ignored, which is normal after a "
 			  "failover")) {
 		books_take_batch(t->kv, in);
+		table_versions_take_batch(t->kv, world.catalog, t->index, in);
 		snapshot_take_batch(t, in);
 		if (in->is_behind_gap)
 			verification_outdate_source(
@@ -405,6 +407,12 @@ void control_take_tidy(struct control_turn *t, const Synod__Command__Tidy *in)
 	books_tidy(t->kv);
 	if (in->trims_archive)
 		outcome_archive_trim(t->kv, 0);
+	if (in->log_from)
+		table_versions_prune(t->kv, in->log_from < t->c->floor
+						    ? in->log_from
+						    : t->c->floor);
+	for (size_t i = 0; i < in->n_obsolete_texts; i++)
+		revision_forget(t->kv, in->obsolete_texts[i]);
 	t->c->has_left_books = books_are_behind(t->kv);
 	t->c->has_outcome = true; /* of tables that were paused */
 	control_forget(t);

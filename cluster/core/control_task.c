@@ -20,6 +20,7 @@
 #include "cluster/core/loss.h"
 #include "cluster/core/revision.h"
 #include "cluster/core/snapshot.h"
+#include "cluster/core/table_version.h"
 #include "cluster/core/write_gate.h"
 #include "proto/level.h"
 
@@ -121,6 +122,10 @@ void control_take_revision(struct control_turn *t,
 	const struct write_gate_revision gates = {c->catalog, after, t->index,
 						  in->time_us, c->floor};
 
+	CHECK(revision_read(t->kv, catalog_revision(after), &r));
+	revision_expire(t->kv, c->level);
+	if (c->level >= LEVEL_COMPLETE_LOG)
+		table_versions_follow(t->kv, c->catalog, after, &r);
 	write_gates_follow(t->kv, &gates);
 	forget_reach(t, c->catalog, after);
 	tasks_follow(&c->tasks, t->kv, after, t->index);
@@ -133,7 +138,6 @@ void control_take_revision(struct control_turn *t,
 	control_follow_alerts(t);
 	snapshot_follow(t, in->time_us);
 	t->changed |= CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
-	CHECK(revision_read(t->kv, catalog_revision(c->catalog), &r));
 	struct control_note note = {.type = "revision_applied",
 				    .time_us = in->time_us};
 	control_say(t, &note, "revision %" PRIu32 "%s%s: %s%s%s", r.number,

@@ -8,6 +8,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/key.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 enum {
@@ -93,6 +94,20 @@ bool revision_read(const struct kv *kv, uint32_t number, struct revision *out)
 	return true;
 }
 
+uint32_t revision_before(const struct kv *kv, uint32_t number)
+{
+	const struct key previous = key_of_u32(KEY_REVISION, number - 1);
+	struct key at = key_table(KEY_REVISION);
+	uint32_t found = 0;
+	struct bytes v;
+
+	if (key_get(kv, previous, &v))
+		return number - 1;
+	while (key_next(kv, &at, previous.len, &v) && key_id(&at) < number)
+		found = key_id(&at);
+	return found;
+}
+
 size_t revision_list(const struct kv *kv, struct revision *out, size_t max)
 {
 	struct revision_current now;
@@ -100,11 +115,9 @@ size_t revision_list(const struct kv *kv, struct revision *out, size_t max)
 
 	if (!revision_current(kv, &now))
 		return 0;
-	for (uint32_t r = now.revision; n < max && r > 0; r--) {
-		if (!revision_read(kv, r, &out[n]))
-			break;
-		n++;
-	}
+	for (uint32_t r = now.revision; n < max && r > 0;
+	     r = revision_before(kv, r))
+		n += revision_read(kv, r, &out[n]);
 	return n;
 }
 
@@ -130,10 +143,47 @@ static void put_revision(const struct kv *kv, const struct revision *r)
 	key_put(kv, key, (struct bytes){buf, at});
 }
 
-static void forget_revision(const struct kv *kv, uint32_t number)
+/* The newest revision that is not kept in any case; 0: none. */
+static uint32_t last_expired(const struct kv *kv)
 {
+	struct revision_current now = {0};
+
+	(void)revision_current(kv, &now);
+	return now.revision > LIMIT_REVISIONS ? now.revision - LIMIT_REVISIONS
+					      : 0;
+}
+
+void revision_forget(const struct kv *kv, uint32_t number)
+{
+	struct bytes text;
+
+	if (number > last_expired(kv) || !revision_text(kv, number, &text))
+		return;
 	key_del(kv, key_of_u32(KEY_REVISION, number));
 	key_del(kv, key_of_u32(KEY_REVISION_TEXT, number));
+}
+
+/* A revision that follows a schema change repeats the previous text. */
+static bool is_text_repeated(const struct kv *kv, uint32_t number)
+{
+	struct bytes text;
+
+	if (!revision_text(kv, number, &text))
+		return false;
+	struct blob *copy = blob_copy(text.data, text.len);
+	const bool is_repeated = revision_text(kv, number + 1, &text) &&
+				 bytes_compare(text, blob_bytes(copy)) == 0;
+
+	blob_unref(copy);
+	return is_repeated;
+}
+
+void revision_expire(const struct kv *kv, uint32_t level)
+{
+	const uint32_t number = last_expired(kv);
+
+	if (level < LEVEL_COMPLETE_LOG || is_text_repeated(kv, number))
+		revision_forget(kv, number);
 }
 
 static void put_history(const struct kv *kv, const struct catalog *before,
@@ -153,8 +203,6 @@ static void put_history(const struct kv *kv, const struct catalog *before,
 	definition_summary(before, d, r.change, sizeof(r.change));
 	put_revision(kv, &r);
 	key_put(kv, text, codec_bytes(c->text));
-	if (r.number > LIMIT_REVISIONS)
-		forget_revision(kv, r.number - LIMIT_REVISIONS);
 }
 
 /* The sync as it was, with this table only: policy and order of connections

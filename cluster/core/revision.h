@@ -12,7 +12,8 @@
  *                  connections, u32 tables, three times u16 length and text:
  *                  author, message, what it changed
  *   "w" u32        its text, as written
- * LIMIT_REVISIONS of "r" and "w" are kept.
+ * The newest LIMIT_REVISIONS of "r" and "w" are kept. From LEVEL_COMPLETE_LOG,
+ * so are older ones whose text still declares something active.
  *
  * Pure; readers take any kv. */
 #ifndef CLUSTER_CORE_REVISION_H
@@ -39,6 +40,8 @@ struct revision {
 /* -- readers --------------------------------------------------------------- */
 /* False: there is no such revision, or it is no longer kept. */
 bool revision_read(const struct kv *kv, uint32_t number, struct revision *out);
+/* The next older revision that is kept; 0: none. */
+uint32_t revision_before(const struct kv *kv, uint32_t number);
 /* The newest ones, newest first; returns how many. */
 size_t revision_list(const struct kv *kv, struct revision *out, size_t max);
 /* As it was written; lent by the kv. */
@@ -71,6 +74,11 @@ bool revision_next_old(const struct kv *kv, uint32_t after_id,
 int revision_take(const struct kv *kv, const struct catalog *before,
 		  uint64_t index, const Synod__Command__Revision *c,
 		  struct err *e);
+/* After revision_take: forgets the revision that is no longer among the newest,
+ * unless its text may be needed and the level allows keeping it. */
+void revision_expire(const struct kv *kv, uint32_t level);
+/* Forgets such a revision after all. The newest ones stay. */
+void revision_forget(const struct kv *kv, uint32_t number);
 /* Forget the dropped tables that no apply task can meet any more: all of them
  * are behind this index. True: there were some; load the catalog anew. */
 bool revision_purge(const struct kv *kv, const struct catalog *c,

@@ -608,6 +608,9 @@ void admin_define(struct admin *admin, struct door_request *request,
 
 /* -- history --------------------------------------------------------------- */
 
+/* Each active sync and connection may keep one more revision. */
+enum { LISTED_MAX = 2 * LIMIT_REVISIONS + LIMIT_SYNCS + LIMIT_CONNECTIONS };
+
 struct revisions_read {
 	uint32_t wanted, max;
 	bool with_text;
@@ -666,8 +669,10 @@ void admin_revisions(struct admin *admin, struct door_request *request,
 				   .max = body->count,
 				   .with_text = body->with_text};
 
-	if (r.max == 0 || r.max > LIMIT_REVISIONS)
+	if (r.max == 0)
 		r.max = LIMIT_REVISIONS;
+	if (r.max > LISTED_MAX)
+		r.max = LISTED_MAX;
 	/* A frame holds a few texts of the largest size, and not a hundred. */
 	if (r.with_text)
 		r.max = 1;

@@ -6,6 +6,7 @@
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/admin/overview.h"
 #include "node/define/define.h"
+#include "node/run/pruner.h"
 #include "proto/batching.h"
 #include "proto/flow.h"
 #include "proto/lookup.h"
@@ -258,6 +259,14 @@ static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
 			out->conflicts_open == 1 ? "" : "s");
 		out->hint = overview_text(o, "synodctl conflict list %s --open",
 					  SHELL_Q(out->name));
+	} else if (!out->problem[0] &&
+		   pruner_lacks_text(o->admin->run, out->id)) {
+		out->problem =
+			command_text("an earlier release deleted the text of "
+				     "its definition, so it cannot follow "
+				     "schema changes or add new tables");
+		out->hint = command_text("synodctl config apply -f FILE  # the "
+					 "file that declares this sync");
 	}
 }
 

@@ -246,12 +246,35 @@ int config_ask_text(struct ctl *c, uint32_t revision, const char **text)
 	return 0;
 }
 
+int config_ask_kept_text(struct ctl *c, uint32_t *revision, const char **text)
+{
+	Synod__Admin__RevisionsRequest all =
+		SYNOD__ADMIN__REVISIONS_REQUEST__INIT;
+	int rc;
+
+	all.count = UINT32_MAX;
+	while (!(rc = config_ask_text(c, *revision, text)) && !*text &&
+	       !(rc = ask_revisions(c, &all))) {
+		const Synod__Admin__RevisionsResponse *r =
+			c->response->revisions;
+		size_t i = 0;
+
+		while (i < r->n_revisions &&
+		       r->revisions[i]->revision >= *revision)
+			i++;
+		if (i == r->n_revisions)
+			break;
+		*revision = r->revisions[i]->revision;
+	}
+	return rc;
+}
+
 /* All that are kept, from this one back. 0, or the exit code. */
 static int read_texts(struct ctl *c, uint32_t newest, struct config_combine *m)
 {
 	for (uint32_t revision = newest; revision; revision--) {
 		const char *text = NULL;
-		int rc = config_ask_text(c, revision, &text);
+		int rc = config_ask_kept_text(c, &revision, &text);
 		if (rc || !text)
 			return rc;
 		config_combine_add(m, text);

@@ -40,6 +40,8 @@ int config_ask_active(struct ctl *c, uint32_t *revision);
 /* The text of a revision, until the next request; NULL: it is no longer kept.
  * 0, or the exit code. */
 int config_ask_text(struct ctl *c, uint32_t revision, const char **text);
+/* Likewise, but lowers *revision to the next one that is kept, if necessary. */
+int config_ask_kept_text(struct ctl *c, uint32_t *revision, const char **text);
 /* A definition of this sync alone, from the newest text up to that revision
  * that has it. The caller frees it. 0, or the exit code. */
 int config_ask_sync_text(struct ctl *c, uint32_t revision, const char *sync,

@@ -71,7 +71,7 @@ struct draft {
 	struct arena arena;
 	struct overview now;
 	/* What is in force: the texts that name it, the newest first. */
-	const char *texts[LIMIT_REVISIONS];
+	const char *texts[LIMIT_REVISIONS + LIMIT_SYNCS + LIMIT_CONNECTIONS];
 	size_t n_texts;
 	struct draft_side sides[DRAFT_SIDES];
 	bool is_two_way;

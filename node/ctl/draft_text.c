@@ -45,7 +45,7 @@ int draft_text_read(struct draft *d)
 	for (uint32_t revision = d->now.all->revision;
 	     revision && d->n_texts < N_OF(d->texts); revision--) {
 		const char *text = NULL;
-		rc = config_ask_text(d->c, revision, &text);
+		rc = config_ask_kept_text(d->c, &revision, &text);
 		if (rc || !text)
 			break;
 		d->texts[d->n_texts++] = arena_strdup(&d->arena, text);

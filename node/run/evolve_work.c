@@ -58,16 +58,21 @@ static const char *sync_name(const struct evolve_work *w)
 	return s ? s->name : "";
 }
 
+static void step_back(const struct kv *kv, void *ctx)
+{
+	uint32_t *revision = ctx;
+
+	*revision = revision_before(kv, *revision);
+}
+
 /* A text may leave out what stays: the newest one that has the sync counts. */
 static struct define_text *find_text(struct evolve_work *w)
 {
 	const char *sync = sync_name(w);
-	uint32_t oldest = w->base_revision > LIMIT_REVISIONS
-				  ? w->base_revision - LIMIT_REVISIONS
-				  : 0;
 
 	w->text = text_of_revision(w, w->base_revision);
-	for (uint32_t i = w->base_revision; i > oldest; i--) {
+	for (uint32_t i = w->base_revision; i;
+	     state_read(w->run->ground->state, step_back, &i)) {
 		char *text = i == w->base_revision ? w->text
 						   : text_of_revision(w, i);
 		struct define_text *d = text ? parse_text(w, text) : NULL;

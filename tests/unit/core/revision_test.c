@@ -7,6 +7,7 @@
 
 #include "cluster/core/command.h"
 #include "declare.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 
 struct world {
@@ -172,6 +173,7 @@ static void test_the_oldest_revisions_go(void **state)
 	for (uint32_t i = 0; i < LIMIT_REVISIONS + 7; i++) {
 		snprintf(now, sizeof(now), "text %u", i + 1);
 		assert_int_equal(give(w, i, now), 0);
+		revision_expire(&w->kv, LEVEL_COMPLETE_LOG - 1);
 	}
 	assert_int_equal(revision_list(&w->kv, list, 3), 3);
 	assert_int_equal(list[0].number, LIMIT_REVISIONS + 7);
@@ -181,6 +183,24 @@ static void test_the_oldest_revisions_go(void **state)
 	assert_memory_equal(text.data, "text 8", 6);
 	/* "d", and "r" and "w" of each. */
 	assert_int_equal(map_count(w->map), 1 + 2 * LIMIT_REVISIONS);
+}
+
+static void test_an_old_text_stays_until_it_is_obsolete(void **state)
+{
+	struct world *w = *state;
+	struct bytes text;
+
+	for (uint32_t i = 0; i < LIMIT_REVISIONS + 7; i++) {
+		assert_int_equal(give(w, i, i < 2 ? "first" : "second"), 0);
+		revision_expire(&w->kv, LEVEL_COMPLETE_LOG);
+	}
+	assert_int_equal(revision_before(&w->kv, 8), 2);
+	assert_int_equal(revision_before(&w->kv, 2), 0);
+	assert_true(revision_text(&w->kv, 2, &text));
+	revision_forget(&w->kv, 2);
+	revision_forget(&w->kv, 8);
+	assert_false(revision_text(&w->kv, 2, &text));
+	assert_true(revision_text(&w->kv, 8, &text));
 }
 
 static void test_a_dropped_table_is_known_until_it_is_purged(void **state)
@@ -268,6 +288,7 @@ int main(void)
 		TEST(test_a_bad_definition_changes_nothing),
 		TEST(test_too_long_texts_are_refused),
 		TEST(test_the_oldest_revisions_go),
+		TEST(test_an_old_text_stays_until_it_is_obsolete),
 		TEST(test_a_dropped_table_is_known_until_it_is_purged),
 		TEST(test_a_table_that_stays_keeps_its_place_in_the_log),
 		TEST(test_a_sync_may_go_altogether),

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "cluster/core/key.h"
+#include "proto/unpack.h"
 
 enum { DROPPED_KEY_BYTES = 5 };
 
@@ -44,22 +45,12 @@ void dropped_follow(const struct ledger_world *w)
 	map_free(needed);
 }
 
-static void *allocate(void *arena, size_t size)
-{
-	return arena_alloc(arena, size);
-}
-
-static void keep_allocated(void *arena, void *p)
-{
-}
-
 const Synod__Definition__Table *
 dropped_read(const struct kv *kv, uint32_t table_id, struct arena *arena)
 {
-	ProtobufCAllocator allocator = {allocate, keep_allocated, arena};
 	struct bytes v;
 
 	if (!key_get(kv, key_of_u32(KEY_CONFLICT_TABLE, table_id), &v))
 		return NULL;
-	return synod__definition__table__unpack(&allocator, v.len, v.data);
+	return unpack_into(arena, &synod__definition__table__descriptor, v);
 }
