@@ -306,8 +306,10 @@ static void tell_source(struct clerk *c, const struct source *to,
 		change.op = CHANGE_PATCH;
 	} else if (t->record && takes_part(c, to, row)) {
 		change.op = CHANGE_PUT;
+		/* Without a load, an unknown record may be an old one. */
 		change.is_insert = (!t->known || t->is_rival) &&
-				   (table->is_two_way || table->wants_history);
+				   (table->is_two_way || table->wants_history ||
+				    table->wants_load);
 	} else if (t->record && (!t->known || table->side->keeps_left)) {
 		c->w->n_left_out++;
 		return;

@@ -82,7 +82,7 @@ static bool tell_line(const struct connector_table *t, const char *line,
 		.key = {key.data, key.len},
 		.values = now,
 		.n_values = n == 2 ? 0 : (uint32_t)t->side->n_columns,
-		.is_insert = n == 3 && t->wants_history};
+		.is_insert = n == 3};
 	/* Values stand in the order of the definition, not in ours. */
 	for (size_t i = 0; i < row.n_values; i++) {
 		bool is_key = t->table->fields[i]->is_key;

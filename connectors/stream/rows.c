@@ -114,9 +114,8 @@ static void tell_update(const struct rows_table *t,
 			is_put && (is_moved || !t->table->side->keeps_left);
 	} else if (is_moved) {
 		row->is_key_changed = is_put && t->table->is_two_way;
-		row->is_insert =
-			row->is_key_changed || (is_put && row->is_event);
-	} else if (old->is_there && !old->is_key_only) {
+		row->is_insert = is_put;
+	} else if (tells_history(t) && old->is_there && !old->is_key_only) {
 		before_tell(row, old->values, t->table);
 		tell_old(t, old, row);
 	}
@@ -138,7 +137,7 @@ void rows_insert(const struct rows_table *t, const struct rows_image *now,
 	if (now->where == WHERE_FALSE)
 		return;
 	struct change_row *row = add_change(out, t, CHANGE_PUT, now);
-	row->is_insert = tells_history(t) && row->op == CHANGE_PUT;
+	row->is_insert = row->op == CHANGE_PUT;
 }
 
 static void update_keyless(const struct rows_table *t,
@@ -183,8 +182,7 @@ void rows_update(const struct rows_table *t, const struct rows_image *old,
 		leave_key(t, add_delete(out, t, old), now->key);
 	struct change_row *row = add_change(
 		out, t, now->is_whole ? CHANGE_PUT : CHANGE_PATCH, now);
-	if (tells_history(t))
-		tell_update(t, old, row);
+	tell_update(t, old, row);
 }
 
 void rows_delete(const struct rows_table *t, const struct rows_image *old,

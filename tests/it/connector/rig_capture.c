@@ -1,3 +1,4 @@
+#include "proto/keyless.h"
 #include "tests/it/connector/rig.h"
 
 #include <stdio.h>
@@ -105,6 +106,18 @@ static void add_line(struct rig *r, const char *line)
 	r->n_lines++;
 }
 
+/* The lines of a plain one-way table are the same for all sources, although
+ * only some can mark an insert. */
+static bool shows_inserts(const struct rig *r, uint32_t table_id)
+{
+	for (const struct connector_table *t = r->tables;
+	     t < r->tables + r->n_tables; t++)
+		if (t->table->id == table_id)
+			return t->is_two_way || t->wants_history ||
+			       keyless_is(t->table);
+	return false;
+}
+
 static int render(struct rig *r, struct bytes changes)
 {
 	static const char *const kinds[] = {"?",    "local", "echo",   "load",
@@ -121,8 +134,10 @@ static int render(struct rig *r, struct bytes changes)
 		if (txn.kind == TXN_ECHO)
 			snprintf(line, sizeof line, "echo %u %llu", txn.task_id,
 				 (unsigned long long)txn.applied_index);
-		while (change_next(&reader, &c) == 1)
+		while (change_next(&reader, &c) == 1) {
+			c.is_insert &= shows_inserts(r, c.table_id);
 			add_change(line, sizeof line, &c);
+		}
 		add_line(r, line);
 	}
 	assert_int_equal(change_check(changes), 0);

@@ -83,7 +83,7 @@ static void test_one_way_tells_history_where_it_is_wanted(void **state)
 	for (int i = 0; i < 2; i++) {
 		ct.wants_history = i;
 		rows_insert(&t, &now, &out);
-		assert_int_equal(out.list[0].is_insert, i);
+		assert_true(out.list[0].is_insert);
 		rows_update(&t, &old, &now, &out);
 		assert_false(out.list[0].is_insert);
 		assert_ptr_equal(out.list[0].before, i ? &was : NULL);
@@ -91,6 +91,10 @@ static void test_one_way_tells_history_where_it_is_wanted(void **state)
 	old.is_key_only = true;
 	rows_update(&t, &old, &now, &out);
 	assert_null(out.list[0].before);
+	ct.wants_history = false;
+	now.key = bytes_of_text("another");
+	rows_update(&t, &old, &now, &out);
+	assert_true(out.list[1].is_insert);
 }
 
 int main(void)
