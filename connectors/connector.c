@@ -266,6 +266,13 @@ bool connector_streams(const struct connector *k,
 size_t connector_forerunner(const Synod__Definition__Table *t, size_t i,
 			    size_t n)
 {
+	for (size_t j = 0; j < t->n_sides; j++) {
+		const Synod__Definition__Column *c =
+			lookup_altered(t->sides[j], i);
+
+		if (c && c->initial.len)
+			return n; /* it was added, and only has the same name */
+	}
 	for (size_t j = n; j-- > 0;)
 		if (t->fields[j]->is_retired &&
 		    strcmp(t->fields[j]->name, t->fields[i]->name) == 0)

@@ -3,6 +3,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/outcome.h"
 #include "cluster/core/outcome_archive.h"
+#include "cluster/core/table_version.h"
 #include "node/admin/cells.h"
 #include "proto/ids.h"
 
@@ -26,11 +27,34 @@ bool carried_is_void(struct state_store *state, uint64_t index)
 	return v.is_void;
 }
 
-static Synod__Admin__LogRow *describe_row(struct arena *arena,
-					  const struct catalog *catalog,
+struct table_read {
+	struct carried_tables *tables;
+	uint32_t id;
+};
+
+static void read_table(const struct kv *kv, void *ctx)
+{
+	const struct table_read *r = ctx;
+	struct carried_tables *t = r->tables;
+
+	t->last = table_version_describe(kv, t->catalog, r->id, t->revision,
+					 t->arena);
+}
+
+const struct catalog_table *carried_table(struct carried_tables *t,
+					  uint32_t table_id)
+{
+	if (!t->last || t->last->table->id != table_id)
+		state_read(t->state, read_table,
+			   &(struct table_read){t, table_id});
+	return t->last;
+}
+
+static Synod__Admin__LogRow *describe_row(struct carried_tables *t,
 					  const struct change *c)
 {
-	const struct catalog_table *table = catalog_table(catalog, c->table_id);
+	const struct catalog_table *table = carried_table(t, c->table_id);
+	struct arena *arena = t->arena;
 	Synod__Admin__LogRow *row = arena_alloc(arena, sizeof(*row));
 
 	synod__admin__log_row__init(row);
@@ -45,25 +69,24 @@ static Synod__Admin__LogRow *describe_row(struct arena *arena,
 	return row;
 }
 
-void carried_fill(struct arena *arena, const struct catalog *catalog,
-		  const Synod__Command__Batch *batch,
+void carried_fill(struct carried_tables *t, const Synod__Command__Batch *batch,
 		  Synod__Admin__LogEntry *out)
 {
 	const Synod__Definition__Connection *source =
-		catalog_connection(catalog, task_connection(batch->task_id));
+		catalog_connection(t->catalog, task_connection(batch->task_id));
 	struct change_reader reader;
 	struct change_txn txn;
 	struct change c;
 
 	out->connection = command_text(source ? source->name : "?");
-	out->rows = arena_alloc(arena, CARRIED_ROWS_MAX * sizeof(*out->rows));
+	out->rows =
+		arena_alloc(t->arena, CARRIED_ROWS_MAX * sizeof(*out->rows));
 	change_reader_init(&reader, (struct bytes){batch->changes.data,
 						   batch->changes.len});
 	while (change_next_txn(&reader, &txn) == 1) {
 		while (txn.kind != TXN_ECHO && change_next(&reader, &c) == 1) {
 			if (out->n_changes++ < CARRIED_ROWS_MAX)
-				out->rows[out->n_rows++] =
-					describe_row(arena, catalog, &c);
+				out->rows[out->n_rows++] = describe_row(t, &c);
 		}
 	}
 }

@@ -15,9 +15,20 @@ enum { CARRIED_ROWS_MAX = 5 };
 /* Was this decided entry refused, as that of an owner who was replaced? Then
  * its rows go nowhere. */
 bool carried_is_void(struct state_store *state, uint64_t index);
+
+/* Where the tables of one batch are looked up. */
+struct carried_tables {
+	struct state_store *state;
+	const struct catalog *catalog;
+	struct arena *arena;
+	uint32_t revision;
+	const struct catalog_table *last; /* NULL at first */
+};
+/* As table_version_describe. */
+const struct catalog_table *carried_table(struct carried_tables *t,
+					  uint32_t table_id);
 /* Sets rows and n_changes of out; they live in the arena and the catalog. */
-void carried_fill(struct arena *arena, const struct catalog *catalog,
-		  const Synod__Command__Batch *batch,
+void carried_fill(struct carried_tables *t, const Synod__Command__Batch *batch,
 		  Synod__Admin__LogEntry *out);
 
 #endif

@@ -27,6 +27,7 @@ struct gap_job {
 	Synod__Admin__GapRow *list[GAP_ROWS_MAX];
 	uint64_t at; /* the entry at hand */
 	int64_t time_us;
+	struct carried_tables tables;
 	uint32_t ordinal;
 	struct blob *response;
 	struct err e;
@@ -46,7 +47,7 @@ static void add_gap_row(struct gap_job *j, const struct change_txn *txn,
 			const struct change *c)
 {
 	const struct catalog_table *table =
-		catalog_table(j->view->catalog, c->table_id);
+		carried_table(&j->tables, c->table_id);
 	Synod__Admin__GapRow *row = arena_alloc(&j->arena, sizeof(*row));
 
 	synod__admin__gap_row__init(row);
@@ -119,6 +120,9 @@ static bool take_gap_entry(struct gap_job *j, const struct log_entry *entry)
 	    v.batch.changes.len && !v.batch.snapshot &&
 	    !carried_is_void(j->admin->ground->state, j->at)) {
 		j->time_us = entry->time_us;
+		j->tables = (struct carried_tables){j->admin->ground->state,
+						    j->view->catalog, &j->arena,
+						    v.batch.revision, NULL};
 		has_room = take_changes(j, (struct bytes){v.batch.changes.data,
 							  v.batch.changes.len});
 	}

@@ -12,6 +12,8 @@
 #include "node/admin/log_scan.h"
 #include "node/admin/tap.h"
 #include "node/task/history/history.h"
+#include "node/task/reconcile/masked.h"
+#include "proto/lookup.h"
 
 enum {
 	LINES_DEFAULT = 100,
@@ -108,6 +110,40 @@ static bool is_same_row(const struct life *f, const struct value *a,
 	return !a == !b;
 }
 
+/* Adds the fields with the names and types that they had at the event. */
+static void add_fields(struct life *f, const struct history_event *event,
+		       const struct value *before, const struct value *after,
+		       Synod__Admin__HistoryLine *line)
+{
+	const Synod__Definition__Table *now = f->lines.table->table;
+	struct history_lines own = f->lines;
+
+	arena_clear(&f->scratch);
+	own.table = history_table_of(f->history, event);
+	const size_t n = own.table->table->n_fields;
+	const uint32_t *places = history_places_of(f->history, event);
+	struct value *rows = arena_zero(&f->scratch, 2 * n, sizeof *rows);
+	bool *is_masked = arena_zero(&f->scratch, n, sizeof *is_masked);
+
+	/* Backward, so that a value in its old type replaces the cast one. */
+	for (size_t i = now->n_fields; i-- > 0;) {
+		const Synod__Definition__Field *field = now->fields[i];
+
+		if (places[i] >= n ||
+		    (field->is_retired &&
+		     lookup_is_ignored(now->sides[0], field->name)))
+			continue;
+		is_masked[places[i]] |= masked_is_field(now, field->name);
+		if (before)
+			rows[places[i]] = before[i];
+		if (after)
+			rows[n + places[i]] = after[i];
+	}
+	own.is_masked_since = is_masked;
+	history_line_fields(&own, before ? rows : NULL, after ? rows + n : NULL,
+			    line);
+}
+
 /* A source's change shows what the source wrote. If the ledger made something
  * else of it, that is a line of its own. */
 static void add_captured(struct life *f, const struct history_version *v,
@@ -118,7 +154,7 @@ static void add_captured(struct life *f, const struct history_version *v,
 	if (is_change && v->told && v->was.presence != HISTORY_UNKNOWN &&
 	    !v->event->change.is_insert)
 		line->event = command_text(v->was.values ? "update" : "insert");
-	history_line_fields(&f->lines, v->was.values, v->told, line);
+	add_fields(f, v->event, v->was.values, v->told, line);
 	add_life_line(f, line);
 	if (v->now.presence == HISTORY_UNKNOWN ||
 	    is_same_row(f, v->told, v->now.values))
@@ -133,7 +169,7 @@ static void add_captured(struct life *f, const struct history_version *v,
 	result->index = line->index;
 	result->time_us = line->time_us;
 	result->event = command_text("merge");
-	history_line_fields(&f->lines, v->was.values, v->now.values, result);
+	add_fields(f, v->event, v->was.values, v->now.values, result);
 	add_life_line(f, result);
 }
 
@@ -151,10 +187,9 @@ static int add_event(void *ctx, const struct history_version *v, struct err *e)
 		return 0;
 	}
 	if (v->event->effect != HISTORY_KEEPS)
-		history_line_fields(&f->lines, v->was.values, v->now.values,
-				    line);
+		add_fields(f, v->event, v->was.values, v->now.values, line);
 	else if (v->event->cause == HISTORY_REPAIR)
-		history_line_fields(&f->lines, NULL, v->told, line);
+		add_fields(f, v->event, NULL, v->told, line);
 	note_targets(f, v->event, line);
 	add_life_line(f, line);
 	return 0;
@@ -389,6 +424,7 @@ static int read_life_log(struct life *f, struct err *e)
 					.catalog = f->lines.catalog,
 					.table_id = f->lines.table->table->id,
 					.scratch = f->scratch_folder,
+					.wants_retired = true,
 					.wants_key = is_wanted_key,
 					.ctx = f};
 	int rc = f->history ? 0 : history_open(&q, &f->history, e);
@@ -448,7 +484,8 @@ static void begin_life(struct admin *admin, struct door_request *request,
 	f->scan.step = step_life;
 	f->scan.clear = clear_life;
 	f->lines = (struct history_lines){&f->scan.arena, catalog,
-					  catalog_current(catalog, table->id)};
+					  catalog_current(catalog, table->id),
+					  NULL};
 	f->key = arena_strdup(&f->scan.arena, in->key);
 	f->scratch_folder = admin->ground->config.data;
 	f->n_max = in->count == 0                   ? LINES_DEFAULT

@@ -23,16 +23,19 @@ Synod__Admin__HistoryLine *history_line_new(const struct history_lines *l,
 	return line;
 }
 
-static const char *name_of_change(const struct history_event *event)
+static const char *name_of_change(const struct history_lines *l,
+				  const struct history_event *event)
 {
 	const struct change *c = &event->change;
+	const bool is_update =
+		c->has_before ||
+		(event->revision &&
+		 catalog_tells_inserts(l->catalog, event->connection_id));
 
 	switch (c->op) {
 	case CHANGE_PUT:
 		/* Not each source says which of its rows are new. */
-		return c->is_insert    ? "insert"
-		       : c->has_before ? "update"
-				       : "put";
+		return c->is_insert ? "insert" : is_update ? "update" : "put";
 	case CHANGE_PATCH:
 	case CHANGE_MOVE:
 		return "update";
@@ -65,8 +68,9 @@ Synod__Admin__HistoryLine *history_line_of(const struct history_lines *l,
 	line->connection = command_text(
 		catalog_name(l->catalog, event->connection_id, ""));
 	line->event = command_text(event->cause == HISTORY_CHANGE
-					   ? name_of_change(event)
-					   : names[event->cause]);
+					   ? name_of_change(l, event)
+				   : event->is_backfill ? "backfill"
+							: names[event->cause]);
 	if (event->cause == HISTORY_RESOLUTION)
 		line->conflict_id = event->id;
 	else
@@ -92,7 +96,8 @@ static char *text_of_field(const struct history_lines *l, size_t i,
 
 	if (!row || !value_is_told(&row[i]))
 		return command_text("");
-	if (masked_is_field(l->table->table, field->name))
+	if (masked_is_field(l->table->table, field->name) ||
+	    (l->is_masked_since && l->is_masked_since[i]))
 		return command_text(MASKED_TEXT);
 	const struct value v = native_bare(&row[i], field->native);
 

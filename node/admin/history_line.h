@@ -11,6 +11,8 @@ struct history_lines {
 	struct arena *arena;
 	const struct catalog *catalog;
 	const struct catalog_table *table;
+	/* One for each field: a later revision has masked it. Or NULL. */
+	const bool *is_masked_since;
 };
 
 /* A line about the row, without an event. */

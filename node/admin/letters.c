@@ -5,6 +5,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/letter/chain.h"
 #include "cluster/core/ledger/letter/last.h"
+#include "cluster/core/table_version.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/newest.h"
@@ -73,8 +74,8 @@ static Synod__Admin__LetterInfo *info_of(struct letters_read *r,
 					 const struct ledger_letter *l)
 {
 	Synod__Admin__LetterInfo *out = arena_alloc(r->arena, sizeof(*out));
-	const struct catalog_table *table =
-		catalog_table(r->catalog, l->table_id);
+	const struct catalog_table *table = table_version_describe(
+		r->kv, r->catalog, l->table_id, l->revision, r->arena);
 	const Synod__Definition__Connection *connection =
 		catalog_connection(r->catalog, l->connection_id);
 	struct change change;

@@ -109,7 +109,11 @@ static void fill_command(struct tail *t, struct bytes payload,
 	if (t->view && !is_append &&
 	    command->body_case == SYNOD__COMMAND__COMMAND__BODY_BATCH &&
 	    !carried_is_void(t->admin->ground->state, out->index))
-		carried_fill(&t->arena, t->view->catalog, command->batch, out);
+		carried_fill(
+			&(struct carried_tables){
+				t->admin->ground->state, t->view->catalog,
+				&t->arena, command->batch->revision, NULL},
+			command->batch, out);
 	if (command)
 		synod__command__command__free_unpacked(command, NULL);
 }

@@ -2,12 +2,14 @@
 
 #include <stdlib.h>
 
+#include "cluster/core/table_version.h"
 #include "cluster/core/write_gate.h"
 #include "node/admin/cells.h"
 #include "node/admin/history_line.h"
 #include "node/admin/log_scan.h"
 #include "node/script/bucket.h"
 #include "node/task/apply/inner.h"
+#include "node/task/reconcile/masked.h"
 
 enum {
 	/* A change is shown once. It waits so long for its targets, and is then
@@ -203,10 +205,34 @@ static void add_values(struct tap *t, const struct history_lines *l,
 	history_line_fields(l, before, after, line);
 }
 
+/* With the table that the event was captured from, and the masks of then and
+ * of now. */
+static struct history_lines lines_of(struct tap *t,
+				     const struct history_event *event)
+{
+	const Synod__Definition__Table *now = event->table->table;
+	struct history_lines l = {&t->scan.arena, t->scan.view->catalog,
+				  event->table, NULL};
+	struct table_version v;
+
+	if (!event->revision ||
+	    !table_version_find(t->kv, now->id, event->revision, l.arena, &v))
+		return l;
+	struct catalog_table *own = arena_copy(l.arena, l.table, sizeof *own);
+	bool *is_masked =
+		arena_zero(l.arena, v.table->n_fields, sizeof *is_masked);
+
+	for (size_t i = 0; i < v.table->n_fields && i < now->n_fields; i++)
+		is_masked[i] = masked_is_field(now, now->fields[i]->name);
+	own->table = v.table;
+	l.table = own;
+	l.is_masked_since = is_masked;
+	return l;
+}
+
 static void add_tap_line(struct tap *t, const struct history_event *event)
 {
-	const struct history_lines l = {&t->scan.arena, t->scan.view->catalog,
-					event->table};
+	const struct history_lines l = lines_of(t, event);
 	Synod__Admin__HistoryLine *line =
 		history_line_of(&l, event->change.key, event);
 

@@ -74,7 +74,8 @@ static struct as_of *as_of_new(struct history *h)
 	const struct lineage *l = &h->lineage;
 	const struct history_point *at = &h->q.at;
 	struct as_of *a = mem_zero(1, sizeof *a);
-	size_t form = 0;
+	/* A capture that lags follows an ALTER long after it was committed. */
+	size_t form = h->coverage.early_form;
 
 	while (form + 1 < l->n &&
 	       (at->index ? l->forms[form + 1].index <= at->index

@@ -370,6 +370,10 @@ bool coverage_event(struct history *h, const struct history_event *event,
 	}
 	if (event->change.key.len == 0)
 		return false;
+	if (event->cause == HISTORY_CHANGE && !source_of_batch(h)->cut &&
+	    event->revision >= history_form(h)->revision &&
+	    event->change.n_values == event->table->table->n_fields)
+		h->coverage.early_form = h->form;
 	*out = record_here(h, event);
 	return true;
 }

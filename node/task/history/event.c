@@ -203,7 +203,9 @@ static int visit_change(struct walking *x, const struct change_txn *txn,
 		return visit_ordinal(x, NULL, ordinal, txn->kind);
 	struct history_event own = x->base;
 
-	own.cause = txn->kind == TXN_LOAD ? HISTORY_LOAD
+	own.revision = x->v->batch.revision;
+	own.is_backfill = txn->kind == TXN_BACKFILL;
+	own.cause = txn->kind == TXN_LOAD || own.is_backfill ? HISTORY_LOAD
 		    : txn->kind == TXN_HEAL || txn->kind == TXN_RESTORE
 			    ? HISTORY_RESYNC
 			    : HISTORY_CHANGE;
@@ -247,6 +249,7 @@ static int visit_dead_letter(struct walking *x,
 	if (change_decode(codec_bytes(letter->change), &event.change))
 		return 0;
 	event.table = x->w->table(x->w->ctx, event.change.table_id);
+	event.revision = letter->revision;
 	event.cause = HISTORY_DEAD_LETTER;
 	event.effect = HISTORY_KEEPS;
 	event.connection_id = task_connection(letter->task_id);

@@ -38,6 +38,9 @@ struct history_event {
 	uint32_t ordinal;
 	enum history_cause cause;
 	enum history_effect effect;
+	uint32_t revision; /* by which it was captured; 0: not recorded */
+	/* HISTORY_LOAD: it has values of new columns, and creates no row. */
+	bool is_backfill;
 	const struct catalog_table *table;
 	/* The source, or the target of a dead letter; 0: neither. */
 	uint32_t connection_id;

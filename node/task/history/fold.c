@@ -221,6 +221,8 @@ static struct history_row next_row(struct fold *f, const struct key_state *k,
 	const struct history_event *event = &x->record->event;
 	struct change c = event->change;
 
+	if (event->is_backfill && x->v.was.presence != HISTORY_PRESENT)
+		return x->v.was;
 	if (event->result.len)
 		CHECK(change_decode(event->result, &c) == 0);
 	switch (event->effect) {

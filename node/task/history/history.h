@@ -38,6 +38,8 @@ struct history_query {
 	bool wants_all;
 	/* It yields large values themselves instead of references. */
 	bool wants_content;
+	/* history_fold keeps the values of columns that were dropped since. */
+	bool wants_retired;
 	/* Selects keys, encoded; NULL: all. */
 	bool (*wants_key)(void *ctx, struct bytes key);
 	void *ctx;
@@ -170,6 +172,13 @@ size_t history_bucket(struct bytes key);
  * for the call. An error of visit ends it. */
 int history_fold(struct history *h, size_t bucket, history_visit visit,
 		 void *ctx, struct err *e);
+
+/* The event's table with the names and fields that it was captured with. */
+const struct catalog_table *history_table_of(const struct history *h,
+					     const struct history_event *event);
+/* For each current field its place in that table; UINT32_MAX: it has none. */
+const uint32_t *history_places_of(const struct history *h,
+				  const struct history_event *event);
 
 /* The value in another type, as a cast by way of text would make it;
  * VALUE_UNCHANGED if it has no such form. It may lend from the arena. */

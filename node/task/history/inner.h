@@ -11,6 +11,7 @@
 
 /* The table as one revision declared it. */
 struct form {
+	uint32_t revision;
 	uint64_t index;
 	int64_t time_us;
 	const struct catalog_table *table;
@@ -22,13 +23,18 @@ struct form {
 	struct catalog *catalog;                   /* likewise */
 };
 
+/* What ADD COLUMN gave to the rows that existed. */
+struct initial_value {
+	uint64_t index; /* of the revision that added the field; 0: not known */
+	struct value value;
+};
+
 struct lineage {
 	struct form *forms; /* oldest first; the last is the current one */
 	size_t n, n_fields;
-	/* For each current field the revision before which it is NULL in every
-	 * row, or 0. */
-	uint64_t *null_before;
-	uint64_t first_revision; /* index of revision 1; 0: not known */
+	struct initial_value *initial; /* one for each current field */
+	struct arena stored;           /* the forms that come from the state */
+	uint64_t first_revision;       /* index of revision 1; 0: not known */
 };
 
 int lineage_read(struct lineage *l, const struct history_query *q,
@@ -109,6 +115,8 @@ struct coverage {
 	struct mark *marks;
 	size_t n_marks, marks_cap;
 	uint64_t seq;
+	/* The newest form whose columns a change before the point had. */
+	size_t early_form;
 	uint64_t late_index;    /* the first entry proposed after the point */
 	uint32_t unfinished_id; /* ends within a transaction before the point */
 	bool is_paused, has_seen_pause, is_complete;

@@ -1,14 +1,19 @@
-/* The forms that a table has had, from the revisions in the log. A field is
- * followed by its place while the table keeps its id, and otherwise by name. */
+/* The forms that a table has had, from the revisions in the log and, before
+ * those, from its versions in the state. A field is followed by its place while
+ * the table keeps its id, and otherwise by name. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "cluster/core/definition.h"
 #include "cluster/core/revision.h"
+#include "cluster/core/table_version.h"
 #include "connectors/text.h"
 #include "node/task/history/inner.h"
 #include "proto/codec.h"
+#include "proto/lookup.h"
 #include "proto/resend.h"
+
+enum { STORED_BLOCK_BYTES = 4096 };
 
 struct revisions {
 	struct revision *list; /* newest first */
@@ -35,7 +40,8 @@ void lineage_free(struct lineage *l)
 	for (size_t i = 0; i < l->n; i++)
 		free_form(&l->forms[i]);
 	free(l->forms);
-	free(l->null_before);
+	free(l->initial);
+	arena_free(&l->stored);
 	*l = (struct lineage){0};
 }
 
@@ -84,6 +90,19 @@ static const struct catalog_table *find_earlier(const struct catalog *older,
 	return old;
 }
 
+/* A column with a new type is a new field. Its old one among the first n. */
+static uint32_t retyped_from(const Synod__Definition__Table *t, uint32_t place,
+			     size_t n)
+{
+	const size_t old = connector_forerunner(t, place, n);
+
+	return old < n && (t->fields[old]->type != t->fields[place]->type ||
+			   strcmp(t->fields[old]->native,
+				  t->fields[place]->native) != 0)
+		       ? (uint32_t)old
+		       : LINEAGE_NONE;
+}
+
 static uint32_t place_before(const Synod__Definition__Table *old,
 			     const Synod__Definition__Table *t, uint32_t place)
 {
@@ -91,6 +110,8 @@ static uint32_t place_before(const Synod__Definition__Table *old,
 		return place;
 	if (old->id == t->id && place < old->n_fields)
 		return place;
+	if (old->id == t->id)
+		return retyped_from(t, place, old->n_fields);
 	for (uint32_t i = 0; i < old->n_fields; i++)
 		if (!old->fields[i]->is_retired &&
 		    strcmp(old->fields[i]->name, t->fields[place]->name) == 0)
@@ -98,12 +119,14 @@ static uint32_t place_before(const Synod__Definition__Table *old,
 	return LINEAGE_NONE;
 }
 
-/* A new column that may have values makes the revision ask for the rows again.
- */
+/* Before level 5, a revision requested the rows again unless the new column was
+ * NULL in all of them, or no target keeps rows. */
 static bool is_grown_empty(const struct catalog_table *old,
 			   const struct catalog_table *t)
 {
-	if (old->table->id != t->table->id || catalog_is_load_off(t->sync))
+	bool has_replica = false;
+
+	if (catalog_is_load_off(t->sync))
 		return false;
 	for (size_t i = 0; i < t->table->n_sides; i++) {
 		const Synod__Definition__Side *side = t->table->sides[i];
@@ -112,8 +135,41 @@ static bool is_grown_empty(const struct catalog_table *old,
 
 		if (!was || resend_between(was, side))
 			return false;
+		has_replica |= side->is_target && !side->keeps_no_rows;
 	}
-	return true;
+	return has_replica;
+}
+
+/* The value of t's new field in the rows that existed. False: it is not known,
+ * or the sources disagree. */
+static bool find_initial(const struct catalog_table *old,
+			 const struct catalog_table *t, uint32_t place,
+			 struct value *out)
+{
+	struct bytes initial = {0};
+	bool is_recorded = false, is_known = true;
+
+	for (size_t i = 0; i < t->table->n_sides; i++) {
+		const Synod__Definition__Side *side = t->table->sides[i];
+		const Synod__Definition__Column *c =
+			lookup_altered(side, place);
+
+		is_recorded |= c != NULL;
+		if (!side->is_source || !side->columns[place][0] ||
+		    (c &&
+		     c->state == SYNOD__DEFINITION__COLUMN__STATE__EXPECTED))
+			continue;
+		if (c && !initial.len)
+			initial = codec_bytes(c->initial);
+		is_known &=
+			c && c->initial.len && !c->has_uncaptured &&
+			bytes_compare(initial, codec_bytes(c->initial)) == 0;
+	}
+	struct value_reader in = value_reader(initial);
+
+	*out = (struct value){.state = VALUE_NULL};
+	return is_recorded ? is_known && initial.len && value_read(&in, out)
+			   : is_grown_empty(old, t);
 }
 
 /* l->forms is newest first while it is built. Takes f. */
@@ -123,6 +179,7 @@ static void add_older(struct lineage *l, struct form *f)
 	const Synod__Definition__Table *old = f->table->table;
 
 	if (definition_same(&old->base, &next->table->table->base)) {
+		next->revision = f->revision;
 		next->index = f->index;
 		next->time_us = f->time_us;
 		free_form(f);
@@ -134,9 +191,10 @@ static void add_older(struct lineage *l, struct form *f)
 		f->places[i] =
 			place_before(old, next->table->table, next->places[i]);
 		if (f->places[i] == LINEAGE_NONE &&
-		    next->places[i] != LINEAGE_NONE &&
-		    is_grown_empty(f->table, next->table))
-			l->null_before[i] = next->index;
+		    next->places[i] != LINEAGE_NONE && !next->is_new &&
+		    find_initial(f->table, next->table, next->places[i],
+				 &l->initial[i].value))
+			l->initial[i].index = next->index;
 	}
 	l->forms[l->n++] = *f;
 }
@@ -167,7 +225,9 @@ static int read_form(const struct history_log *log, const struct revision *r,
 		log, (struct history_range){r->index, r->index, false}, &page,
 		e);
 
-	*out = (struct form){.index = r->index, .time_us = r->time_us};
+	*out = (struct form){.revision = r->number,
+			     .index = r->index,
+			     .time_us = r->time_us};
 	if (rc == 0)
 		out->definition = unpack_revision(&page.list[0]);
 	history_page_free(&page);
@@ -201,20 +261,90 @@ static int read_older(struct lineage *l, const struct history_log *log,
 	return 0;
 }
 
-/* -- the whole ------------------------------------------------------------- */
-static void add_current(struct lineage *l, const struct catalog_table *t)
+/* -- before the oldest revision that the log has --------------------------- */
+struct stored {
+	struct lineage *l;
+	struct table_version *list; /* oldest first */
+	size_t n, cap;
+};
+
+static void list_stored(const struct kv *kv, void *arg)
 {
+	struct stored *s = arg;
+	const struct form *oldest = &s->l->forms[s->l->n - 1];
+	struct table_version v;
+
+	for (uint32_t r = 0; table_version_find(kv, oldest->table->table->id, r,
+						&s->l->stored, &v) &&
+			     v.last_revision < oldest->revision;
+	     r = v.last_revision + 1) {
+		s->list = mem_room(s->list, s->n, &s->cap, sizeof v);
+		s->list[s->n++] = v;
+	}
+}
+
+/* The current definition with this version as its only table. */
+static struct catalog *catalog_of_version(struct lineage *l,
+					  const struct catalog *now,
+					  Synod__Definition__Table *table)
+{
+	Synod__Definition__Definition *d =
+		arena_copy(&l->stored, catalog_definition(now), sizeof *d);
+	Synod__Definition__Sync *sync =
+		arena_copy(&l->stored, l->forms[0].table->sync, sizeof *sync);
+
+	sync->tables = arena_copy(&l->stored, &table, sizeof(void *));
+	d->syncs = arena_copy(&l->stored, &sync, sizeof(void *));
+	d->n_syncs = sync->n_tables = 1;
+	return catalog_of(d);
+}
+
+static void read_stored(struct lineage *l, const struct history_query *q)
+{
+	struct stored s = {.l = l};
+
+	if (!l->forms[l->n - 1].is_maybe_new ||
+	    l->forms[l->n - 1].table->table->id != q->table_id)
+		return;
+	q->log->state(q->log->ctx, list_stored, &s);
+	l->forms = mem_grow(l->forms, (l->n + s.n) * sizeof l->forms[0]);
+	while (s.n > 0) {
+		const struct table_version *v = &s.list[--s.n];
+		struct form *next = &l->forms[l->n - 1];
+		struct form f = {
+			.catalog = catalog_of_version(l, q->catalog, v->table)};
+
+		next->revision = v->last_revision + 1;
+		next->index = v->end_index;
+		next->time_us = v->end_us;
+		next->is_maybe_new = false;
+		f.table = catalog_at(f.catalog, 0);
+		add_older(l, &f);
+	}
+	l->forms[l->n - 1].is_maybe_new = true;
+	free(s.list);
+}
+
+/* -- the whole ------------------------------------------------------------- */
+static void add_current(struct lineage *l, const struct history_query *q)
+{
+	const struct catalog_table *t = catalog_table(q->catalog, q->table_id);
+
+	arena_init(&l->stored, STORED_BLOCK_BYTES);
 	l->n_fields = t->table->n_fields;
-	l->null_before = mem_zero(l->n_fields, sizeof l->null_before[0]);
+	l->initial = mem_zero(l->n_fields, sizeof l->initial[0]);
 	l->forms = mem_zero(LIMIT_REVISIONS + 1, sizeof l->forms[0]);
 	l->forms[0] = (struct form){
+		.revision = catalog_revision(q->catalog),
 		.index = t->order_at,
 		.table = t,
 		.places = mem_zero(l->n_fields, sizeof(uint32_t))};
 	l->n = 1;
 	for (uint32_t i = 0; i < l->n_fields; i++)
 		l->forms[0].places[i] =
-			t->table->fields[i]->is_retired ? LINEAGE_NONE : i;
+			t->table->fields[i]->is_retired && !q->wants_retired
+				? LINEAGE_NONE
+				: i;
 }
 
 /* The state knows since when the current id exists, however old that is. */
@@ -272,7 +402,7 @@ int lineage_read(struct lineage *l, const struct history_query *q,
 	struct revisions r = {.list = all};
 	int rc = 0;
 
-	add_current(l, catalog_table(q->catalog, q->table_id));
+	add_current(l, q);
 	q->log->state(q->log->ctx, list_revisions, &r);
 	if (r.n && all[r.n - 1].number == 1)
 		l->first_revision = all[r.n - 1].index;
@@ -285,6 +415,7 @@ int lineage_read(struct lineage *l, const struct history_query *q,
 	if (rc == 0)
 		rc = read_older(l, q->log, &r, e);
 	free(all);
+	read_stored(l, q);
 	settle_oldest(l);
 	reverse_forms(l);
 	return rc;
@@ -331,13 +462,8 @@ struct value history_cast(const struct value *v, enum value_type type,
 static uint32_t place_in_change(const Synod__Definition__Table *t,
 				uint32_t place, uint32_t n)
 {
-	if (place < n || place == LINEAGE_NONE)
-		return place;
-	const size_t old = connector_forerunner(t, place, n);
-
-	return old < n && t->fields[old]->type != t->fields[place]->type
-		       ? (uint32_t)old
-		       : LINEAGE_NONE;
+	return place < n || place == LINEAGE_NONE ? place
+						  : retyped_from(t, place, n);
 }
 
 void lineage_convert(const struct lineage *l, const struct lineage_values *from,
@@ -353,20 +479,48 @@ void lineage_convert(const struct lineage *l, const struct lineage_values *from,
 		const uint32_t place = place_in_change(t, f->places[i], n);
 		const enum value_type type =
 			(enum value_type)now->fields[i]->type;
+		const struct value *v = NULL;
 
-		out[i] = (struct value){.state = VALUE_UNCHANGED};
-		if (now->fields[i]->is_retired)
-			out[i].state = VALUE_ABSENT;
-		else if (place == LINEAGE_NONE && from->is_row &&
-			 from->index < l->null_before[i])
-			out[i].state = VALUE_NULL;
-		else if (place == LINEAGE_NONE ||
-			 !value_is_told(&from->values[place]))
-			continue;
-		else if (t->fields[place]->type == type)
-			out[i] = from->values[place];
+		if (place != LINEAGE_NONE)
+			v = &from->values[place];
+		else if (from->is_row && from->index < l->initial[i].index)
+			v = &l->initial[i].value;
+		if (!v || !value_is_told(v))
+			out[i] = (struct value){
+				.state = now->fields[i]->is_retired
+						 ? VALUE_ABSENT
+						 : VALUE_UNCHANGED};
+		else if ((place == LINEAGE_NONE
+				  ? v->type
+				  : t->fields[place]->type) == type)
+			out[i] = *v;
 		else
-			out[i] =
-				history_cast(&from->values[place], type, arena);
+			out[i] = history_cast(v, type, arena);
 	}
+}
+
+/* -- as it was captured ---------------------------------------------------- */
+/* A batch may follow a revision that its capture had not seen yet. */
+static const struct form *form_of(const struct lineage *l,
+				  const struct history_event *event)
+{
+	const struct form *f = &l->forms[l->n - 1];
+
+	while (f > l->forms &&
+	       (f->index > event->index ||
+		(event->revision && f->revision > event->revision)))
+		f--;
+	return f;
+}
+
+const struct catalog_table *history_table_of(const struct history *h,
+					     const struct history_event *event)
+{
+	return form_of(&h->lineage, event)->table;
+}
+
+const uint32_t *history_places_of(const struct history *h,
+				  const struct history_event *event)
+{
+	return form_of(&h->lineage, event)->places;
 }

@@ -2,7 +2,13 @@
 #include "base/check.h"
 #include "node/task/history/inner.h"
 
-enum { IS_LATE = 1, IS_IN_GAP = 2, IS_PAUSED = 4, IS_NEW_KEY = 8 };
+enum {
+	IS_LATE = 1,
+	IS_IN_GAP = 2,
+	IS_PAUSED = 4,
+	IS_NEW_KEY = 8,
+	IS_BACKFILL = 16
+};
 
 void record_write(struct value_buf *out, struct bytes key,
 		  const struct record *r)
@@ -14,13 +20,15 @@ void record_write(struct value_buf *out, struct bytes key,
 		r->form,
 		(r->is_late ? IS_LATE : 0u) | (r->is_in_gap ? IS_IN_GAP : 0u) |
 			(r->is_paused ? IS_PAUSED : 0u) |
-			(r->is_new_key ? IS_NEW_KEY : 0u),
+			(r->is_new_key ? IS_NEW_KEY : 0u) |
+			(event->is_backfill ? IS_BACKFILL : 0u),
 		event->index,
 		event->ordinal,
 		event->cause,
 		event->effect,
 		event->connection_id,
 		event->id,
+		event->revision,
 	};
 
 	out->len = 0;
@@ -50,12 +58,14 @@ void record_read(const struct history *h, struct bytes in, struct bytes *key,
 	out->is_in_gap = flags & IS_IN_GAP;
 	out->is_paused = flags & IS_PAUSED;
 	out->is_new_key = flags & IS_NEW_KEY;
+	event->is_backfill = flags & IS_BACKFILL;
 	event->index = value_read_varint(&r);
 	event->ordinal = (uint32_t)value_read_varint(&r);
 	event->cause = (enum history_cause)value_read_varint(&r);
 	event->effect = (enum history_effect)value_read_varint(&r);
 	event->connection_id = (uint32_t)value_read_varint(&r);
 	event->id = value_read_varint(&r);
+	event->revision = (uint32_t)value_read_varint(&r);
 	event->time_us = value_read_zigzag(&r);
 	event->targets = connection_set_read(&r);
 	event->leavers = connection_set_read(&r);

@@ -277,6 +277,7 @@ static void take_word(struct script *s, char *word)
 		change_begin(&s->w,
 			     at == word       ? TXN_LOCAL
 			     : word[0] == 'l' ? TXN_LOAD
+			     : word[0] == 'b' ? TXN_BACKFILL
 					      : TXN_HEAL,
 			     strtol(at + 1, NULL, 10) * US);
 	else if (is_echo)
@@ -342,6 +343,7 @@ static void give_batch(struct script *s)
 	b.changes = codec_lend(value_buf_view(&s->w.buf));
 	b.cargo = codec_lend(value_buf_view(&names));
 	b.time_us = r->now_s * US;
+	b.revision = catalog_revision(r->m->control.catalog);
 	b.is_behind_gap = s->is_gap;
 	if (s->is_stale)
 		rig_give(r, &b.base);

@@ -36,6 +36,7 @@ void rig_pause(struct rig *r, int64_t now_s, bool is_paused);
 
 /* A batch, proposed at now_s. The script's words:
  *   @T, load@T, heal@T   begin a transaction that was committed at T
+ *   backfill@T           likewise
  *   echo=N               the source has applied entry N
  *   cut                  the transaction continues in the next batch
  *   put:K:ROW, ins:K:ROW, upd:K:ROW:OLD, patch:K:ROW, read:K:ROW,

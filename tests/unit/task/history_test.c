@@ -7,6 +7,7 @@
 #include "base/rng.h"
 #include "cluster/core/outcome_archive.h"
 #include "history_rig.h"
+#include "proto/codec.h"
 #include "tests/unit/unit.h"
 
 /* The numbers in "?N". */
@@ -298,6 +299,91 @@ static void test_fields_come_and_go(void **state)
 	rig_free(r);
 }
 
+/* The source adds a column at time 10. initial: one letter; NULL: unknown. */
+static void add_column(struct rig *r, const char *name, const char *initial)
+{
+	Synod__Definition__Column *c = arena_alloc(&r->d.arena, sizeof *c);
+	Synod__Definition__Side *source = r->table->sides[0];
+	struct value_buf buf = {0};
+
+	declare_field(&r->d, r->table, name);
+	synod__definition__column__init(c);
+	c->name = command_text(name);
+	c->field = (uint32_t)r->table->n_fields;
+	if (initial)
+		value_write(&buf,
+			    &(struct value){VALUE_SET, VALUE_TEXT,
+					    .bytes = bytes_of_text(initial)});
+	c->initial = codec_lend(value_buf_end(&buf, &r->d.arena));
+	source->altered = arena_copy(&r->d.arena, &c, sizeof(void *));
+	source->n_altered = 1;
+	rig_revise(r, 10);
+}
+
+static void test_older_rows_have_the_initial_value(void **state)
+{
+	struct rig *r = loaded(false);
+
+	add_column(r, "more", "e");
+	rig_batch(r, A, 21, "@20 put:1:xyz del:2");
+	assert_as_of(r, 15, "1=abe 2=cde");
+	/* The list of revisions no longer reaches back to the ALTER. */
+	for (int i = 0; i <= LIMIT_REVISIONS; i++)
+		rig_revise(r, 30);
+	assert_as_of(r, 15, "1=abe 2=cde");
+	assert_as_of(r, 7, "1=ab. 2=cd.");
+	rig_free(r);
+}
+
+static void test_a_column_is_older_than_a_late_revision(void **state)
+{
+	struct rig *r = loaded(false);
+
+	add_column(r, "more", "e");
+	rig_batch(r, A, 11, "@6 put:1:abf @8 put:1:abz put:2:cdz");
+	assert_as_of(r, 7, "1=abf 2=cde");
+	rig_free(r);
+}
+
+static void test_an_unknown_initial_value_needs_the_backfill(void **state)
+{
+	struct rig *r = loaded(false);
+
+	add_column(r, "more", NULL);
+	rig_batch(r, A, 12, "backfill@12 patch:1:__e patch:3:__e");
+	rig_batch(r, A, 21, "@20 del:1 del:2");
+	assert_as_of(r, 11, "1=abe 2=?1");
+	assert_as_of(r, 15, "1=abe 2=?1");
+	rig_free(r);
+}
+
+static void test_a_replaced_column_inherits_no_values(void **state)
+{
+	struct rig *r = loaded(false);
+
+	r->table->fields[2]->is_retired = true;
+	for (size_t i = 0; i < r->table->n_sides; i++)
+		r->table->sides[i]->columns[2] = command_text("");
+	add_column(r, "note", "e");
+	rig_batch(r, A, 21, "@20 del:1");
+	assert_as_of(r, 15, "1=a.e");
+	rig_free(r);
+}
+
+/* Before level 5, a default caused no reload if the only target was a broker.
+ */
+static void test_a_new_column_of_events_is_not_taken_for_null(void **state)
+{
+	struct rig *r = loaded(false);
+
+	r->table->sides[1]->keeps_no_rows = true;
+	declare_field(&r->d, r->table, "more");
+	rig_revise(r, 10);
+	rig_batch(r, A, 21, "@20 del:1");
+	assert_as_of(r, 15, "1=?1");
+	rig_free(r);
+}
+
 static void test_a_table_is_followed_to_its_new_id(void **state)
 {
 	struct rig *r = rig_new(false);
@@ -483,6 +569,13 @@ int main(void)
 		cmocka_unit_test(test_a_read_that_differs_has_no_time),
 		cmocka_unit_test(test_fields_come_and_go),
 		cmocka_unit_test(test_a_table_is_followed_to_its_new_id),
+		cmocka_unit_test(test_older_rows_have_the_initial_value),
+		cmocka_unit_test(test_a_column_is_older_than_a_late_revision),
+		cmocka_unit_test(
+			test_an_unknown_initial_value_needs_the_backfill),
+		cmocka_unit_test(test_a_replaced_column_inherits_no_values),
+		cmocka_unit_test(
+			test_a_new_column_of_events_is_not_taken_for_null),
 		cmocka_unit_test(test_the_winner_of_a_conflict_counts),
 		cmocka_unit_test(test_a_slower_capture_is_placed_by_its_times),
 		cmocka_unit_test(test_a_pause_withholds_versions_that_count),
