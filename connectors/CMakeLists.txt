@@ -5,7 +5,7 @@ synod_room(synod_connectors
     slice.c references.c refs.c reshape.c settle.c shape.c bonds.c
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     tree.c
-    unique.c where.c width.c worth.c
+    unique.c where.c worth.c
     fence/fence.c session/option.c session/reach.c session/wait.c
     sql/create.c sql/ddl.c sql/online.c sql/script.c sql/script_mysql.c
     sql/script_postgres.c sql/sql.c sql/filter.c

@@ -108,7 +108,7 @@ void event_close(struct event_maker *m)
 	if (!m)
 		return;
 	for (size_t i = 0; m->layouts && i < m->setup->n_tables; i++)
-		route_clear(&m->layouts[i].route, m);
+		layout_clear(&m->layouts[i], m);
 	arena_free(&m->arena);
 	map_free(m->schemas);
 	value_buf_free(&m->buf);

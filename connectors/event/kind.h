@@ -32,7 +32,8 @@ extern const struct contract_row event_types[EVENT_N_TYPES];
 	.types = event_types, .n_types = EVENT_N_TYPES
 #define EVENT_TRAITS \
 	.takes_what_comes = true, .wants_history = true, .wants_events = true
-#define EVENT_BROKER_TRAITS EVENT_TRAITS, .keeps_no_rows = true
+#define EVENT_BROKER_TRAITS \
+	EVENT_TRAITS, .keeps_no_rows = true, .wants_versions = true
 /* In connector.meters of a kind that sends messages. */
 #define EVENT_METERS [METER_MESSAGES] = true, [METER_BYTES] = true
 

@@ -547,35 +547,51 @@ int layout_init(struct layout *l, struct event_maker *m,
 	return 0;
 }
 
-static const struct layout *narrow(const struct layout *full,
-				   struct event_maker *m, size_t width)
+/* The options name a column that the version lacks, or has under an earlier
+ * name. Fields keep their places, so the current routes fit its rows. */
+static void borrow_routes(struct layout *l, const struct layout *now,
+			  struct event_maker *m)
 {
-	struct layout *l = arena_copy(&m->arena, full, sizeof *l);
+	const struct layout own = *l;
 	struct draft d = {.l = l, .m = m, .s = &m->style, .arena = &m->arena};
 
-	l->forms = arena_zero(d.arena, full->n_forms + 1, sizeof *l->forms);
-	l->n_forms = 0;
-	for (size_t i = 0; i < full->n_forms; i++)
-		if (full->forms[i].field < width)
-			l->forms[l->n_forms++] = full->forms[i];
+	route_clear(&l->route, m);
+	*l = *now;
+	/* The messages of an outbox do not list the columns. */
+	if (now->route.outbox)
+		return;
+	l->forms = own.forms;
+	l->n_forms = own.n_forms;
 	/* layout_init has accepted the same options. */
 	CHECK(find_added(&d, &(struct err){0}) == 0);
 	lay_messages(&d);
-	return l;
 }
 
-const struct layout *layout_for_width(struct layout *l, struct event_maker *m,
-				      size_t width)
+const struct layout *layout_of_version(struct layout *l, struct event_maker *m,
+				       const struct connector_table *version)
 {
-	const size_t n_fields = l->table->table->n_fields;
-
-	/* The messages of an outbox or of documents do not list the columns. */
-	if (width >= n_fields || l->route.outbox || l->document.body)
+	if (!version || l->document.body)
 		return l;
-	if (!l->narrower)
-		l->narrower = arena_zero(&m->arena, n_fields,
-					 sizeof(struct layout *));
-	if (!l->narrower[width])
-		l->narrower[width] = narrow(l, m, width);
-	return l->narrower[width];
+	for (const struct layout *old = l->older; old; old = old->older)
+		if (old->version == version)
+			return old;
+	struct layout *old = arena_alloc(&m->arena, sizeof *old);
+
+	if (layout_init(old, m, version, &(struct err){0}) ||
+	    old->route.problem)
+		borrow_routes(old, l, m);
+	/* The target does not expect any topic of a table that is routed. */
+	old->is_routed |= l->is_routed;
+	old->version = version;
+	old->older = l->older;
+	l->older = old;
+	return old;
+}
+
+void layout_clear(struct layout *l, const struct event_maker *m)
+{
+	for (struct layout *old = l->older; old; old = old->older)
+		if (old->route.steps != l->route.steps)
+			route_clear(&old->route, m);
+	route_clear(&l->route, m);
 }

@@ -49,19 +49,20 @@ struct layout {
 	struct step *steps;
 	struct layout_header headers[STYLE_ITEMS_MAX];
 	size_t n_headers;
-	/* Of layout_for_width, by width; NULL until one is needed. */
-	const struct layout **narrower;
+	/* The list of layout_of_version, with the last one built first. */
+	const struct connector_table *version;
+	struct layout *older;
 };
 
 /* Borrows the table, and uses the maker's style, arena and schemas.
  * ERR_INVALID: an option. */
 int layout_init(struct layout *l, struct event_maker *m,
 		const struct connector_table *t, struct err *e);
-/* The layout for a change that was captured when the table had only `width`
- * fields (connectors/width.h). It has the same topic, key and routes, and is
- * built once, in the maker's arena. */
-const struct layout *layout_for_width(struct layout *l, struct event_maker *m,
-				      size_t width);
+void layout_clear(struct layout *l, const struct event_maker *m);
+/* The layout for an earlier version of l's table (apply_row.version), or l for
+ * NULL. It is built once, in the maker's arena. */
+const struct layout *layout_of_version(struct layout *l, struct event_maker *m,
+				       const struct connector_table *version);
 
 /* Appends a name, with _ for each character that a topic cannot have. */
 void layout_put_name(struct value_buf *b, const char *name);

@@ -5,7 +5,6 @@
 #include "connectors/event/outbox.h"
 #include "connectors/event/put.h"
 #include "connectors/json.h"
-#include "connectors/width.h"
 #include "proto/keyless.h"
 
 /* The other key, four of the context, a second __op, the id, and either the
@@ -590,7 +589,7 @@ int event_make(struct event_maker *m, const struct apply_row *row,
 	const size_t table = maker_table(m, row);
 	struct work w = {
 		.m = m,
-		.l = layout_for_width(&m->layouts[table], m, width_of(row)),
+		.l = layout_of_version(&m->layouts[table], m, row->version),
 		.table = table,
 		.row = row,
 		.pen = {.b = &m->buf,

@@ -29,6 +29,7 @@ struct draft {
 struct table {
 	struct lake_table plan;
 	struct draft *drafts;
+	struct table *next; /* among those of the handle */
 };
 
 struct apply_handle {
@@ -38,8 +39,10 @@ struct apply_handle {
 	struct arena arena, row_arena;
 	const struct meter_board *meters;
 	const struct connector_table *first;
-	struct table *tables;
-	size_t n_tables;
+	struct table *tables; /* of the setup */
+	/* A file has one set of columns, so each earlier version of a table
+	 * counts as a table. These come first in the list, oldest first. */
+	struct table *list;
 
 	/* -- of the transaction at hand -- */
 	struct handout_state state;
@@ -60,9 +63,9 @@ static void drop_draft(struct apply_handle *h, struct draft **link)
 
 static void drop_drafts(struct apply_handle *h)
 {
-	for (size_t i = 0; i < h->n_tables; i++)
-		while (h->tables[i].drafts)
-			drop_draft(h, &h->tables[i].drafts);
+	for (struct table *t = h->list; t; t = t->next)
+		while (t->drafts)
+			drop_draft(h, &t->drafts);
 }
 
 static const char *name_of(struct apply_handle *h, const struct table *t,
@@ -147,7 +150,7 @@ static int end_largest(struct apply_handle *h, struct err *e)
 	struct draft **largest = NULL;
 	const struct table *of = NULL;
 
-	for (struct table *t = h->tables; t < h->tables + h->n_tables; t++)
+	for (struct table *t = h->list; t; t = t->next)
 		for (struct draft **d = &t->drafts; *d; d = &(*d)->next)
 			if (!largest ||
 			    sheet_bytes(&(*d)->sheet) >
@@ -186,7 +189,7 @@ static int commit(struct apply_handle *h, uint64_t index, struct err *e)
 	int rc = 0;
 
 	h->state.index = index;
-	for (struct table *t = h->tables; t < h->tables + h->n_tables; t++)
+	for (struct table *t = h->list; t; t = t->next)
 		while (rc == 0 && t->drafts)
 			rc = end_draft(h, t, &t->drafts, e);
 	if (rc == 0 && h->files.len)
@@ -195,6 +198,24 @@ static int commit(struct apply_handle *h, uint64_t index, struct err *e)
 }
 
 /* -- rows ------------------------------------------------------------------ */
+/* NULL: the format cannot hold the columns of the row's version. */
+static struct table *find_table(struct apply_handle *h,
+				const struct apply_row *row, struct err *e)
+{
+	struct table **link = &h->list;
+	struct table t = {.next = h->tables};
+
+	if (!row->version)
+		return &h->tables[row->table - h->first];
+	for (; *link != h->tables; link = &(*link)->next)
+		if ((*link)->plan.layout.table.of == row->version)
+			return *link;
+	if (lake_plan_table(row->version, &h->settings, &h->arena, &t.plan, e))
+		return NULL;
+	*link = arena_copy(&h->arena, &t, sizeof t);
+	return *link;
+}
+
 static struct draft *find_draft(struct apply_handle *h, struct table *t,
 				const struct apply_row *row)
 {
@@ -263,7 +284,10 @@ static const char *op_with_values(const struct change *c)
 static int add_line(struct apply_handle *h, const struct apply_row *row,
 		    struct err *e)
 {
-	struct table *t = &h->tables[row->table - h->first];
+	struct table *t = find_table(h, row, e);
+
+	if (!t)
+		return ERR_DATA;
 	const struct warehouse_table *of = &t->plan.layout.table;
 	const struct change *c = &row->change;
 	struct value *values =
@@ -306,11 +330,12 @@ static int add_row(struct apply_handle *h, const struct apply_row *row,
 		if (add_line(h, &gone, e))
 			return ERR_DATA;
 	}
+	const uint64_t n_changes = h->state.n_changes;
 	const int rc = add_line(h, row, e);
 
 	if (rc == 0 || row->change.op != CHANGE_DELETE)
 		return rc;
-	h->state.n_changes--;
+	h->state.n_changes = n_changes;
 	return add_line(h, &gone, e);
 }
 
@@ -367,9 +392,12 @@ int lake_open(const struct apply_setup *setup, struct apply_handle **out,
 	arena_init(&h->row_arena, ARENA_BYTES);
 	h->meters = setup->target.meters;
 	h->first = setup->tables;
-	h->n_tables = setup->n_tables;
-	h->tables = arena_zero(&h->arena, h->n_tables, sizeof *h->tables);
-	for (size_t i = 0; rc == 0 && i < h->n_tables; i++)
+	h->tables = arena_zero(&h->arena, setup->n_tables, sizeof *h->tables);
+	for (size_t i = setup->n_tables; i-- > 0;) {
+		h->tables[i].next = h->list;
+		h->list = &h->tables[i];
+	}
+	for (size_t i = 0; rc == 0 && i < setup->n_tables; i++)
 		rc = lake_plan_table(&setup->tables[i], &h->settings, &h->arena,
 				     &h->tables[i].plan, e);
 	if (rc || (rc = store_open(&h->store, &o, e)) ||

@@ -63,6 +63,7 @@ synod_room(synod_task
     apply/streamed.c
     apply/suspicion.c
     apply/sweep.c
+    apply/version.c
     apply/wait.c
     apply/whole.c
     apply/write.c

@@ -9,6 +9,7 @@
 #include "connectors/odd.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/streamed.h"
+#include "node/task/apply/version.h"
 
 static void reject_row(struct apply_rejects *rejects, size_t row,
 		       const struct err *e)
@@ -117,7 +118,7 @@ int sent_ask(struct apply *a, size_t n, struct apply_rejects *rejects,
 static int check_texts(const struct apply *a, const struct apply_row *row,
 		       struct err *e)
 {
-	const Synod__Definition__Table *t = row->table->table;
+	const Synod__Definition__Table *t = apply_row_version(row)->table;
 
 	if (row->change.op != CHANGE_PUT && row->change.op != CHANGE_PATCH &&
 	    row->change.op != CHANGE_READ)
@@ -127,9 +128,9 @@ static int check_texts(const struct apply *a, const struct apply_row *row,
 		if (v->state == VALUE_ODD && !t->fields[i]->is_retired &&
 		    odd_of(v).kind != a->spec->connector->kind &&
 		    odd_is_bad_text(v))
-			return err_set(e, ERR_DATA,
-				       "column %.200s: " ODD_BAD_TEXT,
-				       row->table->side->columns[i]);
+			return err_set(
+				e, ERR_DATA, "column %.200s: " ODD_BAD_TEXT,
+				apply_row_version(row)->side->columns[i]);
 	}
 	return 0;
 }
@@ -140,18 +141,19 @@ int sent_convert(struct apply *a, size_t n, struct apply_rejects *rejects,
 	for (size_t i = 0; i < n; i++) {
 		struct apply_row *row = &a->sent[i];
 		struct convert_row from = row_of(a, row);
+		struct convert *convert = version_convert(a, row);
 
-		if ((a->convert && convert_values(a->convert, CONVERT_TO_SIDE,
-						  &from, &row->values, e)) ||
+		if ((convert && convert_values(convert, CONVERT_TO_SIDE, &from,
+					       &row->values, e)) ||
 		    check_texts(a, row, e))
 			reject_row(rejects, i, e);
-		if (!a->convert)
+		if (!convert)
 			continue;
 		/* An expression may mask a column: its old value, too. */
 		from.values = row->old;
 		from.n = (uint32_t)row->table->table->n_fields;
-		row->old = convert_old(a->convert, &from);
-		convert_before(a->convert, &row->change, from.arena);
+		row->old = convert_old(convert, &from);
+		convert_before(convert, &row->change, from.arena);
 	}
 	return rejects->n ? ERR_DATA : 0;
 }

@@ -1,6 +1,7 @@
 /* Rows for a target of events: each gets what its source told beside it, and a
  * change of a key always comes as two. */
 #include "node/task/apply/inner.h"
+#include "node/task/apply/version.h"
 
 static struct bytes keep_text(struct arena *arena, struct bytes text,
 			      struct bytes last)
@@ -64,7 +65,7 @@ static int take_old(struct apply *a, struct apply_row *row, struct err *e)
 	if (!told.len && !c->has_before && c->op != CHANGE_DELETE)
 		return 0;
 	struct value *old =
-		arena_alloc(&a->group.arena, (t->n_fields + 1) * sizeof *old);
+		arena_zero(&a->group.arena, t->n_fields + 1, sizeof *old);
 	int n = told.len ? read_told(told, t->n_fields, old)
 		: c->has_before
 			? read_differences(row, old)
@@ -72,8 +73,17 @@ static int take_old(struct apply *a, struct apply_row *row, struct err *e)
 
 	if (n < 0)
 		return ERR_CORRUPT;
+	t = apply_row_version(row)->table;
+	uint32_t n_old = (uint32_t)n;
+
+	for (; n_old > t->n_fields; n_old--)
+		old[n_old - 1] = (struct value){.state = VALUE_ABSENT};
+	const int rc = group_settle(a, t, old, &n_old, e);
+
 	row->old = old;
-	return group_settle(a, t, old, &(uint32_t){(uint32_t)n}, e);
+	if (told.len && c->n_values == 0)
+		version_narrow(a, row, n_old);
+	return rc;
 }
 
 /* Sets old and origin of the row. origin may be NULL. */
@@ -121,19 +131,14 @@ static int make_half(struct apply *a, const struct change_row *half,
 		     struct apply_row *row, struct err *e)
 {
 	struct value_buf buf = {0};
-	struct apply_row made;
 	struct change c;
 
 	change_encode(&buf, half);
 	int rc = change_decode(value_buf_view(&buf), &c);
 	if (rc == 0)
-		rc = group_row(a, row->table, &c, &made, e);
+		rc = version_row(a, &c, row, e);
 	value_buf_free(&buf);
-	if (rc)
-		return rc;
-	row->change = made.change;
-	row->values = made.values;
-	return 0;
+	return rc;
 }
 
 static int push_halves(struct apply *a, const struct change_origin *origin,

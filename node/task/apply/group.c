@@ -8,6 +8,7 @@
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
 #include "node/task/apply/streamed.h"
+#include "node/task/apply/version.h"
 #include "node/task/journal/recorder.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -328,18 +329,31 @@ static bool is_insert(const struct apply *a, const struct delivery *d,
 	return c->is_insert || (side && side->tells_before);
 }
 
+/* Before level 5, the inserts of a plain one-way table were not marked. */
+bool group_is_update(const struct apply *a, const struct task_entry *entry,
+		     const struct delivery *d)
+{
+	const struct change *c = &d->change;
+
+	return c->op == CHANGE_PUT && !c->is_insert && !c->is_key_changed &&
+	       (entry->revision || d->table->is_two_way || c->has_before) &&
+	       catalog_tells_inserts(a->spec->catalog, entry->source_id);
+}
+
 static int take_delivery(struct apply *a, const struct task_entry *entry,
 			 const struct delivery *d,
 			 struct origin_reader *origins, struct err *e)
 {
 	struct group *g = &a->group;
-	struct apply_row row;
+	struct apply_row row = {.table = table_of_delivery(a, d),
+				.revision = entry->revision};
 
-	int rc = group_row(a, table_of_delivery(a, d), &d->change, &row, e);
+	if (!entry->is_batch && a->spec->level >= LEVEL_COMPLETE_LOG)
+		row.revision = catalog_revision(a->spec->catalog);
+	int rc = version_row(a, &d->change, &row, e);
 	if (rc)
 		return rc;
 	recorder_see(a, d);
-	row.revision = entry->revision;
 	row.index = entry->index;
 	row.ordinal = d->ordinal;
 	row.kind = d->kind;
@@ -349,10 +363,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	row.is_replay = entry->is_replay;
 	row.is_automatic = entry->is_automatic;
 	row.is_authority = is_authority(a, d, entry);
-	row.is_update =
-		row.change.op == CHANGE_PUT && !row.change.is_insert &&
-		!row.change.is_key_changed &&
-		catalog_tells_inserts(a->spec->catalog, entry->source_id);
+	row.is_update = !row.change.is_insert && group_is_update(a, entry, d);
 	row.is_insert = is_insert(a, d, entry);
 	/* What a verdict sends may bring a deleted row back. */
 	row.is_there = row.is_update && !d->is_decided;

@@ -244,6 +244,9 @@ bool group_may_insert(const Synod__Definition__Table *t,
  * their large contents; *n: as far as any is told. Errors as of group_row. */
 int group_settle(struct apply *a, const Synod__Definition__Table *t,
 		 struct value *values, uint32_t *n, struct err *e);
+/* Is it a PUT of a row that its source is known to have had before? */
+bool group_is_update(const struct apply *a, const struct task_entry *entry,
+		     const struct delivery *d);
 /* One more row at its end; not yet set. */
 struct apply_row *group_push(struct group *g);
 /* What the target gets of the entry. ERR_CORRUPT. */

@@ -126,8 +126,7 @@ static int take_change(struct apply *a, const struct task_entry *entry,
 		return task_tables_behind(&a->tables, c->table_id) != NULL;
 	if (copy_keeps(t->table, c))
 		return 0;
-	/* A one-way table's inserts are not marked as such. After an unlogged
-	 * cascade, any PUT may therefore bring a deleted row back. */
+	/* After an unlogged cascade, a PUT may bring a deleted row back. */
 	const bool tells_cascades =
 		catalog_tells_cascades(catalog, entry->source_id);
 	const struct netting_change in = {
@@ -139,14 +138,11 @@ static int take_change(struct apply *a, const struct task_entry *entry,
 		.stamp_us = d->stamp_us,
 		.is_decided = d->is_decided,
 		.is_parked = is_parked(a, entry, d, c->key),
-		.is_update =
-			c->op == CHANGE_PUT
-				? tells_cascades && !c->is_insert &&
-					  !d->is_decided &&
-					  catalog_tells_inserts(
-						  catalog, entry->source_id)
-				: c->op == CHANGE_PATCH &&
-					  !group_may_insert(t->table, c),
+		.is_update = c->op == CHANGE_PUT
+				     ? tells_cascades && !d->is_decided &&
+					       group_is_update(a, entry, d)
+				     : c->op == CHANGE_PATCH &&
+					       !group_may_insert(t->table, c),
 		.tells_cascades = tells_cascades};
 
 	/* A change from a parked key would park the new one in mid-batch. */

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/advice.h"
-#include "connectors/width.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/inner.h"
+#include "node/task/apply/version.h"
 #include "node/task/journal/recorder.h"
 #include "proto/level.h"
 
@@ -34,6 +34,7 @@ void apply_close_target(struct apply *a)
 	quality_free(a->quality);
 	a->quality = NULL;
 	slices_close(&a->slices);
+	versions_clear(a);
 	flags_end(&a->flags);
 	letters_clear(&a->letters);
 	a->announcement = (struct proposal){0};
@@ -76,21 +77,22 @@ static bool pass_over_table(struct apply *a, const struct err *e)
 	return has_passed;
 }
 
-/* The number of rows in the whole transactions before the table's width first
+/* The number of rows in the whole transactions before the table's version first
  * changes; 0 if it does not, or if none of these rows is of the table. */
 static size_t count_before_alter(const struct group *g, uint32_t table_id)
 {
-	size_t width = 0, n = 0;
+	const struct apply_row *last = NULL;
+	size_t n = 0;
 
 	for (size_t i = 0; i < g->n_whole; i++) {
 		const struct apply_row *row = &g->rows[i];
 
 		if (row->change.table_id == table_id && !g->is_out[i]) {
-			if (width && width_of(row) != width)
+			if (last && row->version != last->version)
 				return n;
-			width = width_of(row);
+			last = row;
 		}
-		if (width && row->is_end)
+		if (last && row->is_end)
 			n = i + 1;
 	}
 	return 0;

@@ -1,6 +1,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "node/task/apply/inner.h"
+#include "node/task/apply/version.h"
 #include "proto/keyless.h"
 
 bool apply_replays_history(const struct connector *k,
@@ -16,6 +17,25 @@ static bool has_origins(const struct apply *a, const struct apply_row *row)
 	       apply_replays_history(a->spec->connector, row->table->side);
 }
 
+static int read_letter(struct apply *a, struct value_reader *in,
+		       struct apply_row *row, struct err *e)
+{
+	const struct bytes whole = value_read_bytes(in);
+	struct bytes origin = {0};
+	struct change change;
+
+	if (has_origins(a, row)) {
+		origin = value_read_bytes(in);
+		row->revision = (uint32_t)value_read_varint(in);
+	}
+	if (in->is_bad || change_decode(whole, &change))
+		return ERR_CORRUPT;
+	const int rc = version_row(a, &change, row, e);
+
+	return rc || !apply_tells_events(a) ? rc
+					    : event_refill(a, origin, row, e);
+}
+
 /* In place of one row those of the list: *n. */
 static int expand_chain(struct apply *a, size_t at, struct bytes list,
 			size_t *n, struct err *e)
@@ -23,25 +43,15 @@ static int expand_chain(struct apply *a, size_t at, struct bytes list,
 	struct group *g = &a->group;
 	const struct apply_row stand_in = g->rows[at];
 	struct value_reader in = value_reader(list);
-	int rc = 0;
 
 	*n = 0;
 	g->is_out[at] = true;
 	while (in.at != in.end) {
-		struct apply_row row;
-		struct change change;
+		struct apply_row row = {.table = stand_in.table,
+					.revision = stand_in.revision};
+		const int rc = read_letter(a, &in, &row, e);
 
-		if (change_decode(value_read_bytes(&in), &change) || in.is_bad)
-			rc = ERR_CORRUPT;
-		else
-			rc = group_row(a, stand_in.table, &change, &row, e);
-		if (rc == 0 && apply_tells_events(a))
-			rc = event_refill(a,
-					  has_origins(a, &stand_in)
-						  ? value_read_bytes(&in)
-						  : (struct bytes){0},
-					  &row, e);
-		if (rc == ERR_NOTFOUND)
+		if (rc == ERR_NOTFOUND || rc == ERR_BUSY)
 			return rc;
 		if (rc)
 			return err_set(e, ERR_CORRUPT,
@@ -75,7 +85,8 @@ int replay_expand(struct apply *a, struct err *e)
 		struct ledger_place place =
 			apply_place(a, row, row->change.key);
 
-		place.wants_origins = has_origins(a, row);
+		place.wants_origins = place.wants_revisions =
+			has_origins(a, row);
 		/* Without a key each change counts. */
 		place.wants_history = apply_replays_history(a->spec->connector,
 							    row->table->side) ||

@@ -6,6 +6,7 @@
 #include "connectors/slice.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/inner.h"
+#include "node/task/apply/version.h"
 
 const struct connector_table *slices_open(struct apply *a)
 {
@@ -44,11 +45,13 @@ const struct apply_row *slices_rows(struct apply *a,
 		return rows;
 	arena_clear(&p->rows);
 	struct apply_row *out = arena_copy(&p->rows, rows, n * sizeof *rows);
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
+		out[i].version = version_widened(&rows[i]);
 		slice_widen_row(i && rows[i].table == rows[i - 1].table
 					? out[i - 1].table
 					: wide_of(a, rows[i].table),
 				&out[i], &p->rows);
+	}
 	return out;
 }
 

@@ -400,9 +400,10 @@ struct apply {
 	struct convert *convert;           /* likewise of these tables */
 	struct quality *quality;           /* likewise */
 	struct slices slices;              /* likewise */
-	struct flags flags;                /* likewise */
-	uint64_t applied;                  /* the target's checkpoint */
-	uint64_t lost; /* it was seen to have all up to here */
+	struct versions *versions; /* likewise; NULL until a row needs them */
+	struct flags flags;        /* likewise */
+	uint64_t applied;          /* the target's checkpoint */
+	uint64_t lost;             /* it was seen to have all up to here */
 	struct older older;
 	struct safe safe;
 	struct copy copy;

@@ -550,6 +550,11 @@ static void test_older_change_has_its_own_columns_and_schema(void **state)
 		const char *before = bed_told(formats[i]);
 		const char *key = bed_text_of(bed.made.list[0].key);
 
+		const Synod__Definition__Table was = bed.definition;
+		struct connector_table version = bed.table;
+
+		version.table = &was;
+		bed.row.version = &version;
 		bed.definition.n_fields = N_FIELDS;
 		const char *after = bed_told(formats[i]);
 		/* The processing time differs. */
@@ -558,6 +563,7 @@ static void test_older_change_has_its_own_columns_and_schema(void **state)
 		expect_in(after, "{\"id\":1");
 		assert_string_equal(bed_text_of(bed.made.list[0].key), key);
 
+		bed.row.version = NULL;
 		bed.row.change.n_values = N_FIELDS;
 		assert_int_equal(bed_make(), 0);
 		expect_in(bed_text_of(bed.made.list[0].value),
@@ -565,16 +571,28 @@ static void test_older_change_has_its_own_columns_and_schema(void **state)
 	}
 }
 
-static void test_older_delete_has_the_width_of_its_old_row(void **state)
+static void test_older_change_has_its_own_name_and_declaration(void **state)
 {
+	static char id[] = "id", price[] = "price";
+	char *names[N_FIELDS] = {id, price};
+
 	lay_required_integer();
-	bed.values[1] = (struct value){.state = VALUE_ABSENT};
-	bed.row.change.op = CHANGE_DELETE;
-	bed.row.change.n_values = 0;
-	bed.row.old = bed.values;
-	expect_in(bed_told(""), "\"before\":{\"id\":1,\"v\":0}");
-	bed.row.told_old = bed_key_of(1);
-	expect_in(bed_told(""), "\"before\":{\"id\":1}");
+	struct origin_column columns[] = {bed.columns[0], bed.columns[1]};
+	Synod__Definition__Side side = *bed.table.side;
+	struct connector_table version = bed.table;
+	struct origin_table origin = bed.origin;
+
+	columns[1].native = "smallint";
+	columns[1].preset = "7";
+	origin.columns = columns;
+	side.columns = names;
+	version.origin = &origin;
+	version.side = &side;
+	bed.row.version = &version;
+	const char *told = bed_told("schemas=true");
+
+	expect_in(told, "{\"id\":1,\"price\":5}");
+	expect_in(told, "\"int16\",\"optional\":false,\"default\":7");
 }
 
 static void test_header_names_a_column_that_the_row_lacks(void **state)
@@ -620,7 +638,7 @@ int main(void)
 		cmocka_unit_test(
 			test_older_change_has_its_own_columns_and_schema),
 		cmocka_unit_test(
-			test_older_delete_has_the_width_of_its_old_row),
+			test_older_change_has_its_own_name_and_declaration),
 		cmocka_unit_test(test_header_names_a_column_that_the_row_lacks),
 	};
 

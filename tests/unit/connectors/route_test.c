@@ -293,6 +293,12 @@ static void test_payloads_are_expanded_without_loss(void **state)
 static void test_routed_change_lacks_a_later_column(void **state)
 {
 	lay(NULL);
+	Synod__Definition__Table was = bed.definition;
+	struct connector_table version = bed.table;
+
+	was.n_fields = 1;
+	version.table = &was;
+	bed.row.version = &version;
 	bed.row.change.n_values = 1;
 	expect_in(emitted(BY_V), "{\"v\":null}");
 	expect_in(bed_text_of(bed.made.list[0].value), "\"after\":{\"id\":1}");

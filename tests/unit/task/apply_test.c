@@ -431,6 +431,17 @@ static void test_rows_are_locked_in_the_order_of_their_keys(void **state)
 	ASSERT_KEYS(r, 2, 2, 70, 300);
 }
 
+static void test_rows_that_may_be_inserts_keep_their_order(void **state)
+{
+	struct rig *r = *state;
+
+	r->connector.traits.locks_in_order = true;
+	r->has_old_entries = true;
+	RIG_TXN(r, 3, 300, 2, 70);
+	rig_steps(r, 5);
+	ASSERT_KEYS(r, 300, 2, 70);
+}
+
 static void test_only_the_log_order_leads_to_a_dead_letter(void **state)
 {
 	struct rig *r = *state;
@@ -534,6 +545,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_task_that_cannot_read_the_log_to_its_end_is_stuck),
 		TEST(test_rows_are_locked_in_the_order_of_their_keys),
+		TEST(test_rows_that_may_be_inserts_keep_their_order),
 		TEST(test_only_the_log_order_leads_to_a_dead_letter),
 		TEST(test_apply_gathers_what_is_there),
 		TEST(test_an_older_target_is_named_before_it_is_written),
