@@ -4,6 +4,18 @@ synod_program(synod-sim-product
     breaker.c
     excuse.c
     speculation.c
+    migration/client.c
+    migration/client_apply.c
+    migration/client_capture.c
+    migration/client_read.c
+    migration/entries.c
+    migration/ingredient.c
+    migration/migration.c
+    migration/revisions.c
+    migration/schema.c
+    migration/site.c
+    migration/verdict.c
+    migration/writers.c
     reconcile/alarm.c
     reconcile/backup.c
     reconcile/declaration.c
@@ -27,7 +39,7 @@ synod_program(synod-sim-product
     reconcile/users.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/depot_audit.c
-  NEEDS synod_task synod_clerk synod_core m)
+  NEEDS synod_define synod_task synod_clerk synod_core m)
 target_include_directories(synod-sim-product
   PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/core)
 
@@ -72,6 +84,9 @@ sim_test(sim.product_reconcile LABEL unit
 sim_test(sim.product_reconcile_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/reconcile/seeds.txt --reconcile)
+sim_test(sim.product_migrate LABEL unit
+  COMMAND synod-sim-product --seeds 100
+    --migrate all,-keys,-pauses,-rejects,-add,-drop,-rename,-readd)
 sim_test(sim.product_ceilings LABEL unit
   COMMAND sh ${here}/ceilings.sh $<TARGET_FILE:synod-sim-product>)
 foreach(promise lagging refilled alternating planned)

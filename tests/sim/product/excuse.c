@@ -53,7 +53,7 @@ static bool has_scanned_snapshot(const struct world *w)
 
 static bool is_replication(const struct world *w)
 {
-	return !w->scenario;
+	return !w->scenario && !w->migration;
 }
 
 static bool has_two_gaps(const struct world *w)

@@ -137,6 +137,39 @@ void log_body(struct world *w, const ProtobufCMessage *body)
 	p->fate_us = INT64_MAX;
 }
 
+void log_revision(struct world *w, uint32_t base_revision,
+		  const Synod__Definition__Definition *d)
+{
+	Synod__Command__Revision body;
+	uint8_t *packed =
+		mem_alloc(synod__definition__definition__get_packed_size(d));
+
+	synod__command__revision__init(&body);
+	body.base_revision = base_revision;
+	body.author = command_text("ann");
+	body.message = command_text("begin");
+	body.time_us = world_wall(w);
+	body.definition.data = packed;
+	body.definition.len = synod__definition__definition__pack(d, packed);
+	log_body(w, &body.base);
+	free(packed);
+}
+
+struct delivery_source log_deliveries(const struct entry *e,
+				      uint32_t connection_id)
+{
+	const Synod__Command__Batch *b = &e->view.batch;
+	struct delivery_source source = {.connection_id = connection_id,
+					 .outcome = blob_bytes(e->outcome)};
+
+	if (e->view.kind == COMMAND_BATCH) {
+		source.source_id = b->task_id;
+		source.changes =
+			(struct bytes){b->changes.data, b->changes.len};
+	}
+	return source;
+}
+
 /* -- appending ------------------------------------------------------------- */
 static struct blob *payload_of(struct blob *command)
 {

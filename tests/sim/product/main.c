@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "node/task/reconcile/rules.h"
+#include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/scenario.h"
 
 static const char help[] =
@@ -18,6 +19,7 @@ static const char help[] =
 	"[--api]\n"
 	"       synod-sim-product --reconcile [--fault NAME] ...\n"
 	"       synod-sim-product --promise NAME ...\n"
+	"       synod-sim-product --migrate LIST ...\n"
 	"       synod-sim-product --rules | --excuses\n"
 	"\n"
 	"Runs control state, ledger, placement and tasks of three nodes over "
@@ -33,6 +35,11 @@ static const char help[] =
 	"mixed.\n"
 	"--promise: a directed scenario of --reconcile: lagging, refilled,\n"
 	"  alternating, planned, flags, switched, snapshot.\n"
+	"--migrate: tables are altered and paused under writers. LIST has the\n"
+	"  ingredients that a seed may use, as in all,-crashes: one-way,\n"
+	"  two-way, three, second-sync, events, partial, keys, races,\n"
+	"  segments, letters, crashes, pauses, rejects, add, drop, rename,\n"
+	"  readd, overlap.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"--ceilings PERCENT: scale the ceilings of all excuses.\n"
 	"exit code: 0 passed, 1 violations or an exceeded ceiling, 64 usage\n";
@@ -43,6 +50,7 @@ struct args {
 	bool is_traced, is_until_bad, is_covered, has_api, has_veil;
 	bool reconciles, has_fault;
 	bool has_breaker, speculates;
+	uint32_t ingredients; /* of --migrate */
 	enum fault fault;
 	enum promise promise;
 };
@@ -83,7 +91,9 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_FLAG_COUNTS(COUNT)
 	WORLD_MODE_COUNTS(COUNT)
+	WORLD_MIGRATION_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
+	COUNT(resynchronizations)
 #undef COUNT
 	to->drain_ms_max = most;
 }
@@ -97,10 +107,12 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->is_traced = a->is_traced;
 	w->has_api = a->has_api;
 	w->has_veil = a->has_veil;
-	w->has_breaker = a->has_breaker && !a->reconciles;
+	w->has_breaker = a->has_breaker && !a->reconciles && !a->ingredients;
 	w->speculates = a->speculates;
 	w->scratch = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
-	if (a->reconciles)
+	if (a->ingredients)
+		migration_run(w, a->ingredients);
+	else if (a->reconciles)
 		scenario_run(w, a->promise);
 	else
 		world_run(w);
@@ -141,6 +153,10 @@ static bool report_sum(const struct args *a, const struct sum *sum)
 		WORLD_RECONCILE_COUNTS(COUNT)
 		WORLD_RARE_COUNTS(COUNT)
 	}
+	if (a->ingredients) {
+		WORLD_MIGRATION_COUNTS(COUNT)
+		COUNT(resynchronizations)
+	}
 	if (a->promise == PROMISE_FLAGS) {
 		WORLD_FLAG_COUNTS(COUNT)
 	}
@@ -178,6 +194,12 @@ static bool is_covered(const struct counts *c, const struct args *a)
 	}
 	if (a->speculates) {
 		WORLD_SPECULATION_COUNTS(COVERED)
+	} else if (a->ingredients) {
+		WORLD_MIGRATION_COUNTS(COVERED)
+		COVERED(table_pauses)
+		COVERED(letters)
+		COVERED(conflicts)
+		COVERED(crashes)
 	} else if (a->promise) {
 		WORLD_PROMISE_COUNTS(COVERED)
 	} else if (a->reconciles) {
@@ -266,6 +288,8 @@ static bool parse(int option, struct args *a)
 		return parse_fault(optarg, a);
 	case 'P':
 		return parse_promise(optarg, a);
+	case 'M':
+		return ingredient_parse(optarg, &a->ingredients);
 	case 'a':
 		return a->has_api = true;
 	default:
@@ -290,6 +314,7 @@ int main(int argc, char **argv)
 		{"reconcile", no_argument, NULL, 'R'},
 		{"fault", required_argument, NULL, 'F'},
 		{"promise", required_argument, NULL, 'P'},
+		{"migrate", required_argument, NULL, 'M'},
 		{"rules", no_argument, NULL, 'r'},
 		{"excuses", no_argument, NULL, 'e'},
 		{"ceilings", required_argument, NULL, 'C'},

@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "tests/sim/product/api.h"
 #include "tests/sim/product/breaker.h"
+#include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/scenario.h"
 
 static void look_anew(struct member *m)
@@ -114,7 +115,9 @@ static void compare(struct member *m, uint64_t index)
 		e->is_decided = true;
 		e->is_refused = is_refused;
 		e->outcome = blob_copy(outcome.data, outcome.len);
-		if (!m->w->scenario)
+		if (m->w->migration)
+			migration_decided(m, index);
+		else if (!m->w->scenario)
 			trace_outcome(m, index, outcome);
 		else
 			scenario_decided(m, index);

@@ -95,6 +95,10 @@ static int port_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 			out->is_replay && !x->view.tree->letters->author[0];
 		if (is_batch) {
 			out->source_id = x->view.batch.task_id;
+			out->revision = x->view.batch.revision;
+			out->origins =
+				(struct bytes){x->view.batch.origins.data,
+					       x->view.batch.origins.len};
 			out->time_us = x->view.batch.time_us;
 			out->changes =
 				(struct bytes){x->view.batch.changes.data,
@@ -290,15 +294,15 @@ static struct task_ports *ports_of(struct runner *r)
 		.now_us = port_now,
 		.wall_us = port_wall,
 	};
-	if (world_is_api(r->w, r->spec.id) || r->w->scenario) {
+	if (world_is_api(r->w, r->spec.id) || world_skips_time(r->w)) {
 		p->event = port_event;
 		p->beside = port_beside;
 	}
-	if (r->w->scenario ||
+	if (world_skips_time(r->w) ||
 	    (world_is_api(r->w, task_connection(r->spec.id)) &&
 	     task_kind(r->spec.id) == TASK_APPLY))
 		p->state = port_state;
-	if (r->w->scenario)
+	if (world_skips_time(r->w))
 		ports_equip(r, p);
 	return p;
 }

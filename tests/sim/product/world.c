@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "tests/sim/product/api.h"
 #include "tests/sim/product/breaker.h"
+#include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/scenario.h"
 #include "tests/unit/core/declare.h"
 
@@ -121,26 +122,14 @@ static void declare_tables(struct world *w, struct declare *a,
 
 void world_declare(struct world *w, uint32_t base_revision, uint32_t generation)
 {
-	Synod__Command__Revision r;
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 	struct declare a;
 
-	synod__command__revision__init(&r);
 	declare_init(&a);
 	declare_tables(w, &a, generation);
-	struct blob *packed = declare_pack(&a);
-	r.base_revision = base_revision;
-	r.author = command_text("ann");
-	r.message = command_text("begin");
-	r.time_us = world_wall(w);
-	r.definition = (ProtobufCBinaryData){packed->len, packed->data};
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_REVISION;
-	c.revision = &r;
 	bool was_calm = w->is_calm;
 	w->is_calm |= generation == 0; /* this one gets in */
-	log_command(w, &c);
+	log_revision(w, base_revision, &a.d);
 	w->is_calm = was_calm;
-	blob_unref(packed);
 	declare_free(&a);
 }
 
@@ -219,6 +208,7 @@ void world_free(struct world *w)
 	for (uint32_t id = 1; id <= WORLD_DBS; id++)
 		database_free(&w->dbs[id]);
 	api_free(w->api);
+	migration_free(w->migration);
 	scenario_free(w->scenario);
 	map_free(w->origin.map);
 	log_free(w);
@@ -306,7 +296,8 @@ static void plan(struct world *w)
 
 	if (w->leader == 0 || w->plan_us > w->now_us)
 		return;
-	w->plan_us = w->now_us + (w->scenario ? PLAN_SELDOM_US : PLAN_US);
+	w->plan_us =
+		w->now_us + (world_skips_time(w) ? PLAN_SELDOM_US : PLAN_US);
 	if (w->has_veil && !m->veil.is_on && world_chance(w, 0.03))
 		draw_veil(w);
 	if (ledger_is_behind(&m->control.ledger) || m->veil.is_moving)
@@ -429,7 +420,7 @@ static void run_member(struct member *m)
 		if (!r->is_used || r->due_us > w->now_us ||
 		    r->busy_until_us > w->now_us)
 			continue;
-		if (w->scenario)
+		if (world_skips_time(w))
 			ports_step(r);
 		else
 			runner_step(r);
@@ -456,6 +447,18 @@ static void tick(struct world *w)
 		member_turn(&w->members[id]);
 	}
 	plan(w);
+}
+
+void world_wake_capture(struct world *w, uint32_t connection_id)
+{
+	for (uint64_t id = 1; id <= WORLD_NODES; id++) {
+		for (size_t i = 0; i < WORLD_RUNNERS; i++) {
+			struct runner *r = &w->members[id].runners[i];
+
+			if (r->capture && r->spec.id == connection_id)
+				r->due_us = w->now_us;
+		}
+	}
 }
 
 static int64_t later(int64_t a_us, int64_t b_us)

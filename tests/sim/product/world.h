@@ -92,6 +92,11 @@ struct rules_off {
 	X(flag_switches) X(flag_catch_ups) X(flag_switch_failovers) \
 	X(flag_catch_up_failovers) X(flag_job_writes) X(flag_partial_writes) \
 	X(flag_truncates) X(flag_replays)
+/* Those of the migration worlds. */
+#define WORLD_MIGRATION_COUNTS(X) \
+	X(partial_updates) X(key_changes) X(segments) X(events) \
+	X(table_rejections) X(columns_added) X(columns_dropped) \
+	X(columns_renamed) X(columns_readded)
 /* Too rare for --covered. */
 #define WORLD_RARE_COUNTS(X) X(manual_repairs)
 /* clang-format on */
@@ -106,7 +111,10 @@ struct counts {
 	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_FLAG_COUNTS(COUNT)
 	WORLD_MODE_COUNTS(COUNT)
+	WORLD_MIGRATION_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
+	COUNT(resynchronizations) /* in a migration world, each is a violation
+				   */
 #undef COUNT
 };
 
@@ -148,6 +156,7 @@ struct world;
 struct member;
 struct api;
 struct scenario;
+struct migration;
 /* What breaker.c has seen of one run of an apply task. */
 struct breaker_watch {
 	int64_t ahead_us; /* of its clock, by slow writes */
@@ -253,8 +262,9 @@ struct world {
 	bool speculates;  /* speculation.h */
 	struct breaker_events breakers[SYNC_BANK + 1];
 	struct api *api;
-	struct scenario *scenario; /* reconcile/scenario.h; or NULL */
-	const char *scratch;       /* as task_spec.scratch */
+	struct scenario *scenario;   /* reconcile/scenario.h; or NULL */
+	struct migration *migration; /* migration/migration.h; or NULL */
+	const char *scratch;         /* as task_spec.scratch */
 	struct origin origin;
 	/* Each proposal that fails makes a capture begin anew: where few do, it
 	 * gets much further. */
@@ -282,6 +292,16 @@ void world_run(struct world *w);
 void world_init(struct world *w);
 /* Time jumps to the next event, at most to until_us. */
 void world_advance(struct world *w, int64_t until_us);
+static inline bool world_skips_time(const struct world *w)
+{
+	return w->scenario || w->migration;
+}
+/* The leader, or any node while there is none. */
+static inline const struct member *world_leader(const struct world *w)
+{
+	return &w->members[w->leader ? w->leader : 1];
+}
+void world_wake_capture(struct world *w, uint32_t connection_id);
 void world_hurt_node(struct world *w);
 void world_free(struct world *w);
 __attribute__((format(printf, 2, 3))) void world_bad(struct world *w,
@@ -357,6 +377,11 @@ int log_bring(struct runner *r, const struct cargo_item *item);
 /* By nobody in particular: an operator, a leader. */
 void log_command(struct world *w, const Synod__Command__Command *c);
 void log_body(struct world *w, const ProtobufCMessage *body);
+void log_revision(struct world *w, uint32_t base_revision,
+		  const Synod__Definition__Definition *d);
+/* For delivery_begin: what a decided entry sends to this connection. */
+struct delivery_source log_deliveries(const struct entry *e,
+				      uint32_t connection_id);
 /* Drops all proposals. Returns the index at which a new cluster starts. */
 uint64_t log_abandon(struct world *w);
 void log_turn(struct world *w);

@@ -74,10 +74,8 @@ void declaration_propose(struct world *w)
 {
 	static const char *const names[] = {"", "one", "two", "three"};
 	const struct scenario *s = w->scenario;
-	Synod__Command__Revision body;
 	struct declare a;
 
-	synod__command__revision__init(&body);
 	name_cluster(w);
 	declare_init(&a);
 	for (uint32_t id = 1; id <= s->n_servers; id++) {
@@ -89,13 +87,6 @@ void declaration_propose(struct world *w)
 	}
 	for (uint32_t id = s->first_table; id <= s->last_table; id += 2)
 		declare_family(w, &a, id);
-	struct blob *packed = declare_pack(&a);
-
-	body.author = command_text("ann");
-	body.message = command_text("begin");
-	body.time_us = world_wall(w);
-	body.definition = (ProtobufCBinaryData){packed->len, packed->data};
-	log_body(w, &body.base);
-	blob_unref(packed);
+	log_revision(w, 0, &a.d);
 	declare_free(&a);
 }

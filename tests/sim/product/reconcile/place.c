@@ -1,6 +1,7 @@
-/* The position of a capture of a simulated server. */
+#include "tests/sim/product/reconcile/place.h"
+
 #include "base/check.h"
-#include "tests/sim/product/reconcile/session.h"
+#include "tests/sim/product/reconcile/server.h"
 
 void place_read(struct place *p, struct bytes position)
 {

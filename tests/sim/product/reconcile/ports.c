@@ -6,6 +6,7 @@
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "node/task/peers.h"
 #include "node/task/waiting.h"
+#include "tests/sim/product/migration/client.h"
 #include "tests/sim/product/reconcile/session.h"
 #include "tests/sim/product/speculation.h"
 
@@ -125,13 +126,13 @@ static const struct connector *port_connector(void *ctx, const char *type)
 {
 	const struct runner *r = ctx;
 
-	return session_connector(r->w, type);
+	return r->w->migration ? connector_in(client_connector_at, type)
+			       : session_connector(r->w, type);
 }
 
 void ports_equip(struct runner *r, struct task_ports *p)
 {
-	r->spec.connector =
-		session_connector(r->w, r->spec.target.connection->type);
+	r->spec.connector = port_connector(r, r->spec.target.connection->type);
 	r->spec.is_inline = true;
 	r->spec.rules_off = r->w->off.reconcile;
 	r->spec.scratch = r->w->scratch;

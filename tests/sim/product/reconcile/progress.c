@@ -4,11 +4,6 @@
 #include "cluster/core/ledger/repair/repair.h"
 #include "tests/sim/product/reconcile/session.h"
 
-static const struct member *leader_of(const struct world *w)
-{
-	return &w->members[w->leader ? w->leader : 1];
-}
-
 bool progress_is_loaded(struct world *w)
 {
 	const struct scenario *s = w->scenario;
@@ -17,7 +12,8 @@ bool progress_is_loaded(struct world *w)
 		for (uint32_t t = s->first_table; t <= s->last_table; t++)
 			if (scenario_is_source(t, id) &&
 			    !place_has_loaded(
-				    ledger_position(&leader_of(w)->kv, id), t))
+				    ledger_position(&world_leader(w)->kv, id),
+				    t))
 				return false;
 	return true;
 }
@@ -37,7 +33,7 @@ static const char *pending_capture(const struct world *w, uint32_t id)
 	struct place p = {0};
 	const char *what = NULL;
 
-	place_read(&p, ledger_position(&leader_of(w)->kv, id));
+	place_read(&p, ledger_position(&world_leader(w)->kv, id));
 	if (!place_is_readable(&p, s) || p.seq < s->n)
 		what = "a stream is not read to its end";
 	for (size_t i = 0; i < p.tables.n; i++)
@@ -68,7 +64,7 @@ static const char *pending_verification(const struct world *w)
 	struct verification_table v;
 
 	for (uint32_t id = s->first_table; id <= s->last_table; id++) {
-		verification_table_read(&leader_of(w)->kv, id, &v);
+		verification_table_read(&world_leader(w)->kv, id, &v);
 		if (verification_status_of(&v) != VERIFICATION_EQUAL ||
 		    v.result.begun_us < changed_us)
 			return "a table is not verified as equal";
@@ -78,7 +74,7 @@ static const char *pending_verification(const struct world *w)
 
 const char *progress_pending(struct world *w)
 {
-	const struct member *m = leader_of(w);
+	const struct member *m = world_leader(w);
 	const struct tasks *tasks = &m->control.tasks;
 	struct ledger_figures figures;
 	const char *what = NULL;
@@ -155,7 +151,7 @@ static void resolve_conflict(struct world *w, const struct ledger_conflict *c)
 
 static void confirm_repair(struct world *w, uint32_t table_id)
 {
-	const struct member *m = leader_of(w);
+	const struct member *m = world_leader(w);
 	const struct repair_table state =
 		repair_journal_table(&m->kv, table_id);
 	Synod__Command__Repair body;
@@ -178,7 +174,7 @@ static void confirm_repair(struct world *w, uint32_t table_id)
 
 void progress_resolve(struct world *w)
 {
-	const struct kv *kv = &leader_of(w)->kv;
+	const struct kv *kv = &world_leader(w)->kv;
 	struct ledger_figures figures;
 	struct ledger_conflict c;
 

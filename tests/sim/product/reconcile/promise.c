@@ -182,7 +182,7 @@ static void run_alternating(struct world *w)
 			stall_task(w, task_id, lag_us);
 			stall_us = w->now_us + lag_us + 2 * BUSY_POLL_US;
 		}
-		scenario_wake_capture(w, 1);
+		world_wake_capture(w, 1);
 		scenario_pass_time(w, BUSY_POLL_US);
 	}
 	w->counts.promises++;

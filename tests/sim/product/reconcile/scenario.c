@@ -34,18 +34,6 @@ int64_t scenario_stamp(struct world *w)
 	return s->last_stamp_us;
 }
 
-void scenario_wake_capture(struct world *w, uint32_t server_id)
-{
-	for (uint64_t id = 1; id <= WORLD_NODES; id++) {
-		for (size_t i = 0; i < WORLD_RUNNERS; i++) {
-			struct runner *r = &w->members[id].runners[i];
-
-			if (r->capture && r->spec.id == server_id)
-				r->due_us = w->now_us;
-		}
-	}
-}
-
 void scenario_decided(struct member *m, uint64_t index)
 {
 	if (m->w->is_traced)

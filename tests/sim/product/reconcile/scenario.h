@@ -66,7 +66,6 @@ void scenario_run_fault(struct world *w);
 void scenario_free(struct scenario *s); /* NULL is allowed */
 /* A commit time that no other transaction has. */
 int64_t scenario_stamp(struct world *w);
-void scenario_wake_capture(struct world *w, uint32_t server_id);
 /* This node is the first that has decided the entry. */
 void scenario_decided(struct member *m, uint64_t index);
 static inline bool scenario_is_two_way(uint32_t table_id)

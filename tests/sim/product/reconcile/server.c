@@ -61,7 +61,7 @@ void server_commit(struct server *s, struct transaction *t)
 	s->stream[s->n++] = t;
 	s->w->counts.commits++;
 	alarm_follow(s->w);
-	scenario_wake_capture(s->w, s->id);
+	world_wake_capture(s->w, s->id);
 }
 
 static void log_write(const struct server *s, struct transaction *t,

@@ -39,19 +39,12 @@ static void trace_batch(struct world *w, uint64_t index,
 
 static void trace_deliveries(struct member *m, uint64_t index, uint32_t id)
 {
-	const struct entry *e = &m->w->log[index];
-	const Synod__Command__Batch *b = &e->view.batch;
-	struct delivery_source source = {.connection_id = id,
-					 .outcome = blob_bytes(e->outcome)};
+	const struct delivery_source source =
+		log_deliveries(&m->w->log[index], id);
 	struct delivery_reader r;
 	struct delivery d;
 	char head[64];
 
-	if (e->view.kind == COMMAND_BATCH) {
-		source.source_id = b->task_id;
-		source.changes =
-			(struct bytes){b->changes.data, b->changes.len};
-	}
 	snprintf(head, sizeof head, "entry %" PRIu64 ":   to %u", index, id);
 	if (delivery_begin(&r, m->control.catalog, &source) == 0)
 		while (delivery_next(&r, &d) > 0)

@@ -1,0 +1,130 @@
+#include "tests/sim/product/migration/client.h"
+
+#include <stdio.h>
+#include <string.h>
+
+int client_open(struct client *c, const struct connector_target *t,
+		struct err *e)
+{
+	c->runner = t->secrets->ctx;
+	c->site = &c->runner->w->migration->sites[t->connection->id];
+	c->boot = c->site->boot;
+	return client_check(c, e);
+}
+
+int client_check(const struct client *c, struct err *e)
+{
+	struct world *w = c->site->w;
+
+	if (c->site->down_until_us > w->now_us || c->boot != c->site->boot)
+		return err_set(e, ERR_NETWORK, "the server is down");
+	if (!w->is_calm && world_chance(w, 0.004))
+		return err_set(e, ERR_NETWORK, "the connection broke");
+	return 0;
+}
+
+int client_check_columns(const struct client *c,
+			 const struct connector_table *t, struct err *e)
+{
+	const struct site_layout *layout =
+		c->site->tables[site_table_of(t->table->id)].layout;
+
+	for (size_t i = 0; i < t->table->n_fields; i++)
+		if (!t->table->fields[i]->is_retired &&
+		    site_find_column(layout, t->side->columns[i]) ==
+			    SITE_COLUMNS)
+			return connector_column_gone(t->side->table,
+						     t->side->columns[i], e);
+	return 0;
+}
+
+/* -- plans ----------------------------------------------------------------- */
+static int test_connection(const struct connector_target *t, char *text,
+			   size_t cap, struct err *e)
+{
+	snprintf(text, cap, "simulated");
+	return client_open(&(struct client){0}, t, e);
+}
+
+static int describe_table(const struct connector_target *t, const char *name,
+			  struct arena *arena, struct connector_schema *out,
+			  struct err *e)
+{
+	const uint32_t table = strcmp(name, site_table_name(0)) != 0;
+	struct client c;
+	const int rc = client_open(&c, t, e);
+
+	if (rc)
+		return rc;
+	const struct site_layout *layout = c.site->tables[table].layout;
+
+	*out = site_shape(c.site->w, table + 1, layout, layout)->schema;
+	out->tells_before = true;
+	return 0;
+}
+
+static int describe_all(const struct connector_target *t,
+			struct connector_look *looks, size_t n,
+			struct arena *arena, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < n && rc == 0; i++)
+		rc = describe_table(t, looks[i].name, arena, &looks[i].schema,
+				    e);
+	return rc;
+}
+
+static const char *refuse_type(const struct connector_column *column,
+			       enum value_type type, const char *native)
+{
+	return type == VALUE_INT64 ? NULL : "it holds only integers";
+}
+
+static int check_tables(const struct connector_target *t,
+			const struct connector_table *tables, size_t n,
+			struct connector_findings *out, struct err *e)
+{
+	return client_open(&(struct client){0}, t, e);
+}
+
+static void equip_target(struct connector *k)
+{
+	static const struct connector_option options[] = {
+		{.name = "host", .doc = "The site.", .is_address = true}, {0}};
+
+	k->options = options;
+	k->test = test_connection;
+	k->describe = describe_table;
+	k->describe_all = describe_all;
+	k->refuses = refuse_type;
+	k->check = check_tables;
+	client_equip_apply(&k->apply);
+}
+
+const struct connector *client_connector_at(size_t i)
+{
+	static struct connector sql = {.type = CLIENT_SQL,
+				       .traits = {.has_transactions = true,
+						  .stores_checkpoint = true,
+						  .tells_inserts = true,
+						  .tells_cascades = true}};
+	static struct connector broker = {.type = CLIENT_BROKER,
+					  .traits = {.has_transactions = true,
+						     .stores_checkpoint = true,
+						     .takes_what_comes = true,
+						     .wants_history = true,
+						     .wants_events = true,
+						     .wants_versions = true,
+						     .keeps_no_rows = true}};
+
+	if (!sql.apply.open) {
+		client_equip_capture(&sql.capture);
+		equip_target(&sql);
+		client_equip_read(&sql.read);
+		equip_target(&broker);
+	}
+	if (i == 0)
+		return &sql;
+	return i == 1 ? &broker : NULL;
+}

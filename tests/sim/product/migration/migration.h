@@ -1,0 +1,111 @@
+/* The migration worlds (--migrate): the nodes and the log of world.h over the
+ * databases of site.h. Tables are altered, paused and rejected under writers,
+ * but no replication position is lost, so no check has an excuse. See
+ * docs/internals/testing.md. One thread. */
+#ifndef TESTS_SIM_PRODUCT_MIGRATION_MIGRATION_H
+#define TESTS_SIM_PRODUCT_MIGRATION_MIGRATION_H
+
+#include "tests/sim/product/migration/ingredient.h"
+#include "tests/sim/product/migration/site.h"
+
+enum {
+	MIGRATION_BROKER = WORLD_DBS + 1, /* the event target's connection */
+	MIGRATION_STEPS = 4,              /* the most ALTERs of one table */
+};
+
+/* Who may write a row depends on its key, so that the result is known. */
+enum row_class {
+	/* Any change, but only by a site that has the row's last version. */
+	ROW_SERIAL,
+	/* Concurrent updates. It is inserted once, and deleted only if deletes
+	 * win. */
+	ROW_SHARED,
+	/* Any change by any site. Only the sites' agreement is checked. */
+	ROW_CONTESTED,
+	ROW__N
+};
+
+/* The writers' record: a table to which all writes are applied as they are
+ * committed, and which has every column from the start. */
+struct expected_table {
+	struct site_layout layout; /* only its defaults */
+	struct site_row rows[SITE_KEYS + 1];
+	uint32_t last_site[SITE_KEYS + 1]; /* 0: the key was never used */
+};
+
+struct migration_step {
+	enum ingredient kind;
+	uint32_t column;
+	struct site_column to; /* as for site_alter */
+	bool is_done[WORLD_DBS + 1];
+};
+
+/* How far the event target has got in the source's writes to one table. */
+struct event_cursor {
+	size_t transaction, write;
+	bool is_second_half; /* of a key change */
+};
+
+struct migration {
+	uint32_t ingredients; /* those that the seed has drawn */
+	uint32_t n_sites, n_syncs;
+	bool is_two_way, deletes_win;
+	bool is_loaded;
+	struct define_text *text;
+	struct runner planner; /* stands in for a task when a plan connects */
+	struct site sites[MIGRATION_BROKER + 1];
+	struct expected_table expected[SITE_TABLES];
+	struct migration_step steps[SITE_TABLES][MIGRATION_STEPS];
+	size_t n_steps[SITE_TABLES];
+	struct event_cursor cursors[SITE_TABLES];
+	uint32_t last_value;
+	int64_t changed_us; /* the last commit on any site */
+	/* Before this time, the node requests no further revision. */
+	int64_t revise_us[WORLD_NODES + 1];
+};
+
+/* Each seed uses some of the allowed ingredients. */
+void migration_run(struct world *w, uint32_t allowed);
+void migration_free(struct migration *m); /* NULL is allowed */
+/* This node is the first that has decided the entry. */
+void migration_decided(struct member *node, uint64_t index);
+static inline bool migration_has(const struct migration *m, enum ingredient i)
+{
+	return m->ingredients >> i & 1;
+}
+static inline enum row_class migration_row_class(const struct migration *m,
+						 uint32_t key)
+{
+	const enum row_class kind = (enum row_class)(key % ROW__N);
+
+	if (kind == ROW_CONTESTED && !migration_has(m, WITH_RACES))
+		return ROW_SERIAL;
+	return m->is_two_way ? kind : ROW_SERIAL;
+}
+
+/* -- schema.c: the applications' migrations -------------------------------- */
+/* Creates the tables on all sites, and plans their migrations. */
+void schema_plan(struct world *w);
+/* Some site runs a step that it may run now. False: all are done. */
+bool schema_advance(struct world *w);
+
+/* -- revisions.c ----------------------------------------------------------- */
+void revisions_declare(struct world *w);
+
+/* -- writers.c ------------------------------------------------------------- */
+void writers_fill(struct world *w);
+/* One transaction on one site. */
+void writers_write(struct world *w);
+
+/* -- verdict.c ------------------------------------------------------------- */
+/* How a site differs from the writers' record; NULL: none does. */
+const char *verdict_difference(struct world *w);
+/* What the product has still to do; NULL: nothing. */
+const char *verdict_pending(struct world *w);
+/* The event target has committed this row. */
+void verdict_event(struct world *w, const struct apply_row *row);
+
+/* -- entries.c ------------------------------------------------------------- */
+void entries_trace(struct member *node, uint64_t index);
+
+#endif

@@ -1,0 +1,104 @@
+/* The definition of a migration world. The real compiler makes the first
+ * revision and all later ones; only the daemon's scheduling is a model. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "node/define/evolve.h"
+#include "proto/level.h"
+#include "tests/sim/product/migration/client.h"
+
+static const char *const names[] = {"", "one", "two", "three", "broker"};
+
+static bool is_connected(const struct migration *m, uint32_t id)
+{
+	return id == MIGRATION_BROKER ? migration_has(m, WITH_EVENTS)
+				      : id <= m->n_sites;
+}
+
+/* A sync of the first site with the connections from `first` to `last`.
+ * Verification is off, so that it cannot repair what replication gets wrong. */
+static void print_sync(const struct migration *m, uint32_t first, uint32_t last,
+		       FILE *out)
+{
+	fprintf(out, "  sync%u:\n    %s%s", first,
+		m->is_two_way ? "between: [one, " : "from: one\n    to: [",
+		names[first]);
+	for (uint32_t id = first + 1; id <= last; id++)
+		if (is_connected(m, id))
+			fprintf(out, ", %s", names[id]);
+	fprintf(out, "]\n    tables: [%s, %s]\n    reconcile: off\n",
+		site_table_name(0), site_table_name(1));
+	if (!m->is_two_way)
+		return;
+	fputs("    conflicts:\n"
+	      "      fields: {counter: {merge: add-deltas}}\n",
+	      out);
+	if (m->deletes_win)
+		fputs("      delete_vs_update: delete-wins\n", out);
+}
+
+static struct define_text *read_definition(const struct migration *m,
+					   struct config_problems *problems)
+{
+	uint32_t last = 0;
+	char *text;
+	size_t len;
+	FILE *out = open_memstream(&text, &len);
+
+	CHECK(out);
+	fputs("synod: 1\nconnections:\n", out);
+	for (uint32_t id = 1; id <= MIGRATION_BROKER; id++) {
+		fprintf(out, "  %s: {host: site%u, type: %s}\n", names[id], id,
+			id == MIGRATION_BROKER ? CLIENT_BROKER : CLIENT_SQL);
+		last = is_connected(m, id) ? id : last;
+	}
+	fputs("syncs:\n", out);
+	print_sync(m, 2, last - (m->n_syncs - 1), out);
+	if (m->n_syncs == 2)
+		print_sync(m, last, last, out);
+	fclose(out);
+	struct define_text *d = define_read(bytes_of_text(text), "sim.yaml",
+					    client_connector_at, problems);
+
+	free(text);
+	return d;
+}
+
+static struct define_env make_env(struct world *w,
+				  const struct catalog *catalog)
+{
+	struct runner *planner = &w->migration->planner;
+
+	planner->w = w;
+	planner->secrets.ctx = planner;
+	return (struct define_env){
+		.connector = client_connector_at,
+		.secrets = &planner->secrets,
+		.cluster = "00000000000000000000000000000001",
+		.current = catalog ? catalog_definition(catalog) : NULL,
+		.level = LEVEL_NOW};
+}
+
+void revisions_declare(struct world *w)
+{
+	struct migration *m = w->migration;
+	const struct define_env env = make_env(w, NULL);
+	struct config_problems problems;
+	struct define_plan plan = {0};
+	struct err e = {0};
+
+	config_problems_init(&problems);
+	m->text = read_definition(m, &problems);
+	if (!m->text || define_plan(m->text, &env, &plan, &problems, &e) ||
+	    problems.n || plan.n_failed)
+		world_bad(w, "the plan fails: %s",
+			  problems.n ? problems.items[0].text : e.text);
+	else
+		log_revision(w, 0, plan.definition);
+	for (size_t i = 0; i < plan.n_changes; i++)
+		world_trace(w, "plan: %c %s %s", plan.changes[i].mark,
+			    plan.changes[i].what, plan.changes[i].text);
+	define_plan_clear(&plan);
+	config_problems_clear(&problems);
+}

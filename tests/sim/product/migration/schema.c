@@ -1,0 +1,128 @@
+/* Each table has one list of ALTERs, which every site runs at its own pace. */
+#include <stdio.h>
+
+#include "tests/sim/product/migration/migration.h"
+
+enum { FIRST_COLUMNS = 6, PRESET_BASE = 9000 };
+
+static const struct site_layout first_layout = {.columns = {{1, "id", 0},
+							    {2, "version", 0},
+							    {3, "counter", 0},
+							    {4, "a", 0},
+							    {5, "b", 0},
+							    {6, "c", 0}}};
+
+/* A table as the steps that are planned so far leave it. */
+struct planning {
+	struct world *w;
+	uint32_t table, n_columns;
+	struct site_layout layout;
+};
+
+static void add_step(struct planning *p, enum ingredient kind, uint32_t column,
+		     struct site_column to)
+{
+	struct migration *m = p->w->migration;
+
+	if (m->n_steps[p->table] == MIGRATION_STEPS)
+		return;
+	m->steps[p->table][m->n_steps[p->table]++] = (struct migration_step){
+		.kind = kind, .column = column, .to = to};
+	p->layout.columns[column] = to;
+}
+
+static void plan_addition(struct planning *p, enum ingredient kind,
+			  struct site_column to)
+{
+	const uint32_t column = p->n_columns++;
+
+	to.preset = world_chance(p->w, 0.5) ? PRESET_BASE + column : 0;
+	p->w->migration->expected[p->table].layout.columns[column] = to;
+	add_step(p, kind, column, to);
+}
+
+static void plan_step(struct planning *p, unsigned number)
+{
+	struct world *w = p->w;
+	const enum ingredient kind =
+		(enum ingredient)rng_range(&w->rng, WITH_ADD, WITH_READD);
+	const uint32_t column = (uint32_t)rng_range(
+		&w->rng,
+		kind == WITH_RENAME ? COLUMN_COUNTER : COLUMN_FIRST_PLAIN,
+		p->n_columns - 1);
+	struct site_column to = p->layout.columns[column];
+
+	if (!migration_has(w->migration, kind) || !to.name[0])
+		return;
+	if (kind == WITH_DROP || kind == WITH_READD)
+		add_step(p, WITH_DROP, column, (struct site_column){0});
+	else
+		snprintf(to.name, sizeof to.name, "n%u", number);
+	if (kind == WITH_RENAME)
+		add_step(p, kind, column, to);
+	else if (kind != WITH_DROP)
+		plan_addition(p, kind, to);
+}
+
+void schema_plan(struct world *w)
+{
+	for (uint32_t t = 0; t < SITE_TABLES; t++) {
+		struct planning p = {w, t, FIRST_COLUMNS, first_layout};
+
+		for (uint32_t id = 1; id <= MIGRATION_BROKER; id++)
+			w->migration->sites[id].tables[t].layout =
+				&first_layout;
+		for (unsigned i = 0; i < MIGRATION_STEPS; i++)
+			plan_step(&p, i);
+	}
+}
+
+/* With WITH_OVERLAP, a site need not wait for the others, and may run steps
+ * that concern different columns in any order. */
+static bool may_run(const struct migration *m, uint32_t site_id, uint32_t table,
+		    size_t n)
+{
+	const struct migration_step *steps = m->steps[table];
+	const bool overlaps = migration_has(m, WITH_OVERLAP);
+
+	if (n >= m->n_steps[table] || steps[n].is_done[site_id])
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		if (!steps[i].is_done[site_id] &&
+		    (steps[i].column == steps[n].column ||
+		     steps[n].kind == WITH_READD))
+			return false;
+		for (uint32_t id = 1; id <= m->n_sites && !overlaps; id++)
+			if (!steps[i].is_done[id])
+				return false;
+	}
+	return true;
+}
+
+bool schema_advance(struct world *w)
+{
+	struct migration *m = w->migration;
+	struct choice {
+		uint32_t site_id, table, step;
+	} choices[WORLD_DBS * SITE_TABLES * MIGRATION_STEPS];
+	size_t n = 0;
+
+	for (uint32_t id = 1; id <= m->n_sites; id++)
+		for (uint32_t t = 0; t < SITE_TABLES; t++)
+			for (uint32_t i = 0; i < MIGRATION_STEPS; i++)
+				if (may_run(m, id, t, i))
+					choices[n++] =
+						(struct choice){id, t, i};
+	if (n == 0)
+		return false;
+	const struct choice c = choices[rng_below(&w->rng, n)];
+	struct migration_step *step = &m->steps[c.table][c.step];
+
+	step->is_done[c.site_id] = true;
+	site_alter(&m->sites[c.site_id], c.table, step->column, step->to);
+	w->counts.columns_added += step->kind == WITH_ADD;
+	w->counts.columns_dropped += step->kind == WITH_DROP;
+	w->counts.columns_renamed += step->kind == WITH_RENAME;
+	w->counts.columns_readded += step->kind == WITH_READD;
+	return true;
+}

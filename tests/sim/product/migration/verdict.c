@@ -1,0 +1,210 @@
+/* Compares the sites and the events with what the writers did. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "tests/sim/product/migration/migration.h"
+#include "tests/sim/product/reconcile/place.h"
+
+/* Valid until the next call with this buffer. */
+__attribute__((format(printf, 2, 3))) static const char *
+describe(char buf[WORLD_WHY], const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(buf, WORLD_WHY, fmt, ap);
+	va_end(ap);
+	return buf;
+}
+
+/* -- events ---------------------------------------------------------------- */
+/* NULL: the event target has all writes to the table. */
+static const struct site_write *next_write(struct migration *m, uint32_t table)
+{
+	const struct site *source = &m->sites[1];
+	struct event_cursor *at = &m->cursors[table];
+
+	for (; at->transaction < source->n; at->transaction++, at->write = 0) {
+		const struct site_transaction *t =
+			&source->stream[at->transaction];
+
+		for (; at->write < t->n; at->write++)
+			if (t->writes[at->write].table == table)
+				return &t->writes[at->write];
+	}
+	return NULL;
+}
+
+static const char *compare_columns(const struct apply_row *row,
+				   const struct site_write *write)
+{
+	const struct connector_table *t = apply_row_version(row);
+	bool is_seen[SITE_COLUMNS] = {false};
+
+	for (size_t i = 0; i < t->table->n_fields; i++) {
+		if (t->table->fields[i]->is_retired)
+			continue;
+		const uint32_t c =
+			site_find_column(write->layout, t->side->columns[i]);
+
+		if (c == SITE_COLUMNS || is_seen[c])
+			return "has a column that the table did not have";
+		is_seen[c] = true;
+		if (!site_key(&write->after) || row->change.op == CHANGE_DELETE)
+			continue;
+		if (i < row->change.n_values && value_is_told(&row->values[i])
+			    ? site_cell(&row->values[i]) !=
+				      write->after.cells[c]
+			    : !write->is_partial ||
+				      write->before.cells[c] !=
+					      write->after.cells[c])
+			return "has a wrong or missing value";
+	}
+	for (uint32_t c = 0; c < SITE_COLUMNS; c++)
+		if (write->layout->columns[c].id && !is_seen[c])
+			return "lacks a column that the table had";
+	return NULL;
+}
+
+/* A key change is a delete and an insert. */
+static const char *compare_event(struct migration *m, uint32_t table,
+				 const struct apply_row *row)
+{
+	const struct site_write *write = next_write(m, table);
+	struct event_cursor *at = &m->cursors[table];
+	const struct change *c = &row->change;
+
+	if (!write || c->op == CHANGE_READ || c->op == CHANGE_ABSENT)
+		return "was not written by an application";
+	const uint32_t from = site_key(&write->before);
+	const uint32_t to = site_key(&write->after);
+	const bool is_delete = from && from != to && !at->is_second_half;
+
+	at->is_second_half = is_delete && to;
+	at->write += !at->is_second_half;
+	if (is_delete != (c->op == CHANGE_DELETE) ||
+	    site_decode_key(c->key) != (is_delete ? from : to))
+		return "is not the next change of its table";
+	if (!is_delete && c->is_insert != (from != to))
+		return "confuses an insert with an update";
+	return compare_columns(row, write);
+}
+
+void verdict_event(struct world *w, const struct apply_row *row)
+{
+	const uint32_t table = site_table_of(row->change.table_id);
+	const uint32_t key = site_decode_key(row->change.key);
+
+	world_trace(w, "event %s row %u/%u of entry %llu",
+		    change_op_name(row->change.op), table, key,
+		    (unsigned long long)row->index);
+	if (!w->migration->is_loaded)
+		return;
+	const char *flaw = compare_event(w->migration, table, row);
+
+	w->counts.events++;
+	if (flaw)
+		world_bad(w, "wrong event: row %u/%u %s", table, key, flaw);
+}
+
+/* -- rows ------------------------------------------------------------------ */
+/* For a contested row, the first site that has the column stands in for the
+ * record. */
+static uint32_t expected_cell(const struct migration *m, uint32_t table,
+			      uint32_t key, uint32_t column)
+{
+	const struct site *s = &m->sites[1];
+
+	if (migration_row_class(m, key) != ROW_CONTESTED)
+		return m->expected[table].rows[key].cells[column];
+	while (!s->tables[table].layout->columns[column].id)
+		s++;
+	return s->tables[table].rows[key].cells[column];
+}
+
+static const char *name_difference(uint32_t column, uint32_t expected)
+{
+	if (column == COLUMN_KEY)
+		return expected ? "lost row" : "revived row";
+	return column == COLUMN_COUNTER ? "wrong counter" : "wrong value";
+}
+
+static const char *compare_row(const struct site *s, uint32_t table,
+			       uint32_t key)
+{
+	static char text[WORLD_WHY];
+	const struct migration *m = s->w->migration;
+	const struct site_table *t = &s->tables[table];
+
+	for (uint32_t c = 0; c < SITE_COLUMNS; c++) {
+		if (!t->layout->columns[c].id)
+			continue;
+		const uint32_t expected = expected_cell(m, table, key, c);
+
+		if (t->rows[key].cells[c] != expected)
+			return describe(
+				text,
+				"%s: row %u/%u has %s=%u on site %u, not %u",
+				migration_row_class(m, key) == ROW_CONTESTED
+					? "sites differ"
+					: name_difference(c, expected),
+				table, key, t->layout->columns[c].name,
+				t->rows[key].cells[c], s->id, expected);
+	}
+	return NULL;
+}
+
+const char *verdict_difference(struct world *w)
+{
+	struct migration *m = w->migration;
+	const char *what = NULL;
+
+	for (uint32_t t = 0; t < SITE_TABLES && !what; t++) {
+		if (migration_has(m, WITH_EVENTS) && next_write(m, t))
+			return "lost event: a change was never published";
+		for (uint32_t id = 1; id <= m->n_sites; id++)
+			for (uint32_t key = 1; key <= SITE_KEYS && !what; key++)
+				what = compare_row(&m->sites[id], t, key);
+	}
+	return what;
+}
+
+/* -- progress -------------------------------------------------------------- */
+static const char *pending_task(struct world *w, const struct task *t)
+{
+	static char text[WORLD_WHY];
+	struct place p = {0};
+
+	if (t->state != SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING || t->code)
+		return describe(text, "task %u reports: %s", t->id, t->text);
+	if (task_kind(t->id) != TASK_CAPTURE)
+		return NULL;
+	place_read(&p, ledger_position(&world_leader(w)->kv, t->id));
+	const bool is_done = p.seq == w->migration->sites[t->id].n &&
+			     p.tables.n && position_is_settled(&p.tables);
+
+	position_free(&p.tables);
+	return is_done ? NULL : describe(text, "capture %u lags", t->id);
+}
+
+const char *verdict_pending(struct world *w)
+{
+	const struct member *leader = world_leader(w);
+	const struct tasks *tasks = &leader->control.tasks;
+	struct ledger_figures figures;
+
+	for (size_t i = 0; i < tasks->n; i++) {
+		const char *what = pending_task(w, &tasks->list[i]);
+
+		if (what)
+			return what;
+	}
+	ledger_figures(&leader->kv, &figures);
+	if (figures.n_letters)
+		return "a dead letter is left";
+	if (figures.n_conflicts_open)
+		return "a conflict stays open";
+	if (figures.n_rows)
+		return "a row stays in flight";
+	return tasks->n ? NULL : "there are no tasks";
+}
