@@ -269,6 +269,15 @@ port_state(void *ctx, void (*read)(const struct kv *kv, void *arg), void *arg)
 	return r->m->applied;
 }
 
+static void port_tasks(void *ctx,
+		       void (*read)(const struct tasks *tasks, void *arg),
+		       void *arg)
+{
+	const struct runner *r = ctx;
+
+	read(&r->m->control.tasks, arg);
+}
+
 static struct task_ports *ports_of(struct runner *r)
 {
 	struct task_ports *p = arena_alloc(&r->w->arena, sizeof *p);
@@ -286,6 +295,7 @@ static struct task_ports *ports_of(struct runner *r)
 		.replay = port_replay,
 		.overtaken = port_overtaken,
 		.breaker = breakers_port,
+		.tasks = port_tasks,
 		.is_paused = port_is_paused,
 		.is_blind = port_is_blind,
 		.may_load = port_may_load,

@@ -152,6 +152,8 @@ static void pass_time(struct world *w, int64_t for_us)
 
 	while (!w->is_bad && w->now_us < end_us)
 		world_advance(w, end_us);
+	if (w->migration->is_loaded)
+		revisions_follow(w);
 }
 
 static void run_writers(struct world *w)

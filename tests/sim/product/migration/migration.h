@@ -60,8 +60,9 @@ struct migration {
 	struct event_cursor cursors[SITE_TABLES];
 	uint32_t last_value;
 	int64_t changed_us; /* the last commit on any site */
-	/* Before this time, the node requests no further revision. */
-	int64_t revise_us[WORLD_NODES + 1];
+	/* The next attempt at a revision: for each capture, and for replicas.
+	 */
+	int64_t reshape_us[WORLD_DBS + 1], follow_us;
 };
 
 /* Each seed uses some of the allowed ingredients. */
@@ -91,6 +92,11 @@ bool schema_advance(struct world *w);
 
 /* -- revisions.c ----------------------------------------------------------- */
 void revisions_declare(struct world *w);
+/* As task_ports.reshape. */
+int revisions_reshape(void *ctx, const struct capture_shape *shape,
+		      struct err *e);
+/* Now and then, the leader reads the catalogs of the replicas. */
+void revisions_follow(struct world *w);
 
 /* -- writers.c ------------------------------------------------------------- */
 void writers_fill(struct world *w);

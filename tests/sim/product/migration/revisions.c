@@ -102,3 +102,67 @@ void revisions_declare(struct world *w)
 	define_plan_clear(&plan);
 	config_problems_clear(&problems);
 }
+
+/* -- following the sites --------------------------------------------------- */
+static int evolve_table(const struct member *node, struct evolve_ask ask,
+			struct err *e)
+{
+	struct world *w = node->w;
+	const struct define_env env = make_env(w, node->control.catalog);
+	struct evolution out;
+
+	ask.revision = catalog_revision(node->control.catalog);
+	const int rc = define_evolve(w->migration->text, &env, &ask, &out, e);
+
+	if (rc == 0 && out.needs_hold)
+		world_bad(w, "stall: an operator has to decide: %s",
+			  out.message);
+	if (rc == 0 && out.definition) {
+		world_trace(w, "node %llu revises %s",
+			    (unsigned long long)node->id, out.message);
+		log_revision(w, ask.revision, out.definition);
+		w->counts.revisions++;
+	}
+	evolution_clear(&out);
+	return rc;
+}
+
+int revisions_reshape(void *ctx, const struct capture_shape *shape,
+		      struct err *e)
+{
+	const struct runner *r = ctx;
+	struct world *w = r->w;
+	int64_t *due_us = &w->migration->reshape_us[r->spec.id];
+
+	if (w->now_us < *due_us || r->revision_at != r->m->revision_at ||
+	    r->m->cut_until_us > w->now_us)
+		return 0;
+	*due_us = w->now_us + rng_range(&w->rng, 10, 100) * 1000;
+	return evolve_table(
+		r->m,
+		(struct evolve_ask){.table_id = shape->table_id,
+				    .goal = EVOLVE_CARRY,
+				    .shape = shape,
+				    .shape_at = r->spec.id,
+				    .is_offline = world_chance(w, 0.1)},
+		e);
+}
+
+void revisions_follow(struct world *w)
+{
+	struct migration *m = w->migration;
+	const struct member *leader = world_leader(w);
+	struct err e = {0};
+
+	if (w->now_us < m->follow_us || m->is_two_way || !w->leader ||
+	    !leader->control.catalog)
+		return;
+	m->follow_us = w->now_us + rng_range(&w->rng, 200, 1500) * 1000;
+	for (uint32_t id = 1; id <= m->n_syncs * SITE_TABLES; id++)
+		if (m->n_steps[site_table_of(id)] &&
+		    evolve_table(leader,
+				 (struct evolve_ask){.table_id = id,
+						     .goal = EVOLVE_FOLLOW},
+				 &e))
+			world_trace(w, "table ID %u: %s", id, e.text);
+}

@@ -148,6 +148,8 @@ void ports_equip(struct runner *r, struct task_ports *p)
 	p->reached = port_reached;
 	p->is_hindered = port_is_hindered;
 	p->connector = port_connector;
+	if (r->w->migration)
+		p->reshape = revisions_reshape;
 }
 
 /* -- reports --------------------------------------------------------------- */
