@@ -57,6 +57,7 @@ synod_room(synod_node
     admin/overview_placement.c
     admin/overview_sync.c
     admin/overview_flags.c
+    admin/overview_hold.c
     admin/overview_table.c
     admin/overview_task.c
     admin/overview_verification.c

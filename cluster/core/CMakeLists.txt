@@ -10,6 +10,7 @@ synod_room(synod_core
     control.c
     control_copy.c
     control_event.c
+    control_hold.c
     control_ledger.c
     control_member.c
     control_read.c
@@ -31,6 +32,7 @@ synod_room(synod_core
     placement.c
     proximity.c
     held_export.c
+    hold.c
     quota.c
     refounding.c
     revision.c

@@ -11,6 +11,7 @@
 #include "cluster/core/bearer.h"
 #include "cluster/core/books.h"
 #include "cluster/core/command.h"
+#include "cluster/core/control_hold.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/dry_run.h"
 #include "cluster/core/held_export.h"
@@ -249,6 +250,9 @@ static void take_other(struct control_turn *t,
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_DRAIN:
 		control_take_drain(t, in->drain);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_HOLD:
+		control_take_hold(t, in->hold);
 		break;
 	case SYNOD__COMMAND__COMMAND__BODY_PAUSE:
 		control_take_pause(t, in->pause);

@@ -4,6 +4,7 @@
 #include "base/advice.h"
 #include "cluster/core/admission.h"
 #include "cluster/core/command.h"
+#include "cluster/core/control_hold.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/outcome_archive.h"
@@ -161,7 +162,11 @@ void control_take_level(struct control_turn *t, const Synod__Command__Level *in)
 		open_put_all(t->kv);
 	if (t->c->level < LEVEL_HISTORY && in->level >= LEVEL_HISTORY)
 		outcome_archive_begin(t->kv, t->c->floor);
+	const bool had_holds = t->c->level >= LEVEL_COMPLETE_LOG;
+
 	t->c->level = in->level;
+	if (!had_holds && in->level >= LEVEL_COMPLETE_LOG)
+		control_upgrade_pauses(t, in->time_us);
 	control_set_ceilings(t, 0);
 	put_u32(buf, in->level);
 	put_u64(buf + 4, t->index);

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "cluster/core/books.h"
+#include "cluster/core/control_hold.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/dry_run.h"
@@ -135,6 +136,7 @@ void control_take_revision(struct control_turn *t,
 	c->has_left_books = books_are_behind(t->kv);
 	catalog_free(after);
 	reload_catalog(t);
+	control_follow_holds(t, in->time_us);
 	control_follow_alerts(t);
 	snapshot_follow(t, in->time_us);
 	t->changed |= CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
@@ -225,6 +227,7 @@ void control_take_checkpoint(struct control_turn *t,
 	ledger_checkpoint(&t->c->ledger, &world, in->task_id,
 			  in->safe_upto ? in->safe_upto : in->upto);
 	move_floor(t);
+	control_prune_holds(t, in->task_id);
 	control_forget(t);
 }
 
@@ -322,11 +325,39 @@ void control_take_drain(struct control_turn *t, const Synod__Command__Drain *in)
 }
 
 /* -- pauses ---------------------------------------------------------------- */
+/* was_blind: as tasks_pause.blind before this entry. */
+static void follow_table_pause(struct control_turn *t,
+			       const Synod__Command__Pause *in, bool was_paused,
+			       bool was_blind)
+{
+	const struct ledger_world world = control_world(t);
+	const bool has_holds = t->c->level >= LEVEL_COMPLETE_LOG;
+
+	if (!in->is_paused) {
+		control_retry_holds(t, in->table_id);
+		if (was_paused)
+			ledger_paused(&t->c->ledger, &world, in->table_id,
+				      false);
+		/* Changes may have been skipped, as with `load: none`. */
+		if (has_holds ? was_blind : was_paused)
+			verification_outdate(&world, in->table_id);
+		return;
+	}
+	control_follow_holds(t, in->time_us);
+	if (!has_holds && !was_paused)
+		ledger_paused(&t->c->ledger, &world, in->table_id, true);
+	if (has_holds ? !was_blind && !in->is_captured : !was_paused)
+		ledger_elder_pause(&world, in->table_id, in->connection_id);
+}
+
 void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 {
-	bool was = in->table_id ? tasks_pause_of(&t->c->tasks, in->sync_id,
-						 in->table_id) != NULL
-				: tasks_is_paused(&t->c->tasks, in->sync_id, 0);
+	const struct tasks_pause *old =
+		tasks_pause_of(&t->c->tasks, in->sync_id, in->table_id);
+	const bool was =
+		in->table_id ? old != NULL
+			     : tasks_is_paused(&t->c->tasks, in->sync_id, 0);
+	const bool was_blind = old && old->blind;
 
 	if (!tasks_may_pause(t->c->catalog, in->sync_id, in->table_id) ||
 	    !tasks_take_pause(&t->c->tasks, t->kv, in)) {
@@ -342,18 +373,12 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 	 * rows. */
 	if (!was && !in->table_id)
 		replaced_release(&world, in);
+	if (was != (in->is_paused != 0))
+		ledger_estate_follow(&world);
+	if (in->table_id)
+		follow_table_pause(t, in, was, was_blind);
 	if (was == (in->is_paused != 0))
 		return;
-	ledger_estate_follow(&world);
-	if (in->table_id) {
-		ledger_paused(&t->c->ledger, &world, in->table_id,
-			      in->is_paused);
-		if (in->is_paused)
-			ledger_elder_pause(&world, in->table_id,
-					   in->connection_id);
-		else /* Changes may have been skipped, as with `load: none`. */
-			verification_outdate(&world, in->table_id);
-	}
 	struct control_note note = {.type = in->is_paused ? "sync_paused"
 							  : "sync_resumed",
 				    .time_us = in->time_us};

@@ -7,6 +7,7 @@
 #include "cluster/core/audit.h"
 #include "cluster/core/bearer.h"
 #include "cluster/core/command.h"
+#include "cluster/core/control_hold.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/heal/estate.h"
@@ -153,6 +154,7 @@ void refounding_apply(struct control *c, const struct kv *kv,
 	out->n_tokens = bearer_restore(t.kv, r->time_us);
 	leave_log(&t);
 	take_tables(&t, r->time_us, out);
+	control_upgrade_pauses(&t, r->time_us);
 	control_say(&t,
 		    &(struct control_note){.type = "cluster_refounded",
 					   .time_us = r->time_us},

@@ -133,7 +133,7 @@ const char *snapshot_refusal(const struct catalog_table *t, uint32_t target_id)
 	if (keyless_is(t->table))
 		return "the table has no key by which to order its rows with "
 		       "concurrent changes; set its `key` in the definition, "
-		       "or pause and resume the table to load it again";
+		       "or remove the table from the sync and add it again";
 	if (target_id > CATALOG_CONNECTIONS ||
 	    !(t->targets & catalog_bit(target_id)))
 		return "the connection is not a target of the table; see "

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/key.h"
 #include "cluster/core/tasks_internal.h"
 
@@ -342,6 +343,8 @@ void tasks_begin_anew(struct tasks *t, const struct kv *kv, uint64_t index)
 					   .breaker = t->list[i].breaker};
 		task_put(kv, &t->list[i]);
 	}
+	while (t->n_holds)
+		holds_remove(t, kv, &t->holds[t->n_holds - 1]);
 }
 
 uint64_t task_low_index(const struct task *task)
@@ -359,10 +362,11 @@ uint64_t tasks_low_index(const struct tasks *t)
 
 	for (size_t i = 0; i < t->n; i++) {
 		const struct task *task = &t->list[i];
+		const uint64_t at =
+			holds_position(t, task->id, 0, task_low_index(task));
 
-		if (task_kind(task->id) == TASK_APPLY &&
-		    task_low_index(task) < low)
-			low = task_low_index(task);
+		if (task_kind(task->id) == TASK_APPLY && at < low)
+			low = at;
 	}
 	return low;
 }
@@ -459,6 +463,7 @@ void tasks_load(struct tasks *t, const struct kv *kv)
 	while (key_next(kv, &at, TASK_KEY, &v))
 		task_read(v, task_insert(t, key_id(&at)));
 	obstacles_load(t, kv);
+	holds_load(t, kv);
 }
 
 void tasks_clear(struct tasks *t)
@@ -466,6 +471,7 @@ void tasks_clear(struct tasks *t)
 	free(t->list);
 	free(t->reach);
 	free(t->pauses);
+	holds_clear(t);
 	*t = (struct tasks){0};
 }
 
@@ -485,4 +491,5 @@ void tasks_copy(struct tasks *out, const struct tasks *t)
 	out->cap = t->n;
 	out->reach = copy_list(t->reach, t->n_reach, sizeof(*t->reach));
 	out->pauses = copy_list(t->pauses, t->n_pauses, sizeof(*t->pauses));
+	holds_copy(out, t->holds, t->n_holds);
 }

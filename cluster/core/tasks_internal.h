@@ -11,5 +11,9 @@ void obstacles_load(struct tasks *t, const struct kv *kv);
 /* Those of what is declared no more go. */
 void obstacles_follow(struct tasks *t, const struct kv *kv,
 		      const struct catalog *catalog);
+/* Below LEVEL_COMPLETE_LOG, no source of a paused one-way table was captured.
+ * This records that in tasks_pause.blind. */
+void obstacles_upgrade(struct tasks *t, const struct kv *kv,
+		       const struct catalog *catalog);
 
 #endif

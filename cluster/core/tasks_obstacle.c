@@ -296,7 +296,9 @@ bool tasks_take_pause(struct tasks *t, const struct kv *kv,
 		memcpy(p.column, c->column, strlen(c->column));
 	p.has_column = p.column[0] && c->has_column;
 	p.blind = (old ? old->blind : 0) |
-		  (c->connection_id ? catalog_bit(c->connection_id) : 0);
+		  (c->connection_id && !c->is_captured
+			   ? catalog_bit(c->connection_id)
+			   : 0);
 	if (old)
 		*old = p;
 	else
@@ -315,9 +317,43 @@ bool tasks_may_pause(const struct catalog *catalog, uint32_t sync_id,
 			: catalog_sync(catalog, sync_id) != NULL;
 }
 
+void obstacles_upgrade(struct tasks *t, const struct kv *kv,
+		       const struct catalog *catalog)
+{
+	for (size_t i = 0; i < t->n_pauses; i++) {
+		struct tasks_pause *p = &t->pauses[i];
+		const struct catalog_table *table =
+			catalog_current(catalog, p->table_id);
+
+		if (!table || table->is_two_way)
+			continue;
+		p->blind |= table->sources;
+		pause_put(kv, p);
+	}
+}
+
+/* A change of a table's key does not end its pause. */
+static void pass_on_pauses(struct tasks *t, const struct kv *kv,
+			   const struct catalog *catalog)
+{
+	for (size_t i = 0; i < t->n_pauses; i++) {
+		struct tasks_pause p = t->pauses[i];
+		const struct catalog_table *table =
+			catalog_table(catalog, p.table_id);
+
+		if (!table || !table->successor_id || p.blind ||
+		    pause_get(t, p.sync_id, table->successor_id))
+			continue;
+		p.table_id = table->successor_id;
+		pause_add(t, &p);
+		pause_put(kv, &p);
+	}
+}
+
 void obstacles_follow(struct tasks *t, const struct kv *kv,
 		      const struct catalog *catalog)
 {
+	pass_on_pauses(t, kv, catalog);
 	for (size_t i = t->n_pauses; i > 0; i--) {
 		if (!tasks_may_pause(catalog, t->pauses[i - 1].sync_id,
 				     t->pauses[i - 1].table_id))

@@ -46,9 +46,8 @@ extern const char *const avro_rejected_words[];
 	 .preset = "true", .words = event_words_switch, .level = 4}, \
 	{.name = "rejected_schema", \
 	 .doc = "What happens when the registry rejects a table's schema: " \
-		"the table is paused and the others continue (pause), or " \
-		"the target waits and skips nothing (wait). The default is " \
-		"wait if `outbox` is set, and pause otherwise.", \
+		"its changes wait in the log while the other tables " \
+		"continue (pause, the default), or all tables wait (wait).", \
 	 .words = avro_rejected_words, .level = 4}
 /* clang-format on */
 

@@ -111,18 +111,12 @@ void serializer_explain(struct registry *registry, const char *subject,
 			   why->text);
 }
 
-/* Resuming a table sends its current rows, but an outbox does not keep any. */
-static bool pauses_table(const struct option_source *options)
-{
-	return option_find(options, "rejected_schema")
-		       ? option_is(options, "rejected_schema", "pause")
-		       : !option_find(options, "outbox");
-}
-
 static int request_id(struct serializer *s, const struct event_datum *datum,
 		      struct arena *arena, uint32_t *id, struct err *e)
 {
-	const int rejected = pauses_table(s->options) ? ERR_UNFIT : ERR_SCHEMA;
+	const int rejected = option_is(s->options, "rejected_schema", "wait")
+				     ? ERR_SCHEMA
+				     : ERR_UNFIT;
 	/* Waiting would let one row block all others for good. */
 	const int invalid = datum->is_inferred ? ERR_DATA : rejected;
 	struct registry_entry entry = {0};

@@ -11,7 +11,7 @@ struct serializer;
 
 /* Borrows all three, and becomes the maker's serializer. If the registry
  * rejects a schema or Avro cannot express it, the maker then fails with
- * ERR_UNFIT, which pauses the table, or with ERR_SCHEMA, which makes the task
+ * ERR_UNFIT, which holds the table, or with ERR_SCHEMA, which makes the task
  * wait. An inferred schema that is invalid is ERR_DATA. Returns NULL if the
  * registry is NULL. */
 struct serializer *serializer_new(const struct option_source *options,

@@ -6,6 +6,7 @@
 
 #include "base/phrase.h"
 #include "base/thread.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/write_gate.h"
 #include "node/admin/backlog_inner.h"
 #include "node/define/line.h"
@@ -90,6 +91,12 @@ static void add_route(struct backlog *b, const struct catalog *after,
 	r.is_reloaded = r.is_drained && !r.is_kept &&
 			!catalog_is_load_off(sync) &&
 			lookup_table_named(sync, t->table->name);
+	/* The held changes of a table are discarded with it. */
+	if (r.is_drained && !lookup_table_named(sync, t->table->name) &&
+	    !next &&
+	    (holds_targets(&b->base->tasks, t->table->id) &
+	     catalog_bit(r.target_id)))
+		r.is_drained = false;
 	if (r.is_drained && !t->is_current)
 		return;
 	b->has_reversal |= r.is_reversed;
@@ -200,7 +207,8 @@ static uint64_t position_of(const struct backlog *b, const struct route *r)
 		return b->delivered;
 	const uint64_t at = t->applied > t->upto ? t->applied : t->upto;
 
-	return at > t->born_index ? at : t->born_index;
+	return holds_position(&b->view->tasks, t->id, r->table->table->id,
+			      at > t->born_index ? at : t->born_index);
 }
 
 void backlog_count_changes(struct backlog *b)
@@ -284,8 +292,10 @@ static bool is_failing(const struct backlog *b, uint32_t task_id)
 const char *backlog_capture_obstacle(const struct backlog *b,
 				     const struct route *r)
 {
-	if (tasks_pause_of(&b->view->tasks, r->table->sync->id,
-			   r->table->table->id))
+	const struct tasks_pause *p = tasks_pause_of(
+		&b->view->tasks, r->table->sync->id, r->table->table->id);
+
+	if (p && (p->blind || !holds_targets(&b->view->tasks, p->table_id)))
 		return "the table is paused";
 	for (connection_set rest = r->sources; rest; rest &= rest - 1)
 		if (is_failing(b, task_capture_id(connection_first(rest))))
@@ -296,8 +306,16 @@ const char *backlog_capture_obstacle(const struct backlog *b,
 const char *backlog_apply_obstacle(const struct backlog *b,
 				   const struct route *r)
 {
-	if (tasks_is_paused(&b->view->tasks, r->table->sync->id, 0))
+	const struct tasks *tasks = &b->view->tasks;
+	const struct hold *h =
+		holds_find(tasks, task_of(r), r->table->table->id);
+
+	if (tasks_is_paused(tasks, r->table->sync->id, 0))
 		return "the sync is paused";
+	if (h && holds_is_paused(tasks, b->view->catalog, h->table_id))
+		return "the table is paused";
+	if (h && hold_last(h)->is_held && (h->code || h->awaited_id))
+		return "the table is held";
 	return is_failing(b, task_of(r)) ? "writing to the target is failing"
 					 : NULL;
 }

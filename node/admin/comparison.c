@@ -6,6 +6,7 @@
 
 #include "node/admin/admin.h"
 #include "node/admin/catchup.h"
+#include "node/admin/overview_hold.h"
 
 /* At the end of the process, for all of them. */
 enum { STOP_US = 50 * 1000, STOP_LOOKS = 40 };
@@ -283,6 +284,8 @@ static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 			continue;
 		uint64_t upto =
 			figures_of(admin->run, task, &f) ? f.upto : task->upto;
+		upto = overview_release_position(
+			&(struct overview){.view = view}, task->id, upto);
 		low = upto < low ? upto : low;
 	}
 	view_unref(view);

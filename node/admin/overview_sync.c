@@ -3,8 +3,10 @@
 #include "base/phrase.h"
 #include "base/shell.h"
 #include "cluster/core/command.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/admin/overview.h"
+#include "node/admin/overview_hold.h"
 #include "node/define/define.h"
 #include "node/run/pruner.h"
 #include "proto/batching.h"
@@ -145,7 +147,8 @@ static const struct task *slowest_apply(const struct tasks *tasks)
 
 	for (size_t i = 0; i < tasks->n; i++) {
 		const struct task *t = &tasks->list[i];
-		if (task_kind(t->id) == TASK_APPLY && task_low_index(t) == low)
+		if (task_kind(t->id) == TASK_APPLY &&
+		    holds_position(tasks, t->id, 0, task_low_index(t)) == low)
 			return t;
 	}
 	return NULL;
@@ -165,6 +168,18 @@ static void add_full(struct overview *o, Synod__Admin__SyncInfo *out)
 		return;
 	}
 	const Synod__Admin__TaskInfo *info = overview_task_info(o, t);
+	if (tasks_low_index(&o->view->tasks) < task_low_index(t)) {
+		out->problem =
+			overview_text(o,
+				      "the change log is full; capture is "
+				      "waiting for the held tables of %s",
+				      info->name);
+		out->hint = overview_text(o,
+					  "synodctl sync show %s  # or "
+					  "synodctl limit set log SIZE",
+					  SHELL_Q(info->sync));
+		return;
+	}
 	if (t->safe_upto && !info->problem[0] && t->safe_upto < t->upto &&
 	    info->behind < t->upto - t->safe_upto) {
 		out->problem =
@@ -375,7 +390,8 @@ void overview_sync_brief(struct overview *o,
 	out->id = sync->id;
 	out->tables = overview_list(o, 1, sizeof(void *));
 	for (size_t i = 0; i < sync->n_tables && !out->n_tables; i++)
-		if (overview_pause(o, sync->id, sync->tables[i]->id))
+		if (overview_pause(o, sync->id, sync->tables[i]->id) ||
+		    overview_is_held(o, sync->tables[i]->id))
 			out->tables[out->n_tables++] =
 				overview_table(o, sync, sync->tables[i]);
 	add_tasks(o, sync, out);

@@ -3,6 +3,7 @@
 #include "base/shell.h"
 #include "cluster/core/command.h"
 #include "node/admin/overview.h"
+#include "node/admin/overview_hold.h"
 #include "node/run/evolve.h"
 #include "node/run/rate.h"
 #include "proto/lookup.h"
@@ -243,7 +244,8 @@ Synod__Admin__TableInfo *overview_table(struct overview *o,
 		if (t->sides[i]->is_source)
 			add_progress(o, t->sides[i]->connection_id, out);
 	}
-	if (pause || overview_pause(o, sync->id, 0))
+	overview_add_holds(o, out);
+	if (out->is_paused || overview_pause(o, sync->id, 0))
 		out->state = command_text("paused");
 	return out;
 }

@@ -3,6 +3,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "node/admin/overview.h"
+#include "node/admin/overview_hold.h"
 #include "node/run/rate.h"
 
 /* -- tasks ----------------------------------------------------------------- */
@@ -109,6 +110,7 @@ static void fill_progress(struct overview *o, const struct task *t,
 		out->applied_index = t->applied;
 		if (at < t->born_index)
 			at = t->born_index;
+		at = overview_release_position(o, t->id, at);
 		out->behind = decided > at ? decided - at : 0;
 	}
 	out->lag_p50_us = t->lag_p50_us;

@@ -5,6 +5,7 @@
 #include "cluster/core/command.h"
 #include "node/admin/overwrites.h"
 #include "node/define/line.h"
+#include "proto/level.h"
 
 struct preview_job {
 	struct job job; /* first */
@@ -62,8 +63,12 @@ void resume_preview_answer(struct admin *admin, struct door_request *request,
 	j->admin = admin;
 	j->request = request;
 	arena_init(&j->plan.arena, 4096);
-	if (sync->is_two_way || !tasks_pause_of(&admin->run->runner.view->tasks,
-						sync->id, table->id)) {
+	const struct tasks_pause *p = tasks_pause_of(
+		&admin->run->runner.view->tasks, sync->id, table->id);
+
+	/* Only a table that was not captured is resynchronized. */
+	if (sync->is_two_way || !p ||
+	    (!p->blind && admin->ground->members.level >= LEVEL_COMPLETE_LOG)) {
 		answer_preview(&j->job);
 		return;
 	}

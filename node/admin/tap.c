@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/core/hold.h"
 #include "cluster/core/table_version.h"
 #include "cluster/core/write_gate.h"
 #include "node/admin/cells.h"
@@ -133,7 +134,8 @@ static const char *result_of_target(struct tap *t,
 		*letter_id = find_letter(t->kv, &place);
 		return "dead letter";
 	}
-	if (t->upto[id] < event->index)
+	if (holds_position(&t->scan.view->tasks, task_apply_id(t->sync_id, id),
+			   place.table_id, t->upto[id]) < event->index)
 		return "pending";
 	return event->leavers & catalog_bit(id) ? "removed" : "applied";
 }

@@ -19,6 +19,17 @@ static const char *find_paused_table(struct admin *admin,
 	return NULL;
 }
 
+static bool is_captured(struct admin *admin,
+			const Synod__Definition__Sync *sync,
+			const Synod__Definition__Table *table)
+{
+	const struct tasks_pause *p = tasks_pause_of(
+		&admin->run->runner.view->tasks, sync->id, table->id);
+
+	return admin->ground->members.level >= LEVEL_COMPLETE_LOG &&
+	       !(p && p->blind);
+}
+
 void admin_pause(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__Request *asked)
 {
@@ -38,6 +49,7 @@ void admin_pause(struct admin *admin, struct door_request *request,
 	body.sync_id = sync->id;
 	body.table_id = table ? table->id : 0;
 	body.is_paused = in->is_paused;
+	body.is_captured = table && is_captured(admin, sync, table);
 	body.reason = in->reason;
 	body.author = admin_author(admin, request);
 	body.time_us = clock_wall_us(&admin->ground->clock);

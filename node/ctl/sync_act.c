@@ -43,7 +43,8 @@ static int run_pause(struct ctl *c)
 	if (c->options.table)
 		snprintf(effect, sizeof effect,
 			 "Table %.80s of %.64s will not be replicated until "
-			 "you resume it; it is then resynchronized.",
+			 "you resume it. Its changes are still captured and "
+			 "queued in the change log.",
 			 c->options.table, name);
 	else
 		snprintf(effect, sizeof effect,
@@ -80,10 +81,9 @@ const struct ctl_command command_sync_pause = {
 	.summary = "pause replication of a sync or a table",
 	.detail = "While a sync is paused, capture continues and the changes "
 		  "accumulate in the change log, so the sources are not "
-		  "affected. A single paused table is instead resynchronized "
-		  "when you resume it. Message brokers and files then receive "
-		  "all its rows again, but may miss the deletes made during "
-		  "the pause.",
+		  "affected. The same applies to a single table, while the "
+		  "other tables continue. After you resume it, its changes are "
+		  "written in order.",
 	.flags = pause_flags,
 	.examples = {"synodctl sync pause stock --reason \"Paris is being "
 		     "repaired\"",

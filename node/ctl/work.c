@@ -257,6 +257,7 @@ const struct column work_table_columns[] = {
 	{"rows_differing", NULL, COLUMN_NUMBER, COLUMN_IS_HIDDEN},
 	{"rows_per_s", NULL, COLUMN_RATE, COLUMN_IS_HIDDEN},
 	{"left_s", NULL, COLUMN_SECONDS, COLUMN_IS_HIDDEN},
+	{"held_for", "HELD FOR", COLUMN_LIST, COLUMN_IS_SPARSE},
 };
 SHAPE(table, work_table_columns);
 const size_t work_n_table_columns = N_OF(work_table_columns);
@@ -301,6 +302,7 @@ void work_table_row(struct output *o, const Synod__Admin__TableInfo *table)
 	char *sides = phrase_join(table->sides, table->n_sides, "\n");
 	char *fields = phrase_join(table->fields, table->n_fields, "\n");
 	char *progress = progress_lines(table);
+	char *held = phrase_join(table->held_on, table->n_held_on, "\n");
 	const Synod__Admin__TableProgress sum = sum_of(table);
 	bool has_any = table->n_progress > 0;
 	/* Order of work_table_columns. */
@@ -318,12 +320,14 @@ void work_table_row(struct output *o, const Synod__Admin__TableInfo *table)
 		has_any ? cell_number(sum.n_differing) : cell_none(),
 		cell_speed(sum.per_second),
 		cell_some(sum.left_us),
+		cell_filled(held),
 	};
 	_Static_assert(N_OF(cells) == N_OF(work_table_columns),
 		       "one cell a column");
 	output_row(o, cells);
 	free(sides);
 	free(fields);
+	free(held);
 	free(progress);
 }
 

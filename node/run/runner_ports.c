@@ -8,6 +8,7 @@
 #include "node/run/runner_task.h"
 #include "node/task/peers.h"
 #include "node/task/waiting.h"
+#include "proto/level.h"
 
 /* The state's disk stands still: better a row in the letters than one written
  * out of its order. */
@@ -194,8 +195,19 @@ static bool port_is_paused(void *ctx, uint32_t sync_id, uint32_t table_id)
 	return is_paused;
 }
 
-/* A one-way table has nobody else to listen to, and no version of its rows is
- * kept. */
+static void port_tasks(void *ctx,
+		       void (*read)(const struct tasks *tasks, void *arg),
+		       void *arg)
+{
+	struct runner_task *t = ctx;
+	struct view *view = decided_view(&t->run->ground->machine.decided);
+
+	if (view)
+		read(&view->tasks, arg);
+	view_unref(view);
+}
+
+/* Without holds, nothing would keep the changes of a paused one-way table. */
 static bool port_is_blind(void *ctx, uint32_t table_id)
 {
 	struct runner_task *t = ctx;
@@ -206,8 +218,10 @@ static bool port_is_blind(void *ctx, uint32_t table_id)
 		view && table ? tasks_pause_of(&view->tasks, table->sync->id,
 					       table_id)
 			      : NULL;
-	bool is_blind = p && (!table->is_two_way ||
-			      (p->blind & catalog_bit(task_connection(t->id))));
+	bool is_blind =
+		p &&
+		((!table->is_two_way && t->spec.level < LEVEL_COMPLETE_LOG) ||
+		 (p->blind & catalog_bit(task_connection(t->id))));
 
 	view_unref(view);
 	return is_blind;
@@ -603,6 +617,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.batch = runner_batch,
 		.has_lease = port_has_lease,
 		.breaker = port_breaker,
+		.tasks = port_tasks,
 		.is_paused = port_is_paused,
 		.is_blind = port_is_blind,
 		.may_load = port_may_load,

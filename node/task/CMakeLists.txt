@@ -32,6 +32,9 @@ synod_room(synod_task
     apply/flags.c
     apply/group.c
     apply/heartbeat.c
+    apply/hold.c
+    apply/hold_order.c
+    apply/hold_read.c
     apply/keyless.c
     apply/kin.c
     apply/large.c
@@ -52,6 +55,7 @@ synod_room(synod_task
     apply/rebuild.c
     apply/rebuild_sweep.c
     apply/refill.c
+    apply/release.c
     apply/replay.c
     apply/safe.c
     apply/sample.c

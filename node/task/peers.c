@@ -1,6 +1,8 @@
 #include "node/task/peers.h"
 
 #include "cluster/core/definition.h"
+#include "cluster/core/hold.h"
+#include "node/task/task.h"
 
 static bool is_running(const struct task *task)
 {
@@ -57,6 +59,27 @@ uint64_t peers_arrived(const struct tasks *tasks, const struct catalog *catalog,
 			low = task->upto;
 	}
 	return low;
+}
+
+struct holding_query {
+	uint32_t table_id;
+	connection_set targets;
+};
+
+static void read_holding(const struct tasks *tasks, void *arg)
+{
+	struct holding_query *q = arg;
+
+	q->targets = holds_targets(tasks, q->table_id);
+}
+
+connection_set peers_holding(const struct task_ports *ports, uint32_t table_id)
+{
+	struct holding_query q = {.table_id = table_id};
+
+	if (ports->tasks)
+		ports->tasks(ports->ctx, read_holding, &q);
+	return q.targets;
 }
 
 /* ERR_EXISTS is a warning about sequences, and holds up no row. */

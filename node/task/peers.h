@@ -16,4 +16,9 @@ uint64_t peers_arrived(const struct tasks *tasks, const struct catalog *catalog,
 bool peers_is_hindered(const struct tasks *tasks, const struct catalog *catalog,
 		       uint32_t self_id, uint32_t sync_id);
 
+struct task_ports;
+/* The targets for which the table is held or still catching up. The positions
+ * above do not apply to the table there. */
+connection_set peers_holding(const struct task_ports *ports, uint32_t table_id);
+
 #endif

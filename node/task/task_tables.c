@@ -167,9 +167,9 @@ static void add_behind(struct task_tables *t, const struct task_spec *spec,
 
 	for (size_t i = 0; i < t->n_left_out; i++) {
 		const struct catalog_table *table =
-			catalog_current(spec->catalog, t->left_out[i]);
+			catalog_table(spec->catalog, t->left_out[i]);
 
-		if (table)
+		if (table && (table->is_current || table->successor_id))
 			add_to_list(t, spec, ports, table);
 	}
 	t->n_behind = t->n - n;

@@ -194,12 +194,8 @@ static void test_postgres_and_rights(void **state)
 		"deferrable initially deferred for each row execute function "
 		"work_all()");
 	link_once(&r.a, "INSERT INTO item (id,uid,n) VALUES (500,'a',0)");
-	await_denied(
-		&r, "fix what it reports; then run: synodctl sync resume pair");
-	struct acts_said said =
-		acts_synodctl(&r.stage, SYNODCTL_PATH, "sync resume pair 2>&1");
-	assert_non_null(strstr(said.text, "resume it with --table"));
-	free(said.text);
+	await_denied(&r, "fix what it reports; then wait, or run: synodctl "
+			 "sync resume pair");
 	check_calm(&r, 1);
 	link_once(&r.b, "DELETE FROM item WHERE id = 1");
 	rig_run_as_admin(&r, 1, "grant select, delete on queue to synod");

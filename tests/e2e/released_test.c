@@ -178,7 +178,14 @@ static const char syncs[] =
 	"  quarrel:\n"
 	"    between: [a, b]\n"
 	"    tables: [quarrel]\n"
-	"    conflicts: { default: queue }\n";
+	"    conflicts: { default: queue }\n"
+	"  waiting:\n"
+	"    from: a\n"
+	"    to: [c]\n"
+	"    tables: [backlog, paused]\n"
+	"  shared:\n"
+	"    between: [a, c]\n"
+	"    tables: [contested]\n";
 
 static void create_tables(struct world *w)
 {
@@ -187,7 +194,14 @@ static void create_tables(struct world *w)
 		load_add_types(w->sides[i], "item");
 		load_create_table(w->sides[i], "entry");
 		audit_create(w->sides[i], "entry");
+		link_once(w->sides[i],
+			  "CREATE TABLE backlog (id bigint PRIMARY KEY);"
+			  "CREATE TABLE paused (id bigint PRIMARY KEY);"
+			  "CREATE TABLE contested (id bigint PRIMARY KEY)");
 	}
+	link_once(&w->rig.a, "INSERT INTO backlog VALUES (1), (2), (4);"
+			     "INSERT INTO paused SELECT * FROM backlog;"
+			     "INSERT INTO contested SELECT * FROM backlog");
 	link_once(&w->rig.a,
 		  "CREATE TABLE price (id INT PRIMARY KEY, name TEXT, "
 		  "amount NUMERIC(12,2));"
@@ -217,6 +231,50 @@ static void define(struct world *w)
 	stage_wait_running(&w->rig.stage);
 }
 
+/* -- a backlog and paused tables ------------------------------------------- */
+static void wait_sums(struct world *w, int64_t sum)
+{
+	static const char *const queries[] = {"SELECT sum(id) FROM backlog",
+					      "SELECT sum(id) FROM paused",
+					      "SELECT sum(id) FROM contested"};
+
+	for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) {
+		acts_wait_number(&w->rig.stage, &w->c, queries[i], sum);
+		acts_wait_number(&w->rig.stage, &w->rig.a, queries[i], sum);
+	}
+}
+
+static void set_pauses(struct world *w, bool is_paused)
+{
+	acts_pause(&w->rig.stage, "waiting", "public.paused", is_paused);
+	acts_pause(&w->rig.stage, "shared", "public.contested", is_paused);
+	acts_pause(&w->rig.stage, "waiting", "", is_paused);
+}
+
+static void leave_paused(struct world *w)
+{
+	wait_sums(w, 1 + 2 + 4);
+	set_pauses(w, true);
+	link_once(&w->rig.a, "UPDATE backlog SET id = 8 WHERE id = 1;"
+			     "UPDATE paused SET id = 8 WHERE id = 1;"
+			     "DELETE FROM contested WHERE id = 1");
+	link_once(&w->c, "INSERT INTO contested VALUES (8)");
+}
+
+static void check_paused(struct world *w)
+{
+	link_once(&w->rig.a, "UPDATE backlog SET id = 16 WHERE id = 2;"
+			     "UPDATE paused SET id = 16 WHERE id = 2;"
+			     "INSERT INTO contested VALUES (16)");
+	link_once(&w->c, "DELETE FROM contested WHERE id = 2");
+	assert_int_equal(
+		link_number_once(&w->c, "SELECT sum(id) FROM contested"),
+		1 + 4 + 8);
+	set_pauses(w, false);
+	wait_sums(w, 4 + 8 + 16);
+}
+
+/* -- dead letters and conflicts -------------------------------------------- */
 /* A change that the target refused, and two that nobody but a person decides.
  */
 static void leave_behind(struct world *w)
@@ -232,6 +290,7 @@ static void leave_behind(struct world *w)
 	link_once(&w->rig.b, "UPDATE quarrel SET v = 'of b'");
 	acts_pause(s, "quarrel", "", false);
 	answer_free(acts_wait_conflicts(s, 1));
+	leave_paused(w);
 }
 
 /* It is still there, and can be brought to its end. Nothing was read anew: the
@@ -256,6 +315,7 @@ static void check_left(struct world *w)
 	rig_wait_equal(&w->rig, "SELECT id, v FROM quarrel");
 	acts_wait_number(s, &w->rig.a,
 			 "SELECT count(*) FROM quarrel WHERE v = 'of b'", 1);
+	check_paused(w);
 }
 
 /* -- people write meanwhile ------------------------------------------------ */

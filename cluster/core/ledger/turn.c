@@ -6,10 +6,14 @@
  * entry and part that wrote the list). When the connection is seen there, the
  * row is looked at: with nothing under way any more it goes, else it waits for
  * the next. A row knows where it waits; what earlier lists say of it is void.
- * So each is found when it is due, at one look for each time it was saved. */
+ * So each is found when it is due, at one look for each time it was saved.
+ *
+ * If its table is held there, the row moves to the queue of that table ("]",
+ * table, connection, and the same), which advances with the releases. */
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"
@@ -19,6 +23,9 @@
 
 enum { QUEUE_KEY = 1 + 4 + 4, WAITERS_KEY = QUEUE_KEY + 8 + 8 + 4 };
 
+/* With this bit, a table's ID takes the place of the sync's. */
+#define HELD_QUEUE (UINT32_C(1) << 31)
+
 struct waiters_key {
 	uint8_t data[WAITERS_KEY];
 	size_t len;
@@ -27,7 +34,9 @@ struct waiters_key {
 static struct waiters_key queue_of(uint32_t sync_id, uint32_t connection_id)
 {
 	struct waiters_key out = {.len = QUEUE_KEY};
-	struct key head = key_of_u32(KEY_WAITERS, sync_id);
+	struct key head = key_of_u32(sync_id & HELD_QUEUE ? KEY_HELD_WAITERS
+							  : KEY_WAITERS,
+				     sync_id & ~HELD_QUEUE);
 
 	key_u32(&head, connection_id);
 	memcpy(out.data, head.data, head.len);
@@ -128,8 +137,11 @@ static void drop_row(struct ledger *l, const struct kv *kv, struct row *r)
 
 uint64_t turn_seen(const struct ledger_turn *t, uint32_t connection_id)
 {
-	return memory_seen(t->m,
-			   task_apply_id(t->table->sync->id, connection_id));
+	const uint32_t task_id =
+		task_apply_id(t->table->sync->id, connection_id);
+
+	return holds_position(t->w->tasks, task_id, t->table->table->id,
+			      memory_seen(t->m, task_id));
 }
 
 /* What waits behind a dead letter was not applied, whatever the echoes say. */
@@ -173,10 +185,10 @@ static void choose_queue(const struct ledger_turn *t, struct row *r)
 	}
 }
 
-static void enqueue_waiter(struct ledger_turn *t, const struct row *r)
+static void enqueue_waiter(struct ledger_turn *t, const struct row *r,
+			   uint32_t sync_id)
 {
 	struct ledger_memory *m = t->m;
-	uint32_t sync_id = t->table->sync->id;
 
 	if (m->waiters_sync != sync_id || m->waiters_id != r->wait_id ||
 	    m->waiters_index != r->wait_index)
@@ -206,7 +218,7 @@ void turn_save(struct ledger_turn *t, struct row *r)
 	choose_queue(t, r);
 	if (r->wait_id &&
 	    (r->wait_id != wait_id || r->wait_index != wait_index))
-		enqueue_waiter(t, r);
+		enqueue_waiter(t, r, t->table->sync->id);
 	r->saved_index = t->w->index;
 	row_save(r, t->w->kv, &t->m->record);
 }
@@ -222,7 +234,7 @@ void turn_save_until(struct ledger_turn *t, struct row *r, uint32_t id,
 	t->l->figures.n_rows += !r->is_stored;
 	r->wait_id = id;
 	r->wait_index = index;
-	enqueue_waiter(t, r);
+	enqueue_waiter(t, r, t->table->sync->id);
 	r->saved_index = t->w->index;
 	row_save(r, t->w->kv, &t->m->record);
 }
@@ -241,6 +253,10 @@ static void drain_row(struct ledger_turn *t, struct bytes name,
 	if (!t->table || !r->is_known || r->wait_id != wait_id ||
 	    r->wait_index != wait_index)
 		return;
+	if (t->w->tasks->n_holds && turn_seen(t, wait_id) < wait_index) {
+		enqueue_waiter(t, r, HELD_QUEUE | t->table->table->id);
+		return;
+	}
 	emptied_catch_up(t, r);
 	turn_consume(t, r,
 		     t->l->figures.n_parked_keys ? image_decode(r->image).key
@@ -265,10 +281,9 @@ static size_t drain_list(struct ledger_turn *t, struct bytes list,
 	return n;
 }
 
-uint64_t turn_drain(struct ledger_turn *t, uint32_t sync_id, uint32_t seen_by,
-		    uint64_t n_max)
+static uint64_t drain_queue(struct ledger_turn *t, uint32_t sync_id,
+			    uint32_t seen_by, uint64_t seen, uint64_t n_max)
 {
-	uint64_t seen = memory_seen(t->m, task_apply_id(sync_id, seen_by));
 	struct waiters_key at = queue_of(sync_id, seen_by);
 	const struct kv *kv = t->w->kv;
 	struct bytes found, list;
@@ -290,5 +305,20 @@ uint64_t turn_drain(struct ledger_turn *t, uint32_t sync_id, uint32_t seen_by,
 		kv->del(kv->ctx, waiters_bytes(&at));
 	}
 	t->m->is_behind = true;
+	return n;
+}
+
+uint64_t turn_drain(struct ledger_turn *t, uint32_t sync_id, uint32_t seen_by,
+		    uint64_t n_max)
+{
+	const uint32_t task_id = task_apply_id(sync_id, seen_by);
+	const uint64_t seen = memory_seen(t->m, task_id);
+	uint64_t n = drain_queue(t, sync_id, seen_by, seen, n_max);
+	struct hold *holds;
+
+	for (size_t i = holds_of_task(t->w->tasks, task_id, &holds);
+	     i-- > 0 && n < n_max;)
+		n += drain_queue(t, HELD_QUEUE | holds[i].table_id, seen_by,
+				 hold_position(&holds[i], seen), n_max - n);
 	return n;
 }

@@ -24,6 +24,7 @@
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gate.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/journal/recorder.h"
 
@@ -105,6 +106,7 @@ void apply_free(struct apply *a)
 		return;
 	apply_close_target(a);
 	letters_free(&a->letters);
+	holding_free(&a->holding);
 	backoff_free(&a->waits.backoff);
 	copy_free(&a->copy);
 	recorder_free(a);
@@ -162,6 +164,7 @@ void apply_fate(struct apply *a, const struct task_fate *fate)
 {
 	proposal_fate(&a->announcement, fate);
 	proposal_fate(&a->waits.replay, fate);
+	proposal_fate(&a->holding.proposal, fate);
 	dry_run_fate(a, fate);
 	recorder_fate(a, fate);
 	for (size_t i = 0; i < a->letters.n; i++)
@@ -290,24 +293,6 @@ static bool is_watched(struct apply *a)
 	return is_there;
 }
 
-/* A table that was passed over while it was paused goes on: what comes now is
- * for the target again. */
-static bool let_in(struct apply *a)
-{
-	const struct task_ports *p = a->ports;
-
-	for (size_t i = 0; i < a->tables.n_behind; i++) {
-		uint32_t id = a->tables.list[a->tables.n + i].table->id;
-		const struct catalog_table *t =
-			catalog_table(a->spec->catalog, id);
-		if (p->is_paused(p->ctx, t->sync->id, id))
-			continue;
-		task_tables_let_in(&a->tables, id);
-		return true;
-	}
-	return false;
-}
-
 /* What is due between two groups, or a large one begins again. */
 static int before_group(struct apply *a, struct err *e)
 {
@@ -338,19 +323,21 @@ static struct apply_turn phase_gather(struct apply *a)
 {
 	struct err e = {0};
 	bool has_more = false;
+	int rc = holding_step(a, &e);
 
-	if (before_group(a, &e))
+	if (rc > 0)
+		return apply_waits(APPLY_WAIT_US);
+	if (rc < 0 || before_group(a, &e))
 		return fail_to_read(a, &e);
 	if (!is_watched(a))
 		return apply_waits(APPLY_WAIT_US);
-	if (heartbeat_step(a, &e))
+	if (release_step(a, &e) || heartbeat_step(a, &e))
 		return apply_waits(apply_fail(a, &e));
 	const uint64_t cursors = sum_cursors(a);
-	int rc = group_gather(a, &has_more, &e);
-	if (rc > 0 && let_in(a))
-		rc = err_set(&e, ERR_CLOSED,
-			     "reconnecting because a table was resumed; no "
-			     "action is needed");
+
+	rc = group_gather(a, &has_more, &e);
+	if (rc > 0 && holding_check_order(a, NULL, &e))
+		return apply_waits(apply_fail(a, &e));
 	if (rc < 0)
 		return fail_to_read(a, &e);
 	if (rc == 0 && !has_more && gate_is_drained(a))

@@ -12,6 +12,7 @@
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "node/task/apply/clearing.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/sample.h"
 #include "node/task/apply/suspicion.h"
@@ -92,13 +93,15 @@ void copy_free(struct copy *x)
 	x->n = 0;
 }
 
-/* In the order of a->tables; what is known of them stays. */
+/* In the order of a->tables; what is known of them stays. Those that the
+ * target was opened without are not looked at, but share in its losses. */
 static void list_tables(struct apply *a)
 {
 	struct copy *x = &a->copy;
-	struct copy_table *list = mem_zero(a->tables.n + 1, sizeof *list);
+	const size_t n = a->tables.n + a->tables.n_behind;
+	struct copy_table *list = mem_zero(n + 1, sizeof *list);
 
-	for (size_t i = 0; i < a->tables.n; i++) {
+	for (size_t i = 0; i < n; i++) {
 		const struct connector_table *t = &a->tables.list[i];
 
 		for (size_t j = 0; j < x->n && !list[i].id; j++)
@@ -121,7 +124,7 @@ static void list_tables(struct apply *a)
 	}
 	copy_free(x);
 	x->tables = list;
-	x->n = a->tables.n;
+	x->n = n;
 }
 
 static void forget_rows(struct copy_table *t)
@@ -519,7 +522,7 @@ static void read_back_samples(struct apply *a)
 		      from_us = apply_now(a);
 	int rc = 0;
 
-	for (size_t i = 0; i < x->n && rc >= 0; i++)
+	for (size_t i = 0; i < a->tables.n && rc >= 0; i++)
 		if (x->tables[i].sample.has_unread)
 			rc = sample_read_back(&x->tables[i].sample, a, i);
 	const int64_t rest_us = (apply_now(a) - from_us) * LIMIT_TRACE_SHARE;
@@ -572,7 +575,8 @@ static void judge_new_stamp(struct looking *l, size_t at,
 static void judge_touch(struct looking *l, struct copy_table *t,
 			const struct apply_sight *s, bool has_touch)
 {
-	if (l->is_first ? t->told.is_known
+	if (l->is_first ? t->told.is_known &&
+				  !(t->last.stamp && holding_has_reopened(l->a))
 			: has_touch && t->was_quiet && !t->is_sent &&
 				  s->touch != t->last.touch)
 		suspect_table(l->a, t);
@@ -723,7 +727,9 @@ static int look_at_copy(struct apply *a, struct err *e)
 		rc = look_at_checkpoint(a, e);
 	while (rc == 0 && x->next < x->n) {
 		size_t at = x->next++;
-		rc = x->tables[at].is_watched ? look_at_table(&l, at, e) : 0;
+		rc = x->tables[at].is_watched && at < a->tables.n
+			     ? look_at_table(&l, at, e)
+			     : 0;
 		n_intact += !x->has_loss;
 		/* Relatives of a lost table are told with it, or its rows would
 		 * come without theirs. */

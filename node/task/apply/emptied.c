@@ -116,6 +116,8 @@ static int put_delete(struct apply *a, const struct apply_row *whole,
 	value_buf_free(&buf);
 	g->rows[at].index = whole->index;
 	g->rows[at].ordinal = whole->ordinal;
+	g->rows[at].held_index = whole->held_index;
+	g->rows[at].held_ordinal = whole->held_ordinal;
 	g->rows[at].kind = whole->kind;
 	g->is_out[at] = false;
 	return rc;

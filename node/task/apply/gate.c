@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "node/task/apply/dry_run.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 
 /* The period of the entry, joined with its neighbors of the same mode. */
@@ -71,9 +72,8 @@ int gate_next_entry(struct apply *a, uint64_t after, struct task_entry *out,
 		    uint64_t *upto, struct err *e)
 {
 	const uint64_t end = a->gate.period.end;
-	const int rc = after < end ? a->ports->next_entry(a->ports->ctx, after,
-							  out, upto, e)
-				   : 0;
+	const int rc =
+		after < end ? holding_next_entry(a, after, out, upto, e) : 0;
 
 	if (rc < 0 || (after < end && (rc ? out->index : *upto) <= end))
 		return rc;

@@ -5,6 +5,7 @@
 #include "cluster/core/ledger/conflict/initial.h"
 #include "connectors/text.h"
 #include "node/task/apply/gate.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
 #include "node/task/apply/streamed.h"
@@ -280,11 +281,11 @@ static void find_txn(struct apply *a, const struct task_entry *entry,
 	if (!entry->is_batch || entry->index <= a->cut_upto ||
 	    (d->kind != TXN_LOCAL && d->kind != TXN_SEGMENT))
 		return;
-	if (!is_rest &&
-	    (g->txn_nth != d->txn || g->txn_index != entry->index)) {
+	if (!is_rest && (g->txn_nth != d->txn ||
+			 g->txn_index != apply_entry_log_index(entry))) {
 		*txn = ++g->n_txns;
 		g->txn_nth = d->txn;
-		g->txn_index = entry->index;
+		g->txn_index = apply_entry_log_index(entry);
 	}
 	row->txn = *txn;
 	row->is_cut = is_rest || d->kind == TXN_SEGMENT;
@@ -355,7 +356,9 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 		return rc;
 	recorder_see(a, d);
 	row.index = entry->index;
-	row.ordinal = d->ordinal;
+	row.ordinal = entry->first_ordinal + d->ordinal;
+	row.held_index = entry->held_index;
+	row.held_ordinal = d->ordinal;
 	row.kind = d->kind;
 	row.commit_us = d->stamp_us;
 	find_txn(a, entry, d, &row);
@@ -437,6 +440,17 @@ int group_deliveries(const struct apply *a, const struct task_entry *entry,
 	return delivery_begin(out, a->spec->catalog, &source);
 }
 
+/* Before the cluster supports holds, such a change stops the task. */
+static int refuse_unwritable(struct apply *a, const struct change *c,
+			     struct err *e)
+{
+	if (c->op == CHANGE_SPAN ||
+	    !task_tables_behind(&a->tables, c->table_id))
+		return 0;
+	return err_set(e, ERR_SCHEMA, "%s",
+		       holding_table(a, c->table_id)->reason);
+}
+
 static int take_deliveries(struct apply *a, const struct task_entry *entry,
 			   struct err *e)
 {
@@ -451,7 +465,7 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 	origin_reader_init(&origins, entry->origins);
 	if (rc == 0 && stores_rows && !r.is_void)
 		rc = ddl_take(a, entry, true);
-	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0) {
+	while (rc == 0 && (rc = holding_next_delivery(a, entry, &r, &d)) > 0) {
 		rc = 0;
 		if (!table_of_delivery(a, &d) ||
 		    gate_skips(a, entry->index, &d) ||
@@ -459,6 +473,8 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 		    keyless_is_skipped(a, table_of_delivery(a, &d), &d.change,
 				       d.kind))
 			continue;
+		if (a->tables.n_behind && refuse_unwritable(a, &d.change, e))
+			return e->code;
 		n++;
 		if (!keyless_is(d.table->table))
 			rebuild_see(a, &d.change);
@@ -476,6 +492,36 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 		g->open = 0;
 	if (entry->is_batch && !r.is_void)
 		note_heard(g, entry, n > 0);
+	return n;
+}
+
+/* Its transactions are independent of those around it, except that the rest of
+ * an unfinished one follows the last release. */
+static int take_release(struct apply *a, uint64_t index, struct err *e)
+{
+	struct group *g = &a->group;
+	struct held_reader in = holding_open_release(a, index);
+	const struct group outer = *g;
+	struct task_entry entry;
+	int n = 0, rc;
+
+	g->open = 0;
+	while ((rc = holding_read(a, &in, &entry, e)) > 0 &&
+	       (rc = take_deliveries(a, &entry, e)) >= 0)
+		n += rc;
+	g->open = outer.open | (in.is_last ? g->open : 0);
+	memcpy(g->txns, outer.txns, sizeof g->txns);
+	return rc < 0 ? rc : n;
+}
+
+int group_take(struct apply *a, const struct task_entry *entry, struct err *e)
+{
+	struct group *g = &a->group;
+	const int n = entry->is_release ? take_release(a, entry->index, e)
+					: take_deliveries(a, entry, e);
+
+	if (n < 0)
+		return e->code == n ? n : group_fail_entry(entry, n, e);
 	g->at = g->last = entry->index;
 	if (g->open == 0 && !whole_goes_on(a, g->at)) {
 		if (g->n > g->n_whole) {
@@ -486,13 +532,6 @@ static int take_deliveries(struct apply *a, const struct task_entry *entry,
 		g->whole_index = g->at;
 	}
 	return n;
-}
-
-int group_take(struct apply *a, const struct task_entry *entry, struct err *e)
-{
-	int n = take_deliveries(a, entry, e);
-
-	return n < 0 && e->code != n ? group_fail_entry(entry, n, e) : n;
 }
 
 int group_take_delivery(struct apply *a, const struct task_entry *entry,

@@ -57,6 +57,22 @@ static inline bool apply_is_first_half(const struct apply_row *row)
 	return row->change.op == CHANGE_DELETE && row->change.is_key_changed;
 }
 
+/* The ledger knows a released row by the place at which it was held. */
+static inline uint64_t apply_row_log_index(const struct apply_row *row)
+{
+	return row->held_index ? row->held_index : row->index;
+}
+
+static inline uint32_t apply_row_log_ordinal(const struct apply_row *row)
+{
+	return row->held_index ? row->held_ordinal : row->ordinal;
+}
+
+static inline uint64_t apply_entry_log_index(const struct task_entry *entry)
+{
+	return entry->held_index ? entry->held_index : entry->index;
+}
+
 static inline struct ledger_place apply_place(const struct apply *a,
 					      const struct apply_row *row,
 					      struct bytes key)
@@ -65,8 +81,8 @@ static inline struct ledger_place apply_place(const struct apply *a,
 		.connection_id = apply_connection(a),
 		.table_id = row->change.table_id,
 		.key = key,
-		.index = row->index,
-		.ordinal = row->ordinal,
+		.index = apply_row_log_index(row),
+		.ordinal = apply_row_log_ordinal(row),
 	};
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 
 void large_free(struct large *l)
@@ -153,8 +154,7 @@ int large_piece(struct apply *a, struct err *e)
 	const int64_t end_us = apply_now(a) + PIECE_US;
 	while (g->at < a->large.end && !group_is_full(g) &&
 	       apply_now(a) < end_us && !sweeps_are_first(&a->rebuild)) {
-		int rc = a->ports->next_entry(a->ports->ctx, g->at, &entry,
-					      &upto, e);
+		int rc = holding_next_entry(a, g->at, &entry, &upto, e);
 
 		if (rc == 0 && upto > g->at && upto < a->large.end) {
 			g->at = upto;

@@ -81,12 +81,6 @@ static void refuse_row(struct letters *l, size_t row, int code,
 	snprintf(x->text, sizeof x->text, "%s", text);
 }
 
-/* The target cannot take its table, which is paused for that. */
-static bool is_passed_over(const struct apply *a, const struct apply_row *row)
-{
-	return task_tables_behind(&a->tables, row->change.table_id) != NULL;
-}
-
 /* The target had it, and is an older state now. The ledger takes no letter of
  * it, for it was seen there; a comparison with the other sides brings it. */
 static bool is_lost(const struct apply *a, const struct apply_row *row)
@@ -101,39 +95,6 @@ static bool was_applied(const struct apply *a, const struct apply_row *row)
 {
 	return !row->table->is_two_way && a->applied < a->lost &&
 	       row->index <= a->lost;
-}
-
-/* What the rows are that it would have deleted nobody knows: a person repeats
- * it. */
-static void tell_truncate(const struct apply *a, const struct apply_row *row)
-{
-	struct err_subject about = {0};
-
-	snprintf(about.table, sizeof about.table, "%s",
-		 row->table->side->table);
-	task_event(a->ports, "truncate_missed", &about,
-		   "table %.100s was truncated on another side but could not "
-		   "be truncated here, so its rows will reappear; repeat the "
-		   "TRUNCATE after the table is resumed",
-		   row->table->side->table);
-}
-
-/* Of a two-way table the row waits in the ledger: the target lacks it, and must
- * not be asked for what it has instead. A one-way one is compared when it goes
- * on, and so is what a TRUNCATE left. */
-static void pass_over(struct apply *a, size_t i)
-{
-	const struct apply_row *row = &a->group.rows[i];
-
-	if (row->table->is_two_way && row->change.key.len)
-		refuse_row(&a->letters, i, ERR_SCHEMA,
-			   "the table is paused, and the target cannot accept "
-			   "the change; fix what paused it (synodctl status), "
-			   "resume it, then replay");
-	else
-		a->group.is_out[i] = true;
-	if (row->table->is_two_way && row->change.op == CHANGE_TRUNCATE)
-		tell_truncate(a, row);
 }
 
 struct repeat_read {
@@ -186,11 +147,8 @@ static void look_at_parking(struct apply *a, size_t i, bool is_replayed)
 
 	if (where == PARKING_TAKEN ||
 	    (is_lost(a, row) &&
-	     (where == PARKING_WAITS || is_from_parked(a, row) ||
-	      is_passed_over(a, row))))
+	     (where == PARKING_WAITS || is_from_parked(a, row))))
 		a->group.is_out[i] = true;
-	else if (is_passed_over(a, row))
-		pass_over(a, i);
 	else if (where != PARKING_REPLAY && was_applied(a, row))
 		return;
 	else if (where == PARKING_WAITS)
@@ -280,8 +238,7 @@ void letters_follow(struct apply *a)
 			    is_behind_refused(a, list, n, i))
 				letter_add(l, LETTER_FOLLOWS, i)->is_written =
 					!apply_tells_events(a) &&
-					is_plain_delete(&a->group.rows[i]) &&
-					!is_passed_over(a, &a->group.rows[i]);
+					is_plain_delete(&a->group.rows[i]);
 		free(has);
 	}
 	free(list);
@@ -458,8 +415,8 @@ static bool send_refused(struct apply *a, struct letter *l)
 	synod__command__dead_letter__init(&d);
 	d.task_id = a->spec->id;
 	d.epoch = a->spec->epoch;
-	d.index = row->index;
-	d.ordinal = row->ordinal;
+	d.index = apply_row_log_index(row);
+	d.ordinal = apply_row_log_ordinal(row);
 	d.revision = row->revision;
 	d.change = codec_lend(row->change.whole);
 	d.code = a->spec->level < LEVEL_WAITS && letter_waits(l) ? ERR_DATA
@@ -518,8 +475,8 @@ static bool send_difference(struct apply *a, struct letter *l)
 
 	d.task_id = a->spec->id;
 	d.epoch = a->spec->epoch;
-	d.index = row->index;
-	d.ordinal = row->ordinal;
+	d.index = apply_row_log_index(row);
+	d.ordinal = apply_row_log_ordinal(row);
 	d.change = codec_lend(row->change.whole);
 	d.existing = codec_lend(value_buf_view(&l->existing));
 	d.time_us = a->ports->wall_us(a->ports->ctx);
@@ -603,7 +560,6 @@ static void conclude_letter(struct apply *a, struct letter *l)
 	if (l->kind != LETTER_DIFFERS)
 		where = parking_of_key(a, row, row->change.key);
 	bool must_wait = where == PARKING_WAITS ||
-			 (where != PARKING_TAKEN && is_passed_over(a, row)) ||
 			 (where != PARKING_TAKEN && is_from_parked(a, row));
 	if (must_wait || (where != PARKING_TAKEN && l->kind == LETTER_REFUSED))
 		note_ignored(a, l);

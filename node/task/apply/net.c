@@ -6,6 +6,7 @@
 #include "base/budget.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/netted.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 
 enum {
@@ -161,9 +162,11 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 	const uint64_t n_before = n->n_changes;
 	struct delivery_reader r;
 	struct delivery d;
-	int rc = entry->is_own_gap ? 1 : group_deliveries(a, entry, &r);
+	int rc = entry->is_own_gap || entry->is_release
+			 ? 1
+			 : group_deliveries(a, entry, &r);
 
-	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0)
+	while (rc == 0 && (rc = holding_next_delivery(a, entry, &r, &d)) > 0)
 		rc = take_change(a, entry, &d);
 	if (rc < 0)
 		return group_fail_entry(entry, rc, e);
@@ -201,10 +204,9 @@ static int read_entries(struct apply *a, struct err *e)
 	for (size_t i = 0; i < APPLY_LOOK_ENTRIES && n_bytes < STEP_BYTES;
 	     i++) {
 		uint64_t upto = n->at;
-		int rc = n->at < n->goal
-				 ? a->ports->next_entry(a->ports->ctx, n->at,
-							&entry, &upto, e)
-				 : 0;
+		int rc = n->at < n->goal ? holding_next_entry(a, n->at, &entry,
+							      &upto, e)
+					 : 0;
 
 		if (rc < 0)
 			return rc;

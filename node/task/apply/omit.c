@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "proto/omitted.h"
 
@@ -221,11 +222,14 @@ void omit_look(struct apply *a)
 		const struct apply_row *row = &g->rows[i];
 		/* What refers to a row that moves goes along, and would not
 		 * come back with it. */
-		bool is_asked = omit_may(a, row) && (is_late || row->may_stay);
+		bool is_asked = omit_may(a, row) &&
+				(is_late || row->may_stay || row->held_index);
 		if (g->is_out[i] || !is_asked)
 			continue;
 		places[n] = apply_place(a, row, row->change.key);
-		places[n].index = g->whole_index;
+		places[n].index =
+			holds_position(&a->holding.known, a->spec->id,
+				       row->change.table_id, g->whole_index);
 		is_newer[n] = false;
 		rows[n++] = i;
 	}

@@ -1,12 +1,11 @@
 /* Apply: the target is opened, and closed again when something goes wrong. */
 #include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "base/advice.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/dry_run.h"
 #include "node/task/apply/gate.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/version.h"
 #include "node/task/journal/recorder.h"
@@ -26,6 +25,7 @@ void apply_close_target(struct apply *a)
 	translate_apply_free(a->translate);
 	a->translate = NULL;
 	rebuild_end(a);
+	holding_close(&a->holding);
 	schedule_close(a);
 	net_close(a);
 	dry_run_close(a);
@@ -50,113 +50,17 @@ int64_t apply_retry_wait_us(const struct apply *a)
 }
 
 /* -- what goes wrong ------------------------------------------------------- */
-/* What the log still holds of a table that is no longer in force, or that is
- * paused (and will be compared), may be passed over when the target cannot
- * take it any more. */
-static bool pass_over_table(struct apply *a, const struct err *e)
-{
-	const struct task_ports *p = a->ports;
-	const struct connector_table *named = task_tables_about(&a->tables, e);
-	bool has_passed = false;
-
-	if (!named)
-		return false;
-	for (size_t i = 0; i < a->tables.n; i++) {
-		uint32_t id = a->tables.list[i].table->id;
-		const struct catalog_table *t =
-			catalog_current(a->spec->catalog, id);
-
-		if (strcmp(a->tables.list[i].side->table, named->side->table) !=
-		    0)
-			continue;
-		if (t && !p->is_paused(p->ctx, t->sync->id, id))
-			continue;
-		task_tables_leave_out(&a->tables, id);
-		has_passed = true;
-	}
-	return has_passed;
-}
-
-/* The number of rows in the whole transactions before the table's version first
- * changes; 0 if it does not, or if none of these rows is of the table. */
-static size_t count_before_alter(const struct group *g, uint32_t table_id)
-{
-	const struct apply_row *last = NULL;
-	size_t n = 0;
-
-	for (size_t i = 0; i < g->n_whole; i++) {
-		const struct apply_row *row = &g->rows[i];
-
-		if (row->change.table_id == table_id && !g->is_out[i]) {
-			if (last && row->version != last->version)
-				return n;
-			last = row;
-		}
-		if (last && row->is_end)
-			n = i + 1;
-	}
-	return 0;
-}
-
-/* A pause discards the table's unsent changes, but the target may accept the
- * schema of those from before a new column. The next group ends after them.
- * The limit only falls until a write succeeds, so the retries end. */
-static bool shorten_group(struct apply *a, const struct err *e)
-{
-	const struct connector_table *named = task_tables_about(&a->tables, e);
-
-	if (e->code != ERR_UNFIT || !named || !apply_tells_events(a) ||
-	    a->large.is_on)
-		return false;
-	const size_t n = count_before_alter(&a->group, named->table->id);
-
-	if (n == 0 || n >= a->group.most)
-		return false;
-	a->group.most = n;
-	return true;
-}
-
-/* A right that rows of one table need holds up that table alone. What its
- * connections do meanwhile is told: none of them is blind. Events wait instead,
- * for nothing would bring back the changes and deletes of a pause, unless the
- * target asks for the pause with ERR_UNFIT. */
-static bool pause_named(struct apply *a, const struct err *e)
-{
-	const struct connector_table *named = task_tables_about(&a->tables, e);
-	Synod__Command__Pause pause;
-	char reason[TASK_TEXT_MAX];
-
-	if (!named ||
-	    (e->code != ERR_UNFIT && (e->code != ERR_PERMISSION ||
-				      a->spec->connector->traits.wants_events)))
-		return false;
-	const int len =
-		snprintf(reason, sizeof reason, "%s: ", err_name(e->code));
-	advice_copy(reason + len, sizeof reason - (size_t)len, e->text);
-	synod__command__pause__init(&pause);
-	pause.sync_id = task_sync(a->spec->id);
-	pause.table_id = named->table->id;
-	pause.reason = reason;
-	pause.code = e->code;
-	task_propose_pause(a->spec, a->ports, &pause, ++a->last_ticket);
-	return true;
-}
-
 static const char *hint_of_failure(const struct err *e)
 {
 	if (advice_has_step(e->text))
 		return NULL;
 	if (e->code == ERR_SCHEMA)
 		return TASK_HINT_PLAN
-			"config apply accepts the table's current schema; or "
-			"run synodctl sync pause NAME --table TABLE, and "
-			"resume it later to catch up";
-	if (e->code == ERR_GAP)
-		return "synodctl sync pause NAME --table TABLE  # lets the "
-		       "other tables continue; resuming the table later "
-		       "resynchronizes it";
-	if (e->code == ERR_NOTFOUND)
-		return TASK_HINT_RESUME;
+			"config apply accepts the table's current schema";
+	if (e->code == ERR_GAP || e->code == ERR_NOTFOUND)
+		return "if this persists, restore the target's latest data, or "
+		       "rename the sync and apply the definition with --prune "
+		       "to reload all rows";
 	return task_hint(e);
 }
 
@@ -170,18 +74,16 @@ int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
 
 	a->held_up = *e;
 	a->held_up.code = is_held_up ? ERR_LOCKED : 0;
+	const bool reopens = e->code == ERR_CLOSED || holding_take_error(a, e);
+
 	apply_close_target(a);
-	if (e->code == ERR_CLOSED || (is_of_group && shorten_group(a, e)) ||
-	    ((task_is_of_table(e->code) || e->code == ERR_UNFIT) &&
-	     pass_over_table(a, e))) {
+	if (reopens) {
 		a->state = TASK_STARTING;
 		return 0;
 	}
-	/* Until the pause is in force: not for long. */
-	int code = pause_named(a, e) ? ERR_BUSY : e->code;
-	a->state = breaker_failed(a, code, e->text);
+	a->state = breaker_failed(a, e->code, e->text);
 	if (a->state == TASK_BLOCKED && is_of_group)
-		a->held_up.code = code;
+		a->held_up.code = e->code;
 	task_count(a->ports, TASK_COUNT_RETRY, 1);
 	a->ports->report(a->ports->ctx, a->state, e, hint);
 	return a->state == TASK_ENDED ? (int64_t)TASK_IDLE_MS * 1000

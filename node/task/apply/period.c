@@ -94,7 +94,8 @@ void period_take(struct apply *a, const struct task_entry *entry,
 	if (!p->every_us || entry->index <= p->off_upto)
 		return;
 	p->has_rows = true;
-	if ((!entry->is_batch || (kind != TXN_LOCAL && kind != TXN_SEGMENT)) &&
+	if ((!entry->is_batch || entry->held_index ||
+	     (kind != TXN_LOCAL && kind != TXN_SEGMENT)) &&
 	    p->every_us > PERIOD_HASTE_US)
 		p->every_us = PERIOD_HASTE_US;
 	p->n_bytes += entry->changes.len;

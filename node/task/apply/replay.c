@@ -59,6 +59,8 @@ static int expand_chain(struct apply *a, size_t at, struct bytes list,
 				       "replayed at log entry %llu" ADVICE_BUG,
 				       (unsigned long long)stand_in.index);
 		row.index = stand_in.index;
+		row.held_index = stand_in.held_index;
+		row.held_ordinal = stand_in.held_ordinal + (uint32_t)*n;
 		row.ordinal = stand_in.ordinal + (uint32_t)(*n)++;
 		row.is_interposed = stand_in.is_interposed;
 		row.is_replay = stand_in.is_replay;

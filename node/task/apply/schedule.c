@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/netted.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "proto/batching.h"
 
@@ -41,15 +42,14 @@ void schedule_begin(struct apply *a)
 }
 
 /* An entry that cannot be read is urgent, so that its error is reported. */
-static enum content content_of(const struct apply *a,
-			       const struct task_entry *entry)
+static enum content content_of(struct apply *a, const struct task_entry *entry)
 {
 	enum content content = CONTENT_NONE;
 	struct delivery_reader r;
 	struct delivery d;
 	int rc = group_deliveries(a, entry, &r);
 
-	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0) {
+	while (rc == 0 && (rc = holding_next_delivery(a, entry, &r, &d)) > 0) {
 		rc = 0;
 		if (!task_tables_find(&a->tables, d.change.table_id))
 			continue;
@@ -59,7 +59,7 @@ static enum content content_of(const struct apply *a,
 			return CONTENT_URGENT;
 		content = CONTENT_CHANGES;
 	}
-	return rc ? CONTENT_URGENT : content;
+	return rc || entry->is_release ? CONTENT_URGENT : content;
 }
 
 static bool is_far_behind(const struct apply *a, const struct task_entry *entry)
@@ -171,8 +171,8 @@ static int look_ahead(struct apply *a, bool *has_more, struct err *e)
 	uint64_t upto;
 
 	for (size_t i = 0; i < APPLY_LOOK_LARGE; i++) {
-		const int rc = a->ports->next_entry(a->ports->ctx, s->looked,
-						    &entry, &upto, e);
+		const int rc =
+			holding_next_entry(a, s->looked, &entry, &upto, e);
 
 		if (rc < 0)
 			return rc;

@@ -2,6 +2,7 @@
  * for signs of a rebuild; then the keys that the target has of the tables that
  * were opened for them, and what the window does to these. */
 #include "node/task/apply/gate.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "proto/keyless.h"
 
@@ -24,9 +25,10 @@ static void count_txn(struct rebuild *r, const struct task_entry *entry,
 	bool is_rest = d->txn == 0 && r->open_source == entry->source_id &&
 		       entry->is_batch;
 
-	if (!is_rest && (r->txn_index != entry->index || r->txn_nth != d->txn))
+	if (!is_rest && (r->txn_index != apply_entry_log_index(entry) ||
+			 r->txn_nth != d->txn))
 		r->txn++;
-	r->txn_index = entry->index;
+	r->txn_index = apply_entry_log_index(entry);
 	r->txn_nth = d->txn;
 }
 
@@ -38,7 +40,7 @@ static int read_entry(struct apply *a, const struct task_entry *entry,
 	struct delivery d;
 	int rc = group_deliveries(a, entry, &in);
 
-	while (rc == 0 && (rc = delivery_next(&in, &d)) > 0) {
+	while (rc == 0 && (rc = holding_next_delivery(a, entry, &in, &d)) > 0) {
 		const struct connector_table *t =
 			task_tables_find(&a->tables, d.change.table_id);
 
@@ -56,11 +58,23 @@ static int read_entry(struct apply *a, const struct task_entry *entry,
 			       "doctor if this persists",
 			       (unsigned long long)entry->index);
 	if (entry->is_batch && !in.is_void &&
-	    (r->txn_index == entry->index ||
+	    (r->txn_index == apply_entry_log_index(entry) ||
 	     r->open_source == entry->source_id))
 		r->open_source =
 			in.at.kind == TXN_SEGMENT ? entry->source_id : 0;
 	return 0;
+}
+
+static int read_release(struct apply *a, uint64_t index, scout_fn *take,
+			struct err *e)
+{
+	struct held_reader in = holding_open_release(a, index);
+	struct task_entry entry;
+	int rc = 0;
+
+	while (rc == 0 && (rc = holding_read(a, &in, &entry, e)) > 0)
+		rc = read_entry(a, &entry, take, e);
+	return rc;
 }
 
 static int scout_log(struct apply *a, scout_fn *take, struct err *e)
@@ -70,8 +84,7 @@ static int scout_log(struct apply *a, scout_fn *take, struct err *e)
 	uint64_t upto;
 
 	for (size_t i = 0; i < SCOUT_ENTRIES && r->at < r->end; i++) {
-		int rc = a->ports->next_entry(a->ports->ctx, r->at, &entry,
-					      &upto, e);
+		int rc = holding_next_entry(a, r->at, &entry, &upto, e);
 		if (rc < 0)
 			return rc;
 		if (rc == 0 && upto > r->at && upto < r->end) {
@@ -80,7 +93,9 @@ static int scout_log(struct apply *a, scout_fn *take, struct err *e)
 		}
 		if (rc == 0 || entry.index > r->end)
 			return 1;
-		if ((rc = read_entry(a, &entry, take, e)))
+		rc = entry.is_release ? read_release(a, entry.index, take, e)
+				      : read_entry(a, &entry, take, e);
+		if (rc)
 			return rc;
 		r->at = entry.index;
 	}

@@ -1,6 +1,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "node/task/apply/gate.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/journal/recorder.h"
 
@@ -21,11 +22,6 @@ bool span_is(const struct task_entry *entry)
 	struct change c;
 
 	return entry->is_batch && change_is_span(entry->changes, &c);
-}
-
-uint64_t apply_awaited(const struct apply *a)
-{
-	return a->spanned.awaited;
 }
 
 /* What the capture of the source says of it by now. */
@@ -99,6 +95,13 @@ static int refuse_span(struct apply *a, const struct apply_row *row,
 	return 0;
 }
 
+static bool is_held(const struct apply *a, const struct apply_row *row)
+{
+	return hold_is_pending(holding_find(a, row->change.table_id),
+			       row->index) ||
+	       task_tables_behind(&a->tables, row->change.table_id);
+}
+
 /* False, with the reason in e, if the target cannot read the span. */
 static bool describe_span(struct apply *a, uint32_t source_id,
 			  const struct apply_row *row, struct apply_span *out,
@@ -120,6 +123,8 @@ static bool describe_span(struct apply *a, uint32_t source_id,
 		err_set(e, ERR_SCHEMA,
 			"the source connection was removed from the table's "
 			"sync");
+	else if (is_held(a, row))
+		err_set(e, ERR_SCHEMA, "its delivery is held");
 	else if (flags_restrict(a, row))
 		err_set(e, ERR_SCHEMA, "a part of it is switched off");
 	else if (recorder_covers(a, row))
@@ -233,7 +238,8 @@ int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e)
 		break;
 	}
 	*wait_us = SPAN_LOOK_US;
-	if (a->spanned.refused == row->index || recorder_is_undecided(a, row))
+	if (a->spanned.refused == row->index ||
+	    (!is_held(a, row) && recorder_is_undecided(a, row)))
 		return 0;
 	int rc = copy_span(a, row, n, e);
 	if (rc > 0)

@@ -1,6 +1,7 @@
 #include "node/task/apply/speculation.h"
 
 #include "node/task/apply/breaker.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/journal/recorder.h"
 
@@ -25,12 +26,12 @@ static bool is_task_plain(const struct apply *a)
 
 	return sync && !sync->has_sites && !a->translate &&
 	       !a->spec->connector->apply.is_told && !a->group.open &&
-	       a->gate.period.end == UINT64_MAX && !a->schedule.batching &&
-	       a->net.phase == NET_OFF && !a->period.every_us &&
-	       a->whole.state == WHOLE_OFF && !a->rebuild.n_open &&
-	       !a->rebuild.has_emptying && !a->rebuild.is_decided &&
-	       !rebuild_is_busy(a) && !circuit->is_open &&
-	       !circuit->n_failures && !a->is_slow &&
+	       a->holding.end <= a->upto && a->gate.period.end == UINT64_MAX &&
+	       !a->schedule.batching && a->net.phase == NET_OFF &&
+	       !a->period.every_us && a->whole.state == WHOLE_OFF &&
+	       !a->rebuild.n_open && !a->rebuild.has_emptying &&
+	       !a->rebuild.is_decided && !rebuild_is_busy(a) &&
+	       !circuit->is_open && !circuit->n_failures && !a->is_slow &&
 	       a->spanned.ahead <= a->applied;
 }
 
@@ -214,13 +215,13 @@ static enum decision read_decision(struct apply *a)
 	struct task_entry entry;
 	struct err e = {0};
 	uint64_t upto = 0;
-	const int rc =
-		a->ports->next_entry(a->ports->ctx, a->upto, &entry, &upto, &e);
+	const int rc = holding_next_entry(a, a->upto, &entry, &upto, &e);
 
 	if (rc == 0 && upto < s->index)
 		return DECISION_PENDING;
 	return rc > 0 && entry.index == s->index && entry.term == s->term &&
-			       !entry.outcome.len && is_group_free(a)
+			       !entry.outcome.len &&
+			       a->holding.end <= a->upto && is_group_free(a)
 		       ? DECISION_AS_ASSUMED
 		       : DECISION_OTHER;
 }

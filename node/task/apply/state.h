@@ -346,6 +346,23 @@ struct latch {
 	bool is_missed; /* the log did not get it in time */
 };
 
+/* -- apply/hold.h: tables whose changes wait in the log -------------------- */
+struct holding {
+	struct tasks known; /* only the holds, and only the task's own */
+	uint64_t known_index;
+	uint64_t end;     /* no later entry is held or is a release */
+	uint64_t horizon; /* the highest of the holds */
+	struct held_table *tables;
+	size_t n;
+	uint64_t read_index; /* they are complete for this apply.upto */
+	bool is_open;        /* there was a step since the target was opened */
+	struct kin foreign_keys; /* only the edges */
+	struct proposal proposal;
+	uint64_t base_version;
+	int64_t propose_us;                     /* not before */
+	int64_t failed_us, retry_us, closed_us; /* 0: there is none */
+};
+
 /* -- apply/breaker.c: the circuit of apply.retry, and its replication ------ */
 struct breaker {
 	const Synod__Definition__Breaker *settings; /* NULL: there is none */
@@ -393,6 +410,7 @@ struct apply {
 	struct task_retry retry;
 	struct breaker breaker;
 	struct apply_gate gate;
+	struct holding holding;
 	struct dry_run *dry_run;   /* NULL: none is open */
 	struct recorder *recorder; /* NULL: the target is not journaled */
 	struct task_tables tables; /* lent to the handle while it is open */

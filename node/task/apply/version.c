@@ -9,6 +9,7 @@
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
 #include "connectors/slice.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/history/log.h"
 #include "node/task/reconcile/masked.h"
@@ -333,7 +334,8 @@ static int set_version(struct apply *a, struct apply_row *row, size_t n_values,
 		a->versions->ranges = map_new();
 		arena_init(&a->versions->arena, BLOCK_BYTES);
 	}
-	int rc = find_version(a, row, &v, e);
+	int rc = find_version(a, holding_is_rejected(a, row) ? &newest : row,
+			      &v, e);
 
 	/* What the ledger sends by itself may be newer than its entry. */
 	if (rc == 0 && v && n_values > v->table.table->n_fields)

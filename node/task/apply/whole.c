@@ -8,6 +8,7 @@
  *                                 └─refused at its end, too─▶ in vain
  *
  * In vain: in pieces again, and what breaks the rule becomes letters. */
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 
 static uint64_t end_of_table(const struct apply *a,
@@ -56,7 +57,8 @@ bool whole_goes_on(const struct apply *a, uint64_t index)
 	if (index >= a->gate.period.end)
 		return false;
 	return (a->whole.state == WHOLE_ON && index < a->whole.end) ||
-	       period_goes_on(a, index);
+	       period_goes_on(a, index) ||
+	       (index < a->holding.end && holding_is_cut(a, index));
 }
 
 static bool is_for_load(const struct apply *a,

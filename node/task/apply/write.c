@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "node/task/apply/breaker.h"
+#include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
 #include "node/task/journal/recorder.h"
@@ -94,6 +95,8 @@ static int64_t take_refusal(struct apply *a,
 {
 	for (size_t i = 0; i < rejects->n; i++)
 		CHECK(rejects->list[i].row < a->group.n_whole);
+	if (holding_check_order(a, rejects, e))
+		return apply_fail(a, e);
 	if (rebuild_refused(a, rejects) || rebuild_buckets(a, rejects) ||
 	    period_gives_up(a))
 		return 0;

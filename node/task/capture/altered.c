@@ -28,9 +28,7 @@ static void tell_altered(const struct capture *c, uint32_t table_id)
 		!snapshot_refusal(t, target_id) &&
 				c->spec->level >= LEVEL_SNAPSHOT
 			? " unless you run `synodctl sync snapshot`"
-		: catalog_is_load_off(t->sync)
-			? ""
-			: " unless you pause and resume the table");
+			: "");
 }
 
 static void add_table(struct capture_altered *a, uint32_t table_id)

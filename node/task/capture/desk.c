@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 
 /* -- reports --------------------------------------------------------------- */
 static void set_word(struct capture_word *w, const struct err *e,
@@ -168,6 +169,8 @@ static bool desk_have_loads_arrived(void *ctx, uint32_t table_id)
 	const uint32_t id = task_apply_id(t->sync->id, own->connection_id);
 
 	return loaded &&
+	       !(peers_holding(p, table_id) &
+		 catalog_bit(own->connection_id)) &&
 	       (p->beside ? p->beside(p->ctx, id)
 			  : p->arrived(p->ctx, t->sync->id)) >= loaded->index;
 }

@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/heal/doubt.h"
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 #include "node/task/reconcile/rules.h"
 #include "proto/level.h"
 
@@ -103,7 +104,7 @@ static connection_set find_late_targets(const struct barrier *b,
 					const struct capture *c, uint64_t index)
 {
 	const struct task_ports *p = c->ports;
-	connection_set late = 0;
+	connection_set late = b->sides & peers_holding(p, b->table->table->id);
 
 	for (connection_set rest = b->sides & b->table->targets; rest;
 	     rest &= rest - 1) {

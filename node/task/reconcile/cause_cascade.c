@@ -9,6 +9,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 #include "node/task/reconcile/family.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -145,6 +146,9 @@ static bool is_sync_running(struct reconcile_job *j)
 	const struct task_ports *p = j->capture->ports;
 	const struct review *r = review_of(j);
 
+	for (size_t i = 0; i < r->sync->n_tables; i++)
+		if (r->sides & peers_holding(p, r->sync->tables[i]->id))
+			return false;
 	return !(r->sides & ~p->heard(p->ctx, r->sync->id)) &&
 	       !p->is_paused(p->ctx, r->sync->id, 0);
 }

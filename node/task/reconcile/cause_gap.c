@@ -11,6 +11,7 @@
 #include "cluster/core/loss.h"
 #include "cluster/core/write_gate.h"
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 #include "node/task/reconcile/tail.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -148,7 +149,8 @@ static bool is_gap_ready(struct reconcile_job *j,
 	const struct capture *c = j->capture;
 	struct capture_turn turn = {.is_peek = true};
 
-	if (!capture_is_loaded(c, item->table, 0))
+	if (!capture_is_loaded(c, item->table, 0) ||
+	    peers_holding(c->ports, item->table->table->id))
 		return false;
 	if (is_left_alone(c, item->table) &&
 	    !raise_notice(j, item->table,

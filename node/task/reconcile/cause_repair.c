@@ -15,6 +15,7 @@
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/repair/repair.h"
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 #include "node/task/reconcile/engine.h"
 #include "node/task/reconcile/repair_page.h"
 #include "node/task/reconcile/restore_keys.h"
@@ -263,6 +264,10 @@ static int check_repairable(const struct reconcile_job *j, struct err *e)
 		return err_set(e, ERR_BUSY,
 			       "the table is paused; resume it (synodctl sync "
 			       "resume), then repair again");
+	if (w->sides & peers_holding(p, t->table->id))
+		return err_set(e, ERR_BUSY,
+			       "changes of the table are held; repair again "
+			       "when synodctl status is healthy");
 	if (unheard)
 		return err_set(
 			e, ERR_BUSY,

@@ -12,6 +12,7 @@
 #include "cluster/core/write_gate.h"
 #include "node/task/capture/inner.h"
 #include "node/task/journal/edits.h"
+#include "node/task/peers.h"
 #include "proto/level.h"
 
 struct replicas {
@@ -42,8 +43,11 @@ static bool is_replica_written(const struct capture *c,
 {
 	const struct task_ports *p = c->ports;
 	const uint32_t task_id = apply_task_of(c, item);
+	const connection_set sides = catalog_bit(item->replica_id) |
+				     catalog_bit(capture_connection(c));
 
 	return p->reached(p->ctx, task_id) &&
+	       !(peers_holding(p, item->table->table->id) & sides) &&
 	       !p->is_paused(p->ctx, task_sync(task_id), 0) &&
 	       !p->is_paused(p->ctx, task_sync(task_id),
 			     item->table->table->id);

@@ -9,6 +9,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/snapshot.h"
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 #include "node/task/reconcile/answers.h"
 #include "node/task/reconcile/snapshot_page.h"
 #include "proto/codec.h"
@@ -181,6 +182,8 @@ static const char *find_obstacle(struct reconcile_job *j)
 
 	if (c->ports->is_paused(c->ports->ctx, sync_id, 0))
 		return "the sync is paused";
+	if (peers_holding(c->ports, s->table_id) & catalog_bit(s->target_id))
+		return "changes of the table are held";
 	if (task_has_to_load(c->spec, c->ports, s->table_id, t->side))
 		return "the table is being loaded or resynchronized";
 	if (is_target_behind(j, task_apply_id(sync_id, s->target_id)))

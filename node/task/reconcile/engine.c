@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 #include "node/task/reconcile/background.h"
 #include "node/task/reconcile/family.h"
 #include "node/task/reconcile/order.h"
@@ -87,9 +88,10 @@ bool reconcile_has_arrived(const struct reconcile_job *j, uint64_t index)
 
 	if (j->cause->has_arrived)
 		return j->cause->has_arrived(j, index);
-	return p->arrived(p->ctx,
+	return !peers_holding(p, j->request.item.table->table->id) &&
+	       p->arrived(p->ctx,
 			  capture_sync_of(j->capture, j->request.item.table)) >=
-	       index;
+		       index;
 }
 
 bool reconcile_owns_answers(const struct reconcile_job *j)

@@ -6,6 +6,7 @@
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/estate.h"
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 
 void verify_sides_drop(struct verify_sides *s, const struct capture *c,
 		       connection_set sides,
@@ -157,6 +158,8 @@ void verify_sides_find(struct verify_sides *s, const struct capture *c,
 				 : "the table is paused");
 		return;
 	}
+	verify_sides_drop(s, c, peers_holding(p, t->table->id),
+			  VERIFICATION_BEHIND, "changes of the table are held");
 	for (size_t i = 0; i < t->table->n_sides; i++)
 		if (s->compared &
 		    catalog_bit(t->table->sides[i]->connection_id))

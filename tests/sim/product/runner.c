@@ -184,7 +184,7 @@ static bool port_is_blind(void *ctx, uint32_t table_id)
 	const struct catalog_table *t = catalog_table(r->catalog, table_id);
 	const struct tasks_pause *p = pause_of(r, t);
 
-	return p && (!t->is_two_way ||
+	return p && ((!t->is_two_way && r->spec.level < LEVEL_COMPLETE_LOG) ||
 		     (p->blind & catalog_bit(task_connection(r->spec.id))));
 }
 

@@ -429,22 +429,6 @@ static void test_no_letter_of_what_an_older_target_had(void **state)
 	assert_letter(r, 0, 6, ERR_DATA);
 }
 
-/* A file that was made anew, and lacks one of its tables. */
-static void test_no_letter_of_what_it_had_of_a_paused_table(void **state)
-{
-	struct rig *r = *state;
-
-	rig_close(r);
-	rig_open(r, RIG_TWO_WAY);
-	r->seen = 3;
-	r->is_paused = true;
-	r->write_code = ERR_SCHEMA;
-	RIG_TXN(r, 3, 1);
-	rig_steps(r, 8);
-	assert_int_equal(r->n_proposed, 0);
-	assert_int_equal(r->applied, 3);
-}
-
 /* Nobody compares it. */
 static void test_an_older_copy_has_letters_of_what_it_had(void **state)
 {
@@ -539,7 +523,6 @@ int main(void)
 		TEST(test_keys_that_are_released_together_do_not_block),
 		TEST(test_letter_names_where_its_task_began),
 		TEST(test_no_letter_of_what_an_older_target_had),
-		TEST(test_no_letter_of_what_it_had_of_a_paused_table),
 		TEST(test_an_older_copy_has_letters_of_what_it_had),
 		TEST(test_a_row_that_differs_is_told_with_what_is_there),
 	};

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/conflict/initial.h"
@@ -405,6 +406,14 @@ static bool next_waiting(const struct kv *kv, struct key *at, uint64_t seen,
 	return true;
 }
 
+static uint32_t table_of_record(struct bytes record)
+{
+	struct value_reader in = value_reader(record);
+
+	value_read_zigzag(&in);
+	return image_decode(value_read_bytes(&in)).table_id;
+}
+
 static void settle_waiting(struct ledger_turn *t, uint32_t task_id,
 			   uint64_t seen, bool is_overwritten)
 {
@@ -421,6 +430,13 @@ static void settle_waiting(struct ledger_turn *t, uint32_t task_id,
 		if (is_overwritten &&
 		    !(key_get_u32(key_bytes(&at), 13) & OVERWRITTEN_BIT)) {
 			at = waiting_key(task_id, index, OVERWRITTEN_BIT);
+			continue;
+		}
+		if (t->w->tasks->n_holds &&
+		    index > holds_position(t->w->tasks, task_id,
+					   table_of_record(value), seen)) {
+			at = waiting_key(task_id, index,
+					 key_get_u32(key_bytes(&at), 13) + 1);
 			continue;
 		}
 		settle_difference(t, task_connection(task_id), value, index,
@@ -544,7 +560,9 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	if (c->is_overwritten ? !(table->sources & catalog_bit(target_id))
 			      : is_again)
 		return false;
-	const bool is_seen = memory_seen(l->memory, c->task_id) >= c->index;
+	const bool is_seen =
+		holds_position(w->tasks, c->task_id, table->table->id,
+			       memory_seen(l->memory, c->task_id)) >= c->index;
 	/* A restored target gets entries again whose echoes are long past. */
 	const bool is_replayed =
 		is_seen && c->is_overwritten &&

@@ -1,6 +1,7 @@
 #include "cluster/core/ledger/heal/doubt.h"
 
 #include "base/check.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/reconcile/verification.h"
@@ -139,7 +140,9 @@ void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c)
 		n->gone_index = read_slot(t->w->kv, key, GONE);
 		n->is_silent = !catalog_tells_cascades(t->w->catalog, c->maker);
 	}
-	uint64_t seen = memory_seen(t->m, task_apply_id(n->sync_id, c->maker));
+	const uint32_t task_id = task_apply_id(n->sync_id, c->maker);
+	uint64_t seen = holds_position(t->w->tasks, task_id, 0,
+				       memory_seen(t->m, task_id));
 	bool is_gone = !c->is_read && image_is_delete(c->image);
 
 	/* Though it may lose, and go to nobody: it went where it was made. */

@@ -248,12 +248,12 @@ static void forget_all(const struct kv *kv, enum key_letter letter)
 static void forget_flight(struct ledger *l, const struct ledger_world *w)
 {
 	static const enum key_letter letters[] = {
-		KEY_ROW,          KEY_BASE,           KEY_REGISTER,
-		KEY_OUTCOME,      KEY_EMPTIED,        KEY_EMPTIED_COPY,
-		KEY_WAITERS,      KEY_DIFFERENCE,     KEY_DOUBT_OF_TASK,
-		KEY_ELDER,        KEY_DOUBT_OF_TABLE, KEY_SERVED,
-		KEY_LETTER,       KEY_CHAIN,          KEY_UNREAD,
-		KEY_CHAIN_PASSED,
+		KEY_ROW,           KEY_BASE,         KEY_REGISTER,
+		KEY_OUTCOME,       KEY_EMPTIED,      KEY_EMPTIED_COPY,
+		KEY_WAITERS,       KEY_HELD_WAITERS, KEY_DIFFERENCE,
+		KEY_DOUBT_OF_TASK, KEY_ELDER,        KEY_DOUBT_OF_TABLE,
+		KEY_SERVED,        KEY_LETTER,       KEY_CHAIN,
+		KEY_UNREAD,        KEY_CHAIN_PASSED,
 	};
 	struct ledger_counts *counts = &l->memory->counts;
 

@@ -176,9 +176,12 @@ bool chain_passed(const struct kv *kv, uint32_t task_id, uint64_t upto,
 		  uint64_t *index, struct chain_key *out)
 {
 	struct key from = key_of_u32(KEY_CHAIN_PASSED, task_id);
+	uint8_t after[PASSED_KEY];
 	struct bytes found, v;
 
-	if (!kv->seek(kv->ctx, key_bytes(&from), false, &found, &v) ||
+	passed_key(after, task_id, *index, out);
+	if (!kv->seek(kv->ctx, (struct bytes){after, sizeof after}, true,
+		      &found, &v) ||
 	    found.len != PASSED_KEY ||
 	    memcmp(found.data, from.data, from.len) != 0 ||
 	    get_u64_be(found.data + 5) > upto)

@@ -73,7 +73,7 @@ void chain_expect(const struct kv *kv, uint32_t task_id, uint64_t index,
 		  const struct chain_key *chain);
 void chain_unexpect(const struct kv *kv, uint32_t task_id, uint64_t index,
 		    const struct chain_key *chain);
-/* The first one up to there. */
+/* The next one after *index and *out, which start as zeros, up to `upto`. */
 bool chain_passed(const struct kv *kv, uint32_t task_id, uint64_t upto,
 		  uint64_t *index, struct chain_key *out);
 /* Is there one at this very entry? */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"
@@ -182,9 +183,7 @@ static bool is_letter_valid(const struct ledger *l,
 
 	if (task_kind(c->task_id) != TASK_APPLY || !task || task->epoch == 0 ||
 	    task->epoch != c->epoch || task->begun_index != c->begun_index ||
-	    c->index > w->index || task->upto >= c->index ||
-	    memory_seen(l->memory, c->task_id) >= c->index ||
-	    change_decode(whole, change) ||
+	    c->index > w->index || change_decode(whole, change) ||
 	    !origin_read_kept(&reader, origin, &kept) ||
 	    !has_room_for_letter(
 		    l, whole.len + origin.len +
@@ -193,7 +192,11 @@ static bool is_letter_valid(const struct ledger *l,
 		return false;
 	const struct catalog_table *table =
 		catalog_table(w->catalog, change->table_id);
-	return table && table->sync->id == task_sync(c->task_id);
+	const uint64_t seen = memory_seen(l->memory, c->task_id);
+
+	return table && table->sync->id == task_sync(c->task_id) &&
+	       c->index > holds_position(w->tasks, c->task_id, change->table_id,
+					 seen > task->upto ? seen : task->upto);
 }
 
 /* Of what the entry delivers of the row, some may be there and some not. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"
@@ -531,12 +532,15 @@ static void pass_chain(struct ledger *l, const struct kv *kv, uint64_t index,
 void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
 		       uint32_t task_id, uint64_t upto)
 {
-	struct chain_key key;
-	uint64_t index;
+	struct chain_key key = {0};
+	uint64_t index = 0;
 
 	turn_begin(l, w);
 	while (l->figures.n_replays &&
 	       chain_passed(w->kv, task_id, upto, &index, &key)) {
+		if (index >
+		    holds_position(w->tasks, task_id, chain_table(&key), upto))
+			continue;
 		chain_unexpect(w->kv, task_id, index, &key);
 		l->figures.n_replays--;
 		pass_chain(l, w->kv, index, &key);

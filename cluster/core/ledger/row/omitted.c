@@ -6,6 +6,7 @@
  * If it has not, and no more is under way to it, the head goes to it again. */
 #include <stdlib.h>
 
+#include "cluster/core/hold.h"
 #include "cluster/core/ledger/internal.h"
 #include "proto/level.h"
 #include "proto/omitted.h"
@@ -48,8 +49,24 @@ void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
 		    t->table->sync->id != task_sync(task_id))
 			continue;
 		t->others = t->table->targets & ~catalog_bit(id);
-		take_omitted_row(t, id, index, key);
+		take_omitted_row(
+			t, id,
+			holds_position(t->w->tasks, task_id, table_id, index),
+			key);
 	}
+}
+
+/* A row that was written at a release is taken to have all of that release. */
+static void find_held_place(const struct ledger_turn *t, uint32_t source_id,
+			    struct row_echo *e)
+{
+	const uint64_t index = holds_position(
+		t->w->tasks, task_apply_id(t->table->sync->id, source_id),
+		e->table_id, e->index);
+
+	if (index < e->index)
+		e->ordinal = UINT32_MAX;
+	e->index = index;
 }
 
 void omitted_take_row_echoes(struct ledger_turn *t, uint32_t source_id)
@@ -67,6 +84,7 @@ void omitted_take_row_echoes(struct ledger_turn *t, uint32_t source_id)
 
 		if (!r->is_known || !row_last(r, source_id))
 			continue;
+		find_held_place(t, source_id, &e);
 		row_consume_through(r, source_id, e.index, e.ordinal);
 		turn_save_until(t, r, source_id, e.index);
 	}
