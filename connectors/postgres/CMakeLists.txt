@@ -11,5 +11,5 @@ synod_room(synod_postgres
           apply_parallel.c apply_claims.c apply_parts.c split.c
           apply_speculate.c apply_guard.c
           keyless.c capture_keyless.c
-          look.c after.c
+          look.c after.c attnum.c capture_catalog.c capture_relation.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::PQ)

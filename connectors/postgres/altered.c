@@ -76,6 +76,8 @@ static int ask_of_tables(struct session *s, const struct altered_spec *p,
 	return error;
 }
 
+#define LABELS_SUM "(select coalesce(sum(xmin::text::bigint), 0) from pg_enum)"
+
 int pg_altered_defer_sum(struct session *s, const struct altered_spec *p,
 			 struct err *e)
 {
@@ -86,7 +88,10 @@ int pg_altered_defer_sum(struct session *s, const struct altered_spec *p,
 		"l.relfilenode::bigint), 0) from pg_class p, "
 		"pg_partition_tree(p.oid) x join pg_class l on l.oid "
 		"= x.relid where p.oid = any($1::oid[]) and p.relkind "
-		"= 'p' and x.isleaf) from pg_class c join "
+		"= 'p' and x.isleaf) + (select coalesce(sum(indexrelid::bigint "
+		"* (1 + indisprimary::int)), 0) from pg_index where "
+		"indisunique and indrelid = any($1::oid[])) + " LABELS_SUM
+		" from pg_class c join "
 		"pg_attribute a on a.attrelid = c.oid and a.attnum > "
 		"0 where c.oid = any($1::oid[])";
 	struct sql list = {0};
@@ -99,22 +104,37 @@ int pg_altered_defer_sum(struct session *s, const struct altered_spec *p,
 	return error;
 }
 
+/* OFFSET 0 has the lateral part computed once for each table. A partitioned
+ * table has neither files nor missing values of its own. */
 static void columns_sql(const struct altered_spec *p, struct sql *sql)
 {
-	pg_sql_add(sql,
-		   "select a.attrelid, a.attnum, a.attname, "
-		   "coalesce(k.applied_index, a.xmin::text::bigint), case "
-		   "c.relkind when 'p' then (select "
-		   "string_agg(l.relfilenode::text, ' ' order by l.oid) from "
-		   "pg_class l where l.oid in (select relid from "
-		   "pg_partition_tree(c.oid) where isleaf)) else "
-		   "c.relfilenode::text end from pg_class c join pg_attribute "
-		   "a on a.attrelid = c.oid and a.attnum > 0 and not "
-		   "a.attisdropped left join {%s.%s} k on ",
-		   p->options->schema, CHECKPOINT_TABLE);
+	pg_sql_add(
+		sql,
+		"select a.attrelid, a.attnum, a.attname, "
+		"coalesce(k.applied_index, a.xmin::text::bigint), c.files, "
+		"c.storage, c.key_by, a.xmin, a.attisdropped, m.has, m.value, "
+		"c.uniques, case when a.atttypid >= 16384 then " LABELS_SUM
+		" end from (select t.oid, l.*, i.* from pg_class t, lateral "
+		"(select array_agg(oid) as leaves, "
+		"string_agg(relfilenode::text, ' ' order by oid) as files, "
+		"sum(coalesce(nullif(reltoastrelid, 0), relfilenode)::bigint) "
+		"as storage from pg_class where oid = any(case t.relkind when "
+		"'p' then array(select relid::oid from "
+		"pg_partition_tree(t.oid) where isleaf) else array[t.oid] "
+		"end)) l, lateral (select max(xmin::text) filter (where "
+		"indisprimary) as key_by, sum(indexrelid::bigint) as uniques "
+		"from pg_index where indrelid = t.oid and indisunique) i where "
+		"t.oid = any($1::oid[]) offset 0) c join pg_attribute a on "
+		"a.attrelid = c.oid and a.attnum > 0 cross join lateral "
+		"(select bool_or(atthasmissing) as has, case when "
+		"bool_and(atthasmissing) and count(distinct "
+		"attmissingval::text) = 1 then "
+		"min(array_to_string(attmissingval, '')) end as value from "
+		"pg_attribute where attrelid = any(c.leaves) and attname = "
+		"a.attname) m left join {%s.%s} k on ",
+		p->options->schema, CHECKPOINT_TABLE);
 	add_label_key(sql);
 	sql_add(sql, " and k.epoch = a.xmin::text::bigint "
-		     "where c.oid = any($1::oid[]) "
 		     "order by a.attrelid::bigint, a.attnum");
 }
 
@@ -151,10 +171,25 @@ static void take_altered_table(const PGresult *r, uint32_t oid,
 		t->columns[i - first] = (struct altered_column){
 			.name = arena_strdup(arena, PQgetvalue(r, i, 2)),
 			.number = (uint16_t)number_at(r, i, 1),
-			.by = (uint32_t)number_at(r, i, 3)};
+			.by = (uint32_t)number_at(r, i, 3),
+			.xmin = (uint32_t)number_at(r, i, 7),
+			.is_dropped = PQgetvalue(r, i, 8)[0] == 't',
+			.has_missing = PQgetvalue(r, i, 9)[0] == 't',
+			.missing =
+				PQgetisnull(r, i, 10)
+					? NULL
+					: arena_strdup(arena,
+						       PQgetvalue(r, i, 10))};
+	for (int i = first; i < end; i++)
+		for (int j = 0; j < PQnfields(r); j++)
+			t->signature = digest64_seed(
+				PQgetvalue(r, i, j),
+				(size_t)PQgetlength(r, i, j) + 1, t->signature);
 	if (t->n) {
 		const char *files = PQgetvalue(r, first, 4);
 		t->files = digest64(files, strlen(files));
+		t->storage = number_at(r, first, 5);
+		t->key_by = (uint32_t)number_at(r, first, 6);
 	}
 }
 
@@ -249,7 +284,7 @@ static uint64_t sum_of(const struct altered_table *t)
 
 /* What comes into a partition that was made empty the stream tells. Rows that
  * came or went with a partition, or with its TRUNCATE, it does not. */
-static bool has_other_leaves(uint64_t was, const struct altered_table *now)
+bool pg_altered_has_other_leaves(uint64_t was, const struct altered_table *now)
 {
 	uint64_t sum = sum_of(now);
 
@@ -296,7 +331,7 @@ enum altered pg_altered_judge(const struct position_shape *was,
 	if (was->members != now->members)
 		return ALTERED_COLUMNS;
 	if (was->columns != now->columns ||
-	    has_other_leaves(was->leaves, table))
+	    pg_altered_has_other_leaves(was->leaves, table))
 		return ALTERED_VALUES;
 	/* A VACUUM FULL leaves other files alone, a NOT NULL another
 	 * definition. */

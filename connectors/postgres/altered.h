@@ -14,6 +14,12 @@ struct altered_column {
 	/* The transaction that defined it last, 32 bits; one of ours that made
 	 * it wider counts as the one before. */
 	uint32_t by;
+	uint32_t xmin; /* the same without that exception; or who dropped it */
+	bool is_dropped;
+	/* Older rows have a value that ADD COLUMN stored in the catalog. Its
+	 * text is NULL if the partitions differ. */
+	bool has_missing;
+	const char *missing;
 };
 struct altered_leaf {
 	uint64_t digest; /* of the partition and of its file */
@@ -21,9 +27,15 @@ struct altered_leaf {
 };
 /* A table as the catalog has it now. */
 struct altered_table {
-	struct altered_column *columns;
+	struct altered_column *columns; /* by number, with the dropped ones */
 	size_t n;
 	uint64_t files; /* digest of those that hold its rows */
+	/* Likewise, but VACUUM FULL, CLUSTER and TRUNCATE leave it unchanged if
+	 * the table has a TOAST table: only an ALTER replaces that. */
+	uint64_t storage;
+	uint32_t key_by; /* the transaction that made its primary key, or 0 */
+	uint64_t
+		signature; /* of all this, its unique indexes and enum labels */
 	bool is_partitioned;
 	struct altered_leaf
 		*leaves; /* those that hold rows, the newest first */
@@ -48,6 +60,9 @@ int pg_altered_defer_sum(struct session *s, const struct altered_spec *p,
 struct position_shape pg_altered_shape(const struct altered_table *now,
 				       const struct connector_table *t,
 				       size_t n);
+
+/* Have rows come or gone with a partition? `was` is position_shape.leaves. */
+bool pg_altered_has_other_leaves(uint64_t was, const struct altered_table *now);
 
 enum altered {
 	ALTERED_NOT,

@@ -93,6 +93,7 @@ void pg_capture_close(struct capture_handle *h)
 	pg_session_close(&h->side);
 	wait_bell_close(&h->bell);
 	pg_relation_free_all(&h->relations);
+	tracker_close(&h->tracker);
 	pg_load_free(&h->load);
 	pg_spans_free(&h->spans);
 	pg_probe_free(&h->probe);

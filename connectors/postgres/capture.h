@@ -4,6 +4,7 @@
  *   capture_start.c  where to begin, and may we
  *   capture_txn.c    messages of the stream to transactions of the writer
  *   capture_heal.c   behind a gap: where to go on, rows that are looked up
+ *   capture_relation.c, capture_catalog.c  the columns at each position
  *   capture_altered.c  an ALTER that no change tells of
  *   capture_gone.c     a table that was renamed or dropped
  *   capture_spans.c  a load whose rows targets read from the source
@@ -57,8 +58,9 @@ struct capture_handle {
 	size_t *load_order; /* likewise, once there is something to load */
 	struct altered_table *altered; /* likewise, as of then */
 	uint64_t altered_sum;          /* 0: they were not looked at since */
-	/* An idle table was found changed when the WAL ended here; 0: none. */
-	uint64_t changed_lsn;
+	struct tracker tracker;
+	uint64_t system_id;  /* of the server that answers */
+	int64_t observed_ms; /* since then the tracker waits for the stream */
 	/* A table heals since the start: the next one begins it, once the log
 	 * knows. */
 	bool is_heal_due;
@@ -185,6 +187,28 @@ int pg_capture_defer_altered(struct capture_handle *h, struct err *e);
 /* At a start, behind the schemas: the tables of the catalog, into h->altered.
  * ERR_SCHEMA: a column is another one than that of the position. */
 int pg_capture_read_altered(struct capture_handle *h, struct err *e);
+/* Opens the tracker, with h->schemas and h->altered as the catalog. */
+int pg_capture_track(struct capture_handle *h, struct err *e);
+/* Gives the tracker the current catalog of table i. *out lives in h->arena. */
+int pg_capture_observe(struct capture_handle *h, size_t i,
+		       struct altered_table **out, struct err *e);
+/* Every transaction that commits before this LSN has been read. */
+void pg_capture_pass(struct capture_handle *h, uint64_t lsn);
+/* As tracker_advance. */
+void pg_capture_advance(struct capture_handle *h, size_t i,
+			struct layout *next);
+/* For layout_relation.id. */
+uint64_t pg_capture_relation_id(const struct capture_handle *h, uint32_t oid);
+/* Updates the layouts of the relation's tables, and matches it. 1: done; 0: the
+ * catalog does not show the transaction at hand yet. */
+int pg_capture_follow_relation(struct capture_handle *h, struct relation *r,
+			       struct err *e);
+/* 1: rows of table i can be read; 0: the stream has to catch up first. */
+int pg_capture_may_read(struct capture_handle *h, size_t i, struct err *e);
+/* Returns rc, or 0 if the read failed because of an ALTER that the stream has
+ * yet to reach. */
+int pg_capture_excuse_read(struct capture_handle *h, const struct fetch *f,
+			   int rc);
 /* Those whose rows may have other values than were told heal. */
 void pg_capture_heal_altered(struct capture_handle *h);
 /* Values of table i were passed over in the stream. */

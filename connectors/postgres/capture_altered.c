@@ -16,24 +16,33 @@ static struct altered_spec altered_of(const struct capture_handle *h)
 				     .n = h->setup.n_tables};
 }
 
-static struct position_shape shape_of(const struct capture_handle *h, size_t i,
-				      size_t n)
-{
-	return pg_altered_shape(&h->altered[i], &h->setup.tables[i], n);
-}
-
 struct position_shape pg_capture_shape(const struct capture_handle *h, size_t i)
 {
-	return shape_of(h, i, h->setup.tables[i].table->n_fields);
+	const struct connector_table *t = &h->setup.tables[i];
+
+	return pg_altered_shape(&h->altered[i], t, t->table->n_fields);
 }
 
+/* With a stored layout, capture_catalog.c judges the columns by their identity.
+ * Without one, the position has only digests that go by names. */
 static enum altered judge_altered(const struct capture_handle *h, size_t i,
-				  const struct position_table *at)
+				  const struct position_table *at,
+				  const struct altered_table *now)
 {
+	const bool is_tracked =
+		h->tracker.tables[i].is_restored ||
+		(h->is_streaming && layout_is_reported(&h->setup));
+
 	if (!at || at->shape.n > h->setup.tables[i].table->n_fields)
 		return ALTERED_NOT;
-	const struct position_shape now = shape_of(h, i, at->shape.n);
-	return pg_altered_judge(&at->shape, &now, &h->altered[i]);
+	if (is_tracked)
+		return pg_altered_has_other_leaves(at->shape.leaves, now)
+			       ? ALTERED_VALUES
+			       : ALTERED_NOT;
+	const struct position_shape shape =
+		pg_altered_shape(now, &h->setup.tables[i], at->shape.n);
+
+	return pg_altered_judge(&at->shape, &shape, now);
 }
 
 /* A column that was dropped and made anew under its name has lost what it held.
@@ -44,7 +53,7 @@ static int check_same_columns(struct capture_handle *h, struct err *e)
 		const struct position_table *at = position_find(
 			&h->at.tables, h->setup.tables[i].table->id);
 		if (at && at->state == POSITION_FOLLOWED &&
-		    judge_altered(h, i, at) == ALTERED_COLUMNS)
+		    judge_altered(h, i, at, &h->altered[i]) == ALTERED_COLUMNS)
 			return err_set_about(
 				e, ERR_SCHEMA, h->schemas[i].path, NULL,
 				"table %s: a replicated column was dropped and "
@@ -65,8 +74,9 @@ void pg_capture_heal_altered(struct capture_handle *h)
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		struct position_table *at = position_find(
 			&h->at.tables, h->setup.tables[i].table->id);
-		enum altered what = judge_altered(h, i, at);
-		if (what == ALTERED_NOT)
+		enum altered what = judge_altered(h, i, at, &h->altered[i]);
+		if (what == ALTERED_NOT || (what == ALTERED_COLUMNS &&
+					    tracker_is_behind(&h->tracker, i)))
 			continue;
 		const bool heals = !capture_hand_over(&h->setup, i);
 		if (at->state == POSITION_FOLLOWED)
@@ -97,7 +107,11 @@ int pg_capture_read_altered(struct capture_handle *h, struct err *e)
 
 	int error = pg_altered_read(&h->side, &spec, &h->schema_arena,
 				    &h->altered, e);
-	return error ? error : check_same_columns(h, e);
+	if (!error)
+		error = pg_capture_track(h, e);
+	return error || layout_is_reported(&h->setup)
+		       ? error
+		       : check_same_columns(h, e);
 }
 
 /* -- while it flows -------------------------------------------------------- */
@@ -105,7 +119,8 @@ static bool became_wider(const struct capture_handle *h, size_t i,
 			 const struct schema_table *now, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
-	bool stops = t->stops_at_news && !t->is_width_free;
+	bool stops = !layout_is_reported(&h->setup) && t->stops_at_news &&
+		     !t->is_width_free;
 
 	for (size_t j = 0; j < t->table->n_fields && stops; j++) {
 		const char *name = t->side->columns[j];
@@ -136,7 +151,7 @@ static int look_at(struct capture_handle *h, size_t i,
 		return 0;
 	const struct position_shape shape =
 		pg_altered_shape(now, &h->setup.tables[i], at->shape.n);
-	enum altered what = pg_altered_judge(&at->shape, &shape, now);
+	enum altered what = judge_altered(h, i, at, now);
 	if (what == ALTERED_NOT) {
 		at->shape = shape;
 		return 0;
@@ -154,53 +169,6 @@ static int look_at(struct capture_handle *h, size_t i,
 		       "table %s was altered; checking its new schema; no "
 		       "action is needed",
 		       h->schemas[i].path);
-}
-
-static bool is_redefined(const struct altered_table *was,
-			 const struct altered_table *now)
-{
-	if (was->n != now->n)
-		return true;
-	for (size_t i = 0; i < now->n; i++)
-		if (was->columns[i].number != now->columns[i].number ||
-		    was->columns[i].by != now->columns[i].by)
-			return true;
-	return false;
-}
-
-/* ERR_SCHEMA: the definition has to follow a table, which may have no change to
- * say so. A column that is gone is left to the stream. */
-static int check_idle(struct capture_handle *h, const struct altered_table *now,
-		      struct err *e)
-{
-	int error = 0;
-
-	for (size_t i = 0; i < h->setup.n_tables && !error; i++) {
-		struct schema_table schema = h->schemas[i];
-
-		if (is_redefined(&h->altered[i], &now[i]))
-			error = pg_schema_read(&h->side, h->schemas[i].path,
-					       &h->look_arena, &schema, e);
-		if (error == ERR_NOTFOUND)
-			error = 0;
-		else if (!error &&
-			 !pg_schema_match(&schema, &h->setup.tables[i], NULL))
-			error = pg_relation_check_idle(&h->spec, i, &schema, e);
-	}
-	return error;
-}
-
-/* The changes from before the ALTER are read first. */
-static bool has_passed_change(struct capture_handle *h)
-{
-	if (!h->changed_lsn)
-		(void)pg_session_number(
-			&h->side, "select pg_current_wal_flush_lsn() - '0/0'",
-			&h->changed_lsn, NULL);
-	if (!h->changed_lsn || h->passed_lsn < h->changed_lsn)
-		return false;
-	h->changed_lsn = 0;
-	return true;
 }
 
 int pg_capture_defer_altered(struct capture_handle *h, struct err *e)
@@ -232,13 +200,14 @@ int pg_capture_look_altered(struct capture_handle *h, const PGresult *summed,
 		error = look_at(h, i, &now[i], e);
 	if (error)
 		return error;
-	struct err why = {0};
+	for (size_t i = 0; i < h->setup.n_tables; i++) {
+		struct altered_table *again = NULL;
 
-	error = check_idle(h, now, &why);
-	if (!error) {
-		h->altered_sum = sum;
-		h->changed_lsn = 0;
+		arena_clear(&h->arena);
+		if (now[i].signature != h->altered[i].signature &&
+		    pg_capture_observe(h, i, &again, NULL))
+			return 0;
 	}
-	return error == ERR_SCHEMA && has_passed_change(h) ? err_copy(e, &why)
-							   : 0;
+	h->altered_sum = sum;
+	return 0;
 }

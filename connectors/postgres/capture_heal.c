@@ -290,7 +290,11 @@ int pg_capture_probe_step(struct capture_handle *h,
 		if (p->read_at_ms &&
 		    wait_now_ms() - p->read_at_ms < LOAD_RETRY_MS)
 			return 0;
-		int n = read_probed(h, e);
+		int n = pg_capture_may_read(
+			h, (size_t)(p->fetch.table - h->setup.tables), e);
+		if (n > 0)
+			n = pg_capture_excuse_read(h, &p->fetch,
+						   read_probed(h, e));
 		if (n <= 0)
 			return n;
 		if (p->point.snapshot.xmax > h->load.newest_xid)

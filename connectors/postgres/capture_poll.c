@@ -43,6 +43,10 @@ static bool is_read_due(const struct capture_handle *h)
 		return false;
 	if (h->probe.rows)
 		return pg_probe_is_due(&h->probe, h->passed_lsn);
+	if (h->load.fetch.table &&
+	    tracker_is_behind(&h->tracker,
+			      (size_t)(h->load.fetch.table - h->setup.tables)))
+		return false;
 	return pg_load_is_due(&h->load, h->passed_lsn) || pg_spans_are_due(h);
 }
 
@@ -120,25 +124,30 @@ static void order_loading(struct capture_handle *h)
 	references_order(&found, h->setup.tables, n, h->load_order);
 }
 
-/* The next table that is not loaded yet; NULL: none. */
-static struct position_table *next_to_load(struct capture_handle *h)
+/* 1: h->load has a table, and it can be read. */
+static int choose_load(struct capture_handle *h, struct err *e)
 {
 	const struct position_tables *at = &h->at.tables;
 
 	if (h->load.fetch.table)
-		return position_find(at, h->load.fetch.table->table->id);
+		return pg_capture_may_read(
+			h, (size_t)(h->load.fetch.table - h->setup.tables), e);
 	if (load_next_table(at, &h->setup, NULL) == h->setup.n_tables)
-		return NULL;
+		return 0;
 	if (!h->load_order)
 		order_loading(h);
 	size_t place = load_next_table(at, &h->setup, h->load_order);
 	struct position_table *t =
 		position_find(at, h->setup.tables[place].table->id);
+	const int rc = pg_capture_may_read(h, place, e);
+
+	if (rc <= 0)
+		return rc;
 	pg_load_choose(&h->load, &h->setup.tables[place], &h->schemas[place]);
 	h->load.count.n_to_load = h->load.count.n_loaded +
 				  pg_fetch_estimate(&h->load.fetch, &h->side);
 	pg_spans_choose(h, t);
-	return t;
+	return 1;
 }
 
 void pg_capture_push(struct capture_handle *h, int64_t *since_ms)
@@ -206,10 +215,12 @@ int pg_capture_catch_up(struct capture_handle *h, bool is_new, struct err *e)
 static int load_step(struct capture_handle *h, const struct load_room *room,
 		     struct err *e)
 {
-	struct position_table *at = next_to_load(h);
+	const int is_chosen = choose_load(h, e);
 
-	if (!at)
-		return 0;
+	if (is_chosen <= 0)
+		return is_chosen;
+	struct position_table *at =
+		position_find(&h->at.tables, h->load.fetch.table->table->id);
 	int error = pg_capture_side(h, e);
 	if (error)
 		return error;
@@ -255,6 +266,7 @@ static bool is_idle_due(const struct capture_handle *h)
 static void give_position(struct capture_handle *h, struct value_buf *position)
 {
 	pg_position_write(&h->at, position);
+	h->tracker.is_moved = false;
 	h->given_lsn = h->at.lsn;
 	h->given_ms = wait_now_ms();
 }
@@ -288,7 +300,8 @@ static int wait_for_more(struct capture_handle *h, int64_t left_ms,
 				       "reconnects automatically");
 		wait_ms = CAPTURE_TURN_MS;
 	}
-	if ((h->load.fetch.table || h->probe.fetch.table) &&
+	if ((h->load.fetch.table || h->probe.fetch.table ||
+	     tracker_is_waiting(&h->tracker)) &&
 	    wait_ms > CAPTURE_LOAD_LOOK_MS)
 		wait_ms = CAPTURE_LOAD_LOOK_MS;
 	const int64_t turn_ms = h->stream.confirmed > h->stream.told
@@ -328,6 +341,30 @@ static bool nap_to_gather(int64_t until_ms)
 	return true;
 }
 
+/* Between transactions. Returns true if the position is to be given now. */
+static bool follow_catalog(struct capture_handle *h, bool is_drained)
+{
+	size_t table = 0;
+
+	if (h->txn.is_open || h->at.n_cut || h->is_anchor_due)
+		return false;
+	pg_capture_pass(h, h->at.lsn);
+	if (is_drained && tracker_is_waiting(&h->tracker) &&
+	    !pg_capture_side(h, NULL))
+		pg_capture_push(h, &h->observed_ms);
+	return h->tracker.is_moved || tracker_find_stop(&h->tracker, &table);
+}
+
+/* A shape is reported after the position that has it. 1: give that first. */
+static int stop_at_shape(struct capture_handle *h, struct err *e)
+{
+	size_t table = 0;
+
+	if (!tracker_find_stop(&h->tracker, &table))
+		return 0;
+	return h->tracker.is_moved ? 1 : tracker_stop(&h->tracker, table, e);
+}
+
 /* 1: there is something to give; 0: time is up. */
 static int run_poll(struct capture_handle *h, const struct load_room *room,
 		    int64_t end_ms, struct err *e)
@@ -340,7 +377,7 @@ static int run_poll(struct capture_handle *h, const struct load_room *room,
 		bool is_more = n == DRAINED_SOME;
 		if (n < 0)
 			return n;
-		if (n == DRAINED_FULL)
+		if (n == DRAINED_FULL || follow_catalog(h, !is_more))
 			return 1;
 		if (!h->txn.is_open &&
 		    change_writer_bytes(w) < room->bytes_max) {
@@ -348,7 +385,9 @@ static int run_poll(struct capture_handle *h, const struct load_room *room,
 			/* A chunk that is read forgets what older snapshots
 			 * are judged by. */
 			if (n == 0 && !h->probe.rows)
-				n = load_step(h, room, e);
+				n = pg_capture_excuse_read(
+					h, &h->load.fetch,
+					load_step(h, room, e));
 			if (n)
 				return n;
 		}
@@ -406,7 +445,9 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	h->polled.len = 0;
 	if (h->has_references && h->txn.is_open)
 		value_buf_varint(&h->polled, h->txn.own_xid);
-	int n = pg_capture_check(h, e);
+	int n = stop_at_shape(h, e);
+	if (n == 0)
+		n = pg_capture_check(h, e);
 	if (n == 0)
 		n = pg_capture_prune_writers(h, e);
 	if (h->check != CHECK_NONE && wait_ms > CAPTURE_CHECK_WAIT_MS)

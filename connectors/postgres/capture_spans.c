@@ -148,7 +148,10 @@ static bool may_span(const struct capture_handle *h, const struct fetch *f)
 {
 	return f->table->may_span && f->schema->kind == 'r' &&
 	       !f->schema->is_inherited && !keyless_is(f->table->table) &&
-	       f->table->table->id != h->spans.refused_id;
+	       f->table->table->id != h->spans.refused_id &&
+	       !tracker_is_behind(&h->tracker,
+				  (size_t)(f->table - h->setup.tables)) &&
+	       !pg_schema_match(f->schema, f->table, NULL);
 }
 
 static struct fetch table_at(const struct capture_handle *h, size_t place)

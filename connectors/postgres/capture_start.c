@@ -42,10 +42,11 @@ static int cannot_read(const struct capture_handle *h,
 	return err_about(e, error, t->path, NULL);
 }
 
-static int check_declared(const struct schema_table *schema,
-			  const struct connector_table *t, struct err *e)
+/* Without a stored layout, the catalog must agree with the definition. */
+static int check_columns(const struct schema_table *schema,
+			 const struct connector_table *t, struct err *e)
 {
-	int error = 0;
+	int error = pg_schema_match(schema, t, e);
 
 	for (size_t i = 0; i < t->side->n_declared && !error; i++) {
 		const struct schema_column *c =
@@ -76,10 +77,8 @@ int pg_capture_schemas(struct capture_handle *h, struct position *at,
 			return pg_capture_gone(
 				h, i, position_find(&at->tables, t->table->id),
 				e);
-		if (!error)
-			error = pg_schema_match(&h->schemas[i], t, e);
-		if (!error)
-			error = check_declared(&h->schemas[i], t, e);
+		if (!error && !layout_is_reported(&h->setup))
+			error = check_columns(&h->schemas[i], t, e);
 		if (!error)
 			error = pg_collation_read(&h->side, t, e);
 		if (!error)
@@ -285,10 +284,11 @@ static int prepare_start(struct capture_handle *h, struct bytes position,
 	if (!error)
 		error = pg_checkpoint_ensure(&h->side, &h->options, e);
 	if (!error)
-		error = pg_capture_read_altered(h, e);
-	if (!error)
 		error = pg_capture_stream(h, &h->at, now, e);
-	return error;
+	if (error)
+		return error;
+	h->system_id = now->system_id;
+	return pg_capture_read_altered(h, e);
 }
 
 static int begin_stream(struct capture_handle *h, bool has_position,
@@ -347,6 +347,7 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 		pg_capture_heal_altered(h);
 		align_tables(&h->at.tables, &h->setup);
 		void_spans(h);
+		tracker_store(&h->tracker);
 		error = learn_publication(h, e);
 	}
 	if (error) {

@@ -1,8 +1,8 @@
 #include "connectors/postgres/capture.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/advice.h"
 #include "connectors/postgres/capture_keyless.h"
@@ -17,6 +17,8 @@ enum {
 	CAPTURE_AHEAD_US = 500000,
 	/* Of one batch. Whoever is not told counts as new for a while. */
 	CAPTURE_WRITERS_BYTES = 64 << 10,
+	/* Between two looks at a commit that other sessions do not see yet. */
+	CAPTURE_INVISIBLE_NS = 10 * 1000 * 1000,
 };
 
 static int begin_txn(struct capture_handle *h, const struct pgoutput_message *m,
@@ -33,6 +35,7 @@ static int begin_txn(struct capture_handle *h, const struct pgoutput_message *m,
 		return err_set(e, ERR_GAP,
 			       "the partly captured transaction is no longer "
 			       "in the replication stream");
+	pg_capture_pass(h, m->final_lsn);
 	h->txn = (struct capture_txn){
 		.is_open = true,
 		.final_lsn = m->final_lsn,
@@ -248,15 +251,56 @@ static int make_txn_room(struct capture_handle *h, size_t size,
 
 /* What is in front of a row that cannot be told is given first, and the
  * position stands in front of that row. */
-static int stop_before(struct capture_handle *h, const struct err *why,
-		       const struct load_room *room, struct err *e)
+static bool must_give_first(struct capture_handle *h, struct change_writer *w)
 {
-	struct change_writer *w = room->w;
-
 	end_entry(h, w);
-	if (w->buf.len || h->given_lsn == 0)
-		return 0;
-	return err_copy(e, why);
+	return w->buf.len || h->given_lsn == 0 || h->tracker.is_moved;
+}
+
+/* A position can have a layout from the middle of its next transaction, if the
+ * rows before produced no changes. */
+static bool is_before_layout(const struct capture_handle *h,
+			     const struct relation *r)
+{
+	for (size_t i = 0; !r->is_matched && i < r->n_uses; i++) {
+		const struct layout_relation *from =
+			&h->tracker.tables[r->uses[i].table].layout.relation;
+
+		if (from->first_lsn == h->txn.final_lsn &&
+		    h->txn.n_rows < from->first_row)
+			return true;
+	}
+	return false;
+}
+
+/* 1: rows of the relation can be read; 0: the message waits. */
+static int admit_relation(struct capture_handle *h, struct relation *r,
+			  struct change_writer *w, struct err *e)
+{
+	const int rc = r->is_matched ? 1 : pg_capture_follow_relation(h, r, e);
+
+	if (rc < 0)
+		return rc;
+	if (rc == 0) {
+		end_entry(h, w);
+		nanosleep(&(struct timespec){.tv_nsec = CAPTURE_INVISIBLE_NS},
+			  NULL);
+		h->heard_ms = wait_now_ms();
+		return pg_stream_tell(&h->stream, e);
+	}
+	for (size_t i = 0; i < r->n_uses; i++) {
+		const size_t table = r->uses[i].table;
+
+		if (tracker_is_blocked(&h->tracker, table) ||
+		    (r->uses[i].is_unfit &&
+		     h->tracker.tables[table].is_pending))
+			return must_give_first(h, w)
+				       ? 0
+				       : tracker_stop(&h->tracker, table, e);
+	}
+	if (r->why)
+		return must_give_first(h, w) ? 0 : err_copy(e, r->why);
+	return 1;
 }
 
 /* Both halves go one way, or none: of a table in two syncs they stay two. */
@@ -391,7 +435,7 @@ static int take_counted_message(struct capture_handle *h,
 	if (m->kind == PGOUTPUT_TRUNCATE) {
 		taken = take_truncation(h, m, room, e);
 	} else {
-		const struct relation *r =
+		struct relation *r =
 			pg_relation_find(&h->relations, m->relation);
 		if (!r)
 			return err_set(e, ERR_CORRUPT,
@@ -399,8 +443,13 @@ static int take_counted_message(struct capture_handle *h,
 				       "with OID %u without first describing "
 				       "the table" ADVICE_BUG,
 				       m->relation);
-		if (r->why)
-			return stop_before(h, r->why, room, e);
+		if (is_before_layout(h, r)) {
+			h->txn.n_rows++;
+			return 1;
+		}
+		taken = admit_relation(h, r, room->w, e);
+		if (taken <= 0)
+			return taken;
 		if (r->is_checkpoint)
 			take_checkpoint(h, r, m, room->w);
 		else if (is_row_needed(h, r))
@@ -409,60 +458,6 @@ static int take_counted_message(struct capture_handle *h,
 	if (taken > 0)
 		h->txn.n_rows++;
 	return taken;
-}
-
-/* A commit is in the stream before readers see it. It holds its locks until
- * they do, so nobody has altered the table behind it: then m is newer than the
- * catalog, in which a column that it dropped would pass for one yet to come. */
-static int read_newest(struct capture_handle *h,
-		       const struct pgoutput_message *m, const char *path,
-		       struct schema_table *now, struct err *e)
-{
-	uint64_t is_seen = 0;
-
-	int error = pg_capture_side(h, e);
-	if (!error)
-		error = pg_session_numberf(
-			&h->side, &is_seen, e,
-			"select pg_visible_in_snapshot('%" PRIu64
-			"', pg_current_snapshot())::int",
-			pg_history_full_xid(h->txn.own_xid,
-					    h->load.newest_xid));
-	if (!error)
-		error = pg_schema_read(&h->side, path, &h->arena, now, e);
-	if (error == ERR_NOTFOUND) {
-		*now = (struct schema_table){.path = path};
-		return 0;
-	}
-	if (!error && !is_seen)
-		pg_relation_foresee(m, &h->arena, now);
-	return error;
-}
-
-/* The stream speaks of the past, and h->schemas of when we began: whether a
- * column came, went or was not there yet, the table as it is now says. */
-static int take_relation(struct capture_handle *h,
-			 const struct pgoutput_message *m, struct err *e)
-{
-	struct relation *r = pg_relation_take(&h->relations, &h->spec, m);
-
-	/* It is told anew when it was altered. */
-	h->looked_ms = 0;
-	for (size_t i = 0; i < r->n_uses; i++) {
-		struct relation_use *use = &r->uses[i];
-		const char *path = h->schemas[use->table].path;
-		struct schema_table now;
-		if (!use->is_doubtful || r->why)
-			continue;
-		int error = read_newest(h, m, path, &now, e);
-		if (error)
-			return error;
-		pg_relation_settle(r, use, &h->spec, m, &now);
-		if (use->has_lost && !r->why &&
-		    !capture_hand_over(&h->setup, use->table))
-			pg_capture_heal_one(h, use->table);
-	}
-	return 0;
 }
 
 static int take_message(struct capture_handle *h,
@@ -482,7 +477,9 @@ static int take_message(struct capture_handle *h,
 			commit_txn(h, m, room->w);
 		break;
 	case PGOUTPUT_RELATION:
-		error = take_relation(h, m, e);
+		pg_relation_take(&h->relations, &h->spec, m);
+		/* It is described again after an ALTER. */
+		h->looked_ms = 0;
 		break;
 	case PGOUTPUT_INSERT:
 	case PGOUTPUT_UPDATE:

@@ -21,7 +21,8 @@ static bool is_key(const struct relation_use *use,
 		   const struct connector_table *t, uint16_t place)
 {
 	for (size_t i = 0; i < t->table->n_fields; i++)
-		if (t->table->fields[i]->is_key && use->places[i] == place)
+		if (t->table->fields[i]->is_key &&
+		    use->match.places[i] == place)
 			return true;
 	return false;
 }

@@ -149,22 +149,8 @@ static int describe_table(struct session *s, struct connector_look *l,
 	out->needs_identity = is_ours;
 	out->is_unlogged = !table.is_logged;
 	out->columns = arena_alloc(arena, (table.n + 1) * sizeof *out->columns);
-	for (size_t i = 0; i < table.n; i++) {
-		const struct schema_column *c = &table.columns[i];
-		out->columns[i] = (struct connector_column){
-			.name = c->name,
-			.type = c->type,
-			.native = c->native,
-			.declared = c->declared,
-			.is_key = c->is_key,
-			.key_place = c->key_place,
-			.preset = c->preset,
-			.is_nullable = c->is_nullable,
-			.is_generated = c->is_generated,
-			.is_large = c->is_large,
-			.is_counted = c->is_counted,
-		};
-	}
+	for (size_t i = 0; i < table.n; i++)
+		out->columns[i] = pg_schema_describe(&table.columns[i]);
 	error = pg_numbers_describe(s, table.oid, out, e);
 	if (!error && l->wants_keys)
 		error = pg_own_type_read(s, table.oid, arena, out, e);

@@ -31,6 +31,13 @@ static void value_of_field(const struct rows_source *s, size_t field,
 		pg_types_take(&as, from->text, out);
 }
 
+static bool is_in_identity(const struct rows_source *s, size_t field)
+{
+	const uint16_t place = s->use->match.places[field];
+
+	return place < TRACKER_NULL && s->relation->columns[place].is_key;
+}
+
 /* An old key tells only the columns of the identity: the rest comes as NULL
  * and is none. */
 static int old_image(const struct rows_source *s,
@@ -50,20 +57,21 @@ static int old_image(const struct rows_source *s,
 	struct pgoutput_value *from = split_tuple(s, &m->old_row);
 	out->values = arena_alloc(s->of.arena, (n + 1) * sizeof *out->values);
 	for (size_t i = 0; i < n; i++) {
-		if (s->use->places[i] == RELATION_NONE ||
-		    (m->is_key_only && !s->use->is_in_key[i])) {
+		if (s->use->match.places[i] == TRACKER_ABSENT ||
+		    (m->is_key_only && !is_in_identity(s, i))) {
 			out->values[i] = (struct value){.state = VALUE_ABSENT};
 			continue;
 		}
-		if (s->use->places[i] == RELATION_NULL) {
+		if (s->use->match.places[i] == TRACKER_NULL) {
 			out->values[i] = (struct value){.state = VALUE_NULL};
 			continue;
 		}
-		value_of_field(s, i, &from[s->use->places[i]], &out->values[i]);
+		value_of_field(s, i, &from[s->use->match.places[i]],
+			       &out->values[i]);
 	}
 	out->is_there = true;
 	out->is_key_only = m->is_key_only;
-	out->n_told = s->use->n_told;
+	out->n_told = s->use->match.n_told;
 	int where = out->is_key_only ? WHERE_UNKNOWN
 				     : where_is_met(s->of.table, out->values,
 						    (uint32_t)n, e);
@@ -82,9 +90,9 @@ static int new_image(const struct rows_source *s,
 {
 	size_t n = s->of.table->table->n_fields;
 
-	*out = (struct rows_image){.n_told = s->use->n_told,
+	*out = (struct rows_image){.n_told = s->use->match.n_told,
 				   .is_whole = true,
-				   .has_hole = s->use->has_hole};
+				   .has_hole = s->use->match.has_hole};
 	if (m->new_row.n != s->relation->n_columns)
 		return err_set(e, ERR_CORRUPT,
 			       "a row of table %s has an unexpected number of "
@@ -95,11 +103,11 @@ static int new_image(const struct rows_source *s,
 	for (size_t i = 0; i < n; i++) {
 		struct value *v = &out->values[i];
 		*v = (struct value){.state = VALUE_ABSENT};
-		if (s->use->places[i] == RELATION_NULL)
+		if (s->use->match.places[i] == TRACKER_NULL)
 			v->state = VALUE_NULL;
-		if (s->use->places[i] >= RELATION_NULL)
+		if (s->use->match.places[i] >= TRACKER_NULL)
 			continue;
-		value_of_field(s, i, &from[s->use->places[i]], v);
+		value_of_field(s, i, &from[s->use->match.places[i]], v);
 		if (v->state == VALUE_UNCHANGED && old->is_there &&
 		    old->values[i].state >= VALUE_NULL)
 			*v = old->values[i];

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/contract.h"
+#include "connectors/postgres/pgoutput_decode.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/types.h"
 #include "connectors/unique.h"
@@ -175,7 +176,7 @@ static const char columns_sql[] =
 			 "(select format_type(t.typelem, null) || " LABELS_OF(
 				 "t.typelem") " || '[]' "
 					      "where t.typcategory = 'A' and "
-					      "t.oid >= 16384) "
+					      "t.oid >= 16384), a.xmin "
 					      "from pg_attribute a join "
 					      "pg_type own on own.oid = "
 					      "a.atttypid "
@@ -288,13 +289,14 @@ static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
 			.mod = (int32_t)strtol(PQgetvalue(r, i, 15), NULL, 10),
 			.is_counted = is_true(r, i, 16),
 			.key_place = oid_at(r, i, 17),
+			.xmin = oid_at(r, i, 19),
 			.declared = declared_at(arena, r, i),
 		};
 	}
 }
 
-static int find_table_oid(struct session *s, const char *name, char *oid,
-			  size_t cap, struct err *e)
+static int find_table_oid(struct session *s, const char *name, uint32_t *oid,
+			  struct err *e)
 {
 	struct arena scratch;
 	struct sql_path path;
@@ -317,7 +319,7 @@ static int find_table_oid(struct session *s, const char *name, char *oid,
 				"correct its name in the definition",
 				name);
 	if (!error)
-		snprintf(oid, cap, "%s", PQgetvalue(r, 0, 0));
+		*oid = oid_at(r, 0, 0);
 	PQclear(r);
 	arena_free(&scratch);
 	return error;
@@ -326,22 +328,28 @@ static int find_table_oid(struct session *s, const char *name, char *oid,
 int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 		   struct schema_table *out, struct err *e)
 {
+	uint32_t oid = 0;
+	const int error = find_table_oid(s, name, &oid, e);
+
+	return error ? error : pg_schema_read_oid(s, oid, arena, out, e);
+}
+
+int pg_schema_read_oid(struct session *s, uint32_t table, struct arena *arena,
+		       struct schema_table *out, struct err *e)
+{
 	char oid[16];
 	PGresult *r;
 
-	int error = find_table_oid(s, name, oid, sizeof oid, e);
-	if (error)
-		return error;
-	struct session_call call = {table_sql, 1, {oid}};
-	error = pg_session_call_cached(s, &call, &r, e);
+	(void)snprintf(oid, sizeof oid, "%u", table);
+	int error = pg_session_look(s, table_sql, table, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) == 0) {
 		PQclear(r);
 		return err_set(e, ERR_NOTFOUND,
-			       "table %s does not exist; create it, or correct "
-			       "its name in the definition",
-			       name);
+			       "the table with OID %s was just dropped; "
+			       "re-create it, or remove it from the definition",
+			       oid);
 	}
 	take_schema_table(r, arena, out);
 	bool has_toast = is_true(r, 0, 15);
@@ -352,6 +360,58 @@ int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 	if (error)
 		return error;
 	columns_of(r, arena, has_toast, out);
+	PQclear(r);
+	return 0;
+}
+
+struct connector_column pg_schema_describe(const struct schema_column *c)
+{
+	return (struct connector_column){
+		.name = c->name,
+		.type = c->type,
+		.native = c->native,
+		.declared = c->declared,
+		.is_key = c->is_key,
+		.key_place = c->key_place,
+		.preset = c->preset,
+		.is_nullable = c->is_nullable,
+		.is_generated = c->is_generated,
+		.is_large = c->is_large,
+		.is_counted = c->is_counted,
+		.id = c->number,
+	};
+}
+
+#define TYPE_LABELS LABELS_OF("t.oid")
+
+int pg_schema_read_type(struct session *s, const struct pgoutput_column *c,
+			struct arena *arena, struct connector_column *out,
+			struct err *e)
+{
+	static const char query[] =
+		"with recursive chain(oid, mod) as (select $1::oid, $2::int "
+		"union all select t.typbasetype, greatest(t.typtypmod, mod) "
+		"from chain " SCHEMA_CHAIN_TYPE " where t.typtype = 'd') "
+		"select t.oid, t.typtype, format_type(t.oid, mod) || "
+		"coalesce(" TYPE_LABELS
+		", '') from chain join pg_type t on t.oid = chain.oid where "
+		"t.typtype <> 'd'";
+	char oid[16], mod[16];
+	PGresult *r;
+
+	(void)snprintf(oid, sizeof oid, "%u", c->type_oid);
+	(void)snprintf(mod, sizeof mod, "%d", c->type_mod);
+	const int error = pg_session_call(
+		s, &(struct session_call){query, 2, {oid, mod}}, &r, e);
+
+	if (error)
+		return error;
+	/* Of a type that has been dropped, only the values' text remains. */
+	out->type = PQntuples(r) ? pg_types_of(oid_at(r, 0, 0),
+					       PQgetvalue(r, 0, 1)[0])
+				 : VALUE_TEXT;
+	out->native = PQntuples(r) ? text_at(arena, r, 0, 2) : "text";
+	out->declared = NULL;
 	PQclear(r);
 	return 0;
 }

@@ -28,6 +28,7 @@ struct schema_column {
 	uint32_t oid;         /* of the type as pgoutput tells it */
 	int32_t mod;          /* its length or digits, as pgoutput tells them */
 	uint16_t number;      /* never given to another column of the table */
+	uint32_t xmin;        /* of its row in pg_attribute */
 	bool is_key, is_nullable;
 	uint32_t key_place;    /* in the primary key, from 1 */
 	bool is_generated;     /* GENERATED ALWAYS AS (...) */
@@ -82,6 +83,14 @@ struct schema_table {
 /* By a name as a person wrote it. ERR_NOTFOUND. */
 int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 		   struct schema_table *out, struct err *e);
+int pg_schema_read_oid(struct session *s, uint32_t table, struct arena *arena,
+		       struct schema_table *out, struct err *e);
+struct connector_column pg_schema_describe(const struct schema_column *c);
+struct pgoutput_column;
+/* Sets the type of `out` to that of a column in the stream. */
+int pg_schema_read_type(struct session *s, const struct pgoutput_column *c,
+			struct arena *arena, struct connector_column *out,
+			struct err *e);
 struct sql;
 /* The table as its own rows: those of tables that inherit from it are theirs.
  */

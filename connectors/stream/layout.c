@@ -368,7 +368,8 @@ static void report_column(const struct layout *l, const struct layout *catalog,
 
 	link.known_as = c->field ? defined_name(l, c->field - 1)
 				 : find_ignored(l, c->link.known_as);
-	if (!link.known_as && link.identity == SHAPE_KNOWN)
+	/* An operator may have excluded it while the stream was behind. */
+	if (!link.known_as)
 		link.known_as = find_ignored(l, c->column.name);
 	if (link.known_as) {
 		link.identity = SHAPE_KNOWN;

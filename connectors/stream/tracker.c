@@ -138,17 +138,23 @@ void tracker_store(struct tracker *t)
 }
 
 /* -- the catalog ----------------------------------------------------------- */
-static bool is_confirmed(const struct layout *l, const struct layout *catalog)
+static bool has_same_columns(const struct layout *l,
+			     const struct layout *catalog)
 {
-	if (l->is_uncertain || !layout_is_same(l, catalog) ||
-	    l->relation.id != catalog->relation.id ||
-	    l->relation.files != catalog->relation.files ||
-	    l->last_id < catalog->last_id)
+	if (!layout_is_same(l, catalog) || l->last_id < catalog->last_id)
 		return false;
 	for (size_t i = 0; i < l->n; i++)
 		if (l->columns[i].defined_by != catalog->columns[i].defined_by)
 			return false;
 	return true;
+}
+
+static bool is_confirmed(const struct layout *l, const struct layout *catalog)
+{
+	return !l->is_uncertain && has_same_columns(l, catalog) &&
+	       l->relation.id == catalog->relation.id &&
+	       l->relation.files == catalog->relation.files &&
+	       l->relation.storage == catalog->relation.storage;
 }
 
 void tracker_observe(struct tracker *t, size_t i, const struct layout *catalog,
@@ -201,6 +207,19 @@ bool tracker_next_due(struct tracker *t, uint64_t place, size_t *i)
 	return false;
 }
 
+bool tracker_is_waiting(const struct tracker *t)
+{
+	for (size_t i = 0; t->first_due != UINT64_MAX && i < t->n; i++) {
+		const struct tracked_table *table = &t->tables[i];
+
+		if (table->is_catalog_due ||
+		    (table->provisional_until &&
+		     (table->is_pending || t->position->has_layouts)))
+			return true;
+	}
+	return false;
+}
+
 struct layout tracker_from_catalog(const struct tracker *t, size_t i,
 				   struct arena *arena)
 {
@@ -238,7 +257,9 @@ bool tracker_is_behind(const struct tracker *t, size_t i)
 	for (size_t j = 0; j < table->layout.table->table->n_fields; j++)
 		if (layout_is_expected(&table->layout, j))
 			return true;
-	return table->is_pending || table->is_catalog_due;
+	return table->is_pending ||
+	       (table->is_catalog_due &&
+		!has_same_columns(&table->layout, &table->catalog));
 }
 
 static bool stops_when_idle(const struct tracker *t, size_t i)

@@ -53,6 +53,8 @@ void tracker_observe(struct tracker *t, size_t i, const struct layout *catalog,
 /* The stream has passed `place`. Returns true with a table whose catalog now
  * applies; call it until it returns false. */
 bool tracker_next_due(struct tracker *t, uint64_t place, size_t *i);
+/* Does anything depend on the stream reaching such a place? */
+bool tracker_is_waiting(const struct tracker *t);
 /* Returns the successor of the table's layout that has the catalog's columns,
  * linked by name. */
 struct layout tracker_from_catalog(const struct tracker *t, size_t i,

@@ -208,8 +208,7 @@ const struct rig_kind rig_kind = {
 		 .duplicate = "duplicate key",
 		 .gap = "no longer exists",
 		 .new_column = "table public.t: column b was added",
-		 .wider_column =
-			 "column a was widened from character varying(5)"},
+		 .wider_column = "column a was widened"},
 	.ousted = {ERR_NETWORK},
 	.takeover_ms = 1000,
 	.lose = lose,

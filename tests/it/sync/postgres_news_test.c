@@ -48,8 +48,7 @@ static void test_a_wider_column_stops_the_stream(void **state)
 			  "numeric(5,2), i int)");
 	rig_run(&rig, "alter table t alter column a type varchar(9)");
 	rig_run(&rig, "insert into t values (1, 'too long')");
-	rig_expect_stop(&rig, "",
-			"column a was widened from character varying(4)");
+	rig_expect_stop(&rig, "", "column a was widened");
 	go_on(true);
 	rig_expect(&rig, "local put 1 1,\"too long\",null,null\n");
 	rig_run(&rig, "alter table t alter column n type numeric(6,2)");

@@ -1,0 +1,265 @@
+/* The catalog's part in tracking the tables' columns (stream/tracker.h). It is
+ * the only witness of an ALTER that no change follows, and of one that rewrites
+ * values. */
+#include <string.h>
+
+#include "base/digest.h"
+#include "connectors/postgres/capture.h"
+#include "connectors/postgres/types.h"
+
+static bool carries(const struct connector_column *c,
+		    const Synod__Definition__Field *field)
+{
+	const struct schema_column column = {.type = c->type,
+					     .native = c->native};
+
+	return pg_schema_carries(&column, (enum value_type)field->type);
+}
+
+static const struct layout_dialect dialect = {strcmp, carries};
+
+uint64_t pg_capture_relation_id(const struct capture_handle *h, uint32_t oid)
+{
+	/* A restored dump can have the same OID on another server. */
+	return (uint32_t)digest64_seed(&oid, sizeof oid, h->system_id) | 1;
+}
+
+/* -- reading it ------------------------------------------------------------ */
+static int fail_altered(const char *path, struct err *e)
+{
+	return err_set(e, ERR_BUSY,
+		       "table %s is being altered; no action is needed", path);
+}
+
+/* False: the table was altered between the two queries. */
+static bool is_consistent(const struct schema_table *schema,
+			  const struct altered_table *altered)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < altered->n; i++) {
+		if (altered->columns[i].is_dropped)
+			continue;
+		if (n == schema->n ||
+		    schema->columns[n++].xmin != altered->columns[i].xmin)
+			return false;
+	}
+	return n == schema->n;
+}
+
+static void observe_table(struct capture_handle *h, size_t i,
+			  const struct schema_table *schema,
+			  const struct altered_table *altered, uint64_t lsn)
+{
+	struct layout l = layout_begin(&h->tracker.tables[i].catalog, schema->n,
+				       &h->arena);
+
+	l.last_id = (uint32_t)altered->n;
+	l.relation = (struct layout_relation){
+		.id = pg_capture_relation_id(h, schema->oid),
+		.files = (uint32_t)altered->files,
+		.storage = (uint32_t)altered->storage};
+	l.is_changed = true; /* so that the initial values are kept */
+	for (; l.n < schema->n; l.n++) {
+		const struct schema_column *c = &schema->columns[l.n];
+		const struct altered_column *a =
+			&altered->columns[c->number - 1];
+
+		l.columns[l.n] =
+			(struct layout_column){.column = pg_schema_describe(c),
+					       .type_oid = c->oid,
+					       .type_mod = c->mod,
+					       .defined_by = a->by};
+		/* A rewrite of the table clears attmissingval. */
+		if (a->missing ||
+		    (!a->has_missing && !c->is_generated &&
+		     l.relation.files ==
+			     h->tracker.tables[i].layout.relation.files))
+			layout_set_initial(&l.columns[l.n].column, a->missing,
+					   &h->arena);
+	}
+	tracker_observe(&h->tracker, i, &l, lsn);
+	h->altered[i].signature = altered->signature;
+	h->observed_ms = wait_now_ms();
+}
+
+/* The insert position also covers commits that are not flushed yet. */
+static int read_lsn(struct capture_handle *h, uint64_t *out, struct err *e)
+{
+	return pg_session_number(
+		&h->side, "select pg_current_wal_insert_lsn() - '0/0'", out, e);
+}
+
+int pg_capture_observe(struct capture_handle *h, size_t i,
+		       struct altered_table **out, struct err *e)
+{
+	enum { TRIES = 5 };
+	struct schema_table schema = h->schemas[i];
+	const struct altered_spec spec = {&h->options, &h->schemas[i], 1};
+	uint64_t lsn = 0;
+	int rc = pg_capture_side(h, e);
+
+	for (int n = 0; rc == 0 && n < TRIES; n++) {
+		rc = pg_altered_read(&h->side, &spec, &h->arena, out, e);
+		if (rc || (*out)->signature == h->altered[i].signature)
+			return rc;
+		rc = pg_schema_read_oid(&h->side, h->schemas[i].oid, &h->arena,
+					&schema, e);
+		if (rc == ERR_NOTFOUND)
+			schema.n = 0;
+		if (rc == 0 || rc == ERR_NOTFOUND)
+			rc = read_lsn(h, &lsn, e);
+		if (rc == 0 && is_consistent(&schema, *out)) {
+			observe_table(h, i, &schema, *out, lsn);
+			return 0;
+		}
+	}
+	return rc ? rc : fail_altered(h->schemas[i].path, e);
+}
+
+int pg_capture_track(struct capture_handle *h, struct err *e)
+{
+	uint64_t lsn = 0;
+	int rc = tracker_open(&h->tracker, &h->setup, &dialect, &h->at.tables,
+			      e);
+
+	if (rc == 0)
+		rc = read_lsn(h, &lsn, e);
+	for (size_t i = 0; rc == 0 && i < h->setup.n_tables; i++) {
+		if (!is_consistent(&h->schemas[i], &h->altered[i]))
+			return fail_altered(h->schemas[i].path, e);
+		arena_clear(&h->arena);
+		observe_table(h, i, &h->schemas[i], &h->altered[i], lsn);
+	}
+	return rc;
+}
+
+/* -- applying it ----------------------------------------------------------- */
+static void resynchronize(struct capture_handle *h, size_t i)
+{
+	const struct position_table *at =
+		position_find(&h->at.tables, h->setup.tables[i].table->id);
+
+	if (!layout_is_reported(&h->setup) || capture_hand_over(&h->setup, i))
+		return;
+	pg_capture_heal_one(h, i);
+	/* A comparison that is under way has to start again. */
+	h->is_heal_due |= position_heals(at);
+	h->looked_ms = 0;
+}
+
+/* Statements that name two such columns keep working, on the wrong ones. */
+static bool has_swapped_names(const struct layout *was,
+			      const struct layout *next)
+{
+	for (size_t i = 0; i < next->n; i++) {
+		const struct layout_column *c = &next->columns[i];
+		const struct layout_column *heir =
+			c->previous
+				? layout_find(next, c->previous->column.name)
+				: NULL;
+
+		if (heir && heir != c && heir->previous &&
+		    layout_find(was, c->column.name))
+			return true;
+	}
+	return false;
+}
+
+void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
+{
+	const struct layout *was = &h->tracker.tables[i].layout;
+
+	for (size_t j = 0; j < next->n; j++) {
+		struct layout_column *c = &next->columns[j];
+		const struct layout_column *old = c->previous;
+
+		/* Changes of the new column may have been taken for those of
+		 * its predecessor, so only a backfill gives its values. */
+		if (!old && (was->is_uncertain || next->is_uncertain ||
+			     layout_find(was, c->column.name)))
+			c->column.initial = (struct bytes){0};
+		c->is_widened =
+			old &&
+			pg_types_is_wider(
+				(struct types_width){old->type_oid,
+						     old->type_mod},
+				(struct types_width){c->type_oid, c->type_mod});
+	}
+	if (has_swapped_names(was, next))
+		resynchronize(h, i);
+	tracker_advance(&h->tracker, i, next);
+}
+
+/* The catalog does not show whether ALTER TYPE had a USING clause. */
+static bool is_rewritten(const struct layout *was, const struct layout *next)
+{
+	if (was->relation.files == next->relation.files ||
+	    was->relation.storage == next->relation.storage)
+		return false;
+	for (size_t i = 0; i < next->n; i++) {
+		const struct layout_column *c = &next->columns[i];
+
+		if (c->previous && c->previous->field &&
+		    c->previous->defined_by != c->defined_by)
+			return true;
+	}
+	return false;
+}
+
+static void apply_catalog(struct capture_handle *h, size_t i)
+{
+	const struct layout *was = &h->tracker.tables[i].layout;
+	const struct layout *catalog = &h->tracker.tables[i].catalog;
+	struct layout next = tracker_from_catalog(&h->tracker, i, &h->arena);
+
+	for (size_t j = 0;
+	     was->relation.id == catalog->relation.id && j < next.n; j++) {
+		struct layout_column *c = &next.columns[j];
+
+		*c = catalog->columns[j];
+		c->previous = layout_find_id(was, c->column.id);
+		c->link.identity = SHAPE_NEW;
+	}
+	next.relation = catalog->relation;
+	next.last_id = catalog->last_id;
+	if (is_rewritten(was, &next))
+		resynchronize(h, i);
+	pg_capture_advance(h, i, &next);
+}
+
+void pg_capture_pass(struct capture_handle *h, uint64_t lsn)
+{
+	size_t i = 0;
+
+	while (tracker_next_due(&h->tracker, lsn, &i))
+		apply_catalog(h, i);
+}
+
+/* -- reading rows ---------------------------------------------------------- */
+int pg_capture_may_read(struct capture_handle *h, size_t i, struct err *e)
+{
+	if (tracker_is_behind(&h->tracker, i))
+		return 0;
+	const int rc = pg_schema_match(&h->schemas[i], &h->setup.tables[i], e);
+
+	return rc ? rc : 1;
+}
+
+int pg_capture_excuse_read(struct capture_handle *h, const struct fetch *f,
+			   int rc)
+{
+	struct altered_table *altered = NULL;
+
+	if (rc != ERR_SCHEMA || !f->table)
+		return rc;
+	const size_t i = (size_t)(f->table - h->setup.tables);
+
+	/* The statement may have aborted a transaction. */
+	pg_session_close(&h->side);
+	h->looked_ms = 0;
+	return pg_capture_observe(h, i, &altered, NULL) == 0 &&
+			       tracker_is_behind(&h->tracker, i)
+		       ? 0
+		       : rc;
+}
