@@ -239,8 +239,9 @@ bool binlog_next_gtid(struct bytes *at, struct binlog_gtid *out)
 	return true;
 }
 
-/* What the session was like, in this order, as far as it matters here. */
-static uint16_t client_of(struct bytes status)
+/* What the session was like, in this order, as far as it matters here.
+ * Returns its collation. */
+static uint16_t read_status(struct bytes status, uint64_t *sql_mode)
 {
 	enum {
 		STATUS_FLAGS,
@@ -258,7 +259,7 @@ static uint16_t client_of(struct bytes status)
 			take_u32(&c);
 			break;
 		case STATUS_SQL_MODE:
-			cursor_little(&c, 8);
+			*sql_mode = cursor_little(&c, 8);
 			break;
 		case STATUS_CATALOG:
 			cursor_take(&c, take_u8(&c));
@@ -281,7 +282,9 @@ static int read_query(struct cursor *c, bool is_packed, struct arena *arena,
 	size_t database_len = take_u8(c);
 	take_u16(c); /* error */
 	size_t status_len = take_u16(c);
-	out->query.client = client_of(cursor_bytes(c, status_len));
+	out->query.sql_mode = 0;
+	out->query.client =
+		read_status(cursor_bytes(c, status_len), &out->query.sql_mode);
 	out->query.database = cursor_bytes(c, database_len);
 	if (take_u8(c) != 0 || c->is_bad)
 		return ERR_CORRUPT;

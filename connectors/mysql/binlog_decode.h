@@ -101,6 +101,7 @@ struct binlog_event {
 			 * The database is in UTF-8. */
 			uint16_t client;
 			uint32_t thread_id;
+			uint64_t sql_mode;
 		} query;
 		bool is_one_phase; /* XA_PREPARE: it is committed with that */
 		struct {

@@ -93,6 +93,7 @@ void my_capture_close(struct capture_handle *h)
 	my_table_free_all(&h->tables);
 	my_capture_xa_clear(h);
 	my_charset_numbers_free(&h->charsets);
+	tracker_close(&h->tracker);
 	my_load_free(&h->load);
 	my_probe_free(&h->probe);
 	value_buf_free(&h->mark);

@@ -7,7 +7,7 @@
  *   capture_missed.c changes that the binlog does not tell
  *   capture_overwritten.c  what our own writes replace meanwhile
  *   capture_cascade.c  what foreign keys do meanwhile
- *   capture_altered.c  an ALTER among them
+ *   capture_altered.c  the columns of the tables at each position
  *   capture_ddl.c    schema changes, for targets that publish them
  *   capture_gone.c   a table that went, and is perhaps back
  *   capture_txn.c    events of the stream to transactions of the writer
@@ -83,10 +83,8 @@ struct capture_xa {
 	struct value_reader rest;
 };
 
-/* What is known of a table's columns, for the next ALTER of it. */
+/* What has happened to a table since the start. */
 struct capture_columns {
-	const struct my_schema_table *schema;
-	uint64_t looked_at; /* place of the binlog behind reading it */
 	const char *missed; /* why changes of it were, my_missed_*; or NULL */
 	int64_t read_ms;    /* when rows of it were, for a load; 0: none */
 };
@@ -114,8 +112,9 @@ struct capture_handle {
 	 * GTIDs are the same there: they are but numbers. */
 	bool is_other_file;
 	uint32_t started_s; /* of the server process, by its clock */
-	/* Where the binlog was in front of reading them, and behind it. */
-	uint64_t looked_from, looked_at;
+	struct tracker tracker;
+	/* The table whose shape is the reason for `stop`; or NULL. */
+	const struct connector_table *reshaped;
 	struct capture_columns *columns; /* one a table, in schema_arena */
 	struct references references;    /* between them, likewise */
 	int64_t read_ms;                 /* the last columns[].read_ms */
@@ -339,12 +338,25 @@ int my_capture_check_vacated(struct capture_handle *h, struct bytes text,
 /* The table as it is, once it is there, at most so much later. ERR_NOTFOUND. */
 int my_capture_await(struct capture_handle *h, size_t i, int64_t wait_ms,
 		     struct my_schema_table *out, struct err *e);
-/* At a start, behind the schemas and their place. */
-void my_capture_know_columns(struct capture_handle *h);
-/* The statement at hand alters table i: when its rows may have other values by
- * that, they were missed. */
-void my_capture_alter(struct capture_handle *h, size_t i,
-		      const struct statement *s);
+/* Opens the tracker, with h->schemas as the catalog. */
+int my_capture_track(struct capture_handle *h, struct err *e);
+/* The statement at hand alters table i. */
+int my_capture_alter(struct capture_handle *h, size_t i,
+		     const struct statement *s, struct err *e);
+/* The statement at hand may have put another table in the place of table i. */
+int my_capture_doubt_layout(struct capture_handle *h, size_t i, struct err *e);
+/* Matches a table map with the layouts. ERR_SCHEMA may set h->reshaped. */
+int my_capture_match(struct capture_handle *h, struct table *t, struct err *e);
+/* Between transactions: applies the catalog where the stream has reached it.
+ * Sets h->stop if the definition has to follow. */
+void my_capture_follow_catalog(struct capture_handle *h);
+/* 1: rows of the table can be read; 0: the stream has to catch up first. */
+int my_capture_may_read(struct capture_handle *h,
+			const struct connector_table *t, struct err *e);
+/* Returns rc, or 0 if the read failed because of an ALTER that the stream has
+ * yet to reach. t may be NULL. */
+int my_capture_excuse_read(struct capture_handle *h,
+			   const struct connector_table *t, int rc);
 /* ERR_GAP when tables wait to be healed for that, and the log knows it. */
 int my_capture_missed(struct capture_handle *h, struct err *e);
 /* Rows that were asked for, between transactions. */

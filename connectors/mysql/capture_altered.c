@@ -1,106 +1,60 @@
-/* An ALTER may give each row other values: another type rounds or cuts them,
- * two columns change names. The binlog has its text and no row. What became of
- * the columns is asked, and compared with what they were. */
+/* Tracks the tables' columns (stream/tracker.h). The text of an ALTER says
+ * which column is which. Table maps and the catalog only have names, and make
+ * up for the statements that the binlog lacks: those of a copy that was swapped
+ * in, of a gap, or of a session without sql_log_bin. */
 #include <string.h>
 
-#include "connectors/contract.h"
 #include "connectors/mysql/capture.h"
+#include "connectors/mysql/reshape.h"
 #include "connectors/mysql/sql.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
-void my_capture_know_columns(struct capture_handle *h)
-{
-	size_t n = h->setup.n_tables;
+/* STRICT_TRANS_TABLES and STRICT_ALL_TABLES in sql_mode. */
+enum { MODE_STRICT = 3 << 21 };
 
-	h->columns =
-		arena_alloc(&h->schema_arena, (n + 1) * sizeof *h->columns);
-	for (size_t i = 0; i < n; i++)
-		h->columns[i] = (struct capture_columns){
-			.schema = &h->schemas[i], .looked_at = h->looked_at};
+/* -- the catalog ----------------------------------------------------------- */
+static void observe_schema(struct capture_handle *h, size_t i,
+			   struct my_schema_table *schema, uint64_t place)
+{
+	struct layout l = layout_begin(&h->tracker.tables[i].catalog, schema->n,
+				       &h->arena);
+
+	/* This turns JSON that was planned as text into text. */
+	if (schema->n)
+		(void)my_schema_match(schema, &h->setup.tables[i], NULL);
+	for (; l.n < schema->n; l.n++)
+		l.columns[l.n].column =
+			my_schema_describe(&schema->columns[l.n]);
+	tracker_observe(&h->tracker, i, &l, place);
 }
 
-static struct connector_column
-describe_altered(const struct my_schema_column *c)
+/* A catalog that is ahead of the stream is judged at a later start. */
+static int check_key(const struct capture_handle *h, size_t i,
+		     const struct my_schema_table *schema, struct err *e)
 {
-	return (struct connector_column){.name = c->name,
-					 .type = c->type,
-					 .native = c->native,
-					 .is_key = c->is_key,
-					 .is_nullable = c->is_nullable};
+	const struct connector_table *t = &h->setup.tables[i];
+
+	if (!schema->n || t->side->has_old_key ||
+	    tracker_is_behind(&h->tracker, i))
+		return 0;
+	return my_schema_has_key(schema, t, e);
 }
 
-/* Does a column still have each value that it had? That it is gone the stream
- * says, with the next row. */
-static bool has_same_values(const struct my_schema_column *was,
-			    const struct my_schema_column *now)
+int my_capture_track(struct capture_handle *h, struct err *e)
 {
-	const struct connector_column a = describe_altered(was),
-				      b = describe_altered(now);
-	const struct contract_pair pair = {.from = {NATIVE_MARIADB, &a},
-					   .into = {NATIVE_MARIADB, &b},
-					   .type = was->type,
-					   .native = was->native,
-					   .is_key = was->is_key};
-	struct contract_answer answer;
+	uint64_t place = 0;
+	int rc = tracker_open(&h->tracker, &h->setup, &my_layout_dialect,
+			      &h->at.tables, e);
 
-	/* Without strict mode a NULL becomes a zero. */
-	if (was->is_nullable && !now->is_nullable)
-		return false;
-	if (strcmp(was->native, now->native) == 0)
-		return true;
-	if (was->type != now->type)
-		return false;
-	contract_judge(&pair, &answer);
-	return answer.verdict == CONTRACT_LOSSLESS;
-}
-
-static bool holds_all(const Synod__Definition__Side *side,
-		      const struct my_schema_table *was,
-		      const struct my_schema_table *now)
-{
-	for (size_t i = 0; i < side->n_columns; i++) {
-		const struct my_schema_column *a =
-			my_schema_find(was, side->columns[i]);
-		const struct my_schema_column *b =
-			my_schema_find(now, side->columns[i]);
-		if (a && b && !has_same_values(a, b))
-			return false;
+	if (rc == 0)
+		rc = my_capture_look_at_place(h, &place, e);
+	for (size_t i = 0; rc == 0 && i < h->setup.n_tables; i++) {
+		arena_clear(&h->arena);
+		observe_schema(h, i, &h->schemas[i], place);
+		rc = check_key(h, i, &h->schemas[i], e);
 	}
-	return true;
-}
-
-/* What the table was in front of this ALTER is only known when it was looked at
- * there, and what it is behind it may be the work of the next one, too: that
- * one is in front of the place then, and counts as not known. */
-static bool keeps_values(struct capture_handle *h, size_t i)
-{
-	struct capture_columns *known = &h->columns[i];
-	const Synod__Definition__Side *side = h->setup.tables[i].side;
-	const struct my_schema_table *was = known->schema;
-	struct my_schema_table *now =
-		arena_alloc(&h->schema_arena, sizeof *now);
-
-	if (h->txn.place < known->looked_at || my_capture_side(h, NULL) ||
-	    my_schema_read(&h->side, side->table, &h->schema_arena, now,
-			   NULL) ||
-	    my_capture_look_at_place(h, &known->looked_at, NULL))
-		return false;
-	known->schema = now;
-	return holds_all(side, was, now);
-}
-
-static bool gets_name(const struct capture_handle *h, size_t i,
-		      const struct statement *s)
-{
-	const Synod__Definition__Side *side = h->setup.tables[i].side;
-	const Synod__Definition__Table *t = h->setup.tables[i].table;
-
-	for (size_t j = 0; j < side->n_columns; j++)
-		if (side->columns[j][0] &&
-		    my_statement_renames_to(s, side->columns[j],
-					    t->fields[j]->former))
-			return true;
-	return false;
+	return rc;
 }
 
 /* An ALTER is in the binlog a moment before information_schema shows it. SHOW
@@ -125,38 +79,291 @@ static int read_altered(struct capture_handle *h, size_t i, struct arena *arena,
 				      arena, out, e);
 }
 
-/* A table or a column that is gone by now is left to the stream. */
-static int check_definition(struct capture_handle *h, size_t i, struct err *e)
+/* *out lives in h->arena, and has no columns if the table does not exist. */
+static int observe_table(struct capture_handle *h, size_t i,
+			 struct my_schema_table *out, struct err *e)
 {
-	const struct connector_table *t = &h->setup.tables[i];
-	struct my_schema_table now;
-	struct arena arena;
+	uint64_t place = 0;
 
-	if (!t->stops_at_news)
-		return 0;
-	arena_init(&arena, 4096);
-	int error = read_altered(h, i, &arena, &now, e);
-	if (!error && !my_schema_match(&now, t, NULL))
-		error = my_table_check_altered(&h->spec, i, &now, e);
-	arena_free(&arena);
-	return error == ERR_NOTFOUND ? 0 : error;
+	arena_clear(&h->arena);
+	int rc = read_altered(h, i, &h->arena, out, e);
+
+	if (rc == ERR_NOTFOUND)
+		*out = (struct my_schema_table){0};
+	if (rc == 0 || rc == ERR_NOTFOUND)
+		rc = my_capture_look_at_place(h, &place, e);
+	if (rc == 0)
+		observe_schema(h, i, out, place);
+	return rc;
 }
 
-void my_capture_alter(struct capture_handle *h, size_t i,
-		      const struct statement *s)
+/* -- new layouts ----------------------------------------------------------- */
+/* Below level 5, a table without a load is never resynchronized. */
+static void miss_values(struct capture_handle *h, size_t i)
 {
-	struct err why = {0};
+	const struct connector_table *t = &h->setup.tables[i];
 
-	if (s->is_widening)
-		return;
-	/* One that was begun without a load may differ on purpose. */
-	if ((h->setup.tables[i].wants_load ||
-	     lookup_rowless(h->setup.tables[i].table)) &&
-	    (s->is_ignoring || gets_name(h, i, s) ||
-	     (my_statement_redefines(s) && !keeps_values(h, i))))
+	if (t->wants_load || lookup_rowless(t->table) ||
+	    h->setup.level >= LEVEL_COMPLETE_LOG)
 		my_capture_miss_one(h, i, my_missed_altered);
-	/* The stream stops after the ALTER: read again at the next start, it
-	 * would be one whose effect on the values is not known. */
-	if (!h->stop.code && check_definition(h, i, &why))
-		h->stop = why;
+}
+
+/* NOT NULL turns NULL into zero, unless a strict session rejects it. */
+static bool keeps_values(const struct connector_column *was,
+			 const struct connector_column *now, bool is_strict)
+{
+	if (was->is_nullable && !now->is_nullable &&
+	    (!is_strict || now->type == VALUE_TIMESTAMP))
+		return false;
+	return (was->is_counted || !now->is_counted) &&
+	       my_reshape_is_lossless(was, now);
+}
+
+/* s is NULL without a statement. */
+static void advance_layout(struct capture_handle *h, size_t i,
+			   struct layout *next, const struct statement *s)
+{
+	const bool is_strict = s && (h->in.event.query.sql_mode & MODE_STRICT);
+	const struct position_table *at =
+		position_find(&h->at.tables, h->setup.tables[i].table->id);
+	bool is_rewritten = false;
+
+	for (size_t j = 0; j < next->n; j++) {
+		struct layout_column *c = &next->columns[j];
+
+		if (!c->previous || !c->previous->field ||
+		    (s && s->is_widening))
+			continue;
+		const struct connector_column *was = &c->previous->column;
+
+		if (keeps_values(was, &c->column, is_strict))
+			c->is_widened =
+				strcmp(was->native, c->column.native) != 0;
+		else
+			is_rewritten = true;
+	}
+	if (is_rewritten && (s || !(at->is_missed || position_heals(at))))
+		miss_values(h, i);
+	tracker_advance(&h->tracker, i, next);
+	for (size_t j = 0; j < h->tables.n; j++)
+		h->tables.list[j]->is_matched = false;
+}
+
+void my_capture_follow_catalog(struct capture_handle *h)
+{
+	uint64_t place = 0;
+	size_t i = 0;
+
+	if (h->stop.code || h->at.cut_pos)
+		return;
+	if (h->tracker.first_due != UINT64_MAX && h->at.file[0] &&
+	    my_position_order(h->now.file, h->now.pos, &place))
+		while (tracker_next_due(&h->tracker, place, &i)) {
+			struct layout next =
+				tracker_from_catalog(&h->tracker, i, &h->arena);
+
+			advance_layout(h, i, &next, NULL);
+		}
+	if (h->tracker.is_moved) {
+		h->is_news = true;
+		h->given_ms = 0;
+	}
+	if (tracker_find_stop(&h->tracker, &i)) {
+		h->reshaped = &h->setup.tables[i];
+		h->stop.code = ERR_SCHEMA;
+	}
+}
+
+/* -- statements ------------------------------------------------------------ */
+/* Returns the number of fields if no column of the definition has the name. */
+static size_t field_of(const struct connector_table *t, const char *name)
+{
+	size_t i = 0;
+
+	while (i < t->table->n_fields &&
+	       (!name[0] ||
+		my_layout_dialect.compare_names(t->side->columns[i], name)))
+		i++;
+	return i;
+}
+
+/* While columns are known only by name, a name that passes to another column
+ * brings other values. Under a provisional layout, so may any new type. */
+static int judge_by_names(struct capture_handle *h, size_t i,
+			  const struct clause *c, struct err *e)
+{
+	const struct connector_table *t = &h->setup.tables[i];
+	const size_t field = field_of(t, c->new_name);
+	const bool is_synced = field < t->table->n_fields;
+	const bool is_dropped = is_synced && c->kind == CLAUSE_DROP;
+	const bool takes_name =
+		is_synced && field_of(t, c->name) != field &&
+		my_layout_dialect.compare_names(
+			c->name, t->table->fields[field]->former);
+	const bool is_redefined = c->kind == CLAUSE_CONVERT ||
+				  (is_synced && c->kind == CLAUSE_CHANGE);
+
+	if (is_dropped && !layout_is_reported(&h->setup))
+		return err_about_gone(
+			e,
+			err_set_about(e, ERR_SCHEMA, t->side->table,
+				      t->side->columns[field],
+				      "table %s: column %s was dropped",
+				      t->side->table, t->side->columns[field]));
+	if (takes_name ||
+	    (is_redefined && h->tracker.tables[i].provisional_until) ||
+	    (is_dropped && layout_find(&h->tracker.tables[i].layout, c->name)))
+		miss_values(h, i);
+	return 0;
+}
+
+int my_capture_alter(struct capture_handle *h, size_t i,
+		     const struct statement *s, struct err *e)
+{
+	const struct tracked_table *tracked = &h->tracker.tables[i];
+	const struct clause *clauses = my_clause_read(s, &h->event_arena);
+	const bool is_by_name =
+		!s->is_widening &&
+		(tracked->provisional_until || !layout_is_reported(&h->setup));
+	const struct reshape_input in = {&tracked->layout, &tracked->catalog,
+					 h->stream.session.flavour.is_mariadb,
+					 &h->event_arena};
+	struct my_schema_table now;
+	int rc = observe_table(h, i, &now, e);
+
+	for (const struct clause *c = clauses; rc == 0 && is_by_name && c;
+	     c = c->next)
+		rc = judge_by_names(h, i, c, e);
+	if (rc == 0 && s->drops_index)
+		rc = check_key(h, i, &now, e);
+	if (rc)
+		return rc;
+	if (s->is_ignoring)
+		miss_values(h, i);
+	if (tracked->provisional_until)
+		return 0;
+	struct layout next = my_reshape(&in, clauses);
+
+	advance_layout(h, i, &next, s);
+	return 0;
+}
+
+int my_capture_doubt_layout(struct capture_handle *h, size_t i, struct err *e)
+{
+	const struct reshape_input in = {.was = &h->tracker.tables[i].layout,
+					 .arena = &h->event_arena};
+	struct layout same = my_reshape(&in, NULL);
+	struct my_schema_table now;
+
+	same.is_uncertain = true;
+	advance_layout(h, i, &same, NULL);
+	return observe_table(h, i, &now, e);
+}
+
+/* -- table maps ------------------------------------------------------------ */
+static bool has_names(const struct table *t, const struct layout *l)
+{
+	for (size_t i = 0; l->n == t->map.n && i < l->n; i++)
+		if (strcmp(t->names[i], l->columns[i].column.name) != 0)
+			return false;
+	return l->n == t->map.n;
+}
+
+/* A column that neither the layout nor the catalog has is hidden, such as the
+ * hash of a long unique index, or has gone again. */
+static int follow_map(struct capture_handle *h, const struct table *t, size_t i,
+		      bool is_unfit, struct err *e)
+{
+	const struct tracked_table *tracked = &h->tracker.tables[i];
+	const bool prefers_catalog = is_unfit || tracked->layout.is_uncertain;
+	struct my_schema_table schema;
+
+	if (tracked->provisional_until ||
+	    (!prefers_catalog && has_names(t, &tracked->layout)))
+		return 0;
+	const int rc = observe_table(h, i, &schema, e);
+
+	if (rc)
+		return rc;
+	struct layout next =
+		layout_begin(&tracked->layout, t->map.n, &h->arena);
+
+	for (size_t j = 0; j < t->map.n; j++) {
+		const struct layout_column *old =
+			layout_find(&tracked->layout, t->names[j]);
+		const struct layout_column *now =
+			layout_find(&tracked->catalog, t->names[j]);
+
+		if (now && (prefers_catalog || !old))
+			next.columns[next.n++] = *now;
+		else if (old)
+			next.columns[next.n++] = *old;
+	}
+	layout_link_names(&tracked->layout, &next);
+	next.is_uncertain = false;
+	if (next.n &&
+	    (prefers_catalog || !layout_is_same(&tracked->layout, &next)))
+		advance_layout(h, i, &next, NULL);
+	return 0;
+}
+
+static int match_use(struct capture_handle *h, const struct table *t,
+		     struct table_use *use, struct err *e)
+{
+	const bool is_unfit = my_table_match(t, &h->spec, use, NULL) != 0;
+	const int rc = follow_map(h, t, use->table, is_unfit, e);
+
+	return rc ? rc : my_table_match(t, &h->spec, use, e);
+}
+
+int my_capture_match(struct capture_handle *h, struct table *t, struct err *e)
+{
+	for (size_t i = 0; i < t->n_uses; i++) {
+		struct table_use *use = &t->uses[i];
+		const int rc = t->is_matched ? 0 : match_use(h, t, use, e);
+
+		if (rc && rc != ERR_SCHEMA)
+			return rc;
+		if (h->tracker.tables[use->table].is_pending &&
+		    (rc || use->match.has_added ||
+		     tracker_is_blocked(&h->tracker, use->table))) {
+			h->reshaped = &h->setup.tables[use->table];
+			return err_set(e, ERR_SCHEMA, "table %s was altered",
+				       h->reshaped->side->table);
+		}
+		if (rc)
+			return rc;
+	}
+	t->is_matched = true;
+	return 0;
+}
+
+/* -- reading rows ---------------------------------------------------------- */
+int my_capture_may_read(struct capture_handle *h,
+			const struct connector_table *t, struct err *e)
+{
+	const size_t i = (size_t)(t - h->setup.tables);
+
+	if (tracker_is_behind(&h->tracker, i))
+		return 0;
+	const int rc = my_schema_match(&h->schemas[i], t, e);
+
+	return rc ? rc : 1;
+}
+
+int my_capture_excuse_read(struct capture_handle *h,
+			   const struct connector_table *t, int rc)
+{
+	struct my_schema_table now;
+
+	if (rc != ERR_SCHEMA || !t)
+		return rc;
+	const size_t i = (size_t)(t - h->setup.tables);
+
+	/* The statement may have left a snapshot open. */
+	my_session_close(&h->side);
+	return observe_table(h, i, &now, NULL) == 0 &&
+			       tracker_is_behind(&h->tracker, i)
+		       ? 0
+		       : rc;
 }

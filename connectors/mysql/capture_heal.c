@@ -441,7 +441,12 @@ int my_capture_probe_step(struct capture_handle *h,
 		int error = my_capture_side(h, e);
 		if (error)
 			return error;
-		int n = my_probe_read(p, &h->side, &h->load.history, e);
+		int n = my_capture_may_read(h, p->asked.table, e);
+		if (n > 0)
+			n = my_capture_excuse_read(
+				h, p->asked.table,
+				my_probe_read(p, &h->side, &h->load.history,
+					      e));
 		if (n <= 0)
 			return n;
 		p->tried_ms = 0;

@@ -54,7 +54,7 @@ static int stop_at_schema(struct capture_handle *h, struct change_writer *w,
 {
 	if (w->is_open)
 		change_abort(w);
-	if (w->buf.len == 0 && !h->is_news)
+	if (w->buf.len == 0 && !h->is_news && !h->tracker.is_moved)
 		return ERR_SCHEMA;
 	h->stop = e ? *e : (struct err){.code = ERR_SCHEMA};
 	return 0;
@@ -91,6 +91,8 @@ static int drain_binlog(struct capture_handle *h, const struct load_room *room,
 	if (h->stop.code)
 		return err_copy(e, &h->stop);
 	for (;;) {
+		if (!h->txn.is_open)
+			my_capture_follow_catalog(h);
 		/* The ledger has to know that writes were missed before it
 		 * hears what came after them, and the definition has to follow
 		 * an ALTER. */
@@ -163,23 +165,26 @@ static void order_loading(struct capture_handle *h)
 	references_order(&found, h->setup.tables, n, h->load_order);
 }
 
-/* The next table that is not loaded yet; NULL: none. */
-static struct position_table *next_to_load(struct capture_handle *h)
+/* 1: h->load has a table, and its next step can be taken. */
+static int choose_load(struct capture_handle *h, struct err *e)
 {
 	const struct position_tables *at = &h->at.tables;
 
 	if (h->load.table)
-		return position_find(at, h->load.table->table->id);
+		return h->load.rows ? 1
+				    : my_capture_may_read(h, h->load.table, e);
 	if (load_next_table(at, &h->setup, NULL) == h->setup.n_tables)
-		return NULL;
+		return 0;
 	if (!h->load_order)
 		order_loading(h);
 	size_t place = load_next_table(at, &h->setup, h->load_order);
-	struct position_table *t =
-		position_find(at, h->setup.tables[place].table->id);
+	const int rc = my_capture_may_read(h, &h->setup.tables[place], e);
+
+	if (rc <= 0)
+		return rc;
 	my_load_choose(&h->load, &h->setup.tables[place], &h->schemas[place]);
 	my_load_count(&h->load, &h->side);
-	return t;
+	return 1;
 }
 
 static bool is_passed(const struct capture_handle *h)
@@ -199,9 +204,11 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	int error = my_capture_side(h, e);
 	if (error)
 		return error;
-	struct position_table *at = next_to_load(h);
-	if (!at)
-		return 0;
+	const int is_chosen = choose_load(h, e);
+	if (is_chosen <= 0)
+		return is_chosen;
+	struct position_table *at =
+		position_find(&h->at.tables, l->table->table->id);
 	if (keyless_is(l->table->table))
 		return my_capture_keyless_step(h, at, room, e);
 	if (!l->rows) {
@@ -304,7 +311,7 @@ static void give_position(struct capture_handle *h, struct value_buf *position)
 {
 	my_capture_xa_note(h);
 	my_position_write(&h->at, position);
-	h->is_news = h->ddl.ends_batch = false;
+	h->is_news = h->ddl.ends_batch = h->tracker.is_moved = false;
 	h->has_new_miss &= h->txn.is_open;
 	h->given_ms = wait_now_ms();
 }
@@ -341,6 +348,7 @@ static int run_poll(struct capture_handle *h, const struct load_room *room,
 			return 1;
 		if (change_writer_bytes(w) < room->bytes_max) {
 			n = load_step(h, room, e);
+			n = my_capture_excuse_read(h, h->load.table, n);
 			if (n >= 0)
 				n = my_capture_echo_step(h, w, e);
 			if (n >= 0)
@@ -378,6 +386,9 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		n = my_capture_ddl_step(h, e);
 	if (!n)
 		n = run_poll(h, &room, wait_now_ms() + wait_ms, e);
+	if (n == ERR_SCHEMA && h->reshaped)
+		n = tracker_stop(&h->tracker,
+				 (size_t)(h->reshaped - h->setup.tables), e);
 	/* It may have been left in the middle of an answer. */
 	if (n < 0)
 		my_session_close(&h->side);

@@ -42,38 +42,6 @@ static int truncate_one(struct capture_handle *h, size_t i,
 	return 1;
 }
 
-static int check_altered_columns(const struct capture_handle *h, size_t i,
-				 const struct statement *s, struct err *e)
-{
-	const Synod__Definition__Side *side = h->setup.tables[i].side;
-
-	for (size_t j = 0; j < side->n_columns; j++)
-		if (side->columns[j][0] &&
-		    my_statement_drops(s, side->columns[j]))
-			return err_about_gone(
-				e,
-				err_set_about(e, ERR_SCHEMA, side->table,
-					      side->columns[j],
-					      "table %s: column %s was dropped",
-					      side->table, side->columns[j]));
-	return 0;
-}
-
-/* As the table is by now: mostly another key took its place at once. */
-static int check_altered_key(struct capture_handle *h, size_t i, struct err *e)
-{
-	const struct connector_table *t = &h->setup.tables[i];
-	struct my_schema_table now;
-
-	int error = my_capture_side(h, e);
-	if (!error)
-		error = my_schema_read(&h->side, t->side->table,
-				       &h->schema_arena, &now, e);
-	if (error == ERR_NOTFOUND)
-		return 0;
-	return error ? error : my_schema_has_key(&now, t, e);
-}
-
 static int take_alter(struct capture_handle *h, size_t i,
 		      const struct statement *s, struct err *e)
 {
@@ -84,12 +52,19 @@ static int take_alter(struct capture_handle *h, size_t i,
 				     "(CASCADE or SET NULL), whose changes are "
 				     "not in the binlog; change it to RESTRICT",
 				     h->setup.tables[i].side->table);
-	int error = check_altered_columns(h, i, s, e);
-	if (!error && s->drops_index)
-		error = check_altered_key(h, i, e);
-	if (!error)
-		my_capture_alter(h, i, s);
-	return error;
+	return my_capture_alter(h, i, s, e);
+}
+
+/* An ALTER from before the table got its current name. */
+static bool alters_former(const struct capture_handle *h, size_t i,
+			  const struct statement *s,
+			  const struct statement_name *name)
+{
+	const struct table_name former = {.database = h->names[i].database,
+					  .name = h->names[i].former};
+
+	return s->kind == STATEMENT_ALTER && former.name &&
+	       my_capture_is_named(&former, name, h->in.event.query.database);
 }
 
 /* Its own rows under a new name, as the definition knows. */
@@ -156,7 +131,8 @@ static int take_names(struct capture_handle *h, const struct statement *s,
 		for (size_t i = 0; i < h->setup.n_tables && !error; i++)
 			if (s->kind == STATEMENT_DROP_DATABASE
 				    ? is_text(name.name, h->names[i].database)
-				    : is_table(h, i, &name))
+				    : is_table(h, i, &name) ||
+					      alters_former(h, i, s, &name))
 				error = take_name(h, i, s, room, e);
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++) {
 		/* One that changes places with a partition of another one is
@@ -165,6 +141,9 @@ static int take_names(struct capture_handle *h, const struct statement *s,
 		    my_statement_mentions(s->names, h->names[i].name))
 			my_capture_miss_one(h, i, my_missed_moved);
 		error = take_renamed(h, i, s, e);
+		if (!error && h->columns[i].missed == my_missed_another &&
+		    my_statement_mentions(s->names, h->names[i].name))
+			error = my_capture_doubt_layout(h, i, e);
 	}
 	return error;
 }

@@ -59,10 +59,11 @@ static int find_former(struct capture_handle *h, size_t i, struct err *e)
 	return error == ERR_NOTFOUND ? 0 : error;
 }
 
-static int check_declared(const struct my_schema_table *schema,
-			  const struct connector_table *t, struct err *e)
+/* Without a stored layout, the catalog must agree with the definition. */
+static int check_columns(struct my_schema_table *schema,
+			 const struct connector_table *t, struct err *e)
 {
-	int error = 0;
+	int error = my_schema_match(schema, t, e);
 
 	for (size_t i = 0; i < t->side->n_declared && !error; i++) {
 		const struct my_schema_column *c =
@@ -81,12 +82,8 @@ static int read_schema(struct capture_handle *h, size_t i, struct err *e)
 	int error = my_capture_await(h, i, CAPTURE_START_WAIT_MS, schema, e);
 	if (error == ERR_NOTFOUND)
 		return my_capture_missing(h, i, e);
-	if (!error)
-		error = my_schema_match(schema, t, e);
-	if (!error)
-		error = check_declared(schema, t, e);
-	if (!error && !t->side->has_old_key)
-		error = my_schema_has_key(schema, t, e);
+	if (!error && !layout_is_reported(&h->setup))
+		error = check_columns(schema, t, e);
 	if (!error)
 		error = my_collation_read(&h->side, t, e);
 	if (!error)
@@ -96,23 +93,6 @@ static int read_schema(struct capture_handle *h, size_t i, struct err *e)
 	h->names[i] = (struct table_name){.database = schema->database,
 					  .name = schema->name};
 	return find_former(h, i, e);
-}
-
-static struct width *widths_of(struct capture_handle *h, size_t i)
-{
-	const struct connector_table *t = &h->setup.tables[i];
-	size_t n = t->table->n_fields;
-
-	if (!t->stops_at_news || t->is_width_free)
-		return NULL;
-	struct width *widths =
-		arena_alloc(&h->schema_arena, (n + 1) * sizeof *widths);
-	for (size_t j = 0; j < n; j++) {
-		const struct my_schema_column *c =
-			my_schema_find(&h->schemas[i], t->side->columns[j]);
-		widths[j] = c ? my_width_of_schema(c) : (struct width){0};
-	}
-	return widths;
 }
 
 static int read_schemas(struct capture_handle *h, struct err *e)
@@ -125,30 +105,21 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 	h->references = (struct references){.arena = arena};
 	h->schemas = arena_alloc(arena, (n + 1) * sizeof *h->schemas);
 	h->names = arena_alloc(arena, (n + 1) * sizeof *h->names);
-	struct width **widths = arena_alloc(arena, (n + 1) * sizeof *widths);
+	h->columns = arena_zero(arena, n + 1, sizeof *h->columns);
 	for (size_t i = 0; i < n; i++) {
 		int error = read_schema(h, i, e);
 		if (error)
 			return error;
-		widths[i] = widths_of(h, i);
 	}
 	h->spec = (struct table_spec){
 		.tables = h->setup.tables,
 		.names = h->names,
-		.schemas = h->schemas,
+		.tracker = &h->tracker,
 		.n = n,
 		.checkpoint = {my_options_schema(&h->options),
 			       MY_CHECKPOINT_TABLE, NULL},
-		.charsets = &h->charsets,
-		.widths = widths};
-	/* The ALTER may be before our position, with no change after it. */
-	for (size_t i = 0; i < n; i++) {
-		int error =
-			my_table_check_altered(&h->spec, i, &h->schemas[i], e);
-		if (error)
-			return error;
-	}
-	return 0;
+		.charsets = &h->charsets};
+	return my_capture_track(h, e);
 }
 
 static int read_charsets(struct capture_handle *h, struct err *e)
@@ -214,6 +185,7 @@ static void reset_capture(struct capture_handle *h)
 	h->next = (struct binlog_gtid){0};
 	h->next_us = 0;
 	h->stop = (struct err){0};
+	h->reshaped = NULL;
 	h->format = (struct binlog_format){.has_checksum = true};
 	my_capture_drop_echoes(h);
 	h->is_streaming = false;
@@ -258,13 +230,7 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 	if (!error)
 		error = read_charsets(h, e);
 	if (!error)
-		error = my_capture_look_at_place(h, &h->looked_from, e);
-	if (!error)
 		error = read_schemas(h, e);
-	if (!error)
-		error = my_capture_look_at_place(h, &h->looked_at, e);
-	if (!error)
-		my_capture_know_columns(h);
 	if (!error)
 		error = position.len ? my_capture_find_place(h, &h->at, e)
 				     : begin_first(h, e);
@@ -284,6 +250,7 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 	/* A first poll gives a position, with or without changes. */
 	align_tables(&h->at.tables, &h->setup);
 	my_position_fold(&h->at);
+	tracker_store(&h->tracker);
 	my_capture_ddl_start(h);
 	h->is_news = has_position_moved(h, position);
 	h->given_ms = h->is_news ? 0 : wait_now_ms();

@@ -526,14 +526,16 @@ static int take_map(struct capture_handle *h, const struct binlog_event *event,
 		    struct err *e)
 {
 	int error = my_table_take(&h->tables, &h->spec, event, e);
-	const struct table *t =
+	struct table *t =
 		error ? NULL : my_table_find(&h->tables, event->map.table_id);
 
-	for (size_t i = 0; t && i < t->n_uses; i++) {
+	if (t)
+		error = my_capture_match(h, t, e);
+	for (size_t i = 0; t && !error && i < t->n_uses; i++) {
 		const struct position_table *at = position_find(
 			&h->at.tables,
 			h->setup.tables[t->uses[i].table].table->id);
-		if (t->uses[i].has_lost && at && !at->is_missed &&
+		if (t->uses[i].match.has_lost && at && !at->is_missed &&
 		    at->state != POSITION_FOLLOWED && !position_heals(at))
 			my_capture_miss_one(h, t->uses[i].table,
 					    my_missed_altered);
@@ -591,8 +593,6 @@ int my_capture_take_event(struct capture_handle *h,
 		my_capture_commit(h, room->w);
 		return 0;
 	case BINLOG_TABLE_MAP:
-		h->spec.is_old = order_of(&h->now) <= h->looked_at;
-		h->spec.is_seen = order_of(&h->now) <= h->looked_from;
 		return take_map(h, event, e);
 	case BINLOG_ROWS:
 		return take_rows_event(h, room, e);

@@ -143,18 +143,8 @@ static int describe_table(struct my_session *s, struct connector_look *l,
 	out->columns = arena_alloc(arena, (table.n + 1) * sizeof *out->columns);
 	for (size_t i = 0; i < table.n; i++) {
 		const struct my_schema_column *c = &table.columns[i];
-		out->columns[i] = (struct connector_column){
-			.name = c->name,
-			.type = c->type,
-			.native = c->native,
-			.is_key = c->is_key,
-			.key_place = c->key_place,
-			.is_nullable = c->is_nullable,
-			.is_generated = c->is_generated,
-			.is_auto_updated = c->is_auto_updated,
-			.is_counted = c->is_auto || (c->is_key && rc > 0),
-			.preset = c->preset,
-		};
+		out->columns[i] = my_schema_describe(c);
+		out->columns[i].is_counted |= c->is_key && rc > 0;
 	}
 	read_ties(s, &table, out);
 	return 0;

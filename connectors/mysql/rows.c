@@ -23,11 +23,11 @@ static void value_of_cell(const struct rows_source *s, size_t field,
 
 	*out = (struct value){.state = VALUE_NULL};
 	if (!spec->column) {
-		if (s->use->places[field] == TABLE_NOT_YET)
+		if (s->use->match.places[field] == TRACKER_ABSENT)
 			out->state = VALUE_ABSENT;
 		return;
 	}
-	const struct binlog_cell *cell = &cells[s->use->places[field]];
+	const struct binlog_cell *cell = &cells[s->use->match.places[field]];
 	if (cell->state == BINLOG_CELL_ABSENT)
 		out->state = VALUE_UNCHANGED;
 	if (cell->state == BINLOG_CELL_SET &&
@@ -46,7 +46,9 @@ static int read_image(const struct rows_source *s,
 {
 	size_t n = s->of.table->table->n_fields;
 
-	*out = (struct rows_image){.is_there = true, .is_whole = true};
+	*out = (struct rows_image){.is_there = true,
+				   .is_whole = true,
+				   .has_hole = s->use->match.has_hole};
 	out->values = arena_alloc(s->of.arena, (n + 1) * sizeof *out->values);
 	for (size_t i = 0; i < n; i++) {
 		struct value *v = &out->values[i];

@@ -264,6 +264,22 @@ const struct my_schema_column *my_schema_find(const struct my_schema_table *t,
 	return NULL;
 }
 
+struct connector_column my_schema_describe(const struct my_schema_column *c)
+{
+	return (struct connector_column){
+		.name = c->name,
+		.type = c->type,
+		.native = c->native,
+		.is_key = c->is_key,
+		.key_place = c->key_place,
+		.is_nullable = c->is_nullable,
+		.is_generated = c->is_generated,
+		.is_auto_updated = c->is_auto_updated,
+		.is_counted = c->is_auto,
+		.preset = c->preset,
+	};
+}
+
 int my_schema_list(struct my_session *s, struct arena *arena,
 		   const char **names, size_t max, struct err *e)
 {

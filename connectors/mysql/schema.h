@@ -48,6 +48,7 @@ int my_schema_read(struct my_session *s, const char *name, struct arena *arena,
 /* NULL when it has none of that name. */
 const struct my_schema_column *my_schema_find(const struct my_schema_table *t,
 					      const char *name);
+struct connector_column my_schema_describe(const struct my_schema_column *c);
 /* All tables of the connection's database that may take part, canonical; at
  * most max. How many, or an error. */
 int my_schema_list(struct my_session *s, struct arena *arena,

@@ -81,18 +81,6 @@ bool my_statement_next_renamed(const struct statement *s, struct bytes *at,
  * database: of the session. */
 bool my_statement_is_of_server(struct bytes text, struct bytes database);
 
-/* ALTER: does it drop a column of that name? Perhaps it made it anew: what rows
- * had there is gone, and no row says so. */
-bool my_statement_drops(const struct statement *s, const char *column);
-
-/* ALTER: does it define columns that were there anew (MODIFY, CHANGE, CONVERT)?
- */
-bool my_statement_redefines(const struct statement *s);
-/* ALTER: does another column get this name? Not the one that was called former.
- */
-bool my_statement_renames_to(const struct statement *s, const char *column,
-			     const char *former);
-
 /* Does a word or a quoted name of the text read so, in any case? */
 bool my_statement_mentions(struct bytes text, const char *name);
 

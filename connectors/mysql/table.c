@@ -1,10 +1,7 @@
 #include "connectors/mysql/table.h"
-#include "connectors/origin.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 enum { TABLE_ARENA_BYTES = 4096 };
 
@@ -44,13 +41,12 @@ static void set_scale(const struct table_spec *spec,
 		      const struct table_use *use, size_t field)
 {
 	struct cell_spec *cell = &use->cells[field];
-	const struct my_schema_column *c =
-		my_schema_find(&spec->schemas[use->table],
-			       spec->tables[use->table].side->columns[field]);
+	const struct layout_column *c = layout_find_field(
+		&spec->tracker->tables[use->table].layout, field);
 
 	if (!c || cell->column->type != BINLOG_DOUBLE)
 		return;
-	cell->scale = native_parse(NATIVE_MARIADB, c->native).second;
+	cell->scale = native_parse(NATIVE_MARIADB, c->column.native).second;
 	cell->has_scale = cell->scale >= 0;
 }
 
@@ -66,215 +62,50 @@ static bool was_type(const Synod__Definition__Table *t, size_t field,
 	return was < field && !my_cell_refuses(&cell);
 }
 
-static int match_field(struct table *t, const struct table_spec *spec,
+static int match_field(const struct table *t, const struct table_spec *spec,
 		       struct table_use *use, size_t field, struct err *e)
 {
 	const struct connector_table *planned = &spec->tables[use->table];
 	const char *path = planned->side->table;
 	const char *name = planned->side->columns[field];
-	const char *former = planned->table->fields[field]->former;
+	const uint16_t place = use->match.places[field];
 	struct cell_spec *cell = &use->cells[field];
 
 	*cell = (struct cell_spec){
 		.type = (enum value_type)planned->table->fields[field]->type,
 		.native = planned->table->fields[field]->native};
-	use->places[field] = 0;
-	if (!name[0])
-		return 0;
-	bool is_key = planned->table->fields[field]->is_key;
-	if (!find_map_column(&t->map, name, NULL) && former[0] &&
-	    find_map_column(&t->map, former, NULL))
-		name = former;
-	if (spec->is_old && !is_key && !find_map_column(&t->map, name, NULL)) {
-		use->places[field] = TABLE_NOT_YET;
-		return 0;
-	}
-	if (!find_map_column(&t->map, name, &use->places[field]))
-		return connector_column_gone(path, name, e);
-	cell->column = &t->map.columns[use->places[field]];
+	if (place >= TRACKER_NULL)
+		return planned->table->fields[field]->is_key
+			       ? connector_column_gone(path, name, e)
+			       : 0;
+	cell->column = &t->map.columns[place];
 	const struct charset_number *number =
 		my_charset_number(spec->charsets, cell->column->collation);
 	cell->charset = number ? number->charset : NULL;
 	cell->charset_name = number ? number->name : NULL;
 	set_scale(spec, use, field);
 	const char *why = my_cell_refuses(cell);
-	if (why && spec->is_old && was_type(planned->table, field, *cell))
+	if (why && was_type(planned->table, field, *cell))
 		return 0;
 	return why ? err_set_about(e, ERR_SCHEMA, path, name,
 				   "table %s: column %s: %s", path, name, why)
 		   : 0;
 }
 
-static bool is_planned(const struct connector_table *t, struct bytes name)
+int my_table_match(const struct table *t, const struct table_spec *spec,
+		   struct table_use *use, struct err *e)
 {
-	const Synod__Definition__Side *side = t->side;
+	const size_t n = spec->tables[use->table].table->n_fields;
+	int error = 0;
 
-	for (size_t i = 0; i < t->table->n_fields; i++)
-		if (is_name(name, t->table->fields[i]->former))
-			return true;
-	for (size_t i = 0; i < side->n_columns; i++)
-		if (is_name(name, side->columns[i]))
-			return true;
-	for (size_t i = 0; i < side->n_ignored; i++)
-		if (is_name(name, side->ignored[i]))
-			return true;
-	return false;
-}
-
-/* Rows of before may be of a column that was wider and was cut since: the other
- * sides need what it holds by now. */
-static struct width width_of(const struct table_spec *spec,
-			     const struct table_use *use, size_t field)
-{
-	const struct width told = my_width_of_map(use->cells[field].column);
-	const struct my_schema_column *c =
-		my_schema_find(&spec->schemas[use->table],
-			       spec->tables[use->table].side->columns[field]);
-
-	if (!spec->is_seen || !c)
-		return told;
-	const struct width seen = my_width_of_schema(c);
-	return my_width_exceeds(&told, &seen) ? seen : told;
-}
-
-static int is_widened(const struct connector_table *planned, size_t field,
-		      struct err *e)
-{
-	const Synod__Definition__Side *side = planned->side;
-
-	return err_set_about(e, ERR_SCHEMA, side->table, side->columns[field],
-			     "table %s: column %s was widened", side->table,
-			     side->columns[field]);
-}
-
-/* A column that became wider, by the rows before or since it was looked at. */
-static int look_for_width(const struct table_spec *spec,
-			  const struct table_use *use, struct err *e)
-{
-	const struct connector_table *planned = &spec->tables[use->table];
-	struct width *widths = spec->widths[use->table];
-
-	for (size_t i = 0; i < planned->table->n_fields; i++) {
-		if (!use->cells[i].column)
-			continue;
-		const struct width now = width_of(spec, use, i);
-		if (my_width_exceeds(&now, &widths[i]))
-			return is_widened(planned, i, e);
-		widths[i] = now;
-	}
-	return 0;
-}
-
-static bool is_there(const struct my_schema_table *now, struct bytes name)
-{
-	for (size_t i = 0; i < now->n; i++)
-		if (is_name(name, now->columns[i].name))
-			return true;
-	return false;
-}
-
-static int is_new(const struct connector_table *planned, struct bytes name,
-		  struct err *e)
-{
-	char column[ERR_COLUMN_MAX];
-
-	snprintf(column, sizeof column, "%.*s", (int)name.len,
-		 (const char *)name.data);
-	return err_about_news(e,
-			      err_set(e, ERR_SCHEMA,
-				      "table %s: column %s was added",
-				      planned->side->table, column),
-			      planned->side->table, column);
-}
-
-static int look_for_news(const struct table *t, const struct table_spec *spec,
-			 struct table_use *use, struct err *e)
-{
-	const struct connector_table *planned = &spec->tables[use->table];
-
-	for (uint32_t i = 0; i < t->map.n; i++) {
-		struct bytes name = t->map.columns[i].name;
-		if (is_planned(planned, name))
-			continue;
-		if (spec->is_old && !is_there(&spec->schemas[use->table], name))
-			use->has_lost = true;
-		else
-			return is_new(planned, name, e);
-	}
-	return 0;
-}
-
-/* The width is checked first: the next start no longer knows what it was. */
-static int check_idle(const struct table_spec *spec, size_t table,
-		      const struct my_schema_table *now, struct err *e)
-{
-	const struct connector_table *t = &spec->tables[table];
-
-	for (size_t i = 0; i < t->side->n_columns && !t->is_width_free; i++) {
-		const struct my_schema_column *a = my_schema_find(
-			&spec->schemas[table], t->side->columns[i]);
-		const struct my_schema_column *b =
-			my_schema_find(now, t->side->columns[i]);
-
-		if (!a || !b)
-			continue;
-		const struct width was = my_width_of_schema(a);
-		const struct width is = my_width_of_schema(b);
-
-		if (my_width_exceeds(&is, &was))
-			return is_widened(t, i, e);
-	}
-	for (size_t i = 0; i < now->n; i++) {
-		const struct bytes name = bytes_of_text(now->columns[i].name);
-
-		if (!now->columns[i].is_generated && !is_planned(t, name))
-			return is_new(t, name, e);
-	}
-	return 0;
-}
-
-int my_table_check_altered(const struct table_spec *spec, size_t table,
-			   const struct my_schema_table *now, struct err *e)
-{
-	const struct connector_table *t = &spec->tables[table];
-	int error = t->stops_at_news && t->stops_when_idle
-			    ? check_idle(spec, table, now, e)
-			    : 0;
-
-	for (size_t i = 0; i < t->side->n_declared && !error; i++) {
-		const struct my_schema_column *c =
-			my_schema_find(now, t->side->columns[i]);
-
-		if (c)
-			error = origin_check_null(t, i, c->is_nullable,
-						  c->preset, e);
-	}
+	tracker_match(spec->tracker, use->table, t->names, t->map.n,
+		      &use->match);
+	for (size_t i = 0; i < n && !error; i++)
+		error = match_field(t, spec, use, i, e);
 	return error;
 }
 
-/* Columns that come are fields at the end: rows of before are shorter. Where
- * both sides got some at once, one stands behind it that they have: they had
- * NULL there, unless it came with a default. */
-static bool is_shorter(const struct table_spec *spec, struct table_use *use,
-		       size_t n)
-{
-	const struct connector_table *planned = &spec->tables[use->table];
-
-	while (n > 0 && use->places[n - 1] == TABLE_NOT_YET)
-		n--;
-	for (size_t i = 0; i < n; i++) {
-		if (use->places[i] != TABLE_NOT_YET)
-			continue;
-		const struct my_schema_column *c = my_schema_find(
-			&spec->schemas[use->table], planned->side->columns[i]);
-		if (!c || (c->preset && strcasecmp(c->preset, "NULL") != 0))
-			return false;
-		use->places[i] = 0;
-	}
-	return true;
-}
-
-static int match_use(struct table *t, const struct table_spec *spec,
+static int begin_use(struct table *t, const struct table_spec *spec,
 		     struct table_use *use, struct err *e)
 {
 	const struct connector_table *planned = &spec->tables[use->table];
@@ -287,24 +118,13 @@ static int match_use(struct table *t, const struct table_spec *spec,
 			"run: SET GLOBAL binlog_row_metadata = FULL",
 			planned->side->table);
 	use->cells = arena_alloc(&t->arena, (n + 1) * sizeof *use->cells);
-	use->places = arena_alloc(&t->arena, (n + 1) * sizeof *use->places);
-	for (size_t i = 0; i < n; i++) {
-		int error = match_field(t, spec, use, i, e);
-		if (error)
-			return error;
-	}
-	if (!is_shorter(spec, use, n))
-		return err_set_about(e, ERR_SCHEMA, planned->side->table, NULL,
-				     "table %s: changes that are not captured "
-				     "yet lack a column that was added later; "
-				     "resume the table to resynchronize it",
-				     planned->side->table);
-	if (!planned->stops_at_news)
-		return 0;
-	int error = look_for_news(t, spec, use, e);
-	if (error || planned->is_width_free)
-		return error;
-	return look_for_width(spec, use, e);
+	use->match.places =
+		arena_zero(&t->arena, n + 1, sizeof *use->match.places);
+	t->names = arena_zero(&t->arena, t->map.n, sizeof *t->names);
+	for (uint32_t i = 0; i < t->map.n; i++)
+		t->names[i] = arena_text(&t->arena, t->map.columns[i].name.data,
+					 t->map.columns[i].name.len);
+	return 0;
 }
 
 static bool is_of(const struct binlog_map *m, const struct table_name *name)
@@ -371,7 +191,7 @@ static int match_map(struct table *t, const struct table_spec *spec,
 			continue;
 		struct table_use *use = &t->uses[t->n_uses++];
 		*use = (struct table_use){.table = i};
-		int error = match_use(t, spec, use, e);
+		int error = begin_use(t, spec, use, e);
 		if (error)
 			return error;
 	}
@@ -431,7 +251,7 @@ int my_table_take(struct table_set *set, const struct table_spec *spec,
 	return 0;
 }
 
-const struct table *my_table_find(struct table_set *set, uint64_t id)
+struct table *my_table_find(struct table_set *set, uint64_t id)
 {
 	if (set->last < set->n && set->list[set->last]->id == id)
 		return set->list[set->last];

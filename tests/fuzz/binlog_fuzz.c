@@ -11,7 +11,7 @@
 #include "connectors/mysql/cell_json.h"
 #include "connectors/mysql/json_spell.h"
 #include "connectors/mysql/position.h"
-#include "connectors/mysql/statement.h"
+#include "connectors/mysql/reshape.h"
 
 enum { FUZZ_ROWS_MAX = 64 };
 
@@ -126,6 +126,49 @@ static void read_stream(struct bytes in)
 	arena_free(&arena);
 }
 
+/* Any text must lead to a layout that can be stored. The input is also tried as
+ * a stored layout. */
+static void alter_layout(struct bytes text)
+{
+	const Synod__Definition__Table table = SYNOD__DEFINITION__TABLE__INIT;
+	const Synod__Definition__Side side = SYNOD__DEFINITION__SIDE__INIT;
+	const struct connector_table planned = {.table = &table, .side = &side};
+	struct layout_column columns[] = {
+		{.column = {.name = "a",
+			    .type = VALUE_INT64,
+			    .native = "int(11)",
+			    .is_key = true,
+			    .id = 1}},
+		{.column = {
+			 .name = "b",
+			 .type = VALUE_TEXT,
+			 .native =
+				 "text character set latin1 collate latin1_bin",
+			 .id = 2}}};
+	const struct layout was = {.table = &planned,
+				   .dialect = &my_layout_dialect,
+				   .columns = columns,
+				   .n = 2,
+				   .last_id = 2};
+	const struct statement s = my_statement_read(text);
+	struct value_buf buf = {0};
+	struct arena arena;
+
+	arena_init(&arena, 4096);
+	const struct reshape_input in = {&was, &was, text.len % 2, &arena};
+	struct layout next = my_reshape(&in, my_clause_read(&s, &arena));
+
+	layout_succeed(&was, &next, &arena);
+	layout_write(&next, &buf);
+	const uint64_t digest = layout_digest(&next);
+
+	CHECK(layout_read(&next, value_buf_view(&buf), &arena));
+	CHECK(layout_digest(&next) == digest);
+	(void)layout_read(&next, text, &arena);
+	value_buf_free(&buf);
+	arena_free(&arena);
+}
+
 static void read_statement(struct bytes text)
 {
 	struct statement s = my_statement_read(text);
@@ -143,6 +186,7 @@ static void read_statement(struct bytes text)
 		CHECK(n++ < text.len);
 	}
 	my_statement_mentions(text, "t");
+	alter_layout(text);
 }
 
 static void read_position(struct bytes b)

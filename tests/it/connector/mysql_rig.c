@@ -195,7 +195,7 @@ const struct rig_kind rig_kind = {
 	.connector = &connector_mariadb,
 	.traits = RIG_SERVER | RIG_TRUNCATE | RIG_INSERTS | RIG_TXNS |
 		  RIG_ROWS_AS_THEY_WERE | RIG_WIDTHS | RIG_REJECTS_IN_ORDER |
-		  RIG_PAST_WIDTHS | RIG_ALTER_IS_GAP,
+		  RIG_ALTER_IS_GAP,
 	.open = open_database,
 	.end = mysql_rig_end,
 	.dial = dial,

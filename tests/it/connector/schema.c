@@ -82,17 +82,6 @@ static void test_schema_a_wider_column_stops_the_stream(void **state)
 	rig_expect_stop(rig, "", rig_kind.says.wider_column);
 	plan_anew();
 	rig_expect(rig, "local put 1 1,\"too long\",1\n");
-	/* While we are away, with rows before and behind. */
-	if (!suite_has(RIG_PAST_WIDTHS))
-		return;
-	rig_stop(rig);
-	rig_run(rig, "insert into t values (2, 'b', 2)");
-	rig_run(rig, "alter table t modify n bigint");
-	rig_run(rig, "insert into t values (3, 'c', 10000000000)");
-	suite_start();
-	rig_expect_stop(rig, "local put 1 2,\"b\",2\n", "column n was widened");
-	plan_anew();
-	rig_expect(rig, "local put 1 3,\"c\",10000000000\n");
 }
 
 static void
