@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "base/advice.h"
+#include "connectors/sqlite/columns.h"
+#include "connectors/stream/layout.h"
 
 enum {
 	/* How long a file rests after a migration; and how long at the most one
@@ -149,7 +151,9 @@ static int set_up_capture(struct capture_handle *h, struct err *e)
 		rc = sqlite_triggers_prepare(&h->triggers, h->n_fields_max,
 					     h->n_before_max, e);
 	if (rc == 0)
-		rc = sqlite_remade_open(h, n, e);
+		rc = sqlite_columns_check(h, e);
+	if (rc >= 0)
+		rc = sqlite_remade_open(h, n - rc, e);
 	if (rc == 0)
 		rc = sqlite_triggers_retain(&h->triggers, list, h->n_tables, e);
 	if (rc == 0)
@@ -202,7 +206,10 @@ static void take_setup(struct capture_handle *h,
 	h->setup = *setup;
 	h->target = setup->target;
 	h->epoch = setup->epoch;
-	h->triggers = (struct triggers){.db = &h->db, .target = &h->target};
+	h->triggers =
+		(struct triggers){.db = &h->db,
+				  .target = &h->target,
+				  .tracks_columns = layout_is_reported(setup)};
 	find_widest(h, setup);
 	h->values = mem_zero(h->n_fields_max, sizeof(*h->values));
 	h->before = mem_zero(h->n_before_max + 1, sizeof(*h->before));

@@ -227,9 +227,11 @@ void sqlite_captured_values(const struct captured *t, sqlite3_stmt *row,
 		*v = (struct value){.state = VALUE_ABSENT};
 		if (!is_in_image(t, image, i))
 			continue;
-		/* A record of before has what its column had. */
+		/* A record of before has what its column had. A column that has
+		 * a name is yet to be added. */
 		if (t->ct.table->fields[i]->is_retired)
-			v->state = VALUE_NULL;
+			v->state = t->ct.side->columns[i][0] ? VALUE_ABSENT
+							     : VALUE_NULL;
 		else if (!is_untold(row, image->first + (int)i))
 			sqlite_captured_value(t, row, image->first + (int)i, i,
 					      room);

@@ -18,6 +18,8 @@ struct captured {
 	/* It had triggers once, and has not all of them now; or a column of it
 	 * may have been made anew, without what was in it. */
 	bool is_lost;
+	/* The name of a column has passed to another one. */
+	bool has_wrong_records;
 };
 
 /* Which rows. The key's values are bound from place CAPTURED_KEY on, the number

@@ -176,9 +176,12 @@ static int complete_row(struct reading *x, struct captured *t,
 	for (uint32_t i = 0; i < t->n; i++) {
 		if (i < x->n_told && h->values[i].state != VALUE_ABSENT)
 			continue;
+		if (t->ct.table->fields[i]->is_retired &&
+		    t->ct.side->columns[i][0])
+			continue;
 		if (rc)
 			sqlite_captured_value(t, t->find, (int)i, i, &room);
-		else if (i < x->n_told)
+		else if (i < x->n_told && h->setup.level < LEVEL_COMPLETE_LOG)
 			h->values[i].state = VALUE_NULL;
 	}
 	if (rc)

@@ -7,6 +7,7 @@
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/check.h"
+#include "connectors/sqlite/columns.h"
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/listing.h"
 #include "connectors/sqlite/numbers.h"
@@ -37,23 +38,6 @@ static int test_file(const struct connector_target *t, char *text, size_t cap,
 							     : "");
 	sqlite_db_close(&db);
 	return rc;
-}
-
-static void describe_column(const struct table_column *c,
-			    struct connector_column *out)
-{
-	const char *native = NULL;
-	enum value_type type = sqlite_types_of_column(c, &native);
-
-	*out = (struct connector_column){
-		.name = c->name,
-		.type = type,
-		.native = native,
-		.declared = native == c->declared ? NULL : c->declared,
-		.is_key = c->key_place > 0,
-		.is_nullable = c->is_nullable && c->key_place == 0,
-		.is_generated = c->is_generated,
-		.preset = c->preset};
 }
 
 /* One that is not listed is newer than the listing. */
@@ -104,7 +88,7 @@ static int describe_in(struct db *db, struct listing *tables,
 	schema.columns =
 		arena_alloc(arena, table.n * sizeof(*schema.columns) + 1);
 	for (size_t i = 0; i < table.n; i++) {
-		describe_column(&table.columns[i], &schema.columns[i]);
+		schema.columns[i] = sqlite_columns_describe(&table.columns[i]);
 		schema.columns[i].is_counted = schema.columns[i].is_key &&
 					       sqlite_numbers_are(db, &table);
 	}

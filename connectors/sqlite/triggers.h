@@ -62,7 +62,8 @@ enum { TRIGGERS_BEFORE_MAX = 900 };
 struct triggers {
 	struct db *db;
 	const struct connector_target *target;
-	int64_t id; /* of the capture */
+	int64_t id;          /* of the capture */
+	bool tracks_columns; /* see columns.h */
 	/* Those of the file, as the first look found them. The caller clears it
 	 * where others may have changed them, and at the end. */
 	struct listing listing;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/sqlite/columns.h"
 #include "connectors/sqlite/key.h"
 #include "connectors/unique.h"
 #include "proto/keyless.h"
@@ -25,7 +26,7 @@ const char sqlite_triggers_at[] =
 
 const char *sqlite_triggers_event_name(enum triggers_event event)
 {
-	static const char *const names[] = {"bi", "ai", "bu", "au", "ad"};
+	static const char *const names[] = {"bi", "ai", "bu", "au", "ad", "cn"};
 
 	return names[event];
 }
@@ -56,7 +57,10 @@ static void put_column_of(struct sql *s, const struct maker *m,
 			  const char *alias, size_t field)
 {
 	if (m->ct->table->fields[field]->is_retired) {
-		sql_add(s, "NULL");
+		/* The side may have gained the column when this is read. */
+		sql_add(s, "%s",
+			m->g->tracks_columns ? "'" TRIGGERS_UNTOLD "'"
+					     : "NULL");
 		return;
 	}
 	sql_add(s, "%s.", alias);
@@ -409,7 +413,7 @@ static void on_delete(struct triggers_text *x, const struct maker *m)
 	}
 	put_record(after, m, TRIGGERS_DELETE, "OLD");
 	around_old(after, m);
-	if (m->has_spare)
+	if (m->has_spare && !m->g->tracks_columns)
 		name_all(after, m);
 	sql_add(after, "; END");
 }
@@ -434,6 +438,8 @@ void sqlite_triggers_text(struct triggers_text *x, const struct triggers *g,
 	on_insert(x, &m);
 	on_update(x, &m);
 	on_delete(x, &m);
+	if (g->tracks_columns)
+		sqlite_columns_trigger(&x->event[TRIGGERS_COLUMNS], ct, table);
 	for (size_t i = 0; i < TRIGGERS_EVENT__N; i++) {
 		if (x->event[i].text)
 			hash = digest64_seed(x->event[i].text, x->event[i].len,

@@ -6,6 +6,7 @@
 #include "connectors/lineage.h"
 #include "connectors/origin.h"
 #include "connectors/sqlite/capture.h"
+#include "connectors/sqlite/columns.h"
 #include "proto/level.h"
 
 static bool has_table(struct capture_handle *h, const char *name,
@@ -54,6 +55,8 @@ int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 	if (rc == 0)
 		rc = sqlite_triggers_look(&h->triggers, &t->ct, &table, &state,
 					  e);
+	if (t->has_wrong_records)
+		state = TRIGGERS_LOST;
 	/* Of another version: that one has altered so much. */
 	if (rc == 0 && state == TRIGGERS_WHOLE)
 		rc = sqlite_remade_look(h, t, &table, &is_remade, e);
@@ -167,7 +170,7 @@ static int verify_table(struct capture_handle *h, struct captured *t,
 						     "changed type of column",
 						     t->ct.side->columns[i]);
 	}
-	if (rc == 0 && t->ct.stops_at_news)
+	if (rc == 0 && t->ct.stops_at_news && !h->triggers.tracks_columns)
 		rc = look_for_news(t, &table, e);
 	if (rc == 0)
 		rc = sqlite_triggers_look(&h->triggers, &t->ct, &table, &state,
@@ -202,8 +205,10 @@ static int renew_triggers(struct capture_handle *h, struct captured *t,
 int sqlite_verify_all(struct capture_handle *h, struct err *e)
 {
 	struct arena arena;
-	int rc = 0;
+	int rc = sqlite_columns_check(h, e);
 
+	if (rc > 0)
+		rc = 0;
 	arena_init(&arena, 4096);
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++) {
 		bool is_older = false;

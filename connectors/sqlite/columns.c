@@ -1,0 +1,309 @@
+#include "connectors/sqlite/columns.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/digest.h"
+#include "connectors/preset.h"
+#include "connectors/slice.h"
+#include "connectors/sqlite/key.h"
+#include "connectors/stream/layout.h"
+#include "connectors/text.h"
+
+static const char list_words[] = " AFTER UPDATE OF ";
+
+static bool carries(const struct connector_column *c,
+		    const Synod__Definition__Field *field)
+{
+	return !sqlite_types_refuse(c->native, field->type, field->native);
+}
+
+static const struct layout_dialect dialect = {strcasecmp, carries};
+
+struct connector_column sqlite_columns_describe(const struct table_column *c)
+{
+	const char *native = NULL;
+	const enum value_type type = sqlite_types_of_column(c, &native);
+
+	return (struct connector_column){
+		.name = c->name,
+		.type = type,
+		.native = native,
+		.declared = native == c->declared ? NULL : c->declared,
+		.is_key = c->key_place > 0,
+		.is_nullable = c->is_nullable && c->key_place == 0,
+		.is_generated = c->is_generated,
+		.preset = c->preset};
+}
+
+static struct layout layout_of(const struct connector_table *ct,
+			       const struct table *table, struct arena *arena)
+{
+	const struct layout empty = {.table = ct, .dialect = &dialect};
+	struct layout l = layout_begin(&empty, table->n, arena);
+
+	for (; l.n < table->n; l.n++)
+		l.columns[l.n].column =
+			sqlite_columns_describe(&table->columns[l.n]);
+	return l;
+}
+
+/* -- the trigger ----------------------------------------------------------- */
+void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
+			    const struct table *table)
+{
+	struct value_buf buf = {0};
+	struct arena arena;
+
+	arena_init(&arena, 4096);
+	struct layout l = layout_of(ct, table, &arena);
+
+	layout_accept(&l);
+	layout_write(&l, &buf);
+	for (size_t i = 0; i < table->n; i++)
+		sqlite_sql_add(s, "%s{%s}", i ? ", " : list_words,
+			       table->columns[i].name);
+	sqlite_sql_add(s, " ON {%s}", table->name);
+	sql_add(s, " WHEN 0 BEGIN SELECT '\\x");
+	for (size_t i = 0; i < buf.len; i++)
+		sql_add(s, "%02x", buf.data[i]);
+	sql_add(s, "'; END");
+	value_buf_free(&buf);
+	arena_free(&arena);
+}
+
+/* The comparison of one table with its trigger. */
+struct history {
+	struct capture_handle *h;
+	struct captured *captured;
+	struct arena *arena;
+	struct table table;
+	struct layout was, now;
+	const char **names; /* that the columns of `was` have in the list */
+};
+
+/* The next name in double quotes; NULL if there is none. */
+static const char *take_name(const char **at, struct arena *arena)
+{
+	const char *c = *at + strspn(*at, ", ");
+	struct value_buf name = {0};
+
+	if (*c++ != '"')
+		return NULL;
+	for (; *c && (c[0] != '"' || c[1] == '"'); c += 1 + (*c == '"'))
+		value_buf_put(&name, c, 1);
+	*at = c + (*c != 0);
+	value_buf_put(&name, "", 1);
+	return (const char *)value_buf_end(&name, arena).data;
+}
+
+static bool parse_trigger(struct history *x, const char *sql)
+{
+	const char *at = strstr(sql, list_words), *hex = strrchr(sql, '\\');
+	struct bytes stored;
+
+	x->was = x->now;
+	if (!at || !hex ||
+	    text_read_bytes(
+		    (struct bytes){(const uint8_t *)hex, strcspn(hex, "'")},
+		    x->arena, &stored) ||
+	    !layout_read(&x->was, stored, x->arena))
+		return false;
+	at += strlen(list_words);
+	x->names = arena_zero(x->arena, x->was.n, sizeof *x->names);
+	for (size_t i = 0; i < x->was.n; i++) {
+		x->names[i] = take_name(&at, x->arena);
+		if (!x->names[i])
+			return false;
+	}
+	x->now.version = digest64(stored.data, stored.len);
+	return true;
+}
+
+/* False: the table is new, was rebuilt, or has triggers of an older release. */
+static bool read_trigger(struct history *x)
+{
+	struct listed trigger = {0};
+	char prefix[64];
+
+	(void)snprintf(prefix, sizeof prefix, "_synod_%lld_t%u_",
+		       (long long)x->h->triggers.id, x->now.table->table->id);
+	while (sqlite_listing_next(&x->h->triggers.listing, prefix, &trigger))
+		if (strcasecmp(trigger.table, x->table.name) == 0 &&
+		    parse_trigger(x, trigger.sql))
+			return true;
+	return false;
+}
+
+/* -- identity -------------------------------------------------------------- */
+static bool is_renamed(const struct history *x, size_t i)
+{
+	return strcasecmp(x->names[i], x->was.columns[i].column.name) != 0;
+}
+
+/* No ALTER changes a column's type or default. */
+static bool may_be(const struct history *x, size_t i,
+		   const struct connector_column *c)
+{
+	const struct connector_column *old = &x->was.columns[i].column;
+
+	return strcasecmp(x->names[i], c->name) == 0 &&
+	       strcmp(old->native, c->native) == 0 &&
+	       strcmp(old->preset ? old->preset : "",
+		      c->preset ? c->preset : "") == 0;
+}
+
+/* A dropped column stays in the list, so its name is there twice once another
+ * column has taken it. Returns the index from which the search continues:
+ * columns keep their order, and new ones come last. */
+static size_t link_column(const struct history *x, struct layout_column *c,
+			  size_t from)
+{
+	size_t found = x->was.n, n_renamed = 0;
+
+	for (size_t i = from; i < x->was.n; i++) {
+		if (!may_be(x, i, &c->column))
+			continue;
+		if (n_renamed == 0)
+			found = i;
+		n_renamed += is_renamed(x, i);
+	}
+	c->link.identity = n_renamed > 1 ? SHAPE_UNKNOWN : SHAPE_NEW;
+	if (found < x->was.n && n_renamed <= 1)
+		c->previous = &x->was.columns[found];
+	return found + 1;
+}
+
+/* The default of a column never changes. Its affinity converts some literals.
+ */
+static void set_initial(const struct history *x, struct connector_column *c)
+{
+	char literal[256];
+	size_t len = 0;
+
+	if (c->is_generated)
+		return;
+	if (!preset_is(c)) {
+		layout_set_initial(c, NULL, x->arena);
+		return;
+	}
+	if ((c->type != VALUE_TEXT && c->type != VALUE_INT64) ||
+	    !preset_literal(c, literal, sizeof literal))
+		return;
+	if (c->type == VALUE_TEXT) {
+		for (const char *at = literal + 1; at[1]; at++) {
+			literal[len++] = *at;
+			at += *at == '\'';
+		}
+		literal[len] = 0;
+	}
+	layout_set_initial(c, literal, x->arena);
+}
+
+/* Returns the least number of statements that lead from `was` to `now`. */
+static int link_columns(struct history *x)
+{
+	size_t from = 0, n = x->was.n;
+
+	for (size_t i = 0; i < x->now.n; i++) {
+		struct layout_column *c = &x->now.columns[i];
+
+		from = link_column(x, c, from);
+		if (!c->previous) {
+			set_initial(x, &c->column);
+			n++;
+		} else if (!is_renamed(x, from - 1)) {
+			n--;
+		} else if (c->previous->field &&
+			   layout_find(&x->now, c->previous->column.name)) {
+			/* The other triggers read a row by the old names. */
+			x->captured->has_wrong_records = true;
+		}
+	}
+	layout_succeed(&x->was, &x->now, x->arena);
+	return (int)n;
+}
+
+/* Only rebuilding a table changes its key or a type. */
+static void link_names(struct history *x)
+{
+	const struct captured *t = x->captured;
+
+	x->now = layout_of(x->now.table, &x->table, x->arena);
+	layout_adopt(&x->now);
+	for (size_t i = 0; t->declared && i < x->now.n; i++) {
+		struct layout_column *c = &x->now.columns[i];
+
+		if (c->field && strcasecmp(x->table.columns[i].declared,
+					   t->declared[c->field - 1]) != 0)
+			x->now.is_changed = c->link.is_retyped = true;
+	}
+	if (x->table.n_key && !t->ct.side->has_old_key &&
+	    sqlite_key_check(slice_widen(&t->ct, 1, x->arena), &x->table, NULL))
+		x->now.is_changed = x->now.is_key_changed = true;
+}
+
+/* No statement may name a column that Synod has yet to add. */
+static void hide_expected(const struct history *x)
+{
+	struct connector_table *ct = &x->captured->ct;
+	struct arena *arena = &x->h->arena;
+
+	for (size_t i = 0; i < ct->table->n_fields; i++) {
+		if (ct->table->fields[i]->is_retired ||
+		    !layout_is_expected(&x->now, i))
+			continue;
+		Synod__Definition__Table *t =
+			arena_copy(arena, ct->table, sizeof *t);
+
+		t->fields = arena_copy(arena, t->fields,
+				       t->n_fields * sizeof(void *));
+		t->fields[i] =
+			arena_copy(arena, t->fields[i], sizeof *t->fields[i]);
+		t->fields[i]->is_retired = true;
+		ct->table = t;
+	}
+}
+
+/* Returns as sqlite_columns_check does. */
+static int check_table(struct capture_handle *h, size_t i, struct arena *arena,
+		       struct err *e)
+{
+	const struct connector_table *ct = &h->setup.tables[i];
+	struct history x = {.h = h, .captured = &h->tables[i], .arena = arena};
+	const int rc =
+		sqlite_table_read(&h->db, ct->side->table, arena, &x.table, e);
+
+	if (rc)
+		return rc == ERR_NOTFOUND ? 0 : rc;
+	x.now = layout_of(ct, &x.table, arena);
+	const int n = read_trigger(&x) ? link_columns(&x) : 0;
+
+	if (!x.now.is_changed)
+		link_names(&x);
+	if (layout_review(&x.now))
+		return layout_report(&x.now, &x.now, &h->setup, e);
+	hide_expected(&x);
+	return n;
+}
+
+int sqlite_columns_check(struct capture_handle *h, struct err *e)
+{
+	struct arena arena;
+	int n = 0;
+
+	if (!h->triggers.tracks_columns)
+		return 0;
+	int rc =
+		sqlite_listing_read(&h->triggers.listing, &h->db, "trigger", e);
+
+	arena_init(&arena, 4096);
+	for (size_t i = 0; rc >= 0 && i < h->n_tables; i++) {
+		arena_clear(&arena);
+		rc = check_table(h, i, &arena, e);
+		n += rc;
+	}
+	arena_free(&arena);
+	return rc < 0 ? rc : n;
+}

@@ -1,0 +1,24 @@
+/* Columns: how the columns of a table have changed since its triggers were
+ * installed (LEVEL_COMPLETE_LOG).
+ *
+ * One more trigger, which never runs, holds the layout of that time and lists
+ * all columns after UPDATE OF. RENAME COLUMN rewrites that list, and DROP COLUMN
+ * ignores it. The file keeps no trace of the steps in between, so the shape that
+ * is reported is always the current one. One thread. */
+#ifndef CONNECTORS_SQLITE_COLUMNS_H
+#define CONNECTORS_SQLITE_COLUMNS_H
+
+#include "connectors/sqlite/capture.h"
+
+struct connector_column sqlite_columns_describe(const struct table_column *c);
+
+/* Appends that trigger's text after its name. */
+void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
+			    const struct table *table);
+
+/* Reports the first table whose shape the definition has yet to follow, with
+ * ERR_SCHEMA. Otherwise returns the least number of ALTER statements that the
+ * definition has followed, and the triggers have not. */
+int sqlite_columns_check(struct capture_handle *h, struct err *e);
+
+#endif
