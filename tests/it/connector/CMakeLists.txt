@@ -15,7 +15,7 @@ synod_rig(mysql synod_mysql synod_my_server)
 synod_rig(sqlite synod_sqlite PkgConfig::SQLITE3)
 
 # The conformance suite, a program for each kind.
-set(subjects capture apply fence references load reader schema gap kills types)
+set(subjects capture apply fence references load reader schema shape gap kills types)
 list(TRANSFORM subjects APPEND .c)
 add_library(test_suite OBJECT suite.c suite_rows.c ${subjects})
 target_link_libraries(test_suite

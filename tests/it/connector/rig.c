@@ -159,8 +159,8 @@ const char *rig_rows(struct rig *r, const char *sql)
 }
 
 /* -- tables ---------------------------------------------------------------- */
-static Synod__Definition__Field *field_of(struct rig *r,
-					  const struct connector_column *c)
+Synod__Definition__Field *rig_field(struct rig *r,
+				    const struct connector_column *c)
 {
 	Synod__Definition__Field *f = arena_alloc(&r->arena, sizeof *f);
 
@@ -198,7 +198,7 @@ struct connector_table *rig_plan(struct rig *r, uint32_t id, const char *name,
 			const struct connector_column *c = &schema.columns[i];
 			if (c->is_generated || c->is_key != (round == 0))
 				continue;
-			t->fields[t->n_fields++] = field_of(r, c);
+			t->fields[t->n_fields++] = rig_field(r, c);
 			s->columns[s->n_columns++] =
 				arena_strdup(&r->arena, c->name);
 		}

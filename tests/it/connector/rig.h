@@ -32,7 +32,8 @@ struct rig {
 	size_t n_tables;
 	const uint32_t *paused; /* of the next captures */
 	size_t n_paused;
-	uint32_t level; /* likewise; 0: the first */
+	uint32_t level;           /* likewise; 0: the first */
+	struct capture_desk desk; /* likewise */
 
 	struct connector_findings findings; /* of the last preflight */
 
@@ -56,7 +57,6 @@ enum rig_trait {
 	RIG_TXNS = 1 << 5,              /* where each transaction ends */
 	RIG_IDLE_UPDATES = 1 << 6,      /* updates that changed nothing */
 	RIG_ROWS_AS_THEY_WERE = 1 << 7, /* without columns that came later */
-	RIG_PAST_WIDTHS = 1 << 8,       /* what was widened while nobody read */
 	/* An older epoch cannot open its capture. */
 	RIG_CAPTURE_FENCE = 1 << 9,
 	/* A table heals while it is loaded; else by another gap behind it. */
@@ -164,6 +164,8 @@ const char *rig_rows(struct rig *r, const char *sql);
 /* Plan a table from its description: both ways, loaded or not. */
 struct connector_table *rig_plan(struct rig *r, uint32_t id, const char *name,
 				 bool wants_load);
+Synod__Definition__Field *rig_field(struct rig *r,
+				    const struct connector_column *c);
 /* The tests own what the contract lends as const. */
 Synod__Definition__Side *rig_side(const struct connector_table *t);
 
@@ -200,6 +202,7 @@ int rig_confirm(struct rig *r, struct err *e);
 void rig_expect(struct rig *r, const char *lines);
 /* Until so many lines are there. */
 void rig_wait(struct rig *r, size_t n_lines);
+void rig_add_line(struct rig *r, const char *line);
 void rig_clear(struct rig *r);
 /* Poll until that fails: with this code, and this in its text. */
 void rig_await_error(struct rig *r, int code, const char *text);

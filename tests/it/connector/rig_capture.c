@@ -21,7 +21,8 @@ int rig_try_open(struct rig *r, uint64_t epoch, struct err *e)
 					    .n_paused = r->n_paused,
 					    .task_id = 1,
 					    .epoch = epoch,
-					    .level = r->level};
+					    .level = r->level,
+					    .desk = r->desk};
 
 	rig_stop(r);
 	return rig_kind.connector->capture.open(&setup, &r->capture, e);
@@ -97,7 +98,7 @@ static void add_change(char *line, size_t cap, const struct change *c)
 	add_text(line, cap, told_text(c, told, sizeof told));
 }
 
-static void add_line(struct rig *r, const char *line)
+void rig_add_line(struct rig *r, const char *line)
 {
 	size_t len = r->lines ? strlen(r->lines) : 0;
 
@@ -138,7 +139,7 @@ static int render(struct rig *r, struct bytes changes)
 			c.is_insert &= shows_inserts(r, c.table_id);
 			add_change(line, sizeof line, &c);
 		}
-		add_line(r, line);
+		rig_add_line(r, line);
 	}
 	assert_int_equal(change_check(changes), 0);
 	return n;
