@@ -250,6 +250,33 @@ static void test_a_captured_increment_carries_an_equal_one(void **state)
 	assert_both_get(r, TWO(7, 10));
 }
 
+static void test_any_database_keeps_an_uncaptured_increment(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	put_update(r, WEST, &TWO(7, 7), TWO(7, 107), 200);
+	rig_gap(r, EAST, false);
+	r->resyncing_id = 1;
+	put_update(r, EAST, &TWO(8, 8), TWO(9, 9), 100);
+	assert_both_get(r, TWO(9, 109));
+}
+
+static void test_a_change_before_the_gap_outdates_no_report(void **state)
+{
+	struct rig *r = *state;
+
+	make_note_a_counter(r);
+	const uint64_t first = put_update(r, WEST, &TWO(7, 7), TWO(7, 107), 1);
+	const uint64_t merged = put_update(r, EAST, &TWO(7, 7), TWO(7, 8), 2);
+
+	rig_gap(r, EAST, false);
+	east_reports(r, first, TWO(7, 9));
+	r->resyncing_id = 1;
+	echo(r, EAST, merged);
+	assert_both_get(r, TWO(7, 109));
+}
+
 static void test_a_resynchronized_row_is_merged_with_a_change(void **state)
 {
 	struct rig *r = *state;
@@ -391,6 +418,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_the_expected_row_is_no_conflict),
+		TEST(test_any_database_keeps_an_uncaptured_increment),
+		TEST(test_a_change_before_the_gap_outdates_no_report),
 		TEST(test_an_overwritten_column_comes_back),
 		TEST(test_the_same_column_is_a_recorded_conflict),
 		TEST(test_an_uncaptured_delete_is_recorded),
