@@ -42,7 +42,7 @@ static const struct highest table[] = {
 	{COMMAND(hold__step), {-1, -1, -1, -1, 4}},
 	{COMMAND(resolve), {5, 9, 10, 10, 10}},
 	{COMMAND(dead_letter), {9, 10, 11, 11, 12}},
-	{COMMAND(difference), {8, 8, 8, 9, 9}},
+	{COMMAND(difference), {8, 8, 8, 9, 10}},
 	{COMMAND(difference__origin), {2, 2, 2, 4, 4}},
 	{COMMAND(letters), {4, 4, 4, 4, 4}},
 	{COMMAND(tidy), {0, 0, 0, 1, 3}},

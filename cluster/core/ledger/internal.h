@@ -289,8 +289,6 @@ bool doubt_may_have_cascaded(const struct ledger_turn *t,
 			     uint32_t connection_id, uint64_t index);
 /* The connection has lost its replication position. */
 void doubt_note_gap(const struct ledger_world *w, uint32_t connection_id);
-/* Returns the entry with which it last left a gap in the turn's sync, or 0. */
-uint64_t doubt_gap_index(const struct ledger_turn *t, uint32_t connection_id);
 /* Tables or tasks are gone. */
 void doubt_forget(const struct ledger_world *w);
 

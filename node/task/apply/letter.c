@@ -483,6 +483,8 @@ static bool send_difference(struct apply *a, struct letter *l)
 	d.origin = origin_of(row->kind);
 	if (l->kind == LETTER_OVERWRITES) {
 		d.is_overwritten = true;
+		if (a->spec->level >= LEVEL_COMPLETE_LOG)
+			d.read_index = a->overwrite.read_index;
 		d.ordinal = l->nth;
 		d.origin = l->origin;
 		if (encode_cascaded(row, l, &cascaded))

@@ -605,6 +605,7 @@ static int check_group(struct apply *a, struct err *e)
 	int rc = 0;
 
 	task_position(a->ports, apply_connection(a), &c.position);
+	a->overwrite.read_index = apply_decided(a);
 	if (g->n_checked == 0 && l->check != LARGE_CHECKING)
 		overwrite_free(&a->overwrite);
 	if (l->is_on) {

@@ -217,6 +217,7 @@ struct overwrite {
 	uint64_t opened_at; /* an echo beyond it shows that the capture works */
 	uint64_t seen;      /* the last echo, as of looked_us */
 	uint64_t gap_index; /* no echo is missing because of this gap */
+	uint64_t read_index; /* it was decided before the last check */
 	int64_t looked_us, echoed_us, repeated_us;
 	struct map *written; /* rows of the transaction so far; or NULL */
 	/* Of these, rows that the target has called newer; or NULL. */

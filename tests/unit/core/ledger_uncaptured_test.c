@@ -70,6 +70,7 @@ static void east_reports_as(struct rig *r, uint64_t index, struct two values,
 	d.existing = codec_lend(value_buf_view(&existing));
 	d.origin = origin;
 	d.is_overwritten = true;
+	d.read_index = r->index;
 	assert_true(rig_take(r, COMMAND(DIFFERENCE, difference, &d)));
 	value_buf_free(&existing);
 }

@@ -46,7 +46,7 @@ static uint32_t ordinal_of(const Synod__Command__Difference *c)
 /* As it was told, and at which entry. Both images are ours to keep until the
  * next entry. */
 struct difference {
-	uint64_t index;
+	uint64_t index, read_index;
 	struct bytes came, existing;
 	enum policy_origin origin;
 };
@@ -276,6 +276,7 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 	const struct uncaptured_row found = {.connection_id = target_id,
 					     .image = d->existing,
 					     .change = &came,
+					     .read_index = d->read_index,
 					     .index = d->index};
 	const struct ledger_claim initial = {.maker = target_id,
 					     .ordinal = t->ordinal,
@@ -319,6 +320,8 @@ static void write_record(struct value_buf *buf,
 	value_buf_zigzag(buf, c->time_us);
 	value_buf_bytes(buf, codec_bytes(c->change));
 	value_buf_bytes(buf, codec_bytes(c->existing));
+	if (c->read_index)
+		value_buf_varint(buf, c->read_index);
 	value_buf_varint(buf, (uint64_t)c->origin);
 }
 
@@ -371,6 +374,8 @@ static void settle_difference(struct ledger_turn *t, uint32_t target_id,
 		value_buf_set(&came, delivered);
 	d.came = is_overwritten ? value_buf_view(&came)
 				: copy_image(&came, delivered);
+	if (in.end - in.at > 1)
+		d.read_index = value_read_varint(&in);
 	d.origin = (enum policy_origin)value_read_varint(&in);
 	CHECK(!in.is_bad && !change_decode(d.came, &c));
 	t->table = catalog_table(t->w->catalog, c.table_id);

@@ -186,12 +186,6 @@ void doubt_note_gap(const struct ledger_world *w, uint32_t connection_id)
 				   GAP_LEFT, w->index);
 }
 
-uint64_t doubt_gap_index(const struct ledger_turn *t, uint32_t connection_id)
-{
-	return read_slot(t->w->kv, side_key(t->table->sync->id, connection_id),
-			 GAP_LEFT);
-}
-
 void doubt_forget(const struct ledger_world *w)
 {
 	struct key at = key_table(KEY_DOUBT_OF_TASK);

@@ -130,17 +130,12 @@ static bool has_later_change(const struct row *r,
 	       vvec_get(&r->vector, found->connection_id) > found->index;
 }
 
-/* The apply task may have read the row before a later change of its side. That
- * cannot be a change from before a gap that the side has already left. */
-static bool is_superseded(const struct ledger_turn *t, const struct row *r,
+/* The apply task may have read the row before a later change of its side. */
+static bool is_superseded(const struct row *r,
 			  const struct uncaptured_row *found)
 {
-	if (!has_later_change(r, found))
-		return false;
-	const uint64_t gap_index = doubt_gap_index(t, found->connection_id);
-
-	return gap_index == t->w->index ||
-	       gap_index <= vvec_get(&r->vector, found->connection_id);
+	return has_later_change(r, found) &&
+	       vvec_get(&r->vector, found->connection_id) > found->read_index;
 }
 
 /* The row that a change was made from, as far as the change says. */
@@ -160,7 +155,7 @@ static struct bytes expected_row(struct ledger_turn *t, const struct row *r,
 	const struct row_side *s = deliveries_to(r, found->connection_id);
 	struct bytes row = {0};
 
-	if (is_superseded(t, r, found))
+	if (is_superseded(r, found))
 		return row;
 	/* Unless earlier deliveries were written, and their echo was lost. */
 	if (!found->change || !s || s->list[0].index >= found->index)

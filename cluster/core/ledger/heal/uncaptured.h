@@ -29,6 +29,7 @@ struct uncaptured_row {
 	 * old values that it carries, and the index of its entry. */
 	const struct change *change;
 	uint64_t index;
+	uint64_t read_index; /* Difference.read_index, or 0 */
 };
 
 /* Whether the source of the batch may hold uncaptured writes in the turn's
