@@ -110,6 +110,7 @@ synod_room(synod_core
     ledger/repair/write.c
     ledger/repair/restore.c
     ledger/repair/restore_write.c
+    ledger/row/absent.c
     ledger/row/base.c
     ledger/row/credits.c
     ledger/row/emptied.c

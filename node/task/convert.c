@@ -19,6 +19,8 @@ struct converted_table {
 	uint32_t id;
 	struct converted_field *fields;
 	size_t n;
+	bool *is_lacking; /* n_fields: the side has no such column */
+	size_t n_fields;
 };
 
 struct convert {
@@ -60,6 +62,28 @@ static int compile_expression(struct convert *c, const struct source *s,
 	return script_compile(c->script, &source, function, NULL, e);
 }
 
+/* Connectors report NULL for such a field, as for one that no side has. */
+static bool lacks_column(const struct task_spec *spec,
+			 const struct connector_table *t, size_t field)
+{
+	if (!t->table->fields[field]->is_retired)
+		return false;
+	const struct catalog_table *found =
+		catalog_table(spec->catalog, t->table->id);
+
+	return found && field < found->table->n_fields &&
+	       !found->table->fields[field]->is_retired;
+}
+
+static bool needs_conversion(const struct task_spec *spec,
+			     const struct connector_table *t)
+{
+	for (size_t i = 0; i < t->table->n_fields; i++)
+		if (lacks_column(spec, t, i))
+			return true;
+	return t->side->n_mappings > 0;
+}
+
 static int add_mapped_table(struct convert *c, const struct task_spec *spec,
 			    const struct connector_table *t, struct err *e)
 {
@@ -68,7 +92,11 @@ static int add_mapped_table(struct convert *c, const struct task_spec *spec,
 	struct converted_table *out = &c->tables[c->n++];
 
 	*out = (struct converted_table){.id = t->table->id};
-	out->fields = mem_zero(side->n_mappings, sizeof *out->fields);
+	out->fields = mem_zero(side->n_mappings + 1, sizeof *out->fields);
+	out->n_fields = t->table->n_fields;
+	out->is_lacking = mem_zero(out->n_fields, sizeof(bool));
+	for (size_t i = 0; i < out->n_fields; i++)
+		out->is_lacking[i] = lacks_column(spec, t, i);
 	for (size_t i = 0; i < side->n_mappings; i++) {
 		const Synod__Definition__Mapping *m = side->mappings[i];
 		struct converted_field *f = &out->fields[out->n++];
@@ -100,7 +128,7 @@ int convert_new(const struct task_spec *spec,
 	int rc = 0;
 
 	for (size_t i = 0; i < n && rc == 0; i++) {
-		if (tables[i].side->n_mappings == 0)
+		if (!needs_conversion(spec, &tables[i]))
 			continue;
 		if (!c) {
 			c = mem_zero(1, sizeof *c);
@@ -123,8 +151,10 @@ void convert_free(struct convert *c)
 {
 	if (!c)
 		return;
-	for (size_t i = 0; i < c->n; i++)
+	for (size_t i = 0; i < c->n; i++) {
 		free(c->tables[i].fields);
+		free(c->tables[i].is_lacking);
+	}
 	free(c->tables);
 	script_free(c->script);
 	free(c);
@@ -174,6 +204,14 @@ static int convert_field(struct convert *c, const struct converted_field *f,
 	return script_run(c->script, &call, v, e);
 }
 
+static void drop_lacking(const struct converted_table *t, struct value *values,
+			 size_t n)
+{
+	for (size_t i = 0; t && i < n && i < t->n_fields; i++)
+		if (t->is_lacking[i])
+			values[i] = (struct value){.state = VALUE_ABSENT};
+}
+
 int convert_values(struct convert *c, enum convert_way way,
 		   const struct convert_row *row, const struct value **out,
 		   struct err *e)
@@ -185,6 +223,8 @@ int convert_values(struct convert *c, enum convert_way way,
 		return 0;
 	struct value *values = arena_copy(row->arena, row->values,
 					  row->n * sizeof *row->values);
+
+	drop_lacking(t, values, row->n);
 	for (size_t i = 0; i < t->n && t->fields[i].field < row->n; i++) {
 		struct value *v = &values[t->fields[i].field];
 		int rc = convert_field(c, &t->fields[i], way, v, e);
@@ -208,6 +248,7 @@ static void convert_old_values(struct convert *c, enum convert_way way,
 {
 	const struct converted_table *t = find_mapped(c, row->table_id);
 
+	drop_lacking(t, old, row->n);
 	for (size_t i = 0; t && i < t->n && t->fields[i].field < row->n; i++) {
 		const struct converted_field *f = &t->fields[i];
 		struct value *v = &old[f->field];

@@ -1,7 +1,8 @@
 /* Convert: values between the form of the log and that of one connection, where
  * a side has mappings (Side.mappings). A capture brings what it read into the
  * log's form before it is proposed; an apply task brings rows into the target's
- * before they are written, and rows that it found there back.
+ * before they are written, and rows that it found there back. In both
+ * directions, a field that the side lacks becomes absent.
  *
  * Owns the expressions, compiled once. One thread at a time. */
 #ifndef NODE_TASK_CONVERT_H
@@ -14,7 +15,7 @@ struct convert;
 enum convert_way { CONVERT_TO_SIDE, CONVERT_TO_LOG };
 
 /* For the tables of spec's target, which stay as they are while it lives. *out
- * is NULL where none of them has a mapping: every call takes that for "as it
+ * is NULL where none of them needs that: every call takes that for "as it
  * is". ERR_INVALID: an expression does not compile. */
 int convert_new(const struct task_spec *spec,
 		const struct connector_table *tables, size_t n,

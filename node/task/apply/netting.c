@@ -250,6 +250,16 @@ static int read_old_values(const struct merging *m)
 	return change_values(&old, m->n->old);
 }
 
+/* Does the slot write a column that is absent from the change? */
+static bool has_more_values(const struct merging *m)
+{
+	for (uint32_t i = 0; i < m->c->change.n_values; i++)
+		if (value_is_told(&m->n->old[i]) &&
+		    !value_is_told(&m->n->new[i]))
+			return true;
+	return false;
+}
+
 static bool may_merge_write(const struct merging *m)
 {
 	const struct change *c = &m->c->change;
@@ -257,7 +267,8 @@ static bool may_merge_write(const struct merging *m)
 	if (m->slot->op == CHANGE_DELETE) {
 		if (m->table->is_referenced || !is_complete(c, m->n->new))
 			return false;
-	} else if (c->is_insert || c->n_values != m->slot->n_values) {
+	} else if (c->is_insert || c->n_values != m->slot->n_values ||
+		   (c->op == CHANGE_PUT && has_more_values(m))) {
 		return false;
 	}
 	if (changes_unique_value(m))

@@ -29,11 +29,13 @@ enum {
 	OMIT_NEWER = 16, /* times that the target may tell */
 };
 
+/* The ledger would not repeat an early PATCH, which is part of a backfill. */
 static bool is_change(const struct apply_row *row)
 {
 	enum change_op op = row->change.op;
 
-	return op == CHANGE_PUT || op == CHANGE_PATCH ||
+	return op == CHANGE_PUT ||
+	       (op == CHANGE_PATCH && !row->change.is_early) ||
 	       (op == CHANGE_DELETE && !row->change.is_key_changed) ||
 	       row->may_stay;
 }

@@ -10,7 +10,7 @@
 enum way {
 	WAY_BOTH, /* each side's value is brought into the log's form first */
 	WAY_TO,   /* copies have what `to` made, and are taken as they are */
-	WAY_NONE  /* copies have different forms, and one no way back */
+	WAY_NONE  /* a side lacks it, or forms differ with no way back */
 };
 
 /* Those from first on, and in front of end. */
@@ -41,6 +41,16 @@ mapping_of(const struct compare_side *s, uint32_t field)
 	return NULL;
 }
 
+/* Do only some of the sides have the column? */
+static bool is_uneven(const struct compare_side *sides, size_t n, size_t field)
+{
+	for (size_t i = 1; i < n; i++)
+		if (sides[i].table->table->fields[field]->is_retired !=
+		    sides[0].table->table->fields[field]->is_retired)
+			return true;
+	return false;
+}
+
 /* The hash of a hash is another one. */
 static enum way way_of(const struct alike *a, uint32_t field)
 {
@@ -50,6 +60,8 @@ static enum way way_of(const struct alike *a, uint32_t field)
 	for (size_t i = 0; i < a->n; i++) {
 		const struct compare_side *s = &a->sides[i];
 		const Synod__Definition__Mapping *m = mapping_of(s, field);
+		if (s->table->table->fields[field]->is_retired)
+			return WAY_NONE;
 		if (!m)
 			continue;
 		first = first ? first : m;
@@ -90,7 +102,8 @@ int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 		normalizes |= is_normalizing(&sides[i]);
 	}
 	for (size_t i = 0; i < n_fields; i++)
-		normalizes |= is_streamed(sides, n, i);
+		normalizes |=
+			is_streamed(sides, n, i) || is_uneven(sides, n, i);
 	const bool has_flags = n && compare_scope_has_fields(&sides[0]);
 
 	*out = NULL;
@@ -287,7 +300,7 @@ void alike_row(struct alike *a, size_t side, struct reader_row *row)
 	/* One by one, so that only the field which fails differs. */
 	if (!make_alike(a, side, row, (struct fields){0, n}, values))
 		for (uint32_t i = 0; i < n; i++)
-			if (is_mapped_anywhere(a, i))
+			if (is_mapped_anywhere(a, i) || a->ways[i] == WAY_NONE)
 				(void)make_alike(a, side, row,
 						 (struct fields){i, i + 1},
 						 values);

@@ -286,10 +286,14 @@ bool repair_rows_unmap(struct repair_rows *r, size_t side,
 	const Synod__Definition__Side *s = side_at(r, side);
 	bool is_exact = true;
 
+	for (size_t i = 0; values.list && i < values.n && i < s->n_columns; i++)
+		if (!s->columns[i][0] &&
+		    !r->table->table->fields[i]->is_retired)
+			values.list[i] = (struct value){.state = VALUE_ABSENT};
 	for (size_t i = 0; i < s->n_mappings && values.list; i++) {
 		const uint32_t field = s->mappings[i]->field;
 
-		if (field >= values.n)
+		if (field >= values.n || !s->columns[field][0])
 			continue;
 		struct value *own = &values.list[field], v = *own;
 

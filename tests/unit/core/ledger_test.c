@@ -487,6 +487,7 @@ static void test_ledger_head_gets_what_a_read_row_has_more(void **state)
 	struct rig *r = *state;
 	struct change got;
 
+	declare_field(&r->declare, r->pair->tables[0], "note");
 	write_first(r, WEST, VALUE_SET, CHANGE_PUT, 2);
 	write_empty(r, EAST, VALUE_SET);
 	assert_int_equal(rig_delivered(r, r->index, WEST, 1, &got), 1);

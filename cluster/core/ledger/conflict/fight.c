@@ -15,6 +15,7 @@
 #include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/change_view.h"
@@ -52,19 +53,30 @@ static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 	return (struct bytes){0};
 }
 
+/* A whole row may have absent values, whose base must not be forgotten. */
+static struct bytes base_to_complete(struct ledger_turn *t, const struct row *r,
+				     const struct ledger_claim *c)
+{
+	if (c->told->op == CHANGE_PATCH && !c->told->has_before)
+		return base_of(t, r, c);
+	if (c->told->op == CHANGE_PUT && r->n_olds &&
+	    absent_gainers(t, r->olds[0].image, c->image))
+		return r->olds[0].image;
+	return (struct bytes){0};
+}
+
 void fight_complete(struct ledger_turn *t, const struct row *r,
 		    struct ledger_claim *c)
 {
-	if (t->w->level < LEVEL_PATCH_MERGE || c->told->op != CHANGE_PATCH ||
-	    c->told->has_before || !is_merging(t) || r->is_known ||
-	    !t->table->sync->keeps_base)
+	if (t->w->level < LEVEL_PATCH_MERGE || r->is_known ||
+	    !t->table->sync->keeps_base || !is_merging(t))
 		return;
-	const struct bytes base = base_of(t, r, c);
+	const struct bytes base = base_to_complete(t, r, c);
 	struct value_buf buf = {0};
 
 	if (base.len == 0 || !image_is_row(base))
 		return;
-	const struct bytes whole = image_overlay(&buf, base, c->image);
+	const struct bytes whole = absent_overlay(t, &buf, base, c->image);
 
 	c->image = (struct bytes){
 		arena_copy(&t->m->arena, whole.data, whole.len), whole.len};
@@ -218,7 +230,8 @@ static void remember_claim(struct ledger_turn *t, struct row *r,
 	if (!is_of_all && !(is_merging(t) && (t->table->silent & own.mask)))
 		return;
 	if (!image_is_whole(own.image) && base.len) {
-		const struct bytes whole = image_overlay(&buf, base, own.image);
+		const struct bytes whole =
+			absent_overlay(t, &buf, base, own.image);
 
 		own.image = (struct bytes){
 			arena_copy(&t->m->arena, whole.data, whole.len),

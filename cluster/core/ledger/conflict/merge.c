@@ -196,6 +196,31 @@ static bool is_pending(const struct merge *m, uint32_t i)
 		       SYNOD__DEFINITION__POLICY__RULE__SCRIPT;
 }
 
+/* It is not known what b changed. */
+static void decide_bare(struct merge *m, uint32_t i)
+{
+	const struct value *a = &m->a_values[i], *b = &m->b_values[i];
+
+	if (!value_is_told(a) || !value_is_told(b)) {
+		m->out[i] = value_is_told(a) ? *a : *b;
+		return;
+	}
+	if (value_equal(a, b))
+		m->out[i] = *a;
+	else
+		contest_field(m, i);
+	m->is_a_all &= value_equal(&m->out[i], a);
+	m->is_b_all &= value_equal(&m->out[i], b);
+}
+
+/* Its side lacks the column, so the version needs no value to be complete. */
+static bool is_lacked(const struct merge *m, struct bytes image,
+		      const struct value *v)
+{
+	return m->in->level >= LEVEL_COMPLETE_LOG && !value_is_told(v) &&
+	       image_is_row(image);
+}
+
 /* It is known what b changed; what it did not touch is a's. A table that got a
  * field since: an older image says nothing of it. */
 static void decide_based(struct merge *m, uint32_t i)
@@ -203,6 +228,10 @@ static void decide_based(struct merge *m, uint32_t i)
 	const struct value *a = &m->a_values[i], *b = &m->b_values[i];
 	const struct value *was = &m->was[i];
 
+	if (is_lacked(m, m->in->b.image, b) || is_lacked(m, m->in->base, was)) {
+		decide_bare(m, i);
+		return;
+	}
 	if (!value_is_told(b) || !value_is_told(was) || value_equal(was, b)) {
 		m->out[i] = value_is_told(a) ? *a : *b;
 		m->is_b_all &= !value_is_told(a) || value_equal(a, b);
@@ -270,23 +299,6 @@ static bool decide_tied(struct merge *m, uint32_t i)
 	return true;
 }
 
-/* It is not known what b changed. */
-static void decide_bare(struct merge *m, uint32_t i)
-{
-	const struct value *a = &m->a_values[i], *b = &m->b_values[i];
-
-	if (!value_is_told(a) || !value_is_told(b)) {
-		m->out[i] = value_is_told(a) ? *a : *b;
-		return;
-	}
-	if (value_equal(a, b))
-		m->out[i] = *a;
-	else
-		contest_field(m, i);
-	m->is_a_all &= value_equal(&m->out[i], a);
-	m->is_b_all &= value_equal(&m->out[i], b);
-}
-
 /* -- the row --------------------------------------------------------------- */
 static struct bytes encode_merged(struct merge *m)
 {
@@ -297,7 +309,9 @@ static struct bytes encode_merged(struct merge *m)
 				 .n_values = m->n};
 
 	for (uint32_t i = 0; i < m->n; i++)
-		if (!value_is_told(&m->out[i]))
+		if (is_lacked(m, m->in->a.image, &m->out[i]))
+			m->out[i] = absent;
+		else if (!value_is_told(&m->out[i]))
 			row.op = CHANGE_PATCH;
 	return image_encode(&row, m->arena);
 }
@@ -376,7 +390,9 @@ static void decide_unmet(struct merge *m, struct merge_outcome *out)
 	for (uint32_t i = 0; i < m->n && i < t->n_fields; i++) {
 		const Synod__Definition__Policy *p = field_policy(m, i);
 		uint32_t id = t->fields[i]->authority_id;
-		if (value_equal(&m->a_values[i], &m->b_values[i]))
+		if (value_equal(&m->a_values[i], &m->b_values[i]) ||
+		    is_lacked(m, in->a.image, &m->a_values[i]) ||
+		    is_lacked(m, in->b.image, &m->b_values[i]))
 			continue;
 		for_a |= id && id == in->a.connection_id;
 		for_b |= id && id == in->b.connection_id;

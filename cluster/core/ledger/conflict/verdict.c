@@ -10,6 +10,7 @@
 #include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
@@ -107,6 +108,11 @@ int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c)
 	return r->stamp_us + 1;
 }
 
+static bool may_be_absent(const struct ledger_turn *t, struct bytes image)
+{
+	return t->w->level >= LEVEL_COMPLETE_LOG && image_is_row(image);
+}
+
 void verdict_crown(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c, connection_set mask)
 {
@@ -115,11 +121,13 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 
 	fight_follow(t, r, c);
 	if (r->is_known)
-		image = image_overlay(&t->m->merged, r->image, image);
+		image = absent_overlay(t, &t->m->merged, r->image, image);
 	/* What it leaves untold is told by a version that its maker lacks; or
 	 * an older one goes to its maker by this very entry. */
 	bool is_lacking =
-		(image.data != c->image.data && !(r->has & r->sent & bit)) ||
+		(image.data != c->image.data && !(r->has & r->sent & bit) &&
+		 (!may_be_absent(t, c->image) ||
+		  (absent_gainers(t, image, c->image) & bit))) ||
 		row_last(r, c->maker) == t->w->index;
 	const struct part_ways ways =
 		part_send(t, image, mask, part_way_of(t, c));
@@ -229,12 +237,25 @@ static connection_set who_lacks_head(const struct ledger_turn *t,
 static bool complete_head(struct ledger_turn *t, struct row *r,
 			  const struct ledger_claim *c)
 {
-	struct bytes image = image_overlay(&t->m->merged, c->image, r->image);
+	struct bytes image =
+		absent_overlay(t, &t->m->merged, c->image, r->image);
 
 	if (image.data == r->image.data)
 		return false;
 	r->image = image;
 	return true;
+}
+
+/* Fills the head's absent values from the claim. Returns the sides that need
+ * the head again: none if only the claim's maker has these columns. */
+static connection_set fill_head(struct ledger_turn *t, struct row *r,
+				const struct ledger_claim *c)
+{
+	const connection_set gainers = absent_gainers(t, c->image, r->image);
+
+	if (!may_be_absent(t, r->image) || !complete_head(t, r, c))
+		return 0;
+	return gainers & ~maker_bit(c->maker) ? gainers : 0;
 }
 
 void verdict_dismiss(struct ledger_turn *t, struct row *r,
@@ -243,12 +264,13 @@ void verdict_dismiss(struct ledger_turn *t, struct row *r,
 	connection_set mask;
 
 	row_note(r, ROW_LACKS, maker_bit(c->maker));
-	if (t->is_emptied || complete_head(t, r, c)) {
+	if (t->is_emptied ||
+	    (!may_be_absent(t, r->image) && complete_head(t, r, c))) {
 		mask = t->table->targets;
 		row_note(r, ROW_ONLY_SENT,
 			 mask); /* nobody, while the table is paused */
 	} else
-		mask = who_lacks_head(t, r, c);
+		mask = who_lacks_head(t, r, c) | fill_head(t, r, c);
 	/* Held back now, and then it is looked up who lacks the head. */
 	if (!is_target(t, c->maker) && may_outlive(r, c))
 		row_doubt_last(r, c->maker);
@@ -268,6 +290,9 @@ static void join_head(struct ledger_turn *t, struct row *r,
 		credits_add(t, r,
 			    &(struct credit){CREDIT_DELETED_AGAIN, 0,
 					     (int64_t)t->w->index});
+	const connection_set gainers = fill_head(t, r, c);
+
+	row_note(r, ROW_LACKS, gainers);
 	row_note(r, ROW_AGREES, maker_bit(c->maker));
 	row_confirm(r);
 	if (c->stamp_us > r->stamp_us)
@@ -275,6 +300,8 @@ static void join_head(struct ledger_turn *t, struct row *r,
 	vvec_raise(&r->vector, c->maker, t->w->index);
 	if (t->is_emptied)
 		note_delivery(t, r, t->others, false); /* by the TRUNCATE */
+	else if (gainers)
+		verdict_resend(t, r, gainers);
 	else
 		withhold_claim(t, c);
 }
@@ -283,7 +310,7 @@ static void join_head(struct ledger_turn *t, struct row *r,
 static bool is_head(const struct ledger_turn *t, const struct row *r,
 		    const struct ledger_claim *read)
 {
-	return image_is_same(r->image, read->image) ||
+	return absent_is_same(t, r->image, read->image) ||
 	       (t->w->level >= LEVEL_GROWN &&
 		image_is_grown(r->image, read->image)) ||
 	       (t->w->level >= LEVEL_SHED &&
@@ -325,7 +352,10 @@ static void drop_read(struct ledger_turn *t, struct row *r,
 		mask |= maker_bit(c->maker);
 	/* The table got columns since the head was made, of which nobody told:
 	 * no side may take it without them. */
-	if (mask && is_head_short(t, r, c) && complete_head(t, r, c)) {
+	if (may_be_absent(t, r->image)) {
+		if (c->origin != ORIGIN_RESTORE)
+			mask |= fill_head(t, r, c);
+	} else if (mask && is_head_short(t, r, c) && complete_head(t, r, c)) {
 		mask = t->table->targets;
 		row_note(r, ROW_ONLY_SENT, mask);
 	}
@@ -629,7 +659,8 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 		claim_read(t, r, c);
 	else if (r->has & maker_bit(c->maker))
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
-	else if (image_is_same(r->image, c->image) && !fight_is_sum(t, r, c))
+	else if (absent_is_same(t, r->image, c->image) &&
+		 !fight_is_sum(t, r, c))
 		join_head(t, r, c);
 	else if (r->is_read)
 		replace_read(t, r, c);

@@ -49,6 +49,7 @@ struct essence {
 	struct value_buf last; /* the change behind them */
 	struct value_buf merged;
 	bool has_moved;
+	bool keeps_absent; /* LEVEL_COMPLETE_LOG */
 	bool takes_all, takes_origins, takes_revisions;
 };
 
@@ -72,12 +73,18 @@ static void essence_add(struct essence *e, struct bytes change)
 	}
 	e->has_moved |= image_op(change) == CHANGE_MOVE;
 	if (!e->has_moved && image_is_whole(change)) {
+		/* An absent value overwrites nothing. */
+		if (e->keeps_absent && e->last.len)
+			next = image_complete(&e->merged,
+					      value_buf_view(&e->last), change);
 		e->done.len = e->last.len = 0;
 	} else if (e->last.len) {
 		struct bytes last = value_buf_view(&e->last);
 
 		if (image_op(last) != CHANGE_MOVE)
-			next = image_overlay(&e->merged, last, change);
+			next = (e->keeps_absent ? image_complete
+						: image_overlay)(&e->merged,
+								 last, change);
 		if (next.data == change.data)
 			value_buf_bytes(&e->done, last);
 	}
@@ -121,6 +128,7 @@ void ledger_replay(const struct kv *kv, const struct ledger_place *p,
 	struct chain_key key = chain_of(p->connection_id, p->table_id, p->key);
 	struct essence e = {.takes_all = p->wants_history || p->wants_origins ||
 					 p->wants_revisions,
+			    .keeps_absent = true,
 			    .takes_origins = p->wants_origins,
 			    .takes_revisions = p->wants_revisions};
 
@@ -257,7 +265,7 @@ static bool emit_chain(struct ledger_turn *t, const struct chain_key *key)
 {
 	uint32_t target_id = chain_connection(key);
 	uint32_t ordinal = t->ordinal;
-	struct essence e = {0};
+	struct essence e = {.keeps_absent = t->w->level >= LEVEL_COMPLETE_LOG};
 
 	essence_of(t->w->kv, key, UINT64_MAX, &e);
 	bool has_any = e.last.len > 0;

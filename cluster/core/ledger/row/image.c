@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "proto/change_view.h"
+#include "proto/value_scan.h"
 
 struct change image_decode(struct bytes image)
 {
@@ -61,20 +62,35 @@ static bool has_cargo(const struct change *c)
 	return false;
 }
 
-/* A large value stands in the one row, and has a name in the other. */
+bool image_has_absent(const struct change *c)
+{
+	struct value_reader in = value_scan_begin(c->values);
+
+	while (in.at != in.end && !in.is_bad) {
+		if (*in.at == VALUE_ABSENT)
+			return true;
+		(void)value_take_encoded(&in);
+	}
+	return false;
+}
+
+/* A value may be absent from one row, or only be referenced there. */
 static bool are_same_values(struct bytes a, struct bytes b)
 {
 	struct change x, y;
 	struct value v = {0}, u = {0};
 
 	if (change_decode(a, &x) || change_decode(b, &y) ||
-	    x.n_values != y.n_values || !(has_cargo(&x) || has_cargo(&y)))
+	    x.n_values != y.n_values ||
+	    !(has_cargo(&x) || has_cargo(&y) || image_has_absent(&x) ||
+	      image_has_absent(&y)))
 		return false;
 	struct value_reader left = value_reader(x.values);
 	struct value_reader right = value_reader(y.values);
 	for (uint32_t i = 0; i < x.n_values; i++)
 		if (!value_read(&left, &v) || !value_read(&right, &u) ||
-		    !value_equal(&v, &u))
+		    (value_is_told(&v) && value_is_told(&u) &&
+		     !value_equal(&v, &u)))
 			return false;
 	return true;
 }
@@ -184,11 +200,12 @@ struct bytes image_of(struct value_buf *buf, const struct change *c)
 	return (struct bytes){buf->data + at, buf->len - at};
 }
 
-/* Untold values of `over` become those of `under`. A field that came to the
- * table later than both of them is NULL. */
+/* Untold values of `over` become those of `under`. In a whole row, a field that
+ * came to the table later than both of them gets the state `later`. */
 static void write_values(struct value_buf *buf, const struct change *under,
-			 const struct change *over, bool is_full)
+			 const struct change *over, enum value_state later)
 {
+	const struct change *row = is_put(over->op) ? over : under;
 	struct value_reader lower = value_reader(under->values);
 	struct value_reader upper = value_reader(over->values);
 	uint32_t n = over->n_values > under->n_values ? over->n_values
@@ -203,8 +220,8 @@ static void write_values(struct value_buf *buf, const struct change *under,
 			CHECK(value_read(&upper, &b));
 		if (!value_is_told(&b) && value_is_told(&a))
 			b = a;
-		if (!value_is_told(&b) && is_full)
-			b = (struct value){.state = VALUE_NULL};
+		if (!value_is_told(&b) && is_put(row->op))
+			b.state = i < row->n_values ? VALUE_ABSENT : later;
 		value_write(buf, &b);
 	}
 }
@@ -213,11 +230,12 @@ static void write_values(struct value_buf *buf, const struct change *under,
 static bool is_part(const struct change *under, const struct change *over)
 {
 	return over->op == CHANGE_PATCH ||
-	       (is_put(over->op) && over->n_values < under->n_values);
+	       (is_put(over->op) &&
+		(over->n_values < under->n_values || image_has_absent(over)));
 }
 
-struct bytes image_overlay(struct value_buf *buf, struct bytes under,
-			   struct bytes over)
+static struct bytes overlay_images(struct value_buf *buf, struct bytes under,
+				   struct bytes over, enum value_state later)
 {
 	struct change a, b;
 	enum change_op op = image_op(over);
@@ -234,6 +252,18 @@ struct bytes image_overlay(struct value_buf *buf, struct bytes under,
 	value_buf_put(buf, &byte, 1);
 	value_buf_varint(buf, b.table_id);
 	value_buf_bytes(buf, b.key);
-	write_values(buf, &a, &b, is_full);
+	write_values(buf, &a, &b, later);
 	return value_buf_view(buf);
+}
+
+struct bytes image_overlay(struct value_buf *buf, struct bytes under,
+			   struct bytes over)
+{
+	return overlay_images(buf, under, over, VALUE_NULL);
+}
+
+struct bytes image_complete(struct value_buf *buf, struct bytes under,
+			    struct bytes over)
+{
+	return overlay_images(buf, under, over, VALUE_ABSENT);
 }

@@ -19,7 +19,8 @@ bool image_is_delete(struct bytes image); /* TRUNCATE is one, too */
 bool image_is_whole(struct bytes image);
 /* The row is there, and all of it is told. */
 bool image_is_row(struct bytes image);
-/* They leave the same row behind. */
+bool image_has_absent(const struct change *c);
+/* They leave the same row behind. An absent value equals any other. */
 bool image_is_same(struct bytes a, struct bytes b);
 /* `now` is that row with more columns, all of them NULL: the table got them
  * since. */
@@ -40,5 +41,9 @@ struct bytes image_delete(struct value_buf *buf, uint32_t table_id,
  * of one row. Lent from buf, or over itself when there is nothing to add. */
 struct bytes image_overlay(struct value_buf *buf, struct bytes under,
 			   struct bytes over);
+/* The same from level 5 on: a field that the table got after both of them stays
+ * absent instead of becoming NULL. */
+struct bytes image_complete(struct value_buf *buf, struct bytes under,
+			    struct bytes over);
 
 #endif
