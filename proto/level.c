@@ -17,7 +17,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 36, 47, 52}},
+	{COMMAND(command), {19, 20, 36, 47, 53}},
 	{COMMAND(append), {1, 1, 1, 1, 1}},
 	{COMMAND(event), {8, 8, 14, 14, 14}},
 	{COMMAND(member), {4, 4, 4, 4, 4}},
@@ -29,6 +29,7 @@ static const struct highest table[] = {
 	{COMMAND(assign), {7, 7, 8, 10, 10}},
 	{COMMAND(batch), {6, 9, 19, 23, 24}},
 	{COMMAND(snapshot_progress), {-1, -1, -1, 6, 6}},
+	{COMMAND(backfill), {-1, -1, -1, -1, 5}},
 	{COMMAND(snapshot), {-1, -1, -1, 10, 10}},
 	{COMMAND(snapshot__step), {-1, -1, -1, 4, 4}},
 	{COMMAND(snapshot__table), {-1, -1, -1, 3, 3}},
