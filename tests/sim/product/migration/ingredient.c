@@ -3,15 +3,25 @@
 #include <string.h>
 
 static const char *const names[WITH__N] = {
-	[WITH_ONE_WAY] = "one-way",   [WITH_TWO_WAY] = "two-way",
-	[WITH_THREE] = "three",       [WITH_SECOND_SYNC] = "second-sync",
-	[WITH_EVENTS] = "events",     [WITH_PARTIAL] = "partial",
-	[WITH_KEYS] = "keys",         [WITH_RACES] = "races",
-	[WITH_SEGMENTS] = "segments", [WITH_LETTERS] = "letters",
-	[WITH_CRASHES] = "crashes",   [WITH_PAUSES] = "pauses",
-	[WITH_REJECTS] = "rejects",   [WITH_ADD] = "add",
-	[WITH_DROP] = "drop",         [WITH_RENAME] = "rename",
-	[WITH_READD] = "readd",       [WITH_OVERLAP] = "overlap",
+	[WITH_ONE_WAY] = "one-way",
+	[WITH_TWO_WAY] = "two-way",
+	[WITH_THREE] = "three",
+	[WITH_SECOND_SYNC] = "second-sync",
+	[WITH_EVENTS] = "events",
+	[WITH_PARTIAL] = "partial",
+	[WITH_KEYS] = "keys",
+	[WITH_RACES] = "races",
+	[WITH_SEGMENTS] = "segments",
+	[WITH_LETTERS] = "letters",
+	[WITH_PARKED_MOVES] = "parked-moves",
+	[WITH_CRASHES] = "crashes",
+	[WITH_PAUSES] = "pauses",
+	[WITH_REJECTS] = "rejects",
+	[WITH_ADD] = "add",
+	[WITH_DROP] = "drop",
+	[WITH_RENAME] = "rename",
+	[WITH_READD] = "readd",
+	[WITH_OVERLAP] = "overlap",
 };
 
 const char *ingredient_name(enum ingredient i)

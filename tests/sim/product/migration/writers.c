@@ -54,6 +54,14 @@ static uint32_t choose_new_key(const struct site *s, uint32_t table,
 	return to;
 }
 
+static bool may_be_partial(const struct migration *m, bool is_key_changed)
+{
+	if (is_key_changed && migration_has(m, WITH_LETTERS) &&
+	    !migration_has(m, WITH_PARKED_MOVES))
+		return false;
+	return migration_has(m, WITH_PARTIAL);
+}
+
 static struct site_write choose_write(struct site *s, uint32_t table,
 				      uint32_t key)
 {
@@ -74,7 +82,8 @@ static struct site_write choose_write(struct site *s, uint32_t table,
 		write.after = write.before;
 		write.after.cells[COLUMN_KEY] = choose_new_key(s, table, key);
 		write.is_partial =
-			migration_has(m, WITH_PARTIAL) && world_chance(w, 0.5);
+			may_be_partial(m, site_key(&write.after) != key) &&
+			world_chance(w, 0.5);
 		w->counts.partial_updates += write.is_partial;
 	}
 	write.after.writer = s->n + 1;
