@@ -43,15 +43,6 @@ static int open_stream(const struct capture_setup *setup,
 	return 0;
 }
 
-static void report_resynchronization(const struct stream *h)
-{
-	struct world *w = h->client.site->w;
-
-	w->counts.resynchronizations++;
-	world_bad(w, "resynchronization: capture %u reads a table again",
-		  h->setup.task_id);
-}
-
 static int start_stream(struct capture_handle *handle, struct bytes position,
 			struct err *e)
 {
@@ -68,7 +59,7 @@ static int start_stream(struct capture_handle *handle, struct bytes position,
 
 	align_tables(&h->at.tables, &h->setup);
 	if (was_settled && !position_is_settled(&h->at.tables))
-		report_resynchronization(h);
+		verdict_resynchronized(s->w, "a capture reads a table again");
 	return check_slot(h, e);
 }
 
@@ -311,7 +302,8 @@ static int catch_up(struct capture_handle *handle, bool is_new, struct err *e)
 static int leave_gap(struct capture_handle *handle, struct bytes position,
 		     struct value_buf *out, bool *is_restore, struct err *e)
 {
-	report_resynchronization((struct stream *)handle);
+	verdict_resynchronized(((struct stream *)handle)->client.site->w,
+			       "a capture gives up its position");
 	return err_set(e, ERR_INVALID, "the stream has no gap");
 }
 

@@ -29,6 +29,7 @@ void migration_decided(struct member *node, uint64_t index)
 {
 	if (node->w->is_traced)
 		entries_trace(node, index);
+	verdict_entry(node, index);
 }
 
 static void choose_world(struct world *w, uint32_t allowed)

@@ -108,6 +108,9 @@ void writers_write(struct world *w);
 const char *verdict_difference(struct world *w);
 /* What the product has still to do; NULL: nothing. */
 const char *verdict_pending(struct world *w);
+/* Both count resynchronizations, each of which is a violation. */
+void verdict_resynchronized(struct world *w, const char *how);
+void verdict_entry(struct member *node, uint64_t index);
 /* The event target has committed this row. */
 void verdict_event(struct world *w, const struct apply_row *row);
 

@@ -2,6 +2,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "cluster/core/hold.h"
+#include "proto/resend.h"
 #include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/place.h"
 
@@ -169,6 +171,53 @@ const char *verdict_difference(struct world *w)
 	return what;
 }
 
+/* -- resynchronizations ---------------------------------------------------- */
+void verdict_resynchronized(struct world *w, const char *how)
+{
+	w->counts.resynchronizations++;
+	world_bad(w, "resynchronization: %s", how);
+}
+
+static bool has_read_rows(const Synod__Command__Batch *b)
+{
+	struct change_reader r;
+	struct change_txn txn;
+
+	change_reader_init(&r, (struct bytes){b->changes.data, b->changes.len});
+	while (change_next_txn(&r, &txn) > 0)
+		if (txn.kind == TXN_LOAD || txn.kind == TXN_HEAL ||
+		    txn.kind == TXN_RESTORE)
+			return true;
+	return false;
+}
+
+static bool requests_rows(const struct catalog *catalog)
+{
+	const struct catalog_table *t;
+
+	for (size_t i = 0; (t = catalog_at(catalog, i)); i++)
+		for (size_t j = 0; j < t->table->n_sides; j++)
+			if (!t->is_current || resend_stamp(t->table->sides[j]))
+				return true;
+	return false;
+}
+
+void verdict_entry(struct member *node, uint64_t index)
+{
+	struct world *w = node->w;
+	const struct entry *e = &w->log[index];
+
+	if (e->is_refused || !w->migration->is_loaded || w->is_bad)
+		return;
+	if (e->view.kind != COMMAND_BATCH) {
+		if (requests_rows(node->control.catalog))
+			verdict_resynchronized(w, "a revision requests one");
+	} else if (!w->counts.letters && has_read_rows(&e->view.batch)) {
+		/* Only the row of a waiting dead letter may be looked up. */
+		verdict_resynchronized(w, "rows are sent again");
+	}
+}
+
 /* -- progress -------------------------------------------------------------- */
 static const char *pending_task(struct world *w, const struct task *t)
 {
@@ -200,6 +249,9 @@ const char *verdict_pending(struct world *w)
 			return what;
 	}
 	ledger_figures(&leader->kv, &figures);
+	for (size_t i = 0; i < tasks->n_holds; i++)
+		if (holds_targets(tasks, tasks->holds[i].table_id))
+			return "a table stays held";
 	if (figures.n_letters)
 		return "a dead letter is left";
 	if (figures.n_conflicts_open)
