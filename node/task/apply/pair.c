@@ -207,6 +207,12 @@ static bool may_release_value(struct puts *x, size_t at, size_t last)
 	return c->tables && affects_unique_values(c, table);
 }
 
+static bool is_partial(const struct change *c)
+{
+	return c->op == CHANGE_PATCH ||
+	       (c->op == CHANGE_MOVE && !c->is_key_changed);
+}
+
 /* Is the row the second half of the one before it, and written over later? What
  * only tells a part of the row needs it to be there. */
 static bool is_spare(struct puts *x, size_t at)
@@ -220,7 +226,7 @@ static bool is_spare(struct puts *x, size_t at)
 		return false;
 	size_t last = last_put(x, row->change.table_id, row->change.key);
 	for (size_t i = at + 1; i < last; i++)
-		if (x->a->sent[i].change.op == CHANGE_PATCH)
+		if (is_partial(&x->a->sent[i].change))
 			return false;
 	/* In the middle of a cascade, its references may be out of date. */
 	if (may_release_value(x, at, last))

@@ -144,6 +144,35 @@ static void test_half_that_is_written_over_is_left_out(void **state)
 	assert_row(r, 2, CHANGE_PUT, 9);
 }
 
+static void test_half_stays_if_a_partial_key_change_needs_it(void **state)
+{
+	struct rig *r = *state;
+	const struct value values[2] = {int_value(5),
+					{.state = VALUE_UNCHANGED}};
+	struct value_buf from = {0}, to = {0};
+	struct change_writer w;
+
+	change_writer_init(&w);
+	change_begin(&w, TXN_LOCAL, 500);
+	add(&w, &(struct moved){1, 9, true});
+	change_add(&w, &(struct change_row){.op = CHANGE_MOVE,
+					    .table_id = RIG_TWO_WAY,
+					    .old_key = key_of(&from, 9),
+					    .key = key_of(&to, 5),
+					    .values = values,
+					    .n_values = 2});
+	change_end(&w);
+	value_buf_put(&r->log[3].changes, w.buf.data, w.buf.len);
+	change_writer_free(&w);
+	value_buf_free(&from);
+	value_buf_free(&to);
+
+	move(r, &(struct moved){0, 9, false}, 1);
+
+	assert_int_equal(r->last.n, 4);
+	assert_row(r, 1, CHANGE_PUT, 9);
+}
+
 static int is_referred(struct apply_handle *h, const struct connector_table *t,
 		       struct err *e)
 {
@@ -329,6 +358,7 @@ int main(void)
 		TEST(test_halves_of_an_older_entry_stand_side_by_side),
 		TEST(test_half_that_comes_alone_names_its_heir),
 		TEST(test_half_whose_heir_is_parked_waits_for_it),
+		TEST(test_half_stays_if_a_partial_key_change_needs_it),
 		TEST(test_half_that_is_written_over_is_left_out),
 		TEST(test_row_whose_new_key_has_to_wait_leaves_the_old_one),
 		TEST(test_row_that_is_there_again_is_not_deleted),
