@@ -86,7 +86,7 @@ sim_test(sim.product_reconcile_seeds LABEL unit
     ${here}/reconcile/seeds.txt --reconcile)
 sim_test(sim.product_migrate LABEL unit
   COMMAND synod-sim-product --seeds 100
-    --migrate all,-keys,-pauses,-rejects,-add,-drop,-rename,-readd)
+    --migrate all,-parked-moves,-add,-drop,-rename,-readd)
 sim_test(sim.product_ceilings LABEL unit
   COMMAND sh ${here}/ceilings.sh $<TARGET_FILE:synod-sim-product>)
 foreach(promise lagging refilled alternating planned)

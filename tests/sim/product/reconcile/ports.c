@@ -219,6 +219,7 @@ static void report_progress(struct runner *r, const struct task *known)
 		ledger_barrier_awaited(&r->m->kv, task_sync(r->spec.id));
 
 	if (body.applied == known->applied &&
+	    known->upto >= apply_awaited(r->apply) &&
 	    !(known->upto < barrier && barrier <= body.upto) &&
 	    !(is_compared(tasks_of(r)) && body.upto > known->upto))
 		return;
