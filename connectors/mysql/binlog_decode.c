@@ -159,8 +159,14 @@ static int read_gtid_event(struct cursor *c, struct binlog_event *out)
 	if (out->gtid.flags & BINLOG_GTID_GROUP_COMMIT)
 		cursor_little(c, 8);
 	if (!(out->gtid.flags &
-	      (BINLOG_GTID_XA_PREPARED | BINLOG_GTID_XA_COMPLETED)))
-		return 0; /* newer servers say more behind it */
+	      (BINLOG_GTID_XA_PREPARED | BINLOG_GTID_XA_COMPLETED))) {
+		enum { START_ALTER = 2, ROLLBACK_ALTER = 8 };
+
+		out->gtid.is_tentative =
+			c->at < c->end &&
+			(*c->at & (START_ALTER | ROLLBACK_ALTER));
+		return 0;
+	}
 	const uint8_t *head = cursor_take(c, 6);
 	if (!head)
 		return ERR_CORRUPT;

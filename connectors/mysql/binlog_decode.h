@@ -82,6 +82,9 @@ struct binlog_event {
 			uint32_t domain;
 			uint64_t seq;
 			uint8_t flags;
+			/* With binlog_alter_two_phase: its ALTER only starts,
+			 * or is rolled back. */
+			bool is_tentative;
 			struct bytes xid; /* format, lengths, gtrid, bqual */
 		} gtid;
 		struct {

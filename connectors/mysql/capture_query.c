@@ -229,7 +229,8 @@ int my_capture_query(struct capture_handle *h, const struct load_room *room,
 			       "transaction" MY_ADVICE_BINLOG,
 			       h->now.file);
 	/* What was read already: only where it ends. */
-	if (h->txn.is_known && s.kind >= STATEMENT_TRUNCATE)
+	if ((h->txn.is_known || h->txn.is_tentative) &&
+	    s.kind >= STATEMENT_TRUNCATE)
 		s.kind = STATEMENT_OTHER;
 	if (!is_read && s.kind >= STATEMENT_TRUNCATE)
 		my_capture_miss(h);

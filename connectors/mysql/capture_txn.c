@@ -172,6 +172,8 @@ static int begin_txn(struct capture_handle *h, const struct binlog_gtid *gtid,
 		.is_alone = flags &
 			    (BINLOG_GTID_STANDALONE | BINLOG_GTID_XA_COMPLETED),
 		.is_given = at->cut_pos != 0,
+		.is_tentative =
+			event->kind == BINLOG_GTID && event->gtid.is_tentative,
 		.gtid = *gtid,
 		.place = order_of(&h->now),
 		.pos = h->now.pos,
