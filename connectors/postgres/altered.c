@@ -114,7 +114,8 @@ static void columns_sql(const struct altered_spec *p, struct sql *sql)
 		"coalesce(k.applied_index, a.xmin::text::bigint), c.files, "
 		"c.storage, c.key_by, a.xmin, a.attisdropped, m.has, m.value, "
 		"c.uniques, case when a.atttypid >= 16384 then " LABELS_SUM
-		" end from (select t.oid, l.*, i.* from pg_class t, lateral "
+		" end, pg_snapshot_xmin(pg_current_snapshot()) from (select "
+		"t.oid, l.*, i.* from pg_class t, lateral "
 		"(select array_agg(oid) as leaves, "
 		"string_agg(relfilenode::text, ' ' order by oid) as files, "
 		"sum(coalesce(nullif(reltoastrelid, 0), relfilenode)::bigint) "
@@ -158,6 +159,9 @@ static int find_catalog_row(const PGresult *r, uint32_t oid)
 	return from;
 }
 
+/* The last column, which is not part of the signature. */
+enum { HORIZON_AT = 13 };
+
 static void take_altered_table(const PGresult *r, uint32_t oid,
 			       struct arena *arena, struct altered_table *t)
 {
@@ -181,7 +185,7 @@ static void take_altered_table(const PGresult *r, uint32_t oid,
 					: arena_strdup(arena,
 						       PQgetvalue(r, i, 10))};
 	for (int i = first; i < end; i++)
-		for (int j = 0; j < PQnfields(r); j++)
+		for (int j = 0; j < HORIZON_AT; j++)
 			t->signature = digest64_seed(
 				PQgetvalue(r, i, j),
 				(size_t)PQgetlength(r, i, j) + 1, t->signature);
@@ -189,6 +193,7 @@ static void take_altered_table(const PGresult *r, uint32_t oid,
 		const char *files = PQgetvalue(r, first, 4);
 		t->files = digest64(files, strlen(files));
 		t->storage = number_at(r, first, 5);
+		t->horizon = (uint32_t)number_at(r, first, HORIZON_AT);
 		t->key_by = (uint32_t)number_at(r, first, 6);
 	}
 }

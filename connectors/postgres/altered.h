@@ -36,6 +36,7 @@ struct altered_table {
 	uint32_t key_by; /* the transaction that made its primary key, or 0 */
 	uint64_t
 		signature; /* of all this, its unique indexes and enum labels */
+	uint32_t horizon;  /* older transactions had ended when this was read */
 	bool is_partitioned;
 	struct altered_leaf
 		*leaves; /* those that hold rows, the newest first */

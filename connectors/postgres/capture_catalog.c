@@ -1,6 +1,7 @@
 /* The catalog's part in tracking the tables' columns (stream/tracker.h). It is
  * the only witness of an ALTER that no change follows, and of one that rewrites
  * values. */
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/digest.h"
@@ -58,7 +59,8 @@ static void observe_table(struct capture_handle *h, size_t i,
 	l.relation = (struct layout_relation){
 		.id = pg_capture_relation_id(h, schema->oid),
 		.files = (uint32_t)altered->files,
-		.storage = (uint32_t)altered->storage};
+		.storage = (uint32_t)altered->storage,
+		.horizon = altered->horizon};
 	l.is_changed = true; /* so that the initial values are kept */
 	for (; l.n < schema->n; l.n++) {
 		const struct schema_column *c = &schema->columns[l.n];
@@ -192,7 +194,8 @@ void pg_capture_advance(struct capture_handle *h, size_t i, struct layout *next)
 }
 
 /* The catalog does not show whether ALTER TYPE had a USING clause. */
-static bool is_rewritten(const struct layout *was, const struct layout *next)
+static bool may_be_rewritten(const struct layout *was,
+			     const struct layout *next)
 {
 	if (was->relation.files == next->relation.files ||
 	    was->relation.storage == next->relation.storage)
@@ -205,6 +208,24 @@ static bool is_rewritten(const struct layout *was, const struct layout *next)
 			return true;
 	}
 	return false;
+}
+
+/* An ALTER gives every row its own transaction ID, while VACUUM FULL and
+ * CLUSTER keep the old ones. In doubt, there is no such row. */
+static bool has_older_row(struct capture_handle *h, size_t i, uint64_t xid)
+{
+	const struct schema_table *t = &h->schemas[i];
+	uint64_t n = 0;
+
+	if (!t->can_select || pg_capture_side(h, NULL))
+		return false;
+	return !pg_session_numberf(
+		       &h->side, &n, NULL,
+		       "select count(*) from (select xmin from {%s.%s} limit "
+		       "1000) r where age('%" PRIu64
+		       "'::xid) between 0 and age(r.xmin) - 1::bigint",
+		       t->schema, t->name, xid) &&
+	       n > 0;
 }
 
 static void apply_catalog(struct capture_handle *h, size_t i)
@@ -223,7 +244,9 @@ static void apply_catalog(struct capture_handle *h, size_t i)
 	}
 	next.relation = catalog->relation;
 	next.last_id = catalog->last_id;
-	if (is_rewritten(was, &next))
+	if (may_be_rewritten(was, &next) &&
+	    (was->relation.id != next.relation.id ||
+	     !has_older_row(h, i, was->relation.horizon)))
 		resynchronize(h, i);
 	pg_capture_advance(h, i, &next);
 }

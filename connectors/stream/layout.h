@@ -34,7 +34,7 @@ struct layout_column {
 /* What only PostgreSQL records. */
 struct layout_relation {
 	uint64_t id; /* of the table that the column IDs belong to; 0: none */
-	uint64_t files, storage; /* as in struct altered_table */
+	uint64_t files, storage, horizon; /* as in struct altered_table */
 	/* The layout begins with this row of the transaction that commits at
 	 * this LSN. */
 	uint64_t first_lsn, first_row;

@@ -192,6 +192,7 @@ void layout_write(const struct layout *l, struct value_buf *buf)
 	value_buf_varint(buf, l->relation.id);
 	value_buf_varint(buf, l->relation.files);
 	value_buf_varint(buf, l->relation.storage);
+	value_buf_varint(buf, l->relation.horizon);
 	value_buf_varint(buf, l->relation.first_lsn);
 	value_buf_varint(buf, l->relation.first_row);
 	value_buf_varint(buf, l->n_dropped);
@@ -219,6 +220,7 @@ bool layout_read(struct layout *l, struct bytes b, struct arena *arena)
 	in.relation.id = value_read_varint(&r);
 	in.relation.files = value_read_varint(&r);
 	in.relation.storage = value_read_varint(&r);
+	in.relation.horizon = value_read_varint(&r);
 	in.relation.first_lsn = value_read_varint(&r);
 	in.relation.first_row = value_read_varint(&r);
 	in.n_dropped = read_up_to(&r, COLUMNS_MAX);

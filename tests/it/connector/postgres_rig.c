@@ -214,6 +214,8 @@ const struct rig_kind rig_kind = {
 	.lose = lose,
 	.crash = crash,
 	.revive = revive,
+	.commit_unseen = postgres_rig_commit_unseen,
+	.let_go = postgres_rig_let_go,
 };
 
 PGconn *postgres_rig_commit_unseen(struct rig *r, const char *sql)

@@ -137,6 +137,9 @@ struct rig_kind {
 	/* A capture hears of commits long before readers see them, or no more.
 	 * NULL: that cannot be had. */
 	void (*delay_commits)(struct rig *r, bool is_delayed);
+	/* PostgreSQL only: see postgres_rig.h. */
+	struct pg_conn *(*commit_unseen)(struct rig *r, const char *sql);
+	void (*let_go)(struct rig *r, struct pg_conn *c);
 	/* Does a capture wait for rows that somebody writes? NULL: no. */
 	bool (*waits_for_writers)(void);
 };

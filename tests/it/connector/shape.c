@@ -402,6 +402,35 @@ static void test_shape_admits_what_it_cannot_know(void **state)
 	       "+u\n");
 }
 
+/* It clears attmissingval, which redefines the column. An enum has no TOAST. */
+static void test_shape_survives_vacuum_full_without_toast(void **state)
+{
+	needs_kind(NATIVE_POSTGRES);
+	begin_with("create type e as enum ('x'); create table t(id bigint "
+		   "primary key, a e, z int)");
+	RUN("alter table t add b int default 7");
+	expect("shape id a z +b=7\n");
+	rig_stop(rig);
+	RUN("vacuum full t", "alter table t rename z to y");
+	expect("shape id a y<z b\n");
+	expect_end();
+}
+
+static void test_shape_waits_until_its_commit_is_visible(void **state)
+{
+	needs_kind(NATIVE_POSTGRES);
+	begin();
+	step();
+	struct pg_conn *writer = rig_kind.commit_unseen(
+		rig, "begin; update t set z = 2; alter table t rename a to b; "
+		     "update t set z = 3; commit");
+
+	expect("part put 1 1,\"x\",2\n");
+	step();
+	rig_kind.let_go(rig, writer);
+	expect("shape id b<a z\nlocal put 1 1,\"x\",3\n");
+}
+
 static void test_shape_has_a_new_label(void **state)
 {
 	needs_kind(NATIVE_POSTGRES);
@@ -446,6 +475,18 @@ static void test_shape_without_a_statement_goes_by_names(void **state)
 	expect("shape id a ?y\nlocal put 1 1,\"x\",null,2\n");
 }
 
+static void test_shape_of_a_two_phase_alter_counts_once(void **state)
+{
+	needs_kind(NATIVE_MARIADB);
+	begin();
+	if (!strstr(rig_text(rig, "select version()"), "MariaDB"))
+		not_applicable("only MariaDB logs an ALTER twice");
+	RUN("set binlog_alter_two_phase = on; alter table t change a z text, "
+	    "change z a int, algorithm = copy");
+	expect("shape id z<a a<z\n");
+	expect_end();
+}
+
 const struct CMUnitTest suite_shape[] = {
 	cmocka_unit_test(test_shape_of_an_idle_table_is_reported),
 	cmocka_unit_test(test_shape_follows_each_migration_of_an_outage),
@@ -462,8 +503,11 @@ const struct CMUnitTest suite_shape[] = {
 	cmocka_unit_test(test_shape_has_a_new_key_under_full_identity),
 	cmocka_unit_test(test_shape_of_a_partitioned_table),
 	cmocka_unit_test(test_shape_admits_what_it_cannot_know),
+	cmocka_unit_test(test_shape_survives_vacuum_full_without_toast),
+	cmocka_unit_test(test_shape_waits_until_its_commit_is_visible),
 	cmocka_unit_test(test_shape_has_a_new_label),
 	cmocka_unit_test(test_shape_is_read_from_the_statement),
 	cmocka_unit_test(test_shape_without_a_statement_goes_by_names),
+	cmocka_unit_test(test_shape_of_a_two_phase_alter_counts_once),
 	{0},
 };
