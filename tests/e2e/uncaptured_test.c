@@ -296,19 +296,16 @@ static void test_writes_while_a_schema_change_pauses_the_table(void **state)
 
 #define ONE_WAY "    from: a\n    to: b\n    tables: [part]\n"
 
-static void test_statements_without_a_load_come_on_request(void **state)
+static void test_statements_without_a_load_are_found(void **state)
 {
 	struct rig r;
 
 	rig_open(&r, SIDE_MARIADB, SIDE_SQLITE);
 	create_parts(&r);
 	rig_sync(&r, ONE_WAY "    initial: { load: none }\n");
-	rig_run_as_admin(&r, 0, STATEMENTS WRITES_OF_A);
-	acts_wait_view(
-		&r.stage,
-		&(struct acts_view){"pair", "", "remove `load: none`", ""});
-	rig_define(&r, ONE_WAY);
-	acts_pause(&r.stage, "pair", "part", false);
+	rig_run_as_admin(&r, 0,
+			 STATEMENTS "UPDATE part SET price = 120 WHERE id = 1; "
+				    "INSERT INTO part VALUES (30, 120, 0, 0)");
 	rig_wait_equal(&r, ALL_ROWS);
 	rig_finish(&r);
 }
@@ -331,8 +328,7 @@ int main(void)
 		cmocka_unit_test(test_a_lost_slot_meets_a_large_transaction),
 		cmocka_unit_test(
 			test_writes_while_a_schema_change_pauses_the_table),
-		cmocka_unit_test(
-			test_statements_without_a_load_come_on_request),
+		cmocka_unit_test(test_statements_without_a_load_are_found),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

@@ -48,16 +48,15 @@ static void test_a_table_that_gets_other_rows_heals(void **state)
 	rig_close(&rig);
 }
 
-/* A dump that is read back is older than what the others have: they win, once
- * a person says that it is complete. */
-static void test_a_table_that_was_made_anew_waits_for_a_person(void **state)
+/* A dump that is read back is older than what the others have: they win. */
+static void test_a_table_that_was_made_anew_is_refilled(void **state)
 {
 	alter_open(&rig, "anew");
 	rig.tables[0].is_two_way = true;
 	rig_run(&rig, "drop table t; create table t(id int primary key, "
 		      "a int, b int, n decimal(10,2), v varchar(20), e "
 		      "enum('x','y')); insert into t (id) values (1)");
-	rig_await_error(&rig, ERR_SCHEMA, "table t was dropped and re-created");
+	rig_await_error(&rig, ERR_GAP, "another table has taken its name");
 	alter_start(&rig);
 	assert_true(alter_is_healing(&rig, true));
 	rig_close(&rig);
@@ -67,8 +66,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_table_that_gets_other_rows_heals),
-		cmocka_unit_test(
-			test_a_table_that_was_made_anew_waits_for_a_person),
+		cmocka_unit_test(test_a_table_that_was_made_anew_is_refilled),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

@@ -106,7 +106,8 @@ static void test_capture_names_tables_that_it_cannot_follow(void **state)
 	expect_schema("set binlog_row_image = minimal; update t set a = 3",
 		      "table t: a session with binlog_row_image");
 	begin_odd("renamed");
-	expect_schema("rename table other to o, t to u", "table t was renamed");
+	expect_schema("rename table other to o, t to u",
+		      "table t no longer exists");
 	begin_odd("cascades");
 	expect_schema(
 		"insert into other values (2); alter table t add foreign key "

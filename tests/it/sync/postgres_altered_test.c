@@ -94,19 +94,18 @@ static void test_the_next_start_knows_of_partitions(void **state)
 	rig_close(&rig);
 }
 
-/* Its sides may differ on purpose. */
-static void test_a_table_without_a_load_is_left_alone(void **state)
+static void test_a_table_without_a_load_is_compared(void **state)
 {
 	alter_open(&rig, "unloaded");
+	rig.level = LEVEL_NOW;
 	rig_stop(&rig);
 	value_buf_free(&rig.position);
 	rig.position = (struct value_buf){0};
 	rig.tables[0].wants_load = false;
 	alter_load(&rig);
 	rig_run(&rig, "alter table t alter a type int using -a");
-	assert_int_equal(alter_poll_past_row(&rig), 0);
 	alter_start(&rig);
-	assert_int_equal(rig_healing(&rig), 0);
+	assert_int_equal(rig_healing(&rig), 1);
 	rig_close(&rig);
 }
 
@@ -121,7 +120,7 @@ int main(void)
 		cmocka_unit_test(test_the_next_start_knows_of_partitions),
 		cmocka_unit_test(
 			test_other_values_do_not_hide_behind_our_widening),
-		cmocka_unit_test(test_a_table_without_a_load_is_left_alone),
+		cmocka_unit_test(test_a_table_without_a_load_is_compared),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, rig_tear_down);

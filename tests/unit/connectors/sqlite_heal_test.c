@@ -166,7 +166,7 @@ static void test_heal_dies_between_leaving_and_starting(void **state)
 	fixture_end(&f, h);
 }
 
-static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
+static void test_heal_table_without_a_load_heals_too(void **state)
 {
 	struct fixture f;
 	struct capture_handle *h = heal_begin(&f);
@@ -181,9 +181,8 @@ static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
 	assert_int_equal(
 		connector_sqlite.capture.leave_gap(
 			h, value_buf_view(&f.position), &to, &is_restore, &e),
-		ERR_SCHEMA);
-	assert_contains(e.text, "\"p\"");
-	assert_int_equal(to.len, 0);
+		0);
+	assert_true(connector_sqlite.capture.owes(value_buf_view(&to), 1, 0));
 	value_buf_free(&to);
 	fixture_end(&f, h);
 }
@@ -225,8 +224,7 @@ int main(void)
 			test_heal_a_paused_table_heals_when_it_comes_back),
 		cmocka_unit_test(test_heal_a_table_paused_before_its_load),
 		cmocka_unit_test(test_heal_dies_between_leaving_and_starting),
-		cmocka_unit_test(
-			test_heal_table_that_differs_on_purpose_is_refused),
+		cmocka_unit_test(test_heal_table_without_a_load_heals_too),
 		cmocka_unit_test(test_heal_interrupted_load_begins_anew),
 	};
 
