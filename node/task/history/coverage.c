@@ -197,6 +197,7 @@ static void begin_table(struct history *h)
 		const uint32_t id = connection_first(left);
 		struct source *s = &h->coverage.sources[id];
 
+		s->released_at = 0;
 		s->is_paused = s->is_healing = false;
 		s->is_loading = true;
 		s->is_whole = f->is_new && !is_compared &&
@@ -266,10 +267,12 @@ void coverage_pause(struct history *h, const Synod__Command__Pause *p)
 	/* A sync that is paused as a whole is still captured. */
 	if (p->table_id != t->table->id || p->sync_id != t->sync->id)
 		return;
-	const bool began_earlier =
-		!p->is_paused && !c->has_seen_pause && h->summary.is_cut_off;
+	const bool began_earlier = !p->is_paused && !p->is_captured &&
+				   !c->has_seen_pause && h->summary.is_cut_off;
 
-	c->is_paused = p->is_paused;
+	/* With holds, the ledger decides as if there were no pause. */
+	c->has_holds |= p->is_captured;
+	c->is_paused = p->is_paused && (c->is_paused || !c->has_holds);
 	c->has_seen_pause = true;
 	for (connection_set left = t->sources; left; left &= left - 1) {
 		const uint32_t id = connection_first(left);
@@ -277,14 +280,30 @@ void coverage_pause(struct history *h, const Synod__Command__Pause *p)
 
 		if (began_earlier)
 			open_from_start(h, id);
+		if (p->is_paused && !c->is_paused)
+			s->released_at = UINT64_MAX;
 		if (!p->is_paused) {
 			s->is_paused = false;
 			settle_source(h, id);
-		} else if (!t->is_two_way || p->connection_id == id) {
+		} else if (p->connection_id == id
+				   ? !p->is_captured
+				   : !t->is_two_way && !c->has_holds) {
 			s->is_paused = true;
 			open_gap(h, id, HISTORY_GAP_PAUSE);
 		}
 	}
+}
+
+void coverage_hold(struct history *h, const Synod__Command__Hold *hold)
+{
+	struct source *s = &h->coverage.sources[task_connection(hold->task_id)];
+
+	for (size_t i = 0; i < hold->n_table_ids; i++)
+		if (hold->table_ids[i] == history_form(h)->table->table->id)
+			s->released_at =
+				hold->step == SYNOD__COMMAND__HOLD__STEP__RELEASE_ALL
+					? h->index
+					: UINT64_MAX;
 }
 
 /* -- batches --------------------------------------------------------------- */
@@ -308,6 +327,7 @@ void coverage_before_batch(struct history *h)
 	const uint32_t id = task_connection(h->batch->task_id);
 	struct source *s = source_of_batch(h);
 
+	h->coverage.has_holds |= h->batch->revision != 0;
 	positions_advance(&h->positions, h->batch);
 	if (!is_batch_of_table(h))
 		return;
@@ -331,7 +351,8 @@ static void take_echo(struct history *h, const struct change_txn *txn)
 	struct source *s = source_of_batch(h);
 
 	if (task_sync(txn->task_id) == history_form(h)->table->sync->id &&
-	    txn->applied_index > s->seen)
+	    txn->applied_index > s->seen &&
+	    txn->applied_index >= s->released_at)
 		s->seen = txn->applied_index;
 	if (!s->cut && c->late_index && txn->applied_index >= c->late_index)
 		s->cut = s->cut_end = c->seq + 1;

@@ -98,6 +98,9 @@ struct source {
 	uint64_t cut, cut_end;
 	uint64_t txn_seq; /* where the one at hand began */
 	bool is_in_segments;
+	/* Its echoes of earlier entries do not cover the table, which was held.
+	 */
+	uint64_t released_at;
 	uint64_t seen;
 	int64_t commit_us;
 	size_t gap; /* its open gap, from 1; 0: none */
@@ -119,6 +122,7 @@ struct coverage {
 	size_t early_form;
 	uint64_t late_index;    /* the first entry proposed after the point */
 	uint32_t unfinished_id; /* ends within a transaction before the point */
+	bool has_holds;         /* the log is at LEVEL_COMPLETE_LOG */
 	bool is_paused, has_seen_pause, is_complete;
 };
 
@@ -151,6 +155,7 @@ static inline const struct form *history_form(const struct history *h)
 void coverage_entry(struct history *h);
 void coverage_form(struct history *h); /* h->form has come into force */
 void coverage_pause(struct history *h, const Synod__Command__Pause *p);
+void coverage_hold(struct history *h, const Synod__Command__Hold *hold);
 void coverage_before_batch(struct history *h);
 void coverage_txn(struct history *h, const struct change_txn *txn);
 void coverage_after_batch(struct history *h);

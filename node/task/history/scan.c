@@ -163,6 +163,9 @@ static int take_command(struct history *h, const struct history_entry *entry,
 	if (v->kind == COMMAND_OTHER &&
 	    v->tree->body_case == SYNOD__COMMAND__COMMAND__BODY_PAUSE)
 		coverage_pause(h, v->tree->pause);
+	if (v->kind == COMMAND_OTHER &&
+	    v->tree->body_case == SYNOD__COMMAND__COMMAND__BODY_HOLD)
+		coverage_hold(h, v->tree->hold);
 	if (h->batch)
 		coverage_before_batch(h);
 	const int rc = history_walk(&walk, &timed, v, e);

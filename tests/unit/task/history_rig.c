@@ -128,14 +128,20 @@ void rig_pause(struct rig *r, int64_t now_s, bool is_paused)
 	c.sync_id = SYNC;
 	c.table_id = r->table->id;
 	c.is_paused = is_paused;
+	c.is_captured = r->m->control.level >= LEVEL_COMPLETE_LOG;
 	c.time_us = now_s * US;
 	give_accepted(r, &c.base);
 }
 
 struct rig *rig_new(bool is_two_way)
 {
+	return rig_new_at(LEVEL_NOW, is_two_way);
+}
+
+struct rig *rig_new_at(uint32_t level, bool is_two_way)
+{
 	struct rig *r = calloc(1, sizeof *r);
-	Synod__Command__Level level = SYNOD__COMMAND__LEVEL__INIT;
+	Synod__Command__Level raise = SYNOD__COMMAND__LEVEL__INIT;
 	Synod__Command__Member member;
 
 	synod__command__member__init(&member);
@@ -146,8 +152,8 @@ struct rig *rig_new(bool is_two_way)
 	member.node_id = member.incarnation = 1;
 	member.name = command_text("n1");
 	give_accepted(r, &member.base);
-	level.level = LEVEL_NOW;
-	give_accepted(r, &level.base);
+	raise.level = level;
+	give_accepted(r, &raise.base);
 	declare_init(&r->d);
 	declare_connection(&r->d, A, "a");
 	declare_connection(&r->d, B, "b");
@@ -343,7 +349,8 @@ static void give_batch(struct script *s)
 	b.changes = codec_lend(value_buf_view(&s->w.buf));
 	b.cargo = codec_lend(value_buf_view(&names));
 	b.time_us = r->now_s * US;
-	b.revision = catalog_revision(r->m->control.catalog);
+	if (r->m->control.level >= LEVEL_COMPLETE_LOG)
+		b.revision = catalog_revision(r->m->control.catalog);
 	b.is_behind_gap = s->is_gap;
 	if (s->is_stale)
 		rig_give(r, &b.base);

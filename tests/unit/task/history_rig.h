@@ -27,6 +27,7 @@ struct rig {
 
 /* Declares the table at time 1, with A as the source or both ways. */
 struct rig *rig_new(bool is_two_way);
+struct rig *rig_new_at(uint32_t level, bool is_two_way);
 void rig_free(struct rig *r);
 uint64_t rig_last(const struct rig *r);
 void rig_give(struct rig *r, const ProtobufCMessage *body);

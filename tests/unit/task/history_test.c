@@ -8,6 +8,7 @@
 #include "cluster/core/outcome_archive.h"
 #include "history_rig.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 #include "tests/unit/unit.h"
 
 /* The numbers in "?N". */
@@ -29,15 +30,20 @@ static void echo_last(struct rig *r, uint32_t source, int64_t now_s)
 }
 
 /* Loaded at time 5, with the rows 1=ab and 2=cd. */
-static struct rig *loaded(bool is_two_way)
+static struct rig *loaded_at(uint32_t level, bool is_two_way)
 {
-	struct rig *r = rig_new(is_two_way);
+	struct rig *r = rig_new_at(level, is_two_way);
 
 	rig_batch(r, A, 4, "loading load@4 read:1:ab");
 	rig_batch(r, A, 5, "load@5 read:2:cd");
 	if (is_two_way)
 		echo_last(r, B, 5);
 	return r;
+}
+
+static struct rig *loaded(bool is_two_way)
+{
+	return loaded_at(LEVEL_NOW, is_two_way);
 }
 
 /* Moves the floor past everything, as a busy cluster does. */
@@ -259,7 +265,7 @@ static void test_a_gap_without_resynchronization_voids_older_rows(void **state)
 
 static void test_a_pause_hides_its_period(void **state)
 {
-	struct rig *r = loaded(false);
+	struct rig *r = loaded_at(LEVEL_COMPLETE_LOG - 1, false);
 
 	rig_batch(r, A, 11, "@10 put:3:ef");
 	rig_pause(r, 20, true);
@@ -269,6 +275,31 @@ static void test_a_pause_hides_its_period(void **state)
 	assert_as_of(r, 9, "1=ab 3=-");
 	assert_contains(rig_as_of(r, 25), "it was paused");
 	assert_as_of(r, 40, "");
+	rig_free(r);
+}
+
+static void test_a_held_table_has_no_gap(void **state)
+{
+	struct rig *r = loaded(false);
+
+	rig_pause(r, 20, true);
+	rig_batch(r, A, 27, "@22 put:1:xb @26 put:1:yb");
+	assert_as_of(r, 25, "1=xb");
+	rig_pause(r, 30, false);
+	assert_as_of(r, 25, "1=xb");
+	rig_free(r);
+}
+
+static void test_an_echo_does_not_cover_a_held_table(void **state)
+{
+	struct rig *r = loaded(true);
+
+	rig_pause(r, 6, true);
+	rig_batch(r, A, 9, "@8 upd:2:qd:cd");
+	echo_last(r, B, 9);
+	rig_batch(r, A, 21, "@20 upd:2:xd:qd");
+	rig_batch(r, B, 25, "@10 upd:2:yd:cd");
+	assert_as_of(r, 15, "2=?5");
 	rig_free(r);
 }
 
@@ -432,7 +463,7 @@ static void test_a_slower_capture_is_placed_by_its_times(void **state)
 
 static void test_a_pause_withholds_versions_that_count(void **state)
 {
-	struct rig *r = loaded(true);
+	struct rig *r = loaded_at(LEVEL_COMPLETE_LOG - 1, true);
 
 	rig_pause(r, 8, true);
 	rig_batch(r, A, 11, "@10 upd:1:xb:ab upd:2:xd:cd");
@@ -566,6 +597,8 @@ int main(void)
 		cmocka_unit_test(
 			test_a_gap_without_resynchronization_voids_older_rows),
 		cmocka_unit_test(test_a_pause_hides_its_period),
+		cmocka_unit_test(test_a_held_table_has_no_gap),
+		cmocka_unit_test(test_an_echo_does_not_cover_a_held_table),
 		cmocka_unit_test(test_a_read_that_differs_has_no_time),
 		cmocka_unit_test(test_fields_come_and_go),
 		cmocka_unit_test(test_a_table_is_followed_to_its_new_id),
