@@ -112,11 +112,14 @@ class Testbed:
         self.cluster.ctl("sync", "resume", SYNC, *flags)
 
     def expect_hold(self, name: str) -> None:
-        """The children of a held table wait with it."""
-        self.exemptions.held_tables.add(name)
+        """Changes that depend on a held table's backlog wait with it."""
+        held = self.exemptions.held_tables
+        held.add(name)
         for table in self.record.schema.values():
-            if table.foreign_key and table.foreign_key.parent == name:
-                self.expect_hold(table.name)
+            if table.foreign_key:
+                pair = {table.name, table.foreign_key.parent}
+                if name in pair and pair - held:
+                    self.expect_hold((pair - held).pop())
 
     def sql(self, side: Side, statements: str) -> Rows:
         """Repeats statements until they succeed, also across a crash."""
