@@ -218,6 +218,15 @@ groups:
             a table is paused until you approve or reject a schema change in
             {{ $labels.connection }}
           runbook: synodctl schema pending
+      - alert: SynodTableHeld
+        expr: max by (connection) (synod_tables_held) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.connection }} cannot write a table, whose changes
+            accumulate in the change log
+          runbook: synodctl status
       - alert: SynodHealBlocked
         expr: synod_capture_heal_blocked == 1
         for: 5m

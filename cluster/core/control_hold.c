@@ -273,9 +273,14 @@ void control_prune_holds(struct control_turn *t, uint32_t task_id)
 }
 
 /* -- pauses and revisions -------------------------------------------------- */
-static void hold_paused(struct control_turn *t,
-			const struct catalog_table *table, int64_t time_us)
+void control_hold_paused(struct control_turn *t, uint32_t table_id,
+			 int64_t time_us)
 {
+	const struct catalog_table *table =
+		catalog_current(t->c->catalog, table_id);
+
+	if (!table || sync_is_shadow(table->sync))
+		return;
 	for (connection_set rest = table->targets; rest; rest &= rest - 1) {
 		struct hold *h = holds_add(
 			&t->c->tasks,
@@ -301,13 +306,8 @@ void control_follow_holds(struct control_turn *t, int64_t time_us)
 			end_if_unwanted(t, &tasks->holds[i]);
 		else
 			remove_hold(t, &tasks->holds[i]);
-	for (size_t i = 0; i < tasks->n_pauses; i++) {
-		const struct catalog_table *table = catalog_current(
-			t->c->catalog, tasks->pauses[i].table_id);
-
-		if (table && !sync_is_shadow(table->sync))
-			hold_paused(t, table, time_us);
-	}
+	for (size_t i = 0; i < tasks->n_pauses; i++)
+		control_hold_paused(t, tasks->pauses[i].table_id, time_us);
 }
 
 void control_upgrade_pauses(struct control_turn *t, int64_t time_us)

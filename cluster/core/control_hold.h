@@ -5,8 +5,11 @@
 #include "cluster/core/control_internal.h"
 
 void control_take_hold(struct control_turn *t, const Synod__Command__Hold *in);
-/* After a pause or a revision: holds each paused table for all of its targets,
- * and ends the holds of what will not be written any more. */
+/* Holds the table for all of its targets. */
+void control_hold_paused(struct control_turn *t, uint32_t table_id,
+			 int64_t time_us);
+/* After a revision: does that for each paused table, and ends the holds of what
+ * will not be written any more. */
 void control_follow_holds(struct control_turn *t, int64_t time_us);
 /* The log lacks the changes of the tables that are paused, because the cluster
  * has only now reached LEVEL_COMPLETE_LOG or was restored. */

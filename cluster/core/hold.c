@@ -111,6 +111,11 @@ connection_set holds_targets(const struct tasks *t, uint32_t table_id)
 	return targets;
 }
 
+bool holds_is_failing(const struct tasks *t, const struct hold *h)
+{
+	return h->code && hold_is_pending(h, tasks_find(t, h->task_id)->upto);
+}
+
 bool holds_is_paused(const struct tasks *t, const struct catalog *catalog,
 		     uint32_t table_id)
 {

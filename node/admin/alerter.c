@@ -6,6 +6,7 @@
 
 #include "base/phrase.h"
 #include "cluster/core/alert.h"
+#include "cluster/core/hold.h"
 #include "node/admin/overview.h"
 #include "proto/flow.h"
 
@@ -57,6 +58,25 @@ static bool has_caught_up(const struct look *l)
 	return !(l->info.per_second > 0);
 }
 
+/* For how long a target has been unable to write one of the tables, or 0. */
+static uint64_t measure_holds(const struct look *l)
+{
+	const struct tasks *tasks = &l->admin->run->runner.view->tasks;
+	const int64_t wall_us = clock_wall_us(&l->admin->ground->clock);
+	int64_t since_us = wall_us;
+
+	for (size_t i = 0; i < tasks->n_holds; i++) {
+		const struct hold *h = &tasks->holds[i];
+
+		if (task_sync(h->task_id) == l->sync->id &&
+		    holds_is_failing(tasks, h) &&
+		    !tasks_is_paused(tasks, l->sync->id, h->table_id) &&
+		    h->since_us < since_us)
+			since_us = h->since_us;
+	}
+	return (uint64_t)(wall_us - since_us);
+}
+
 /* A task that is starting or paused says nothing about its system, so no alert
  * recovers because of it. */
 static bool is_all_flowing(const struct look *l)
@@ -104,6 +124,10 @@ static struct alert_sample measure(struct look *l, enum alert_kind kind)
 		   !(is_flowing && has_caught_up(l))) {
 		s.value = l->flow.lag_us;
 	}
+	const uint64_t held_us = kind == ALERT_DLQ ? 0 : measure_holds(l);
+
+	if (held_us > s.value)
+		s.value = held_us;
 	return s;
 }
 

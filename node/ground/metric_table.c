@@ -336,6 +336,9 @@ const struct metric_info metric_table[] = {
 	{"synod_schema_changes_pending", METRIC_GAUGE, "connection",
 	 "Number of tables with a schema change on this connection that needs "
 	 "a manual decision."},
+	{"synod_tables_held", METRIC_GAUGE, "connection",
+	 "Number of tables that this target cannot write, and whose changes "
+	 "wait in the change log."},
 	{"synod_script_duration_seconds", METRIC_HISTOGRAM, "",
 	 "CPU time in seconds of one evaluation of an expression, sampled from "
 	 "one call in 64."},

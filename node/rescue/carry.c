@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/outcome.h"
 #include "proto/codec.h"
 
@@ -69,8 +70,11 @@ static uint64_t find_start(const struct collection *x,
 		if (task_kind(task->id) != TASK_APPLY ||
 		    !is_fed(x->catalog, task, source_id))
 			continue;
-		if (written_upto(task) < after)
-			after = written_upto(task);
+		const uint64_t written =
+			holds_position(tasks, task->id, 0, written_upto(task));
+
+		if (written < after)
+			after = written;
 	}
 	return after == UINT64_MAX ? 0 : after;
 }

@@ -356,14 +356,21 @@ class Avro(KafkaStory):
     def test_rejected_schema_pauses_its_table(self):
         db = self.reject_schema()
         self.wait_status("paused", "new field must has no default", "reader union lacking",
-                         "miss its deletes", "sync resume s0 --table")
+                         "held for events", "sync resume s0 --table")
         db.sql("INSERT INTO b VALUES (2, 'second'); INSERT INTO a VALUES (3, '', 3)")
         self.assertEqual([row["id"] for row in self.rows(2, "b")], [1, 2])
         self.registry.set_compatibility("shop.public.a-value", "NONE")
         self.cluster.ctl("sync", "resume", "s0", "--table", "public.a")
-        self.wait_equal(lambda: {r["id"]: r.get("must") for r in self.rows(1, "a")},
-                        {1: 1, 2: 2, 3: 3})
+        self.assertEqual([(r["id"], r.get("must")) for r in self.rows(4, "a")],
+                         [(1, None), (1, 1), (2, 2), (3, 3)])
         self.assertEqual(len(self.rows(2, "b")), 2)
+
+    def test_rejected_schema_ends_when_the_table_is_corrected(self):
+        db = self.reject_schema()
+        db.sql("DELETE FROM a WHERE id = 2; ALTER TABLE a ALTER must DROP NOT NULL")
+        records = self.registry.decode(self.broker.wait_records(5, "shop.public.a"))
+        self.assertEqual([r.value and r.value["op"] for r in records],
+                         ["r", "u", "c", "d", None])
 
     def test_rejected_schema_can_wait(self):
         db = self.reject_schema(rejected_schema="wait")

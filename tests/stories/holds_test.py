@@ -108,7 +108,7 @@ class Holds(Story):
         self.b.sql("CREATE ROLE writer LOGIN; GRANT ALL ON DATABASE b TO writer;"
                    "GRANT ALL ON SCHEMA public TO writer; GRANT ALL ON item, other TO writer")
         self.connections["b"] = self.b.connection(user="writer")
-        self.start("from: a, to: [b, c]")
+        self.start("from: a, to: [b, c], alerts: { failing_warn: 1s, fire_after: 0s }")
         for n, (damage, code, repair) in enumerate((
                 ("REVOKE INSERT ON item FROM writer", "permission", "GRANT ALL ON item TO writer"),
                 ("ALTER TABLE item RENAME TO away", "schema", "ALTER TABLE away RENAME TO item"))):
@@ -118,6 +118,7 @@ class Holds(Story):
             self.wait_equal(lambda: c.sql(ITEMS), self.a.sql(ITEMS))
             wait_until(lambda: f"held for b: {code}" in self.cluster.run("status").stdout)
             self.assertEqual(self.tables()["item"]["held_for"], ["b"])
+            wait_until(lambda: "has been failing" in self.cluster.run("status").stdout, "the alert")
             self.b.sql(repair)
             self.finish(ITEMS)
 
@@ -181,14 +182,14 @@ class Holds(Story):
         self.b.sql("ALTER TABLE item DROP CONSTRAINT one")
         self.a.sql("UPDATE item SET body = 'before'; INSERT INTO item VALUES (2, 2)")
         self.pass_marker(self.b)
-        self.cluster.ctl("dlq", "replay", "s", "--all", "--yes")
+        self.cluster.ctl("dlq", "replay", "--all", "--yes")
         self.a.sql("UPDATE item SET body = 'after' WHERE id = 1")
         self.pass_marker(self.b)
         self.resume("item")
         self.wait_equal(lambda: (self.b.sql(ITEMS), len(self.cluster.dead_letters())),
                         ([("1", "1", "5")], 1))
         self.b.sql("ALTER TABLE item DROP CONSTRAINT two")
-        self.cluster.ctl("dlq", "replay", "s", "--all", "--yes")
+        self.cluster.ctl("dlq", "replay", "--all", "--yes")
         self.finish(ITEMS)
 
     def test_a_release_survives_failovers(self):
@@ -232,14 +233,19 @@ class Holds(Story):
         self.finish("SELECT count(*), sum(id) FROM item")
 
     def test_a_full_log_is_released(self):
-        self.start("from: a, to: b", node_lines="limits: { log: 64MiB }")
+        for side in self.a, self.b:
+            side.sql("CREATE TABLE wide (id integer PRIMARY KEY, body text)")
+        self.start("from: a, to: b", "item, other, wide", node_lines="limits: { log: 64MiB }")
         self.pause("item")
-        for n in range(80):
+        for n in range(42):
             self.a.sql(f"INSERT INTO item SELECT {n} * 100 + i, 0, repeat('x', 10000)"
                        " FROM generate_series(1, 100) i")
+        # The log fills up within this transaction, which the release must not wait for.
+        self.a.sql("INSERT INTO wide SELECT i, repeat('x', 10000) FROM generate_series(1, 2000) i")
         wait_until(lambda: "store_full" in self.cluster.run("events").stdout, "a full log")
         self.resume("item")
         self.finish(ITEMS)
+        self.finish("SELECT count(*) FROM wide")
 
 
 if __name__ == "__main__":

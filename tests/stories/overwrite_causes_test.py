@@ -350,6 +350,11 @@ class FullJournal(JournalStory):
         self.wait_same(self.a, self.b)
         self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
         self.enlarge("item")
+        self.cluster.kill("n1")
+        wait_until(lambda: self.a.sql(
+            "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"))
+        self.cluster.start("n1")
+        self.cluster.wait_ready()
         self.cluster.ctl("sync", "resume", "s", "--table", "item")
         self.assert_waits("item")
 

@@ -328,7 +328,7 @@ class UnwrittenChanges(PlanStory):
         self.cluster.ctl("sync", "resume", "s")
         self.reverse(a, b, name="back")
 
-    def test_a_paused_table_is_resynchronized_before_a_reversal(self):
+    def test_a_paused_table_catches_up_before_a_reversal(self):
         a, b = self.replicate(FORWARD, Sqlite, Sqlite)
         self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
         a.sql("UPDATE item SET name = 'new'")

@@ -45,6 +45,10 @@ static void read_holds(const struct tasks *tasks, void *arg)
 	struct hold *list;
 	const size_t n = holds_of_task(tasks, a->spec->id, &list);
 
+	if (n == h->known.n_holds &&
+	    holds_version(tasks, a->spec->id) ==
+		    holds_version(&h->known, a->spec->id))
+		return;
 	holds_clear(&h->known);
 	holds_copy(&h->known, list, n);
 	h->end = h->horizon = 0;
@@ -69,13 +73,23 @@ void holding_refresh(struct apply *a, uint64_t index)
 struct held_table *holding_table(struct apply *a, uint32_t table_id)
 {
 	struct holding *h = &a->holding;
+	size_t at = 0;
 
-	for (size_t i = 0; i < h->n; i++)
-		if (h->tables[i].id == table_id)
-			return &h->tables[i];
+	for (size_t end = h->n; at < end;) {
+		const size_t middle = at + (end - at) / 2;
+
+		if (h->tables[middle].id == table_id)
+			return &h->tables[middle];
+		if (h->tables[middle].id < table_id)
+			at = middle + 1;
+		else
+			end = middle;
+	}
 	h->tables = mem_grow(h->tables, (h->n + 1) * sizeof *h->tables);
-	h->tables[h->n] = (struct held_table){.id = table_id};
-	return &h->tables[h->n++];
+	memmove(h->tables + at + 1, h->tables + at,
+		(h->n++ - at) * sizeof *h->tables);
+	h->tables[at] = (struct held_table){.id = table_id};
+	return &h->tables[at];
 }
 
 /* -- failures -------------------------------------------------------------- */

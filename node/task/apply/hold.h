@@ -50,6 +50,8 @@ static inline const struct hold *holding_find(const struct apply *a,
 }
 
 /* -- hold_read.c: the log as the holds arrange it -------------------------- */
+/* UINT64_MAX: there is none. */
+uint64_t holding_next_release(const struct apply *a, uint64_t after);
 /* As ports.next_entry, including releases. */
 int holding_next_entry(struct apply *a, uint64_t after, struct task_entry *out,
 		       uint64_t *upto, struct err *e);

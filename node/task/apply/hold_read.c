@@ -22,9 +22,9 @@ static const struct hold_step *release_at(const struct hold *h, uint64_t index)
 	return NULL;
 }
 
-/* UINT64_MAX: there is none. */
-static uint64_t find_release_after(const struct tasks *known, uint64_t after)
+uint64_t holding_next_release(const struct apply *a, uint64_t after)
 {
+	const struct tasks *known = &a->holding.known;
 	uint64_t first = UINT64_MAX;
 
 	for (size_t i = 0; i < known->n_holds; i++) {
@@ -55,7 +55,7 @@ int holding_next_entry(struct apply *a, uint64_t after, struct task_entry *out,
 			       "the held changes that were written after log "
 			       "entry %" PRIu64 " are no longer known",
 			       after);
-	const uint64_t release = find_release_after(&a->holding.known, after);
+	const uint64_t release = holding_next_release(a, after);
 
 	if (release > reached)
 		return rc;
