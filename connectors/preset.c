@@ -1,4 +1,5 @@
 #include "connectors/preset.h"
+#include "connectors/text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -69,6 +70,40 @@ bool preset_literal(const struct connector_column *c, char *buf, size_t cap)
 		return is_number(buf, len);
 	return c->type == VALUE_BOOL &&
 	       (strcmp(buf, "true") == 0 || strcmp(buf, "false") == 0);
+}
+
+static void unquote_literal(char *text)
+{
+	char *to = text;
+
+	if (text[0] != '\'')
+		return;
+	for (const char *from = text + 1; from[1]; from++) {
+		from += *from == '\'';
+		*to++ = *from;
+	}
+	*to = '\0';
+}
+
+struct bytes preset_encode(const struct connector_column *c,
+			   struct arena *arena)
+{
+	struct value v = {.state = VALUE_NULL};
+	struct value_buf buf = {0};
+	char text[256];
+
+	if (preset_is(c)) {
+		if (!preset_literal(c, text, sizeof text))
+			return (struct bytes){0};
+		unquote_literal(text);
+		if (text_to_value(c->type, bytes_of_text(text), arena, &v,
+				  NULL))
+			return (struct bytes){0};
+	} else if (!c->is_nullable) {
+		return (struct bytes){0};
+	}
+	value_write(&buf, &v);
+	return value_buf_end(&buf, arena);
 }
 
 bool preset_is(const struct connector_column *c)

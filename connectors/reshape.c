@@ -238,8 +238,8 @@ void reshape_rename(Synod__Definition__Side *side, size_t field,
 	set_column(side, field, column);
 }
 
-static void cast_initial(Synod__Definition__Column *record,
-			 enum value_type type, struct arena *arena)
+void reshape_cast_initial(Synod__Definition__Column *record,
+			  enum value_type type, struct arena *arena)
 {
 	struct value_reader in = value_reader(codec_bytes(record->initial));
 	struct value_buf out = {0};
@@ -273,7 +273,8 @@ void reshape_bind(Synod__Definition__Table *t, Synod__Definition__Side *side,
 	record->backfill++;
 	if (reshape_mapping(side, field))
 		record->initial.len = 0;
-	cast_initial(record, (enum value_type)t->fields[field]->type, arena);
+	reshape_cast_initial(record, (enum value_type)t->fields[field]->type,
+			     arena);
 	set_column(side, field, column);
 	remove_name(side->ignored, &side->n_ignored, column);
 	remove_name(side->waiting, &side->n_waiting, column);

@@ -76,6 +76,9 @@ void reshape_record_type(Synod__Definition__Column *record,
 			 const struct connector_column *column);
 struct connector_column
 reshape_recorded_column(const Synod__Definition__Column *record);
+/* An initial value that the type does not have becomes unknown. */
+void reshape_cast_initial(Synod__Definition__Column *record,
+			  enum value_type type, struct arena *arena);
 void reshape_add_former(Synod__Definition__Column *record, const char *name,
 			struct arena *arena);
 /* The record may be NULL. */

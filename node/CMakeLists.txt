@@ -159,6 +159,7 @@ synod_room(synod_node
     run/referee.c
     run/referee_call.c
     run/regain.c
+    run/reshaper.c
     run/runner.c
     run/runner_book.c
     run/runner_cargo.c

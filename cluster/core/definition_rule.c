@@ -67,7 +67,9 @@ static const char *type_refused(Synod__Definition__Policy__Rule rule,
 static const char *time_refused(const Synod__Definition__Policy *p,
 				const Synod__Definition__Table *t)
 {
-	const Synod__Definition__Field *f = lookup_field(t, p->by);
+	const size_t by = lookup_rule_field(t, p->by);
+	const Synod__Definition__Field *f =
+		by == SIZE_MAX ? NULL : t->fields[by];
 
 	if (p->rule != SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS &&
 	    p->rule != SYNOD__DEFINITION__POLICY__RULE__FIRST_WRITE_WINS)

@@ -4,6 +4,7 @@
 #include "cluster/core/command.h"
 #include "node/admin/overview.h"
 #include "node/admin/overview_hold.h"
+#include "node/define/reshape.h"
 #include "node/run/evolve.h"
 #include "node/run/rate.h"
 #include "proto/lookup.h"
@@ -146,10 +147,30 @@ waiting_column(struct overview *o, const Synod__Definition__Table *t,
 	out->table = has->table;
 	out->lacking = overview_list(o, t->n_sides, sizeof(char *));
 	for (size_t i = 0; i < t->n_sides; i++)
-		if (!lookup_is_ignored(t->sides[i], name))
+		if (!lookup_is_ignored(t->sides[i], name) &&
+		    !lookup_is_synced(t->sides[i], name))
 			out->lacking[out->n_lacking++] = command_text(
 				connection_name(o, t->sides[i]->connection_id));
 	return out;
+}
+
+/* A column that is replicated between some sides, and has yet to be added to
+ * others. */
+static void add_partial(struct overview *o, const Synod__Definition__Table *t,
+			size_t field, Synod__Admin__TableInfo *out)
+{
+	const Synod__Definition__Side *has = NULL;
+	bool is_lacked = false;
+
+	for (size_t i = t->n_sides; i-- > 0;) {
+		if (t->sides[i]->columns[field][0])
+			has = t->sides[i];
+		else
+			is_lacked |= !lookup_altered(t->sides[i], field);
+	}
+	if (has && is_lacked && !is_listed(out, has->columns[field]))
+		out->waiting[out->n_waiting++] =
+			waiting_column(o, t, has, has->columns[field]);
 }
 
 static void add_waiting(struct overview *o, const Synod__Definition__Table *t,
@@ -159,7 +180,9 @@ static void add_waiting(struct overview *o, const Synod__Definition__Table *t,
 
 	for (size_t i = 0; i < t->n_sides; i++)
 		n += t->sides[i]->n_waiting;
-	out->waiting = overview_list(o, n, sizeof(void *));
+	out->waiting = overview_list(o, n + t->n_fields, sizeof(void *));
+	for (size_t i = 0; i < t->n_fields; i++)
+		add_partial(o, t, i, out);
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const Synod__Definition__Side *s = t->sides[i];
 		for (size_t j = 0; j < s->n_waiting; j++) {
@@ -170,6 +193,22 @@ static void add_waiting(struct overview *o, const Synod__Definition__Table *t,
 			out->n_waiting++;
 		}
 	}
+}
+
+static void add_uneven(struct overview *o, const Synod__Definition__Table *t,
+		       Synod__Admin__TableInfo *out)
+{
+	struct reshaping_pending p;
+
+	if (!reshaping_find_pending(t, NULL, &p))
+		return;
+	out->reason =
+		overview_text(o, "schema: %s: %s",
+			      connection_name(o, p.connection_id), p.text);
+	out->hint = overview_text(o,
+				  "synodctl schema show %u  # make the same "
+				  "change on the other sides, or approve it",
+				  t->id);
 }
 
 /* -- the whole ------------------------------------------------------------- */
@@ -238,6 +277,8 @@ Synod__Admin__TableInfo *overview_table(struct overview *o,
 	out->reason = command_text(pause ? pause : "");
 	if (pause)
 		out->hint = pause_hint(o, sync, t);
+	else
+		add_uneven(o, t, out);
 	out->state = command_text("followed");
 	out->progress = overview_list(o, t->n_sides, sizeof(out->progress[0]));
 	for (size_t i = 0; i < t->n_sides; i++) {

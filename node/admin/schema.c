@@ -5,6 +5,7 @@
 
 #include "base/advice.h"
 #include "cluster/core/command.h"
+#include "cluster/core/revision.h"
 #include "node/admin/admin.h"
 #include "node/admin/resume_preview.h"
 #include "node/run/evolve.h"
@@ -17,6 +18,7 @@ struct schema_item {
 	char connection[LIMIT_NAME_BYTES + 1];
 	char reason[TASK_TEXT_MAX];
 	int64_t time_us;
+	bool is_paused; /* for this change, and not by an operator */
 };
 
 struct schema_job {
@@ -173,7 +175,7 @@ static void hear_revision_fate(void *room, void *ctx, int code, uint64_t index)
 	}
 	evolve_work_say(w);
 	/* The pause was that of the table that it is no more. */
-	if (w->evolution.is_another)
+	if (w->evolution.is_another || !j->items[0].is_paused)
 		finish_decision(j, index);
 	else
 		resume_table(j);
@@ -236,12 +238,44 @@ static bool is_for_gone_column(const struct tasks_pause *p)
 	return p->column[0] && !p->has_column;
 }
 
+struct revision_search {
+	const char *table;
+	uint32_t number;
+	int64_t time_us;
+};
+
+static void search_revisions(const struct kv *kv, void *ctx)
+{
+	struct revision_search *s = ctx;
+	const size_t len = strlen(s->table);
+	struct revision r;
+
+	while (revision_read(kv, s->number--, &r)) {
+		s->time_us = r.time_us;
+		if (strncmp(r.message, s->table, len) == 0 &&
+		    r.message[len] == ':')
+			return;
+	}
+}
+
+/* When Synod last revised the table, as far as the history reaches. */
+static int64_t find_revision_time(const struct schema_job *j, const char *table)
+{
+	struct revision_search s = {
+		.table = table,
+		.number = catalog_revision(runner_catalog(j->admin->run))};
+
+	state_read(j->admin->ground->state, search_revisions, &s);
+	return s.time_us;
+}
+
 static void add_pending_table(struct schema_job *j, const struct tasks_pause *p)
 {
 	const struct catalog_table *t =
 		catalog_table(runner_catalog(j->admin->run), p->table_id);
 	struct schema_item item = {.sync_id = p->sync_id,
-				   .time_us = p->time_us};
+				   .time_us = p->time_us,
+				   .is_paused = p->time_us != 0};
 	struct evolve_ask ask = {
 		.table_id = p->table_id,
 		.goal = EVOLVE_APPROVE,
@@ -257,6 +291,8 @@ static void add_pending_table(struct schema_job *j, const struct tasks_pause *p)
 	    !evolve_is_pending(runner_catalog(j->admin->run), p,
 			       item.connection))
 		return;
+	if (!item.is_paused)
+		item.time_us = find_revision_time(j, t->table->name);
 	item.work = evolve_work_new(j->admin->run, &ask);
 	item.sync = mem_strdup(t->sync->name);
 	item.table = mem_strdup(t->table->name);
@@ -292,11 +328,13 @@ void admin_schema(struct admin *admin, struct door_request *request,
 	snprintf(j->author, sizeof(j->author), "%.*s", LIMIT_NAME_BYTES,
 		 body->author);
 	(void)snprintf(j->hash, sizeof(j->hash), "%s", body->plan_hash);
-	for (size_t i = 0; i < view->tasks.n_pauses; i++) {
-		const struct tasks_pause *p = &view->tasks.pauses[i];
-		if (body->id == 0 || p->table_id == body->id)
-			add_pending_table(j, p);
-	}
+	const struct catalog_table *t;
+	struct tasks_pause p;
+
+	for (size_t i = 0; (t = catalog_at(view->catalog, i)); i++)
+		if ((body->id == 0 || t->table->id == body->id) &&
+		    evolve_find_pending(view->catalog, &view->tasks, t, &p))
+			add_pending_table(j, &p);
 	if (body->action != SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__PENDING &&
 	    (body->id == 0 || j->n != 1))
 		refuse_schema_job(j, ERR_NOTFOUND,

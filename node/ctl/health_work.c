@@ -401,7 +401,7 @@ void health_tell_column(const Synod__Admin__TableInfo *t,
 	}
 	char *lacking = phrase_join(c->lacking, c->n_lacking, ", ");
 	phrase_add(out->text, sizeof out->text,
-		   " until all sides have it; %.100s lack%s it", lacking,
+		   " to all sides yet; %.100s lack%s it", lacking,
 		   c->n_lacking == 1 ? "s" : "");
 	phrase_add(out->next, sizeof out->next,
 		   "synodctl connection schema %s %s  # add the same column to "
@@ -422,6 +422,9 @@ static void note_columns(struct health *h, const Synod__Admin__SyncInfo *s)
 		if (n == 0 && t->n_waiting > 0)
 			health_tell_column(t, t->waiting[0], &first);
 		n += t->n_waiting;
+		if (!t->is_paused && strstr(t->reason, "schema: ") == t->reason)
+			health_add(h, HEALTH_OK, t->hint, "%.63s: %s", s->name,
+				   t->reason);
 	}
 	if (n > 1)
 		phrase_add(first.text, sizeof first.text,

@@ -4,6 +4,7 @@ synod_room(synod_define
     advice.c
     all.c
     alone.c
+    altered.c
     apart.c
     ask.c
     batching.c
@@ -63,6 +64,11 @@ synod_room(synod_define
     schema_conflicts.c
     secrets.c
     single.c
+    reshape.c
+    reshape_ddl.c
+    reshape_look.c
+    reshape_pair.c
+    reshape_text.c
     sites.c
     sites_compile.c
     sites_plan.c

@@ -9,6 +9,7 @@
 #include "cluster/core/definition.h"
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
+#include "node/define/altered.h"
 #include "node/define/batching.h"
 #include "node/define/breaker.h"
 #include "node/define/flags.h"
@@ -170,6 +171,8 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 		.level = c->env->level,
 		.authority_id = new->initial->authority_id,
 		.is_load_off = new->initial->is_off,
+		.may_backfill =
+			altered_can_backfill(c->env, t) && !lookup_rowless(t),
 		.may_filter = new->is_two_way && c->env->level >= LEVEL_SITES,
 		.may_mend =
 			!new->initial->is_off && c->env->level >= LEVEL_SITES,

@@ -396,7 +396,8 @@ struct grow_spec {
 	/* In place of either, each copy that keeps rows is compared by itself.
 	 */
 	bool spares_rowless;
-	bool may_filter; /* a side of two ways may have another `where` */
+	bool may_backfill; /* new fields are backfilled, not loaded */
+	bool may_filter;   /* a side of two ways may have another `where` */
 	bool may_mend;   /* a copy may be compared by itself: ledger/heal/copy.h
 			  */
 	bool may_retire; /* fields that it has no more; else it is another one
@@ -432,6 +433,9 @@ Synod__Definition__Policy *compile_policy(struct compile *c,
 bool compile_rules(struct compile *c, const struct define_sync *s,
 		   const struct define_table *text,
 		   Synod__Definition__Table *t);
+/* The field that a rule means by this name, or NULL. */
+Synod__Definition__Field *compile_rule_field(const Synod__Definition__Table *t,
+					     const char *name);
 /* That the table has no field of that name, and which one may be meant. */
 void compile_report_field(struct compile *c, struct config_place place,
 			  const char *name, const Synod__Definition__Table *t);

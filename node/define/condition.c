@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/mapping.h"
+#include "connectors/reshape.h"
 #include "connectors/text.h"
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
@@ -116,21 +117,35 @@ static void report_column(struct work *w, const char *column, size_t at)
 	w->is_bad = true;
 }
 
+/* A former name comes first, as in row_names.c. SIZE_MAX: there is none. */
+static size_t find_field(const Synod__Definition__Side *s, const char *column,
+			 int (*compare)(const char *, const char *))
+{
+	for (size_t i = 0; i < s->n_columns; i++)
+		if (s->columns[i][0] &&
+		    reshape_was_called(lookup_altered(s, i), column))
+			return i;
+	for (size_t i = 0; i < s->n_columns; i++)
+		if (compare(s->columns[i], column) == 0)
+			return i;
+	return SIZE_MAX;
+}
+
 static void compile_comparison(struct work *w, const struct where *from,
 			       Synod__Definition__Comparison *out)
 {
 	synod__definition__comparison__init(out);
 	out->op = from->op;
 	out->is_or = from->is_or;
-	for (size_t i = 0; i < w->side->n_columns; i++) {
-		if (strcasecmp(w->side->columns[i], from->column) != 0)
-			continue;
-		out->field = (uint32_t)i;
-		if (from->kind != WHERE_NONE)
-			encode_literals(w, from, out);
+	const size_t field = find_field(w->side, from->column, strcasecmp);
+
+	if (field == SIZE_MAX) {
+		report_column(w, from->column, from->column_at);
 		return;
 	}
-	report_column(w, from->column, from->column_at);
+	out->field = (uint32_t)field;
+	if (from->kind != WHERE_NONE)
+		encode_literals(w, from, out);
 }
 
 /* Sources keep and tell what an expression asks for as they do for
@@ -139,13 +154,11 @@ static void take_asked(void *ctx, struct bytes name, size_t at)
 {
 	struct work *w = ctx;
 	Synod__Definition__Side *s = w->side;
-	size_t field = 0;
-	while (field < s->n_columns &&
-	       bytes_compare(bytes_of_text(s->columns[field]), name) != 0)
-		field++;
-	if (field == s->n_columns) {
-		report_column(w, arena_text(w->c->arena, name.data, name.len),
-			      at);
+	const char *column = arena_text(w->c->arena, name.data, name.len);
+	const size_t field = find_field(s, column, strcmp);
+
+	if (field == SIZE_MAX) {
+		report_column(w, column, at);
 		return;
 	}
 	for (size_t i = 0; i < s->n_where; i++)

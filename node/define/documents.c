@@ -104,7 +104,7 @@ static void add_defaults(struct table_work *w, struct table_side *s)
 
 /* -- like another side's table --------------------------------------------- */
 /* A key is never an array, because _id cannot be one. */
-static const char *default_declaration(const struct connector_column *c)
+const char *table_document_type(const struct connector_column *c)
 {
 	static const char *const arrays[][2] = {
 		{"text", "text[]"},        {"character varying", "text[]"},
@@ -133,7 +133,7 @@ static void declare_like(const struct table_work *w, struct connector_schema *s)
 		const char *stated = stated_type(w->text, c->name);
 
 		c->preset = NULL;
-		c->declared = stated ? stated : default_declaration(c);
+		c->declared = stated ? stated : table_document_type(c);
 		if (!stated && n_others == 1 && !c->is_key &&
 		    strcmp(c->name, DOCUMENT) == 0 &&
 		    (c->type == VALUE_JSON || c->type == VALUE_TEXT))

@@ -5,9 +5,12 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
+#include "node/define/altered.h"
 #include "node/define/compile.h"
 #include "node/define/flags.h"
 #include "node/define/lend.h"
+#include "node/define/reshape.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 /* -- what is meant --------------------------------------------------------- */
@@ -61,8 +64,8 @@ static Synod__Definition__Sync *sync_with(struct evolve *v,
 	return s;
 }
 
-static int settle_table(struct evolve *v, const Synod__Definition__Table *t,
-			struct err *e)
+int evolve_settle(struct evolve *v, const Synod__Definition__Table *t,
+		  struct err *e)
 {
 	const Synod__Definition__Definition *current = v->env->current;
 	Synod__Definition__Definition d = *current;
@@ -79,15 +82,6 @@ static int settle_table(struct evolve *v, const Synod__Definition__Table *t,
 }
 
 /* -- the message ----------------------------------------------------------- */
-static const Synod__Definition__Field *
-find_heir(const Synod__Definition__Table *t, const char *name)
-{
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (strcmp(t->fields[i]->former, name) == 0)
-			return t->fields[i];
-	return NULL;
-}
-
 __attribute__((format(printf, 3, 4))) static void
 put(struct evolution *out, size_t *used, const char *fmt, ...)
 {
@@ -124,12 +118,9 @@ static void describe_change(struct evolve *v, const Synod__Definition__Table *t)
 	}
 	for (size_t i = 0; i < v->was->n_fields; i++) {
 		const char *name = v->was->fields[i]->name;
-		const Synod__Definition__Field *f = find_heir(t, name);
 		if (v->was->fields[i]->is_retired || lookup_field(t, name))
 			continue;
-		put(v->out, &used, "%s %s%.60s%s%.60s", is_any ? "," : "",
-		    f ? "" : "- ", name, f ? " is renamed to " : "",
-		    f ? f->name : "");
+		put(v->out, &used, "%s - %.60s", is_any ? "," : "", name);
 		is_any = true;
 	}
 	for (size_t i = 0; i < v->n_news && !is_any; i++)
@@ -270,8 +261,7 @@ int evolve_compile(struct evolve *v, struct err *e)
 
 	if (!t)
 		return e->code;
-	if (v->follows)
-		evolve_find_renamed(v, t);
+	spec.may_backfill = altered_can_backfill(v->env, t);
 	flags_inherit(v->was, t);
 	find_loads(v, t, &spec);
 	leave_news(v, t);
@@ -294,13 +284,13 @@ int evolve_compile(struct evolve *v, struct err *e)
 		v->out->is_another = true;
 		t->id = v->env->current->next_table_id;
 	} else if (!spec.is_load_off) {
-		evolve_doubt_renamed(v, t);
+		evolve_compare_replaced(v, t);
 	}
 	describe_change(v, t);
 	if (spec.spares_rowless && !spec.is_told && !v->out->is_another &&
 	    t->n_fields > v->was->n_fields)
 		describe_untold(v, t);
-	return settle_table(v, t, e);
+	return evolve_settle(v, t, e);
 }
 
 /* -- without it ------------------------------------------------------------ */
@@ -364,13 +354,11 @@ int evolve_leave_out(struct evolve *v, const char *why, struct err *e)
 	if (why)
 		snprintf(v->out->message, sizeof v->out->message,
 			 "%.200s: not synced: %.250s", v->was->name, why);
-	return settle_table(v, t, e);
+	return evolve_settle(v, t, e);
 }
 
-static int reject_news(struct evolve *v, struct err *e)
+int evolve_refuse_rejection(struct err *e)
 {
-	if (!v->is_gone && v->n_news > 0)
-		return evolve_leave_out(v, NULL, e);
 	return err_set(e, ERR_REFUSED,
 		       "there is no new column to exclude; approve the change, "
 		       "or revert it in the database and resume the table");
@@ -408,7 +396,7 @@ static int follow_types(struct evolve *v, struct err *e)
 	}
 	snprintf(v->out->message, sizeof v->out->message,
 		 "%.200s: column types changed", v->was->name);
-	return settle_table(v, t, e);
+	return evolve_settle(v, t, e);
 }
 
 /* -- the whole ------------------------------------------------------------- */
@@ -443,27 +431,30 @@ static void foretell_change(struct evolve *v)
 		put(v->out, &used, " updated to its current schema");
 }
 
+int evolve_check_hash(const struct evolve *v, struct err *e)
+{
+	if (!v->ask->hash[0] || strcmp(v->ask->hash, v->out->hash) == 0)
+		return 0;
+	return err_set(e, ERR_CHANGED,
+		       "the table or the definition has changed since it was "
+		       "shown; nothing was done; review it again with synodctl "
+		       "schema pending");
+}
+
+/* Compiles the text against the catalogs of all sides. */
 static int evolve_table(struct evolve *v, struct err *e)
 {
-	v->sync = lookup_sync_of(v->env->current, v->ask->table_id);
-	v->was = lookup_table(v->sync, v->ask->table_id);
-	if (!v->was)
-		return err_set(e, ERR_NOTFOUND,
-			       "no table has the schema change ID %u; see "
-			       "synodctl schema pending",
-			       v->ask->table_id);
 	int rc = evolve_look(v, e);
+
+	if (!rc)
+		rc = evolve_check_hash(v, e);
 	if (rc)
 		return rc;
-	if (v->ask->hash[0] && strcmp(v->ask->hash, v->out->hash) != 0)
-		return err_set(e, ERR_CHANGED,
-			       "the table or the definition has changed since "
-			       "it was shown; nothing was done; review it "
-			       "again with synodctl schema pending");
 	if (v->ask->goal == EVOLVE_REJECT) {
 		if (v->ask->is_look)
 			return 0;
-		return reject_news(v, e);
+		return !v->is_gone && v->n_news ? evolve_leave_out(v, NULL, e)
+						: evolve_refuse_rejection(e);
 	}
 	v->is_types_only = is_types_only(v);
 	if (v->is_types_only)
@@ -489,6 +480,16 @@ static int evolve_table(struct evolve *v, struct err *e)
 	return rc ? rc : evolve_compile(v, e);
 }
 
+/* A table that some source cannot capture needs a new key, filter or ID, which
+ * only a compilation can give it. */
+static bool is_reshaped(const struct evolve *v)
+{
+	const struct evolve_ask *ask = v->ask;
+
+	return v->env->level >= LEVEL_COMPLETE_LOG && !ask->is_halted &&
+	       (ask->shape || !ask->blind || ask->goal == EVOLVE_FOLLOW);
+}
+
 int define_evolve(const struct define_text *d, const struct define_env *env,
 		  const struct evolve_ask *ask, struct evolution *out,
 		  struct err *e)
@@ -497,7 +498,29 @@ int define_evolve(const struct define_text *d, const struct define_env *env,
 
 	*out = (struct evolution){0};
 	arena_init(&out->arena, 16384);
-	return evolve_table(&v, e);
+	v.sync = lookup_sync_of(env->current, ask->table_id);
+	v.was = lookup_table(v.sync, ask->table_id);
+	if (!v.was)
+		return err_set(e, ERR_NOTFOUND,
+			       "no table has the schema change ID %u; see "
+			       "synodctl schema pending",
+			       ask->table_id);
+	if (!is_reshaped(&v))
+		return evolve_table(&v, e);
+	struct evolve apart = v;
+	struct evolve_ask checked = *ask;
+	int rc = reshaping_run(&apart, e);
+
+	if (rc <= 0 && (ask->shape || !ask->blind || out->definition))
+		return rc;
+	const struct evolution first = *out;
+
+	*out = (struct evolution){.arena = out->arena};
+	checked.hash[0] = '\0';
+	v.ask = &checked;
+	rc = evolve_table(&v, e);
+	memcpy(out->hash, first.hash, sizeof out->hash);
+	return rc;
 }
 
 void evolution_clear(struct evolution *v)

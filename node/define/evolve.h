@@ -64,10 +64,9 @@ struct evolution {
 	Synod__Definition__Definition *definition;
 	bool is_another; /* the table gets a new id, all of it is loaded */
 	bool is_partial; /* EVOLVE_FOLLOW: not all sides could be asked */
-	/* Columns are gone, and none that has not just got another name. */
-	bool is_renamed;
+	bool is_renamed; /* a column has got another name */
 	bool needs_hold; /* delivery must be paused before the revision */
-	size_t n_joined;                       /* EVOLVE_JOIN: tables */
+	size_t n_joined; /* EVOLVE_JOIN: tables */
 	char message[LIMIT_MESSAGE_BYTES + 1]; /* of the revision */
 	/* Of all that a decision rests on: the revision, and the columns that
 	 * the sides have. "": not all were asked. */
@@ -151,11 +150,10 @@ int evolve_leave_out(struct evolve *v, const char *why, struct err *e);
 
 /* -- follow.c ------------------------------------------------------- */
 int evolve_follow(struct evolve *v, struct err *e);
-/* Fields of t whose column was called otherwise say how. */
-void evolve_find_renamed(const struct evolve *v, Synod__Definition__Table *t);
-/* That is a guess where one column went and another came. A target that makes
- * its own columns acts on it, so it is compared with its source. */
-void evolve_doubt_renamed(const struct evolve *v, Synod__Definition__Table *t);
+/* Where one column went and another came, a target that makes its own columns
+ * is compared with its source. */
+void evolve_compare_replaced(const struct evolve *v,
+			     Synod__Definition__Table *t);
 /* What has to be brought over for the new fields of t: of those sides whose
  * applications had them before the others; 0: nothing, the stream tells it. */
 connection_set evolve_elders(const struct evolve *v,

@@ -7,12 +7,13 @@
 #include "connectors/preset.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
+#include "node/define/reshape.h"
 #include "proto/lookup.h"
 
 enum { NATIVE_MAX_BYTES = 256, PRESET_MAX_BYTES = 200, TEXT_MAX_BYTES = 700 };
 
 /* -- the list -------------------------------------------------------------- */
-static void add_ddl(struct evolve *v, size_t side,
+void evolve_add_ddl(struct evolve *v, size_t side,
 		    const struct connector_alter *alter)
 {
 	struct evolution *out = v->out;
@@ -29,6 +30,8 @@ static void add_ddl(struct evolve *v, size_t side,
 		snprintf(text, sizeof text,
 			 "ALTER TABLE %.200s: column %.100s becomes %.150s",
 			 alter->table, alter->column, alter->native);
+	out->ddl = arena_widen(&out->arena, out->ddl, out->n_ddl, 1,
+			       sizeof *out->ddl);
 	out->ddl[out->n_ddl++] = (struct evolve_ddl){
 		.side = side,
 		.connection = s->connection->name,
@@ -75,7 +78,7 @@ static int check_alone(const struct evolve *v, const struct evolve_news *news,
 			       "column on the other sides yourself, and "
 			       "include it in their keys",
 			       c->name);
-	if (v->ask->goal != EVOLVE_CARRY)
+	if (v->ask->goal == EVOLVE_APPROVE)
 		return 0;
 	if (!c->is_nullable && !preset_is(c))
 		return err_set(e, ERR_SCHEMA,
@@ -91,38 +94,45 @@ static int check_alone(const struct evolve *v, const struct evolve_news *news,
 	return 0;
 }
 
-static int add_column(struct evolve *v, struct evolve_news *news, struct err *e)
+int evolve_plan_column(struct evolve *v, const struct evolve_news *news,
+		       size_t side, struct connector_alter *out, struct err *e)
 {
 	const struct connector_column *c = news->column;
+	const struct wanted wanted = {side, news->from, c};
 	char preset[PRESET_MAX_BYTES] = "";
 	bool is_constant =
 		preset_is(c) && preset_literal(c, preset, sizeof preset);
 	int rc = check_alone(v, news, is_constant, e);
 
-	if (rc)
-		return rc;
-	/* Rows that are there have it, and nobody tells of them. */
-	news->is_told &= !preset_is(c);
+	*out = (struct connector_alter){.table = v->sides[side].was->table,
+					.column = c->name,
+					.is_new = true};
+	if (is_constant)
+		out->preset = arena_strdup(&v->out->arena, preset);
+	return rc ? rc : native_for(v, &wanted, &out->native, e);
+}
+
+static int add_column(struct evolve *v, struct evolve_news *news, struct err *e)
+{
 	for (size_t i = 0; i < v->n_sides; i++) {
 		const struct evolve_side *s = &v->sides[i];
-		struct connector_alter alter = {.table = s->was->table,
-						.column = c->name,
-						.is_new = true};
 		const struct connector_column *other =
-			compile_find_column(&s->schema, c->name);
+			compile_find_column(&s->schema, news->column->name);
+		struct connector_alter alter;
+
 		if (other) {
-			news->is_told &= !preset_is(other);
+			/* Existing rows have a value that no change carries. */
 			news->is_told &=
+				!preset_is(other) &&
+				(other->is_nullable || i != news->from) &&
 				!lookup_is_ignored(s->was, other->name);
 			continue;
 		}
-		const struct wanted wanted = {i, news->from, c};
-		rc = native_for(v, &wanted, &alter.native, e);
+		const int rc = evolve_plan_column(v, news, i, &alter, e);
+
 		if (rc)
 			return rc;
-		if (is_constant)
-			alter.preset = arena_strdup(&v->out->arena, preset);
-		add_ddl(v, i, &alter);
+		evolve_add_ddl(v, i, &alter);
 	}
 	return 0;
 }
@@ -178,8 +188,7 @@ static bool is_wide_enough(const struct evolve *v, size_t field, size_t side,
 }
 
 /* One that holds all of the other one's values and not the other way round. */
-static int widen_column(struct evolve *v, size_t field, size_t from,
-			struct err *e)
+int evolve_widen(struct evolve *v, size_t field, size_t from, struct err *e)
 {
 	const struct evolve_side *a = &v->sides[from];
 	const struct connector_column *c = evolve_column(a, field);
@@ -199,7 +208,7 @@ static int widen_column(struct evolve *v, size_t field, size_t from,
 		if (is_wide_enough(v, field, i, alter.native))
 			continue;
 		alter.column = other->name;
-		add_ddl(v, i, &alter);
+		evolve_add_ddl(v, i, &alter);
 	}
 	return 0;
 }
@@ -237,7 +246,7 @@ static int widen_all(struct evolve *v, struct err *e)
 			    s->connector->refuses(c, (enum value_type)f->type,
 						  f->native))
 				continue;
-			int rc = widen_column(v, j, i, e);
+			int rc = evolve_widen(v, j, i, e);
 			if (rc)
 				return rc;
 		}
@@ -248,10 +257,6 @@ static int widen_all(struct evolve *v, struct err *e)
 /* -- the whole ------------------------------------------------------------- */
 int evolve_ddl(struct evolve *v, struct err *e)
 {
-	size_t max = v->n_sides * (v->n_news + v->was->n_fields * v->n_sides);
-
-	v->out->ddl =
-		arena_alloc(&v->out->arena, (max + 1) * sizeof(v->out->ddl[0]));
 	/* Where the text lists the fields, it says what is synced. */
 	if (!v->is_types_only && define_takes_others(v->text_table))
 		for (size_t i = 0; i < v->n_news; i++) {
@@ -264,8 +269,13 @@ int evolve_ddl(struct evolve *v, struct err *e)
 		}
 	const int rc = widen_all(v, e);
 
-	if (rc || v->out->n_ddl == 0 || !sync_is_shadow(v->sync))
-		return rc;
+	return rc ? rc : evolve_check_shadow(v, e);
+}
+
+int evolve_check_shadow(const struct evolve *v, struct err *e)
+{
+	if (v->out->n_ddl == 0 || !sync_is_shadow(v->sync))
+		return 0;
 	return err_set(
 		e, ERR_SCHEMA,
 		"shadow mode does not alter %.63s; make the change there "

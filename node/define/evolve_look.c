@@ -9,14 +9,14 @@
 #include "connectors/slice.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
+#include "node/define/reshape.h"
 #include "proto/lookup.h"
 
 enum { TEXT_MAX_BYTES = 400 };
 
-static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
+int evolve_find_connector(struct evolve *v, struct evolve_side *s,
+			  struct err *e)
 {
-	int rc;
-
 	s->connection =
 		lookup_connection(v->env->current, s->was->connection_id);
 	s->connector = s->connection ? connector_in(v->env->connector,
@@ -29,6 +29,15 @@ static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 			       s->connection ? s->connection->name
 					     : "(removed)");
 	s->target = define_target(v->env, s->connection);
+	return 0;
+}
+
+static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
+{
+	int rc = evolve_find_connector(v, s, e);
+
+	if (rc)
+		return rc;
 	if (s->was->is_source ? s->connector->traits.gives_what_fits
 			      : s->connector->traits.has_documents) {
 		s->schema = compile_fitted(v->was, s->was, &v->out->arena);
@@ -193,24 +202,6 @@ static void look_for_return(struct evolve *v, const struct evolve_side *s)
 	}
 }
 
-/* For each column that is gone, a new one stands between those that were there;
- * one that was added would stand behind them. */
-static bool has_other_names(const struct evolve *v, const struct evolve_side *s)
-{
-	size_t n_gone = 0, n_new = 0, n_between = 0;
-
-	for (size_t i = 0; i < v->was->n_fields; i++)
-		n_gone += find_loss(v, s, i) != NULL;
-	for (size_t i = 0; i < s->schema.n; i++) {
-		const struct connector_column *c = &s->schema.columns[i];
-		if (knows_column(s, c->name))
-			n_between = n_new;
-		else
-			n_new += !c->is_generated;
-	}
-	return n_between == n_gone;
-}
-
 /* By this node, now. */
 static bool is_out_of_reach(int code)
 {
@@ -235,7 +226,7 @@ static uint64_t digest_text(const char *text, uint64_t seed)
 			     seed);
 }
 
-static void make_hash(struct evolve *v)
+void evolve_make_hash(struct evolve *v)
 {
 	uint64_t digest = (uint64_t)v->ask->revision << 32 | v->was->id;
 
@@ -289,11 +280,8 @@ int evolve_look(struct evolve *v, struct err *e)
 			look_for_return(v, &v->sides[i]);
 		}
 	look_at_both(v);
-	v->out->is_renamed = v->is_gone && v->n_down == 0;
-	for (size_t i = 0; i < v->n_sides && v->out->is_renamed; i++)
-		v->out->is_renamed = has_other_names(v, &v->sides[i]);
 	v->out->is_partial = v->n_down > 0;
 	if (!v->out->is_partial)
-		make_hash(v);
+		evolve_make_hash(v);
 	return 0;
 }

@@ -329,7 +329,7 @@ struct connector_schema compile_fitted(const Synod__Definition__Table *t,
 
 	for (size_t i = 0; i < t->n_fields; i++) {
 		const Synod__Definition__Field *f = t->fields[i];
-		if (!f->is_retired)
+		if (side->columns[i][0])
 			out.columns[out.n++] = (struct connector_column){
 				.name = side->columns[i],
 				.type = (enum value_type)f->type,

@@ -81,8 +81,6 @@ void flags_inherit(const Synod__Definition__Table *was,
 		const Synod__Definition__Field *old =
 			lookup_field(was, f->name);
 
-		if (!old)
-			old = lookup_field(was, f->former);
 		if (old && !f->is_retired && !f->is_key)
 			keep_off(&f->off_percent, old->off_percent);
 	}
@@ -94,7 +92,7 @@ void flags_take(const struct compile *c, const struct define_sync *s,
 	for (size_t i = 0; i < s->n_flags && !c->text->is_diff; i++) {
 		const char *name = flag_field_of(s->flags[i].name, t->name);
 		Synod__Definition__Field *f =
-			name ? lookup_field(t, name) : NULL;
+			name ? compile_rule_field(t, name) : NULL;
 
 		if (name && !name[0])
 			t->off_percent = off_percent_of(&s->flags[i]);
@@ -166,9 +164,9 @@ static size_t find_part(const char *name, const Synod__Definition__Sync *out,
 		const Synod__Definition__Table *t = out->tables[i];
 		const char *field = flag_field_of(name, t->name);
 
-		if (!field || (field[0] && !lookup_field(t, field)))
+		if (!field || (field[0] && !compile_rule_field(t, field)))
 			continue;
-		*found = (struct part){t, lookup_field(t, field)};
+		*found = (struct part){t, compile_rule_field(t, field)};
 		n++;
 	}
 	return n;

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
+#include "connectors/reshape.h"
+#include "node/define/altered.h"
 #include "node/define/compile.h"
 #include "node/define/lend.h"
 #include "proto/limits.h"
@@ -56,6 +58,8 @@ static void add_retired(struct arena *arena, Synod__Definition__Table *t,
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side *s = t->sides[i];
 		s->columns[s->n_columns++] = lend("");
+		if (s->n_column_ids)
+			s->column_ids[s->n_column_ids++] = 0;
 		if (!s->declared)
 			continue;
 		Synod__Definition__Declared *d = arena_alloc(arena, sizeof *d);
@@ -75,6 +79,9 @@ static void widen_table(struct arena *arena, Synod__Definition__Table *t,
 		Synod__Definition__Side *s = t->sides[i];
 		s->columns = arena_widen(arena, s->columns, s->n_columns,
 					 n_more, sizeof s->columns[0]);
+		s->column_ids =
+			arena_widen(arena, s->column_ids, s->n_column_ids,
+				    n_more, sizeof s->column_ids[0]);
 		if (s->declared)
 			s->declared =
 				arena_widen(arena, s->declared, s->n_declared,
@@ -135,6 +142,39 @@ static void reorder_declared(struct arena *arena, Synod__Definition__Side *s,
 		s->declared[to[i]] = was[i];
 }
 
+static void reorder_altered(struct arena *arena, Synod__Definition__Side *s,
+			    const size_t *to)
+{
+	const uint32_t *ids = s->column_ids;
+
+	s->column_ids = arena_zero(arena, s->n_column_ids + 1, sizeof *ids);
+	for (size_t i = 0; i < s->n_column_ids; i++)
+		s->column_ids[to[i]] = ids[i];
+	for (size_t i = 0; i < s->n_altered; i++)
+		if (s->altered[i]->field)
+			s->altered[i]->field =
+				(uint32_t)to[s->altered[i]->field - 1] + 1;
+}
+
+/* They may still mask changes in the log. */
+static void retain_mappings(struct arena *arena,
+			    const Synod__Definition__Table *was,
+			    Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Side *old =
+			lookup_side(was, t->sides[i]->connection_id);
+
+		for (size_t j = 0; old && j < old->n_mappings; j++) {
+			const Synod__Definition__Mapping *m = old->mappings[j];
+
+			if (was->fields[m->field]->is_retired)
+				reshape_set_mapping(t->sides[i], m->field, m,
+						    arena);
+		}
+	}
+}
+
 static void reorder_fields(struct arena *arena, Synod__Definition__Table *t,
 			   const size_t *to)
 {
@@ -160,6 +200,7 @@ static void reorder_fields(struct arena *arena, Synod__Definition__Table *t,
 				(uint32_t)to[s->references[i]->field];
 		reorder_mappings(s, to);
 		reorder_declared(arena, s, to);
+		reorder_altered(arena, s, to);
 	}
 }
 
@@ -225,7 +266,7 @@ static bool takes_otherwise(const Synod__Definition__Table *was,
 	const Synod__Definition__Side *old = lookup_side(was, s->connection_id);
 
 	for (size_t i = 0; old && i < old->n_columns; i++)
-		if (s->columns[i][0] && !t->fields[i]->former[0] &&
+		if (s->columns[i][0] && old->columns[i][0] &&
 		    strcmp(old->columns[i], s->columns[i]) != 0)
 			return true;
 	return was->keeps_deleted && !t->keeps_deleted;
@@ -235,7 +276,8 @@ static void raise_loads(const Synod__Definition__Table *was,
 			Synod__Definition__Table *t,
 			const struct grow_spec *spec)
 {
-	const bool is_untold = t->n_fields > was->n_fields && !spec->is_told;
+	const bool is_untold = t->n_fields > was->n_fields && !spec->is_told &&
+			       !spec->may_backfill;
 	const bool has_fields = is_untold && !spec->spares_rowless;
 	const bool are_mended =
 		is_untold && spec->spares_rowless && !spec->is_load_off;
@@ -298,8 +340,14 @@ static void forget_retired(Synod__Definition__Table *t, size_t n)
 {
 	t->n_fields = n;
 	for (size_t i = 0; i < t->n_sides; i++) {
-		t->sides[i]->n_columns = n;
-		t->sides[i]->n_declared = t->sides[i]->declared ? n : 0;
+		Synod__Definition__Side *s = t->sides[i];
+
+		s->n_columns = n;
+		s->n_declared = s->declared ? n : 0;
+		s->n_column_ids = s->n_column_ids ? n : 0;
+		while (s->n_mappings &&
+		       s->mappings[s->n_mappings - 1]->field >= n)
+			s->n_mappings--;
 	}
 }
 
@@ -315,6 +363,7 @@ bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
 		return false;
 	}
 	reorder_fields(arena, t, to);
+	retain_mappings(arena, was, t);
 	raise_loads(was, t, spec);
 	if (definition_grow_refused(was, t) ||
 	    (!spec->may_filter && has_other_filter(was, t))) {
@@ -323,6 +372,9 @@ bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
 		return false;
 	}
 	retain_forms(was, t);
+	altered_inherit(was, t, arena);
+	if (spec->may_backfill)
+		altered_request_backfills(was, t, arena);
 	compile_inherit_cleared(arena, was, t);
 	t->id = was->id;
 	return true;

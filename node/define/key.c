@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "connectors/references.h"
+#include "connectors/reshape.h"
 #include "node/define/table_inner.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -99,11 +100,15 @@ static void check_written(struct table_work *w, const struct table_field *f)
 static bool is_written_key(const struct table_work *w,
 			   const struct table_side *s, const char *column)
 {
+	const struct connector_column *c =
+		compile_find_column(&s->schema, column);
+
 	for (size_t i = 0; i < w->text->n_keys; i++) {
 		const char *name =
 			define_column(&w->text->keys[i], s->name, NULL);
 
-		if (name && strcasecmp(name, column) == 0)
+		if (name && (strcasecmp(name, column) == 0 ||
+			     (c && reshape_was_called(c->altered, name))))
 			return true;
 	}
 	return false;

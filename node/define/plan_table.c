@@ -81,6 +81,24 @@ static bool is_loaded(const Synod__Definition__Table *a,
 	return false;
 }
 
+static bool is_backfilled(const Synod__Definition__Table *a,
+			  const Synod__Definition__Table *b)
+{
+	for (size_t i = 0; i < b->n_sides; i++) {
+		const Synod__Definition__Side *s = b->sides[i];
+
+		for (size_t j = 0; j < s->n_altered; j++) {
+			const Synod__Definition__Column *c = s->altered[j];
+			const Synod__Definition__Column *was = lookup_altered(
+				lookup_side(a, s->connection_id), c->field - 1);
+
+			if (c->field && c->backfill > (was ? was->backfill : 0))
+				return true;
+		}
+	}
+	return false;
+}
+
 static bool has_other_names(const Synod__Definition__Table *a,
 			    const Synod__Definition__Table *b)
 {
@@ -299,7 +317,7 @@ static void compare_grown(struct compare *k, struct line_subject what,
 			 has_other_names(was, t)
 				 ? "columns were renamed"
 				 : "its unsynced columns have changed");
-	const bool is_read = is_loaded(was, t, true);
+	const bool is_read = is_loaded(was, t, true) || is_backfilled(was, t);
 	const bool is_compared =
 		is_loaded(was, t, false) ||
 		(flag_gains(was, t) && !is_off && !sync_is_shadow(s));

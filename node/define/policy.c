@@ -99,6 +99,24 @@ struct work {
 	bool is_bad;
 };
 
+Synod__Definition__Field *compile_rule_field(const Synod__Definition__Table *t,
+					     const char *name)
+{
+	size_t field = lookup_rule_field(t, name);
+
+	/* Another side than the first may have been migrated first. */
+	for (size_t i = 0; field == SIZE_MAX && i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_altered; j++) {
+			const Synod__Definition__Column *c =
+				t->sides[i]->altered[j];
+
+			if (c->field && c->n_formers &&
+			    strcmp(c->name, name) == 0)
+				field = c->field - 1;
+		}
+	return field == SIZE_MAX ? NULL : t->fields[field];
+}
+
 void compile_report_field(struct compile *c, struct config_place place,
 			  const char *name, const Synod__Definition__Table *t)
 {
@@ -142,7 +160,7 @@ static void check_rule(struct work *w, const struct define_rule *r,
 		why = "the rule requires all nodes to be upgraded";
 	if (!why)
 		return;
-	if (by && p->by[0] && !lookup_field(w->table, p->by)) {
+	if (by && p->by[0] && !compile_rule_field(w->table, p->by)) {
 		report_field(w, by->place, p->by);
 		return;
 	}
@@ -191,10 +209,12 @@ static void take_field_rule(struct work *w, const struct define_rule *r,
 	check_rule(w, r, f->policy, f);
 }
 
-static bool has_field_rule(const struct define_conflicts *k, const char *name)
+static bool has_field_rule(const struct work *w,
+			   const struct define_conflicts *k,
+			   const Synod__Definition__Field *f)
 {
 	for (size_t i = 0; i < k->n_fields; i++)
-		if (strcmp(k->fields[i].name, name) == 0)
+		if (compile_rule_field(w->table, k->fields[i].name) == f)
 			return true;
 	return false;
 }
@@ -208,7 +228,8 @@ static void take_field_rules(struct work *w, const struct define_conflicts *own,
 
 	for (size_t i = 0; i < own->n_fields; i++) {
 		const struct define_rule *r = &own->fields[i];
-		Synod__Definition__Field *f = lookup_field(w->table, r->name);
+		Synod__Definition__Field *f =
+			compile_rule_field(w->table, r->name);
 
 		if (f)
 			take_field_rule(w, r, f);
@@ -217,9 +238,10 @@ static void take_field_rules(struct work *w, const struct define_conflicts *own,
 	}
 	for (size_t i = 0; i < all->n_fields; i++) {
 		const struct define_rule *r = &all->fields[i];
-		Synod__Definition__Field *f = lookup_field(w->table, r->name);
+		Synod__Definition__Field *f =
+			compile_rule_field(w->table, r->name);
 
-		if (f && !has_field_rule(own, r->name) &&
+		if (f && !has_field_rule(w, own, f) &&
 		    (!is_whole || r->authority))
 			take_field_rule(w, r, f);
 	}
@@ -249,7 +271,9 @@ static void count_locks(struct work *w)
 		Synod__Definition__Field *f = w->table->fields[i];
 
 		if (f->policy || f->authority_id || f->is_retired ||
-		    !connector_is_lock_name(f->name) ||
+		    !(connector_is_lock_name(f->name) ||
+		      (f->n_aliases &&
+		       connector_is_lock_name(f->aliases[0]))) ||
 		    definition_rule_refused(&rule, w->table, f))
 			continue;
 		f->policy = make_policy(w->c);
@@ -279,6 +303,9 @@ bool compile_rules(struct compile *c, const struct define_sync *s,
 /* One that is retired counts, too. */
 static bool has_field(const Synod__Definition__Sync *s, const char *name)
 {
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (compile_rule_field(s->tables[i], name))
+			return true;
 	for (size_t i = 0; i < s->n_tables; i++)
 		for (size_t j = 0; j < s->tables[i]->n_fields; j++)
 			if (strcmp(s->tables[i]->fields[j]->name, name) == 0)

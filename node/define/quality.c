@@ -73,7 +73,7 @@ static void note_asked(void *ctx, struct bytes name, size_t at)
 	struct search *s = ctx;
 	const char *field = arena_text(s->arena, name.data, name.len);
 
-	if (s->missing || lookup_field(s->table, field))
+	if (s->missing || lookup_rule_field(s->table, field) != SIZE_MAX)
 		return;
 	s->missing = field;
 	s->at = at;
@@ -93,7 +93,7 @@ static const char *find_missing(struct compile *c,
 	for (size_t i = 0; i < q->n_fields && !s.missing; i++) {
 		const char *name = q->fields[i].text;
 
-		if (lookup_field(t, name))
+		if (lookup_rule_field(t, name) != SIZE_MAX)
 			continue;
 		s.missing = name;
 		*place = q->fields[i].node->place;
@@ -122,7 +122,7 @@ static bool check_keys(struct compile *c, const struct define_quality *q,
 
 	for (size_t i = 0; i < q->n_fields; i++) {
 		const char *name = q->fields[i].text;
-		const Synod__Definition__Field *f = lookup_field(t, name);
+		const Synod__Definition__Field *f = compile_rule_field(t, name);
 
 		if (!f->is_key)
 			continue;

@@ -5,6 +5,7 @@
 
 #include "base/shell.h"
 #include "node/config/nearest.h"
+#include "node/define/altered.h"
 #include "node/define/flags.h"
 #include "node/define/lend.h"
 #include "node/define/mode.h"
@@ -242,7 +243,8 @@ static void take_ignored(struct table_work *w, size_t i,
 	if (w->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
 		out->ignored[out->n_ignored++] = lend("");
 	for (size_t j = 0; j < schema->n; j++)
-		if (!table_is_taken(w, i, &schema->columns[j]))
+		if (!table_is_taken(w, i, &schema->columns[j]) &&
+		    !schema->columns[j].is_absent)
 			out->ignored[out->n_ignored++] =
 				lend(schema->columns[j].name);
 	const struct compile_waiting waiting = {
@@ -406,6 +408,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	table_check_loss(w, t);
 	table_take_events(w, t);
 	table_record_types(w, t);
+	altered_finish(w, t);
 	if (!w->is_bad && (!compile_where(w->c, w->sync, w->text, t) ||
 			   !compile_rules(w->c, w->sync, w->text, t) ||
 			   !compile_quality(w->c, w->sync, w->text, t)))
@@ -435,6 +438,8 @@ Synod__Definition__Table *compile_table(struct compile *c,
 				   w.sides[0].schema.table);
 	if (c->text->is_diff)
 		table_diff_prepare(&w);
+	else
+		altered_prepare(&w);
 	table_take_generated(&w);
 	table_choose_key(&w);
 	table_take_fields(&w);

@@ -11,6 +11,7 @@
 #include "connectors/sql/create.h"
 #include "connectors/sql/online.h"
 #include "node/config/nearest.h"
+#include "node/define/altered.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"
 #include "node/define/table_inner.h"
@@ -201,7 +202,8 @@ static void take_written_field(struct table_work *w,
 		const struct yaml_node *node = NULL;
 		const struct table_side *s = &w->sides[i];
 		const char *name = define_column(text, s->name, &node);
-		f->columns[i] = find_column(w, i, name);
+		f->columns[i] = altered_find_column(w, i, name,
+						    find_column(w, i, name));
 		if (!f->columns[i]) {
 			report_column(w, s, name, node->place);
 			is_whole = false;
@@ -238,19 +240,27 @@ static void take_same(struct table_work *w,
 {
 	struct table_field *f = table_make_field(w, w->text->node->place);
 	if (first->is_generated || table_is_taken(w, 0, first) ||
-	    compile_is_left_out(w->text, w->sides[0].name, first->name))
+	    altered_is_left_out(w, 0, first))
 		return;
 	f->columns[0] = first;
 	f->is_lossy = may_lose(w, NULL);
 	for (size_t i = 1; i < w->n_sides; i++) {
-		f->columns[i] = find_column(w, i, first->name);
+		f->columns[i] = altered_find_partner(
+			w, i, first, find_column(w, i, first->name));
 		if (!f->columns[i] || f->columns[i]->is_generated ||
 		    table_is_taken(w, i, f->columns[i]) ||
-		    compile_is_left_out(w->text, w->sides[i].name,
-					f->columns[i]->name))
+		    altered_is_left_out(w, i, f->columns[i]))
 			return;
 	}
 	add_field(w, f);
+}
+
+static bool has_matched(const char *pattern, const struct connector_column *c)
+{
+	for (size_t i = 0; c->altered && i < c->altered->n_formers; i++)
+		if (names_match(pattern, c->altered->formers[i]))
+			return true;
+	return names_match(pattern, c->name);
 }
 
 /* A name that no side has was meant for a column that would be synced now. */
@@ -263,9 +273,8 @@ static void check_except(struct table_work *w)
 		size_t n = 0;
 		for (size_t j = 0; name && j < w->n_sides; j++)
 			for (size_t k = 0; k < w->sides[j].schema.n; k++)
-				n += names_match(
-					name,
-					w->sides[j].schema.columns[k].name);
+				n += has_matched(
+					name, &w->sides[j].schema.columns[k]);
 		if (name && n == 0)
 			report_column(w, &w->sides[0], name,
 				      t->except[i].node->place);
@@ -552,15 +561,25 @@ void table_find_type(struct table_work *w, const struct table_field *f,
 		arena_zero(w->c->arena, w->n_sides, sizeof(side_of[0]));
 	size_t n = 0;
 	struct compile_types types;
-	out->name = lend(f->columns[0]->name);
+	const Synod__Definition__Field *altered = altered_field(w, f);
+	bool is_uneven = false;
+
+	out->name = altered ? altered->name : lend(f->columns[0]->name);
 	out->is_key = f->is_key;
 	for (size_t i = 0; i < w->n_sides; i++) {
-		if (w->sync->is_two_way || i == 0)
+		is_uneven |= f->columns[i]->is_absent;
+		if ((w->sync->is_two_way || i == 0) &&
+		    !f->columns[i]->is_absent)
 			out->is_nullable |= f->columns[i]->is_nullable;
 		if (table_is_mapped(w, f, i))
 			continue;
 		columns[n] = table_column_of(w, f, i);
 		side_of[n++] = i;
+	}
+	if (altered && is_uneven) {
+		out->type = altered->type;
+		out->native = altered->native;
+		return;
 	}
 	const struct compile_field field = {
 		.columns = columns,

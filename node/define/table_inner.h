@@ -113,6 +113,8 @@ void table_declare_fit(struct table_work *w, Synod__Definition__Table *t);
 /* Describes a side that has documents. */
 void table_fit_documents(struct table_work *w, struct table_side *s,
 			 const char *table);
+/* How a document declares a field that has another side's column. */
+const char *table_document_type(const struct connector_column *c);
 /* Sets Side.declared of such sides, and warns of values that they change. */
 void table_declare_documents(struct table_work *w, Synod__Definition__Table *t);
 

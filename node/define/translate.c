@@ -129,11 +129,40 @@ static bool describe_parent(struct declared *d, const char *name)
 	return look;
 }
 
+static const Synod__Definition__Reference *
+reference_in_force(const struct declared *d)
+{
+	const Synod__Definition__Side *s =
+		lookup_side(d->w->was, d->side->connection->definition->id);
+
+	for (size_t i = 0; s && i < s->n_references; i++)
+		if (strcmp(s->references[i]->own->name, d->side->column.name) ==
+		    0)
+			return s->references[i];
+	return NULL;
+}
+
+/* What a referenced column is called now, if it was renamed. */
+static const char *follow_rename(const struct declared *d, const char *name)
+{
+	const Synod__Definition__Reference *r = reference_in_force(d);
+
+	for (int is_by = 0; r && is_by < 2; is_by++) {
+		const Synod__Definition__Field *f = is_by ? r->by : r->id;
+
+		for (size_t i = 0; i < f->n_aliases; i++)
+			if (strcmp(f->aliases[i], name) == 0)
+				return f->name;
+	}
+	return name;
+}
+
 /* NULL: it was reported. */
 static const struct connector_column *find_unique(struct declared *d,
 						  const char *name)
 {
-	const struct connector_column *c = compile_find_column(d->parent, name);
+	const struct connector_column *c =
+		compile_find_column(d->parent, follow_rename(d, name));
 
 	if (c && is_unique(d->parent, c))
 		return c;
@@ -247,19 +276,6 @@ static const char *key_in_force(const struct declared *d)
 			if (s && strcmp(s->table, d->parent->table) == 0)
 				return s->columns[0];
 		}
-	return NULL;
-}
-
-static const Synod__Definition__Reference *
-reference_in_force(const struct declared *d)
-{
-	const Synod__Definition__Side *s =
-		lookup_side(d->w->was, d->side->connection->definition->id);
-
-	for (size_t i = 0; s && i < s->n_references; i++)
-		if (strcmp(s->references[i]->own->name, d->side->column.name) ==
-		    0)
-			return s->references[i];
 	return NULL;
 }
 

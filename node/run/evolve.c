@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "cluster/core/definition.h"
 #include "node/run/log_next.h"
+#include "node/run/reshaper.h"
 #include "node/run/running.h"
 
 enum {
@@ -38,7 +39,10 @@ int evolver_open(struct running *run, struct err *e)
 
 	CHECK(pthread_mutex_init(&v->lock, NULL) == 0);
 	v->is_open = true;
-	return worker_open(&v->worker, "evolver", &run->ground->mailbox, e);
+	const int rc =
+		worker_open(&v->worker, "evolver", &run->ground->mailbox, e);
+
+	return rc ? rc : reshaper_open(run, e);
 }
 
 void evolver_close(struct running *run)
@@ -48,6 +52,7 @@ void evolver_close(struct running *run)
 	if (!v->is_open)
 		return;
 	worker_close(&v->worker);
+	reshaper_close(run);
 	pthread_mutex_destroy(&v->lock);
 	free(v->cases);
 	*v = (struct evolver){0};
@@ -146,7 +151,7 @@ static void settle_case(struct running *run, uint32_t table_id,
 	pthread_mutex_unlock(&v->lock);
 }
 
-static bool is_transient(int code)
+bool evolve_is_transient(int code)
 {
 	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_BUSY ||
 	       code == ERR_CHANGED || code == ERR_NO_LEADER ||
@@ -177,7 +182,7 @@ static void log_failure(const struct evolve_work *w, const struct err *e)
 		next = "synodctl status";
 	else if (e->code == ERR_SCHEMA)
 		next = next_for_schema_change(t, buf);
-	else if (!is_transient(e->code))
+	else if (!evolve_is_transient(e->code))
 		next = log_next_paused(t, buf);
 	log_event(LOG_WARN, "schema_not_evolved",
 		  "table=%u name=%s why=%s next=%s", w->ask.table_id,
@@ -190,7 +195,8 @@ static void on_evolved(struct evolve_work *w, const struct err *e)
 
 	if (e) {
 		log_failure(w, e);
-		state = is_transient(e->code) ? CASE_WANTED : CASE_REFUSED;
+		state = evolve_is_transient(e->code) ? CASE_WANTED
+						     : CASE_REFUSED;
 	}
 	settle_case(w->run, w->ask.table_id, state, e);
 }
@@ -210,7 +216,8 @@ static void begin_case(struct running *run, uint32_t table_id,
 {
 	const struct evolve_ask ask = {.table_id = table_id,
 				       .goal = goal_of(run, table_id),
-				       .column = column};
+				       .column = column,
+				       .is_halted = true};
 	struct evolve_work *w = evolve_work_new(run, &ask);
 
 	if (!w)
@@ -225,6 +232,7 @@ void evolver_turn(struct running *run)
 	int64_t now_us = ground_now_us(run->ground);
 	char column[ERR_COLUMN_MAX];
 
+	reshaper_turn(run);
 	for (size_t i = 0;; i++) {
 		uint32_t table_id = 0;
 		pthread_mutex_lock(&v->lock);

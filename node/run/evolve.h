@@ -85,6 +85,20 @@ void evolve_work_say(const struct evolve_work *w);
 bool evolve_is_pending(const struct catalog *catalog,
 		       const struct tasks_pause *p,
 		       char connection[LIMIT_NAME_BYTES + 1]);
+/* A column change that only some sides have made, as the pause that it would
+ * have caused before level 5. False: t has none that `was` (or NULL) had not.
+ */
+bool evolve_find_uneven(const Synod__Definition__Definition *d,
+			const Synod__Definition__Table *t,
+			const Synod__Definition__Table *was,
+			struct tasks_pause *out);
+/* What `schema pending` lists for a table: its pause, or else such a change. */
+bool evolve_find_pending(const struct catalog *catalog,
+			 const struct tasks *tasks,
+			 const struct catalog_table *t,
+			 struct tasks_pause *out);
+/* Whether work that failed with this code can simply be repeated. */
+bool evolve_is_transient(int code);
 /* One that its database does not have under its name for now. */
 bool evolve_is_away(const struct tasks_pause *p);
 /* "stock/items: + colour text; rome: ALTER TABLE ..." */

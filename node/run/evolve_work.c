@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "cluster/core/revision.h"
+#include "node/define/reshape.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
 #include "proto/codec.h"
@@ -85,34 +86,6 @@ static struct define_text *find_text(struct evolve_work *w)
 	return NULL;
 }
 
-static const char *name_in(const Synod__Definition__Definition *d, uint32_t id)
-{
-	const Synod__Definition__Table *t = lookup_any_table(d, id);
-
-	return t ? t->name : "";
-}
-
-/* It is not there under its name: perhaps all sides have renamed it. Else the
- * error stays. */
-static void look_for_heir(struct evolve_work *w, const struct define_text *d,
-			  const struct define_env *env)
-{
-	struct evolution found;
-	struct err e = {0};
-
-	int rc = define_join(d, env, &w->ask, &found, &e);
-	const char *name = name_in(found.definition, w->ask.table_id);
-	if (rc || !name[0] ||
-	    strcmp(name, name_in(w->current, w->ask.table_id)) == 0) {
-		evolution_clear(&found);
-		return;
-	}
-	evolution_clear(&w->evolution);
-	w->evolution = found;
-	w->code = 0;
-	w->e = (struct err){0};
-}
-
 static void run_evolution(struct job *job)
 {
 	struct evolve_work *w = (struct evolve_work *)job;
@@ -131,15 +104,22 @@ static void run_evolution(struct job *job)
 		w->code = define_join(d, &env, &w->ask, &w->evolution, &w->e);
 	} else {
 		w->code = define_evolve(d, &env, &w->ask, &w->evolution, &w->e);
-		if (w->code == ERR_NOTFOUND && d && !w->ask.is_look &&
-		    (w->ask.goal == EVOLVE_FOLLOW ||
-		     w->ask.goal == EVOLVE_CARRY))
-			look_for_heir(w, d, &env);
 	}
 	define_text_free(d);
 }
 
 /* -- on the loop ----------------------------------------------------------- */
+static const struct tasks_pause *find_pause(struct running *run,
+					    uint32_t table_id)
+{
+	const struct catalog_table *t =
+		catalog_table(runner_catalog(run), table_id);
+	const struct view *view = run->runner.view;
+
+	return t && view ? tasks_pause_of(&view->tasks, t->sync->id, table_id)
+			 : NULL;
+}
+
 struct evolve_work *evolve_work_new(struct running *run,
 				    const struct evolve_ask *ask)
 {
@@ -151,6 +131,8 @@ struct evolve_work *evolve_work_new(struct running *run,
 	w->job.run = run_evolution;
 	w->run = run;
 	w->ask = *ask;
+	const struct tasks_pause *pause = find_pause(run, ask->table_id);
+	w->ask.blind = pause ? pause->blind : 0;
 	snprintf(w->column, sizeof(w->column), "%s",
 		 ask->column ? ask->column : "");
 	w->ask.column = w->column;
@@ -232,13 +214,60 @@ void evolve_work_say(const struct evolve_work *w)
 	evolve_work_text(w, text, sizeof(text));
 	runner_say(w->run, type, text);
 	log_event(LOG_INFO, type, "what=%s", LOG_Q(text));
+	if (w->evolution.is_renamed)
+		log_event(LOG_INFO, "column_renamed", "table_id=%u",
+			  w->ask.table_id);
 }
 
 /* -- by itself ------------------------------------------------------------- */
+/* False: the revision brings nothing that an operator has to know of. */
+static bool find_new_pending(const struct evolve_work *w,
+			     struct tasks_pause *out)
+{
+	const Synod__Definition__Definition *d = w->evolution.definition;
+
+	if (evolve_find_uneven(d, lookup_any_table(d, w->ask.table_id),
+			       lookup_any_table(w->current, w->ask.table_id),
+			       out))
+		return true;
+	*out = (struct tasks_pause){.table_id = w->ask.table_id,
+				    .connection_id = w->ask.shape_at};
+	(void)snprintf(out->reason, sizeof out->reason,
+		       "schema: %.63s: %.120s; synodctl schema show %u",
+		       lookup_connection_name(w->current, out->connection_id),
+		       w->evolution.message, out->table_id);
+	return d && w->evolution.needs_hold;
+}
+
+static void say_pending(const struct evolve_work *w)
+{
+	struct tasks_pause p;
+
+	if (!find_new_pending(w, &p))
+		return;
+	Synod__Command__Event event =
+		ground_event(w->run->ground, "schema_pending", p.reason);
+
+	control_event_about(
+		&event, w->level,
+		&(struct control_subject){
+			.sync = sync_name(w),
+			.table = lookup_any_table(w->current, p.table_id)->name,
+			.connection = lookup_connection_name(w->current,
+							     p.connection_id),
+			.column = p.column});
+	(void)runner_tell(w->run, &event.base);
+	log_event(LOG_WARN, "schema_pending",
+		  "what=%s next=\"synodctl schema show %u\"", LOG_Q(p.reason),
+		  p.table_id);
+}
+
 static void end_work(struct evolve_work *w, const struct err *e)
 {
 	if (!e && (w->evolution.definition || w->evolution.n_ddl))
 		evolve_work_say(w);
+	if (!e)
+		say_pending(w);
 	w->ended(w, e);
 	evolve_work_free(w);
 }
@@ -259,17 +288,50 @@ static void on_revised(void *room, void *ctx, int code, uint64_t index)
 	end_work(ctx, code ? &e : NULL);
 }
 
-void evolve_work_finish(struct evolve_work *w)
+static void propose_revision(void *room, void *ctx, int code, uint64_t index)
 {
 	const struct evolve_revision revision = {
-		.author = "synod", .deed = {on_revised, w->run, w}};
+		.author = "synod", .deed = {on_revised, room, ctx}};
+	struct err e = {0};
+
+	if (code)
+		on_revised(room, ctx, code, index);
+	else if (evolve_work_propose(ctx, &revision, &e))
+		end_work(ctx, &e);
+}
+
+/* It comes before the revision, so that no change of the new shape escapes. */
+static int propose_hold(struct evolve_work *w, struct err *e)
+{
+	Synod__Command__Pause pause = SYNOD__COMMAND__PAUSE__INIT;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	struct tasks_pause p;
+
+	(void)find_new_pending(w, &p);
+	pause.sync_id = lookup_sync_of(w->current, p.table_id)->id;
+	pause.table_id = p.table_id;
+	pause.connection_id = p.connection_id;
+	pause.is_paused = pause.is_captured = true;
+	pause.code = ERR_SCHEMA;
+	pause.reason = p.reason;
+	pause.time_us = clock_wall_us(&w->run->ground->clock);
+	codec_wrap(&command.base, &pause.base);
+	return deeds_propose(w->run->ground, &command,
+			     (struct deed){propose_revision, w->run, w}, e);
+}
+
+void evolve_work_finish(struct evolve_work *w)
+{
 	struct err e = {0};
 
 	if (w->code)
 		end_work(w, &w->e);
 	else if (!w->evolution.definition)
 		end_work(w, NULL);
-	else if (evolve_work_propose(w, &revision, &e))
+	else if (!w->evolution.needs_hold ||
+		 catalog_revision(runner_catalog(w->run)) != w->base_revision)
+		propose_revision(w->run, w, 0, 0);
+	else if (propose_hold(w, &e))
 		end_work(w, &e);
 }
 
@@ -291,6 +353,45 @@ void evolve_work_start(struct evolve_work *w, struct worker *worker)
 }
 
 /* -- what is pending ------------------------------------------------------- */
+bool evolve_find_uneven(const Synod__Definition__Definition *d,
+			const Synod__Definition__Table *t,
+			const Synod__Definition__Table *was,
+			struct tasks_pause *out)
+{
+	struct reshaping_pending found;
+
+	if (!reshaping_find_pending(t, was, &found))
+		return false;
+	*out = (struct tasks_pause){.sync_id = lookup_sync_of(d, t->id)->id,
+				    .table_id = t->id,
+				    .code = ERR_SCHEMA,
+				    .connection_id = found.connection_id,
+				    .has_column = true};
+	(void)snprintf(out->column, sizeof out->column, "%s", found.column);
+	(void)snprintf(out->reason, sizeof out->reason,
+		       "schema: %.63s: %.145s; synodctl schema show %u",
+		       lookup_connection_name(d, found.connection_id),
+		       found.text, t->id);
+	return true;
+}
+
+bool evolve_find_pending(const struct catalog *catalog,
+			 const struct tasks *tasks,
+			 const struct catalog_table *t, struct tasks_pause *out)
+{
+	const struct tasks_pause *p =
+		tasks_pause_of(tasks, t->sync->id, t->table->id);
+	char connection[LIMIT_NAME_BYTES + 1];
+
+	if (!t->is_current)
+		return false;
+	if (!p || !evolve_is_pending(catalog, p, connection))
+		return evolve_find_uneven(catalog_definition(catalog), t->table,
+					  NULL, out);
+	*out = *p;
+	return true;
+}
+
 bool evolve_is_away(const struct tasks_pause *p)
 {
 	return p->table_id && p->code == ERR_NOTFOUND;

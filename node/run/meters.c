@@ -399,9 +399,12 @@ static void refresh_pending(struct running *run)
 			metric_set(m, 0);
 	for (size_t i = 0; all && i < all->n_connections; i++)
 		pending_of(&run->ground->stats, all->connections[i]->name);
-	for (size_t i = 0; view && i < view->tasks.n_pauses; i++)
-		if (evolve_is_pending(view->catalog, &view->tasks.pauses[i],
-				      name))
+	const struct catalog_table *t;
+	struct tasks_pause p;
+
+	for (size_t i = 0; all && (t = catalog_at(view->catalog, i)); i++)
+		if (evolve_find_pending(view->catalog, &view->tasks, t, &p) &&
+		    evolve_is_pending(view->catalog, &p, name))
 			metric_add(pending_of(&run->ground->stats, name), 1);
 	view_unref(view);
 }

@@ -5,6 +5,7 @@
 #include "cluster/core/ledger/row/image.h"
 #include "node/run/referee.h"
 #include "node/script/script.h"
+#include "node/task/row_names.h"
 #include "proto/lookup.h"
 
 /* One conflict while its scripts are asked. */
@@ -178,13 +179,7 @@ static int ask_scripts(struct call *k, struct err *e)
 
 static int tell_names(struct call *k, struct err *e)
 {
-	const Synod__Definition__Table *t = k->table->table;
-	const char **names =
-		arena_alloc(k->arena, (t->n_fields + 1) * sizeof names[0]);
-
-	for (size_t i = 0; i < t->n_fields; i++)
-		names[i] = t->fields[i]->name;
-	k->names = script_names(k->script, names, (uint32_t)t->n_fields, e);
+	k->names = row_names_of_table(k->script, k->table->table, e);
 	return k->names < 0 ? k->names : 0;
 }
 

@@ -5,9 +5,12 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
+#include "cluster/core/hold.h"
+#include "connectors/reshape.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 enum {
@@ -17,10 +20,11 @@ enum {
 	/* At one look for columns that have come everywhere. */
 	COLUMN_TABLES = 16,
 	TRIES_MAX = 9, /* the time between two doubles so often */
-	IDLE_MAX = 4,  /* likewise between two rounds */
+	IDLE_MAX = 21, /* that between two rounds doubles with every third */
 	/* Whether a right is there shows when it is used: so long whoever has
 	 * to grant it is given at least. */
 	RIGHT_US = 30 * 1000 * 1000,
+	URGENT_REST_US = 30 * 1000 * 1000,
 };
 
 struct regain_try {
@@ -32,7 +36,6 @@ struct regain_try {
 struct regain_seen {
 	uint32_t table_id;
 	bool is_whole;
-	bool is_renamed; /* a column of it, when it was not whole last */
 };
 
 struct item {
@@ -95,7 +98,7 @@ static bool is_made_anew(struct running *run, const struct item *item)
 	const struct tasks_pause *p =
 		view ? tasks_pause_of(&view->tasks, item->sync_id, id) : NULL;
 
-	if (!t || !p || p->code != ERR_SCHEMA)
+	if (!t || !p || p->code != ERR_SCHEMA || !p->column[0])
 		return false;
 	const Synod__Definition__Side *side = catalog_side(t, p->connection_id);
 	bool is_live = false, was_followed = false;
@@ -189,14 +192,7 @@ static struct regain_seen judge_paused(struct running *run,
 	const struct evolve_work *w = item->work;
 	struct regain_seen seen = last_seen(&run->regainer, w->ask.table_id);
 
-	if (w->evolution.is_renamed && !seen.is_renamed)
-		log_event(LOG_INFO, "column_renamed", "table_id=%u",
-			  seen.table_id);
-	if (!is_whole(w))
-		return (struct regain_seen){.table_id = seen.table_id,
-					    .is_renamed =
-						    w->evolution.is_renamed};
-	if (!seen.is_renamed && is_made_anew(run, item))
+	if (!is_whole(w) || is_made_anew(run, item))
 		return (struct regain_seen){0};
 	if (seen.is_whole) {
 		resume_table(run, item->sync_id, seen.table_id);
@@ -229,7 +225,9 @@ static void on_looked(struct job *job)
 	r->seen = seen;
 	r->n_seen = n;
 	r->is_running = false;
-	r->due_us = ground_now_us(l->run->ground) + LOOK_US;
+	/* Further tables may be waiting for their revision. */
+	r->due_us = ground_now_us(l->run->ground) +
+		    (is_revised ? LOOK_US / 10 : LOOK_US);
 	free_looking(&l->job);
 }
 
@@ -237,25 +235,22 @@ static void on_looked(struct job *job)
 static void add_table(struct looking *l, const struct catalog_table *t,
 		      uint32_t sync_id)
 {
-	bool asks = t->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE;
+	bool asks = sync_id &&
+		    t->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE;
 	const struct evolve_ask ask = {.table_id = t->table->id,
 				       .goal = asks ? EVOLVE_APPROVE
 						    : EVOLVE_FOLLOW,
 				       .is_look = asks};
+
+	for (size_t i = 0; i < l->n; i++)
+		if (l->items[i].work->ask.table_id == ask.table_id)
+			return;
 	struct evolve_work *w = evolve_work_new(l->run, &ask);
 
 	if (!w)
 		return;
 	l->items = mem_grow(l->items, (l->n + 1) * sizeof *l->items);
 	l->items[l->n++] = (struct item){w, sync_id};
-}
-
-/* It is there under another name, which the definition has by now. */
-static bool is_followed(const struct catalog_table *t, uint32_t connection_id)
-{
-	const Synod__Definition__Side *s = catalog_side(t, connection_id);
-
-	return s && s->former[0] && strcmp(s->former, s->table) != 0;
 }
 
 static bool may_have_right(const struct running *run,
@@ -278,11 +273,10 @@ static void add_paused(struct looking *l, const struct tasks_pause *p)
 	if (!t || !t->is_current ||
 	    (tried && ground_now_us(run->ground) < tried->due_us))
 		return;
-	if (evolve_is_away(p) && is_followed(t, p->connection_id))
-		resume_table(run, p->sync_id, p->table_id);
-	else if (evolve_is_away(p) || may_have_right(run, p) ||
-		 (p->code == ERR_SCHEMA && p->column[0] &&
-		  t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE))
+	if (evolve_is_away(p) || may_have_right(run, p) ||
+	    (p->code == ERR_SCHEMA &&
+	     (p->column[0] || (p->connection_id && !p->blind)) &&
+	     t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE))
 		add_table(l, t, p->sync_id);
 }
 
@@ -291,11 +285,31 @@ static bool has_column(const Synod__Definition__Side *s, const char *name)
 	return lookup_is_synced(s, name) || lookup_is_ignored(s, name);
 }
 
+/* A one-way target has no stream that would report its migration. */
+static bool waits_for_target(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_altered; j++) {
+			const Synod__Definition__Column *c =
+				t->sides[i]->altered[j];
+
+			if (c->pending || (!c->field && c->type))
+				return true;
+			for (size_t k = 0; c->field && k < t->n_sides; k++)
+				if (!t->sides[k]->columns[c->field - 1][0])
+					return true;
+		}
+	return false;
+}
+
 /* A column that some sides have, as far as is known, and some have not. */
 static bool waits_for_column(const struct catalog_table *t)
 {
 	const Synod__Definition__Table *d = t->table;
 
+	if (t->is_current &&
+	    (waits_for_target(d) || (d->n_sides > 1 && d->sides[0]->n_waiting)))
+		return true;
 	if (!t->is_current ||
 	    t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
 		return false;
@@ -320,7 +334,7 @@ static void add_waiting(struct looking *l)
 		return;
 	/* A column that one side has for itself waits for ever. */
 	r->columns_due_us = ground_now_us(run->ground) +
-			    ((int64_t)LIMIT_JOIN_MS * 1000 << r->n_idle);
+			    ((int64_t)LOOK_US << r->n_idle / 3);
 	for (size_t i = 0; (t = catalog_at(runner_catalog(run), i)); i++) {
 		if (t->table->id <= r->last_id || !waits_for_column(t))
 			continue;
@@ -331,6 +345,64 @@ static void add_waiting(struct looking *l)
 	}
 	r->last_id = 0;
 	r->n_idle += r->n_idle < IDLE_MAX;
+}
+
+/* Delivery waits, or will, until a target is altered or looked at. */
+static bool is_urgent(const struct tasks *tasks,
+		      const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < tasks->n_holds; i++) {
+		const struct hold *h = &tasks->holds[i];
+
+		if (h->table_id == t->id && h->code == ERR_SCHEMA &&
+		    hold_last(h)->is_held)
+			return true;
+	}
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_altered; j++) {
+			const Synod__Definition__Column *c =
+				t->sides[i]->altered[j];
+
+			if (c->state == COLUMN_STATE(EXPECTED) ||
+			    c->state == COLUMN_STATE(NARROW))
+				return true;
+		}
+	return false;
+}
+
+/* The longer nothing comes of it, the less often an ALTER asks for its lock. */
+static void add_urgent(struct looking *l, const struct tasks *tasks)
+{
+	struct regainer *r = &l->run->regainer;
+	const int64_t now_us = ground_now_us(l->run->ground);
+	const int64_t rest_us = (now_us - r->revised_us) / 8;
+	const struct catalog_table *t;
+	const size_t n_before = l->n;
+
+	if (now_us < r->urgent_due_us)
+		return;
+	for (size_t i = 0; (t = catalog_at(runner_catalog(l->run), i)); i++)
+		if (t->is_current && is_urgent(tasks, t->table))
+			add_table(l, t, 0);
+	if (l->n == n_before)
+		r->revised_us = now_us;
+	else
+		r->urgent_due_us =
+			now_us +
+			(rest_us < URGENT_REST_US ? rest_us : URGENT_REST_US);
+}
+
+/* One side's migration is often followed by that of the next. */
+static void note_revision(struct running *run)
+{
+	struct regainer *r = &run->regainer;
+
+	if (r->revision == catalog_revision(runner_catalog(run)))
+		return;
+	r->revision = catalog_revision(runner_catalog(run));
+	r->revised_us = ground_now_us(run->ground);
+	r->columns_due_us = r->urgent_due_us = 0;
+	r->n_idle = 0;
 }
 
 void regainer_turn(struct running *run)
@@ -348,6 +420,8 @@ void regainer_turn(struct running *run)
 	l->run = run;
 	for (size_t i = 0; i < view->tasks.n_pauses; i++)
 		add_paused(l, &view->tasks.pauses[i]);
+	note_revision(run);
+	add_urgent(l, &view->tasks);
 	add_waiting(l);
 	if (l->n == 0) {
 		free_looking(&l->job);

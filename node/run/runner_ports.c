@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "node/run/log_next.h"
+#include "node/run/reshaper.h"
 #include "node/run/runner_task.h"
 #include "node/task/peers.h"
 #include "node/task/waiting.h"
@@ -270,6 +271,17 @@ static int port_evolve(void *ctx, uint32_t table_id, const char *column,
 			   &(struct evolver_question){.was = table->table,
 						      .column = column},
 			   e);
+}
+
+static int port_reshape(void *ctx, const struct capture_shape *shape,
+			struct err *e)
+{
+	struct runner_task *t = ctx;
+	const struct catalog_table *table =
+		catalog_table(t->spec.catalog, shape->table_id);
+
+	return reshaper_ask(t->run, catalog_side(table, task_connection(t->id)),
+			    shape, e);
 }
 
 static const struct connector *find_connector(void *ctx, const char *type)
@@ -622,6 +634,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.is_blind = port_is_blind,
 		.may_load = port_may_load,
 		.evolve = port_evolve,
+		.reshape = port_reshape,
 		.report = port_report,
 		.event = port_event,
 		.connector = port_connector,

@@ -181,6 +181,25 @@ int script_names(struct script *s, const char *const *names, uint32_t n,
 	return rc ? rc : work.ref;
 }
 
+static int retain_alias(lua_State *L)
+{
+	const struct names *alias = lua_touserdata(L, 1);
+
+	lua_rawgeti(L, LUA_REGISTRYINDEX, alias->ref);
+	lua_pushinteger(L, alias->n);
+	lua_setfield(L, -2, alias->list[0]);
+	return 0;
+}
+
+int script_alias(struct script *s, int names, const char *name, uint32_t place,
+		 struct err *e)
+{
+	struct names work = {.list = &name, .n = place, .ref = names};
+
+	script_may_retain(s);
+	return script_protect(s, retain_alias, &work, e);
+}
+
 /* -- out ------------------------------------------------------------------- */
 
 _Noreturn static void refuse_result(lua_State *L, enum value_type type)

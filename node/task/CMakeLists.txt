@@ -7,6 +7,7 @@ synod_room(synod_task
     fit.c
     peers.c
     quality.c
+    row_names.c
     spool.c
     task.c
     task_hint.c

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "node/script/script.h"
+#include "node/task/row_names.h"
 
 struct condition {
 	struct connector_condition seam; /* first */
@@ -55,8 +56,7 @@ void condition_open(struct connector_table *t,
 		c->meters.failed[SCRIPT_ERROR] = NULL; /* says: not this row */
 		script_meter(c->script, &c->meters);
 	}
-	c->names = script_names(c->script, (const char *const *)side->columns,
-				(uint32_t)side->n_columns, &c->problem);
+	c->names = row_names_of_side(c->script, side, &c->problem);
 	if (c->names >= 0)
 		(void)script_compile(c->script, &source, &c->function, NULL,
 				     &c->problem);

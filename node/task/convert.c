@@ -6,6 +6,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "connectors/mapping.h"
 #include "node/script/script.h"
 
 /* The expressions of a mapped field; -1: as it is. */
@@ -13,6 +14,7 @@ struct converted_field {
 	uint32_t field;
 	int function[2]; /* by convert_way */
 	enum value_type type[2];
+	bool is_cast; /* Mapping.is_cast */
 	bool may_odd; /* as connector_table has it */
 };
 struct converted_table {
@@ -25,6 +27,7 @@ struct converted_table {
 
 struct convert {
 	struct script *script;
+	struct arena cast; /* of the last value that was cast */
 	struct converted_table *tables;
 	size_t n;
 };
@@ -106,6 +109,7 @@ static int add_mapped_table(struct convert *c, const struct task_spec *spec,
 				      m->from, CONVERT_TO_LOG};
 
 		f->field = m->field;
+		f->is_cast = m->is_cast;
 		f->may_odd = t->may_odd;
 		f->type[CONVERT_TO_SIDE] = (enum value_type)m->type;
 		f->type[CONVERT_TO_LOG] = log_type(spec, t, m->field);
@@ -133,6 +137,7 @@ int convert_new(const struct task_spec *spec,
 		if (!c) {
 			c = mem_zero(1, sizeof *c);
 			c->script = script_new();
+			arena_init(&c->cast, 256);
 			script_meter(c->script, spec->scripts);
 			script_secrets(c->script, spec->target.secrets);
 			c->tables = mem_zero(n, sizeof *c->tables);
@@ -156,6 +161,7 @@ void convert_free(struct convert *c)
 		free(c->tables[i].is_lacking);
 	}
 	free(c->tables);
+	arena_free(&c->cast);
 	script_free(c->script);
 	free(c);
 }
@@ -198,6 +204,14 @@ static int convert_field(struct convert *c, const struct converted_field *f,
 				   .type = f->type[way],
 				   .may_odd = f->may_odd};
 
+	if (f->is_cast) {
+		arena_clear(&c->cast);
+		/* A target can take the value once it has the new type. */
+		if (mapping_cast(v, call.type, &c->cast, e) == 0)
+			return 0;
+		e->code = way == CONVERT_TO_SIDE ? ERR_UNFIT : e->code;
+		return e->code;
+	}
 	if (call.function < 0 || v->state == VALUE_ABSENT ||
 	    v->state == VALUE_UNCHANGED)
 		return 0;
@@ -254,7 +268,7 @@ static void convert_old_values(struct convert *c, enum convert_way way,
 		struct value *v = &old[f->field];
 		struct err ignored = {0};
 
-		if (f->function[way] < 0)
+		if (f->function[way] < 0 && !f->is_cast)
 			continue;
 		if ((v->state == VALUE_SET && v->type == VALUE_CARGO) ||
 		    convert_field(c, f, way, v, &ignored))

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "node/script/script.h"
+#include "node/task/row_names.h"
+#include "proto/lookup.h"
 
 struct rule {
 	const Synod__Definition__Quality *definition;
@@ -27,14 +29,10 @@ static int add_ruled_table(struct quality *q, const Synod__Definition__Table *t,
 			   struct err *e)
 {
 	struct table *out = &q->tables[q->n++];
-	const char **names = mem_zero(t->n_fields, sizeof names[0]);
 
 	*out = (struct table){.definition = t};
 	out->rules = mem_zero(t->n_quality, sizeof out->rules[0]);
-	for (size_t i = 0; i < t->n_fields; i++)
-		names[i] = t->fields[i]->name;
-	out->names = script_names(q->script, names, (uint32_t)t->n_fields, e);
-	free(names);
+	out->names = row_names_of_table(q->script, t, e);
 	int rc = out->names < 0 ? out->names : 0;
 	for (size_t i = 0; i < t->n_quality && rc == 0; i++) {
 		struct rule *r = &out->rules[i];
@@ -130,11 +128,13 @@ static void clear_fields(const struct table *t,
 			 const Synod__Definition__Quality *rule,
 			 struct value *values, uint32_t n)
 {
-	for (size_t i = 0; i < rule->n_fields; i++)
-		for (uint32_t j = 0; j < n; j++)
-			if (strcmp(t->definition->fields[j]->name,
-				   rule->fields[i]) == 0)
-				values[j] = (struct value){.state = VALUE_NULL};
+	for (size_t i = 0; i < rule->n_fields; i++) {
+		const size_t at =
+			lookup_rule_field(t->definition, rule->fields[i]);
+
+		if (at < n)
+			values[at] = (struct value){.state = VALUE_NULL};
+	}
 }
 
 enum quality_verdict quality_ask(struct quality *q,

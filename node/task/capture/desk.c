@@ -6,6 +6,7 @@
 
 #include "node/task/capture/inner.h"
 #include "node/task/peers.h"
+#include "proto/level.h"
 
 /* -- reports --------------------------------------------------------------- */
 static void set_word(struct capture_word *w, const struct err *e,
@@ -55,6 +56,7 @@ void capture_desk_step(struct capture *c)
 
 void capture_desk_end(struct capture *c)
 {
+	capture_halt_note(c, NULL);
 	set_word(&c->desk.problem, NULL, NULL);
 	set_word(&c->desk.own, NULL, NULL);
 	c->desk.has_news = false;
@@ -187,5 +189,9 @@ struct capture_desk capture_desk(struct capture *c)
 		.event = desk_event,
 		.altered = desk_altered,
 		.schema_change = capture_ddl_note,
+		.reshaped = c->spec->level >= LEVEL_COMPLETE_LOG &&
+					    c->ports->reshape
+				    ? capture_halt_note
+				    : NULL,
 	};
 }

@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "base/advice.h"
+#include "connectors/seam/shape.h"
 #include "node/task/capture/inner.h"
+#include "proto/level.h"
 
 enum { FOLLOW_TIMES = 12 };
 
@@ -79,14 +81,62 @@ static const struct connector_table *next_form(const struct capture *c,
 	return t;
 }
 
+/* -- a shape that the source has reported ---------------------------------- */
+void capture_halt_note(void *ctx, const struct capture_shape *shape)
+{
+	struct capture_halt *h = &((struct capture *)ctx)->halt;
+
+	if (h->shape)
+		arena_free(&h->arena);
+	h->shape = NULL;
+	if (!shape)
+		return;
+	arena_init(&h->arena, 4096);
+	h->shape = capture_shape_copy(shape, &h->arena);
+}
+
+/* The revision must follow every change of the old shape in the log. It depends
+ * only on the cluster, so there is no deadline. */
+static bool waits_for_revision(struct capture *c,
+			       const struct connector_table *table)
+{
+	struct capture_halt *h = &c->halt;
+	struct err e = {0};
+
+	window_expire(&c->window, capture_now(c));
+	c->ledger.len = 0;
+	if (!window_is_known(&c->window) ||
+	    c->ports->position(c->ports->ctx, c->spec->id, &c->ledger) <
+		    window_last_index(&c->window))
+		return true;
+	if (bytes_compare(value_buf_view(&c->ledger),
+			  value_buf_view(&c->proposed)) != 0)
+		return false;
+	if (c->ports->reshape(c->ports->ctx, h->shape, &e) >= 0)
+		return true;
+	if (e.about.column[0])
+		memcpy(h->why.about.column, e.about.column, ERR_COLUMN_MAX);
+	h->why.about.table_id = h->shape->table_id;
+	pause_halted(c, table, &h->why, e.text);
+	return false;
+}
+
+/* -- the halt -------------------------------------------------------------- */
 bool capture_halt_begin(struct capture *c, const struct err *e)
 {
 	const struct connector_table *named = task_tables_about(&c->tables, e);
 	struct capture_halt *h = &c->halt;
 	int64_t now_us = capture_now(c);
 
+	if (h->shape) {
+		h->is_on = true;
+		h->asked_id = h->shape->table_id;
+		h->why = *e;
+		return true;
+	}
 	/* A gap of a table without a load is no change of its schema. */
 	if (named && c->is_gap && c->handle &&
+	    c->spec->level < LEVEL_COMPLETE_LOG &&
 	    catalog_is_load_off(
 		    catalog_table(c->spec->catalog, named->table->id)->sync))
 		return false;
@@ -114,6 +164,10 @@ bool capture_halt_waits(struct capture *c)
 	h->is_on = false;
 	if (!table)
 		return false;
+	if (h->shape) {
+		h->is_on = waits_for_revision(c, table);
+		return h->is_on;
+	}
 	int rc = c->ports->evolve(c->ports->ctx, h->asked_id,
 				  h->why.about.column, &e);
 	/* That a column is wider a source says once, for all of them. */

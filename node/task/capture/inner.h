@@ -32,6 +32,8 @@ struct capture_halt {
 	int64_t until_us;
 	bool lacks_nothing; /* the other sides, and yet it stopped again */
 	struct err why;
+	struct capture_shape *shape; /* that the source has reported, or NULL */
+	struct arena arena;          /* of that shape */
 };
 
 /* A span that the log has taken, and some target has not. */
@@ -356,6 +358,8 @@ bool capture_halt_begin(struct capture *c, const struct err *e);
 bool capture_halt_waits(struct capture *c);
 /* It went on. */
 void capture_halt_forget(struct capture *c);
+/* capture_desk.reshaped. NULL forgets the shape. */
+void capture_halt_note(void *ctx, const struct capture_shape *shape);
 
 /* -- capture/sift.c: loads of sites that join, and for them ---------------- */
 /* The source has started; it is closed. */

@@ -1,4 +1,5 @@
-/* A table whose sides are migrated one after the other. */
+/* A table whose sides are migrated one after the other, before
+ * LEVEL_COMPLETE_LOG. */
 #include "node/define/evolve.h"
 
 #include <stdio.h>
@@ -41,7 +42,7 @@ static int follow(struct world *w, const struct fake_column *was,
 	w->text = fake_read(text);
 	const struct define_env env = {.connector = fake_connector,
 				       .cluster = "00",
-				       .level = LEVEL_NOW,
+				       .level = LEVEL_COMPLETE_LOG - 1,
 				       .base_dir = "/data",
 				       .current = w->plan.plan.definition};
 	const struct evolve_ask ask = {
@@ -121,7 +122,7 @@ static void test_a_rejection_leaves_what_waited_before(void **state)
 	assert_int_equal(follow(&w, before, one_has_it), 0);
 	const struct define_env env = {.connector = fake_connector,
 				       .cluster = "00",
-				       .level = LEVEL_NOW,
+				       .level = LEVEL_COMPLETE_LOG - 1,
 				       .base_dir = "/data",
 				       .current = w.evolution.definition};
 	const struct evolve_ask ask = {.table_id = table_of(&w)->id,
@@ -195,7 +196,7 @@ static void test_a_column_lost_everywhere_retires(void **state)
 	close_world(&w);
 }
 
-static void test_a_renamed_column_is_the_same_field(void **state)
+static void test_a_rename_is_not_guessed(void **state)
 {
 	static const struct fake_column now[] = {SKU("a"),
 						 NUMBER("a", "amount"),
@@ -210,12 +211,11 @@ static void test_a_renamed_column_is_the_same_field(void **state)
 
 	assert_int_equal(follow(&w, before, now), 0);
 	const Synod__Definition__Table *t = table_of(&w);
-	assert_int_equal(t->n_fields, 4);
-	assert_string_equal(t->fields[1]->name, "amount");
-	assert_string_equal(t->fields[1]->former, "qty");
-	assert_string_equal(t->sides[1]->columns[1], "amount");
-	assert_string_equal(t->fields[3]->name, "colour");
+	assert_int_equal(t->n_fields, 5);
+	assert_true(t->fields[1]->is_retired);
+	assert_string_equal(t->fields[3]->name, "amount");
 	assert_string_equal(t->fields[3]->former, "");
+	assert_int_equal(resend_since(0, t->sides[0]), RESEND_COMPARISON);
 	close_world(&w);
 }
 
@@ -251,7 +251,7 @@ int main(void)
 			test_what_the_streams_tell_needs_no_comparison),
 		cmocka_unit_test(test_a_column_lost_on_one_side_waits),
 		cmocka_unit_test(test_a_column_lost_everywhere_retires),
-		cmocka_unit_test(test_a_renamed_column_is_the_same_field),
+		cmocka_unit_test(test_a_rename_is_not_guessed),
 		cmocka_unit_test(test_a_column_that_cannot_be_synced_is_known),
 	};
 

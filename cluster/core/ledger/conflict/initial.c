@@ -7,6 +7,7 @@
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/internal.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 /* Which rules apply. A value that somebody wrote during the load is not an
  * initial one: only its column's authority overrules it. */
@@ -71,21 +72,17 @@ static bool choose_by_time(struct initial *m,
 	const Synod__Definition__Table *table = m->t->table->table;
 	const bool wants_later =
 		p->rule == SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS;
+	const size_t by = lookup_rule_field(table, p->by);
 
-	for (uint32_t i = 0; i < m->n && i < table->n_fields; i++) {
-		const struct value *a = &m->a[i], *b = &m->b[i];
+	if (by >= m->n)
+		return false;
+	const struct value *a = &m->a[by], *b = &m->b[by];
 
-		if (table->fields[i]->is_retired ||
-		    strcmp(table->fields[i]->name, p->by) != 0)
-			continue;
-		if (a->state != VALUE_SET || b->state != VALUE_SET ||
-		    a->type != b->type || value_compare(a, b) == 0)
-			return false;
-		choose_side(m, choice,
-			    (value_compare(a, b) < 0) == wants_later);
-		return true;
-	}
-	return false;
+	if (a->state != VALUE_SET || b->state != VALUE_SET ||
+	    a->type != b->type || value_compare(a, b) == 0)
+		return false;
+	choose_side(m, choice, (value_compare(a, b) < 0) == wants_later);
+	return true;
 }
 
 /* A union of two lists that both started out empty removes nothing. Of a JSON

@@ -7,6 +7,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 static const struct value absent = {.state = VALUE_ABSENT};
 
@@ -75,12 +76,9 @@ static const struct value *timed_by(const struct merge *m,
 				    const struct value *values)
 {
 	const Synod__Definition__Table *t = m->in->table->table;
+	const size_t by = p->by[0] ? lookup_rule_field(t, p->by) : SIZE_MAX;
 
-	for (uint32_t i = 0; p->by[0] && i < t->n_fields && i < m->n; i++)
-		if (!t->fields[i]->is_retired &&
-		    strcmp(t->fields[i]->name, p->by) == 0)
-			return &values[i];
-	return NULL;
+	return by < m->n ? &values[by] : NULL;
 }
 
 /* NULL: a's own, as the row is as a whole. */

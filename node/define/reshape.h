@@ -1,0 +1,91 @@
+/* Reshaping: from LEVEL_COMPLETE_LOG, a table follows each of its sides
+ * separately (docs/internals/design/schema.md). The pure edits are in
+ * connectors/reshape.h. These files decide which to make, by the definition's
+ * text, the `schema` setting and the catalogs of the targets. */
+#ifndef NODE_DEFINE_RESHAPE_H
+#define NODE_DEFINE_RESHAPE_H
+
+#include "connectors/reshape.h"
+#include "node/define/evolve.h"
+
+struct reshaping {
+	struct evolve *v; /* a side that was not described is_down */
+	struct arena *arena;
+	Synod__Definition__Table *t;
+	/* For each side: it has no columns of its own, like a broker. */
+	bool *is_derived;
+	const struct capture_shape **shapes; /* that were followed, or NULL */
+	struct err obstacle; /* why a column is not synced or altered */
+};
+
+/* -- reshape.c ------------------------------------------------------------- */
+/* Fills v->out. Returns 1 if only compiling the whole text can decide. */
+int reshaping_run(struct evolve *v, struct err *e);
+
+/* -- reshape_look.c -------------------------------------------------------- */
+/* Describes the sides that matter. One that does not answer is skipped. */
+int reshaping_look(struct reshaping *r, struct err *e);
+/* The shape of a side according to its catalog. NULL: it was not described, or
+ * a column may have been renamed and an operator has to decide. */
+const struct capture_shape *reshaping_live_shape(struct reshaping *r,
+						 size_t side);
+void reshaping_record_ids(struct reshaping *r, size_t side);
+
+/* -- reshape_pair.c -------------------------------------------------------- */
+/* Gives new columns their fields, as far as the text and their types allow. */
+void reshaping_pair(struct reshaping *r);
+/* Makes the derived sides match their source. */
+void reshaping_derive(struct reshaping *r);
+/* Gives the text's rules to the fields that are new or have a new name. */
+void reshaping_take_rules(struct reshaping *r);
+/* Whether the text excludes or transforms a column of this name. */
+bool reshaping_is_guarded(const struct reshaping *r, size_t side,
+			  const char *column);
+
+/* -- reshape_ddl.c --------------------------------------------------------- */
+/* Whether Synod is to add this column of a source to the other sides. If only
+ * an approval is missing, the record becomes pending. */
+bool reshaping_may_add(struct reshaping *r, size_t side,
+		       Synod__Definition__Column *record);
+/* Notes what the other sides need, and alters those that were described. Only
+ * an approval fails if one refuses. */
+int reshaping_alter(struct reshaping *r, struct err *e);
+
+/* -- reshape_text.c -------------------------------------------------------- */
+enum { RESHAPING_TEXT_MAX = 400 };
+
+struct reshaping_pending {
+	uint32_t connection_id;
+	const char *column;
+	char text[RESHAPING_TEXT_MAX];
+};
+/* The first pending change of a table that `was` did not have. Either table may
+ * be NULL. Pure. */
+bool reshaping_find_pending(const Synod__Definition__Table *t,
+			    const Synod__Definition__Table *was,
+			    struct reshaping_pending *out);
+void reshaping_list_pending(struct reshaping *r);
+void reshaping_write_message(struct reshaping *r);
+
+/* -- from the files of evolve.h -------------------------------------------- */
+/* Makes out->definition with t, unless nothing has changed. */
+int evolve_settle(struct evolve *v, const Synod__Definition__Table *t,
+		  struct err *e);
+int evolve_find_connector(struct evolve *v, struct evolve_side *s,
+			  struct err *e);
+int evolve_refuse_rejection(struct err *e);
+void evolve_make_hash(struct evolve *v);
+int evolve_check_hash(const struct evolve *v, struct err *e);
+/* The statement that gives a side a new column. ERR_SCHEMA: an operator has to
+ * decide. */
+int evolve_plan_column(struct evolve *v, const struct evolve_news *news,
+		       size_t side, struct connector_alter *out, struct err *e);
+void evolve_add_ddl(struct evolve *v, size_t side,
+		    const struct connector_alter *alter);
+/* Adds statements for the sides whose column is narrower than that of `from`.
+ */
+int evolve_widen(struct evolve *v, size_t field, size_t from, struct err *e);
+/* ERR_SCHEMA: there are statements, but the sync is in shadow mode. */
+int evolve_check_shadow(const struct evolve *v, struct err *e);
+
+#endif

@@ -1,0 +1,498 @@
+/* Which new columns are synced, and with which columns of the other sides. */
+#include <string.h>
+#include <strings.h>
+
+#include "cluster/core/definition.h"
+#include "connectors/mapping.h"
+#include "connectors/preset.h"
+#include "node/define/flags.h"
+#include "node/define/lend.h"
+#include "node/define/names.h"
+#include "node/define/reshape.h"
+#include "node/define/table_inner.h"
+#include "proto/codec.h"
+#include "proto/keyless.h"
+#include "proto/lookup.h"
+#include "proto/resend.h"
+
+/* The columns that are to share a field. */
+struct pairing {
+	struct compile_column *columns;
+	size_t *sides;
+	size_t n;
+};
+
+bool reshaping_is_guarded(const struct reshaping *r, size_t side,
+			  const char *column)
+{
+	const struct define_table *text = r->v->text_table;
+
+	return text &&
+	       compile_is_left_out(text, r->v->sides[side].connection->name,
+				   column);
+}
+
+static bool is_same_name(const struct reshaping *r, const char *a,
+			 const char *b)
+{
+	return strcasecmp(a, b) == 0 ||
+	       (compile_is_alike(r->v->text_sync, r->v->text_table) &&
+		strcmp(names_fold(r->arena, a, true),
+		       names_fold(r->arena, b, true)) == 0);
+}
+
+/* NULL: the ignored column must not be synced, or its type is not known. */
+static const struct connector_column *
+find_candidate(const struct reshaping *r, size_t side, const char *name)
+{
+	const Synod__Definition__Column *record =
+		reshape_find_ignored(r->t->sides[side], name);
+
+	if (!name[0] || r->is_derived[side] ||
+	    define_leaves_out(r->v->text_table, name) ||
+	    (record && record->state == COLUMN_STATE(REJECTED)))
+		return NULL;
+	for (size_t i = 0; record && i < record->n_formers; i++)
+		if (reshaping_is_guarded(r, side, record->formers[i]))
+			return NULL;
+	if (record && record->type) {
+		const struct connector_column c =
+			reshape_recorded_column(record);
+
+		return arena_copy(r->arena, &c, sizeof c);
+	}
+	const struct connector_column *c =
+		compile_find_column(&r->v->sides[side].schema, name);
+
+	return c && !c->is_generated && !c->is_theirs ? c : NULL;
+}
+
+/* It was added after the table had joined the sync. */
+static bool is_added(const Synod__Definition__Side *s, const char *name)
+{
+	const Synod__Definition__Column *record = reshape_find_ignored(s, name);
+
+	for (size_t i = 0; i < s->n_waiting; i++)
+		if (strcmp(s->waiting[i], name) == 0)
+			return true;
+	return record && record->type;
+}
+
+static void declare_column(struct reshaping *r, size_t side, size_t field,
+			   const struct connector_column *c)
+{
+	const Synod__Definition__Side *s = r->t->sides[side];
+
+	if (field >= s->n_declared)
+		return;
+	Synod__Definition__Declared *d = s->declared[field];
+
+	d->native = lend(r->is_derived[side] ? table_document_type(c)
+			 : c->declared       ? c->declared
+					     : c->native);
+	d->is_nullable = s->origin && c->is_nullable;
+	d->preset = lend(s->origin ? c->preset : NULL);
+}
+
+static void bind_column(struct reshaping *r, size_t side, size_t field,
+			const struct connector_column *c)
+{
+	Synod__Definition__Side *s = r->t->sides[side];
+	Synod__Definition__Column *record =
+		reshape_record_ignored(s, c->name, r->arena);
+
+	if (!record->type)
+		record->initial = codec_lend(preset_encode(c, r->arena));
+	reshape_record_type(record, c);
+	reshape_bind(r->t, s, field, c->name, r->arena);
+	declare_column(r, side, field, c);
+}
+
+/* -- a field that other sides have ----------------------------------------- */
+static bool is_name_of(const struct reshaping *r, size_t side, size_t field,
+		       const char *name)
+{
+	const Synod__Definition__Column *own =
+		lookup_altered(r->t->sides[side], field);
+
+	if (own && is_same_name(r, own->name, name))
+		return true;
+	for (size_t i = 0; i < r->t->n_sides; i++) {
+		const Synod__Definition__Side *s = r->t->sides[i];
+		const Synod__Definition__Column *record =
+			lookup_altered(s, field);
+
+		if (own && !reshape_was_called(record, own->name))
+			continue;
+		if (is_same_name(r, s->columns[field], name) ||
+		    reshape_was_called(record, name))
+			return true;
+	}
+	return false;
+}
+
+static bool join_field(struct reshaping *r, size_t side,
+		       const struct connector_column *c)
+{
+	const struct evolve_side *s = &r->v->sides[side];
+
+	for (size_t i = 0; i < r->t->n_fields; i++) {
+		if (r->t->fields[i]->is_retired || s->was->columns[i][0] ||
+		    !is_name_of(r, side, i, c->name))
+			continue;
+		const Synod__Definition__Field *f =
+			mapping_raw(r->t, s->was, r->arena)->fields[i];
+		const char *why = s->connector->refuses(
+			c, (enum value_type)f->type, f->native);
+
+		if (!why) {
+			bind_column(r, side, i, c);
+			return true;
+		}
+		err_set(&r->obstacle, ERR_SCHEMA,
+			"column %.64s has another type on %.63s: %.200s; give "
+			"it the same type on all sides",
+			c->name, s->connection->name, why);
+	}
+	return false;
+}
+
+/* -- a new field ----------------------------------------------------------- */
+static struct pairing find_pairing(const struct reshaping *r, const char *name)
+{
+	const size_t n = r->t->n_sides;
+	struct pairing p = {arena_zero(r->arena, n, sizeof *p.columns),
+			    arena_zero(r->arena, n, sizeof *p.sides), 0};
+
+	for (size_t i = 0; i < n; i++) {
+		const struct evolve_side *s = &r->v->sides[i];
+		const struct connector_column *c = NULL;
+
+		for (size_t j = 0; !c && j < s->was->n_ignored; j++)
+			if (is_same_name(r, s->was->ignored[j], name))
+				c = find_candidate(r, i, s->was->ignored[j]);
+		if (!c)
+			continue;
+		p.columns[p.n] = (struct compile_column){
+			s->connector, s->connection->name, s->was->table, c};
+		p.sides[p.n++] = i;
+	}
+	return p;
+}
+
+/* A column enters the log only once another side can take its values. */
+static bool has_receiver(struct reshaping *r, const struct pairing *p)
+{
+	const Synod__Definition__Side *first = r->t->sides[p->sides[0]];
+	const char *name = p->columns[0].column->name;
+	size_t n = p->n;
+	bool is_new = false;
+
+	for (size_t i = 0; i < p->n; i++)
+		is_new |= is_added(r->t->sides[p->sides[i]],
+				   p->columns[i].column->name);
+	for (size_t i = 0; i < r->t->n_sides; i++)
+		n += r->is_derived[i];
+	if (!is_new || !first->is_source)
+		return false;
+	/* Without a key, rows are identified by all of their columns. */
+	return n >= (keyless_is(r->t) ? r->t->n_sides : 2) ||
+	       reshaping_may_add(r, p->sides[0],
+				 reshape_find_ignored(first, name));
+}
+
+static void note_padding(const struct reshaping *r, const struct pairing *p,
+			 Synod__Definition__Field *f)
+{
+	const struct compile_column *first = &p->columns[0];
+	connection_set padded = 0;
+	bool is_alike = p->n == r->t->n_sides;
+
+	for (size_t i = 0; i < p->n; i++) {
+		const struct compile_column *c = &p->columns[i];
+
+		is_alike &= c->connector->kind == first->connector->kind &&
+			    strcmp(lend(c->column->native),
+				   lend(first->column->native)) == 0;
+		if (contract_pads(c->connector->kind, c->column->native))
+			padded |= catalog_bit(
+				r->t->sides[p->sides[i]]->connection_id);
+	}
+	if (!is_alike && f->type == VALUE_TEXT)
+		connection_set_pad(f, padded);
+}
+
+static bool find_field_type(struct reshaping *r, const struct pairing *p,
+			    Synod__Definition__Field *f)
+{
+	const struct compile_field in = {
+		.columns = p->columns,
+		.n = p->n,
+		.is_two_way = r->v->sync->is_two_way,
+		.is_lossy = r->v->text_sync->lossy == LOSSY_ALLOW ||
+			    r->v->text_table->lossy == LOSSY_ALLOW,
+		.arena = r->arena};
+	struct compile_types types;
+
+	if (compile_type(&in, f, &types)) {
+		/* The sides that get the column later may need it. */
+		f->is_lossy |= in.is_lossy && p->n < r->t->n_sides;
+		note_padding(r, p, f);
+		return true;
+	}
+	for (size_t i = types.n_notes; i-- > 0;)
+		if (types.notes[i].is_fatal)
+			err_set(&r->obstacle, ERR_SCHEMA,
+				"column '%.64s' cannot be synced without loss: "
+				"%.300s",
+				f->name, types.notes[i].text);
+	return false;
+}
+
+/* The retired field of a column that the text lists, or SIZE_MAX. Only a plan
+ * can resolve a reference. */
+static size_t find_written(const struct reshaping *r, const char *name)
+{
+	const struct define_table *text = r->v->text_table;
+
+	for (size_t i = 0; i < text->n_fields; i++) {
+		const struct define_field *f = &text->fields[i];
+		bool is_plain = !f->references.key && !f->by.key;
+
+		for (size_t j = 0; j < r->t->n_sides; j++) {
+			const char *there = define_column(
+				f, r->v->sides[j].connection->name, NULL);
+
+			is_plain &= there && strcasecmp(there, name) == 0;
+		}
+		for (size_t j = r->t->n_fields; is_plain && j-- > 0;)
+			if (r->t->fields[j]->is_retired &&
+			    strcmp(r->t->fields[j]->name, name) == 0)
+				return j;
+	}
+	return SIZE_MAX;
+}
+
+static bool make_field(struct reshaping *r, const char *name)
+{
+	const struct pairing p = find_pairing(r, name);
+	Synod__Definition__Field f = SYNOD__DEFINITION__FIELD__INIT;
+	bool is_listed = !define_takes_others(r->v->text_table);
+
+	if (p.n == 0 || r->t->n_fields >= LIMIT_FIELDS)
+		return false;
+	f.name = lend(p.columns[0].column->name);
+	for (size_t i = 0; i < p.n; i++)
+		is_listed |= reshaping_is_guarded(r, p.sides[i],
+						  p.columns[i].column->name);
+	const size_t written = find_written(r, f.name);
+
+	if ((is_listed && written == SIZE_MAX) || lookup_field(r->t, f.name) ||
+	    !has_receiver(r, &p) || !find_field_type(r, &p, &f))
+		return false;
+	const size_t field = reshape_add_field(r->t, &f, r->arena);
+
+	for (size_t i = 0; i < r->t->n_sides; i++)
+		reshape_set_mapping(r->t->sides[i], field,
+				    reshape_mapping(r->t->sides[i], written),
+				    r->arena);
+	for (size_t i = 0; i < p.n; i++)
+		bind_column(r, p.sides[i], field, p.columns[i].column);
+	return true;
+}
+
+static void list_waiting(struct reshaping *r, size_t side)
+{
+	Synod__Definition__Side *s = r->t->sides[side];
+	char **list = arena_zero(r->arena, s->n_ignored + 1, sizeof *list);
+	size_t n = 0;
+
+	if (!s->is_source || !define_takes_others(r->v->text_table) ||
+	    r->v->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
+		return;
+	for (size_t i = 0; i < s->n_ignored; i++) {
+		char *name = s->ignored[i];
+
+		if (is_added(s, name) && !reshaping_is_guarded(r, side, name) &&
+		    (!reshape_find_ignored(s, name) ||
+		     find_candidate(r, side, name)))
+			list[n++] = name;
+	}
+	s->waiting = list;
+	s->n_waiting = n;
+}
+
+void reshaping_pair(struct reshaping *r)
+{
+	for (size_t i = 0; r->v->text_table && i < r->t->n_sides; i++) {
+		const Synod__Definition__Side *s = r->t->sides[i];
+		const size_t n = s->n_ignored;
+		/* A column that is paired leaves the list. */
+		char **names =
+			arena_widen(r->arena, s->ignored, n, 1, sizeof *names);
+
+		for (size_t j = 0; j < n; j++) {
+			const struct connector_column *c =
+				find_candidate(r, i, names[j]);
+
+			if (c && lookup_is_ignored(s, names[j]) &&
+			    !join_field(r, i, c) && s->is_source)
+				make_field(r, names[j]);
+		}
+		list_waiting(r, i);
+	}
+}
+
+/* -- sides without columns of their own ------------------------------------ */
+static bool was_name_used(const Synod__Definition__Table *t, size_t field,
+			  const char *name)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (i != field && (strcmp(t->fields[i]->name, name) == 0 ||
+				   strcmp(t->fields[i]->former, name) == 0))
+			return true;
+	return false;
+}
+
+static void derive_added(struct reshaping *r, size_t side, size_t field,
+			 const Synod__Definition__Column *source)
+{
+	Synod__Definition__Side *s = r->t->sides[side];
+	const Synod__Definition__Column *dropped = lookup_altered(s, field);
+	struct connector_column c = reshape_recorded_column(source);
+
+	c.name = dropped ? dropped->name : c.name;
+	c.preset = NULL;
+	c.is_nullable = true;
+	bind_column(r, side, field, &c);
+	Synod__Definition__Column *record = lookup_altered(s, field);
+
+	record->has_uncaptured =
+		s->is_source || dropped || was_name_used(r->t, field, c.name);
+	if (record->has_uncaptured && !s->is_source)
+		record->initial.len = 0;
+}
+
+/* A warehouse renames its column. Documents have to be written again. */
+static void derive_renamed(struct reshaping *r, size_t side, size_t field,
+			   const char *name)
+{
+	const struct connector *k = r->v->sides[side].connector;
+	const struct connector_column empty = {.is_nullable = true};
+	Synod__Definition__Side *s = r->t->sides[side];
+
+	reshape_rename(s, field, name, r->arena);
+	Synod__Definition__Column *record = lookup_altered(s, field);
+
+	record->pending = COLUMN_PENDING(NONE);
+	if (s->is_source && !r->t->fields[field]->is_key) {
+		record->backfill++;
+		record->initial = codec_lend(preset_encode(&empty, r->arena));
+	} else if (!s->is_source && k->read.open &&
+		   (!k->traits.is_on_one_host || record->n_formers > 1 ||
+		    was_name_used(r->t, field, name))) {
+		resend_request_comparison(s, r->v->env->level);
+	}
+}
+
+static void derive_field(struct reshaping *r, size_t side, size_t field)
+{
+	Synod__Definition__Side *s = r->t->sides[side];
+	const char *name = s->columns[field];
+	bool is_dropped = false;
+
+	for (size_t i = 0; i < r->t->n_sides; i++) {
+		const Synod__Definition__Side *source = r->t->sides[i];
+		const Synod__Definition__Column *record =
+			lookup_altered(source, field);
+
+		if (!source->is_source || r->is_derived[i])
+			continue;
+		is_dropped = !source->columns[field][0];
+		if (is_dropped)
+			continue;
+		if (!name[0] && record)
+			derive_added(r, side, field, record);
+		else if (reshape_was_called(record, name))
+			derive_renamed(r, side, field, record->name);
+		if (record && record->type && field < s->n_declared &&
+		    !s->declared[field]->is_stated) {
+			const struct connector_column c =
+				reshape_recorded_column(record);
+
+			declare_column(r, side, field, &c);
+		}
+		return;
+	}
+	if (is_dropped && name[0]) {
+		reshape_drop(s, field, r->arena);
+		lookup_altered(s, field)->pending = COLUMN_PENDING(NONE);
+	}
+}
+
+void reshaping_derive(struct reshaping *r)
+{
+	const Synod__Definition__Side *first = r->t->sides[0];
+
+	for (size_t i = 0; i < r->t->n_sides; i++) {
+		Synod__Definition__Side *s = r->t->sides[i];
+
+		if (!r->is_derived[i])
+			continue;
+		for (size_t j = 0; j < r->t->n_fields; j++)
+			derive_field(r, i, j);
+		if (r->v->sides[i].connector->traits.has_documents)
+			continue;
+		s->n_ignored = first->n_ignored;
+		s->ignored = arena_widen(r->arena, first->ignored,
+					 first->n_ignored, 1, sizeof(char *));
+	}
+}
+
+/* -- rules ----------------------------------------------------------------- */
+static void add_quality(struct reshaping *r, Synod__Definition__Quality *rule)
+{
+	Synod__Definition__Table *t = r->t;
+
+	for (size_t i = 0; i < t->n_quality; i++)
+		if (strcmp(t->quality[i]->name, rule->name) == 0)
+			return;
+	t->quality = arena_widen(r->arena, t->quality, t->n_quality, 1,
+				 sizeof(void *));
+	t->quality[t->n_quality++] = rule;
+}
+
+/* Problems are ignored, because the text may name columns that are gone. */
+void reshaping_take_rules(struct reshaping *r)
+{
+	const struct evolve *v = r->v;
+	Synod__Definition__Table *ruled = reshape_copy(r->t, r->arena);
+	struct compile_aside a;
+
+	if (!v->text_table)
+		return;
+	compile_aside_open(&a, v->text, v->env, r->arena);
+	(void)compile_rules(&a.c, v->text_sync, v->text_table, ruled);
+	ruled->n_quality = 0;
+	if (!compile_quality(&a.c, v->text_sync, v->text_table, ruled))
+		ruled->n_quality = 0;
+	flags_take(&a.c, v->text_sync, ruled);
+	compile_aside_close(&a);
+	for (size_t i = 0; i < r->t->n_fields; i++) {
+		Synod__Definition__Field *f = r->t->fields[i];
+		const Synod__Definition__Field *rule = ruled->fields[i];
+
+		if (f->is_key || f->is_retired)
+			continue;
+		if (!f->policy && !f->authority_id) {
+			f->policy = rule->policy;
+			f->authority_id = rule->authority_id;
+		}
+		if (f->policy && definition_rule_refused(f->policy, r->t, f))
+			f->policy = NULL;
+		if (i >= v->was->n_fields && !f->off_percent)
+			f->off_percent = rule->off_percent;
+	}
+	for (size_t i = 0; i < ruled->n_quality; i++)
+		add_quality(r, ruled->quality[i]);
+}

@@ -1,0 +1,222 @@
+"""Columns are added, dropped, renamed and retyped on one side at a time."""
+
+import json
+
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+
+
+class Columns(Story):
+    def start(self, sides, columns, row, sync):
+        """Creates the table `t` on all sides, with one row on the first."""
+        for side in sides:
+            side.sql(f"CREATE TABLE t (id int PRIMARY KEY, {columns})")
+            if side.options()["type"] == "postgresql":
+                side.sql("ALTER TABLE t REPLICA IDENTITY FULL")
+        sides[0].sql(f"INSERT INTO t VALUES ({row})")
+        self.text = "synod: 1\nconnections:\n" + "".join(
+            f"  {side.name}: {side.connection()}\n" for side in sides)
+        if "lake" in sync:
+            (self.dir / "lake").mkdir()
+            self.text += f"  lake: {{ type: files, path: {self.dir}/lake, every: 1s }}\n"
+        self.text += f"syncs:\n  s: {{ {sync}, reconcile: off }}\n"
+        self.cluster = Cluster(self)
+        self.cluster.apply(self.text)
+        self.expect(sides, "id", "1")
+
+    def postgres(self, names):
+        self.server = Postgres(self)
+        return [self.server.database(name) for name in names]
+
+    def expect(self, sides, columns, *rows):
+        def read(side):
+            return [" ".join(value or "-" for value in row)
+                    for row in side.sql(f"SELECT {columns} FROM t ORDER BY id")]
+        for side in sides:
+            self.wait_equal(lambda: read(side), list(rows), f"{columns} on {side.name}")
+
+    def lake(self, last):
+        """Returns the text of all files, once it contains `last`."""
+        def read():
+            text = "".join(path.read_text() for path in (self.dir / "lake").rglob("*.ndjson"))
+            return last in text and text
+        return wait_until(read, f"{last} in the files")
+
+    def pending(self, reason):
+        return wait_until(lambda: next(
+            (str(row["id"]) for row in self.cluster.ctl("schema", "pending")["result"]
+             if reason in row["reason"]), None), f"a pending change: {reason}")
+
+    def events(self):
+        return json.dumps(self.cluster.ctl("events", "-n", "500"))
+
+    def assert_no_change(self, text=None):
+        plan = self.cluster.plan(text or self.text)
+        self.assertIn("nothing to change", (plan.stdout + plan.stderr).lower())
+
+    def assert_settled(self):
+        self.wait_equal(lambda: self.cluster.ctl("schema", "pending")["result"], [])
+        self.wait_equal(self.cluster.dead_letters, [])
+        self.assertNotIn("gap_", self.events())
+
+    def concurrently(self, *writes):
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        wait_until(lambda: all(task["state"] != "running" for task in self.cluster.tasks()
+                               if task["name"].endswith("/apply")), "the pause")
+        for side, statement in writes:
+            side.sql(statement)
+        self.cluster.ctl("sync", "resume", "s")
+
+    def check_counter(self, a, b):
+        self.start([a, b], "qty int, fax int", "1, 100, 5", "between: [a, b], tables: [t],"
+                   " conflicts: { fields: { qty: { merge: add-deltas } } }")
+        a.sql("ALTER TABLE t RENAME COLUMN qty TO stock")
+        self.pending("renamed from qty")
+        b.sql("ALTER TABLE t DROP COLUMN fax")
+        self.concurrently((a, "UPDATE t SET stock = stock - 10"),
+                          (b, "UPDATE t SET qty = qty - 1"))
+        self.expect([a], "stock, fax", "89 5")
+        self.expect([b], "qty", "89")
+        self.assertIn("renamed from qty", self.cluster.run("status").stdout)
+        self.assertIn("schema_pending", self.events())
+        self.assert_no_change()
+        self.assert_no_change(self.text.replace("qty", "stock"))
+
+        b.sql("ALTER TABLE t ADD COLUMN fax int; ALTER TABLE t RENAME COLUMN qty TO stock")
+        self.expect([a, b], "stock, fax", "89 5")
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_short_a_rule_follows_its_column(self):
+        self.check_counter(*self.postgres("ab"))
+
+    def test_a_rule_follows_on_mariadb_and_sqlite(self):
+        self.check_counter(Mariadb(self).database("a"), Sqlite(self, "b"))
+
+    def test_short_nothing_hidden_leaks(self):
+        a, b = self.postgres("ab")
+        self.start([a, b], "pin text, mail text, n int", "1, 'SECRET', 'SECRET', 1", """
+    from: a, to: [b, lake], quality: [{ name: q, check: row.n < 9, on_fail: null, fields: [n] }],
+    tables: [{ table: t, except: [pin], where: { a: "row.n ~= 0" },
+      fields: [all, { column: mail, to_b: "'x'", to_lake: "'x'" }] }]""")
+        a.sql("ALTER TABLE t RENAME pin TO code; ALTER TABLE t RENAME mail TO email;"
+              "ALTER TABLE t RENAME n TO m; INSERT INTO t VALUES (2, 'SECRET', 'SECRET', 0),"
+              " (3, 'SECRET', 'SECRET', 9)")
+        self.expect([b], "*", "1 - x 1", "3 - x -")
+        self.assert_no_change()
+        self.assert_no_change(self.text.replace("[pin]", "[code]").replace("mail,", "email,"))
+
+        b.sql("ALTER TABLE t RENAME pin TO code; ALTER TABLE t RENAME mail TO email;"
+              "ALTER TABLE t RENAME n TO m; ALTER TABLE t ADD bio text")
+        a.sql("ALTER TABLE t DROP email, ADD bio text; ALTER TABLE t ADD email text;"
+              "INSERT INTO t VALUES (4, 'SECRET', 1, 'hello', 'SECRET')")
+        self.expect([b], "id, code, bio, nullif(email, 'x')", "1 - - -", "3 - - -", "4 - hello -")
+        self.assertNotIn("SECRET", self.lake("hello"))
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_short_a_replica_is_altered_when_it_is_back(self):
+        a, b, c = sides = self.postgres("abc")
+        self.start(sides, "name varchar(3)", "1, 'one'",
+                   "from: a, to: [b, c], tables: [t], schema: evolve, retry: { max: 1s }")
+        c.disconnect()
+        self.server.admin.sql("ALTER DATABASE c ALLOW_CONNECTIONS false")
+        self.server.admin.sql(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'c'")
+        a.sql("ALTER TABLE t ADD unit text DEFAULT 'EUR', ALTER name TYPE varchar(9);"
+              "ALTER TABLE t ALTER unit DROP DEFAULT; INSERT INTO t VALUES (2, 'second', 'USD')")
+        self.expect([b], "*", "1 one EUR", "2 second USD")
+        self.server.admin.sql("ALTER DATABASE c ALLOW_CONNECTIONS true")
+        self.expect([c], "*", "1 one EUR", "2 second USD")
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_a_locked_replica_does_not_stop_capture(self):
+        a, b = self.postgres("ab")
+        self.start([a, b], "n int DEFAULT 0", "1, 1",
+                   "from: a, to: [b, lake], tables: [t], schema: evolve")
+        b.sql("BEGIN; LOCK TABLE t")
+        a.sql("ALTER TABLE t ADD bio text; UPDATE t SET bio = 'hello'")
+        self.lake("hello")
+        b.sql("COMMIT")
+        self.expect([b], "*", "1 1 hello")
+        self.assert_settled()
+
+    def test_short_an_operator_decides(self):
+        a, b = self.postgres("ab")
+        self.start([a, b], "n int", "1, 1", "from: a, to: [b, lake], tables: [t], schema: pause")
+        a.sql("ALTER TABLE t ADD pin text; INSERT INTO t VALUES (2, 4711, 'SECRET')")
+        change = self.pending("pin")
+        self.expect([b], "id", "1")
+        self.cluster.ctl("schema", "reject", change, "--yes")
+        self.expect([b], "*", "1 1", "2 4711")
+        a.sql("ALTER TABLE t ADD bio text; UPDATE t SET bio = 'hello'; DELETE FROM t WHERE id = 1")
+        self.cluster.ctl("schema", "approve", self.pending("bio"), "--yes")
+        self.expect([b], "*", "2 4711 hello")
+        self.assertNotIn("SECRET", self.lake("hello"))
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_two_of_three_sides_share_a_column(self):
+        a, b, c = sides = self.postgres("abc")
+        self.start(sides, "n int", "1, 1", "between: [a, b, c], tables: [t]")
+        c.sql("ALTER TABLE t ADD phone text; UPDATE t SET phone = 'c'")
+        b.sql("ALTER TABLE t ADD phone text")
+        a.sql("UPDATE t SET n = 2")
+        self.expect([b, c], "*", "1 2 c")
+        self.assert_no_change()
+        a.sql("ALTER TABLE t ADD phone text")
+        self.expect(sides, "*", "1 2 c")
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_sides_have_different_types(self):
+        a, b = sides = self.postgres("ab")
+        self.start(sides, "zip int", "1, 10", "between: [a, b], tables: [t]")
+        a.sql("ALTER TABLE t ALTER zip TYPE text; INSERT INTO t VALUES (2, '20')")
+        self.pending("now has type text")
+        b.sql("INSERT INTO t VALUES (3, 30)")
+        self.expect(sides, "zip", "10", "20", "30")
+        self.assert_no_change()
+        a.sql("INSERT INTO t VALUES (4, 'N1')")
+        wait_until(self.cluster.dead_letters, "the value that is no number")
+        b.sql("ALTER TABLE t ALTER zip TYPE text")
+        self.expect([b, a], "zip", "10", "20", "30", "N1")
+        self.wait_equal(lambda: self.cluster.ctl("schema", "pending")["result"], [])
+
+    def test_a_replica_is_migrated_first(self):
+        a, b = sides = self.postgres("ab")
+        self.start(sides, "name text NOT NULL, fax int", "1, 'one', 1",
+                   "from: a, to: b, tables: [t]")
+        migration = "ALTER TABLE t RENAME name TO title; ALTER TABLE t DROP fax"
+        b.sql(migration)
+        a.sql("INSERT INTO t VALUES (2, 'two', 2)")
+        self.expect([b], "title", "one", "two")
+        a.sql(migration)
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_a_required_column_is_dropped(self):
+        a, b = sides = self.postgres("ab")
+        self.start(sides, "n int, fax int NOT NULL", "1, 1, 1", "from: a, to: b, tables: [t]")
+        a.sql("ALTER TABLE t DROP fax; INSERT INTO t VALUES (2, 2); UPDATE t SET n = 3")
+        self.pending("was dropped")
+        b.sql("ALTER TABLE t DROP fax")
+        self.expect([b], "*", "1 3", "2 3")
+        self.assert_settled()
+
+    def test_an_unknown_identity_is_asked_for(self):
+        a, b = sides = Sqlite(self, "a"), Sqlite(self, "b")
+        self.start(sides, "qty int", "1, 100", "between: [a, b], tables: [t],"
+                   " conflicts: { fields: { qty: { merge: add-deltas } } }")
+        a.sql("BEGIN IMMEDIATE; CREATE TABLE new (id int PRIMARY KEY, stock int);"
+              "INSERT INTO new SELECT * FROM t; DROP TABLE t; ALTER TABLE new RENAME TO t; COMMIT")
+        self.assertIn("cannot tell", self.cluster.run("schema", "show", self.pending("")).stdout)
+        self.cluster.apply(self.text.replace(
+            "[t]", "[{ table: t, fields: [all, { a: stock, b: qty }] }]"))
+        self.concurrently((a, "UPDATE t SET stock = stock - 10"),
+                          (b, "UPDATE t SET qty = qty - 1"))
+        self.expect(sides, "*", "1 89")
+
+
+if __name__ == "__main__":
+    main()
