@@ -106,7 +106,19 @@ static bool link_numbers(struct draft *d)
 				      : layout_find_id(d->was, found->number);
 		c->link.identity = is_unknown ? SHAPE_UNKNOWN : SHAPE_NEW;
 		d->next.is_uncertain |= answers[i].is_ambiguous;
+		/* A wrong number that is still in use would later pass for a
+		 * rename. */
+		if (answers[i].is_ambiguous && found->name)
+			d->next.relation.id = 0;
 	}
+	/* A column that seems gone before its drop may have been renamed to the
+	 * name of a later one. */
+	for (size_t i = 0; answers && i < q.n_candidates; i++)
+		d->next.is_uncertain |=
+			list[i].old_name && !list[i].name &&
+			!layout_find_id(&d->next, list[i].number) &&
+			is_newer(d,
+				 d->altered->columns[list[i].number - 1].xmin);
 	return answers != NULL;
 }
 

@@ -1,6 +1,7 @@
 /* Shapes (connectors/seam/shape.h). These cases act as the task: they record
  * each report as a line among the changes, and make the definition follow. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/seam/shape.h"
@@ -8,9 +9,10 @@
 #include "tests/it/connector/suite.h"
 #include "tests/unit/applicable.h"
 
-enum { FIELDS_MAX = 16 };
+enum { FIELDS_MAX = 32 };
 
 static struct capture_shape *reported;
+static int64_t deadline_ms; /* of the case */
 
 static void take_shape(void *ctx, const struct capture_shape *shape)
 {
@@ -109,6 +111,8 @@ static void step(void)
 	static uint64_t epoch;
 	struct err e = {0};
 
+	if (rig_now_ms() > deadline_ms)
+		fail_msg("only: %s", rig->lines ? rig->lines : "");
 	reported = NULL;
 	const int rc = rig->capture ? rig_poll(rig, RIG_BATCH, 20, &e)
 				    : rig_try_start(rig, ++epoch, &e);
@@ -127,15 +131,10 @@ static void step(void)
 
 static void expect(const char *lines)
 {
-	const int64_t end_ms = rig_now_ms() + RIG_WAIT_MS / 4;
-
 	while (!rig->capture || !rig->lines ||
 	       (strcmp(rig->lines, lines) != 0 &&
-		strncmp(rig->lines, lines, strlen(rig->lines)) == 0)) {
-		if (rig_now_ms() > end_ms)
-			fail_msg("only: %s", rig->lines ? rig->lines : "");
+		strncmp(rig->lines, lines, strlen(rig->lines)) == 0))
 		step();
-	}
 	assert_string_equal(rig->lines, lines);
 	assert_int_equal(rig_healing(rig), 0);
 	rig_clear(rig);
@@ -146,6 +145,7 @@ static void begin_with(const char *create)
 {
 	struct connector_table *t = suite_open(create);
 
+	deadline_ms = rig_now_ms() + RIG_WAIT_MS;
 	t->stops_at_news = t->wants_load = true;
 	rig->level = LEVEL_COMPLETE_LOG;
 	rig->desk.reshaped = take_shape;
@@ -353,6 +353,87 @@ static void test_shape_of_rewritten_values_is_resynchronized(void **state)
 		value_buf_view(&rig->position), 1, 0));
 }
 
+/* -- random migrations ----------------------------------------------------- */
+/* A column is called cN after the step that last named it, and always holds the
+ * number of the step that added it. */
+enum { STEPS = 30 };
+struct model {
+	int names[STEPS];
+	int n, n_written;
+};
+
+static void migrate_randomly(struct model *m, int number, unsigned *seed)
+{
+	const int choice = m->n ? rand_r(seed) % 5 : 0;
+	const int i = m->n ? rand_r(seed) % m->n : 0;
+	char sql[128];
+
+	if (choice < 2) {
+		(void)snprintf(sql, sizeof sql,
+			       "alter table t add c%d int default %d", number,
+			       number);
+		m->names[m->n] = number;
+		m->n++;
+	} else if (choice < 4) {
+		(void)snprintf(sql, sizeof sql,
+			       "alter table t rename column c%d to c%d",
+			       m->names[i], number);
+		m->names[i] = number;
+	} else {
+		(void)snprintf(sql, sizeof sql, "alter table t drop column c%d",
+			       m->names[i]);
+		m->names[i] = m->names[--m->n];
+	}
+	rig_run(rig, sql);
+	if (rand_r(seed) % 3 == 0)
+		return;
+	RUN("update t set z = z + 1");
+	m->n_written += m->n;
+}
+
+/* Returns how many values the line has. `seen` has each field's value so far.
+ */
+static int check_values(char *line, long *seen)
+{
+	int n = 0;
+
+	for (size_t field = 0; line; field++) {
+		const long value = strtol(strsep(&line, ","), NULL, 10);
+
+		if (field < 3 || value == 0)
+			continue;
+		if (seen[field])
+			assert_int_equal(value, seen[field]);
+		seen[field] = value;
+		n++;
+	}
+	return n;
+}
+
+static void test_shape_never_mixes_two_columns(void **state)
+{
+	const char *given = getenv("SYNOD_SEED");
+	unsigned seed =
+		(unsigned)(given ? strtol(given, NULL, 10) : rig_now_ms());
+	long seen[64] = {0};
+	struct model m = {0};
+	int n = 0;
+
+	suite_needs(RIG_SERVER);
+	print_message("SYNOD_SEED=%u\n", seed);
+	begin();
+	for (int i = 1; i <= STEPS; i++)
+		migrate_randomly(&m, i, &seed);
+	RUN("delete from t");
+	while (!rig->lines || !strstr(rig->lines, "delete"))
+		step();
+	print_message("%s", rig->lines);
+	for (char *rest = rig->lines; rest;)
+		n += check_values(strsep(&rest, "\n"), seen);
+	assert_int_equal(n, m.n_written);
+	assert_int_equal(rig_healing(rig), 0);
+}
+
 /* -- PostgreSQL ------------------------------------------------------------ */
 static void test_shape_changes_within_a_transaction(void **state)
 {
@@ -400,6 +481,10 @@ static void test_shape_admits_what_it_cannot_know(void **state)
 	    "alter table t drop s, add u float8");
 	expect("shape id a z ?s\nlocal put 1 1,\"x\",1,null,null\nshape id a z "
 	       "+u\n");
+	rig_stop(rig);
+	RUN("alter table t rename u to v", "update t set v = null",
+	    "alter table t drop v, add v float8 default 1");
+	expect("shape id a z +v\n");
 }
 
 /* It clears attmissingval, which redefines the column. An enum has no TOAST. */
@@ -509,5 +594,6 @@ const struct CMUnitTest suite_shape[] = {
 	cmocka_unit_test(test_shape_is_read_from_the_statement),
 	cmocka_unit_test(test_shape_without_a_statement_goes_by_names),
 	cmocka_unit_test(test_shape_of_a_two_phase_alter_counts_once),
+	cmocka_unit_test(test_shape_never_mixes_two_columns),
 	{0},
 };
