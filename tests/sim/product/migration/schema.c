@@ -78,19 +78,21 @@ void schema_plan(struct world *w)
 }
 
 /* With WITH_OVERLAP, a site need not wait for the others, and may run steps
- * that concern different columns in any order. */
+ * that concern different columns in any order. A name is only used again once
+ * all sites have dropped it, since Synod otherwise takes that for the repair of
+ * a mistake. */
 static bool may_run(const struct migration *m, uint32_t site_id, uint32_t table,
 		    size_t n)
 {
 	const struct migration_step *steps = m->steps[table];
-	const bool overlaps = migration_has(m, WITH_OVERLAP);
+	const bool overlaps =
+		migration_has(m, WITH_OVERLAP) && steps[n].kind != WITH_READD;
 
 	if (n >= m->n_steps[table] || steps[n].is_done[site_id])
 		return false;
 	for (size_t i = 0; i < n; i++) {
 		if (!steps[i].is_done[site_id] &&
-		    (steps[i].column == steps[n].column ||
-		     steps[n].kind == WITH_READD))
+		    steps[i].column == steps[n].column)
 			return false;
 		for (uint32_t id = 1; id <= m->n_sites && !overlaps; id++)
 			if (!steps[i].is_done[id])
