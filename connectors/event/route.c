@@ -255,8 +255,8 @@ int route_init(struct layout *l, struct event_maker *m, struct err *e)
 		return 0;
 	if (why.code != ERR_SCHEMA)
 		return err_set(e, ERR_INVALID, "%s", why.text);
-	/* A column may have been dropped since the plan. A pause would lose the
-	 * table's changes, and an error would stop the other tables. */
+	/* A column may have been dropped since the plan. An error would stop
+	 * the other tables. */
 	l->route.problem = arena_strdup(&m->arena, why.text);
 	l->route.is_active = l->is_routed = true;
 	return 0;

@@ -69,10 +69,8 @@ void task_hint_name(char hint[TASK_TEXT_MAX], const struct catalog *catalog,
 		put_name(hint, "connection test ", "NAME", c->name);
 		put_name(hint, "connection setup ", "NAME", c->name);
 	}
-	if (s) {
+	if (s)
 		put_name(hint, "sync resume ", "NAME", s->name);
-		put_name(hint, "sync pause ", "NAME", s->name);
-	}
 	if (t)
 		put_name(hint, "--table ", "TABLE", t->table->name);
 }

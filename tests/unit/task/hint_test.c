@@ -55,8 +55,8 @@ static void test_hint_names_connection_and_sync(void **state)
 
 	check(1, "synodctl connection test NAME says it", "",
 	      "synodctl connection test paris says it");
-	check(apply, "connection test NAME or sync pause NAME", "",
-	      "connection test rome or sync pause pair");
+	check(apply, "connection test NAME or sync resume NAME", "",
+	      "connection test rome or sync resume pair");
 	check(apply, "nothing to name", "", "nothing to name");
 }
 
