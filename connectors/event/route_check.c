@@ -100,6 +100,34 @@ static const struct form *find_read(const struct layout *l)
 	return NULL;
 }
 
+static enum connector_addressing addressing_of(const struct layout *l)
+{
+	if (l->route.outbox)
+		return ADDRESSING_OUTBOX;
+	for (size_t i = 0; i < l->route.n_keys; i++)
+		if (!is_primary(l, l->route.keys[i]))
+			return ADDRESSING_ROW;
+	return find_read(l) ? ADDRESSING_ROW : ADDRESSING_KEY;
+}
+
+/* Invalid options are reported by the plan and by the apply task. */
+enum connector_addressing event_addressing(const struct option_source *options,
+					   const struct event_manner *manner,
+					   const struct connector_table *table)
+{
+	const struct apply_setup setup = {
+		.target = *options->target, .tables = table, .n_tables = 1};
+	struct event_maker *m;
+	struct err e = {0};
+
+	if (event_open(&setup, options, manner, &m, &e))
+		return ADDRESSING_KEY;
+	const enum connector_addressing addressing = addressing_of(m->layouts);
+
+	event_close(m);
+	return addressing;
+}
+
 static void need_old_row(const struct layout *l, const struct form *f,
 			 const char *consequence,
 			 struct connector_findings *out)

@@ -195,6 +195,15 @@ static int kafka_forget(const struct connector_target *t, uint32_t task_id,
 	return rc;
 }
 
+static enum connector_addressing
+kafka_addressing(const struct connector_target *t,
+		 const struct connector_table *table)
+{
+	const struct option_source o = {t, connector_kafka.options};
+
+	return event_addressing(&o, &kafka_manner, table);
+}
+
 const struct connector connector_kafka = {
 	.type = "kafka",
 	.options = options,
@@ -204,6 +213,7 @@ const struct connector connector_kafka = {
 	.meters = {EVENT_METERS, [METER_REPEATS] = true, [METER_READ] = true,
 		   [METER_WAITING] = true},
 	.test = kafka_test,
+	.addressing = kafka_addressing,
 	.check = kafka_check,
 	.forget = kafka_forget,
 	.capture = {.open = kafka_capture_open,

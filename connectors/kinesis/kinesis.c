@@ -172,6 +172,15 @@ static int kinesis_forget(const struct connector_target *t, uint32_t task_id,
 	return 0;
 }
 
+static enum connector_addressing
+kinesis_addressing(const struct connector_target *t,
+		   const struct connector_table *table)
+{
+	const struct option_source o = {t, connector_kinesis.options};
+
+	return event_addressing(&o, &kinesis_manner, table);
+}
+
 const struct connector connector_kinesis = {
 	.type = "kinesis",
 	.options = options,
@@ -179,6 +188,7 @@ const struct connector connector_kinesis = {
 	.traits = {EVENT_BROKER_TRAITS},
 	.meters = {EVENT_METERS, [METER_THROTTLED] = true},
 	.test = kinesis_test,
+	.addressing = kinesis_addressing,
 	.check = kinesis_check,
 	.forget = kinesis_forget,
 	.apply = {.open = kinesis_open,

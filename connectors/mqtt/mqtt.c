@@ -213,6 +213,15 @@ static int mqtt_forget(const struct connector_target *t, uint32_t task_id,
 		       : forget_checkpoint(t, task_id, e);
 }
 
+static enum connector_addressing
+mqtt_addressing(const struct connector_target *t,
+		const struct connector_table *table)
+{
+	const struct option_source o = {t, connector_mqtt.options};
+
+	return event_addressing(&o, &mqtt_manner, table);
+}
+
 const struct connector connector_mqtt = {
 	.type = "mqtt",
 	.options = options,
@@ -220,6 +229,7 @@ const struct connector connector_mqtt = {
 	.traits = {EVENT_BROKER_TRAITS, .gives_what_fits = true},
 	.meters = {EVENT_METERS, [METER_READ] = true, [METER_UNMATCHED] = true},
 	.test = mqtt_test,
+	.addressing = mqtt_addressing,
 	.check = mqtt_check,
 	.forget = mqtt_forget,
 	.capture = {.open = mqtt_capture_open,

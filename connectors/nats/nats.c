@@ -257,6 +257,15 @@ static int nats_forget(const struct connector_target *t, uint32_t task_id,
 	return rc;
 }
 
+static enum connector_addressing
+nats_addressing(const struct connector_target *t,
+		const struct connector_table *table)
+{
+	const struct option_source o = {t, connector_nats.options};
+
+	return event_addressing(&o, &nats_manner, table);
+}
+
 const struct connector connector_nats = {
 	.type = "nats",
 	.options = options,
@@ -267,6 +276,7 @@ const struct connector connector_nats = {
 	.meters = {EVENT_METERS, [METER_REPEATS] = true, [METER_READ] = true,
 		   [METER_UNMATCHED] = true, [METER_WAITING] = true},
 	.test = nats_test,
+	.addressing = nats_addressing,
 	.check = nats_check,
 	.forget = nats_forget,
 	.capture = {.open = nats_capture_open,

@@ -222,6 +222,15 @@ static int redis_forget(const struct connector_target *t, uint32_t task_id,
 	return rc;
 }
 
+static enum connector_addressing
+redis_addressing(const struct connector_target *t,
+		 const struct connector_table *table)
+{
+	const struct option_source o = {t, connector_redis.options};
+
+	return event_addressing(&o, &redis_manner, table);
+}
+
 const struct connector connector_redis = {
 	.type = "redis",
 	.options = options,
@@ -230,6 +239,7 @@ const struct connector connector_redis = {
 	.meters = {EVENT_METERS, [METER_REPEATS] = true},
 	.test = redis_test,
 	.round_trip = redis_round_trip,
+	.addressing = redis_addressing,
 	.check = redis_check,
 	.forget = redis_forget,
 	.apply = {.open = redis_apply_open,

@@ -5,6 +5,7 @@
 
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/estate.h"
+#include "connectors/recovery.h"
 #include "node/task/capture/inner.h"
 #include "node/task/peers.h"
 
@@ -52,21 +53,15 @@ static void drop_all(struct verify_sides *s,
 	snprintf(s->reason, sizeof s->reason, "%s", reason);
 }
 
-/* The reader of a write-only API table gives no rows, as if it were empty. */
 static bool can_read_side(const struct capture *c,
 			  const Synod__Definition__Side *side)
 {
 	const struct connector *k =
 		task_connector(c->spec, c->ports, side->connection_id);
 
-	/* An API table that wants history is sent messages. */
-	if (!k || !k->read.open || side->keeps_no_rows ||
-	    (k->traits.has_book && side->wants_history))
-		return false;
-	return !k->trees.is_unreadable ||
-	       !k->trees.is_unreadable(catalog_connection(c->spec->catalog,
-							  side->connection_id),
-				       side->table);
+	return recovery_can_read(
+		k, catalog_connection(c->spec->catalog, side->connection_id),
+		side);
 }
 
 static void drop_unreadable(struct verify_sides *s, const struct capture *c,
