@@ -20,6 +20,7 @@ synod_room(synod_node
     node_notes.c
     admin/access.c
     admin/admin.c
+    admin/acknowledge.c
     admin/alerter.c
     admin/amend.c
     admin/anew.c
@@ -52,6 +53,8 @@ synod_room(synod_node
     admin/newest.c
     admin/overview.c
     admin/overview_alerts.c
+    admin/overview_delivery.c
+    admin/pressure.c
     admin/overview_connection.c
     admin/overview_mode.c
     admin/overview_placement.c

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/rng.h"
 #include "node/admin/alerter.h"
+#include "node/admin/pressure.h"
 #include "node/loop/container.h"
 #include "node/loop/doors.h"
 #include "node/loop/notify.h"
@@ -61,6 +62,7 @@ static void housekeeping(struct node *n)
 	comparisons_turn(&n->admin, now_us);
 	custody_turn(&n->ground, false);
 	alerter_turn(&n->admin, now_us);
+	pressure_turn(&n->admin, now_us);
 	notifier_turn(&n->run, now_us);
 	page_turn(n->page, now_us);
 }
@@ -521,6 +523,7 @@ void node_close(struct node *n)
 		_exit(n->ground.exit_code);
 	}
 	alerter_close(&n->admin);
+	pressure_close(&n->admin);
 	notifier_stop(&n->run);
 	evolver_close(&n->run);
 	regainer_close(&n->run.regainer);

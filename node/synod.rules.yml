@@ -274,6 +274,20 @@ groups:
             sync {{ $labels.sync }} is making no progress applying changes to
             {{ $labels.side }}
           runbook: synodctl sync show {{ $labels.sync }}
+      - alert: SynodBacklog
+        expr: max by (sync, side) (synod_backlog_state) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            the backlog of sync {{ $labels.sync }} for {{ $labels.side }} is
+            large or was skipped
+          runbook: synodctl sync show {{ $labels.sync }}
+      - alert: SynodChangesMissing
+        expr: max by (sync) (synod_loss_notices) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: a target of sync {{ $labels.sync }} may lack changes
+          runbook: synodctl sync show {{ $labels.sync }}
       - alert: SynodBreakerOpen
         expr: max by (sync, side) (synod_breaker_open) == 1
         for: 1m

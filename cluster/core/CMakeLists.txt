@@ -3,6 +3,7 @@ synod_room(synod_core
   SOURCES
     admission.c
     audit.c
+    backlog.c
     bearer.c
     books.c
     catalog.c
@@ -26,6 +27,7 @@ synod_room(synod_core
     definition_rule.c
     depot.c
     dry_run.c
+    key_index.c
     loss.c
     outcome.c
     outcome_archive.c

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "cluster/core/audit.h"
+#include "cluster/core/backlog.h"
 #include "cluster/core/bearer.h"
 #include "cluster/core/books.h"
 #include "cluster/core/command.h"
@@ -16,6 +17,7 @@
 #include "cluster/core/dry_run.h"
 #include "cluster/core/held_export.h"
 #include "cluster/core/key.h"
+#include "cluster/core/key_index.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/loss.h"
 #include "cluster/core/quota.h"
@@ -59,6 +61,7 @@ void control_load(struct control *c, const struct kv *kv)
 	tasks_load(&c->tasks, kv);
 	depot_load(&c->depot, kv);
 	c->has_left_books = books_are_behind(kv);
+	c->has_left_keys = key_index_has_garbage(kv);
 	c->is_loaded = true;
 }
 
@@ -118,6 +121,12 @@ static bool take_delivery(struct control_turn *t,
 	switch (in->body_case) {
 	case SYNOD__COMMAND__COMMAND__BODY_LOSS:
 		loss_take(t, in->loss);
+		return true;
+	case SYNOD__COMMAND__COMMAND__BODY_KEY_INDEX:
+		key_index_take(t, in->key_index);
+		return true;
+	case SYNOD__COMMAND__COMMAND__BODY_BACKLOG:
+		backlog_take(t, in->backlog);
 		return true;
 	default:
 		return false;
@@ -319,6 +328,7 @@ unsigned control_apply(struct control *c, const struct kv *kv,
 	c->is_dirty = true;
 	c->has_outcome = false;
 	c->refusal.code = 0;
+	backlog_count(&t, entry->payload.len);
 	if (entry->type == CONTROL_COMMAND)
 		take_command(&t, entry->payload);
 	else
@@ -333,16 +343,17 @@ void control_flush(struct control *c, const struct kv *kv)
 		CONTROL_FORMAT, s->applied_index,     s->digest,
 		s->n_appends,   s->append_bytes,      s->n_events,
 		s->n_members,   s->n_clusters,        s->n_others,
-		s->n_bad,       s->n_events_retained,
+		s->n_bad,       s->n_events_retained, s->log_bytes,
 	};
-	uint8_t buf[CONTROL_SUMMARY_BYTES];
+	uint8_t buf[CONTROL_SUMMARY_BYTES + sizeof s->log_bytes];
+	const size_t len = s->log_bytes ? sizeof buf : CONTROL_SUMMARY_BYTES;
 
 	_Static_assert(sizeof(fields) == sizeof(buf), "one u64 a field");
 	if (!c->is_dirty)
 		return;
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
 		put_u64(buf + 8 * i, fields[i]);
-	key_put(kv, key_table(KEY_SUMMARY), (struct bytes){buf, sizeof(buf)});
+	key_put(kv, key_table(KEY_SUMMARY), (struct bytes){buf, len});
 	ledger_flush(&c->ledger, veil_over(&c->veil, kv));
 	c->is_dirty = false;
 }

@@ -1,5 +1,6 @@
 /* Commands about copies: the ledger keeps them, and people are told of a loss.
  */
+#include "cluster/core/backlog.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/verification.h"
@@ -50,12 +51,14 @@ void control_take_mended(struct control_turn *t,
 {
 	const struct ledger_world world = control_world(t);
 
-	if (ledger_copy_take_mended(&world, in))
+	if (ledger_copy_take_mended(&world, in)) {
 		verification_outdate(&world, in->table_id);
-	else
+		backlog_take_mended(t, in);
+	} else {
 		control_refuse(
 			t, ERR_CHANGED,
 			"the request came from a former owner of the task, or "
 			"the resynchronization was requested again; it was "
 			"ignored, and no action is needed");
+	}
 }

@@ -8,6 +8,7 @@
 #include "cluster/core/books.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/dry_run.h"
+#include "cluster/core/key_index.h"
 #include "cluster/core/ledger/heal/doubt.h"
 #include "cluster/core/ledger/heal/elder.h"
 #include "cluster/core/ledger/heal/estate.h"
@@ -147,6 +148,7 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 		books_take_batch(t->kv, in);
 		table_versions_take_batch(t->kv, world.catalog, t->index, in);
 		snapshot_take_batch(t, in);
+		key_index_take_batch(t, in);
 		if (in->is_behind_gap)
 			verification_outdate_source(
 				&world, task_connection(in->task_id));
@@ -405,6 +407,7 @@ void control_take_tidy(struct control_turn *t, const Synod__Command__Tidy *in)
 
 	ledger_tidy(&t->c->ledger, &world);
 	books_tidy(t->kv);
+	key_index_tidy(t);
 	if (in->trims_archive)
 		outcome_archive_trim(t->kv, 0);
 	if (in->log_from)

@@ -27,7 +27,8 @@ void control_summary(const struct kv *kv, struct control_summary *out)
 	*out = (struct control_summary){0};
 	if (!key_get(kv, key_table(KEY_SUMMARY), &v))
 		return;
-	CHECK(v.len == CONTROL_SUMMARY_BYTES);
+	CHECK(v.len == CONTROL_SUMMARY_BYTES ||
+	      v.len == CONTROL_SUMMARY_BYTES + sizeof out->log_bytes);
 	CHECK(get_u64(v.data) == CONTROL_FORMAT);
 	out->applied_index = get_u64(v.data + 8);
 	out->digest = get_u64(v.data + 16);
@@ -39,6 +40,8 @@ void control_summary(const struct kv *kv, struct control_summary *out)
 	out->n_others = get_u64(v.data + 64);
 	out->n_bad = get_u64(v.data + 72);
 	out->n_events_retained = get_u64(v.data + 80);
+	if (v.len > CONTROL_SUMMARY_BYTES)
+		out->log_bytes = get_u64(v.data + CONTROL_SUMMARY_BYTES);
 }
 
 uint64_t control_floor(const struct kv *kv)

@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/backlog.h"
 #include "cluster/core/books.h"
 #include "cluster/core/control_hold.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/dry_run.h"
+#include "cluster/core/key_index.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/elder.h"
 #include "cluster/core/ledger/heal/estate.h"
@@ -55,7 +57,7 @@ static void reload_catalog(struct control_turn *t)
 /* What every apply task is beyond needs no outcome and no dropped table any
  * more. The slack is for targets that lost their last transactions; where the
  * large values of so many entries take too much, there is none. */
-static void move_floor(struct control_turn *t)
+void control_move_floor(struct control_turn *t)
 {
 	struct control *c = t->c;
 	uint64_t low = tasks_low_index(&c->tasks);
@@ -139,13 +141,15 @@ void control_take_revision(struct control_turn *t,
 	control_follow_holds(t, in->time_us);
 	control_follow_alerts(t);
 	snapshot_follow(t, in->time_us);
+	key_index_follow(t);
+	backlog_follow(t, in->time_us);
 	t->changed |= CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
 	struct control_note note = {.type = "revision_applied",
 				    .time_us = in->time_us};
 	control_say(t, &note, "revision %" PRIu32 "%s%s: %s%s%s", r.number,
 		    r.author[0] ? " by " : "", r.author, r.change,
 		    r.message[0] ? "; " : "", r.message);
-	move_floor(t);
+	control_move_floor(t);
 }
 
 /* -- tasks ----------------------------------------------------------------- */
@@ -226,7 +230,9 @@ void control_take_checkpoint(struct control_turn *t,
 	/* A letter stays as long as the target may lose its replay. */
 	ledger_checkpoint(&t->c->ledger, &world, in->task_id,
 			  in->safe_upto ? in->safe_upto : in->upto);
-	move_floor(t);
+	backlog_take_checkpoint(t, in);
+	key_index_tidy(t);
+	control_move_floor(t);
 	control_prune_holds(t, in->task_id);
 	control_forget(t);
 }

@@ -9,6 +9,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/control_hold.h"
 #include "cluster/core/control_internal.h"
+#include "cluster/core/key_index.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/heal/estate.h"
 #include "cluster/core/ledger/heal/inventory.h"
@@ -151,6 +152,7 @@ void refounding_apply(struct control *c, const struct kv *kv,
 	ledger_estate_begin(&c->ledger, &world);
 	repair_restore(&world, r->time_us);
 	verification_restore(&world);
+	key_index_restore(&t);
 	out->n_tokens = bearer_restore(t.kv, r->time_us);
 	leave_log(&t);
 	take_tables(&t, r->time_us, out);

@@ -321,6 +321,16 @@ void tasks_set_breaker(struct tasks *t, const struct kv *kv, uint32_t task_id,
 	task_put(kv, task);
 }
 
+void tasks_start_after(struct tasks *t, const struct kv *kv, uint32_t task_id,
+		       uint64_t index)
+{
+	struct task *task = task_get(t, task_id);
+
+	CHECK(task);
+	task->born_index = index;
+	task_put(kv, task);
+}
+
 void tasks_set_ceilings(struct tasks *t, const struct kv *kv, uint64_t index,
 			uint64_t born_from)
 {

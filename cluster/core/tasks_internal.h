@@ -7,6 +7,10 @@
 /* Zeros behind it; cut where a character begins. */
 void task_text_set(char out[TASK_TEXT_MAX], const char *text);
 
+/* The apply task reads no entry up to index from its next start on. */
+void tasks_start_after(struct tasks *t, const struct kv *kv, uint32_t task_id,
+		       uint64_t index);
+
 void obstacles_load(struct tasks *t, const struct kv *kv);
 /* Those of what is declared no more go. */
 void obstacles_follow(struct tasks *t, const struct kv *kv,

@@ -29,6 +29,7 @@ static const struct cut cuts[UINT8_MAX + 1] = {
 	[KEY_ESTATE] = {6, 22},        [KEY_CARGO] = {1, ALL},
 	[KEY_CARGO_PIECE] = {1, ALL},  [KEY_CARGO_OF_RECORD] = {1, ALL},
 	[KEY_VERIFIED_ROW] = {6, ALL}, [KEY_REPAIR_INDEX] = {9, ALL},
+	[KEY_INDEXED_ROW] = {14, ALL},
 };
 
 /* -- where a record stands ------------------------------------------------- */
@@ -56,7 +57,7 @@ static bool is_hidden(const struct veil *v, struct bytes key)
 static bool is_grouped(uint8_t letter)
 {
 	return letter == KEY_ROW || letter == KEY_BASE ||
-	       letter == KEY_REGISTER;
+	       letter == KEY_REGISTER || letter == KEY_INDEXED_ROW;
 }
 
 /* No key begins with that byte, so it is the digest of no record. */

@@ -376,6 +376,7 @@ Synod__Admin__SyncInfo *overview_sync_info(struct overview *o, size_t at)
 	overview_flags(o, sync, out);
 	out->verification = overview_verification(o, sync);
 	overview_alerts(o, sync, out);
+	overview_delivery(o, sync, out);
 	out->mode = overview_mode(o, sync);
 	out->batches = batch_info(o, sync);
 	return out;

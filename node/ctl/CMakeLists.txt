@@ -24,7 +24,8 @@ target_sources(synod_ctl PRIVATE amount.c bundle.c check.c context.c limit.c
 target_sources(synod_ctl PRIVATE reconcile_diff.c reconcile_health.c reconcile_report.c
   reconcile_rows.c reconcile_run.c reconcile_scope.c reconcile_status.c
   reconcile_journal.c reconcile_repair.c)
-target_sources(synod_ctl PRIVATE alerts.c connection_schema.c export.c)
+target_sources(synod_ctl PRIVATE alerts.c connection_schema.c delivery.c
+  export.c)
 target_sources(synod_ctl PRIVATE sync_mode.c sync_stats.c)
 target_sources(synod_ctl PRIVATE moment.c restore.c)
 target_sources(synod_ctl PRIVATE json_schema.c json_schema_command.c

@@ -7,6 +7,7 @@
 #include "base/phrase.h"
 #include "base/shell.h"
 #include "node/ctl/alerts.h"
+#include "node/ctl/delivery.h"
 #include "node/ctl/health.h"
 #include "node/ctl/health_zones.h"
 #include "node/ctl/overview.h"
@@ -526,6 +527,7 @@ static void judge_sync(struct health *h, const Synod__Admin__SyncInfo *s)
 	note_columns(h, s);
 	judge_letters(h, s);
 	alerts_judge(h, s);
+	delivery_judge(h, s);
 	if (!sync_mode_is_shadow(s))
 		reconcile_judge(h, s);
 	sync_mode_note(h, s);

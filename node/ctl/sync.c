@@ -6,6 +6,7 @@
 #include "node/config/value.h"
 #include "node/ctl/alerts.h"
 #include "node/ctl/command.h"
+#include "node/ctl/delivery.h"
 #include "node/ctl/flag.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
@@ -217,6 +218,7 @@ static void show_sync(struct output *o, const Synod__Admin__SyncInfo *s)
 	sync_mode_put_dry_run(o, s);
 	put_verification(o, s);
 	alerts_put_tables(o, s);
+	delivery_put_tables(o, s);
 	put_batches_aside(o, s->batches);
 }
 

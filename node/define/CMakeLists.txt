@@ -7,6 +7,7 @@ synod_room(synod_define
     altered.c
     apart.c
     ask.c
+    backlog.c
     batching.c
     before.c
     breaker.c breaker_fields.c

@@ -1,4 +1,5 @@
 #include "node/define/compile.h"
+#include "node/define/backlog.h"
 #include "node/define/before.h"
 #include "node/define/compare.h"
 
@@ -311,6 +312,7 @@ static void end_sync(struct compile *c, struct sync_work *w)
 	compile_check_rules(c, w->text, out);
 	compile_check_quality(c, w->text, out);
 	flags_check(c, w->text, out);
+	compile_backlog(c, w);
 	c->out->syncs[c->out->n_syncs++] = out;
 }
 

@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/reconcile/verification.h"
+#include "node/define/backlog.h"
 #include "node/define/batching.h"
 #include "node/define/breaker.h"
 #include "node/define/compare.h"
@@ -213,6 +214,11 @@ static void compare_settings(struct compare *k,
 			batching_text(k->plan, was->batching),
 			batching_text(k->plan, s->batching));
 	compare_breaker(k, was, s, what);
+	compare_setting(k, what, "backlog", backlog_text(k->plan, was),
+			backlog_text(k->plan, s));
+	compare_setting(k, what, "key_index",
+			was->has_no_key_index ? "false" : "true",
+			s->has_no_key_index ? "false" : "true");
 	compare_setting(k, what, "schema", schemas[was->schema],
 			schemas[s->schema]);
 	compare_setting(k, what, "new tables",

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "node/define/backlog.h"
 #include "node/define/breaker.h"
 #include "node/define/flags.h"
 #include "proto/limits.h"
@@ -537,6 +538,19 @@ static const struct config_field sync_fields[] = {
 		"ends, so that rows that reference them are not lost.",
 	 .offset = offsetof(struct define_sync, refill),
 	 .fields = refill_fields},
+	{.name = "backlog",
+	 .kind = FIELD_BLOCK,
+	 .doc = "The limit on the changes that wait in the change log for each "
+		"target.",
+	 .offset = offsetof(struct define_sync, backlog),
+	 .fields = define_backlog_fields},
+	{.name = "key_index",
+	 .kind = FIELD_BOOL,
+	 .doc = "Keeps the keys of tables that go to a broker or to files in "
+		"the replicated state, so that a resynchronization also sends "
+		"the deletes.",
+	 .preset = "true",
+	 .offset = offsetof(struct define_sync, has_key_index)},
 	{.name = "batch_every",
 	 .kind = FIELD_DURATION,
 	 .doc = "One-way syncs only. Changes wait in the change log, and are "

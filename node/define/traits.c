@@ -67,10 +67,7 @@ static const char *find_heal_lack(const struct define_sync *s, size_t member,
 			       : "cannot be resynchronized: rows missed after "
 				 "a lost replication position or while a table "
 				 "was paused may remain missing";
-	return k->read.open ? NULL
-			    : "cannot be compared: after a lost replication "
-			      "position or a table pause, it receives all rows "
-			      "again but may miss deletes from that period";
+	return NULL; /* backlog.c judges the targets, table by table */
 }
 
 /* The same where the sides are only compared. */

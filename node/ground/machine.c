@@ -205,7 +205,7 @@ static void on_applied(void *ctx, uint64_t index)
 				     m->control.has_left_books);
 	}
 	/* Also where the ledger has had no entry since the start. */
-	if (m->control.veil.is_moving)
+	if (m->control.veil.is_moving || m->control.has_left_keys)
 		atomic_store(&m->is_behind, true);
 	decided_publish(d, index);
 	atomic_fetch_or(&m->live, changed);

@@ -82,6 +82,14 @@ const struct metric_info metric_table[] = {
 	 "not be verified (see also synod_wire_hellos_refused_total), on the "
 	 "peer port (at=\"wire\") or on the admin endpoint "
 	 "(at=\"door\")."},
+	{"synod_backlog_bytes", METRIC_GAUGE, "sync, side",
+	 "Size of the change log entries that are kept for this target."},
+	{"synod_backlog_limit_bytes", METRIC_GAUGE, "sync, side",
+	 "Backlog limit of this target, given the log quota of this node."},
+	{"synod_backlog_state", METRIC_GAUGE, "sync, side",
+	 "1 if the backlog of this target has reached half of its limit, 2 if "
+	 "it was skipped and the target is not resynchronized yet, otherwise "
+	 "0."},
 	{"synod_breaker_fallback", METRIC_GAUGE, "sync, side",
 	 "1 if this target is far behind and is written in net batches "
 	 "(`breaker.fallback`), otherwise 0."},
@@ -202,6 +210,8 @@ const struct metric_info metric_table[] = {
 	{"synod_hook_requests_total", METRIC_COUNTER, "result",
 	 "Number of webhook requests received, by result: taken, empty, or the "
 	 "reason for rejection."},
+	{"synod_key_index_bytes", METRIC_GAUGE, "sync",
+	 "Estimated size of the key indexes of this sync in the state."},
 	{"synod_lag_seconds", METRIC_HISTOGRAM, "sync, side",
 	 "Replication lag in seconds, from the commit at the source to the "
 	 "commit on this target, measured with the clocks of both."},
@@ -220,6 +230,9 @@ const struct metric_info metric_table[] = {
 	 "Delay in seconds with which the event loop's timer fired."},
 	{"synod_loop_turn_seconds", METRIC_HISTOGRAM, "",
 	 "Duration in seconds of one iteration of the event loop."},
+	{"synod_loss_notices", METRIC_GAUGE, "sync",
+	 "Number of unacknowledged notices that a target may lack changes, up "
+	 "to 200."},
 	{"synod_members_differ", METRIC_GAUGE, "",
 	 "1 if the node file lists other members than the founding members "
 	 "although the membership has never changed, otherwise 0."},

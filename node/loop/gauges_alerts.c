@@ -1,5 +1,5 @@
-/* Metrics of circuit breakers, alerts and webhooks. They come from the
- * replicated state, so all nodes report the same values. */
+/* Metrics of circuit breakers, alerts, webhooks, backlogs and notices. They
+ * come from the replicated state, so all nodes report them. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -67,11 +67,37 @@ static void show_sync(struct stats *s, const char *name,
 	}
 }
 
+static void show_delivery(struct stats *s, const char *name,
+			  const Synod__Admin__SyncInfo *info)
+{
+	uint64_t index_bytes = 0;
+
+	for (size_t i = 0; i < info->n_backlogs; i++) {
+		const Synod__Admin__BacklogInfo *b = info->backlogs[i];
+		const bool is_warning = strcmp(b->state, "warning") == 0;
+
+		show(s, "synod_backlog_bytes", b->bytes, TARGET, name,
+		     b->target);
+		show(s, "synod_backlog_limit_bytes", b->limit, TARGET, name,
+		     b->target);
+		show(s, "synod_backlog_state",
+		     is_warning || strcmp(b->state, "ok") == 0 ? is_warning : 2,
+		     TARGET, name, b->target);
+	}
+	for (size_t i = 0; i < info->n_key_indexes; i++)
+		index_bytes += info->key_indexes[i]->bytes;
+	if (info->n_key_indexes)
+		show(s, "synod_key_index_bytes", index_bytes, "sync=\"%s\"",
+		     name);
+	show(s, "synod_loss_notices", info->n_losses, "sync=\"%s\"", name);
+}
+
 /* Syncs and their keys come and go. */
 static void hide_all(struct stats *s)
 {
-	static const char *const prefixes[] = {"synod_alert_", "synod_breaker_",
-					       "synod_webhook_"};
+	static const char *const prefixes[] = {
+		"synod_alert_",     "synod_breaker_", "synod_backlog_",
+		"synod_key_index_", "synod_loss_",    "synod_webhook_"};
 
 	for (struct metric *m = s->registry.head; m; m = m->next)
 		for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
@@ -98,6 +124,8 @@ void gauges_read_alerts(struct node *n)
 		synod__admin__sync_info__init(&info);
 		overview_alerts(&o, o.all->syncs[i], &info);
 		show_sync(s, o.all->syncs[i]->name, &info);
+		overview_delivery(&o, o.all->syncs[i], &info);
+		show_delivery(s, o.all->syncs[i]->name, &info);
 	}
 	arena_free(&arena);
 	view_unref(o.view);

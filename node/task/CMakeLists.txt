@@ -113,6 +113,9 @@ synod_room(synod_task
     reconcile/cause_cascade.c
     reconcile/cause_export.c
     reconcile/cause_snapshot.c
+    reconcile/cause_key_index.c
+    reconcile/index_reader.c
+    reconcile/missed.c
     reconcile/key_scan.c
     reconcile/snapshot_page.c
     reconcile/answers.c

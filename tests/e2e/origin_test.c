@@ -259,12 +259,10 @@ static void test_gap_is_healed_by_all_rows(void **state)
 	rig_run_as_admin(&r, 0, LOSE_SLOT);
 
 	lines_wait_for(&r.stage, "pg", "item read id=2 ", n + 1);
-	stage_wait_logged(&r.stage, "a: connection 'late' cannot be compared");
-	stage_wait_logged(&r.stage, "a target may have missed deletes");
 	acts_wait_event(&r.stage, "gap_healed");
 	const struct acts_said said =
 		acts_synodctl(&r.stage, SYNODCTL_PATH, "gap list a");
-	assert_non_null(strstr(said.text, "resent"));
+	assert_null(strstr(said.text, "resent"));
 	free(said.text);
 }
 

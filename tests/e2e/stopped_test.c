@@ -198,7 +198,8 @@ static void test_a_full_log_does_not_keep_the_source_up(void **state)
 	rig_open_with(&r, SIDE_POSTGRES, SIDE_POSTGRES,
 		      "limits: { log: 16MiB }");
 	rig_create_table(&r, "item");
-	rig_sync(&r, "    from: a\n    to: b\n    tables: [item]\n");
+	rig_sync(&r, "    from: a\n    to: b\n    tables: [item]\n"
+		     "    backlog: { at_limit: hold }\n");
 	rig_stop_postgres(&r, 1);
 	fill(&r);
 	acts_wait_view(&r.stage,

@@ -235,7 +235,8 @@ class Holds(Story):
     def test_a_full_log_is_released(self):
         for side in self.a, self.b:
             side.sql("CREATE TABLE wide (id integer PRIMARY KEY, body text)")
-        self.start("from: a, to: b", "item, other, wide", node_lines="limits: { log: 64MiB }")
+        self.start("from: a, to: b, backlog: { at_limit: hold }", "item, other, wide",
+                   node_lines="limits: { log: 64MiB }")
         self.pause("item")
         for n in range(42):
             self.a.sql(f"INSERT INTO item SELECT {n} * 100 + i, 0, repeat('x', 10000)"

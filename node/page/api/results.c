@@ -27,7 +27,8 @@ extern const struct shape shape_action, shape_alert, shape_appended_value,
 	shape_sync_interval, shape_sync_verification, shape_table,
 	shape_table_verification, shape_tapped_change, shape_task,
 	shape_task_move, shape_undone_field, shape_token, shape_type_mapping,
-	shape_validation, shape_webhook;
+	shape_validation, shape_webhook, shape_backlog, shape_key_index,
+	shape_notice;
 
 #define TEXT(key)                                  \
 	{                                          \
@@ -107,7 +108,8 @@ SUMMARY(sync_show, ROWS("sync", &shape_sync), ROWS("tables", &shape_table),
 	ROWS("batches", &shape_batch_schedule), ROWS("flags", &shape_flag),
 	ROWS("mode", &shape_sync_mode), ROWS("dry_run", &shape_dry_run),
 	ROWS("breakers", &shape_breaker), ROWS("alerts", &shape_alert),
-	ROWS("webhooks", &shape_webhook));
+	ROWS("webhooks", &shape_webhook), ROWS("backlogs", &shape_backlog),
+	ROWS("key_indexes", &shape_key_index), ROWS("notices", &shape_notice));
 SUMMARY(sync_stats, TEXT("node"), NUMBER("step_s"));
 SUMMARY(sync_compare, ROWS("tables", &shape_compared_table));
 SUMMARY(move, TEXT("node"), NUMBER("index"), NUMBER("tasks"));
@@ -174,6 +176,7 @@ static const struct results_entry results[] = {
 	{&command_sync_compare, {&shape_compared_row}, sync_compare_summary},
 	{&command_sync_pause, {&shape_action}, NULL},
 	{&command_sync_resume, {&shape_action}, NULL},
+	{&command_sync_acknowledge, {&shape_action}, NULL},
 	{&command_sync_batch, {&shape_action}, NULL},
 	{&command_sync_move, {&shape_action, &shape_task_move}, move_summary},
 	{&command_sync_snapshot, {&shape_snapshot}, NULL},

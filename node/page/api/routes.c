@@ -35,6 +35,7 @@ const struct routes_entry routes_all[] = {
 	     .traits = ROUTES_WAITS),
 	POST(sync_pause, "/syncs/{name}/pause", .args = "name"),
 	POST(sync_resume, "/syncs/{name}/resume", .args = "name"),
+	POST(sync_acknowledge, "/syncs/{name}/acknowledge", .args = "name"),
 	POST(sync_batch, "/syncs/{name}/batch", .args = "name"),
 	POST(sync_move, "/tasks/move", .args = "task"),
 

@@ -7,18 +7,15 @@
 #include <stdio.h>
 
 #include "base/phrase.h"
-#include "cluster/core/command.h"
-#include "cluster/core/loss.h"
 #include "cluster/core/write_gate.h"
 #include "node/task/capture/inner.h"
 #include "node/task/peers.h"
+#include "node/task/reconcile/missed.h"
 #include "node/task/reconcile/tail.h"
 #include "proto/keyless.h"
-#include "proto/level.h"
 
 enum {
 	GAP_LOOK_US = 100 * 1000,
-	GAP_NOTICE_US = 1000 * 1000,
 	GAP_WAIT_REPORT_US = 5 * 1000 * 1000,
 };
 
@@ -26,14 +23,15 @@ enum {
 struct resync {
 	struct capture_turn turn;        /* of the request in progress */
 	uint64_t n_repaired;             /* rows of all tables */
-	connection_set unread;           /* targets that cannot be compared */
+	connection_set unread;           /* targets that may miss deletes */
 	char failure[TASK_TEXT_MAX / 2]; /* of the last request; or empty */
 	bool is_wait_reported;
 	/* What was in flight to any of the tables of that sync has arrived, or
 	 * will have when the request in progress ends. */
 	bool is_settled, settles_all;
 	uint32_t sync_id;
-	int64_t notice_us; /* when a notice may be proposed again */
+	struct missed missed;
+	uint64_t state_index; /* up to which the state was known */
 };
 
 static const struct capture_healing *healing_of(const struct reconcile_job *j)
@@ -44,7 +42,10 @@ static const struct capture_healing *healing_of(const struct reconcile_job *j)
 static void list_gap(struct reconcile_job *j)
 {
 	const struct capture *c = j->capture;
+	struct resync *x = j->data;
 
+	x->missed.index = c->gap ? c->gap->begun_index : 0;
+	x->missed.cause = "after a gap in capture";
 	for (uint32_t i = 0; c->gap && i < c->gap->n; i++) {
 		const struct reconcile_item item = {
 			.table = task_tables_find(&c->tables,
@@ -85,53 +86,33 @@ static bool is_unloaded(const struct capture *c,
 		catalog_table(c->spec->catalog, t->table->id));
 }
 
-struct notice {
-	const struct catalog_table *table;
-	uint64_t index;
-};
-
-static void read_notice(const struct kv *kv, void *arg)
-{
-	struct notice *n = arg;
-
-	n->index = loss_index(kv, n->table, 0);
-}
-
 /* True once the state has a notice about this gap. */
 static bool raise_notice(struct reconcile_job *j,
 			 const struct connector_table *t, const char *text)
 {
-	struct capture *c = j->capture;
-	struct resync *x = j->data;
-	struct notice n = {
-		.table = catalog_table(c->spec->catalog, t->table->id)};
-	Synod__Command__Loss loss;
-
-	if (!c->ports->state || c->spec->level < LEVEL_COMPLETE_LOG)
-		return true;
-	(void)c->ports->state(c->ports->ctx, read_notice, &n);
-	if (n.index > c->gap->begun_index)
-		return true;
-	if (capture_now(c) < x->notice_us)
-		return false;
-	x->notice_us = capture_now(c) + GAP_NOTICE_US;
-	synod__command__loss__init(&loss);
-	loss.table_id = t->table->id;
-	loss.text = command_text(text);
-	loss.time_us = c->ports->wall_us(c->ports->ctx);
-	(void)task_propose(c->ports, &loss.base, ++c->last_ticket);
-	return false;
+	return missed_raise_text(j->capture,
+				 &((struct resync *)j->data)->missed,
+				 t->table->id, text);
 }
 
+/* A row that the key index lists did come from the source. */
 static bool keep_extra_rows(struct reconcile_job *j,
 			    struct reconcile_batch *batch)
 {
-	if (!raise_notice(j, j->request.item.table,
+	const struct compare_difference *found =
+		compare_differences(j->compare);
+	size_t n = 0;
+
+	for (size_t i = 0; i < batch->n; i++)
+		if (found[i].present & j->sides.indexed)
+			batch->keys[n++] = found[i].key;
+	if (n < batch->n &&
+	    !raise_notice(j, j->request.item.table,
 			  "deletes may have been missed, but with `load: none` "
 			  "rows that only a target has are kept; list them "
 			  "with synodctl sync compare"))
 		return false;
-	batch->n = 0;
+	batch->n = n;
 	return true;
 }
 
@@ -143,6 +124,21 @@ static bool is_left_alone(const struct capture *c,
 }
 
 /* -- requests -------------------------------------------------------------- */
+static void read_nothing(const struct kv *kv, void *arg)
+{
+}
+
+/* The key index must have all rows from before the gap. */
+static bool is_state_current(struct reconcile_job *j)
+{
+	const struct task_ports *p = j->capture->ports;
+	struct resync *x = j->data;
+
+	if (p->state && x->state_index < x->missed.index)
+		x->state_index = p->state(p->ctx, read_nothing, NULL);
+	return !p->state || x->state_index >= x->missed.index;
+}
+
 static bool is_gap_ready(struct reconcile_job *j,
 			 const struct reconcile_item *item)
 {
@@ -150,7 +146,8 @@ static bool is_gap_ready(struct reconcile_job *j,
 	struct capture_turn turn = {.is_peek = true};
 
 	if (!capture_is_loaded(c, item->table, 0) ||
-	    peers_holding(c->ports, item->table->table->id))
+	    peers_holding(c->ports, item->table->table->id) ||
+	    (item->table->side->origin && !is_state_current(j)))
 		return false;
 	if (is_left_alone(c, item->table) &&
 	    !raise_notice(j, item->table,
@@ -196,7 +193,8 @@ static bool begin_gap(struct reconcile_job *j)
 	q->winner = is_two_way && table->is_restore ? RECONCILE_OTHERS
 						    : RECONCILE_THIS;
 	q->writer = table->lacks_tail ? tail_writer(c->gap->tail) : 0;
-	q->ends_gap = true;
+	q->ends_gap = q->uses_key_index = true;
+	x->missed.propose_us = 0;
 	/* Its targets are compared when they are written again. */
 	q->is_skipped = write_gate_is_closed(
 		catalog_table(c->spec->catalog, q->item.table->table->id));
@@ -236,12 +234,13 @@ static void gap_started(struct reconcile_job *j)
 	const struct catalog *catalog = j->capture->spec->catalog;
 	const struct connector_table *t = j->request.item.table;
 	struct resync *x = j->data;
+	const connection_set missed = missed_targets(j, &x->missed);
 	struct err e = {0};
 
 	for (size_t i = 0; i < t->table->n_sides; i++) {
 		const uint32_t id = t->table->sides[i]->connection_id;
 
-		if (j->sides.unread & ~x->unread & catalog_bit(id))
+		if (missed & ~x->unread & catalog_bit(id))
 			task_event(j->capture->ports, "deletes_missed",
 				   &(struct err_subject){0},
 				   "%s: connection '%s' cannot be compared, so "
@@ -251,7 +250,7 @@ static void gap_started(struct reconcile_job *j)
 				   capture_name(j->capture),
 				   catalog_name(catalog, id, ""));
 	}
-	x->unread |= j->sides.unread;
+	x->unread |= missed;
 	/* Also after a failure: only with this code do idle apply tasks report
 	 * the progress that the comparison waits for. */
 	err_set(&e, ERR_GAP,
@@ -280,6 +279,11 @@ static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
 	if (missing == MISSING_UNSAID)
 		batch->n = 0;
 	return missing != MISSING_EARLY;
+}
+
+static bool report_missed_deletes(struct reconcile_job *j)
+{
+	return missed_raise(j, &((struct resync *)j->data)->missed);
 }
 
 static void end_gap(struct reconcile_job *j, enum reconcile_outcome outcome)
@@ -358,6 +362,7 @@ const struct reconcile_cause cause_gap = {
 	.begin = begin_gap,
 	.started = gap_started,
 	.decide = decide_gap,
+	.may_finish = report_missed_deletes,
 	.end = end_gap,
 	.end_round = end_gap_round,
 	.polled = gap_polled,

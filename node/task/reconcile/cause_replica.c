@@ -7,12 +7,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cluster/core/backlog.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/repair/undone.h"
 #include "cluster/core/write_gate.h"
 #include "node/task/capture/inner.h"
 #include "node/task/journal/edits.h"
 #include "node/task/peers.h"
+#include "node/task/reconcile/missed.h"
 #include "proto/level.h"
 
 struct replicas {
@@ -23,6 +25,7 @@ struct replicas {
 	uint64_t settled_index;
 	struct repair_undone undone; /* on the replica of the request */
 	const char *excluded; /* rows that were left, for the event; or "" */
+	struct missed missed;
 };
 
 /* An item's tag is ledger_copy.source_id, its index the entry that asked. */
@@ -155,6 +158,8 @@ static void read_replica_request(const struct kv *kv, void *arg)
 	struct reconcile_request *q = arg;
 
 	q->item.index = ledger_copy_asked(kv, copy_of_item(&q->item));
+	q->skipped_since = backlog_skipped_since(kv, q->item.table->table->id,
+						 q->item.replica_id);
 	q->rules.spares_others =
 		ledger_copy_is_doubt(kv, copy_of_item(&q->item));
 }
@@ -173,7 +178,9 @@ static bool begin_replica(struct reconcile_job *j)
 		return false;
 	}
 	q->winner = RECONCILE_THIS;
-	q->awaits_arrival = true;
+	q->awaits_arrival = q->uses_key_index = true;
+	x->missed = (struct missed){.index = q->item.index,
+				    .cause = "after the backlog was skipped"};
 	q->rules.is_settled = x->settled_id == apply_task_of(c, &q->item) &&
 			      x->settled_index >= q->item.index &&
 			      !has_returned(c, &q->item);
@@ -276,12 +283,19 @@ static void forget_undone_rows(struct reconcile_job *j)
 	repair_undone_free(&((struct replicas *)j->data)->undone);
 }
 
+static bool report_skipped_changes(struct reconcile_job *j)
+{
+	return !j->request.skipped_since ||
+	       missed_raise(j, &((struct replicas *)j->data)->missed);
+}
+
 /* If the command is lost, the replica is compared once more. */
 static void finish_replica(const struct reconcile_job *j)
 {
 	const struct reconcile_item *item = &j->request.item;
 	struct capture *c = j->capture;
 	struct err_subject about = {.n_rows = j->n_repaired};
+	const struct replicas *x = j->data;
 
 	propose_mended(c, item);
 	snprintf(about.table, sizeof about.table, "%s",
@@ -290,11 +304,11 @@ static void finish_replica(const struct reconcile_job *j)
 		   "%.63s: table %.100s %s; %" PRIu64 " %s re-sent%s",
 		   catalog_name(c->spec->catalog, item->replica_id, ""),
 		   item->table->table->name,
-		   j->sides.unread
+		   missed_targets(j, &x->missed)
 			   ? "cannot be compared and may have missed deletes"
 			   : "was resynchronized with its source",
 		   j->n_repaired, j->n_repaired == 1 ? "row was" : "rows were",
-		   ((const struct replicas *)j->data)->excluded);
+		   x->excluded);
 }
 
 static void end_replica(struct reconcile_job *j, enum reconcile_outcome outcome)
@@ -338,6 +352,7 @@ const struct reconcile_cause cause_replica = {
 	.is_valid = is_replica_valid,
 	.has_arrived = has_replica_arrived,
 	.decide = skip_kept_rows,
+	.may_finish = report_skipped_changes,
 	.end = end_replica,
 	.end_round = end_replica_round,
 	.clear = forget_undone_rows,

@@ -68,7 +68,8 @@ void compare_interrupt(struct compare *c)
 static uint64_t digest_row(struct compare *c, size_t side,
 			   struct reader_row row)
 {
-	if (c->spec.sides[0].table->export)
+	/* An export and a key index have only keys. */
+	if (c->spec.sides[0].table->export || !row.values)
 		return 0;
 	if (c->spec.alike)
 		c->spec.alike(c->spec.ctx, side, &row);

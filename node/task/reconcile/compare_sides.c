@@ -7,6 +7,8 @@
 #include "cluster/core/write_gate.h"
 #include "connectors/mapping.h"
 #include "node/task/condition.h"
+#include "node/task/reconcile/index_reader.h"
+#include "node/task/reconcile/missed.h"
 #include "node/task/translate/translate.h"
 #include "proto/level.h"
 
@@ -172,6 +174,22 @@ static int add_others(struct compare_sides *s, const struct asker *a,
 							       : 0;
 }
 
+static void use_key_index(struct compare_sides *s, const struct asker *a,
+			  uint64_t since)
+{
+	if (!a->ports->state || a->spec->level < LEVEL_COMPLETE_LOG)
+		return;
+	for (size_t i = 1; i < s->n; i++) {
+		const uint32_t id = s->tables[i].side->connection_id;
+
+		if (missed_recovery(a->spec, a->ports, a->table->id, id).kind !=
+		    RECOVERY_INDEXED)
+			continue;
+		index_reader_attach(&s->list[i], a->ports, since, &s->arena);
+		s->indexed |= catalog_bit(id);
+	}
+}
+
 int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 		       const struct task_ports *ports,
 		       const struct compare_first *of, struct err *e)
@@ -192,7 +210,11 @@ int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 		translate_side(spec->connector, first->side), spec->target,
 		&s->tables[0], COMPARE_ON};
 	s->n = 1;
-	return add_others(s, &a, e);
+	const int rc = add_others(s, &a, e);
+
+	if (rc == 0 && of->uses_key_index && s->unread)
+		use_key_index(s, &a, of->skipped_since);
+	return rc;
 }
 
 int compare_sides_open_table(struct compare_sides *s,

@@ -26,12 +26,15 @@ enum {
 	FOREIGN_KEYS_ATTEMPTS = 3, /* in one round, after transient errors */
 	/* After this long a request no longer shortens the capture's polls. */
 	URGENT_US = 10 * 1000 * 1000,
+	/* A cause that wants its next round this soon shortens them, too. */
+	HURRIED_US = 50 * 1000,
 };
 
 /* While the first has work, the others are suspended. */
 static const struct reconcile_cause *const causes[] = {
-	&cause_gap,    &cause_stranded, &cause_cascade, &cause_replica,
-	&cause_repair, &cause_export,   &cause_verify,  &cause_snapshot};
+	&cause_gap,     &cause_stranded, &cause_cascade,
+	&cause_replica, &cause_repair,   &cause_export,
+	&cause_verify,  &cause_snapshot, &cause_key_index};
 enum { N_CAUSES = sizeof causes / sizeof causes[0] };
 
 enum job_state {
@@ -54,6 +57,7 @@ struct job {
 	struct reconcile_job shared; /* first: causes only know this part */
 	enum job_state state;
 	int64_t active_us; /* of the last transition */
+	bool is_hurried;
 	struct order order;
 	struct task_retry retry;
 
@@ -131,6 +135,8 @@ static int end_round(struct job *j)
 	}
 	if (s->cause->end_round)
 		s->cause->end_round(s);
+	j->is_hurried = s->cause->rest_us > HURRIED_US &&
+			s->due_us - capture_now(s->capture) <= HURRIED_US;
 	return STEP_NO;
 }
 
@@ -385,6 +391,10 @@ static int step_flush(struct job *j, struct err *e)
 		probe.is_last ||
 		(j->has_probed &&
 		 (q->is_exclusive || job_obeys(j, RECONCILE_AWAIT_COMMIT)));
+
+	if (j->shared.cause->may_finish &&
+	    !j->shared.cause->may_finish(&j->shared))
+		return STEP_WAIT;
 	const int rc = is_needed ? probe_source(j, &probe, e) : STEP_YES;
 
 	j->ticket = is_needed ? j->shared.capture->last_ticket : 0;
@@ -546,8 +556,10 @@ void reconcile_polled(struct reconcile *r)
 bool reconcile_is_busy(const struct reconcile *r)
 {
 	for (size_t i = 0; i < N_CAUSES; i++)
-		if (r->jobs[i].state != JOB_IDLE &&
-		    capture_now(r->capture) - r->jobs[i].active_us < URGENT_US)
+		if (r->jobs[i].state == JOB_IDLE
+			    ? r->jobs[i].is_hurried
+			    : capture_now(r->capture) - r->jobs[i].active_us <
+				      URGENT_US)
 			return true;
 	return false;
 }

@@ -141,6 +141,8 @@ int scan_start(struct reconcile_job *j, struct scan **out, struct err *e)
 	const struct compare_first first = {.table = q->item.table,
 					    .only_id = q->item.replica_id,
 					    .without = q->without,
+					    .uses_key_index = q->uses_key_index,
+					    .skipped_since = q->skipped_since,
 					    .wants_unknown = q->winner ==
 							     RECONCILE_NOBODY};
 	struct scan *s = mem_zero(1, sizeof *s);

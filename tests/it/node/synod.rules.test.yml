@@ -342,6 +342,27 @@ tests:
                 the circuit breaker for down is open after repeated failures;
                 only probe requests are sent
               runbook: synodctl connection test down
+  - interval: 1m
+    input_series:
+      - series: synod_backlog_state{instance="n1",sync="s",side="copy"}
+        values: 1x3
+      - series: synod_loss_notices{instance="n1",sync="s"}
+        values: 2x3
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: SynodBacklog
+        exp_alerts:
+          - exp_labels: { severity: warning, sync: s, side: copy }
+            exp_annotations:
+              summary: the backlog of sync s for copy is large or was skipped
+              runbook: synodctl sync show s
+      - eval_time: 1m
+        alertname: SynodChangesMissing
+        exp_alerts:
+          - exp_labels: { severity: warning, sync: s }
+            exp_annotations:
+              summary: a target of sync s may lack changes
+              runbook: synodctl sync show s
   # All nodes report breakers, alerts and webhooks, but each fires once.
   - interval: 1m
     input_series:

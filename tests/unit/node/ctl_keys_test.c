@@ -30,6 +30,7 @@ static const struct {
 	{"restore", "--table items --at 2026-01-01"},
 	{"sync pause", "stock"},
 	{"sync resume", "stock"},
+	{"sync acknowledge", "stock"},
 	{"sync batch", "stock"},
 	{"sync snapshot", "stock --table items"},
 	{"snapshot wait", "900"},

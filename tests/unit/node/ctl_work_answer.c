@@ -695,6 +695,7 @@ void work_answer(struct fake *f, const char *url,
 		answer_overview(w, i, response);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_PAUSE:
+	case SYNOD__ADMIN__REQUEST__BODY_ACKNOWLEDGE:
 	case SYNOD__ADMIN__REQUEST__BODY_BATCH:
 	case SYNOD__ADMIN__REQUEST__BODY_MOVE:
 	case SYNOD__ADMIN__REQUEST__BODY_LIMIT:

@@ -319,7 +319,7 @@ static void test_plan_warns_of_a_kind_that_cannot_heal(void **state)
 	assert_false(
 		warns(TO, "connection 'b' is of type other, which cannot"));
 	other.read = (struct connector_read){0};
-	assert_true(warns(TO, "it receives all rows again"));
+	assert_true(warns(TO, "b receives all rows again"));
 }
 
 #define TEST(name) cmocka_unit_test_setup(name, setup)

@@ -104,6 +104,16 @@ static void ask_comparison(const struct ledger_world *w,
 	key_put(w->kv, key, (struct bytes){v, sizeof v});
 }
 
+void ledger_copy_request(const struct ledger_world *w, struct ledger_copy copy)
+{
+	ask_comparison(w, copy, false);
+}
+
+void ledger_copy_cancel(const struct ledger_world *w, struct ledger_copy copy)
+{
+	key_del(w->kv, copy_key(KEY_COPY_ASKED, copy));
+}
+
 static void take_sight(const struct ledger_world *w, struct ledger_copy copy,
 		       const Synod__Command__Sight *in)
 {

@@ -1,0 +1,387 @@
+#include "cluster/core/backlog.h"
+
+#include <inttypes.h>
+
+#include "cluster/core/control_internal.h"
+#include "cluster/core/delivery_key.h"
+#include "cluster/core/hold.h"
+#include "cluster/core/key_index.h"
+#include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/reconcile/verification.h"
+#include "cluster/core/loss.h"
+#include "cluster/core/tasks_internal.h"
+#include "cluster/core/write_gate.h"
+#include "proto/level.h"
+
+enum {
+	ENTRY_HEADER_BYTES = 32,
+	PRUNED_OFFSETS = 16, /* for each one that is added */
+	MIB_SHIFT = 20,
+};
+
+/* -- readers --------------------------------------------------------------- */
+bool backlog_may_skip(const Synod__Definition__Sync *sync)
+{
+	return sync->skips_backlog && !sync->is_two_way &&
+	       !sync_is_shadow(sync);
+}
+
+/* The rest is for the store's overhead and for the entries that Raft keeps. */
+uint64_t backlog_limit(const Synod__Definition__Sync *sync, uint64_t log_quota)
+{
+	const uint64_t most = log_quota / 3 * 2;
+
+	return sync->backlog_limit && sync->backlog_limit < most
+		       ? sync->backlog_limit
+		       : most;
+}
+
+uint64_t backlog_bytes_after(const struct kv *kv, uint64_t index)
+{
+	struct delivery_key at = {DELIVERY_OFFSET, 0, index};
+	struct control_summary summary;
+	struct bytes v;
+
+	control_summary(kv, &summary);
+	return delivery_key_next(kv, &at, &v)
+		       ? summary.log_bytes - get_u64(v.data)
+		       : 0;
+}
+
+enum backlog_state backlog_state_of(const struct kv *kv, uint32_t task_id)
+{
+	const uint64_t state = delivery_key_get(
+		kv, delivery_key(DELIVERY_BACKLOG, task_id, 0));
+
+	CHECK(state < BACKLOG__N);
+	return (enum backlog_state)state;
+}
+
+uint64_t backlog_skipped_since(const struct kv *kv, uint32_t table_id,
+			       uint32_t connection_id)
+{
+	struct delivery_key at = {DELIVERY_SKIP, table_id, 0};
+	uint64_t since = 0;
+	struct bytes v;
+
+	while (delivery_key_next(kv, &at, &v) && at.id == table_id)
+		if ((!connection_id || at.number == connection_id) &&
+		    (!since || get_u64(v.data) < since))
+			since = get_u64(v.data);
+	return since;
+}
+
+/* -- tables ---------------------------------------------------------------- */
+static bool is_written_by(const struct catalog_table *table, uint32_t task_id)
+{
+	return table->sync->id == task_sync(task_id) &&
+	       (table->targets & catalog_bit(task_connection(task_id)));
+}
+
+static struct ledger_copy copy_of(const struct catalog_table *table,
+				  uint32_t task_id)
+{
+	return (struct ledger_copy){.table_id = table->table->id,
+				    .connection_id = task_connection(task_id)};
+}
+
+/* An earlier skip that is not made up for yet stays in force. */
+static void note_skip(const struct ledger_world *w, struct ledger_copy copy,
+		      uint64_t since)
+{
+	const struct key k =
+		delivery_key(DELIVERY_SKIP, copy.table_id, copy.connection_id);
+
+	CHECK(since > 0);
+	if (!delivery_key_get(w->kv, k))
+		delivery_key_put(w->kv, k, since);
+}
+
+/* Nothing resynchronizes a table that is no longer in force. */
+static void forget_removed_tables(const struct ledger_world *w, int64_t time_us)
+{
+	struct delivery_key at = {.record = DELIVERY_SKIP};
+	struct bytes v;
+
+	while (delivery_key_next(w->kv, &at, &v)) {
+		const struct catalog_table *table =
+			catalog_table(w->catalog, at.id);
+		const struct loss loss = {.table_id = at.id,
+					  .connection_id = (uint32_t)at.number,
+					  .time_us = time_us};
+		const bool is_target =
+			catalog_side(table, loss.connection_id) &&
+			tasks_find(w->tasks, task_apply_id(table->sync->id,
+							   loss.connection_id));
+
+		if (is_target && table->is_current)
+			continue;
+		delivery_key_del(w->kv, at);
+		if (is_target)
+			(void)loss_raise(
+				w, &loss,
+				"changes were skipped at the backlog "
+				"limit, and the table was removed or "
+				"redefined before it was resynchronized");
+	}
+}
+
+/* -- tasks ----------------------------------------------------------------- */
+static void set_state(const struct kv *kv, uint32_t task_id,
+		      enum backlog_state state)
+{
+	const struct key k = delivery_key(DELIVERY_BACKLOG, task_id, 0);
+
+	if (state == BACKLOG_OK)
+		key_del(kv, k);
+	else
+		delivery_key_put(kv, k, state);
+}
+
+static void advance_task(struct control_turn *t, uint32_t task_id)
+{
+	tasks_start_after(&t->c->tasks, t->kv, task_id, t->index - 1);
+	holds_abandon(&t->c->tasks, t->kv, task_id, 0, t->index - 1);
+	t->changed |= CONTROL_CHANGED_PROGRESS;
+}
+
+/* A new epoch makes the owner start the task again, at the end of the log. */
+static void restart_task(struct control_turn *t, uint32_t task_id,
+			 int64_t time_us)
+{
+	const struct task *task = tasks_find(&t->c->tasks, task_id);
+	Synod__Command__Assign assign = SYNOD__COMMAND__ASSIGN__INIT;
+
+	assign.task_id = task_id;
+	assign.node_id = task->node_id;
+	assign.expected_epoch = task->epoch;
+	assign.time_us = time_us;
+	CHECK(tasks_take_assign(&t->c->tasks, t->kv, t->index, &assign));
+	advance_task(t, task_id);
+	t->changed |= CONTROL_CHANGED_TASKS;
+}
+
+static void resume_task(struct control_turn *t, uint32_t task_id,
+			int64_t time_us)
+{
+	const struct ledger_world w = control_world(t);
+	const struct catalog_table *table;
+
+	for (size_t i = 0; (table = catalog_at(w.catalog, i)); i++)
+		if (table->is_current && is_written_by(table, task_id))
+			ledger_copy_request(&w, copy_of(table, task_id));
+	set_state(t->kv, task_id, BACKLOG_OK);
+	restart_task(t, task_id, time_us);
+}
+
+static void release_log(struct control_turn *t)
+{
+	control_move_floor(t);
+	key_index_tidy(t);
+}
+
+/* Skips all tables if the task itself is no further than in->low_index, and
+ * otherwise its held tables that are not. False: there are none. */
+static bool skip_backlog(struct control_turn *t,
+			 const Synod__Command__Backlog *in)
+{
+	const struct ledger_world w = control_world(t);
+	const uint64_t own = task_low_index(tasks_find(w.tasks, in->task_id));
+	const bool is_whole = own <= in->low_index;
+	const struct catalog_table *table;
+
+	if (holds_position(w.tasks, in->task_id, 0, own) > in->low_index)
+		return false;
+	for (size_t i = 0; (table = catalog_at(w.catalog, i)); i++) {
+		const struct ledger_copy copy = copy_of(table, in->task_id);
+		const uint64_t since = holds_position(w.tasks, in->task_id,
+						      copy.table_id, own);
+
+		if (!is_written_by(table, in->task_id) || since > in->low_index)
+			continue;
+		holds_abandon(&t->c->tasks, t->kv, in->task_id, copy.table_id,
+			      t->index - 1);
+		if (table->is_current || since < table->dropped_at)
+			note_skip(&w, copy, since ? since : 1);
+		if (!table->is_current)
+			continue;
+		verification_outdate(&w, copy.table_id);
+		/* A comparison in progress must not count as this one. */
+		if (is_whole)
+			ledger_copy_cancel(&w, copy);
+		else
+			ledger_copy_request(&w, copy);
+	}
+	forget_removed_tables(&w, in->time_us);
+	set_state(t->kv, in->task_id, is_whole ? BACKLOG_SKIPPED : BACKLOG_OK);
+	if (is_whole)
+		restart_task(t, in->task_id, in->time_us);
+	t->changed |= CONTROL_CHANGED_TASKS;
+	return true;
+}
+
+/* -- commands -------------------------------------------------------------- */
+static void say_backlog(struct control_turn *t,
+			const Synod__Command__Backlog *in, const char *type,
+			const char *effect)
+{
+	const struct catalog *c = t->c->catalog;
+	const struct control_note note = {
+		.type = type,
+		.time_us = in->time_us,
+		.about = {
+			.connection = catalog_name(
+				c, task_connection(in->task_id), "?"),
+			.sync = catalog_sync(c, task_sync(in->task_id))->name}};
+
+	control_say(t, &note,
+		    "%s: the backlog of %s is %" PRIu64 " MiB (limit %" PRIu64
+		    " MiB); %s",
+		    note.about.sync, note.about.connection,
+		    in->bytes >> MIB_SHIFT, in->limit >> MIB_SHIFT, effect);
+}
+
+static bool take_step(struct control_turn *t, const Synod__Command__Backlog *in)
+{
+	const enum backlog_state state = backlog_state_of(t->kv, in->task_id);
+	const bool may_skip = backlog_may_skip(
+		catalog_sync(t->c->catalog, task_sync(in->task_id)));
+
+	switch (in->step) {
+	case SYNOD__COMMAND__BACKLOG__STEP__WARN:
+		if (state != BACKLOG_OK)
+			return false;
+		set_state(t->kv, in->task_id, BACKLOG_WARNING);
+		say_backlog(t, in, "backlog_warning",
+			    may_skip ? "it is skipped at the limit, unless the "
+				       "target makes progress"
+				     : "all capture stops if it fills the log");
+		return true;
+	case SYNOD__COMMAND__BACKLOG__STEP__CLEAR:
+		if (state != BACKLOG_WARNING)
+			return false;
+		set_state(t->kv, in->task_id, BACKLOG_OK);
+		say_backlog(t, in, "backlog_cleared", "no action is needed");
+		return true;
+	default:
+		if (state == BACKLOG_SKIPPED || !may_skip ||
+		    !skip_backlog(t, in))
+			return false;
+		say_backlog(t, in, "backlog_skipped",
+			    "it was skipped, and its tables are resynchronized "
+			    "when they can be written again");
+		release_log(t);
+		return true;
+	}
+}
+
+void backlog_take(struct control_turn *t, const Synod__Command__Backlog *in)
+{
+	if (t->c->level < LEVEL_COMPLETE_LOG ||
+	    task_kind(in->task_id) != TASK_APPLY ||
+	    !tasks_find(&t->c->tasks, in->task_id) || !take_step(t, in))
+		control_refuse(t, ERR_CHANGED,
+			       "the target's backlog has changed; the request "
+			       "was ignored, and no action is needed");
+}
+
+/* A task announces itself after it has opened its target, and before it writes
+ * anything. */
+void backlog_take_checkpoint(struct control_turn *t,
+			     const Synod__Command__Checkpoint *in)
+{
+	if (in->is_begin &&
+	    backlog_state_of(t->kv, in->task_id) == BACKLOG_SKIPPED)
+		resume_task(t, in->task_id, in->time_us);
+}
+
+void backlog_take_mended(struct control_turn *t,
+			 const Synod__Command__Mended *in)
+{
+	const struct catalog_table *table =
+		catalog_table(t->c->catalog, in->table_id);
+	const struct key k =
+		delivery_key(DELIVERY_SKIP, in->table_id, in->connection_id);
+
+	if (table && delivery_key_get(t->kv, k) &&
+	    backlog_state_of(
+		    t->kv, task_apply_id(table->sync->id, in->connection_id)) !=
+		    BACKLOG_SKIPPED)
+		key_del(t->kv, k);
+}
+
+static void follow_skipped(struct control_turn *t, uint32_t task_id,
+			   int64_t time_us)
+{
+	const struct ledger_world w = control_world(t);
+	const Synod__Definition__Sync *sync =
+		catalog_sync(w.catalog, task_sync(task_id));
+	const struct catalog_table *table;
+
+	for (size_t i = 0; (table = catalog_at(w.catalog, i)); i++)
+		if (table->is_current && is_written_by(table, task_id))
+			note_skip(&w, copy_of(table, task_id), t->index);
+	/* Such a task must read every entry from here on. */
+	if (sync->is_two_way || sync_is_shadow(sync))
+		resume_task(t, task_id, time_us);
+}
+
+void backlog_follow(struct control_turn *t, int64_t time_us)
+{
+	const struct ledger_world w = control_world(t);
+	struct delivery_key at = {.record = DELIVERY_BACKLOG};
+	struct bytes v;
+
+	forget_removed_tables(&w, time_us);
+	while (delivery_key_next(t->kv, &at, &v))
+		if (!tasks_find(w.tasks, at.id))
+			delivery_key_del(t->kv, at);
+		else if (get_u64(v.data) == BACKLOG_SKIPPED)
+			follow_skipped(t, at.id, time_us);
+}
+
+/* -- offsets --------------------------------------------------------------- */
+static void prune_offsets(const struct control_turn *t)
+{
+	const uint64_t low = tasks_low_index(&t->c->tasks);
+	struct delivery_key at = {.record = DELIVERY_OFFSET};
+	struct bytes v;
+
+	for (size_t n = 0;
+	     n < PRUNED_OFFSETS && delivery_key_next(t->kv, &at, &v) &&
+	     at.number <= low;
+	     n++)
+		delivery_key_del(t->kv, at);
+}
+
+static void advance_skipped_tasks(struct control_turn *t)
+{
+	struct delivery_key at = {.record = DELIVERY_BACKLOG};
+	bool has_any = false;
+	struct bytes v;
+
+	while (delivery_key_next(t->kv, &at, &v)) {
+		if (get_u64(v.data) != BACKLOG_SKIPPED)
+			continue;
+		advance_task(t, at.id);
+		has_any = true;
+	}
+	if (has_any)
+		release_log(t);
+}
+
+void backlog_count(struct control_turn *t, size_t bytes)
+{
+	const uint64_t offset = t->c->summary.log_bytes;
+	const uint64_t end = offset + ENTRY_HEADER_BYTES + bytes;
+
+	if (t->c->level < LEVEL_COMPLETE_LOG || t->c->tasks.n == 0)
+		return;
+	t->c->summary.log_bytes = end;
+	if (offset / BACKLOG_GRAIN_BYTES == end / BACKLOG_GRAIN_BYTES)
+		return;
+	delivery_key_put(t->kv, delivery_key(DELIVERY_OFFSET, 0, t->index),
+			 offset);
+	advance_skipped_tasks(t);
+	prune_offsets(t);
+}

@@ -1,0 +1,163 @@
+"""A target that is down, paused or held does not fill the log, and ends equal."""
+
+from harness import Cluster, Postgres, Sqlite, Story, main, wait_until
+from harness.consumer import Consumer
+
+SCHEMA = """
+CREATE TABLE item (id integer PRIMARY KEY, v integer NOT NULL);
+CREATE TABLE note (id integer PRIMARY KEY, v integer NOT NULL);
+CREATE TABLE bulk (id integer PRIMARY KEY, v integer NOT NULL, pad text)
+"""
+
+
+class Backlog(Story):
+    def start(self, settings="", src=None, dst=None, size=1):
+        """The sync `busy` fills the log, and shows that capture continues."""
+        self.src, self.dst = src or Sqlite(self, "src"), dst or Sqlite(self, "dst")
+        self.other = Sqlite(self, "other")
+        for db in self.src, self.dst, self.other:
+            db.sql(SCHEMA)
+        for table in "item", "note":
+            self.src.sql(f"INSERT INTO {table} VALUES (1, 0), (2, 0), (3, 0), (4, 0), (5, 0)")
+        self.src.sql("INSERT INTO bulk VALUES " + ",".join(f"({i}, 0, '')" for i in range(64)))
+        self.consumer = Consumer(self)
+        self.cluster = Cluster(self, size, node_lines="limits: { log: 16MiB }")
+        self.head = f"""
+synod: 1
+connections:
+  src: {self.src.connection()}
+  dst: {self.dst.connection()}
+  other: {self.other.connection()}
+  bus: {self.consumer.connection()}
+syncs:
+  busy: {{ from: src, to: other, tables: [bulk], reconcile: off }}
+  out:
+    from: src
+    to: [dst, bus]
+    tables: [item, note]
+    reconcile: off
+    retry: {{ max: 1s }}
+    """
+        self.cluster.apply(self.head + settings)
+        self.wait_level()
+
+    def write_mib(self, count):
+        for _ in range(count):
+            self.src.sql(f"UPDATE bulk SET v = v + 1, pad = '{self.random.randbytes(8192).hex()}'")
+            query = "SELECT min(v) FROM bulk"
+            self.wait_equal(lambda: self.other.value(query), self.src.value(query))
+
+    def wait_level(self):
+        for table in "item", "note":
+            query = f"SELECT id, v FROM {table}"
+            expected = sorted(map(tuple, self.src.sql(query)))
+            self.wait_equal(lambda: sorted(map(tuple, self.dst.sql(query))), expected)
+            self.wait_equal(lambda: self.consumer.rows(table), expected)
+
+    def show(self):
+        return self.cluster.ctl("sync", "show", "out")["summary"]
+
+    def wait_states(self, dst, bus):
+        self.wait_equal(lambda: [b["state"] for b in self.show()["backlogs"]], [dst, bus])
+
+    def finish(self):
+        self.wait_level()
+        self.wait_states("ok", "ok")
+        self.assertNotIn("notices", self.show())
+        self.assertEqual(self.cluster.dead_letters(), [])
+
+    def change_items(self):
+        self.src.sql("DELETE FROM item WHERE id = 1; UPDATE item SET v = 7 WHERE id = 2;"
+                     "UPDATE item SET id = 30 WHERE id = 3; INSERT INTO item VALUES (6, 6)")
+
+    def test_short_a_paused_sync_does_not_stop_capture(self):
+        self.start(src=Postgres(self).database("src"))
+        self.cluster.ctl("sync", "pause", "out", "--yes")
+        self.change_items()
+        self.src.sql("TRUNCATE note; INSERT INTO note VALUES (2, 2)")
+        self.write_mib(7)
+        self.wait_states("warning", "warning")
+        self.assertIn("the backlog of bus", self.cluster.run("status", "-o", "table").stdout)
+        self.assertIn('synod_backlog_state{sync="out",side="bus"} 1',
+                      self.cluster.run("metrics").stdout)
+
+        self.write_mib(24)
+
+        self.wait_states("skipped", "skipped")
+        self.src.sql("DELETE FROM item WHERE id = 4")
+        self.cluster.restart("n1")
+        self.write_mib(1)
+        self.cluster.ctl("sync", "resume", "out")
+        self.finish()
+
+    def test_short_only_a_paused_table_is_resynchronized(self):
+        self.start("backlog: { limit: 2MiB }")
+        self.cluster.ctl("sync", "pause", "out", "--table", "item", "--yes")
+        self.change_items()
+
+        self.write_mib(20)
+
+        self.assertIn("backlog_skipped", self.cluster.run("events", "-n", "200").stdout)
+        self.src.sql("DELETE FROM item WHERE id = 4; DELETE FROM note WHERE id = 4")
+        self.cluster.ctl("sync", "resume", "out", "--table", "item")
+        self.finish()
+        self.assertEqual([e["op"] for e in self.consumer.events("note")], list("rrrrrd"))
+
+    def test_a_dead_broker_is_skipped_alone(self):
+        self.start("backlog: { limit: 2MiB }", size=3)
+        self.consumer.server.crash()
+        self.change_items()
+        self.write_mib(3)
+        self.wait_states("ok", "skipped")
+        self.cluster.restart_owner("src/capture")
+        self.src.sql("DELETE FROM item WHERE id = 4")
+        self.write_mib(1)
+        self.consumer.server.start()
+        self.finish()
+
+    def test_a_dead_replica_is_skipped_alone(self):
+        server = Postgres(self)
+        self.start(dst=server.database("dst"))
+        self.dst.disconnect()
+        server.crash()
+        self.change_items()
+        self.write_mib(20)
+        self.wait_states("skipped", "ok")
+        server.start()
+        self.finish()
+        self.assertEqual([e["op"] for e in self.consumer.events("item")].count("r"), 5)
+
+    def test_a_table_that_a_target_cannot_write_is_skipped(self):
+        self.start()
+        self.dst.sql("ALTER TABLE item RENAME TO away")
+        self.change_items()
+        self.write_mib(20)
+        self.dst.sql("ALTER TABLE away RENAME TO item")
+        self.finish()
+
+    def test_without_a_key_index_a_skip_raises_a_notice(self):
+        self.start("backlog: { limit: 1MiB }\n    key_index: false")
+        self.cluster.ctl("sync", "pause", "out", "--yes")
+        self.write_mib(2)
+        self.wait_states("skipped", "skipped")
+        self.cluster.ctl("sync", "resume", "out")
+        self.wait_states("ok", "ok")
+        self.assertEqual([n["target"] for n in self.show()["notices"]], ["bus", "bus"])
+
+    def test_short_a_sync_that_holds_keeps_every_change(self):
+        self.start("backlog: { limit: 1MiB, at_limit: hold }")
+        plan = self.cluster.plan(self.head + "backlog: { limit: 1MiB }")
+        self.assertNotIn("backlog", plan.stdout)
+        self.cluster.ctl("sync", "pause", "out", "--yes")
+        for value in 1, 2:
+            self.src.sql(f"UPDATE item SET v = {value} WHERE id = 1")
+            self.write_mib(2)
+            self.wait_states("warning", "warning")
+        self.cluster.ctl("sync", "resume", "out")
+        self.finish()
+        self.assertEqual([e["op"] for e in self.consumer.events("item")], list("rrrrruu"))
+        wait_until(lambda: "backlog_cleared" in self.cluster.run("events").stdout)
+
+
+if __name__ == "__main__":
+    main()
