@@ -206,11 +206,14 @@ static int convert_field(struct convert *c, const struct converted_field *f,
 
 	if (f->is_cast) {
 		arena_clear(&c->cast);
-		/* A target can take the value once it has the new type. */
-		if (mapping_cast(v, call.type, &c->cast, e) == 0)
-			return 0;
-		e->code = way == CONVERT_TO_SIDE ? ERR_UNFIT : e->code;
-		return e->code;
+		const int rc = mapping_cast(v, call.type, &c->cast, e);
+
+		if (rc == 0 || way != CONVERT_TO_SIDE)
+			return rc;
+		/* The target can take the value once it has the new type. */
+		if (e)
+			e->code = ERR_UNFIT;
+		return ERR_UNFIT;
 	}
 	if (call.function < 0 || v->state == VALUE_ABSENT ||
 	    v->state == VALUE_UNCHANGED)
