@@ -293,6 +293,10 @@ static void add_pending_table(struct schema_job *j, const struct tasks_pause *p)
 		return;
 	if (!item.is_paused)
 		item.time_us = find_revision_time(j, t->table->name);
+	/* Such a pause precedes the revision that there is to decide about. */
+	else if (p->connection_id && !p->blind &&
+		 find_revision_time(j, t->table->name) < p->time_us)
+		return;
 	item.work = evolve_work_new(j->admin->run, &ask);
 	item.sync = mem_strdup(t->sync->name);
 	item.table = mem_strdup(t->table->name);

@@ -57,6 +57,8 @@ bool reshaping_find_pending(const Synod__Definition__Table *t,
 			    const Synod__Definition__Table *was,
 			    struct reshaping_pending *out)
 {
+	const Synod__Definition__Column *found = NULL;
+
 	for (size_t i = 0; t && i < t->n_sides; i++) {
 		const Synod__Definition__Side *s = t->sides[i];
 
@@ -65,13 +67,18 @@ bool reshaping_find_pending(const Synod__Definition__Table *t,
 			    was_pending(lookup_side(was, s->connection_id),
 					s->altered[j]))
 				continue;
-			describe_pending(s, s->altered[j], out->text);
+			/* A question goes before the drop that comes with it.
+			 */
+			if (found && s->altered[j]->pending !=
+					     COLUMN_PENDING(ADD_OR_RENAME))
+				continue;
+			found = s->altered[j];
+			describe_pending(s, found, out->text);
 			out->connection_id = s->connection_id;
-			out->column = s->altered[j]->name;
-			return true;
+			out->column = found->name;
 		}
 	}
-	return false;
+	return found != NULL;
 }
 
 void reshaping_list_pending(struct reshaping *r)
@@ -199,5 +206,5 @@ void reshaping_write_message(struct reshaping *r)
 			 lookup_connection_name(r->v->env->current,
 						rowless->connection_id));
 	(void)snprintf(r->v->out->message, sizeof r->v->out->message,
-		       "%.120s: %.380s", was->name, l.text);
+		       "%.300s: %.700s", was->name, l.text);
 }

@@ -210,9 +210,10 @@ class Columns(Story):
                    " conflicts: { fields: { qty: { merge: add-deltas } } }")
         a.sql("BEGIN IMMEDIATE; CREATE TABLE new (id int PRIMARY KEY, stock int);"
               "INSERT INTO new SELECT * FROM t; DROP TABLE t; ALTER TABLE new RENAME TO t; COMMIT")
-        self.assertIn("cannot tell", self.cluster.run("schema", "show", self.pending("")).stdout)
+        self.pending("cannot tell")
         self.cluster.apply(self.text.replace(
             "[t]", "[{ table: t, fields: [all, { a: stock, b: qty }] }]"))
+        wait_until(lambda: "gap_healed" in self.events(), "the resynchronization")
         self.concurrently((a, "UPDATE t SET stock = stock - 10"),
                           (b, "UPDATE t SET qty = qty - 1"))
         self.expect(sides, "*", "1 89")
