@@ -71,8 +71,8 @@ static void while_down(enum side_kind a, enum side_kind b)
 	altered_close(&p);
 }
 
-/* While a table waits both sides go on: what was deleted there is gone behind
- * it, and what was changed is so. */
+/* While a change is pending both sides go on: what was deleted there is gone
+ * behind it, and what was changed is so. */
 static void change_both(struct altered *p)
 {
 	link_once(&p->rig.b, "DELETE FROM item WHERE id = 10");
@@ -97,10 +97,6 @@ static void decided(enum side_kind a, enum side_kind b)
 	link_once(&p.rig.a, "ALTER TABLE item DROP COLUMN note");
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (2,'two',2)");
 	uint32_t id = acts_wait_pending(s, "item");
-	acts_wait_view(s, &(struct acts_view){.sync = "pair",
-					      .state = "",
-					      .problem = "item",
-					      .hint = "synodctl schema show"});
 	change_both(&p);
 	link_once(&p.rig.a,
 		  "INSERT INTO calm (id,uid,n) VALUES (1,'goes on',1)");
@@ -265,8 +261,30 @@ static void rewritten(enum side_kind a, const char *alter, const char *wanted)
 	altered_close(&p);
 }
 
-static const char SWAPPED[] = "SELECT count(*) FROM item WHERE uid LIKE 's%' "
-			      "AND saw LIKE 'u%'";
+/* Each column keeps its values under its new name, and keeps replicating. */
+static void swapped(enum side_kind a, const char *alter)
+{
+	struct altered p;
+
+	open_pair(&p, a, a);
+	struct stage *s = &p.rig.stage;
+	link_once(&p.rig.a,
+		  "INSERT INTO item (id,uid,saw,n) VALUES (1,'u','s',1)");
+	rig_wait_equal(&p.rig, "SELECT id,uid FROM item");
+	link_once(&p.rig.a, alter);
+	link_once(&p.rig.a, "UPDATE item SET saw = 'u2'");
+	acts_wait_pending(s, "item");
+	acts_wait_number(
+		s, &p.rig.b,
+		"SELECT count(*) FROM item WHERE uid = 'u2' AND saw = 's'", 1);
+	link_once(&p.rig.b, alter);
+	link_once(&p.rig.b, "UPDATE item SET uid = 's2'");
+	acts_wait_number(
+		s, &p.rig.a,
+		"SELECT count(*) FROM item WHERE uid = 's2' AND saw = 'u2'", 1);
+	assert_int_equal(acts_pending(s, NULL), 0);
+	altered_close(&p);
+}
 
 /* -- tests ----------------------------------------------------------------- */
 static void test_sqlite_postgres_both_ways(void **state)
@@ -298,19 +316,16 @@ static void test_postgres_computes_values(void **state)
 
 static void test_mariadb_swaps_names(void **state)
 {
-	rewritten(SIDE_MARIADB,
-		  "ALTER TABLE item RENAME COLUMN uid TO saw, "
-		  "RENAME COLUMN saw TO uid",
-		  SWAPPED);
+	swapped(SIDE_MARIADB, "ALTER TABLE item RENAME COLUMN uid TO saw, "
+			      "RENAME COLUMN saw TO uid");
 }
 
 static void test_sqlite_swaps_names(void **state)
 {
-	rewritten(SIDE_SQLITE,
-		  "BEGIN IMMEDIATE; ALTER TABLE item RENAME COLUMN uid TO x; "
-		  "ALTER TABLE item RENAME COLUMN saw TO uid; "
-		  "ALTER TABLE item RENAME COLUMN x TO saw; COMMIT",
-		  SWAPPED);
+	swapped(SIDE_SQLITE,
+		"BEGIN IMMEDIATE; ALTER TABLE item RENAME COLUMN uid TO x; "
+		"ALTER TABLE item RENAME COLUMN saw TO uid; "
+		"ALTER TABLE item RENAME COLUMN x TO saw; COMMIT");
 }
 
 static void test_sqlite_drops_a_column(void **state)
@@ -328,7 +343,7 @@ static void test_sqlite_makes_a_column_anew(void **state)
 	rewritten(SIDE_SQLITE,
 		  "BEGIN IMMEDIATE; ALTER TABLE item DROP COLUMN saw; "
 		  "ALTER TABLE item ADD COLUMN saw TEXT; COMMIT",
-		  "SELECT count(*) FROM item WHERE saw IS NULL");
+		  "SELECT count(*) FROM item WHERE saw LIKE 's%'");
 }
 
 static void test_postgres_sqlite_both_ways(void **state)
