@@ -215,7 +215,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            a table is paused until you approve or reject a schema change in
+            a schema change awaits the other sides or your decision in
             {{ $labels.connection }}
           runbook: synodctl schema pending
       - alert: SynodTableHeld

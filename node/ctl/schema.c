@@ -121,8 +121,9 @@ const struct ctl_command command_schema_pending = {
 	.verb = "pending",
 	.args = "",
 	.summary = "list schema changes that await approval",
-	.detail = "Lists the tables that are paused because their schema "
-		  "changed. ID identifies the table in the other schema "
+	.detail = "Lists the tables with a change that only some sides have "
+		  "made, or that has paused them. ID identifies the table in "
+		  "the other schema "
 		  "commands. Unless you specify --brief, the current schemas "
 		  "are read from the databases, and new columns that do not "
 		  "exist on all sides yet are reported after the list.",
@@ -343,7 +344,7 @@ const struct ctl_command command_schema_approve = {
 	.summary = "accept a schema change and resume replication",
 	.detail = "New columns are added to the sides that do not have them, "
 		  "dropped columns are no longer replicated, and the changes "
-		  "missed while the table was paused are replicated.",
+		  "held while the table was paused are delivered.",
 	.flags = decide_flags,
 	.examples = {"synodctl schema approve 3",
 		     "synodctl schema approve 3 --plan 5f1c09a2e47b3d80",

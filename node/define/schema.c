@@ -574,7 +574,8 @@ static const struct config_field sync_fields[] = {
 	{.name = "schema",
 	 .kind = FIELD_WORD,
 	 .doc = "What happens when a column is added or widened on one side. "
-		"`follow`: a new column is replicated once all sides have it. "
+		"`follow`: a new column is replicated between the sides "
+		"that have it. "
 		"`evolve`: Synod makes the same change on the other sides. "
 		"Neither adds a column to an explicit `fields` list. `pause`: "
 		"the table is paused until an operator decides. An "
