@@ -1,16 +1,25 @@
 /* Applies the rules to a table. */
 #include "connectors/event/route.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "connectors/event/maker.h"
 #include "connectors/event/outbox.h"
 #include "connectors/event/put.h"
+#include "proto/lookup.h"
 
 const struct form *route_column(const struct layout *l, const char *name)
 {
+	const Synod__Definition__Table *t = l->table->table;
+
 	for (size_t i = 0; i < l->n_forms; i++)
 		if (strcmp(l->forms[i].name, name) == 0)
+			return &l->forms[i];
+	/* The option may be older than the column's name. */
+	for (size_t i = 0; i < l->n_forms; i++)
+		if (t->fields[l->forms[i].field]->n_aliases &&
+		    lookup_rule_field(t, name) == l->forms[i].field)
 			return &l->forms[i];
 	return NULL;
 }
@@ -171,12 +180,46 @@ static int rename_topic(struct layout *l, const struct route_rule *rule,
 	return 0;
 }
 
+static bool has_word(const char *text, const char *word)
+{
+	for (const char *at = text; *word && (at = strstr(at, word)); at++) {
+		const uint8_t before = at > text ? (uint8_t)at[-1] : 0;
+		const uint8_t after = (uint8_t)at[strlen(word)];
+
+		if (!isalnum(before) && before != '_' && !isalnum(after) &&
+		    after != '_')
+			return true;
+	}
+	return false;
+}
+
+/* A renamed column keeps the name by which the expression knows it. */
+static const char *const *name_columns(const struct layout *l,
+				       const char *expression,
+				       struct arena *arena)
+{
+	const Synod__Definition__Table *t = l->table->table;
+	const char **names = arena_copy(arena, l->table->side->columns,
+					t->n_fields * sizeof *names);
+
+	for (const struct form *f = l->forms; f < l->forms + l->n_forms; f++)
+		for (size_t i = 0; i < t->fields[f->field]->n_aliases; i++) {
+			const char *alias = t->fields[f->field]->aliases[i];
+
+			if (!has_word(expression, f->name) &&
+			    has_word(expression, alias) &&
+			    route_column(l, alias) == f)
+				names[f->field] = alias;
+		}
+	return names;
+}
+
 static int compile_expression(struct route_step *step, struct layout *l,
-			      const struct event_maker *m, struct err *e)
+			      struct event_maker *m, struct err *e)
 {
 	const struct connector_expressions *x = m->setup->target.expressions;
 	const struct expression_columns columns = {
-		(const char *const *)l->table->side->columns,
+		name_columns(l, step->rule->expression, &m->arena),
 		l->table->table->n_fields, l->route.is_read};
 
 	if (!x)

@@ -304,10 +304,27 @@ static void test_routed_change_lacks_a_later_column(void **state)
 	expect_in(bed_text_of(bed.made.list[0].value), "\"after\":{\"id\":1}");
 }
 
+static void test_options_follow_a_renamed_column(void **state)
+{
+	static char id[] = "id", name[] = "v", was[] = "region";
+	char *aliases[] = {was};
+
+	lay("eu");
+	bed.fields[0].name = id;
+	bed.fields[1].name = name;
+	bed.fields[1].aliases = aliases;
+	bed.fields[1].n_aliases = 1;
+	expect_in(emitted("message_keys={\"item\":\"region\"}"),
+		  "{\"v\":\"eu\"} c;");
+	assert_string_equal(emitted("routes={\"expression\":\"row.region\"}"),
+			    "eu {\"id\":1} c;");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_routed_change_lacks_a_later_column),
+		cmocka_unit_test(test_options_follow_a_renamed_column),
 		cmocka_unit_test(test_patterns_behave_as_in_java),
 		cmocka_unit_test(test_rules_apply_in_order_on_any_broker),
 		cmocka_unit_test(
