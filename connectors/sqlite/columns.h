@@ -2,9 +2,9 @@
  * installed (LEVEL_COMPLETE_LOG).
  *
  * One more trigger, which never runs, holds the layout of that time and lists
- * all columns after UPDATE OF. RENAME COLUMN rewrites that list, and DROP COLUMN
- * ignores it. The file keeps no trace of the steps in between, so the shape that
- * is reported is always the current one. One thread. */
+ * all columns after UPDATE OF. RENAME COLUMN rewrites that list, and DROP
+ * COLUMN ignores it. The file keeps no trace of the steps in between, so the
+ * shape that is reported is always the current one. One thread. */
 #ifndef CONNECTORS_SQLITE_COLUMNS_H
 #define CONNECTORS_SQLITE_COLUMNS_H
 

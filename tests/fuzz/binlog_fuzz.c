@@ -130,8 +130,8 @@ static void read_stream(struct bytes in)
  * a stored layout. */
 static void alter_layout(struct bytes text)
 {
-	const Synod__Definition__Table table = SYNOD__DEFINITION__TABLE__INIT;
-	const Synod__Definition__Side side = SYNOD__DEFINITION__SIDE__INIT;
+	const Synod__Definition__Table table = {.id = 1};
+	const Synod__Definition__Side side = {0};
 	const struct connector_table planned = {.table = &table, .side = &side};
 	struct layout_column columns[] = {
 		{.column = {.name = "a",
