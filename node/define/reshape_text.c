@@ -48,7 +48,8 @@ static bool was_pending(const Synod__Definition__Side *was,
 {
 	for (size_t i = 0; was && i < was->n_altered; i++)
 		if (was->altered[i]->pending == c->pending &&
-		    strcmp(was->altered[i]->name, c->name) == 0)
+		    ((c->field && was->altered[i]->field == c->field) ||
+		     strcmp(was->altered[i]->name, c->name) == 0))
 			return true;
 	return false;
 }
