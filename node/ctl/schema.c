@@ -184,16 +184,15 @@ static void put_warnings(FILE *out, const char *head,
 
 static void put_change_head(FILE *out, const Synod__Admin__SchemaChange *k)
 {
-	fprintf(out, "table     %s of %s, paused\nreason    %s\n", k->table,
-		k->sync, k->reason);
+	fprintf(out, "table     %s of %s\nreason    %s\n", k->table, k->sync,
+		k->reason);
 	if (k->problem[0])
 		fprintf(out, "approve   not possible: %s\n", k->problem);
 	else
 		fprintf(out, "approve   revision \"%s\"; %s\n", k->revision,
 			k->is_another ? "the table is treated as new, and all "
 					"its rows are loaded again"
-				      : "the changes missed while it was "
-					"paused are replicated");
+				      : "any waiting changes are replicated");
 	put_warnings(out, "warning   ", k);
 	const char *flag = k->plan_hash[0] ? " --plan " : "";
 	if (!k->problem[0])
@@ -285,7 +284,7 @@ static int confirm_approval(struct ctl *c, uint64_t id, char hash[HASH_MAX])
 			k->statements[i]->text);
 	put_warnings(out, "Warning: ", k);
 	fputs(k->is_another ? "All its rows will be loaded again."
-			    : "The changes missed while it was paused will be "
+			    : "Any changes that are waiting will be "
 			      "replicated.",
 	      out);
 	fclose(out);

@@ -173,7 +173,8 @@ static void test_a_pinned_task_returns_to_its_node(void **state)
 	rig_finish(&rig);
 }
 
-/* Going on would empty the column on the other side. */
+/* The filter keeps the table paused. Going on would empty the column on the
+ * other side. */
 static void test_a_column_that_is_back_is_warned_of(void **state)
 {
 	char words[TEXT_BYTES];
@@ -181,7 +182,9 @@ static void test_a_column_that_is_back_is_warned_of(void **state)
 	rig_open(&rig, SIDE_SQLITE, SIDE_POSTGRES);
 	rig_run_both(&rig,
 		     "CREATE TABLE item (id bigint PRIMARY KEY, n bigint)");
-	rig_sync(&rig, "    { from: b, to: a, tables: [item] }\n");
+	link_once(&rig.b, "ALTER TABLE item REPLICA IDENTITY FULL");
+	rig_sync(&rig, "    { from: b, to: a, tables: [{ table: item, where: { "
+		       "b: n is null } }] }\n");
 	link_once(&rig.b, "ALTER TABLE item DROP COLUMN n");
 	link_once(&rig.b, "INSERT INTO item VALUES (1)");
 	(void)snprintf(words, sizeof words, "schema show %u -o table",

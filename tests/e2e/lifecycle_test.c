@@ -285,7 +285,7 @@ static void test_a_removed_sync_leaves_nothing(void **state)
 }
 
 /* -- a column that becomes another ----------------------------------------- */
-static void test_a_changed_column_pauses_its_table(void **state)
+static void test_a_changed_column_is_pending(void **state)
 {
 	struct life l;
 
@@ -296,15 +296,10 @@ static void test_a_changed_column_pauses_its_table(void **state)
 	link_must(a, "ALTER TABLE ballast ALTER COLUMN body TYPE bigint "
 		     "USING body::bigint");
 	link_must(a, "INSERT INTO ballast VALUES (2, 22)");
-	acts_wait_view(&l.rig.stage,
-		       &(struct acts_view){"pair", "degraded",
-					   "table public.ballast is paused",
-					   "synodctl schema show"});
+	acts_wait_pending(&l.rig.stage, "public.ballast");
 	must_progress(&l, "a changed column");
-	/* The way on: the column is what it was, the table is loaded again. */
 	link_must(a, "ALTER TABLE ballast ALTER COLUMN body TYPE text");
 	link_must(a, "INSERT INTO ballast VALUES (3, '333')");
-	acts_pause(&l.rig.stage, "pair", "public.ballast", false);
 	stage_wait_running(&l.rig.stage);
 	acts_wait_number(&l.rig.stage, &l.rig.b, "SELECT count(*) FROM ballast",
 			 3);
@@ -325,7 +320,7 @@ int main(void)
 		cmocka_unit_test(test_tables_and_fields_are_added),
 		cmocka_unit_test(test_a_pause_under_writes),
 		cmocka_unit_test(test_a_removed_sync_leaves_nothing),
-		cmocka_unit_test(test_a_changed_column_pauses_its_table),
+		cmocka_unit_test(test_a_changed_column_is_pending),
 	};
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	return cmocka_run_group_tests_name("e2e.lifecycle", tests, NULL, NULL);

@@ -278,7 +278,7 @@ static void test_a_lost_slot_meets_a_large_transaction(void **state)
 	meet_large_transaction(SIDE_POSTGRES, DROP_SLOT THREE_SALES);
 }
 
-static void test_writes_while_a_schema_change_pauses_the_table(void **state)
+static void test_writes_while_a_schema_change_is_pending(void **state)
 {
 	struct rig r;
 
@@ -286,6 +286,7 @@ static void test_writes_while_a_schema_change_pauses_the_table(void **state)
 	link_once(&r.a, "ALTER TABLE part RENAME stock TO away; UPDATE part "
 			"SET sold = 0 WHERE id = 1");
 	acts_wait_pending(&r.stage, "part");
+	acts_pause(&r.stage, "pair", "part", true);
 	link_once(&r.a, WRITES_OF_A);
 	link_once(&r.b, WRITES_OF_B);
 	acts_wait_in_flight(&r.stage, true);
@@ -326,8 +327,7 @@ int main(void)
 		cmocka_unit_test(test_a_lost_slot_meets_a_cascade),
 		cmocka_unit_test(test_statements_meet_a_large_transaction),
 		cmocka_unit_test(test_a_lost_slot_meets_a_large_transaction),
-		cmocka_unit_test(
-			test_writes_while_a_schema_change_pauses_the_table),
+		cmocka_unit_test(test_writes_while_a_schema_change_is_pending),
 		cmocka_unit_test(test_statements_without_a_load_are_found),
 	};
 

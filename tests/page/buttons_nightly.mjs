@@ -96,7 +96,7 @@ pageTest('what was not shown is not approved, and Reject goes on without it', as
 pageTest('a column that is gone can be approved, and not rejected', async rig => {
   const { a, b } = await open(rig, 'loses');
   const page = await rig.visit({ at: 'schema-changes' });
-  a("alter table items rename column qty to gone; update items set name = 'Bell'");
+  a("alter table items drop column qty; update items set name = 'Bell'");
 
   await sees(page, '#schema', 'Columns dropped on one side are no longer replicated');
   assert.equal(await button(page, 'Reject').count(), 0);
@@ -104,25 +104,6 @@ pageTest('a column that is gone can be approved, and not rejected', async rig =>
   await runIt(page);
 
   await until('the row has come', () => b('select name, qty from items') === 'Bell|5');
-});
-
-pageTest('a column that is back empty is approved only behind a warning', async rig => {
-  const { a, both } = await open(rig, 'returns', { isTwoWay: true, more: ', schema: pause' });
-  a("alter table items rename column qty to old; update items set name = 'Bell'");
-  const { id } = await until('it waits', () => rig.ctl(['schema', 'pending']).result.find(change => change.sync === 'returns'));
-  const marks = () => rig.ctl(['schema', 'show', String(id)]).result.map(line => line.mark);
-  assert.ok(!marks().includes('!'));
-  a('alter table items add column qty integer');
-  const page = await rig.visit({ at: 'schema-changes' });
-
-  await sees(page, '#schema .note', /data loss column qty was dropped.*fill it in returns-a first.*journal/);
-  await button(page, 'Approve').click();
-  await sees(page, '.decision', 'Warning: column qty');
-  await rig.shoot(page, 'returned');
-  a('update items set qty = old');
-  await runIt(page);
-
-  await until('nothing is lost', () => both('select name, qty from items') === 'Bell|5 / Bell|5');
 });
 
 pageTest('Keep closes a conflict and writes nothing; of two rows one is taken', async rig => {

@@ -200,6 +200,8 @@ class Columns(Story):
         self.start(sides, "n int, fax int NOT NULL", "1, 1, 1", "from: a, to: b, tables: [t]")
         a.sql("ALTER TABLE t DROP fax; INSERT INTO t VALUES (2, 2); UPDATE t SET n = 3")
         self.pending("was dropped")
+        wait_until(lambda: self.cluster.dead_letters() or
+                   "held" in self.cluster.run("status").stdout, "the rejected row")
         b.sql("ALTER TABLE t DROP fax")
         self.expect([b], "*", "1 3", "2 3")
         self.assert_settled()

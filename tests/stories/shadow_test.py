@@ -346,16 +346,15 @@ class Shadow(Story):
         cluster.apply(self.definition("shadow", "    schema: evolve"))
         self.source.sql("ALTER TABLE invoice ADD total bigint;"
                         "INSERT INTO invoice VALUES (3, 1, 5)")
-        wait_until(lambda: "shadow mode does not alter" in str(self.show()),
-                   "the table to be paused")
+        wait_until(lambda: "shadow mode does not alter" in str(cluster.ctl("schema", "pending")),
+                   "the pending change")
         self.assertEqual(self.target.sql(
             "SELECT table_name, count(*) FROM information_schema.columns "
             "WHERE table_schema NOT IN ('pg_catalog', 'information_schema') "
             "GROUP BY 1 ORDER BY 1"), [("customer", "4"), ("invoice", "2")])
 
         self.target.sql("ALTER TABLE invoice ADD total bigint")
-        pending = cluster.ctl("schema", "pending")["result"]
-        cluster.ctl("schema", "approve", pending[0]["id"], "--yes")
+        self.wait_equal(lambda: cluster.ctl("schema", "pending")["result"], [])
         cluster.apply(self.definition("live", "    schema: evolve"), wait=False)
         self.wait_sides_equal()
 

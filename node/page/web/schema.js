@@ -19,7 +19,7 @@ function approval(change, lines, statements) {
   const isGone = lines.some(line => line.mark === '-');
   return `${statements.length ? 'The statements above will be run, and replication' : 'Replication'} will resume with the new schema. ` +
     (isGone ? 'Columns dropped on one side are no longer replicated and remain on the other sides. ' : '') +
-    (change.reloads ? 'All rows will be loaded again.' : 'The changes missed while the table was paused will be replicated.');
+    (change.reloads ? 'All rows will be loaded again.' : 'Any changes that are waiting will be replicated.');
 }
 
 // The buttons carry the hash of what is drawn: nobody decides what he was not shown.
@@ -48,7 +48,7 @@ function drawDecision({ summary: { change: [change], plan, may_reject: mayReject
 function drawChange(change) {
   return el('li', { key: change.id },
     el('b', {}, said(change.table)),
-    el('div', { class: 'muted' }, `#${change.id} · ${change.sync} · detected in ${change.connection} · paused ${time(change.since)}`),
+    el('div', { class: 'muted' }, `#${change.id} · ${change.sync} · detected in ${change.connection} · since ${time(change.since)}`),
     looked('schema.show', { id: change.id }, JSON.stringify([change, summaryOf('status').revision]), drawDecision),
     slot());
 }

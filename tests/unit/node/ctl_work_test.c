@@ -162,7 +162,7 @@ static void test_a_column_that_waits_is_a_note(void **state)
 	assert_contains(
 		f->out,
 		"note     stock: column mail of items was added in berlin and "
-		"is not replicated until all sides have it; paris lacks it\n"
+		"is not replicated to all sides yet; paris lacks it\n"
 		"next     synodctl connection schema berlin 'my items'  # add");
 	assert_done(f, ALL "-o table doctor");
 	assert_contains(f->out, "column mail");
