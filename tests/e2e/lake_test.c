@@ -379,9 +379,12 @@ static void check_reader_is_a_wait(void)
 /* Only a look into the file tells what was deleted meanwhile. */
 static void check_heal(void)
 {
-	acts_pause(&rig.stage, "all", "public.kinds", true);
-	link_once(&rig.a, "DELETE FROM kinds WHERE id = 2");
-	acts_pause(&rig.stage, "all", "public.kinds", false);
+	rig_run_as_admin(
+		&rig, 0,
+		"DO $$ DECLARE p name; BEGIN FOR p IN SELECT pubname FROM "
+		"pg_publication_tables WHERE tablename = 'kinds' LOOP EXECUTE "
+		"format('ALTER PUBLICATION %I DROP TABLE kinds', p); END LOOP; "
+		"DELETE FROM kinds WHERE id = 2; END $$");
 
 	wait_answer(BARE, "SELECT id FROM public.kinds ORDER BY id", "1\n3\n");
 	wait_answer(SOFT, "SELECT id FROM public.public.kinds WHERE gone",

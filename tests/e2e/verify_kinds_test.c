@@ -381,10 +381,11 @@ static void test_duckdb_on_another_host(void **state)
 	open_mart(&m, true);
 	run_in_mart(&m, LIVING, "abc\n");
 	move_capture(1);
-	acts_pause(stage, "pair", "item", true);
-	link_once(&m.rig.a, "DELETE FROM item WHERE id = 2; UPDATE item SET "
-			    "note = 'A' WHERE id = 1");
-	acts_pause(stage, "pair", "item", false);
+	link_once(&m.rig.a,
+		  "BEGIN IMMEDIATE; DROP TABLE item; CREATE TABLE item (id "
+		  "INTEGER PRIMARY KEY, note TEXT); INSERT INTO item VALUES "
+		  "(1, 'A'), (3, 'c'); COMMIT");
+	stage_wait_logged(stage, "gap_left");
 	stage_wait_running(stage);
 
 	verify(FAILED);

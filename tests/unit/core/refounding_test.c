@@ -77,7 +77,7 @@ static void test_a_table_with_a_book_pauses(void **state)
 		tasks_pause_of(&m->control.tasks, SYNC, TABLE);
 	assert_non_null(p);
 	assert_non_null(strstr(p->reason, "duplicates"));
-	assert_true(p->blind == catalog_bit(CRM));
+	assert_true(p->blind == (catalog_bit(CRM) | catalog_bit(SHOP)));
 }
 
 int main(void)
