@@ -41,6 +41,8 @@ synod_test(connectors.sqlite_writer LABELS unit threads
 # MariaDB, MySQL and PostgreSQL: what needs no server.
 synod_test(connectors.binlog LABELS unit
   SOURCES binlog_test.c NEEDS synod_mysql)
+synod_test(connectors.mysql_clause LABELS unit
+  SOURCES mysql_clause_test.c NEEDS synod_mysql)
 synod_test(connectors.mysql_session LABELS unit
   SOURCES mysql_session_test.c NEEDS synod_mysql)
 add_library(test_mysql_events STATIC mysql_events.c)

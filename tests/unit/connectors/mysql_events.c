@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/endian.h"
+#include "connectors/mysql/reshape.h"
 #include "tests/unit/unit.h"
 
 enum {
@@ -190,7 +191,6 @@ static Synod__Definition__Table table;
 static const struct connector_table planned = {.table = &table, .side = &side};
 static struct table_name name = {"app", "t", NULL};
 static struct my_schema_table schema = {.database = "app", .name = "t"};
-static struct width *no_widths[1];
 
 static void define_table(void)
 {
@@ -211,6 +211,23 @@ static void define_table(void)
 	side.columns = columns;
 }
 
+static void track_table(struct capture_handle *h)
+{
+	struct layout_column list[] = {{.column = {.name = "id",
+						   .type = VALUE_INT64,
+						   .native = "int"}},
+				       {.column = {.name = "v",
+						   .type = VALUE_BYTES,
+						   .native = "blob"}}};
+	const struct layout catalog = {
+		.table = &planned, .columns = list, .n = 2};
+
+	assert_int_equal(tracker_open(&h->tracker, &h->setup,
+				      &my_layout_dialect, &h->at.tables, NULL),
+			 0);
+	tracker_observe(&h->tracker, 0, &catalog, 0);
+}
+
 struct capture_handle *events_capture(const struct events *s,
 				      struct bytes position)
 {
@@ -224,18 +241,17 @@ struct capture_handle *events_capture(const struct events *s,
 	h->spec = (struct table_spec){
 		.tables = &planned,
 		.names = &name,
-		.schemas = &schema,
+		.tracker = &h->tracker,
 		.n = 1,
 		.checkpoint = {"app", "synod_checkpoint", NULL},
-		.charsets = &h->charsets,
-		.widths = no_widths};
+		.charsets = &h->charsets};
 	arena_init(&h->schema_arena, 4096);
 	arena_init(&h->event_arena, 4096);
 	arena_init(&h->arena, 4096);
 	my_load_init(&h->load);
 	my_probe_init(&h->probe);
 	h->bell.fd = -1;
-	my_capture_know_columns(h);
+	h->columns = arena_zero(&h->schema_arena, 1, sizeof *h->columns);
 	h->stream.session.flavour.is_mariadb = !s->is_mysql;
 	if (position.len) {
 		assert_int_equal(my_position_read(&h->at, position, NULL), 0);
@@ -246,6 +262,7 @@ struct capture_handle *events_capture(const struct events *s,
 	}
 	snprintf(h->now.file, sizeof h->now.file, "%s", h->at.file);
 	h->now.pos = h->at.pos;
+	track_table(h);
 	return h;
 }
 

@@ -30,6 +30,7 @@ static void drop(bool is_two_way, const char *expected)
 
 	/* The other side has dropped it, too. */
 	fixture_def(&f.tables[0])->fields[3]->is_retired = true;
+	f.tables[0].side->columns[3] = (char[]){""};
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), expected);
 	fixture_end(&f, h);
@@ -57,6 +58,7 @@ static void test_drop_of_a_unique_column(void **state)
 			 "INSERT OR REPLACE INTO p VALUES (3, 20, 'z')");
 	connector_sqlite.capture.close(h);
 	fixture_def(&f.tables[0])->fields[1]->is_retired = true;
+	f.tables[0].side->columns[1] = (char[]){""};
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0),
 			    "[delete 1 {2} put 1 (3, NULL, 20, \"z\")]");
