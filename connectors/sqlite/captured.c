@@ -80,8 +80,10 @@ int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 			t->ct.side->table);
 	if (rc == 0)
 		rc = read_fields(t, table, arena, e);
-	return rc ? rc
-		  : sqlite_key_check(slice_widen(&t->ct, 1, arena), table, e);
+	return rc || t->ct.side->has_old_key
+		       ? rc
+		       : sqlite_key_check(slice_widen(&t->ct, 1, arena), table,
+					  e);
 }
 
 /* -- statements ------------------------------------------------------------ */

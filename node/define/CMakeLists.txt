@@ -27,7 +27,7 @@ synod_room(synod_define
     events.c evolve.c
     evolve_ddl.c
     evolve_look.c
-    explain.c
+    excluded.c explain.c
     fanout.c
     first.c
     fit.c
@@ -59,7 +59,7 @@ synod_room(synod_define
     problems.c
     quality.c
     refers.c refs.c
-    rounds.c
+    rekey.c rename.c rounds.c
     rules.c
     schema.c
     schema_conflicts.c

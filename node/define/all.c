@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "node/define/compile.h"
+#include "node/define/excluded.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"
+#include "node/define/rename.h"
 #include "node/define/use.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -44,14 +46,6 @@ bool compile_is_alike(const struct define_sync *s, const struct define_table *t)
 }
 
 /* -- who is meant ---------------------------------------------------------- */
-
-static bool is_excepted(const struct define_sync *s, const char *plain)
-{
-	for (size_t i = 0; i < s->n_except; i++)
-		if (s->except[i].text && names_match(s->except[i].text, plain))
-			return true;
-	return false;
-}
 
 /* NULL: all are. */
 static const char *pattern_of(const struct define_sync *s,
@@ -99,7 +93,7 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 	const char *pattern = pattern_of(q->sync, q->item, side);
 	const char *plain = names_plain(q->c->arena, name);
 
-	if (is_excepted(q->sync, plain) ||
+	if (excluded_is_listed(q->sync, plain) ||
 	    (pattern && !names_match(pattern, plain)))
 		return;
 	const struct use *use =
@@ -403,7 +397,14 @@ static void try_table(struct compile *c, struct sync_work *w,
 	struct config_problems *problems = c->problems, aside;
 	size_t n_changes = c->plan->n_changes;
 	const char *single = compile_single(c, w->text, t);
+	const char *barred = excluded_why(c, w, t->called[0].text);
 
+	if (!barred)
+		barred = rename_why_reserved(c, w, t->called[0].text);
+	if (barred) {
+		compile_leave_out(c, w->out, t->called[0].text, barred);
+		return;
+	}
 	config_problems_init(&aside);
 	compile_pair_begin(c, w->text, t);
 	c->problems = &aside;
@@ -544,6 +545,11 @@ void compile_patterns(struct compile *c, struct sync_work *w)
 
 	for (size_t i = 0; i < w->text->n_tables; i++)
 		n_left += w->text->tables[i].is_pattern;
+	if (n_left == 0)
+		return;
+	rename_take_matched(c, w);
+	excluded_record(c, w);
+	compile_note_patterns(c, w);
 	for (size_t i = 0; i < w->text->n_tables; i++) {
 		if (!w->text->tables[i].is_pattern)
 			continue;
@@ -653,11 +659,11 @@ static bool means_table(const struct define_sync *s,
 	const char *text = define_side(t, s->members[0].text, NULL);
 
 	if (t->is_all)
-		return !is_excepted(s, plain);
+		return !excluded_is_listed(s, plain);
 	if (!text)
 		return false;
 	if (names_match(text, plain))
-		return !t->is_pattern || !is_excepted(s, plain);
+		return !t->is_pattern || !excluded_is_listed(s, plain);
 	return !t->is_pattern && compile_is_alike(s, t) &&
 	       strcmp(names_fold(arena, text, true),
 		      names_fold(arena, plain, true)) == 0;
@@ -681,16 +687,32 @@ find_meant(const struct define_sync *s, const char *name, struct arena *arena)
 	return NULL;
 }
 
+const struct define_table *define_entry_of(const struct define_sync *s,
+					   const Synod__Definition__Table *t,
+					   struct arena *arena)
+{
+	const struct define_table *found = find_meant(s, t->name, arena);
+	const char *listed_as = t->sides[0]->listed_as;
+
+	if (!listed_as[0] || (found && !found->is_pattern))
+		return found;
+	const struct define_table *earlier = find_meant(s, listed_as, arena);
+
+	return earlier ? earlier : found;
+}
+
 const struct define_table *
 define_table_of(const struct define_sync *s,
 		const Synod__Definition__Definition *d,
 		const Synod__Definition__Table *t, struct arena *arena)
 {
-	const struct define_table *found = find_meant(s, t->name, arena);
+	const struct define_table *found = define_entry_of(s, t, arena);
+	/* Before level 5, a rename recorded only the previous name. */
 	bool is_renamed = !found && t->sides[0]->former[0];
 
 	if (is_renamed)
 		found = find_meant(s, t->sides[0]->former, arena);
+	is_renamed |= rename_is_followed(t);
 	if (!found ||
 	    (!is_renamed && !found->is_pattern && !compile_is_alike(s, found)))
 		return found;

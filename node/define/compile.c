@@ -17,6 +17,7 @@
 #include "node/define/lend.h"
 #include "node/define/links.h"
 #include "node/define/mode.h"
+#include "node/define/rename.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/limits.h"
@@ -221,7 +222,8 @@ static void remember_table(struct compile *c, const struct define_sync *s,
 			/* A target without a key must be empty for a load. */
 			.wants_load =
 				(t->sides[i]->is_source || keyless_is(t)) &&
-				s->initial.load == LOAD_MERGE,
+				(s->initial.load == LOAD_MERGE ||
+				 t->has_joined),
 			.is_two_way = s->is_two_way,
 			.load_chunk = (uint32_t)s->initial.chunk};
 		define_before(sync, out);
@@ -237,6 +239,8 @@ bool compile_take(struct compile *c, struct sync_work *w,
 	if (!t)
 		return false;
 	give_id(c, w->old, w->out, t);
+	t->has_joined |= w->is_joining && !lookup_table(w->old, t->id) &&
+			 !lookup_table_named(w->old, t->name);
 	compile_history(c, w, t);
 	mode_catch_up(c, w, t);
 	compile_take_sites(c, w, t);
@@ -336,7 +340,7 @@ static const struct define_table ***look_at_written(struct compile *c)
 		all[i] = arena_alloc(c->arena,
 				     (s->n_tables + 1) * sizeof(all[i][0]));
 		for (size_t j = 0; j < s->n_tables; j++) {
-			all[i][j] = compile_called(c, s, &s->tables[j]);
+			all[i][j] = rename_entry(c, s, &s->tables[j]);
 			if (!all[i][j]->is_pattern)
 				compile_want(c, s, all[i][j]);
 		}

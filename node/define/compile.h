@@ -105,6 +105,7 @@ struct sync_work {
 	const struct define_sync *text;
 	const Synod__Definition__Sync *old; /* in force; or NULL */
 	Synod__Definition__Sync *out;
+	bool is_joining; /* a new table gets Table.has_joined */
 };
 /* Why a table of this name and form should not be in the sync; NULL: it may. */
 const char *compile_single(struct compile *c, const struct define_sync *s,
@@ -213,6 +214,10 @@ const struct define_table *compile_called(struct compile *c,
 					  const struct define_table *t);
 bool compile_is_alike(const struct define_sync *s,
 		      const struct define_table *t);
+/* The entry in `tables` that a table in force belongs to, or NULL. */
+const struct define_table *define_entry_of(const struct define_sync *s,
+					   const Synod__Definition__Table *t,
+					   struct arena *arena);
 /* What the text says of a table in force; NULL: nothing. */
 const struct define_table *
 define_table_of(const struct define_sync *s,
@@ -242,10 +247,19 @@ void compile_put_back(struct compile *c);
 /* -- loads.c --------------------------------------------------------------- */
 Synod__Definition__Initial *compile_initial(struct compile *c,
 					    const struct define_sync *s);
+/* Before the patterns are expanded. If they are unchanged, a new match is a
+ * table that was created since. */
+void compile_note_patterns(const struct compile *c, struct sync_work *w);
 /* When `history` is switched on, a table that keeps its id is loaded again, so
  * that the log has its rows. */
 void compile_history(const struct compile *c, const struct sync_work *w,
 		     Synod__Definition__Table *t);
+
+/* -- events.c -------------------------------------------------------------- */
+/* Sets the names in side->origin from side->table. */
+void compile_name_origin(struct arena *arena,
+			 const Synod__Definition__Connection *k,
+			 const Synod__Definition__Side *side);
 
 /* -- former.c -------------------------------------------------------
  * Which sites have left which tables; one that returns is an older copy. */
@@ -415,6 +429,9 @@ bool compile_has_field(const Synod__Definition__Table *was,
  * is another one; t is as it was. */
 bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
 		  Synod__Definition__Table *t, const struct grow_spec *spec);
+/* Moves each field i to the place to[i]. */
+void compile_reorder(struct arena *arena, Synod__Definition__Table *t,
+		     const size_t *to);
 
 /* -- condition.c ---------------------------------------------------- */
 /* The conditions of the text become those of the sides. False: problems say

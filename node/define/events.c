@@ -74,26 +74,32 @@ static bool wants_ddl(const struct table_work *w)
 	return false;
 }
 
-static Synod__Definition__Origin *make_origin(struct arena *arena,
-					      const struct table_side *s)
+void compile_name_origin(struct arena *arena,
+			 const Synod__Definition__Connection *k,
+			 const Synod__Definition__Side *side)
 {
-	const enum native_kind kind = s->connection->connector->kind;
-	Synod__Definition__Origin *o = arena_alloc(arena, sizeof *o);
-	const char *at = s->schema.table;
+	Synod__Definition__Origin *o = side->origin;
+	const char *at = side->table;
 
-	synod__definition__origin__init(o);
-	o->type = s->connection->definition->type;
-	o->kind = kind;
-	o->database = lend(database_of(s->connection->definition));
+	o->database = lend(database_of(k));
 	o->table = lend(at);
-	if (kind == NATIVE_NONE || kind == NATIVE_SQLITE)
-		return o;
+	if (o->kind == NATIVE_NONE || o->kind == NATIVE_SQLITE)
+		return;
 	o->table = take_name(arena, &at);
 	if (!*at)
-		return o;
-	*(kind == NATIVE_POSTGRES ? &o->schema : &o->database) = o->table;
+		return;
+	*(o->kind == NATIVE_POSTGRES ? &o->schema : &o->database) = o->table;
 	o->table = take_name(arena, &at);
-	return o;
+}
+
+static void make_origin(struct arena *arena, const struct compile_connection *k,
+			Synod__Definition__Side *side)
+{
+	side->origin = arena_alloc(arena, sizeof *side->origin);
+	synod__definition__origin__init(side->origin);
+	side->origin->type = k->definition->type;
+	side->origin->kind = k->connector->kind;
+	compile_name_origin(arena, k->definition, side);
 }
 
 /* Every target that has columns of its own has to fill it in: a database that
@@ -218,7 +224,7 @@ void table_take_events(struct table_work *w, Synod__Definition__Table *t)
 			tell_lacks(w, t);
 		tell_generated(w, t->name);
 	}
-	source->origin = make_origin(arena, &w->sides[0]);
+	make_origin(arena, w->sides[0].connection, source);
 	source->origin->wants_ddl = wants_ddl(w);
 	table_declare(w, source);
 }

@@ -511,7 +511,8 @@ int define_evolve(const struct define_text *d, const struct define_env *env,
 	struct evolve_ask checked = *ask;
 	int rc = reshaping_run(&apart, e);
 
-	if (rc <= 0 && (ask->shape || !ask->blind || out->definition))
+	if (rc <= 0 &&
+	    (ask->shape || !ask->blind || out->definition || out->is_another))
 		return rc;
 	const struct evolution first = *out;
 

@@ -34,6 +34,8 @@ struct evolve_ask {
 	/* Only if evolution.hash is this one, else ERR_CHANGED; "": any. */
 	char hash[EVOLVE_HASH_MAX];
 	uint32_t revision; /* in force */
+	/* EVOLVE_JOIN: the tables that no capture has reported as missing. */
+	struct capture_tables captured;
 	/* What the capture of connection `shape_at` has reported, or NULL. */
 	const struct capture_shape *shape;
 	uint32_t shape_at;
@@ -66,7 +68,8 @@ struct evolution {
 	bool is_partial; /* EVOLVE_FOLLOW: not all sides could be asked */
 	bool is_renamed; /* a column has got another name */
 	bool needs_hold; /* delivery must be paused before the revision */
-	size_t n_joined; /* EVOLVE_JOIN: tables */
+	bool is_table_renamed;
+	size_t n_joined;                       /* EVOLVE_JOIN: tables */
 	char message[LIMIT_MESSAGE_BYTES + 1]; /* of the revision */
 	/* Of all that a decision rests on: the revision, and the columns that
 	 * the sides have. "": not all were asked. */
@@ -89,6 +92,11 @@ void evolution_clear(struct evolution *v);
 int define_join(const struct define_text *d, const struct define_env *env,
 		const struct evolve_ask *ask, struct evolution *out,
 		struct err *e);
+
+/* Follows a shape that reports a new name. Asks no database. */
+int define_rename(const struct define_env *env,
+		  const struct capture_shape *shape, uint32_t connection_id,
+		  struct evolution *out, struct err *e);
 
 /* Does the text declare this sync? */
 bool define_has_sync(const struct define_text *d, const char *sync);

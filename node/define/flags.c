@@ -64,6 +64,17 @@ static uint32_t off_percent_of(const struct define_named *flag)
 }
 
 /* -- a table --------------------------------------------------------------- */
+/* As flag_field_of. A flag may name a renamed table by either name. */
+static const char *field_of_flag(const char *flag,
+				 const Synod__Definition__Table *t)
+{
+	const char *field = flag_field_of(flag, t->name);
+
+	return field || !t->sides[0]->listed_as[0]
+		       ? field
+		       : flag_field_of(flag, t->sides[0]->listed_as);
+}
+
 static void keep_off(uint32_t *off_percent, uint32_t at_least)
 {
 	if (*off_percent < at_least)
@@ -90,7 +101,7 @@ void flags_take(const struct compile *c, const struct define_sync *s,
 		Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < s->n_flags && !c->text->is_diff; i++) {
-		const char *name = flag_field_of(s->flags[i].name, t->name);
+		const char *name = field_of_flag(s->flags[i].name, t);
 		Synod__Definition__Field *f =
 			name ? compile_rule_field(t, name) : NULL;
 
@@ -136,7 +147,7 @@ static void report_unknown(struct compile *c, const struct define_named *flag,
 
 	for (size_t i = 0; i < out->n_tables; i++) {
 		const Synod__Definition__Table *t = out->tables[i];
-		const char *field = flag_field_of(flag->name, t->name);
+		const char *field = field_of_flag(flag->name, t);
 		const char *dot = strchr(t->name, '.');
 
 		if (field) {
@@ -162,7 +173,7 @@ static size_t find_part(const char *name, const Synod__Definition__Sync *out,
 
 	for (size_t i = 0; i < out->n_tables; i++) {
 		const Synod__Definition__Table *t = out->tables[i];
-		const char *field = flag_field_of(name, t->name);
+		const char *field = field_of_flag(name, t);
 
 		if (!field || (field[0] && !compile_rule_field(t, field)))
 			continue;

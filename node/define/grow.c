@@ -175,8 +175,8 @@ static void retain_mappings(struct arena *arena,
 	}
 }
 
-static void reorder_fields(struct arena *arena, Synod__Definition__Table *t,
-			   const size_t *to)
+void compile_reorder(struct arena *arena, Synod__Definition__Table *t,
+		     const size_t *to)
 {
 	Synod__Definition__Field **fields =
 		arena_alloc(arena, t->n_fields * sizeof(fields[0]));
@@ -328,7 +328,7 @@ static void undo_order(struct arena *arena, Synod__Definition__Table *t,
 
 	for (size_t i = 0; i < t->n_fields; i++)
 		back[to[i]] = i;
-	reorder_fields(arena, t, back);
+	compile_reorder(arena, t, back);
 	for (size_t i = 0; i < t->n_sides; i++) {
 		resend_clear(t->sides[i]);
 		t->sides[i]->inventory_id = 0;
@@ -362,7 +362,7 @@ bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
 		forget_retired(t, n);
 		return false;
 	}
-	reorder_fields(arena, t, to);
+	compile_reorder(arena, t, to);
 	retain_mappings(arena, was, t);
 	raise_loads(was, t, spec);
 	if (definition_grow_refused(was, t) ||
@@ -377,5 +377,8 @@ bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
 		altered_request_backfills(was, t, arena);
 	compile_inherit_cleared(arena, was, t);
 	t->id = was->id;
+	t->has_joined = was->has_joined;
+	t->predecessor_ids = was->predecessor_ids;
+	t->n_predecessor_ids = was->n_predecessor_ids;
 	return true;
 }

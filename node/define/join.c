@@ -3,18 +3,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/core/definition.h"
+#include "connectors/seam/shape.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
-#include "node/define/flags.h"
-#include "node/define/lend.h"
+#include "node/define/rename.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
-
-/* A database with more tables is not searched for one that was renamed, where
- * the text has no pattern: a person says what it is called. */
-enum { HEIRS_MAX = 500 };
 
 struct join {
 	const struct define_env *env;
+	const struct evolve_ask *ask;
 	struct evolution *out;
 	const Synod__Definition__Sync *was;
 	struct compile *c;
@@ -25,19 +24,24 @@ struct join {
 
 /* -- a compilation that goes on from what is in force ---------------------- */
 
+/* What is in force is lent. */
+static Synod__Definition__Sync *copy_sync(const struct join *j)
+{
+	Synod__Definition__Sync *s = arena_copy(j->c->arena, j->was, sizeof *s);
+
+	s->tables = arena_copy(j->c->arena, s->tables,
+			       s->n_tables * sizeof(s->tables[0]));
+	return s;
+}
+
 /* 0, or why it cannot be done now. */
 static int open_join(struct join *j, const struct define_sync *text,
 		     struct err *e)
 {
 	const Synod__Definition__Definition *d = j->env->current;
 	struct compile *c = j->c;
-	Synod__Definition__Sync *s = arena_copy(c->arena, j->was, sizeof *s);
+	Synod__Definition__Sync *s = copy_sync(j);
 
-	/* What is in force is lent. */
-	s->tables = arena_copy(c->arena, s->tables,
-			       s->n_tables * sizeof(s->tables[0]));
-	s->n_left_out = 0;
-	s->left_out = NULL;
 	j->w = (struct sync_work){.text = text, .out = s};
 	for (size_t i = 0; i < d->n_connections; i++)
 		c->connections[i].is_used =
@@ -136,103 +140,71 @@ static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
 	return n;
 }
 
-/* -- tables that were renamed -----------------------------------------------
- * One is gone everywhere, and one has come everywhere that is as it was. */
-
-static bool has_same_fields(const Synod__Definition__Table *a,
-			    const Synod__Definition__Table *b)
+/* -- tables that were renamed ---------------------------------------------- */
+static int rename_table(struct join *j, const struct rename *r, struct err *e)
 {
-	for (size_t i = 0; i < a->n_fields; i++)
-		if (!a->fields[i]->is_retired &&
-		    !compile_has_field(b, a->fields[i]))
-			return false;
-	return true;
+	Synod__Definition__Table *t = rename_side(j->c, r, e);
+
+	if (!t)
+		return e->code;
+	for (size_t i = 0; i < j->w.out->n_tables; i++)
+		if (j->w.out->tables[i]->id == t->id)
+			j->w.out->tables[i] = t;
+	j->n_renamed++;
+	return 0;
 }
 
-/* The only one; NULL: none, or nobody can tell. */
-static Synod__Definition__Table **
-find_renamed_table(Synod__Definition__Sync *from, size_t first,
-		   const Synod__Definition__Table *was)
+/* A capture reports what became of its table, so nothing is concluded before it
+ * has. */
+static bool is_captured(const struct join *j, const Synod__Definition__Table *t,
+			const Synod__Definition__Side *side)
 {
-	Synod__Definition__Table **found = NULL;
-
-	for (size_t i = first; i < from->n_tables; i++) {
-		const Synod__Definition__Table *t = from->tables[i];
-		if (!has_same_fields(was, t) || !has_same_fields(t, was))
-			continue;
-		if (found)
-			return NULL;
-		found = &from->tables[i];
-	}
-	return found;
+	return side->is_source &&
+	       capture_tables_has(&j->ask->captured, t->id) &&
+	       compile_connection_of(j->c, side->connection_id)
+			       ->connector->kind != NATIVE_NONE;
 }
 
-/* It goes on as the table that was there, under its id. */
-static bool inherit_id(struct join *j, const Synod__Definition__Table *was,
-		       Synod__Definition__Table *t)
+static bool is_missing(struct join *j, const Synod__Definition__Side *side)
 {
-	const struct grow_spec spec = {.is_told = true};
+	struct compile_connection *k =
+		compile_connection_of(j->c, side->connection_id);
 
+	return k->connector && !k->stand_in &&
+	       !k->connector->traits.takes_what_comes &&
+	       !k->connector->traits.has_documents && compile_names(j->c, k) &&
+	       !has_table(j, side);
+}
+
+static bool has_former(const Synod__Definition__Table *t)
+{
 	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->former = was->sides[i]->table;
-	if (compile_grow(&j->out->arena, was, t, &spec)) {
-		flags_inherit(was, t);
-		return true;
-	}
-	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->former = lend("");
+		if (t->sides[i]->former[0])
+			return true;
 	return false;
 }
 
-static void follow_renamed(struct join *j, Synod__Definition__Sync *from,
-			   size_t first)
+/* False: a captured table is missing. It may have been renamed, and must not
+ * join again without its rules. */
+static bool follow_renamed(struct join *j, size_t place)
 {
-	Synod__Definition__Sync *s = j->w.out;
+	bool is_settled = true;
 
-	for (size_t i = 0; i < j->was->n_tables; i++) {
-		const Synod__Definition__Table *was = s->tables[i];
-		if (count_gone(j, was) < was->n_sides)
-			continue;
-		Synod__Definition__Table **heir =
-			find_renamed_table(from, first, was);
-		Synod__Definition__Table *t = heir ? *heir : NULL;
-		if (!t || !inherit_id(j, was, t))
-			continue;
-		*heir = from->tables[--from->n_tables];
-		s->tables[i] = t;
-		j->n_renamed++;
+	for (size_t i = 0; i < j->was->tables[place]->n_sides; i++) {
+		struct rename r = {.table = j->w.out->tables[place]};
+		const Synod__Definition__Side *side = r.table->sides[i];
+		struct err e = {0};
+
+		if (is_captured(j, r.table, side)) {
+			is_settled &= !is_missing(j, side);
+		} else if (has_former(r.table) && is_missing(j, side)) {
+			r.connection_id = side->connection_id;
+			r.name = rename_find_partner(j->c, r.table, side);
+			if (r.name)
+				(void)rename_table(j, &r, &e);
+		}
 	}
-}
-
-/* Those that are written have no pattern that would find them again: whatever
- * all sides have, and no sync, may be one. */
-static void follow_written(struct join *j)
-{
-	struct define_table all = j->w.text->tables[0];
-	struct define_sync any = *j->w.text;
-	Synod__Definition__Sync *out =
-		arena_copy(&j->out->arena, j->was, sizeof *out);
-	struct sync_work w = {.text = &any, .out = out};
-
-	for (size_t i = 0; i < j->was->n_tables; i++) {
-		const Synod__Definition__Table *t = j->was->tables[i];
-		struct compile_connection *k =
-			compile_connection_of(j->c, t->sides[0]->connection_id);
-		if (count_gone(j, t) < t->n_sides)
-			continue;
-		if (!compile_names(j->c, k) || k->n_names > HEIRS_MAX)
-			return;
-		all = (struct define_table){
-			.node = all.node, .is_all = true, .is_pattern = true};
-		any.tables = &all;
-		any.n_tables = 1;
-		any.except = NULL;
-		any.n_except = 0;
-		out->n_tables = out->n_left_out = 0;
-		compile_patterns(j->c, &w);
-		follow_renamed(j, out, 0);
-		return;
-	}
+	return is_settled;
 }
 
 /* -- tables that are gone -------------------------------------------------- */
@@ -282,12 +254,16 @@ static bool is_unchanged(const struct join *j)
 {
 	const Synod__Definition__Sync *a = j->was, *b = j->w.out;
 
-	if (j->n_renamed || j->n_dropped || a->n_tables != b->n_tables ||
-	    a->n_left_out != b->n_left_out)
+	if (j->n_dropped || a->n_excluded != b->n_excluded ||
+	    a->n_tables != b->n_tables || a->n_left_out != b->n_left_out)
 		return false;
 	for (size_t i = 0; i < a->n_left_out; i++)
 		if (strcmp(a->left_out[i]->table, b->left_out[i]->table) != 0 ||
 		    strcmp(a->left_out[i]->why, b->left_out[i]->why) != 0)
+			return false;
+	for (size_t i = 0; i < a->n_excluded; i++)
+		if (!definition_same(&a->excluded[i]->base,
+				     &b->excluded[i]->base))
 			return false;
 	return true;
 }
@@ -313,9 +289,16 @@ static void describe_old(const struct join *j, struct line *l)
 		if (!t)
 			line_put_item(l, "%s no longer exists on any side",
 				      was->name);
-		else if (strcmp(t->name, was->name) != 0)
-			line_put_item(l, "%s is renamed to %s", was->name,
-				      t->name);
+		for (size_t k = 0; t && k < t->n_sides; k++)
+			if (strcmp(t->sides[k]->table, was->sides[k]->table) !=
+			    0)
+				line_put_item(
+					l, "%s is renamed to %s on %s",
+					was->sides[k]->table,
+					t->sides[k]->table,
+					lookup_connection_name(
+						j->env->current,
+						t->sides[k]->connection_id));
 	}
 }
 
@@ -334,7 +317,7 @@ static void describe_join(struct join *j)
 				      s->left_out[i]->table,
 				      s->left_out[i]->why);
 	snprintf(j->out->message, sizeof j->out->message, "%s",
-		 l.len ? l.text : "an excluded table no longer exists");
+		 l.len ? l.text : "the excluded tables have changed");
 }
 
 static int settle_join(struct join *j, struct err *e)
@@ -342,6 +325,8 @@ static int settle_join(struct join *j, struct err *e)
 	const Synod__Definition__Definition *current = j->env->current;
 	Synod__Definition__Definition next = *current;
 
+	describe_join(j);
+	j->out->is_table_renamed = j->n_renamed > 0;
 	next.syncs = arena_copy(&j->out->arena, current->syncs,
 				current->n_syncs * sizeof(next.syncs[0]));
 	next.next_table_id = j->c->out->next_table_id;
@@ -354,6 +339,17 @@ static int settle_join(struct join *j, struct err *e)
 
 static int join_tables(struct join *j, struct err *e)
 {
+	bool is_settled = true;
+
+	for (size_t i = 0;
+	     j->env->level >= LEVEL_COMPLETE_LOG && i < j->was->n_tables; i++)
+		is_settled &= follow_renamed(j, i);
+	if (j->n_renamed)
+		return settle_join(j, e);
+	if (!is_settled)
+		return 0;
+	j->w.out->n_left_out = 0;
+	j->w.out->left_out = NULL;
 	j->c->only_sync = j->was;
 	compile_patterns(j->c, &j->w);
 	if (!j->c->is_broken)
@@ -364,15 +360,40 @@ static int join_tables(struct join *j, struct err *e)
 			       "its tables cannot be checked; find it with "
 			       "synodctl doctor");
 	drop_failed(j);
-	follow_renamed(j, j->w.out, j->was->n_tables);
-	if (!j->was->takes_tables)
-		follow_written(j);
 	tell_gone(j);
 	j->out->n_joined = j->w.out->n_tables + j->n_dropped - j->was->n_tables;
 	if (is_unchanged(j))
 		return 0;
-	describe_join(j);
 	return settle_join(j, e);
+}
+
+int define_rename(const struct define_env *env,
+		  const struct capture_shape *shape, uint32_t connection_id,
+		  struct evolution *out, struct err *e)
+{
+	const struct define_text none = {0};
+	struct compile_aside aside;
+	struct join j = {.env = env,
+			 .c = &aside.c,
+			 .out = out,
+			 .was = lookup_sync_of(env->current, shape->table_id)};
+	const struct rename r = {lookup_table(j.was, shape->table_id),
+				 connection_id, shape->schema.table};
+
+	*out = (struct evolution){0};
+	arena_init(&out->arena, 16384);
+	if (!lookup_side(r.table, connection_id))
+		return 0;
+	compile_aside_open(&aside, &none, env, &out->arena);
+	j.w.out = copy_sync(&j);
+	out->needs_hold =
+		j.was->schema == SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE;
+	int rc = rename_table(&j, &r, e);
+
+	if (rc == 0)
+		rc = settle_join(&j, e);
+	compile_aside_close(&aside);
+	return rc;
 }
 
 int define_join(const struct define_text *d, const struct define_env *env,
@@ -381,6 +402,7 @@ int define_join(const struct define_text *d, const struct define_env *env,
 {
 	struct compile_aside aside;
 	struct join j = {.env = env,
+			 .ask = ask,
 			 .c = &aside.c,
 			 .out = out,
 			 .was = lookup_sync_of(env->current, ask->table_id)};

@@ -1,5 +1,8 @@
 /* How a sync's existing rows get to its targets: `initial`, and what `history`
  * changes about that. */
+#include <string.h>
+
+#include "base/digest.h"
 #include "node/define/compile.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
@@ -17,6 +20,33 @@ Synod__Definition__Initial *compile_initial(struct compile *c,
 		out->authority_id =
 			compile_connection(c, authority)->definition->id;
 	return out;
+}
+
+static uint64_t add_name(uint64_t digest, const char *name)
+{
+	return name ? digest64_seed(name, strlen(name) + 1, digest) : digest;
+}
+
+void compile_note_patterns(const struct compile *c, struct sync_work *w)
+{
+	const struct define_sync *s = w->text;
+	uint64_t digest = 1;
+
+	if (s->initial.load != LOAD_NONE || c->env->level < LEVEL_COMPLETE_LOG)
+		return;
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (s->tables[i].is_pattern)
+			digest = add_name(
+				digest,
+				s->tables[i].is_all
+					? ""
+					: define_side(&s->tables[i],
+						      s->members[0].text,
+						      NULL));
+	for (size_t i = 0; i < s->n_except; i++)
+		digest = add_name(digest + 1, s->except[i].text);
+	w->out->patterns = digest;
+	w->is_joining = c->is_aside || (w->old && w->old->patterns == digest);
 }
 
 /* A bidirectional load always goes through the log. So does that of a table

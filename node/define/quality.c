@@ -2,6 +2,7 @@
  * the sync and is of every table that has the fields it asks for. */
 #include <string.h>
 
+#include "connectors/lineage.h"
 #include "node/define/compile.h"
 #include "node/define/lend.h"
 #include "proto/lookup.h"
@@ -108,10 +109,13 @@ static int names_table(const struct define_quality *q,
 		       const Synod__Definition__Table *t)
 {
 	const char *written = define_side(text, s->members[0].text, NULL);
+	const char *listed_as = t->sides[0]->listed_as;
 
 	if (!q->table)
 		return -1;
 	return strcmp(q->table, t->name) == 0 ||
+	       strcmp(q->table, listed_as) == 0 ||
+	       strcmp(q->table, lineage_unqualified(listed_as)) == 0 ||
 	       (written && strcmp(q->table, written) == 0);
 }
 

@@ -6,6 +6,7 @@
 #include "connectors/mapping.h"
 #include "node/define/altered.h"
 #include "node/define/lend.h"
+#include "node/define/rekey.h"
 #include "proto/lookup.h"
 
 static bool needs_approval(const struct reshaping *r)
@@ -330,6 +331,8 @@ static int follow_side(struct reshaping *r, size_t side,
 {
 	Synod__Definition__Side *s = r->t->sides[side];
 	struct reshaping_pending pending;
+
+	rekey_begin(r, side, shape);
 	int rc = reshape_follow(r->t, s, shape, r->arena, e);
 
 	r->shapes[side] =
@@ -629,12 +632,7 @@ int reshaping_run(struct evolve *v, struct err *e)
 		.arena = arena,
 		.t = reshape_copy(v->was, arena),
 		.shapes = arena_zero(arena, v->was->n_sides, sizeof(void *))};
-	const struct capture_shape *shape = v->ask->shape;
 
-	if (shape && (shape->is_renamed || shape->is_key_changed))
-		return err_set(e, ERR_SCHEMA,
-			       "the table has another name or key; approve or "
-			       "revert the change");
 	/* Without the text, new columns wait and all else is followed. */
 	(void)evolve_find_text(v, &r.obstacle);
 	int rc = reshaping_look(&r, e);
@@ -646,6 +644,9 @@ int reshaping_run(struct evolve *v, struct err *e)
 	if (rc)
 		return rc;
 	reshaping_write_message(&r);
+	rc = rekey_finish(&r, e);
+	if (rc)
+		return rc;
 	if (v->ask->is_look || definition_same(&v->was->base, &r.t->base))
 		return 0;
 	for (size_t i = 0; i < r.t->n_sides; i++)

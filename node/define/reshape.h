@@ -15,6 +15,8 @@ struct reshaping {
 	/* For each side: it has no columns of its own, like a broker. */
 	bool *is_derived;
 	const struct capture_shape **shapes; /* that were followed, or NULL */
+	const struct evolve_side
+		*rekeyed;    /* the source with a new key, or NULL */
 	struct err obstacle; /* why a column is not synced or altered */
 };
 

@@ -9,6 +9,7 @@
 #include "node/define/flags.h"
 #include "node/define/lend.h"
 #include "node/define/mode.h"
+#include "node/define/rename.h"
 #include "node/define/table_inner.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -294,6 +295,8 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	out->connection_id = s->connection->definition->id;
 	out->is_site = s->connection->definition->list[0] != '\0';
 	out->table = lend(s->schema.table);
+	rename_inherit(lookup_side(w->was, out->connection_id),
+		       define_side(w->text, s->name, NULL), out);
 	/* Only a diff gets here with two ways and no key. */
 	const bool is_two_way = w->sync->is_two_way && w->fields[0].is_key;
 	out->is_source = is_two_way || i == 0;

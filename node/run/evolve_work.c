@@ -102,6 +102,9 @@ static void run_evolution(struct job *job)
 		const struct define_others others = errands_port(w->run);
 		env.others = &others;
 		w->code = define_join(d, &env, &w->ask, &w->evolution, &w->e);
+	} else if (w->ask.shape && w->ask.shape->is_renamed) {
+		w->code = define_rename(&env, w->ask.shape, w->ask.shape_at,
+					&w->evolution, &w->e);
 	} else {
 		w->code = define_evolve(d, &env, &w->ask, &w->evolution, &w->e);
 	}
@@ -207,9 +210,11 @@ void evolve_work_say(const struct evolve_work *w)
 {
 	char text[CONTROL_EVENT_TEXT_MAX];
 
-	const char *type = w->ask.goal != EVOLVE_JOIN ? "schema_evolved"
-			   : w->evolution.n_joined    ? "tables_joined"
-						      : "tables_left_out";
+	const char *type =
+		w->ask.goal != EVOLVE_JOIN || w->evolution.is_table_renamed
+			? "schema_evolved"
+		: w->evolution.n_joined ? "tables_joined"
+					: "tables_left_out";
 
 	evolve_work_text(w, text, sizeof(text));
 	runner_say(w->run, type, text);
@@ -220,6 +225,13 @@ void evolve_work_say(const struct evolve_work *w)
 }
 
 /* -- by itself ------------------------------------------------------------- */
+/* The table's ID after the revision. */
+static uint32_t revised_id(const struct evolve_work *w)
+{
+	return w->evolution.is_another ? w->current->next_table_id
+				       : w->ask.table_id;
+}
+
 /* False: the revision brings nothing that an operator has to know of. */
 static bool find_new_pending(const struct evolve_work *w,
 			     struct tasks_pause *out)
@@ -235,7 +247,7 @@ static bool find_new_pending(const struct evolve_work *w,
 	(void)snprintf(out->reason, sizeof out->reason,
 		       "schema: %.63s: %.120s; synodctl schema show %u",
 		       lookup_connection_name(w->current, out->connection_id),
-		       w->evolution.message, out->table_id);
+		       w->evolution.message, revised_id(w));
 	return d && w->evolution.needs_hold;
 }
 
@@ -259,7 +271,7 @@ static void say_pending(const struct evolve_work *w)
 	(void)runner_tell(w->run, &event.base);
 	log_event(LOG_WARN, "schema_pending",
 		  "what=%s next=\"synodctl schema show %u\"", LOG_Q(p.reason),
-		  p.table_id);
+		  revised_id(w));
 }
 
 static void end_work(struct evolve_work *w, const struct err *e)

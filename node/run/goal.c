@@ -93,6 +93,10 @@ static struct summary summarize_sync(const Synod__Definition__Sync *sync)
 	Synod__Definition__Sync bare = *sync;
 	struct digest *d = digest_new();
 
+	/* No task depends on the excluded tables, which may come and go. */
+	bare.n_excluded = 0;
+	const Synod__Definition__Sync whole = bare;
+
 	bare.n_tables = bare.n_connection_ids = 0;
 	add_message(d, &bare.base);
 	for (size_t i = 0; sync->has_sites && i < sync->n_tables; i++)
@@ -100,7 +104,7 @@ static struct summary summarize_sync(const Synod__Definition__Sync *sync)
 	out.common = digest_value(d);
 	digest_free(d);
 	d = digest_new();
-	add_message(d, &sync->base);
+	add_message(d, &whole.base);
 	out.whole = digest_value(d);
 	digest_free(d);
 	return out;

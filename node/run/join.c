@@ -1,29 +1,47 @@
 #include "node/run/join.h"
 
 #include "base/log.h"
+#include "cluster/core/hold.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
 
 enum { FAILED_MAX = 5 }; /* then every 32nd time */
 
-/* Has a database a table of it no more under its name? Perhaps all have it
- * under another one. */
-static bool has_away(const struct running *run,
-		     const Synod__Definition__Sync *s)
+static bool is_away(const struct view *view, const Synod__Definition__Sync *s,
+		    uint32_t table_id)
 {
-	const struct view *view = run->runner.view;
+	const struct tasks_pause *p =
+		tasks_pause_of(&view->tasks, s->id, table_id);
 
-	for (size_t i = 0; view && i < view->tasks.n_pauses; i++)
-		if (view->tasks.pauses[i].sync_id == s->id &&
-		    evolve_is_away(&view->tasks.pauses[i]))
-			return true;
+	return p && evolve_is_away(p);
+}
+
+/* A side of a renamed table is stuck, perhaps because it has repeated the
+ * rename. */
+static bool awaits_rename(const struct view *view,
+			  const Synod__Definition__Sync *s)
+{
+	for (size_t i = 0; view && i < s->n_tables; i++) {
+		const Synod__Definition__Table *t = s->tables[i];
+
+		for (size_t j = 0; j < t->n_sides; j++)
+			if (t->sides[j]->former[0] &&
+			    (holds_targets(&view->tasks, t->id) ||
+			     is_away(view, s, t->id)))
+				return true;
+	}
 	return false;
 }
 
 static bool is_looked_at(const struct running *run,
 			 const Synod__Definition__Sync *s)
 {
-	return s->n_tables > 0 && (s->takes_tables || has_away(run, s));
+	const struct view *view = run->runner.view;
+
+	for (size_t i = 0; view && i < s->n_tables; i++)
+		if (s->takes_tables || is_away(view, s, s->tables[i]->id))
+			return true;
+	return awaits_rename(view, s);
 }
 
 /* Each sync has its turn within LIMIT_JOIN_MS. */
@@ -77,12 +95,35 @@ static void on_joined(struct evolve_work *w, const struct err *e)
 
 /* -- the turn -------------------------------------------------------------- */
 
+/* A target that has repeated a rename does not wait for the next round. */
+static void hurry_rename(struct running *run)
+{
+	const struct view *view = run->runner.view;
+	const Synod__Definition__Definition *d =
+		catalog_definition(runner_catalog(run));
+	uint64_t seen = catalog_revision(runner_catalog(run));
+
+	for (size_t i = 0; i < view->tasks.n_holds; i++)
+		if (view->tasks.holds[i].code)
+			seen += view->tasks.holds[i].version;
+	for (size_t i = 0; d && seen != run->joiner.seen && i < d->n_syncs;
+	     i++) {
+		if (!awaits_rename(view, d->syncs[i]))
+			continue;
+		run->joiner.sync_id = d->syncs[i]->id - 1;
+		run->joiner.due_us = 0;
+	}
+	run->joiner.seen = seen;
+}
+
 void joiner_turn(struct running *run)
 {
 	struct joiner *j = &run->joiner;
 
-	if (j->is_running || !ground_leads(run->ground) ||
-	    ground_now_us(run->ground) < j->due_us)
+	if (j->is_running || !ground_leads(run->ground) || !run->runner.view)
+		return;
+	hurry_rename(run);
+	if (ground_now_us(run->ground) < j->due_us)
 		return;
 	j->due_us = ground_now_us(run->ground) + (int64_t)LIMIT_JOIN_MS * 1000;
 	if (catalog_revision(runner_catalog(run)) == 0)
@@ -91,8 +132,16 @@ void joiner_turn(struct running *run)
 		run, catalog_definition(runner_catalog(run)), j->sync_id);
 	if (!s)
 		return;
-	const struct evolve_ask ask = {.table_id = s->tables[0]->id,
-				       .goal = EVOLVE_JOIN};
+	struct evolve_ask ask = {.table_id = s->tables[0]->id,
+				 .goal = EVOLVE_JOIN};
+
+	for (size_t i = 0; i < s->n_tables; i++) {
+		const struct tasks_pause *p = tasks_pause_of(
+			&run->runner.view->tasks, s->id, s->tables[i]->id);
+
+		if (!p || !p->blind)
+			capture_tables_add(&ask.captured, s->tables[i]->id);
+	}
 	struct evolve_work *w = evolve_work_new(run, &ask);
 	w->ended = on_joined;
 	j->sync_id = s->id;

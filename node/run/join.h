@@ -14,6 +14,7 @@ struct joiner {
 	int64_t due_us;
 	uint32_t sync_id; /* that was looked at last */
 	bool is_running;
+	uint64_t seen; /* changes with the revision and with the holds */
 	/* In a row: a database that does not answer is asked less often. */
 	unsigned n_failed;
 };

@@ -106,8 +106,9 @@ static bool is_made_anew(struct running *run, const struct item *item)
 	for (size_t i = 0; side && i < t->table->n_fields; i++) {
 		const Synod__Definition__Field *f = t->table->fields[i];
 		is_live |= strcmp(side->columns[i], p->column) == 0;
-		was_followed |=
-			f->is_retired && strcmp(f->name, p->column) == 0;
+		was_followed |= (f->is_retired ||
+				 (f->is_key && t->table->n_predecessor_ids)) &&
+				strcmp(f->name, p->column) == 0;
 	}
 	return is_live && !was_followed;
 }
@@ -185,6 +186,19 @@ static void revise_table(struct item *item)
 	item->work = NULL;
 }
 
+/* A side that could not be captured by the new key has to migrate first. */
+static bool awaits_key(const struct evolve_work *w)
+{
+	const Synod__Definition__Table *t =
+		lookup_any_table(w->current, w->ask.table_id);
+
+	for (size_t i = 0; t && i < t->n_sides; i++)
+		if (t->sides[i]->has_old_key &&
+		    (w->ask.blind & catalog_bit(t->sides[i]->connection_id)))
+			return true;
+	return false;
+}
+
 /* It goes on when it is whole at two looks in a row. */
 static struct regain_seen judge_paused(struct running *run,
 				       const struct item *item)
@@ -192,7 +206,7 @@ static struct regain_seen judge_paused(struct running *run,
 	const struct evolve_work *w = item->work;
 	struct regain_seen seen = last_seen(&run->regainer, w->ask.table_id);
 
-	if (!is_whole(w) || is_made_anew(run, item))
+	if (!is_whole(w) || awaits_key(w) || is_made_anew(run, item))
 		return (struct regain_seen){0};
 	if (seen.is_whole) {
 		resume_table(run, item->sync_id, seen.table_id);

@@ -170,7 +170,7 @@ static void rename_late(struct altered *p)
 
 	link_once(&p->rig.a, rename);
 	link_once(&p->rig.a, "UPDATE good SET n = 100 WHERE id = 1");
-	acts_wait_pending(s, "item");
+	acts_wait_number(s, &p->rig.b, "SELECT n FROM item WHERE id = 1", 100);
 	link_once(&p->rig.b, "UPDATE item SET n = 200 WHERE id = 2");
 	link_once(&p->rig.b, rename);
 	stage_wait_running(s);

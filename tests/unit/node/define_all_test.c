@@ -6,6 +6,7 @@
 #include "node/define/evolve.h"
 #include "node/define/names.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 #include "tests/unit/unit.h"
 
 #define KEY(side, table, name)                                              \
@@ -336,9 +337,9 @@ static void test_a_table_joins_when_all_sides_have_it(void **state)
 	fake_plan_clear(&first);
 }
 
-/* An application renames its tables on one side and then on the other: they go
- * on. What all sides have dropped is gone at the second look. */
-static void test_tables_that_are_renamed_or_gone_everywhere(void **state)
+/* Equal columns do not make a rename. What all sides have dropped is gone at
+ * the second look. */
+static void test_tables_that_are_gone_everywhere(void **state)
 {
 	static const struct fake_column was[] = {
 		KEY("p", "public.film", "id"),
@@ -375,11 +376,9 @@ static void test_tables_that_are_renamed_or_gone_everywhere(void **state)
 	fake_world.columns = now;
 	assert_int_equal(join(first.plan.definition, &next, &e), 0);
 	s = next.definition->syncs[0];
-	assert_int_equal(s->n_tables, 3);
-	for (size_t i = 0; i < 3; i++)
-		if (s->tables[i]->id == id)
-			assert_string_equal(s->tables[i]->name, "public.movie");
-	assert_contains(next.message, "public.film is renamed to public.movie");
+	assert_int_equal(s->n_tables, 4);
+	assert_string_equal(lookup_table(s, id)->name, "public.film");
+	assert_contains(next.message, "public.movie is added");
 	assert_int_equal(join(next.definition, &again, &e), 0);
 	s = again.definition->syncs[0];
 	assert_int_equal(s->n_tables, 2);
@@ -547,7 +546,7 @@ int main(void)
 		TEST(test_a_side_that_cannot_be_asked_has_no_tables),
 		TEST(test_a_connection_is_asked_once_for_all),
 		TEST(test_a_table_joins_when_all_sides_have_it),
-		TEST(test_tables_that_are_renamed_or_gone_everywhere),
+		TEST(test_tables_that_are_gone_everywhere),
 		cmocka_unit_test(test_names),
 	};
 

@@ -15,13 +15,18 @@ static void save_elder(const struct kv *kv, uint32_t table_id,
 	key_put(kv, key, (struct bytes){v, sizeof v});
 }
 
+/* A side that lags in a key change goes first, but must not delete the rows
+ * that an earlier side has yet to send. */
 static void appoint_elder(const struct ledger_world *w,
 			  const struct catalog_table *t, uint32_t connection_id)
 {
+	const Synod__Definition__Side *side = catalog_side(t, connection_id);
+
 	if (w->level >= LEVEL_ELDER && t->is_two_way && connection_id)
-		save_elder(
-			w->kv, t->table->id,
-			(struct ledger_elder){.connection_id = connection_id});
+		save_elder(w->kv, t->table->id,
+			   (struct ledger_elder){
+				   .connection_id = connection_id,
+				   .has_healed = side && side->has_old_key});
 }
 
 void ledger_elder_pause(const struct ledger_world *w, uint32_t table_id,
@@ -51,14 +56,19 @@ void ledger_elder_follow(const struct ledger_world *w,
 
 	ledger_forget_tables(w, KEY_ELDER);
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++) {
-		uint32_t id =
-			find_asked(catalog_table(before, t->table->id), t);
+		const struct catalog_table *was =
+			catalog_table(before, t->table->id);
+		uint32_t id = find_asked(was, t);
 		const struct tasks_pause *p =
 			id ? tasks_pause_of(w->tasks, t->sync->id, t->table->id)
 			   : NULL;
 		/* Whole rows that were not told count more than a column. */
 		if (!p || !p->blind)
-			appoint_elder(w, t, id);
+			appoint_elder(w,
+				      id && catalog_side(was, id)->has_old_key
+					      ? was
+					      : t,
+				      id);
 	}
 }
 

@@ -1,0 +1,186 @@
+#include "node/define/excluded.h"
+
+#include <string.h>
+
+#include "base/digest.h"
+#include "node/define/lend.h"
+#include "node/define/names.h"
+#include "proto/level.h"
+#include "proto/lookup.h"
+
+/* These keep the definition small. Further ones are not recorded. */
+enum { EXCLUDED_TABLES_MAX = 1000, EXCLUDED_COLUMNS_MAX = 16 };
+
+struct survey {
+	struct compile *c;
+	struct compile_connection *first;
+	const struct define_sync *text;
+	const Synod__Definition__Sync *old; /* may be NULL */
+	/* Recorded tables that are no longer found under their name. */
+	const Synod__Definition__Excluded **lost;
+	size_t n_lost;
+};
+
+bool excluded_is_listed(const struct define_sync *s, const char *plain)
+{
+	for (size_t i = 0; i < s->n_except; i++)
+		if (s->except[i].text && names_match(s->except[i].text, plain))
+			return true;
+	return false;
+}
+
+static bool is_excepted(const struct survey *s, const char *table)
+{
+	return excluded_is_listed(s->text, names_plain(s->c->arena, table));
+}
+
+static const Synod__Definition__Excluded *
+find_record(const Synod__Definition__Sync *sync, const char *table)
+{
+	for (size_t i = 0; sync && i < sync->n_excluded; i++)
+		if (strcmp(sync->excluded[i]->table, table) == 0)
+			return sync->excluded[i];
+	return NULL;
+}
+
+/* Describes the excluded tables in one session, and if one was lost, all that
+ * it may have become. */
+static void describe_tables(const struct survey *s)
+{
+	struct compile_connection *k = s->first;
+
+	for (size_t i = 0; i < k->n_names; i++) {
+		const char *name = k->names[i];
+
+		if (compile_looked(k, name) ||
+		    !(find_record(s->old, name) ||
+		      (is_excepted(s, name)
+			       ? !s->n_lost && k->n_wanted < EXCLUDED_TABLES_MAX
+			       : s->n_lost &&
+					 !lookup_table_named(s->old, name))))
+			continue;
+		k->wanted = mem_room(k->wanted, k->n_wanted, &k->cap_wanted,
+				     sizeof k->wanted[0]);
+		k->wanted[k->n_wanted++] = name;
+	}
+	compile_look(s->c);
+}
+
+static void find_lost(struct survey *s)
+{
+	const size_t n = s->old ? s->old->n_excluded : 0;
+
+	s->lost = arena_zero(s->c->arena, n + 1, sizeof(void *));
+	for (size_t i = 0; i < n; i++) {
+		const Synod__Definition__Excluded *x = s->old->excluded[i];
+		const struct connector_schema *now =
+			compile_described(s->first, x->table);
+
+		if (is_excepted(s, x->listed_as) && (!now || now->id != x->id))
+			s->lost[s->n_lost++] = x;
+	}
+}
+
+static uint32_t digest_name(const struct connector_column *c)
+{
+	return (uint32_t)digest64_seed(c->name, strlen(c->name), 0);
+}
+
+/* Without a stable ID, any table with most of its columns may be the one. */
+static bool may_be(const Synod__Definition__Excluded *x,
+		   const struct connector_schema *t)
+{
+	size_t n_shared = 0;
+
+	if (t->is_id_stable && x->id)
+		return t->id == x->id;
+	for (size_t i = 0; i < t->n; i++)
+		for (size_t j = 0; j < x->n_columns; j++)
+			n_shared +=
+				digest_name(&t->columns[i]) == x->columns[j];
+	return 2 * n_shared > x->n_columns;
+}
+
+/* The name under which `except` excludes the table, or NULL. */
+static const char *find_listed_name(const struct survey *s,
+				    const struct connector_schema *t)
+{
+	const Synod__Definition__Excluded *x = find_record(s->old, t->table);
+
+	if (is_excepted(s, t->table))
+		return t->table;
+	if (lookup_table_named(s->old, t->table))
+		return NULL;
+	if (x && is_excepted(s, x->listed_as))
+		return x->listed_as;
+	for (size_t i = 0; i < s->n_lost; i++)
+		if (may_be(s->lost[i], t))
+			return s->lost[i]->listed_as;
+	return NULL;
+}
+
+static Synod__Definition__Excluded *
+make_record(struct arena *arena, const struct connector_schema *t,
+	    const char *listed_as)
+{
+	Synod__Definition__Excluded *x = arena_alloc(arena, sizeof *x);
+
+	synod__definition__excluded__init(x);
+	x->table = lend(t->table);
+	x->listed_as = lend(listed_as);
+	x->id = t->id;
+	x->columns =
+		arena_zero(arena, EXCLUDED_COLUMNS_MAX, sizeof *x->columns);
+	for (size_t i = 0; i < t->n && i < EXCLUDED_COLUMNS_MAX; i++)
+		x->columns[x->n_columns++] = digest_name(&t->columns[i]);
+	return x;
+}
+
+void excluded_record(struct compile *c, const struct sync_work *w)
+{
+	struct survey s = {
+		.c = c,
+		.first = compile_connection(c, w->text->members[0].text),
+		.text = w->text,
+		.old = lookup_sync_named(c->env->current, w->text->name)};
+	Synod__Definition__Sync *out = w->out;
+
+	if (c->env->level < LEVEL_COMPLETE_LOG || w->text->n_except == 0 ||
+	    c->text->is_diff || !s.first || !compile_names(c, s.first) ||
+	    s.first->connector->kind == NATIVE_NONE)
+		return;
+	describe_tables(&s);
+	find_lost(&s);
+	if (s.n_lost)
+		describe_tables(&s);
+	out->n_excluded = 0;
+	out->excluded =
+		arena_zero(c->arena, s.first->n_names + 1, sizeof(void *));
+	for (size_t i = 0; i < s.first->n_names; i++) {
+		const struct connector_schema *t =
+			compile_described(s.first, s.first->names[i]);
+		const char *listed_as = t ? find_listed_name(&s, t) : NULL;
+
+		if (listed_as)
+			out->excluded[out->n_excluded++] =
+				make_record(c->arena, t, listed_as);
+	}
+}
+
+const char *excluded_why(struct compile *c, const struct sync_work *w,
+			 const char *table)
+{
+	const Synod__Definition__Excluded *x = find_record(w->out, table);
+	struct line l = {0};
+
+	if (!x)
+		return NULL;
+	const struct connector_schema *t = compile_described(
+		compile_connection(c, w->text->members[0].text), table);
+
+	line_put(&l,
+		 "it %s the excluded table %s under a new name; list it in "
+		 "'except' or in 'tables'",
+		 t && t->is_id_stable ? "is" : "may be", x->listed_as);
+	return arena_strdup(c->arena, l.text);
+}

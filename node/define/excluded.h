@@ -1,0 +1,17 @@
+/* Excluded: keeps a table that a sync's `except` names out of the sync after it
+ * has been renamed. No capture reads such a table, so the definition records
+ * what identifies it on the first side. Blocks in connectors. */
+#ifndef NODE_DEFINE_EXCLUDED_H
+#define NODE_DEFINE_EXCLUDED_H
+
+#include "node/define/compile.h"
+
+/* Does `except` match this name, which comes from names_plain? */
+bool excluded_is_listed(const struct define_sync *s, const char *plain);
+/* Sets Sync.excluded of w->out from the active definition and the database. */
+void excluded_record(struct compile *c, const struct sync_work *w);
+/* Why a pattern must not take this table of the first side, or NULL. */
+const char *excluded_why(struct compile *c, const struct sync_work *w,
+			 const char *table);
+
+#endif

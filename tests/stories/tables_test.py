@@ -1,0 +1,278 @@
+"""Tables that are created, swapped, re-created, renamed or given another key
+while they are replicated."""
+
+import json
+
+from harness import (Cluster, Mariadb, Postgres, Sqlite, Story, main,
+                     wait_until)
+from harness.kafka import KafkaStory
+
+NO_LOAD = ", initial: { load: none }"
+ONE_WAY, TWO_WAY = "from: a, to: b", "between: [a, b]"
+
+
+def create(name="t", key="id", more=""):
+    return (f"CREATE TABLE {name} (id int NOT NULL, tenant int NOT NULL, "
+            f"v varchar(20){more}, PRIMARY KEY ({key}))")
+
+
+class Tables(Story):
+    def open(self, kind, other=None):
+        """Creates the table t in the databases a and b."""
+        self.kinds, servers = {}, {}
+        for name, k in (("a", kind), ("b", other or kind)):
+            if k is not Sqlite and k not in servers:
+                servers[k] = k(self)
+            db = Sqlite(self, name) if k is Sqlite else servers[k].database(name)
+            db.sql(create())
+            self.kinds[db] = k
+        self.a, self.b = self.kinds
+        self.cluster = Cluster(self)
+        return self.a, self.b
+
+    def sync(self, text, **options):
+        self.definition = (
+            f"synod: 1\nconnections:\n  a: {self.a.connection(**options)}\n"
+            f"  b: {self.b.connection()}\nsyncs:\n  s: {{ {text} }}\n")
+        self.cluster.apply(self.definition)
+
+    def expect(self, db, rows, table="t"):
+        self.wait_equal(lambda: " ".join(
+            f"{i}.{tenant}{v or ''}" for i, tenant, v in db.sql(
+                f"SELECT id, tenant, v FROM {table} ORDER BY 1, 2")), rows)
+
+    def wait_for(self, text, *command):
+        wait_until(lambda: text in self.cluster.run(*command, "-o", "json").stdout,
+                   f"{command} to show {text!r}")
+
+    def assert_not_resynchronized(self):
+        self.assertNotRegex(self.cluster.logs(), "gap_found|gap_healed")
+
+    def swap(self, db, **form):
+        db.sql(create("fresh", **form))
+        copy = "INSERT INTO fresh (id, tenant, v) SELECT id, tenant, v FROM t"
+        db.sql(f"{copy}; RENAME TABLE t TO old, fresh TO t; DROP TABLE old"
+               if self.kinds[db] is Mariadb else
+               f"BEGIN; {copy}; DROP TABLE t; ALTER TABLE fresh RENAME TO t; COMMIT")
+
+    def set_key(self, db, key):
+        if self.kinds[db] is Sqlite:
+            self.swap(db, key=key)
+            return
+        old = "PRIMARY KEY" if self.kinds[db] is Mariadb else "CONSTRAINT t_pkey"
+        db.sql(f"ALTER TABLE t DROP {old}, ADD PRIMARY KEY ({key})")
+
+    # -- Scenarios that run on each database -----------------------------------
+    def swap_without_load(self, kind):
+        a, b = self.open(kind, Sqlite)
+        b.sql("INSERT INTO t VALUES (9, 1, 'own')")
+        self.sync(f"{ONE_WAY}, tables: [t]{NO_LOAD}")
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b')")
+        self.expect(b, "1.1a 2.1b 9.1own")
+        self.swap(a, more=", extra int")
+        a.sql("INSERT INTO t VALUES (3, 1, 'c', 0)")
+        self.expect(b, "1.1a 2.1b 3.1c 9.1own")
+        self.wait_for("deletes may have been missed", "status")
+        a.sql("DELETE FROM t WHERE id = 1")
+        self.expect(b, "2.1b 3.1c 9.1own")
+
+    def empty_table_is_refilled(self, kind):
+        a, b = self.open(kind)
+        self.sync(f"{TWO_WAY}, tables: [t]")
+        b.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b'), (3, 1, 'c')")
+        self.expect(a, "1.1a 2.1b 3.1c")
+        for count, removal in enumerate(["DROP TABLE t", "ALTER TABLE t RENAME TO old"]):
+            a.sql(f"{removal}; {create()}")
+            wait_until(lambda n=count: self.cluster.logs().count("gap_healed") > n)
+            for db in (a, b):
+                self.expect(db, "1.1a 2.1b 3.1c")
+
+    def rename_side_by_side(self, kind):
+        a, b = self.open(kind)
+        self.sync(f"{TWO_WAY}, tables: [t]")
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b')")
+        self.expect(b, "1.1a 2.1b")
+        a.sql("ALTER TABLE t RENAME TO u; DELETE FROM u WHERE id = 1")
+        b.sql("INSERT INTO t VALUES (3, 1, 'c')")
+        self.expect(a, "2.1b 3.1c", "u")
+        self.expect(b, "2.1b 3.1c")
+        self.cluster.kill("n1")
+        b.sql("DELETE FROM t WHERE id = 2; ALTER TABLE t RENAME TO u; UPDATE u SET v = 'd'")
+        a.sql("INSERT INTO u VALUES (4, 1, 'e')")
+        self.cluster.start("n1")
+        for db in (a, b):
+            self.expect(db, "3.1d 4.1e", "u")
+        self.assert_not_resynchronized()
+
+    def slow_swap(self, kind):
+        a, b = self.open(kind, Sqlite)
+        a.sql("INSERT INTO t VALUES (1, 1, 'old'), (2, 1, 'old')")
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        self.expect(b, "1.1old 2.1old")
+        a.sql("ALTER TABLE t RENAME TO old")
+        self.wait_for("is renamed to", "config", "history")
+        a.sql(f"{create()}; INSERT INTO t VALUES (1, 1, 'new')")
+        self.expect(b, "1.1new")
+
+    def rename_keeps_rules(self, kind):
+        a, b = self.open(kind)
+        for db in (a, b):
+            db.sql("CREATE TABLE secret (code int PRIMARY KEY, word text)")
+        a.sql("INSERT INTO secret VALUES (1, 'x')")
+        self.sync(f"{ONE_WAY}, tables: [{{ table: t, except: [v] }}, '*'], "
+                  f"except: [secret]{NO_LOAD}")
+        for db in (a, b):
+            db.sql("ALTER TABLE t RENAME TO u; ALTER TABLE secret RENAME TO vault")
+        a.sql("INSERT INTO u VALUES (1, 1, 'hidden')")
+        self.expect(b, "1.1", "u")
+        a.sql(f"{create('late')}; INSERT INTO late VALUES (1, 1, 'first')")
+        b.sql(create("late"))
+        # It fails if Synod revises the definition at the same moment.
+        wait_until(lambda: self.cluster.apply(self.definition) or True)
+        self.expect(b, "1.1first", "late")
+        self.wait_for("the excluded table", "status")
+        a.sql("INSERT INTO vault VALUES (2, 'y'); INSERT INTO u VALUES (2, 1, 'hidden')")
+        self.expect(b, "1.1 2.1", "u")
+        self.assertEqual(b.sql("SELECT * FROM vault"), [])
+
+    def key_one_way(self, kind):
+        a, b = self.open(kind)
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b')")
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        self.expect(b, "1.1a 2.1b")
+        # The source goes first, to a wider key.
+        a.sql("UPDATE t SET v = 'c' WHERE id = 1")
+        self.set_key(a, "id, tenant")
+        a.sql("INSERT INTO t VALUES (2, 2, 'd'), (2, 3, 'e'); DELETE FROM t WHERE tenant = 3")
+        self.wait_for("replicated key (id, tenant)", "status")
+        self.assertEqual(b.sql("SELECT v FROM t WHERE id = 2")[0][0], "b")
+        self.set_key(b, "id, tenant")
+        self.expect(b, "1.1c 2.1b 2.2d")
+        a.sql("DELETE FROM t WHERE id = 1")
+        self.expect(b, "2.1b 2.2d")
+        # The target goes first, to a narrower key, with changes waiting.
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.set_key(b, "tenant")
+        a.sql("UPDATE t SET v = 'f' WHERE tenant = 1; INSERT INTO t VALUES (3, 3, 'g')")
+        self.cluster.ctl("sync", "resume", "s")
+        self.set_key(a, "tenant")
+        a.sql("UPDATE t SET id = 4 WHERE tenant = 3; DELETE FROM t WHERE tenant = 2")
+        self.expect(b, "2.1f 4.3g")
+        self.assertEqual(self.cluster.dead_letters(), [])
+        if kind is not Sqlite:  # It changes a key by replacing the table.
+            self.assert_not_resynchronized()
+
+    def key_side_by_side(self, kind, setup=None):
+        a, b = self.open(kind)
+        for db in (a, b) if setup else ():
+            db.sql(setup)
+        self.sync(f"{TWO_WAY}, tables: [t]")
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b'), (3, 1, 'c')")
+        self.expect(b, "1.1a 2.1b 3.1c")
+        self.set_key(a, "id, tenant")
+        a.sql("INSERT INTO t VALUES (1, 2, 'd')")
+        self.wait_for("is now (id, tenant)", "config", "history")
+        if kind is Sqlite:  # Its old triggers do not record the new key.
+            wait_until(lambda: b.sql(
+                "SELECT 1 FROM sqlite_schema WHERE name GLOB '_synod_*_t2_*'"))
+        a.sql("INSERT INTO t VALUES (2, 2, 'e'); UPDATE t SET v = 'f' WHERE id = 3")
+        b.sql("DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (4, 1, 'g');"
+              "UPDATE t SET v = 'h' WHERE id = 1")
+        self.wait_for("replicated key (id, tenant)", "status")
+        self.set_key(b, "id, tenant")
+        b.sql("INSERT INTO t VALUES (4, 2, 'i')")
+        wait_until(lambda: "gap_healed" in self.cluster.logs())
+        for db in (a, b):
+            self.expect(db, "1.1h 1.2d 2.2e 3.1f 4.1g 4.2i")
+
+    def key_with_new_column(self, kind):
+        a, b = self.open(kind)
+        a.sql("INSERT INTO t VALUES (1, 1, 'a')")
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        self.expect(b, "1.1a")
+        add = "ALTER TABLE t ADD region int NOT NULL DEFAULT 0"
+        a.sql(f"{add}; UPDATE t SET region = 7")
+        self.set_key(a, "region, id")
+        a.sql("INSERT INTO t VALUES (1, 2, 'b', 8)")
+        self.wait_for("is now (id, region)", "config", "history")
+        b.sql(add)
+        self.set_key(b, "region, id")
+        rows = "SELECT * FROM t ORDER BY region"
+        self.wait_equal(lambda: b.sql(rows), a.sql(rows))
+
+    def test_key_with_new_column_postgres(self):
+        self.key_with_new_column(Postgres)
+
+    def test_key_with_new_column_mariadb(self):
+        self.key_with_new_column(Mariadb)
+
+    def test_short_key_side_by_side_with_old_rows(self):
+        self.key_side_by_side(Postgres, "ALTER TABLE t REPLICA IDENTITY FULL")
+
+    def test_schema_pause_holds_a_new_name_and_a_new_key(self):
+        a, b = self.open(Postgres)
+        self.sync(f"{ONE_WAY}, tables: [t], schema: pause")
+
+        def approve(rows):
+            pending = wait_until(lambda: self.cluster.ctl("schema", "pending")["result"])
+            self.cluster.ctl("schema", "approve", pending[0]["id"], "--yes")
+            self.expect(b, rows)
+
+        for db in (b, a):
+            self.set_key(db, "id, tenant")
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (1, 2, 'b')")
+        self.wait_for("is now (id, tenant)", "config", "history")
+        self.expect(b, "")
+        approve("1.1a 1.2b")
+        a.sql("ALTER TABLE t RENAME TO u")
+        self.wait_for("is renamed to", "config", "history")
+        a.sql("DELETE FROM u WHERE tenant = 1")
+        approve("1.2b")
+
+    def test_swap_in_a_publication_of_all_tables(self):
+        a, b = self.open(Postgres, Sqlite)
+        a.sql("CREATE SCHEMA synod; CREATE TABLE synod.checkpoint (cluster text, "
+              "task bigint, epoch bigint NOT NULL, applied_index bigint NOT NULL, "
+              "mark bytea, PRIMARY KEY (cluster, task))")
+        a.sql("CREATE PUBLICATION everything FOR ALL TABLES "
+              "WITH (publish_via_partition_root)")
+        self.sync(f"{ONE_WAY}, tables: [t]{NO_LOAD}", publication="everything")
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b')")
+        self.expect(b, "1.1a 2.1b")
+        self.swap(a)
+        a.sql("DELETE FROM t WHERE id = 1")
+        wait_until(lambda: "gap_healed" in self.cluster.logs())
+        self.expect(b, "2.1b")
+        self.assertNotIn("restored or replaced", self.cluster.logs())
+
+
+# Each scenario, with the database on which it is one of the short cases.
+for scenario, short in [
+        (Tables.swap_without_load, Mariadb), (Tables.empty_table_is_refilled, Mariadb),
+        (Tables.rename_side_by_side, Sqlite), (Tables.slow_swap, Sqlite),
+        (Tables.rename_keeps_rules, Sqlite), (Tables.key_one_way, Postgres),
+        (Tables.key_side_by_side, None)]:
+    for database in (Postgres, Mariadb, Sqlite):
+        setattr(Tables, f"test_{'short_' * (database is short)}{scenario.__name__}_"
+                f"{database.__name__.lower()}",
+                lambda self, run=scenario, kind=database: run(self, kind))
+
+
+class Topics(KafkaStory):
+    def test_kafka_gets_the_key_of_each_change(self):
+        db = Postgres(self).database("a")
+        db.sql(create())
+        Cluster(self).apply(
+            f"synod: 1\nconnections:\n  a: {db.connection()}\n"
+            f"  b: {{ type: kafka, brokers: '{self.broker.brokers}', prefix: shop }}\n"
+            f"syncs:\n  s: {{ {ONE_WAY}, tables: [t]{NO_LOAD} }}\n")
+        db.sql("INSERT INTO t VALUES (1, 1, 'a')")
+        db.sql("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, tenant)")
+        db.sql("INSERT INTO t VALUES (1, 2, 'b')")
+        keys = [json.loads(r.key) for r in self.broker.wait_records(2, "shop.public.t")]
+        self.assertCountEqual([key.get("payload", key) for key in keys],
+                              [{"id": 1}, {"id": 1, "tenant": 2}])
+
+
+if __name__ == "__main__":
+    main()
