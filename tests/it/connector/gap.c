@@ -1,5 +1,6 @@
 /* Gaps: a source that lost what was not read says so, goes on at once, and
  * heals by rows that are looked up. */
+#include "proto/level.h"
 #include "tests/it/connector/suite.h"
 
 /* Two tables are followed; the rows 1 and 2 of t are in the position. */
@@ -186,6 +187,7 @@ static void test_gap_of_a_table_without_a_load_is_left_to_a_person(void **state)
 	struct err e;
 
 	follow();
+	rig->level = LEVEL_COMPLETE_LOG - 1;
 	rig->tables[0].wants_load = false;
 	lose("delete from t");
 	rig_must(rig_try_open(rig, 100, &e), &e);
