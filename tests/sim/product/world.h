@@ -96,7 +96,8 @@ struct rules_off {
 #define WORLD_MIGRATION_COUNTS(X) \
 	X(partial_updates) X(key_changes) X(segments) X(events) \
 	X(table_rejections) X(columns_added) X(columns_dropped) \
-	X(columns_renamed) X(columns_readded)
+	X(columns_renamed) X(columns_readded) X(columns_evolved) \
+	X(table_versions) X(purges)
 /* Too rare for --covered. */
 #define WORLD_RARE_COUNTS(X) X(manual_repairs)
 /* clang-format on */

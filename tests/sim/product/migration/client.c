@@ -1,6 +1,7 @@
 #include "tests/sim/product/migration/client.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 int client_open(struct client *c, const struct connector_target *t,
@@ -39,6 +40,11 @@ int client_check_columns(const struct client *c,
 }
 
 /* -- plans ----------------------------------------------------------------- */
+static uint32_t find_table(const char *name)
+{
+	return strcmp(name, site_table_name(0)) != 0;
+}
+
 static int test_connection(const struct connector_target *t, char *text,
 			   size_t cap, struct err *e)
 {
@@ -50,7 +56,7 @@ static int describe_table(const struct connector_target *t, const char *name,
 			  struct arena *arena, struct connector_schema *out,
 			  struct err *e)
 {
-	const uint32_t table = strcmp(name, site_table_name(0)) != 0;
+	const uint32_t table = find_table(name);
 	struct client c;
 	const int rc = client_open(&c, t, e);
 
@@ -88,6 +94,32 @@ static int check_tables(const struct connector_target *t,
 	return client_open(&(struct client){0}, t, e);
 }
 
+static int name_type(const struct connector_column *other,
+		     enum native_kind kind, char *buf, size_t cap,
+		     struct err *e)
+{
+	snprintf(buf, cap, "%s", other->native);
+	return 0;
+}
+
+static int add_column(const struct connector_target *t,
+		      const struct connector_alter *a, struct err *e)
+{
+	struct site_column to = {
+		.preset =
+			a->preset ? (uint32_t)strtoul(a->preset, NULL, 10) : 0};
+	struct client c;
+	const int rc = client_open(&c, t, e);
+
+	if (rc)
+		return rc;
+	snprintf(to.name, sizeof to.name, "%s", a->column);
+	if (!a->is_new || !schema_evolve(c.site, find_table(a->table), to))
+		world_bad(c.site->w, "wrong ALTER: column %s of %s on site %u",
+			  a->column, a->table, c.site->id);
+	return client_check(&c, e);
+}
+
 static void equip_target(struct connector *k)
 {
 	static const struct connector_option options[] = {
@@ -122,6 +154,8 @@ const struct connector *client_connector_at(size_t i)
 		client_equip_capture(&sql.capture);
 		equip_target(&sql);
 		client_equip_read(&sql.read);
+		sql.alter.column_type = name_type;
+		sql.alter.column = add_column;
 		equip_target(&broker);
 	}
 	if (i == 0)

@@ -136,7 +136,8 @@ static bool run_statement(struct site_table *t, const struct apply_row *row)
 		return move_row(t, row, key);
 	if (c->op == CHANGE_PATCH && !exists)
 		return c->is_early;
-	/* Only the initial load reads rows, and it finds no differences. */
+	/* Of a bidirectional table, only the initial load reads rows, and it
+	 * finds no differences. */
 	if ((c->op == CHANGE_READ || c->op == CHANGE_ABSENT) && exists &&
 	    !row->is_authority)
 		return true;

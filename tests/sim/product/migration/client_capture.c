@@ -9,6 +9,7 @@
 #include "connectors/stream/load.h"
 #include "connectors/stream/rows.h"
 #include "connectors/where.h"
+#include "proto/lookup.h"
 #include "proto/omitted.h"
 #include "tests/sim/product/migration/client.h"
 #include "tests/sim/product/reconcile/place.h"
@@ -54,6 +55,8 @@ static int start_stream(struct capture_handle *handle, struct bytes position,
 	place_read(&h->at, position);
 	if (h->is_new)
 		h->at = (struct place){.seq = s->n};
+	if (h->at.seq < s->first)
+		return err_set(e, ERR_GAP, "the stream was purged");
 	const bool was_settled =
 		!h->is_new && position_is_settled(&h->at.tables);
 
@@ -160,6 +163,24 @@ static const struct connector_table *find_outdated(const struct stream *h)
 	return NULL;
 }
 
+/* The definition has a column that Synod adds before the stream does. Like the
+ * real captures, this one reports it as known. */
+static const struct site_layout *add_evolved(const struct site *s,
+					     const struct connector_table *t,
+					     const struct site_layout *layout)
+{
+	const struct site_column *live =
+		s->tables[site_table_of(t->table->id)].layout->columns;
+	struct site_layout *out = arena_copy(&s->w->arena, layout, sizeof *out);
+
+	for (uint32_t c = 0; c < SITE_COLUMNS; c++)
+		if (migration_has(s->w->migration, WITH_EVOLVE) &&
+		    !out->columns[c].id && live[c].id &&
+		    lookup_is_synced(t->side, live[c].name))
+			out->columns[c] = live[c];
+	return out;
+}
+
 static int report_shape(const struct stream *h, const struct connector_table *t,
 			struct err *e)
 {
@@ -168,8 +189,10 @@ static int report_shape(const struct stream *h, const struct connector_table *t,
 	const struct capture_desk *desk = &h->setup.desk;
 
 	if (desk->reshaped)
-		desk->reshaped(desk->ctx, site_shape(s->w, t->table->id,
-						     now->previous, now));
+		desk->reshaped(desk->ctx,
+			       site_shape(s->w, t->table->id,
+					  add_evolved(s, t, now->previous),
+					  add_evolved(s, t, now)));
 	err_set_about(e, ERR_SCHEMA, t->side->table, NULL,
 		      "table %s was altered", t->side->table);
 	e->about.table_id = t->table->id;
@@ -241,7 +264,12 @@ static bool answer_probe(struct stream *h, struct change_writer *w)
 	for (size_t i = 0; i < p->n; i++)
 		add_row(h, p->table, site_decode_key(p->keys[i]), w);
 	change_end(w);
-	position_find(&h->at.tables, p->table->table->id)->n_told += p->n > 0;
+	struct position_table *at =
+		position_find(&h->at.tables, p->table->table->id);
+
+	at->n_told += p->n > 0;
+	if (p->is_last)
+		at->heal = POSITION_WHOLE;
 	healing_drop_probe(p);
 	return true;
 }
@@ -302,9 +330,22 @@ static int catch_up(struct capture_handle *handle, bool is_new, struct err *e)
 static int leave_gap(struct capture_handle *handle, struct bytes position,
 		     struct value_buf *out, bool *is_restore, struct err *e)
 {
-	verdict_resynchronized(((struct stream *)handle)->client.site->w,
-			       "a capture gives up its position");
-	return err_set(e, ERR_INVALID, "the stream has no gap");
+	struct stream *h = (struct stream *)handle;
+	const struct site *s = h->client.site;
+
+	verdict_resynchronized(s->w, "a capture gives up its position");
+	s->w->counts.gaps++;
+	place_read(&h->at, position);
+	if (h->at.seq < s->first) {
+		h->at.seq = s->first;
+		h->at.offset = 0;
+	}
+	*is_restore = false;
+	const int rc = healing_begin_all(&h->at.tables, &h->setup,
+					 POSITION_HEALING, e);
+
+	place_write(&h->at, out);
+	return rc;
 }
 
 static size_t list_healing(struct capture_handle *handle,

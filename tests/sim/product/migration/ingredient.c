@@ -22,6 +22,8 @@ static const char *const names[WITH__N] = {
 	[WITH_RENAME] = "rename",
 	[WITH_READD] = "readd",
 	[WITH_OVERLAP] = "overlap",
+	[WITH_EVOLVE] = "evolve",
+	[WITH_GAPS] = "gaps",
 };
 
 const char *ingredient_name(enum ingredient i)

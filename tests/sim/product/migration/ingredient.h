@@ -25,6 +25,8 @@ enum ingredient {
 	WITH_RENAME,
 	WITH_READD,
 	WITH_OVERLAP,
+	WITH_EVOLVE,
+	WITH_GAPS,
 	WITH__N
 };
 

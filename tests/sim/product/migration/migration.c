@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/define/define.h"
+#include "tests/sim/product/reconcile/place.h"
 
 enum {
 	SECOND_US = 1000 * 1000,
@@ -38,17 +39,21 @@ static void choose_world(struct world *w, uint32_t allowed)
 	const uint32_t directions = 1U << WITH_ONE_WAY | 1U << WITH_TWO_WAY;
 
 	for (unsigned i = 0; i < WITH__N; i++)
-		m->ingredients |= (uint32_t)world_chance(w, 0.6) << i;
+		m->ingredients |=
+			(uint32_t)world_chance(
+				w,
+				i == WITH_EVOLVE || i == WITH_GAPS ? 0.25 : 0.6)
+			<< i;
 	m->is_two_way = migration_has(m, WITH_TWO_WAY);
 	if ((allowed & directions) && (allowed & directions) != directions)
 		m->is_two_way = allowed >> WITH_TWO_WAY & 1;
 	m->ingredients &= allowed & ~directions;
 	m->ingredients |= 1U << (m->is_two_way ? WITH_TWO_WAY : WITH_ONE_WAY);
 	/* A bidirectional table has no other targets, and its captures need
-	 * whole rows. */
+	 * whole rows. The reconciliation worlds cover its lost positions. */
 	if (m->is_two_way)
 		m->ingredients &= ~(1U << WITH_SECOND_SYNC | 1U << WITH_EVENTS |
-				    1U << WITH_PARTIAL);
+				    1U << WITH_PARTIAL | 1U << WITH_GAPS);
 	if (!migration_has(m, WITH_THREE) && !migration_has(m, WITH_EVENTS))
 		m->ingredients &= ~(1U << WITH_SECOND_SYNC);
 	m->n_sites = migration_has(m, WITH_THREE) ? 3 : 2;
@@ -81,6 +86,22 @@ static void crash_site(struct site *s)
 	s->down_until_us =
 		s->w->now_us + rng_range(&s->w->rng, 10, 1500) * 1000;
 	s->w->counts.db_crashes++;
+}
+
+/* The capture loses what it has not read, unless that includes an ALTER. */
+static void purge_stream(struct site *s)
+{
+	struct place p = {0};
+
+	place_read(&p, ledger_position(&world_leader(s->w)->kv, s->id));
+	position_free(&p.tables);
+	for (size_t i = p.seq; i < s->n; i++)
+		if (s->stream[i].altered)
+			return;
+	world_trace(s->w, "site %u purges its stream", s->id);
+	s->first = s->n;
+	s->boot++;
+	s->w->counts.purges++;
 }
 
 static void toggle_pause(struct world *w, uint32_t table)
@@ -121,6 +142,8 @@ static void inject_faults(struct world *w)
 		world_hurt_node(w);
 	if (happens(w, WITH_CRASHES, 0.02))
 		crash_site(s);
+	if (happens(w, WITH_GAPS, 0.06))
+		purge_stream(&w->migration->sites[1]);
 	if (happens(w, WITH_PAUSES, 0.08))
 		toggle_pause(w, table);
 	if (happens(w, WITH_REJECTS, 0.08))

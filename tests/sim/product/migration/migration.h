@@ -1,6 +1,6 @@
 /* The migration worlds (--migrate): the nodes and the log of world.h over the
  * databases of site.h. Tables are altered, paused and rejected under writers,
- * but no replication position is lost, so no check has an excuse. See
+ * and no check has an excuse. See
  * docs/internals/testing.md. One thread. */
 #ifndef TESTS_SIM_PRODUCT_MIGRATION_MIGRATION_H
 #define TESTS_SIM_PRODUCT_MIGRATION_MIGRATION_H
@@ -58,6 +58,8 @@ struct migration {
 	struct migration_step steps[SITE_TABLES][MIGRATION_STEPS];
 	size_t n_steps[SITE_TABLES];
 	struct event_cursor cursors[SITE_TABLES];
+	/* The version of each row that the events leave; 0: it is deleted. */
+	uint32_t consumed[SITE_TABLES][SITE_KEYS + 1];
 	uint32_t last_value;
 	int64_t changed_us; /* the last commit on any site */
 	/* The next attempt at a revision: for each capture, and for replicas.
@@ -89,6 +91,8 @@ static inline enum row_class migration_row_class(const struct migration *m,
 void schema_plan(struct world *w);
 /* Some site runs a step that it may run now. False: all are done. */
 bool schema_advance(struct world *w);
+/* Synod adds a column to the site. False: no migration has that column. */
+bool schema_evolve(struct site *s, uint32_t table, struct site_column to);
 
 /* -- revisions.c ----------------------------------------------------------- */
 void revisions_declare(struct world *w);
@@ -108,7 +112,7 @@ void writers_write(struct world *w);
 const char *verdict_difference(struct world *w);
 /* What the product has still to do; NULL: nothing. */
 const char *verdict_pending(struct world *w);
-/* Both count resynchronizations, each of which is a violation. */
+/* Without a lost position, a resynchronization is a violation. */
 void verdict_resynchronized(struct world *w, const char *how);
 void verdict_entry(struct member *node, uint64_t index);
 /* The event target has committed this row. */

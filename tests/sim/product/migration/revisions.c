@@ -29,6 +29,8 @@ static void print_sync(const struct migration *m, uint32_t first, uint32_t last,
 			fprintf(out, ", %s", names[id]);
 	fprintf(out, "]\n    tables: [%s, %s]\n    reconcile: off\n",
 		site_table_name(0), site_table_name(1));
+	if (migration_has(m, WITH_EVOLVE))
+		fputs("    schema: evolve\n", out);
 	if (!m->is_two_way)
 		return;
 	fputs("    conflicts:\n"
@@ -121,7 +123,7 @@ static int evolve_table(const struct member *node, struct evolve_ask ask,
 		world_trace(w, "node %llu revises %s",
 			    (unsigned long long)node->id, out.message);
 		log_revision(w, ask.revision, out.definition);
-		w->counts.revisions++;
+		w->counts.table_versions++;
 	}
 	evolution_clear(&out);
 	return rc;
@@ -154,7 +156,8 @@ void revisions_follow(struct world *w)
 	const struct member *leader = world_leader(w);
 	struct err e = {0};
 
-	if (w->now_us < m->follow_us || m->is_two_way || !w->leader ||
+	if (w->now_us < m->follow_us ||
+	    (m->is_two_way && !migration_has(m, WITH_EVOLVE)) || !w->leader ||
 	    !leader->control.catalog)
 		return;
 	m->follow_us = w->now_us + rng_range(&w->rng, 200, 1500) * 1000;

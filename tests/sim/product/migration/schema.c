@@ -1,5 +1,6 @@
 /* Each table has one list of ALTERs, which every site runs at its own pace. */
 #include <stdio.h>
+#include <string.h>
 
 #include "tests/sim/product/migration/migration.h"
 
@@ -53,6 +54,10 @@ static void plan_step(struct planning *p, unsigned number)
 	struct site_column to = p->layout.columns[column];
 
 	if (!migration_has(w->migration, kind) || !to.name[0])
+		return;
+	/* Applications do not alter a column that Synod may still be adding. */
+	if (migration_has(w->migration, WITH_EVOLVE) && kind != WITH_ADD &&
+	    (kind == WITH_READD || column >= FIRST_COLUMNS))
 		return;
 	if (kind == WITH_DROP || kind == WITH_READD)
 		add_step(p, WITH_DROP, column, (struct site_column){0});
@@ -127,4 +132,23 @@ bool schema_advance(struct world *w)
 	w->counts.columns_renamed += step->kind == WITH_RENAME;
 	w->counts.columns_readded += step->kind == WITH_READD;
 	return true;
+}
+
+bool schema_evolve(struct site *s, uint32_t table, struct site_column to)
+{
+	struct migration *m = s->w->migration;
+
+	for (size_t i = 0; i < m->n_steps[table]; i++) {
+		struct migration_step *step = &m->steps[table][i];
+
+		if (step->kind != WITH_ADD ||
+		    strcmp(step->to.name, to.name) != 0)
+			continue;
+		if (!step->is_done[s->id])
+			site_alter(s, table, step->column, to);
+		step->is_done[s->id] = true;
+		s->w->counts.columns_evolved++;
+		return true;
+	}
+	return false;
 }

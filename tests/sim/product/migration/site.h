@@ -76,6 +76,7 @@ struct site {
 	struct checkpoint checkpoints[SITE_SYNCS + 1];
 	struct site_transaction *stream;
 	size_t n, cap;
+	size_t first; /* the stream is readable from here on */
 	uint64_t slot_epoch, boot;
 	int64_t down_until_us;
 };

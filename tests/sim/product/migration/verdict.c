@@ -100,13 +100,42 @@ void verdict_event(struct world *w, const struct apply_row *row)
 	world_trace(w, "event %s row %u/%u of entry %llu",
 		    change_op_name(row->change.op), table, key,
 		    (unsigned long long)row->index);
-	if (!w->migration->is_loaded)
+	uint32_t *version = &w->migration->consumed[table][key];
+
+	if (row->change.n_values == 0)
+		*version = 0;
+	else if (value_is_told(&row->values[COLUMN_VERSION]))
+		*version = site_cell(&row->values[COLUMN_VERSION]);
+	if (!w->migration->is_loaded || w->counts.purges)
 		return;
 	const char *flaw = compare_event(w->migration, table, row);
 
 	w->counts.events++;
 	if (flaw)
 		world_bad(w, "wrong event: row %u/%u %s", table, key, flaw);
+}
+
+/* After a lost position, single changes are missing, but a consumer must still
+ * end up with the last version of each row, and without the deleted ones. */
+static const char *compare_consumer(struct world *w, uint32_t table)
+{
+	static char text[WORLD_WHY];
+	struct migration *m = w->migration;
+
+	if (!w->counts.purges && next_write(m, table))
+		return "lost event: a change was never published";
+	for (uint32_t key = 1; key <= SITE_KEYS; key++) {
+		const uint32_t expected =
+			m->expected[table].rows[key].cells[COLUMN_VERSION];
+
+		if (m->consumed[table][key] != expected)
+			return describe(text,
+					"lost event: row %u/%u has version %u "
+					"at the consumer, not %u",
+					table, key, m->consumed[table][key],
+					expected);
+	}
+	return NULL;
 }
 
 /* -- rows ------------------------------------------------------------------ */
@@ -162,8 +191,8 @@ const char *verdict_difference(struct world *w)
 	const char *what = NULL;
 
 	for (uint32_t t = 0; t < SITE_TABLES && !what; t++) {
-		if (migration_has(m, WITH_EVENTS) && next_write(m, t))
-			return "lost event: a change was never published";
+		if (migration_has(m, WITH_EVENTS))
+			what = compare_consumer(w, t);
 		for (uint32_t id = 1; id <= m->n_sites; id++)
 			for (uint32_t key = 1; key <= SITE_KEYS && !what; key++)
 				what = compare_row(&m->sites[id], t, key);
@@ -174,6 +203,8 @@ const char *verdict_difference(struct world *w)
 /* -- resynchronizations ---------------------------------------------------- */
 void verdict_resynchronized(struct world *w, const char *how)
 {
+	if (w->counts.purges)
+		return;
 	w->counts.resynchronizations++;
 	world_bad(w, "resynchronization: %s", how);
 }
