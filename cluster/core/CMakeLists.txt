@@ -58,6 +58,12 @@ synod_room(synod_core
     ledger/position.c
     ledger/tidy.c
     ledger/turn.c
+    ledger/backfill/cells.c
+    ledger/backfill/change.c
+    ledger/backfill/decide.c
+    ledger/backfill/job.c
+    ledger/backfill/plan.c
+    ledger/backfill/single.c
     ledger/conflict/amend.c
     ledger/conflict/authority.c
     ledger/conflict/clash.c

@@ -239,6 +239,9 @@ static void take_other(struct control_turn *t,
 	case SYNOD__COMMAND__COMMAND__BODY_SNAPSHOT:
 		snapshot_take(t, in->snapshot);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_BACKFILL:
+		control_take_backfill(t, in->backfill);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_QUOTA:
 		quota_take(t, in->quota);
 		break;

@@ -116,6 +116,8 @@ void control_take_notified(struct control_turn *t,
 void control_follow_alerts(struct control_turn *t);
 void control_take_inbox(struct control_turn *t,
 			const Synod__Command__Inbox *in);
+void control_take_backfill(struct control_turn *t,
+			   const Synod__Command__Backfill *in);
 void control_take_tidy(struct control_turn *t, const Synod__Command__Tidy *in);
 void control_take_cargo(struct control_turn *t,
 			const Synod__Command__Cargo *in);

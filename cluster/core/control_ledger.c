@@ -9,6 +9,7 @@
 #include "cluster/core/control_internal.h"
 #include "cluster/core/dry_run.h"
 #include "cluster/core/key_index.h"
+#include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/heal/doubt.h"
 #include "cluster/core/ledger/heal/elder.h"
 #include "cluster/core/ledger/heal/estate.h"
@@ -399,6 +400,17 @@ void control_take_healed(struct control_turn *t,
 	ledger_estate_end(&world, in->table_id, task_connection(in->task_id));
 	ledger_inventory_end(&world, in->table_id,
 			     task_connection(in->task_id));
+}
+
+void control_take_backfill(struct control_turn *t,
+			   const Synod__Command__Backfill *in)
+{
+	struct ledger_world world = control_world(t);
+
+	(void)note_decision(t, ledger_backfill(&t->c->ledger, &world, in),
+			    "the request came from a former owner of the task, "
+			    "or the backfill has ended or restarted; it was "
+			    "ignored, and no action is needed");
 }
 
 void control_take_tidy(struct control_turn *t, const Synod__Command__Tidy *in)

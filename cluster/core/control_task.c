@@ -11,6 +11,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/dry_run.h"
 #include "cluster/core/key_index.h"
+#include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/elder.h"
 #include "cluster/core/ledger/heal/estate.h"
@@ -44,6 +45,7 @@ static void reload_catalog(struct control_turn *t)
 	ledger_join_follow(&world, before);
 	ledger_estate_follow(&world);
 	verification_follow(&world, before);
+	ledger_backfill_follow(&world, before);
 	ledger_barrier_follow(&world);
 	repair_follow(&world, before);
 	loss_follow(&world);

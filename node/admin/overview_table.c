@@ -2,6 +2,7 @@
 
 #include "base/shell.h"
 #include "cluster/core/command.h"
+#include "cluster/core/ledger/backfill/backfill.h"
 #include "node/admin/overview.h"
 #include "node/admin/overview_hold.h"
 #include "node/define/reshape.h"
@@ -124,6 +125,36 @@ static void add_progress(struct overview *o, uint32_t connection_id,
 	if (strcmp(out->state, "gap") != 0 &&
 	    strcmp(out->state, "healing") != 0)
 		out->state = p->state;
+}
+
+struct backfill_view {
+	struct overview *o;
+	Synod__Admin__TableInfo *out;
+};
+
+static void add_backfill(const struct kv *kv, void *ctx)
+{
+	const struct backfill_view *v = ctx;
+	Synod__Admin__TableInfo *out = v->out;
+	struct backfill b;
+
+	if (out->n_progress || !backfill_find(kv, out->id, v->o->arena, &b))
+		return;
+	out->state = command_text("backfilling");
+	out->progress = overview_list(v->o, b.n_readers, sizeof(void *));
+	for (size_t i = 0; i < b.n_readers; i++) {
+		const struct backfill_reader *r = &b.readers[i];
+		Synod__Admin__TableProgress *p =
+			overview_list(v->o, 1, sizeof *p);
+
+		synod__admin__table_progress__init(p);
+		p->connection =
+			command_text(connection_name(v->o, r->connection_id));
+		p->state = out->state;
+		p->n_done = r->n_scanned;
+		p->n_estimate = r->is_read ? r->n_scanned : r->n_estimate;
+		out->progress[out->n_progress++] = p;
+	}
 }
 
 /* -- columns that wait ----------------------------------------------------- */
@@ -285,6 +316,8 @@ Synod__Admin__TableInfo *overview_table(struct overview *o,
 		if (t->sides[i]->is_source)
 			add_progress(o, t->sides[i]->connection_id, out);
 	}
+	state_read(o->admin->ground->state, add_backfill,
+		   &(struct backfill_view){o, out});
 	overview_add_holds(o, out);
 	if (out->is_paused || overview_pause(o, sync->id, 0))
 		out->state = command_text("paused");

@@ -36,7 +36,8 @@ void work_put_progress(const Synod__Admin__TableProgress *p, char *buf)
 		output_put_duration(p->left_us, text);
 		phrase_add(buf, WORK_PROGRESS_MAX, ", %s remaining", text);
 	}
-	if (strcmp(p->state, "loading") != 0 && p->n_done > 0)
+	if (strcmp(p->state, "loading") != 0 &&
+	    strcmp(p->state, "backfilling") != 0 && p->n_done > 0)
 		phrase_add(buf, WORK_PROGRESS_MAX, ", %" PRIu64 " differ%s",
 			   p->n_differing, p->n_differing == 1 ? "s" : "");
 }

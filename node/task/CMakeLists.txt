@@ -110,6 +110,7 @@ synod_room(synod_task
     reconcile/alike.c
     reconcile/background.c
     reconcile/barrier.c
+    reconcile/cause_backfill.c
     reconcile/cause_cascade.c
     reconcile/cause_export.c
     reconcile/cause_snapshot.c

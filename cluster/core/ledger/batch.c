@@ -3,6 +3,7 @@
  * data are in the entry, there is nothing to decide. */
 #include "base/check.h"
 #include "cluster/core/depot.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/testimony.h"
@@ -79,8 +80,9 @@ static bool survey_batch(const struct catalog *catalog, connection_set source,
 
 	change_reader_init(&r, changes);
 	while ((rc = change_next_txn(&r, &txn)) > 0) {
-		s->has_more |=
-			txn.kind == TXN_ECHO || txn.kind == TXN_OVERWRITTEN;
+		s->has_more |= txn.kind == TXN_ECHO ||
+			       txn.kind == TXN_OVERWRITTEN ||
+			       txn.kind == TXN_BACKFILL;
 		if (survey_txn(catalog, source, txn.kind, &r, s) < 0)
 			return false;
 		if (txn.kind == TXN_SEGMENT && r.in.at != r.in.end)
@@ -170,11 +172,13 @@ static void take_overwritten(struct ledger_turn *t, uint32_t source_id,
 	    !(is_read(c) || c->op == CHANGE_PATCH))
 		return;
 	t->m->image.len = 0;
-	const struct uncaptured_row found = {.connection_id = source_id,
-					     .image = image_of(&t->m->image, c),
-					     .is_logged = true};
+	struct uncaptured_row found = {.connection_id = source_id,
+				       .image = image_of(&t->m->image, c),
+				       .is_logged = true};
 	struct row *r = verdict_load(t, c->key);
 
+	if (t->has_backfills)
+		found.image = backfill_hide(t, found.image);
 	/* Otherwise a trigger wrote it, and no change of ours. */
 	if (row_last(r, source_id))
 		uncaptured_take(t, r, &found);
@@ -223,6 +227,10 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		t->served = 0;
 		replay_withdraw(t, r, source_id, c->key);
 	}
+	if (t->has_backfills)
+		backfill_prepare(t, r, &claim);
+	const uint32_t creator_id = backfill_find_creator(t, r, &claim);
+
 	fight_complete(t, r, &claim);
 	struct change widened;
 	if (uncaptured_is_possible(t, source_id) &&
@@ -234,6 +242,10 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		batch_claim(t, r, &claim);
 	if (is_told)
 		replay_end(t, source_id, c->key);
+	if (t->has_backfills && !is_read(c))
+		backfill_finish(t, source_id, c->key);
+	if (creator_id)
+		backfill_request_row(t, c->key, creator_id);
 }
 
 /* Of a row that its source cannot tell as a whole: who lacks the row passes it
@@ -350,6 +362,8 @@ static void take_batch_change(struct ledger_turn *t, uint32_t source_id,
 		lost_take(t, source_id, c);
 	else if (txn->kind == TXN_OVERWRITTEN)
 		take_overwritten(t, source_id, c);
+	else if (txn->kind == TXN_BACKFILL)
+		backfill_take(t, source_id, c);
 	else if (c->op == CHANGE_UNREAD)
 		unread_take(t, source_id, c);
 	else if (!t->table->is_two_way || c->op == CHANGE_MOVE ||
@@ -403,6 +417,7 @@ static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
 	struct change_txn txn;
 	struct change c;
 
+	t->has_backfills = backfill_next_table(t->w->kv, 0) != 0;
 	omitted_take_row_echoes(t, source_id);
 	change_reader_init(&r, changes);
 	while (change_next_txn(&r, &txn) > 0) {

@@ -4,6 +4,7 @@
 
 #include "base/digest.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/repair/journal.h"
 
@@ -83,9 +84,10 @@ bool ledger_cargo_is_there(const struct kv *kv, struct bytes change)
  * have shorter keys. */
 static bool has_images(struct bytes key)
 {
-	static const uint8_t letters[] = {
-		KEY_ROW,        KEY_BASE,    KEY_CONFLICT,  KEY_LETTER,
-		KEY_DIFFERENCE, KEY_OUTCOME, KEY_REPAIR_ROW};
+	static const uint8_t letters[] = {KEY_ROW,        KEY_BASE,
+					  KEY_CONFLICT,   KEY_LETTER,
+					  KEY_DIFFERENCE, KEY_OUTCOME,
+					  KEY_REPAIR_ROW, KEY_BACKFILL_CELLS};
 
 	return key.len >= 5 && memchr(letters, key.data[0], sizeof(letters));
 }
@@ -112,6 +114,9 @@ static void names_of(struct bytes key, struct bytes record,
 		break;
 	case KEY_DIFFERENCE:
 		difference_images(record, add_names, out);
+		break;
+	case KEY_BACKFILL_CELLS:
+		each_name(cells_values(record), add_name, out);
 		break;
 	case KEY_REPAIR_ROW:
 		repair_journal_images(record, add_names, out);

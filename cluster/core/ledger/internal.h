@@ -97,11 +97,12 @@ struct ledger_turn {
 	uint32_t mend_id; /* rows that were looked up are for it alone; or 0 */
 	uint32_t ordinal; /* where its deliveries stand in the outcome */
 	int64_t time_us;
-	bool is_emptied;   /* a delete that stands for a TRUNCATE */
-	bool is_clock_off; /* stamps of the entry say nothing */
-	bool is_unchecked; /* its deletes took nothing along at their source */
-	bool is_restoring; /* its source may lack rows that the table had */
-	bool has_lost;     /* TXN_LOST came in this entry */
+	bool is_emptied;    /* a delete that stands for a TRUNCATE */
+	bool is_clock_off;  /* stamps of the entry say nothing */
+	bool is_unchecked;  /* its deletes took nothing along at their source */
+	bool is_restoring;  /* its source may lack rows that the table had */
+	bool has_backfills; /* of any table */
+	bool has_lost;      /* TXN_LOST came in this entry */
 	struct bytes omitted;          /* of the batch: proto/omitted.h */
 	const uint32_t *resyncing_ids; /* of the batch */
 	size_t n_resyncing;
@@ -242,6 +243,9 @@ bool authority_take(struct ledger_turn *t, struct row *r,
 /* -- row/base.c: rows at rest, for syncs that keep them -------------------- */
 /* Nothing of the row is in flight any more: what it is stays known. */
 void base_keep(struct ledger_turn *t, const struct row *r);
+/* The same of a version that is not the head. */
+void base_put(struct ledger_turn *t, const struct row *r,
+	      const struct row_old *base);
 /* The same again, for a row of which nothing is in flight. */
 void base_load(struct ledger_turn *t, struct row *r);
 void base_images(struct bytes record, image_visit visit, void *ctx);

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
+#include "cluster/core/ledger/backfill/backfill.h"
 #include "connectors/odd.h"
 #include "connectors/seam/unwritten.h"
 #include "connectors/slice.h"
@@ -178,6 +179,19 @@ static bool is_delete(const struct apply_row *write)
 	       write->change.op == CHANGE_ABSENT;
 }
 
+/* Does a backfill replace nothing but what ADD COLUMN left there? */
+static bool fills_empty(const struct apply_row *write, size_t field,
+			const struct value *old)
+{
+	if (write->kind != TXN_BACKFILL)
+		return false;
+	const struct value initial =
+		backfill_initial(write->table->side, (uint32_t)field);
+
+	return old->state == VALUE_NULL ||
+	       (value_is_told(&initial) && worth_equal(old, &initial));
+}
+
 /* The row after the write; NULL if the write changes nothing. */
 static struct value *apply_values(struct apply *a,
 				  const struct apply_row *write,
@@ -200,7 +214,8 @@ static struct value *apply_values(struct apply *a,
 		    v->state == VALUE_SET && v->type == VALUE_TEXT &&
 		    !v->bytes.len)
 			v = &null;
-		differs |= !worth_equal(&out[i], v);
+		differs |= !worth_equal(&out[i], v) &&
+			   !fills_empty(write, i, &out[i]);
 		out[i] = *v;
 	}
 	return differs ? out : NULL;
@@ -238,8 +253,10 @@ static void check_write(struct apply *a, struct survey_table *t,
 		a->recorder->collector.has_foreign_rows = true;
 	if (is_journaled)
 		add_row(a, t, *old, values);
-	/* The row may survive a cascade, and is then still not Synod's. */
-	if (write->ordinal != CASCADED_ORDINAL || !old->values)
+	/* After a cascade or a backfill, the row is still not Synod's. */
+	if ((write->ordinal != CASCADED_ORDINAL &&
+	     write->kind != TXN_BACKFILL) ||
+	    !old->values)
 		scope_checked(a, write, is_journaled);
 }
 

@@ -519,6 +519,8 @@ bool scope_covers_row(const struct apply *a, const struct apply_row *row)
 		return (t->is_locked ||
 			t->baseline.content != BASELINE_EMPTY) &&
 		       loses_to_loads(a);
+	if (row->kind == TXN_BACKFILL)
+		return !row->table->is_two_way;
 	if (is_resync(a, row))
 		return true;
 	/* Repairs and manual resolutions have their own journal entries. */
@@ -653,13 +655,17 @@ static struct action action_of(const struct kv *kv, const struct apply *a,
 	struct repair_record entry;
 	struct verification_table v;
 
+	verification_table_read(kv, copy.table_id, &v);
+	/* Its revision has outdated the table's verification. */
+	if (row->kind == TXN_BACKFILL)
+		return (struct action){v.stale_index, REPAIR_CAUSE_LOAD,
+				       is_planned(kv, v.stale_index)};
 	if (row->table->is_two_way
 		    ? s->is_resolving_load || !scope_covers_row(a, row)
 		    : !is_resync(a, row))
 		return action;
 	action.cause = REPAIR_CAUSE_RESYNC;
 	action.is_confirmed = false;
-	verification_table_read(kv, copy.table_id, &v);
 	if (asked) {
 		action.is_confirmed = is_planned(kv, asked);
 		if (!action.is_confirmed || !t->is_guarded)

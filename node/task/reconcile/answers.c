@@ -1,8 +1,9 @@
 #include "node/task/reconcile/answers.h"
 
-void answers_filter(struct change_writer *w,
-		    bool (*is_kept)(void *ctx, const struct change *answer),
-		    void *ctx)
+void answers_rewrite(struct change_writer *w,
+		     void (*add)(void *ctx, struct change_writer *out,
+				 const struct change *answer),
+		     void *ctx)
 {
 	struct change_writer out;
 	struct origin_reader origins;
@@ -22,7 +23,9 @@ void answers_filter(struct change_writer *w,
 		change_begin(&out, is_segment ? TXN_LOCAL : txn.kind,
 			     txn.stamp_us);
 		while (change_next(&r, &change) > 0)
-			if (txn.kind != TXN_HEAL || is_kept(ctx, &change))
+			if (txn.kind == TXN_HEAL)
+				add(ctx, &out, &change);
+			else
 				change_add_again(&out, &change);
 		if (is_segment)
 			change_segment(&out);
@@ -30,4 +33,25 @@ void answers_filter(struct change_writer *w,
 			change_end(&out);
 	}
 	change_writer_replace(w, &out);
+}
+
+struct answer_filter {
+	bool (*is_kept)(void *ctx, const struct change *answer);
+	void *ctx;
+};
+
+static void add_if_kept(void *ctx, struct change_writer *out,
+			const struct change *answer)
+{
+	const struct answer_filter *f = ctx;
+
+	if (f->is_kept(f->ctx, answer))
+		change_add_again(out, answer);
+}
+
+void answers_filter(struct change_writer *w,
+		    bool (*is_kept)(void *ctx, const struct change *answer),
+		    void *ctx)
+{
+	answers_rewrite(w, add_if_kept, &(struct answer_filter){is_kept, ctx});
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/estate.h"
 #include "connectors/recovery.h"
@@ -81,6 +82,7 @@ static void drop_unreadable(struct verify_sides *s, const struct capture *c,
 struct marked_sides {
 	const struct catalog_table *table;
 	connection_set sides;
+	bool has_backfill;
 };
 
 static void read_marked_sides(const struct kv *kv, void *arg)
@@ -90,6 +92,7 @@ static void read_marked_sides(const struct kv *kv, void *arg)
 	struct ledger_copy copy = {.table_id = table_id};
 	struct ledger_estate_table inherited;
 
+	m->has_backfill = backfill_is_running(kv, table_id);
 	if (ledger_estate_table(kv, table_id, &inherited))
 		m->sides = m->table->members;
 	while (ledger_copy_next(kv, &copy) && copy.table_id == table_id)
@@ -162,6 +165,9 @@ void verify_sides_find(struct verify_sides *s, const struct capture *c,
 	p->state(p->ctx, read_marked_sides, &marked);
 	verify_sides_drop(s, c, marked.sides, VERIFICATION_BEHIND,
 			  "the table is being resynchronized");
+	if (marked.has_backfill)
+		drop_all(s, VERIFICATION_BEHIND,
+			 "a column of the table is being backfilled");
 	if (!task_tables_find(&c->tables, t->table->id))
 		verify_sides_drop(s, c, catalog_bit(capture_connection(c)),
 				  VERIFICATION_BEHIND,

@@ -1,4 +1,5 @@
 #include "ledger_rig.h"
+#include "cluster/core/ledger/backfill/backfill.h"
 
 #include "proto/level.h"
 
@@ -161,6 +162,8 @@ static bool give(struct rig *r, const Synod__Command__Command *c)
 		ledger_paused(&r->ledger, &w, c->pause->table_id,
 			      c->pause->is_paused);
 		return true;
+	case SYNOD__COMMAND__COMMAND__BODY_BACKFILL:
+		return ledger_backfill(&r->ledger, &w, c->backfill);
 	case SYNOD__COMMAND__COMMAND__BODY_TIDY:
 		ledger_tidy(&r->ledger, &w);
 		return true;

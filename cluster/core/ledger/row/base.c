@@ -18,24 +18,32 @@ static struct bytes base_key(const struct row *r, uint8_t *out)
 	return (struct bytes){out, r->key.len};
 }
 
-void base_keep(struct ledger_turn *t, const struct row *r)
+void base_put(struct ledger_turn *t, const struct row *r,
+	      const struct row_old *base)
 {
 	const struct kv *kv = t->w->kv;
 	struct value_buf *buf = &t->m->record;
 	uint8_t name[LIMIT_KEY_BYTES];
 
-	if (!t->table->sync->keeps_base || r->key.len == ROW_KEY_HEAD)
-		return;
-	struct bytes key = base_key(r, name);
-	if (!r->is_known || !image_is_row(r->image)) {
-		kv->del(kv->ctx, key);
-		return;
-	}
 	buf->len = 0;
 	value_buf_varint(buf, t->w->index);
-	connection_set_write(buf, r->has);
-	value_buf_put(buf, r->image.data, r->image.len);
-	kv->put(kv->ctx, key, value_buf_view(buf));
+	connection_set_write(buf, base->mask);
+	value_buf_put(buf, base->image.data, base->image.len);
+	kv->put(kv->ctx, base_key(r, name), value_buf_view(buf));
+}
+
+void base_keep(struct ledger_turn *t, const struct row *r)
+{
+	const struct kv *kv = t->w->kv;
+	uint8_t name[LIMIT_KEY_BYTES];
+
+	if (!t->table->sync->keeps_base || r->key.len == ROW_KEY_HEAD)
+		return;
+	if (r->is_known && image_is_row(r->image))
+		base_put(t, r,
+			 &(struct row_old){.mask = r->has, .image = r->image});
+	else
+		kv->del(kv->ctx, base_key(r, name));
 }
 
 void base_images(struct bytes record, image_visit visit, void *ctx)

@@ -1,0 +1,222 @@
+/* The record of a row's cells: its key, all values after their total length,
+ * and then the numbers of each cell. */
+#include "cluster/core/ledger/backfill/inner.h"
+
+#include "base/check.h"
+#include "cluster/core/ledger/row/absent.h"
+
+struct cell_value *cell_find(const struct cell *c, uint32_t connection_id)
+{
+	for (size_t i = 0; i < c->n_values; i++)
+		if (c->values[i].connection_id == connection_id)
+			return &c->values[i];
+	return NULL;
+}
+
+struct cell_value *cell_open(struct cell *c, uint32_t connection_id)
+{
+	struct cell_value *v = cell_find(c, connection_id);
+
+	if (v)
+		return v;
+	v = &c->values[c->n_values++];
+	*v = (struct cell_value){.connection_id = connection_id};
+	return v;
+}
+
+/* -- loading --------------------------------------------------------------- */
+static struct cell *find_cell(const struct cells *x, uint32_t field)
+{
+	for (size_t i = 0; i < x->n; i++)
+		if (x->list[i].field == field)
+			return &x->list[i];
+	return NULL;
+}
+
+/* False: the side has dropped the column since, and perhaps added it again. */
+static bool is_current(const struct cells *x, uint32_t field,
+		       const struct cell_value *v)
+{
+	const struct backfill_request *q =
+		backfill_request_of(&x->backfill, field, v->connection_id);
+
+	return v->connection_id == BACKFILL_SHARED ||
+	       ((absent_sides_with(x->t->table->table, field) &
+		 catalog_bit(v->connection_id)) &&
+		(!q || q->index < v->index));
+}
+
+static void read_cell(struct cells *x, struct value_reader *in,
+		      struct value_reader *values)
+{
+	struct cell *known = find_cell(x, (uint32_t)value_read_varint(in));
+	struct cell dropped, *c = known ? known : &dropped;
+
+	c->index = value_read_varint(in);
+	c->is_written = value_read_varint(in);
+	c->is_uncertain = value_read_varint(in);
+	c->waiting = connection_set_read(in);
+	c->pending = connection_set_read(in);
+	c->overwritten = connection_set_read(in);
+	CHECK(value_read(values, &c->value) && value_read(values, &c->written));
+	for (uint64_t n = value_read_varint(in); n > 0; n--) {
+		struct cell_value v;
+
+		v.connection_id = (uint32_t)value_read_varint(in);
+		v.index = value_read_varint(in);
+		CHECK(value_read(values, &v.first) &&
+		      value_read(values, &v.now));
+		if (known && is_current(x, c->field, &v))
+			c->values[c->n_values++] = v;
+	}
+	CHECK(!in->is_bad);
+}
+
+static bool has_arrived(const struct cells *x, uint32_t id, uint64_t index)
+{
+	const struct ledger_turn *t = x->t;
+	const uint64_t parked =
+		t->l->figures.n_parked_keys
+			? letter_parked_at(t->w->kv, id, t->table->table->id,
+					   x->key)
+			: 0;
+
+	return turn_seen(t, id) >= index && (!parked || parked > index);
+}
+
+/* Takes account of the requests and the echoes since it was saved. */
+static void refresh_cell(const struct cells *x, struct cell *c)
+{
+	const struct catalog_table *t = x->t->table;
+	const connection_set sides = absent_sides_with(t->table, c->field);
+
+	c->waiting &= sides;
+	for (size_t i = 0; i < x->backfill.n_requests; i++) {
+		const struct backfill_request *q = &x->backfill.requests[i];
+		const connection_set bit = catalog_bit(q->connection_id);
+
+		if (q->field != c->field)
+			continue;
+		if (!q->is_read && q->index > c->index)
+			c->waiting |= bit;
+		if (!(c->waiting & bit) || !q->is_pristine ||
+		    cell_find(c, q->connection_id))
+			continue;
+		struct cell_value *v = cell_open(c, q->connection_id);
+
+		v->index = x->t->w->index;
+		v->first = v->now = backfill_initial(
+			catalog_side(t, q->connection_id), c->field);
+	}
+	c->pending &= sides & t->sources & t->targets & ~c->waiting;
+	c->overwritten &= ~c->waiting;
+	for (connection_set rest = c->pending; rest; rest &= rest - 1)
+		if (has_arrived(x, connection_first(rest), c->index))
+			c->pending &= ~catalog_bit(connection_first(rest));
+}
+
+bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
+		struct bytes key)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	const struct kv *kv = t->w->kv;
+	struct arena *arena = &t->m->arena;
+	struct bytes record;
+
+	*x = (struct cells){.t = t, .r = r, .key = key};
+	if (!backfill_find(kv, table->id, arena, &x->backfill))
+		return false;
+	x->list = arena_zero(arena, x->backfill.n_requests, sizeof *x->list);
+	for (size_t i = 0; i < x->backfill.n_requests; i++)
+		if (!find_cell(x, x->backfill.requests[i].field))
+			x->list[x->n++] = (struct cell){
+				.field = x->backfill.requests[i].field,
+				.values =
+					arena_zero(arena, table->n_sides + 1,
+						   sizeof(struct cell_value))};
+	const struct row_key name =
+		backfill_key(KEY_BACKFILL_CELLS, table->id, key);
+
+	x->is_stored = kv->get(kv->ctx, row_key_bytes(&name), &record);
+	if (x->is_stored) {
+		record.data = arena_copy(arena, record.data, record.len);
+		struct value_reader in = value_reader(record);
+
+		(void)value_read_bytes(&in);
+		struct value_reader values =
+			value_reader(value_read_bytes(&in));
+
+		while (in.at != in.end)
+			read_cell(x, &in, &values);
+	}
+	for (size_t i = 0; i < x->n; i++)
+		refresh_cell(x, &x->list[i]);
+	return true;
+}
+
+struct bytes cells_values(struct bytes record)
+{
+	struct value_reader in = value_reader(record);
+
+	(void)value_read_bytes(&in);
+	return value_read_bytes(&in);
+}
+
+/* -- saving ---------------------------------------------------------------- */
+/* Does it say more than loading would find without a record? */
+static bool is_worth_saving(const struct cells *x, const struct cell *c)
+{
+	for (size_t i = 0; i < c->n_values; i++) {
+		const struct cell_value *v = &c->values[i];
+		const struct backfill_request *q = backfill_request_of(
+			&x->backfill, c->field, v->connection_id);
+
+		if (!q || !q->is_pristine || !value_equal(&v->first, &v->now))
+			return true;
+	}
+	return c->index || value_is_told(&c->written);
+}
+
+static void write_cell(const struct cell *c, struct value_buf *out,
+		       struct value_buf *values)
+{
+	value_buf_varint(out, c->field);
+	value_buf_varint(out, c->index);
+	value_buf_varint(out, c->is_written);
+	value_buf_varint(out, c->is_uncertain);
+	connection_set_write(out, c->waiting);
+	connection_set_write(out, c->pending);
+	connection_set_write(out, c->overwritten);
+	value_write(values, &c->value);
+	value_write(values, &c->written);
+	value_buf_varint(out, c->n_values);
+	for (size_t i = 0; i < c->n_values; i++) {
+		value_buf_varint(out, c->values[i].connection_id);
+		value_buf_varint(out, c->values[i].index);
+		value_write(values, &c->values[i].first);
+		value_write(values, &c->values[i].now);
+	}
+}
+
+void cells_save(const struct cells *x)
+{
+	const struct row_key name = backfill_key(
+		KEY_BACKFILL_CELLS, x->t->table->table->id, x->key);
+	const struct kv *kv = x->t->w->kv;
+	struct value_buf numbers = {0}, values = {0}, *out = &x->t->m->record;
+
+	for (size_t i = 0; i < x->n; i++)
+		if (is_worth_saving(x, &x->list[i]))
+			write_cell(&x->list[i], &numbers, &values);
+	if (numbers.len) {
+		out->len = 0;
+		value_buf_bytes(out, x->key);
+		value_buf_bytes(out, value_buf_view(&values));
+		value_buf_put(out, numbers.data, numbers.len);
+		kv->put(kv->ctx, row_key_bytes(&name), value_buf_view(out));
+	} else if (x->is_stored) {
+		kv->del(kv->ctx, row_key_bytes(&name));
+	}
+	value_buf_free(&numbers);
+	value_buf_free(&values);
+}

@@ -1,0 +1,346 @@
+/* A full-row update carries every column, also one whose value on its side is
+ * not the replicated one yet. Such a value is removed or replaced before the
+ * verdict, so that conflict resolution need not know about backfills. */
+#include "cluster/core/ledger/backfill/inner.h"
+
+#include "base/check.h"
+#include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/absent.h"
+#include "proto/counter.h"
+
+/* One column of a change, or of a row that was read. */
+struct column_change {
+	uint32_t source_id;
+	struct value now;
+	struct value was; /* absent: its source does not say */
+	bool is_insert;
+};
+
+static bool is_counter(const struct cells *x, const struct cell *c)
+{
+	return counter_is(x->t->table->table->fields[c->field]);
+}
+
+/* A later version stays in flight at least as long as the cell is pending. */
+static struct value current_value(const struct cells *x, const struct cell *c)
+{
+	const struct value head = cell_head(x, c);
+
+	return value_is_told(&head) ? head : c->value;
+}
+
+/* The cell is decided, but its value had not arrived at the source. Restates
+ * the change as if it had. */
+static void rebase_column(struct cells *x, struct cell *c,
+			  struct column_change *u)
+{
+	struct cell_value *own = cell_open(c, u->source_id);
+	const struct value current = current_value(x, c);
+	struct value sum = current;
+
+	if (!value_is_told(&u->was))
+		u->was = value_is_told(&own->now) ? own->now : u->now;
+	own->now = u->now;
+	own->index = x->t->w->index;
+	if (!u->is_insert && value_equal(&u->was, &u->now)) {
+		if (!value_equal(&current, &c->value))
+			c->overwritten |= catalog_bit(u->source_id);
+		u->was = u->now = current;
+		return;
+	}
+	c->overwritten |= catalog_bit(u->source_id);
+	if (u->is_insert)
+		return;
+	if (is_counter(x, c) &&
+	    backfill_add(&x->t->m->arena, &u->was, &u->now, &sum)) {
+		u->was = current;
+		u->now = sum;
+	} else if (!c->is_written && value_equal(&current, &c->value)) {
+		u->was = current;
+	}
+}
+
+/* The side will lose its value, even if the row is inserted again. */
+static bool awaits_delete(const struct row *r, uint32_t connection_id)
+{
+	for (const struct row_side *s = r->sides; s < r->sides + r->n_sides;
+	     s++)
+		for (uint32_t i = 0; i < s->n; i++)
+			if (s->connection_id == connection_id &&
+			    s->list[i].is_delete)
+				return true;
+	return false;
+}
+
+/* Its value in an undecided cell, as of just before the change. */
+static struct cell_value *report_value(struct cells *x, struct cell *c,
+				       const struct column_change *u)
+{
+	const bool is_shared = !(c->waiting & catalog_bit(u->source_id));
+	struct cell_value *v =
+		cell_open(c, is_shared ? BACKFILL_SHARED : u->source_id);
+	const struct value head = cell_head(x, c);
+
+	if (value_is_told(&v->first))
+		return v;
+	v->first = value_is_told(&u->was) ? u->was : u->now;
+	if (is_shared && value_is_told(&head))
+		v->first = head;
+	c->is_uncertain |= awaits_delete(x->r, u->source_id);
+	v->now = v->first;
+	v->index = x->t->w->index;
+	return v;
+}
+
+static void take_undecided(struct cells *x, struct cell *c,
+			   struct column_change *u)
+{
+	const connection_set bit = catalog_bit(u->source_id);
+	struct cell_value *v = report_value(x, c, u);
+	const struct value was = value_is_told(&u->was) ? u->was : v->now;
+	const bool is_changed = !value_equal(&was, &u->now);
+	struct value sum = v->now;
+
+	if (u->is_insert || (is_changed && !(is_counter(x, c) &&
+					     backfill_add(&x->t->m->arena, &was,
+							  &u->now, &sum)))) {
+		c->written = u->now;
+		return;
+	}
+	if (cell_is_complete(x, c)) {
+		cell_decide(x, c);
+		u->was = was;
+		if (c->pending & bit)
+			rebase_column(x, c, u);
+		return;
+	}
+	v->now = sum;
+	c->is_uncertain |= is_changed && !(c->waiting & bit);
+	u->was = u->now = (struct value){.state = VALUE_ABSENT};
+}
+
+static void take_column(struct cells *x, struct cell *c,
+			struct column_change *u)
+{
+	const connection_set bit = catalog_bit(u->source_id);
+
+	if (c->pending & bit)
+		rebase_column(x, c, u);
+	/* The backfill hides the side's own write until that is restored. */
+	else if ((c->overwritten & bit) && !value_is_told(&u->was) &&
+		 !u->is_insert && row_last(x->r, u->source_id) &&
+		 value_equal(&u->now, &c->value))
+		u->now = current_value(x, c);
+	if (c->waiting)
+		take_undecided(x, c, u);
+}
+
+/* -- captured changes ------------------------------------------------------ */
+/* Does a row that was read, or got another key, merely still have the initial
+ * value? The cell of its former key is not known here. */
+static bool is_unfilled(const struct cells *x, const struct cell *c,
+			const struct ledger_claim *claim, const struct value *v)
+{
+	const struct value initial = backfill_initial(
+		catalog_side(x->t->table, claim->maker), c->field);
+
+	if (!value_equal(v, &initial))
+		return false;
+	if (claim->is_read)
+		return (c->waiting | c->pending) & catalog_bit(claim->maker);
+	return claim->told->is_key_changed &&
+	       backfill_request_of(&x->backfill, c->field, claim->maker);
+}
+
+static void restate_claim(struct ledger_turn *t, struct ledger_claim *c,
+			  const struct value *values,
+			  const struct value *before)
+{
+	struct arena *arena = &t->m->arena;
+	struct change_row row = {.op = image_op(c->image),
+				 .table_id = c->told->table_id,
+				 .key = c->told->key,
+				 .values = values,
+				 .n_values = c->told->n_values};
+	const struct bytes image = image_encode(&row, arena);
+
+	/* A row that was read overwrites nothing, and is delivered as it is. */
+	c->is_own = c->is_read || bytes_compare(image, c->image) == 0;
+	c->image = image;
+	if (c->is_read)
+		return;
+	if (!c->is_own)
+		turn_emit(t, 0, (struct bytes){0});
+	row.before = c->told->has_before ? before : NULL;
+	row.is_insert = c->told->is_insert;
+	row.is_key_changed = c->told->is_key_changed;
+	struct change told = image_decode(image_encode(&row, arena));
+
+	told.stamp_us = c->told->stamp_us;
+	c->told = arena_copy(arena, &told, sizeof told);
+}
+
+void backfill_prepare(struct ledger_turn *t, struct row *r,
+		      struct ledger_claim *c)
+{
+	struct cells x;
+
+	if (image_is_delete(c->image) || !cells_load(&x, t, r, c->told->key))
+		return;
+	struct value *values = absent_values(t, c->image);
+	struct value *before = arena_zero(
+		&t->m->arena, t->table->table->n_fields + c->told->n_values,
+		sizeof *before);
+
+	CHECK(!c->told->has_before || !change_before(c->told, before));
+	for (uint32_t i = 0; c->told->has_before && i < c->told->n_values; i++)
+		if (!value_is_told(&before[i]))
+			before[i] = values[i];
+	for (struct cell *cell = x.list; cell < x.list + x.n; cell++) {
+		struct column_change u = {
+			c->maker, values[cell->field], before[cell->field],
+			fight_is_insert(t, c) || c->told->is_key_changed};
+
+		if (!value_is_told(&u.now) ||
+		    !(absent_sides_with(t->table->table, cell->field) &
+		      catalog_bit(c->maker)))
+			continue;
+		if (is_unfilled(&x, cell, c, &u.now))
+			u.now = (struct value){.state = VALUE_ABSENT};
+		else if (!c->is_read)
+			take_column(&x, cell, &u);
+		values[cell->field] = u.now;
+		before[cell->field] = u.was;
+	}
+	cells_send(&x);
+	cells_save(&x);
+	restate_claim(t, c, values, before);
+}
+
+/* The sides that waited get the winner's value separately, because they may
+ * have applied that version before they had the column, or may skip it. */
+static void decide_written(struct cells *x, struct cell *c, uint32_t source_id)
+{
+	const struct value head = cell_head(x, c);
+	connection_set receivers =
+		c->is_uncertain ? x->t->table->members : c->waiting;
+
+	if (value_equal(&head, &c->written))
+		receivers = x->r->is_insert && x->r->maker == source_id
+				    ? 0
+				    : receivers & ~catalog_bit(source_id);
+	cell_open(c, source_id)->now = c->written;
+	c->written = (struct value){.state = VALUE_ABSENT};
+	c->is_written = true;
+	cell_set(x, c, head, receivers);
+}
+
+void backfill_finish(struct ledger_turn *t, uint32_t source_id,
+		     struct bytes key)
+{
+	const connection_set bit = catalog_bit(source_id);
+	struct row *r = verdict_load(t, key);
+	bool is_overwritten = false;
+	struct cells x;
+
+	if (!cells_load(&x, t, r, key) || !x.is_stored)
+		return;
+	for (struct cell *cell = x.list; cell < x.list + x.n; cell++) {
+		is_overwritten |=
+			(cell->pending & cell->overwritten & bit) != 0;
+		if (!value_is_told(&cell->written))
+			continue;
+		decide_written(&x, cell, source_id);
+		if (cell->receivers)
+			turn_speak_own(t);
+	}
+	cells_send(&x);
+	cells_save(&x);
+	if (!is_overwritten || !r->is_known || image_is_delete(r->image))
+		return;
+	/* The backfill leaves the side with another value than the winner's. */
+	row_note(r, ROW_LACKS, bit);
+	if (row_last(r, source_id) < r->index) {
+		turn_speak_own(t);
+		verdict_resend(t, r, bit);
+	}
+	turn_save(t, r);
+}
+
+struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
+{
+	struct backfill b;
+
+	if (image_is_delete(image) ||
+	    !backfill_find(t->w->kv, t->table->table->id, &t->m->arena, &b))
+		return image;
+	const struct change c = image_decode(image);
+	struct value *values = absent_values(t, image);
+
+	for (size_t i = 0; i < b.n_requests; i++)
+		values[b.requests[i].field] =
+			(struct value){.state = VALUE_ABSENT};
+	return image_encode(&(struct change_row){.op = c.op,
+						 .table_id = c.table_id,
+						 .key = c.key,
+						 .values = values,
+						 .n_values = c.n_values},
+			    &t->m->arena);
+}
+
+/* -- rows of a reader ------------------------------------------------------ */
+/* The source is always right, and its stream orders the row with its changes.
+ */
+static void take_one_way(struct ledger_turn *t, const struct change *c)
+{
+	struct backfill b = {0};
+	connection_set receivers = 0;
+
+	arena_clear(&t->m->arena);
+	(void)backfill_find(t->w->kv, c->table_id, &t->m->arena, &b);
+	for (size_t i = 0; i < b.n_requests; i++)
+		receivers |= catalog_bit(b.requests[i].connection_id);
+	receivers &= t->others & part_holders(t, c->key);
+	if (receivers == t->others)
+		turn_emit_own(t);
+	else
+		turn_emit(t, receivers, (struct bytes){0});
+}
+
+static void take_two_way(struct ledger_turn *t, uint32_t source_id,
+			 const struct change *c)
+{
+	struct row *r = verdict_load(t, c->key);
+	const struct value *values = absent_values(t, c->whole);
+	struct cells x;
+
+	if (!cells_load(&x, t, r, c->key))
+		return;
+	for (struct cell *cell = x.list; cell < x.list + x.n; cell++) {
+		struct column_change u = {source_id, values[cell->field],
+					  values[cell->field], false};
+
+		if (cell->waiting && value_is_told(&u.now))
+			take_column(&x, cell, &u);
+	}
+	cells_send(&x);
+	cells_save(&x);
+	if (x.is_head_changed)
+		turn_save(t, r);
+}
+
+void backfill_take(struct ledger_turn *t, uint32_t source_id,
+		   const struct change *c)
+{
+	if (!t->table->is_two_way && c->op == CHANGE_PATCH) {
+		take_one_way(t, c);
+		return;
+	}
+	turn_emit(t, 0, (struct bytes){0});
+	if (c->key.len == 0)
+		return;
+	if (c->op == CHANGE_PATCH)
+		take_two_way(t, source_id, c);
+	else if (c->op == CHANGE_READ || c->op == CHANGE_ABSENT)
+		backfill_take_row(t, source_id, c);
+}

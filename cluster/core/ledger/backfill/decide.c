@@ -1,0 +1,368 @@
+/* Which value a cell gets, and its delivery. The delivery is no version of the
+ * row, so it conflicts with no change. */
+#include "cluster/core/ledger/backfill/inner.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/absent.h"
+#include "proto/counter.h"
+
+static struct value zero_if_null(const struct value *v, enum value_type type)
+{
+	struct value zero = {.state = VALUE_SET, .type = type, .u64 = 0};
+
+	if (type == VALUE_DECIMAL)
+		zero.bytes = bytes_of_text("0");
+	return v->state == VALUE_NULL ? zero : *v;
+}
+
+bool backfill_add(struct arena *arena, const struct value *was,
+		  const struct value *now, struct value *sum)
+{
+	if (now->state != VALUE_SET)
+		return false;
+	const struct value from = zero_if_null(was, now->type);
+	const struct value base = zero_if_null(sum, now->type);
+	struct value result;
+
+	if (!merge_value(
+		    SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS,
+		    &(struct merge_values){.was = &from, .a = &base, .b = now},
+		    arena, &result))
+		return false;
+	*sum = result;
+	return true;
+}
+
+struct value cell_head(const struct cells *x, const struct cell *c)
+{
+	if (!x->r->is_known)
+		return (struct value){.state = VALUE_ABSENT};
+	return absent_values(x->t, x->r->image)[c->field];
+}
+
+/* The sides for which this reported value stands. */
+static connection_set sides_of(const struct cells *x, const struct cell *c,
+			       const struct cell_value *v)
+{
+	if (!value_is_told(&v->first))
+		return 0;
+	if (v->connection_id != BACKFILL_SHARED)
+		return catalog_bit(v->connection_id);
+	return absent_sides_with(x->t->table->table, c->field) & ~c->waiting;
+}
+
+bool cell_is_complete(const struct cells *x, const struct cell *c)
+{
+	const struct catalog_table *t = x->t->table;
+	connection_set missing = absent_sides_with(t->table, c->field) &
+				 t->sources & part_holders(x->t, x->key);
+
+	for (size_t i = 0; i < c->n_values; i++)
+		missing &= ~sides_of(x, c, &c->values[i]);
+	return !missing;
+}
+
+/* -- choosing -------------------------------------------------------------- */
+/* An initial value of a side that had the column earlier is in use already. */
+enum strength {
+	STRENGTH_NONE,
+	STRENGTH_NEW,
+	STRENGTH_OLDER,
+	STRENGTH_SHARED,
+	STRENGTH_OWN
+};
+
+struct candidate {
+	enum strength strength;
+	uint32_t connection_id;
+	struct value value, initial;
+};
+
+/* No time is known of these values. The ranking is by the definition alone, so
+ * that the order of the migrations does not matter. */
+static struct policy_verdict rank_sides(const struct cells *x, uint32_t field,
+					uint32_t a, uint32_t b)
+{
+	const struct catalog_table *t = x->t->table;
+	const Synod__Definition__Field *f = t->table->fields[field];
+	const Synod__Definition__Policy *p =
+		f->policy ? f->policy : policy_of(t);
+	struct policy_verdict v = {.rule = "authority"};
+	uint32_t first = f->authority_id;
+
+	if (!first && p->rule == SYNOD__DEFINITION__POLICY__RULE__PREFER) {
+		first = p->prefer_id;
+		v.rule = "prefer";
+	}
+	v.is_a_winner = a == first;
+	if (a != first && b != first)
+		policy_initial(x->t->w->catalog, t->sync,
+			       &(struct policy_read){.connection_id = a},
+			       &(struct policy_read){.connection_id = b}, &v);
+	return v;
+}
+
+static struct candidate make_candidate(const struct cells *x,
+				       const struct cell *c,
+				       const struct cell_value *v)
+{
+	const struct backfill_request *q =
+		backfill_request_of(&x->backfill, c->field, v->connection_id);
+	const struct value head = cell_head(x, c);
+	struct candidate k = {.value = v->first};
+
+	for (connection_set rest = sides_of(x, c, v) & x->t->table->sources;
+	     rest; rest &= rest - 1) {
+		const uint32_t id = connection_first(rest);
+		const struct value initial = backfill_initial(
+			catalog_side(x->t->table, id), c->field);
+
+		if (!k.connection_id ||
+		    rank_sides(x, c->field, id, k.connection_id).is_a_winner)
+			k.connection_id = id;
+		if (!value_is_told(&k.initial) ||
+		    value_equal(&initial, &k.value))
+			k.initial = initial;
+	}
+	/* A version from before the request may have reached the side since, so
+	 * what it reports may be an outdated value of the other sides. */
+	if (!k.connection_id || (q && value_is_told(&head) && !x->r->is_read &&
+				 cell_find(c, BACKFILL_SHARED)))
+		return k;
+	if (value_is_told(&k.initial) ? !value_equal(&k.initial, &k.value)
+				      : k.value.state != VALUE_NULL)
+		k.strength = STRENGTH_OWN;
+	else if (q)
+		k.strength = q->is_pristine ? STRENGTH_NEW : STRENGTH_OLDER;
+	else
+		k.strength = STRENGTH_SHARED;
+	return k;
+}
+
+static struct bytes encode_cell(const struct cells *x, uint32_t field,
+				struct value value)
+{
+	struct arena *arena = &x->t->m->arena;
+	struct value *values;
+	struct change_row row =
+		backfill_patch(x->t->table->table, x->key, arena, &values);
+
+	row.is_early = false;
+	values[field] = value;
+	return image_encode(&row, arena);
+}
+
+static struct ledger_version version_of(const struct cells *x, uint32_t field,
+					const struct candidate *k)
+{
+	return (struct ledger_version){.connection_id = k->connection_id,
+				       .index = x->t->w->index,
+				       .stamp_us = x->t->time_us,
+				       .change =
+					       encode_cell(x, field, k->value)};
+}
+
+/* Both have a value of their own; the winner's becomes the result. */
+static void resolve_conflict(const struct cells *x, uint32_t field,
+			     struct candidate *winner,
+			     const struct candidate *loser, const char *rule)
+{
+	struct ledger_turn *t = x->t;
+	const Synod__Definition__Field *f = t->table->table->fields[field];
+	const struct value empty = {.state = VALUE_NULL};
+	const struct merge_values both = {
+		.was = &empty,
+		.a = &loser->value,
+		.b = &winner->value,
+		.has_objects = true,
+		.is_tagged = strcmp(f->native, MERGE_TAGGED) == 0};
+	struct journal_record j = {.a_ordinal = t->ordinal,
+				   .b_ordinal = t->ordinal,
+				   .c = {.ordinal = t->ordinal,
+					 .state = CONFLICT_DECIDED,
+					 .kind = CONFLICT_INITIAL,
+					 .is_a_winner = true,
+					 .key = x->key,
+					 .time_us = t->time_us,
+					 .a = version_of(x, field, winner),
+					 .b = version_of(x, field, loser)}};
+	struct value merged;
+
+	if (f->policy && !f->authority_id &&
+	    merge_value(f->policy->rule, &both, &t->m->arena, &merged)) {
+		rule = policy_rule_name(f->policy->rule);
+		winner->value = merged;
+		j.c.result = encode_cell(x, field, merged);
+	}
+	(void)snprintf(j.c.rule, sizeof j.c.rule, "%s", rule);
+	(void)snprintf(j.c.reason, sizeof j.c.reason,
+		       "both sides wrote column %.63s before it was replicated",
+		       f->name);
+	journal_insert(t, &j);
+}
+
+static struct candidate choose_between(const struct cells *x, uint32_t field,
+				       struct candidate a, struct candidate b)
+{
+	struct arena *arena = &x->t->m->arena;
+
+	if (a.strength != b.strength || a.strength == STRENGTH_NONE)
+		return a.strength > b.strength ? a : b;
+	const struct policy_verdict v =
+		rank_sides(x, field, a.connection_id, b.connection_id);
+	struct candidate winner = v.is_a_winner ? a : b;
+	const struct candidate loser = v.is_a_winner ? b : a;
+
+	if (a.strength != STRENGTH_OWN ||
+	    (counter_is(x->t->table->table->fields[field]) &&
+	     value_is_told(&winner.initial) &&
+	     backfill_add(arena, &loser.initial, &loser.value, &winner.value)))
+		return winner;
+	if (!value_equal(&a.value, &b.value))
+		resolve_conflict(x, field, &winner, &loser, v.rule);
+	return winner;
+}
+
+/* The sides that may have another value than this one. */
+static connection_set find_receivers(const struct cells *x,
+				     const struct cell *c,
+				     const struct value *value)
+{
+	const struct value head = cell_head(x, c);
+	const connection_set all =
+		absent_sides_with(x->t->table->table, c->field);
+	connection_set sides = all;
+
+	if (c->is_uncertain ||
+	    (value_is_told(&head) && !value_equal(&head, value)))
+		return sides;
+	for (size_t i = 0; i < c->n_values; i++) {
+		const struct cell_value *v = &c->values[i];
+
+		if (value_equal(&v->first, value) &&
+		    value_equal(&v->now, value))
+			sides &= ~sides_of(x, c, v);
+	}
+	/* The winning version gets the value, which its deliveries lack. */
+	return (sides || c->pending) && x->r->is_known && !value_is_told(&head)
+		       ? all
+		       : sides;
+}
+
+void cell_decide(struct cells *x, struct cell *c)
+{
+	struct candidate best = {0};
+
+	for (size_t i = 0; i < c->n_values; i++)
+		best = choose_between(x, c->field, best,
+				      make_candidate(x, c, &c->values[i]));
+	for (size_t i = 0; i < c->n_values; i++) {
+		const struct cell_value *v = &c->values[i];
+
+		if (!value_equal(&v->first, &v->now) &&
+		    backfill_add(&x->t->m->arena, &v->first, &v->now,
+				 &best.value))
+			best.strength = STRENGTH_OWN;
+	}
+	/* An initial value must not replace one that was never read. */
+	if (best.strength != STRENGTH_OWN && !cell_is_complete(x, c))
+		best.value = (struct value){.state = VALUE_ABSENT};
+	c->is_written = false;
+	cell_set(x, c, best.value, find_receivers(x, c, &best.value));
+}
+
+/* -- delivering ------------------------------------------------------------ */
+static struct bytes with_cell(const struct cells *x, const struct cell *c,
+			      struct bytes image)
+{
+	struct value_buf buf = {0};
+
+	(void)image_complete(&buf, image, encode_cell(x, c->field, c->value));
+	return value_buf_end(&buf, &x->t->m->arena);
+}
+
+/* The winning version may be sent again, and a kept base be merged against. */
+static void update_row(struct cells *x, const struct cell *c)
+{
+	struct row *r = x->r;
+
+	if (r->is_known && c->receivers && !image_is_delete(r->image)) {
+		r->image = with_cell(x, c, r->image);
+		x->is_head_changed = true;
+	} else if (!r->is_known && r->n_olds) {
+		r->olds[0].image = with_cell(x, c, r->olds[0].image);
+		base_put(x->t, r, &r->olds[0]);
+	}
+}
+
+/* Until its echo, a side's own value shows whether an update changes it. */
+static void keep_pending_values(const struct cells *x, struct cell *c)
+{
+	const struct cell_value *shared = cell_find(c, BACKFILL_SHARED);
+	size_t n = 0;
+
+	for (connection_set rest = c->pending & ~c->waiting; shared && rest;
+	     rest &= rest - 1) {
+		struct cell_value *v = cell_open(c, connection_first(rest));
+
+		if (!value_is_told(&v->now))
+			v->now = shared->now;
+	}
+	for (size_t i = 0; i < c->n_values; i++) {
+		const struct cell_value v = c->values[i];
+
+		if (c->pending & maker_bit(v.connection_id))
+			c->values[n++] = (struct cell_value){
+				.connection_id = v.connection_id,
+				.index = x->t->w->index,
+				.now = v.now};
+	}
+	c->n_values = n;
+}
+
+void cell_set(struct cells *x, struct cell *c, struct value value,
+	      connection_set receivers)
+{
+	const struct catalog_table *t = x->t->table;
+
+	c->value = value;
+	if (value_is_told(&value)) {
+		c->receivers = (receivers | c->pending) & t->targets &
+			       absent_sides_with(t->table, c->field) &
+			       part_holders(x->t, x->key);
+		update_row(x, c);
+	}
+	c->pending = c->receivers & t->sources;
+	keep_pending_values(x, c);
+	c->index = x->t->w->index;
+	c->waiting = 0;
+	c->is_uncertain = false;
+}
+
+/* Columns for the same sides are written together: a CHECK may tie them. */
+void cells_send(struct cells *x)
+{
+	struct arena *arena = &x->t->m->arena;
+
+	for (size_t i = 0; i < x->n; i++) {
+		const connection_set receivers = x->list[i].receivers;
+		struct value *values;
+
+		if (!receivers)
+			continue;
+		const struct change_row patch = backfill_patch(
+			x->t->table->table, x->key, arena, &values);
+
+		for (struct cell *c = &x->list[i]; c < x->list + x->n; c++) {
+			if (c->receivers != receivers)
+				continue;
+			values[c->field] = c->value;
+			c->receivers = 0;
+		}
+		turn_emit_aside(x->t, receivers, image_encode(&patch, arena));
+	}
+}

@@ -1,0 +1,119 @@
+/* What the files of a backfill share with each other and with the ledger. All
+ * of it lives in the arena of the row at hand. */
+#ifndef CLUSTER_CORE_LEDGER_BACKFILL_INNER_H
+#define CLUSTER_CORE_LEDGER_BACKFILL_INNER_H
+
+#include "cluster/core/ledger/backfill/backfill.h"
+#include "cluster/core/ledger/internal.h"
+
+/* In place of a connection: the sides that already replicate the column. */
+enum { BACKFILL_SHARED = 0 };
+
+/* What a side has in a cell. */
+struct cell_value {
+	uint32_t connection_id;
+	uint64_t index;     /* of the entry that reported `first` */
+	struct value first; /* absent once the cell is decided */
+	struct value now;   /* after the side's later changes */
+};
+
+/* One column of one row in a bidirectional table. */
+struct cell {
+	uint32_t field;
+	uint64_t index;         /* of the entry that decided it last; or 0 */
+	struct value value;     /* as decided then */
+	bool is_written;        /* that value is from a captured write */
+	bool is_uncertain;      /* sides may not have what was reported */
+	connection_set waiting; /* sides that await the next decision */
+	connection_set pending; /* sides that have not echoed the last one */
+	connection_set overwritten; /* by it, with an outdated value */
+	struct cell_value *values;
+	size_t n_values;
+	/* The change at hand writes this, which decides the cell. */
+	struct value written;
+	connection_set receivers; /* not stored: until cells_send */
+};
+
+struct cells {
+	struct ledger_turn *t;
+	struct row *r;
+	struct backfill backfill;
+	struct bytes key;
+	struct cell *list; /* one for each field of the backfill */
+	size_t n;
+	bool is_stored, is_head_changed;
+};
+
+/* -- job.c ----------------------------------------------------------------- */
+/* NULL: the side has not gained the column. */
+struct backfill_request *backfill_request_of(const struct backfill *b,
+					     uint32_t field,
+					     uint32_t connection_id);
+/* One without requests is deleted. */
+void backfill_save(const struct kv *kv, uint32_t table_id,
+		   const struct backfill *b);
+/* Walks the records of a table's rows under a letter. *at starts as
+ * backfill_key() of an empty key. The record is lent by the kv. */
+struct row_key backfill_key(enum key_letter letter, uint32_t table_id,
+			    struct bytes key);
+bool backfill_next_row(const struct kv *kv, struct row_key *at,
+		       struct bytes *record);
+
+/* -- cells.c --------------------------------------------------------------- */
+/* False: the turn's table has no backfill. */
+bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
+		struct bytes key);
+void cells_save(const struct cells *x);
+/* A stored record's values, which may refer to large ones. */
+struct bytes cells_values(struct bytes record);
+/* NULL: it is not known. */
+struct cell_value *cell_find(const struct cell *c, uint32_t connection_id);
+/* The same, but adds one whose values are absent. */
+struct cell_value *cell_open(struct cell *c, uint32_t connection_id);
+
+/* -- decide.c -------------------------------------------------------------- */
+/* Adds now - was to a counter, with NULL as 0. False: it cannot be done. */
+bool backfill_add(struct arena *arena, const struct value *was,
+		  const struct value *now, struct value *sum);
+/* The column in the winning version; absent if the row is not in flight. */
+struct value cell_head(const struct cells *x, const struct cell *c);
+/* Have all sides reported whose values are not known otherwise? */
+bool cell_is_complete(const struct cells *x, const struct cell *c);
+/* Chooses among the reported values, and journals those that lose. */
+void cell_decide(struct cells *x, struct cell *c);
+/* This is the value, which the receivers are to be sent. */
+void cell_set(struct cells *x, struct cell *c, struct value value,
+	      connection_set receivers);
+void cells_send(struct cells *x);
+
+/* -- change.c: changes of a table with a backfill -------------------------- */
+/* Before the verdict: corrects the columns that the claim must not spread. */
+void backfill_prepare(struct ledger_turn *t, struct row *r,
+		      struct ledger_claim *c);
+/* After the verdict. It loads the row again. */
+void backfill_finish(struct ledger_turn *t, uint32_t source_id,
+		     struct bytes key);
+/* A change of TXN_BACKFILL. */
+void backfill_take(struct ledger_turn *t, uint32_t source_id,
+		   const struct change *c);
+/* The image without the columns that are being backfilled. */
+struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
+
+/* -- single.c: a row that was created without some columns ----------------- */
+/* Before the verdict: the side that creates the row, or on which it may be
+ * created again, without some columns. 0: that cannot happen. */
+uint32_t backfill_find_creator(const struct ledger_turn *t, const struct row *r,
+			       const struct ledger_claim *c);
+/* After such a verdict. The values of weakest_id lose
+ * to those of the other sides. It loads the row again. */
+void backfill_request_row(struct ledger_turn *t, struct bytes key,
+			  uint32_t weakest_id);
+/* A backfill starts. Its readers may miss a row that is yet to be created. */
+void backfill_request_rows_in_flight(const struct ledger_world *w,
+				     uint32_t table_id,
+				     const struct backfill *b);
+/* The source's answer: READ or ABSENT. */
+void backfill_take_row(struct ledger_turn *t, uint32_t source_id,
+		       const struct change *c);
+
+#endif
