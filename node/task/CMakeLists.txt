@@ -13,6 +13,7 @@ synod_room(synod_task
     task_hint.c
     task_tables.c
     waiting.c
+    apply/absent.c
     apply/announce.c
     apply/apply.c
     apply/arrange.c

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "connectors/text.h"
+#include "node/task/apply/absent.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
@@ -368,6 +369,7 @@ static int take_delivery(struct apply *a, const struct task_entry *entry,
 	row.is_authority = is_authority(a, d, entry);
 	row.is_update = !row.change.is_insert && group_is_update(a, entry, d);
 	row.is_insert = is_insert(a, d, entry);
+	absent_fill_insert(a, &row, entry->source_id);
 	/* What a verdict sends may bring a deleted row back. */
 	row.is_there = row.is_update && !d->is_decided;
 	row.tells_rest =

@@ -104,6 +104,8 @@ struct digested {
 	size_t row;
 };
 
+enum { LARGE_MISSING_MAX = 32 };
+
 /* -- apply/large.c: one that is too large to be held ------------------------
  * Its end is looked for first, and none of its rows is kept. Then it is read
  * again from its beginning, and goes to the target in pieces of whole entries,
@@ -132,6 +134,11 @@ struct large {
 	/* Deletes of rows that are inserted again (apply/pair.c), also in an
 	 * ordinary group: some were written, and the target rejected one. */
 	bool has_optional_deletes, omits_optional_deletes;
+	/* Likewise: it rejected an absent value, and then lacked the rows with
+	 * these digests (apply/absent.h). Further ones become dead letters. */
+	bool avoids_absent;
+	uint64_t missing[LARGE_MISSING_MAX];
+	size_t n_missing;
 	bool is_sorted;   /* outs */
 	uint64_t looked;  /* up to here parked keys have been looked for */
 	uint64_t n_bytes; /* of the pieces that were written */

@@ -2,6 +2,7 @@
  * answer. */
 #include "base/check.h"
 #include "base/log.h"
+#include "node/task/apply/absent.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
@@ -287,7 +288,7 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 	if (rc == ERR_DATA && may_blame_order(group, rejects))
 		a->group.is_order_fixed = true;
 	else if (rc == ERR_DATA &&
-		 (past_take(a, rejects) ||
+		 (absent_retry(a, rejects) || past_take(a, rejects) ||
 		  (apply_has_book(a) ? omit_newer(a, rejects)
 				     : omit_again(a, rejects)) ||
 		  opens_again(a, rejects) || omit_optional_deletes(a, rejects)))
@@ -364,6 +365,7 @@ struct apply_turn phase_write(struct apply *a)
 		event_pair(a, group.n);
 	else if (rc == 0)
 		group.n = pairs_join(a, group.n);
+	absent_avoid(a, group.n);
 	rebuild_spare(a, group.n);
 	if (rc == 0 && (rc = recorder_check(a, group.n, &answer.e)))
 		return apply_waits(rc < 0 ? apply_fail(a, &answer.e) : 0);
