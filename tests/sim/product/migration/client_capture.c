@@ -118,6 +118,9 @@ static void add_write(const struct stream *h, const struct connector_table *t,
 		rows_delete(&table, &old, &out);
 	else
 		rows_update(&table, &old, &now, &out);
+	out.list[0].is_early =
+		!now.is_whole &&
+		position_heals(position_find(&h->at.tables, t->table->id));
 	for (size_t i = 0; i < out.n; i++)
 		change_add(w, &out.list[i]);
 }

@@ -54,9 +54,11 @@ static uint32_t choose_new_key(const struct site *s, uint32_t table,
 	return to;
 }
 
+/* A target also rejects a partial key change if it has missed the row. */
 static bool may_be_partial(const struct migration *m, bool is_key_changed)
 {
-	if (is_key_changed && migration_has(m, WITH_LETTERS) &&
+	if (is_key_changed &&
+	    (migration_has(m, WITH_LETTERS) || migration_has(m, WITH_GAPS)) &&
 	    !migration_has(m, WITH_PARKED_MOVES))
 		return false;
 	return migration_has(m, WITH_PARTIAL);
