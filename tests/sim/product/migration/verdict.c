@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cluster/core/hold.h"
+#include "cluster/core/ledger/backfill/backfill.h"
 #include "proto/resend.h"
 #include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/place.h"
@@ -283,6 +284,8 @@ const char *verdict_pending(struct world *w)
 	for (size_t i = 0; i < tasks->n_holds; i++)
 		if (holds_targets(tasks, tasks->holds[i].table_id))
 			return "a table stays held";
+	if (backfill_next_table(&leader->kv, 0))
+		return "a backfill does not end";
 	if (figures.n_letters)
 		return "a dead letter is left";
 	if (figures.n_conflicts_open)
