@@ -92,8 +92,9 @@ static Synod__Definition__Column *copy_record(const struct table_work *w,
 {
 	const Synod__Definition__Side *was = side_in_force(w, side);
 	const Synod__Definition__Column *known = lookup_altered(was, field);
-	Synod__Definition__Column record = SYNOD__DEFINITION__COLUMN__INIT;
+	Synod__Definition__Column record;
 
+	synod__definition__column__init(&record);
 	record.field = (uint32_t)field + 1;
 	record.name = was && was->columns[field][0]
 			      ? was->columns[field]

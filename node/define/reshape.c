@@ -45,9 +45,9 @@ static void cast_others(struct reshaping *r, size_t side, size_t field,
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		Synod__Definition__Side *s = r->t->sides[i];
 		const Synod__Definition__Mapping *m = reshape_mapping(s, field);
-		Synod__Definition__Mapping cast =
-			SYNOD__DEFINITION__MAPPING__INIT;
+		Synod__Definition__Mapping cast;
 
+		synod__definition__mapping__init(&cast);
 		if (!s->is_source || r->is_derived[i] ||
 		    !s->columns[field][0] || (m && !m->is_cast))
 			continue;

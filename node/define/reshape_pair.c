@@ -276,9 +276,10 @@ static size_t find_written(const struct reshaping *r, const char *name)
 static bool make_field(struct reshaping *r, const char *name)
 {
 	const struct pairing p = find_pairing(r, name);
-	Synod__Definition__Field f = SYNOD__DEFINITION__FIELD__INIT;
+	Synod__Definition__Field f;
 	bool is_listed = !define_takes_others(r->v->text_table);
 
+	synod__definition__field__init(&f);
 	if (p.n == 0 || r->t->n_fields >= LIMIT_FIELDS)
 		return false;
 	f.name = lend(p.columns[0].column->name);

@@ -315,10 +315,11 @@ static void propose_revision(void *room, void *ctx, int code, uint64_t index)
 /* It comes before the revision, so that no change of the new shape escapes. */
 static int propose_hold(struct evolve_work *w, struct err *e)
 {
-	Synod__Command__Pause pause = SYNOD__COMMAND__PAUSE__INIT;
+	Synod__Command__Pause pause;
 	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 	struct tasks_pause p;
 
+	synod__command__pause__init(&pause);
 	(void)find_new_pending(w, &p);
 	pause.sync_id = lookup_sync_of(w->current, p.table_id)->id;
 	pause.table_id = p.table_id;

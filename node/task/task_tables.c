@@ -136,12 +136,8 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 		.load_chunk = chunk ? chunk : TASK_LOAD_CHUNK,
 		.stops_at_news = task_kind(spec->id) == TASK_CAPTURE &&
 				 definition_knows_columns(table->sync, side),
-		/* A side cannot be written until its new shape is known. */
-		.stops_when_idle =
-			table->sync->schema !=
-				SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE ||
-			(table->is_two_way &&
-			 spec->level >= LEVEL_COMPLETE_LOG),
+		.stops_when_idle = table->sync->schema !=
+				   SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE,
 		/* Events say how wide their columns are. */
 		.is_width_free =
 			table->sync->schema ==
