@@ -11,7 +11,7 @@
 static char *borrow_text(const char *text)
 {
 	/* protobuf-c never writes the texts of a message. */
-	// NOLINTNEXTLINE(performance-no-int-to-ptr)
+	/* NOLINTNEXTLINE(performance-no-int-to-ptr) */
 	return (char *)(uintptr_t)(text ? text : "");
 }
 

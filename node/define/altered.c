@@ -39,7 +39,7 @@ static bool is_word_byte(char c)
 }
 
 /* The YAML parser limits the depth. */
-// NOLINTNEXTLINE(misc-no-recursion)
+/* NOLINTNEXTLINE(misc-no-recursion) */
 static bool mentions_word(const struct yaml_node *node, const char *word)
 {
 	if (!node)
