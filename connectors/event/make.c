@@ -612,6 +612,8 @@ int event_make(struct event_maker *m, const struct apply_row *row,
 		rc = event_convert(m, &out->list[i], arena, e);
 	if (rc)
 		out->n = 0;
+	if (rc == ERR_SCHEMA)
+		e->about.table_id = row->table->table->id;
 	/* An error that names its table holds only that table. */
 	return rc == ERR_UNFIT || rc == ERR_PERMISSION
 		       ? err_about(e, rc, row->table->side->table, NULL)

@@ -141,27 +141,33 @@ static void schedule_retry(struct apply *a)
 						: wait_us);
 }
 
-/* Only a group with a single revision shows which one was rejected. */
-static void note_rejection(const struct group *g, struct held_table *t)
+/* If the table will be held, its releases try one revision at a time. */
+static void note_rejection(const struct group *g, struct held_table *t,
+			   bool is_held)
 {
-	uint32_t revision = 0;
+	uint32_t first = 0, last = 0;
 
 	for (size_t i = 0; i < g->n_whole; i++) {
 		if (g->rows[i].change.table_id != t->id)
 			continue;
-		if (revision && g->rows[i].revision != revision)
-			return;
-		revision = g->rows[i].revision;
+		last = g->rows[i].revision;
+		first = first ? first : last;
 	}
-	t->rejected_revision = revision;
+	if (is_held && first != last)
+		return;
+	t->first_rejected = first;
+	t->last_rejected = last;
 }
 
 bool holding_is_rejected(const struct apply *a, const struct apply_row *row)
 {
-	for (size_t i = 0; i < a->holding.n && row->revision; i++)
-		if (a->holding.tables[i].id == row->table->table->id)
-			return a->holding.tables[i].rejected_revision ==
-			       row->revision;
+	for (size_t i = 0; i < a->holding.n && row->revision; i++) {
+		const struct held_table *t = &a->holding.tables[i];
+
+		if (t->id == row->table->table->id)
+			return row->revision >= t->first_rejected &&
+			       row->revision <= t->last_rejected;
+	}
 	return false;
 }
 
@@ -181,7 +187,7 @@ static void fail_table(struct apply *a, size_t place, const struct err *e)
 			    ? a->rebuild.tables[place].floor
 			    : 0;
 	if (e->code == ERR_UNFIT && a->handle)
-		note_rejection(&a->group, t);
+		note_rejection(&a->group, t, true);
 	task_tables_leave_out(&a->tables, t->id);
 	schedule_retry(a);
 }
@@ -193,6 +199,10 @@ bool holding_take_error(struct apply *a, const struct err *e)
 
 	if (!task_is_of_table(e->code) && e->code != ERR_UNFIT)
 		return false;
+	/* With `rejected_schema: wait`, the error has no table name. */
+	if (a->handle && e->about.table_id && !e->about.table[0])
+		note_rejection(&a->group, holding_table(a, e->about.table_id),
+			       false);
 	if (skip_former_tables(a, e))
 		return true;
 	for (size_t i = 0; i < a->tables.n; i++) {

@@ -16,9 +16,9 @@ struct held_table {
 	uint32_t awaited_id;
 	char reason[TASK_TEXT_MAX];
 	uint64_t cursor; /* Hold.cursor */
-	/* The target rejects the table's schema as of this revision, so such
+	/* The target rejects the table's schema as of these revisions, so such
 	 * changes get the newest one. Otherwise no ALTER could release them. */
-	uint32_t rejected_revision;
+	uint32_t first_rejected, last_rejected;
 	bool is_recorded; /* the cluster has had this code */
 };
 
