@@ -4,8 +4,11 @@
 #include "connectors/fold.h"
 #include "connectors/sqlite/capture.h"
 #include "connectors/where.h"
+#include "proto/codec.h"
+#include "proto/counter.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 #include "proto/omitted.h"
 
 enum {
@@ -282,6 +285,29 @@ static int on_delete(struct reading *x, struct captured *t,
 	return 0;
 }
 
+/* The old value of a column that was added after the triggers were made, so
+ * that the update keeps its before image. Several records of a row may show
+ * the same total of a counter, so that has no increment: its old value is NULL.
+ */
+static struct value guess_old_value(const struct connector_table *t,
+				    uint32_t field, const struct value *now)
+{
+	const Synod__Definition__Column *column =
+		lookup_altered(t->side, field);
+	struct value initial;
+
+	if (!column || !column->backfill)
+		return (struct value){.state = VALUE_ABSENT};
+	struct value_reader in = value_reader(codec_bytes(column->initial));
+
+	if (column->has_uncaptured || lookup_is_mapped(t->table, field) ||
+	    !value_read(&in, &initial) || value_equal(&initial, now))
+		return *now;
+	return counter_is(t->table->fields[field])
+		       ? (struct value){.state = VALUE_NULL}
+		       : initial;
+}
+
 /* What the row was. */
 static const struct value *
 read_before(struct reading *x, const struct captured *t, const struct record *r)
@@ -292,6 +318,12 @@ read_before(struct reading *x, const struct captured *t, const struct record *r)
 	const struct captured_room room = {&h->row, h->before};
 
 	sqlite_captured_values(t, h->changes, &image, &room);
+	for (uint32_t i = 0; i < x->n_told; i++)
+		if (h->before[i].state == VALUE_ABSENT)
+			h->before[i] = t->ct.table->fields[i]->is_retired
+					       ? h->values[i]
+					       : guess_old_value(&t->ct, i,
+								 &h->values[i]);
 	return h->before;
 }
 

@@ -123,7 +123,13 @@ static void take_column(struct cells *x, struct cell *c,
 			struct column_change *u)
 {
 	const connection_set bit = catalog_bit(u->source_id);
+	const struct cell_value *own = cell_find(c, u->source_id);
 
+	/* That is how SQLite reports a total whose increments it missed. */
+	if (is_counter(x, c) && u->was.state == VALUE_NULL &&
+	    u->now.state == VALUE_SET && ((c->pending | c->waiting) & bit) &&
+	    own && value_is_told(&own->now))
+		u->was = own->now;
 	if (c->pending & bit)
 		rebase_column(x, c, u);
 	/* The backfill hides the side's own write until that is restored. */
