@@ -1,6 +1,7 @@
 /* Turns the requests of a revision into a backfill, and chooses its readers. */
 #include "cluster/core/ledger/backfill/inner.h"
 
+#include "cluster/core/ledger/reconcile/barrier.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "proto/counter.h"
@@ -253,6 +254,9 @@ static void plan_table(struct planner *p)
 			->is_read = true;
 	backfill_save(p->w->kv, table->id, &p->b);
 	backfill_request_rows_in_flight(p->w, table->id, &p->b);
+	/* A reader begins when its own side has applied the earlier changes. */
+	if (p->t->is_two_way)
+		ledger_barrier_await(p->w, p->t->sync->id);
 	verification_outdate(p->w, table->id);
 }
 

@@ -42,6 +42,12 @@ uint64_t ledger_barrier_awaited(const struct kv *kv, uint32_t sync_id)
 	return read_barrier(kv, task_apply_id(sync_id, 0)).index;
 }
 
+void ledger_barrier_await(const struct ledger_world *w, uint32_t sync_id)
+{
+	write_barrier(w->kv, task_apply_id(sync_id, 0),
+		      (struct ledger_barrier){.index = w->index});
+}
+
 static void ask_source(const struct ledger_world *w, uint32_t connection_id,
 		       uint64_t token)
 {
@@ -66,9 +72,7 @@ static void pass_barrier(const struct ledger_world *w, uint32_t connection_id,
 	write_barrier(w->kv, task_capture_id(connection_id), b);
 	for (size_t i = 0; i < d->n_syncs; i++)
 		if (lookup_takes_part(d->syncs[i], connection_id))
-			write_barrier(
-				w->kv, task_apply_id(d->syncs[i]->id, 0),
-				(struct ledger_barrier){.index = w->index});
+			ledger_barrier_await(w, d->syncs[i]->id);
 }
 
 static bool is_from_owner(const struct ledger_world *w,

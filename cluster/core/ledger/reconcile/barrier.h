@@ -20,6 +20,8 @@ struct ledger_barrier ledger_barrier_of(const struct kv *kv,
 					uint32_t connection_id);
 /* The entry that the apply tasks of the sync have to report; 0: none. */
 uint64_t ledger_barrier_awaited(const struct kv *kv, uint32_t sync_id);
+/* That becomes this entry. */
+void ledger_barrier_await(const struct ledger_world *w, uint32_t sync_id);
 
 /* Without a task, an operator's command asks, and the token is the index of
  * this entry. False: refused. */
