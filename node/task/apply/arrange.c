@@ -5,10 +5,14 @@
  *
  * Only updates change places, and those of one row never: all else may be what
  * another row needs. So may an update, for it gives up a unique value: a group
- * that is refused goes again as it came. */
+ * that is refused goes again as it came.
+ *
+ * The inserts of a one-way table take the same chance, because adjacent ones
+ * share a statement. */
 #include <stdlib.h>
 
 #include "node/task/apply/inner.h"
+#include "proto/keyless.h"
 
 struct place {
 	struct bytes key;
@@ -18,6 +22,10 @@ struct place {
 
 static bool may_move(const struct apply_row *row)
 {
+	if (row->change.is_insert)
+		return !row->table->is_two_way && !row->change.is_key_changed &&
+		       row->change.op == CHANGE_PUT &&
+		       !keyless_is(row->table->table);
 	return row->is_update ||
 	       (row->change.op == CHANGE_PATCH && !row->change.is_early);
 }

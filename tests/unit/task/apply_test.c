@@ -365,6 +365,20 @@ static void test_rows_are_locked_in_the_order_of_their_keys(void **state)
 	ASSERT_KEYS(r, 2, 2, 70, 300);
 }
 
+static void test_one_way_inserts_are_sorted_too(void **state)
+{
+	struct rig *r = *state;
+
+	r->connector.traits.locks_in_order = true;
+	rig_txn(r, &(struct rig_txn){.index = 3,
+				     .keys = (const int64_t[]){300, 2, 70},
+				     .n = 3,
+				     .op = CHANGE_PUT,
+				     .is_insert = true});
+	rig_steps(r, 5);
+	ASSERT_KEYS(r, 2, 70, 300);
+}
+
 static void test_rows_that_may_be_inserts_keep_their_order(void **state)
 {
 	struct rig *r = *state;
@@ -479,6 +493,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_task_that_cannot_read_the_log_to_its_end_is_stuck),
 		TEST(test_rows_are_locked_in_the_order_of_their_keys),
+		TEST(test_one_way_inserts_are_sorted_too),
 		TEST(test_rows_that_may_be_inserts_keep_their_order),
 		TEST(test_only_the_log_order_leads_to_a_dead_letter),
 		TEST(test_apply_gathers_what_is_there),
