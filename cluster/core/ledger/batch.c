@@ -59,6 +59,9 @@ static int survey_txn(const struct catalog *catalog, connection_set source,
 
 	while ((rc = change_next(r, &c)) > 0) {
 		table = table_of_change(catalog, table, c.table_id);
+		/* The capture has to read it again, by the table's new key. */
+		if (table && table->successor_id)
+			return ERR_CHANGED;
 		s->n_changes++;
 		s->n_reads += is_read(&c);
 		s->has_more |= !needs_no_verdict(table, source) ||
