@@ -92,8 +92,11 @@ static bool loses_to_loads(const struct apply *a)
 	const Synod__Definition__Sync *sync = apply_sync(a);
 	const uint32_t authority_id =
 		sync->initial ? sync->initial->authority_id : 0;
+	bool has_load = !catalog_is_load_off(sync);
 
-	return !catalog_is_load_off(sync) &&
+	for (size_t i = 0; !has_load && i < sync->n_tables; i++)
+		has_load = sync->tables[i]->has_joined;
+	return has_load &&
 	       (!sync->is_two_way ||
 		(authority_id && authority_id != apply_connection(a)));
 }
@@ -285,7 +288,7 @@ static int find_baseline(struct apply *a, size_t place,
 	bool has_rows = false;
 
 	s->tables[place].is_locked = false;
-	if (!t)
+	if (!t || catalog_skips_load(t))
 		return 0;
 	if (old->content && old->load == replaced_load_of(table)) {
 		if (old->content == BASELINE_FOREIGN &&
@@ -309,7 +312,8 @@ static int find_baseline(struct apply *a, size_t place,
 		return err_copy(e, &why);
 	if (!has_rows && (rc == 0 || rc == ERR_NOTFOUND))
 		add_baseline(a, table, BASELINE_EMPTY, out);
-	else if (!old->content && a->applied < t->order_at)
+	else if (!old->content && a->applied < t->order_at &&
+		 !table->n_predecessor_ids)
 		add_baseline(a, table, BASELINE_FOREIGN, out);
 	else
 		add_baseline(a, table, BASELINE_WRITTEN, out);
