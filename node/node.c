@@ -496,6 +496,17 @@ static bool stop_database_workers(struct node *n)
 	       worker_stop(&n->run.errands.worker, deadline_us);
 }
 
+static void close_mailbox(struct mailbox *mailbox)
+{
+	mailbox_close(mailbox);
+	for (struct note *note = mailbox_take(mailbox), *next; note;
+	     note = next) {
+		next = note->next;
+		node_drop_note(note);
+	}
+	mailbox_destroy(mailbox);
+}
+
 /* Doors first, so that nothing new comes in; then the threads, each after those
  * that feed it; the replica after the log, which borrows its payloads. */
 void node_close(struct node *n)
@@ -544,16 +555,8 @@ void node_close(struct node *n)
 	hard_state_close(n->hard);
 	sealing_close(n->sealing);
 	rotation_free(n->rotation);
-	if (n->has_mailbox) {
-		mailbox_close(&n->ground.mailbox);
-		struct note *note = mailbox_take(&n->ground.mailbox);
-		while (note) {
-			struct note *next = note->next;
-			node_drop_note(note);
-			note = next;
-		}
-		mailbox_destroy(&n->ground.mailbox);
-	}
+	if (n->has_mailbox)
+		close_mailbox(&n->ground.mailbox);
 	runner_forget_close(&n->run); /* one may have been among the notes */
 	pruner_close(&n->run);        /* likewise */
 	notifier_close(&n->run);
