@@ -11,12 +11,12 @@ CREATE TABLE bulk (id integer PRIMARY KEY, v integer NOT NULL, pad text)
 
 
 class Backlog(Story):
-    def start(self, settings="", src=None, dst=None, size=1):
+    def start(self, settings="", src=None, dst=None, size=1, schema=SCHEMA):
         """The sync `busy` fills the log, and shows that capture continues."""
         self.src, self.dst = src or Sqlite(self, "src"), dst or Sqlite(self, "dst")
         self.other = Sqlite(self, "other")
         for db in self.src, self.dst, self.other:
-            db.sql(SCHEMA)
+            db.sql(SCHEMA if db is self.other else schema)
         for table in "item", "note":
             self.src.sql(f"INSERT INTO {table} VALUES (1, 0), (2, 0), (3, 0), (4, 0), (5, 0)")
         self.src.sql("INSERT INTO bulk VALUES " + ",".join(f"({i}, 0, '')" for i in range(64)))
@@ -64,7 +64,7 @@ syncs:
         self.wait_level()
         self.wait_states("ok", "ok")
         self.assertNotIn("notices", self.show())
-        self.assertEqual(self.cluster.dead_letters(), [])
+        self.wait_equal(self.cluster.dead_letters, [])
 
     def change_items(self):
         self.src.sql("DELETE FROM item WHERE id = 1; UPDATE item SET v = 7 WHERE id = 2;"
@@ -126,6 +126,31 @@ syncs:
         server.start()
         self.finish()
         self.assertEqual([e["op"] for e in self.consumer.events("item")].count("r"), 5)
+
+    def test_related_tables_end_equal_while_the_source_writes(self):
+        server = Postgres(self)
+        self.start("backlog: { limit: 1MiB }", server.database("src"), server.database("dst"),
+                   schema=SCHEMA + """; ALTER TABLE note ADD item_id integer REFERENCES item;
+                                        ALTER TABLE item ADD code integer UNIQUE""")
+
+        def replace_family(n):
+            self.src.sql(f"DELETE FROM note WHERE item_id = {n - 10};"
+                         f"DELETE FROM item WHERE id = {n - 10};"
+                         f"INSERT INTO item VALUES ({n}, 0, {n % 10});"
+                         f"INSERT INTO note SELECT {n} * 1000 + id, 0, id FROM item;"
+                         "UPDATE item SET v = v + 1")
+
+        for n in range(100, 136):
+            replace_family(n)
+            if n == 112:
+                self.wait_level()
+                self.cluster.ctl("sync", "pause", "out", "--yes")
+            elif n == 130:
+                self.write_mib(2)
+                self.wait_states("skipped", "skipped")
+                self.cluster.ctl("sync", "resume", "out")
+                wait_until(lambda: self.show()["backlogs"][0]["state"] != "skipped")
+        self.finish()
 
     def test_a_table_that_a_target_cannot_write_is_skipped(self):
         self.start()

@@ -130,6 +130,31 @@ syncs:
         self.assertIn("acknowledge", self.cluster.run("audit", "list").stdout)
         self.assertIn("has no notice", self.cluster.run("sync", "acknowledge", "out").stderr)
 
+    def test_integer_keys_that_share_records(self):
+        self.src = Sqlite(self, "src")
+        self.src.sql("CREATE TABLE item (id integer PRIMARY KEY, v integer NOT NULL)")
+        ids = [*range(-200, 200), -2**63, 2**63 - 1]
+        self.src.sql("INSERT INTO item VALUES " + ",".join(f"({i}, 0)" for i in ids))
+        self.start()
+        self.wait_consumer()
+        gone = sorted(map(str, self.random.sample(ids[:-2], 100) + ids[-2:]))
+
+        self.lose_position(f"DELETE FROM item WHERE id IN ({','.join(gone)})")
+
+        self.wait_equal(lambda: self.consumer.deleted("item"), gone)
+
+    def test_a_replaced_table_loses_its_other_rows(self):
+        self.create(Postgres(self).database("src"))
+        self.start()
+        self.wait_consumer()
+
+        self.src.sql("CREATE TABLE fresh (LIKE item INCLUDING ALL);"
+                     "INSERT INTO fresh SELECT * FROM item WHERE v > 2;"
+                     "DROP TABLE item; ALTER TABLE fresh RENAME TO item")
+
+        self.wait_equal(lambda: self.consumer.deleted("item"), ["k1", "k2"])
+        self.assertEqual(self.notices(), [])
+
     def test_tables_that_no_index_can_serve_raise_a_notice(self):
         self.create(Postgres(self).database("src"))
         self.src.sql("CREATE TABLE visit (id integer, v integer); INSERT INTO visit VALUES (1, 1);"
