@@ -28,6 +28,7 @@ synod_room(synod_core
     depot.c
     dry_run.c
     key_index.c
+    key_set.c
     loss.c
     outcome.c
     outcome_archive.c

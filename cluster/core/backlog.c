@@ -150,8 +150,9 @@ static void restart_task(struct control_turn *t, uint32_t task_id,
 			 int64_t time_us)
 {
 	const struct task *task = tasks_find(&t->c->tasks, task_id);
-	Synod__Command__Assign assign = SYNOD__COMMAND__ASSIGN__INIT;
+	Synod__Command__Assign assign;
 
+	synod__command__assign__init(&assign);
 	assign.task_id = task_id;
 	assign.node_id = task->node_id;
 	assign.expected_epoch = task->epoch;

@@ -5,21 +5,14 @@
 #include "cluster/core/backlog.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/delivery_key.h"
-#include "cluster/core/ledger/row/row.h"
+#include "cluster/core/key_set.h"
 #include "proto/codec.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/resend.h"
 
-enum {
-	/* The letter, the table and the generation; then one byte of form. */
-	NAME_PREFIX_BYTES = 13,
-	NAME_HEAD_BYTES = NAME_PREFIX_BYTES + 1,
-	/* The generation before the entry, and the one after it. */
-	REMOVAL_HEAD_BYTES = 16,
-	/* What the store adds to a record, with its share of unused space. */
-	RECORD_OVERHEAD_BYTES = 56,
-};
+/* The generation before the entry, and the one after it. */
+enum { REMOVAL_HEAD_BYTES = 16 };
 
 /* -- records --------------------------------------------------------------- */
 static struct key_index decode_index(uint32_t table_id, struct bytes record)
@@ -82,93 +75,10 @@ static bool is_maintained(const struct key_index *x)
 	return x->state == KEY_INDEX_BUILDING || x->state == KEY_INDEX_COMPLETE;
 }
 
-static uint64_t size_of_record(struct bytes name, struct bytes value)
-{
-	return RECORD_OVERHEAD_BYTES + name.len + value.len;
-}
-
-/* -- keys ------------------------------------------------------------------ */
-static struct key prefix_of(uint32_t table_id, uint64_t generation)
-{
-	struct key k = key_of_u32(KEY_INDEXED_ROW, table_id);
-
-	key_u64(&k, generation);
-	return k;
-}
-
-/* As for rows in flight, consecutive numbers get adjacent names, and a key that
- * is too long gets a digest. */
-static struct bytes name_of(const struct key_index *x, struct bytes key,
-			    uint8_t out[LIMIT_KEY_BYTES])
-{
-	const struct key prefix = prefix_of(x->table_id, x->generation);
-	struct row_key row;
-
-	row_key_of(&row, x->table_id, key);
-	const size_t len = row.len - ROW_KEY_HEAD;
-
-	memcpy(out, prefix.data, NAME_PREFIX_BYTES);
-	if (NAME_HEAD_BYTES + len > LIMIT_KEY_BYTES) {
-		out[NAME_PREFIX_BYTES] = ROW_KEY_DIGEST;
-		key_digest(out + NAME_HEAD_BYTES, key);
-		return (struct bytes){out, NAME_HEAD_BYTES + 16};
-	}
-	memcpy(out + NAME_PREFIX_BYTES, row.data + ROW_KEY_HEAD - 1, len + 1);
-	return (struct bytes){out, NAME_HEAD_BYTES + len};
-}
-
-/* This is the row's key if the record's value is empty. */
-static struct bytes tail_of(struct bytes name)
-{
-	return (struct bytes){name.data + NAME_HEAD_BYTES,
-			      name.len - NAME_HEAD_BYTES};
-}
-
-static bool is_name_in(struct bytes name, uint32_t table_id)
-{
-	return name.len > NAME_HEAD_BYTES && name.data[0] == KEY_INDEXED_ROW &&
-	       key_get_u32(name, 1) == table_id;
-}
-
 bool key_index_has(const struct kv *kv, const struct key_index *x,
 		   struct bytes key)
 {
-	uint8_t buf[LIMIT_KEY_BYTES];
-	struct bytes v;
-
-	return is_maintained(x) && kv->get(kv->ctx, name_of(x, key, buf), &v);
-}
-
-/* An update can bring a row into a filter, so the insert mark is not enough to
- * go by. False: the key was there, and nothing was written. */
-static bool add_key(const struct kv *kv, struct key_index *x, struct bytes key)
-{
-	uint8_t buf[LIMIT_KEY_BYTES];
-	const struct bytes name = name_of(x, key, buf);
-	struct bytes v;
-
-	if (key.len == 0 || kv->get(kv->ctx, name, &v))
-		return false;
-	v = bytes_compare(tail_of(name), key) ? key : bytes_of_text("");
-	kv->put(kv->ctx, name, v);
-	x->n_keys++;
-	x->bytes += size_of_record(name, v);
-	return true;
-}
-
-static void remove_key(const struct kv *kv, struct key_index *x,
-		       struct bytes key)
-{
-	uint8_t buf[LIMIT_KEY_BYTES];
-	const struct bytes name = name_of(x, key, buf);
-	struct bytes v;
-
-	if (!kv->get(kv->ctx, name, &v))
-		return;
-	CHECK(x->n_keys > 0);
-	x->n_keys--;
-	x->bytes -= size_of_record(name, v);
-	kv->del(kv->ctx, name);
+	return is_maintained(x) && key_set_has(kv, x, key);
 }
 
 /* -- walks ----------------------------------------------------------------- */
@@ -190,36 +100,28 @@ static void begin_walk(const struct kv *kv, const struct key_index *x,
 {
 	uint64_t index = w->since;
 	struct bytes v;
-	const struct key first = prefix_of(
-		w->table_id, index && next_removal(kv, w->table_id, &index, &v)
-				     ? get_u64(v.data)
-				     : x->generation);
 
-	memcpy(w->at, first.data, first.len);
-	w->len = first.len;
+	key_set_seek(w, index && next_removal(kv, w->table_id, &index, &v)
+				? get_u64(v.data)
+				: x->generation);
 }
 
 bool key_index_walk(const struct kv *kv, struct key_index_walk *w, size_t max,
 		    void (*take)(void *ctx, struct bytes key), void *ctx)
 {
 	const struct key_index x = key_index_of(kv, w->table_id);
-	struct bytes name, v;
+	struct bytes v;
 	size_t n = 0;
 
 	if (!is_maintained(&x))
 		return false;
 	if (w->len == 0)
 		begin_walk(kv, &x, w);
-	for (; n < max && !w->is_in_removals; n++) {
-		if (!kv->seek(kv->ctx, (struct bytes){w->at, w->len}, true,
-			      &name, &v) ||
-		    !is_name_in(name, w->table_id)) {
-			w->is_in_removals = true;
-			break;
-		}
-		memcpy(w->at, name.data, name.len);
-		w->len = name.len;
-		take(ctx, v.len ? v : tail_of(name));
+	while (n < max && !w->is_in_removals) {
+		const size_t n_taken = key_set_next(kv, w, take, ctx);
+
+		w->is_in_removals = n_taken == 0;
+		n += n_taken;
 	}
 	for (; n < max; n++) {
 		if (!w->since || !next_removal(kv, w->table_id, &w->since, &v))
@@ -238,6 +140,7 @@ bool key_index_walk(const struct kv *kv, struct key_index_walk *w, size_t max,
 /* What one batch does to one index. */
 struct edit {
 	struct key_index index;
+	struct key_set_cursor keys;
 	bool is_changed;
 	bool ignores_absent;
 	struct value_buf removal; /* its record; empty: there is none */
@@ -287,15 +190,16 @@ static void take_delete(const struct kv *kv, struct edit *x, struct bytes key)
 {
 	begin_removal(x);
 	value_buf_bytes(&x->removal, key);
-	remove_key(kv, &x->index, key);
+	(void)key_set_change(kv, &x->index, &x->keys, key, false);
 }
 
 /* Keys that were added between two TRUNCATEs of one entry stay listed. */
-static void take_truncate(struct edit *x, uint64_t index)
+static void take_truncate(const struct kv *kv, struct edit *x, uint64_t index)
 {
 	if (x->index.generation == index)
 		return;
 	begin_removal(x);
+	key_set_flush(kv, &x->index, &x->keys);
 	x->index.generation = index;
 	x->index.n_keys = 0;
 	if (x->index.state == KEY_INDEX_BUILDING) {
@@ -304,6 +208,8 @@ static void take_truncate(struct edit *x, uint64_t index)
 	}
 }
 
+/* An update can bring a row into a filter, so the insert mark is not enough to
+ * go by. */
 static void take_change(const struct control_turn *t, struct edit *x,
 			const struct change *c)
 {
@@ -313,11 +219,12 @@ static void take_change(const struct control_turn *t, struct edit *x,
 	if (c->op == CHANGE_MOVE)
 		take_delete(t->kv, x, c->old_key);
 	if (c->op == CHANGE_TRUNCATE)
-		take_truncate(x, t->index);
+		take_truncate(t->kv, x, t->index);
 	else if (c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT)
 		take_delete(t->kv, x, c->key);
 	else
-		x->is_changed |= add_key(t->kv, &x->index, c->key);
+		x->is_changed |= key_set_change(t->kv, &x->index, &x->keys,
+						c->key, true);
 }
 
 static void store_edit(const struct control_turn *t, struct edit *x)
@@ -325,11 +232,12 @@ static void store_edit(const struct control_turn *t, struct edit *x)
 	const uint32_t table_id = x->index.table_id;
 	const struct key k = delivery_key(DELIVERY_REMOVAL, table_id, t->index);
 
+	key_set_flush(t->kv, &x->index, &x->keys);
 	if (x->removal.len) {
 		put_u64(x->removal.data + 8, x->index.generation);
 		key_put(t->kv, k, value_buf_view(&x->removal));
-		x->index.bytes += size_of_record(key_bytes(&k),
-						 value_buf_view(&x->removal));
+		x->index.bytes += key_set_record_bytes(
+			key_bytes(&k), value_buf_view(&x->removal));
 	}
 	value_buf_free(&x->removal);
 	if (!x->is_changed)
@@ -407,7 +315,7 @@ static size_t purge_removals(struct control_turn *t, uint32_t table_id,
 			delivery_key(DELIVERY_REMOVAL, table_id, index);
 		const bool is_truncate = get_u64(v.data + 8) == index;
 
-		bytes += size_of_record(key_bytes(&k), v);
+		bytes += key_set_record_bytes(key_bytes(&k), v);
 		key_del(t->kv, k);
 		if (is_truncate)
 			mark_garbage(t, table_id, index);
@@ -419,20 +327,15 @@ static size_t purge_removals(struct control_turn *t, uint32_t table_id,
 static size_t purge_generations(const struct kv *kv, uint32_t table_id,
 				uint64_t bound, size_t max)
 {
-	const struct key first = key_of_u32(KEY_INDEXED_ROW, table_id);
-	uint8_t copy[LIMIT_KEY_BYTES];
-	struct bytes name, v;
 	uint64_t bytes = 0;
 	size_t n = 0;
 
-	for (; n < max &&
-	       kv->seek(kv->ctx, key_bytes(&first), false, &name, &v) &&
-	       is_name_in(name, table_id) &&
-	       get_u64_be(name.data + first.len) < bound;
-	     n++) {
-		bytes += size_of_record(name, v);
-		memcpy(copy, name.data, name.len);
-		kv->del(kv->ctx, (struct bytes){copy, name.len});
+	for (; n < max; n++) {
+		const uint64_t freed = key_set_purge(kv, table_id, bound);
+
+		if (freed == 0)
+			break;
+		bytes += freed;
 	}
 	release_bytes(kv, table_id, bytes);
 	return n;
@@ -518,9 +421,12 @@ static void take_page(const struct control_turn *t, struct key_index *x,
 		      const Synod__Command__KeyIndex *in)
 {
 	struct value_reader keys = value_reader(codec_bytes(in->keys));
+	struct key_set_cursor cursor = {0};
 
 	while (keys.at != keys.end && !keys.is_bad)
-		(void)add_key(t->kv, x, value_read_bytes(&keys));
+		(void)key_set_change(t->kv, x, &cursor, value_read_bytes(&keys),
+				     true);
+	key_set_flush(t->kv, x, &cursor);
 	if (in->step == SYNOD__COMMAND__KEY_INDEX__STEP__COMPLETE)
 		x->state = KEY_INDEX_COMPLETE;
 	x->cursor = codec_bytes(in->cursor);

@@ -166,9 +166,9 @@ void compile_backlog(struct compile *c, const struct sync_work *w)
 	if (s.n_indexed)
 		line_add(c->plan, LINE_NOTE, of_sync(w->out->name),
 			 "the keys of %zu table%s are indexed so that deletes "
-			 "survive a lost position, which takes about 100 MB "
-			 "per million rows in each node's state%s; `key_index: "
-			 "false` turns this off",
+			 "survive a lost position, which takes 2 MB (serial "
+			 "keys) to 100 MB (UUIDs) per million rows in each "
+			 "node's state%s; `key_index: false` turns this off",
 			 s.n_indexed, phrase_s(s.n_indexed),
 			 catalog_is_load_off(w->out) ||
 					 (w->old && w->old->has_no_key_index)

@@ -210,13 +210,12 @@ static void choose_work(struct indexes *x, struct capture *c)
 
 	for (struct listed_index *l = x->list; l < x->list + x->n; l++) {
 		const bool exists = l->stored.state != KEY_INDEX_NONE;
+		const Synod__Command__KeyIndex__Step step =
+			exists ? SYNOD__COMMAND__KEY_INDEX__STEP__DISABLE
+			       : SYNOD__COMMAND__KEY_INDEX__STEP__REBUILD;
 
 		if (exists != l->is_wanted && n_proposed++ < INDEX_PROPOSALS)
-			propose_step(
-				c, &l->stored,
-				exists ? SYNOD__COMMAND__KEY_INDEX__STEP__DISABLE
-				       : SYNOD__COMMAND__KEY_INDEX__STEP__REBUILD,
-				NULL);
+			propose_step(c, &l->stored, step, NULL);
 		else if (!x->build.of && is_scan_due(c, l))
 			x->build.of = l;
 	}

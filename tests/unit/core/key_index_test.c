@@ -8,6 +8,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/loss.h"
+#include "cluster/core/refounding.h"
 #include "commands.h"
 #include "entries.h"
 #include "proto/codec.h"
@@ -16,6 +17,8 @@
 
 enum { SHOP = 1, BUS = 2, SYNC = 1, ITEM = 1, OTHER = 2, N_KEYS = 300 };
 enum { SEED = 7, ROUNDS = 400 };
+/* From here to N_KEYS the keys are plain integers, which share records. */
+enum { FIRST_SHARED = 100 };
 enum { NO_INDEX = 1, HOLDS = 2, NO_ITEM = 4 };
 
 static const struct ledger_copy replica = {ITEM, BUS, 0};
@@ -37,9 +40,10 @@ static const struct kv *kv_of(struct machine *m)
 
 static void revise(struct machine *m, unsigned options)
 {
-	Synod__Definition__Origin origin = SYNOD__DEFINITION__ORIGIN__INIT;
+	Synod__Definition__Origin origin;
 	struct declare d;
 
+	synod__definition__origin__init(&origin);
 	declare_init(&d);
 	declare_connection(&d, SHOP, "shop");
 	declare_connection(&d, BUS, "bus");
@@ -83,7 +87,7 @@ static struct bytes key_of(struct value_buf *buf, uint64_t n)
 		 .bytes = {zeros, n < 60 ? LIMIT_KEY_BYTES - 40 + n : 0}}};
 
 	buf->len = 0;
-	change_key(buf, parts, 2);
+	change_key(buf, parts, n >= FIRST_SHARED && n < N_KEYS ? 1 : 2);
 	return value_buf_view(buf);
 }
 
@@ -180,7 +184,7 @@ static void mark_key(void *ctx, struct bytes key)
 {
 	struct value parts[2];
 
-	assert_int_equal(change_key_values(key, parts, 2), 2);
+	assert_true(change_key_values(key, parts, 2) > 0);
 	((bool *)ctx)[parts[0].u64] = true;
 }
 
@@ -247,12 +251,13 @@ static void the_index_follows_a_model(void **state)
 		assert_keys(m, backlog_skipped_since(kv_of(m), ITEM, BUS), had);
 		mend(m);
 		catch_up(m, false);
-		assert_int_equal(count_records(m),
-				 key_index_of(kv_of(m), ITEM).n_keys);
+		assert_true(count_records(m) <= FIRST_SHARED + 3);
 	}
 	capture(m, CHANGE_DELETE, 0, N_KEYS);
 	catch_up(m, false);
 	assert_int_equal(key_index_of(kv_of(m), ITEM).bytes, 0);
+	assert_int_equal(key_index_of(kv_of(m), ITEM).n_keys, 0);
+	assert_int_equal(count_records(m), 0);
 }
 
 static void put_outside_index(void *ctx, struct bytes key, struct bytes value)
@@ -275,7 +280,7 @@ static void an_index_is_removed_in_steps(void **state)
 {
 	struct machine *m = *state;
 
-	capture(m, CHANGE_PUT, 0, KEY_INDEX_STEP_RECORDS + 5);
+	capture(m, CHANGE_PUT, N_KEYS, KEY_INDEX_STEP_RECORDS + 5);
 	revise(m, NO_INDEX);
 	assert_int_equal(key_index_of(&m->kv, ITEM).state, KEY_INDEX_NONE);
 	tidy(m);
@@ -286,6 +291,26 @@ static void an_index_is_removed_in_steps(void **state)
 	tidy(m);
 	assert_int_equal(count_records(m), 0);
 	assert_false(m->control.has_left_keys);
+}
+
+static void a_restored_index_is_incomplete(void **state)
+{
+	const struct refounding r = {
+		.cluster_id = {2}, .index = 1000, .how = "restored"};
+	Synod__Command__Cluster cluster;
+	struct refounding_report report;
+	struct machine *m = *state;
+	char name[] = "old";
+
+	synod__command__cluster__init(&cluster);
+	cluster.cluster_id = codec_lend(bytes_of_text("0123456789abcdef"));
+	cluster.name = name;
+	machine_command(m, COMMAND(CLUSTER, cluster, &cluster));
+	capture(m, CHANGE_PUT, 0, N_KEYS);
+	assert_int_equal(key_index_of(&m->kv, ITEM).state, KEY_INDEX_COMPLETE);
+	refounding_apply(&m->control, &m->kv, &r, &report);
+	assert_int_equal(key_index_of(&m->kv, ITEM).state, KEY_INDEX_BUILDING);
+	assert_int_equal(key_index_of(&m->kv, ITEM).n_keys, N_KEYS);
 }
 
 static void a_skipped_target_does_not_pin_the_log(void **state)
@@ -341,6 +366,7 @@ int main(void)
 		CASE(the_index_follows_a_model),
 		CASE(an_update_writes_nothing),
 		CASE(an_index_is_removed_in_steps),
+		CASE(a_restored_index_is_incomplete),
 		CASE(a_skipped_target_does_not_pin_the_log),
 		CASE(a_skipped_table_that_is_removed_leaves_a_notice),
 	};
