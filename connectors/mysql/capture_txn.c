@@ -524,6 +524,20 @@ static int take_rows_event(struct capture_handle *h,
 
 /* Told once for each statement: a table that waits to be healed does already.
  */
+/* Two rows can then pass for one. The table map need not show a unique index
+ * that stands in for a primary key. */
+static bool has_dropped_key(const struct capture_handle *h,
+			    const struct table *t, size_t table)
+{
+	const struct unique *key = h->schemas[table].key;
+
+	for (size_t i = 0; i < t->map.n; i++)
+		if (t->map.columns[i].is_key)
+			return false;
+	return h->setup.tables[table].table->fields[0]->is_key &&
+	       layout_is_reported(&h->setup) && (!key || key->is_primary);
+}
+
 static int take_map(struct capture_handle *h, const struct binlog_event *event,
 		    struct err *e)
 {
@@ -537,8 +551,10 @@ static int take_map(struct capture_handle *h, const struct binlog_event *event,
 		const struct position_table *at = position_find(
 			&h->at.tables,
 			h->setup.tables[t->uses[i].table].table->id);
-		if (t->uses[i].match.has_lost && at && !at->is_missed &&
-		    at->state != POSITION_FOLLOWED && !position_heals(at))
+		if ((t->uses[i].match.has_lost ||
+		     has_dropped_key(h, t, t->uses[i].table)) &&
+		    at && !at->is_missed && at->state != POSITION_FOLLOWED &&
+		    !position_heals(at))
 			my_capture_miss_one(h, t->uses[i].table,
 					    my_missed_altered);
 	}

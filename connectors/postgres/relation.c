@@ -71,6 +71,14 @@ static bool has_identity(const struct relation *r)
 	return false;
 }
 
+static bool has_dropped_key(const struct relation *r, const struct layout *l)
+{
+	const struct layout_column *first = layout_find_field(l, 0);
+
+	return !has_identity(r) && l->table->table->fields[0]->is_key &&
+	       first && (first->column.key_place || !first->column.is_key);
+}
+
 static int check_field(const struct relation *r, const struct layout *l,
 		       size_t field, uint16_t place, struct err *e)
 {
@@ -120,6 +128,8 @@ void pg_relation_match(struct relation *r, const struct tracker *tracker)
 
 		tracker_match(tracker, use->table, names, r->n_columns,
 			      &use->match);
+		use->match.has_lost |= layout_is_reported(tracker->setup) &&
+				       has_dropped_key(r, &t->layout);
 		for (size_t j = 0;
 		     j < t->layout.table->table->n_fields && !error; j++)
 			error = check_field(r, &t->layout, j,

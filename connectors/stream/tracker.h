@@ -82,7 +82,9 @@ struct tracker_match {
 	uint32_t n_told;  /* the fields from here on are absent */
 	bool has_hole;    /* so is an earlier one */
 	/* Under a provisional layout, the row has a column that the definition
-	 * lacks. The catalog still has it, or no longer does. */
+	 * lacks. The catalog still has it, or no longer does. has_lost is also
+	 * set while the table's key is dropped, when two rows can pass for one.
+	 */
 	bool has_added, has_lost;
 };
 /* Matches the columns of a row, given by their names, with the fields. */

@@ -1,12 +1,14 @@
 """Tables that are created, swapped, re-created, renamed or given another key
 while they are replicated."""
 
+import itertools
 import json
 
 from harness import (Cluster, Mariadb, Postgres, Sqlite, Story, main,
                      wait_until)
 from harness.kafka import KafkaStory
 
+FULL = "ALTER TABLE t REPLICA IDENTITY FULL"
 NO_LOAD = ", initial: { load: none }"
 ONE_WAY, TWO_WAY = "from: a, to: b", "between: [a, b]"
 
@@ -184,6 +186,7 @@ class Tables(Story):
         wait_until(lambda: "gap_healed" in self.cluster.logs())
         for db in (a, b):
             self.expect(db, "1.1h 1.2d 2.2e 3.1f 4.1g 4.2i")
+        self.wait_equal(self.cluster.dead_letters, [])
 
     def key_with_new_column(self, kind):
         a, b = self.open(kind)
@@ -200,6 +203,92 @@ class Tables(Story):
         rows = "SELECT * FROM t ORDER BY region"
         self.wait_equal(lambda: b.sql(rows), a.sql(rows))
 
+    def keys_in_a_backlog(self, kind):
+        a, b = self.open(kind)
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 2, 'b')")
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        self.expect(b, "1.1a 2.2b")
+        self.cluster.kill("n1")
+        a.sql("UPDATE t SET tenant = 3 WHERE id = 1")
+        self.set_key(a, "id, tenant")
+        a.sql("INSERT INTO t VALUES (2, 4, 'c'), (2, 5, 'd'); DELETE FROM t WHERE tenant = 2")
+        for db in (a, b):
+            self.set_key(db, "tenant")
+        a.sql("UPDATE t SET id = 6 WHERE tenant = 5")
+        self.cluster.start("n1")
+        self.expect(b, "1.3a 2.4c 6.5d")
+        self.wait_for("is now (tenant)", "config", "history")
+        self.assertNotIn("reload", self.cluster.plan(self.definition).stdout)
+
+    def key_in_two_steps(self, kind, drop):
+        a, b = self.open(kind)
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        a.sql(f"ALTER TABLE t DROP {drop}; INSERT INTO t VALUES (1, 1, 'a'), (1, 2, 'b')")
+        wait_until(lambda: b.sql("SELECT * FROM t") or "paused" in self.cluster.run("status").stdout)
+        a.sql("ALTER TABLE t ADD PRIMARY KEY (id, tenant)")
+        self.set_key(b, "id, tenant")
+        self.expect(b, "1.1a 1.2b")
+
+    def key_under_writers(self, kind, setup="SELECT 1"):
+        a, b = self.open(kind)
+        for db in (a, b):
+            db.sql(setup)
+        self.sync(f"{TWO_WAY}, tables: [t]")
+        rows, numbers = set(), itertools.count()
+
+        def write():
+            for db in (a, b) * 5:
+                n = next(numbers)
+                db.sql(f"INSERT INTO t VALUES ({n}, 1, '')")
+                rows.add(n)
+                if n >= 20 and self.random.random() < 0.5:
+                    db.sql(f"DELETE FROM t WHERE id = {n - 20}")
+                    rows.remove(n - 20)
+            return self.cluster.logs()
+
+        wait_until(lambda: write() and len(rows) > 50)
+        self.set_key(a, "id, tenant")
+        wait_until(lambda: write() and "replicated key" in self.cluster.run("status").stdout)
+        self.set_key(b, "id, tenant")
+        wait_until(lambda: "gap_healed" in write())
+        for db in (a, b):
+            self.expect(db, " ".join(f"{n}.1" for n in sorted(rows)))
+
+    def late_return(self, kind):
+        a, b = self.open(kind, Sqlite)
+        self.sync(f"{ONE_WAY}, tables: [t]{NO_LOAD}")
+        a.sql("DROP TABLE t")
+        self.wait_for("no longer exists", "status")
+        a.sql("CREATE TABLE t (extra int, id int PRIMARY KEY, tenant int NOT NULL);"
+              "INSERT INTO t VALUES (0, 1, 1)")
+        self.expect(b, "1.1")
+
+    def test_keys_in_a_backlog_with_old_rows(self):
+        a, b = self.open(Postgres)
+        a.sql(FULL)
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        a.sql("INSERT INTO t VALUES (1, 1, 'a')")
+        self.expect(b, "1.1a")
+        self.cluster.kill("n1")
+        a.sql("UPDATE t SET tenant = 2")
+        for db in (a, b):
+            self.set_key(db, "id, tenant")
+        a.sql("INSERT INTO t VALUES (1, 3, 'b')")
+        self.cluster.start("n1")
+        self.expect(b, "1.2a 1.3b")
+
+    def test_key_in_two_steps_postgres(self):
+        self.key_in_two_steps(Postgres, "CONSTRAINT t_pkey")
+
+    def test_key_in_two_steps_mariadb(self):
+        self.key_in_two_steps(Mariadb, "PRIMARY KEY")
+
+    def test_key_under_writers_postgres(self):
+        self.key_under_writers(Postgres, FULL)
+
+    def test_key_under_writers_mariadb(self):
+        self.key_under_writers(Mariadb)
+
     def test_key_with_new_column_postgres(self):
         self.key_with_new_column(Postgres)
 
@@ -207,7 +296,7 @@ class Tables(Story):
         self.key_with_new_column(Mariadb)
 
     def test_short_key_side_by_side_with_old_rows(self):
-        self.key_side_by_side(Postgres, "ALTER TABLE t REPLICA IDENTITY FULL")
+        self.key_side_by_side(Postgres, FULL)
 
     def test_schema_pause_holds_a_new_name_and_a_new_key(self):
         a, b = self.open(Postgres)
@@ -251,7 +340,8 @@ for scenario, short in [
         (Tables.swap_without_load, Mariadb), (Tables.empty_table_is_refilled, Mariadb),
         (Tables.rename_side_by_side, Sqlite), (Tables.slow_swap, Sqlite),
         (Tables.rename_keeps_rules, Sqlite), (Tables.key_one_way, Postgres),
-        (Tables.key_side_by_side, None)]:
+        (Tables.key_side_by_side, None), (Tables.keys_in_a_backlog, None),
+        (Tables.late_return, None)]:
     for database in (Postgres, Mariadb, Sqlite):
         setattr(Tables, f"test_{'short_' * (database is short)}{scenario.__name__}_"
                 f"{database.__name__.lower()}",
@@ -259,19 +349,26 @@ for scenario, short in [
 
 
 class Topics(KafkaStory):
-    def test_kafka_gets_the_key_of_each_change(self):
+    def test_kafka_gets_the_key_and_topic_of_each_change(self):
         db = Postgres(self).database("a")
         db.sql(create())
-        Cluster(self).apply(
+        cluster = Cluster(self)
+        definition = (
             f"synod: 1\nconnections:\n  a: {db.connection()}\n"
             f"  b: {{ type: kafka, brokers: '{self.broker.brokers}', prefix: shop }}\n"
-            f"syncs:\n  s: {{ {ONE_WAY}, tables: [t]{NO_LOAD} }}\n")
+            f"syncs:\n  s: {{ {ONE_WAY}, tables: [{{ table: t, except: [v] }}]{NO_LOAD} }}\n")
+        cluster.apply(definition)
         db.sql("INSERT INTO t VALUES (1, 1, 'a')")
         db.sql("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, tenant)")
         db.sql("INSERT INTO t VALUES (1, 2, 'b')")
         keys = [json.loads(r.key) for r in self.broker.wait_records(2, "shop.public.t")]
         self.assertCountEqual([key.get("payload", key) for key in keys],
                               [{"id": 1}, {"id": 1, "tenant": 2}])
+        db.sql("ALTER TABLE t RENAME TO u")
+        wait_until(lambda: "is renamed to" in cluster.logs())
+        cluster.apply(definition)
+        db.sql("INSERT INTO u VALUES (2, 1, 'hidden')")
+        self.assertNotIn(b"hidden", self.broker.wait_records(1, "shop.public.u")[0].value)
 
 
 if __name__ == "__main__":
