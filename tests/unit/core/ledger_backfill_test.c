@@ -472,6 +472,25 @@ static void test_a_backfill_loses_to_a_write_and_a_delete(void **state)
 	}
 }
 
+static void test_a_first_write_beats_an_update_of_another_column(void **state)
+{
+	begin(true);
+	migrate(WEST);
+	update(WEST, 0, LABEL, 7);
+	settle();
+	update(WEST, 0, VISITS, 1);
+	update(NORTH, 0, VISITS, 1);
+	capture_all(NORTH);
+	capture_all(WEST);
+	migrate(EAST);
+	m.now_us -= 5000;
+	update(EAST, 0, LABEL, 8);
+	capture_all(EAST);
+	settle();
+	expect(0, LABEL, 8);
+	end();
+}
+
 static void test_uncaptured_values_are_merged_in_any_order(void **state)
 {
 	static const uint32_t orders[][N_SIDES] = {{1, 2, 3}, {1, 3, 2},
@@ -637,6 +656,8 @@ int main(void)
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
 		cmocka_unit_test(
 			test_a_row_created_without_the_column_ends_equal),
+		cmocka_unit_test(
+			test_a_first_write_beats_an_update_of_another_column),
 		RANDOM_TEST(test_no_value_and_no_increment_is_lost),
 		RANDOM_TEST(test_sides_converge_under_deletes_and_inserts),
 		RANDOM_TEST(test_sides_converge_without_before_images),

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/absent.h"
+#include "cluster/core/ledger/row/credits.h"
 #include "proto/counter.h"
 
 /* One column of a change, or of a row that was read. */
@@ -92,6 +93,19 @@ static struct cell_value *report_value(struct cells *x, struct cell *c,
 	return v;
 }
 
+/* Does the winning version have a value that none of its changes wrote? */
+static bool is_merely_carried(const struct cells *x, const struct cell *c)
+{
+	const struct value head = cell_head(x, c);
+	struct credits credits;
+
+	credits_read(x->t, x->r, 0, &credits);
+	for (size_t i = 0; i < credits.n; i++)
+		if (credits.list[i].field == c->field)
+			return false;
+	return value_is_told(&head);
+}
+
 static void take_undecided(struct cells *x, struct cell *c,
 			   struct column_change *u)
 {
@@ -105,6 +119,8 @@ static void take_undecided(struct cells *x, struct cell *c,
 					     backfill_add(&x->t->m->arena, &was,
 							  &u->now, &sum)))) {
 		c->written = u->now;
+		if (is_merely_carried(x, c))
+			u->was = cell_head(x, c);
 		return;
 	}
 	if (cell_is_complete(x, c)) {
