@@ -58,6 +58,9 @@ static bool lacks_column(const struct apply_row *row, const char *error)
 {
 	if (row->change.op != CHANGE_PUT && row->change.op != CHANGE_READ)
 		return false;
+	for (size_t i = 0; i < row->table->side->n_waiting; i++)
+		if (!error || strstr(error, row->table->side->waiting[i]))
+			return true;
 	for (size_t i = 0; i < row->table->table->n_fields; i++)
 		if (is_absent(row, i) &&
 		    (!error || strstr(error, row->table->side->columns[i])))

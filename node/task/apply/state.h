@@ -104,7 +104,7 @@ struct digested {
 	size_t row;
 };
 
-enum { LARGE_MISSING_MAX = 32 };
+enum { LARGE_MISSING_MAX = 256 };
 
 /* -- apply/large.c: one that is too large to be held ------------------------
  * Its end is looked for first, and none of its rows is kept. Then it is read
