@@ -2,6 +2,8 @@
  * (cluster/core/ledger/backfill/backfill.h). Each round has the capture look up
  * one page of keys, and turns its answers into TXN_BACKFILL. The cursor is
  * proposed after the page, because a repeated row does no harm. */
+#include <string.h>
+
 #include "base/check.h"
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "node/task/capture/inner.h"
@@ -458,6 +460,9 @@ static void add_columns(struct backfills *x, struct change_writer *out,
 		&x->arena, t->n_fields + answer->n_values, sizeof *row);
 
 	CHECK(!change_values(answer, row));
+	/* A quality rule may need other columns to decide about these. */
+	if (t->n_quality && !x->work.table->is_two_way)
+		memcpy(values, row, t->n_fields * sizeof *row);
 	while (in.at != in.end) {
 		const uint64_t field = value_read_varint(&in);
 		struct value_reader skipped =
