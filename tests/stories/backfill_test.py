@@ -1,0 +1,178 @@
+"""Sides get a column at different times, while applications keep writing."""
+
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+
+TABLE = "CREATE TABLE item (id bigint PRIMARY KEY, visits bigint{})"
+COUNTERS = ", conflicts: { fields: { visits: { merge: add-deltas } } }"
+N_ROWS = 60
+
+
+class Backfill(Story):
+    def setUp(self):
+        super().setUp()
+        self.server = Postgres(self)
+        self.sides = []
+        self.visits = dict.fromkeys(range(1, N_ROWS + 1), 0)
+
+    def add(self, side, columns=""):
+        side.sql(TABLE.format(columns))
+        self.sides.append(side)
+        return side
+
+    def add_postgres(self, name, columns=""):
+        side = self.add(self.server.database(name), columns)
+        side.sql("ALTER TABLE item REPLICA IDENTITY FULL")
+        return side
+
+    def add_three(self, columns=""):
+        return (self.add_postgres("a", columns), self.add(Mariadb(self).database("b"), columns),
+                self.add(Sqlite(self, "c"), columns))
+
+    def define(self, shape, table="item"):
+        self.cluster.apply(
+            "synod: 1\nconnections:\n" +
+            "".join(f"  {side.name}: {side.connection()}\n" for side in self.sides) +
+            f"syncs:\n  s: {{ {shape}, tables: [{table}] }}\n", wait=False)
+
+    def start(self, shape, table="item"):
+        self.sides[0].sql("INSERT INTO item (id, visits) VALUES " +
+                          ", ".join(f"({key}, 0)" for key in self.visits))
+        self.cluster = Cluster(self)
+        self.define(shape, table)
+        self.expect("visits", self.visits)
+        self.cluster.wait_running()
+        self.wait_equal(lambda: self.table()["state"], "followed")
+
+    def table(self):
+        return self.cluster.ctl("sync", "show", "s")["summary"]["tables"][0]
+
+    def visit(self):
+        """Each side updates some rows, without mentioning a new column."""
+        for side in self.sides:
+            keys = self.random.sample(range(1, N_ROWS + 1), 3)
+            side.sql(f"UPDATE item SET visits = visits + 1 WHERE id IN {tuple(keys)}")
+            for key in keys:
+                self.visits[key] += 1
+
+    def read(self, side, column):
+        return {int(key): str(value) for key, value in side.sql(f"SELECT id, {column} FROM item")}
+
+    def expect(self, column, values, *sides, meanwhile=lambda: None):
+        expected = {key: str(value) for key, value in values.items()}
+
+        def find_differences(side):
+            meanwhile()
+            return sorted(self.read(side, column).items() ^ expected.items())[:10]
+
+        for side in sides or self.sides:
+            self.wait_equal(lambda: find_differences(side), [], f"{column} on {side.name}")
+
+    def finish(self):
+        self.expect("visits", self.visits)
+        self.wait_equal(lambda: self.table()["state"], "followed")
+        self.wait_equal(self.cluster.dead_letters, [])
+        self.cluster.ctl("reconcile", "run", "s")
+        self.assertNotRegex(self.cluster.logs(), "gap_healed|copy_mended")
+
+    def test_short_three_databases_migrate_under_writers(self):
+        order = self.random.sample(self.add_three(), 3)
+        self.start("between: [a, b, c]" + COUNTERS)
+        scores = {key: key + 100 for key in self.visits}
+        for nth, side in enumerate(order, 1):
+            side.sql("ALTER TABLE item ADD COLUMN score bigint DEFAULT 5")
+            side.sql("UPDATE item SET score = id + 100" if nth == 1 else
+                     f"UPDATE item SET score = 0 WHERE id = {nth}")
+            scores.update({nth: 0} if nth > 1 else {})
+            self.expect("score", scores, *order[:nth], meanwhile=self.visit)
+            order[2].sql(f"INSERT INTO item (id, visits) VALUES ({-nth}, 0)")
+            self.visits[-nth], scores[-nth] = 0, 5
+            self.finish()
+        self.expect("score", scores)
+
+    def test_short_excluded_column_is_merged(self):
+        a, b, c = self.add_three(", score bigint")
+        self.start("between: [a, b, c]" + COUNTERS, "{ table: item, except: [score] }")
+        c.sql("UPDATE item SET score = 3 WHERE id > 2")
+        b.sql("UPDATE item SET score = 2 WHERE id <= 2")
+        a.sql("UPDATE item SET score = 1 WHERE id = 1")
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.define("between: [a, b, c]" + COUNTERS)
+        self.visit()
+        wait_until(lambda: "backfilling" in str(self.table()["progress"]), "the progress")
+        self.cluster.ctl("sync", "resume", "s")
+        self.expect("score", {key: min(key, 3) for key in self.visits}, meanwhile=self.visit)
+        self.finish()
+        self.assertEqual(self.cluster.run("conflict", "export").stdout.count(
+            "before it was replicated"), 1)
+
+    def test_not_null_column_whose_default_was_dropped(self):
+        a, b, c = self.add_three()
+        self.start("between: [a, b, c]" + COUNTERS)
+        for side in b, a:
+            side.sql("ALTER TABLE item ADD COLUMN score bigint NOT NULL DEFAULT 5;"
+                     "ALTER TABLE item ALTER COLUMN score DROP DEFAULT")
+            wait_until(lambda: "score" in self.cluster.run("status").stdout + str(self.table()))
+            self.visit()
+            self.expect("visits", self.visits)
+        a.sql("UPDATE item SET score = id")
+        scores = {key: key for key in self.visits}
+        self.expect("score", scores, a, b)
+        c.sql("UPDATE item SET visits = 1; INSERT INTO item VALUES (0, 1)")
+        self.visits = dict.fromkeys(range(N_ROWS + 1), 1)
+        self.expect("visits", self.visits)
+        c.sql("ALTER TABLE item ADD COLUMN score bigint NOT NULL DEFAULT 5")
+        self.expect("score", {0: 5, **scores}, meanwhile=self.visit)
+        self.finish()
+
+    def test_different_defaults_end_equal(self):
+        a, b, c = (self.add_postgres(name) for name in "abc")
+        self.start("between: [a, b, c]")
+        for side in a, b:
+            side.sql("ALTER TABLE item ADD COLUMN token uuid;"
+                     "ALTER TABLE item ALTER token SET DEFAULT gen_random_uuid();"
+                     "UPDATE item SET visits = 0 WHERE id = 1")
+        wait_until(lambda: "token" in str(self.table()["fields"]), "the field")
+        self.finish()
+        c.sql("INSERT INTO item VALUES (0, 0)")
+        self.visits[0] = 0
+        self.expect("visits", self.visits)
+        wait_until(lambda: self.read(a, "token") == self.read(b, "token"), "equal tokens")
+
+    def test_short_replica_gets_only_the_column(self):
+        a, b, c = self.add_three(", score bigint")
+        self.start("from: a, to: [b, c]", "{ table: item, except: [score] }")
+        a.sql("UPDATE item SET score = id; INSERT INTO item VALUES (0, 0, 0)")
+        self.visits[0] = 0
+        self.expect("visits", self.visits)
+        b.sql("UPDATE item SET score = 77, visits = 9 WHERE id = 1; DELETE FROM item WHERE id = 2")
+        self.define("from: a, to: [b, c]")
+        self.expect("score", {key: key for key in self.visits}, c)
+        self.expect("score", {key: key for key in self.visits if key != 2}, b)
+        self.assertEqual(self.read(b, "visits")[1], "9")
+        [entry] = self.cluster.ctl("reconcile", "journal")["result"]
+        [row] = self.cluster.ctl("reconcile", "journal", str(entry["id"]))["result"]
+        self.assertIn("77", str(row))
+
+    def test_quality_rules_apply(self):
+        a, b = (self.add_postgres(name, ", score bigint") for name in "ab")
+        self.start("from: a, to: b", "{ table: item, except: [score] }")
+        a.sql("UPDATE item SET score = id, visits = id % 2")
+        self.expect("visits", {key: key % 2 for key in self.visits})
+        self.define("from: a, to: b, quality: [{ name: consent,"
+                    " check: row.visits == 1, on_fail: null, fields: [score] }]")
+        self.expect("coalesce(score, 0)", {key: key % 2 * key for key in self.visits}, b)
+
+    def test_resumes_after_a_crash(self):
+        a, b = (self.add_postgres(name, ", score bigint") for name in "ab")
+        self.visits = dict.fromkeys(range(1, 13001), 0)
+        self.start("between: [a, b]" + COUNTERS, "{ table: item, except: [score] }")
+        a.sql("UPDATE item SET score = id")
+        self.define("between: [a, b]" + COUNTERS)
+        wait_until(lambda: b.sql("SELECT 1 FROM item WHERE score >= 10000 LIMIT 1"), "a page")
+        self.cluster.restart("n1")
+        self.expect("score", {key: key for key in self.visits}, meanwhile=self.visit)
+        self.finish()
+
+
+if __name__ == "__main__":
+    main()
