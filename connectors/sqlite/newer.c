@@ -12,6 +12,7 @@
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/triggers.h"
+#include "connectors/sqlite/triggers_text.h"
 
 /* A capture that is so far behind is not asked: what is in doubt is written. */
 enum { NEWER_RECORDS = 500 };
@@ -169,12 +170,30 @@ int sqlite_newer_find(struct apply_handle *h, const struct apply_group *g,
 }
 
 /* -- the mark -------------------------------------------------------------- */
+/* An empty transaction exists only for its echo, but the trigger ignores a
+ * checkpoint that stays. Without a change table there is nobody to hear it. */
+static void repeat_echo(struct apply_handle *h, uint64_t index)
+{
+	struct sql s = {0};
+
+	sql_add(&s,
+		"INSERT INTO \"_synod_%lld_change\"(op, tab, at, total, c0) "
+		"VALUES (%d, %u, %s, total_changes(), %lld)",
+		(long long)h->capture.id, TRIGGERS_ECHO, h->task_id,
+		sqlite_triggers_at, (long long)index);
+	(void)sqlite3_exec(h->db->conn, s.text, NULL, NULL, NULL);
+	sql_free(&s);
+}
+
 int sqlite_newer_mark(struct apply_handle *h, const struct apply_group *g,
 		      struct err *e)
 {
 	struct sql s = {0};
 	sqlite3_stmt *stmt = NULL;
 
+	if (h->capture.id && g->n == 0 && g->to_index == g->from_index &&
+	    !g->has_begun)
+		repeat_echo(h, g->to_index);
 	if (g->mark.len == 0 || g->has_begun)
 		return 0;
 	sql_add(&s,

@@ -1,5 +1,6 @@
 #include "node/task/apply/echo.h"
 
+#include "base/log.h"
 #include "node/task/apply/inner.h"
 #include "proto/counter.h"
 #include "proto/echo_history.h"
@@ -61,14 +62,16 @@ void echo_expect_capture(struct apply *a)
 	const struct task_ports *p = a->ports;
 	struct apply_echo *echo = &a->echo;
 
+	/* In a document store, an empty transaction has no echo. */
 	if (!a->spec->connector->capture.leave_gap || apply_has_book(a) ||
-	    !p->batch || !p->is_captured || !has_captured_counters(a) ||
+	    a->spec->connector->traits.has_documents || !p->batch ||
+	    !p->is_captured || !has_captured_counters(a) ||
 	    (echo->has_timed_out && !p->is_captured(p->ctx)))
 		return;
 	echo->opened_wall_us = p->wall_us(p->ctx);
 	echo->scanned_index = apply_decided(a);
 	echo->deadline_us = apply_now(a) + CAPTURE_WAIT_US;
-	echo->next_write_us = apply_now(a) + WRITE_INTERVAL_US;
+	echo->next_write_us = 0;
 }
 
 /* Opening the target updates the checkpoint, and that echo can precede the
@@ -104,6 +107,9 @@ int echo_await_capture(struct apply *a, struct err *e)
 {
 	struct apply_echo *echo = &a->echo;
 
+	/* A checkpoint that has never moved has no echo. */
+	if (a->applied == 0)
+		echo->deadline_us = 0;
 	while (echo->deadline_us && echo->scanned_index < apply_decided(a))
 		(void)a->ports->batch(a->ports->ctx, ++echo->scanned_index,
 				      check_batch, a);
@@ -112,6 +118,9 @@ int echo_await_capture(struct apply *a, struct err *e)
 	if (apply_now(a) >= echo->deadline_us) {
 		echo->deadline_us = 0;
 		echo->has_timed_out = true;
+		log_event(LOG_INFO, "capture_not_confirmed", "connection=%s",
+			  LOG_Q(catalog_name(a->spec->catalog,
+					     apply_connection(a), "")));
 		return 0;
 	}
 	/* The capture reports its own problem. */
