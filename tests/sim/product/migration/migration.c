@@ -122,8 +122,10 @@ static void toggle_rejection(struct site *s, uint32_t table)
 {
 	static const int codes[] = {ERR_PERMISSION, ERR_SCHEMA, ERR_UNFIT};
 	struct site_table *t = &s->tables[table];
+	/* From a broker, ERR_UNFIT asks for events with the newest columns. */
+	const uint64_t n = s->id == MIGRATION_BROKER ? 2 : 3;
 
-	t->rejection = t->rejection ? 0 : codes[rng_below(&s->w->rng, 3)];
+	t->rejection = t->rejection ? 0 : codes[rng_below(&s->w->rng, n)];
 	world_trace(s->w, "site %u answers %s for table %u", s->id,
 		    err_name(t->rejection), table);
 }

@@ -11,6 +11,9 @@
 enum {
 	MIGRATION_BROKER = WORLD_DBS + 1, /* the event target's connection */
 	MIGRATION_STEPS = 4,              /* the most ALTERs of one table */
+	MIGRATION_FIRST_COLUMNS = 6,
+	MIGRATION_VALUES =
+		9000, /* written values are smaller, defaults larger */
 };
 
 /* Who may write a row depends on its key, so that the result is known. */
@@ -31,6 +34,13 @@ struct expected_table {
 	struct site_layout layout; /* only its defaults */
 	struct site_row rows[SITE_KEYS + 1];
 	uint32_t last_site[SITE_KEYS + 1]; /* 0: the key was never used */
+	/* The column was added again before Synod knew that all sides had
+	 * dropped it, so it may get its old values back. */
+	bool may_be_restored[SITE_COLUMNS];
+	/* For each value that no writer has overwritten: its cell. */
+	struct {
+		uint8_t key, column;
+	} standing[MIGRATION_VALUES];
 };
 
 struct migration_step {

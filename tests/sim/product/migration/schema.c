@@ -4,8 +4,6 @@
 
 #include "tests/sim/product/migration/migration.h"
 
-enum { FIRST_COLUMNS = 6, PRESET_BASE = 9000 };
-
 static const struct site_layout first_layout = {.columns = {{1, "id", 0},
 							    {2, "version", 0},
 							    {3, "counter", 0},
@@ -37,7 +35,7 @@ static void plan_addition(struct planning *p, enum ingredient kind,
 {
 	const uint32_t column = p->n_columns++;
 
-	to.preset = world_chance(p->w, 0.5) ? PRESET_BASE + column : 0;
+	to.preset = world_chance(p->w, 0.5) ? MIGRATION_VALUES + column : 0;
 	p->w->migration->expected[p->table].layout.columns[column] = to;
 	add_step(p, kind, column, to);
 }
@@ -57,7 +55,7 @@ static void plan_step(struct planning *p, unsigned number)
 		return;
 	/* Applications do not alter a column that Synod may still be adding. */
 	if (migration_has(w->migration, WITH_EVOLVE) && kind != WITH_ADD &&
-	    (kind == WITH_READD || column >= FIRST_COLUMNS))
+	    (kind == WITH_READD || column >= MIGRATION_FIRST_COLUMNS))
 		return;
 	if (kind == WITH_DROP || kind == WITH_READD)
 		add_step(p, WITH_DROP, column, (struct site_column){0});
@@ -72,7 +70,8 @@ static void plan_step(struct planning *p, unsigned number)
 void schema_plan(struct world *w)
 {
 	for (uint32_t t = 0; t < SITE_TABLES; t++) {
-		struct planning p = {w, t, FIRST_COLUMNS, first_layout};
+		struct planning p = {w, t, MIGRATION_FIRST_COLUMNS,
+				     first_layout};
 
 		for (uint32_t id = 1; id <= MIGRATION_BROKER; id++)
 			w->migration->sites[id].tables[t].layout =
@@ -106,6 +105,26 @@ static bool may_run(const struct migration *m, uint32_t site_id, uint32_t table,
 	return true;
 }
 
+static bool is_first_run(const struct migration_step *step)
+{
+	return !memchr(step->is_done, true, sizeof step->is_done);
+}
+
+/* Has Synod learned of all ALTERs of this bidirectional table? */
+static bool is_followed(const struct world *w, uint32_t table)
+{
+	const struct migration *m = w->migration;
+	const struct catalog *catalog = world_leader(w)->control.catalog;
+	const struct catalog_table *t =
+		catalog ? catalog_table(catalog, table + 1) : NULL;
+
+	for (uint32_t id = 1; id <= m->n_sites; id++)
+		if (!t || catalog_side(t, id)->shape_digest !=
+				  m->sites[id].tables[table].layout->version)
+			return false;
+	return true;
+}
+
 bool schema_advance(struct world *w)
 {
 	struct migration *m = w->migration;
@@ -125,6 +144,9 @@ bool schema_advance(struct world *w)
 	const struct choice c = choices[rng_below(&w->rng, n)];
 	struct migration_step *step = &m->steps[c.table][c.step];
 
+	if (step->kind == WITH_READD && m->is_two_way && is_first_run(step))
+		m->expected[c.table].may_be_restored[step->column] =
+			!is_followed(w, c.table);
 	step->is_done[c.site_id] = true;
 	site_alter(&m->sites[c.site_id], c.table, step->column, step->to);
 	w->counts.columns_added += step->kind == WITH_ADD;

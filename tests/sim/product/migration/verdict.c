@@ -140,18 +140,37 @@ static const char *compare_consumer(struct world *w, uint32_t table)
 }
 
 /* -- rows ------------------------------------------------------------------ */
-/* For a contested row, the first site that has the column stands in for the
- * record. */
+/* Is this value right although it is not the last one that was written? */
+static bool is_alternative(const struct migration *m, uint32_t table,
+			   uint32_t key, uint32_t column, uint32_t value)
+{
+	const struct expected_table *x = &m->expected[table];
+	const enum row_class kind = migration_row_class(m, key);
+
+	if (kind == ROW_CONTESTED ||
+	    (x->may_be_restored[column] &&
+	     x->rows[key].cells[column] == x->layout.columns[column].preset))
+		return true;
+	/* A backfilled value has no commit time, so in an added column any of
+	 * several concurrent writes may win. */
+	return kind == ROW_SHARED && column >= MIGRATION_FIRST_COLUMNS &&
+	       value < MIGRATION_VALUES && x->standing[value].key == key &&
+	       x->standing[value].column == column;
+}
+
+/* If several values are right, the first site that has the column chooses. */
 static uint32_t expected_cell(const struct migration *m, uint32_t table,
 			      uint32_t key, uint32_t column)
 {
 	const struct site *s = &m->sites[1];
 
-	if (migration_row_class(m, key) != ROW_CONTESTED)
-		return m->expected[table].rows[key].cells[column];
 	while (!s->tables[table].layout->columns[column].id)
 		s++;
-	return s->tables[table].rows[key].cells[column];
+	const uint32_t value = s->tables[table].rows[key].cells[column];
+
+	return is_alternative(m, table, key, column, value)
+		       ? value
+		       : m->expected[table].rows[key].cells[column];
 }
 
 static const char *name_difference(uint32_t column, uint32_t expected)

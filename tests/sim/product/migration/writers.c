@@ -102,6 +102,15 @@ static void record_write(const struct site *s, const struct site_write *write)
 	struct site_row row =
 		from ? x->rows[from] : site_new_row(&x->layout, to);
 
+	for (uint32_t c = COLUMN_FIRST_PLAIN; c < SITE_COLUMNS; c++) {
+		if (now[c] == was[c] || now[c] == 0 ||
+		    now[c] >= MIGRATION_VALUES)
+			continue;
+		if (was[c] < MIGRATION_VALUES)
+			x->standing[was[c]].key = 0;
+		x->standing[now[c]].key = (uint8_t)to;
+		x->standing[now[c]].column = (uint8_t)c;
+	}
 	x->last_site[from] = x->last_site[to] = s->id;
 	x->rows[from] = (struct site_row){0};
 	/* An update loses to a concurrent delete. */
