@@ -235,14 +235,6 @@ static bool is_spare(struct puts *x, size_t at)
 	return last > at + 1;
 }
 
-static bool leaves_any(const struct apply_row *row)
-{
-	for (uint32_t i = 0; i < row->change.n_values; i++)
-		if (row->values[i].state == VALUE_UNCHANGED)
-			return true;
-	return false;
-}
-
 /* Is the row gone, and all of it there again behind that? Where it got another
  * key, only somebody else can have brought it back: what refers to it stays,
  * save what the source tells to have gone along. Did another row get its key,
@@ -263,7 +255,9 @@ static bool is_again(struct puts *x, size_t at)
 		x->a->large.has_optional_deletes = true;
 		return false;
 	}
-	return last > at + 1 && !leaves_any(&x->a->sent[last - 1]) &&
+	/* The new row must not inherit a column that its source lacks. */
+	return last > at + 1 && row->table->side->n_waiting == 0 &&
+	       tells_all_fields(&x->a->sent[last - 1]) &&
 	       last_put(x->moves, c->table_id, c->key) <= at &&
 	       !(c->is_key_changed &&
 		 x->a->sent[last - 1].change.is_key_changed) &&
