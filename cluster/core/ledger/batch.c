@@ -338,6 +338,24 @@ static void take_old(struct ledger_turn *t, uint32_t source_id,
 	turn_emit(t, 0, (struct bytes){0});
 }
 
+/* The row was looked up for a dead letter. A broker has had it from the stream,
+ * unless it waits there too, or a cascade has deleted it unseen. */
+static connection_set find_served_brokers(const struct ledger_turn *t,
+					  const struct change *c)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	connection_set served = 0;
+
+	for (size_t i = 0; c->op == CHANGE_READ && i < table->n_sides; i++) {
+		const uint32_t id = table->sides[i]->connection_id;
+
+		if (table->sides[i]->keeps_no_rows &&
+		    !ledger_parked(t->w->kv, id, table->id, c->key))
+			served |= catalog_bit(id);
+	}
+	return served;
+}
+
 static void take_batch_change(struct ledger_turn *t, uint32_t source_id,
 			      const struct change *c,
 			      const struct change_txn *txn)
@@ -349,7 +367,10 @@ static void take_batch_change(struct ledger_turn *t, uint32_t source_id,
 			    ? ledger_join_served(t->w->kv, t->table, source_id)
 			    : 0;
 	if (txn->kind == TXN_HEAL && t->mend_id)
-		t->served = t->others & ~catalog_bit(t->mend_id);
+		t->served = t->mend_id == source_id &&
+					    t->w->level >= LEVEL_COMPLETE_LOG
+				    ? find_served_brokers(t, c)
+				    : t->others & ~catalog_bit(t->mend_id);
 	if (ledger_join_is_ended_by(t->table, c))
 		ledger_join_forget(t->w, c->table_id, source_id);
 	if (!(t->table->sources & catalog_bit(source_id)) ||

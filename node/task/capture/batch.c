@@ -77,6 +77,18 @@ static void name_replica(const struct capture *c, Synod__Command__Batch *batch)
 	batch->mend_id = j->request.item.replica_id;
 }
 
+/* Neither are those of dead letters. The source's own ID marks them. */
+static void name_stranded(const struct capture *c, Synod__Command__Batch *batch)
+{
+	const struct reconcile_job *j =
+		reconcile_job(c->reconcile, &cause_stranded);
+
+	if (!j || !j->request.item.table || !reconcile_owns_answers(j))
+		return;
+	batch->mend_table_id = j->request.item.table->table->id;
+	batch->mend_id = capture_connection(c);
+}
+
 /* tail: NULL, unless it leaves a gap. */
 static struct blob *seal_batch(struct capture *c, struct bytes to,
 			       const struct bytes *tail)
@@ -113,6 +125,7 @@ static struct blob *seal_batch(struct capture *c, struct bytes to,
 	    !snapshot_name_batch(reconcile_job(c->reconcile, &cause_snapshot),
 				 &batch))
 		name_replica(c, &batch);
+	name_stranded(c, &batch);
 	/* Marks are only where every node can read them. */
 	batch.kept = codec_lend(value_buf_view(&c->writer.omitted));
 	if (c->spec->level >= LEVEL_OMITTED)

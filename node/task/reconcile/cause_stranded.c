@@ -10,6 +10,8 @@
 #include "node/task/capture/inner.h"
 #include "node/task/reconcile/answers.h"
 #include "proto/keyless.h"
+#include "proto/level.h"
+#include "proto/lookup.h"
 
 enum {
 	STRANDED_US = 3 * 1000 * 1000,
@@ -116,6 +118,8 @@ static bool begin_stranded(struct reconcile_job *j)
 	q->keys = x->keys;
 	q->winner = RECONCILE_THIS;
 	q->is_uncounted = true;
+	q->is_exclusive = j->capture->spec->level >= LEVEL_COMPLETE_LOG &&
+			  lookup_rowless(q->item.table->table);
 	return q->n_keys != 0;
 }
 
