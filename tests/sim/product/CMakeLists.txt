@@ -84,9 +84,17 @@ sim_test(sim.product_reconcile LABEL unit
 sim_test(sim.product_reconcile_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/reconcile/seeds.txt --reconcile)
-sim_test(sim.product_migrate LABEL unit
-  COMMAND synod-sim-product --seeds 100
-    --migrate all,-parked-moves,-add,-drop,-rename,-readd)
+# parked-moves fails: see docs/limits.md.
+set(migrate --migrate=all,-parked-moves)
+sim_test(sim.product_migrate_smoke LABEL unit
+  COMMAND synod-sim-product ${migrate} --seeds 100 --covered)
+sim_test(sim.product_migrate_seeds LABEL unit
+  COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
+    ${here}/migration/seeds.txt ${migrate})
+sim_test(sim.product_migrate LABEL sim
+  COMMAND synod-sim-product ${migrate} --seeds 1500 --covered)
+sim_test(sim.product_migrate_night LABEL nightly
+  COMMAND synod-sim-product ${migrate} --seeds 20000 --covered)
 sim_test(sim.product_ceilings LABEL unit
   COMMAND sh ${here}/ceilings.sh $<TARGET_FILE:synod-sim-product>)
 foreach(promise lagging refilled alternating planned)

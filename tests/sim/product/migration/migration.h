@@ -37,6 +37,9 @@ struct expected_table {
 	/* The column was added again before Synod knew that all sides had
 	 * dropped it, so it may get its old values back. */
 	bool may_be_restored[SITE_COLUMNS];
+	/* A site has dropped it, and with it the values that no backfill had
+	 * read. */
+	bool is_dropped[SITE_COLUMNS];
 	/* For each value that no writer has overwritten: its cell. */
 	struct {
 		uint8_t key, column;
@@ -60,7 +63,7 @@ struct migration {
 	uint32_t ingredients; /* those that the seed has drawn */
 	uint32_t n_sites, n_syncs;
 	bool is_two_way, deletes_win;
-	bool is_loaded;
+	bool is_loaded, has_had_letters;
 	struct define_text *text;
 	struct runner planner; /* stands in for a task when a plan connects */
 	struct site sites[MIGRATION_BROKER + 1];

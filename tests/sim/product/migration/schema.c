@@ -147,6 +147,8 @@ bool schema_advance(struct world *w)
 	if (step->kind == WITH_READD && m->is_two_way && is_first_run(step))
 		m->expected[c.table].may_be_restored[step->column] =
 			!is_followed(w, c.table);
+	m->expected[c.table].is_dropped[step->column] |=
+		step->kind == WITH_DROP;
 	step->is_done[c.site_id] = true;
 	site_alter(&m->sites[c.site_id], c.table, step->column, step->to);
 	w->counts.columns_added += step->kind == WITH_ADD;

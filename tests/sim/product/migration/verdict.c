@@ -148,6 +148,7 @@ static bool is_alternative(const struct migration *m, uint32_t table,
 	const enum row_class kind = migration_row_class(m, key);
 
 	if (kind == ROW_CONTESTED ||
+	    (column >= MIGRATION_FIRST_COLUMNS && x->is_dropped[column]) ||
 	    (x->may_be_restored[column] &&
 	     x->rows[key].cells[column] == x->layout.columns[column].preset))
 		return true;
@@ -261,9 +262,12 @@ void verdict_entry(struct member *node, uint64_t index)
 	if (e->is_refused || !w->migration->is_loaded || w->is_bad)
 		return;
 	if (e->view.kind != COMMAND_BATCH) {
+		w->migration->has_had_letters |=
+			node->control.ledger.figures.n_letters > 0;
 		if (requests_rows(node->control.catalog))
 			verdict_resynchronized(w, "a revision requests one");
-	} else if (!w->counts.letters && has_read_rows(&e->view.batch)) {
+	} else if (!w->migration->has_had_letters &&
+		   has_read_rows(&e->view.batch)) {
 		/* Only the row of a waiting dead letter may be looked up. */
 		verdict_resynchronized(w, "rows are sent again");
 	}
