@@ -346,7 +346,10 @@ static connection_set find_served_brokers(const struct ledger_turn *t,
 	const Synod__Definition__Table *table = t->table->table;
 	connection_set served = 0;
 
-	for (size_t i = 0; c->op == CHANGE_READ && i < table->n_sides; i++) {
+	if (c->op != CHANGE_READ &&
+	    !catalog_tells_cascades(t->w->catalog, t->mend_id))
+		return 0;
+	for (size_t i = 0; i < table->n_sides; i++) {
 		const uint32_t id = table->sides[i]->connection_id;
 
 		if (table->sides[i]->keeps_no_rows &&
