@@ -351,8 +351,9 @@ static void follow_table_pause(struct control_turn *t,
 			verification_outdate(&world, in->table_id);
 		return;
 	}
-	control_follow_holds(t, in->time_us);
-	if (!has_holds && !was_paused)
+	if (has_holds)
+		control_hold_paused(t, in->table_id, in->time_us);
+	else if (!was_paused)
 		ledger_paused(&t->c->ledger, &world, in->table_id, true);
 	if (has_holds ? !was_blind && !in->is_captured : !was_paused)
 		ledger_elder_pause(&world, in->table_id, in->connection_id);

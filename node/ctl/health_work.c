@@ -344,7 +344,7 @@ static void judge_tables(struct health *h, const Synod__Admin__SyncInfo *s)
 			 "synodctl sync resume %s --table %s", SHELL_Q(s->name),
 			 SHELL_Q(t->name));
 		health_add(h, HEALTH_WARN, HEALTH_STEP(t->hint, next),
-			   "table %.80s of %.63s is paused%s%.255s", t->name,
+			   "table %.80s of %.63s is paused%s%.320s", t->name,
 			   s->name, t->reason[0] ? ": " : "", t->reason);
 	}
 }

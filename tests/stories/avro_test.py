@@ -353,9 +353,9 @@ class Avro(KafkaStory):
         self.wait_status("rejects the schema for subject shop.public.a-value")
         return db
 
-    def test_rejected_schema_pauses_its_table(self):
+    def test_rejected_schema_holds_its_table_until_corrected(self):
         db = self.reject_schema()
-        self.wait_status("paused", "new field must has no default", "reader union lacking",
+        self.wait_status("paused", "reader union lacking", "compatibility level",
                          "held for events", "sync resume s0 --table")
         db.sql("INSERT INTO b VALUES (2, 'second'); INSERT INTO a VALUES (3, '', 3)")
         self.assertEqual([row["id"] for row in self.rows(2, "b")], [1, 2])
@@ -371,6 +371,19 @@ class Avro(KafkaStory):
         records = self.registry.decode(self.broker.wait_records(5, "shop.public.a"))
         self.assertEqual([r.value and r.value["op"] for r in records],
                          ["r", "u", "c", "d", None])
+
+    def test_held_changes_keep_their_schema_if_the_registry_is_corrected(self):
+        db = self.reject_schema()
+        db.sql("ALTER TABLE a DROP word; INSERT INTO a VALUES (3, 3)")
+        self.wait_captured(db)
+        for _ in range(2):
+            before = self.cluster.run("events").stdout.count("table_held")
+            self.cluster.ctl("sync", "resume", "s0", "--table", "public.a")
+            wait_until(lambda: self.cluster.run("events").stdout.count("table_held") > before,
+                       "another rejection")
+        self.registry.set_compatibility("shop.public.a-value", "NONE")
+        self.assertEqual(self.rows(4, "a")[2:],
+                         [{"id": 2, "word": "second", "must": 2}, {"id": 3, "must": 3}])
 
     def test_rejected_schema_can_wait(self):
         db = self.reject_schema(rejected_schema="wait")

@@ -206,18 +206,19 @@ class Overwrites(PlanStory):
         self.apply(FORWARD + ", schema: pause")
         self.wait_same(a, b)
         self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
-        edit = "UPDATE item SET name = 'own' WHERE id < 2; INSERT INTO item VALUES (9, 'own')"
-        counts = "2 rows in b will be overwritten, and 1 deleted"
-        b.sql(edit)
+        b.sql("UPDATE item SET name = 'own' WHERE id < 2; INSERT INTO item VALUES (9, 'own')")
         done = self.cluster.run("sync", "resume", "s", "--table", "item")
         self.assertEqual(done.returncode, 0, done)
-        self.assertIn(counts, done.stderr)
-        self.wait_same(a, b)
-        a.sql("ALTER TABLE item ADD size integer")
-        change, = wait_until(lambda: self.cluster.ctl("schema", "pending")["result"], "the pause")
-        b.sql(edit)
+        self.assertNotIn("overwritten", done.stderr)
+        # Only a table that was not captured is resynchronized.
+        a.sql("DROP TABLE item")
+        wait_until(lambda: "is paused" in self.cluster.run("status").stdout, "the pause")
+        a.sql("CREATE TABLE item (id integer NOT NULL PRIMARY KEY, name text, size integer)")
+        a.sql("INSERT INTO item (id, name) VALUES (0, 'a'), (1, 'a'), (2, 'a'), (3, 'a'), (4, 'a')")
+        change, = wait_until(lambda: self.cluster.ctl("schema", "pending")["result"], "the change")
         for verb in "show", "approve":
-            self.assertIn(counts, self.cluster.run("schema", verb, str(change["id"])).stderr)
+            self.assertIn("2 rows in b will be overwritten, and 1 deleted",
+                          self.cluster.run("schema", verb, str(change["id"])).stderr)
         self.cluster.ctl("schema", "approve", str(change["id"]), "--yes")
         self.wait_same(a, b)
 

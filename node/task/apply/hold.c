@@ -141,22 +141,28 @@ static void schedule_retry(struct apply *a)
 						: wait_us);
 }
 
-/* If the table will be held, its releases try one revision at a time. */
-static void note_rejection(const struct group *g, struct held_table *t,
-			   bool is_held)
+/* True: the group failed with an earlier version of the table, and is worth
+ * another attempt with the newest. If that fails too, each row gets its own
+ * version again, because the registry may be what the operator corrects. */
+static bool try_newest_version(struct apply *a, struct held_table *t)
 {
 	uint32_t first = 0, last = 0;
 
-	for (size_t i = 0; i < g->n_whole; i++) {
-		if (g->rows[i].change.table_id != t->id)
+	for (size_t i = 0; a->handle && i < a->group.n_whole; i++) {
+		const struct apply_row *row = &a->group.rows[i];
+
+		if (row->change.table_id != t->id)
 			continue;
-		last = g->rows[i].revision;
+		if (holding_is_rejected(a, row)) {
+			first = last = 0;
+			break;
+		}
+		last = row->version ? row->revision : last;
 		first = first ? first : last;
 	}
-	if (is_held && first != last)
-		return;
 	t->first_rejected = first;
 	t->last_rejected = last;
+	return first && first <= last;
 }
 
 bool holding_is_rejected(const struct apply *a, const struct apply_row *row)
@@ -186,10 +192,16 @@ static void fail_table(struct apply *a, size_t place, const struct err *e)
 	t->cursor = place < a->rebuild.n && a->rebuild.tables[place].sweep
 			    ? a->rebuild.tables[place].floor
 			    : 0;
-	if (e->code == ERR_UNFIT && a->handle)
-		note_rejection(&a->group, t, true);
+	/* Only a retry writes one revision at a time. */
+	const struct hold *h = holding_find(a, t->id);
+	const bool retries_now = e->code == ERR_UNFIT &&
+				 (t->last_rejected || (h && h->code)) &&
+				 try_newest_version(a, t);
+
 	task_tables_leave_out(&a->tables, t->id);
 	schedule_retry(a);
+	if (retries_now)
+		a->holding.retry_us = apply_now(a);
 }
 
 bool holding_take_error(struct apply *a, const struct err *e)
@@ -200,9 +212,11 @@ bool holding_take_error(struct apply *a, const struct err *e)
 	if (!task_is_of_table(e->code) && e->code != ERR_UNFIT)
 		return false;
 	/* With `rejected_schema: wait`, the error has no table name. */
-	if (a->handle && e->about.table_id && !e->about.table[0])
-		note_rejection(&a->group, holding_table(a, e->about.table_id),
-			       false);
+	if (e->about.table_id && !e->about.table[0] &&
+	    try_newest_version(a, holding_table(a, e->about.table_id))) {
+		a->held_up.code = e->code;
+		return true;
+	}
 	if (skip_former_tables(a, e))
 		return true;
 	for (size_t i = 0; i < a->tables.n; i++) {
