@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/core/hold.h"
 #include "node/run/runner_task.h"
 #include "node/run/running.h"
-#include "cluster/core/hold.h"
 
 /* `sync="stock",side="paris"`: a capture serves all syncs of its side. */
 static void label_of(const struct runner_task *t, char *buf, size_t cap)
@@ -378,7 +378,8 @@ static void forget_tasks(struct stats *s)
 static const char pending[] = "synod_schema_changes_pending";
 static const char held[] = "synod_tables_held";
 
-static struct metric *series_of(struct stats *s, const char *name, const char *connection)
+static struct metric *series_of(struct stats *s, const char *name,
+				const char *connection)
 {
 	char label[METRIC_LABEL_MAX];
 
@@ -400,15 +401,18 @@ static void refresh_pending(struct running *run)
 		if (strcmp(m->name, pending) == 0 || strcmp(m->name, held) == 0)
 			metric_set(m, 0);
 	for (size_t i = 0; all && i < all->n_connections; i++) {
-		series_of(&run->ground->stats, pending, all->connections[i]->name);
+		series_of(&run->ground->stats, pending,
+			  all->connections[i]->name);
 		series_of(&run->ground->stats, held, all->connections[i]->name);
 	}
 	for (size_t i = 0; view && i < view->tasks.n_holds; i++) {
 		const struct hold *h = &view->tasks.holds[i];
-		const char *target = catalog_name(view->catalog, task_connection(h->task_id), "");
+		const char *target = catalog_name(
+			view->catalog, task_connection(h->task_id), "");
 
 		if (holds_is_failing(&view->tasks, h))
-			metric_add(series_of(&run->ground->stats, held, target), 1);
+			metric_add(series_of(&run->ground->stats, held, target),
+				   1);
 	}
 	const struct catalog_table *t;
 	struct tasks_pause p;
@@ -416,7 +420,9 @@ static void refresh_pending(struct running *run)
 	for (size_t i = 0; all && (t = catalog_at(view->catalog, i)); i++)
 		if (evolve_find_pending(view->catalog, &view->tasks, t, &p) &&
 		    evolve_is_pending(view->catalog, &p, name))
-			metric_add(series_of(&run->ground->stats, pending, name), 1);
+			metric_add(
+				series_of(&run->ground->stats, pending, name),
+				1);
 	view_unref(view);
 }
 

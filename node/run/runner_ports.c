@@ -4,13 +4,13 @@
 #include "base/advice.h"
 #include "base/log.h"
 #include "cluster/core/command.h"
+#include "cluster/core/hold.h"
 #include "node/run/log_next.h"
 #include "node/run/reshaper.h"
 #include "node/run/runner_task.h"
 #include "node/task/peers.h"
 #include "node/task/waiting.h"
 #include "proto/level.h"
-#include "cluster/core/hold.h"
 
 /* The state's disk stands still: better a row in the letters than one written
  * out of its order. */
@@ -241,7 +241,9 @@ static bool is_under_way(const struct view *view, uint32_t table_id,
 							       connection_id))
 		      : NULL;
 
-	return own && holds_position(&view->tasks, own->id, table_id, own->upto) < view_joined_at(view, table, connection_id);
+	return own &&
+	       holds_position(&view->tasks, own->id, table_id, own->upto) <
+		       view_joined_at(view, table, connection_id);
 }
 
 static bool port_may_load(void *ctx, uint32_t table_id)
