@@ -274,6 +274,17 @@ static bool may_have_right(const struct running *run,
 	       clock_wall_us(&run->ground->clock) - p->time_us > RIGHT_US;
 }
 
+/* A lookup reads the referenced table as it is now, so it fails until capture
+ * has reached the rename of its column. */
+static bool has_renamed_reference(const Synod__Definition__Side *s)
+{
+	for (size_t i = 0; s && i < s->n_references; i++)
+		if (s->references[i]->id->n_aliases ||
+		    s->references[i]->by->n_aliases)
+			return true;
+	return false;
+}
+
 /* It may go on without a person: its database had it no more, or a column of it
  * was not what it had been, or a right is to come. */
 static void add_paused(struct looking *l, const struct tasks_pause *p)
@@ -289,7 +300,8 @@ static void add_paused(struct looking *l, const struct tasks_pause *p)
 		return;
 	if (evolve_is_away(p) || may_have_right(run, p) ||
 	    (p->code == ERR_SCHEMA &&
-	     (p->column[0] || (p->connection_id && !p->blind)) &&
+	     (p->column[0] || (p->connection_id && !p->blind) ||
+	      has_renamed_reference(catalog_side(t, p->connection_id))) &&
 	     t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE))
 		add_table(l, t, p->sync_id);
 }

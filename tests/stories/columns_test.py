@@ -195,6 +195,36 @@ class Columns(Story):
         self.assert_settled()
         self.assert_no_change()
 
+    def test_keys_times_and_holds_follow(self):
+        a, b = sides = self.postgres("ab")
+        self.start(sides, "zone int, at int", "1, 1, 1", "between: [a, b],"
+                   " tables: [{ table: t, holds: { b: zone = 1 },"
+                   " conflicts: { default: { last-write-wins: at } } }]")
+        migration = ("ALTER TABLE t RENAME id TO no; ALTER TABLE t RENAME zone TO region;"
+                     "ALTER TABLE t RENAME at TO edited")
+        a.sql(migration + "; INSERT INTO t VALUES (2, 2, 2), (3, 1, 3)")
+        self.expect([b], "id", "1", "3")
+        self.concurrently((b, "UPDATE t SET at = 9"), (a, "UPDATE t SET edited = 5"))
+        self.wait_equal(lambda: a.value("SELECT sum(edited) FROM t"), "23")
+        self.assert_no_change()
+        b.sql(migration + "; DELETE FROM t WHERE no = 1")
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_a_reference_follows(self):
+        a, b = sides = self.postgres("ab")
+        for side, number in zip(sides, (1, 7)):
+            side.sql("CREATE TABLE land (id serial PRIMARY KEY, code text NOT NULL UNIQUE);"
+                     "ALTER TABLE land REPLICA IDENTITY FULL;"
+                     f"INSERT INTO land VALUES ({number}, 'DE')")
+        self.start(sides, "land int REFERENCES land", "1, 1", "from: a, to: b, tables: ["
+                   "{ table: land, key: code },"
+                   " { table: t, fields: [all, { column: land, by: code }] }]")
+        a.sql("ALTER TABLE land RENAME code TO iso; ALTER TABLE t RENAME land TO country;"
+              "INSERT INTO t VALUES (2, 1)")
+        self.expect([b], "*", "1 7", "2 7")
+        self.assert_no_change()
+
     def test_a_required_column_is_dropped(self):
         a, b = sides = self.postgres("ab")
         self.start(sides, "n int, fax int NOT NULL", "1, 1, 1", "from: a, to: b, tables: [t]")
