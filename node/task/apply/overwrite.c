@@ -169,11 +169,13 @@ static bool was_truncated(const struct overwrite *o, uint32_t table_id)
 			  task_row_digest(table_id, (struct bytes){0}));
 }
 
+/* An early PATCH is a backfill, and no version of the row. */
 static bool overwrites(const struct apply_row *row)
 {
 	const enum change_op op = row->change.op;
 
-	return (op == CHANGE_PUT || op == CHANGE_PATCH ||
+	return (op == CHANGE_PUT ||
+		(op == CHANGE_PATCH && !row->change.is_early) ||
 		op == CHANGE_DELETE) &&
 	       row->change.key.len;
 }
@@ -424,11 +426,11 @@ static bool is_expected(struct apply *a, const struct apply_row *row,
 	if (is_read && row->index > a->lost)
 		return true;
 	if (!(c->has_before || is_read) || change_decode(existing, &found) ||
-	    found.n_values != c->n_values)
+	    found.n_values < c->n_values)
 		return false;
 	struct value *there = arena_alloc(
-		&a->group.arena, 2 * sizeof *there * (c->n_values + 1));
-	struct value *before = there + c->n_values;
+		&a->group.arena, 2 * sizeof *there * (found.n_values + 1));
+	struct value *before = there + found.n_values;
 
 	for (uint32_t i = 0; i < c->n_values; i++)
 		before[i] = (struct value){.state = VALUE_ABSENT};
@@ -439,7 +441,9 @@ static bool is_expected(struct apply *a, const struct apply_row *row,
 		const struct value *was = value_is_told(&before[i])
 						  ? &before[i]
 						  : &row->values[i];
-		if (value_is_told(was) && !value_equal(was, &there[i]))
+		if (value_is_told(was) &&
+		    !row->table->table->fields[i]->is_retired &&
+		    !value_equal(was, &there[i]))
 			return false;
 	}
 	return true;
