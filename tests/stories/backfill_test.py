@@ -1,5 +1,7 @@
 """Sides get a column at different times, while applications keep writing."""
 
+import json
+
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 
 TABLE = "CREATE TABLE item (id bigint PRIMARY KEY, visits bigint{})"
@@ -102,8 +104,35 @@ class Backfill(Story):
         self.cluster.ctl("sync", "resume", "s")
         self.expect("score", {key: min(key, 3) for key in self.visits}, meanwhile=self.visit)
         self.finish()
-        self.assertEqual(self.cluster.run("conflict", "export").stdout.count(
-            "before it was replicated"), 1)
+        [conflict] = (json.loads(line) for line in
+                      self.cluster.run("conflict", "export").stdout.splitlines()
+                      if "before it was replicated" in line)
+        self.cluster.ctl("conflict", "undo", str(conflict["id"]), "--yes")
+        self.expect("score", {key: 2 if key <= 2 else 3 for key in self.visits})
+        self.expect("visits", self.visits)
+
+    def test_large_values(self):
+        a, b = (self.add_postgres(name, ", body text") for name in "ab")
+        self.start("between: [a, b]", "{ table: item, except: [body] }")
+        for key, side in enumerate((a, b), 1):
+            side.sql(f"UPDATE item SET body = repeat(md5('{key}'), 70000) WHERE id = {key}")
+        self.define("between: [a, b]")
+        self.expect("coalesce(length(body), 0)",
+                    {key: 32 * 70000 * (key <= 2) for key in self.visits})
+        self.finish()
+
+    def test_source_drops_a_column_of_a_table_without_a_key(self):
+        a, b, c = self.add_three()
+        for side in self.sides:
+            side.sql("CREATE TABLE bag (n bigint, extra bigint DEFAULT 9, m bigint)")
+        a.sql("ALTER TABLE bag REPLICA IDENTITY FULL; INSERT INTO bag VALUES (1, 1, 1), (2, 2, 2)")
+        self.start("from: a, to: [b, c]", "item, bag")
+        self.wait_equal(lambda: len(c.sql("SELECT n FROM bag")), 2)
+        a.sql("ALTER TABLE bag DROP extra; DELETE FROM bag WHERE n = 1;"
+              "INSERT INTO bag VALUES (3, 3)")
+        for side in b, c:
+            self.wait_equal(lambda: [tuple(map(int, row)) for row in side.sql(
+                "SELECT * FROM bag ORDER BY n")], [(2, 2, 2), (3, 9, 3)])
 
     def test_not_null_column_whose_default_was_dropped(self):
         a, b, c = self.add_three()
@@ -172,6 +201,8 @@ class Backfill(Story):
         self.cluster.restart("n1")
         self.expect("score", {key: key for key in self.visits}, meanwhile=self.visit)
         self.finish()
+        self.assertLess(self.cluster.run("log", "tail", "-n", "100000").stdout.count("difference"),
+                        1000, "a log entry for each row")
 
 
 if __name__ == "__main__":
