@@ -569,8 +569,15 @@ static void write_at_random(uint32_t id, struct record *expected, bool deletes)
 
 static void run_at_random(struct record *expected, bool deletes)
 {
+	const uint32_t never_id = NORTH + draw(2); /* may be no side */
+
+	m.rig.pair->keeps_base = !draw(2);
+	m.rig.pair->policy = new_policy(
+		&m.rig, SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS);
+	m.rig.pair->policy->is_whole = deletes && !draw(4);
+	revise();
 	for (uint32_t id = 1; id <= N_SIDES; id++) {
-		m.sides[id].has_columns = !draw(3);
+		m.sides[id].has_columns = id != never_id && !draw(3);
 		m.sides[id].default_label = id;
 	}
 	for (unsigned steps = 20 + draw(200); steps > 0; steps--) {
@@ -587,11 +594,11 @@ static void run_at_random(struct record *expected, bool deletes)
 			read_next(id);
 		else if (step == 22 && !draw(4))
 			m.sides[id].n_read = 0; /* as after a failover */
-		else if (!m.sides[id].is_declared)
+		else if (id != never_id && !m.sides[id].is_declared)
 			migrate_with_earlier(id);
 	}
 	for (uint32_t id = 1; id <= N_SIDES; id++)
-		if (!m.sides[id].is_declared)
+		if (id != never_id && !m.sides[id].is_declared)
 			migrate_with_earlier(id);
 	settle();
 }
