@@ -182,6 +182,21 @@ class Backfill(Story):
         [row] = self.cluster.ctl("reconcile", "journal", str(entry["id"]))["result"]
         self.assertIn("77", str(row))
 
+    def test_continues_under_a_new_key(self):
+        a, b = (self.add_postgres(name, ", score bigint, zone bigint NOT NULL DEFAULT 1")
+                for name in "ab")
+        a.sql("ALTER TABLE item REPLICA IDENTITY DEFAULT")
+        self.start("from: a, to: b", "{ table: item, except: [score] }")
+        a.sql("UPDATE item SET score = id")
+        self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
+        self.define("from: a, to: b")
+        for side in b, a:
+            side.sql("ALTER TABLE item DROP CONSTRAINT item_pkey, ADD PRIMARY KEY (id, zone)")
+        a.sql("UPDATE item SET visits = 0 WHERE id = 1")
+        wait_until(lambda: "zone int64 key" in str(self.table()["fields"]), "the new key")
+        self.cluster.ctl("sync", "resume", "s", "--table", "item")
+        self.expect("score", {key: key for key in self.visits})
+
     def test_quality_rules_apply(self):
         a, b = (self.add_postgres(name, ", score bigint") for name in "ab")
         self.start("from: a, to: b", "{ table: item, except: [score] }")

@@ -18,12 +18,29 @@ struct planner {
 };
 
 /* -- requests -------------------------------------------------------------- */
+/* A new key reorders the fields. UINT32_MAX: `to` has no such field outside its
+ * key. */
+static uint32_t map_field(const Synod__Definition__Table *from, uint32_t field,
+			  const Synod__Definition__Table *to)
+{
+	if (from->id == to->id)
+		return field;
+	const Synod__Definition__Field *f =
+		lookup_field(to, from->fields[field]->name);
+
+	for (uint32_t i = 0; i < to->n_fields; i++)
+		if (to->fields[i] == f && !f->is_key)
+			return i;
+	return UINT32_MAX;
+}
+
 static bool has_gained(const struct planner *p, uint32_t id, uint32_t field)
 {
 	const Synod__Definition__Column *now =
 		lookup_altered(catalog_side(p->t, id), field);
 	const Synod__Definition__Column *was =
-		lookup_altered(catalog_side(p->was, id), field);
+		lookup_altered(catalog_side(p->was, id),
+			       map_field(p->t->table, field, p->was->table));
 
 	return now && now->backfill > (was ? was->backfill : 0);
 }
@@ -110,11 +127,14 @@ static void drop_requests(struct planner *p)
 	size_t n = 0;
 
 	for (size_t i = 0; i < p->b.n_requests; i++) {
-		const struct backfill_request q = p->b.requests[i];
+		struct backfill_request q = p->b.requests[i];
+
+		q.field = map_field(p->was->table, q.field, p->t->table);
 		const connection_set sides = find_sides(p->t, q.field);
 
 		p->is_changed |= sides != find_sides(p->was, q.field) ||
-				 p->t->sources != p->was->sources;
+				 p->t->sources != p->was->sources ||
+				 p->t->table->id != p->was->table->id;
 		if (sides & catalog_bit(q.connection_id))
 			p->b.requests[n++] = q;
 	}
@@ -234,7 +254,7 @@ static void plan_table(struct planner *p)
 {
 	const Synod__Definition__Table *table = p->t->table;
 
-	(void)backfill_find(p->w->kv, table->id, p->arena, &p->b);
+	(void)backfill_find(p->w->kv, p->was->table->id, p->arena, &p->b);
 	drop_requests(p);
 	for (uint32_t i = 0; i < table->n_fields; i++)
 		add_requests(p, i);
@@ -260,6 +280,18 @@ static void plan_table(struct planner *p)
 	verification_outdate(p->w, table->id);
 }
 
+/* The table in the previous revision, perhaps under another key; or NULL. */
+static const struct catalog_table *
+find_former(const struct catalog *before, const Synod__Definition__Table *t)
+{
+	const struct catalog_table *was = catalog_current(before, t->id);
+
+	if (was || t->n_predecessor_ids == 0)
+		return was;
+	return catalog_current(before,
+			       t->predecessor_ids[t->n_predecessor_ids - 1]);
+}
+
 void ledger_backfill_follow(const struct ledger_world *w,
 			    const struct catalog *before)
 {
@@ -268,6 +300,18 @@ void ledger_backfill_follow(const struct ledger_world *w,
 
 	if (w->level < LEVEL_COMPLETE_LOG)
 		return;
+	arena_init(&arena, 4096);
+	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++) {
+		struct planner p = {.w = w,
+				    .was = find_former(before, t->table),
+				    .t = t,
+				    .arena = &arena};
+
+		if (t->is_current && p.was && !keyless_is(t->table))
+			plan_table(&p);
+		arena_clear(&arena);
+	}
+	arena_free(&arena);
 	for (uint32_t id = 0; (id = backfill_next_table(w->kv, id));) {
 		if (catalog_current(w->catalog, id))
 			continue;
@@ -275,17 +319,4 @@ void ledger_backfill_follow(const struct ledger_world *w,
 		delete_rows(w->kv, KEY_BACKFILL, id);
 		backfill_save(w->kv, id, &(struct backfill){0});
 	}
-	arena_init(&arena, 4096);
-	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++) {
-		struct planner p = {
-			.w = w,
-			.was = catalog_current(before, t->table->id),
-			.t = t,
-			.arena = &arena};
-
-		if (t->is_current && p.was && !keyless_is(t->table))
-			plan_table(&p);
-		arena_clear(&arena);
-	}
-	arena_free(&arena);
 }
