@@ -139,13 +139,13 @@ static void take_begin(struct control_turn *t, const Synod__Command__Hold *in)
 	cancel_steps_after(h, in->position);
 	if (!is_open(h)) {
 		open_hold(h, in->position, in->time_us);
-		if (in->cursor && in->cursor < in->position)
-			hold_last(h)->to = in->cursor;
 	} else if (hold_last(h)->is_release) {
 		hold_add_step(h, (struct hold_step){.index = in->position,
 						    .to = hold_last(h)->to,
 						    .is_held = true});
 	}
+	if (in->cursor && in->cursor < hold_last(h)->to)
+		hold_last(h)->to = in->cursor;
 	if (h->code != in->code || h->awaited_id != in->awaited_id)
 		say_held(t, in);
 	h->code = in->code;

@@ -55,6 +55,7 @@ void task_text_set(char out[TASK_TEXT_MAX], const char *text)
 	}
 	memset(out, 0, TASK_TEXT_MAX);
 	memcpy(out, text, len);
+	out[len] = '\0';
 }
 
 /* -- the list -------------------------------------------------------------- */

@@ -13,7 +13,9 @@ enum { LOOK_MS = 5 };
 
 struct source {
 	uint64_t after; /* its batches after this entry are carried; 0: none */
+	uint64_t written; /* up to here, only those with held changes */
 	uint64_t epoch; /* of its capture in the new log; 0: not yet assigned */
+	bool is_open;   /* the last carried transaction continues */
 };
 
 struct collection {
@@ -21,6 +23,7 @@ struct collection {
 	struct stopped *stopped;
 	struct catalog *catalog;
 	const struct kv *kv;
+	struct tasks tasks;
 	struct source sources[CATALOG_CONNECTIONS + 1];
 	/* The first batch has no changes. It names all large values of the
 	 * others, which the state would forget once it has taken one. */
@@ -55,28 +58,77 @@ static bool is_fed(const struct catalog *catalog, const struct task *task,
 	return false;
 }
 
-static uint64_t find_start(const struct collection *x,
-			   const struct tasks *tasks, uint32_t source_id)
+static struct source find_start(const struct collection *x, uint32_t source_id)
 {
 	const Synod__Definition__Connection *source =
 		catalog_connection(x->catalog, source_id);
-	uint64_t after = UINT64_MAX;
+	struct source s = {.after = UINT64_MAX, .written = UINT64_MAX};
 
 	if (!source || x->carry->is_compared(source->type))
-		return 0;
-	for (size_t i = 0; i < tasks->n; i++) {
-		const struct task *task = &tasks->list[i];
+		return (struct source){0};
+	for (size_t i = 0; i < x->tasks.n; i++) {
+		const struct task *task = &x->tasks.list[i];
 
 		if (task_kind(task->id) != TASK_APPLY ||
 		    !is_fed(x->catalog, task, source_id))
 			continue;
-		const uint64_t written =
-			holds_position(tasks, task->id, 0, written_upto(task));
+		const uint64_t written = written_upto(task);
+		const uint64_t after =
+			holds_position(&x->tasks, task->id, 0, written);
 
-		if (written < after)
-			after = written;
+		s.written = written < s.written ? written : s.written;
+		s.after = after < s.after ? after : s.after;
 	}
-	return after == UINT64_MAX ? 0 : after;
+	return s.after == UINT64_MAX ? (struct source){0} : s;
+}
+
+static bool is_held(const struct tasks *tasks, uint32_t table_id,
+		    uint64_t index)
+{
+	for (size_t i = 0; i < tasks->n_holds; i++) {
+		const struct hold *h = &tasks->holds[i];
+
+		if (h->table_id == table_id &&
+		    hold_position(h, written_upto(tasks_find(
+					     tasks, h->task_id))) < index)
+			return true;
+	}
+	return false;
+}
+
+static bool has_held_change(const struct collection *x,
+			    const Synod__Command__Batch *batch, uint64_t index)
+{
+	struct change_reader in;
+	struct change_txn txn;
+	struct change c;
+
+	change_reader_init(
+		&in, (struct bytes){batch->changes.data, batch->changes.len});
+	while (change_next_txn(&in, &txn) > 0)
+		while (change_next(&in, &c) > 0)
+			if (is_held(&x->tasks, c.table_id, index))
+				return true;
+	return false;
+}
+
+/* A transaction that was begun needs its end. */
+static bool is_carried(struct collection *x, const Synod__Command__Batch *batch,
+		       uint64_t index)
+{
+	struct source *s = &x->sources[task_connection(batch->task_id)];
+	struct change_reader in;
+	struct change_txn txn;
+
+	if (!s->after || index <= s->after ||
+	    (index <= s->written && !s->is_open &&
+	     !has_held_change(x, batch, index)))
+		return false;
+	change_reader_init(
+		&in, (struct bytes){batch->changes.data, batch->changes.len});
+	while (change_next_txn(&in, &txn) > 0)
+		s->is_open = txn.kind == TXN_SEGMENT;
+	return true;
 }
 
 static bool has_counted(const struct collection *x, uint64_t index)
@@ -164,14 +216,10 @@ static void take_entry(struct collection *x, const struct log_entry *entry)
 		return;
 	if (v.kind == COMMAND_BATCH &&
 	    (v.batch.changes.len || v.batch.schema_changes.len) &&
-	    task_connection(v.batch.task_id) <= CATALOG_CONNECTIONS) {
-		const uint64_t after =
-			x->sources[task_connection(v.batch.task_id)].after;
-
-		if (after && entry->index > after &&
-		    has_counted(x, entry->index))
-			add_batch(x, &v.batch);
-	}
+	    task_connection(v.batch.task_id) <= CATALOG_CONNECTIONS &&
+	    has_counted(x, entry->index) &&
+	    is_carried(x, &v.batch, entry->index))
+		add_batch(x, &v.batch);
 	command_view_clear(&v);
 }
 
@@ -199,15 +247,14 @@ static void collect(const struct kv *kv, void *ctx)
 {
 	struct collection *x = ctx;
 	uint64_t lowest = UINT64_MAX;
-	struct tasks tasks;
 
 	x->kv = kv;
 	x->catalog = catalog_load(kv);
-	tasks_load(&tasks, kv);
+	tasks_load(&x->tasks, kv);
 	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++) {
-		const uint64_t after = find_start(x, &tasks, id);
+		x->sources[id] = find_start(x, id);
+		const uint64_t after = x->sources[id].after;
 
-		x->sources[id].after = after;
 		if (after && after < lowest)
 			lowest = after;
 	}
@@ -219,7 +266,7 @@ static void collect(const struct kv *kv, void *ctx)
 		x->carry->payloads[x->first_at] = payload_of(&x->first.base);
 	}
 	value_buf_free(&x->cargo);
-	tasks_clear(&tasks);
+	tasks_clear(&x->tasks);
 	catalog_free(x->catalog);
 }
 

@@ -192,6 +192,21 @@ class Holds(Story):
         self.cluster.ctl("dlq", "replay", "--all", "--yes")
         self.finish(ITEMS)
 
+    def test_deletes_that_wait_for_a_refill_are_held_too(self):
+        self.a.sql("INSERT INTO item SELECT i, 0 FROM generate_series(1, 2000) i")
+        self.start("from: a, to: b, refill: { tables: all, pause: 1s }")
+        self.a.sql("TRUNCATE item")
+        self.a.sql("INSERT INTO item VALUES (1, 1)")
+        self.pass_marker(self.b)
+        self.assertEqual(self.b.sql("SELECT count(*) FROM item"), [("2000",)])
+        self.b.sql("ALTER TABLE item RENAME TO away")
+        self.cluster.restart("n1")
+        wait_until(lambda: self.tables()["item"]["held_for"], "the hold")
+        self.pass_marker(self.b)
+        self.b.sql("ALTER TABLE away RENAME TO item")
+        self.a.sql("INSERT INTO item SELECT i, 1 FROM generate_series(2, 1500) i")
+        self.finish(ITEMS)
+
     def test_a_release_survives_failovers(self):
         self.add_stream()
         self.b.sql("CREATE TABLE audit (seq serial, id integer, txn bigint DEFAULT txid_current());"

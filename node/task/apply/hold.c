@@ -14,6 +14,7 @@
 #include "node/task/apply/gate.h"
 #include "node/task/apply/inner.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 enum {
 	/* Each retry interrupts the other tables, so the interval grows to this
@@ -105,8 +106,18 @@ static bool is_named(const struct connector_table *t, const struct err *e)
 	       (!e->about.table_id || e->about.table_id == t->table->id);
 }
 
+/* A load does not make up for events, and the replacement needs the same
+ * privilege. */
+static bool is_worth_holding(const struct apply *a,
+			     const struct catalog_table *t, const struct err *e)
+{
+	return e->code == ERR_PERMISSION && apply_tells_events(a) &&
+	       can_hold(a) && apply_sync(a) &&
+	       lookup_table_named(apply_sync(a), t->table->name);
+}
+
 /* A table that was removed, or replaced by one that is loaded again, may never
- * fit the target again. Its remaining changes are not needed. */
+ * fit the target again, and would then hold its replacement forever. */
 static bool skip_former_tables(struct apply *a, const struct err *e)
 {
 	bool has_any = false;
@@ -116,8 +127,14 @@ static bool skip_former_tables(struct apply *a, const struct err *e)
 			a->spec->catalog, a->tables.list[i].table->id);
 
 		if (t->is_current || t->successor_id ||
-		    !is_named(&a->tables.list[i], e))
+		    !is_named(&a->tables.list[i], e) ||
+		    is_worth_holding(a, t, e))
 			continue;
+		if (hold_is_pending(holding_find(a, t->table->id), a->upto))
+			task_event(a->ports, "changes_discarded", NULL,
+				   "the held changes of table %s from before "
+				   "its reload are discarded: %s",
+				   t->table->name, e->text);
 		task_tables_leave_out(&a->tables, t->table->id);
 		has_any = true;
 	}
@@ -146,7 +163,7 @@ static void schedule_retry(struct apply *a)
  * version again, because the registry may be what the operator corrects. */
 static bool try_newest_version(struct apply *a, struct held_table *t)
 {
-	uint32_t first = 0, last = 0;
+	uint32_t first = UINT32_MAX, last = 0;
 
 	for (size_t i = 0; a->handle && i < a->group.n_whole; i++) {
 		const struct apply_row *row = &a->group.rows[i];
@@ -154,24 +171,28 @@ static bool try_newest_version(struct apply *a, struct held_table *t)
 		if (row->change.table_id != t->id)
 			continue;
 		if (holding_is_rejected(a, row)) {
-			first = last = 0;
-			break;
+			t->has_rejected = false;
+			return false;
 		}
-		last = row->version ? row->revision : last;
-		first = first ? first : last;
+		if (row->version && row->revision < first)
+			first = row->revision;
+		if (row->version && row->revision > last)
+			last = row->revision;
 	}
 	t->first_rejected = first;
 	t->last_rejected = last;
-	return first && first <= last;
+	t->has_rejected = first <= last;
+	return t->has_rejected;
 }
 
 bool holding_is_rejected(const struct apply *a, const struct apply_row *row)
 {
-	for (size_t i = 0; i < a->holding.n && row->revision; i++) {
+	for (size_t i = 0; i < a->holding.n; i++) {
 		const struct held_table *t = &a->holding.tables[i];
 
 		if (t->id == row->table->table->id)
-			return row->revision >= t->first_rejected &&
+			return t->has_rejected &&
+			       row->revision >= t->first_rejected &&
 			       row->revision <= t->last_rejected;
 	}
 	return false;
@@ -188,14 +209,10 @@ static void fail_table(struct apply *a, size_t place, const struct err *e)
 	t->code = e->code;
 	t->awaited_id = 0;
 	t->is_recorded = false;
-	/* The deletes that wait for a refill (rebuild.h) would be forgotten. */
-	t->cursor = place < a->rebuild.n && a->rebuild.tables[place].sweep
-			    ? a->rebuild.tables[place].floor
-			    : 0;
 	/* Only a retry writes one revision at a time. */
 	const struct hold *h = holding_find(a, t->id);
 	const bool retries_now = e->code == ERR_UNFIT &&
-				 (t->last_rejected || (h && h->code)) &&
+				 (t->has_rejected || (h && h->code)) &&
 				 try_newest_version(a, t);
 
 	task_tables_leave_out(&a->tables, t->id);
@@ -253,6 +270,7 @@ static int retry_tables(struct apply *a, struct err *e)
 		if (h->tables[i].code)
 			task_tables_let_in(&a->tables, h->tables[i].id);
 		h->tables[i].code = 0;
+		h->tables[i].cursor = 0;
 		h->tables[i].is_recorded = false;
 	}
 	h->retry_us = 0;
@@ -318,11 +336,13 @@ static bool is_held_here(const struct apply *a, const struct hold *h)
 static int record_hold(struct apply *a, struct held_table *t, struct err *e)
 {
 	const struct hold *h = holding_find(a, t->id);
-	Synod__Command__Hold body = SYNOD__COMMAND__HOLD__INIT;
+	Synod__Command__Hold body;
 	struct task_entry entry;
 	uint64_t upto;
 
-	if (is_held_here(a, h) &&
+	if (t->cursor >= hold_position(h, a->upto))
+		t->cursor = 0;
+	if (is_held_here(a, h) && !t->cursor &&
 	    (t->is_recorded || (h->awaited_id == t->awaited_id &&
 				strcmp(h->reason, t->reason) == 0))) {
 		/* An operator has resumed it. */
@@ -338,6 +358,7 @@ static int record_hold(struct apply *a, struct held_table *t, struct err *e)
 		return e->code;
 	if (!holding_may_propose(a))
 		return 1;
+	synod__command__hold__init(&body);
 	body.table_ids = &t->id;
 	body.n_table_ids = 1;
 	body.position = a->upto;
@@ -358,6 +379,10 @@ int holding_step(struct apply *a, struct err *e)
 	holding_refresh(a, apply_decided(a));
 	if (!h->is_open && a->upto != h->read_index)
 		holding_survey(a);
+	for (size_t i = 0; i < h->n && !h->is_open; i++)
+		if (h->tables[i].code &&
+		    holding_find_cursor(a, &h->tables[i], e))
+			return e->code;
 	h->is_open = true;
 	h->read_index = a->upto;
 	for (size_t i = 0; i < h->n && can_hold(a); i++) {

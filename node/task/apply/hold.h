@@ -19,6 +19,7 @@ struct held_table {
 	/* The target rejects the table's schema as of these revisions, so such
 	 * changes get the newest one. Otherwise no ALTER could release them. */
 	uint32_t first_rejected, last_rejected;
+	bool has_rejected;
 	bool is_recorded; /* the cluster has had this code */
 };
 
@@ -50,6 +51,9 @@ static inline const struct hold *holding_find(const struct apply *a,
 }
 
 /* -- hold_read.c: the log as the holds arrange it -------------------------- */
+/* After the target was opened without the table. Deletes that wait for a refill
+ * (rebuild.h) would be forgotten, so this sets the cursor before them. */
+int holding_find_cursor(struct apply *a, struct held_table *t, struct err *e);
 /* UINT64_MAX: there is none. */
 uint64_t holding_next_release(const struct apply *a, uint64_t after);
 /* As ports.next_entry, including releases. */

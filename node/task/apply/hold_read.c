@@ -5,6 +5,7 @@
 
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
+#include "proto/keyless.h"
 
 enum {
 	SURVEY_ENTRIES = 4096,
@@ -172,6 +173,45 @@ bool holding_is_skipped(struct apply *a, const struct task_entry *entry,
 	note_change(holding_table(a, c->table_id), entry->index,
 		    holding_removes_key(c));
 	return true;
+}
+
+static size_t weigh_removal(const struct change *c)
+{
+	if (c->op == CHANGE_TRUNCATE || c->op == CHANGE_ABSENT)
+		return LIMIT_REFILL_ROWS_MIN;
+	return c->op == CHANGE_DELETE && !c->is_key_changed;
+}
+
+int holding_find_cursor(struct apply *a, struct held_table *t, struct err *e)
+{
+	const struct hold *h = holding_find(a, t->id);
+	const uint64_t from = hold_position(h, a->rebuild.floor);
+	struct held_reader r = {.at = from, .end = hold_position(h, a->upto)};
+	struct delivery_reader in;
+	struct task_entry entry;
+	struct delivery d;
+	size_t run = 0;
+	int rc = 0;
+
+	t->cursor = 0;
+	if (!a->rebuild.has_floor ||
+	    keyless_is(catalog_table(a->spec->catalog, t->id)->table))
+		return 0;
+	while (!t->cursor && (rc = holding_read(a, &r, &entry, e)) > 0) {
+		rc = group_deliveries(a, &entry, &in);
+		while (rc >= 0 && (rc = delivery_next(&in, &d)) > 0) {
+			const size_t weight = weigh_removal(&d.change);
+
+			if (d.change.table_id == t->id)
+				run = weight ? run + weight : 0;
+			if (run >= LIMIT_REFILL_ROWS_MIN)
+				t->cursor = from;
+		}
+		if (rc)
+			return group_fail_entry(&entry, rc, e);
+	}
+	/* The log is only removed where no refill is open. */
+	return rc == ERR_NOTFOUND ? 0 : rc;
 }
 
 static int survey_from(struct apply *a, uint64_t from)

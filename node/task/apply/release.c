@@ -102,8 +102,9 @@ static uint64_t choose_tables(struct release *r)
 static void propose_chosen(const struct release *r,
 			   Synod__Command__Hold__Step step, uint64_t position)
 {
-	Synod__Command__Hold body = SYNOD__COMMAND__HOLD__INIT;
+	Synod__Command__Hold body;
 
+	synod__command__hold__init(&body);
 	body.step = step;
 	body.position = position;
 	body.table_ids = mem_zero(r->n, sizeof *body.table_ids);

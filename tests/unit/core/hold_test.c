@@ -76,8 +76,9 @@ static int teardown(void **state)
 static Synod__Command__Hold
 request_of(struct world *w, Synod__Command__Hold__Step step, uint64_t position)
 {
-	Synod__Command__Hold h = SYNOD__COMMAND__HOLD__INIT;
+	Synod__Command__Hold h;
 
+	synod__command__hold__init(&h);
 	h.step = step;
 	h.task_id = TASK;
 	h.epoch = w->epoch;
@@ -149,6 +150,14 @@ static void test_a_failure_cancels_unwritten_releases(void **state)
 
 	assert_true(request(w, STEP(RELEASE_ALL), position));
 	assert_true(request(w, STEP(BEGIN), position));
+	assert_int_equal(catch_up(w), w->epoch);
+
+	/* A written release is repeated if its deletes were put off. */
+	assert_true(request(w, STEP(RELEASE), position));
+	Synod__Command__Hold h = request_of(w, STEP(BEGIN), last_index(w));
+
+	h.cursor = w->epoch;
+	assert_true(commit(w, &h.base));
 	assert_int_equal(catch_up(w), w->epoch);
 }
 
