@@ -91,7 +91,8 @@ void change_turn(struct change_writer *w, enum txn_kind kind, int64_t stamp_us)
 
 static bool is_changed(const struct change_row *c, uint32_t i)
 {
-	if (!value_is_told(&c->values[i]))
+	/* The old row may be from a side that lacked the column. */
+	if (!value_is_told(&c->values[i]) || c->before[i].state == VALUE_ABSENT)
 		return false;
 	CHECK(value_is_told(&c->before[i]));
 	return !value_equal(&c->before[i], &c->values[i]);

@@ -567,9 +567,36 @@ static void test_change_a_span_stands_alone(void **state)
 	change_writer_free(&w);
 }
 
+static void test_an_absent_old_value_is_no_change(void **state)
+{
+	const struct value one = {
+		.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1};
+	const struct value values[] = {one, one, one};
+	struct value before[] = {
+		one, {.state = VALUE_ABSENT}, {.state = VALUE_NULL}};
+	struct value_buf key = {0}, buf = {0};
+	struct change change;
+
+	change_key(&key, &one, 1);
+	change_encode(&buf, &(struct change_row){.op = CHANGE_PUT,
+						 .table_id = 1,
+						 .key = value_buf_view(&key),
+						 .values = values,
+						 .n_values = 3,
+						 .before = before});
+
+	assert_int_equal(change_decode(value_buf_view(&buf), &change), 0);
+	assert_int_equal(change_before(&change, before), 0);
+	assert_int_equal(before[1].state, VALUE_ABSENT);
+	assert_int_equal(before[2].state, VALUE_NULL);
+	value_buf_free(&key);
+	value_buf_free(&buf);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_an_absent_old_value_is_no_change),
 		cmocka_unit_test(test_change_reads_what_it_wrote),
 		cmocka_unit_test(test_change_has_the_time_that_it_was_written),
 		cmocka_unit_test(test_change_tells_what_it_changed),
