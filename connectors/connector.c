@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "proto/lookup.h"
+#include "proto/retype.h"
 
 /* A slower answer is no measurement. */
 enum { CLOCK_ANSWER_US = 200 * 1000 };
@@ -266,6 +267,10 @@ bool connector_streams(const struct connector *k,
 size_t connector_forerunner(const Synod__Definition__Table *t, size_t i,
 			    size_t n)
 {
+	for (size_t j = n; j-- > 0;)
+		if (retype_is_marked(t->fields[j]) &&
+		    retype_follow(t, j) == retype_follow(t, i))
+			return j;
 	for (size_t j = 0; j < t->n_sides; j++) {
 		const Synod__Definition__Column *c =
 			lookup_altered(t->sides[j], i);

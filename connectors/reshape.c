@@ -6,6 +6,7 @@
 #include "connectors/mapping.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
+#include "proto/retype.h"
 
 /* -- lists of names -------------------------------------------------------- */
 static char *borrow_text(const char *text)
@@ -331,6 +332,12 @@ static void retire_column(Synod__Definition__Side *s, size_t field,
 	if (s->columns[field][0] &&
 	    !(record && record->state == COLUMN_STATE(EXPECTED)))
 		reshape_ignore(s, s->columns[field], arena);
+	/* The text may still mask it under a former name. */
+	for (size_t i = 0;
+	     s->columns[field][0] && record && i < record->n_formers; i++)
+		reshape_add_former(
+			reshape_record_ignored(s, record->name, arena),
+			record->formers[i], arena);
 	remove_record(s, record);
 	set_column(s, field, "");
 	if (m && m->is_cast)
@@ -379,6 +386,7 @@ size_t reshape_replace_field(Synod__Definition__Table *t, size_t field,
 		set_column(s, field, "");
 	}
 	reshape_retire(t, field, arena);
+	retype_mark(t->fields[field]);
 	return next;
 }
 

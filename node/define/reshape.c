@@ -479,8 +479,12 @@ static void approve_rename(struct reshaping *r, size_t field)
 		record->pending = COLUMN_PENDING(ADD);
 		is_renamed = true;
 	}
-	if (is_renamed)
-		reshape_retire(r->t, field, r->arena);
+	if (!is_renamed)
+		return;
+	/* The old name stays with the other sides' columns. */
+	for (size_t i = 0; i < r->t->n_sides; i++)
+		reshape_record(r->t->sides[i], field, r->arena)->n_formers = 0;
+	reshape_retire(r->t, field, r->arena);
 }
 
 static void approve_field(struct reshaping *r, size_t field)

@@ -124,8 +124,10 @@ static bool is_name_of(const struct reshaping *r, size_t side, size_t field,
 
 		if (own && !reshape_was_called(record, own->name))
 			continue;
+		/* A former name counts only while no field has taken it. */
 		if (is_same_name(r, s->columns[field], name) ||
-		    reshape_was_called(record, name))
+		    (reshape_was_called(record, name) &&
+		     lookup_field(r->t, name) == NULL))
 			return true;
 	}
 	return false;

@@ -183,6 +183,28 @@ class Columns(Story):
         self.expect([b, a], "zip", "10", "20", "30", "N1")
         self.wait_equal(lambda: self.cluster.ctl("schema", "pending")["result"], [])
 
+    def test_waiting_changes_survive_a_retype_and_a_rename(self):
+        a, b, c = sides = self.postgres("abc")
+        self.start(sides, "zip int", "1, 10", "between: [a, b, c], tables: [t]")
+        self.cluster.ctl("sync", "pause", "s", "--table", "t", "--yes")
+        b.sql("INSERT INTO t VALUES (2, 20)")
+        a.sql("ALTER TABLE t ALTER zip TYPE text; ALTER TABLE t RENAME zip TO code")
+        self.pending("now has type text")
+        self.cluster.ctl("sync", "resume", "s", "--table", "t")
+        self.expect([a, c, b], "*", "1 10", "2 20")
+
+    def test_a_mask_outlives_its_field(self):
+        a, b = sides = self.postgres("ab")
+        self.start(sides, "ssn text", "1, 'SECRET'", "from: a, to: b,"
+                   """ tables: [{ table: t, fields: [all, { column: ssn, to_b: "'x'" }] }]""")
+        b.sql("ALTER TABLE t DROP ssn")
+        a.sql("ALTER TABLE t RENAME ssn TO tax; INSERT INTO t VALUES (2, 'SECRET')")
+        self.expect([b], "id", "1", "2")
+        self.cluster.ctl("schema", "approve", self.pending(""), "--yes")
+        b.sql("ALTER TABLE t ADD tax text, ADD n int")
+        a.sql("ALTER TABLE t ADD n int; UPDATE t SET n = 1")
+        self.expect([b], "*", "1 - 1", "2 - 1")
+
     def test_a_replica_is_migrated_first(self):
         a, b = sides = self.postgres("ab")
         self.start(sides, "name text NOT NULL, fax int", "1, 'one', 1",

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/initial.h"
+#include "connectors/mapping.h"
 #include "connectors/text.h"
 #include "node/task/apply/absent.h"
 #include "node/task/apply/gate.h"
@@ -15,6 +16,7 @@
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/retype.h"
 
 enum {
 	BLOCK_BYTES = 64 * 1024,
@@ -134,15 +136,12 @@ static int fetch_cargo(struct apply *a, struct value *v, struct err *e)
 static void retype_value(struct arena *arena, const struct value *was,
 			 enum value_type type, struct value *out)
 {
-	struct value_buf buf = {0};
-	struct value v;
+	struct value v = *was;
 
 	if (was->state == VALUE_NULL)
 		*out = (struct value){.state = VALUE_NULL, .type = type};
-	if (was->state == VALUE_SET && !value_to_text(was, &buf, NULL) &&
-	    !text_to_value(type, value_buf_end(&buf, arena), arena, &v, NULL))
+	if (was->state == VALUE_SET && !mapping_cast(&v, type, arena, NULL))
 		*out = v;
-	value_buf_free(&buf);
 }
 
 /* A column that got another type is a new field. What was written into it on a
@@ -157,7 +156,8 @@ static int inherit_values(struct apply *a, const Synod__Definition__Table *t,
 
 		values[i] = (struct value){.state = VALUE_ABSENT};
 		if (j == n_told || t->fields[i]->is_retired ||
-		    t->fields[j]->type == t->fields[i]->type)
+		    (t->fields[j]->type == t->fields[i]->type &&
+		     !retype_is_marked(t->fields[j])))
 			continue;
 		int rc = fetch_cargo(a, &values[j], e);
 		if (rc)

@@ -8,6 +8,7 @@
 #include "proto/keyless.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/retype.h"
 
 struct planner {
 	const struct ledger_world *w;
@@ -130,6 +131,7 @@ static void drop_requests(struct planner *p)
 		struct backfill_request q = p->b.requests[i];
 
 		q.field = map_field(p->was->table, q.field, p->t->table);
+		q.field = (uint32_t)retype_follow(p->t->table, q.field);
 		const connection_set sides = find_sides(p->t, q.field);
 
 		p->is_changed |= sides != find_sides(p->was, q.field) ||
