@@ -399,9 +399,11 @@ static void try_table(struct compile *c, struct sync_work *w,
 	const char *single = compile_single(c, w->text, t);
 	const char *barred = excluded_why(c, w, t->called[0].text);
 
+	if (!single)
+		single = excluded_why_copy(c, w, t->called[0].text);
 	if (!barred)
 		barred = rename_why_reserved(c, w, t->called[0].text);
-	if (barred) {
+	if (barred && !single) {
 		compile_leave_out(c, w->out, t->called[0].text, barred);
 		return;
 	}

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/lineage.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"
 #include "proto/level.h"
@@ -165,6 +166,44 @@ void excluded_record(struct compile *c, const struct sync_work *w)
 			out->excluded[out->n_excluded++] =
 				make_record(c->arena, t, listed_as);
 	}
+}
+
+/* The names of gh-ost, pt-online-schema-change and LHM. */
+static bool is_copy_of(const char *name, const char *original)
+{
+	static const char *const forms[][2] = {
+		{"_", "_gho"}, {"_", "_ghc"},  {"_", "_del"},  {"_", "_2*_del"},
+		{"_", "_new"}, {"_", "_old"},  {"__", "_new"}, {"__", "_old"},
+		{"lhmn_", ""}, {"lhma_*_", ""}};
+
+	for (size_t i = 0;
+	     strstr(name, original) && i < sizeof forms / sizeof *forms; i++) {
+		struct line l = {0};
+
+		line_put(&l, "%s%s%s", forms[i][0], original, forms[i][1]);
+		if (names_match(l.text, name))
+			return true;
+	}
+	return false;
+}
+
+const char *excluded_why_copy(struct compile *c, const struct sync_work *w,
+			      const char *table)
+{
+	const struct compile_connection *k =
+		compile_connection(c, w->text->members[0].text);
+	const char *name = lineage_unqualified(names_plain(c->arena, table));
+
+	if ((name[0] != '_' && strncmp(name, "lhm", 3) != 0) ||
+	    c->text->is_diff || k->connector->kind != NATIVE_MARIADB ||
+	    lookup_table_named(w->old, table))
+		return NULL;
+	for (size_t i = 0; i < k->n_names; i++)
+		if (is_copy_of(name, lineage_unqualified(names_plain(
+					     c->arena, k->names[i]))))
+			return "it is the working copy of an online migration; "
+			       "list it in 'tables' to replicate it";
+	return NULL;
 }
 
 const char *excluded_why(struct compile *c, const struct sync_work *w,

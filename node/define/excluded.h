@@ -13,5 +13,9 @@ void excluded_record(struct compile *c, const struct sync_work *w);
 /* Why a pattern must not take this table of the first side, or NULL. */
 const char *excluded_why(struct compile *c, const struct sync_work *w,
 			 const char *table);
+/* Likewise, if it is named like the working copy of an online migration. That
+ * would be replicated without the rules of its original. */
+const char *excluded_why_copy(struct compile *c, const struct sync_work *w,
+			      const char *table);
 
 #endif

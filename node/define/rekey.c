@@ -108,7 +108,7 @@ static size_t add_key_field(struct reshaping *r,
 	const struct define_table *text = r->v->text_table;
 	const Synod__Definition__Column *record =
 		reshape_find_ignored(r->t->sides[side], c->name);
-	Synod__Definition__Field f = SYNOD__DEFINITION__FIELD__INIT;
+	Synod__Definition__Field f;
 
 	if (!text || !define_takes_others(text) ||
 	    reshaping_is_guarded(r, side, c->name) ||
@@ -118,6 +118,7 @@ static size_t add_key_field(struct reshaping *r,
 	for (size_t i = 0; record && i < record->n_formers; i++)
 		if (reshaping_is_guarded(r, side, record->formers[i]))
 			return SIZE_MAX;
+	synod__definition__field__init(&f);
 	f.name = lend(c->name);
 	f.type = c->type;
 	if (c->type == VALUE_NATIVE || c->type == VALUE_ENUM)
