@@ -276,6 +276,18 @@ static void check_paused(struct capture_handle *h, struct bytes text)
 	}
 }
 
+/* The name was free at the start, so a table that gets it later is another. */
+static void release_former(struct capture_handle *h, size_t i,
+			   struct bytes text)
+{
+	const struct table_name former = {.database = h->names[i].database,
+					  .name = h->names[i].former};
+
+	if (former.name && h->txn.place >= h->names[i].free_at &&
+	    coming_of(&former, text, h->in.event.query.database) != COMES_LATER)
+		h->names[i].former = NULL;
+}
+
 int my_capture_check_vacated(struct capture_handle *h, struct bytes text,
 			     struct err *e)
 {
@@ -291,6 +303,7 @@ int my_capture_check_vacated(struct capture_handle *h, struct bytes text,
 		const struct connector_table *t = &h->setup.tables[i];
 		const char *vacated = lineage_vacated_name(t->table, t->side);
 
+		release_former(h, i, text);
 		if (parse_name(h, vacated, &h->event_arena, &name) &&
 		    coming_of(&name, text, database) != COMES_LATER &&
 		    !my_capture_side(h, NULL) &&

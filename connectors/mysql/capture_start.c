@@ -52,8 +52,10 @@ static int find_former(struct capture_handle *h, size_t i, struct err *e)
 
 	if (!former[0] || strpbrk(former, ".`"))
 		return 0;
-	int error =
-		my_schema_read(&h->side, former, &h->schema_arena, &other, e);
+	int error = my_capture_look_at_place(h, &h->names[i].free_at, e);
+	if (!error)
+		error = my_schema_read(&h->side, former, &h->schema_arena,
+				       &other, e);
 	if (error == ERR_NOTFOUND)
 		h->names[i].former = former;
 	return error == ERR_NOTFOUND ? 0 : error;
@@ -117,7 +119,7 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 		.tracker = &h->tracker,
 		.n = n,
 		.checkpoint = {my_options_schema(&h->options),
-			       MY_CHECKPOINT_TABLE, NULL},
+			       MY_CHECKPOINT_TABLE, NULL, 0},
 		.charsets = &h->charsets};
 	return my_capture_track(h, e);
 }

@@ -45,7 +45,9 @@ struct table_spec {
 		const char *database, *name;
 		/* It was renamed, and rows of before say this; or NULL. */
 		const char *former;
-	} * names; /* one a table */
+		uint64_t free_at; /* a binlog place after which no table had it
+				   */
+	} * names;                /* one a table */
 	const struct tracker *tracker;
 	size_t n;
 	struct table_name checkpoint;
