@@ -262,12 +262,23 @@ bool tracker_is_behind(const struct tracker *t, size_t i)
 		!has_same_columns(&table->layout, &table->catalog));
 }
 
+static bool has_lost_key_column(const struct layout *l)
+{
+	for (size_t i = 0; i < l->n; i++)
+		if (l->columns[i].column.is_key)
+			return false;
+	return l->table->table->fields[0]->is_key && !layout_find_field(l, 0);
+}
+
 static bool stops_when_idle(const struct tracker *t, size_t i)
 {
 	const struct connector_table *table = &t->setup->tables[i];
 
-	return layout_is_reported(t->setup) ||
-	       (table->stops_at_news && table->stops_when_idle);
+	/* The next statement usually adds the new key, and both make one shape.
+	 */
+	if (layout_is_reported(t->setup))
+		return !has_lost_key_column(&t->tables[i].layout);
+	return table->stops_at_news && table->stops_when_idle;
 }
 
 bool tracker_find_stop(struct tracker *t, size_t *i)

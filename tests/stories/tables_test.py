@@ -104,6 +104,9 @@ class Tables(Story):
         self.cluster.start("n1")
         for db in (a, b):
             self.expect(db, "3.1d 4.1e", "u")
+        # The old name is free for another table.
+        a.sql(f"{create()}; INSERT INTO t VALUES (5, 1, 'f'); DELETE FROM u WHERE id = 3")
+        self.expect(b, "4.1e", "u")
         self.assert_not_resynchronized()
 
     def slow_swap(self, kind):
@@ -317,6 +320,29 @@ class Tables(Story):
         self.wait_for("is renamed to", "config", "history")
         a.sql("DELETE FROM u WHERE tenant = 1")
         approve("1.2b")
+
+    def test_key_column_is_dropped_first(self):
+        a, b = self.open(Mariadb)
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 2, 'b')")
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        self.expect(b, "1.1a 2.2b")
+        for db in (a, b):
+            db.sql("ALTER TABLE t DROP id; ALTER TABLE t ADD PRIMARY KEY (tenant)")
+        a.sql("DELETE FROM t WHERE tenant = 1; INSERT INTO t VALUES (3, 'c')")
+        rows = "SELECT * FROM t ORDER BY tenant"
+        self.wait_equal(lambda: b.sql(rows), a.sql(rows))
+        wait_until(lambda: "held for" not in self.cluster.run("status").stdout)
+        self.assert_not_resynchronized()
+
+    def test_pattern_skips_working_copies(self):
+        for db in self.open(Mariadb):
+            for name in ("_t_gho", "_t_new", "_other_new"):
+                db.sql(create(name))
+        self.sync(f"{ONE_WAY}, tables: all")
+        for name in ("_t_gho", "_t_new", "_other_new"):
+            self.a.sql(f"INSERT INTO {name} VALUES (1, 1, 'a')")
+        self.expect(self.b, "1.1a", "_other_new")
+        self.assertEqual(self.b.sql("SELECT * FROM _t_gho UNION SELECT * FROM _t_new"), [])
 
     def test_swap_in_a_publication_of_all_tables(self):
         a, b = self.open(Postgres, Sqlite)

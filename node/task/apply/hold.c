@@ -247,6 +247,9 @@ bool holding_take_error(struct apply *a, const struct err *e)
 			continue;
 		fail_table(a, i, e);
 		has_any = true;
+		/* Its successor has the same name, but may fit the target. */
+		if (t->is_superseded)
+			break;
 	}
 	if (has_any)
 		task_count(p, TASK_COUNT_RETRY, 1);
@@ -372,6 +375,18 @@ static int record_hold(struct apply *a, struct held_table *t, struct err *e)
 	return 1;
 }
 
+/* Once every change under a table's former key is written, that form of it no
+ * longer has to fit the target. */
+static bool is_drained(const struct apply *a, const struct held_table *t)
+{
+	const struct catalog_table *table =
+		catalog_table(a->spec->catalog, t->id);
+
+	return table && table->successor_id && a->upto >= table->dropped_at &&
+	       t->change_index <=
+		       hold_position(holding_find(a, t->id), a->upto);
+}
+
 int holding_step(struct apply *a, struct err *e)
 {
 	struct holding *h = &a->holding;
@@ -387,6 +402,9 @@ int holding_step(struct apply *a, struct err *e)
 	h->read_index = a->upto;
 	for (size_t i = 0; i < h->n && can_hold(a); i++) {
 		struct held_table *t = &h->tables[i];
+
+		if (t->code && is_drained(a, t))
+			t->code = 0;
 		const int rc =
 			t->code || t->awaited_id ? record_hold(a, t, e) : 0;
 
