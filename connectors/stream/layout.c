@@ -313,6 +313,25 @@ int layout_check(const struct layout *l, struct err *e)
 	return rc ? rc : check_added(l, e);
 }
 
+/* A definition may choose another unique index as its key, but never a part of
+ * the primary key. That one must have been widened since. */
+static bool has_wider_key(const struct layout *l)
+{
+	const Synod__Definition__Table *t = l->table->table;
+	size_t n_defined = 0, n_own = 0;
+
+	for (; n_defined < t->n_fields && t->fields[n_defined]->is_key;
+	     n_defined++) {
+		const struct layout_column *c = layout_find_field(l, n_defined);
+
+		if (!c || !c->column.is_key)
+			return false;
+	}
+	for (size_t i = 0; i < l->n; i++)
+		n_own += l->columns[i].column.is_key;
+	return n_defined && n_own > n_defined && !l->table->side->has_old_key;
+}
+
 void layout_adopt(struct layout *l)
 {
 	const Synod__Definition__Side *side = l->table->side;
@@ -337,7 +356,8 @@ void layout_adopt(struct layout *l)
 				.identity = is_any_missing ? SHAPE_UNKNOWN
 							   : SHAPE_NEW};
 	}
-	l->is_changed = layout_check(l, NULL) != 0;
+	l->is_key_changed = has_wider_key(l);
+	l->is_changed = l->is_key_changed || layout_check(l, NULL) != 0;
 	if (!l->is_changed)
 		layout_accept(l);
 }

@@ -321,6 +321,16 @@ class Tables(Story):
         a.sql("DELETE FROM u WHERE tenant = 1")
         approve("1.2b")
 
+    def test_key_changes_right_after_the_start(self):
+        a, b = self.open(Postgres)
+        a.sql(FULL)
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        self.cluster.kill("n1")
+        for db in (a, b):
+            self.set_key(db, "id, tenant")
+        self.cluster.start("n1")
+        self.wait_for("is now (id, tenant)", "config", "history")
+
     def test_key_column_is_dropped_first(self):
         a, b = self.open(Mariadb)
         a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 2, 'b')")
