@@ -338,20 +338,25 @@ bool runner_has_no_rows(struct runner_task *t, uint64_t index)
 	struct log_reader reader;
 	struct log_entry entry;
 	struct command_view v;
-	bool is_read = false;
+	bool is_read = false, is_hold = false;
 
 	pthread_rwlock_rdlock(&t->run->runner.stores);
 	if (log_read_begin(t->run->ground->log, &reader, NULL) == 0) {
 		is_read = log_read(&reader, index, &entry, NULL) == 0;
 		if (is_read && machine_open_command(&v, &entry)) {
 			found.is_batch = v.kind == COMMAND_BATCH;
+			/* Held rows are written at the index of their release.
+			 */
+			is_hold = v.tree &&
+				  v.tree->body_case ==
+					  SYNOD__COMMAND__COMMAND__BODY_HOLD;
 			command_view_clear(&v);
 			find_outcome(t, &found);
 		}
 		log_read_end(&reader);
 	}
 	pthread_rwlock_unlock(&t->run->runner.stores);
-	return is_read && !found.is_batch && !found.outcome_len;
+	return is_read && !found.is_batch && !is_hold && !found.outcome_len;
 }
 
 /* -- batches, for a capture ------------------------------------------------ */

@@ -192,16 +192,21 @@ class Holds(Story):
         self.cluster.ctl("dlq", "replay", "--all", "--yes")
         self.finish(ITEMS)
 
-    def test_deletes_that_wait_for_a_refill_are_held_too(self):
+    def test_short_a_released_truncate_waits_for_its_refill(self):
         self.a.sql("INSERT INTO item SELECT i, 0 FROM generate_series(1, 2000) i")
         self.start("from: a, to: b, refill: { tables: all, pause: 1s }")
+        self.finish(ITEMS)
+        self.pause("item")
         self.a.sql("TRUNCATE item")
         self.a.sql("INSERT INTO item VALUES (1, 1)")
         self.pass_marker(self.b)
+        self.resume("item")
+        # The restart finds a checkpoint at a release that the cluster has not heard of.
+        wait_until(lambda: self.b.sql("SELECT 1 FROM item WHERE n = 1"), "the release")
         self.assertEqual(self.b.sql("SELECT count(*) FROM item"), [("2000",)])
         self.b.sql("ALTER TABLE item RENAME TO away")
         self.cluster.restart("n1")
-        wait_until(lambda: self.tables()["item"]["held_for"], "the hold")
+        wait_until(lambda: self.tables()["item"]["paused"], "the hold")
         self.pass_marker(self.b)
         self.b.sql("ALTER TABLE away RENAME TO item")
         self.a.sql("INSERT INTO item SELECT i, 1 FROM generate_series(2, 1500) i")
