@@ -295,6 +295,8 @@ static void add_pending_table(struct schema_job *j, const struct tasks_pause *p)
 		item.time_us = find_revision_time(j, t->table->name);
 	/* Such a pause precedes the revision that there is to decide about. */
 	else if (p->connection_id && !p->blind &&
+		 clock_wall_us(&j->admin->ground->clock) - p->time_us <
+			 (int64_t)LIMIT_EVOLVE_MS * 1000 &&
 		 find_revision_time(j, t->table->name) < p->time_us)
 		return;
 	item.work = evolve_work_new(j->admin->run, &ask);

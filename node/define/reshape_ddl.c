@@ -188,6 +188,12 @@ static void widen_narrow(struct reshaping *r, size_t side,
 				out->ddl[n++] = out->ddl[j];
 		out->n_ddl = n;
 	}
+	/* It may have been canceled for locking the table too long. */
+	if (out->n_ddl > first && record->pending == COLUMN_PENDING(RETYPE) &&
+	    !is_approval(r)) {
+		out->n_ddl = first;
+		return;
+	}
 	if (out->n_ddl > first) {
 		record->native = lend(out->ddl[first].alter.native);
 		rc = run_statements(r, first);

@@ -167,6 +167,8 @@ void acts_try_approve(struct stage *s, uint32_t id)
 				 id),
 		     &answer, &e) == 0)
 		answer_free(answer);
+	else
+		print_message("not approved: %s\n", e.text);
 }
 
 /* -- the overview ---------------------------------------------------------- */
