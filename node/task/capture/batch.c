@@ -232,11 +232,20 @@ static void forget_unsent(struct capture *c)
 	c->unsent = NULL;
 }
 
+/* An earlier proposal of the same changes may be committed late. The window is
+ * then settled, including the batch that was still to be sent. */
+static bool has_unsent(struct capture *c)
+{
+	if (c->unsent && c->window.n == 0)
+		forget_unsent(c);
+	return c->unsent;
+}
+
 /* An entry that is too large is refused here, because a queue that cannot hold
  * it would only ever answer that it is busy. */
 bool capture_batch_send(struct capture *c)
 {
-	if (!c->unsent)
+	if (!has_unsent(c))
 		return true;
 	struct flight *f = window_at(&c->window, c->window.n - 1);
 	if (c->unsent->len > LIMIT_ENTRY_BYTES - COMMAND_ID_BYTES) {
@@ -261,7 +270,7 @@ bool capture_batch_send(struct capture *c)
 
 void capture_batch_drop_unsent(struct capture *c)
 {
-	if (!c->unsent)
+	if (!has_unsent(c))
 		return;
 	forget_unsent(c);
 	struct flight *last = window_at(&c->window, c->window.n - 1);
