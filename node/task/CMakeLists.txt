@@ -122,6 +122,7 @@ synod_room(synod_task
     reconcile/snapshot_page.c
     reconcile/answers.c
     reconcile/cause_gap.c
+    reconcile/parked.c
     reconcile/cause_repair.c
     reconcile/cause_replica.c
     reconcile/cause_stranded.c

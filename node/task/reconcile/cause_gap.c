@@ -11,6 +11,7 @@
 #include "node/task/capture/inner.h"
 #include "node/task/peers.h"
 #include "node/task/reconcile/missed.h"
+#include "node/task/reconcile/parked.h"
 #include "node/task/reconcile/tail.h"
 #include "proto/keyless.h"
 
@@ -31,6 +32,7 @@ struct resync {
 	bool is_settled, settles_all;
 	uint32_t sync_id;
 	struct missed missed;
+	struct parked_keys parked;
 	uint64_t state_index; /* up to which the state was known */
 };
 
@@ -209,6 +211,8 @@ static bool begin_gap(struct reconcile_job *j)
 		.leaves_lacking = x->turn.has_followers && !table->is_restore &&
 				  !q->item.table->table->keeps_deleted,
 		.contested = &x->turn.contested};
+	parked_clear(&x->parked);
+	parked_collect(&x->parked, j);
 	return true;
 }
 
@@ -281,9 +285,11 @@ static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
 	return missing != MISSING_EARLY;
 }
 
-static bool report_missed_deletes(struct reconcile_job *j)
+static bool may_finish_gap(struct reconcile_job *j)
 {
-	return missed_raise(j, &((struct resync *)j->data)->missed);
+	struct resync *x = j->data;
+
+	return parked_look_up(&x->parked, j) && missed_raise(j, &x->missed);
 }
 
 static void end_gap(struct reconcile_job *j, enum reconcile_outcome outcome)
@@ -350,6 +356,7 @@ static void clear_gap(struct reconcile_job *j)
 
 	inventory_clear(&x->turn.inventory);
 	inventory_clear(&x->turn.contested);
+	parked_clear(&x->parked);
 }
 
 const struct reconcile_cause cause_gap = {
@@ -362,7 +369,7 @@ const struct reconcile_cause cause_gap = {
 	.begin = begin_gap,
 	.started = gap_started,
 	.decide = decide_gap,
-	.may_finish = report_missed_deletes,
+	.may_finish = may_finish_gap,
 	.end = end_gap,
 	.end_round = end_gap_round,
 	.polled = gap_polled,

@@ -67,6 +67,7 @@ struct job {
 	unsigned n_key_failures;
 
 	struct scan *scan;
+	struct err look_up_error; /* of reconcile_look_up */
 	struct reconcile_batch batch;
 	struct bytes whole_table; /* the key of a table without one */
 	bool has_deferred, has_probed;
@@ -380,6 +381,22 @@ static int step_repair(struct job *j, struct err *e)
 	return rc;
 }
 
+bool reconcile_look_up(struct reconcile_job *j, const struct bytes *keys,
+		       size_t n)
+{
+	const struct capture_probe probe = {
+		.table_id = j->request.item.table->table->id,
+		.keys = keys,
+		.n = n};
+	struct err e = {0};
+	const int rc = probe_keys((struct job *)j, &probe, &e);
+
+	((struct job *)j)->has_probed |= rc == STEP_YES;
+	if (rc != STEP_YES && rc != STEP_WAIT)
+		((struct job *)j)->look_up_error = e;
+	return rc == STEP_YES;
+}
+
 /* A probe without keys is accepted when no earlier key waits. */
 static int step_flush(struct job *j, struct err *e)
 {
@@ -392,9 +409,11 @@ static int step_flush(struct job *j, struct err *e)
 		(j->has_probed &&
 		 (q->is_exclusive || job_obeys(j, RECONCILE_AWAIT_COMMIT)));
 
+	j->look_up_error.code = 0;
 	if (j->shared.cause->may_finish &&
 	    !j->shared.cause->may_finish(&j->shared))
-		return STEP_WAIT;
+		return j->look_up_error.code ? err_copy(e, &j->look_up_error)
+					     : STEP_WAIT;
 	const int rc = is_needed ? probe_source(j, &probe, e) : STEP_YES;
 
 	j->ticket = is_needed ? j->shared.capture->last_ticket : 0;

@@ -144,6 +144,10 @@ struct reconcile_job {
 
 /* In cause.list; also in cause.end, to repeat an item in the same round. */
 void reconcile_add(struct reconcile_job *j, struct reconcile_item item);
+/* In cause.may_finish: sends these rows too, as the source has them. False: not
+ * yet, ask again. */
+bool reconcile_look_up(struct reconcile_job *j, const struct bytes *keys,
+		       size_t n);
 /* As cause.has_arrived, with its default. */
 bool reconcile_has_arrived(const struct reconcile_job *j, uint64_t index);
 /* In cause.polled: do all rows that were looked up answer its exclusive
