@@ -688,6 +688,32 @@ static void test_capture_brings_large_values_in_front(void **state)
 	synod__command__command__free_unpacked(c, NULL);
 }
 
+static void test_capture_finds_its_unsent_batch_committed(void **state)
+{
+	struct rig *r = *state;
+
+	capture_free(r->capture);
+	r->spec.level = LEVEL_CARGO;
+	r->spec.apart_min = 100;
+	r->capture = capture_new(&r->spec, &r->ports);
+	r->next = 'b';
+	while (r->n_proposed == 0)
+		step(r);
+	commit(r, 0, 6);
+	r->next = 'c';
+	r->text_bytes = 500;
+	r->bring_code = ERR_BUSY;
+	steps(r, 4);
+
+	r->decided = 7;
+	r->position = 'c';
+	r->bring_code = 0;
+	steps(r, 2);
+
+	assert_int_equal(r->n_proposed, 1);
+	assert_int_equal(capture_state(r->capture), TASK_RUNNING);
+}
+
 /* What a client library keeps of a large row goes with its connection. */
 static void test_capture_gives_the_room_of_a_large_row_back(void **state)
 {
@@ -755,6 +781,7 @@ int main(void)
 		TEST(test_capture_withdraws_what_a_target_goes_on_refusing),
 		TEST(test_capture_brings_large_values_in_front),
 		TEST(test_capture_keeps_rows_whole_for_an_old_cluster),
+		TEST(test_capture_finds_its_unsent_batch_committed),
 		TEST(test_capture_gives_the_room_of_a_large_row_back),
 	};
 
