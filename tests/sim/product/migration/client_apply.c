@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/refs.h"
 #include "tests/sim/product/migration/client.h"
 
 struct sink {
@@ -136,11 +137,6 @@ static bool run_statement(struct site_table *t, const struct apply_row *row)
 		return move_row(t, row, key);
 	if (c->op == CHANGE_PATCH && !exists)
 		return c->is_early;
-	/* Of a bidirectional table, only the initial load reads rows, and it
-	 * finds no differences. */
-	if ((c->op == CHANGE_READ || c->op == CHANGE_ABSENT) && exists &&
-	    !row->is_authority)
-		return true;
 	if (c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT)
 		t->rows[key] = (struct site_row){0};
 	else
@@ -156,6 +152,34 @@ static void reject_row(struct apply_rejects *rejects, size_t row,
 						 .verdict = verdict,
 						 .code = ERR_DATA,
 						 .text = "the row is refused"});
+}
+
+/* A row that was only read overwrites nothing, and reports what differs. False:
+ * it is to be written. */
+static bool compare_read(const struct site_table *t,
+			 const struct apply_group *g, size_t at,
+			 struct apply_rejects *rejects)
+{
+	const struct apply_row *row = &g->rows[at];
+	const struct change *c = &row->change;
+	const struct site_row *r = &t->rows[site_decode_key(c->key)];
+	bool differs = c->op == CHANGE_ABSENT;
+	struct value values[SITE_FIELDS_MAX];
+
+	if (row->is_authority || (c->op != CHANGE_READ && !differs))
+		return false;
+	if (!site_key(r))
+		return c->op == CHANGE_ABSENT;
+	site_values(row->table, t->layout, r, values);
+	for (uint32_t i = 0; i < c->n_values; i++)
+		differs |= value_is_told(&row->values[i]) &&
+			   site_cell(&row->values[i]) != site_cell(&values[i]);
+	if (!differs)
+		return true;
+	reject_row(rejects, at, APPLY_DIFFERS);
+	refs_tell(row->table->table, values,
+		  &rejects->list[rejects->n - 1].existing);
+	return true;
 }
 
 static void trace_changes(const struct site *s, const struct site_table *after)
@@ -188,7 +212,8 @@ static void write_rows(struct sink *h, const struct apply_group *g,
 	for (size_t i = 0; i < g->n; i++) {
 		const uint32_t t = site_table_of(g->rows[i].change.table_id);
 
-		if (!run_statement(&tables[t], &g->rows[i]))
+		if (!compare_read(&tables[t], g, i, rejects) &&
+		    !run_statement(&tables[t], &g->rows[i]))
 			reject_row(rejects, i, APPLY_REFUSED);
 	}
 	if (rejects->n)
