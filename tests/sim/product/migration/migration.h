@@ -104,6 +104,8 @@ static inline enum row_class migration_row_class(const struct migration *m,
 void schema_plan(struct world *w);
 /* Some site runs a step that it may run now. False: all are done. */
 bool schema_advance(struct world *w);
+/* False: an added column has different names, so it may not be synced yet. */
+bool schema_can_pair(const struct migration *m);
 /* Synod adds a column to the site. False: no migration has that column. */
 bool schema_evolve(struct site *s, uint32_t table, struct site_column to);
 

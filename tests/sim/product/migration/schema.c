@@ -176,3 +176,19 @@ bool schema_evolve(struct site *s, uint32_t table, struct site_column to)
 	}
 	return false;
 }
+
+bool schema_can_pair(const struct migration *m)
+{
+	for (uint32_t t = 0; t < SITE_TABLES; t++) {
+		for (size_t i = 0; i < m->n_steps[t]; i++) {
+			const struct migration_step *step = &m->steps[t][i];
+
+			if (step->kind == WITH_RENAME &&
+			    step->column >= MIGRATION_FIRST_COLUMNS &&
+			    !is_first_run(step) &&
+			    memchr(&step->is_done[1], false, m->n_sites))
+				return false;
+		}
+	}
+	return true;
+}
