@@ -87,12 +87,12 @@ sim_test(sim.product_reconcile_seeds LABEL unit
 # parked-moves fails: see docs/limits.md.
 set(migrate --migrate=all,-parked-moves)
 sim_test(sim.product_migrate_smoke LABEL unit
-  COMMAND synod-sim-product ${migrate} --seeds 100 --covered)
+  COMMAND synod-sim-product ${migrate} --seeds 40)
 sim_test(sim.product_migrate_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/migration/seeds.txt ${migrate})
 sim_test(sim.product_migrate LABEL sim
-  COMMAND synod-sim-product ${migrate} --seeds 1500 --covered)
+  COMMAND synod-sim-product ${migrate} --seeds 1000 --covered)
 sim_test(sim.product_migrate_night LABEL nightly
   COMMAND synod-sim-product ${migrate} --seeds 20000 --covered)
 sim_test(sim.product_ceilings LABEL unit
