@@ -1,5 +1,6 @@
 """A table that is paused, or that one target cannot write, waits in the log."""
 
+import csv
 import json
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
@@ -237,6 +238,27 @@ class Holds(Story):
                                     " HAVING count(DISTINCT txn) > 1"), [], "split transactions")
         wait_until(lambda: self.events("item") == [("c", i + 1) for i in range(last)],
                    "each event once and in order")
+
+    def test_files_get_each_change_once(self):
+        folder = self.dir / "export"
+        folder.mkdir()
+        self.connections["f"] = f"{{ type: files, path: {folder}, format: csv, every: 1s }}"
+
+        def ids(table):
+            return [int(row["id"]) for path in sorted(folder.glob(f"*{table}/**/[!.]*.csv"))
+                    for row in csv.DictReader(path.read_text().splitlines())]
+
+        self.start("from: a, to: [b, f]")
+        self.pause("item")
+        for n in range(10):
+            self.a.sql(f"INSERT INTO item SELECT {n} * 1000 + i FROM generate_series(0, 999) i")
+        self.pass_marker(self.b)
+        wait_until(lambda: self.n_markers in ids("other"), "the marker's file")
+        self.assertEqual(ids("item"), [])
+        self.resume("item")
+        self.cluster.restart("n1")
+        self.finish(ITEMS)
+        wait_until(lambda: ids("item") == list(range(10000)), "each row once and in order")
 
     def test_a_load_waits(self):
         self.start("from: a, to: b", "other")
