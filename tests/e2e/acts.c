@@ -155,20 +155,24 @@ void acts_decide(struct stage *s, uint32_t id, bool is_approved)
 			id)));
 }
 
+/* It asks only once, because the change may no longer be pending. */
 void acts_try_approve(struct stage *s, uint32_t id)
 {
 	Synod__Admin__Response *answer = NULL;
+	struct door_client *client;
 	struct question q;
 	struct err e = {0};
 
-	if (work_ask(s->fleet,
-		     question_of(&q,
-				 SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__APPROVE,
-				 id),
-		     &answer, &e) == 0)
+	if (fleet_dial(s->fleet, *fleet_asked(s->fleet), 1, &client, &e))
+		return;
+	if (ask(client,
+		question_of(&q, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__APPROVE,
+			    id),
+		STAGE_WAIT_MS, &answer, &e) == 0)
 		answer_free(answer);
 	else
 		print_message("not approved: %s\n", e.text);
+	door_hang_up(client);
 }
 
 /* -- the overview ---------------------------------------------------------- */
