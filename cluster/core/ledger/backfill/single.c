@@ -216,6 +216,9 @@ static void send_row(struct ledger_turn *t, struct row *r,
 	} else if (absent_gainers(t, read->image, r->image)) {
 		r->image = image_complete(&t->m->merged, read->image, r->image);
 		verdict_resend(t, r, others);
+	} else if (image_is_row(r->image)) {
+		/* A side may have applied it before it had the column. */
+		verdict_resend(t, r, holders);
 	} else {
 		return;
 	}
