@@ -107,6 +107,9 @@ struct ledger_turn {
 	const uint32_t *resyncing_ids; /* of the batch */
 	size_t n_resyncing;
 	struct doubt_notes notes;
+	/* Between the halves of a key change: a bit for each backfilled column
+	 * whose value the old row had on that side. */
+	uint64_t filled_cells;
 	struct ledger_estate *estate; /* NULL: nothing is being taken over */
 };
 

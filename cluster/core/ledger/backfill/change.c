@@ -158,8 +158,31 @@ static void take_column(struct cells *x, struct cell *c,
 }
 
 /* -- captured changes ------------------------------------------------------ */
+static uint64_t cell_bit(const struct cells *x, const struct cell *c)
+{
+	return c - x->list < 64 ? UINT64_C(1) << (c - x->list) : 0;
+}
+
+static void note_filled(struct ledger_turn *t, struct row *r,
+			const struct ledger_claim *claim)
+{
+	struct cells x;
+
+	t->filled_cells = 0;
+	if (!claim->told->is_key_changed ||
+	    !cells_load(&x, t, r, claim->told->key))
+		return;
+	for (const struct cell *c = x.list; c < x.list + x.n; c++) {
+		const struct value head = cell_head(&x, c);
+
+		if (c->index && (!r->is_known || value_is_told(&head)) &&
+		    !((c->waiting | c->pending) & catalog_bit(claim->maker)))
+			t->filled_cells |= cell_bit(&x, c);
+	}
+}
+
 /* Does a row that was read, or got another key, merely still have the initial
- * value? The cell of its former key is not known here. */
+ * value? */
 static bool is_unfilled(const struct cells *x, const struct cell *c,
 			const struct ledger_claim *claim, const struct value *v)
 {
@@ -171,6 +194,7 @@ static bool is_unfilled(const struct cells *x, const struct cell *c,
 	if (claim->is_read)
 		return (c->waiting | c->pending) & catalog_bit(claim->maker);
 	return claim->told->is_key_changed &&
+	       !(x->t->filled_cells & cell_bit(x, c)) &&
 	       backfill_request_of(&x->backfill, c->field, claim->maker);
 }
 
@@ -207,7 +231,11 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 {
 	struct cells x;
 
-	if (image_is_delete(c->image) || !cells_load(&x, t, r, c->told->key))
+	if (image_is_delete(c->image)) {
+		note_filled(t, r, c);
+		return;
+	}
+	if (!cells_load(&x, t, r, c->told->key))
 		return;
 	struct value *values = absent_values(t, c->image);
 	struct value *before = arena_zero(
@@ -236,6 +264,7 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 	}
 	cells_send(&x);
 	cells_save(&x);
+	t->filled_cells = 0;
 	restate_claim(t, c, values, before);
 }
 
