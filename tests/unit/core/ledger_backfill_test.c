@@ -472,6 +472,65 @@ static void test_a_backfill_loses_to_a_write_and_a_delete(void **state)
 	}
 }
 
+static void test_a_row_that_the_reader_lacks_is_filled(void **state)
+{
+	begin(true);
+	delete_or_insert(EAST, 0);
+	migrate(NORTH);
+	settle();
+	migrate(EAST);
+	m.sides[EAST].default_label = 7;
+	delete_or_insert(EAST, 0);
+	capture_all(EAST);
+	assert_true(apply(WEST, false));
+	migrate(WEST);
+	while (apply(NORTH, true))
+		continue;
+	for (int round = 0; round < 4 * N_ROWS; round++) {
+		for (uint32_t id = 1; id <= N_SIDES; id++) {
+			read_next(id);
+			while (capture(id) || (id != NORTH && apply(id, false)))
+				continue;
+		}
+	}
+	settle();
+	expect(0, LABEL, 7);
+	end();
+}
+
+static void change_key_of(uint32_t id, int from, int to)
+{
+	struct record *rows = m.sides[id].rows;
+
+	rows[to] = rows[from];
+	rows[to].values[ID] = to;
+	rows[from] = (struct record){0};
+	log_row(id, from, TXN_LOCAL,
+		(struct change_row){.op = CHANGE_DELETE,
+				    .is_key_changed = true});
+	m.sides[id].n_written--; /* both halves are in one batch */
+	log_row(id, to, TXN_LOCAL,
+		(struct change_row){.op = CHANGE_PUT,
+				    .is_insert = true,
+				    .is_key_changed = true});
+}
+
+static void test_a_cleared_value_stays_through_a_key_change(void **state)
+{
+	begin(true);
+	delete_or_insert(WEST, 1);
+	migrate(WEST);
+	settle();
+	m.sides[WEST].default_label = 7;
+	migrate(EAST);
+	update(EAST, 0, LABEL, 8);
+	update(EAST, 0, LABEL, 0);
+	change_key_of(EAST, 0, 1);
+	settle();
+	expect(1, LABEL, 0);
+	end();
+}
+
 static void test_a_first_write_beats_an_update_of_another_column(void **state)
 {
 	begin(true);
@@ -665,6 +724,9 @@ int main(void)
 			test_a_row_created_without_the_column_ends_equal),
 		cmocka_unit_test(
 			test_a_first_write_beats_an_update_of_another_column),
+		cmocka_unit_test(test_a_row_that_the_reader_lacks_is_filled),
+		cmocka_unit_test(
+			test_a_cleared_value_stays_through_a_key_change),
 		RANDOM_TEST(test_no_value_and_no_increment_is_lost),
 		RANDOM_TEST(test_sides_converge_under_deletes_and_inserts),
 		RANDOM_TEST(test_sides_converge_without_before_images),
