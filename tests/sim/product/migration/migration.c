@@ -38,7 +38,8 @@ static void choose_world(struct world *w, uint32_t allowed)
 	struct migration *m = w->migration = mem_zero(1, sizeof *m);
 	const uint32_t directions = 1U << WITH_ONE_WAY | 1U << WITH_TWO_WAY;
 
-	for (unsigned i = 0; i < WITH__N; i++)
+	m->ingredients = 1U << WITH_UNEVEN_KEYS | 1U << WITH_HASTY_READD;
+	for (unsigned i = 0; i < WITH_UNEVEN_KEYS; i++)
 		m->ingredients |=
 			(uint32_t)world_chance(
 				w,
@@ -246,8 +247,11 @@ void migration_run(struct world *w, uint32_t allowed)
 	/* Bidirectional sides must also converge while their columns differ. */
 	if (m->is_two_way && world_chance(w, 0.3) && schema_can_pair(m))
 		settle(w, 0);
-	while (!w->is_bad && schema_advance(w))
+	while (!w->is_bad && schema_advance(w)) {
 		pass_time(w, rng_range(&w->rng, 1, 300) * 1000);
+		if (w->now_us - m->changed_us > STALL_US)
+			world_bad(w, "stall: an ALTER is not followed");
+	}
 	settle(w, QUIET_US);
 	ledger_figures(&world_leader(w)->kv, &figures);
 	w->counts.conflicts = figures.n_conflicts;

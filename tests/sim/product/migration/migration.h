@@ -40,6 +40,7 @@ struct expected_table {
 	/* A site has dropped it, and with it the values that no backfill had
 	 * read. */
 	bool is_dropped[SITE_COLUMNS];
+	bool is_uneven; /* a site has added or dropped a column */
 	/* For each value that no writer has overwritten: its cell. */
 	struct {
 		uint8_t key, column;

@@ -144,11 +144,15 @@ bool schema_advance(struct world *w)
 	const struct choice c = choices[rng_below(&w->rng, n)];
 	struct migration_step *step = &m->steps[c.table][c.step];
 
-	if (step->kind == WITH_READD && m->is_two_way && is_first_run(step))
-		m->expected[c.table].may_be_restored[step->column] =
-			!is_followed(w, c.table);
+	if (step->kind == WITH_READD && m->is_two_way && is_first_run(step) &&
+	    !is_followed(w, c.table)) {
+		if (!migration_has(m, WITH_HASTY_READD))
+			return true;
+		m->expected[c.table].may_be_restored[step->column] = true;
+	}
 	m->expected[c.table].is_dropped[step->column] |=
 		step->kind == WITH_DROP;
+	m->expected[c.table].is_uneven |= step->kind != WITH_RENAME;
 	step->is_done[c.site_id] = true;
 	site_alter(&m->sites[c.site_id], c.table, step->column, step->to);
 	w->counts.columns_added += step->kind == WITH_ADD;
