@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/advice.h"
+#include "cluster/core/command.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/inner.h"
 #include "proto/level.h"
@@ -116,6 +117,26 @@ static bool is_worth_holding(const struct apply *a,
 	       lookup_table_named(apply_sync(a), t->table->name);
 }
 
+/* The load that follows does not bring a broker the deletes. */
+static void report_discard(struct apply *a, const struct catalog_table *t,
+			   const struct err *e)
+{
+	Synod__Command__Loss loss;
+
+	task_event(a->ports, "changes_discarded", NULL,
+		   "the held changes of table %s from before its reload are "
+		   "discarded: %s",
+		   t->table->name, e->text);
+	if (!apply_tells_events(a))
+		return;
+	synod__command__loss__init(&loss);
+	loss.table_id = t->table->id;
+	loss.connection_id = apply_connection(a);
+	loss.text = command_text("held changes were discarded by a reload");
+	loss.time_us = a->ports->wall_us(a->ports->ctx);
+	(void)task_propose(a->ports, &loss.base, ++a->last_ticket);
+}
+
 /* A table that was removed, or replaced by one that is loaded again, may never
  * fit the target again, and would then hold its replacement forever. */
 static bool skip_former_tables(struct apply *a, const struct err *e)
@@ -131,10 +152,7 @@ static bool skip_former_tables(struct apply *a, const struct err *e)
 		    is_worth_holding(a, t, e))
 			continue;
 		if (hold_is_pending(holding_find(a, t->table->id), a->upto))
-			task_event(a->ports, "changes_discarded", NULL,
-				   "the held changes of table %s from before "
-				   "its reload are discarded: %s",
-				   t->table->name, e->text);
+			report_discard(a, t, e);
 		task_tables_leave_out(&a->tables, t->table->id);
 		has_any = true;
 	}
