@@ -297,13 +297,12 @@ void coverage_pause(struct history *h, const Synod__Command__Pause *p)
 void coverage_hold(struct history *h, const Synod__Command__Hold *hold)
 {
 	struct source *s = &h->coverage.sources[task_connection(hold->task_id)];
+	const bool is_last =
+		hold->step == SYNOD__COMMAND__HOLD__STEP__RELEASE_ALL;
 
 	for (size_t i = 0; i < hold->n_table_ids; i++)
 		if (hold->table_ids[i] == history_form(h)->table->table->id)
-			s->released_at =
-				hold->step == SYNOD__COMMAND__HOLD__STEP__RELEASE_ALL
-					? h->index
-					: UINT64_MAX;
+			s->released_at = is_last ? h->index : UINT64_MAX;
 }
 
 /* -- batches --------------------------------------------------------------- */
