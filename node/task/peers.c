@@ -1,5 +1,6 @@
 #include "node/task/peers.h"
 
+#include "cluster/core/backlog.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/hold.h"
 #include "node/task/task.h"
@@ -80,6 +81,65 @@ connection_set peers_holding(const struct task_ports *ports, uint32_t table_id)
 	if (ports->tasks)
 		ports->tasks(ports->ctx, read_holding, &q);
 	return q.targets;
+}
+
+struct arrival_query {
+	const struct catalog_table *table;
+	connection_set skipped;
+	uint64_t low; /* the lowest checkpoint of the other targets */
+};
+
+static void read_skipped(const struct kv *kv, void *arg)
+{
+	struct arrival_query *q = arg;
+
+	for (connection_set rest = q->table->targets; rest; rest &= rest - 1) {
+		const uint32_t id = connection_first(rest);
+
+		if (backlog_state_of(kv, task_apply_id(q->table->sync->id,
+						       id)) == BACKLOG_SKIPPED)
+			q->skipped |= catalog_bit(id);
+	}
+}
+
+connection_set peers_skipped(const struct task_ports *ports,
+			     const struct catalog_table *table)
+{
+	struct arrival_query q = {.table = table};
+
+	if (ports->state && ports->tasks && !table->sync->is_two_way)
+		ports->state(ports->ctx, read_skipped, &q);
+	return q.skipped;
+}
+
+static void read_lowest_checkpoint(const struct tasks *tasks, void *arg)
+{
+	struct arrival_query *q = arg;
+
+	q->low = UINT64_MAX;
+	for (connection_set rest = q->table->targets & ~q->skipped; rest;
+	     rest &= rest - 1) {
+		const struct task *task = tasks_find(
+			tasks, task_apply_id(q->table->sync->id,
+					     connection_first(rest)));
+
+		if (task && task->upto < q->low)
+			q->low = task->upto;
+	}
+}
+
+bool peers_have_table(const struct task_ports *ports,
+		      const struct catalog_table *table, uint64_t index)
+{
+	struct arrival_query q = {.table = table,
+				  .skipped = peers_skipped(ports, table)};
+
+	if (peers_holding(ports, table->table->id) & ~q.skipped)
+		return false;
+	if (!q.skipped)
+		return ports->arrived(ports->ctx, table->sync->id) >= index;
+	ports->tasks(ports->ctx, read_lowest_checkpoint, &q);
+	return q.low >= index;
 }
 
 /* ERR_EXISTS is a warning about sequences, and holds up no row. */

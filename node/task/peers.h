@@ -20,5 +20,13 @@ struct task_ports;
 /* The targets for which the table is held or still catching up. The positions
  * above do not apply to the table there. */
 connection_set peers_holding(const struct task_ports *ports, uint32_t table_id);
+/* The targets that are skipped at their backlog limit. Each is compared with
+ * its source when it returns, so nothing needs to wait for it. */
+connection_set peers_skipped(const struct task_ports *ports,
+			     const struct catalog_table *table);
+/* Has the table arrived up to this entry at all targets but the skipped ones?
+ */
+bool peers_have_table(const struct task_ports *ports,
+		      const struct catalog_table *table, uint64_t index);
 
 #endif

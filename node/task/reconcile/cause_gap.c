@@ -145,10 +145,13 @@ static bool is_gap_ready(struct reconcile_job *j,
 			 const struct reconcile_item *item)
 {
 	const struct capture *c = j->capture;
+	const struct catalog_table *t =
+		catalog_table(c->spec->catalog, item->table->table->id);
 	struct capture_turn turn = {.is_peek = true};
 
 	if (!capture_is_loaded(c, item->table, 0) ||
-	    peers_holding(c->ports, item->table->table->id) ||
+	    (peers_holding(c->ports, t->table->id) &
+	     ~peers_skipped(c->ports, t)) ||
 	    (item->table->side->origin && !is_state_current(j)))
 		return false;
 	if (is_left_alone(c, item->table) &&
@@ -183,6 +186,8 @@ static bool begin_gap(struct reconcile_job *j)
 	const struct capture_healing *table = healing_of(j);
 	struct reconcile_request *q = &j->request;
 	struct resync *x = j->data;
+	const struct catalog_table *t =
+		catalog_table(c->spec->catalog, q->item.table->table->id);
 	const bool is_two_way = q->item.table->is_two_way;
 	const uint32_t sync_id = capture_sync_of(c, q->item.table);
 
@@ -198,8 +203,8 @@ static bool begin_gap(struct reconcile_job *j)
 	q->ends_gap = q->uses_key_index = true;
 	x->missed.propose_us = 0;
 	/* Its targets are compared when they are written again. */
-	q->is_skipped = write_gate_is_closed(
-		catalog_table(c->spec->catalog, q->item.table->table->id));
+	q->without = peers_skipped(c->ports, t);
+	q->is_skipped = write_gate_is_closed(t) || q->without == t->targets;
 	q->is_skipped |= is_left_alone(c, q->item.table);
 	q->rules = (struct compare_spec){
 		.is_settled = x->is_settled,

@@ -93,10 +93,10 @@ bool reconcile_has_arrived(const struct reconcile_job *j, uint64_t index)
 
 	if (j->cause->has_arrived)
 		return j->cause->has_arrived(j, index);
-	return !peers_holding(p, j->request.item.table->table->id) &&
-	       p->arrived(p->ctx,
-			  capture_sync_of(j->capture, j->request.item.table)) >=
-		       index;
+	return peers_have_table(p,
+				catalog_table(j->capture->spec->catalog,
+					      j->request.item.table->table->id),
+				index);
 }
 
 bool reconcile_owns_answers(const struct reconcile_job *j)

@@ -58,7 +58,9 @@ static struct recovery judge_target(const struct reconcile_job *j,
 	struct recovery r = missed_recovery(j->capture->spec, j->capture->ports,
 					    t->id, target_id);
 
-	if (j->sides.indexed & bit)
+	/* A target that is left out will rely on the index when it returns. */
+	if ((j->sides.indexed & bit) ||
+	    ((j->request.without & bit) && r.kind == RECOVERY_INDEXED))
 		r.why = is_index_enough(j, m) ? NULL
 					      : "the key index was incomplete";
 	else if (!r.why && (j->sides.unread & bit) && !t->keeps_deleted)
@@ -73,7 +75,7 @@ connection_set missed_targets(const struct reconcile_job *j,
 	const Synod__Definition__Table *t = q->item.table->table;
 	connection_set targets = 0;
 
-	if (q->is_skipped || q->item.table->is_two_way)
+	if ((q->is_skipped && !q->without) || q->item.table->is_two_way)
 		return j->sides.unread;
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const uint32_t id = t->sides[i]->connection_id;
