@@ -91,13 +91,15 @@ static void note_skip(const struct ledger_world *w, struct ledger_copy copy,
 {
 	const struct key k =
 		delivery_key(DELIVERY_SKIP, copy.table_id, copy.connection_id);
+	const uint64_t earlier = delivery_key_get(w->kv, k);
 
 	CHECK(since > 0);
-	if (!delivery_key_get(w->kv, k))
+	if (!earlier || since < earlier)
 		delivery_key_put(w->kv, k, since);
 }
 
-/* Nothing resynchronizes a table that is no longer in force. */
+/* Nothing resynchronizes a table that is no longer in force, unless it has a
+ * successor. */
 static void forget_removed_tables(const struct ledger_world *w, int64_t time_us)
 {
 	struct delivery_key at = {.record = DELIVERY_SKIP};
@@ -116,8 +118,15 @@ static void forget_removed_tables(const struct ledger_world *w, int64_t time_us)
 
 		if (is_target && table->is_current)
 			continue;
+		const uint64_t since = get_u64(v.data);
+
 		delivery_key_del(w->kv, at);
-		if (is_target)
+		if (is_target && table->successor_id)
+			note_skip(w,
+				  (struct ledger_copy){table->successor_id,
+						       loss.connection_id, 0},
+				  since);
+		else if (is_target)
 			(void)loss_raise(
 				w, &loss,
 				"changes were skipped at the backlog "
@@ -194,7 +203,7 @@ static bool skip_backlog(struct control_turn *t,
 	if (holds_position(w.tasks, in->task_id, 0, own) > in->low_index)
 		return false;
 	for (size_t i = 0; (table = catalog_at(w.catalog, i)); i++) {
-		const struct ledger_copy copy = copy_of(table, in->task_id);
+		struct ledger_copy copy = copy_of(table, in->task_id);
 		const uint64_t since = holds_position(w.tasks, in->task_id,
 						      copy.table_id, own);
 
@@ -202,9 +211,13 @@ static bool skip_backlog(struct control_turn *t,
 			continue;
 		holds_abandon(&t->c->tasks, t->kv, in->task_id, copy.table_id,
 			      t->index - 1);
-		if (table->is_current || since < table->dropped_at)
-			note_skip(&w, copy, since ? since : 1);
-		if (!table->is_current)
+		if (!table->is_current && since >= table->dropped_at)
+			continue;
+		if (table->successor_id)
+			copy.table_id = table->successor_id;
+		note_skip(&w, copy, since ? since : 1);
+		if (!catalog_side(catalog_current(w.catalog, copy.table_id),
+				  copy.connection_id))
 			continue;
 		verification_outdate(&w, copy.table_id);
 		/* A comparison in progress must not count as this one. */

@@ -498,7 +498,9 @@ void key_index_follow(struct control_turn *t)
 		if (table->order_at != t->index || !may_have_index(table))
 			continue;
 		x = new_index(table->table->id, t->index);
-		x.covered = 0;
+		/* It has not seen the deletes under an earlier key. */
+		if (!table->table->n_predecessor_ids)
+			x.covered = 0;
 		if (is_loaded(table))
 			x.state = KEY_INDEX_COMPLETE;
 		store_index(t->kv, &x);

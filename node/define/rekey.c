@@ -260,10 +260,15 @@ static int make_successor(struct reshaping *r, struct err *e)
 		s->has_old_key = s->is_source && s != r->rekeyed->was;
 		if (s->is_source)
 			continue;
+		/* The ledger passes on the requests of earlier revisions. */
+		const bool is_requested = resend_between(r->v->was->sides[i],
+							 s) != RESEND_NOTHING;
+
 		resend_clear(s);
 		/* Documents and the like are stored under their key. */
-		if ((is_new || r->is_derived[i]) && may_compare(r) &&
-		    r->v->sides[i].connector->read.open)
+		if (is_requested ||
+		    ((is_new || r->is_derived[i]) && may_compare(r) &&
+		     r->v->sides[i].connector->read.open))
 			resend_request_comparison(s, r->v->env->level);
 	}
 	t->predecessor_ids = arena_widen(r->arena, t->predecessor_ids,

@@ -206,6 +206,23 @@ static void forget_copies(const struct ledger_world *w, enum key_letter letter)
 			key_del(w->kv, at);
 }
 
+/* A table is not loaded after a key change, so its requests remain due. */
+static void inherit_requests(const struct ledger_world *w)
+{
+	struct ledger_copy old = {0};
+
+	while (ledger_copy_next(w->kv, &old)) {
+		const struct catalog_table *t =
+			catalog_table(w->catalog, old.table_id);
+		struct ledger_copy copy = old;
+
+		copy.table_id = t ? t->successor_id : 0;
+		if (side_of_copy(w->catalog, copy))
+			ask_comparison(w, copy,
+				       ledger_copy_is_doubt(w->kv, old));
+	}
+}
+
 static bool is_comparison_due(const struct catalog *before,
 			      const struct catalog_table *t,
 			      const Synod__Definition__Side *s)
@@ -299,6 +316,8 @@ void ledger_copy_follow(const struct ledger_world *w,
 
 	if (w->level < LEVEL_SITES)
 		return;
+	if (w->level >= LEVEL_COMPLETE_LOG)
+		inherit_requests(w);
 	forget_copies(w, KEY_COPY_ASKED);
 	forget_copies(w, KEY_COPY);
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
