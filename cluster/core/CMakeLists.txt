@@ -100,6 +100,7 @@ synod_room(synod_core
     ledger/letter/chain.c
     ledger/letter/last.c
     ledger/letter/letter.c
+    ledger/letter/rekeyed.c
     ledger/letter/replay.c
     ledger/letter/unread.c
     ledger/part/departure.c

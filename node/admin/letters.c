@@ -5,6 +5,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/letter/chain.h"
 #include "cluster/core/ledger/letter/last.h"
+#include "cluster/core/ledger/letter/rekeyed.h"
 #include "cluster/core/table_version.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
@@ -115,7 +116,7 @@ static bool is_table_removed(const struct catalog *catalog, uint32_t table_id)
 {
 	const struct catalog_table *t = catalog_table(catalog, table_id);
 
-	if (!t || t->is_current)
+	if (!t || t->is_current || t->successor_id)
 		return false;
 	const Synod__Definition__Sync *sync =
 		catalog_sync_named(catalog, t->sync->name);
@@ -126,12 +127,24 @@ static bool is_table_removed(const struct catalog *catalog, uint32_t table_id)
 	return true;
 }
 
+/* Its table has another key now, and no comparison can replace it. */
+static bool has_obsolete_key(const struct catalog *catalog,
+			     const struct ledger_letter *l)
+{
+	const struct catalog_table *t = catalog_table(catalog, l->table_id);
+
+	return t && t->successor_id &&
+	       !rekeyed_may_compare(catalog_table(catalog, t->successor_id),
+				    l->connection_id);
+}
+
 /* Not so what may be newer than others have it, and what waits behind that. */
 static bool can_be_replayed(const struct letters_read *r, const struct kv *kv,
 			    const struct ledger_letter *l)
 {
 	return !ledger_untold(kv, l->connection_id, l->table_id, l->key) &&
-	       !is_table_removed(r->catalog, l->table_id);
+	       !is_table_removed(r->catalog, l->table_id) &&
+	       !has_obsolete_key(r->catalog, l);
 }
 
 static bool is_of_replays(const struct letters_read *r, uint64_t index)
@@ -564,6 +577,7 @@ struct removed_read {
 	const struct catalog *catalog;
 	const Synod__Admin__LettersActRequest *in;
 	struct err e;
+	const char *hint;
 };
 
 static void find_removed(const struct kv *kv, void *ctx)
@@ -571,27 +585,39 @@ static void find_removed(const struct kv *kv, void *ctx)
 	struct removed_read *r = ctx;
 	struct ledger_letter l;
 
-	for (size_t i = 0; i < r->in->n_ids && !r->e.code; i++)
-		if (ledger_next_letter(kv, r->in->ids[i], &l) &&
-		    l.id == r->in->ids[i] &&
-		    is_table_removed(r->catalog, l.table_id))
+	for (size_t i = 0; i < r->in->n_ids && !r->e.code; i++) {
+		if (!ledger_next_letter(kv, r->in->ids[i], &l) ||
+		    l.id != r->in->ids[i])
+			continue;
+		if (has_obsolete_key(r->catalog, &l)) {
+			err_set(&r->e, ERR_CHANGED,
+				"dead letter %llu cannot be replayed, because "
+				"its table has another key now",
+				(unsigned long long)l.id);
+			r->hint = "repair the table or write the row again, "
+				  "then run `synodctl dlq discard ID`";
+		} else if (is_table_removed(r->catalog, l.table_id)) {
 			err_set(&r->e, ERR_CHANGED,
 				"dead letter %llu cannot be replayed, because "
 				"its table was removed from the sync",
 				(unsigned long long)l.id);
+			r->hint =
+				"add the table to the sync again, which "
+				"reloads it, or run `synodctl dlq discard ID`";
+		}
+	}
 }
 
 /* The ledger would delete such a dead letter and write nothing. */
 static bool refuse_removed(struct admin *admin, struct door_request *request,
 			   const Synod__Admin__LettersActRequest *in)
 {
-	struct removed_read r = {runner_catalog(admin->run), in, {0}};
+	struct removed_read r = {.catalog = runner_catalog(admin->run),
+				 .in = in};
 
 	state_read(admin->ground->state, find_removed, &r);
 	if (r.e.code)
-		admin_refuse(request, r.e.code, r.e.text,
-			     "add the table to the sync again, which reloads "
-			     "it, or run `synodctl dlq discard ID`");
+		admin_refuse(request, r.e.code, r.e.text, r.hint);
 	return r.e.code != 0;
 }
 

@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/letter/chain.h"
 #include "cluster/core/ledger/letter/last.h"
+#include "cluster/core/ledger/letter/rekeyed.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
@@ -303,7 +304,7 @@ static void release_head(struct ledger_turn *t, struct row *r,
 }
 
 /* Of a table that is no longer in force nothing is written: the one in its
- * place was loaded, and the letter is older than that. */
+ * place was loaded or has another key, and may have newer rows. */
 static bool release_chain(struct ledger_turn *t,
 			  const struct ledger_letter *letter, bool is_replay)
 {
@@ -328,6 +329,8 @@ static bool release_chain(struct ledger_turn *t,
 		verification_difference_find(t->w->kv, letter->table_id,
 					     letter->key, &d);
 
+	if (is_replay && !is_current)
+		rekeyed_replace_letter(t->w, letter->id);
 	if (is_current && t->table->is_two_way)
 		verdict_load(t, letter->key);
 	if (r->is_known) {
@@ -564,6 +567,10 @@ void replay_forget(struct ledger *l, const struct ledger_world *w)
 	while (chain_walk(w->kv, &at)) {
 		const struct catalog_table *table =
 			catalog_table(w->catalog, chain_table(&at));
+		struct chain c;
+
+		if (!table && chain_read(w->kv, &at, &c) && c.first_id)
+			rekeyed_replace_letter(w, c.first_id);
 		if (!table ||
 		    !tasks_find(w->tasks, task_apply_id(table->sync->id,
 							chain_connection(&at))))

@@ -14,6 +14,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/letter/chain.h"
+#include "cluster/core/ledger/letter/rekeyed.h"
 
 /* -- records --------------------------------------------------------------- */
 static struct chain_key unread_key(uint32_t connection_id, uint32_t table_id,
@@ -216,6 +217,8 @@ void unread_forget(struct ledger *l, const struct ledger_world *w)
 		const struct catalog_table *table =
 			catalog_current(w->catalog, chain_table(&at));
 
+		if (!table)
+			rekeyed_replace_letter(w, id);
 		if (!table ||
 		    !(table->sources & catalog_bit(chain_connection(&at))))
 			drop_unread(&t, &at, id);
