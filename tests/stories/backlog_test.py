@@ -127,6 +127,103 @@ syncs:
         self.finish()
         self.assertEqual([e["op"] for e in self.consumer.events("item")].count("r"), 5)
 
+    def lose_position(self):
+        self.cluster.kill("n1")
+        for (name,) in self.src.sql("SELECT name FROM sqlite_master WHERE type = 'trigger'"):
+            self.src.sql(f'DROP TRIGGER "{name}"')
+        self.change_items()
+        self.cluster.start("n1")
+        wait_until(lambda: "gap_healed" in self.cluster.logs(), "the resynchronization")
+
+    def test_short_a_gap_does_not_wait_for_a_skipped_broker(self):
+        self.start("backlog: { limit: 1MiB }")
+        self.consumer.server.crash()
+        self.src.sql("DELETE FROM item WHERE id = 4")
+        self.write_mib(2)
+        self.wait_states("ok", "skipped")
+        self.lose_position()
+        self.wait_replica()
+        self.consumer.server.start()
+        self.finish()
+
+    def test_a_gap_does_not_wait_if_all_targets_are_skipped(self):
+        server = Postgres(self)
+        self.start("backlog: { limit: 1MiB }", dst=server.database("dst"))
+        self.dst.disconnect()
+        server.crash()
+        self.consumer.server.crash()
+        self.src.sql("DELETE FROM item WHERE id = 4")
+        self.write_mib(2)
+        self.wait_states("skipped", "skipped")
+        self.lose_position()
+        server.start()
+        self.consumer.server.start()
+        self.finish()
+
+    def start_postgres(self, settings):
+        server = Postgres(self)
+        self.start(settings, server.database("src"), server.database("dst"))
+
+    def change_key(self):
+        for db in self.src, self.dst:
+            db.sql("ALTER TABLE item DROP CONSTRAINT item_pkey, ADD PRIMARY KEY (id, v)")
+        self.src.sql("INSERT INTO item VALUES (9, 9)")
+        wait_until(lambda: "the key on src is now" in self.cluster.run("events").stdout)
+
+    def wait_replica(self):
+        query = "SELECT id, v FROM item ORDER BY id"
+        self.wait_equal(lambda: self.dst.sql(query), self.src.sql(query))
+
+    def skip_around_rekey(self, mib_before, mib_after):
+        self.start_postgres("backlog: { limit: 3MiB }")
+        self.cluster.ctl("sync", "pause", "out", "--table", "item", "--yes")
+        self.change_items()
+        self.write_mib(mib_before)
+        if not mib_after:
+            self.wait_skips()
+        self.change_key()
+        self.write_mib(mib_after)
+        self.wait_skips()
+        self.cluster.ctl("sync", "resume", "out", "--table", "item")
+        self.wait_replica()
+        self.wait_states("ok", "ok")
+        # No key index has the deletes under the old key.
+        self.assertEqual([n["target"] for n in self.show()["notices"]], ["bus"])
+
+    def wait_skips(self):
+        # An idle task may not report for a long time that it has passed the pause.
+        self.src.sql("UPDATE note SET v = v + 1")
+        wait_until(lambda: self.cluster.run("events").stdout.count("backlog_skipped") >= 2)
+
+    def test_rekey_after_a_skip_keeps_the_resynchronization(self):
+        self.skip_around_rekey(4, 0)
+
+    def test_rekey_before_a_skip_resynchronizes_the_table(self):
+        self.skip_around_rekey(2, 2)
+
+    def reject_row_and_rekey(self, settings):
+        self.start_postgres(settings)
+        self.dst.sql("ALTER TABLE item ADD CONSTRAINT small CHECK (v < 100)")
+        self.src.sql("UPDATE item SET v = 100 WHERE id = 1")
+        wait_until(self.cluster.dead_letters)
+        self.change_key()
+        self.wait_equal(lambda: self.dst.value("SELECT max(id) FROM item"), "9")
+        return str(self.cluster.dead_letters()[0]["id"])
+
+    def test_rekey_moves_a_replayed_dead_letter_to_the_new_key(self):
+        old = self.reject_row_and_rekey("")
+        self.cluster.ctl("dlq", "replay", old, "--yes")
+        wait_until(lambda: [x for x in self.cluster.dead_letters() if str(x["id"]) != old])
+        self.dst.sql("ALTER TABLE item DROP CONSTRAINT small")
+        self.cluster.ctl("dlq", "replay", "--all", "--yes")
+        self.wait_replica()
+        self.wait_equal(self.cluster.dead_letters, [])
+
+    def test_rekey_refuses_a_replay_that_no_comparison_may_replace(self):
+        old = self.reject_row_and_rekey("backlog: { at_limit: hold }")
+        self.assertIn("has another key", self.cluster.run("dlq", "replay", old, "--yes").stderr)
+        self.assertEqual(len(self.cluster.dead_letters()), 1)
+
     def test_related_tables_end_equal_while_the_source_writes(self):
         server = Postgres(self)
         self.start("backlog: { limit: 1MiB }", server.database("src"), server.database("dst"),

@@ -19,7 +19,8 @@ enum { SHOP = 1, BUS = 2, SYNC = 1, ITEM = 1, OTHER = 2, N_KEYS = 300 };
 enum { SEED = 7, ROUNDS = 400 };
 /* From here to N_KEYS the keys are plain integers, which share records. */
 enum { FIRST_SHARED = 100 };
-enum { NO_INDEX = 1, HOLDS = 2, NO_ITEM = 4 };
+enum { NO_INDEX = 1, HOLDS = 2, NO_ITEM = 4, NEW_KEY = 8 };
+enum { SUCCESSOR = 3 };
 
 static const struct ledger_copy replica = {ITEM, BUS, 0};
 
@@ -41,6 +42,7 @@ static const struct kv *kv_of(struct machine *m)
 static void revise(struct machine *m, unsigned options)
 {
 	Synod__Definition__Origin origin;
+	uint32_t predecessor = ITEM;
 	struct declare d;
 
 	synod__definition__origin__init(&origin);
@@ -56,6 +58,14 @@ static void revise(struct machine *m, unsigned options)
 		declare_table(&d, sync, ITEM, "item")->sides[0]->origin =
 			&origin;
 	declare_table(&d, sync, OTHER, "other");
+	if (options & NEW_KEY) {
+		Synod__Definition__Table *t =
+			declare_table(&d, sync, SUCCESSOR, "item");
+
+		t->sides[0]->origin = &origin;
+		t->predecessor_ids = &predecessor;
+		t->n_predecessor_ids = 1;
+	}
 	entry_revision(m, catalog_revision(m->control.catalog), &d);
 	assert_int_equal(m->control.refusal.code, 0);
 	declare_free(&d);
@@ -357,6 +367,90 @@ static void a_skipped_table_that_is_removed_leaves_a_notice(void **state)
 	assert_false(loss_next(&m->kv, SYNC, &(struct loss){0}));
 }
 
+static void assert_successor_is_due(struct machine *m, bool is_due)
+{
+	const struct ledger_copy copy = {SUCCESSOR, BUS, 0};
+
+	assert_int_equal(ledger_copy_asked(&m->kv, copy) != 0, is_due);
+	assert_int_equal(ledger_copy_is_doubt(&m->kv, copy), !is_due);
+}
+
+static void a_new_key_keeps_a_pending_comparison(void **state)
+{
+	struct machine *m = *state;
+	const uint64_t low = task_low_index(apply_task(m));
+
+	assert_int_equal(skip_at(m, low), 0);
+	catch_up(m, true);
+	revise(m, NO_ITEM | NEW_KEY);
+	assert_successor_is_due(m, true);
+	assert_int_equal(backlog_skipped_since(&m->kv, SUCCESSOR, BUS), low);
+	assert_true(key_index_of(&m->kv, SUCCESSOR).covered > low);
+}
+
+static void a_skip_under_the_old_key_compares_the_successor(void **state)
+{
+	struct machine *m = *state;
+	const uint64_t paused = m->next_index;
+
+	entry_pause(m, SYNC, ITEM, true);
+	capture(m, CHANGE_PUT, 0, 1);
+	revise(m, NO_ITEM | NEW_KEY);
+	catch_up(m, false);
+	assert_successor_is_due(m, false);
+	assert_int_equal(skip_at(m, paused), 0);
+	assert_successor_is_due(m, true);
+}
+
+static void expire_dead_letter(struct machine *m, unsigned options)
+{
+	Synod__Command__DeadLetter letter;
+	struct value_buf key = {0};
+	const struct change_row row = {.op = CHANGE_DELETE,
+				       .table_id = ITEM,
+				       .key = key_of(&key, N_KEYS)};
+	struct change_writer w;
+	struct change_reader r;
+	struct change_txn txn;
+	struct change change;
+
+	change_writer_init(&w);
+	change_begin(&w, TXN_LOCAL, 1);
+	change_add(&w, &row);
+	change_end(&w);
+	change_reader_init(&r, value_buf_view(&w.buf));
+	assert_true(change_next_txn(&r, &txn) > 0);
+	assert_true(change_next(&r, &change) > 0);
+	synod__command__dead_letter__init(&letter);
+	letter.task_id = apply_task(m)->id;
+	letter.epoch = apply_task(m)->epoch;
+	letter.index = m->next_index - 1;
+	letter.code = ERR_REFUSED;
+	letter.change = codec_lend(change.whole);
+	machine_command(m, COMMAND(DEAD_LETTER, dead_letter, &letter));
+	revise(m, NO_ITEM | NEW_KEY | options);
+	assert_int_equal(m->control.ledger.figures.n_letters, 1);
+	for (int i = 0; i < CONTROL_SLACK + 2; i++)
+		catch_up(m, false);
+	assert_int_equal(m->control.ledger.figures.n_letters, 0);
+	change_writer_free(&w);
+	value_buf_free(&key);
+}
+
+static void a_dead_letter_of_an_old_key_leads_to_a_comparison(void **state)
+{
+	expire_dead_letter(*state, 0);
+	assert_successor_is_due(*state, true);
+	assert_false(loss_next(kv_of(*state), SYNC, &(struct loss){0}));
+}
+
+static void a_dead_letter_of_an_old_key_leaves_a_notice(void **state)
+{
+	expire_dead_letter(*state, HOLDS);
+	assert_successor_is_due(*state, false);
+	assert_true(loss_next(kv_of(*state), SYNC, &(struct loss){0}));
+}
+
 #define CASE(name) \
 	cmocka_unit_test_setup_teardown(name, setup, machine_teardown)
 
@@ -369,6 +463,10 @@ int main(void)
 		CASE(a_restored_index_is_incomplete),
 		CASE(a_skipped_target_does_not_pin_the_log),
 		CASE(a_skipped_table_that_is_removed_leaves_a_notice),
+		CASE(a_new_key_keeps_a_pending_comparison),
+		CASE(a_skip_under_the_old_key_compares_the_successor),
+		CASE(a_dead_letter_of_an_old_key_leads_to_a_comparison),
+		CASE(a_dead_letter_of_an_old_key_leaves_a_notice),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
