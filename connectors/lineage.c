@@ -4,7 +4,7 @@
 
 #include "connectors/seam/shape.h"
 
-static bool succeeds(const Synod__Definition__Table *t, uint32_t table_id)
+bool lineage_succeeds(const Synod__Definition__Table *t, uint32_t table_id)
 {
 	for (size_t i = 0; i < t->n_predecessor_ids; i++)
 		if (t->predecessor_ids[i] == table_id)
@@ -15,10 +15,10 @@ static bool succeeds(const Synod__Definition__Table *t, uint32_t table_id)
 uint32_t capture_current_id(const struct capture_setup *s, uint32_t table_id)
 {
 	for (size_t i = 0; i < s->n_tables; i++)
-		if (succeeds(s->tables[i].table, table_id))
+		if (lineage_succeeds(s->tables[i].table, table_id))
 			return s->tables[i].table->id;
 	for (size_t i = 0; s->paused_tables && i < s->n_paused; i++)
-		if (succeeds(s->paused_tables[i], table_id))
+		if (lineage_succeeds(s->paused_tables[i], table_id))
 			return s->paused[i];
 	return table_id;
 }

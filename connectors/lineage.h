@@ -5,6 +5,8 @@
 
 #include "connectors/seam/capture.h"
 
+/* Did the table have that ID before a change of its key? */
+bool lineage_succeeds(const Synod__Definition__Table *t, uint32_t table_id);
 /* The name without its schema or database. */
 const char *lineage_unqualified(const char *table);
 /* A rename that no other side has repeated may be the first half of a swap.

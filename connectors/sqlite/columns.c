@@ -121,19 +121,29 @@ static bool parse_trigger(struct history *x, const char *sql)
 	return true;
 }
 
-/* False: the table is new, was rebuilt, or has triggers of an older release. */
-static bool read_trigger(struct history *x)
+static bool read_trigger_of(struct history *x, uint32_t table_id)
 {
 	struct listed trigger = {0};
 	char prefix[64];
 
 	(void)snprintf(prefix, sizeof prefix, "_synod_%lld_t%u_",
-		       (long long)x->h->triggers.id, x->now.table->table->id);
+		       (long long)x->h->triggers.id, table_id);
 	while (sqlite_listing_next(&x->h->triggers.listing, prefix, &trigger))
 		if (strcasecmp(trigger.table, x->table.name) == 0 &&
 		    parse_trigger(x, trigger.sql))
 			return true;
 	return false;
+}
+
+/* False: the table is new, was rebuilt, or has triggers of an older release. */
+static bool read_trigger(struct history *x)
+{
+	const Synod__Definition__Table *t = x->now.table->table;
+	bool is_read = read_trigger_of(x, t->id);
+
+	for (size_t i = t->n_predecessor_ids; !is_read && i-- > 0;)
+		is_read = read_trigger_of(x, t->predecessor_ids[i]);
+	return is_read;
 }
 
 /* -- identity -------------------------------------------------------------- */

@@ -253,6 +253,41 @@ void layout_accept(struct layout *l)
 	assign_fields(l);
 }
 
+/* Gives c the field whose column has that name, if the field is still free. */
+static void claim_field(struct layout *l, struct layout_column *c,
+			const char *name)
+{
+	for (size_t i = 0; name && i < l->table->table->n_fields; i++)
+		if (defined_name(l, i) &&
+		    !l->dialect->compare_names(defined_name(l, i), name) &&
+		    !layout_find_field(l, i))
+			c->field = (uint32_t)i + 1;
+}
+
+void layout_renumber(struct layout *l, struct arena *arena)
+{
+	const Synod__Definition__Table *t = l->table->table;
+	const struct layout_column *was =
+		arena_copy(arena, l->columns, l->n * sizeof *was);
+	const bool has_dropped = l->n_dropped > 0;
+
+	for (size_t i = 0; i < l->n; i++)
+		l->columns[i].field = 0;
+	for (size_t i = 0; i < l->n; i++)
+		claim_field(l, &l->columns[i], was[i].link.known_as);
+	/* The definition may have had a column's current name already. */
+	for (size_t i = 0; i < l->n; i++)
+		if (was[i].field && !l->columns[i].field)
+			claim_field(l, &l->columns[i], was[i].column.name);
+	/* The remaining fields were dropped, but a new key's may yet come. */
+	l->dropped = arena_zero(arena, t->n_fields, sizeof *l->dropped);
+	l->n_dropped = 0;
+	for (size_t i = 0; has_dropped && i < t->n_fields; i++)
+		if (is_awaited(l, i) && !layout_is_expected(l, i) &&
+		    !t->fields[i]->is_key)
+			l->dropped[l->n_dropped++] = (uint32_t)i + 1;
+}
+
 static int check_type(const struct layout *l, size_t field,
 		      const struct layout_column *c, struct err *e)
 {

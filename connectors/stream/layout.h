@@ -81,6 +81,9 @@ void layout_succeed(const struct layout *was, struct layout *next,
 void layout_adopt(struct layout *l);
 /* The definition agrees: forgets the changes and assigns the fields by name. */
 void layout_accept(struct layout *l);
+/* The table has a successor, whose fields are in another order. Assigns them
+ * again, and keeps the changes that are still to be reported. */
+void layout_renumber(struct layout *l, struct arena *arena);
 /* Do both have the same columns, apart from their IDs? */
 bool layout_is_same(const struct layout *a, const struct layout *b);
 

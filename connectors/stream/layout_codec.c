@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/lineage.h"
 #include "connectors/stream/layout.h"
 
 enum {
@@ -203,6 +204,19 @@ void layout_write(const struct layout *l, struct value_buf *buf)
 		write_column(l, i, buf);
 }
 
+/* Under another ID, the fields have other indexes. A successor may stem from
+ * another side's new key, and then it lacks this side's pending changes. */
+static void follow_new_id(struct layout *l, uint64_t old_id,
+			  struct arena *arena)
+{
+	if (l->is_changed &&
+	    lineage_succeeds(l->table->table, (uint32_t)old_id) &&
+	    layout_digest(l) != l->table->side->shape_digest)
+		layout_renumber(l, arena);
+	else
+		layout_accept(l);
+}
+
 bool layout_read(struct layout *l, struct bytes b, struct arena *arena)
 {
 	struct layout in = {.table = l->table, .dialect = l->dialect};
@@ -233,9 +247,8 @@ bool layout_read(struct layout *l, struct bytes b, struct arena *arena)
 		read_column(&in, i, &r, arena);
 	if (r.is_bad || r.at != r.end)
 		return false;
-	/* Under another ID, the fields have other indexes. */
 	if (table_id != l->table->table->id)
-		layout_accept(&in);
+		follow_new_id(&in, table_id, arena);
 	*l = in;
 	return true;
 }
