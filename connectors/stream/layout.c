@@ -415,6 +415,19 @@ static void add_to_shape(struct capture_shape *shape,
 	shape->links[shape->schema.n++] = link;
 }
 
+/* Did an unreplicated column have that name when the definition last agreed? */
+static bool is_former_name(const struct layout *l, const char *name)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		const struct layout_column *c = &l->columns[i];
+
+		if (!c->field && c->link.known_as &&
+		    !l->dialect->compare_names(c->link.known_as, name))
+			return true;
+	}
+	return false;
+}
+
 static void report_column(const struct layout *l, const struct layout *catalog,
 			  const struct layout_column *c,
 			  struct capture_shape *shape)
@@ -424,7 +437,7 @@ static void report_column(const struct layout *l, const struct layout *catalog,
 	link.known_as = c->field ? defined_name(l, c->field - 1)
 				 : find_ignored(l, c->link.known_as);
 	/* An operator may have excluded it while the stream was behind. */
-	if (!link.known_as)
+	if (!link.known_as && !is_former_name(l, c->column.name))
 		link.known_as = find_ignored(l, c->column.name);
 	if (link.known_as) {
 		link.identity = SHAPE_KNOWN;
