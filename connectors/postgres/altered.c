@@ -114,7 +114,8 @@ static void columns_sql(const struct altered_spec *p, struct sql *sql)
 		"coalesce(k.applied_index, a.xmin::text::bigint), c.files, "
 		"c.storage, c.key_by, a.xmin, a.attisdropped, m.has, m.value, "
 		"c.uniques, case when a.atttypid >= 16384 then " LABELS_SUM
-		" end, pg_snapshot_xmin(pg_current_snapshot()) from (select "
+		" end, a.attnum = any(c.key::int2[]), "
+		"pg_snapshot_xmin(pg_current_snapshot()) from (select "
 		"t.oid, l.*, i.* from pg_class t, lateral "
 		"(select array_agg(oid) as leaves, "
 		"string_agg(relfilenode::text, ' ' order by oid) as files, "
@@ -123,7 +124,9 @@ static void columns_sql(const struct altered_spec *p, struct sql *sql)
 		"'p' then array(select relid::oid from "
 		"pg_partition_tree(t.oid) where isleaf) else array[t.oid] "
 		"end)) l, lateral (select max(xmin::text) filter (where "
-		"indisprimary) as key_by, sum(indexrelid::bigint) as uniques "
+		"indisprimary) as key_by, "
+		"max((indkey::int2[])[0:indnkeyatts - 1]::text) filter (where "
+		"indisprimary) as key, sum(indexrelid::bigint) as uniques "
 		"from pg_index where indrelid = t.oid and indisunique) i where "
 		"t.oid = any($1::oid[]) offset 0) c join pg_attribute a on "
 		"a.attrelid = c.oid and a.attnum > 0 cross join lateral "
@@ -160,7 +163,7 @@ static int find_catalog_row(const PGresult *r, uint32_t oid)
 }
 
 /* The last column, which is not part of the signature. */
-enum { HORIZON_AT = 13 };
+enum { HORIZON_AT = 14 };
 
 static void take_altered_table(const PGresult *r, uint32_t oid,
 			       struct arena *arena, struct altered_table *t)
@@ -178,6 +181,7 @@ static void take_altered_table(const PGresult *r, uint32_t oid,
 			.by = (uint32_t)number_at(r, i, 3),
 			.xmin = (uint32_t)number_at(r, i, 7),
 			.is_dropped = PQgetvalue(r, i, 8)[0] == 't',
+			.is_in_primary_key = PQgetvalue(r, i, 13)[0] == 't',
 			.has_missing = PQgetvalue(r, i, 9)[0] == 't',
 			.missing =
 				PQgetisnull(r, i, 10)

@@ -15,7 +15,7 @@ struct altered_column {
 	 * it wider counts as the one before. */
 	uint32_t by;
 	uint32_t xmin; /* the same without that exception; or who dropped it */
-	bool is_dropped;
+	bool is_dropped, is_in_primary_key;
 	/* Older rows have a value that ADD COLUMN stored in the catalog. Its
 	 * text is NULL if the partitions differ. */
 	bool has_missing;

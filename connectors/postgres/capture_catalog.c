@@ -119,6 +119,19 @@ int pg_capture_observe(struct capture_handle *h, size_t i,
 	return rc ? rc : fail_altered(h->schemas[i].path, e);
 }
 
+static bool has_same_primary_key(const struct schema_table *schema,
+				 const struct altered_table *altered)
+{
+	for (size_t i = 0; i < schema->n; i++) {
+		const struct schema_column *c = &schema->columns[i];
+
+		if (c->is_key !=
+		    altered->columns[c->number - 1].is_in_primary_key)
+			return false;
+	}
+	return altered->key_by != 0;
+}
+
 int pg_capture_track(struct capture_handle *h, struct err *e)
 {
 	uint64_t lsn = 0;
@@ -132,6 +145,10 @@ int pg_capture_track(struct capture_handle *h, struct err *e)
 			return fail_altered(h->schemas[i].path, e);
 		arena_clear(&h->arena);
 		observe_table(h, i, &h->schemas[i], &h->altered[i], lsn);
+		/* The schema was read before the signature. If its key may have
+		 * changed in between, the next check has to read it again. */
+		if (!has_same_primary_key(&h->schemas[i], &h->altered[i]))
+			h->altered[i].signature++;
 	}
 	return rc;
 }
