@@ -1,8 +1,9 @@
 """Migrations that run while Synod is down lose no change and resynchronize nothing."""
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main
+from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 
 MIGRATIONS = (
     ("ADD COLUMN points bigint DEFAULT 7", "points = {n}"),
@@ -12,6 +13,8 @@ MIGRATIONS = (
     ("RENAME COLUMN name TO title", "title = 'title {n}'"),
 )
 ROWS = "SELECT id, title, score, bio FROM account ORDER BY id"
+ITEM = "(id bigint, zone bigint NOT NULL, name varchar(40), secret varchar(40), PRIMARY KEY ({}))"
+WIDEN_KEY = "ALTER TABLE item DROP CONSTRAINT item_pkey, ADD PRIMARY KEY (id, zone)"
 
 
 def migrate(side, first_ids):
@@ -74,6 +77,72 @@ class OutageMigrations(Story):
 
     def test_sqlite_one_way(self):
         self.check(lambda name: Sqlite(self, name), False)
+
+    def replicate_and_stop(self, database, sides, setup="SELECT 1"):
+        a, b = database("a"), database("b")
+        for side in a, b:
+            side.sql(f"CREATE TABLE item {ITEM.format('id')}; {setup}")
+        cluster = Cluster(self)
+        cluster.apply(
+            f"synod: 1\nconnections:\n  a: {a.connection()}\n  b: {b.connection()}\n"
+            f"syncs:\n  s: {{ {sides}, tables: [{{ table: item, except: [secret] }}] }}\n")
+        a.sql("INSERT INTO item VALUES (1, 1, 'old', 'secret')")
+        self.wait_equal(lambda: b.sql("SELECT name FROM item"), [("old",)])
+        cluster.kill("n1")
+        return a, b, cluster
+
+    def test_short_key_changes_while_capture_starts(self):
+        a, b, cluster = self.replicate_and_stop(
+            Postgres(self).database, "from: a, to: b", "ALTER TABLE item REPLICA IDENTITY FULL")
+        b.sql(WIDEN_KEY)
+        locks = "SELECT 1 FROM pg_locks WHERE relation = 'synod.checkpoint'::regclass AND "
+        # The lock stops capture between its two reads of the catalog.
+        with ThreadPoolExecutor() as pool:
+            migration = pool.submit(a.sql, f"""
+                SET statement_timeout = '60s';
+                DO $$ BEGIN
+                    LOCK synod.checkpoint;
+                    WHILE NOT EXISTS ({locks} NOT granted) LOOP PERFORM pg_sleep(0.05); END LOOP;
+                    {WIDEN_KEY};
+                END $$""")
+            wait_until(lambda: a.sql(locks + "granted AND mode = 'AccessExclusiveLock'"))
+            cluster.start("n1")
+            migration.result()
+        a.sql("INSERT INTO item VALUES (1, 2, 'new', '')")
+        self.wait_equal(lambda: b.sql("SELECT name FROM item ORDER BY zone"), [("old",), ("new",)])
+
+    def rename_during_key_change(self, database, widen_key):
+        a, b, cluster = self.replicate_and_stop(database, "between: [a, b]")
+        a.sql(widen_key)
+        b.sql("ALTER TABLE item RENAME COLUMN name TO title")
+        b.sql("UPDATE item SET title = 'new'")
+        cluster.start("n1")
+        wait_until(lambda: "is now (id, zone)" in str(cluster.ctl("config", "history")))
+        wait_until(lambda: "renamed to title on b" in cluster.logs())
+        a.sql("ALTER TABLE item RENAME COLUMN name TO title")
+        b.sql(widen_key.replace("name", "title"))
+        b.sql("INSERT INTO item VALUES (2, 1, 'last', '')")
+        self.wait_equal(lambda: a.sql("SELECT title FROM item ORDER BY id"), [("new",), ("last",)])
+
+    def test_rename_during_key_change_postgres(self):
+        self.rename_during_key_change(Postgres(self).database, WIDEN_KEY)
+
+    def test_rename_during_key_change_sqlite(self):
+        self.rename_during_key_change(
+            lambda name: Sqlite(self, name),
+            f"BEGIN IMMEDIATE; CREATE TABLE fresh {ITEM.format('id, zone')};"
+            "INSERT INTO fresh SELECT * FROM item;"
+            "DROP TABLE item; ALTER TABLE fresh RENAME TO item; COMMIT")
+
+    def test_excluded_column_gives_up_its_name(self):
+        a, b, cluster = self.replicate_and_stop(Mariadb(self).database, "from: a, to: b")
+        for side in b, a:
+            side.sql("ALTER TABLE item CHANGE secret former varchar(40),"
+                     " ADD secret varchar(40) AFTER id, ADD bio varchar(40)")
+        a.sql("UPDATE item SET secret = 'one', former = 'two', bio = 'bio'")
+        cluster.start("n1")
+        self.wait_equal(lambda: b.sql("SELECT concat_ws(' ', secret, former, bio) FROM item"),
+                        [("bio",)])
 
 
 if __name__ == "__main__":
