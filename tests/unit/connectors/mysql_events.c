@@ -189,7 +189,7 @@ static char *columns[] = {(char[]){"id"}, (char[]){"v"}};
 static Synod__Definition__Side side;
 static Synod__Definition__Table table;
 static const struct connector_table planned = {.table = &table, .side = &side};
-static struct table_name name = {"app", "t", NULL};
+static struct table_name name = {.database = "app", .name = "t"};
 static struct my_schema_table schema = {.database = "app", .name = "t"};
 
 static void define_table(void)
