@@ -18,10 +18,10 @@ soak_test(command unit python3 -B ${here}/command_test.py)
 soak_test(planted it python3 -B ${here}/planted_test.py)
 soak_test(cleanup it python3 -B ${here}/cleanup_test.py)
 
-# One seed for each shape. Synod can still lose writes in the omitted steps; see
+# One seed for each shape. Synod can still lose writes in the omitted step; see
 # docs/operations/soak-test.md.
 foreach(seed RANGE 1 8)
   soak_test(seed_${seed} it ${PROJECT_SOURCE_DIR}/bench/synod-soak ${seed}
-    --verbose --without migrations,table-pauses,lost-positions)
+    --verbose --without lost-positions)
 endforeach()
 synod_runs(it synodd synodctl)
