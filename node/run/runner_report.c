@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/core/backlog.h"
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/barrier.h"
@@ -102,6 +103,28 @@ static bool is_compared(struct runner_task *t)
 	}
 	view_unref(view);
 	return is;
+}
+
+struct backlog_read {
+	uint32_t task_id;
+	enum backlog_state state;
+};
+
+static void read_backlog(const struct kv *kv, void *arg)
+{
+	struct backlog_read *r = arg;
+
+	r->state = backlog_state_of(kv, r->task_id);
+}
+
+/* Its held tables can only be skipped once the task is known to be past them.
+ */
+static bool is_near_backlog_limit(struct runner_task *t)
+{
+	struct backlog_read r = {.task_id = t->id};
+
+	state_read(t->run->ground->state, read_backlog, &r);
+	return r.state == BACKLOG_WARNING;
 }
 
 struct awaited {
@@ -261,8 +284,10 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 	if (now_us < t->checkpoint_us + interval_us && !is_awaited)
 		return;
 	t->checkpoint_us = now_us;
-	uint64_t worth =
-		runner_is_log_pinned(t) || is_compared(t) ? 1 : IDLE_ENTRIES;
+	uint64_t worth = runner_is_log_pinned(t) || is_compared(t) ||
+					 is_near_backlog_limit(t)
+				 ? 1
+				 : IDLE_ENTRIES;
 	if (!is_awaited && applied == t->told_applied &&
 	    upto < t->told_upto + worth && is_applied_known(t, applied) &&
 	    !is_waited_for(t, upto))

@@ -95,9 +95,12 @@ syncs:
         self.cluster.ctl("sync", "pause", "out", "--table", "item", "--yes")
         self.change_items()
 
-        self.write_mib(20)
+        # The targets are idle, and the log is far from full.
+        self.write_mib(3)
+        self.wait_equal(lambda: self.cluster.run("events", "-n", "200")
+                        .stdout.count("backlog_skipped") >= 2, True)
+        self.write_mib(17)
 
-        self.assertIn("backlog_skipped", self.cluster.run("events", "-n", "200").stdout)
         self.src.sql("DELETE FROM item WHERE id = 4; DELETE FROM note WHERE id = 4")
         self.cluster.ctl("sync", "resume", "out", "--table", "item")
         self.finish()
