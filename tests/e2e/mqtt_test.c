@@ -24,10 +24,12 @@ static void start_broker(void)
 	peer_start(&broker, "-c conf");
 }
 
-/* The session keeps what comes between two looks. */
+/* The session keeps what comes between two looks. The client sometimes hangs
+ * beyond its own time limit. */
 static void listen_to_broker(void)
 {
 	peer_run(&broker,
+		 "timeout -s KILL 20 "
 		 "mosquitto_sub -h 127.0.0.1 -p %u -c -i reader -q 1 -R "
 		 "-t 'shop/#' -W 1 >>heard 2>/dev/null || true",
 		 broker.port);
