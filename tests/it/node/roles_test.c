@@ -422,7 +422,7 @@ static void test_the_author_is_not_who_the_client_says(void **state)
 
 	assert_int_equal(callers_run(&c, "vera", "events"), 0);
 	operator_expect("one by otto");
-	operator_expect("revision 2 by ada");
+	operator_expect("revision 3 by ada");
 	callers_close(&c);
 }
 
