@@ -7,6 +7,7 @@
 #include "connectors/preset.h"
 #include "connectors/reshape.h"
 #include "node/define/lend.h"
+#include "node/define/reshape.h"
 #include "proto/codec.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
@@ -343,7 +344,10 @@ static void record_column_ids(struct table_work *w, size_t side,
 	out->column_ids =
 		arena_zero(w->c->arena, w->n_fields, sizeof(uint32_t));
 	for (size_t i = 0; i < w->n_fields; i++)
-		out->column_ids[i] = w->fields[i].columns[side]->id;
+		if (w->fields[i].columns[side]->id)
+			out->column_ids[i] =
+				reshaping_column_id(&w->sides[side].schema,
+						    w->fields[i].columns[side]);
 }
 
 /* A column that the text adds has existed for some time. Rows that still have

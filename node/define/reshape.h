@@ -33,6 +33,26 @@ const struct capture_shape *reshaping_live_shape(struct reshaping *r,
 						 size_t side);
 void reshaping_record_ids(struct reshaping *r, size_t side);
 
+/* -- reshape_match.c ------------------------------------------------------- */
+struct reshaping_match {
+	const struct connector_column *column; /* NULL: none was found */
+	bool has_id; /* the database's column IDs confirm this result */
+};
+/* Finds each field's column in a side's catalog, and requests a backfill of
+ * those whose values may have gone to another column. */
+struct reshaping_match *reshaping_match(struct reshaping *r, size_t side);
+/* Requests the field's values again. */
+void reshaping_doubt_values(struct reshaping *r, Synod__Definition__Side *side,
+			    size_t field);
+/* The entry for Side.column_ids, which includes the table's identity. If the
+ * column has no ID, its position is used, which only shows changes. Pure. */
+uint32_t reshaping_column_id(const struct connector_schema *schema,
+			     const struct connector_column *c);
+/* Whether a name of the field has meant two columns on its source. A one-way
+ * target can then be migrated without any write failing. Pure. */
+bool reshaping_is_reused(const Synod__Definition__Table *t,
+			 const Synod__Definition__Side *target, size_t field);
+
 /* -- reshape_pair.c -------------------------------------------------------- */
 /* Gives new columns their fields, as far as the text and their types allow. */
 void reshaping_pair(struct reshaping *r);
@@ -40,6 +60,8 @@ void reshaping_pair(struct reshaping *r);
 void reshaping_derive(struct reshaping *r);
 /* Gives the text's rules to the fields that are new or have a new name. */
 void reshaping_take_rules(struct reshaping *r);
+bool reshaping_is_same_name(const struct reshaping *r, const char *a,
+			    const char *b);
 /* Whether the text excludes or transforms a column of this name. */
 bool reshaping_is_guarded(const struct reshaping *r, size_t side,
 			  const char *column);

@@ -97,43 +97,16 @@ struct live_shape {
 	struct capture_shape *shape;
 };
 
-static uint32_t recorded_id(const Synod__Definition__Side *s, size_t field)
+static void link_column(struct live_shape *l, const struct connector_column *c,
+			const char *name)
 {
-	return field < s->n_column_ids ? s->column_ids[field] : 0;
-}
-
-static void link_by_name(struct live_shape *l, const char *name)
-{
-	const struct connector_column *c =
-		compile_find_column(&l->seen->schema, name);
-
 	if (!c)
 		return;
 	const size_t at = (size_t)(c - l->seen->schema.columns);
 
 	l->shape->links[at] = (struct shape_link){SHAPE_KNOWN, name, false};
-	l->shape->schema.columns[at].name = name;
-}
-
-static bool is_renumbered(const struct live_shape *l, size_t field)
-{
-	const struct connector_column *c = evolve_column(l->seen, field);
-	const uint32_t id = recorded_id(l->side, field);
-
-	return c && id && c->id != id;
-}
-
-/* The column may not be the one that has received the field's values. */
-static void doubt_values(struct live_shape *l, size_t field)
-{
-	if (l->r->t->fields[field]->is_key)
-		return;
-	Synod__Definition__Column *record =
-		reshape_record(l->side, field, l->r->arena);
-
-	record->backfill++;
-	record->has_uncaptured = true;
-	record->initial.len = 0;
+	if (c == compile_find_column(&l->seen->schema, name))
+		l->shape->schema.columns[at].name = name;
 }
 
 /* Whether another side has reported this very rename. */
@@ -150,19 +123,17 @@ static bool is_renamed_elsewhere(const struct live_shape *l, size_t field,
 	return false;
 }
 
-static bool link_renamed(struct live_shape *l, size_t field, uint32_t id)
+static bool link_renamed(struct live_shape *l, size_t field)
 {
 	for (size_t i = 0; i < l->shape->schema.n; i++) {
 		const struct connector_column *c = &l->shape->schema.columns[i];
 
 		if (l->shape->links[i].identity == SHAPE_KNOWN ||
-		    (id ? c->id != id
-			: !is_renamed_elsewhere(l, field, c->name)))
+		    !is_renamed_elsewhere(l, field, c->name))
 			continue;
 		l->shape->links[i] = (struct shape_link){
 			SHAPE_KNOWN, l->side->columns[field], false};
-		if (!id)
-			doubt_values(l, field);
+		reshaping_doubt_values(l->r, l->side, field);
 		return true;
 	}
 	return false;
@@ -181,32 +152,24 @@ static bool is_fed_elsewhere(const struct live_shape *l, size_t field)
 
 /* Returns a field whose column may have been dropped or renamed, or SIZE_MAX.
  */
-static size_t link_missing(struct live_shape *l)
+static size_t link_fields(struct live_shape *l,
+			  const struct reshaping_match *matches)
 {
 	size_t doubted = SIZE_MAX;
-	bool has_ids = true;
 
-	for (size_t i = 0; i < l->side->n_columns; i++) {
-		if (!is_renumbered(l, i))
-			continue;
-		has_ids = false;
-		doubt_values(l, i);
-		l->side->column_ids[i] = 0;
-	}
+	for (size_t i = 0; i < l->side->n_columns; i++)
+		link_column(l, matches[i].column, l->side->columns[i]);
 	for (size_t i = 0; i < l->side->n_columns; i++) {
 		Synod__Definition__Column *record = lookup_altered(l->side, i);
-
-		if (!has_ids && i < l->side->n_column_ids)
-			l->side->column_ids[i] = 0;
-		const uint32_t id = recorded_id(l->side, i);
 
 		if (record && !l->side->is_source &&
 		    record->pending == COLUMN_PENDING(ADD_OR_RENAME))
 			record->pending = COLUMN_PENDING(NONE);
-		if (!l->side->columns[i][0] || evolve_column(l->seen, i) ||
+		if (!l->side->columns[i][0] || matches[i].column ||
+		    matches[i].has_id ||
 		    (record && record->state == COLUMN_STATE(EXPECTED)))
 			continue;
-		if (!link_renamed(l, i, id) && !id && is_fed_elsewhere(l, i))
+		if (!link_renamed(l, i) && is_fed_elsewhere(l, i))
 			doubted = i;
 	}
 	return doubted;
@@ -228,12 +191,12 @@ const struct capture_shape *reshaping_live_shape(struct reshaping *r,
 	for (size_t i = 0; i < s->schema.n; i++)
 		l.shape->links[i].identity = SHAPE_UNKNOWN;
 	for (size_t i = 0; i < l.side->n_ignored; i++)
-		link_by_name(&l, l.side->ignored[i]);
-	for (size_t i = 0; i < l.side->n_columns; i++)
-		link_by_name(&l, l.side->columns[i]);
+		link_column(&l,
+			    compile_find_column(&s->schema, l.side->ignored[i]),
+			    l.side->ignored[i]);
 	const Synod__Definition__Side *before =
 		reshape_copy(r->t, r->arena)->sides[side];
-	const size_t doubted = link_missing(&l);
+	const size_t doubted = link_fields(&l, reshaping_match(r, side));
 
 	for (size_t i = 0; i < s->schema.n; i++) {
 		struct connector_column *c = &l.shape->schema.columns[i];
@@ -256,13 +219,14 @@ void reshaping_record_ids(struct reshaping *r, size_t side)
 	const struct evolve_side *seen = &r->v->sides[side];
 	Synod__Definition__Side *s = r->t->sides[side];
 
-	if (s->is_source || !seen->schema.n || !seen->schema.columns[0].id)
+	if (s->is_source || !seen->schema.n)
 		return;
 	s->n_column_ids = s->n_columns;
 	s->column_ids = arena_zero(r->arena, s->n_columns, sizeof(uint32_t));
 	for (size_t i = 0; i < s->n_columns; i++) {
 		const struct connector_column *c = evolve_column(seen, i);
 
-		s->column_ids[i] = c ? c->id : 0;
+		s->column_ids[i] =
+			c ? reshaping_column_id(&seen->schema, c) : 0;
 	}
 }

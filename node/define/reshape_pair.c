@@ -32,11 +32,12 @@ bool reshaping_is_guarded(const struct reshaping *r, size_t side,
 				   column);
 }
 
-static bool is_same_name(const struct reshaping *r, const char *a,
-			 const char *b)
+bool reshaping_is_same_name(const struct reshaping *r, const char *a,
+			    const char *b)
 {
 	return strcasecmp(a, b) == 0 ||
-	       (compile_is_alike(r->v->text_sync, r->v->text_table) &&
+	       (r->v->text_table &&
+		compile_is_alike(r->v->text_sync, r->v->text_table) &&
 		strcmp(names_fold(r->arena, a, true),
 		       names_fold(r->arena, b, true)) == 0);
 }
@@ -109,13 +110,30 @@ static void bind_column(struct reshaping *r, size_t side, size_t field,
 }
 
 /* -- a field that other sides have ----------------------------------------- */
+/* Whether a source has given the name to another field. */
+static bool is_name_taken(const struct reshaping *r, size_t field,
+			  const char *name)
+{
+	for (size_t i = 0; i < r->t->n_sides; i++) {
+		const Synod__Definition__Side *s = r->t->sides[i];
+
+		for (size_t j = 0; s->is_source && j < s->n_columns; j++)
+			if (j != field && lookup_altered(s, j) &&
+			    reshaping_is_same_name(r, s->columns[j], name))
+				return true;
+	}
+	return false;
+}
+
 static bool is_name_of(const struct reshaping *r, size_t side, size_t field,
 		       const char *name)
 {
 	const Synod__Definition__Column *own =
 		lookup_altered(r->t->sides[side], field);
 
-	if (own && is_same_name(r, own->name, name))
+	if (!r->t->sides[side]->is_source && is_name_taken(r, field, name))
+		return false;
+	if (own && reshaping_is_same_name(r, own->name, name))
 		return true;
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		const Synod__Definition__Side *s = r->t->sides[i];
@@ -125,7 +143,7 @@ static bool is_name_of(const struct reshaping *r, size_t side, size_t field,
 		if (own && !reshape_was_called(record, own->name))
 			continue;
 		/* A former name counts only while no field has taken it. */
-		if (is_same_name(r, s->columns[field], name) ||
+		if (reshaping_is_same_name(r, s->columns[field], name) ||
 		    (reshape_was_called(record, name) &&
 		     lookup_field(r->t, name) == NULL))
 			return true;
@@ -171,7 +189,7 @@ static struct pairing find_pairing(const struct reshaping *r, const char *name)
 		const struct connector_column *c = NULL;
 
 		for (size_t j = 0; !c && j < s->was->n_ignored; j++)
-			if (is_same_name(r, s->was->ignored[j], name))
+			if (reshaping_is_same_name(r, s->was->ignored[j], name))
 				c = find_candidate(r, i, s->was->ignored[j]);
 		if (!c)
 			continue;

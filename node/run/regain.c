@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "cluster/core/hold.h"
-#include "connectors/reshape.h"
+#include "node/define/reshape.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
 #include "proto/codec.h"
@@ -21,6 +21,7 @@ enum {
 	COLUMN_TABLES = 16,
 	TRIES_MAX = 9, /* the time between two doubles so often */
 	IDLE_MAX = 21, /* that between two rounds doubles with every third */
+	REUSED_IDLE_MAX = 9, /* the limit if a column name was reused */
 	/* Whether a right is there shows when it is used: so long whoever has
 	 * to grant it is given at least. */
 	RIGHT_US = 30 * 1000 * 1000,
@@ -348,6 +349,17 @@ static bool waits_for_column(const struct catalog_table *t)
 	return false;
 }
 
+static bool has_reused_name(const struct catalog_table *t)
+{
+	const Synod__Definition__Table *d = t->table;
+
+	for (size_t i = 0; t->is_current && i < d->n_sides; i++)
+		for (size_t j = 0; j < d->n_fields; j++)
+			if (reshaping_is_reused(d, d->sides[i], j))
+				return true;
+	return false;
+}
+
 /* The streams tell it sooner; but one of them may have nothing to tell. */
 static void add_waiting(struct looking *l)
 {
@@ -362,7 +374,12 @@ static void add_waiting(struct looking *l)
 	r->columns_due_us = ground_now_us(run->ground) +
 			    ((int64_t)LOOK_US << r->n_idle / 3);
 	for (size_t i = 0; (t = catalog_at(runner_catalog(run), i)); i++) {
-		if (t->table->id <= r->last_id || !waits_for_column(t))
+		const bool is_reused = has_reused_name(t);
+
+		if (is_reused && r->n_idle >= REUSED_IDLE_MAX)
+			r->n_idle = REUSED_IDLE_MAX;
+		if (t->table->id <= r->last_id ||
+		    !(is_reused || waits_for_column(t)))
 			continue;
 		add_table(l, t, 0);
 		r->last_id = t->table->id;

@@ -1,8 +1,22 @@
 """Columns are added, dropped, renamed and retyped on one side at a time."""
 
+import itertools
 import json
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+
+
+def renames(*pairs):
+    return "".join("ALTER TABLE t RENAME COLUMN %s TO %s;" % tuple(pair.split()) for pair in pairs)
+
+
+# Each migration reuses a name of (x, y), and leaves the listed columns.
+RENAME_AND_ADD = renames("x old") + "ALTER TABLE t ADD x int", "old, x, y"
+SWAP = renames("x tmp", "y x", "tmp y")[:-1], "x, y"
+SHIFT = renames("y z", "x y")[:-1], "y, z"
+REPLACE = "ALTER TABLE t DROP COLUMN x;" + renames("y x")[:-1], "x"
+ROTATE = "ALTER TABLE t DROP COLUMN y;" + renames("x y") + "ALTER TABLE t ADD x int", "x, y"
+DROP_AND_ADD = "ALTER TABLE t DROP COLUMN x; ALTER TABLE t ADD x int", "x, y"
 
 
 class Columns(Story):
@@ -216,6 +230,74 @@ class Columns(Story):
         a.sql(migration)
         self.assert_settled()
         self.assert_no_change()
+
+    def check_reused_names(self, migrations, replicas_first):
+        """Runs each migration on a table of its own, with writes after every step."""
+        a, b = self.postgres("ab")
+        replicas = [b, Mariadb(self).database("m"), Sqlite(self, "q")]
+        tables = {f"t{i}": migration for i, migration in enumerate(migrations)}
+        columns = dict.fromkeys(tables, "x, y")
+        numbers = itertools.count(10)
+
+        def write():
+            for table, names in columns.items():
+                values = ", ".join(str(next(numbers)) for _ in names.split())
+                a.sql(f"INSERT INTO {table} (id, {names}) VALUES ({next(numbers)}, {values});"
+                      f"UPDATE {table} SET ({names}) = ROW({values}) WHERE id = 2")
+            self.expect(replicas, "n", a.value("UPDATE t SET n = n + 1 RETURNING n"))
+
+        def compare():
+            for side, (table, names) in itertools.product(replicas, columns.items()):
+                query = f"SELECT id, {names} FROM {table} ORDER BY id"
+                self.wait_equal(lambda: side.sql(query), a.sql(query), f"{table} on {side.name}")
+
+        for table in tables:
+            for side in [a, *replicas]:
+                side.sql(f"CREATE TABLE {table} (id int PRIMARY KEY, x int, y int)")
+            a.sql(f"INSERT INTO {table} VALUES (1, 1, 2), (2, 3, 4)")
+        self.start([a, *replicas], "n int", "1, 1",
+                   f"from: a, to: [b, m, q], tables: [t, {', '.join(tables)}]")
+        compare()
+        for side in [*replicas, a] if replicas_first else [a, *replicas]:
+            for table, (statements, names) in tables.items():
+                side.sql(statements.replace(" t ", f" {table} "))
+                if side is a:
+                    columns[table] = names
+            write()
+            # A PostgreSQL source resynchronizes after a swap, which must not hide a later fault.
+            if side is a and SWAP in migrations:
+                wait_until(lambda: "gap_healed" in self.events(), "the resynchronization")
+        compare()
+        write()
+        compare()
+        self.wait_equal(lambda: self.cluster.ctl("schema", "pending")["result"], [])
+        self.wait_equal(self.cluster.dead_letters, [])
+        self.assertNotIn("column", self.cluster.run("status").stdout)
+        self.assert_no_change()
+
+    def test_short_names_are_reused_on_the_source_first(self):
+        self.check_reused_names([RENAME_AND_ADD, SWAP], replicas_first=False)
+
+    def test_names_are_reused_in_other_ways(self):
+        self.check_reused_names([SHIFT, REPLACE, ROTATE, DROP_AND_ADD], replicas_first=False)
+
+    def test_names_are_reused_on_the_replicas_first(self):
+        self.check_reused_names([RENAME_AND_ADD, SWAP, SHIFT, REPLACE, ROTATE, DROP_AND_ADD],
+                                replicas_first=True)
+
+    def test_names_are_reused_by_key_columns_and_other_types(self):
+        a, b = self.postgres("ab")
+        sides = [a, b, Mariadb(self).database("m"), Sqlite(self, "q")]
+        self.start(sides, "no int, x int, y text", "1, 7, 3, 'one'",
+                   "from: a, to: [b, m, q], tables: [t]")
+        migration = renames("id tmp", "no id", "tmp no") + SWAP[0]
+        a.sql(migration + "; INSERT INTO t VALUES (2, 8, 4, 'two')")
+        self.expect([b], "id, no, x, y", "1 7 3 one", "2 8 4 two")
+        for side in sides[1:]:
+            side.sql(migration)
+        a.sql("INSERT INTO t VALUES (3, 9, 5, 'three')")
+        self.expect(sides, "no, id, y, x", "1 7 3 one", "2 8 4 two", "3 9 5 three")
+        self.wait_equal(lambda: self.cluster.ctl("schema", "pending")["result"], [])
 
     def test_keys_times_and_holds_follow(self):
         a, b = sides = self.postgres("ab")
