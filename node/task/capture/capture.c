@@ -287,6 +287,12 @@ static bool is_ledger_ready(struct capture *c)
 	if (decided < last || decided < c->spec->epoch)
 		return false;
 	window_clear(&c->window);
+	/* A gap belongs to the position at which it was found, which may name
+	 * its tables. If the ledger's has one too, the source reports it. */
+	if (c->is_gap && capture_gap_heals(c) &&
+	    bytes_compare(value_buf_view(&c->proposed),
+			  value_buf_view(&c->ledger)) != 0)
+		c->is_gap = false;
 	value_buf_set(&c->proposed, value_buf_view(&c->ledger));
 	return true;
 }

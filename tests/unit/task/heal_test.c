@@ -351,6 +351,21 @@ static void test_heal_begins_anew_behind_a_torn_chain(void **state)
 	assert_equal_sides(r);
 }
 
+/* The batch of the task's previous run is committed after this one started. */
+static void test_heal_does_not_leave_a_gap_twice(void **state)
+{
+	struct rig *r = *state;
+
+	step(r);
+	assert_non_null(strstr(r->texts, "gap_found"));
+	r->ledger.data[0] = SIDES_HEALING;
+
+	until(r, is_healed);
+
+	assert_null(strstr(r->texts, "gap_left"));
+	assert_equal_sides(r);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -361,6 +376,7 @@ int main(void)
 		TEST(test_heal_asks_again_when_the_source_is_busy),
 		TEST(test_heal_stops_while_a_reader_hangs),
 		TEST(test_heal_begins_anew_behind_a_torn_chain),
+		TEST(test_heal_does_not_leave_a_gap_twice),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
