@@ -328,10 +328,17 @@ static int find_table_oid(struct session *s, const char *name, uint32_t *oid,
 int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 		   struct schema_table *out, struct err *e)
 {
-	uint32_t oid = 0;
-	const int error = find_table_oid(s, name, &oid, e);
+	uint32_t oid = 0, read_oid = 0;
+	int error = find_table_oid(s, name, &oid, e);
 
-	return error ? error : pg_schema_read_oid(s, oid, arena, out, e);
+	while (!error && oid != read_oid) {
+		read_oid = oid;
+		error = pg_schema_read_oid(s, oid, arena, out, e);
+		/* It may have been renamed between the two queries. */
+		if (!error && strcmp(out->path, name) != 0)
+			error = find_table_oid(s, name, &oid, e);
+	}
+	return error;
 }
 
 int pg_schema_read_oid(struct session *s, uint32_t table, struct arena *arena,
