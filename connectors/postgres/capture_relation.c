@@ -338,9 +338,26 @@ static int follow_table(struct capture_handle *h, const struct relation *r,
 	return 1;
 }
 
+/* Topics follow the table's name, so its rows wait for a check that can see the
+ * rename. That check begins the next poll. */
+static int await_rename(struct capture_handle *h, struct relation *r,
+			struct err *e)
+{
+	uint64_t is_visible = 0;
+	const int rc = read_visibility(h, &is_visible, e);
+
+	if (rc || !is_visible)
+		return rc;
+	r->has_other_name = false;
+	h->looked_ms = 0;
+	return 0;
+}
+
 int pg_capture_follow_relation(struct capture_handle *h, struct relation *r,
 			       struct err *e)
 {
+	if (r->has_other_name && layout_is_reported(&h->setup))
+		return await_rename(h, r, e);
 	for (size_t i = 0; i < r->n_uses; i++) {
 		const int rc = follow_table(h, r, r->uses[i].table, e);
 

@@ -202,14 +202,19 @@ static void copy_columns(struct relation *r, const struct pgoutput_message *m)
 	r->has_primary_key = m->identity == 'd' && has_identity(r);
 }
 
+static bool has_name(const struct schema_table *now,
+		     const struct pgoutput_message *m)
+{
+	return strcmp(now->schema, m->schema) == 0 &&
+	       strcmp(now->name, m->name) == 0;
+}
+
 /* By what it is, whatever it was called then; or by its name, for another one
  * may have had it before. */
 static bool is_table(const struct schema_table *now,
 		     const struct pgoutput_message *m)
 {
-	return now->oid == m->relation ||
-	       (strcmp(now->schema, m->schema) == 0 &&
-		strcmp(now->name, m->name) == 0);
+	return now->oid == m->relation || has_name(now, m);
 }
 
 void pg_relation_take(struct relation_set *set,
@@ -227,8 +232,10 @@ void pg_relation_take(struct relation_set *set,
 	    strcmp(m->name, CHECKPOINT_TABLE) == 0)
 		error = match_checkpoint(m, r, &why);
 	for (size_t i = 0; i < spec->n && !error && !r->is_checkpoint; i++) {
-		if (is_table(&spec->schemas[i], m))
-			add_use(r, spec, i);
+		if (!is_table(&spec->schemas[i], m))
+			continue;
+		add_use(r, spec, i);
+		r->has_other_name |= !has_name(&spec->schemas[i], m);
 	}
 	if (error)
 		refuse_relation(r, &why);

@@ -23,6 +23,7 @@ struct relation {
 	bool is_full;         /* old rows are whole */
 	bool has_primary_key; /* that is what the columns' `is_key` means */
 	bool is_repeated;     /* the stream has described it before */
+	bool has_other_name;  /* than a captured table had at the start */
 	/* Its uses are matched at its first row that was not captured yet. */
 	bool is_matched;
 	struct pgoutput_column *columns;
