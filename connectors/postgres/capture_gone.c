@@ -50,15 +50,53 @@ static int read_member(struct capture_handle *h, uint32_t member,
 	return error;
 }
 
+/* A role creates tables in the schema of its own name by default. So a copy
+ * that Synod's role swaps in lands in Synod's schema, where that role's queries
+ * find it. RENAME rewrites the row in pg_type, which orders the two renames. */
+static const char shadow_sql[] =
+	"select from pg_type n, pg_type o, pg_namespace s where s.nspname = $1 "
+	"and n.typnamespace = s.oid and pg_get_userbyid(n.typowner) = "
+	"s.nspname and n.typrelid = (select oid from pg_class where "
+	"relnamespace = s.oid and relname = $2 and relkind in ('r', 'p')) and "
+	"o.oid = (select reltype from pg_class where oid = $3::oid) and o.oid "
+	"<> n.oid and age(n.xmin) between 0 and age(o.xmin)";
+
+/* Sets *out if such a copy has taken the name that the table `oid` gave up. */
+static int find_shadow(struct capture_handle *h, uint32_t oid, const char *name,
+		       const char **out, struct err *e)
+{
+	struct arena *arena = &h->look_arena;
+	struct sql_path path;
+	PGresult *r = NULL;
+
+	if (!pg_sql_parse_path(name, arena, &path))
+		return 0;
+	const struct session_call call = {
+		shadow_sql,
+		3,
+		{h->options.schema, path.name,
+		 pg_sql_print(arena, "%" PRIu32, oid)}};
+	const int error = pg_session_call(&h->side, &call, &r, e);
+
+	if (error)
+		return error;
+	if (PQntuples(r) > 0)
+		*out = pg_sql_path(arena, h->options.schema, path.name);
+	PQclear(r);
+	return 0;
+}
+
 int pg_capture_gone(struct capture_handle *h, size_t i,
 		    const struct position_table *was, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
 	struct schema_table now;
-	const int error = was && h->setup.level >= LEVEL_COMPLETE_LOG
-				  ? read_member(h, was->member, &now, e)
-				  : ERR_NOTFOUND;
+	int error = was && h->setup.level >= LEVEL_COMPLETE_LOG
+			    ? read_member(h, was->member, &now, e)
+			    : ERR_NOTFOUND;
 
+	if (!error)
+		error = find_shadow(h, now.oid, t->side->table, &now.path, e);
 	if (!error)
 		return capture_report_rename(&h->setup, t, now.path, e);
 	if (error != ERR_NOTFOUND)
@@ -73,8 +111,11 @@ int pg_capture_check_vacated(struct capture_handle *h, struct err *e)
 		const char *name = lineage_vacated_name(t->table, t->side);
 		struct schema_table now;
 
-		if (name &&
-		    !pg_schema_read(&h->side, name, &h->look_arena, &now,
+		if (!name)
+			continue;
+		/* If the query fails, the next check repeats it. */
+		(void)find_shadow(h, h->schemas[i].oid, name, &name, NULL);
+		if (!pg_schema_read(&h->side, name, &h->look_arena, &now,
 				    NULL) &&
 		    strcmp(now.path, name) == 0)
 			return capture_report_rename(&h->setup, t, name, e);
