@@ -6,6 +6,7 @@ import json
 
 from harness import (Cluster, Mariadb, Postgres, Sqlite, Story, main,
                      wait_until)
+from harness.consumer import Consumer
 from harness.kafka import KafkaStory
 
 FULL = "ALTER TABLE t REPLICA IDENTITY FULL"
@@ -118,6 +119,78 @@ class Tables(Story):
         self.wait_for("is renamed to", "config", "history")
         a.sql(f"{create()}; INSERT INTO t VALUES (1, 1, 'new')")
         self.expect(b, "1.1new")
+
+    def publish(self, sides):
+        """Replicates t to b and, unless that is bidirectional, to Redis."""
+        bus = Consumer(self)
+        self.definition = (
+            f"synod: 1\nconnections:\n  a: {self.a.connection()}\n"
+            f"  b: {self.b.connection()}\n  r: {bus.connection()}\nsyncs:\n"
+            f"  s: {{ {sides}, tables: [t] }}\n")
+        if sides == ONE_WAY:
+            self.definition += "  e: { from: a, to: r, tables: [t] }\n"
+        self.a.sql("INSERT INTO t VALUES (1, 1, 'a')")
+        self.cluster.apply(self.definition)
+        self.expect(self.b, "1.1a")
+        wait_until(lambda: sides == TWO_WAY or bus.events("t"))
+        return bus
+
+    def swap_and_keep(self, kind, is_slow=False, schema="", sides=TWO_WAY):
+        a, b = self.open(kind)
+        bus = self.publish(sides)
+        new, t = f"{schema}fresh", f"{schema}t"
+        a.sql(create(new))
+        if schema:
+            a.sql(f"CREATE ROLE synod; ALTER TABLE {new} OWNER TO synod")
+        a.sql(f"INSERT INTO {new} VALUES (1, 1, 'a'), (2, 1, 'b')")
+        first = "ALTER TABLE t RENAME TO old"
+        second = f"ALTER TABLE {new} RENAME TO t"
+        if is_slow:
+            a.sql(first)
+            self.wait_for("is renamed to", "config", "history")
+            a.sql(second)
+        else:
+            a.sql("RENAME TABLE t TO old, fresh TO t" if kind is Mariadb else
+                  f"BEGIN; {first}; {second}; COMMIT")
+        a.sql(f"INSERT INTO {t} VALUES (3, 1, 'c')")
+        self.expect(b, "1.1a 2.1b 3.1c")
+        wait_until(lambda: self.cluster.apply(self.definition) or True)
+        a.sql("INSERT INTO old VALUES (9, 1, 'x')")
+        db, name = (b, "t") if sides == TWO_WAY else (a, t)
+        db.sql(f"INSERT INTO {name} VALUES (4, 1, 'd')")
+        a.sql(f"DELETE FROM {t} WHERE id = 1")
+        self.expect(a, "2.1b 3.1c 4.1d", t)
+        self.expect(b, "2.1b 3.1c 4.1d")
+        if sides == ONE_WAY:
+            self.wait_equal(lambda: bus.rows("t"), list(zip("234", "bcd")))
+        self.expect(a, "1.1a 9.1x", "old")
+
+    def swap_and_keep_slowly(self, kind):
+        self.swap_and_keep(kind, is_slow=True)
+
+    def paused_swap_keeps_other_writes(self, kind):
+        a, b = self.open(kind, Sqlite)
+        self.sync(f"{TWO_WAY}, tables: [t]")
+        b.sql("INSERT INTO t VALUES (1, 1, 'a')")
+        self.expect(a, "1.1a")
+        self.cluster.ctl("sync", "pause", "s", "--table", "t", "--yes")
+        a.sql(f"{create('fresh')}; INSERT INTO fresh SELECT * FROM t;"
+              "ALTER TABLE t RENAME TO old")
+        self.wait_for("t is renamed to", "config", "history")
+        b.sql("UPDATE t SET v = 'b'; INSERT INTO t VALUES (2, 1, 'c')")
+        a.sql("ALTER TABLE fresh RENAME TO t; INSERT INTO t VALUES (3, 1, 'd')")
+        self.wait_for("healing", "gap", "list")
+        self.cluster.ctl("sync", "resume", "s", "--table", "t")
+        wait_until(lambda: "gap_healed" in self.cluster.logs())
+        for db in (a, b):
+            self.expect(db, "1.1b 2.1c 3.1d")
+
+    def first_event_after_rename(self, kind):
+        a, _ = self.open(kind, Sqlite)
+        bus = self.publish(ONE_WAY)
+        a.sql("ALTER TABLE t RENAME TO u; INSERT INTO u VALUES (2, 1, 'b')")
+        wait_until(lambda: ("2", "b") in bus.rows("t") + bus.rows("u"))
+        self.assertEqual(bus.rows("t"), [("1", "a")])
 
     def rename_keeps_rules(self, kind):
         a, b = self.open(kind)
@@ -344,6 +417,38 @@ class Tables(Story):
         wait_until(lambda: "held for" not in self.cluster.run("status").stdout)
         self.assert_not_resynchronized()
 
+    def test_short_copy_in_synods_schema(self):
+        self.swap_and_keep(Postgres, schema="synod.")
+        self.a.sql("ALTER TABLE synod.t SET SCHEMA public")
+        self.a.sql("DELETE FROM t WHERE id = 2")
+        self.b.sql("DELETE FROM t WHERE id = 3")
+        for db in (self.a, self.b):
+            self.expect(db, "4.1d")
+
+    def test_late_copy_in_synods_schema(self):
+        self.swap_and_keep(Postgres, True, "synod.", ONE_WAY)
+
+    def test_older_table_in_synods_schema_replaces_nothing(self):
+        a, b = self.open(Postgres)
+        self.publish(ONE_WAY)
+        a.sql(f"{create('synod.t')}; CREATE ROLE synod;"
+              "ALTER TABLE synod.t OWNER TO synod")
+        a.sql("ALTER TABLE t RENAME TO u; INSERT INTO u VALUES (2, 1, 'b')")
+        self.wait_for("is renamed to public.u", "config", "history")
+        self.expect(b, "1.1a 2.1b")
+        self.assert_not_resynchronized()
+
+    def test_swap_resynchronizes_no_other_table(self):
+        a, b = self.open(Mariadb, Sqlite)
+        for db in (a, b):
+            db.sql(create("other"))
+        a.sql("INSERT INTO t VALUES (1, 1, 'a')")
+        self.sync(f"{ONE_WAY}, tables: [t, other]")
+        self.expect(b, "1.1a")
+        self.swap(a, more=", extra int")
+        wait_until(lambda: "gap_healed" in self.cluster.logs())
+        self.assertIn("resynchronized the 1 table", self.cluster.logs())
+
     def test_pattern_skips_working_copies(self):
         for db in self.open(Mariadb):
             for name in ("_t_gho", "_t_new", "_other_new"):
@@ -377,6 +482,9 @@ for scenario, short in [
         (Tables.rename_side_by_side, Sqlite), (Tables.slow_swap, Sqlite),
         (Tables.rename_keeps_rules, Sqlite), (Tables.key_one_way, Postgres),
         (Tables.key_side_by_side, None), (Tables.keys_in_a_backlog, None),
+        (Tables.swap_and_keep, None), (Tables.swap_and_keep_slowly, None),
+        (Tables.paused_swap_keeps_other_writes, None),
+        (Tables.first_event_after_rename, Postgres),
         (Tables.late_return, None)]:
     for database in (Postgres, Mariadb, Sqlite):
         setattr(Tables, f"test_{'short_' * (database is short)}{scenario.__name__}_"
