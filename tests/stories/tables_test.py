@@ -167,6 +167,7 @@ class Tables(Story):
 
     def swap_and_keep_slowly(self, kind):
         self.swap_and_keep(kind, is_slow=True)
+        self.wait_for("may have been undone", "status")
 
     def paused_swap_keeps_other_writes(self, kind):
         a, b = self.open(kind, Sqlite)

@@ -290,11 +290,29 @@ static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
 	return missing != MISSING_EARLY;
 }
 
+/* A swap in two steps first looks like a rename, so the other sides' changes go
+ * to the old table for a while. A comparison cannot tell that the new table has
+ * never had them. True once the state has the notice, if one is needed. */
+static bool report_slow_swap(struct reconcile_job *j)
+{
+	const struct connector_table *t = j->request.item.table;
+	const bool has_regained_name =
+		t->side->former[0] && !t->side->listed_as[0];
+
+	return !t->is_two_way || !has_regained_name || !j->n_repaired ||
+	       j->request.winner != RECONCILE_THIS ||
+	       raise_notice(j, t,
+			    "writes that reached a renamed table before its "
+			    "replacement may have been undone; see synodctl "
+			    "conflict list");
+}
+
 static bool may_finish_gap(struct reconcile_job *j)
 {
 	struct resync *x = j->data;
 
-	return parked_look_up(&x->parked, j) && missed_raise(j, &x->missed);
+	return parked_look_up(&x->parked, j) && missed_raise(j, &x->missed) &&
+	       report_slow_swap(j);
 }
 
 static void end_gap(struct reconcile_job *j, enum reconcile_outcome outcome)
