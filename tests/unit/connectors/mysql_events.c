@@ -243,7 +243,7 @@ struct capture_handle *events_capture(const struct events *s,
 		.names = &name,
 		.tracker = &h->tracker,
 		.n = 1,
-		.checkpoint = {"app", "synod_checkpoint", NULL},
+		.checkpoint = {.database = "app", .name = "synod_checkpoint"},
 		.charsets = &h->charsets};
 	arena_init(&h->schema_arena, 4096);
 	arena_init(&h->event_arena, 4096);
