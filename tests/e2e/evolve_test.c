@@ -234,10 +234,9 @@ static void dropped(enum side_kind a, enum side_kind b)
 	acts_wait_number(s, &p.rig.b,
 			 "SELECT count(*) FROM item WHERE n IN (7, 8)", 2);
 	/* The rows do not wait for the second drop to be noticed. */
-	for (const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
-	     acts_pending(s, "item") && stage_now_ms() < until_ms;)
-		stage_wait_running(s);
-	assert_int_equal(acts_pending(s, NULL), 0);
+	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
+	while (acts_pending(s, "item"))
+		stage_nap_until(s, until_ms, "the drop is still pending");
 	altered_close(&p);
 }
 
