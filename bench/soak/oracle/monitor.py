@@ -83,8 +83,22 @@ class Monitor:
             raise NotYet(f"the rows are right, but the sync is {state}", state)
         status = cluster.attempt("status", "--exit-code", "-o", "table")
         if status.returncode:
+            self._acknowledge_keyless_gap()
             raise NotYet(f"the rows are right, but health is not OK\n"
                          f"{status.stdout}", "unhealthy", Verdict.FALSE_ALARM)
+
+    def _acknowledge_keyless_gap(self) -> None:
+        """A stream cannot get the lost deletes of a table without a key, so
+        that notice is true. Any other one keeps the cluster unhealthy."""
+        bed = self._bed
+        if not bed.exemptions.resynchronized:
+            return
+        status = bed.cluster.attempt("status", "-o", "table").stdout
+        problems = [line for line in status.splitlines()
+                    if line.startswith("problem")]
+        if problems and all(f"payment on {STREAM}:" in line
+                            and "has no key" in line for line in problems):
+            bed.cluster.ctl("sync", "acknowledge", SYNC)
 
     def _watch_side(self, side: Side) -> None:
         bed = self._bed
