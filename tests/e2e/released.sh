@@ -10,6 +10,17 @@ commit=$2
 shift 2
 home=$top/build/released/$commit
 
+# These releases can crash when a task stops during a write to MySQL, which would
+# fail the tests at random. The fix changes nothing that they store or send.
+fix_known_crash() {
+	case $commit in
+	4f8aa62 | 6977305e | 62e0a1d0)
+		sed -i '/^int my_session_send(/,/^{/s/^{/{ if (!s->conn) return err_set(e, ERR_NETWORK, "the connection was lost");/' \
+			"$new/connectors/mysql/session.c"
+		;;
+	esac
+}
+
 # Not optimised: that takes less than half of the time.
 make_programs() {
 	launcher=
@@ -34,6 +45,7 @@ if [ ! -d "$home" ]; then
 	new=$(mktemp -d "$top/build/released/new.XXXXXX")
 	trap 'rm -rf "$new"' EXIT
 	git archive "$commit" | tar -x -C "$new"
+	fix_known_crash
 	if ! (make_programs) >"$home.log" 2>&1; then
 		tail -n 40 "$home.log"
 		echo "release $commit cannot be built: $home.log"
