@@ -499,6 +499,23 @@ static void test_suspicions_bring_a_run_forward_and_back_off(void **state)
 	assert_int_equal(due_us_of(m), ended_us + (int64_t)5 * SECOND_US);
 }
 
+static void test_a_replay_during_a_run_outdates_its_differences(void **state)
+{
+	struct machine *m = *state;
+	const Synod__Command__Verified__Table r = begin(m, STEP(COMPLETE));
+	const struct ledger_world world = {.kv = view(m),
+					   .catalog = m->control.catalog,
+					   .level = LEVEL_NOW,
+					   .index = r.begun_index + 1};
+
+	verification_note_replay(&world, ITEM, false, r.time_us);
+	assert_true(item_of(m).stale_index < world.index);
+	send(m, r, 0, 2);
+	assert_true(item_of(m).stale_index > item_of(m).answered_index);
+	send(m, begin(m, STEP(COMPLETE)), 0, 2);
+	assert_true(item_of(m).stale_index <= item_of(m).answered_index);
+}
+
 #define TEST(name) \
 	cmocka_unit_test_setup_teardown(name, setup, machine_teardown)
 
@@ -513,6 +530,7 @@ int main(void)
 		TEST(test_problems_are_never_equal_and_back_off),
 		TEST(test_lost_position_outdates_result_and_run),
 		TEST(test_suspicions_bring_a_run_forward_and_back_off),
+		TEST(test_a_replay_during_a_run_outdates_its_differences),
 		TEST(test_automatic_repair_does_not_loop),
 		TEST(test_records_follow_the_definition),
 		TEST(test_keys_are_hashed_with_encryption),

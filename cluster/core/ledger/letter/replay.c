@@ -342,9 +342,9 @@ static bool release_chain(struct ledger_turn *t,
 	} else {
 		end_chain(t, &key, &c);
 	}
-	/* Otherwise the row is reported until the next scheduled run. */
-	if (ends_difference)
-		verification_suspect(t->w, t->table->table->id, t->time_us);
+	if (is_replay && is_current)
+		verification_note_replay(t->w, t->table->table->id,
+					 ends_difference, t->time_us);
 	return true;
 }
 

@@ -102,6 +102,8 @@ static void write_table(struct value_buf *buf,
 	write_run(buf, &t->run);
 	value_buf_bytes(buf, t->cursor);
 	write_problem(buf, &t->problem);
+	if (t->replayed_index)
+		value_buf_varint(buf, t->replayed_index);
 }
 
 void verification_table_read(const struct kv *kv, uint32_t table_id,
@@ -133,6 +135,8 @@ void verification_table_read(const struct kv *kv, uint32_t table_id,
 	read_run(&in, &out->run);
 	out->cursor = value_read_bytes(&in);
 	read_problem(&in, &out->problem);
+	if (in.at != in.end)
+		out->replayed_index = value_read_varint(&in);
 	CHECK(!in.is_bad);
 }
 

@@ -334,7 +334,14 @@ static void take_report(const struct ledger_world *w,
 		note_attempt(&r, t, in);
 	if (in->step == SYNOD__COMMAND__VERIFIED__STEP__COMPLETE)
 		finish_run(&r, t, news);
+	const bool may_be_outdated =
+		in->step == SYNOD__COMMAND__VERIFIED__STEP__COMPLETE &&
+		verification_n_differing(&r.table.result) &&
+		r.table.replayed_index > in->begun_index;
+
 	record_save(&r);
+	if (may_be_outdated)
+		verification_suspect(w, in->table_id, in->time_us);
 }
 
 int verification_take_verified(const struct ledger_world *w,
@@ -417,6 +424,24 @@ void verification_suspect(const struct ledger_world *w, uint32_t table_id,
 		t->n_suspicions += t->n_suspicions < SUSPECT_DOUBLINGS;
 	}
 	t->stale_index = w->index;
+	record_save(&r);
+}
+
+void verification_note_replay(const struct ledger_world *w, uint32_t table_id,
+			      bool is_reported, int64_t time_us)
+{
+	struct record r;
+
+	if (is_reported)
+		verification_suspect(w, table_id, time_us);
+	if (w->level < LEVEL_COMPLETE_LOG)
+		return;
+	record_open(&r, w->kv, table_id);
+	if (r.table.replayed_index == w->index) {
+		record_close(&r);
+		return;
+	}
+	r.table.replayed_index = w->index;
 	record_save(&r);
 }
 

@@ -95,6 +95,7 @@ struct verification_table {
 	int64_t suspected_us;
 	uint32_t n_suspicions;   /* in close succession */
 	uint64_t repaired_index; /* at which the last repair ended */
+	uint64_t replayed_index; /* of the last dead-letter replay; level 5 */
 	/* `repair: auto`: the result of this entry calls for a repair; 0: none
 	 * is due. verification_note_repair ends that. */
 	uint64_t auto_repair_index;
@@ -196,6 +197,10 @@ void verification_outdate_source(const struct ledger_world *w,
  * progress continues. Suspicions that keep coming are followed less often. */
 void verification_suspect(const struct ledger_world *w, uint32_t table_id,
 			  int64_t time_us);
+/* A dead letter is replayed. If a run has reported its row, or may be about to,
+ * the table is verified early. */
+void verification_note_replay(const struct ledger_world *w, uint32_t table_id,
+			      bool is_reported, int64_t time_us);
 /* A repair or its undo has finished the table, or given up: a verification is
  * due at once. After an operator's, this entry counts as a request. */
 void verification_note_repair(const struct ledger_world *w, uint32_t table_id,
