@@ -4,7 +4,8 @@
 
 #include "proto/omitted.h"
 
-enum { HISTORY_TABLE_ID = 0 };
+#define HISTORY_TABLE_ID 0
+#define BLIND_TABLE_ID UINT32_MAX
 
 struct record {
 	uint64_t from, to;
@@ -63,6 +64,40 @@ void echo_history_trim(struct value_buf *history, uint64_t seen,
 	if (start)
 		memmove(history->data, history->data + start, end - start);
 	history->len = end - start;
+}
+
+void echo_history_load(struct value_buf *history, struct bytes rows)
+{
+	struct record record;
+
+	while (next_record(&rows, &record))
+		echo_history_add(history, record.from, record.mark);
+}
+
+void blind_write_add(struct value_buf *mark, struct blind_write write)
+{
+	struct value_buf key = {0};
+
+	value_buf_varint(&key, write.table_id);
+	value_buf_varint(&key, write.index);
+	mark_add(mark, BLIND_TABLE_ID, value_buf_view(&key));
+	value_buf_free(&key);
+}
+
+bool blind_write_next(struct bytes *rows, struct blind_write *out)
+{
+	uint32_t table_id;
+	struct bytes key;
+
+	while (omitted_next(rows, &table_id, &key)) {
+		struct value_reader in = value_reader(key);
+
+		out->table_id = (uint32_t)value_read_varint(&in);
+		out->index = value_read_varint(&in);
+		if (table_id == BLIND_TABLE_ID && !in.is_bad)
+			return true;
+	}
+	return false;
 }
 
 void echo_history_add_checkpoint(struct value_buf *list, uint32_t task_id,

@@ -267,6 +267,13 @@ bool my_apply_has_marks(const struct apply_handle *h)
 	return h->has_marks;
 }
 
+int my_apply_list_checkpoints(struct apply_handle *h, struct value_buf *out,
+			      struct err *e)
+{
+	return my_checkpoint_list(&h->session, &h->options, h->owner.cluster,
+				  out, e);
+}
+
 void my_apply_interrupt(struct apply_handle *h)
 {
 	wait_bell_ring(&h->bell);

@@ -152,6 +152,8 @@ int my_apply_open_reader(struct apply_handle *h,
 int my_apply_rollback(struct apply_handle *h, struct err *e);
 int my_apply_commit(struct apply_handle *h, struct err *e);
 bool my_apply_has_marks(const struct apply_handle *h);
+int my_apply_list_checkpoints(struct apply_handle *h, struct value_buf *out,
+			      struct err *e);
 void my_apply_interrupt(struct apply_handle *h);
 void my_apply_close(struct apply_handle *h);
 

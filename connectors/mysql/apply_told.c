@@ -63,6 +63,8 @@ int my_apply_is_told(struct apply_handle *h, struct bytes position,
 	struct my_apply_told *t = &h->told;
 	struct position at = {0};
 
+	if (!h->session.flavour.is_mariadb)
+		return APPLY_CANNOT_TELL;
 	if (!t->is_known && position.len) {
 		/* No table has this ID, and none is needed. */
 		int error = my_position_read_one(&at, position, UINT32_MAX, e);

@@ -349,6 +349,7 @@ static int mysql_run(const struct connector_target *t,
 			   .tells_generated = true,                            \
 			   .locks_in_order = true},                            \
 		.apply.has_marks = my_apply_has_marks,                         \
+		.apply.list_checkpoints = my_apply_list_checkpoints,           \
 		.apply.is_told = my_apply_is_told,                             \
 		.apply.checkpoint = my_apply_checkpoint,                       \
 		.apply.look = my_apply_look, .apply.find = my_apply_find,      \

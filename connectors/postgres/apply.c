@@ -275,6 +275,13 @@ bool pg_apply_has_marks(const struct apply_handle *h)
 	return h->has_marks;
 }
 
+int pg_apply_list_checkpoints(struct apply_handle *h, struct value_buf *out,
+			      struct err *e)
+{
+	return pg_checkpoint_list(&h->session, &h->options, h->owner.cluster,
+				  out, e);
+}
+
 void pg_apply_learn(struct apply_handle *h, struct bytes writers)
 {
 	if (h->has_marks)

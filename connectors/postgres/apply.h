@@ -182,6 +182,8 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e);
 int pg_apply_statement(struct apply_handle *h, const char *sql, struct err *e);
 bool pg_apply_has_marks(const struct apply_handle *h);
+int pg_apply_list_checkpoints(struct apply_handle *h, struct value_buf *out,
+			      struct err *e);
 void pg_apply_learn(struct apply_handle *h, struct bytes writers);
 void pg_apply_interrupt(struct apply_handle *h);
 void pg_apply_close(struct apply_handle *h);

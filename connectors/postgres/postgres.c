@@ -358,6 +358,7 @@ const struct connector connector_postgres = {
 	.apply.count = pg_apply_count,
 	.apply.run = pg_apply_statement,
 	.apply.has_marks = pg_apply_has_marks,
+	.apply.list_checkpoints = pg_apply_list_checkpoints,
 	.apply.learn = pg_apply_learn,
 	.apply.flush = pg_apply_flush,
 	.apply.interrupt = pg_apply_interrupt,

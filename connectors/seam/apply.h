@@ -131,6 +131,8 @@ enum apply_verdict {
 };
 /* Results of apply.await for a group that is not finished. */
 enum { APPLY_PENDING = 1, APPLY_PROGRESSING = 2 };
+/* Result of apply.is_told for a server that cannot answer it. */
+enum { APPLY_CANNOT_TELL = 2 };
 #define APPLY_REMOVAL_WAITS                                                    \
 	"the row no longer belongs on this side and is deleted once no other " \
 	"row references it"
@@ -343,6 +345,10 @@ struct connector_apply {
 	 * connection finds there and adds to the writer's `omitted`? NULL: no.
 	 */
 	bool (*has_marks)(const struct apply_handle *h);
+	/* Appends the checkpoints of all tasks (proto/echo_history.h). Present
+	 * together with capture.skipped_checkpoints. */
+	int (*list_checkpoints)(struct apply_handle *h, struct value_buf *out,
+				struct err *e);
 	/* The log has what these did in the target: the `writers` of one poll
 	 * of its capture, in the order of the log; some of them again when it
 	 * is read again. NULL: its rows do not say who wrote them. */
@@ -350,7 +356,8 @@ struct connector_apply {
 	/* For targets whose rows do not say who wrote them; NULL: they do, or
 	 * nobody can tell. Behind the write of a group that waits, with its
 	 * rows locked: 1: a capture of the connection that stands at position
-	 * has told all that was committed there by then; 0: not yet. */
+	 * has told all that was committed there by then; 0: not yet;
+	 * APPLY_CANNOT_TELL. */
 	int (*is_told)(struct apply_handle *h, struct bytes position,
 		       struct err *e);
 	/* As a write that waits, for rows whose entry is not committed yet.

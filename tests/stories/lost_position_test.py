@@ -1,6 +1,38 @@
 """Writes before, during and after a lost position all count."""
 
+import contextlib
+import socket
+
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from soak.lab.link import Link
+
+
+class BinlogLink(Link):
+    """Can swallow the binlog stream, while other sessions keep working."""
+
+    COM_BINLOG_DUMP = b"\x00\x12"  # After its sequence number.
+    swallows_binlog = False
+    _stream = None
+
+    def _forward(self, source, target):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                if data[3:5] == self.COM_BINLOG_DUMP:
+                    self._stream = target
+                if not (self.swallows_binlog and source is self._stream):
+                    target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+
+def purge_binlog(side):
+    def is_purged():
+        side.sql("FLUSH BINARY LOGS")
+        newest = side.value("SHOW MASTER STATUS")
+        return len(side.sql(f"PURGE BINARY LOGS TO '{newest}'; SHOW BINARY LOGS")) <= 2
+
+    side.sql("FLUSH BINARY LOGS")
+    wait_until(is_purged, "the purge")
 
 
 class LostPosition(Story):
@@ -64,16 +96,45 @@ syncs:
     def test_purged_binlog(self):
         a = Mariadb(self).database("a")
 
-        def is_purged():
-            a.sql("FLUSH BINARY LOGS")
-            newest = a.value("SHOW MASTER STATUS")
-            return len(a.sql(f"PURGE BINARY LOGS TO '{newest}'; SHOW BINARY LOGS")) <= 2
-
         def purge(write):
             write()
-            a.sql("FLUSH BINARY LOGS")
-            wait_until(is_purged, "the purge")
+            purge_binlog(a)
         self.check(a, purge)
+
+    def test_a_write_that_was_overwritten_unseen_is_reported(self):
+        a, b = Mariadb(self).database("a"), Sqlite(self, "b")
+        link = BinlogLink(self.sandbox, a.server.port)
+        for side in a, b:
+            side.sql("CREATE TABLE busy (id int PRIMARY KEY, v int)")
+            side.sql("CREATE TABLE quiet (id int PRIMARY KEY, v int)")
+        cluster = Cluster(self)
+        cluster.apply(f"""synod: 1
+connections: {{ a: {a.connection(port=link.port)}, b: {b.connection()} }}
+syncs:
+  s: {{ between: [a, b], tables: [busy, quiet] }}
+""")
+
+        def replicate(source, target, table, value):
+            source.sql(f"REPLACE INTO {table} VALUES (1, {value})")
+            self.wait_equal(lambda: [row[0] for row in target.sql(f"SELECT v FROM {table}")],
+                            [str(value)], target.name)
+
+        for value in range(4):
+            replicate(b, a, "quiet", value)
+            replicate(a, b, "busy", value)
+        link.swallows_binlog = True
+        a.sql("UPDATE busy SET v = 10")
+        replicate(b, a, "busy", 20)
+        cluster.kill("n1")
+        purge_binlog(a)
+        link.swallows_binlog = False
+        b.sql("INSERT INTO quiet VALUES (2, 0)")  # The next owner moves the checkpoint.
+        cluster.start("n1")
+        wait_until(lambda: "gap_healed" in cluster.run("events", "-n", "500").stdout, "the end")
+        notices = [line for line in cluster.run("status", "-o", "table").stdout.splitlines()
+                   if "writes may be missing" in line]
+        self.assertEqual(len(notices), 1)
+        self.assertIn("busy on a", notices[0])
 
     def test_short_dropped_triggers(self):
         a = Sqlite(self, "a")

@@ -83,22 +83,26 @@ class Monitor:
             raise NotYet(f"the rows are right, but the sync is {state}", state)
         status = cluster.attempt("status", "--exit-code", "-o", "table")
         if status.returncode:
-            self._acknowledge_keyless_gap()
+            self._acknowledge_true_notices()
             raise NotYet(f"the rows are right, but health is not OK\n"
                          f"{status.stdout}", "unhealthy", Verdict.FALSE_ALARM)
 
-    def _acknowledge_keyless_gap(self) -> None:
-        """A stream cannot get the lost deletes of a table without a key, so
-        that notice is true. Any other one keeps the cluster unhealthy."""
+    def _acknowledge_true_notices(self) -> None:
+        """After a lost position, a stream cannot get the deletes of a table
+        without a key, and Synod cannot know that its last writes replaced no
+        uncaptured ones. Any other notice keeps the cluster unhealthy."""
         bed = self._bed
         if not bed.exemptions.resynchronized:
             return
         status = bed.cluster.attempt("status", "-o", "table").stdout
         problems = [line for line in status.splitlines()
                     if line.startswith("problem")]
-        if problems and all(f"payment on {STREAM}:" in line
-                            and "has no key" in line for line in problems):
+        if problems and all(
+                f"payment on {STREAM}:" in line and "has no key" in line
+                or f"on {bed.sources[0].name}: writes may be missing" in line
+                for line in problems):
             bed.cluster.ctl("sync", "acknowledge", SYNC)
+            bed.run.count("notices", len(problems))
 
     def _watch_side(self, side: Side) -> None:
         bed = self._bed

@@ -550,6 +550,7 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 		difference_note_gap(&turn, source_id);
 		doubt_note_gap(w, source_id);
 		undelivered_journal(&turn, c);
+		omitted_report_blind_writes(&turn, changes);
 	}
 	ledger_copy_take_altered(w, c);
 	if (s.n_changes)

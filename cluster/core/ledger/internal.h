@@ -305,6 +305,9 @@ void doubt_forget(const struct ledger_world *w);
 void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index);
 /* Before the changes of a batch: the deliveries that its row echoes confirm. */
 void omitted_take_row_echoes(struct ledger_turn *t, uint32_t source_id);
+/* Before the echoes of a batch that leaves a gap: raises a notice for each
+ * table with a blind write in the gap (proto/echo_history.h). */
+void omitted_report_blind_writes(struct ledger_turn *t, struct bytes changes);
 
 /* -- heal/difference.c --------------------------------------------------- */
 /* Differences of this task that waited for the echo. */

@@ -1,5 +1,7 @@
 #include "node/task/apply/echo.h"
 
+#include <stdlib.h>
+
 #include "base/log.h"
 #include "node/task/apply/inner.h"
 #include "proto/counter.h"
@@ -19,6 +21,91 @@ void echo_free(struct apply_echo *echo)
 {
 	value_buf_free(&echo->history);
 	value_buf_free(&echo->mark);
+	free(echo->blind_indexes);
+	echo->blind_indexes = NULL;
+}
+
+/* -- blind writes ---------------------------------------------------------- */
+static void note_blind_write(struct apply *a, struct blind_write write)
+{
+	const struct connector_table *t =
+		task_tables_find(&a->tables, write.table_id);
+
+	if (!t || !t->is_two_way || !t->side->is_source)
+		return;
+	a->echo.blind_indexes[t - a->tables.list] = write.index;
+	if (a->echo.blind_index < write.index)
+		a->echo.blind_index = write.index;
+}
+
+/* True if the rows were read first, the target checks who wrote them, or the
+ * commit waits for the capture. */
+static bool detects_local_changes(const struct apply *a)
+{
+	return a->overwrite.has_read_rows ||
+	       (a->spec->connector->apply.learn && omit_is_on(a)) ||
+	       (!a->latch.is_blind && latch_wants(a));
+}
+
+static void note_blind_writes(struct apply *a)
+{
+	const struct group *g = &a->group;
+	struct blind_write write = {.index = g->whole_index};
+
+	if (detects_local_changes(a))
+		return;
+	/* The mark is stored before the later pieces are known. */
+	for (size_t i = 0; a->large.is_on && i < a->tables.n; i++) {
+		write.table_id = a->tables.list[i].table->id;
+		note_blind_write(a, write);
+	}
+	for (size_t i = 0; i < g->n_whole; i++) {
+		const struct change *c = &g->rows[i].change;
+
+		if (g->is_out[i] || c->table_id == write.table_id ||
+		    c->op == CHANGE_READ || c->op == CHANGE_ABSENT)
+			continue;
+		write.table_id = c->table_id;
+		note_blind_write(a, write);
+	}
+}
+
+static void mark_blind_writes(struct apply *a, uint64_t seen)
+{
+	struct apply_echo *echo = &a->echo;
+	const size_t len_max = echo->mark.len + HISTORY_BYTES;
+
+	for (size_t i = 0; i < a->tables.n && echo->mark.len < len_max; i++) {
+		const struct blind_write write = {a->tables.list[i].table->id,
+						  echo->blind_indexes[i]};
+
+		if (write.index > seen)
+			blind_write_add(&echo->mark, write);
+	}
+}
+
+/* -- the history ----------------------------------------------------------- */
+int echo_open(struct apply *a, uint64_t applied, struct err *e)
+{
+	const struct connector_apply *target = &a->spec->connector->apply;
+	struct value_buf list = {0};
+	struct blind_write write;
+
+	echo_free(&a->echo);
+	a->echo.blind_index = 0;
+	if (a->spec->level < LEVEL_COMPLETE_LOG || !a->ports->seen ||
+	    !target->list_checkpoints || !target->has_marks(a->handle))
+		return 0;
+	const int rc = target->list_checkpoints(a->handle, &list, e);
+	struct bytes rows =
+		omitted_list_rows(value_buf_view(&list), a->spec->id, applied);
+
+	a->echo.blind_indexes = mem_zero(a->tables.n + 1, sizeof(uint64_t));
+	echo_history_load(&a->echo.history, rows);
+	while (blind_write_next(&rows, &write))
+		note_blind_write(a, write);
+	value_buf_free(&list);
+	return rc;
 }
 
 struct bytes echo_mark(struct apply *a)
@@ -26,25 +113,29 @@ struct bytes echo_mark(struct apply *a)
 	const struct bytes own = value_buf_view(&a->group.mark);
 	struct apply_echo *echo = &a->echo;
 
-	if ((!own.len && !echo->history.len) || !a->ports->seen ||
-	    !a->spec->connector->capture.skipped_checkpoints ||
-	    a->spec->level < LEVEL_COMPLETE_LOG)
+	if (!echo->blind_indexes)
 		return own;
+	note_blind_writes(a);
+	if (!own.len && !echo->history.len && !echo->blind_index)
+		return own;
+	const uint64_t seen = a->ports->seen(a->ports->ctx);
+
+	if (echo->blind_index <= seen)
+		echo->blind_index = 0;
 	/* This also drops the record of an attempt that was not committed. */
-	echo_history_trim(&echo->history, a->ports->seen(a->ports->ctx),
-			  a->applied, HISTORY_BYTES);
+	echo_history_trim(&echo->history, seen, a->applied, HISTORY_BYTES);
 	if (own.len && own.len <= HISTORY_BYTES)
 		echo_history_add(&echo->history, a->applied, own);
-	if (!echo->history.len)
-		return own;
 	if (own.len)
 		value_buf_set(&echo->mark, own);
 	else
 		mark_begin(&echo->mark, a->group.whole_index);
 	value_buf_put(&echo->mark, echo->history.data, echo->history.len);
+	mark_blind_writes(a, seen);
 	return value_buf_view(&echo->mark);
 }
 
+/* -- the wait for the capture ---------------------------------------------- */
 static bool has_captured_counters(const struct apply *a)
 {
 	for (size_t i = 0; i < a->tables.n; i++) {

@@ -12,6 +12,10 @@ struct apply;
 struct apply_echo {
 	struct value_buf history; /* proto/echo_history.h */
 	struct value_buf mark;    /* of the transaction at hand */
+	/* The checkpoint of the last blind write to each of apply.tables, and
+	 * to any of them. NULL: the target keeps no history. */
+	uint64_t *blind_indexes;
+	uint64_t blind_index;
 	/* The wait for the target's capture. */
 	int64_t deadline_us; /* 0: it is over */
 	int64_t opened_wall_us, next_write_us;
@@ -20,6 +24,9 @@ struct apply_echo {
 };
 
 void echo_free(struct apply_echo *echo);
+/* Continues the history that the opened target has at checkpoint `applied`.
+ * Errors are the target's. */
+int echo_open(struct apply *a, uint64_t applied, struct err *e);
 /* Returns the mark to store with the group's checkpoint. It is valid until the
  * next call. */
 struct bytes echo_mark(struct apply *a);

@@ -179,14 +179,21 @@ int latch_step(struct apply *a, int64_t *wait_us, struct err *e)
 		*wait_us = l->until_us - now_us;
 		return 0;
 	}
+	const bool was_blind = l->is_blind;
+
 	if (rc == 0 && !l->is_missed)
 		log_event(LOG_INFO, "capture_wait_timeout", "connection=%s",
 			  LOG_Q(catalog_name(a->spec->catalog,
 					     apply_connection(a), "")));
 	l->is_missed = rc == 0;
+	l->is_blind = rc != 1;
 	l->is_on = false;
 	*wait_us = 0;
 	if (has_newer(a, upto))
+		return 0;
+	/* The group is written again, with a mark that records a blind write.
+	 */
+	if (l->is_blind && !was_blind && a->echo.blind_indexes)
 		return 0;
 	rc = a->spec->connector->apply.commit(a->handle, e);
 	return rc ? rc : 1;

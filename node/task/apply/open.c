@@ -253,7 +253,8 @@ static int64_t open_target(struct apply *a)
 	pthread_mutex_unlock(&a->lock);
 	if (a->ports->seen)
 		a->lost = a->ports->seen(a->ports->ctx);
-	if (refuse_foreign(a, applied, &e) || leave_old_log(a, &applied, &e))
+	if (refuse_foreign(a, applied, &e) || leave_old_log(a, &applied, &e) ||
+	    echo_open(a, applied, &e))
 		return apply_fail(a, &e);
 	if (apply_has_book(a))
 		applied = begin_with_book(a, applied);

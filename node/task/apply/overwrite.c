@@ -610,6 +610,7 @@ static int check_group(struct apply *a, struct err *e)
 
 	task_position(a->ports, apply_connection(a), &c.position);
 	a->overwrite.read_index = apply_decided(a);
+	a->overwrite.has_read_rows = c.is_capture_unproven;
 	if (g->n_checked == 0 && l->check != LARGE_CHECKING)
 		overwrite_free(&a->overwrite);
 	if (l->is_on) {

@@ -234,6 +234,7 @@ struct overwrite {
 	uint32_t n_taken;     /* numbers reports of a TRUNCATE or a cascade */
 	uint64_t truncate_index; /* the last TRUNCATE that waited for an echo */
 	int64_t truncate_us;     /* the end of that wait */
+	bool has_read_rows;      /* the last check covered all tables */
 	struct cascades cascades;
 	/* Rows that a replay has written, with their next change; or NULL. */
 	struct map *replayed;
@@ -352,6 +353,7 @@ struct latch {
 	 * changes; 0: it was not. */
 	uint64_t looked;
 	bool is_missed; /* the log did not get it in time */
+	bool is_blind;  /* that, or the target cannot tell */
 };
 
 /* -- apply/hold.h: tables whose changes wait in the log -------------------- */

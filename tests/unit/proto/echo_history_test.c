@@ -80,12 +80,31 @@ static void test_the_oldest_mark_gives_way(void **state)
 	assert_replay(&history, (uint64_t[]){20, 21, 30, 31, 40, 0});
 }
 
+static void test_a_new_owner_continues_the_history(void **state)
+{
+	struct value_buf stored = make_history(), history = {0};
+	struct blind_write write;
+
+	mark_add(&stored, TABLE, bytes_of("row"));
+	blind_write_add(&stored, (struct blind_write){TABLE, 35});
+	struct bytes rows = value_buf_view(&stored);
+
+	echo_history_load(&history, rows);
+	assert_replay(&history, (uint64_t[]){10, 11, 20, 21, 30, 31, 40, 0});
+	assert_true(blind_write_next(&rows, &write));
+	assert_int_equal(write.table_id, TABLE);
+	assert_int_equal(write.index, 35);
+	assert_false(blind_write_next(&rows, &write));
+	value_buf_free(&stored);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_mark_covers_only_its_transaction),
 		cmocka_unit_test(test_seen_and_uncommitted_marks_are_dropped),
 		cmocka_unit_test(test_the_oldest_mark_gives_way),
+		cmocka_unit_test(test_a_new_owner_continues_the_history),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,8 @@
 
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/internal.h"
+#include "cluster/core/loss.h"
+#include "proto/echo_history.h"
 #include "proto/level.h"
 #include "proto/omitted.h"
 
@@ -54,6 +56,37 @@ void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
 			holds_position(t->w->tasks, task_id, table_id, index),
 			key);
 	}
+}
+
+static void report_blind_writes(struct ledger_turn *t,
+				const struct change_txn *echo)
+{
+	struct bytes rows = omitted_list_rows(t->omitted, echo->task_id,
+					      echo->applied_index);
+	struct loss loss = {.connection_id = task_connection(echo->task_id),
+			    .time_us = t->time_us};
+	struct blind_write write;
+
+	while (blind_write_next(&rows, &write)) {
+		loss.table_id = write.table_id;
+		if (write.index > memory_seen(t->m, echo->task_id))
+			(void)loss_raise(t->w, &loss,
+					 "writes may be missing after a gap in "
+					 "capture, because "
+					 "Synod overwrote rows there before "
+					 "capture had caught up");
+	}
+}
+
+void omitted_report_blind_writes(struct ledger_turn *t, struct bytes changes)
+{
+	struct change_reader r;
+	struct change_txn txn;
+
+	change_reader_init(&r, changes);
+	while (change_next_txn(&r, &txn) > 0)
+		if (txn.kind == TXN_ECHO)
+			report_blind_writes(t, &txn);
 }
 
 /* A row that was written at a release is taken to have all of that release. */
