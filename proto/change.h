@@ -68,7 +68,9 @@ enum change_op {
  * OVERWRITTEN (LEVEL_UNCAPTURED) precedes an echo: rows (READ, ABSENT) as they
  * were before that transaction of ours wrote them.
  * BACKFILL (level 5) holds an early PATCH for each row that was read, with the
- * values of columns that another side has yet to get. */
+ * values of columns that another side has yet to get.
+ * STALE (level 5) describes rows of a swapped-in copy that lack writes which
+ * were delivered to the old table: see cluster/core/ledger/heal/stale.h. */
 enum txn_kind {
 	TXN_LOCAL = 1,
 	TXN_ECHO,
@@ -79,6 +81,7 @@ enum txn_kind {
 	TXN_LOST,
 	TXN_OVERWRITTEN,
 	TXN_BACKFILL,
+	TXN_STALE,
 	TXN__N
 };
 

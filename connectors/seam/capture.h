@@ -117,9 +117,20 @@ struct capture_figures {
  * (capture.probe) and given as READ or ABSENT. */
 struct capture_healing {
 	uint32_t table_id;
-	bool is_restore;  /* TXN_RESTORE instead of TXN_HEAL */
-	bool lacks_tail;  /* see capture.leave_tail */
-	bool is_numbered; /* the source counts the first field of new rows */
+	bool is_restore;    /* TXN_RESTORE instead of TXN_HEAL */
+	bool lacks_tail;    /* see capture.leave_tail */
+	bool is_numbered;   /* the source counts the first field of new rows */
+	bool is_incomplete; /* the rows that it lacks come back */
+	/* If a copy has replaced the table: when that was created, in the terms
+	 * of capture.place_batch. Otherwise 0. */
+	uint64_t copied_at;
+};
+
+/* Did a copy miss the writes that a batch's echoes stand for? */
+enum copy_order {
+	COPY_MAY_LACK,
+	COPY_IS_LATER, /* it was created after these and all earlier writes */
+	COPY_HAS,      /* they did not touch the old table */
 };
 
 /* What a capture has told, for a source that may lack the end of it. */
@@ -224,6 +235,9 @@ struct connector_capture {
 	 * and close. */
 	size_t (*healing)(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
+	/* For a table with copied_at, from a nonempty Batch.writers. Pure. */
+	enum copy_order (*place_batch)(const struct capture_healing *table,
+				       struct bytes writers);
 	/* Look these rows up, of a table that heals or is whole, and give them
 	 * with polls to come: each as of one point of the stream, so that what
 	 * the stream brings before and behind agrees with it. Copies the keys.

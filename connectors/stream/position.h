@@ -71,6 +71,7 @@ struct position_table {
 	 * The counter shows a change behind an unchanged pointer. */
 	uint8_t *layout;
 	uint32_t layout_len, n_layouts;
+	uint64_t copied_at; /* level 5: as in capture_healing */
 };
 
 static inline struct bytes position_layout(const struct position_table *t)

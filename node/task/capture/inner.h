@@ -49,7 +49,8 @@ struct capture_gap {
 	struct capture_healing *list;
 	bool *is_finished; /* one for each */
 	size_t n;
-	struct tail *tail; /* NULL: no table lacks one */
+	struct tail *tail;  /* NULL: no table lacks one */
+	struct swap *swaps; /* NULL: no table was replaced by a copy */
 	uint64_t begun_index;
 	int64_t begun_us;
 };
