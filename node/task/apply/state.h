@@ -238,6 +238,9 @@ struct overwrite {
 	struct cascades cascades;
 	/* Rows that a replay has written, with their next change; or NULL. */
 	struct map *replayed;
+	/* Hash buckets of columns in which no backfill is running. */
+	uint64_t filled_columns;
+	int64_t backfill_us; /* when to read them from the state again */
 };
 
 /* -- apply/span.c: rows that stand in their source --------------------------

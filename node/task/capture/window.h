@@ -15,6 +15,7 @@ struct flight {
 	int64_t stamp_us; /* of its newest transaction; 0: none */
 	int64_t from_us;  /* since when it is under way */
 	int64_t deadline_us;
+	bool has_lookups;    /* it may have rows that a job asked for */
 	uint32_t span_table; /* it tells a span of this table; 0: rows */
 	struct value_buf to; /* where the source stands behind it */
 };
