@@ -56,6 +56,7 @@ struct ledger_memory {
 	struct ledger_counts counts;
 	struct ledger_paused *paused;
 	size_t n_paused;
+	bool may_have_skips; /* of a backlog (row/skipped.h) */
 
 	/* Newer than the kv's, by connection; mostly empty (position.h). */
 	struct value_buf positions[CATALOG_CONNECTIONS + 1];
