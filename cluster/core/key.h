@@ -93,6 +93,7 @@ enum key_letter {
 	KEY_SNAPSHOT = '$',
 	KEY_BACKFILL = ',', /* of a table, or of a single row */
 	KEY_BACKFILL_CELLS = ';',
+	KEY_REREAD = '_',
 	KEY_VERIFICATION = '3', /* of a table */
 	KEY_VERIFIED_ROW = '4', /* that differs */
 	KEY_BARRIER = '5',

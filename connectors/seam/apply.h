@@ -283,6 +283,14 @@ struct connector_apply {
 	 * over, so from_index may be an older one. */
 	int (*await)(struct apply_handle *h, int wait_ms, bool *is_written,
 		     struct apply_rejects *rejects, struct err *e);
+	/* For a target that drops repeated rows by their place in the log: does
+	 * it have a part of a group, beyond its checkpoint? Optional. */
+	bool (*has_partial_group)(const struct apply_handle *h);
+	/* After a write has failed: does the target accept the newest schema of
+	 * the row's table, and yet reject the row's own version? This writes
+	 * nothing, and reads no values. NULL: it never does. */
+	bool (*needs_newest)(struct apply_handle *h,
+			     const struct apply_row *row);
 	/* Write the rows of a span and move the checkpoint, in one target
 	 * transaction. 1: they cannot be had so, e says why, and nothing was
 	 * written; errors as of write, save ERR_DATA. NULL: its capture gives

@@ -75,6 +75,8 @@ struct ledger_memory {
 	bool is_behind; /* rows are due; not in the kv */
 	bool has_extra; /* an exception stands at extra_ordinal */
 	uint32_t extra_ordinal;
+	/* Between the halves of a key change: the old key's winning version. */
+	struct value_buf moved;
 };
 
 /* What heal/doubt.c has written or read for this entry already, of the sync
@@ -111,6 +113,7 @@ struct ledger_turn {
 	/* Between the halves of a key change: a bit for each backfilled column
 	 * whose value the old row had on that side. */
 	uint64_t filled_cells;
+	struct bytes moved_key; /* between these halves: the old key */
 	struct ledger_estate *estate; /* NULL: nothing is being taken over */
 };
 
