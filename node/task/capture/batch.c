@@ -163,6 +163,8 @@ static void launch_batch(struct capture *c, const struct value_buf *to,
 	f->n_changes = c->writer.n_changes;
 	f->stamp_us = c->writer.n_changes ? c->writer.stamp_us : 0;
 	f->deadline_us = INT64_MAX;
+	f->has_lookups =
+		c->reconcile && reconcile_is_repairing(c->reconcile, NULL);
 	f->span_table = change_is_span(changes, &span) ? span.table_id : 0;
 	value_buf_set(&f->to, value_buf_view(to));
 	c->window.bytes += f->bytes;

@@ -232,6 +232,31 @@ static int confirm_each(struct capture *c, size_t n, struct err *e)
 	return rc;
 }
 
+static void note_accepted(void *is_accepted, const Synod__Command__Batch *b)
+{
+	*(bool *)is_accepted = true;
+}
+
+/* A position does not say which rows were looked up. A late batch from before a
+ * restart can reach the same one with other rows, and ours is then refused. */
+static size_t count_accepted(struct capture *c, uint64_t decided)
+{
+	const struct task_ports *p = c->ports;
+	const size_t n = window_taken(&c->window, value_buf_view(&c->ledger));
+
+	for (size_t i = 0; p->batch && i < n; i++) {
+		const struct flight *f = window_at(&c->window, i);
+		bool is_accepted = !f->has_lookups;
+
+		if (!is_accepted && is_flight_decided(f, decided))
+			(void)p->batch(p->ctx, f->index, note_accepted,
+				       &is_accepted);
+		if (!is_accepted)
+			return i;
+	}
+	return n;
+}
+
 /* What the ledger has taken is confirmed; a batch that it has decided about and
  * not taken tears the chain, and so does one that did not get into the log. */
 static int settle_window(struct capture *c, struct err *e)
@@ -244,8 +269,9 @@ static int settle_window(struct capture *c, struct err *e)
 	if (w->n == 0 ||
 	    !is_flight_decided(window_at(w, 0), capture_decided(c)))
 		return 0;
-	uint64_t decided = read_ledger(c);
-	size_t n = window_taken(w, value_buf_view(&c->ledger));
+	const uint64_t published = capture_decided(c), read = read_ledger(c);
+	const uint64_t decided = read < published ? read : published;
+	size_t n = count_accepted(c, decided);
 	if (n)
 		capture_refused_end(c);
 	if (capture_has_book(c)) {
