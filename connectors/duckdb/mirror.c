@@ -6,8 +6,9 @@
  *   nth    the order of its rows
  *   entry  the index of the log
  *   gone   it is a delete
+ *   fill   it is a backfill, which creates no row
  *   told   a 1 or 0 for each column; NULL: it tells all */
-enum { STAGE_NTH, STAGE_ENTRY, STAGE_GONE, STAGE_TOLD, STAGE__N };
+enum { STAGE_NTH, STAGE_ENTRY, STAGE_GONE, STAGE_FILL, STAGE_TOLD, STAGE__N };
 
 static int make_stage(struct mirror *m, struct err *e)
 {
@@ -18,7 +19,8 @@ static int make_stage(struct mirror *m, struct err *e)
 		duck_add(m->duck, ", ");
 	}
 	duck_add(m->duck,
-		 "nth BIGINT, entry BIGINT, gone BOOLEAN, told VARCHAR)");
+		 "nth BIGINT, entry BIGINT, gone BOOLEAN, fill BOOLEAN, "
+		 "told VARCHAR)");
 	const int rc = duck_run(m->duck, NULL, e);
 
 	return rc ? rc : duck_appender_open(m->duck, m->stage, &m->appender, e);
@@ -76,10 +78,11 @@ static void add_last_words(const struct mirror *m)
 		add_is_told(m, i);
 		duck_add(d, " AS is%zu, ", i);
 	}
-	duck_add(d,
-		 "max(entry) AS entry, arg_max(gone, nth) AS gone, "
-		 "bool_and(gone) AS never FROM temp.main.{%s} GROUP BY ",
-		 m->stage);
+	duck_add(
+		d,
+		"max(entry) AS entry, arg_max(gone, nth) AS gone, "
+		"bool_and(gone OR fill) AS never FROM temp.main.{%s} GROUP BY ",
+		m->stage);
 	for (size_t i = 0; i < m->table.n_keys; i++)
 		duck_add(d, "%sc%zu", i ? ", " : "", i);
 	duck_add(d, ") AS s");
@@ -128,8 +131,8 @@ static void add_insert(const struct mirror *m)
 {
 	struct duck *d = m->duck;
 
-	duck_add(d, " WHEN NOT MATCHED AND NOT s.%s THEN INSERT (",
-		 m->own[MIRROR_DELETED] ? "never" : "gone");
+	duck_add(d, " WHEN NOT MATCHED AND NOT s.never%s THEN INSERT (",
+		 m->own[MIRROR_DELETED] ? "" : " AND NOT s.gone");
 	for (size_t i = 0; i < m->table.n; i++)
 		duck_add(d, "%s{%s}", i ? ", " : "", m->table.columns[i].name);
 	for (size_t i = 0; i < MIRROR__OWN; i++)
@@ -252,7 +255,6 @@ static struct value *line_of(const struct mirror *m,
 	const struct change *c = &row->change;
 	const size_t n = m->table.n;
 	const bool is_gone = c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT;
-	const bool is_whole = c->op == CHANGE_PUT || c->op == CHANGE_READ;
 	struct value *line = arena_zero(arena, n + STAGE__N, sizeof *line);
 	uint8_t *told = arena_alloc(arena, n);
 
@@ -261,15 +263,14 @@ static struct value *line_of(const struct mirror *m,
 	for (size_t i = 0; i < n; i++) {
 		if (warehouse_fit(&m->table.columns[i], &line[i], arena, e))
 			return NULL;
-		/* A field that came later was NULL then. */
-		if (is_whole && line[i].state == VALUE_ABSENT)
-			line[i].state = VALUE_NULL;
 		told[i] = value_is_told(&line[i]) ? '1' : '0';
 	}
 	line[n + STAGE_ENTRY] = (struct value){VALUE_SET, VALUE_INT64,
 					       .i64 = (int64_t)row->index};
 	line[n + STAGE_GONE] =
 		(struct value){VALUE_SET, VALUE_BOOL, .boolean = is_gone};
+	line[n + STAGE_FILL] = (struct value){
+		VALUE_SET, VALUE_BOOL, .boolean = row->kind == TXN_BACKFILL};
 	if (memchr(told, '0', n))
 		line[n + STAGE_TOLD] = (struct value){VALUE_SET, VALUE_TEXT,
 						      .bytes = {told, n}};

@@ -227,19 +227,11 @@ static const struct value *value_of(const struct apply_row *row,
 					       : &absent;
 }
 
-/* In a whole row, a column that was added after the change is NULL. */
-static bool is_unchanged(const struct apply_row *row, const struct value *v)
-{
-	return v->state == VALUE_UNCHANGED ||
-	       (v->state == VALUE_ABSENT && row->change.op != CHANGE_PUT &&
-		row->change.op != CHANGE_READ);
-}
-
 bool search_document_is_partial(const struct search_table *t,
 				const struct apply_row *row)
 {
 	for (size_t i = t->n_keys; i < t->n_columns; i++)
-		if (is_unchanged(row, value_of(row, &t->columns[i])))
+		if (!value_is_told(value_of(row, &t->columns[i])))
 			return true;
 	return false;
 }
@@ -266,11 +258,13 @@ int search_document_put(const struct search_table *t,
 		if (i < t->n_keys && value_read(&key, &key_part) &&
 		    !value_is_told(&v))
 			v = key_part;
-		if (is_unchanged(row, &v))
+		if (!value_is_told(&v))
 			kept = search_json_get(previous, c->name);
 		/* In a JSON column, null is a value, so NULL is omitted. */
 		if (c->form == SEARCH_FORM_ID ||
-		    (c->type == VALUE_JSON && !kept.len && v.state < VALUE_SET))
+		    (!kept.len &&
+		     (v.state == VALUE_ABSENT ||
+		      (c->type == VALUE_JSON && v.state < VALUE_SET))))
 			continue;
 		search_put(out, separator);
 		separator = ",";

@@ -54,6 +54,20 @@ static void make_columns(struct search_column columns[N_COLUMNS],
 	columns[N_COLUMNS - 1].form = SEARCH_FORM_UNTYPED;
 }
 
+/* A whole row without values keeps what the document has, and adds no null. */
+static void write_absent(const struct search_table *t)
+{
+	const struct bytes previous = bytes_of_text("{\"d\":7}");
+	const struct apply_row row = {
+		.change = {.op = CHANGE_PUT, .key = bytes_of_text("")}};
+	struct value_buf out = {0};
+
+	CHECK(search_document_is_partial(t, &row));
+	CHECK(!search_document_put(t, &row, previous, &out, NULL));
+	CHECK(!bytes_compare(value_buf_view(&out), previous));
+	value_buf_free(&out);
+}
+
 static void read_document(struct bytes data, struct arena *arena)
 {
 	Synod__Definition__Field field = {0};
@@ -74,6 +88,7 @@ static void read_document(struct bytes data, struct arena *arena)
 	for (size_t i = 0; i < N_COLUMNS; i++)
 		fields[i] = &field;
 	make_columns(columns, arena);
+	write_absent(&t);
 	(void)search_document_read(&t, &(struct search_document){data, data, 0},
 				   arena, values);
 	change_key(&key, parts, N_KEYS);

@@ -99,18 +99,14 @@ static int take_over(struct owner *o, uint64_t epoch, uint64_t known_index)
 }
 
 /* The next entry, which has one row. */
-static int write_change(struct owner *o, enum change_op op, int64_t number)
+static int write_row(struct owner *o, struct apply_row row)
 {
-	const struct value v = {VALUE_SET, VALUE_INT64, .i64 = number};
 	struct value_buf key = {0};
 
-	change_key(&key, &v, 1);
-	const struct apply_row row = {.table = &table,
-				      .index = o->applied + 1,
-				      .change = {.op = op,
-						 .key = value_buf_view(&key),
-						 .n_values = op == CHANGE_PUT},
-				      .values = &v};
+	change_key(&key, row.values, 1);
+	row.table = &table;
+	row.index = o->applied + 1;
+	row.change.key = value_buf_view(&key);
 	const struct apply_group g = {.rows = &row,
 				      .n = 1,
 				      .from_index = o->applied,
@@ -121,6 +117,16 @@ static int write_change(struct owner *o, enum change_op op, int64_t number)
 	value_buf_free(&key);
 	o->applied += rc == 0;
 	return rc;
+}
+
+static int write_change(struct owner *o, enum change_op op, int64_t number)
+{
+	const struct value v = {VALUE_SET, VALUE_INT64, .i64 = number};
+
+	return write_row(
+		o, (struct apply_row){
+			   .change = {.op = op, .n_values = op == CHANGE_PUT},
+			   .values = &v});
 }
 
 static int write_next(struct owner *o)
@@ -374,6 +380,41 @@ static void test_column_that_was_dropped_is_read_as_null(void **state)
 	assert_int_equal(seen, VALUE_NULL);
 }
 
+static void test_absent_value_is_not_written_as_null(void **state)
+{
+	static char name[] = "id", other[] = "n", *columns[] = {name, other};
+	static Synod__Definition__Field added, *both[] = {&id, &added};
+	struct value values[] = {{VALUE_SET, VALUE_INT64, .i64 = 1},
+				 {VALUE_SET, VALUE_INT64, .i64 = 7}};
+	const struct apply_row backfill = {
+		.kind = TXN_BACKFILL,
+		.change = {.op = CHANGE_PATCH, .n_values = 2, .is_early = true},
+		.values = values};
+	int seen = VALUE_NULL;
+	const struct reader_sink sink = {&seen, take_last_state};
+	struct reader_handle *h;
+	struct owner o;
+
+	need_duckdb();
+	added = id;
+	added.is_key = 0;
+	definition = (Synod__Definition__Table){.fields = both, .n_fields = 2};
+	side.columns = columns;
+	assert_int_equal(take_over(&o, 1, 0), 0);
+	assert_int_equal(write_next(&o), 0);
+	assert_int_equal(write_row(&o, backfill), 0);
+	assert_int_equal(write_next(&o), 0);
+	values[0].i64 = 2;
+	assert_int_equal(write_row(&o, backfill), 0);
+	kind->apply.close(o.handle);
+
+	assert_int_equal(sum_of_ids(&o), 1);
+	assert_int_equal(kind->read.open(&o.setup.target, &table, &h, &e), 0);
+	assert_int_equal(kind->read.next(h, 1, &sink, &e), 1);
+	kind->read.close(h);
+	assert_int_equal(seen, VALUE_SET);
+}
+
 static void test_missing_library_is_named(void **state)
 {
 	static char nowhere[] = BUILD_DIR "/none.so";
@@ -485,6 +526,7 @@ int main(void)
 		TEST(test_older_owner_of_duckdb_is_fenced),
 		TEST(test_flagged_row_stays_deleted_under_other_options),
 		TEST(test_column_that_was_dropped_is_read_as_null),
+		TEST(test_absent_value_is_not_written_as_null),
 		TEST(test_missing_library_is_named),
 		TEST(test_two_tables_are_not_one_in_duckdb),
 		TEST(test_check_looks_into_the_file_of_duckdb),
