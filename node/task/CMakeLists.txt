@@ -49,6 +49,7 @@ synod_room(synod_task
     apply/omit.c
     apply/open.c
     apply/overwrite.c
+    apply/overwrite_backfill.c
     apply/overwrite_indirect.c
     apply/pair.c
     apply/past.c

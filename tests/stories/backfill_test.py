@@ -111,6 +111,26 @@ class Backfill(Story):
         self.expect("score", {key: 2 if key <= 2 else 3 for key in self.visits})
         self.expect("visits", self.visits)
 
+    def test_value_that_is_overwritten_before_it_is_read_is_journaled(self):
+        sides = self.add_three(", score bigint")
+        self.start("between: [a, b, c]", "{ table: item, except: [score] }")
+        for key, side in enumerate(sides, 1):
+            side.sql(f"UPDATE item SET score = 987654320 + id WHERE id = {key}")
+        sides[0].sql("UPDATE item SET visits = 1 WHERE id = 9")
+        self.visits[9] = 1
+        self.finish()
+        self.cluster.ctl("sync", "pause", "s", "--table", "item", "--yes")
+        self.define("between: [a, b, c]")
+        wait_until(lambda: "score" in str(self.table()["fields"]), "the field")
+        sides[0].sql("UPDATE item SET score = 1 WHERE id > 1")
+        sides[1].sql("UPDATE item SET score = 1 WHERE id = 1")
+        self.cluster.ctl("sync", "resume", "s", "--table", "item")
+        self.finish()
+        journal = self.cluster.run("conflict", "export").stdout
+        for key in 1, 2, 3:
+            self.assertIn(str(987654320 + key), journal)
+        self.assertEqual(len(journal.splitlines()), 3)
+
     def test_large_values(self):
         a, b = (self.add_postgres(name, ", body text") for name in "ab")
         self.start("between: [a, b]", "{ table: item, except: [body] }")

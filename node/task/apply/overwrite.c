@@ -377,6 +377,22 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 	       (apply_row_may_be_past(row) && row->index <= a->lost);
 }
 
+/* A row is read again for a change that has values in other columns. */
+static bool is_chosen_for_backfill(struct apply *a, size_t i)
+{
+	const struct apply_row *row = &a->group.rows[i];
+
+	if (a->group.is_out[i] || !overwrites(row) ||
+	    !overwrite_meets_backfill(a, row, (struct bytes){0}))
+		return false;
+	uint64_t digest = apply_row_digest(row);
+
+	for (uint32_t field = 0; field < row->change.n_values; field++)
+		if (value_is_told(&row->values[field]))
+			digest = digest64_seed(&field, sizeof field, digest);
+	return add_digest(&a->overwrite.written, digest);
+}
+
 static void choose_rows(struct overwrite_check *c)
 {
 	const struct group *g = &c->a->group;
@@ -386,14 +402,18 @@ static void choose_rows(struct overwrite_check *c)
 		const uint32_t id = row->change.table_id;
 
 		track_replay(c->a, row);
-		if (!is_chosen(c, i))
+		const bool is_doubted = is_chosen(c, i);
+
+		if (!is_chosen_for_backfill(c->a, i) && !is_doubted)
 			continue;
 		if (!c->probes) {
 			c->probes = mem_zero(g->n_whole, sizeof *c->probes);
 			c->rows = mem_zero(g->n_whole, sizeof *c->rows);
 			c->is_truncated =
 				mem_zero(g->n_whole, sizeof *c->is_truncated);
+			c->is_for_backfill = mem_zero(g->n_whole, sizeof(bool));
 		}
+		c->is_for_backfill[c->n] = !is_doubted;
 		c->is_truncated[c->n] = was_truncated(&c->a->overwrite, id);
 		c->rows[c->n] = i;
 		c->probes[c->n++] =
@@ -549,7 +569,8 @@ static void report_rows(struct overwrite_check *c,
 			.existing =
 				found[i] ? value_buf_view(&found[i]->existing)
 					 : (struct bytes){0},
-			.origin = origin_of_report(c, row, is_unexplained)};
+			.origin = origin_of_report(
+				c, row, is_unexplained && !found[i])};
 
 		while (g->rows[first].index != row->index)
 			first++;
@@ -561,7 +582,9 @@ static void report_rows(struct overwrite_check *c,
 
 		/* A target may call a row newer that nobody has changed, so
 		 * without another doubt only a missing row counts. */
-		if (found[i] && is_unexplained)
+		if (((found[i] && is_unexplained) || c->is_for_backfill[i]) &&
+		    !(found[i] &&
+		      overwrite_meets_backfill(a, row, report.existing)))
 			continue;
 		if (!may_be_deleted && (c->is_truncated[i] ||
 					is_expected(a, row, report.existing)))
@@ -621,7 +644,8 @@ static int check_group(struct apply *a, struct err *e)
 	}
 	if (l->is_on && l->check == LARGE_UNCHECKED)
 		l->check = !l->has_begun && !a->rebuild.n_open &&
-					   overwrite_has_any_doubt(&c)
+					   (overwrite_has_any_doubt(&c) ||
+					    overwrite_has_backfill(a))
 				   ? LARGE_CHECKING
 				   : LARGE_CHECKED;
 	if (l->check != LARGE_CHECKED)
@@ -638,6 +662,7 @@ static int check_group(struct apply *a, struct err *e)
 	free(c.probes);
 	free(c.rows);
 	free(c.is_truncated);
+	free(c.is_for_backfill);
 	return rc;
 }
 
@@ -649,7 +674,7 @@ bool overwrite_has_doubt(struct apply *a)
 		.a = a,
 		.is_capture_unproven = is_capture_unproven(a),
 		.doubts = mem_zero(a->tables.n + 1, sizeof *c.doubts)};
-	bool has_doubt = false;
+	bool has_doubt = overwrite_has_backfill(a);
 
 	task_position(a->ports, apply_connection(a), &c.position);
 	for (size_t i = 0; i < a->group.n_whole && !has_doubt; i++)

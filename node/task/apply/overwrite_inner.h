@@ -28,6 +28,7 @@ struct overwrite_check {
 	size_t n;
 	/* Of each probe: an earlier TRUNCATE reports the row if it exists. */
 	bool *is_truncated;
+	bool *is_for_backfill; /* likewise: nothing else is in doubt */
 	/* The last answer of ledger_do_gaps_overlap(), and its table. */
 	uint32_t overlap_table_id;
 	bool do_gaps_overlap;
@@ -48,6 +49,14 @@ Synod__Command__Difference__Origin overwrite_origin_of_doubt(enum doubt doubt);
 /* False: an earlier check of the group has reported the same. */
 bool overwrite_note_report(struct apply *a, const struct apply_row *row,
 			   const struct overwritten *report);
+
+/* -- overwrite_backfill.c -------------------------------------------------- */
+/* May the row replace a value that a backfill has yet to read? `existing` is
+ * the target's row, or empty before that is read. */
+bool overwrite_meets_backfill(struct apply *a, const struct apply_row *row,
+			      struct bytes existing);
+/* The same of any row of the group. */
+bool overwrite_has_backfill(struct apply *a);
 
 /* -- overwrite_indirect.c -------------------------------------------------- */
 /* A TRUNCATE of a captured table whose own log will not list the rows. */

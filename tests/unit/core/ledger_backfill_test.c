@@ -579,6 +579,35 @@ static void test_uncaptured_values_are_merged_in_any_order(void **state)
 	}
 }
 
+/* WEST's value is read before or after EAST's write is captured. */
+static void test_a_value_that_a_write_replaces_is_journaled(void **state)
+{
+	for (uint32_t first = WEST; first <= EAST; first++) {
+		struct value lost[N_FIELDS];
+		struct ledger_conflict c;
+		struct change loser;
+
+		begin(true);
+		m.sides[WEST].has_columns = true;
+		m.sides[WEST].rows[0].values[LABEL] = 7;
+		migrate_with_earlier(EAST);
+		update(EAST, 0, LABEL, 8);
+		update(EAST, 1, LABEL, 8);
+		apply(WEST, false);
+		read_next(WEST);
+		capture_all(first);
+		settle();
+		expect(0, LABEL, 8);
+		assert_int_equal(figures(&m.rig).n_conflicts, 1);
+		assert_true(ledger_next_conflict(&m.rig.kv, 1, &c));
+		assert_int_equal(c.b.connection_id, WEST);
+		assert_int_equal(change_decode(c.b.change, &loser), 0);
+		assert_int_equal(change_values(&loser, lost), 0);
+		assert_int_equal(lost[LABEL].i64, 7);
+		end();
+	}
+}
+
 static void test_equal_initial_values_need_no_backfill(void **state)
 {
 	begin(true);
@@ -719,6 +748,8 @@ int main(void)
 		cmocka_unit_test(test_a_backfill_loses_to_a_write_and_a_delete),
 		cmocka_unit_test(
 			test_uncaptured_values_are_merged_in_any_order),
+		cmocka_unit_test(
+			test_a_value_that_a_write_replaces_is_journaled),
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
 		cmocka_unit_test(
 			test_a_row_created_without_the_column_ends_equal),

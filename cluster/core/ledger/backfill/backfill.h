@@ -15,6 +15,7 @@ struct backfill_request {
 	uint32_t field, connection_id;
 	uint64_t index;   /* of the revision */
 	bool is_pristine; /* rows have its initial value, or a captured one */
+	bool is_reused;   /* or one meant for an earlier column of its name */
 	bool is_read;     /* all readers have finished since */
 };
 
@@ -50,6 +51,9 @@ bool backfill_is_read(const struct backfill *b);
 /* Column.initial of the side, lent by it; absent if that is unknown. */
 struct value backfill_initial(const Synod__Definition__Side *side,
 			      uint32_t field);
+/* Does it differ from the initial value, or from NULL if that is unknown? */
+bool backfill_is_own_value(const struct value *value,
+			   const struct value *initial);
 /* The early PATCH that writes nothing yet. *values gets its values, one for
  * each field. */
 struct change_row backfill_patch(const Synod__Definition__Table *t,

@@ -53,12 +53,16 @@ static void read_cell(struct cells *x, struct value_reader *in,
 	struct cell dropped, *c = known ? known : &dropped;
 
 	c->index = value_read_varint(in);
+	c->owner_id = (uint32_t)value_read_varint(in);
 	c->is_written = value_read_varint(in);
 	c->is_uncertain = value_read_varint(in);
 	c->waiting = connection_set_read(in);
 	c->pending = connection_set_read(in);
 	c->overwritten = connection_set_read(in);
-	CHECK(value_read(values, &c->value) && value_read(values, &c->written));
+	c->unread = connection_set_read(in);
+	CHECK(value_read(values, &c->value) &&
+	      value_read(values, &c->written) &&
+	      value_read(values, &c->replaced));
 	for (uint64_t n = value_read_varint(in); n > 0; n--) {
 		struct cell_value v;
 
@@ -82,6 +86,16 @@ static bool has_arrived(const struct cells *x, uint32_t id, uint64_t index)
 			: 0;
 
 	return turn_seen(t, id) >= index && (!parked || parked > index);
+}
+
+/* Those of the sides that the cell's last decision has yet to reach. */
+static connection_set find_lagging(const struct cells *x, const struct cell *c,
+				   connection_set sides)
+{
+	for (connection_set rest = sides; rest; rest &= rest - 1)
+		if (has_arrived(x, connection_first(rest), c->index))
+			sides &= ~catalog_bit(connection_first(rest));
+	return sides;
 }
 
 /* Takes account of the requests and the echoes since it was saved. */
@@ -110,9 +124,9 @@ static void refresh_cell(const struct cells *x, struct cell *c)
 	}
 	c->pending &= sides & t->sources & t->targets & ~c->waiting;
 	c->overwritten &= ~c->waiting;
-	for (connection_set rest = c->pending; rest; rest &= rest - 1)
-		if (has_arrived(x, connection_first(rest), c->index))
-			c->pending &= ~catalog_bit(connection_first(rest));
+	c->pending = find_lagging(x, c, c->pending);
+	if (!value_is_told(&c->written))
+		c->unread = find_lagging(x, c, c->unread & sides & ~c->waiting);
 }
 
 bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
@@ -182,13 +196,16 @@ static void write_cell(const struct cell *c, struct value_buf *out,
 {
 	value_buf_varint(out, c->field);
 	value_buf_varint(out, c->index);
+	value_buf_varint(out, c->owner_id);
 	value_buf_varint(out, c->is_written);
 	value_buf_varint(out, c->is_uncertain);
 	connection_set_write(out, c->waiting);
 	connection_set_write(out, c->pending);
 	connection_set_write(out, c->overwritten);
+	connection_set_write(out, c->unread);
 	value_write(values, &c->value);
 	value_write(values, &c->written);
+	value_write(values, &c->replaced);
 	value_buf_varint(out, c->n_values);
 	for (size_t i = 0; i < c->n_values; i++) {
 		value_buf_varint(out, c->values[i].connection_id);

@@ -57,6 +57,12 @@ static void rebase_column(struct cells *x, struct cell *c,
 		u->was = current;
 		u->now = sum;
 	} else if (!c->is_written && value_equal(&current, &c->value)) {
+		cell_journal(x,
+			     &(struct cell){.field = c->field,
+					    .value = u->now,
+					    .owner_id = u->source_id,
+					    .replaced = u->was},
+			     c->owner_id, current);
 		u->was = current;
 	}
 }
@@ -106,6 +112,46 @@ static bool is_merely_carried(const struct cells *x, const struct cell *c)
 	return value_is_told(&head);
 }
 
+/* An update decides the cell. The other sides' values are journaled now, or
+ * when they become known. Conflict resolution sees to those that are in flight.
+ */
+static void replace_values(struct cells *x, struct cell *c,
+			   const struct column_change *u,
+			   const struct cell_value *own)
+{
+	const struct value head = cell_head(x, c);
+	const connection_set losers =
+		value_is_told(&head) ? c->waiting : x->t->table->sources;
+
+	c->value = u->now;
+	c->owner_id = u->source_id;
+	c->replaced = value_is_told(&u->was) ? u->was : own->now;
+	c->unread |= cell_find_unread(x, c) & losers;
+	for (const struct cell_value *v = c->values;
+	     v < c->values + c->n_values; v++) {
+		const connection_set sides = cell_sides_of(x, c, v) & losers;
+
+		if (sides && v != own)
+			cell_journal(x, c, connection_first(sides), v->now);
+	}
+	if (own->connection_id != BACKFILL_SHARED && is_merely_carried(x, c))
+		cell_journal(x, c, x->r->maker, head);
+}
+
+/* The first report of a side whose value a write is about to replace. */
+static void take_unread(const struct cells *x, struct cell *c,
+			const struct column_change *u)
+{
+	const connection_set bit = catalog_bit(u->source_id);
+
+	if (!(c->unread & bit) || !value_is_told(&u->now))
+		return;
+	c->unread &= ~bit;
+	if (!u->is_insert &&
+	    (!value_is_told(&u->was) || value_equal(&u->was, &u->now)))
+		cell_journal(x, c, u->source_id, u->now);
+}
+
 static void take_undecided(struct cells *x, struct cell *c,
 			   struct column_change *u)
 {
@@ -119,6 +165,8 @@ static void take_undecided(struct cells *x, struct cell *c,
 					     backfill_add(&x->t->m->arena, &was,
 							  &u->now, &sum)))) {
 		c->written = u->now;
+		if (!u->is_insert)
+			replace_values(x, c, u, v);
 		if (is_merely_carried(x, c))
 			u->was = cell_head(x, c);
 		return;
@@ -141,6 +189,7 @@ static void take_column(struct cells *x, struct cell *c,
 	const connection_set bit = catalog_bit(u->source_id);
 	const struct cell_value *own = cell_find(c, u->source_id);
 
+	take_unread(x, c, u);
 	/* That is how SQLite reports a total whose increments it missed. */
 	if (is_counter(x, c) && u->was.state == VALUE_NULL &&
 	    u->now.state == VALUE_SET && ((c->pending | c->waiting) & bit) &&
@@ -318,6 +367,34 @@ void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 	turn_save(t, r);
 }
 
+void backfill_take_overwritten(struct ledger_turn *t, uint32_t target_id,
+			       struct bytes existing, struct bytes change)
+{
+	const struct bytes key = image_decode(existing).key;
+	struct cells x;
+
+	if (!backfill_is_running(t->w->kv, t->table->table->id) ||
+	    !cells_load(&x, t, verdict_load(t, key), key))
+		return;
+	const struct value *was = absent_values(t, existing);
+	const struct value *now = absent_values(t, change);
+
+	for (struct cell *c = x.list; c < x.list + x.n; c++) {
+		take_unread(&x, c,
+			    &(struct column_change){.source_id = target_id,
+						    .now = was[c->field]});
+		/* The change is from before the side had gained the field. */
+		if ((c->waiting & catalog_bit(target_id)) &&
+		    !cell_find(c, target_id))
+			cell_journal(&x,
+				     &(struct cell){.field = c->field,
+						    .value = now[c->field],
+						    .owner_id = x.r->maker},
+				     target_id, was[c->field]);
+	}
+	cells_save(&x);
+}
+
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
 {
 	struct backfill b;
@@ -373,6 +450,8 @@ static void take_two_way(struct ledger_turn *t, uint32_t source_id,
 
 		if (cell->waiting && value_is_told(&u.now))
 			take_column(&x, cell, &u);
+		else
+			take_unread(&x, cell, &u);
 	}
 	cells_send(&x);
 	cells_save(&x);

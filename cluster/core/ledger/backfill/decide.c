@@ -44,9 +44,8 @@ struct value cell_head(const struct cells *x, const struct cell *c)
 	return absent_values(x->t, x->r->image)[c->field];
 }
 
-/* The sides for which this reported value stands. */
-static connection_set sides_of(const struct cells *x, const struct cell *c,
-			       const struct cell_value *v)
+connection_set cell_sides_of(const struct cells *x, const struct cell *c,
+			     const struct cell_value *v)
 {
 	if (!value_is_told(&v->first))
 		return 0;
@@ -55,15 +54,15 @@ static connection_set sides_of(const struct cells *x, const struct cell *c,
 	return absent_sides_with(x->t->table->table, c->field) & ~c->waiting;
 }
 
-bool cell_is_complete(const struct cells *x, const struct cell *c)
+connection_set cell_find_unread(const struct cells *x, const struct cell *c)
 {
 	const struct catalog_table *t = x->t->table;
 	connection_set missing = absent_sides_with(t->table, c->field) &
 				 t->sources & part_holders(x->t, x->key);
 
 	for (size_t i = 0; i < c->n_values; i++)
-		missing &= ~sides_of(x, c, &c->values[i]);
-	return !missing;
+		missing &= ~cell_sides_of(x, c, &c->values[i]);
+	return missing;
 }
 
 /* -- choosing -------------------------------------------------------------- */
@@ -106,6 +105,13 @@ static struct policy_verdict rank_sides(const struct cells *x, uint32_t field,
 	return v;
 }
 
+bool backfill_is_own_value(const struct value *value,
+			   const struct value *initial)
+{
+	return value_is_told(initial) ? !value_equal(initial, value)
+				      : value->state != VALUE_NULL;
+}
+
 static struct candidate make_candidate(const struct cells *x,
 				       const struct cell *c,
 				       const struct cell_value *v)
@@ -115,7 +121,8 @@ static struct candidate make_candidate(const struct cells *x,
 	const struct value head = cell_head(x, c);
 	struct candidate k = {.value = v->first};
 
-	for (connection_set rest = sides_of(x, c, v) & x->t->table->sources;
+	for (connection_set rest =
+		     cell_sides_of(x, c, v) & x->t->table->sources;
 	     rest; rest &= rest - 1) {
 		const uint32_t id = connection_first(rest);
 		const struct value initial = backfill_initial(
@@ -133,8 +140,7 @@ static struct candidate make_candidate(const struct cells *x,
 	if (!k.connection_id || (q && value_is_told(&head) && !x->r->is_read &&
 				 cell_find(c, BACKFILL_SHARED)))
 		return k;
-	if (value_is_told(&k.initial) ? !value_equal(&k.initial, &k.value)
-				      : k.value.state != VALUE_NULL)
+	if (backfill_is_own_value(&k.value, &k.initial))
 		k.strength = STRENGTH_OWN;
 	else if (q)
 		k.strength = q->is_pristine ? STRENGTH_NEW : STRENGTH_OLDER;
@@ -166,6 +172,50 @@ static struct ledger_version version_of(const struct cells *x, uint32_t field,
 					       encode_cell(x, field, k->value)};
 }
 
+static struct journal_record describe_conflict(const struct cells *x,
+					       uint32_t field,
+					       const struct candidate *winner,
+					       const struct candidate *loser)
+{
+	const struct ledger_turn *t = x->t;
+	struct journal_record j = {.a_ordinal = t->ordinal,
+				   .b_ordinal = t->ordinal,
+				   .c = {.ordinal = t->ordinal,
+					 .state = CONFLICT_DECIDED,
+					 .kind = CONFLICT_INITIAL,
+					 .rule = "replaced",
+					 .is_a_winner = true,
+					 .key = x->key,
+					 .time_us = t->time_us,
+					 .a = version_of(x, field, winner),
+					 .b = version_of(x, field, loser)}};
+
+	(void)snprintf(j.c.reason, sizeof j.c.reason,
+		       "both sides wrote column %.63s before it was replicated",
+		       t->table->table->fields[field]->name);
+	return j;
+}
+
+void cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
+		  struct value lost)
+{
+	const struct value initial =
+		backfill_initial(catalog_side(x->t->table, loser_id), c->field);
+
+	if (!value_is_told(&lost) || !value_is_told(&c->value) ||
+	    !backfill_is_own_value(&lost, &initial) ||
+	    value_equal(&lost, &c->value) || value_equal(&lost, &c->replaced))
+		return;
+	struct journal_record j = describe_conflict(
+		x, c->field,
+		&(struct candidate){.connection_id = c->owner_id,
+				    .value = c->value},
+		&(struct candidate){.connection_id = loser_id, .value = lost});
+
+	journal_insert(x->t, &j);
+	c->replaced = lost;
+}
+
 /* Both have a value of their own; the winner's becomes the result. */
 static void resolve_conflict(const struct cells *x, uint32_t field,
 			     struct candidate *winner,
@@ -180,16 +230,7 @@ static void resolve_conflict(const struct cells *x, uint32_t field,
 		.b = &winner->value,
 		.has_objects = true,
 		.is_tagged = strcmp(f->native, MERGE_TAGGED) == 0};
-	struct journal_record j = {.a_ordinal = t->ordinal,
-				   .b_ordinal = t->ordinal,
-				   .c = {.ordinal = t->ordinal,
-					 .state = CONFLICT_DECIDED,
-					 .kind = CONFLICT_INITIAL,
-					 .is_a_winner = true,
-					 .key = x->key,
-					 .time_us = t->time_us,
-					 .a = version_of(x, field, winner),
-					 .b = version_of(x, field, loser)}};
+	struct journal_record j = describe_conflict(x, field, winner, loser);
 	struct value merged;
 
 	if (f->policy && !f->authority_id &&
@@ -199,9 +240,6 @@ static void resolve_conflict(const struct cells *x, uint32_t field,
 		j.c.result = encode_cell(x, field, merged);
 	}
 	(void)snprintf(j.c.rule, sizeof j.c.rule, "%s", rule);
-	(void)snprintf(j.c.reason, sizeof j.c.reason,
-		       "both sides wrote column %.63s before it was replicated",
-		       f->name);
 	journal_insert(t, &j);
 }
 
@@ -242,10 +280,13 @@ static connection_set find_receivers(const struct cells *x,
 		return sides;
 	for (size_t i = 0; i < c->n_values; i++) {
 		const struct cell_value *v = &c->values[i];
+		const struct backfill_request *q = backfill_request_of(
+			&x->backfill, c->field, v->connection_id);
 
 		if (value_equal(&v->first, value) &&
-		    value_equal(&v->now, value))
-			sides &= ~sides_of(x, c, v);
+		    value_equal(&v->now, value) &&
+		    !(q && q->is_pristine && q->is_reused))
+			sides &= ~cell_sides_of(x, c, v);
 	}
 	/* The winning version gets the value, which its deliveries lack. */
 	return (sides || c->pending) && x->r->is_known && !value_is_told(&head)
@@ -272,6 +313,14 @@ void cell_decide(struct cells *x, struct cell *c)
 	if (best.strength != STRENGTH_OWN && !cell_is_complete(x, c))
 		best.value = (struct value){.state = VALUE_ABSENT};
 	c->is_written = false;
+	c->owner_id = best.connection_id;
+	c->value = best.value;
+	for (size_t i = 0; i < c->n_values; i++) {
+		const struct candidate k = make_candidate(x, c, &c->values[i]);
+
+		if (k.connection_id && k.strength == STRENGTH_NONE)
+			cell_journal(x, c, k.connection_id, k.value);
+	}
 	cell_set(x, c, best.value, find_receivers(x, c, &best.value));
 }
 

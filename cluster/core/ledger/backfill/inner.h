@@ -22,11 +22,15 @@ struct cell {
 	uint32_t field;
 	uint64_t index;         /* of the entry that decided it last; or 0 */
 	struct value value;     /* as decided then */
+	uint32_t owner_id;      /* the side that it is from */
 	bool is_written;        /* that value is from a captured write */
 	bool is_uncertain;      /* sides may not have what was reported */
 	connection_set waiting; /* sides that await the next decision */
 	connection_set pending; /* sides that have not echoed the last one */
 	connection_set overwritten; /* by it, with an outdated value */
+	/* Sides whose value that write replaces, and which is not known yet. */
+	connection_set unread;
+	struct value replaced; /* by the writer itself, or last journaled */
 	struct cell_value *values;
 	size_t n_values;
 	/* The change at hand writes this, which decides the cell. */
@@ -77,8 +81,19 @@ bool backfill_add(struct arena *arena, const struct value *was,
 		  const struct value *now, struct value *sum);
 /* The column in the winning version; absent if the row is not in flight. */
 struct value cell_head(const struct cells *x, const struct cell *c);
-/* Have all sides reported whose values are not known otherwise? */
-bool cell_is_complete(const struct cells *x, const struct cell *c);
+/* The sides for which this reported value stands. */
+connection_set cell_sides_of(const struct cells *x, const struct cell *c,
+			     const struct cell_value *v);
+/* The sources whose values are not known. */
+connection_set cell_find_unread(const struct cells *x, const struct cell *c);
+static inline bool cell_is_complete(const struct cells *x, const struct cell *c)
+{
+	return !cell_find_unread(x, c);
+}
+/* c->value replaces a side's value, which its writer had not seen. Journals
+ * that unless it is the side's initial value. */
+void cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
+		  struct value lost);
 /* Chooses among the reported values, and journals those that lose. */
 void cell_decide(struct cells *x, struct cell *c);
 /* This is the value, which the receivers are to be sent. */
@@ -96,6 +111,9 @@ void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 /* A change of TXN_BACKFILL. */
 void backfill_take(struct ledger_turn *t, uint32_t source_id,
 		   const struct change *c);
+/* A target reports the row that it had before it applied `change`. */
+void backfill_take_overwritten(struct ledger_turn *t, uint32_t target_id,
+			       struct bytes existing, struct bytes change);
 /* The image without the columns that are being backfilled. */
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
 

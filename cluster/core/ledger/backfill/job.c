@@ -87,6 +87,7 @@ bool backfill_find(const struct kv *kv, uint32_t table_id, struct arena *arena,
 		q->connection_id = (uint32_t)value_read_varint(&in);
 		q->index = value_read_varint(&in);
 		q->is_pristine = value_read_varint(&in);
+		q->is_reused = value_read_varint(&in);
 		q->is_read = value_read_varint(&in);
 	}
 	for (size_t i = 0; i < out->n_readers; i++) {
@@ -125,6 +126,7 @@ void backfill_save(const struct kv *kv, uint32_t table_id,
 		value_buf_varint(&buf, q->connection_id);
 		value_buf_varint(&buf, q->index);
 		value_buf_varint(&buf, q->is_pristine);
+		value_buf_varint(&buf, q->is_reused);
 		value_buf_varint(&buf, q->is_read);
 	}
 	for (size_t i = 0; i < b->n_readers; i++) {

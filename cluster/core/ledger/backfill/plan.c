@@ -1,6 +1,8 @@
 /* Turns the requests of a revision into a backfill, and chooses its readers. */
 #include "cluster/core/ledger/backfill/inner.h"
 
+#include <string.h>
+
 #include "cluster/core/ledger/reconcile/barrier.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/row/absent.h"
@@ -56,6 +58,21 @@ static bool is_pristine(const struct planner *p, uint32_t id, uint32_t field)
 	       value_is_told(&initial);
 }
 
+/* A target is written by column name. Until its capture reports a drop, values
+ * of the old column can therefore reach a new one of that name. */
+static bool is_reused(const struct planner *p, uint32_t id, uint32_t field)
+{
+	const Synod__Definition__Table *t = p->t->table;
+	const Synod__Definition__Column *column =
+		lookup_altered(catalog_side(p->t, id), field);
+
+	for (uint32_t i = 0; column && i < field; i++)
+		if (t->fields[i]->is_retired &&
+		    strcmp(t->fields[i]->name, column->name) == 0)
+			return true;
+	return lookup_altered(catalog_side(p->was, id), field) != NULL;
+}
+
 /* The sides that store the column; none unless it can travel between them. */
 static connection_set find_sides(const struct catalog_table *t, uint32_t field)
 {
@@ -97,6 +114,7 @@ static void add_request(struct planner *p, uint32_t id, uint32_t field)
 	*q = (struct backfill_request){.field = field,
 				       .connection_id = id,
 				       .index = p->w->index,
+				       .is_reused = is_reused(p, id, field),
 				       .is_pristine =
 					       is_pristine(p, id, field)};
 	p->is_changed = true;

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/heal/restored.h"
@@ -287,6 +288,8 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 				 uncaptured_is_possible(t, target_id) &&
 				 d->index > turn_seen(t, target_id);
 
+	if (!is_offer)
+		backfill_take_overwritten(t, target_id, d->existing, d->came);
 	if (!is_possible && d->origin == ORIGIN_HEAL)
 		return;
 	struct row *r = verdict_load(t, came.key);
