@@ -130,6 +130,7 @@ static bool is_name_of(const struct reshaping *r, size_t side, size_t field,
 {
 	const Synod__Definition__Column *own =
 		lookup_altered(r->t->sides[side], field);
+	const Synod__Definition__Field *named = lookup_field(r->t, name);
 
 	if (!r->t->sides[side]->is_source && is_name_taken(r, field, name))
 		return false;
@@ -142,10 +143,10 @@ static bool is_name_of(const struct reshaping *r, size_t side, size_t field,
 
 		if (own && !reshape_was_called(record, own->name))
 			continue;
-		/* A former name counts only while no field has taken it. */
+		/* A former name counts only while no other field has it. */
 		if (reshaping_is_same_name(r, s->columns[field], name) ||
 		    (reshape_was_called(record, name) &&
-		     lookup_field(r->t, name) == NULL))
+		     (!named || named == r->t->fields[field])))
 			return true;
 	}
 	return false;
@@ -178,6 +179,26 @@ static bool join_field(struct reshaping *r, size_t side,
 }
 
 /* -- a new field ----------------------------------------------------------- */
+/* A bidirectional side may have renamed a new column before another adds it.
+ * Without a field, both would write it uncaptured until the names match. */
+static const struct connector_column *
+find_renamed(const struct reshaping *r, size_t side, const char *former)
+{
+	const Synod__Definition__Side *s = r->t->sides[side];
+
+	if (!r->v->sync->is_two_way || lookup_is_ignored(s, former) ||
+	    lookup_field(r->t, former))
+		return NULL;
+	for (size_t i = 0; i < s->n_altered; i++) {
+		const Synod__Definition__Column *record = s->altered[i];
+
+		if (!record->field && record->type &&
+		    reshape_was_called(record, former))
+			return find_candidate(r, side, record->name);
+	}
+	return NULL;
+}
+
 static struct pairing find_pairing(const struct reshaping *r, const char *name)
 {
 	const size_t n = r->t->n_sides;
@@ -191,6 +212,7 @@ static struct pairing find_pairing(const struct reshaping *r, const char *name)
 		for (size_t j = 0; !c && j < s->was->n_ignored; j++)
 			if (reshaping_is_same_name(r, s->was->ignored[j], name))
 				c = find_candidate(r, i, s->was->ignored[j]);
+		c = c ? c : find_renamed(r, i, name);
 		if (!c)
 			continue;
 		p.columns[p.n] = (struct compile_column){
@@ -200,7 +222,26 @@ static struct pairing find_pairing(const struct reshaping *r, const char *name)
 	return p;
 }
 
-/* A column enters the log only once another side can take its values. */
+/* Synod may have written a dropped column's values to a new one of its name,
+ * over those of an application. Only a captured write can be put back. */
+static bool is_added_again(const struct reshaping *r,
+			   const Synod__Definition__Column *record)
+{
+	if (!r->v->sync->is_two_way || keyless_is(r->t) || !record ||
+	    record->has_uncaptured || record->pending)
+		return false;
+	for (size_t i = 0; i < r->t->n_fields; i++) {
+		const Synod__Definition__Field *f = r->t->fields[i];
+
+		if (f->is_retired && f->type == record->type &&
+		    strcmp(f->name, record->name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Any other column enters the log only once another side can take its values.
+ */
 static bool has_receiver(struct reshaping *r, const struct pairing *p)
 {
 	const Synod__Definition__Side *first = r->t->sides[p->sides[0]];
@@ -218,7 +259,8 @@ static bool has_receiver(struct reshaping *r, const struct pairing *p)
 	/* Without a key, rows are identified by all of their columns. */
 	return n >= (keyless_is(r->t) ? r->t->n_sides : 2) ||
 	       reshaping_may_add(r, p->sides[0],
-				 reshape_find_ignored(first, name));
+				 reshape_find_ignored(first, name)) ||
+	       is_added_again(r, reshape_find_ignored(first, name));
 }
 
 static void note_padding(const struct reshaping *r, const struct pairing *p,
