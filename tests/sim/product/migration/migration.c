@@ -245,7 +245,7 @@ void migration_run(struct world *w, uint32_t allowed)
 	run_writers(w);
 	end_faults(w);
 	/* Bidirectional sides must also converge while their columns differ. */
-	if (m->is_two_way && world_chance(w, 0.3) && schema_can_pair(m))
+	if (m->is_two_way && world_chance(w, 0.3))
 		settle(w, 0);
 	while (!w->is_bad && schema_advance(w)) {
 		pass_time(w, rng_range(&w->rng, 1, 300) * 1000);

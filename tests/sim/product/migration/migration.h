@@ -34,14 +34,13 @@ struct expected_table {
 	struct site_layout layout; /* only its defaults */
 	struct site_row rows[SITE_KEYS + 1];
 	uint32_t last_site[SITE_KEYS + 1]; /* 0: the key was never used */
-	/* The column was added again before Synod knew that all sides had
-	 * dropped it, so it may get its old values back. */
-	bool may_be_restored[SITE_COLUMNS];
-	/* A site has dropped it, and with it the values that no backfill had
-	 * read. */
-	bool is_dropped[SITE_COLUMNS];
+	/* The site that wrote each cell last; 0: it has its default. */
+	struct site_row authors[SITE_KEYS + 1];
+	/* The dropped column whose name it took before Synod knew of all drops,
+	 * and whose values it may therefore get; or 0. */
+	uint32_t restored_from[SITE_COLUMNS];
 	bool is_uneven; /* a site has added or dropped a column */
-	/* For each value that no writer has overwritten: its cell. */
+	/* Each written value's cell. The key is 0 once a writer replaces it. */
 	struct {
 		uint8_t key, column;
 	} standing[MIGRATION_VALUES];
@@ -105,8 +104,6 @@ static inline enum row_class migration_row_class(const struct migration *m,
 void schema_plan(struct world *w);
 /* Some site runs a step that it may run now. False: all are done. */
 bool schema_advance(struct world *w);
-/* False: an added column has different names, so it may not be synced yet. */
-bool schema_can_pair(const struct migration *m);
 /* Synod adds a column to the site. False: no migration has that column. */
 bool schema_evolve(struct site *s, uint32_t table, struct site_column to);
 

@@ -148,10 +148,9 @@ bool schema_advance(struct world *w)
 	    !is_followed(w, c.table)) {
 		if (!migration_has(m, WITH_HASTY_READD))
 			return true;
-		m->expected[c.table].may_be_restored[step->column] = true;
+		m->expected[c.table].restored_from[step->column] =
+			step[-1].column;
 	}
-	m->expected[c.table].is_dropped[step->column] |=
-		step->kind == WITH_DROP;
 	m->expected[c.table].is_uneven |= step->kind != WITH_RENAME;
 	step->is_done[c.site_id] = true;
 	site_alter(&m->sites[c.site_id], c.table, step->column, step->to);
@@ -179,20 +178,4 @@ bool schema_evolve(struct site *s, uint32_t table, struct site_column to)
 		return true;
 	}
 	return false;
-}
-
-bool schema_can_pair(const struct migration *m)
-{
-	for (uint32_t t = 0; t < SITE_TABLES; t++) {
-		for (size_t i = 0; i < m->n_steps[t]; i++) {
-			const struct migration_step *step = &m->steps[t][i];
-
-			if (step->kind == WITH_RENAME &&
-			    step->column >= MIGRATION_FIRST_COLUMNS &&
-			    !is_first_run(step) &&
-			    memchr(&step->is_done[1], false, m->n_sites))
-				return false;
-		}
-	}
-	return true;
 }

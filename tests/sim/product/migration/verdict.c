@@ -140,23 +140,92 @@ static const char *compare_consumer(struct world *w, uint32_t table)
 }
 
 /* -- rows ------------------------------------------------------------------ */
+static bool has_value(struct bytes image, uint32_t value)
+{
+	struct value values[SITE_FIELDS_MAX];
+	struct change c;
+
+	if (change_decode(image, &c) || change_values(&c, values))
+		return false;
+	for (uint32_t i = COLUMN_FIRST_PLAIN; i < c.n_values; i++)
+		if (value_is_told(&values[i]) && site_cell(&values[i]) == value)
+			return true;
+	return false;
+}
+
+static bool is_journaled(const struct world *w, uint32_t value)
+{
+	struct ledger_conflict c = {0};
+
+	while (ledger_next_conflict(&world_leader(w)->kv, c.id + 1, &c))
+		if (has_value(c.a.change, value) ||
+		    has_value(c.b.change, value))
+			return true;
+	return false;
+}
+
+static bool is_value_of(const struct expected_table *x, uint32_t column,
+			uint32_t value)
+{
+	return value == 0 || value == x->layout.columns[column].preset ||
+	       (value < MIGRATION_VALUES &&
+		x->standing[value].column == column) ||
+	       (x->restored_from[column] &&
+		is_value_of(x, x->restored_from[column], value));
+}
+
 /* Is this value right although it is not the last one that was written? */
 static bool is_alternative(const struct migration *m, uint32_t table,
 			   uint32_t key, uint32_t column, uint32_t value)
 {
 	const struct expected_table *x = &m->expected[table];
 	const enum row_class kind = migration_row_class(m, key);
+	const uint32_t author = x->authors[key].cells[column];
 
-	if (kind == ROW_CONTESTED ||
-	    (column >= MIGRATION_FIRST_COLUMNS && x->is_dropped[column]) ||
-	    (x->may_be_restored[column] &&
-	     x->rows[key].cells[column] == x->layout.columns[column].preset))
-		return true;
-	/* A backfilled value has no commit time, so in an added column any of
-	 * several concurrent writes may win. */
-	return kind == ROW_SHARED && column >= MIGRATION_FIRST_COLUMNS &&
-	       value < MIGRATION_VALUES && x->standing[value].key == key &&
+	if (kind == ROW_CONTESTED || column < MIGRATION_FIRST_COLUMNS)
+		return kind == ROW_CONTESTED;
+	if (!author)
+		return x->restored_from[column] &&
+		       is_value_of(x, x->restored_from[column], value);
+	/* The only copy of the last value may have been dropped unread. */
+	if (!m->sites[author].tables[table].layout->columns[column].id)
+		return is_value_of(x, column, value);
+	/* A backfilled value has no commit time, so any of several concurrent
+	 * writes may win. find_unjournaled checks the others. */
+	return kind == ROW_SHARED && value < MIGRATION_VALUES &&
+	       x->standing[value].key == key &&
 	       x->standing[value].column == column;
+}
+
+/* A value of an added column that no writer has replaced must be in its row or
+ * in the conflict journal. */
+static const char *find_unjournaled(const struct world *w, uint32_t table)
+{
+	static char text[WORLD_WHY];
+	const struct migration *m = w->migration;
+	const struct expected_table *x = &m->expected[table];
+
+	for (uint32_t value = 1; value <= m->last_value; value++) {
+		const uint32_t key = x->standing[value].key;
+		const uint32_t column = x->standing[value].column;
+		bool is_lost = column >= MIGRATION_FIRST_COLUMNS &&
+			       migration_row_class(m, key) == ROW_SHARED &&
+			       site_key(&x->rows[key]);
+
+		for (uint32_t id = 1; id <= m->n_sites; id++) {
+			const struct site_table *t =
+				&m->sites[id].tables[table];
+
+			is_lost &= t->layout->columns[column].id &&
+				   t->rows[key].cells[column] != value;
+		}
+		if (is_lost && !is_journaled(w, value))
+			return describe(text,
+					"lost value: row %u/%u had %u, which "
+					"is in no journal",
+					table, key, value);
+	}
+	return NULL;
 }
 
 /* If several values are right, the first site that has the column chooses. */
@@ -217,6 +286,7 @@ const char *verdict_difference(struct world *w)
 		for (uint32_t id = 1; id <= m->n_sites; id++)
 			for (uint32_t key = 1; key <= SITE_KEYS && !what; key++)
 				what = compare_row(&m->sites[id], t, key);
+		what = what ? what : find_unjournaled(w, t);
 	}
 	return what;
 }

@@ -111,6 +111,7 @@ static void record_write(const struct site *s, const struct site_write *write)
 	const uint32_t *was = write->before.cells, *now = write->after.cells;
 	struct site_row row =
 		from ? x->rows[from] : site_new_row(&x->layout, to);
+	struct site_row authors = x->authors[from];
 
 	for (uint32_t c = COLUMN_FIRST_PLAIN; c < SITE_COLUMNS; c++) {
 		if (now[c] == was[c] || now[c] == 0 ||
@@ -131,7 +132,10 @@ static void record_write(const struct site *s, const struct site_write *write)
 			row.cells[c] += now[c] - was[c];
 		else if (from ? now[c] != was[c] : write->layout->columns[c].id)
 			row.cells[c] = now[c];
+		if (from ? now[c] != was[c] : write->layout->columns[c].id)
+			authors.cells[c] = s->id;
 	}
+	x->authors[to] = authors;
 	x->rows[to] = row;
 }
 
