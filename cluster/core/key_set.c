@@ -49,7 +49,7 @@ static struct key prefix_of(uint32_t table_id, uint64_t generation)
 /* As for rows in flight, consecutive numbers get adjacent names, and a key that
  * is too long gets a digest. */
 static struct bytes name_of(const struct key_index *x,
-			    const struct key_set_cursor *c,
+			    const struct key_set_record *c,
 			    uint8_t out[LIMIT_KEY_BYTES])
 {
 	const struct key prefix = prefix_of(x->table_id, x->generation);
@@ -104,24 +104,25 @@ static unsigned bit_of(struct bytes key, size_t at)
 	return at ? key.data[at] & VARYING_BITS : 0;
 }
 
-static bool is_loaded_for(const struct key_set_cursor *c, struct bytes key,
+static bool is_loaded_for(const struct key_set_record *c, struct bytes key,
 			  size_t at)
 {
 	const uint8_t *base = c->base.data;
 
-	return at && c->base.len == key.len &&
-	       memcmp(base, key.data, at) == 0 &&
+	if (at == 0)
+		return bytes_compare(value_buf_view(&c->base), key) == 0;
+	return c->base.len == key.len && memcmp(base, key.data, at) == 0 &&
 	       base[at] == (key.data[at] & ~VARYING_BITS) &&
 	       memcmp(base + at + 1, key.data + at + 1, key.len - at - 1) == 0;
 }
 
 static void load_record(const struct kv *kv, const struct key_index *x,
-			struct key_set_cursor *c, struct bytes key, size_t at)
+			struct key_set_record *c, struct bytes key, size_t at)
 {
 	uint8_t buf[LIMIT_KEY_BYTES];
 	struct bytes v;
 
-	*c = (struct key_set_cursor){.base = c->base, .is_shared = at != 0};
+	*c = (struct key_set_record){.base = c->base, .is_shared = at != 0};
 	value_buf_set(&c->base, key);
 	if (c->is_shared)
 		c->base.data[at] &= (uint8_t)~VARYING_BITS;
@@ -132,9 +133,9 @@ static void load_record(const struct kv *kv, const struct key_index *x,
 		c->bitmap[0] = c->is_stored;
 }
 
-/* The cursor must be loaded again afterward. */
+/* The record must be loaded again afterward. */
 static void store_record(const struct kv *kv, struct key_index *x,
-			 struct key_set_cursor *c)
+			 struct key_set_record *c)
 {
 	static const uint8_t empty[KEY_SET_BITMAP_BYTES];
 	uint8_t buf[LIMIT_KEY_BYTES];
@@ -158,6 +159,26 @@ static void store_record(const struct kv *kv, struct key_index *x,
 	}
 }
 
+static struct key_set_record *find_record(const struct kv *kv,
+					  struct key_index *x,
+					  struct key_set_cursor *c,
+					  struct bytes key, size_t at)
+{
+	struct key_set_record *spare = NULL;
+
+	for (size_t i = 0; i < KEY_SET_CACHED_RECORDS; i++) {
+		if (is_loaded_for(&c->records[i], key, at))
+			return &c->records[i];
+		if (!c->records[i].is_dirty)
+			spare = &c->records[i];
+	}
+	if (!spare)
+		spare = &c->records[c->n_evicted++ % KEY_SET_CACHED_RECORDS];
+	store_record(kv, x, spare);
+	load_record(kv, x, spare, key, at);
+	return spare;
+}
+
 bool key_set_change(const struct kv *kv, struct key_index *x,
 		    struct key_set_cursor *c, struct bytes key, bool is_member)
 {
@@ -165,16 +186,13 @@ bool key_set_change(const struct kv *kv, struct key_index *x,
 		return false;
 	const size_t at = find_varying_byte(key);
 	const unsigned bit = bit_of(key, at);
+	struct key_set_record *r = find_record(kv, x, c, key, at);
 
-	if (!is_loaded_for(c, key, at)) {
-		store_record(kv, x, c);
-		load_record(kv, x, c, key, at);
-	}
-	if (has_bit(c->bitmap, bit) == is_member)
+	if (has_bit(r->bitmap, bit) == is_member)
 		return false;
 	CHECK(is_member || x->n_keys > 0);
-	c->bitmap[bit / 8] ^= (uint8_t)(1U << bit % 8);
-	c->is_dirty = true;
+	r->bitmap[bit / 8] ^= (uint8_t)(1U << bit % 8);
+	r->is_dirty = true;
 	x->n_keys = is_member ? x->n_keys + 1 : x->n_keys - 1;
 	return true;
 }
@@ -182,8 +200,10 @@ bool key_set_change(const struct kv *kv, struct key_index *x,
 void key_set_flush(const struct kv *kv, struct key_index *x,
 		   struct key_set_cursor *c)
 {
-	store_record(kv, x, c);
-	value_buf_free(&c->base);
+	for (size_t i = 0; i < KEY_SET_CACHED_RECORDS; i++) {
+		store_record(kv, x, &c->records[i]);
+		value_buf_free(&c->records[i].base);
+	}
 	*c = (struct key_set_cursor){0};
 }
 
@@ -191,7 +211,7 @@ bool key_set_has(const struct kv *kv, const struct key_index *x,
 		 struct bytes key)
 {
 	const size_t at = find_varying_byte(key);
-	struct key_set_cursor c = {0};
+	struct key_set_record c = {0};
 
 	load_record(kv, x, &c, key, at);
 	value_buf_free(&c.base);

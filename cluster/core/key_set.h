@@ -9,13 +9,19 @@
 
 #include "cluster/core/key_index.h"
 
-enum { KEY_SET_BITMAP_BYTES = 16 };
+enum { KEY_SET_BITMAP_BYTES = 16, KEY_SET_CACHED_RECORDS = 4 };
 
-/* The record that was used last. Zero it, use it, key_set_flush. */
-struct key_set_cursor {
+struct key_set_record {
 	struct value_buf base; /* its key, without the bits that vary */
 	uint8_t bitmap[KEY_SET_BITMAP_BYTES];
 	bool is_shared, is_stored, is_dirty;
+};
+
+/* Recently used records, so that interleaved runs of inserts and deletes each
+ * write theirs once. Zero it, use it, key_set_flush. */
+struct key_set_cursor {
+	struct key_set_record records[KEY_SET_CACHED_RECORDS];
+	size_t n_evicted;
 };
 
 /* Adds a key to the current generation or removes it, and adjusts the counts of
