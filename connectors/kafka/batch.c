@@ -4,6 +4,7 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -57,12 +58,34 @@ static void fill_crc_tables(void)
 		}
 }
 
+#ifdef __x86_64__
+__attribute__((target("sse4.2"))) static uint32_t
+crc_of_blocks(uint64_t crc, const uint8_t *at, size_t n_blocks)
+{
+	for (uint64_t block; n_blocks; n_blocks--, at += sizeof block) {
+		memcpy(&block, at, sizeof block);
+		crc = __builtin_ia32_crc32di(crc, block);
+	}
+	return (uint32_t)crc;
+}
+#endif
+
 static uint32_t crc32c(const uint8_t *at, size_t len)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	uint32_t crc = UINT32_MAX;
 
 	CHECK(pthread_once(&once, fill_crc_tables) == 0);
+#ifdef __x86_64__
+	/* The last block uses the tables, so that every machine tests them. */
+	if (len >= 8 && __builtin_cpu_supports("sse4.2")) {
+		const size_t n_blocks = len / 8 - 1;
+
+		crc = crc_of_blocks(crc, at, n_blocks);
+		at += n_blocks * 8;
+		len -= n_blocks * 8;
+	}
+#endif
 	for (; len >= 8; len -= 8, at += 8)
 		crc = crc_tables[7][(crc & 0xff) ^ at[0]] ^
 		      crc_tables[6][(crc >> 8 & 0xff) ^ at[1]] ^
