@@ -131,6 +131,37 @@ class Backfill(Story):
             self.assertIn(str(987654320 + key), journal)
         self.assertEqual(len(journal.splitlines()), 3)
 
+    def test_column_is_dropped_and_added_during_an_outage(self):
+        _, b = (self.add_postgres(name, ", score bigint") for name in "ab")
+        self.add(Mariadb(self).database("c"), ", score bigint")
+        self.start("between: [a, b, c]")
+        self.cluster.kill("n1")
+        b.sql("UPDATE item SET score = -1 WHERE id < 9")
+        for side in self.sides:
+            side.sql("ALTER TABLE item DROP COLUMN score")
+        for key, side in enumerate(self.sides, 1):
+            side.sql("ALTER TABLE item ADD COLUMN score bigint")
+            side.sql(f"UPDATE item SET score = id, visits = 1 WHERE id = {key}")
+            self.visits[key] = 1
+        self.cluster.start("n1")
+        self.expect("greatest(coalesce(score, 0), 0)",
+                    {key: key * (key <= 3) for key in self.visits})
+        self.finish()
+
+    def test_new_column_is_renamed_before_another_side_has_it(self):
+        a, b = (self.add_postgres(name) for name in "ab")
+        self.start("between: [a, b]")
+        a.sql("ALTER TABLE item ADD score bigint; UPDATE item SET score = id")
+        wait_until(lambda: "score" in self.cluster.run("status").stdout, "the column")
+        a.sql("ALTER TABLE item RENAME score TO points; UPDATE item SET points = -id")
+        wait_until(lambda: "points" in self.cluster.run("status").stdout, "its new name")
+        b.sql("ALTER TABLE item ADD score bigint; UPDATE item SET visits = 0 WHERE id = 1")
+        self.expect("score", {key: -key for key in self.visits}, b)
+        self.define("between: [a, b]")
+        b.sql("UPDATE item SET score = id")
+        self.expect("points", {key: key for key in self.visits}, a)
+        self.finish()
+
     def test_large_values(self):
         a, b = (self.add_postgres(name, ", body text") for name in "ab")
         self.start("between: [a, b]", "{ table: item, except: [body] }")
