@@ -232,6 +232,20 @@ static void put_guard(const struct my_apply_target *t,
 	sql_free(&same);
 }
 
+/* ON UPDATE CURRENT_TIMESTAMP would change a replicated column that the row has
+ * no value for, unless it is assigned. */
+static void keep_timestamps(const struct my_apply_target *t,
+			    const struct apply_row *row, struct sql *sql)
+{
+	for (size_t i = 0; i < t->table->table->n_fields; i++) {
+		if (!t->columns[i] || !t->columns[i]->is_auto_updated ||
+		    is_field_written(t, row, i))
+			continue;
+		my_sql_add(sql, ", {%s} = ", column_name(t, i));
+		old_value(t, i, sql);
+	}
+}
+
 void my_apply_sql_over(const struct my_apply_target *t,
 		       const struct my_flavour *flavour,
 		       const struct apply_row *row, struct sql *sql)
@@ -263,6 +277,7 @@ void my_apply_sql_over(const struct my_apply_target *t,
 			old_value(t, i, sql);
 			n++;
 		}
+	keep_timestamps(t, row, sql);
 }
 
 /* -- by key ---------------------------------------------------------------- */
@@ -349,6 +364,7 @@ int my_apply_sql_update(const struct my_apply_target *t,
 				   column_name(t, i));
 			n++;
 		}
+	keep_timestamps(t, row, sql);
 	sql_add(sql, " WHERE ");
 	if (!error)
 		error = my_apply_sql_key(
