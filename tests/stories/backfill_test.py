@@ -1,6 +1,7 @@
 """Sides get a column at different times, while applications keep writing."""
 
 import json
+from types import SimpleNamespace
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 
@@ -161,6 +162,32 @@ class Backfill(Story):
         b.sql("UPDATE item SET score = id")
         self.expect("points", {key: key for key in self.visits}, a)
         self.finish()
+
+    def test_other_columns_stay_in_mariadb_and_in_files(self):
+        stamp = "2020-01-01 00:00:00"
+        a = self.add_postgres("a", f", seen timestamp(0) DEFAULT '{stamp}'")
+        b = self.add(Mariadb(self).database("b"), ", seen datetime ON UPDATE CURRENT_TIMESTAMP")
+        self.start("from: a, to: b")
+        a.sql("ALTER TABLE item ADD score bigint; UPDATE item SET score = id")
+        wait_until(lambda: "score" in self.cluster.run("status").stdout, "the column")
+        b.sql("ALTER TABLE item ADD score bigint")
+        self.expect("score", {key: key for key in self.visits})
+        self.expect("seen", dict.fromkeys(self.visits, stamp))
+
+        lake = self.dir / "lake"
+        lake.mkdir()
+        self.sides.append(SimpleNamespace(name="f", connection=lambda: json.dumps(
+            {"type": "files", "path": str(lake), "format": "ndjson", "every": "1s"})))
+
+        def records():
+            return [json.loads(line) for path in lake.glob("*item/**/*.ndjson")
+                    for line in path.read_text().splitlines()]
+
+        self.define("from: a, to: [b, f]")
+        self.wait_equal(lambda: len(records()), N_ROWS)
+        a.sql("ALTER TABLE item ADD rank int DEFAULT 7; UPDATE item SET visits = 0 WHERE id = 1")
+        self.wait_equal(lambda: {r.get("score") for r in records() if r.get("rank") == 7},
+                        set(self.visits))
 
     def test_large_values(self):
         a, b = (self.add_postgres(name, ", body text") for name in "ab")

@@ -444,6 +444,21 @@ static void end_backfill_round(struct reconcile_job *j)
 }
 
 /* -- the answers ----------------------------------------------------------- */
+/* A quality rule may need one column to decide about another, and a consumer of
+ * files or webhooks takes the last record of a key for its row. */
+static bool needs_whole_rows(const struct connector_table *t)
+{
+	bool is_needed = t->table->n_quality > 0;
+
+	for (size_t i = 0; i < t->table->n_sides; i++) {
+		const Synod__Definition__Side *s = t->table->sides[i];
+
+		is_needed |=
+			s->is_target && s->wants_history && !s->keeps_no_rows;
+	}
+	return is_needed && !t->is_two_way;
+}
+
 /* Leaves out a row that has nothing but initial values. */
 static void add_columns(struct backfills *x, struct change_writer *out,
 			const struct change *answer)
@@ -460,8 +475,7 @@ static void add_columns(struct backfills *x, struct change_writer *out,
 		&x->arena, t->n_fields + answer->n_values, sizeof *row);
 
 	CHECK(!change_values(answer, row));
-	/* A quality rule may need other columns to decide about these. */
-	if (t->n_quality && !x->work.table->is_two_way)
+	if (needs_whole_rows(x->work.table))
 		memcpy(values, row, t->n_fields * sizeof *row);
 	while (in.at != in.end) {
 		const uint64_t field = value_read_varint(&in);
