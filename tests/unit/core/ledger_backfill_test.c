@@ -608,6 +608,29 @@ static void test_a_value_that_a_write_replaces_is_journaled(void **state)
 	}
 }
 
+/* A change of EAST's dropped column has reached the new one of that name. */
+static void test_a_stale_value_does_not_replace_a_write(void **state)
+{
+	begin(true);
+	migrate(WEST);
+	migrate(EAST);
+	settle();
+	table()->sides[EAST - 1]->altered[0]->backfill++;
+	revise();
+	m.sides[EAST].rows[0].values[LABEL] = 61;
+	m.sides[EAST].rows[1].values[LABEL] = 61;
+	apply(WEST, false);
+	read_next(WEST);
+	capture_all(WEST);
+	update(EAST, 0, VISITS, 1);
+	capture_all(EAST);
+	update(WEST, 0, LABEL, 8);
+	settle();
+	expect(0, LABEL, 8);
+	expect(1, LABEL, 0);
+	end();
+}
+
 static void test_equal_initial_values_need_no_backfill(void **state)
 {
 	begin(true);
@@ -750,6 +773,7 @@ int main(void)
 			test_uncaptured_values_are_merged_in_any_order),
 		cmocka_unit_test(
 			test_a_value_that_a_write_replaces_is_journaled),
+		cmocka_unit_test(test_a_stale_value_does_not_replace_a_write),
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
 		cmocka_unit_test(
 			test_a_row_created_without_the_column_ends_equal),
