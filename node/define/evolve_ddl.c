@@ -207,6 +207,9 @@ int evolve_widen(struct evolve *v, size_t field, size_t from, struct err *e)
 			return rc;
 		if (is_wide_enough(v, field, i, alter.native))
 			continue;
+		/* The labels of a named enum type are not the column's. */
+		if (c->type == VALUE_ENUM && !strchr(alter.native, '('))
+			continue;
 		alter.column = other->name;
 		evolve_add_ddl(v, i, &alter);
 	}
