@@ -7,6 +7,7 @@
 #include "connectors/avro/datum.h"
 #include "connectors/avro/options.h"
 #include "connectors/avro/translate.h"
+#include "connectors/event/maker.h"
 #include "connectors/event/put.h"
 
 enum { ARENA_BYTES = 16 << 10 };
@@ -20,6 +21,8 @@ struct serializer {
 	struct registry *registry;
 	struct map *ids; /* by schema, key or value, and topic */
 	struct value_buf name;
+	struct event_maker *maker;
+	char *failed_topic; /* of the last schema that got no ID; or NULL */
 };
 
 static bool option_is(const struct option_source *options, const char *name,
@@ -172,6 +175,8 @@ static int find_id(struct serializer *s, const struct event_datum *datum,
 	const int rc = request_id(s, datum, &arena, id, e);
 
 	arena_free(&arena);
+	free(s->failed_topic);
+	s->failed_topic = rc ? mem_strdup(datum->topic) : NULL;
 	if (rc == 0)
 		map_put(s->ids, value_buf_view(&s->name),
 			(struct bytes){(const uint8_t *)id, sizeof *id});
@@ -193,6 +198,52 @@ static int write_datum(void *ctx, const struct event_datum *datum,
 	return datum_encode(&datum->schema->root, datum->json, out, e);
 }
 
+/* As request_id, but it registers nothing. ERR_UNFIT: it is rejected. */
+static int check_schema(const struct serializer *s,
+			const struct event_schema *schema, bool is_key)
+{
+	const struct style *style = &s->maker->style;
+	const struct event_datum datum = {
+		.topic = s->failed_topic, .is_key = is_key, .schema = schema};
+	struct registry_entry entry = {0};
+	struct err why = {0};
+	struct arena arena;
+	uint32_t id;
+
+	if (!schema || (is_key && !schema->root.n_children) ||
+	    (is_key ? style->key : style->value).encoding != ENCODING_AVRO)
+		return 0;
+	arena_init(&arena, ARENA_BYTES);
+	int rc = serializer_describe(s->options, &datum, &arena, &entry, &why);
+
+	if (rc == 0)
+		rc = registry_find(s->registry, &entry, &id, &why);
+	if (rc == ERR_NOTFOUND && serializer_may_register(s->options))
+		rc = registry_check(s->registry, &entry, &why);
+	arena_free(&arena);
+	return rc == ERR_NOTFOUND || rc == ERR_DATA ? ERR_UNFIT : rc;
+}
+
+static int check_layout(const struct serializer *s, const struct layout *l)
+{
+	const int rc = check_schema(s, l->key_schema, true);
+
+	return rc ? rc : check_schema(s, l->value_schema, false);
+}
+
+/* The row's own version is checked last, because the operator may have just
+ * corrected the registry. */
+bool serializer_needs_newest(struct serializer *s, const struct apply_row *row)
+{
+	if (!s || !s->failed_topic)
+		return false;
+	struct layout *l = &s->maker->layouts[maker_table(s->maker, row)];
+
+	return check_layout(s, l) == 0 &&
+	       check_layout(s, layout_of_version(l, s->maker, row->version)) ==
+		       ERR_UNFIT;
+}
+
 struct serializer *serializer_new(const struct option_source *options,
 				  struct registry *registry,
 				  struct event_maker *maker)
@@ -203,6 +254,7 @@ struct serializer *serializer_new(const struct option_source *options,
 
 	s->options = options;
 	s->registry = registry;
+	s->maker = maker;
 	s->ids = map_new();
 	event_set_serializer(maker, &(struct event_serializer){s, write_datum});
 	return s;
@@ -213,6 +265,7 @@ void serializer_free(struct serializer *s)
 	if (!s)
 		return;
 	map_free(s->ids);
+	free(s->failed_topic);
 	value_buf_free(&s->name);
 	free(s);
 }

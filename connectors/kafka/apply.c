@@ -412,3 +412,9 @@ int kafka_apply_flush(struct apply_handle *h, struct err *e)
 	h->is_connected = rc == 0;
 	return rc;
 }
+
+bool kafka_apply_needs_newest(struct apply_handle *h,
+			      const struct apply_row *row)
+{
+	return serializer_needs_newest(h->serializer, row);
+}

@@ -225,6 +225,7 @@ const struct connector connector_kafka = {
 		    .close = kafka_capture_close},
 	.apply = {.open = kafka_apply_open,
 		  .write = kafka_apply_write,
+		  .needs_newest = kafka_apply_needs_newest,
 		  .flush = kafka_apply_flush,
 		  .heartbeat_us = kafka_apply_heartbeat_us,
 		  .heartbeat = kafka_apply_heartbeat,

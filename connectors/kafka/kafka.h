@@ -25,6 +25,8 @@ int kafka_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		     uint64_t *applied_index, struct err *e);
 int kafka_apply_write(struct apply_handle *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e);
+bool kafka_apply_needs_newest(struct apply_handle *h,
+			      const struct apply_row *row);
 int kafka_apply_flush(struct apply_handle *h, struct err *e);
 int64_t kafka_apply_heartbeat_us(const struct apply_handle *h);
 int kafka_apply_heartbeat(struct apply_handle *h, struct err *e);

@@ -240,6 +240,11 @@ int nats_apply_flush(struct apply_handle *h, struct err *e)
 		       h->link.stream);
 }
 
+bool nats_apply_has_partial_group(const struct apply_handle *h)
+{
+	return h->mark.place.index > h->mark.index || h->mark.n_begun;
+}
+
 /* Replicas may lose their power together, so they make no difference. A sync
  * that has just begun leaves out what comes meanwhile: hence twice the time. */
 int64_t nats_apply_unsynced_us(const struct apply_handle *h)

@@ -288,6 +288,7 @@ const struct connector connector_nats = {
 		    .close = nats_capture_close},
 	.apply = {.open = nats_apply_open,
 		  .write = nats_apply_write,
+		  .has_partial_group = nats_apply_has_partial_group,
 		  .flush = nats_apply_flush,
 		  .unsynced_us = nats_apply_unsynced_us,
 		  .interrupt = nats_apply_interrupt,

@@ -23,6 +23,7 @@ int nats_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		    uint64_t *applied_index, struct err *e);
 int nats_apply_write(struct apply_handle *h, const struct apply_group *g,
 		     struct apply_rejects *rejects, struct err *e);
+bool nats_apply_has_partial_group(const struct apply_handle *h);
 int nats_apply_flush(struct apply_handle *h, struct err *e);
 int64_t nats_apply_unsynced_us(const struct apply_handle *h);
 void nats_apply_interrupt(struct apply_handle *h);

@@ -351,6 +351,11 @@ int redis_apply_flush(struct apply_handle *h, struct err *e)
 				 socket_name(h->link.socket));
 }
 
+bool redis_apply_has_partial_group(const struct apply_handle *h)
+{
+	return h->at.place.index > h->at.index;
+}
+
 int64_t redis_apply_unsynced_us(const struct apply_handle *h)
 {
 	return 2 * (int64_t)h->sync_s * 1000 * 1000;

@@ -244,6 +244,7 @@ const struct connector connector_redis = {
 	.forget = redis_forget,
 	.apply = {.open = redis_apply_open,
 		  .write = redis_apply_write,
+		  .has_partial_group = redis_apply_has_partial_group,
 		  .flush = redis_apply_flush,
 		  .unsynced_us = redis_apply_unsynced_us,
 		  .interrupt = redis_apply_interrupt,

@@ -22,6 +22,7 @@ int redis_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		     uint64_t *applied_index, struct err *e);
 int redis_apply_write(struct apply_handle *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e);
+bool redis_apply_has_partial_group(const struct apply_handle *h);
 int redis_apply_flush(struct apply_handle *h, struct err *e);
 int64_t redis_apply_unsynced_us(const struct apply_handle *h);
 void redis_apply_interrupt(struct apply_handle *h);

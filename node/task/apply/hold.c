@@ -176,31 +176,31 @@ static void schedule_retry(struct apply *a)
 						: wait_us);
 }
 
-/* True: the group failed with an earlier version of the table, and is worth
- * another attempt with the newest. If that fails too, each row gets its own
- * version again, because the registry may be what the operator corrects. */
+/* True: the target rejects an earlier version of the table that is in the
+ * group, but accepts the newest, which those rows now get. After any other
+ * failure each row has its own version again. */
 static bool try_newest_version(struct apply *a, struct held_table *t)
 {
-	uint32_t first = UINT32_MAX, last = 0;
+	const struct connector_apply *target = &a->spec->connector->apply;
+	const struct connector_table *asked = NULL;
 
-	for (size_t i = 0; a->handle && i < a->group.n_whole; i++) {
+	for (size_t i = 0;
+	     a->handle && target->needs_newest && i < a->group.n_whole; i++) {
 		const struct apply_row *row = &a->group.rows[i];
 
-		if (row->change.table_id != t->id)
+		if (row->change.table_id != t->id || !row->version ||
+		    row->version == asked || holding_is_rejected(a, row))
 			continue;
-		if (holding_is_rejected(a, row)) {
-			t->has_rejected = false;
-			return false;
-		}
-		if (row->version && row->revision < first)
-			first = row->revision;
-		if (row->version && row->revision > last)
-			last = row->revision;
+		asked = row->version;
+		if (!target->needs_newest(a->handle, slices_rows(a, row, 1)))
+			continue;
+		if (!t->has_rejected || row->revision < t->first_rejected)
+			t->first_rejected = row->revision;
+		if (!t->has_rejected || row->revision > t->last_rejected)
+			t->last_rejected = row->revision;
+		return t->has_rejected = true;
 	}
-	t->first_rejected = first;
-	t->last_rejected = last;
-	t->has_rejected = first <= last;
-	return t->has_rejected;
+	return t->has_rejected = false;
 }
 
 bool holding_is_rejected(const struct apply *a, const struct apply_row *row)
@@ -356,6 +356,7 @@ static bool is_held_here(const struct apply *a, const struct hold *h)
 /* 1: the cluster does not have the hold yet. */
 static int record_hold(struct apply *a, struct held_table *t, struct err *e)
 {
+	const struct connector_apply *target = &a->spec->connector->apply;
 	const struct hold *h = holding_find(a, t->id);
 	Synod__Command__Hold body;
 	struct task_entry entry;
@@ -374,6 +375,10 @@ static int record_hold(struct apply *a, struct held_table *t, struct err *e)
 		t->awaited_id = 0;
 		return 0;
 	}
+	/* The release would repeat rows that the target has, under new IDs. */
+	if (t->code && target->has_partial_group &&
+	    target->has_partial_group(a->handle))
+		return 0;
 	/* A hold cannot begin where the log no longer reaches. */
 	if (holding_next_entry(a, a->upto, &entry, &upto, e) < 0)
 		return e->code;
