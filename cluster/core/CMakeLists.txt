@@ -62,8 +62,10 @@ synod_room(synod_core
     ledger/backfill/cells.c
     ledger/backfill/change.c
     ledger/backfill/decide.c
+    ledger/backfill/identity.c
     ledger/backfill/job.c
     ledger/backfill/plan.c
+    ledger/backfill/reread.c
     ledger/backfill/single.c
     ledger/conflict/amend.c
     ledger/conflict/authority.c
@@ -100,6 +102,7 @@ synod_room(synod_core
     ledger/letter/chain.c
     ledger/letter/last.c
     ledger/letter/letter.c
+    ledger/letter/linked.c
     ledger/letter/rekeyed.c
     ledger/letter/replay.c
     ledger/letter/unread.c

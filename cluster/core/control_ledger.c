@@ -333,10 +333,12 @@ void control_take_letters(struct control_turn *t,
 	bool is_quiet = !in->author[0] && world.level >= LEVEL_WAITS;
 	const char *why =
 		in->n_ids == 1 ? "no dead letter has this ID, or it is already "
-				 "being replayed or must be fixed at its "
+				 "being replayed, awaits a later change, or "
+				 "must be fixed at its "
 				 "source; to check, run: synodctl dlq list"
 			       : "these dead letters do not exist, are already "
-				 "being replayed, or must be fixed at their "
+				 "being replayed, await later changes, or must "
+				 "be fixed at their "
 				 "source; to check, run: synodctl dlq list";
 
 	if (refuse_closed_replay(t, in))

@@ -42,6 +42,7 @@ synod_room(synod_task
     apply/large.c
     apply/latch.c
     apply/letter.c
+    apply/move.c
     apply/net.c
     apply/netting.c
     apply/numbers.c

@@ -189,6 +189,40 @@ class Backfill(Story):
         self.wait_equal(lambda: {r.get("score") for r in records() if r.get("rank") == 7},
                         set(self.visits))
 
+    def replay(self):
+        self.cluster.run("dlq", "replay", "--all", "--yes")
+
+    def test_short_rejected_key_changes_keep_absent_values(self):
+        a, b = (self.add_postgres(name) for name in "ab")
+        self.start("between: [a, b]")
+        b.sql("ALTER TABLE item ADD score bigint DEFAULT 0; UPDATE item SET score = id;"
+              "ALTER TABLE item ADD CONSTRAINT small CHECK (id < 100 AND visits < 9);"
+              "UPDATE item SET visits = 1 WHERE id = 9")
+        self.visits[9] = 1
+        self.expect("visits", self.visits)
+        a.sql("UPDATE item SET id = 100 WHERE id = 1; UPDATE item SET id = 1 WHERE id = 2;"
+              "UPDATE item SET id = 2 WHERE id = 100; UPDATE item SET visits = 9 WHERE id = 3")
+        wait_until(lambda: len(self.cluster.dead_letters()) >= 2, "dead letters")
+        a.sql("DELETE FROM item WHERE id = 3; INSERT INTO item VALUES (3, 0)")
+        b.sql("ALTER TABLE item DROP CONSTRAINT small")
+        self.expect("score", {key: key for key in self.visits} | {1: 2, 2: 1, 3: 0}, b,
+                    meanwhile=self.replay)
+        self.expect("visits", self.visits)
+
+    def test_short_rejected_key_change_without_its_toast_value(self):
+        a, b = (self.add(self.server.database(name), ", body text") for name in "ab")
+        a.sql("ALTER TABLE item ALTER body SET STORAGE EXTERNAL")
+        b.sql("ALTER TABLE item ADD CONSTRAINT small CHECK (id < 100 AND visits < 9)")
+        self.start("from: a, to: b")
+        a.sql("UPDATE item SET body = repeat('x', 9000 + id::int) WHERE id <= 3")
+        a.sql("UPDATE item SET id = 100 WHERE id = 1; UPDATE item SET id = 1 WHERE id = 2;"
+              "UPDATE item SET id = 99, visits = 9 WHERE id = 3;"
+              "INSERT INTO item VALUES (3, 0, 'new')")
+        wait_until(self.cluster.dead_letters, "a dead letter")
+        b.sql("ALTER TABLE item DROP CONSTRAINT small")
+        lengths = dict.fromkeys(range(4, N_ROWS + 1), 0) | {100: 9001, 1: 9002, 99: 9003, 3: 3}
+        self.expect("coalesce(length(body), 0)", lengths, meanwhile=self.replay)
+
     def test_large_values(self):
         a, b = (self.add_postgres(name, ", body text") for name in "ab")
         self.start("between: [a, b]", "{ table: item, except: [body] }")

@@ -25,6 +25,7 @@
 struct survey {
 	uint64_t n_changes, n_reads;
 	bool has_more; /* something to decide: the second walk */
+	bool has_moves;
 };
 
 /* The table of a change; changes of one table mostly come together. */
@@ -66,6 +67,7 @@ static int survey_txn(const struct catalog *catalog, connection_set source,
 		s->n_reads += is_read(&c);
 		s->has_more |= !needs_no_verdict(table, source) ||
 			       c.op == CHANGE_TRUNCATE || c.op == CHANGE_UNREAD;
+		s->has_moves |= c.op == CHANGE_MOVE;
 		/* A load may be for some targets alone. */
 		s->has_more |= table && (kind == TXN_LOAD || c.is_early) &&
 			       ledger_join_is_on(table);
@@ -230,7 +232,8 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		t->served = 0;
 		replay_withdraw(t, r, source_id, c->key);
 	}
-	if (t->has_backfills)
+	if (t->has_backfills ||
+	    (c->is_key_changed && t->w->level >= LEVEL_COMPLETE_LOG))
 		backfill_prepare(t, r, &claim);
 	const uint32_t creator_id = backfill_find_creator(t, r, &claim);
 
@@ -291,6 +294,8 @@ static void take_plain(struct ledger_turn *t, uint32_t source_id,
 		t->served = 0;
 	if (c->op == CHANGE_MOVE)
 		unread_end(t, source_id, c->table_id, c->old_key);
+	if (c->op == CHANGE_MOVE && t->has_backfills)
+		backfill_take_move(t, c);
 	if (t->table->parts)
 		part_pass(t, c, txn->kind);
 	else if (t->served)
@@ -568,6 +573,7 @@ static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
 	}
 	/* A row of a letter may be told now. */
 	if (s.has_more || estate.unseen || (c->mend_id && s.n_reads) ||
+	    (s.has_moves && backfill_next_table(w->kv, 0)) ||
 	    (s.n_changes && l->figures.n_unread)) {
 		take_all(&turn, c);
 		drain_syncs(&turn, source_id);

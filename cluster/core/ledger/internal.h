@@ -110,10 +110,7 @@ struct ledger_turn {
 	const uint32_t *resyncing_ids; /* of the batch */
 	size_t n_resyncing;
 	struct doubt_notes notes;
-	/* Between the halves of a key change: a bit for each backfilled column
-	 * whose value the old row had on that side. */
-	uint64_t filled_cells;
-	struct bytes moved_key; /* between these halves: the old key */
+	struct bytes moved_key;       /* the old key of ledger_memory.moved */
 	struct ledger_estate *estate; /* NULL: nothing is being taken over */
 };
 

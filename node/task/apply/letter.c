@@ -8,6 +8,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/letter/last.h"
 #include "node/task/apply/inner.h"
+#include "node/task/apply/move.h"
 #include "proto/codec.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -140,11 +141,33 @@ static void follow_parked(struct apply *a, size_t i)
 	waits_expect(a);
 }
 
+/* Which rows of the group have one. */
+static bool *letter_rows(const struct apply *a)
+{
+	bool *has = mem_zero(a->group.n_whole + 1, sizeof *has);
+
+	for (size_t i = 0; i < a->letters.n; i++)
+		has[a->letters.list[i].row] = true;
+	return has;
+}
+
+static const char linked_text[] =
+	"the row's key was changed while the sides have different columns, and "
+	"its other key has a dead letter; they are replayed together";
+
 static void look_at_parking(struct apply *a, size_t i, bool is_replayed)
 {
-	const struct apply_row *row = &a->group.rows[i];
+	struct apply_row *row = &a->group.rows[i];
 	enum ledger_parking where = parking_of_key(a, row, row->change.key);
 
+	if (where == PARKING_TAKEN && move_can_split(a, row)) {
+		move_release_key(a, row);
+		where = parking_of_key(a, row, row->change.key);
+	}
+	/* The rest of a replayed chain may not be dead letters again yet. */
+	if (where == PARKING_TAKEN && row->is_replay && !is_replayed &&
+	    !row->table->is_two_way)
+		where = PARKING_REPLAY;
 	if (where == PARKING_TAKEN ||
 	    (is_lost(a, row) &&
 	     (where == PARKING_WAITS || is_from_parked(a, row))))
@@ -159,6 +182,44 @@ static void look_at_parking(struct apply *a, size_t i, bool is_replayed)
 			   "or discard that one first (synodctl dlq list)");
 	else if (where == PARKING_REPLAY && !is_replayed)
 		note_replay(&a->letters, i);
+	else if (row->change.op == CHANGE_MOVE &&
+		 ledger_is_placeholder(row->change.whole))
+		refuse_row(
+			&a->letters, i, ERR_DATA,
+			"the key change omits unchanged values, so the row is "
+			"being read from its source; it is then replayed "
+			"automatically");
+	else if (letters_has_parked(a, row, row->change.heir) &&
+		 !is_lost(a, row) && move_is_linked(a, row))
+		refuse_row(&a->letters, i, ERR_DATA, linked_text);
+}
+
+/* If the first half of a key change is a dead letter, the second would create
+ * the row without the values that it lacks. */
+static void refuse_arrivals(struct apply *a)
+{
+	const struct group *g = &a->group;
+	bool *has = NULL;
+
+	for (size_t i = 0; i < g->n_whole; i++) {
+		const struct apply_row *row = &g->rows[i];
+
+		if (!g->is_out[i] || !row->change.heir.len ||
+		    !letters_has_parked(
+			    a,
+			    &(struct apply_row){.change = row->change,
+						.index = UINT64_MAX},
+			    row->change.key) ||
+		    !move_is_linked(a, row))
+			continue;
+		const size_t at = move_find_arrival(a, i);
+
+		has = has ? has : letter_rows(a);
+		if (at && !g->is_out[at] && !has[at])
+			refuse_row(&a->letters, at, ERR_DATA, linked_text);
+		has[at] = true;
+	}
+	free(has);
 }
 
 /* Of a large transaction that begins again most rows were looked at before.
@@ -168,7 +229,8 @@ static bool is_looked_at(const struct apply *a, size_t i)
 	const struct apply_row *row = &a->group.rows[i];
 
 	return a->group.is_out[i] ||
-	       (row->index <= a->large.looked && row->kind);
+	       (row->index <= a->large.looked && row->kind &&
+		row->change.op != CHANGE_MOVE);
 }
 
 void letters_look(struct apply *a)
@@ -177,6 +239,34 @@ void letters_look(struct apply *a)
 	for (size_t i = 0; i < a->group.n_whole; i++)
 		if (!is_looked_at(a, i))
 			look_at_parking(a, i, false);
+	refuse_arrivals(a);
+	letters_follow(a);
+}
+
+/* A key change passes the parking of one key on to another. */
+static void look_at_moves(struct apply *a)
+{
+	const struct group *g = &a->group;
+	const struct connector_table *asked = NULL;
+	bool has_move = false;
+
+	for (size_t i = 0; i < g->n_whole && !has_move; i++) {
+		const struct apply_row *row = &g->rows[i];
+
+		has_move = !g->is_out[i] && row->change.op == CHANGE_MOVE;
+		if (row->change.heir.len && row->table != asked) {
+			asked = row->table;
+			has_move = move_is_linked(a, row);
+		}
+	}
+	if (!has_move)
+		return;
+	letters_clear(&a->letters);
+	for (size_t i = 0; i < g->n_whole; i++)
+		if (!g->is_out[i] &&
+		    !(a->letters.n_replays && g->rows[i].is_replay))
+			look_at_parking(a, i, true);
+	refuse_arrivals(a);
 	letters_follow(a);
 }
 
@@ -184,16 +274,6 @@ void letters_look_replayed(struct apply *a, size_t first, size_t n)
 {
 	for (size_t i = first; i < first + n; i++)
 		look_at_parking(a, i, true);
-}
-
-/* Which rows of the group have one. */
-static bool *letter_rows(const struct apply *a)
-{
-	bool *has = mem_zero(a->group.n_whole + 1, sizeof *has);
-
-	for (size_t i = 0; i < a->letters.n; i++)
-		has[a->letters.list[i].row] = true;
-	return has;
 }
 
 /* Is one of them an earlier change of row i? */
@@ -418,7 +498,8 @@ static bool send_refused(struct apply *a, struct letter *l)
 	d.index = apply_row_log_index(row);
 	d.ordinal = apply_row_log_ordinal(row);
 	d.revision = row->revision;
-	d.change = codec_lend(row->change.whole);
+	d.change = codec_lend(move_can_split(a, row) ? move_placeholder(a, row)
+						     : row->change.whole);
 	d.code = a->spec->level < LEVEL_WAITS && letter_waits(l) ? ERR_DATA
 								 : l->code;
 	/* The ledger would cut off the next step of a longer text. */
@@ -577,7 +658,7 @@ static void conclude_letter(struct apply *a, struct letter *l)
 		return;
 	a->letters.n_ignored = 0;
 	apply_got_on(a);
-	a->group.is_out[l->row] = !l->is_written;
+	a->group.is_out[l->row] = !l->is_written && !move_can_split(a, row);
 	if (letter_waits(l) || l->kind == LETTER_FOLLOWS)
 		waits_expect(a);
 	a->ports->count(a->ports->ctx,
@@ -598,6 +679,7 @@ bool letters_step(struct apply *a)
 	struct letters *l = &a->letters;
 	uint64_t decided = apply_decided(a);
 	int64_t now_us = apply_now(a);
+	const bool was_done = l->n_done == l->n;
 	size_t n_sent = 0;
 
 	for (size_t i = 0; i < l->n; i++) {
@@ -615,5 +697,8 @@ bool letters_step(struct apply *a)
 			break;
 		n_sent += x->proposal.state == PROPOSAL_SENT;
 	}
+	if (!was_done && l->n_done == l->n &&
+	    l->list[0].kind != LETTER_OVERWRITES)
+		look_at_moves(a);
 	return l->n_done == l->n;
 }

@@ -23,6 +23,7 @@
 
 #include "base/digest.h"
 #include "node/task/apply/inner.h"
+#include "node/task/apply/move.h"
 #include "proto/keyless.h"
 
 /* The last PUT of each key among the rows that are written, as places from 1.
@@ -35,6 +36,7 @@ struct puts {
 	/* The same for MOVEs, by their new key; NULL: this is that one. */
 	struct puts *moves;
 	bool has_read_constraints;
+	bool has_partial_move; /* a key change relies on the target's row */
 };
 
 /* -- the last PUT of a key ------------------------------------------------- */
@@ -102,6 +104,18 @@ static bool is_table_referred(const struct apply *a,
 	       c->apply.is_referred(a->handle, row->table, &e) != 0;
 }
 
+/* A replay of linked dead letters can move a row on before its values come. */
+static bool moves_on(const struct apply *a, size_t place)
+{
+	const struct apply_row *rows = a->group.rows;
+
+	if (!rows[place].is_replay || !move_is_linked(a, &rows[place]))
+		return false;
+	const size_t next = move_find_arrival(a, place);
+
+	return next && apply_is_first_half(&rows[next]);
+}
+
 /* Empty: none that it could have now. The second half beside it may be left
  * out, for the target has a newer row of that key, or has deleted it: then this
  * one must not take its place, unless others go along with it. */
@@ -122,7 +136,7 @@ static struct bytes find_heir(struct puts *x, size_t at)
 	if (row->change.heir.len == 0)
 		return (struct bytes){0};
 	if (last_put(x, row->change.table_id, row->change.heir) > at + 1 ||
-	    letters_has_parked(a, row, row->change.heir))
+	    letters_has_parked(a, row, row->change.heir) || moves_on(a, place))
 		return row->change.heir;
 	return (struct bytes){0};
 }
@@ -257,6 +271,7 @@ static bool is_again(struct puts *x, size_t at)
 	}
 	/* The new row must not inherit a column that its source lacks. */
 	return last > at + 1 && row->table->side->n_waiting == 0 &&
+	       !(x->has_partial_move && row->table->is_two_way) &&
 	       tells_all_fields(&x->a->sent[last - 1]) &&
 	       last_put(x->moves, c->table_id, c->key) <= at &&
 	       !(c->is_key_changed &&
@@ -333,12 +348,26 @@ static void forbid_commits(struct puts *x, const bool *is_left_out)
 	}
 }
 
+static bool has_partial_move(struct puts *x)
+{
+	const struct apply_row *sent = x->a->sent;
+
+	for (size_t i = 0; i + 1 < x->n_sent; i++)
+		if (sent[i].change.heir.len && sent[i].table->is_two_way &&
+		    (is_pair(&sent[i], &sent[i + 1])
+			     ? !tells_all_fields(&sent[i + 1])
+			     : move_is_linked(x->a, &sent[i])))
+			return true;
+	return false;
+}
+
 size_t pairs_join(struct apply *a, size_t n)
 {
 	struct puts moves = {.a = a, .n_sent = n};
 	struct puts puts = {.a = a, .n_sent = n, .moves = &moves};
 	size_t n_left = 0;
 
+	puts.has_partial_move = has_partial_move(&puts);
 	if (!join_halves(&puts, a->sent, n))
 		return n;
 	bool *is_left_out = arena_alloc(&a->group.arena, n);

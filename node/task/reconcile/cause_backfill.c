@@ -279,7 +279,7 @@ static void choose_table(struct reconcile_job *j)
 			continue;
 		if (x->stored.id)
 			begin_table(j, t);
-		else
+		if (!x->work.table)
 			begin_single_rows(j, t);
 	}
 	if (x->resume_id)

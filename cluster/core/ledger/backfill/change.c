@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/backfill/inner.h"
 
 #include "base/check.h"
+#include "cluster/core/ledger/backfill/reread.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row/credits.h"
@@ -207,44 +208,15 @@ static void take_column(struct cells *x, struct cell *c,
 }
 
 /* -- captured changes ------------------------------------------------------ */
-static uint64_t cell_bit(const struct cells *x, const struct cell *c)
-{
-	return c - x->list < 64 ? UINT64_C(1) << (c - x->list) : 0;
-}
-
-static void note_filled(struct ledger_turn *t, struct row *r,
-			const struct ledger_claim *claim)
-{
-	struct cells x;
-
-	t->filled_cells = 0;
-	if (!claim->told->is_key_changed ||
-	    !cells_load(&x, t, r, claim->told->key))
-		return;
-	for (const struct cell *c = x.list; c < x.list + x.n; c++) {
-		const struct value head = cell_head(&x, c);
-
-		if (c->index && (!r->is_known || value_is_told(&head)) &&
-		    !((c->waiting | c->pending) & catalog_bit(claim->maker)))
-			t->filled_cells |= cell_bit(&x, c);
-	}
-}
-
-/* Does a row that was read, or got another key, merely still have the initial
- * value? */
+/* Does a row that was read merely still have the initial value? */
 static bool is_unfilled(const struct cells *x, const struct cell *c,
 			const struct ledger_claim *claim, const struct value *v)
 {
 	const struct value initial = backfill_initial(
 		catalog_side(x->t->table, claim->maker), c->field);
 
-	if (!value_equal(v, &initial))
-		return false;
-	if (claim->is_read)
-		return (c->waiting | c->pending) & catalog_bit(claim->maker);
-	return claim->told->is_key_changed &&
-	       !(x->t->filled_cells & cell_bit(x, c)) &&
-	       backfill_request_of(&x->backfill, c->field, claim->maker);
+	return claim->is_read && value_equal(v, &initial) &&
+	       ((c->waiting | c->pending) & catalog_bit(claim->maker));
 }
 
 static void restate_claim(struct ledger_turn *t, struct ledger_claim *c,
@@ -257,6 +229,10 @@ static void restate_claim(struct ledger_turn *t, struct ledger_claim *c,
 				 .key = c->told->key,
 				 .values = values,
 				 .n_values = c->told->n_values};
+
+	for (uint32_t i = row.n_values; i < t->table->table->n_fields; i++)
+		if (value_is_told(&values[i]))
+			row.n_values = i + 1;
 	const struct bytes image = image_encode(&row, arena);
 
 	/* A row that was read overwrites nothing, and is delivered as it is. */
@@ -281,12 +257,15 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 	struct cells x;
 
 	if (image_is_delete(c->image)) {
-		note_filled(t, r, c);
+		identity_leave_key(t, r, c);
 		return;
 	}
-	if (!cells_load(&x, t, r, c->told->key))
+	if (!cells_load(&x, t, r, c->told->key) &&
+	    !(c->told->is_key_changed && t->moved_key.len && t->m->moved.len &&
+	      absent_gainers(t, value_buf_view(&t->m->moved), c->image)))
 		return;
 	struct value *values = absent_values(t, c->image);
+	const struct value *carried = identity_take_key(&x, c, values);
 	struct value *before = arena_zero(
 		&t->m->arena, t->table->table->n_fields + c->told->n_values,
 		sizeof *before);
@@ -313,7 +292,10 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 	}
 	cells_send(&x);
 	cells_save(&x);
-	t->filled_cells = 0;
+	for (size_t i = 0; i < t->table->table->n_fields; i++)
+		if (values[i].state == VALUE_ABSENT &&
+		    value_is_told(&carried[i]))
+			values[i] = carried[i];
 	restate_claim(t, c, values, before);
 }
 
@@ -417,17 +399,32 @@ struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
 }
 
 /* -- rows of a reader ------------------------------------------------------ */
-/* The source is always right, and its stream orders the row with its changes.
- */
-static void take_one_way(struct ledger_turn *t, const struct change *c)
+static connection_set find_requesters(struct ledger_turn *t)
 {
 	struct backfill b = {0};
 	connection_set receivers = 0;
 
 	arena_clear(&t->m->arena);
-	(void)backfill_find(t->w->kv, c->table_id, &t->m->arena, &b);
+	(void)backfill_find(t->w->kv, t->table->table->id, &t->m->arena, &b);
 	for (size_t i = 0; i < b.n_requests; i++)
 		receivers |= catalog_bit(b.requests[i].connection_id);
+	return receivers;
+}
+
+void backfill_take_move(struct ledger_turn *t, const struct change *c)
+{
+	const connection_set receivers = find_requesters(t);
+
+	if (receivers && !t->table->is_two_way)
+		reread_request(t->w, c->table_id, c->key, receivers);
+}
+
+/* The source is always right, and its stream orders the row with its changes.
+ */
+static void take_one_way(struct ledger_turn *t, const struct change *c)
+{
+	connection_set receivers = find_requesters(t);
+
 	receivers &= t->others & part_holders(t, c->key);
 	if (receivers == t->others)
 		turn_emit_own(t);
@@ -467,10 +464,10 @@ void backfill_take(struct ledger_turn *t, uint32_t source_id,
 		return;
 	}
 	turn_emit(t, 0, (struct bytes){0});
-	if (c->key.len == 0)
+	if (c->key.len == 0 || !reread_take(t, source_id, c))
 		return;
-	if (c->op == CHANGE_PATCH)
+	if (t->table->is_two_way)
 		take_two_way(t, source_id, c);
-	else if (c->op == CHANGE_READ || c->op == CHANGE_ABSENT)
+	if (c->op == CHANGE_READ || c->op == CHANGE_ABSENT)
 		backfill_take_row(t, source_id, c);
 }

@@ -62,6 +62,9 @@ struct row_key backfill_key(enum key_letter letter, uint32_t table_id,
 			    struct bytes key);
 bool backfill_next_row(const struct kv *kv, struct row_key *at,
 		       struct bytes *record);
+/* The next table with a record under the letter; 0: there is none. */
+uint32_t backfill_seek_table(const struct kv *kv, enum key_letter letter,
+			     uint32_t after_id);
 
 /* -- cells.c --------------------------------------------------------------- */
 /* False: the turn's table has no backfill. */
@@ -108,6 +111,8 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 /* After the verdict. It loads the row again. */
 void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 		     struct bytes key);
+/* A MOVE, which may omit the column and escape the scan. */
+void backfill_take_move(struct ledger_turn *t, const struct change *c);
 /* A change of TXN_BACKFILL. */
 void backfill_take(struct ledger_turn *t, uint32_t source_id,
 		   const struct change *c);
@@ -116,6 +121,16 @@ void backfill_take_overwritten(struct ledger_turn *t, uint32_t target_id,
 			       struct bytes existing, struct bytes change);
 /* The image without the columns that are being backfilled. */
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
+
+/* -- identity.c: key changes and reused keys, before their verdicts -------- */
+void identity_leave_key(struct ledger_turn *t, const struct row *r,
+			const struct ledger_claim *claim);
+/* If the claim gives the key to another row, that row's cells replace those of
+ * x, and outdated values become absent. Returns one value for each field, with
+ * which the absent ones are to be filled. */
+struct value *identity_take_key(struct cells *x,
+				const struct ledger_claim *claim,
+				struct value *values);
 
 /* -- single.c: a row that was created without some columns ----------------- */
 /* Before the verdict: the side that creates the row, or on which it may be

@@ -34,16 +34,25 @@ bool backfill_next_row(const struct kv *kv, struct row_key *at,
 	return true;
 }
 
-uint32_t backfill_next_table(const struct kv *kv, uint32_t after_id)
+uint32_t backfill_seek_table(const struct kv *kv, enum key_letter letter,
+			     uint32_t after_id)
 {
-	const struct key at = key_of_u32(KEY_BACKFILL, after_id + 1);
+	const struct key at = key_of_u32(letter, after_id + 1);
 	struct bytes found, record;
 
 	if (after_id == UINT32_MAX ||
 	    !kv->seek(kv->ctx, key_bytes(&at), false, &found, &record) ||
-	    found.data[0] != KEY_BACKFILL)
+	    found.data[0] != letter)
 		return 0;
 	return key_get_u32(found, 1);
+}
+
+uint32_t backfill_next_table(const struct kv *kv, uint32_t after_id)
+{
+	const uint32_t a = backfill_seek_table(kv, KEY_BACKFILL, after_id);
+	const uint32_t b = backfill_seek_table(kv, KEY_REREAD, after_id);
+
+	return a && (!b || a < b) ? a : b;
 }
 
 /* -- the record ------------------------------------------------------------ */
@@ -278,7 +287,8 @@ static bool take_progress(struct ledger_turn *t,
 	r->n_scanned = p->n_scanned;
 	r->n_estimate = p->n_estimate;
 	r->is_read |= c->is_read;
-	if (backfill_is_read(&b)) {
+	if (backfill_is_read(&b) &&
+	    backfill_seek_table(kv, KEY_REREAD, p->place - 1) != p->place) {
 		for (size_t i = 0; i < b.n_requests; i++)
 			b.requests[i].is_read = true;
 		backfill_save(kv, p->place, &b);

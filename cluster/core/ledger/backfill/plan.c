@@ -337,6 +337,7 @@ void ledger_backfill_follow(const struct ledger_world *w,
 			continue;
 		delete_rows(w->kv, KEY_BACKFILL_CELLS, id);
 		delete_rows(w->kv, KEY_BACKFILL, id);
+		delete_rows(w->kv, KEY_REREAD, id);
 		backfill_save(w->kv, id, &(struct backfill){0});
 	}
 }

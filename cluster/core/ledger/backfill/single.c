@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "cluster/core/ledger/backfill/reread.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "proto/level.h"
@@ -45,8 +46,10 @@ size_t backfill_list_rows(const struct kv *kv, const struct backfill_lookup *q)
 	struct row_key at =
 		backfill_key(KEY_BACKFILL, t->table->id, (struct bytes){0});
 	struct bytes record;
-	size_t n = 0;
+	size_t n = reread_list(kv, q);
 
+	if (n || backfill_is_running(kv, t->table->id))
+		return n;
 	for (size_t i = 0; i < LIST_ROWS && q->keys->len < LIST_BYTES &&
 			   backfill_next_row(kv, &at, &record);
 	     i++) {
@@ -135,6 +138,11 @@ void backfill_request_rows_in_flight(const struct ledger_world *w,
 		row_found(r, &at, record);
 		s.key = image_decode(r->image).key;
 		save_single(w->kv, table_id, &s);
+		/* A dead letter can bring the row after the scan has passed. */
+		for (size_t k = 0; k < b->n_readers; k++)
+			if (letter_parked_at(w->kv, b->readers[k].connection_id,
+					     table_id, s.key))
+				reread_request(w, table_id, s.key, 0);
 	}
 	row_free(r);
 	free(r);
@@ -225,15 +233,6 @@ static void send_row(struct ledger_turn *t, struct row *r,
 	turn_save(t, r);
 }
 
-/* The row is looked up again if its creation has yet to reach the reader. */
-static bool is_too_early(const struct ledger_turn *t, const struct row *r,
-			 const struct single *s, const struct change *answer)
-{
-	return row_last(r, s->reader_id) &&
-	       (turn_seen(t, s->reader_id) < s->index ||
-		answer->op == CHANGE_ABSENT);
-}
-
 void backfill_take_row(struct ledger_turn *t, uint32_t source_id,
 		       const struct change *c)
 {
@@ -250,7 +249,9 @@ void backfill_take_row(struct ledger_turn *t, uint32_t source_id,
 	struct single s = read_single(record);
 	const bool is_reader = s.reader_id == source_id;
 
-	if (is_reader ? is_too_early(t, r, &s, c)
+	/* Until its deliveries arrive, the reader may have the key's last row.
+	 */
+	if (is_reader ? row_last(r, source_id) != 0
 		      : (t->table->sources & catalog_bit(s.reader_id)) != 0)
 		return;
 	if (is_reader && c->op == CHANGE_READ && t->table->is_two_way) {

@@ -20,6 +20,13 @@ uint64_t ledger_last_letter(const struct kv *kv, const struct ledger_place *p)
 	return last;
 }
 
+bool ledger_is_placeholder(struct bytes change)
+{
+	const struct change c = image_decode(change);
+
+	return c.op == CHANGE_MOVE && bytes_compare(c.key, c.old_key) == 0;
+}
+
 static bool is_gone(const struct change *c)
 {
 	return c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT;
@@ -30,7 +37,7 @@ static bool leave_same_row(const struct change *a, const struct change *b)
 {
 	if (is_gone(a) || is_gone(b))
 		return is_gone(a) == is_gone(b);
-	return bytes_compare(a->values, b->values) == 0;
+	return a->op != CHANGE_MOVE && bytes_compare(a->values, b->values) == 0;
 }
 
 bool ledger_last_is_repeated(const struct kv *kv, const struct ledger_place *p,

@@ -7,10 +7,13 @@
 #include "base/check.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger/backfill/reread.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/letter/chain.h"
+#include "cluster/core/ledger/letter/last.h"
 #include "proto/codec.h"
+#include "proto/level.h"
 
 enum { RECORD_FORMAT = 1 };
 
@@ -274,6 +277,11 @@ static bool dead_letter(struct ledger *l, const struct ledger_world *w,
 	l->figures.n_parked_keys += is_first;
 	if (chain.first_index != first_index) /* it is the one in front */
 		doubt_row(l, w, c, &change);
+	if (w->level >= LEVEL_COMPLETE_LOG &&
+	    ledger_is_placeholder(change.whole) &&
+	    catalog_current(w->catalog, change.table_id))
+		reread_request(w, change.table_id, change.key,
+			       catalog_bit(place.connection_id));
 	if (c->code == ERR_SCHEMA)
 		paused_late(l, w, change.table_id);
 	if (c->existing.len) {

@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/letter/chain.h"
 #include "cluster/core/ledger/letter/last.h"
+#include "cluster/core/ledger/letter/linked.h"
 #include "cluster/core/ledger/letter/rekeyed.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/row/image.h"
@@ -50,6 +51,7 @@ struct essence {
 	struct value_buf last; /* the change behind them */
 	struct value_buf merged;
 	bool has_moved;
+	size_t moved_len;  /* of done, up to its last key change */
 	bool keeps_absent; /* LEVEL_COMPLETE_LOG */
 	bool takes_all, takes_origins, takes_revisions;
 };
@@ -62,6 +64,12 @@ static bool has_heir(struct bytes change)
 	return change_decode(change, &c) == 0 && c.heir.len > 0;
 }
 
+static bool changes_key(struct bytes change)
+{
+	return has_heir(change) || (image_op(change) == CHANGE_MOVE &&
+				    !ledger_is_placeholder(change));
+}
+
 /* What a whole row is written over by need not come again; a MOVE does more
  * than its row, so what is in front of it stays. So does a row with an heir. */
 static void essence_add(struct essence *e, struct bytes change)
@@ -72,13 +80,19 @@ static void essence_add(struct essence *e, struct bytes change)
 		value_buf_bytes(&e->done, change);
 		return;
 	}
-	e->has_moved |= image_op(change) == CHANGE_MOVE;
+	if (e->keeps_absent && e->has_moved) {
+		/* What follows a key change is compacted separately. */
+		value_buf_bytes(&e->done, value_buf_view(&e->last));
+		e->moved_len = e->done.len;
+		e->last.len = 0;
+		e->has_moved = false;
+	}
 	if (!e->has_moved && image_is_whole(change)) {
 		/* An absent value overwrites nothing. */
 		if (e->keeps_absent && e->last.len)
 			next = image_complete(&e->merged,
 					      value_buf_view(&e->last), change);
-		e->done.len = e->last.len = 0;
+		e->done.len = e->moved_len;
 	} else if (e->last.len) {
 		struct bytes last = value_buf_view(&e->last);
 
@@ -90,7 +104,7 @@ static void essence_add(struct essence *e, struct bytes change)
 			value_buf_bytes(&e->done, last);
 	}
 	value_buf_set(&e->last, next);
-	e->has_moved |= has_heir(next);
+	e->has_moved |= changes_key(next);
 }
 
 static void essence_free(struct essence *e)
@@ -440,12 +454,17 @@ static bool discard_front(struct ledger_turn *t,
 	return true;
 }
 
-static bool release_any(struct ledger_turn *t,
+static bool release_any(struct ledger_turn *t, struct linked_replay *linked,
 			const struct ledger_letter *letter, bool is_replay)
 {
-	return change_op_of(letter->change) == CHANGE_UNREAD
-		       ? release_unread(t, letter, is_replay)
-		       : release_chain(t, letter, is_replay);
+	if (change_op_of(letter->change) == CHANGE_UNREAD)
+		return release_unread(t, letter, is_replay);
+	if (is_replay && t->w->level >= LEVEL_COMPLETE_LOG &&
+	    linked_applies(t->w->kv,
+			   catalog_table(t->w->catalog, letter->table_id),
+			   letter->connection_id))
+		return linked_replay(t, linked, letter);
+	return release_chain(t, letter, is_replay);
 }
 
 /* What is sent at once is bounded: of the rest nothing happens. */
@@ -461,6 +480,7 @@ bool ledger_letters(struct ledger *l, const struct ledger_world *w,
 {
 	struct ledger_letter letter;
 	struct value_buf buf = {0};
+	struct linked_replay linked = {0};
 	bool is_taken = false;
 
 	turn_begin(l, w);
@@ -470,9 +490,11 @@ bool ledger_letters(struct ledger *l, const struct ledger_world *w,
 		/* The id may be gone with an earlier one of its chain. */
 		if (letter_find(w->kv, c->ids[i], &buf, &letter)) {
 			end_clash(&t, c, &letter);
-			is_taken |= discard_front(&t, c, &letter) ||
-				    release_any(&t, &letter, c->is_replay);
+			is_taken |=
+				discard_front(&t, c, &letter) ||
+				release_any(&t, &linked, &letter, c->is_replay);
 		}
+	linked_replay_clear(&linked);
 	value_buf_free(&buf);
 	turn_end(l, w);
 	return is_taken;

@@ -1,0 +1,116 @@
+/* The ledger knows a row by its key, but an absent value belongs to the row: it
+ * follows a key change, and is not inherited by a new row with the same key. */
+#include "cluster/core/ledger/backfill/reread.h"
+
+#include "cluster/core/ledger/row/absent.h"
+
+void identity_leave_key(struct ledger_turn *t, const struct row *r,
+			const struct ledger_claim *claim)
+{
+	const bool is_moved = claim->told->is_key_changed;
+
+	t->moved_key = is_moved ? claim->told->key : (struct bytes){0};
+	t->m->moved.len = 0;
+	if (is_moved && r->is_known && !image_is_delete(r->image))
+		value_buf_set(&t->m->moved, r->image);
+}
+
+/* One backfilled column of a row that gets a key. */
+struct arrival {
+	uint32_t source_id;
+	const struct cell *old; /* under the previous key; NULL: a new row */
+	struct value now;       /* what the source has */
+	struct value known;     /* what it should have; absent: unknown */
+};
+
+/* Has the source merely kept a value that is about to be replaced? */
+static bool is_outdated(const struct cells *x, const struct arrival *a)
+{
+	const connection_set bit = catalog_bit(a->source_id);
+	const struct cell *old = a->old;
+	const struct cell_value *own = cell_find(old, a->source_id);
+	const struct value initial = backfill_initial(
+		catalog_side(x->t->table, a->source_id), old->field);
+
+	if (value_equal(&a->now, &old->value) &&
+	    ((old->waiting & bit) ||
+	     ((old->overwritten & bit) && value_is_told(&a->known))))
+		return true;
+	return ((old->waiting | old->pending) & bit) &&
+	       value_equal(&a->now, own && value_is_told(&own->now) ? &own->now
+								    : &initial);
+}
+
+/* The scan may have passed the new key. The source may also get the value of
+ * the key's previous row, which the cell keeps in order to recognize it. */
+static void move_undecided(struct cells *x, struct cell *c,
+			   const struct arrival *a)
+{
+	const struct value stray = c->pending ? c->value : a->old->value;
+
+	*c = *a->old;
+	c->value = stray;
+	c->index = x->t->w->index;
+	c->is_uncertain = true;
+	if (value_is_told(&a->now) && !cell_find(c, a->source_id))
+		*cell_open(c, a->source_id) = (struct cell_value){
+			a->source_id, c->index, a->now, a->now};
+	reread_request(x->t->w, x->t->table->table->id, x->key, 0);
+}
+
+static void take_arrival(struct cells *x, struct cell *c, struct arrival *a)
+{
+	if (a->old && a->old->pending && !value_is_told(&a->known))
+		a->known = a->old->value;
+	if (a->old && a->old->waiting && !value_is_told(&a->known)) {
+		move_undecided(x, c, a);
+		return;
+	}
+	/* The insert is older than the field, so its value was not captured. */
+	if (!a->old && (c->waiting & catalog_bit(a->source_id))) {
+		c->n_values = 0;
+		return;
+	}
+	*c = (struct cell){.field = c->field, .values = c->values};
+	cell_open(c, a->source_id)->now = a->now;
+	cell_set(x, c, a->known, catalog_bit(a->source_id));
+}
+
+struct value *identity_take_key(struct cells *x,
+				const struct ledger_claim *claim,
+				struct value *values)
+{
+	struct ledger_turn *t = x->t;
+	const bool is_moved = claim->told->is_key_changed && t->moved_key.len;
+	const bool is_free = !x->r->is_known || image_is_delete(x->r->image);
+	struct value *known =
+		is_moved && t->m->moved.len
+			? absent_values(t, value_buf_view(&t->m->moved))
+			: arena_zero(&t->m->arena, t->table->table->n_fields,
+				     sizeof *known);
+	struct cells old = {0};
+
+	if (is_moved)
+		(void)cells_load(&old, t, x->r, t->moved_key);
+	t->moved_key = (struct bytes){0};
+	/* Only a cell would bring the value to the source itself. */
+	for (size_t i = 0; is_moved && i < t->table->table->n_fields; i++)
+		if (!value_is_told(&values[i]) &&
+		    (absent_sides_with(t->table->table, i) &
+		     catalog_bit(claim->maker)))
+			known[i] = (struct value){.state = VALUE_ABSENT};
+	if (!is_moved && !(is_free && fight_is_insert(t, claim)))
+		return known;
+	for (size_t i = 0; i < x->n; i++) {
+		const uint32_t field = x->list[i].field;
+		struct arrival a = {claim->maker, old.n ? &old.list[i] : NULL,
+				    values[field], known[field]};
+
+		if (value_is_told(&a.now) && !(a.old && is_outdated(x, &a)))
+			continue;
+		take_arrival(x, &x->list[i], &a);
+		values[field] = (struct value){.state = VALUE_ABSENT};
+		known[field] = a.known;
+	}
+	return known;
+}
