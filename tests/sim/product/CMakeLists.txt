@@ -85,14 +85,14 @@ sim_test(sim.product_reconcile_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/reconcile/seeds.txt --reconcile)
 sim_test(sim.product_migrate_smoke LABEL unit
-  COMMAND synod-sim-product --migrate passing --seeds 40)
+  COMMAND synod-sim-product --migrate all --seeds 40)
 sim_test(sim.product_migrate_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
-    ${here}/migration/seeds.txt --migrate=all,-parked-moves)
+    ${here}/migration/seeds.txt --migrate=all)
 sim_test(sim.product_migrate LABEL sim
-  COMMAND synod-sim-product --migrate passing --seeds 1000 --covered)
+  COMMAND synod-sim-product --migrate all --seeds 1000 --covered)
 sim_test(sim.product_migrate_night LABEL nightly
-  COMMAND synod-sim-product --migrate passing --seeds 20000 --covered)
+  COMMAND synod-sim-product --migrate all --seeds 20000 --covered)
 sim_test(sim.product_ceilings LABEL unit
   COMMAND sh ${here}/ceilings.sh $<TARGET_FILE:synod-sim-product>)
 foreach(promise lagging refilled alternating planned)

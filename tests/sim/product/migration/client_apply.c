@@ -223,6 +223,37 @@ static void write_rows(struct sink *h, const struct apply_group *g,
 	memcpy(s->tables, tables, sizeof tables);
 }
 
+/* -- a broker without transactions ----------------------------------------- */
+enum { PLACE_SHIFT = 36 };
+
+static bool is_streaming(const struct site *s)
+{
+	return s->id == MIGRATION_BROKER && s->w->seed % 2;
+}
+
+static bool has_partial_group(const struct apply_handle *handle)
+{
+	const struct sink *h = (const struct sink *)handle;
+
+	return h->client.site->last_event >> PLACE_SHIFT >
+	       h->checkpoint->applied;
+}
+
+/* Like Redis and NATS, it drops the events up to the last one that it has. */
+static int stream_event(struct sink *h, const struct apply_row *row,
+			struct err *e)
+{
+	struct site *s = h->client.site;
+	const uint64_t place = row->index << PLACE_SHIFT |
+			       (uint64_t)row->ordinal << 4 | row->nth;
+
+	if (place <= s->last_event)
+		return 0;
+	s->last_event = place;
+	verdict_event(s->w, row);
+	return client_check(&h->client, e);
+}
+
 /* -- a transaction --------------------------------------------------------- */
 static void commit_group(struct sink *h, const struct apply_group *g)
 {
@@ -234,7 +265,8 @@ static void commit_group(struct sink *h, const struct apply_group *g)
 		t.mark = (struct bytes){
 			arena_copy(&s->w->arena, g->mark.data, g->mark.len),
 			g->mark.len};
-	for (size_t i = 0; i < g->n && s->id == MIGRATION_BROKER; i++)
+	for (size_t i = 0;
+	     i < g->n && s->id == MIGRATION_BROKER && !is_streaming(s); i++)
 		verdict_event(s->w, &g->rows[i]);
 	world_trace(s->w, "site %u commits %zu rows up to entry %llu%s", s->id,
 		    g->n, (unsigned long long)g->to_index,
@@ -256,7 +288,9 @@ static int write_group(struct apply_handle *handle, const struct apply_group *g,
 	    h->checkpoint->applied != g->from_index)
 		return err_set(e, ERR_FENCED, "the checkpoint has moved");
 	for (size_t i = 0; i < g->n; i++)
-		if (check_table(h, g->rows[i].table, e))
+		if (check_table(h, g->rows[i].table, e) ||
+		    (is_streaming(h->client.site) &&
+		     stream_event(h, &g->rows[i], e)))
 			return e->code;
 	if (h->client.site->id != MIGRATION_BROKER)
 		write_rows(h, g, rejects);
@@ -280,6 +314,7 @@ void client_equip_apply(struct connector_apply *a)
 {
 	a->open = open_sink;
 	a->write = write_group;
+	a->has_partial_group = has_partial_group;
 	a->has_marks = has_marks;
 	a->learn = learn_writers;
 	a->interrupt = interrupt_sink;

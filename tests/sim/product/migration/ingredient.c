@@ -24,20 +24,11 @@ static const char *const names[WITH__N] = {
 	[WITH_OVERLAP] = "overlap",
 	[WITH_EVOLVE] = "evolve",
 	[WITH_GAPS] = "gaps",
-	[WITH_UNEVEN_KEYS] = "uneven-keys",
-	[WITH_HASTY_READD] = "hasty-readd",
 };
 
 const char *ingredient_name(enum ingredient i)
 {
 	return names[i];
-}
-
-/* docs/limits.md has a row for each. */
-static bool is_failing(enum ingredient i)
-{
-	return i == WITH_PARKED_MOVES || i == WITH_UNEVEN_KEYS ||
-	       i == WITH_HASTY_READD;
 }
 
 static bool is_word(const char *text, size_t len, const char *word)
@@ -57,8 +48,7 @@ bool ingredient_parse(const char *list, uint32_t *set)
 
 		for (unsigned i = 0; i < WITH__N; i++)
 			if (is_word(word, len, names[i]) ||
-			    is_word(word, len, "all") ||
-			    (is_word(word, len, "passing") && !is_failing(i)))
+			    is_word(word, len, "all"))
 				bits |= 1U << i;
 		if (!bits)
 			return false;

@@ -27,15 +27,11 @@ enum ingredient {
 	WITH_OVERLAP,
 	WITH_EVOLVE,
 	WITH_GAPS,
-	/* The rest are not drawn: every seed has them if they are allowed. */
-	WITH_UNEVEN_KEYS,
-	WITH_HASTY_READD,
 	WITH__N
 };
 
 const char *ingredient_name(enum ingredient i);
-/* Parses a list such as "two-way,add" or "all,-crashes". "passing" stands for
- * all that meet no known limit. */
+/* Parses a list such as "two-way,add" or "all,-crashes". */
 bool ingredient_parse(const char *list, uint32_t *set);
 
 #endif

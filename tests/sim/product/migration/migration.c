@@ -38,8 +38,7 @@ static void choose_world(struct world *w, uint32_t allowed)
 	struct migration *m = w->migration = mem_zero(1, sizeof *m);
 	const uint32_t directions = 1U << WITH_ONE_WAY | 1U << WITH_TWO_WAY;
 
-	m->ingredients = 1U << WITH_UNEVEN_KEYS | 1U << WITH_HASTY_READD;
-	for (unsigned i = 0; i < WITH_UNEVEN_KEYS; i++)
+	for (unsigned i = 0; i < WITH__N; i++)
 		m->ingredients |=
 			(uint32_t)world_chance(
 				w,
@@ -123,10 +122,8 @@ static void toggle_rejection(struct site *s, uint32_t table)
 {
 	static const int codes[] = {ERR_PERMISSION, ERR_SCHEMA, ERR_UNFIT};
 	struct site_table *t = &s->tables[table];
-	/* From a broker, ERR_UNFIT asks for events with the newest columns. */
-	const uint64_t n = s->id == MIGRATION_BROKER ? 2 : 3;
 
-	t->rejection = t->rejection ? 0 : codes[rng_below(&s->w->rng, n)];
+	t->rejection = t->rejection ? 0 : codes[rng_below(&s->w->rng, 3)];
 	world_trace(s->w, "site %u answers %s for table %u", s->id,
 		    err_name(t->rejection), table);
 }

@@ -39,7 +39,6 @@ struct expected_table {
 	/* The dropped column whose name it took before Synod knew of all drops,
 	 * and whose values it may therefore get; or 0. */
 	uint32_t restored_from[SITE_COLUMNS];
-	bool is_uneven; /* a site has added or dropped a column */
 	/* Each written value's cell. The key is 0 once a writer replaces it. */
 	struct {
 		uint8_t key, column;

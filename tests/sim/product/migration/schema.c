@@ -145,13 +145,9 @@ bool schema_advance(struct world *w)
 	struct migration_step *step = &m->steps[c.table][c.step];
 
 	if (step->kind == WITH_READD && m->is_two_way && is_first_run(step) &&
-	    !is_followed(w, c.table)) {
-		if (!migration_has(m, WITH_HASTY_READD))
-			return true;
+	    !is_followed(w, c.table))
 		m->expected[c.table].restored_from[step->column] =
 			step[-1].column;
-	}
-	m->expected[c.table].is_uneven |= step->kind != WITH_RENAME;
 	step->is_done[c.site_id] = true;
 	site_alter(&m->sites[c.site_id], c.table, step->column, step->to);
 	w->counts.columns_added += step->kind == WITH_ADD;

@@ -74,6 +74,7 @@ struct site {
 	bool checks_at_open; /* else it finds an unfit table at its first row */
 	struct site_table tables[SITE_TABLES];
 	struct checkpoint checkpoints[SITE_SYNCS + 1];
+	uint64_t last_event; /* of a broker without transactions: its place */
 	struct site_transaction *stream;
 	size_t n, cap;
 	size_t first; /* the stream is readable from here on */

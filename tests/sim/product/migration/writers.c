@@ -4,14 +4,6 @@
 
 enum { WRITES_USUAL = 3, WRITES_LARGE = 12, COUNTER_FIRST = 100 };
 
-/* May a serial row get another key, or a key that was used before? Once columns
- * are added or dropped, a bidirectional site may lack some of its values. */
-static bool may_rekey(const struct migration *m, uint32_t table)
-{
-	return !m->is_two_way || !m->expected[table].is_uneven ||
-	       migration_has(m, WITH_UNEVEN_KEYS);
-}
-
 static bool may_write(const struct site *s, uint32_t table, uint32_t key)
 {
 	const struct migration *m = s->w->migration;
@@ -25,8 +17,7 @@ static bool may_write(const struct site *s, uint32_t table, uint32_t key)
 		return site_key(row);
 	return row->cells[COLUMN_VERSION] ==
 		       x->rows[key].cells[COLUMN_VERSION] &&
-	       (site_key(row) ||
-		(x->last_site[key] == s->id && may_rekey(m, table)));
+	       (site_key(row) || x->last_site[key] == s->id);
 }
 
 static void change_cells(struct world *w, struct site_write *write)
@@ -56,7 +47,6 @@ static uint32_t choose_new_key(const struct site *s, uint32_t table,
 	const uint32_t to = (uint32_t)rng_range(&s->w->rng, 1, SITE_KEYS);
 
 	if (!migration_has(m, WITH_KEYS) || kind == ROW_SHARED ||
-	    (kind == ROW_SERIAL && !may_rekey(m, table)) ||
 	    kind != migration_row_class(m, to) || !may_write(s, table, to) ||
 	    site_key(&s->tables[table].rows[to]))
 		return key;
