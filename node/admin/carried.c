@@ -6,6 +6,7 @@
 #include "cluster/core/table_version.h"
 #include "node/admin/cells.h"
 #include "proto/ids.h"
+#include "proto/keyless.h"
 
 struct void_read {
 	uint64_t index;
@@ -25,6 +26,16 @@ bool carried_is_void(struct state_store *state, uint64_t index)
 
 	state_read(state, read_void, &v);
 	return v.is_void;
+}
+
+bool carried_shows_insert(const struct catalog_table *t, const struct change *c)
+{
+	if (!c->is_insert || !t)
+		return c->is_insert;
+	for (size_t i = 0; i < t->table->n_sides; i++)
+		if (t->table->sides[i]->wants_history)
+			return true;
+	return t->is_two_way || t->sync->keeps_history || keyless_is(t->table);
 }
 
 struct table_read {
@@ -60,8 +71,9 @@ static Synod__Admin__LogRow *describe_row(struct carried_tables *t,
 	synod__admin__log_row__init(row);
 	row->sync = command_text(table ? table->sync->name : "?");
 	row->table = command_text(table ? table->table->name : "?");
-	/* Not each source says which of its rows are new. */
-	row->op = command_text(c->is_insert ? "insert" : change_op_name(c->op));
+	row->op = command_text(carried_shows_insert(table, c)
+				       ? "insert"
+				       : change_op_name(c->op));
 	row->key = admin_key(arena, table, c->key);
 	if (c->n_values > 0 && c->op != CHANGE_SPAN && c->op != CHANGE_UNREAD)
 		row->n_cells = admin_cells(arena, table, c->whole, CELLS_SHORT,

@@ -7,6 +7,7 @@
 #include "cluster/core/catalog.h"
 #include "cluster/store/state.h"
 #include "proto/admin.pb-c.h"
+#include "proto/change.h"
 #include "proto/command.pb-c.h"
 
 /* Of one entry; the others are counted. */
@@ -15,6 +16,11 @@ enum { CARRIED_ROWS_MAX = 5 };
 /* Was this decided entry refused, as that of an owner who was replaced? Then
  * its rows go nowhere. */
 bool carried_is_void(struct state_store *state, uint64_t index);
+
+/* Whether the change is labeled `insert`. In a plain one-way table, scripts
+ * rely on the label `put` for inserts too. The table may be NULL. */
+bool carried_shows_insert(const struct catalog_table *t,
+			  const struct change *c);
 
 /* Where the tables of one batch are looked up. */
 struct carried_tables {

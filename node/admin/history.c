@@ -151,9 +151,11 @@ static void add_captured(struct life *f, const struct history_version *v,
 {
 	const bool is_change = v->event->cause == HISTORY_CHANGE;
 
-	if (is_change && v->told && v->was.presence != HISTORY_UNKNOWN &&
-	    !v->event->change.is_insert)
-		line->event = command_text(v->was.values ? "update" : "insert");
+	if (is_change && v->told && v->was.presence != HISTORY_UNKNOWN)
+		line->event = command_text(
+			v->was.values && !v->event->change.is_insert
+				? "update"
+				: "insert");
 	add_fields(f, v->event, v->was.values, v->told, line);
 	add_life_line(f, line);
 	if (v->now.presence == HISTORY_UNKNOWN ||

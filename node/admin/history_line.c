@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "cluster/core/ledger/repair/journal.h"
 #include "connectors/native.h"
+#include "node/admin/carried.h"
 #include "node/admin/cells.h"
 #include "node/task/reconcile/masked.h"
 
@@ -27,15 +28,13 @@ static const char *name_of_change(const struct history_lines *l,
 				  const struct history_event *event)
 {
 	const struct change *c = &event->change;
-	const bool is_update =
-		c->has_before ||
-		(event->revision &&
-		 catalog_tells_inserts(l->catalog, event->connection_id));
 
 	switch (c->op) {
 	case CHANGE_PUT:
 		/* Not each source says which of its rows are new. */
-		return c->is_insert ? "insert" : is_update ? "update" : "put";
+		if (carried_shows_insert(l->table, c))
+			return "insert";
+		return c->has_before ? "update" : "put";
 	case CHANGE_PATCH:
 	case CHANGE_MOVE:
 		return "update";

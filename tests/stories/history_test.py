@@ -287,7 +287,7 @@ class History(Story):
             self.src.sql(f"INSERT INTO item VALUES ({key}, 0)")
             self.wait_equal(lambda: [
                 line["results"] for line in tap.lines()
-                if (line["key"], line["event"]) == (f"id={key}", "insert")],
+                if (line["key"], line["event"]) == (f"id={key}", "put")],
                 [[f"dst: {result}"]])
         tap.process.terminate()
         self.assertEqual(tap.process.wait(), 0)
