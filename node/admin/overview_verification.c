@@ -85,8 +85,7 @@ static void fill_obstacle(const struct reading *r,
 	const char *what = pause ? "table" : "sync";
 
 	pause = pause ? pause : overview_pause(o, r->sync->id, 0);
-	if (problem->obstacle &&
-	    !(pause && problem->obstacle == VERIFICATION_PAUSED))
+	if (problem->obstacle && problem->obstacle != VERIFICATION_PAUSED)
 		v->failure = arena_strdup(o->arena, problem->reason);
 	if (o->admin->ground->members.level < LEVEL_RECONCILE) {
 		v->obstacle = OBSTACLE(OLD_LEVEL);
