@@ -54,6 +54,7 @@ synod_room(synod_task
     apply/overwrite_indirect.c
     apply/pair.c
     apply/past.c
+    apply/pause.c
     apply/period.c
     apply/proposal.c
     apply/rebuild.c

@@ -10,6 +10,7 @@
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
+#include "node/task/apply/pause.h"
 #include "node/task/apply/streamed.h"
 #include "node/task/apply/version.h"
 #include "node/task/journal/recorder.h"
@@ -442,15 +443,20 @@ int group_deliveries(const struct apply *a, const struct task_entry *entry,
 	return delivery_begin(out, a->spec->catalog, &source);
 }
 
-/* Before the cluster supports holds, such a change stops the task. */
+/* The target was opened without the table, and no hold keeps the change. */
 static int refuse_unwritable(struct apply *a, const struct change *c,
 			     struct err *e)
 {
 	if (c->op == CHANGE_SPAN ||
 	    !task_tables_behind(&a->tables, c->table_id))
 		return 0;
-	return err_set(e, ERR_SCHEMA, "%s",
-		       holding_table(a, c->table_id)->reason);
+	if (!pause_skips(a, c->table_id))
+		return err_set(e, ERR_SCHEMA, "%s",
+			       holding_table(a, c->table_id)->reason);
+	return a->ports->is_paused(a->ports->ctx, task_sync(a->spec->id),
+				   c->table_id)
+		       ? 0
+		       : holding_retry(a, e);
 }
 
 static int take_deliveries(struct apply *a, const struct task_entry *entry,

@@ -283,7 +283,7 @@ static bool is_retry_due(const struct apply *a)
 	       !a->rebuild.n_open && !rebuild_is_busy(a);
 }
 
-static int retry_tables(struct apply *a, struct err *e)
+int holding_retry(struct apply *a, struct err *e)
 {
 	struct holding *h = &a->holding;
 
@@ -436,7 +436,7 @@ int holding_step(struct apply *a, struct err *e)
 	}
 	if (!h->retry_us && h->end <= a->upto)
 		h->failed_us = 0;
-	return is_retry_due(a) ? retry_tables(a, e) : 0;
+	return is_retry_due(a) ? holding_retry(a, e) : 0;
 }
 
 /* A hold counts as over only when the cluster knows that its end was passed. */

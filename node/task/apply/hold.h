@@ -33,6 +33,8 @@ struct held_table *holding_table(struct apply *a, uint32_t table_id);
 /* Call before the target is closed. True: the error concerns one table, and the
  * task continues without it. */
 bool holding_take_error(struct apply *a, const struct err *e);
+/* Takes all failed tables back, and returns ERR_CLOSED. */
+int holding_retry(struct apply *a, struct err *e);
 /* Before the log is read. 1: it must not be read yet. ERR_CLOSED: reopen the
  * target. Other errors are those of the log. */
 int holding_step(struct apply *a, struct err *e);

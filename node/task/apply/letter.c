@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/letter/last.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/move.h"
+#include "node/task/apply/pause.h"
 #include "proto/codec.h"
 #include "proto/keyless.h"
 #include "proto/level.h"
@@ -155,6 +156,31 @@ static const char linked_text[] =
 	"the row's key was changed while the sides have different columns, and "
 	"its other key has a dead letter; they are replayed together";
 
+/* A one-way table is resynchronized when it is resumed. In a bidirectional one,
+ * the ledger has to know that the target lacks the row. */
+static void skip_paused(struct apply *a, size_t i)
+{
+	const struct apply_row *row = &a->group.rows[i];
+	struct err_subject about = {0};
+
+	a->group.is_out[i] = !row->table->is_two_way || !row->change.key.len ||
+			     is_lost(a, row);
+	if (!a->group.is_out[i])
+		refuse_row(&a->letters, i, ERR_SCHEMA,
+			   "the table is paused, and the target cannot accept "
+			   "the change; fix what paused it (synodctl status), "
+			   "resume it, then replay");
+	if (!row->table->is_two_way || row->change.op != CHANGE_TRUNCATE)
+		return;
+	(void)snprintf(about.table, sizeof about.table, "%s",
+		       row->table->side->table);
+	task_event(a->ports, "truncate_missed", &about,
+		   "table %.100s was truncated on another side but could not "
+		   "be truncated here, so its rows will reappear; repeat the "
+		   "TRUNCATE after the table is resumed",
+		   about.table);
+}
+
 static void look_at_parking(struct apply *a, size_t i, bool is_replayed)
 {
 	struct apply_row *row = &a->group.rows[i];
@@ -172,6 +198,8 @@ static void look_at_parking(struct apply *a, size_t i, bool is_replayed)
 	    (is_lost(a, row) &&
 	     (where == PARKING_WAITS || is_from_parked(a, row))))
 		a->group.is_out[i] = true;
+	else if (pause_skips(a, row->change.table_id))
+		skip_paused(a, i);
 	else if (where != PARKING_REPLAY && was_applied(a, row))
 		return;
 	else if (where == PARKING_WAITS)

@@ -7,6 +7,7 @@
 #include "node/task/apply/gate.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
+#include "node/task/apply/pause.h"
 #include "node/task/apply/version.h"
 #include "node/task/journal/recorder.h"
 #include "proto/level.h"
@@ -74,14 +75,18 @@ int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
 
 	a->held_up = *e;
 	a->held_up.code = is_held_up ? ERR_LOCKED : 0;
-	const bool reopens = e->code == ERR_CLOSED || holding_take_error(a, e);
+	const bool reopens = e->code == ERR_CLOSED ||
+			     pause_shorten_group(a, e) ||
+			     holding_take_error(a, e);
 
 	apply_close_target(a);
 	if (reopens) {
 		a->state = TASK_STARTING;
 		return 0;
 	}
-	a->state = breaker_failed(a, e->code, e->text);
+	const int code = pause_propose(a, e) ? ERR_BUSY : e->code;
+
+	a->state = breaker_failed(a, code, e->text);
 	if (a->state == TASK_BLOCKED && is_of_group)
 		a->held_up.code = e->code;
 	task_count(a->ports, TASK_COUNT_RETRY, 1);

@@ -278,8 +278,7 @@ static void test_apply_a_forgotten_log_stops_it(void **state)
 }
 
 /* This rig has no holds, like a cluster that is being upgraded. */
-static void
-test_apply_skips_no_change_of_a_table_that_does_not_fit(void **state)
+static void test_apply_a_changed_table_blocks_unless_it_is_paused(void **state)
 {
 	struct rig *r = *state;
 
@@ -288,17 +287,82 @@ test_apply_skips_no_change_of_a_table_that_does_not_fit(void **state)
 	rig_steps(r, 2);
 	assert_int_equal(apply_state(r->apply), TASK_BLOCKED);
 	assert_int_equal(r->problem.code, ERR_SCHEMA);
-	r->is_paused = true;
+	r->is_paused = true; /* the table: it will be loaded again */
 	r->write_code = ERR_SCHEMA;
 	r->now_us += (int64_t)TASK_BLOCKED_MS * 1000;
 	rig_steps(r, 4);
-	assert_int_equal(apply_state(r->apply), TASK_BLOCKED);
+	assert_int_equal(apply_state(r->apply), TASK_RUNNING);
 	assert_int_equal(r->n_keys, 0);
+	r->is_paused = false;
 	RIG_TXN(r, 4, 2);
-	r->now_us += (int64_t)TASK_BLOCKED_MS * 1000;
+	rig_steps(r, 4);
+	ASSERT_KEYS(r, 2);
+}
+
+static void test_apply_pauses_a_table_that_lacks_a_right(void **state)
+{
+	struct rig *r = *state;
+
+	RIG_TXN(r, 3, 1);
+	r->write_code = ERR_PERMISSION;
+	rig_steps(r, 2);
+	assert_int_equal(r->n_proposed, 1);
+	Synod__Command__Command *c = rig_command(r, 0);
+	assert_int_equal(c->body_case, SYNOD__COMMAND__COMMAND__BODY_PAUSE);
+	assert_true(c->pause->is_paused);
+	assert_int_equal(c->pause->table_id, RIG_ONE_WAY);
+	assert_int_equal(c->pause->connection_id, 0);
+	assert_contains(c->pause->reason, "permission: it is another");
+	synod__command__command__free_unpacked(c, NULL);
+	r->is_paused = true;
+	r->write_code = ERR_PERMISSION;
+	r->now_us += (int64_t)TASK_RETRY_MS_MIN * 1000;
+	rig_steps(r, 4);
+	assert_int_equal(apply_state(r->apply), TASK_RUNNING);
+	assert_int_equal(r->n_keys, 0);
+}
+
+static void test_apply_a_paused_two_way_table_loses_nothing(void **state)
+{
+	struct rig *r = *state;
+
+	rig_close(r);
+	rig_open(r, RIG_TWO_WAY);
+	r->is_paused = true;
+	RIG_TXN(r, 3, 1);
+	r->write_code = ERR_SCHEMA;
 	rig_steps(r, 8);
-	ASSERT_KEYS(r, 1, 2);
+	assert_int_equal(r->n_proposed, 1);
+	Synod__Command__Command *c = rig_command(r, 0);
+	assert_int_equal(c->body_case,
+			 SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER);
+	assert_int_equal(c->dead_letter->code, ERR_SCHEMA);
+	synod__command__command__free_unpacked(c, NULL);
+	assert_int_equal(r->n_writes, 0);
+	rig_park(r, 1);
+	rig_fate(r, 0, 4);
+	rig_steps(r, 2);
+	assert_int_equal(r->n_writes, 1); /* the checkpoint alone */
+	assert_int_equal(r->n_keys, 0);
+}
+
+static void test_apply_tells_of_a_truncate_that_it_passes_over(void **state)
+{
+	struct rig *r = *state;
+
+	rig_close(r);
+	rig_open(r, RIG_TWO_WAY);
+	r->is_paused = true;
+	r->write_code = ERR_SCHEMA;
+	rig_txn(r, &(struct rig_txn){.index = 3,
+				     .keys = (const int64_t[]){0},
+				     .n = 1,
+				     .op = CHANGE_TRUNCATE});
+	rig_steps(r, 8);
+	assert_string_equal(r->event, "truncate_missed");
 	assert_int_equal(r->n_proposed, 0);
+	assert_int_equal(r->n_writes, 1); /* the checkpoint alone */
+	assert_int_equal(r->n_keys, 0);
 }
 
 static void test_apply_tells_a_refusal_until_rows_are_written(void **state)
@@ -512,7 +576,10 @@ int main(void)
 		TEST(test_apply_waits_for_the_capture_of_what_it_writes),
 		TEST(test_apply_a_forgotten_log_stops_it),
 		TEST(test_apply_tells_a_refusal_until_rows_are_written),
-		TEST(test_apply_skips_no_change_of_a_table_that_does_not_fit),
+		TEST(test_apply_a_changed_table_blocks_unless_it_is_paused),
+		TEST(test_apply_pauses_a_table_that_lacks_a_right),
+		TEST(test_apply_a_paused_two_way_table_loses_nothing),
+		TEST(test_apply_tells_of_a_truncate_that_it_passes_over),
 		TEST(test_apply_tells_what_took_how_long),
 		TEST(test_apply_at_rest_is_not_stuck),
 		TEST(test_apply_counts_on_where_it_was_stuck),
