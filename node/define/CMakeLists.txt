@@ -66,11 +66,14 @@ synod_room(synod_define
     secrets.c
     single.c
     reshape.c
+    reshape_approve.c
     reshape_ddl.c
     reshape_look.c
     reshape_match.c
     reshape_pair.c
+    reshape_reference.c
     reshape_text.c
+    reshape_type.c
     sites.c
     sites_compile.c
     sites_plan.c

@@ -23,6 +23,34 @@ struct reshaping {
 /* -- reshape.c ------------------------------------------------------------- */
 /* Fills v->out. Returns 1 if only compiling the whole text can decide. */
 int reshaping_run(struct evolve *v, struct err *e);
+/* Whether a conflict rule, flag or quality rule may depend on the field. */
+bool reshaping_has_rule(const Synod__Definition__Table *t,
+			const Synod__Definition__Field *f);
+
+/* -- reshape_type.c -------------------------------------------------------- */
+/* Follows the types of a source's columns. ERR_SCHEMA: that needs a reload. */
+int reshaping_follow_types(struct reshaping *r, size_t side,
+			   const struct capture_shape *shape, struct err *e);
+/* Notes that the columns of the other sides have to be widened. */
+void reshaping_mark_narrow(struct reshaping *r, size_t side, size_t field);
+/* A one-way target whose column cannot take the field's values, or SIZE_MAX. */
+size_t reshaping_find_unfit(const struct reshaping *r, size_t field);
+/* A new type is pending for as long as some side may still have another. */
+void reshaping_confirm_type(struct reshaping *r, size_t field);
+
+/* -- reshape_approve.c ----------------------------------------------------- */
+/* Whether the sync has `schema: pause`. */
+bool reshaping_needs_approval(const struct reshaping *r);
+void reshaping_approve_field(struct reshaping *r, size_t field);
+/* Excludes the pending new columns. ERR_REFUSED: there are none. */
+int reshaping_reject_added(struct reshaping *r, struct err *e);
+void reshaping_clear_pending(Synod__Definition__Table *t);
+
+/* -- reshape_reference.c --------------------------------------------------- */
+bool reshaping_is_translated(const Synod__Definition__Table *t, size_t field);
+/* Gives the child's references the new names of the columns of r->t. */
+void reshaping_follow_references(struct reshaping *r,
+				 const Synod__Definition__Table *child);
 
 /* -- reshape_look.c -------------------------------------------------------- */
 /* Describes the sides that matter. One that does not answer is skipped. */
