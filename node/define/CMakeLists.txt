@@ -88,6 +88,7 @@ synod_room(synod_define
     trees.c
     type.c
     unfit.c
+    unreported.c
     unwritten.c use.c
     used.c
     waiting.c

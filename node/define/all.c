@@ -396,6 +396,7 @@ static void try_table(struct compile *c, struct sync_work *w,
 {
 	struct config_problems *problems = c->problems, aside;
 	size_t n_changes = c->plan->n_changes;
+	const bool was_broken = c->is_broken;
 	const char *single = compile_single(c, w->text, t);
 	const char *barred = excluded_why(c, w, t->called[0].text);
 
@@ -414,7 +415,7 @@ static void try_table(struct compile *c, struct sync_work *w,
 	c->problems = problems;
 	const char *why = aside.n ? said_of(c->arena, &aside.items[0]) : NULL;
 	compile_pair_end(c, &aside, why);
-	if (!is_taken)
+	if (!is_taken && c->is_broken == was_broken)
 		c->plan->n_changes = n_changes;
 	if (single)
 		leave_out_single(c, w->out, t->called[0].text, single);

@@ -11,6 +11,7 @@
 #include "node/define/mode.h"
 #include "node/define/rename.h"
 #include "node/define/table_inner.h"
+#include "node/define/unreported.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
@@ -412,6 +413,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	table_take_events(w, t);
 	table_record_types(w, t);
 	altered_finish(w, t);
+	unreported_retain(w, t);
 	if (!w->is_bad && (!compile_where(w->c, w->sync, w->text, t) ||
 			   !compile_rules(w->c, w->sync, w->text, t) ||
 			   !compile_quality(w->c, w->sync, w->text, t)))
@@ -439,6 +441,8 @@ Synod__Definition__Table *compile_table(struct compile *c,
 	}
 	w.was = lookup_table_named(lookup_sync_named(c->env->current, s->name),
 				   w.sides[0].schema.table);
+	if (!unreported_check(&w))
+		return NULL;
 	if (c->text->is_diff)
 		table_diff_prepare(&w);
 	else

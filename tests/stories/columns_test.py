@@ -128,6 +128,31 @@ class Columns(Story):
         self.assert_settled()
         self.assert_no_change()
 
+    def test_short_a_definition_does_not_overtake_a_rename(self):
+        a, = self.postgres("a")
+        self.start([a], "pin text, mail text, n int", "1, 'SECRET', 'SECRET', 4710", """
+    from: a, to: lake, tables: [{ table: "t*", except: [pin],
+      fields: [all, { column: mail, to_lake: "'x'" }] }]""")
+        self.lake("4710")
+        # The slot's other reader keeps capture from reaching the migrations.
+        self.cluster.kill("n1")
+        with self.occupy_slot(a):
+            self.cluster.start("n1")
+            self.cluster.wait_ready()
+            for migration, hidden in (
+                    (renames("mail email") + "ALTER TABLE t ADD mail text", "mail"),
+                    (renames("pin code")[:-1], "pin")):
+                a.sql(migration)
+                plan = self.cluster.plan(self.text)
+                self.assertNotEqual(plan.returncode, 0)
+                self.assertIn(f"masked column {hidden}",
+                              " ".join((plan.stdout + plan.stderr).split()))
+        a.sql("UPDATE t SET n = 4711")
+        self.lake("4711")
+        self.cluster.apply(self.text)
+        a.sql("UPDATE t SET n = 4712")
+        self.assertNotIn("SECRET", self.lake("4712"))
+
     def test_short_a_replica_is_altered_when_it_is_back(self):
         a, b, c = sides = self.postgres("abc")
         self.start(sides, "name varchar(3)", "1, 'one'",
