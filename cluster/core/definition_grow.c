@@ -38,11 +38,37 @@ static const char *fields_refused(const Synod__Definition__Table *was,
 }
 
 /* -- sides ----------------------------------------------------------------- */
-static bool are_same(Synod__Definition__Comparison *const *a,
+static bool has_cast(const Synod__Definition__Side *s, size_t field)
+{
+	for (size_t i = 0; i < s->n_mappings; i++)
+		if (s->mappings[i]->field == field)
+			return s->mappings[i]->is_cast;
+	return false;
+}
+
+/* A comparison follows its column to the field of a new type, and its literals
+ * are cast. Only level 5 has casts and records of altered columns. */
+static bool is_retyped(const Synod__Definition__Side *was,
+		       const Synod__Definition__Side *s,
+		       const Synod__Definition__Comparison *a,
+		       const Synod__Definition__Comparison *b)
+{
+	if (a->op != b->op || a->is_or != b->is_or)
+		return false;
+	if (a->field == b->field)
+		return has_cast(was, a->field) && !has_cast(s, a->field);
+	return b->field >= was->n_columns && lookup_altered(s, b->field) &&
+	       a->field < s->n_columns && !s->columns[a->field][0];
+}
+
+static bool are_same(const Synod__Definition__Side *was,
+		     const Synod__Definition__Side *s,
+		     Synod__Definition__Comparison *const *a,
 		     Synod__Definition__Comparison *const *b, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
-		if (!definition_same(&a[i]->base, &b[i]->base))
+		if (!definition_same(&a[i]->base, &b[i]->base) &&
+		    !is_retyped(was, s, a[i], b[i]))
 			return false;
 	return true;
 }
@@ -52,7 +78,7 @@ static bool is_same_where(const Synod__Definition__Side *a,
 {
 	return a->keeps_left == b->keeps_left && a->n_where == b->n_where &&
 	       strcmp(a->condition, b->condition) == 0 &&
-	       are_same(a->where, b->where, a->n_where);
+	       are_same(a, b, a->where, b->where, a->n_where);
 }
 
 bool definition_tells_otherwise(const Synod__Definition__Table *was,
@@ -69,7 +95,7 @@ bool definition_holds_otherwise(const Synod__Definition__Table *was,
 	const Synod__Definition__Side *old = lookup_side(was, s->connection_id);
 
 	return old && (old->n_holds != s->n_holds ||
-		       !are_same(old->holds, s->holds, s->n_holds));
+		       !are_same(old, s, old->holds, s->holds, s->n_holds));
 }
 
 /* The next mapping from *at on, among the first n fields. Casts come and go
@@ -196,5 +222,7 @@ const char *definition_grow_refused(const Synod__Definition__Table *was,
 {
 	const char *why = fields_refused(was, t);
 
+	if (was->dropped_filter[0] && !t->dropped_filter[0])
+		return "it was captured without its row filter";
 	return why ? why : sides_refused(was, t);
 }

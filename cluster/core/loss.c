@@ -4,6 +4,7 @@
 #include "cluster/core/control_internal.h"
 #include "cluster/core/tasks_internal.h"
 #include "proto/level.h"
+#include "proto/withheld.h"
 
 enum { LOSS_KEY_BYTES = 13, LOSS_HEAD_BYTES = 16, LOSS_TEXTS = 3 };
 
@@ -137,6 +138,48 @@ void loss_take(struct control_turn *t, const Synod__Command__Loss *in)
 		take_acknowledgment(t, in);
 	else
 		take_notice(t, in);
+}
+
+static void note_reload(struct control_turn *t, const struct catalog_table *old,
+			const Synod__Definition__Sync *sync, int64_t time_us)
+{
+	const Synod__Definition__Table *now =
+		lookup_table_named(sync, old->table->name);
+	const struct tasks_pause *p =
+		tasks_pause_of(&t->c->tasks, old->sync->id, old->table->id);
+	const bool was_stopped = p && p->blind && p->code == ERR_SCHEMA;
+	const struct ledger_world w = control_world(t);
+	struct loss notice = {.table_id = old->table->id, .time_us = time_us};
+
+	for (size_t i = 0; now && !now->n_predecessor_ids && i < now->n_sides;
+	     i++) {
+		const Synod__Definition__Side *s = now->sides[i];
+		const bool is_compared = !s->is_source && !s->wants_history &&
+					 !catalog_is_load_off(sync);
+
+		notice.connection_id = s->connection_id;
+		if ((old->targets & catalog_bit(s->connection_id)) &&
+		    !is_compared &&
+		    (was_stopped ||
+		     withheld_from(old->table, sync, s->connection_id)))
+			loss_raise(&w, &notice,
+				   "changes between a schema change and the "
+				   "table's reload were not replicated, and a "
+				   "reload brings no deletes");
+	}
+}
+
+void loss_note_reloads(struct control_turn *t, const struct catalog *after,
+		       int64_t time_us)
+{
+	const struct catalog_table *old;
+
+	if (t->c->level < LEVEL_COMPLETE_LOG)
+		return;
+	for (size_t i = 0; (old = catalog_at(t->c->catalog, i)); i++)
+		if (old->is_current && !catalog_current(after, old->table->id))
+			note_reload(t, old, catalog_sync(after, old->sync->id),
+				    time_us);
 }
 
 void loss_follow(const struct ledger_world *w)

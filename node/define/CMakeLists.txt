@@ -68,6 +68,7 @@ synod_room(synod_define
     reshape.c
     reshape_approve.c
     reshape_ddl.c
+    reshape_filter.c
     reshape_look.c
     reshape_match.c
     reshape_pair.c

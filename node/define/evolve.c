@@ -12,6 +12,8 @@
 #include "node/define/reshape.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
+#include "proto/withheld.h"
 
 /* -- what is meant --------------------------------------------------------- */
 bool define_has_sync(const struct define_text *d, const char *sync)
@@ -248,6 +250,15 @@ static void find_loads(const struct evolve *v, Synod__Definition__Table *t,
 	spec->is_compared = true;
 }
 
+/* A load alone would leave them the rows that were deleted meanwhile. */
+static void compare_replicas(Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (!t->sides[i]->is_source && !t->sides[i]->keeps_no_rows)
+			resend_request_comparison(t->sides[i],
+						  LEVEL_COMPLETE_LOG);
+}
+
 int evolve_compile(struct evolve *v, struct err *e)
 {
 	const Synod__Definition__Initial *initial = v->sync->initial;
@@ -261,6 +272,10 @@ int evolve_compile(struct evolve *v, struct err *e)
 
 	if (!t)
 		return e->code;
+	if (withheld_column(v->was) && v->ask->goal != EVOLVE_APPROVE)
+		return err_set(e, ERR_SCHEMA,
+			       "an earlier change is still pending; see "
+			       "synodctl schema pending");
 	spec.may_backfill = altered_can_backfill(v->env, t);
 	flags_inherit(v->was, t);
 	find_loads(v, t, &spec);
@@ -283,6 +298,8 @@ int evolve_compile(struct evolve *v, struct err *e)
 					   : "the schema changed incompatibly");
 		v->out->is_another = true;
 		t->id = v->env->current->next_table_id;
+		if (!spec.is_load_off && spec.level >= LEVEL_COMPLETE_LOG)
+			compare_replicas(t);
 	} else if (!spec.is_load_off) {
 		evolve_compare_replaced(v, t);
 	}
@@ -486,6 +503,9 @@ static bool is_reshaped(const struct evolve *v)
 {
 	const struct evolve_ask *ask = v->ask;
 
+	if (withheld_column(v->was) &&
+	    (ask->goal == EVOLVE_APPROVE || ask->goal == EVOLVE_REJECT))
+		return false;
 	return v->env->level >= LEVEL_COMPLETE_LOG && !ask->is_halted &&
 	       (ask->shape || !ask->blind || ask->goal == EVOLVE_FOLLOW);
 }

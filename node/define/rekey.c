@@ -10,6 +10,7 @@
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
+#include "proto/withheld.h"
 
 static size_t field_of(const Synod__Definition__Side *side, const char *column)
 {
@@ -99,25 +100,38 @@ static int refuse_column(const struct reshaping *r, const char *column,
 			     column, why);
 }
 
-/* A key column cannot wait until other sides have it. SIZE_MAX: it is excluded.
- */
-static size_t add_key_field(struct reshaping *r,
-			    const struct connector_column *c)
+static bool is_excluded(const struct reshaping *r, const char *column)
 {
 	const size_t side = (size_t)(r->rekeyed - r->v->sides);
 	const struct define_table *text = r->v->text_table;
 	const Synod__Definition__Column *record =
-		reshape_find_ignored(r->t->sides[side], c->name);
-	Synod__Definition__Field f;
+		reshape_find_ignored(r->t->sides[side], column);
 
-	if (!text || !define_takes_others(text) ||
-	    reshaping_is_guarded(r, side, c->name) ||
-	    lookup_field(r->t, c->name) ||
-	    (record && record->state == COLUMN_STATE(REJECTED)))
-		return SIZE_MAX;
 	for (size_t i = 0; record && i < record->n_formers; i++)
 		if (reshaping_is_guarded(r, side, record->formers[i]))
-			return SIZE_MAX;
+			return true;
+	return !text || !define_takes_others(text) ||
+	       reshaping_is_guarded(r, side, column) ||
+	       (record && record->state == COLUMN_STATE(REJECTED));
+}
+
+/* False: the table cannot be captured without disclosing the column. */
+static bool withhold_key(struct reshaping *r, const char *column)
+{
+	r->t->excluded_key = lend(column);
+	return reshaping_may_withhold(r);
+}
+
+/* A key column cannot wait until other sides have it. SIZE_MAX: it cannot be
+ * captured. */
+static size_t add_key_field(struct reshaping *r,
+			    const struct connector_column *c)
+{
+	Synod__Definition__Field f;
+
+	if (lookup_field(r->t, c->name) ||
+	    (is_excluded(r, c->name) && !withhold_key(r, c->name)))
+		return SIZE_MAX;
 	synod__definition__field__init(&f);
 	f.name = lend(c->name);
 	f.type = c->type;
@@ -168,8 +182,9 @@ static int take_key_column(struct reshaping *r,
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		Synod__Definition__Side *s = r->t->sides[i];
 
-		if (reshape_mapping(s, field))
+		if (reshape_mapping(s, field) && !withhold_key(r, c->name))
 			return refuse_column(r, c->name, "is transformed", e);
+		reshape_set_mapping(s, field, NULL, r->arena);
 		if (!s->columns[field][0] && lookup_is_synced(s, c->name))
 			return refuse_column(r, c->name, "replaces another", e);
 		if (!s->columns[field][0])
@@ -180,6 +195,8 @@ static int take_key_column(struct reshaping *r,
 		if (record) {
 			*is_new |= record->backfill > 0;
 			record->backfill = 0;
+			if (record->state == COLUMN_STATE(REJECTED))
+				record->state = COLUMN_STATE(PRESENT);
 		}
 	}
 	make_key(r, field, c);
@@ -237,6 +254,17 @@ static bool needs_reload(const Synod__Definition__Table *t)
 	return flag_has_any(t);
 }
 
+static void give_next_id(struct reshaping *r)
+{
+	Synod__Definition__Table *t = r->t;
+
+	t->predecessor_ids = arena_widen(r->arena, t->predecessor_ids,
+					 t->n_predecessor_ids, 1, sizeof t->id);
+	t->predecessor_ids[t->n_predecessor_ids++] = t->id;
+	t->id = r->v->env->current->next_table_id;
+	t->inventory_id = 0;
+}
+
 static int make_successor(struct reshaping *r, struct err *e)
 {
 	const struct connector_schema *schema = &r->rekeyed->schema;
@@ -271,11 +299,7 @@ static int make_successor(struct reshaping *r, struct err *e)
 		     r->v->sides[i].connector->read.open))
 			resend_request_comparison(s, r->v->env->level);
 	}
-	t->predecessor_ids = arena_widen(r->arena, t->predecessor_ids,
-					 t->n_predecessor_ids, 1, sizeof t->id);
-	t->predecessor_ids[t->n_predecessor_ids++] = t->id;
-	t->id = r->v->env->current->next_table_id;
-	t->inventory_id = 0;
+	give_next_id(r);
 	r->v->out->needs_hold |=
 		r->v->ask->shape &&
 		r->v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE;
@@ -307,7 +331,17 @@ static void note_migrated(struct reshaping *r)
 
 int rekey_finish(struct reshaping *r, struct err *e)
 {
-	r->v->out->is_another = r->rekeyed != NULL;
+	const bool is_unfiltered =
+		r->t->dropped_filter[0] && !r->v->was->dropped_filter[0];
+
+	r->v->out->is_another = r->rekeyed || is_unfiltered;
+	if (r->v->out->is_another && withheld_column(r->v->was))
+		return err_set(
+			e, ERR_SCHEMA,
+			"an earlier change is still pending, so the table has "
+			"to be reloaded; approve it, or update the definition");
+	if (is_unfiltered && !r->rekeyed)
+		give_next_id(r);
 	if (r->rekeyed && make_successor(r, e))
 		return r->v->ask->goal == EVOLVE_APPROVE ? 1 : e->code;
 	note_migrated(r);

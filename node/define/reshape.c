@@ -15,7 +15,7 @@ bool reshaping_has_rule(const Synod__Definition__Table *t,
 }
 
 /* -- one side -------------------------------------------------------------- */
-static bool is_linked(const struct capture_shape *shape, const char *name)
+bool reshaping_is_linked(const struct capture_shape *shape, const char *name)
 {
 	for (size_t i = 0; i < shape->schema.n; i++)
 		if (shape->links[i].identity == SHAPE_KNOWN &&
@@ -58,12 +58,12 @@ static void doubt_column(struct reshaping *r, size_t side,
 	bool matters = false;
 
 	for (size_t i = 0; i < was->n_ignored; i++)
-		if (!is_linked(shape, was->ignored[i]))
+		if (!reshaping_is_linked(shape, was->ignored[i]))
 			inherit_guards(r, side, was->ignored[i], record);
 	for (size_t i = 0; i < was->n_columns; i++) {
 		const Synod__Definition__Field *f = t->fields[i];
 
-		if (is_linked(shape, was->columns[i]))
+		if (reshaping_is_linked(shape, was->columns[i]))
 			continue;
 		inherit_guards(r, side, was->columns[i], record);
 		matters |= reshaping_has_rule(t, f) || lookup_rowless(t);
@@ -106,6 +106,8 @@ static int follow_side(struct reshaping *r, size_t side,
 	struct reshaping_pending pending;
 
 	rekey_begin(r, side, shape);
+	if (s->is_source && reshaping_may_withhold(r))
+		reshaping_drop_filters(r, shape);
 	int rc = reshape_follow(r->t, s, shape, r->arena, e);
 
 	r->shapes[side] =

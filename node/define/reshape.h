@@ -26,6 +26,22 @@ int reshaping_run(struct evolve *v, struct err *e);
 /* Whether a conflict rule, flag or quality rule may depend on the field. */
 bool reshaping_has_rule(const Synod__Definition__Table *t,
 			const Synod__Definition__Field *f);
+/* Whether the shape has the column that the definition knows by this name. */
+bool reshaping_is_linked(const struct capture_shape *shape, const char *name);
+
+/* -- reshape_filter.c ------------------------------------------------------ */
+/* Whether the table can continue as in proto/withheld.h. */
+bool reshaping_may_withhold(const struct reshaping *r);
+/* Removes the filters and sets Table.dropped_filter, if the source's shape
+ * lacks one of their columns. */
+void reshaping_drop_filters(struct reshaping *r,
+			    const struct capture_shape *shape);
+/* Moves the filters to the retyped fields, and casts their literals.
+ * ERR_SCHEMA: a filter would change its meaning. */
+int reshaping_retype_filters(struct reshaping *r, struct err *e);
+/* Whether the field's last retype may have recoded the values that a filter
+ * names, as from 1 to 'active'. An operator has to confirm such a filter. */
+bool reshaping_doubts_filter(const struct reshaping *r, size_t field);
 
 /* -- reshape_type.c -------------------------------------------------------- */
 /* Follows the types of a source's columns. ERR_SCHEMA: that needs a reload. */

@@ -6,6 +6,7 @@
 #include "node/define/reshape.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
+#include "proto/withheld.h"
 
 /* Returns its mark, as in evolve_line. */
 static char describe_pending(const Synod__Definition__Side *s,
@@ -60,6 +61,14 @@ bool reshaping_find_pending(const Synod__Definition__Table *t,
 {
 	const Synod__Definition__Column *found = NULL;
 
+	if (t && withheld_column(t) && !withheld_column(was)) {
+		out->connection_id = t->sides[0]->connection_id;
+		out->column = withheld_column(t);
+		(void)snprintf(out->text, sizeof out->text,
+			       "column %.60s of %.100s %s", out->column,
+			       t->name, withheld_cause(t));
+		return true;
+	}
 	for (size_t i = 0; t && i < t->n_sides; i++) {
 		const Synod__Definition__Side *s = t->sides[i];
 

@@ -46,14 +46,11 @@ static int retype_field(struct reshaping *r, size_t side, size_t field,
 			const struct connector_column *c, struct err *e)
 {
 	Synod__Definition__Side *s = r->t->sides[side];
-	bool is_needed = reshaping_is_translated(r->t, field);
 
-	for (size_t i = 0; i < r->t->n_sides; i++)
-		is_needed |= reshape_is_needed(r->t, r->t->sides[i], field);
-	if (is_needed)
+	if (r->t->fields[field]->is_key || reshaping_is_translated(r->t, field))
 		return err_set_about(
 			e, ERR_SCHEMA, s->table, c->name,
-			"a key, a filter or a reference uses column %.64s, so "
+			"a key or a reference uses column %.64s, so "
 			"the table would have to be reloaded; approve or "
 			"revert the change",
 			c->name);
@@ -164,7 +161,7 @@ int reshaping_follow_types(struct reshaping *r, size_t side,
 		else if (!is_other && is_retyped)
 			follow_width(r, side, i, c);
 	}
-	return 0;
+	return reshaping_retype_filters(r, e);
 }
 
 size_t reshaping_find_unfit(const struct reshaping *r, size_t field)
@@ -204,7 +201,9 @@ void reshaping_confirm_type(struct reshaping *r, size_t field)
 		    record->state == COLUMN_STATE(NARROW))
 			continue;
 		is_pending = true;
-		if (is_even && !(reshaping_needs_approval(r) && s->is_source))
+		if (is_even &&
+		    !(s->is_source && (reshaping_needs_approval(r) ||
+				       reshaping_doubts_filter(r, field))))
 			record->pending = COLUMN_PENDING(NONE);
 	}
 	if (unfit == SIZE_MAX || is_pending)

@@ -11,6 +11,7 @@
 #include "node/run/running.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
+#include "proto/withheld.h"
 
 /* -- on the worker --------------------------------------------------------- */
 struct text_read {
@@ -248,7 +249,9 @@ static bool find_new_pending(const struct evolve_work *w,
 		       "schema: %.63s: %.120s; synodctl schema show %u",
 		       lookup_connection_name(w->current, out->connection_id),
 		       w->evolution.message, revised_id(w));
-	return d && w->evolution.needs_hold;
+	return d && (w->evolution.needs_hold ||
+		     (w->evolution.is_another &&
+		      withheld_column(lookup_any_table(d, revised_id(w)))));
 }
 
 static void say_pending(const struct evolve_work *w)
@@ -379,7 +382,7 @@ bool evolve_find_uneven(const Synod__Definition__Definition *d,
 				    .table_id = t->id,
 				    .code = ERR_SCHEMA,
 				    .connection_id = found.connection_id,
-				    .has_column = true};
+				    .has_column = !t->dropped_filter[0]};
 	(void)snprintf(out->column, sizeof out->column, "%s", found.column);
 	(void)snprintf(out->reason, sizeof out->reason,
 		       "schema: %.63s: %.145s; synodctl schema show %u",

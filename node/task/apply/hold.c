@@ -16,6 +16,7 @@
 #include "node/task/apply/inner.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+#include "proto/withheld.h"
 
 enum {
 	/* Each retry interrupts the other tables, so the interval grows to this
@@ -272,6 +273,23 @@ bool holding_take_error(struct apply *a, const struct err *e)
 	if (has_any)
 		task_count(p, TASK_COUNT_RETRY, 1);
 	return has_any;
+}
+
+int holding_check_withheld(const struct apply *a, struct err *e)
+{
+	for (size_t i = 0; i < a->tables.n; i++) {
+		const Synod__Definition__Table *t = a->tables.list[i].table;
+
+		if (!withheld_from(t, apply_sync(a), apply_connection(a)))
+			continue;
+		err_set_about(e, ERR_SCHEMA, a->tables.list[i].side->table,
+			      NULL,
+			      "column %.60s of %.80s %s; update the definition",
+			      withheld_column(t), t->name, withheld_cause(t));
+		e->about.table_id = t->id;
+		return e->code;
+	}
+	return 0;
 }
 
 /* Reopening would discard the work on a large transaction, a net batch or a

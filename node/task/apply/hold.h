@@ -33,6 +33,9 @@ struct held_table *holding_table(struct apply *a, uint32_t table_id);
 /* Call before the target is closed. True: the error concerns one table, and the
  * task continues without it. */
 bool holding_take_error(struct apply *a, const struct err *e);
+/* Before the target is opened. ERR_SCHEMA names a table whose changes it must
+ * not get (proto/withheld.h). */
+int holding_check_withheld(const struct apply *a, struct err *e);
 /* Takes all failed tables back, and returns ERR_CLOSED. */
 int holding_retry(struct apply *a, struct err *e);
 /* Before the log is read. 1: it must not be read yet. ERR_CLOSED: reopen the

@@ -226,6 +226,8 @@ static int64_t open_target(struct apply *a)
 	uint64_t applied = 0;
 
 	task_tables_read(&a->tables, a->spec, a->ports);
+	if (holding_check_withheld(a, &e))
+		return apply_fail(a, &e);
 	setup = (struct apply_setup){
 		.target = a->spec->target,
 		.tables = slices_open(a),

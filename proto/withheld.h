@@ -1,0 +1,42 @@
+/* From level 5, a one-way table is still captured after a migration has dropped
+ * a column of its row filter, or made an excluded or masked column part of its
+ * key. It gets a new ID whose changes are withheld: no target may get them
+ * until the definition file allows what they contain. Pure; any thread. */
+#ifndef PROTO_WITHHELD_H
+#define PROTO_WITHHELD_H
+
+#include "proto/lookup.h"
+
+/* The column that is the cause. NULL: t is not withheld, or is NULL. */
+static inline const char *withheld_column(const Synod__Definition__Table *t)
+{
+	if (t && t->excluded_key[0])
+		return t->excluded_key;
+	return t && t->dropped_filter[0] ? t->dropped_filter : NULL;
+}
+
+/* Continues a sentence about that column. */
+static inline const char *withheld_cause(const Synod__Definition__Table *t)
+{
+	return t->excluded_key[0] ? "is now part of the key, but is excluded "
+				    "or transformed"
+				  : "was dropped, but the row filter uses it";
+}
+
+/* Whether this target must not get the changes of t, which need not be current.
+ * sync is the one in force, or NULL. */
+static inline bool withheld_from(const Synod__Definition__Table *t,
+				 const Synod__Definition__Sync *sync,
+				 uint32_t connection_id)
+{
+	if (!withheld_column(t))
+		return false;
+	const Synod__Definition__Table *now = lookup_table_named(sync, t->name);
+	const Synod__Definition__Side *target = lookup_side(now, connection_id);
+
+	return t->excluded_key[0] || !target || withheld_column(now) ||
+	       target->n_holds || now->sides[0]->n_where ||
+	       now->sides[0]->condition[0];
+}
+
+#endif
