@@ -2,6 +2,8 @@
 
 import itertools
 import json
+import os
+import signal
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 
@@ -17,6 +19,10 @@ SHIFT = renames("y z", "x y")[:-1], "y, z"
 REPLACE = "ALTER TABLE t DROP COLUMN x;" + renames("y x")[:-1], "x"
 ROTATE = "ALTER TABLE t DROP COLUMN y;" + renames("x y") + "ALTER TABLE t ADD x int", "x, y"
 DROP_AND_ADD = "ALTER TABLE t DROP COLUMN x; ALTER TABLE t ADD x int", "x, y"
+
+FILTER = ", where: { a: zone = 1 }"
+WIDER_KEY = ("ALTER TABLE t ALTER zone SET DEFAULT 2, DROP CONSTRAINT t_pkey,"
+             " ADD PRIMARY KEY (id, zone)")
 
 
 class Columns(Story):
@@ -134,11 +140,9 @@ class Columns(Story):
     from: a, to: lake, tables: [{ table: "t*", except: [pin],
       fields: [all, { column: mail, to_lake: "'x'" }] }]""")
         self.lake("4710")
-        # The slot's other reader keeps capture from reaching the migrations.
-        self.cluster.kill("n1")
-        with self.occupy_slot(a):
-            self.cluster.start("n1")
-            self.cluster.wait_ready()
+        sender = int(wait_until(lambda: a.value("SELECT max(active_pid) FROM pg_replication_slots")))
+        os.kill(sender, signal.SIGSTOP)
+        try:
             for migration, hidden in (
                     (renames("mail email") + "ALTER TABLE t ADD mail text", "mail"),
                     (renames("pin code")[:-1], "pin")):
@@ -147,11 +151,133 @@ class Columns(Story):
                 self.assertNotEqual(plan.returncode, 0)
                 self.assertIn(f"masked column {hidden}",
                               " ".join((plan.stdout + plan.stderr).split()))
+        finally:
+            os.kill(sender, signal.SIGCONT)
         a.sql("UPDATE t SET n = 4711")
         self.lake("4711")
         self.cluster.apply(self.text)
         a.sql("UPDATE t SET n = 4712")
         self.assertNotIn("SECRET", self.lake("4712"))
+
+    def test_short_a_filter_follows_a_new_type(self):
+        a, b, c = sides = self.postgres("abc")
+        self.start(sides, "zone int, n int", "1, 1, 1", "from: a, to: [b, c, lake], tables: ["
+                   "{ table: t, where: { a: n < 5 }, holds: { c: zone = 1 } }]")
+        for side in c, b, a:
+            side.sql("ALTER TABLE t ALTER n TYPE numeric")
+        a.sql("INSERT INTO t VALUES (2, 1, 47.11), (3, 2, 3.125), (4, 1, 4.0625)")
+        self.expect([b], "id", "1", "3", "4")
+        self.expect([c], "id", "1", "4")
+        self.assertNotIn("47.11", self.lake("4.0625"))
+        self.assert_no_change()
+
+        # These values might have been recoded, so an operator has to confirm the filter.
+        for side in c, b, a:
+            side.sql("ALTER TABLE t ALTER zone TYPE text")
+        a.sql("INSERT INTO t VALUES (5, '1', 2.0625), (6, 'x', 1), (7, '1', 1)")
+        a.sql("DELETE FROM t WHERE id = 5")
+        self.cluster.ctl("schema", "approve", self.pending("schema: a: column zone"), "--yes")
+        self.expect([b], "id", "1", "3", "4", "6", "7")
+        self.expect([c], "id", "1", "4", "7")
+        self.lake("2.0625")
+        self.assert_no_change(self.text.replace("zone = 1", "zone = '1'"))
+
+    def test_filters_of_both_sides_follow_a_new_type(self):
+        a, b = sides = self.postgres("a")[0], Mariadb(self).database("b")
+        self.start(sides, "n int", "1, 1",
+                   "between: [a, b], tables: [{ table: t, where: { a: n < 5, b: n < 7 } }]")
+        a.sql("ALTER TABLE t ALTER n TYPE numeric(20, 2); INSERT INTO t VALUES (2, 6), (3, 3)")
+        self.expect([b], "id", "1", "3")
+        b.sql("INSERT INTO t VALUES (4, 8), (5, 4)")
+        self.expect([a], "id", "1", "2", "3", "5")
+        b.sql("ALTER TABLE t MODIFY n numeric(20, 2); INSERT INTO t VALUES (6, 7.5), (7, 4.5)")
+        self.expect([a], "id", "1", "2", "3", "5", "7")
+        self.expect([b], "id", "1", "3", "4", "5", "6", "7")
+        self.assert_no_change()
+
+    def withhold(self, a, b, settings, migration):
+        """Migrates the source, and makes changes that no target may get yet."""
+        for side in a, b:
+            side.sql("CREATE TABLE u (id int PRIMARY KEY, v text)")
+        self.start([a, b], "zone int, v text", "1, 1, 'first'",
+                   f"from: a, to: [b, lake], tables: [u, {{ table: t{settings} }}]")
+        self.lake("first")
+        a.sql("UPDATE t SET v = 'earlier'")
+        a.sql(migration)
+        change = self.pending("but")
+        self.cluster.run("sync", "resume", "s", "--table", "t", "--yes")
+        a.sql("INSERT INTO t (id, v) VALUES (2, 'SECRET'), (3, 'kept')")
+        a.sql("DELETE FROM t WHERE id < 3")
+        a.sql("INSERT INTO u VALUES (1, 'later')")
+        self.lake("earlier")
+        self.assertNotIn("SECRET", self.lake("later"))
+        wait_until(lambda: b.sql("SELECT * FROM u"), "the other table")
+        self.assertNotEqual(self.cluster.run("schema", "approve", change, "--yes").returncode, 0)
+        self.expect([b], "v", "earlier")
+        return change
+
+    def check_release(self, b, settings):
+        self.cluster.apply(self.text.replace(settings, ""))
+        self.expect([b], "v", "kept")
+        self.lake("SECRET")
+        self.lake('"delete"')
+        self.assertNotIn("changes_missed", self.events())
+
+    def check_removed_filter(self, a, b):
+        self.withhold(a, b, FILTER, "ALTER TABLE t DROP COLUMN zone")
+        self.check_release(b, FILTER)
+
+    def test_short_changes_wait_for_the_removal_of_a_filter(self):
+        self.check_removed_filter(*self.postgres("ab"))
+
+    def test_changes_wait_on_mariadb(self):
+        self.check_removed_filter(Mariadb(self).database("a"), Sqlite(self, "b"))
+
+    def test_changes_wait_on_sqlite(self):
+        self.check_removed_filter(Sqlite(self, "a"), Sqlite(self, "b"))
+
+    def check_discard(self, a, b):
+        self.expect([b], "v", "kept")
+        a.sql("UPDATE t SET v = 'final'")
+        self.assertNotIn("SECRET", self.lake("final"))
+        self.assertIn("sync acknowledge", self.cluster.run("status").stdout)
+        self.cluster.ctl("sync", "acknowledge", "s", "--yes")
+        wait_until(lambda: "health   OK" in self.cluster.run("status").stdout, "good health")
+
+    def test_short_unfiltered_changes_do_not_pass_a_new_filter(self):
+        a, b = self.postgres("ab")
+        self.withhold(a, b, FILTER, "ALTER TABLE t DROP COLUMN zone")
+        self.cluster.apply(self.text.replace("zone = 1", "id > 2"))
+        self.check_discard(a, b)
+
+    def test_unfiltered_changes_do_not_pass_a_restored_filter(self):
+        a, b = self.postgres("ab")
+        change = self.withhold(a, b, FILTER, "ALTER TABLE t DROP COLUMN zone")
+        a.sql("ALTER TABLE t ADD zone int DEFAULT 1")
+        wait_until(lambda: "exists again" in self.cluster.run("schema", "show", change).stdout)
+        self.cluster.ctl("schema", "approve", change, "--yes")
+        self.check_discard(a, b)
+
+    def check_hidden_key(self, settings):
+        a, b = self.postgres("ab")
+        self.withhold(a, b, settings, WIDER_KEY)
+        b.sql("UPDATE t SET zone = 1;" + WIDER_KEY)
+        self.check_release(b, settings)
+
+    def test_short_changes_wait_for_an_excluded_key(self):
+        self.check_hidden_key(", except: [zone]")
+
+    def test_changes_wait_for_a_masked_key(self):
+        self.check_hidden_key(', fields: [all, { column: zone, to_b: "0", to_lake: "0" }]')
+
+    def test_an_excluded_key_is_reverted(self):
+        a, b = self.postgres("ab")
+        self.withhold(a, b, ", except: [zone]", WIDER_KEY)
+        a.sql(WIDER_KEY.replace("id, zone", "id"))
+        self.cluster.ctl("schema", "approve", self.pending("reloaded"), "--yes")
+        self.check_discard(a, b)
+        self.expect([b], "zone", "-")
+        self.assertNotIn("zone", self.lake("final"))
 
     def test_short_a_replica_is_altered_when_it_is_back(self):
         a, b, c = sides = self.postgres("abc")
