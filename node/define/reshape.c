@@ -99,6 +99,22 @@ static void guard_renamed(struct reshaping *r, size_t side, size_t field)
 	reshape_record_type(reshape_record_ignored(s, c->name, r->arena), c);
 }
 
+/* The text's entry for this name belongs to a renamed column, so the column
+ * that has taken the name stays out until the text is updated. */
+static void report_reused_names(struct reshaping *r, size_t side)
+{
+	const Synod__Definition__Side *s = r->t->sides[side];
+
+	for (size_t i = 0; i < s->n_altered; i++) {
+		Synod__Definition__Column *c = s->altered[i];
+
+		if (reshaping_former_owner(s, c) &&
+		    reshaping_is_guarded(r, side, c->name) &&
+		    !lookup_is_ignored(r->v->was->sides[side], c->name))
+			c->pending = COLUMN_PENDING(ADD);
+	}
+}
+
 static int follow_side(struct reshaping *r, size_t side,
 		       const struct capture_shape *shape, struct err *e)
 {
@@ -127,6 +143,7 @@ static int follow_side(struct reshaping *r, size_t side,
 	}
 	for (size_t i = 0; i < r->v->was->n_fields; i++)
 		guard_renamed(r, side, i);
+	report_reused_names(r, side);
 	rc = reshaping_follow_types(r, side, shape, e);
 	r->v->out->needs_hold |=
 		reshaping_needs_approval(r) &&

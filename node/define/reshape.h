@@ -132,6 +132,9 @@ struct reshaping_pending {
 bool reshaping_find_pending(const Synod__Definition__Table *t,
 			    const Synod__Definition__Table *was,
 			    struct reshaping_pending *out);
+/* The synced column that had the name of this unsynced one, or NULL. Pure. */
+const char *reshaping_former_owner(const Synod__Definition__Side *s,
+				   const Synod__Definition__Column *c);
 void reshaping_list_pending(struct reshaping *r);
 void reshaping_write_message(struct reshaping *r);
 

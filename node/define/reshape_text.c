@@ -8,6 +8,16 @@
 #include "proto/lookup.h"
 #include "proto/withheld.h"
 
+const char *reshaping_former_owner(const Synod__Definition__Side *s,
+				   const Synod__Definition__Column *c)
+{
+	for (size_t i = 0; !c->field && i < s->n_altered; i++)
+		if (s->altered[i]->field &&
+		    reshape_was_called(s->altered[i], c->name))
+			return s->altered[i]->name;
+	return NULL;
+}
+
 /* Returns its mark, as in evolve_line. */
 static char describe_pending(const Synod__Definition__Side *s,
 			     const Synod__Definition__Column *c,
@@ -20,6 +30,11 @@ static char describe_pending(const Synod__Definition__Side *s,
 	} else if (c->state == COLUMN_STATE(NARROW) &&
 		   c->pending == COLUMN_PENDING(RETYPE)) {
 		what = "could not be widened";
+	} else if (c->pending == COLUMN_PENDING(ADD) &&
+		   reshaping_former_owner(s, c)) {
+		what = "is not replicated; in the definition, its name still "
+		       "means column ";
+		detail = reshaping_former_owner(s, c);
 	} else if (c->pending == COLUMN_PENDING(ADD)) {
 		(void)snprintf(text, RESHAPING_TEXT_MAX,
 			       "%.100s has a new column %.60s %.60s%s%s%.80s",

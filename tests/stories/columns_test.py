@@ -159,6 +159,24 @@ class Columns(Story):
         a.sql("UPDATE t SET n = 4712")
         self.assertNotIn("SECRET", self.lake("4712"))
 
+    def check_masked_name(self, migration, masked):
+        a, = self.postgres("a")
+        self.start([a], "x text, y text", "1, 'SECRET', 'first'", """from: a, to: lake,
+    tables: [{ table: t, fields: [all, { column: x, to_lake: "'-'" }] }]""")
+        self.lake("first")
+        a.sql(migration)
+        self.pending(f"still means column {masked}")
+        self.cluster.apply(self.text.replace("column: x", f"column: {masked}"))
+        a.sql("UPDATE t SET x = '47114711'")
+        self.assertNotIn("SECRET", self.lake("47114711"))
+        self.wait_equal(lambda: self.cluster.ctl("schema", "pending")["result"], [])
+
+    def test_a_masked_name_is_reused(self):
+        self.check_masked_name(RENAME_AND_ADD[0], "old")
+
+    def test_a_masked_name_is_swapped(self):
+        self.check_masked_name(SWAP[0], "y")
+
     def test_short_a_filter_follows_a_new_type(self):
         a, b, c = sides = self.postgres("abc")
         self.start(sides, "zone int, n int", "1, 1, 1", "from: a, to: [b, c, lake], tables: ["
@@ -221,7 +239,7 @@ class Columns(Story):
         self.expect([b], "v", "kept")
         self.lake("SECRET")
         self.lake('"delete"')
-        self.assertNotIn("changes_missed", self.events())
+        self.assertNotIn("sync acknowledge", self.cluster.run("status").stdout)
 
     def check_removed_filter(self, a, b):
         self.withhold(a, b, FILTER, "ALTER TABLE t DROP COLUMN zone")
