@@ -44,6 +44,7 @@ class Scenario:
 
     def _start_sync(self) -> None:
         bed = self._bed
+        bed.loses_position = self._plan.includes(faults.lose_position)
         # A link accepts connections to a dead process, so seeds that have no
         # partition go without, and test refused connections instead.
         if self._plan.includes(faults.partition_database):

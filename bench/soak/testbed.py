@@ -41,6 +41,7 @@ class Testbed:
             side.name: side.server for side in self.sides if side.server}
         if self.broker:
             self.servers[STREAM] = self.broker
+        self.loses_position = False  # The first source does, at some time.
         self.links: dict[str, Link] = {}
         # The oracle counts the snapshots that it has accepted from each side.
         self.n_snapshots = dict.fromkeys(shape.databases, 0)

@@ -107,7 +107,12 @@ def _uncaptured_sides(shape: Shape) -> list[str]:
 @step(Kind.ACTION, suits=lambda shape: bool(_uncaptured_sides(shape)))
 def repair(bed: Testbed, rng: Random) -> None:
     """Plants a changed, a missing and an extra row, and repairs them."""
-    name = rng.choice(_uncaptured_sides(bed.shape))
+    # After a lost position, an uncaptured edit rightly spreads to all sides.
+    names = [name for name in _uncaptured_sides(bed.shape)
+             if not bed.loses_position or name != bed.sources[0].name]
+    if not names:
+        return
+    name = rng.choice(names)
     side = next(side for side in bed.sides if side.name == name)
     table = bed.record.schema["region"]
     changed, missing = rng.sample(range(N_REGIONS), 2)
