@@ -76,16 +76,23 @@ static void put_column_of(struct sql *s, const struct maker *m,
  * of two equal names in a subquery the first one counts, and (SELECT OLD.a)
  * looks at the trigger's OLD before a table of that name around it. */
 
-/* FROM the rows of the table, as t. */
+/* FROM the rows of the table, as t. A renamed key column keeps its alias. */
 static void put_from(struct sql *s, const struct maker *m)
 {
-	sql_add(s, " FROM ");
-	if (m->has_spare)
-		sqlite_sql_add(s,
-			       "(SELECT t.*, f.* FROM {%s} AS t, %s AS f) AS t",
-			       m->table->name, m->spare);
-	else
-		sqlite_sql_add(s, "{%s} AS t", m->table->name);
+	if (!m->has_spare) {
+		sqlite_sql_add(s, " FROM {%s} AS t", m->table->name);
+		return;
+	}
+	sql_add(s, " FROM (SELECT ");
+	for (size_t i = 0; i < m->ct->table->n_fields; i++) {
+		const char *name = m->ct->side->columns[i];
+
+		if (m->g->tracks_columns && !is_keyless(m) &&
+		    is_key_field(m, i) && !m->ct->table->fields[i]->is_retired)
+			sqlite_sql_add(s, "t.{%s} AS {%s}, ", name, name);
+	}
+	sqlite_sql_add(s, "t.*, f.* FROM {%s} AS t, %s AS f) AS t",
+		       m->table->name, m->spare);
 }
 
 /* A value of the trigger's OLD or NEW. Where the column may go, the spare
@@ -95,6 +102,27 @@ static void put_value_of(struct sql *s, const struct maker *m, const char *row,
 {
 	sql_add(s, m->has_spare ? "(SELECT %s." : "%s.", row);
 	sqlite_sql_add(s, "{%s}%s", name, m->has_spare ? ")" : "");
+}
+
+/* RENAME COLUMN rewrites NEW.a but not t.a, which then reads the spare.
+ * Counters and events need the value of each write, so they take it from NEW.
+ * Other tables do not, because SQLite would refuse to drop the renamed column.
+ */
+static void put_written_value(struct sql *s, const struct maker *m,
+			      size_t field)
+{
+	const char *name = m->ct->side->columns[field];
+
+	if (!m->has_spare || !m->g->tracks_columns || is_key_field(m, field) ||
+	    !sqlite_triggers_tell(m->ct)) {
+		put_column_of(s, m, "t", field);
+		return;
+	}
+	sqlite_sql_add(s,
+		       "CASE t.{%s} COLLATE BINARY WHEN {'%s'} THEN (SELECT ",
+		       name, TRIGGERS_UNTOLD);
+	put_value_of(s, m, "NEW", name);
+	sqlite_sql_add(s, " FROM %s AS NEW) ELSE t.{%s} END", m->spare, name);
 }
 
 /* The two rows have the same key. IS, for a key may be NULL in SQLite. */
@@ -138,9 +166,13 @@ static void image_values(struct sql *s, const struct maker *m,
 		if (!is_in(m, i, is_whole))
 			continue;
 		sql_add(s, ", ");
-		if ((strcmp(alias, "OLD") == 0 || strcmp(alias, "NEW") == 0) &&
-		    !m->ct->table->fields[i]->is_retired)
+		const bool exists = !m->ct->table->fields[i]->is_retired;
+
+		if (exists &&
+		    (strcmp(alias, "OLD") == 0 || strcmp(alias, "NEW") == 0))
 			put_value_of(s, m, alias, m->ct->side->columns[i]);
+		else if (exists && is_whole)
+			put_written_value(s, m, i);
 		else
 			put_column_of(s, m, alias, i);
 	}

@@ -509,6 +509,21 @@ class Columns(Story):
         self.expect([b], "*", "1 3", "2 3")
         self.assert_settled()
 
+    def test_short_sqlite_records_writes_after_unseen_renames(self):
+        a, b = sides = Sqlite(self, "a"), Sqlite(self, "b")
+        self.start(sides, "qty int, code text UNIQUE, unused int", "1, 100, 'a', 0",
+                   "between: [a, b], tables: [t],"
+                   " conflicts: { fields: { qty: { merge: add-deltas } } }")
+        self.cluster.kill("n1")
+        b.sql("UPDATE t SET qty = qty - 1")
+        a.sql(renames("id no", "qty stock") + "ALTER TABLE t DROP COLUMN unused;"
+              "UPDATE t SET stock = stock - 10; UPDATE t SET stock = stock - 20;"
+              "INSERT INTO t VALUES (2, 2, 'b'); REPLACE INTO t VALUES (3, 3, 'b')")
+        self.cluster.start("n1")
+        self.expect([b], "id, qty", "1 69", "3 3")
+        self.wait_equal(lambda: a.value("SELECT sum(stock) FROM t"), "72")
+        self.assertNotIn("gap_found", self.events())
+
     def test_an_unknown_identity_is_asked_for(self):
         a, b = sides = Sqlite(self, "a"), Sqlite(self, "b")
         self.start(sides, "qty int", "1, 100", "between: [a, b], tables: [t],"
