@@ -35,6 +35,49 @@ static bool is_excepted(const struct survey *s, const char *table)
 	return excluded_is_listed(s->text, names_plain(s->c->arena, table));
 }
 
+/* The entry of `tables` that matches the name, or NULL. */
+static const struct define_table *find_entry(const struct survey *s,
+					     const char *table)
+{
+	Synod__Definition__Side side, *sides = &side;
+	const Synod__Definition__Table t = {.name = lend(table),
+					    .sides = &sides};
+
+	synod__definition__side__init(&side);
+	return define_entry_of(s->text, &t, s->c->arena);
+}
+
+/* Whether another entry could take its table without its restrictions. */
+static bool is_restrictive(const struct survey *s, const struct define_table *t)
+{
+	return t && s->text->n_tables > 1 &&
+	       (t->n_except || t->n_fields || t->where.n_conditions ||
+		t->holds.n_conditions);
+}
+
+static bool is_watched(const struct survey *s, const char *table)
+{
+	return is_excepted(s, table) || is_restrictive(s, find_entry(s, table));
+}
+
+static bool watches_any(const struct survey *s)
+{
+	for (size_t i = 0; i < s->text->n_tables; i++)
+		if (is_restrictive(s, &s->text->tables[i]))
+			return true;
+	return s->text->n_except > 0;
+}
+
+/* The name by which the file restricts the table, if a rename was followed. */
+static const char *name_in_file(const struct survey *s, const char *table)
+{
+	const Synod__Definition__Table *t = lookup_table_named(s->old, table);
+
+	return t && t->sides[0]->listed_as[0] && !is_watched(s, table)
+		       ? t->sides[0]->listed_as
+		       : table;
+}
+
 static const Synod__Definition__Excluded *
 find_record(const Synod__Definition__Sync *sync, const char *table)
 {
@@ -55,7 +98,7 @@ static void describe_tables(const struct survey *s)
 
 		if (compile_looked(k, name) ||
 		    !(find_record(s->old, name) ||
-		      (is_excepted(s, name)
+		      (is_watched(s, name_in_file(s, name))
 			       ? !s->n_lost && k->n_wanted < EXCLUDED_TABLES_MAX
 			       : s->n_lost &&
 					 !lookup_table_named(s->old, name))))
@@ -65,6 +108,21 @@ static void describe_tables(const struct survey *s)
 		k->wanted[k->n_wanted++] = name;
 	}
 	compile_look(s->c);
+}
+
+/* Whether the sync continues with the table under its new name. */
+static bool is_followed(const struct survey *s,
+			const Synod__Definition__Excluded *x)
+{
+	for (size_t i = 0; i < s->old->n_tables; i++) {
+		const Synod__Definition__Side *side =
+			s->old->tables[i]->sides[0];
+
+		if (strcmp(side->former, x->table) == 0 &&
+		    compile_described(s->first, side->table))
+			return true;
+	}
+	return false;
 }
 
 static void find_lost(struct survey *s)
@@ -77,7 +135,8 @@ static void find_lost(struct survey *s)
 		const struct connector_schema *now =
 			compile_described(s->first, x->table);
 
-		if (is_excepted(s, x->listed_as) && (!now || now->id != x->id))
+		if (is_watched(s, x->listed_as) &&
+		    (now ? now->id != x->id : !is_followed(s, x)))
 			s->lost[s->n_lost++] = x;
 	}
 }
@@ -102,22 +161,32 @@ static bool may_be(const Synod__Definition__Excluded *x,
 	return 2 * n_shared > x->n_columns;
 }
 
-/* The name under which `except` excludes the table, or NULL. */
+/* Whether the new name would escape what the file says about the listed one. */
+static bool would_escape(const struct survey *s, const char *listed_as,
+			 const char *table)
+{
+	return is_excepted(s, listed_as) ||
+	       (is_watched(s, listed_as) &&
+		find_entry(s, listed_as) != find_entry(s, table));
+}
+
+/* The name under which the file excludes or restricts the table, or NULL. */
 static const char *find_listed_name(const struct survey *s,
 				    const struct connector_schema *t)
 {
 	const Synod__Definition__Excluded *x = find_record(s->old, t->table);
+	const char *name = name_in_file(s, t->table);
+	const char *own = is_watched(s, name) ? name : NULL;
 
-	if (is_excepted(s, t->table))
-		return t->table;
-	if (lookup_table_named(s->old, t->table))
-		return NULL;
-	if (x && is_excepted(s, x->listed_as))
+	if (is_excepted(s, t->table) || lookup_table_named(s->old, t->table))
+		return own;
+	if (x && would_escape(s, x->listed_as, t->table))
 		return x->listed_as;
 	for (size_t i = 0; i < s->n_lost; i++)
-		if (may_be(s->lost[i], t))
+		if (may_be(s->lost[i], t) &&
+		    would_escape(s, s->lost[i]->listed_as, t->table))
 			return s->lost[i]->listed_as;
-	return NULL;
+	return own;
 }
 
 static Synod__Definition__Excluded *
@@ -132,7 +201,8 @@ make_record(struct arena *arena, const struct connector_schema *t,
 	x->id = t->id;
 	x->columns =
 		arena_zero(arena, EXCLUDED_COLUMNS_MAX, sizeof *x->columns);
-	for (size_t i = 0; i < t->n && i < EXCLUDED_COLUMNS_MAX; i++)
+	for (size_t i = 0;
+	     !t->is_id_stable && i < t->n && i < EXCLUDED_COLUMNS_MAX; i++)
 		x->columns[x->n_columns++] = digest_name(&t->columns[i]);
 	return x;
 }
@@ -146,7 +216,7 @@ void excluded_record(struct compile *c, const struct sync_work *w)
 		.old = lookup_sync_named(c->env->current, w->text->name)};
 	Synod__Definition__Sync *out = w->out;
 
-	if (c->env->level < LEVEL_COMPLETE_LOG || w->text->n_except == 0 ||
+	if (c->env->level < LEVEL_COMPLETE_LOG || !watches_any(&s) ||
 	    c->text->is_diff || !s.first || !compile_names(c, s.first) ||
 	    s.first->connector->kind == NATIVE_NONE)
 		return;
@@ -212,14 +282,19 @@ const char *excluded_why(struct compile *c, const struct sync_work *w,
 	const Synod__Definition__Excluded *x = find_record(w->out, table);
 	struct line l = {0};
 
-	if (!x)
+	if (!x || strcmp(x->listed_as, table) == 0)
 		return NULL;
 	const struct connector_schema *t = compile_described(
 		compile_connection(c, w->text->members[0].text), table);
 
-	line_put(&l,
-		 "it %s the excluded table %s under a new name; list it in "
-		 "'except' or in 'tables'",
-		 t && t->is_id_stable ? "is" : "may be", x->listed_as);
+	line_put(
+		&l,
+		"it %s the %s table %s under a new name; list it in 'except' "
+		"or in 'tables'",
+		t && t->is_id_stable ? "is" : "may be",
+		excluded_is_listed(w->text, names_plain(c->arena, x->listed_as))
+			? "excluded"
+			: "masked or filtered",
+		x->listed_as);
 	return arena_strdup(c->arena, l.text);
 }

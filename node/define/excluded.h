@@ -1,6 +1,8 @@
 /* Excluded: keeps a table that a sync's `except` names out of the sync after it
  * has been renamed. No capture reads such a table, so the definition records
- * what identifies it on the first side. Blocks in connectors. */
+ * what identifies it on the first side. The same keeps a pattern from taking a
+ * masked or filtered table whose rename was not followed. Blocks in connectors.
+ */
 #ifndef NODE_DEFINE_EXCLUDED_H
 #define NODE_DEFINE_EXCLUDED_H
 

@@ -214,6 +214,19 @@ class Tables(Story):
         self.expect(b, "1.1 2.1", "u")
         self.assertEqual(b.sql("SELECT * FROM vault"), [])
 
+    def archive_stays_out(self, kind):
+        a, b = self.open(kind)
+        a.sql("INSERT INTO t VALUES (1, 1, 'hidden')")
+        b.sql(create("archive"))
+        self.sync(f"{ONE_WAY}, tables: [{{ table: t, except: [v] }}, '*']")
+        self.expect(b, "1.1")
+        a.sql(f"ALTER TABLE t RENAME TO archive; {create()}; INSERT INTO t VALUES (2, 1, 'hidden')")
+        self.wait_for("the masked or filtered table", "status")
+        wait_until(lambda: self.cluster.apply(self.definition) or True)
+        a.sql("INSERT INTO t VALUES (3, 1, 'hidden')")
+        self.expect(b, "2.1 3.1")
+        self.assertEqual(b.sql("SELECT * FROM archive"), [])
+
     def key_one_way(self, kind):
         a, b = self.open(kind)
         a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b')")
@@ -485,6 +498,7 @@ for scenario, short in [
         (Tables.key_side_by_side, None), (Tables.keys_in_a_backlog, None),
         (Tables.swap_and_keep, None), (Tables.swap_and_keep_slowly, None),
         (Tables.paused_swap_keeps_other_writes, None),
+        (Tables.archive_stays_out, None),
         (Tables.first_event_after_rename, Postgres),
         (Tables.late_return, None)]:
     for database in (Postgres, Mariadb, Sqlite):
