@@ -359,14 +359,17 @@ bool runner_has_no_rows(struct runner_task *t, uint64_t index)
 	return is_read && !found.is_batch && !is_hold && !found.outcome_len;
 }
 
-/* -- batches, for a capture ------------------------------------------------ */
+/* -- single batches -------------------------------------------------------- */
+/* An apply task may read the entries of its window again, so the outcome goes
+ * after them. */
 static bool has_counted(struct runner_task *t, uint64_t index)
 {
 	struct runner_entry entry = {.index = index};
+	const size_t len = t->window.len;
 	struct delivery_reader r;
 
-	t->window.len = 0;
 	find_outcome(t, &entry);
+	t->window.len = len;
 	const struct delivery_source source = {
 		.outcome = window_bytes(&t->window, entry.outcome_at,
 					entry.outcome_len)};
