@@ -122,20 +122,11 @@ static bool is_worth_holding(const struct apply *a,
 static void report_discard(struct apply *a, const struct catalog_table *t,
 			   const struct err *e)
 {
-	Synod__Command__Loss loss;
-
 	task_event(a->ports, "changes_discarded", NULL,
 		   "the held changes of table %s from before its reload are "
 		   "discarded: %s",
 		   t->table->name, e->text);
-	if (!apply_tells_events(a))
-		return;
-	synod__command__loss__init(&loss);
-	loss.table_id = t->table->id;
-	loss.connection_id = apply_connection(a);
-	loss.text = command_text("held changes were discarded by a reload");
-	loss.time_us = a->ports->wall_us(a->ports->ctx);
-	(void)task_propose(a->ports, &loss.base, ++a->last_ticket);
+	holding_table(a, t->table->id)->needs_notice = apply_tells_events(a);
 }
 
 /* A table that was removed, or replaced by one that is loaded again, may never
@@ -152,6 +143,8 @@ static bool skip_former_tables(struct apply *a, const struct err *e)
 		    !is_named(&a->tables.list[i], e) ||
 		    is_worth_holding(a, t, e))
 			continue;
+		/* A new owner may fail before it has read its holds. */
+		holding_refresh(a, apply_decided(a));
 		if (hold_is_pending(holding_find(a, t->table->id), a->upto))
 			report_discard(a, t, e);
 		task_tables_leave_out(&a->tables, t->table->id);
@@ -358,6 +351,28 @@ void holding_propose(struct apply *a, Synod__Command__Hold *body)
 	proposal_send(a, &h->proposal, &body->base);
 }
 
+/* The task does not read past the discarded changes before their notice is
+ * committed, so after a crash the next owner discards them again. */
+static void commit_notice(struct apply *a, struct held_table *t)
+{
+	struct proposal *p = &a->holding.proposal;
+	Synod__Command__Loss loss;
+
+	if (p->state == PROPOSAL_COMMITTED && p->ticket == t->notice_ticket) {
+		*p = (struct proposal){0};
+		t->needs_notice = false;
+	} else if (holding_may_propose(a)) {
+		synod__command__loss__init(&loss);
+		loss.table_id = t->id;
+		loss.connection_id = apply_connection(a);
+		loss.text =
+			command_text("held changes were discarded by a reload");
+		loss.time_us = a->ports->wall_us(a->ports->ctx);
+		if (proposal_send(a, p, &loss.base))
+			t->notice_ticket = p->ticket;
+	}
+}
+
 /* Is nothing of the table written after the task's position? */
 static bool is_held_here(const struct apply *a, const struct hold *h)
 {
@@ -433,6 +448,12 @@ int holding_step(struct apply *a, struct err *e)
 	struct holding *h = &a->holding;
 
 	holding_refresh(a, apply_decided(a));
+	for (size_t i = 0; i < h->n; i++) {
+		if (h->tables[i].needs_notice)
+			commit_notice(a, &h->tables[i]);
+		if (h->tables[i].needs_notice)
+			return 1;
+	}
 	if (!h->is_open && a->upto != h->read_index)
 		holding_survey(a);
 	for (size_t i = 0; i < h->n && !h->is_open; i++)

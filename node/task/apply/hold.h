@@ -21,6 +21,9 @@ struct held_table {
 	uint32_t first_rejected, last_rejected;
 	bool has_rejected;
 	bool is_recorded; /* the cluster has had this code */
+	/* Its held changes are discarded, and the notice is not committed. */
+	bool needs_notice;
+	uint64_t notice_ticket;
 };
 
 /* -- hold.c: beginning holds, and retrying --------------------------------- */

@@ -26,8 +26,10 @@ foreach(test apply await cargo cuts flags large letter net numbers omit pair qua
     SOURCES ${test}_test.c NEEDS test_apply_rig)
 endforeach()
 
-synod_test(task.shadow LABELS unit
-  SOURCES shadow_test.c NEEDS test_apply_rig test_core_fixture)
+foreach(test discard shadow)
+  synod_test(task.${test} LABELS unit
+    SOURCES ${test}_test.c NEEDS test_apply_rig test_core_fixture)
+endforeach()
 
 # References, planned and translated on real SQLite files.
 foreach(test references_plan translate)

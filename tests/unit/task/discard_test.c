@@ -1,0 +1,135 @@
+/* Held changes that a reload discards: an apply task and a real control state,
+ * over the rig's log and target. */
+#include <stdlib.h>
+
+#include "apply_rig.h"
+#include "cluster/core/command.h"
+#include "cluster/core/loss.h"
+#include "entries.h"
+#include "proto/codec.h"
+#include "proto/level.h"
+#include "tests/unit/unit.h"
+
+enum { NODE = 11, RELOADED = 3 };
+
+struct world {
+	struct rig rig; /* first: the ports get it as their context */
+	struct machine *m;
+	struct connector_apply target;
+};
+
+static void read_tasks(void *ctx,
+		       void (*read)(const struct tasks *tasks, void *arg),
+		       void *arg)
+{
+	read(&((struct world *)ctx)->m->control.tasks, arg);
+}
+
+static int open_without_old_table(const struct apply_setup *s,
+				  struct apply_handle **out, uint64_t *applied,
+				  struct err *e)
+{
+	struct world *w = s->target.secrets->ctx;
+
+	if (s->tables[0].table->id != RIG_ONE_WAY)
+		return w->target.open(s, out, applied, e);
+	err_set(e, ERR_SCHEMA, "it does not fit");
+	return err_about(e, ERR_SCHEMA, s->tables[0].side->table, NULL);
+}
+
+static void pause_and_reload(struct world *w)
+{
+	Synod__Command__Level level = SYNOD__COMMAND__LEVEL__INIT;
+	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
+	struct rig *r = &w->rig;
+
+	level.level = LEVEL_COMPLETE_LOG;
+	codec_wrap(&c.base, &level.base);
+	machine_command(w->m, &c);
+	entry_member(w->m, NODE, "n1");
+	entry_revision(w->m, 0, &r->declare);
+	entry_pause(w->m, RIG_ONE_WAY, RIG_ONE_WAY, true);
+	r->declare.d.syncs[0]->tables[0]->id = RELOADED;
+	r->declare.d.next_table_id = RELOADED + 1;
+	entry_revision(w->m, 1, &r->declare);
+	assert_int_equal(control_refusal(&w->m->control)->code, 0);
+	entry_assign(w->m, r->spec.id, NODE, 0);
+}
+
+static int setup(void **state)
+{
+	struct world *w = calloc(1, sizeof *w);
+	struct rig *r = &w->rig;
+
+	rig_open(r, RIG_ONE_WAY);
+	machine_setup((void **)&w->m);
+	pause_and_reload(w);
+	apply_free(r->apply);
+	r->apply = NULL;
+	catalog_free(r->catalog);
+	r->spec.catalog = r->catalog = catalog_load(&w->m->kv);
+	r->spec.epoch = r->decided = w->m->next_index - 1;
+	r->spec.level = LEVEL_COMPLETE_LOG;
+	r->ports.tasks = read_tasks;
+	w->target = r->connector.apply;
+	r->connector.apply.open = open_without_old_table;
+	r->connector.traits.wants_events = true;
+	rig_restart(r);
+	*state = w;
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	struct world *w = *state;
+
+	rig_close(&w->rig);
+	machine_teardown((void **)&w->m);
+	free(w);
+	return 0;
+}
+
+static uint64_t run_task(struct rig *r)
+{
+	uint64_t applied, upto;
+
+	rig_steps(r, 20);
+	apply_progress(r->apply, &applied, &upto);
+	return upto;
+}
+
+static void test_the_task_waits_until_its_notice_is_committed(void **state)
+{
+	struct world *w = *state;
+	struct rig *r = &w->rig;
+	struct loss loss = {0};
+
+	assert_int_equal(run_task(r), 0);
+	assert_int_equal(r->n_proposed, 1);
+	/* The first proposal is lost in a crash, the second in an election. */
+	rig_restart(r);
+	assert_int_equal(run_task(r), 0);
+	r->now_us += (int64_t)LIMIT_PROPOSAL_MS * 1000;
+	assert_int_equal(run_task(r), 0);
+	assert_int_equal(r->n_proposed, 3);
+
+	Synod__Command__Command *c = rig_command(r, 2);
+
+	machine_command(w->m, c);
+	synod__command__command__free_unpacked(c, NULL);
+	assert_true(loss_next(&w->m->kv, RIG_ONE_WAY, &loss));
+	assert_int_equal(loss.connection_id, RIG_TARGET);
+	rig_fate(r, 2, w->m->next_index - 1);
+	assert_int_equal(run_task(r), r->decided);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			test_the_task_waits_until_its_notice_is_committed,
+			setup, teardown),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
