@@ -4,6 +4,7 @@ synod_room(synod_core
     admission.c
     audit.c
     backlog.c
+    backlog_side.c
     bearer.c
     books.c
     catalog.c
@@ -134,4 +135,5 @@ synod_room(synod_core
     ledger/row/row_key.c
     ledger/row/row_life.c
     ledger/row/row_sides.c
+    ledger/row/skipped.c
   NEEDS synod_base synod_proto)

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "cluster/core/backlog_side.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/delivery_key.h"
 #include "cluster/core/hold.h"
@@ -22,8 +23,7 @@ enum {
 /* -- readers --------------------------------------------------------------- */
 bool backlog_may_skip(const Synod__Definition__Sync *sync)
 {
-	return sync->skips_backlog && !sync->is_two_way &&
-	       !sync_is_shadow(sync);
+	return sync->skips_backlog && !sync_is_shadow(sync);
 }
 
 /* The rest is for the store's overhead and for the entries that Raft keeps. */
@@ -72,9 +72,10 @@ uint64_t backlog_skipped_since(const struct kv *kv, uint32_t table_id,
 }
 
 /* -- tables ---------------------------------------------------------------- */
+/* One way; backlog_side.h has the other tables. */
 static bool is_written_by(const struct catalog_table *table, uint32_t task_id)
 {
-	return table->sync->id == task_sync(task_id) &&
+	return !table->is_two_way && table->sync->id == task_sync(task_id) &&
 	       (table->targets & catalog_bit(task_connection(task_id)));
 }
 
@@ -98,8 +99,8 @@ static void note_skip(const struct ledger_world *w, struct ledger_copy copy,
 		delivery_key_put(w->kv, k, since);
 }
 
-/* Nothing resynchronizes a table that is no longer in force, unless it has a
- * successor. */
+/* Nothing resynchronizes a table that is no longer in force, unless it is
+ * one-way and has a successor. */
 static void forget_removed_tables(const struct ledger_world *w, int64_t time_us)
 {
 	struct delivery_key at = {.record = DELIVERY_SKIP};
@@ -121,7 +122,7 @@ static void forget_removed_tables(const struct ledger_world *w, int64_t time_us)
 		const uint64_t since = get_u64(v.data);
 
 		delivery_key_del(w->kv, at);
-		if (is_target && table->successor_id)
+		if (is_target && table->successor_id && !table->is_two_way)
 			note_skip(w,
 				  (struct ledger_copy){table->successor_id,
 						       loss.connection_id, 0},
@@ -147,10 +148,21 @@ static void set_state(const struct kv *kv, uint32_t task_id,
 		delivery_key_put(kv, k, state);
 }
 
+/* The holds of a bidirectional table tell what the side has when it returns. */
 static void advance_task(struct control_turn *t, uint32_t task_id)
 {
+	struct hold *holds;
+
 	tasks_start_after(&t->c->tasks, t->kv, task_id, t->index - 1);
-	holds_abandon(&t->c->tasks, t->kv, task_id, 0, t->index - 1);
+	for (size_t i = holds_of_task(&t->c->tasks, task_id, &holds);
+	     i-- > 0;) {
+		const struct catalog_table *table =
+			catalog_current(t->c->catalog, holds[i].table_id);
+
+		if (!table || !table->is_two_way)
+			holds_abandon(&t->c->tasks, t->kv, task_id,
+				      holds[i].table_id, t->index - 1);
+	}
 	t->changed |= CONTROL_CHANGED_PROGRESS;
 }
 
@@ -199,9 +211,8 @@ static bool skip_backlog(struct control_turn *t,
 	const uint64_t own = task_low_index(tasks_find(w.tasks, in->task_id));
 	const bool is_whole = own <= in->low_index;
 	const struct catalog_table *table;
+	bool has_any = is_whole || backlog_side_skip_holds(t, in);
 
-	if (holds_position(w.tasks, in->task_id, 0, own) > in->low_index)
-		return false;
 	for (size_t i = 0; (table = catalog_at(w.catalog, i)); i++) {
 		struct ledger_copy copy = copy_of(table, in->task_id);
 		const uint64_t since = holds_position(w.tasks, in->task_id,
@@ -209,6 +220,7 @@ static bool skip_backlog(struct control_turn *t,
 
 		if (!is_written_by(table, in->task_id) || since > in->low_index)
 			continue;
+		has_any = true;
 		holds_abandon(&t->c->tasks, t->kv, in->task_id, copy.table_id,
 			      t->index - 1);
 		if (!table->is_current && since >= table->dropped_at)
@@ -226,10 +238,14 @@ static bool skip_backlog(struct control_turn *t,
 		else
 			ledger_copy_request(&w, copy);
 	}
+	if (!has_any)
+		return false;
 	forget_removed_tables(&w, in->time_us);
 	set_state(t->kv, in->task_id, is_whole ? BACKLOG_SKIPPED : BACKLOG_OK);
-	if (is_whole)
+	if (is_whole) {
+		backlog_side_skip_task(t, in->task_id);
 		restart_task(t, in->task_id, in->time_us);
+	}
 	t->changed |= CONTROL_CHANGED_TASKS;
 	return true;
 }
@@ -258,8 +274,12 @@ static void say_backlog(struct control_turn *t,
 static bool take_step(struct control_turn *t, const Synod__Command__Backlog *in)
 {
 	const enum backlog_state state = backlog_state_of(t->kv, in->task_id);
-	const bool may_skip = backlog_may_skip(
-		catalog_sync(t->c->catalog, task_sync(in->task_id)));
+	const Synod__Definition__Sync *sync =
+		catalog_sync(t->c->catalog, task_sync(in->task_id));
+	const bool may_skip =
+		backlog_may_skip(sync) &&
+		!backlog_side_must_hold(t->kv, t->c->catalog, &t->c->tasks,
+					in->task_id);
 
 	switch (in->step) {
 	case SYNOD__COMMAND__BACKLOG__STEP__WARN:
@@ -305,8 +325,11 @@ void backlog_take_checkpoint(struct control_turn *t,
 			     const Synod__Command__Checkpoint *in)
 {
 	if (in->is_begin &&
-	    backlog_state_of(t->kv, in->task_id) == BACKLOG_SKIPPED)
+	    backlog_state_of(t->kv, in->task_id) == BACKLOG_SKIPPED) {
 		resume_task(t, in->task_id, in->time_us);
+		backlog_side_resume(t, in);
+	}
+	backlog_side_continue(t, in->task_id);
 }
 
 void backlog_take_mended(struct control_turn *t,
@@ -317,7 +340,7 @@ void backlog_take_mended(struct control_turn *t,
 	const struct key k =
 		delivery_key(DELIVERY_SKIP, in->table_id, in->connection_id);
 
-	if (table && delivery_key_get(t->kv, k) &&
+	if (table && !table->is_two_way && delivery_key_get(t->kv, k) &&
 	    backlog_state_of(
 		    t->kv, task_apply_id(table->sync->id, in->connection_id)) !=
 		    BACKLOG_SKIPPED)
@@ -335,8 +358,9 @@ static void follow_skipped(struct control_turn *t, uint32_t task_id,
 	for (size_t i = 0; (table = catalog_at(w.catalog, i)); i++)
 		if (table->is_current && is_written_by(table, task_id))
 			note_skip(&w, copy_of(table, task_id), t->index);
+	backlog_side_skip_task(t, task_id);
 	/* Such a task must read every entry from here on. */
-	if (sync->is_two_way || sync_is_shadow(sync))
+	if (sync_is_shadow(sync))
 		resume_task(t, task_id, time_us);
 }
 
@@ -344,9 +368,13 @@ void backlog_follow(struct control_turn *t, int64_t time_us)
 {
 	const struct ledger_world w = control_world(t);
 	struct delivery_key at = {.record = DELIVERY_BACKLOG};
+	struct delivery_key patch = {.record = DELIVERY_PATCH};
 	struct bytes v;
 
 	forget_removed_tables(&w, time_us);
+	while (delivery_key_next(t->kv, &patch, &v))
+		if (!catalog_current(w.catalog, patch.id))
+			delivery_key_del(t->kv, patch);
 	while (delivery_key_next(t->kv, &at, &v))
 		if (!tasks_find(w.tasks, at.id))
 			delivery_key_del(t->kv, at);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cluster/core/backlog_side.h"
 #include "cluster/core/dry_run.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/internal.h"
@@ -191,6 +192,10 @@ void control_take_hold(struct control_turn *t, const Synod__Command__Hold *in)
 			       "ignored, and no action is needed");
 		return;
 	}
+	if (in->step != SYNOD__COMMAND__HOLD__STEP__BEGIN &&
+	    in->step != SYNOD__COMMAND__HOLD__STEP__ADVANCE &&
+	    backlog_side_release(t, in))
+		return;
 	for (size_t i = 0; i < in->n_table_ids; i++) {
 		struct hold *h =
 			holds_find(&t->c->tasks, in->task_id, in->table_ids[i]);

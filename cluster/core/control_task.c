@@ -233,11 +233,12 @@ void control_take_checkpoint(struct control_turn *t,
 	/* A letter stays as long as the target may lose its replay. */
 	ledger_checkpoint(&t->c->ledger, &world, in->task_id,
 			  in->safe_upto ? in->safe_upto : in->upto);
-	backlog_take_checkpoint(t, in);
 	key_index_tidy(t);
 	control_move_floor(t);
 	control_prune_holds(t, in->task_id);
 	control_forget(t);
+	/* Last, because moving the floor can clear the entry's outcome. */
+	backlog_take_checkpoint(t, in);
 }
 
 /* From the assignment until its owner began, by two nodes' clocks; no more than

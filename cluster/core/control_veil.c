@@ -1,14 +1,17 @@
 /* The entries that draw the veil (veil.h) and move the records behind it. */
 #include "base/advice.h"
 #include "cluster/core/control_internal.h"
+#include "cluster/core/ledger/row/skipped.h"
 
 void control_move_veil(struct control_turn *t)
 {
 	struct veil *v = &t->c->veil;
 
 	/* Up to there, this step can change the order of rows in flight. */
-	if (v->front[0] <= KEY_ROW)
+	if (v->front[0] <= KEY_ROW) {
 		ledger_reordered(t->kv);
+		skipped_reorder(t->kv);
+	}
 	veil_move(v, t->c->veil_step);
 }
 

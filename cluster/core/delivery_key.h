@@ -1,5 +1,5 @@
-/* The keys under KEY_DELIVERY, which key_index.c and backlog.c share. Their
- * values are described in docs/internals/format-state.md. Pure. */
+/* The keys under KEY_DELIVERY, of key indexes and backlogs. Their values
+ * are described in docs/internals/format-state.md. Pure. */
 #ifndef CLUSTER_CORE_DELIVERY_KEY_H
 #define CLUSTER_CORE_DELIVERY_KEY_H
 
@@ -12,6 +12,9 @@ enum delivery_record {
 	DELIVERY_OFFSET = 'o',  /* 0, entry */
 	DELIVERY_BACKLOG = 'b', /* apply task, 0 */
 	DELIVERY_SKIP = 's',    /* table, connection */
+	DELIVERY_PATCH = 'f',   /* table, connection */
+	DELIVERY_PAGES = 'p',   /* apply task, 0 */
+	DELIVERY_QUEUE = 'w',   /* apply task, entry, and more */
 };
 
 struct delivery_key {

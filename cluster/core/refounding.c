@@ -15,6 +15,7 @@
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "cluster/core/ledger/repair/repair.h"
+#include "cluster/core/ledger/row/skipped.h"
 #include "proto/level.h"
 
 static const char book_reason[] =
@@ -150,6 +151,7 @@ void refounding_apply(struct control *c, const struct kv *kv,
 	const struct ledger_world world = control_world(&t);
 
 	ledger_estate_begin(&c->ledger, &world);
+	skipped_forget(t.kv);
 	repair_restore(&world, r->time_us);
 	verification_restore(&world);
 	key_index_restore(&t);

@@ -373,8 +373,11 @@ uint64_t tasks_low_index(const struct tasks *t)
 
 	for (size_t i = 0; i < t->n; i++) {
 		const struct task *task = &t->list[i];
-		const uint64_t at =
+		const uint64_t held =
 			holds_position(t, task->id, 0, task_low_index(task));
+		/* The holds of a skipped side stay as they were (backlog.h). */
+		const uint64_t at =
+			held > task->born_index ? held : task->born_index;
 
 		if (task_kind(task->id) == TASK_APPLY && at < low)
 			low = at;

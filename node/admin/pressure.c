@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/core/backlog.h"
+#include "cluster/core/backlog_side.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key_index.h"
 #include "node/admin/overview.h"
@@ -125,6 +126,22 @@ static bool is_task_stopped(struct look *l, const struct task *t,
 	return idle_us >= (t->code || !t->node_id ? FAILING_US : STALLED_US);
 }
 
+/* A table is also stopped if one that it waits for is. Those can form a cycle.
+ */
+static bool is_hold_stopped(const struct look *l, const struct hold *h,
+			    const struct progress *p)
+{
+	const struct tasks *tasks = &l->o.view->tasks;
+
+	for (size_t n = 0; h && n < tasks->n_holds; n++) {
+		if (holds_is_paused(tasks, l->o.view->catalog, h->table_id) ||
+		    (h->code && l->now_us - p->since_us >= FAILING_US))
+			return true;
+		h = holds_find(tasks, h->task_id, h->awaited_id);
+	}
+	return false;
+}
+
 /* The position up to which the task's held tables are skipped, or 0. Those that
  * are close to the limit go along, so that they need not wait in turn. */
 static uint64_t find_skipped_holds(const struct look *l, const struct task *t,
@@ -142,11 +159,8 @@ static uint64_t find_skipped_holds(const struct look *l, const struct task *t,
 	for (size_t i = holds_of_task(&view->tasks, t->id, &holds); i-- > 0;) {
 		const uint64_t at = hold_position(&holds[i], own);
 
-		is_stopped |= at == oldest &&
-			      (holds_is_paused(&view->tasks, view->catalog,
-					       holds[i].table_id) ||
-			       (holds[i].code &&
-				l->now_us - w->held.since_us >= FAILING_US));
+		is_stopped |=
+			at == oldest && is_hold_stopped(l, &holds[i], &w->held);
 		if (at > upto && at < own &&
 		    backlog_bytes_after(l->kv, at) >= limit / 8 * 7)
 			upto = at;
@@ -184,6 +198,9 @@ static void judge_task(struct look *l, const struct task *t, struct watched *w)
 	b.bytes = backlog_bytes_after(l->kv, held);
 	b.limit = backlog_limit(sync, l->log.bytes_max);
 	b.low_index = backlog_may_skip(sync) ? find_skip(l, t, w, b.limit) : 0;
+	if (b.low_index &&
+	    backlog_side_must_hold(l->kv, view->catalog, &view->tasks, t->id))
+		b.low_index = 0;
 	/* The changes of a healthy target may wait for its next batch. */
 	const bool is_expected = sync->batching && !t->code && held == own &&
 				 !tasks_is_paused(&view->tasks, sync->id, 0);

@@ -32,7 +32,7 @@ const struct config_field define_backlog_fields[] = {
 	{0},
 };
 
-/* What a resynchronization could do for the targets of a one-way sync. */
+/* What a resynchronization could do for the targets of a sync. */
 struct survey {
 	const char *obstacle; /* why it must hold the log; or NULL */
 	bool has_events;
@@ -110,19 +110,39 @@ static void survey_table(struct compile *c, const struct sync_work *w,
 	s->n_indexed += is_indexed && is_new_table(w, t);
 }
 
+/* The ledger must know exactly which changes a returning side has. */
+static void survey_sides(struct compile *c, const struct sync_work *w,
+			 struct survey *s)
+{
+	for (size_t i = 0; i < w->out->n_connection_ids; i++) {
+		const struct compile_connection *k =
+			compile_connection_of(c, w->out->connection_ids[i]);
+
+		if (k && k->connector && !k->connector->traits.has_transactions)
+			s->obstacle = "a side has no transactions, so its "
+				      "checkpoint does not tell what it has";
+	}
+}
+
+static void describe_obstacle(struct compile *c, const char *sync,
+			      bool is_unexpected, const char *obstacle)
+{
+	line_add(c->plan, is_unexpected ? LINE_WARNING : LINE_NOTE,
+		 of_sync(sync),
+		 "a target that is down or paused holds the change log "
+		 "even beyond the backlog limit, because %s",
+		 obstacle);
+}
+
 static void describe_backlog(struct compile *c, const struct sync_work *w,
 			     const struct survey *s)
 {
 	const struct line_subject what = of_sync(w->out->name);
 
 	if (s->obstacle)
-		line_add(c->plan,
-			 w->old || w->text->backlog.at_limit_key ? LINE_WARNING
-								 : LINE_NOTE,
-			 what,
-			 "a target that is down or paused holds the change log "
-			 "even beyond the backlog limit, because %s",
-			 s->obstacle);
+		describe_obstacle(c, w->out->name,
+				  w->old || w->text->backlog.at_limit_key,
+				  s->obstacle);
 	else if (s->has_events && !(w->old && w->old->skips_backlog))
 		line_add(c->plan, LINE_NOTE, what,
 			 "a target that is down or paused beyond the backlog "
@@ -153,7 +173,7 @@ void compile_backlog(struct compile *c, const struct sync_work *w)
 	w->out->backlog_limit = (uint64_t)b->limit;
 	w->out->has_no_key_index = !w->text->has_key_index;
 	if (w->out->is_two_way)
-		s.obstacle = "conflict resolution needs every change";
+		survey_sides(c, w, &s);
 	for (size_t i = 0; !w->out->is_two_way && i < w->out->n_tables; i++)
 		survey_table(c, w, w->out->tables[i], &s);
 	if (c->env->level < LEVEL_COMPLETE_LOG) {
@@ -174,6 +194,25 @@ void compile_backlog(struct compile *c, const struct sync_work *w)
 					 (w->old && w->old->has_no_key_index)
 				 ? " and one scan of the source's keys"
 				 : "");
+}
+
+/* A parent that was deleted and inserted again would be re-sent as an update,
+ * and its former children would stay. */
+void compile_backlog_cascade(struct compile *c, uint32_t table_id)
+{
+	for (size_t i = 0; i < c->out->n_syncs; i++) {
+		Synod__Definition__Sync *s = c->out->syncs[i];
+		const Synod__Definition__Sync *old =
+			lookup_sync_named(c->env->current, s->name);
+
+		if (s == old || !s->is_two_way || !s->skips_backlog ||
+		    !lookup_table(s, table_id))
+			continue;
+		s->skips_backlog = false;
+		describe_obstacle(c, s->name, old != NULL,
+				  "a side does not report the changes that its "
+				  "foreign keys cascade to");
+	}
 }
 
 const char *backlog_text(struct define_plan *p,

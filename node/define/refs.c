@@ -7,6 +7,7 @@
 #include "connectors/slice.h"
 #include "connectors/sql/create.h"
 #include "connectors/sql/online.h"
+#include "node/define/backlog.h"
 #include "node/define/compile.h"
 
 const struct connector_table *
@@ -167,6 +168,7 @@ bool compile_refer(struct compile *c, size_t source,
 		return false;
 	if (!f->needs_fact || !reference_fact_read(f->fact, &wanted))
 		return true;
+	compile_backlog_cascade(c, wanted.child_id);
 	for (size_t i = 0; i < c->out->n_connections; i++) {
 		const struct compile_connection *k = &c->connections[i];
 		const struct connector_table *child =

@@ -6,6 +6,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/reconcile/barrier.h"
+#include "cluster/core/ledger/row/skipped.h"
 #include "cluster/core/write_gate.h"
 #include "node/run/log_next.h"
 #include "node/run/runner_task.h"
@@ -107,24 +108,25 @@ static bool is_compared(struct runner_task *t)
 
 struct backlog_read {
 	uint32_t task_id;
-	enum backlog_state state;
+	bool is_awaited;
 };
 
 static void read_backlog(const struct kv *kv, void *arg)
 {
 	struct backlog_read *r = arg;
 
-	r->state = backlog_state_of(kv, r->task_id);
+	r->is_awaited = backlog_state_of(kv, r->task_id) == BACKLOG_WARNING ||
+			skipped_is_resending(kv, r->task_id);
 }
 
-/* Its held tables can only be skipped once the task is known to be past them.
- */
-static bool is_near_backlog_limit(struct runner_task *t)
+/* Its held tables can only be skipped once the task is known to be past them,
+ * and re-sent rows follow the checkpoints. */
+static bool is_backlog_waiting(struct runner_task *t)
 {
 	struct backlog_read r = {.task_id = t->id};
 
 	state_read(t->run->ground->state, read_backlog, &r);
-	return r.state == BACKLOG_WARNING;
+	return r.is_awaited;
 }
 
 struct awaited {
@@ -285,7 +287,7 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 		return;
 	t->checkpoint_us = now_us;
 	uint64_t worth = runner_is_log_pinned(t) || is_compared(t) ||
-					 is_near_backlog_limit(t)
+					 is_backlog_waiting(t)
 				 ? 1
 				 : IDLE_ENTRIES;
 	if (!is_awaited && applied == t->told_applied &&

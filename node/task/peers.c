@@ -3,6 +3,7 @@
 #include "cluster/core/backlog.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/hold.h"
+#include "cluster/core/ledger/row/skipped.h"
 #include "node/task/task.h"
 
 static bool is_running(const struct task *task)
@@ -74,13 +75,30 @@ static void read_holding(const struct tasks *tasks, void *arg)
 	q->targets = holds_targets(tasks, q->table_id);
 }
 
+static void read_missing(const struct kv *kv, void *arg)
+{
+	struct holding_query *q = arg;
+
+	q->targets = skipped_sides(kv, q->table_id);
+}
+
+connection_set peers_awaiting_rows(const struct task_ports *ports,
+				   uint32_t table_id)
+{
+	struct holding_query q = {.table_id = table_id};
+
+	if (ports->state && ports->tasks)
+		ports->state(ports->ctx, read_missing, &q);
+	return q.targets;
+}
+
 connection_set peers_holding(const struct task_ports *ports, uint32_t table_id)
 {
 	struct holding_query q = {.table_id = table_id};
 
 	if (ports->tasks)
 		ports->tasks(ports->ctx, read_holding, &q);
-	return q.targets;
+	return q.targets | peers_awaiting_rows(ports, table_id);
 }
 
 struct arrival_query {

@@ -20,6 +20,10 @@ struct task_ports;
 /* The targets for which the table is held or still catching up. The positions
  * above do not apply to the table there. */
 connection_set peers_holding(const struct task_ports *ports, uint32_t table_id);
+/* Those of them that are sides of a bidirectional table, were skipped at the
+ * backlog limit, and have not been sent all rows that they missed. */
+connection_set peers_awaiting_rows(const struct task_ports *ports,
+				   uint32_t table_id);
 /* The targets that are skipped at their backlog limit. Each is compared with
  * its source when it returns, so nothing needs to wait for it. */
 connection_set peers_skipped(const struct task_ports *ports,

@@ -7,6 +7,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/position.h"
+#include "cluster/core/ledger/row/skipped.h"
 
 enum { N_FIGURES = 20, FIGURES_FORMAT = 3, ARENA_BYTES = 4096 };
 
@@ -195,6 +196,8 @@ void memory_load(struct ledger *l, const struct kv *kv)
 	}
 	paused_load(l->memory, kv);
 	l->memory->is_behind |= l->memory->n_paused > 0;
+	l->memory->may_have_skips = skipped_has_any(kv);
+	l->memory->is_behind |= l->memory->may_have_skips;
 	l->is_loaded = true;
 }
 

@@ -1,6 +1,7 @@
 /* Rows that are due while nothing else happens: an echo of very many of them
  * came, and no entry behind it to drain them. */
 #include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/skipped.h"
 
 /* Few enough that whoever comes behind hardly waits. */
 enum { TIDY_ROWS = 2048 };
@@ -29,6 +30,8 @@ void ledger_tidy(struct ledger *l, const struct ledger_world *w)
 			n += tidy_sync(&turn, d->syncs[i], TIDY_ROWS - n);
 	if (n < TIDY_ROWS)
 		n += paused_release(&turn, TIDY_ROWS - n);
+	if (n < TIDY_ROWS && turn.m->may_have_skips)
+		n += skipped_resend(&turn, TIDY_ROWS - n);
 	turn.m->is_behind |= n >= TIDY_ROWS;
 	turn_end(l, w);
 }

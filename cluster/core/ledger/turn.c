@@ -20,6 +20,7 @@
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/repair/watch.h"
 #include "cluster/core/ledger/row/image.h"
+#include "cluster/core/ledger/row/skipped.h"
 
 enum { QUEUE_KEY = 1 + 4 + 4, WAITERS_KEY = QUEUE_KEY + 8 + 8 + 4 };
 
@@ -163,18 +164,23 @@ void turn_consume(struct ledger_turn *t, struct row *r, struct bytes key)
 	while (i < r->n_sides) {
 		size_t n = r->n_sides;
 		uint32_t id = r->sides[i].connection_id;
-		row_consume(r, id, seen_of_row(t, id, key));
+		uint64_t seen = seen_of_row(t, id, key);
+
+		if (t->m->may_have_skips)
+			seen = skipped_seen(t, &r->sides[i], seen);
+		row_consume(r, id, seen);
 		row_consume_partly(r, id, turn_seen(t, id));
 		i += n == r->n_sides; /* else another stands there now */
 	}
 }
 
 /* For the newest of what is still to be seen. What a parked row waits for is
- * not seen to be applied: the end of its chain comes back to it. */
+ * not seen to be applied: the end of its chain comes back to it. A row that a
+ * skipped side lacks is in no queue, and is found when that side returns. */
 static void choose_queue(const struct ledger_turn *t, struct row *r)
 {
-	r->wait_id = 0;
-	r->wait_index = 0;
+	r->wait_id = t->m->may_have_skips ? skipped_compact(t, r) : 0;
+	r->wait_index = r->wait_id ? SKIPPED_UNKNOWN : 0;
 	for (size_t i = 0; i < r->n_sides; i++) {
 		uint32_t id = r->sides[i].connection_id;
 		uint64_t last = row_last(r, id);
@@ -216,7 +222,7 @@ void turn_save(struct ledger_turn *t, struct row *r)
 		t->m->counts.n_emptied += is_table_record(r);
 	}
 	choose_queue(t, r);
-	if (r->wait_id &&
+	if (r->wait_id && r->wait_index != SKIPPED_UNKNOWN &&
 	    (r->wait_id != wait_id || r->wait_index != wait_index))
 		enqueue_waiter(t, r, t->table->sync->id);
 	r->saved_index = t->w->index;

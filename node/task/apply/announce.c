@@ -15,6 +15,30 @@ static void send_announcement(struct apply *a)
 	proposal_send(a, &a->announcement, &body.base);
 }
 
+struct owner_query {
+	const struct task_spec *spec;
+	bool is_replaced;
+};
+
+static void read_owner(const struct tasks *tasks, void *arg)
+{
+	struct owner_query *q = arg;
+	const struct task *task = tasks_find(tasks, q->spec->id);
+
+	q->is_replaced = task && task->epoch > q->spec->epoch;
+}
+
+/* The announcement of a skipped task restarts it, and the ledger relies on its
+ * having written nothing after the announced checkpoint. */
+static bool is_replaced(const struct apply *a)
+{
+	struct owner_query q = {.spec = a->spec};
+
+	if (a->ports->tasks)
+		a->ports->tasks(a->ports->ctx, read_owner, &q);
+	return q.is_replaced;
+}
+
 bool announce_step(struct apply *a)
 {
 	struct proposal *x = &a->announcement;
@@ -25,7 +49,8 @@ bool announce_step(struct apply *a)
 		x->state = PROPOSAL_WANTED;
 	if (x->state == PROPOSAL_WANTED)
 		send_announcement(a);
-	if (x->state != PROPOSAL_COMMITTED || x->index > apply_decided(a))
+	if (x->state != PROPOSAL_COMMITTED || x->index > apply_decided(a) ||
+	    is_replaced(a))
 		return false;
 	x->state = PROPOSAL_DONE;
 	x->n_sent = 0;

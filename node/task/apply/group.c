@@ -251,8 +251,12 @@ static bool is_authority(const struct apply *a, const struct delivery *d,
 {
 	const Synod__Definition__Initial *initial = d->table->sync->initial;
 
-	if (!d->table->is_two_way || !entry->is_batch)
+	if (!d->table->is_two_way || entry->is_replay)
 		return true;
+	/* The ledger repeats the loaded rows of a skipped backlog as such. */
+	if (!entry->is_batch)
+		return d->change.op != CHANGE_READ &&
+		       d->change.op != CHANGE_ABSENT;
 	if (!initial || d->kind != TXN_LOAD || !initial->authority_id ||
 	    initial->authority_id != entry->source_id)
 		return false;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/ledger/row/skipped.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 
@@ -120,6 +121,15 @@ static void check_rows(struct check *c, const struct apply_rejects *rejects)
 	free(c->is_child);
 }
 
+/* Nothing is known about the changes that were skipped at the backlog limit. */
+static void assume_skipped_changes(const struct kv *kv, void *arg)
+{
+	struct check *c = arg;
+
+	if (skipped_is_away(kv, c->hold->table_id, apply_connection(c->a)))
+		c->change_index = c->removal_index = UINT64_MAX;
+}
+
 int holding_check_order(struct apply *a, const struct apply_rejects *rejects,
 			struct err *e)
 {
@@ -135,6 +145,9 @@ int holding_check_order(struct apply *a, const struct apply_rejects *rejects,
 				  : task_tables_find(&a->tables, id);
 		c.change_index = t->change_index;
 		c.removal_index = t->removal_index;
+		if (c.table && c.table->is_two_way && a->ports->state)
+			a->ports->state(a->ports->ctx, assume_skipped_changes,
+					&c);
 		c.is_former = !catalog_current(a->spec->catalog, id);
 		if (!c.table ||
 		    c.change_index <= hold_position(c.hold, a->upto))

@@ -21,6 +21,7 @@
 
 #include "base/check.h"
 #include "cluster/core/command.h"
+#include "cluster/core/ledger/row/skipped.h"
 #include "connectors/refs.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
@@ -185,8 +186,16 @@ bool apply_do_others_heal(const struct apply *a)
 	return false;
 }
 
+static void read_resending(const struct kv *kv, void *arg)
+{
+	struct looking *l = arg;
+
+	l->do_others_heal |= skipped_is_resending(kv, l->a->spec->id);
+}
+
 /* A delete that is refused a second time is taken back. That what refers to the
- * row is gone, too, another side may have yet to tell. */
+ * row is gone, too, another side may have yet to tell, or the ledger to re-send
+ * after a skipped backlog. */
 static bool is_premature(struct looking *l, const struct connector_table *t,
 			 const struct change *c)
 {
@@ -194,6 +203,8 @@ static bool is_premature(struct looking *l, const struct connector_table *t,
 		return false;
 	if (!l->is_asked)
 		l->do_others_heal = apply_do_others_heal(l->a);
+	if (!l->is_asked && l->a->ports->state)
+		l->a->ports->state(l->a->ports->ctx, read_resending, l);
 	l->is_asked = true;
 	l->has_early |= l->do_others_heal;
 	return l->do_others_heal;

@@ -181,7 +181,8 @@ static bool may_read(const struct reconcile_job *j,
 	const Synod__Definition__Table *table = t->table;
 
 	if (c->ports->is_paused(c->ports->ctx, capture_sync_of(c, t),
-				table->id))
+				table->id) ||
+	    peers_awaiting_rows(c->ports, table->id))
 		return false;
 	for (size_t i = 0; i < table->n_sides; i++) {
 		const Synod__Definition__Side *s = table->sides[i];

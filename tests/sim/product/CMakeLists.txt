@@ -84,6 +84,12 @@ sim_test(sim.product_reconcile LABEL unit
 sim_test(sim.product_reconcile_seeds LABEL unit
   COMMAND sh ${here}/seeds.sh $<TARGET_FILE:synod-sim-product>
     ${here}/reconcile/seeds.txt --reconcile)
+sim_test(sim.product_skip_smoke LABEL unit
+  COMMAND synod-sim-product --skip --migrate all,-one-way --seeds 60 --covered)
+sim_test(sim.product_skip LABEL sim
+  COMMAND synod-sim-product --skip --veil --seeds 300 --covered)
+sim_test(sim.product_skip_migrate LABEL sim
+  COMMAND synod-sim-product --skip --migrate all,-one-way --seeds 2000 --covered)
 sim_test(sim.product_migrate_smoke LABEL unit
   COMMAND synod-sim-product --migrate all --seeds 40)
 sim_test(sim.product_migrate_seeds LABEL unit

@@ -141,6 +141,9 @@ void log_revision(struct world *w, uint32_t base_revision,
 		  const Synod__Definition__Definition *d)
 {
 	Synod__Command__Revision body;
+
+	for (size_t i = 0; w->skips && i < d->n_syncs; i++)
+		d->syncs[i]->skips_backlog = d->syncs[i]->is_two_way;
 	uint8_t *packed =
 		mem_alloc(synod__definition__definition__get_packed_size(d));
 

@@ -28,6 +28,7 @@ static const char help[] =
 	"--api: the third side is an API, behind the clerk.\n"
 	"--breaker: the syncs have a circuit breaker with a webhook.\n"
 	"--speculate: apply tasks write before their entry is committed.\n"
+	"--skip: bidirectional sides are skipped at the backlog limit.\n"
 	"--veil: on the way, the state begins to hide the keys of rows.\n"
 	"--reconcile: faults make the sides differ, and they are repaired.\n"
 	"--fault: only those of the seeds that have this fault: none,\n"
@@ -49,7 +50,7 @@ struct args {
 	struct rules_off off;
 	bool is_traced, is_until_bad, is_covered, has_api, has_veil;
 	bool reconciles, has_fault;
-	bool has_breaker, speculates;
+	bool has_breaker, speculates, skips;
 	uint32_t ingredients; /* of --migrate */
 	enum fault fault;
 	enum promise promise;
@@ -94,6 +95,7 @@ static void add_counts(struct counts *to, const struct counts *from)
 	WORLD_MIGRATION_COUNTS(COUNT)
 	WORLD_RARE_COUNTS(COUNT)
 	COUNT(resynchronizations)
+	COUNT(skips)
 #undef COUNT
 	to->drain_ms_max = most;
 }
@@ -109,6 +111,7 @@ static void run_seed(const struct args *a, uint64_t seed, struct sum *sum)
 	w->has_veil = a->has_veil;
 	w->has_breaker = a->has_breaker && !a->reconciles && !a->ingredients;
 	w->speculates = a->speculates;
+	w->skips = a->skips;
 	w->scratch = getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp";
 	if (a->ingredients)
 		migration_run(w, a->ingredients);
@@ -148,6 +151,9 @@ static bool report_sum(const struct args *a, const struct sum *sum)
 	}
 	if (a->speculates) {
 		WORLD_SPECULATION_COUNTS(COUNT)
+	}
+	if (a->skips) {
+		COUNT(skips)
 	}
 	if (a->reconciles) {
 		WORLD_RECONCILE_COUNTS(COUNT)
@@ -192,7 +198,9 @@ static bool is_covered(const struct counts *c, const struct args *a)
 	if (a->promise == PROMISE_FLAGS) {
 		WORLD_FLAG_COUNTS(COVERED)
 	}
-	if (a->speculates) {
+	if (a->skips) {
+		COVERED(skips)
+	} else if (a->speculates) {
 		WORLD_SPECULATION_COUNTS(COVERED)
 	} else if (a->ingredients) {
 		WORLD_MIGRATION_COUNTS(COVERED)
@@ -280,6 +288,8 @@ static bool parse(int option, struct args *a)
 		return a->has_breaker = true;
 	case 'S':
 		return a->speculates = true;
+	case 'k':
+		return a->skips = true;
 	case 'v':
 		return a->has_veil = true;
 	case 'R':
@@ -310,6 +320,7 @@ int main(int argc, char **argv)
 		{"api", no_argument, NULL, 'a'},
 		{"breaker", no_argument, NULL, 'B'},
 		{"speculate", no_argument, NULL, 'S'},
+		{"skip", no_argument, NULL, 'k'},
 		{"veil", no_argument, NULL, 'v'},
 		{"reconcile", no_argument, NULL, 'R'},
 		{"fault", required_argument, NULL, 'F'},

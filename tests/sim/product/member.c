@@ -122,6 +122,10 @@ static void compare(struct member *m, uint64_t index)
 		else
 			scenario_decided(m, index);
 		breakers_decided(m, index);
+		m->w->counts.skips +=
+			!is_refused && e->view.tree &&
+			e->view.tree->body_case ==
+				SYNOD__COMMAND__COMMAND__BODY_BACKLOG;
 		m->w->counts.void_batches +=
 			is_refused && e->view.kind == COMMAND_BATCH;
 		return;

@@ -1,5 +1,6 @@
 /* People: what operators do in the middle of it and when all is over. */
 #include "base/check.h"
+#include "cluster/core/hold.h"
 #include "tests/sim/product/world.h"
 
 void people_drain(struct world *w, uint64_t id, bool is_drained)
@@ -31,6 +32,25 @@ void people_pause(struct world *w, uint32_t sync_id, uint32_t table_id,
 	c.pause = &p;
 	log_command(w, &c);
 	w->counts.pauses++;
+}
+
+/* Unlike a node, it also skips a side that is being written. */
+void people_skip(struct world *w)
+{
+	const struct tasks *tasks = &w->members[w->leader].control.tasks;
+	Synod__Command__Backlog b;
+
+	if (tasks->n == 0)
+		return;
+	const struct task *t = &tasks->list[rng_below(&w->rng, tasks->n)];
+
+	synod__command__backlog__init(&b);
+	b.step = SYNOD__COMMAND__BACKLOG__STEP__SKIP;
+	b.task_id = t->id;
+	b.low_index = task_low_index(t);
+	if (world_chance(w, 0.7))
+		b.low_index = holds_position(tasks, t->id, 0, b.low_index);
+	log_body(w, &b.base);
 }
 
 /* They end in two ways: docs/internals/design/versions.md. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/row/skipped.h"
 #include "proto/level.h"
 #include "tests/sim/product/api.h"
 #include "tests/sim/product/breaker.h"
@@ -309,6 +310,7 @@ static struct task_ports *ports_of(struct runner *r)
 		p->beside = port_beside;
 	}
 	if (world_skips_time(r->w) ||
+	    (r->w->skips && task_kind(r->spec.id) == TASK_APPLY) ||
 	    (world_is_api(r->w, task_connection(r->spec.id)) &&
 	     task_kind(r->spec.id) == TASK_APPLY))
 		p->state = port_state;
@@ -440,6 +442,7 @@ static void propose_hint(struct runner *r)
 	/* A load may wait for that: again until it is known. */
 	bool is_past = t && t->applied < r->revision_at &&
 		       t->upto < r->revision_at && cp.upto >= r->revision_at;
+	is_past |= skipped_is_resending(&r->m->kv, r->spec.id);
 	/* What the state does not know by now was lost. */
 	bool is_known = !t || t->applied >= cp.applied;
 	if (r->w->now_us < r->hint_us ||

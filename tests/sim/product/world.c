@@ -300,6 +300,9 @@ static void plan(struct world *w)
 		w->now_us + (world_skips_time(w) ? PLAN_SELDOM_US : PLAN_US);
 	if (w->has_veil && !m->veil.is_on && world_chance(w, 0.03))
 		draw_veil(w);
+	if (w->skips && !w->is_calm &&
+	    world_chance(w, world_skips_time(w) ? 0.9 : 0.1))
+		people_skip(w);
 	if (ledger_is_behind(&m->control.ledger) || m->veil.is_moving)
 		tidy(w);
 	for (uint64_t id = 1; id <= WORLD_NODES; id++)

@@ -108,6 +108,7 @@ struct counts {
 	WORLD_API_COUNTS(COUNT)
 	WORLD_BREAKER_COUNTS(COUNT)
 	WORLD_SPECULATION_COUNTS(COUNT)
+	COUNT(skips)
 	WORLD_RECONCILE_COUNTS(COUNT)
 	WORLD_PROMISE_COUNTS(COUNT)
 	WORLD_FLAG_COUNTS(COUNT)
@@ -260,6 +261,7 @@ struct world {
 	/* At some time the veil is drawn, and moves two records an entry. */
 	bool has_veil;
 	bool has_breaker; /* breaker.h */
+	bool skips;       /* bidirectional sides reach the backlog limit */
 	bool speculates;  /* speculation.h */
 	struct breaker_events breakers[SYNC_BANK + 1];
 	struct api *api;
@@ -360,6 +362,8 @@ void database_first_rows(struct world *w);
 /* people.c */
 void people_resolve(struct world *w);
 void people_revise(struct world *w);
+/* Proposes skipping the backlog of a side, or of its held tables. */
+void people_skip(struct world *w);
 /* Some of the dead letters. */
 void people_replay(struct world *w);
 /* Take back what was paused, drained and parked. */

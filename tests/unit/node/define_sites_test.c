@@ -239,8 +239,7 @@ static void test_a_plan_of_a_hundred_sites_is_short(void **state)
 	assert_plan(&p, "+ connection hub: sqlite path=/hub.db\n"
 			"+ connection tills-1..100, 105: sqlite path=/1.db\n"
 			"+ sync sales: tills <-> hub, 1 table\n"
-			"+ sync prices: hub -> tills, 1 table\n"
-			"= sync sales: a target that is down or pau\n");
+			"+ sync prices: hub -> tills, 1 table\n");
 	fake_plan_clear(&p);
 }
 

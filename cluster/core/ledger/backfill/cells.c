@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/row/absent.h"
+#include "cluster/core/ledger/row/skipped.h"
 
 struct cell_value *cell_find(const struct cell *c, uint32_t connection_id)
 {
@@ -85,6 +86,10 @@ static bool has_arrived(const struct cells *x, uint32_t id, uint64_t index)
 					   x->key)
 			: 0;
 
+	/* A side that has skipped the value gets it with the re-sent row. */
+	if (t->m->may_have_skips && row_last(x->r, id) &&
+	    (skipped_sides(t->w->kv, t->table->table->id) & catalog_bit(id)))
+		return false;
 	return turn_seen(t, id) >= index && (!parked || parked > index);
 }
 
@@ -213,6 +218,13 @@ static void write_cell(const struct cell *c, struct value_buf *out,
 		value_write(values, &c->values[i].first);
 		value_write(values, &c->values[i].now);
 	}
+}
+
+void cells_note_sent(const struct cells *x)
+{
+	for (size_t i = 0; i < x->n; i++)
+		if (x->list[i].index == x->t->w->index)
+			skipped_note_patch(x->t, x->r, x->list[i].pending);
 }
 
 void cells_save(const struct cells *x)

@@ -338,6 +338,7 @@ void backfill_finish(struct ledger_turn *t, uint32_t source_id,
 	}
 	cells_send(&x);
 	cells_save(&x);
+	cells_note_sent(&x);
 	if (!is_overwritten || !r->is_known || image_is_delete(r->image))
 		return;
 	/* The backfill leaves the side with another value than the winner's. */
@@ -452,6 +453,7 @@ static void take_two_way(struct ledger_turn *t, uint32_t source_id,
 	}
 	cells_send(&x);
 	cells_save(&x);
+	cells_note_sent(&x);
 	if (x.is_head_changed)
 		turn_save(t, r);
 }

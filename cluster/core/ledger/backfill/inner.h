@@ -71,6 +71,9 @@ uint32_t backfill_seek_table(const struct kv *kv, enum key_letter letter,
 bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
 		struct bytes key);
 void cells_save(const struct cells *x);
+/* After the row's verdict, if any: notes what this entry has sent, in case a
+ * side skips it at the backlog limit. */
+void cells_note_sent(const struct cells *x);
 /* A stored record's values, which may refer to large ones. */
 struct bytes cells_values(struct bytes record);
 /* NULL: it is not known. */

@@ -232,6 +232,7 @@ static bool sweep_row(struct ledger_turn *t, struct bytes key)
 		pending |= x.list[i].pending;
 	}
 	cells_send(&x);
+	cells_note_sent(&x);
 	if (x.is_head_changed)
 		turn_save(t, r);
 	if (!pending)

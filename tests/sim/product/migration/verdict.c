@@ -4,6 +4,7 @@
 
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/backfill/backfill.h"
+#include "cluster/core/ledger/row/skipped.h"
 #include "proto/resend.h"
 #include "tests/sim/product/migration/migration.h"
 #include "tests/sim/product/reconcile/place.h"
@@ -377,6 +378,8 @@ const char *verdict_pending(struct world *w)
 	for (size_t i = 0; i < tasks->n_holds; i++)
 		if (holds_targets(tasks, tasks->holds[i].table_id))
 			return "a table stays held";
+	if (skipped_has_any(&leader->kv))
+		return "a skipped side does not return";
 	if (backfill_next_table(&leader->kv, 0))
 		return "a backfill does not end";
 	if (figures.n_letters)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster/core/ledger/reconcile/barrier.h"
+#include "cluster/core/ledger/row/skipped.h"
 #include "node/task/peers.h"
 #include "node/task/waiting.h"
 #include "tests/sim/product/migration/client.h"
@@ -220,6 +221,7 @@ static void report_progress(struct runner *r, const struct task *known)
 
 	if (body.applied == known->applied &&
 	    known->upto >= apply_awaited(r->apply) &&
+	    !skipped_is_resending(&r->m->kv, r->spec.id) &&
 	    !(known->upto < barrier && barrier <= body.upto) &&
 	    !(is_compared(tasks_of(r)) && body.upto > known->upto))
 		return;
