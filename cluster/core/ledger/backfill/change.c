@@ -135,7 +135,11 @@ static void replace_values(struct cells *x, struct cell *c,
 		if (sides && v != own)
 			cell_journal(x, c, connection_first(sides), v->now);
 	}
-	if (own->connection_id != BACKFILL_SHARED && is_merely_carried(x, c))
+	/* A side that got the winning version without this column causes no
+	 * conflict, although it has not seen the value. */
+	if (own->connection_id != BACKFILL_SHARED &&
+	    (is_merely_carried(x, c) ||
+	     (x->r->has & catalog_bit(u->source_id))))
 		cell_journal(x, c, x->r->maker, head);
 }
 
