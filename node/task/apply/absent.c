@@ -46,7 +46,9 @@ void absent_fill_insert(struct apply *a, struct apply_row *row,
 {
 	const Synod__Definition__Table *t = row->table->table;
 
+	/* A row that only gets another key keeps what the target has. */
 	if (row->change.n_values < t->n_fields && row->is_insert &&
+	    !row->change.is_key_changed &&
 	    !a->spec->connector->traits.wants_versions)
 		(void)fill_initial(a, row, lookup_side(t, source_id),
 				   row->change.n_values);

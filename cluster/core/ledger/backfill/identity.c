@@ -108,9 +108,11 @@ struct value *identity_take_key(struct cells *x,
 
 		if (value_is_told(&a.now) && !(a.old && is_outdated(x, &a)))
 			continue;
-		take_arrival(x, &x->list[i], &a);
+		/* Otherwise the claim may lose to the row that has the key. */
+		if (is_free)
+			take_arrival(x, &x->list[i], &a);
 		values[field] = (struct value){.state = VALUE_ABSENT};
-		known[field] = a.known;
+		known[field] = is_free ? a.known : values[field];
 	}
 	return known;
 }

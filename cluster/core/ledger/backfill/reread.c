@@ -1,5 +1,7 @@
 #include "cluster/core/ledger/backfill/reread.h"
 
+#include <stdlib.h>
+
 #include "base/check.h"
 #include "cluster/core/ledger/part/part.h"
 
@@ -8,7 +10,6 @@ enum { LIST_ROWS = 4096, LIST_BYTES = 256 << 10 };
 
 struct reread {
 	struct bytes key;
-	uint64_t index; /* of the request */
 	connection_set receivers, answered;
 };
 
@@ -18,7 +19,6 @@ static struct reread decode_reread(struct bytes record)
 	struct reread x;
 
 	x.key = value_read_bytes(&in);
-	x.index = value_read_varint(&in);
 	x.receivers = connection_set_read(&in);
 	x.answered = connection_set_read(&in);
 	CHECK(!in.is_bad);
@@ -31,7 +31,6 @@ static void save_reread(const struct kv *kv, const struct row_key *name,
 	struct value_buf out = {0};
 
 	value_buf_bytes(&out, x->key);
-	value_buf_varint(&out, x->index);
 	connection_set_write(&out, x->receivers);
 	connection_set_write(&out, x->answered);
 	kv->put(kv->ctx, row_key_bytes(name), value_buf_view(&out));
@@ -46,8 +45,7 @@ void reread_request(const struct ledger_world *w, uint32_t table_id,
 
 	if (w->kv->get(w->kv->ctx, row_key_bytes(&name), &record))
 		receivers |= decode_reread(record).receivers;
-	save_reread(w->kv, &name,
-		    &(struct reread){key, w->index, receivers, 0});
+	save_reread(w->kv, &name, &(struct reread){key, receivers, 0});
 }
 
 static connection_set find_readers(const struct kv *kv, uint32_t table_id)
@@ -62,6 +60,24 @@ static connection_set find_readers(const struct kv *kv, uint32_t table_id)
 		readers |= catalog_bit(b.readers[i].connection_id);
 	arena_free(&arena);
 	return readers;
+}
+
+/* Has the source yet to apply a change of the row? */
+static bool is_behind(const struct kv *kv, const struct backfill_lookup *q,
+		      struct bytes key)
+{
+	const uint32_t id = q->table->table->id;
+	const struct row_key name = backfill_key(KEY_ROW, id, key);
+	struct row *r = mem_alloc(sizeof *r);
+
+	row_init(r);
+	row_load(r, kv, &name);
+	const uint64_t last = row_last(r, q->connection_id);
+
+	row_free(r);
+	free(r);
+	return last > q->applied_index ||
+	       letter_parked_at(kv, q->connection_id, id, key);
 }
 
 size_t reread_list(const struct kv *kv, const struct backfill_lookup *q)
@@ -82,9 +98,7 @@ size_t reread_list(const struct kv *kv, const struct backfill_lookup *q)
 		value_buf_set(&key, x.key);
 		/* Any source may answer if no reader is awaited. */
 		if ((awaited && !(awaited & catalog_bit(q->connection_id))) ||
-		    x.index > q->applied_index ||
-		    letter_parked_at(kv, q->connection_id, id,
-				     value_buf_view(&key)))
+		    is_behind(kv, q, value_buf_view(&key)))
 			continue;
 		value_buf_bytes(q->keys, value_buf_view(&key));
 		n++;

@@ -251,6 +251,10 @@ static int stream_event(struct sink *h, const struct apply_row *row,
 		return 0;
 	s->last_event = place;
 	verdict_event(s->w, row);
+	if (!s->w->is_calm && migration_has(s->w->migration, WITH_REJECTS) &&
+	    world_chance(s->w, 0.03))
+		s->tables[site_table_of(row->change.table_id)].rejection =
+			ERR_PERMISSION;
 	return client_check(&h->client, e);
 }
 
