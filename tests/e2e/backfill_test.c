@@ -106,7 +106,8 @@ static void test_the_log_outlives_every_disk(void **state)
 	rig_open_with(&r, SIDE_SQLITE, SIDE_POSTGRES, "limits: { log: 16MiB }");
 	create_tables(&r.a);
 	create_tables(&r.b);
-	rig_sync(&r, "    between: [a, b]\n    tables: [item, ballast]\n");
+	rig_sync(&r, "    between: [a, b]\n    tables: [item, ballast]\n"
+		     "    backlog: { at_limit: hold }\n");
 	struct load *writer = load_start(&(struct load_spec){
 		.side = &r.a,
 		.table = "item",

@@ -18,7 +18,8 @@ enum {
 
 static const char SMALL_LOG[] = "limits: { log: 16MiB }";
 static const char BOTH_TABLES[] = "    between: [a, b]\n"
-				  "    tables: [item, ballast]\n";
+				  "    tables: [item, ballast]\n"
+				  "    backlog: { at_limit: hold }\n";
 static const char ITEMS[] = "SELECT id,uid FROM item ORDER BY id";
 
 /* -- a pair that is written to --------------------------------------------- */
