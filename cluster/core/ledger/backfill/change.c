@@ -315,6 +315,12 @@ static void decide_written(struct cells *x, struct cell *c, uint32_t source_id)
 		receivers = x->r->is_insert && x->r->maker == source_id
 				    ? 0
 				    : receivers & ~catalog_bit(source_id);
+	const struct backfill_request *q =
+		backfill_request_of(&x->backfill, c->field, source_id);
+
+	/* A backfill of the dropped column may still be on its way there. */
+	if (q && q->is_reused)
+		receivers |= c->waiting & catalog_bit(source_id);
 	cell_open(c, source_id)->now = c->written;
 	c->written = (struct value){.state = VALUE_ABSENT};
 	c->is_written = true;
