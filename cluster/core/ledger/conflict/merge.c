@@ -159,6 +159,21 @@ static bool is_combined(struct merge *m, uint32_t i,
 	return true;
 }
 
+/* No change in flight wrote a's value, and b's side gained the column later.
+ * The value has no time to compare, and may be that of a dropped column. */
+static bool is_only_carried(const struct merge *m, uint32_t i)
+{
+	const struct credit *credit = credit_of(m, i);
+
+	if (m->in->level < LEVEL_COMPLETE_LOG || !m->is_based || !credit ||
+	    credit->connection_id || credit->stamp_us != POLICY_NO_STAMP)
+		return false;
+	const Synod__Definition__Column *column = lookup_altered(
+		lookup_side(m->in->table->table, m->in->b.connection_id), i);
+
+	return column && column->backfill && value_is_told(&m->was[i]);
+}
+
 static void contest_field(struct merge *m, uint32_t i)
 {
 	const Synod__Definition__Policy *own = field_policy(m, i);
@@ -171,6 +186,11 @@ static void contest_field(struct merge *m, uint32_t i)
 		return;
 	if (m->is_based || own)
 		choose_by_policy(m, p, i, &v);
+	if (!v.is_open && is_only_carried(m, i))
+		v = (struct policy_verdict){
+			.rule = "replaced",
+			.reason =
+				"the other version did not write this column"};
 	m->out[i] = v.is_a_winner ? m->a_values[i] : m->b_values[i];
 	note_choice(m, i, v.is_a_winner ? LEDGER_A : LEDGER_B, &v);
 }
