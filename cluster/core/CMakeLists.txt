@@ -28,6 +28,7 @@ synod_room(synod_core
     definition_rule.c
     depot.c
     dry_run.c
+    key_change.c
     key_index.c
     key_set.c
     loss.c
@@ -136,4 +137,5 @@ synod_room(synod_core
     ledger/row/row_life.c
     ledger/row/row_sides.c
     ledger/row/skipped.c
+    ledger/row/successor.c
   NEEDS synod_base synod_proto)

@@ -265,6 +265,28 @@ static void give_next_id(struct reshaping *r)
 	t->inventory_id = 0;
 }
 
+/* Rows that are distinct under the old key then stay distinct, and the ledger
+ * can derive each key from the other. Call it before the fields are reordered.
+ */
+static bool is_widened(const struct reshaping *r)
+{
+	const Synod__Definition__Table *was = r->v->was;
+
+	for (size_t i = 0; i < r->t->n_fields; i++) {
+		const Synod__Definition__Field *f = r->t->fields[i];
+		const bool was_key =
+			i < was->n_fields && was->fields[i]->is_key;
+
+		if (was_key ? !f->is_key : f->is_key && f->collation[0])
+			return false;
+		if (f->is_key &&
+		    (i >= was->n_fields || f->type != was->fields[i]->type ||
+		     strcmp(f->name, was->fields[i]->name) != 0))
+			return false;
+	}
+	return true;
+}
+
 static int make_successor(struct reshaping *r, struct err *e)
 {
 	const struct connector_schema *schema = &r->rekeyed->schema;
@@ -280,12 +302,18 @@ static int make_successor(struct reshaping *r, struct err *e)
 		if (schema->columns[i].is_key &&
 		    take_key_column(r, &schema->columns[i], &is_new, e))
 			return e->code;
+	bool is_wider = !is_new && is_widened(r);
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		is_wider &= !t->sides[i]->has_old_key ||
+			    t->sides[i]->is_key_widened;
 	put_key_first(r);
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side *s = t->sides[i];
 
 		s->inventory_id = 0;
 		s->has_old_key = s->is_source && s != r->rekeyed->was;
+		s->is_key_widened = s->has_old_key && is_wider;
 		if (s->is_source)
 			continue;
 		/* The ledger passes on the requests of earlier revisions. */
@@ -306,9 +334,9 @@ static int make_successor(struct reshaping *r, struct err *e)
 	return 0;
 }
 
-/* The ledger cannot relate changes under different keys, and a side with the
- * old key may have had rows that the new one merges. So the last side to
- * migrate is compared with the others. */
+/* Unless the key was only widened, a side with the old key may have had rows
+ * that the new one merges. So the last side to migrate is compared with the
+ * others. */
 static void note_migrated(struct reshaping *r)
 {
 	Synod__Definition__Side *last = NULL;
@@ -320,8 +348,8 @@ static void note_migrated(struct reshaping *r)
 		if (s->has_old_key &&
 		    is_same_key(
 			    match_key(r->t, i, &r->v->sides[i].schema, NULL))) {
-			s->has_old_key = false;
-			last = s;
+			last = s->is_key_widened ? NULL : s;
+			s->has_old_key = s->is_key_widened = false;
 		}
 		is_complete &= !s->has_old_key;
 	}

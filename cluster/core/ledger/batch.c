@@ -15,6 +15,7 @@
 #include "cluster/core/ledger/position.h"
 #include "cluster/core/ledger/repair/watch.h"
 #include "cluster/core/ledger/row/image.h"
+#include "cluster/core/ledger/row/successor.h"
 #include "proto/book.h"
 #include "proto/codec.h"
 #include "proto/delta.h"
@@ -222,7 +223,7 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		t->m->image.len = 0;
 		claim.image = image_of(&t->m->image, c);
 	}
-	struct row *r = verdict_load(t, c->key);
+	struct row *r = successor_load(t, source_id, c);
 	if (!claim.is_read)
 		replay_overtake(t, r, source_id, c->key);
 	/* A part of the row may leave out what cannot be told. */

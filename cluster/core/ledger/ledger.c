@@ -5,7 +5,9 @@
 #include "base/check.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/letter/rekeyed.h"
 #include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/successor.h"
 #include "cluster/core/outcome_archive.h"
 
 /* Outcomes that one call forgets. */
@@ -95,12 +97,29 @@ static bool has_versions(const struct ledger_world *w, uint32_t table_id)
 {
 	const struct catalog_table *t = catalog_table(w->catalog, table_id);
 
-	return t && t->is_current && t->is_two_way;
+	return t && (t->is_current || t->successor_id) && t->is_two_way;
+}
+
+/* A capture that lags this far can still bring a concurrent change. */
+static bool is_unseen(struct ledger *l, const struct ledger_world *w,
+		      const struct catalog_table *successor, struct bytes name)
+{
+	struct row *r = &l->memory->row;
+	struct row_key key = {.len = name.len};
+
+	memcpy(key.data, name.data, name.len);
+	row_load(r, w->kv, &key);
+	return r->wait_id &&
+	       r->wait_index >
+		       memory_seen(l->memory, task_apply_id(successor->sync->id,
+							    r->wait_id));
 }
 
 static void follow_rows(struct ledger *l, const struct ledger_world *w)
 {
 	struct key at = key_table(KEY_ROW);
+	const struct catalog_table *successor = NULL;
+	uint32_t last_id = 0;
 	struct bytes found;
 
 	while (next_group(w->kv, &at, &found)) {
@@ -111,9 +130,19 @@ static void follow_rows(struct ledger *l, const struct ledger_world *w)
 			at = key_of_u32(KEY_ROW, table_id + 1);
 			continue;
 		}
+		if (table_id != last_id)
+			successor = rekeyed_successor(w->catalog, table_id);
+		last_id = table_id;
+		const bool is_lost =
+			successor && is_unseen(l, w, successor, found);
+
+		if (successor) /* reading the record may have moved its key */
+			found = row_key_bytes(&l->memory->row.key);
 		l->figures.n_rows--;
 		l->memory->counts.n_emptied -= found.len == ROW_KEY_HEAD;
 		ledger_delete_found(w->kv, found);
+		if (is_lost)
+			successor_report(w, table_id, l->memory->row.stamp_us);
 	}
 }
 

@@ -136,12 +136,31 @@ static void drop_row(struct ledger *l, const struct kv *kv, struct row *r)
 	l->memory->counts.n_emptied -= is_table_record(r);
 }
 
+/* The table ID whose hold counts: a former key's changes are written first. */
+static uint32_t find_held_id(const struct ledger_turn *t, uint32_t task_id)
+{
+	const Synod__Definition__Table *table = t->table->table;
+
+	for (size_t i = 0; i < table->n_predecessor_ids; i++) {
+		const uint32_t id = table->predecessor_ids[i];
+		const struct catalog_table *old =
+			catalog_table(t->w->catalog, id);
+		const uint64_t seen = memory_seen(t->m, task_id);
+		const uint64_t upto =
+			holds_position(t->w->tasks, task_id, id, seen);
+
+		if (old && upto < seen && upto < old->dropped_at)
+			return id;
+	}
+	return table->id;
+}
+
 uint64_t turn_seen(const struct ledger_turn *t, uint32_t connection_id)
 {
 	const uint32_t task_id =
 		task_apply_id(t->table->sync->id, connection_id);
 
-	return holds_position(t->w->tasks, task_id, t->table->table->id,
+	return holds_position(t->w->tasks, task_id, find_held_id(t, task_id),
 			      memory_seen(t->m, task_id));
 }
 
@@ -260,7 +279,11 @@ static void drain_row(struct ledger_turn *t, struct bytes name,
 	    r->wait_index != wait_index)
 		return;
 	if (t->w->tasks->n_holds && turn_seen(t, wait_id) < wait_index) {
-		enqueue_waiter(t, r, HELD_QUEUE | t->table->table->id);
+		enqueue_waiter(
+			t, r,
+			HELD_QUEUE | find_held_id(t, task_apply_id(
+							     t->table->sync->id,
+							     wait_id)));
 		return;
 	}
 	emptied_catch_up(t, r);

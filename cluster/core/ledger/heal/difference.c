@@ -23,6 +23,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
+#include "cluster/core/ledger/row/successor.h"
 #include "proto/codec.h"
 #include "proto/level.h"
 
@@ -394,6 +395,8 @@ static void settle_difference(struct ledger_turn *t, uint32_t target_id,
 			decide_overwritten(t, target_id, &d);
 		else
 			decide_difference(t, target_id, &d);
+	} else if (!is_overwritten) {
+		successor_report(t->w, c.table_id, t->time_us);
 	}
 	value_buf_free(&came);
 	value_buf_free(&existing);

@@ -98,8 +98,7 @@ static const struct row_side *deliveries_to(const struct row *r, uint32_t id)
 	return NULL;
 }
 
-/* The side's row as far as the ledger knows; empty: unknown. */
-static struct bytes recorded_row(const struct ledger_turn *t,
+struct bytes uncaptured_recorded(const struct ledger_turn *t,
 				 const struct row *r, uint32_t id)
 {
 	const connection_set bit = catalog_bit(id);
@@ -159,7 +158,7 @@ static struct bytes expected_row(struct ledger_turn *t, const struct row *r,
 		return row;
 	/* Unless earlier deliveries were written, and their echo was lost. */
 	if (!found->change || !s || s->list[0].index >= found->index)
-		row = recorded_row(t, r, found->connection_id);
+		row = uncaptured_recorded(t, r, found->connection_id);
 	if (!row.len && found->change && !has_later_change(r, found))
 		row = row_told_by(t, r, found->change);
 	return row.len && image_is_whole(row) ? row : (struct bytes){0};
@@ -328,7 +327,8 @@ static bool may_be_deleted_since(const struct ledger_turn *t,
 	if (t->w->level < LEVEL_RECONCILE || !has_later_change(r, found) ||
 	    !image_is_delete(found->image) || image_is_delete(r->image))
 		return false;
-	const struct bytes own = recorded_row(t, r, found->connection_id);
+	const struct bytes own =
+		uncaptured_recorded(t, r, found->connection_id);
 
 	return !own.len || !image_is_delete(own);
 }
@@ -406,7 +406,7 @@ bool uncaptured_widen(struct ledger_turn *t, const struct row *r,
 	    !(uncaptured_tracked(t) & ~r->has & catalog_bit(c->maker)) ||
 	    !c->told->has_before || !image_is_row(c->image))
 		return false;
-	const struct bytes expected = recorded_row(t, r, c->maker);
+	const struct bytes expected = uncaptured_recorded(t, r, c->maker);
 	const struct bytes base = restored_base(t, c);
 
 	if (!expected.len || !image_is_row(expected) ||

@@ -38,6 +38,9 @@ bool uncaptured_is_possible(const struct ledger_turn *t, uint32_t source_id);
 
 /* The sides for which a row in flight records the version that they have. */
 connection_set uncaptured_tracked(const struct ledger_turn *t);
+/* The side's row as far as the ledger knows; empty: unknown. */
+struct bytes uncaptured_recorded(const struct ledger_turn *t,
+				 const struct row *r, uint32_t id);
 /* Call before the claim becomes the head. base: the row that the claim was made
  * from, or empty. */
 void uncaptured_track(struct ledger_turn *t, struct row *r,

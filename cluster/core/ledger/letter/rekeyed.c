@@ -7,9 +7,8 @@
 #include "cluster/core/loss.h"
 #include "proto/level.h"
 
-/* The old ID may have left the catalog already. */
-static const struct catalog_table *successor_of(const struct catalog *catalog,
-						uint32_t table_id)
+const struct catalog_table *rekeyed_successor(const struct catalog *catalog,
+					      uint32_t table_id)
 {
 	const struct catalog_table *t;
 
@@ -39,7 +38,7 @@ void rekeyed_replace_letter(const struct ledger_world *w, uint64_t id)
 		return;
 	letter_get(w->kv, id, &letter);
 	const struct catalog_table *t =
-		successor_of(w->catalog, letter.table_id);
+		rekeyed_successor(w->catalog, letter.table_id);
 
 	if (!t || !catalog_side(t, letter.connection_id))
 		return;

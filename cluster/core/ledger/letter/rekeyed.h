@@ -7,6 +7,9 @@
 
 #include "cluster/core/ledger/ledger.h"
 
+/* NULL if there is none. The old ID may have left the catalog already. */
+const struct catalog_table *rekeyed_successor(const struct catalog *catalog,
+					      uint32_t table_id);
 /* May a comparison with the source replace this target's dead letters? */
 bool rekeyed_may_compare(const struct catalog_table *successor,
 			 uint32_t connection_id);

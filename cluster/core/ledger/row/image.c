@@ -256,6 +256,15 @@ static struct bytes overlay_images(struct value_buf *buf, struct bytes under,
 	return value_buf_view(buf);
 }
 
+struct bytes image_before(const struct change *c, struct arena *arena)
+{
+	struct value_buf buf = {0};
+	const struct bytes row =
+		image_complete(&buf, c->whole, change_base(c, arena));
+
+	return buf.len ? value_buf_end(&buf, arena) : row;
+}
+
 struct bytes image_overlay(struct value_buf *buf, struct bytes under,
 			   struct bytes over)
 {

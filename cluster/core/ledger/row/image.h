@@ -34,6 +34,8 @@ bool image_is_filled(struct bytes was, struct bytes now);
 struct bytes image_of(struct value_buf *buf, const struct change *c);
 /* That of this row, in the arena. */
 struct bytes image_encode(const struct change_row *row, struct arena *arena);
+/* The row before a change that has old values, in the arena. */
+struct bytes image_before(const struct change *c, struct arena *arena);
 /* Appends the image of a row that is gone to buf, and gives it. */
 struct bytes image_delete(struct value_buf *buf, uint32_t table_id,
 			  struct bytes key);

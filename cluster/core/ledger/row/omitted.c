@@ -8,6 +8,7 @@
 
 #include "cluster/core/hold.h"
 #include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/successor.h"
 #include "cluster/core/loss.h"
 #include "proto/echo_history.h"
 #include "proto/level.h"
@@ -39,6 +40,20 @@ static void take_omitted_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 	turn_save_until(t, r, id, index);
 }
 
+static void take_under_new_key(struct ledger_turn *t, uint32_t id,
+			       uint64_t index, struct bytes key)
+{
+	struct value_buf keys = {0};
+
+	if (index > t->table->dropped_at)
+		index = t->table->dropped_at;
+	successor_list_skipped(t, id, key, &keys);
+	for (struct value_reader in = value_reader(value_buf_view(&keys));
+	     in.at != in.end;)
+		take_omitted_row(t, id, index, value_read_bytes(&in));
+	value_buf_free(&keys);
+}
+
 void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
 {
 	struct bytes rows = omitted_list_rows(t->omitted, task_id, index), key;
@@ -47,14 +62,17 @@ void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
 	while (omitted_next(&rows, &table_id, &key)) {
 		t->table = catalog_table(t->w->catalog, table_id);
 		if (!t->table || !t->table->is_two_way ||
-		    !t->table->is_current ||
+		    !(t->table->is_current || t->table->successor_id) ||
 		    t->table->sync->id != task_sync(task_id))
 			continue;
 		t->others = t->table->targets & ~catalog_bit(id);
-		take_omitted_row(
-			t, id,
-			holds_position(t->w->tasks, task_id, table_id, index),
-			key);
+		const uint64_t upto =
+			holds_position(t->w->tasks, task_id, table_id, index);
+
+		if (t->table->is_current)
+			take_omitted_row(t, id, upto, key);
+		else
+			take_under_new_key(t, id, upto, key);
 	}
 }
 
