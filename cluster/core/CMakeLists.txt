@@ -97,6 +97,7 @@ synod_room(synod_core
     ledger/heal/inventory.c
     ledger/heal/lost.c
     ledger/heal/restored.c
+    ledger/heal/stale.c
     ledger/heal/testimony.c
     ledger/heal/testimony_verdict.c
     ledger/heal/uncaptured.c

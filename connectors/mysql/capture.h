@@ -332,6 +332,13 @@ int my_capture_missing(struct capture_handle *h, size_t i, struct err *e);
 /* Another table has taken the name of table i. If that one is empty or was
  * created under this name, the other sides win. */
 void my_capture_replace(struct capture_handle *h, size_t i, bool is_created);
+/* The statement renames a copy to the name of table i. Records in the position
+ * where the binlog has the creation of that copy. */
+void my_capture_date_copy(struct capture_handle *h, size_t i,
+			  const struct statement *rename,
+			  struct bytes database);
+enum copy_order my_capture_place_batch(const struct capture_healing *table,
+				       struct bytes writers);
 /* Checks whether the statement at hand gives a table the name that a renamed
  * one has left. ERR_SCHEMA reports it. */
 int my_capture_check_vacated(struct capture_handle *h, struct bytes text,

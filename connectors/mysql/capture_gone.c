@@ -18,6 +18,7 @@ enum {
 	/* How far the binlog is searched for what became of a name. */
 	GONE_EVENTS = 10000,
 	GONE_PAGES = 200,
+	GONE_FILES = 3, /* backward, for the creation of a copy */
 	/* Of SHOW BINLOG EVENTS. */
 	COLUMN_POS = 1,
 	COLUMN_TYPE = 2,
@@ -84,6 +85,9 @@ struct search {
 	struct table_name table;
 	enum coming coming;
 	const char *new_name; /* canonical */
+	size_t replaced;      /* the table of find_coming */
+	/* Of the statement, and of the last CREATE: my_position_order. */
+	uint64_t place, created;
 };
 
 /* 1: the search continues at the new *at. */
@@ -105,6 +109,9 @@ static int search_page(struct search *s, struct position *at, struct err *e)
 
 		if (!row[COLUMN_POS] || !row[COLUMN_TYPE])
 			break;
+		(void)my_position_order(at->file,
+					strtoull(row[COLUMN_POS], NULL, 10),
+					&s->place);
 		if (n == GONE_EVENTS) {
 			at->pos = strtoull(row[COLUMN_POS], NULL, 10);
 			rc = 1;
@@ -161,6 +168,11 @@ static bool find_coming(struct search *s, struct bytes text,
 			struct bytes database)
 {
 	s->coming = coming_of(&s->table, text, database);
+	if (s->coming == COMES_RENAMED) {
+		const struct statement rename = my_statement_read(text);
+
+		my_capture_date_copy(s->h, s->replaced, &rename, database);
+	}
 	return s->coming != COMES_LATER;
 }
 
@@ -198,6 +210,68 @@ static bool find_new_name(struct search *s, struct bytes text,
 					  arena, &now, NULL))
 		s->new_name = now.path;
 	return s->new_name != NULL;
+}
+
+/* -- when a copy was created ----------------------------------------------- */
+static bool find_creation(struct search *s, struct bytes text,
+			  struct bytes database)
+{
+	if (s->place >= s->h->txn.place)
+		return true;
+	if (coming_of(&s->table, text, database) == COMES_ANEW)
+		s->created = s->place;
+	return false;
+}
+
+static void name_previous_file(char *file)
+{
+	size_t i = strlen(file);
+
+	while (i > 0 && file[i - 1] == '0')
+		file[--i] = '9';
+	if (i > 0)
+		file[i - 1]--;
+}
+
+void my_capture_date_copy(struct capture_handle *h, size_t i,
+			  const struct statement *rename, struct bytes database)
+{
+	struct position_table *t =
+		position_find(&h->at.tables, h->setup.tables[i].table->id);
+	struct search s = {.h = h, .take = find_creation};
+	struct position from = {0};
+	struct bytes at = rename->names;
+	struct statement_renamed r;
+
+	if (!t || t->copied_at || !h->setup.tables[i].is_two_way ||
+	    h->setup.level < LEVEL_COMPLETE_LOG)
+		return;
+	while (my_statement_next_renamed(rename, &at, &r))
+		if (my_capture_is_named(&h->names[i], &r.to, database))
+			s.table = (struct table_name){
+				.database = copy_name(&h->schema_arena,
+						      r.from.database.len
+							      ? r.from.database
+							      : database),
+				.name = copy_name(&h->schema_arena,
+						  r.from.name)};
+	(void)my_position_set_file(&from, bytes_of_text(h->now.file));
+	for (int n = 0; s.table.name && !s.created && n < GONE_FILES; n++) {
+		if (my_capture_side(h, NULL) || search_binlog(&s, &from, NULL))
+			break;
+		name_previous_file(from.file);
+	}
+	/* In doubt, the copy is older than all writes. */
+	t->copied_at = s.created ? s.created : 1;
+}
+
+enum copy_order my_capture_place_batch(const struct capture_healing *table,
+				       struct bytes writers)
+{
+	struct value_reader in = value_reader(writers);
+
+	return value_read_varint(&in) <= table->copied_at ? COPY_IS_LATER
+							  : COPY_MAY_LACK;
 }
 
 /* -- what follows ---------------------------------------------------------- */
@@ -325,7 +399,10 @@ int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 		    struct err *e)
 {
 	const bool is_two_way = h->setup.tables[i].is_two_way;
-	struct search s = {.h = h, .take = find_coming, .table = h->names[i]};
+	struct search s = {.h = h,
+			   .take = find_coming,
+			   .table = h->names[i],
+			   .replaced = i};
 	struct my_schema_table now;
 
 	int error = my_capture_side(h, e);

@@ -341,6 +341,7 @@ static void end_probe(struct capture_handle *h)
 		if (!t->is_missed) {
 			t->state = POSITION_LOADED;
 			t->heal = POSITION_WHOLE;
+			t->copied_at = 0;
 		}
 		position_reach(t, (struct bytes){0});
 		h->is_news = true;

@@ -96,8 +96,10 @@ static int take_renamed(struct capture_handle *h, size_t i,
 	 * meanwhile is newer. */
 	if (is_same && !h->names[i].former)
 		my_capture_let_others_win(h, i);
-	if (is_another)
+	if (is_another) {
+		my_capture_date_copy(h, i, s, h->in.event.query.database);
 		my_capture_replace(h, i, false);
+	}
 	return is_away ? my_capture_gone(h, i, false, e) : 0;
 }
 

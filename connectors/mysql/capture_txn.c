@@ -231,6 +231,12 @@ void my_capture_commit(struct capture_handle *h, struct change_writer *w)
 		h->txn.is_open = false;
 		return;
 	}
+	/* For my_capture_place_batch. */
+	if ((w->is_open || h->txn.is_echo) &&
+	    h->setup.level >= LEVEL_COMPLETE_LOG) {
+		w->writers.len = 0;
+		value_buf_varint(&w->writers, h->txn.place);
+	}
 	if (w->is_open)
 		change_end(w);
 	if (h->txn.is_echo && h->txn.echo_index) {

@@ -321,6 +321,7 @@ static int mysql_run(const struct connector_target *t,
 		.capture.take_over = my_capture_take_over,                     \
 		.capture.skipped_checkpoints = my_capture_skipped_checkpoints, \
 		.capture.leave_gap = my_capture_leave_gap,                     \
+		.capture.place_batch = my_capture_place_batch,                 \
 		.capture.healing = my_capture_healing,                         \
 		.capture.catch_up = my_capture_catch_up,                       \
 		.capture.owes = my_capture_owes,                               \

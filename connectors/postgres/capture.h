@@ -35,6 +35,7 @@ enum capture_check { CHECK_NONE, CHECK_PUBLICATION, CHECK_ALTERED };
 
 /* The source transaction that the stream is in. */
 struct capture_txn {
+	uint32_t echoed_tables; /* a bit for each table ID, modulo 32 */
 	bool is_open;
 	bool is_given; /* some of it stands in the writer or was given */
 	bool is_echo;
@@ -160,7 +161,9 @@ int pg_capture_check_vacated(struct capture_handle *h, struct err *e);
 /* Table i is not the one that was published. 1: it did not bring the rows
  * along, so the other sides must win. */
 int pg_capture_is_recreated(struct capture_handle *h, size_t i,
-			    const struct position_table *was, struct err *e);
+			    struct position_table *was, struct err *e);
+enum copy_order pg_capture_place_batch(const struct capture_healing *table,
+				       struct bytes writers);
 /* At a start: paused tables that were dropped, for which the others win. */
 int pg_capture_note_dropped(struct capture_handle *h, struct err *e);
 /* Open the replication connection; says who the server is. */

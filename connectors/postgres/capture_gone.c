@@ -185,8 +185,24 @@ static int is_same_table(struct capture_handle *h, size_t i,
 				shape.files == was->shape.files);
 }
 
+/* relfrozenxid starts as the oldest transaction that was running when the table
+ * was created. If it has advanced since, the creating one has to do. */
+static int date_copy(struct capture_handle *h, uint32_t oid,
+		     struct position_table *at, struct err *e)
+{
+	if (at->copied_at || h->setup.level < LEVEL_COMPLETE_LOG)
+		return 0;
+	return pg_session_numberf(
+		&h->side, &at->copied_at, e,
+		"select coalesce((select case when relkind = 'r' and "
+		"age(relfrozenxid) > age(a.xmin) then relfrozenxid else a.xmin "
+		"end from pg_class c join pg_attribute a on attrelid = c.oid "
+		"and attnum = -1 where c.oid = %" PRIu32 "), '0')",
+		oid);
+}
+
 int pg_capture_is_recreated(struct capture_handle *h, size_t i,
-			    const struct position_table *was, struct err *e)
+			    struct position_table *was, struct err *e)
 {
 	struct schema_table old;
 
@@ -194,18 +210,22 @@ int pg_capture_is_recreated(struct capture_handle *h, size_t i,
 		return 0;
 	int rc = read_member(h, was->member, &old, e);
 
+	if (rc == 0 && old.oid == h->schemas[i].oid)
+		return 0;
 	if (rc == 0)
 		rc = is_filled(h, &h->schemas[i], &old, e);
-	else if (rc == ERR_NOTFOUND)
-		rc = is_same_table(h, i, was, e);
+	else if (rc == ERR_NOTFOUND && (rc = is_same_table(h, i, was, e)) > 0)
+		return 0;
 	if (rc == 0)
 		rc = is_renamed_copy(h, &h->schemas[i], e);
-	return rc < 0 ? rc : rc == 0;
+	if (rc > 0)
+		return date_copy(h, h->schemas[i].oid, was, e);
+	return rc < 0 ? rc : 1;
 }
 
 /* 1: such a copy stands in the place of a paused table, as after a migration
  * that the other sides have yet to run. */
-static int is_rebuilt(struct capture_handle *h, uint32_t table_id,
+static int is_rebuilt(struct capture_handle *h, struct position_table *at,
 		      struct err *e)
 {
 	const struct capture_setup *s = &h->setup;
@@ -214,12 +234,14 @@ static int is_rebuilt(struct capture_handle *h, uint32_t table_id,
 
 	if (!s->paused_names)
 		return 0;
-	while (s->paused[i] != table_id)
+	while (s->paused[i] != at->id)
 		i++;
 	int rc = pg_schema_read(&h->side, s->paused_names[i], &h->schema_arena,
 				&t, e);
 	if (!rc)
 		rc = is_renamed_copy(h, &t, e);
+	if (rc > 0 && (rc = date_copy(h, t.oid, at, e)) == 0)
+		return 1;
 	return rc == ERR_NOTFOUND || rc == ERR_PERMISSION ? 0 : rc;
 }
 
@@ -235,7 +257,7 @@ int pg_capture_note_dropped(struct capture_handle *h, struct err *e)
 			continue;
 		rc = is_still_member(h, at->member, e);
 		if (rc == 0)
-			rc = is_rebuilt(h, at->id, e);
+			rc = is_rebuilt(h, at, e);
 		if (rc == 0)
 			at->heal = POSITION_RESTORING;
 	}

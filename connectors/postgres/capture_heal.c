@@ -234,8 +234,10 @@ static void end_probe(struct capture_handle *h)
 	struct position_table *t =
 		position_find(&h->at.tables, h->probe.fetch.table->table->id);
 
-	if (h->probe.asked.is_last && t)
+	if (h->probe.asked.is_last && t) {
 		t->heal = POSITION_WHOLE;
+		t->copied_at = 0;
+	}
 	pg_probe_drop(&h->probe);
 	h->given_lsn = 0; /* progress, though no row may have passed */
 }

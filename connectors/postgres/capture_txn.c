@@ -90,7 +90,9 @@ static void commit_txn(struct capture_handle *h,
 	}
 	if (h->has_two_way && h->txn.n_rows &&
 	    h->writers.len < CAPTURE_WRITERS_BYTES)
-		value_buf_varint(&h->writers, h->txn.own_xid);
+		value_buf_varint(&h->writers,
+				 (uint64_t)h->txn.echoed_tables << 32 |
+					 h->txn.own_xid);
 	h->txn.is_open = false;
 	h->at.lsn = m->end_lsn;
 	h->at.cut_lsn = h->at.n_cut = 0;
@@ -385,6 +387,38 @@ static int take_stream_row(struct capture_handle *h, const struct relation *r,
 	return 1;
 }
 
+/* A relation without a use may be a table that has been replaced since. */
+static void note_echoed(struct capture_handle *h, const struct relation *r)
+{
+	if (!h->txn.is_echo || r->is_checkpoint ||
+	    h->setup.level < LEVEL_COMPLETE_LOG)
+		return;
+	if (r->n_uses == 0)
+		h->txn.echoed_tables = UINT32_MAX;
+	for (size_t i = 0; i < r->n_uses; i++)
+		h->txn.echoed_tables |=
+			1U << h->setup.tables[r->uses[i].table].table->id % 32;
+}
+
+/* A copy is not in the publication at first, so the echo of a write to it has
+ * no rows. */
+enum copy_order pg_capture_place_batch(const struct capture_healing *table,
+				       struct bytes writers)
+{
+	struct value_reader in = value_reader(writers);
+	bool is_later = true, is_written = false;
+
+	if (writers.len >= CAPTURE_WRITERS_BYTES)
+		return COPY_MAY_LACK;
+	while (in.at != in.end && !in.is_bad) {
+		const uint64_t writer = value_read_varint(&in);
+
+		is_later &= (int32_t)(uint32_t)(writer - table->copied_at) < 0;
+		is_written |= writer >> (32 + table->table_id % 32) & 1;
+	}
+	return is_later ? COPY_IS_LATER : is_written ? COPY_MAY_LACK : COPY_HAS;
+}
+
 static int take_truncation(struct capture_handle *h,
 			   const struct pgoutput_message *m,
 			   const struct load_room *room, struct err *e)
@@ -396,6 +430,8 @@ static int take_truncation(struct capture_handle *h,
 		return 0;
 	while (pgoutput_next_relation(&at, &oid)) {
 		const struct relation *r = pg_relation_find(&h->relations, oid);
+		if (r)
+			note_echoed(h, r);
 		for (size_t i = 0; r && i < r->n_uses; i++) {
 			const struct connector_table *t =
 				&h->setup.tables[r->uses[i].table];
@@ -450,6 +486,7 @@ static int take_counted_message(struct capture_handle *h,
 		taken = admit_relation(h, r, room->w, e);
 		if (taken <= 0)
 			return taken;
+		note_echoed(h, r);
 		if (r->is_checkpoint)
 			take_checkpoint(h, r, m, room->w);
 		else if (is_row_needed(h, r))

@@ -326,6 +326,7 @@ const struct connector connector_postgres = {
 	.capture.skipped_checkpoints = pg_capture_skipped_checkpoints,
 	.capture.leave_gap = pg_capture_leave_gap,
 	.capture.leave_tail = pg_capture_leave_tail,
+	.capture.place_batch = pg_capture_place_batch,
 	.capture.healing = pg_capture_healing,
 	.capture.owes = pg_capture_owes,
 	.capture.gap_unnoticed_ms = CAPTURE_LOOK_MS * 3 / 2,

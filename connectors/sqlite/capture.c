@@ -5,6 +5,7 @@
 
 #include "base/advice.h"
 #include "connectors/sqlite/columns.h"
+#include "connectors/sqlite/replaced.h"
 #include "connectors/stream/layout.h"
 
 enum {
@@ -391,6 +392,8 @@ static int read_capture_head(struct capture_handle *h, struct err *e)
 		/* Of a gap, the tables know. */
 		if (rc == 0 || rc == ERR_GAP)
 			h->remade.n = h->remade.now;
+		if (rc == 0)
+			rc = sqlite_replaced_record(h, version, e);
 		if (rc)
 			return rc;
 		h->schema_version = version;
@@ -495,6 +498,11 @@ static void tell_position(struct capture_handle *h, struct change_writer *w,
 			  struct value_buf *position)
 {
 	sqlite_position_write(&h->at, position);
+	/* For sqlite_replaced_place. The apply task uses the last pair. */
+	if (h->at.schema_rows) {
+		value_buf_varint(&w->writers, 0);
+		value_buf_varint(&w->writers, (uint64_t)h->at.schema_rows);
+	}
 	/* What the apply task hears: newer.c. */
 	value_buf_varint(&w->writers, h->at.incarnation);
 	value_buf_varint(&w->writers, (uint64_t)h->at.seq);

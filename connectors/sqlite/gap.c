@@ -204,6 +204,8 @@ size_t sqlite_gap_healing(struct capture_handle *h, struct capture_healing *out,
 		    sqlite_capture_table(h, p->table_id))
 			out[n++] = (struct capture_healing){
 				.table_id = p->table_id,
+				.copied_at = p->identity.copied_at,
+				.is_incomplete = p->identity.is_incomplete,
 				.is_restore = p->heal == POSITION_RESTORING};
 	}
 	return n;

@@ -4,7 +4,7 @@
 
 #include "base/advice.h"
 
-enum { VERSION = 3, TABLES_MAX = 1 << 16 };
+enum { VERSION = 3, VERSION_IDENTITIES = 4, TABLES_MAX = 1 << 16 };
 
 void sqlite_position_free(struct position *p)
 {
@@ -57,9 +57,41 @@ void sqlite_position_copy(struct position *to, const struct position *from)
 	}
 }
 
+static void write_identities(const struct position *p, struct value_buf *buf)
+{
+	value_buf_zigzag(buf, p->schema_version);
+	value_buf_zigzag(buf, p->schema_rows);
+	for (size_t i = 0; i < p->n; i++) {
+		const struct position_identity *t = &p->tables[i].identity;
+
+		value_buf_varint(buf, t->row);
+		value_buf_varint(buf, t->digest);
+		value_buf_varint(buf, p->tables[i].heal == POSITION_WHOLE
+					      ? 0
+					      : t->copied_at << 1 |
+							t->is_incomplete);
+	}
+}
+
+static void read_identities(struct position *p, struct value_reader *r)
+{
+	p->schema_version = value_read_zigzag(r);
+	p->schema_rows = value_read_zigzag(r);
+	for (size_t i = 0; i < p->n; i++) {
+		struct position_identity *t = &p->tables[i].identity;
+
+		t->row = value_read_varint(r);
+		t->digest = (uint32_t)value_read_varint(r);
+		const uint64_t copy = value_read_varint(r);
+
+		t->copied_at = copy >> 1;
+		t->is_incomplete = copy & 1;
+	}
+}
+
 void sqlite_position_write(const struct position *p, struct value_buf *buf)
 {
-	value_buf_varint(buf, VERSION);
+	value_buf_varint(buf, p->schema_rows ? VERSION_IDENTITIES : VERSION);
 	value_buf_varint(buf, p->incarnation);
 	value_buf_varint(buf, (uint64_t)p->seq);
 	value_buf_zigzag(buf, p->at);
@@ -80,6 +112,8 @@ void sqlite_position_write(const struct position *p, struct value_buf *buf)
 		value_buf_varint(buf, t->n_loaded);
 		value_buf_bytes(buf, (struct bytes){t->key.data, t->key.len});
 	}
+	if (p->schema_rows)
+		write_identities(p, buf);
 }
 
 static void read_position_table(struct position *p, struct value_reader *r)
@@ -108,7 +142,7 @@ static int read_position(struct position *p, struct bytes b, bool has_tables,
 	struct value_reader r = value_reader(b);
 	uint64_t version = value_read_varint(&r);
 
-	if (r.is_bad || version != VERSION)
+	if (r.is_bad || (version != VERSION && version != VERSION_IDENTITIES))
 		return err_set(e, ERR_FORMAT,
 			       "the stored SQLite position has unknown format "
 			       "version %llu" ADVICE_UPGRADE,
@@ -123,6 +157,8 @@ static int read_position(struct position *p, struct bytes b, bool has_tables,
 	for (uint64_t i = 0; has_tables && i < n && i < TABLES_MAX && !r.is_bad;
 	     i++)
 		read_position_table(p, &r);
+	if (has_tables && version == VERSION_IDENTITIES)
+		read_identities(p, &r);
 	if (r.is_bad || (has_tables && r.at != r.end) || n > TABLES_MAX ||
 	    p->seq < 0 || p->until < p->seq) {
 		sqlite_position_free(p);

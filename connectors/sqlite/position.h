@@ -9,6 +9,14 @@
 /* What a table is in behind a gap. The larger one stays when both are due. */
 enum position_heal { POSITION_WHOLE, POSITION_HEALING, POSITION_RESTORING };
 
+/* Level 5, of a bidirectional table: see replaced.h. */
+struct position_identity {
+	uint64_t row;       /* in sqlite_schema; 0: not known */
+	uint32_t digest;    /* of its definition */
+	uint64_t copied_at; /* these two as in capture_healing */
+	bool is_incomplete;
+};
+
 struct position_table {
 	uint32_t table_id;
 	uint32_t n_fields; /* that its records are read with */
@@ -21,6 +29,7 @@ struct position_table {
 	uint32_t load;        /* the resend_stamp that it serves */
 	uint64_t n_loaded;    /* rows */
 	struct value_buf key; /* the last one loaded; empty: none yet */
+	struct position_identity identity;
 };
 
 struct position {
@@ -35,6 +44,9 @@ struct position {
 	/* Behind a gap, in which checkpoints of ours moved unseen: tell how far
 	 * they are. */
 	bool wants_echoes;
+	/* The version and the last row of the schema that was verified last.
+	 * 0: no table has an identity. */
+	int64_t schema_version, schema_rows;
 	struct position_table *tables;
 	size_t n, cap;
 };

@@ -12,6 +12,7 @@
 #include "connectors/sqlite/listing.h"
 #include "connectors/sqlite/numbers.h"
 #include "connectors/sqlite/reader.h"
+#include "connectors/sqlite/replaced.h"
 #include "connectors/ties.h"
 
 static int test_file(const struct connector_target *t, char *text, size_t cap,
@@ -285,6 +286,7 @@ const struct connector connector_sqlite = {
 	.capture.confirm = sqlite_capture_confirm,
 	.capture.take_over = sqlite_gap_take_over,
 	.capture.leave_gap = sqlite_gap_leave,
+	.capture.place_batch = sqlite_replaced_place,
 	.capture.healing = sqlite_gap_healing,
 	.capture.owes = sqlite_gap_owes,
 	.capture.has_loaded = sqlite_gap_has_loaded,

@@ -3,6 +3,7 @@
 
 #include "base/advice.h"
 #include "connectors/sqlite/capture.h"
+#include "connectors/sqlite/replaced.h"
 #include "proto/level.h"
 #include "proto/resend.h"
 
@@ -178,6 +179,7 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 	if (old && sqlite_start_may_heal(h, t)) {
 		new->heal = old->heal;
 		new->n_probed = old->n_probed;
+		new->identity = old->identity;
 	}
 	if (!old && connector_is_put_back(&t->ct))
 		new->is_loaded = true;
@@ -225,6 +227,7 @@ static void rest_tables(struct capture_handle *h, struct position *merged)
 		*new = *old;
 		new->key = (struct value_buf){0};
 		new->n_loaded = 0;
+		sqlite_replaced_check_paused(h, new);
 		if (new->heal == POSITION_WHOLE)
 			new->heal = POSITION_HEALING;
 	}
@@ -233,9 +236,10 @@ static void rest_tables(struct capture_handle *h, struct position *merged)
 static int merge_tables(struct capture_handle *h, struct err *e)
 {
 	struct position merged = h->at;
-	int rc = 0;
 
 	sqlite_start_successors(h, &h->at);
+	int rc = sqlite_replaced_classify(h, e);
+
 	merged.tables = NULL;
 	merged.n = merged.cap = 0;
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++) {
@@ -296,6 +300,7 @@ int sqlite_capture_start(struct capture_handle *h, struct bytes position,
 	sqlite_probe_clear(h);
 	sqlite_keyless_clear(&h->keyless);
 	h->is_started = false;
+	h->schema_version = -1;
 	int rc = take_position(h, position, e);
 	if (rc == 0)
 		rc = merge_tables(h, e);

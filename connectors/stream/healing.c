@@ -88,6 +88,7 @@ size_t healing_list(const struct position_tables *p,
 		    align_place(setup, t->id) < setup->n_tables)
 			out[n++] = (struct capture_healing){
 				.table_id = t->id,
+				.copied_at = t->copied_at,
 				.is_restore = t->heal == POSITION_RESTORING,
 				.lacks_tail = t->heal == POSITION_REGAINING};
 	}

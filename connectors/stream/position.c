@@ -9,7 +9,7 @@ enum {
 	BLOCK_TABLES = 32,
 	/* Added to the stored number of tables if their blocks have headers. */
 	COUNT_INDEXED = 1 << 20,
-	/* Likewise, if each table is followed by its layout. */
+	/* Likewise, if each table is followed by its layout and copied_at. */
 	COUNT_LAYOUTS = 1 << 21,
 };
 _Static_assert((int)LIMIT_TABLES < (int)COUNT_INDEXED, "counts stay distinct");
@@ -153,8 +153,10 @@ static void encode_block(const struct position_tables *p, size_t first,
 		const struct position_table *t = &p->list[i];
 
 		p->cache->codec->write(t, &b->bytes);
-		if (p->has_layouts)
+		if (p->has_layouts) {
 			value_buf_bytes(&b->bytes, position_layout(t));
+			value_buf_varint(&b->bytes, t->copied_at);
+		}
 		b->id_min = t->id < b->id_min ? t->id : b->id_min;
 		b->id_max = t->id > b->id_max ? t->id : b->id_max;
 	}
@@ -207,9 +209,12 @@ static int read_run(const struct reading *x, struct value_reader *r, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		if (x->codec->read(r, x->p))
 			return ERR_CORRUPT;
-		if (x->p->has_layouts)
-			position_set_layout(&x->p->list[x->p->n - 1],
-					    value_read_bytes(r));
+		if (x->p->has_layouts) {
+			struct position_table *t = &x->p->list[x->p->n - 1];
+
+			position_set_layout(t, value_read_bytes(r));
+			t->copied_at = value_read_varint(r);
+		}
 		if (r->is_bad)
 			return ERR_CORRUPT;
 		if (x->table_id && x->p->list[0].id == x->table_id)

@@ -160,6 +160,8 @@ synod_room(synod_task
     reconcile/restore_rows.c
     reconcile/restore_source.c
     reconcile/scan.c
+    reconcile/swap.c
+    reconcile/swap_stale.c
     reconcile/tail.c
     reconcile/tail_again.c
     reconcile/tail_find.c

@@ -6,6 +6,7 @@
 #include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/heal/stale.h"
 #include "cluster/core/ledger/heal/testimony.h"
 #include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/heal/undelivered.h"
@@ -393,6 +394,8 @@ static void take_batch_change(struct ledger_turn *t, uint32_t source_id,
 		take_old(t, source_id, c);
 	else if (txn->kind == TXN_LOST)
 		lost_take(t, source_id, c);
+	else if (txn->kind == TXN_STALE)
+		stale_take(t, source_id, c);
 	else if (txn->kind == TXN_OVERWRITTEN)
 		take_overwritten(t, source_id, c);
 	else if (txn->kind == TXN_BACKFILL)

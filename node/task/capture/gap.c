@@ -7,6 +7,7 @@
 
 #include "cluster/core/definition.h"
 #include "node/task/capture/inner.h"
+#include "node/task/reconcile/swap.h"
 #include "node/task/reconcile/tail.h"
 #include "proto/echo_history.h"
 #include "proto/level.h"
@@ -234,6 +235,7 @@ void capture_gap_begin(struct capture *c)
 				       .begun_index = capture_decided(c),
 				       .begun_us = capture_now(c)};
 	c->gap->tail = tail_read(c->spec, c->ports, list, n);
+	c->gap->swaps = swap_open(c->spec, c->ports, list, n);
 }
 
 static bool has_restore(const struct capture_gap *g)
@@ -257,6 +259,7 @@ void capture_gap_end(struct capture *c)
 	if (has_restore(c->gap))
 		c->restored_us = capture_now(c) + GAP_RESTORED_US;
 	c->resynced_us = capture_now(c) + GAP_RESTORED_US;
+	swap_close(c->gap->swaps);
 	tail_free(c->gap->tail);
 	free(c->gap->is_finished);
 	free(c->gap->list);

@@ -197,9 +197,9 @@ static int visit_change(struct walking *x, const struct change_txn *txn,
 	const struct catalog_table *t = x->w->table(x->w->ctx, c->table_id);
 	const connection_set source = catalog_bit(x->source_id);
 
-	/* The last two describe a row's past, as evidence for the ledger. */
+	/* The last three describe a row's past, as evidence for the ledger. */
 	if (!t || !(t->sources & source) || txn->kind == TXN_LOST ||
-	    txn->kind == TXN_OVERWRITTEN)
+	    txn->kind == TXN_OVERWRITTEN || txn->kind == TXN_STALE)
 		return visit_ordinal(x, NULL, ordinal, txn->kind);
 	struct history_event own = x->base;
 

@@ -12,6 +12,7 @@
 #include "node/task/peers.h"
 #include "node/task/reconcile/missed.h"
 #include "node/task/reconcile/parked.h"
+#include "node/task/reconcile/swap.h"
 #include "node/task/reconcile/tail.h"
 #include "proto/keyless.h"
 
@@ -27,6 +28,7 @@ struct resync {
 	connection_set unread;           /* targets that may miss deletes */
 	char failure[TASK_TEXT_MAX / 2]; /* of the last request; or empty */
 	bool is_wait_reported;
+	bool is_flushed; /* the source has answered all keys of the request */
 	/* What was in flight to any of the tables of that sync has arrived, or
 	 * will have when the request in progress ends. */
 	bool is_settled, settles_all;
@@ -199,9 +201,12 @@ static bool begin_gap(struct reconcile_job *j)
 	x->settles_all = x->is_settled || are_all_loaded(c);
 	q->winner = is_two_way && table->is_restore ? RECONCILE_OTHERS
 						    : RECONCILE_THIS;
+	if (q->winner == RECONCILE_THIS && table->is_incomplete)
+		q->winner = RECONCILE_EXISTING;
 	q->writer = table->lacks_tail ? tail_writer(c->gap->tail) : 0;
 	q->ends_gap = q->uses_key_index = true;
 	x->missed.propose_us = 0;
+	x->is_flushed = false;
 	/* Its targets are compared when they are written again. */
 	q->without = peers_skipped(c->ports, t);
 	q->is_skipped = write_gate_is_closed(t) || q->without == t->targets;
@@ -270,6 +275,18 @@ static void gap_started(struct reconcile_job *j)
 	report_gap(j, &e);
 }
 
+/* True once the state has the notice, if one is needed. */
+static bool report_untracked(struct reconcile_job *j)
+{
+	const struct connector_table *t = j->request.item.table;
+
+	return !swap_has_untracked(j->capture->gap->swaps, t->table->id) ||
+	       raise_notice(j, t,
+			    "writes that reached the table while its "
+			    "replacement was filled may have been undone; see "
+			    "synodctl conflict list");
+}
+
 /* A row that is missing here may instead be new on a side that also has a gap.
  */
 static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
@@ -278,9 +295,12 @@ static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
 	const struct connector_table *t = j->request.item.table;
 	const struct resync *x = j->data;
 
+	if (batch->n && !report_untracked(j))
+		return false;
 	if (batch->are_missing && is_unloaded(c, t))
 		return keep_extra_rows(j, batch);
-	if (!batch->are_missing || !t->is_two_way)
+	if (!batch->are_missing || !t->is_two_way ||
+	    j->request.winner == RECONCILE_EXISTING)
 		return true;
 	const enum capture_missing missing = capture_turn_missing(
 		c, &x->turn, t->table,
@@ -290,29 +310,15 @@ static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
 	return missing != MISSING_EARLY;
 }
 
-/* A swap in two steps first looks like a rename, so the other sides' changes go
- * to the old table for a while. A comparison cannot tell that the new table has
- * never had them. True once the state has the notice, if one is needed. */
-static bool report_slow_swap(struct reconcile_job *j)
-{
-	const struct connector_table *t = j->request.item.table;
-	const bool has_regained_name =
-		t->side->former[0] && !t->side->listed_as[0];
-
-	return !t->is_two_way || !has_regained_name || !j->n_repaired ||
-	       j->request.winner != RECONCILE_THIS ||
-	       raise_notice(j, t,
-			    "writes that reached a renamed table before its "
-			    "replacement may have been undone; see synodctl "
-			    "conflict list");
-}
-
 static bool may_finish_gap(struct reconcile_job *j)
 {
 	struct resync *x = j->data;
 
-	return parked_look_up(&x->parked, j) && missed_raise(j, &x->missed) &&
-	       report_slow_swap(j);
+	/* The last rows must be polled while the gap is still known. */
+	if (j->capture->gap->swaps && !x->is_flushed &&
+	    !(x->is_flushed = reconcile_look_up(j, NULL, 0)))
+		return false;
+	return parked_look_up(&x->parked, j) && missed_raise(j, &x->missed);
 }
 
 static void end_gap(struct reconcile_job *j, enum reconcile_outcome outcome)
@@ -371,6 +377,8 @@ static void gap_polled(struct reconcile_job *j)
 
 	if (c->gap && c->gap->tail)
 		tail_judge(c->gap->tail, &c->writer);
+	if (c->gap)
+		swap_mark_stale(c->gap->swaps, &c->writer);
 }
 
 static void clear_gap(struct reconcile_job *j)

@@ -107,8 +107,9 @@ static void take_tail_place(void *arg, const Synod__Command__Batch *b)
  * of one is better taken back than brought to a source that has none of it. */
 static int meaning_of_txn(const struct tail *t, bool is_own, enum txn_kind kind)
 {
-	for (size_t i = 0;
-	     i < t->n && kind != TXN_OVERWRITTEN && kind != TXN_BACKFILL; i++) {
+	for (size_t i = 0; i < t->n && kind != TXN_OVERWRITTEN &&
+			   kind != TXN_BACKFILL && kind != TXN_STALE;
+	     i++) {
 		const struct tail_place *p = &t->places[i];
 		if (t->index >= t->ends[i] ||
 		    t->index <= (is_own ? p->lost_after : p->redone_after))
