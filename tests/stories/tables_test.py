@@ -167,7 +167,7 @@ class Tables(Story):
 
     def swap_and_keep_slowly(self, kind):
         self.swap_and_keep(kind, is_slow=True)
-        self.wait_for("may have been undone", "status")
+        self.assertNotIn("acknowledge", self.cluster.run("status").stdout)
 
     def paused_swap_keeps_other_writes(self, kind):
         a, b = self.open(kind, Sqlite)
@@ -273,7 +273,6 @@ class Tables(Story):
         self.wait_for("replicated key (id, tenant)", "status")
         self.set_key(b, "id, tenant")
         b.sql("INSERT INTO t VALUES (4, 2, 'i')")
-        wait_until(lambda: "gap_healed" in self.cluster.logs())
         for db in (a, b):
             self.expect(db, "1.1h 1.2d 2.2e 3.1f 4.1g 4.2i")
         self.wait_equal(self.cluster.dead_letters, [])
@@ -340,9 +339,10 @@ class Tables(Story):
         self.set_key(a, "id, tenant")
         wait_until(lambda: write() and "replicated key" in self.cluster.run("status").stdout)
         self.set_key(b, "id, tenant")
-        wait_until(lambda: "gap_healed" in write())
+        wait_until(lambda: write() and "replicated key" not in self.cluster.run("status").stdout)
         for db in (a, b):
             self.expect(db, " ".join(f"{n}.1" for n in sorted(rows)))
+        self.assert_not_resynchronized()
 
     def late_return(self, kind):
         a, b = self.open(kind, Sqlite)
@@ -366,6 +366,19 @@ class Tables(Story):
         a.sql("INSERT INTO t VALUES (1, 3, 'b')")
         self.cluster.start("n1")
         self.expect(b, "1.2a 1.3b")
+
+    def test_key_that_no_log_shows(self):
+        a, b = self.open(Postgres)
+        a.sql(f"{FULL}; INSERT INTO t VALUES (1, 1, 'a')")
+        self.sync(f"{ONE_WAY}, tables: [t]")
+        self.expect(b, "1.1a")
+        self.cluster.kill("n1")
+        self.set_key(a, "id, tenant")
+        a.sql("INSERT INTO t VALUES (1, 2, 'b'), (1, 3, 'c')")
+        for db in (a, b):
+            self.set_key(db, "tenant")
+        self.cluster.start("n1")
+        self.expect(b, "1.1a 1.2b 1.3c")
 
     def test_key_in_two_steps_postgres(self):
         self.key_in_two_steps(Postgres, "CONSTRAINT t_pkey")
