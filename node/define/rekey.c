@@ -272,6 +272,13 @@ static bool is_widened(const struct reshaping *r)
 {
 	const Synod__Definition__Table *was = r->v->was;
 
+	/* These are resynchronized, and the comparison lets them go first. */
+	for (size_t i = 0; i < r->t->n_sides; i++)
+		if (&r->v->sides[i] != r->rekeyed &&
+		    r->t->sides[i]->is_source &&
+		    (!r->t->sides[i]->tells_before ||
+		     r->v->sides[i].connector->kind == NATIVE_SQLITE))
+			return false;
 	for (size_t i = 0; i < r->t->n_fields; i++) {
 		const Synod__Definition__Field *f = r->t->fields[i];
 		const bool was_key =
