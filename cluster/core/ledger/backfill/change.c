@@ -38,6 +38,10 @@ static void rebase_column(struct cells *x, struct cell *c,
 {
 	struct cell_value *own = cell_open(c, u->source_id);
 	const struct value current = current_value(x, c);
+	/* The side's previous change may have become the winning version with
+	 * the written value, which the side has still not seen. */
+	const bool is_conflict =
+		c->is_written && !(x->r->has & catalog_bit(u->source_id));
 	struct value sum = current;
 
 	if (!value_is_told(&u->was))
@@ -57,7 +61,7 @@ static void rebase_column(struct cells *x, struct cell *c,
 	    backfill_add(&x->t->m->arena, &u->was, &u->now, &sum)) {
 		u->was = current;
 		u->now = sum;
-	} else if (!c->is_written && value_equal(&current, &c->value)) {
+	} else if (!is_conflict && value_equal(&current, &c->value)) {
 		cell_journal(x,
 			     &(struct cell){.field = c->field,
 					    .value = u->now,
