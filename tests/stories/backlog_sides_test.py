@@ -242,6 +242,19 @@ syncs:
         self.wait_rows(self.b)
         self.wait_equal(lambda: self.metric("rows_in_flight"), 0)
 
+    def test_reusing_a_key_raises_a_notice_if_the_columns_differ(self):
+        self.start(a=Sqlite(self, "a"), b=Sqlite(self, "b"))
+        self.b.sql("ALTER TABLE note ADD z integer; UPDATE note SET z = 1")
+        wait_until(lambda: "revision 2" in self.cluster.run("events").stdout)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.write(self.a, "DELETE FROM note WHERE id = 1", "INSERT INTO note VALUES (1, 5, 5)",
+                   "DELETE FROM stock WHERE id = 1", "INSERT INTO stock VALUES (1, 5)")
+        self.skip_all()
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_equal(self.states, ["ok", "ok"])
+        self.assertEqual([(n["table"], n["target"]) for n in self.show()["notices"]],
+                         [("note", "b")])
+
     def test_the_state_does_not_grow_with_further_changes_of_a_row(self):
         self.start(a=Sqlite(self, "a"), b=Sqlite(self, "b"))
         self.cluster.ctl("sync", "pause", "s", "--yes")

@@ -8,6 +8,8 @@
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/absent.h"
+#include "cluster/core/loss.h"
 
 enum {
 	RANGES_MAX = 8, /* a further one is merged with the last */
@@ -203,6 +205,10 @@ static void compact_side(struct row_side *side, uint64_t after)
 
 	if (side->n <= first + 2)
 		return;
+	/* report_reused_key() must still see that there may be a delete. */
+	for (uint32_t i = first + 1; i < side->n - 1; i++)
+		side->list[first].is_double |=
+			side->list[i].is_delete || side->list[i].is_double;
 	if (!side->gap_from || side->list[first].index < side->gap_from)
 		side->gap_from = side->list[first].index;
 	side->gap_to = side->list[side->n - 1].index;
@@ -464,6 +470,41 @@ static bool dequeue_row(const struct resend *x, struct row_key *name)
 	return true;
 }
 
+/* The row is written as an update, so the side keeps the deleted row's values
+ * in the columns that the winning version lacks. */
+static void report_reused_key(struct ledger_turn *t, struct row *r,
+			      const struct skip *s)
+{
+	const struct row_side *side = find_side(r, s);
+	const struct change head = image_decode(r->image);
+	const struct loss loss = {.table_id = s->table_id,
+				  .connection_id = s->connection_id,
+				  .time_us = r->stamp_us > 0 ? r->stamp_us : 0};
+	bool may_be_reused = false;
+
+	for (uint32_t i = 0; side && i < side->n; i++)
+		may_be_reused |=
+			find_range(s, side->list[i].index) &&
+			(side->list[i].is_delete || side->list[i].is_double);
+	if (!may_be_reused || head.op != CHANGE_PUT)
+		return;
+	const struct value *values = absent_values(t, r->image);
+	bool lacks_any =
+		catalog_side(t->table, s->connection_id)->n_waiting > 0;
+
+	for (uint32_t i = 0; i < t->table->table->n_fields; i++)
+		lacks_any |= !value_is_told(&values[i]) &&
+			     !t->table->table->fields[i]->is_retired &&
+			     (absent_sides_with(t->table->table, i) &
+			      catalog_bit(s->connection_id));
+	if (lacks_any)
+		(void)loss_raise(
+			t->w, &loss,
+			"a key may have been reused while the side was "
+			"skipped; columns that other sides lacked may "
+			"still have the deleted row's values");
+}
+
 /* True: it is the first half of a key change, which should not end a page. */
 static bool resend_row(struct ledger_turn *t, uint32_t connection_id,
 		       const struct row_key *name)
@@ -479,6 +520,7 @@ static bool resend_row(struct ledger_turn *t, uint32_t connection_id,
 
 	if (!r->is_known)
 		return false;
+	report_reused_key(t, r, &s);
 	/* A row of a load must not overwrite the side's own. */
 	if (is_owed(r, &s) && r->is_read && row_is_only_read(r, connection_id))
 		part_offer(t, r, catalog_bit(connection_id));
