@@ -2,8 +2,10 @@
  * by now? Somebody may have given it a new label here, too, or more characters.
  */
 #include <stdlib.h>
+#include <strings.h>
 
 #include "connectors/mysql/apply.h"
+#include "connectors/required.h"
 
 /* What the handle remembers of the table stays as it is: whoever writes the row
  * opens the target anew for it. */
@@ -32,6 +34,14 @@ static bool row_fits(const struct apply_handle *h,
 		if (row->values[i].state == VALUE_SET &&
 		    row->values[i].type == VALUE_CARGO)
 			return false;
+	for (size_t i = 0; i < now->schema.n; i++) {
+		const struct my_schema_column *c = &now->schema.columns[i];
+
+		if (!c->is_nullable && !c->is_generated &&
+		    required_is_missing(row, c->name, c->has_default,
+					strcasecmp))
+			return false;
+	}
 	sql_init(&sql);
 	int error = my_apply_sql_row(now, row, &sql, NULL);
 	bool is_held = !error && sql.len < h->packet_max / 2;

@@ -124,7 +124,7 @@ static int find_rival(struct my_apply_writing *w, struct apply_reject *reject,
 		error = my_apply_there(w->h, row, &reject->existing, e);
 	if (number == 1452 || number == 1216)
 		reject->code = ERR_NOTFOUND;
-	else if (number == 1526) /* no partition for it, yet */
+	else if (number == 1526 || number == 1364) /* no partition or default */
 		reject->code = ERR_UNFIT;
 	else if (reject->existing.len)
 		reject->code = is_referred ? ERR_BUSY : ERR_EXISTS;

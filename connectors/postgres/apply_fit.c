@@ -2,8 +2,10 @@
  * by now? Somebody may have given a type its new label here, too, or a text
  * more characters. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "connectors/postgres/apply_pipe.h"
+#include "connectors/required.h"
 
 /* Does each value stand as it is in the columns that `now` has? Large ones that
  * are only named stay where they are: nobody has looked at them. */
@@ -21,6 +23,14 @@ static bool row_fits(struct apply_target *now, const struct apply_row *row,
 		if (v->type == VALUE_CARGO || !now->columns[i] ||
 		    pg_apply_limit(now, i, NULL) ||
 		    pg_apply_text(now, i, v, text, NULL))
+			return false;
+	}
+	for (size_t i = 0; i < now->schema.n; i++) {
+		const struct schema_column *c = &now->schema.columns[i];
+
+		if (!c->is_nullable && !c->is_generated &&
+		    required_is_missing(row, c->name,
+					c->preset || c->is_counted, strcmp))
 			return false;
 	}
 	return true;

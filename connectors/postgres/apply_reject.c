@@ -111,6 +111,13 @@ static bool lacks_partition(const PGresult *r)
 	       !PQresultErrorField(r, PG_DIAG_CONSTRAINT_NAME);
 }
 
+/* A domain's NOT NULL has the same state, but names no column. */
+static bool lacks_required(const struct apply_sending *s, const PGresult *r)
+{
+	return s->op != APPLY_DELETE && pg_session_has_state(r, "23502") &&
+	       PQresultErrorField(r, PG_DIAG_COLUMN_NAME);
+}
+
 /* It lacks what it refers to, or others refer to it. */
 static bool is_reference(const struct apply_row *row, const PGresult *r)
 {
@@ -156,7 +163,9 @@ static void explain_refusal(const struct apply_sending *s,
 	else if (is_reference(s->row, r))
 		out->code = s->op == APPLY_DELETE ? ERR_BUSY : ERR_NOTFOUND;
 	else
-		out->code = lacks_partition(r) ? ERR_UNFIT : ERR_DATA;
+		out->code = lacks_partition(r) || lacks_required(s, r)
+				    ? ERR_UNFIT
+				    : ERR_DATA;
 	snprintf(out->text, sizeof out->text, "%s",
 		 text_of_refusal(why, r, s->op));
 }

@@ -65,8 +65,12 @@ static int get_statement(const struct writing *x, enum statement_kind kind,
 static void refuse_row(struct writing *x, enum applied_fate fate,
 		       const char *text)
 {
+	static const char null[] = "NOT NULL constraint failed: ";
+	const bool is_unfit = x->row->change.op != CHANGE_DELETE &&
+			      strncmp(text, null, sizeof null - 1) == 0;
+
 	x->fate = fate;
-	x->why->code = ERR_DATA;
+	x->why->code = is_unfit ? ERR_UNFIT : ERR_DATA;
 	x->why->verdict = APPLY_REFUSED;
 	(void)snprintf(x->why->text, sizeof(x->why->text), "%s", text);
 }

@@ -1,6 +1,8 @@
 /* Rows whose parent is neither there nor among them: they wait for it. */
 #include <stdlib.h>
+#include <strings.h>
 
+#include "connectors/required.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/sql.h"
@@ -111,6 +113,46 @@ static int is_row_there(void *ctx, const struct apply_row *row, struct err *e)
 	return rc ? rc : is_there;
 }
 
+static bool has_required(const struct table *t, const struct apply_row *row)
+{
+	for (size_t i = 0; i < t->n; i++) {
+		const struct table_column *c = &t->columns[i];
+
+		if (!c->is_nullable && !c->is_generated &&
+		    !(c->key_place && t->is_rowid_key) &&
+		    required_is_missing(row, c->name, c->preset != NULL,
+					strcasecmp))
+			return false;
+	}
+	return true;
+}
+
+/* As refs_ask.fit. */
+static int find_fit(void *ctx, const struct apply_row *rows, size_t n,
+		    bool *is_fit, struct err *e)
+{
+	struct apply_handle *h = ctx;
+	const struct connector_table *of = NULL;
+	struct table table = {0};
+	struct arena arena;
+	int rc = 0;
+
+	arena_init(&arena, 4096);
+	for (size_t i = 0; i < n && rc == 0; i++) {
+		if (!rows[i].is_unfit)
+			continue;
+		if (of != rows[i].table) {
+			of = rows[i].table;
+			arena_clear(&arena);
+			rc = sqlite_table_read(h->db, of->side->table, &arena,
+					       &table, e);
+		}
+		is_fit[i] = rc == 0 && has_required(&table, &rows[i]);
+	}
+	arena_free(&arena);
+	return rc == ERR_NOTFOUND ? 0 : rc;
+}
+
 static int refer_rows(struct apply_handle *h, const struct apply_row *rows,
 		      size_t n, struct refs *r, struct err *e)
 {
@@ -121,7 +163,7 @@ static int refer_rows(struct apply_handle *h, const struct apply_row *rows,
 				     find_parents,
 				     is_row_there,
 				     sqlite_find_rival,
-				     NULL,
+				     find_fit,
 				     0};
 
 	return rc ? rc : refs_look(r, &ask, rows, n, e);
