@@ -1,11 +1,13 @@
 /* From level 5, a one-way table is still captured after a migration has dropped
- * a column of its row filter, or made an excluded or masked column part of its
- * key. It gets a new ID whose changes are withheld: no target may get them
- * until the definition file allows what they contain. Pure; any thread. */
+ * a column or enum label of its row filter, or made an excluded or masked
+ * column part of its key. It gets a new ID whose changes are withheld: no
+ * target may get them until the definition file allows what they contain. Pure;
+ * any thread. */
 #ifndef PROTO_WITHHELD_H
 #define PROTO_WITHHELD_H
 
 #include "proto/lookup.h"
+#include "proto/value.h"
 
 /* The column that is the cause. NULL: t is not withheld, or is NULL. */
 static inline const char *withheld_column(const Synod__Definition__Table *t)
@@ -18,9 +20,14 @@ static inline const char *withheld_column(const Synod__Definition__Table *t)
 /* Continues a sentence about that column. */
 static inline const char *withheld_cause(const Synod__Definition__Table *t)
 {
-	return t->excluded_key[0] ? "is now part of the key, but is excluded "
-				    "or transformed"
-				  : "was dropped, but the row filter uses it";
+	if (t->excluded_key[0])
+		return "is now part of the key, but is excluded or transformed";
+	const Synod__Definition__Field *f = lookup_field(t, t->dropped_filter);
+
+	return f && f->type == VALUE_ENUM &&
+			       lookup_is_synced(t->sides[0], t->dropped_filter)
+		       ? "lost an enum label, but the row filter uses it"
+		       : "was dropped, but the row filter uses it";
 }
 
 /* Whether this target must not get the changes of t, which need not be current.

@@ -206,6 +206,10 @@ uint64_t pg_capture_relation_id(const struct capture_handle *h, uint32_t oid);
  * catalog does not show the transaction at hand yet. */
 int pg_capture_follow_relation(struct capture_handle *h, struct relation *r,
 			       struct err *e);
+/* Does so again if a row filter would see an unknown enum label in the row.
+ * ALTER TYPE causes no Relation message. Returns the same. */
+int pg_capture_follow_labels(struct capture_handle *h, struct relation *r,
+			     const struct pgoutput_message *m, struct err *e);
 /* 1: rows of table i can be read; 0: the stream has to catch up first. */
 int pg_capture_may_read(struct capture_handle *h, size_t i, struct err *e);
 /* Returns rc, or 0 if the read failed because of an ALTER that the stream has

@@ -6,6 +6,7 @@
 
 #include "connectors/postgres/attnum.h"
 #include "connectors/postgres/capture.h"
+#include "connectors/reshape.h"
 
 /* The layout that a message is being turned into. */
 struct draft {
@@ -380,6 +381,13 @@ static int await_rename(struct capture_handle *h, struct relation *r,
 	return 0;
 }
 
+static bool is_filtered_enum(const struct layout *l,
+			     const struct layout_column *c)
+{
+	return c->column.type == VALUE_ENUM && c->field &&
+	       reshape_is_needed(l->table->table, l->table->side, c->field - 1);
+}
+
 int pg_capture_follow_relation(struct capture_handle *h, struct relation *r,
 			       struct err *e)
 {
@@ -387,9 +395,14 @@ int pg_capture_follow_relation(struct capture_handle *h, struct relation *r,
 		return await_rename(h, r, e);
 	for (size_t i = 0; i < r->n_uses; i++) {
 		const int rc = follow_table(h, r, r->uses[i].table, e);
+		const struct layout *l =
+			&h->tracker.tables[r->uses[i].table].layout;
 
 		if (rc <= 0)
 			return rc;
+		for (size_t j = 0; j < l->n; j++)
+			r->has_filtered_enum |=
+				is_filtered_enum(l, &l->columns[j]);
 	}
 	pg_relation_match(r, &h->tracker);
 	for (size_t i = 0; i < r->n_uses && !r->why; i++)
@@ -397,4 +410,72 @@ int pg_capture_follow_relation(struct capture_handle *h, struct relation *r,
 		    !capture_hand_over(&h->setup, r->uses[i].table))
 			pg_capture_heal_one(h, r->uses[i].table);
 	return 1;
+}
+
+/* -- enum labels ----------------------------------------------------------- */
+static bool is_unknown_label(const struct layout_column *c, struct bytes row,
+			     uint16_t place)
+{
+	struct pgoutput_value v;
+
+	for (uint16_t i = 0; pgoutput_next_value(&row, &v); i++) {
+		if (i != place || v.kind != PGOUTPUT_TEXT)
+			continue;
+		const struct native type =
+			native_parse(NATIVE_POSTGRES, c->column.native);
+
+		return type.labels && !native_has_label(&type, v.text);
+	}
+	return false;
+}
+
+static bool has_unknown_label(const struct capture_handle *h,
+			      const struct relation *r,
+			      const struct pgoutput_message *m)
+{
+	for (size_t i = 0; i < r->n_uses; i++) {
+		const struct layout *l =
+			&h->tracker.tables[r->uses[i].table].layout;
+
+		for (size_t j = 0; j < l->n; j++) {
+			const struct layout_column *c = &l->columns[j];
+
+			if (!is_filtered_enum(l, c))
+				continue;
+			const uint16_t place =
+				r->uses[i].match.places[c->field - 1];
+
+			if (is_unknown_label(c, m->new_row.data, place) ||
+			    is_unknown_label(c, m->old_row.data, place))
+				return true;
+		}
+	}
+	return false;
+}
+
+int pg_capture_follow_labels(struct capture_handle *h, struct relation *r,
+			     const struct pgoutput_message *m, struct err *e)
+{
+	struct altered_table *altered = NULL;
+	uint64_t is_visible = 0, lsn = 0;
+
+	if (!layout_is_reported(&h->setup) ||
+	    h->txn.final_lsn < r->labels_lsn || !has_unknown_label(h, r, m))
+		return 1;
+	int rc = read_visibility(h, &is_visible, e);
+
+	if (rc || !is_visible)
+		return rc;
+	rc = pg_session_number(&h->side,
+			       "select pg_current_wal_insert_lsn() - '0/0'",
+			       &lsn, e);
+	for (size_t i = 0; rc == 0 && i < r->n_uses; i++)
+		rc = pg_capture_observe(h, r->uses[i].table, &altered, e);
+	if (rc == 0)
+		rc = pg_capture_follow_relation(h, r, e);
+	/* The layout may be ahead of the stream. That must not cost queries for
+	 * each row. */
+	if (rc > 0 && has_unknown_label(h, r, m))
+		r->labels_lsn = lsn;
+	return rc;
 }

@@ -277,10 +277,13 @@ static bool is_before_layout(const struct capture_handle *h,
 
 /* 1: rows of the relation can be read; 0: the message waits. */
 static int admit_relation(struct capture_handle *h, struct relation *r,
+			  const struct pgoutput_message *m,
 			  struct change_writer *w, struct err *e)
 {
-	const int rc = r->is_matched ? 1 : pg_capture_follow_relation(h, r, e);
+	int rc = r->is_matched ? 1 : pg_capture_follow_relation(h, r, e);
 
+	if (rc > 0 && r->has_filtered_enum)
+		rc = pg_capture_follow_labels(h, r, m, e);
 	if (rc < 0)
 		return rc;
 	if (rc == 0) {
@@ -483,7 +486,7 @@ static int take_counted_message(struct capture_handle *h,
 			h->txn.n_rows++;
 			return 1;
 		}
-		taken = admit_relation(h, r, room->w, e);
+		taken = admit_relation(h, r, m, room->w, e);
 		if (taken <= 0)
 			return taken;
 		note_echoed(h, r);

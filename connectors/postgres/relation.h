@@ -26,6 +26,8 @@ struct relation {
 	bool has_other_name;  /* than a captured table had at the start */
 	/* Its uses are matched at its first row that was not captured yet. */
 	bool is_matched;
+	bool has_filtered_enum; /* a row filter may depend on an enum column */
+	uint64_t labels_lsn; /* the catalog cannot explain labels before this */
 	struct pgoutput_column *columns;
 	uint8_t *message; /* has their names */
 	uint16_t n_columns;

@@ -38,6 +38,7 @@ synod_room(synod_define
     holds.c
     join.c
     key.c
+    labels.c
     line.c
     links.c
     lists.c

@@ -122,8 +122,8 @@ static int follow_side(struct reshaping *r, size_t side,
 	struct reshaping_pending pending;
 
 	rekey_begin(r, side, shape);
-	if (s->is_source && reshaping_may_withhold(r))
-		reshaping_drop_filters(r, shape);
+	if (s->is_source && reshaping_drop_filters(r, side, shape, e))
+		return e->code;
 	int rc = reshape_follow(r->t, s, shape, r->arena, e);
 
 	r->shapes[side] =

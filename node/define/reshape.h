@@ -16,7 +16,7 @@ struct reshaping {
 	bool *is_derived;
 	const struct capture_shape **shapes; /* that were followed, or NULL */
 	const struct evolve_side
-		*rekeyed;    /* the source with a new key, or NULL */
+		*rekeyed; /* the source with a new key, or NULL */
 	struct err obstacle; /* why a column is not synced or altered */
 };
 
@@ -33,9 +33,10 @@ bool reshaping_is_linked(const struct capture_shape *shape, const char *name);
 /* Whether the table can continue as in proto/withheld.h. */
 bool reshaping_may_withhold(const struct reshaping *r);
 /* Removes the filters and sets Table.dropped_filter, if the source's shape
- * lacks one of their columns. */
-void reshaping_drop_filters(struct reshaping *r,
-			    const struct capture_shape *shape);
+ * lacks one of their columns or enum labels. ERR_SCHEMA: it lacks a label, and
+ * the table cannot be withheld. */
+int reshaping_drop_filters(struct reshaping *r, size_t side,
+			   const struct capture_shape *shape, struct err *e);
 /* Moves the filters to the retyped fields, and casts their literals.
  * ERR_SCHEMA: a filter would change its meaning. */
 int reshaping_retype_filters(struct reshaping *r, struct err *e);

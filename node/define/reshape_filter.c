@@ -1,7 +1,11 @@
-/* Row filters (`where`, `holds`) whose columns are dropped or retyped. */
+/* Row filters (`where`, `holds`) whose columns are dropped, are retyped or lose
+ * an enum label. */
+#include <string.h>
+
 #include "cluster/core/write_gate.h"
 #include "connectors/mapping.h"
 #include "node/define/compile.h"
+#include "node/define/labels.h"
 #include "node/define/lend.h"
 #include "node/define/reshape.h"
 #include "proto/codec.h"
@@ -19,11 +23,40 @@ bool reshaping_may_withhold(const struct reshaping *r)
 	       !sync_is_shadow(r->v->sync) && !flag_has_any(r->t);
 }
 
-void reshaping_drop_filters(struct reshaping *r,
-			    const struct capture_shape *shape)
+/* Returns a column that has lost a label which a filter names, or NULL. */
+static const char *find_lost_label(const Synod__Definition__Table *t,
+				   size_t side,
+				   const struct capture_shape *shape)
+{
+	for (size_t i = 0; i < shape->schema.n; i++) {
+		const struct connector_column *c = &shape->schema.columns[i];
+		const char *name = shape->links[i].known_as;
+
+		for (size_t j = 0; name && j < t->n_fields; j++)
+			if (strcmp(t->sides[side]->columns[j], name) == 0 &&
+			    labels_are_lost(t, side, j, t->fields[j]->native,
+					    c))
+				return c->name;
+	}
+	return NULL;
+}
+
+int reshaping_drop_filters(struct reshaping *r, size_t side,
+			   const struct capture_shape *shape, struct err *e)
 {
 	Synod__Definition__Table *t = r->t;
+	const char *relabeled = find_lost_label(t, side, shape);
 
+	if (relabeled && !reshaping_may_withhold(r))
+		return err_set_about(
+			e, ERR_SCHEMA, t->sides[side]->table, NULL,
+			"column %.64s lost an enum label that a row filter "
+			"names; update the definition, or revert the change",
+			relabeled);
+	if (!reshaping_may_withhold(r))
+		return 0;
+	if (relabeled)
+		t->dropped_filter = arena_strdup(r->arena, relabeled);
 	for (size_t i = 0; i < t->n_fields; i++) {
 		char *name = t->sides[0]->columns[i];
 
@@ -39,6 +72,7 @@ void reshaping_drop_filters(struct reshaping *r,
 		t->sides[i]->n_where = t->sides[i]->n_holds = 0;
 		t->sides[i]->condition = lend("");
 	}
+	return 0;
 }
 
 /* -- another type ---------------------------------------------------------- */

@@ -91,7 +91,10 @@ static void follow_width(struct reshaping *r, size_t side, size_t field,
 	Synod__Definition__Field *f = r->t->fields[field];
 	bool is_echo = false;
 
-	if (side == 0 && f->type == VALUE_ENUM && c->type == VALUE_ENUM)
+	/* labels_check needs the labels that a dropped filter was written for.
+	 */
+	if (side == 0 && f->type == VALUE_ENUM && c->type == VALUE_ENUM &&
+	    !r->t->dropped_filter[0])
 		f->native = lend(c->native);
 	if (r->v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
 		return;

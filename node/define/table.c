@@ -7,6 +7,7 @@
 #include "node/config/nearest.h"
 #include "node/define/altered.h"
 #include "node/define/flags.h"
+#include "node/define/labels.h"
 #include "node/define/lend.h"
 #include "node/define/mode.h"
 #include "node/define/rename.h"
@@ -387,6 +388,18 @@ static void table_record_types(struct table_work *w,
 	}
 }
 
+void table_refuse(struct table_work *w, const struct table_side *s,
+		  const char *text)
+{
+	if (w->c->is_aside) {
+		table_report(w, s->node->place, PROBLEM_CONFLICT, "%s", text);
+		return;
+	}
+	/* After a mere problem, a pattern would continue without the table. */
+	line_add(w->c->plan, LINE_FAILED, of_connection(s->name), "%s", text);
+	w->c->is_broken = true;
+}
+
 static Synod__Definition__Table *make_table(struct table_work *w)
 {
 	struct arena *arena = w->c->arena;
@@ -414,9 +427,10 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	table_record_types(w, t);
 	altered_finish(w, t);
 	unreported_retain(w, t);
-	if (!w->is_bad && (!compile_where(w->c, w->sync, w->text, t) ||
-			   !compile_rules(w->c, w->sync, w->text, t) ||
-			   !compile_quality(w->c, w->sync, w->text, t)))
+	if (!w->is_bad &&
+	    (!compile_where(w->c, w->sync, w->text, t) || !labels_check(w, t) ||
+	     !compile_rules(w->c, w->sync, w->text, t) ||
+	     !compile_quality(w->c, w->sync, w->text, t)))
 		w->is_bad = true;
 	table_take_authorities(w, t);
 	take_ties(w, t);

@@ -42,6 +42,9 @@ struct table_work {
 __attribute__((format(printf, 4, 5))) void
 table_report(struct table_work *w, struct config_place place,
 	     enum problem_code code, const char *fmt, ...);
+/* Reports a problem that fails the plan even if a pattern chose the table. */
+void table_refuse(struct table_work *w, const struct table_side *s,
+		  const char *text);
 /* Puts the column types of the side at this place into Side.declared. */
 void table_record_side(struct table_work *w, size_t at,
 		       Synod__Definition__Side *side);

@@ -86,13 +86,7 @@ static void refuse_column(struct table_work *w, const struct table_side *s,
 		"in 'except' or 'fields'",
 		column, s->schema.table, hidden);
 
-	if (w->c->is_aside) {
-		table_report(w, s->node->place, PROBLEM_CONFLICT, "%s", text);
-		return;
-	}
-	/* After a mere problem, a pattern would continue without the table. */
-	line_add(w->c->plan, LINE_FAILED, of_connection(s->name), "%s", text);
-	w->c->is_broken = true;
+	table_refuse(w, s, text);
 }
 
 bool unreported_check(struct table_work *w)
