@@ -17,6 +17,8 @@ struct reshaping {
 	const struct capture_shape **shapes; /* that were followed, or NULL */
 	const struct evolve_side
 		*rekeyed; /* the source with a new key, or NULL */
+	/* The catalog of the source that reported a shape, once it was read. */
+	struct connector_schema *catalog;
 	struct err obstacle; /* why a column is not synced or altered */
 };
 

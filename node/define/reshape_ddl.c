@@ -2,6 +2,7 @@
  * still needs, so a side that is down is altered later, by itself. */
 #include <string.h>
 
+#include "cluster/core/catalog.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/preset.h"
 #include "node/define/compile.h"
@@ -35,6 +36,43 @@ static bool needs_column(const struct reshaping *r, size_t side,
 	       !compile_find_column(&s->schema, source->name);
 }
 
+/* The result has no columns if the catalog is not available. */
+static const struct connector_schema *read_catalog(struct reshaping *r,
+						   const struct evolve_side *s)
+{
+	const struct evolve_ask *ask = r->v->ask;
+	struct err e = {0};
+
+	if (!ask->shape || s->was->connection_id != ask->shape_at)
+		return &s->schema;
+	if (r->catalog)
+		return r->catalog;
+	r->catalog = arena_zero(r->arena, 1, sizeof *r->catalog);
+	if (!ask->is_offline &&
+	    s->connector->describe(&s->target, s->was->table, r->arena,
+				   r->catalog, &e))
+		r->catalog->n = 0;
+	return r->catalog;
+}
+
+/* A later migration, which the stream has yet to report, has given the name
+ * another type. Synod never drops or retypes a column, so it waits for that
+ * report. A backfill then supplies the values that are skipped meanwhile. */
+static bool is_obsolete(struct reshaping *r, size_t side,
+			const struct connector_column *c)
+{
+	const struct evolve_side *s = &r->v->sides[side];
+
+	if (is_approval(r) || s->connector->kind == NATIVE_NONE ||
+	    catalog_is_load_off(r->v->sync))
+		return false;
+	const struct connector_column *now =
+		compile_find_column(read_catalog(r, s), c->name);
+
+	return now && now->type != c->type &&
+	       s->connector->refuses(now, c->type, c->native);
+}
+
 bool reshaping_may_add(struct reshaping *r, size_t side,
 		       Synod__Definition__Column *record)
 {
@@ -50,6 +88,8 @@ bool reshaping_may_add(struct reshaping *r, size_t side,
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		if (!needs_column(r, i, record))
 			continue;
+		if (is_obsolete(r, side, &c))
+			return false;
 		int rc = evolve_plan_column(r->v, &news, i, &alter,
 					    &r->obstacle);
 
