@@ -23,6 +23,7 @@ DROP_AND_ADD = "ALTER TABLE t DROP COLUMN x; ALTER TABLE t ADD x int", "x, y"
 FILTER = ", where: { a: zone = 1 }"
 WIDER_KEY = ("ALTER TABLE t ALTER zone SET DEFAULT 2, DROP CONSTRAINT t_pkey,"
              " ADD PRIMARY KEY (id, zone)")
+RELABEL = "ALTER TYPE level RENAME VALUE 'hi' TO 'high'"
 
 
 class Columns(Story):
@@ -275,6 +276,95 @@ class Columns(Story):
         wait_until(lambda: "exists again" in self.cluster.run("schema", "show", change).stdout)
         self.cluster.ctl("schema", "approve", change, "--yes")
         self.check_discard(a, b)
+
+    def with_enum(self):
+        sides = self.postgres("ab")
+        for side in sides:
+            side.sql("CREATE TYPE level AS ENUM ('lo', 'hi')")
+        return sides
+
+    def check_lost_label(self, sides, column, migration, sync):
+        a, b = sides
+        self.start(sides, f"e {column}, n int", "1, 'hi', 0", sync)
+        a.sql(migration + "; UPDATE t SET n = 1; INSERT INTO t VALUES (2, 'high', 2), (3, 'lo', 3)")
+        change = self.pending("enum label")
+        self.assertNotEqual(self.cluster.run("schema", "approve", change, "--yes").returncode, 0)
+        self.assertNotEqual(self.cluster.plan(self.text).returncode, 0)
+        self.expect([b], "id, n", "1 0")
+        b.sql(migration)
+        self.cluster.apply(self.text.replace("'hi'", "'high'"))
+        if "between" in sync:
+            self.cluster.ctl("sync", "resume", "s", "--table", "t", "--yes")
+        self.expect([b], "id, n", "1 1", "2 2")
+
+    def test_short_a_filter_loses_its_label(self):
+        self.check_lost_label(self.with_enum(), "level", RELABEL, "from: a, to: b, tables: ["
+                              "{ table: t, where: { a: e = 'hi', on_leave: delete } }]")
+
+    def test_holds_loses_its_label(self):
+        self.check_lost_label(self.with_enum(), "level", RELABEL,
+                              "from: a, to: b, tables: [{ table: t, holds: { b: e = 'hi' } }]")
+
+    def test_a_bidirectional_filter_loses_its_label(self):
+        self.check_lost_label(self.with_enum(), "level", RELABEL, "between: [a, b], tables: ["
+                              "{ table: t, where: { a: e = 'hi', on_leave: delete } }]")
+
+    def test_a_filter_loses_its_label_on_mariadb(self):
+        server = Mariadb(self)
+        self.check_lost_label(
+            [server.database(name) for name in "ab"], "enum('lo', 'hi')",
+            "ALTER IGNORE TABLE t MODIFY e enum('lo', 'high'); UPDATE t SET e = 'high'",
+            "from: a, to: b, tables: [{ table: t, where: { a: e = 'hi', on_leave: delete } }]")
+
+    def test_a_filter_lists_both_labels(self):
+        a, b = sides = self.with_enum()
+        self.start(sides, "e level", "1, 'hi'", """from: a, to: b, tables: [
+    { table: t, where: { a: "e in ('hi', 'high')" } }]""")
+        for side in b, a:
+            side.sql(RELABEL + "; ALTER TYPE level RENAME VALUE 'lo' TO 'low'")
+        a.sql("INSERT INTO t VALUES (2, 'low'), (3, 'high')")
+        self.expect([b], "id", "1", "3")
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_dead_letters_with_an_old_label_are_rewritten(self):
+        a, b = sides = self.with_enum()
+        self.start(sides, "e level, n int", "1, 'hi', 0", "between: [a, b], tables: [t]")
+        a.sql(RELABEL)
+        b.sql("UPDATE t SET n = 1; INSERT INTO t VALUES (2, 'hi', 2)")
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 2)
+        b.sql(RELABEL)
+        b.sql("UPDATE t SET e = e")
+        self.expect(sides, "e, n", "high 1", "high 2")
+        self.assert_settled()
+
+    def check_required(self, sides, migration):
+        a, *others = sides
+        self.start(sides, "v int NOT NULL", "1, 1",
+                   f"from: a, to: [{', '.join(side.name for side in others)}], tables: [t]")
+        a.sql(migration + "; INSERT INTO t (id) VALUES (2)")
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), len(others))
+        for side in others:
+            side.sql(migration)
+        self.expect(others, "id", "1", "2")
+        self.wait_equal(self.cluster.dead_letters, [])
+
+    def test_short_rows_wait_for_a_nullable_column(self):
+        self.check_required(self.postgres("ab"), "ALTER TABLE t ALTER v DROP NOT NULL")
+
+    def test_rows_wait_for_the_drop_of_a_required_column(self):
+        self.check_required([*self.postgres("ab"), Mariadb(self).database("c"), Sqlite(self, "d")],
+                            "ALTER TABLE t DROP COLUMN v")
+
+    def test_an_obsolete_column_is_not_added(self):
+        a, b = sides = self.postgres("ab")
+        self.start(sides, "n int", "1, 1", "from: a, to: b, tables: [t], schema: evolve")
+        self.cluster.kill("n1")
+        a.sql("ALTER TABLE t ADD x int; INSERT INTO t VALUES (2, 2, 2); ALTER TABLE t DROP x;"
+              "ALTER TABLE t ADD x text; INSERT INTO t VALUES (3, 3, 'three')")
+        self.cluster.start("n1")
+        self.expect([b], "id", "1", "2", "3")
+        self.expect([b], "x", "-", "-", "three")
 
     def check_hidden_key(self, settings):
         a, b = self.postgres("ab")
