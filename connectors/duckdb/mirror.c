@@ -80,7 +80,8 @@ static void add_last_words(const struct mirror *m)
 	}
 	duck_add(
 		d,
-		"max(entry) AS entry, arg_max(gone, nth) AS gone, "
+		"max(entry) AS entry, arg_max(gone, CASE WHEN fill THEN 0 "
+		"ELSE nth END) AS gone, bool_and(fill) AS fill, "
 		"bool_and(gone OR fill) AS never FROM temp.main.{%s} GROUP BY ",
 		m->stage);
 	for (size_t i = 0; i < m->table.n_keys; i++)
@@ -171,6 +172,10 @@ int mirror_merge(struct mirror *m, struct err *e)
 			 m->table.columns[i].name, i);
 	if (!m->own[MIRROR_DELETED])
 		duck_add(d, " WHEN MATCHED AND s.gone THEN DELETE");
+	else
+		duck_add(d,
+			 " WHEN MATCHED AND s.fill AND t.{%s} THEN DO NOTHING",
+			 m->own[MIRROR_DELETED]);
 	add_update(m);
 	add_insert(m);
 	duck_add(d, "; DROP TABLE temp.main.{%s}", m->stage);

@@ -404,6 +404,10 @@ static void test_absent_value_is_not_written_as_null(void **state)
 	assert_int_equal(write_next(&o), 0);
 	assert_int_equal(write_row(&o, backfill), 0);
 	assert_int_equal(write_next(&o), 0);
+	assert_int_equal(write_change(&o, CHANGE_PUT, 4), 0);
+	assert_int_equal(write_change(&o, CHANGE_DELETE, 4), 0);
+	values[0].i64 = 4;
+	assert_int_equal(write_row(&o, backfill), 0);
 	values[0].i64 = 2;
 	assert_int_equal(write_row(&o, backfill), 0);
 	kind->apply.close(o.handle);
