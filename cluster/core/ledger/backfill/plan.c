@@ -155,7 +155,14 @@ static void drop_requests(struct planner *p)
 		p->is_changed |= sides != find_sides(p->was, q.field) ||
 				 p->t->sources != p->was->sources ||
 				 p->t->table->id != p->was->table->id;
-		if (sides & catalog_bit(q.connection_id))
+		/* The last side with the column has nothing to read, but its
+		 * cells must stay until their values have arrived. */
+		const bool is_last = p->t->is_two_way &&
+				     absent_sides_with(p->t->table, q.field) ==
+					     catalog_bit(q.connection_id);
+
+		q.is_read |= is_last;
+		if (is_last || (sides & catalog_bit(q.connection_id)))
 			p->b.requests[n++] = q;
 	}
 	p->b.n_requests = n;
