@@ -90,7 +90,8 @@ static bool has_arrived(const struct cells *x, uint32_t id, uint64_t index)
 	if (t->m->may_have_skips && row_last(x->r, id) &&
 	    (skipped_sides(t->w->kv, t->table->table->id) & catalog_bit(id)))
 		return false;
-	return turn_seen(t, id) >= index && (!parked || parked > index);
+	/* A replay that is rejected again is parked at a later entry. */
+	return turn_seen(t, id) >= index && !parked;
 }
 
 /* Those of the sides that the cell's last decision has yet to reach. */
