@@ -1,5 +1,7 @@
 #include "node/define/backlog.h"
 
+#include <string.h>
+
 #include "base/phrase.h"
 #include "connectors/recovery.h"
 #include "node/config/value.h"
@@ -196,9 +198,20 @@ void compile_backlog(struct compile *c, const struct sync_work *w)
 				 : "");
 }
 
-/* A parent that was deleted and inserted again would be re-sent as an update,
- * and its former children would stay. */
-void compile_backlog_cascade(struct compile *c, uint32_t table_id)
+static bool is_resync_written(const struct compile *c, const char *sync)
+{
+	for (size_t i = 0; i < c->text->n_syncs; i++)
+		if (strcmp(c->text->syncs[i].name, sync) == 0)
+			return c->text->syncs[i].backlog.at_limit_key != NULL;
+	return false;
+}
+
+/* Without reported cascades, a parent that was deleted and inserted again would
+ * keep its former children. With them, a re-sent delete can still cascade to a
+ * row that waits for its new parent. The cascade check restores that row's
+ * descendants only if they are replicated and were loaded. */
+void compile_backlog_cascade(struct compile *c, uint32_t table_id,
+			     bool is_reported)
 {
 	for (size_t i = 0; i < c->out->n_syncs; i++) {
 		Synod__Definition__Sync *s = c->out->syncs[i];
@@ -208,9 +221,16 @@ void compile_backlog_cascade(struct compile *c, uint32_t table_id)
 		if (s == old || !s->is_two_way || !s->skips_backlog ||
 		    !lookup_table(s, table_id))
 			continue;
+		if (is_reported && !catalog_is_load_off(s) &&
+		    is_resync_written(c, s->name))
+			continue;
 		s->skips_backlog = false;
-		describe_obstacle(c, s->name, old != NULL,
-				  "a side does not report the changes that its "
+		describe_obstacle(
+			c, s->name, old != NULL,
+			is_reported
+				? "a re-sent delete could cascade to rows that "
+				  "cannot be restored"
+				: "a side does not report the changes that its "
 				  "foreign keys cascade to");
 	}
 }

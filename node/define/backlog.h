@@ -8,8 +8,9 @@ extern const struct config_field define_backlog_fields[];
 
 /* After the sync's tables are compiled. */
 void compile_backlog(struct compile *c, const struct sync_work *w);
-/* A source's foreign key changes this table without reporting it. */
-void compile_backlog_cascade(struct compile *c, uint32_t table_id);
+/* A side's foreign key cascades to this table. */
+void compile_backlog_cascade(struct compile *c, uint32_t table_id,
+			     bool is_reported);
 /* The setting for a plan's comparison, in its arena. */
 const char *backlog_text(struct define_plan *p,
 			 const Synod__Definition__Sync *s);

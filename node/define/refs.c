@@ -166,9 +166,12 @@ bool compile_refer(struct compile *c, size_t source,
 
 	if (!f->fact)
 		return false;
-	if (!f->needs_fact || !reference_fact_read(f->fact, &wanted))
+	if (!reference_fact_read(f->fact, &wanted))
 		return true;
-	compile_backlog_cascade(c, wanted.child_id);
+	if (f->needs_fact || wanted.on_delete == REFERENCE_CASCADE)
+		compile_backlog_cascade(c, wanted.child_id, !f->needs_fact);
+	if (!f->needs_fact)
+		return true;
 	for (size_t i = 0; i < c->out->n_connections; i++) {
 		const struct compile_connection *k = &c->connections[i];
 		const struct connector_table *child =

@@ -255,6 +255,25 @@ syncs:
         self.assertEqual([(n["table"], n["target"]) for n in self.show()["notices"]],
                          [("note", "b")])
 
+    def test_cascades_follow_a_key_that_changed_twice(self):
+        server = Postgres(self)
+        self.create(a=server.database("a"), b=server.database("b"))
+        for db in self.a, self.b:
+            db.sql("ALTER TABLE member ADD FOREIGN KEY (v) REFERENCES stock ON DELETE CASCADE")
+        self.assertIn("holds the change log", self.cluster.plan(self.definition("")).stdout)
+        self.cluster.apply(self.definition("limit: 2MiB, at_limit: resync"))
+        self.wait_rows()
+        self.b.sql("CREATE TABLE own (id int REFERENCES note ON UPDATE CASCADE ON DELETE CASCADE);"
+                   "INSERT INTO own VALUES (1)")
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.write(self.a, "UPDATE note SET id = 7 WHERE id = 1")
+        self.skip_all()
+        self.write(self.a, "UPDATE note SET id = 8 WHERE id = 7")
+        self.wait_equal(lambda: self.metric("rows_in_flight"), 3)
+        self.cluster.ctl("sync", "resume", "s")
+        self.finish()
+        self.assertEqual(self.b.value("SELECT max(id) FROM own"), "8")
+
     def test_the_state_does_not_grow_with_further_changes_of_a_row(self):
         self.start(a=Sqlite(self, "a"), b=Sqlite(self, "b"))
         self.cluster.ctl("sync", "pause", "s", "--yes")

@@ -17,6 +17,7 @@ enum {
 	/* A page is stored twice until it is written: as rows and as outcome.
 	 */
 	PAGES_AHEAD = 16,
+	KEY_CHANGES_MAX = 1024, /* of one row, that are followed */
 	TASK_KEY_BYTES = 6,
 	QUEUE_KEY_BYTES = TASK_KEY_BYTES + 8 + 4 + 8 + 4,
 };
@@ -532,6 +533,61 @@ static bool resend_row(struct ledger_turn *t, uint32_t connection_id,
 	return r->is_key_changed && image_is_delete(r->image);
 }
 
+/* If the row's key has changed several times, the side never gets the keys in
+ * between. So its delete is made to name the last one, which *key gets. */
+static bool follow_key_changes(struct ledger_turn *t,
+			       const struct row_key *name,
+			       struct value_buf *key)
+{
+	t->table = catalog_current(t->w->catalog,
+				   key_get_u32(row_key_bytes(name), 1));
+	if (!t->table)
+		return false;
+	struct row *r = load_row(t, name);
+	struct row_step last = {0};
+	size_t n = 0;
+
+	for (; n < KEY_CHANGES_MAX && r->is_known &&
+	       image_is_delete(r->image) && image_decode(r->image).heir.len &&
+	       (r->index > last.index ||
+		(r->index == last.index && r->ordinal > last.ordinal));
+	     n++) {
+		last = (struct row_step){.index = r->index,
+					 .ordinal = r->ordinal};
+		value_buf_set(key, image_decode(r->image).heir);
+		r = verdict_load(t, value_buf_view(key));
+	}
+	if (n < 2 || (r->is_known && image_is_delete(r->image)))
+		return false;
+	r = load_row(t, name);
+	r->image = image_encode(
+		&(struct change_row){.op = CHANGE_DELETE,
+				     .table_id = t->table->table->id,
+				     .key = image_decode(r->image).key,
+				     .is_key_changed = true,
+				     .heir = value_buf_view(key)},
+		&t->m->arena);
+	turn_save(t, r);
+	return true;
+}
+
+/* As resend_row, followed by the row under its last key if that is needed. */
+static bool resend_with_heir(struct ledger_turn *t, uint32_t connection_id,
+			     const struct row_key *name)
+{
+	struct value_buf key = {0};
+	struct row_key heir;
+	const bool has_heir = follow_key_changes(t, name, &key);
+	bool is_half = resend_row(t, connection_id, name);
+
+	if (has_heir) {
+		row_key_of(&heir, t->table->table->id, value_buf_view(&key));
+		is_half = resend_row(t, connection_id, &heir);
+	}
+	value_buf_free(&key);
+	return is_half;
+}
+
 /* False: the queue was empty. */
 static bool resend_page(struct resend *x)
 {
@@ -541,7 +597,8 @@ static bool resend_page(struct resend *x)
 	bool is_half = false;
 
 	while (x->n < x->n_max + is_half && dequeue_row(x, &name)) {
-		is_half = resend_row(x->t, task_connection(x->task_id), &name);
+		is_half = resend_with_heir(x->t, task_connection(x->task_id),
+					   &name);
 		if (++x->n < x->n_max &&
 		    sent->items.len + sent->cargo_bytes >= PAGE_BYTES)
 			x->n = x->n_max;
@@ -552,10 +609,22 @@ static bool resend_page(struct resend *x)
 static bool is_echoed(const struct ledger_turn *t, const struct task *task,
 		      uint64_t index)
 {
-	return holds_position(t->w->tasks, task->id, t->table->table->id,
-			      task_low_index(task)) >= index &&
-	       (memory_seen(t->m, task->id) >= task->applied ||
-		turn_seen(t, task_connection(task->id)) >= index);
+	return memory_seen(t->m, task->id) >= task->applied ||
+	       turn_seen(t, task_connection(task->id)) >= index;
+}
+
+/* The rows of a held table are not written when the task passes their page. */
+static bool is_page_written(const struct resend *x, const struct task *task,
+			    uint64_t page)
+{
+	struct delivery_key at = {.record = DELIVERY_SKIP};
+	struct skip s;
+
+	while (task && next_returned(x, &at, &s))
+		if (holds_position(x->t->w->tasks, task->id, at.id,
+				   task_low_index(task)) < page)
+			return false;
+	return true;
 }
 
 /* A backfill must know of the skip until the re-sent rows are echoed. */
@@ -580,8 +649,9 @@ static void resend_task(struct resend *x, struct bytes pages)
 	const struct ledger_world *w = x->t->w;
 	const struct task *task = tasks_find(w->tasks, x->task_id);
 	const uint64_t last_page = get_u64(pages.data);
-	const bool is_written = !task || task_low_index(task) >= last_page;
-	const uint64_t n_ahead = is_written ? 0 : get_u64(pages.data + 8);
+	const uint64_t n_pages = get_u64(pages.data + 8);
+	const uint64_t n_ahead =
+		is_page_written(x, task, last_page) ? 0 : n_pages;
 	struct delivery_key at = {.record = DELIVERY_SKIP};
 	struct skip s;
 
