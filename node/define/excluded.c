@@ -73,9 +73,11 @@ static const char *name_in_file(const struct survey *s, const char *table)
 {
 	const Synod__Definition__Table *t = lookup_table_named(s->old, table);
 
-	return t && t->sides[0]->listed_as[0] && !is_watched(s, table)
-		       ? t->sides[0]->listed_as
-		       : table;
+	if (!t || !t->sides[0]->listed_as[0] || is_excepted(s, table))
+		return table;
+	return define_entry_of(s->text, t, s->c->arena) == find_entry(s, table)
+		       ? table
+		       : t->sides[0]->listed_as;
 }
 
 static const Synod__Definition__Excluded *
@@ -89,7 +91,7 @@ find_record(const Synod__Definition__Sync *sync, const char *table)
 
 /* Describes the excluded tables in one session, and if one was lost, all that
  * it may have become. */
-static void describe_tables(const struct survey *s)
+static void describe_tables(const struct survey *s, bool is_except_only)
 {
 	struct compile_connection *k = s->first;
 
@@ -97,6 +99,7 @@ static void describe_tables(const struct survey *s)
 		const char *name = k->names[i];
 
 		if (compile_looked(k, name) ||
+		    (is_except_only && !is_excepted(s, name)) ||
 		    !(find_record(s->old, name) ||
 		      (is_watched(s, name_in_file(s, name))
 			       ? !s->n_lost && k->n_wanted < EXCLUDED_TABLES_MAX
@@ -220,10 +223,12 @@ void excluded_record(struct compile *c, const struct sync_work *w)
 	    c->text->is_diff || !s.first || !compile_names(c, s.first) ||
 	    s.first->connector->kind == NATIVE_NONE)
 		return;
-	describe_tables(&s);
+	/* Restricted tables must not use up the limit of the excluded ones. */
+	describe_tables(&s, true);
+	describe_tables(&s, false);
 	find_lost(&s);
 	if (s.n_lost)
-		describe_tables(&s);
+		describe_tables(&s, false);
 	out->n_excluded = 0;
 	out->excluded =
 		arena_zero(c->arena, s.first->n_names + 1, sizeof(void *));
