@@ -6,6 +6,8 @@
 #ifndef PROTO_WITHHELD_H
 #define PROTO_WITHHELD_H
 
+#include <string.h>
+
 #include "proto/lookup.h"
 #include "proto/value.h"
 
@@ -30,6 +32,39 @@ static inline const char *withheld_cause(const Synod__Definition__Table *t)
 		       : "was dropped, but the row filter uses it";
 }
 
+static inline const char *withheld_expression(const Synod__Definition__Side *s,
+					      size_t field)
+{
+	for (size_t i = 0; s && i < s->n_mappings; i++)
+		if (s->mappings[i]->field == field)
+			return s->mappings[i]->to;
+	return "";
+}
+
+/* Whether `now` excludes a column of t, or masks it differently for this
+ * target. */
+static inline bool withheld_is_hidden(const Synod__Definition__Table *t,
+				      const Synod__Definition__Table *now,
+				      uint32_t connection_id)
+{
+	const Synod__Definition__Side *was = lookup_side(t, connection_id);
+	const Synod__Definition__Side *target = lookup_side(now, connection_id);
+
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const char *column = t->sides[0]->columns[i];
+		bool is_same = !column[0];
+
+		for (size_t j = 0; !is_same && j < now->n_fields; j++)
+			is_same = strcmp(now->sides[0]->columns[j], column) ==
+					  0 &&
+				  strcmp(withheld_expression(was, i),
+					 withheld_expression(target, j)) == 0;
+		if (!is_same)
+			return true;
+	}
+	return false;
+}
+
 /* Whether this target must not get the changes of t, which need not be current.
  * sync is the one in force, or NULL. */
 static inline bool withheld_from(const Synod__Definition__Table *t,
@@ -43,7 +78,8 @@ static inline bool withheld_from(const Synod__Definition__Table *t,
 
 	return t->excluded_key[0] || !target || withheld_column(now) ||
 	       target->n_holds || now->sides[0]->n_where ||
-	       now->sides[0]->condition[0];
+	       now->sides[0]->condition[0] ||
+	       withheld_is_hidden(t, now, connection_id);
 }
 
 #endif

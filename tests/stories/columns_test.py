@@ -269,6 +269,13 @@ class Columns(Story):
         self.cluster.apply(self.text.replace("zone = 1", "id > 2"))
         self.check_discard(a, b)
 
+    def test_unfiltered_changes_do_not_pass_a_new_mask(self):
+        a, b = self.postgres("ab")
+        self.withhold(a, b, FILTER, "ALTER TABLE t DROP COLUMN zone")
+        self.cluster.apply(self.text.replace(
+            FILTER, ", fields: [all, { column: v, to_b: lower(v), to_lake: lower(v) }]"))
+        self.check_discard(a, b)
+
     def test_unfiltered_changes_do_not_pass_a_restored_filter(self):
         a, b = self.postgres("ab")
         change = self.withhold(a, b, FILTER, "ALTER TABLE t DROP COLUMN zone")
