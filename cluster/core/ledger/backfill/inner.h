@@ -148,6 +148,10 @@ void backfill_request_row(struct ledger_turn *t, struct bytes key,
 void backfill_request_rows_in_flight(const struct ledger_world *w,
 				     uint32_t table_id,
 				     const struct backfill *b);
+/* All sides gain the field without a backfill. One that has yet to apply a key
+ * change may write it under the old key, and alone move that value. */
+void backfill_request_moved_rows(const struct ledger_world *w,
+				 const struct catalog_table *t, uint32_t field);
 /* The source's answer: READ or ABSENT. */
 void backfill_take_row(struct ledger_turn *t, uint32_t source_id,
 		       const struct change *c);

@@ -131,9 +131,13 @@ static void add_requests(struct planner *p, uint32_t field)
 		gainers |= has_gained(p, id, field) ? catalog_bit(id) : 0;
 		pristine |= is_pristine(p, id, field) ? catalog_bit(id) : 0;
 	}
-	if (!gainers ||
-	    (pristine == sides && have_one_initial(p, sides, field)))
+	if (!gainers)
 		return;
+	if (pristine == sides && have_one_initial(p, sides, field)) {
+		if (p->t->is_two_way)
+			backfill_request_moved_rows(p->w, p->t, field);
+		return;
+	}
 	if (!p->t->is_two_way && (gainers & p->t->sources))
 		gainers = sides & ~p->t->sources;
 	for (; gainers; gainers &= gainers - 1)

@@ -101,6 +101,23 @@ static void save_single(const struct kv *kv, uint32_t table_id,
 	value_buf_free(&out);
 }
 
+/* Starts the lookups of a row again, without forgetting their earlier fields.
+ */
+static void restart_single(const struct kv *kv, uint32_t table_id,
+			   struct single s)
+{
+	const struct row_key name = backfill_key(KEY_BACKFILL, table_id, s.key);
+	struct value_buf fields = {0};
+	struct bytes record;
+
+	if (kv->get(kv->ctx, row_key_bytes(&name), &record))
+		value_buf_set(&fields, read_single(record).fields);
+	value_buf_put(&fields, s.fields.data, s.fields.len);
+	s.fields = value_buf_view(&fields);
+	save_single(kv, table_id, &s);
+	value_buf_free(&fields);
+}
+
 /* Passes the turn on, to the preferred side if that has not had it. */
 static void ask_next(struct ledger_turn *t, const struct row *r,
 		     struct single *s, connection_set preferred)
@@ -137,12 +154,68 @@ void backfill_request_rows_in_flight(const struct ledger_world *w,
 	     i++) {
 		row_found(r, &at, record);
 		s.key = image_decode(r->image).key;
-		save_single(w->kv, table_id, &s);
+		restart_single(w->kv, table_id, s);
 		/* A dead letter can bring the row after the scan has passed. */
 		for (size_t k = 0; k < b->n_readers; k++)
 			if (letter_parked_at(w->kv, b->readers[k].connection_id,
 					     table_id, s.key))
 				reread_request(w, table_id, s.key, 0);
+	}
+	row_free(r);
+	free(r);
+	value_buf_free(&fields);
+}
+
+/* The sides that may have yet to move the row to another key. A delivery shows
+ * only whether its entry's last change of the row is a delete. */
+static connection_set find_movers(const struct row *r)
+{
+	connection_set movers = 0;
+
+	for (const struct row_side *s = r->sides; s < r->sides + r->n_sides;
+	     s++)
+		for (uint32_t i = 0; i < s->n; i++)
+			if (s->gap_to || s->list[i].is_delete ||
+			    s->list[i].is_double)
+				movers |= catalog_bit(s->connection_id);
+	return movers;
+}
+
+void backfill_request_moved_rows(const struct ledger_world *w,
+				 const struct catalog_table *t, uint32_t field)
+{
+	const connection_set sides =
+		absent_sides_with(t->table, field) & t->sources;
+	const struct row_key first =
+		backfill_key(KEY_ROW, t->table->id, (struct bytes){0});
+	struct row_key at = first;
+	struct row *r = mem_alloc(sizeof *r);
+	struct value_buf fields = {0};
+	connection_set movers = 0;
+	struct bytes record;
+
+	row_init(r);
+	for (size_t i = 0;
+	     i < LIST_ROWS && backfill_next_row(w->kv, &at, &record); i++) {
+		row_found(r, &at, record);
+		movers |= find_movers(r) & sides;
+	}
+	value_buf_varint(&fields, field);
+	/* Any row in flight may have the new key. The first reader loses. */
+	const connection_set others = sides & ~movers;
+	struct single s = {.fields = value_buf_view(&fields),
+			   .reader_id =
+				   connection_first(others ? others : sides)};
+
+	at = first;
+	for (size_t i = 0;
+	     movers && i < LIST_ROWS && backfill_next_row(w->kv, &at, &record);
+	     i++) {
+		row_found(r, &at, record);
+		s.key = image_decode(r->image).key;
+		s.index = row_last(r, s.reader_id);
+		if (!image_is_delete(r->image))
+			restart_single(w->kv, t->table->id, s);
 	}
 	row_free(r);
 	free(r);
