@@ -61,6 +61,7 @@ static void read_cell(struct cells *x, struct value_reader *in,
 	c->pending = connection_set_read(in);
 	c->overwritten = connection_set_read(in);
 	c->unread = connection_set_read(in);
+	c->replay_index = value_read_varint(in);
 	CHECK(value_read(values, &c->value) &&
 	      value_read(values, &c->written) &&
 	      value_read(values, &c->replaced));
@@ -94,12 +95,12 @@ static bool has_arrived(const struct cells *x, uint32_t id, uint64_t index)
 	return turn_seen(t, id) >= index && !parked;
 }
 
-/* Those of the sides that the cell's last decision has yet to reach. */
-static connection_set find_lagging(const struct cells *x, const struct cell *c,
+/* Those of the sides that the entry's change of the row has yet to reach. */
+static connection_set find_lagging(const struct cells *x, uint64_t index,
 				   connection_set sides)
 {
 	for (connection_set rest = sides; rest; rest &= rest - 1)
-		if (has_arrived(x, connection_first(rest), c->index))
+		if (has_arrived(x, connection_first(rest), index))
 			sides &= ~catalog_bit(connection_first(rest));
 	return sides;
 }
@@ -130,9 +131,12 @@ static void refresh_cell(const struct cells *x, struct cell *c)
 	}
 	c->pending &= sides & t->sources & t->targets & ~c->waiting;
 	c->overwritten &= ~c->waiting;
-	c->pending = find_lagging(x, c, c->pending);
+	c->pending = find_lagging(x, c->index, c->pending);
 	if (!value_is_told(&c->written))
-		c->unread = find_lagging(x, c, c->unread & sides & ~c->waiting);
+		c->unread = find_lagging(
+			x,
+			c->replay_index > c->index ? c->replay_index : c->index,
+			c->unread & sides & ~c->waiting);
 }
 
 bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
@@ -209,6 +213,7 @@ static void write_cell(const struct cell *c, struct value_buf *out,
 	connection_set_write(out, c->pending);
 	connection_set_write(out, c->overwritten);
 	connection_set_write(out, c->unread);
+	value_buf_varint(out, c->replay_index);
 	value_write(values, &c->value);
 	value_write(values, &c->written);
 	value_write(values, &c->replaced);
@@ -226,6 +231,23 @@ void cells_note_sent(const struct cells *x)
 	for (size_t i = 0; i < x->n; i++)
 		if (x->list[i].index == x->t->w->index)
 			skipped_note_patch(x->t, x->r, x->list[i].pending);
+}
+
+void cells_note_replay(struct ledger_turn *t, struct row *r, uint32_t target_id)
+{
+	bool is_unread = false;
+	struct cells x;
+
+	if (!cells_load(&x, t, r, image_decode(r->image).key))
+		return;
+	for (struct cell *c = x.list; c < x.list + x.n; c++) {
+		if (!(c->unread & catalog_bit(target_id)))
+			continue;
+		c->replay_index = t->w->index;
+		is_unread = true;
+	}
+	if (is_unread)
+		cells_save(&x);
 }
 
 void cells_save(const struct cells *x)

@@ -30,6 +30,7 @@ struct cell {
 	connection_set overwritten; /* by it, with an outdated value */
 	/* Sides whose value that write replaces, and which is not known yet. */
 	connection_set unread;
+	uint64_t replay_index; /* of the last replay to one of them; or 0 */
 	struct value replaced; /* by the writer itself, or last journaled */
 	struct cell_value *values;
 	size_t n_values;
@@ -74,6 +75,9 @@ void cells_save(const struct cells *x);
 /* After the row's verdict, if any: notes what this entry has sent, in case a
  * side skips it at the backlog limit. */
 void cells_note_sent(const struct cells *x);
+/* Before the row's dead letters at the target are replayed. */
+void cells_note_replay(struct ledger_turn *t, struct row *r,
+		       uint32_t target_id);
 /* A stored record's values, which may refer to large ones. */
 struct bytes cells_values(struct bytes record);
 /* NULL: it is not known. */

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/letter/chain.h"
@@ -311,8 +312,10 @@ static void release_head(struct ledger_turn *t, struct row *r,
 	uint32_t target_id = chain_connection(key);
 
 	withdraw_chain(t, r, target_id, key);
-	if (is_replay)
+	if (is_replay) {
+		cells_note_replay(t, r, target_id);
 		verdict_resend(t, r, catalog_bit(target_id));
+	}
 	t->ordinal += is_replay;
 	turn_save(t, r);
 }
