@@ -80,7 +80,8 @@ struct history {
 	struct arena *arena;
 	struct table table;
 	struct layout was, now;
-	const char **names; /* that the columns of `was` have in the list */
+	const char **names;   /* that the columns of `was` have in the list */
+	bool has_own_trigger; /* and not that of a former table ID */
 };
 
 /* The next name in double quotes; NULL if there is none. */
@@ -141,6 +142,7 @@ static bool read_trigger(struct history *x)
 	const Synod__Definition__Table *t = x->now.table->table;
 	bool is_read = read_trigger_of(x, t->id);
 
+	x->has_own_trigger = is_read;
 	for (size_t i = t->n_predecessor_ids; !is_read && i-- > 0;)
 		is_read = read_trigger_of(x, t->predecessor_ids[i]);
 	return is_read;
@@ -235,6 +237,23 @@ static int link_columns(struct history *x)
 	return (int)n;
 }
 
+/* Has the definition followed a rename that was undone before the triggers were
+ * renewed? The table then looks unchanged. */
+static bool is_rename_undone(const struct history *x)
+{
+	const struct connector_table *ct = x->now.table;
+
+	for (size_t i = 0; x->has_own_trigger && i < x->now.n; i++) {
+		const uint32_t field = x->now.columns[i].field;
+
+		if (field && field <= ct->table->n_fields &&
+		    !ct->table->fields[field - 1]->is_retired &&
+		    !layout_find(&x->now, ct->side->columns[field - 1]))
+			return true;
+	}
+	return false;
+}
+
 /* Only rebuilding a table changes its key or a type. */
 static void link_names(struct history *x)
 {
@@ -290,6 +309,7 @@ static int check_table(struct capture_handle *h, size_t i, struct arena *arena,
 	x.now = layout_of(ct, &x.table, arena);
 	const int n = read_trigger(&x) ? link_columns(&x) : 0;
 
+	x.now.is_changed |= is_rename_undone(&x);
 	if (!x.now.is_changed)
 		link_names(&x);
 	if (layout_review(&x.now))
