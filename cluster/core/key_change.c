@@ -4,6 +4,14 @@
 
 #include "cluster/core/ledger/row/image.h"
 
+static bool has_alias(const Synod__Definition__Field *f, const char *name)
+{
+	for (size_t i = 0; i < f->n_aliases; i++)
+		if (strcmp(f->aliases[i], name) == 0)
+			return true;
+	return false;
+}
+
 uint32_t key_change_field(const struct key_change *k, uint32_t field)
 {
 	if (field >= k->from->n_fields || k->from->fields[field]->is_retired)
@@ -15,6 +23,16 @@ uint32_t key_change_field(const struct key_change *k, uint32_t field)
 
 		if (!f->is_retired && f->type == was->type &&
 		    strcmp(f->name, was->name) == 0)
+			return i;
+	}
+	/* A later rename changes only the successor, which has the higher ID.
+	 */
+	for (uint32_t i = 0; i < k->to->n_fields; i++) {
+		const Synod__Definition__Field *f = k->to->fields[i];
+
+		if (!f->is_retired && f->type == was->type &&
+		    (k->to->id > k->from->id ? has_alias(f, was->name)
+					     : has_alias(was, f->name)))
 			return i;
 	}
 	return UINT32_MAX;

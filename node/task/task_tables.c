@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "cluster/core/definition.h"
+#include "cluster/core/key_change.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
@@ -108,12 +109,46 @@ static bool wants_history(const struct task_spec *spec,
 	return false;
 }
 
+/* Only the successor records a column that is renamed after a key change, but
+ * the changes under the old key need its new name too. */
+static const Synod__Definition__Side *
+side_with_current_names(const struct task_spec *spec,
+			const struct catalog_table *table, struct arena *arena)
+{
+	const uint32_t id = task_connection(spec->id);
+	const Synod__Definition__Side *was = catalog_side(table, id);
+	const struct catalog_table *next =
+		table->successor_id
+			? catalog_table(spec->catalog, table->successor_id)
+			: NULL;
+	const Synod__Definition__Side *now =
+		next ? catalog_side(next, id) : NULL;
+
+	if (!was || !now || !now->is_source)
+		return was;
+	const struct key_change k = {table->table, next->table, arena};
+	Synod__Definition__Side *side = arena_zero(arena, 1, sizeof *side);
+
+	*side = *was;
+	side->columns = arena_zero(arena, was->n_columns, sizeof(char *));
+	for (uint32_t i = 0; i < was->n_columns; i++) {
+		const uint32_t place = key_change_field(&k, i);
+		const bool is_bound = was->columns[i][0] &&
+				      place < now->n_columns &&
+				      now->columns[place][0];
+
+		side->columns[i] =
+			is_bound ? now->columns[place] : was->columns[i];
+	}
+	return side;
+}
+
 static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 			const struct task_ports *ports,
 			const struct catalog_table *table)
 {
 	const Synod__Definition__Side *side =
-		catalog_side(table, task_connection(spec->id));
+		side_with_current_names(spec, table, &t->arena);
 	const Synod__Definition__Initial *initial = table->sync->initial;
 	uint32_t chunk = initial ? initial->chunk : 0;
 	bool wants_load = task_kind(spec->id) == TASK_CAPTURE &&

@@ -127,6 +127,24 @@ class OutageMigrations(Story):
     def test_rename_during_key_change_postgres(self):
         self.rename_during_key_change(Postgres(self).database, WIDEN_KEY)
 
+    def test_rename_with_a_backlog_under_the_old_key(self):
+        a, b, cluster = self.replicate_and_stop(Postgres(self).database, "between: [a, b]")
+        a.sql("CREATE FUNCTION deny() RETURNS trigger LANGUAGE plpgsql AS"
+              " $$ BEGIN RAISE insufficient_privilege USING MESSAGE = 'not today'; END $$;"
+              "CREATE TRIGGER deny BEFORE UPDATE ON item FOR EACH ROW EXECUTE FUNCTION deny();"
+              "ALTER TABLE item ENABLE ALWAYS TRIGGER deny")
+        b.sql("UPDATE item SET name = 'new'")
+        cluster.start("n1")
+        wait_until(lambda: "held for a" in cluster.run("status").stdout)
+        for side in a, b:
+            side.sql(WIDEN_KEY)
+        wait_until(lambda: "is now (id, zone)" in str(cluster.ctl("config", "history")))
+        for side in a, b:
+            side.sql("ALTER TABLE item RENAME COLUMN name TO title")
+        a.sql("DROP TRIGGER deny ON item")
+        b.sql("INSERT INTO item VALUES (2, 1, 'last', '')")
+        self.wait_equal(lambda: a.sql("SELECT title FROM item ORDER BY id"), [("new",), ("last",)])
+
     def test_rename_during_key_change_sqlite(self):
         self.rename_during_key_change(
             lambda name: Sqlite(self, name),
