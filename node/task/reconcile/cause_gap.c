@@ -318,6 +318,10 @@ static bool may_finish_gap(struct reconcile_job *j)
 	if (j->capture->gap->swaps && !x->is_flushed &&
 	    !(x->is_flushed = reconcile_look_up(j, NULL, 0)))
 		return false;
+	if (swap_has_undone(j->capture->gap->swaps,
+			    j->request.item.table->table->id) &&
+	    !report_untracked(j))
+		return false;
 	return parked_look_up(&x->parked, j) && missed_raise(j, &x->missed);
 }
 

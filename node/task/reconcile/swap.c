@@ -406,3 +406,10 @@ bool swap_has_untracked(const struct swap *s, uint32_t table_id)
 	return s && (s->has_untracked || swap_is_replaced(s, (struct bytes){0},
 							  SWAP_ANY_ROW, NULL));
 }
+
+bool swap_has_undone(const struct swap *s, uint32_t table_id)
+{
+	while (s && s->table->table->id != table_id)
+		s = s->next;
+	return s && s->has_undone;
+}

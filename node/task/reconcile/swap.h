@@ -21,5 +21,7 @@ void swap_close(struct swap *s);
 void swap_mark_stale(struct swap *s, struct change_writer *w);
 /* True if the copy may lack writes that could not be tracked. */
 bool swap_has_untracked(const struct swap *s, uint32_t table_id);
+/* Was an outdated row replicated? A comparison then finds no difference. */
+bool swap_has_undone(const struct swap *s, uint32_t table_id);
 
 #endif

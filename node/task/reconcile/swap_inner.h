@@ -28,7 +28,8 @@ struct swap {
 	size_t room;        /* of the batch, for TXN_STALE */
 	struct arena arena; /* of one row */
 	bool has_untracked;
-	bool is_cut; /* the last batch ended within a transaction */
+	bool has_undone; /* an outdated row was replicated as it is */
+	bool is_cut;     /* the last batch ended within a transaction */
 };
 
 void swap_read_log(struct swap *s);

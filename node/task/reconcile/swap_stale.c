@@ -93,8 +93,8 @@ static void add_stale_once(struct swap *s, const struct change *row,
 {
 	struct bytes unused;
 
-	if (!map_get(s->met, row->key, &unused))
-		(void)add_stale(s, row, out);
+	if (!map_get(s->met, row->key, &unused) && !add_stale(s, row, out))
+		s->has_untracked = s->has_undone = true;
 }
 
 static void check_reports(struct swap *s, const struct change_txn *echo,
