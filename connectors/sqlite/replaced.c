@@ -11,16 +11,15 @@ struct schema_entry {
 	struct position_table *at;
 	uint64_t row;
 	uint32_t digest;
-	bool may_be_renamed;
+	bool is_quoted, follows_spare, precedes_triggers;
 };
 
-/* A rename puts the name in quotes. Our triggers follow their spare table, so a
- * table that has taken their number was created after they were dropped. */
 static const char entries_sql[] =
 	"SELECT name, rowid, substr(sql, instr(sql, '(')),"
-	" sql GLOB 'CREATE TABLE \"*' AND NOT EXISTS (SELECT 1 FROM"
-	" sqlite_schema WHERE rowid = t.rowid - 1 AND name GLOB"
-	" '_synod_*_spare') FROM sqlite_schema AS t WHERE type = 'table'"
+	" sql GLOB 'CREATE TABLE \"*', EXISTS (SELECT 1 FROM sqlite_schema"
+	" WHERE rowid = t.rowid - 1 AND name GLOB '_synod_*_spare'),"
+	" rowid < (SELECT min(rowid) FROM sqlite_schema WHERE type = 'trigger')"
+	" FROM sqlite_schema AS t WHERE type = 'table'"
 	" AND name NOT GLOB '_synod_*'";
 
 static void take_entry(struct capture_handle *h, sqlite3_stmt *row,
@@ -37,7 +36,9 @@ static void take_entry(struct capture_handle *h, sqlite3_stmt *row,
 				sqlite_position_find(&h->at, t->table->id),
 				(uint64_t)sqlite3_column_int64(row, 1),
 				(uint32_t)digest64(text, strlen(text)),
-				sqlite3_column_int(row, 3) != 0};
+				sqlite3_column_int(row, 3) != 0,
+				sqlite3_column_int(row, 4) != 0,
+				sqlite3_column_int(row, 5) != 0};
 	}
 }
 
@@ -107,14 +108,20 @@ static void classify_table(const struct schema_entry *t, uint64_t n_rows,
 			   bool has_renames)
 {
 	struct position_identity *was = &t->at->identity;
-	const bool is_copy =
-		t->may_be_renamed && (has_renames || t->row <= n_rows);
+	/* VACUUM renumbers the rows, with all tables first. */
+	const bool is_in_order = !t->precedes_triggers;
+	/* A rename puts the name in quotes. Our triggers follow their spare
+	 * table, so a table that has taken their number was created after they
+	 * were dropped. */
+	const bool is_copy = t->is_quoted &&
+			     !(t->follows_spare && is_in_order) &&
+			     (has_renames || t->row <= n_rows);
 
 	if (!is_copy && t->digest == was->digest)
 		t->at->heal = POSITION_RESTORING;
 	was->is_incomplete |= !is_copy;
 	if (!was->copied_at)
-		was->copied_at = is_copy ? t->row : n_rows + 1;
+		was->copied_at = is_copy && is_in_order ? t->row : n_rows + 1;
 }
 
 int sqlite_replaced_classify(struct capture_handle *h, struct err *e)

@@ -145,6 +145,16 @@ class Swaps(Story):
         wait_until(lambda: write(a, 4) or write(b, 1) or self.is_resynchronized())
         self.finish()
 
+    def test_vacuumed_copy(self):
+        a, _ = self.open(Sqlite)
+        self.cluster.kill("n1")
+        self.copy("* FROM t WHERE id <> 4")
+        self.swap()
+        a.sql("VACUUM")
+        del self.rows[4]
+        self.cluster.start("n1")
+        self.finish()
+
     def test_copy_without_old_rows(self):
         a, _ = self.open(Postgres, is_full=False)
         self.copy()
