@@ -387,6 +387,15 @@ int pg_session_result(struct session *s, PGresult **out, struct err *e)
 	return 0;
 }
 
+/* An ALTER has changed the result type of a prepared statement. It works again
+ * in a new session. The SQLSTATE is too general, and the text is translated. */
+static bool is_statement_stale(const PGresult *r)
+{
+	const char *function = PQresultErrorField(r, PG_DIAG_SOURCE_FUNCTION);
+
+	return function && strcmp(function, "RevalidateCachedQuery") == 0;
+}
+
 static int fail_result(const PGresult *r, const char *what, const char *text,
 		       struct err *e)
 {
@@ -402,7 +411,9 @@ static int fail_result(const PGresult *r, const char *what, const char *text,
 		 text ? text : PQresultErrorMessage(r), detail ? "; " : "",
 		 detail ? detail : "", state ? " (" : "", state ? state : "",
 		 state ? ")" : "");
-	return fail_text(pg_failure_code(state), what, line, e);
+	return fail_text(is_statement_stale(r) ? ERR_BUSY
+					       : pg_failure_code(state),
+			 what, line, e);
 }
 
 int pg_session_fail_row(const PGresult *r, const char *what, struct err *e)

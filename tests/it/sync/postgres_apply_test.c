@@ -178,6 +178,23 @@ static void test_apply_writes_a_table_with_rules(void **state)
 	sink_close();
 }
 
+/* ERR_SCHEMA would hold the table, and others would overtake it. */
+static void test_apply_retries_a_stale_statement(void **state)
+{
+	struct apply_rejects rejects;
+	struct change_writer w;
+
+	sink_open("stale", "insert into t values (1, 'one')");
+	sink_begin(&w);
+	sink_add(&w, CHANGE_READ, 1, "other");
+	sink_refuse(&w, false, 1);
+	rig_run(&sink.target, "alter table t alter a type varchar(77)");
+	sink_begin(&w);
+	sink_add(&w, CHANGE_READ, 1, "other");
+	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_BUSY);
+	sink_close();
+}
+
 static void test_apply_keeps_few_statements(void **state)
 {
 	enum { COLUMNS = 10, SETS = 1 << COLUMNS, EACH = 64 };
@@ -369,6 +386,7 @@ int main(void)
 		cmocka_unit_test(test_apply_refuses_a_text_with_a_nul),
 		cmocka_unit_test(test_apply_leaves_tables_that_inherit_alone),
 		cmocka_unit_test(test_apply_writes_a_table_with_rules),
+		cmocka_unit_test(test_apply_retries_a_stale_statement),
 		cmocka_unit_test(test_apply_keeps_few_statements),
 		cmocka_unit_test(test_apply_ends_an_owner_that_stands_still),
 		cmocka_unit_test(test_apply_gives_way_to_the_application),
