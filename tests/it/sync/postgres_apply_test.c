@@ -4,6 +4,7 @@
 #include "tests/it/connector/sink.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <libpq-fe.h>
@@ -184,7 +185,8 @@ static void test_apply_retries_a_stale_statement(void **state)
 	struct apply_rejects rejects;
 	struct change_writer w;
 
-	sink_open("stale", "insert into t values (1, 'one')");
+	sink_open("stale", "");
+	rig_run(&sink.target, "insert into t values (1, 'one')");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_READ, 1, "other");
 	sink_refuse(&w, false, 1);
@@ -393,5 +395,6 @@ int main(void)
 		cmocka_unit_test(test_apply_keeps_what_was_flushed),
 	};
 
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	return cmocka_run_group_tests(tests, NULL, sink_tear_down);
 }
