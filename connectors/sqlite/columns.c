@@ -50,6 +50,16 @@ static struct layout layout_of(const struct connector_table *ct,
 }
 
 /* -- the trigger ----------------------------------------------------------- */
+/* RENAME COLUMN turns the backticks into double quotes, which shows even a
+ * rename that was undone. */
+static void put_listed_name(struct sql *s, const char *before, const char *name)
+{
+	sql_add(s, "%s`", before);
+	for (const char *c = name; *c; c++)
+		sql_add(s, "%c%s", *c, *c == '`' ? "`" : "");
+	sql_add(s, "`");
+}
+
 void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
 			    const struct table *table)
 {
@@ -62,8 +72,8 @@ void sqlite_columns_trigger(struct sql *s, const struct connector_table *ct,
 	layout_accept(&l);
 	layout_write(&l, &buf);
 	for (size_t i = 0; i < table->n; i++)
-		sqlite_sql_add(s, "%s{%s}", i ? ", " : list_words,
-			       table->columns[i].name);
+		put_listed_name(s, i ? ", " : list_words,
+				table->columns[i].name);
 	sqlite_sql_add(s, " ON {%s}", table->name);
 	sql_add(s, " WHEN 0 BEGIN SELECT '\\x");
 	for (size_t i = 0; i < buf.len; i++)
@@ -80,19 +90,21 @@ struct history {
 	struct arena *arena;
 	struct table table;
 	struct layout was, now;
-	const char **names;   /* that the columns of `was` have in the list */
+	const char **names; /* that the columns of `was` have in the list */
+	size_t n_renamed_back;
 	bool has_own_trigger; /* and not that of a former table ID */
 };
 
-/* The next name in double quotes; NULL if there is none. */
+/* The next quoted name; NULL if there is none. */
 static const char *take_name(const char **at, struct arena *arena)
 {
 	const char *c = *at + strspn(*at, ", ");
 	struct value_buf name = {0};
+	const char quote = *c++;
 
-	if (*c++ != '"')
+	if (quote != '"' && quote != '`')
 		return NULL;
-	for (; *c && (c[0] != '"' || c[1] == '"'); c += 1 + (*c == '"'))
+	for (; *c && (c[0] != quote || c[1] == quote); c += 1 + (*c == quote))
 		value_buf_put(&name, c, 1);
 	*at = c + (*c != 0);
 	value_buf_put(&name, "", 1);
@@ -117,6 +129,9 @@ static bool parse_trigger(struct history *x, const char *sql)
 		x->names[i] = take_name(&at, x->arena);
 		if (!x->names[i])
 			return false;
+		x->n_renamed_back +=
+			at[-1] == '"' &&
+			strcmp(x->names[i], x->was.columns[i].column.name) == 0;
 	}
 	x->now.version = digest64(stored.data, stored.len);
 	return true;
@@ -216,7 +231,7 @@ static void set_initial(const struct history *x, struct connector_column *c)
 /* Returns the least number of statements that lead from `was` to `now`. */
 static int link_columns(struct history *x)
 {
-	size_t from = 0, n = x->was.n;
+	size_t from = 0, n = x->was.n + 2 * x->n_renamed_back;
 
 	for (size_t i = 0; i < x->now.n; i++) {
 		struct layout_column *c = &x->now.columns[i];
@@ -233,6 +248,8 @@ static int link_columns(struct history *x)
 			x->captured->has_wrong_records = true;
 		}
 	}
+	/* Two of them may have had each other's name meanwhile. */
+	x->captured->has_wrong_records |= x->n_renamed_back > 1;
 	layout_succeed(&x->was, &x->now, x->arena);
 	return (int)n;
 }

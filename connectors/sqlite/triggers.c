@@ -133,27 +133,32 @@ static size_t count_events(const struct triggers_text *x)
 }
 
 /* Does each trigger say what we made it say? SQLite writes a column's new name
- * into it: of two that changed names it would record the one for the other. */
-static bool are_same(const struct triggers *g, const struct connector_table *ct,
-		     const struct triggers_text *x)
+ * into it: of two that changed names it would record the one for the other. The
+ * list of columns records nothing, so it only has to be renewed. */
+static enum triggers_state compare_texts(const struct triggers *g,
+					 const struct connector_table *ct,
+					 const struct triggers_text *x)
 {
 	struct sql text = {0};
 	struct listed found;
 	char name[NAME_MAX_BYTES];
-	bool are = true;
+	enum triggers_state state = TRIGGERS_WHOLE;
 
-	for (size_t i = 0; are && i < TRIGGERS_EVENT__N; i++) {
+	for (size_t i = 0; state != TRIGGERS_LOST && i < TRIGGERS_EVENT__N;
+	     i++) {
 		if (!x->event[i].len)
 			continue;
 		trigger_name(name, g, ct, x, (enum triggers_event)i);
 		sql_clear(&text);
 		sqlite_sql_add(&text, "CREATE TRIGGER {%s}", name);
 		sql_add(&text, "%s", x->event[i].text);
-		are = sqlite_listing_find(&g->listing, name, &found) &&
-		      strcmp(found.sql, text.text) == 0;
+		if (!sqlite_listing_find(&g->listing, name, &found) ||
+		    strcmp(found.sql, text.text) != 0)
+			state = i == TRIGGERS_COLUMNS ? TRIGGERS_OLDER
+						      : TRIGGERS_LOST;
 	}
 	sql_free(&text);
-	return are;
+	return state;
 }
 
 static bool is_after(struct bytes name)
@@ -185,7 +190,7 @@ static enum triggers_state judge_triggers(const struct triggers *g,
 			   memcmp(at.name.data + len, hash, hash_len) == 0;
 	}
 	if (n_whole == count_events(x) && n_all == n_whole)
-		return are_same(g, ct, x) ? TRIGGERS_WHOLE : TRIGGERS_LOST;
+		return compare_texts(g, ct, x);
 	return n_after == 3 ? TRIGGERS_OLDER : TRIGGERS_LOST;
 }
 

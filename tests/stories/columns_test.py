@@ -629,6 +629,11 @@ class Columns(Story):
         wait_until(lambda: "renamed to stock" in self.events(), "the first rename")
         a.sql(renames("stock qty") + "UPDATE t SET qty = 2; COMMIT")
         self.expect([b], "*", "1 2")
+        self.cluster.kill("n1")
+        a.sql(renames("qty stock", "stock qty") + "UPDATE t SET qty = 3")
+        self.cluster.start("n1")
+        self.expect([b], "*", "1 3")
+        self.assertNotIn("gap_found", self.cluster.logs())
 
     def test_an_unknown_identity_is_asked_for(self):
         a, b = sides = Sqlite(self, "a"), Sqlite(self, "b")
