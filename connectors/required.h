@@ -3,6 +3,7 @@
 #define CONNECTORS_REQUIRED_H
 
 #include "connectors/connector.h"
+#include "proto/lookup.h"
 
 /* The row has a value for each field. The column need not be replicated.
  * `compare` is the target's comparison of column names. */
@@ -15,10 +16,17 @@ static inline bool required_is_missing(const struct apply_row *row,
 
 	if (row->change.op == CHANGE_DELETE)
 		return false;
-	for (size_t i = 0; i < t->table->n_fields; i++)
-		if (row->values[i].state != VALUE_ABSENT &&
-		    compare(t->side->columns[i], column) == 0)
+	for (size_t i = 0; i < t->table->n_fields; i++) {
+		if (compare(t->side->columns[i], column) != 0)
+			continue;
+		if (row->values[i].state != VALUE_ABSENT)
 			return row->values[i].state == VALUE_NULL;
+		const Synod__Definition__Column *added =
+			lookup_altered(t->side, i);
+
+		/* The task writes what ADD COLUMN gave to existing rows. */
+		has_default |= added && added->initial.len;
+	}
 	return !has_default && row->change.op != CHANGE_PATCH &&
 	       row->change.op != CHANGE_MOVE;
 }
