@@ -59,6 +59,7 @@ class Monitor:
             checker.check(contents)
 
         def check() -> None:
+            self._approve_unseen_rename()
             check_rows()
             self._check_health()
             check_rows()
@@ -75,6 +76,14 @@ class Monitor:
             if self._alarms:
                 raise Failure(Verdict.FALSE_ALARM,
                               "\n".join(sorted(self._alarms)))
+
+    def _approve_unseen_rename(self) -> None:
+        """If a lost position hides a rename, Synod has to ask about it."""
+        cluster, exemptions = self._bed.cluster, self._bed.exemptions
+        if exemptions.resynchronized and exemptions.migrated_tables:
+            for change in cluster.rows("schema", "pending"):
+                if "cannot tell" in str(change):
+                    cluster.attempt("schema", "approve", str(change["id"]))
 
     def _check_health(self) -> None:
         cluster = self._bed.cluster
