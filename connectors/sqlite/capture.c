@@ -5,6 +5,7 @@
 
 #include "base/advice.h"
 #include "connectors/sqlite/columns.h"
+#include "connectors/sqlite/rekey.h"
 #include "connectors/sqlite/replaced.h"
 #include "connectors/stream/layout.h"
 
@@ -155,6 +156,8 @@ static int set_up_capture(struct capture_handle *h, struct err *e)
 		rc = sqlite_columns_check(h, e);
 	if (rc >= 0)
 		rc = sqlite_remade_open(h, n - rc, e);
+	if (rc == 0)
+		rc = sqlite_rekey_records(h, e);
 	if (rc == 0)
 		rc = sqlite_triggers_retain(&h->triggers, list, h->n_tables, e);
 	if (rc == 0)

@@ -252,19 +252,27 @@ static int drop_of_table(const struct triggers *g, const char *type,
 	return drop_named(g, type, glob, e);
 }
 
-/* One row, which says of each column that it is not told. */
+/* One row, which says of each column that it is not told. A column's default
+ * is its field, for rekey.h. */
 static void create_spare(struct sql *s, const struct triggers *g,
-			 uint32_t table_id, const struct table *table)
+			 const struct connector_table *ct,
+			 const struct table *table)
 {
 	char name[NAME_MAX_BYTES];
 
 	(void)snprintf(name, sizeof name, "_synod_%lld_t%u_spare",
-		       (long long)g->id, table_id);
+		       (long long)g->id, ct->table->id);
 	sql_add(s, "DROP TABLE IF EXISTS \"%s\"; CREATE TABLE \"%s\"", name,
 		name);
-	for (size_t i = 0; i < table->n; i++)
-		sqlite_sql_add(s, "%s{%s}", i ? ", " : "(",
-			       table->columns[i].name);
+	for (size_t i = 0; i < table->n; i++) {
+		const char *column = table->columns[i].name;
+
+		sqlite_sql_add(s, "%s{%s}", i ? ", " : "(", column);
+		for (size_t k = 0; k < ct->table->n_fields; k++)
+			if (!ct->table->fields[k]->is_retired &&
+			    strcasecmp(ct->side->columns[k], column) == 0)
+				sql_add(s, " DEFAULT %zu", k);
+	}
 	sql_add(s, "); INSERT INTO \"%s\" VALUES ", name);
 	for (size_t i = 0; i < table->n; i++)
 		sqlite_sql_add(s, "%s{'%s'}", i ? ", " : "(", TRIGGERS_UNTOLD);
@@ -289,7 +297,7 @@ static int create_triggers(const struct triggers *g,
 		sql_add(&s, ");");
 	}
 	if (x->has_spare)
-		create_spare(&s, g, ct->table->id, table);
+		create_spare(&s, g, ct, table);
 	for (size_t i = 0; i < TRIGGERS_EVENT__N; i++) {
 		if (!x->event[i].len)
 			continue;

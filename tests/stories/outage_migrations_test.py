@@ -25,6 +25,9 @@ def migrate(side, first_ids):
             side.sql(f"UPDATE account SET {update.format(n=n)} WHERE id = {n}")
             side.sql(f"DELETE FROM account WHERE id = {n + 5}")
             side.sql(f"INSERT INTO account (id) VALUES ({n + 100})")
+REBUILD_WITH_WIDER_KEY = (f"BEGIN IMMEDIATE; CREATE TABLE fresh {ITEM.format('id, zone')};"
+                          "INSERT INTO fresh SELECT * FROM item;"
+                          "DROP TABLE item; ALTER TABLE fresh RENAME TO item; COMMIT")
 
 
 class OutageMigrations(Story):
@@ -146,11 +149,18 @@ class OutageMigrations(Story):
         self.wait_equal(lambda: a.sql("SELECT title FROM item ORDER BY id"), [("new",), ("last",)])
 
     def test_rename_during_key_change_sqlite(self):
-        self.rename_during_key_change(
-            lambda name: Sqlite(self, name),
-            f"BEGIN IMMEDIATE; CREATE TABLE fresh {ITEM.format('id, zone')};"
-            "INSERT INTO fresh SELECT * FROM item;"
-            "DROP TABLE item; ALTER TABLE fresh RENAME TO item; COMMIT")
+        self.rename_during_key_change(lambda name: Sqlite(self, name), REBUILD_WITH_WIDER_KEY)
+
+    def test_unread_sqlite_records_survive_a_key_change(self):
+        a, b, cluster = self.replicate_and_stop(lambda name: Sqlite(self, name), "between: [a, b]")
+        a.sql("INSERT INTO item VALUES (2, 1, 'of a', '')")
+        b.sql("UPDATE item SET name = 'of b'")
+        for side in a, b:
+            side.sql(REBUILD_WITH_WIDER_KEY)
+        cluster.start("n1")
+        for side in a, b:
+            self.wait_equal(lambda: side.sql("SELECT name FROM item ORDER BY id"),
+                            [("of b",), ("of a",)])
 
     def test_excluded_column_gives_up_its_name(self):
         a, b, cluster = self.replicate_and_stop(Mariadb(self).database, "from: a, to: b")
