@@ -1,11 +1,15 @@
 #include "cluster/core/ledger/row/successor.h"
 
+#include <string.h>
+
 #include "cluster/core/key.h"
 #include "cluster/core/key_change.h"
 #include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/letter/rekeyed.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/loss.h"
+
+enum { SEARCHED_RECORDS_MAX = 64 }; /* for one change */
 
 static struct bytes convert_image(const struct key_change *k,
 				  struct bytes image)
@@ -97,6 +101,56 @@ static struct row *load_old(struct ledger_turn *t,
 	return r->is_known && r->n_sides ? r : NULL;
 }
 
+static bool is_record_of(struct bytes name, uint32_t table_id)
+{
+	return name.len >= ROW_KEY_HEAD && name.data[0] == KEY_ROW &&
+	       key_get_u32(name, 1) == table_id;
+}
+
+static bool has_records(const struct kv *kv, uint32_t table_id)
+{
+	const struct key at = key_of_u32(KEY_ROW, table_id);
+	struct bytes found, value;
+
+	return kv->seek(kv->ctx, key_bytes(&at), false, &found, &value) &&
+	       is_record_of(found, table_id);
+}
+
+/* For a change that does not name its old key: whether a version of its row may
+ * be on its way to the source. Overwrites the turn's row. */
+static bool may_be_concurrent(struct ledger_turn *t,
+			      const struct catalog_table *old,
+			      uint32_t source_id, const struct change *c)
+{
+	const struct key_change k = {old->table, t->table->table, &t->m->arena};
+	const uint64_t seen = turn_seen(t, source_id);
+	const struct kv *kv = t->w->kv;
+	struct row *r = &t->m->row;
+	struct bytes found, value;
+	struct row_key at;
+
+	row_key_of(&at, old->table->id, (struct bytes){0});
+	for (size_t i = 0; i < SEARCHED_RECORDS_MAX; i++) {
+		if (!kv->seek(kv->ctx, row_key_bytes(&at), true, &found,
+			      &value) ||
+		    !is_record_of(found, old->table->id))
+			return false;
+		at = (struct row_key){.len = found.len};
+		memcpy(at.data, found.data, found.len);
+		row_found(r, &at, value);
+		if (row_last(r, source_id) <= seen ||
+		    (image_is_delete(r->image) && c->op == CHANGE_DELETE))
+			continue;
+		const struct bytes image = convert_image(&k, r->image);
+
+		if (!image.len ||
+		    !bytes_compare(image_decode(image).key, c->key))
+			return true;
+	}
+	return seen < old->dropped_at;
+}
+
+/* Raises a notice if a conflict may go undetected. */
 static bool inherit_record(struct ledger_turn *t,
 			   const struct catalog_table *old, uint32_t source_id,
 			   const struct change *c)
@@ -110,18 +164,12 @@ static bool inherit_record(struct ledger_turn *t,
 	struct row *r = was.len ? load_old(t, old, source_id, was) : NULL;
 	const bool is_inherited = r && convert_record(t, old, c->key, r);
 
+	if (!is_inherited && c->op != CHANGE_READ && c->op != CHANGE_ABSENT &&
+	    (was.len ? r && row_last(r, source_id)
+		     : may_be_concurrent(t, old, source_id, c)))
+		successor_report(t->w, old->table->id, t->time_us);
 	arena_free(&arena);
 	return is_inherited;
-}
-
-static bool has_records(const struct kv *kv, uint32_t table_id)
-{
-	const struct key at = key_of_u32(KEY_ROW, table_id);
-	struct bytes found, value;
-
-	return kv->seek(kv->ctx, key_bytes(&at), false, &found, &value) &&
-	       found.len >= ROW_KEY_HEAD && found.data[0] == KEY_ROW &&
-	       key_get_u32(found, 1) == table_id;
 }
 
 struct row *successor_load(struct ledger_turn *t, uint32_t source_id,
