@@ -1,14 +1,14 @@
-/* From level 5, a one-way table is still captured after a migration has dropped
- * a column or enum label of its row filter, or made an excluded or masked
- * column part of its key. It gets a new ID whose changes are withheld: no
- * target may get them until the definition file allows what they contain. Pure;
- * any thread. */
+/* From level 5, a one-way table is still captured after a migration has made
+ * its row filter unusable, or given it a key that defeats an exclusion, a mask
+ * or a flag. It gets a new ID whose changes are withheld: no target may get
+ * them until the definition file allows what they contain. Pure; any thread. */
 #ifndef PROTO_WITHHELD_H
 #define PROTO_WITHHELD_H
 
 #include <string.h>
 
 #include "proto/lookup.h"
+#include "proto/retype.h"
 #include "proto/value.h"
 
 /* The column that is the cause. NULL: t is not withheld, or is NULL. */
@@ -23,7 +23,13 @@ static inline const char *withheld_column(const Synod__Definition__Table *t)
 static inline const char *withheld_cause(const Synod__Definition__Table *t)
 {
 	if (t->excluded_key[0])
-		return "is now part of the key, but is excluded or transformed";
+		return "is now part of the key, but is excluded, transformed "
+		       "or affects a flag";
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (retype_is_marked(t->fields[i]) &&
+		    strcmp(t->sides[0]->columns[retype_follow(t, i)],
+			   t->dropped_filter) == 0)
+			return "has another type, but the row filter uses it";
 	const Synod__Definition__Field *f = lookup_field(t, t->dropped_filter);
 
 	return f && f->type == VALUE_ENUM &&

@@ -10,7 +10,6 @@
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 #include "proto/resend.h"
-#include "proto/withheld.h"
 
 static size_t field_of(const Synod__Definition__Side *side, const char *column)
 {
@@ -151,7 +150,7 @@ static void make_key(struct reshaping *r, size_t field,
 	f->is_key = true;
 	f->is_nullable = f->is_lossy = false;
 	f->policy = NULL;
-	f->authority_id = 0;
+	f->authority_id = f->off_percent = 0;
 	f->tie = lend("");
 	if (field < side->n_declared) {
 		side->declared[field]->native =
@@ -168,6 +167,19 @@ static void make_key(struct reshaping *r, size_t field,
 	f->collation = arena_strdup(r->arena, collation);
 }
 
+/* Whether Synod would write values that the flags leave to another job. A key
+ * column cannot be off, and shares are computed from the first one. */
+static bool changes_owner(const struct reshaping *r, size_t field,
+			  const struct connector_column *c)
+{
+	const struct connector_column *first = r->rekeyed->schema.columns;
+
+	while (!first->is_key)
+		first++;
+	return r->t->fields[field]->off_percent ||
+	       (c == first && field != 0 && flag_has_share(r->t));
+}
+
 /* *is_new is set if a target's rows may lack the column's values. */
 static int take_key_column(struct reshaping *r,
 			   const struct connector_column *c, bool *is_new,
@@ -179,6 +191,11 @@ static int take_key_column(struct reshaping *r,
 		field = add_key_field(r, c);
 	if (field == SIZE_MAX)
 		return refuse_column(r, c->name, "is not replicated", e);
+	if (changes_owner(r, field, c)) {
+		if (!withhold_key(r, c->name))
+			return refuse_column(r, c->name, "affects a flag", e);
+		*is_new = true;
+	}
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		Synod__Definition__Side *s = r->t->sides[i];
 
@@ -245,13 +262,16 @@ static bool may_compare(const struct reshaping *r)
 	return !catalog_is_load_off(r->v->sync) || r->t->has_joined;
 }
 
-/* The ledger or the targets keep track of such rows by their key. */
-static bool needs_reload(const Synod__Definition__Table *t)
+/* The ledger records by key who holds each row, and a successor starts without
+ * these records. A branch could then overwrite another's row, and a broker
+ * would get the deletes of rows that it must not see. */
+static bool needs_reload(const struct reshaping *r)
 {
-	for (size_t i = 0; i < t->n_sides; i++)
-		if (t->sides[i]->n_holds)
+	for (size_t i = 0; i < r->t->n_sides; i++)
+		if (r->t->sides[i]->n_holds &&
+		    (r->v->sync->is_two_way || r->is_derived[i]))
 			return true;
-	return flag_has_any(t);
+	return false;
 }
 
 static void give_next_id(struct reshaping *r)
@@ -300,11 +320,10 @@ static int make_successor(struct reshaping *r, struct err *e)
 	Synod__Definition__Table *t = r->t;
 	bool is_new = false;
 
-	if (needs_reload(t))
-		return err_set(
-			e, ERR_SCHEMA,
-			"a table with 'holds' or 'flags' has to be reloaded "
-			"under a new key; approve or revert the change");
+	if (needs_reload(r))
+		return err_set(e, ERR_SCHEMA,
+			       "the table has 'holds' and has to be reloaded "
+			       "under a new key; approve or revert the change");
 	for (size_t i = 0; i < schema->n; i++)
 		if (schema->columns[i].is_key &&
 		    take_key_column(r, &schema->columns[i], &is_new, e))
@@ -370,7 +389,8 @@ int rekey_finish(struct reshaping *r, struct err *e)
 		r->t->dropped_filter[0] && !r->v->was->dropped_filter[0];
 
 	r->v->out->is_another = r->rekeyed || is_unfiltered;
-	if (r->v->out->is_another && withheld_column(r->v->was))
+	/* Only the current ID can lose this mark. */
+	if (r->v->out->is_another && r->v->was->excluded_key[0])
 		return err_set(
 			e, ERR_SCHEMA,
 			"an earlier change is still pending, so the table has "

@@ -40,7 +40,8 @@ bool reshaping_may_withhold(const struct reshaping *r);
 int reshaping_drop_filters(struct reshaping *r, size_t side,
 			   const struct capture_shape *shape, struct err *e);
 /* Moves the filters to the retyped fields, and casts their literals.
- * ERR_SCHEMA: a filter would change its meaning. */
+ * ERR_SCHEMA: a filter would change its meaning, and the table cannot be
+ * withheld. */
 int reshaping_retype_filters(struct reshaping *r, struct err *e);
 /* Whether the field's last retype may have recoded the values that a filter
  * names, as from 1 to 'active'. An operator has to confirm such a filter. */

@@ -2,25 +2,30 @@
  * an enum label. */
 #include <string.h>
 
-#include "cluster/core/write_gate.h"
 #include "connectors/mapping.h"
 #include "node/define/compile.h"
 #include "node/define/labels.h"
 #include "node/define/lend.h"
 #include "node/define/reshape.h"
 #include "proto/codec.h"
-#include "proto/flag.h"
 #include "proto/retype.h"
 
 #define OP(name) SYNOD__DEFINITION__COMPARISON__OP__##name
 
 /* -- a dropped column ------------------------------------------------------ */
 /* The ledger would merge the excluded rows of a bidirectional table into those
- * of other sides, and shadow mode has no holds. */
+ * of other sides. */
 bool reshaping_may_withhold(const struct reshaping *r)
 {
-	return r->v->ask->shape && !r->v->sync->is_two_way &&
-	       !sync_is_shadow(r->v->sync) && !flag_has_any(r->t);
+	return r->v->ask->shape && !r->v->sync->is_two_way;
+}
+
+static void remove_filters(Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		t->sides[i]->n_where = t->sides[i]->n_holds = 0;
+		t->sides[i]->condition = lend("");
+	}
 }
 
 /* Returns a column that has lost a label which a filter names, or NULL. */
@@ -68,10 +73,8 @@ int reshaping_drop_filters(struct reshaping *r, size_t side,
 		    !compile_find_column(&shape->schema, name))
 			t->dropped_filter = name;
 	}
-	for (size_t i = 0; t->dropped_filter[0] && i < t->n_sides; i++) {
-		t->sides[i]->n_where = t->sides[i]->n_holds = 0;
-		t->sides[i]->condition = lend("");
-	}
+	if (t->dropped_filter[0])
+		remove_filters(t);
 	return 0;
 }
 
@@ -151,6 +154,11 @@ static int retype_comparison(struct reshaping *r, size_t side, size_t nth,
 	     (may_cast(c->op, from, to) && cast_literals(c, to, r->arena)))) {
 		r->v->out->needs_hold |=
 			c->field != old && reshaping_doubts_filter(r, c->field);
+		return 0;
+	}
+	if (reshaping_may_withhold(r)) {
+		r->t->dropped_filter = r->t->sides[0]->columns[c->field];
+		remove_filters(r->t);
 		return 0;
 	}
 	return err_set_about(

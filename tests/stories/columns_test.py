@@ -255,6 +255,52 @@ class Columns(Story):
     def test_changes_wait_on_sqlite(self):
         self.check_removed_filter(Sqlite(self, "a"), Sqlite(self, "b"))
 
+    def test_changes_wait_after_an_unfit_type(self):
+        a, b = self.postgres("ab")
+        settings, migration = ", where: { a: zone < 2 }", "ALTER TABLE t ALTER zone TYPE text"
+        self.start([a, b], "zone int, v text", "1, 1, 'first'",
+                   f"from: a, to: [b, lake], tables: [{{ table: t{settings} }}]")
+        self.lake("first")
+        a.sql(migration)
+        a.sql("INSERT INTO t VALUES (2, '10', 'SECRET'), (3, '1', 'kept')")
+        a.sql("DELETE FROM t WHERE id < 3")
+        self.pending("has another type, but")
+        b.sql(migration)
+        self.expect([b], "v", "first")
+        self.check_release(b, settings)
+
+    def test_changes_wait_across_a_key_change(self):
+        a, b = self.postgres("ab")
+        self.withhold(a, b, FILTER, "ALTER TABLE t DROP COLUMN zone")
+        for side in a, b:
+            side.sql("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, v)")
+        wait_until(lambda: "is now (id, v)" in self.events(), "the new key")
+        a.sql("INSERT INTO t VALUES (3, 'brief'); DELETE FROM t WHERE v = 'brief'")
+        wait_until(lambda: "brief" in self.cluster.run(
+            "log", "rows", "-n", "100", "-o", "json").stdout)
+        self.check_release(b, FILTER)
+        self.lake("brief")
+
+    def withhold_in_cutover(self, is_shadow):
+        a, b = sides = self.postgres("ab")
+        self.start(sides, "zone int, v text", "1, 1, 'first'",
+                   f"from: a, to: b, tables: [{{ table: t{FILTER} }}], flags: {{ t.v: off }}")
+        if is_shadow:
+            self.cluster.apply(self.text.replace("flags:", "mode: shadow, flags:"))
+        a.sql("ALTER TABLE t DROP zone; INSERT INTO t VALUES (2, 'kept'); DELETE FROM t WHERE id = 1")
+        wait_until(lambda: "kept" in self.cluster.run(
+            "log", "rows", "-n", "100", "-o", "json").stdout)
+        self.pending("but")
+        self.expect([b], "id, v", "1 -")
+        self.cluster.apply(self.text.replace(FILTER, ""))
+        self.expect([b], "id, v", "2 -")
+
+    def test_changes_wait_with_flags(self):
+        self.withhold_in_cutover(is_shadow=False)
+
+    def test_changes_wait_in_shadow_mode(self):
+        self.withhold_in_cutover(is_shadow=True)
+
     def check_discard(self, a, b):
         self.expect([b], "v", "kept")
         a.sql("UPDATE t SET v = 'final'")

@@ -1,6 +1,7 @@
 """Tables that are created, swapped, re-created, renamed or given another key
 while they are replicated."""
 
+import hashlib
 import itertools
 import json
 
@@ -352,6 +353,75 @@ class Tables(Story):
         a.sql("CREATE TABLE t (extra int, id int PRIMARY KEY, tenant int NOT NULL);"
               "INSERT INTO t VALUES (0, 1, 1)")
         self.expect(b, "1.1")
+
+    def test_short_key_with_holds(self):
+        a, b = self.open(Postgres)
+        a.sql("INSERT INTO t VALUES (1, 1, 'b'), (2, 1, 'b'), (3, 1, 'x'), (4, 1, 'x')")
+        self.sync(f"{ONE_WAY}, tables: [{{ table: t, holds: {{ b: v = 'b' }} }}]")
+        self.expect(b, "1.1b 2.1b")
+        for db in (b, a):
+            self.set_key(db, "id, tenant")
+        a.sql("UPDATE t SET v = 'x' WHERE id = 1; UPDATE t SET v = 'b' WHERE id = 3;"
+              "DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (4, 2, 'b'), (3, 2, 'x')")
+        self.expect(b, "3.1b 4.2b")
+        self.assert_not_resynchronized()
+
+    def test_key_with_a_share(self):
+        on, off = ([n for n in range(20) if is_on == (
+            int(hashlib.sha256(str(n).encode()).hexdigest()[:8], 16) % 100 < 50)]
+            for is_on in (True, False))
+        a, b = self.open(Postgres)
+        a.sql(f"INSERT INTO t VALUES ({on[0]}, {on[0]}, 'a')")
+        self.sync(f"{ONE_WAY}, tables: [t], flags: {{ t: 50% }}")
+        self.expect(b, f"{on[0]}.{on[0]}a")
+        for db in (b, a):
+            self.set_key(db, "id, tenant")
+        a.sql(f"INSERT INTO t VALUES ({off[0]}, {on[1]}, 'b'); DELETE FROM t WHERE v = 'a'")
+        self.expect(b, "")
+        self.assert_not_resynchronized()
+        # Another first column moves rows to other buckets.
+        for db in (b, a):
+            self.set_key(db, "tenant")
+        a.sql(f"INSERT INTO t VALUES (98, {off[0]}, 'c'), (99, {on[0]}, 'd')")
+        self.wait_for("affects a flag", "schema", "pending")
+        self.expect(b, "")
+        change = self.cluster.ctl("schema", "pending")["result"][0]["id"]
+        self.cluster.ctl("schema", "approve", str(change), "--yes")
+        self.expect(b, f"{off[0]}.{on[1]}b 99.{on[0]}d")
+
+    def test_key_with_a_field_that_is_off(self):
+        a, b = self.open(Postgres)
+        b.sql("ALTER TABLE t ALTER tenant SET DEFAULT 0")
+        a.sql("INSERT INTO t VALUES (1, 1, 'a')")
+        self.sync(f"{ONE_WAY}, tables: [t], flags: {{ t.tenant: off, t.v: off }}")
+        self.expect(b, "1.0")
+        for db in (b, a):
+            self.set_key(db, "id, tenant")
+        a.sql("INSERT INTO t VALUES (1, 2, 'b')")
+        self.wait_for("affects a flag", "schema", "pending")
+        self.expect(b, "1.0")
+        self.cluster.apply(self.definition.replace("t.tenant: off, ", ""))
+        self.expect(b, "1.1 1.2")
+
+    def test_key_hides_a_conflict(self):
+        a, b = self.open(Postgres)
+        for db in (a, b):
+            db.sql(FULL)
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 2, 'b')")
+        self.sync(f"{TWO_WAY}, tables: [t]")
+        self.expect(b, "1.1a 2.2b")
+
+        def capture(db, statement, mark):
+            db.sql(f"{statement}; INSERT INTO t VALUES ({mark}, {mark}, 'mark{mark}')")
+            self.wait_for(f"mark{mark}", "log", "rows", "-n", "100")
+            return "in flight when the key changed" in self.cluster.run("status").stdout
+        self.cluster.ctl("sync", "pause", "s", "--table", "t", "--yes")
+        capture(b, "UPDATE t SET v = 'c' WHERE id = 1", 3)
+        self.set_key(a, "tenant")
+        self.wait_for("is now (tenant)", "config", "history")
+        self.assertFalse(capture(a, "DELETE FROM t WHERE id = 2", 4))
+        a.sql("DELETE FROM t WHERE id = 1")
+        self.wait_for("in flight when the key changed", "status")
 
     def test_keys_in_a_backlog_with_old_rows(self):
         a, b = self.open(Postgres)

@@ -8,6 +8,7 @@
 #include "node/task/apply/inner.h"
 #include "node/task/fit.h"
 #include "proto/keyless.h"
+#include "proto/withheld.h"
 
 enum {
 	REPORT_EVERY_US = 250 * 1000,
@@ -208,12 +209,13 @@ static int count_change(struct apply *a, const struct connector_table *table,
 }
 
 /* Rows that are looked up again, or sent by a repair, are no changes of the
- * source. */
+ * source. Withheld rows would not be written. */
 static bool is_counted(const struct delivery *d)
 {
 	return !d->is_decided && d->change.op != CHANGE_SPAN &&
 	       (d->kind == TXN_LOCAL || d->kind == TXN_SEGMENT ||
 		d->kind == TXN_LOAD) &&
+	       !withheld_column(d->table->table) &&
 	       !copy_keeps(d->table->table, &d->change);
 }
 

@@ -59,11 +59,18 @@ static void read_period(struct apply *a, uint64_t index)
 	for (size_t i = 0; i < a->flags.n; i++) {
 		const Synod__Definition__Table *table = a->tables.list[i].table;
 		struct flags_table *t = &a->flags.tables[i];
+		const struct catalog_table *known =
+			catalog_table(a->spec->catalog, table->id);
+		struct write_gate_period own = p;
 		bool has_own = false;
 
+		/* The held changes of a former table ID keep its last flags.
+		 * Later periods do not list it. */
+		if (!known->is_current && known->dropped_at <= p.from)
+			own.end = UINT64_MAX;
 		t->fields = mem_grow(t->fields,
 				     table->n_fields * sizeof *t->fields);
-		t->off_percent = write_gate_flags(&p, table, t->fields);
+		t->off_percent = write_gate_flags(&own, table, t->fields);
 		t->has_share = false;
 		for (size_t j = 0; j < table->n_fields; j++) {
 			has_own |= t->fields[j] != t->off_percent;

@@ -217,7 +217,10 @@ static connection_set find_having(const struct ledger_turn *t,
 {
 	const Synod__Definition__Initial *initial = t->table->sync->initial;
 	const struct holding h = register_get(t, key);
-	const bool has_passed = !initial || !initial->is_off;
+	/* After a key change, the targets have rows without a record. */
+	const bool has_passed =
+		(!initial || !initial->is_off) &&
+		(c->op == CHANGE_READ || !t->table->table->n_predecessor_ids);
 
 	if (kind == TXN_HEAL || kind == TXN_RESTORE)
 		return t->table->members;
