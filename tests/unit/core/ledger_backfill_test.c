@@ -24,7 +24,7 @@ struct record {
 
 struct database {
 	struct record rows[N_ROWS];
-	bool has_columns, is_declared;
+	bool has_columns, is_declared, rejects;
 	int64_t default_label; /* of new rows; the initial value is 0 */
 	uint64_t applied, backfill_id;
 	int n_read;
@@ -212,6 +212,19 @@ static void write_change(struct database *db, const struct change *c)
 	}
 }
 
+static void reject(uint32_t id, const struct delivery *d)
+{
+	Synod__Command__DeadLetter c = SYNOD__COMMAND__DEAD_LETTER__INIT;
+
+	c.task_id = task_apply_id(RIG_PAIR, id);
+	c.epoch = rig_epoch(&m.rig, c.task_id);
+	c.index = m.sides[id].applied;
+	c.ordinal = d->ordinal;
+	c.change = codec_lend(d->change.whole);
+	c.code = ERR_DATA;
+	assert_true(rig_take(&m.rig, COMMAND(DEAD_LETTER, dead_letter, &c)));
+}
+
 /* Applies the next entry that has something for the side, or skips its row. */
 static bool apply(uint32_t id, bool skips)
 {
@@ -248,7 +261,10 @@ static bool apply(uint32_t id, bool skips)
 		return true;
 	}
 	for (size_t i = 0; i < n; i++)
-		write_change(db, &list[i].change);
+		if (db->rejects)
+			reject(id, &list[i]);
+		else
+			write_change(db, &list[i].change);
 	return true;
 }
 
@@ -631,6 +647,51 @@ static void test_a_stale_value_does_not_replace_a_write(void **state)
 	end();
 }
 
+/* EAST rejects the backfilled label 7, and perhaps an update by `writer`. */
+static void reject_and_replay(bool has_before, uint32_t writer)
+{
+	begin(has_before);
+	migrate(WEST);
+	update(WEST, 0, LABEL, 7);
+	settle();
+	migrate(EAST);
+	apply(WEST, false);
+	read_next(WEST);
+	capture_all(WEST);
+	if (writer) {
+		update(writer, 0, VISITS, 1);
+		capture_all(writer);
+	}
+	m.sides[EAST].rejects = true;
+	while (apply(EAST, false))
+		capture_all(EAST);
+	m.sides[EAST].rejects = false;
+	assert_true(release(&m.rig, 1, true));
+}
+
+static void test_a_write_during_a_replay_loses_no_value(void **state)
+{
+	for (int has_before = 0; has_before < 2; has_before++) {
+		for (int field = VISITS; field <= LABEL; field++) {
+			reject_and_replay(has_before, 0);
+			update(EAST, 0, field, 8);
+			settle();
+			expect(0, LABEL, field == LABEL ? 8 : 7);
+			expect(0, field, 8);
+			end();
+		}
+	}
+}
+
+static void test_a_replayed_row_without_the_column_is_filled(void **state)
+{
+	reject_and_replay(true, NORTH);
+	settle();
+	expect(0, LABEL, 7);
+	expect(0, VISITS, 1);
+	end();
+}
+
 static void test_equal_initial_values_need_no_backfill(void **state)
 {
 	begin(true);
@@ -782,6 +843,9 @@ int main(void)
 		cmocka_unit_test(test_a_row_that_the_reader_lacks_is_filled),
 		cmocka_unit_test(
 			test_a_cleared_value_stays_through_a_key_change),
+		cmocka_unit_test(test_a_write_during_a_replay_loses_no_value),
+		cmocka_unit_test(
+			test_a_replayed_row_without_the_column_is_filled),
 		RANDOM_TEST(test_no_value_and_no_increment_is_lost),
 		RANDOM_TEST(test_sides_converge_under_deletes_and_inserts),
 		RANDOM_TEST(test_sides_converge_without_before_images),

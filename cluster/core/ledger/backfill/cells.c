@@ -1,8 +1,9 @@
 /* The record of a row's cells: its key, all values after their total length,
- * and then the numbers of each cell. */
+ * its replays, and then the numbers of each cell. */
 #include "cluster/core/ledger/backfill/inner.h"
 
 #include "base/check.h"
+#include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row/skipped.h"
 
@@ -61,7 +62,6 @@ static void read_cell(struct cells *x, struct value_reader *in,
 	c->pending = connection_set_read(in);
 	c->overwritten = connection_set_read(in);
 	c->unread = connection_set_read(in);
-	c->replay_index = value_read_varint(in);
 	CHECK(value_read(values, &c->value) &&
 	      value_read(values, &c->written) &&
 	      value_read(values, &c->replaced));
@@ -92,7 +92,8 @@ static bool has_arrived(const struct cells *x, uint32_t id, uint64_t index)
 	    (skipped_sides(t->w->kv, t->table->table->id) & catalog_bit(id)))
 		return false;
 	/* A replay that is rejected again is parked at a later entry. */
-	return turn_seen(t, id) >= index && !parked;
+	return turn_seen(t, id) >= index &&
+	       turn_seen(t, id) >= x->replay_indexes[id] && !parked;
 }
 
 /* Those of the sides that the entry's change of the row has yet to reach. */
@@ -133,10 +134,8 @@ static void refresh_cell(const struct cells *x, struct cell *c)
 	c->overwritten &= ~c->waiting;
 	c->pending = find_lagging(x, c->index, c->pending);
 	if (!value_is_told(&c->written))
-		c->unread = find_lagging(
-			x,
-			c->replay_index > c->index ? c->replay_index : c->index,
-			c->unread & sides & ~c->waiting);
+		c->unread = find_lagging(x, c->index,
+					 c->unread & sides & ~c->waiting);
 }
 
 bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
@@ -170,6 +169,10 @@ bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
 		struct value_reader values =
 			value_reader(value_read_bytes(&in));
 
+		x->replayed = connection_set_read(&in);
+		for (connection_set rest = x->replayed; rest; rest &= rest - 1)
+			x->replay_indexes[connection_first(rest)] =
+				value_read_varint(&in);
 		while (in.at != in.end)
 			read_cell(x, &in, &values);
 	}
@@ -213,7 +216,6 @@ static void write_cell(const struct cell *c, struct value_buf *out,
 	connection_set_write(out, c->pending);
 	connection_set_write(out, c->overwritten);
 	connection_set_write(out, c->unread);
-	value_buf_varint(out, c->replay_index);
 	value_write(values, &c->value);
 	value_write(values, &c->written);
 	value_write(values, &c->replaced);
@@ -233,21 +235,29 @@ void cells_note_sent(const struct cells *x)
 			skipped_note_patch(x->t, x->r, x->list[i].pending);
 }
 
-void cells_note_replay(struct ledger_turn *t, struct row *r, uint32_t target_id)
+void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,
+		  uint32_t target_id)
 {
-	bool is_unread = false;
+	const connection_set bit = catalog_bit(target_id);
 	struct cells x;
 
-	if (!cells_load(&x, t, r, image_decode(r->image).key))
+	if (!cells_load(&x, t, r, key) || !x.is_stored)
 		return;
+	x.replayed |= bit;
+	x.replay_indexes[target_id] = t->w->index;
+	cells_save(&x);
+	if (!r->is_known || image_is_delete(r->image))
+		return;
+	/* The winning version has replaced the dead letters, but it may lack
+	 * the column, or be skipped. An uncertain cell goes to all sides later.
+	 */
 	for (struct cell *c = x.list; c < x.list + x.n; c++) {
-		if (!(c->unread & catalog_bit(target_id)))
-			continue;
-		c->replay_index = t->w->index;
-		is_unread = true;
+		c->value = cell_current(&x, c);
+		if (!c->is_uncertain && value_is_told(&c->value))
+			c->receivers = c->pending & bit & part_holders(t, key);
 	}
-	if (is_unread)
-		cells_save(&x);
+	cells_send(&x);
+	t->ordinal++;
 }
 
 void cells_save(const struct cells *x)
@@ -264,6 +274,10 @@ void cells_save(const struct cells *x)
 		out->len = 0;
 		value_buf_bytes(out, x->key);
 		value_buf_bytes(out, value_buf_view(&values));
+		connection_set_write(out, x->replayed);
+		for (connection_set rest = x->replayed; rest; rest &= rest - 1)
+			value_buf_varint(
+				out, x->replay_indexes[connection_first(rest)]);
 		value_buf_put(out, numbers.data, numbers.len);
 		kv->put(kv->ctx, row_key_bytes(&name), value_buf_view(out));
 	} else if (x->is_stored) {

@@ -23,21 +23,13 @@ static bool is_counter(const struct cells *x, const struct cell *c)
 	return counter_is(x->t->table->table->fields[c->field]);
 }
 
-/* A later version stays in flight at least as long as the cell is pending. */
-static struct value current_value(const struct cells *x, const struct cell *c)
-{
-	const struct value head = cell_head(x, c);
-
-	return value_is_told(&head) ? head : c->value;
-}
-
 /* The cell is decided, but its value had not arrived at the source. Restates
  * the change as if it had. */
 static void rebase_column(struct cells *x, struct cell *c,
 			  struct column_change *u)
 {
 	struct cell_value *own = cell_open(c, u->source_id);
-	const struct value current = current_value(x, c);
+	const struct value current = cell_current(x, c);
 	/* The side's previous change may have become the winning version with
 	 * the written value, which the side has still not seen. */
 	const bool is_conflict =
@@ -210,7 +202,7 @@ static void take_column(struct cells *x, struct cell *c,
 	else if ((c->overwritten & bit) && !value_is_told(&u->was) &&
 		 !u->is_insert && row_last(x->r, u->source_id) &&
 		 value_equal(&u->now, &c->value))
-		u->now = current_value(x, c);
+		u->now = cell_current(x, c);
 	if (c->waiting)
 		take_undecided(x, c, u);
 }

@@ -44,6 +44,14 @@ struct value cell_head(const struct cells *x, const struct cell *c)
 	return absent_values(x->t, x->r->image)[c->field];
 }
 
+/* A later version stays in flight at least as long as the cell is pending. */
+struct value cell_current(const struct cells *x, const struct cell *c)
+{
+	const struct value head = cell_head(x, c);
+
+	return value_is_told(&head) ? head : c->value;
+}
+
 connection_set cell_sides_of(const struct cells *x, const struct cell *c,
 			     const struct cell_value *v)
 {

@@ -30,7 +30,6 @@ struct cell {
 	connection_set overwritten; /* by it, with an outdated value */
 	/* Sides whose value that write replaces, and which is not known yet. */
 	connection_set unread;
-	uint64_t replay_index; /* of the last replay to one of them; or 0 */
 	struct value replaced; /* by the writer itself, or last journaled */
 	struct cell_value *values;
 	size_t n_values;
@@ -46,6 +45,9 @@ struct cells {
 	struct bytes key;
 	struct cell *list; /* one for each field of the backfill */
 	size_t n;
+	/* The sides whose dead letters of the row were replayed, and when. */
+	connection_set replayed;
+	uint64_t replay_indexes[CATALOG_CONNECTIONS + 1];
 	bool is_stored, is_head_changed;
 };
 
@@ -75,9 +77,10 @@ void cells_save(const struct cells *x);
 /* After the row's verdict, if any: notes what this entry has sent, in case a
  * side skips it at the backlog limit. */
 void cells_note_sent(const struct cells *x);
-/* Before the row's dead letters at the target are replayed. */
-void cells_note_replay(struct ledger_turn *t, struct row *r,
-		       uint32_t target_id);
+/* The row's dead letters at the target are replayed: after its winning version,
+ * if any, was sent, and while the key is still parked. */
+void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,
+		  uint32_t target_id);
 /* A stored record's values, which may refer to large ones. */
 struct bytes cells_values(struct bytes record);
 /* NULL: it is not known. */
@@ -91,6 +94,8 @@ bool backfill_add(struct arena *arena, const struct value *was,
 		  const struct value *now, struct value *sum);
 /* The column in the winning version; absent if the row is not in flight. */
 struct value cell_head(const struct cells *x, const struct cell *c);
+/* The decided value, or a later one. */
+struct value cell_current(const struct cells *x, const struct cell *c);
 /* The sides for which this reported value stands. */
 connection_set cell_sides_of(const struct cells *x, const struct cell *c,
 			     const struct cell_value *v);

@@ -312,10 +312,8 @@ static void release_head(struct ledger_turn *t, struct row *r,
 	uint32_t target_id = chain_connection(key);
 
 	withdraw_chain(t, r, target_id, key);
-	if (is_replay) {
-		cells_note_replay(t, r, target_id);
+	if (is_replay)
 		verdict_resend(t, r, catalog_bit(target_id));
-	}
 	t->ordinal += is_replay;
 	turn_save(t, r);
 }
@@ -350,15 +348,18 @@ static bool release_chain(struct ledger_turn *t,
 		rekeyed_replace_letter(t->w, letter->id);
 	if (is_current && t->table->is_two_way)
 		verdict_load(t, letter->key);
-	if (r->is_known) {
+	bool is_sent = is_replay && is_current;
+
+	if (r->is_known)
 		release_head(t, r, &key, is_replay);
-		end_chain(t, &key, &c);
-	} else if (is_replay && is_current && emit_chain(t, &key) &&
-		   !t->table->is_two_way) {
+	else if (is_sent)
+		is_sent = emit_chain(t, &key);
+	if (is_sent && t->table->is_two_way)
+		cells_replay(t, r, letter->key, letter->connection_id);
+	if (is_sent && !t->table->is_two_way)
 		begin_replay(t, &key, &c);
-	} else {
+	else
 		end_chain(t, &key, &c);
-	}
 	if (is_replay && is_current)
 		verification_note_replay(t->w, t->table->table->id,
 					 ends_difference, t->time_us);
