@@ -223,6 +223,19 @@ class Backfill(Story):
         lengths = dict.fromkeys(range(4, N_ROWS + 1), 0) | {100: 9001, 1: 9002, 99: 9003, 3: 3}
         self.expect("coalesce(length(body), 0)", lengths, meanwhile=self.replay)
 
+    def test_short_key_change_onto_a_dead_letter_during_a_refill(self):
+        a, b = (self.add(self.server.database(name), ", body text") for name in "ab")
+        a.sql("ALTER TABLE item ALTER body SET STORAGE EXTERNAL")
+        b.sql("ALTER TABLE item ADD CONSTRAINT small CHECK (visits < 9)")
+        self.start("from: a, to: b, refill: { tables: all, pause: 100ms }")
+        a.sql("UPDATE item SET visits = 9 WHERE id = 60")
+        wait_until(self.cluster.dead_letters, "a dead letter")
+        a.sql("BEGIN; TRUNCATE item; INSERT INTO item SELECT g, 0, repeat('x', 9000 + g) "
+              "FROM generate_series(1, 40) g; UPDATE item SET id = 59 WHERE id = 1;"
+              "UPDATE item SET id = 60 WHERE id = 2; COMMIT")
+        self.wait_equal(lambda: self.read(b, "length(body)").get(59), "9001")
+        self.expect("length(body)", self.read(a, "length(body)"), b, meanwhile=self.replay)
+
     def test_large_values(self):
         a, b = (self.add_postgres(name, ", body text") for name in "ab")
         self.start("between: [a, b]", "{ table: item, except: [body] }")

@@ -1,10 +1,10 @@
 """The plan's counts, the repair journal and the undo for DuckDB, OpenSearch and
-LDAP targets."""
+LDAP targets, and their rejected key changes."""
 
 import json
 import subprocess
 
-from harness import BUILD, Cluster, Sqlite, Story, main, wait_until
+from harness import BUILD, Cluster, Postgres, Sqlite, Story, main, wait_until
 from harness.search_story import SearchStory
 from slapd import ADMIN, PASSWORD, PEOPLE, Slapd
 
@@ -44,6 +44,36 @@ class Target:
         self.cluster.ctl("reconcile", "undo", str(entry["id"]), "--yes")
         self.wait_equal(self.rows, REAL)
 
+    def toast_source(self):
+        db = self.db = Postgres(self).database("src")
+        db.sql(TABLE + "; ALTER TABLE item ADD n numeric(5), ALTER name SET STORAGE EXTERNAL;"
+               "INSERT INTO item SELECT g, repeat('x', 9000 + g), 0 FROM generate_series(1, 4) g")
+        return db
+
+    def reject_key_changes(self, text):
+        """The target rejects NaN, and no update carries the name."""
+        def lengths():
+            return {key: len(name or "") for key, name in self.rows().items()}
+
+        def replay():
+            self.cluster.run("dlq", "replay", "--all", "--yes")
+            return lengths(), self.cluster.dead_letters()
+
+        self.cluster.apply(text)
+        self.wait_equal(lambda: len(lengths()), 4)
+        self.cluster.wait_running()
+        self.db.sql("UPDATE item SET n = 'NaN' WHERE id = '2'")
+        wait_until(self.cluster.dead_letters, "a dead letter")
+        self.db.sql("BEGIN; UPDATE item SET id = 'a', n = 'NaN' WHERE id = '1';"
+                    "UPDATE item SET id = 'b' WHERE id = '2';"
+                    "UPDATE item SET id = '2' WHERE id = '3';"
+                    "UPDATE item SET n = 'NaN', name = name || 'more' WHERE id = '4';"
+                    "UPDATE item SET id = 'd', n = 0 WHERE id = '4';"
+                    "INSERT INTO item VALUES ('1', 'new', 0); COMMIT")
+        self.wait_equal(lambda: lengths().get("1"), 3)
+        self.db.sql("UPDATE item SET n = 0")
+        self.wait_equal(replay, ({"a": 9001, "b": 9002, "2": 9003, "d": 9008, "1": 3}, []))
+
 
 class Duckdb(Target, Story):
     def sql(self, statement):
@@ -58,18 +88,22 @@ class Duckdb(Target, Story):
     def rows(self):
         return {row["id"]: row["name"] for row in self.sql("FROM item WHERE NOT _synod_deleted")}
 
-    def start(self):
+    def start(self, tables="[item, other]"):
         if not (DUCKDB / "bin/duckdb").exists():
             self.skipTest("build/duckdb is missing")
         self.cluster = Cluster(self)
         return self.text({"type": "duckdb", "path": self.dir / "mart.duckdb", "every": "1s",
-                          "library": DUCKDB / "lib/libduckdb.so"}, "[item, other]")
+                          "library": DUCKDB / "lib/libduckdb.so"}, tables)
 
     def test_short_duckdb(self):
         text = self.start()
         self.sql("CREATE TABLE item (id text, name text); INSERT INTO item VALUES " +
                  ",".join(map(str, REAL.items())))
         self.load_and_undo(text)
+
+    def test_short_duckdb_rejected_key_changes(self):
+        self.source = self.toast_source
+        self.reject_key_changes(self.start("[{ src: item, dst: main.item }]"))
 
     def test_short_new_duckdb_file(self):
         text = self.start()
@@ -88,6 +122,11 @@ class Search(Target, SearchStory):
         for key, name in REAL.items():
             self.server.call("PUT", f"/{self.index}/_doc/{key}", {"id": key, "name": name})
         self.load_and_undo(self.define(self.source(), "[item, other]"))
+
+    def test_search_rejected_key_changes(self):
+        self.server.call("PUT", f"/{self.index}",
+                         {"mappings": {"properties": {"n": {"type": "double"}}}})
+        self.reject_key_changes(self.define(self.toast_source(), "[item]"))
 
 
 class Ldap(Target, Story):

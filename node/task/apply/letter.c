@@ -60,6 +60,9 @@ bool letters_has_parked(const struct apply *a, const struct apply_row *row,
 
 static bool is_from_parked(const struct apply *a, const struct apply_row *row)
 {
+	if (move_is_second_half(a, row))
+		return parking_of_key(a, row, row[-1].change.key) !=
+		       PARKING_NONE;
 	return letters_has_parked(a, row, row->change.old_key);
 }
 
@@ -258,7 +261,7 @@ static bool is_looked_at(const struct apply *a, size_t i)
 
 	return a->group.is_out[i] ||
 	       (row->index <= a->large.looked && row->kind &&
-		row->change.op != CHANGE_MOVE);
+		row->change.op != CHANGE_MOVE && !move_is_second_half(a, row));
 }
 
 void letters_look(struct apply *a)
@@ -281,7 +284,8 @@ static void look_at_moves(struct apply *a)
 	for (size_t i = 0; i < g->n_whole && !has_move; i++) {
 		const struct apply_row *row = &g->rows[i];
 
-		has_move = !g->is_out[i] && row->change.op == CHANGE_MOVE;
+		has_move = !g->is_out[i] && (row->change.op == CHANGE_MOVE ||
+					     move_is_second_half(a, row));
 		if (row->change.heir.len && row->table != asked) {
 			asked = row->table;
 			has_move = move_is_linked(a, row);
@@ -526,8 +530,7 @@ static bool send_refused(struct apply *a, struct letter *l)
 	d.index = apply_row_log_index(row);
 	d.ordinal = apply_row_log_ordinal(row);
 	d.revision = row->revision;
-	d.change = codec_lend(move_can_split(a, row) ? move_placeholder(a, row)
-						     : row->change.whole);
+	d.change = codec_lend(move_dead_letter(a, row));
 	d.code = a->spec->level < LEVEL_WAITS && letter_waits(l) ? ERR_DATA
 								 : l->code;
 	/* The ledger would cut off the next step of a longer text. */

@@ -8,9 +8,9 @@
 
 /* Only a batch of LEVEL_COMPLETE_LOG has a revision, so every owner of the task
  * decides alike. */
-bool move_can_split(const struct apply *a, const struct apply_row *row)
+static bool can_reread(const struct apply *a, const struct apply_row *row)
 {
-	if (row->change.op != CHANGE_MOVE || row->is_replay || !row->revision)
+	if (row->is_replay || !row->revision)
 		return false;
 	const struct catalog_table *t =
 		catalog_table(a->spec->catalog, row->change.table_id);
@@ -21,8 +21,36 @@ bool move_can_split(const struct apply *a, const struct apply_row *row)
 						connection_first(t->sources)));
 }
 
-struct bytes move_placeholder(struct apply *a, const struct apply_row *row)
+bool move_can_split(const struct apply *a, const struct apply_row *row)
 {
+	return row->change.op == CHANGE_MOVE && can_reread(a, row);
+}
+
+/* Were this row and the one before it made of one change in the log? */
+static bool shares_change(const struct group *g, const struct apply_row *row)
+{
+	return row > g->rows && row < g->rows + g->n &&
+	       apply_row_log_index(row - 1) == apply_row_log_index(row) &&
+	       apply_row_log_ordinal(row - 1) == apply_row_log_ordinal(row);
+}
+
+bool move_is_second_half(const struct apply *a, const struct apply_row *row)
+{
+	return row->change.op == CHANGE_PATCH &&
+	       shares_change(&a->group, row) && apply_is_first_half(row - 1) &&
+	       can_reread(a, row);
+}
+
+struct bytes move_dead_letter(struct apply *a, const struct apply_row *row)
+{
+	/* The ledger takes one dead letter for a MOVE and the delete that frees
+	 * its key during a refill (rebuild_frees_key). */
+	if (row->change.op == CHANGE_DELETE &&
+	    shares_change(&a->group, row + 1) &&
+	    row[1].change.op == CHANGE_MOVE && apply_is_same_row(row, row + 1))
+		row++;
+	if (!move_can_split(a, row) && !move_is_second_half(a, row))
+		return row->change.whole;
 	const struct change c = image_decode(row->change.whole);
 	struct value *values =
 		arena_zero(&a->group.arena, c.n_values + 1, sizeof *values);

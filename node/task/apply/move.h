@@ -9,9 +9,12 @@
 /* Is it a MOVE whose source can read the row again? Its dead letter is then a
  * placeholder for the whole row, and the old key is released at once. */
 bool move_can_split(const struct apply *a, const struct apply_row *row);
-/* The placeholder is a MOVE from the new key to itself, in the group's arena.
- */
-struct bytes move_placeholder(struct apply *a, const struct apply_row *row);
+/* DuckDB and search indexes get such a MOVE as a delete and a partial update.
+ * Is this row of the group the update? The row before it is then the delete. */
+bool move_is_second_half(const struct apply *a, const struct apply_row *row);
+/* The change to store as the dead letter of any row of the group. A placeholder
+ * is a MOVE from the new key to itself, in the group's arena. */
+struct bytes move_dead_letter(struct apply *a, const struct apply_row *row);
 /* The MOVE becomes the delete of its old key, with the new one as its heir. */
 void move_release_key(struct apply *a, struct apply_row *row);
 
