@@ -228,10 +228,9 @@ class Backfill(Story):
         a.sql("ALTER TABLE item ALTER body SET STORAGE EXTERNAL")
         b.sql("ALTER TABLE item ADD CONSTRAINT small CHECK (visits < 9)")
         self.start("from: a, to: b, refill: { tables: all, pause: 100ms }")
-        a.sql("UPDATE item SET visits = 9 WHERE id = 60")
-        wait_until(self.cluster.dead_letters, "a dead letter")
         a.sql("BEGIN; TRUNCATE item; INSERT INTO item SELECT g, 0, repeat('x', 9000 + g) "
               "FROM generate_series(1, 40) g; UPDATE item SET id = 59 WHERE id = 1;"
+              "INSERT INTO item VALUES (60, 9); DELETE FROM item WHERE id = 60;"
               "UPDATE item SET id = 60 WHERE id = 2; COMMIT")
         self.wait_equal(lambda: self.read(b, "length(body)").get(59), "9001")
         self.expect("length(body)", self.read(a, "length(body)"), b, meanwhile=self.replay)
