@@ -44,6 +44,7 @@ foreach(test depot ledger ledger_authority ledger_backfill ledger_clash ledger_d
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS core_ledger_rig)
 endforeach()
+target_sources(test_core_ledger_backfill PRIVATE backfill_model.c)
 # The same through the veil, where rows come in another order.
 foreach(test depot ledger_backfill ledger_estate ledger_letter ledger_many ledger_part ledger_repair ledger_resolve ledger_restore ledger_unread)
   add_test(NAME core.${test}_veiled COMMAND test_core_${test})
