@@ -64,7 +64,25 @@ static void find_widest(struct capture_handle *h,
 struct slices {
 	int64_t version;   /* of the schema, when the one at hand began */
 	int64_t n_altered; /* by others in between, as struct remade counts */
+	/* That count when the one at hand began, and the statements of others
+	 * that only the triggers which it has renewed could explain. */
+	int64_t n_first, n_explained;
 };
+
+/* Before each commit, because the set-up may end after any of them. *n gets
+ * the current count. */
+static int discount_slice(struct capture_handle *h, struct slices *s,
+			  int64_t *n, struct err *e)
+{
+	int rc = sqlite_remade_count(h, n, e);
+
+	if (rc == 0)
+		rc = sqlite_remade_discount(h, *n - s->n_first + s->n_explained,
+					    e);
+	s->n_first = *n;
+	s->n_explained = 0;
+	return rc;
+}
 
 static int read_version(struct capture_handle *h, int64_t *out, struct err *e)
 {
@@ -75,12 +93,12 @@ static int read_version(struct capture_handle *h, int64_t *out, struct err *e)
 static int let_others_in(struct capture_handle *h, struct slices *s,
 			 struct err *e)
 {
-	int64_t was = 0, before = 0, behind = 0;
+	int64_t was = 0, before = 0;
 	struct bookkeeping_capture record = {0};
 	int rc = read_version(h, &was, e);
 
 	if (rc == 0)
-		rc = sqlite_remade_count(h, &before, e);
+		rc = discount_slice(h, s, &before, e);
 	if (rc == 0)
 		rc = sqlite_db_commit(&h->db, e);
 	if (rc == 0 && was != s->version)
@@ -102,9 +120,12 @@ static int let_others_in(struct capture_handle *h, struct slices *s,
 	if (rc || s->version == was)
 		return rc;
 	sqlite_listing_clear(&h->triggers.listing);
-	rc = sqlite_remade_count(h, &behind, e);
-	s->n_altered += behind - before;
-	return rc;
+	rc = sqlite_remade_count(h, &s->n_first, e);
+	s->n_altered += s->n_first - before;
+	/* Renewing a table's triggers would erase a rename made meanwhile. */
+	if (rc == 0)
+		rc = sqlite_columns_check(h, e);
+	return rc < 0 ? rc : 0;
 }
 
 /* SQLite goes through all of its schema for each trigger that it makes, so
@@ -127,7 +148,8 @@ static int open_tables(struct capture_handle *h, struct slices *s,
 			from = i;
 		}
 		if (rc == 0)
-			rc = sqlite_verify_open(h, &h->tables[i], e);
+			rc = sqlite_verify_open(h, &h->tables[i],
+						&s->n_explained, e);
 	}
 	return rc ? rc : sqlite_db_exec(&h->db, "PRAGMA cache_size=-2000", e);
 }
@@ -137,8 +159,7 @@ static int set_up_capture(struct capture_handle *h, struct err *e)
 {
 	struct connector_table *list = mem_zero(h->n_tables + 1, sizeof(*list));
 	struct slices slices = {0};
-	int64_t n = 0;
-	int rc = sqlite_remade_count(h, &n, e);
+	int rc = sqlite_remade_count(h, &slices.n_first, e);
 
 	if (rc == 0)
 		rc = sqlite_bookkeeping_create(&h->db, e);
@@ -155,7 +176,7 @@ static int set_up_capture(struct capture_handle *h, struct err *e)
 	if (rc == 0)
 		rc = sqlite_columns_check(h, e);
 	if (rc >= 0)
-		rc = sqlite_remade_open(h, n - rc, e);
+		rc = sqlite_remade_open(h, slices.n_first - rc, e);
 	if (rc == 0)
 		rc = sqlite_rekey_records(h, e);
 	if (rc == 0)
@@ -163,7 +184,7 @@ static int set_up_capture(struct capture_handle *h, struct err *e)
 	if (rc == 0)
 		rc = open_tables(h, &slices, e);
 	if (rc == 0)
-		rc = sqlite_remade_count(h, &h->remade.n, e);
+		rc = discount_slice(h, &slices, &h->remade.n, e);
 	h->remade.n -= slices.n_altered;
 	if (rc == 0)
 		rc = sqlite_remade_store(h, e);

@@ -102,9 +102,9 @@ bool sqlite_load_is_due(const struct captured *t, struct position *at);
 int sqlite_load_read(struct capture_handle *h, size_t bytes_max,
 		     struct change_writer *w, struct err *e);
 /* Look the table up and install its triggers where there are none. Within a
- * write transaction. */
+ * write transaction. If it renews them, *n_altered grows by t->n_altered. */
 int sqlite_verify_open(struct capture_handle *h, struct captured *t,
-		       struct err *e);
+		       int64_t *n_altered, struct err *e);
 /* Install those that were lost. */
 int sqlite_verify_repair(struct capture_handle *h, struct captured *t,
 			 struct err *e);
@@ -118,6 +118,11 @@ int sqlite_remade_count(struct capture_handle *h, int64_t *out, struct err *e);
 int sqlite_remade_open(struct capture_handle *h, int64_t n, struct err *e);
 /* Note in the file what was looked at. Within a write transaction. */
 int sqlite_remade_store(struct capture_handle *h, struct err *e);
+/* Raises the file's count by n statements that are known to be harmless. It
+ * must commit with them, or the next opening takes them for a migration. */
+int sqlite_remade_discount(struct capture_handle *h, int64_t n, struct err *e);
+/* The ERR_GAP of a table that may have such a column. */
+int sqlite_remade_fail(const struct captured *t, struct err *e);
 /* May this table have such a column? */
 int sqlite_remade_look(struct capture_handle *h, const struct captured *t,
 		       const struct table *table, bool *is, struct err *e);

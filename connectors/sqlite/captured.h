@@ -18,6 +18,9 @@ struct captured {
 	/* It had triggers once, and has not all of them now; or a column of it
 	 * may have been made anew, without what was in it. */
 	bool is_lost;
+	bool is_remade; /* it is lost for the second reason */
+	/* ALTER statements that its triggers show, until they are renewed. */
+	int n_altered;
 	/* The name of a column has passed to another one. */
 	bool has_wrong_records;
 };

@@ -332,6 +332,7 @@ static int check_table(struct capture_handle *h, size_t i, struct arena *arena,
 	if (layout_review(&x.now))
 		return layout_report(&x.now, &x.now, &h->setup, e);
 	hide_expected(&x);
+	x.captured->n_altered = n;
 	return n;
 }
 

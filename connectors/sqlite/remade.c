@@ -49,6 +49,24 @@ int sqlite_remade_store(struct capture_handle *h, struct err *e)
 	return rc;
 }
 
+int sqlite_remade_discount(struct capture_handle *h, int64_t n, struct err *e)
+{
+	if (n == 0)
+		return 0;
+	return sqlite_db_execf(&h->db, e,
+			       "UPDATE \"_synod_%lld_table\" SET generation = "
+			       "generation + %lld WHERE tab = 0",
+			       (long long)h->record.id, (long long)n);
+}
+
+int sqlite_remade_fail(const struct captured *t, struct err *e)
+{
+	return err_set(e, ERR_GAP,
+		       "table \"%.128s\": its last column may have been "
+		       "dropped and re-created, losing its values",
+		       t->ct.side->table);
+}
+
 /* The column that would be the new one. SQLite adds none that has no value to
  * begin with, or that is of the key. NULL: none may be. */
 static const struct table_column *last_of(const struct table *table)
@@ -113,12 +131,8 @@ int sqlite_remade_find(struct capture_handle *h, struct arena *arena,
 			    0)
 			rc = sqlite_remade_look(h, t, &table, &is, e);
 		t->is_lost |= is;
+		t->is_remade |= is;
 		first = is && !first ? t : first;
 	}
-	return rc || !first ? rc
-			    : err_set(e, ERR_GAP,
-				      "table \"%.128s\": its last column may "
-				      "have been dropped and re-created, "
-				      "losing its values",
-				      first->ct.side->table);
+	return rc || !first ? rc : sqlite_remade_fail(first, e);
 }

@@ -128,6 +128,8 @@ bool sqlite_start_may_heal(const struct capture_handle *h,
 
 static int fail_lost(const struct captured *t, struct err *e)
 {
+	if (t->is_remade)
+		return sqlite_remade_fail(t, e);
 	return err_set(e, ERR_GAP,
 		       "table \"%.128s\": Synod's triggers were dropped, so "
 		       "changes were missed",

@@ -43,10 +43,9 @@ static int check_name(struct capture_handle *h, const struct connector_table *t,
 }
 
 int sqlite_verify_open(struct capture_handle *h, struct captured *t,
-		       struct err *e)
+		       int64_t *n_altered, struct err *e)
 {
 	enum triggers_state state = TRIGGERS_WHOLE;
-	bool is_remade = false;
 	struct table table;
 	int rc = check_name(h, &t->ct, &h->arena, e);
 
@@ -59,11 +58,14 @@ int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 		state = TRIGGERS_LOST;
 	/* Of another version: that one has altered so much. */
 	if (rc == 0 && state == TRIGGERS_WHOLE)
-		rc = sqlite_remade_look(h, t, &table, &is_remade, e);
-	if (rc == 0 && (state == TRIGGERS_ABSENT || state == TRIGGERS_OLDER))
+		rc = sqlite_remade_look(h, t, &table, &t->is_remade, e);
+	if (rc == 0 && (state == TRIGGERS_ABSENT || state == TRIGGERS_OLDER)) {
 		rc = sqlite_triggers_install(&h->triggers, &t->ct, &table,
 					     state == TRIGGERS_ABSENT, e);
-	t->is_lost = rc == 0 && (state == TRIGGERS_LOST || is_remade);
+		*n_altered += t->n_altered;
+		t->n_altered = 0;
+	}
+	t->is_lost = rc == 0 && (state == TRIGGERS_LOST || t->is_remade);
 	return rc; /* the start says what was lost */
 }
 
@@ -85,11 +87,16 @@ static int install_triggers(struct capture_handle *h, const struct captured *t,
 					     is_gap, e);
 	if (rc == 0)
 		rc = sqlite_remade_count(h, &behind, e);
+	/* The opening has already counted those of a lost table. */
+	const int64_t n = behind - before + (is_gap ? 0 : t->n_altered);
+
+	if (rc == 0)
+		rc = sqlite_remade_discount(h, n, e);
 	if (rc == 0)
 		rc = sqlite_db_commit(&h->db, e);
 	sqlite_db_rollback(&h->db);
 	if (rc == 0)
-		h->remade.n += behind - before;
+		h->remade.n += n;
 	return rc;
 }
 
@@ -103,7 +110,7 @@ int sqlite_verify_repair(struct capture_handle *h, struct captured *t,
 	arena_free(&arena);
 	if (rc)
 		return rc;
-	t->is_lost = false;
+	t->is_lost = t->is_remade = false;
 	rc = sqlite_db_begin(&h->db, e);
 	if (rc == 0)
 		rc = sqlite_remade_store(h, e);
@@ -175,6 +182,7 @@ static int verify_table(struct capture_handle *h, struct captured *t,
 	if (rc == 0)
 		rc = sqlite_triggers_look(&h->triggers, &t->ct, &table, &state,
 					  e);
+	t->is_remade = false;
 	t->is_lost =
 		rc == 0 && (state == TRIGGERS_LOST || state == TRIGGERS_ABSENT);
 	if (t->is_lost)

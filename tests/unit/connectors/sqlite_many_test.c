@@ -120,6 +120,49 @@ static void test_a_newer_owner_ends_the_set_up(void **state)
 	assert_int_equal(open_capture(1, &h), ERR_FENCED);
 }
 
+/* The first transaction renews triggers, and the second one never commits. */
+static void test_an_interrupted_set_up_is_no_gap(void **state)
+{
+	struct capture_setup setup = fixture_capture_setup(&f, 3);
+	struct capture_handle *h = NULL;
+	struct err e = {0};
+
+	fixture_exec(&f, "INSERT INTO shelf1 VALUES (1, NULL)");
+	assert_int_equal(open_capture(1, &h), 0);
+	fixture_poll(&f, h, 0);
+	connector_sqlite.capture.close(h);
+	tables[0].wants_events = true;
+	n_commits = 0;
+	behind_first = "UPDATE _synod_capture SET epoch = 3";
+	assert_int_equal(open_capture(2, &h), ERR_FENCED);
+
+	setup.tables = tables;
+	setup.n_tables = N;
+	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
+	assert_int_equal(fixture_start(&f, h, &e), 0);
+	connector_sqlite.capture.close(h);
+}
+
+/* A unique index needs more triggers. Nothing is purged before the restart. */
+static void test_renewed_triggers_are_no_gap(void **state)
+{
+	struct err e = {0};
+
+	fixture_exec(&f, "INSERT INTO shelf0 VALUES (2, NULL); DELETE FROM "
+			 "shelf0 WHERE id = 1");
+	struct capture_handle *h = fixture_capture(&f, 1, NULL);
+
+	fixture_poll(&f, h, 0);
+	fixture_exec(&f, "CREATE UNIQUE INDEX one ON shelf0(n)");
+	fixture_exec(&f, "INSERT INTO shelf0 VALUES (3, NULL)");
+	assert_string_equal(fixture_poll(&f, h, 60000), "[put 1 (3, NULL)]");
+	connector_sqlite.capture.close(h);
+
+	h = fixture_capture_open(&f, 2);
+	assert_int_equal(fixture_start(&f, h, &e), 0);
+	connector_sqlite.capture.close(h);
+}
+
 static void test_many_cost_no_scan_each(void **state)
 {
 	static struct connector_look looks[N];
@@ -156,6 +199,8 @@ int main(void)
 		TEST(test_many_are_set_up_in_several_transactions),
 		TEST(test_a_column_that_is_remade_meanwhile_is_a_gap),
 		TEST(test_a_newer_owner_ends_the_set_up),
+		TEST(test_an_interrupted_set_up_is_no_gap),
+		TEST(test_renewed_triggers_are_no_gap),
 		TEST(test_many_cost_no_scan_each),
 	};
 
