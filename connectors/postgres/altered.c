@@ -91,7 +91,8 @@ int pg_altered_defer_sum(struct session *s, const struct altered_spec *p,
 		"= 'p' and x.isleaf) + (select coalesce(sum(indexrelid::bigint "
 		"* (1 + indisprimary::int)), 0) from pg_index where "
 		"indisunique and indrelid = any($1::oid[])) + " LABELS_SUM
-		" from pg_class c join "
+		", pg_snapshot_xmin(pg_current_snapshot()) from pg_class c "
+		"join "
 		"pg_attribute a on a.attrelid = c.oid and a.attnum > "
 		"0 where c.oid = any($1::oid[])";
 	struct sql list = {0};

@@ -53,7 +53,7 @@ int pg_altered_read(struct session *s, const struct altered_spec *p,
 		    struct arena *arena, struct altered_table **out,
 		    struct err *e);
 /* Cheaper: a deferred query (session.h) for one number, which changes when one
- * of the tables is altered. */
+ * of the tables is altered. A second column has the horizon. */
 int pg_altered_defer_sum(struct session *s, const struct altered_spec *p,
 			 struct err *e);
 

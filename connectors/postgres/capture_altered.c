@@ -178,6 +178,18 @@ int pg_capture_defer_altered(struct capture_handle *h, struct err *e)
 	return pg_altered_defer_sum(&h->side, &spec, e);
 }
 
+/* Only a row from before the horizon tells VACUUM FULL from an ALTER, and a
+ * small table that is written soon has none. So its horizon has to follow. */
+static void advance_horizons(struct capture_handle *h, const PGresult *summed)
+{
+	const uint32_t horizon =
+		(uint32_t)strtoull(PQgetvalue(summed, 0, 1), NULL, 10);
+
+	for (size_t i = 0; i < h->tracker.n; i++)
+		if (h->tracker.tables[i].is_written)
+			tracker_confirm(&h->tracker, i, horizon);
+}
+
 int pg_capture_look_altered(struct capture_handle *h, const PGresult *summed,
 			    struct err *e)
 {
@@ -193,6 +205,8 @@ int pg_capture_look_altered(struct capture_handle *h, const PGresult *summed,
 			"some changes to a table were not in the replication "
 			"stream; Synod resynchronizes the table automatically");
 	arena_clear(&h->look_arena);
+	if (summed && sum == h->altered_sum)
+		advance_horizons(h, summed);
 	if (!summed || sum == h->altered_sum ||
 	    pg_altered_read(&h->side, &spec, &h->look_arena, &now, NULL))
 		return 0;

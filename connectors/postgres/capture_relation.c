@@ -338,6 +338,8 @@ static int follow_table(struct capture_handle *h, const struct relation *r,
 	const bool is_same = is_described(r, d.was);
 	uint64_t is_visible = 1;
 
+	if (!tracked->is_written)
+		tracker_confirm(&h->tracker, i, d.catalog->relation.horizon);
 	if (tracked->provisional_until)
 		return 1;
 	/* Every table is described once after a start, and the periodic check

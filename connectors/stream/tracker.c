@@ -176,6 +176,20 @@ void tracker_observe(struct tracker *t, size_t i, const struct layout *catalog,
 	t->first_due = 0;
 }
 
+void tracker_confirm(struct tracker *t, size_t i, uint64_t horizon)
+{
+	struct tracked_table *table = &t->tables[i];
+	const bool was_moved = t->is_moved;
+
+	table->is_written = true;
+	if (table->layout.relation.horizon == horizon ||
+	    !is_confirmed(&table->layout, &table->catalog))
+		return;
+	table->layout.relation.horizon = horizon;
+	store_layout(t, table);
+	t->is_moved = was_moved; /* it is not worth a position of its own */
+}
+
 bool tracker_next_due(struct tracker *t, uint64_t place, size_t *i)
 {
 	uint64_t first = UINT64_MAX;

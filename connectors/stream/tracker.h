@@ -22,6 +22,7 @@ struct tracked_table {
 	uint64_t catalog_place;     /* where it was read; 0: it was applied */
 	bool is_catalog_due;        /* it differs from the layout */
 	bool is_restored;           /* the position had its layout */
+	bool is_written;            /* tracker_confirm was called for it */
 	bool is_pending; /* the definition has to follow the layout */
 };
 
@@ -50,6 +51,9 @@ void tracker_store(struct tracker *t);
  * none if the table does not exist. */
 void tracker_observe(struct tracker *t, size_t i, const struct layout *catalog,
 		     uint64_t place);
+/* The catalog was still as observed at this horizon. If the layout agrees with
+ * it, the next position has that horizon. */
+void tracker_confirm(struct tracker *t, size_t i, uint64_t horizon);
 /* The stream has passed `place`. Returns true with a table whose catalog now
  * applies; call it until it returns false. */
 bool tracker_next_due(struct tracker *t, uint64_t place, size_t *i);

@@ -501,6 +501,33 @@ static void test_shape_survives_vacuum_full_without_toast(void **state)
 	expect_end();
 }
 
+/* No row is left from the start of the capture. */
+static void begin_with_rewritten_rows(void)
+{
+	needs_kind(NATIVE_POSTGRES);
+	begin_with("create type e as enum ('x'); create table t(id bigint "
+		   "primary key, a e, z int)");
+	RUN("update t set z = 2");
+	expect("local put 1 1,\"x\",2\n");
+	rig_stop(rig);
+}
+
+static void test_shape_survives_vacuum_full_of_a_busy_table(void **state)
+{
+	begin_with_rewritten_rows();
+	RUN("alter table t rename z to y", "vacuum full t");
+	expect("shape id a y<z\n");
+	expect_end();
+}
+
+static void test_shape_finds_a_rewrite_of_a_busy_table(void **state)
+{
+	begin_with_rewritten_rows();
+	RUN("alter table t alter z type int using z + 1", "vacuum full t");
+	while (!rig->capture || !rig_healing(rig))
+		step();
+}
+
 static void test_shape_waits_until_its_commit_is_visible(void **state)
 {
 	needs_kind(NATIVE_POSTGRES);
@@ -589,6 +616,8 @@ const struct CMUnitTest suite_shape[] = {
 	cmocka_unit_test(test_shape_of_a_partitioned_table),
 	cmocka_unit_test(test_shape_admits_what_it_cannot_know),
 	cmocka_unit_test(test_shape_survives_vacuum_full_without_toast),
+	cmocka_unit_test(test_shape_survives_vacuum_full_of_a_busy_table),
+	cmocka_unit_test(test_shape_finds_a_rewrite_of_a_busy_table),
 	cmocka_unit_test(test_shape_waits_until_its_commit_is_visible),
 	cmocka_unit_test(test_shape_has_a_new_label),
 	cmocka_unit_test(test_shape_is_read_from_the_statement),
