@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/backfill/inner.h"
@@ -39,6 +40,9 @@ static struct key waiting_key(uint32_t task_id, uint64_t index,
 
 /* In the key of an overwritten row; no ordinal reaches it. */
 #define OVERWRITTEN_BIT (UINT32_C(1) << 31)
+/* The ordinals at which choose_key begins to search. */
+#define SPARE_ORDINAL (OVERWRITTEN_BIT | UINT32_C(1) << 30)
+#define SPARE_ORDINALS (UINT32_C(1) << 29)
 
 static uint32_t ordinal_of(const Synod__Command__Difference *c)
 {
@@ -538,6 +542,52 @@ static bool are_of_one_row(struct bytes a, struct bytes b)
 	       (x.op == CHANGE_TRUNCATE || bytes_compare(x.key, y.key) == 0);
 }
 
+enum slot { SLOT_FREE, SLOT_SAME_ROW, SLOT_OTHER_ROW };
+
+static enum slot find_slot(const struct kv *kv, struct key key,
+			   struct bytes existing)
+{
+	struct bytes record;
+
+	if (!key_get(kv, key, &record))
+		return SLOT_FREE;
+	struct value_reader in = value_reader(record);
+
+	(void)value_read_zigzag(&in);
+	(void)value_read_bytes(&in);
+	return are_of_one_row(value_read_bytes(&in), existing) ? SLOT_SAME_ROW
+							       : SLOT_OTHER_ROW;
+}
+
+/* A task numbers the overwritten rows of an entry within one transaction. The
+ * rows of a held table come in another one, and get the same numbers. A report
+ * must only replace one of its own row, so the later one gets a spare key. */
+static struct key choose_key(const struct ledger_world *w,
+			     const Synod__Command__Difference *c)
+{
+	const struct key key = waiting_key(c->task_id, c->index, ordinal_of(c));
+	const struct bytes existing = codec_bytes(c->existing);
+
+	if (!c->is_overwritten || w->level < LEVEL_COMPLETE_LOG)
+		return key;
+	const struct change row = image_decode(existing);
+	const uint64_t digest =
+		digest64_seed(row.key.data, row.key.len,
+			      (uint64_t)row.table_id << 32 | c->ordinal);
+	uint32_t ordinal = SPARE_ORDINAL + digest % SPARE_ORDINALS;
+	struct key spare;
+	enum slot slot;
+
+	do {
+		spare = waiting_key(c->task_id, c->index, ordinal++);
+		slot = find_slot(w->kv, spare, existing);
+	} while (slot == SLOT_OTHER_ROW);
+	return slot == SLOT_SAME_ROW ||
+			       find_slot(w->kv, key, existing) == SLOT_OTHER_ROW
+		       ? spare
+		       : key;
+}
+
 static bool take_difference(struct ledger *l, const struct ledger_world *w,
 			    const Synod__Command__Difference *c)
 {
@@ -549,7 +599,6 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	struct bytes came = codec_bytes(c->change);
 	struct bytes existing = codec_bytes(c->existing);
 	const struct catalog_table *table;
-	struct key key = waiting_key(c->task_id, c->index, ordinal_of(c));
 	uint32_t target_id = task_connection(c->task_id);
 	struct bytes old;
 
@@ -564,6 +613,7 @@ static bool take_difference(struct ledger *l, const struct ledger_world *w,
 	    table->sync->id != task_sync(c->task_id) ||
 	    !(table->targets & catalog_bit(target_id)))
 		return false;
+	const struct key key = choose_key(w, c);
 	/* A row that is read again before it is overwritten may have changed.
 	 */
 	const bool is_again = key_get(w->kv, key, &old);

@@ -108,6 +108,11 @@ static void trace_command(struct member *node, uint64_t index,
 					  c->dead_letter->change.len},
 			   &change))
 		trace_change(node->w, "  dead letter", &change);
+	if (c->body_case == SYNOD__COMMAND__COMMAND__BODY_DIFFERENCE &&
+	    !change_decode((struct bytes){c->difference->existing.data,
+					  c->difference->existing.len},
+			   &change))
+		trace_change(node->w, "  the target has", &change);
 	if (c->body_case == SYNOD__COMMAND__COMMAND__BODY_REVISION)
 		for (size_t i = 0; (t = catalog_at(node->control.catalog, i));
 		     i++)
