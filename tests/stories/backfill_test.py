@@ -4,6 +4,7 @@ import json
 from types import SimpleNamespace
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
+from lost_position_test import purge_binlog
 
 TABLE = "CREATE TABLE item (id bigint PRIMARY KEY, visits bigint{})"
 COUNTERS = ", conflicts: { fields: { visits: { merge: add-deltas } } }"
@@ -148,6 +149,22 @@ class Backfill(Story):
         self.expect("greatest(coalesce(score, 0), 0)",
                     {key: key * (key <= 3) for key in self.visits})
         self.finish()
+
+    def test_a_lost_position_hides_the_added_column(self):
+        a, b = self.add(Mariadb(self).database("a")), self.add_postgres("b")
+        self.start("between: [a, b]")
+        self.cluster.kill("n1")
+        for side in a, b:
+            side.sql("ALTER TABLE item ADD COLUMN score bigint DEFAULT 7")
+        a.sql("UPDATE item SET score = 1 WHERE id = 1; UPDATE item SET visits = 1 WHERE id = 3")
+        b.sql("UPDATE item SET score = id WHERE id IN (2, 3)")
+        self.visits[3] = 1
+        purge_binlog(a)
+        self.cluster.start("n1")
+        wait_until(lambda: "gap_healed" in self.cluster.run("events").stdout, "the end of the gap")
+        self.wait_equal(lambda: self.table()["state"], "followed")
+        self.expect("visits", self.visits)
+        self.expect("score", {key: key if key <= 3 else 7 for key in self.visits})
 
     def test_new_column_is_renamed_before_another_side_has_it(self):
         a, b = (self.add_postgres(name) for name in "ab")

@@ -220,6 +220,22 @@ static void test_a_value_that_a_write_replaces_is_journaled(void **state)
 	}
 }
 
+/* A gap hides WEST's ADD COLUMN, and with it the initial value. */
+static void test_an_unknown_initial_value_does_not_win(void **state)
+{
+	begin_model(true);
+	m.sides[EAST].has_columns = true;
+	m.sides[EAST].rows[0].values[LABEL] = 7;
+	declare_columns(EAST);
+	declare_columns(WEST);
+	table()->sides[WEST - 1]->altered[0]->initial.len = 0;
+	revise();
+	settle();
+	expect(0, LABEL, 7);
+	assert_int_equal(figures(&m.rig).n_conflicts, 0);
+	end_model();
+}
+
 /* A change of EAST's dropped column has reached the new one of that name. */
 static void test_a_stale_value_does_not_replace_a_write(void **state)
 {
@@ -436,6 +452,7 @@ int main(void)
 			test_uncaptured_values_are_merged_in_any_order),
 		cmocka_unit_test(
 			test_a_value_that_a_write_replaces_is_journaled),
+		cmocka_unit_test(test_an_unknown_initial_value_does_not_win),
 		cmocka_unit_test(test_a_stale_value_does_not_replace_a_write),
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
 		cmocka_unit_test(

@@ -212,8 +212,7 @@ static void take_column(struct cells *x, struct cell *c,
 static bool is_unfilled(const struct cells *x, const struct cell *c,
 			const struct ledger_claim *claim, const struct value *v)
 {
-	const struct value initial = backfill_initial(
-		catalog_side(x->t->table, claim->maker), c->field);
+	const struct value initial = cell_initial(x, c->field, claim->maker, v);
 
 	return claim->is_read && value_equal(v, &initial) &&
 	       ((c->waiting | c->pending) & catalog_bit(claim->maker));

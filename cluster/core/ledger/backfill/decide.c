@@ -37,6 +37,23 @@ bool backfill_add(struct arena *arena, const struct value *was,
 	return true;
 }
 
+struct value cell_initial(const struct cells *x, uint32_t field,
+			  uint32_t connection_id, const struct value *value)
+{
+	const struct catalog_table *t = x->t->table;
+	const struct value own =
+		backfill_initial(catalog_side(t, connection_id), field);
+
+	for (size_t i = 0; !value_is_told(&own) && i < t->table->n_sides; i++) {
+		const struct value other =
+			backfill_initial(t->table->sides[i], field);
+
+		if (value_equal(&other, value))
+			return other;
+	}
+	return own;
+}
+
 struct value cell_head(const struct cells *x, const struct cell *c)
 {
 	if (!x->r->is_known)
@@ -133,8 +150,8 @@ static struct candidate make_candidate(const struct cells *x,
 		     cell_sides_of(x, c, v) & x->t->table->sources;
 	     rest; rest &= rest - 1) {
 		const uint32_t id = connection_first(rest);
-		const struct value initial = backfill_initial(
-			catalog_side(x->t->table, id), c->field);
+		const struct value initial =
+			cell_initial(x, c->field, id, &k.value);
 
 		if (!k.connection_id ||
 		    rank_sides(x, c->field, id, k.connection_id).is_a_winner)
@@ -207,8 +224,7 @@ static struct journal_record describe_conflict(const struct cells *x,
 void cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 		  struct value lost)
 {
-	const struct value initial =
-		backfill_initial(catalog_side(x->t->table, loser_id), c->field);
+	const struct value initial = cell_initial(x, c->field, loser_id, &lost);
 
 	if (!value_is_told(&lost) || !value_is_told(&c->value) ||
 	    !backfill_is_own_value(&lost, &initial) ||

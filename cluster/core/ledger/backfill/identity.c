@@ -29,8 +29,8 @@ static bool is_outdated(const struct cells *x, const struct arrival *a)
 	const connection_set bit = catalog_bit(a->source_id);
 	const struct cell *old = a->old;
 	const struct cell_value *own = cell_find(old, a->source_id);
-	const struct value initial = backfill_initial(
-		catalog_side(x->t->table, a->source_id), old->field);
+	const struct value initial =
+		cell_initial(x, old->field, a->source_id, &a->now);
 
 	if (value_equal(&a->now, &old->value) &&
 	    ((old->waiting & bit) ||

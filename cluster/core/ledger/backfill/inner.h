@@ -92,6 +92,11 @@ struct cell_value *cell_open(struct cell *c, uint32_t connection_id);
 /* Adds now - was to a counter, with NULL as 0. False: it cannot be done. */
 bool backfill_add(struct arena *arena, const struct value *was,
 		  const struct value *now, struct value *sum);
+/* The side's initial value, by which to judge one of its values. If that is
+ * unknown, as after a gap, another side's initial value that equals the value
+ * takes its place. Absent: there is none. */
+struct value cell_initial(const struct cells *x, uint32_t field,
+			  uint32_t connection_id, const struct value *value);
 /* The column in the winning version; absent if the row is not in flight. */
 struct value cell_head(const struct cells *x, const struct cell *c);
 /* The decided value, or a later one. */
