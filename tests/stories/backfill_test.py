@@ -166,6 +166,19 @@ class Backfill(Story):
         self.expect("visits", self.visits)
         self.expect("score", {key: key if key <= 3 else 7 for key in self.visits})
 
+    def test_a_dead_letter_keeps_the_backfill_open(self):
+        a = self.add_postgres("a", ", score bigint")
+        b = self.add_postgres("b", ", score bigint CONSTRAINT low CHECK (score < 60)")
+        self.start("between: [a, b]", "{ table: item, except: [score] }")
+        a.sql("UPDATE item SET score = id")
+        self.define("between: [a, b]")
+        self.expect("coalesce(score, 0)", {key: key % N_ROWS for key in self.visits}, b)
+        self.wait_equal(lambda: str(self.table()["progress"]).count("60 of 60 rows"), 2)
+        b.sql("ALTER TABLE item DROP CONSTRAINT low")
+        self.cluster.run("dlq", "replay", "--all", "--yes")
+        self.expect("score", {key: key for key in self.visits})
+        self.finish()
+
     def test_new_column_is_renamed_before_another_side_has_it(self):
         a, b = (self.add_postgres(name) for name in "ab")
         self.start("between: [a, b]")

@@ -284,9 +284,12 @@ static bool take_progress(struct ledger_turn *t,
 	t->table = catalog_current(t->w->catalog, p->place);
 	if (!r || !t->table)
 		return false;
-	r->cursor = codec_bytes(p->cursor);
-	r->n_scanned = p->n_scanned;
-	r->n_estimate = p->n_estimate;
+	/* A reader repeats its end from a state that may lack its last page. */
+	if (!r->is_read) {
+		r->cursor = codec_bytes(p->cursor);
+		r->n_scanned = p->n_scanned;
+		r->n_estimate = p->n_estimate;
+	}
 	r->is_read |= c->is_read;
 	if (backfill_is_read(&b) &&
 	    backfill_seek_table(kv, KEY_REREAD, p->place - 1) != p->place) {
