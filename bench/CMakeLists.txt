@@ -14,6 +14,17 @@ synod_room(synod_pg_server
   SOURCES pg_server.c
   NEEDS synod_fleet PkgConfig::PQ)
 
+# A throw-away MariaDB or MySQL. A build with tests starts it faster, from the
+# empty data directory that tests/servers.sh leaves in the source tree.
+synod_room(synod_my_server
+  SOURCES my_server.c
+  NEEDS synod_fleet PkgConfig::MARIADB)
+if(SYNOD_TESTS)
+  set(mariadb_blank ${PROJECT_SOURCE_DIR}/build/mariadb/data)
+endif()
+target_compile_definitions(synod_my_server
+  PRIVATE MARIADB_BLANK="${mariadb_blank}")
+
 # A throw-away Kafka, with Debezium, and a consumer.
 if(RDKAFKA_FOUND)
   synod_room(synod_kafka_server

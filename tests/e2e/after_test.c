@@ -11,10 +11,10 @@
 
 #include "bench/kafka_reader.h"
 #include "bench/kafka_server.h"
+#include "bench/my_server.h"
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
-#include "tests/it/sync/my_server.h"
 
 #include <jansson.h>
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/my_server.h"
 #include "tests/e2e/gap.h"
-#include "tests/it/sync/my_server.h"
 
 static const char *first_binlog(struct gap_round *r)
 {

@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "base/rng.h"
+#include "bench/my_server.h"
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/load.h"
-#include "tests/it/sync/my_server.h"
 
 uint64_t rig_seed(void)
 {

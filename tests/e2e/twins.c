@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/my_server.h"
 #include "bench/pg_server.h"
-#include "tests/it/sync/my_server.h"
 
 static void must(struct twins *t, int error, const struct err *e)
 {

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "bench/my_server.h"
 #include "bench/pg_server.h"
 #include "tests/e2e/stage.h"
-#include "tests/it/sync/my_server.h"
 
 void house_open(struct house *h, const char *dir)
 {

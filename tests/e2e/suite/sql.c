@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/my_server.h"
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/suite/suite.h"
-#include "tests/it/sync/my_server.h"
 
 static struct side_link *lock_holder;
 static pid_t frozen_pid; /* a process of the rig's own server; 0: none */

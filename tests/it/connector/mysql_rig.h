@@ -4,8 +4,8 @@
 #ifndef TESTS_IT_CONNECTOR_MYSQL_RIG_H
 #define TESTS_IT_CONNECTOR_MYSQL_RIG_H
 
+#include "bench/my_server.h"
 #include "tests/it/connector/rig.h"
-#include "tests/it/sync/my_server.h"
 
 /* Lines for a MySQL that is to number its transactions. With SYNOD_GTIDS in the
  * environment one gets them that is given no others. */

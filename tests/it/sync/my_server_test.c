@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/it/sync/my_server.h"
+#include "bench/my_server.h"
 
 static void test_my_server_survives_a_crash(void **state)
 {

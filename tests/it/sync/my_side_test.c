@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
+#include "bench/my_server.h"
 #include "bench/side.h"
-#include "tests/it/sync/my_server.h"
 
 static void must(struct side_link *l, const char *sql)
 {

@@ -1,10 +1,4 @@
 # MariaDB and MySQL.
-add_library(synod_my_server STATIC my_server.c)
-target_compile_definitions(synod_my_server
-  PRIVATE MARIADB_BLANK="${PROJECT_SOURCE_DIR}/build/mariadb/data")
-target_link_libraries(synod_my_server
-  PUBLIC synod_fleet PkgConfig::MARIADB PRIVATE synod_strict)
-
 synod_test(sync.my_server LABELS it TIMEOUT 300
   SOURCES my_server_test.c NEEDS synod_my_server)
 synod_test(sync.my_side LABELS it TIMEOUT 300

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "bench/my_server.h"
 #include "connectors/text.h"
-#include "tests/it/sync/my_server.h"
 #include "tests/it/types/edges.h"
 
 /* -- columns --------------------------------------------------------------- */

@@ -15,9 +15,9 @@
 #include <mysql.h>
 #include <sqlite3.h>
 
+#include "bench/my_server.h"
 #include "bench/pg_server.h"
 #include "connectors/text.h"
-#include "tests/it/sync/my_server.h"
 
 static const char cluster[] = "0123456789abcdef0123456789abcdef";
 static struct pg_server *postgres;

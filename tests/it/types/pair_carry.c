@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "bench/my_server.h"
 #include "connectors/json.h"
 #include "connectors/text.h"
-#include "tests/it/sync/my_server.h"
 
 enum {
 	BATCH_ROWS = 250,

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/it/sync/my_server.h"
+#include "bench/my_server.h"
 #include "tests/it/types/pair_internal.h"
 
 /* A column of each declaration, as the connector describes it. */

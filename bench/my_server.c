@@ -1,4 +1,4 @@
-#include "tests/it/sync/my_server.h"
+#include "bench/my_server.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -203,6 +203,11 @@ const char *my_server_socket(const struct my_server *s)
 const char *my_server_dir(const struct my_server *s)
 {
 	return s->service.data;
+}
+
+double my_server_cpu_s(const struct my_server *s)
+{
+	return (double)process_family_cpu_us(s->service.process.pid) / 1e6;
 }
 
 int my_server_stop(struct my_server *s, struct err *e)

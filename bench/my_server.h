@@ -1,13 +1,13 @@
-/* A throw-away MariaDB, or MySQL, for tests and the demo: a data directory of
- * its own in a temporary one, on a free port of loopback and a unix socket,
- * with a row binlog that has full images and metadata, and fsync as in real
- * life. Run as root, MariaDB runs as the user mysql (or nobody): it refuses
- * root.
+/* A throw-away MariaDB, or MySQL, for the bench, the tests and the demo: a data
+ * directory of its own in a temporary one, on a free port of loopback and a
+ * unix socket, with a row binlog that has full images and metadata, and fsync
+ * as in real life. Run as root, MariaDB runs as the user mysql (or nobody): it
+ * refuses root.
  *
  * It dies with the thread that started it; ended by its pid, never by name. One
  * thread, the main one: see bench/process.h. */
-#ifndef TESTS_IT_SYNC_MY_SERVER_H
-#define TESTS_IT_SYNC_MY_SERVER_H
+#ifndef BENCH_MY_SERVER_H
+#define BENCH_MY_SERVER_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -41,6 +41,9 @@ const char *my_server_host(const struct my_server *s); /* "127.0.0.1" */
 uint16_t my_server_port(const struct my_server *s);
 const char *my_server_socket(const struct my_server *s); /* its path */
 const char *my_server_dir(const struct my_server *s);    /* of its files */
+
+/* CPU seconds that it has used until now. */
+double my_server_cpu_s(const struct my_server *s);
 
 /* Stop politely. */
 int my_server_stop(struct my_server *s, struct err *e);
