@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "bench/args_option.h"
+#include "bench/args_workload.h"
 #include "bench/pair.h"
 #include "cluster/wire/profile.h"
 
@@ -294,7 +295,9 @@ int args_parse(struct args *a, int argc, char **argv, struct err *e)
 		if (rc)
 			return rc;
 	}
-	return a->wants_help ? 0 : args_check(a, e);
+	if (a->wants_help)
+		return 0;
+	return args_resolve_workload(a, e) ? ERR_INVALID : args_check(a, e);
 }
 
 void args_help(FILE *out, enum scenario scenario)

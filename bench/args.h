@@ -66,6 +66,8 @@ enum fail_kind {
 /* The option of that name of a Kafka connection. */
 enum delivery { DELIVERY_TRANSACTIONS, DELIVERY_QUICK, DELIVERY__N };
 
+struct workload;
+
 struct args {
 	enum scenario scenario;
 	bool wants_help, wants_version;
@@ -81,8 +83,12 @@ struct args {
 	uint64_t per_transaction[ARGS_LIST_MAX];
 	unsigned n_per_transaction;
 	uint64_t n_changes, n_rows;
-	uint64_t n_sessions;  /* apply_sessions; 0: not given */
-	uint64_t stall_every; /* rows; 0: the target never stalls */
+	uint64_t n_sessions;             /* apply_sessions; 0: not given */
+	uint64_t stall_every;            /* rows; 0: the target never stalls */
+	const struct workload *workload; /* NULL: the table "item" */
+	uint64_t rtt_ms;
+	uint64_t reject_every; /* changes; 0: the target rejects none */
+	bool has_rows, has_per_transaction; /* the option was given */
 	uint64_t rates[ARGS_LIST_MAX];
 	unsigned n_rates;
 	char endpoints[LIMIT_NODES][LIMIT_ADDRESS_BYTES + 1];

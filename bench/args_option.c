@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "bench/args_value.h"
+#include "bench/args_workload.h"
 #include "bench/figures.h"
 #include "bench/load.h"
 
@@ -137,6 +138,7 @@ static int set_warm(struct args *a, const char *value, struct err *e)
 
 static int set_rows(struct args *a, const char *value, struct err *e)
 {
+	a->has_rows = true;
 	if (count_read(value, &a->n_rows) && a->n_rows >= 100 &&
 	    a->n_rows <= 1000000000)
 		return 0;
@@ -160,6 +162,7 @@ static int set_per_transaction(struct args *a, const char *value, struct err *e)
 	const struct list l = {count_read, 1, 1000000, a->per_transaction,
 			       &a->n_per_transaction};
 
+	a->has_per_transaction = true;
 	if (list_read(&l, value))
 		return 0;
 	return err_set(
@@ -429,8 +432,15 @@ const struct option args_options[] = {
 	{"--vs", "etcd", IN(SCENARIO_LOG), set_vs,
 	 "same load against three etcd processes, runs alternate"},
 	{"--vs", "RELAY", IN_CONTESTS, set_rival,
-	 "native (CREATE SUBSCRIPTION), pglogical, or encrypted (synod with a "
-	 "key), runs alternate"},
+	 "native (CREATE SUBSCRIPTION, or a MariaDB replica), pglogical, or "
+	 "encrypted (synod with a key), runs alternate"},
+	{"--workload", "NAME", IN_CONTESTS, args_set_workload,
+	 "pgbench, shop or tpcc on PostgreSQL, or sysbench on MariaDB (one "
+	 "table)"},
+	{"--rtt", "MS", IN_CONTESTS, args_set_rtt,
+	 "round trip time between the two sites, in milliseconds (0)"},
+	{"--rows", "N", IN_CONTESTS & ~IN(SCENARIO_SNAPSHOT), set_rows,
+	 "initial rows of the workload (45000 to 200000)"},
 	{"--changes", "N", IN(SCENARIO_DRAIN), set_changes,
 	 "number of changes in the backlog (1000000)"},
 	{"--changes", "N", IN(SCENARIO_TWOWAY), set_changes,
@@ -467,6 +477,12 @@ const struct option args_options[] = {
 	{"--counts", NULL, IN(SCENARIO_LATENCY), set_counts,
 	 "also count the nodes' system calls, wake-ups, context switches, "
 	 "messages and fsyncs per commit (needs root)"},
+	{"--counts", NULL, IN(SCENARIO_DRAIN) | IN(SCENARIO_TWOWAY), set_counts,
+	 "also count Synod's statements, round trips and errors in the target, "
+	 "through a proxy"},
+	{"--reject-every", "N", IN(SCENARIO_DRAIN), args_set_reject,
+	 "the target rejects about one change in N of the shop, except in the "
+	 "runs of --vs (never)"},
 	{"--per-transaction", "LIST", IN(SCENARIO_DRAIN), set_per_transaction,
 	 "changes per source transaction (10,1)"},
 	{"--sessions", "N", IN(SCENARIO_DRAIN), set_sessions,

@@ -8,6 +8,7 @@
 #include "bench/churn.h"
 #include "bench/figures.h"
 #include "bench/kafka_server.h"
+#include "bench/my_server.h"
 #include "bench/result.h"
 #include "bench/spread.h"
 
@@ -21,6 +22,14 @@
 	"max_worker_processes = 20\nwal_sender_timeout = 0\n" \
 	"wal_retrieve_retry_interval = 10ms\n"                \
 	"wal_writer_delay = 10ms\n"
+
+/* A subscriber stays connected however long it takes to write a backlog. */
+#define WORKLOAD_CONF "wal_receiver_timeout = 0\n"
+/* Both targets write a binary log and sync it at each commit. */
+#define MARIADB_CONF                                                \
+	"innodb-buffer-pool-size=256M\ninnodb-log-file-size=256M\n" \
+	"log-slave-updates\nslave-parallel-threads=4\n"             \
+	"slave-net-timeout=3600\nnet-write-timeout=3600\n"
 
 static const char *const gauge_names[GAUGE__N] = {
 	[GAUGE_RATE] = "rate_s",
@@ -39,6 +48,10 @@ static const char *const gauge_names[GAUGE__N] = {
 	[GAUGE_ALL_CPU] = "all_cpu_s",
 	[GAUGE_OWN_MIB] = "rss_mib",
 	[GAUGE_PEAK_MIB] = "vm_hwm_mib",
+	[GAUGE_STATEMENTS] = "statements_per_1000",
+	[GAUGE_ROUND_TRIPS] = "round_trips_per_1000",
+	[GAUGE_TARGET_ERRORS] = "target_errors",
+	[GAUGE_REJECTED] = "rejected_rows",
 	[GAUGE_COUNTS + COUNT_SYSCALLS] = "syscalls_per_commit",
 	[GAUGE_COUNTS + COUNT_WAKEUPS] = "wakeups_per_commit",
 	[GAUGE_COUNTS + COUNT_SWITCHES] = "switches_per_commit",
@@ -51,13 +64,35 @@ static int count_servers(const struct contest *c)
 	return c->args->is_from_mongodb ? 0 : c->kafka ? 1 : 2;
 }
 
+static int open_mariadb(struct contest *c, int side, struct err *e)
+{
+	char conf[512];
+
+	if (my_server_is_mysql())
+		return err_set(e, ERR_INVALID,
+			       "--workload %s requires MariaDB; "
+			       "unset " MY_SERVER_MYSQLD,
+			       c->args->workload->name);
+	snprintf(conf, sizeof conf, MARIADB_CONF "server-id=%d\n", side + 1);
+	const int rc = my_server_open(&c->mariadbs[side], conf, e);
+
+	return rc ? rc
+		  : my_server_run(c->mariadbs[side], NULL,
+				  "CREATE USER " RELAY_MARIADB_USER
+				  "@'127.0.0.1'; "
+				  "GRANT ALL ON *.* TO " RELAY_MARIADB_USER
+				  "@'127.0.0.1'",
+				  e);
+}
+
 int contest_open(struct contest *c, const struct args *a, struct err *e)
 {
 	char conf[1024];
 	int rc = 0;
 
 	*c = (struct contest){.args = a, .cases = json_array()};
-	snprintf(conf, sizeof(conf), CONTEST_CONF "%s",
+	snprintf(conf, sizeof(conf), CONTEST_CONF "%s%s",
+		 a->workload ? WORKLOAD_CONF : "",
 		 a->has_rival ? relay_conf(a->rival) : "");
 	if (a->scenario == SCENARIO_EVENTS)
 		rc = kafka_server_open(
@@ -66,78 +101,10 @@ int contest_open(struct contest *c, const struct args *a, struct err *e)
 	if (rc == 0 && a->has_rival && a->rival == RELAY_AVRO)
 		rc = registry_server_open(&c->registry, e);
 	for (int i = 0; i < count_servers(c) && rc == 0; i++)
-		rc = pg_server_open(&c->servers[i], conf, e);
+		rc = a->workload && a->workload->kind == SIDE_MARIADB
+			     ? open_mariadb(c, i, e)
+			     : pg_server_open(&c->servers[i], conf, e);
 	return rc;
-}
-
-/* -- what a run may ask for ------------------------------------------------ */
-int heat_load(struct heat *h, uint64_t n_rows, struct err *e)
-{
-	int rc = churn_fill(h->relay.links[0], n_rows, e);
-
-	return rc ? rc : heat_arrive(h, n_rows, e);
-}
-
-int heat_arrive(struct heat *h, uint64_t n_rows, struct err *e)
-{
-	char last[96], left[96];
-	int rc = relay_begin(&h->relay, e);
-
-	/* To count a table while it fills costs the target more than to fill
-	 * it: the row that comes last is looked for first. */
-	snprintf(last, sizeof(last),
-		 "SELECT 1 - count(*) FROM item WHERE id = %" PRIu64, n_rows);
-	if (rc == 0)
-		rc = relay_wait_zero(h->relay.links[1], last, e);
-	/* A row that is seen says nothing about rows that are still loaded. */
-	snprintf(left, sizeof(left), "SELECT %" PRIu64 " - count(*) FROM item",
-		 n_rows);
-	if (rc == 0)
-		rc = relay_wait_zero(h->relay.links[1], left, e);
-	return rc ? rc : relay_wait_loaded(&h->relay, e);
-}
-
-static void servers_cpu(const struct contest *c, struct reading *out)
-{
-	out->v[GAUGE_SOURCE_CPU] = c->mongodb
-					   ? (double)process_family_cpu_us(
-						     c->mongodb->process.pid) /
-						     1e6
-					   : pg_server_cpu_s(c->servers[0]);
-	out->v[GAUGE_TARGET_CPU] =
-		c->kafka ? (double)process_family_cpu_us(
-				   kafka_server_broker(c->kafka)->pid) /
-				   1e6
-			 : pg_server_cpu_s(c->servers[1]);
-}
-
-int heat_measure(struct heat *h, struct err *e)
-{
-	servers_cpu(h->contest, &h->cpu);
-	return relay_measure(&h->relay, e);
-}
-
-int heat_take(struct heat *h, struct reading *out, struct err *e)
-{
-	struct relay_use use;
-	int rc = relay_use(&h->relay, &use, e);
-
-	if (rc)
-		return rc;
-	servers_cpu(h->contest, out);
-	out->v[GAUGE_SOURCE_CPU] -= h->cpu.v[GAUGE_SOURCE_CPU];
-	out->v[GAUGE_TARGET_CPU] -= h->cpu.v[GAUGE_TARGET_CPU];
-	out->v[GAUGE_RELAY_CPU] = use.cpu_s;
-	out->v[GAUGE_ALL_CPU] =
-		out->v[GAUGE_SOURCE_CPU] + out->v[GAUGE_TARGET_CPU];
-	/* The others are processes of the servers. */
-	if (h->relay.fleet || h->contest->kafka)
-		out->v[GAUGE_ALL_CPU] += use.cpu_s;
-	if (use.own_mib > 0) {
-		out->v[GAUGE_OWN_MIB] = use.own_mib;
-		out->v[GAUGE_PEAK_MIB] = use.peak_mib;
-	}
-	return 0;
 }
 
 /* -- runs ------------------------------------------------------------------ */
@@ -149,15 +116,28 @@ static int run_on_both(const struct contest *c, const char *verb,
 
 	snprintf(sql, sizeof(sql), "%s DATABASE %s", verb, name);
 	for (int i = 0; i < count_servers(c) && rc == 0; i++)
-		rc = pg_server_run(c->servers[i], "postgres", sql, e);
+		rc = c->mariadbs[i]
+			     ? my_server_run(c->mariadbs[i], NULL, sql, e)
+			     : pg_server_run(c->servers[i], "postgres", sql, e);
 	return rc;
 }
 
-static int heat_run(struct contest *c, const struct contest_case *k,
-		    enum relay_kind kind, struct reading *out, struct err *e)
+static int create_tables(struct relay *r, int side, void *ctx, struct err *e)
 {
+	const struct heat *h = ctx;
+	const struct workload_site site = heat_site(h, (unsigned)side);
+
+	return site.workload ? workload_create(&site, e)
+			     : side_run(r->links[side], churn_schema, e);
+}
+
+static int heat_run(struct contest *c, const struct contest_case *k,
+		    bool is_rival, struct reading *out, struct err *e)
+{
+	const struct args *a = c->args;
+	const enum relay_kind kind = is_rival ? a->rival : RELAY_SYNOD;
 	char name[32];
-	struct heat h = {.contest = c, .param = k->param};
+	struct heat h = {.contest = c, .param = k->param, .is_rival = is_rival};
 
 	snprintf(name, sizeof(name), "run%u", ++c->n_databases);
 	for (int g = 0; g < GAUGE__N; g++)
@@ -172,6 +152,7 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 	const struct relay_spec spec = {
 		.kind = kind,
 		.servers = {c->servers[0], c->servers[1]},
+		.mariadbs = {c->mariadbs[0], c->mariadbs[1]},
 		.mongodb_port = c->mongodb ? c->mongodb->port : 0,
 		.kafka = c->kafka,
 		.delivery = k->delivery,
@@ -179,11 +160,16 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 		.database = name,
 		.synodd = c->args->synodd,
 		.keep_files = c->args->keep_files,
-		.is_two_way = k->is_two_way};
-	for (int i = 0; i < count_servers(c) && rc == 0; i++)
-		rc = pg_server_run(c->servers[i], name, churn_schema, e);
-	if (rc == 0)
-		rc = relay_open(&h.relay, &spec, e);
+		.is_two_way = k->is_two_way,
+		.tables = a->workload ? a->workload->tables : NULL,
+		.create_tables = create_tables,
+		.ctx = &h,
+		.rtt_ms = (unsigned)a->rtt_ms,
+		.is_counted =
+			a->wants_counts && a->scenario != SCENARIO_LATENCY,
+		.will_hold = a->scenario == SCENARIO_DRAIN ||
+			     a->scenario == SCENARIO_EVENTS};
+	rc = relay_open(&h.relay, &spec, e);
 	if (rc == 0)
 		rc = k->run(&h, out, e);
 	relay_close(&h.relay);
@@ -250,13 +236,33 @@ struct outcome {
 	struct reading ours[FIGURES_RUNS_MAX], theirs[FIGURES_RUNS_MAX];
 };
 
+/* Prints the title, and adds the options that all scenarios share. */
+static void report_setting(const struct args *a, const struct contest_case *k,
+			   FILE *out)
+{
+	fputs(k->title, out);
+	if (a->workload) {
+		fprintf(out, ", workload %s", a->workload->name);
+		json_object_set_new(k->row, "workload",
+				    json_string(a->workload->name));
+		json_object_set_new(k->row, "rows",
+				    json_integer((json_int_t)a->n_rows));
+	}
+	if (a->rtt_ms) {
+		fprintf(out, ", round trip %" PRIu64 " ms", a->rtt_ms);
+		json_object_set_new(k->row, "rtt_ms",
+				    json_integer((json_int_t)a->rtt_ms));
+	}
+	fputc('\n', out);
+}
+
 static void report_case(const struct contest *c, const struct contest_case *k,
 			const struct outcome *o, unsigned runs)
 {
 	const struct args *a = c->args;
 	FILE *out = a->is_json ? stderr : stdout;
 
-	fprintf(out, "%s\n", k->title);
+	report_setting(a, k, out);
 	print_readings(out, relay_name(RELAY_SYNOD), o->ours, runs);
 	json_object_set_new(k->row, "synod", readings_json(o->ours, runs));
 	if (a->has_rival) {
@@ -281,9 +287,9 @@ int contest_run(struct contest *c, const struct contest_case *k, struct err *e)
 	int rc = 0;
 
 	for (unsigned i = 0; i < runs && rc == 0; i++) {
-		rc = heat_run(c, k, RELAY_SYNOD, &o.ours[i], e);
+		rc = heat_run(c, k, false, &o.ours[i], e);
 		if (rc == 0 && a->has_rival)
-			rc = heat_run(c, k, a->rival, &o.theirs[i], e);
+			rc = heat_run(c, k, true, &o.theirs[i], e);
 	}
 	if (rc == 0) {
 		report_case(c, k, &o, runs);
@@ -291,6 +297,13 @@ int contest_run(struct contest *c, const struct contest_case *k, struct err *e)
 	}
 	json_decref(k->row);
 	return rc;
+}
+
+static const char *rival_durability(const struct contest *c)
+{
+	if (c->mariadbs[0] && c->args->rival == RELAY_NATIVE)
+		return "flushed by the target at each commit";
+	return relay_durability(c->args->rival);
 }
 
 static void print_result(const struct contest *c)
@@ -302,7 +315,7 @@ static void print_result(const struct contest *c)
 		       relay_durability(RELAY_SYNOD));
 		if (a->has_rival)
 			printf("            %s: %s\n", relay_name(a->rival),
-			       relay_durability(a->rival));
+			       rival_durability(c));
 		return;
 	}
 	json_t *line = result_json(a, a->runs ? a->runs : 1,
@@ -311,7 +324,7 @@ static void print_result(const struct contest *c)
 		json_object_set_new(line, "vs",
 				    json_string(relay_name(a->rival)));
 		json_object_set_new(line, "peer_durability",
-				    json_string(relay_durability(a->rival)));
+				    json_string(rival_durability(c)));
 	}
 	json_print_line(line);
 }
@@ -320,8 +333,10 @@ void contest_close(struct contest *c, bool is_done)
 {
 	if (is_done)
 		print_result(c);
-	for (int i = 0; i < 2; i++)
+	for (int i = 0; i < 2; i++) {
 		pg_server_close(c->servers[i]);
+		my_server_close(c->mariadbs[i]);
+	}
 	kafka_server_close(c->kafka);
 	registry_server_close(&c->registry);
 	json_decref(c->cases);

@@ -10,6 +10,7 @@
 #include "bench/counts.h"
 #include "bench/registry_server.h"
 #include "bench/relay.h"
+#include "bench/workload.h"
 
 /* What a run can measure; NAN where it did not. */
 enum gauge {
@@ -29,7 +30,11 @@ enum gauge {
 	GAUGE_ALL_CPU, /* what the relay costs beside a server, and both servers
 			*/
 	GAUGE_OWN_MIB, /* of the largest node */
-	GAUGE_PEAK_MIB, /* likewise, with mapped files */
+	GAUGE_PEAK_MIB,    /* likewise, with mapped files */
+	GAUGE_STATEMENTS,  /* in the targets, per 1,000 changes */
+	GAUGE_ROUND_TRIPS, /* likewise */
+	GAUGE_TARGET_ERRORS,
+	GAUGE_REJECTED, /* rows that the target lacks, as expected */
 	GAUGE_COUNTS,   /* per commit; one for each enum count_kind */
 	GAUGE__N = GAUGE_COUNTS + COUNT__N
 };
@@ -40,13 +45,19 @@ struct reading {
 
 struct contest;
 
-/* One run of one relay. The databases exist and have the table. */
+/* One run of one relay. The databases exist and have the tables. */
 struct heat {
 	const struct contest *contest;
 	struct relay relay;
-	const void *param;  /* of the scenario */
-	struct reading cpu; /* of the servers at heat_measure */
+	const void *param;             /* of the scenario */
+	struct reading cpu;            /* of the servers at heat_measure */
+	struct traffic_counts traffic; /* likewise */
+	bool is_rival;
+	int64_t n_table_rows[WORKLOAD_TABLES_MAX]; /* after a workload's fill */
 };
+
+/* Scenarios number their marks from 1 and stay below these. */
+enum { HEAT_MARK_FILLED = 1000, HEAT_MARK_LOADED };
 
 struct contest_case {
 	int (*run)(struct heat *h, struct reading *out, struct err *e);
@@ -62,6 +73,7 @@ struct contest_case {
 struct contest {
 	const struct args *args;
 	struct pg_server *servers[2];
+	struct my_server *mariadbs[2]; /* in their place, for some workloads */
 	struct kafka_server *kafka; /* of events, in place of the second one */
 	struct registry_server registry; /* only for RELAY_AVRO */
 	/* In place of the first one; the scenario starts and sets it. */
@@ -78,12 +90,22 @@ int contest_run(struct contest *c, const struct contest_case *k, struct err *e);
 void contest_close(struct contest *c, bool is_done);
 
 /* For the runs: the source has n_rows, the relay has begun, and all of them
- * have arrived. */
+ * have arrived. A workload takes its size from the arguments. */
 int heat_load(struct heat *h, uint64_t n_rows, struct err *e);
 /* The second half of it: they are in the source. */
 int heat_arrive(struct heat *h, uint64_t n_rows, struct err *e);
+/* The same two halves for a workload. */
+int heat_fill_workload(struct heat *h, struct err *e);
+int heat_arrive_workload(struct heat *h, struct err *e);
+struct workload_site heat_site(const struct heat *h, unsigned side);
+/* Commits a numbered row on one side; waits until a side has that row. */
+int heat_mark(struct heat *h, unsigned side, unsigned mark, struct err *e);
+int heat_wait_mark(struct heat *h, unsigned side, unsigned mark, struct err *e);
 /* What the machine is used for between these two. */
 int heat_measure(struct heat *h, struct err *e);
 int heat_take(struct heat *h, struct reading *out, struct err *e);
+/* With --counts, adds Synod's traffic to its targets since heat_measure. */
+int heat_add_traffic(struct heat *h, uint64_t n_changes, struct reading *out,
+		     struct err *e);
 
 #endif

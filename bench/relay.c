@@ -5,8 +5,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/check.h"
 #include "base/clock.h"
-#include "bench/database.h"
+#include "bench/proxy.h"
 #include "bench/relay_internal.h"
 #include "bench/work.h"
 
@@ -51,6 +52,11 @@ bool relay_is_debezium(enum relay_kind kind)
 	return relays[kind].calls == &relay_debezium;
 }
 
+bool relay_is_synod(enum relay_kind kind)
+{
+	return relays[kind].calls == &relay_synod;
+}
+
 static int count_sides(const struct relay *r)
 {
 	return r->spec.mongodb_port ? 0 : r->spec.kafka ? 1 : 2;
@@ -73,19 +79,22 @@ const char *relay_conf(enum relay_kind kind)
 
 static const struct relay_calls *calls_of(const struct relay *r)
 {
+	if (r->spec.kind == RELAY_NATIVE && r->spec.mariadbs[0])
+		return &relay_mariadb;
 	return relays[r->spec.kind].calls;
 }
 
 int relay_open(struct relay *r, const struct relay_spec *spec, struct err *e)
 {
-	static const char *const names[] = {"a", "b"};
 	int rc = 0;
 
 	*r = (struct relay){.spec = *spec};
 	for (int i = 0; i < count_sides(r) && rc == 0; i++) {
-		database_side(spec->servers[i], spec->database, names[i],
-			      &r->sides[i]);
-		rc = side_open(&r->sides[i], &r->links[i], e);
+		rc = relay_route(r, i, e);
+		if (rc == 0)
+			rc = side_open(&r->sides[i], &r->links[i], e);
+		if (rc == 0)
+			rc = spec->create_tables(r, i, spec->ctx, e);
 	}
 	if (rc == 0)
 		rc = calls_of(r)->open(r, e);
@@ -105,9 +114,27 @@ void relay_close(struct relay *r)
 	if (r->spec.mongodb_port ||
 	    (r->links[0] && r->links[count_sides(r) - 1]))
 		calls_of(r)->close(r);
-	for (int i = 0; i < 2; i++)
+	for (int i = 0; i < 2; i++) {
 		side_hang_up(r->links[i]);
+		proxy_close(r->proxies[i]);
+	}
 	*r = (struct relay){0};
+}
+
+int relay_run_on_tables(struct relay *r, int side, const char *before,
+			const char *after, struct err *e)
+{
+	static const char *const item[] = {"item", NULL};
+	const char *const *table = r->spec.tables ? r->spec.tables : item;
+	int rc = 0;
+
+	for (; *table && rc == 0; table++) {
+		char sql[256];
+
+		snprintf(sql, sizeof(sql), "%s%s%s", before, *table, after);
+		rc = side_run(r->links[side], sql, e);
+	}
+	return rc;
 }
 
 int relay_begin(struct relay *r, struct err *e)
@@ -151,6 +178,16 @@ int relay_hold(struct relay *r, struct err *e)
 	const struct timespec nap = {.tv_nsec = 5000000};
 	bool is_held = false;
 
+	/* MariaDB's sender is a thread, which no signal can stop alone. */
+	if (r->spec.mariadbs[0]) {
+		CHECK(r->spec.will_hold);
+		proxy_hold(r->proxies[0], true);
+		is_held = proxy_count_streams(r->proxies[0]) > 0;
+		return is_held ? 0
+			       : err_set(e, ERR_CLOSED,
+					 "the source's binary log is not being "
+					 "read");
+	}
 	for (int i = 0; i < HOLD_TRIES && !is_held; i++) {
 		int rc = hold_idle(r, &is_held, e);
 		if (rc && rc != ERR_NOTFOUND)
@@ -169,6 +206,8 @@ void relay_go(struct relay *r)
 	if (r->held)
 		kill(r->held, SIGCONT);
 	r->held = 0;
+	if (r->proxies[0])
+		proxy_hold(r->proxies[0], false);
 }
 
 int relay_measure(struct relay *r, struct err *e)
@@ -215,7 +254,7 @@ void relay_watched(struct relay *r, struct relay_use *out)
  * could not be dropped. */
 void relay_leave(struct relay *r)
 {
-	for (int i = 0; i < count_sides(r); i++) {
+	for (int i = 0; i < count_sides(r) && !r->spec.mariadbs[i]; i++) {
 		if (relay_wait_zero(r->links[i],
 				    "SELECT count(*) FROM pg_replication_slots "
 				    "WHERE active AND "

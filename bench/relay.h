@@ -1,10 +1,11 @@
 /* A relay: what carries changes from one PostgreSQL to another one. Synod, with
  * three nodes of its own; PostgreSQL's logical replication; pglogical. All are
  * driven by the same calls, so that a scenario does not know which one it
- * measures. Or to Kafka: Synod; Debezium.
+ * measures. Or to Kafka: Synod; Debezium. Or between two MariaDB servers:
+ * Synod; their own replication.
  *
- * The table "item" must exist in the database on both servers, with a primary
- * key. One thread, the main one: see process.h. */
+ * The database must exist on both servers. One thread, the main one: see
+ * process.h. */
 #ifndef BENCH_RELAY_H
 #define BENCH_RELAY_H
 
@@ -14,6 +15,7 @@
 #include "base/err.h"
 #include "bench/pg_server.h"
 #include "bench/side.h"
+#include "bench/traffic.h"
 #include "bench/watch.h"
 
 enum relay_kind {
@@ -29,6 +31,9 @@ enum relay_kind {
 
 enum { RELAY_NODES = 3, RELAY_WAIT_MS = 600000 };
 
+/* Must exist on MariaDB servers, with all privileges and no password. */
+#define RELAY_MARIADB_USER "synod"
+
 const char *relay_name(enum relay_kind kind);
 /* What is on disk before the source may forget a change. */
 const char *relay_durability(enum relay_kind kind);
@@ -36,12 +41,17 @@ const char *relay_durability(enum relay_kind kind);
 const char *relay_conf(enum relay_kind kind);
 
 bool relay_is_debezium(enum relay_kind kind);
+bool relay_is_synod(enum relay_kind kind);
 
 struct kafka_server;
+struct my_server;
+struct proxy;
+struct relay;
 
 struct relay_spec {
 	enum relay_kind kind;
 	struct pg_server *servers[2];
+	struct my_server *mariadbs[2]; /* in their place, or NULL */
 	uint16_t mongodb_port; /* in place of the first one, to Kafka; or 0 */
 	/* In place of the second one, or NULL. The database is the prefix of
 	 * the topic. */
@@ -52,12 +62,24 @@ struct relay_spec {
 	const char *synodd; /* NULL: beside this program */
 	bool keep_files;
 	bool is_two_way; /* not RELAY_NATIVE: it would send changes back */
+	const char *const *tables; /* ends with NULL; if NULL, only "item" */
+	/* relay_open calls it for each side, once that side's link is open. */
+	int (*create_tables)(struct relay *r, int side, void *ctx,
+			     struct err *e);
+	void *ctx;
+	/* Of the link that would cross a WAN: from Synod to the second server,
+	 * or from a subscriber or replica to its source. */
+	unsigned rtt_ms;
+	bool is_counted; /* for relay_traffic */
+	bool will_hold;  /* relay_hold will be called */
 };
 
 struct relay {
 	struct relay_spec spec;
 	struct side sides[2];
 	struct side_link *links[2];
+	struct proxy *proxies[2]; /* in front of the servers, or NULL */
+	uint16_t ports[2];        /* at which the relay reaches the servers */
 	/* relay_begin also includes the tables item_1 to item_N. */
 	unsigned n_more_tables;
 	struct fleet *fleet; /* RELAY_SYNOD */
@@ -92,6 +114,10 @@ struct relay_use {
 	double peak_mib; /* likewise, with mapped files */
 };
 int relay_use(struct relay *r, struct relay_use *out, struct err *e);
+
+/* What Synod's connections to its targets have done since relay_open, seen from
+ * outside Synod. Zero for other relays, and without is_counted. */
+int relay_traffic(struct relay *r, struct traffic_counts *out, struct err *e);
 
 /* Conflicts that it has noted until now; 0 of those that keep no journal. */
 int relay_conflicts(struct relay *r, uint64_t *out, struct err *e);

@@ -14,7 +14,13 @@ struct relay_calls {
 };
 
 extern const struct relay_calls relay_synod, relay_native, relay_pglogical,
-	relay_debezium;
+	relay_mariadb, relay_debezium;
+
+/* Sets the side, its port and its proxy, if it needs one. */
+int relay_route(struct relay *r, int side, struct err *e);
+/* Runs `before`, a table's name and `after` on one side, for each table. */
+int relay_run_on_tables(struct relay *r, int side, const char *before,
+			const char *after, struct err *e);
 
 /* For measure and use of those that are processes beside the servers. */
 int relay_watch(struct relay *r, const pid_t *pids, unsigned n, struct err *e);

@@ -4,14 +4,16 @@
 
 #include "bench/relay_internal.h"
 
-/* The source as the target's server connects to it. */
-static void dsn_of(const struct relay *r, int side, char text[256])
+/* A server as it connects to itself, or as the other one connects to it. */
+static void dsn_of(const struct relay *r, int side, bool is_local,
+		   char text[256])
 {
 	const struct pg_server *s = r->spec.servers[side];
 
 	snprintf(text, 256, "host=%s port=%u dbname=%s user=%s",
-		 pg_server_host(s), pg_server_port(s), r->spec.database,
-		 PG_SERVER_USER);
+		 pg_server_host(s),
+		 is_local ? pg_server_port(s) : r->ports[side],
+		 r->spec.database, PG_SERVER_USER);
 }
 
 static int add_use(struct side_link *link, const char *workers,
@@ -90,7 +92,11 @@ static int native_open(struct relay *r, struct err *e)
 	if (r->spec.is_two_way)
 		return err_set(e, ERR_INVALID,
 			       "PostgreSQL 15 replicates applied changes back");
-	return side_run(r->links[0], "CREATE PUBLICATION p FOR TABLE item", e);
+	int rc = side_run(r->links[0], "CREATE PUBLICATION p", e);
+
+	return rc ? rc
+		  : relay_run_on_tables(r, 0, "ALTER PUBLICATION p ADD TABLE ",
+					"", e);
 }
 
 static void native_close(struct relay *r)
@@ -107,7 +113,7 @@ static int native_begin(struct relay *r, struct err *e)
 	if (rc)
 		return rc;
 	/* Slots share a name space on a server. */
-	dsn_of(r, 0, dsn);
+	dsn_of(r, 0, false, dsn);
 	snprintf(sql, sizeof(sql),
 		 "CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p "
 		 "WITH (slot_name = 'native_%s')",
@@ -128,20 +134,22 @@ const struct relay_calls relay_native = {native_open,    native_close,
 					 measure_native, use_of_native};
 
 /* -- pglogical ------------------------------------------------------------- */
+#define ADD_TO_SET "SELECT pglogical.replication_set_add_table('default', '"
+
 static int pglogical_open(struct relay *r, struct err *e)
 {
 	char dsn[256], sql[512];
 	int rc = 0;
 
 	for (int i = 0; i < 2 && rc == 0; i++) {
-		dsn_of(r, i, dsn);
+		dsn_of(r, i, true, dsn);
 		snprintf(sql, sizeof(sql),
 			 "CREATE EXTENSION pglogical;"
-			 "SELECT pglogical.create_node('%s', '%s');"
-			 "SELECT pglogical.replication_set_add_table("
-			 "'default', 'item')",
+			 "SELECT pglogical.create_node('%s', '%s')",
 			 r->sides[i].name, dsn);
 		rc = side_run(r->links[i], sql, e);
+		if (rc == 0)
+			rc = relay_run_on_tables(r, i, ADD_TO_SET, "')", e);
 	}
 	return rc;
 }
@@ -157,7 +165,7 @@ static int subscribe(struct relay *r, int from, bool is_copied, struct err *e)
 {
 	char dsn[256], sql[512];
 
-	dsn_of(r, from, dsn);
+	dsn_of(r, from, false, dsn);
 	snprintf(sql, sizeof(sql),
 		 "SELECT pglogical.create_subscription('s', '%s', "
 		 "synchronize_data := %s, forward_origins := '{}')",
@@ -167,9 +175,7 @@ static int subscribe(struct relay *r, int from, bool is_copied, struct err *e)
 
 static int pglogical_begin(struct relay *r, struct err *e)
 {
-	int rc = add_tables(
-		r, "SELECT pglogical.replication_set_add_table('default', '",
-		"')", e);
+	int rc = add_tables(r, ADD_TO_SET, "')", e);
 
 	if (rc == 0)
 		rc = subscribe(r, 0, true, e);

@@ -35,7 +35,7 @@ static void close_fleet(struct relay *r)
 
 static int begin_nodes(struct relay *r, struct err *e)
 {
-	char text[4096], avro[128] = "";
+	char text[4096], avro[128] = "", tables[64] = "all";
 
 	if (r->spec.kind == RELAY_AVRO)
 		snprintf(avro, sizeof(avro), ", encoding: avro, registry: '%s'",
@@ -52,19 +52,23 @@ static int begin_nodes(struct relay *r, struct err *e)
 			 kafka_server_brokers(r->spec.kafka), r->spec.database,
 			 r->spec.delivery, avro);
 	/* Two-way syncs need whole rows of tables with large columns. */
-	for (int i = 0; i < 2 && r->spec.is_two_way; i++) {
-		int rc = side_run(r->links[i],
-				  "ALTER TABLE item REPLICA IDENTITY FULL", e);
+	for (int i = 0; i < 2 && r->spec.is_two_way && r->spec.servers[i];
+	     i++) {
+		int rc = relay_run_on_tables(r, i, "ALTER TABLE ",
+					     " REPLICA IDENTITY FULL", e);
 		if (rc)
 			return rc;
 	}
+	if (!r->spec.tables)
+		snprintf(tables, sizeof(tables), "[%sitem%s]",
+			 r->spec.mongodb_port ? "" : "public.",
+			 r->n_more_tables ? ", 'public.item_*'" : "");
 	snprintf(text, sizeof(text),
 		 "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n"
-		 "    %s\n    tables: [%sitem%s]\n",
+		 "    %s\n    tables: %s\n",
 		 r->sides[0].yaml, r->sides[1].yaml,
 		 r->spec.is_two_way ? "between: [a, b]" : "from: a\n    to: b",
-		 r->spec.mongodb_port ? "" : "public.",
-		 r->n_more_tables ? ", 'public.item_*'" : "");
+		 tables);
 	return work_define(r->fleet, text, e);
 }
 
