@@ -82,10 +82,34 @@ static void print_bar(const struct bar *b, const char *unit, double scale,
 	printf(" %.*f %s</text>\n", b->median < 100 ? 2 : 0, b->median, unit);
 }
 
+/* The drain of a workload has no number of changes per transaction. */
+static void print_label(const json_t *row, const struct subject *s)
+{
+	const json_t *value = json_object_get(row, s->parameter);
+	const char *workload =
+		json_string_value(json_object_get(row, "workload"));
+	const json_int_t rtt_ms =
+		json_integer_value(json_object_get(row, "rtt_ms"));
+
+	if (value)
+		printf("%s: ", s->title);
+	else
+		printf("%.*s", (int)strcspn(s->title, ";"), s->title);
+	if (json_is_integer(value))
+		printf("%lld", (long long)json_integer_value(value));
+	else
+		print_text(json_string_value(value));
+	if (workload) {
+		printf(", ");
+		print_text(workload);
+	}
+	if (rtt_ms)
+		printf(", %lld ms", (long long)rtt_ms);
+}
+
 static void print_row(const json_t *row, const struct subject *s,
 		      const char *peer, int y)
 {
-	const json_t *value = json_object_get(row, s->parameter);
 	const struct bar ours =
 		bar_of(json_object_get(row, "synod"), s, "synod", "#2a6");
 	const struct bar theirs =
@@ -93,11 +117,8 @@ static void print_row(const json_t *row, const struct subject *s,
 	const double most = fmax(ours.max, theirs.max);
 	const double scale = most > 0 ? BAR_WIDTH / most : 0;
 
-	printf("<text x=\"10\" y=\"%d\">%s: ", y + 20, s->title);
-	if (json_is_integer(value))
-		printf("%lld", (long long)json_integer_value(value));
-	else
-		print_text(json_string_value(value));
+	printf("<text x=\"10\" y=\"%d\">", y + 20);
+	print_label(row, s);
 	printf("</text>\n");
 	print_bar(&ours, s->unit, scale, y);
 	print_bar(&theirs, s->unit, scale, y + BAR_HEIGHT + 2);

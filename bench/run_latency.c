@@ -14,28 +14,37 @@ struct tempo {
 	double seconds;
 };
 
-/* Rows behind those that were there. */
-static struct pace pace_of(const struct heat *h)
+/* Rows after those that were there. A workload's row is a mark, which commits
+ * with one of its transactions. The result borrows sql. */
+static struct pace pace_of(const struct heat *h, char sql[WORKLOAD_SQL_MAX])
 {
 	const struct tempo *tempo = h->param;
+	const struct workload_site source = heat_site(h, 0);
+	struct pace p = {.from = h->relay.links[0],
+			 .to = h->relay.links[1],
+			 .insert = "INSERT INTO item VALUES (",
+			 .rest = ", 1, 'live', 1, 'a note', now())",
+			 .highest = "SELECT max(id) FROM item",
+			 .first_id = LATENCY_ROWS + 1,
+			 .n = (uint64_t)((double)tempo->rate * tempo->seconds) +
+			      1,
+			 .rate = tempo->rate,
+			 .look_us = 100};
 
-	return (struct pace){
-		.from = h->relay.links[0],
-		.to = h->relay.links[1],
-		.insert = "INSERT INTO item VALUES (",
-		.rest = ", 1, 'live', 1, 'a note', now())",
-		.highest = "SELECT max(id) FROM item",
-		.first_id = LATENCY_ROWS + 1,
-		.n = (uint64_t)((double)tempo->rate * tempo->seconds) + 1,
-		.rate = tempo->rate,
-		.look_us = 100};
+	if (source.workload) {
+		workload_marked_sql(&source, sql, &p.rest);
+		p.insert = sql;
+		p.highest = "SELECT max(id) FROM " WORKLOAD_MARKS;
+	}
+	return p;
 }
 
 /* How long a look at the source itself lags behind the writer. */
 static int floor_of(struct heat *h, struct reading *out, struct err *e)
 {
 	static struct latency floor;
-	struct pace p = pace_of(h);
+	char sql[WORKLOAD_SQL_MAX];
+	struct pace p = pace_of(h, sql);
 	struct side_link *look;
 	uint64_t n_written;
 	int rc = side_open(&h->relay.sides[0], &look, e);
@@ -65,7 +74,9 @@ static int take_counts(struct counts *counts, uint64_t n_commits,
 static int measure_latency(struct heat *h, struct reading *out, struct err *e)
 {
 	static struct latency l;
-	const struct pace p = pace_of(h);
+	char sql[WORKLOAD_SQL_MAX];
+	const struct pace p = pace_of(h, sql);
+	const struct workload_site source = heat_site(h, 0);
 	struct counts *counts = NULL;
 	uint64_t n_written = 0;
 	int rc = heat_load(h, LATENCY_ROWS, e);
@@ -81,6 +92,8 @@ static int measure_latency(struct heat *h, struct reading *out, struct err *e)
 	if (rc == 0)
 		rc = heat_take(h, out, e);
 	counts_free(counts);
+	if (rc == 0 && source.workload)
+		rc = workload_compare(&source, p.to, 0, e);
 	if (rc)
 		return rc;
 	out->v[GAUGE_P50] = latency_ms(&l, 0.5);
@@ -100,8 +113,8 @@ int run_latency(const struct args *a)
 		const struct tempo tempo = {a->rates[i], a->seconds};
 		char title[96];
 		snprintf(title, sizeof(title),
-			 "latency: %" PRIu64 " commits of one row a second",
-			 tempo.rate);
+			 "latency: %" PRIu64 " %s a second", tempo.rate,
+			 a->workload ? "transactions" : "commits of one row");
 		const struct contest_case k = {
 			.run = measure_latency,
 			.param = &tempo,

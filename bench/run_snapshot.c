@@ -8,7 +8,8 @@
 #include "bench/contest.h"
 #include "bench/run.h"
 
-/* The tables are item and item_1 to item_N, all with the same rows. */
+/* The tables are item and item_1 to item_N, all with the same rows. A workload
+ * has its own tables, and its runs have no parameter. */
 struct snapshot {
 	unsigned n_tables;
 	uint64_t n_table_rows;
@@ -69,25 +70,40 @@ static int compare_tables(struct heat *h, struct err *e)
 	return rc;
 }
 
+static int64_t count_rows(const struct heat *h)
+{
+	const struct snapshot *s = h->param;
+	int64_t n = 0;
+
+	if (s)
+		return (int64_t)(s->n_table_rows * s->n_tables);
+	for (size_t i = 0; i < WORKLOAD_TABLES_MAX; i++)
+		n += h->n_table_rows[i];
+	return n;
+}
+
 static int snapshot(struct heat *h, struct reading *out, struct err *e)
 {
 	const struct clock clock = clock_system();
-	const struct snapshot *s = h->param;
-	int rc = create_tables(h, e);
+	const struct workload_site source = heat_site(h, 0);
+	int rc = source.workload ? heat_fill_workload(h, e)
+				 : create_tables(h, e);
 
 	if (rc == 0)
 		rc = heat_measure(h, e);
 	int64_t begin_us = clock_mono_us(&clock);
 	if (rc == 0)
-		rc = wait_for_tables(h, e);
+		rc = source.workload ? heat_arrive_workload(h, e)
+				     : wait_for_tables(h, e);
 	int64_t took_us = clock_mono_us(&clock) - begin_us;
 	if (rc == 0)
 		rc = heat_take(h, out, e);
 	if (rc)
 		return rc;
-	out->v[GAUGE_RATE] =
-		(double)(s->n_table_rows * s->n_tables) * 1e6 / (double)took_us;
-	return compare_tables(h, e);
+	out->v[GAUGE_RATE] = (double)count_rows(h) * 1e6 / (double)took_us;
+	return source.workload
+		       ? workload_compare(&source, h->relay.links[1], 0, e)
+		       : compare_tables(h, e);
 }
 
 static int run_case(struct contest *contest, unsigned n_tables, struct err *e)
@@ -116,6 +132,21 @@ static int run_case(struct contest *contest, unsigned n_tables, struct err *e)
 	return contest_run(contest, &k, e);
 }
 
+static int run_workload(struct contest *contest, struct err *e)
+{
+	char title[96];
+
+	(void)snprintf(title, sizeof(title), "snapshot: about %" PRIu64 " rows",
+		       contest->args->n_rows);
+	const struct contest_case k = {
+		.run = snapshot,
+		.gauge = GAUGE_RATE,
+		.title = title,
+		.row = json_pack("{s:s}", "scenario", "snapshot")};
+
+	return contest_run(contest, &k, e);
+}
+
 int run_snapshot(const struct args *a)
 {
 	struct contest contest;
@@ -123,7 +154,8 @@ int run_snapshot(const struct args *a)
 	int rc = contest_open(&contest, a, &e);
 
 	if (rc == 0 && a->n_tables == 0)
-		rc = run_case(&contest, 1, &e);
+		rc = a->workload ? run_workload(&contest, &e)
+				 : run_case(&contest, 1, &e);
 	for (unsigned i = 0; i < a->n_tables && rc == 0; i++)
 		rc = run_case(&contest, (unsigned)a->tables[i], &e);
 	contest_close(&contest, rc == 0);

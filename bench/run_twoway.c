@@ -13,22 +13,29 @@ enum { TWOWAY_HOT_KEYS = 100, SIDES = 2 };
 
 struct writer {
 	struct thread thread;
-	struct side_link *link;
+	struct workload_site site; /* without a workload, only link and side */
 	const struct strife *strife;
-	int side, error;
+	uint64_t n_written;
+	int error;
 	struct err why;
 };
 
 struct match {
 	struct heat *heat;
-	unsigned mark; /* the next one that is free */
+	unsigned mark;      /* the next one that is free */
+	uint64_t n_written; /* changes of the last round, on all sides */
 };
 
 static void *twoway_writer(void *ctx)
 {
 	struct writer *w = ctx;
 
-	w->error = churn_strive(w->link, w->strife, w->side, &w->why);
+	w->n_written = w->strife->n_changes;
+	w->error = w->site.workload
+			   ? workload_write(&w->site, w->strife->n_changes,
+					    &w->n_written, &w->why)
+			   : churn_strive(w->site.link, w->strife,
+					  (int)w->site.side, &w->why);
 	return NULL;
 }
 
@@ -36,15 +43,13 @@ static void *twoway_writer(void *ctx)
  * before the first pair brought about stands before the second arrives. */
 static int wait_settled(struct match *m, struct err *e)
 {
-	struct side_link *const *links = m->heat->relay.links;
 	int rc = 0;
 
 	for (int round = 0; round < 2 && rc == 0; round++) {
 		for (unsigned i = 0; i < SIDES && rc == 0; i++)
-			rc = churn_mark(links[i], m->mark + i, e);
+			rc = heat_mark(m->heat, i, m->mark + i, e);
 		for (unsigned i = 0; i < SIDES && rc == 0; i++)
-			rc = churn_wait_mark(links[1 - i], m->mark + i,
-					     RELAY_WAIT_MS, e);
+			rc = heat_wait_mark(m->heat, 1 - i, m->mark + i, e);
 		m->mark += SIDES;
 	}
 	return rc;
@@ -60,14 +65,15 @@ static int strive(struct match *m, const struct strife *s, unsigned n_sides,
 	int rc = 0;
 
 	for (unsigned i = 0; i < n_sides && rc == 0; i++) {
-		writers[i] = (struct writer){.link = m->heat->relay.links[i],
-					     .strife = s,
-					     .side = (int)i};
+		writers[i] = (struct writer){.site = heat_site(m->heat, i),
+					     .strife = s};
 		rc = thread_start(&writers[i].thread, "writer", twoway_writer,
 				  &writers[i], e);
 	}
+	m->n_written = 0;
 	for (unsigned i = 0; i < n_sides; i++) {
 		thread_join(&writers[i].thread);
+		m->n_written += writers[i].n_written;
 		if (rc == 0 && writers[i].error)
 			rc = err_set(e, writers[i].error, "%s",
 				     writers[i].why.text);
@@ -75,14 +81,19 @@ static int strive(struct match *m, const struct strife *s, unsigned n_sides,
 	if (rc == 0)
 		rc = wait_settled(m, e);
 	int64_t took_us = clock_mono_us(&clock) - begin_us;
-	*rate = (double)(s->n_changes * n_sides) * 1e6 / (double)took_us;
+	*rate = (double)m->n_written * 1e6 / (double)took_us;
 	return rc;
 }
 
-/* The others may end with sides that differ, and it is said; ours may not. */
+/* The others may end with sides that differ, and it is said; ours may not.
+ * A workload has no conflicts, so no relay may. */
 static int judge_match(struct heat *h, struct reading *out, struct err *e)
 {
+	const struct workload_site first = heat_site(h, 0);
 	uint64_t n;
+
+	if (first.workload)
+		return workload_compare(&first, h->relay.links[1], 0, e);
 	int rc = churn_differing(h->relay.links[0], h->relay.links[1], &n, e);
 
 	out->v[GAUGE_DIFFERING] = (double)n;
@@ -112,11 +123,13 @@ static int twoway(struct heat *h, struct reading *out, struct err *e)
 	if (rc == 0)
 		rc = heat_take(h, out, e);
 	if (rc == 0)
+		rc = heat_add_traffic(h, m.n_written, out, e);
+	if (rc == 0)
 		rc = relay_conflicts(&h->relay, &n_conflicts, e);
 	if (rc)
 		return rc;
 	out->v[GAUGE_TO_ONE_WAY] = out->v[GAUGE_RATE] / out->v[GAUGE_ONE_WAY];
-	double seconds = (double)(both->n_changes * SIDES) / out->v[GAUGE_RATE];
+	double seconds = (double)m.n_written / out->v[GAUGE_RATE];
 	if (h->relay.fleet)
 		out->v[GAUGE_CONFLICTS] =
 			(double)(n_conflicts - n_before) / seconds;
@@ -134,11 +147,15 @@ int run_twoway(const struct args *a)
 	struct err e = {0};
 	int rc = contest_open(&contest, a, &e);
 
-	for (unsigned i = 0; rc == 0 && i < 2; i++) {
-		char title[96];
+	/* In a workload, the sides never write to the same rows. */
+	for (unsigned i = 0; rc == 0 && i < (a->workload ? 1U : 2U); i++) {
+		char title[96], n_keys[32] = "";
+		if (!a->workload)
+			snprintf(n_keys, sizeof(n_keys), " (%" PRIu64 ")",
+				 cases_of[i].n_keys);
 		snprintf(title, sizeof(title),
-			 "twoway: %" PRIu64 " changes, %s keys (%" PRIu64 ")",
-			 n * SIDES, keys[i], cases_of[i].n_keys);
+			 "twoway: %" PRIu64 " changes, %s keys%s", n * SIDES,
+			 keys[i], n_keys);
 		const struct contest_case k = {
 			.run = twoway,
 			.param = &cases_of[i],
