@@ -52,6 +52,7 @@ packages="build postgres"
 [ "$vs" != pglogical ] || packages="$packages pglogical"
 case " $* " in *" log "*) packages="$packages etcd" ;; esac
 case " $* " in *" events "*) packages="$packages java" ;; esac
+case "$*" in *sysbench*) packages="$packages mariadb" ;; esac
 # shellcheck disable=SC2086 # a list of words
 packages_install $packages
 case " $* " in *" events "*) kafka_install ;; esac

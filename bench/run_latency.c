@@ -7,7 +7,7 @@
 #include "bench/pace.h"
 #include "bench/run.h"
 
-enum { LATENCY_ROWS = 1000 };
+enum { LATENCY_ROWS = 1000, WARM_CHANGES = 2000, MARK_WARM = 1 };
 
 struct tempo {
 	uint64_t rate;
@@ -60,6 +60,18 @@ static int floor_of(struct heat *h, struct reading *out, struct err *e)
 	return rc;
 }
 
+/* The first write to each table reads the catalog and prepares statements. */
+static int warm_up(struct heat *h, struct err *e)
+{
+	const struct workload_site source = heat_site(h, 0);
+	uint64_t n_written;
+	int rc = workload_write(&source, WARM_CHANGES, &n_written, e);
+
+	if (rc == 0)
+		rc = heat_mark(h, 0, MARK_WARM, e);
+	return rc ? rc : heat_wait_mark(h, 1, MARK_WARM, e);
+}
+
 static int take_counts(struct counts *counts, uint64_t n_commits,
 		       struct reading *out, struct err *e)
 {
@@ -81,6 +93,8 @@ static int measure_latency(struct heat *h, struct reading *out, struct err *e)
 	uint64_t n_written = 0;
 	int rc = heat_load(h, LATENCY_ROWS, e);
 
+	if (rc == 0 && source.workload)
+		rc = warm_up(h, e);
 	if (rc == 0 && h->contest->args->wants_counts && h->relay.fleet)
 		rc = counts_start(&counts, h->relay.fleet, e);
 	if (rc == 0)

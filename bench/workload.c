@@ -48,9 +48,12 @@ static int seed_session(const struct workload_site *s, struct err *e)
 int workload_create(const struct workload_site *s, struct err *e)
 {
 	const struct workload *w = s->workload;
-	int rc = side_run(
-		s->link,
-		"CREATE TABLE " WORKLOAD_MARKS " (id bigint PRIMARY KEY)", e);
+	/* Without the default, Synod looks for a sequence table in MariaDB, and
+	 * the failed queries would count as errors of the workload. */
+	int rc = side_run(s->link,
+			  "CREATE TABLE " WORKLOAD_MARKS
+			  " (id bigint DEFAULT 0 PRIMARY KEY)",
+			  e);
 
 	if (rc == 0 && !is_mariadb(s))
 		rc = side_run(s->link, pick_script, e);
