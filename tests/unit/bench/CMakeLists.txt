@@ -1,4 +1,4 @@
-foreach(noun args etcd_message figures latency load)
+foreach(noun args etcd_message figures latency load traffic)
   synod_test(bench.${noun} LABELS unit
     SOURCES ${noun}_test.c NEEDS synod_bench_core)
 endforeach()
@@ -20,4 +20,12 @@ foreach(scenario drain election failover latency reconcile scale snapshot
     COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/smoke_test.sh
     $<TARGET_FILE:synod-bench> $<TARGET_FILE:synodd> ${scenario})
   set_tests_properties(bench.run_${scenario} PROPERTIES LABELS it TIMEOUT 300)
+endforeach()
+
+# What applying each workload costs the target, in counts.
+foreach(workload shop sysbench tpcc)
+  add_test(NAME bench.counts_${workload}
+    COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/counts_test.sh
+    $<TARGET_FILE:synod-bench> $<TARGET_FILE:synodd> ${workload})
+  set_tests_properties(bench.counts_${workload} PROPERTIES LABELS it TIMEOUT 300)
 endforeach()

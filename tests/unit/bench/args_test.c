@@ -210,11 +210,36 @@ static void test_args_of_load_name_the_cluster_as_synodctl(void **state)
 	assert_int_equal(a.n_endpoints, 0);
 }
 
+static void test_args_fit_the_workload(void **state)
+{
+	static const char *const refused[] = {
+		"drain --workload tpch",
+		"drain --rtt 1001",
+		"drain --rows 1000",
+		"drain --reject-every 1000",
+		"drain --workload tpcc --reject-every 1000",
+		"drain --workload shop --reject-every 2",
+		"drain --workload shop --per-transaction 1",
+		"drain --workload shop --stall-every 5",
+		"snapshot --workload shop --tables 2",
+		"twoway --workload sysbench --vs pglogical",
+		"events --rtt 10"};
+
+	for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
+		assert_int_equal(parse(refused[i]), ERR_INVALID);
+	assert_int_equal(parse("drain --workload shop --rtt 10"), 0);
+	assert_int_equal(a.n_rows, 45000);
+	assert_int_equal(a.rtt_ms, 10);
+	assert_int_equal(parse("twoway --rows 500 --workload tpcc"), 0);
+	assert_int_equal(a.n_rows, 500);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_args_have_the_defaults_of_their_scenario),
 		cmocka_unit_test(test_args_read_each_option),
+		cmocka_unit_test(test_args_fit_the_workload),
 		cmocka_unit_test(test_args_refuse_what_they_do_not_know),
 		cmocka_unit_test(
 			test_args_help_names_every_option_of_a_scenario),

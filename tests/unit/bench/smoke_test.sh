@@ -44,6 +44,9 @@ drain)
 		'"ratio":' '"durability":"fsync'
 	"$bench" report --svg --input "$TMPDIR/out" |
 		grep -q '>native [0-9]* changes/s<' || fail "the chart has no bar"
+	smoke --workload shop --rows 1000 --changes 500 --reject-every 50 \
+		--rtt 2 --vs native -- '"workload":"shop"' '"rtt_ms":2' \
+		'"rejected_rows":{"median":[1-9]' '"ratio":'
 	;;
 election)
 	smoke --runs 1 --kind leader-kill -- '"kind":"leader-kill"' \
@@ -60,6 +63,8 @@ latency)
 	grep -q 'tracepoints are unavailable' "$TMPDIR/progress" ||
 		grep -q '"syscalls_per_commit":{"median":[1-9]' "$TMPDIR/out" ||
 		fail "no system calls were counted"
+	smoke --workload pgbench --rows 1000 --rate 20 --seconds 0.5 --rtt 20 -- \
+		'"workload":"pgbench"' '"p50_ms":{"median":[1-9][0-9]'
 	;;
 scale)
 	smoke --nodes 3 --syncs 2 --tables 3 --seconds 0.2 -- '"nodes":3' \
@@ -74,11 +79,17 @@ reconcile)
 	smoke --rows 5000 -- '"step":"equal"' '"wall_s":' '"rss_mib":' \
 		'"found":1000' '"repaired":1000'
 	;;
-snapshot) smoke --rows 5000 -- '"rows":5000' '"rate_s":' ;;
+snapshot)
+	smoke --rows 5000 -- '"rows":5000' '"rate_s":'
+	smoke --workload sysbench --rows 1000 --vs native -- \
+		'"workload":"sysbench"' '"ratio":'
+	;;
 twoway)
 	smoke --changes 1000 -- '"keys":"spread"' '"keys":"hot"' \
 		'"one_way_rate_s":' '"conflicts_s":' \
 		'"differing_rows":{"median":0.0,'
+	smoke --workload shop --rows 1000 --changes 500 --counts -- \
+		'"workload":"shop"' '"statements_per_1000":{"median":[1-9]'
 	;;
 *) fail "no scenario $scenario" ;;
 esac
