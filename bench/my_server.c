@@ -138,12 +138,12 @@ static int make_data(struct my_server *s, struct err *e)
 	if (s->is_mysql)
 		return service_finish(&s->service, mysql,
 				      "mysqld --initialize failed", e);
+	const char *no_socket_auth = "--auth-root-authentication-method=normal";
 	const char *const mariadb[] = {"mariadb-install-db",
 				       "--no-defaults",
 				       data,
 				       tmp,
-				       "--auth-root-authentication-method="
-				       "normal",
+				       no_socket_auth,
 				       "--skip-test-db",
 				       "--skip-name-resolve",
 				       "--innodb-log-file-size=16M",
