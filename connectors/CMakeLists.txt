@@ -6,6 +6,8 @@ synod_room(synod_connectors
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     tree.c
     unique.c where.c worth.c
+    planner/dependencies.c planner/graph.c planner/model.c planner/order.c planner/parts.c
+    planner/plan.c planner/transition.c
     fence/fence.c session/option.c session/reach.c session/wait.c
     sql/create.c sql/ddl.c sql/online.c sql/script.c sql/script_mysql.c
     sql/script_postgres.c sql/sql.c sql/filter.c

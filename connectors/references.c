@@ -57,8 +57,8 @@ references_table(const struct connector_table *tables, size_t n,
 }
 
 /* -- fields ---------------------------------------------------------------- */
-static bool find_field(const struct connector_table *t, const char *column,
-		       uint32_t *out)
+bool references_field(const struct connector_table *t, const char *column,
+		      uint32_t *out)
 {
 	bool has_alike = false;
 
@@ -82,7 +82,7 @@ static bool find_fields(const struct connector_table *t,
 			const char *const *columns, size_t n, uint32_t *out)
 {
 	for (size_t i = 0; i < n; i++)
-		if (!t || !find_field(t, columns[i], &out[i]))
+		if (!t || !references_field(t, columns[i], &out[i]))
 			return false;
 	return n > 0;
 }

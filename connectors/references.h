@@ -53,6 +53,10 @@ struct reference *references_add(struct references *r);
 const struct connector_table *
 references_table(const struct connector_table *tables, size_t n,
 		 const char *name);
+/* Finds the field that the table's side stores in this column. False: the
+ * column is not replicated. */
+bool references_field(const struct connector_table *t, const char *column,
+		      uint32_t *out);
 /* Are they one table of the system? Several syncs may have it, and a reference
  * names any of them. NULL is none. */
 bool references_is_same(const struct connector_table *a,
