@@ -24,6 +24,10 @@ enum meter {
 	METER_GROUPS_DEPENDENT,
 	METER_GROUPS_NO_CONNECTION,
 	METER_GROUPS_ROLLED_BACK,
+	/* Groups that took a slow path, by its reason. */
+	METER_SLOW_TRIGGERS,
+	METER_SLOW_PLAN_FAILED,
+	METER_SLOW_REJECTED_ROW,
 	/* -- of a source, from the first of these on -- */
 	METER_READ,
 	METER_UNMATCHED, /* read, and of no table */

@@ -62,6 +62,12 @@ const struct metric_info metric_table[] = {
 	 "Number of sessions across which this target may spread its next "
 	 "backlog (PostgreSQL). It is 1 unless the last large group was "
 	 "suitable for parallel apply."},
+	{"synod_apply_slow_groups_total", METRIC_COUNTER, "sync, side, reason",
+	 "Number of groups of changes that an SQL target wrote on a slow path: "
+	 "`triggers` (a table has triggers, or they cannot be seen, so its "
+	 "rows keep log order), `plan_failed` (the planned statements failed, "
+	 "and the rows were written again in log order) or `rejected_row` (the "
+	 "group was searched for rows that the target rejects)."},
 	{"synod_apply_speculative_total", METRIC_COUNTER, "sync, side, result",
 	 "Number of target transactions that began before their log entry was "
 	 "committed (PostgreSQL), by result: `committed`, or rolled back as "
