@@ -6,6 +6,7 @@
 #include "base/advice.h"
 #include "base/check.h"
 #include "connectors/contract.h"
+#include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
@@ -13,7 +14,6 @@
 #include "connectors/postgres/key.h"
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
-#include "connectors/postgres/sets.h"
 #include "proto/keyless.h"
 
 /* -- opening --------------------------------------------------------------- */
@@ -141,7 +141,7 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	t->can_truncate = t->table->is_two_way && t->schema.can_truncate &&
 			  !t->schema.is_referenced;
 	h->has_deferrable |= t->schema.has_deferrable;
-	pg_apply_sets_target(t);
+	pg_apply_choose_forms(t);
 	while (h->n_arrays < n) {
 		h->arrays = mem_grow(h->arrays,
 				     (h->n_arrays + 1) * sizeof *h->arrays);
@@ -158,6 +158,7 @@ static int set_planner(struct apply_handle *h, struct err *e)
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		if (h->targets[i].schema.is_watched)
 			return 0;
+	h->forces_nested_loops = true;
 	return pg_session_run(&h->session,
 			      "set enable_seqscan = off; set enable_hashjoin = "
 			      "off; set enable_mergejoin = off",
@@ -404,6 +405,7 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	h->owner = (struct fence_owner){setup->target.cluster, setup->task_id,
 					setup->epoch};
 	arena_init(&h->schema_arena, (size_t)16 << 10);
+	arena_init(&h->model_arena, (size_t)4 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);
 	h->targets = mem_zero(setup->n_tables + 1, sizeof *h->targets);
 	pg_apply_forget_statements(h);
@@ -422,6 +424,10 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 			error = check_source_writable(h, &h->targets[i].schema,
 						      e);
 	}
+	if (!error)
+		error = pg_guard_open(h, e);
+	if (!error)
+		error = pg_apply_read_model(h, e);
 	if (!error)
 		error = set_planner(h, e);
 	if (!error)
@@ -453,6 +459,7 @@ void pg_apply_close(struct apply_handle *h)
 	sql_free(&h->checkpoint_sql);
 	sql_free(&h->uncaptured_sql);
 	arena_free(&h->schema_arena);
+	arena_free(&h->model_arena);
 	pg_options_clear(&h->options);
 	free(h->targets);
 	free(h->refs);

@@ -5,7 +5,8 @@
  *   apply_write.c   a group, and what it means when it is refused
  *   apply_pipe.c    its rows as one pipeline
  *   apply_parallel.h  a large one on several sessions
- *   sets.c    the rows of a group as sets
+ *   apply_model.c   the constraints, for the planner
+ *   apply_plan.h    the planned statements as sets
  *   apply_set.c     a set as one statement over arrays
  *   apply_speculate.c  a transaction begun before its entry is committed
  *   apply_copy.c    a set of rows that were read, by COPY
@@ -52,6 +53,7 @@ enum apply_op {
 	APPLY_KNOWN,     /* fails if the log does not have that */
 	APPLY_UNBOUND,   /* fails if its DELETE would take others along */
 	APPLY_YIELD,     /* it lets go of its unique values */
+	APPLY_LOCK,      /* only of a set: its rows, in key order */
 	/* Of a table with rules: pg_apply_steps. */
 	APPLY_LOOK, /* is the row there? */
 	APPLY_MUST, /* fails unless it is */
@@ -94,14 +96,12 @@ struct apply_target {
 	struct limit *limits;                 /* what each of them holds */
 	bool can_truncate;
 	bool takes_any_bytes; /* in a text: its database is SQL_ASCII */
-	/* See sets.h. */
-	bool has_sets;      /* its rows may be written in sets */
-	bool has_exact_key; /* one key has one encoding */
+	bool has_array_sql;   /* a statement over arrays can write its rows */
+	bool has_sets;        /* and no trigger or cascade would notice that */
 	/* Of a table without a key: no index may serve a delete. */
 	bool lacks_index;
-	bool has_net;    /* several changes of a row may become one */
-	bool is_whole;   /* every column that can be written is a field */
-	bool has_binary; /* COPY may bring its values so (binary.h) */
+	uint64_t key_triggers; /* identifies its foreign keys: apply_guard.c */
+	bool has_binary;       /* COPY may bring its values so (binary.h) */
 	struct apply_rest no_copy; /* COPY into it was refused */
 	/* A row whose writer the log does not have stops the statement. */
 	bool tells_writers;
@@ -129,6 +129,12 @@ struct apply_handle {
 	struct pg_watchdog watchdog; /* of additional sessions, too */
 	struct apply_target *targets;
 	struct arena schema_arena;
+	const struct model *model; /* its tables are in the order of targets */
+	struct arena model_arena;
+	/* A plan has failed where log order did not, perhaps on a new index. */
+	bool is_model_suspect;
+	struct apply_rest no_model; /* it is not read again until then */
+	bool forces_nested_loops;
 	bool has_deferrable;
 	struct sql checkpoint_sql;
 
@@ -146,7 +152,6 @@ struct apply_handle {
 	struct writers_own own; /* the transaction at hand */
 
 	struct value_buf copy; /* rows on their way, as COPY reads them */
-	bool may_copy;         /* this attempt */
 
 	uint64_t n_calls;
 	uint64_t n_copied; /* rows that came in by COPY */
@@ -203,6 +208,12 @@ void pg_apply_arm(struct apply_handle *h, int stall_s);
 int pg_apply_open_extra(struct apply_handle *h, struct apply_handle **out,
 			struct err *e);
 void pg_apply_close_extra(struct apply_handle *extra);
+
+/* -- apply_model.c --------------------------------------------------------- */
+/* Sets has_array_sql, has_sets and has_binary from the table's schema. */
+void pg_apply_choose_forms(struct apply_target *t);
+/* Sets h->model. After an error, the previous one stays. */
+int pg_apply_read_model(struct apply_handle *h, struct err *e);
 
 /* -- apply_write.c --------------------------------------------------------- */
 /* The part of pg_apply_write that writes the group on the handle's session. */

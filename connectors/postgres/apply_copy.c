@@ -1,8 +1,8 @@
 #include <string.h>
 
 #include "base/advice.h"
+#include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/binary.h"
-#include "connectors/postgres/sets.h"
 
 /* Handed to libpq at once: the server writes while the next rows are made. */
 #define APPLY_COPY_BYTES ((size_t)32 << 10)
@@ -203,10 +203,9 @@ static int feed_set(void *ctx, struct err *e)
 
 	if (is_binary)
 		value_buf_put(&f->h->copy, binary_head, sizeof binary_head);
-	for (const struct sets_row *p = f->s->first; p && !error; p = p->next) {
-		if (!p->is_gone)
-			error = is_binary ? add_binary(f->h, f->s, p->row, e)
-					  : add_texts(f->h, f->s, p->row, e);
+	for (size_t i = 0; i < f->s->n && !error; i++) {
+		error = is_binary ? add_binary(f->h, f->s, f->s->rows[i], e)
+				  : add_texts(f->h, f->s, f->s->rows[i], e);
 		if (!error)
 			error = pg_apply_copy_put(f->h, false, e);
 	}

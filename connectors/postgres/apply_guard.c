@@ -1,55 +1,103 @@
 #include "connectors/postgres/apply_guard.h"
 
-/* $1: the tables. $2: those whose deletes are known to cascade. The subqueries
- * for the parameters keep the plan generic. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* Each foreign key has internal triggers on both of its tables, so this sum
+ * changes when one is added, dropped or replaced. */
+#define KEY_TRIGGERS                                                      \
+	"(select coalesce(sum(oid::int8), 0) from pg_catalog.pg_trigger " \
+	"where tgrelid = t.id and tgisinternal)"
+
+/* $1: the tables. $2: those whose deletes are known to cascade. $3: the known
+ * KEY_TRIGGERS of $1. The subqueries for the parameters keep the plan generic.
+ */
 /* clang-format off */
 const char pg_guard_sql[] =
-	"select 1 / (count(*) = 0)::int from (select id, array(select id union "
-		"all select relid::oid from pg_catalog.pg_partition_tree(id) "
-		"where isleaf) as oids "
-		"from pg_catalog.unnest((select $1::oid[])) id offset 0) t "
-	"where " GUARD_HAS_SIDE_EFFECTS(
+	"select 1 / (count(*) = 0)::int from (select id, known, "
+		"array(select id union all select relid::oid from "
+		"pg_catalog.pg_partition_tree(id) where isleaf) as oids "
+		"from (select pg_catalog.unnest((select $1::oid[])) as id, "
+		"pg_catalog.unnest((select $3::int8[])) as known) u "
+		"offset 0) t "
+	"where t.known <> " KEY_TRIGGERS " or " GUARD_HAS_SIDE_EFFECTS(
 		"t.oids", "t.id = any((select $2::oid[])::oid[])");
+
+static const char key_triggers_sql[] =
+	"select " KEY_TRIGGERS " from unnest($1::oid[]) "
+	"with ordinality t (id, place) order by place";
 /* clang-format on */
 
-static const char *list_tables(const struct apply_target *const *targets,
-			       size_t n, bool only_cascading,
-			       struct arena *arena)
+static void add_element(struct sql *list, uint64_t element)
 {
-	struct sql list = {0};
-	size_t n_listed = 0;
-
-	sql_add(&list, "{");
-	for (size_t i = 0; i < n; i++) {
-		const struct schema_table *s = &targets[i]->schema;
-
-		/* Every row of such a table already keeps its order. */
-		if (s->is_watched || s->has_update_action ||
-		    (only_cascading && !s->has_delete_action))
-			continue;
-		sql_comma(&list, n_listed++);
-		sql_add(&list, "%u", s->oid);
-	}
-	sql_add(&list, "}");
-	const char *text = arena_strdup(arena, list.text);
-
-	sql_free(&list);
-	return text;
+	sql_add(list, "%s%" PRIu64, list->len ? "," : "{", element);
 }
 
-struct apply_params pg_guard_params(const struct apply_target *const *targets,
-				    size_t n, struct arena *arena)
+static const char *finish_list(struct sql *list, struct arena *arena)
 {
-	const char *texts[] = {list_tables(targets, n, false, arena),
-			       list_tables(targets, n, true, arena)};
+	sql_add(list, "%s}", list->len ? "" : "{");
+	return sql_finish(list, arena);
+}
 
-	return (struct apply_params){
-		.texts = arena_copy(arena, texts, sizeof texts), .n = 2};
+const char *pg_guard_list_all(const struct apply_handle *h, struct arena *arena)
+{
+	struct sql list = {0};
+
+	for (size_t i = 0; i < h->setup.n_tables; i++)
+		add_element(&list, h->targets[i].schema.oid);
+	return finish_list(&list, arena);
+}
+
+int pg_guard_open(struct apply_handle *h, struct err *e)
+{
+	PGresult *r = NULL;
+	const int error =
+		pg_session_query_with(&h->session, key_triggers_sql,
+				      pg_guard_list_all(h, &h->arena), &r, e);
+
+	for (size_t i = 0; !error && i < h->setup.n_tables; i++)
+		h->targets[i].key_triggers =
+			strtoull(PQgetvalue(r, (int)i, 0), NULL, 10);
+	PQclear(r);
+	return error;
+}
+
+const struct apply_params *pg_guard_params(struct apply_handle *h,
+					   const struct apply_group *g,
+					   struct arena *arena)
+{
+	bool *is_listed = arena_zero(arena, h->setup.n_tables, sizeof(bool));
+	struct sql tables = {0}, cascading = {0}, known = {0};
+
+	for (size_t i = 0; i < g->n; i++) {
+		struct apply_target *t;
+
+		if ((i && g->rows[i].table == g->rows[i - 1].table) ||
+		    pg_apply_target_of(h, &g->rows[i], &t, NULL) ||
+		    is_listed[t - h->targets])
+			continue;
+		is_listed[t - h->targets] = true;
+		/* Every row of such a table already keeps its order. */
+		if (t->schema.is_watched || t->schema.has_update_action)
+			continue;
+		add_element(&tables, t->schema.oid);
+		add_element(&known, t->key_triggers);
+		if (t->schema.has_delete_action)
+			add_element(&cascading, t->schema.oid);
+	}
+	const char *texts[] = {finish_list(&tables, arena),
+			       finish_list(&cascading, arena),
+			       finish_list(&known, arena)};
+	const struct apply_params params = {
+		.texts = arena_copy(arena, texts, sizeof texts), .n = 3};
+
+	return arena_copy(arena, &params, sizeof params);
 }
 
 int pg_guard_reconnect(struct err *e)
 {
-	return err_set(e, ERR_CLOSED,
-		       "reconnecting because a table has a new trigger, rule "
-		       "or cascade; no action is needed");
+	return err_set(
+		e, ERR_CLOSED,
+		"reconnecting because a table has a new trigger or rule, "
+		"or other foreign keys; no action is needed");
 }

@@ -1,6 +1,7 @@
-/* Guard: finds triggers, rules and cascades that were created after the target
- * was opened. Creating one needs a lock that conflicts with any write, so a
- * check that follows a transaction's rows misses none that they have fired. */
+/* Guard: finds triggers, rules and foreign keys that were created after the
+ * target was opened. Creating one needs a lock that conflicts with any write,
+ * so a check that follows a transaction's rows misses none that they have
+ * fired. */
 #ifndef CONNECTORS_POSTGRES_APPLY_GUARD_H
 #define CONNECTORS_POSTGRES_APPLY_GUARD_H
 
@@ -28,11 +29,18 @@
 /* clang-format on */
 
 /* Fails, as a division by zero, if one of the tables or their partitions has a
- * side effect that its apply_target does not show. */
+ * side effect that its apply_target does not show, or has other foreign keys.
+ */
 extern const char pg_guard_sql[];
-/* The two parameters of pg_guard_sql, in the arena. */
-struct apply_params pg_guard_params(const struct apply_target *const *targets,
-				    size_t n, struct arena *arena);
+/* Sets apply_target.key_triggers. This must precede reading the keys. */
+int pg_guard_open(struct apply_handle *h, struct err *e);
+/* The parameters of pg_guard_sql for the tables of the group, in the arena. */
+const struct apply_params *pg_guard_params(struct apply_handle *h,
+					   const struct apply_group *g,
+					   struct arena *arena);
+/* The OIDs of all tables, as the text of an array in the arena. */
+const char *pg_guard_list_all(const struct apply_handle *h,
+			      struct arena *arena);
 /* Returns ERR_CLOSED, on which the task reopens the target. */
 int pg_guard_reconnect(struct err *e);
 

@@ -51,7 +51,6 @@ int pg_parallel_open(struct apply_handle *h, struct err *e)
 	struct parallel *p = h->parallel = mem_zero(1, sizeof *p);
 
 	arena_init(&p->arena, (size_t)64 << 10);
-	p->ordered = mem_zero(h->setup.n_tables + 1, sizeof *p->ordered);
 	p->sessions_max = p->n_sessions = 1;
 	if (h->setup.is_application)
 		return 0;
@@ -61,7 +60,7 @@ int pg_parallel_open(struct apply_handle *h, struct err *e)
 		p->sessions_max =
 			h->options.apply_sessions
 				? h->options.apply_sessions
-				: split_default_sessions(cpus_usable());
+				: pace_default_sessions(cpus_usable());
 	announce_sessions(h, 1);
 	/* The previous owner may have had more CPUs than this one. */
 	return p->is_bidirectional ? 0 : pg_checkpoint_end_writers(h, e);
@@ -87,7 +86,6 @@ void pg_parallel_close(struct apply_handle *h)
 		return;
 	pg_parallel_disconnect(h);
 	arena_free(&h->parallel->arena);
-	free(h->parallel->ordered);
 	free(h->parallel);
 	h->parallel = NULL;
 }
@@ -161,86 +159,40 @@ static int measure_round_trip(struct apply_handle *h, struct err *e)
 	return 0;
 }
 
-struct row_ref {
-	const struct apply_row *row;
-};
-
-/* Rows of one ordinal keep their order. */
-static int by_log_order(const void *a, const void *b)
-{
-	const struct apply_row *x = ((const struct row_ref *)a)->row;
-	const struct apply_row *y = ((const struct row_ref *)b)->row;
-
-	if (x->index != y->index)
-		return x->index < y->index ? -1 : 1;
-	if (x->ordinal != y->ordinal)
-		return x->ordinal < y->ordinal ? -1 : 1;
-	return (x > y) - (x < y);
-}
-
-/* The rows after a log index, in the order of their sources. The task sorts
- * updates by key, which fails where they pass unique values on. */
-static struct apply_group
-rows_after(struct parallel *p, const struct apply_group *g, uint64_t index)
-{
-	struct row_ref *refs = arena_alloc(&p->arena, g->n * sizeof *refs);
-	struct apply_row *rows = arena_alloc(&p->arena, g->n * sizeof *rows);
-	struct apply_group out = *g;
-
-	out.rows = rows;
-	out.n = 0;
-	out.from_index = index;
-	out.is_arranged = false;
-	for (size_t i = 0; i < g->n; i++)
-		if (g->rows[i].index > index)
-			refs[out.n++].row = &g->rows[i];
-	if (g->is_arranged)
-		qsort(refs, out.n, sizeof *refs, by_log_order);
-	for (size_t i = 0; i < out.n; i++)
-		rows[i] = *refs[i].row;
-	return out;
-}
-
-/* As pg_claims_make, but only the loss of the session is an error. */
-static int make_claims(struct apply_handle *h, struct parts *x, struct err *e)
+/* Returns as plan_parts, for a group that may be cut into n_max parts. */
+static int cut_group(struct apply_handle *h, struct parallel_group *x,
+		     const struct dependencies *d, size_t n_max, struct err *e)
 {
 	struct parallel *p = h->parallel;
-	struct err why = {0};
-	int rc = pg_claims_make(h, x->group, &x->claims, &why);
+	const struct apply_row *rows = x->group->rows;
 
-	if (rc > 0 && x->claims.has_ordered && x->group->is_arranged) {
-		const struct apply_group sorted =
-			rows_after(p, x->group, x->group->from_index);
+	x->parts = parts_cut(d, rows, n_max, &p->arena);
+	if (!pace_is_faster(&x->parts)) {
+		/* A slow target gets groups of one log entry. If their rows are
+		 * independent, the task is asked for more entries. */
+		const struct parts ideal = parts_cut(d, NULL, n_max, &p->arena);
 
-		x->group = arena_copy(&p->arena, &sorted, sizeof sorted);
-		rc = pg_claims_make(h, x->group, &x->claims, &why);
+		x->lacks_cuts = h->n_calls >= p->no_connection.from &&
+				x->parts.n < n_max && pace_is_faster(&ideal);
+		return METER_GROUPS_DEPENDENT;
 	}
-	return pg_apply_is_broken(rc) ? err_copy(e, &why) : rc > 0;
-}
+	const int rc = connect_extra(h, x->parts.n - 1, e);
 
-/* A slow target gets groups of one log entry, which cannot be cut. If its rows
- * are independent, the task is asked for more entries. */
-static bool would_pay_with_cuts(struct parallel *p, struct parts *x,
-				size_t n_parts)
-{
-	const size_t n = x->group->n;
-
-	for (size_t i = 0; i < n; i++) {
-		x->claims.rows[i].index = i;
-		x->claims.rows[i].is_end = true;
-	}
-	const struct split s =
-		split_plan(x->claims.rows, n, n_parts, &p->arena);
-
-	return split_pays(&s, n);
+	if (rc)
+		return rc;
+	if (x->parts.n > p->n_extra + 1)
+		x->parts = parts_cut(d, rows, p->n_extra + 1, &p->arena);
+	return pace_is_faster(&x->parts) ? METER_GROUPS_PARALLEL
+					 : METER_GROUPS_NO_CONNECTION;
 }
 
 /* Returns METER_GROUPS_PARALLEL if x is ready to be written, the meter of the
  * reason if it is not, or an error. */
-static int plan_parts(struct apply_handle *h, struct parts *x, struct err *e)
+static int plan_parts(struct apply_handle *h, struct parallel_group *x,
+		      struct err *e)
 {
 	struct parallel *p = h->parallel;
-	const size_t n = x->group->n;
+	struct dependencies d;
 
 	if (p->is_bidirectional)
 		return METER_GROUPS_CAPTURED;
@@ -249,38 +201,26 @@ static int plan_parts(struct apply_handle *h, struct parts *x, struct err *e)
 	if (h->n_calls < p->no_split.from)
 		return (int)p->why_no_split;
 	int rc = measure_round_trip(h, e);
-	const size_t n_parts = split_pace_parts(&p->pace, n, p->sessions_max,
-						p->round_trip_us);
+	const size_t n_max = pace_count_parts(
+		&p->pace, x->group->n, p->sessions_max, p->round_trip_us);
 
-	if (rc || n_parts == 1)
+	if (rc || n_max == 1)
 		return rc ? rc : METER_GROUPS_ROUND_TRIP;
-	rc = make_claims(h, x, e);
-	if (rc <= 0)
-		return rc ? rc : METER_GROUPS_DEPENDENT;
-	x->split = split_plan(x->claims.rows, n, n_parts, &p->arena);
-	if (!split_pays(&x->split, n)) {
-		x->lacks_cuts = h->n_calls >= p->no_connection.from &&
-				x->split.n_parts < n_parts &&
-				would_pay_with_cuts(p, x, n_parts);
+	/* The serial write reports a row that the model lacks. */
+	if (parts_prepare(h->model, x->group, &d, NULL) <= 0)
 		return METER_GROUPS_DEPENDENT;
-	}
-	rc = connect_extra(h, x->split.n_parts - 1, e);
-	if (rc)
-		return rc;
-	if (x->split.n_parts > p->n_extra + 1)
-		x->split = split_plan(x->claims.rows, n, p->n_extra + 1,
-				      &p->arena);
-	return split_pays(&x->split, n) ? METER_GROUPS_PARALLEL
-					: METER_GROUPS_NO_CONNECTION;
+	rc = cut_group(h, x, &d, n_max, e);
+	dependencies_clear(&d);
+	return rc;
 }
 
 /* -- writing --------------------------------------------------------------- */
 static void note_pace(struct parallel *p, size_t n_rows, size_t n_commits,
 		      int64_t from_us)
 {
-	split_pace_note(&p->pace, n_rows,
-			connector_now_us() - from_us -
-				(int64_t)n_commits * p->round_trip_us);
+	pace_note(&p->pace, n_rows,
+		  connector_now_us() - from_us -
+			  (int64_t)n_commits * p->round_trip_us);
 }
 
 static int write_serially(struct apply_handle *h, const struct apply_group *g,
@@ -294,32 +234,30 @@ static int write_serially(struct apply_handle *h, const struct apply_group *g,
 	return error;
 }
 
-/* The rows of a table can depend on each other in ways that no claim shows: one
- * takes the unique value that another gave up, or they meet in an expression
- * index. Ordering that table lets the others continue in parallel. */
-static void learn_from_failure(struct apply_handle *h, const struct parts *x)
+static void learn_from_failure(struct apply_handle *h,
+			       const struct parallel_group *x)
 {
 	struct parallel *p = h->parallel;
-	const enum meter why = x->is_captured ? METER_GROUPS_CAPTURED
-					      : METER_GROUPS_ROLLED_BACK;
 
+	p->why_no_split = x->is_captured ? METER_GROUPS_CAPTURED
+					 : METER_GROUPS_ROLLED_BACK;
 	announce_sessions(h, 1);
-	meter_add(h->setup.target.meters, why, 1);
-	if (x->culprit && !pg_claims_is_ordered(h, x->culprit)) {
-		back_off(h, &p->ordered[x->culprit - h->targets]);
-		return;
-	}
+	meter_add(h->setup.target.meters, p->why_no_split, 1);
 	back_off(h, &p->no_split);
-	p->why_no_split = why;
+	h->is_model_suspect |= !x->is_captured;
 }
 
 /* ERR_DATA would tell the caller that nothing was written. ERR_FENCED may only
  * mean that a part was committed just before its session was lost. */
-static int write_rest(struct apply_handle *h, const struct parts *x,
+static int write_rest(struct apply_handle *h, const struct parallel_group *x,
 		      struct apply_rejects *rejects, struct err *e)
 {
-	const struct apply_group rest =
-		rows_after(h->parallel, x->group, x->index);
+	const size_t n_written = x->parts.ends[x->n_committed - 1];
+	struct apply_group rest = *x->group;
+
+	rest.rows += n_written;
+	rest.n -= n_written;
+	rest.from_index = x->index;
 	const int error = pg_apply_write_serial(h, &rest, rejects, e);
 
 	apply_rejects_clear(rejects);
@@ -334,12 +272,12 @@ int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e)
 {
 	struct parallel *p = h->parallel;
-	struct parts x = {.group = g};
+	struct parallel_group x = {.group = g};
 
-	if (g->n < SPLIT_ROWS_MIN || !apply_is_one_call(g) || g->waits ||
+	if (g->n < PACE_ROWS_MIN || !apply_is_one_call(g) || g->waits ||
 	    g->rows[0].change.op == CHANGE_READ)
 		return pg_apply_write_serial(h, g, rejects, e);
-	if (split_pace_parts(&p->pace, g->n, SPLIT_PARTS_MAX, 0) == 1)
+	if (pace_count_parts(&p->pace, g->n, PARTS_MAX, 0) == 1)
 		return write_serially(h, g, rejects, e);
 	arena_clear(&p->arena);
 	int rc = plan_parts(h, &x, e);
@@ -358,12 +296,12 @@ int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,
 		return rc;
 	if (x.is_outdated)
 		return pg_guard_reconnect(e);
-	if (x.n_committed < x.split.n_parts) {
+	if (x.n_committed < x.parts.n) {
 		learn_from_failure(h, &x);
 		return x.n_committed ? write_rest(h, &x, rejects, e)
 				     : pg_apply_write_serial(h, g, rejects, e);
 	}
-	note_pace(p, x.split.n_critical, x.split.n_parts, from_us);
+	note_pace(p, x.parts.n_critical, x.parts.n, from_us);
 	p->used_ms = wait_now_ms();
 	announce_sessions(h, p->sessions_max);
 	meter_add(h->setup.target.meters, METER_GROUPS_PARALLEL, 1);

@@ -1,9 +1,8 @@
 /* Parallel apply: a large group is written on several sessions at once, and
  * committed in parts, in log order. docs/internals/design/parallel-apply.md has
- * the reasons, and split.h the scheduling rule.
+ * the reasons, and connectors/planner/parts.h the scheduling rule.
  *
  *   apply_parallel.c  whether a group is split, and the additional sessions
- *   apply_claims.c    what each row claims
  *   apply_parts.c     writing and committing the parts
  *
  * It belongs to the handle and its thread. */
@@ -11,26 +10,24 @@
 #define CONNECTORS_POSTGRES_APPLY_PARALLEL_H
 
 #include "connectors/postgres/apply.h"
-#include "connectors/postgres/split.h"
+#include "connectors/postgres/pace.h"
 
 struct parallel {
 	size_t sessions_max; /* the handle's own included */
 	size_t n_sessions;   /* that a large group would get now */
 	bool is_bidirectional;
-	struct apply_handle *extra[SPLIT_PARTS_MAX - 1];
+	struct apply_handle *extra[PARTS_MAX - 1];
 	size_t n_extra;
 	int64_t used_ms;    /* when they last wrote */
 	struct arena arena; /* of one group */
 
-	struct split_pace pace;
+	struct pace pace;
 	int64_t round_trip_us; /* the shortest so far; 0: not measured */
 
 	/* Back-offs: of the next measurement of the round trip, of opening more
 	 * sessions, and of splitting at all, with the reason for that. */
 	struct apply_rest no_probe, no_connection, no_split;
 	enum meter why_no_split;
-	/* One per table: until then, its rows all conflict with each other. */
-	struct apply_rest *ordered;
 };
 
 /* -- apply_parallel.c ------------------------------------------------------ */
@@ -52,37 +49,21 @@ int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,
 void pg_parallel_disconnect(struct apply_handle *h);
 void pg_parallel_disconnect_idle(struct apply_handle *h);
 
-/* -- apply_claims.c -------------------------------------------------------- */
-struct claims {
-	struct split_row *rows;    /* one per row of the group */
-	bool has_ordered;          /* some table is in parallel.ordered */
-	struct apply_params guard; /* for the group's tables: apply_guard.h */
-};
-/* 1: *out is set, in the arena of h->parallel; 0: the group has a row that
- * rules out any split. An error is the session's. */
-int pg_claims_make(struct apply_handle *h, const struct apply_group *g,
-		   struct claims *out, struct err *e);
-/* Is the table in parallel.ordered now? */
-bool pg_claims_is_ordered(const struct apply_handle *h,
-			  const struct apply_target *t);
-
 /* -- apply_parts.c --------------------------------------------------------- */
-struct parts {
+struct parallel_group {
 	const struct apply_group *group;
-	struct claims claims;
-	struct split split;
+	struct parts parts;
 	bool lacks_cuts; /* only more log entries would make it worthwhile */
 	/* Set by pg_parts_write. The committed parts end at `index`. */
 	size_t n_committed;
 	uint64_t index;
 	bool is_outdated; /* the guard has found a new side effect */
 	bool is_captured; /* the checkpoint is published */
-	const struct apply_target *culprit; /* whose statement failed; or NULL
-					     */
 };
 /* Commits as many parts as it can, and rolls back the others. It needs an
  * additional session for each part but the first. An error means that the
  * handle's own session is broken, or that the call was interrupted. */
-int pg_parts_write(struct apply_handle *h, struct parts *p, struct err *e);
+int pg_parts_write(struct apply_handle *h, struct parallel_group *p,
+		   struct err *e);
 
 #endif

@@ -6,6 +6,7 @@
  * A part commits without waiting for later ones, so a later part may wait for
  * its locks. The reverse wait ends with a lock timeout. */
 #include "base/check.h"
+#include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_pipe.h"
 
@@ -14,61 +15,46 @@ struct part {
 	struct writing writing;
 };
 
-static void fill_part(struct apply_handle *h, const struct parts *p, size_t k,
-		      struct part *out)
+static void fill_part(struct apply_handle *h, const struct parallel_group *p,
+		      size_t k, struct part *out)
 {
 	const struct apply_group *g = p->group;
-	const struct split *s = &p->split;
+	const size_t begin = k ? p->parts.ends[k - 1] : 0;
+	const size_t end = p->parts.ends[k];
 	struct apply_row *early =
-		arena_alloc(&h->parallel->arena,
-			    (s->n_early[k] + s->n_late[k]) * sizeof *early);
-	struct apply_row *late = early + s->n_early[k];
+		arena_alloc(&h->parallel->arena, (end - begin) * sizeof *early);
+	struct apply_row *late = early + (end - begin - p->parts.n_late[k]);
 
 	out->early = (struct apply_group){
 		.rows = early,
-		.from_index = k ? s->ends[k - 1] : g->from_index,
-		.to_index = k + 1 < s->n_parts ? s->ends[k] : g->to_index};
+		.from_index = k ? g->rows[begin - 1].index : g->from_index,
+		.to_index = end < g->n ? g->rows[end - 1].index : g->to_index};
 	out->late = out->early;
 	out->late.rows = late;
-	for (size_t i = 0; i < g->n; i++) {
-		if (p->claims.rows[i].part != k)
-			continue;
-		if (p->claims.rows[i].is_late)
+	for (size_t i = begin; i < end; i++) {
+		if (p->parts.is_late[i])
 			late[out->late.n++] = g->rows[i];
 		else
 			early[out->early.n++] = g->rows[i];
 	}
 }
 
-/* Sets reorder rows, which an ordered table does not allow. Its rows are early
- * only in the first part that has any. */
-static bool has_ordered_rows(const struct parts *p, const struct writing *w,
-			     struct apply_handle *h)
+/* A later part is guarded at its end, for the tables of the whole group. */
+static int send_rows(const struct parallel_group *p, struct writing *w,
+		     struct err *e)
 {
-	for (size_t i = 0; p->claims.has_ordered && i < w->g->n; i++) {
-		struct apply_target *t;
+	w->way = WAY_SETS;
+	const int error = pg_pipe_plan(w, e);
 
-		if (pg_apply_target_of(h, &w->g->rows[i], &t, NULL) == 0 &&
-		    pg_claims_is_ordered(h, t))
-			return true;
-	}
-	return false;
-}
-
-static int send_rows(struct apply_handle *h, const struct parts *p,
-		     struct writing *w, struct err *e)
-{
-	w->h->may_copy = false;
-	const int error = has_ordered_rows(p, w, h)
-				  ? 0
-				  : pg_sets_make(w->h, w->g, &w->sets, e);
-
-	w->way = w->sets.n_in_sets ? WAY_SETS : WAY_ROWS;
+	if (w->share == SHARE_FIRST)
+		w->guard = NULL;
+	if (w->share == SHARE_LAST)
+		w->guard = pg_guard_params(w->h, p->group, &w->h->arena);
 	return error ? error : pg_pipe_send(w, e);
 }
 
-static int start_part(struct apply_handle *h, const struct parts *p, size_t k,
-		      struct part *part, struct err *e)
+static int start_part(struct apply_handle *h, const struct parallel_group *p,
+		      size_t k, struct part *part, struct err *e)
 {
 	struct apply_handle *session = k ? h->parallel->extra[k - 1] : h;
 
@@ -78,45 +64,35 @@ static int start_part(struct apply_handle *h, const struct parts *p, size_t k,
 				 .g = &part->early,
 				 .share = k ? SHARE_FIRST : SHARE_WHOLE};
 	if (k == 0)
-		return send_rows(h, p, &part->writing, e);
+		return send_rows(p, &part->writing, e);
 	arena_clear(&session->arena);
 	session->has_deferrable = h->has_deferrable;
+	session->model = h->model;
 	const int error = pg_apply_limit_statements(session, e);
 
-	return error ? error : send_rows(h, p, &part->writing, e);
+	return error ? error : send_rows(p, &part->writing, e);
 }
 
 /* Afterward part->writing.code says whether the server refused something. */
-static int commit_part(struct apply_handle *h, const struct parts *p,
-		       struct part *part, struct err *e)
+static int commit_part(const struct parallel_group *p, struct part *part,
+		       struct err *e)
 {
 	struct writing *w = &part->writing;
 	int error = pg_pipe_take(w, e);
 
 	if (error || w->code || w->share == SHARE_WHOLE)
 		return error;
-	*w = (struct writing){.h = w->h,
-			      .g = &part->late,
-			      .share = SHARE_LAST,
-			      .guard = &p->claims.guard};
-	error = send_rows(h, p, w, e);
+	*w = (struct writing){.h = w->h, .g = &part->late, .share = SHARE_LAST};
+	error = send_rows(p, w, e);
 	return error ? error : pg_pipe_take(w, e);
 }
 
-static void find_culprit(struct apply_handle *h, struct parts *p,
-			 const struct writing *w)
+static void note_guards(struct parallel_group *p, const struct writing *w)
 {
-	struct apply_target *t = NULL;
-
-	if (w->code != ERR_DATA && w->code != ERR_BUSY)
+	if (w->code != ERR_DATA || !w->is_missing)
 		return;
-	p->is_captured = w->failed.step == STEP_BEGIN && w->is_missing;
-	p->is_outdated = w->failed.step == STEP_GUARD && w->is_missing;
-	if (w->failed.set)
-		t = w->failed.set->target;
-	else if (w->failed.row)
-		(void)pg_apply_target_of(h, w->failed.row, &t, NULL);
-	p->culprit = t;
+	p->is_captured = w->failed.step == STEP_BEGIN;
+	p->is_outdated = w->failed.step == STEP_GUARD;
 }
 
 /* Losing an additional session only ends the parallel attempt. */
@@ -125,9 +101,10 @@ static bool is_fatal(size_t k, int error)
 	return error == ERR_CLOSED || (error && k == 0);
 }
 
-int pg_parts_write(struct apply_handle *h, struct parts *p, struct err *e)
+int pg_parts_write(struct apply_handle *h, struct parallel_group *p,
+		   struct err *e)
 {
-	const size_t n = p->split.n_parts;
+	const size_t n = p->parts.n;
 	struct part *parts = arena_zero(&h->parallel->arena, n, sizeof *parts);
 	struct err why = {0};
 	size_t n_started = 0;
@@ -141,10 +118,10 @@ int pg_parts_write(struct apply_handle *h, struct parts *p, struct err *e)
 	bool is_over = is_fatal(n_started, error);
 
 	for (size_t k = 0; k < n_started && !is_over; k++) {
-		error = commit_part(h, p, &parts[k], &why);
+		error = commit_part(p, &parts[k], &why);
 		is_over = is_fatal(k, error);
 		if (!error)
-			find_culprit(h, p, &parts[k].writing);
+			note_guards(p, &parts[k].writing);
 		if (error || parts[k].writing.code)
 			break;
 		p->n_committed++;

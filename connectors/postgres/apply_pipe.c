@@ -122,9 +122,6 @@ static int send_subtxn_query(struct writing *w, struct err *e)
 /* -- results --------------------------------------------------------------- */
 static void take_reads(struct writing *w, const struct sent *s, PGresult *r)
 {
-	const struct sets_row *p;
-	size_t place = 1; /* of p */
-
 	if (s->step == STEP_ROW) {
 		const struct apply_sending sent = {w->h, s->row,
 						   pg_apply_op_of(s->row)};
@@ -134,14 +131,12 @@ static void take_reads(struct writing *w, const struct sent *s, PGresult *r)
 	if (s->step != STEP_SET || s->set->op != APPLY_READ ||
 	    PQresultStatus(r) != PGRES_TUPLES_OK)
 		return;
-	/* The places of those that met a row, in order. */
-	p = s->set->first;
+	/* The places, from 1, of those that met a row. */
 	for (int i = 0; i < PQntuples(r); i++) {
-		size_t at = strtoul(PQgetvalue(r, i, 0), NULL, 10);
-		for (; p && place < at; place++)
-			p = p->next;
-		CHECK(p);
-		w->has_met[p->row - w->g->rows] = true;
+		const size_t at = strtoul(PQgetvalue(r, i, 0), NULL, 10);
+
+		CHECK(at >= 1 && at <= s->set->n);
+		w->has_met[s->set->rows[at - 1] - w->g->rows] = true;
 	}
 }
 
@@ -168,8 +163,8 @@ static bool has_expected(const struct sent *s)
 		return s->row->is_there;
 	if (s->step != STEP_SET)
 		return false;
-	for (const struct sets_row *p = s->set->first; p; p = p->next)
-		if (p->row->is_there)
+	for (size_t i = 0; i < s->set->n; i++)
+		if (s->set->rows[i]->is_there)
 			return true;
 	return false;
 }
@@ -352,13 +347,11 @@ static int send_set(struct writing *w, const struct apply_set *s, struct err *e)
 	unsigned n = 0;
 	int error = 0;
 
-	if (pg_apply_set_copies(s))
+	if (s->form == FORM_COPY)
 		return copy_set(w, s, e);
-	if (!pg_apply_set_pays(s)) {
-		for (const struct sets_row *p = s->first; p && !error;
-		     p = p->next)
-			if (!p->is_gone)
-				error = send_row(w, p->row, e);
+	if (s->form == FORM_ROWS) {
+		for (size_t i = 0; i < s->n && !error; i++)
+			error = send_row(w, s->rows[i], e);
 		return error;
 	}
 	w->has_read |= s->op == APPLY_READ;
@@ -372,8 +365,8 @@ static int send_rows(struct writing *w, struct err *e)
 	int error = 0;
 
 	if (w->way != WAY_ROWS)
-		for (size_t i = 0; i < w->sets.n && !error && !w->code; i++)
-			error = send_set(w, &w->sets.sets[i], e);
+		for (size_t i = 0; i < w->plan.n && !error && !w->code; i++)
+			error = send_set(w, &w->plan.sets[i], e);
 	else
 		for (size_t i = 0; i < w->g->n && !error; i++)
 			error = send_row(w, &w->g->rows[i], e);
@@ -381,6 +374,23 @@ static int send_rows(struct writing *w, struct err *e)
 }
 
 /* -- the whole ------------------------------------------------------------- */
+int pg_pipe_plan(struct writing *w, struct err *e)
+{
+	w->guard = NULL;
+	if (w->way == WAY_ROWS)
+		return 0;
+	const int error =
+		pg_apply_plan(w->h, w->g, w->way == WAY_COPY, &w->plan, e);
+
+	if (error)
+		return error;
+	if (!w->plan.has_copy)
+		w->way = w->plan.is_plain ? WAY_ROWS : WAY_SETS;
+	if (w->plan.needs_guard)
+		w->guard = pg_guard_params(w->h, w->g, &w->h->arena);
+	return 0;
+}
+
 static void begin_sending(struct writing *w)
 {
 	struct arena *arena = &w->h->arena;

@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_POSTGRES_APPLY_PIPE_H
 #define CONNECTORS_POSTGRES_APPLY_PIPE_H
 
-#include "connectors/postgres/sets.h"
+#include "connectors/postgres/apply_plan.h"
 
 /* What was sent, in order, and so what the results are of. */
 enum step {
@@ -37,7 +37,7 @@ enum share {
 struct writing {
 	struct apply_handle *h;
 	const struct apply_group *g;
-	struct sets sets;
+	struct apply_plan plan;
 	enum way way;
 	enum share share;
 	/* Adds at most one statement for each row, and one more, after BEGIN.
@@ -53,17 +53,21 @@ struct writing {
 	/* The first result that was an error. */
 	int code;
 	struct sent failed;
-	bool is_missing;     /* it found no row to change */
-	bool is_newer;       /* it found one that somebody has just changed, or
-				none where one was */
-	bool is_reference;   /* a foreign key stopped it, */
-	bool has_looked;     /* and what is missing was looked for */
-	const size_t *order; /* of the caller's rows; NULL: theirs */
+	bool is_missing;      /* it found no row to change */
+	bool is_newer;        /* it found one that somebody has just changed, or
+				 none where one was */
+	bool is_reference;    /* a foreign key stopped it, */
+	bool has_looked;      /* and what is missing was looked for */
+	bool has_plan_failed; /* in an earlier attempt */
+	const size_t *order;  /* of the caller's rows; NULL: theirs */
 	struct err why;
 	/* A row that could not be sent; behind it nothing was. */
 	struct err unsent;
 };
 
+/* Plans the group for w->way, and lowers that to the simplest way that would
+ * send the same. ERR_SCHEMA as of pg_apply_plan. */
+int pg_pipe_plan(struct writing *w, struct err *e);
 /* Send all of it, and do not wait for what the server says. An error is that of
  * the connection, here and in take. */
 int pg_pipe_send(struct writing *w, struct err *e);

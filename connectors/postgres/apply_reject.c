@@ -401,12 +401,6 @@ int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
 			  size_t n_good, struct apply_rejects *rejects,
 			  struct err *e)
 {
-	/* The task tries the log order next, which needs no temporary values.
-	 */
-	if (g->is_arranged)
-		return err_set(e, ERR_DATA,
-			       "the target rejected rows that were sorted by "
-			       "key" ADVICE_RETRY);
 	struct trying trying = {
 		.h = h,
 		.g = g,

@@ -163,7 +163,7 @@ static bool takes_values(enum apply_op op)
 	return op != APPLY_DELETE && op != APPLY_TRUNCATE &&
 	       op != APPLY_SELECT && op != APPLY_WRITER && op != APPLY_KNOWN &&
 	       op != APPLY_UNBOUND && op != APPLY_LOOK && op != APPLY_MUST &&
-	       !pg_apply_has_heir(op);
+	       op != APPLY_LOCK && !pg_apply_has_heir(op);
 }
 
 static bool takes_key(enum apply_op op)

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/advice.h"
+#include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/binary.h"
-#include "connectors/postgres/sets.h"
 
 /* A column of the rows on their way, an array. */
 struct member {
@@ -154,8 +154,8 @@ static int add_set_row(struct filling *f, const struct apply_row *row,
 static int fill_arrays(struct filling *f, struct err *e)
 {
 	find_members(f);
-	for (const struct sets_row *p = f->s->first; p; p = p->next) {
-		int error = p->is_gone ? 0 : add_set_row(f, p->row, e);
+	for (size_t i = 0; i < f->s->n; i++) {
+		int error = add_set_row(f, f->s->rows[i], e);
 		if (error)
 			return error;
 	}

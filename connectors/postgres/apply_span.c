@@ -274,14 +274,16 @@ static int commit_span(struct session *to, struct err *e)
 	return error ? error : 1;
 }
 
-/* Returns 1 if the table has a new trigger, rule or cascade. */
+/* Returns 1 if the table has a new trigger or rule, or other foreign keys. */
 static int check_guard(struct span_worker *w, struct err *e)
 {
 	struct session *to = &w->to->session;
-	const struct apply_params p =
-		pg_guard_params(&w->copy.target, 1, &w->to->arena);
+	const struct apply_row row = {.table = w->copy.target->table};
+	const struct apply_params *p = pg_guard_params(
+		w->to, &(struct apply_group){.rows = &row, .n = 1},
+		&w->to->arena);
 	const struct session_call call = {
-		pg_guard_sql, 2, {p.texts[0], p.texts[1]}};
+		pg_guard_sql, 3, {p->texts[0], p->texts[1], p->texts[2]}};
 	const int error = pg_session_call(to, &call, NULL, e);
 
 	return error == ERR_DATA ? 1 : error;

@@ -187,11 +187,15 @@ int pg_speculate_begin(struct apply_handle *h, const struct apply_group *g,
 	s->group = *g;
 	s->group.rows = arena_copy(&h->arena, g->rows, g->n * sizeof *g->rows);
 	s->group.waits = true;
-	s->writing = (struct writing){
-		.h = h, .g = &s->group, .send_guards = send_guards};
+	s->writing = (struct writing){.h = h,
+				      .g = &s->group,
+				      .way = WAY_SETS,
+				      .send_guards = send_guards};
 	s->sent_us = connector_now_us();
 	int error = pg_apply_limit_statements(h, e);
 
+	if (!error)
+		error = pg_pipe_plan(&s->writing, e);
 	if (!error)
 		error = pg_pipe_send(&s->writing, e);
 	if (error)

@@ -423,6 +423,8 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 	case APPLY_WRITER:
 		select_writer(t, out);
 		break;
+	case APPLY_LOCK:
+		CHECK(false);
 	}
 }
 
@@ -430,7 +432,8 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 bool pg_apply_is_member(const struct apply_target *t, enum apply_op op,
 			const uint8_t *fields, size_t i)
 {
-	return fields[i] || ((pg_apply_is_patch(op) || op == APPLY_DELETE) &&
+	return fields[i] || ((pg_apply_is_patch(op) || op == APPLY_DELETE ||
+			      op == APPLY_LOCK) &&
 			     is_key_field(t, i));
 }
 
@@ -593,6 +596,22 @@ static void delete_set(struct set_sql *s)
 	known_writer(s->t, " and", "t.", s->out);
 }
 
+static void lock_set(struct set_sql *s)
+{
+	put_rows(s->t, "select count(*) from (select from ", s->out);
+	sql_add(s->out, " as t, ");
+	put_unnest(s);
+	match_key(s, "t", " where");
+	sql_add(s->out, " order by ");
+	for (size_t i = 0, n = 0; i < s->t->table->table->n_fields; i++) {
+		if (!is_key_field(s->t, i))
+			continue;
+		sql_comma(s->out, n++);
+		pg_sql_add(s->out, "t.{%s}", column_name(s->t, i));
+	}
+	sql_add(s->out, " for no key update of t) locked");
+}
+
 static void delete_keyless_set(struct set_sql *s)
 {
 	struct sql *out = s->out, rows = {0};
@@ -694,6 +713,9 @@ void pg_apply_set_sql(const struct apply_target *t, enum apply_op op,
 		break;
 	case APPLY_DELETE_ONE:
 		delete_keyless_set(&s);
+		break;
+	case APPLY_LOCK:
+		lock_set(&s);
 		break;
 	default:
 		CHECK(false);

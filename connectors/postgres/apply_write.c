@@ -3,6 +3,7 @@
 
 #include "base/advice.h"
 #include "base/check.h"
+#include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
 #include "connectors/postgres/apply_pipe.h"
 
@@ -120,11 +121,13 @@ static int explain_failure(struct writing *w, struct apply_rejects *rejects,
 		error = pg_session_run(&h->session, "rollback", e);
 	if (error)
 		return error;
+	if (step == STEP_GUARD && w->is_missing)
+		return pg_guard_reconnect(e);
 	if (step == STEP_CHECKPOINT && w->is_missing)
 		return fence_refuse_move(&h->owner, w->g->from_index, e);
 	const struct apply_row *row = step == STEP_ROW ? w->failed.row : NULL;
 	if (w->code == ERR_BUSY && step == STEP_SET)
-		row = w->failed.set->first->row;
+		row = w->failed.set->rows[0];
 	if (row && (w->code == ERR_SCHEMA || w->code == ERR_BUSY))
 		return err_set_about(e, w->code, row->table->side->table, NULL,
 				     "table %s: %s", row->table->side->table,
@@ -133,22 +136,6 @@ static int explain_failure(struct writing *w, struct apply_rejects *rejects,
 }
 
 /* -- a call ---------------------------------------------------------------- */
-/* The simplest way that has something for the rows to gain. */
-static int make_sets(struct writing *w, struct err *e)
-{
-	bool has_copy = false;
-
-	if (w->way == WAY_ROWS)
-		return 0;
-	w->h->may_copy = w->way == WAY_COPY;
-	int error = pg_sets_make(w->h, w->g, &w->sets, e);
-	for (size_t i = 0; i < w->sets.n && !error; i++)
-		has_copy |= pg_apply_set_copies(&w->sets.sets[i]);
-	if (!has_copy)
-		w->way = w->sets.n_in_sets ? WAY_SETS : WAY_ROWS;
-	return error;
-}
-
 /* Somebody holds a row that we want, and may want one that we hold. The server
  * ends whoever has waited for a second when it looks, which must not be him. So
  * we wait for less (APPLY_LOCK_MS), let go of everything, and come again. What
@@ -268,11 +255,12 @@ static int look_for_parents(struct writing *w, struct apply_group *over,
 		w->has_read = false;
 		return pg_apply_find_rejects(w->h, w->g, w->g->n, rejects, e);
 	}
+	w->has_plan_failed = true;
 	if (order)
 		arrange_rows(w, order, over);
 	else
 		w->way--;
-	error = make_sets(w, e);
+	error = pg_pipe_plan(w, e);
 	return error ? error : run_patiently(w, e);
 }
 
@@ -284,8 +272,9 @@ static int try_simpler(struct writing *w, struct err *e)
 
 	w->h->n_again++;
 	w->way--;
+	w->has_plan_failed = w->way == WAY_ROWS;
 	if (!error)
-		error = make_sets(w, e);
+		error = pg_pipe_plan(w, e);
 	return error ? error : run_patiently(w, e);
 }
 
@@ -312,6 +301,20 @@ static int check_call(struct writing *w, struct apply_rejects *rejects,
 	return !error && rejects->n ? refuse_orphans(w, rejects, e) : error;
 }
 
+static void count_slow_path(const struct writing *w, int error)
+{
+	const struct meter_board *meters = w->h->setup.target.meters;
+
+	if (error == ERR_DATA && !w->is_newer && (w->code || w->has_looked)) {
+		meter_add(meters, METER_SLOW_REJECTED_ROW, 1);
+	} else if (!error && (w->has_plan_failed || w->code)) {
+		meter_add(meters, METER_SLOW_PLAN_FAILED, 1);
+		w->h->is_model_suspect = true;
+	} else if (!error && w->plan.has_triggers) {
+		meter_add(meters, METER_SLOW_TRIGGERS, 1);
+	}
+}
+
 static int write_call(struct writing *w, struct apply_rejects *rejects,
 		      struct err *e)
 {
@@ -320,7 +323,7 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 	w->way = WAY_COPY;
 	int error = check_call(w, rejects, e);
 	if (!error)
-		error = make_sets(w, e);
+		error = pg_pipe_plan(w, e);
 	if (!error)
 		error = run_patiently(w, e);
 	while (!error && w->code &&
@@ -332,6 +335,7 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 		error = compare_reads(w, rejects, e);
 	for (size_t i = 0; w->order && i < rejects->n; i++)
 		rejects->list[i].row = w->order[rejects->list[i].row];
+	count_slow_path(w, error);
 	return error;
 }
 
@@ -391,6 +395,15 @@ static int read_bounds(struct apply_handle *h, const struct apply_group *g,
 	return 0;
 }
 
+static int review_model(struct apply_handle *h, struct err *e)
+{
+	if (!h->is_model_suspect || h->n_calls < h->no_model.from)
+		return 0;
+	h->is_model_suspect = false;
+	pg_apply_rest(h, &h->no_model);
+	return pg_apply_read_model(h, e);
+}
+
 /* A few short rows go to the server in one send, and then it has all. One large
  * value shows no progress while it travels: it gets the time of a slow link. */
 static void arm_watchdog(struct apply_handle *h, const struct apply_group *g)
@@ -420,6 +433,8 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 	int error = find_place(h, g, e);
 	if (!error)
 		error = read_bounds(h, g, e);
+	if (!error)
+		error = review_model(h, e);
 	if (error) {
 		pg_session_close(&h->session);
 		return error;

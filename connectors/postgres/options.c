@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "connectors/postgres/split.h"
+#include "connectors/postgres/pace.h"
 #include "connectors/session/option.h"
 #include "connectors/stream/after.h"
 
@@ -88,7 +88,7 @@ const struct connector_option pg_options_list[] = {
 		"limits the sessions that copy an initial load, of which "
 		"there are at most 4. It applies to targets only, and has no "
 		"effect on a connection that is only a source.",
-	 .max = SPLIT_PARTS_MAX,
+	 .max = PARTS_MAX,
 	 .is_number = true,
 	 .level = APPLY_SESSIONS_LEVEL},
 	{.name = NULL},
@@ -169,13 +169,12 @@ static int read_sessions(struct options *o, const struct option_source *s,
 	const char *text = option_find(s, "apply_sessions");
 
 	o->apply_sessions = text ? strtoul(text, NULL, 10) : 0;
-	if (!text ||
-	    (o->apply_sessions >= 1 && o->apply_sessions <= SPLIT_PARTS_MAX))
+	if (!text || (o->apply_sessions >= 1 && o->apply_sessions <= PARTS_MAX))
 		return 0;
 	return err_set(e, ERR_INVALID,
 		       "option apply_sessions is out of range; use 1 to %d, or "
 		       "remove it",
-		       SPLIT_PARTS_MAX);
+		       PARTS_MAX);
 }
 
 int pg_options_read(struct options *o, const struct connector_target *t,

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "connectors/postgres/sets.h"
+#include "connectors/postgres/apply_plan.h"
 
 enum { MANY = APPLY_COPY_ROWS_MIN + 50 };
 

@@ -45,6 +45,7 @@ static void expect_count(enum meter which, int64_t n)
 struct change_of_test {
 	uint32_t table;
 	enum change_op op;
+	bool is_insert;
 	int64_t id;
 	char a[16];
 };
@@ -54,8 +55,10 @@ static struct change_of_test changes[ROWS];
 static void fill(int64_t first, const char *prefix)
 {
 	for (int i = 0; i < ROWS; i++) {
-		changes[i] = (struct change_of_test){
-			.table = 1, .op = CHANGE_PUT, .id = first + i};
+		changes[i] = (struct change_of_test){.table = 1,
+						     .op = CHANGE_PUT,
+						     .is_insert = true,
+						     .id = first + i};
 		(void)snprintf(changes[i].a, sizeof changes[i].a, "%.4s%d",
 			       prefix, i);
 	}
@@ -64,6 +67,7 @@ static void fill(int64_t first, const char *prefix)
 static void put(int at, int64_t id, const char *a)
 {
 	changes[at].id = id;
+	changes[at].is_insert = false;
 	changes[at].op = a ? CHANGE_PUT : CHANGE_DELETE;
 	(void)snprintf(changes[at].a, sizeof changes[at].a, "%.15s",
 		       a ? a : "");
@@ -95,11 +99,12 @@ static void prepare(struct call *c)
 		  &c->group);
 	for (size_t i = 0; i < ROWS; i++) {
 		c->group.rows[i].index = sink.applied + 1 + i / entry;
+		c->group.rows[i].change.is_insert = changes[i].is_insert;
 		c->group.rows[i].is_end = (i + 1) % entry == 0;
 	}
 	c->group.group.from_index = sink.applied;
 	c->group.group.to_index = sink.applied + ROWS / entry;
-	sink.apply->parallel->pace = (struct split_pace){{1000000, 1000000}};
+	sink.apply->parallel->pace = (struct pace){{1000000, 1000000}};
 	sink.apply->parallel->round_trip_us = 1;
 }
 
@@ -322,8 +327,7 @@ static void test_a_rejected_row_in_the_first_part_undoes_all(void **state)
 	sink_close();
 }
 
-/* The task sorts updates by key, across log entries. */
-static void test_the_checkpoint_matches_the_rows_in_any_order(void **state)
+static void test_the_checkpoint_matches_the_committed_parts(void **state)
 {
 	struct call c = {0};
 
@@ -331,13 +335,6 @@ static void test_the_checkpoint_matches_the_rows_in_any_order(void **state)
 	fill(1, "a");
 	put(250, 251, "bad");
 	prepare(&c);
-	c.group.group.is_arranged = true;
-	for (size_t i = 0; i < ROWS / 2; i++) {
-		const struct apply_row row = c.group.rows[i];
-
-		c.group.rows[i] = c.group.rows[ROWS - 1 - i];
-		c.group.rows[ROWS - 1 - i] = row;
-	}
 	run(&c);
 	assert_int_equal(c.error, ERR_CLOSED);
 	assert_int_equal(sink.rejects.n, 0);
@@ -348,18 +345,16 @@ static void test_the_checkpoint_matches_the_rows_in_any_order(void **state)
 }
 
 /* The first part is slow, so the third one takes 'X' before the first one needs
- * 'x' for a moment. No claim shows that. */
+ * 'x' for a moment. The model does not have that index yet. */
 static void test_a_lock_of_a_later_part_is_given_up(void **state)
 {
 	open_with("expression",
-		  "create table t(id bigint primary key, a text); create "
-		  "unique index on t(lower(a)); create table "
-		  "u(id bigint primary key, a text check (a <> 'slow' or "
-		  "pg_sleep(0.4) is not null))",
+		  "create table t(id bigint primary key, a text check (a <> "
+		  "'slow' or pg_sleep(0.4) is not null)); create table "
+		  "u(id bigint primary key, a text)",
 		  "4");
+	rig_run(&sink.target, "create unique index on t(lower(a))");
 	fill(1, "a");
-	for (int i = 0; i < ENTRY - 1; i++)
-		changes[i].table = 2;
 	put(0, 1, "slow");
 	put(ENTRY - 1, 1000, "x");
 	put(ENTRY, 1000, "y");
@@ -370,7 +365,8 @@ static void test_a_lock_of_a_later_part_is_given_up(void **state)
 		    "1000",
 		    "y,X");
 	sink_expect_checkpoint("4");
-	/* From now on t keeps its order, and u is still written in parallel. */
+	/* The index is known now, so t keeps its order, and u does not. */
+	sink.apply->parallel->no_split = (struct apply_rest){0};
 	fill(2000, "b");
 	for (int i = 0; i < ROWS; i++)
 		changes[i].table = i % 10 ? 2 : 1;
@@ -520,8 +516,7 @@ static void expect_table(const char *sql, const int64_t *values)
 	sink_expect(sql, text);
 }
 
-/* Some of their dependencies have claims and some have not. The back-offs are
- * often forgotten, so that both kinds occur. SYNOD_SEED=N repeats a run. */
+/* SYNOD_SEED=N repeats a run. */
 static void test_random_groups_end_as_their_source(void **state)
 {
 	static struct source s;
@@ -538,11 +533,6 @@ static void test_random_groups_end_as_their_source(void **state)
 		  "t(a)); create index on u(a)",
 		  "4");
 	for (int i = 0; i < RANDOM_GROUPS; i++) {
-		struct parallel *p = sink.apply->parallel;
-
-		if (i % 3)
-			p->no_split = p->ordered[0] = p->ordered[1] =
-				(struct apply_rest){0};
 		draw_changes(&s);
 		sink_must(write_changes());
 		expect_table("select sum(a::int8 * (id + 1)) from t",
@@ -550,9 +540,8 @@ static void test_random_groups_end_as_their_source(void **state)
 		expect_table("select sum(a::int8 * (id + 1)) from u",
 			     s.values[1]);
 	}
-	print_message("%lld parallel, %lld rolled back\n",
-		      (long long)metric_get(&series[METER_GROUPS_PARALLEL]),
-		      (long long)metric_get(&series[METER_GROUPS_ROLLED_BACK]));
+	expect_count(METER_GROUPS_ROLLED_BACK, 0);
+	expect_count(METER_SLOW_PLAN_FAILED, 0);
 	assert_true(metric_get(&series[METER_GROUPS_PARALLEL]) > 0);
 	sink_close();
 }
@@ -606,7 +595,7 @@ int main(void)
 		cmocka_unit_test(
 			test_a_rejected_row_in_the_first_part_undoes_all),
 		cmocka_unit_test(
-			test_the_checkpoint_matches_the_rows_in_any_order),
+			test_the_checkpoint_matches_the_committed_parts),
 		cmocka_unit_test(test_a_lock_of_a_later_part_is_given_up),
 		cmocka_unit_test(test_a_lost_session_is_no_error),
 		cmocka_unit_test(test_the_application_wins_a_deadlock),

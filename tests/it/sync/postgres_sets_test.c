@@ -7,27 +7,28 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/metrics.h"
 #include "base/rng.h"
-#include "connectors/postgres/sets.h"
+#include "connectors/postgres/apply_plan.h"
 
 enum { MANY = 3 * APPLY_SET_ROWS_MIN };
 
 /* How the rows would be written: sets, and how many rows they have. */
-static struct sets plan_of(struct change_writer *w)
+static struct apply_plan plan_of(struct change_writer *w)
 {
 	struct rig_group g;
-	struct sets plan;
+	struct apply_plan plan;
 
 	change_end(w);
 	rig_group(&sink.target, (struct bytes){w->buf.data, w->buf.len}, false,
 		  &g);
-	sink_must(pg_sets_make(sink.apply, &g.group, &plan, &sink.why));
+	sink_must(pg_apply_plan(sink.apply, &g.group, false, &plan, &sink.why));
 	free(g.rows); /* the sets are counted, not read */
 	change_writer_free(w);
 	return plan;
 }
 
-static size_t n_planned(const struct sets *plan)
+static size_t n_planned(const struct apply_plan *plan)
 {
 	size_t n = 0;
 
@@ -51,12 +52,9 @@ static void test_sets_have_the_net_change_of_each_row(void **state)
 		sink_add(&w, CHANGE_PUT, 2000 + i, "in between");
 		sink_add(&w, CHANGE_DELETE, 2000 + i, NULL);
 	}
-	struct sets plan = plan_of(&w);
-	size_t n_used = 0;
-	for (size_t i = 0; i < plan.n; i++)
-		n_used += plan.sets[i].n > 0;
+	struct apply_plan plan = plan_of(&w);
 	assert_int_equal(n_planned(&plan), 3 * MANY);
-	assert_int_equal(n_used, 2); /* PUT and DELETE */
+	assert_int_equal(plan.n, 2); /* PUT and DELETE */
 	sink_close();
 }
 
@@ -98,12 +96,12 @@ static void test_sets_gather_rows_of_parents_and_children(void **s)
 /* -- the result is that of the rows in order ------------------------------- */
 enum { KEYS = 60, GROUPS = 30 };
 
-struct model {
+struct source {
 	struct rng rng;
 	bool is_there[2][KEYS];
 };
 
-static void add_random(struct model *m, struct change_writer *w)
+static void add_random(struct source *m, struct change_writer *w)
 {
 	static const char *const texts[] = {
 		"", "NULL", "a\\\"b", "{1,2}", "x,y", " blank ", "\\N", "(",
@@ -144,10 +142,10 @@ static void add_random(struct model *m, struct change_writer *w)
 static void write_random(uint64_t seed, int n_rows, const char *name,
 			 char *digest, size_t cap)
 {
-	static struct model m;
+	static struct source m;
 	struct change_writer w;
 
-	m = (struct model){.is_there = {{false}}};
+	m = (struct source){.is_there = {{false}}};
 	rng_init(&m.rng, seed);
 	rig_open_with(
 		&sink.target, name,
@@ -197,7 +195,7 @@ static void test_sets_do_what_the_rows_in_order_do(void **state)
 }
 
 /* -- where a set does not do ----------------------------------------------- */
-static void test_sets_give_way_where_rows_exchange_what_is_unique(void **state)
+static void test_sets_keep_the_order_of_moving_unique_values(void **state)
 {
 	struct change_writer w;
 	char text[32];
@@ -210,7 +208,7 @@ static void test_sets_give_way_where_rows_exchange_what_is_unique(void **state)
 	}
 	sink_accept(&w, true);
 	/* Each takes the text of the next, which has let go of it: the last
-	 * first. One statement would meet the old ones. */
+	 * first. */
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PATCH, MANY - 1, "free");
 	for (int i = MANY - 2; i >= 0; i--) {
@@ -219,7 +217,7 @@ static void test_sets_give_way_where_rows_exchange_what_is_unique(void **state)
 	}
 	sink_add(&w, CHANGE_PATCH, MANY - 1, "0");
 	sink_accept(&w, true);
-	assert_int_equal(sink.apply->n_again, 1);
+	assert_int_equal(sink.apply->n_again, 0);
 	sink_expect("select count(*) from t where a = ((id + 1) % 48)::text",
 		    "48");
 	sink_close();
@@ -372,6 +370,86 @@ static void test_sets_do_not_part_keys_that_are_equal(void **state)
 	sink_close();
 }
 
+/* The source checked its foreign keys at the end of each statement. */
+static void test_sets_take_rows_that_reference_later_ones(void **state)
+{
+	static const char *const triggers[] = {
+		"select", "create function f() returns trigger language "
+			  "plpgsql as 'begin "
+			  "return null; end'; create trigger f after insert or "
+			  "delete on t "
+			  "for each row execute function f()"};
+	struct change_writer w;
+
+	for (size_t i = 0; i < 2; i++) {
+		rig_open_with(&sink.target, i ? "cycle_trigger" : "cycle",
+			      "create table t(id bigint primary key, up bigint "
+			      "references t)");
+		rig_run(&sink.target, triggers[i]);
+		sink_must(sink_open_apply(10, &sink.apply));
+		struct metric n_slow = {.kind = METRIC_COUNTER};
+		const struct meter_board board = {.of[METER_SLOW_PLAN_FAILED] =
+							  &n_slow};
+
+		sink.apply->setup.target.meters = &board;
+		for (int round = 0; round < 2; round++) {
+			sink_begin(&w);
+			for (int64_t id = 0; id < 3; id++) {
+				const struct value v[] = {
+					sink_int(id), sink_int((id + 1) % 3)};
+				struct change_row row = {
+					.op = round ? CHANGE_DELETE
+						    : CHANGE_PUT,
+					.table_id = 1,
+					.key = rig_key(&sink.target, id),
+					.values = v,
+					.n_values = round ? 0 : 2,
+					.is_insert = !round};
+
+				change_add(&w, &row);
+			}
+			sink_accept(&w, true);
+			sink_expect("select count(*) from t",
+				    round ? "0" : "3");
+		}
+		assert_int_equal(metric_get(&n_slow), 0);
+		sink_close();
+	}
+}
+
+/* Without the key, the delete would be written before the updates that take the
+ * children away from it. */
+static void test_sets_notice_a_new_cascade(void **s)
+{
+	struct change_writer w;
+
+	rig_open_with(&sink.target, "new_cascade",
+		      "create table t(id bigint primary key); create table "
+		      "child(id bigint primary key, up bigint); insert into t "
+		      "values (1), (2); insert into child select i, 1 from "
+		      "generate_series(1, 48) i");
+	rig_plan(&sink.target, 2, "child", false);
+	rig_run(&sink.target,
+		"alter table child add own int; update child set own = 7");
+	sink_must(sink_open_apply(10, &sink.apply));
+	rig_run(&sink.target, "alter table child add foreign key (up) "
+			      "references t on delete cascade");
+	for (int attempt = 0; attempt < 2; attempt++) {
+		sink_begin(&w);
+		for (int i = 1; i <= MANY; i++)
+			sink_add_values(
+				&w, 2, CHANGE_PUT,
+				(struct value[]){sink_int(i), sink_int(2)}, 2);
+		sink_add(&w, CHANGE_DELETE, 1, NULL);
+		assert_int_equal(
+			sink_write(sink.apply, &w, true, &sink.rejects),
+			attempt ? 0 : ERR_CLOSED);
+		sink_reopen(10);
+	}
+	sink_expect("select sum(own) || ' ' || min(up) from child", "336 2");
+	sink_close();
+}
+
 /* -- the initial load ------------------------------------------------------ */
 static void test_sets_tell_reads_that_differ(void **state)
 {
@@ -418,13 +496,15 @@ int main(void)
 		cmocka_unit_test(test_sets_gather_rows_of_parents_and_children),
 		cmocka_unit_test(test_sets_do_what_the_rows_in_order_do),
 		cmocka_unit_test(
-			test_sets_give_way_where_rows_exchange_what_is_unique),
+			test_sets_keep_the_order_of_moving_unique_values),
 		cmocka_unit_test(test_sets_name_the_rows_that_are_refused),
 		cmocka_unit_test(test_sets_refuse_a_patch_behind_a_delete),
 		cmocka_unit_test(test_sets_hide_nothing_from_triggers),
 		cmocka_unit_test(
 			test_sets_keep_deletions_that_spread_in_their_place),
 		cmocka_unit_test(test_sets_do_not_part_keys_that_are_equal),
+		cmocka_unit_test(test_sets_take_rows_that_reference_later_ones),
+		cmocka_unit_test(test_sets_notice_a_new_cascade),
 		cmocka_unit_test(test_sets_tell_reads_that_differ),
 	};
 

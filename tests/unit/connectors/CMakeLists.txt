@@ -54,7 +54,7 @@ synod_test(connectors.mysql_txn LABELS unit
   SOURCES mysql_txn_test.c NEEDS test_mysql_events)
 synod_test(connectors.pgoutput LABELS unit
   SOURCES pgoutput_test.c NEEDS synod_postgres)
-foreach(noun types binary position writers sets span split)
+foreach(noun types binary position writers span pace)
   synod_test(connectors.postgres_${noun} LABELS unit
     SOURCES postgres_${noun}_test.c NEEDS synod_postgres m)
 endforeach()
