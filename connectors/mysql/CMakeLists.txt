@@ -4,7 +4,7 @@ synod_room(synod_mysql
           checkpoint.c primary.c proxy.c
           preflight.c preflight_server.c preflight_account.c preflight_grant.c
           preflight_table.c preflight_trigger.c
-          apply.c apply_sql.c apply_run.c apply_heir.c apply_read.c apply_reject.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_told.c apply_numbers.c
+          apply.c apply_model.c apply_plan.c apply_sql.c apply_run.c apply_heir.c apply_read.c apply_reject.c apply_refs.c apply_fit.c apply_rival.c apply_yield.c apply_told.c apply_numbers.c
           apply_unchanged.c capture_keyless.c
           look.c after.c
           binlog_decode.c binlog_map.c binlog_rows.c cell.c cell_decimal.c cell_json.c json_spell.c cell_time.c

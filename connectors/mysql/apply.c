@@ -222,6 +222,8 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 						       &h->targets[i].schema,
 						       e);
 	}
+	if (!error)
+		error = my_apply_read_model(h, e);
 	/* Of no use where the table is written to and not captured. */
 	for (size_t i = 0;
 	     i < setup->n_tables && !error && setup->may_mark && !h->has_marks;
@@ -332,13 +334,22 @@ static int explain_failure(const struct my_apply_writing *w, int error,
 
 static int write_call_rows(struct my_apply_writing *w, struct err *e)
 {
-	int error = my_apply_run(w, e);
+	const struct meter_board *meters = w->h->setup.target.meters;
+	int error = my_apply_run_planned(w, e);
 
 	/* Which rows it is, or none when they are written one by one: in
 	 * another order than that of a list, say. */
 	if (error == ERR_DATA && w->failure.code == ERR_DATA &&
-	    w->failure.step == MY_STEP_ROWS && !w->g->is_arranged)
+	    w->failure.step == MY_STEP_ROWS) {
 		error = my_apply_try(w, e);
+		if (!error || error == ERR_DATA)
+			meter_add(meters,
+				  error ? METER_SLOW_REJECTED_ROW
+					: METER_SLOW_PLAN_FAILED,
+				  1);
+	} else if (!error && w->has_triggers) {
+		meter_add(meters, METER_SLOW_TRIGGERS, 1);
+	}
 	if (error)
 		return explain_failure(w, error, e);
 	if (w->rejects->n)
@@ -391,7 +402,9 @@ int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 	}
 	arena_clear(&h->arena);
 	h->session.silent_ms = apply_group_silent_ms(g);
-	int error = my_apply_numbers_pass(h, g, e);
+	int error = my_apply_review(h, g, e);
+	if (!error)
+		error = my_apply_numbers_pass(h, g, e);
 	if (!error) {
 		begin_call(h, g);
 		error = write_call_rows(&w, e);

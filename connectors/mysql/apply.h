@@ -1,6 +1,8 @@
 /* Apply: what the handle of seam/apply.h holds, shared by its files.
  *
  *   apply.c         open (the fence), close, and how a group is written
+ *   apply_model.c   the constraints, for the planner
+ *   apply_plan.c    a group in the planned order
  *   apply_sql.c     the statements
  *   apply_run.c     runs of rows as packets of statements
  *   apply_heir.c    rows that get another key, with what refers to them
@@ -61,6 +63,8 @@ struct my_apply_target {
 	bool logs_unchanged; /* it has counters, and is captured */
 	bool has_unchanged;  /* in this call a write may have changed nothing */
 	bool had_equal_rows; /* among the last ones of a load */
+	uint64_t constraints; /* a digest of what the model has of it */
+	int64_t checked_us;   /* when that was last found to be current */
 	struct my_apply_heirs heirs;
 	const char *bound;   /* my_apply_is_bound; NULL: not read yet */
 	bool is_bound_fresh; /* in this call: a migration may add a foreign key
@@ -100,6 +104,8 @@ struct apply_handle {
 	struct my_session session;
 	struct my_apply_target *targets;
 	struct arena schema_arena;
+	const struct model *model; /* its tables are in the order of targets */
+	int64_t check_every_us;
 	size_t packet_max; /* bytes of a statement that the server takes */
 	bool is_in_txn;
 	bool has_marks; /* the checkpoint takes them: proto/omitted.h */
@@ -137,9 +143,10 @@ struct my_apply_writing {
 	const struct apply_group *g;
 	struct apply_rejects *rejects;
 	struct my_apply_failure failure;
-	bool has_yielded; /* some row; synod_whole is in front of that */
-	size_t n_run;     /* rows that are tried at once */
-	int64_t tried_us; /* since when refused ones are looked for */
+	bool has_triggers; /* they have kept many rows in log order */
+	bool has_yielded;  /* some row; synod_whole is in front of that */
+	size_t n_run;      /* rows that are tried at once */
+	int64_t tried_us;  /* since when refused ones are looked for */
 };
 
 int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
@@ -164,6 +171,21 @@ int my_apply_columns(const struct apply_handle *h, struct my_apply_target *t,
 int my_apply_target_of(struct apply_handle *h, const struct apply_row *row,
 		       struct my_apply_target **out, struct err *e);
 enum my_apply_op my_apply_op_of(const struct apply_row *row);
+
+/* -- apply_model.c --------------------------------------------------------- */
+int my_apply_read_model(struct apply_handle *h, struct err *e);
+/* Checks those tables of the group that are due. ERR_CLOSED: one has changed,
+ * and the handle must be reopened. */
+int my_apply_check_model(struct apply_handle *h, const struct apply_group *g,
+			 struct err *e);
+
+/* -- apply_plan.c ---------------------------------------------------------- */
+/* Before a call begins: my_apply_check_model, if its plan will rely on that. */
+int my_apply_review(struct apply_handle *h, const struct apply_group *g,
+		    struct err *e);
+/* As my_apply_run, but merged and reordered. A failure names only some row of
+ * the table whose statement failed. */
+int my_apply_run_planned(struct my_apply_writing *w, struct err *e);
 
 /* -- apply_sql.c -----------------------------------------------------------
  * ERR_DATA: a value that its column would change, or none holds; sql may hold
@@ -247,6 +269,7 @@ void my_apply_run_step(struct apply_handle *h, const struct my_apply_sent *s);
 /* Send the packet and take its results. An error is that of the connection;
  * what went wrong with a statement is w->failure, with ERR_DATA. */
 int my_apply_run_flush(struct my_apply_writing *w, struct err *e);
+int my_apply_run_flush_if_full(struct my_apply_writing *w, struct err *e);
 /* Forget what is in the packet, save what begins the call; send that. */
 int my_apply_run_begin(struct my_apply_writing *w, struct err *e);
 /* All rows of the group, as long as nothing goes wrong. */

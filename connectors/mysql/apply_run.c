@@ -5,6 +5,7 @@
 
 #include "connectors/mysql/failure.h"
 #include "connectors/mysql/sql.h"
+#include "connectors/planner/model.h"
 #include "proto/keyless.h"
 
 enum {
@@ -191,6 +192,13 @@ static bool is_packet_full(const struct apply_handle *h, size_t from)
 	return h->packet.len - from > most;
 }
 
+int my_apply_run_flush_if_full(struct my_apply_writing *w, struct err *e)
+{
+	return is_packet_full(w->h, 0) || w->h->n_sent >= RUN_STATEMENTS
+		       ? my_apply_run_flush(w, e)
+		       : 0;
+}
+
 /* Rows of one statement: how many from here on could be in it. */
 static size_t count_alike(const struct my_apply_writing *w,
 			  const struct my_apply_target *t, size_t from,
@@ -328,9 +336,7 @@ static int put_half(struct my_apply_writing *w, const struct my_apply_target *t,
 	let_unlabelled(h, begin, my_apply_sql_unlabelled(t, row));
 	/* Only the half that writes the row warns of it. */
 	h->sent[h->n_sent - 1].may_skip = true;
-	return is_packet_full(h, 0) || h->n_sent >= RUN_STATEMENTS
-		       ? my_apply_run_flush(w, e)
-		       : 0;
+	return my_apply_run_flush_if_full(w, e);
 }
 
 static int apart_run(struct my_apply_writing *w,
@@ -419,9 +425,12 @@ static int delete_run(struct my_apply_writing *w, struct my_apply_target *t,
 		      size_t from, struct err *e)
 {
 	struct apply_handle *h = w->h;
-	size_t n = 0,
-	       most = count_alike(w, t, from,
-				  my_apply_sql_has_list(t) ? RUN_KEYS : 1);
+	/* A list is deleted in the order of the index, and the server checks
+	 * each row's foreign keys at once. */
+	const bool may_list =
+		my_apply_sql_has_list(t) &&
+		!h->model->tables[t - h->targets].is_self_referencing;
+	size_t n = 0, most = count_alike(w, t, from, may_list ? RUN_KEYS : 1);
 	int rc = my_apply_is_bound(w, t, from, most, e);
 
 	if (rc > 0) {
@@ -537,18 +546,13 @@ static int run_at(struct my_apply_writing *w, size_t from, struct err *e)
 
 int my_apply_run(struct my_apply_writing *w, struct err *e)
 {
-	struct apply_handle *h = w->h;
-
 	for (size_t i = 0; i < w->g->n;) {
-		int n = run_at(w, i, e);
-		if (n < 0)
-			return n;
+		const int n = run_at(w, i, e);
+		const int error = n < 0 ? n : my_apply_run_flush_if_full(w, e);
+
+		if (error)
+			return error;
 		i += (size_t)n;
-		if (is_packet_full(h, 0) || h->n_sent >= RUN_STATEMENTS) {
-			int error = my_apply_run_flush(w, e);
-			if (error)
-				return error;
-		}
 	}
 	return my_apply_run_flush(w, e);
 }

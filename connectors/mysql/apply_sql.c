@@ -250,33 +250,24 @@ void my_apply_sql_over(const struct my_apply_target *t,
 		       const struct my_flavour *flavour,
 		       const struct apply_row *row, struct sql *sql)
 {
-	bool is_guarded = t->schema.n_uniques > 1 || t->has_folds;
-	size_t n = 0;
+	bool is_first_key = true;
 	if (keyless_is(t->table->table))
 		return;
 
 	sql_add(sql, "%s ON DUPLICATE KEY UPDATE ", my_flavour_alias(flavour));
-	if (is_guarded) {
-		put_guard(t, flavour, sql);
-		n++;
-	}
+	/* Even with one unique index, because another can be added at any time.
+	 */
+	put_guard(t, flavour, sql);
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		/* The guard has written the first one of the key. */
-		bool is_done = is_guarded && is_key_field(t, i);
-		is_guarded &= !is_done;
+		bool is_done = is_first_key && is_key_field(t, i);
+		is_first_key &= !is_done;
 		if (!is_field_written(t, row, i) || is_left_alone(t, i) ||
 		    is_done)
 			continue;
-		sql_comma(sql, n++);
-		my_sql_add(sql, "{%s} = ", column_name(t, i));
+		my_sql_add(sql, ", {%s} = ", column_name(t, i));
 		new_value(t, flavour, i, sql);
 	}
-	for (size_t i = 0; n == 0 && i < t->table->table->n_fields; i++)
-		if (is_key_field(t, i)) { /* nothing but the key */
-			my_sql_add(sql, "{%s} = ", column_name(t, i));
-			old_value(t, i, sql);
-			n++;
-		}
 	keep_timestamps(t, row, sql);
 }
 

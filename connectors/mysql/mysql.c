@@ -347,8 +347,10 @@ static int mysql_run(const struct connector_target *t,
 		.traits = {.has_transactions = true,                           \
 			   .stores_checkpoint = true,                          \
 			   .tells_inserts = true,                              \
-			   .tells_generated = true,                            \
-			   .locks_in_order = true},                            \
+			   .tells_generated = true},                           \
+		.meters = {[METER_SLOW_TRIGGERS] = true,                       \
+			   [METER_SLOW_PLAN_FAILED] = true,                    \
+			   [METER_SLOW_REJECTED_ROW] = true},                  \
 		.apply.has_marks = my_apply_has_marks,                         \
 		.apply.list_checkpoints = my_apply_list_checkpoints,           \
 		.apply.is_told = my_apply_is_told,                             \

@@ -37,6 +37,9 @@ void my_preflight_put_account(const struct my_preflight *p, struct sql *out);
  * database of t, or on t? t may be NULL. */
 int my_preflight_may(const struct my_preflight *p, const char *privilege,
 		     const struct my_schema_table *t, bool *out, struct err *e);
+/* The same, given the result of SHOW GRANTS. */
+bool my_preflight_is_granted(MYSQL_RES *grants, const char *privilege,
+			     const struct my_schema_table *t);
 
 /* preflight_table.c: one table of the plan. */
 int my_preflight_table(const struct my_preflight *p,

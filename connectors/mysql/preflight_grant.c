@@ -69,23 +69,33 @@ static bool grant_lists(const char *list, const char *end,
 	return false;
 }
 
+bool my_preflight_is_granted(MYSQL_RES *grants, const char *privilege,
+			     const struct my_schema_table *t)
+{
+	static const char grant[] = "GRANT ";
+
+	mysql_data_seek(grants, 0);
+	for (MYSQL_ROW row; (row = mysql_fetch_row(grants));) {
+		const char *on = row[0] ? strstr(row[0], " ON ") : NULL;
+
+		if (on && strncmp(row[0], grant, strlen(grant)) == 0 &&
+		    grant_covers(on + 4, t) &&
+		    grant_lists(row[0] + strlen(grant), on, privilege))
+			return true;
+	}
+	return false;
+}
+
 int my_preflight_may(const struct my_preflight *p, const char *privilege,
 		     const struct my_schema_table *t, bool *out, struct err *e)
 {
-	static const char grant[] = "GRANT ";
 	MYSQL_RES *rows;
 
 	*out = false;
 	int error = my_session_query(p->session, "SHOW GRANTS", &rows, e);
 	if (error)
 		return error;
-	for (MYSQL_ROW row; (row = mysql_fetch_row(rows)) && !*out;) {
-		const char *on = row[0] ? strstr(row[0], " ON ") : NULL;
-		if (on && strncmp(row[0], grant, strlen(grant)) == 0)
-			*out = grant_covers(on + 4, t) &&
-			       grant_lists(row[0] + strlen(grant), on,
-					   privilege);
-	}
+	*out = my_preflight_is_granted(rows, privilege, t);
 	mysql_free_result(rows);
 	return 0;
 }
