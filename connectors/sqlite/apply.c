@@ -155,6 +155,7 @@ int sqlite_apply_open(const struct apply_setup *setup,
 
 	arena_init(&h->arena, 1024);
 	arena_init(&h->row, 4096);
+	arena_init(&h->model_arena, 4096);
 	h->target = setup->target;
 	h->task_id = setup->task_id;
 	h->epoch = setup->epoch;
@@ -199,6 +200,7 @@ void sqlite_apply_close(struct apply_handle *h)
 	map_free(h->statements);
 	arena_free(&h->arena);
 	arena_free(&h->row);
+	arena_free(&h->model_arena);
 	free(h->tables);
 	free(h->refs);
 	free(h->keys);

@@ -71,6 +71,11 @@ struct apply_handle {
 	struct refs_key *refs;
 	size_t n_refs;
 	bool has_refs;
+	/* For apply_plan.c, as of this schema_version; NULL: there is none. */
+	const struct model *model;
+	struct arena model_arena;
+	int64_t model_version;
+	bool avoids_plans;
 	struct arena arena;     /* tables */
 	struct arena row;       /* one row at a time */
 	struct map *statements; /* what it does -> sqlite3_stmt * */
@@ -129,6 +134,15 @@ int sqlite_statement_of(struct apply_handle *h, const char *sql,
 			sqlite3_stmt **out, struct err *e);
 sqlite3_stmt *sqlite_statement_find(struct apply_handle *h, struct bytes key);
 void sqlite_statement_clear(struct apply_handle *h);
+
+/* -- apply_plan.c ----------------------------------------------------------
+ * Within the transaction. Returns an enum plan_outcome, or an error. Only with
+ * PLAN_WRITTEN has anything been written. */
+enum plan_outcome { PLAN_UNUSED, PLAN_WRITTEN, PLAN_FAILED };
+int sqlite_plan_write(struct apply_handle *h, const struct apply_group *g,
+		      struct err *e);
+/* Do all foreign keys hold in the open transaction? In group.c. */
+bool sqlite_group_is_clean(const struct apply_handle *h);
 
 /* -- heir.c -----------------------------------------------------------------
  * A row that gets another key, or whose place another one has taken: what

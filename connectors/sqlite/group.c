@@ -204,11 +204,11 @@ static int settle_waiting(struct group *x, struct err *e)
 }
 
 /* -- foreign keys ---------------------------------------------------------- */
-static bool is_clean(struct group *x)
+bool sqlite_group_is_clean(const struct apply_handle *h)
 {
 	int is_open = 0, unused = 0;
 
-	(void)sqlite3_db_status(x->h->db->conn, SQLITE_DBSTATUS_DEFERRED_FKS,
+	(void)sqlite3_db_status(h->db->conn, SQLITE_DBSTATUS_DEFERRED_FKS,
 				&is_open, &unused, 0);
 	return !is_open;
 }
@@ -246,7 +246,7 @@ static int replay_run(struct group *x, size_t first, size_t *end, struct err *e)
 		if (rc == 0 && i == first)
 			break;
 		i++;
-		is_done = is_clean(x);
+		is_done = sqlite_group_is_clean(x->h);
 		rc = 0;
 	}
 	if (rc)
@@ -394,7 +394,8 @@ static int write_piece(struct group *x, struct err *e)
 	rc = first_pass(x, e);
 	if (rc == 0)
 		rc = settle_waiting(x, e);
-	if (rc == 0 && x->rejects->n == 0 && !x->g->goes_on && !is_clean(x))
+	if (rc == 0 && x->rejects->n == 0 && !x->g->goes_on &&
+	    !sqlite_group_is_clean(x->h))
 		rc = name_orphan(x, e);
 	return rc;
 }
@@ -407,15 +408,16 @@ static int write_whole_group(struct group *x, struct err *e)
 		rc = first_pass(x, e);
 	if (rc == 0)
 		rc = settle_waiting(x, e);
-	if (rc == 0 && x->rejects->n == 0 && !is_clean(x))
+	if (rc == 0 && x->rejects->n == 0 && !sqlite_group_is_clean(x->h))
 		rc = find_orphans(x, e);
 	if (rc == 0)
 		rc = sqlite_db_exec(x->h->db, "RELEASE \"rows\"", e);
 	return rc;
 }
 
-int sqlite_group_write(struct apply_handle *h, const struct apply_group *g,
-		       struct apply_rejects *rejects, struct err *e)
+static int write_in_log_order(struct apply_handle *h,
+			      const struct apply_group *g,
+			      struct apply_rejects *rejects, struct err *e)
 {
 	struct group x = {.h = h, .g = g, .rejects = rejects};
 
@@ -427,6 +429,21 @@ int sqlite_group_write(struct apply_handle *h, const struct apply_group *g,
 	free(x.uniques);
 	free(x.waiting);
 	free(x.steps);
+	return rc;
+}
+
+int sqlite_group_write(struct apply_handle *h, const struct apply_group *g,
+		       struct apply_rejects *rejects, struct err *e)
+{
+	const int outcome = sqlite_plan_write(h, g, e);
+	int rc = outcome < 0 ? outcome : 0;
+
+	if (outcome == PLAN_UNUSED || outcome == PLAN_FAILED)
+		rc = write_in_log_order(h, g, rejects, e);
+	if (rejects->n && rejects->list[0].verdict == APPLY_REFUSED)
+		meter_add(h->target.meters, METER_SLOW_REJECTED_ROW, 1);
+	else if (rc == 0 && outcome == PLAN_FAILED)
+		meter_add(h->target.meters, METER_SLOW_PLAN_FAILED, 1);
 	for (size_t i = 0; i < h->n_tables; i++)
 		sql_free(&h->tables[i].bound);
 	if (rc == 0 && rejects->n)

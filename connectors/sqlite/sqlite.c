@@ -272,6 +272,8 @@ const struct connector connector_sqlite = {
 		   .tells_cascades = true,
 		   .joins_txns = true,
 		   .is_on_one_host = true},
+	.meters = {[METER_SLOW_PLAN_FAILED] = true,
+		   [METER_SLOW_REJECTED_ROW] = true},
 	.options = sqlite_options_list,
 	.test = test_file,
 	.describe = describe_one,
