@@ -116,8 +116,6 @@ struct connector_traits {
 	/* It writes each change with the columns that its table had at the
 	 * commit (apply_row.version). */
 	bool wants_versions;
-	/* Rows of a group are written, and locked, one after the other. */
-	bool locks_in_order;
 	/* A text or bytes of no length are NULL there. */
 	bool drops_empty;
 

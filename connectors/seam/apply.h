@@ -183,9 +183,6 @@ struct apply_group {
 	/* Rows of a call find what they refer to behind it, or are rejects: the
 	 * transaction was refused at its end, and nobody knows for which. */
 	bool is_checked;
-	/* Its rows stand in another order than their sources wrote them. If one
-	 * is refused that may be why: ERR_DATA need not say which. */
-	bool is_arranged;
 	/* Written, and not committed before apply.commit says so; another
 	 * apply.write gives it up. Only where there is apply.is_told. */
 	bool waits;

@@ -9,6 +9,7 @@ synod_room(synod_task
     quality.c
     row_names.c
     spool.c
+    table_keys.c
     task.c
     task_hint.c
     task_tables.c
@@ -16,7 +17,6 @@ synod_room(synod_task
     apply/absent.c
     apply/announce.c
     apply/apply.c
-    apply/arrange.c
     apply/await.c
     apply/backoff.c
     apply/breaker.c
@@ -44,7 +44,7 @@ synod_room(synod_task
     apply/letter.c
     apply/move.c
     apply/net.c
-    apply/netting.c
+    apply/net_batch.c
     apply/numbers.c
     apply/older.c
     apply/omit.c

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/map.h"
-#include "connectors/references.h"
 #include "node/task/convert.h"
+#include "node/task/table_keys.h"
 
 enum {
 	CASCADE_ROWS_MAX = 1000, /* of one group */
@@ -34,16 +34,13 @@ struct walk {
 };
 
 /* -- foreign keys ---------------------------------------------------------- */
-static void add_key(struct apply *a, const struct connector_table *child,
-		    struct reference r)
+static void add_key(struct apply *a, struct reference r)
 {
 	struct cascades *c = &a->overwrite.cascades;
 	struct refs_key key;
 
 	if (!r.parent_name || r.on_delete != REFERENCE_CASCADE)
 		return;
-	r.child = child;
-	r.parent = references_table(a->tables.list, a->tables.n, r.parent_name);
 	r = reference_as_logged(&r);
 	if (!reference_key(&r, &key) || !key.parent_id)
 		return;
@@ -63,24 +60,18 @@ static int read_keys(struct walk *x, struct err *e)
 	if (c->announced == a->announcement.index &&
 	    apply_now(a) < c->expires_us)
 		return 0;
-	struct connector_look *looks =
-		arena_alloc(&x->arena, t->n * sizeof *looks);
-
-	for (size_t i = 0; i < t->n; i++)
-		looks[i] = (struct connector_look){
-			.name = t->list[i].side->table, .wants_keys = true};
-	const int rc = a->spec->connector->describe_all(&a->spec->target, looks,
-							t->n, &x->arena, e);
+	const struct table_keys_request request = {
+		.spec = a->spec, .tables = t->list, .n = t->n};
+	struct table_keys found;
+	const int rc = table_keys_read(&request, &x->arena, &found, e);
 
 	if (rc)
 		return rc;
 	c->n = 0;
 	c->announced = a->announcement.index;
 	c->expires_us = apply_now(a) + CASCADE_KEYS_US;
-	for (size_t i = 0; i < t->n; i++)
-		for (size_t k = 0; !looks[i].code && k < looks[i].schema.n_keys;
-		     k++)
-			add_key(a, &t->list[i], looks[i].schema.keys[k]);
+	for (size_t i = 0; i < found.keys.n; i++)
+		add_key(a, found.keys.list[i]);
 	return 0;
 }
 

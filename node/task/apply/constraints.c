@@ -1,22 +1,18 @@
 #include "node/task/apply/constraints.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "connectors/netted.h"
-#include "connectors/references.h"
 #include "node/task/apply/inner.h"
+#include "node/task/table_keys.h"
 
 enum { FRESH_US = 2 * 1000 * 1000, BLOCK_BYTES = 16 * 1024 };
 
 struct reading {
 	struct apply *a;
-	struct arena *arena;
-	struct netting_table *tables;
-	/* One a table: a delete may destroy what the source cannot restore. */
-	bool *has_local_data;
-	bool *is_shared; /* one a table: another one has the same name */
-	struct references found; /* between the tables */
+	struct constraints *out;
+	bool *is_former; /* one for each table: it is an earlier version */
+	struct table_keys found;
 };
 
 void constraints_clear(struct constraints *c)
@@ -25,46 +21,24 @@ void constraints_clear(struct constraints *c)
 	*c = (struct constraints){0};
 }
 
-static const struct connector_table *table_at(const struct reading *x, size_t i)
+static bool *new_flags(const struct reading *x)
 {
-	return &x->a->tables.list[i];
+	return arena_zero(&x->out->arena, x->a->tables.n + 1, sizeof(bool));
 }
 
-/* Changes of earlier versions of a table are not netted. */
-static bool is_current(const struct reading *x, size_t i)
+/* Does another current table of the task write the same table of the target? */
+static bool is_shared(const struct reading *x, size_t place)
 {
-	return catalog_current(x->a->spec->catalog,
-			       table_at(x, i)->table->id) != NULL;
+	const struct task_tables *all = &x->a->tables;
+
+	for (size_t i = 0; i < all->n; i++)
+		if (i != place && !x->is_former[i] &&
+		    references_is_same(&all->list[i], &all->list[place]))
+			return true;
+	return false;
 }
 
-/* As in references_table, an exact name is preferred. */
-static size_t find_table(const struct reading *x, const char *name)
-{
-	size_t alike = NETTING_NO_TABLE;
-
-	for (size_t i = 0; i < x->a->tables.n; i++) {
-		const char *own = table_at(x, i)->side->table;
-
-		if (strcasecmp(own, name) != 0 || !is_current(x, i))
-			continue;
-		if (strcmp(own, name) == 0)
-			return i;
-		alike = i;
-	}
-	return alike;
-}
-
-/* n_fields: the column is not replicated. */
-static uint32_t find_field(const struct connector_table *t, const char *column)
-{
-	struct reference r = {.child = t, .n = 1, .columns = {column}};
-	struct refs_key key;
-
-	return reference_key(&r, &key) ? key.fields[0]
-				       : (uint32_t)t->table->n_fields;
-}
-
-/* -- foreign keys ---------------------------------------------------------- */
+/* -- the model ------------------------------------------------------------- */
 /* Are two values equal in the target only if the log encodes them alike? */
 static bool is_exact(const struct connector_table *t, uint32_t field)
 {
@@ -74,91 +48,72 @@ static bool is_exact(const struct connector_table *t, uint32_t field)
 		if (t->side->mappings[i]->field == field)
 			return false;
 	return !t->side->n_references && !f->is_lossy && !f->collation[0] &&
-	       (f->type == VALUE_INT64 || f->type == VALUE_UINT64 ||
-		f->type == VALUE_UUID || f->type == VALUE_DATE ||
-		f->type == VALUE_TEXT);
+	       model_type_is_exact((enum value_type)f->type);
 }
 
-/* Puts the child's fields in the order of the parent's key, if they are that.
- */
-static void match_key(const struct reference *r, struct netting_table *parent,
-		      struct netting_reference *out)
+/* A net batch asks for the last version of each row, so triggers and the
+ * target's own columns are no reason to keep the others. */
+static struct model_facts state_facts(const struct reading *x, size_t place)
 {
-	const Synod__Definition__Table *t = r->parent->table;
-	bool is_by_key = out->n == r->n && !r->is_collated;
-	uint32_t fields[REFS_COLUMNS] = {0};
-	size_t n_key = 0;
+	const struct connector_table *t = &x->a->tables.list[place];
+	bool *exact =
+		arena_zero(&x->out->arena, t->table->n_fields, sizeof(bool));
 
-	while (n_key < t->n_fields && t->fields[n_key]->is_key)
-		n_key++;
-	for (size_t i = 0; i < r->n; i++) {
-		const uint32_t f = find_field(r->parent, r->parent_columns[i]);
-		const bool is_other = f >= n_key && f < t->n_fields;
-
-		parent->has_other_key |= is_other;
-		parent->cascades_updates |=
-			is_other && r->on_update != REFERENCE_NOTHING;
-		is_by_key = is_by_key && n_key == r->n && f < n_key &&
-			    is_exact(r->parent, f) &&
-			    is_exact(r->child, out->fields[i]) &&
-			    r->child->table->fields[out->fields[i]]->type ==
-				    t->fields[f]->type;
-		if (is_by_key)
-			fields[f] = out->fields[i];
-	}
-	out->is_by_key = is_by_key;
-	if (is_by_key)
-		memcpy(out->fields, fields, sizeof fields);
+	for (uint32_t i = 0; i < t->table->n_fields; i++)
+		exact[i] = is_exact(t, i);
+	return (struct model_facts){
+		.table = t,
+		.is_exact = exact,
+		.has_exact_key = !keyless_is(t->table),
+		.forbids_merging =
+			netted_refuses_table(t->table, t->side) != NULL,
+		.has_only_fields = true,
+		.has_unknown_children = x->a->rebuild.kin.is_noted[place]};
 }
 
-static struct netting_reference take_reference(struct reading *x, size_t child,
-					       struct reference r)
+static void build_model(struct reading *x)
 {
-	struct netting_reference out = {
-		.parent = find_table(x, r.parent_name),
-		.has_action = r.on_delete != REFERENCE_NOTHING ||
-			      r.on_update != REFERENCE_NOTHING};
+	const struct task_tables *all = &x->a->tables;
+	const struct kin *kin = &x->a->rebuild.kin;
+	struct arena *arena = &x->out->arena;
+	struct model_facts *facts =
+		arena_zero(arena, all->n + 1, sizeof *facts);
+	size_t n = 0;
 
-	r.child = table_at(x, child);
-	for (size_t i = 0; i < r.n; i++) {
-		out.fields[out.n] = find_field(r.child, r.columns[i]);
-		out.n += out.fields[out.n] < r.child->table->n_fields;
-	}
-	if (out.parent == NETTING_NO_TABLE)
-		return out;
-	r.parent = table_at(x, out.parent);
-	*references_add(&x->found) = r;
-	x->tables[out.parent].is_referenced = true;
-	match_key(&r, &x->tables[out.parent], &out);
-	out.is_by_key &= !x->is_shared[out.parent];
-	return out;
+	for (size_t i = 0; i < all->n; i++)
+		if (!x->is_former[i])
+			facts[n++] = state_facts(x, i);
+	/* Without a catalog, only the tables of each foreign key are known. */
+	for (size_t i = 0;
+	     !x->a->spec->connector->describe_all && i < kin->n_edges; i++)
+		*references_add(&x->found.keys) = (struct reference){
+			.child = &all->list[kin->edges[i].child],
+			.parent = &all->list[kin->edges[i].parent],
+			.parent_name = "",
+			.on_delete = REFERENCE_CASCADE};
+	const struct model *model =
+		model_build(facts, n, &x->found.keys, arena);
+
+	x->out->tables = arena_zero(arena, all->n + 1, sizeof *x->out->tables);
+	for (size_t i = 0; i < all->n; i++)
+		x->out->tables[i] = (struct net_table){
+			.model = model_find(model, all->list[i].table->id),
+			.has_local_children = kin->is_noted[i],
+			.cascades_deletes = kin->takes_along[i]};
 }
 
-static void take_keys(struct reading *x, size_t place,
-		      const struct connector_schema *schema)
+/* -- deletes that release unique values ------------------------------------ */
+static void note_key(struct reading *x, const struct reference *key)
 {
-	const struct connector_table *t = table_at(x, place);
-	const size_t n_fields = t->table->n_fields;
-	struct netting_table *out = &x->tables[place];
-	struct netting_reference *references =
-		arena_zero(x->arena, schema->n_keys + 1, sizeof *references);
-	bool *is_unique = arena_zero(x->arena, n_fields, sizeof *is_unique);
+	const size_t place = (size_t)(key->child - x->a->tables.list);
 
-	out->references = references;
-	for (size_t i = 0; i < schema->n_keys; i++) {
-		const struct reference *r = &schema->keys[i];
+	x->out->has_references[place] |= key->parent_name != NULL;
+	for (size_t i = 0; !key->parent_name && i < key->n; i++) {
+		uint32_t field;
 
-		if (r->parent_name)
-			references[out->n_references++] =
-				take_reference(x, place, *r);
-		for (size_t j = 0; !r->parent_name && j < r->n; j++) {
-			const uint32_t f = find_field(t, r->columns[j]);
-
-			if (f == n_fields || t->table->fields[f]->is_key)
-				continue;
-			is_unique[f] = true;
-			out->is_unique = is_unique;
-		}
+		x->out->has_unique[place] |=
+			references_field(key->child, key->columns[i], &field) &&
+			!key->child->table->fields[field]->is_key;
 	}
 }
 
@@ -166,131 +121,67 @@ static bool has_local_column(const struct connector_table *t,
 			     const struct connector_schema *schema)
 {
 	for (size_t i = 0; i < schema->n; i++) {
-		const uint32_t f = find_field(t, schema->columns[i].name);
+		uint32_t field;
 
 		if (!schema->columns[i].is_generated &&
-		    (f == t->table->n_fields ||
-		     t->table->fields[f]->is_retired))
+		    !references_field(t, schema->columns[i].name, &field))
 			return true;
 	}
 	return false;
 }
 
-static int describe_tables(struct reading *x, struct err *e)
+/* May a delete destroy what the source cannot restore? Another side may have
+ * added a child that is not captured yet, and the source may not have the
+ * target's cascade. */
+static bool may_have_local_data(const struct reading *x, size_t place)
 {
-	const struct task_spec *spec = x->a->spec;
-	const size_t n_tables = x->a->tables.n;
-	struct connector_look *looks =
-		arena_zero(x->arena, n_tables + 1, sizeof *looks);
-	size_t n = 0;
-
-	if (!spec->connector->describe_all)
-		return 0;
-	for (size_t i = 0; i < n_tables; i++)
-		if (is_current(x, i))
-			looks[n++] = (struct connector_look){
-				.name = table_at(x, i)->side->table,
-				.wants_keys = true};
-	const int rc = spec->connector->describe_all(&spec->target, looks, n,
-						     x->arena, e);
-
-	for (size_t i = 0; rc == 0 && i < n_tables; i++) {
-		if (!is_current(x, i))
-			continue;
-		if (looks->code)
-			return err_set(e, looks->code, "table %.100s: %.300s",
-				       looks->name, looks->why);
-		x->has_local_data[i] =
-			has_local_column(table_at(x, i), &looks->schema);
-		take_keys(x, i, &looks++->schema);
-	}
-	return rc;
-}
-
-/* -- tables ---------------------------------------------------------------- */
-static void find_shared(struct reading *x)
-{
-	for (size_t i = 0; i < x->a->tables.n; i++) {
-		const size_t first =
-			is_current(x, i)
-				? find_table(x, table_at(x, i)->side->table)
-				: i;
-
-		x->tables[i].first = first;
-		if (first != i)
-			x->is_shared[i] = x->is_shared[first] = true;
-	}
-}
-
-/* Two tables of a sync may write the same row of the target, unless a constant
- * in its key tells their rows apart. */
-static bool may_share_rows(const struct reading *x, size_t place)
-{
-	const Synod__Definition__Side *side = table_at(x, place)->side;
-
-	return x->is_shared[place] &&
-	       !(side->n_constants && side->constants[0]->is_key);
-}
-
-static void describe_use(struct reading *x)
-{
+	const struct connector_table *t = &x->a->tables.list[place];
 	const struct kin *kin = &x->a->rebuild.kin;
+	const struct model_table *model = x->out->tables[place].model;
 
-	for (size_t i = 0; i < kin->n_edges; i++)
-		x->tables[kin->edges[i].parent].is_referenced = true;
-	for (size_t i = 0; i < x->a->tables.n; i++) {
-		const struct connector_table *own = table_at(x, i);
-		struct netting_table *t = &x->tables[i];
-		const struct netting_table *first = &x->tables[t->first];
-
-		t->keeps_all = netted_refuses_table(own->table, own->side) ||
-			       may_share_rows(x, i);
-		t->has_local_children = kin->is_noted[i];
-		t->cascades_deletes = kin->takes_along[i];
-		t->is_referenced |= kin->is_noted[i] || first->is_referenced;
-		t->has_other_key = first->has_other_key;
-		t->cascades_updates = first->cascades_updates;
-		/* Another side may have added a child that is not captured yet,
-		 * and the source may not have the target's cascade. */
-		x->has_local_data[i] |=
-			kin->is_noted[i] || kin->takes_along[i] ||
-			x->is_shared[i] || own->table->keeps_deleted ||
-			(own->is_two_way && t->is_referenced);
-	}
-	kin_spread_up(kin, x->has_local_data);
+	return kin->is_noted[place] || kin->takes_along[place] ||
+	       t->table->keeps_deleted ||
+	       (model && ((t->is_two_way && model->may_be_referenced) ||
+			  has_local_column(t, &x->found.looks[place].schema) ||
+			  is_shared(x, place)));
 }
 
 /* A delete releases unique values, and needs those of the row's children. */
-static bool *find_needed_deletes(const struct reading *x)
+static void find_needed_deletes(struct reading *x)
 {
-	bool *needs = arena_zero(x->arena, x->a->tables.n + 1, sizeof *needs);
+	const struct kin *kin = &x->a->rebuild.kin;
+	struct constraints *c = x->out;
+	bool *has_local_data = new_flags(x);
 
 	for (size_t i = 0; i < x->a->tables.n; i++)
-		needs[i] = x->tables[i].is_unique && !x->has_local_data[i];
-	kin_spread_down(&x->a->rebuild.kin, needs);
-	return needs;
+		has_local_data[i] = may_have_local_data(x, i);
+	kin_spread_up(kin, has_local_data);
+	c->needs_deletes = new_flags(x);
+	for (size_t i = 0; i < x->a->tables.n; i++)
+		c->needs_deletes[i] = c->has_unique[i] && !has_local_data[i];
+	kin_spread_down(kin, c->needs_deletes);
 }
 
-/* Tables that reference each other have no order, and then none is used. */
-static void rank_tables(struct reading *x)
+/* -- reading --------------------------------------------------------------- */
+static int read_keys(struct reading *x, struct err *e)
 {
 	const struct task_tables *all = &x->a->tables;
-	size_t *order = arena_zero(x->arena, all->n + 1, sizeof *order);
-	size_t *rank = arena_zero(x->arena, all->n + 1, sizeof *rank);
+	const struct table_keys_request request = {x->a->spec, all->list,
+						   all->n, x->is_former};
 
-	references_order(&x->found, all->list, all->n, order);
 	for (size_t i = 0; i < all->n; i++)
-		if (is_current(x, order[i]))
-			rank[x->tables[order[i]].first] = i;
-	for (size_t i = 0; i < x->found.n; i++) {
-		const struct reference *r = &x->found.list[i];
+		x->is_former[i] = !catalog_current(x->a->spec->catalog,
+						   all->list[i].table->id);
+	const int rc = table_keys_read(&request, &x->out->arena, &x->found, e);
 
-		if (rank[x->tables[r->parent - all->list].first] >
-		    rank[x->tables[r->child - all->list].first])
-			return;
+	for (size_t i = 0; rc == 0 && i < all->n; i++) {
+		const struct connector_look *look = &x->found.looks[i];
+
+		if (look->code)
+			return err_set(e, look->code, "table %.100s: %.300s",
+				       look->name, look->why);
 	}
-	for (size_t i = 0; i < all->n; i++)
-		x->tables[i].rank = rank[x->tables[i].first];
+	return rc;
 }
 
 int constraints_read(struct constraints *c, struct apply *a, struct err *e)
@@ -299,22 +190,17 @@ int constraints_read(struct constraints *c, struct apply *a, struct err *e)
 		return 0;
 	constraints_clear(c);
 	arena_init(&c->arena, BLOCK_BYTES);
-	struct reading x = {.a = a,
-			    .arena = &c->arena,
-			    .tables = arena_zero(&c->arena, a->tables.n + 1,
-						 sizeof *x.tables),
-			    .is_shared = arena_zero(&c->arena, a->tables.n + 1,
-						    sizeof(bool)),
-			    .found = {.arena = &c->arena}};
+	struct reading x = {.a = a, .out = c};
 
-	x.has_local_data = arena_zero(&c->arena, a->tables.n + 1, sizeof(bool));
-	find_shared(&x);
-	if (kin_read(a, false, e) || describe_tables(&x, e))
+	x.is_former = new_flags(&x);
+	if (kin_read(a, false, e) || read_keys(&x, e))
 		return e->code;
-	describe_use(&x);
-	rank_tables(&x);
-	c->tables = x.tables;
-	c->needs_deletes = find_needed_deletes(&x);
+	c->has_unique = new_flags(&x);
+	c->has_references = new_flags(&x);
+	for (size_t i = 0; i < x.found.keys.n; i++)
+		note_key(&x, &x.found.keys.list[i]);
+	build_model(&x);
+	find_needed_deletes(&x);
 	c->read_us = apply_now(a);
 	return 0;
 }

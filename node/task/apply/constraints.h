@@ -1,16 +1,18 @@
-/* Constraints: the target's foreign keys and unique columns, in the form in
- * which netting and pair.c need them. On the apply task's thread. */
+/* Constraints: the write planner's model of the target, as an apply task sees
+ * it before its rows are converted. Net batches and pair.c use it. On the apply
+ * task's thread. */
 #ifndef NODE_TASK_APPLY_CONSTRAINTS_H
 #define NODE_TASK_APPLY_CONSTRAINTS_H
 
-#include "node/task/apply/netting.h"
+#include "node/task/apply/net_batch.h"
 
 struct apply;
 
 struct constraints {
-	struct netting_table *tables; /* one a table of the task; or NULL */
-	/* Likewise: a delete is written even if the row is inserted again. */
-	bool *needs_deletes;
+	struct net_table *tables; /* one for each table of the task; or NULL */
+	/* Likewise: it has unique columns besides its key; it has a foreign
+	 * key; a delete is written even if the row is inserted again. */
+	bool *has_unique, *has_references, *needs_deletes;
 	struct arena arena;
 	int64_t read_us;
 	int64_t refresh_us; /* constraints_refresh does nothing until then */

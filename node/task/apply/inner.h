@@ -457,11 +457,6 @@ bool omit_may(const struct apply *a, const struct apply_row *row);
  * (apply_row.is_there)? */
 void omit_expect(const struct apply *a, struct apply_row *rows, size_t n);
 
-/* -- WRITE, apply/arrange.c: the order of locks ---------------------------- */
-/* The n rows that are to be written, where the target locks them in order.
- * False: none has changed its place. */
-bool arrange(struct apply *a, size_t n);
-
 /* -- WRITE, apply/convert.c: rules, and the form of the target ------------- */
 /* The n rows that are to be written, by the rules of their tables. ERR_DATA:
  * rejects names those that become letters; when it names none, e says why the

@@ -24,7 +24,7 @@ bool net_is_fallback(const struct apply *a)
 
 static void clear(struct net *n)
 {
-	netting_free(n->netting);
+	net_batch_free(n->batch);
 	free(n->n_deletes);
 	*n = (struct net){.constraints = n->constraints,
 			  .ordered_upto = n->ordered_upto,
@@ -37,7 +37,7 @@ static void start_reading(struct apply *a, uint64_t goal)
 
 	clear(n);
 	n->phase = NET_READING;
-	n->netting = netting_new(n->constraints.tables, a->tables.n);
+	n->batch = net_batch_new(n->constraints.tables, a->tables.n);
 	n->n_deletes = mem_zero(a->tables.n + 1, sizeof *n->n_deletes);
 	n->goal = goal;
 	n->at = n->whole = a->upto;
@@ -130,7 +130,7 @@ static int take_change(struct apply *a, const struct task_entry *entry,
 	/* After an unlogged cascade, a PUT may bring a deleted row back. */
 	const bool tells_cascades =
 		catalog_tells_cascades(catalog, entry->source_id);
-	const struct netting_change in = {
+	const struct net_change in = {
 		.change = *c,
 		.table = (size_t)(t - a->tables.list),
 		.index = entry->index,
@@ -147,11 +147,13 @@ static int take_change(struct apply *a, const struct task_entry *entry,
 		.tells_cascades = tells_cascades};
 
 	/* A change from a parked key would park the new one in mid-batch. */
-	if (!is_row_change(entry, d) || may_be_emptied(a, in.table, c) ||
+	if (!is_row_change(entry, d) ||
+	    !a->net.constraints.tables[in.table].model ||
+	    may_be_emptied(a, in.table, c) ||
 	    is_parked(a, entry, d, c->old_key))
 		return 1;
 	a->net.n_changes++;
-	return netting_add(a->net.netting, &in);
+	return net_batch_add(a->net.batch, &in);
 }
 
 /* 1: it cannot be netted. */
@@ -178,11 +180,11 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 		n->open |= catalog_bit(entry->source_id);
 	n->at = entry->index;
 	if (n->open)
-		return netting_bytes(n->netting) >
+		return net_batch_bytes(n->batch) >
 		       2 * budget_bytes(LIMIT_NET_BYTES);
 	n->whole = n->at;
-	netting_commit(n->netting);
-	if (netting_bytes(n->netting) > budget_bytes(LIMIT_NET_BYTES))
+	net_batch_commit(n->batch);
+	if (net_batch_bytes(n->batch) > budget_bytes(LIMIT_NET_BYTES))
 		n->goal = n->at;
 	return 0;
 }
@@ -232,7 +234,7 @@ static int read_entries(struct apply *a, struct err *e)
 /* A piece ends between two entries if it can, so that a connector may reorder
  * the rows of one source transaction. The halves of a key change stay together.
  */
-static bool ends_piece(const struct group *g, const struct netting_change *next)
+static bool ends_piece(const struct group *g, const struct net_change *next)
 {
 	if (g->n == 0 || !group_is_full(g) ||
 	    apply_is_first_half(&g->rows[g->n - 1]))
@@ -245,10 +247,10 @@ static int next_piece(struct apply *a, struct err *e)
 {
 	struct net *n = &a->net;
 	struct group *g = &a->group;
-	struct netting_change c;
+	struct net_change c;
 
 	for (; n->next < n->n_rows; n->next++) {
-		netting_get(n->netting, n->next, &c);
+		net_batch_get(n->batch, n->next, &c);
 		if (ends_piece(g, &c))
 			break;
 		const struct task_entry entry = {.index = c.index,
@@ -290,7 +292,7 @@ int net_gather(struct apply *a, bool *has_more, struct err *e)
 		clear(n);
 		return 0;
 	}
-	n->n_rows = netting_finish(n->netting);
+	n->n_rows = net_batch_finish(n->batch);
 	n->phase = NET_WRITING;
 	large_force(a, n->whole);
 	return next_piece(a, e);

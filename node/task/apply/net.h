@@ -1,6 +1,6 @@
 /* Net batches: a stretch of the log is reduced to the last version of each row
- * (netting.h) and written as one large transaction (large.c), by the same calls
- * as any other rows. See docs/internals/design/net-batches.md.
+ * (net_batch.h) and written as one large transaction (large.c), by the same
+ * calls as any other rows. See docs/internals/design/net-batches.md.
  *
  *   off ─net_begin─▶ reading ─its end, or LIMIT_NET_BYTES─▶ writing ─▶ off
  *
@@ -14,7 +14,7 @@
 
 struct net {
 	enum { NET_OFF, NET_READING, NET_WRITING } phase;
-	struct netting *netting; /* NULL while it is off */
+	struct net_batch *batch; /* NULL while it is off */
 	struct constraints constraints;
 	uint64_t goal;       /* it ends at the next commit from here on */
 	uint64_t at;         /* the last entry that was read */

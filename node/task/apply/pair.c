@@ -196,7 +196,7 @@ static size_t place_of_table(const struct puts *x, size_t at)
 
 static bool affects_unique_values(const struct constraints *c, size_t table)
 {
-	return c->tables[table].is_unique || c->needs_deletes[table];
+	return c->has_unique[table] || c->needs_deletes[table];
 }
 
 /* Could a row between this change and the last PUT of its key need a unique
@@ -244,8 +244,8 @@ static bool is_spare(struct puts *x, size_t at)
 			return false;
 	/* In the middle of a cascade, its references may be out of date. */
 	if (may_release_value(x, at, last))
-		return x->a->net.constraints.tables[place_of_table(x, at)]
-			       .n_references > 0;
+		return x->a->net.constraints
+			.has_references[place_of_table(x, at)];
 	return last > at + 1;
 }
 

@@ -91,7 +91,6 @@ struct group {
 	int64_t stamp_us;     /* of the newest of these rows */
 	uint32_t span_source; /* it is a span of this connection; 0: rows */
 	bool is_prepared;     /* parked keys have been looked for */
-	bool is_order_fixed;  /* it was refused in another one */
 	bool is_expanded;     /* and chains stand in their places */
 	size_t n_checked;     /* rows that apply/overwrite.c has looked at */
 	uint64_t recorded_digest; /* of what the recorder has checked */

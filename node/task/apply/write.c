@@ -229,18 +229,6 @@ static bool split_transaction(struct apply *a, struct answer *answer)
 	return true;
 }
 
-/* Sorting can break a valid history, for example one in which rows pass a
- * unique value on. Only a refusal in log order says something about a row. */
-static bool may_blame_order(const struct apply_group *group,
-			    const struct apply_rejects *rejects)
-{
-	bool is_refused = rejects->n == 0;
-
-	for (size_t i = 0; i < rejects->n; i++)
-		is_refused |= rejects->list[i].verdict == APPLY_REFUSED;
-	return group->is_arranged && is_refused;
-}
-
 /* A source that does not enforce a foreign key can replace a row and keep its
  * children. True: the next attempt updates such rows in place. */
 static bool omit_optional_deletes(struct apply *a,
@@ -285,13 +273,11 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 		end_written_group(a, group->n, from_us);
 	rejects_convert(a, rejects);
 	overwrite_suspect(a, rejects);
-	if (rc == ERR_DATA && may_blame_order(group, rejects))
-		a->group.is_order_fixed = true;
-	else if (rc == ERR_DATA &&
-		 (absent_retry(a, rejects) || past_take(a, rejects) ||
-		  (apply_has_book(a) ? omit_newer(a, rejects)
-				     : omit_again(a, rejects)) ||
-		  opens_again(a, rejects) || omit_optional_deletes(a, rejects)))
+	if (rc == ERR_DATA &&
+	    (absent_retry(a, rejects) || past_take(a, rejects) ||
+	     (apply_has_book(a) ? omit_newer(a, rejects)
+				: omit_again(a, rejects)) ||
+	     opens_again(a, rejects) || omit_optional_deletes(a, rejects)))
 		wait_us = 0;
 	else if (rc == ERR_DATA && !whole_begins(a, rejects) &&
 		 !group_may_grow(a, rejects, apply_now(a) - from_us))
@@ -317,7 +303,6 @@ bool write_prepare_plain(struct apply *a, struct apply_group *out)
 
 	fill_sent(a, out);
 	out->n = keyless_net(a, out->n);
-	out->is_arranged = arrange(a, out->n);
 	const int rc = sent_convert(a, out->n, &rejects, &e);
 
 	apply_rejects_clear(&rejects);
@@ -348,7 +333,6 @@ struct apply_turn phase_write(struct apply *a)
 		return apply_waits(0);
 	if (!apply_tells_events(a))
 		group.n = keyless_net(a, group.n);
-	group.is_arranged = arrange(a, group.n);
 	rc = large_refuse(a, group.n, &answer.rejects);
 	if (rc == 0)
 		rc = sent_ask(a, group.n, &answer.rejects, &answer.e);
@@ -369,8 +353,6 @@ struct apply_turn phase_write(struct apply *a)
 	rebuild_spare(a, group.n);
 	if (rc == 0 && (rc = recorder_check(a, group.n, &answer.e)))
 		return apply_waits(rc < 0 ? apply_fail(a, &answer.e) : 0);
-	/* What rules and conversions reject does not depend on the order. */
-	group.is_arranged &= rc == 0;
 	if (rc == 0)
 		copy_send(a, &group);
 	if (rc == 0)

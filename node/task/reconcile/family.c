@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "connectors/references.h"
+#include "node/task/table_keys.h"
 
 /* A foreign key; places of the tables. */
 struct tie {
@@ -23,15 +23,14 @@ struct family {
 };
 
 /* -- what the system says -------------------------------------------------- */
-static void add_tie(struct family *f, size_t child, struct reference r)
+static void add_tie(struct family *f, struct reference r)
 {
 	const struct connector_table *list = f->tables->list;
 	struct refs_key key;
 
 	if (!r.parent_name)
 		return;
-	r.child = &list[child];
-	r.parent = references_table(list, f->tables->n, r.parent_name);
+	const size_t child = (size_t)(r.child - list);
 	r = reference_as_logged(&r);
 	if (!reference_key(&r, &key) || !key.parent_id)
 		return;
@@ -52,25 +51,18 @@ static int read_ties(struct family *f, const struct task_spec *spec,
 		     struct arena *arena, struct err *e)
 {
 	const struct task_tables *t = f->tables;
-	struct connector_look *looks =
-		arena_alloc(arena, (t->n + 1) * sizeof *looks);
-	size_t *places = arena_alloc(arena, (t->n + 1) * sizeof *places);
-	size_t n = 0;
+	bool *is_skipped = arena_zero(arena, t->n, sizeof *is_skipped);
+	const struct table_keys_request request = {spec, t->list, t->n,
+						   is_skipped};
+	struct table_keys found = {0};
 
-	for (size_t i = 0; i < t->n; i++) {
-		places[n] = i;
-		if (t->list[i].is_two_way == f->is_two_way)
-			looks[n++] = (struct connector_look){
-				.name = t->list[i].side->table,
-				.wants_keys = true};
-	}
-	int rc = spec->connector->describe_all(&spec->target, looks, n, arena,
-					       e);
+	for (size_t i = 0; i < t->n; i++)
+		is_skipped[i] = t->list[i].is_two_way != f->is_two_way;
+	const int rc = table_keys_read(&request, arena, &found, e);
+
 	/* A table that is not there is about to pause, and to be compared. */
-	for (size_t i = 0; i < n && rc == 0; i++)
-		for (size_t k = 0; !looks[i].code && k < looks[i].schema.n_keys;
-		     k++)
-			add_tie(f, places[i], looks[i].schema.keys[k]);
+	for (size_t i = 0; i < found.keys.n; i++)
+		add_tie(f, found.keys.list[i]);
 	return rc;
 }
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "base/phrase.h"
-#include "connectors/references.h"
 #include "node/task/history/history.h"
+#include "node/task/table_keys.h"
 #include "proto/keyless.h"
 
 enum related_role { RELATED_PARENT = 1, RELATED_CHILD = 2 };
@@ -16,39 +16,28 @@ struct restore_related {
 	struct arena arena;
 	/* One entry for each table of the sync: */
 	struct connector_table *tables;
-	struct connector_look *looks;
 	unsigned *roles; /* none: it is not related, as far as is known */
 	enum related_state *states;
 	size_t n;
+	struct table_keys found;
 
 	struct history *history; /* of the table at `at`, or NULL */
 	size_t at;
 	bool is_taken;
 };
 
-static bool is_child_table(const struct restore_related *r, size_t child,
-			   size_t parent)
-{
-	const struct connector_look *look = &r->looks[child];
-
-	for (size_t i = 0; !look->code && i < look->schema.n_keys; i++) {
-		const char *name = look->schema.keys[i].parent_name;
-
-		if (name && references_table(r->tables, r->n, name) ==
-				    &r->tables[parent])
-			return true;
-	}
-	return false;
-}
-
 /* Parents lead only to their parents, and children to their children. */
 static void add_related(struct restore_related *r, size_t from, unsigned roles)
 {
-	for (size_t i = 0; i < r->n; i++) {
-		if ((roles & RELATED_PARENT) && is_child_table(r, from, i))
-			r->roles[i] |= RELATED_PARENT;
-		if ((roles & RELATED_CHILD) && is_child_table(r, i, from))
-			r->roles[i] |= RELATED_CHILD;
+	for (size_t i = 0; i < r->found.keys.n; i++) {
+		const struct reference *key = &r->found.keys.list[i];
+
+		if (!key->parent)
+			continue;
+		if ((roles & RELATED_PARENT) && key->child == &r->tables[from])
+			r->roles[key->parent - r->tables] |= RELATED_PARENT;
+		if ((roles & RELATED_CHILD) && key->parent == &r->tables[from])
+			r->roles[key->child - r->tables] |= RELATED_CHILD;
 	}
 }
 
@@ -71,7 +60,6 @@ static void list_sync_tables(struct restore_related *r)
 	const size_t cap = sync->n_tables + 1;
 
 	r->tables = arena_zero(&r->arena, cap, sizeof *r->tables);
-	r->looks = arena_zero(&r->arena, cap, sizeof *r->looks);
 	r->roles = arena_zero(&r->arena, cap, sizeof *r->roles);
 	r->states = arena_zero(&r->arena, cap, sizeof *r->states);
 	for (size_t i = 0; i < sync->n_tables; i++) {
@@ -83,25 +71,23 @@ static void list_sync_tables(struct restore_related *r)
 
 		if (!side)
 			continue;
-		r->tables[r->n] = (struct connector_table){.table = t->table,
-							   .side = side};
-		r->looks[r->n++] = (struct connector_look){.name = side->table,
-							   .wants_keys = true};
+		r->tables[r->n++] = (struct connector_table){.table = t->table,
+							     .side = side};
 	}
 }
 
 int restore_related_open(const struct repair_spec *spec,
 			 struct restore_related **out, struct err *e)
 {
-	const struct connector *k = spec->spec->connector;
 	struct restore_related *r = mem_zero(1, sizeof *r);
 
 	r->spec = spec;
 	arena_init(&r->arena, 16384);
 	list_sync_tables(r);
-	if (r->n > 1 && k->describe_all &&
-	    k->describe_all(&spec->spec->target, r->looks, r->n, &r->arena,
-			    e)) {
+	const struct table_keys_request request = {
+		.spec = spec->spec, .tables = r->tables, .n = r->n};
+
+	if (r->n > 1 && table_keys_read(&request, &r->arena, &r->found, e)) {
 		restore_related_close(r);
 		return e->code;
 	}

@@ -427,8 +427,7 @@ int translate_write(struct translate_apply *t, const struct apply_group *g,
 		w.is_strict = true;
 		rc = attempt_group(&w, rejects, e);
 	}
-	if (rc == ERR_DATA && rejects->n == 0 && apply_is_one_call(g) &&
-	    !g->is_arranged)
+	if (rc == ERR_DATA && rejects->n == 0 && apply_is_one_call(g))
 		reject_later_waves(&w, rejects);
 	if (rc == ERR_DATA && translate_rejects(t, rejects, &why))
 		rc = err_copy(e, &why);

@@ -347,7 +347,7 @@ static int rig_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 			.index = i,
 			.is_batch = i != r->letters_at,
 			.is_replay = i == r->letters_at,
-			.revision = r->has_old_entries ? 0 : 1,
+			.revision = 1,
 			.time_us = r->log[i].time_us,
 			.source_id = r->log[i].source_id ? r->log[i].source_id
 							 : RIG_SOURCE,

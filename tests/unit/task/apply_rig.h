@@ -32,7 +32,6 @@ struct rig_write {
 };
 
 struct rig {
-	bool has_old_entries; /* they name no revision */
 	struct declare declare;
 	struct catalog *catalog;
 	struct connector_secrets secrets; /* carries the rig */

@@ -417,58 +417,6 @@ static void test_apply_tells_what_took_how_long(void **state)
 	assert_int_equal(r->counted.converted_us, 0);
 }
 
-/* Applications mostly take rows in that order, and who does so, too, never
- * waits for ever. */
-static void test_rows_are_locked_in_the_order_of_their_keys(void **state)
-{
-	struct rig *r = *state;
-
-	r->connector.traits.locks_in_order = true;
-	RIG_TXN(r, 3, 300, 2, 70, 2);
-	rig_steps(r, 5);
-	ASSERT_KEYS(r, 2, 2, 70, 300);
-}
-
-static void test_one_way_inserts_are_sorted_too(void **state)
-{
-	struct rig *r = *state;
-
-	r->connector.traits.locks_in_order = true;
-	rig_txn(r, &(struct rig_txn){.index = 3,
-				     .keys = (const int64_t[]){300, 2, 70},
-				     .n = 3,
-				     .op = CHANGE_PUT,
-				     .is_insert = true});
-	rig_steps(r, 5);
-	ASSERT_KEYS(r, 2, 70, 300);
-}
-
-static void test_rows_that_may_be_inserts_keep_their_order(void **state)
-{
-	struct rig *r = *state;
-
-	r->connector.traits.locks_in_order = true;
-	r->has_old_entries = true;
-	RIG_TXN(r, 3, 300, 2, 70);
-	rig_steps(r, 5);
-	ASSERT_KEYS(r, 300, 2, 70);
-}
-
-static void test_only_the_log_order_leads_to_a_dead_letter(void **state)
-{
-	struct rig *r = *state;
-
-	r->connector.traits.locks_in_order = true;
-	r->refused_key = 2;
-	RIG_TXN(r, 3, 300, 2, 300);
-	for (int i = 0; i < 5 && !r->n_asked; i++)
-		rig_step(r);
-	r->refused_key = 0;
-	rig_steps(r, 3);
-	assert_int_equal(r->n_proposed, 0);
-	ASSERT_KEYS(r, 300, 2, 300);
-}
-
 /* Where it is stuck when so much time has passed; "": it is not. */
 static const char *stuck_phase(struct rig *r)
 {
@@ -556,10 +504,6 @@ int main(void)
 	cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_task_that_cannot_read_the_log_to_its_end_is_stuck),
-		TEST(test_rows_are_locked_in_the_order_of_their_keys),
-		TEST(test_one_way_inserts_are_sorted_too),
-		TEST(test_rows_that_may_be_inserts_keep_their_order),
-		TEST(test_only_the_log_order_leads_to_a_dead_letter),
 		TEST(test_apply_gathers_what_is_there),
 		TEST(test_an_older_target_is_named_before_it_is_written),
 		TEST(test_apply_takes_more_before_a_row_waits),

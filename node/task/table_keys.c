@@ -1,0 +1,57 @@
+#include "node/task/table_keys.h"
+
+static bool is_wanted(const struct table_keys_request *request, size_t i)
+{
+	return !request->is_skipped || !request->is_skipped[i];
+}
+
+static void add_keys(const struct table_keys_request *request, size_t place,
+		     struct table_keys *out)
+{
+	const struct connector_look *look = &out->looks[place];
+
+	for (size_t i = 0; !look->code && i < look->schema.n_keys; i++) {
+		struct reference *key = references_add(&out->keys);
+
+		*key = look->schema.keys[i];
+		key->child = &request->tables[place];
+		key->parent =
+			key->parent_name
+				? references_table(request->tables, request->n,
+						   key->parent_name)
+				: NULL;
+	}
+}
+
+int table_keys_read(const struct table_keys_request *request,
+		    struct arena *arena, struct table_keys *out, struct err *e)
+{
+	const struct task_spec *spec = request->spec;
+	struct connector_look *asked =
+		arena_zero(arena, request->n + 1, sizeof *asked);
+	size_t n_asked = 0;
+
+	for (size_t i = 0; i < request->n; i++)
+		if (is_wanted(request, i))
+			asked[n_asked++] = (struct connector_look){
+				.name = request->tables[i].side->table,
+				.wants_keys = true};
+	const int rc =
+		spec->connector->describe_all
+			? spec->connector->describe_all(&spec->target, asked,
+							n_asked, arena, e)
+			: 0;
+
+	if (rc)
+		return rc;
+	*out = (struct table_keys){
+		.keys = {.arena = arena},
+		.looks = arena_zero(arena, request->n + 1, sizeof *out->looks)};
+	for (size_t i = 0; i < request->n; i++) {
+		if (!is_wanted(request, i))
+			continue;
+		out->looks[i] = *asked++;
+		add_keys(request, i, out);
+	}
+	return 0;
+}

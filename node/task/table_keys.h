@@ -1,0 +1,30 @@
+/* Table keys: the foreign keys and unique indexes of a task's tables, as their
+ * database declares them now. Reading them blocks, on a connection of its own.
+ * Any thread. */
+#ifndef NODE_TASK_TABLE_KEYS_H
+#define NODE_TASK_TABLE_KEYS_H
+
+#include "connectors/references.h"
+#include "node/task/task.h"
+
+struct table_keys_request {
+	const struct task_spec *spec;
+	const struct connector_table *tables;
+	size_t n;
+	const bool *is_skipped; /* one for each table; NULL: none is */
+};
+
+struct table_keys {
+	/* Each has its child. A foreign key also has its parent if that is
+	 * among the tables, and a unique index has no parent name. */
+	struct references keys;
+	/* One for each table. That of a skipped table is empty, and one with a
+	 * code could not be read. */
+	struct connector_look *looks;
+};
+
+/* The result lives in the arena. A connector without a catalog has no keys. */
+int table_keys_read(const struct table_keys_request *request,
+		    struct arena *arena, struct table_keys *out, struct err *e);
+
+#endif
