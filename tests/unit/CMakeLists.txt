@@ -1,4 +1,4 @@
-foreach(dir base proto core store wire replica connectors http script task node backup bench)
+foreach(dir base proto core store wire replica connectors http script task node backup bench planner)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})
   endif()

@@ -15,11 +15,12 @@ synod_rig(mysql synod_mysql synod_my_server)
 synod_rig(sqlite synod_sqlite PkgConfig::SQLITE3)
 
 # The conformance suite, a program for each kind.
-set(subjects capture apply fence references load reader schema shape gap kills types)
+set(subjects capture apply fence references load reader schema shape gap kills types
+  planner)
 list(TRANSFORM subjects APPEND .c)
 add_library(test_suite OBJECT suite.c suite_rows.c ${subjects})
 target_link_libraries(test_suite
-  PUBLIC synod_connectors PkgConfig::CMOCKA PRIVATE synod_strict)
+  PUBLIC test_planner_world synod_connectors PkgConfig::CMOCKA PRIVATE synod_strict)
 foreach(kind postgres mysql)
   synod_test(connector.${kind} LABELS it TIMEOUT 300
     NEEDS test_suite synod_${kind}_rig)

@@ -15,7 +15,7 @@ enum { SUITE_CASES_MAX = 256 };
 static const struct CMUnitTest *const subjects[] = {
 	suite_capture, suite_apply,  suite_fence,  suite_references,
 	suite_load,    suite_reader, suite_schema, suite_shape,
-	suite_gap,     suite_kills,  suite_types};
+	suite_gap,     suite_kills,  suite_types,  suite_planner};
 
 struct rig *const rig = &sink.target;
 static uint64_t epoch;

@@ -10,7 +10,8 @@
 /* The cases of each subject, up to an empty one. */
 extern const struct CMUnitTest suite_capture[], suite_apply[], suite_fence[],
 	suite_references[], suite_load[], suite_reader[], suite_schema[],
-	suite_shape[], suite_gap[], suite_kills[], suite_types[];
+	suite_shape[], suite_gap[], suite_kills[], suite_types[],
+	suite_planner[];
 
 /* The database of the case: it is read, and the sink writes to it. */
 extern struct rig *const rig;

@@ -1,0 +1,208 @@
+/* Random valid histories on a model database: in every order that the planner
+ * allows, no change is rejected and the tables end as in the source.
+ * SYNOD_SEED repeats a run, and SYNOD_SEEDS sets the number of histories. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "connectors/planner/parts.h"
+#include "connectors/planner/plan.h"
+#include "node/task/apply/net_batch.h"
+#include "tests/unit/planner/world.h"
+#include "tests/unit/unit.h"
+
+enum { HISTORIES = 300, ROWS = 150 };
+
+struct trial {
+	struct world *w;
+	const struct model *model;
+	struct apply_group group;
+	struct world_database target;
+	size_t n_written; /* by the way under test */
+};
+
+/* False: a row was rejected. */
+typedef bool way_fn(struct trial *t);
+
+static bool write_row(struct trial *t, const struct apply_row *row)
+{
+	t->n_written++;
+	return world_write(t->w, &t->target, &row->change, row->values);
+}
+
+/* Returns the rows written as a percentage of the rows logged. */
+static size_t check_histories(way_fn *way, bool has_key_changes)
+{
+	const uint64_t first = world_choose_seed();
+	const char *text = getenv("SYNOD_SEEDS");
+	const uint64_t n = text ? strtoull(text, NULL, 10) : HISTORIES;
+	size_t n_logged = 1, n_written = 0;
+
+	for (uint64_t seed = first; seed < first + n; seed++) {
+		struct trial t = {.w = world_new(seed)};
+
+		t.w->has_key_changes = has_key_changes;
+		t.model = world_model(t.w);
+		(void)world_run(t.w, ROWS);
+		t.target = t.w->source;
+		t.group = world_run(t.w, ROWS);
+		if (!way(&t))
+			fail_msg("SYNOD_SEED=%" PRIu64 ": a row is rejected",
+				 seed);
+		if (memcmp(&t.target, &t.w->source, sizeof t.target) != 0)
+			fail_msg("SYNOD_SEED=%" PRIu64 ": the tables differ",
+				 seed);
+		n_logged += t.group.n;
+		n_written += t.n_written;
+		world_free(t.w);
+	}
+	return n_written * 100 / n_logged;
+}
+
+/* -- plans ----------------------------------------------------------------- */
+static void expect_distinct_keys(const struct plan_statement *s)
+{
+	for (size_t i = 0; i < s->n; i++)
+		for (size_t j = 0; j < i; j++)
+			assert_int_not_equal(
+				bytes_compare(s->rows[i]->change.key,
+					      s->rows[j]->change.key),
+				0);
+}
+
+/* A statement that claims no order is written backward. */
+static bool write_rows(struct trial *t, const struct apply_row *rows, size_t n,
+		       enum dependencies_mode mode)
+{
+	const struct plan_request request = {t->model, rows, n, mode};
+	struct plan plan;
+
+	assert_int_equal(plan_make(&request, &t->w->arena, &plan, NULL), 0);
+	for (size_t i = 0; i < plan.n_statements; i++) {
+		const struct plan_statement *s = &plan.statements[i];
+
+		expect_distinct_keys(s);
+		for (size_t j = 0; j < s->n; j++)
+			if (!write_row(
+				    t,
+				    s->rows[s->is_ordered ? j : s->n - 1 - j]))
+				return false;
+	}
+	return true;
+}
+
+static bool write_merged(struct trial *t)
+{
+	return write_rows(t, t->group.rows, t->group.n, DEPENDENCIES_MERGE);
+}
+
+static bool write_cautiously(struct trial *t)
+{
+	return write_rows(t, t->group.rows, t->group.n, DEPENDENCIES_CAUTIOUS);
+}
+
+static void test_a_plan_ends_as_log_order(void **state)
+{
+	assert_in_range(check_histories(write_merged, true), 50, 95);
+}
+
+static void test_a_cautious_plan_merges_nothing(void **state)
+{
+	assert_in_range(check_histories(write_cautiously, true), 99, 100);
+}
+
+/* -- parts ----------------------------------------------------------------- */
+static bool write_part(struct trial *t, const struct parts *parts, size_t k,
+		       bool is_late)
+{
+	struct apply_row *rows =
+		arena_alloc(&t->w->arena, t->group.n * sizeof *rows);
+	size_t n = 0;
+
+	for (size_t i = k ? parts->ends[k - 1] : 0; i < parts->ends[k]; i++)
+		if (parts->is_late[i] == is_late)
+			rows[n++] = t->group.rows[i];
+	return write_rows(t, rows, n, DEPENDENCIES_MERGE);
+}
+
+/* The early rows of each part overtake as much as they can: all earlier parts.
+ */
+static bool write_in_parts(struct trial *t)
+{
+	struct dependencies d;
+	bool is_written = true;
+
+	assert_int_equal(parts_prepare(t->model, &t->group, &d, NULL), 1);
+	const struct parts parts =
+		parts_cut(&d, t->group.rows, 4, &t->w->arena);
+
+	dependencies_clear(&d);
+	assert_in_range(parts.n, 2, 4);
+	for (size_t k = parts.n; k-- > 0 && is_written;) {
+		assert_true(t->group.rows[parts.ends[k] - 1].is_end);
+		is_written = write_part(t, &parts, k, false);
+	}
+	for (size_t k = 0; k < parts.n && is_written; k++)
+		is_written = write_part(t, &parts, k, true);
+	return is_written;
+}
+
+static void test_early_rows_may_overtake_earlier_parts(void **state)
+{
+	(void)check_histories(write_in_parts, false);
+}
+
+/* -- net batches ----------------------------------------------------------- */
+static bool write_net_batch(struct trial *t)
+{
+	struct net_table tables[WORLD_TABLES];
+	bool is_written = true;
+
+	for (size_t i = 0; i < WORLD_TABLES; i++)
+		tables[i] = (struct net_table){.model = &t->model->tables[i],
+					       .cascades_deletes = true};
+	struct net_batch *batch = net_batch_new(tables, WORLD_TABLES);
+
+	for (size_t i = 0; i < t->group.n; i++) {
+		const struct apply_row *row = &t->group.rows[i];
+		const struct net_change c = {
+			.change = row->change,
+			.table = row->change.table_id - 1,
+			.is_update = row->is_update && t->w->logs_cascades,
+			.tells_cascades = t->w->logs_cascades};
+
+		assert_int_equal(net_batch_add(batch, &c), 0);
+		if (row->is_end)
+			net_batch_commit(batch);
+	}
+	const size_t n = net_batch_finish(batch);
+
+	for (size_t i = 0; i < n && is_written; i++) {
+		struct value values[WORLD_COLUMNS];
+		struct net_change c;
+
+		net_batch_get(batch, i, &c);
+		assert_int_equal(change_values(&c.change, values), 0);
+		is_written =
+			write_row(t, &(struct apply_row){.change = c.change,
+							 .values = values});
+	}
+	net_batch_free(batch);
+	return is_written;
+}
+
+static void test_a_net_batch_ends_as_log_order(void **state)
+{
+	assert_in_range(check_histories(write_net_batch, true), 50, 95);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_plan_ends_as_log_order),
+		cmocka_unit_test(test_a_cautious_plan_merges_nothing),
+		cmocka_unit_test(test_early_rows_may_overtake_earlier_parts),
+		cmocka_unit_test(test_a_net_batch_ends_as_log_order),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
