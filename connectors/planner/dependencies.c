@@ -460,7 +460,7 @@ static void apply_rules(struct dependencies_state *s,
 	}
 	for (const struct model_index *x = t->indexes; x; x = x->next)
 		follow_index(s, row, x);
-	if (s->mode == DEPENDENCIES_SESSIONS)
+	if (s->mode == DEPENDENCIES_SESSIONS && !row->change->is_insert)
 		follow_row_lock(s, t);
 	for (const struct model_reference *r = t->references; r; r = r->next)
 		follow_reference(s, row, r);

@@ -168,12 +168,13 @@ static void test_foreign_keys_and_unique_values_are_awaited(void **state)
 		  "values (900, 'old')",
 		  "4");
 	fill(1, "a");
-	put(10, 900, NULL);
-	changes[10].table = 2;
-	put(110, 900, NULL);
-	put(210, 1, "a5");
-	changes[210].table = 2;
-	put(120, 7, "free");
+	put(110, 1, "a5");
+	changes[110].table = 2;
+	/* These release unknown values, so all later inserts must wait. */
+	put(297, 900, NULL);
+	changes[297].table = 2;
+	put(298, 900, NULL);
+	put(299, 7, "free");
 	put(310, 901, "a6");
 	sink_must(write_changes());
 	expect_count(METER_GROUPS_PARALLEL, 1);
