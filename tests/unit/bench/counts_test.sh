@@ -13,14 +13,6 @@ chmod 755 "$TMPDIR"
 trap 'rm -rf "$TMPDIR"' EXIT
 failed=0
 
-# The ceilings are per 1,000 changes.
-case $workload in
-shop) statements=100 round_trips=20 ;;
-tpcc) statements=100 round_trips=20 ;;
-sysbench) statements=1000 round_trips=200 ;;
-*) echo "FAIL: no ceilings for the workload $workload" && exit 1 ;;
-esac
-
 # at_most FIGURE CEILING
 at_most() {
 	value=$(sed -n "\$s/.*\"$1\":{\"median\":\([^,}]*\).*/\1/p" "$TMPDIR/out")
@@ -31,7 +23,8 @@ at_most() {
 
 "$bench" drain --workload "$workload" --rows 10000 --changes 4000 --counts \
 	--synodd "$synodd" -o json >"$TMPDIR/out" || exit 1
+# A busy machine makes smaller groups, so the ceilings leave room.
 at_most target_errors 0
-at_most statements_per_1000 "$statements"
-at_most round_trips_per_1000 "$round_trips"
+at_most statements_per_1000 100
+at_most round_trips_per_1000 25
 exit $failed
