@@ -51,6 +51,11 @@ bool reshaping_doubts_filter(const struct reshaping *r, size_t field);
 /* Follows the types of a source's columns. ERR_SCHEMA: that needs a reload. */
 int reshaping_follow_types(struct reshaping *r, size_t side,
 			   const struct capture_shape *shape, struct err *e);
+/* The field for column `c`, which takes the name of one that the side has
+ * dropped. If a one-way source gives it another type, a new field replaces
+ * `field` on all targets, so that none of them has to migrate first. */
+size_t reshaping_renew_field(struct reshaping *r, size_t side, size_t field,
+			     const struct connector_column *c);
 /* Notes that the columns of the other sides have to be widened. */
 void reshaping_mark_narrow(struct reshaping *r, size_t side, size_t field);
 /* A one-way target whose column cannot take the field's values, or SIZE_MAX. */

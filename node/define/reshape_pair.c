@@ -161,13 +161,16 @@ static bool join_field(struct reshaping *r, size_t side,
 		if (r->t->fields[i]->is_retired || s->was->columns[i][0] ||
 		    !is_name_of(r, side, i, c->name))
 			continue;
+		const size_t field = reshaping_renew_field(r, side, i, c);
 		const Synod__Definition__Field *f =
-			mapping_raw(r->t, s->was, r->arena)->fields[i];
+			mapping_raw(r->t, s->was, r->arena)->fields[field];
 		const char *why = s->connector->refuses(
 			c, (enum value_type)f->type, f->native);
 
-		if (!why) {
-			bind_column(r, side, i, c);
+		if (!why || field != i) {
+			bind_column(r, side, field, c);
+			if (field != i)
+				reshaping_confirm_type(r, field);
 			return true;
 		}
 		err_set(&r->obstacle, ERR_SCHEMA,
@@ -311,6 +314,29 @@ static bool find_field_type(struct reshaping *r, const struct pairing *p,
 	return false;
 }
 
+/* A one-way target whose column has another type must not keep the values from
+ * the other targets. It is left out, and joins the field once it is altered. */
+static bool find_type_without_unfit(struct reshaping *r, struct pairing *p,
+				    Synod__Definition__Field *f)
+{
+	const struct connector_column *c = p->columns[0].column;
+	const size_t n = p->n;
+
+	if (r->v->sync->is_two_way)
+		return false;
+	p->n = 1;
+	for (size_t i = 1; i < n; i++) {
+		const struct compile_column *other = &p->columns[i];
+
+		if (other->connector->refuses(other->column, c->type,
+					      lend(c->native)))
+			continue;
+		p->columns[p->n] = *other;
+		p->sides[p->n++] = p->sides[i];
+	}
+	return p->n < n && has_receiver(r, p) && find_field_type(r, p, f);
+}
+
 /* The retired field of a column that the text lists, or SIZE_MAX. Only a plan
  * can resolve a reference. */
 static size_t find_written(const struct reshaping *r, const char *name)
@@ -337,7 +363,7 @@ static size_t find_written(const struct reshaping *r, const char *name)
 
 static bool make_field(struct reshaping *r, const char *name)
 {
-	const struct pairing p = find_pairing(r, name);
+	struct pairing p = find_pairing(r, name);
 	Synod__Definition__Field f;
 	bool is_listed = !define_takes_others(r->v->text_table);
 
@@ -351,7 +377,8 @@ static bool make_field(struct reshaping *r, const char *name)
 	const size_t written = find_written(r, f.name);
 
 	if ((is_listed && written == SIZE_MAX) || lookup_field(r->t, f.name) ||
-	    !has_receiver(r, &p) || !find_field_type(r, &p, &f))
+	    !has_receiver(r, &p) ||
+	    !(find_field_type(r, &p, &f) || find_type_without_unfit(r, &p, &f)))
 		return false;
 	const size_t field = reshape_add_field(r->t, &f, r->arena);
 

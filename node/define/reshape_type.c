@@ -42,6 +42,22 @@ static void cast_others(struct reshaping *r, size_t side, size_t field,
 }
 
 /* Values in the log keep their type, so the column gets a new field. */
+static size_t replace_field(struct reshaping *r, size_t side, size_t field,
+			    const struct connector_column *c)
+{
+	const size_t next = reshape_replace_field(r->t, field, r->arena);
+	Synod__Definition__Mapping *m =
+		reshape_mapping(r->t->sides[side], next);
+
+	if (m && !m->is_cast) {
+		m->type = c->type;
+		m->native = native_of_field(c);
+	} else {
+		cast_others(r, side, next, c);
+	}
+	return next;
+}
+
 static int retype_field(struct reshaping *r, size_t side, size_t field,
 			const struct connector_column *c, struct err *e)
 {
@@ -54,18 +70,11 @@ static int retype_field(struct reshaping *r, size_t side, size_t field,
 			"the table would have to be reloaded; approve or "
 			"revert the change",
 			c->name);
-	const size_t next = reshape_replace_field(r->t, field, r->arena);
-	Synod__Definition__Mapping *m = reshape_mapping(s, next);
+	const size_t next = replace_field(r, side, field, c);
 	Synod__Definition__Column *record = reshape_record(s, next, r->arena);
 
 	reshape_record_type(record, c);
 	record->pending = COLUMN_PENDING(RETYPE);
-	if (m && !m->is_cast) {
-		m->type = c->type;
-		m->native = native_of_field(c);
-	} else {
-		cast_others(r, side, next, c);
-	}
 	return 0;
 }
 
@@ -165,6 +174,35 @@ int reshaping_follow_types(struct reshaping *r, size_t side,
 			follow_width(r, side, i, c);
 	}
 	return reshaping_retype_filters(r, e);
+}
+
+size_t reshaping_renew_field(struct reshaping *r, size_t side, size_t field,
+			     const struct connector_column *c)
+{
+	const struct evolve_side *s = &r->v->sides[side];
+	const Synod__Definition__Field *f =
+		mapping_raw(r->t, s->was, r->arena)->fields[field];
+	const Synod__Definition__Column *dropped =
+		lookup_altered(s->was, field);
+
+	if (r->v->sync->is_two_way || !s->was->is_source || !dropped ||
+	    r->t->n_fields >= LIMIT_FIELDS ||
+	    reshaping_is_translated(r->t, field) ||
+	    (fits_field(s, c, f) &&
+	     (!is_one_dialect(r, side) || (uint32_t)c->type == f->type)))
+		return field;
+	const uint32_t n_backfills = dropped->backfill;
+	char *former = r->t->fields[field]->former;
+	const size_t next = replace_field(r, side, field, c);
+
+	/* This is no retype: waiting values must not reach the new column. */
+	r->t->fields[field]->former = former;
+	/* reshaping_is_reused goes by this count. */
+	lookup_altered(s->was, next)->backfill = n_backfills + 1;
+	for (size_t i = 0; i < r->t->n_sides; i++)
+		if (r->t->sides[i]->columns[next][0])
+			reshaping_doubt_values(r, r->t->sides[i], next);
+	return next;
 }
 
 size_t reshaping_find_unfit(const struct reshaping *r, size_t field)

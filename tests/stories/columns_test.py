@@ -597,6 +597,54 @@ class Columns(Story):
         self.check_reused_names([RENAME_AND_ADD, SWAP, SHIFT, REPLACE, ROTATE, DROP_AND_ADD],
                                 replicas_first=True)
 
+    def add_again(self, sides, types=("int", "varchar(9)"), is_source_first=True, more=""):
+        """Drops x and adds it with another type. The files must not wait for a replica."""
+        a, *replicas = sides
+        migration = f"ALTER TABLE t DROP COLUMN x; ALTER TABLE t ADD x {types[1]}"
+        old = "'old'" if types[0] != "int" else "1"
+        self.start(sides, f"y int, x {types[0]}", f"1, 1, {old}",
+                   f"from: a, to: [{', '.join(b.name for b in replicas)}, lake], tables: [t]{more}")
+        for b in [] if is_source_first else replicas:
+            b.sql(migration)
+        a.sql(f"INSERT INTO t VALUES (2, 2, {old})")
+        self.lake('"id":2')
+        a.sql(f"{migration}; INSERT INTO t VALUES (3, 3, '333');"
+              "UPDATE t SET x = '111' WHERE id = 1")
+        for value in "333", "111":
+            self.lake(f'"x":{value}' if types[1] == "int" else f'"x":"{value}"')
+        for b in replicas if is_source_first else []:
+            b.sql(migration)
+        a.sql("INSERT INTO t VALUES (4, 4, '444')")
+        self.expect(replicas, "id, x", "1 111", "2 -", "3 333", "4 444")
+        self.assert_settled()
+        self.assert_no_change()
+
+    def test_short_a_column_is_added_again_with_another_type(self):
+        self.add_again(self.postgres("ab"))
+
+    def test_a_column_is_added_again_as_a_number(self):
+        self.add_again(self.postgres("ab"), ("varchar(9)", "int"), more=", schema: evolve")
+
+    def test_a_column_is_added_again_on_the_replicas_first(self):
+        self.add_again([*self.postgres("ab"), Sqlite(self, "c")], is_source_first=False)
+
+    def test_a_column_is_added_again_on_mariadb(self):
+        self.add_again([Mariadb(self).database("a"), *self.postgres("b"), Sqlite(self, "c")])
+
+    def test_a_column_is_added_again_on_sqlite(self):
+        self.add_again([Sqlite(self, "a"), *self.postgres("b"), Mariadb(self).database("c")])
+
+    def test_a_column_is_added_while_a_replica_has_another_of_its_name(self):
+        a, b = self.postgres("ab")
+        self.start([a, b], "y int", "1, 1", "from: a, to: [b, lake], tables: [t]")
+        b.sql("ALTER TABLE t ADD x int")
+        a.sql("ALTER TABLE t ADD x text; INSERT INTO t VALUES (2, 2, 'new')")
+        self.lake('"x":"new"')
+        self.expect([b], "id, x", "1 -", "2 -")
+        b.sql("ALTER TABLE t ALTER x TYPE text")
+        self.expect([b], "id, x", "1 -", "2 new")
+        self.assert_settled()
+
     def test_names_are_reused_by_key_columns_and_other_types(self):
         a, b = self.postgres("ab")
         sides = [a, b, Mariadb(self).database("m"), Sqlite(self, "q")]
