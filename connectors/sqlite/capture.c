@@ -184,8 +184,10 @@ static int set_up_capture(struct capture_handle *h, struct err *e)
 	if (rc == 0)
 		rc = open_tables(h, &slices, e);
 	if (rc == 0)
-		rc = discount_slice(h, &slices, &h->remade.n, e);
-	h->remade.n -= slices.n_altered;
+		rc = discount_slice(h, &slices, &h->remade.now, e);
+	if (rc == 0)
+		rc = sqlite_remade_summarize(h, e);
+	sqlite_remade_accept(h, h->remade.now - slices.n_altered);
 	if (rc == 0)
 		rc = sqlite_remade_store(h, e);
 	h->remade.is_due = false;
@@ -297,6 +299,8 @@ void sqlite_capture_close(struct capture_handle *h)
 	sqlite_position_free(&h->at);
 	sqlite_position_free(&h->next);
 	value_buf_free(&h->probes);
+	value_buf_free(&h->remade.objects);
+	value_buf_free(&h->remade.objects_now);
 	arena_free(&h->arena);
 	arena_free(&h->row);
 	free(h->tables);
@@ -415,7 +419,7 @@ static int read_capture_head(struct capture_handle *h, struct err *e)
 		h->torn_us = 0;
 		/* Of a gap, the tables know. */
 		if (rc == 0 || rc == ERR_GAP)
-			h->remade.n = h->remade.now;
+			sqlite_remade_accept(h, h->remade.now);
 		if (rc == 0)
 			rc = sqlite_replaced_record(h, version, e);
 		if (rc)
@@ -550,6 +554,7 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 
 		if (rc < 0)
 			return rc;
+		sqlite_remade_flush(h);
 		if (rc == 1) {
 			struct position old = h->at;
 

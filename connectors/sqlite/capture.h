@@ -39,8 +39,11 @@ enum {
 /* How often others have altered the schema, beyond what they created. */
 struct remade {
 	int64_t n, now; /* when all tables were looked at; at this look */
-	int64_t kept;   /* n, as the file has it */
-	bool is_due;    /* so often since that a column may be another one */
+	/* The summaries of objects.h at those two times. */
+	struct value_buf objects, objects_now;
+	int64_t retry_us; /* of sqlite_remade_flush */
+	bool is_kept;     /* the file has n and its summary */
+	bool is_due;      /* so often since that a column may be another one */
 };
 
 struct capture_handle {
@@ -116,8 +119,15 @@ int sqlite_verify_all(struct capture_handle *h, struct err *e);
 int sqlite_remade_count(struct capture_handle *h, int64_t *out, struct err *e);
 /* n: before we changed anything ourselves. */
 int sqlite_remade_open(struct capture_handle *h, int64_t n, struct err *e);
+/* Reads the summary for sqlite_remade_accept. */
+int sqlite_remade_summarize(struct capture_handle *h, struct err *e);
+/* All tables were looked at, with this count and the summary last read. */
+void sqlite_remade_accept(struct capture_handle *h, int64_t n);
 /* Note in the file what was looked at. Within a write transaction. */
 int sqlite_remade_store(struct capture_handle *h, struct err *e);
+/* The same in its own transaction, if the file is free. Otherwise a later call
+ * or purge does it. */
+void sqlite_remade_flush(struct capture_handle *h);
 /* Raises the file's count by n statements that are known to be harmless. It
  * must commit with them, or the next opening takes them for a migration. */
 int sqlite_remade_discount(struct capture_handle *h, int64_t n, struct err *e);

@@ -42,6 +42,11 @@ static void create_tables(const struct triggers *g, struct sql *s)
 		"CREATE TABLE IF NOT EXISTS \"_synod_%lld_table\"("
 		"tab INTEGER PRIMARY KEY, generation INTEGER NOT NULL);",
 		id);
+	if (g->tracks_columns)
+		sql_add(s,
+			"CREATE TABLE IF NOT EXISTS \"_synod_%lld_schema\"("
+			"id INTEGER PRIMARY KEY, objects BLOB);",
+			id);
 	/* There is always a last record: it tells one history from another,
 	 * and its number is never given again. (AUTOINCREMENT would promise
 	 * that, too, and cost each write a scan of sqlite_sequence.) */

@@ -8,6 +8,7 @@
  * columns have no type, so nothing is converted.
  * - _synod_N_table: a row for each captured table: its generation, new whenever
  *   its triggers are installed where none were.
+ * - _synod_N_schema: one row, with the summary of objects.h.
  * - _synod_N_t<id>_suspect, _synod_N_t<id>_spare: see below.
  * - _synod_N_t<id>_<hash>_<event>: the triggers; the hash is that of their
  *   text, so that another version has other names.

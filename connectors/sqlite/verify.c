@@ -95,9 +95,11 @@ static int install_triggers(struct capture_handle *h, const struct captured *t,
 	if (rc == 0)
 		rc = sqlite_db_commit(&h->db, e);
 	sqlite_db_rollback(&h->db);
-	if (rc == 0)
-		h->remade.n += n;
-	return rc;
+	if (rc)
+		return rc;
+	h->remade.n += n;
+	h->remade.is_kept = false;
+	return 0;
 }
 
 int sqlite_verify_repair(struct capture_handle *h, struct captured *t,
