@@ -535,6 +535,22 @@ class Tables(Story):
         self.expect(b, "1.1a 2.1b")
         self.assert_not_resynchronized()
 
+    def test_status_names_only_the_table_that_is_resynchronized(self):
+        a, b = self.open(Postgres)
+        for db in a, b:
+            db.sql(create("u"))
+        self.sync(f"{ONE_WAY}, tables: [t, u]")
+        a.sql("INSERT INTO t VALUES (1, 1, 'a')")
+        self.expect(b, "1.1a")
+        # The comparison waits for the replica, which has to hold the table.
+        b.sql("ALTER TABLE t ALTER v TYPE int USING 0")
+        a.sql("UPDATE t SET v = 'b'")
+        wait_until(lambda: "table_held" in self.cluster.run("events").stdout)
+        self.swap(a)
+        self.wait_for("waits for a resynchronization of this source", "status")
+        self.assertNotRegex(self.cluster.run("status").stdout,
+                            r"public\.u .*the table is being resynchronized")
+
     def test_swap_resynchronizes_no_other_table(self):
         a, b = self.open(Mariadb, Sqlite)
         for db in (a, b):

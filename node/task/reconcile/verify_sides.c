@@ -111,8 +111,11 @@ static const char *find_source_delay(struct verify_sides *s,
 	const bool is_own = id == capture_connection(c);
 	uint64_t index;
 
-	if ((is_own && c->gap) || task_owes(c->spec, p, t->table->id, side))
+	if (task_owes(c->spec, p, t->table->id, side))
 		return "the table is being resynchronized";
+	if (is_own && c->gap)
+		return "verification waits for a resynchronization of this "
+		       "source";
 	if (is_own ? c->state != TASK_RUNNING || !c->reconcile
 		   : !(p->heard(p->ctx, t->sync->id) & catalog_bit(id)))
 		return "its capture task is not running normally";
