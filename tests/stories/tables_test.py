@@ -535,6 +535,27 @@ class Tables(Story):
         self.expect(b, "1.1a 2.1b")
         self.assert_not_resynchronized()
 
+    def test_swap_without_load_deletes_only_indexed_rows(self):
+        a, b = self.open(Postgres)
+        a.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b')")
+        b.sql("INSERT INTO t VALUES (1, 1, 'a'), (2, 1, 'b'), (8, 1, 'own')")
+        (self.dir / "lake").mkdir()
+        self.cluster.apply(
+            f"synod: 1\nconnections:\n  a: {a.connection()}\n  b: {b.connection()}\n"
+            f"  lake: {{ type: files, path: {self.dir}/lake, every: 1s }}\n"
+            f"syncs:\n  s: {{ from: a, to: [b, lake], tables: [t]{NO_LOAD} }}\n")
+        a.sql("INSERT INTO t VALUES (3, 1, 'c'), (9, 1, 'd'); DELETE FROM t WHERE id = 9;"
+              "INSERT INTO t VALUES (4, 1, 'e')")
+        self.expect(b, "1.1a 2.1b 3.1c 4.1e 8.1own")
+        b.sql("INSERT INTO t VALUES (9, 1, 'own')")
+        self.wait_for('"complete"', "sync", "show", "s")
+        a.sql(f"BEGIN; {create('fresh')}; INSERT INTO fresh SELECT * FROM t WHERE id IN (1, 4);"
+              "DROP TABLE t; ALTER TABLE fresh RENAME TO t; COMMIT")
+        wait_until(lambda: "gap_healed" in self.cluster.logs())
+        a.sql("INSERT INTO t VALUES (5, 1, 'f')")
+        self.expect(b, "1.1a 4.1e 5.1f 8.1own 9.1own")
+        self.wait_for("deletes may have been missed", "status")
+
     def test_status_names_only_the_table_that_is_resynchronized(self):
         a, b = self.open(Postgres)
         for db in a, b:
