@@ -53,7 +53,8 @@ void control_take_mended(struct control_turn *t,
 
 	if (ledger_copy_take_mended(&world, in)) {
 		verification_outdate(&world, in->table_id);
-		backlog_take_mended(t, in);
+		if (in->index)
+			backlog_take_mended(t, in);
 	} else {
 		control_refuse(
 			t, ERR_CHANGED,

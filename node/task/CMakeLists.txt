@@ -140,6 +140,7 @@ synod_room(synod_task
     reconcile/compare_scan.c
     reconcile/compare_set.c
     reconcile/compare_sides.c
+    reconcile/deferral.c
     reconcile/describe.c
     reconcile/engine.c
     reconcile/estate.c

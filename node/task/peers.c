@@ -101,6 +101,42 @@ connection_set peers_holding(const struct task_ports *ports, uint32_t table_id)
 	return q.targets | peers_awaiting_rows(ports, table_id);
 }
 
+struct failing_query {
+	const struct catalog_table *table;
+	connection_set targets;
+};
+
+static void read_failing(const struct tasks *tasks, void *arg)
+{
+	struct failing_query *q = arg;
+
+	for (connection_set rest = q->table->targets; rest; rest &= rest - 1) {
+		const uint32_t id = connection_first(rest);
+		const struct task *task = tasks_find(
+			tasks, task_apply_id(q->table->sync->id, id));
+
+		if (!task)
+			continue;
+		const struct hold *h =
+			holds_find(tasks, task->id, q->table->table->id);
+
+		if ((task->code && !is_running(task)) ||
+		    (h && hold_is_pending(h, task->upto) &&
+		     (h->code || h->awaited_id)))
+			q->targets |= catalog_bit(id);
+	}
+}
+
+connection_set peers_failing(const struct task_ports *ports,
+			     const struct catalog_table *table)
+{
+	struct failing_query q = {.table = table};
+
+	if (ports->tasks && !table->sync->is_two_way)
+		ports->tasks(ports->ctx, read_failing, &q);
+	return q.targets;
+}
+
 struct arrival_query {
 	const struct catalog_table *table;
 	connection_set skipped;
@@ -147,10 +183,12 @@ static void read_lowest_checkpoint(const struct tasks *tasks, void *arg)
 }
 
 bool peers_have_table(const struct task_ports *ports,
-		      const struct catalog_table *table, uint64_t index)
+		      const struct catalog_table *table, connection_set ignored,
+		      uint64_t index)
 {
 	struct arrival_query q = {.table = table,
-				  .skipped = peers_skipped(ports, table)};
+				  .skipped = peers_skipped(ports, table) |
+					     ignored};
 
 	if (peers_holding(ports, table->table->id) & ~q.skipped)
 		return false;

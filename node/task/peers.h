@@ -28,9 +28,13 @@ connection_set peers_awaiting_rows(const struct task_ports *ports,
  * its source when it returns, so nothing needs to wait for it. */
 connection_set peers_skipped(const struct task_ports *ports,
 			     const struct catalog_table *table);
-/* Has the table arrived up to this entry at all targets but the skipped ones?
- */
+/* The targets of a one-way table that an error keeps from writing it. */
+connection_set peers_failing(const struct task_ports *ports,
+			     const struct catalog_table *table);
+/* Has the table arrived up to this entry at all targets but the skipped and the
+ * ignored ones? */
 bool peers_have_table(const struct task_ports *ports,
-		      const struct catalog_table *table, uint64_t index);
+		      const struct catalog_table *table, connection_set ignored,
+		      uint64_t index);
 
 #endif

@@ -7,9 +7,11 @@
 #include <stdio.h>
 
 #include "base/phrase.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/write_gate.h"
 #include "node/task/capture/inner.h"
 #include "node/task/peers.h"
+#include "node/task/reconcile/deferral.h"
 #include "node/task/reconcile/missed.h"
 #include "node/task/reconcile/parked.h"
 #include "node/task/reconcile/swap.h"
@@ -33,6 +35,8 @@ struct resync {
 	 * will have when the request in progress ends. */
 	bool is_settled, settles_all;
 	uint32_t sync_id;
+	connection_set deferred; /* of the last request */
+	struct deferral deferral;
 	struct missed missed;
 	struct parked_keys parked;
 	uint64_t state_index; /* up to which the state was known */
@@ -127,6 +131,50 @@ static bool is_left_alone(const struct capture *c,
 	return keyless_is(t->table) && is_unloaded(c, t);
 }
 
+/* -- failing targets ------------------------------------------------------- */
+static const struct catalog_table *
+requested_table(const struct reconcile_job *j)
+{
+	return catalog_table(j->capture->spec->catalog,
+			     j->request.item.table->table->id);
+}
+
+/* True once the state has what these targets need when they return. */
+static bool defer_targets(struct reconcile_job *j,
+			  const struct connector_table *table,
+			  connection_set targets)
+{
+	const struct catalog_table *t =
+		catalog_table(j->capture->spec->catalog, table->table->id);
+	struct resync *x = j->data;
+
+	for (connection_set rest = targets; rest; rest &= rest - 1)
+		if (ledger_copy_keeps_own_rows(t, connection_first(rest)) &&
+		    !raise_notice(j, table,
+				  "changes may be missing on a target that was "
+				  "unavailable, because with `load: none` its "
+				  "own rows are kept; list them with synodctl "
+				  "sync compare"))
+			return false;
+	return deferral_commit(&x->deferral, j->capture, t, targets);
+}
+
+/* A request that waits for a failing target begins again without it. */
+static bool is_gap_valid(struct reconcile_job *j)
+{
+	struct resync *x = j->data;
+
+	return !(deferral_due(&x->deferral, j->capture, requested_table(j)) &
+		 ~j->request.without);
+}
+
+static bool has_gap_arrived(const struct reconcile_job *j, uint64_t index)
+{
+	return peers_have_table(j->capture->ports, requested_table(j),
+				((const struct resync *)j->data)->deferred,
+				index);
+}
+
 /* -- requests -------------------------------------------------------------- */
 static void read_nothing(const struct kv *kv, void *arg)
 {
@@ -150,10 +198,13 @@ static bool is_gap_ready(struct reconcile_job *j,
 	const struct catalog_table *t =
 		catalog_table(c->spec->catalog, item->table->table->id);
 	struct capture_turn turn = {.is_peek = true};
+	const connection_set deferred =
+		deferral_due(&((struct resync *)j->data)->deferral, c, t);
 
 	if (!capture_is_loaded(c, item->table, 0) ||
 	    (peers_holding(c->ports, t->table->id) &
-	     ~peers_skipped(c->ports, t)) ||
+	     ~(peers_skipped(c->ports, t) | deferred)) ||
+	    !defer_targets(j, item->table, deferred) ||
 	    (item->table->side->origin && !is_state_current(j)))
 		return false;
 	if (is_left_alone(c, item->table) &&
@@ -192,11 +243,15 @@ static bool begin_gap(struct reconcile_job *j)
 		catalog_table(c->spec->catalog, q->item.table->table->id);
 	const bool is_two_way = q->item.table->is_two_way;
 	const uint32_t sync_id = capture_sync_of(c, q->item.table);
+	const connection_set deferred = deferral_due(&x->deferral, c, t);
 
-	/* If its turn has passed since is_ready, it is listed again. */
-	if (!capture_turn_take(c, table, c->gap->begun_index, &x->turn))
+	/* If either has changed since is_ready, it is listed again. */
+	if (!defer_targets(j, q->item.table, deferred) ||
+	    !capture_turn_take(c, table, c->gap->begun_index, &x->turn))
 		return false;
-	x->is_settled &= !x->turn.is_behind && sync_id == x->sync_id;
+	x->is_settled &= !x->turn.is_behind && sync_id == x->sync_id &&
+			 !(x->deferred & ~deferred);
+	x->deferred = deferred;
 	x->sync_id = sync_id;
 	x->settles_all = x->is_settled || are_all_loaded(c);
 	q->winner = is_two_way && table->is_restore ? RECONCILE_OTHERS
@@ -208,7 +263,7 @@ static bool begin_gap(struct reconcile_job *j)
 	x->missed.propose_us = 0;
 	x->is_flushed = false;
 	/* Its targets are compared when they are written again. */
-	q->without = peers_skipped(c->ports, t);
+	q->without = peers_skipped(c->ports, t) | deferred;
 	q->is_skipped = write_gate_is_closed(t) || q->without == t->targets;
 	q->is_skipped |= is_left_alone(c, q->item.table);
 	q->rules = (struct compare_spec){
@@ -342,7 +397,7 @@ static void end_gap(struct reconcile_job *j, enum reconcile_outcome outcome)
 		report_gap(j, &e);
 		return;
 	}
-	if (!j->request.is_skipped)
+	if (!j->request.is_skipped && outcome != RECONCILE_CANCELLED)
 		x->is_settled = x->settles_all;
 	j->capture->gap->is_finished[j->request.item.tag] =
 		outcome == RECONCILE_FINISHED;
@@ -403,6 +458,8 @@ const struct reconcile_cause cause_gap = {
 	.is_ready = is_gap_ready,
 	.begin = begin_gap,
 	.started = gap_started,
+	.is_valid = is_gap_valid,
+	.has_arrived = has_gap_arrived,
 	.decide = decide_gap,
 	.may_finish = may_finish_gap,
 	.end = end_gap,

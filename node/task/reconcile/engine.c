@@ -96,7 +96,7 @@ bool reconcile_has_arrived(const struct reconcile_job *j, uint64_t index)
 	return peers_have_table(p,
 				catalog_table(j->capture->spec->catalog,
 					      j->request.item.table->table->id),
-				index);
+				0, index);
 }
 
 bool reconcile_owns_answers(const struct reconcile_job *j)

@@ -148,6 +148,27 @@ bool ledger_copy_take_sights(const struct ledger_world *w,
 	return true;
 }
 
+bool ledger_copy_keeps_own_rows(const struct catalog_table *t,
+				uint32_t connection_id)
+{
+	return catalog_skips_load(t) &&
+	       !catalog_side(t, connection_id)->keeps_no_rows;
+}
+
+static bool defer_comparison(const struct ledger_world *w,
+			     struct ledger_copy copy)
+{
+	const struct catalog_table *t =
+		catalog_current(w->catalog, copy.table_id);
+
+	if (w->level < LEVEL_COMPLETE_LOG || copy.source_id ||
+	    !side_of_copy(w->catalog, copy) || t->is_two_way)
+		return false;
+	ask_comparison(w, copy,
+		       ledger_copy_keeps_own_rows(t, copy.connection_id));
+	return true;
+}
+
 /* What was asked for since it began is still due. */
 bool ledger_copy_take_mended(const struct ledger_world *w,
 			     const Synod__Command__Mended *in)
@@ -156,8 +177,11 @@ bool ledger_copy_take_mended(const struct ledger_world *w,
 					 in->source_id};
 
 	if (task_kind(in->task_id) != TASK_CAPTURE ||
-	    !tasks_is_owner(w->tasks, in->task_id, in->epoch) ||
-	    in->index == 0 || ledger_copy_asked(w->kv, copy) != in->index)
+	    !tasks_is_owner(w->tasks, in->task_id, in->epoch))
+		return false;
+	if (in->index == 0)
+		return defer_comparison(w, copy);
+	if (ledger_copy_asked(w->kv, copy) != in->index)
 		return false;
 	key_del(w->kv, copy_key(KEY_COPY_ASKED, copy));
 	return true;

@@ -41,9 +41,16 @@ uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy);
 void ledger_copy_request(const struct ledger_world *w, struct ledger_copy copy);
 void ledger_copy_cancel(const struct ledger_world *w, struct ledger_copy copy);
 
+/* May this target of a one-way table have rows that never came from the source?
+ * Then a deferred resynchronization is only a doubt. */
+bool ledger_copy_keeps_own_rows(const struct catalog_table *t,
+				uint32_t connection_id);
+
 /* False: refused, nothing has changed. */
 bool ledger_copy_take_sights(const struct ledger_world *w,
 			     const Synod__Command__Sights *in);
+/* Likewise. From level 5, index 0 says that a resynchronization of the table
+ * leaves the copy out, and requests its own comparison. */
 bool ledger_copy_take_mended(const struct ledger_world *w,
 			     const Synod__Command__Mended *in);
 /* Of a batch that counts: copies that keep rows of its altered_ids are to be
