@@ -454,6 +454,7 @@ static bool is_problem_told(const Synod__Admin__SyncInfo *s)
  * rather than one that shall stay out. */
 static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 {
+	char others[400] = "";
 	size_t at = 0;
 
 	if (s->n_left_out == 0)
@@ -462,11 +463,22 @@ static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 		at++;
 	if (at == s->n_left_out)
 		at = 0;
+	for (size_t i = 0; i < s->n_left_out; i++) {
+		if (i == at)
+			continue;
+		if (strlen(others) > sizeof others / 2) {
+			phrase_add(others, sizeof others, ", ...");
+			break;
+		}
+		phrase_add(others, sizeof others, "%s%.*s",
+			   others[0] ? ", " : "; also ",
+			   (int)strcspn(s->left_out[i], ":"), s->left_out[i]);
+	}
 	health_add(h, HEALTH_OK,
 		   "synodctl config export | synodctl config plan -f -",
 		   "%.63s does not replicate %zu table%s: %.300s%s", s->name,
 		   s->n_left_out, phrase_s(s->n_left_out), s->left_out[at],
-		   s->n_left_out > 1 ? "; ..." : "");
+		   others);
 }
 
 static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)
