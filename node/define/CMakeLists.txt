@@ -84,6 +84,7 @@ synod_room(synod_define
     text.c
     theirs.c
     traits.c
+    absent.c
     added.c
     stored.c
     translate.c

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/define/absent.h"
 #include "node/define/compile.h"
 #include "node/define/excluded.h"
 #include "node/define/lend.h"
@@ -29,6 +30,8 @@ struct found {
 	size_t n;
 	struct define_lone *lone; /* that some have, or that may be several */
 	size_t n_lone;
+	/* For each of those that the source has: a target without it. */
+	const struct compile_connection **lacking;
 };
 
 struct search {
@@ -172,6 +175,35 @@ static bool fill_sides(struct search *q, struct candidate **sides)
 	return true;
 }
 
+static struct compile_connection *member_at(const struct search *q, size_t side)
+{
+	return compile_connection(q->c, q->sync->members[side].text);
+}
+
+/* Targets without the table take part all the same, if another one has it. */
+static bool assume_sides(struct search *q, struct candidate **sides,
+			 size_t n_sides)
+{
+	if (!sides[0] || n_sides < 2)
+		return false;
+	for (size_t i = 1; i < q->sync->n_members; i++)
+		if (!sides[i] &&
+		    !(absent_is_allowed(q->c, q->sync, q->item, sides[0]->name,
+					member_at(q, i)) &&
+		      name_there(q, sides[0], i)))
+			return false;
+	for (size_t i = 1; i < q->sync->n_members; i++) {
+		if (sides[i])
+			continue;
+		sides[i] = arena_alloc(q->c->arena, sizeof *sides[i]);
+		*sides[i] = (struct candidate){
+			.side = i,
+			.name = absent_name(q->c, member_at(q, i),
+					    name_there(q, sides[0], i))};
+	}
+	return true;
+}
+
 static void add_found(struct search *q, struct candidate *const *sides)
 {
 	struct define_table *t = &q->out->tables[q->out->n++];
@@ -226,10 +258,14 @@ static void pair_candidates(struct search *q, struct candidate *group, size_t n,
 		return;
 	size_t n_sides = count_sides(q, group, n, NULL, sides);
 	bool is_whole = n_sides == q->sync->n_members;
-	if (n_left == n_sides && (is_whole || fill_sides(q, sides))) {
+	if (n_left == n_sides && (is_whole || fill_sides(q, sides) ||
+				  assume_sides(q, sides, n_sides))) {
 		add_found(q, sides);
 		return;
 	}
+	for (size_t i = q->sync->n_members; sides[0] && i-- > 1;)
+		if (!sides[i])
+			q->out->lacking[q->out->n_lone] = member_at(q, i);
 	for (size_t i = 0; i < n; i++) {
 		const struct candidate *x = &group[i];
 		if (!x->is_taken)
@@ -267,11 +303,13 @@ static bool gather_candidates(struct search *q)
 			compile_connection(q->c, q->sync->members[i].text);
 		if (k && i > 0 && k->connector &&
 		    (k->connector->traits.takes_what_comes ||
-		     (k->connector->traits.has_documents &&
+		     (k->connector->traits.has_documents && !k->is_down &&
 		      !q->sync->is_two_way))) {
 			take_what_comes(q, i, n_first);
 			continue;
 		}
+		if (k && i > 0 && k->is_down && q->c->only_sync)
+			continue;
 		if (!k || !compile_names(q->c, k))
 			return false;
 		for (size_t j = 0; j < k->n_names; j++)
@@ -297,6 +335,7 @@ static void search_tables(struct compile *c, const struct define_sync *s,
 		out->tables =
 			arena_alloc(c->arena, q.n * sizeof(out->tables[0]));
 		out->lone = arena_alloc(c->arena, q.n * sizeof(out->lone[0]));
+		out->lacking = arena_zero(c->arena, q.n, sizeof(void *));
 	}
 	for (size_t from = 0, to = 0; from < q.n; from = to) {
 		while (to < q.n &&
@@ -531,13 +570,16 @@ static void take_pattern(struct compile *c, struct sync_work *w,
 	compile_look(c);
 	s->tables = arena_widen(c->arena, s->tables, s->n_tables, f.n,
 				sizeof s->tables[0]);
-	s->left_out = arena_widen(c->arena, s->left_out, s->n_left_out, f.n + 1,
-				  sizeof s->left_out[0]);
+	s->left_out = arena_widen(c->arena, s->left_out, s->n_left_out,
+				  f.n + f.n_lone + 1, sizeof s->left_out[0]);
 	for (size_t i = 0; i < f.n; i++)
 		try_table(c, w, &f.tables[i]);
 	if (is_last && w->out->n_tables == 0 && !c->is_broken &&
 	    compile_lacking(c, w->text->name) == 0)
 		report_none(c, w, item, &f);
+	for (size_t i = 0; i < f.n_lone; i++)
+		if (f.lacking[i])
+			absent_leave_out(c, s, f.lone[i].table, f.lacking[i]);
 	add_lone(c, w->text, &f);
 	tell_lone(c, w, &f);
 }
@@ -559,6 +601,7 @@ void compile_patterns(struct compile *c, struct sync_work *w)
 		w->out->takes_tables = true;
 		take_pattern(c, w, &w->text->tables[i], --n_left == 0);
 	}
+	absent_forget_taken(w->out);
 }
 
 /* -- a table that is written, under `names: alike` ------------------------- */

@@ -10,6 +10,7 @@
 #include "cluster/core/definition.h"
 #include "connectors/mapping.h"
 #include "connectors/origin.h"
+#include "node/define/absent.h"
 #include "node/define/altered.h"
 #include "node/define/batching.h"
 #include "node/define/breaker.h"
@@ -214,8 +215,12 @@ static void remember_table(struct compile *c, const struct define_sync *s,
 			   const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++) {
-		struct connector_table *out = compile_table_on(
-			known_connection(c, s->members[i].text));
+		struct compile_connection *k =
+			known_connection(c, s->members[i].text);
+
+		if (absent_is_unseen(k, t->sides[i]))
+			continue;
+		struct connector_table *out = compile_table_on(k);
 		*out = (struct connector_table){
 			.table = mapping_raw(t, t->sides[i], c->arena),
 			.side = t->sides[i],
@@ -241,6 +246,10 @@ bool compile_take(struct compile *c, struct sync_work *w,
 	give_id(c, w->old, w->out, t);
 	t->has_joined |= w->is_joining && !lookup_table(w->old, t->id) &&
 			 !lookup_table_named(w->old, t->name);
+	for (size_t i = 0; i < t->n_sides; i++)
+		t->has_joined |= absent_is_unseen(
+			known_connection(c, w->text->members[i].text),
+			t->sides[i]);
 	compile_history(c, w, t);
 	mode_catch_up(c, w, t);
 	compile_take_sites(c, w, t);

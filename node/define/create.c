@@ -6,6 +6,7 @@
 #include "connectors/slice.h"
 #include "connectors/sql/create.h"
 #include "connectors/sql/online.h"
+#include "node/define/absent.h"
 #include "node/define/errand.h"
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
@@ -25,8 +26,9 @@ struct compile_lack {
 	const char **columns;
 	const struct reference *keys;
 	size_t n_keys;
-	bool is_made;   /* its statement stands in the plan */
-	bool is_shared; /* that is the one of another sync */
+	bool is_made;    /* its statement stands in the plan */
+	bool is_shared;  /* that is the one of another sync */
+	bool is_assumed; /* nobody is asked to create it */
 };
 
 /* -- one table ------------------------------------------------------------- */
@@ -154,7 +156,8 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 
 	if (!schema)
 		return e->code;
-	table_look_alone(w, from, &here);
+	if (!out->is_assumed)
+		table_look_alone(w, from, &here);
 	out->source = wide;
 	out->schema = *schema;
 	out->schema.table = arena_strdup(arena, into->lacks);
@@ -167,6 +170,22 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 	}
 	table_make_constants(w, into, &out->schema, &out->slice);
 	return 0;
+}
+
+bool table_assume(struct table_work *w, struct table_side *into)
+{
+	struct compile_lack lack = {.is_assumed = true};
+	struct err e = {0};
+
+	if (take_schema(w, w->sides, into, &lack, &e)) {
+		table_report(w, into->node->place, PROBLEM_BAD_VALUE,
+			     "table '%.64s' was not found on '%.64s', and its "
+			     "columns there cannot be derived: %s",
+			     into->lacks, into->name, e.text);
+		return false;
+	}
+	into->schema = lack.schema;
+	return true;
 }
 
 static bool is_to_be_made(const struct compile *c,

@@ -34,6 +34,25 @@ static Synod__Definition__Sync *copy_sync(const struct join *j)
 	return s;
 }
 
+/* A one-way sync needs only its source and one of its targets. */
+static bool can_do_without_down(const struct join *j)
+{
+	const Synod__Definition__Sync *s = j->was;
+	size_t n_up = 0;
+
+	if (s->is_two_way || j->env->level < LEVEL_COMPLETE_LOG)
+		return false;
+	for (size_t i = 0; i < s->n_connection_ids; i++) {
+		const struct compile_connection *k =
+			compile_connection_of(j->c, s->connection_ids[i]);
+
+		if (k->is_down && (i == 0 || !k->connector))
+			return false;
+		n_up += !k->is_down;
+	}
+	return n_up > 1;
+}
+
 /* 0, or why it cannot be done now. */
 static int open_join(struct join *j, const struct define_sync *text,
 		     struct err *e)
@@ -49,6 +68,10 @@ static int open_join(struct join *j, const struct define_sync *text,
 	for (size_t i = 0; i < d->n_syncs; i++)
 		compile_use(c, d->syncs[i]);
 	compile_test(c);
+	if (c->is_broken && can_do_without_down(j)) {
+		c->is_broken = false;
+		c->plan->n_changes = 0;
+	}
 	if (!c->is_broken)
 		return 0;
 	return err_set(e, ERR_NETWORK, "%s", c->plan->changes[0].text);
@@ -116,7 +139,7 @@ static bool has_table(struct join *j, const Synod__Definition__Side *side)
 	struct connector_schema schema;
 	struct err e = {0};
 
-	return is_listed(k, side->table) ||
+	return k->is_down || is_listed(k, side->table) ||
 	       compile_describe(j->c, k, side->table, &schema, &e) !=
 		       ERR_NOTFOUND;
 }
@@ -125,6 +148,10 @@ static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
 {
 	size_t n = 0;
 
+	/* A target may never have had it. Its hold reports that. */
+	if (t->has_joined && !j->was->is_two_way && t->n_sides > 2 &&
+	    has_table(j, t->sides[0]))
+		return 0;
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const struct connector *k =
 			compile_connection_of(j->c, t->sides[i]->connection_id)

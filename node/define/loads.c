@@ -31,8 +31,11 @@ void compile_note_patterns(const struct compile *c, struct sync_work *w)
 {
 	const struct define_sync *s = w->text;
 	uint64_t digest = 1;
+	const bool is_load_off = s->initial.load == LOAD_NONE;
 
-	if (s->initial.load != LOAD_NONE || c->env->level < LEVEL_COMPLETE_LOG)
+	/* A one-way sync always has the digest: see absent_is_allowed. */
+	if ((!is_load_off && s->is_two_way) ||
+	    c->env->level < LEVEL_COMPLETE_LOG)
 		return;
 	for (size_t i = 0; i < s->n_tables; i++)
 		if (s->tables[i].is_pattern)
@@ -46,7 +49,8 @@ void compile_note_patterns(const struct compile *c, struct sync_work *w)
 	for (size_t i = 0; i < s->n_except; i++)
 		digest = add_name(digest + 1, s->except[i].text);
 	w->out->patterns = digest;
-	w->is_joining = c->is_aside || (w->old && w->old->patterns == digest);
+	w->is_joining = is_load_off &&
+			(c->is_aside || (w->old && w->old->patterns == digest));
 }
 
 /* A bidirectional load always goes through the log. So does that of a table

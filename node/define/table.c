@@ -5,6 +5,7 @@
 
 #include "base/shell.h"
 #include "node/config/nearest.h"
+#include "node/define/absent.h"
 #include "node/define/altered.h"
 #include "node/define/flags.h"
 #include "node/define/labels.h"
@@ -119,6 +120,31 @@ static bool is_to_be_altered(const struct table_work *w,
 	       (w->sync->is_two_way || s > w->sides);
 }
 
+/* Nothing has to be asked of such a side while tables join its sync. */
+static bool is_like_source(const struct table_work *w,
+			   const struct table_side *s)
+{
+	const struct connector *k = s->connection->connector;
+
+	return w->c->only_sync && s > w->sides && k &&
+	       k->traits.takes_what_comes;
+}
+
+/* False: the table cannot take part without being seen on this side. */
+static bool describe_unseen(struct table_work *w, struct table_side *s,
+			    const char *table)
+{
+	if (s == w->sides || !w->text->called || !w->sides[0].is_described ||
+	    !absent_is_allowed(w->c, w->sync, w->text, w->sides[0].schema.table,
+			       s->connection))
+		return false;
+	s->lacks = table;
+	s->is_described = table_assume(w, s) &&
+			  table_take_constants(w, (size_t)(s - w->sides));
+	s->lacks = NULL;
+	return true;
+}
+
 static void describe_side(struct table_work *w, struct table_side *s,
 			  const char *member)
 {
@@ -127,8 +153,12 @@ static void describe_side(struct table_work *w, struct table_side *s,
 	const char *table = define_side(w->text, member, &s->node);
 	s->name = member;
 	s->connection = compile_connection(c, member);
-	if (!s->connection || s->connection->is_down || !table) {
+	if (!s->connection || !table) {
 		w->is_bad = true;
+		return;
+	}
+	if (s->connection->is_down && !is_like_source(w, s)) {
+		w->is_bad |= !describe_unseen(w, s, table);
 		return;
 	}
 	if (s == w->sides && s->connection->connector->traits.gives_what_fits) {
@@ -146,7 +176,7 @@ static void describe_side(struct table_work *w, struct table_side *s,
 			 !w->sync->is_two_way && !c->text->is_diff))) {
 		table_fit_documents(w, s, table);
 	} else if (rc == ERR_NOTFOUND) {
-		s->lacks = table;
+		s->lacks = describe_unseen(w, s, table) ? NULL : table;
 	} else if (rc == ERR_INVALID || rc == ERR_SCHEMA || rc == ERR_DATA ||
 		   rc == ERR_LIMIT) {
 		table_report(w, s->node->place, PROBLEM_BAD_VALUE, "%s",

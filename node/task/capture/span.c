@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "node/task/capture/inner.h"
+#include "node/task/peers.h"
 
 /* What a target refuses may be void by now, and it has not said so yet. */
 enum { REFUSED_US = 1000 * 1000 };
@@ -47,7 +48,9 @@ int capture_spans_step(struct capture *c, struct err *e)
 				return rc;
 			drop_oldest_span(c);
 		} else if (capture_now(c) - s->taken_us > REFUSED_US &&
-			   p->is_hindered(p->ctx, sync_id)) {
+			   (p->is_hindered(p->ctx, sync_id) ||
+			    (t && t->table->has_joined &&
+			     peers_failing(p, t)))) {
 			k->capture.withdraw(c->handle, s->table_id);
 			c->n_spans = 0;
 		} else {
