@@ -11,7 +11,8 @@ CREATE TABLE bulk (id integer PRIMARY KEY, v integer NOT NULL, pad text)
 
 
 class Backlog(Story):
-    def start(self, settings="", src=None, dst=None, size=1, schema=SCHEMA):
+    def start(self, settings="", src=None, dst=None, size=1, schema=SCHEMA,
+              tables="[item, note]"):
         """The sync `busy` fills the log, and shows that capture continues."""
         self.src, self.dst = src or Sqlite(self, "src"), dst or Sqlite(self, "dst")
         self.other = Sqlite(self, "other")
@@ -34,7 +35,7 @@ syncs:
   out:
     from: src
     to: [dst, bus]
-    tables: [item, note]
+    tables: {tables}
     reconcile: off
     retry: {{ max: 1s }}
     """
@@ -162,6 +163,104 @@ syncs:
         server.start()
         self.consumer.server.start()
         self.finish()
+
+    def wait_consumer(self, table):
+        self.wait_equal(lambda: self.consumer.rows(table),
+                        sorted(map(tuple, self.src.sql(f"SELECT id, v FROM {table}"))))
+
+    def status(self):
+        return self.cluster.run("status", "-o", "table").stdout
+
+    def test_short_a_gap_does_not_wait_for_a_dead_replica(self):
+        server = Postgres(self)
+        self.start("backlog: { at_limit: hold }", dst=server.database("dst"))
+        self.dst.disconnect()
+        server.crash()
+        self.lose_position()
+        self.wait_consumer("item")
+        self.cluster.restart("n1")
+        server.start()
+        self.finish()
+
+    def test_a_gap_keeps_the_backlog_of_a_dead_broker(self):
+        self.start()
+        self.consumer.server.crash()
+        self.src.sql("UPDATE note SET v = 1 WHERE id = 1; UPDATE note SET v = 2 WHERE id = 1;"
+                     "DELETE FROM item WHERE id = 4")
+        self.wait_replica()
+        self.lose_position()
+        self.wait_replica()
+        self.cluster.restart("n1")
+        self.consumer.server.start()
+        self.finish()
+        self.assertEqual([e["op"] for e in self.consumer.events("note")][:7], list("rrrrruu"))
+
+    def test_a_gap_keeps_the_own_rows_of_a_dead_replica(self):
+        server = Postgres(self)
+        self.start(dst=server.database("dst"))
+        self.cluster.apply(self.head + "initial: { load: none }")
+        self.dst.sql("INSERT INTO note VALUES (99, 0)")
+        self.dst.disconnect()
+        server.crash()
+        self.lose_position()
+        self.assertIn("a target that was unavailable", self.status())
+        server.start()
+        wait_until(lambda: self.cluster.logs().count("copy_mended") >= 2, "both comparisons")
+        self.assertEqual(self.dst.value("SELECT v FROM item WHERE id = 6"), "6")
+        self.assertEqual(self.dst.value("SELECT v FROM note WHERE id = 99"), "0")
+
+    def create(self, db, table):
+        db.sql(f"CREATE TABLE {table} (id integer PRIMARY KEY, v integer NOT NULL)")
+
+    def start_with_pattern(self, settings=""):
+        """The replica lacks the table new_own from the start."""
+        server, src = Postgres(self), Sqlite(self, "src")
+        self.create(src, "new_own")
+        self.start(settings, src, server.database("dst"), tables="[item, note, new_*]")
+        self.assertIn("new_own: it does not exist on dst", self.status())
+        return server
+
+    def test_short_a_new_table_does_not_wait_for_a_dead_replica(self):
+        server = self.start_with_pattern()
+        self.create(self.dst, "new_a")
+        self.dst.disconnect()
+        server.crash()
+        self.create(self.src, "new_a")
+        self.src.sql("INSERT INTO new_a VALUES (1, 1), (2, 2)")
+        self.wait_consumer("new_a")
+        self.src.sql("DELETE FROM new_a WHERE id = 1")
+        self.cluster.restart("n1")
+        server.start()
+        self.wait_equal(lambda: self.dst.sql("SELECT * FROM new_a"), [("2", "2")])
+        self.finish()
+        self.assertIn("new_own: it does not exist on dst", self.status())
+        self.cluster.ctl("sync", "compare", "out")
+
+    def test_a_new_table_is_held_for_a_replica_that_lacks_it(self):
+        self.start_with_pattern()
+        self.create(self.src, "new_a")
+        self.src.sql("INSERT INTO new_a VALUES (1, 1), (2, 2)")
+        self.wait_consumer("new_a")
+        wait_until(lambda: "held for dst" in self.status(), "the hold")
+        self.cluster.apply(self.head + "backlog: { limit: 8MiB }")
+        self.src.sql("DELETE FROM new_a WHERE id = 1")
+        self.wait_consumer("new_a")
+        self.assertEqual([e["op"] for e in self.consumer.events("new_a")], list("rrd"))
+
+        self.src.sql("UPDATE item SET v = 3 WHERE id = 5")
+        self.wait_level()
+        self.lose_position()
+        self.wait_level()
+        self.create(self.dst, "new_a")
+        self.wait_equal(lambda: self.dst.sql("SELECT * FROM new_a"), [("2", "2")])
+        self.finish()
+
+    def test_a_sync_that_holds_names_a_table_that_a_replica_lacks(self):
+        self.start_with_pattern("backlog: { at_limit: hold }")
+        self.create(self.src, "new_z")
+        wait_until(lambda: "new_z" in self.status(), "the note")
+        self.assertRegex(self.status(), "health +OK")
+        self.assertEqual(self.consumer.events("new_z"), [])
 
     def start_postgres(self, settings):
         server = Postgres(self)
