@@ -236,6 +236,17 @@ syncs:
         self.assertIn("new_own: it does not exist on dst", self.status())
         self.cluster.ctl("sync", "compare", "out")
 
+    def test_a_new_table_does_not_wait_for_a_dead_broker(self):
+        self.start_with_pattern()
+        self.consumer.server.crash()
+        for db in self.dst, self.src:
+            self.create(db, "new_a")
+        self.src.sql("INSERT INTO new_a VALUES (2, 2)")
+        self.wait_equal(lambda: self.dst.sql("SELECT * FROM new_a"), [("2", "2")])
+        self.consumer.server.start()
+        self.wait_consumer("new_a")
+        self.finish()
+
     def test_a_new_table_is_held_for_a_replica_that_lacks_it(self):
         self.start_with_pattern()
         self.create(self.src, "new_a")
