@@ -111,6 +111,22 @@ connection_set holds_targets(const struct tasks *t, uint32_t table_id)
 	return targets;
 }
 
+bool holds_delay_load(const struct tasks *t, const struct catalog *catalog,
+		      const struct catalog_table *table)
+{
+	for (size_t i = 0; table->is_two_way && i < t->n_holds; i++) {
+		const struct catalog_table *old =
+			catalog_table(catalog, t->holds[i].table_id);
+
+		if (old && !old->is_current &&
+		    old->sync->id == table->sync->id &&
+		    strcmp(old->table->name, table->table->name) == 0 &&
+		    holds_targets(t, old->table->id))
+			return true;
+	}
+	return false;
+}
+
 bool holds_is_failing(const struct tasks *t, const struct hold *h)
 {
 	return h->code && hold_is_pending(h, tasks_find(t, h->task_id)->upto);

@@ -60,6 +60,10 @@ uint64_t holds_position(const struct tasks *t, uint32_t task_id,
 uint64_t holds_version(const struct tasks *t, uint32_t task_id);
 /* The targets that have not caught up with a hold of the table. */
 connection_set holds_targets(const struct tasks *t, uint32_t table_id);
+/* Does a side still lack held changes of the bidirectional table that this one
+ * has replaced? A load of that side would undo them. */
+bool holds_delay_load(const struct tasks *t, const struct catalog *catalog,
+		      const struct catalog_table *table);
 /* Is it held because its target cannot write the table? */
 bool holds_is_failing(const struct tasks *t, const struct hold *h);
 /* Is the table paused, or the one that has succeeded it? */

@@ -1,7 +1,6 @@
 #include "node/ground/view.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "cluster/core/hold.h"
@@ -79,23 +78,6 @@ static bool replaces_another(const struct view *v,
 	return false;
 }
 
-/* The load of a side that still lacks held changes would undo them. */
-static bool replaces_held(const struct view *v,
-			  const struct catalog_table *table)
-{
-	for (size_t i = 0; table->is_two_way && i < v->tasks.n_holds; i++) {
-		const struct catalog_table *old =
-			catalog_table(v->catalog, v->tasks.holds[i].table_id);
-
-		if (old && !old->is_current &&
-		    old->sync->id == table->sync->id &&
-		    strcmp(old->table->name, table->table->name) == 0 &&
-		    holds_targets(&v->tasks, old->table->id))
-			return true;
-	}
-	return false;
-}
-
 bool view_may_load(const struct view *v, uint32_t table_id)
 {
 	const struct catalog_table *table = catalog_table(v->catalog, table_id);
@@ -109,7 +91,7 @@ bool view_may_load(const struct view *v, uint32_t table_id)
 		    t->born_index < table->order_at && at < table->order_at)
 			return false;
 	}
-	return !replaces_held(v, table);
+	return !holds_delay_load(&v->tasks, v->catalog, table);
 }
 
 uint64_t view_joined_at(const struct view *v, const struct catalog_table *table,

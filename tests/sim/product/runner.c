@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/hold.h"
 #include "cluster/core/ledger/row/skipped.h"
 #include "proto/level.h"
 #include "tests/sim/product/api.h"
@@ -204,7 +205,7 @@ static bool port_may_load(void *ctx, uint32_t table_id)
 		if (!a || (a->applied < t->order_at && a->upto < t->order_at))
 			return false;
 	}
-	return true;
+	return !t || !holds_delay_load(&r->m->control.tasks, r->catalog, t);
 }
 
 static void port_report(void *ctx, enum task_state state, const struct err *e,
