@@ -278,9 +278,11 @@ int my_apply_run(struct my_apply_writing *w, struct err *e);
 /* -- apply_read.c ---------------------------------------------------------- */
 /* Rows [from, end) are READ, or ABSENT, of one table: compare what is there;
  * to[i] says whether row from + i is to be inserted. Rows that differ are added
- * to the rejects. */
+ * to the rejects; of several with one key, only the last. */
 int my_apply_read(struct my_apply_writing *w, size_t from, size_t end,
 		  bool *to_insert, struct err *e);
+/* The number of rows before the first one that repeats a key. */
+size_t my_apply_count_distinct(const struct apply_row *rows, size_t n);
 /* Locks those of these rows that exist. to_write[i] is false if the table
  * already has the values of row from + i. */
 int my_apply_find_unequal(struct my_apply_writing *w, size_t from, size_t end,

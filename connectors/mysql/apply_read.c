@@ -227,15 +227,16 @@ int my_apply_find_unequal(struct my_apply_writing *w, size_t from, size_t end,
 	return 0;
 }
 
-static bool are_distinct(const struct apply_row *rows, size_t n)
+size_t my_apply_count_distinct(const struct apply_row *rows, size_t n)
 {
 	struct map *keys = map_new();
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n && map_count(keys) == i; i++)
 		map_put(keys, rows[i].change.key, rows[i].change.key);
-	bool are = map_count(keys) == n;
+	const size_t n_distinct = map_count(keys);
+
 	map_free(keys);
-	return are;
+	return n_distinct;
 }
 
 int my_apply_are_new(struct my_apply_writing *w, size_t from, size_t end,
@@ -245,7 +246,8 @@ int my_apply_are_new(struct my_apply_writing *w, size_t from, size_t end,
 	struct my_apply_target *t;
 
 	int error = my_apply_target_of(w->h, &w->g->rows[from], &t, e);
-	if (error || !are_distinct(&w->g->rows[from], end - from))
+	if (error ||
+	    my_apply_count_distinct(&w->g->rows[from], end - from) < end - from)
 		return error;
 	l.t = t;
 	error = select_rows(&l, e);

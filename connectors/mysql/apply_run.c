@@ -302,7 +302,8 @@ static int insert_all(struct my_apply_writing *w, const struct run *run,
 static int read_run(struct my_apply_writing *w, const struct my_apply_target *t,
 		    size_t from, struct err *e)
 {
-	size_t n = count_alike(w, t, from, RUN_KEYS);
+	size_t n = my_apply_count_distinct(&w->g->rows[from],
+					   count_alike(w, t, from, RUN_KEYS));
 	bool *to_insert = arena_alloc(&w->h->arena, n * sizeof *to_insert);
 
 	/* In order: what was written before is there when we look. */

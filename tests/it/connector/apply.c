@@ -47,6 +47,9 @@ static void test_apply_absent_reports_or_deletes(void **state)
 	rig_run(rig, "insert into t values (1, 'mine'), (2, 'too')");
 	suite_refuse(SUITE_POLITE, "absent 1; absent 9",
 		     "0 differs 1,\"mine\"");
+	/* A row that is not reported would count as deleted. */
+	suite_refuse(SUITE_POLITE, "absent 1; absent 1",
+		     "0 differs 1,\"mine\"; 1 differs 1,\"mine\"");
 	/* Among many rows, which a kind may write as a set. */
 	suite_refuse(SUITE_POLITE, "fill 100>149; absent 7; absent 1; absent 9",
 		     "51 differs 1,\"mine\"");
