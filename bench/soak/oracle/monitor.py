@@ -78,9 +78,11 @@ class Monitor:
                               "\n".join(sorted(self._alarms)))
 
     def _approve_unseen_rename(self) -> None:
-        """If a lost position hides a rename, Synod has to ask about it."""
+        """If a lost position hides a rename, Synod has to ask about it. In a
+        bidirectional sync, the other sides' renames must answer that."""
         cluster, exemptions = self._bed.cluster, self._bed.exemptions
-        if exemptions.resynchronized and exemptions.migrated_tables:
+        if (exemptions.resynchronized and exemptions.migrated_tables
+                and not self._bed.shape.is_bidirectional):
             for change in cluster.rows("schema", "pending"):
                 if "cannot tell" in str(change):
                     cluster.attempt("schema", "approve", str(change["id"]))
@@ -160,6 +162,7 @@ class Monitor:
         while True:
             self._bed.run.sleep(EVENTS_INTERVAL_S)
             self._read_events()
+            self._approve_unseen_rename()
 
     def _read_events(self) -> None:
         events = self._bed.cluster.rows("events", "-n", "1000")
