@@ -525,10 +525,20 @@ static const char *find_first_column(const Synod__Definition__Table *t,
 	return NULL;
 }
 
+bool reshape_is_assumed(const Synod__Definition__Side *side,
+			const Synod__Definition__Column *record)
+{
+	/* A column that counts as new has uncaptured values. */
+	return record && record->field && side->is_source &&
+	       !record->has_uncaptured &&
+	       record->pending == COLUMN_PENDING(ADD_OR_RENAME);
+}
+
 static void confirm_rename(Synod__Definition__Table *t, size_t field,
 			   const char *first)
 {
 	bool is_same = true, is_renamed = true;
+	bool has_witness = false; /* a side that knows the column's identity */
 
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const char *name = t->sides[i]->columns[field];
@@ -537,6 +547,7 @@ static void confirm_rename(Synod__Definition__Table *t, size_t field,
 
 		if (!name[0])
 			continue;
+		has_witness |= !reshape_is_assumed(t->sides[i], record);
 		is_same &= strcmp(name, first) == 0;
 		is_renamed &=
 			record && record->pending == COLUMN_PENDING(RENAME);
@@ -545,7 +556,8 @@ static void confirm_rename(Synod__Definition__Table *t, size_t field,
 		Synod__Definition__Column *record =
 			lookup_altered(t->sides[i], field);
 
-		if (record && record->pending == COLUMN_PENDING(RENAME))
+		if ((record && record->pending == COLUMN_PENDING(RENAME)) ||
+		    (has_witness && reshape_is_assumed(t->sides[i], record)))
 			record->pending = COLUMN_PENDING(NONE);
 	}
 }

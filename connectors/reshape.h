@@ -22,6 +22,10 @@ Synod__Definition__Table *reshape_copy(const Synod__Definition__Table *t,
 int reshape_follow(Synod__Definition__Table *t, Synod__Definition__Side *side,
 		   const struct capture_shape *shape, struct arena *arena,
 		   struct err *e);
+/* Whether a source's column feeds a field although it may be a new one. The
+ * record may be NULL. */
+bool reshape_is_assumed(const Synod__Definition__Side *side,
+			const Synod__Definition__Column *record);
 /* Retires the fields that no side has, names the others after their first
  * column, and confirms the renames that all sides have made. */
 void reshape_settle_fields(Synod__Definition__Table *t, struct arena *arena);

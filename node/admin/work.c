@@ -4,6 +4,7 @@
 #include "base/shell.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
+#include "node/define/reshape.h"
 #include "proto/batching.h"
 #include "proto/level.h"
 
@@ -30,6 +31,24 @@ static bool is_captured(struct admin *admin,
 	       !(p && p->blind);
 }
 
+/* The waiting values may be those of another column. */
+static bool refuse_resume(struct door_request *request,
+			  const Synod__Definition__Table *table)
+{
+	const Synod__Definition__Column *c = reshaping_find_assumed(table);
+	char text[256], hint[64];
+
+	if (!c)
+		return false;
+	(void)snprintf(text, sizeof text,
+		       "column %.64s of %.100s is new or was renamed; decide "
+		       "that first",
+		       c->name, table->name);
+	(void)snprintf(hint, sizeof hint, "synodctl schema show %u", table->id);
+	admin_refuse(request, ERR_REFUSED, text, hint);
+	return true;
+}
+
 void admin_pause(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__Request *asked)
 {
@@ -45,6 +64,8 @@ void admin_pause(struct admin *admin, struct door_request *request,
 		return;
 	if (in->table[0] &&
 	    !(table = admin_find_table(sync, request, in->table)))
+		return;
+	if (table && !in->is_paused && refuse_resume(request, table))
 		return;
 	body.sync_id = sync->id;
 	body.table_id = table ? table->id : 0;

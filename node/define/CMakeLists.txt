@@ -68,6 +68,7 @@ synod_room(synod_define
     single.c
     reshape.c
     reshape_approve.c
+    reshape_counter.c
     reshape_ddl.c
     reshape_filter.c
     reshape_look.c

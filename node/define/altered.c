@@ -259,6 +259,11 @@ static uint32_t find_new_number(const struct table_work *w, size_t side,
 	return 0;
 }
 
+static bool is_named_by_text(const struct table_field *f, const char *name)
+{
+	return f->text && mentions_word(f->text->node, name);
+}
+
 static void carry_records(struct table_work *w, size_t side,
 			  Synod__Definition__Side *out)
 {
@@ -287,6 +292,9 @@ static void carry_records(struct table_work *w, size_t side,
 			record.pending = COLUMN_PENDING(NONE);
 			record.has_uncaptured = true;
 		}
+		if (reshape_is_assumed(was, &record) &&
+		    is_named_by_text(&w->fields[record.field - 1], record.name))
+			record.pending = COLUMN_PENDING(NONE);
 		out->altered[out->n_altered++] =
 			arena_copy(w->c->arena, &record, sizeof record);
 	}

@@ -151,6 +151,25 @@ static int follow_side(struct reshaping *r, size_t side,
 	return rc;
 }
 
+static int follow_report(struct reshaping *r, size_t side, struct err *e)
+{
+	struct capture_shape shape = *r->v->ask->shape;
+
+	shape.schema = r->v->sides[side].schema;
+	const size_t assumed = reshaping_assume_rename(r, side, &shape);
+	const int rc = follow_side(r, side, &shape, e);
+
+	if (rc == 0 && assumed != SIZE_MAX) {
+		Synod__Definition__Column *record =
+			reshape_record(r->t->sides[side], assumed, r->arena);
+
+		record->pending = COLUMN_PENDING(ADD_OR_RENAME);
+		record->has_uncaptured = false;
+		r->v->out->needs_hold = true;
+	}
+	return rc;
+}
+
 static bool is_blind(const struct reshaping *r, size_t side)
 {
 	return r->v->ask->blind & catalog_bit(r->t->sides[side]->connection_id);
@@ -162,14 +181,10 @@ static int follow_sides(struct reshaping *r, struct err *e)
 {
 	const struct evolve_ask *ask = r->v->ask;
 
-	for (size_t i = 0; ask->shape && i < r->t->n_sides; i++) {
-		struct capture_shape shape = *ask->shape;
-
-		shape.schema = r->v->sides[i].schema;
+	for (size_t i = 0; ask->shape && i < r->t->n_sides; i++)
 		if (r->t->sides[i]->connection_id == ask->shape_at &&
-		    follow_side(r, i, &shape, e))
+		    follow_report(r, i, e))
 			return e->code;
-	}
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		Synod__Definition__Side *s = r->t->sides[i];
 

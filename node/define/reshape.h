@@ -63,6 +63,15 @@ size_t reshaping_find_unfit(const struct reshaping *r, size_t field);
 /* A new type is pending for as long as some side may still have another. */
 void reshaping_confirm_type(struct reshaping *r, size_t field);
 
+/* -- reshape_counter.c ----------------------------------------------------- */
+/* If a column of unknown identity can only be one counter or new, links it to
+ * that counter and returns the field. Otherwise SIZE_MAX. */
+size_t reshaping_assume_rename(const struct reshaping *r, size_t side,
+			       struct capture_shape *shape);
+/* A column whose assumed rename is not confirmed yet, or NULL. */
+const Synod__Definition__Column *
+reshaping_find_assumed(const Synod__Definition__Table *t);
+
 /* -- reshape_approve.c ----------------------------------------------------- */
 /* Whether the sync has `schema: pause`. */
 bool reshaping_needs_approval(const struct reshaping *r);

@@ -43,24 +43,28 @@ static bool is_replaceable(const struct reshaping *r, size_t field)
 }
 
 /* An approval gives the other sides a column of the new name. Where that would
- * lose a rule or break their inserts, the different names simply stay. */
+ * lose a rule or break their inserts, the different names simply stay. If the
+ * rename was only assumed, the approval says that the column is new, and its
+ * waiting values must not reach the old one. */
 static void approve_rename(struct reshaping *r, size_t field)
 {
+	const bool may_replace = is_replaceable(r, field);
 	bool is_renamed = false;
 
-	if (!is_replaceable(r, field))
-		return;
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		Synod__Definition__Side *s = r->t->sides[i];
+		const struct connector_column *c =
+			evolve_column(&r->v->sides[i], field);
 
-		if (!s->is_source ||
-		    !is_field_pending(s, field, COLUMN_PENDING(RENAME)))
+		if (!reshape_is_assumed(s, lookup_altered(s, field)) &&
+		    !(may_replace && s->is_source &&
+		      is_field_pending(s, field, COLUMN_PENDING(RENAME))))
 			continue;
 		Synod__Definition__Column *record =
 			reshape_record_ignored(s, s->columns[field], r->arena);
 
-		reshape_record_type(record,
-				    evolve_column(&r->v->sides[i], field));
+		if (c)
+			reshape_record_type(record, c);
 		record->pending = COLUMN_PENDING(ADD);
 		is_renamed = true;
 	}

@@ -101,6 +101,79 @@ syncs:
             purge_binlog(a)
         self.check(a, purge)
 
+    def check_hidden_rename(self, identify, totals=("6311", "6311")):
+        """Both sides increment a counter while Synod cannot identify it on one of them."""
+        a, b = Mariadb(self).database("a"), Sqlite(self, "b")
+        for side in a, b:
+            side.sql("CREATE TABLE t (id int PRIMARY KEY, n int)")
+        a.sql("INSERT INTO t VALUES (1, 5000)")
+        cluster = Cluster(self)
+        text = f"""synod: 1
+connections: {{ a: {a.connection()}, b: {b.connection()} }}
+syncs:
+  s: {{ between: [a, b], tables: [t], conflicts: {{ fields: {{ n: {{ merge: add-deltas }} }} }} }}
+"""
+        cluster.apply(text)
+
+        def expect(*values):
+            for side, total in zip((a, b), values):
+                self.wait_equal(lambda side=side: [row[1] for row in side.sql("SELECT * FROM t")],
+                                [total], side.name)
+
+        expect("5000", "5000")
+        b.sql("UPDATE t SET n = n + 1000")
+        expect("6000", "6000")
+        cluster.kill("n1")
+        a.sql("ALTER TABLE t RENAME COLUMN n TO m; UPDATE t SET m = m + 1")
+        b.sql("UPDATE t SET n = n + 100")
+        purge_binlog(a)
+        cluster.start("n1")
+        wait_until(lambda: "cannot tell" in cluster.run("schema", "pending").stdout,
+                   "the question")
+        a.sql("UPDATE t SET m = m + 10")
+        b.sql("UPDATE t SET n = n + 200")
+        self.assertIn("decide that first",
+                      cluster.run("sync", "resume", "s", "--table", "t").stderr)
+        identify(a, b, cluster, text)
+        expect(*totals)
+        wait_until(lambda: cluster.run("status", "--exit-code").returncode == 0, "health")
+        expect(*totals)
+
+    def test_short_a_hidden_rename_of_a_counter_follows_the_other_side(self):
+        self.check_hidden_rename(lambda a, b, *_: b.sql("ALTER TABLE t RENAME COLUMN n TO m"))
+
+    def test_a_hidden_rename_of_a_counter_is_undone(self):
+        self.check_hidden_rename(lambda a, *_: a.sql("ALTER TABLE t RENAME COLUMN m TO n"))
+
+    def test_a_hidden_rename_of_a_counter_is_declared(self):
+        self.check_hidden_rename(lambda _a, _b, cluster, text: cluster.apply(
+            text.replace("[t]", "[{ table: t, fields: [all, { a: m, b: n }] }]")))
+
+    def test_a_new_column_does_not_reach_the_counter_that_it_replaced(self):
+        def approve(_a, _b, cluster, _text):
+            change = cluster.run("schema", "pending", "-o", "name").stdout.strip()
+            cluster.ctl("schema", "approve", change, "--yes")
+        self.check_hidden_rename(approve, totals=("6011", "6300"))
+
+    def test_a_hidden_rename_is_asked_for_if_files_get_the_table(self):
+        a = Mariadb(self).database("a")
+        a.sql("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1)")
+        out = self.dir / "out"
+        out.mkdir()
+        cluster = Cluster(self)
+        cluster.apply(f"""synod: 1
+connections: {{ a: {a.connection()}, out: {{ type: files, path: {out}, format: ndjson, every: 1s }} }}
+syncs:
+  s: {{ from: a, to: out, tables: [t] }}
+""")
+        wait_until(lambda: list(out.rglob("*.ndjson")), "the load")
+        cluster.kill("n1")
+        a.sql("ALTER TABLE t RENAME COLUMN n TO m")
+        purge_binlog(a)
+        cluster.start("n1")
+        wait_until(lambda: "cannot tell" in cluster.run("schema", "pending").stdout,
+                   "the question")
+
     def test_a_write_that_was_overwritten_unseen_is_reported(self):
         a, b = Mariadb(self).database("a"), Sqlite(self, "b")
         link = BinlogLink(self.sandbox, a.server.port)
