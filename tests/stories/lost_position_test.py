@@ -5,6 +5,7 @@ import socket
 
 from harness import Cluster, Mariadb, Postgres, Sqlite, Story, main, wait_until
 from soak.lab.link import Link
+from soak.lab.redis import Redis
 
 
 class BinlogLink(Link):
@@ -155,18 +156,17 @@ syncs:
             cluster.ctl("schema", "approve", change, "--yes")
         self.check_hidden_rename(approve, totals=("6011", "6300"))
 
-    def test_a_hidden_rename_is_asked_for_if_files_get_the_table(self):
+    def test_a_hidden_rename_is_asked_for_if_a_broker_gets_the_table(self):
         a = Mariadb(self).database("a")
         a.sql("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1)")
-        out = self.dir / "out"
-        out.mkdir()
+        redis = Redis(self.sandbox)
         cluster = Cluster(self)
         cluster.apply(f"""synod: 1
-connections: {{ a: {a.connection()}, out: {{ type: files, path: {out}, format: ndjson, every: 1s }} }}
+connections: {{ a: {a.connection()}, out: {{ type: redis, host: 127.0.0.1, port: {redis.port} }} }}
 syncs:
   s: {{ from: a, to: out, tables: [t] }}
 """)
-        wait_until(lambda: list(out.rglob("*.ndjson")), "the load")
+        wait_until(lambda: "read" in cluster.run("log", "rows").stdout, "the load")
         cluster.kill("n1")
         a.sql("ALTER TABLE t RENAME COLUMN n TO m")
         purge_binlog(a)
