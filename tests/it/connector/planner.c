@@ -139,7 +139,8 @@ static bool may_check_during_cascade(const struct world *w)
 	return has_cascade && has_pair;
 }
 
-static void check_schema(uint64_t seed)
+/* The next schema closes the database, and the suite closes the last one. */
+static void check_schema(uint64_t seed, bool *is_open)
 {
 	static struct metric counters[FAILURES];
 	static struct meter_board board;
@@ -156,6 +157,9 @@ static void check_schema(uint64_t seed)
 	}
 	if (has_update_action(w))
 		board.of[METER_SLOW_TRIGGERS] = NULL;
+	if (*is_open)
+		sink_close();
+	*is_open = true;
 	rig_open(rig, NULL);
 	create_tables(w);
 	for (uint32_t i = 0; i < WORLD_TABLES; i++)
@@ -171,7 +175,6 @@ static void check_schema(uint64_t seed)
 		for (size_t table = 0; table < WORLD_TABLES; table++)
 			expect_table(w, table);
 	}
-	sink_close();
 	world_free(w);
 }
 
@@ -180,9 +183,10 @@ static void test_planned_writes_of_random_histories_raise_no_error(void **state)
 	const uint64_t first = world_choose_seed();
 	const char *text = getenv("SYNOD_SEEDS");
 	const uint64_t n = text ? strtoull(text, NULL, 10) : SCHEMAS;
+	bool is_open = false;
 
 	for (uint64_t i = 0; i < n; i++)
-		check_schema(first + i);
+		check_schema(first + i, &is_open);
 }
 
 const struct CMUnitTest suite_planner[] = {
