@@ -150,11 +150,17 @@ syncs:
         self.check_hidden_rename(lambda _a, _b, cluster, text: cluster.apply(
             text.replace("[t]", "[{ table: t, fields: [all, { a: m, b: n }] }]")))
 
-    def test_a_new_column_does_not_reach_the_counter_that_it_replaced(self):
-        def approve(_a, _b, cluster, _text):
+    def check_new_column(self, verb):
+        def decide(_a, _b, cluster, _text):
             change = cluster.run("schema", "pending", "-o", "name").stdout.strip()
-            cluster.ctl("schema", "approve", change, "--yes")
-        self.check_hidden_rename(approve, totals=("6011", "6300"))
+            cluster.ctl("schema", verb, change, "--yes")
+        self.check_hidden_rename(decide, totals=("6011", "6300"))
+
+    def test_a_new_column_does_not_reach_the_counter_that_it_replaced(self):
+        self.check_new_column("approve")
+
+    def test_a_rejected_new_column_does_not_reach_the_counter(self):
+        self.check_new_column("reject")
 
     def test_a_hidden_rename_is_asked_for_if_a_broker_gets_the_table(self):
         a = Mariadb(self).database("a")
