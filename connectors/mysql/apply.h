@@ -144,7 +144,7 @@ struct my_apply_writing {
 	struct apply_rejects *rejects;
 	struct my_apply_failure failure;
 	bool has_triggers; /* they have kept many rows in log order */
-	bool has_yielded;  /* some row; synod_whole is in front of that */
+	bool has_yielded;  /* after the savepoint synod_whole */
 	size_t n_run;      /* rows that are tried at once */
 	int64_t tried_us;  /* since when refused ones are looked for */
 };
