@@ -213,7 +213,7 @@ struct reader {
 	struct thread thread;
 	struct fixture *f;
 	atomic_bool *is_done;
-	uint64_t n_reads;
+	atomic_bool has_read;
 };
 
 struct pair {
@@ -252,7 +252,7 @@ static void *reader_main(void *ctx)
 		CHECK(p.a == p.b);
 		CHECK(p.a >= last);
 		last = p.a;
-		r->n_reads++;
+		atomic_store(&r->has_read, true);
 	}
 	return NULL;
 }
@@ -268,15 +268,20 @@ static void readers_start(struct reader *r, struct fixture *f,
 					      reader_main, &r[i], NULL),
 				 0);
 	}
+	int64_t start_us = test_now_us();
+	for (int i = 0; i < READERS; i++)
+		while (!atomic_load(&r[i].has_read)) {
+			if (is_overdue(start_us))
+				fail_msg("reader %d has not started", i);
+			sched_yield();
+		}
 }
 
 static void readers_stop(struct reader *r, atomic_bool *is_done)
 {
 	atomic_store(is_done, true);
-	for (int i = 0; i < READERS; i++) {
+	for (int i = 0; i < READERS; i++)
 		thread_join(&r[i].thread);
-		assert_true(r[i].n_reads > 0);
-	}
 }
 
 static void test_threads_read_while_entries_are_applied(void **state)
