@@ -291,6 +291,9 @@ void doubt_deliver(struct ledger_turn *t, const struct row *r,
 void doubt_leave(struct ledger_turn *t, connection_set mask);
 /* A row of the turn's table is sent out of its turn. */
 void doubt_cross(struct ledger_turn *t);
+/* A dead letter is replayed. While it waited, a cascade may have removed its
+ * row at the source, and that cascade may already have been checked. */
+void doubt_replay(struct ledger_turn *t);
 /* Can a concurrent delete have cascaded to the connection's version of a row
  * that was logged at this index? */
 bool doubt_may_have_cascaded(const struct ledger_turn *t,

@@ -170,6 +170,10 @@ void family_doubt(const struct family *f, const struct ledger_doubt *doubts,
 		facts[i] = (doubts[i].crossed > last->crossed ? CROSSED : 0U) |
 			   (doubts[i].gone > last->gone ? GONE : 0U) |
 			   (doubts[i].moved > last->gone ? MOVED : 0U);
+	/* A replayed row may have crossed any earlier delete of a parent. */
+	for (const struct tie *t = f->ties; t && t < f->ties + f->n; t++)
+		if (doubts[t->child].replayed > last->crossed)
+			facts[t->child] |= hand_down(t, GONE);
 	while (has_news) {
 		has_news = false;
 		for (const struct tie *t = f->ties; t && t < f->ties + f->n;

@@ -1,6 +1,7 @@
 /* Dead letters, one rule each: west is connection 1, east 2. */
 #include <string.h>
 
+#include "cluster/core/ledger/heal/doubt.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/letter/last.h"
 #include "commands.h"
@@ -174,6 +175,25 @@ static void test_letter_parked_row_counts_as_not_seen(void **state)
 	assert_int_equal(figures(r).n_parked_keys, 0);
 	assert_false(release(r, l.id, true));
 	echo(r, EAST, r->index - 1);
+}
+
+/* West's cascade removed the row, and east had no copy when that was checked.
+ */
+static void test_a_replay_is_checked_for_earlier_cascades(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_review checked = {0}, next = {0};
+
+	erase(r, EAST, 100);
+	assert_true(letter(r, put(r, WEST, 7, 200), RIG_PAIR, 7, ERR_DATA));
+	echo_all(r);
+	assert_true(ledger_review_is_due(&r->kv, r->pair, &next, &checked));
+	assert_false(ledger_review_is_due(&r->kv, r->pair, &checked, &next));
+
+	assert_true(release(r, 1, true));
+	assert_int_equal(ledger_doubt_of(&r->kv, 1).replayed, r->index);
+	assert_true(ledger_review_is_due(&r->kv, r->pair, &checked, &next));
+	assert_false(ledger_review_is_due(&r->kv, r->pair, &next, &checked));
 }
 
 /* East could not take the table any more: it gets what the row is by now. */
@@ -573,6 +593,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		LETTER_TEST(test_letter_parked_row_counts_as_not_seen),
+		LETTER_TEST(test_a_replay_is_checked_for_earlier_cascades),
 		LETTER_TEST(test_letter_of_a_paused_table_goes_when_it_goes_on),
 		LETTER_TEST(test_letter_of_a_table_that_went_on_goes_at_once),
 		LETTER_TEST(test_letter_follower_of_no_chain_is_refused),

@@ -16,6 +16,8 @@ enum slot { CROSSED, GONE, MOVED, SENT, DONE_CROSSED, DONE_GONE, SLOT__N };
 /* In the record of a real apply task, the first slot has the entry with which
  * its connection last left a gap. */
 static const enum slot GAP_LEFT = CROSSED;
+/* In the record of a table, the fourth slot has the last replay. */
+static const enum slot REPLAYED = SENT;
 
 static struct key table_key(uint32_t table_id)
 {
@@ -95,6 +97,15 @@ static void note_sides(struct ledger_turn *t, enum slot slot,
 void doubt_cross(struct ledger_turn *t)
 {
 	note_table(t, CROSSED);
+}
+
+void doubt_replay(struct ledger_turn *t)
+{
+	if (t->w->level < LEVEL_COMPLETE_LOG || !notes_of(t))
+		return;
+	note_table(t, REPLAYED);
+	/* The delete that it may have crossed counts as unchecked again. */
+	raise_slot(t->w->kv, side_key(t->notes.sync_id, 0), GONE, t->w->index);
 }
 
 void doubt_deliver(struct ledger_turn *t, const struct row *r,
@@ -223,7 +234,8 @@ struct ledger_doubt ledger_doubt_of(const struct kv *kv, uint32_t table_id)
 
 	return (struct ledger_doubt){.crossed = read_slot(kv, key, CROSSED),
 				     .gone = read_slot(kv, key, GONE),
-				     .moved = read_slot(kv, key, MOVED)};
+				     .moved = read_slot(kv, key, MOVED),
+				     .replayed = read_slot(kv, key, REPLAYED)};
 }
 
 struct ledger_review ledger_reviewed(const struct kv *kv, uint32_t sync_id,

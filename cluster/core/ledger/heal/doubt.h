@@ -17,8 +17,9 @@
 /* The last entry at which each of these happened; 0: it never did. */
 struct ledger_doubt {
 	uint64_t crossed;
-	uint64_t gone;  /* a row was deleted, or got another key */
-	uint64_t moved; /* the latter */
+	uint64_t gone;     /* a row was deleted, or got another key */
+	uint64_t moved;    /* the latter */
+	uint64_t replayed; /* a dead letter was sent again */
 };
 struct ledger_doubt ledger_doubt_of(const struct kv *kv, uint32_t table_id);
 

@@ -354,8 +354,10 @@ static bool release_chain(struct ledger_turn *t,
 		release_head(t, r, &key, is_replay);
 	else if (is_sent)
 		is_sent = emit_chain(t, &key);
-	if (is_sent && t->table->is_two_way)
+	if (is_sent && t->table->is_two_way) {
 		cells_replay(t, r, letter->key, letter->connection_id);
+		doubt_replay(t);
+	}
 	if (is_sent && !t->table->is_two_way)
 		begin_replay(t, &key, &c);
 	else
