@@ -21,9 +21,10 @@ at_most() {
 	failed=1
 }
 
-"$bench" drain --workload "$workload" --rows 10000 --changes 4000 --counts \
+"$bench" drain --workload "$workload" --rows 10000 --changes 20000 --counts \
 	--synodd "$synodd" -o json >"$TMPDIR/out" || exit 1
-# A busy machine makes smaller groups, so the ceilings leave room.
+# A busy machine makes smaller groups, so the ceilings leave room. The backlog is
+# large enough that one periodic catalog check hardly counts.
 at_most target_errors 0
 at_most statements_per_1000 100
 at_most round_trips_per_1000 25
