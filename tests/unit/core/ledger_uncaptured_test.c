@@ -334,6 +334,30 @@ static void test_a_report_is_dropped_if_nothing_was_missed(void **state)
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
 
+/* East's insert has won against west's delete. West's loaded row then
+ * overwrites it, and is what the apply task finds before that delete. */
+static void test_a_row_that_the_authority_loaded_is_no_write(void **state)
+{
+	static Synod__Definition__Initial initial;
+	struct rig *r = *state;
+
+	synod__definition__initial__init(&initial);
+	initial.authority_id = WEST;
+	r->pair->initial = &initial;
+	declare_again(r);
+	west_reads(r, TXN_LOAD, TWO(7, 7));
+	const uint64_t loaded = r->index, deleted = erase(r, WEST, 100);
+	const uint64_t inserted = put_update(r, EAST, NULL, TWO(8, 8), 200);
+
+	assert_int_equal(sent(r, inserted, EAST), 8);
+	r->resyncing_id = 1;
+	echo(r, EAST, loaded);
+	east_reports(r, deleted, TWO(7, 7));
+	echo(r, EAST, inserted);
+	assert_int_equal(sent(r, r->index, WEST), -1);
+	assert_int_equal(sent(r, r->index, EAST), -1);
+}
+
 /* East wins against a delete that it has yet to get, and then lacks the row. */
 static void test_a_delete_under_way_does_not_explain_a_missing_row(void **state)
 {
@@ -419,6 +443,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_the_expected_row_is_no_conflict),
+		TEST(test_a_row_that_the_authority_loaded_is_no_write),
 		TEST(test_any_database_keeps_an_uncaptured_increment),
 		TEST(test_a_change_before_the_gap_outdates_no_report),
 		TEST(test_an_overwritten_column_comes_back),

@@ -113,12 +113,30 @@ static bool may_be_absent(const struct ledger_turn *t, struct bytes image)
 	return t->w->level >= LEVEL_COMPLETE_LOG && image_is_row(image);
 }
 
+static bool is_read_by_authority(const struct ledger_turn *t,
+				 const struct row *r)
+{
+	const Synod__Definition__Initial *initial = t->table->sync->initial;
+
+	return r->is_read && initial && initial->authority_id == r->maker;
+}
+
+/* The authority's loaded rows overwrite what a side has. Once the head is
+ * another version, only the deliveries can show that. */
+static void note_overwriting_load(const struct ledger_turn *t, struct row *r)
+{
+	if (t->w->level >= LEVEL_COMPLETE_LOG && r->origin == ORIGIN_LOAD &&
+	    is_read_by_authority(t, r) && !initial_has_rules(t->table))
+		row_forget_reads(r);
+}
+
 void verdict_crown(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c, connection_set mask)
 {
 	struct bytes image = c->image;
 	connection_set bit = maker_bit(c->maker);
 
+	note_overwriting_load(t, r);
 	fight_follow(t, r, c);
 	if (r->is_known)
 		image = absent_overlay(t, &t->m->merged, r->image, image);
@@ -188,13 +206,9 @@ void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask)
 static bool is_overwritten(const struct ledger_turn *t, const struct row *r,
 			   const struct ledger_claim *c)
 {
-	const Synod__Definition__Initial *initial = t->table->sync->initial;
-	bool is_authority =
-		r->is_read && initial && initial->authority_id == r->maker;
-
 	if (!row_last(r, c->maker))
 		return false;
-	return is_authority || image_is_delete(c->image) ||
+	return is_read_by_authority(t, r) || image_is_delete(c->image) ||
 	       !row_is_only_read(r, c->maker);
 }
 

@@ -161,6 +161,8 @@ uint64_t row_last(const struct row *r, uint32_t connection_id);
 /* Nothing but READs is under way to it: they leave a row that is there alone.
  */
 bool row_is_only_read(const struct row *r, uint32_t connection_id);
+/* The READs that are under way count as changes from now on. */
+void row_forget_reads(struct row *r);
 struct row_delivery {
 	uint64_t index;
 	uint32_t ordinal;
