@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/advice.h"
 #include "base/check.h"
@@ -33,6 +34,7 @@ void control_init(struct control *c)
 
 void control_free(struct control *c)
 {
+	free(c->key_cache);
 	catalog_free(c->catalog);
 	tasks_clear(&c->tasks);
 	ledger_free(&c->ledger);

@@ -169,6 +169,9 @@ static struct edit *find_edit(struct edits *all, const struct control_turn *t,
 	    !(table->sources & catalog_bit(task_connection(in->task_id))))
 		return x;
 	x->index = key_index_of(t->kv, table_id);
+	if (!t->c->key_cache)
+		t->c->key_cache = key_set_cache_new();
+	x->keys.cache = t->c->key_cache;
 	/* The other targets are not told, so they may still have the row. */
 	x->ignores_absent = in->mend_id && in->mend_table_id == table_id &&
 			    table->table->n_sides > 2;

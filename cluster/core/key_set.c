@@ -1,5 +1,6 @@
 #include "cluster/core/key_set.h"
 
+#include "base/digest.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/row/row.h"
 
@@ -12,7 +13,22 @@ enum {
 	VARYING_BITS = 0x7f,
 	/* What the store adds to a record, with its share of unused space. */
 	RECORD_OVERHEAD_BYTES = 56,
+	CACHE_SLOTS = 8192,
 };
+
+struct cache_slot {
+	uint64_t name;
+	uint8_t bitmap[KEY_SET_BITMAP_BYTES];
+};
+
+struct key_set_cache {
+	struct cache_slot slots[CACHE_SLOTS];
+};
+
+struct key_set_cache *key_set_cache_new(void)
+{
+	return mem_zero(1, sizeof(struct key_set_cache));
+}
 
 uint64_t key_set_record_bytes(struct bytes name, struct bytes value)
 {
@@ -179,6 +195,20 @@ static struct key_set_record *find_record(const struct kv *kv,
 	return spare;
 }
 
+/* Identifies the key's record among those of all tables and generations. */
+static uint64_t digest_record(const struct key_index *x, struct bytes key,
+			      size_t at)
+{
+	const uint64_t set[] = {x->table_id, x->generation,
+				at ? key.data[at] ^ bit_of(key, at) : 0};
+	const uint64_t seed = digest64(set, sizeof set);
+
+	if (at == 0)
+		return digest64_seed(key.data, key.len, seed);
+	return digest64_seed(key.data + at + 1, key.len - at - 1,
+			     digest64_seed(key.data, at, seed));
+}
+
 bool key_set_change(const struct kv *kv, struct key_index *x,
 		    struct key_set_cursor *c, struct bytes key, bool is_member)
 {
@@ -186,15 +216,27 @@ bool key_set_change(const struct kv *kv, struct key_index *x,
 		return false;
 	const size_t at = find_varying_byte(key);
 	const unsigned bit = bit_of(key, at);
-	struct key_set_record *r = find_record(kv, x, c, key, at);
+	const uint64_t name = digest_record(x, key, at);
+	struct cache_slot *slot =
+		c->cache ? &c->cache->slots[name % CACHE_SLOTS] : NULL;
 
-	if (has_bit(r->bitmap, bit) == is_member)
+	if (is_member && slot && slot->name == name &&
+	    has_bit(slot->bitmap, bit))
 		return false;
-	CHECK(is_member || x->n_keys > 0);
-	r->bitmap[bit / 8] ^= (uint8_t)(1U << bit % 8);
-	r->is_dirty = true;
-	x->n_keys = is_member ? x->n_keys + 1 : x->n_keys - 1;
-	return true;
+	struct key_set_record *r = find_record(kv, x, c, key, at);
+	const bool is_changed = has_bit(r->bitmap, bit) != is_member;
+
+	if (is_changed) {
+		CHECK(is_member || x->n_keys > 0);
+		r->bitmap[bit / 8] ^= (uint8_t)(1U << bit % 8);
+		r->is_dirty = true;
+		x->n_keys = is_member ? x->n_keys + 1 : x->n_keys - 1;
+	}
+	if (slot) {
+		slot->name = name;
+		memcpy(slot->bitmap, r->bitmap, sizeof slot->bitmap);
+	}
+	return is_changed;
 }
 
 void key_set_flush(const struct kv *kv, struct key_index *x,
@@ -204,7 +246,7 @@ void key_set_flush(const struct kv *kv, struct key_index *x,
 		store_record(kv, x, &c->records[i]);
 		value_buf_free(&c->records[i].base);
 	}
-	*c = (struct key_set_cursor){0};
+	*c = (struct key_set_cursor){.cache = c->cache};
 }
 
 bool key_set_has(const struct kv *kv, const struct key_index *x,

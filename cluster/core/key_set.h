@@ -17,18 +17,24 @@ struct key_set_record {
 	bool is_shared, is_stored, is_dirty;
 };
 
+/* Keys that are known to be in their sets, so that most updates need no lookup.
+ * It outlives an entry, and must see every removal from a current generation.
+ * The caller frees it, also when the state is replaced. */
+struct key_set_cache *key_set_cache_new(void);
+
 /* Recently used records, so that interleaved runs of inserts and deletes each
  * write theirs once. Zero it, use it, key_set_flush. */
 struct key_set_cursor {
 	struct key_set_record records[KEY_SET_CACHED_RECORDS];
 	size_t n_evicted;
+	struct key_set_cache *cache; /* may be NULL if keys are only added */
 };
 
 /* Adds a key to the current generation or removes it, and adjusts the counts of
  * x. False: nothing has changed. */
 bool key_set_change(const struct kv *kv, struct key_index *x,
 		    struct key_set_cursor *c, struct bytes key, bool is_member);
-/* Before x is stored or its generation changes. Zeroes the cursor. */
+/* Before x is stored or its generation changes. Empties the cursor. */
 void key_set_flush(const struct kv *kv, struct key_index *x,
 		   struct key_set_cursor *c);
 bool key_set_has(const struct kv *kv, const struct key_index *x,
