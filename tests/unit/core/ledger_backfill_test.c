@@ -236,6 +236,25 @@ static void test_an_unknown_initial_value_does_not_win(void **state)
 	end_model();
 }
 
+/* WEST seems to have only initial values, but a gap has hidden a write. EAST is
+ * read before the resynchronized row reaches it. */
+static void test_a_resynchronized_value_beats_the_initial_one(void **state)
+{
+	begin_model(true);
+	m.sides[EAST].has_columns = true;
+	migrate_with_earlier(WEST);
+	m.sides[WEST].rows[0].values[LABEL] = 9;
+	m.sides[WEST].rows[0].values[POINTS] = 5;
+	apply(EAST, false);
+	read_next(EAST);
+	log_row(WEST, 0, TXN_HEAL, (struct change_row){.op = CHANGE_READ});
+	capture_all(WEST);
+	settle();
+	expect(0, LABEL, 9);
+	expect(0, POINTS, 5);
+	end_model();
+}
+
 /* A change of EAST's dropped column has reached the new one of that name. */
 static void test_a_stale_value_does_not_replace_a_write(void **state)
 {
@@ -453,6 +472,8 @@ int main(void)
 		cmocka_unit_test(
 			test_a_value_that_a_write_replaces_is_journaled),
 		cmocka_unit_test(test_an_unknown_initial_value_does_not_win),
+		cmocka_unit_test(
+			test_a_resynchronized_value_beats_the_initial_one),
 		cmocka_unit_test(test_a_stale_value_does_not_replace_a_write),
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
 		cmocka_unit_test(

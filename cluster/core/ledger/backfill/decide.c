@@ -318,6 +318,27 @@ static connection_set find_receivers(const struct cells *x,
 		       : sides;
 }
 
+/* A side is taken to have its initial value until a captured change says
+ * otherwise. A write that a gap has hidden shows only in the winning version,
+ * which the resynchronization brings. */
+static struct candidate find_hidden_write(const struct cells *x,
+					  const struct cell *c)
+{
+	const struct value head = cell_head(x, c);
+
+	if (!value_is_told(&head) || !(c->waiting & maker_bit(x->r->maker)))
+		return (struct candidate){0};
+	const struct backfill_request *q =
+		backfill_request_of(&x->backfill, c->field, x->r->maker);
+	const struct value initial =
+		cell_initial(x, c->field, x->r->maker, &head);
+
+	if (!q || !q->is_pristine || !backfill_is_own_value(&head, &initial) ||
+	    !(x->r->is_read || x->r->is_uncaptured))
+		return (struct candidate){0};
+	return (struct candidate){STRENGTH_OWN, x->r->maker, head, initial};
+}
+
 void cell_decide(struct cells *x, struct cell *c)
 {
 	struct candidate best = {0};
@@ -333,6 +354,10 @@ void cell_decide(struct cells *x, struct cell *c)
 				 &best.value))
 			best.strength = STRENGTH_OWN;
 	}
+	const struct candidate hidden = find_hidden_write(x, c);
+
+	if (best.strength != STRENGTH_OWN && hidden.strength == STRENGTH_OWN)
+		best = hidden;
 	/* An initial value must not replace one that was never read. */
 	if (best.strength != STRENGTH_OWN && !cell_is_complete(x, c))
 		best.value = (struct value){.state = VALUE_ABSENT};
