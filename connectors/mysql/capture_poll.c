@@ -140,8 +140,10 @@ static void ask_triggers(struct capture_handle *h, size_t table,
 	if (error)
 		return;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
-		references_ask(found, h->setup.tables, h->setup.n_tables,
-			       &h->setup.tables[table], row[0]);
+		if (row[0]) /* NULL without the TRIGGER privilege */
+			references_ask(found, h->setup.tables,
+				       h->setup.n_tables,
+				       &h->setup.tables[table], row[0]);
 	mysql_free_result(rows);
 }
 

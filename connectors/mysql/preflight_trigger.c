@@ -121,6 +121,19 @@ static void tell_of_trigger(const struct my_preflight *p,
 			       row[TRIGGER_NAME], text, condition);
 }
 
+/* MariaDB lists triggers to any account that may write their table, but shows
+ * their statements only with the TRIGGER privilege. */
+static void tell_of_hidden_trigger(const struct my_preflight *p,
+				   const struct my_schema_table *t,
+				   const char *name)
+{
+	connector_find(p->findings, false, t->path, NULL,
+		       "trigger %s may fire for replicated rows, and Synod's "
+		       "account cannot read it; grant the account TRIGGER on "
+		       "this table to have it analyzed",
+		       name);
+}
+
 /* Columns that it gives a new row are as good as those with a default. */
 static void note_filled_columns(const struct trigger_place *place,
 				MYSQL_ROW row, struct my_schema_table *t)
@@ -153,6 +166,10 @@ int my_preflight_triggers(const struct my_preflight *p,
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {
+		if (!row[TRIGGER_BODY] || !row[TRIGGER_DEFINER]) {
+			tell_of_hidden_trigger(p, t, row[TRIGGER_NAME]);
+			continue;
+		}
 		const struct trigger_look look =
 			trigger_look(&place, row[TRIGGER_BODY]);
 

@@ -259,6 +259,20 @@ static void test_preflight_sees_who_fills_a_column(void **state)
 	rig_close(&rig);
 }
 
+static void test_preflight_names_a_trigger_that_it_cannot_read(void **state)
+{
+	if (mysql_rig_mysql(mysql_rig_server(NULL)))
+		not_applicable("MySQL hides such a trigger altogether");
+	rig_open_with(&rig, "unread",
+		      "create table t(id int primary key, a int); create "
+		      "trigger stamp before insert on t for each row set new.a "
+		      "= 1; revoke trigger on unread.* from u_unread");
+	assert_fatal(0);
+	assert_non_null(strstr(rig_finding(&rig, "trigger stamp")->text,
+			       "grant the account TRIGGER"));
+	rig_close(&rig);
+}
+
 static void test_preflight_sees_who_has_our_id(void **state)
 {
 	char other[] = "77";
@@ -648,6 +662,8 @@ int main(void)
 		cmocka_unit_test(
 			test_preflight_leaves_what_a_person_has_to_part),
 		cmocka_unit_test(test_preflight_sees_who_fills_a_column),
+		cmocka_unit_test(
+			test_preflight_names_a_trigger_that_it_cannot_read),
 		cmocka_unit_test(test_preflight_sees_who_has_our_id),
 		cmocka_unit_test(test_preflight_tells_mysql_from_mariadb),
 		cmocka_unit_test(test_preflight_adds_a_key),
