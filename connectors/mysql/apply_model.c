@@ -124,11 +124,31 @@ static void add_index(const struct my_apply_target *t, const struct unique *u,
 struct reading {
 	struct apply_handle *h;
 	MYSQL_RES *grants;
+	const char *trigger_privilege; /* without it, triggers are hidden */
 	struct references keys;
 	struct declaration declaration;
 };
 
-/* The server hides triggers from an account without the TRIGGER privilege. */
+/* Current MariaDB releases list triggers to any account that may write their
+ * table. They omit the statement for it, so that column became nullable. */
+static int find_trigger_privilege(struct reading *x, struct err *e)
+{
+	uint64_t n = 0;
+	const int error =
+		x->h->session.flavour.is_mariadb
+			? my_session_numberf(
+				  &x->h->session, &n, e,
+				  "SELECT COUNT(*) FROM "
+				  "information_schema.columns WHERE "
+				  "table_schema = 'information_schema' AND "
+				  "table_name = 'TRIGGERS' AND column_name = "
+				  "'ACTION_STATEMENT' AND is_nullable = 'YES'")
+			: 0;
+
+	x->trigger_privilege = n ? "INSERT" : "TRIGGER";
+	return error;
+}
+
 static int read_table(struct reading *x, struct my_apply_target *t,
 		      struct model_facts *facts, struct err *e)
 {
@@ -150,7 +170,8 @@ static int read_table(struct reading *x, struct my_apply_target *t,
 	*facts = state_facts(t, &h->schema_arena);
 	facts->has_triggers =
 		x->declaration.n_triggers > 0 ||
-		!my_preflight_is_granted(x->grants, "TRIGGER", &t->schema);
+		!my_preflight_is_granted(x->grants, x->trigger_privilege,
+					 &t->schema);
 	return 0;
 }
 
@@ -166,6 +187,7 @@ int my_apply_read_model(struct apply_handle *h, struct err *e)
 	arena_init(&scratch, (size_t)16 << 10);
 	struct model_facts *facts = arena_zero(&scratch, n, sizeof *facts);
 
+	error = find_trigger_privilege(&x, e);
 	for (size_t i = 0; i < n && !error; i++)
 		error = read_table(&x, &h->targets[i], &facts[i], e);
 	if (!error)

@@ -12,6 +12,8 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
+#include "connectors/mysql/apply.h"
+#include "connectors/planner/model.h"
 
 /* To empty a table takes as long as it is large: longer than any other call may
  * take, and whoever gives up on it never gets behind it. */
@@ -32,6 +34,22 @@ static void test_apply_waits_while_a_table_is_emptied(void **state)
 	change_add(&w, &all);
 	sink_accept(&w, true);
 	sink_expect_rows("");
+	sink_close();
+}
+
+/* The setup script does not grant it. Only MariaDB then shows that a table has
+ * no trigger. */
+static void test_apply_sees_triggers_without_the_privilege(void **state)
+{
+	sink_open("unseen", "");
+	rig_run(&sink.target, "revoke trigger on unseen.* from u_unseen");
+	sink_reopen(11);
+	assert_int_equal(sink.apply->model->tables[0].facts.has_triggers,
+			 !sink.apply->session.flavour.is_mariadb);
+	rig_run(&sink.target, "create trigger stamp before insert on t for "
+			      "each row set new.a = 'x'");
+	sink_reopen(12);
+	assert_true(sink.apply->model->tables[0].facts.has_triggers);
 	sink_close();
 }
 
@@ -465,6 +483,8 @@ static void test_apply_ends_nobody_of_another_account(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			test_apply_sees_triggers_without_the_privilege),
 		cmocka_unit_test(test_apply_ends_nobody_of_another_account),
 		cmocka_unit_test(test_apply_can_be_interrupted),
 		cmocka_unit_test(
