@@ -9,6 +9,9 @@
 enum {
 	IDLE_MS = 10000, /* after which the additional sessions are closed */
 	PROBES = 3,      /* round trips of one measurement */
+	/* After so many groups that could not be split, only one in so many is
+	 * examined, which takes as long as planning it. */
+	DEPENDENT_GROUPS = 8,
 };
 
 /* An additional session waits for its turn with rows locked, and the server
@@ -200,6 +203,9 @@ static int plan_parts(struct apply_handle *h, struct parallel_group *x,
 		return METER_GROUPS_ONE_SESSION;
 	if (h->n_calls < p->no_split.from)
 		return (int)p->why_no_split;
+	if (p->n_dependent >= DEPENDENT_GROUPS &&
+	    h->n_calls % DEPENDENT_GROUPS != 0)
+		return METER_GROUPS_DEPENDENT;
 	int rc = measure_round_trip(h, e);
 	const size_t n_max = pace_count_parts(
 		&p->pace, x->group->n, p->sessions_max, p->round_trip_us);
@@ -211,6 +217,9 @@ static int plan_parts(struct apply_handle *h, struct parallel_group *x,
 		return METER_GROUPS_DEPENDENT;
 	rc = cut_group(h, x, &d, n_max, e);
 	dependencies_clear(&d);
+	p->n_dependent = rc == METER_GROUPS_DEPENDENT && !x->lacks_cuts
+				 ? p->n_dependent + 1
+				 : 0;
 	return rc;
 }
 

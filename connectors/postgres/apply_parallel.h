@@ -28,6 +28,7 @@ struct parallel {
 	 * sessions, and of splitting at all, with the reason for that. */
 	struct apply_rest no_probe, no_connection, no_split;
 	enum meter why_no_split;
+	uint64_t n_dependent; /* examined groups in a row */
 };
 
 /* -- apply_parallel.c ------------------------------------------------------ */
