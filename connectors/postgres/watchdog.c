@@ -11,39 +11,54 @@ enum {
 	COPY_PROGRESS_VERSION = 140000,
 };
 
-/* Progress is another statement, or more bytes of a COPY. */
+/* Progress is another statement, or more bytes of a COPY. It sleeps in short
+ * transactions, because an old snapshot would keep the server from pruning the
+ * row versions that the watched sessions replace. */
 static void write_watch(struct sql *sql, const struct session *s,
 			const char *name, int stall_s)
 {
-	pg_sql_add(
-		sql,
-		"do $$ declare till timestamptz := clock_timestamp() + '2 s'; "
-		"seen jsonb := jsonb_build_object(); a record; waited "
-		"interval; "
-		"is_needed boolean := true; begin while is_needed loop perform "
-		"pg_sleep(0.25), pg_stat_clear_snapshot(); is_needed := "
-		"clock_timestamp() < till; for a in select pid, xact_start, "
-		"concat(query_start, ' ', %s) as step, state = 'active' and "
-		"wait_event_type = 'Client' as is_waiting from "
-		"pg_stat_activity "
-		"b where application_name = {'%s'} and usename = current_user "
-		"and datname = current_database() and xact_start < till loop "
-		"is_needed := true; if a.is_waiting and seen -> a.pid::text "
-		"->> "
-		"0 = a.step then waited := clock_timestamp() - (seen -> "
-		"a.pid::text ->> 1)::timestamptz; if waited > '%d s' or "
-		"(waited "
-		"> '5 s' and exists (select from pg_locks l where not "
-		"l.granted "
-		"and a.pid = any (pg_blocking_pids(l.pid)))) then perform "
-		"pg_terminate_backend(a.pid); end if; else seen := seen || "
-		"jsonb_build_object(a.pid, jsonb_build_array(a.step, "
-		"clock_timestamp())); end if; end loop; end loop; end $$",
+	/* clang-format off */
+	pg_sql_add(sql,
+		"do $$ declare "
+			"till timestamptz := clock_timestamp() + '2 s'; "
+			"seen jsonb := jsonb_build_object(); "
+			"a record; waited interval; is_needed boolean := true; "
+		"begin while is_needed loop "
+			"for i in 1 .. 25 loop "
+				"perform pg_sleep(0.01); commit; "
+			"end loop; "
+			"is_needed := clock_timestamp() < till; "
+			"for a in select pid, xact_start, "
+				"concat(query_start, ' ', %s) as step, "
+				"state = 'active' and wait_event_type = 'Client' "
+					"as is_waiting "
+				"from pg_stat_activity b "
+				"where application_name = {'%s'} and "
+				"usename = current_user and "
+				"datname = current_database() and xact_start < till "
+			"loop "
+				"is_needed := true; "
+				"if a.is_waiting and "
+					"seen -> a.pid::text ->> 0 = a.step then "
+					"waited := clock_timestamp() - "
+						"(seen -> a.pid::text ->> 1)::timestamptz; "
+					"if waited > '%d s' or (waited > '5 s' and exists ("
+						"select from pg_locks l where not l.granted "
+						"and a.pid = any (pg_blocking_pids(l.pid)))) then "
+						"perform pg_terminate_backend(a.pid); "
+					"end if; "
+				"else "
+					"seen := seen || jsonb_build_object(a.pid, "
+						"jsonb_build_array(a.step, clock_timestamp())); "
+				"end if; "
+			"end loop; "
+		"end loop; end $$",
 		PQserverVersion(s->conn) >= COPY_PROGRESS_VERSION
 			? "(select bytes_processed from pg_stat_progress_copy "
 			  "c where c.pid = b.pid)"
 			: "0",
 		name, stall_s);
+	/* clang-format on */
 }
 
 /* Of the watches that have ended, without waiting. False: one has failed. */
