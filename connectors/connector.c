@@ -331,6 +331,14 @@ void apply_rejects_clear(struct apply_rejects *r)
 	*r = (struct apply_rejects){0};
 }
 
+int apply_rejects_fail(const struct apply_rejects *r, struct err *e)
+{
+	return err_set(e, ERR_DATA,
+		       "the target rejected %zu rows: %.300s; they become dead "
+		       "letters (synodctl dlq list)",
+		       r->n, r->list[0].text);
+}
+
 void capture_figures_loading(struct capture_figures *f,
 			     const struct capture_loading *l)
 {

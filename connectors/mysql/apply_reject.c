@@ -274,10 +274,5 @@ int my_apply_try(struct my_apply_writing *w, struct err *e)
 		error = retell_rejects(w, e);
 	if (error)
 		return error;
-	if (w->rejects->n)
-		return err_set(e, ERR_DATA,
-			       "the target rejected %zu rows: %.300s; they "
-			       "become dead letters (synodctl dlq list)",
-			       w->rejects->n, w->rejects->list[0].text);
-	return 0;
+	return w->rejects->n ? apply_rejects_fail(w->rejects, e) : 0;
 }

@@ -15,6 +15,7 @@
  *   apply_apart.c   those of a copy with a key of its own
  *   apply_send.c    prepared statements, in a pipeline or one by one
  *   apply_reject.c  which rows stand in the way
+ *   apply_screen.c  those of them that are rejected for their own values
  *   apply_refs.c    rows that refer to rows
  *   apply_fit.c     rows that a column did not hold
  *   apply_rival.c   who has a value that a row wants
@@ -103,6 +104,7 @@ struct apply_target {
 	uint64_t key_triggers; /* identifies its foreign keys: apply_guard.c */
 	bool has_binary;       /* COPY may bring its values so (binary.h) */
 	struct apply_rest no_copy; /* COPY into it was refused */
+	uint64_t screened_until;   /* the call: apply_screen.c */
 	/* A row whose writer the log does not have stops the statement. */
 	bool tells_writers;
 	/* One a field, for the unique ones; NULL: not read yet. */
@@ -347,6 +349,8 @@ int pg_apply_run_text(struct apply_handle *h, const char *sql,
 		      struct err *e);
 /* Forget what is prepared: some of it may not be there. */
 void pg_apply_forget_statements(struct apply_handle *h);
+/* Outside of a pipeline, the server drops them too. */
+int pg_apply_drop_statements(struct apply_handle *h, struct err *e);
 /* Between groups: when there are too many, the server drops them, too. A PATCH
  * has one for each set of columns that it tells. */
 int pg_apply_limit_statements(struct apply_handle *h, struct err *e);
@@ -461,6 +465,22 @@ int pg_apply_ask_by_row(struct apply_handle *h, struct err *e);
 int pg_apply_find_broken(struct apply_handle *h, const struct apply_group *g,
 			 struct apply_rejects *rejects, struct err *e);
 
+/* -- apply_screen.c -------------------------------------------------------- */
+/* Does the result report a violated CHECK or NOT NULL constraint? */
+static inline bool pg_apply_is_invalid(const PGresult *r)
+{
+	return pg_session_has_state(r, "23514") ||
+	       pg_session_has_state(r, "23502");
+}
+/* The table has rejected a row, so its rows are screened for a while. */
+void pg_screen_watch(const struct apply_handle *h, struct apply_target *t);
+bool pg_screen_is_watched(const struct apply_handle *h,
+			  const struct apply_target *t);
+/* Outside of a transaction; it writes nothing. ERR_DATA: the rejects name rows
+ * of watched tables that no order could write. There may be others. */
+int pg_screen_group(struct apply_handle *h, const struct apply_group *g,
+		    struct apply_rejects *rejects, struct err *e);
+
 /* -- apply_reject.c -------------------------------------------------------- */
 /* As every call of the group begins, without rows. */
 int pg_apply_begin_again(struct apply_handle *h, const struct apply_group *g,
@@ -475,6 +495,10 @@ int pg_apply_compare(struct apply_handle *h, const struct apply_row *row,
 		     struct value_buf *existing, struct err *e);
 /* Did a READ or ABSENT that was sent so meet a row? */
 bool pg_apply_met(const struct apply_sending *s, PGresult *r);
+/* Fills in the reject of a row that was refused. r is the server's result;
+ * NULL: the row could not be sent. */
+void pg_apply_explain(const struct apply_sending *s, const struct err *why,
+		      const PGresult *r, struct apply_reject *out);
 /* For people: why it is a reject then. */
 const char *pg_apply_differs(const struct apply_row *row);
 /* Try the rows one by one. 0: that is how they are written, as the group says;

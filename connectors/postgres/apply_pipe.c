@@ -178,6 +178,7 @@ static void note_failure(struct writing *w, const struct sent *s,
 	w->code = pg_session_fail(r, "apply", &w->why);
 	w->failed = *s;
 	w->is_missing = pg_session_has_state(r, "22012");
+	w->is_invalid = pg_apply_is_invalid(r);
 	w->is_reference = pg_session_has_state(r, "23503");
 	w->is_newer = w->h->has_marks && !w->g->writes_over &&
 		      (pg_session_has_state(r, "2201F") ||
@@ -404,6 +405,7 @@ static void begin_sending(struct writing *w)
 	memset(w->has_met, 0, (n + 1) * sizeof *w->has_met);
 	w->n_sent = w->n_taken = 0;
 	w->has_read = w->is_missing = w->is_newer = w->is_reference = false;
+	w->is_invalid = false;
 	w->code = 0;
 	w->unsent = (struct err){0};
 }
@@ -441,6 +443,7 @@ int pg_pipe_take(struct writing *w, struct err *e)
 	if (!error && w->unsent.code && !w->code) {
 		w->code = w->unsent.code;
 		w->why = w->unsent;
+		w->is_invalid = w->code == ERR_DATA;
 		w->failed = (struct sent){.step = STEP_ROW};
 	}
 	return error;

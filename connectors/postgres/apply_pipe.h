@@ -56,6 +56,7 @@ struct writing {
 	bool is_missing;      /* it found no row to change */
 	bool is_newer;        /* it found one that somebody has just changed, or
 				 none where one was */
+	bool is_invalid;      /* a row's own values are to blame */
 	bool is_reference;    /* a foreign key stopped it, */
 	bool has_looked;      /* and what is missing was looked for */
 	bool has_plan_failed; /* in an earlier attempt */

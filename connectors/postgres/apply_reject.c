@@ -149,10 +149,8 @@ static const char *text_of_refusal(const struct err *why, const PGresult *r,
 						  : why->text;
 }
 
-/* The server refuses the row. */
-static void explain_refusal(const struct apply_sending *s,
-			    const struct err *why, const PGresult *r,
-			    struct apply_reject *out)
+void pg_apply_explain(const struct apply_sending *s, const struct err *why,
+		      const PGresult *r, struct apply_reject *out)
 {
 	bool is_gone = s->row->is_there && is_missed(r);
 
@@ -204,7 +202,7 @@ static int try_row(void *ctx, size_t i, bool is_last, struct err *e)
 		snprintf(reject.text, sizeof reject.text, "%s",
 			 pg_apply_differs(row));
 	} else if (error == ERR_DATA) {
-		explain_refusal(&s, &why, r, &reject);
+		pg_apply_explain(&s, &why, r, &reject);
 	}
 	PQclear(r);
 	if (error && error != 1 && error != ERR_DATA) {
@@ -437,10 +435,7 @@ int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
 	if (error || undone)
 		return error ? error : undone;
 	if (rejects->n)
-		return err_set(e, ERR_DATA,
-			       "the target rejected %zu rows: %.300s; they "
-			       "become dead letters (synodctl dlq list)",
-			       rejects->n, rejects->list[0].text);
+		return apply_rejects_fail(rejects, e);
 	return err_set(e, ERR_BUSY,
 		       "the target rejected a row but accepted it on a second "
 		       "attempt; Synod retries automatically");

@@ -275,13 +275,18 @@ void pg_apply_forget_statements(struct apply_handle *h)
 	h->n_statements++; /* names are not used again */
 }
 
-int pg_apply_limit_statements(struct apply_handle *h, struct err *e)
+int pg_apply_drop_statements(struct apply_handle *h, struct err *e)
 {
-	if (map_count(h->statements) < APPLY_STATEMENTS_MAX)
-		return 0;
 	pg_apply_forget_statements(h);
 	pg_session_forget_cached(&h->session);
 	return pg_session_run(&h->session, "deallocate all", e);
+}
+
+int pg_apply_limit_statements(struct apply_handle *h, struct err *e)
+{
+	return map_count(h->statements) < APPLY_STATEMENTS_MAX
+		       ? 0
+		       : pg_apply_drop_statements(h, e);
 }
 
 static void statement_name(char *buf, size_t cap, uint32_t id)

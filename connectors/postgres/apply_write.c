@@ -264,12 +264,34 @@ static int look_for_parents(struct writing *w, struct apply_group *over,
 	return error ? error : run_patiently(w, e);
 }
 
-static int try_simpler(struct writing *w, struct err *e)
+/* True: the failure may be of a table that was not screened, and now is. A
+ * value that could not be sent may be of any table. */
+static bool watch_failed_table(const struct writing *w)
+{
+	const struct sent *failed = &w->failed;
+	bool is_new = false;
+
+	for (size_t i = 0; i < w->h->setup.n_tables; i++) {
+		struct apply_target *t = &w->h->targets[i];
+
+		if (failed->set ? failed->set->target != t
+				: failed->row && failed->row->table != t->table)
+			continue;
+		is_new |= !pg_screen_is_watched(w->h, t);
+		pg_screen_watch(w->h, t);
+	}
+	return is_new;
+}
+
+static int try_simpler(struct writing *w, struct apply_rejects *rejects,
+		       struct err *e)
 {
 	if (w->failed.step == STEP_TYPES)
 		w->failed.set->target->has_binary = false;
 	int error = pg_pipe_undo(w, e);
 
+	if (!error && w->is_invalid && watch_failed_table(w))
+		error = pg_screen_group(w->h, w->g, rejects, e);
 	w->h->n_again++;
 	w->way--;
 	w->has_plan_failed = w->way == WAY_ROWS;
@@ -285,7 +307,7 @@ static int try_again(struct writing *w, struct apply_group *over,
 		return look_for_newer(w, over, rejects, e);
 	if (may_look_for_parents(w))
 		return look_for_parents(w, over, rejects, e);
-	return try_simpler(w, e);
+	return try_simpler(w, rejects, e);
 }
 
 /* A transaction that broke a deferred constraint at its end is written once
@@ -305,7 +327,8 @@ static void count_slow_path(const struct writing *w, int error)
 {
 	const struct meter_board *meters = w->h->setup.target.meters;
 
-	if (error == ERR_DATA && !w->is_newer && (w->code || w->has_looked)) {
+	if (error == ERR_DATA && !w->is_newer &&
+	    (w->code || w->has_looked || !w->sent)) {
 		meter_add(meters, METER_SLOW_REJECTED_ROW, 1);
 	} else if (!error && (w->has_plan_failed || w->code)) {
 		meter_add(meters, METER_SLOW_PLAN_FAILED, 1);
@@ -322,6 +345,8 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 
 	w->way = WAY_COPY;
 	int error = check_call(w, rejects, e);
+	if (!error)
+		error = pg_screen_group(w->h, w->g, rejects, e);
 	if (!error)
 		error = pg_pipe_plan(w, e);
 	if (!error)

@@ -226,6 +226,9 @@ struct apply_rejects {
 void apply_rejects_add(struct apply_rejects *r,
 		       const struct apply_reject *reject);
 void apply_rejects_clear(struct apply_rejects *r);
+/* Returns ERR_DATA with a summary of the rejects, of which there is one at
+ * least. */
+int apply_rejects_fail(const struct apply_rejects *r, struct err *e);
 /* How long a server may be silent while it writes the group: a table that is
  * emptied, or the end of a transaction in pieces, is no call like the others.
  * Who gave up on it would begin it anew, and never come to an end. */

@@ -230,16 +230,25 @@ static void test_sets_name_the_rows_that_are_refused(void **state)
 	struct change_writer w;
 
 	sink_open("bad_sets", " check (a <> 'bad')");
-	sink_begin(&w);
-	for (int i = 0; i < GOOD; i++)
-		sink_add(&w, CHANGE_PUT, i, i == 7 || i == 20 ? "bad" : "good");
-	for (int i = 0; i < MISSING; i++)
-		sink_add(&w, CHANGE_PATCH, i == 3 ? 999 : 500 + i, "not there");
-	sink_refuse(&w, true, 2 + MISSING);
-	assert_int_equal(sink.rejects.list[0].row, 7);
-	assert_int_equal(sink.rejects.list[1].row, 20);
-	assert_non_null(strstr(sink.rejects.list[0].text, "check constraint"));
-	assert_non_null(strstr(sink.rejects.list[2].text, "does not exist"));
+	/* Invalid rows are named first, and the others once those are out. */
+	for (int round = 0; round < 2; round++) {
+		const char *bad = round ? "good" : "bad";
+
+		sink_begin(&w);
+		for (int i = 0; i < GOOD; i++)
+			sink_add(&w, CHANGE_PUT, i,
+				 i == 7 || i == 20 ? bad : "good");
+		for (int i = 0; i < MISSING; i++)
+			sink_add(&w, CHANGE_PATCH, i == 3 ? 999 : 500 + i,
+				 "not there");
+		sink_refuse(&w, true, round ? MISSING : 2);
+		assert_int_equal(sink.rejects.list[0].row, round ? GOOD : 7);
+		assert_int_equal(sink.rejects.list[1].row,
+				 round ? GOOD + 1 : 20);
+		assert_non_null(
+			strstr(sink.rejects.list[0].text,
+			       round ? "does not exist" : "check constraint"));
+	}
 	sink_expect("select count(*) from t", "0");
 
 	/* One that is missing among many that are there. */
@@ -251,6 +260,75 @@ static void test_sets_name_the_rows_that_are_refused(void **state)
 	sink_refuse(&w, true, 1);
 	assert_int_equal(sink.rejects.list[0].row, 5);
 	sink_expect("select count(*) from t where a = 'changed'", "0");
+	sink_close();
+}
+
+/* The sequence counts the rows that were tried, which a rollback does not undo.
+ */
+static void test_sets_find_invalid_rows_without_writing_others(void **state)
+{
+	struct change_writer w;
+
+	rig_open(&sink.target, "screened");
+	rig_run(&sink.target,
+		"create table t(id bigint primary key, a varchar(4) not null "
+		"check (a <> 'bad'))");
+	rig_plan(&sink.target, 1, "t", false);
+	rig_run(&sink.target, "alter table t add tried serial");
+	sink_must(sink_open_apply(10, &sink.apply));
+	for (int round = 0; round < 2; round++) {
+		rig_run(&sink.target, "select setval('t_tried_seq', 1, false)");
+		sink_begin(&w);
+		for (int i = 0; i < MANY; i++)
+			sink_add(&w, CHANGE_PUT, i,
+				 i == 5 || i == 40 ? "bad"
+				 : i == 20         ? NULL
+				 : i == 30         ? "too long"
+						   : "good");
+		sink_refuse(&w, true, 4);
+		assert_int_equal(sink.rejects.list[0].row, 5);
+		assert_non_null(strstr(sink.rejects.list[0].text, "t_a_check"));
+		assert_int_equal(sink.rejects.list[1].row, 20);
+		assert_int_equal(sink.rejects.list[1].code, ERR_UNFIT);
+		assert_int_equal(sink.rejects.list[2].row, 30);
+		assert_true(sink.rejects.list[2].is_remembered);
+		assert_int_equal(sink.rejects.list[3].row, 40);
+		sink_expect("select last_value from t_tried_seq", "3");
+		sink_expect("select count(*) from t", "0");
+	}
+	/* Only the server's answer rejects a row. */
+	rig_run(&sink.target, "alter table t drop constraint t_a_check, alter "
+			      "a drop not null");
+	sink_begin(&w);
+	for (int i = 0; i < MANY; i++)
+		sink_add(&w, CHANGE_PUT, i, i % 2 ? "bad" : NULL);
+	sink_accept(&w, true);
+	sink_expect("select count(*) || ',' || max(tried) from t", "48,75");
+	sink_close();
+}
+
+/* An old snapshot would keep the server from pruning the rows that sets update.
+ * The watch lasts 2 s, and must renew its snapshot meanwhile. */
+static void test_sets_leave_no_old_snapshot_behind(void **state)
+{
+	struct change_writer w;
+
+	sink_open("snapshots", "");
+	sink_begin(&w);
+	for (int i = 0; i < MANY; i++)
+		sink_add(&w, CHANGE_PUT, i, "first");
+	sink_accept(&w, true);
+	rig_run(&sink.target,
+		"do $$ declare first xid; now xid; is_over boolean; begin "
+		"for i in 1 .. 4000 loop "
+		"perform txid_current(), pg_sleep(0.005); commit; "
+		"select backend_xmin, state = 'idle' "
+		"into now, is_over from pg_stat_activity where "
+		"application_name = 'synod watchdog' and "
+		"datname = current_database() and query like 'do%'; "
+		"if now <> first then return; end if; "
+		"first := coalesce(first, now); exit when is_over; "
+		"end loop; raise 'the watch has kept one snapshot'; end $$");
 	sink_close();
 }
 
@@ -498,6 +576,9 @@ int main(void)
 		cmocka_unit_test(
 			test_sets_keep_the_order_of_moving_unique_values),
 		cmocka_unit_test(test_sets_name_the_rows_that_are_refused),
+		cmocka_unit_test(
+			test_sets_find_invalid_rows_without_writing_others),
+		cmocka_unit_test(test_sets_leave_no_old_snapshot_behind),
 		cmocka_unit_test(test_sets_refuse_a_patch_behind_a_delete),
 		cmocka_unit_test(test_sets_hide_nothing_from_triggers),
 		cmocka_unit_test(
