@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "proto/change_form.h"
 #include "proto/change_view.h"
 #include "proto/value_scan.h"
 
@@ -248,6 +249,9 @@ static struct bytes overlay_images(struct value_buf *buf, struct bytes under,
 		return over;
 	bool is_full = is_put(a.op) || is_put(b.op);
 	uint8_t byte = is_full ? CHANGE_PUT : CHANGE_PATCH;
+	/* Two updates that ignore a missing row still do so as one. */
+	if (later == VALUE_ABSENT && !is_full && a.is_early && b.is_early)
+		byte |= FLAG_EARLY;
 	buf->len = 0;
 	value_buf_put(buf, &byte, 1);
 	value_buf_varint(buf, b.table_id);
