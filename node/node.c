@@ -76,7 +76,7 @@ static void on_command(void *ctx, const struct delivery_source *batch)
 
 static void hurry_state(void *state)
 {
-	state_hurry(state);
+	state_demand(state);
 }
 
 /* Something was decided, on the state thread or in port_disk_work. */

@@ -278,7 +278,8 @@ static bool is_commit_due(const struct state_store *s)
 	if (!b->txn)
 		return false;
 	int64_t late_us = thread_now_us() - commit_due_us(s);
-	if (batch_is_full(b) || late_us >= LATE_US)
+	if (batch_is_full(b) || late_us >= LATE_US ||
+	    (s->demanded > s->point.index && s->demanded <= b->point.index))
 		return true;
 	return s->target == b->point.index &&
 	       (b->n_records >= STATE_COMMIT_RECORDS / 4 ||
@@ -509,6 +510,13 @@ void state_hurry(struct state_store *s)
 
 	s->awaited = s->target;
 	unlock_and_wake(s, is_new);
+}
+
+void state_demand(struct state_store *s)
+{
+	pthread_mutex_lock(&s->lock);
+	s->awaited = s->demanded = s->target;
+	unlock_and_wake(s, s->target > s->point.index);
 }
 
 void state_begin_anew(struct state_store *s, const struct state_point *point,

@@ -142,6 +142,9 @@ void state_read_steps(struct state_store *s,
 /* Somebody reads the durable state or waits for it: the entries that are
  * committed so far do not linger beyond STATE_GATHER_US. */
 void state_hurry(struct state_store *s);
+/* A task is blocked until they are durable: they are committed as soon as they
+ * are applied. */
+void state_demand(struct state_store *s);
 /* Durable. Gives a reference to conf. */
 void state_point(struct state_store *s, struct state_point *out);
 /* As log_is_full, for the quota and the disk of the state. */

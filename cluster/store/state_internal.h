@@ -93,6 +93,7 @@ struct state_store {
 	pthread_cond_t wake; /* monotonic */
 	uint64_t target;     /* committed */
 	uint64_t awaited;    /* target at the last state_hurry */
+	uint64_t demanded;   /* and at the last state_demand */
 	bool is_waiting;     /* the thread is, and has not been signaled */
 	/* The owner applies entries; the thread wants the batch back. */
 	bool is_lent, is_blocked;
