@@ -299,6 +299,13 @@ void pg_apply_rest(const struct apply_handle *h, struct apply_rest *r)
 	r->from = h->n_calls + r->wait;
 }
 
+void pg_apply_back_off(const struct apply_handle *h, struct apply_rest *r)
+{
+	if (h->n_calls > r->from + r->wait)
+		r->wait = 0;
+	pg_apply_rest(h, r);
+}
+
 static void write_uncaptured_sql(struct apply_handle *h)
 {
 	enum { SCHEMA_PUBLICATION_VERSION = 150000 };
@@ -407,6 +414,7 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	arena_init(&h->schema_arena, (size_t)16 << 10);
 	arena_init(&h->model_arena, (size_t)4 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);
+	arena_init(&h->ahead_arena, (size_t)64 << 10);
 	h->targets = mem_zero(setup->n_tables + 1, sizeof *h->targets);
 	pg_apply_forget_statements(h);
 	int error = pg_options_read(&h->options, &setup->target, e);
@@ -460,6 +468,7 @@ void pg_apply_close(struct apply_handle *h)
 	sql_free(&h->uncaptured_sql);
 	arena_free(&h->schema_arena);
 	arena_free(&h->model_arena);
+	arena_free(&h->ahead_arena);
 	pg_options_clear(&h->options);
 	free(h->targets);
 	free(h->refs);

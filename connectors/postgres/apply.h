@@ -9,6 +9,7 @@
  *   apply_plan.h    the planned statements as sets
  *   apply_set.c     a set as one statement over arrays
  *   apply_speculate.c  a transaction begun before its entry is committed
+ *   apply_ahead.c   a group sent before the previous one is confirmed
  *   apply_copy.c    a set of rows that were read, by COPY
  *   apply_span.c    rows of a load that are read from their source
  *   apply_sql.c     the statement of a row, and of a set
@@ -161,7 +162,13 @@ struct apply_handle {
 			      simpler way */
 	bool is_open; /* a transaction of several calls waits for the next */
 	struct speculative *speculative; /* in the arena; NULL: none is open */
-	struct parallel *parallel;       /* NULL in an additional session */
+	/* apply_ahead.c: unconfirmed groups, the older one's arena, and the
+	 * pause after a failure. */
+	struct writing *ahead[2];
+	size_t n_ahead;
+	struct arena ahead_arena;
+	struct apply_rest no_ahead;
+	struct parallel *parallel; /* NULL in an additional session */
 	struct sql uncaptured_sql; /* fails where the target is captured */
 	struct span_pool *spans;   /* NULL: no session is open for spans */
 	const char *at_work;       /* the table whose statement runs; or NULL */
@@ -191,12 +198,17 @@ int pg_apply_statement(struct apply_handle *h, const char *sql, struct err *e);
 bool pg_apply_has_marks(const struct apply_handle *h);
 int pg_apply_list_checkpoints(struct apply_handle *h, struct value_buf *out,
 			      struct err *e);
+int pg_ahead_send(struct apply_handle *h, const struct apply_group *g,
+		  struct err *e);
+int pg_ahead_confirm(struct apply_handle *h, struct err *e);
 void pg_apply_learn(struct apply_handle *h, struct bytes writers);
 void pg_apply_interrupt(struct apply_handle *h);
 void pg_apply_close(struct apply_handle *h);
 
 /* It was in vain once more: twice as many calls are spared as the last time. */
 void pg_apply_rest(const struct apply_handle *h, struct apply_rest *r);
+/* Likewise, but the pause doubles only if the last one has just ended. */
+void pg_apply_back_off(const struct apply_handle *h, struct apply_rest *r);
 
 /* What the column of a field holds, so that the server is not left to round,
  * pad or cut what does not fit: into t->limits. ERR_SCHEMA. */
@@ -218,6 +230,8 @@ void pg_apply_choose_forms(struct apply_target *t);
 int pg_apply_read_model(struct apply_handle *h, struct err *e);
 
 /* -- apply_write.c --------------------------------------------------------- */
+/* Arms the watchdog if the group needs it. */
+void pg_apply_arm_for(struct apply_handle *h, const struct apply_group *g);
 /* The part of pg_apply_write that writes the group on the handle's session. */
 int pg_apply_write_serial(struct apply_handle *h, const struct apply_group *g,
 			  struct apply_rejects *rejects, struct err *e);
@@ -351,6 +365,7 @@ int pg_apply_run_text(struct apply_handle *h, const char *sql,
 void pg_apply_forget_statements(struct apply_handle *h);
 /* Outside of a pipeline, the server drops them too. */
 int pg_apply_drop_statements(struct apply_handle *h, struct err *e);
+bool pg_apply_has_many_statements(const struct apply_handle *h);
 /* Between groups: when there are too many, the server drops them, too. A PATCH
  * has one for each set of columns that it tells. */
 int pg_apply_limit_statements(struct apply_handle *h, struct err *e);

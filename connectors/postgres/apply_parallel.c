@@ -9,9 +9,10 @@
 enum {
 	IDLE_MS = 10000, /* after which the additional sessions are closed */
 	PROBES = 3,      /* round trips of one measurement */
-	/* After so many groups that could not be split, only one in so many is
-	 * examined, which takes as long as planning it. */
-	DEPENDENT_GROUPS = 8,
+	/* After so many groups in a row that were not worth splitting, so many
+	 * more are not examined, which takes as long as planning them. */
+	SERIAL_GROUPS = 3,
+	SERIAL_CALLS = 32,
 };
 
 /* An additional session waits for its turn with rows locked, and the server
@@ -93,14 +94,6 @@ void pg_parallel_close(struct apply_handle *h)
 	h->parallel = NULL;
 }
 
-/* The pause doubles only if the failure recurs soon after the last pause. */
-static void back_off(const struct apply_handle *h, struct apply_rest *r)
-{
-	if (h->n_calls > r->from + r->wait)
-		r->wait = 0;
-	pg_apply_rest(h, r);
-}
-
 static int open_one(struct apply_handle *h, struct err *e)
 {
 	struct parallel *p = h->parallel;
@@ -135,7 +128,7 @@ static int connect_extra(struct apply_handle *h, size_t n, struct err *e)
 	if (error == ERR_CLOSED)
 		return err_copy(e, &why);
 	if (p->n_extra < n)
-		back_off(h, &p->no_connection);
+		pg_apply_back_off(h, &p->no_connection);
 	p->used_ms = wait_now_ms();
 	return 0;
 }
@@ -203,9 +196,6 @@ static int plan_parts(struct apply_handle *h, struct parallel_group *x,
 		return METER_GROUPS_ONE_SESSION;
 	if (h->n_calls < p->no_split.from)
 		return (int)p->why_no_split;
-	if (p->n_dependent >= DEPENDENT_GROUPS &&
-	    h->n_calls % DEPENDENT_GROUPS != 0)
-		return METER_GROUPS_DEPENDENT;
 	int rc = measure_round_trip(h, e);
 	const size_t n_max = pace_count_parts(
 		&p->pace, x->group->n, p->sessions_max, p->round_trip_us);
@@ -217,9 +207,6 @@ static int plan_parts(struct apply_handle *h, struct parallel_group *x,
 		return METER_GROUPS_DEPENDENT;
 	rc = cut_group(h, x, &d, n_max, e);
 	dependencies_clear(&d);
-	p->n_dependent = rc == METER_GROUPS_DEPENDENT && !x->lacks_cuts
-				 ? p->n_dependent + 1
-				 : 0;
 	return rc;
 }
 
@@ -243,6 +230,39 @@ static int write_serially(struct apply_handle *h, const struct apply_group *g,
 	return error;
 }
 
+static void learn_from_plan(struct apply_handle *h, enum meter result,
+			    const struct parallel_group *x)
+{
+	struct parallel *p = h->parallel;
+
+	if (h->n_calls < p->no_split.from)
+		return;
+	if (x->lacks_cuts || (result != METER_GROUPS_DEPENDENT &&
+			      result != METER_GROUPS_ROUND_TRIP)) {
+		p->n_serial = 0;
+	} else if (++p->n_serial >= SERIAL_GROUPS) {
+		p->no_split.from = h->n_calls + SERIAL_CALLS;
+		p->why_no_split = result;
+	}
+}
+
+bool pg_parallel_may_split(const struct apply_handle *h)
+{
+	const struct parallel *p = h->parallel;
+
+	return p->sessions_max > 1 && h->n_calls + 1 >= p->no_split.from;
+}
+
+void pg_parallel_count_serial(const struct apply_handle *h)
+{
+	const struct parallel *p = h->parallel;
+
+	meter_add(h->setup.target.meters,
+		  p->sessions_max == 1 ? METER_GROUPS_ONE_SESSION
+				       : p->why_no_split,
+		  1);
+}
+
 static void learn_from_failure(struct apply_handle *h,
 			       const struct parallel_group *x)
 {
@@ -252,7 +272,7 @@ static void learn_from_failure(struct apply_handle *h,
 					 : METER_GROUPS_ROLLED_BACK;
 	announce_sessions(h, 1);
 	meter_add(h->setup.target.meters, p->why_no_split, 1);
-	back_off(h, &p->no_split);
+	pg_apply_back_off(h, &p->no_split);
 	h->is_model_suspect |= !x->is_captured;
 }
 
@@ -293,6 +313,7 @@ int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,
 
 	if (rc < 0)
 		return rc;
+	learn_from_plan(h, (enum meter)rc, &x);
 	if (rc != METER_GROUPS_PARALLEL) {
 		announce_sessions(h, x.lacks_cuts ? p->sessions_max : 1);
 		meter_add(h->setup.target.meters, (enum meter)rc, 1);

@@ -28,7 +28,7 @@ struct parallel {
 	 * sessions, and of splitting at all, with the reason for that. */
 	struct apply_rest no_probe, no_connection, no_split;
 	enum meter why_no_split;
-	uint64_t n_dependent; /* examined groups in a row */
+	uint64_t n_serial; /* groups in a row that were not worth splitting */
 };
 
 /* -- apply_parallel.c ------------------------------------------------------ */
@@ -45,6 +45,10 @@ int pg_parallel_count_spare(struct session *s, uint64_t *out, struct err *e);
  * must reopen the target, and continue from its checkpoint. */
 int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e);
+/* False: pg_parallel_write would not even examine the next group. */
+bool pg_parallel_may_split(const struct apply_handle *h);
+/* Counts a group that was written on one session for that reason. */
+void pg_parallel_count_serial(const struct apply_handle *h);
 /* Closes the additional sessions, which rolls back what they have open; or does
  * so only if they have not been used for a while. */
 void pg_parallel_disconnect(struct apply_handle *h);

@@ -271,7 +271,8 @@ static int leave_pipeline(struct writing *w, struct err *e)
 {
 	int error = take_results(w, w->n_sent, e);
 
-	if (!error && !PQexitPipelineMode(w->h->session.conn))
+	if (!error && !w->is_followed &&
+	    !PQexitPipelineMode(w->h->session.conn))
 		return refuse_pipeline(w, e);
 	return error;
 }

@@ -40,6 +40,7 @@ struct writing {
 	struct apply_plan plan;
 	enum way way;
 	enum share share;
+	bool is_followed; /* another group is in the same pipeline */
 	/* Adds at most one statement for each row, and one more, after BEGIN.
 	 * May be NULL. */
 	int (*send_guards)(struct writing *w, struct err *e);

@@ -282,11 +282,15 @@ int pg_apply_drop_statements(struct apply_handle *h, struct err *e)
 	return pg_session_run(&h->session, "deallocate all", e);
 }
 
+bool pg_apply_has_many_statements(const struct apply_handle *h)
+{
+	return map_count(h->statements) >= APPLY_STATEMENTS_MAX;
+}
+
 int pg_apply_limit_statements(struct apply_handle *h, struct err *e)
 {
-	return map_count(h->statements) < APPLY_STATEMENTS_MAX
-		       ? 0
-		       : pg_apply_drop_statements(h, e);
+	return pg_apply_has_many_statements(h) ? pg_apply_drop_statements(h, e)
+					       : 0;
 }
 
 static void statement_name(char *buf, size_t cap, uint32_t id)

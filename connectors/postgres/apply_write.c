@@ -431,7 +431,7 @@ static int review_model(struct apply_handle *h, struct err *e)
 
 /* A few short rows go to the server in one send, and then it has all. One large
  * value shows no progress while it travels: it gets the time of a slow link. */
-static void arm_watchdog(struct apply_handle *h, const struct apply_group *g)
+void pg_apply_arm_for(struct apply_handle *h, const struct apply_group *g)
 {
 	enum { ONE_SEND_BYTES = 8 << 10, SLOW_BYTES_PER_S = 64 << 10 };
 	size_t bytes = 0;
@@ -454,7 +454,7 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 			e, ERR_NETWORK,
 			"the connection to the server was lost" ADVICE_RETRY);
 	h->n_calls++;
-	arm_watchdog(h, g);
+	pg_apply_arm_for(h, g);
 	int error = find_place(h, g, e);
 	if (!error)
 		error = read_bounds(h, g, e);

@@ -380,6 +380,17 @@ struct connector_apply {
 	 * did not take the group, nothing is written, and write finds out why.
 	 */
 	int (*commit)(struct apply_handle *h, struct err *e);
+	/* Both, or NULL. send begins to write a group of one call, and does not
+	 * wait for the target. It may follow one unconfirmed group, and then
+	 * commits only if that has. It keeps nothing of g. 1: nothing was sent,
+	 * and the group is for write. Only these two and close may be called
+	 * while a group is unconfirmed. */
+	int (*send)(struct apply_handle *h, const struct apply_group *g,
+		    struct err *e);
+	/* Waits for the oldest unconfirmed group. 1: neither it nor a later one
+	 * was written, and write finds out why. Errors as of write, save
+	 * ERR_DATA. */
+	int (*confirm)(struct apply_handle *h, struct err *e);
 	/* What was written stays, whatever happens to the target: before it is
 	 * told to anybody that the log may forget it. NULL: it always does. */
 	int (*flush)(struct apply_handle *h, struct err *e);

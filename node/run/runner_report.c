@@ -301,7 +301,7 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 int64_t runner_checkpoint(struct runner_task *t)
 {
 	if (apply_state(t->apply) != TASK_RUNNING ||
-	    apply_is_speculating(t->apply))
+	    apply_is_speculating(t->apply) || apply_is_pipelining(t->apply))
 		return INT64_MAX;
 	const int64_t now_us = ground_now_us(t->run->ground);
 	const int64_t interval_us = find_interval_us(t, now_us);

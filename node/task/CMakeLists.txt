@@ -68,6 +68,8 @@ synod_room(synod_task
     apply/scout.c
     apply/slice.c
     apply/span.c
+    apply/pipeline.c
+    apply/plain.c
     apply/speculation.c
     apply/streamed.c
     apply/suspicion.c

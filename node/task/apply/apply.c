@@ -1,15 +1,15 @@
 /* Apply as a machine. A step walks from phase to phase, until one of them has
  * to wait or has written. The next step begins at the top again, for what was
  * true of the target may not be so any more; only an open transaction (LATCH)
- * or a group that was handed over (AWAIT) comes first. An error in any phase
- * closes the target, and OPEN follows.
+ * or a group that was handed over (AWAIT, PIPELINE) comes first. An error in
+ * any phase closes the target, and OPEN follows.
  *
  *   closed:  OPEN
  *   shadow:  DRY_RUN
  *   open:    ANNOUNCE ─▶ CHECK ─▶ PARK ◀─▶ GATHER
  *                                  │
  *                                  ▼
- *                      SPAN ◀── REPLAY ─▶ WRITE ─▶ LATCH or AWAIT
+ *                      SPAN ◀── REPLAY ─▶ WRITE ─▶ LATCH, AWAIT or PIPELINE
  *
  * An idle task may go from GATHER straight to LATCH: speculation.h.
  *
@@ -26,6 +26,7 @@
 #include "node/task/apply/gate.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
+#include "node/task/apply/pipeline.h"
 #include "node/task/journal/recorder.h"
 
 static const struct {
@@ -58,7 +59,8 @@ static const struct {
 	[APPLY_SPAN] = {"span",
 			"it is copying initial-load rows from the source", 0},
 	[APPLY_WRITE] = {"write", "it is writing rows to the target",
-			 1U << APPLY_AWAIT | 1U << APPLY_LATCH},
+			 1U << APPLY_AWAIT | 1U << APPLY_LATCH |
+				 1U << APPLY_PIPELINE},
 	[APPLY_AWAIT] = {"await",
 			 "it is waiting for the connection's capture task to "
 			 "write the rows",
@@ -67,6 +69,7 @@ static const struct {
 			 "it is waiting for the change log or the target's "
 			 "capture task before it commits",
 			 0},
+	[APPLY_PIPELINE] = {"write", "it is writing rows to the target", 0},
 	[APPLY_DRY_RUN] = {"dry_run",
 			   "it is checking rows in shadow mode, or waiting for "
 			   "its counts to be committed to the change log",
@@ -86,6 +89,7 @@ struct apply *apply_new(const struct task_spec *spec,
 	task_retry_init(&a->retry, spec->seed);
 	breaker_init(a);
 	group_init(&a->group);
+	group_init(&a->pipeline.other);
 	a->applied = spec->hint_applied;
 	a->upto = spec->hint_upto;
 	if (spec->stuck_us)
@@ -116,6 +120,7 @@ void apply_free(struct apply *a)
 	free(a->overwrite.cascades.keys);
 	map_free(a->overwrite.replayed);
 	group_free(&a->group);
+	group_free(&a->pipeline.other);
 	task_tables_free(&a->tables);
 	free(a->omits);
 	free(a->sent);
@@ -146,7 +151,7 @@ bool apply_settle(struct apply *a)
 	if (!c->apply.flush || a->settled == a->applied)
 		return true;
 	if (!a->handle || a->large.has_begun || a->latch.is_on ||
-	    safe_flush(a, &e))
+	    a->pipeline.is_on || safe_flush(a, &e))
 		return false;
 	a->settled = a->applied;
 	return true;
@@ -174,6 +179,11 @@ void apply_fate(struct apply *a, const struct task_fate *fate)
 bool apply_is_speculating(const struct apply *a)
 {
 	return a->latch.is_on && a->latch.is_speculative;
+}
+
+bool apply_is_pipelining(const struct apply *a)
+{
+	return a->pipeline.is_on;
 }
 
 bool apply_is_awaiting(struct apply *a)
@@ -406,6 +416,8 @@ static struct apply_turn run_phase(struct apply *a, enum apply_phase phase)
 		return phase_await(a);
 	case APPLY_LATCH:
 		return phase_latch(a);
+	case APPLY_PIPELINE:
+		return phase_pipeline(a);
 	case APPLY_DRY_RUN:
 		return phase_dry_run(a);
 	case APPLY__PHASES:
@@ -428,7 +440,7 @@ static int64_t walk_from(struct apply *a, enum apply_phase phase)
 	 * that they are due is no reason to come back at once. */
 	if (phase == APPLY_OPEN || phase == APPLY_ANNOUNCE ||
 	    phase == APPLY_CHECK || phase == APPLY_AWAIT ||
-	    phase == APPLY_LATCH)
+	    phase == APPLY_LATCH || phase == APPLY_PIPELINE)
 		return turn.wait_us;
 	return waits_due_us(a, turn.wait_us);
 }
@@ -446,6 +458,8 @@ static int64_t step_by_state(struct apply *a)
 		return walk_from(a, APPLY_DRY_RUN);
 	if (a->state == TASK_RUNNING && a->await.is_on)
 		return walk_from(a, APPLY_AWAIT);
+	if (a->state == TASK_RUNNING && a->pipeline.is_on)
+		return walk_from(a, APPLY_PIPELINE);
 	if (a->state == TASK_RUNNING)
 		return walk_from(a,
 				 a->latch.is_on ? APPLY_LATCH : APPLY_ANNOUNCE);

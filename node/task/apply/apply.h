@@ -27,6 +27,8 @@ void apply_fate(struct apply *a, const struct task_fate *fate);
 enum task_state apply_state(const struct apply *a);
 /* It has sent rows whose entry is not decided yet, and cannot settle now. */
 bool apply_is_speculating(const struct apply *a);
+/* A group is unconfirmed, so it cannot settle before a later step. */
+bool apply_is_pipelining(const struct apply *a);
 /* The target keeps what was applied so far, whatever happens to it. False: that
  * is not certain now. On the task's thread, in front of telling its progress.
  */

@@ -399,6 +399,8 @@ int64_t span_step(struct apply *a, int64_t wait_us);
 /* Turns the group into what the target gets, for rows that need no lookup, rule
  * or expression. False: the target would not take one of them. */
 bool write_prepare_plain(struct apply *a, struct apply_group *out);
+/* The target has committed n rows of the group, which were sent at from_us. */
+void write_end_group(struct apply *a, size_t n, int64_t from_us);
 struct apply_turn phase_write(struct apply *a);
 struct apply_turn phase_await(struct apply *a);
 struct apply_turn phase_latch(struct apply *a);

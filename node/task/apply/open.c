@@ -39,7 +39,7 @@ void apply_close_target(struct apply *a)
 	flags_end(&a->flags);
 	letters_clear(&a->letters);
 	a->announcement = (struct proposal){0};
-	a->latch.is_on = false;
+	a->latch.is_on = a->pipeline.is_on = false;
 	a->await = (struct await){0};
 }
 

@@ -3,7 +3,7 @@
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
-#include "node/task/journal/recorder.h"
+#include "node/task/apply/plain.h"
 
 enum {
 	ROWS_MAX = 15,
@@ -15,102 +15,6 @@ enum {
 	DECLINED_MAX = 8,
 	DECLINED_PAUSE_US = 1000 * 1000,
 };
-
-/* -- what qualifies --------------------------------------------------------
- * Only what the ordinary phases would pass to the target as it is, without
- * asking the target or the ledger anything first. */
-static bool is_task_plain(const struct apply *a)
-{
-	const Synod__Definition__Sync *sync = apply_sync(a);
-	const struct circuit *circuit = &a->retry.circuit;
-
-	return sync && !sync->has_sites && !a->translate &&
-	       !a->spec->connector->apply.is_told && !a->group.open &&
-	       a->holding.end <= a->upto && a->gate.period.end == UINT64_MAX &&
-	       !a->schedule.batching && a->net.phase == NET_OFF &&
-	       !a->period.every_us && a->whole.state == WHOLE_OFF &&
-	       !a->rebuild.n_open && !a->rebuild.has_emptying &&
-	       !a->rebuild.is_decided && !rebuild_is_busy(a) &&
-	       !circuit->is_open && !circuit->n_failures && !a->is_slow &&
-	       a->spanned.ahead <= a->applied;
-}
-
-/* The ledger decides where the rows of a filtered table go. Expressions are
- * counted, and need not give the same result twice. */
-static bool is_table_plain(const struct connector_table *t)
-{
-	return t && !connector_has_parts(t) && !t->side->n_mappings &&
-	       !t->table->n_quality;
-}
-
-/* A large value is in earlier entries, which may not be decided either. */
-static bool has_large_value(const struct change *c)
-{
-	struct value_reader in = value_reader(c->values);
-	struct cargo name;
-	struct value v;
-
-	for (uint32_t i = 0; i < c->n_values; i++)
-		if (!value_read(&in, &v) || cargo_open(&v, &name))
-			return true;
-	return false;
-}
-
-static bool is_change_plain(const struct delivery *d)
-{
-	const struct change *c = &d->change;
-
-	return d->kind == TXN_LOCAL &&
-	       (c->op == CHANGE_PUT || c->op == CHANGE_PATCH ||
-		c->op == CHANGE_DELETE) &&
-	       !c->is_early && !c->is_key_changed && !c->heir.len &&
-	       !has_large_value(c);
-}
-
-static bool is_entry_plain(const struct apply *a,
-			   const struct task_entry *entry)
-{
-	uint64_t n_deletes = a->rebuild.n_deletes;
-	struct delivery_reader r;
-	struct delivery d;
-	size_t n = 0;
-	int rc = group_deliveries(a, entry, &r);
-
-	if (rc)
-		return false;
-	while ((rc = delivery_next(&r, &d)) > 0) {
-		if (d.table->sync->id != task_sync(a->spec->id))
-			continue;
-		if (++n > ROWS_MAX || !is_change_plain(&d) ||
-		    !is_table_plain(
-			    task_tables_find(&a->tables, d.change.table_id)))
-			return false;
-		n_deletes += d.change.op == CHANGE_DELETE;
-	}
-	return rc == 0 && n > 0 && r.at.kind != TXN_SEGMENT &&
-	       n_deletes < LIMIT_REFILL_ROWS_MIN;
-}
-
-static bool is_row_free(struct apply *a, const struct apply_row *row)
-{
-	const struct task_ports *p = a->ports;
-	const struct ledger_place place = apply_place(a, row, row->change.key);
-
-	return !flags_restrict(a, row) && !recorder_covers(a, row) &&
-	       !omit_is_remembered(a, row) &&
-	       !p->is_paused(p->ctx, task_sync(a->spec->id),
-			     row->change.table_id) &&
-	       p->parking(p->ctx, &place) == PARKING_NONE;
-}
-
-/* This depends on the state, so it is asked again after the decision. */
-static bool is_group_free(struct apply *a)
-{
-	for (size_t i = 0; i < a->group.n; i++)
-		if (!is_row_free(a, &a->group.rows[i]))
-			return false;
-	return !overwrite_has_doubt(a);
-}
 
 /* -- the beginning --------------------------------------------------------- */
 static void drop_group(struct apply *a)
@@ -149,8 +53,10 @@ static int send_entry(struct apply *a, const struct task_entry *entry)
 	struct speculation *s = &a->speculation;
 	struct err e = {0};
 
-	if (!is_entry_plain(a, entry) || group_take(a, entry, &e) <= 0 ||
-	    a->group.n_whole != a->group.n || !is_group_free(a) ||
+	if (!plain_is_entry(a, entry, ROWS_MAX) ||
+	    group_take(a, entry, &e) <= 0 ||
+	    a->rebuild.n_deletes >= LIMIT_REFILL_ROWS_MIN ||
+	    a->group.n_whole != a->group.n || !plain_is_group(a) ||
 	    !write_prepare_plain(a, &s->group))
 		return 1;
 	struct apply_group wide = s->group;
@@ -165,7 +71,8 @@ static bool find_entry(struct apply *a, struct task_entry *out)
 	const struct speculation *s = &a->speculation;
 
 	return a->spec->connector->apply.speculate && p->pending_batch &&
-	       apply_now(a) >= s->resume_us && is_task_plain(a) &&
+	       apply_now(a) >= s->resume_us && plain_is_task(a) &&
+	       !a->rebuild.is_decided &&
 	       (!p->has_lease || p->has_lease(p->ctx)) &&
 	       p->pending_batch(p->ctx, a->group.at, out) &&
 	       (out->index != s->index || out->term != s->term);
@@ -221,7 +128,7 @@ static enum decision read_decision(struct apply *a)
 		return DECISION_PENDING;
 	return rc > 0 && entry.index == s->index && entry.term == s->term &&
 			       !entry.outcome.len &&
-			       a->holding.end <= a->upto && is_group_free(a)
+			       a->holding.end <= a->upto && plain_is_group(a)
 		       ? DECISION_AS_ASSUMED
 		       : DECISION_OTHER;
 }

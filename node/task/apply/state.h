@@ -33,6 +33,7 @@ enum apply_phase {
 	APPLY_WRITE,
 	APPLY_AWAIT,
 	APPLY_LATCH,
+	APPLY_PIPELINE,
 	APPLY_DRY_RUN,
 	APPLY__PHASES
 };
@@ -358,6 +359,14 @@ struct latch {
 	bool is_blind;  /* that, or the target cannot tell */
 };
 
+/* -- apply/pipeline.h ------------------------------------------------------ */
+struct pipeline {
+	bool is_on; /* the task's group is sent, and not confirmed yet */
+	size_t n;   /* its rows */
+	int64_t from_us, until_us;
+	struct group other; /* the one after it */
+};
+
 /* -- apply/hold.h: tables whose changes wait in the log -------------------- */
 struct holding {
 	struct tasks known; /* only the holds, and only the task's own */
@@ -454,6 +463,7 @@ struct apply {
 	struct await await;
 	struct latch latch;
 	struct speculation speculation;
+	struct pipeline pipeline;
 	struct overwrite overwrite;
 	struct apply_echo echo;
 	bool is_fresh; /* the target was opened for the group at hand */

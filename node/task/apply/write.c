@@ -7,6 +7,7 @@
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/keyless.h"
+#include "node/task/apply/pipeline.h"
 #include "node/task/journal/recorder.h"
 
 static void fill_sent(struct apply *a, struct apply_group *out)
@@ -121,8 +122,7 @@ static int64_t take_refusal(struct apply *a,
 	return APPLY_WAIT_US;
 }
 
-/* All of it is there: behind it comes what is next. */
-static void end_written_group(struct apply *a, size_t n, int64_t from_us)
+void write_end_group(struct apply *a, size_t n, int64_t from_us)
 {
 	struct large *l = &a->large;
 	struct task_count count = {
@@ -270,7 +270,7 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 	if (rc == 0 && large_goes_on(a))
 		rc = piece_written(a, group->n, e);
 	else if (rc == 0)
-		end_written_group(a, group->n, from_us);
+		write_end_group(a, group->n, from_us);
 	rejects_convert(a, rejects);
 	overwrite_suspect(a, rejects);
 	if (rc == ERR_DATA &&
@@ -353,10 +353,15 @@ struct apply_turn phase_write(struct apply *a)
 	rebuild_spare(a, group.n);
 	if (rc == 0 && (rc = recorder_check(a, group.n, &answer.e)))
 		return apply_waits(rc < 0 ? apply_fail(a, &answer.e) : 0);
-	if (rc == 0)
+	if (rc == 0) {
 		copy_send(a, &group);
-	if (rc == 0)
-		rc = slices_write(a, &group, &answer.rejects, &answer.e);
+		rc = pipeline_begin(a, &group, from_us, &answer.e);
+		if (rc == 0)
+			return apply_goes_to(APPLY_PIPELINE);
+		if (rc > 0)
+			rc = slices_write(a, &group, &answer.rejects,
+					  &answer.e);
+	}
 	if (rc > 0) {
 		CHECK(a->spec->connector->apply.await);
 		a->await.is_on = true;
@@ -398,7 +403,7 @@ struct apply_turn phase_latch(struct apply *a)
 	if (rc < 0)
 		return apply_waits(apply_fail(a, &e));
 	if (rc > 0)
-		end_written_group(a, a->latch.n, a->latch.from_us);
+		write_end_group(a, a->latch.n, a->latch.from_us);
 	return apply_waits(wait_us);
 }
 
@@ -414,6 +419,6 @@ struct apply_turn phase_span(struct apply *a)
 	if (rc < 0)
 		return apply_waits(apply_fail(a, &e));
 	if (rc > 0)
-		end_written_group(a, n, from_us);
+		write_end_group(a, n, from_us);
 	return apply_waits(wait_us);
 }

@@ -106,6 +106,7 @@ static void prepare(struct call *c)
 	c->group.group.to_index = sink.applied + ROWS / entry;
 	sink.apply->parallel->pace = (struct pace){{1000000, 1000000}};
 	sink.apply->parallel->round_trip_us = 1;
+	sink.apply->parallel->n_serial = 0;
 }
 
 static void *run(void *ctx)

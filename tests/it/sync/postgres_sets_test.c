@@ -307,6 +307,56 @@ static void test_sets_find_invalid_rows_without_writing_others(void **state)
 	sink_close();
 }
 
+/* Rows from `first` on, one of which has the text; returns as apply.send. */
+static int send_ahead(uint64_t from_index, int first, const char *text)
+{
+	struct change_writer w;
+	struct rig_group g;
+
+	sink_begin(&w);
+	for (int i = 0; i < MANY; i++)
+		sink_add(&w, CHANGE_PUT, first + i, i == 30 ? text : "good");
+	change_end(&w);
+	rig_group(&sink.target, value_buf_view(&w.buf), false, &g);
+	g.group.from_index = from_index;
+	g.group.to_index = from_index + 1;
+	const int rc = pg_ahead_send(sink.apply, &g.group, &sink.why);
+
+	free(g.rows);
+	change_writer_free(&w);
+	return rc;
+}
+
+static void test_sets_never_commit_after_a_failed_group(void **state)
+{
+	/* They fail in a statement, at the commit, and before they are sent. */
+	static const char *const texts[] = {"bad", "late", "too long"};
+
+	rig_open(&sink.target, "ahead");
+	rig_option(&sink.target, "apply_sessions", "1");
+	rig_run(&sink.target,
+		"create table word(a text primary key); insert into word "
+		"values "
+		"('good'); create table t(id bigint primary key, a varchar(4) "
+		"check (a <> 'bad') references word initially deferred)");
+	rig_plan(&sink.target, 1, "t", false);
+	sink_must(sink_open_apply(10, &sink.apply));
+	assert_int_equal(send_ahead(0, 0, "good"), 0);
+	assert_int_equal(send_ahead(1, 100, "good"), 0);
+	assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 0);
+	assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 0);
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+		sink_reopen(11 + i);
+		assert_int_equal(send_ahead(2, 200, texts[i]), 0);
+		assert_int_equal(send_ahead(3, 300, "good"), i == 2);
+		assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 1);
+		assert_int_equal(send_ahead(2, 200, "good"), 1);
+		sink_expect("select count(*) from t", "96");
+		sink_expect_checkpoint("2");
+	}
+	sink_close();
+}
+
 /* An old snapshot would keep the server from pruning the rows that sets update.
  * The watch lasts 2 s, and must renew its snapshot meanwhile. */
 static void test_sets_leave_no_old_snapshot_behind(void **state)
@@ -578,6 +628,7 @@ int main(void)
 		cmocka_unit_test(test_sets_name_the_rows_that_are_refused),
 		cmocka_unit_test(
 			test_sets_find_invalid_rows_without_writing_others),
+		cmocka_unit_test(test_sets_never_commit_after_a_failed_group),
 		cmocka_unit_test(test_sets_leave_no_old_snapshot_behind),
 		cmocka_unit_test(test_sets_refuse_a_patch_behind_a_delete),
 		cmocka_unit_test(test_sets_hide_nothing_from_triggers),
