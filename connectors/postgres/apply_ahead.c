@@ -19,6 +19,9 @@ static bool is_row_simple(const struct apply_row *row)
 /* pg_apply_write would ask the server nothing before it sends these rows. */
 static bool may_send(const struct apply_handle *h, const struct apply_group *g)
 {
+	/* Any group may move a checkpoint of 0, even after a failed commit. */
+	if (g->from_index == 0)
+		return false;
 	/* A group that was cut short has left its transaction open. */
 	if (h->n_ahead && h->ahead[0]->unsent.code)
 		return false;

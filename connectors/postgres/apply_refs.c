@@ -208,6 +208,7 @@ int pg_apply_open_reader(struct apply_handle *h,
 int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 		       struct err *e)
 {
+	CHECK(h->n_ahead == 0);
 	return pg_foreign_referrers(&h->session, to, e);
 }
 

@@ -14,6 +14,11 @@ BACKLOG = f"""
         INSERT INTO receipt VALUES (i, i, i % {ACCOUNTS});
         INSERT INTO entry VALUES (i, 1);
         UPDATE account SET balance = balance + 1 WHERE id = i % {ACCOUNTS};
+        IF i % 7000 = 0 THEN  -- A row that returns needs a look at the catalog.
+            DELETE FROM receipt WHERE id = i - 1;
+            UPDATE receipt SET account = 0 WHERE id IN (i - 2, i - 3);
+            INSERT INTO receipt VALUES (i - 1, i - 1, 0);
+        END IF;
         COMMIT;
     END LOOP; END $$"""
 # entry has no key, so a repeated transaction would show in its count.

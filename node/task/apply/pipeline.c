@@ -2,10 +2,12 @@
 
 #include <stdlib.h>
 
+#include "base/map.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/inner.h"
 #include "node/task/apply/plain.h"
+#include "proto/keyless.h"
 
 enum {
 	/* Then the pipeline drains once, because the task's checkpoints and its
@@ -83,6 +85,28 @@ static bool has_run_of_deletes(const struct apply *a)
 	return has_run;
 }
 
+/* pairs_join would ask the target what references such a row. */
+static bool has_reinserted_row(const struct apply *a)
+{
+	struct map *deleted = map_new();
+	bool has_any = false;
+
+	for (size_t i = 0; i < a->group.n && !has_any; i++) {
+		const struct apply_row *row = &a->group.rows[i];
+		const uint64_t digest = apply_row_digest(row);
+		const struct bytes name = {(const uint8_t *)&digest,
+					   sizeof digest};
+		struct bytes unused = {0};
+
+		if (row->change.op != CHANGE_DELETE)
+			has_any = map_get(deleted, name, &unused);
+		else if (!keyless_is(row->table->table))
+			map_put(deleted, name, unused);
+	}
+	map_free(deleted);
+	return has_any;
+}
+
 /* False: what follows is not plain, or there is nothing. */
 static bool read_next_group(struct apply *a, uint64_t after)
 {
@@ -101,7 +125,8 @@ static bool read_next_group(struct apply *a, uint64_t after)
 			return false;
 	}
 	return g->n && g->n_whole == g->n && may_pipeline(a) &&
-	       !has_run_of_deletes(a) && plain_is_group(a);
+	       !has_run_of_deletes(a) && !has_reinserted_row(a) &&
+	       plain_is_group(a);
 }
 
 /* As apply.send. After 0, the group is the other one. */
@@ -141,8 +166,12 @@ struct apply_turn phase_pipeline(struct apply *a)
 	const int rc = unsent < 0 ? unsent : confirm_group(a, &e);
 
 	p->is_on = rc == 0 && !unsent;
-	if (rc < 0)
+	if (rc < 0) {
+		/* The target may still commit the next group. */
+		if (unsent <= 0)
+			copy_send(a, &next);
 		return apply_waits(apply_fail(a, &e));
+	}
 	if (rc == 0)
 		write_end_group(a, p->n, p->from_us);
 	if (p->is_on) {

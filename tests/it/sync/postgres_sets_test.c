@@ -341,18 +341,20 @@ static void test_sets_never_commit_after_a_failed_group(void **state)
 		"check (a <> 'bad') references word initially deferred)");
 	rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
-	assert_int_equal(send_ahead(0, 0, "good"), 0);
-	assert_int_equal(send_ahead(1, 100, "good"), 0);
+	assert_int_equal(send_ahead(0, 0, "good"), 1);
+	rig_run(&sink.target, "update synod.checkpoint set applied_index = 1");
+	assert_int_equal(send_ahead(1, 0, "good"), 0);
+	assert_int_equal(send_ahead(2, 100, "good"), 0);
 	assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 0);
 	assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 0);
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		sink_reopen(11 + i);
-		assert_int_equal(send_ahead(2, 200, texts[i]), 0);
-		assert_int_equal(send_ahead(3, 300, "good"), i == 2);
+		assert_int_equal(send_ahead(3, 200, texts[i]), 0);
+		assert_int_equal(send_ahead(4, 300, "good"), i == 2);
 		assert_int_equal(pg_ahead_confirm(sink.apply, &sink.why), 1);
-		assert_int_equal(send_ahead(2, 200, "good"), 1);
+		assert_int_equal(send_ahead(3, 200, "good"), 1);
 		sink_expect("select count(*) from t", "96");
-		sink_expect_checkpoint("2");
+		sink_expect_checkpoint("3");
 	}
 	sink_close();
 }

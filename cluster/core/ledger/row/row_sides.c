@@ -150,14 +150,14 @@ bool row_ends_deleted(const struct row *r, uint32_t connection_id)
 	return s && s->list[s->n - 1].is_delete;
 }
 
-/* READs go out only where nothing else is under way, so the last of them is
- * behind all others. */
 void row_forget_reads(struct row *r)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		r->sides[i].read_upto = 0;
 }
 
+/* READs go out only where nothing else is under way, so the last of them is
+ * behind all others. */
 bool row_is_only_read(const struct row *r, uint32_t connection_id)
 {
 	uint64_t last = row_last(r, connection_id);
