@@ -8,10 +8,12 @@ import time
 
 from harness import Cluster, MockApi, Response, Sqlite, main, route, wait_until
 from harness.kafka import HOME, Broker, KafkaStory
+from harness.story import DEADLINE_S
 
 SECURITY = "org.apache.kafka.common.security"
 PASSWORD = "sésame, =open"
 TOKEN_LIFE_S = 4
+PARTITIONS = 2
 
 
 def encode(value):
@@ -98,7 +100,7 @@ syncs:
 """
 
     def start(self, **options):
-        self.broker.create_topic("item", partitions=2)
+        self.broker.create_topic("item", partitions=PARTITIONS)
         self.cluster.apply(self.definition(**options))
         self.replicate()
 
@@ -124,16 +126,24 @@ syncs:
         return {"sasl": f"scram-sha-{bits}", "user": user}
 
     def lag(self, group):
-        """As kafka-consumer-groups computes it; None without offsets."""
-        from confluent_kafka import ConsumerGroupTopicPartitions, admin
-        client = self.broker.admin
-        offsets = client.list_consumer_group_offsets(
-            [ConsumerGroupTopicPartitions(group)])[group].result().topic_partitions
-        if not offsets:
-            return None
-        ends = client.list_offsets({at: admin.OffsetSpec.latest() for at in offsets})
-        return (sum(end.result().offset for end in ends.values()) -
-                sum(at.offset for at in offsets))
+        """As kafka-consumer-groups computes it; None without offsets.
+
+        The admin client's request for a group's offsets crashes the process
+        while the coordinator is starting (librdkafka issue 5040)."""
+        from confluent_kafka import Consumer, TopicPartition
+        consumer = Consumer({"bootstrap.servers": self.broker.brokers,
+                             "group.id": group, "enable.auto.commit": False,
+                             "isolation.level": "read_uncommitted"})
+        try:
+            offsets = [at for at in consumer.committed(
+                [TopicPartition("item", n) for n in range(PARTITIONS)], DEADLINE_S)
+                if at.offset >= 0]
+            if not offsets:
+                return None
+            return sum(consumer.get_watermark_offsets(at, DEADLINE_S)[1] - at.offset
+                       for at in offsets)
+        finally:
+            consumer.close()
 
     def test_short_scram_sha_512(self):
         login = self.add_scram_user(512)

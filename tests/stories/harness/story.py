@@ -1,5 +1,6 @@
 """The test case, with its seed, directory, ports and child processes."""
 
+import faulthandler
 import fnmatch
 import os
 import random
@@ -102,6 +103,7 @@ def _cases(suite):
 
 def main():
     """Runs the cases that match SYNOD_TEST. Exits with 77 if all skip."""
+    faulthandler.enable()
     pattern = os.environ.get("SYNOD_TEST", "*")
     suite = unittest.defaultTestLoader.loadTestsFromModule(
         sys.modules["__main__"])
