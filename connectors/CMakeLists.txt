@@ -1,13 +1,14 @@
 # What every kind of system shares; then one room for each kind.
 synod_room(synod_connectors
-  SOURCES before.c bundles.c connector.c contract.c contract_print.c contract_table.c
-    fold.c json.c json_walk.c limit.c limit_check.c limit_compare.c lineage.c managed.c mapping.c meter.c native.c numbers.c odd.c origin.c preset.c
-    slice.c recovery.c references.c refs.c reshape.c settle.c shape.c bonds.c
+  SOURCES before.c connector.c contract.c contract_print.c contract_table.c
+    fold.c json.c json_walk.c key_cache.c limit.c limit_check.c limit_compare.c lineage.c managed.c mapping.c meter.c native.c numbers.c odd.c origin.c preset.c
+    slice.c recovery.c references.c refs.c reshape.c shape.c
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     tree.c
     unique.c where.c worth.c
-    planner/dependencies.c planner/graph.c planner/model.c planner/order.c planner/parts.c
-    planner/plan.c planner/transition.c
+    planner/dependencies.c planner/effects.c planner/graph.c planner/isolate.c
+    planner/isolate_deferred.c planner/model.c planner/order.c planner/parts.c planner/plan.c
+    planner/ready.c planner/rules.c planner/rules_certain.c planner/transition.c
     fence/fence.c session/option.c session/reach.c session/wait.c
     sql/create.c sql/ddl.c sql/online.c sql/script.c sql/script_mysql.c
     sql/script_postgres.c sql/sql.c sql/filter.c

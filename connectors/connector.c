@@ -331,6 +331,19 @@ void apply_rejects_clear(struct apply_rejects *r)
 	*r = (struct apply_rejects){0};
 }
 
+static int by_row(const void *a, const void *b)
+{
+	const struct apply_reject *x = a, *y = b;
+
+	return (x->row > y->row) - (x->row < y->row);
+}
+
+void apply_rejects_sort(struct apply_rejects *r)
+{
+	if (r->n > 1)
+		qsort(r->list, r->n, sizeof *r->list, by_row);
+}
+
 int apply_rejects_fail(const struct apply_rejects *r, struct err *e)
 {
 	return err_set(e, ERR_DATA,

@@ -8,7 +8,6 @@
 #include "base/digest.h"
 #include "connectors/fold.h"
 #include "connectors/native.h"
-#include "connectors/references.h"
 #include "connectors/text.h"
 
 struct tie {
@@ -137,61 +136,6 @@ static void look_at_row(struct refs *r, const struct refs_ask *ask,
 		if (name)
 			refs_brings(r, at, name);
 	}
-}
-
-/* -- keys that were dropped or added --------------------------------------- */
-static uint64_t digest_key(const struct refs_key *key)
-{
-	uint64_t digest = name_text(key->parent ? key->parent : "", 0);
-
-	for (size_t i = 0; i < key->n; i++)
-		digest = name_text(key->columns[i], digest + key->fields[i]);
-	return digest;
-}
-
-static int is_table_stale(const struct refs_cache *cache, uint32_t table_id,
-			  struct err *e)
-{
-	struct arena arena;
-	struct references found = {.arena = &arena};
-	struct refs_key key;
-	struct err why = {0};
-	uint64_t was = 0, now = 0;
-
-	arena_init(&arena, 4096);
-	int rc = cache->read(cache->ctx, table_id, &found, &why);
-	for (size_t i = 0; rc == 0 && i < found.n; i++)
-		if (reference_key(&found.list[i], &key))
-			now += digest_key(&key);
-	arena_free(&arena);
-	for (size_t i = 0; i < cache->n_keys; i++)
-		if (cache->keys[i].child_id == table_id)
-			was += digest_key(&cache->keys[i]);
-	if (rc == ERR_NOTFOUND || rc == ERR_SCHEMA || rc == ERR_PERMISSION)
-		return 0;
-	return rc ? err_copy(e, &why) : was != now;
-}
-
-int refs_is_stale(const struct refs_cache *cache, const struct apply_row *rows,
-		  size_t n, struct err *e)
-{
-	uint32_t *seen = mem_zero(n + 1, sizeof *seen);
-	size_t n_seen = 0;
-	int rc = 0;
-
-	for (size_t i = 0; i < n && rc == 0; i++) {
-		const uint32_t id = rows[i].table->table->id;
-		size_t at = 0;
-
-		while (at < n_seen && seen[at] != id)
-			at++;
-		if (at < n_seen)
-			continue;
-		seen[n_seen++] = id;
-		rc = is_table_stale(cache, id, e);
-	}
-	free(seen);
-	return rc;
 }
 
 /* -- what is not there ----------------------------------------------------- */
@@ -690,20 +634,28 @@ void refs_text(const struct refs_key *key, const struct apply_row *row,
 			 " in table %.128s, which does not exist", key->parent);
 }
 
-bool refs_reject_orphans(struct refs *r, const struct apply_group *g,
-			 size_t *order, struct apply_rejects *rejects)
+int refs_reject_orphans(const struct refs_ask *ask, const struct apply_group *g,
+			size_t *order, struct apply_rejects *rejects,
+			struct err *e)
 {
-	if (refs_ready(r, order) == g->n)
-		return true;
-	for (size_t i = 0; i < g->n; i++) {
+	struct refs *r = refs_new();
+	size_t *unused = order ? NULL : mem_zero(g->n + 1, sizeof *unused);
+	const int error = refs_look(r, ask, g->rows, g->n, e);
+
+	if (!error)
+		(void)refs_ready(r, order ? order : unused);
+	for (size_t i = 0; i < g->n && !error; i++) {
+		if (!refs_is_first(r, i))
+			continue;
 		struct apply_reject reject = {.row = i,
 					      .verdict = APPLY_REFUSED,
 					      .code = ERR_NOTFOUND};
-		if (!refs_is_first(r, i))
-			continue;
+
 		refs_text(refs_waits(r, i), &g->rows[i], reject.text,
 			  sizeof reject.text);
 		apply_rejects_add(rejects, &reject);
 	}
-	return false;
+	free(unused);
+	refs_free(r);
+	return error;
 }

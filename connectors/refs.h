@@ -66,20 +66,6 @@ int refs_rival(const struct refs_ask *ask, const struct apply_row *row,
 	       struct value_buf *out, const struct refs_key **key,
 	       struct err *e);
 
-/* The keys that a connector has cached, and how it reads those of one table. */
-struct references;
-struct refs_cache {
-	void *ctx;
-	const struct refs_key *keys;
-	size_t n_keys;
-	int (*read)(void *ctx, uint32_t table_id, struct references *out,
-		    struct err *e);
-};
-/* 1: a table of these rows has gained or lost a key since the keys were cached;
- * 0: none has, or the table cannot be described now. */
-int refs_is_stale(const struct refs_cache *cache, const struct apply_row *rows,
-		  size_t n, struct err *e);
-
 struct refs *refs_new(void);
 void refs_free(struct refs *r); /* NULL is allowed */
 /* Rows that want to be written. Their places count on from those before. An
@@ -111,9 +97,11 @@ bool refs_is_first(const struct refs *r, size_t row);
 void refs_text(const struct refs_key *key, const struct apply_row *row,
 	       char *out, size_t cap);
 
-/* r has the rows of the group. True: all may be written, in `order`, which has
- * room for them. Else those for which the others wait become rejects. */
-bool refs_reject_orphans(struct refs *r, const struct apply_group *g,
-			 size_t *order, struct apply_rejects *rejects);
+/* Rejects the rows whose parent is neither in the target nor in the group. If
+ * there are none, `order` gets the places of all rows, parents first; it may be
+ * NULL. */
+int refs_reject_orphans(const struct refs_ask *ask, const struct apply_group *g,
+			size_t *order, struct apply_rejects *rejects,
+			struct err *e);
 
 #endif

@@ -257,8 +257,6 @@ void my_apply_close(struct apply_handle *h)
 	my_apply_told_free(&h->told);
 	my_options_clear(&h->options);
 	free(h->sent);
-	free(h->refs);
-	free(h->refs_parents);
 	free(h->targets);
 	free(h);
 }
@@ -341,7 +339,7 @@ static int write_call_rows(struct my_apply_writing *w, struct err *e)
 	 * another order than that of a list, say. */
 	if (error == ERR_DATA && w->failure.code == ERR_DATA &&
 	    w->failure.step == MY_STEP_ROWS) {
-		error = my_apply_try(w, e);
+		error = my_apply_find_rejects(w, e);
 		if (!error || error == ERR_DATA)
 			meter_add(meters,
 				  error ? METER_SLOW_REJECTED_ROW

@@ -7,7 +7,7 @@
  *   apply_run.c     runs of rows as packets of statements
  *   apply_heir.c    rows that get another key, with what refers to them
  *   apply_read.c    rows of a load: what is there, and is it the same?
- *   apply_reject.c  rows one by one, and which of them stand in the way
+ *   apply_reject.c  which rows stand in the way
  *   apply_refs.c    rows that refer to rows
  *   apply_fit.c     rows that a column did not hold
  *   apply_told.c    what others committed there: does the log have it?
@@ -18,13 +18,13 @@
 #ifndef CONNECTORS_MYSQL_APPLY_H
 #define CONNECTORS_MYSQL_APPLY_H
 
+#include "connectors/key_cache.h"
 #include "connectors/limit.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/gtid.h"
 #include "connectors/mysql/numbers.h"
 #include "connectors/mysql/schema.h"
 #include "connectors/mysql/sql.h"
-#include "connectors/refs.h"
 
 enum my_apply_op {
 	MY_APPLY_PUT, /* also a READ with authority: equal rows are not written
@@ -111,12 +111,8 @@ struct apply_handle {
 	bool has_marks; /* the checkpoint takes them: proto/omitted.h */
 	struct my_apply_told told;
 	const char *at_work; /* the table whose statement runs; or NULL */
-	/* Foreign keys of the tables, once they were asked for; the parent of
-	 * each as a statement has it. */
-	struct refs_key *refs;
-	const char **refs_parents;
-	size_t n_refs;
-	bool has_refs, locks_parents;
+	struct key_cache keys;
+	bool locks_parents;
 
 	struct sql packet; /* statements, separated by ';' */
 	struct my_apply_sent *sent;
@@ -144,9 +140,6 @@ struct my_apply_writing {
 	struct apply_rejects *rejects;
 	struct my_apply_failure failure;
 	bool has_triggers; /* they have kept many rows in log order */
-	bool has_yielded;  /* after the savepoint synod_whole */
-	size_t n_run;      /* rows that are tried at once */
-	int64_t tried_us;  /* since when refused ones are looked for */
 };
 
 int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
@@ -337,19 +330,16 @@ int my_apply_fit(void *ctx, const struct apply_row *rows, size_t n,
 int my_apply_find_rival(void *ctx, const struct refs_key *key,
 			const struct apply_row *row, struct value_buf *out,
 			struct err *e);
-/* The row of another key that has a value which must be unique and which the
- * row wants, too; nothing: there is none, or it cannot be told. */
-int my_apply_rival(struct apply_handle *h, const struct apply_row *row,
-		   struct value_buf *out, struct err *e);
 
 /* What the target has of the row itself; nothing: it is not there. */
 int my_apply_there(struct apply_handle *h, const struct apply_row *row,
 		   struct value_buf *out, struct err *e);
 
 /* -- apply_yield.c ----------------------------------------------------------
- * What the target has in place of row i lets go of its unique values, if it
+ * What the target has in place of the row lets go of its unique values, if it
  * can. */
-int my_apply_yield(struct my_apply_writing *w, size_t i, struct err *e);
+int my_apply_yield(struct apply_handle *h, const struct apply_row *row,
+		   struct err *e);
 
 /* -- apply_refs.c -----------------------------------------------------------
  * As seam/apply.h says. */
@@ -359,20 +349,17 @@ int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 		       struct err *e);
 int my_apply_is_referred(struct apply_handle *h,
 			 const struct connector_table *t, struct err *e);
-/* Rows whose parent is neither there nor among them are added to the rejects.
- */
-int my_apply_find_orphans(struct my_apply_writing *w, struct err *e);
-/* These rows refer to each other: 1: they are written; 0: they refer to more.
- */
-int my_apply_join(struct my_apply_writing *w, const size_t *rows, size_t n,
-		  struct err *e);
+/* The lookups for the tables' keys, which it reads if necessary. */
+int my_apply_lookups(struct apply_handle *h, struct refs_ask *out,
+		     struct err *e);
+/* 1: each parent of these rows is among them, or is locked in the target now.
+ * It then sets needs_other of those that reference one of the others. */
+int my_apply_lock_parents(struct apply_handle *h, const struct apply_group *g,
+			  bool *needs_other, struct err *e);
 
 /* -- apply_reject.c -------------------------------------------------------- */
-/* The rows one by one, each behind a savepoint: those that fail are the
- * rejects. 0: there are none, and all of them are written. */
-int my_apply_try(struct my_apply_writing *w, struct err *e);
-/* One of them. 1: a foreign key stops it, and it is not the last attempt. */
-int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
-		     struct err *e);
+/* After w->failure; see connectors/planner/isolate.h. 0: all rows are written
+ * after all. */
+int my_apply_find_rejects(struct my_apply_writing *w, struct err *e);
 
 #endif

@@ -21,8 +21,8 @@ static const char *parent_sql(struct arena *arena, const char *path)
 	return my_sql_print(arena, "{%s.%s}", parent.schema, parent.name);
 }
 
-/* As refs_cache.read. */
-static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
+/* As key_cache.read. */
+static int read_table_keys(void *ctx, size_t i, struct references *out,
 			   struct err *e)
 {
 	struct apply_handle *h = ctx;
@@ -30,13 +30,6 @@ static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
 					     .home = h->options.database,
 					     .tables = h->setup.tables,
 					     .n = h->setup.n_tables};
-	size_t i = 0;
-
-	while (i < h->setup.n_tables &&
-	       h->setup.tables[i].table->id != table_id)
-		i++;
-	if (i == h->setup.n_tables)
-		return 0;
 	const struct my_apply_target *t = &h->targets[i];
 	int error = my_foreign_read(&spec, &t->schema, out, e);
 
@@ -46,49 +39,16 @@ static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
 	return error;
 }
 
-static int read_foreign_keys(struct apply_handle *h, struct err *e)
-{
-	struct references found = {.arena = &h->schema_arena};
-	struct refs_key key;
-	int error = 0;
-
-	if (h->has_refs)
-		return 0;
-	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
-		error = read_table_keys(h, h->setup.tables[i].table->id, &found,
-					e);
-	if (error)
-		return error;
-	free(h->refs);
-	free(h->refs_parents);
-	h->n_refs = 0;
-	h->refs = mem_zero(found.n + 1, sizeof *h->refs);
-	h->refs_parents = mem_zero(found.n + 1, sizeof *h->refs_parents);
-	for (size_t i = 0; i < found.n; i++) {
-		if (!reference_key(&found.list[i], &key))
-			continue;
-		if (key.parent)
-			h->refs_parents[h->n_refs] =
-				parent_sql(&h->schema_arena, key.parent);
-		h->refs[h->n_refs++] = key;
-	}
-	h->has_refs = true;
-	return 0;
-}
-
-/* "(SELECT 3 FROM parent WHERE id = 7 LIMIT 1)": the literal takes the
- * collation of the column. */
+/* The end of "(SELECT 3 FROM parent WHERE id = 7 LIMIT 1)": the literal takes
+ * the collation of the column. */
 static int ask_row(const struct apply_handle *h, const struct refs_key *key,
-		   const struct refs_parent *parent, size_t i, struct sql *sql)
+		   const struct apply_row *row, struct sql *sql)
 {
-	const struct apply_row *row = parent->row;
 	const struct my_apply_target *t = NULL;
 
 	for (size_t j = 0; j < h->setup.n_tables; j++)
 		if (h->targets[j].table->table->id == key->child_id)
 			t = &h->targets[j];
-	sql_add(sql, "%s(SELECT %zu FROM %s", sql->len ? " UNION ALL " : "", i,
-		h->refs_parents[key - h->refs]);
 	for (size_t j = 0; j < key->n; j++) {
 		uint32_t field = key->fields[j];
 		my_sql_add(sql, "%s{%s} = ", j ? " AND " : " WHERE ",
@@ -106,15 +66,22 @@ static int find_parents(void *ctx, const struct refs_key *key,
 			struct refs_parent *list, size_t n, struct err *e)
 {
 	struct apply_handle *h = ctx;
+	struct arena arena;
 	struct sql sql;
 	MYSQL_RES *rows = NULL;
 	int error = 0;
 
+	arena_init(&arena, 1024);
+	const char *parent = parent_sql(&arena, key->parent);
+
 	sql_init(&sql);
 	for (size_t i = 0; i < n; i++) {
 		size_t len = sql.len;
+
+		sql_add(&sql, "%s(SELECT %zu FROM %s", len ? " UNION ALL " : "",
+			i, parent);
 		/* What no column holds, the server says when the row comes. */
-		if (ask_row(h, key, &list[i], i, &sql) == 0)
+		if (ask_row(h, key, list[i].row, &sql) == 0)
 			continue;
 		sql_cut(&sql, len);
 		list[i].is_there = true;
@@ -122,6 +89,7 @@ static int find_parents(void *ctx, const struct refs_key *key,
 	if (sql.len)
 		error = my_session_query(&h->session, sql.text, &rows, e);
 	sql_free(&sql);
+	arena_free(&arena);
 	for (MYSQL_ROW row; rows && (row = mysql_fetch_row(rows));)
 		list[strtoul(row[0], NULL, 10) % n].is_there = true;
 	mysql_free_result(rows);
@@ -138,22 +106,37 @@ static int is_row_there(void *ctx, const struct apply_row *row, struct err *e)
 	return error ? error : is_there;
 }
 
+int my_apply_lookups(struct apply_handle *h, struct refs_ask *out,
+		     struct err *e)
+{
+	if (!my_session_is_open(&h->session))
+		return err_set(e, ERR_NETWORK,
+			       "the connection to the server was "
+			       "lost" ADVICE_RETRY);
+	if (!h->keys.read)
+		h->keys = (struct key_cache){.tables = h->setup.tables,
+					     .n_tables = h->setup.n_tables,
+					     .read = read_table_keys,
+					     .ctx = h,
+					     .arena = &h->schema_arena};
+	int error = key_cache_fill(&h->keys, e);
+
+	*out = (struct refs_ask){h,
+				 h->keys.keys,
+				 h->keys.n_keys,
+				 find_parents,
+				 is_row_there,
+				 my_apply_find_rival,
+				 my_apply_fit,
+				 REFS_ASK_ROWS};
+	return error;
+}
+
 static int look_at_refs(struct apply_handle *h, const struct apply_row *rows,
 			size_t n, struct refs *r, struct err *e)
 {
-	int error = my_session_is_open(&h->session)
-			    ? read_foreign_keys(h, e)
-			    : err_set(e, ERR_NETWORK,
-				      "the connection to the server was "
-				      "lost" ADVICE_RETRY);
-	const struct refs_ask ask = {h,
-				     h->refs,
-				     h->n_refs,
-				     find_parents,
-				     is_row_there,
-				     my_apply_find_rival,
-				     my_apply_fit,
-				     REFS_ASK_ROWS};
+	struct refs_ask ask;
+	const int error = my_apply_lookups(h, &ask, e);
 
 	return error ? error : refs_look(r, &ask, rows, n, e);
 }
@@ -162,15 +145,11 @@ static int look_at_refs(struct apply_handle *h, const struct apply_row *rows,
 int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		   size_t n, struct refs *r, struct err *e)
 {
-	const struct refs_cache cache = {h, h->refs, h->n_refs,
-					 read_table_keys};
-	int rc = h->has_refs && my_session_is_open(&h->session)
-			 ? refs_is_stale(&cache, rows, n, e)
-			 : 0;
+	int error = my_session_is_open(&h->session)
+			    ? key_cache_check(&h->keys, rows, n, e)
+			    : 0;
 
-	if (rc > 0)
-		h->has_refs = false;
-	return rc < 0 ? rc : look_at_refs(h, rows, n, r, e);
+	return error ? error : look_at_refs(h, rows, n, r, e);
 }
 
 int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
@@ -199,65 +178,18 @@ int my_apply_is_referred(struct apply_handle *h,
 	return error ? error : n > 0;
 }
 
-int my_apply_find_orphans(struct my_apply_writing *w, struct err *e)
+int my_apply_lock_parents(struct apply_handle *h, const struct apply_group *g,
+			  bool *needs_other, struct err *e)
 {
-	const struct apply_group *g = w->g;
-	size_t *order = arena_alloc(&w->h->arena, (g->n + 1) * sizeof *order);
-	struct refs *r = refs_new();
-
-	int error = look_at_refs(w->h, g->rows, g->n, r, e);
-	if (!error)
-		refs_reject_orphans(r, g, order, w->rejects);
-	refs_free(r);
-	return error;
-}
-
-/* Do these rows refer to each other, and to what is there and stays? Sets
- * needs_other, one per row. */
-static int are_whole(struct apply_handle *h, const struct apply_row *rows,
-		     size_t n, bool *needs_other, struct err *e)
-{
-	size_t *order = arena_alloc(&h->arena, (n + 1) * sizeof *order);
+	size_t *order = arena_alloc(&h->arena, (g->n + 1) * sizeof *order);
 	struct refs *r = refs_new();
 
 	h->locks_parents = true;
-	int error = look_at_refs(h, rows, n, r, e);
+	int error = look_at_refs(h, g->rows, g->n, r, e);
 	h->locks_parents = false;
-	bool has_all = !error && refs_ready(r, order) == n;
-	for (size_t i = 0; i < n && has_all; i++)
+	bool has_all = !error && refs_ready(r, order) == g->n;
+	for (size_t i = 0; i < g->n && has_all; i++)
 		needs_other[i] = refs_has_needs(r, i);
 	refs_free(r);
 	return error ? error : has_all;
-}
-
-int my_apply_join(struct my_apply_writing *w, const size_t *rows, size_t n,
-		  struct err *e)
-{
-	struct apply_handle *h = w->h;
-	struct apply_row *list = arena_alloc(&h->arena, n * sizeof *list);
-	bool *needs_other = arena_zero(&h->arena, n, sizeof *needs_other);
-
-	for (size_t i = 0; i < n; i++)
-		list[i] = w->g->rows[rows[i]];
-	int rc = are_whole(h, list, n, needs_other, e);
-	if (rc != 1)
-		return rc;
-	/* A row that needs none of the others may be refused by a foreign key
-	 * that no look-up sees, as that of a table which a trigger writes. */
-	int error = 0;
-	for (size_t i = 0; i < n && !error; i++)
-		if (!needs_other[i])
-			error = my_apply_try_row(w, rows[i], true, e);
-	if (error)
-		return error;
-	error = my_session_run(&h->session,
-			       "SET SESSION foreign_key_checks = 0", e);
-	for (size_t i = 0; i < n && !error; i++)
-		if (needs_other[i])
-			error = my_apply_try_row(w, rows[i], true, e);
-	int undone = my_session_run(&h->session,
-				    "SET SESSION foreign_key_checks = 1",
-				    error ? NULL : e);
-	error = error ? error : undone;
-	return error ? error : 1;
 }

@@ -1,61 +1,92 @@
-#include "connectors/mysql/apply.h"
-
+/* What the isolation of rejected rows (connectors/planner/isolate.h) needs from
+ * MariaDB and MySQL: batches in savepoints, and the meaning of their errors. */
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/mysql/apply.h"
 #include "connectors/mysql/failure.h"
-#include "connectors/settle.h"
-#include "proto/limits.h"
+#include "connectors/planner/isolate.h"
 
-/* -- what the server says -------------------------------------------------- */
-/* Was a value changed? Then what says so is in text. */
-static int read_warnings(struct apply_handle *h, char *text, size_t cap,
+/* -- errors ---------------------------------------------------------------- */
+/* 1: the server has changed a value, and the reject has its warning. */
+static int read_warnings(struct apply_handle *h, struct apply_reject *reject,
 			 struct err *e)
 {
-	MYSQL_RES *rows;
+	MYSQL_RES *rows = NULL;
+	bool is_data = false;
+	const int error =
+		my_session_query(&h->session, "SHOW WARNINGS", &rows, e);
 
-	int error = my_session_query(&h->session, "SHOW WARNINGS", &rows, e);
 	if (error)
 		return error;
-	bool is_data = false;
 	for (MYSQL_ROW row; !is_data && (row = mysql_fetch_row(rows));) {
-		unsigned number = (unsigned)strtoul(row[1], NULL, 10);
+		const unsigned number = (unsigned)strtoul(row[1], NULL, 10);
+
 		is_data = my_failure_code(number, NULL) == ERR_DATA;
 		if (is_data)
-			snprintf(text, cap, "%s (%u)", row[2], number);
+			(void)snprintf(reject->text, sizeof reject->text,
+				       "%s (%u)", row[2], number);
 	}
 	mysql_free_result(rows);
 	return is_data;
 }
 
-/* Behind the server's words, which may have others of a value in them. */
-static unsigned number_of(const char *text)
+/* It follows the server's message, which may quote a value with parentheses. */
+static unsigned error_number(const char *text)
 {
 	const char *at = strrchr(text, '(');
 
 	return at ? (unsigned)strtoul(at + 1, NULL, 10) : 0;
 }
 
-/* A row with another key was met: the guard sets the key to what it never takes
- * (my_apply_sql_over). A value that is refused for itself says the same. */
-static bool is_guard(const char *text)
+static bool violates_reference(unsigned number)
 {
-	unsigned number = number_of(text);
-
-	return number == 1048 || number == 1366 || number == 1292;
+	return number == ER_NO_REFERENCED_ROW ||
+	       number == ER_NO_REFERENCED_ROW_2 ||
+	       number == ER_ROW_IS_REFERENCED ||
+	       number == ER_ROW_IS_REFERENCED_2;
 }
 
-/* The guard spoke. A plain INSERT says in which index. */
-static int name_index(struct my_apply_writing *w, const struct apply_row *row,
-		      char *text, size_t cap, struct err *e)
+static int classify(const struct apply_row *row, unsigned number)
 {
-	struct apply_handle *h = w->h;
-	struct my_apply_target *t;
+	switch (number) {
+	case ER_DUP_ENTRY:
+		return ERR_EXISTS;
+	case ER_NO_REFERENCED_ROW:
+	case ER_NO_REFERENCED_ROW_2:
+		return ERR_NOTFOUND;
+	case ER_ROW_IS_REFERENCED:
+	case ER_ROW_IS_REFERENCED_2:
+		return my_apply_op_of(row) == MY_APPLY_DELETE ? ERR_BUSY
+							      : ERR_DATA;
+	case ER_NO_PARTITION_FOR_GIVEN_VALUE:
+	case ER_NO_DEFAULT_FOR_FIELD:
+		return ERR_UNFIT;
+	default:
+		return ERR_DATA;
+	}
+}
+
+/* An upsert that finds a row with another key sets the key to an invalid value
+ * (my_apply_sql_over). A row with an invalid value gets the same errors. */
+static bool may_be_guard(unsigned number)
+{
+	return number == ER_BAD_NULL_ERROR ||
+	       number == ER_TRUNCATED_WRONG_VALUE_FOR_FIELD ||
+	       number == ER_TRUNCATED_WRONG_VALUE;
+}
+
+/* A plain INSERT tells the two apart, and names the index. */
+static int try_plain_insert(struct apply_handle *h, const struct apply_row *row,
+			    struct apply_reject *reject, struct err *e)
+{
+	struct my_apply_target *t = NULL;
 	struct sql sql = {0};
 	struct err why = {0};
-
 	int error = my_apply_target_of(h, row, &t, e);
+
 	if (error)
 		return error;
 	my_apply_sql_insert(t, row, &sql);
@@ -66,213 +97,138 @@ static int name_index(struct my_apply_writing *w, const struct apply_row *row,
 	if (h->session.is_broken)
 		return err_set(e, error, "%s", why.text);
 	if (error == ERR_DATA)
-		snprintf(text, cap, "%s", why.text);
+		(void)snprintf(reject->text, sizeof reject->text, "%s",
+			       why.text);
 	return 0;
 }
 
-/* -- one row, and back ----------------------------------------------------- */
-/* 0: it is written; 1: it is refused, and text says why. */
-static int judge_refusal(struct my_apply_writing *one, int error, char *text,
-			 size_t cap, struct err *e)
+/* For a batch of one row. 0: it had only a harmless warning. */
+static int explain_row(const struct my_apply_writing *w,
+		       struct isolate_batch *batch, struct err *e)
 {
-	const struct apply_row *row = one->g->rows;
-	const struct my_apply_failure *f = &one->failure;
+	const struct apply_row *row = batch->group.rows;
+	struct apply_reject *reject = &batch->failure;
+	int rc = 0;
 
-	if (error != ERR_DATA || f->code != ERR_DATA)
-		return error;
-	snprintf(text, cap, "%s", f->why.text);
-	if (f->is_warning)
-		return read_warnings(one->h, text, cap, e);
-	if (my_apply_op_of(row) == MY_APPLY_PUT && is_guard(text)) {
-		int failed = name_index(one, row, text, cap, e);
-		return failed ? failed : 1;
+	(void)snprintf(reject->text, sizeof reject->text, "%s",
+		       w->failure.why.text);
+	if (w->failure.is_warning) {
+		rc = read_warnings(w->h, reject, e);
+		if (rc <= 0)
+			return rc;
+	} else if (my_apply_op_of(row) == MY_APPLY_PUT &&
+		   may_be_guard(error_number(reject->text))) {
+		rc = try_plain_insert(w->h, row, reject, e);
 	}
-	return 1;
+	const unsigned number = error_number(reject->text);
+
+	reject->row = 0;
+	reject->code = classify(row, number);
+	reject->is_remembered = w->failure.is_unsent;
+	batch->may_succeed_later =
+		number == ER_DUP_ENTRY || violates_reference(number);
+	return rc < 0 ? rc : ISOLATE_FAILED;
 }
 
-/* Another row may let it pass: something that it refers to is not there,
- * something refers to it, or has the value that it wants. enum settle_stop; 0:
- * no. */
-static int stop_of(const char *text)
+/* -- batches --------------------------------------------------------------- */
+static int execute(void *ctx, const char *sql, struct err *e)
 {
-	switch (number_of(text)) {
-	case 1062:
-		return SETTLE_WANTS_VALUE;
-	case 1216:
-	case 1217:
-	case 1451:
-	case 1452:
-		return SETTLE_WAITS;
-	default:
-		return 0;
-	}
+	struct apply_handle *h = ctx;
+
+	return my_session_run(&h->session, sql, e);
 }
 
-/* Another row has a value that it wants: which one? Or others refer to it. */
-static int find_rival(struct my_apply_writing *w, struct apply_reject *reject,
-		      struct err *e)
+/* The savepoint travels in the first packet of the rows. It is sent even if
+ * none of them can be, as the statements that begin a call are. */
+static int write_batch(void *ctx, struct isolate_batch *batch, struct err *e)
 {
-	const struct apply_row *row = &w->g->rows[reject->row];
-	unsigned number = number_of(reject->text);
-	bool is_referred = (number == 1451 || number == 1217) &&
-			   my_apply_op_of(row) == MY_APPLY_DELETE;
-	int error = 0;
+	struct apply_handle *h = ctx;
+	struct my_apply_writing w = {
+		.h = h, .g = &batch->group, .rejects = &batch->differing};
 
-	if (number == 1062)
-		error = my_apply_rival(w->h, row, &reject->existing, e);
-	else if (is_referred)
-		error = my_apply_there(w->h, row, &reject->existing, e);
-	if (number == 1452 || number == 1216)
-		reject->code = ERR_NOTFOUND;
-	else if (number == 1526 || number == 1364) /* no partition or default */
-		reject->code = ERR_UNFIT;
-	else if (reject->existing.len)
-		reject->code = is_referred ? ERR_BUSY : ERR_EXISTS;
-	return error;
+	my_apply_run_step(h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
+	sql_add(&h->packet, "SAVEPOINT synod_batch");
+	h->n_head = h->n_sent;
+	h->head_bytes = h->packet.len;
+	int rc = my_apply_run_planned(&w, e);
+
+	if (rc != ERR_DATA || w.failure.code != ERR_DATA)
+		return rc;
+	rc = my_apply_run_begin(&(struct my_apply_writing){.h = h}, e);
+	if (rc == 0)
+		rc = w.g->n == 1 ? explain_row(&w, batch, e) : ISOLATE_FAILED;
+	if (rc != ISOLATE_FAILED)
+		return rc;
+	rc = execute(h, "ROLLBACK TO SAVEPOINT synod_batch", e);
+	return rc ? rc : ISOLATE_FAILED;
 }
 
-static int run_undoable(struct my_apply_writing *w, struct err *e)
+/* InnoDB checks each row by itself, so a cycle can only be written without
+ * checks, after its parents were found and locked. A row that needs none of
+ * the others is left out: it violates a key that no lookup sees, such as that
+ * of a table which its trigger writes. */
+static int write_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
 {
-	int error = my_session_run(&w->h->session, "SAVEPOINT synod_row", e);
+	struct apply_handle *h = ctx;
+	const struct apply_group *g = &batch->group;
+	struct apply_row *rows = arena_alloc(&h->arena, g->n * sizeof *rows);
+	size_t *places = arena_alloc(&h->arena, g->n * sizeof *places);
+	struct isolate_batch cycle = {.group = {.rows = rows}};
+	int rc = my_apply_lock_parents(h, g, g->is_written, e);
 
-	if (!error)
-		error = my_apply_run(w, e);
-	sql_clear(&w->h->packet);
-	w->h->n_sent = 0;
-	return error;
+	for (size_t i = 0; i < g->n && rc > 0; i++)
+		if (g->is_written[i]) {
+			places[cycle.group.n] = i;
+			rows[cycle.group.n++] = g->rows[i];
+		}
+	if (cycle.group.n == 0)
+		return rc < 0 ? rc : ISOLATE_FAILED;
+	rc = execute(h, "SET SESSION foreign_key_checks = 0", e);
+	if (rc == 0)
+		rc = write_batch(h, &cycle, e);
+	batch->differing = cycle.differing;
+	for (size_t i = 0; i < batch->differing.n; i++)
+		batch->differing.list[i].row =
+			places[batch->differing.list[i].row];
+	const int error = execute(h, "SET SESSION foreign_key_checks = 1",
+				  rc < 0 ? NULL : e);
+
+	return rc >= 0 && error ? error : rc;
 }
 
-static int undo_row(struct apply_handle *h, struct err *e)
+static int release_values(void *ctx, const struct apply_row *row, struct err *e)
 {
-	return my_session_run(&h->session, "ROLLBACK TO SAVEPOINT synod_row",
-			      e);
+	return my_apply_yield(ctx, row, e);
 }
 
-int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
-		     struct err *e)
-{
-	const struct apply_group g = {.rows = &w->g->rows[i], .n = 1};
-	struct apply_rejects differs = {0};
-	struct my_apply_writing one = {.h = w->h, .g = &g, .rejects = &differs};
-	struct apply_reject reject = {
-		.row = i, .verdict = APPLY_REFUSED, .code = ERR_DATA};
-
-	int error = run_undoable(&one, e);
-	error = judge_refusal(&one, error, reject.text, sizeof reject.text, e);
-	if (error < 0) {
-		apply_rejects_clear(&differs);
-		return error;
-	}
-	int stop = error && !is_last ? stop_of(reject.text) : 0;
-	bool is_refused = error && !stop;
-	reject.is_remembered = one.failure.is_unsent;
-	for (size_t j = 0; j < differs.n && !error; j++) {
-		differs.list[j].row = i;
-		apply_rejects_add(w->rejects, &differs.list[j]);
-		differs.list[j].existing = (struct value_buf){0};
-	}
-	bool is_written = !error && differs.n == 0;
-	apply_rejects_clear(&differs);
-	if (is_written)
-		return 0;
-	error = undo_row(w->h, e);
-	if (!error && is_refused)
-		error = find_rival(w, &reject, e);
-	if (is_refused)
-		apply_rejects_add(w->rejects, &reject);
-	return error ? error : stop;
-}
-
-static int try_one_row(void *ctx, size_t i, bool is_last, struct err *e)
-{
-	return my_apply_try_row(ctx, i, is_last, e);
-}
-
-/* As settle.run. One by one, thousands of rows would be locked for seconds.
- * Where many are refused, few are tried at once. */
-static int try_many_rows(void *ctx, size_t first, size_t *n, struct err *e)
-{
-	enum { RUN_LEAST = 4 };
-	struct my_apply_writing *w = ctx;
-	size_t most = w->n_run > RUN_LEAST ? w->n_run : RUN_LEAST;
-	const struct apply_group g = {.rows = &w->g->rows[first],
-				      .n = *n < most ? *n : most};
-	struct apply_rejects differs = {0};
-	struct my_apply_writing some = {
-		.h = w->h, .g = &g, .rejects = &differs};
-
-	int error = run_undoable(&some, e);
-	bool is_written = !error && differs.n == 0;
-	apply_rejects_clear(&differs);
-	if (error && some.failure.code != ERR_DATA)
-		return error;
-	*n = is_written ? g.n : 0;
-	w->n_run = is_written ? 2 * g.n : g.n / 4;
-	return is_written ? 0 : undo_row(w->h, e);
-}
-
-static bool has_tried_enough(void *ctx)
-{
-	const struct my_apply_writing *w = ctx;
-
-	return w->rejects->n > 0 &&
-	       connector_now_us() - w->tried_us >
-		       (int64_t)LIMIT_APPLY_GROUP_MS * 1000;
-}
-
-static int join_rows(void *ctx, const size_t *rows, size_t n, struct err *e)
-{
-	return my_apply_join(ctx, rows, n, e);
-}
-
-static int yield_row(void *ctx, size_t i, struct err *e)
-{
-	return my_apply_yield(ctx, i, e);
-}
-
-static int tell_row_there(void *ctx, const struct apply_row *row,
-			  struct value_buf *out, struct err *e)
+static int read_row(void *ctx, const struct apply_row *row,
+		    struct value_buf *out, struct err *e)
 {
 	return my_apply_there(ctx, row, out, e);
 }
 
-/* Nothing of the group is written then. */
-static int retell_rejects(struct my_apply_writing *w, struct err *e)
+int my_apply_find_rejects(struct my_apply_writing *w, struct err *e)
 {
-	int error = my_session_run(&w->h->session,
-				   "ROLLBACK TO SAVEPOINT synod_whole", e);
+	struct isolate_target target = {.write = write_batch,
+					.write_cycle = write_cycle,
+					.release = release_values,
+					.execute = execute,
+					.read = read_row,
+					.now_us = connector_now_us};
+	const struct isolate_request request = {
+		&target, w->h->model, w->g,
+		violates_reference(error_number(w->failure.why.text))};
 
-	return error ? error
-		     : settle_tell_again(w->g, w->rejects, tell_row_there, w->h,
-					 e);
-}
-
-int my_apply_try(struct my_apply_writing *w, struct err *e)
-{
 	apply_rejects_clear(w->rejects);
-	w->has_yielded = false;
-	w->tried_us = connector_now_us();
 	w->failure = (struct my_apply_failure){0};
 	int error = my_apply_run_begin(w, e);
+
 	if (!error)
-		error = my_session_run(&w->h->session,
-				       "ROLLBACK TO SAVEPOINT synod_call", e);
+		error = execute(w->h, "ROLLBACK TO SAVEPOINT synod_call", e);
 	if (!error)
-		error = my_apply_find_orphans(w, e);
-	const struct settle settle = {.ctx = w,
-				      .g = w->g,
-				      .keys = w->h->refs,
-				      .n_keys = w->h->n_refs,
-				      .write = try_one_row,
-				      .run = try_many_rows,
-				      .is_enough = has_tried_enough,
-				      .join = join_rows,
-				      .yield = yield_row};
-	if (!error && w->rejects->n == 0)
-		error = settle_rows(&settle, e);
-	if (!error && w->rejects->n && w->has_yielded)
-		error = retell_rejects(w, e);
-	if (error)
-		return error;
-	return w->rejects->n ? apply_rejects_fail(w->rejects, e) : 0;
+		error = my_apply_lookups(w->h, &target.lookups, e);
+	if (!error)
+		error = isolate_rejects(&request, w->rejects, e);
+	return error || !w->rejects->n ? error
+				       : apply_rejects_fail(w->rejects, e);
 }

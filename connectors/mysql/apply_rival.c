@@ -75,14 +75,3 @@ int my_apply_there(struct apply_handle *h, const struct apply_row *row,
 	mysql_free_result(rows);
 	return error;
 }
-
-int my_apply_rival(struct apply_handle *h, const struct apply_row *row,
-		   struct value_buf *out, struct err *e)
-{
-	const struct refs_ask ask = {.ctx = h,
-				     .keys = h->refs,
-				     .n_keys = h->n_refs,
-				     .rival = my_apply_find_rival};
-
-	return refs_rival(&ask, row, out, NULL, e);
-}

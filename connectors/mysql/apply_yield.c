@@ -64,16 +64,10 @@ static int read_spares(struct apply_handle *h, struct my_apply_target *t,
 	return 0;
 }
 
-static int run_yield(struct my_apply_writing *w, const char *sql, struct err *e)
+static int run_yield(struct my_session *session, const char *sql, struct err *e)
 {
-	struct my_session *session = &w->h->session;
-	int error = w->has_yielded ? 0
-				   : my_session_run(session,
-						    "SAVEPOINT synod_whole", e);
+	int error = my_session_run(session, "SAVEPOINT synod_yield", e);
 
-	w->has_yielded = true;
-	if (!error)
-		error = my_session_run(session, "SAVEPOINT synod_yield", e);
 	if (error)
 		return error;
 	error = my_session_run(session, sql, e);
@@ -84,15 +78,15 @@ static int run_yield(struct my_apply_writing *w, const char *sql, struct err *e)
 		       : error;
 }
 
-int my_apply_yield(struct my_apply_writing *w, size_t i, struct err *e)
+int my_apply_yield(struct apply_handle *h, const struct apply_row *row,
+		   struct err *e)
 {
-	const struct apply_row *row = &w->g->rows[i];
 	struct my_apply_target *t;
 	struct sql sql;
 
-	int error = my_apply_target_of(w->h, row, &t, e);
+	int error = my_apply_target_of(h, row, &t, e);
 	if (!error)
-		error = read_spares(w->h, t, e);
+		error = read_spares(h, t, e);
 	if (error || row->change.key.len == 0)
 		return error;
 	sql_init(&sql);
@@ -101,7 +95,7 @@ int my_apply_yield(struct my_apply_writing *w, size_t i, struct err *e)
 			continue;
 		sql_clear(&sql);
 		if (my_apply_sql_yield(t, row, f, &sql, NULL) == 0)
-			error = run_yield(w, sql.text, e);
+			error = run_yield(&h->session, sql.text, e);
 	}
 	sql_free(&sql);
 	return error;

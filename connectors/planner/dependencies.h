@@ -34,15 +34,20 @@
 #include "connectors/planner/graph.h"
 #include "connectors/planner/model.h"
 
+/* Only the first mode merges. In the others, every edge leads to a higher node,
+ * and the edges are listed in the order of the nodes that they lead to. */
 enum dependencies_mode {
 	DEPENDENCIES_MERGE,
-	/* The model may be out of date, so nothing is merged and every delete
-	 * is a barrier. */
+	/* The model may be out of date, so every delete is a barrier. */
 	DEPENDENCIES_CAUTIOUS,
-	/* Items may go to different sessions, so nothing is merged and row
-	 * locks count too. Every edge leads to a higher node, and the edges
-	 * are listed in the order of the nodes that they lead to. */
+	/* Items may go to different sessions, so row locks count too. */
 	DEPENDENCIES_SESSIONS,
+	/* For a group that fails in log order (isolate.h). Changes depend on
+	 * each other only if they name the same row or value, or if one of
+	 * them may start a cascade. */
+	DEPENDENCIES_CERTAIN_OR_CASCADE,
+	/* Likewise, but a possible cascade is no dependency. */
+	DEPENDENCIES_CERTAIN,
 };
 
 struct dependencies_change {
@@ -56,6 +61,11 @@ struct dependencies_change {
 	bool is_key_change;
 	bool is_separate; /* it is never merged with another change */
 };
+
+static inline bool dependencies_changes_key(const struct dependencies_change *c)
+{
+	return c->is_key_change || change_other_key(c->change).len;
+}
 
 struct dependencies_item {
 	const struct model_table *table;

@@ -236,7 +236,7 @@ static void add_reference(struct building *b, struct model_table *child,
 
 	is_exact &= find_columns(parent, key->parent_columns, key->n, &c);
 	is_exact = is_exact && !key->is_collated && have_same_types(r, &c);
-	sort_columns(&c, is_exact ? &r->columns : NULL);
+	sort_columns(&c, r->columns.n == c.n ? &r->columns : NULL);
 	struct model_index *x = find_index(b, parent, &c);
 
 	x->is_referenced = true;

@@ -18,7 +18,8 @@ definition(const struct dependencies_change *c)
 }
 
 /* Puts each value of the key in the place of its field. */
-static void read_key(struct transition_row *row, struct transition_scratch *s)
+static void read_key(struct transition_row *row, struct bytes encoded,
+		     struct transition_scratch *s)
 {
 	const Synod__Definition__Table *t = definition(row->change);
 	const uint32_t n = (uint32_t)t->n_fields;
@@ -29,8 +30,7 @@ static void read_key(struct transition_row *row, struct transition_scratch *s)
 			mem_grow(s->values, s->cap_values * sizeof *s->values);
 	}
 	const struct value *key = s->values + n;
-	const int n_key =
-		change_key_values(row->change->change->key, s->values + n, n);
+	const int n_key = change_key_values(encoded, s->values + n, n);
 	int at = 0;
 
 	for (uint32_t i = 0; i < n; i++)
@@ -63,7 +63,7 @@ struct transition_row transition_begin(const struct dependencies_change *c,
 				? row.previous->op == CHANGE_DELETE
 				: !c->is_update && !c->must_exist;
 	if (row.is_delete && c->table->n_slots && !c->table->is_keyless)
-		read_key(&row, scratch);
+		read_key(&row, c->change->key, scratch);
 	return row;
 }
 
@@ -127,6 +127,24 @@ static uint64_t digest_columns(const struct transition_row *row,
 		return DIGEST_UNKNOWN;
 	/* The highest bit keeps it apart from the digests with a meaning. */
 	return digest64(encoded->data, encoded->len) | UINT64_C(1) << 63;
+}
+
+uint64_t transition_digest(const struct transition_row *row,
+			   const struct model_columns *columns,
+			   struct transition_scratch *scratch)
+{
+	return digest_columns(row, columns, true, &scratch->encoded);
+}
+
+uint64_t transition_digest_key(const struct dependencies_change *c,
+			       struct bytes key,
+			       const struct model_columns *columns,
+			       struct transition_scratch *scratch)
+{
+	struct transition_row row = {.change = c};
+
+	read_key(&row, key, scratch);
+	return transition_digest(&row, columns, scratch);
 }
 
 struct transition transition_of(const struct transition_row *row,

@@ -2,7 +2,7 @@
  * Values are represented by digests. The value before the change comes from the
  * row's previous change or from its key, and is otherwise unknown.
  *
- * Pure; one thread. Only dependencies.c uses it. */
+ * Pure; one thread. Only the planner uses it. */
 #ifndef CONNECTORS_PLANNER_TRANSITION_H
 #define CONNECTORS_PLANNER_TRANSITION_H
 
@@ -47,6 +47,17 @@ struct transition transition_of(const struct transition_row *row,
 				const struct model_columns *columns,
 				bool ignores_null,
 				struct transition_scratch *scratch);
+
+/* The digest of what the change writes to the columns. */
+uint64_t transition_digest(const struct transition_row *row,
+			   const struct model_columns *columns,
+			   struct transition_scratch *scratch);
+/* The digest of what a key of the change's table has in the columns. It
+ * invalidates the values of a delete's transition_row. */
+uint64_t transition_digest_key(const struct dependencies_change *c,
+			       struct bytes key,
+			       const struct model_columns *columns,
+			       struct transition_scratch *scratch);
 
 /* Does the change have a value for every replicated column? */
 bool transition_is_whole(const struct dependencies_change *c);

@@ -471,7 +471,6 @@ void pg_apply_close(struct apply_handle *h)
 	arena_free(&h->ahead_arena);
 	pg_options_clear(&h->options);
 	free(h->targets);
-	free(h->refs);
 	free_own(h);
 }
 

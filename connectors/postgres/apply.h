@@ -15,6 +15,7 @@
  *   apply_sql.c     the statement of a row, and of a set
  *   apply_apart.c   those of a copy with a key of its own
  *   apply_send.c    prepared statements, in a pipeline or one by one
+ *   apply_compare.c rows of a load that the target already has
  *   apply_reject.c  which rows stand in the way
  *   apply_screen.c  those of them that are rejected for their own values
  *   apply_refs.c    rows that refer to rows
@@ -29,13 +30,13 @@
 
 #include "base/map.h"
 #include "connectors/fence/fence.h"
+#include "connectors/key_cache.h"
 #include "connectors/limit.h"
 #include "connectors/postgres/heir.h"
 #include "connectors/postgres/schema.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/watchdog.h"
 #include "connectors/postgres/writers.h"
-#include "connectors/refs.h"
 
 enum apply_op {
 	APPLY_PUT,
@@ -172,10 +173,7 @@ struct apply_handle {
 	struct sql uncaptured_sql; /* fails where the target is captured */
 	struct span_pool *spans;   /* NULL: no session is open for spans */
 	const char *at_work;       /* the table whose statement runs; or NULL */
-	/* Foreign keys of the tables, once they were asked for. */
-	struct refs_key *refs;
-	size_t n_refs;
-	bool has_refs;
+	struct key_cache keys;
 	const char *row_rules; /* apply_rule.c; NULL: not read yet */
 	bool is_lazy; /* commits do not wait for the disk: pg_apply_flush does
 		       */
@@ -363,6 +361,8 @@ int pg_apply_run_text(struct apply_handle *h, const char *sql,
 		      struct err *e);
 /* Forget what is prepared: some of it may not be there. */
 void pg_apply_forget_statements(struct apply_handle *h);
+/* Likewise, but only those since n_statements was `first`. */
+void pg_apply_forget_statements_from(struct apply_handle *h, uint32_t first);
 /* Outside of a pipeline, the server drops them too. */
 int pg_apply_drop_statements(struct apply_handle *h, struct err *e);
 bool pg_apply_has_many_statements(const struct apply_handle *h);
@@ -421,18 +421,13 @@ int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 		       struct err *e);
 int pg_apply_is_referred(struct apply_handle *h,
 			 const struct connector_table *t, struct err *e);
-/* Foreign keys of the tables, and what is unique, into h->refs. */
-int pg_apply_read_keys(struct apply_handle *h, struct err *e);
-/* Rows whose parent is neither there nor among them, as rejects. None: *order
- * says in which order they may be written, each behind what it refers to; NULL:
- * they have to stay in theirs. */
-int pg_apply_find_orphans(struct apply_handle *h, const struct apply_group *g,
-			  struct apply_rejects *rejects, const size_t **order,
-			  struct err *e);
-/* These rows of the group in one statement, for they refer to each other. 1:
- * they are written; 0: they cannot be, or not so. In an open transaction. */
+/* The lookups for the tables' keys, which it reads if necessary. */
+int pg_apply_lookups(struct apply_handle *h, struct refs_ask *out,
+		     struct err *e);
+/* The rows of the group in one statement, for they refer to each other. 1: they
+ * are written; 0: they cannot be, or not so. In an open transaction. */
 int pg_apply_join(struct apply_handle *h, const struct apply_group *g,
-		  const size_t *rows, size_t n, struct err *e);
+		  struct err *e);
 
 /* -- apply_fit.c -----------------------------------------------------------
  * As refs_ask.fit; ctx is the handle. */
@@ -444,10 +439,6 @@ int pg_apply_fit(void *ctx, const struct apply_row *rows, size_t n,
 int pg_apply_find_rival(void *ctx, const struct refs_key *key,
 			const struct apply_row *row, struct value_buf *out,
 			struct err *e);
-/* The row of another key that has a value which must be unique and which the
- * row wants, too; nothing: there is none, or it cannot be told. */
-int pg_apply_rival(struct apply_handle *h, const struct apply_row *row,
-		   struct value_buf *out, struct err *e);
 
 /* -- apply_yield.c ---------------------------------------------------------
  * What the target has in place of the row lets go of its unique values, if it
@@ -474,11 +465,6 @@ int pg_apply_note_writers(struct apply_handle *h, const struct apply_group *g,
 /* In an open transaction: deferred rules of single rows are asked at once from
  * now on. */
 int pg_apply_ask_by_row(struct apply_handle *h, struct err *e);
-/* The group is refused at its end, for a rule about several rows: all rows of
- * the bundles that break it. None: it holds by now. Outside of a transaction.
- */
-int pg_apply_find_broken(struct apply_handle *h, const struct apply_group *g,
-			 struct apply_rejects *rejects, struct err *e);
 
 /* -- apply_screen.c -------------------------------------------------------- */
 /* Does the result report a violated CHECK or NOT NULL constraint? */
@@ -496,10 +482,7 @@ bool pg_screen_is_watched(const struct apply_handle *h,
 int pg_screen_group(struct apply_handle *h, const struct apply_group *g,
 		    struct apply_rejects *rejects, struct err *e);
 
-/* -- apply_reject.c -------------------------------------------------------- */
-/* As every call of the group begins, without rows. */
-int pg_apply_begin_again(struct apply_handle *h, const struct apply_group *g,
-			 struct err *e);
+/* -- apply_compare.c ------------------------------------------------------- */
 /* The values of a row that was selected. */
 int pg_apply_read_row(struct apply_handle *h, const struct apply_target *t,
 		      const PGresult *r, struct value *values, struct err *e);
@@ -508,20 +491,22 @@ int pg_apply_read_row(struct apply_handle *h, const struct apply_target *t,
  */
 int pg_apply_compare(struct apply_handle *h, const struct apply_row *row,
 		     struct value_buf *existing, struct err *e);
-/* Did a READ or ABSENT that was sent so meet a row? */
-bool pg_apply_met(const struct apply_sending *s, PGresult *r);
+/* Adds an APPLY_DIFFERS for each wanted row that differs. Outside of a
+ * pipeline. */
+int pg_apply_compare_rows(struct apply_handle *h, const struct apply_group *g,
+			  const bool *is_wanted,
+			  struct apply_rejects *differing, struct err *e);
+
+/* -- apply_reject.c -------------------------------------------------------- */
 /* Fills in the reject of a row that was refused. r is the server's result;
  * NULL: the row could not be sent. */
 void pg_apply_explain(const struct apply_sending *s, const struct err *why,
 		      const PGresult *r, struct apply_reject *out);
-/* For people: why it is a reject then. */
-const char *pg_apply_differs(const struct apply_row *row);
-/* Try the rows one by one. 0: that is how they are written, as the group says;
- * else nothing is, and no transaction is open: ERR_DATA names those that fail.
- * Of a group that has begun: behind the rows that stand in the open
- * transaction. n_good: so many may be tried at once, to begin with. */
+/* After the call was undone; see connectors/planner/isolate.h. 0: it is written
+ * after all. Otherwise no transaction is open, and ERR_DATA names the rejected
+ * rows. */
 int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
-			  size_t n_good, struct apply_rejects *rejects,
+			  bool may_lack_parents, struct apply_rejects *rejects,
 			  struct err *e);
 
 #endif

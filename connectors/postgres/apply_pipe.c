@@ -123,9 +123,10 @@ static int send_subtxn_query(struct writing *w, struct err *e)
 static void take_reads(struct writing *w, const struct sent *s, PGresult *r)
 {
 	if (s->step == STEP_ROW) {
-		const struct apply_sending sent = {w->h, s->row,
-						   pg_apply_op_of(s->row)};
-		if (pg_apply_met(&sent, r))
+		const enum apply_op op = pg_apply_op_of(s->row);
+
+		if ((op == APPLY_SELECT && PQntuples(r) > 0) ||
+		    (op == APPLY_READ && strcmp(PQcmdTuples(r), "0") == 0))
 			w->has_met[s->row - w->g->rows] = true;
 	}
 	if (s->step != STEP_SET || s->set->op != APPLY_READ ||
@@ -183,6 +184,8 @@ static void note_failure(struct writing *w, const struct sent *s,
 	w->is_newer = w->h->has_marks && !w->g->writes_over &&
 		      (pg_session_has_state(r, "2201F") ||
 		       (w->is_missing && has_expected(s)));
+	if (w->on_failure)
+		w->on_failure(w, r);
 }
 
 static const char *table_of_sent(const struct sent *s)

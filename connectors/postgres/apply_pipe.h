@@ -44,6 +44,9 @@ struct writing {
 	/* Adds at most one statement for each row, and one more, after BEGIN.
 	 * May be NULL. */
 	int (*send_guards)(struct writing *w, struct err *e);
+	/* Gets the result that has set `code`. May be NULL. */
+	void (*on_failure)(struct writing *w, const PGresult *r);
+	void *ctx;
 	/* The parameters of pg_guard_sql, which then follows the rows; or NULL.
 	 */
 	const struct apply_params *guard;
@@ -58,10 +61,8 @@ struct writing {
 	bool is_newer;        /* it found one that somebody has just changed, or
 				 none where one was */
 	bool is_invalid;      /* a row's own values are to blame */
-	bool is_reference;    /* a foreign key stopped it, */
-	bool has_looked;      /* and what is missing was looked for */
+	bool is_reference;    /* a foreign key stopped it */
 	bool has_plan_failed; /* in an earlier attempt */
-	const size_t *order;  /* of the caller's rows; NULL: theirs */
 	struct err why;
 	/* A row that could not be sent; behind it nothing was. */
 	struct err unsent;

@@ -14,18 +14,11 @@
 enum { REFS_ASK_ROWS = 1000 }; /* of one question */
 
 /* -- foreign keys, and what is unique -------------------------------------- */
-/* As refs_cache.read. */
-static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
+/* As key_cache.read. */
+static int read_table_keys(void *ctx, size_t i, struct references *out,
 			   struct err *e)
 {
 	struct apply_handle *h = ctx;
-	size_t i = 0;
-
-	while (i < h->setup.n_tables &&
-	       h->setup.tables[i].table->id != table_id)
-		i++;
-	if (i == h->setup.n_tables)
-		return 0;
 	const struct apply_target *t = &h->targets[i];
 	const struct foreign_spec sets = {.session = &h->session,
 					  .tables = h->setup.tables,
@@ -39,27 +32,6 @@ static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
 		error = pg_foreign_unique(&h->session, t->schema.oid, t->table,
 					  out, e);
 	return error;
-}
-
-/* Only who needs them pays for it. */
-int pg_apply_read_keys(struct apply_handle *h, struct err *e)
-{
-	struct references found = {.arena = &h->schema_arena};
-	int error = 0;
-
-	if (h->has_refs)
-		return 0;
-	h->n_refs = 0;
-	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
-		error = read_table_keys(h, h->setup.tables[i].table->id, &found,
-					e);
-	if (error)
-		return error;
-	h->refs = mem_grow(h->refs, (found.n + 1) * sizeof *h->refs);
-	for (size_t i = 0; i < found.n; i++)
-		h->n_refs += reference_key(&found.list[i], &h->refs[h->n_refs]);
-	h->has_refs = true;
-	return 0;
 }
 
 /* -- is what they refer to there? ------------------------------------------ */
@@ -153,39 +125,44 @@ static int is_row_there(void *ctx, const struct apply_row *row, struct err *e)
 	return error ? error : n > 0;
 }
 
-static int look_at_refs(struct apply_handle *h, const struct apply_row *rows,
-			size_t n, struct refs *r, struct err *e)
+int pg_apply_lookups(struct apply_handle *h, struct refs_ask *out,
+		     struct err *e)
 {
-	int error = pg_session_is_open(&h->session)
-			    ? pg_apply_read_keys(h, e)
-			    : err_set(e, ERR_NETWORK,
-				      "the connection to the server was "
-				      "lost" ADVICE_RETRY);
-	const struct refs_ask ask = {h,
-				     h->refs,
-				     h->n_refs,
-				     find_parents,
-				     is_row_there,
-				     pg_apply_find_rival,
-				     pg_apply_fit,
-				     REFS_ASK_ROWS};
+	if (!pg_session_is_open(&h->session))
+		return err_set(e, ERR_NETWORK,
+			       "the connection to the server was "
+			       "lost" ADVICE_RETRY);
+	if (!h->keys.read)
+		h->keys = (struct key_cache){.tables = h->setup.tables,
+					     .n_tables = h->setup.n_tables,
+					     .read = read_table_keys,
+					     .ctx = h,
+					     .arena = &h->schema_arena};
+	int error = key_cache_fill(&h->keys, e);
 
-	return error ? error : refs_look(r, &ask, rows, n, e);
+	*out = (struct refs_ask){h,
+				 h->keys.keys,
+				 h->keys.n_keys,
+				 find_parents,
+				 is_row_there,
+				 pg_apply_find_rival,
+				 pg_apply_fit,
+				 REFS_ASK_ROWS};
+	return error;
 }
 
 /* A row may wait for a key that has been dropped since. */
 int pg_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		   size_t n, struct refs *r, struct err *e)
 {
-	const struct refs_cache cache = {h, h->refs, h->n_refs,
-					 read_table_keys};
-	int rc = h->has_refs && pg_session_is_open(&h->session)
-			 ? refs_is_stale(&cache, rows, n, e)
-			 : 0;
+	struct refs_ask ask;
+	int error = pg_session_is_open(&h->session)
+			    ? key_cache_check(&h->keys, rows, n, e)
+			    : 0;
 
-	if (rc > 0)
-		h->has_refs = false;
-	return rc < 0 ? rc : look_at_refs(h, rows, n, r, e);
+	if (!error)
+		error = pg_apply_lookups(h, &ask, e);
+	return error ? error : refs_look(r, &ask, rows, n, e);
 }
 
 int pg_apply_is_referred(struct apply_handle *h,
@@ -210,38 +187,6 @@ int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 {
 	CHECK(h->n_ahead == 0);
 	return pg_foreign_referrers(&h->session, to, e);
-}
-
-/* Only rows that are written: what is deleted, moved or emptied stands where it
- * stands. */
-static bool may_change_places(const struct apply_group *g)
-{
-	for (size_t i = 0; i < g->n; i++)
-		switch (g->rows[i].change.op) {
-		case CHANGE_PUT:
-		case CHANGE_PATCH:
-		case CHANGE_READ:
-			continue;
-		default:
-			return false;
-		}
-	return true;
-}
-
-int pg_apply_find_orphans(struct apply_handle *h, const struct apply_group *g,
-			  struct apply_rejects *rejects, const size_t **order,
-			  struct err *e)
-{
-	size_t *out = arena_alloc(&h->arena, (g->n + 1) * sizeof *out);
-	struct refs *r = refs_new();
-
-	*order = NULL;
-	int error = look_at_refs(h, g->rows, g->n, r, e);
-	if (!error && refs_reject_orphans(r, g, out, rejects) &&
-	    may_change_places(g))
-		*order = out;
-	refs_free(r);
-	return error;
 }
 
 /* -- rows that refer to each other ----------------------------------------- */
@@ -335,16 +280,16 @@ static void joining_free(struct joining *x)
 }
 
 int pg_apply_join(struct apply_handle *h, const struct apply_group *g,
-		  const size_t *rows, size_t n, struct err *e)
+		  struct err *e)
 {
-	struct joining x = {.h = h, .sets = mem_zero(n + 1, sizeof *x.sets)};
+	struct joining x = {.h = h, .sets = mem_zero(g->n + 1, sizeof *x.sets)};
 	struct err why = {0};
 	PGresult *r = NULL;
 	struct sql sql;
 	int error = 0;
 
-	for (size_t i = 0; i < n && !error; i++)
-		error = join_row(&x, &g->rows[rows[i]], &why);
+	for (size_t i = 0; i < g->n && !error; i++)
+		error = join_row(&x, &g->rows[i], &why);
 	sql_init(&sql);
 	if (!error) {
 		joined_sql(&x, &sql);

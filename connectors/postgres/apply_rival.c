@@ -73,14 +73,3 @@ int pg_apply_find_rival(void *ctx, const struct refs_key *key,
 	PQclear(rows);
 	return error;
 }
-
-int pg_apply_rival(struct apply_handle *h, const struct apply_row *row,
-		   struct value_buf *out, struct err *e)
-{
-	const struct refs_ask ask = {.ctx = h,
-				     .keys = h->refs,
-				     .n_keys = h->n_refs,
-				     .rival = pg_apply_find_rival};
-
-	return refs_rival(&ask, row, out, NULL, e);
-}

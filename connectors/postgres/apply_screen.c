@@ -254,13 +254,6 @@ static int try_suspects(struct screening *x, struct err *e)
 }
 
 /* -- a group --------------------------------------------------------------- */
-static int by_row(const void *a, const void *b)
-{
-	const struct apply_reject *x = a, *y = b;
-
-	return (x->row > y->row) - (x->row < y->row);
-}
-
 static int choose_rows(struct screening *x, bool *has_rows, struct err *e)
 {
 	for (size_t i = 0; i < x->g->n; i++) {
@@ -284,7 +277,7 @@ static int report_rejects(struct screening *x, struct err *e)
 {
 	struct apply_rejects *rejects = x->rejects;
 
-	qsort(rejects->list, rejects->n, sizeof *rejects->list, by_row);
+	apply_rejects_sort(rejects);
 	for (size_t i = 0; i < rejects->n; i++) {
 		struct apply_target *t = NULL;
 

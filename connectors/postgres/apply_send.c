@@ -275,6 +275,24 @@ void pg_apply_forget_statements(struct apply_handle *h)
 	h->n_statements++; /* names are not used again */
 }
 
+void pg_apply_forget_statements_from(struct apply_handle *h, uint32_t first)
+{
+	struct bytes key = {0}, value;
+
+	for (bool is_after = false;
+	     first != h->n_statements &&
+	     map_seek(h->statements, key, is_after, &key, &value);
+	     is_after = true) {
+		uint32_t id;
+
+		memcpy(&id, value.data, sizeof id);
+		if (id < first)
+			continue;
+		key.data = arena_copy(&h->arena, key.data, key.len);
+		(void)map_delete(h->statements, key);
+	}
+}
+
 int pg_apply_drop_statements(struct apply_handle *h, struct err *e)
 {
 	pg_apply_forget_statements(h);

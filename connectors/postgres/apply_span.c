@@ -122,15 +122,16 @@ static int needs_uncommitted(struct apply_handle *h,
 
 	if (!t->schema.refers)
 		return 0;
-	const int error = pg_apply_read_keys(h, e);
+	struct refs_ask ask;
+	const int error = pg_apply_lookups(h, &ask, e);
 
 	if (error)
 		return pg_apply_is_broken(error) ? error : 1;
-	for (size_t i = 0; i < h->n_refs; i++) {
-		if (h->refs[i].child_id != t->table->table->id)
+	for (size_t i = 0; i < ask.n_keys; i++) {
+		if (ask.keys[i].child_id != t->table->table->id)
 			continue;
 		for (size_t j = 0; j < p->n_busy; j++)
-			if (h->refs[i].parent_id ==
+			if (ask.keys[i].parent_id ==
 			    p->queue[j]->copy.target->table->table->id)
 				return 1;
 	}

@@ -26,25 +26,14 @@ static void note_deferred(struct apply_handle *h)
 	h->row_rules = NULL;
 }
 
-/* Mostly a row lacks its parent, and waits for it. */
 static int refuse_deferred(struct writing *w, struct apply_rejects *rejects,
 			   struct err *e)
 {
-	const size_t *order;
-	int error = pg_session_run(&w->h->session, "rollback", e);
+	const int error = pg_session_run(&w->h->session, "rollback", e);
 
-	if (!error)
-		error = pg_apply_find_orphans(w->h, w->g, rejects, &order, e);
-	if (error)
-		return error;
-	return rejects->n
-		       ? err_set(e, ERR_DATA,
-				 "%zu rows violate a constraint until other "
-				 "rows, such as their parents, arrive; they "
-				 "wait as dead letters and are written when "
-				 "those rows arrive",
-				 rejects->n)
-		       : pg_apply_find_rejects(w->h, w->g, w->g->n, rejects, e);
+	w->code = ERR_DATA;
+	return error ? error
+		     : pg_apply_find_rejects(w->h, w->g, true, rejects, e);
 }
 
 /* READs and ABSENTs that met a row: equal is well, else the group does not
@@ -53,24 +42,12 @@ static int compare_reads(struct writing *w, struct apply_rejects *rejects,
 			 struct err *e)
 {
 	struct err why = {0};
+	int error = pg_apply_compare_rows(w->h, w->g, w->has_met, rejects, e);
 
-	for (size_t i = 0; i < w->g->n; i++) {
-		struct apply_reject reject = {
-			.row = i, .verdict = APPLY_DIFFERS, .code = ERR_DATA};
-		if (!w->has_met[i])
-			continue;
-		int n = pg_apply_compare(w->h, &w->g->rows[i], &reject.existing,
-					 e);
-		if (n < 0)
-			return n;
-		if (n == 0)
-			continue;
-		snprintf(reject.text, sizeof reject.text, "%s",
-			 pg_apply_differs(&w->g->rows[i]));
-		apply_rejects_add(rejects, &reject);
-	}
+	if (error)
+		return error;
 	if (rejects->n) {
-		int error = pg_session_run(&w->h->session, "rollback", e);
+		error = pg_session_run(&w->h->session, "rollback", e);
 		return error ? error
 			     : err_set(e, ERR_DATA,
 				       "%zu rows already exist in the target "
@@ -79,7 +56,7 @@ static int compare_reads(struct writing *w, struct apply_rejects *rejects,
 	}
 	if (!pg_pipe_end(w))
 		return 0;
-	int error = pg_session_run(&w->h->session, pg_pipe_end(w), &why);
+	error = pg_session_run(&w->h->session, pg_pipe_end(w), &why);
 	if (!error)
 		return 0;
 	if (error != ERR_DATA)
@@ -88,6 +65,34 @@ static int compare_reads(struct writing *w, struct apply_rejects *rejects,
 	note_deferred(w->h);
 	return apply_is_one_call(w->g) ? refuse_deferred(w, rejects, e)
 				       : refuse_end(w, &why, e);
+}
+
+/* True: the failure may be of a table that was not screened, and now is. A
+ * value that could not be sent may be of any table. */
+static bool watch_failed_table(const struct writing *w)
+{
+	const struct sent *failed = &w->failed;
+	bool is_new = false;
+
+	for (size_t i = 0; i < w->h->setup.n_tables; i++) {
+		struct apply_target *t = &w->h->targets[i];
+
+		if (failed->set ? failed->set->target != t
+				: failed->row && failed->row->table != t->table)
+			continue;
+		is_new |= !pg_screen_is_watched(w->h, t);
+		pg_screen_watch(w->h, t);
+	}
+	return is_new;
+}
+
+/* After the call was undone. ERR_DATA: screening has found rejected rows. */
+static int screen_after_failure(const struct writing *w,
+				struct apply_rejects *rejects, struct err *e)
+{
+	return w->is_invalid && w->way != WAY_ROWS && watch_failed_table(w)
+		       ? pg_screen_group(w->h, w->g, rejects, e)
+		       : 0;
 }
 
 /* Nothing of the call was written; what does that mean? */
@@ -108,15 +113,14 @@ static int explain_failure(struct writing *w, struct apply_rejects *rejects,
 					   "rollback; deallocate all", e);
 		return error ? error : refuse_end(w, &w->why, e);
 	}
-	/* Those in front of it need not be asked one by one. */
-	size_t n_good = step == STEP_ROW && w->failed.row
-				? (size_t)(w->failed.row - w->g->rows)
-				: w->g->n;
 	int error = pg_pipe_undo(w, e);
+	if (!error)
+		error = screen_after_failure(w, rejects, e);
 	if (error)
 		return error;
 	if (w->code == ERR_DATA && is_row)
-		return pg_apply_find_rejects(h, w->g, n_good, rejects, e);
+		return pg_apply_find_rejects(h, w->g, w->is_reference, rejects,
+					     e);
 	if (w->g->has_begun)
 		error = pg_session_run(&h->session, "rollback", e);
 	if (error)
@@ -160,13 +164,22 @@ static int run_patiently(struct writing *w, struct err *e)
 	return error;
 }
 
+/* Isolation neither defers constraints nor notices concurrent updates, so only
+ * then is one attempt in log order worth more than it. */
+static bool may_isolate(const struct writing *w)
+{
+	return w->code == ERR_DATA &&
+	       (w->is_reference || (w->way == WAY_SETS && !w->h->has_marks &&
+				    !w->h->has_deferrable));
+}
+
 /* A set was refused: the rows in order are what counts, and whether they are
  * refused, and which. What would stop them, too, needs no second attempt; nor
  * can there be one when the calls before are undone. */
 static bool is_worth_another(const struct writing *w)
 {
 	return w->way != WAY_ROWS && w->code != ERR_BUSY &&
-	       !pg_apply_is_broken(w->code) &&
+	       !pg_apply_is_broken(w->code) && !may_isolate(w) &&
 	       (w->failed.step == STEP_ROW || w->failed.step == STEP_SET ||
 		w->failed.step == STEP_TYPES);
 }
@@ -195,94 +208,6 @@ static int look_for_newer(struct writing *w, struct apply_group *over,
 	return run_patiently(w, e);
 }
 
-/* Nothing of the group is written: rows of a transaction that goes on neither.
- */
-static int refuse_orphans(struct writing *w,
-			  const struct apply_rejects *rejects, struct err *e)
-{
-	int error = w->g->has_begun
-			    ? pg_session_run(&w->h->session, "rollback", e)
-			    : 0;
-
-	return error ? error
-		     : err_set(e, ERR_DATA,
-			       "%zu rows are waiting for other rows: %.300s; "
-			       "they wait as dead letters and are written when "
-			       "those rows arrive",
-			       rejects->n, rejects->list[0].text);
-}
-
-/* The rows in the order in which they may be written. */
-static void arrange_rows(struct writing *w, const size_t *order,
-			 struct apply_group *over)
-{
-	size_t n = w->g->n;
-	struct apply_row *rows =
-		arena_alloc(&w->h->arena, (n + 1) * sizeof *rows);
-
-	for (size_t i = 0; i < n; i++)
-		rows[i] = w->g->rows[order[i]];
-	*over = *w->g;
-	over->rows = rows;
-	w->g = over;
-	w->order = order;
-	w->way = WAY_COPY;
-}
-
-static bool may_look_for_parents(const struct writing *w)
-{
-	return w->is_reference && !w->has_looked &&
-	       (w->failed.step != STEP_END || apply_is_one_call(w->g));
-}
-
-/* What a foreign key stops either lacks its parent, and waits for it, or comes
- * too early. */
-static int look_for_parents(struct writing *w, struct apply_group *over,
-			    struct apply_rejects *rejects, struct err *e)
-{
-	const size_t *order = NULL;
-	int error = pg_pipe_undo(w, e);
-
-	w->has_looked = true;
-	if (!error)
-		error = pg_apply_find_orphans(w->h, w->g, rejects, &order, e);
-	if (error)
-		return error;
-	if (rejects->n)
-		return refuse_orphans(w, rejects, e);
-	if (!order && w->way == WAY_ROWS) {
-		w->code = 0;
-		w->has_read = false;
-		return pg_apply_find_rejects(w->h, w->g, w->g->n, rejects, e);
-	}
-	w->has_plan_failed = true;
-	if (order)
-		arrange_rows(w, order, over);
-	else
-		w->way--;
-	error = pg_pipe_plan(w, e);
-	return error ? error : run_patiently(w, e);
-}
-
-/* True: the failure may be of a table that was not screened, and now is. A
- * value that could not be sent may be of any table. */
-static bool watch_failed_table(const struct writing *w)
-{
-	const struct sent *failed = &w->failed;
-	bool is_new = false;
-
-	for (size_t i = 0; i < w->h->setup.n_tables; i++) {
-		struct apply_target *t = &w->h->targets[i];
-
-		if (failed->set ? failed->set->target != t
-				: failed->row && failed->row->table != t->table)
-			continue;
-		is_new |= !pg_screen_is_watched(w->h, t);
-		pg_screen_watch(w->h, t);
-	}
-	return is_new;
-}
-
 static int try_simpler(struct writing *w, struct apply_rejects *rejects,
 		       struct err *e)
 {
@@ -290,8 +215,8 @@ static int try_simpler(struct writing *w, struct apply_rejects *rejects,
 		w->failed.set->target->has_binary = false;
 	int error = pg_pipe_undo(w, e);
 
-	if (!error && w->is_invalid && watch_failed_table(w))
-		error = pg_screen_group(w->h, w->g, rejects, e);
+	if (!error)
+		error = screen_after_failure(w, rejects, e);
 	w->h->n_again++;
 	w->way--;
 	w->has_plan_failed = w->way == WAY_ROWS;
@@ -300,35 +225,29 @@ static int try_simpler(struct writing *w, struct apply_rejects *rejects,
 	return error ? error : run_patiently(w, e);
 }
 
-static int try_again(struct writing *w, struct apply_group *over,
-		     struct apply_rejects *rejects, struct err *e)
-{
-	if (w->is_newer)
-		return look_for_newer(w, over, rejects, e);
-	if (may_look_for_parents(w))
-		return look_for_parents(w, over, rejects, e);
-	return try_simpler(w, rejects, e);
-}
-
 /* A transaction that broke a deferred constraint at its end is written once
  * more, and each call says which of its rows would. */
 static int check_call(struct writing *w, struct apply_rejects *rejects,
 		      struct err *e)
 {
-	const size_t *order;
+	struct refs_ask ask;
 
 	if (!w->g->is_checked)
 		return 0;
-	int error = pg_apply_find_orphans(w->h, w->g, rejects, &order, e);
-	return !error && rejects->n ? refuse_orphans(w, rejects, e) : error;
+	int error = pg_apply_lookups(w->h, &ask, e);
+
+	if (!error)
+		error = refs_reject_orphans(&ask, w->g, NULL, rejects, e);
+	if (!error && rejects->n && w->g->has_begun)
+		error = pg_session_run(&w->h->session, "rollback", e);
+	return error || !rejects->n ? error : apply_rejects_fail(rejects, e);
 }
 
 static void count_slow_path(const struct writing *w, int error)
 {
 	const struct meter_board *meters = w->h->setup.target.meters;
 
-	if (error == ERR_DATA && !w->is_newer &&
-	    (w->code || w->has_looked || !w->sent)) {
+	if (error == ERR_DATA && !w->is_newer && (w->code || !w->sent)) {
 		meter_add(meters, METER_SLOW_REJECTED_ROW, 1);
 	} else if (!error && (w->has_plan_failed || w->code)) {
 		meter_add(meters, METER_SLOW_PLAN_FAILED, 1);
@@ -351,15 +270,13 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 		error = pg_pipe_plan(w, e);
 	if (!error)
 		error = run_patiently(w, e);
-	while (!error && w->code &&
-	       (w->is_newer || may_look_for_parents(w) || is_worth_another(w)))
-		error = try_again(w, &over, rejects, e);
+	while (!error && w->code && (w->is_newer || is_worth_another(w)))
+		error = w->is_newer ? look_for_newer(w, &over, rejects, e)
+				    : try_simpler(w, rejects, e);
 	if (!error && w->code)
 		error = explain_failure(w, rejects, e);
 	else if (!error && w->has_read)
 		error = compare_reads(w, rejects, e);
-	for (size_t i = 0; w->order && i < rejects->n; i++)
-		rejects->list[i].row = w->order[rejects->list[i].row];
 	count_slow_path(w, error);
 	return error;
 }

@@ -226,6 +226,7 @@ struct apply_rejects {
 void apply_rejects_add(struct apply_rejects *r,
 		       const struct apply_reject *reject);
 void apply_rejects_clear(struct apply_rejects *r);
+void apply_rejects_sort(struct apply_rejects *r); /* by row */
 /* Returns ERR_DATA with a summary of the rejects, of which there is one at
  * least. */
 int apply_rejects_fail(const struct apply_rejects *r, struct err *e);

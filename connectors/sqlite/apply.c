@@ -202,7 +202,6 @@ void sqlite_apply_close(struct apply_handle *h)
 	arena_free(&h->row);
 	arena_free(&h->model_arena);
 	free(h->tables);
-	free(h->refs);
 	free(h->keys);
 	free(h);
 }

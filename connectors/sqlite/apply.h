@@ -6,11 +6,7 @@
  * returns. Foreign keys are enforced, all of them at the commit
  * (defer_foreign_keys), unless the connection says foreign_keys: off.
  *
- * A row that a constraint refuses is tried again behind the others: what frees
- * its unique value, or brings its parent, may come later in the group. When
- * only such rows are left, their unique values are exchanged among them, so
- * each gives up its old ones for a moment (NULL, or a value that nobody has).
- * What then still fails is a reject, and everything is rolled back.
+ * If a constraint refuses a row, connectors/planner/isolate.h takes over.
  *
  * A group of several calls keeps the transaction, and its turn (writer.h),
  * between them. Rows are tried again within their call only; foreign keys are
@@ -19,8 +15,8 @@
 #define CONNECTORS_SQLITE_APPLY_H
 
 #include "base/map.h"
+#include "connectors/key_cache.h"
 #include "connectors/numbers.h"
-#include "connectors/refs.h"
 #include "connectors/sql/sql.h"
 #include "connectors/sqlite/bookkeeping.h"
 #include "connectors/sqlite/types.h"
@@ -67,11 +63,8 @@ struct apply_handle {
 	const struct connector_table *setup_tables;
 	struct applied *tables;
 	size_t n_tables;
-	/* Foreign keys of the tables, once they were asked for. */
-	struct refs_key *refs;
-	size_t n_refs;
-	bool has_refs;
-	/* For apply_plan.c, as of this schema_version; NULL: there is none. */
+	struct key_cache key_cache;
+	/* For apply_plan.c, as of this schema_version; NULL: not read yet. */
 	const struct model *model;
 	struct arena model_arena;
 	int64_t model_version;
@@ -110,10 +103,6 @@ void sqlite_applied_learn(struct apply_handle *h, const struct apply_group *g);
 int sqlite_applied_row(struct apply_handle *h, const struct apply_row *row,
 		       enum applied_fate *fate, struct apply_reject *why,
 		       struct err *e);
-/* The row was refused for a value that another row has: that row into
- * why->existing, if it can be told. */
-int sqlite_applied_rival(struct apply_handle *h, const struct apply_row *row,
-			 struct apply_reject *why, struct err *e);
 /* What the target has of the row itself into why->existing. */
 int sqlite_applied_there(struct apply_handle *h, const struct apply_row *row,
 			 struct apply_reject *why, struct err *e);
@@ -141,6 +130,8 @@ void sqlite_statement_clear(struct apply_handle *h);
 enum plan_outcome { PLAN_UNUSED, PLAN_WRITTEN, PLAN_FAILED };
 int sqlite_plan_write(struct apply_handle *h, const struct apply_group *g,
 		      struct err *e);
+/* Sets h->model. Within the transaction, which keeps the schema as it is. */
+int sqlite_plan_refresh_model(struct apply_handle *h, struct err *e);
 /* Do all foreign keys hold in the open transaction? In group.c. */
 bool sqlite_group_is_clean(const struct apply_handle *h);
 
@@ -159,8 +150,9 @@ int sqlite_heir_bound(struct apply_handle *h, struct applied *t,
 		      sqlite3_stmt **out, struct err *e);
 
 /* -- orphans.c ------------------------------------------------------------- */
-/* Foreign keys of the tables, and what is unique, into h->refs. */
-int sqlite_orphans_read(struct apply_handle *h, struct err *e);
+/* The lookups for the tables' keys, which it reads if necessary. */
+int sqlite_orphans_lookups(struct apply_handle *h, struct refs_ask *out,
+			   struct err *e);
 /* As seam/apply.h says. */
 int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		       size_t n, struct refs *r, struct err *e);
@@ -172,10 +164,6 @@ int sqlite_apply_referrers(struct apply_handle *h,
 			   const struct apply_referrers *to, struct err *e);
 int sqlite_apply_is_referred(struct apply_handle *h,
 			     const struct connector_table *t, struct err *e);
-/* Rows whose parent is neither there nor among them are added to the rejects.
- */
-int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,
-			struct apply_rejects *rejects, struct err *e);
 
 /* -- newer.c --------------------------------------------------------------- */
 /* Within the transaction, before anything but the checkpoint is written.

@@ -62,11 +62,15 @@ static int read_table(struct apply_handle *h, struct model_facts *facts,
 		arena_zero(&h->model_arena, t->table->n_fields, sizeof(bool));
 	bool has_collation = false;
 	struct table table;
-	const int rc = sqlite_table_read(h->db, t->side->table, keys->arena,
-					 &table, e);
 
-	if (rc)
-		return rc;
+	/* Such a table keeps log order, and writing its rows reports the cause.
+	 */
+	facts->is_exact = is_exact;
+	facts->has_triggers =
+		sqlite_table_read(h->db, t->side->table, keys->arena, &table,
+				  &(struct err){0}) != 0;
+	if (facts->has_triggers)
+		return 0;
 	for (size_t i = 0; i < table.n_indexes; i++) {
 		struct reference *index = references_add(keys);
 
@@ -74,7 +78,6 @@ static int read_table(struct apply_handle *h, struct model_facts *facts,
 		add_index(&table, &table.indexes[i], index);
 		has_collation |= index->is_collated;
 	}
-	facts->is_exact = is_exact;
 	facts->has_exact_key = !keyless_is(t->table);
 	for (size_t i = 0; i < t->table->n_fields; i++) {
 		is_exact[i] = is_stored_as(t, &table, i, AFFINITY_INTEGER);
@@ -162,19 +165,16 @@ static int read_model(struct apply_handle *h, struct err *e)
 	return rc;
 }
 
-/* The open transaction keeps the schema from changing. If a table cannot be
- * read, there is no model, and writing its rows reports the cause. */
-static int refresh_model(struct apply_handle *h, struct err *e)
+int sqlite_plan_refresh_model(struct apply_handle *h, struct err *e)
 {
 	int64_t version = 0;
 	const int rc = sqlite_db_number(h->db, "PRAGMA schema_version", 0,
 					&version, e);
 
-	if (rc == 0 && version != h->model_version) {
-		h->model_version = version;
-		(void)read_model(h, &(struct err){0});
-	}
-	return rc;
+	if (rc || (h->model && version == h->model_version))
+		return rc;
+	h->model_version = version;
+	return read_model(h, e);
 }
 
 /* -- writing --------------------------------------------------------------- */
@@ -230,9 +230,9 @@ int sqlite_plan_write(struct apply_handle *h, const struct apply_group *g,
 	if (g->n < PLAN_ROWS_MIN || g->is_checked || h->avoids_plans ||
 	    g->rows[0].change.op == CHANGE_READ)
 		return 0;
-	int rc = refresh_model(h, e);
+	int rc = sqlite_plan_refresh_model(h, e);
 
-	if (rc || !h->model)
+	if (rc)
 		return rc;
 	const struct plan_request request = {.model = h->model,
 					     .rows = g->rows,

@@ -1,5 +1,4 @@
 /* Rows whose parent is neither there nor among them: they wait for it. */
-#include <stdlib.h>
 #include <strings.h>
 
 #include "connectors/required.h"
@@ -7,19 +6,13 @@
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/sql.h"
 
-/* As refs_cache.read. */
-static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
+/* As key_cache.read. */
+static int read_table_keys(void *ctx, size_t i, struct references *out,
 			   struct err *e)
 {
 	struct apply_handle *h = ctx;
 	const struct foreign_spec spec = {h->db, h->setup_tables, h->n_tables};
 	struct table table;
-	size_t i = 0;
-
-	while (i < h->n_tables && h->setup_tables[i].table->id != table_id)
-		i++;
-	if (i == h->n_tables)
-		return 0;
 	const struct connector_table *of = &h->setup_tables[i];
 	int rc = sqlite_foreign_read(&spec, of, out, e);
 
@@ -29,30 +22,6 @@ static int read_table_keys(void *ctx, uint32_t table_id, struct references *out,
 	if (rc == 0)
 		sqlite_foreign_unique(&table, of, out);
 	return rc;
-}
-
-int sqlite_orphans_read(struct apply_handle *h, struct err *e)
-{
-	struct references found = {.arena = &h->arena};
-	struct refs_key key;
-	int rc = 0;
-
-	if (h->has_refs)
-		return 0;
-	for (size_t i = 0; i < h->n_tables && rc == 0; i++)
-		rc = read_table_keys(h, h->setup_tables[i].table->id, &found,
-				     e);
-	if (rc)
-		return rc;
-	free(h->refs);
-	h->n_refs = 0;
-	h->refs = mem_zero(found.n + 1, sizeof(*h->refs));
-	for (size_t i = 0; i < found.n; i++) {
-		if (reference_key(&found.list[i], &key))
-			h->refs[h->n_refs++] = key;
-	}
-	h->has_refs = true;
-	return 0;
 }
 
 static int prepare_parent(struct apply_handle *h, const struct refs_key *key,
@@ -153,33 +122,38 @@ static int find_fit(void *ctx, const struct apply_row *rows, size_t n,
 	return rc == ERR_NOTFOUND ? 0 : rc;
 }
 
-static int refer_rows(struct apply_handle *h, const struct apply_row *rows,
-		      size_t n, struct refs *r, struct err *e)
+int sqlite_orphans_lookups(struct apply_handle *h, struct refs_ask *out,
+			   struct err *e)
 {
-	int rc = sqlite_orphans_read(h, e);
-	const struct refs_ask ask = {h,
-				     h->refs,
-				     h->n_refs,
-				     find_parents,
-				     is_row_there,
-				     sqlite_find_rival,
-				     find_fit,
-				     0};
+	if (!h->key_cache.read)
+		h->key_cache = (struct key_cache){.tables = h->setup_tables,
+						  .n_tables = h->n_tables,
+						  .read = read_table_keys,
+						  .ctx = h,
+						  .arena = &h->arena};
+	const int rc = key_cache_fill(&h->key_cache, e);
 
-	return rc ? rc : refs_look(r, &ask, rows, n, e);
+	*out = (struct refs_ask){h,
+				 h->key_cache.keys,
+				 h->key_cache.n_keys,
+				 find_parents,
+				 is_row_there,
+				 sqlite_find_rival,
+				 find_fit,
+				 0};
+	return rc;
 }
 
 /* A row may wait for a key that has been dropped since. */
 static int refer_waiting(struct apply_handle *h, const struct apply_row *rows,
 			 size_t n, struct refs *r, struct err *e)
 {
-	const struct refs_cache cache = {h, h->refs, h->n_refs,
-					 read_table_keys};
-	int rc = h->has_refs ? refs_is_stale(&cache, rows, n, e) : 0;
+	struct refs_ask ask;
+	int rc = key_cache_check(&h->key_cache, rows, n, e);
 
-	if (rc > 0)
-		h->has_refs = false;
-	return rc < 0 ? rc : refer_rows(h, rows, n, r, e);
+	if (rc == 0)
+		rc = sqlite_orphans_lookups(h, &ask, e);
+	return rc ? rc : refs_look(r, &ask, rows, n, e);
 }
 
 int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
@@ -252,18 +226,4 @@ int sqlite_apply_referrers(struct apply_handle *h,
 	return rc ? rc
 		  : sqlite_writer_give(
 			    h->seat, sqlite_foreign_referrers(h->db, &sink, e));
-}
-
-int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,
-			struct apply_rejects *rejects, struct err *e)
-{
-	size_t *order = mem_zero(g->n + 1, sizeof(*order));
-	struct refs *r = refs_new();
-	int rc = refer_rows(h, g->rows, g->n, r, e);
-
-	if (rc == 0)
-		refs_reject_orphans(r, g, order, rejects);
-	refs_free(r);
-	free(order);
-	return rc;
 }

@@ -1,7 +1,5 @@
 /* The row that has a value which must be unique, and which another row wants.
  */
-#include <string.h>
-
 #include "connectors/fold.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
@@ -78,24 +76,4 @@ int sqlite_find_rival(void *ctx, const struct refs_key *key,
 		tell_rival(h, t, stmt, out);
 	sqlite3_finalize(stmt);
 	return rc < 0 ? rc : 0;
-}
-
-int sqlite_applied_rival(struct apply_handle *h, const struct apply_row *row,
-			 struct apply_reject *why, struct err *e)
-{
-	static const char head[] = "UNIQUE constraint failed: ";
-
-	if (strncmp(why->text, head, sizeof head - 1) != 0)
-		return 0;
-	int rc = sqlite_orphans_read(h, e);
-	const struct refs_ask ask = {.ctx = h,
-				     .keys = h->refs,
-				     .n_keys = h->n_refs,
-				     .rival = sqlite_find_rival};
-
-	if (rc == 0)
-		rc = refs_rival(&ask, row, &why->existing, NULL, e);
-	if (why->existing.len)
-		why->code = ERR_EXISTS;
-	return rc;
 }

@@ -1,4 +1,4 @@
-foreach(noun before bonds bundles fold layout numbers refs sql stream text ties trigger unique where worth)
+foreach(noun before fold layout numbers refs sql stream text ties trigger unique where worth)
   synod_test(connectors.${noun} LABELS unit
     SOURCES ${noun}_test.c NEEDS synod_connectors m)
 endforeach()

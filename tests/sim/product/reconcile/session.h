@@ -1,6 +1,6 @@
 /* The connector of the simulated servers, between its files. It behaves like
  * the PostgreSQL connector, and uses the same shared code (connectors/stream,
- * settle.h, refs.h). One thread. */
+ * planner/isolate.h, refs.h). One thread. */
 #ifndef TESTS_SIM_PRODUCT_RECONCILE_SESSION_H
 #define TESTS_SIM_PRODUCT_RECONCILE_SESSION_H
 
@@ -50,7 +50,10 @@ struct target {
 	struct apply_setup setup;
 	struct refs_key keys[WORLD_TABLES];
 	size_t n_keys;
+	const struct model *model;
+	struct arena model_arena;
 	struct transaction *open; /* NULL between two calls */
+	struct contents savepoint;
 	/* The log is known to have the writes of transactions before the
 	 * horizon, and of those marked here. */
 	uint32_t horizon;

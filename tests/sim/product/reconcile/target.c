@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "connectors/planner/model.h"
 #include "tests/sim/product/reconcile/session.h"
 #include "tests/sim/product/speculation.h"
 
@@ -17,9 +18,16 @@ static struct checkpoint *checkpoint_of(const struct target *h,
 static void read_constraints(struct target *h)
 {
 	const struct apply_setup *s = &h->setup;
+	static const bool is_exact[SERVER_FIELDS] = {true, true, true};
+	struct model_facts facts[WORLD_TABLES];
+	struct references keys = {.arena = &h->model_arena};
 	struct reference r;
 
+	arena_init(&h->model_arena, 4096);
 	for (size_t i = 0; i < s->n_tables; i++) {
+		facts[i] = (struct model_facts){.table = &s->tables[i],
+						.is_exact = is_exact,
+						.has_exact_key = true};
 		if (!session_constraint(h->session.w, s->tables[i].table->id,
 					&r))
 			continue;
@@ -29,7 +37,9 @@ static void read_constraints(struct target *h)
 						    r.parent_name);
 		CHECK(reference_key(&r, &h->keys[h->n_keys]));
 		h->n_keys++;
+		*references_add(&keys) = r;
 	}
+	h->model = model_build(facts, s->n_tables, &keys, &h->model_arena);
 }
 
 static int open_target(const struct apply_setup *setup,
@@ -269,6 +279,8 @@ static void interrupt_target(struct apply_handle *handle)
 
 static void close_target(struct apply_handle *handle)
 {
+	if (handle)
+		arena_free(&((struct target *)handle)->model_arena);
 	free(handle);
 }
 

@@ -3,17 +3,13 @@
 #include <stdio.h>
 
 #include "base/check.h"
-#include "connectors/settle.h"
+#include "connectors/planner/isolate.h"
 #include "tests/sim/product/reconcile/session.h"
 
-struct writing {
-	struct target *h;
-	const struct apply_group *g;
-	struct apply_rejects *rejects;
-	const struct constraints *constraints;
-	bool has_yielded;
-	struct contents unyielded; /* before the first row gave up its link */
-};
+static const struct constraints *constraints_of(const struct target *h)
+{
+	return &h->session.w->scenario->constraints;
+}
 
 static const struct contents *contents_of(const struct target *h)
 {
@@ -103,157 +99,158 @@ struct refs_ask target_rows_ask(struct target *h)
 
 /* -- statements: each returns 0, or the code of its refusal -----------------
  */
-static void set_row(struct writing *x, uint32_t table_id, uint32_t key,
+static void set_row(struct target *h, uint32_t table_id, uint32_t key,
 		    struct tuple after)
 {
-	server_set(x->h->session.server, x->h->open,
+	server_set(h->session.server, h->open,
 		   &(struct write){table_id, key, .after = after}, false);
 }
 
-static int delete_row(struct writing *x, uint32_t table_id, uint32_t key)
+static int delete_row(struct target *h, uint32_t table_id, uint32_t key)
 {
-	const struct contents *c = contents_of(x->h);
+	const struct contents *c = contents_of(h);
 	uint32_t child;
 
 	if (!c->rows[table_id][key].uid)
 		return 0;
-	while (server_is_parent(table_id) && x->constraints->has_foreign_key &&
+	while (server_is_parent(table_id) &&
+	       constraints_of(h)->has_foreign_key &&
 	       (child = server_find_link(c, table_id + 1, key, 0))) {
-		if (x->constraints->on_delete != REFERENCE_CASCADE)
+		if (constraints_of(h)->on_delete != REFERENCE_CASCADE)
 			return ERR_BUSY;
-		oracle_cascaded(x->h->session.w,
-				c->rows[table_id + 1][child].uid);
-		set_row(x, table_id + 1, child, (struct tuple){0});
-		x->h->session.w->counts.cascades++;
+		oracle_cascaded(h->session.w, c->rows[table_id + 1][child].uid);
+		set_row(h, table_id + 1, child, (struct tuple){0});
+		h->session.w->counts.cascades++;
 	}
-	set_row(x, table_id, key, (struct tuple){0});
+	set_row(h, table_id, key, (struct tuple){0});
 	return 0;
 }
 
-static int put_row(struct writing *x, const struct apply_row *row)
+static int put_row(struct target *h, const struct apply_row *row)
 {
-	const struct contents *c = contents_of(x->h);
-	const struct tuple r = result_of(x->h, row);
+	const struct contents *c = contents_of(h);
+	const struct tuple r = result_of(h, row);
 	const uint32_t id = row->change.table_id;
 	const uint32_t key = server_key_number(row->change.key);
 
-	if (row->change.op == CHANGE_PATCH && !tuple_of(x->h, row)->uid)
+	if (row->change.op == CHANGE_PATCH && !tuple_of(h, row)->uid)
 		return row->change.is_early ? 0 : ERR_DATA;
-	if (server_is_parent(id) && x->constraints->has_unique &&
+	if (server_is_parent(id) && constraints_of(h)->has_unique &&
 	    server_find_link(c, id, r.link, key))
 		return ERR_EXISTS;
-	if (!server_is_parent(id) && x->constraints->has_foreign_key &&
+	if (!server_is_parent(id) && constraints_of(h)->has_foreign_key &&
 	    r.link && !c->rows[id - 1][r.link].uid)
 		return ERR_NOTFOUND;
-	set_row(x, id, key, r);
+	set_row(h, id, key, r);
 	return 0;
 }
 
 /* ERR_CHANGED: a row that was read meets another one. */
-static int run_statement(struct writing *x, const struct apply_row *row)
+static int run_statement(struct target *h, const struct apply_row *row)
 {
 	const struct change *c = &row->change;
-	const struct tuple *now = tuple_of(x->h, row);
+	const struct tuple *now = tuple_of(h, row);
 	const bool may_write = row->is_authority || !now->uid;
 	int rc = 0;
 
 	switch (c->op) {
 	case CHANGE_TRUNCATE:
 		for (uint32_t key = 1; key <= SERVER_KEYS && rc == 0; key++)
-			rc = delete_row(x, c->table_id, key);
+			rc = delete_row(h, c->table_id, key);
 		return rc;
 	case CHANGE_ABSENT:
 	case CHANGE_DELETE:
 		if (c->op == CHANGE_ABSENT && !may_write)
 			return ERR_CHANGED;
-		rc = delete_row(x, c->table_id, server_key_number(c->key));
+		rc = delete_row(h, c->table_id, server_key_number(c->key));
 		if (rc)
-			oracle_refused(x->h->session.server, row);
+			oracle_refused(h->session.server, row);
 		return rc;
 	case CHANGE_READ:
-		if (now->uid == result_of(x->h, row).uid &&
-		    now->link == result_of(x->h, row).link)
+		if (now->uid == result_of(h, row).uid &&
+		    now->link == result_of(h, row).link)
 			return 0;
-		return may_write ? put_row(x, row) : ERR_CHANGED;
+		return may_write ? put_row(h, row) : ERR_CHANGED;
 	default:
 		CHECK(c->op == CHANGE_PUT || c->op == CHANGE_PATCH);
-		return put_row(x, row);
+		return put_row(h, row);
 	}
 }
 
-/* -- the callbacks of settle.h --------------------------------------------- */
-static int write_row(void *ctx, size_t i, bool is_last, struct err *e)
+/* -- the target of isolate.h ----------------------------------------------- */
+static int write_batch(void *ctx, struct isolate_batch *batch, struct err *e)
 {
-	struct writing *x = ctx;
-	const struct apply_row *row = &x->g->rows[i];
-	const int code = run_statement(x, row);
-	struct apply_reject reject = {
-		.row = i,
-		.verdict = code == ERR_CHANGED ? APPLY_DIFFERS : APPLY_REFUSED,
-		.code = code == ERR_CHANGED ? ERR_DATA : code};
+	struct target *h = ctx;
+	const struct contents before = h->open->contents;
 
-	if (code == 0)
-		return 0;
-	if (!is_last && code == ERR_EXISTS)
-		return SETTLE_WANTS_VALUE;
-	if (!is_last && (code == ERR_NOTFOUND || code == ERR_BUSY))
-		return SETTLE_WAITS;
-	if (code == ERR_EXISTS)
-		find_rival(x->h, NULL, row, &reject.existing, e);
-	else if (code == ERR_CHANGED || code == ERR_BUSY)
-		encode_existing(x->h, row, &reject.existing, e);
-	snprintf(reject.text, sizeof reject.text, "refused: %s",
-		 err_name(code));
-	apply_rejects_add(x->rejects, &reject);
+	for (size_t i = 0; i < batch->group.n; i++) {
+		const struct apply_row *row = &batch->group.rows[i];
+		const int code = run_statement(h, row);
+		struct apply_reject reject = {.row = i, .code = code};
+
+		if (code == 0)
+			continue;
+		(void)snprintf(reject.text, sizeof reject.text, "refused: %s",
+			       err_name(code));
+		if (code != ERR_CHANGED) {
+			h->open->contents = before;
+			batch->failure = reject;
+			batch->may_succeed_later = code != ERR_DATA;
+			return ISOLATE_FAILED;
+		}
+		reject.verdict = APPLY_DIFFERS;
+		reject.code = ERR_DATA;
+		encode_existing(h, row, &reject.existing, e);
+		apply_rejects_add(&batch->differing, &reject);
+	}
 	return 0;
 }
 
-static int join_rows(void *ctx, const size_t *rows, size_t n, struct err *e)
+/* The simulated tables have no cycle of foreign keys. */
+static int write_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
 {
-	return 0;
+	return ISOLATE_FAILED;
 }
 
-static int yield_link(void *ctx, size_t i, struct err *e)
+static int release_link(void *ctx, const struct apply_row *row, struct err *e)
 {
-	struct writing *x = ctx;
-	const struct apply_row *row = &x->g->rows[i];
 	const struct change *c = &row->change;
-	struct tuple r = *tuple_of(x->h, row);
+	struct tuple r = *tuple_of(ctx, row);
 
 	if (!server_is_parent(c->table_id) || !r.uid ||
 	    (c->op == CHANGE_READ && !row->is_authority) ||
 	    (c->op == CHANGE_PATCH && !value_is_told(&row->values[2])))
 		return 0;
-	if (!x->has_yielded)
-		x->unyielded = x->h->open->contents;
-	x->has_yielded = true;
 	r.link = 0;
-	set_row(x, c->table_id, server_key_number(c->key), r);
+	set_row(ctx, c->table_id, server_key_number(c->key), r);
+	return 0;
+}
+
+static int run_savepoint(void *ctx, const char *sql, struct err *e)
+{
+	struct target *h = ctx;
+
+	if (sql[0] == 'S')
+		h->savepoint = h->open->contents;
+	else
+		h->open->contents = h->savepoint;
 	return 0;
 }
 
 int target_rows_write(struct target *h, const struct apply_group *g,
 		      struct apply_rejects *rejects, struct err *e)
 {
-	struct writing x = {.h = h,
-			    .g = g,
-			    .rejects = rejects,
-			    .constraints =
-				    &h->session.w->scenario->constraints};
-	const struct settle settle = {.ctx = &x,
-				      .g = g,
-				      .keys = h->keys,
-				      .n_keys = h->n_keys,
-				      .write = write_row,
-				      .join = join_rows,
-				      .yield = yield_link};
-	int rc = settle_rows(&settle, e);
+	const struct isolate_target target = {.lookups = target_rows_ask(h),
+					      .write = write_batch,
+					      .write_cycle = write_cycle,
+					      .release = release_link,
+					      .execute = run_savepoint,
+					      .read = encode_existing};
+	const int rc = isolate_rejects(
+		&(struct isolate_request){&target, h->model, g, false}, rejects,
+		e);
 
-	if (rc || rejects->n == 0)
-		return rc;
-	if (x.has_yielded) {
-		h->open->contents = x.unyielded;
-		rc = settle_tell_again(g, rejects, encode_existing, h, e);
-	}
-	return rc ? rc : err_set(e, ERR_DATA, "rows were refused");
+	return rc || rejects->n == 0
+		       ? rc
+		       : err_set(e, ERR_DATA, "rows were refused");
 }
