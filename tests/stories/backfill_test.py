@@ -179,6 +179,31 @@ class Backfill(Story):
         self.expect("score", {key: key for key in self.visits})
         self.finish()
 
+    def test_a_lost_position_hides_a_write_to_the_added_column(self):
+        a, b = (self.add_postgres(name) for name in "ab")
+        self.start("between: [a, b]")
+        b.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET score = id, visits = 1")
+        self.expect("visits", dict.fromkeys(self.visits, 1))
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        a.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET visits = 2 WHERE id = 2")
+        wait_until(lambda: self.cluster.run("events").stdout.count("schema_evolved") > 1,
+                   "the second migration")
+        # The backfill is decided before the gap, and written after the hidden write.
+        a.sql("BEGIN; LOCK TABLE item IN EXCLUSIVE MODE")
+        self.cluster.ctl("sync", "resume", "s")
+        wait_until(lambda: b.sql("SELECT 1 FROM pg_locks WHERE NOT granted"), "the backfill")
+        self.cluster.kill("n1")
+        b.sql("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE NOT granted")
+        a.sql("UPDATE item SET score = 987654 WHERE id = 1; COMMIT")
+        wait_until(lambda: a.sql(
+            "SELECT pg_drop_replication_slot(slot_name), 1 FROM pg_replication_slots"
+            " WHERE NOT active AND database = current_database()"), "the slot")
+        self.cluster.start("n1")
+        wait_until(lambda: "gap_healed" in self.cluster.run("events").stdout, "the end of the gap")
+        self.wait_equal(lambda: self.table()["state"], "followed")
+        self.expect("score", {key: key for key in self.visits})
+        self.assertIn("987654", self.cluster.run("conflict", "export").stdout)
+
     def test_new_column_is_renamed_before_another_side_has_it(self):
         a, b = (self.add_postgres(name) for name in "ab")
         self.start("between: [a, b]")

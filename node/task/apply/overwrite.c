@@ -382,7 +382,8 @@ static bool is_chosen_for_backfill(struct apply *a, size_t i)
 {
 	const struct apply_row *row = &a->group.rows[i];
 
-	if (a->group.is_out[i] || !overwrites(row) ||
+	if (a->group.is_out[i] ||
+	    !(overwrites(row) || row->change.op == CHANGE_PATCH) ||
 	    !overwrite_meets_backfill(a, row, (struct bytes){0}))
 		return false;
 	uint64_t digest = apply_row_digest(row);

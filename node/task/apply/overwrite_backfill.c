@@ -1,6 +1,7 @@
 /* Until a backfill has read a row, a side of a bidirectional table may have a
- * value in it that the log does not know. The ledger journals such a value if
- * the task reports the row before overwriting it. */
+ * value in it that the log does not know. So may a side whose capture has a
+ * gap, even one that nobody has noticed yet. The ledger journals such a value
+ * if the task reports the row before a change or the backfill overwrites it. */
 #include "cluster/core/ledger/backfill/backfill.h"
 #include "node/task/apply/overwrite_inner.h"
 
@@ -91,8 +92,7 @@ bool overwrite_meets_backfill(struct apply *a, const struct apply_row *row,
 bool overwrite_has_backfill(struct apply *a)
 {
 	for (size_t i = 0; i < a->group.n_whole; i++)
-		if (!a->group.rows[i].change.is_early &&
-		    overwrite_meets_backfill(a, &a->group.rows[i],
+		if (overwrite_meets_backfill(a, &a->group.rows[i],
 					     (struct bytes){0}))
 			return true;
 	return false;

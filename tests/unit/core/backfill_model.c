@@ -144,6 +144,7 @@ bool capture(uint32_t id)
 	struct change_writer *w = &db->stream[db->n_captured++];
 
 	value_buf_set(&m.rig.omitted, value_buf_view(&w->omitted));
+	m.rig.resyncing_id = db->is_resyncing ? table()->id : 0;
 	assert_true(rig_batch(&m.rig, id, w));
 	change_writer_free(w);
 	return true;
@@ -153,6 +154,18 @@ void capture_all(uint32_t id)
 {
 	while (capture(id))
 		continue;
+}
+
+void leave_gap(uint32_t id)
+{
+	m.sides[id].is_resyncing = true;
+	rig_gap(&m.rig, id, false);
+}
+
+void resync_row(uint32_t id, int key)
+{
+	log_row(id, key, TXN_HEAL, (struct change_row){.op = CHANGE_READ});
+	capture_all(id);
 }
 
 static void write_change(struct database *db, const struct change *c)
@@ -166,7 +179,9 @@ static void write_change(struct database *db, const struct change *c)
 	assert_true(c->op != CHANGE_PATCH || c->is_early);
 	if (c->op == CHANGE_DELETE)
 		*r = (struct record){0};
-	if (c->op == CHANGE_PUT && !r->is_there)
+	if (c->op == CHANGE_READ && r->is_there)
+		return;
+	if ((c->op == CHANGE_PUT || c->op == CHANGE_READ) && !r->is_there)
 		*r = new_record(db, (int)key.i64);
 	for (uint32_t i = 0; r->is_there && i < c->n_values; i++) {
 		assert_int_not_equal(values[i].state, VALUE_NULL);
@@ -187,6 +202,53 @@ static void reject(uint32_t id, const struct delivery *d)
 	c.change = codec_lend(d->change.whole);
 	c.code = ERR_DATA;
 	assert_true(rig_take(&m.rig, COMMAND(DEAD_LETTER, dead_letter, &c)));
+}
+
+/* Does the change meet another value? A backfill may replace an initial one. */
+static bool meets_other_value(const struct change *c, const struct value *there)
+{
+	struct value values[N_FIELDS];
+
+	assert_int_equal(change_values(c, values), 0);
+	for (uint32_t i = 0; i < c->n_values; i++)
+		if (value_is_told(&values[i]) && value_is_told(&there[i]) &&
+		    !value_equal(&values[i], &there[i]) &&
+		    (!c->is_early || there[i].i64))
+			return true;
+	return false;
+}
+
+/* As an apply task reports the row that a delivery meets. */
+static void report_row(uint32_t id, const struct delivery *d, uint32_t nth)
+{
+	const struct change *c = &d->change;
+	struct value key, there[N_FIELDS];
+	struct value_buf existing = {0};
+	Synod__Command__Difference report;
+
+	assert_int_equal(change_key_values(c->key, &key, 1), 1);
+	read_record(id, (int)key.i64, there);
+	if (!(c->op == CHANGE_READ || c->is_early || m.sides[id].is_in_doubt) ||
+	    !m.sides[id].rows[key.i64].is_there || !meets_other_value(c, there))
+		return;
+	change_encode(&existing, &(struct change_row){.op = CHANGE_READ,
+						      .table_id = 1,
+						      .key = c->key,
+						      .values = there,
+						      .n_values = N_FIELDS});
+	synod__command__difference__init(&report);
+	report.task_id = task_apply_id(RIG_PAIR, id);
+	report.epoch = rig_epoch(&m.rig, report.task_id);
+	report.index = m.sides[id].applied;
+	report.is_overwritten = c->op != CHANGE_READ;
+	report.ordinal = report.is_overwritten ? nth : d->ordinal;
+	report.change = codec_lend(c->whole);
+	report.existing = codec_lend(value_buf_view(&existing));
+	report.origin = report.is_overwritten && m.sides[id].is_resyncing
+				? SYNOD__COMMAND__DIFFERENCE__ORIGIN__RESTORE
+				: SYNOD__COMMAND__DIFFERENCE__ORIGIN__HEAL;
+	assert_true(rig_take(&m.rig, COMMAND(DIFFERENCE, difference, &report)));
+	value_buf_free(&existing);
 }
 
 bool apply(uint32_t id, bool skips)
@@ -223,11 +285,14 @@ bool apply(uint32_t id, bool skips)
 		value_buf_free(&mark);
 		return true;
 	}
-	for (size_t i = 0; i < n; i++)
-		if (db->rejects)
+	for (uint32_t i = 0; i < n; i++) {
+		if (db->rejects) {
 			reject(id, &list[i]);
-		else
-			write_change(db, &list[i].change);
+			continue;
+		}
+		report_row(id, &list[i], i);
+		write_change(db, &list[i].change);
+	}
 	return true;
 }
 

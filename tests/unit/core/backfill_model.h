@@ -15,7 +15,8 @@ struct record {
 
 struct database {
 	struct record rows[N_ROWS];
-	bool has_columns, is_declared, rejects;
+	bool has_columns, is_declared, rejects, is_resyncing;
+	bool is_in_doubt; /* its apply task reports all rows that it replaces */
 	int64_t default_label; /* of new rows; the initial value is 0 */
 	uint64_t applied, backfill_id;
 	int n_read;
@@ -45,6 +46,10 @@ void update(uint32_t id, int key, int field, int64_t n);
 void delete_or_insert(uint32_t id, int key);
 bool capture(uint32_t id);
 void capture_all(uint32_t id);
+/* Capture resumes after a gap. A test makes the hidden writes in `rows`. */
+void leave_gap(uint32_t id);
+/* The resynchronization sends the side's row. */
+void resync_row(uint32_t id, int key);
 /* Applies the next entry that has something for the side, or skips its row. */
 bool apply(uint32_t id, bool skips);
 /* Adds the columns unless it has them, and maps them from the next revision. */

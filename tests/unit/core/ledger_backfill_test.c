@@ -255,6 +255,107 @@ static void test_a_resynchronized_value_beats_the_initial_one(void **state)
 	end_model();
 }
 
+static size_t count_journaled(int key, int field, int64_t value)
+{
+	struct ledger_conflict c = {0};
+	size_t n = 0;
+
+	while (ledger_next_conflict(&m.rig.kv, c.id + 1, &c)) {
+		struct value lost[N_FIELDS] = {0};
+		struct change loser;
+
+		assert_int_equal(
+			change_decode(c.is_a_winner ? c.b.change : c.a.change,
+				      &loser),
+			0);
+		assert_int_equal(change_values(&loser, lost), 0);
+		n += lost[ID].i64 == key && value_is_told(&lost[field]) &&
+		     lost[field].i64 == value;
+	}
+	return n;
+}
+
+/* EAST has written 7 before WEST gets the column. A gap hides WEST's 9. */
+static void hide_write(int field)
+{
+	begin_model(true);
+	migrate(EAST);
+	update(EAST, 0, field, 7);
+	settle();
+	migrate(WEST);
+	m.sides[WEST].rows[0].values[field] = 9;
+}
+
+static void read_first_row(uint32_t id)
+{
+	while (apply(id, false))
+		continue;
+	read_next(id);
+	capture_all(id);
+}
+
+static void expect_hidden_write_journaled(int field)
+{
+	settle();
+	expect(0, field, 7);
+	assert_int_equal(count_journaled(0, field, 9), 1);
+	end_model();
+}
+
+static void test_a_backfill_before_the_resync_journals(void **state)
+{
+	for (int field = LABEL; field <= POINTS; field++) {
+		hide_write(field);
+		leave_gap(WEST);
+		expect_hidden_write_journaled(field);
+	}
+}
+
+static void test_a_backfill_before_the_gap_is_known_journals(void **state)
+{
+	for (int field = LABEL; field <= POINTS; field++) {
+		hide_write(field);
+		read_first_row(EAST);
+		assert_true(apply(WEST, false));
+		assert_int_equal(m.sides[WEST].rows[0].values[field], 7);
+		leave_gap(WEST);
+		expect_hidden_write_journaled(field);
+	}
+}
+
+/* The update is captured before or after the cell is decided. */
+static void test_a_hidden_write_that_an_update_carries_journals(void **state)
+{
+	for (int i = 0; i < 4; i++) {
+		const int field = LABEL + i % 2;
+
+		hide_write(field);
+		leave_gap(WEST);
+		if (i < 2)
+			read_first_row(EAST);
+		update(WEST, 0, VISITS, 1);
+		capture_all(WEST);
+		expect_hidden_write_journaled(field);
+	}
+}
+
+static void test_a_captured_increment_is_not_journaled_in_a_gap(void **state)
+{
+	for (int is_decided = 0; is_decided < 2; is_decided++) {
+		hide_write(POINTS);
+		m.sides[WEST].rows[0].values[POINTS] = 0;
+		leave_gap(WEST);
+		if (is_decided)
+			read_first_row(EAST);
+		update(WEST, 0, POINTS, 1);
+		capture_all(WEST);
+		settle();
+		expect(0, POINTS, 8);
+		assert_int_equal(figures(&m.rig).n_conflicts, 0);
+		end_model();
+	}
+}
+
 /* A change of EAST's dropped column has reached the new one of that name. */
 static void test_a_stale_value_does_not_replace_a_write(void **state)
 {
@@ -414,12 +515,16 @@ static void run_at_random(struct record *expected, bool deletes)
 
 static uint64_t failing_seed;
 
-static void run_seeds(bool has_before, bool deletes)
+static uint64_t count_seeds(void)
 {
 	const char *n_seeds = getenv("SYNOD_SEEDS");
 
-	for (failing_seed = n_seeds ? strtoull(n_seeds, NULL, 10) : SEEDS;
-	     failing_seed > 0; failing_seed--) {
+	return n_seeds ? strtoull(n_seeds, NULL, 10) : SEEDS;
+}
+
+static void run_seeds(bool has_before, bool deletes)
+{
+	for (failing_seed = count_seeds(); failing_seed > 0; failing_seed--) {
 		struct record expected[N_ROWS] = {0};
 
 		begin_model(has_before);
@@ -474,6 +579,13 @@ int main(void)
 		cmocka_unit_test(test_an_unknown_initial_value_does_not_win),
 		cmocka_unit_test(
 			test_a_resynchronized_value_beats_the_initial_one),
+		cmocka_unit_test(test_a_backfill_before_the_resync_journals),
+		cmocka_unit_test(
+			test_a_backfill_before_the_gap_is_known_journals),
+		cmocka_unit_test(
+			test_a_hidden_write_that_an_update_carries_journals),
+		cmocka_unit_test(
+			test_a_captured_increment_is_not_journaled_in_a_gap),
 		cmocka_unit_test(test_a_stale_value_does_not_replace_a_write),
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
 		cmocka_unit_test(

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/backfill/reread.h"
+#include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row/credits.h"
@@ -23,6 +24,19 @@ static bool is_counter(const struct cells *x, const struct cell *c)
 	return counter_is(x->t->table->table->fields[c->field]);
 }
 
+/* The decided value replaces one on a side that has had a gap. Journals that
+ * unless the log explains it. */
+static void journal_hidden(const struct cells *x, struct cell *c, uint32_t id,
+			   struct value found)
+{
+	const struct cell_value *own = cell_find(c, id);
+	const struct value current = cell_current(x, c);
+
+	if (!value_equal(&found, &current) &&
+	    !(own && value_equal(&found, &own->now)))
+		cell_journal(x, c, id, found);
+}
+
 /* The cell is decided, but its value had not arrived at the source. Restates
  * the change as if it had. */
 static void rebase_column(struct cells *x, struct cell *c,
@@ -38,6 +52,8 @@ static void rebase_column(struct cells *x, struct cell *c,
 
 	if (!value_is_told(&u->was))
 		u->was = value_is_told(&own->now) ? own->now : u->now;
+	else if (uncaptured_is_possible(x->t, u->source_id))
+		journal_hidden(x, c, u->source_id, u->was);
 	own->now = u->now;
 	own->index = x->t->w->index;
 	if (!u->is_insert && value_equal(&u->was, &u->now)) {
@@ -380,6 +396,23 @@ void backfill_take_overwritten(struct ledger_turn *t, uint32_t target_id,
 						    .owner_id = x.r->maker},
 				     target_id, was[c->field]);
 	}
+	cells_save(&x);
+}
+
+void backfill_take_replaced(struct ledger_turn *t, uint32_t target_id,
+			    struct bytes existing, struct bytes patch)
+{
+	const struct bytes key = image_decode(existing).key;
+	struct cells x;
+
+	if (!cells_load(&x, t, verdict_load(t, key), key))
+		return;
+	const struct value *was = absent_values(t, existing);
+	const struct value *now = absent_values(t, patch);
+
+	for (struct cell *c = x.list; c < x.list + x.n; c++)
+		if (value_is_told(&now[c->field]))
+			journal_hidden(&x, c, target_id, was[c->field]);
 	cells_save(&x);
 }
 

@@ -136,6 +136,9 @@ void backfill_take(struct ledger_turn *t, uint32_t source_id,
 /* A target reports the row that it had before it applied `change`. */
 void backfill_take_overwritten(struct ledger_turn *t, uint32_t target_id,
 			       struct bytes existing, struct bytes change);
+/* Likewise before a backfilled value, if it may have had uncaptured writes. */
+void backfill_take_replaced(struct ledger_turn *t, uint32_t target_id,
+			    struct bytes existing, struct bytes patch);
 /* The image without the columns that are being backfilled. */
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
 

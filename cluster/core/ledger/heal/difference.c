@@ -292,11 +292,17 @@ static void decide_overwritten(struct ledger_turn *t, uint32_t target_id,
 	const bool is_possible = !is_offer &&
 				 uncaptured_is_possible(t, target_id) &&
 				 d->index > turn_seen(t, target_id);
+	const bool is_backfill = t->w->level >= LEVEL_COMPLETE_LOG &&
+				 came.op == CHANGE_PATCH && came.is_early;
 
-	if (!is_offer)
+	if (!is_offer && !is_backfill)
 		backfill_take_overwritten(t, target_id, d->existing, d->came);
 	if (!is_possible && d->origin == ORIGIN_HEAL)
 		return;
+	if (is_backfill) {
+		backfill_take_replaced(t, target_id, d->existing, d->came);
+		return;
+	}
 	struct row *r = verdict_load(t, came.key);
 	const bool is_change = r->is_known && !r->is_read;
 	const bool is_new_row = is_offer && r->is_known && r->is_insert &&
