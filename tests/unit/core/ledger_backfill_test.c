@@ -323,6 +323,23 @@ static void test_a_backfill_before_the_gap_is_known_journals(void **state)
 	}
 }
 
+/* The row is resynchronized before or after its cell is decided. */
+static void test_a_backfill_during_the_resync_journals(void **state)
+{
+	for (int i = 0; i < 4; i++) {
+		const int field = LABEL + i % 2;
+
+		hide_write(field);
+		leave_gap(WEST);
+		apply(EAST, false);
+		read_next(EAST);
+		if (i < 2)
+			capture_all(EAST);
+		resync_row(WEST, 0);
+		expect_hidden_write_journaled(field);
+	}
+}
+
 /* The update is captured before or after the cell is decided. */
 static void test_a_hidden_write_that_an_update_carries_journals(void **state)
 {
@@ -336,6 +353,28 @@ static void test_a_hidden_write_that_an_update_carries_journals(void **state)
 		update(WEST, 0, VISITS, 1);
 		capture_all(WEST);
 		expect_hidden_write_journaled(field);
+	}
+}
+
+/* The resynchronization or a before image shows the hidden increment. */
+static void test_increments_are_added_to_a_hidden_one(void **state)
+{
+	for (int is_resynced = 0; is_resynced < 2; is_resynced++) {
+		begin_model(true);
+		migrate(EAST);
+		migrate(NORTH);
+		settle();
+		migrate(WEST);
+		m.sides[WEST].rows[0].values[POINTS] = 9;
+		leave_gap(WEST);
+		if (is_resynced)
+			resync_row(WEST, 0);
+		update(WEST, 0, POINTS, 1);
+		capture_all(WEST);
+		update(EAST, 0, POINTS, 2);
+		settle();
+		expect(0, POINTS, 12);
+		end_model();
 	}
 }
 
@@ -354,6 +393,25 @@ static void test_a_captured_increment_is_not_journaled_in_a_gap(void **state)
 		assert_int_equal(figures(&m.rig).n_conflicts, 0);
 		end_model();
 	}
+}
+
+/* WEST's 7 is from a change that was in flight when it got the column. */
+static void test_a_resynchronized_copy_is_not_added(void **state)
+{
+	begin_model(true);
+	migrate(EAST);
+	update(EAST, 0, POINTS, 7);
+	capture_all(EAST);
+	migrate(WEST);
+	assert_true(apply(WEST, false) && apply(NORTH, false));
+	capture_all(WEST);
+	capture_all(NORTH);
+	leave_gap(WEST);
+	resync_row(WEST, 0);
+	settle();
+	expect(0, POINTS, 7);
+	assert_int_equal(figures(&m.rig).n_conflicts, 0);
+	end_model();
 }
 
 /* A change of EAST's dropped column has reached the new one of that name. */
@@ -582,10 +640,13 @@ int main(void)
 		cmocka_unit_test(test_a_backfill_before_the_resync_journals),
 		cmocka_unit_test(
 			test_a_backfill_before_the_gap_is_known_journals),
+		cmocka_unit_test(test_a_backfill_during_the_resync_journals),
 		cmocka_unit_test(
 			test_a_hidden_write_that_an_update_carries_journals),
+		cmocka_unit_test(test_increments_are_added_to_a_hidden_one),
 		cmocka_unit_test(
 			test_a_captured_increment_is_not_journaled_in_a_gap),
+		cmocka_unit_test(test_a_resynchronized_copy_is_not_added),
 		cmocka_unit_test(test_a_stale_value_does_not_replace_a_write),
 		cmocka_unit_test(test_equal_initial_values_need_no_backfill),
 		cmocka_unit_test(

@@ -200,6 +200,11 @@ static bool is_worth_saving(const struct cells *x, const struct cell *c)
 
 		if (!q || !q->is_pristine || !value_equal(&v->first, &v->now))
 			return true;
+		const struct value initial = backfill_initial(
+			catalog_side(x->t->table, v->connection_id), c->field);
+
+		if (!value_equal(&v->first, &initial))
+			return true;
 	}
 	return c->index || value_is_told(&c->written);
 }

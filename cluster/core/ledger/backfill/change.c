@@ -112,6 +112,17 @@ static struct cell_value *report_value(struct cells *x, struct cell *c,
 	return v;
 }
 
+/* After a gap, a side turns out to have this value. Its captured increments
+ * stay apart from the hidden ones. */
+static void correct_value(const struct cells *x, const struct cell *c,
+			  struct cell_value *v, struct value found)
+{
+	if (!is_counter(x, c) ||
+	    !backfill_add(&x->t->m->arena, &v->now, &found, &v->first))
+		v->first = found;
+	v->now = found;
+}
+
 /* Does the winning version have a value that none of its changes wrote? */
 static bool is_merely_carried(const struct cells *x, const struct cell *c)
 {
@@ -176,6 +187,11 @@ static void take_undecided(struct cells *x, struct cell *c,
 	struct cell_value *v = report_value(x, c, u);
 	const struct value was = value_is_told(&u->was) ? u->was : v->now;
 	const bool is_changed = !value_equal(&was, &u->now);
+
+	if ((c->waiting & bit) && !u->is_insert &&
+	    !value_equal(&was, &v->now) &&
+	    uncaptured_is_possible(x->t, u->source_id))
+		correct_value(x, c, v, was);
 	struct value sum = v->now;
 
 	if (u->is_insert || (is_changed && !(is_counter(x, c) &&
@@ -232,6 +248,19 @@ static bool is_unfilled(const struct cells *x, const struct cell *c,
 
 	return claim->is_read && value_equal(v, &initial) &&
 	       ((c->waiting | c->pending) & catalog_bit(claim->maker));
+}
+
+/* A resynchronization has read a side that awaits the backfill. As a version of
+ * the row, its value would compete with the cell's, or be counted twice. */
+static void take_resynchronized(struct cells *x, struct cell *c,
+				struct column_change *u)
+{
+	const connection_set bit = catalog_bit(u->source_id);
+
+	if (c->waiting & bit)
+		correct_value(x, c, report_value(x, c, u), u->now);
+	if ((c->waiting | c->pending) & bit)
+		u->now = (struct value){.state = VALUE_ABSENT};
 }
 
 static void restate_claim(struct ledger_turn *t, struct ledger_claim *c,
@@ -302,6 +331,8 @@ void backfill_prepare(struct ledger_turn *t, struct row *r,
 			u.now = (struct value){.state = VALUE_ABSENT};
 		else if (!c->is_read)
 			take_column(&x, cell, &u);
+		else if (c->origin == ORIGIN_HEAL)
+			take_resynchronized(&x, cell, &u);
 		values[cell->field] = u.now;
 		before[cell->field] = u.was;
 	}

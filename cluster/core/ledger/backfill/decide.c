@@ -97,6 +97,9 @@ enum strength {
 	STRENGTH_NEW,
 	STRENGTH_OLDER,
 	STRENGTH_SHARED,
+	/* Found after a gap, in place of the initial value. It may be a copy of
+	 * another side's value, so counters do not add it to that. */
+	STRENGTH_FOUND,
 	STRENGTH_OWN
 };
 
@@ -166,7 +169,8 @@ static struct candidate make_candidate(const struct cells *x,
 				 cell_find(c, BACKFILL_SHARED)))
 		return k;
 	if (backfill_is_own_value(&k.value, &k.initial))
-		k.strength = STRENGTH_OWN;
+		k.strength =
+			q && q->is_pristine ? STRENGTH_FOUND : STRENGTH_OWN;
 	else if (q)
 		k.strength = q->is_pristine ? STRENGTH_NEW : STRENGTH_OLDER;
 	else
@@ -318,27 +322,6 @@ static connection_set find_receivers(const struct cells *x,
 		       : sides;
 }
 
-/* A side is taken to have its initial value until a captured change says
- * otherwise. A write that a gap has hidden shows only in the winning version,
- * which the resynchronization brings. */
-static struct candidate find_hidden_write(const struct cells *x,
-					  const struct cell *c)
-{
-	const struct value head = cell_head(x, c);
-
-	if (!value_is_told(&head) || !(c->waiting & maker_bit(x->r->maker)))
-		return (struct candidate){0};
-	const struct backfill_request *q =
-		backfill_request_of(&x->backfill, c->field, x->r->maker);
-	const struct value initial =
-		cell_initial(x, c->field, x->r->maker, &head);
-
-	if (!q || !q->is_pristine || !backfill_is_own_value(&head, &initial) ||
-	    !(x->r->is_read || x->r->is_uncaptured))
-		return (struct candidate){0};
-	return (struct candidate){STRENGTH_OWN, x->r->maker, head, initial};
-}
-
 void cell_decide(struct cells *x, struct cell *c)
 {
 	struct candidate best = {0};
@@ -346,6 +329,8 @@ void cell_decide(struct cells *x, struct cell *c)
 	for (size_t i = 0; i < c->n_values; i++)
 		best = choose_between(x, c->field, best,
 				      make_candidate(x, c, &c->values[i]));
+	const struct value chosen = best.value;
+
 	for (size_t i = 0; i < c->n_values; i++) {
 		const struct cell_value *v = &c->values[i];
 
@@ -354,12 +339,8 @@ void cell_decide(struct cells *x, struct cell *c)
 				 &best.value))
 			best.strength = STRENGTH_OWN;
 	}
-	const struct candidate hidden = find_hidden_write(x, c);
-
-	if (best.strength != STRENGTH_OWN && hidden.strength == STRENGTH_OWN)
-		best = hidden;
 	/* An initial value must not replace one that was never read. */
-	if (best.strength != STRENGTH_OWN && !cell_is_complete(x, c))
+	if (best.strength < STRENGTH_FOUND && !cell_is_complete(x, c))
 		best.value = (struct value){.state = VALUE_ABSENT};
 	c->is_written = false;
 	c->owner_id = best.connection_id;
@@ -368,6 +349,9 @@ void cell_decide(struct cells *x, struct cell *c)
 		const struct candidate k = make_candidate(x, c, &c->values[i]);
 
 		if (k.connection_id && k.strength == STRENGTH_NONE)
+			cell_journal(x, c, k.connection_id, k.value);
+		if (k.strength == STRENGTH_FOUND &&
+		    !value_equal(&k.value, &chosen))
 			cell_journal(x, c, k.connection_id, k.value);
 	}
 	cell_set(x, c, best.value, find_receivers(x, c, &best.value));
