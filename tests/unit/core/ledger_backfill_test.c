@@ -597,6 +597,98 @@ static void run_seeds(bool has_before, bool deletes)
 	}
 }
 
+static bool differs_on_west(int key)
+{
+	for (uint32_t id = EAST; id <= N_SIDES; id++)
+		if (memcmp(m.sides[WEST].rows[key].values,
+			   m.sides[id].rows[key].values,
+			   sizeof m.sides[id].rows[key].values) != 0)
+			return true;
+	return false;
+}
+
+/* WEST's capture resumes at a random step, while another column is updated. */
+static void run_with_gap(void)
+{
+	bool is_resynced[N_ROWS] = {0};
+
+	m.sides[WEST].is_in_doubt = true;
+	for (unsigned steps = draw(120); steps > 0; steps--) {
+		const uint32_t id = 1 + draw(N_SIDES);
+		const int key = (int)draw(N_ROWS);
+		const unsigned step = draw(16);
+
+		if (step < 4) {
+			apply(id, false);
+		} else if (id == WEST && !m.sides[WEST].is_resyncing) {
+			if (step < 7)
+				leave_gap(WEST);
+		} else if (step < 9) {
+			capture(id);
+		} else if (step < 12) {
+			read_next(id);
+		} else if (step < 13) {
+			update(id, key, VISITS, 1);
+		} else if (id == WEST && !is_resynced[key]) {
+			resync_row(WEST, key);
+			is_resynced[key] = true;
+		}
+	}
+	if (!m.sides[WEST].is_resyncing)
+		leave_gap(WEST);
+	settle();
+	for (int key = 0; key < N_ROWS; key++)
+		if (differs_on_west(key))
+			resync_row(WEST, key);
+	settle();
+}
+
+/* One other side has `written`, and a gap hides WEST's `hidden`. */
+static void expect_kept(int key, int field, int64_t written, int64_t hidden)
+{
+	const int64_t value = m.sides[WEST].rows[key].values[field];
+
+	expect(key, field, value);
+	assert_true(value == written || (hidden && value == hidden));
+	if (written && value != written)
+		assert_true(count_journaled(key, field, written));
+	if (hidden && value != hidden)
+		assert_true(count_journaled(key, field, hidden));
+}
+
+static void test_a_hidden_write_is_kept_or_journaled(void **state)
+{
+	for (failing_seed = count_seeds(); failing_seed > 0; failing_seed--) {
+		begin_model(true);
+		m.random = failing_seed;
+		m.sides[EAST].has_columns = draw(2);
+		if (!m.sides[EAST].has_columns) {
+			migrate(EAST);
+			migrate(NORTH);
+		}
+		for (int field = LABEL; field <= POINTS; field++) {
+			for (int key = 0; key < N_ROWS; key += 2) {
+				if (m.sides[EAST].is_declared)
+					update(EAST, key, field, 7);
+				m.sides[EAST].rows[key].values[field] = 7;
+			}
+		}
+		settle();
+		if (!m.sides[NORTH].is_declared)
+			declare_columns(NORTH);
+		migrate_with_earlier(WEST);
+		for (int field = LABEL; field <= POINTS; field++)
+			for (int key = 0; key < 2; key++)
+				m.sides[WEST].rows[key].values[field] = 9;
+		run_with_gap();
+		for (int field = LABEL; field <= POINTS; field++)
+			for (int key = 0; key < N_ROWS; key++)
+				expect_kept(key, field, key % 2 ? 0 : 7,
+					    key < 2 ? 9 : 0);
+		end_model();
+	}
+}
+
 static int print_seed(void **state)
 {
 	if (failing_seed)
@@ -662,6 +754,7 @@ int main(void)
 		RANDOM_TEST(test_no_value_and_no_increment_is_lost),
 		RANDOM_TEST(test_sides_converge_under_deletes_and_inserts),
 		RANDOM_TEST(test_sides_converge_without_before_images),
+		RANDOM_TEST(test_a_hidden_write_is_kept_or_journaled),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -316,10 +316,10 @@ static connection_set find_receivers(const struct cells *x,
 		    !(q && q->is_pristine && q->is_reused))
 			sides &= ~cell_sides_of(x, c, v);
 	}
-	/* The winning version gets the value, which its deliveries lack. */
-	return (sides || c->pending) && x->r->is_known && !value_is_told(&head)
-		       ? all
-		       : sides;
+	/* The winning version gets the value, which its deliveries lack.
+	 * Without it, a write that a gap hides would not differ from that
+	 * version. */
+	return x->r->is_known && !value_is_told(&head) ? all : sides;
 }
 
 void cell_decide(struct cells *x, struct cell *c)
