@@ -39,13 +39,27 @@ enum scan {
 	SCAN_FINAL,            /* all that are not done */
 };
 
+/* Which dependencies hold, and whether rows may pass only up to the end of the
+ * oldest unwritten row's source transaction. */
+enum graph_kind { ALL, CERTAIN_OR_CASCADE, CERTAIN, GRAPHS };
+static const struct {
+	enum graph_kind graph;
+	bool is_one_transaction;
+} stages[] = {{ALL, false},
+	      {CERTAIN_OR_CASCADE, true},
+	      {CERTAIN, true},
+	      {CERTAIN_OR_CASCADE, false},
+	      {CERTAIN, false}};
+enum { STAGES = sizeof stages / sizeof *stages };
+
 struct isolation {
 	const struct isolate_request *request;
 	const struct isolate_target *target;
 	const struct apply_group *g;
 	struct apply_rejects *rejects;
-	enum dependencies_mode mode;
-	struct ready ready;
+	size_t stage;                        /* in `stages` */
+	size_t horizon;                      /* no later row is tried yet */
+	struct ready graphs[GRAPHS], *ready; /* that of the stage */
 	struct row *rows;
 	size_t n_done, n_waiting, n_released;
 	size_t n_changes; /* of the target: written batches, released values */
@@ -204,7 +218,7 @@ static bool may_insert(const struct apply_row *row)
 static int write_inserts_together(struct isolation *x, struct err *e)
 {
 	x->n_places = 0;
-	for (size_t i = 0; i < x->g->n; i++)
+	for (size_t i = 0; i < x->horizon; i++)
 		if (x->rows[i].state == ROW_WAITING &&
 		    !x->rows[i].needs_value && may_insert(&x->g->rows[i]))
 			x->places[x->n_places++] = i;
@@ -228,14 +242,14 @@ static void choose_transaction(struct isolation *x, size_t from, size_t end,
 	x->n_places = 0;
 	for (size_t i = from; i < end; i++) {
 		const enum row_state state = x->rows[i].state;
-		const bool is_ready = ready_visit(&x->ready, i);
+		const bool is_ready = ready_visit(x->ready, i);
 		const bool is_chosen = has_waiting && state != ROW_DONE &&
 				       (is_ready || state == ROW_WAITING);
 
 		if (is_chosen)
 			x->places[x->n_places++] = i;
 		if (is_ready && (is_chosen || state == ROW_DONE))
-			ready_settle(&x->ready, i);
+			ready_settle(x->ready, i);
 	}
 }
 
@@ -245,7 +259,8 @@ static int write_transactions(struct isolation *x, struct err *e)
 	const struct apply_row *rows = x->g->rows;
 	int rc = 0;
 
-	for (size_t from = 0, end = 0; from < x->g->n && rc == 0; from = end) {
+	for (size_t from = 0, end = 0; from < x->horizon && rc == 0;
+	     from = end) {
 		bool has_waiting = false;
 
 		for (; end < x->g->n && rows[end].txn == rows[from].txn; end++)
@@ -278,12 +293,14 @@ static bool is_wanted(struct isolation *x, enum scan scan, size_t place)
 
 	if (scan == SCAN_FINAL)
 		return row->state != ROW_DONE;
+	if (place >= x->horizon)
+		return false;
 	if (scan != SCAN_READY)
 		return row->state == ROW_WAITING &&
 		       row->failed_at != x->n_changes;
-	if (!ready_visit(&x->ready, place) || row->state == ROW_WAITING)
+	if (!ready_visit(x->ready, place) || row->state == ROW_WAITING)
 		return false;
-	ready_settle(&x->ready, place);
+	ready_settle(x->ready, place);
 	return row->state == ROW_NEW;
 }
 
@@ -432,7 +449,7 @@ static int release_holder(struct isolation *x, size_t waiting, struct err *e)
 	const bool is_known = rc == 0 && found.len &&
 			      !change_decode(value_buf_view(&found), &holder);
 
-	for (size_t i = 0; i < x->g->n && rc == 0; i++) {
+	for (size_t i = 0; i < x->horizon && rc == 0; i++) {
 		const struct change *c = &x->g->rows[i].change;
 
 		if (c->table_id == table_id && may_release(x, i) &&
@@ -447,7 +464,7 @@ static int release_values(struct isolation *x, struct err *e)
 {
 	int rc = 0;
 
-	for (size_t i = 0; i < x->g->n && rc == 0; i++)
+	for (size_t i = 0; i < x->horizon && rc == 0; i++)
 		if (x->rows[i].state == ROW_WAITING && x->rows[i].needs_value)
 			rc = release_holder(x, i, e);
 	return rc;
@@ -484,15 +501,32 @@ static int reread_blocking_rows(struct isolation *x, struct err *e)
 }
 
 /* -- the steps ------------------------------------------------------------- */
-static int use_mode(struct isolation *x, enum dependencies_mode mode,
-		    struct err *e)
+static size_t find_oldest(const struct isolation *x)
 {
-	const struct plan_request request = {x->request->model, x->g->rows,
-					     x->g->n, mode};
+	size_t place = 0;
 
-	x->mode = mode;
-	ready_clear(&x->ready);
-	return ready_init(&x->ready, &request, e);
+	while (place < x->g->n && x->rows[place].state == ROW_DONE)
+		place++;
+	return place;
+}
+
+static int enter_stage(struct isolation *x, size_t stage, struct err *e)
+{
+	static const enum dependencies_mode modes[GRAPHS] = {
+		DEPENDENCIES_CAUTIOUS, DEPENDENCIES_CERTAIN_OR_CASCADE,
+		DEPENDENCIES_CERTAIN};
+	const struct apply_row *rows = x->g->rows;
+	const enum graph_kind graph = stages[stage].graph;
+	const struct plan_request request = {x->request->model, rows, x->g->n,
+					     modes[graph]};
+	const size_t oldest = find_oldest(x);
+
+	x->stage = stage;
+	x->horizon = stages[stage].is_one_transaction ? oldest : x->g->n;
+	while (x->horizon < x->g->n && rows[x->horizon].txn == rows[oldest].txn)
+		x->horizon++;
+	x->ready = &x->graphs[graph];
+	return x->ready->is_settled ? 0 : ready_init(x->ready, &request, e);
 }
 
 static bool may_continue(const struct isolation *x)
@@ -506,8 +540,8 @@ static int take_next_step(struct isolation *x, struct err *e)
 {
 	const size_t n_changes = x->n_changes;
 
-	if (x->mode == DEPENDENCIES_CAUTIOUS)
-		return use_mode(x, DEPENDENCIES_CERTAIN_OR_CASCADE, e);
+	if (x->stage == 0)
+		return enter_stage(x, 1, e);
 	int rc = x->target->write_cycle ? write_inserts_together(x, e)
 					: write_transactions(x, e);
 
@@ -515,14 +549,12 @@ static int take_next_step(struct isolation *x, struct err *e)
 		rc = release_values(x, e);
 	if (rc || x->n_changes != n_changes)
 		return rc;
-	return x->mode == DEPENDENCIES_CERTAIN
-		       ? 1
-		       : use_mode(x, DEPENDENCIES_CERTAIN, e);
+	return x->stage + 1 == STAGES ? 1 : enter_stage(x, x->stage + 1, e);
 }
 
 static int write_all(struct isolation *x, struct err *e)
 {
-	int rc = use_mode(x, DEPENDENCIES_CAUTIOUS, e);
+	int rc = enter_stage(x, 0, e);
 
 	for (bool is_backward = true; rc == 0 && may_continue(x);
 	     is_backward = !is_backward) {
@@ -534,7 +566,11 @@ static int write_all(struct isolation *x, struct err *e)
 				      is_backward ? SCAN_WAITING_BACKWARD
 						  : SCAN_WAITING,
 				      e);
-		if (rc == 0 && x->n_done == n_done && may_continue(x))
+		if (rc || !may_continue(x))
+			break;
+		if (find_oldest(x) >= x->horizon)
+			rc = enter_stage(x, 0, e);
+		else if (x->n_done == n_done)
 			rc = take_next_step(x, e);
 	}
 	return rc < 0 ? rc : run_scan(x, SCAN_FINAL, e);
@@ -589,7 +625,8 @@ int isolate_rejects(const struct isolate_request *request,
 		rc = reread_blocking_rows(&x, e);
 	CHECK(rc || rejects->n || x.n_done == n);
 	apply_rejects_sort(rejects);
-	ready_clear(&x.ready);
+	for (size_t i = 0; i < GRAPHS; i++)
+		ready_clear(&x.graphs[i]);
 	free(x.rows);
 	free(x.places);
 	free(x.batch_rows);

@@ -21,7 +21,11 @@
  *   2. Rows that reference each other are written together.
  *   3. Rows release the unique values that waiting rows need.
  *   4. As 1, also past possible cascades.
- *   5. The remaining rows are tried in log order, and each failure is final.
+ *
+ * The source's constraints held at the end of each transaction, so these steps
+ * are first confined to that of the oldest waiting row. If that is not enough,
+ * they are repeated for the whole group. The remaining rows are then tried in
+ * log order, and each failure is final.
  *
  * For example, a source with a deferred constraint has swapped two values:
  *

@@ -35,13 +35,15 @@ static void note_value(struct effects *s, struct effect_sets *to,
 		effects_note(to, &effects_get(s, x->id, digest)->sets[effect]);
 }
 
+/* The seed keeps a key apart from the same value of an index with that ID. */
 static void lock_row(struct effects *s, const struct model_table *t,
 		     struct bytes key)
 {
 	if (!key.len)
 		return;
 	struct graph_set *changes =
-		effects_get(s, t->first, digest64(key.data, key.len))->sets;
+		effects_get(s, t->first, digest64_seed(key.data, key.len, 1))
+			->sets;
 
 	effects_note(&s->waits, changes);
 	effects_note(&s->joins, changes);
@@ -118,22 +120,32 @@ static void follow_reference(struct effects *s,
 				   : DIGEST_NONE;
 }
 
+static bool may_cascade(const struct transition_row *row)
+{
+	const struct dependencies_change *c = row->change;
+	const struct model_table *t = c->table;
+
+	for (const struct model_index *x = t->indexes; x; x = x->next)
+		if (x->is_followed && !c->change->is_insert)
+			return true;
+	return (t->children || t->has_opaque_deletes) &&
+	       (row->is_delete || c->change->op == CHANGE_TRUNCATE ||
+		dependencies_changes_key(c));
+}
+
 void rules_apply_certain(struct effects *s, const struct transition_row *row,
 			 struct effect_entry *table)
 {
 	const struct model_table *t = row->change->table;
 	const struct change *c = row->change->change;
-	const bool is_truncate = c->op == CHANGE_TRUNCATE;
 
 	for (uint32_t i = 0; i < t->n_slots; i++)
 		s->digests[i] = DIGEST_UNKNOWN;
-	s->is_barrier = s->mode == DEPENDENCIES_CERTAIN_OR_CASCADE &&
-			(t->children || t->has_opaque_deletes) &&
-			(row->is_delete || is_truncate ||
-			 dependencies_changes_key(row->change));
+	s->is_barrier =
+		s->mode == DEPENDENCIES_CERTAIN_OR_CASCADE && may_cascade(row);
 	effects_note(&s->waits, &table->sets[TABLE_BARRIERS]);
 	effects_note(&s->repeats, &table->sets[TABLE_CHANGES]);
-	if (is_truncate) {
+	if (c->op == CHANGE_TRUNCATE) {
 		effects_lock_table(s, t, true);
 		return;
 	}

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "connectors/planner/isolate.h"
 #include "connectors/planner/parts.h"
 #include "connectors/planner/plan.h"
 #include "node/task/apply/net_batch.h"
@@ -195,6 +196,90 @@ static void test_a_net_batch_ends_as_log_order(void **state)
 	assert_in_range(check_histories(write_net_batch, true), 50, 95);
 }
 
+/* -- isolation ------------------------------------------------------------- */
+static bool share_a_key(const struct change *a, const struct change *b)
+{
+	const struct bytes x[] = {a->key, change_other_key(a)};
+	const struct bytes y[] = {b->key, change_other_key(b)};
+
+	for (size_t i = 0; i < 4; i++)
+		if (a->table_id == b->table_id && x[i / 2].len &&
+		    bytes_compare(x[i / 2], y[i % 2]) == 0)
+			return true;
+	return false;
+}
+
+/* A source with deferred constraints can log a change before the one that
+ * makes it valid. Such pairs become one transaction, and are swapped. */
+static struct apply_row *swap_dependent_rows(const struct trial *t)
+{
+	const size_t n = t->group.n;
+	struct apply_row *rows =
+		arena_copy(&t->w->arena, t->group.rows, n * sizeof *rows);
+	struct world_database d = t->target;
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct apply_row *row = &t->group.rows[i];
+		struct world_database copy = d;
+
+		if (!rows[i].txn && i + 1 < n &&
+		    !share_a_key(&row->change, &row[1].change) &&
+		    !world_write(t->w, &copy, &row[1].change, row[1].values)) {
+			rows[i] = row[1];
+			rows[i + 1] = row[0];
+			rows[i + 1].txn = i + 1;
+		}
+		if (!rows[i].txn)
+			rows[i].txn = i + 1;
+		assert_true(world_write(t->w, &d, &row->change, row->values));
+	}
+	return rows;
+}
+
+static int write_batch(void *ctx, struct isolate_batch *batch, struct err *e)
+{
+	struct trial *t = ctx;
+	const struct world_database before = t->target;
+
+	for (size_t i = 0; i < batch->group.n; i++) {
+		if (write_row(t, &batch->group.rows[i]))
+			continue;
+		t->target = before;
+		batch->failure.row = i;
+		batch->may_succeed_later = true;
+		return ISOLATE_FAILED;
+	}
+	return 0;
+}
+
+static int fail_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
+{
+	return ISOLATE_FAILED;
+}
+
+static bool write_isolating(struct trial *t)
+{
+	const struct isolate_target target = {.lookups.ctx = t,
+					      .write = write_batch,
+					      .write_cycle = fail_cycle};
+	const struct apply_group g = {.rows = swap_dependent_rows(t),
+				      .n = t->group.n};
+	const struct isolate_request request = {&target, t->model, &g, false};
+	struct apply_rejects rejects = {0};
+
+	assert_int_equal(isolate_rejects(&request, &rejects, NULL), 0);
+	const bool is_written = rejects.n == 0;
+
+	apply_rejects_clear(&rejects);
+	return is_written;
+}
+
+/* Some rows fail, and are written more than once. */
+static void test_isolation_undoes_an_order_that_needs_deferral(void **state)
+{
+	assert_in_range(check_histories(write_isolating, true), 101, 400);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -202,6 +287,8 @@ int main(void)
 		cmocka_unit_test(test_a_cautious_plan_merges_nothing),
 		cmocka_unit_test(test_early_rows_may_overtake_earlier_parts),
 		cmocka_unit_test(test_a_net_batch_ends_as_log_order),
+		cmocka_unit_test(
+			test_isolation_undoes_an_order_that_needs_deferral),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
