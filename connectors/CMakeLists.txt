@@ -7,8 +7,9 @@ synod_room(synod_connectors
     tree.c
     unique.c where.c worth.c
     planner/dependencies.c planner/effects.c planner/graph.c planner/isolate.c
-    planner/isolate_deferred.c planner/model.c planner/order.c planner/parts.c planner/plan.c
-    planner/ready.c planner/rules.c planner/rules_certain.c planner/transition.c
+    planner/isolate_deferred.c planner/isolate_scan.c planner/model.c planner/order.c
+    planner/parts.c planner/plan.c planner/ready.c planner/rules.c planner/rules_certain.c
+    planner/transition.c
     fence/fence.c session/option.c session/reach.c session/wait.c
     sql/create.c sql/ddl.c sql/online.c sql/script.c sql/script_mysql.c
     sql/script_postgres.c sql/sql.c sql/filter.c

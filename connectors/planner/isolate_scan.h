@@ -1,0 +1,60 @@
+/* Scans: the state of an isolation (isolate.h), and the passes that write its
+ * rows in batches. isolate.c decides what to do when a pass gets no further. */
+#ifndef CONNECTORS_PLANNER_ISOLATE_SCAN_H
+#define CONNECTORS_PLANNER_ISOLATE_SCAN_H
+
+#include "connectors/planner/isolate.h"
+#include "connectors/planner/ready.h"
+
+enum row_state { ROW_NEW, ROW_WAITING, ROW_DONE };
+
+struct isolated_row {
+	uint8_t state;     /* enum row_state */
+	bool needs_value;  /* its last failure was a unique violation */
+	bool has_released; /* its temporary values are still in the target */
+	size_t failed_at;  /* isolation.n_changes at its last failure */
+};
+
+/* Which rows a scan tries. */
+enum scan {
+	SCAN_READY,            /* new ones that no waiting row holds back */
+	SCAN_WAITING,          /* those for which the target has changed */
+	SCAN_WAITING_BACKWARD, /* a chain of them may begin at either end */
+	SCAN_FINAL,            /* all that are not done */
+};
+
+enum graph_kind { GRAPH_ALL, GRAPH_CERTAIN_OR_CASCADE, GRAPH_CERTAIN, GRAPHS };
+
+struct isolation {
+	const struct isolate_request *request;
+	const struct isolate_target *target;
+	const struct apply_group *g;
+	struct apply_rejects *rejects;
+	size_t stage;                        /* see isolate.c */
+	size_t horizon;                      /* no later row is tried yet */
+	struct ready graphs[GRAPHS], *ready; /* that of the stage */
+	struct isolated_row *rows;
+	size_t n_done, n_waiting, n_released;
+	size_t n_changes; /* of the target: written batches, released values */
+	size_t n_failures;
+	size_t cycle_waiting; /* n_waiting at the last look for a cycle */
+	bool has_savepoint;   /* before the first release */
+	int64_t deadline_us;  /* for finding further rejects; 0: none */
+
+	/* The next batch, as places in the group and as rows. */
+	size_t *places, n_places;
+	struct apply_row *batch_rows;
+};
+
+int scan_run(struct isolation *x, enum scan scan, struct err *e);
+/* Tries the rows in x->places as one batch. If that fails, nothing changes. */
+int scan_write_chosen(struct isolation *x, struct err *e);
+/* Likewise the waiting inserts, with target.write_cycle. */
+int scan_write_cycle(struct isolation *x, struct err *e);
+
+bool scan_is_out_of_time(const struct isolation *x);
+/* Is it a change of the row that the target has under this key? */
+bool scan_is_change_of(const struct change *c, uint32_t table_id,
+		       struct bytes key);
+
+#endif
