@@ -138,13 +138,20 @@ static int release_holder(struct isolation *x, size_t waiting, struct err *e)
 	return rc;
 }
 
+/* With a partial index, the lookup may name a row that is not in it. In the
+ * last stage, the waiting rows therefore release their own values too. */
 static int release_values(struct isolation *x, struct err *e)
 {
 	int rc = 0;
 
-	for (size_t i = 0; i < x->horizon && rc == 0; i++)
-		if (x->rows[i].state == ROW_WAITING && x->rows[i].needs_value)
-			rc = release_holder(x, i, e);
+	for (size_t i = 0; i < x->horizon && rc == 0; i++) {
+		if (x->rows[i].state != ROW_WAITING || !x->rows[i].needs_value)
+			continue;
+		rc = release_holder(x, i, e);
+		if (rc == 0 && x->stage + 1 == STAGES && may_release(x, i) &&
+		    !x->g->rows[i].change.is_insert)
+			rc = release_row(x, i, e);
+	}
 	return rc;
 }
 

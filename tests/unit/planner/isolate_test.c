@@ -26,6 +26,7 @@ static struct {
 	size_t n_keys;
 	bool defers_keys; /* to the end of each batch */
 	size_t n_batches, n_failures, n_releases;
+	int64_t false_holder; /* what every lookup of a code finds */
 	int64_t now_us;
 	struct apply_rejects rejects;
 } db;
@@ -185,7 +186,10 @@ static int read_holder(void *ctx, const struct refs_key *key,
 		       const struct apply_row *row, struct value_buf *out,
 		       struct err *e)
 {
-	encode_record(row, &table_of(row)[find_holder(row)], out);
+	encode_record(row,
+		      &table_of(row)[db.false_holder ? db.false_holder
+						     : find_holder(row)],
+		      out);
 	return 0;
 }
 
@@ -443,6 +447,15 @@ static void test_rows_swap_their_values_twice(void **state)
 	expect_written("p1:2 p2:3 p3:1");
 }
 
+static void test_rows_swap_although_the_lookup_finds_another(void **state)
+{
+	add_unique(PARENT);
+	fill("+p1:1 +p2:2 +p3");
+	db.false_holder = 3;
+	isolate("~p1:2 ~p2:1");
+	expect_written("p1:2 p2:1 p3");
+}
+
 static void test_no_value_is_released_for_a_lasting_conflict(void **state)
 {
 	add_unique(PARENT);
@@ -618,6 +631,7 @@ int main(void)
 		TEST(test_a_transaction_is_valid_beside_a_rejected_row),
 		TEST(test_a_value_that_is_released_later_needs_no_help),
 		TEST(test_rows_swap_their_values_twice),
+		TEST(test_rows_swap_although_the_lookup_finds_another),
 		TEST(test_no_value_is_released_for_a_lasting_conflict),
 		TEST(test_a_reject_reports_no_temporary_value),
 		TEST(test_a_transaction_is_rejected_as_a_whole),
