@@ -436,3 +436,23 @@ void expect(int key, int field, int64_t value)
 			assert_int_equal(m.sides[id].rows[key].values[field],
 					 value);
 }
+
+size_t count_journaled(int key, int field, int64_t value)
+{
+	struct ledger_conflict c = {0};
+	size_t n = 0;
+
+	while (ledger_next_conflict(&m.rig.kv, c.id + 1, &c)) {
+		struct value lost[N_FIELDS] = {0};
+		struct change loser;
+
+		assert_int_equal(
+			change_decode(c.is_a_winner ? c.b.change : c.a.change,
+				      &loser),
+			0);
+		assert_int_equal(change_values(&loser, lost), 0);
+		n += lost[ID].i64 == key && value_is_told(&lost[field]) &&
+		     lost[field].i64 == value;
+	}
+	return n;
+}

@@ -61,5 +61,7 @@ void read_next(uint32_t id);
 void settle(void);
 /* On every side that has the column. */
 void expect(int key, int field, int64_t value);
+/* The conflicts in which this value lost. */
+size_t count_journaled(int key, int field, int64_t value);
 
 #endif
