@@ -221,10 +221,12 @@ void fight_head(struct ledger_turn *t, struct row *r,
  * Before anything of the row changes. */
 void fight_follow(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c);
-/* Makes the claim of a PATCH a whole row if the row is at rest and its base is
+/* Fills the values that a claim lacks if the row is at rest and its base is
  * kept, so that a concurrent change can be merged with it. */
-void fight_complete(struct ledger_turn *t, const struct row *r,
+void fight_complete(struct ledger_turn *t, struct row *r,
 		    struct ledger_claim *c);
+/* May the winning version have values from the base that its delivery lacks? */
+bool fight_may_be_completed(const struct ledger_turn *t, const struct row *r);
 /* Had the claim's maker no such row before? */
 bool fight_is_insert(const struct ledger_turn *t, const struct ledger_claim *c);
 /* The credits of the row with a script's answer about the version b: a value

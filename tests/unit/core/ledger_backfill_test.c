@@ -487,6 +487,64 @@ static void test_a_row_created_without_the_column_ends_equal(void **state)
 	end_model();
 }
 
+/* WEST has written the label 7, which the ledger keeps as the row's base. */
+static void begin_with_base(void)
+{
+	begin_model(false);
+	m.rig.pair->keeps_base = true;
+	migrate(WEST);
+	update(WEST, 0, LABEL, 7);
+	settle();
+}
+
+/* EAST applies NORTH's update before or after its own delete is captured. */
+static void test_a_restored_row_gets_the_values_of_its_base(void **state)
+{
+	for (int is_applied = 0; is_applied < 2; is_applied++) {
+		begin_with_base();
+		migrate(EAST);
+		settle();
+		m.sides[EAST].default_label = 2;
+		delete_or_insert(EAST, 0);
+		update(NORTH, 0, VISITS, 1);
+		capture_all(NORTH);
+		assert_true(!is_applied || apply(EAST, false));
+		settle();
+		expect(0, VISITS, 1);
+		expect(0, LABEL, 7);
+		end_model();
+	}
+}
+
+/* All sides have changed the label unnoticed, as after a cluster's restore. */
+static void test_an_outdated_base_is_not_written(void **state)
+{
+	begin_with_base();
+	migrate(EAST);
+	settle();
+	m.sides[WEST].rows[0].values[LABEL] = 8;
+	m.sides[EAST].rows[0].values[LABEL] = 8;
+	update(NORTH, 0, VISITS, 1);
+	settle();
+	expect(0, LABEL, 8);
+	end_model();
+}
+
+static void test_a_base_does_not_replace_an_unread_value(void **state)
+{
+	begin_with_base();
+	m.sides[EAST].has_columns = true;
+	m.sides[EAST].rows[0].values[POINTS] = 5;
+	migrate(EAST);
+	update(NORTH, 0, VISITS, 1);
+	capture_all(NORTH);
+	assert_true(apply(EAST, false));
+	settle();
+	expect(0, LABEL, 7);
+	expect(0, POINTS, 5);
+	end_model();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -524,6 +582,10 @@ int main(void)
 		cmocka_unit_test(test_a_write_during_a_replay_loses_no_value),
 		cmocka_unit_test(
 			test_a_replayed_row_without_the_column_is_filled),
+		cmocka_unit_test(
+			test_a_restored_row_gets_the_values_of_its_base),
+		cmocka_unit_test(test_a_base_does_not_replace_an_unread_value),
+		cmocka_unit_test(test_an_outdated_base_is_not_written),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

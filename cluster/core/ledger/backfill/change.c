@@ -447,6 +447,19 @@ void backfill_take_replaced(struct ledger_turn *t, uint32_t target_id,
 	cells_save(&x);
 }
 
+static struct bytes with_values(struct ledger_turn *t, struct bytes image,
+				const struct value *values)
+{
+	const struct change c = image_decode(image);
+
+	return image_encode(&(struct change_row){.op = c.op,
+						 .table_id = c.table_id,
+						 .key = c.key,
+						 .values = values,
+						 .n_values = c.n_values},
+			    &t->m->arena);
+}
+
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
 {
 	struct backfill b;
@@ -454,18 +467,28 @@ struct bytes backfill_hide(struct ledger_turn *t, struct bytes image)
 	if (image_is_delete(image) ||
 	    !backfill_find(t->w->kv, t->table->table->id, &t->m->arena, &b))
 		return image;
-	const struct change c = image_decode(image);
 	struct value *values = absent_values(t, image);
 
 	for (size_t i = 0; i < b.n_requests; i++)
 		values[b.requests[i].field] =
 			(struct value){.state = VALUE_ABSENT};
-	return image_encode(&(struct change_row){.op = c.op,
-						 .table_id = c.table_id,
-						 .key = c.key,
-						 .values = values,
-						 .n_values = c.n_values},
-			    &t->m->arena);
+	return with_values(t, image, values);
+}
+
+struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
+				     struct bytes image)
+{
+	struct cells x;
+
+	if (!t->has_backfills || !cells_load(&x, t, r, image_decode(image).key))
+		return image;
+	struct value *values = absent_values(t, image);
+
+	for (const struct cell *c = x.list; c < x.list + x.n; c++)
+		if (c->waiting)
+			values[c->field] =
+				(struct value){.state = VALUE_ABSENT};
+	return with_values(t, image, values);
 }
 
 /* -- rows of a reader ------------------------------------------------------ */

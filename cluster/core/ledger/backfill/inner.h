@@ -141,6 +141,9 @@ void backfill_take_replaced(struct ledger_turn *t, uint32_t target_id,
 			    struct bytes existing, struct bytes patch);
 /* The image without the columns that are being backfilled. */
 struct bytes backfill_hide(struct ledger_turn *t, struct bytes image);
+/* An image of the row without the columns whose cells are undecided. */
+struct bytes backfill_hide_undecided(struct ledger_turn *t, struct row *r,
+				     struct bytes image);
 
 /* -- identity.c: key changes and reused keys, before their verdicts -------- */
 void identity_leave_key(struct ledger_turn *t, const struct row *r,

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/heal/uncaptured.h"
 #include "cluster/core/ledger/internal.h"
@@ -65,7 +66,7 @@ static struct bytes base_to_complete(struct ledger_turn *t, const struct row *r,
 	return (struct bytes){0};
 }
 
-void fight_complete(struct ledger_turn *t, const struct row *r,
+void fight_complete(struct ledger_turn *t, struct row *r,
 		    struct ledger_claim *c)
 {
 	if (t->w->level < LEVEL_PATCH_MERGE || r->is_known ||
@@ -76,11 +77,28 @@ void fight_complete(struct ledger_turn *t, const struct row *r,
 
 	if (base.len == 0 || !image_is_row(base))
 		return;
-	const struct bytes whole = absent_overlay(t, &buf, base, c->image);
+	const struct bytes whole = absent_overlay(
+		t, &buf, backfill_hide_undecided(t, r, base), c->image);
 
 	c->image = (struct bytes){
 		arena_copy(&t->m->arena, whole.data, whole.len), whole.len};
 	value_buf_free(&buf);
+}
+
+bool fight_may_be_completed(const struct ledger_turn *t, const struct row *r)
+{
+	if (t->w->level < LEVEL_COMPLETE_LOG || !t->table->sync->keeps_base ||
+	    !is_merging(t) || !r->maker || r->is_read ||
+	    !image_is_row(r->image))
+		return false;
+	const Synod__Definition__Side *side = catalog_side(t->table, r->maker);
+
+	for (size_t i = 0; i < t->table->table->n_fields; i++)
+		if (!(absent_sides_with(t->table->table, i) &
+		      catalog_bit(r->maker)))
+			return true;
+	/* It may have gained a column since. */
+	return !side || side->n_altered;
 }
 
 /* -- credits -------------------------------------------------------------- */

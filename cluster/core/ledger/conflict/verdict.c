@@ -241,7 +241,8 @@ static connection_set who_lacks_head(const struct ledger_turn *t,
 	connection_set mask = t->table->targets & ~r->sent;
 
 	if (is_target(t, c->maker) && !(r->has & maker_bit(c->maker)) &&
-	    (may_outlive(r, c) || !row_last(r, c->maker)))
+	    (may_outlive(r, c) || !row_last(r, c->maker) ||
+	     fight_may_be_completed(t, r)))
 		mask |= maker_bit(c->maker);
 	return mask;
 }
