@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger/backfill/inner.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
@@ -231,6 +232,7 @@ void turn_save(struct ledger_turn *t, struct row *r)
 
 	t->m->n_saved++;
 	if (r->n_sides == 0 && r->n_open == 0 && !paused_retains(t, r)) {
+		cells_rest(t, r);
 		base_keep(t, r);
 		part_rest(t, r);
 		drop_row(t->l, t->w->kv, r);
@@ -273,6 +275,7 @@ static void drain_row(struct ledger_turn *t, struct bytes name,
 
 	CHECK(name.len <= LIMIT_KEY_BYTES);
 	memcpy(key.data, name.data, name.len);
+	arena_clear(&t->m->arena);
 	row_load(r, t->w->kv, &key);
 	t->table = catalog_table(t->w->catalog, key_get_u32(name, 1));
 	if (!t->table || !r->is_known || r->wait_id != wait_id ||

@@ -183,6 +183,78 @@ static void test_a_hidden_write_is_kept_or_journaled(void **state)
 	}
 }
 
+enum { UNCAPTURED = 1000 }; /* more than all captured increments of a row */
+
+/* WEST has its own counters, and gains the column at a random step. */
+static void run_with_late_side(int64_t *captured)
+{
+	struct database *west = &m.sides[WEST];
+
+	m.rig.pair->keeps_base = !draw(2);
+	migrate(EAST);
+	migrate(NORTH);
+	west->has_columns = true;
+	for (int key = 1; key < N_ROWS; key += 2)
+		west->rows[key].values[POINTS] = UNCAPTURED;
+	for (unsigned steps = 20 + draw(200); steps > 0; steps--) {
+		const uint32_t id = 1 + draw(N_SIDES);
+		const int key = (int)draw(N_ROWS);
+		const unsigned step = draw(24);
+
+		if (step < 2 && m.sides[id].is_declared) {
+			update(id, key, POINTS, 1);
+			captured[key]++;
+		} else if (step < 3) {
+			update(id, key, VISITS, 1);
+		} else if (step < 12) {
+			capture(id);
+		} else if (step < 20) {
+			apply(id, !draw(5));
+		} else if (step < 23) {
+			read_next(id);
+		} else if (!west->is_declared) {
+			migrate(WEST);
+		}
+	}
+	if (!west->is_declared)
+		migrate(WEST);
+	settle();
+}
+
+static bool is_uncaptured_journaled(int key, int64_t captured)
+{
+	size_t n = 0;
+
+	for (int64_t i = 0; i <= captured; i++)
+		n += count_journaled(key, POINTS, UNCAPTURED + i);
+	return n > 0;
+}
+
+static void test_a_late_side_adds_only_its_own_counters(void **state)
+{
+	for (failing_seed = count_seeds(); failing_seed > 0; failing_seed--) {
+		int64_t captured[N_ROWS] = {0};
+
+		begin_model(true);
+		m.random = failing_seed;
+		m.sides[WEST].is_in_doubt = true;
+		run_with_late_side(captured);
+		for (int key = 0; key < N_ROWS; key++) {
+			const bool is_added =
+				m.sides[WEST].rows[key].values[POINTS] >=
+				UNCAPTURED;
+
+			expect(key, POINTS,
+			       captured[key] +
+				       (key % 2 && is_added ? UNCAPTURED : 0));
+			if (key % 2 && !is_added)
+				assert_true(is_uncaptured_journaled(
+					key, captured[key]));
+		}
+		end_model();
+	}
+}
+
 static int print_seed(void **state)
 {
 	if (failing_seed)
@@ -215,6 +287,7 @@ int main(void)
 		RANDOM_TEST(test_sides_converge_under_deletes_and_inserts),
 		RANDOM_TEST(test_sides_converge_without_before_images),
 		RANDOM_TEST(test_a_hidden_write_is_kept_or_journaled),
+		RANDOM_TEST(test_a_late_side_adds_only_its_own_counters),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

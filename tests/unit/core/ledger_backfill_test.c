@@ -545,6 +545,115 @@ static void test_a_base_does_not_replace_an_unread_value(void **state)
 	end_model();
 }
 
+/* EAST's write is in flight when WEST gains the column with unknown values. */
+static void gain_during_write(int field)
+{
+	begin_model(true);
+	migrate(EAST);
+	migrate(NORTH);
+	settle();
+	update(EAST, 0, field, 7);
+	capture_all(EAST);
+	m.sides[WEST].has_columns = true;
+	migrate(WEST);
+}
+
+/* The row comes to rest before any reader reports it. */
+static void deliver_all(void)
+{
+	for (int round = 0; round < 2; round++)
+		for (uint32_t id = 1; id <= N_SIDES; id++)
+			while (capture(id) || apply(id, false))
+				continue;
+	assert_int_equal(figures(&m.rig).n_rows, 0);
+}
+
+static void test_a_counter_in_flight_is_not_added_twice(void **state)
+{
+	for (int is_increased = 0; is_increased < 2; is_increased++) {
+		gain_during_write(POINTS);
+		deliver_all();
+		if (is_increased)
+			update(WEST, 0, POINTS, 1);
+		settle();
+		expect(0, POINTS, 7 + is_increased);
+		assert_int_equal(figures(&m.rig).n_conflicts, 0);
+		end_model();
+	}
+}
+
+static void test_an_outdated_copy_does_not_win(void **state)
+{
+	begin_model(true);
+	migrate(EAST);
+	migrate(NORTH);
+	settle();
+	update(EAST, 0, LABEL, 7);
+	update(EAST, 0, LABEL, 8);
+	capture_all(EAST);
+	m.sides[WEST].has_columns = true;
+	migrate(WEST);
+	assert_true(apply(WEST, false));
+	update(WEST, 0, VISITS, 1);
+	deliver_all();
+	settle();
+	expect(0, LABEL, 8);
+	end_model();
+}
+
+/* A resynchronization brings EAST's row to WEST, which lacks it. */
+static void test_a_counter_in_a_read_row_is_not_added_twice(void **state)
+{
+	begin_model(true);
+	migrate(EAST);
+	migrate(NORTH);
+	update(EAST, 0, POINTS, 7);
+	settle();
+	m.sides[WEST].rows[0].is_there = false;
+	m.sides[WEST].has_columns = true;
+	migrate(WEST);
+	resync_row(EAST, 0);
+	deliver_all();
+	settle();
+	expect(0, POINTS, 7);
+	end_model();
+}
+
+/* WEST applies the write, and its update wins against the following delete. */
+static void test_a_counter_in_a_restored_row_is_not_added_twice(void **state)
+{
+	gain_during_write(POINTS);
+	delete_or_insert(EAST, 0);
+	capture_all(EAST);
+	assert_true(apply(WEST, false));
+	update(WEST, 0, VISITS, 1);
+	capture_all(WEST);
+	assert_true(apply(NORTH, false));
+	update(NORTH, 0, VISITS, 1);
+	settle();
+	expect(0, POINTS, 7);
+	end_model();
+}
+
+/* Without a before image, the 7 could be taken for WEST's own increment. */
+static void test_a_copied_counter_is_not_an_increment(void **state)
+{
+	begin_model(false);
+	migrate(EAST);
+	migrate(NORTH);
+	settle();
+	update(EAST, 0, POINTS, 7);
+	capture_all(EAST);
+	migrate(WEST);
+	deliver_all();
+	update(WEST, 0, VISITS, 1);
+	capture_all(WEST);
+	settle();
+	expect(0, POINTS, 7);
+	assert_int_equal(figures(&m.rig).n_conflicts, 0);
+	end_model();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -586,6 +695,13 @@ int main(void)
 			test_a_restored_row_gets_the_values_of_its_base),
 		cmocka_unit_test(test_a_base_does_not_replace_an_unread_value),
 		cmocka_unit_test(test_an_outdated_base_is_not_written),
+		cmocka_unit_test(test_a_counter_in_flight_is_not_added_twice),
+		cmocka_unit_test(test_an_outdated_copy_does_not_win),
+		cmocka_unit_test(
+			test_a_counter_in_a_read_row_is_not_added_twice),
+		cmocka_unit_test(
+			test_a_counter_in_a_restored_row_is_not_added_twice),
+		cmocka_unit_test(test_a_copied_counter_is_not_an_increment),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/absent.h"
 #include "cluster/core/ledger/row/skipped.h"
+#include "proto/level.h"
 
 struct cell_value *cell_find(const struct cell *c, uint32_t connection_id)
 {
@@ -62,6 +63,8 @@ static void read_cell(struct cells *x, struct value_reader *in,
 	c->pending = connection_set_read(in);
 	c->overwritten = connection_set_read(in);
 	c->unread = connection_set_read(in);
+	c->copied = connection_set_read(in);
+	c->inserted = connection_set_read(in);
 	CHECK(value_read(values, &c->value) &&
 	      value_read(values, &c->written) &&
 	      value_read(values, &c->replaced));
@@ -104,6 +107,20 @@ static connection_set find_lagging(const struct cells *x, uint64_t index,
 		if (has_arrived(x, connection_first(rest), index))
 			sides &= ~catalog_bit(connection_first(rest));
 	return sides;
+}
+
+/* A version from before the request has the column. The log does not show
+ * whether a side applied it before or after it gained that column. */
+static void note_copies(const struct cells *x, struct cell *c)
+{
+	const struct value head = cell_head(x, c);
+
+	if (!c->waiting || !value_is_told(&head))
+		return;
+	if (x->r->is_read)
+		c->inserted |= c->waiting;
+	else
+		c->copied |= c->waiting;
 }
 
 /* Takes account of the requests and the echoes since it was saved. */
@@ -176,8 +193,10 @@ bool cells_load(struct cells *x, struct ledger_turn *t, struct row *r,
 		while (in.at != in.end)
 			read_cell(x, &in, &values);
 	}
-	for (size_t i = 0; i < x->n; i++)
+	for (size_t i = 0; i < x->n; i++) {
 		refresh_cell(x, &x->list[i]);
+		note_copies(x, &x->list[i]);
+	}
 	return true;
 }
 
@@ -206,7 +225,8 @@ static bool is_worth_saving(const struct cells *x, const struct cell *c)
 		if (!value_equal(&v->first, &initial))
 			return true;
 	}
-	return c->index || value_is_told(&c->written);
+	return c->index || c->copied || c->inserted ||
+	       value_is_told(&c->written);
 }
 
 static void write_cell(const struct cell *c, struct value_buf *out,
@@ -221,6 +241,8 @@ static void write_cell(const struct cell *c, struct value_buf *out,
 	connection_set_write(out, c->pending);
 	connection_set_write(out, c->overwritten);
 	connection_set_write(out, c->unread);
+	connection_set_write(out, c->copied);
+	connection_set_write(out, c->inserted);
 	value_write(values, &c->value);
 	value_write(values, &c->written);
 	value_write(values, &c->replaced);
@@ -238,6 +260,21 @@ void cells_note_sent(const struct cells *x)
 	for (size_t i = 0; i < x->n; i++)
 		if (x->list[i].index == x->t->w->index)
 			skipped_note_patch(x->t, x->r, x->list[i].pending);
+}
+
+void cells_rest(struct ledger_turn *t, struct row *r)
+{
+	connection_set reached = 0;
+	struct cells x;
+
+	if (t->w->level < LEVEL_COMPLETE_LOG || !r->is_known ||
+	    image_is_delete(r->image) ||
+	    !cells_load(&x, t, r, image_decode(r->image).key))
+		return;
+	for (size_t i = 0; i < x.n; i++)
+		reached |= x.list[i].copied | x.list[i].inserted;
+	if (reached)
+		cells_save(&x);
 }
 
 void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,

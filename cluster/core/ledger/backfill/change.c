@@ -106,14 +106,17 @@ static struct cell_value *report_value(struct cells *x, struct cell *c,
 	v->first = value_is_told(&u->was) ? u->was : u->now;
 	if (is_shared && value_is_told(&head))
 		v->first = head;
-	c->is_uncertain |= awaits_delete(x->r, u->source_id);
+	if (awaits_delete(x->r, u->source_id)) {
+		c->is_uncertain = true;
+		c->inserted |= c->waiting;
+	}
 	v->now = v->first;
 	v->index = x->t->w->index;
 	return v;
 }
 
-/* After a gap, a side turns out to have this value. Its captured increments
- * stay apart from the hidden ones. */
+/* A side has a value that its captured changes do not explain, as after a gap.
+ * Its captured increments are still added to the decided value. */
 static void correct_value(const struct cells *x, const struct cell *c,
 			  struct cell_value *v, struct value found)
 {
@@ -180,18 +183,34 @@ static void take_unread(const struct cells *x, struct cell *c,
 		cell_journal(x, c, u->source_id, u->now);
 }
 
+/* The side's value before the change, which may correct what `v` has. */
+static struct value find_old_value(const struct cells *x, const struct cell *c,
+				   const struct column_change *u,
+				   struct cell_value *v)
+{
+	const connection_set bit = catalog_bit(u->source_id);
+	const bool may_correct = (c->waiting & bit) && !u->is_insert;
+
+	if (value_is_told(&u->was)) {
+		if (may_correct && !value_equal(&u->was, &v->now) &&
+		    uncaptured_is_possible(x->t, u->source_id))
+			correct_value(x, c, v, u->was);
+		return u->was;
+	}
+	/* Only a before image distinguishes an increment from a copy. */
+	if (may_correct && is_counter(x, c) &&
+	    ((c->copied | c->inserted) & bit))
+		correct_value(x, c, v, u->now);
+	return v->now;
+}
+
 static void take_undecided(struct cells *x, struct cell *c,
 			   struct column_change *u)
 {
 	const connection_set bit = catalog_bit(u->source_id);
 	struct cell_value *v = report_value(x, c, u);
-	const struct value was = value_is_told(&u->was) ? u->was : v->now;
+	const struct value was = find_old_value(x, c, u, v);
 	const bool is_changed = !value_equal(&was, &u->now);
-
-	if ((c->waiting & bit) && !u->is_insert &&
-	    !value_equal(&was, &v->now) &&
-	    uncaptured_is_possible(x->t, u->source_id))
-		correct_value(x, c, v, was);
 	struct value sum = v->now;
 
 	if (u->is_insert || (is_changed && !(is_counter(x, c) &&

@@ -97,8 +97,8 @@ enum strength {
 	STRENGTH_NEW,
 	STRENGTH_OLDER,
 	STRENGTH_SHARED,
-	/* Found after a gap, in place of the initial value. It may be a copy of
-	 * another side's value, so counters do not add it to that. */
+	/* It may be a copy of another side's value, so counters do not add it
+	 * to that: it was found after a gap, or may have come with its row. */
 	STRENGTH_FOUND,
 	STRENGTH_OWN
 };
@@ -146,7 +146,7 @@ static struct candidate make_candidate(const struct cells *x,
 {
 	const struct backfill_request *q =
 		backfill_request_of(&x->backfill, c->field, v->connection_id);
-	const struct value head = cell_head(x, c);
+	const connection_set bit = maker_bit(v->connection_id);
 	struct candidate k = {.value = v->first};
 
 	for (connection_set rest =
@@ -163,14 +163,14 @@ static struct candidate make_candidate(const struct cells *x,
 		    value_equal(&initial, &k.value))
 			k.initial = initial;
 	}
-	/* A version from before the request may have reached the side since, so
-	 * what it reports may be an outdated value of the other sides. */
-	if (!k.connection_id || (q && value_is_told(&head) && !x->r->is_read &&
-				 cell_find(c, BACKFILL_SHARED)))
+	/* What the side reports may be an outdated value of the other sides. */
+	if (!k.connection_id ||
+	    ((c->copied & bit) && cell_find(c, BACKFILL_SHARED)))
 		return k;
 	if (backfill_is_own_value(&k.value, &k.initial))
-		k.strength =
-			q && q->is_pristine ? STRENGTH_FOUND : STRENGTH_OWN;
+		k.strength = (q && q->is_pristine) || (c->inserted & bit)
+				     ? STRENGTH_FOUND
+				     : STRENGTH_OWN;
 	else if (q)
 		k.strength = q->is_pristine ? STRENGTH_NEW : STRENGTH_OLDER;
 	else
@@ -303,7 +303,7 @@ static connection_set find_receivers(const struct cells *x,
 		absent_sides_with(x->t->table->table, c->field);
 	connection_set sides = all;
 
-	if (c->is_uncertain ||
+	if (c->is_uncertain || (c->copied && !x->r->is_known) ||
 	    (value_is_told(&head) && !value_equal(&head, value)))
 		return sides;
 	for (size_t i = 0; i < c->n_values; i++) {
@@ -348,9 +348,9 @@ void cell_decide(struct cells *x, struct cell *c)
 	for (size_t i = 0; i < c->n_values; i++) {
 		const struct candidate k = make_candidate(x, c, &c->values[i]);
 
-		if (k.connection_id && k.strength == STRENGTH_NONE)
-			cell_journal(x, c, k.connection_id, k.value);
-		if (k.strength == STRENGTH_FOUND &&
+		if (k.connection_id &&
+		    (k.strength == STRENGTH_NONE ||
+		     k.strength == STRENGTH_FOUND) &&
 		    !value_equal(&k.value, &chosen))
 			cell_journal(x, c, k.connection_id, k.value);
 	}
@@ -421,7 +421,7 @@ void cell_set(struct cells *x, struct cell *c, struct value value,
 	c->pending = c->receivers & t->sources;
 	keep_pending_values(x, c);
 	c->index = x->t->w->index;
-	c->waiting = 0;
+	c->waiting = c->copied = c->inserted = 0;
 	c->is_uncertain = false;
 }
 

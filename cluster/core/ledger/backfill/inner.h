@@ -30,6 +30,9 @@ struct cell {
 	connection_set overwritten; /* by it, with an outdated value */
 	/* Sides whose value that write replaces, and which is not known yet. */
 	connection_set unread;
+	/* Waiting sides that may have got the other sides' value with a version
+	 * of the row: by a change, or only if they had no such row. */
+	connection_set copied, inserted;
 	struct value replaced; /* by the writer itself, or last journaled */
 	struct cell_value *values;
 	size_t n_values;
@@ -81,6 +84,9 @@ void cells_note_sent(const struct cells *x);
  * if any, was sent, and while the key is still parked. */
 void cells_replay(struct ledger_turn *t, struct row *r, struct bytes key,
 		  uint32_t target_id);
+/* The row is no longer in flight, and its winning version is about to be
+ * forgotten. Its cells keep what that version may have brought. */
+void cells_rest(struct ledger_turn *t, struct row *r);
 /* A stored record's values, which may refer to large ones. */
 struct bytes cells_values(struct bytes record);
 /* NULL: it is not known. */
