@@ -55,6 +55,31 @@ int pg_slot_look(struct session *s, const struct options *o,
 	return 0;
 }
 
+/* Any other failure keeps the server's message. */
+static int explain_creation(const struct session *s, const struct options *o,
+			    int error, struct err *e)
+{
+	const char *state = error == ERR_BUSY ? s->sqlstate : "";
+
+	if (strcmp(state, "53400") == 0) /* configuration_limit_exceeded */
+		return err_set(e, error,
+			       "could not create replication slot %s: all "
+			       "replication slots are in use; drop an unused "
+			       "one (see pg_replication_slots), or raise "
+			       "max_replication_slots and restart the server",
+			       o->slot);
+	/* The latter is lock_not_available, after the session's lock_timeout.
+	 */
+	if (error == ERR_TIMEOUT || strcmp(state, "55P03") == 0)
+		return err_set(e, error,
+			       "creating replication slot %s is waiting for "
+			       "open or prepared transactions in any database "
+			       "of the server; wait, or end them (see "
+			       "pg_stat_activity and pg_prepared_xacts)",
+			       o->slot);
+	return error;
+}
+
 int pg_slot_create(struct session *s, const struct options *o, uint64_t *lsn,
 		   struct err *e)
 {
@@ -70,15 +95,8 @@ int pg_slot_create(struct session *s, const struct options *o, uint64_t *lsn,
 	PGresult *r;
 
 	int error = pg_session_call(s, &call, &r, e);
-	if (error == ERR_TIMEOUT || error == ERR_BUSY)
-		return err_set(e, error,
-			       "creating replication slot %s is waiting for "
-			       "open or prepared transactions in any database "
-			       "of the server; wait, or end them (see "
-			       "pg_stat_activity and pg_prepared_xacts)",
-			       o->slot);
 	if (error)
-		return error;
+		return explain_creation(s, o, error, e);
 	*lsn = pg_slot_lsn(PQgetvalue(r, 0, 0));
 	PQclear(r);
 	return 0;

@@ -149,6 +149,29 @@ static void test_a_slot_says_what_it_waits_for(void **state)
 	rig_close(rig);
 }
 
+static void test_a_slot_says_that_none_is_free(void **state)
+{
+	struct err e = {0};
+
+	rig_open_with(rig, "taken", "create table t(id int primary key)");
+	postgres_rig_super(
+		rig, "select pg_create_physical_replication_slot('taken' || i) "
+		     "from generate_series(1, "
+		     "current_setting('max_replication_slots')::int - "
+		     "(select count(*) from pg_replication_slots)) i");
+
+	const int error = rig_try_start(rig, 1, &e);
+
+	postgres_rig_super(
+		rig, "select pg_drop_replication_slot(slot_name) from "
+		     "pg_replication_slots where slot_name like 'taken%'");
+	assert_int_equal(error, ERR_BUSY);
+	assert_non_null(strstr(e.text, "max_replication_slots"));
+	assert_null(strstr(e.text, "transactions"));
+	rig_start(rig, 2);
+	rig_close(rig);
+}
+
 static void test_a_slot_of_another_cluster_is_named(void **state)
 {
 	rig_open_with(rig, "orphan", "create table t(id int primary key)");
@@ -505,6 +528,7 @@ int main(void)
 		cmocka_unit_test(test_a_virtual_column_that_comes_later_pauses),
 		cmocka_unit_test(test_a_slot_of_another_cluster_is_named),
 		cmocka_unit_test(test_a_slot_says_what_it_waits_for),
+		cmocka_unit_test(test_a_slot_says_that_none_is_free),
 		cmocka_unit_test(test_a_temporal_key_is_none),
 		cmocka_unit_test(test_an_infinite_interval_stops_nothing),
 		cmocka_unit_test(test_no_session_has_the_role_s_time_limit),
