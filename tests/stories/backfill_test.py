@@ -179,30 +179,56 @@ class Backfill(Story):
         self.expect("score", {key: key for key in self.visits})
         self.finish()
 
-    def test_a_lost_position_hides_a_write_to_the_added_column(self):
-        a, b = (self.add_postgres(name) for name in "ab")
-        self.start("between: [a, b]")
-        b.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET score = id, visits = 1")
-        self.expect("visits", dict.fromkeys(self.visits, 1))
+    def hold_backfill(self, a, b):
+        """a gets the column, and its backfill is decided but waits for a lock."""
         self.cluster.ctl("sync", "pause", "s", "--yes")
         a.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET visits = 2 WHERE id = 2")
         wait_until(lambda: self.cluster.run("events").stdout.count("schema_evolved") > 1,
                    "the second migration")
-        # The backfill is decided before the gap, and written after the hidden write.
         a.sql("BEGIN; LOCK TABLE item IN EXCLUSIVE MODE")
         self.cluster.ctl("sync", "resume", "s")
         wait_until(lambda: b.sql("SELECT 1 FROM pg_locks WHERE NOT granted"), "the backfill")
+
+    def hide_write(self, a, b, write):
+        """a writes and loses its slot before the held backfill is written."""
         self.cluster.kill("n1")
         b.sql("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE NOT granted")
-        a.sql("UPDATE item SET score = 987654 WHERE id = 1; COMMIT")
+        a.sql(f"{write}; COMMIT")
         wait_until(lambda: a.sql(
             "SELECT pg_drop_replication_slot(slot_name), 1 FROM pg_replication_slots"
             " WHERE NOT active AND database = current_database()"), "the slot")
         self.cluster.start("n1")
         wait_until(lambda: "gap_healed" in self.cluster.run("events").stdout, "the end of the gap")
         self.wait_equal(lambda: self.table()["state"], "followed")
+
+    def test_a_lost_position_hides_a_write_to_the_added_column(self):
+        a, b = (self.add_postgres(name) for name in "ab")
+        self.start("between: [a, b]")
+        b.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET score = id, visits = 1")
+        self.expect("visits", dict.fromkeys(self.visits, 1))
+        self.hold_backfill(a, b)
+        self.hide_write(a, b, "UPDATE item SET score = 987654 WHERE id = 1")
         self.expect("score", {key: key for key in self.visits})
         self.assertIn("987654", self.cluster.run("conflict", "export").stdout)
+
+    def test_a_backfilled_value_does_not_hide_a_write_to_another_column(self):
+        a, b = (self.add_postgres(name) for name in "ab")
+        self.start("between: [a, b]")
+        b.sql("ALTER TABLE item ADD COLUMN score bigint; UPDATE item SET score = id, visits = 1")
+        self.visits = dict.fromkeys(self.visits, 1)
+        self.expect("visits", self.visits)
+        self.hold_backfill(a, b)
+        # These changes are then written in one group with the backfilled values.
+        b.sql("UPDATE item SET visits = 3 WHERE id IN (3, 4)")
+        lsn = b.value("SELECT pg_current_wal_lsn()")
+        wait_until(lambda: b.sql("SELECT 1 FROM pg_replication_slots WHERE database = "
+                                 f"current_database() AND confirmed_flush_lsn >= '{lsn}'"),
+                   "the capture")
+        self.hide_write(a, b, "UPDATE item SET visits = 987654 WHERE id = 3")
+        self.expect("score", {key: key for key in self.visits})
+        self.expect("visits", self.visits | {2: 2, 3: 3, 4: 3})
+        [conflict] = self.cluster.run("conflict", "export").stdout.splitlines()
+        self.assertIn("987654", conflict)
 
     def test_new_column_is_renamed_before_another_side_has_it(self):
         a, b = (self.add_postgres(name) for name in "ab")

@@ -169,13 +169,12 @@ static bool was_truncated(const struct overwrite *o, uint32_t table_id)
 			  task_row_digest(table_id, (struct bytes){0}));
 }
 
-/* An early PATCH is a backfill, and no version of the row. */
 static bool overwrites(const struct apply_row *row)
 {
 	const enum change_op op = row->change.op;
 
 	return (op == CHANGE_PUT ||
-		(op == CHANGE_PATCH && !row->change.is_early) ||
+		(op == CHANGE_PATCH && !overwrite_is_backfill(row)) ||
 		op == CHANGE_DELETE) &&
 	       row->change.key.len;
 }
@@ -363,11 +362,12 @@ static bool is_chosen(struct overwrite_check *c, size_t i)
 	const struct apply_row *row = &a->group.rows[i];
 
 	c->has_truncate |= row->change.op == CHANGE_TRUNCATE;
+	c->has_backfill |= overwrite_is_backfill(row);
 	if (!is_in_doubt(c, i) &&
 	    (a->group.is_out[i] || a->spec->level < LEVEL_RECONCILE ||
 	     !(omit_is_resent(a, row) || is_unasked(c, row))))
 		return false;
-	if (is_question(row))
+	if (is_question(row) || overwrite_is_backfill(row))
 		return false;
 	if (!note_written(&a->overwrite, row->change.table_id, row->change.key))
 		return false;
@@ -566,7 +566,7 @@ static void report_rows(struct overwrite_check *c,
 	for (size_t i = 0; i < c->n; i++) {
 		struct apply_row *row = &g->rows[c->rows[i]];
 		const bool is_unexplained = !is_in_doubt(c, c->rows[i]);
-		const struct overwritten report = {
+		struct overwritten report = {
 			.existing =
 				found[i] ? value_buf_view(&found[i]->existing)
 					 : (struct bytes){0},
@@ -587,6 +587,9 @@ static void report_rows(struct overwrite_check *c,
 		    !(found[i] &&
 		      overwrite_meets_backfill(a, row, report.existing)))
 			continue;
+		if (found[i] && c->has_backfill && !c->is_for_backfill[i])
+			report.existing = overwrite_hide_backfilled(
+				a, c->rows[i], report.existing);
 		if (!may_be_deleted && (c->is_truncated[i] ||
 					is_expected(a, row, report.existing)))
 			continue;

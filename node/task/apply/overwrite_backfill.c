@@ -97,3 +97,39 @@ bool overwrite_has_backfill(struct apply *a)
 			return true;
 	return false;
 }
+
+/* The row is read before the group is written. Its old value in such a column
+ * would look like an uncaptured write, and replace the backfilled one. */
+struct bytes overwrite_hide_backfilled(struct apply *a, size_t at,
+				       struct bytes existing)
+{
+	struct group *g = &a->group;
+	struct value_buf out = {0};
+	struct change found;
+
+	if (change_decode(existing, &found))
+		return existing;
+	struct value *there =
+		arena_zero(&g->arena, found.n_values + 1, sizeof *there);
+
+	(void)change_values(&found, there);
+	for (size_t i = 0; i < at; i++) {
+		const struct apply_row *row = &g->rows[i];
+
+		if (g->is_out[i] || !overwrite_is_backfill(row) ||
+		    !apply_is_same_row(row, &g->rows[at]))
+			continue;
+		for (uint32_t k = 0;
+		     k < found.n_values && k < row->change.n_values; k++)
+			if (value_is_told(&row->values[k]) &&
+			    !row->table->table->fields[k]->is_key)
+				there[k] =
+					(struct value){.state = VALUE_ABSENT};
+	}
+	change_encode(&out, &(struct change_row){.op = found.op,
+						 .table_id = found.table_id,
+						 .key = found.key,
+						 .values = there,
+						 .n_values = found.n_values});
+	return value_buf_end(&out, &g->arena);
+}

@@ -19,7 +19,7 @@ enum doubt {
 struct overwrite_check {
 	struct apply *a;
 	size_t first; /* row of the group that is checked */
-	bool is_capture_unproven, has_truncate;
+	bool is_capture_unproven, has_truncate, has_backfill;
 	struct value_buf position; /* of the target's capture */
 	enum doubt *doubts;        /* one a table of the task */
 	enum doubt any_doubt;      /* for rows that a foreign key deletes */
@@ -51,12 +51,21 @@ bool overwrite_note_report(struct apply *a, const struct apply_row *row,
 			   const struct overwritten *report);
 
 /* -- overwrite_backfill.c -------------------------------------------------- */
+/* An early PATCH is a backfill, and no version of the row. */
+static inline bool overwrite_is_backfill(const struct apply_row *row)
+{
+	return row->change.op == CHANGE_PATCH && row->change.is_early;
+}
 /* May the row replace a value that a backfill has yet to read? `existing` is
  * the target's row, or empty before that is read. */
 bool overwrite_meets_backfill(struct apply *a, const struct apply_row *row,
 			      struct bytes existing);
 /* The same of any row of the group. */
 bool overwrite_has_backfill(struct apply *a);
+/* The target's row without the columns that a backfill writes earlier in the
+ * group than row `at`. The result lives in the group's arena. */
+struct bytes overwrite_hide_backfilled(struct apply *a, size_t at,
+				       struct bytes existing);
 
 /* -- overwrite_indirect.c -------------------------------------------------- */
 /* A TRUNCATE of a captured table whose own log will not list the rows. */
