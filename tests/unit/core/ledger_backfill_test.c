@@ -654,6 +654,23 @@ static void test_a_copied_counter_is_not_an_increment(void **state)
 	end_model();
 }
 
+/* NORTH's first update becomes the winning version, with EAST's value in it.
+ * Its second one decides the cell, before that value has reached NORTH. */
+static void test_a_lagging_side_does_not_undo_a_write(void **state)
+{
+	for (int field = LABEL; field <= POINTS; field++) {
+		gain_during_write(field);
+		update(NORTH, 0, VISITS, 1);
+		capture_all(NORTH);
+		read_first_row(WEST);
+		update(NORTH, 0, VISITS, 1);
+		capture_all(NORTH);
+		settle();
+		expect(0, field, 7);
+		end_model();
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -702,6 +719,7 @@ int main(void)
 		cmocka_unit_test(
 			test_a_counter_in_a_restored_row_is_not_added_twice),
 		cmocka_unit_test(test_a_copied_counter_is_not_an_increment),
+		cmocka_unit_test(test_a_lagging_side_does_not_undo_a_write),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

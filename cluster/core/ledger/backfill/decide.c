@@ -303,7 +303,9 @@ static connection_set find_receivers(const struct cells *x,
 		absent_sides_with(x->t->table->table, c->field);
 	connection_set sides = all;
 
-	if (c->is_uncertain || (c->copied && !x->r->is_known) ||
+	/* A version with the column may have overwritten a reported value, or
+	 * have yet to reach a side that is taken to have that version. */
+	if (c->is_uncertain || c->copied ||
 	    (value_is_told(&head) && !value_equal(&head, value)))
 		return sides;
 	for (size_t i = 0; i < c->n_values; i++) {
