@@ -1,0 +1,94 @@
+"""Rejected rows and rows that a target already has cost no round trip each."""
+
+import contextlib
+import socket
+
+from harness import Cluster, Mariadb, Postgres, Story, main
+from soak.lab.link import Link
+
+ROWS = 6000
+TABLES = """
+    CREATE TABLE account (id integer PRIMARY KEY, number integer UNIQUE);
+    CREATE TABLE payment (id integer PRIMARY KEY, account integer NOT NULL,
+                          FOREIGN KEY (account) REFERENCES account (id))"""
+COUNTS = "SELECT (SELECT count(*) FROM account), (SELECT count(*) FROM payment)"
+
+
+class CountingLink(Link):
+    """Counts how often a server replies after its client has sent."""
+
+    def __init__(self, story, port):
+        self.round_trips, self._port, self._has_request = 0, port, set()
+        super().__init__(story.sandbox, port)
+
+    def _forward(self, source, target):
+        with contextlib.suppress(OSError):
+            target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            is_reply = source.getpeername()[1] == self._port
+            while data := source.recv(1 << 16):
+                if not is_reply:
+                    self._has_request.add(source)
+                elif target in self._has_request:
+                    self._has_request.remove(target)
+                    self.round_trips += 1
+                target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+
+class RoundTrips(Story):
+    def open(self, kind):
+        self.src = Postgres(self).database("src")
+        server = kind(self)
+        self.dst, self.link = server.database("dst"), CountingLink(self, server.port)
+        for side in self.src, self.dst:
+            side.sql(TABLES)
+        self.cluster = Cluster(self)
+
+    def start(self, sides):
+        self.cluster.apply(
+            f"synod: 1\nconnections:\n  src: {self.src.connection()}\n"
+            f"  dst: {self.dst.connection(port=self.link.port)}\nsyncs:\n"
+            f"  s: {{ {sides}, reconcile: off, tables: [account, payment] }}\n")
+
+    def expect_counts(self, accounts, payments):
+        self.wait_equal(lambda: list(map(int, self.dst.sql(COUNTS)[0])),
+                        [accounts, payments])
+
+    def reject_rows(self, kind):
+        self.open(kind)
+        self.src.sql("INSERT INTO account VALUES (0, 0)")
+        self.start("from: src, to: dst")
+        self.expect_counts(1, 0)
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.dst.sql("INSERT INTO account VALUES (-1, 700), (-2, 2500)")
+        self.src.sql(f"""DO $$ BEGIN SET synchronous_commit = off;
+            FOR i IN 1 .. {ROWS // 2} LOOP
+                INSERT INTO account VALUES (i, i);
+                INSERT INTO payment VALUES (i, i);
+                COMMIT;
+            END LOOP; END $$""")
+        self.link.round_trips = 0
+        self.cluster.ctl("sync", "resume", "s")
+        self.expect_counts(ROWS // 2 + 1, ROWS // 2 - 2)
+        self.assertLess(self.link.round_trips, ROWS // 4)
+        self.wait_equal(lambda: len(self.cluster.dead_letters()), 4)
+
+    def test_rejected_rows_in_postgres(self):
+        self.reject_rows(Postgres)
+
+    def test_rejected_rows_in_mariadb(self):
+        self.reject_rows(Mariadb)
+
+    def test_load_over_equal_rows(self):
+        self.open(Postgres)
+        for side in self.src, self.dst:
+            side.sql(f"INSERT INTO account SELECT i, i FROM generate_series(1, {ROWS}) i")
+        self.src.sql("INSERT INTO payment VALUES (1, 1)")
+        self.start("between: [src, dst]")
+        self.expect_counts(ROWS, 1)
+        self.assertLess(self.link.round_trips, ROWS // 4)
+
+
+if __name__ == "__main__":
+    main()
