@@ -3,7 +3,8 @@ target_include_directories(test_death PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(test_death
   PUBLIC PkgConfig::CMOCKA PRIVATE synod_strict)
 
-foreach(noun arena base64 check clock cpus digest err fault fingerprint map rng shell)
+foreach(noun arena base64 check clock cpus digest digest_set err fault
+             fingerprint map rng shell)
   synod_test(base.${noun} LABELS unit
     SOURCES ${noun}_test.c NEEDS synod_base test_death)
 endforeach()
