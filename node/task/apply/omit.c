@@ -11,9 +11,8 @@
  * without it meanwhile. So a row that is changed all the time is written now
  * and then; and where anything else of the group is odd, all of it is written.
  */
-#include <string.h>
-
 #include "base/digest.h"
+#include "base/digest_set.h"
 #include "node/task/apply/hold.h"
 #include "node/task/apply/inner.h"
 #include "proto/omitted.h"
@@ -58,54 +57,33 @@ bool omit_is_on(const struct apply *a)
 }
 
 /* -- rows that should be there --------------------------------------------- */
-/* Of keys: whose digests end alike are one. */
-enum { GONE_BITS = 1 << 13 };
-
-struct gone {
-	uint64_t words[GONE_BITS / 64];
-};
-
-static size_t gone_place(const struct apply_row *row)
-{
-	return apply_row_digest(row) % GONE_BITS;
-}
-
-static bool may_be_gone(const struct gone *g, const struct apply_row *row)
-{
-	size_t at = gone_place(row);
-
-	return g->words[at / 64] >> at % 64 & 1;
-}
-
-static void note_gone(struct gone *g, const struct apply_row *row)
-{
-	size_t at = gone_place(row);
-
-	g->words[at / 64] |= (uint64_t)1 << at % 64;
-}
-
-/* What the group itself deletes or brings before is not there, and nobody else
- * deleted it. In doubt a row is written. */
+/* A row that the group itself deletes or inserts earlier need not exist, and
+ * its absence does not mean that somebody else deleted it. */
 void omit_expect(const struct apply *a, struct apply_row *rows, size_t n)
 {
-	struct gone gone = {0};
-	bool is_on = omit_is_on(a);
+	const bool is_on = omit_is_on(a);
+	bool has_truncate = false;
+	struct digest_set gone;
 
+	digest_set_init(&gone, is_on ? n : 0);
 	for (size_t i = 0; i < n; i++) {
 		struct apply_row *row = &rows[i];
-		enum change_op op = row->change.op;
-		bool may_omit = is_on && omit_may(a, row);
+		const enum change_op op = row->change.op;
+		const bool may_omit = is_on && omit_may(a, row);
 
 		row->may_stay &= may_omit;
-		row->is_there &= may_omit;
-		if (row->is_there)
-			row->is_there = !may_be_gone(&gone, row);
+		row->is_there &= may_omit && !has_truncate;
+		has_truncate |= op == CHANGE_TRUNCATE;
+		if (!is_on)
+			continue;
+		const uint64_t digest = apply_row_digest(row);
+
+		row->is_there &= !digest_set_has(&gone, digest);
 		if (op == CHANGE_DELETE || op == CHANGE_ABSENT ||
 		    (op == CHANGE_PUT && may_omit && !row->is_there))
-			note_gone(&gone, row);
-		if (op == CHANGE_TRUNCATE)
-			memset(&gone, 0xff, sizeof gone);
+			digest_set_add(&gone, digest);
 	}
+	digest_set_free(&gone);
 }
 
 /* -- one row --------------------------------------------------------------- */

@@ -144,6 +144,32 @@ static void test_row_that_the_group_deletes_is_not_expected(void **state)
 	assert_true(r->are_there[1]);
 }
 
+/* Otherwise they are written by another statement than the rest of their table,
+ * and a concurrent delete goes unnoticed. */
+static void test_many_inserts_leave_other_rows_expected(void **state)
+{
+	enum { N = 240 };
+	struct rig *r = *state;
+	int64_t keys[2 * N];
+
+	for (size_t i = 0; i < 2 * (size_t)N; i++)
+		keys[i] = (int64_t)i + 1;
+	rig_txn(r, &(struct rig_txn){.index = 3,
+				     .keys = keys,
+				     .n = N,
+				     .op = CHANGE_PUT,
+				     .is_insert = true});
+	rig_txn(r, &(struct rig_txn){.index = 4,
+				     .keys = keys + N,
+				     .n = N,
+				     .op = CHANGE_PUT});
+	rig_steps(r, 5);
+	assert_int_equal(r->n_writes, 1);
+	assert_int_equal(r->n_keys, 2 * N);
+	for (size_t i = 0; i < r->n_keys; i++)
+		assert_int_equal(r->are_there[i], i >= N);
+}
+
 /* A target may write the last version alone. */
 static void test_row_that_the_group_inserts_is_not_expected(void **state)
 {
@@ -267,6 +293,7 @@ int main(void)
 		TEST(test_row_changed_beside_a_refused_one_is_written),
 		TEST(test_row_that_the_group_deletes_is_not_expected),
 		TEST(test_row_that_the_group_inserts_is_not_expected),
+		TEST(test_many_inserts_leave_other_rows_expected),
 		TEST(test_a_loaded_row_that_is_past_is_left_out),
 		TEST(test_row_that_changes_all_the_time_is_written_at_last),
 		TEST(test_group_waits_for_the_log),
