@@ -86,8 +86,69 @@ static size_t count_fitting(const struct apply_set *s)
 	return n;
 }
 
-static void add_statement(const struct translating *x,
-			  const struct plan_statement *statement)
+/* False: the table's own key is not a single integer. */
+static bool find_integer_key(const struct apply_target *t, size_t *out)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	size_t n_keys = 0;
+
+	for (size_t i = 0; i < table->n_fields; i++)
+		if (table->fields[i]->is_key && n_keys++ == 0)
+			*out = i;
+	return n_keys == 1 && t->schema.key == SCHEMA_KEY_OWN &&
+	       t->columns[*out] && t->columns[*out]->type == VALUE_INT64;
+}
+
+static bool is_integer_insert(const struct apply_row *row, size_t field)
+{
+	return (row->is_insert || row->change.is_insert) &&
+	       field < row->change.n_values &&
+	       row->values[field].state == VALUE_SET &&
+	       row->values[field].type == VALUE_INT64;
+}
+
+/* How many of the statement's last rows are worth a set with `inserted`. Keys
+ * from a sequence sort last. Without forces_nested_loops, the look at their
+ * range could scan the table. */
+static size_t count_last_inserts(const struct translating *x,
+				 const struct plan_statement *statement,
+				 size_t *key_field)
+{
+	const struct apply_target *t = &x->h->targets[statement->table->place];
+	size_t n = 0;
+
+	if (statement->is_atomic || !t->has_sets ||
+	    !x->h->forces_nested_loops ||
+	    pg_apply_op_of(statement->rows[0]) != APPLY_PUT ||
+	    !find_integer_key(t, key_field))
+		return 0;
+	while (n < statement->n &&
+	       is_integer_insert(statement->rows[statement->n - 1 - n],
+				 *key_field))
+		n++;
+	return n >= APPLY_RANGE_ROWS_MIN ? n : 0;
+}
+
+static const struct apply_range *
+find_range(struct arena *arena, const struct apply_set *s, size_t field)
+{
+	struct apply_range range = {field, INT64_MAX, INT64_MIN};
+
+	for (size_t i = 0; i < s->n; i++) {
+		const int64_t key = s->rows[i]->values[field].i64;
+
+		if (key < range.min)
+			range.min = key;
+		if (key > range.max)
+			range.max = key;
+	}
+	return arena_copy(arena, &range, sizeof range);
+}
+
+/* key_field: of a statement of inserts; otherwise NULL. */
+static void add_sets(const struct translating *x,
+		     const struct plan_statement *statement,
+		     const size_t *key_field)
 {
 	struct apply_plan *out = x->out;
 	struct apply_set rest =
@@ -102,9 +163,26 @@ static void add_statement(const struct translating *x,
 		*s = rest;
 		if (rest.form == FORM_ARRAYS && !statement->is_atomic)
 			s->n = count_fitting(&rest);
+		if (key_field)
+			s->inserted = find_range(&x->h->arena, s, *key_field);
 		rest.rows += s->n;
 		rest.n -= s->n;
 	}
+}
+
+static void add_statement(const struct translating *x,
+			  const struct plan_statement *statement)
+{
+	struct plan_statement others = *statement, inserts = *statement;
+	size_t key_field = 0;
+
+	inserts.n = count_last_inserts(x, statement, &key_field);
+	others.n -= inserts.n;
+	inserts.rows += others.n;
+	if (others.n)
+		add_sets(x, &others, NULL);
+	if (inserts.n)
+		add_sets(x, &inserts, &key_field);
 }
 
 static void add_lock(const struct translating *x,

@@ -1,3 +1,4 @@
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -165,6 +166,31 @@ static int fill_arrays(struct filling *f, struct err *e)
 	return 0;
 }
 
+static void add_number(struct apply_handle *h, struct apply_params *p,
+		       int64_t number)
+{
+	char text[24];
+
+	snprintf(text, sizeof text, "%" PRId64, number);
+	p->texts[p->n] = arena_strdup(&h->arena, text);
+	p->lengths[p->n] = p->formats[p->n] = 0;
+	p->n++;
+}
+
+static int send_inserts(struct apply_handle *h, const struct apply_set *s,
+			struct apply_params *p, unsigned *n_sent, struct err *e)
+{
+	struct sql sql = {0};
+
+	add_number(h, p, s->inserted->min);
+	add_number(h, p, s->inserted->max);
+	pg_apply_inserts_sql(s, &sql);
+	const int error = pg_apply_send_text(h, sql.text, p, n_sent, e);
+
+	sql_free(&sql);
+	return error;
+}
+
 int pg_apply_send_set(struct apply_handle *h, const struct apply_set *s,
 		      unsigned *n_sent, struct err *e)
 {
@@ -172,7 +198,6 @@ int pg_apply_send_set(struct apply_handle *h, const struct apply_set *s,
 						  true};
 	struct filling f = {.h = h, .s = s};
 	struct apply_params p = {0};
-	char n_rows[24];
 
 	int error = fill_arrays(&f, e);
 	/* A value of another type, perhaps: as a text it may do. */
@@ -182,20 +207,18 @@ int pg_apply_send_set(struct apply_handle *h, const struct apply_set *s,
 	}
 	if (error)
 		return error;
-	p.texts = arena_alloc(&h->arena, (f.n + 1) * sizeof *p.texts);
-	p.lengths = arena_alloc(&h->arena, (f.n + 1) * sizeof *p.lengths);
-	p.formats = arena_alloc(&h->arena, (f.n + 1) * sizeof *p.formats);
+	p.texts = arena_alloc(&h->arena, (f.n + 2) * sizeof *p.texts);
+	p.lengths = arena_alloc(&h->arena, (f.n + 2) * sizeof *p.lengths);
+	p.formats = arena_alloc(&h->arena, (f.n + 2) * sizeof *p.formats);
 	for (; (size_t)p.n < f.n; p.n++) {
 		const struct member *m = &f.members[p.n];
 		p.texts[p.n] = (const char *)m->out->data;
 		p.lengths[p.n] = (int)m->out->len;
 		p.formats[p.n] = m->is_binary;
 	}
-	if (s->op == APPLY_PATCH) {
-		snprintf(n_rows, sizeof n_rows, "%zu", s->n);
-		p.texts[p.n] = n_rows;
-		p.lengths[p.n] = p.formats[p.n] = 0;
-		p.n++;
-	}
+	if (s->inserted)
+		return send_inserts(h, s, &p, n_sent, e);
+	if (s->op == APPLY_PATCH)
+		add_number(h, &p, (int64_t)s->n);
 	return pg_apply_send_statement(h, &statement, &p, n_sent, e);
 }

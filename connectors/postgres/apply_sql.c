@@ -1,4 +1,4 @@
-#include "connectors/postgres/apply.h"
+#include "connectors/postgres/apply_plan.h"
 
 #include <stdio.h>
 
@@ -528,7 +528,7 @@ static void match_key(const struct set_sql *s, const char *of,
 	}
 }
 
-static void insert_set(struct set_sql *s, const char *from)
+static void insert_rows(struct set_sql *s, const char *from)
 {
 	size_t n = 0;
 
@@ -544,7 +544,33 @@ static void insert_set(struct set_sql *s, const char *from)
 		sql_add(s->out, "%s", from);
 	else
 		put_unnest(s);
+}
+
+static void insert_set(struct set_sql *s, const char *from)
+{
+	insert_rows(s, from);
 	on_conflict(s->t, s->out);
+}
+
+void pg_apply_inserts_sql(const struct apply_set *set, struct sql *out)
+{
+	const struct apply_target *t = set->target;
+	struct set_sql plain = {t, APPLY_PUT, set->fields, out, 0, 0};
+	struct set_sql upsert = plain;
+	size_t n_arrays = 0;
+
+	for (size_t i = 0; i < t->table->table->n_fields; i++)
+		n_arrays += set->fields[i];
+	put_rows(t, "with taken as materialized (select from ", out);
+	pg_sql_add(out, " where {%s}", column_name(t, set->inserted->field));
+	sql_add(out, " between $%zu::int8 and $%zu::int8 limit 1), plain as (",
+		n_arrays + 1, n_arrays + 2);
+	insert_rows(&plain, NULL);
+	sql_add(out, " where not exists (select from taken)) ");
+	insert_rows(&upsert, NULL);
+	sql_add(out, " where exists (select from taken)");
+	on_conflict(t, out);
+	or_update(t, set->fields, false, out);
 }
 
 /* Fails, with a division by zero, unless each row meets one of the table or

@@ -93,6 +93,63 @@ static void test_sets_gather_rows_of_parents_and_children(void **s)
 	sink_close();
 }
 
+/* An update of row 1, and inserts of every other key from `first` on. */
+static void begin_inserts(struct change_writer *w, int64_t first)
+{
+	struct value_buf key = {0};
+
+	sink_begin(w);
+	sink_add(w, CHANGE_PUT, 1, "updated");
+	for (int64_t i = APPLY_RANGE_ROWS_MIN; i-- > 0;) {
+		const struct value v[2] = {sink_int(first + 2 * i),
+					   sink_text("new")};
+
+		key.len = 0;
+		change_key(&key, v, 1);
+		change_add(w, &(struct change_row){.op = CHANGE_PUT,
+						   .table_id = 1,
+						   .key = value_buf_view(&key),
+						   .values = v,
+						   .n_values = 2,
+						   .is_insert = true});
+	}
+	value_buf_free(&key);
+}
+
+/* A load may have brought a row before its insert arrives. */
+static void test_sets_insert_without_an_error_over_existing_rows(void **state)
+{
+	enum { SPAN = 2 * (APPLY_RANGE_ROWS_MIN - 1) };
+	/* Before the range, at each end, in it, and between two of its keys. */
+	const int offsets[] = {-1, 0, SPAN, 2, 3};
+	struct change_writer w;
+	char sql[96];
+
+	sink_open("inserts", "");
+	begin_inserts(&w, 1000);
+	const struct apply_plan plan = plan_of(&w);
+
+	assert_int_equal(plan.n, 2);
+	assert_null(plan.sets[0].inserted);
+	assert_int_equal(plan.sets[1].inserted->min, 1000);
+	assert_int_equal(plan.sets[1].inserted->max, 1000 + SPAN);
+	for (int i = 0; i < 5; i++) {
+		const int first = 1000 * (i + 1);
+
+		snprintf(sql, sizeof sql, "insert into t values (%d, 'old')",
+			 first + offsets[i]);
+		rig_run(&sink.target, sql);
+		begin_inserts(&w, first);
+		sink_accept(&w, false);
+	}
+	assert_int_equal(sink.apply->n_again, 0);
+	sink_expect("select count(*) from t where a = 'new'", "320");
+	sink_expect("select string_agg(id || '=' || a, ',' order by id) from t "
+		    "where a <> 'new'",
+		    "1=updated,999=old,5003=old");
+	sink_close();
+}
+
 /* -- the result is that of the rows in order ------------------------------- */
 enum { KEYS = 60, GROUPS = 30 };
 
@@ -624,6 +681,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_sets_have_the_net_change_of_each_row),
 		cmocka_unit_test(test_sets_gather_rows_of_parents_and_children),
+		cmocka_unit_test(
+			test_sets_insert_without_an_error_over_existing_rows),
 		cmocka_unit_test(test_sets_do_what_the_rows_in_order_do),
 		cmocka_unit_test(
 			test_sets_keep_the_order_of_moving_unique_values),
