@@ -76,14 +76,20 @@ static bool has_field_off(const Synod__Definition__Table *t)
 	return false;
 }
 
+bool kin_is_fresh(const struct apply *a)
+{
+	const int64_t read_us = a->rebuild.kin.read_us;
+
+	return read_us && apply_now(a) - read_us < KIN_FRESH_US;
+}
+
 int kin_read(struct apply *a, bool is_urgent, struct err *e)
 {
 	const struct connector *c = a->spec->connector;
 	const struct apply_referrers to = {a, take_reference};
 	struct kin *k = &a->rebuild.kin;
 
-	if (!is_urgent && k->read_us &&
-	    apply_now(a) - k->read_us < KIN_FRESH_US)
+	if (!is_urgent && kin_is_fresh(a))
 		return 0;
 	kin_free(k);
 	k->is_noted = mem_zero(a->tables.n + 1, sizeof(bool));

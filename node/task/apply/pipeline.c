@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/map.h"
+#include "base/digest_set.h"
 #include "node/task/apply/breaker.h"
 #include "node/task/apply/gate.h"
 #include "node/task/apply/inner.h"
@@ -66,20 +66,23 @@ static void swap_groups(struct apply *a)
 	a->group.most = a->pipeline.other.most;
 }
 
-/* The ordinary phases have to find out whether it empties a table. */
-static bool has_run_of_deletes(const struct apply *a)
+/* The ordinary phases have to find out whether it empties a table whose deletes
+ * would then wait for a refill. */
+static bool may_start_refill(const struct apply *a)
 {
 	unsigned *runs = mem_zero(a->tables.n, sizeof *runs);
 	bool has_run = false;
 
 	for (size_t i = 0; i < a->group.n && !has_run; i++) {
 		const struct apply_row *row = &a->group.rows[i];
-		unsigned *run = &runs[row->table - a->tables.list];
+		const size_t place = (size_t)(row->table - a->tables.list);
+		unsigned *run = &runs[place];
 
 		if (row->change.op == CHANGE_PUT)
 			*run = 0;
 		*run += row->change.op == CHANGE_DELETE;
-		has_run = *run >= LIMIT_REFILL_ROWS_MIN;
+		has_run = *run == LIMIT_REFILL_ROWS_MIN &&
+			  !refill_is_ruled_out(a, place);
 	}
 	free(runs);
 	return has_run;
@@ -88,22 +91,21 @@ static bool has_run_of_deletes(const struct apply *a)
 /* pairs_join would ask the target what references such a row. */
 static bool has_reinserted_row(const struct apply *a)
 {
-	struct map *deleted = map_new();
+	struct digest_set deleted;
 	bool has_any = false;
 
+	digest_set_init(&deleted, a->group.n);
 	for (size_t i = 0; i < a->group.n && !has_any; i++) {
 		const struct apply_row *row = &a->group.rows[i];
-		const uint64_t digest = apply_row_digest(row);
-		const struct bytes name = {(const uint8_t *)&digest,
-					   sizeof digest};
-		struct bytes unused = {0};
 
 		if (row->change.op != CHANGE_DELETE)
-			has_any = map_get(deleted, name, &unused);
+			has_any =
+				deleted.n &&
+				digest_set_has(&deleted, apply_row_digest(row));
 		else if (!keyless_is(row->table->table))
-			map_put(deleted, name, unused);
+			digest_set_add(&deleted, apply_row_digest(row));
 	}
-	map_free(deleted);
+	digest_set_free(&deleted);
 	return has_any;
 }
 
@@ -125,7 +127,7 @@ static bool read_next_group(struct apply *a, uint64_t after)
 			return false;
 	}
 	return g->n && g->n_whole == g->n && may_pipeline(a) &&
-	       !has_run_of_deletes(a) && !has_reinserted_row(a) &&
+	       !may_start_refill(a) && !has_reinserted_row(a) &&
 	       plain_is_group(a);
 }
 

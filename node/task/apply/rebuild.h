@@ -154,6 +154,8 @@ void rebuild_written(struct apply *a, bool is_hushed);
 /* -- apply/refill.c -------------------------------------------------------- */
 /* May the table be held at all? Behind kin_read. */
 bool refill_may_wait(const struct apply *a, size_t place);
+/* True: it is known without asking the target that the table is never held. */
+bool refill_is_ruled_out(const struct apply *a, size_t place);
 /* Sets is_due of the open tables, and has these counted. */
 int refill_find_due(struct apply *a, struct err *e);
 /* The window is written, and the table is held. */
@@ -172,6 +174,8 @@ bool scout_is_deferred(const struct rebuilt *t, const struct change *c);
 /* -- apply/kin.c ----------------------------------------------------------- */
 /* As they are now; unless is_urgent, as they were a moment ago. */
 int kin_read(struct apply *a, bool is_urgent, struct err *e);
+/* They were read a moment ago. */
+bool kin_is_fresh(const struct apply *a);
 void kin_free(struct kin *k);
 /* Flags, one a table, spread to all that these refer to; or to all that refer
  * to these. */

@@ -39,6 +39,14 @@ bool refill_may_wait(const struct apply *a, size_t place)
 	       (a->rebuild.kin.is_noted[place] || (f && f->is_for_all));
 }
 
+bool refill_is_ruled_out(const struct apply *a, size_t place)
+{
+	const struct rebuild *r = &a->rebuild;
+
+	return place < r->n && r->tables[place].heir == place &&
+	       kin_is_fresh(a) && !refill_may_wait(a, place);
+}
+
 /* -- which are due --------------------------------------------------------- */
 static int count_sweep(const struct apply *a, struct rebuilt *t, struct err *e)
 {
