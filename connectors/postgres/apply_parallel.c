@@ -306,7 +306,7 @@ int pg_parallel_write(struct apply_handle *h, const struct apply_group *g,
 	if (g->n < PACE_ROWS_MIN || !apply_is_one_call(g) || g->waits ||
 	    g->rows[0].change.op == CHANGE_READ)
 		return pg_apply_write_serial(h, g, rejects, e);
-	if (pace_count_parts(&p->pace, g->n, PARTS_MAX, 0) == 1)
+	if (!pace_is_large(&p->pace, g->n))
 		return write_serially(h, g, rejects, e);
 	arena_clear(&p->arena);
 	int rc = plan_parts(h, &x, e);

@@ -9,6 +9,11 @@ enum {
 	ROW_NS_MIN = 5000,
 	/* What another transaction costs besides its round trip. */
 	COMMIT_US = 1000,
+	/* The task's time for a row before the first part can be sent. Only a
+	 * pipelined group overlaps it with the target's work. */
+	TASK_ROW_NS = 2500,
+	/* Less work cannot make up for a second commit. */
+	LARGE_US = 3000,
 	/* A split must cut the time to this share. */
 	WORTHWHILE_PERCENT = 80,
 };
@@ -46,16 +51,23 @@ static int64_t work_us(const struct pace *p, size_t n)
 	return (row_ns > ROW_NS_MIN ? row_ns : ROW_NS_MIN) * (int64_t)n / 1000;
 }
 
+bool pace_is_large(const struct pace *p, size_t n)
+{
+	return work_us(p, n) > LARGE_US;
+}
+
 size_t pace_count_parts(const struct pace *p, size_t n, size_t parts_max,
 			int64_t round_trip_us)
 {
 	const int64_t all_us = work_us(p, n);
+	const int64_t exposed_us =
+		(int64_t)n * TASK_ROW_NS / 1000 + round_trip_us;
 	int64_t best_us = all_us * WORTHWHILE_PERCENT / 100;
 	size_t best = 1;
 
 	for (size_t k = 2; k <= parts_max && k * PART_ROWS_MIN <= n; k++) {
 		const int64_t us =
-			all_us / (int64_t)k +
+			exposed_us + all_us / (int64_t)k +
 			(int64_t)(k - 1) * (round_trip_us + COMMIT_US);
 
 		if (us < best_us) {

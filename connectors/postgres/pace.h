@@ -17,8 +17,11 @@ struct pace {
 };
 /* One session took this long for n rows, not counting round trips. */
 void pace_note(struct pace *p, size_t n, int64_t took_us);
+/* False: splitting n rows is not even considered. */
+bool pace_is_large(const struct pace *p, size_t n);
 /* The number of parts in which n independent rows are written soonest, given
- * that each further commit costs a round trip; 1 if little would be gained. */
+ * that each part costs a round trip; 1 if little would be gained over
+ * pipelining, which costs none. */
 size_t pace_count_parts(const struct pace *p, size_t n, size_t parts_max,
 			int64_t round_trip_us);
 /* Are the parts enough faster than writing their rows on one session? */

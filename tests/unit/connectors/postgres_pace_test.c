@@ -7,10 +7,16 @@ static void test_parts_follow_the_target_and_the_link(void **state)
 {
 	struct pace pace = {0};
 
+	assert_false(pace_is_large(&pace, 100));
+	assert_true(pace_is_large(&pace, 4000));
+	/* With a quick target, the task itself limits the rate. */
+	assert_int_equal(pace_count_parts(&pace, 4000, 4, 100), 1);
+	pace_note(&pace, 4000, 60000);
+	pace_note(&pace, 4000, 60000);
 	assert_int_equal(pace_count_parts(&pace, 100, 4, 100), 1);
 	assert_int_equal(pace_count_parts(&pace, 4000, 4, 100), 4);
 	assert_int_equal(pace_count_parts(&pace, 4000, 2, 100), 2);
-	assert_int_equal(pace_count_parts(&pace, 4000, 4, 20000), 1);
+	assert_int_equal(pace_count_parts(&pace, 4000, 4, 10000), 1);
 	/* One slow group is a stall, and two are a slow target. */
 	pace_note(&pace, 100, 100000);
 	assert_int_equal(pace_count_parts(&pace, 100, 4, 100), 1);
