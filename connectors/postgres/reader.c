@@ -34,6 +34,11 @@ struct reader_handle {
 	struct arena schema_arena, arena;
 };
 
+/* If a table has grown since it was analyzed, the server expects few rows after
+ * a key, and would read and sort all of them for each page. */
+static const char plan_settings[] =
+	"set enable_bitmapscan = off; set enable_seqscan = off";
+
 static int log_in(struct reader_handle *h, struct err *e)
 {
 	const struct session_spec spec = {.options = &h->options,
@@ -43,7 +48,10 @@ static int log_in(struct reader_handle *h, struct err *e)
 					  .is_local = true};
 
 	int error = wait_bell_open(&h->bell, e);
-	return error ? error : pg_session_open(h->session, &spec, e);
+
+	if (!error)
+		error = pg_session_open(h->session, &spec, e);
+	return error ? error : pg_session_run(h->session, plan_settings, e);
 }
 
 static int end_scan(struct reader_handle *h, struct err *e)

@@ -105,6 +105,37 @@ static void test_reader_reads_many_and_large_rows(void **state)
 	close_reader();
 }
 
+/* By its statistics, few rows follow any of the new keys. */
+static void test_a_grown_table_is_read_only_once(void **state)
+{
+	enum { ROWS = 30000 };
+	const int64_t until_ms = rig_now_ms() + RIG_WAIT_MS;
+	long n_read = 0;
+
+	open_reader("grown",
+		    "create table t(id int primary key, v text) with "
+		    "(autovacuum_enabled = off); insert into t select i, 'old' "
+		    "from generate_series(1, 5000) i order by md5(i::text); "
+		    "analyze t; insert into t select i, 'new' from "
+		    "generate_series(5001, 30000) i");
+	read_all(1000);
+	assert_int_equal(n_seen, ROWS);
+	/* A session reports its counts when it ends, at the latest. */
+	connector_postgres.read.close(reader);
+	reader = NULL;
+	while (n_read < ROWS) {
+		assert_true(rig_now_ms() < until_ms);
+		n_read = strtol(
+			rig_text(
+				&rig,
+				"select seq_tup_read + idx_tup_fetch "
+				"from pg_stat_user_tables where relname = 't'"),
+			NULL, 10);
+	}
+	assert_in_range(n_read, ROWS, 2 * ROWS);
+	close_reader();
+}
+
 static void test_reader_finds_rows_by_their_keys(void **state)
 {
 	open_reader("find",
@@ -235,6 +266,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reader_reads_many_and_large_rows),
+		cmocka_unit_test(test_a_grown_table_is_read_only_once),
 		cmocka_unit_test(test_reader_finds_rows_by_their_keys),
 		cmocka_unit_test(
 			test_keyless_scan_releases_its_lock_between_ranges),
