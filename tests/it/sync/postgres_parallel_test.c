@@ -418,6 +418,29 @@ static void *block_first_part(struct call *c, pthread_t *thread)
 }
 
 /* The server cannot see this deadlock, because the last part is idle. */
+/* The look at the range of the keys misses it, so the plain INSERT fails. */
+static void test_a_concurrent_insert_is_overwritten(void **state)
+{
+	struct call c = {0};
+	pthread_t thread;
+
+	open_with("race", TABLE, "1");
+	void *application = rig_kind.dial(&sink.target);
+
+	rig_run_in(&sink.target, application,
+		   "begin; insert into t values (7, 'mine')");
+	fill(1, "a");
+	prepare(&c);
+	assert_int_equal(pthread_create(&thread, NULL, run, &c), 0);
+	await_text("select count(*) > 0 from pg_locks where not granted", "t");
+	rig_run_in(&sink.target, application, "commit");
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	sink_must(c.error);
+	sink_expect("select count(*) from t where a like 'a%'", "400");
+	rig_kind.hang_up(application);
+	sink_close();
+}
+
 static void test_the_application_wins_a_deadlock(void **state)
 {
 	struct call c = {0};
@@ -600,6 +623,7 @@ int main(void)
 			test_the_checkpoint_matches_the_committed_parts),
 		cmocka_unit_test(test_a_lock_of_a_later_part_is_given_up),
 		cmocka_unit_test(test_a_lost_session_is_no_error),
+		cmocka_unit_test(test_a_concurrent_insert_is_overwritten),
 		cmocka_unit_test(test_the_application_wins_a_deadlock),
 		cmocka_unit_test(test_an_interrupt_ends_all_sessions),
 		cmocka_unit_test(test_random_groups_end_as_their_source),
