@@ -111,7 +111,9 @@ struct reference reference_as_logged(const struct reference *r)
 
 bool reference_key(const struct reference *r, struct refs_key *out)
 {
-	*out = (struct refs_key){.parent = r->parent_name, .n = r->n};
+	*out = (struct refs_key){.parent = r->parent_name,
+				 .n = r->n,
+				 .is_partial = r->is_partial};
 	if (!find_fields(r->child, r->columns, r->n, out->fields))
 		return false;
 	out->child_id = r->child->table->id;

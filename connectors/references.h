@@ -37,6 +37,7 @@ struct reference {
 	bool is_violated;
 	/* Likewise: a collation lets it match texts that are not the same. */
 	bool is_collated;
+	bool is_partial; /* values that are unique only among some rows */
 	const char
 		*add_index; /* what to type: the columns have none; or NULL */
 	/* To have another one in its place: "ALTER TABLE ... REFERENCES t (x)",

@@ -25,6 +25,7 @@ struct refs_key {
 	const char *columns[REFS_COLUMNS]; /* of the parent, or its own */
 	uint32_t fields[REFS_COLUMNS];     /* of the child, that refer */
 	uint32_t parent_fields[REFS_COLUMNS];
+	bool is_partial; /* as of a reference */
 };
 
 /* What these fields have, as a name; 0: some is NULL, or not told. */

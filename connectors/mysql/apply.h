@@ -139,7 +139,8 @@ struct my_apply_writing {
 	const struct apply_group *g;
 	struct apply_rejects *rejects;
 	struct my_apply_failure failure;
-	bool has_triggers; /* they have kept many rows in log order */
+	bool has_triggers;  /* they have kept many rows in log order */
+	bool is_row_by_row; /* no statement has several rows */
 };
 
 int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,

@@ -9,6 +9,8 @@
 #include "connectors/mysql/failure.h"
 #include "connectors/planner/isolate.h"
 
+enum { PLANNED_ROWS_MIN = 16 }; /* of a batch */
+
 /* -- errors ---------------------------------------------------------------- */
 /* 1: the server has changed a value, and the reject has its warning. */
 static int read_warnings(struct apply_handle *h, struct apply_reject *reject,
@@ -102,11 +104,11 @@ static int try_plain_insert(struct apply_handle *h, const struct apply_row *row,
 	return 0;
 }
 
-/* For a batch of one row. 0: it had only a harmless warning. */
+/* The rows before it are still written. 0: it had only a harmless warning. */
 static int explain_row(const struct my_apply_writing *w,
 		       struct isolate_batch *batch, struct err *e)
 {
-	const struct apply_row *row = batch->group.rows;
+	const struct apply_row *row = &batch->group.rows[w->failure.row];
 	struct apply_reject *reject = &batch->failure;
 	int rc = 0;
 
@@ -122,7 +124,7 @@ static int explain_row(const struct my_apply_writing *w,
 	}
 	const unsigned number = error_number(reject->text);
 
-	reject->row = 0;
+	reject->row = w->failure.row;
 	reject->code = classify(row, number);
 	reject->is_remembered = w->failure.is_unsent;
 	batch->may_succeed_later =
@@ -138,25 +140,47 @@ static int execute(void *ctx, const char *sql, struct err *e)
 	return my_session_run(&h->session, sql, e);
 }
 
+/* These are looked up first, which would be a round trip for each. */
+static bool has_lookups(const struct apply_group *g)
+{
+	for (size_t i = 0; i < g->n; i++) {
+		const struct change *c = &g->rows[i].change;
+
+		if (c->op == CHANGE_READ || c->op == CHANGE_ABSENT ||
+		    change_is_removal(c))
+			return true;
+	}
+	return false;
+}
+
 /* The savepoint travels in the first packet of the rows. It is sent even if
  * none of them can be, as the statements that begin a call are. */
 static int write_batch(void *ctx, struct isolate_batch *batch, struct err *e)
 {
 	struct apply_handle *h = ctx;
 	struct my_apply_writing w = {
-		.h = h, .g = &batch->group, .rejects = &batch->differing};
+		.h = h,
+		.g = &batch->group,
+		.rejects = &batch->differing,
+		.is_row_by_row = (batch->is_suspect ||
+				  batch->group.n < PLANNED_ROWS_MIN) &&
+				 !has_lookups(&batch->group)};
 
 	my_apply_run_step(h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
 	sql_add(&h->packet, "SAVEPOINT synod_batch");
 	h->n_head = h->n_sent;
 	h->head_bytes = h->packet.len;
-	int rc = my_apply_run_planned(&w, e);
+	int rc = w.is_row_by_row ? my_apply_run(&w, e)
+				 : my_apply_run_planned(&w, e);
 
 	if (rc != ERR_DATA || w.failure.code != ERR_DATA)
 		return rc;
 	rc = my_apply_run_begin(&(struct my_apply_writing){.h = h}, e);
+	/* Only the last statement's warnings can be read. */
 	if (rc == 0)
-		rc = w.g->n == 1 ? explain_row(&w, batch, e) : ISOLATE_FAILED;
+		rc = w.g->n == 1 || (w.is_row_by_row && !w.failure.is_warning)
+			     ? explain_row(&w, batch, e)
+			     : ISOLATE_FAILED;
 	if (rc != ISOLATE_FAILED)
 		return rc;
 	rc = execute(h, "ROLLBACK TO SAVEPOINT synod_batch", e);

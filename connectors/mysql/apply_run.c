@@ -208,7 +208,7 @@ static size_t count_alike(const struct my_apply_writing *w,
 	enum my_apply_op op = my_apply_op_of(first);
 	size_t n = 1;
 
-	while (from + n < w->g->n && n < most) {
+	while (from + n < w->g->n && n < most && !w->is_row_by_row) {
 		const struct apply_row *next = &w->g->rows[from + n];
 		if (my_apply_op_of(next) != op ||
 		    (op == MY_APPLY_PUT &&

@@ -115,42 +115,114 @@ static int release_row(struct isolation *x, size_t place, struct err *e)
 }
 
 /* Only a row that the group still changes can release the value, because the
- * change restores it. If the lookup cannot name the row, as with an index on
- * an expression, it may be any row of the table. */
+ * change restores it. */
 static int release_holder(struct isolation *x, size_t waiting, struct err *e)
 {
-	const struct apply_row *row = &x->g->rows[waiting];
-	const uint32_t table_id = row->change.table_id;
+	const uint32_t table_id = x->g->rows[waiting].change.table_id;
 	struct value_buf found = {0};
-	struct change holder;
-	int rc = refs_rival(&x->target->lookups, row, &found, NULL, e);
-	const bool is_known = rc == 0 && found.len &&
-			      !change_decode(value_buf_view(&found), &holder);
+	struct change holder = {0};
+	const int is_known = scan_find_holder(x, waiting, &found, &holder, e);
+	int rc = is_known < 0 ? is_known : 0;
 
 	for (size_t i = 0; i < x->horizon && rc == 0; i++) {
 		const struct change *c = &x->g->rows[i].change;
 
 		if (c->table_id == table_id && may_release(x, i) &&
-		    (!is_known || scan_is_change_of(c, table_id, holder.key)))
+		    (is_known ? scan_is_change_of(c, table_id, holder.key)
+			      : !c->is_insert))
 			rc = release_row(x, i, e);
 	}
 	value_buf_free(&found);
 	return rc;
 }
 
-/* With a partial index, the lookup may name a row that is not in it. In the
- * last stage, the waiting rows therefore release their own values too. */
 static int release_values(struct isolation *x, struct err *e)
 {
 	int rc = 0;
 
+	for (size_t i = 0; i < x->horizon && rc == 0; i++)
+		if (scan_needs_value(x, i))
+			rc = release_holder(x, i, e);
+	return rc;
+}
+
+/* -- deleted cycles -------------------------------------------------------- */
+static bool is_waiting_delete(const struct isolation *x, size_t place)
+{
+	const struct change *c = &x->g->rows[place].change;
+
+	return x->rows[place].state == ROW_WAITING && c->op == CHANGE_DELETE &&
+	       !change_is_removal(c) && !c->heir.len;
+}
+
+static bool has_waiting_delete(const struct isolation *x,
+			       const struct model_table *t)
+{
+	for (size_t i = 0; i < x->horizon; i++)
+		if (x->g->rows[i].change.table_id ==
+			    t->facts.table->table->id &&
+		    is_waiting_delete(x, i))
+			return true;
+	return false;
+}
+
+/* The target refuses this if a column is NOT NULL, which changes nothing. */
+static int clear_reference(struct isolation *x, size_t place,
+			   const struct model_reference *r, struct err *e)
+{
+	const struct apply_row *row = &x->g->rows[place];
+	const Synod__Definition__Table *t = row->table->table;
+	struct value *values = mem_zero(2 * t->n_fields, sizeof *values);
+	struct value *key = values + t->n_fields;
+	const struct apply_row patch = {
+		.table = row->table,
+		.values = values,
+		.change = {.op = CHANGE_PATCH,
+			   .table_id = t->id,
+			   .key = row->change.key,
+			   .n_values = (uint32_t)t->n_fields,
+			   .is_early = true}};
+	struct isolate_batch b = {.group = *x->g};
+
+	(void)change_key_values(row->change.key, key, (uint32_t)t->n_fields);
+	for (size_t i = 0; i < t->n_fields; i++)
+		values[i].state = VALUE_ABSENT;
+	for (uint32_t i = 0; i < r->columns.n; i++)
+		values[r->columns.fields[i]].state = VALUE_NULL;
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (t->fields[i]->is_key)
+			values[i] = *key++;
+	b.group.rows = &patch;
+	b.group.n = 1;
+	b.group.has_begun = b.group.goes_on = b.group.writes_over = true;
+	b.group.waits = false;
+	const int rc = x->target->write(x->target->lookups.ctx, &b, e);
+
+	x->n_changes += rc == 0;
+	apply_rejects_clear(&b.differing);
+	free(values);
+	return rc < 0 ? rc : 0;
+}
+
+/* Rows that wait to be deleted may reference each other, or themselves. */
+static int clear_references(struct isolation *x, struct err *e)
+{
+	int rc = 0;
+
 	for (size_t i = 0; i < x->horizon && rc == 0; i++) {
-		if (x->rows[i].state != ROW_WAITING || !x->rows[i].needs_value)
+		if (!is_waiting_delete(x, i) || x->rows[i].is_cleared)
 			continue;
-		rc = release_holder(x, i, e);
-		if (rc == 0 && x->stage + 1 == STAGES && may_release(x, i) &&
-		    !x->g->rows[i].change.is_insert)
-			rc = release_row(x, i, e);
+		const struct model_table *t = model_find(
+			x->request->model, x->g->rows[i].change.table_id);
+
+		for (const struct model_reference *r = t->references;
+		     r && rc == 0; r = r->next) {
+			if (r->columns.is_in_key || t->is_keyless ||
+			    !has_waiting_delete(x, r->parent))
+				continue;
+			x->rows[i].is_cleared = true;
+			rc = clear_reference(x, i, r, e);
+		}
 	}
 	return rc;
 }
@@ -232,6 +304,9 @@ static int take_next_step(struct isolation *x, struct err *e)
 
 	if (rc == 0 && x->n_changes == n_changes)
 		rc = release_values(x, e);
+	if (rc == 0 && x->n_changes == n_changes &&
+	    stages[x->stage].graph == GRAPH_CERTAIN)
+		rc = clear_references(x, e);
 	if (rc || x->n_changes != n_changes)
 		return rc;
 	return x->stage + 1 == STAGES ? 1 : enter_stage(x, x->stage + 1, e);
@@ -258,7 +333,9 @@ static int write_all(struct isolation *x, struct err *e)
 		else if (x->n_done == n_done)
 			rc = take_next_step(x, e);
 	}
-	return rc < 0 ? rc : scan_run(x, SCAN_FINAL, e);
+	if (rc < 0 || (rc == 0 && scan_is_out_of_time(x)))
+		return rc;
+	return scan_run(x, SCAN_FINAL, e);
 }
 
 static bool has_only_writes(const struct apply_group *g)
@@ -311,6 +388,8 @@ int isolate_rejects(const struct isolate_request *request,
 	apply_rejects_sort(rejects);
 	for (size_t i = 0; i < GRAPHS; i++)
 		ready_clear(&x.graphs[i]);
+	for (size_t i = 0; i < n; i++)
+		free(x.rows[i].failure);
 	free(x.rows);
 	free(x.places);
 	free(x.batch_rows);

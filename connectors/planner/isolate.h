@@ -21,6 +21,7 @@
  *   2. Rows that reference each other are written together.
  *   3. Rows release the unique values that waiting rows need.
  *   4. As 1, also past possible cascades.
+ *   5. Rows whose deletes wait for each other get NULL in their foreign keys.
  *
  * The source's constraints held at the end of each transaction, so these steps
  * are first confined to that of the oldest waiting row. If that is not enough,

@@ -63,7 +63,7 @@ static int reject_row(struct isolation *x, size_t place,
 		reject->code == ERR_EXISTS || reject->code == ERR_BUSY;
 	int rc = 0;
 
-	if (reject->code == ERR_EXISTS)
+	if (reject->code == ERR_EXISTS && reject->existing.len == 0)
 		rc = refs_rival(&t->lookups, row, &reject->existing, NULL, e);
 	else if (reject->code == ERR_BUSY)
 		rc = t->read(t->lookups.ctx, row, &reject->existing, e);
@@ -138,7 +138,7 @@ int scan_write_cycle(struct isolation *x, struct err *e)
 	x->n_places = 0;
 	for (size_t i = 0; i < x->horizon; i++)
 		if (x->rows[i].state == ROW_WAITING &&
-		    !x->rows[i].needs_value && may_insert(&x->g->rows[i]))
+		    !scan_needs_value(x, i) && may_insert(&x->g->rows[i]))
 			x->places[x->n_places++] = i;
 	if (x->n_places < 2)
 		return 0;
@@ -174,9 +174,12 @@ static bool is_wanted(struct isolation *x, enum scan scan, size_t place)
 		return row->state != ROW_DONE;
 	if (place >= x->horizon)
 		return false;
+	/* The first stage recurs after each transaction that needed another.
+	 * Retrying all rows there would be quadratic. */
 	if (scan != SCAN_READY)
 		return row->state == ROW_WAITING &&
-		       row->failed_at != x->n_changes;
+		       row->failed_at != x->n_changes &&
+		       (x->stage > 0 || !row->was_retried);
 	if (!ready_visit(x->ready, place) || row->state == ROW_WAITING)
 		return false;
 	ready_settle(x->ready, place);
@@ -218,15 +221,61 @@ static void choose_batch(struct isolation *x, struct cursor *c)
 	}
 }
 
+/* With a partial index, the lookup may find a row that is not in it. */
+int scan_find_holder(const struct isolation *x, size_t place,
+		     struct value_buf *out, struct change *holder,
+		     struct err *e)
+{
+	const struct refs_key *key = NULL;
+	const int rc = refs_rival(&x->target->lookups, &x->g->rows[place], out,
+				  &key, e);
+
+	return rc ? rc
+		  : key && !key->is_partial &&
+			       change_decode(value_buf_view(out), holder) == 0;
+}
+
+/* 1: no change that is still to come is of the row that has the value. That row
+ * is then in the reject. */
+static int is_lasting_conflict(const struct isolation *x, size_t place,
+			       struct apply_reject *reject, struct err *e)
+{
+	struct change holder = {0};
+	int rc = scan_find_holder(x, place, &reject->existing, &holder, e);
+
+	for (size_t i = 0; i < x->g->n && rc > 0; i++) {
+		const struct change *c = &x->g->rows[i].change;
+
+		/* A delete or a key change may reach it by a cascade. */
+		if (x->rows[i].state != ROW_DONE &&
+		    (scan_is_change_of(c, holder.table_id, holder.key) ||
+		     (x->g->rows[i].txn == x->g->rows[place].txn &&
+		      c->op != CHANGE_PUT && c->op != CHANGE_PATCH &&
+		      c->op != CHANGE_READ)))
+			rc = 0;
+	}
+	if (rc <= 0)
+		value_buf_free(&reject->existing);
+	return rc;
+}
+
 static int handle_failed_row(struct isolation *x, size_t place, bool is_final,
 			     struct isolate_batch *b, struct err *e)
 {
+	struct isolated_row *row = &x->rows[place];
+	int rc = is_final || !b->may_succeed_later;
+
 	x->n_failures++;
-	if (is_final || !b->may_succeed_later)
-		return reject_row(x, place, &b->failure, e);
+	if (rc == 0 && b->failure.code == ERR_EXISTS && row->state == ROW_NEW)
+		rc = is_lasting_conflict(x, place, &b->failure, e);
+	if (rc)
+		return rc < 0 ? rc : reject_row(x, place, &b->failure, e);
+	row->was_retried = row->state == ROW_WAITING;
 	set_state(x, place, ROW_WAITING);
-	x->rows[place].needs_value = b->failure.code == ERR_EXISTS;
-	x->rows[place].failed_at = x->n_changes;
+	if (!row->failure)
+		row->failure = mem_alloc(sizeof *row->failure);
+	*row->failure = b->failure;
+	row->failed_at = x->n_changes;
 	return 0;
 }
 
@@ -277,11 +326,18 @@ int scan_run(struct isolation *x, enum scan scan, struct err *e)
 	struct cursor c = {.scan = scan};
 	int rc = 0;
 
-	while (rc == 0 && !scan_is_out_of_time(x)) {
+	/* Giving up during the last scan would waste all earlier ones. */
+	while (rc == 0 && (scan == SCAN_FINAL || !scan_is_out_of_time(x))) {
 		choose_batch(x, &c);
 		if (x->n_places == 0)
 			break;
-		rc = try_batch(x, &c, e);
+		struct isolated_row *first = &x->rows[x->places[0]];
+
+		if (first->state == ROW_WAITING &&
+		    first->failed_at == x->n_changes)
+			rc = reject_row(x, x->places[0], first->failure, e);
+		else
+			rc = try_batch(x, &c, e);
 		if (rc == 0 && should_look_for_cycle(x, scan)) {
 			rc = scan_write_cycle(x, e);
 			c.next = 0;

@@ -9,10 +9,12 @@
 enum row_state { ROW_NEW, ROW_WAITING, ROW_DONE };
 
 struct isolated_row {
-	uint8_t state;     /* enum row_state */
-	bool needs_value;  /* its last failure was a unique violation */
+	uint8_t state; /* enum row_state */
+	bool was_retried;
 	bool has_released; /* its temporary values are still in the target */
+	bool is_cleared;   /* a delete whose row has lost its references */
 	size_t failed_at;  /* isolation.n_changes at its last failure */
+	struct apply_reject *failure; /* owned; NULL: it has never waited */
 };
 
 /* Which rows a scan tries. */
@@ -51,6 +53,17 @@ int scan_run(struct isolation *x, enum scan scan, struct err *e);
 int scan_write_chosen(struct isolation *x, struct err *e);
 /* Likewise the waiting inserts, with target.write_cycle. */
 int scan_write_cycle(struct isolation *x, struct err *e);
+
+/* Looks up the row that has the unique value which this one needs, and appends
+ * it to `out`. 1: `holder` is that row; 0: it may be any row of the table. */
+int scan_find_holder(const struct isolation *x, size_t place,
+		     struct value_buf *out, struct change *holder,
+		     struct err *e);
+static inline bool scan_needs_value(const struct isolation *x, size_t place)
+{
+	return x->rows[place].state == ROW_WAITING &&
+	       x->rows[place].failure->code == ERR_EXISTS;
+}
 
 bool scan_is_out_of_time(const struct isolation *x);
 /* Is it a change of the row that the target has under this key? */

@@ -160,10 +160,11 @@ int pg_foreign_read(const struct foreign_spec *p, uint32_t oid,
 	return 0;
 }
 
-/* 0 index, 1 column. Of expressions nobody looks one up, and of a part of the
- * rows ($2) no other system has one like it. */
+/* 0 index, 1 column, 2 partial. Of expressions nobody looks one up, and of a
+ * part of the rows ($2) no other system has one like it. */
 static const char unique_sql[] =
-	"select i.indexrelid, a.attname from pg_index i cross join unnest("
+	"select i.indexrelid, a.attname, i.indpred is not null "
+	"from pg_index i cross join unnest("
 	"(i.indkey::int2[])[0:i.indnkeyatts - 1]) with ordinality as "
 	"k(number, place) join pg_attribute a on a.attrelid = i.indrelid and "
 	"a.attnum = k.number where i.indrelid = $1::oid and i.indisunique and "
@@ -190,6 +191,7 @@ int pg_foreign_unique(struct session *s, uint32_t oid,
 		    strcmp(PQgetvalue(r, i, 0), PQgetvalue(r, i - 1, 0)) != 0)
 			k = references_add(out);
 		k->child = of;
+		k->is_partial = PQgetvalue(r, i, 2)[0] == 't';
 		if (k->n < REFS_COLUMNS)
 			k->columns[k->n++] =
 				arena_strdup(out->arena, PQgetvalue(r, i, 1));

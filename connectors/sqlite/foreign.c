@@ -92,6 +92,7 @@ static void add_unique(const struct table_index *index,
 		return;
 	struct reference *k = references_add(out);
 	k->child = of;
+	k->is_partial = index->is_partial;
 	for (size_t i = 0; i < index->n; i++)
 		k->columns[k->n++] = index->columns[i].name;
 }

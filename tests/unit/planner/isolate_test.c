@@ -103,6 +103,10 @@ static int write_row(const struct apply_row *row, bool checks_keys)
 				db.now.of[CHILD][id] = (struct record){0};
 		return checks_keys && has_orphan() ? ERR_BUSY : 0;
 	}
+	if (row->change.op == CHANGE_PATCH) {
+		record_of(row)->owner = number_of(row, OWNER);
+		return 0;
+	}
 	if (number_of(row, PAYLOAD))
 		return ERR_DATA;
 	if (find_key(row->change.table_id - 1, false) && find_holder(row))
@@ -330,6 +334,25 @@ static void test_a_slow_target_is_released_after_a_reject(void **state)
 	expect_rejects("699");
 }
 
+static void test_a_slow_target_rejects_all_rows_that_waited(void **state)
+{
+	struct sql parents = {0}, deletes = {0};
+
+	add_foreign_key(PARENT, REFERENCE_NOTHING);
+	rig.facts[PARENT].needs_lock_order = true;
+	for (int id = 1; id <= 100; id++) {
+		sql_add(&parents, "+p%d +c%d>%d ", id, id, id);
+		sql_add(&deletes, "-p%d ", id);
+	}
+	fill(parents.text);
+	db.now_us = 100000;
+	isolate(deletes.text);
+	assert_int_equal(db.rejects.n, 100);
+	assert_in_range(db.n_failures, 100, 150);
+	sql_free(&parents);
+	sql_free(&deletes);
+}
+
 static void reference_next(struct sql *text, int id)
 {
 	sql_add(text, ">%d", id < 200 ? id + 1 : 0);
@@ -356,6 +379,24 @@ static void test_rows_that_reference_a_cycle_do_not_all_fail(void **state)
 	isolate_many(4000, reference_cycle);
 	expect_rejects("");
 	assert_in_range(db.n_failures, 2, 128);
+}
+
+static void test_a_cycle_in_each_transaction_costs_linear_time(void **state)
+{
+	struct sql text = {0};
+
+	add_foreign_key(CHILD, REFERENCE_NOTHING);
+	fill("");
+	for (int id = 1; id <= 400; id++)
+		sql_add(&text, "+c%d>%d ", id, id % 2 ? id + 1 : id - 1);
+	const struct model *model = read_history(text.text);
+
+	for (uint32_t i = 0; i < rig.n; i++)
+		rig.rows[i].txn = 1 + i / 2;
+	isolate_rows(model, false);
+	expect_rejects("");
+	assert_in_range(db.n_failures, 1, 3 * 400);
+	sql_free(&text);
 }
 
 static void test_missing_parents_are_found_without_writing(void **state)
@@ -416,6 +457,14 @@ static void test_a_cycle_is_written_together(void **state)
 	expect_written("c1>2 c2>1 c3>2 o1");
 }
 
+static void test_a_cycle_is_deleted(void **state)
+{
+	add_foreign_key(CHILD, REFERENCE_NOTHING);
+	fill("+c1>2 +c2>1 +c3");
+	isolate("-c1 -c2");
+	expect_written("c3");
+}
+
 static void test_a_transaction_is_valid_beside_a_rejected_row(void **state)
 {
 	add_foreign_key(CHILD, REFERENCE_NOTHING);
@@ -452,6 +501,7 @@ static void test_rows_swap_although_the_lookup_finds_another(void **state)
 	add_unique(PARENT);
 	fill("+p1:1 +p2:2 +p3");
 	db.false_holder = 3;
+	db.keys[0].is_partial = true;
 	isolate("~p1:2 ~p2:1");
 	expect_written("p1:2 p2:1 p3");
 }
@@ -620,14 +670,17 @@ int main(void)
 		TEST(test_batches_depend_on_the_rejects_and_not_the_rows),
 		TEST(test_many_rejects_are_not_bisected),
 		TEST(test_a_slow_target_is_released_after_a_reject),
+		TEST(test_a_slow_target_rejects_all_rows_that_waited),
 		TEST(test_a_backward_chain_costs_linear_time),
 		TEST(test_rows_that_reference_a_cycle_do_not_all_fail),
+		TEST(test_a_cycle_in_each_transaction_costs_linear_time),
 		TEST(test_missing_parents_are_found_without_writing),
 		TEST(test_a_child_may_precede_its_parent_despite_triggers),
 		TEST(test_a_parent_may_be_deleted_before_its_children),
 		TEST(test_a_cascade_does_not_pass_a_waiting_child),
 		TEST(test_a_blocked_delete_reports_the_row),
 		TEST(test_a_cycle_is_written_together),
+		TEST(test_a_cycle_is_deleted),
 		TEST(test_a_transaction_is_valid_beside_a_rejected_row),
 		TEST(test_a_value_that_is_released_later_needs_no_help),
 		TEST(test_rows_swap_their_values_twice),
