@@ -110,6 +110,20 @@ class UniqueSwaps(Story):
                             [(first,), (second,)])
         self.assertNotIn("dead_letter", str(cluster.ctl("events")["result"]))
 
+    def test_short_a_key_changes_and_returns(self):
+        src, dst = self.pair(Postgres(self))
+        for side in src, dst:
+            side.sql("CREATE TABLE item (id int PRIMARY KEY, pos int NOT NULL UNIQUE, sold int)")
+        src.sql("INSERT INTO item VALUES (1, 1, 0)")
+        cluster = Cluster(self)
+        cluster.apply(f"synod: 1\nconnections:\n  src: {src.connection()}\n"
+                      f"  dst: {dst.connection()}\n"
+                      "syncs:\n  s: { from: src, to: dst, tables: [item] }\n")
+        self.wait_equal(lambda: dst.value("SELECT count(*) FROM item"), "1")
+        src.sql("BEGIN; UPDATE item SET id = 3; UPDATE item SET id = 1, sold = 1; COMMIT")
+        self.wait_equal(lambda: dst.sql("SELECT * FROM item"), [("1", "1", "1")])
+        self.assertNotIn("duplicate key", (self.dir / f"{dst.server.name}.log").read_text())
+
     def keep_children(self, action, statements):
         """Only the target enforces the foreign key, so the source keeps the children."""
         src, dst = Sqlite(self, "src"), Postgres(self).database("dst")

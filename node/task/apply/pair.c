@@ -269,6 +269,10 @@ static bool is_again(struct puts *x, size_t at)
 		x->a->large.has_optional_deletes = true;
 		return false;
 	}
+	/* The row under its new key would collide with the one left behind. */
+	if (c->is_key_changed && !row->table->is_two_way &&
+	    may_release_value(x, at, last))
+		return false;
 	/* The new row must not inherit a column that its source lacks. */
 	return last > at + 1 && row->table->side->n_waiting == 0 &&
 	       !(x->has_partial_move && row->table->is_two_way) &&
