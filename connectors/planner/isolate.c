@@ -94,8 +94,7 @@ static bool may_release(const struct isolation *x, size_t place)
 {
 	const struct apply_row *row = &x->g->rows[place];
 
-	return x->rows[place].state != ROW_DONE &&
-	       !x->rows[place].has_released && row->change.key.len &&
+	return !x->rows[place].has_released && row->change.key.len &&
 	       !keyless_is(row->table->table) &&
 	       !change_is_removal(&row->change);
 }
@@ -127,10 +126,15 @@ static int release_holder(struct isolation *x, size_t waiting, struct err *e)
 	for (size_t i = 0; i < x->horizon && rc == 0; i++) {
 		const struct change *c = &x->g->rows[i].change;
 
-		if (c->table_id == table_id && may_release(x, i) &&
-		    (is_known ? scan_is_change_of(c, table_id, holder.key)
-			      : !c->is_insert))
+		if (c->table_id != table_id || x->rows[i].state == ROW_DONE ||
+		    (is_known && !scan_is_change_of(c, table_id, holder.key)))
+			continue;
+		if (may_release(x, i) && (is_known || !c->is_insert))
 			rc = release_row(x, i, e);
+		/* Later changes with this key are of another row, and would
+		 * not restore this one's values. */
+		if (c->op == CHANGE_MOVE)
+			break;
 	}
 	value_buf_free(&found);
 	return rc;

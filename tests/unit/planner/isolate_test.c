@@ -155,7 +155,7 @@ static int write_cycle(void *ctx, struct isolate_batch *batch, struct err *e)
 static int release_code(void *ctx, const struct apply_row *row, struct err *e)
 {
 	db.n_releases++;
-	record_of(row)->code = 0;
+	record_of(row)[row->change.op == CHANGE_MOVE].code = 0;
 	return 0;
 }
 
@@ -506,6 +506,15 @@ static void test_rows_swap_although_the_lookup_finds_another(void **state)
 	expect_written("p1:2 p2:1 p3");
 }
 
+static void test_a_reused_key_releases_nothing_of_its_former_row(void **state)
+{
+	add_unique(PARENT);
+	fill("+p1:1 +p3:3");
+	isolate("~p1:3 #p2:1 +p3:7");
+	expect_written("p1:3 p2:1 p3:7");
+	assert_int_equal(db.n_releases, 2);
+}
+
 static void test_no_value_is_released_for_a_lasting_conflict(void **state)
 {
 	add_unique(PARENT);
@@ -685,6 +694,7 @@ int main(void)
 		TEST(test_a_value_that_is_released_later_needs_no_help),
 		TEST(test_rows_swap_their_values_twice),
 		TEST(test_rows_swap_although_the_lookup_finds_another),
+		TEST(test_a_reused_key_releases_nothing_of_its_former_row),
 		TEST(test_no_value_is_released_for_a_lasting_conflict),
 		TEST(test_a_reject_reports_no_temporary_value),
 		TEST(test_a_transaction_is_rejected_as_a_whole),
