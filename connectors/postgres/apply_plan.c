@@ -86,69 +86,38 @@ static size_t count_fitting(const struct apply_set *s)
 	return n;
 }
 
-/* False: the table's own key is not a single integer. */
-static bool find_integer_key(const struct apply_target *t, size_t *out)
+/* Moves the inserts to the end of the statement as far as its order allows, and
+ * returns how many of its last rows are worth a set with `inserted`. */
+static size_t gather_inserts(struct arena *arena, const struct range_key *key,
+			     struct plan_statement *statement)
 {
-	const Synod__Definition__Table *table = t->table->table;
-	size_t n_keys = 0;
-
-	for (size_t i = 0; i < table->n_fields; i++)
-		if (table->fields[i]->is_key && n_keys++ == 0)
-			*out = i;
-	return n_keys == 1 && t->schema.key == SCHEMA_KEY_OWN &&
-	       t->columns[*out] && t->columns[*out]->type == VALUE_INT64;
-}
-
-static bool is_integer_insert(const struct apply_row *row, size_t field)
-{
-	return (row->is_insert || row->change.is_insert) &&
-	       field < row->change.n_values &&
-	       row->values[field].state == VALUE_SET &&
-	       row->values[field].type == VALUE_INT64;
-}
-
-/* How many of the statement's last rows are worth a set with `inserted`. Keys
- * from a sequence sort last. Without forces_nested_loops, the look at their
- * range could scan the table. */
-static size_t count_last_inserts(const struct translating *x,
-				 const struct plan_statement *statement,
-				 size_t *key_field)
-{
-	const struct apply_target *t = &x->h->targets[statement->table->place];
+	const struct apply_row *const *rows = statement->rows;
 	size_t n = 0;
 
-	if (statement->is_atomic || !t->has_sets ||
-	    !x->h->forces_nested_loops ||
-	    pg_apply_op_of(statement->rows[0]) != APPLY_PUT ||
-	    !find_integer_key(t, key_field))
+	for (size_t i = 0; i < statement->n; i++)
+		if (pg_ranges_may_cover(key, rows[i]))
+			n++;
+		else if (statement->is_ordered)
+			n = 0;
+	if (n < APPLY_RANGE_ROWS_MIN)
 		return 0;
-	while (n < statement->n &&
-	       is_integer_insert(statement->rows[statement->n - 1 - n],
-				 *key_field))
-		n++;
-	return n >= APPLY_RANGE_ROWS_MIN ? n : 0;
+	if (statement->is_ordered || n == statement->n)
+		return n;
+	const struct apply_row **moved =
+		arena_alloc(arena, statement->n * sizeof(void *));
+	size_t other = 0, insert = statement->n - n;
+
+	for (size_t i = 0; i < statement->n; i++)
+		moved[pg_ranges_may_cover(key, rows[i]) ? insert++ : other++] =
+			rows[i];
+	statement->rows = moved;
+	return n;
 }
 
-static const struct apply_range *
-find_range(struct arena *arena, const struct apply_set *s, size_t field)
-{
-	struct apply_range range = {field, INT64_MAX, INT64_MIN};
-
-	for (size_t i = 0; i < s->n; i++) {
-		const int64_t key = s->rows[i]->values[field].i64;
-
-		if (key < range.min)
-			range.min = key;
-		if (key > range.max)
-			range.max = key;
-	}
-	return arena_copy(arena, &range, sizeof range);
-}
-
-/* key_field: of a statement of inserts; otherwise NULL. */
+/* key: of a statement of inserts; otherwise NULL. */
 static void add_sets(const struct translating *x,
 		     const struct plan_statement *statement,
-		     const size_t *key_field)
+		     const struct range_key *key)
 {
 	struct apply_plan *out = x->out;
 	struct apply_set rest =
@@ -163,8 +132,9 @@ static void add_sets(const struct translating *x,
 		*s = rest;
 		if (rest.form == FORM_ARRAYS && !statement->is_atomic)
 			s->n = count_fitting(&rest);
-		if (key_field)
-			s->inserted = find_range(&x->h->arena, s, *key_field);
+		if (key)
+			s->inserted = pg_ranges_cover(*key, s->rows, s->n,
+						      &x->h->arena);
 		rest.rows += s->n;
 		rest.n -= s->n;
 	}
@@ -173,16 +143,24 @@ static void add_sets(const struct translating *x,
 static void add_statement(const struct translating *x,
 			  const struct plan_statement *statement)
 {
+	const struct apply_target *t = &x->h->targets[statement->table->place];
 	struct plan_statement others = *statement, inserts = *statement;
-	size_t key_field = 0;
+	struct range_key key = {0};
 
-	inserts.n = count_last_inserts(x, statement, &key_field);
+	inserts.n = 0;
+	/* Without forces_nested_loops, a probe could scan the table. */
+	if (!statement->is_atomic && t->has_sets && x->h->forces_nested_loops &&
+	    pg_apply_op_of(statement->rows[0]) == APPLY_PUT) {
+		key = pg_ranges_find_key(t);
+		inserts.n = gather_inserts(&x->h->arena, &key, &others);
+	}
+	x->out->needs_guard |= others.rows != statement->rows;
 	others.n -= inserts.n;
-	inserts.rows += others.n;
+	inserts.rows = others.rows + others.n;
 	if (others.n)
 		add_sets(x, &others, NULL);
 	if (inserts.n)
-		add_sets(x, &inserts, &key_field);
+		add_sets(x, &inserts, &key);
 }
 
 static void add_lock(const struct translating *x,

@@ -7,7 +7,7 @@
 #define CONNECTORS_POSTGRES_APPLY_PLAN_H
 
 #include "connectors/planner/plan.h"
-#include "connectors/postgres/apply.h"
+#include "connectors/postgres/apply_ranges.h"
 
 enum {
 	/* A set of fewer rows is written row by row: measured, see
@@ -16,18 +16,12 @@ enum {
 	/* Rows that were read go by COPY from so many on, because it needs two
 	 * round trips of its own. */
 	APPLY_COPY_ROWS_MIN = 200,
-	/* From so many inserts on, one look at the range of their keys is
+	/* From so many inserts on, probing the ranges of their keys is
 	 * cheaper than ON CONFLICT for each. */
 	APPLY_RANGE_ROWS_MIN = 64,
 };
 
 enum apply_form { FORM_ROWS, FORM_ARRAYS, FORM_COPY };
-
-/* The smallest and largest value of a table's only key field. */
-struct apply_range {
-	size_t field;
-	int64_t min, max;
-};
 
 struct apply_set {
 	struct apply_target *target;
@@ -37,7 +31,7 @@ struct apply_set {
 	size_t n;
 	enum apply_form form;
 	/* If the source has inserted all of the rows: their keys. Or NULL. */
-	const struct apply_range *inserted;
+	const struct apply_ranges *inserted;
 };
 
 struct apply_plan {
@@ -55,8 +49,8 @@ struct apply_plan {
 int pg_apply_plan(struct apply_handle *h, const struct apply_group *g,
 		  bool may_copy, struct apply_plan *out, struct err *e);
 /* For a set with `inserted`, in place of pg_apply_set_sql: a plain INSERT if
- * the table has no key in that range, and an upsert otherwise. The range's two
- * ends follow the arrays as parameters. */
+ * the table has no key in those ranges, and an upsert otherwise. The ranges
+ * follow the arrays as parameters. */
 void pg_apply_inserts_sql(const struct apply_set *set, struct sql *out);
 
 #endif

@@ -182,8 +182,7 @@ static int send_inserts(struct apply_handle *h, const struct apply_set *s,
 {
 	struct sql sql = {0};
 
-	add_number(h, p, s->inserted->min);
-	add_number(h, p, s->inserted->max);
+	pg_ranges_bind(s->inserted, &h->arena, p);
 	pg_apply_inserts_sql(s, &sql);
 	const int error = pg_apply_send_text(h, sql.text, p, n_sent, e);
 
@@ -207,9 +206,11 @@ int pg_apply_send_set(struct apply_handle *h, const struct apply_set *s,
 	}
 	if (error)
 		return error;
-	p.texts = arena_alloc(&h->arena, (f.n + 2) * sizeof *p.texts);
-	p.lengths = arena_alloc(&h->arena, (f.n + 2) * sizeof *p.lengths);
-	p.formats = arena_alloc(&h->arena, (f.n + 2) * sizeof *p.formats);
+	const size_t n_max = f.n + RANGE_COLUMNS_MAX + 1;
+
+	p.texts = arena_alloc(&h->arena, n_max * sizeof *p.texts);
+	p.lengths = arena_alloc(&h->arena, n_max * sizeof *p.lengths);
+	p.formats = arena_alloc(&h->arena, n_max * sizeof *p.formats);
 	for (; (size_t)p.n < f.n; p.n++) {
 		const struct member *m = &f.members[p.n];
 		p.texts[p.n] = (const char *)m->out->data;

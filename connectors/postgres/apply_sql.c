@@ -561,10 +561,9 @@ void pg_apply_inserts_sql(const struct apply_set *set, struct sql *out)
 
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		n_arrays += set->fields[i];
-	put_rows(t, "with taken as materialized (select from ", out);
-	pg_sql_add(out, " where {%s}", column_name(t, set->inserted->field));
-	sql_add(out, " between $%zu::int8 and $%zu::int8 limit 1), plain as (",
-		n_arrays + 1, n_arrays + 2);
+	sql_add(out, "with taken as materialized (");
+	pg_ranges_sql(set->inserted, t, n_arrays, out);
+	sql_add(out, "), plain as (");
 	insert_rows(&plain, NULL);
 	sql_add(out, " where not exists (select from taken)) ");
 	insert_rows(&upsert, NULL);

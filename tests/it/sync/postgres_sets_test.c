@@ -131,8 +131,8 @@ static void test_sets_insert_without_an_error_over_existing_rows(void **state)
 
 	assert_int_equal(plan.n, 2);
 	assert_null(plan.sets[0].inserted);
-	assert_int_equal(plan.sets[1].inserted->min, 1000);
-	assert_int_equal(plan.sets[1].inserted->max, 1000 + SPAN);
+	assert_int_equal(plan.sets[1].inserted->bounds[0], 1000);
+	assert_int_equal(plan.sets[1].inserted->bounds[1], 1000 + SPAN);
 	for (int i = 0; i < 5; i++) {
 		const int first = 1000 * (i + 1);
 
@@ -147,6 +147,58 @@ static void test_sets_insert_without_an_error_over_existing_rows(void **state)
 	sink_expect("select string_agg(id || '=' || a, ',' order by id) from t "
 		    "where a <> 'new'",
 		    "1=updated,999=old,5003=old");
+	sink_close();
+}
+
+/* For each of four tenants: an update of row 1, and inserts from `first` on. */
+static void begin_tenant_inserts(struct change_writer *w, int64_t first)
+{
+	struct value_buf key = {0};
+
+	sink_begin(w);
+	for (int64_t i = 0; i < APPLY_RANGE_ROWS_MIN + 4; i++) {
+		const bool is_insert = i < APPLY_RANGE_ROWS_MIN;
+		const struct value v[3] = {
+			sink_int(i % 4),
+			sink_int(is_insert ? first + i / 4 : 1),
+			sink_text("new")};
+
+		key.len = 0;
+		change_key(&key, v, 2);
+		change_add(w, &(struct change_row){.op = CHANGE_PUT,
+						   .table_id = 1,
+						   .key = value_buf_view(&key),
+						   .values = v,
+						   .n_values = 3,
+						   .is_insert = is_insert});
+	}
+	value_buf_free(&key);
+}
+
+static void test_sets_insert_ranges_of_a_composite_key(void **state)
+{
+	const int64_t last_range[] = {3, 100, 115};
+	struct change_writer w;
+
+	rig_open_with(&sink.target, "tenants",
+		      "create table t(tenant int, id bigint, a text, primary "
+		      "key (tenant, id)); insert into t values (0, 1, 'old'), "
+		      "(1, 99, 'old'), (0, 200, 'old'), (3, 315, 'old')");
+	sink_must(sink_open_apply(10, &sink.apply));
+	begin_tenant_inserts(&w, 100);
+	const struct apply_plan plan = plan_of(&w);
+
+	assert_int_equal(plan.n, 2);
+	assert_int_equal(plan.sets[1].inserted->n, 4);
+	assert_memory_equal(plan.sets[1].inserted->bounds + 9, last_range,
+			    sizeof last_range);
+	for (int first = 100; first <= 300; first += 100) {
+		begin_tenant_inserts(&w, first);
+		sink_accept(&w, false);
+	}
+	assert_int_equal(sink.apply->n_again, 0);
+	sink_expect("select count(*) from t where a = 'new'", "196");
+	sink_expect("select sum(id) from t where a = 'old'", "99");
 	sink_close();
 }
 
@@ -683,6 +735,7 @@ int main(void)
 		cmocka_unit_test(test_sets_gather_rows_of_parents_and_children),
 		cmocka_unit_test(
 			test_sets_insert_without_an_error_over_existing_rows),
+		cmocka_unit_test(test_sets_insert_ranges_of_a_composite_key),
 		cmocka_unit_test(test_sets_do_what_the_rows_in_order_do),
 		cmocka_unit_test(
 			test_sets_keep_the_order_of_moving_unique_values),
