@@ -55,3 +55,24 @@ int table_keys_read(const struct table_keys_request *request,
 	}
 	return 0;
 }
+
+static void add_listed_key(void *ctx, const char *child, const char *parent,
+			   bool has_action)
+{
+	struct references *keys = ctx;
+
+	*references_add(keys) = (struct reference){
+		.child_name = arena_strdup(keys->arena, child),
+		.parent_name = arena_strdup(keys->arena, parent),
+		.on_delete =
+			has_action ? REFERENCE_CASCADE : REFERENCE_NOTHING};
+}
+
+int table_keys_list(const struct task_spec *spec, struct apply_handle *target,
+		    struct references *out, struct err *e)
+{
+	const struct connector_apply *apply = &spec->connector->apply;
+	const struct apply_referrers sink = {out, add_listed_key};
+
+	return apply->referrers ? apply->referrers(target, &sink, e) : 0;
+}

@@ -1,6 +1,6 @@
 /* Table keys: the foreign keys and unique indexes of a task's tables, as their
- * database declares them now. Reading them blocks, on a connection of its own.
- * Any thread. */
+ * database declares them now. Tasks read them only through this module, and the
+ * calls block. Any thread. */
 #ifndef NODE_TASK_TABLE_KEYS_H
 #define NODE_TASK_TABLE_KEYS_H
 
@@ -23,8 +23,14 @@ struct table_keys {
 	struct connector_look *looks;
 };
 
-/* The result lives in the arena. A connector without a catalog has no keys. */
+/* On a connection of its own. The result lives in the arena. A connector
+ * without a catalog has no keys. */
 int table_keys_read(const struct table_keys_request *request,
 		    struct arena *arena, struct table_keys *out, struct err *e);
+/* On an apply task's session, and with one query: adds every foreign key that
+ * may reference its tables, also those of other tables. Only the two table
+ * names are set, and on_delete, where CASCADE stands for any action. */
+int table_keys_list(const struct task_spec *spec, struct apply_handle *target,
+		    struct references *out, struct err *e);
 
 #endif

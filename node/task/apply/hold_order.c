@@ -29,38 +29,14 @@ static size_t count_tables(const struct apply *a)
 	return a->tables.n + a->tables.n_behind;
 }
 
-static void add_foreign_key(void *ctx, const char *child, const char *parent,
-			    bool is_taken_along)
+static int refresh_foreign_keys(struct apply *a, struct err *e)
 {
-	struct apply *a = ctx;
 	struct kin *k = &a->holding.foreign_keys;
 
-	for (size_t i = 0; i < count_tables(a); i++) {
-		if (strcmp(a->tables.list[i].side->table, child) != 0)
-			continue;
-		for (size_t j = 0; j < count_tables(a); j++) {
-			if (strcmp(a->tables.list[j].side->table, parent) != 0)
-				continue;
-			k->edges = mem_room(k->edges, k->n_edges, &k->cap,
-					    sizeof *k->edges);
-			k->edges[k->n_edges++] = (struct kin_edge){i, j};
-		}
-	}
-}
-
-static int read_foreign_keys(struct apply *a, struct err *e)
-{
-	const struct connector_apply *target = &a->spec->connector->apply;
-	const struct apply_referrers to = {a, add_foreign_key};
-	struct kin *k = &a->holding.foreign_keys;
-
-	if (!target->referrers ||
-	    (k->read_us && (a->large.has_begun ||
-			    apply_now(a) - k->read_us < FOREIGN_KEYS_US)))
+	if (k->read_us &&
+	    (a->large.has_begun || apply_now(a) - k->read_us < FOREIGN_KEYS_US))
 		return 0;
-	k->n_edges = 0;
-	k->read_us = apply_now(a);
-	return target->referrers(a->handle, &to, e);
+	return kin_fill(k, a, count_tables(a), e);
 }
 
 static void check_row(struct check *c, const struct apply_row *row,
@@ -152,7 +128,7 @@ int holding_check_order(struct apply *a, const struct apply_rejects *rejects,
 		if (!c.table ||
 		    c.change_index <= hold_position(c.hold, a->upto))
 			continue;
-		if (!rejects && read_foreign_keys(a, e))
+		if (!rejects && refresh_foreign_keys(a, e))
 			return e->code;
 		if (h->foreign_keys.n_edges || c.is_former)
 			check_rows(&c, rejects);

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/definition.h"
 #include "node/task/apply/inner.h"
+#include "node/task/table_keys.h"
 
 enum { KIN_FRESH_US = 2 * 1000 * 1000 };
 
@@ -37,35 +38,45 @@ static bool is_written_by_any(const struct apply *a, const char *name)
 	return false;
 }
 
-/* False: the child is none of ours. */
-static bool add_edges(struct apply *a, const char *child, size_t parent)
+static void add_key(struct kin *k, const struct apply *a, size_t n,
+		    const struct reference *key)
 {
-	struct kin *k = &a->rebuild.kin;
-	const size_t n = k->n_edges;
+	for (size_t parent = 0; parent < n; parent++) {
+		const size_t n_before = k->n_edges;
 
-	for (size_t i = 0; i < a->tables.n; i++) {
-		if (!is_table_called(a, i, child))
+		if (!is_table_called(a, parent, key->parent_name))
 			continue;
-		k->edges = mem_room(k->edges, k->n_edges, &k->cap,
-				    sizeof *k->edges);
-		k->edges[k->n_edges++] = (struct kin_edge){i, parent};
+		for (size_t child = 0; child < n; child++) {
+			if (!is_table_called(a, child, key->child_name))
+				continue;
+			k->edges = mem_room(k->edges, k->n_edges, &k->cap,
+					    sizeof *k->edges);
+			k->edges[k->n_edges++] =
+				(struct kin_edge){child, parent};
+		}
+		k->is_noted[parent] |= k->n_edges == n_before;
+		k->takes_along[parent] |= key->on_delete != REFERENCE_NOTHING &&
+					  is_written_by_any(a, key->child_name);
 	}
-	return k->n_edges > n;
 }
 
-static void take_reference(void *ctx, const char *child, const char *parent,
-			   bool is_taken_along)
+int kin_fill(struct kin *k, struct apply *a, size_t n, struct err *e)
 {
-	struct apply *a = ctx;
-	struct kin *k = &a->rebuild.kin;
+	struct arena arena;
+	struct references keys = {.arena = &arena};
 
-	for (size_t i = 0; i < a->tables.n; i++) {
-		if (!is_table_called(a, i, parent))
-			continue;
-		k->is_noted[i] |= !add_edges(a, child, i);
-		k->takes_along[i] |=
-			is_taken_along && is_written_by_any(a, child);
-	}
+	kin_free(k);
+	k->is_noted = mem_zero(n + 1, sizeof(bool));
+	k->takes_along = mem_zero(n + 1, sizeof(bool));
+	arena_init(&arena, 4096);
+	const int rc = table_keys_list(a->spec, a->handle, &keys, e);
+
+	for (size_t i = 0; i < keys.n; i++)
+		add_key(k, a, n, &keys.list[i]);
+	arena_free(&arena);
+	if (rc == 0)
+		k->read_us = apply_now(a);
+	return rc;
 }
 
 static bool has_field_off(const Synod__Definition__Table *t)
@@ -85,23 +96,17 @@ bool kin_is_fresh(const struct apply *a)
 
 int kin_read(struct apply *a, bool is_urgent, struct err *e)
 {
-	const struct connector *c = a->spec->connector;
-	const struct apply_referrers to = {a, take_reference};
 	struct kin *k = &a->rebuild.kin;
 
 	if (!is_urgent && kin_is_fresh(a))
 		return 0;
-	kin_free(k);
-	k->is_noted = mem_zero(a->tables.n + 1, sizeof(bool));
-	k->takes_along = mem_zero(a->tables.n + 1, sizeof(bool));
-	int rc = c->apply.referrers ? c->apply.referrers(a->handle, &to, e) : 0;
+	int rc = kin_fill(k, a, a->tables.n, e);
 	if (rc)
 		return rc;
 	/* A field that is off would be lost with its row, like a note. */
 	for (size_t i = 0; a->flags.tables && i < a->tables.n; i++)
 		k->is_noted[i] |= has_field_off(a->tables.list[i].table);
 	kin_spread_up(k, k->is_noted);
-	k->read_us = apply_now(a);
 	return 0;
 }
 

@@ -174,6 +174,8 @@ bool scout_is_deferred(const struct rebuilt *t, const struct change *c);
 /* -- apply/kin.c ----------------------------------------------------------- */
 /* As they are now; unless is_urgent, as they were a moment ago. */
 int kin_read(struct apply *a, bool is_urgent, struct err *e);
+/* Replaces k by the foreign keys of the task's first n tables. */
+int kin_fill(struct kin *k, struct apply *a, size_t n, struct err *e);
 /* They were read a moment ago. */
 bool kin_is_fresh(const struct apply *a);
 void kin_free(struct kin *k);

@@ -377,7 +377,7 @@ struct holding {
 	size_t n;
 	uint64_t read_index; /* they are complete for this apply.upto */
 	bool is_open;        /* there was a step since the target was opened */
-	struct kin foreign_keys; /* only the edges */
+	struct kin foreign_keys; /* also of the tables that are held */
 	struct proposal proposal;
 	uint64_t base_version;
 	int64_t propose_us;                     /* not before */

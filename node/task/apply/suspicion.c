@@ -4,32 +4,25 @@
 
 #include "cluster/core/ledger/reconcile/verification.h"
 #include "node/task/apply/inner.h"
+#include "node/task/table_keys.h"
 
 enum { SUSPICION_RETRY_US = 15 * 1000 * 1000 };
 
-struct child_search {
-	const char *table;
-	bool is_found;
-};
-
-/* Every foreign key counts, because the flag does not cover ON UPDATE. */
-static void match_child(void *ctx, const char *child, const char *parent,
-			bool is_taken_along)
-{
-	struct child_search *search = ctx;
-
-	search->is_found |= strcasecmp(child, search->table) == 0;
-}
-
+/* Every foreign key counts, because its ON UPDATE action is unknown. */
 bool suspicion_may_be_cascade(struct apply *a, size_t place)
 {
-	const struct connector_apply *target = &a->spec->connector->apply;
-	struct child_search search = {a->tables.list[place].side->table, false};
-	const struct apply_referrers sink = {&search, match_child};
+	const char *table = a->tables.list[place].side->table;
+	struct arena arena;
+	struct references keys = {.arena = &arena};
 	struct err e = {0};
 
-	return target->referrers &&
-	       (target->referrers(a->handle, &sink, &e) || search.is_found);
+	arena_init(&arena, 4096);
+	bool may_be = table_keys_list(a->spec, a->handle, &keys, &e) != 0;
+
+	for (size_t i = 0; i < keys.n && !may_be; i++)
+		may_be = strcasecmp(keys.list[i].child_name, table) == 0;
+	arena_free(&arena);
+	return may_be;
 }
 
 void suspicion_raise(struct suspicion *s, struct apply *a,

@@ -4,6 +4,7 @@
 
 #include "node/task/apply/clearing.h"
 #include "node/task/journal/inner.h"
+#include "node/task/table_keys.h"
 
 enum { WARN_US = 60 * 1000 * 1000 };
 
@@ -79,30 +80,17 @@ static bool has_look(const struct listing *x, const char *table)
 	return false;
 }
 
-static void take_referrer(void *ctx, const char *child, const char *parent,
-			  bool is_taken_along)
-{
-	struct listing *x = ctx;
-
-	*references_add(&x->keys) = (struct reference){
-		.child_name = arena_strdup(x->arena, child),
-		.parent_name = arena_strdup(x->arena, parent),
-		.on_delete =
-			is_taken_along ? REFERENCE_CASCADE : REFERENCE_NOTHING};
-}
-
 /* Describes the task's tables, those that refer to them, and all that a delete
  * there can cascade to. */
 static int list_tables(struct apply *a, struct listing *x, struct err *e)
 {
 	const struct connector *k = a->spec->connector;
-	const struct apply_referrers sink = {x, take_referrer};
 
 	for (size_t i = 0; i < a->tables.n; i++)
 		add_look(x, a->tables.list[i].side->table);
 	if (!k->read.find_by || !k->describe_all)
 		return 0;
-	if (k->apply.referrers && k->apply.referrers(a->handle, &sink, e))
+	if (table_keys_list(a->spec, a->handle, &x->keys, e))
 		return e->code;
 	for (size_t i = 0; i < x->n; i++)
 		for (size_t j = 0; j < x->keys.n; j++) {
