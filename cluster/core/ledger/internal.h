@@ -110,7 +110,11 @@ struct ledger_turn {
 	const uint32_t *resyncing_ids; /* of the batch */
 	size_t n_resyncing;
 	struct doubt_notes notes;
+	struct {
+		uint32_t n_rows, ordinal; /* of the last one */
+	} bulk; /* in the transaction at hand: backfill/bulk.c */
 	struct bytes moved_key;       /* the old key of ledger_memory.moved */
+	bool is_move_lagging;         /* its source awaits a delivery of it */
 	struct ledger_estate *estate; /* NULL: nothing is being taken over */
 };
 

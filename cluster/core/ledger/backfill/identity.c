@@ -10,6 +10,7 @@ void identity_leave_key(struct ledger_turn *t, const struct row *r,
 	const bool is_moved = claim->told->is_key_changed;
 
 	t->moved_key = is_moved ? claim->told->key : (struct bytes){0};
+	t->is_move_lagging = is_moved && row_last(r, claim->maker);
 	t->m->moved.len = 0;
 	if (is_moved && r->is_known && !image_is_delete(r->image))
 		value_buf_set(&t->m->moved, r->image);
@@ -31,10 +32,14 @@ static bool is_outdated(const struct cells *x, const struct arrival *a)
 	const struct cell_value *own = cell_find(old, a->source_id);
 	const struct value initial =
 		cell_initial(x, old->field, a->source_id, &a->now);
+	/* The decided value hides the source's own write only from its arrival
+	 * until that of the row which restores the write. */
+	const bool is_hidden = (old->overwritten & ~old->pending & bit) &&
+			       x->t->is_move_lagging &&
+			       value_is_told(&a->known);
 
 	if (value_equal(&a->now, &old->value) &&
-	    ((old->waiting & bit) ||
-	     ((old->overwritten & bit) && value_is_told(&a->known))))
+	    ((old->waiting & bit) || is_hidden))
 		return true;
 	return ((old->waiting | old->pending) & bit) &&
 	       value_equal(&a->now, own && value_is_told(&own->now) ? &own->now
