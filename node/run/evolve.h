@@ -58,6 +58,7 @@ struct evolve_work {
 	struct evolution evolution;
 	int code;
 	struct err e;
+	struct evolve_work *earlier; /* owned; see evolve_work_extend */
 	/* Of evolve_work_finish: it is over, and is freed behind this. e NULL:
 	 * what came out is in force, or nothing had to be. */
 	void (*ended)(struct evolve_work *w, const struct err *e);
@@ -66,6 +67,12 @@ struct evolve_work {
 struct evolve_work *evolve_work_new(struct running *run,
 				    const struct evolve_ask *ask);
 void evolve_work_free(struct evolve_work *w);
+/* Has it made a definition that others' results can join in one revision? */
+bool evolve_work_is_combinable(const struct evolve_work *w);
+/* Runs w on the definition that the combinable `earlier` has made. True: that
+ * is combinable too, and w owns `earlier` and stands for both. Otherwise w's
+ * definition must not be proposed. On a worker. */
+bool evolve_work_extend(struct evolve_work *w, struct evolve_work *earlier);
 /* Propose what came out; as deeds_propose. ERR_CHANGED: another revision is in
  * force, begin anew. Loop. */
 struct evolve_revision {

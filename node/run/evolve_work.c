@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/phrase.h"
 #include "cluster/core/command.h"
 #include "cluster/core/revision.h"
 #include "node/define/reshape.h"
@@ -112,6 +113,39 @@ static void run_evolution(struct job *job)
 	define_text_free(d);
 }
 
+static Synod__Definition__Definition *
+copy_definition(const Synod__Definition__Definition *d)
+{
+	uint8_t *packed = mem_alloc(
+		synod__definition__definition__get_packed_size(d) + 1);
+	Synod__Definition__Definition *copy =
+		synod__definition__definition__unpack(
+			NULL, synod__definition__definition__pack(d, packed),
+			packed);
+
+	free(packed);
+	CHECK(copy);
+	return copy;
+}
+
+bool evolve_work_is_combinable(const struct evolve_work *w)
+{
+	const struct evolution *v = &w->evolution;
+
+	return !w->code && v->definition && !v->needs_hold && !v->is_another;
+}
+
+bool evolve_work_extend(struct evolve_work *w, struct evolve_work *earlier)
+{
+	CHECK(w->base_revision == earlier->base_revision);
+	synod__definition__definition__free_unpacked(w->current, NULL);
+	w->current = copy_definition(earlier->evolution.definition);
+	run_evolution(&w->job);
+	if (evolve_work_is_combinable(w))
+		w->earlier = earlier;
+	return w->earlier != NULL;
+}
+
 /* -- on the loop ----------------------------------------------------------- */
 static const struct tasks_pause *find_pause(struct running *run,
 					    uint32_t table_id)
@@ -142,23 +176,38 @@ struct evolve_work *evolve_work_new(struct running *run,
 	w->ask.column = w->column;
 	w->ask.revision = w->base_revision = catalog_revision(c);
 	w->level = run->ground->members.level;
-	const Synod__Definition__Definition *d = catalog_definition(c);
-	size_t len = synod__definition__definition__get_packed_size(d);
-	uint8_t *packed = mem_alloc(len + 1);
-	synod__definition__definition__pack(d, packed);
-	w->current = synod__definition__definition__unpack(NULL, len, packed);
-	free(packed);
-	CHECK(w->current);
+	w->current = copy_definition(catalog_definition(c));
 	ground_cluster_hex(run->ground, w->cluster);
 	return w;
 }
 
 void evolve_work_free(struct evolve_work *w)
 {
-	synod__definition__definition__free_unpacked(w->current, NULL);
-	evolution_clear(&w->evolution);
-	free(w->text);
-	free(w);
+	while (w) {
+		struct evolve_work *earlier = w->earlier;
+
+		synod__definition__definition__free_unpacked(w->current, NULL);
+		evolution_clear(&w->evolution);
+		free(w->text);
+		free(w);
+		w = earlier;
+	}
+}
+
+/* Each table also has an event, so those that do not fit are left out. */
+static void describe_revision(const struct evolve_work *w, char *out,
+			      size_t cap)
+{
+	static const char more[] = "; ...";
+
+	(void)snprintf(out, cap, "%s", w->evolution.message);
+	for (w = w->earlier;
+	     w &&
+	     strlen(out) + strlen(w->evolution.message) + 2 * sizeof more < cap;
+	     w = w->earlier)
+		phrase_add(out, cap, "; %s", w->evolution.message);
+	if (w)
+		phrase_add(out, cap, "%s", more);
 }
 
 int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
@@ -168,6 +217,7 @@ int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 	const Synod__Definition__Definition *d = w->evolution.definition;
 	Synod__Command__Revision revision;
 	Synod__Command__Command command;
+	char message[sizeof w->evolution.message];
 
 	if (catalog_revision(runner_catalog(run)) != w->base_revision)
 		return err_set(e, ERR_CHANGED,
@@ -180,7 +230,8 @@ int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 	synod__command__command__init(&command);
 	revision.base_revision = w->base_revision;
 	revision.author = command_text(r->author);
-	revision.message = w->evolution.message;
+	describe_revision(w, message, sizeof message);
+	revision.message = message;
 	revision.time_us = clock_wall_us(&run->ground->clock);
 	revision.text.data = (uint8_t *)w->text;
 	revision.text.len = w->text ? strlen(w->text) : 0;
@@ -279,10 +330,11 @@ static void say_pending(const struct evolve_work *w)
 
 static void end_work(struct evolve_work *w, const struct err *e)
 {
-	if (!e && (w->evolution.definition || w->evolution.n_ddl))
-		evolve_work_say(w);
-	if (!e)
-		say_pending(w);
+	for (const struct evolve_work *x = w; x && !e; x = x->earlier) {
+		if (x->evolution.definition || x->evolution.n_ddl)
+			evolve_work_say(x);
+		say_pending(x);
+	}
 	w->ended(w, e);
 	evolve_work_free(w);
 }

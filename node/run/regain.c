@@ -48,7 +48,8 @@ struct looking {
 	struct job job; /* first */
 	struct running *run;
 	struct item *items;
-	size_t n;
+	size_t n, n_looked;
+	struct evolve_work *revision; /* taken from the items; or NULL */
 };
 
 static void free_looking(struct job *job)
@@ -56,19 +57,39 @@ static void free_looking(struct job *job)
 	struct looking *l = (struct looking *)job;
 
 	for (size_t i = 0; i < l->n; i++)
-		if (l->items[i].work)
-			evolve_work_free(l->items[i].work);
+		evolve_work_free(l->items[i].work);
+	evolve_work_free(l->revision);
 	free(l->items);
 	free(l);
 }
 
 /* -- on the definer -------------------------------------------------------- */
+static bool has_definition(const struct evolve_work *w)
+{
+	return w->evolution.definition && !w->code;
+}
+
+/* A revision restarts tasks and outdates all other results. So the tables of a
+ * migration share one, and the look ends when that can take no more. */
 static void look_at_tables(struct job *job)
 {
 	struct looking *l = (struct looking *)job;
 
-	for (size_t i = 0; i < l->n; i++)
-		l->items[i].work->job.run(&l->items[i].work->job);
+	for (size_t n = 0; l->n_looked < l->n && n < COLUMN_TABLES;) {
+		struct item *item = &l->items[l->n_looked++];
+
+		if (!l->revision)
+			item->work->job.run(&item->work->job);
+		else if (!evolve_work_extend(item->work, l->revision))
+			continue;
+		if (!has_definition(item->work))
+			continue;
+		l->revision = item->work;
+		item->work = NULL;
+		n++;
+		if (!evolve_work_is_combinable(l->revision))
+			return;
+	}
 }
 
 /* -- tables that go on ----------------------------------------------------- */
@@ -180,13 +201,6 @@ static void on_followed(struct evolve_work *w, const struct err *e)
 			  LOG_Q(err_sentence(e->code)));
 }
 
-static void revise_table(struct item *item)
-{
-	item->work->ended = on_followed;
-	evolve_work_finish(item->work);
-	item->work = NULL;
-}
-
 /* A side that could not be captured by the new key has to migrate first. */
 static bool awaits_key(const struct evolve_work *w)
 {
@@ -223,18 +237,18 @@ static void on_looked(struct job *job)
 	struct regainer *r = &l->run->regainer;
 	struct regain_seen *seen = mem_zero(l->n + 1, sizeof *seen);
 	size_t n = 0;
-	bool is_revised = false;
+	const bool is_revised = l->revision != NULL;
 
-	for (size_t i = 0; i < l->n; i++) {
-		struct item *item = &l->items[i];
-		/* One revision follows the other. */
-		if (item->work->evolution.definition && !item->work->code) {
-			if (!is_revised)
-				revise_table(item);
-			is_revised = true;
-		} else if (item->sync_id) {
+	for (size_t i = 0; i < l->n_looked; i++) {
+		const struct item *item = &l->items[i];
+
+		if (item->sync_id && item->work && !has_definition(item->work))
 			seen[n++] = judge_paused(l->run, item);
-		}
+	}
+	if (is_revised) {
+		l->revision->ended = on_followed;
+		evolve_work_finish(l->revision);
+		l->revision = NULL;
 	}
 	free(r->seen);
 	r->seen = seen;
