@@ -5,7 +5,8 @@
 #include "node/run/evolve.h"
 #include "node/run/running.h"
 
-enum { FAILED_MAX = 5 }; /* then every 32nd time */
+enum { FAILED_MAX = 5 };         /* then every 32nd time */
+enum { RETRY_US = 1000 * 1000 }; /* after a concurrent revision */
 
 static bool is_away(const struct view *view, const Synod__Definition__Sync *s,
 		    uint32_t table_id)
@@ -82,13 +83,19 @@ static void on_joined(struct evolve_work *w, const struct err *e)
 	struct running *run = w->run;
 	struct joiner *j = &run->joiner;
 
+	j->is_running = false;
+	/* A migration that creates a table often alters others too. */
+	if (e && e->code == ERR_CHANGED) {
+		j->sync_id--;
+		j->due_us = ground_now_us(run->ground) + RETRY_US;
+		return;
+	}
 	if (e)
 		log_event(LOG_WARN, "tables_not_joined",
 			  "why=%s next=\"new tables were not added to their "
 			  "sync; Synod retries, so fix the cause if this "
 			  "recurs\"",
 			  LOG_Q(e->text));
-	j->is_running = false;
 	j->n_failed = e ? j->n_failed + (j->n_failed < FAILED_MAX) : 0;
 	j->due_us = ground_now_us(run->ground) + (rest_us(run) << j->n_failed);
 }
