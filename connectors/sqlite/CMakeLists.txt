@@ -5,7 +5,7 @@ synod_room(synod_sqlite
           triggers_text.c position.c wake.c capture.c captured.c changes.c
           load.c keyless.c start.c gap.c probe.c
           columns.c verify.c rekey.c remade.c objects.c replaced.c
-          reader.c alter.c purge.c apply.c apply_plan.c applied.c
+          reader.c alter.c purge.c apply.c apply_plan.c apply_watch.c applied.c
           checkpoint.c applied_form.c applied_sql.c
           rival.c moment.c newer.c numbers.c foreign.c orphans.c
           look.c statement.c heir.c group.c check.c check_trigger.c

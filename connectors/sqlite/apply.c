@@ -221,6 +221,8 @@ static int claim_group(struct apply_handle *h, const struct apply_group *g,
 	if (rc == 0)
 		rc = sqlite_newer_find(h, g, rejects, e);
 	if (rc == 0)
+		rc = sqlite_watch_triggers(h, e);
+	if (rc == 0)
 		rc = sqlite_newer_mark(h, g, e);
 	return rc ? rc : set_applying(h, h->tag, e);
 }

@@ -69,10 +69,14 @@ struct apply_handle {
 	struct arena model_arena;
 	int64_t model_version;
 	bool avoids_plans;
-	struct arena arena;     /* tables */
-	struct arena row;       /* one row at a time */
-	struct map *statements; /* what it does -> sqlite3_stmt * */
-	struct value *keys;     /* room for the widest row */
+	struct {
+		int64_t version;      /* of the schema; 0: not read yet */
+		uint64_t generations; /* their sum */
+	} watched;                    /* for apply_watch.c */
+	struct arena arena;           /* tables */
+	struct arena row;             /* one row at a time */
+	struct map *statements;       /* what it does -> sqlite3_stmt * */
+	struct value *keys;           /* room for the widest row */
 	/* See newer.c: the capture of this connection, and up to which record,
 	 * of which set-up, the log has what it gave. */
 	struct bookkeeping_capture capture; /* id 0: none yet */
@@ -134,6 +138,11 @@ int sqlite_plan_write(struct apply_handle *h, const struct apply_group *g,
 int sqlite_plan_refresh_model(struct apply_handle *h, struct err *e);
 /* Do all foreign keys hold in the open transaction? In group.c. */
 bool sqlite_group_is_clean(const struct apply_handle *h);
+
+/* -- apply_watch.c ---------------------------------------------------------
+ * Within a transaction. ERR_CLOSED: captured tables or their triggers have been
+ * replaced since the last call. */
+int sqlite_watch_triggers(struct apply_handle *h, struct err *e);
 
 /* -- heir.c -----------------------------------------------------------------
  * A row that gets another key, or whose place another one has taken: what
