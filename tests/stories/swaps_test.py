@@ -145,6 +145,29 @@ class Swaps(Story):
         wait_until(lambda: write(a, 4) or write(b, 1) or self.is_resynchronized())
         self.finish()
 
+    def test_short_writes_right_after_a_rebuild_are_merged(self):
+        a, b = self.open(Sqlite)
+        self.settle()
+        self.add(b, 8)
+        self.settle()
+        self.copy()
+        self.swap()
+        for key in range(1, 8):
+            self.update(a, key, "w", "uncaptured")
+            self.update(b, key, "v", "remote")
+        self.finish()
+
+    def test_short_rebuilds_on_two_sides_are_reported(self):
+        sides = self.open(Sqlite)
+        self.cluster.kill("n1")
+        for self.a in sides:
+            self.copy()
+            self.swap()
+        self.update(self.b, 1, "v", "uncaptured")
+        self.cluster.start("n1")
+        wait_until(lambda: "several sides had uncaptured" in self.cluster.run("status").stdout)
+        wait_until(lambda: "uncaptured" in self.cluster.run("conflict", "export").stdout)
+
     def test_vacuumed_copy(self):
         a, _ = self.open(Sqlite)
         self.cluster.kill("n1")

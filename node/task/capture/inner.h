@@ -320,6 +320,9 @@ struct capture_turn {
 bool capture_turn_take(const struct capture *c,
 		       const struct capture_healing *table, uint64_t index,
 		       struct capture_turn *out);
+/* Has another side yet to resynchronize the table too? */
+bool capture_turn_is_shared(const struct capture *c,
+			    const Synod__Definition__Table *t);
 /* What it means that rows of a two-way table are missing here, so long behind
  * the gap. */
 enum capture_missing {

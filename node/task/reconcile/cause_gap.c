@@ -342,6 +342,25 @@ static bool report_untracked(struct reconcile_job *j)
 			    "synodctl conflict list");
 }
 
+/* If another side has a gap too, nothing shows which of them has changed a row.
+ * After a restore, rules or an inventory do. True as for report_untracked. */
+static bool report_double_gap(struct reconcile_job *j)
+{
+	const struct capture *c = j->capture;
+	const struct connector_table *t = j->request.item.table;
+	const struct capture_turn *turn = &((struct resync *)j->data)->turn;
+
+	return !t->is_two_way || j->request.winner == RECONCILE_OTHERS ||
+	       turn->is_of_estate || turn->is_first ||
+	       inventory_count(&turn->inventory) ||
+	       !capture_turn_is_shared(c, t->table) ||
+	       raise_notice(
+		       j, t,
+		       "several sides had uncaptured writes at the same "
+		       "time, so updates and deletes may have been undone; "
+		       "see synodctl conflict list --all");
+}
+
 /* A row that is missing here may instead be new on a side that also has a gap.
  */
 static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
@@ -350,7 +369,7 @@ static bool decide_gap(struct reconcile_job *j, struct reconcile_batch *batch)
 	const struct connector_table *t = j->request.item.table;
 	const struct resync *x = j->data;
 
-	if (batch->n && !report_untracked(j))
+	if (batch->n && (!report_untracked(j) || !report_double_gap(j)))
 		return false;
 	if (batch->are_missing && is_unloaded(c, t))
 		return keep_extra_rows(j, batch);

@@ -94,6 +94,12 @@ bool capture_turn_take(const struct capture *c,
 	return true;
 }
 
+bool capture_turn_is_shared(const struct capture *c,
+			    const Synod__Definition__Table *t)
+{
+	return any_owes(c, t, ~catalog_bit(capture_connection(c)));
+}
+
 enum capture_missing capture_turn_missing(const struct capture *c,
 					  const struct capture_turn *turn,
 					  const Synod__Definition__Table *t,
@@ -103,7 +109,7 @@ enum capture_missing capture_turn_missing(const struct capture *c,
 
 	if (turn->is_first || inventory_count(&turn->inventory))
 		return MISSING_DELETED;
-	if (any_owes(c, t, ~catalog_bit(id)))
+	if (capture_turn_is_shared(c, t))
 		return MISSING_UNSAID;
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const struct connector *k = task_connector(
