@@ -62,7 +62,7 @@ synod_room(synod_core
     ledger/tidy.c
     ledger/turn.c
     ledger/backfill/cells.c
-    ledger/backfill/change.c
+    ledger/backfill/change.c ledger/backfill/bulk.c
     ledger/backfill/decide.c
     ledger/backfill/identity.c
     ledger/backfill/job.c

@@ -92,6 +92,47 @@ class Backfill(Story):
             self.visits[-nth], scores[-nth] = 0, 5
             self.finish()
         self.expect("score", scores)
+        self.assertNotIn("bulk update", self.cluster.run("status").stdout)
+
+    def test_short_a_late_fill_that_replaces_a_value_is_reported(self):
+        a, b, c = map(self.add_postgres, "abc")
+        self.start("between: [a, b, c]")
+        migration = ("BEGIN; ALTER TABLE item ADD score bigint; "
+                     "UPDATE item SET score = 0 WHERE score IS NULL; COMMIT")
+        scores = dict.fromkeys(self.visits, 0)
+        for side in a, b:
+            side.sql(migration)
+        wait_until(lambda: "score" in str(self.table()["fields"]), "the field")
+        self.finish()
+        b.sql("UPDATE item SET score = 987654321 WHERE id = 1")
+        self.expect("score", scores | {1: 987654321}, a)
+        self.finish()
+        self.assertNotIn("bulk update", self.cluster.run("status").stdout)
+        c.sql(migration)
+        wait_until(lambda: "bulk update of the new column score on c"
+                   in self.cluster.run("status").stdout, "the notice")
+        self.assertIn("987654321", self.cluster.run("conflict", "export").stdout)
+
+    def test_short_the_tables_of_a_migration_share_a_revision(self):
+        a, b = map(self.add_postgres, "ab")
+        tables = [f"t{i}" for i in range(6)]
+
+        def migrate(side, sql):
+            side.sql(f"BEGIN; {'; '.join(map(sql.format, tables))}; COMMIT")
+
+        def count_revisions():
+            return len(self.cluster.run("config", "history", "-o", "name").stdout.split())
+
+        for side in a, b:
+            migrate(side, "CREATE TABLE {} (id int PRIMARY KEY)")
+        self.start("from: a, to: b", ", ".join(["item", *tables]))
+        migrate(a, "ALTER TABLE {0} ADD c int; INSERT INTO {0} VALUES (1, 1)")
+        rows = " UNION ALL ".join(map("TABLE {}".format, tables))
+        self.wait_equal(lambda: b.sql(rows), [("1",)] * 6)
+        before = count_revisions()
+        migrate(b, "ALTER TABLE {} ADD c int")
+        self.wait_equal(lambda: b.sql(rows), [("1", "1")] * 6)
+        self.assertIn(count_revisions() - before, (1, 2))
 
     def test_short_excluded_column_is_merged(self):
         a, b, c = self.add_three(", score bigint")

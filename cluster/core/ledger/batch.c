@@ -458,6 +458,7 @@ static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
 	change_reader_init(&r, changes);
 	while (change_next_txn(&r, &txn) > 0) {
 		t->ordinal = r.ordinal;
+		t->bulk.n_rows = 0;
 		if (txn.kind == TXN_ECHO)
 			take_echo(t, source_id, &txn);
 		while (t->ordinal = r.ordinal, change_next(&r, &c) > 0) {

@@ -17,6 +17,7 @@ struct backfill_request {
 	bool is_pristine; /* rows have its initial value, or a captured one */
 	bool is_reused;   /* or one meant for an earlier column of its name */
 	bool is_read;     /* all readers have finished since */
+	bool has_bulk_update, has_replaced; /* see bulk.c */
 };
 
 struct backfill_reader {

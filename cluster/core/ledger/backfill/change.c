@@ -70,6 +70,7 @@ static void rebase_column(struct cells *x, struct cell *c,
 		u->was = current;
 		u->now = sum;
 	} else if (!is_conflict && value_equal(&current, &c->value)) {
+		bulk_note_update(x, c->field, u->source_id);
 		cell_journal(x,
 			     &(struct cell){.field = c->field,
 					    .value = u->now,
@@ -150,6 +151,7 @@ static void replace_values(struct cells *x, struct cell *c,
 	const connection_set losers =
 		value_is_told(&head) ? c->waiting : x->t->table->sources;
 
+	bulk_note_update(x, c->field, u->source_id);
 	c->value = u->now;
 	c->owner_id = u->source_id;
 	c->replaced = value_is_told(&u->was) ? u->was : own->now;

@@ -242,6 +242,7 @@ void cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 
 	journal_insert(x->t, &j);
 	c->replaced = lost;
+	bulk_note_replaced(x, c->field, c->owner_id);
 }
 
 /* Both have a value of their own; the winner's becomes the result. */

@@ -127,6 +127,15 @@ void cell_set(struct cells *x, struct cell *c, struct value value,
 	      connection_set receivers);
 void cells_send(struct cells *x);
 
+/* -- bulk.c ---------------------------------------------------------------- */
+/* The change at hand writes a column whose value has yet to reach its source.
+ */
+void bulk_note_update(const struct cells *x, uint32_t field,
+		      uint32_t source_id);
+/* That side's value has replaced one that it had not seen. */
+void bulk_note_replaced(const struct cells *x, uint32_t field,
+			uint32_t winner_id);
+
 /* -- change.c: changes of a table with a backfill -------------------------- */
 /* Before the verdict: corrects the columns that the claim must not spread. */
 void backfill_prepare(struct ledger_turn *t, struct row *r,

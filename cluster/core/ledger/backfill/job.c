@@ -9,6 +9,7 @@
 
 /* One command examines the cells of this many rows, or sends this much. */
 enum { SWEEP_ROWS = 2048, SWEEP_BYTES = LIMIT_BATCH_BYTES };
+enum { REQUEST_READ = 1, REQUEST_BULK_UPDATE = 2, REQUEST_REPLACED = 4 };
 
 struct row_key backfill_key(enum key_letter letter, uint32_t table_id,
 			    struct bytes key)
@@ -97,7 +98,11 @@ bool backfill_find(const struct kv *kv, uint32_t table_id, struct arena *arena,
 		q->index = value_read_varint(&in);
 		q->is_pristine = value_read_varint(&in);
 		q->is_reused = value_read_varint(&in);
-		q->is_read = value_read_varint(&in);
+		const uint64_t flags = value_read_varint(&in);
+
+		q->is_read = flags & REQUEST_READ;
+		q->has_bulk_update = flags & REQUEST_BULK_UPDATE;
+		q->has_replaced = flags & REQUEST_REPLACED;
 	}
 	for (size_t i = 0; i < out->n_readers; i++) {
 		struct backfill_reader *r = &out->readers[i];
@@ -136,7 +141,12 @@ void backfill_save(const struct kv *kv, uint32_t table_id,
 		value_buf_varint(&buf, q->index);
 		value_buf_varint(&buf, q->is_pristine);
 		value_buf_varint(&buf, q->is_reused);
-		value_buf_varint(&buf, q->is_read);
+		value_buf_varint(
+			&buf,
+			(q->is_read ? REQUEST_READ : 0U) |
+				(q->has_bulk_update ? REQUEST_BULK_UPDATE
+						    : 0U) |
+				(q->has_replaced ? REQUEST_REPLACED : 0U));
 	}
 	for (size_t i = 0; i < b->n_readers; i++) {
 		const struct backfill_reader *r = &b->readers[i];
