@@ -450,12 +450,20 @@ static bool is_problem_told(const Synod__Admin__SyncInfo *s)
 	return s->letters > 0 || s->conflicts_open > 0;
 }
 
+/* A table that is gone has one reason for each side, which follow each other.
+ */
+static bool is_same_table(const char *a, const char *b)
+{
+	return strncmp(a, b, strcspn(a, ":") + 1) == 0;
+}
+
 /* Nobody shall think they are there. One that a person could bring in is named
  * rather than one that shall stay out. */
 static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 {
 	char others[400] = "";
-	size_t at = 0;
+	size_t at = 0, n = 1;
+	bool is_cut = false;
 
 	if (s->n_left_out == 0)
 		return;
@@ -464,21 +472,24 @@ static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 	if (at == s->n_left_out)
 		at = 0;
 	for (size_t i = 0; i < s->n_left_out; i++) {
-		if (i == at)
+		const char *reason = s->left_out[i];
+
+		if (is_same_table(reason, s->left_out[at]) ||
+		    (i && is_same_table(reason, s->left_out[i - 1])))
 			continue;
-		if (strlen(others) > sizeof others / 2) {
-			phrase_add(others, sizeof others, ", ...");
-			break;
-		}
-		phrase_add(others, sizeof others, "%s%.*s",
-			   others[0] ? ", " : "; also ",
-			   (int)strcspn(s->left_out[i], ":"), s->left_out[i]);
+		n++;
+		is_cut = strlen(others) > sizeof others / 2;
+		if (!is_cut)
+			phrase_add(others, sizeof others, "%s%.*s",
+				   others[0] ? ", " : "; also ",
+				   (int)strcspn(reason, ":"), reason);
 	}
+	if (is_cut)
+		phrase_add(others, sizeof others, ", ...");
 	health_add(h, HEALTH_OK,
 		   "synodctl config export | synodctl config plan -f -",
-		   "%.63s does not replicate %zu table%s: %.300s%s", s->name,
-		   s->n_left_out, phrase_s(s->n_left_out), s->left_out[at],
-		   others);
+		   "%.63s does not replicate %zu table%s: %.300s%s", s->name, n,
+		   phrase_s(n), s->left_out[at], others);
 }
 
 static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)
