@@ -14,7 +14,8 @@
 /* Beside this program, as installed; in the build tree of the node; in PATH. */
 static int find_synodd(char *path, size_t size, struct err *e)
 {
-	static const char *const places[] = {"synodd", "../node/synodd",
+	static const char *const places[] = {"synodd", "../sbin/synodd",
+					     "../node/synodd",
 					     "../../node/synodd"};
 	char self[2048], tried[4096];
 
@@ -24,7 +25,7 @@ static int find_synodd(char *path, size_t size, struct err *e)
 		self[n] = 0;
 		slash = strrchr(self, '/');
 	}
-	for (unsigned i = 0; slash && i < 3; i++) {
+	for (unsigned i = 0; slash && i < sizeof places / sizeof *places; i++) {
 		slash[1] = 0;
 		snprintf(tried, sizeof tried, "%s%s", self, places[i]);
 		if (process_find(tried, path, size))
