@@ -121,17 +121,32 @@ static int try_source(struct my_session *s, const struct my_schema_table *t,
 int my_numbers_source(struct my_session *s, const struct my_schema_table *t,
 		      struct my_number_source *out, struct err *e)
 {
-	/* Behind the name of the table; "": one for all tables. */
-	static const char *const ends[] = {"_seq", "_SEQ", ""};
+	enum { NAMES = 3 };
 	const struct my_schema_column *key = numbered_key(t);
-	int rc = 0;
+	char names[NAMES][sizeof out->name] = {[2] = "hibernate_sequence"};
+	struct sql sum = {0};
+	uint64_t existing = 0; /* one bit for each name */
 
 	if (!key || key->is_auto || key->has_default)
 		return 0;
-	for (size_t i = 0; i < sizeof ends / sizeof ends[0] && rc == 0; i++) {
-		snprintf(out->name, sizeof out->name, "%.64s%s",
-			 ends[i][0] ? t->name : "hibernate_sequence", ends[i]);
-		rc = try_source(s, t, out, e);
+	snprintf(names[0], sizeof names[0], "%.64s_seq", t->name);
+	snprintf(names[1], sizeof names[1], "%.64s_SEQ", t->name);
+	/* Reading one that does not exist would be an error in the server's
+	 * log. */
+	for (unsigned i = 0; i < NAMES; i++)
+		my_sql_add(
+			&sum,
+			" + %u * EXISTS (SELECT 1 FROM "
+			"information_schema.tables "
+			"WHERE table_schema = {'%s'} AND table_name = {'%s'})",
+			1U << i, t->database, names[i]);
+	int rc = my_session_numberf(s, &existing, e, "SELECT 0%s", sum.text);
+
+	sql_free(&sum);
+	for (unsigned i = 0; i < NAMES && rc == 0; i++) {
+		memcpy(out->name, names[i], sizeof out->name);
+		if (existing >> i & 1)
+			rc = try_source(s, t, out, e);
 	}
 	return rc;
 }
