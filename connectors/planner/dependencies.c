@@ -237,7 +237,7 @@ uint32_t dependencies_add(struct dependencies *d,
 	effects_begin_change(&s->effects, c->table);
 	if (s->effects.mode >= DEPENDENCIES_CERTAIN_OR_CASCADE)
 		rules_apply_certain(&s->effects, &row, table);
-	else
+	else if (s->effects.mode != DEPENDENCIES_NONE)
 		rules_apply(&s->effects, &row, table);
 	const bool is_merged = item && may_merge(s, item, c);
 

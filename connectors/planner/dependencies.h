@@ -42,6 +42,8 @@ enum dependencies_mode {
 	DEPENDENCIES_CAUTIOUS,
 	/* Items may go to different sessions, so row locks count too. */
 	DEPENDENCIES_SESSIONS,
+	/* The changes are lookups, which write nothing. */
+	DEPENDENCIES_NONE,
 	/* For a group that fails in log order (isolate.h). Changes depend on
 	 * each other only if they name the same row or value, or if one of
 	 * them may start a cascade. */

@@ -332,6 +332,15 @@ static void fill_locks(struct arena *arena, struct plan *out)
 	}
 }
 
+static bool has_only_lookups(const struct plan_request *r)
+{
+	for (size_t i = 0; i < r->n; i++)
+		if (r->rows[i].change.op != CHANGE_ABSENT ||
+		    r->rows[i].is_authority)
+			return false;
+	return true;
+}
+
 int plan_make(const struct plan_request *request, struct arena *arena,
 	      struct plan *out, struct err *e)
 {
@@ -342,7 +351,9 @@ int plan_make(const struct plan_request *request, struct arena *arena,
 		.rows = arena_alloc(arena, (n + 1) * sizeof(void *)),
 		.kinds = arena_alloc(arena, (n + 1) * sizeof *p.kinds)};
 
-	dependencies_init(&p.dependencies, request->mode);
+	dependencies_init(&p.dependencies, has_only_lookups(request)
+						   ? DEPENDENCIES_NONE
+						   : request->mode);
 	const int error = add_rows(&p, e);
 
 	if (!error) {
