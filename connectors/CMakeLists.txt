@@ -7,6 +7,7 @@ synod_room(synod_connectors
     tree.c
     unique.c where.c worth.c
     planner/dependencies.c planner/effects.c planner/graph.c planner/isolate.c
+    planner/isolate_ahead.c
     planner/isolate_deferred.c planner/isolate_scan.c planner/model.c planner/order.c
     planner/parts.c planner/plan.c planner/ready.c planner/rules.c planner/rules_certain.c
     planner/transition.c

@@ -341,6 +341,9 @@ int my_apply_there(struct apply_handle *h, const struct apply_row *row,
  * can. */
 int my_apply_yield(struct apply_handle *h, const struct apply_row *row,
 		   struct err *e);
+/* Sets t->spares, which my_apply_sql_yield needs. */
+int my_apply_read_spares(struct apply_handle *h, struct my_apply_target *t,
+			 struct err *e);
 
 /* -- apply_refs.c -----------------------------------------------------------
  * As seam/apply.h says. */

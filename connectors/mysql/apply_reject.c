@@ -225,6 +225,50 @@ static int release_values(void *ctx, const struct apply_row *row, struct err *e)
 	return my_apply_yield(ctx, row, e);
 }
 
+static int add_releases(struct my_apply_writing *w,
+			const struct my_apply_target *t, size_t at,
+			struct err *e)
+{
+	const struct my_apply_sent step = {
+		.step = MY_STEP_ROWS, .row = at, .may_warn = true};
+	const struct apply_row *row = &w->g->rows[at];
+	struct sql sql = {0};
+
+	for (size_t i = 0; i < t->table->table->n_fields; i++) {
+		sql_clear(&sql);
+		/* An invalid value is reported when its row is written. */
+		if (!my_apply_sql_yields(t, row, i) ||
+		    my_apply_sql_yield(t, row, i, &sql, NULL))
+			continue;
+		my_apply_run_step(w->h, &step);
+		sql_put(&w->h->packet, sql.text, sql.len);
+	}
+	sql_free(&sql);
+	return my_apply_run_flush_if_full(w, e);
+}
+
+static int release_all(void *ctx, const struct apply_row *rows, size_t n,
+		       struct err *e)
+{
+	const struct apply_group g = {.rows = rows, .n = n};
+	struct my_apply_writing w = {.h = ctx, .g = &g};
+	struct my_apply_target *t = NULL;
+	int rc = my_apply_target_of(w.h, rows, &t, e);
+
+	if (rc == 0)
+		rc = my_apply_read_spares(w.h, t, e);
+	if (rc == 0)
+		rc = execute(ctx, "SAVEPOINT synod_batch", e);
+	for (size_t i = 0; i < n && rc == 0; i++)
+		rc = add_releases(&w, t, i, e);
+	if (rc == 0)
+		rc = my_apply_run_flush(&w, e);
+	if (rc != ERR_DATA)
+		return rc;
+	rc = execute(ctx, "ROLLBACK TO SAVEPOINT synod_batch", e);
+	return rc ? rc : ISOLATE_FAILED;
+}
+
 static int read_row(void *ctx, const struct apply_row *row,
 		    struct value_buf *out, struct err *e)
 {
@@ -236,6 +280,7 @@ int my_apply_find_rejects(struct my_apply_writing *w, struct err *e)
 	struct isolate_target target = {.write = write_batch,
 					.write_cycle = write_cycle,
 					.release = release_values,
+					.release_all = release_all,
 					.execute = execute,
 					.read = read_row,
 					.now_us = connector_now_us};

@@ -42,8 +42,8 @@ static void take_spare(struct apply_handle *h, struct my_apply_target *t,
 			t->spares[i] = arena_strdup(&h->schema_arena, row[1]);
 }
 
-static int read_spares(struct apply_handle *h, struct my_apply_target *t,
-		       struct err *e)
+int my_apply_read_spares(struct apply_handle *h, struct my_apply_target *t,
+			 struct err *e)
 {
 	size_t size = (t->table->table->n_fields + 1) * sizeof *t->spares;
 	MYSQL_RES *rows = NULL;
@@ -86,7 +86,7 @@ int my_apply_yield(struct apply_handle *h, const struct apply_row *row,
 
 	int error = my_apply_target_of(h, row, &t, e);
 	if (!error)
-		error = read_spares(h, t, e);
+		error = my_apply_read_spares(h, t, e);
 	if (error || row->change.key.len == 0)
 		return error;
 	sql_init(&sql);

@@ -102,12 +102,9 @@ static bool may_release(const struct isolation *x, size_t place)
 static int release_row(struct isolation *x, size_t place, struct err *e)
 {
 	const struct isolate_target *t = x->target;
-	const int rc = x->has_savepoint
-			       ? 0
-			       : t->execute(t->lookups.ctx,
-					    "SAVEPOINT synod_release", e);
+	const int rc = scan_begin_release(x, e);
 
-	x->has_savepoint = x->rows[place].has_released = true;
+	x->rows[place].has_released = true;
 	x->n_released++;
 	x->n_changes++;
 	return rc ? rc : t->release(t->lookups.ctx, &x->g->rows[place], e);

@@ -79,6 +79,10 @@ struct isolate_target {
 	/* If it can, gives the target's row temporary values in the unique
 	 * columns that the change writes, or in all of them for a delete. */
 	int (*release)(void *ctx, const struct apply_row *row, struct err *e);
+	/* Optional. As release for each of these rows of one table, without a
+	 * round trip for each. ISOLATE_FAILED: it had no effect. */
+	int (*release_all)(void *ctx, const struct apply_row *rows, size_t n,
+			   struct err *e);
 	/* Runs SAVEPOINT and ROLLBACK TO SAVEPOINT. */
 	int (*execute)(void *ctx, const char *sql, struct err *e);
 	/* Appends the target's row with the key of this delete, if it has one.

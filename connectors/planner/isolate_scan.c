@@ -17,6 +17,15 @@ bool scan_is_out_of_time(const struct isolation *x)
 	       x->target->now_us() > x->deadline_us;
 }
 
+int scan_begin_release(struct isolation *x, struct err *e)
+{
+	if (x->has_savepoint)
+		return 0;
+	x->has_savepoint = true;
+	return x->target->execute(x->target->lookups.ctx,
+				  "SAVEPOINT synod_release", e);
+}
+
 /* -- rows ------------------------------------------------------------------ */
 /* The key under which the target has the row before the change. */
 static struct bytes key_before(const struct change *c)
@@ -276,7 +285,9 @@ static int handle_failed_row(struct isolation *x, size_t place, bool is_final,
 		row->failure = mem_alloc(sizeof *row->failure);
 	*row->failure = b->failure;
 	row->failed_at = x->n_changes;
-	return 0;
+	return !row->was_retried && scan_needs_value(x, place)
+		       ? scan_release_ahead(x, place, e)
+		       : 0;
 }
 
 /* A failure is that of its row only after the rows before it are written. */

@@ -39,9 +39,11 @@ struct isolation {
 	size_t n_done, n_waiting, n_released;
 	size_t n_changes; /* of the target: written batches, released values */
 	size_t n_failures;
-	size_t cycle_waiting; /* n_waiting at the last look for a cycle */
-	bool has_savepoint;   /* before the first release */
-	int64_t deadline_us;  /* for finding further rejects; 0: none */
+	size_t n_value_waits;    /* rows that have waited for a unique value */
+	bool has_release_failed; /* in target.release_all */
+	size_t cycle_waiting;    /* n_waiting at the last look for a cycle */
+	bool has_savepoint;      /* before the first release */
+	int64_t deadline_us;     /* for finding further rejects; 0: none */
 
 	/* The next batch, as places in the group and as rows. */
 	size_t *places, n_places;
@@ -64,6 +66,11 @@ static inline bool scan_needs_value(const struct isolation *x, size_t place)
 	return x->rows[place].state == ROW_WAITING &&
 	       x->rows[place].failure->code == ERR_EXISTS;
 }
+
+/* Before each call that gives rows temporary values. */
+int scan_begin_release(struct isolation *x, struct err *e);
+/* This row has begun to wait for a unique value. Overwrites the next batch. */
+int scan_release_ahead(struct isolation *x, size_t waiting, struct err *e);
 
 bool scan_is_out_of_time(const struct isolation *x);
 /* Is it a change of the row that the target has under this key? */

@@ -25,6 +25,7 @@ static struct {
 	struct refs_key keys[4];
 	size_t n_keys;
 	bool defers_keys; /* to the end of each batch */
+	bool releases_ahead, refuses_releases;
 	size_t n_batches, n_failures, n_releases;
 	int64_t false_holder; /* what every lookup of a code finds */
 	int64_t now_us;
@@ -159,6 +160,15 @@ static int release_code(void *ctx, const struct apply_row *row, struct err *e)
 	return 0;
 }
 
+static int release_codes(void *ctx, const struct apply_row *rows, size_t n,
+			 struct err *e)
+{
+	db.n_batches++;
+	for (size_t i = 0; i < n && !db.refuses_releases; i++)
+		record_of(&rows[i])->code = 0;
+	return db.refuses_releases ? ISOLATE_FAILED : 0;
+}
+
 static int run_savepoint(void *ctx, const char *sql, struct err *e)
 {
 	if (sql[0] == 'S')
@@ -233,6 +243,7 @@ static void isolate_rows(const struct model *model, bool may_lack_parents)
 		.write = write_batch,
 		.write_cycle = db.defers_keys ? NULL : write_cycle,
 		.release = release_code,
+		.release_all = db.releases_ahead ? release_codes : NULL,
 		.execute = run_savepoint,
 		.read = read_record,
 		.now_us = read_clock};
@@ -496,6 +507,43 @@ static void test_rows_swap_their_values_twice(void **state)
 	expect_written("p1:2 p2:3 p3:1");
 }
 
+/* Each pair of 400 rows swaps its codes in a transaction of its own. */
+static void swap_pairs(bool refuses_releases)
+{
+	enum { N = 400 };
+	struct sql rows = {0}, swaps = {0};
+
+	for (int id = 2; id < N + 2; id++) {
+		sql_add(&rows, "+p%d:%d ", id, id);
+		sql_add(&swaps, "~p%d:%d ", id, id ^ 1);
+	}
+	add_unique(PARENT);
+	fill(rows.text);
+	db.releases_ahead = true;
+	db.refuses_releases = refuses_releases;
+	const struct model *model = read_history(swaps.text);
+
+	for (uint32_t i = 0; i < N; i++)
+		rig.rows[i].txn = 1 + i / 2;
+	isolate_rows(model, false);
+	expect_rejects("");
+	for (int id = 2; id < N + 2; id++)
+		assert_int_equal(db.now.of[PARENT][id].code, id ^ 1);
+	sql_free(&rows);
+	sql_free(&swaps);
+}
+
+static void test_many_swaps_release_their_values_ahead(void **state)
+{
+	swap_pairs(false);
+	assert_in_range(db.n_batches, 1, 100);
+}
+
+static void test_swaps_succeed_if_that_is_refused(void **state)
+{
+	swap_pairs(true);
+}
+
 static void test_rows_swap_although_the_lookup_finds_another(void **state)
 {
 	add_unique(PARENT);
@@ -693,6 +741,8 @@ int main(void)
 		TEST(test_a_transaction_is_valid_beside_a_rejected_row),
 		TEST(test_a_value_that_is_released_later_needs_no_help),
 		TEST(test_rows_swap_their_values_twice),
+		TEST(test_many_swaps_release_their_values_ahead),
+		TEST(test_swaps_succeed_if_that_is_refused),
 		TEST(test_rows_swap_although_the_lookup_finds_another),
 		TEST(test_a_reused_key_releases_nothing_of_its_former_row),
 		TEST(test_no_value_is_released_for_a_lasting_conflict),
