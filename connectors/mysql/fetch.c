@@ -282,10 +282,13 @@ int my_fetch_matching(const struct fetch *f, const struct reader_match *match,
 {
 	int error = 0;
 
-	for (size_t i = 0; i < match->n && !error; i++) {
-		const uint32_t field = match->fields[i];
+	for (size_t i = 0; i < match->n * match->n_tuples && !error; i++) {
+		const uint32_t field = match->fields[i % match->n];
 
-		sql_add(sql, i ? " AND " : " WHERE ");
+		sql_add(sql, "%s",
+			i == 0         ? " WHERE "
+			: i % match->n ? " AND "
+				       : " OR ");
 		add_ordered(f, field, sql);
 		sql_add(sql, " = ");
 		error = my_types_literal(sql, f->columns[field]->native,

@@ -396,31 +396,30 @@ int pg_fetch_matching(const struct fetch *f, struct session *s,
 		      const struct reader_match *match, PGresult **out,
 		      struct err *e)
 {
-	struct session_call call = {.n = (int)match->n};
+	struct value_buf text = {0};
 	struct sql sql = {0};
-	struct arena arena;
 	int error = 0;
 
-	CHECK(match->n > 0 && match->n <= FETCH_KEYS_MAX);
-	arena_init(&arena, 1024);
+	CHECK(match->n > 0 && match->n_tuples > 0);
 	add_select(f, false, &sql);
-	for (size_t i = 0; i < match->n && !error; i++) {
-		struct value_buf buf = {0};
-
-		error = value_to_text(&match->values[i], &buf, e);
-		value_buf_put(&buf, "", 1);
-		call.params[i] = arena_copy(&arena, buf.data, buf.len);
-		value_buf_free(&buf);
-		pg_sql_add(&sql, " %s r.{%s}", i ? "and" : "where",
-			   f->table->side->columns[match->fields[i]]);
-		sql_add(&sql, " = $%zu", i + 1);
+	for (size_t i = 0; i < match->n * match->n_tuples && !error; i++) {
+		text.len = 0;
+		error = value_to_text(&match->values[i], &text, e);
+		value_buf_put(&text, "", 1);
+		pg_sql_add(
+			&sql, " %s r.{%s} = ",
+			i == 0         ? "where"
+			: i % match->n ? "and"
+				       : "or",
+			f->table->side->columns[match->fields[i % match->n]]);
+		pg_sql_text(&sql, (const char *)text.data);
 	}
 	sql_add(&sql, " limit %zu) t on true", match->max_rows);
-	call.sql = sql.text;
 	if (!error)
-		error = call_in_path(s, &call, out, e);
+		error = call_in_path(s, &(struct session_call){.sql = sql.text},
+				     out, e);
 	sql_free(&sql);
-	arena_free(&arena);
+	value_buf_free(&text);
 	return error;
 }
 

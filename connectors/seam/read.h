@@ -20,13 +20,16 @@ struct reader_sink {
 	void (*row)(void *ctx, const struct reader_row *row);
 };
 
-/* Rows that have these values, none of them NULL, in these fields. */
+/* Rows that have any of these tuples of values, none of them NULL, in these
+ * fields. */
 struct reader_match {
 	const uint32_t *fields;
-	const struct value *values;
+	const struct value *values; /* n for each tuple */
 	size_t n;
 	size_t max_rows;
+	size_t n_tuples; /* from 1 to READER_TUPLES_MAX */
 };
+enum { READER_TUPLES_MAX = 200 };
 
 /* The first max_rows rows whose key follows `after` in the table's own order.
  */

@@ -353,18 +353,22 @@ static int prepare_match(struct reader_handle *h,
 
 	sqlite_sql_select(&s, &h->t.ct);
 	sqlite_sql_slice(&s, " WHERE ", side);
-	for (size_t i = 0; i < match->n; i++)
-		sqlite_sql_add(&s, " %s {%s} = ?",
-			       i || side->n_constants ? "AND" : "WHERE",
-			       side->columns[match->fields[i]]);
-	sql_add(&s, " LIMIT %zu", match->max_rows);
+	sql_add(&s, " %s (", side->n_constants ? "AND" : "WHERE");
+	for (size_t i = 0; i < match->n * match->n_tuples; i++)
+		sqlite_sql_add(&s, "%s {%s} = ?",
+			       i == 0         ? ""
+			       : i % match->n ? " AND"
+					      : " OR",
+			       side->columns[match->fields[i % match->n]]);
+	sql_add(&s, ") LIMIT %zu", match->max_rows);
 	int rc = sqlite_db_prepare(h->db, s.text, out, e);
 
 	sql_free(&s);
-	for (size_t i = 0; i < match->n && rc == 0; i++)
-		rc = sqlite_types_bind(*out, (int)i + 1,
-				       &h->t.fields[match->fields[i]],
-				       &match->values[i], e);
+	for (size_t i = 0; i < match->n * match->n_tuples && rc == 0; i++)
+		rc = sqlite_types_bind(
+			*out, (int)i + 1,
+			&h->t.fields[match->fields[i % match->n]],
+			&match->values[i], e);
 	return rc;
 }
 

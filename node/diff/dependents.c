@@ -305,7 +305,7 @@ static bool count_children(struct dependents *d, const struct dependency *edge,
 	const struct reader_sink sink = {d, take_child};
 	struct value values[REFS_COLUMNS];
 	const struct reader_match match = {edge->key.fields, values,
-					   edge->key.n, CHILDREN_MAX};
+					   edge->key.n, CHILDREN_MAX, 1};
 	struct err e = {0};
 
 	if (!edge->key.parent_id || !begin_reading(d, edge->child))

@@ -1,4 +1,4 @@
-"""Rejected rows and rows that a target already has cost no round trip each."""
+"""Rejected rows, existing rows, cascades and swaps cost no round trip each."""
 
 import contextlib
 import socket
@@ -37,12 +37,12 @@ class CountingLink(Link):
 
 
 class RoundTrips(Story):
-    def open(self, kind):
+    def open(self, kind, tables=TABLES):
         self.src = Postgres(self).database("src")
         server = kind(self)
         self.dst, self.link = server.database("dst"), CountingLink(self, server.port)
         for side in self.src, self.dst:
-            side.sql(TABLES)
+            side.sql(tables)
         self.cluster = Cluster(self)
 
     def start(self, sides):
@@ -79,6 +79,42 @@ class RoundTrips(Story):
 
     def test_rejected_rows_in_mariadb(self):
         self.reject_rows(Mariadb)
+
+    def drain(self, n, transaction, query):
+        """Runs it for each i up to n during a pause, and returns the round trips after it."""
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.src.sql(f"""DO $$ BEGIN SET synchronous_commit = off;
+            FOR i IN 1 .. {n} LOOP {transaction}; COMMIT; END LOOP; END $$""")
+        self.link.round_trips = 0
+        self.cluster.ctl("sync", "resume", "s")
+        self.wait_equal(lambda: self.dst.sql(query), self.src.sql(query))
+        return self.link.round_trips
+
+    def delete_parents(self, kind):
+        self.open(kind, TABLES.replace("account (id)", "account (id) ON DELETE CASCADE"))
+        for table in "account", "payment":
+            self.src.sql(f"INSERT INTO {table} SELECT i, i FROM generate_series(0, 1000) i")
+        self.start("between: [src, dst]")
+        self.expect_counts(1001, 1001)
+        self.assertLess(self.drain(1000, "DELETE FROM account WHERE id = i", COUNTS), 700)
+
+    def test_cascades_in_postgres(self):
+        self.delete_parents(Postgres)
+
+    def test_cascades_in_mariadb(self):
+        self.delete_parents(Mariadb)
+
+    def test_swaps_in_mariadb(self):
+        self.open(Mariadb)
+        self.src.sql("ALTER TABLE account DROP CONSTRAINT account_number_key, "
+                     "ADD UNIQUE (number) DEFERRABLE;"
+                     "INSERT INTO account SELECT i, i FROM generate_series(2, 2001) i")
+        self.start("from: src, to: dst")
+        self.expect_counts(2000, 0)
+        swap = "UPDATE account SET number = number # 1 WHERE id IN (2 * i, 2 * i + 1)"
+        sums = "SELECT sum(number), sum(id * number) FROM account"
+        self.assertLess(self.drain(1000, swap, sums), 1000)
+        self.assertNotIn("dead_letter", self.cluster.logs())
 
     def test_load_over_equal_rows(self):
         self.open(Postgres)

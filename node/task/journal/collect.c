@@ -549,7 +549,7 @@ static int find_children(struct apply *a, struct err *e)
 	const struct reader_sink sink = {c, take_found};
 	struct value parent[REFS_COLUMNS];
 	const struct reader_match match = {edge->key.fields, parent,
-					   edge->key.n, CHILDREN_MAX};
+					   edge->key.n, CHILDREN_MAX, 1};
 	int rc = survey_open_reader(a, edge->child, e);
 
 	read_parent(c, parent);

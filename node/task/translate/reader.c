@@ -252,12 +252,12 @@ static int translating_find(struct reader_handle *h, const struct bytes *keys,
 
 static enum parents_state to_own_match(struct translating *t,
 				       const struct reader_match *match,
-				       struct value *out)
+				       size_t tuple, struct value *out)
 {
 	struct parents_row x = row_in(t, PARENTS_TO_SIDE);
 
 	for (size_t i = 0; i < match->n; i++) {
-		out[i] = match->values[i];
+		out[i] = match->values[tuple * match->n + i];
 		for (size_t j = 0; j < t->child->n_links; j++) {
 			const struct parent_link *link = &t->child->links[j];
 
@@ -281,12 +281,20 @@ static int translating_find_by(struct reader_handle *h,
 	if (!t->child)
 		return read->find_by(t->plain, match, sink, e);
 	begin_call(t);
-	struct value *values = arena_zero(&t->arena, match->n, sizeof *values);
+	struct value *values = arena_zero(&t->arena, match->n * match->n_tuples,
+					  sizeof *values);
 
-	(void)to_own_match(t, match, values);
+	for (size_t i = 0; i < match->n_tuples; i++)
+		(void)to_own_match(t, match, i, values);
 	if (parents_fetch(&t->parents, PARENTS_PLAIN, e))
 		return e->code;
-	if (to_own_match(t, match, values) != PARENT_FOUND)
+	raw.n_tuples = 0;
+	for (size_t i = 0; i < match->n_tuples; i++)
+		if (to_own_match(t, match, i,
+				 values + raw.n_tuples * match->n) ==
+		    PARENT_FOUND)
+			raw.n_tuples++;
+	if (raw.n_tuples == 0)
 		return 0;
 	raw.values = values;
 	return give_rows(t, read->find_by(t->plain, &raw, &own, e), sink, e);

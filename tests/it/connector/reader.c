@@ -97,8 +97,12 @@ static void test_reader_finds_rows_by_other_columns(void **state)
 		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7},
 		{.state = VALUE_SET,
 		 .type = VALUE_TEXT,
-		 .bytes = {(const uint8_t *)"it's", 4}}};
-	struct reader_match match = {fields, values, 2, 10};
+		 .bytes = {(const uint8_t *)"it's", 4}},
+		sink_int(8),
+		sink_text("x"),
+		sink_int(7),
+		sink_text("x")};
+	struct reader_match match = {fields, values, 2, 10, 1};
 	const struct connector_read *read = &rig_kind.connector->read;
 
 	suite_open("create table t(id bigint primary key, a bigint, b "
@@ -107,7 +111,11 @@ static void test_reader_finds_rows_by_other_columns(void **state)
 	sink_must(try_open());
 	sink_must(read->find_by(reader, &match, &to, &sink.why));
 	expect_seen("2,7,\"it's\" ");
-	match.n = 1;
+	match.n_tuples = 3;
+	n_seen = 0;
+	sink_must(read->find_by(reader, &match, &to, &sink.why));
+	assert_int_equal(n_seen, 2);
+	match.n = match.n_tuples = 1;
 	match.max_rows = 2;
 	n_seen = 0;
 	sink_must(read->find_by(reader, &match, &to, &sink.why));

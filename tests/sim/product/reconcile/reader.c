@@ -90,9 +90,10 @@ static int find_linked(struct reader_handle *handle,
 	const int rc = session_check(&h->session, e);
 
 	for (uint32_t key = 1; key <= SERVER_KEYS && rc == 0; key++)
-		if (h->session.server->now.rows[h->table_id][key].link ==
-		    match->values[0].i64)
-			give_row(h, key, sink);
+		for (size_t i = 0; i < match->n_tuples; i++)
+			if (h->session.server->now.rows[h->table_id][key]
+				    .link == match->values[i].i64)
+				give_row(h, key, sink);
 	return rc;
 }
 
