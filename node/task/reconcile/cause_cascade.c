@@ -37,7 +37,8 @@ struct review {
 	connection_set heeded; /* the sides that count, with this one */
 	connection_set needed; /* those of them that cannot be left out */
 	connection_set sides;  /* those of them that are compared */
-	bool is_listed, has_moved_silently, has_compared, has_moving_rows;
+	bool is_listed, has_moved_silently, has_compared;
+	bool is_incomplete; /* it has skipped rows or tables, and stays due */
 	struct ledger_doubt *doubts; /* one for each table of the capture */
 	enum family_doubt
 		*verdicts;  /* likewise; NULL until the keys are read */
@@ -278,10 +279,10 @@ static bool begin_review(struct reconcile_job *j)
 	}
 	if (r->verdicts[q->item.tag] == FAMILY_SOUND)
 		return false;
-	/* What a paused table missed crosses these rows when it resumes. */
+	/* The pause may have begun since the tables were listed. */
 	if (c->ports->is_paused(c->ports->ctx, r->sync->id,
 				q->item.table->table->id)) {
-		r->now.gone = r->last.gone;
+		r->is_incomplete = true;
 		return false;
 	}
 	q->without = ~r->sides;
@@ -328,7 +329,7 @@ static void end_review(struct reconcile_job *j, enum reconcile_outcome outcome)
 	struct err_subject about = {.n_rows = j->n_repaired};
 	struct reviews *x = j->data;
 
-	x->current.has_moving_rows |= j->figures.n_moving != 0;
+	x->current.is_incomplete |= j->figures.n_moving != 0;
 	x->rested_us = (x->rested_us > now_us ? x->rested_us : now_us) +
 		       j->busy_us * LIMIT_REVIEW_SHARE;
 	if (j->n_repaired == 0)
@@ -386,7 +387,7 @@ static void end_review_round(struct reconcile_job *j)
 			"keys; run synodctl sync compare %.40s: %.80s",
 			capture_name(j->capture), r->sync->name, j->error.text);
 	x->is_failure_reported = j->error.code != 0;
-	if (j->n_left == 0 && !r->has_moving_rows)
+	if (j->n_left == 0 && !r->is_incomplete)
 		finish_review(j);
 	j->due_us = capture_now(j->capture) +
 		    (j->error.code ? REVIEW_RETRY_US : REVIEW_REST_US);
