@@ -310,6 +310,25 @@ class Restore(Story):
             [[[("3", "cy", "DE", None), ("4", "di", "FR", "1"),
                ("5", "ed", "US", None)]]] * 2)
 
+    def test_short_rows_from_before_a_new_primary_key_are_not_deleted(self):
+        a, b = self.databases(Postgres, Postgres)
+        self.create("CREATE TABLE t (id int PRIMARY KEY, k int NOT NULL, v text)",
+                    "INSERT INTO t VALUES (1, 1, 'old'), (2, 2, 'old')")
+        self.sync(False, "[t]")
+        before = self.now()
+        for side in (b, a):
+            side.sql("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, k)")
+        a.sql("INSERT INTO t VALUES (1, 3, 'old')")
+        self.wait_equal(lambda: len(b.sql("TABLE t")), 3)
+        args = ("--table", "t", "--yes", "--at", self.now())
+        a.sql("UPDATE t SET v = 'new'")
+        self.settle()
+        self.refused(1, "primary key has changed", *args[:-1], before)
+        self.refused(1, "change of the primary key", *args)
+        self.refused(4, "cannot be restored", *args, "--skip-unknown")
+        self.assertEqual(self.record("SELECT v FROM t ORDER BY k"),
+                         [[[("new",), ("new",), ("old",)]]] * 2)
+
     # -- the command -----------------------------------------------------------
     def test_plan_filter_and_later_change(self):
         a, b = self.databases(Sqlite, Sqlite)

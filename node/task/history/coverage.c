@@ -200,7 +200,9 @@ static void begin_table(struct history *h)
 		s->released_at = 0;
 		s->is_paused = s->is_healing = false;
 		s->is_loading = true;
+		/* A successor continues its predecessor without a load. */
 		s->is_whole = f->is_new && !is_compared &&
+			      !f->table->table->n_predecessor_ids &&
 			      !f->table->table->inventory_id &&
 			      !catalog_is_load_off(f->table->sync);
 		open_gap(h, id,

@@ -95,6 +95,13 @@ const struct history_summary *history_summary(const struct history *h)
 	return &h->summary;
 }
 
+static bool begins_with_key_change(const struct history *h)
+{
+	const struct form *f = &h->lineage.forms[0];
+
+	return f->is_new && f->table->table->n_predecessor_ids;
+}
+
 const char *history_gap_text(const struct history *h,
 			     const struct history_gap *gap, char *buf,
 			     size_t cap)
@@ -102,7 +109,9 @@ const char *history_gap_text(const struct history *h,
 	const char *name =
 		catalog_name(h->q.catalog, gap->connection_id, "a source");
 
-	if (gap->cause == HISTORY_GAP_START)
+	if (gap->cause == HISTORY_GAP_START && begins_with_key_change(h))
+		snprintf(buf, cap, "its primary key has changed since");
+	else if (gap->cause == HISTORY_GAP_START)
 		snprintf(buf, cap, "its initial load from %.63s had not ended",
 			 name);
 	else if (gap->cause == HISTORY_GAP_RELOAD)
@@ -128,6 +137,9 @@ static const char *why_incomplete(const struct history *h)
 	if (catalog_is_load_off(f->table->sync))
 		return "the log has no earlier version: the sync has `load: "
 		       "none`";
+	if (begins_with_key_change(h))
+		return "the log has no earlier version: history begins with "
+		       "the change of the primary key";
 	if (h->summary.has_spans)
 		return "the log has no earlier version: the initial load "
 		       "bypassed it (`history: true` prevents this)";
