@@ -71,7 +71,7 @@ static void rebase_column(struct cells *x, struct cell *c,
 		u->now = sum;
 	} else if (!is_conflict && value_equal(&current, &c->value)) {
 		bulk_note_update(x, c->field, u->source_id);
-		cell_journal(x,
+		bulk_journal(x,
 			     &(struct cell){.field = c->field,
 					    .value = u->now,
 					    .owner_id = u->source_id,
@@ -161,14 +161,14 @@ static void replace_values(struct cells *x, struct cell *c,
 		const connection_set sides = cell_sides_of(x, c, v) & losers;
 
 		if (sides && v != own)
-			cell_journal(x, c, connection_first(sides), v->now);
+			bulk_journal(x, c, connection_first(sides), v->now);
 	}
 	/* A side that got the winning version without this column causes no
 	 * conflict, although it has not seen the value. */
 	if (own->connection_id != BACKFILL_SHARED &&
 	    (is_merely_carried(x, c) ||
 	     (x->r->has & catalog_bit(u->source_id))))
-		cell_journal(x, c, x->r->maker, head);
+		bulk_journal(x, c, x->r->maker, head);
 }
 
 /* The first report of a side whose value a write is about to replace. */
@@ -182,7 +182,7 @@ static void take_unread(const struct cells *x, struct cell *c,
 	c->unread &= ~bit;
 	if (!u->is_insert &&
 	    (!value_is_told(&u->was) || value_equal(&u->was, &u->now)))
-		cell_journal(x, c, u->source_id, u->now);
+		bulk_journal(x, c, u->source_id, u->now);
 }
 
 /* The side's value before the change, which may correct what `v` has. */

@@ -225,7 +225,7 @@ static struct journal_record describe_conflict(const struct cells *x,
 	return j;
 }
 
-void cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
+bool cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 		  struct value lost)
 {
 	const struct value initial = cell_initial(x, c->field, loser_id, &lost);
@@ -233,7 +233,7 @@ void cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 	if (!value_is_told(&lost) || !value_is_told(&c->value) ||
 	    !backfill_is_own_value(&lost, &initial) ||
 	    value_equal(&lost, &c->value) || value_equal(&lost, &c->replaced))
-		return;
+		return false;
 	struct journal_record j = describe_conflict(
 		x, c->field,
 		&(struct candidate){.connection_id = c->owner_id,
@@ -242,7 +242,7 @@ void cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 
 	journal_insert(x->t, &j);
 	c->replaced = lost;
-	bulk_note_replaced(x, c->field, c->owner_id);
+	return true;
 }
 
 /* Both have a value of their own; the winner's becomes the result. */

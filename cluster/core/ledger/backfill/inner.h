@@ -117,8 +117,8 @@ static inline bool cell_is_complete(const struct cells *x, const struct cell *c)
 	return !cell_find_unread(x, c);
 }
 /* c->value replaces a side's value, which its writer had not seen. Journals
- * that unless it is the side's initial value. */
-void cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
+ * that unless it is the side's initial value, and says whether it did. */
+bool cell_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
 		  struct value lost);
 /* Chooses among the reported values, and journals those that lose. */
 void cell_decide(struct cells *x, struct cell *c);
@@ -132,9 +132,9 @@ void cells_send(struct cells *x);
  */
 void bulk_note_update(const struct cells *x, uint32_t field,
 		      uint32_t source_id);
-/* That side's value has replaced one that it had not seen. */
-void bulk_note_replaced(const struct cells *x, uint32_t field,
-			uint32_t winner_id);
+/* As cell_journal, where c->value is that of such a write. */
+void bulk_journal(const struct cells *x, struct cell *c, uint32_t loser_id,
+		  struct value lost);
 
 /* -- change.c: changes of a table with a backfill -------------------------- */
 /* Before the verdict: corrects the columns that the claim must not spread. */
