@@ -70,9 +70,10 @@ struct my_apply_target {
 	bool is_bound_fresh; /* in this call: a migration may add a foreign key
 			      */
 	const char *
-		*spares;    /* one a field, apply_yield.c; NULL: not read yet */
-	bool gives_numbers; /* to keys, by AUTO_INCREMENT */
-	bool has_numbers;   /* or the application asks for them */
+		*spares; /* one a field, apply_yield.c; NULL: not read yet */
+	const char **random_spares; /* likewise, but never SQL's NULL */
+	bool gives_numbers;         /* to keys, by AUTO_INCREMENT */
+	bool has_numbers;           /* or the application asks for them */
 	struct numbers numbers;
 	uint64_t passed; /* it gives none below any more; 0: not known */
 };

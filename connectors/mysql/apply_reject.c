@@ -259,8 +259,15 @@ static int release_all(void *ctx, const struct apply_row *rows, size_t n,
 		rc = my_apply_read_spares(w.h, t, e);
 	if (rc == 0)
 		rc = execute(ctx, "SAVEPOINT synod_batch", e);
+	if (rc)
+		return rc;
+	/* A table that the model lacks may follow the column with ON UPDATE
+	 * CASCADE, and would not come back from a NULL. */
+	struct my_apply_target random = *t;
+
+	random.spares = t->random_spares;
 	for (size_t i = 0; i < n && rc == 0; i++)
-		rc = add_releases(&w, t, i, e);
+		rc = add_releases(&w, &random, i, e);
 	if (rc == 0)
 		rc = my_apply_run_flush(&w, e);
 	if (rc != ERR_DATA)

@@ -387,8 +387,10 @@ int my_apply_sql_yield(const struct my_apply_target *t,
 	const struct change *c = &row->change;
 
 	my_sql_add(sql, "UPDATE {%s.%s}", t->schema.database, t->schema.name);
-	my_sql_add(sql, " SET {%s} = %s WHERE NOT ({%s} <=> ",
-		   column_name(t, i), t->spares[i], column_name(t, i));
+	my_sql_add(sql, " SET {%s} = %s", column_name(t, i), t->spares[i]);
+	if (!row_goes(row))
+		keep_timestamps(t, row, sql);
+	my_sql_add(sql, " WHERE NOT ({%s} <=> ", column_name(t, i));
 	int error = row_goes(row) ? my_types_literal(sql, t->columns[i]->native,
 						     &none, e)
 				  : put_field(t, i, &row->values[i], sql, e);

@@ -10,8 +10,7 @@
 static void values_sql(const struct my_apply_target *t, struct sql *sql)
 {
 	static const char head[] =
-		"SELECT DISTINCT c.column_name, CASE "
-		"WHEN c.is_nullable = 'YES' THEN 'NULL' "
+		"SELECT DISTINCT c.column_name, c.is_nullable = 'YES', CASE "
 		"WHEN c.character_maximum_length IS NOT NULL THEN "
 		"CONCAT('LEFT(SHA2(RAND(), 256), ', "
 		"c.character_maximum_length, ')') "
@@ -36,10 +35,15 @@ static void values_sql(const struct my_apply_target *t, struct sql *sql)
 static void take_spare(struct apply_handle *h, struct my_apply_target *t,
 		       MYSQL_ROW row)
 {
-	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (t->columns[i] && !t->table->table->fields[i]->is_key &&
-		    strcmp(t->columns[i]->name, row[0]) == 0 && row[1])
-			t->spares[i] = arena_strdup(&h->schema_arena, row[1]);
+	for (size_t i = 0; i < t->table->table->n_fields; i++) {
+		if (!t->columns[i] || t->table->table->fields[i]->is_key ||
+		    strcmp(t->columns[i]->name, row[0]) != 0)
+			continue;
+		if (row[2])
+			t->random_spares[i] =
+				arena_strdup(&h->schema_arena, row[2]);
+		t->spares[i] = row[1][0] == '1' ? "NULL" : t->random_spares[i];
+	}
 }
 
 int my_apply_read_spares(struct apply_handle *h, struct my_apply_target *t,
@@ -56,8 +60,8 @@ int my_apply_read_spares(struct apply_handle *h, struct my_apply_target *t,
 	sql_free(&sql);
 	if (error)
 		return error;
-	t->spares = arena_alloc(&h->schema_arena, size);
-	memset(t->spares, 0, size);
+	t->spares = arena_zero(&h->schema_arena, 1, size);
+	t->random_spares = arena_zero(&h->schema_arena, 1, size);
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
 		take_spare(h, t, row);
 	mysql_free_result(rows);

@@ -111,9 +111,12 @@ class RoundTrips(Story):
                      "INSERT INTO account SELECT i, i FROM generate_series(2, 2001) i")
         self.start("from: src, to: dst")
         self.expect_counts(2000, 0)
+        self.dst.sql("CREATE TABLE own (number integer, FOREIGN KEY (number) REFERENCES "
+                     "account (number) ON UPDATE CASCADE); INSERT INTO own VALUES (200), (201)")
         swap = "UPDATE account SET number = number # 1 WHERE id IN (2 * i, 2 * i + 1)"
         sums = "SELECT sum(number), sum(id * number) FROM account"
         self.assertLess(self.drain(1000, swap, sums), 1000)
+        self.assertEqual(self.dst.sql("SELECT sum(number) FROM own"), [("401",)])
         self.assertNotIn("dead_letter", self.cluster.logs())
 
     def test_load_over_equal_rows(self):
