@@ -69,6 +69,22 @@ int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 	return rc; /* the start says what was lost */
 }
 
+/* An ALTER may have committed since the columns were checked. Only that check
+ * reports it in a form that the definition can follow. */
+static int read_checked(struct capture_handle *h, struct captured *t,
+			struct arena *arena, struct table *table, struct err *e)
+{
+	const int rc = sqlite_captured_read(t, &h->db, arena, table, e);
+
+	if (rc != ERR_SCHEMA)
+		return rc;
+	sqlite_listing_clear(&h->triggers.listing);
+	const int checked = sqlite_columns_check(h, e);
+
+	sqlite_listing_clear(&h->triggers.listing);
+	return checked < 0 ? checked : rc;
+}
+
 /* In place of those that it has. */
 static int install_triggers(struct capture_handle *h, const struct captured *t,
 			    struct arena *arena, bool is_gap, struct err *e)
@@ -81,7 +97,7 @@ static int install_triggers(struct capture_handle *h, const struct captured *t,
 	if (rc == 0)
 		rc = sqlite_remade_count(h, &before, e);
 	if (rc == 0)
-		rc = sqlite_captured_read(&now, &h->db, arena, &table, e);
+		rc = read_checked(h, &now, arena, &table, e);
 	if (rc == 0)
 		rc = sqlite_triggers_install(&h->triggers, &t->ct, &table,
 					     is_gap, e);

@@ -599,6 +599,24 @@ static void test_shape_of_a_two_phase_alter_counts_once(void **state)
 	expect_end();
 }
 
+/* -- SQLite ---------------------------------------------------------------- */
+static void test_shape_changes_before_lost_triggers_are_back(void **state)
+{
+	const struct bytes from_now = {0};
+	struct err e = {0};
+
+	needs_kind(NATIVE_SQLITE);
+	begin();
+	rig_kind.lose(rig, "delete from t");
+	rig_must(rig_try_open(rig, INT32_MAX, &e), &e);
+	RUN("alter table t rename column a to b");
+	reported = NULL;
+	assert_int_equal(
+		rig_kind.connector->capture.start(rig->capture, from_now, &e),
+		ERR_SCHEMA);
+	assert_non_null(reported);
+}
+
 const struct CMUnitTest suite_shape[] = {
 	cmocka_unit_test(test_shape_of_an_idle_table_is_reported),
 	cmocka_unit_test(test_shape_follows_each_migration_of_an_outage),
@@ -624,5 +642,6 @@ const struct CMUnitTest suite_shape[] = {
 	cmocka_unit_test(test_shape_without_a_statement_goes_by_names),
 	cmocka_unit_test(test_shape_of_a_two_phase_alter_counts_once),
 	cmocka_unit_test(test_shape_never_mixes_two_columns),
+	cmocka_unit_test(test_shape_changes_before_lost_triggers_are_back),
 	{0},
 };
