@@ -351,8 +351,7 @@ static bool report_double_gap(struct reconcile_job *j)
 	const struct capture_turn *turn = &((struct resync *)j->data)->turn;
 
 	return !t->is_two_way || j->request.winner == RECONCILE_OTHERS ||
-	       turn->is_of_estate || turn->is_first ||
-	       inventory_count(&turn->inventory) ||
+	       turn->is_of_estate || inventory_count(&turn->inventory) ||
 	       !capture_turn_is_shared(c, t->table) ||
 	       raise_notice(
 		       j, t,
