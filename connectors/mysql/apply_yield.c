@@ -9,9 +9,8 @@
  * types there is none, and the row is refused as ever. */
 static void values_sql(const struct my_apply_target *t, struct sql *sql)
 {
-	static const char head[] =
-		"SELECT DISTINCT c.column_name, c.is_nullable = 'YES', CASE "
-		"WHEN c.character_maximum_length IS NOT NULL THEN "
+	static const char tail[] =
+		"CASE WHEN c.character_maximum_length IS NOT NULL THEN "
 		"CONCAT('LEFT(SHA2(RAND(), 256), ', "
 		"c.character_maximum_length, ')') "
 		"WHEN c.data_type IN ('int', 'bigint') "
@@ -26,7 +25,15 @@ static void values_sql(const struct my_apply_target *t, struct sql *sql)
 		"WHERE s.non_unique = 0 AND c.extra NOT LIKE '%GENERATED%' AND "
 		"s.table_schema = ";
 
-	sql_put(sql, head, sizeof head - 1);
+	/* ON UPDATE CASCADE would pass a NULL on, and detach the children. */
+	my_sql_add(sql,
+		   "SELECT DISTINCT c.column_name, c.is_nullable = 'YES' AND "
+		   "c.column_name NOT IN (SELECT referenced_column_name "
+		   "FROM information_schema.key_column_usage "
+		   "WHERE referenced_table_schema = {'%s'} AND "
+		   "referenced_table_name = {'%s'}), ",
+		   t->schema.database, t->schema.name);
+	sql_put(sql, tail, sizeof tail - 1);
 	my_sql_add(sql, "{'%s'} AND s.table_name = {'%s'}", t->schema.database,
 		   t->schema.name);
 }

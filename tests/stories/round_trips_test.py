@@ -112,11 +112,14 @@ class RoundTrips(Story):
         self.start("from: src, to: dst")
         self.expect_counts(2000, 0)
         self.dst.sql("CREATE TABLE own (number integer, FOREIGN KEY (number) REFERENCES "
-                     "account (number) ON UPDATE CASCADE); INSERT INTO own VALUES (200), (201)")
+                     "account (number) ON UPDATE CASCADE);"
+                     "INSERT INTO own VALUES (2), (3), (200), (201)")
         swap = "UPDATE account SET number = number # 1 WHERE id IN (2 * i, 2 * i + 1)"
         sums = "SELECT sum(number), sum(id * number) FROM account"
         self.assertLess(self.drain(1000, swap, sums), 1000)
-        self.assertEqual(self.dst.sql("SELECT sum(number) FROM own"), [("401",)])
+        # A single swap is released row by row.
+        self.drain(1, swap, sums)
+        self.assertEqual(self.dst.sql("SELECT sum(number) FROM own"), [("406",)])
         self.assertNotIn("dead_letter", self.cluster.logs())
 
     def test_load_over_equal_rows(self):
