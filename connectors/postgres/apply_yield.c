@@ -11,7 +11,10 @@
  * for other types there is none, and the row is refused as ever. */
 static const char values_sql[] =
 	"select a.attnum, case "
-	"when not a.attnotnull then 'null' "
+	/* ON UPDATE CASCADE would pass a NULL on, and detach the children. */
+	"when not a.attnotnull and not exists (select from pg_constraint k "
+	"where k.confrelid = a.attrelid and a.attnum = any (k.confkey) "
+	"and k.confupdtype = 'c') then 'null' "
 	"when t.typcategory = 'S' then format("
 	"'left(md5(random()::text), %s)', "
 	"case when a.atttypmod > 4 then a.atttypmod - 4 else 32 end) "

@@ -103,7 +103,7 @@ static void delete_one_sql(struct sql *s, const struct applied *t,
 /* A value that no other row has. */
 static const char *spare_value(const struct applied *t, uint32_t i)
 {
-	if (t->is_nullable[i])
+	if (t->releases_to_null[i])
 		return "NULL";
 	switch (t->fields[i].affinity) {
 	case AFFINITY_TEXT:

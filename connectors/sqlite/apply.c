@@ -49,7 +49,7 @@ static int open_field(const struct apply_handle *h, struct applied *t,
 
 	if (field->is_retired) {
 		t->fields[i] = (struct types_field){.type = field->type};
-		t->is_nullable[i] = t->is_unique[i] = false;
+		t->releases_to_null[i] = t->is_unique[i] = false;
 		return 0;
 	}
 	if (!c || (c->is_generated && !h->is_application))
@@ -68,9 +68,23 @@ static int open_field(const struct apply_handle *h, struct applied *t,
 	t->fields[i] = sqlite_types_field(c, field->type, field->native,
 					  field->is_key);
 	t->fields[i].may_odd = t->ct->may_odd;
-	t->is_nullable[i] = c->is_nullable;
 	t->is_unique[i] = is_unique(t, table, name);
-	return 0;
+	t->releases_to_null[i] = false;
+	if (!t->is_unique[i] || !c->is_nullable)
+		return 0;
+	/* ON UPDATE CASCADE would pass a NULL on, and detach the children. */
+	int64_t is_followed = 0;
+	const int rc = sqlite_db_numberf(
+		h->db, &is_followed, e,
+		"SELECT 1 FROM sqlite_master m, "
+		"pragma_foreign_key_list(m.name) k WHERE m.type = 'table' "
+		"AND m.sql LIKE '%%UPDATE%%CASCADE%%' "
+		"AND k.[table] = {'%s'} COLLATE NOCASE "
+		"AND k.[to] = {'%s'} COLLATE NOCASE LIMIT 1",
+		table->name, name);
+
+	t->releases_to_null[i] = !is_followed;
+	return rc;
 }
 
 static int open_table(struct apply_handle *h, struct applied *t, struct err *e)
@@ -94,7 +108,7 @@ static int open_table(struct apply_handle *h, struct applied *t, struct err *e)
 	t->n = (uint32_t)def->n_fields;
 	t->fields = arena_alloc(&h->arena, t->n * sizeof(*t->fields));
 	t->is_unique = arena_alloc(&h->arena, t->n * sizeof(bool));
-	t->is_nullable = arena_alloc(&h->arena, t->n * sizeof(bool));
+	t->releases_to_null = arena_alloc(&h->arena, t->n * sizeof(bool));
 	while (t->n_key < t->n && def->fields[t->n_key]->is_key)
 		t->n_key++;
 	for (uint32_t i = 0; rc == 0 && i < t->n; i++)

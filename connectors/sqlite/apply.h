@@ -34,8 +34,8 @@ struct applied_reference {
 struct applied {
 	const struct connector_table *ct;
 	struct types_field *fields;
-	bool *is_unique; /* of another unique index than the key's */
-	bool *is_nullable;
+	bool *is_unique;        /* of another unique index than the key's */
+	bool *releases_to_null; /* NULL is its temporary value in a swap */
 	uint32_t n, n_key;
 	const char *name;
 	bool has_rowid;

@@ -153,6 +153,28 @@ class UniqueSwaps(Story):
             INSERT INTO item SELECT i, i FROM n;
             DELETE FROM item WHERE id < 3; INSERT INTO item VALUES (1, 8), (2, 9)""")
 
+    def swap_referenced_values(self, dst):
+        src, rows = Postgres(self).database("src"), "SELECT pos FROM item ORDER BY id"
+        src.sql("CREATE TABLE item (id integer PRIMARY KEY, pos integer UNIQUE DEFERRABLE);"
+                "INSERT INTO item VALUES (1, 1), (2, 2)")
+        dst.sql("CREATE TABLE item (id integer PRIMARY KEY, pos integer UNIQUE);"
+                "CREATE TABLE tag (id integer, "
+                "pos integer REFERENCES item (pos) ON UPDATE CASCADE)")
+        Cluster(self).apply(f"synod: 1\nconnections:\n  src: {src.connection()}\n"
+                            f"  dst: {dst.connection()}\n"
+                            "syncs:\n  s: { from: src, to: dst, tables: [item] }\n")
+        self.wait_equal(lambda: dst.sql(rows), [("1",), ("2",)])
+        dst.sql("INSERT INTO tag SELECT * FROM item")
+        src.sql("UPDATE item SET pos = 3 - pos")
+        self.wait_equal(lambda: dst.sql(rows), [("2",), ("1",)])
+        self.assertEqual(dst.sql("SELECT pos FROM tag ORDER BY id"), [("2",), ("1",)])
+
+    def test_short_children_follow_a_swap_in_postgres(self):
+        self.swap_referenced_values(Postgres(self).database("dst"))
+
+    def test_short_children_follow_a_swap_in_sqlite(self):
+        self.swap_referenced_values(Sqlite(self, "dst"))
+
     def test_sqlite(self):
         self.replicate(Sqlite(self, "src"), Sqlite(self, "dst"))
 
