@@ -446,6 +446,9 @@ int pg_apply_find_rival(void *ctx, const struct refs_key *key,
  * transaction. */
 int pg_apply_yield(struct apply_handle *h, const struct apply_row *row,
 		   struct err *e);
+/* Likewise for rows of one table, in one pipeline. 1: it had no effect. */
+int pg_apply_yield_all(struct apply_handle *h, const struct apply_row *rows,
+		       size_t n, struct err *e);
 
 /* -- apply_denied.c --------------------------------------------------------
  * Behind ERR_PERMISSION, which it returns: e says what to grant, and which

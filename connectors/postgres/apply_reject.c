@@ -159,6 +159,14 @@ static int release_values(void *ctx, const struct apply_row *row, struct err *e)
 	return pg_apply_yield(ctx, row, e);
 }
 
+static int release_all(void *ctx, const struct apply_row *rows, size_t n,
+		       struct err *e)
+{
+	const int rc = pg_apply_yield_all(ctx, rows, n, e);
+
+	return rc > 0 ? ISOLATE_FAILED : rc;
+}
+
 static int execute(void *ctx, const char *sql, struct err *e)
 {
 	struct apply_handle *h = ctx;
@@ -282,6 +290,7 @@ int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
 					.write_cycle = write_cycle,
 					.write_checked = write_checked,
 					.release = release_values,
+					.release_all = release_all,
 					.execute = execute,
 					.read = read_row,
 					.now_us = connector_now_us};

@@ -140,3 +140,78 @@ int pg_apply_yield(struct apply_handle *h, const struct apply_row *row,
 			error = yield_field(h, row, i, e);
 	return error;
 }
+
+static int fail_pipeline(const struct apply_handle *h, struct err *e)
+{
+	return err_set(e, ERR_NETWORK,
+		       "could not send statements to the server: %.300s",
+		       PQerrorMessage(h->session.conn));
+}
+
+static int send_yields(struct apply_handle *h, const struct apply_target *t,
+		       const struct apply_row *row, struct err *e)
+{
+	unsigned n_results = 0;
+
+	for (size_t i = 0; i < t->table->table->n_fields; i++) {
+		if (!does_yield(t, row, i))
+			continue;
+		const struct apply_row of = one_field(h, row, i);
+		const int error = pg_apply_send(
+			&(struct apply_sending){h, &of, APPLY_YIELD},
+			&n_results, e);
+
+		/* An invalid value is reported when its row is written. */
+		if (error && error != ERR_DATA)
+			return error;
+	}
+	return 0;
+}
+
+/* 1: a statement has failed. */
+static int finish_pipeline(struct apply_handle *h, struct err *e)
+{
+	PGconn *conn = h->session.conn;
+	bool has_failed = false;
+	int error = PQpipelineSync(conn) ? pg_session_flush(&h->session, e)
+					 : fail_pipeline(h, e);
+
+	for (bool is_done = false; !is_done && !error;) {
+		PGresult *r = NULL;
+
+		error = pg_session_result(&h->session, &r, e);
+		if (!error && PQstatus(conn) != CONNECTION_OK)
+			error = fail_pipeline(h, e);
+		has_failed |= r && PQresultStatus(r) == PGRES_FATAL_ERROR;
+		is_done = r && PQresultStatus(r) == PGRES_PIPELINE_SYNC;
+		PQclear(r);
+	}
+	if (!error && !PQexitPipelineMode(conn))
+		error = fail_pipeline(h, e);
+	return error ? error : has_failed;
+}
+
+int pg_apply_yield_all(struct apply_handle *h, const struct apply_row *rows,
+		       size_t n, struct err *e)
+{
+	const uint32_t first_statement = h->n_statements;
+	struct apply_target *t;
+	int rc = pg_apply_target_of(h, rows, &t, e);
+
+	if (rc == 0)
+		rc = read_spares(h, t, e);
+	if (rc == 0)
+		rc = pg_session_run(&h->session, "savepoint yield", e);
+	if (rc == 0 && !PQenterPipelineMode(h->session.conn))
+		rc = fail_pipeline(h, e);
+	for (size_t i = 0; i < n && rc == 0; i++)
+		rc = send_yields(h, t, &rows[i], e);
+	if (rc == 0)
+		rc = finish_pipeline(h, e);
+	if (rc <= 0)
+		return rc ? rc
+			  : pg_session_run(&h->session, "release yield", e);
+	pg_apply_forget_statements_from(h, first_statement);
+	rc = pg_session_run(&h->session, "rollback to yield; release yield", e);
+	return rc ? rc : 1;
+}

@@ -12,6 +12,8 @@ TABLES = """
     CREATE TABLE payment (id integer PRIMARY KEY, account integer NOT NULL,
                           FOREIGN KEY (account) REFERENCES account (id))"""
 COUNTS = "SELECT (SELECT count(*) FROM account), (SELECT count(*) FROM payment)"
+SWAP = "UPDATE account SET number = number # 1 WHERE id IN (2 * i, 2 * i + 1)"
+SUMS = "SELECT sum(number), sum(id * number) FROM account"
 
 
 class CountingLink(Link):
@@ -104,22 +106,28 @@ class RoundTrips(Story):
     def test_cascades_in_mariadb(self):
         self.delete_parents(Mariadb)
 
-    def test_swaps_in_mariadb(self):
-        self.open(Mariadb)
+    def open_swaps(self, kind):
+        self.open(kind)
         self.src.sql("ALTER TABLE account DROP CONSTRAINT account_number_key, "
                      "ADD UNIQUE (number) DEFERRABLE;"
                      "INSERT INTO account SELECT i, i FROM generate_series(2, 2001) i")
         self.start("from: src, to: dst")
         self.expect_counts(2000, 0)
+
+    def test_swaps_in_mariadb(self):
+        self.open_swaps(Mariadb)
         self.dst.sql("CREATE TABLE own (number integer, FOREIGN KEY (number) REFERENCES "
                      "account (number) ON UPDATE CASCADE);"
                      "INSERT INTO own VALUES (2), (3), (200), (201)")
-        swap = "UPDATE account SET number = number # 1 WHERE id IN (2 * i, 2 * i + 1)"
-        sums = "SELECT sum(number), sum(id * number) FROM account"
-        self.assertLess(self.drain(1000, swap, sums), 1000)
+        self.assertLess(self.drain(1000, SWAP, SUMS), 1000)
         # A single swap is released row by row.
-        self.drain(1, swap, sums)
+        self.drain(1, SWAP, SUMS)
         self.assertEqual(self.dst.sql("SELECT sum(number) FROM own"), [("406",)])
+        self.assertNotIn("dead_letter", self.cluster.logs())
+
+    def test_swaps_in_postgres(self):
+        self.open_swaps(Postgres)
+        self.assertLess(self.drain(1000, SWAP, SUMS), 1000)
         self.assertNotIn("dead_letter", self.cluster.logs())
 
     def test_load_over_equal_rows(self):
