@@ -134,6 +134,7 @@ void load_figures(const struct load_count *count,
 	out->n_to_load = count->n_to_load;
 	out->table_loading = at_hand ? at_hand->table->id : 0;
 	out->n_tables_loading = 0;
+	out->more_loading = (struct capture_tables){0};
 	if (position_is_settled(p))
 		return;
 	for (size_t i = 0; i < p->n; i++) {
