@@ -38,6 +38,12 @@ static const char find_sql[] =
 	"'pg_class'::regclass and d.refclassid = 'pg_class'::regclass and "
 	"d.refobjid = k.oid and d.refobjsubid = k.attnum and d.deptype in "
 	"('a', 'i') "
+	/* nextval('name'::text) has no dependency. */
+	"union select k.ord, c.oid from k join pg_attrdef f on f.adrelid = "
+	"k.oid and f.adnum = k.attnum join pg_class c on c.relkind = 'S' and "
+	"c.relnamespace = k.relnamespace and c.relname = "
+	"substring(pg_get_expr(f.adbin, f.adrelid) from "
+	"'([^''.\"]+)\"?''::text')::name "
 	"union select k.ord, d.refobjid from k join pg_attrdef f on f.adrelid "
 	"= k.oid and f.adnum = k.attnum join pg_depend d on d.classid = "
 	"'pg_attrdef'::regclass and d.objid = f.oid and d.refclassid = "
