@@ -81,6 +81,21 @@ static void add_common(struct digest *d, const Synod__Definition__Table *t)
 	}
 }
 
+/* A side's shape digest concerns only its own capture. */
+static void add_table(struct digest *d, const Synod__Definition__Table *t)
+{
+	Synod__Definition__Table bare = *t;
+
+	bare.n_sides = 0;
+	add_message(d, &bare.base);
+	for (size_t i = 0; i < t->n_sides; i++) {
+		Synod__Definition__Side side = *t->sides[i];
+
+		side.shape_digest = 0;
+		add_message(d, &side.base);
+	}
+}
+
 /* Of a sync, made once for all of its tasks. */
 struct summary {
 	bool is_made;
@@ -93,11 +108,11 @@ static struct summary summarize_sync(const Synod__Definition__Sync *sync)
 	Synod__Definition__Sync bare = *sync;
 	struct digest *d = digest_new();
 
-	/* No task depends on the excluded tables, which may come and go. */
-	bare.n_excluded = 0;
+	/* No task depends on the tables that are not replicated. */
+	bare.n_excluded = bare.n_left_out = bare.n_tables = 0;
 	const Synod__Definition__Sync whole = bare;
 
-	bare.n_tables = bare.n_connection_ids = 0;
+	bare.n_connection_ids = 0;
 	add_message(d, &bare.base);
 	for (size_t i = 0; sync->has_sites && i < sync->n_tables; i++)
 		add_common(d, sync->tables[i]);
@@ -105,6 +120,8 @@ static struct summary summarize_sync(const Synod__Definition__Sync *sync)
 	digest_free(d);
 	d = digest_new();
 	add_message(d, &whole.base);
+	for (size_t i = 0; i < sync->n_tables; i++)
+		add_table(d, sync->tables[i]);
 	out.whole = digest_value(d);
 	digest_free(d);
 	return out;
@@ -162,6 +179,7 @@ static struct goal goal_of(const struct view *view, uint32_t task_id,
 		add_pauses(d, view, sync->id);
 		add_period(d, view, sync->id);
 		if (task_kind(task_id) == TASK_CAPTURE) {
+			add_own(d, sync, connection_id);
 			add_loads(d, view, sync);
 			add_peers(d, view, sync, is_site);
 		}
