@@ -4,6 +4,7 @@
  * others are synced. */
 #include <string.h>
 
+#include "connectors/mapping.h"
 #include "connectors/references.h"
 #include "node/define/compile.h"
 #include "proto/keyless.h"
@@ -184,13 +185,45 @@ static void forget_orphans(struct compile *c, struct compile_connection *k)
 	k->n_tables = n;
 }
 
+/* Only the joining tables are checked at first, so a cascade from one that the
+ * sync has already seems to lack its parent. False: it does lack it. */
+static bool add_parent(struct compile *c, const struct compile_connection *k,
+		       const char *name)
+{
+	const Synod__Definition__Sync *s = c->only_sync;
+
+	for (size_t i = 0; !table_called(k, name) && i < s->n_tables; i++) {
+		const Synod__Definition__Table *t = s->tables[i];
+		const Synod__Definition__Side *own =
+			lookup_side(t, k->definition->id);
+
+		if (!own || strcmp(own->table, name) != 0)
+			continue;
+		for (size_t j = 0; j < t->n_sides; j++)
+			*compile_table_on(compile_connection_of(
+				c, t->sides[j]->connection_id)) =
+				(struct connector_table){
+					.table = mapping_raw(t, t->sides[j],
+							     c->arena),
+					.side = t->sides[j],
+					.is_two_way = s->is_two_way};
+		return true;
+	}
+	return false;
+}
+
 bool compile_orphans(struct compile *c, const struct connector_findings *found)
 {
 	struct orphans o = {.c = c};
 	bool is_news = false;
 
-	if (!c->first_meant)
-		return false;
+	for (size_t i = 0; c->only_sync && i < c->out->n_connections; i++)
+		for (size_t j = 0; j < found[i].n; j++)
+			is_news |= found[i].list[j].lacks &&
+				   add_parent(c, &c->connections[i],
+					      found[i].list[j].lacks);
+	if (is_news || !c->first_meant)
+		return is_news;
 	size_t n = c->out->next_table_id - c->first_meant;
 	o.why = arena_zero(c->arena, n + 1, sizeof o.why[0]);
 	search_orphans(&o, found);
