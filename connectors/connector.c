@@ -213,6 +213,15 @@ int connector_ran(struct connector_statement *s, struct arena *arena,
 		       : 0;
 }
 
+bool connector_skips(struct connector_statement *list, size_t i)
+{
+	if (i == 0 || !list[i].needs_previous || !list[i - 1].code)
+		return false;
+	list[i].code = list[i - 1].code;
+	list[i].why = list[i - 1].why;
+	return true;
+}
+
 int connector_table_gone(const struct connector_table *t, struct err *e)
 {
 	return err_set_about(e, ERR_SCHEMA, t->side->table, NULL,

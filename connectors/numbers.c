@@ -18,6 +18,7 @@ enum {
 	SMALL = 10,
 	SMALL_MAX = 1000,
 	GRID = 1000000,
+	BLOCK_32 = 10000000,
 	BLOCK_LONG = 1000000000,
 };
 
@@ -72,7 +73,7 @@ bool numbers_of(const struct connector_table *t, uint64_t max,
 		{.max = ((uint64_t)1 << 53) - 1,
 		 .block = BLOCK_LONG,
 		 .top = 1000000000000},
-		{.max = INT32_MAX, .block = 10000000, .top = 1000000000},
+		{.max = INT32_MAX, .block = BLOCK_32, .top = 1000000000},
 		{.max = 8388607, .block = 10000, .top = 1000000},
 		{.max = INT16_MAX, .block = 100, .top = 10000},
 	};
@@ -103,6 +104,12 @@ uint64_t numbers_range(const struct numbers *n, uint32_t i)
 	uint64_t n_ranges = n->step > MANY ? n->top / n->block : RANGES;
 
 	return at < n_ranges ? at * n->block : 0;
+}
+
+uint64_t numbers_first_key(uint32_t connection_id)
+{
+	return connection_id < RANGES ? (uint64_t)connection_id * BLOCK_32 + 1
+				      : 0;
 }
 
 bool numbers_is_own(const struct numbers *n, uint64_t next)

@@ -39,6 +39,9 @@ bool numbers_of(const struct connector_table *t, uint64_t max,
 		struct numbers *out);
 /* Where the i-th range of this side begins, from 0; 0: there is none. */
 uint64_t numbers_range(const struct numbers *n, uint32_t i);
+/* Where a side's counter starts in a table that has yet to join its sync. It is
+ * in one of the side's ranges of 32-bit keys. 0: the side has none. */
+uint64_t numbers_first_key(uint32_t connection_id);
 /* Is the next number of a sequence one of this side, with room behind it? */
 bool numbers_is_own(const struct numbers *n, uint64_t next);
 /* Releases up to feature version 3 ignored the columns that refer to a key, and

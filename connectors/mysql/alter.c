@@ -183,11 +183,13 @@ static int check_small(struct work *w, const struct sql *sql, struct err *e)
 		w->table.database, w->table.name, COPY_ROWS_MAX + 1);
 	if (error || n <= COPY_ROWS_MAX)
 		return error;
-	return err_set_about(e, ERR_SCHEMA, w->table.path, w->alter->column,
-			     "table %s: the schema change would block writes "
-			     "while more than %d rows are copied; run it in a "
-			     "maintenance window: %.200s",
-			     w->table.path, COPY_ROWS_MAX, sql->text);
+	return err_set_about(
+		e, w->alter->values == ALTER_WIDEN ? ERR_SCHEMA : ERR_LIMIT,
+		w->table.path, w->alter->column,
+		"table %s: the schema change would block writes "
+		"while more than %d rows are copied; run it in a "
+		"maintenance window: %.200s",
+		w->table.path, COPY_ROWS_MAX, sql->text);
 }
 
 /* In the gentlest way that the server has. tail: the end of the statement. */
@@ -320,7 +322,12 @@ static int modify_column(struct work *w, const char *native, struct err *e)
 		my_sql_add(&sql, "ALTER TABLE {%s.%s} MODIFY COLUMN {%s} %s",
 			   w->table.database, w->table.name, w->column->name,
 			   native);
-		sql_put(&sql, rest, len);
+		/* A default or a check may not suit another kind of type. */
+		if (w->alter->values == ALTER_WIDEN)
+			sql_put(&sql, rest, len);
+		else
+			sql_add(&sql,
+				w->column->is_nullable ? " NULL" : " NOT NULL");
 		error = run_alter(w, &sql, MY_STATEMENT_WIDENS, e);
 	} else {
 		error = err_set(e, ERR_SYSTEM,
@@ -337,7 +344,7 @@ static int widen_column(struct work *w, struct err *e)
 	const char *native = full_type(w);
 	const struct my_schema_column *c = w->column;
 
-	if (column_takes(w, native))
+	if (w->alter->values == ALTER_WIDEN && column_takes(w, native))
 		return 0;
 	if (w->alter->is_new || c->is_generated)
 		return err_set_about(
@@ -368,6 +375,37 @@ static int alter_column(struct work *w, struct err *e)
 			"table, then see synodctl schema pending",
 			w->table.path, a->column);
 	return add_new_column(w, e);
+}
+
+int my_alter_statement(struct my_session *s,
+		       const struct connector_statement *statement,
+		       struct err *e)
+{
+	struct work w = {
+		.session = s,
+		.alter = &(struct connector_alter){.values = ALTER_CAST}};
+	struct sql sql = {0};
+
+	if (statement->mode == STATEMENT_BRIEF)
+		return my_session_run(s, statement->sql, e);
+	arena_init(&w.arena, 4096);
+	sql_add(&sql, "%s", statement->sql);
+	int error = my_schema_read(s, statement->table, &w.arena, &w.table, e);
+
+	s->silent_ms = (int64_t)24 * CONNECTOR_LONG_CALL_MS;
+	if (!error && statement->mode == STATEMENT_COPYING)
+		error = check_small(&w, &sql, e)
+				? e->code
+				: my_session_run(s, sql.text, e);
+	else if (!error)
+		error = run_alter(
+			&w, &sql,
+			strstr(sql.text, " MODIFY ") ? MY_STATEMENT_WIDENS : "",
+			e);
+	s->silent_ms = CONNECTOR_CALL_MS;
+	sql_free(&sql);
+	arena_free(&w.arena);
+	return error;
 }
 
 int my_alter_begin(struct my_session *s, struct err *e)

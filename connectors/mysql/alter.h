@@ -17,4 +17,10 @@ int my_alter(struct my_session *s, const struct connector_alter *a,
 /* Does a type of this system have a charset? */
 bool my_alter_is_text(const char *native);
 
+/* Runs one statement of connector.alter.run as its mode says, after
+ * my_alter_begin. */
+int my_alter_statement(struct my_session *s,
+		       const struct connector_statement *statement,
+		       struct err *e);
+
 #endif

@@ -319,6 +319,9 @@ int my_capture_overwritten(struct capture_handle *h,
 void my_capture_cut(struct capture_handle *h);
 /* A row of table i went, or got another key: others may with it. */
 void my_capture_cascade(struct capture_handle *h, size_t i);
+/* Adds the table's foreign keys to h->references. ERR_SCHEMA: one cascades from
+ * a table that is not replicated. */
+int my_capture_read_cascades(struct capture_handle *h, size_t i, struct err *e);
 /* Table i is to get what the other sides have. */
 void my_capture_let_others_win(struct capture_handle *h, size_t i);
 /* Others still may, behind a load: tables that heal for that wait for it. */

@@ -45,14 +45,22 @@ static int truncate_one(struct capture_handle *h, size_t i,
 static int take_alter(struct capture_handle *h, size_t i,
 		      const struct statement *s, struct err *e)
 {
-	if (s->is_cascading)
+	if (s->is_cascading && !h->setup.tables[i].shares_cascades)
 		return err_set_about(e, ERR_SCHEMA,
 				     h->setup.tables[i].side->table, NULL,
 				     "table %s now has a cascading foreign key "
 				     "(CASCADE or SET NULL), whose changes are "
 				     "not in the binlog; change it to RESTRICT",
 				     h->setup.tables[i].side->table);
-	return my_capture_alter(h, i, s, e);
+	const int rc = my_capture_alter(h, i, s, e);
+
+	if (rc || !s->is_cascading)
+		return rc;
+	/* The other sides get the key a moment later. A one-way target is
+	 * resynchronized at that time. */
+	if (h->setup.tables[i].is_two_way && !h->setup.tables[i].needs_ddl)
+		my_capture_miss_one(h, i, my_missed_altered);
+	return my_capture_read_cascades(h, i, e);
 }
 
 /* An ALTER from before the table got its current name. */

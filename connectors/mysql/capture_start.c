@@ -19,7 +19,7 @@ enum { CAPTURE_START_WAIT_MS = 300 };
 /* What a foreign key does to a table by itself is not in the binlog. The plan
  * has seen to it that the other sides do the same; they cannot where the other
  * table is not synced. */
-static int check_cascades(struct capture_handle *h, size_t i, struct err *e)
+int my_capture_read_cascades(struct capture_handle *h, size_t i, struct err *e)
 {
 	struct references *found = &h->references;
 	size_t from = found->n;
@@ -89,7 +89,7 @@ static int read_schema(struct capture_handle *h, size_t i, struct err *e)
 	if (!error)
 		error = my_collation_read(&h->side, t, e);
 	if (!error)
-		error = check_cascades(h, i, e);
+		error = my_capture_read_cascades(h, i, e);
 	if (error)
 		return error;
 	h->names[i] = (struct table_name){.database = schema->database,

@@ -206,7 +206,8 @@ int my_foreign_describe(struct my_session *s, const struct my_schema_table *t,
 }
 
 /* As far as two seconds reach: a plan does not read a large table to its end.
- */
+ * No table gets an alias itself. If MariaDB first opens a table under one, the
+ * application's next rename of a column with a CHECK fails. */
 static bool has_orphan(struct my_session *s, const struct my_schema_table *t,
 		       const struct reference *r, struct arena *arena)
 {
@@ -219,11 +220,12 @@ static bool has_orphan(struct my_session *s, const struct my_schema_table *t,
 	my_sql_add(
 		&sql,
 		"/*M! SET STATEMENT max_statement_time = 2 FOR */ SELECT /*+ "
-		"MAX_EXECUTION_TIME(2000) */ 1 FROM {%s.%s} c WHERE",
+		"MAX_EXECUTION_TIME(2000) */ 1 FROM (SELECT * FROM {%s.%s}) c "
+		"WHERE",
 		t->database, t->name);
 	for (size_t i = 0; i < r->n; i++)
 		my_sql_add(&sql, " c.{%s} IS NOT NULL AND", r->columns[i]);
-	my_sql_add(&sql, " NOT EXISTS (SELECT 1 FROM {%s.%s} p",
+	my_sql_add(&sql, " NOT EXISTS (SELECT 1 FROM (SELECT * FROM {%s.%s}) p",
 		   parent.schema ? parent.schema : t->database, parent.name);
 	for (size_t i = 0; i < r->n; i++)
 		my_sql_add(&sql, " %s p.{%s} = c.{%s}", i ? "AND" : "WHERE",

@@ -10,6 +10,7 @@
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/foreign.h"
+#include "connectors/mysql/objects.h"
 #include "connectors/mysql/preflight.h"
 #include "connectors/mysql/primary.h"
 #include "connectors/mysql/reader.h"
@@ -270,11 +271,13 @@ static int mysql_alter(const struct connector_target *t,
 
 /* Each attempt waits a second for its lock; between two the application goes
  * on. */
-static void run_ddl(struct my_session *s, const char *sql, struct err *e)
+static void run_ddl(struct my_session *s,
+		    const struct connector_statement *statement, struct err *e)
 {
 	enum { ATTEMPTS = 3, PAUSE_MS = 500 };
 
-	for (int i = 1; my_session_run(s, sql, e) == ERR_BUSY && i < ATTEMPTS;
+	for (int i = 1;
+	     my_alter_statement(s, statement, e) == ERR_BUSY && i < ATTEMPTS;
 	     i++) {
 		*e = (struct err){0};
 		if (my_session_wait(s, PAUSE_MS, e) < 0)
@@ -294,12 +297,25 @@ static int mysql_run(const struct connector_target *t,
 	error = my_alter_begin(&v.session, e);
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		run_ddl(&v.session, list[i].sql, &why);
+		if (connector_skips(list, i))
+			continue;
+		run_ddl(&v.session, &list[i], &why);
 		error = connector_ran(&list[i], arena, &why);
 		if (error)
 			*e = why;
 	}
 	return end_visit(&v, error);
+}
+
+static int mysql_read_schema(const struct connector_target *t,
+			     const struct schema_query *q,
+			     struct schema_model *out, struct err *e)
+{
+	struct visit v;
+	const int error = begin_visit(&v, t, e);
+
+	return error ? error
+		     : end_visit(&v, my_objects_read(&v.session, q, out, e));
 }
 
 #define CONNECTOR(of)                                                          \
@@ -362,6 +378,7 @@ static int mysql_run(const struct connector_target *t,
 		.apply.commit = my_apply_commit,                               \
 		.apply.interrupt = my_apply_interrupt,                         \
 		.apply.close = my_apply_close, .alter.check = mysql_check_new, \
+		.alter.read = mysql_read_schema,                               \
 		.alter.column_type = my_alter_type,                            \
 		.alter.column = mysql_alter, .alter.run = mysql_run,           \
 	}

@@ -285,6 +285,42 @@ static int check_id(const struct my_preflight *p, struct err *e)
 	return 0;
 }
 
+static int check_ddl(const struct my_preflight *p, struct err *e)
+{
+	const struct my_schema_table all = {.database = p->options->database,
+					    .name = "*"};
+	const char *rights =
+		my_preflight_is_target(p)
+			? "SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, "
+			  "DROP, INDEX, REFERENCES, CREATE VIEW, SHOW VIEW"
+			: "SELECT, SHOW VIEW";
+	struct sql missing = {0}, pattern = {0}, grant = {0};
+	bool is_needed = false;
+
+	for (size_t i = 0; i < p->n; i++)
+		is_needed |= p->tables[i].needs_ddl;
+	const int error =
+		is_needed ? note_missing(p, rights, &all, &missing, e) : 0;
+
+	if (!error && missing.len) {
+		for (const char *at = all.database; *at; at++)
+			sql_add(&pattern, "%s%c", strchr("_%", *at) ? "\\" : "",
+				*at);
+		my_sql_add(&grant, "GRANT %s ON {%s}.* TO ", rights,
+			   pattern.text);
+		my_preflight_put_account(p, &grant);
+		sql_add(&grant, ";");
+		connector_find(p->findings, p->are_new, NULL, grant.text,
+			       "to follow migrations in database %s, the "
+			       "account needs %s",
+			       all.database, missing.text);
+	}
+	sql_free(&missing);
+	sql_free(&pattern);
+	sql_free(&grant);
+	return error;
+}
+
 int my_preflight_account(const struct my_preflight *p, struct err *e)
 {
 	int error = check_account(p, e);
@@ -293,5 +329,7 @@ int my_preflight_account(const struct my_preflight *p, struct err *e)
 		error = check_id(p, e);
 	if (!error && my_preflight_is_target(p))
 		error = check_former(p, e);
-	return error ? error : check_grants(p, e);
+	if (!error)
+		error = check_grants(p, e);
+	return error ? error : check_ddl(p, e);
 }

@@ -164,19 +164,43 @@ static void alter_sql(const struct connector_alter *a,
 		sql_add(sql, " default %s", a->preset);
 }
 
+enum conversion {
+	CONVERSION_DIRECT,
+	CONVERSION_WITHOUT_DEFAULT,
+	CONVERSION_THROUGH_TEXT,
+	CONVERSIONS
+};
+
+/* A cast to a text type would cut a long value, where an assignment refuses it.
+ */
+static void put_conversion(const struct connector_alter *a,
+			   const struct schema_column *c, enum conversion way,
+			   struct sql *sql)
+{
+	const char *collation = strstr(a->native, " COLLATE ");
+	const int len = (int)(collation ? (size_t)(collation - a->native)
+					: strlen(a->native));
+
+	if (a->values == ALTER_CLEAR)
+		pg_sql_add(sql, " using null, alter {%s} drop not null",
+			   a->column);
+	else if (a->values == ALTER_CAST && strncmp(a->native, "char", 4) != 0)
+		pg_sql_add(sql, " using {%s}%s::%.*s", a->column,
+			   way == CONVERSION_THROUGH_TEXT ? "::text" : "", len,
+			   a->native);
+	if (c->preset && (way > CONVERSION_DIRECT || a->values == ALTER_CLEAR))
+		pg_sql_add(sql, ", alter {%s} drop default", a->column);
+}
+
 /* The server runs it as one transaction. Wider values are the same ones, and
  * what else looks at the table has to know that. */
-static int alter_statement(const struct options *o,
-			   const struct connector_alter *a,
-			   const struct schema_table *table, struct sql *sql,
-			   struct err *e)
+static int retype_column(struct session *s, const struct options *o,
+			 const struct connector_alter *a,
+			 const struct schema_table *table, struct err *e)
 {
 	const struct schema_column *c = pg_schema_find(table, a->column);
+	struct err why = {0};
 
-	if (a->is_new) {
-		alter_sql(a, table, sql);
-		return 0;
-	}
 	if (!c)
 		return err_set_about(
 			e, ERR_SCHEMA, table->path, a->column,
@@ -185,12 +209,71 @@ static int alter_statement(const struct options *o,
 			table->path, a->column);
 	const struct altered_label label = {
 		.options = o, .table = table->oid, .number = c->number};
-	pg_sql_add(sql, "lock table {%s.%s} in access exclusive mode; ",
-		   table->schema, table->name);
-	pg_altered_before(&label, sql);
-	alter_sql(a, table, sql);
-	pg_altered_behind(&label, sql);
-	return 0;
+	for (enum conversion way = CONVERSION_DIRECT; way < CONVERSIONS;
+	     way++) {
+		struct sql sql = {0};
+
+		pg_sql_add(&sql,
+			   "lock table {%s.%s} in access exclusive mode; ",
+			   table->schema, table->name);
+		pg_altered_before(&label, &sql);
+		alter_sql(a, table, &sql);
+		put_conversion(a, c, way, &sql);
+		pg_altered_behind(&label, &sql);
+		why = (struct err){0};
+		const int error = pg_alter_ddl(s, sql.text, &why);
+
+		sql_free(&sql);
+		if (!error)
+			return 0;
+		/* cannot_coerce; datatype_mismatch, for the default */
+		if (a->values != ALTER_CAST ||
+		    (strcmp(s->sqlstate, "42846") != 0 &&
+		     strcmp(s->sqlstate, "42804") != 0))
+			break;
+	}
+	return err_copy(e, &why);
+}
+
+/* A rewrite that is bound to be canceled would block writers for nothing. */
+static int check_small(struct session *s, const char *table, struct err *e)
+{
+	enum { REWRITE_MIB_MAX = 64 };
+	uint64_t mib = 0;
+	const int error = pg_session_numberf(
+		s, &mib, e,
+		"select coalesce((select sum(pg_total_relation_size(relid)) "
+		"from pg_partition_tree({'%s'})), "
+		"pg_total_relation_size({'%s'}))::bigint >> 20",
+		table, table);
+
+	return error || mib <= REWRITE_MIB_MAX
+		       ? error
+		       : err_set(e, ERR_LIMIT,
+				 "the change would block writes while more "
+				 "than %d MiB are rewritten; make it yourself "
+				 "in a maintenance window",
+				 REWRITE_MIB_MAX);
+}
+
+int pg_alter_statement(struct session *s,
+		       const struct connector_statement *statement,
+		       struct err *e)
+{
+	if (statement->mode == STATEMENT_COPYING &&
+	    check_small(s, statement->table, e))
+		return e->code;
+	if (statement->mode != STATEMENT_ONLINE)
+		return pg_alter_ddl(s, statement->sql, e);
+	/* No reader or writer queues behind these locks. */
+	int error = pg_session_run(
+		s, "set lock_timeout = '10min'; set statement_timeout = 0", e);
+
+	s->silent_ms = (int64_t)24 * CONNECTOR_LONG_CALL_MS;
+	if (!error)
+		error = pg_session_run(s, statement->sql, e);
+	s->silent_ms = CONNECTOR_CALL_MS;
+	return error;
 }
 
 int pg_alter_ddl(struct session *s, const char *sql, struct err *e)
@@ -203,8 +286,12 @@ int pg_alter_ddl(struct session *s, const char *sql, struct err *e)
 		&why);
 	for (int i = 1; !error; i++) {
 		error = pg_session_run(s, sql, &why);
-		if (error != ERR_BUSY || i == ATTEMPTS ||
-		    strcmp(s->sqlstate, "55P03") != 0)
+		const bool is_locked =
+			error == ERR_BUSY && strcmp(s->sqlstate, "55P03") == 0;
+
+		if (PQtransactionStatus(s->conn) == PQTRANS_INERROR)
+			(void)pg_session_run(s, "rollback", NULL);
+		if (!is_locked || i == ATTEMPTS)
 			break;
 		why = (struct err){0};
 		error = pg_session_wait(s, false, PAUSE_MS, &why) < 0 ? why.code
@@ -238,10 +325,13 @@ int pg_alter_run(struct session *s, const struct options *o,
 	int error = pg_schema_read(s, a->table, &arena, &now, e);
 	if (!error && !a->is_new)
 		error = pg_checkpoint_ensure(s, o, e);
+	if (!error && a->values != ALTER_WIDEN)
+		error = check_small(s, now.path, e);
+	if (!error && a->is_new)
+		alter_sql(a, &now, &sql);
 	if (!error)
-		error = alter_statement(o, a, &now, &sql, e);
-	if (!error)
-		error = pg_alter_ddl(s, sql.text, e);
+		error = a->is_new ? pg_alter_ddl(s, sql.text, e)
+				  : retype_column(s, o, a, &now, e);
 	sql_free(&sql);
 	arena_free(&arena);
 	return error;

@@ -8,6 +8,7 @@
 #include "connectors/contract.h"
 #include "connectors/postgres/apply_guard.h"
 #include "connectors/postgres/apply_parallel.h"
+#include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/history.h"
@@ -426,6 +427,8 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		error = take_checkpoint(h, &index, e);
 	if (!error)
 		error = pg_parallel_open(h, e);
+	if (!error)
+		error = pg_catalog_begin(&h->session, setup->n_tables, e);
 	for (size_t i = 0; i < setup->n_tables && !error; i++) {
 		error = read_target(h, i, e);
 		if (!error && setup->is_application)
@@ -436,6 +439,7 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		error = pg_guard_open(h, e);
 	if (!error)
 		error = pg_apply_read_model(h, e);
+	pg_catalog_end(&h->session);
 	if (!error)
 		error = set_planner(h, e);
 	if (!error)

@@ -2,6 +2,7 @@
 
 #include "connectors/origin.h"
 #include "connectors/postgres/after.h"
+#include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/gap.h"
@@ -274,7 +275,10 @@ static int prepare_start(struct capture_handle *h, struct bytes position,
 	if (!error)
 		error = pg_slot_free(&h->side, &h->options, h->setup.epoch, e);
 	if (!error)
+		error = pg_catalog_begin(&h->side, h->setup.n_tables, e);
+	if (!error)
 		error = pg_capture_schemas(h, &h->at, e);
+	pg_catalog_end(&h->side);
 	if (!error)
 		error = pg_identity_look(&h->side, h->schemas,
 					 h->setup.n_tables, e);

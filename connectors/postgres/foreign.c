@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/schema.h"
 #include "connectors/postgres/sql.h"
 
@@ -144,7 +145,7 @@ int pg_foreign_read(const struct foreign_spec *p, uint32_t oid,
 	PGresult *r;
 
 	snprintf(number, sizeof number, "%u", oid);
-	int error = pg_session_call_cached(p->session, &call, &r, e);
+	int error = pg_catalog_call(p->session, &call, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r);) {
@@ -183,7 +184,7 @@ int pg_foreign_unique(struct session *s, uint32_t oid,
 	PGresult *r;
 
 	snprintf(number, sizeof number, "%u", oid);
-	int error = pg_session_call_cached(s, &call, &r, e);
+	int error = pg_catalog_call(s, &call, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++) {
@@ -203,7 +204,7 @@ int pg_foreign_unique(struct session *s, uint32_t oid,
 int pg_foreign_describe(struct session *s, uint32_t oid, struct arena *arena,
 			struct connector_schema *out, struct err *e)
 {
-	const struct foreign_spec spec = {.session = s};
+	const struct foreign_spec spec = {.session = s, .wants_hidden = true};
 	struct references found = {.arena = arena};
 
 	int error = pg_foreign_read(&spec, oid, &found, e);

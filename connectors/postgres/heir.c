@@ -1,5 +1,6 @@
 #include "connectors/postgres/heir.h"
 
+#include "connectors/postgres/catalog_cache.h"
 #include <string.h>
 
 /* One row a column; those of a foreign key together. A partition repeats those
@@ -134,7 +135,7 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 	out->table = pg_sql_print(arena, "{%s.%s}", t->schema, t->name);
 	if (!t->is_referenced)
 		return 0;
-	int error = pg_session_look(s, references_sql, t->oid, &r, e);
+	int error = pg_catalog_look(s, references_sql, t->oid, &r, e);
 	if (error)
 		return error;
 	struct heir_reference *list =

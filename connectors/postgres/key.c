@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/unique.h"
 
@@ -60,7 +61,7 @@ int pg_key_adopt(struct session *s, const struct connector_table *planned,
 
 	if (is_own(t, planned))
 		return 0;
-	int error = pg_session_look(s, uniques_sql, t->oid, &r, e);
+	int error = pg_catalog_look(s, uniques_sql, t->oid, &r, e);
 	if (error)
 		return error;
 	enum schema_key best = best_of(r, t, planned);

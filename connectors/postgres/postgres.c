@@ -11,6 +11,7 @@
 #include "connectors/postgres/foreign.h"
 #include "connectors/postgres/identity.h"
 #include "connectors/postgres/numbers.h"
+#include "connectors/postgres/objects.h"
 #include "connectors/postgres/own_type.h"
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/publication.h"
@@ -284,12 +285,25 @@ static int postgres_run(const struct connector_target *t,
 		return error;
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		pg_alter_ddl(&v.session, list[i].sql, &why);
+		if (connector_skips(list, i))
+			continue;
+		pg_alter_statement(&v.session, &list[i], &why);
 		error = connector_ran(&list[i], arena, &why);
 		if (error)
 			*e = why;
 	}
 	return end_visit(&v, error);
+}
+
+static int postgres_read_schema(const struct connector_target *t,
+				const struct schema_query *q,
+				struct schema_model *out, struct err *e)
+{
+	struct visit v;
+	const int error = begin_visit(&v, t, e);
+
+	return error ? error
+		     : end_visit(&v, pg_objects_read(&v.session, q, out, e));
 }
 
 const struct connector connector_postgres = {
@@ -384,6 +398,7 @@ const struct connector connector_postgres = {
 	.read.close = pg_reader_close,
 	.alter.column_type = pg_alter_type,
 	.alter.column = postgres_alter,
+	.alter.read = postgres_read_schema,
 	.alter.run = postgres_run,
 	.alter.check = postgres_check_new,
 };

@@ -684,6 +684,10 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 		error = pg_schema_reuse_plans(p->session, false, e);
 	if (!error)
 		error = pg_preflight_numbers(p, numbered, n_numbered, e);
+	if (!error)
+		error = pg_preflight_ranges(p, e);
+	if (!error)
+		error = pg_preflight_ddl(p, false, e);
 	if (!error && p->n && has_source(p) && !server.is_too_old)
 		error = check_publication(p, &server, &spec, e);
 	if (!error && has_source(p) && !server.is_too_old && !server.is_standby)
@@ -730,6 +734,7 @@ int pg_preflight_new(const struct preflight *p, struct err *e)
 	if (!error)
 		error = check_own_table(p, &server, e);
 	for (size_t i = 0; i < p->n && !error; i++)
-		error = check_making(p, p->tables[i].side->table, e);
-	return error;
+		if (!p->tables[i].needs_ddl)
+			error = check_making(p, p->tables[i].side->table, e);
+	return error ? error : pg_preflight_ddl(p, true, e);
 }

@@ -36,6 +36,9 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 int pg_preflight_zone(const struct preflight *p, const char **out,
 		      struct err *e);
 
+/* -- preflight_ranges.c ---------------------------------------------------- */
+int pg_preflight_ranges(const struct preflight *p, struct err *e);
+
 /* -- preflight_catalog.c --------------------------------------------------- */
 /* There is no such table: what is there instead? */
 int pg_preflight_absent(const struct preflight *p, const char *name,
@@ -62,5 +65,8 @@ int pg_preflight_rights(const struct preflight *p, const struct schema_table *t,
 /* Is the column one of those that are synced? */
 bool pg_preflight_is_mapped(const struct connector_table *planned,
 			    const char *name);
+/* The privileges for connector_table.needs_ddl. With is_new, the tables do not
+ * exist yet, and a missing privilege is fatal. */
+int pg_preflight_ddl(const struct preflight *p, bool is_new, struct err *e);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "connectors/contract.h"
+#include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/pgoutput_decode.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/types.h"
@@ -287,7 +288,9 @@ static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
 					  ? NULL
 					  : text_at(arena, r, i, 14),
 			.mod = (int32_t)strtol(PQgetvalue(r, i, 15), NULL, 10),
-			.is_counted = is_true(r, i, 16),
+			.is_counted = is_true(r, i, 16) ||
+				      strstr(PQgetvalue(r, i, 14),
+					     "nextval(") != NULL,
 			.key_place = oid_at(r, i, 17),
 			.xmin = oid_at(r, i, 19),
 			.declared = declared_at(arena, r, i),
@@ -328,8 +331,8 @@ static int find_table_oid(struct session *s, const char *name, uint32_t *oid,
 int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 		   struct schema_table *out, struct err *e)
 {
-	uint32_t oid = 0, read_oid = 0;
-	int error = find_table_oid(s, name, &oid, e);
+	uint32_t oid = pg_catalog_find(s, name), read_oid = 0;
+	int error = oid ? 0 : find_table_oid(s, name, &oid, e);
 
 	while (!error && oid != read_oid) {
 		read_oid = oid;
@@ -348,7 +351,7 @@ int pg_schema_read_oid(struct session *s, uint32_t table, struct arena *arena,
 	PGresult *r;
 
 	(void)snprintf(oid, sizeof oid, "%u", table);
-	int error = pg_session_look(s, table_sql, table, &r, e);
+	int error = pg_catalog_look(s, table_sql, table, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) == 0) {
@@ -363,7 +366,7 @@ int pg_schema_read_oid(struct session *s, uint32_t table, struct arena *arena,
 	struct session_call columns = {
 		columns_sql, 2, {oid, text_at(arena, r, 0, 16)}};
 	PQclear(r);
-	error = pg_session_call_cached(s, &columns, &r, e);
+	error = pg_catalog_call(s, &columns, &r, e);
 	if (error)
 		return error;
 	columns_of(r, arena, has_toast, out);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "connectors/postgres/catalog_cache.h"
 #include "connectors/postgres/failure.h"
 #include "connectors/postgres/sql.h"
 
@@ -299,6 +300,7 @@ void pg_session_close(struct session *s)
 {
 	if (s->conn)
 		PQfinish(s->conn);
+	pg_catalog_end(s);
 	PQclear(s->deferred);
 	free(s->denied);
 	free(s->denied_in);

@@ -25,6 +25,7 @@ struct session {
 	const char
 		*cached[SESSION_CACHED_MAX]; /* statements that are prepared */
 	size_t n_cached;
+	struct catalog_versions *catalog; /* catalog_cache.h; or NULL */
 	char sqlstate[6]; /* with which the last call failed; or "" */
 	/* What the server said of the last right that was missing, and of the
 	 * functions that it was in; or NULL. */

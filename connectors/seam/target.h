@@ -77,6 +77,16 @@ struct connector_table {
 	/* Check: concurrent updates are merged by what they changed, where a
 	 * source tells it; a field's rule cannot do without. */
 	bool wants_before, needs_before;
+	/* Check: tables that are created in its schema will join its
+	 * bidirectional sync, and need this side's key range from their first
+	 * row. */
+	bool wants_new_ranges;
+	/* Synod repeats migrations, so it alters the table if it is a
+	 * target, and captures new tables beside it if it is a source. */
+	bool needs_ddl;
+	/* Capture: Synod adds a new cascading foreign key on all other sides.
+	 */
+	bool shares_cascades;
 	/* Capture: a target wants to know which changes are inserts, and the
 	 * old values of the others, although the table goes by one way. */
 	bool wants_history;

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "connectors/preset.h"
+#include "connectors/schema/writer.h"
 #include "connectors/sql/sql.h"
 
 enum { NATIVE_BYTES = 1024, PRESET_BYTES = 200 };
@@ -132,75 +133,7 @@ struct connector_schema *create_schema(const struct connector *into,
 	return out;
 }
 
-/* -- names ----------------------------------------------------------------- */
-
-/* No statement here has a text, so names are all that is quoted. */
-static const struct sql_dialect *dialect_of(const struct connector *into)
-{
-	static const struct sql_dialect backticks = {.name_quote = '`'};
-	static const struct sql_dialect standard = {.name_quote = '"'};
-
-	return into->kind == NATIVE_MARIADB ? &backticks : &standard;
-}
-
-__attribute__((format(printf, 3, 4))) static void
-put_sql(struct sql *s, const struct connector *into, const char *fmt, ...)
-{
-	va_list args;
-
-	va_start(args, fmt);
-	sql_format(s, dialect_of(into), fmt, args);
-	va_end(args);
-}
-
-/* The part of a path up to a dot; one in quotes is as it has to be. */
-static const char *put_part(struct sql *s, const struct connector *into,
-			    const char *at)
-{
-	char quote = dialect_of(into)->name_quote;
-	bool is_quoted = *at == quote;
-
-	sql_put(s, &quote, 1);
-	for (at += is_quoted; *at; at++) {
-		if (is_quoted ? *at == quote && at[1] != quote : *at == '.')
-			break;
-		if (*at == quote)
-			sql_put(s, &quote, 1);
-		at += is_quoted && *at == quote;
-		sql_put(s, at, 1);
-	}
-	sql_put(s, &quote, 1);
-	return at + (is_quoted && *at);
-}
-
-/* `begin`, and the table behind it. */
-static void put_table(struct sql *s, const struct connector *into,
-		      const char *begin, const char *table)
-{
-	sql_add(s, "%s", begin);
-	if (into->kind == NATIVE_SQLITE) {
-		bool is_main = strncasecmp(table, "main.", 5) == 0;
-		put_sql(s, into, "{%s}", table + (is_main ? 5 : 0));
-		return;
-	}
-	/* Not in the schema that is called like the account. */
-	if (into->kind == NATIVE_POSTGRES && table[0] != '"' &&
-	    !strchr(table, '.'))
-		sql_add(s, "\"public\".");
-	const char *at = put_part(s, into, table);
-	while (*at == '.') {
-		sql_add(s, ".");
-		at = put_part(s, into, at + 1);
-	}
-}
-
-/* -- statements ------------------------------------------------------------ */
-
-static bool is_autoincrement(const struct connector *into,
-			     const struct connector_column *c)
-{
-	return into->kind == NATIVE_SQLITE && c->is_counted;
-}
+/* -- as a schema model ----------------------------------------------------- */
 
 /* Some collations only MariaDB has, or only MySQL, and which of them the target
  * is, a plan does not know. Each reads its own comment, with the same collation
@@ -241,166 +174,166 @@ static void put_type(struct sql *s, const struct connector *into,
 		sql_add(s, " /*!80000 collate utf8mb4_0900_%s */", level);
 }
 
-static void put_column(struct sql *s, const struct connector *into,
-		       const struct connector_column *c)
+const char *create_type(const struct connector *into,
+			const struct connector_column *c, struct arena *arena)
 {
-	/* Texts without a length take an expression there, and no literal. */
-	bool is_long = into->kind == NATIVE_MARIADB &&
-		       strncmp(c->native, "longtext", 8) == 0;
+	struct sql s;
 
-	put_sql(s, into, "{%s}", c->name);
-	if (is_autoincrement(into, c)) {
-		sql_add(s, " INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL");
-		return;
+	sql_init(&s);
+	put_type(&s, into, c->native);
+	return sql_finish(&s, arena);
+}
+
+static struct schema_object *add_rewritten(struct schema_model *m,
+					   enum object_kind kind,
+					   const char *table, const char *name)
+{
+	struct schema_object *o = schema_add(m, kind, table, name);
+
+	o->is_rewritten = true;
+	return o;
+}
+
+void create_add_key(struct schema_model *m, const char *table,
+		    const struct reference *r)
+{
+	struct schema_object *o = add_rewritten(
+		m, r->parent_name ? OBJECT_FOREIGN_KEY : OBJECT_INDEX, table,
+		"");
+
+	for (size_t i = 0; i < r->n; i++) {
+		name_list_add(&o->columns, r->columns[i], m->arena);
+		if (r->parent_name)
+			name_list_add(&o->details, r->parent_columns[i],
+				      m->arena);
 	}
-	sql_add(s, c->native[0] ? " " : "");
-	put_type(s, into, c->native);
-	sql_add(s, "%s",
-		!c->is_nullable || c->is_key   ? " NOT NULL"
-		: into->kind == NATIVE_MARIADB ? " NULL"
-					       : "");
-	if (c->preset)
-		sql_add(s, is_long ? " DEFAULT (%s)" : " DEFAULT %s",
-			c->preset);
-}
-
-static void put_primary_key(struct sql *s, const struct connector *into,
-			    const struct connector_schema *t)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < t->n; i++)
-		if (t->columns[i].is_key &&
-		    !is_autoincrement(into, &t->columns[i]))
-			put_sql(s, into, "%s{%s}",
-				n++ ? ", " : ", PRIMARY KEY (",
-				t->columns[i].name);
-	sql_add(s, n ? ")" : "");
-}
-
-/* A foreign key, or values that are unique. */
-static void put_constraint(struct sql *s, const struct connector *into,
-			   const struct reference *r)
-{
-	sql_add(s, r->parent_name ? "FOREIGN KEY" : "UNIQUE");
-	sql_names(s, dialect_of(into), r->columns, r->n);
+	o->is_unique = o->is_constraint = !r->parent_name;
 	if (!r->parent_name)
 		return;
-	put_table(s, into, " REFERENCES ", r->parent_name);
-	sql_names(s, dialect_of(into), r->parent_columns, r->n);
-	if (r->on_delete != REFERENCE_NOTHING)
-		sql_add(s, " ON DELETE %s",
-			reference_action_name(r->on_delete));
-	if (r->on_update != REFERENCE_NOTHING)
-		sql_add(s, " ON UPDATE %s",
-			reference_action_name(r->on_update));
-	if (r->is_deferrable && into->kind != NATIVE_MARIADB)
-		sql_add(s, " DEFERRABLE%s",
-			r->is_deferred ? " INITIALLY DEFERRED" : "");
+	o->parent = r->parent_name;
+	o->definition = writer_key_actions(m->dialect, r, m->arena);
 }
+
+void create_add_primary_key(struct schema_model *m,
+			    const struct connector_schema *s)
+{
+	struct name_list columns = {0};
+
+	for (size_t i = 0; i < s->n; i++)
+		if (s->columns[i].is_key)
+			name_list_add(&columns, s->columns[i].name, m->arena);
+	if (columns.n == 0)
+		return;
+	struct schema_object *o =
+		add_rewritten(m, OBJECT_PRIMARY_KEY, s->table, "");
+
+	o->columns = columns;
+	o->is_unique = o->is_constraint = true;
+}
+
+/* -- statements ------------------------------------------------------------ */
 
 const char *create_table(const struct connector *into,
 			 const struct connector_schema *s, struct arena *arena)
 {
-	struct sql out = {0};
+	struct schema_model m = {.arena = arena, .dialect = into->kind};
 
-	put_table(&out, into, "CREATE TABLE IF NOT EXISTS ", s->table);
-	for (size_t i = 0; i < s->n; i++) {
-		sql_add(&out, i ? ", " : " (");
-		put_column(&out, into, &s->columns[i]);
+	add_rewritten(&m, OBJECT_TABLE, s->table, "");
+	for (const struct connector_column *c = s->columns;
+	     c < s->columns + s->n; c++) {
+		add_rewritten(&m, OBJECT_COLUMN, s->table, c->name)
+			->definition = create_type(into, c, arena);
+		if (!c->is_nullable || c->is_key)
+			add_rewritten(&m, OBJECT_NOT_NULL, s->table, c->name);
+		if (c->preset)
+			schema_add(&m, OBJECT_DEFAULT, s->table, c->name)
+				->definition = c->preset;
+		if (c->is_counted && into->kind == NATIVE_SQLITE)
+			add_rewritten(&m, OBJECT_IDENTITY, s->table, c->name);
 	}
-	put_primary_key(&out, into, s);
-	for (size_t i = 0; i < s->n_keys; i++) {
-		sql_add(&out, ", ");
-		put_constraint(&out, into, &s->keys[i]);
-	}
-	sql_add(&out, into->kind == NATIVE_MARIADB
-			      ? ") DEFAULT CHARACTER SET utf8mb4;"
-			      : ");");
-	return sql_finish(&out, arena);
+	create_add_primary_key(&m, s);
+	for (size_t i = 0; i < s->n_keys; i++)
+		create_add_key(&m, s->table, &s->keys[i]);
+	schema_finish(&m);
+	return writer_create_table(
+		&(struct ddl_writer){.dialect = into->kind,
+				     .arena = arena,
+				     .table = schema_span(&m, s->table)});
+}
+
+static struct ddl_writer writer_for(const struct connector *into,
+				    struct arena *arena)
+{
+	return (struct ddl_writer){.dialect = into->kind, .arena = arena};
 }
 
 const char *create_home(const struct connector *into, const char *table,
 			struct arena *arena)
 {
-	struct sql s = {0};
+	const struct ddl_writer w = writer_for(into, arena);
 
-	if (into->kind != NATIVE_POSTGRES)
-		return NULL;
-	bool is_named = *put_part(&s, into, table) == '.';
-	const char *name = sql_finish(&s, arena);
-	if (!is_named || strcmp(name, "\"public\"") == 0)
-		return NULL;
-	sql_add(&s, "DO $synod$ BEGIN IF to_regnamespace(");
-	sql_quote(&s, name, '\'');
-	sql_add(&s, ") IS NULL THEN CREATE SCHEMA %s; END IF; END $synod$;",
-		name);
-	return sql_finish(&s, arena);
+	return writer_create_schema(&w, table);
 }
 
 const char *create_reference(const struct connector *into, const char *table,
 			     const struct reference *r, struct arena *arena)
 {
-	struct sql s = {0};
+	const struct ddl_writer w = writer_for(into, arena);
+	struct schema_model m = {.arena = arena, .dialect = into->kind};
 
-	put_table(&s, into, "ALTER TABLE ", table);
-	sql_add(&s, " ADD ");
-	put_constraint(&s, into, r);
-	sql_add(&s, ";");
-	return sql_finish(&s, arena);
+	create_add_key(&m, table, r);
+	return writer_add_constraint(&w, m.objects);
 }
 
 const char *create_whole_rows(const struct connector *into, const char *table,
 			      struct arena *arena)
 {
-	struct sql s = {0};
+	const struct ddl_writer w = writer_for(into, arena);
 
-	if (into->kind != NATIVE_POSTGRES)
-		return NULL;
-	put_table(&s, into, "ALTER TABLE ", table);
-	sql_add(&s, " REPLICA IDENTITY FULL;");
-	return sql_finish(&s, arena);
+	return into->kind == NATIVE_POSTGRES
+		       ? writer_text(&w,
+				     "ALTER TABLE %s REPLICA IDENTITY FULL;",
+				     writer_path(&w, table))
+		       : NULL;
 }
 
 const char *create_nullable(const struct connector *into, const char *table,
 			    const struct connector_column *c,
 			    struct arena *arena)
 {
+	const struct ddl_writer w = writer_for(into, arena);
 	struct native n = native_parse(into->kind, c->native);
-	struct sql s = {0};
 
 	/* There a column is defined anew, and those may stamp themselves. */
 	if (into->kind == NATIVE_SQLITE || into->kind == NATIVE_NONE ||
 	    (into->kind == NATIVE_MARIADB &&
 	     native_is(&n, "timestamp|datetime")))
 		return NULL;
-	put_table(&s, into, "ALTER TABLE ", table);
-	if (into->kind == NATIVE_MARIADB)
-		put_sql(&s, into, " MODIFY {%s} %s NULL%s%s;", c->name,
-			c->native, c->preset ? " DEFAULT " : "",
-			c->preset ? c->preset : "");
-	else
-		put_sql(&s, into, " ALTER {%s} DROP NOT NULL;", c->name);
-	return sql_finish(&s, arena);
+	if (into->kind != NATIVE_MARIADB)
+		return writer_text(&w,
+				   "ALTER TABLE %s ALTER {%s} DROP NOT NULL;",
+				   writer_path(&w, table), c->name);
+	return writer_text(&w, "ALTER TABLE %s MODIFY {%s} %s NULL%s%s;",
+			   writer_path(&w, table), c->name, c->native,
+			   c->preset ? " DEFAULT " : "",
+			   c->preset ? c->preset : "");
 }
 
 const char *create_emptying(const struct connector *into, const char *table,
 			    const char *column, struct arena *arena)
 {
-	struct sql s = {0};
+	const struct ddl_writer w = writer_for(into, arena);
 
-	put_table(&s, into, "UPDATE ", table);
-	put_sql(&s, into, " SET {%s} = NULL WHERE {%s} IS NOT NULL;", column,
-		column);
-	return sql_finish(&s, arena);
+	return writer_text(&w,
+			   "UPDATE %s SET {%s} = NULL WHERE {%s} IS NOT NULL;",
+			   writer_path(&w, table), column, column);
 }
 
 const char *create_dropping(const struct connector *into, const char *table,
 			    const char *column, struct arena *arena)
 {
-	struct sql s = {0};
+	const struct ddl_writer w = writer_for(into, arena);
 
-	put_table(&s, into, "ALTER TABLE ", table);
-	put_sql(&s, into, " DROP COLUMN {%s};", column);
-	return sql_finish(&s, arena);
+	return writer_text(&w, "ALTER TABLE %s DROP COLUMN {%s};",
+			   writer_path(&w, table), column);
 }

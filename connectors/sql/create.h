@@ -22,6 +22,15 @@ void create_collate_as(struct connector_column *c,
 		       const struct connector_column *other,
 		       struct arena *arena);
 
+/* For a schema model: the type of a column from create_schema, a foreign key or
+ * a unique constraint, and the primary key if there is one. */
+const char *create_type(const struct connector *into,
+			const struct connector_column *c, struct arena *arena);
+void create_add_key(struct schema_model *m, const char *table,
+		    const struct reference *r);
+void create_add_primary_key(struct schema_model *m,
+			    const struct connector_schema *s);
+
 /* The statement. s->table: as a person writes it there. Safe to repeat. */
 const char *create_table(const struct connector *into,
 			 const struct connector_schema *s, struct arena *arena);

@@ -97,6 +97,10 @@ static enum ddl_kind read_create(struct token t, struct ddl *d)
 	d->is_unique = accept_word(&t, "unique");
 	if (accept_word(&t, "index")) {
 		d->is_concurrent = accept_word(&t, "concurrently");
+		/* Only that of a new table has this form, and keeps its name.
+		 */
+		if (!d->is_concurrent && token_is(&t, "if"))
+			return DDL_LOCKING;
 		if (skip_past(&t, "on"))
 			d->table = take_name(&t);
 		return take_columns(t, d) ? DDL_INDEX : DDL_REWRITING;

@@ -8,5 +8,5 @@ synod_room(synod_sqlite
           reader.c alter.c purge.c apply.c apply_plan.c apply_watch.c applied.c
           checkpoint.c applied_form.c applied_sql.c
           rival.c moment.c newer.c numbers.c foreign.c orphans.c
-          look.c statement.c heir.c group.c check.c check_trigger.c
+          catalog.c look.c statement.c heir.c group.c check.c check_trigger.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::SQLITE3)

@@ -216,8 +216,11 @@ int sqlite_alter_run(const struct connector_target *t,
 		return rc;
 	for (size_t i = 0; i < n && !rc; i++) {
 		struct err why = {0};
+		if (connector_skips(list, i))
+			continue;
 		sqlite_db_call(&db, 0);
-		sqlite_db_exec(&db, list[i].sql, &why);
+		if (sqlite_db_exec(&db, list[i].sql, &why))
+			sqlite_db_rollback(&db);
 		rc = connector_ran(&list[i], arena, &why);
 		if (rc)
 			*e = why;

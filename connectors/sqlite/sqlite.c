@@ -6,6 +6,7 @@
 #include "connectors/sqlite/alter.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/capture.h"
+#include "connectors/sqlite/catalog.h"
 #include "connectors/sqlite/check.h"
 #include "connectors/sqlite/columns.h"
 #include "connectors/sqlite/foreign.h"
@@ -327,5 +328,6 @@ const struct connector connector_sqlite = {
 	.read.close = sqlite_reader_close,
 	.alter.column_type = sqlite_alter_type,
 	.alter.column = sqlite_alter,
+	.alter.read = sqlite_catalog_read,
 	.alter.run = sqlite_alter_run,
 };

@@ -86,6 +86,9 @@ endif()
 synod_test(connectors.create LABELS unit
   SOURCES create_test.c NEEDS test_sqlite_fixture synod_postgres synod_mysql)
 
+synod_test(connectors.schema_diff LABELS unit
+  SOURCES schema_diff_test.c NEEDS synod_connectors)
+
 # What each kind of system carries, and the page about it.
 synod_test(connectors.contract LABELS unit
   SOURCES contract_test.c NEEDS synod_connectors)

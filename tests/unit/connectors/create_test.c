@@ -139,9 +139,9 @@ static void test_of_postgresql(void **state)
 	       "`price` decimal(10,2) NOT NULL DEFAULT 0.5, "
 	       "`made` datetime(3) NOT NULL, `owner` int NULL, "
 	       "PRIMARY KEY (`id`), "
+	       "UNIQUE (`code`), "
 	       "FOREIGN KEY (`owner`) REFERENCES `person` (`id`) ON DELETE "
-	       "CASCADE, "
-	       "UNIQUE (`code`)) DEFAULT CHARACTER SET utf8mb4;");
+	       "CASCADE) DEFAULT CHARACTER SET utf8mb4;");
 	expect(&postgres, &connector_mysql,
 	       "CREATE TABLE IF NOT EXISTS `item` (`id` int NOT NULL, "
 	       "`Na\"m``e` varchar(40) NOT NULL DEFAULT 'it''s', "
@@ -150,9 +150,9 @@ static void test_of_postgresql(void **state)
 	       "`price` decimal(10,2) NOT NULL DEFAULT 0.5, "
 	       "`made` datetime(3) NOT NULL, `owner` int NULL, "
 	       "PRIMARY KEY (`id`), "
+	       "UNIQUE (`code`), "
 	       "FOREIGN KEY (`owner`) REFERENCES `person` (`id`) ON DELETE "
-	       "CASCADE, "
-	       "UNIQUE (`code`)) DEFAULT CHARACTER SET utf8mb4;");
+	       "CASCADE) DEFAULT CHARACTER SET utf8mb4;");
 	expect(&postgres, &connector_sqlite,
 	       "CREATE TABLE IF NOT EXISTS \"item\" (\"id\" INTEGER NOT NULL, "
 	       "\"Na\"\"m`e\" VARCHAR(40) NOT NULL DEFAULT 'it''s', "
@@ -160,9 +160,9 @@ static void test_of_postgresql(void **state)
 	       "\"price\" NUMERIC(10,2) NOT NULL DEFAULT 0.5, "
 	       "\"made\" TEXT NOT NULL, \"owner\" INTEGER, "
 	       "PRIMARY KEY (\"id\"), "
+	       "UNIQUE (\"code\"), "
 	       "FOREIGN KEY (\"owner\") REFERENCES \"person\" (\"id\") ON "
-	       "DELETE CASCADE, "
-	       "UNIQUE (\"code\"));");
+	       "DELETE CASCADE);");
 	expect(&postgres, &connector_postgres,
 	       "CREATE TABLE IF NOT EXISTS \"public\".\"item\" (\"id\" integer "
 	       "NOT NULL, "
@@ -171,9 +171,9 @@ static void test_of_postgresql(void **state)
 	       "\"price\" numeric(10,2) NOT NULL DEFAULT 0.5, "
 	       "\"made\" timestamp(3) with time zone NOT NULL, "
 	       "\"owner\" integer, PRIMARY KEY (\"id\"), "
+	       "UNIQUE (\"code\"), "
 	       "FOREIGN KEY (\"owner\") REFERENCES \"public\".\"person\" "
-	       "(\"id\") ON DELETE CASCADE, "
-	       "UNIQUE (\"code\"));");
+	       "(\"id\") ON DELETE CASCADE);");
 }
 
 static void test_of_mariadb(void **state)

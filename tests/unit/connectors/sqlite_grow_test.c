@@ -187,7 +187,8 @@ static void test_grow_name_of_a_type_that_does_not_fit(void **state)
 static int alter(struct fixture *f, const char *column, const char *native,
 		 const char *preset, bool is_new)
 {
-	const struct connector_alter a = {"p", column, native, preset, is_new};
+	const struct connector_alter a = {"p",    column, native,
+					  preset, is_new, ALTER_WIDEN};
 	struct err e = {0};
 
 	return connector_sqlite.alter.column(&f->target, &a, &e);

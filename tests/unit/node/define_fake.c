@@ -396,7 +396,9 @@ static int fake_apply_open(const struct apply_setup *setup,
 		.describe = fake_describe, .describe_all = fake_describe_all, \
 		.tables = fake_tables, .refuses = fake_refuses,               \
 		.check = fake_check,                                          \
-		.alter = {fake_column_type, fake_alter, fake_run, NULL},      \
+		.alter = {.column_type = fake_column_type,                    \
+			  .column = fake_alter,                               \
+			  .run = fake_run},                                   \
 		.read = {                                                     \
 			.open = fake_reader_open,                             \
 			.next = fake_reader_next,                             \

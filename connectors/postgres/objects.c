@@ -1,0 +1,424 @@
+#include "connectors/postgres/objects.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/digest.h"
+#include "connectors/postgres/sql.h"
+#include "connectors/schema/model.h"
+#include "connectors/schema/syntax.h"
+
+/* Every query returns these columns. $1 has the OIDs of the tables, $2 says
+ * whether the other objects are wanted, and $3 the counters. The search path is
+ * empty, so all names come with their schema. */
+enum {
+	AT_TABLE,
+	AT_NAME,
+	AT_DEFINITION,
+	AT_OPTIONS,
+	AT_PARENT,
+	AT_COLUMNS,
+	AT_DETAILS,
+	AT_USES,
+	AT_FLAGS,
+	AT_OBSTACLE,
+	AT_NEXT,
+	AT_EXTENSION
+};
+
+/* clang-format off */
+#define LIST(query) "array_to_string(array(" query "), e'\\x01')"
+#define IN_USER_SCHEMA(oid) \
+	oid " in (select oid from pg_namespace where nspname !~ '^pg_' and nspname <> 'information_schema')"
+#define NOT_IN_EXTENSION(catalog, oid) \
+	"not exists (select from pg_depend where classid = '" catalog "'::regclass " \
+	"and objid = " oid " and deptype in ('e', 'i'))"
+#define NAMES(table, numbers) \
+	LIST("select attname from unnest(" numbers ") with ordinality k (n, i) " \
+	     "join pg_attribute on attrelid = " table " and attnum = n order by i")
+/* Of an expression tree: the numbers that follow these labels. */
+#define NODES(tree, labels) \
+	"select distinct m[1]::oid from regexp_matches(" tree "::text, ':(?:" labels ") (\\d+)', 'g') m"
+#define TREE_COLUMNS(tree) "array(" NODES(tree, "varattno") ")::int[]"
+/* The target evaluates an expression with Synod's privileges. It may therefore
+ * only call functions that have no side effect, read no other table, and that
+ * only a superuser can define. */
+#define UNSAFE(tree) \
+	"case when " tree "::text <> '' then " \
+	"(select 'it calls ' || min(p.oid::regproc::text) || '(), which Synod does not run on a target' " \
+	"from pg_proc p where p.oid = any (array(" NODES(tree, "funcid|opfuncid|aggfnoid|winfnoid") ")) " \
+	"and not ((p.oid < 16384 or (prolang in (12, 13) and prokind = 'f')) " \
+	"and (provolatile = 'i' or (p.oid < 16384 and provolatile = 's' " \
+	"and proname !~ '^pg_|_to_xml|^current_setting$') " \
+	"or proname ~ '^(nextval|random|clock_timestamp|gen_random_\\w+|uuid_generate_\\w+|uuidv\\d)$'))) end"
+#define EXTENSION(catalog, oid) \
+	", null, (select min((select extname from pg_depend m, pg_extension x where m.classid = u.refclassid " \
+	"and m.objid = u.refobjid and m.deptype = 'e' and x.oid = m.refobjid)) from pg_depend u " \
+	"where u.classid = '" catalog "'::regclass and u.objid = " oid ")"
+#define ELEMENT_TYPE(oid) \
+	"(select (case when typcategory = 'A' and typelem <> 0 then typelem else y.oid end)::regtype::text " \
+	"from pg_type y where y.oid = " oid " and y.oid >= 16384)"
+#define COLUMNS \
+	"from pg_attribute a left join pg_attrdef d on adrelid = attrelid and adnum = attnum " \
+	"where attrelid = any ($1) and attnum > 0 and not attisdropped "
+#define SEQUENCE_OPTIONS \
+	"format('INCREMENT BY %s MINVALUE %s MAXVALUE %s CACHE %s %sCYCLE', " \
+	"seqincrement, seqmin, seqmax, seqcache, case when not seqcycle then 'NO ' end)"
+#define SEQUENCE_NEXT \
+	"case when $3 and has_sequence_privilege(seqrelid, 'select') then " \
+	"(xpath('//v/text()', query_to_xml(format('select last_value::numeric + is_called::int * %s as v from %s', " \
+	"seqincrement, seqrelid::regclass), false, true, '')))[1]::text end"
+#define SEQUENCES \
+	"from pg_sequence join pg_class c on c.oid = seqrelid left join pg_depend " \
+	"on classid = 'pg_class'::regclass and objid = seqrelid and refobjsubid > 0 and deptype in ('a', 'i') " \
+	"left join pg_attribute on attrelid = refobjid and attnum = refobjsubid "
+#define LEAF_INDEXES(what) \
+	"case when c.relkind = 'I' then " \
+	LIST("select " what " from pg_partition_tree(i.indexrelid) join pg_index l on l.indexrelid = relid " \
+	     "join pg_class r on r.oid = relid where isleaf order by relid") " end"
+#define VIEW_INPUTS(what) \
+	LIST("select " what " from pg_depend join pg_attribute on attrelid = refobjid and attnum = refobjsubid " \
+	     "where classid = 'pg_rewrite'::regclass and objid = w.oid order by attrelid::regclass::text, attname")
+
+/* Any DDL writes a row of one of these catalogs. VACUUM and ANALYZE do not. */
+static const char version_sql[] =
+	"with r as (select oid, xmin from pg_class where oid >= 16384 and relpersistence <> 't') "
+	"select count(*) || ' ' || coalesce(sum(hashtext(x::text)), 0) from (select xmin from r "
+	"union all select a.xmin from pg_attribute a join r on r.oid = attrelid where attrelid >= 16384 and attnum > 0 "
+	"union all select xmin from pg_attrdef where adrelid in (select oid from r) "
+	"union all select xmin from pg_constraint where oid >= 16384 and " IN_USER_SCHEMA("connamespace")
+	"union all select xmin from pg_index where indrelid in (select oid from r) "
+	"union all select xmin from pg_sequence where seqrelid in (select oid from r) "
+	"union all select xmin from pg_type where oid >= 16384 and " IN_USER_SCHEMA("typnamespace")
+	"union all select xmin from pg_rewrite where oid >= 16384 "
+	"union all select xmin from pg_proc where oid >= 16384 "
+	"union all select xmin from pg_trigger union all select xmin from pg_policy "
+	"union all select xmin from pg_enum) v (x)";
+
+static const char tables_sql[] =
+	"select oid, extname::text, 'e' from pg_extension union all "
+	"select oid, oid::regclass::text, relispartition::text from pg_class where relkind in ('r', 'p') "
+	"and " IN_USER_SCHEMA("relnamespace") " order by 1";
+
+static const struct {
+	enum object_kind kind;
+	const char *sql;
+} queries[] = {
+	{OBJECT_ENUM,
+	 "select null, t.oid::regtype, null, null, null, "
+	 LIST("select enumlabel from pg_enum where enumtypid = t.oid order by enumsortorder")
+	 " from pg_type t where $2 and typtype = 'e' and " NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
+	{OBJECT_DOMAIN,
+	 "select null, t.oid::regtype, concat_ws(' ', format_type(typbasetype, typtypmod), "
+	 "'DEFAULT ' || pg_get_expr(typdefaultbin, 0), case when typnotnull then 'NOT NULL' end, checks), "
+	 "null, null, null, null, " ELEMENT_TYPE("t.typbasetype") ", null, " UNSAFE("concat(typdefaultbin, trees)")
+	 " from pg_type t, lateral (select string_agg(format('CONSTRAINT %I %s', conname, "
+	 "pg_get_constraintdef(oid)), ' ' order by conname), string_agg(conbin::text, '') from pg_constraint "
+	 "where contypid = t.oid and contype = 'c' and convalidated) k (checks, trees) "
+	 "where $2 and typtype = 'd' and " IN_USER_SCHEMA("typnamespace")
+	 " and " NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
+	{OBJECT_SEQUENCE,
+	 "select attrelid::regclass, seqrelid::regclass, "
+	 "'AS ' || format_type(seqtypid, null) || ' ' || " SEQUENCE_OPTIONS ", 'START WITH ' || seqstart, "
+	 "null, attname, null, null, null, null, " SEQUENCE_NEXT " " SEQUENCES
+	 "where coalesce(attrelid = any ($1), $2) and " IN_USER_SCHEMA("relnamespace")
+	 " and " NOT_IN_EXTENSION("pg_class", "seqrelid") " order by seqrelid"},
+	{OBJECT_TABLE,
+	 "select c.oid::regclass, null, null, 'PARTITION BY ' || pg_get_partkeydef(partrelid), null, "
+	 NAMES("c.oid", "partattrs::int2[]::int[] || " TREE_COLUMNS("partexprs")) ", null, null, null, " UNSAFE("partexprs")
+	 " from pg_class c left join pg_partitioned_table on partrelid = c.oid where c.oid = any ($1)"},
+	{OBJECT_PARTITION,
+	 "select t.oid::regclass, relid, pg_get_expr(c.relpartbound, c.oid), "
+	 "'PARTITION BY ' || pg_get_partkeydef(partrelid), parentrelid, null, null, null, null, " UNSAFE("partexprs")
+	 " from pg_class t, pg_partition_tree(t.oid) join pg_class c on c.oid = relid "
+	 "left join pg_partitioned_table on partrelid = relid "
+	 "where t.oid = any ($1) and t.relkind = 'p' and level > 0 order by level, relid"},
+	{OBJECT_COLUMN,
+	 "select attrelid::regclass, attname, concat(format_type(atttypid, atttypmod), "
+	 "(select format(' COLLATE %s.%I', collnamespace::regnamespace, collname) from pg_collation l, pg_type y "
+	 "where l.oid = attcollation and y.oid = atttypid and typcollation <> l.oid), "
+	 "case when attgenerated <> '' then format(' GENERATED ALWAYS AS (%s) %s', pg_get_expr(adbin, adrelid), "
+	 "case attgenerated when 's' then 'STORED' else 'VIRTUAL' end) end), "
+	 "case when attgenerated <> '' then pg_get_expr(adbin, adrelid) end, null, "
+	 "case when attgenerated <> '' then " NAMES("a.attrelid", TREE_COLUMNS("adbin")) " end, null, "
+	 ELEMENT_TYPE("atttypid") ", case when attgenerated <> '' then 'g' end, "
+	 "case when attcollation >= 16384 then 'its collation is user-defined' "
+	 "when attgenerated <> '' then " UNSAFE("adbin") " end " COLUMNS "order by attrelid, attnum"},
+	{OBJECT_NOT_NULL,
+	 "select attrelid::regclass, attname " COLUMNS "and attnotnull order by attrelid, attnum"},
+	{OBJECT_DEFAULT,
+	 "select attrelid::regclass, attname, pg_get_expr(adbin, adrelid), null, null, null, null, "
+	 LIST("select refobjid::regclass from pg_depend join pg_sequence on seqrelid = refobjid "
+	      "where classid = 'pg_attrdef'::regclass and objid = d.oid union "
+	      "select s.oid::regclass from pg_class s, pg_class t where t.oid = adrelid and s.relnamespace = t.relnamespace "
+	      "and s.relkind = 'S' and s.relname = "
+	      "substring(pg_get_expr(adbin, adrelid) from '^nextval.*[''.\"]([^''.\"]+)\"?''::text')::name")
+	 ", null, " UNSAFE("adbin") EXTENSION("pg_attrdef", "d.oid") " "
+	 COLUMNS "and adbin is not null and attgenerated = '' order by attrelid, attnum"},
+	{OBJECT_IDENTITY,
+	 "select attrelid::regclass, attname, case attidentity when 'a' then 'ALWAYS' else 'BY DEFAULT' end, "
+	 SEQUENCE_OPTIONS " || ' START WITH ' || seqstart, seqrelid::regclass, null, null, null, null, null, "
+	 SEQUENCE_NEXT " " SEQUENCES "where attrelid = any ($1) and deptype = 'i' order by seqrelid"},
+	{OBJECT_INDEX,
+	 "select indrelid::regclass, c.relname, pg_get_indexdef(indexrelid), pg_get_constraintdef(k.oid), null, "
+	 NAMES("indrelid", "(indkey::int2[]::int[])[0:indnkeyatts - 1] || " TREE_COLUMNS("concat(indexprs, indpred)")) ", "
+	 LEAF_INDEXES("r.relname") ", " LEAF_INDEXES("l.indrelid::regclass") ", "
+	 "concat(case when indisprimary then 'k' end, case when indisunique then 'u' end, "
+	 "case when k.oid is not null then 'c' end, case when not indisvalid then 'i' end, "
+	 "case when indexprs is null and indpred is null and not indisexclusion and relam in (403, 405) then 'p' end), "
+	 UNSAFE("concat(indexprs, indpred)") EXTENSION("pg_class", "indexrelid")
+	 " from pg_index i join pg_class c on c.oid = indexrelid left join pg_constraint k "
+	 "on conrelid = indrelid and conindid = indexrelid and contype in ('p', 'u', 'x') "
+	 "where indrelid = any ($1) order by indexrelid"},
+	{OBJECT_CHECK,
+	 "select conrelid::regclass, conname, pg_get_constraintdef(k.oid), null, nullif(confrelid, 0)::regclass, "
+	 NAMES("conrelid", "conkey") ", " NAMES("confrelid", "confkey") ", null, "
+	 "concat(case when contype = 'f' then 'f' end, case when not convalidated then 'i' end), "
+	 UNSAFE("conbin") EXTENSION("pg_constraint", "k.oid")
+	 " from pg_constraint k where conrelid = any ($1) and contype in ('c', 'f') and conparentid = 0 order by k.oid"},
+	{OBJECT_VIEW,
+	 "select null, c.oid::regclass, btrim(pg_get_viewdef(c.oid), ' ;'), "
+	 "'WITH (' || array_to_string(reloptions, ', ') || ')', "
+	 "(select string_agg(format('%I %s,', attname, format_type(atttypid, atttypmod)), '' order by attnum) "
+	 "from pg_attribute where attrelid = c.oid and attnum > 0), "
+	 VIEW_INPUTS("format('%s.%I', attrelid::regclass, attname)") ", " VIEW_INPUTS("format_type(atttypid, atttypmod)") ", "
+	 LIST("select r::regclass from (" NODES("ev_action", "relid") ") n (r) where r not in (0, c.oid)")
+	 ", null, " UNSAFE("ev_action")
+	 " from pg_class c join pg_rewrite w on ev_class = c.oid and ev_type = '1' where $2 and relkind = 'v' "
+	 "and " IN_USER_SCHEMA("relnamespace") " and " NOT_IN_EXTENSION("pg_class", "c.oid") " order by c.oid"},
+	{OBJECT_OTHER,
+	 "select tgrelid::regclass, tgname::text, 'trigger' from pg_trigger "
+	 "where tgrelid = any ($1) and not tgisinternal and tgname !~ '^_?synod_' "
+	 "union select ev_class, rulename, 'rule' from pg_rewrite where ev_class = any ($1) "
+	 "union select polrelid, polname, 'policy' from pg_policy where polrelid = any ($1) "
+	 "union select inhrelid, inhparent::regclass::text, 'inheritance from' from pg_inherits where inhrelid = any ($1) "
+	 "union select null, c.oid::regclass::text, case relkind when 'm' then 'materialized view' "
+	 "when 'f' then 'foreign table' else 'composite type' end from pg_class c "
+	 "where $2 and relkind in ('m', 'f', 'c') and " NOT_IN_EXTENSION("pg_class", "c.oid")
+	 " union select null, format('%s.%I', pronamespace::regnamespace, proname), 'function' from pg_proc p "
+	 "where $2 and p.oid >= 16384 and " NOT_IN_EXTENSION("pg_proc", "p.oid") " order by 1, 2"},
+};
+/* clang-format on */
+
+/* One row of a result. The columns that its query omits are empty. */
+struct object_row {
+	const PGresult *result;
+	int row;
+	struct arena *arena;
+};
+
+static const char *text_at(const struct object_row *r, int column)
+{
+	return column < PQnfields(r->result) &&
+			       PQgetlength(r->result, r->row, column)
+		       ? arena_strdup(r->arena,
+				      PQgetvalue(r->result, r->row, column))
+		       : "";
+}
+
+static const char *canonical_path(const char *text, struct arena *arena)
+{
+	struct sql_path path;
+
+	return text[0] && pg_sql_parse_path(text, arena, &path) && path.schema
+		       ? pg_sql_path(arena, path.schema, path.name)
+		       : text;
+}
+
+static struct name_list list_at(const struct object_row *r, int column)
+{
+	struct name_list list = {0};
+	const char *text = text_at(r, column);
+
+	for (char *rest = text[0] ? arena_strdup(r->arena, text) : NULL;
+	     rest;) {
+		const char *name = strsep(&rest, "\x01");
+
+		name_list_add(&list,
+			      column == AT_USES ? canonical_path(name, r->arena)
+						: name,
+			      r->arena);
+	}
+	return list;
+}
+
+/* Removes what the object's other fields say. */
+static void trim_definition(struct schema_object *o, struct arena *arena)
+{
+	const char *text = o->definition;
+
+	if (o->kind == OBJECT_INDEX || o->kind == OBJECT_PRIMARY_KEY) {
+		text = syntax_find(text, "using");
+	} else if (o->kind == OBJECT_CHECK) {
+		text = syntax_skip(text, "check");
+	} else if (o->kind == OBJECT_FOREIGN_KEY) {
+		text = syntax_find(text, "references");
+		text = text ? syntax_find(text, "(") : NULL;
+		if (text)
+			(void)syntax_take_group(&text, arena);
+	}
+	/* The catalog has changed during the query, which the version will
+	 * show. */
+	o->definition = text ? text : "";
+	if (text && o->is_invalid && o->kind >= OBJECT_CHECK) {
+		const size_t len = strlen(text), cut = strlen(" NOT VALID");
+
+		o->definition =
+			arena_text(arena, text, len > cut ? len - cut : 0);
+	}
+	if (o->kind == OBJECT_FOREIGN_KEY)
+		syntax_read_actions(o);
+}
+
+static void take_object(const struct object_row *r, enum object_kind kind,
+			struct schema_model *out)
+{
+	const char *flags = text_at(r, AT_FLAGS);
+	const char *obstacle = text_at(r, AT_OBSTACLE);
+	struct schema_object *o =
+		schema_add(out,
+			   strchr(flags, 'g')   ? OBJECT_GENERATED
+			   : strchr(flags, 'k') ? OBJECT_PRIMARY_KEY
+			   : strchr(flags, 'f') ? OBJECT_FOREIGN_KEY
+						: kind,
+			   canonical_path(text_at(r, AT_TABLE), r->arena),
+			   text_at(r, AT_NAME));
+
+	if (kind <= OBJECT_PARTITION || !o->table[0])
+		o->name = canonical_path(o->name, r->arena);
+	o->definition = text_at(r, AT_DEFINITION);
+	o->options = text_at(r, AT_OPTIONS);
+	o->parent = text_at(r, AT_PARENT);
+	if (kind != OBJECT_VIEW)
+		o->parent = canonical_path(o->parent, r->arena);
+	o->columns = list_at(r, AT_COLUMNS);
+	o->details = list_at(r, AT_DETAILS);
+	o->uses = list_at(r, AT_USES);
+	o->is_unique = strchr(flags, 'u') != NULL;
+	o->is_constraint = strchr(flags, 'c') != NULL;
+	o->is_invalid = strchr(flags, 'i') != NULL;
+	o->is_plain = strchr(flags, 'p') != NULL;
+	o->obstacle = obstacle[0] ? obstacle : NULL;
+	o->next_value = text_at(r, AT_NEXT);
+	o->extension =
+		text_at(r, AT_EXTENSION)[0] ? text_at(r, AT_EXTENSION) : NULL;
+	trim_definition(o, r->arena);
+}
+
+/* Lists all extensions and tables, and appends the OIDs of the wanted tables as
+ * an array. */
+static int list_tables(struct session *s, const struct schema_query *q,
+		       struct schema_model *out, struct sql *oids,
+		       struct err *e)
+{
+	PGresult *r = NULL;
+	const int error = pg_session_query(s, tables_sql, &r, e);
+
+	if (error)
+		return error;
+	sql_add(oids, "{0");
+	for (int i = 0; i < PQntuples(r); i++) {
+		const char *path = canonical_path(
+			arena_strdup(out->arena, PQgetvalue(r, i, 1)),
+			out->arena);
+
+		if (PQgetvalue(r, i, 2)[0] == 'e')
+			name_list_add(&out->extensions, path, out->arena);
+		if (PQgetvalue(r, i, 2)[0] == 'f')
+			name_list_add(&out->tables, path, out->arena);
+		if (name_list_has(q->tables, path))
+			sql_add(oids, ",%s", PQgetvalue(r, i, 0));
+	}
+	sql_add(oids, "}");
+	PQclear(r);
+	return 0;
+}
+
+static int read_objects(struct session *s, const struct schema_query *q,
+			struct schema_model *out, struct err *e)
+{
+	struct sql oids = {0}, sql = {0};
+	int error = list_tables(s, q, out, &oids, e);
+
+	for (size_t i = 0; !error && (q->tables.n || q->wants_others) &&
+			   i < sizeof queries / sizeof *queries;
+	     i++) {
+		PGresult *r = NULL;
+
+		/* This gives the parameters their types, also those that are
+		 * unused. */
+		sql_clear(&sql);
+		sql_add(&sql,
+			"with typed as (select $1::oid[], $2::bool, $3::bool) "
+			"%s",
+			queries[i].sql);
+		error = pg_session_call(
+			s,
+			&(struct session_call){sql.text,
+					       3,
+					       {oids.text,
+						q->wants_others ? "t" : "f",
+						q->wants_counters ? "t" : "f"}},
+			&r, e);
+		for (int row = 0; !error && row < PQntuples(r); row++)
+			take_object(&(struct object_row){r, row, out->arena},
+				    queries[i].kind, out);
+		PQclear(r);
+	}
+	sql_free(&oids);
+	sql_free(&sql);
+	return error;
+}
+
+static int read_version(struct session *s, uint64_t *out, struct err *e)
+{
+	PGresult *r = NULL;
+	const int error = pg_session_query(s, version_sql, &r, e);
+
+	if (!error)
+		*out = digest64(PQgetvalue(r, 0, 0),
+				(size_t)PQgetlength(r, 0, 0)) |
+		       1;
+	PQclear(r);
+	return error;
+}
+
+/* The functions that print definitions see the newest catalog, whatever the
+ * snapshot. A result therefore counts if the catalog has not changed meanwhile,
+ * or if it is the same twice in a row. */
+int pg_objects_read(struct session *s, const struct schema_query *q,
+		    struct schema_model *out, struct err *e)
+{
+	enum { ATTEMPTS = 5 };
+	uint64_t version = 0, digest = 0;
+	/* Less than deadlock_timeout, so that a migration is never
+	 * the victim. */
+	int error = pg_session_run(s, "set lock_timeout = 500", e);
+
+	if (!error)
+		error = read_version(s, &version, e);
+	if (error || version == q->version)
+		return error ? error : 1;
+	for (int i = 0; i < ATTEMPTS; i++) {
+		struct err why = {0};
+		const uint64_t previous = digest;
+
+		*out = (struct schema_model){.arena = out->arena,
+					     .dialect = NATIVE_POSTGRES,
+					     .version = version};
+		error = read_objects(s, q, out, &why);
+		if (error == ERR_BUSY || error == ERR_TIMEOUT ||
+		    error == ERR_NETWORK)
+			return err_copy(e, &why);
+		if (read_version(s, &version, e))
+			return e->code;
+		schema_finish(out);
+		digest = schema_digest(&(struct schema_model){
+			.objects = out->objects, .n = out->n});
+		if (version == out->version || (!error && digest == previous))
+			return error ? err_copy(e, &why) : 0;
+	}
+	return err_set(e, ERR_BUSY,
+		       "the schema keeps changing; try again when the "
+		       "migration has ended");
+}
