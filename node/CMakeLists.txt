@@ -20,7 +20,7 @@ synod_room(synod_node
     node_notes.c
     admin/access.c
     admin/admin.c
-    admin/acknowledge.c
+    admin/acknowledge.c admin/cutover.c admin/cutover_schema.c
     admin/alerter.c
     admin/amend.c
     admin/anew.c
@@ -144,6 +144,8 @@ synod_room(synod_node
     run/errands.c
     run/evolve.c
     run/evolve_work.c
+    run/migration_pass.c
+    run/migrator.c
     run/external_secrets.c
     run/figures.c
     run/figures_clock.c

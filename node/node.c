@@ -21,6 +21,7 @@
 #include "node/loop/stand_in.h"
 #include "node/rescue/refound.h"
 #include "node/run/external_secrets.h"
+#include "node/run/migrator.h"
 #include "node/run/notifier.h"
 #include "node/run/pruner.h"
 #include "node/run/runner_forget.h"
@@ -100,6 +101,7 @@ static int64_t turn_tasks(struct node *n)
 	int64_t plan_us = assign_turn(&n->run, changed);
 
 	evolver_turn(&n->run);
+	migrator_turn(&n->run);
 	joiner_turn(&n->run);
 	regainer_turn(&n->run);
 	pruner_turn(&n->run);
@@ -464,8 +466,9 @@ int node_open(struct node *n, const char *config_path, struct err *e)
 	    worker_open(&n->ground.imager, "imager", &n->ground.mailbox, e) ||
 	    worker_open(&n->ground.definer, "definer", &n->ground.mailbox, e) ||
 	    errands_open(&n->run, e) || prober_open(&n->run, e) ||
-	    evolver_open(&n->run, e) || referee_open(&n->run, e) ||
-	    runner_open(&n->run, e) || open_members(n, e) || open_door(n, e) ||
+	    evolver_open(&n->run, e) || migrator_open(&n->run, e) ||
+	    referee_open(&n->run, e) || runner_open(&n->run, e) ||
+	    open_members(n, e) || open_door(n, e) ||
 	    http_open(&n->http, n, e) || hooks_open(&n->hooks, &n->ground, e) ||
 	    page_open(&n->page, &n->admin, e))
 		return e->code;
@@ -493,6 +496,7 @@ static bool stop_database_workers(struct node *n)
 	errands_stop(&n->run);
 	return worker_stop(&n->ground.definer, deadline_us) &&
 	       worker_stop(&n->run.evolver.worker, deadline_us) &&
+	       migrator_stop(&n->run, deadline_us) &&
 	       worker_stop(&n->run.errands.worker, deadline_us);
 }
 
@@ -537,6 +541,7 @@ void node_close(struct node *n)
 	pressure_close(&n->admin);
 	notifier_stop(&n->run);
 	evolver_close(&n->run);
+	migrator_close(&n->run);
 	regainer_close(&n->run.regainer);
 	referee_close(&n->run);
 	worker_close(&n->ground.definer);

@@ -17,7 +17,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 36, 47, 53}},
+	{COMMAND(command), {19, 20, 36, 47, 54}},
 	{COMMAND(append), {1, 1, 1, 1, 1}},
 	{COMMAND(event), {8, 8, 14, 14, 14}},
 	{COMMAND(member), {4, 4, 4, 4, 4}},
@@ -87,6 +87,8 @@ static const struct highest table[] = {
 	{COMMAND(key_index__step), {-1, -1, -1, -1, 4}},
 	{COMMAND(backlog), {-1, -1, -1, -1, 6}},
 	{COMMAND(backlog__step), {-1, -1, -1, -1, 2}},
+	{COMMAND(migration), {-1, -1, -1, -1, 8}},
+	{COMMAND(migration_note), {-1, -1, -1, -1, 2}},
 	{COMMAND(inbox), {-1, -1, 5, 5, 5}},
 	{COMMAND(inbox__item), {-1, -1, 2, 2, 2}},
 	{COMMAND(roster), {-1, -1, 5, 6, 6}},
@@ -100,7 +102,7 @@ static const struct highest table[] = {
 	{DEFINITION(field), {7, 10, 20, 21, 22}},
 	{DEFINITION(comparison), {3, 3, 4, 4, 4}},
 	{DEFINITION(comparison__op), {7, 8, 9, 9, 9}},
-	{DEFINITION(side), {9, 12, 28, 29, 37}},
+	{DEFINITION(side), {9, 12, 28, 29, 38}},
 	{DEFINITION(column), {-1, -1, -1, -1, 13}},
 	{DEFINITION(column__state), {-1, -1, -1, -1, 4}},
 	{DEFINITION(column__pending), {-1, -1, -1, -1, 5}},
@@ -117,7 +119,8 @@ static const struct highest table[] = {
 	{DEFINITION(policy__delete_rule), {3, 3, 3, 3, 3}},
 	{DEFINITION(script), {-1, 2, 2, 2, 2}},
 	{DEFINITION(initial), {3, 3, 3, 3, 3}},
-	{DEFINITION(left_out), {-1, -1, 2, 3, 3}},
+	{DEFINITION(left_out), {-1, -1, 2, 3, 4}},
+	{DEFINITION(creation), {-1, -1, -1, -1, 2}},
 	{DEFINITION(left_out__cause), {-1, -1, 0, 2, 2}},
 	{DEFINITION(refill), {-1, -1, 3, 3, 3}},
 	{DEFINITION(reconcile), {-1, -1, -1, 4, 4}},
@@ -130,7 +133,7 @@ static const struct highest table[] = {
 	{DEFINITION(write_gate), {-1, -1, -1, 2, 2}},
 	{DEFINITION(gate_flag), {-1, -1, -1, 3, 3}},
 	{DEFINITION(batching), {-1, -1, -1, 3, 3}},
-	{DEFINITION(sync), {8, 9, 15, 22, 27}},
+	{DEFINITION(sync), {8, 9, 15, 22, 30}},
 	{DEFINITION(excluded), {-1, -1, -1, -1, 4}},
 	{DEFINITION(sync__schema), {2, 2, 2, 2, 2}},
 };

@@ -85,6 +85,9 @@ const struct role_line role_lines[] = {
 	{"schema", "SHOW", ROLE_VIEWER, TRACE_NONE, "id"},
 	{"schema", "APPROVE", ROLE_ADMIN, TRACE_BEFORE, "id"},
 	{"schema", "REJECT", ROLE_ADMIN, TRACE_BEFORE, "id"},
+	{"cutover", "MARK", ROLE_ADMIN, TRACE_NONE, "sync"},
+	{"cutover", "PROGRESS", ROLE_ADMIN, TRACE_NONE, "sync"},
+	{"cutover", "FINISH", ROLE_ADMIN, TRACE_BEFORE, "sync is_reversed"},
 	/* Only who began a backup knows its id. */
 	{"backup", "id", ROLE_ADMIN, TRACE_NONE, ""},
 	{"backup", NULL, ROLE_ADMIN, TRACE_ANYWAY, ""},

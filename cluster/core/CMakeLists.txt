@@ -31,7 +31,7 @@ synod_room(synod_core
     key_change.c
     key_index.c
     key_set.c
-    loss.c
+    loss.c migration.c
     outcome.c
     outcome_archive.c
     placement.c

@@ -21,6 +21,7 @@
 #include "cluster/core/key_index.h"
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/loss.h"
+#include "cluster/core/migration.h"
 #include "cluster/core/quota.h"
 #include "cluster/core/snapshot.h"
 #include "proto/level.h"
@@ -116,7 +117,7 @@ static bool take_alerting(struct control_turn *t,
 	}
 }
 
-/* False: it is not a command of delivery.proto. */
+/* False: it is not a command of delivery.proto or migration.proto. */
 static bool take_delivery(struct control_turn *t,
 			  const Synod__Command__Command *in)
 {
@@ -129,6 +130,9 @@ static bool take_delivery(struct control_turn *t,
 		return true;
 	case SYNOD__COMMAND__COMMAND__BODY_BACKLOG:
 		backlog_take(t, in->backlog);
+		return true;
+	case SYNOD__COMMAND__COMMAND__BODY_MIGRATION:
+		migration_take(t, in->migration);
 		return true;
 	default:
 		return false;

@@ -22,6 +22,7 @@
 #include "cluster/core/ledger/repair/repair.h"
 #include "cluster/core/ledger/repair/replaced.h"
 #include "cluster/core/loss.h"
+#include "cluster/core/migration.h"
 #include "cluster/core/revision.h"
 #include "cluster/core/snapshot.h"
 #include "cluster/core/table_version.h"
@@ -49,6 +50,7 @@ static void reload_catalog(struct control_turn *t)
 	ledger_barrier_follow(&world);
 	repair_follow(&world, before);
 	loss_follow(&world);
+	migration_follow(&world);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);
 	catalog_free(before);

@@ -42,6 +42,7 @@ enum key_letter {
 	KEY_DRAINED = 'n',
 	KEY_PAUSE = 'z',
 	KEY_HOLD = '[',
+	KEY_MIGRATION = '-',
 	KEY_FLOOR = 'f',
 	KEY_QUOTA = 'Z',
 	KEY_WRITE_GATE = '=',

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "node/admin/acknowledge.h"
+#include "node/admin/cutover.h"
 #include "node/admin/export.h"
 #include "node/admin/log_scan.h"
 #include "node/admin/snapshot.h"
@@ -236,6 +237,7 @@ static void dispatch_request(struct admin *admin, struct door_request *request,
 		[SYNOD__ADMIN__REQUEST__BODY_PAUSE] = admin_pause,
 		[SYNOD__ADMIN__REQUEST__BODY_BATCH] = admin_batch,
 		[SYNOD__ADMIN__REQUEST__BODY_ACKNOWLEDGE] = admin_acknowledge,
+		[SYNOD__ADMIN__REQUEST__BODY_CUTOVER] = admin_cutover,
 		[SYNOD__ADMIN__REQUEST__BODY_MOVE] = admin_move,
 		[SYNOD__ADMIN__REQUEST__BODY_DRAIN] = admin_drain,
 		[SYNOD__ADMIN__REQUEST__BODY_CONFLICTS] = admin_conflicts,

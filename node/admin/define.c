@@ -163,10 +163,17 @@ static void create_tables(struct plan_job *j, const struct define_text *d,
 	define_create(env, &j->plan);
 	if (j->plan.n_failed > 0)
 		return;
+	struct arena arena;
+
+	arena_init(&arena, 4096);
+	define_list_created(&j->plan, &arena, env);
 	define_plan_clear(&j->plan);
 	j->is_made = true;
-	env->creates = false;
 	j->code = define_plan(d, env, &j->plan, &j->problems, &j->e);
+	if (j->plan.definition)
+		define_assign_ranges(env, j->plan.definition, true, &j->plan);
+	env->n_created = 0;
+	arena_free(&arena);
 }
 
 static void test_plan(struct plan_job *j)

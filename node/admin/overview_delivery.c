@@ -1,13 +1,17 @@
-/* The backlogs, key indexes and notices of possible loss of a sync. */
+/* The backlogs, key indexes, schema notes and loss notices of a sync. */
+#include "base/phrase.h"
 #include "cluster/core/backlog.h"
 #include "cluster/core/command.h"
 #include "cluster/core/hold.h"
 #include "cluster/core/key_index.h"
 #include "cluster/core/loss.h"
+#include "cluster/core/migration.h"
+#include "connectors/schema/model.h"
 #include "node/admin/overview.h"
+#include "node/run/migration_pass.h"
 
 /* Of one sync, so that the overview fits into a frame. */
-enum { LOSSES_SHOWN = 200 };
+enum { LOSSES_SHOWN = 200, SCHEMA_NOTES_SHOWN = 200 };
 
 struct reading {
 	struct overview *o;
@@ -97,6 +101,45 @@ static void add_loss(const struct reading *r, const struct loss *loss)
 	r->out->losses[r->out->n_losses++] = info;
 }
 
+static void add_schema_note(const struct reading *r, const struct task *t,
+			    const char *text, bool is_failure)
+{
+	if (r->out->n_schema_notes == SCHEMA_NOTES_SHOWN)
+		return;
+	Synod__Admin__SchemaNote *note = overview_list(r->o, 1, sizeof *note);
+
+	synod__admin__schema_note__init(note);
+	note->target = command_text(
+		catalog_name(r->o->view->catalog, task_connection(t->id), "?"));
+	note->text = arena_strdup(r->o->arena, text);
+	note->is_failure = is_failure;
+	if (!r->out->schema_notes)
+		r->out->schema_notes =
+			overview_list(r->o, SCHEMA_NOTES_SHOWN, sizeof(void *));
+	r->out->schema_notes[r->out->n_schema_notes++] = note;
+}
+
+static void add_schema_notes(const struct kv *kv, const struct reading *r,
+			     const struct task *t)
+{
+	Synod__Command__Migration *m =
+		migration_source_of(r->sync, task_connection(t->id))
+			? migration_read(kv, t->id)
+			: NULL;
+
+	if (m && m->n_waiting)
+		add_schema_note(r, t,
+				schema_text(r->o->arena,
+					    "%u schema change%s in progress",
+					    m->n_waiting,
+					    phrase_s(m->n_waiting)),
+				false);
+	for (size_t i = 0; m && i < m->n_notes; i++)
+		add_schema_note(r, t, m->notes[i]->text,
+				m->notes[i]->is_failure);
+	migration_record_free(m);
+}
+
 static void read_delivery(const struct kv *kv, void *ctx)
 {
 	const struct reading *r = ctx;
@@ -108,8 +151,10 @@ static void read_delivery(const struct kv *kv, void *ctx)
 			&r->o->view->tasks,
 			task_apply_id(sync->id, sync->connection_ids[i]));
 
-		if (t)
-			add_backlog(kv, r, t);
+		if (!t)
+			continue;
+		add_backlog(kv, r, t);
+		add_schema_notes(kv, r, t);
 	}
 	for (size_t i = 0; i < sync->n_tables; i++)
 		add_key_index(kv, r, sync->tables[i]);

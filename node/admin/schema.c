@@ -175,7 +175,8 @@ static void hear_revision_fate(void *room, void *ctx, int code, uint64_t index)
 	}
 	evolve_work_say(w);
 	/* The pause was that of the table that it is no more. */
-	if (w->evolution.is_another || !j->items[0].is_paused)
+	if (w->evolution.is_another || w->evolution.is_removed ||
+	    !j->items[0].is_paused)
 		finish_decision(j, index);
 	else
 		resume_table(j);

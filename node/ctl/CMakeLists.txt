@@ -12,7 +12,7 @@ add_library(synod_ctl STATIC
     history.c lines.c link.c man.c members.c members_set.c metrics.c moves.c
   node.c options.c output.c output_cell.c output_text.c overview.c pages.c schema.c status.c stop.c
   connection_login.c redirect.c secret.c
-  snapshot.c sync.c sync_act.c sync_compare.c
+  snapshot.c sync.c sync_act.c sync_compare.c sync_cutover.c
     sync_tap.c tail.c token.c types.c view.c watch.c work.c)
 # What works without a cluster, on the first day.
 target_sources(synod_ctl PRIVATE cert.c cert_check.c completion.c init.c)

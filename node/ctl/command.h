@@ -48,6 +48,7 @@ struct ctl_command {
 	X(command_sync_compare)           \
 	X(command_sync_pause)             \
 	X(command_sync_resume)            \
+	X(command_sync_cutover)           \
 	X(command_sync_acknowledge)       \
 	X(command_sync_batch)             \
 	X(command_sync_move)              \

@@ -322,7 +322,7 @@ static void note_discarded(struct ctl *c, const Synod__Admin__DefineResponse *r)
 			    "reached their targets");
 }
 
-static int commit_plan(struct ctl *c, const struct config_wanted *w)
+int config_commit(struct ctl *c, const struct config_wanted *w)
 {
 	int rc = config_plan_ask(c, w,
 				 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY);
@@ -371,7 +371,7 @@ int config_apply(struct ctl *c, struct config_wanted *w)
 		return rc;
 	if (c->options.plan) {
 		w->hash = c->options.plan;
-		return commit_plan(c, w);
+		return config_commit(c, w);
 	}
 	rc = config_plan_ask(c, w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
 	if (rc == 0 && w->edited_revision &&
@@ -387,7 +387,7 @@ int config_apply(struct ctl *c, struct config_wanted *w)
 		return rc;
 	/* It stays until the next request has left. */
 	w->hash = c->response->define->plan_hash;
-	return commit_plan(c, w);
+	return config_commit(c, w);
 }
 
 static int run_apply(struct ctl *c)

@@ -33,6 +33,8 @@ void config_plan_show(struct ctl *c, const struct config_wanted *w,
 /* Shows the plan, asks unless it is harmless, and applies it. 0: c->response is
  * a DefineResponse; else the exit code. */
 int config_apply(struct ctl *c, struct config_wanted *w);
+/* Likewise, but it asks nothing, and shows the plan only if that fails. */
+int config_commit(struct ctl *c, const struct config_wanted *w);
 
 /* -- config.c -------------------------------------------------------------- */
 /* The number of the active revision; 0: there is none. 0, or the exit code. */

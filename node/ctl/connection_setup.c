@@ -277,14 +277,17 @@ static const char *without_table(const char *text, const char *table)
 		       : text;
 }
 
-static void take_plan(const Synod__Admin__DefineResponse *r, const char *name,
-		      struct items *out)
+static void take_plan(const struct ctl *c, struct items *out)
 {
+	const Synod__Admin__DefineResponse *r = c->response->define;
+	const char *name = c->args[0];
+
 	out->list = mem_zero(r->n_changes + 1, sizeof(out->list[0]));
 	for (size_t i = 0; i < r->n_changes; i++) {
 		const Synod__Admin__DefineChange *d = r->changes[i];
 		bool is_create = strcmp(d->class_name, "create") == 0;
-		if ((d->mark[0] != '!' && !is_create) ||
+		if ((d->mark[0] != '!' && !d->repair[0]) ||
+		    (is_create && !c->options.is_create) ||
 		    strncmp(d->what, "connection ", 11) != 0 ||
 		    strcmp(d->what + 11, name) != 0)
 			continue;
@@ -304,7 +307,7 @@ static void take_findings(const Synod__Admin__ConnectionResponse *r,
 	out->list = mem_zero(r->n_findings + 1, sizeof(out->list[0]));
 	for (size_t i = 0; i < r->n_findings; i++) {
 		const Synod__Admin__Finding *f = r->findings[i];
-		if (f->marks & FINDING_NOTE)
+		if ((f->marks & FINDING_NOTE) && !f->repair[0])
 			continue;
 		out->list[out->n++] = (struct item){.table = f->table,
 						    .text = f->text,
@@ -354,7 +357,7 @@ static int ask_for_findings(struct ctl *c, struct items *out)
 	if (rc == 0)
 		rc = config_plan_refused(c, &w, c->response->define);
 	if (rc == 0)
-		take_plan(c->response->define, c->args[0], out);
+		take_plan(c, out);
 	config_file_clear(&w.file);
 	return rc;
 }
@@ -398,7 +401,7 @@ static int ask_in_force(struct ctl *c, struct items *out)
 		rc = config_plan_ask(
 			c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
 		if (rc == 0 && c->response->define->n_problems == 0)
-			take_plan(c->response->define, c->args[0], out);
+			take_plan(c, out);
 		if (rc || has_joining_repair(out))
 			return rc;
 		free(out->list);

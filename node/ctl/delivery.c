@@ -76,6 +76,29 @@ static void judge_indexes(struct health *h, const Synod__Admin__SyncInfo *sync)
 			   sync->name, table, n > 1 ? " and others" : "");
 }
 
+static void judge_schema(struct health *h, const Synod__Admin__SyncInfo *sync,
+			 bool is_failure)
+{
+	char next[HEALTH_NEXT_MAX] = "", more[HEALTH_TEXT_MAX] = "";
+	const Synod__Admin__SchemaNote *first = NULL;
+	size_t n = 0;
+
+	for (size_t i = 0; i < sync->n_schema_notes; i++)
+		if ((bool)sync->schema_notes[i]->is_failure == is_failure &&
+		    !n++)
+			first = sync->schema_notes[i];
+	if (!first)
+		return;
+	phrase_add(next, sizeof next, "synodctl sync show %s%s",
+		   SHELL_Q(sync->name), is_failure ? "  # it is retried" : "");
+	if (n > 1)
+		phrase_add(more, sizeof more, " (and %zu more)", n - 1);
+	h->harm = HEALTH_HARM_RISK;
+	health_add(h, is_failure ? HEALTH_WARN : HEALTH_OK, next,
+		   "%s: %s: %s%s", sync->name, first->target, first->text,
+		   more);
+}
+
 void delivery_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 {
 	const enum health_harm harm = h->harm;
@@ -85,6 +108,8 @@ void delivery_judge(struct health *h, const Synod__Admin__SyncInfo *sync)
 	for (size_t i = 0; i < sync->n_backlogs; i++)
 		judge_backlog(h, sync->name, sync->backlogs[i]);
 	judge_indexes(h, sync);
+	judge_schema(h, sync, true);
+	judge_schema(h, sync, false);
 	h->harm = harm;
 }
 
@@ -113,6 +138,13 @@ static const struct column notice_columns[] = {
 	{"text", "NOTICE", COLUMN_TEXT, COLUMN_IS_LONG},
 };
 SHAPE(notice, notice_columns);
+
+static const struct column schema_columns[] = {
+	{"target", "TARGET", COLUMN_TEXT, 0},
+	{"state", "STATE", COLUMN_TEXT, COLUMN_IS_STATE},
+	{"text", "SCHEMA", COLUMN_TEXT, COLUMN_IS_LONG},
+};
+SHAPE(schema_note, schema_columns);
 
 static void begin_list(struct output *o, const char *key,
 		       const struct shape *shape)
@@ -171,6 +203,23 @@ static void put_notices(struct output *o, const Synod__Admin__SyncInfo *sync)
 	output_aside_end(o);
 }
 
+static void put_schema_notes(struct output *o,
+			     const Synod__Admin__SyncInfo *sync)
+{
+	begin_list(o, "schema_notes", &shape_schema_note);
+	for (size_t i = 0; i < sync->n_schema_notes; i++) {
+		const Synod__Admin__SchemaNote *note = sync->schema_notes[i];
+
+		output_row(o, (struct cell[N_OF(schema_columns)]){
+				      cell_text(note->target),
+				      cell_text(note->is_failure ? "failed"
+								 : "note"),
+				      cell_text(note->text),
+			      });
+	}
+	output_aside_end(o);
+}
+
 void delivery_put_tables(struct output *o, const Synod__Admin__SyncInfo *sync)
 {
 	if (sync->n_backlogs)
@@ -179,6 +228,8 @@ void delivery_put_tables(struct output *o, const Synod__Admin__SyncInfo *sync)
 		put_indexes(o, sync);
 	if (sync->n_losses)
 		put_notices(o, sync);
+	if (sync->n_schema_notes)
+		put_schema_notes(o, sync);
 }
 
 /* -- sync acknowledge ------------------------------------------------------ */

@@ -23,6 +23,7 @@ static const struct need needs[] = {
 	{"sync show", ROLE_VIEWER},
 	{"sync lag", ROLE_VIEWER},
 	{"sync stats", ROLE_VIEWER},
+	{"sync cutover", ROLE_ADMIN},
 	{"sync", ROLE_OPERATOR},
 	{"snapshot", ROLE_OPERATOR},
 	{"flag set", ROLE_ADMIN},

@@ -1,5 +1,7 @@
 /* synodctl sync compare: are all sides of a sync equal? A node reads them; it
  * is asked how far it is until it knows. */
+#include "node/ctl/sync_compare.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +10,6 @@
 #include "base/phrase.h"
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
-#include "node/ctl/stop.h"
 #include "proto/value.h"
 
 enum {
@@ -362,9 +363,26 @@ static int judge_comparison(struct ctl *c,
 	return EXIT_DONE;
 }
 
+int sync_compare_run(struct ctl *c, struct stop *stop,
+		     struct link_answer *answer)
+{
+	struct asking a = {.body = SYNOD__ADMIN__COMPARE_REQUEST__INIT};
+
+	a.body.sync = c->args[0];
+	a.body.table = ctl_text(c->options.table);
+	a.body.limit =
+		c->options.limit ? (uint32_t)c->options.limit : LIMIT_DEFAULT;
+	const int rc = wait_for_end(c, &a, stop);
+
+	if (a.is_shown)
+		fputs("\r\033[K", c->world->err);
+	*answer = a.answer;
+	return rc;
+}
+
 static int run_sync_compare(struct ctl *c)
 {
-	struct asking a = {0};
+	struct link_answer answer = {0};
 	struct stop stop;
 	struct err e = {0};
 	if (c->options.limit > LIMIT_COMPARE_ROWS)
@@ -372,21 +390,14 @@ static int run_sync_compare(struct ctl *c)
 				 LIMIT_COMPARE_ROWS);
 	if (stop_begin(&stop, &e))
 		return ctl_fail(c, &e, NULL);
-	synod__admin__compare_request__init(&a.body);
-	a.body.sync = c->args[0];
-	a.body.table = ctl_text(c->options.table);
-	a.body.limit =
-		c->options.limit ? (uint32_t)c->options.limit : LIMIT_DEFAULT;
-	int rc = wait_for_end(c, &a, &stop);
+	int rc = sync_compare_run(c, &stop, &answer);
 	stop_end(&stop);
-	if (a.is_shown)
-		fputs("\r\033[K", c->world->err);
 	if (rc == 0) {
 		const Synod__Admin__CompareResponse *r =
-			a.answer.response->compare;
+			answer.response->compare;
 		rc = judge_comparison(c, r, show_comparison(c, r));
 	}
-	link_answer_clear(&a.answer);
+	link_answer_clear(&answer);
 	return rc;
 }
 

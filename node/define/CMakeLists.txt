@@ -20,6 +20,12 @@ synod_room(synod_define
     constant.c
     copies.c
     create.c
+    create_details.c
+    create_run.c
+    join_create.c
+    mirror.c
+    reshape_migrate.c
+    table_pair.c
     deletes.c
     diff.c
     documents.c

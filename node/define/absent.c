@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "cluster/core/backlog.h"
+#include "node/define/create.h"
+#include "node/define/mirror.h"
 #include "node/define/mode.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -13,8 +15,8 @@ static bool is_recorded(const struct compile *c, bool is_two_way)
 	       c->env->level >= LEVEL_COMPLETE_LOG;
 }
 
-static const Synod__Definition__LeftOut *
-find_left_out(const Synod__Definition__Sync *s, const char *table)
+const Synod__Definition__LeftOut *
+absent_find_left_out(const Synod__Definition__Sync *s, const char *table)
 {
 	for (size_t i = 0; s && i < s->n_left_out; i++)
 		if (strcmp(s->left_out[i]->table, table) == 0)
@@ -30,7 +32,8 @@ bool absent_is_allowed(const struct compile *c, const struct define_sync *s,
 		lookup_sync_named(c->env->current, s->name);
 
 	/* With `names: alike`, only the target knows its names. */
-	if (!old || !is_recorded(c, s->is_two_way) || c->env->creates ||
+	if (!old || !is_recorded(c, s->is_two_way) ||
+	    (mirror_creates(c, s) && !(c->only_sync && k->is_down)) ||
 	    mode_is_shadow(s) || compile_is_alike(s, entry) || !k->connector ||
 	    k->connector->kind == NATIVE_NONE || !k->connector->alter.run ||
 	    k->definition->list[0])
@@ -43,7 +46,9 @@ bool absent_is_allowed(const struct compile *c, const struct define_sync *s,
 	/* Without Sync.patterns, the tables that stay out were not recorded. A
 	 * target may never get the table, so its backlog needs a limit, unless
 	 * it is down and holds the log anyway. */
-	return c->only_sync && old->patterns && !find_left_out(old, table) &&
+	return c->only_sync && old->patterns &&
+	       (!absent_find_left_out(old, table) ||
+		join_creates_table(old, table)) &&
 	       (k->is_down || backlog_may_skip(old));
 }
 
@@ -64,10 +69,12 @@ void absent_leave_out(struct compile *c, Synod__Definition__Sync *s,
 		      const char *table, const struct compile_connection *k)
 {
 	const Synod__Definition__LeftOut *was =
-		k->is_down ? find_left_out(c->only_sync, table) : NULL;
+		k->is_down ? absent_find_left_out(c->only_sync, table) : NULL;
+	const Synod__Definition__Sync *old =
+		lookup_sync_named(c->env->current, s->name);
 	struct line why = {0};
 
-	if (!is_recorded(c, s->is_two_way) || find_left_out(s, table))
+	if (!is_recorded(c, s->is_two_way) || absent_find_left_out(s, table))
 		return;
 	if (k->is_down)
 		line_put(&why, "it is added once %s is reachable and has it",
@@ -77,6 +84,10 @@ void absent_leave_out(struct compile *c, Synod__Definition__Sync *s,
 	compile_add_left_out(c->arena, s, table,
 			     was ? was->why : arena_strdup(c->arena, why.text),
 			     c->env->level);
+	/* One that Synod has yet to create is not missing on purpose. */
+	if (old && join_creates_table(old, table) &&
+	    (c->only_sync || absent_find_left_out(old, table)))
+		return;
 	s->left_out[s->n_left_out - 1]->cause =
 		was ? was->cause : SYNOD__DEFINITION__LEFT_OUT__CAUSE__SINGLE;
 }

@@ -29,4 +29,8 @@ const char *absent_name(struct compile *c, const struct compile_connection *k,
  * (create.c). False: a problem says why not. */
 bool table_assume(struct table_work *w, struct table_side *into);
 
+/* NULL: the sync, which may be NULL, does not list the table. */
+const Synod__Definition__LeftOut *
+absent_find_left_out(const Synod__Definition__Sync *s, const char *table);
+
 #endif

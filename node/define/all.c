@@ -4,8 +4,10 @@
 
 #include "node/define/absent.h"
 #include "node/define/compile.h"
+#include "node/define/create.h"
 #include "node/define/excluded.h"
 #include "node/define/lend.h"
+#include "node/define/mirror.h"
 #include "node/define/names.h"
 #include "node/define/rename.h"
 #include "node/define/use.h"
@@ -154,14 +156,21 @@ static const char *name_there(struct search *q, const struct candidate *from,
 	return strchr(from->plain, '.') ? NULL : from->plain;
 }
 
+static struct compile_connection *member_at(const struct search *q, size_t side)
+{
+	return compile_connection(q->c, q->sync->members[side].text);
+}
+
 /* Sides that lack a table get it, if that is wanted: sides has the others. */
 static bool fill_sides(struct search *q, struct candidate **sides)
 {
-	const struct candidate *from = sides[0];
+	const struct candidate *from = NULL;
 
-	for (size_t i = 1; i < q->sync->n_members && !from; i++)
-		from = q->sync->is_two_way ? sides[i] : NULL;
-	if (!q->c->env->creates || !from)
+	for (size_t i = 0; i < q->sync->n_members && !from; i++)
+		from = mirror_is_origin(q->sync, i) ? sides[i] : NULL;
+	if (!mirror_creates(q->c, q->sync) || !from ||
+	    (q->c->only_sync &&
+	     !join_creates_table(q->c->only_sync, from->name)))
 		return false;
 	for (size_t i = 0; i < q->sync->n_members; i++) {
 		if (sides[i])
@@ -170,14 +179,14 @@ static bool fill_sides(struct search *q, struct candidate **sides)
 		if (!name)
 			return false;
 		sides[i] = arena_alloc(q->c->arena, sizeof *sides[i]);
-		*sides[i] = (struct candidate){.side = i, .name = name};
+		*sides[i] = (struct candidate){
+			.side = i,
+			.name = member_at(q, i)->is_down
+					? absent_name(q->c, member_at(q, i),
+						      name)
+					: name};
 	}
 	return true;
-}
-
-static struct compile_connection *member_at(const struct search *q, size_t side)
-{
-	return compile_connection(q->c, q->sync->members[side].text);
 }
 
 /* Targets without the table take part all the same, if another one has it. */

@@ -8,6 +8,7 @@
 #include "node/define/breaker.h"
 #include "node/define/flags.h"
 #include "node/define/links.h"
+#include "node/define/mirror.h"
 #include "node/define/mode.h"
 #include "node/define/names.h"
 #include "node/define/text.h"
@@ -347,6 +348,7 @@ static void check_sync(struct check *c, struct define_sync *s)
 		define_check_member(c->problems, s, s->initial.authority,
 				    s->initial.authority_key->value->place);
 	mode_check_text(s, c->problems);
+	mirror_check_text(s, c->problems);
 }
 
 /* -- tables that several syncs have ---------------------------------------- */

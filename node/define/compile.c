@@ -14,9 +14,11 @@
 #include "node/define/altered.h"
 #include "node/define/batching.h"
 #include "node/define/breaker.h"
+#include "node/define/create.h"
 #include "node/define/flags.h"
 #include "node/define/lend.h"
 #include "node/define/links.h"
+#include "node/define/mirror.h"
 #include "node/define/mode.h"
 #include "node/define/rename.h"
 #include "proto/keyless.h"
@@ -230,9 +232,34 @@ static void remember_table(struct compile *c, const struct define_sync *s,
 				(s->initial.load == LOAD_MERGE ||
 				 t->has_joined),
 			.is_two_way = s->is_two_way,
+			/* The first side keeps the keys below all ranges. */
+			.wants_new_ranges = s->is_two_way && i > 0 &&
+					    !sync->mirrored_id &&
+					    mirror_takes_schemas(s),
+			.needs_ddl =
+				mirror_origin_id(sync) &&
+				(t->sides[i]->is_target || sync->takes_tables),
 			.load_chunk = (uint32_t)s->initial.chunk};
 		define_before(sync, out);
 		origin_attach(out, c->arena);
+	}
+}
+
+static void mark_created(struct compile *c, const struct sync_work *w,
+			 Synod__Definition__Table *t)
+{
+	for (size_t i = 0;
+	     i < t->n_sides && c->env->level >= LEVEL_COMPLETE_LOG; i++) {
+		const struct compile_connection *k =
+			known_connection(c, w->text->members[i].text);
+		Synod__Definition__Side *s = t->sides[i];
+
+		/* A running sync creates it when the side returns. */
+		s->is_created |=
+			create_was_made(c->env, k->definition, s->table,
+					c->arena) ||
+			(c->only_sync && mirror_origin_id(c->only_sync) &&
+			 k->is_down && absent_is_unseen(k, s));
 	}
 }
 
@@ -250,6 +277,7 @@ bool compile_take(struct compile *c, struct sync_work *w,
 		t->has_joined |= absent_is_unseen(
 			known_connection(c, w->text->members[i].text),
 			t->sides[i]);
+	mark_created(c, w, t);
 	compile_history(c, w, t);
 	mode_catch_up(c, w, t);
 	compile_take_sites(c, w, t);
@@ -287,7 +315,7 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	out->reconcile = make_reconcile(c, s);
 	compile_breaker(c, s, out);
 	out->batching = compile_batching(c, s);
-	out->schema = (Synod__Definition__Sync__Schema)s->schema;
+	mirror_compile(c, s, out);
 	out->keeps_base = compile_keeps_base(c, s);
 	out->keeps_history = s->keeps_history;
 	mode_compile(c, s, out);

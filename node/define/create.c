@@ -1,35 +1,19 @@
-/* Tables that a side lacks: what makes them there, in an order that works;
- * then, if somebody wants it, made. */
+#include "node/define/create.h"
+
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/schema/writer.h"
 #include "connectors/slice.h"
 #include "connectors/sql/create.h"
 #include "connectors/sql/online.h"
 #include "node/define/absent.h"
-#include "node/define/errand.h"
 #include "node/define/lend.h"
+#include "node/define/mirror.h"
 #include "node/define/table_inner.h"
+#include "node/define/table_pair.h"
 #include "node/define/unfit.h"
 #include "proto/lookup.h"
-
-/* A table that is to be made. */
-struct compile_lack {
-	const struct define_sync *sync;
-	const struct compile_connection *from, *into;
-	struct connector_schema schema; /* as it will be there */
-	Synod__Definition__Side slice;  /* its constants, which stand first */
-	/* In the side that has it: the table, its columns in the order of the
-	 * others of schema, its foreign keys and unique values. */
-	const char *was;
-	struct connector_schema source;
-	const char **columns;
-	const struct reference *keys;
-	size_t n_keys;
-	bool is_made;    /* its statement stands in the plan */
-	bool is_shared;  /* that is the one of another sync */
-	bool is_assumed; /* nobody is asked to create it */
-};
 
 /* -- one table ------------------------------------------------------------- */
 
@@ -133,6 +117,63 @@ static struct connector_schema widen_mapped(struct table_work *w,
 	return s;
 }
 
+static bool has_condition(const struct define_where *w, const char *connection)
+{
+	for (size_t i = 0; i < w->n_conditions; i++)
+		if (strcmp(w->conditions[i].connection, connection) == 0)
+			return true;
+	return false;
+}
+
+static bool is_cleared_by_rule(const struct define_sync *s, const char *column)
+{
+	for (size_t i = 0; i < s->n_quality; i++)
+		for (size_t j = 0; j < s->quality[i].n_fields; j++)
+			if (strcasecmp(s->quality[i].fields[j].text, column) ==
+			    0)
+				return true;
+	return false;
+}
+
+static struct table_pair pair_of_lack(const struct table_work *w,
+				      const struct compile_lack *l)
+{
+	const struct ddl_writer to = {.dialect = l->into->connector->kind,
+				      .arena = w->c->arena};
+	const char *from = l->from->definition->name,
+		   *into = l->into->definition->name;
+	const bool is_one_way = !w->sync->is_two_way,
+		   has_filter = has_condition(&w->text->where, from);
+	const bool is_same_name =
+		l->from->connector->kind == to.dialect &&
+		strcmp(writer_path(&to, l->was),
+		       writer_path(&to, l->schema.table)) == 0;
+	struct table_pair out = {
+		.source = l->was,
+		.target = is_same_name ? l->was : l->schema.table,
+		.columns = arena_zero(to.arena, l->source.n + 1,
+				      sizeof *out.columns),
+		.n_columns = l->source.n,
+		.is_filtered =
+			is_one_way &&
+			(has_filter || has_condition(&w->text->holds, into)),
+		.keeps_deleted =
+			is_one_way &&
+			(define_keeps_deleted(w->sync, w->text) ||
+			 (has_filter && w->text->where.on_leave == LEAVE_KEEP)),
+		.is_shared = l->slice.n_constants > 0};
+
+	for (size_t i = 0; i < out.n_columns; i++)
+		out.columns[i] = (struct column_pair){
+			.source = l->columns[i],
+			.target = l->schema.columns[l->slice.n_constants + i]
+					  .name,
+			.is_transformed =
+				is_mapped(w, l->columns[i], from, into) ||
+				is_cleared_by_rule(w->sync, l->columns[i])};
+	return out;
+}
+
 /* What becomes of them there. */
 static int take_schema(struct table_work *w, const struct table_side *from,
 		       const struct table_side *into, struct compile_lack *out,
@@ -165,6 +206,10 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 	for (size_t i = 0; i < here.n; i++) {
 		out->columns[i] = here.columns[i].name;
 		out->schema.columns[i].name = there[i];
+		if (w->sync->schema == DEFINE_SCHEMA_MIRROR &&
+		    mirror_wants_boolean(into->connection->connector,
+					 &here.columns[i]))
+			out->schema.columns[i].native = "boolean";
 		out->schema.columns[i].is_counted =
 			is_counted_there(w, from, into, &here.columns[i]);
 	}
@@ -218,6 +263,7 @@ void table_create(struct table_work *w, const struct table_side *from,
 		return;
 	}
 	compile_look_orphans(c, from->connection, &lack.source);
+	lack.pair = pair_of_lack(w, &lack);
 	lack.keys = lack.source.keys;
 	lack.n_keys = lack.source.n_keys;
 	c->lacks = mem_room(c->lacks, c->n_lacks, &c->cap_lacks,
@@ -325,10 +371,41 @@ static const struct compile_lack *find_lack(const struct compile *c,
 	return found;
 }
 
-static struct unfit unfit_of(const struct compile_lack *l)
+static const char *why_unkept(const struct compile *c,
+			      const struct compile_lack *l,
+			      struct reference key)
 {
-	return (struct unfit){l->from, l->into, &l->source, l->schema.table,
-			      l->schema.columns + l->slice.n_constants};
+	const struct name_list columns = {key.columns, key.n};
+
+	if (!key.parent_name)
+		return translation_why_unkept(&l->pair, columns, NULL);
+	const struct compile_lack *made = find_lack(c, l, key.parent_name);
+	const struct connector_table *into = NULL,
+				     *from = made ? NULL
+						  : synced_as(l,
+							      key.parent_name,
+							      &into);
+	const struct table_pair parent =
+		made   ? made->pair
+		: from ? table_pair_of(from->table, from->side, into->side,
+				       c->arena)
+		       : (struct table_pair){0};
+
+	return translation_why_unkept(&l->pair, columns, &parent);
+}
+
+/* key may be NULL. */
+static struct unfit unfit_of(const struct compile *c,
+			     const struct compile_lack *l,
+			     const struct reference *key)
+{
+	return (struct unfit){l->from,
+			      l->into,
+			      &l->source,
+			      l->schema.table,
+			      l->schema.columns + l->slice.n_constants,
+			      key ? why_unkept(c, l, *key) : NULL,
+			      l->pair.keeps_deleted};
 }
 
 /* A key by the names that it has there. False: it means a column or a table
@@ -361,34 +438,38 @@ static bool key_there(const struct compile *c, const struct compile_lack *l,
 		      const struct reference *of, struct reference *out,
 		      const struct compile_lack **parent)
 {
-	const struct unfit u = unfit_of(l);
+	const struct unfit u = unfit_of(c, l, of);
 
 	return name_key(c, l, of, out, parent) && unfit_takes_reference(&u, of);
 }
 
 /* -- the statements -------------------------------------------------------- */
 
-static void add_statement(struct compile *c, const struct compile_lack *l,
-			  const char *said, const char *sql)
+void create_add_statement(struct compile *c, const struct compile_lack *l,
+			  struct create_statement s)
 {
 	struct define_plan *p = c->plan;
 	struct define_change *change = line_add(
 		p, LINE_CREATE, of_connection(l->into->definition->name),
-		"%s: %s", l->schema.table, said);
+		"%s: %s", l->schema.table, s.text);
 
 	change->table = l->schema.table;
-	change->repair = online_repair(l->into->connector->kind, sql, c->arena);
+	change->repair =
+		online_repair(l->into->connector->kind, s.repair, c->arena);
+	/* The list doubles whenever its length is a power of two. */
+	if (!(p->n_creates & (p->n_creates - 1)))
+		p->creates = arena_widen(c->arena, p->creates, p->n_creates,
+					 p->n_creates + 1, sizeof *p->creates);
 	p->creates[p->n_creates++] =
 		(struct define_create){.connection = l->into->definition,
 				       .connector = l->into->connector,
 				       .node = l->into->node,
 				       .table = l->schema.table,
-				       .sql = sql};
+				       .sql = s.sql};
 }
 
-/* What several tables may need; NULL: nothing. */
-static void add_once(struct compile *c, const struct compile_lack *l,
-		     const char *said, const char *sql)
+void create_add_once(struct compile *c, const struct compile_lack *l,
+		     const char *text, const char *sql)
 {
 	const struct define_plan *p = c->plan;
 	bool is_there = !sql;
@@ -397,7 +478,8 @@ static void add_once(struct compile *c, const struct compile_lack *l,
 		is_there = p->creates[i].connection == l->into->definition &&
 			   strcmp(p->creates[i].sql, sql) == 0;
 	if (!is_there)
-		add_statement(c, l, said, sql);
+		create_add_statement(c, l,
+				     (struct create_statement){text, sql, sql});
 }
 
 /* Does it wait for a table that is not made yet? SQLite takes references to
@@ -458,13 +540,16 @@ static void take_collations(struct compile *c, struct compile_lack *l,
 
 static void tell_unfit(struct compile *c, const struct compile_lack *l)
 {
-	const struct unfit u = unfit_of(l);
+	const struct unfit u = unfit_of(c, l, NULL);
 	const struct compile_lack *parent;
 	struct reference key;
 
-	for (size_t i = 0; i < l->n_keys; i++)
+	for (size_t i = 0; i < l->n_keys; i++) {
+		const struct unfit of_key = unfit_of(c, l, &l->keys[i]);
+
 		if (name_key(c, l, &l->keys[i], &key, &parent))
-			unfit_tell_reference(c, &u, &l->keys[i]);
+			unfit_tell_reference(c, &of_key, &l->keys[i]);
+	}
 	unfit_tell_values(c, &u);
 }
 
@@ -486,20 +571,14 @@ static void make_table_there(struct compile *c, struct compile_lack *l)
 	}
 	l->schema.keys = keys;
 	l->schema.n_keys = n;
-	add_once(c, l, "create its schema if it does not exist",
-		 create_home(l->into->connector, l->schema.table, c->arena));
-	for (size_t i = 0; i < l->schema.n; i++)
-		add_once(c, l, "create a column type if it does not exist",
-			 l->schema.columns[i].make_type);
-	add_statement(c, l, "the table does not exist and will be created",
-		      create_table(l->into->connector, &l->schema, c->arena));
+	create_add_statement(c, l, create_write_table(c, l));
 	l->is_made = true;
 	tell_unfit(c, l);
 	const char *sql = create_whole_rows(l->into->connector, l->schema.table,
 					    c->arena);
 	if (sql && l->sync->is_two_way)
-		add_statement(c, l, "make its changes include the full old row",
-			      sql);
+		create_add_once(
+			c, l, "make its changes include the full old row", sql);
 }
 
 static bool is_ready(const struct compile *c, const struct compile_lack *l)
@@ -546,23 +625,17 @@ static void make_late(struct compile *c, const struct compile_lack *l)
 		for (size_t j = 0; j < l->schema.n_keys; j++)
 			is_there |= l->schema.keys[j].name == key.name;
 		if (!is_there)
-			add_statement(c, l,
-				      "add its foreign key to a table that is "
-				      "created later",
-				      create_reference(l->into->connector,
-						       l->schema.table, &key,
-						       c->arena));
+			create_add_once(
+				c, l,
+				"add its foreign key to a table that is "
+				"created later",
+				create_write_reference(c, l, &key));
 	}
 }
 
 void compile_create(struct compile *c)
 {
-	size_t n = c->n_lacks;
-
-	for (size_t i = 0; i < c->n_lacks; i++)
-		n += c->lacks[i].n_keys + c->lacks[i].schema.n + 2;
-	c->plan->creates =
-		arena_alloc(c->arena, (n + 1) * sizeof c->plan->creates[0]);
+	create_read_details(c);
 	while (make_next(c, false) > 0 || make_next(c, true) > 0)
 		;
 	for (size_t i = 0; i < c->n_lacks; i++)
@@ -625,7 +698,10 @@ static size_t gather_new(struct compile *c, const struct compile_connection *k,
 		side->is_target = true;
 		side->is_source = l->sync->is_two_way;
 		out[n++] = (struct connector_table){
-			.side = side, .is_two_way = l->sync->is_two_way};
+			.side = side,
+			.is_two_way = l->sync->is_two_way,
+			.needs_ddl = l->sync->schema == DEFINE_SCHEMA_MIRROR &&
+				     !c->env->creates};
 	}
 	return n;
 }
@@ -663,79 +739,4 @@ void compile_check_new(struct compile *c, struct compile_connection *k,
 		connector_find(out, true, NULL, NULL, "%s", "");
 		out->list[out->n - 1] = found.list[i];
 	}
-}
-
-/* -- making them ----------------------------------------------------------- */
-
-static void fail_statement(struct define_plan *p,
-			   const struct define_create *of, const char *why)
-{
-	struct define_change *change =
-		line_add(p, LINE_FAILED, of_connection(of->connection->name),
-			 "%s: could not create the table; its owner can create "
-			 "it manually: %s",
-			 of->table, why);
-
-	change->table = of->table;
-	change->shape = "could not create the table";
-	change->repair = online_repair(of->connector->kind, of->sql, &p->arena);
-}
-
-/* Statements for one connection. */
-struct batch {
-	struct arena *arena;
-	struct connector_statement *list;
-	size_t n;
-};
-
-/* By whichever node reaches it. */
-static int run_batch(const struct define_env *env,
-		     const struct define_create *of, struct batch *b,
-		     struct err *e)
-{
-	const struct connector_target target =
-		define_target(env, of->connection);
-	struct errand errand = {.others = env->others,
-				.target = &target,
-				.arena = b->arena,
-				.node = of->node};
-
-	return of->node ? errand_run(&errand, b->list, b->n, e)
-			: of->connector->alter.run(&target, b->list, b->n,
-						   b->arena, e);
-}
-
-static void create_on(const struct define_env *env, struct define_plan *p,
-		      const struct define_create *first)
-{
-	struct batch b = {.arena = &p->arena};
-	const struct define_create **of =
-		arena_alloc(&p->arena, (p->n_creates + 1) * sizeof of[0]);
-	struct err e = {0};
-
-	b.list = arena_alloc(&p->arena, (p->n_creates + 1) * sizeof b.list[0]);
-	for (size_t i = 0; i < p->n_creates; i++) {
-		if (p->creates[i].connection != first->connection)
-			continue;
-		b.list[b.n] =
-			(struct connector_statement){.sql = p->creates[i].sql};
-		of[b.n++] = &p->creates[i];
-	}
-	int rc = run_batch(env, first, &b, &e);
-	for (size_t i = 0; i < b.n; i++)
-		if (rc || b.list[i].code)
-			fail_statement(p, of[i], rc ? e.text : b.list[i].why);
-}
-
-void define_create(const struct define_env *env, struct define_plan *p)
-{
-	for (size_t i = 0; i < p->n_creates; i++) {
-		bool is_done = false;
-		for (size_t j = 0; j < i; j++)
-			is_done |= p->creates[j].connection ==
-				   p->creates[i].connection;
-		if (!is_done)
-			create_on(env, p, &p->creates[i]);
-	}
-	define_order(p);
 }

@@ -107,7 +107,11 @@ struct define_env {
 	bool prune;       /* what the text does not name goes; else it stays */
 	bool creates;     /* what a side lacks shall be made there */
 	bool tells_pairs; /* define_plan.pairs */
-	uint32_t level;   /* of the cluster: what the definition may say */
+	/* Tables that Synod has just created. If there are any, it creates no
+	 * more. */
+	Synod__Definition__Creation *const *created;
+	size_t n_created;
+	uint32_t level; /* of the cluster: what the definition may say */
 	/* Ask for what this node does not reach; NULL: nobody does. */
 	const struct define_others *others;
 	const struct define_inventories *inventories; /* NULL: none is used */
@@ -144,6 +148,7 @@ struct define_create {
 	const struct connector *connector;
 	uint64_t node; /* that reaches it; 0: this one */
 	const char *table, *sql;
+	const char *failure; /* set by define_create; or NULL */
 };
 
 struct define_plan {
@@ -177,6 +182,14 @@ void define_plan_clear(struct define_plan *p);
 /* Make what sides lack, while the text is there. What could not be made is a
  * failed check of the plan. Then plan anew: the tables are known by then. */
 void define_create(const struct define_env *env, struct define_plan *p);
+/* Sets env->created to the plan's tables, copied into the arena. */
+void define_list_created(const struct define_plan *p, struct arena *arena,
+			 struct define_env *env);
+/* Runs the plan's repairs of key ranges, as far as Synod's account may, and
+ * removes their warnings. With `only_created`, only those of env->created. */
+void define_assign_ranges(const struct define_env *env,
+			  const Synod__Definition__Definition *d,
+			  bool only_created, struct define_plan *p);
 
 /* Do two connections of this connector have one address? False if it has no
  * options that form an address. */

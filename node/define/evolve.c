@@ -9,6 +9,7 @@
 #include "node/define/compile.h"
 #include "node/define/flags.h"
 #include "node/define/lend.h"
+#include "node/define/mirror.h"
 #include "node/define/reshape.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -55,7 +56,7 @@ static Synod__Definition__Sync *sync_with(struct evolve *v,
 	s->tables = copy_list(arena, v->sync->tables, v->sync->n_tables);
 	for (size_t i = 0; i < v->sync->n_tables; i++) {
 		bool is_it = v->sync->tables[i] == v->was;
-		if (is_it && v->out->is_another)
+		if (is_it && (v->out->is_another || !t))
 			continue;
 		s->tables[n++] =
 			is_it ? (Synod__Definition__Table *)(uintptr_t)t
@@ -63,6 +64,7 @@ static Synod__Definition__Sync *sync_with(struct evolve *v,
 	}
 	if (v->out->is_another)
 		s->tables[n++] = (Synod__Definition__Table *)(uintptr_t)t;
+	s->n_tables = n;
 	return s;
 }
 
@@ -72,7 +74,7 @@ int evolve_settle(struct evolve *v, const Synod__Definition__Table *t,
 	const Synod__Definition__Definition *current = v->env->current;
 	Synod__Definition__Definition d = *current;
 
-	if (definition_same(&v->was->base, &t->base))
+	if (t && definition_same(&v->was->base, &t->base))
 		return 0;
 	d.syncs = copy_list(&v->out->arena, current->syncs, current->n_syncs);
 	d.next_table_id += v->out->is_another;
@@ -525,12 +527,17 @@ int define_evolve(const struct define_text *d, const struct define_env *env,
 			       "no table has the schema change ID %u; see "
 			       "synodctl schema pending",
 			       ask->table_id);
+	struct evolve apart = v;
+	int rc = mirror_approve_drop(&apart, e);
+
+	if (rc <= 0)
+		return rc;
 	if (!is_reshaped(&v))
 		return evolve_table(&v, e);
-	struct evolve apart = v;
 	struct evolve_ask checked = *ask;
-	int rc = reshaping_run(&apart, e);
 
+	apart = v;
+	rc = reshaping_run(&apart, e);
 	if (rc <= 0 &&
 	    (ask->shape || !ask->blind || out->definition || out->is_another))
 		return rc;

@@ -36,6 +36,8 @@ struct evolve_ask {
 	uint32_t revision; /* in force */
 	/* EVOLVE_JOIN: the tables that no capture has reported as missing. */
 	struct capture_tables captured;
+	/* EVOLVE_JOIN: dropped tables that no target needs any more. */
+	struct capture_tables dropped;
 	/* What the capture of connection `shape_at` has reported, or NULL. */
 	const struct capture_shape *shape;
 	uint32_t shape_at;
@@ -69,7 +71,9 @@ struct evolution {
 	bool is_renamed; /* a column has got another name */
 	bool needs_hold; /* delivery must be paused before the revision */
 	bool is_table_renamed;
-	size_t n_joined;                       /* EVOLVE_JOIN: tables */
+	bool is_removed;    /* the table leaves its sync */
+	bool is_unfinished; /* EVOLVE_JOIN: it continues after this revision */
+	size_t n_joined;    /* EVOLVE_JOIN: tables */
 	char message[LIMIT_MESSAGE_BYTES + 1]; /* of the revision */
 	/* Of all that a decision rests on: the revision, and the columns that
 	 * the sides have. "": not all were asked. */

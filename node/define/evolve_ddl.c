@@ -7,7 +7,9 @@
 #include "connectors/preset.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
+#include "node/define/mirror.h"
 #include "node/define/reshape.h"
+#include "proto/level.h"
 #include "proto/lookup.h"
 
 enum { NATIVE_MAX_BYTES = 256, PRESET_MAX_BYTES = 200, TEXT_MAX_BYTES = 700 };
@@ -40,29 +42,56 @@ void evolve_add_ddl(struct evolve *v, size_t side,
 	};
 }
 
-/* A column of one side, for another one. */
-struct wanted {
-	size_t side, from;
-	const struct connector_column *column;
-};
-
-static int native_for(struct evolve *v, const struct wanted *w,
-		      const char **native, struct err *e)
+int evolve_run_change(struct evolve *v, size_t side, struct ddl_change change,
+		      struct err *e)
 {
-	const struct evolve_side *s = &v->sides[w->side];
+	const struct evolve_side *s = &v->sides[side];
+	struct evolution *out = v->out;
+
+	if ((!v->ask->is_look || change.obstacle) &&
+	    writer_run(s->connector, &s->target, &change, e))
+		return err_wrap(e, s->connection->name);
+	if (change.retype.column)
+		evolve_add_ddl(v, side, &change.retype);
+	out->ddl = arena_widen(&out->arena, out->ddl, out->n_ddl, change.n,
+			       sizeof *out->ddl);
+	for (size_t i = 0; i < change.n; i++)
+		out->ddl[out->n_ddl++] =
+			(struct evolve_ddl){.side = side,
+					    .connection = s->connection->name,
+					    .text = change.statements[i].sql};
+	return 0;
+}
+
+int evolve_type_for(struct evolve *v, const struct evolve_news *news,
+		    size_t side, const char **out, struct err *e)
+{
+	const struct evolve_side *s = &v->sides[side];
 	char buf[NATIVE_MAX_BYTES];
 
 	if (!s->connector->alter.column_type)
 		return err_set(e, ERR_SCHEMA,
 			       "Synod cannot add columns on %.60s; add %.60s "
 			       "there manually",
-			       s->connection->name, w->column->name);
-	if (s->connector->alter.column_type(w->column,
-					    v->sides[w->from].connector->kind,
-					    buf, sizeof buf, e))
+			       s->connection->name, news->column->name);
+	/* As in a table that Synod creates. */
+	if (news->column->type == VALUE_ENUM &&
+	    s->connector->kind == NATIVE_POSTGRES &&
+	    v->sides[news->from].connector->kind != NATIVE_POSTGRES) {
+		*out = "text";
+		return 0;
+	}
+	if (v->sync->mirrored_id &&
+	    mirror_wants_boolean(s->connector, news->column)) {
+		*out = "boolean";
+		return 0;
+	}
+	if (s->connector->alter.column_type(
+		    news->column, v->sides[news->from].connector->kind, buf,
+		    sizeof buf, e))
 		return e->code == ERR_INVALID ? err_wrap(e, s->connection->name)
 					      : e->code;
-	*native = arena_strdup(&v->out->arena, buf);
+	*out = arena_strdup(&v->out->arena, buf);
 	return 0;
 }
 
@@ -78,7 +107,12 @@ static int check_alone(const struct evolve *v, const struct evolve_news *news,
 			       "column on the other sides yourself, and "
 			       "include it in their keys",
 			       c->name);
-	if (v->ask->goal == EVOLVE_APPROVE)
+	/* The column is added as nullable, and backfilled. That would break the
+	 * inserts of another side's application, unless it also gets the
+	 * default later. */
+	if (v->ask->goal == EVOLVE_APPROVE ||
+	    (v->env->level >= LEVEL_COMPLETE_LOG &&
+	     (!v->sync->is_two_way || v->sync->mirrored_id)))
 		return 0;
 	if (!c->is_nullable && !preset_is(c))
 		return err_set(e, ERR_SCHEMA,
@@ -98,7 +132,6 @@ int evolve_plan_column(struct evolve *v, const struct evolve_news *news,
 		       size_t side, struct connector_alter *out, struct err *e)
 {
 	const struct connector_column *c = news->column;
-	const struct wanted wanted = {side, news->from, c};
 	char preset[PRESET_MAX_BYTES] = "";
 	bool is_constant =
 		preset_is(c) && preset_literal(c, preset, sizeof preset);
@@ -109,7 +142,7 @@ int evolve_plan_column(struct evolve *v, const struct evolve_news *news,
 					.is_new = true};
 	if (is_constant)
 		out->preset = arena_strdup(&v->out->arena, preset);
-	return rc ? rc : native_for(v, &wanted, &out->native, e);
+	return rc ? rc : evolve_type_for(v, news, side, &out->native, e);
 }
 
 static int add_column(struct evolve *v, struct evolve_news *news, struct err *e)
@@ -139,9 +172,11 @@ static int add_column(struct evolve *v, struct evolve_news *news, struct err *e)
 
 /* -- a wider column -------------------------------------------------------- */
 /* Does one column hold whatever the other one may? */
-static bool column_takes_all(const struct evolve *v, size_t field,
-			     const struct contract_side *from,
-			     const struct contract_side *into)
+enum column_fit { FITS_NOT, FITS_USUAL_VALUES, FITS_ALL };
+
+static enum column_fit fit_of_column(const struct evolve *v, size_t field,
+				     const struct contract_side *from,
+				     const struct contract_side *into)
 {
 	const Synod__Definition__Field *f = v->was->fields[field];
 	const struct contract_pair pair = {
@@ -154,13 +189,17 @@ static bool column_takes_all(const struct evolve *v, size_t field,
 	struct contract_answer answer;
 
 	if (!from->kind || !into->kind)
-		return strcmp(from->column->native, into->column->native) == 0;
+		return strcmp(from->column->native, into->column->native) == 0
+			       ? FITS_ALL
+			       : FITS_NOT;
 	contract_judge(&pair, &answer);
-	return answer.verdict == CONTRACT_LOSSLESS;
+	if (answer.verdict == CONTRACT_CONDITION && answer.is_rare)
+		return FITS_USUAL_VALUES;
+	return answer.verdict == CONTRACT_LOSSLESS ? FITS_ALL : FITS_NOT;
 }
 
-static bool side_takes_all(const struct evolve *v, size_t field, size_t from,
-			   size_t into)
+static enum column_fit fit_of_side(const struct evolve *v, size_t field,
+				   size_t from, size_t into)
 {
 	const struct evolve_side *a = &v->sides[from], *b = &v->sides[into];
 	const struct contract_side x = {a->connector->kind,
@@ -168,7 +207,7 @@ static bool side_takes_all(const struct evolve *v, size_t field, size_t from,
 	const struct contract_side y = {b->connector->kind,
 					evolve_column(b, field)};
 
-	return column_takes_all(v, field, &x, &y);
+	return fit_of_column(v, field, &x, &y);
 }
 
 /* The widest that a system has may hold less than the other one's column: no
@@ -184,7 +223,7 @@ static bool is_wide_enough(const struct evolve *v, size_t field, size_t side,
 	const struct contract_side into = {s->connector->kind, now};
 
 	wanted.native = native;
-	return column_takes_all(v, field, &from, &into);
+	return fit_of_column(v, field, &from, &into) == FITS_ALL;
 }
 
 /* One that holds all of the other one's values and not the other way round. */
@@ -198,11 +237,11 @@ int evolve_widen(struct evolve *v, size_t field, size_t from, struct err *e)
 		struct connector_alter alter = {.table = b->was->table};
 		const struct connector_column *other = evolve_column(b, field);
 		if (i == from || !other || other->type != c->type ||
-		    side_takes_all(v, field, from, i) ||
-		    !side_takes_all(v, field, i, from))
+		    fit_of_side(v, field, from, i) >=
+			    fit_of_side(v, field, i, from))
 			continue;
-		const struct wanted wanted = {i, from, c};
-		int rc = native_for(v, &wanted, &alter.native, e);
+		const struct evolve_news wanted = {.column = c, .from = from};
+		int rc = evolve_type_for(v, &wanted, i, &alter.native, e);
 		if (rc)
 			return rc;
 		if (is_wide_enough(v, field, i, alter.native))

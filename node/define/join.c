@@ -6,10 +6,15 @@
 #include "cluster/core/definition.h"
 #include "connectors/seam/shape.h"
 #include "node/define/compile.h"
+#include "node/define/create.h"
 #include "node/define/evolve.h"
+#include "node/define/mirror.h"
 #include "node/define/rename.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
+
+/* The tables of a side have changed, and another compilation has to follow. */
+enum { JOIN_AGAIN = 1 };
 
 struct join {
 	const struct define_env *env;
@@ -20,6 +25,9 @@ struct join {
 	struct sync_work w;
 	/* Of the tables in force, which stand first. */
 	size_t n_renamed, n_dropped;
+	struct define_env *next; /* for that compilation */
+	struct creations *created;
+	unsigned n_repairs; /* of the source; one is enough */
 };
 
 /* -- a compilation that goes on from what is in force ---------------------- */
@@ -65,8 +73,6 @@ static int open_join(struct join *j, const struct define_sync *text,
 	for (size_t i = 0; i < d->n_connections; i++)
 		c->connections[i].is_used =
 			lookup_takes_part(j->was, d->connections[i]->id);
-	for (size_t i = 0; i < d->n_syncs; i++)
-		compile_use(c, d->syncs[i]);
 	compile_test(c);
 	if (c->is_broken && can_do_without_down(j)) {
 		c->is_broken = false;
@@ -246,6 +252,18 @@ static bool was_gone(const struct join *j, const Synod__Definition__Table *t)
 	return n >= t->n_sides;
 }
 
+/* Its source has dropped it, and the targets have done what follows from that.
+ * A table that the text names would not join again if it came back. */
+static bool is_finished(const struct join *j, const Synod__Definition__Table *t)
+{
+	if (!capture_tables_has(&j->ask->dropped, t->id))
+		return false;
+	const struct define_table *entry =
+		define_entry_of(j->w.text, t, j->c->arena);
+
+	return entry && entry->is_pattern;
+}
+
 /* One that a side has no more is told, and stays: what is known of it goes when
  * a person says so, or when no side has it. */
 static void tell_gone(struct join *j)
@@ -257,7 +275,8 @@ static void tell_gone(struct join *j)
 		const Synod__Definition__Table *t = s->tables[i];
 		size_t n_gone = i < j->was->n_tables ? count_gone(j, t) : 0;
 		/* A sync has a table. */
-		if (n_gone == t->n_sides && was_gone(j, t) &&
+		if (((n_gone == t->n_sides && was_gone(j, t)) ||
+		     (n_gone && is_finished(j, t))) &&
 		    j->was->takes_tables && s->n_tables - j->n_dropped > 1) {
 			j->n_dropped++;
 			continue;
@@ -314,8 +333,9 @@ static void describe_old(const struct join *j, struct line *l)
 		const Synod__Definition__Table *t =
 			lookup_table(j->w.out, was->id);
 		if (!t)
-			line_put_item(l, "%s no longer exists on any side",
-				      was->name);
+			line_put_item(l, "%s no longer exists on %s", was->name,
+				      mirror_origin_id(j->was) ? "its source"
+							       : "any side");
 		for (size_t k = 0; t && k < t->n_sides; k++)
 			if (strcmp(t->sides[k]->table, was->sides[k]->table) !=
 			    0)
@@ -339,7 +359,10 @@ static void describe_join(struct join *j)
 	for (size_t i = j->was->n_tables - j->n_dropped; i < s->n_tables; i++)
 		line_put_item(&l, "%s is added", s->tables[i]->name);
 	for (size_t i = 0; i < s->n_left_out; i++)
-		if (!was_left_out(j->was, s->left_out[i]))
+		if (s->left_out[i]->n_creations)
+			line_put_item(&l, "%s is being created",
+				      s->left_out[i]->table);
+		else if (!was_left_out(j->was, s->left_out[i]))
 			line_put_item(&l, "%s is excluded: %s",
 				      s->left_out[i]->table,
 				      s->left_out[i]->why);
@@ -360,25 +383,62 @@ static int settle_join(struct join *j, struct err *e)
 	for (size_t i = 0; i < next.n_syncs; i++)
 		if (next.syncs[i] == j->was)
 			next.syncs[i] = j->w.out;
+	/* A kept table is compared if its source ever has one of that name
+	 * again. */
+	if (mirror_origin_id(j->was) && !j->was->mirrored_id &&
+	    (j->n_dropped || j->out->n_joined)) {
+		struct compile whole = *j->c;
+
+		whole.out = &next;
+		next.n_copies = 0;
+		compile_copies(&whole);
+	}
 	return compile_settle(j->c->arena, current, &next, &j->out->definition,
 			      e);
 }
 
+static int create_tables(struct join *j, struct err *e)
+{
+	Synod__Definition__Sync *announced = copy_sync(j);
+
+	if (join_announce(j->c, announced)) {
+		j->w.out = announced;
+		j->out->is_unfinished = true;
+		return settle_join(j, e);
+	}
+	*j->created = join_create(j->c, j->next);
+	return j->created->n ? JOIN_AGAIN
+			     : err_set(e, ERR_BUSY,
+				       "the schema of a new table could not be "
+				       "read; Synod retries automatically");
+}
+
 static int join_tables(struct join *j, struct err *e)
 {
+	const Synod__Definition__Definition *d = j->env->current;
 	bool is_settled = true;
 
+	j->c->only_sync = j->was;
+	if (j->env->creates)
+		join_find_absent(j->c, &j->w);
+	for (size_t i = 0; i < d->n_syncs; i++)
+		compile_use(j->c, d->syncs[i]);
 	for (size_t i = 0;
 	     j->env->level >= LEVEL_COMPLETE_LOG && i < j->was->n_tables; i++)
 		is_settled &= follow_renamed(j, i);
+	j->out->is_unfinished = j->n_renamed || !is_settled;
 	if (j->n_renamed)
 		return settle_join(j, e);
 	if (!is_settled)
 		return 0;
 	j->w.out->n_left_out = 0;
 	j->w.out->left_out = NULL;
-	j->c->only_sync = j->was;
 	compile_patterns(j->c, &j->w);
+	if (j->c->n_lacks && !j->c->is_broken)
+		return create_tables(j, e);
+	if (!j->c->is_broken &&
+	    join_check_created(j->c, *j->created, j->w.out, e))
+		return e->code;
 	if (!j->c->is_broken)
 		compile_check(j->c);
 	if (j->c->is_broken)
@@ -386,6 +446,14 @@ static int join_tables(struct join *j, struct err *e)
 			       "a connection of the sync is unreachable, so "
 			       "its tables cannot be checked; find it with "
 			       "synodctl doctor");
+	if (j->created->n &&
+	    create_set_identities(
+		    j->env, lookup_connection(d, mirror_origin_id(j->was)),
+		    j->c->plan) &&
+	    !j->n_repairs++)
+		return JOIN_AGAIN;
+	if (j->was->is_two_way && j->env->level >= LEVEL_COMPLETE_LOG)
+		define_assign_ranges(j->env, j->c->out, false, j->c->plan);
 	drop_failed(j);
 	tell_gone(j);
 	j->out->n_joined = j->w.out->n_tables + j->n_dropped - j->was->n_tables;
@@ -428,7 +496,10 @@ int define_join(const struct define_text *d, const struct define_env *env,
 		struct err *e)
 {
 	struct compile_aside aside;
-	struct join j = {.env = env,
+	struct define_env next = *env;
+	struct creations created = {0};
+	struct join j = {.next = &next,
+			 .created = &created,
 			 .ask = ask,
 			 .c = &aside.c,
 			 .out = out,
@@ -444,10 +515,21 @@ int define_join(const struct define_text *d, const struct define_env *env,
 			"cannot add new tables to the sync, because the "
 			"definition file that declares it is no longer "
 			"retained; run synodctl config apply -f FILE again");
-	compile_aside_open(&aside, d, env, &out->arena);
-	int rc = open_join(&j, text, e);
-	if (!rc)
-		rc = join_tables(&j, e);
-	compile_aside_close(&aside);
+	next.creates =
+		mirror_origin_id(j.was) && env->level >= LEVEL_COMPLETE_LOG;
+	int rc = JOIN_AGAIN;
+
+	for (bool is_first = true; rc == JOIN_AGAIN; is_first = false) {
+		const struct define_env now = next;
+
+		j.env = &now;
+		compile_aside_open(&aside, d, &now, &out->arena);
+		rc = open_join(&j, text, e);
+		if (!rc)
+			rc = is_first && join_drop_unjoined(j.c, j.was)
+				     ? JOIN_AGAIN
+				     : join_tables(&j, e);
+		compile_aside_close(&aside);
+	}
 	return rc;
 }

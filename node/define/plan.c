@@ -13,6 +13,7 @@
 #include "node/define/batching.h"
 #include "node/define/breaker.h"
 #include "node/define/compare.h"
+#include "node/define/mirror.h"
 #include "node/define/mode.h"
 #include "proto/lookup.h"
 
@@ -194,7 +195,6 @@ static void compare_settings(struct compare *k,
 			     const Synod__Definition__Sync *s,
 			     struct line_subject what)
 {
-	static const char *const schemas[] = {"follow", "evolve", "pause"};
 	struct line a = {0}, b = {0};
 
 	put_members(&a, k->old, was);
@@ -219,11 +219,33 @@ static void compare_settings(struct compare *k,
 	compare_setting(k, what, "key_index",
 			was->has_no_key_index ? "false" : "true",
 			s->has_no_key_index ? "false" : "true");
-	compare_setting(k, what, "schema", schemas[was->schema],
-			schemas[s->schema]);
+	compare_setting(k, what, "schema",
+			mirror_describe(k->plan, k->old, was),
+			mirror_describe(k->plan, k->new, s));
 	compare_setting(k, what, "new tables",
 			was->takes_tables ? "added" : "not added",
 			s->takes_tables ? "added" : "not added");
+}
+
+/* A copy of a whole database is often made to replace it. The other products
+ * advance a table's counter with each insert. */
+static void note_sequences(struct compare *k, const Synod__Definition__Sync *s)
+{
+	if (s->is_two_way || !s->takes_tables || s->n_connection_ids != 2)
+		return;
+	const Synod__Definition__Connection *target =
+		lookup_connection(k->new, s->connection_ids[1]);
+	const struct connector *to =
+		connector_in(k->compile->env->connector, target->type);
+	const struct connector *from = connector_in(
+		k->compile->env->connector,
+		lookup_connection(k->new, s->connection_ids[0])->type);
+
+	if (from && from->alter.read && to && to->kind == NATIVE_POSTGRES)
+		line_add(k->plan, LINE_NOTE, of_sync(s->name),
+			 "the sequences of %s are not advanced; run `synodctl "
+			 "sync cutover` before applications write there",
+			 target->name);
 }
 
 static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
@@ -236,12 +258,16 @@ static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 		put_members(&l, k->new, s);
 		size_t n = s->n_tables + compile_lacking(k->compile, s->name);
 		line_put(&l, ", %zu table%s", n, n == 1 ? "" : "s");
-		if (s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE)
+		if (s->mirrored_id)
+			line_put(&l, "; schema: %s; run migrations only there",
+				 mirror_describe(k->plan, k->new, s));
+		else if (s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE)
 			line_put(&l, "; schema: evolve adds new columns on all "
 				     "sides, so do not add them there with "
 				     "migrations too");
 		line_add(k->plan, LINE_NEW, what, "%s", l.text);
 		mode_compare(k, NULL, s);
+		note_sequences(k, s);
 		return;
 	}
 	mode_compare(k, was, s);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/log.h"
 #include "cluster/core/definition.h"
 #include "node/define/altered.h"
 #include "node/define/lend.h"
@@ -185,6 +186,8 @@ static int follow_sides(struct reshaping *r, struct err *e)
 		if (r->t->sides[i]->connection_id == ask->shape_at &&
 		    follow_report(r, i, e))
 			return e->code;
+	if (reshaping_migrate(r, e))
+		return e->code;
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		Synod__Definition__Side *s = r->t->sides[i];
 
@@ -284,6 +287,12 @@ int reshaping_run(struct evolve *v, struct err *e)
 		rc = decide_columns(&r, e);
 	if (rc)
 		return rc;
+	if (r.refusal.code && r.refusal.code != ERR_BUSY)
+		log_event(LOG_WARN, "schema_not_evolved",
+			  "table=%u name=%s why=%s next=\"Synod retries; to "
+			  "see the statement: synodctl schema show %u\"",
+			  v->was->id, LOG_Q(v->was->name),
+			  LOG_Q(r.refusal.text), v->was->id);
 	reshaping_write_message(&r);
 	rc = rekey_finish(&r, e);
 	if (rc)

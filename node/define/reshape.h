@@ -6,6 +6,7 @@
 #define NODE_DEFINE_RESHAPE_H
 
 #include "connectors/reshape.h"
+#include "connectors/schema/writer.h"
 #include "node/define/evolve.h"
 
 struct reshaping {
@@ -20,6 +21,7 @@ struct reshaping {
 	/* The catalog of the source that reported a shape, once it was read. */
 	struct connector_schema *catalog;
 	struct err obstacle; /* why a column is not synced or altered */
+	struct err refusal;  /* of a statement of reshaping_migrate */
 };
 
 /* -- reshape.c ------------------------------------------------------------- */
@@ -89,6 +91,8 @@ void reshaping_follow_references(struct reshaping *r,
 /* -- reshape_look.c -------------------------------------------------------- */
 /* Describes the sides that matter. One that does not answer is skipped. */
 int reshaping_look(struct reshaping *r, struct err *e);
+/* One of them again, after it was altered. */
+void reshaping_describe(struct reshaping *r, size_t at);
 /* The shape of a side according to its catalog. NULL: it was not described, or
  * a column may have been renamed and an operator has to decide. */
 const struct capture_shape *reshaping_live_shape(struct reshaping *r,
@@ -137,6 +141,16 @@ bool reshaping_may_add(struct reshaping *r, size_t side,
  * an approval fails if one refuses. */
 int reshaping_alter(struct reshaping *r, struct err *e);
 
+/* -- reshape_migrate.c ----------------------------------------------------- */
+/* Before the catalogs are matched. Only an approval fails if a side refuses. */
+int reshaping_migrate(struct reshaping *r, struct err *e);
+/* Has a side yet to repeat a rename, a drop or a type change? Pure. */
+bool reshaping_has_migration(const Synod__Definition__Sync *sync,
+			     const Synod__Definition__Table *t);
+/* Is it what remains of a column that the migrated side has replaced by a new
+ * one of the same name? The record may be NULL. */
+bool reshaping_is_leftover(const Synod__Definition__Column *record);
+
 /* -- reshape_text.c -------------------------------------------------------- */
 enum { RESHAPING_TEXT_MAX = 400 };
 
@@ -157,7 +171,8 @@ void reshaping_list_pending(struct reshaping *r);
 void reshaping_write_message(struct reshaping *r);
 
 /* -- from the files of evolve.h -------------------------------------------- */
-/* Makes out->definition with t, unless nothing has changed. */
+/* Makes out->definition with t, unless nothing has changed. NULL removes the
+ * table. */
 int evolve_settle(struct evolve *v, const Synod__Definition__Table *t,
 		  struct err *e);
 int evolve_find_connector(struct evolve *v, struct evolve_side *s,
@@ -171,6 +186,12 @@ int evolve_plan_column(struct evolve *v, const struct evolve_news *news,
 		       size_t side, struct connector_alter *out, struct err *e);
 void evolve_add_ddl(struct evolve *v, size_t side,
 		    const struct connector_alter *alter);
+/* The side's type for another side's column. */
+int evolve_type_for(struct evolve *v, const struct evolve_news *news,
+		    size_t side, const char **out, struct err *e);
+/* Lists the change if it succeeds. A preview only lists it. */
+int evolve_run_change(struct evolve *v, size_t side, struct ddl_change change,
+		      struct err *e);
 /* Adds statements for the sides whose column is narrower than that of `from`.
  */
 int evolve_widen(struct evolve *v, size_t field, size_t from, struct err *e);

@@ -5,8 +5,10 @@
 #include "cluster/core/catalog.h"
 #include "cluster/core/write_gate.h"
 #include "connectors/preset.h"
+#include "connectors/text.h"
 #include "node/define/compile.h"
 #include "node/define/lend.h"
+#include "node/define/mirror.h"
 #include "node/define/reshape.h"
 #include "proto/codec.h"
 #include "proto/lookup.h"
@@ -21,14 +23,52 @@ static bool is_evolving(const struct reshaping *r)
 	return r->v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE;
 }
 
-/* A side that has dropped the column does not get it back. */
+/* A required column that has lost its default, as in Django's AddField, gets
+ * its initial value as the default. Existing rows then need no backfill, and
+ * another side's inserts stay valid. */
+static struct connector_column
+column_to_add(const struct reshaping *r,
+	      const Synod__Definition__Column *record)
+{
+	struct connector_column c = reshape_recorded_column(record);
+	struct value_reader in = value_reader(codec_bytes(record->initial));
+	struct value_buf text = {0};
+	struct value v;
+
+	if (c.type == VALUE_BOOL && record->field &&
+	    r->t->fields[record->field - 1]->type == VALUE_INT64) {
+		c.type = VALUE_INT64;
+		return c;
+	}
+	if (c.is_nullable || preset_is(&c) || !record->initial.len ||
+	    !value_read(&in, &v) || v.state != VALUE_SET)
+		return c;
+	if (value_to_text(&v, &text, NULL) == 0) {
+		const char *plain = arena_text(
+			r->arena, text.len ? text.data : (const void *)"",
+			text.len);
+
+		c.preset = c.type == VALUE_BOOL
+				   ? (strchr("t1", plain[0]) ? "true" : "false")
+				   : writer_text(
+					     &(struct ddl_writer){
+						     .arena = r->arena},
+					     "{'%s'}", plain);
+	}
+	value_buf_free(&text);
+	return c;
+}
+
+/* A side that has dropped the column does not get it back, unless it is a
+ * mirror. */
 static bool needs_column(const struct reshaping *r, size_t side,
 			 const Synod__Definition__Column *source)
 {
 	const struct evolve_side *s = &r->v->sides[side];
 
 	if (source->field && (s->was->columns[source->field - 1][0] ||
-			      lookup_altered(s->was, source->field - 1)))
+			      (lookup_altered(s->was, source->field - 1) &&
+			       !r->v->sync->mirrored_id)))
 		return false;
 	return !r->is_derived[side] && s->was->is_target &&
 	       !lookup_is_ignored(s->was, source->name) &&
@@ -56,7 +96,7 @@ static const struct connector_schema *read_catalog(struct reshaping *r,
 }
 
 /* A later migration, which the stream has yet to report, has given the name
- * another type. Synod never drops or retypes a column, so it waits for that
+ * another type. That would have to be altered again, so Synod waits for that
  * report. A backfill then supplies the values that are skipped meanwhile. */
 static bool is_obsolete(struct reshaping *r, size_t side,
 			const struct connector_column *c)
@@ -76,12 +116,15 @@ static bool is_obsolete(struct reshaping *r, size_t side,
 bool reshaping_may_add(struct reshaping *r, size_t side,
 		       Synod__Definition__Column *record)
 {
+	const uint32_t mirrored_id = r->v->sync->mirrored_id;
+
 	if (!record || !record->type ||
+	    (mirrored_id && mirrored_id != r->t->sides[side]->connection_id) ||
 	    record->state == COLUMN_STATE(EXPECTED) ||
 	    !(is_evolving(r) ||
 	      (is_approval(r) && record->pending == COLUMN_PENDING(ADD))))
 		return false;
-	const struct connector_column c = reshape_recorded_column(record);
+	const struct connector_column c = column_to_add(r, record);
 	const struct evolve_news news = {.column = &c, .from = side};
 	struct connector_alter alter;
 
@@ -111,7 +154,7 @@ bool reshaping_may_add(struct reshaping *r, size_t side,
 static void expect_column(struct reshaping *r, size_t from,
 			  const Synod__Definition__Column *source)
 {
-	const struct connector_column c = reshape_recorded_column(source);
+	const struct connector_column c = column_to_add(r, source);
 	const struct evolve_news news = {.column = &c, .from = from};
 	struct connector_alter alter;
 
@@ -176,6 +219,20 @@ static void note_result(Synod__Definition__Column *record, int rc,
 		record->pending = COLUMN_PENDING(NONE);
 }
 
+/* If this revision were lost, the next one would take the new column for the
+ * one that it replaces. */
+static bool is_name_just_freed(const struct reshaping *r, size_t side,
+			       const Synod__Definition__Column *record)
+{
+	const Synod__Definition__Table *was = r->v->was;
+
+	return mirror_origin_id(r->v->sync) &&
+	       (reshaping_is_leftover(
+			reshape_find_ignored(was->sides[side], record->name)) ||
+		(record->field > was->n_fields &&
+		 lookup_field(was, record->name)));
+}
+
 static void add_expected(struct reshaping *r, size_t side,
 			 Synod__Definition__Column *record)
 {
@@ -190,6 +247,8 @@ static void add_expected(struct reshaping *r, size_t side,
 		.is_new = true};
 	int rc = 0;
 
+	if (is_name_just_freed(r, side, record))
+		return;
 	if (found) {
 		/* Somebody else may have added and filled it. */
 		record->backfill++;

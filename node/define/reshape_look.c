@@ -33,7 +33,7 @@ static bool is_worth_asking(const struct evolve *v, const struct evolve_side *s)
 	       v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE;
 }
 
-static void look_at_side(struct reshaping *r, size_t at)
+void reshaping_describe(struct reshaping *r, size_t at)
 {
 	struct evolve *v = r->v;
 	struct evolve_side *s = &v->sides[at];
@@ -41,6 +41,7 @@ static void look_at_side(struct reshaping *r, size_t at)
 	struct err e = {0};
 
 	s->is_down = true;
+	s->schema.n = 0;
 	r->is_derived[at] =
 		s->connector->traits.has_documents ||
 		(!s->was->is_source && s->connector->traits.takes_what_comes);
@@ -79,7 +80,7 @@ int reshaping_look(struct reshaping *r, struct err *e)
 		s->table = r->t;
 		if (evolve_find_connector(v, s, e))
 			return e->code;
-		look_at_side(r, i);
+		reshaping_describe(r, i);
 		has_generated &= i ? s->connector->traits.wants_events
 				   : s->connector->traits.tells_generated;
 	}

@@ -49,7 +49,7 @@ find_candidate(const struct reshaping *r, size_t side, const char *name)
 	const Synod__Definition__Column *record =
 		reshape_find_ignored(r->t->sides[side], name);
 
-	if (!name[0] || r->is_derived[side] ||
+	if (reshaping_is_leftover(record) || !name[0] || r->is_derived[side] ||
 	    define_leaves_out(r->v->text_table, name) ||
 	    (record && record->state == COLUMN_STATE(REJECTED)))
 		return NULL;
@@ -287,6 +287,23 @@ static void note_padding(const struct reshaping *r, const struct pairing *p,
 		connection_set_pad(f, padded);
 }
 
+/* A tinyint(1) is a boolean only if the column that Synod adds is one too. */
+static void fit_planned_columns(struct reshaping *r, const struct pairing *p,
+				Synod__Definition__Field *f)
+{
+	const struct evolve_news news = {.column = p->columns[0].column,
+					 .from = p->sides[0]};
+	const char *native = NULL;
+
+	for (size_t i = 0;
+	     p->n == 1 && f->type == VALUE_BOOL && i < r->t->n_sides; i++)
+		if (r->v->sides[i].connector->kind == NATIVE_POSTGRES &&
+		    !evolve_type_for(r->v, &news, i, &native,
+				     &(struct err){0}) &&
+		    !contract_carries(NATIVE_POSTGRES, native, VALUE_BOOL))
+			f->type = VALUE_INT64;
+}
+
 static bool find_field_type(struct reshaping *r, const struct pairing *p,
 			    Synod__Definition__Field *f)
 {
@@ -303,6 +320,7 @@ static bool find_field_type(struct reshaping *r, const struct pairing *p,
 		/* The sides that get the column later may need it. */
 		f->is_lossy |= in.is_lossy && p->n < r->t->n_sides;
 		note_padding(r, p, f);
+		fit_planned_columns(r, p, f);
 		return true;
 	}
 	for (size_t i = types.n_notes; i-- > 0;)

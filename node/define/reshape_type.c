@@ -83,7 +83,8 @@ void reshaping_mark_narrow(struct reshaping *r, size_t side, size_t field)
 	for (size_t i = 0; i < r->t->n_sides; i++) {
 		Synod__Definition__Side *s = r->t->sides[i];
 
-		if (i == side || r->is_derived[i] || !s->columns[field][0])
+		if (i == side || r->is_derived[i] || !s->columns[field][0] ||
+		    s->connection_id == r->v->sync->mirrored_id)
 			continue;
 		Synod__Definition__Column *record =
 			reshape_record(s, field, r->arena);

@@ -17,7 +17,9 @@ static const char *const losses[] = {"refuse", "allow", NULL};
 static const char *const modes[] = {"live", "shadow", NULL};
 static const char *const fails[] = {"dlq", "stop", "null", NULL};
 static const char *const names[] = {"same", "alike", NULL};
-static const char *const schemas[] = {"follow", "evolve", "pause", NULL};
+static const char *const schemas[] = {"follow", "evolve", "pause", "mirror",
+				      NULL};
+static const char *const schema_drops[] = {"approve", "allow", NULL};
 
 /* The item of a list of plain names. */
 #define NAME_ITEM(of_kind, sentence)                              \
@@ -573,16 +575,28 @@ static const struct config_field sync_fields[] = {
 	 .fields = reconcile_fields},
 	{.name = "schema",
 	 .kind = FIELD_WORD,
-	 .doc = "What happens when a column is added or widened on one side. "
-		"`follow`: a new column is replicated between the sides "
-		"that have it. "
-		"`evolve`: Synod makes the same change on the other sides. "
-		"Neither adds a column to an explicit `fields` list. `pause`: "
-		"the table is paused until an operator decides. An "
-		"incompatible change always pauses the table.",
+	 .doc = "What happens when one side's schema changes. `follow`: Synod "
+		"alters nothing, and replicates the columns that the sides "
+		"share. `evolve`: the other sides get the columns and tables "
+		"that the rows need, and lose no data. `mirror`: they also get "
+		"the defaults, indexes, constraints, views and drops. `pause`: "
+		"the table is paused until an operator decides.",
 	 .preset = "follow",
-	 .offset = offsetof(struct define_sync, schema),
+	 KEYED(define_sync, schema, schema_key),
 	 .words = schemas},
+	{.name = "schema_from",
+	 .kind = FIELD_TEXT,
+	 .doc = "For `schema: mirror` in a bidirectional sync: the connection "
+		"on which migrations run.",
+	 KEYED(define_sync, schema_from, schema_from_key)},
+	{.name = "schema_drops",
+	 .kind = FIELD_WORD,
+	 .doc = "For `schema: mirror`: whether dropping a table or column on "
+		"the other sides waits for `synodctl schema approve` "
+		"(`approve`) or not (`allow`).",
+	 .preset = "approve",
+	 KEYED(define_sync, schema_drops, schema_drops_key),
+	 .words = schema_drops},
 	{.name = "deletes",
 	 .kind = FIELD_WORD,
 	 .doc = "One-way syncs only. Whether rows that are deleted or "

@@ -113,7 +113,9 @@ const char *compile_single(struct compile *c, const struct define_sync *s,
 
 	for (size_t i = 0; i < sizeof singles / sizeof *singles; i++)
 		if (is_called(name, singles[i].name) &&
-		    has_all(look, singles[i].columns))
+		    has_all(look, singles[i].columns) &&
+		    !(singles[i].why == migrations &&
+		      s->schema == DEFINE_SCHEMA_MIRROR))
 			return singles[i].why;
 	return NULL;
 }

@@ -10,6 +10,7 @@
 #include "node/define/flags.h"
 #include "node/define/labels.h"
 #include "node/define/lend.h"
+#include "node/define/mirror.h"
 #include "node/define/mode.h"
 #include "node/define/rename.h"
 #include "node/define/table_inner.h"
@@ -116,7 +117,7 @@ static const char *name_like(const struct table_work *w,
 static bool is_to_be_altered(const struct table_work *w,
 			     const struct table_side *s)
 {
-	return w->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
+	return mirror_text_evolves(w->sync) &&
 	       (w->sync->is_two_way || s > w->sides);
 }
 
@@ -231,12 +232,12 @@ static void warn_uncounted(struct table_work *w, const struct table_side *from,
 /* False: a side lacks it. That is reported, or it is to be made. */
 static bool is_everywhere(struct table_work *w)
 {
-	bool may_create = w->c->env->creates && !w->is_bad;
+	bool may_create = mirror_creates(w->c, w->sync) && !w->is_bad;
 	const struct table_side *from = NULL;
 	bool is_lacking = false;
 
 	for (size_t i = 0; i < w->n_sides; i++) {
-		bool is_source = w->sync->is_two_way || i == 0;
+		bool is_source = mirror_is_origin(w->sync, i);
 		is_lacking |= w->sides[i].lacks != NULL;
 		if (is_source && !from && !w->sides[i].lacks)
 			from = &w->sides[i];
@@ -329,6 +330,10 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	out->table = lend(s->schema.table);
 	rename_inherit(lookup_side(w->was, out->connection_id),
 		       define_side(w->text, s->name, NULL), out);
+	const Synod__Definition__Side *was =
+		lookup_side(w->was, out->connection_id);
+	out->is_created =
+		was && was->is_created && strcmp(was->table, out->table) == 0;
 	/* Only a diff gets here with two ways and no key. */
 	const bool is_two_way = w->sync->is_two_way && w->fields[0].is_key;
 	out->is_source = is_two_way || i == 0;
@@ -406,7 +411,7 @@ static void table_record_types(struct table_work *w,
 			       Synod__Definition__Table *t)
 {
 	if (w->is_bad || w->c->env->level < LEVEL_RECORDED_TYPES ||
-	    w->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE)
+	    !mirror_text_evolves(w->sync))
 		return;
 	for (size_t i = 0; i < w->n_sides; i++) {
 		const enum native_kind kind =

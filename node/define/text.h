@@ -217,6 +217,8 @@ struct define_backlog {
 	const struct yaml_node *limit_key, *at_limit_key;
 };
 
+enum { DEFINE_SCHEMA_MIRROR = SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE + 1 };
+
 struct define_sync {
 	const char *name;
 	const struct yaml_node *key;
@@ -225,7 +227,10 @@ struct define_sync {
 	const char *from;
 	const struct yaml_node *between_key, *from_key, *to_key, *mode_key;
 	int mode;
-	int schema; /* the numbers of Sync.Schema */
+	int schema; /* the numbers of Sync.Schema, or DEFINE_SCHEMA_MIRROR */
+	int schema_drops; /* 1: allow */
+	const char *schema_from;
+	const struct yaml_node *schema_key, *schema_from_key, *schema_drops_key;
 	struct define_table *tables;
 	size_t n_tables;
 	struct define_name *except; /* tables that no pattern means */

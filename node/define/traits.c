@@ -1,6 +1,7 @@
 /* What the kind of a connection is like, as far as a plan has to know it. */
 #include "connectors/seam/export.h"
 #include "node/define/compile.h"
+#include "node/define/mirror.h"
 #include "proto/level.h"
 
 void compile_untold(struct compile *c, const struct define_connection *k,
@@ -47,7 +48,7 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	     t->takes_what_comes || !k->read.open))
 		return "cannot be synced bidirectionally; use 'from' and 'to'";
 	/* Where the text describes the tables, each of them is asked. */
-	if (s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
+	if (mirror_text_evolves(s) && !t->has_documents &&
 	    !t->takes_what_comes && !k->trees.vet && !k->alter.column)
 		return "does not support adding columns; remove 'schema: "
 		       "evolve'";

@@ -68,8 +68,8 @@ static bool refers_to_many(const struct unfit *u, const struct reference *r)
 /* Why rows of the source would not satisfy it there; NULL: they would. */
 static const char *flaw_of(const struct unfit *u, const struct reference *r)
 {
-	if (!r->parent_name)
-		return NULL;
+	if (!r->parent_name || u->why_unkept)
+		return u->why_unkept;
 	if (r->is_violated)
 		return "the source has not validated it, or has rows that "
 		       "violate it";
@@ -83,7 +83,7 @@ static const char *flaw_of(const struct unfit *u, const struct reference *r)
 /* What it changes in the source is not captured, so each side has to do it. */
 static bool is_needed(const struct unfit *u, const struct reference *r)
 {
-	return (r->on_delete || r->on_update) &&
+	return (r->on_delete || r->on_update) && !u->keeps_deleted &&
 	       !u->from->connector->traits.tells_cascades &&
 	       kind_of(u->from) == NATIVE_MARIADB;
 }

@@ -12,6 +12,9 @@ struct unfit {
 	const struct connector_schema *source; /* its synced columns */
 	const char *table;                     /* as it is called there */
 	const struct connector_column *made;   /* one for each of source */
+	const char
+		*why_unkept; /* the sync cannot keep the key at hand; or NULL */
+	bool keeps_deleted;
 };
 
 /* Is this foreign key of the source made, too? */

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/define/mirror.h"
 #include "node/define/names.h"
 #include "node/define/table_inner.h"
 #include "node/define/use.h"
@@ -210,7 +211,7 @@ void table_use(struct table_work *w)
 		if (s->is_described) {
 			sides[i].use.table = s->schema.table;
 			use_take_constants(&sides[i].use, &s->slice, arena);
-		} else if (!s->lacks || !w->c->env->creates) {
+		} else if (!s->lacks || !mirror_creates(w->c, w->sync)) {
 			continue;
 		}
 		if (may_use(w, s, &sides[i].use) &&

@@ -262,11 +262,12 @@ void evolve_work_say(const struct evolve_work *w)
 {
 	char text[CONTROL_EVENT_TEXT_MAX];
 
-	const char *type =
-		w->ask.goal != EVOLVE_JOIN || w->evolution.is_table_renamed
-			? "schema_evolved"
-		: w->evolution.n_joined ? "tables_joined"
-					: "tables_left_out";
+	const char *type = w->ask.goal != EVOLVE_JOIN ||
+					   w->evolution.is_table_renamed ||
+					   w->evolution.is_unfinished
+				   ? "schema_evolved"
+			   : w->evolution.n_joined ? "tables_joined"
+						   : "tables_left_out";
 
 	evolve_work_text(w, text, sizeof(text));
 	runner_say(w->run, type, text);

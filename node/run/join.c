@@ -2,11 +2,14 @@
 
 #include "base/log.h"
 #include "cluster/core/hold.h"
+#include "cluster/core/migration.h"
+#include "node/define/mirror.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
 
 enum { FAILED_MAX = 5 };         /* then every 32nd time */
 enum { RETRY_US = 1000 * 1000 }; /* after a concurrent revision */
+enum { POLL_US = 200 * 1000, REPEATS_MAX = 20 };
 
 static bool is_away(const struct view *view, const Synod__Definition__Sync *s,
 		    uint32_t table_id)
@@ -85,11 +88,19 @@ static void on_joined(struct evolve_work *w, const struct err *e)
 
 	j->is_running = false;
 	/* A migration that creates a table often alters others too. */
-	if (e && e->code == ERR_CHANGED) {
-		j->sync_id--;
-		j->due_us = ground_now_us(run->ground) + RETRY_US;
-		return;
+	if (e ? e->code == ERR_CHANGED || e->code == ERR_BUSY
+	      : w->evolution.is_unfinished) {
+		const bool has_progress = !e && w->evolution.definition;
+
+		/* The other syncs must get their turns too. */
+		if (++j->n_repeats < REPEATS_MAX) {
+			j->sync_id--;
+			j->due_us = ground_now_us(run->ground) +
+				    (has_progress ? POLL_US / 10 : RETRY_US);
+			return;
+		}
 	}
+	j->n_repeats = 0;
 	if (e)
 		log_event(LOG_WARN, "tables_not_joined",
 			  "why=%s next=\"new tables were not added to their "
@@ -123,14 +134,94 @@ static void hurry_rename(struct running *run)
 	run->joiner.seen = seen;
 }
 
+/* The migrators see new tables sooner than the next round would. */
+static void read_tables_digest(const struct kv *kv, void *ctx)
+{
+	struct running *run = ctx;
+	const Synod__Definition__Definition *d =
+		catalog_definition(runner_catalog(run));
+	uint64_t digest = 0;
+	unsigned n = 0;
+
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		if (mirror_origin_id(d->syncs[i]))
+			digest += migration_tables_digest(kv, d->syncs[i]);
+	if (digest == run->joiner.tables_digest)
+		return;
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		n += is_looked_at(run, d->syncs[i]);
+	run->joiner.tables_digest = digest;
+	run->joiner.n_hurried = n;
+}
+
+struct dropped_reading {
+	const struct catalog *catalog;
+	const Synod__Definition__Sync *sync;
+	struct evolve_ask *ask;
+};
+
+static bool has_finished(const struct kv *kv, uint32_t task_id,
+			 uint32_t table_id)
+{
+	Synod__Command__Migration *m = migration_read(kv, task_id);
+	bool is_listed = false;
+
+	for (size_t i = 0; m && i < m->n_dropped_ids; i++)
+		is_listed |= m->dropped_ids[i] == table_id;
+	migration_record_free(m);
+	return is_listed;
+}
+
+static void read_dropped(const struct kv *kv, void *ctx)
+{
+	const struct dropped_reading *r = ctx;
+	const Synod__Definition__Sync *s = r->sync;
+
+	for (size_t i = 0; i < s->n_tables; i++) {
+		const uint32_t table_id = s->tables[i]->id;
+		bool is_finished =
+			     !capture_tables_has(&r->ask->captured, table_id),
+		     has_database = false;
+
+		for (size_t j = 0; is_finished && j < s->n_connection_ids;
+		     j++) {
+			const uint32_t id = s->connection_ids[j];
+			const struct connector *k = connectors_find(
+				catalog_connection(r->catalog, id)->type);
+
+			if (id == mirror_origin_id(s) || (k && !k->alter.read))
+				continue;
+			is_finished = has_finished(kv, task_apply_id(s->id, id),
+						   table_id);
+			has_database = true;
+		}
+		if (is_finished && has_database)
+			capture_tables_add(&r->ask->dropped, table_id);
+	}
+}
+
+static bool is_due(struct running *run)
+{
+	struct joiner *j = &run->joiner;
+	const int64_t now_us = ground_now_us(run->ground);
+
+	hurry_rename(run);
+	if (now_us >= j->poll_us) {
+		j->poll_us = now_us + POLL_US;
+		state_read(run->ground->state, read_tables_digest, run);
+	}
+	if (!j->n_hurried || j->n_repeats)
+		return now_us >= j->due_us;
+	j->n_hurried--;
+	return true;
+}
+
 void joiner_turn(struct running *run)
 {
 	struct joiner *j = &run->joiner;
 
-	if (j->is_running || !ground_leads(run->ground) || !run->runner.view)
-		return;
-	hurry_rename(run);
-	if (ground_now_us(run->ground) < j->due_us)
+	if (j->is_running || !ground_leads(run->ground) || !run->runner.view ||
+	    !is_due(run))
 		return;
 	j->due_us = ground_now_us(run->ground) + (int64_t)LIMIT_JOIN_MS * 1000;
 	if (catalog_revision(runner_catalog(run)) == 0)
@@ -149,6 +240,10 @@ void joiner_turn(struct running *run)
 		if (!p || !p->blind)
 			capture_tables_add(&ask.captured, s->tables[i]->id);
 	}
+	if (mirror_origin_id(s))
+		state_read(run->ground->state, read_dropped,
+			   &(struct dropped_reading){runner_catalog(run), s,
+						     &ask});
 	struct evolve_work *w = evolve_work_new(run, &ask);
 	w->ended = on_joined;
 	j->sync_id = s->id;

@@ -14,7 +14,11 @@ struct joiner {
 	int64_t due_us;
 	uint32_t sync_id; /* that was looked at last */
 	bool is_running;
-	uint64_t seen; /* changes with the revision and with the holds */
+	uint64_t seen;   /* changes with the revision and with the holds */
+	int64_t poll_us; /* when the migration records are read next */
+	uint64_t tables_digest; /* of these */
+	unsigned n_hurried;     /* syncs that have their turn at once */
+	unsigned n_repeats;     /* of one sync's turn */
 	/* In a row: a database that does not answer is asked less often. */
 	unsigned n_failed;
 };

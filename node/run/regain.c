@@ -439,7 +439,9 @@ static void add_urgent(struct looking *l, const struct tasks *tasks)
 	if (now_us < r->urgent_due_us)
 		return;
 	for (size_t i = 0; (t = catalog_at(runner_catalog(l->run), i)); i++)
-		if (t->is_current && is_urgent(tasks, t->table))
+		if (t->is_current &&
+		    (is_urgent(tasks, t->table) ||
+		     reshaping_has_migration(t->sync, t->table)))
 			add_table(l, t, 0);
 	if (l->n == n_before)
 		r->revised_us = now_us;

@@ -6,6 +6,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/hold.h"
 #include "node/run/log_next.h"
+#include "node/run/migrator.h"
 #include "node/run/reshaper.h"
 #include "node/run/runner_task.h"
 #include "node/task/peers.h"
@@ -285,6 +286,11 @@ static int port_reshape(void *ctx, const struct capture_shape *shape,
 
 	return reshaper_ask(t->run, catalog_side(table, task_connection(t->id)),
 			    shape, e);
+}
+
+static bool port_await_schema(void *ctx, uint64_t index, uint64_t *generation)
+{
+	return migrator_await(ctx, index, generation);
 }
 
 static const struct connector *find_connector(void *ctx, const char *type)
@@ -638,6 +644,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.may_load = port_may_load,
 		.evolve = port_evolve,
 		.reshape = port_reshape,
+		.await_schema = port_await_schema,
 		.report = port_report,
 		.event = port_event,
 		.connector = port_connector,

@@ -38,6 +38,7 @@ struct running {
 	struct notifier *notifier; /* notifier.h; NULL until it has work */
 	struct pruner *pruner;     /* pruner.h; NULL until its first turn */
 	struct evolver evolver;
+	struct migrator *migrator;
 	struct joiner joiner;
 	struct regainer regainer;
 	struct referee referee;

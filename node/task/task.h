@@ -298,6 +298,11 @@ struct task_ports {
 	 * table cannot be captured in this shape. May be NULL. */
 	int (*reshape)(void *ctx, const struct capture_shape *shape,
 		       struct err *e);
+	/* The target has rejected a row of the entries up to this index. Blocks
+	 * until the source's schema changes before them have been made there,
+	 * for a few seconds at most. True: the target may have been altered
+	 * since *generation, which is updated. NULL: Synod alters no target. */
+	bool (*await_schema)(void *ctx, uint64_t index, uint64_t *generation);
 	/* Something worth counting; see task_count. */
 	void (*count)(void *ctx, const struct task_count *c);
 	int64_t (*now_us)(void *ctx); /* monotonic; any thread */

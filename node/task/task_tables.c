@@ -143,6 +143,24 @@ side_with_current_names(const struct task_spec *spec,
 	return side;
 }
 
+static bool shares_cascades(const struct task_spec *spec,
+			    const struct task_ports *ports,
+			    const Synod__Definition__Sync *sync)
+{
+	bool shares = sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
+		      spec->level >= LEVEL_COMPLETE_LOG &&
+		      (sync->mirrored_id || !sync->is_two_way) &&
+		      !sync->share_of[0];
+
+	for (size_t i = 0; shares && i < sync->n_connection_ids; i++) {
+		const struct connector *k =
+			task_connector(spec, ports, sync->connection_ids[i]);
+
+		shares = k && k->alter.read && k->kind != NATIVE_SQLITE;
+	}
+	return shares;
+}
+
 static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 			const struct task_ports *ports,
 			const struct catalog_table *table)
@@ -178,6 +196,9 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 			table->sync->schema ==
 				SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW &&
 			!side->origin,
+		.shares_cascades = shares_cascades(spec, ports, table->sync),
+		.needs_ddl = table->sync->mirrored_id &&
+			     table->sync->mirrored_id != side->connection_id,
 		.is_one_piece = task_apart_min(spec) == 0,
 	};
 	origin_attach(&t->list[t->n - 1], &t->arena);

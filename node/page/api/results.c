@@ -28,7 +28,7 @@ extern const struct shape shape_action, shape_alert, shape_appended_value,
 	shape_table_verification, shape_tapped_change, shape_task,
 	shape_task_move, shape_undone_field, shape_token, shape_type_mapping,
 	shape_validation, shape_webhook, shape_backlog, shape_key_index,
-	shape_notice;
+	shape_notice, shape_schema_note, shape_cutover_item;
 
 #define TEXT(key)                                  \
 	{                                          \
@@ -109,7 +109,8 @@ SUMMARY(sync_show, ROWS("sync", &shape_sync), ROWS("tables", &shape_table),
 	ROWS("mode", &shape_sync_mode), ROWS("dry_run", &shape_dry_run),
 	ROWS("breakers", &shape_breaker), ROWS("alerts", &shape_alert),
 	ROWS("webhooks", &shape_webhook), ROWS("backlogs", &shape_backlog),
-	ROWS("key_indexes", &shape_key_index), ROWS("notices", &shape_notice));
+	ROWS("key_indexes", &shape_key_index), ROWS("notices", &shape_notice),
+	ROWS("schema_notes", &shape_schema_note));
 SUMMARY(sync_stats, TEXT("node"), NUMBER("step_s"));
 SUMMARY(sync_compare, ROWS("tables", &shape_compared_table));
 SUMMARY(move, TEXT("node"), NUMBER("index"), NUMBER("tasks"));
@@ -176,6 +177,7 @@ static const struct results_entry results[] = {
 	{&command_sync_compare, {&shape_compared_row}, sync_compare_summary},
 	{&command_sync_pause, {&shape_action}, NULL},
 	{&command_sync_resume, {&shape_action}, NULL},
+	{&command_sync_cutover, {&shape_cutover_item}, apply_summary},
 	{&command_sync_acknowledge, {&shape_action}, NULL},
 	{&command_sync_batch, {&shape_action}, NULL},
 	{&command_sync_move, {&shape_action, &shape_task_move}, move_summary},

@@ -467,6 +467,7 @@ struct apply {
 	struct overwrite overwrite;
 	struct apply_echo echo;
 	bool is_fresh; /* the target was opened for the group at hand */
+	uint64_t schema_generation; /* task_ports.await_schema */
 	struct spanned spanned;
 	struct whole whole;
 	struct period period;

@@ -187,6 +187,24 @@ static bool opens_again(struct apply *a, const struct apply_rejects *rejects)
 	return false;
 }
 
+/* The source may have dropped the constraint, or added the label or partition.
+ */
+static bool follows_migration(struct apply *a,
+			      const struct apply_rejects *rejects)
+{
+	bool is_refused = rejects->n == 0;
+
+	for (size_t i = 0; i < rejects->n; i++)
+		is_refused |= rejects->list[i].verdict == APPLY_REFUSED;
+	if (!is_refused || !a->ports->await_schema ||
+	    !a->ports->await_schema(a->ports->ctx, a->group.whole_index,
+				    &a->schema_generation))
+		return false;
+	apply_close_target(a);
+	a->state = TASK_STARTING;
+	return true;
+}
+
 /* What came of a write. */
 struct answer {
 	int code;
@@ -277,7 +295,8 @@ static int64_t take_answer(struct apply *a, const struct apply_group *group,
 	    (absent_retry(a, rejects) || past_take(a, rejects) ||
 	     (apply_has_book(a) ? omit_newer(a, rejects)
 				: omit_again(a, rejects)) ||
-	     opens_again(a, rejects) || omit_optional_deletes(a, rejects)))
+	     opens_again(a, rejects) || omit_optional_deletes(a, rejects) ||
+	     follows_migration(a, rejects)))
 		wait_us = 0;
 	else if (rc == ERR_DATA && !whole_begins(a, rejects) &&
 		 !group_may_grow(a, rejects, apply_now(a) - from_us))

@@ -48,6 +48,7 @@ static const char *const calls[][3] = {
 	{"flag owner", "one t 1"},
 	{"sync pause", "one"},
 	{"sync resume", "one"},
+	{"sync cutover", "nope"},
 	{"sync acknowledge", "one"},
 	{"sync batch", "one"},
 	{"sync snapshot", "one --table nope"},

@@ -30,6 +30,7 @@ static const struct {
 	{"restore", "--table items --at 2026-01-01"},
 	{"sync pause", "stock"},
 	{"sync resume", "stock"},
+	{"sync cutover", "stock"},
 	{"sync acknowledge", "stock"},
 	{"sync batch", "stock"},
 	{"sync snapshot", "stock --table items"},
@@ -182,7 +183,7 @@ static void init_told(struct work *w)
 		work_text(&w->nodes[i].data, "/var/lib/synod");
 }
 
-/* Only a one-way sync has flags. */
+/* Only a one-way sync has flags, and only an equal one is cut over. */
 static void add_flags(struct work *w, const struct ctl_command *command)
 {
 	static Synod__Admin__TableFlags flags;
@@ -191,6 +192,7 @@ static void add_flags(struct work *w, const struct ctl_command *command)
 	flags.off_percent = 50;
 	w->table.flags = &flags;
 	w->sync.is_two_way &= strcmp(command->noun, "flag") != 0;
+	w->is_equal |= command == &command_sync_cutover;
 }
 
 /* A check ends with the code of its finding. */

@@ -640,6 +640,19 @@ static void answer_snapshot(struct work *w,
 	response->snapshot = &body;
 }
 
+static void answer_cutover(Synod__Admin__Response *response)
+{
+	static Synod__Admin__CutoverResponse body;
+	static Synod__Admin__CutoverItem item, *list = &item;
+
+	synod__admin__cutover_response__init(&body);
+	synod__admin__cutover_item__init(&item);
+	body.n_items = 1;
+	body.items = &list;
+	response->body_case = SYNOD__ADMIN__RESPONSE__BODY_CUTOVER;
+	response->cutover = &body;
+}
+
 static void answer_differences(struct work *w,
 			       const Synod__Admin__Request *request,
 			       Synod__Admin__Response *response)
@@ -647,6 +660,9 @@ static void answer_differences(struct work *w,
 	switch (request->body_case) {
 	case SYNOD__ADMIN__REQUEST__BODY_GAP:
 		answer_gap(request->gap, response);
+		break;
+	case SYNOD__ADMIN__REQUEST__BODY_CUTOVER:
+		answer_cutover(response);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_HISTORY:
 		answer_history(response);

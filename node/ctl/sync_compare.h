@@ -1,0 +1,13 @@
+/* The comparison of `synodctl sync compare`, for other commands. */
+#ifndef NODE_CTL_SYNC_COMPARE_H
+#define NODE_CTL_SYNC_COMPARE_H
+
+#include "node/ctl/ctl.h"
+#include "node/ctl/stop.h"
+
+/* Compares the sync of the first argument. Returns the exit code. With 0, the
+ * answer has a finished CompareResponse. The caller clears it in any case. */
+int sync_compare_run(struct ctl *c, struct stop *stop,
+		     struct link_answer *answer);
+
+#endif

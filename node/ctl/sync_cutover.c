@@ -1,0 +1,335 @@
+/* synodctl sync cutover: prepares a sync's target to replace its source. Each
+ * step but the reversal is safe to repeat. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/phrase.h"
+#include "base/shell.h"
+#include "node/config/splice.h"
+#include "node/ctl/command.h"
+#include "node/ctl/config_plan.h"
+#include "node/ctl/sync_compare.h"
+
+#define ACTION(name) SYNOD__ADMIN__CUTOVER_REQUEST__ACTION__##name
+
+enum {
+	POLL_MS = 100,
+	QUIET_MS = 2000,
+	WAIT_DEFAULT_MS = 10 * 60 * 1000,
+	NOTE_AFTER_POLLS = 10,
+	TEXT_BYTES = 400,
+};
+
+static const struct column columns[] = {
+	{"status", "STATUS", COLUMN_TEXT, COLUMN_IS_STATE},
+	{"object", "OBJECT", COLUMN_TEXT, 0},
+	{"text", "DETAIL", COLUMN_TEXT, COLUMN_IS_LONG},
+};
+SHAPE(cutover_item, columns);
+
+struct cutover {
+	struct ctl *c;
+	struct stop stop;
+	Synod__Admin__CutoverRequest body;
+	Synod__Admin__Response
+		*result; /* of the first request, then of FINISH */
+};
+
+static int ask(struct cutover *x, Synod__Admin__CutoverRequest__Action action)
+{
+	static const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_CUTOVER,
+		.otherwise = "not a cutover",
+		.timeout_min_ms = WAIT_DEFAULT_MS};
+
+	x->body.action = action;
+	return ctl_ask(x->c, &x->body.base, &due);
+}
+
+/* Waits until the target has all that the source has committed by now. Fails
+ * if the source was written since the last call. */
+static int catch_up(struct cutover *x)
+{
+	struct ctl *c = x->c;
+	const struct clock clock = clock_system();
+	const int64_t end_us =
+		clock_mono_us(&clock) +
+		(c->options.wait_ms ? c->options.wait_ms : WAIT_DEFAULT_MS) *
+			1000;
+	char noted[TEXT_BYTES] = "";
+	int rc = ask(x, ACTION(MARK));
+
+	x->body.token = rc ? 0 : c->response->cutover->token;
+	for (unsigned n = 0; rc == 0 && (rc = ask(x, ACTION(PROGRESS))) == 0;
+	     n++) {
+		const Synod__Admin__CutoverResponse *r = c->response->cutover;
+
+		if (!r->waits_for[0]) {
+			x->body.quiet_from = r->index;
+			break;
+		}
+		if (stop_wait(&x->stop, POLL_MS) ||
+		    clock_mono_us(&clock) >= end_us)
+			return ctl_pending(c, "synodctl status",
+					   "the cutover is incomplete; it was "
+					   "waiting for %s",
+					   r->waits_for);
+		if (n >= NOTE_AFTER_POLLS &&
+		    strncmp(noted, r->waits_for, sizeof noted - 1) != 0) {
+			(void)snprintf(noted, sizeof noted, "%s", r->waits_for);
+			ctl_note(c, "waiting for %s", noted);
+		}
+	}
+	return rc;
+}
+
+static int check_quiet(struct cutover *x)
+{
+	(void)stop_wait(&x->stop, QUIET_MS);
+	const int rc = catch_up(x);
+
+	if (rc == 0)
+		ctl_note(x->c, "%s is quiet, and %s has all its changes",
+			 x->c->response->cutover->source,
+			 x->c->response->cutover->target);
+	return rc;
+}
+
+static int verify(struct cutover *x)
+{
+	struct link_answer answer = {0};
+	char hint[TEXT_BYTES] = "";
+	int rc = sync_compare_run(x->c, &x->stop, &answer);
+
+	phrase_add(hint, sizeof hint, "synodctl sync compare %s",
+		   SHELL_Q(x->body.sync));
+	for (size_t i = 0; rc == 0 && i < answer.response->compare->n_tables;
+	     i++) {
+		const Synod__Admin__CompareTable *t =
+			answer.response->compare->tables[i];
+		const uint64_t n = t->n_differing + t->n_moving;
+
+		if (t->problem[0])
+			rc = ctl_error(x->c, ERR_SCHEMA, hint,
+				       "table %s could not be verified: %s",
+				       t->name, t->problem);
+		else if (n)
+			rc = ctl_error(x->c, ERR_REFUSED, hint,
+				       "table %s differs in %" PRIu64 " row%s",
+				       t->name, n, phrase_s(n));
+	}
+	if (rc == 0)
+		ctl_note(x->c, "all replicated tables are equal");
+	link_answer_clear(&answer);
+	return rc;
+}
+
+static int advance_sequences(struct cutover *x)
+{
+	const int rc = ask(x, ACTION(FINISH));
+
+	if (rc)
+		return rc;
+	synod__admin__response__free_unpacked(x->result, NULL);
+	x->result = ctl_take_response(x->c);
+	const Synod__Admin__CutoverResponse *r = x->result->cutover;
+
+	for (size_t i = 0; i < r->n_items; i++)
+		if (strcmp(r->items[i]->status, "failed") == 0)
+			return ctl_error(x->c, ERR_REFUSED,
+					 "fix that, and run the command again",
+					 "%s could not be advanced: %s",
+					 r->items[i]->object,
+					 r->items[i]->text);
+	return 0;
+}
+
+/* -- the way back ---------------------------------------------------------- */
+/* False: the text does not have the sync. */
+static bool reverse_text(const struct cutover *x, char **text)
+{
+	const char *const sync[] = {"syncs", x->body.sync, NULL};
+	const char *const initial[] = {"syncs", x->body.sync, "initial", NULL};
+
+	return config_splice_set(text, initial, "load", "none") &&
+	       config_splice_set(text, sync, "from",
+				 x->result->cutover->target) &&
+	       config_splice_set(text, sync, "to", x->result->cutover->source);
+}
+
+static int make_reversed_text(const struct cutover *x, struct config_wanted *w)
+{
+	const char *active = NULL;
+	int rc = config_ask_active(x->c, &w->edited_revision);
+
+	rc = rc ? rc : config_ask_text(x->c, w->edited_revision, &active);
+	w->file.text = mem_strdup(active ? active : "");
+	if (rc || reverse_text(x, &w->file.text))
+		return rc;
+	free(w->file.text);
+	w->file.text = NULL;
+	rc = config_ask_sync_text(x->c, w->edited_revision, x->body.sync,
+				  &w->file.text);
+	if (rc == 0)
+		CHECK(reverse_text(x, &w->file.text));
+	return rc;
+}
+
+static int reverse(struct cutover *x)
+{
+	struct config_wanted w = {.file.name = "the reversed definition"};
+	int rc = make_reversed_text(x, &w);
+
+	x->c->options.message = "sync cutover --reverse";
+	x->c->options.if_revision = w.edited_revision;
+	rc = rc ? rc : config_commit(x->c, &w);
+	free(w.file.text);
+	if (rc)
+		return rc;
+	ctl_note(x->c,
+		 "%s now replicates from %s to %s; update your definition file "
+		 "from `synodctl config export`",
+		 x->body.sync, x->result->cutover->target,
+		 x->result->cutover->source);
+	/* Without a load, nothing may be written before the capture runs. */
+	x->body.quiet_from = 0;
+	return catch_up(x);
+}
+
+/* Before anything else, so that it can be tried while the source is in use. */
+static int check_reversal(struct cutover *x)
+{
+	struct config_wanted w = {.file.name = "the reversed definition"};
+	struct ctl *c = x->c;
+	int rc = make_reversed_text(x, &w);
+
+	rc = rc ? rc
+		: config_plan_ask(c, &w,
+				  SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
+	rc = rc ? rc : config_plan_refused(c, &w, c->response->define);
+	free(w.file.text);
+	for (size_t i = 0; rc == 0 && i < c->response->define->n_changes; i++) {
+		const Synod__Admin__DefineChange *d =
+			c->response->define->changes[i];
+
+		if (strcmp(d->class_name, "check failed") == 0)
+			rc = ctl_error(
+				c, ERR_REFUSED,
+				"swap `from` and `to` in a copy of the "
+				"definition, and run the script of `synodctl "
+				"connection setup NAME --sql -f COPY` for both "
+				"connections",
+				"the sync cannot be reversed yet: %s: %s",
+				d->what, d->text);
+		else if (strcmp(d->class_name, "warning") == 0)
+			ctl_note(c, "after the reversal: %s: %s", d->what,
+				 d->text);
+	}
+	return rc;
+}
+
+/* -- the command ----------------------------------------------------------- */
+static int confirm(struct cutover *x)
+{
+	char effect[TEXT_BYTES] = "";
+	int rc = ask(x, ACTION(PROGRESS));
+
+	if (rc || !x->body.is_reversed)
+		return rc;
+	x->result = ctl_take_response(x->c);
+	rc = check_reversal(x);
+	phrase_add(effect, sizeof effect,
+		   "Sync %s will be reversed: changes of %s will be written to "
+		   "%s.",
+		   x->body.sync, x->result->cutover->target,
+		   x->result->cutover->source);
+	return rc ? rc : ctl_confirm(x->c, effect);
+}
+
+static void show_result(struct ctl *c, const Synod__Admin__CutoverResponse *r)
+{
+	size_t n_missing = 0;
+
+	output_begin(&c->output, columns, N_OF(columns));
+	for (size_t i = 0; i < r->n_items; i++) {
+		const Synod__Admin__CutoverItem *item = r->items[i];
+
+		n_missing += strcmp(item->status, "missing") == 0;
+		output_row(&c->output,
+			   (struct cell[N_OF(columns)]){cell_text(item->status),
+							cell_text(item->object),
+							cell_text(item->text)});
+	}
+	output_flush(&c->output);
+	ctl_note(c, "%s%s; users and grants are not replicated",
+		 n_missing ? "review the missing objects, and then start the "
+			     "applications on "
+			   : "the applications can start on ",
+		 r->target);
+}
+
+static int run_steps(struct cutover *x)
+{
+	static int (*const steps[])(struct cutover *) = {
+		catch_up, check_quiet, verify, advance_sequences, catch_up};
+	struct err e = {0};
+	int rc = 0;
+
+	if (stop_begin(&x->stop, &e))
+		return ctl_fail(x->c, &e, NULL);
+	for (size_t i = 0; rc == 0 && i < N_OF(steps); i++)
+		rc = steps[i](x);
+	if (rc == 0 && x->body.is_reversed)
+		rc = reverse(x);
+	stop_end(&x->stop);
+	if (rc == 0)
+		show_result(x->c, x->result->cutover);
+	return rc;
+}
+
+static int run_cutover(struct ctl *c)
+{
+	struct cutover x = {.c = c,
+			    .body = SYNOD__ADMIN__CUTOVER_REQUEST__INIT};
+
+	x.body.sync = c->args[0];
+	x.body.is_reversed = c->options.is_reverse;
+	int rc = confirm(&x);
+
+	rc = rc ? rc : run_steps(&x);
+	synod__admin__response__free_unpacked(x.result, NULL);
+	return rc;
+}
+
+static const struct ctl_flag flags[] = {
+	OPTION_SWITCH("reverse", 0, is_reverse,
+		      "then replicate from the new database to the old one"),
+	OPTION_DURATION("wait", 0, "TIME", wait_ms,
+			"wait at most TIME for the backlog (default 10m); exit "
+			"with 7 on timeout"),
+	{0},
+};
+
+const struct ctl_command command_sync_cutover = {
+	.noun = "sync",
+	.verb = "cutover",
+	.args = "NAME",
+	.summary = "prepare a sync's target to replace its source",
+	.detail = "Stop the applications first. The command waits for the "
+		  "backlog and for index builds, compares all rows, advances "
+		  "the target's sequences, and lists the objects that the "
+		  "target lacks. It fails if the source is written meanwhile "
+		  "or if rows differ, and can then be run again. With "
+		  "--reverse it asks for confirmation, and applies a revision "
+		  "that swaps `from` and `to`.",
+	.flags = flags,
+	.examples = {"synodctl sync cutover move",
+		     "synodctl sync cutover move --reverse --yes"},
+	.risk = RISK_DISRUPTIVE,
+	.args_max = 1,
+	.without_args = "missing argument NAME; see synodctl sync list",
+	.run = run_cutover,
+};
