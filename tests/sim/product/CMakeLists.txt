@@ -103,6 +103,10 @@ sim_test(sim.product_migrate_seeds LABEL unit
     ${here}/migration/seeds.txt --migrate=all)
 sim_test(sim.product_migrate LABEL sim
   COMMAND synod-sim-product --migrate all --seeds 1000 --covered)
+sim_test(sim.product_mirror_smoke LABEL unit
+  COMMAND synod-sim-product --migrate all,mirror --seeds 40)
+sim_test(sim.product_mirror LABEL sim
+  COMMAND synod-sim-product --migrate all,mirror --seeds 2000)
 sim_test(sim.product_migrate_night LABEL nightly
   COMMAND synod-sim-product --migrate all --seeds 20000 --covered)
 sim_test(sim.product_ceilings LABEL unit

@@ -40,7 +40,10 @@ static const char help[] =
 	"  ingredients that a seed may use, as in all,-crashes: one-way,\n"
 	"  two-way, three, second-sync, events, partial, keys, races,\n"
 	"  segments, letters, crashes, pauses, rejects, add, drop, rename,\n"
-	"  readd, overlap, evolve, gaps, parked-moves.\n"
+	"  readd, overlap, evolve, gaps, parked-moves. With mirror, which is "
+	"not\n"
+	"  part of all, only the first site is altered, and Synod alters the "
+	"others.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"--ceilings PERCENT: scale the ceilings of all excuses.\n"
 	"exit code: 0 passed, 1 violations or an exceeded ceiling, 64 usage\n";

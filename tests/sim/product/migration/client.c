@@ -1,5 +1,7 @@
 #include "tests/sim/product/migration/client.h"
 
+#include "base/check.h"
+#include "connectors/schema/syntax.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,6 +122,48 @@ static int add_column(const struct connector_target *t,
 	return client_check(&c, e);
 }
 
+/* The statement commits by itself, and its answer may be lost. */
+static int run_statement(const struct connector_target *t,
+			 struct connector_statement *list, size_t n,
+			 struct arena *arena, struct err *e)
+{
+	const char *text = syntax_skip(list->sql, "alter table");
+	struct client c;
+	const int rc = client_open(&c, t, e);
+
+	if (rc)
+		return rc;
+	CHECK(n == 1 && text);
+	const uint32_t table = find_table(syntax_take_name(&text, arena));
+	const struct site_layout *layout = c.site->tables[table].layout;
+	const char *new_name = syntax_after(text, "to");
+
+	text = syntax_after(text, "column");
+	const uint32_t column =
+		site_find_column(layout, syntax_take_name(&text, arena));
+
+	if (column == SITE_COLUMNS || c.site->id == 1) {
+		world_bad(c.site->w, "wrong ALTER on site %u: %s", c.site->id,
+			  list->sql);
+		return 0;
+	}
+	struct site_column to =
+		new_name ? layout->columns[column] : (struct site_column){0};
+
+	if (new_name)
+		(void)snprintf(to.name, sizeof to.name, "%s",
+			       syntax_take_name(&new_name, arena));
+	site_alter(c.site, table, column, to);
+	return client_check(&c, e);
+}
+
+static int read_objects(const struct connector_target *t,
+			const struct schema_query *q, struct schema_model *out,
+			struct err *e)
+{
+	return err_set(e, ERR_INVALID, "a simulated site has only columns");
+}
+
 static void equip_target(struct connector *k)
 {
 	static const struct connector_option options[] = {
@@ -149,6 +193,8 @@ const struct connector *client_connector_at(size_t i)
 						     .wants_events = true,
 						     .wants_versions = true,
 						     .keeps_no_rows = true}};
+	static struct connector mirror;
+	const struct connector *const all[] = {&sql, &broker, &mirror};
 
 	if (!sql.apply.open) {
 		client_equip_capture(&sql.capture);
@@ -157,8 +203,10 @@ const struct connector *client_connector_at(size_t i)
 		sql.alter.column_type = name_type;
 		sql.alter.column = add_column;
 		equip_target(&broker);
+		mirror = sql;
+		mirror.type = CLIENT_MIRROR;
+		mirror.alter.run = run_statement;
+		mirror.alter.read = read_objects;
 	}
-	if (i == 0)
-		return &sql;
-	return i == 1 ? &broker : NULL;
+	return i < sizeof all / sizeof(void *) ? all[i] : NULL;
 }

@@ -6,6 +6,7 @@
 #include "tests/sim/product/migration/migration.h"
 
 #define CLIENT_SQL "sim-sql"
+#define CLIENT_MIRROR "sim-mirror" /* it also renames and drops columns */
 #define CLIENT_BROKER "sim-broker"
 
 struct client {

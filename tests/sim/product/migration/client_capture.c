@@ -176,6 +176,8 @@ static const struct site_layout *add_evolved(const struct site *s,
 		s->tables[site_table_of(t->table->id)].layout->columns;
 	struct site_layout *out = arena_copy(&s->w->arena, layout, sizeof *out);
 
+	if (migration_has(s->w->migration, WITH_MIRROR) && s->id == 1)
+		return layout;
 	for (uint32_t c = 0; c < SITE_COLUMNS; c++)
 		if (migration_has(s->w->migration, WITH_EVOLVE) &&
 		    !out->columns[c].id && live[c].id &&

@@ -24,6 +24,7 @@ static const char *const names[WITH__N] = {
 	[WITH_OVERLAP] = "overlap",
 	[WITH_EVOLVE] = "evolve",
 	[WITH_GAPS] = "gaps",
+	[WITH_MIRROR] = "mirror",
 };
 
 const char *ingredient_name(enum ingredient i)
@@ -48,7 +49,7 @@ bool ingredient_parse(const char *list, uint32_t *set)
 
 		for (unsigned i = 0; i < WITH__N; i++)
 			if (is_word(word, len, names[i]) ||
-			    is_word(word, len, "all"))
+			    (i != WITH_MIRROR && is_word(word, len, "all")))
 				bits |= 1U << i;
 		if (!bits)
 			return false;

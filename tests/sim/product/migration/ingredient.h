@@ -27,6 +27,7 @@ enum ingredient {
 	WITH_OVERLAP,
 	WITH_EVOLVE,
 	WITH_GAPS,
+	WITH_MIRROR, /* not drawn, and not part of "all" */
 	WITH__N
 };
 

@@ -38,7 +38,7 @@ static void choose_world(struct world *w, uint32_t allowed)
 	struct migration *m = w->migration = mem_zero(1, sizeof *m);
 	const uint32_t directions = 1U << WITH_ONE_WAY | 1U << WITH_TWO_WAY;
 
-	for (unsigned i = 0; i < WITH__N; i++)
+	for (unsigned i = 0; i < WITH_MIRROR; i++)
 		m->ingredients |=
 			(uint32_t)world_chance(
 				w,
@@ -48,6 +48,8 @@ static void choose_world(struct world *w, uint32_t allowed)
 	if ((allowed & directions) && (allowed & directions) != directions)
 		m->is_two_way = allowed >> WITH_TWO_WAY & 1;
 	m->ingredients &= allowed & ~directions;
+	if (allowed >> WITH_MIRROR & 1)
+		m->ingredients |= 1U << WITH_MIRROR | 1U << WITH_EVOLVE;
 	m->ingredients |= 1U << (m->is_two_way ? WITH_TWO_WAY : WITH_ONE_WAY);
 	/* A bidirectional table has no other targets, and its captures need
 	 * whole rows. The reconciliation worlds cover its lost positions. */

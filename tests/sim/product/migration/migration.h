@@ -105,6 +105,8 @@ void schema_plan(struct world *w);
 bool schema_advance(struct world *w);
 /* Synod adds a column to the site. False: no migration has that column. */
 bool schema_evolve(struct site *s, uint32_t table, struct site_column to);
+/* Do all sites have the columns of the first? */
+bool schema_is_mirrored(const struct migration *m);
 
 /* -- revisions.c ----------------------------------------------------------- */
 void revisions_declare(struct world *w);

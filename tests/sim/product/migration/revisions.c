@@ -29,7 +29,11 @@ static void print_sync(const struct migration *m, uint32_t first, uint32_t last,
 			fprintf(out, ", %s", names[id]);
 	fprintf(out, "]\n    tables: [%s, %s]\n    reconcile: off\n",
 		site_table_name(0), site_table_name(1));
-	if (migration_has(m, WITH_EVOLVE))
+	if (migration_has(m, WITH_MIRROR))
+		fputs("    schema: mirror\n    schema_from: one\n    "
+		      "schema_drops: allow\n",
+		      out);
+	else if (migration_has(m, WITH_EVOLVE))
 		fputs("    schema: evolve\n", out);
 	if (!m->is_two_way)
 		return;
@@ -52,7 +56,9 @@ static struct define_text *read_definition(const struct migration *m,
 	fputs("synod: 1\nconnections:\n", out);
 	for (uint32_t id = 1; id <= MIGRATION_BROKER; id++) {
 		fprintf(out, "  %s: {host: site%u, type: %s}\n", names[id], id,
-			id == MIGRATION_BROKER ? CLIENT_BROKER : CLIENT_SQL);
+			id == MIGRATION_BROKER          ? CLIENT_BROKER
+			: migration_has(m, WITH_MIRROR) ? CLIENT_MIRROR
+							: CLIENT_SQL);
 		last = is_connected(m, id) ? id : last;
 	}
 	fputs("syncs:\n", out);
@@ -138,6 +144,11 @@ int revisions_reshape(void *ctx, const struct capture_shape *shape,
 
 	if (w->now_us < *due_us || r->revision_at != r->m->revision_at ||
 	    r->m->cut_until_us > w->now_us)
+		return 0;
+	/* DDL is not fenced, so the daemon relies on its lease. */
+	if (migration_has(w->migration, WITH_MIRROR) && w->leader &&
+	    !tasks_is_owner(&world_leader(w)->control.tasks, r->spec.id,
+			    r->spec.epoch))
 		return 0;
 	*due_us = w->now_us + rng_range(&w->rng, 10, 100) * 1000;
 	return evolve_table(

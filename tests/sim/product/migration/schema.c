@@ -36,6 +36,11 @@ static void plan_addition(struct planning *p, enum ingredient kind,
 	const uint32_t column = p->n_columns++;
 
 	to.preset = world_chance(p->w, 0.5) ? MIGRATION_VALUES + column : 0;
+	/* The default tells mirror_addition which column of that name is meant.
+	 */
+	if (migration_has(p->w->migration, WITH_MIRROR) && kind == WITH_READD &&
+	    column > MIGRATION_FIRST_COLUMNS)
+		to.preset = MIGRATION_VALUES + column;
 	p->w->migration->expected[p->table].layout.columns[column] = to;
 	add_step(p, kind, column, to);
 }
@@ -54,7 +59,8 @@ static void plan_step(struct planning *p, unsigned number)
 	if (!migration_has(w->migration, kind) || !to.name[0])
 		return;
 	/* Applications do not alter a column that Synod may still be adding. */
-	if (migration_has(w->migration, WITH_EVOLVE) && kind != WITH_ADD &&
+	if (migration_has(w->migration, WITH_EVOLVE) &&
+	    !migration_has(w->migration, WITH_MIRROR) && kind != WITH_ADD &&
 	    (kind == WITH_READD || column >= MIGRATION_FIRST_COLUMNS))
 		return;
 	if (kind == WITH_DROP || kind == WITH_READD)
@@ -94,6 +100,8 @@ static bool may_run(const struct migration *m, uint32_t site_id, uint32_t table,
 
 	if (n >= m->n_steps[table] || steps[n].is_done[site_id])
 		return false;
+	if (migration_has(m, WITH_MIRROR))
+		return site_id == 1 && (n == 0 || steps[n - 1].is_done[1]);
 	for (size_t i = 0; i < n; i++) {
 		if (!steps[i].is_done[site_id] &&
 		    steps[i].column == steps[n].column)
@@ -157,10 +165,59 @@ bool schema_advance(struct world *w)
 	return true;
 }
 
+static bool has_had_column(const struct site_layout *layout, uint32_t column)
+{
+	while (layout && !layout->columns[column].id)
+		layout = layout->previous;
+	return layout;
+}
+
+/* The column may have any name that the first site has given it. */
+static bool mirror_addition(struct site *s, uint32_t table,
+			    struct site_column to)
+{
+	const struct migration *m = s->w->migration;
+	const struct site_layout *layout = s->tables[table].layout;
+
+	if (site_find_column(layout, to.name) != SITE_COLUMNS)
+		return true;
+	for (size_t i = 0; i < m->n_steps[table]; i++) {
+		const struct migration_step *step = &m->steps[table][i];
+
+		if (!step->is_done[1] || step->to.preset != to.preset ||
+		    strcmp(step->to.name, to.name) != 0 ||
+		    has_had_column(layout, step->column))
+			continue;
+		site_alter(s, table, step->column, to);
+		s->w->counts.columns_evolved++;
+		return true;
+	}
+	return false;
+}
+
+bool schema_is_mirrored(const struct migration *m)
+{
+	for (uint32_t id = 2; id <= m->n_sites; id++)
+		for (uint32_t t = 0; t < SITE_TABLES; t++)
+			for (uint32_t c = 0; c < SITE_COLUMNS; c++)
+				if (strcmp(m->sites[id]
+						   .tables[t]
+						   .layout->columns[c]
+						   .name,
+					   m->sites[1]
+						   .tables[t]
+						   .layout->columns[c]
+						   .name) != 0)
+					return false;
+	return true;
+}
+
 bool schema_evolve(struct site *s, uint32_t table, struct site_column to)
 {
 	struct migration *m = s->w->migration;
 
+	if (migration_has(m, WITH_MIRROR))
+		return mirror_addition(s, table, to);
 	for (size_t i = 0; i < m->n_steps[table]; i++) {
 		struct migration_step *step = &m->steps[table][i];
 

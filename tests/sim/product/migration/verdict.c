@@ -281,6 +281,8 @@ const char *verdict_difference(struct world *w)
 	struct migration *m = w->migration;
 	const char *what = NULL;
 
+	if (!schema_is_mirrored(w->migration))
+		return "the sites have different columns";
 	for (uint32_t t = 0; t < SITE_TABLES && !what; t++) {
 		if (migration_has(m, WITH_EVENTS))
 			what = compare_consumer(w, t);
