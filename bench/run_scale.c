@@ -22,6 +22,7 @@ enum {
 	SCALE_SETTLE_MS = 3000,
 	SCALE_COMMITS = 100,
 	SCALE_COMMITS_PER_S = 200,
+	SCALE_MIGRATION_COMMITS = 15 * SCALE_COMMITS_PER_S,
 };
 
 /* A session for each task, and a slot for each database that there was. */
@@ -41,6 +42,9 @@ struct scale {
 	double plan_s, apply_s;
 	double start_s;   /* from the definition until all tasks run */
 	double commit_us; /* CPU of all nodes; 0: not measured */
+	bool is_mirrored;
+	double stall_ms; /* of a row, during a migration; 0: not measured */
+	struct latency latency;
 	double cpu[LIMIT_NODES], rss[LIMIT_NODES]; /* percent, MiB */
 };
 
@@ -162,6 +166,8 @@ static void put_tables(const struct scale *s, FILE *out)
 		s->sides[0].yaml, s->sides[1].yaml);
 	for (unsigned i = 0; i < s->n_tables; i++)
 		fprintf(out, "      - t%u\n", i);
+	if (s->is_mirrored)
+		fputs("    schema: mirror\n    schema_from: c0\n", out);
 }
 
 static void put_sites(const struct scale *s, FILE *out)
@@ -238,7 +244,6 @@ static int measure_rest(struct scale *s, struct err *e)
 static int replicate_rows(struct scale *s, uint64_t first_id, uint64_t n,
 			  struct err *e)
 {
-	static struct latency latency;
 	struct pace p = {.insert = "INSERT INTO t0 VALUES (",
 			 .rest = ", 1)",
 			 .highest = "SELECT coalesce(max(id), 0) FROM t0",
@@ -254,8 +259,14 @@ static int replicate_rows(struct scale *s, uint64_t first_id, uint64_t n,
 		rc = side_run(p.from, "SET synchronous_commit = on", e);
 	if (rc == 0)
 		rc = side_open(&s->sides[1], &p.to, e);
+	if (rc == 0 && n == SCALE_MIGRATION_COMMITS)
+		rc = side_run(p.from,
+			      "ALTER TABLE t1 ADD m int NOT NULL DEFAULT 1; "
+			      "CREATE INDEX migrated ON t1 (m); INSERT INTO t1 "
+			      "VALUES (1, 1, 2)",
+			      e);
 	if (rc == 0)
-		rc = pace_run(&p, &latency, &n_written, e);
+		rc = pace_run(&p, &s->latency, &n_written, e);
 	side_hang_up(p.from);
 	side_hang_up(p.to);
 	return rc;
@@ -278,6 +289,38 @@ static int measure_commits(struct scale *s, struct err *e)
 	return 0;
 }
 
+/* The longest delay of a row of t0, while the other side gets a column and an
+ * index of t1. */
+static int measure_migration(struct scale *s, struct err *e)
+{
+	const double plan_s = s->plan_s, apply_s = s->apply_s,
+		     start_s = s->start_s;
+	struct side_link *link = NULL;
+	int64_t n = 0;
+
+	s->is_mirrored = true;
+	if (start_case(s, e) || replicate_rows(s, SCALE_COMMITS + 2, 1, e))
+		return e->code;
+	pause_ms(SCALE_SETTLE_MS);
+	if (replicate_rows(s, SCALE_COMMITS + 3, SCALE_MIGRATION_COMMITS, e) ||
+	    side_open(&s->sides[1], &link, e))
+		return e->code;
+	const int rc = side_number(
+		link,
+		"SELECT count(to_regclass('migrated')) FROM t1 WHERE m = 2", &n,
+		e);
+
+	side_hang_up(link);
+	s->stall_ms = latency_max_ms(&s->latency);
+	s->plan_s = plan_s;
+	s->apply_s = apply_s;
+	s->start_s = start_s;
+	return rc || n ? rc
+		       : err_set(e, ERR_TIMEOUT,
+				 "the migration did not arrive during the "
+				 "measurement");
+}
+
 static int run_case(struct scale *s, struct err *e)
 {
 	const struct fleet_config cfg = {.synodd = s->args->synodd,
@@ -298,6 +341,8 @@ static int run_case(struct scale *s, struct err *e)
 		rc = measure_rest(s, e);
 	if (rc == 0)
 		rc = measure_commits(s, e);
+	if (rc == 0 && s->n_tables > 1)
+		rc = measure_migration(s, e);
 	fleet_close(s->fleet);
 	s->fleet = NULL;
 	scratch_remove(&s->dir);
@@ -311,10 +356,10 @@ static void report_scale(const struct scale *s, FILE *out, json_t *cases)
 
 	fprintf(out,
 		"%5u %5u %5u %6u %6.2f (%.2f-%.2f) %6.1f (%5.1f-%5.1f) %6.2f "
-		"%6.2f %6.2f %6.0f\n",
+		"%6.2f %6.2f %6.0f %6.0f\n",
 		s->n_nodes, s->n_syncs, s->n_sites, count_tables(s), cpu.median,
 		cpu.min, cpu.max, rss.median, rss.min, rss.max, s->plan_s,
-		s->apply_s, s->start_s, s->commit_us);
+		s->apply_s, s->start_s, s->commit_us, s->stall_ms);
 	fflush(out);
 	json_t *figures = json_pack(
 		"{s:o, s:o, s:o, s:o, s:o}", "idle_cpu_percent",
@@ -325,6 +370,9 @@ static void report_scale(const struct scale *s, FILE *out, json_t *cases)
 	if (s->commit_us > 0)
 		json_object_set_new(figures, "commit_cpu_us",
 				    result_value(s->commit_us));
+	if (s->stall_ms > 0)
+		json_object_set_new(figures, "migration_stall_ms",
+				    result_value(s->stall_ms));
 	json_array_append_new(
 		cases,
 		json_pack("{s:s, s:i, s:i, s:i, s:i, s:i, s:o}", "scenario",
@@ -348,11 +396,13 @@ static void print_heading(FILE *out)
 		"node: median (range).\n"
 		"PLAN, APPLY: seconds for the command. START: seconds from the "
 		"start of APPLY until all\ntasks run. COMMIT: microseconds of "
-		"CPU on all nodes for one commit, at %d commits/s.\n\n"
-		"%5s %5s %5s %6s %18s %20s %6s %6s %6s %6s\n",
+		"CPU on all nodes for one commit, at %d commits/s.\n"
+		"STALL: with --tables, the longest delay of a row in ms while "
+		"another table is migrated.\n\n"
+		"%5s %5s %5s %6s %18s %20s %6s %6s %6s %6s %6s\n",
 		SCALE_CONNECTIONS, SCALE_COMMITS_PER_S, "NODES", "SYNCS",
 		"SITES", "TABLES", "IDLE CPU %", "MIB", "PLAN", "APPLY",
-		"START", "COMMIT");
+		"START", "COMMIT", "STALL");
 }
 
 /* The cases of --syncs come first, then those of --sites and of --tables. */
@@ -361,6 +411,8 @@ static void choose_case(struct scale *s, unsigned i)
 	const struct args *a = s->args;
 
 	s->n_sites = s->n_tables = 0;
+	s->is_mirrored = false;
+	s->stall_ms = 0;
 	if (i < a->n_syncs) {
 		s->n_syncs = (unsigned)a->syncs[i];
 	} else if (i < a->n_syncs + a->n_sites) {

@@ -21,6 +21,7 @@ class Side(abc.ABC):
     FIELDS, FIELD_SEPARATOR = "concat_ws('|', {})", ", "
     AS_TEXT = "CAST({} AS text)"
     REWRITE_TABLE: str
+    FIND_INDEX: str
     # A dialect that cannot do one of the following leaves it empty.
     WIDEN_COLUMN = ""
     END_SYNOD_SESSIONS = ""
@@ -63,6 +64,7 @@ class PostgresSide(Side):
     LINES = "string_agg({}, '\n')"
     REWRITE_TABLE = "VACUUM FULL {}"
     WIDEN_COLUMN = "ALTER TABLE {} ALTER {} TYPE {}"
+    FIND_INDEX = "SELECT 1 FROM pg_indexes WHERE indexname = '{}'"
     END_SYNOD_SESSIONS = ("SELECT pg_terminate_backend(pid) "
                           "FROM pg_stat_activity WHERE usename = 'synod'")
 
@@ -85,6 +87,8 @@ class MariadbSide(Side):
     AS_TEXT = "CAST({} AS char)"
     REWRITE_TABLE = "SET STATEMENT lock_wait_timeout = 2 FOR OPTIMIZE TABLE {}"
     WIDEN_COLUMN = "ALTER TABLE {} MODIFY {} {}"
+    FIND_INDEX = ("SELECT 1 FROM information_schema.statistics "
+                  "WHERE index_name = '{}'")
     END_SYNOD_SESSIONS = "KILL USER synod"
     UNCAPTURED = "SET sql_log_bin = 0; {}; SET sql_log_bin = 1"
 
@@ -106,6 +110,7 @@ class SqliteSide(Side):
     LINES = "group_concat({}, '\n')"
     FIELDS, FIELD_SEPARATOR = "{}", " || '|' || "
     REWRITE_TABLE = "VACUUM"
+    FIND_INDEX = "SELECT 1 FROM sqlite_master WHERE name = '{}'"
 
     def _prepare(self) -> None:
         self.db.session_setup = (

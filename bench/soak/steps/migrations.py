@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from random import Random
 
 from ..lab.sql import SqlError
+from ..run import NotYet
 from ..sides import Side
 from ..testbed import Testbed
 from ..workload.schema import COUNTER, COUNTER_ALIAS, Value
@@ -19,23 +20,25 @@ def _in_turn(bed: Testbed, rng: Random) -> Iterator[Side]:
         bed.run.sleep(rng.choice((0, 1, 2)))
 
 
+def _is_valid(side: Side, query: str) -> bool:
+    try:
+        side.db.sql(query)
+        return True
+    except SqlError as error:
+        if "column" in str(error):
+            return False
+        raise
+
+
 def _alter(bed: Testbed, side: Side, statement: str, probe: str) -> None:
     """Runs a statement that changes whether the query `probe` is valid. That
     shows if an attempt took effect just before a crash."""
-    def is_valid() -> bool:
-        try:
-            side.db.sql(probe)
-            return True
-        except SqlError as error:
-            if "column" in str(error):
-                return False
-            raise
-
     def attempt() -> None:
-        if is_valid() == was_valid:
+        if _is_valid(side, probe) == was_valid:
             side.db.sql(statement)
     bed.run.log(f"  {side.name}: {statement}")
-    was_valid = bed.run.retry(f"a query on {side.name}", is_valid)
+    was_valid = bed.run.retry(f"a query on {side.name}",
+                              lambda: _is_valid(side, probe))
     bed.run.retry(f"a migration on {side.name}", attempt)
 
 
@@ -112,3 +115,44 @@ def include_column(bed: Testbed, rng: Random) -> None:
     bed.apply_definition()
     for column, kind in bed.record.schema["customer"].spare_columns.items():
         _expect_column(bed, "customer", column, kind)
+
+
+def _await_mirror(bed: Testbed, side: Side, column: str, dropped: str) -> None:
+    def check() -> None:
+        side.db.sql(f"SELECT max({column}) FROM stock")
+        if not side.db.sql(side.FIND_INDEX.format(f"stock_{column}")):
+            raise NotYet("the index is missing")
+        if _is_valid(side, f"SELECT max({dropped}) FROM stock"):
+            raise NotYet("a dropped column is still there")
+    bed.run.retry(f"the mirrored migration on {side.name}", check)
+
+
+@step(Kind.ACTION, GROUP)
+def mirror_migration(bed: Testbed, rng: Random) -> None:
+    """Adds, renames, indexes and drops columns on one side, under `mirror`."""
+    source = bed.sides[0]
+    column = f"extra{len(bed.record.schema['stock'].columns)}"
+    draft, spare = f"{column}_draft", f"{column}_spare"
+    options = {"schema": "mirror", "schema_from": source.name,
+               "schema_drops": "allow"}
+    bed.definition.sync_options.update(options)
+    bed.apply_definition()
+    _expect_mismatch(bed, "stock")
+    for clause, name in ((f"ADD COLUMN {draft} bigint DEFAULT 7", draft),
+                         (f"ADD COLUMN {spare} text", spare),
+                         (f"RENAME COLUMN {draft} TO {column}", column),
+                         (f"DROP COLUMN {spare}", spare)):
+        _alter(bed, source, f"ALTER TABLE stock {clause}",
+               f"SELECT max({name}) FROM stock")
+        bed.run.sleep(rng.choice((0, 0, 1)))
+    bed.sql(source,
+            f"CREATE INDEX IF NOT EXISTS stock_{column} ON stock ({column})")
+    for side in bed.sides:
+        _await_mirror(bed, side, column, spare)
+        for writer in bed.writers:
+            if writer.side is side:
+                writer.new_columns.append(("stock", column))
+    _expect_column(bed, "stock", column, "bigint", 7)
+    for name in options:
+        del bed.definition.sync_options[name]
+    bed.apply_definition()
