@@ -7,6 +7,7 @@
 #include "connectors/postgres/sql.h"
 #include "connectors/schema/model.h"
 #include "connectors/schema/syntax.h"
+#include "connectors/token.h"
 
 /* Every query returns these columns. $1 has the OIDs of the tables, $2 says
  * whether the other objects are wanted, and $3 the counters. The search path is
@@ -29,174 +30,238 @@ enum {
 /* clang-format off */
 #define LIST(query) "array_to_string(array(" query "), e'\\x01')"
 #define IN_USER_SCHEMA(oid) \
-	oid " in (select oid from pg_namespace where nspname !~ '^pg_' and nspname <> 'information_schema')"
+	oid " in (select oid from pg_namespace where nspname !~ '^pg_' and " \
+	"nspname <> 'information_schema')"
 #define NOT_IN_EXTENSION(catalog, oid) \
-	"not exists (select from pg_depend where classid = '" catalog "'::regclass " \
-	"and objid = " oid " and deptype in ('e', 'i'))"
+	"not exists (select from pg_depend where classid = '" catalog \
+	"'::regclass and objid = " oid " and deptype in ('e', 'i'))"
 #define NAMES(table, numbers) \
-	LIST("select attname from unnest(" numbers ") with ordinality k (n, i) " \
-	     "join pg_attribute on attrelid = " table " and attnum = n order by i")
+	LIST("select attname from unnest(" numbers ") with ordinality k (n, " \
+	"i) join pg_attribute on attrelid = " table " and attnum = n order " \
+	"by i")
 /* Of an expression tree: the numbers that follow these labels. */
 #define NODES(tree, labels) \
-	"select distinct m[1]::oid from regexp_matches(" tree "::text, ':(?:" labels ") (\\d+)', 'g') m"
+	"select distinct m[1]::oid from regexp_matches(" tree "::text, " \
+	"':(?:" labels ") (\\d+)', 'g') m"
 #define TREE_COLUMNS(tree) "array(" NODES(tree, "varattno") ")::int[]"
 /* The target evaluates an expression with Synod's privileges. It may therefore
  * only call functions that have no side effect, read no other table, and that
  * only a superuser can define. */
 #define UNSAFE(tree) \
-	"case when " tree "::text <> '' then " \
-	"(select 'it calls ' || min(p.oid::regproc::text) || '(), which Synod does not run on a target' " \
-	"from pg_proc p where p.oid = any (array(" NODES(tree, "funcid|opfuncid|aggfnoid|winfnoid") ")) " \
-	"and not ((p.oid < 16384 or (prolang in (12, 13) and prokind = 'f')) " \
-	"and (provolatile = 'i' or (p.oid < 16384 and provolatile = 's' " \
-	"and proname !~ '^pg_|_to_xml|^current_setting$') " \
-	"or proname ~ '^(nextval|random|clock_timestamp|gen_random_\\w+|uuid_generate_\\w+|uuidv\\d)$'))) end"
+	"case when " tree "::text <> '' then (select 'it calls ' || " \
+	"min(p.oid::regproc::text) || '(), which Synod does not run on a " \
+	"target' " \
+	"from pg_proc p where p.oid = any (array(" NODES(tree, "funcid|" \
+	"opfuncid|aggfnoid|winfnoid") ")) and not ((p.oid < 16384 or " \
+	"(prolang in (12, 13) and prokind = 'f')) and (provolatile = 'i' or " \
+	"(p.oid < 16384 and provolatile = 's' and proname !~ " \
+	"'^pg_|_to_xml|^current_setting$') or proname ~ '^(nextval|random|" \
+	"clock_timestamp|gen_random_\\w+|uuid_generate_\\w+|uuidv\\d)$'))) " \
+	"end"
 #define EXTENSION(catalog, oid) \
-	", null, (select min((select extname from pg_depend m, pg_extension x where m.classid = u.refclassid " \
-	"and m.objid = u.refobjid and m.deptype = 'e' and x.oid = m.refobjid)) from pg_depend u " \
+	", null, (select min((select extname from pg_depend m, pg_extension " \
+	"x where m.classid = u.refclassid and m.objid = u.refobjid and " \
+	"m.deptype = 'e' and x.oid = m.refobjid)) from pg_depend u " \
 	"where u.classid = '" catalog "'::regclass and u.objid = " oid ")"
 #define ELEMENT_TYPE(oid) \
-	"(select (case when typcategory = 'A' and typelem <> 0 then typelem else y.oid end)::regtype::text " \
+	"(select (case when typcategory = 'A' and typelem <> 0 then typelem " \
+	"else y.oid end)::regtype::text " \
 	"from pg_type y where y.oid = " oid " and y.oid >= 16384)"
 #define COLUMNS \
-	"from pg_attribute a left join pg_attrdef d on adrelid = attrelid and adnum = attnum " \
+	"from pg_attribute a left join pg_attrdef d on adrelid = attrelid " \
+	"and adnum = attnum " \
 	"where attrelid = any ($1) and attnum > 0 and not attisdropped "
 #define SEQUENCE_OPTIONS \
 	"format('INCREMENT BY %s MINVALUE %s MAXVALUE %s CACHE %s %sCYCLE', " \
-	"seqincrement, seqmin, seqmax, seqcache, case when not seqcycle then 'NO ' end)"
+	"seqincrement, seqmin, seqmax, seqcache, case when not seqcycle then " \
+	"'NO ' end)"
 #define SEQUENCE_NEXT \
 	"case when $3 and has_sequence_privilege(seqrelid, 'select') then " \
-	"(xpath('//v/text()', query_to_xml(format('select last_value::numeric + is_called::int * %s as v from %s', " \
+	"(xpath('//v/text()', query_to_xml(format('select " \
+	"last_value::numeric + is_called::int * %s as v from %s', " \
 	"seqincrement, seqrelid::regclass), false, true, '')))[1]::text end"
 #define SEQUENCES \
-	"from pg_sequence join pg_class c on c.oid = seqrelid left join pg_depend " \
-	"on classid = 'pg_class'::regclass and objid = seqrelid and refobjsubid > 0 and deptype in ('a', 'i') " \
-	"left join pg_attribute on attrelid = refobjid and attnum = refobjsubid "
+	"from pg_sequence join pg_class c on c.oid = seqrelid left join " \
+	"pg_depend on classid = 'pg_class'::regclass and objid = seqrelid " \
+	"and refobjsubid > 0 and deptype in ('a', 'i') left join " \
+	"pg_attribute on attrelid = refobjid and attnum = refobjsubid "
 #define LEAF_INDEXES(what) \
-	"case when c.relkind = 'I' then " \
-	LIST("select " what " from pg_partition_tree(i.indexrelid) join pg_index l on l.indexrelid = relid " \
-	     "join pg_class r on r.oid = relid where isleaf order by relid") " end"
+	"case when c.relkind = 'I' then " LIST("select " what " from " \
+	"pg_partition_tree(i.indexrelid) join pg_index l on l.indexrelid = " \
+	"relid join pg_class r on r.oid = relid where isleaf order by " \
+	"relid") " end"
 #define VIEW_INPUTS(what) \
-	LIST("select " what " from pg_depend join pg_attribute on attrelid = refobjid and attnum = refobjsubid " \
-	     "where classid = 'pg_rewrite'::regclass and objid = w.oid order by attrelid::regclass::text, attname")
+	LIST("select " what " from pg_depend join pg_attribute on attrelid = " \
+	"refobjid and attnum = refobjsubid " \
+	"where classid = 'pg_rewrite'::regclass and objid = w.oid order by " \
+	"attrelid::regclass::text, attname")
 
 /* Any DDL writes a row of one of these catalogs. VACUUM and ANALYZE do not. */
 static const char version_sql[] =
-	"with r as (select oid, xmin from pg_class where oid >= 16384 and relpersistence <> 't') "
-	"select count(*) || ' ' || coalesce(sum(hashtext(x::text)), 0) from (select xmin from r "
-	"union all select a.xmin from pg_attribute a join r on r.oid = attrelid where attrelid >= 16384 and attnum > 0 "
-	"union all select xmin from pg_attrdef where adrelid in (select oid from r) "
-	"union all select xmin from pg_constraint where oid >= 16384 and " IN_USER_SCHEMA("connamespace")
-	"union all select xmin from pg_index where indrelid in (select oid from r) "
-	"union all select xmin from pg_sequence where seqrelid in (select oid from r) "
-	"union all select xmin from pg_type where oid >= 16384 and " IN_USER_SCHEMA("typnamespace")
+	"with r as (select oid, xmin from pg_class where oid >= 16384 and "
+	"relpersistence <> 't') select count(*) || ' ' || "
+	"coalesce(sum(hashtext(x::text)), 0) from (select xmin from r "
+	"union all select a.xmin from pg_attribute a join r on r.oid = "
+	"attrelid where attrelid >= 16384 and attnum > 0 "
+	"union all select xmin from pg_attrdef where adrelid in (select oid "
+	"from r) "
+	"union all select xmin from pg_constraint where oid >= 16384 and "
+	IN_USER_SCHEMA("connamespace")
+	"union all select xmin from pg_index where indrelid in (select oid "
+	"from r) "
+	"union all select xmin from pg_sequence where seqrelid in (select oid "
+	"from r) "
+	"union all select xmin from pg_type where oid >= 16384 and "
+	IN_USER_SCHEMA("typnamespace")
 	"union all select xmin from pg_rewrite where oid >= 16384 "
 	"union all select xmin from pg_proc where oid >= 16384 "
-	"union all select xmin from pg_trigger union all select xmin from pg_policy "
+	"union all select xmin from pg_trigger union all select xmin from "
+	"pg_policy "
 	"union all select xmin from pg_enum) v (x)";
 
 static const char tables_sql[] =
-	"select oid, extname::text, 'e' from pg_extension union all "
-	"select oid, oid::regclass::text, relispartition::text from pg_class where relkind in ('r', 'p') "
-	"and " IN_USER_SCHEMA("relnamespace") " order by 1";
+	"select oid, extname::text, 'e' from pg_extension union all select "
+	"oid, oid::regclass::text, relispartition::text from pg_class where "
+	"relkind in ('r', 'p') and " IN_USER_SCHEMA("relnamespace") " order by "
+	"1";
 
 static const struct {
 	enum object_kind kind;
 	const char *sql;
 } queries[] = {
 	{OBJECT_ENUM,
-	 "select null, t.oid::regtype, null, null, null, "
-	 LIST("select enumlabel from pg_enum where enumtypid = t.oid order by enumsortorder")
-	 " from pg_type t where $2 and typtype = 'e' and " NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
+	 "select null, t.oid::regtype, null, null, null, " LIST("select "
+	 "enumlabel from pg_enum where enumtypid = t.oid order by "
+	 "enumsortorder")
+	 " from pg_type t where $2 and typtype = 'e' and "
+	 NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
 	{OBJECT_DOMAIN,
-	 "select null, t.oid::regtype, concat_ws(' ', format_type(typbasetype, typtypmod), "
-	 "'DEFAULT ' || pg_get_expr(typdefaultbin, 0), case when typnotnull then 'NOT NULL' end, checks), "
-	 "null, null, null, null, " ELEMENT_TYPE("t.typbasetype") ", null, " UNSAFE("concat(typdefaultbin, trees)")
-	 " from pg_type t, lateral (select string_agg(format('CONSTRAINT %I %s', conname, "
-	 "pg_get_constraintdef(oid)), ' ' order by conname), string_agg(conbin::text, '') from pg_constraint "
-	 "where contypid = t.oid and contype = 'c' and convalidated) k (checks, trees) "
+	 "select null, t.oid::regtype, concat_ws(' ', format_type(typbasetype, "
+	 "typtypmod), 'DEFAULT ' || pg_get_expr(typdefaultbin, 0), case when "
+	 "typnotnull then 'NOT NULL' end, checks), null, null, null, null, "
+	 ELEMENT_TYPE("t.typbasetype") ", null, "
+	 UNSAFE("concat(typdefaultbin, trees)")
+	 " from pg_type t, lateral (select string_agg(format('CONSTRAINT %I "
+	 "%s', conname, pg_get_constraintdef(oid)), ' ' order by conname), "
+	 "string_agg(conbin::text, '') from pg_constraint "
+	 "where contypid = t.oid and contype = 'c' and convalidated) k "
+	 "(checks, trees) "
 	 "where $2 and typtype = 'd' and " IN_USER_SCHEMA("typnamespace")
 	 " and " NOT_IN_EXTENSION("pg_type", "t.oid") " order by t.oid"},
 	{OBJECT_SEQUENCE,
-	 "select attrelid::regclass, seqrelid::regclass, "
-	 "'AS ' || format_type(seqtypid, null) || ' ' || " SEQUENCE_OPTIONS ", 'START WITH ' || seqstart, "
-	 "null, attname, null, null, null, null, " SEQUENCE_NEXT " " SEQUENCES
-	 "where coalesce(attrelid = any ($1), $2) and " IN_USER_SCHEMA("relnamespace")
-	 " and " NOT_IN_EXTENSION("pg_class", "seqrelid") " order by seqrelid"},
+	 "select attrelid::regclass, seqrelid::regclass, 'AS ' || "
+	 "format_type(seqtypid, null) || ' ' || " SEQUENCE_OPTIONS ", 'START "
+	 "WITH ' || seqstart, null, attname, null, null, null, null, "
+	 SEQUENCE_NEXT " " SEQUENCES
+	 "where coalesce(attrelid = any ($1), $2) and "
+	 IN_USER_SCHEMA("relnamespace") " and " NOT_IN_EXTENSION("pg_class",
+	 "seqrelid") " order by seqrelid"},
 	{OBJECT_TABLE,
-	 "select c.oid::regclass, null, null, 'PARTITION BY ' || pg_get_partkeydef(partrelid), null, "
-	 NAMES("c.oid", "partattrs::int2[]::int[] || " TREE_COLUMNS("partexprs")) ", null, null, null, " UNSAFE("partexprs")
-	 " from pg_class c left join pg_partitioned_table on partrelid = c.oid where c.oid = any ($1)"},
+	 "select c.oid::regclass, null, null, 'PARTITION BY ' || "
+	 "pg_get_partkeydef(partrelid), null, " NAMES("c.oid",
+	 "partattrs::int2[]::int[] || " TREE_COLUMNS("partexprs")) ", null, "
+	 "null, null, " UNSAFE("partexprs")
+	 " from pg_class c left join pg_partitioned_table on partrelid = c.oid "
+	 "where c.oid = any ($1)"},
 	{OBJECT_PARTITION,
 	 "select t.oid::regclass, relid, pg_get_expr(c.relpartbound, c.oid), "
-	 "'PARTITION BY ' || pg_get_partkeydef(partrelid), parentrelid, null, null, null, null, " UNSAFE("partexprs")
-	 " from pg_class t, pg_partition_tree(t.oid) join pg_class c on c.oid = relid "
-	 "left join pg_partitioned_table on partrelid = relid "
-	 "where t.oid = any ($1) and t.relkind = 'p' and level > 0 order by level, relid"},
+	 "'PARTITION BY ' || pg_get_partkeydef(partrelid), parentrelid, null, "
+	 "null, null, null, " UNSAFE("partexprs")
+	 " from pg_class t, pg_partition_tree(t.oid) join pg_class c on c.oid "
+	 "= relid left join pg_partitioned_table on partrelid = relid "
+	 "where t.oid = any ($1) and t.relkind = 'p' and level > 0 order by "
+	 "level, relid"},
 	{OBJECT_COLUMN,
-	 "select attrelid::regclass, attname, concat(format_type(atttypid, atttypmod), "
-	 "(select format(' COLLATE %s.%I', collnamespace::regnamespace, collname) from pg_collation l, pg_type y "
-	 "where l.oid = attcollation and y.oid = atttypid and typcollation <> l.oid), "
-	 "case when attgenerated <> '' then format(' GENERATED ALWAYS AS (%s) %s', pg_get_expr(adbin, adrelid), "
-	 "case attgenerated when 's' then 'STORED' else 'VIRTUAL' end) end), "
-	 "case when attgenerated <> '' then pg_get_expr(adbin, adrelid) end, null, "
-	 "case when attgenerated <> '' then " NAMES("a.attrelid", TREE_COLUMNS("adbin")) " end, null, "
-	 ELEMENT_TYPE("atttypid") ", case when attgenerated <> '' then 'g' end, "
-	 "case when attcollation >= 16384 then 'its collation is user-defined' "
-	 "when attgenerated <> '' then " UNSAFE("adbin") " end " COLUMNS "order by attrelid, attnum"},
+	 "select attrelid::regclass, attname, concat(format_type(atttypid, "
+	 "atttypmod), (select format(' COLLATE %s.%I', "
+	 "collnamespace::regnamespace, collname) from pg_collation l, pg_type "
+	 "y "
+	 "where l.oid = attcollation and y.oid = atttypid and typcollation <> "
+	 "l.oid), case when attgenerated <> '' then format(' GENERATED ALWAYS "
+	 "AS (%s) %s', pg_get_expr(adbin, adrelid), case attgenerated when 's' "
+	 "then 'STORED' else 'VIRTUAL' end) end), case when attgenerated <> '' "
+	 "then pg_get_expr(adbin, adrelid) end, null, case when attgenerated "
+	 "<> '' then " NAMES("a.attrelid", TREE_COLUMNS("adbin")) " end, "
+	 "null, " ELEMENT_TYPE("atttypid") ", case when attgenerated <> '' "
+	 "then 'g' end, case when attcollation >= 16384 then 'its collation is "
+	 "user-defined' when attgenerated <> '' then " UNSAFE("adbin") " end "
+	 COLUMNS "order by attrelid, attnum"},
 	{OBJECT_NOT_NULL,
-	 "select attrelid::regclass, attname " COLUMNS "and attnotnull order by attrelid, attnum"},
+	 "select attrelid::regclass, attname " COLUMNS "and attnotnull order "
+	 "by attrelid, attnum"},
 	{OBJECT_DEFAULT,
-	 "select attrelid::regclass, attname, pg_get_expr(adbin, adrelid), null, null, null, null, "
-	 LIST("select refobjid::regclass from pg_depend join pg_sequence on seqrelid = refobjid "
-	      "where classid = 'pg_attrdef'::regclass and objid = d.oid union "
-	      "select s.oid::regclass from pg_class s, pg_class t where t.oid = adrelid and s.relnamespace = t.relnamespace "
-	      "and s.relkind = 'S' and s.relname = "
-	      "substring(pg_get_expr(adbin, adrelid) from '^nextval.*[''.\"]([^''.\"]+)\"?''::text')::name")
-	 ", null, " UNSAFE("adbin") EXTENSION("pg_attrdef", "d.oid") " "
-	 COLUMNS "and adbin is not null and attgenerated = '' order by attrelid, attnum"},
+	 "select attrelid::regclass, attname, pg_get_expr(adbin, adrelid), "
+	 "null, null, null, null, " LIST("select refobjid::regclass from "
+	 "pg_depend join pg_sequence on seqrelid = refobjid "
+	 "where classid = 'pg_attrdef'::regclass and objid = d.oid union "
+	 "select s.oid::regclass from pg_class s, pg_class t where t.oid = "
+	 "adrelid and s.relnamespace = t.relnamespace and s.relkind = 'S' and "
+	 "s.relname = substring(pg_get_expr(adbin, adrelid) from "
+	 "'^nextval.*[''.\"]([^''.\"]+)\"?''::text')::name") ", null, "
+	 UNSAFE("adbin") EXTENSION("pg_attrdef", "d.oid") " " COLUMNS "and "
+	 "adbin is not null and attgenerated = '' order by attrelid, attnum"},
 	{OBJECT_IDENTITY,
-	 "select attrelid::regclass, attname, case attidentity when 'a' then 'ALWAYS' else 'BY DEFAULT' end, "
-	 SEQUENCE_OPTIONS " || ' START WITH ' || seqstart, seqrelid::regclass, null, null, null, null, null, "
-	 SEQUENCE_NEXT " " SEQUENCES "where attrelid = any ($1) and deptype = 'i' order by seqrelid"},
+	 "select attrelid::regclass, attname, case attidentity when 'a' then "
+	 "'ALWAYS' else 'BY DEFAULT' end, " SEQUENCE_OPTIONS " || ' START WITH "
+	 "' || seqstart, seqrelid::regclass, null, null, null, null, null, "
+	 SEQUENCE_NEXT " " SEQUENCES "where attrelid = any ($1) and deptype = "
+	 "'i' order by seqrelid"},
 	{OBJECT_INDEX,
-	 "select indrelid::regclass, c.relname, pg_get_indexdef(indexrelid), pg_get_constraintdef(k.oid), null, "
-	 NAMES("indrelid", "(indkey::int2[]::int[])[0:indnkeyatts - 1] || " TREE_COLUMNS("concat(indexprs, indpred)")) ", "
-	 LEAF_INDEXES("r.relname") ", " LEAF_INDEXES("l.indrelid::regclass") ", "
-	 "concat(case when indisprimary then 'k' end, case when indisunique then 'u' end, "
-	 "case when k.oid is not null then 'c' end, case when not indisvalid then 'i' end, "
-	 "case when indexprs is null and indpred is null and not indisexclusion and relam in (403, 405) then 'p' end), "
-	 UNSAFE("concat(indexprs, indpred)") EXTENSION("pg_class", "indexrelid")
-	 " from pg_index i join pg_class c on c.oid = indexrelid left join pg_constraint k "
-	 "on conrelid = indrelid and conindid = indexrelid and contype in ('p', 'u', 'x') "
+	 "select indrelid::regclass, c.relname, pg_get_indexdef(indexrelid), "
+	 "pg_get_constraintdef(k.oid), null, " NAMES("indrelid",
+	 "(indkey::int2[]::int[])[0:indnkeyatts - 1] || "
+	 TREE_COLUMNS("concat(indexprs, indpred)")) ", "
+	 LEAF_INDEXES("r.relname") ", " LEAF_INDEXES("l.indrelid::regclass")
+	 ", concat(case when indisprimary then 'k' end, case when indisunique "
+	 "then 'u' end, case when k.oid is not null then 'c' end, case when "
+	 "not indisvalid then 'i' end, case when indexprs is null and indpred "
+	 "is null and not indisexclusion and relam in (403, 405) then 'p' "
+	 "end), " UNSAFE("concat(indexprs, indpred)") EXTENSION("pg_class",
+	 "indexrelid")
+	 " from pg_index i join pg_class c on c.oid = indexrelid left join "
+	 "pg_constraint k on conrelid = indrelid and conindid = indexrelid and "
+	 "contype in ('p', 'u', 'x') "
 	 "where indrelid = any ($1) order by indexrelid"},
 	{OBJECT_CHECK,
-	 "select conrelid::regclass, conname, pg_get_constraintdef(k.oid), null, nullif(confrelid, 0)::regclass, "
-	 NAMES("conrelid", "conkey") ", " NAMES("confrelid", "confkey") ", null, "
-	 "concat(case when contype = 'f' then 'f' end, case when not convalidated then 'i' end), "
+	 "select conrelid::regclass, conname, pg_get_constraintdef(k.oid), "
+	 "null, nullif(confrelid, 0)::regclass, " NAMES("conrelid", "conkey")
+	 ", " NAMES("confrelid", "confkey") ", null, concat(case when contype "
+	 "= 'f' then 'f' end, case when not convalidated then 'i' end), "
 	 UNSAFE("conbin") EXTENSION("pg_constraint", "k.oid")
-	 " from pg_constraint k where conrelid = any ($1) and contype in ('c', 'f') and conparentid = 0 order by k.oid"},
+	 " from pg_constraint k where conrelid = any ($1) and contype in ('c', "
+	 "'f') and conparentid = 0 order by k.oid"},
 	{OBJECT_VIEW,
 	 "select null, c.oid::regclass, btrim(pg_get_viewdef(c.oid), ' ;'), "
-	 "'WITH (' || array_to_string(reloptions, ', ') || ')', "
-	 "(select string_agg(format('%I %s,', attname, format_type(atttypid, atttypmod)), '' order by attnum) "
+	 "'WITH (' || array_to_string(reloptions, ', ') || ')', (select "
+	 "string_agg(format('%I %s,', attname, format_type(atttypid, "
+	 "atttypmod)), '' order by attnum) "
 	 "from pg_attribute where attrelid = c.oid and attnum > 0), "
-	 VIEW_INPUTS("format('%s.%I', attrelid::regclass, attname)") ", " VIEW_INPUTS("format_type(atttypid, atttypmod)") ", "
-	 LIST("select r::regclass from (" NODES("ev_action", "relid") ") n (r) where r not in (0, c.oid)")
-	 ", null, " UNSAFE("ev_action")
-	 " from pg_class c join pg_rewrite w on ev_class = c.oid and ev_type = '1' where $2 and relkind = 'v' "
-	 "and " IN_USER_SCHEMA("relnamespace") " and " NOT_IN_EXTENSION("pg_class", "c.oid") " order by c.oid"},
+	 VIEW_INPUTS("format('%s.%I', attrelid::regclass, attname)") ", "
+	 VIEW_INPUTS("format_type(atttypid, atttypmod)") ", " LIST("select "
+	 "r::regclass from (" NODES("ev_action", "relid") ") n (r) where r not "
+	 "in (0, c.oid)") ", null, " UNSAFE("ev_action")
+	 " from pg_class c join pg_rewrite w on ev_class = c.oid and ev_type = "
+	 "'1' where $2 and relkind = 'v' and " IN_USER_SCHEMA("relnamespace")
+	 " and " NOT_IN_EXTENSION("pg_class", "c.oid") " order by c.oid"},
 	{OBJECT_OTHER,
 	 "select tgrelid::regclass, tgname::text, 'trigger' from pg_trigger "
-	 "where tgrelid = any ($1) and not tgisinternal and tgname !~ '^_?synod_' "
-	 "union select ev_class, rulename, 'rule' from pg_rewrite where ev_class = any ($1) "
-	 "union select polrelid, polname, 'policy' from pg_policy where polrelid = any ($1) "
-	 "union select inhrelid, inhparent::regclass::text, 'inheritance from' from pg_inherits where inhrelid = any ($1) "
-	 "union select null, c.oid::regclass::text, case relkind when 'm' then 'materialized view' "
-	 "when 'f' then 'foreign table' else 'composite type' end from pg_class c "
-	 "where $2 and relkind in ('m', 'f', 'c') and " NOT_IN_EXTENSION("pg_class", "c.oid")
-	 " union select null, format('%s.%I', pronamespace::regnamespace, proname), 'function' from pg_proc p "
-	 "where $2 and p.oid >= 16384 and " NOT_IN_EXTENSION("pg_proc", "p.oid") " order by 1, 2"},
+	 "where tgrelid = any ($1) and not tgisinternal and tgname !~ "
+	 "'^_?synod_' "
+	 "union select ev_class, rulename, 'rule' from pg_rewrite where "
+	 "ev_class = any ($1) "
+	 "union select polrelid, polname, 'policy' from pg_policy where "
+	 "polrelid = any ($1) "
+	 "union select inhrelid, inhparent::regclass::text, 'inheritance from' "
+	 "from pg_inherits where inhrelid = any ($1) "
+	 "union select null, c.oid::regclass::text, case relkind when 'm' then "
+	 "'materialized view' when 'f' then 'foreign table' else 'composite "
+	 "type' end from pg_class c "
+	 "where $2 and relkind in ('m', 'f', 'c') and "
+	 NOT_IN_EXTENSION("pg_class", "c.oid")
+	 " union select null, format('%s.%I', pronamespace::regnamespace, "
+	 "proname), 'function' from pg_proc p "
+	 "where $2 and p.oid >= 16384 and " NOT_IN_EXTENSION("pg_proc",
+	 "p.oid") " order by 1, 2"},
 };
 /* clang-format on */
 
@@ -240,6 +305,34 @@ static struct name_list list_at(const struct object_row *r, int column)
 			      r->arena);
 	}
 	return list;
+}
+
+/* The server prints `v IN ('a')` of a varchar with a cast of the array, and
+ * moves that cast to the elements when it reads it. Without it, both dumps
+ * agree. */
+static const char *remove_array_casts(const char *text, struct arena *arena)
+{
+	const char *copied = text;
+	struct sql s = {0};
+
+	if (!strstr(text, "::character varying])::text[]"))
+		return text;
+	for (struct token t = token_read(text); t.kind != TOKEN_END;
+	     t = token_read(t.at + t.len)) {
+		const char *at = token_is_one(&t, "any all")
+					 ? syntax_skip(t.at + t.len, "(")
+					 : NULL;
+
+		if (!at || at < copied ||
+		    !strstr(syntax_take_group(&at, arena),
+			    "::character varying])") ||
+		    !syntax_skip(at, ": : text [ ] )"))
+			continue;
+		sql_put(&s, copied, (size_t)(at - copied));
+		copied = syntax_skip(at, ": : text [ ]");
+	}
+	sql_add(&s, "%s", copied);
+	return sql_finish(&s, arena);
 }
 
 /* Removes what the object's other fields say. */
@@ -286,7 +379,7 @@ static void take_object(const struct object_row *r, enum object_kind kind,
 
 	if (kind <= OBJECT_PARTITION || !o->table[0])
 		o->name = canonical_path(o->name, r->arena);
-	o->definition = text_at(r, AT_DEFINITION);
+	o->definition = remove_array_casts(text_at(r, AT_DEFINITION), r->arena);
 	o->options = text_at(r, AT_OPTIONS);
 	o->parent = text_at(r, AT_PARENT);
 	if (kind != OBJECT_VIEW)
