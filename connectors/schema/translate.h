@@ -57,8 +57,7 @@ const char *translation_why_unkept(const struct table_pair *t,
 				   struct name_list columns,
 				   const struct table_pair *parent);
 /* Fills an empty model, and finishes it. Only the product and the extensions of
- * x->target is used.
- */
+ * x->target are used. */
 void translation_run(const struct translation *x, struct schema_model *out);
 
 #endif

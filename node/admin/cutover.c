@@ -226,8 +226,8 @@ void admin_cutover(struct admin *admin, struct door_request *request,
 		.request = request,
 		.p = p,
 		.action = in->action,
-		.quiet_from = in->quiet_from,
-		.out = SYNOD__ADMIN__CUTOVER_RESPONSE__INIT};
+		.quiet_from = in->quiet_from};
+	synod__admin__cutover_response__init(&j->out);
 	j->out.source = p->source.target.connection->name;
 	j->out.target = p->target.target.connection->name;
 	j->out.token = in->token;

@@ -18,10 +18,11 @@ struct cutover {
 static void add_item(struct cutover *c, const char *status, const char *object,
 		     const char *text)
 {
-	Synod__Admin__CutoverItem item = SYNOD__ADMIN__CUTOVER_ITEM__INIT;
+	Synod__Admin__CutoverItem item;
 	Synod__Admin__CutoverResponse *out = c->out;
 	const size_t n = out->n_items;
 
+	synod__admin__cutover_item__init(&item);
 	if (n >= ITEMS_MAX && strcmp(status, "failed") != 0) {
 		if (n > ITEMS_MAX)
 			return;

@@ -366,8 +366,9 @@ static int judge_comparison(struct ctl *c,
 int sync_compare_run(struct ctl *c, struct stop *stop,
 		     struct link_answer *answer)
 {
-	struct asking a = {.body = SYNOD__ADMIN__COMPARE_REQUEST__INIT};
+	struct asking a = {0};
 
+	synod__admin__compare_request__init(&a.body);
 	a.body.sync = c->args[0];
 	a.body.table = ctl_text(c->options.table);
 	a.body.limit =

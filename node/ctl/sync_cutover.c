@@ -292,9 +292,9 @@ static int run_steps(struct cutover *x)
 
 static int run_cutover(struct ctl *c)
 {
-	struct cutover x = {.c = c,
-			    .body = SYNOD__ADMIN__CUTOVER_REQUEST__INIT};
+	struct cutover x = {.c = c};
 
+	synod__admin__cutover_request__init(&x.body);
 	x.body.sync = c->args[0];
 	x.body.is_reversed = c->options.is_reverse;
 	int rc = confirm(&x);

@@ -92,9 +92,9 @@ void define_list_created(const struct define_plan *p, struct arena *arena,
 		const struct define_create *s = &p->creates[i];
 		const struct ddl_writer w = {.dialect = s->connector->kind,
 					     .arena = arena};
-		Synod__Definition__Creation made =
-			SYNOD__DEFINITION__CREATION__INIT;
+		Synod__Definition__Creation made;
 
+		synod__definition__creation__init(&made);
 		made.connection_id = s->connection->id;
 		made.table = lend(writer_path(&w, s->table));
 		list[i] = arena_copy(arena, &made, sizeof made);

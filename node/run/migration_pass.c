@@ -371,9 +371,9 @@ void migration_pass_build(struct migration_pass *p)
 static void add_note(struct migration_pass *p, bool is_failure,
 		     const char *text)
 {
-	Synod__Command__MigrationNote note =
-		SYNOD__COMMAND__MIGRATION_NOTE__INIT;
+	Synod__Command__MigrationNote note;
 
+	synod__command__migration_note__init(&note);
 	note.text =
 		command_text(p->record.n_notes + 1 < NOTES_MAX
 				     ? text

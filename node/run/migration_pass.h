@@ -34,8 +34,7 @@ struct migration_pass {
 	struct arena arena;
 	struct migration_end source, target;
 	struct table_pair *tables;
-	size_t n_reshaping; /* of them, with a column to rename, retype or drop
-			     */
+	size_t n_reshaping; /* of them, with a column change to repeat */
 	struct diff_request request;
 	/* The digest of a step -> struct migration_attempt. Owned. */
 	struct map *attempts;

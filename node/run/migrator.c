@@ -397,8 +397,7 @@ static void turn_target(struct running *run, struct migrated *t, int64_t now_us)
 	if (t->revision != revision) {
 		t->revision = revision;
 		t->changed_us = now_us;
-		/* A long comparison would slow down the restart of the tasks.
-		 */
+		/* A long comparison would slow down the tasks' restart. */
 		t->due_us = now_us + t->cost_us;
 	}
 	if (is_mirror_healing(run, t) && now_us - t->changed_us > ACTIVE_US)
