@@ -88,6 +88,8 @@ bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s);
 void join_find_absent(struct compile *c, const struct sync_work *w);
 /* Lists c->lacks in s->left_out. False: all were listed already. */
 bool join_announce(struct compile *c, Synod__Definition__Sync *s);
+/* Includes a table that the sync has already in the checks and references. */
+void join_add_existing(struct compile *c, const Synod__Definition__Table *t);
 /* Creates c->lacks, and sets next->created. */
 struct creations join_create(struct compile *c, struct define_env *next);
 /* Records the failures in s->left_out. ERR_CHANGED: a source's table has been

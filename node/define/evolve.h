@@ -38,6 +38,7 @@ struct evolve_ask {
 	struct capture_tables captured;
 	/* EVOLVE_JOIN: dropped tables that no target needs any more. */
 	struct capture_tables dropped;
+	bool needs_ranges; /* a mirror has a counter outside its key range */
 	/* What the capture of connection `shape_at` has reported, or NULL. */
 	const struct capture_shape *shape;
 	uint32_t shape_at;

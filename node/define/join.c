@@ -439,6 +439,11 @@ static int join_tables(struct join *j, struct err *e)
 	if (!j->c->is_broken &&
 	    join_check_created(j->c, *j->created, j->w.out, e))
 		return e->code;
+	for (size_t i = 0;
+	     j->ask->needs_ranges && j->w.out->n_tables == j->was->n_tables &&
+	     i < j->was->n_tables;
+	     i++)
+		join_add_existing(j->c, j->was->tables[i]);
 	if (!j->c->is_broken)
 		compile_check(j->c);
 	if (j->c->is_broken)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/digest.h"
+#include "connectors/mapping.h"
 #include "connectors/schema/writer.h"
 #include "node/define/absent.h"
 #include "node/define/create.h"
@@ -158,9 +159,9 @@ bool join_announce(struct compile *c, Synod__Definition__Sync *s)
 		for (size_t j = i;
 		     j < c->n_lacks && l->n_creations < s->n_connection_ids;
 		     j++) {
-			Synod__Definition__Creation made =
-				SYNOD__DEFINITION__CREATION__INIT;
+			Synod__Definition__Creation made;
 
+			synod__definition__creation__init(&made);
 			made.connection_id = c->lacks[j].into->definition->id;
 			made.table = lend(c->lacks[j].schema.table);
 			if (strcmp(c->lacks[j].was, l->table) == 0)
@@ -203,6 +204,17 @@ static const char *find_failure(struct compile *c, const struct compile_lack *l)
 	return NULL;
 }
 
+void join_add_existing(struct compile *c, const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		*compile_table_on(
+			compile_connection_of(c, t->sides[i]->connection_id)) =
+			(struct connector_table){
+				.table = mapping_raw(t, t->sides[i], c->arena),
+				.side = t->sides[i],
+				.is_two_way = c->only_sync->is_two_way};
+}
+
 struct creations join_create(struct compile *c, struct define_env *next)
 {
 	const Synod__Definition__Sync *s = c->only_sync;
@@ -211,15 +223,7 @@ struct creations join_create(struct compile *c, struct define_env *next)
 
 	/* Foreign keys may reference the tables that the sync has. */
 	for (size_t i = 0; i < s->n_tables; i++)
-		for (size_t j = 0; j < s->tables[i]->n_sides; j++) {
-			const Synod__Definition__Side *side =
-				s->tables[i]->sides[j];
-
-			*compile_table_on(
-				compile_connection_of(c, side->connection_id)) =
-				(struct connector_table){.table = s->tables[i],
-							 .side = side};
-		}
+		join_add_existing(c, s->tables[i]);
 	compile_create(c);
 	if (c->is_broken)
 		return done;

@@ -4,9 +4,9 @@
  * others are synced. */
 #include <string.h>
 
-#include "connectors/mapping.h"
 #include "connectors/references.h"
 #include "node/define/compile.h"
+#include "node/define/create.h"
 #include "proto/keyless.h"
 #include "proto/lookup.h"
 
@@ -199,14 +199,7 @@ static bool add_parent(struct compile *c, const struct compile_connection *k,
 
 		if (!own || strcmp(own->table, name) != 0)
 			continue;
-		for (size_t j = 0; j < t->n_sides; j++)
-			*compile_table_on(compile_connection_of(
-				c, t->sides[j]->connection_id)) =
-				(struct connector_table){
-					.table = mapping_raw(t, t->sides[j],
-							     c->arena),
-					.side = t->sides[j],
-					.is_two_way = s->is_two_way};
+		join_add_existing(c, t);
 		return true;
 	}
 	return false;

@@ -134,6 +134,22 @@ static void hurry_rename(struct running *run)
 	run->joiner.seen = seen;
 }
 
+/* Data migrations often set a sequence to the table's highest key. */
+static bool needs_ranges(const struct running *run,
+			 const Synod__Definition__Sync *s)
+{
+	for (size_t i = 0;
+	     s->is_two_way && s->mirrored_id && i < s->n_connection_ids; i++) {
+		const struct task *t =
+			tasks_find(&run->runner.view->tasks,
+				   task_apply_id(s->id, s->connection_ids[i]));
+
+		if (t && t->code == ERR_EXISTS)
+			return true;
+	}
+	return false;
+}
+
 /* The migrators see new tables sooner than the next round would. */
 static void read_tables_digest(const struct kv *kv, void *ctx)
 {
@@ -145,7 +161,8 @@ static void read_tables_digest(const struct kv *kv, void *ctx)
 
 	for (size_t i = 0; d && i < d->n_syncs; i++)
 		if (mirror_origin_id(d->syncs[i]))
-			digest += migration_tables_digest(kv, d->syncs[i]);
+			digest += migration_tables_digest(kv, d->syncs[i]) +
+				  needs_ranges(run, d->syncs[i]);
 	if (digest == run->joiner.tables_digest)
 		return;
 	for (size_t i = 0; d && i < d->n_syncs; i++)
@@ -244,6 +261,7 @@ void joiner_turn(struct running *run)
 		state_read(run->ground->state, read_dropped,
 			   &(struct dropped_reading){runner_catalog(run), s,
 						     &ask});
+	ask.needs_ranges = needs_ranges(run, s);
 	struct evolve_work *w = evolve_work_new(run, &ask);
 	w->ended = on_joined;
 	j->sync_id = s->id;

@@ -21,7 +21,8 @@ POSTGRES_HISTORY = [
     """ALTER TABLE book ADD isbn text; UPDATE book SET isbn = id;
        ALTER TABLE book ALTER isbn SET NOT NULL, ADD UNIQUE (isbn)""",
     "ALTER TABLE author DROP CONSTRAINT author_name_key; INSERT INTO author (name) VALUES ('a')",
-    """CREATE TABLE review (id serial PRIMARY KEY, book_id bigint REFERENCES book, stars int);
+    """CREATE TABLE review (id serial PRIMARY KEY, book_id bigint REFERENCES book, stars int,
+           state varchar(9) CHECK (state IN ('new', 'old') AND state NOT IN ('x', 'y')));
        CREATE INDEX ON review (book_id); INSERT INTO review (book_id, stars) VALUES (1, 5)""",
     "ALTER TYPE mood ADD VALUE 'fair' BEFORE 'high'",
     "UPDATE author SET mood = 'fair'; ALTER TABLE author ALTER mood SET DEFAULT 'fair'",
@@ -318,6 +319,15 @@ class Mirror(SchemaStory):
         self.a.sql("CREATE USER app@'127.0.0.1'; GRANT SELECT, SHOW VIEW ON a.* TO app@'127.0.0.1';"
                    "GRANT SELECT ON b.* TO app@'127.0.0.1'")
         self.replay_as_app(MARIADB_HISTORY)
+
+    def test_migration_resets_a_sequence(self):
+        self.open(Postgres(self))
+        self.start(TWO_WAY)
+        self.replay([POSTGRES_HISTORY[2]], self.write_on_both)
+        highest = self.a.value("SELECT setval('review_id_seq', max(id)) FROM review")
+        self.a.sql("ALTER TABLE review ADD n int")
+        wait_until(lambda: self.a.value("SELECT last_value FROM review_id_seq") != highest, "a range")
+        self.replay(["SELECT 1"], self.write_on_both)
 
     def test_sequence_named_by_a_text(self):
         self.open(Postgres(self))
