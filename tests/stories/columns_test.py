@@ -612,7 +612,7 @@ class Columns(Story):
               "UPDATE t SET x = '111' WHERE id = 1")
         for value in "333", "111":
             self.lake(f'"x":{value}' if types[1] == "int" else f'"x":"{value}"')
-        for b in replicas if is_source_first else []:
+        for b in replicas if is_source_first and "evolve" not in more else []:
             b.sql(migration)
         a.sql("INSERT INTO t VALUES (4, 4, '444')")
         self.expect(replicas, "id, x", "1 111", "2 -", "3 333", "4 444")

@@ -118,7 +118,10 @@ class Cluster:
         """Applies YAML text and waits until all syncs are running."""
         path = self.story.dir / "definition.yaml"
         path.write_text(definition)
-        done = self.run("config", "apply", "-f", path, "-y", *flags)
+        for _ in range(3):  # Synod may be revising the definition itself.
+            done = self.run("config", "apply", "-f", path, "-y", *flags)
+            if "[changed]" not in done.stderr:
+                break
         assert done.returncode == 0, done.stdout + done.stderr
         if wait:
             self.wait_running()
