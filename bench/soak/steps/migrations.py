@@ -144,6 +144,9 @@ def mirror_migration(bed: Testbed, rng: Random) -> None:
                          (f"DROP COLUMN {spare}", spare)):
         _alter(bed, source, f"ALTER TABLE stock {clause}",
                f"SELECT max({name}) FROM stock")
+        # SQLite does not say which table has had a short-lived column.
+        if clause.endswith("text"):
+            bed.sql(bed.sides[-1], f"SELECT max({spare}) FROM stock")
         bed.run.sleep(rng.choice((0, 0, 1)))
     bed.sql(source,
             f"CREATE INDEX IF NOT EXISTS stock_{column} ON stock ({column})")
