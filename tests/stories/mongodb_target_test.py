@@ -57,6 +57,23 @@ class Target(Story):
         self.expect([{"_id": 1, "n": 5}, {"_id": 4, "name": "e", "n": 4},
                      {"_id": 5, "name": "f", "n": 5}])
 
+    def test_evolve(self):
+        self.open()
+        sql = Postgres(self).database("sql")
+        sql.sql(f"{ITEM}; INSERT INTO item VALUES (1, 'a', 1)")
+        self.cluster = Cluster(self)
+        self.cluster.apply(definition(sql, self.db, '"*"', "from: sql, to: docs, schema: evolve"))
+        self.expect([{"_id": 1, "name": "a", "n": 1}])
+        sql.sql("""ALTER TABLE item ADD price int NOT NULL DEFAULT 7, DROP n;
+                   ALTER TABLE item ALTER price DROP DEFAULT; ALTER TABLE item RENAME name TO title;
+                   INSERT INTO item VALUES (2, 'b', 8);
+                   CREATE TABLE tag (id int PRIMARY KEY, n int); INSERT INTO tag VALUES (1, 2)""")
+        self.expect([{"_id": 1, "n": 2}], "tag")
+        self.wait_equal(lambda: [(d.get("title"), d.get("price"), d.get("n"))
+                                 for d in self.db["item"].find().sort("_id")],
+                        [("a", 7, 1), ("b", 8, None)])
+        self.wait_equal(lambda: self.cluster.ctl("schema", "pending")["result"], [])
+
     def test_a_document_with_another_type_of_id_is_not_equal(self):
         self.open()
         sql = Postgres(self).database("sql")
