@@ -3,6 +3,9 @@
 #include <strings.h>
 
 #include "connectors/duckdb/mirror.h"
+#include "connectors/schema/model.h"
+#include "proto/lookup.h"
+#include "proto/retype.h"
 
 static const char *const type_names[VALUE__N] = {
 	[VALUE_BOOL] = "BOOLEAN",
@@ -178,6 +181,67 @@ static void add_alter(const struct mirror *m)
 	mirror_add_name(m);
 }
 
+static void add_comment(const struct mirror *m, const char *column,
+			const char *comment)
+{
+	duck_add(m->duck, "COMMENT ON COLUMN ");
+	mirror_add_name(m);
+	duck_add(m->duck, ".{%s} IS {'%s'};", column, comment);
+}
+
+/* The comment of a column that has a dropped one's name; otherwise NULL. */
+static const char *successor_comment(const struct mirror *m,
+				     const struct warehouse_column *c,
+				     struct arena *arena)
+{
+	const Synod__Definition__Table *t = m->table.of->table;
+	unsigned n = 0;
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		n += t->fields[i]->is_retired &&
+		     !retype_is_marked(t->fields[i]) &&
+		     !strcasecmp(t->fields[i]->name, c->name);
+	return n && !c->is_key && lookup_altered(m->table.of->side, c->field)
+		       ? schema_text(arena, "Synod: column %u of this name",
+				     n + 1)
+		       : NULL;
+}
+
+static void mark_successors(const struct mirror *m, struct arena *arena)
+{
+	for (size_t i = 0; i < m->table.n; i++) {
+		const char *comment =
+			successor_comment(m, &m->table.columns[i], arena);
+
+		if (comment)
+			add_comment(m, m->table.columns[i].name, comment);
+	}
+}
+
+/* With `schema: evolve`, a dropped column keeps its values under another name.
+ * False: the file's column is the current one. */
+static bool set_aside(const struct mirror *m, const struct warehouse_column *c,
+		      const struct duck_rows *there)
+{
+	const char *comment = successor_comment(m, c, there->arena);
+
+	if (!comment || !m->table.of->needs_ddl)
+		return false;
+	for (size_t i = 0; i < there->n; i++)
+		if (!strcasecmp(there->cells[COLUMN__N * i + COLUMN_NAME],
+				c->name) &&
+		    !strcmp(there->cells[COLUMN__N * i + COLUMN_COMMENT],
+			    comment))
+			return false;
+	const char *spare = schema_text(there->arena, "%s_dropped", c->name);
+
+	for (unsigned i = 2; type_in(there, spare); i++)
+		spare = schema_text(there->arena, "%s_dropped%u", c->name, i);
+	add_alter(m);
+	duck_add(m->duck, " RENAME COLUMN {%s} TO {%s};", c->name, spare);
+	return true;
+}
+
 static int shape_column(struct mirror *m, struct warehouse_column *c,
 			const struct duck_rows *there, struct err *e)
 {
@@ -186,6 +250,8 @@ static int shape_column(struct mirror *m, struct warehouse_column *c,
 	const char *type = type_in(there, c->name);
 	struct duck *d = m->duck;
 
+	if (type && set_aside(m, c, there))
+		type = NULL;
 	if (!type && (type = type_in(there, f->former))) {
 		add_alter(m);
 		duck_add(d, " RENAME COLUMN {%s} TO {%s};", f->former, c->name);
@@ -223,14 +289,6 @@ static int shape_column(struct mirror *m, struct warehouse_column *c,
 }
 
 /* -- our own columns ------------------------------------------------------- */
-static void add_comment(const struct mirror *m, const char *column,
-			const char *comment)
-{
-	duck_add(m->duck, "COMMENT ON COLUMN ");
-	mirror_add_name(m);
-	duck_add(m->duck, ".{%s} IS {'%s'};", column, comment);
-}
-
 static void add_set(const struct mirror *m, const char *column)
 {
 	duck_add(m->duck, "UPDATE ");
@@ -302,7 +360,7 @@ static int shape_own(struct mirror *m, const struct duck_rows *there,
 
 /* -- tables ---------------------------------------------------------------- */
 /* Without a primary key: its index would have to fit into memory. */
-static int create(struct mirror *m, struct err *e)
+static int create(struct mirror *m, struct arena *arena, struct err *e)
 {
 	struct duck *d = m->duck;
 
@@ -318,6 +376,7 @@ static int create(struct mirror *m, struct err *e)
 		if (m->own[i])
 			duck_add(d, ", {%s} %s", m->own[i], own_types[i]);
 	duck_add(d, ");");
+	mark_successors(m, arena);
 	if (m->own[MIRROR_DELETED])
 		add_comment(m, m->own[MIRROR_DELETED], FLAG_COMMENT);
 	return duck_run(d, NULL, e);
@@ -357,9 +416,10 @@ int mirror_shape(struct mirror *m, bool is_known, struct arena *arena,
 			       "restore it, or remove it from the sync and add "
 			       "it again to reload it");
 	if (there.n == 0)
-		return create(m, e);
+		return create(m, arena, e);
 	for (size_t i = 0; rc == 0 && i < m->table.n; i++)
 		rc = shape_column(m, &m->table.columns[i], &there, e);
+	mark_successors(m, arena);
 	if (rc == 0)
 		rc = shape_own(m, &there, e);
 	if (rc)

@@ -197,7 +197,9 @@ static void add_to_list(struct task_tables *t, const struct task_spec *spec,
 				SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW &&
 			!side->origin,
 		.shares_cascades = shares_cascades(spec, ports, table->sync),
-		.needs_ddl = table->sync->mirrored_id &&
+		.needs_ddl = table->sync->schema ==
+				     SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
+			     side->is_target &&
 			     table->sync->mirrored_id != side->connection_id,
 		.is_one_piece = task_apart_min(spec) == 0,
 	};
