@@ -281,7 +281,7 @@ const char *verdict_difference(struct world *w)
 	struct migration *m = w->migration;
 	const char *what = NULL;
 
-	if (!schema_is_mirrored(w->migration))
+	if (migration_has(m, WITH_MIRROR) && !schema_is_mirrored(m))
 		return "the sites have different columns";
 	for (uint32_t t = 0; t < SITE_TABLES && !what; t++) {
 		if (migration_has(m, WITH_EVENTS))
