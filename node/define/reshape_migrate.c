@@ -284,6 +284,9 @@ static bool follow_drop(struct side_migration *m, size_t field,
 
 	if (!c || c->is_key || reshape_is_needed(m->r->t, m->side, field))
 		return !c;
+	/* It was added, but the answer was lost. */
+	if (is_expected(m->side, field))
+		lookup_altered(m->side, field)->state = COLUMN_STATE(PRESENT);
 	const struct schema_object column = column_object(m, c->name);
 
 	/* A bidirectional side could otherwise report its drop first, and would
