@@ -234,6 +234,24 @@ static bool serves_foreign_key(const struct table_differ *x,
 	return is_needed;
 }
 
+/* In one statement, so that the foreign key always has an index. */
+static void replace_index(struct table_differ *x,
+			  const struct schema_object *found)
+{
+	const struct schema_object *wanted =
+		x->m.wanted_as[found - x->m.target.table.begin];
+
+	if (!wanted || wanted->obstacle)
+		return;
+	const struct ddl_change change = writer_add(&x->m.target, wanted);
+
+	if (change.n)
+		change.statements[0].sql =
+			writer_text(&x->m.target, "%s, DROP INDEX {%s}",
+				    change.statements[0].sql, found->name);
+	diff_add_step(x->d, "replace", wanted, change, x->late);
+}
+
 static void drop_object(struct table_differ *x, const struct schema_object *o)
 {
 	const bool is_early =
@@ -241,8 +259,10 @@ static void drop_object(struct table_differ *x, const struct schema_object *o)
 	struct ddl_change change = writer_drop(&x->m.target, o);
 
 	if (serves_foreign_key(x, o)) {
-		if (!o->is_unique)
+		if (!o->is_unique) {
+			replace_index(x, o);
 			return;
+		}
 		change.statements[0].sql = writer_text(
 			&x->m.target, "%s, ADD KEY {%s} %s",
 			change.statements[0].sql, o->name, o->definition);

@@ -236,6 +236,12 @@ class Mirror(SchemaStory):
         self.start(TWO_WAY)
         self.add_cascades()
 
+    def test_index_of_a_foreign_key_is_replaced(self):
+        self.open(Mariadb(self))
+        self.start(ONE_WAY)
+        self.replay(["ALTER TABLE book ADD UNIQUE u (author_id, title)",
+                     "ALTER TABLE book DROP KEY u, ADD UNIQUE u (author_id, price, title)"])
+
     def test_new_table_without_a_key(self):
         self.open(Postgres(self))
         self.start(ONE_WAY)
