@@ -366,7 +366,8 @@ static void test_column_that_was_dropped_is_read_as_null(void **state)
 	struct owner o;
 
 	need_duckdb();
-	dropped = (Synod__Definition__Field){.is_retired = 1};
+	dropped = (Synod__Definition__Field){
+		.name = old, .former = id.former, .is_retired = 1};
 	definition = (Synod__Definition__Table){.fields = both, .n_fields = 2};
 	side.columns = columns;
 	assert_int_equal(take_over(&o, 1, 0), 0);
