@@ -292,7 +292,8 @@ static int check_ddl(const struct my_preflight *p, struct err *e)
 	const char *rights =
 		my_preflight_is_target(p)
 			? "SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, "
-			  "DROP, INDEX, REFERENCES, CREATE VIEW, SHOW VIEW"
+			  "DROP, INDEX, REFERENCES, LOCK TABLES, CREATE VIEW, "
+			  "SHOW VIEW"
 			: "SELECT, SHOW VIEW";
 	struct sql missing = {0}, pattern = {0}, grant = {0};
 	bool is_needed = false;

@@ -58,7 +58,8 @@ static bool has_table(struct compile *c, struct compile_connection *k,
 	return false;
 }
 
-/* Other new tables may reference it. */
+/* Other new tables may reference it. The lock keeps it empty after the guard.
+ */
 static const char *write_drop(const struct ddl_writer *w, const char *table)
 {
 	const char *path = writer_path(w, table),
@@ -67,11 +68,15 @@ static const char *write_drop(const struct ddl_writer *w, const char *table)
 	if (w->dialect == NATIVE_POSTGRES)
 		return writer_text(w, "LOCK TABLE %s; %s DROP TABLE %s CASCADE",
 				   path, guard, path);
-	return writer_text(w, "%s%s DROP TABLE %s",
-			   w->dialect == NATIVE_MARIADB
-				   ? "SET SESSION foreign_key_checks = 0; "
-				   : "",
-			   guard, path);
+	if (w->dialect == NATIVE_SQLITE)
+		return writer_text(w,
+				   "BEGIN IMMEDIATE; %s DROP TABLE %s; COMMIT",
+				   guard, path);
+	/* If the guard fails, the lock ends with the session. */
+	return writer_text(w,
+			   "SET SESSION foreign_key_checks = 0; LOCK TABLES %s "
+			   "WRITE; %s DROP TABLE %s; UNLOCK TABLES",
+			   path, guard, path);
 }
 
 bool join_drop_unjoined(struct compile *c, const Synod__Definition__Sync *s)
