@@ -5,7 +5,9 @@
 #include "cluster/core/migration.h"
 #include "node/define/mirror.h"
 #include "node/run/evolve.h"
+#include "node/run/migration_pass.h"
 #include "node/run/running.h"
+#include "node/task/peers.h"
 
 enum { FAILED_MAX = 5 };         /* then every 32nd time */
 enum { RETRY_US = 1000 * 1000 }; /* after a concurrent revision */
@@ -172,12 +174,12 @@ static void read_tables_digest(const struct kv *kv, void *ctx)
 }
 
 struct dropped_reading {
-	const struct catalog *catalog;
+	struct running *run;
 	const Synod__Definition__Sync *sync;
 	struct evolve_ask *ask;
 };
 
-static bool has_finished(const struct kv *kv, uint32_t task_id,
+static bool has_migrated(const struct kv *kv, uint32_t task_id,
 			 uint32_t table_id)
 {
 	Synod__Command__Migration *m = migration_read(kv, task_id);
@@ -189,31 +191,43 @@ static bool has_finished(const struct kv *kv, uint32_t task_id,
 	return is_listed;
 }
 
+/* A target that keeps a dropped table must first get its last rows. */
+static bool has_finished(const struct kv *kv, const struct dropped_reading *r,
+			 uint32_t target_id, uint32_t table_id)
+{
+	const struct tasks *tasks = &r->run->runner.view->tasks;
+	const uint32_t task_id = task_apply_id(r->sync->id, target_id);
+	const struct hold *h = holds_find(tasks, task_id, table_id);
+	const struct connector *k = connectors_find(
+		catalog_connection(runner_catalog(r->run), target_id)->type);
+	const bool has_rows =
+		h && !h->code &&
+		peers_reached(tasks, task_id) >= hold_last(h)->index;
+
+	if (k && !k->alter.read)
+		return has_rows;
+	return has_migrated(kv, task_id, table_id) &&
+	       (has_rows || r->sync->mirrored_id);
+}
+
 static void read_dropped(const struct kv *kv, void *ctx)
 {
 	const struct dropped_reading *r = ctx;
 	const Synod__Definition__Sync *s = r->sync;
 
 	for (size_t i = 0; i < s->n_tables; i++) {
-		const uint32_t table_id = s->tables[i]->id;
+		const uint32_t id = s->tables[i]->id;
+		const struct tasks_pause *p =
+			tasks_pause_of(&r->run->runner.view->tasks, s->id, id);
 		bool is_finished =
-			     !capture_tables_has(&r->ask->captured, table_id),
-		     has_database = false;
+			p && p->blind && migration_is_drop_final(r->run, p);
 
-		for (size_t j = 0; is_finished && j < s->n_connection_ids;
-		     j++) {
-			const uint32_t id = s->connection_ids[j];
-			const struct connector *k = connectors_find(
-				catalog_connection(r->catalog, id)->type);
-
-			if (id == mirror_origin_id(s) || (k && !k->alter.read))
-				continue;
-			is_finished = has_finished(kv, task_apply_id(s->id, id),
-						   table_id);
-			has_database = true;
-		}
-		if (is_finished && has_database)
-			capture_tables_add(&r->ask->dropped, table_id);
+		for (size_t j = 0; is_finished && j < s->n_connection_ids; j++)
+			is_finished =
+				s->connection_ids[j] == mirror_origin_id(s) ||
+				has_finished(kv, r, s->connection_ids[j], id);
+		if (is_finished)
+			capture_tables_add(&r->ask->dropped, id);
 	}
 }
 
@@ -259,8 +273,7 @@ void joiner_turn(struct running *run)
 	}
 	if (mirror_origin_id(s))
 		state_read(run->ground->state, read_dropped,
-			   &(struct dropped_reading){runner_catalog(run), s,
-						     &ask});
+			   &(struct dropped_reading){run, s, &ask});
 	ask.needs_ranges = needs_ranges(run, s);
 	struct evolve_work *w = evolve_work_new(run, &ask);
 	w->ended = on_joined;

@@ -73,6 +73,13 @@ uint32_t migration_source_of(const Synod__Definition__Sync *sync,
 		       : 0;
 }
 
+bool migration_is_drop_final(struct running *run,
+			     const struct tasks_pause *pause)
+{
+	return clock_wall_us(&run->ground->clock) - pause->time_us >
+	       DROP_GRACE_US;
+}
+
 static bool is_being_read(const struct capture_figures *f, uint32_t table_id)
 {
 	for (size_t i = 0; i < CAPTURE_LOADING_MAX; i++)
@@ -113,9 +120,7 @@ static void list_tables(struct migration_pass *p, uint32_t source_id)
 		pair.is_dropped = pause && evolve_is_away(pause) &&
 				  (pause->blind & catalog_bit(source_id));
 		if (pair.is_dropped)
-			pair.is_ready = clock_wall_us(&p->run->ground->clock) -
-						pause->time_us >
-					DROP_GRACE_US;
+			pair.is_ready = migration_is_drop_final(p->run, pause);
 		else
 			pair.is_ready &= is_captured && !pause &&
 					 !is_being_read(&f.capture, t->id) &&
