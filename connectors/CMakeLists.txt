@@ -11,8 +11,8 @@ synod_room(synod_connectors
     planner/isolate_deferred.c planner/isolate_scan.c planner/model.c planner/order.c
     planner/parts.c planner/plan.c planner/ready.c planner/rules.c planner/rules_certain.c
     planner/transition.c
-    schema/baseline.c schema/diff.c schema/diff_table.c schema/match.c schema/model.c
-    schema/syntax.c schema/translate.c schema/writer.c schema/writer_mysql.c
+    schema/baseline.c schema/diff.c schema/diff_table.c schema/kept.c schema/match.c
+    schema/model.c schema/syntax.c schema/translate.c schema/writer.c schema/writer_mysql.c
     schema/writer_postgres.c schema/writer_sqlite.c
     fence/fence.c session/option.c session/reach.c session/wait.c
     sql/create.c sql/ddl.c sql/online.c sql/script.c sql/script_mysql.c

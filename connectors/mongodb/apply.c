@@ -85,6 +85,8 @@ static int add_collection(struct apply_handle *h,
 	struct mongodb_collection info;
 
 	c->mapping = mongodb_mapping_new(t);
+	if (!c->mapping->whole)
+		c->kept = kept_list(t, &h->arena);
 	c->is_unique = mem_zero(c->mapping->n_fields, sizeof *c->is_unique);
 	int rc = mongodb_collection_info(client, name, &info, e);
 
@@ -111,6 +113,7 @@ int mongodb_apply_open(const struct apply_setup *setup,
 {
 	struct apply_handle *h = mem_zero(1, sizeof *h);
 
+	arena_init(&h->arena, 1024);
 	h->target = setup->target;
 	h->owner = (struct fence_owner){h->target.cluster, setup->task_id,
 					setup->epoch};
@@ -141,6 +144,7 @@ void mongodb_apply_close(struct apply_handle *h)
 	}
 	free(h->collections);
 	free(h->indexes);
+	arena_free(&h->arena);
 	free(h);
 }
 

@@ -218,8 +218,9 @@ static int fetch_documents(struct batch *b, const struct batch_collection *c,
 	struct mongodb_lookup lookup = {
 		.mapping = c->target->mapping,
 		.keys = keys,
-		/* These may have to be inserted again. */
-		.wants_unmapped = c->has_move || c->target->has_validator,
+		/* These may have to be inserted again, or set aside. */
+		.wants_unmapped = c->has_move || c->target->has_validator ||
+				  c->target->kept.n,
 		.each = take_document,
 		.ctx = &fetch};
 

@@ -11,9 +11,11 @@
 #include "connectors/mongodb/client.h"
 #include "connectors/mongodb/document.h"
 #include "connectors/refs.h"
+#include "connectors/schema/kept.h"
 
 struct target_collection {
 	struct mongodb_mapping *mapping;
+	struct kept_names kept;
 	/* As they were when the target was opened. */
 	bool has_validator;
 	bool *is_unique; /* of each field: it is in a unique index */
@@ -23,6 +25,7 @@ struct apply_handle {
 	struct connector_target target;
 	struct mongodb_client client;
 	struct fence_owner owner;
+	struct arena arena;
 	struct target_collection *collections;
 	size_t n_collections;
 	struct refs_key *indexes; /* unique ones whose fields are all mapped */

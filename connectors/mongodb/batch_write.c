@@ -121,6 +121,34 @@ static int check_names(const bson_t *document, struct err *e)
 	return 0;
 }
 
+/* Appends the spare fields (schema/kept.h) that the item's base lacks. */
+static void append_spares(const struct writer *w, const struct batch_item *item,
+			  bson_t *out)
+{
+	bson_t base;
+
+	if (!item->base.document.len ||
+	    !element_view(item->base.document, &base))
+		bson_init(&base);
+	for (size_t i = 0; i < w->target->kept.n; i++) {
+		const struct kept_name *k = &w->target->kept.list[i];
+		bson_iter_t value, it;
+		bool has_value = element_find(&base, k->name, &value);
+
+		for (size_t j = 0; j < k->spares.n; j++) {
+			const char *spare = k->spares.names[j];
+
+			if (element_find(&base, spare, &it))
+				continue;
+			if (has_value)
+				(void)bson_append_iter(out, spare, -1, &value);
+			else
+				BSON_APPEND_NULL(out, spare);
+			has_value = false;
+		}
+	}
+}
+
 static int add_document(struct writer *w, enum phase phase,
 			const struct batch_item *item, struct err *e)
 {
@@ -128,6 +156,8 @@ static int add_document(struct writer *w, enum phase phase,
 	int rc = mongodb_document_build(w->mapping, item->key, item->values,
 					document, e);
 
+	if (rc == 0)
+		append_spares(w, item, document);
 	rc = rc ? rc : check_size(document, e);
 	rc = rc ? rc : check_names(document, e);
 	if (rc)
@@ -195,6 +225,8 @@ static int add_changed_fields(struct writer *w, const struct batch_item *item,
 			rc = mongodb_field_append(f, &item->values[i], f->path,
 						  &set, e);
 	}
+	if (rc == 0)
+		append_spares(w, item, &set);
 	rc = rc ? rc : check_size(&set, e);
 	if (rc == 0 && (!bson_empty(&set) || !bson_empty(&unset)))
 		add_update(w, PHASE_UPDATE, item,

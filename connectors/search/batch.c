@@ -42,11 +42,13 @@ static bool is_delete(const struct apply_row *row)
 	       row->change.op == CHANGE_ABSENT;
 }
 
-static bool is_partial(const struct batch *b, const struct apply_row *row)
+static bool needs_previous(const struct batch *b, const struct apply_row *row)
 {
+	const struct search_table *t =
+		&search_target_of(b->targets, row)->table;
+
 	return !is_delete(row) && row->change.op != CHANGE_TRUNCATE &&
-	       search_document_is_partial(
-		       &search_target_of(b->targets, row)->table, row);
+	       (t->kept.n || search_document_is_partial(t, row));
 }
 
 /* Empty if no document can have this key. */
@@ -99,7 +101,8 @@ static int fetch_ahead(struct batch *b, const struct apply_row *rows, size_t n,
 	b->fetched_bytes = 0;
 	for (size_t i = 0; i < n && ids.n + 2 <= sizeof list / sizeof *list;
 	     i++) {
-		if (rows[i].table != rows->table || !is_partial(b, &rows[i]))
+		if (rows[i].table != rows->table ||
+		    !needs_previous(b, &rows[i]))
 			continue;
 		const struct bytes keys[] = {rows[i].change.key,
 					     rows[i].change.old_key};
@@ -211,18 +214,20 @@ static int add_row(struct batch *b, const struct apply_row *rows, size_t n,
 	struct search_write w = {.target = search_target_of(b->targets, rows),
 				 .row = rows,
 				 .id = make_id(b, rows->change.key)};
-	const bool needs_previous = w.id.len && is_partial(b, rows);
+	const bool is_partial =
+		w.id.len && search_document_is_partial(&w.target->table, rows);
 	struct bytes previous = {0};
 	struct err why = {0};
 
-	if (needs_previous && find_previous(b, rows, n, &previous, e))
+	if (w.id.len && needs_previous(b, rows) &&
+	    find_previous(b, rows, n, &previous, e))
 		return e->code;
 	if (rows->change.op == CHANGE_MOVE)
 		add_delete(b, rows, rows->change.old_key);
 	b->buf.len = 0;
 	if (w.target->rejection.code) {
 		w.why = w.target->rejection.text;
-	} else if (needs_previous && !previous.len &&
+	} else if (is_partial && !previous.len &&
 		   rows->change.op != CHANGE_PUT &&
 		   rows->change.op != CHANGE_READ) {
 		if (skip_without_document(b, &w))

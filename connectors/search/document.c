@@ -242,12 +242,42 @@ static void put_previous(struct bytes json, struct value_buf *out)
 	(void)put_json(&(struct search_column){0}, json, out, NULL);
 }
 
+/* Adds a field to the document that begins at `start`. */
+static void put_kept_field(const char *name, struct bytes json, size_t start,
+			   struct value_buf *out)
+{
+	search_put(out, out->len > start + 1 ? "," : "");
+	search_put_string(out, name);
+	search_put(out, ":");
+	put_previous(json.len ? json : bytes_of_text("null"), out);
+}
+
+static void put_kept(const struct kept_name *k, struct bytes previous,
+		     size_t start, struct value_buf *out)
+{
+	struct bytes value = search_json_get(previous, k->name);
+
+	for (size_t i = 0; i < k->spares.n; i++) {
+		struct bytes spare =
+			search_json_get(previous, k->spares.names[i]);
+
+		if (!spare.len) {
+			spare = value;
+			value.len = 0;
+		}
+		put_kept_field(k->spares.names[i], spare, start, out);
+	}
+	if (value.len && !k->is_in_use)
+		put_kept_field(k->name, value, start, out);
+}
+
 int search_document_put(const struct search_table *t,
 			const struct apply_row *row, struct bytes previous,
 			struct value_buf *out, struct err *e)
 {
 	struct value_reader key = value_reader(row->change.key);
 	const char *separator = "";
+	const size_t start = out->len;
 
 	search_put(out, "{");
 	for (size_t i = 0; i < t->n_columns; i++) {
@@ -277,6 +307,8 @@ int search_document_put(const struct search_table *t,
 			return err_reword(e, ERR_DATA, "column %s", e->text);
 		}
 	}
+	for (size_t i = 0; i < t->kept.n; i++)
+		put_kept(&t->kept.list[i], previous, start, out);
 	search_put(out, "}");
 	return 0;
 }

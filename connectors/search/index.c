@@ -225,6 +225,23 @@ static void put_field_mapping(const struct search_server *server,
 		   server->is_opensearch ? "}" : ",\"ignore_above\":4096}");
 }
 
+/* A dropped column's values are stored, but not indexed. `n` counts the fields
+ * in the body. */
+static void put_spare_fields(struct name_list spares,
+			     const struct search_index *index, size_t *n,
+			     struct value_buf *body)
+{
+	for (size_t i = 0; i < spares.n; i++) {
+		const struct search_column c = {.name = spares.names[i],
+						.indexed_as = VALUE_JSON};
+
+		if (search_index_field(index, &c).len)
+			continue;
+		search_put(body, (*n)++ ? "," : "");
+		put_field_mapping(&(struct search_server){0}, &c, body);
+	}
+}
+
 /* Returns whether the mapping needs a change. An owner who has restricted
  * dynamic mapping decides about new fields, and dynamic templates decide about
  * text. */
@@ -257,6 +274,8 @@ static bool put_missing_fields(const struct search_server *server,
 		search_put(body, n++ ? "," : "");
 		put_field_mapping(server, c, body);
 	}
+	for (size_t i = 0; i < t->kept.n; i++)
+		put_spare_fields(t->kept.list[i].spares, index, &n, body);
 	/* A first value such as 2026-01-31 would make a text column a date
 	 * field, which rejects the other rows. */
 	const bool guesses_dates =

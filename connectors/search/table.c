@@ -148,7 +148,7 @@ int search_table_init(struct search_table *out,
 		      struct err *e)
 {
 	const struct option_source options = {target, search_options};
-	struct search_table t = {.of = of};
+	struct search_table t = {.of = of, .kept = kept_list(of, arena)};
 
 	t.columns = arena_zero(arena, of->table->n_fields, sizeof *t.columns);
 	for (size_t i = 0; i < of->table->n_fields; i++) {

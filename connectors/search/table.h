@@ -4,6 +4,7 @@
 #define CONNECTORS_SEARCH_TABLE_H
 
 #include "connectors/connector.h"
+#include "connectors/schema/kept.h"
 
 /* Synod writes to a concrete index through an alias with this suffix. */
 #define SEARCH_ALIAS_SUFFIX ".synod"
@@ -34,6 +35,7 @@ struct search_table {
 	const char *index;
 	struct search_column *columns; /* the key columns come first */
 	size_t n_columns, n_keys;
+	struct kept_names kept;
 };
 
 /* Borrows `of`, and allocates in the arena. ERR_INVALID: the option `index`
