@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "connectors/duckdb/mirror.h"
-#include "connectors/schema/model.h"
+#include "connectors/schema/kept.h"
 #include "proto/lookup.h"
 #include "proto/retype.h"
 
@@ -198,8 +198,7 @@ static const char *successor_comment(const struct mirror *m,
 	unsigned n = 0;
 
 	for (size_t i = 0; i < t->n_fields; i++)
-		n += t->fields[i]->is_retired &&
-		     !retype_is_marked(t->fields[i]) &&
+		n += kept_is_dropped(t->fields[i]) &&
 		     !strcasecmp(t->fields[i]->name, c->name);
 	return n && !c->is_key && lookup_altered(m->table.of->side, c->field)
 		       ? schema_text(arena, "Synod: column %u of this name",
@@ -218,28 +217,48 @@ static void mark_successors(const struct mirror *m, struct arena *arena)
 	}
 }
 
-/* With `schema: evolve`, a dropped column keeps its values under another name.
- * False: the file's column is the current one. */
-static bool set_aside(const struct mirror *m, const struct warehouse_column *c,
-		      const struct duck_rows *there)
+/* Is the file's column of this name one that the source has dropped? */
+static bool is_dropped(const struct mirror *m, const struct warehouse_column *c,
+		       const struct duck_rows *there)
 {
 	const char *comment = successor_comment(m, c, there->arena);
 
-	if (!comment || !m->table.of->needs_ddl)
-		return false;
-	for (size_t i = 0; i < there->n; i++)
+	for (size_t i = 0; comment && i < there->n; i++)
 		if (!strcasecmp(there->cells[COLUMN__N * i + COLUMN_NAME],
-				c->name) &&
-		    !strcmp(there->cells[COLUMN__N * i + COLUMN_COMMENT],
-			    comment))
-			return false;
-	const char *spare = schema_text(there->arena, "%s_dropped", c->name);
+				c->name))
+			return strcmp(there->cells[COLUMN__N * i +
+						   COLUMN_COMMENT],
+				      comment) != 0;
+	return false;
+}
+
+static bool was_retyped(const Synod__Definition__Table *t, size_t field)
+{
+	for (size_t i = 0; i < field; i++)
+		if (retype_follow(t, i) == field)
+			return true;
+	return false;
+}
+
+/* With `schema: evolve`, a column that has to go keeps its values. */
+static void set_aside(const struct mirror *m, const struct warehouse_column *c,
+		      const struct duck_rows *there, const char *suffix)
+{
+	const char *spare = schema_text(there->arena, "%s_%s", c->name, suffix);
 
 	for (unsigned i = 2; type_in(there, spare); i++)
-		spare = schema_text(there->arena, "%s_dropped%u", c->name, i);
+		spare = schema_text(there->arena, "%s_%s%u", c->name, suffix,
+				    i);
 	add_alter(m);
 	duck_add(m->duck, " RENAME COLUMN {%s} TO {%s};", c->name, spare);
-	return true;
+}
+
+static void add_column(const struct mirror *m, const struct warehouse_column *c)
+{
+	add_alter(m);
+	duck_add(m->duck, " ADD COLUMN {%s} ", c->name);
+	mirror_add_type(m->duck, c);
+	duck_add(m->duck, ";");
 }
 
 static int shape_column(struct mirror *m, struct warehouse_column *c,
@@ -250,25 +269,33 @@ static int shape_column(struct mirror *m, struct warehouse_column *c,
 	const char *type = type_in(there, c->name);
 	struct duck *d = m->duck;
 
-	if (type && set_aside(m, c, there))
+	if (m->table.of->needs_ddl && is_dropped(m, c, there)) {
+		set_aside(m, c, there, "dropped");
 		type = NULL;
+	}
 	if (!type && (type = type_in(there, f->former))) {
 		add_alter(m);
 		duck_add(d, " RENAME COLUMN {%s} TO {%s};", f->former, c->name);
 	}
 	if (!type) {
-		add_alter(m);
-		duck_add(d, " ADD COLUMN {%s} ", c->name);
-		mirror_add_type(d, c);
-		duck_add(d, ";");
+		add_column(m, c);
 		return 0;
 	}
 	if (f->type == VALUE_JSON && strcmp(type, "JSON") == 0)
 		return 0;
 	const struct warehouse_column was = parse_type(type);
 	struct warehouse_column now = was;
+	const bool is_widened = widen(&now, c, f->type == VALUE_DECIMAL);
 
-	if (!widen(&now, c, f->type == VALUE_DECIMAL))
+	/* The table is resynchronized after a retype, which fills the column.
+	 */
+	if (!is_widened && m->table.of->needs_ddl &&
+	    was_retyped(m->table.of->table, c->field)) {
+		set_aside(m, c, there, "old");
+		add_column(m, c);
+		return 0;
+	}
+	if (!is_widened)
 		return err_set_about(
 			e, ERR_SCHEMA, NULL, c->name,
 			"column %.100s has type %.60s in DuckDB but receives "

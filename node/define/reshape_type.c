@@ -6,6 +6,7 @@
 #include "node/define/lend.h"
 #include "node/define/reshape.h"
 #include "proto/lookup.h"
+#include "proto/resend.h"
 
 static char *native_of_field(const struct connector_column *c)
 {
@@ -75,6 +76,14 @@ static int retype_field(struct reshaping *r, size_t side, size_t field,
 
 	reshape_record_type(record, c);
 	record->pending = COLUMN_PENDING(RETYPE);
+	/* No statement converts the stored values of these targets. */
+	for (size_t i = 0; i < r->t->n_sides; i++)
+		if (r->v->sync->schema ==
+			    SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
+		    r->is_derived[i] && !r->t->sides[i]->is_source &&
+		    r->v->sides[i].connector->read.open)
+			resend_request_comparison(r->t->sides[i],
+						  r->v->env->level);
 	return 0;
 }
 

@@ -1,8 +1,11 @@
 """`schema: evolve` follows a migration history without a person, and destroys no data."""
 
+import json
 import subprocess
 
 from harness import BUILD, Cluster, Mariadb, Postgres, Sqlite, main
+from harness.mongodb import Mongodb
+from harness.search import SearchServer
 from mirror_test import MARIADB_HISTORY, POSTGRES_HISTORY, SchemaStory, is_postgres, list_tables
 
 # The products print these in different ways, or compute them.
@@ -46,31 +49,76 @@ class Evolve(SchemaStory):
         self.b = Sqlite(self, "b")
         self.replay()
 
-    def test_duckdb(self):
-        home, path = BUILD.parent / "duckdb", self.dir / "b.duckdb"
+    def test_lagging_target_gets_the_last_rows_of_a_dropped_table(self):
+        self.open(Postgres(self))
+        self.a.sql("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+        self.start("from: a, to: b, schema: evolve", "--create")
+        self.expect_rows("the load")
+        self.cluster.ctl("sync", "pause", "s", "--yes")
+        self.a.sql("INSERT INTO t VALUES (2)")
+        self.a.sql("DROP TABLE t")
+        self.wait_equal(lambda: len(self.pending()), 1)
+        self.cluster.ctl("sync", "resume", "s")
+        self.expect_no_person()
+        self.assertEqual(self.b.value("SELECT count(*) FROM t"), "2")
+
+    def replay_without_ddl(self, connection, read):
+        """read(table) returns the target's row with the lowest key."""
         self.a, self.cluster = Postgres(self).database("a"), Cluster(self)
-        self.a.sql("CREATE TABLE t (id int PRIMARY KEY, y date); INSERT INTO t VALUES (1, '2026-01-02')")
+        self.a.sql("""CREATE TABLE t (id int PRIMARY KEY, y text, n int);
+                      INSERT INTO t VALUES (1, 'first', 0)""")
         self.cluster.apply(
-            f"synod: 1\nconnections:\n  a: {self.a.connection()}\n"
-            f"  b: {{ type: duckdb, path: {path}, library: {home}/lib/libduckdb.so, every: 1s }}\n"
+            f"synod: 1\nconnections:\n  a: {self.a.connection()}\n  b: {connection}\n"
             "syncs:\n  s: { from: a, to: b, tables: all, schema: evolve }\n")
 
-        def expect(columns, row, table="t"):
-            command = [home / "bin/duckdb", "-readonly", "-csv", "-noheader", path,
-                       f"SELECT {columns} FROM public.{table}"]
-            self.wait_equal(lambda: subprocess.run(command, text=True, capture_output=True,
-                                                   check=False).stdout.strip(), row)
+        def expect(table="t", **values):
+            self.wait_equal(lambda: {name: read(table).get(name) for name in values}, values)
 
-        expect("y", "2026-01-02")
+        expect(y="first")
         self.a.sql("ALTER TABLE t DROP y, ADD y int NOT NULL DEFAULT 7")
-        expect("y, y_dropped", "7,2026-01-02")
+        expect(y=7, y_dropped="first")
         self.a.sql("""ALTER TABLE t ADD z text; UPDATE t SET z = 'new';
-                      CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (5)""")
-        expect("id", "5", "u")
-        expect("y, z", "7,new")
-        self.a.sql("ALTER TABLE t DROP y; ALTER TABLE t RENAME z TO y; UPDATE t SET y = y || 'er'")
-        expect("y, y_dropped, y_dropped2", "newer,2026-01-02,7")
+                      CREATE TABLE u (id int PRIMARY KEY, n int); INSERT INTO u VALUES (1, 5)""")
+        expect("u", n=5)
+        expect(y=7, z="new")
+        self.a.sql("ALTER TABLE t DROP y; UPDATE t SET n = 1")
+        expect(y=7, y_dropped="first", n=1)
+        self.a.sql("ALTER TABLE t RENAME z TO y; UPDATE t SET y = y || 'er'")
+        expect(y="newer", y_dropped="first", y_dropped2=7)
+        self.a.sql("ALTER TABLE t ALTER n TYPE float8 USING n / 2.0")
+        expect(n=0.5)
+        self.a.sql("INSERT INTO t (id, y) VALUES (0, 'inserted')")
+        expect(y="inserted")
+        self.a.sql("UPDATE t SET y = 'updated'; UPDATE u SET n = 6")
+        self.a.sql("DROP TABLE u")
+        expect(y="updated", y_dropped=None, y_dropped2=None)
+        self.wait_equal(lambda: "public.u" in self.cluster.run("sync", "show", "s").stdout, False)
+        expect("u", n=6)
         self.expect_no_person()
+
+    def test_duckdb(self):
+        home, path = BUILD.parent / "duckdb", self.dir / "b.duckdb"
+
+        def read(table):
+            command = [home / "bin/duckdb", "-readonly", "-json", path,
+                       f"SELECT * FROM public.{table} ORDER BY id"]
+            done = subprocess.run(command, text=True, capture_output=True, check=False)
+            return json.loads(done.stdout)[0] if '"id"' in done.stdout else {}
+
+        self.replay_without_ddl(
+            f"{{ type: duckdb, path: {path}, library: {home}/lib/libduckdb.so, every: 1s }}", read)
+
+    def test_mongodb(self):
+        b = Mongodb(self).database("b")
+        self.replay_without_ddl(b.connection(),
+                                lambda table: b[table].find_one(sort=[("_id", 1)]) or {})
+
+    def test_opensearch(self):
+        server = SearchServer.shared("opensearch")
+        self.replay_without_ddl(
+            f"{{ type: opensearch, url: '{server.url}', index: '{{table}}' }}",
+            lambda table: (server.get(table, 0).get("_source")
+                           or server.get(table, 1).get("_source", {})))
 
 
 if __name__ == "__main__":
