@@ -2,15 +2,15 @@
 synod_room(synod_connectors
   SOURCES before.c connector.c contract.c contract_print.c contract_table.c
     fold.c json.c json_walk.c key_cache.c limit.c limit_check.c limit_compare.c lineage.c managed.c mapping.c meter.c native.c numbers.c odd.c origin.c preset.c
-    slice.c recovery.c references.c refs.c reshape.c shape.c
+    slice.c recovery.c references.c reshape.c shape.c
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     tree.c
     unique.c where.c worth.c
     planner/dependencies.c planner/effects.c planner/graph.c planner/isolate.c
-    planner/isolate_ahead.c
+    planner/isolate_ahead.c planner/lookups.c
     planner/isolate_deferred.c planner/isolate_scan.c planner/model.c planner/order.c
     planner/parts.c planner/plan.c planner/ready.c planner/rules.c planner/rules_certain.c
-    planner/transition.c
+    planner/transition.c planner/waiting.c
     schema/baseline.c schema/diff.c schema/diff_table.c schema/kept.c schema/match.c
     schema/model.c schema/syntax.c schema/translate.c schema/writer.c schema/writer_mysql.c
     schema/writer_postgres.c schema/writer_sqlite.c

@@ -104,3 +104,26 @@ void graph_hint(struct graph *g, uint32_t node, const struct graph_set *s)
 		if (g->members[i - 1].node != node)
 			append_edge(&g->hints, node, g->members[i - 1].node);
 }
+
+static uint32_t end_of(struct graph_edge edge, enum graph_direction direction)
+{
+	return direction == GRAPH_OUTGOING ? edge.from : edge.to;
+}
+
+struct graph_index graph_index_edges(const struct graph *g,
+				     const struct graph_edges *edges,
+				     enum graph_direction direction,
+				     struct arena *arena)
+{
+	const struct graph_index x = {
+		.first = arena_zero(arena, g->n_nodes + 3, sizeof *x.first),
+		.list = arena_alloc(arena, (edges->n + 1) * sizeof *x.list)};
+
+	for (size_t i = 0; i < edges->n; i++)
+		x.first[end_of(edges->list[i], direction) + 2]++;
+	for (size_t i = 2; i < g->n_nodes + 3; i++)
+		x.first[i] += x.first[i - 1];
+	for (uint32_t i = 0; i < edges->n; i++)
+		x.list[x.first[end_of(edges->list[i], direction) + 1]++] = i;
+	return x;
+}

@@ -1,4 +1,4 @@
-/* Graph: a directed acyclic graph that is built in log order. Nodes are
+/* Graph: a directed graph, acyclic if it is built in log order. Nodes are
  * numbered from 1, and an edge says that one node must be written before
  * another. It knows nothing about tables; dependencies.h has those rules.
  *
@@ -17,6 +17,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "base/arena.h"
 
 #define GRAPH_JUNCTION UINT32_MAX
 
@@ -70,5 +72,17 @@ bool graph_may_wait(const struct graph_set *s, uint32_t node);
 void graph_join(struct graph *g, struct graph_set *s, uint32_t node);
 /* The members of the set should follow this node, if they can. */
 void graph_hint(struct graph *g, uint32_t node, const struct graph_set *s);
+
+/* The edges of node i have the numbers list[first[i]] up to, but without,
+ * list[first[i + 1]], in the order in which they were added. */
+struct graph_index {
+	uint32_t *first, *list;
+};
+enum graph_direction { GRAPH_OUTGOING, GRAPH_INCOMING };
+
+struct graph_index graph_index_edges(const struct graph *g,
+				     const struct graph_edges *edges,
+				     enum graph_direction direction,
+				     struct arena *arena);
 
 #endif

@@ -4,11 +4,6 @@
 
 #include "base/check.h"
 
-/* The successors of node i are list[first[i]] up to list[first[i + 1]]. */
-struct successors {
-	uint32_t *first, *list;
-};
-
 struct node_state {
 	uint32_t n_edges, n_hints; /* that lead to it from unwritten nodes */
 	uint32_t next;             /* in its kind's queue, or on the stack */
@@ -33,7 +28,7 @@ struct ordering {
 	const struct dependencies *d;
 	const uint32_t *kind_of_item;
 	bool sorts_by_key;
-	struct successors edges, hints;
+	struct graph_index edges, hints;
 	struct node_state *nodes;
 	struct kind *kinds; /* in the order of their turns */
 	uint32_t *turns;    /* of each kind number */
@@ -85,22 +80,6 @@ static int by_key(const void *a, const void *b)
 }
 
 /* -- preparation ----------------------------------------------------------- */
-static struct successors index_edges(const struct graph_edges *edges,
-				     size_t n_nodes, struct arena *arena)
-{
-	struct successors s = {
-		.first = arena_zero(arena, n_nodes + 3, sizeof *s.first),
-		.list = arena_alloc(arena, (edges->n + 1) * sizeof *s.list)};
-
-	for (size_t i = 0; i < edges->n; i++)
-		s.first[edges->list[i].from + 2]++;
-	for (size_t i = 2; i < n_nodes + 3; i++)
-		s.first[i] += s.first[i - 1];
-	for (size_t i = 0; i < edges->n; i++)
-		s.list[s.first[edges->list[i].from + 1]++] = edges->list[i].to;
-	return s;
-}
-
 static int by_priority(const void *a, const void *b)
 {
 	const struct kind *x = a, *y = b;
@@ -159,15 +138,21 @@ static void release_if_ready(struct ordering *o, uint32_t node)
 static void release_successors(struct ordering *o, uint32_t node)
 {
 	while (node) {
-		const struct successors *e = &o->edges, *h = &o->hints;
+		const struct graph_index *e = &o->edges, *h = &o->hints;
 
 		for (uint32_t i = e->first[node]; i < e->first[node + 1]; i++) {
-			o->nodes[e->list[i]].n_edges--;
-			release_if_ready(o, e->list[i]);
+			const uint32_t to =
+				o->d->graph.edges.list[e->list[i]].to;
+
+			o->nodes[to].n_edges--;
+			release_if_ready(o, to);
 		}
 		for (uint32_t i = h->first[node]; i < h->first[node + 1]; i++) {
-			o->nodes[h->list[i]].n_hints--;
-			release_if_ready(o, h->list[i]);
+			const uint32_t to =
+				o->d->graph.hints.list[h->list[i]].to;
+
+			o->nodes[to].n_hints--;
+			release_if_ready(o, to);
 		}
 		node = o->junctions;
 		if (node)
@@ -271,8 +256,8 @@ struct order_step *order_items(const struct order_request *request,
 		.d = d,
 		.kind_of_item = request->kinds,
 		.sorts_by_key = request->sorts_by_key,
-		.edges = index_edges(&g->edges, g->n_nodes, arena),
-		.hints = index_edges(&g->hints, g->n_nodes, arena),
+		.edges = graph_index_edges(g, &g->edges, GRAPH_OUTGOING, arena),
+		.hints = graph_index_edges(g, &g->hints, GRAPH_OUTGOING, arena),
 		.nodes = arena_zero(arena, g->n_nodes + 1, sizeof *o.nodes),
 		.kinds = arena_zero(arena, n_kinds + 1, sizeof *o.kinds),
 		.turns = arena_zero(arena, n_kinds + 1, sizeof *o.turns),

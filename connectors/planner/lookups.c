@@ -1,78 +1,28 @@
-#include "connectors/refs.h"
-
+/* Asks a target which parents and unique values it has, and records what the
+ * rows still need (refs.h). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/digest.h"
 #include "connectors/fold.h"
 #include "connectors/native.h"
+#include "connectors/refs.h"
 #include "connectors/text.h"
 
 struct tie {
 	uint64_t name;
 	size_t row;
-	const struct refs_key *key; /* of a need */
 };
 struct ties {
 	struct tie *list;
 	size_t n, cap;
 };
 
-struct refs {
-	struct ties brings, needs; /* by row */
-	size_t n;
-	const struct refs_key **waits; /* one a row, behind refs_ready */
-};
-
-struct refs *refs_new(void)
-{
-	return mem_zero(1, sizeof(struct refs));
-}
-
-void refs_free(struct refs *r)
-{
-	if (!r)
-		return;
-	free(r->brings.list);
-	free(r->needs.list);
-	free(r->waits);
-	free(r);
-}
-
 static void tie_add(struct ties *t, const struct tie *tie)
 {
-	if (t->n == t->cap) {
-		t->cap = t->cap ? 2 * t->cap : 64;
-		t->list = mem_grow(t->list, t->cap * sizeof *t->list);
-	}
+	t->list = mem_room(t->list, t->n, &t->cap, sizeof *t->list);
 	t->list[t->n++] = *tie;
-}
-
-size_t refs_count(const struct refs *r)
-{
-	return r->n;
-}
-
-size_t refs_row(struct refs *r)
-{
-	return r->n++;
-}
-
-void refs_brings(struct refs *r, size_t row, uint64_t name)
-{
-	for (size_t i = r->brings.n; i > 0 && r->brings.list[i - 1].row == row;
-	     i--)
-		if (r->brings.list[i - 1].name == name)
-			return;
-	tie_add(&r->brings, &(struct tie){.name = name, .row = row});
-}
-
-void refs_needs(struct refs *r, size_t row, uint64_t name,
-		const struct refs_key *key)
-{
-	tie_add(&r->needs, &(struct tie){.name = name, .row = row, .key = key});
 }
 
 /* -- names ----------------------------------------------------------------- */
@@ -148,17 +98,10 @@ static int by_tie_name(const void *a, const void *b)
 	return (x->row > y->row) - (x->row < y->row);
 }
 
-static int by_row(const void *a, const void *b)
-{
-	const struct tie *x = a, *y = b;
-
-	return (x->row > y->row) - (x->row < y->row);
-}
-
-static void sort_ties(struct ties *t, int (*order)(const void *, const void *))
+static void sort_ties(struct ties *t)
 {
 	if (t->n)
-		qsort(t->list, t->n, sizeof *t->list, order);
+		qsort(t->list, t->n, sizeof *t->list, by_tie_name);
 }
 
 struct looking {
@@ -179,9 +122,9 @@ static void tie_referrers(struct looking *l, const struct refs_key *key)
 				? name_of(key, key->fields, row)
 				: 0;
 		if (name)
-			tie_add(&l->ties, &(struct tie){name, i, key});
+			tie_add(&l->ties, &(struct tie){name, i});
 	}
-	sort_ties(&l->ties, by_tie_name);
+	sort_ties(&l->ties);
 }
 
 /* Changes of one row keep their order, and wait with the first that does. */
@@ -207,7 +150,7 @@ static void follow_keys(const struct looking *l, size_t first)
 		touch_key(&keys, i, c, c->key);
 		touch_key(&keys, i, c, change_other_key(c));
 	}
-	sort_ties(&keys, by_tie_name);
+	sort_ties(&keys);
 	for (size_t i = 1; i < keys.n; i++) {
 		const struct tie *last = &keys.list[i - 1];
 		uint64_t name =
@@ -217,7 +160,6 @@ static void follow_keys(const struct looking *l, size_t first)
 		refs_brings(l->r, first + last->row, name);
 		refs_needs(l->r, first + keys.list[i].row, name, &behind);
 	}
-	sort_ties(&l->r->brings, by_row);
 	free(keys.list);
 }
 
@@ -339,7 +281,6 @@ static int look_at_value(struct looking *l, size_t i, size_t first,
 		if (giver)
 			refs_brings(l->r, first + (size_t)(giver - l->rows),
 				    value);
-		sort_ties(&l->r->brings, by_row);
 	}
 	value_buf_free(&buf);
 	return error;
@@ -372,7 +313,7 @@ int refs_look(struct refs *r, const struct refs_ask *ask,
 	      const struct apply_row *rows, size_t n, struct err *e)
 {
 	struct looking l = {.r = r, .ask = ask, .rows = rows, .n = n};
-	size_t first = r->n;
+	size_t first = refs_count(r);
 	int error = 0;
 
 	for (size_t i = 0; i < n; i++)
@@ -393,221 +334,7 @@ int refs_look(struct refs *r, const struct refs_ask *ask,
 	return error;
 }
 
-/* -- which can be written -------------------------------------------------- */
-struct solving {
-	struct refs *r;
-	struct ties brings; /* by name */
-	struct ties needs;  /* by name */
-	size_t *n_good;     /* where the run of a name begins in brings */
-	size_t *stack;      /* of rows */
-	size_t n_stack;
-	uint8_t *state;
-};
-enum { ROW_NEW, ROW_OPEN, ROW_DONE };
-
-/* The first tie of the name, or of a later one. */
-static size_t find_name(const struct ties *t, uint64_t name)
-{
-	size_t low = 0, high = t->n;
-
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (t->list[middle].name < name)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
-static size_t find_tie_of_row(const struct ties *t, size_t row)
-{
-	size_t low = 0, high = t->n;
-
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (t->list[middle].row < row)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
-static bool has_name(const struct ties *t, size_t i, uint64_t name)
-{
-	return i < t->n && t->list[i].name == name;
-}
-
-static void give_up(struct solving *s, const struct tie *need)
-{
-	if (s->r->waits[need->row])
-		return;
-	s->r->waits[need->row] = need->key;
-	s->stack[s->n_stack++] = need->row;
-}
-
-/* Whoever needs what only this row brings waits, too. */
-static void take_back(struct solving *s, size_t row)
-{
-	const struct ties *by_row = &s->r->brings;
-
-	for (size_t i = find_tie_of_row(by_row, row);
-	     i < by_row->n && by_row->list[i].row == row; i++) {
-		uint64_t name = by_row->list[i].name;
-		if (--s->n_good[find_name(&s->brings, name)] > 0)
-			continue;
-		for (size_t j = find_name(&s->needs, name);
-		     has_name(&s->needs, j, name); j++)
-			give_up(s, &s->needs.list[j]);
-	}
-}
-
-static void find_waiting(struct solving *s)
-{
-	for (size_t i = 0; i < s->brings.n; i++)
-		s->n_good[find_name(&s->brings, s->brings.list[i].name)]++;
-	for (size_t i = 0; i < s->needs.n; i++) {
-		uint64_t name = s->needs.list[i].name;
-		if (!has_name(&s->brings, find_name(&s->brings, name), name))
-			give_up(s, &s->needs.list[i]);
-	}
-	while (s->n_stack)
-		take_back(s, s->stack[--s->n_stack]);
-}
-
-/* A row that brings what `need` wants, and is not in the list yet; or the row
- * itself: nothing has to come in front of it. */
-static size_t next_parent(const struct solving *s, size_t row)
-{
-	const struct ties *needs = &s->r->needs;
-
-	for (size_t i = find_tie_of_row(needs, row);
-	     i < needs->n && needs->list[i].row == row; i++) {
-		uint64_t name = needs->list[i].name;
-		size_t open = row;
-		for (size_t j = find_name(&s->brings, name);
-		     has_name(&s->brings, j, name); j++) {
-			size_t parent = s->brings.list[j].row;
-			if (s->r->waits[parent])
-				continue;
-			open = s->state[parent] == ROW_NEW ? parent : row;
-			break;
-		}
-		if (open != row)
-			return open;
-	}
-	return row;
-}
-
-static size_t put_in_order(struct solving *s, size_t *out)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < s->r->n; i++) {
-		if (s->state[i] != ROW_NEW || s->r->waits[i])
-			continue;
-		s->state[i] = ROW_OPEN;
-		s->stack[s->n_stack++] = i;
-		while (s->n_stack) {
-			size_t row = s->stack[s->n_stack - 1];
-			size_t parent = next_parent(s, row);
-			if (parent == row) {
-				s->state[row] = ROW_DONE;
-				out[n++] = row;
-				s->n_stack--;
-			} else {
-				s->state[parent] = ROW_OPEN;
-				s->stack[s->n_stack++] = parent;
-			}
-		}
-	}
-	return n;
-}
-
-static struct ties copy_ties(const struct ties *t)
-{
-	struct ties out = {0};
-
-	if (t->n == 0)
-		return out;
-	out.list = mem_grow(NULL, t->n * sizeof *t->list);
-	memcpy(out.list, t->list, t->n * sizeof *t->list);
-	out.n = out.cap = t->n;
-	sort_ties(&out, by_tie_name);
-	return out;
-}
-
-size_t refs_ready(struct refs *r, size_t *out)
-{
-	sort_ties(&r->needs, by_row);
-	sort_ties(&r->brings, by_row);
-	struct solving s = {
-		.r = r,
-		.brings = copy_ties(&r->brings),
-		.needs = copy_ties(&r->needs),
-		.n_good = mem_zero(r->brings.n + 1, sizeof(size_t)),
-		.stack = mem_zero(r->n + 1, sizeof(size_t)),
-		.state = mem_zero(r->n + 1, 1),
-	};
-
-	free(r->waits);
-	r->waits = mem_zero(r->n + 1, sizeof(*r->waits));
-	find_waiting(&s);
-	size_t n = put_in_order(&s, out);
-	free(s.brings.list);
-	free(s.needs.list);
-	free(s.n_good);
-	free(s.stack);
-	free(s.state);
-	return n;
-}
-
-bool refs_has_needs(const struct refs *r, size_t row)
-{
-	CHECK(r->waits);
-	const size_t i = find_tie_of_row(&r->needs, row);
-
-	return i < r->needs.n && r->needs.list[i].row == row;
-}
-
-void refs_add_needed(const struct refs *r, bool *is_wanted)
-{
-	struct ties brings = copy_ties(&r->brings);
-	size_t *stack = mem_zero(r->n + 1, sizeof *stack), n = 0;
-
-	CHECK(r->waits);
-	for (size_t i = 0; i < r->n; i++)
-		if (is_wanted[i])
-			stack[n++] = i;
-	while (n) {
-		const size_t row = stack[--n];
-
-		for (size_t i = find_tie_of_row(&r->needs, row);
-		     i < r->needs.n && r->needs.list[i].row == row; i++) {
-			const uint64_t name = r->needs.list[i].name;
-
-			for (size_t j = find_name(&brings, name);
-			     has_name(&brings, j, name); j++) {
-				const size_t parent = brings.list[j].row;
-
-				if (is_wanted[parent] || r->waits[parent])
-					continue;
-				is_wanted[parent] = true;
-				stack[n++] = parent;
-			}
-		}
-	}
-	free(stack);
-	free(brings.list);
-}
-
-const struct refs_key *refs_waits(const struct refs *r, size_t row)
-{
-	CHECK(r->waits && row < r->n);
-	return r->waits[row];
-}
-
+/* -- rejects --------------------------------------------------------------- */
 bool refs_is_first(const struct refs *r, size_t row)
 {
 	return refs_waits(r, row) && refs_waits(r, row) != &behind;
