@@ -363,6 +363,11 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 	h->is_streaming = true;
 	/* 0: the first poll gives a position, with or without changes. */
 	h->given_lsn = has_position_moved(h, position) ? 0 : h->at.lsn;
+	/* But targets would take that for the end of a cut transaction. */
+	if (h->at.n_cut) {
+		h->given_lsn = h->at.lsn;
+		h->tracker.is_moved = false;
+	}
 	h->started_ms = h->given_ms = h->heard_ms = wait_now_ms();
 	pg_capture_begin_checks(h);
 	return 0;
