@@ -24,7 +24,8 @@ enum {
 	RECORD_NUMBER = 8,
 	RECORD_GTID = RECORD_NUMBER << NUMBER__N,
 	RECORD_FILE = RECORD_GTID << 1,
-	RECORD_ALL = (RECORD_FILE << 1) - 1
+	RECORD_SYNC = RECORD_FILE << 1,
+	RECORD_ALL = (RECORD_SYNC << 1) - 1
 };
 
 static void list_numbers(const struct origin_place *p, uint64_t out[NUMBER__N])
@@ -109,6 +110,7 @@ void origin_write(struct origin_writer *w, uint32_t ordinal,
 	list_numbers(&past->place, was);
 	list_numbers(&o->place, now);
 	flags |= ordinal > past->next_ordinal ? RECORD_SKIPS : 0;
+	flags |= o->place.sync_id != past->place.sync_id ? RECORD_SYNC : 0;
 	flags |= o->old.len ? RECORD_OLD : 0;
 	if (is_other_text(gtid, past->gtid, past->place.gtid.len))
 		flags |= RECORD_GTID;
@@ -132,6 +134,9 @@ void origin_write(struct origin_writer *w, uint32_t ordinal,
 		put_text(&w->buf, gtid, past->gtid, &past->place.gtid.len);
 	if (flags & RECORD_FILE)
 		put_text(&w->buf, file, past->file, &past->place.file.len);
+	if (flags & RECORD_SYNC)
+		value_buf_varint(&w->buf, o->place.sync_id);
+	past->place.sync_id = o->place.sync_id;
 	take_numbers(now, &past->place);
 	past->next_ordinal = ordinal + 1;
 	w->has_past = true;
@@ -191,6 +196,8 @@ static void read_record(struct origin_reader *r)
 		read_text(in, past->gtid, &past->place.gtid.len);
 	if (flags & RECORD_FILE)
 		read_text(in, past->file, &past->place.file.len);
+	if (flags & RECORD_SYNC)
+		past->place.sync_id = (uint32_t)value_read_varint(in);
 }
 
 const struct change_origin *origin_read(struct origin_reader *r,

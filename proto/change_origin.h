@@ -12,6 +12,7 @@
  *          not 1 in another transaction
  *     2048 zigzag step of time_s
  *     4096, 8192  gtid, file: varint bytes that stay, varint length, the rest
+ *     16384 varint sync_id, if that differs from the record before (level 5)
  *
  * So a further row of a transaction of PostgreSQL takes two or three bytes.
  *
@@ -41,9 +42,10 @@ struct origin_place {
 	uint32_t server_id, thread_id;
 	/* When its statement began, where that log has no time of commit. */
 	uint32_t time_s;
-	uint32_t row;   /* within the event at that offset */
-	uint64_t order; /* within its transaction, from 1 */
-	unsigned load;  /* bits of enum origin_load */
+	uint32_t row;     /* within the event at that offset */
+	uint64_t order;   /* within its transaction, from 1 */
+	uint32_t sync_id; /* that wrote the row there; 0: an application */
+	unsigned load;    /* bits of enum origin_load */
 };
 
 /* Of file and of gtid; a longer one is not told. */

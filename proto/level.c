@@ -98,7 +98,7 @@ static const struct highest table[] = {
 	{DEFINITION(departure), {-1, -1, 6, 6, 6}},
 	{DEFINITION(copy), {-1, -1, 7, 7, 7}},
 	{DEFINITION(option), {2, 2, 2, 2, 2}},
-	{DEFINITION(connection), {4, 4, 7, 8, 8}},
+	{DEFINITION(connection), {4, 4, 7, 8, 9}},
 	{DEFINITION(field), {7, 10, 20, 21, 22}},
 	{DEFINITION(comparison), {3, 3, 4, 4, 4}},
 	{DEFINITION(comparison__op), {7, 8, 9, 9, 9}},

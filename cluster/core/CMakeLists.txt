@@ -53,6 +53,7 @@ synod_room(synod_core
     veil.c
     veil_order.c
     vvec.c
+    topology.c
     write_gate.c
     ledger/batch.c
     ledger/cargo.c
@@ -75,6 +76,7 @@ synod_room(synod_core
     ledger/conflict/clash_resolve.c
     ledger/conflict/dropped.c
     ledger/conflict/fight.c
+    ledger/conflict/forwarded.c
     ledger/conflict/initial.c
     ledger/conflict/journal.c
     ledger/conflict/kind.c

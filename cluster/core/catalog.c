@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "cluster/core/revision.h"
+#include "cluster/core/topology.h"
 #include "cluster/core/write_gate.h"
 #include "proto/comparison.h"
 #include "proto/lookup.h"
@@ -20,6 +21,7 @@ struct catalog {
 	struct catalog_table *tables; /* by id */
 	size_t n_tables;
 	struct write_gates *gates;
+	struct topology *topology;
 };
 
 /* -- building -------------------------------------------------------------- */
@@ -92,6 +94,7 @@ static void add_definition(struct catalog *c,
 				t->order_at = revision_born(born, n);
 		}
 	}
+	c->topology = topology_new(d);
 }
 
 static void add_old(struct catalog *c, const struct revision_old *old)
@@ -194,12 +197,18 @@ void catalog_free(struct catalog *c)
 	if (c->owned)
 		synod__definition__definition__free_unpacked(c->owned, NULL);
 	write_gates_free(c->gates);
+	topology_free(c->topology);
 	free(c->old);
 	free(c->tables);
 	free(c);
 }
 
 /* -- looking up ------------------------------------------------------------ */
+const struct topology *catalog_topology(const struct catalog *c)
+{
+	return c->topology;
+}
+
 uint32_t catalog_revision(const struct catalog *c)
 {
 	return c->revision;

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/depot.h"
 #include "cluster/core/ledger/backfill/inner.h"
+#include "cluster/core/ledger/conflict/forwarded.h"
 #include "cluster/core/ledger/heal/copy.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/stale.h"
@@ -444,6 +445,14 @@ static bool is_restoring(const Synod__Command__Batch *b, uint32_t table_id)
 	return false;
 }
 
+static bool may_be_forwarded(const struct ledger_turn *t, uint32_t source_id,
+			     const struct change *c,
+			     const struct change_txn *txn)
+{
+	return c->key.len && forwarded_is_possible(t, source_id) &&
+	       (txn->kind == TXN_LOCAL || txn->kind == TXN_SEGMENT);
+}
+
 static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
 {
 	const uint32_t source_id = task_connection(b->task_id);
@@ -457,6 +466,9 @@ static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
 	omitted_take_row_echoes(t, source_id);
 	change_reader_init(&r, changes);
 	while (change_next_txn(&r, &txn) > 0) {
+		struct forwarded_txn forwarded = {.source_id = source_id,
+						  .in = r};
+
 		t->ordinal = r.ordinal;
 		t->bulk.n_rows = 0;
 		if (txn.kind == TXN_ECHO)
@@ -471,6 +483,8 @@ static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
 						catalog_side(table, b->mend_id)
 					? b->mend_id
 					: 0;
+			if (may_be_forwarded(t, source_id, &c, &txn))
+				c.stamp_us = forwarded_stamp(t, &forwarded, &c);
 			take_batch_change(t, source_id, &c, &txn);
 		}
 	}

@@ -206,7 +206,8 @@ enum initial_winner verdict_initial(struct ledger_turn *t, struct row *r,
 				    const struct ledger_claim *c);
 
 /* The stamp of the claim when it is the head. */
-int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c);
+int64_t verdict_stamp(const struct ledger_turn *t, const struct row *r,
+		      const struct ledger_claim *c);
 /* The head wins: the claim's maker gets it back. */
 void verdict_dismiss(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *c);

@@ -85,7 +85,7 @@ static bool is_stranger_over(const struct credit *m,
 struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
 			    const struct ledger_claim *c, struct bytes credits)
 {
-	struct credits was, m = {.rest = {0, c->maker, verdict_stamp(r, c)}};
+	struct credits was, m = {.rest = {0, c->maker, verdict_stamp(t, r, c)}};
 	size_t n = read_strangers(t, r, &was), n_others = 0;
 
 	if (n == 0)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger/conflict/forwarded.h"
 #include "cluster/core/ledger/conflict/initial.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/heal/restored.h"
@@ -100,10 +101,14 @@ static void emit_claim(struct ledger_turn *t, const struct ledger_claim *c,
 }
 
 /* What descends is later, whatever clocks say. */
-int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c)
+int64_t verdict_stamp(const struct ledger_turn *t, const struct row *r,
+		      const struct ledger_claim *c)
 {
 	if (!r->is_known || c->stamp_us == POLICY_NO_STAMP ||
 	    c->stamp_us > r->stamp_us)
+		return c->stamp_us;
+	/* A forwarded change can be older than the load that it follows. */
+	if (r->is_read && forwarded_is_possible(t, c->maker))
 		return c->stamp_us;
 	return r->stamp_us + 1;
 }
@@ -158,7 +163,7 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 		  &(struct row_head){.index = t->w->index,
 				     .ordinal = c->ordinal,
 				     .maker = c->maker,
-				     .stamp_us = verdict_stamp(r, c),
+				     .stamp_us = verdict_stamp(t, r, c),
 				     .is_read = c->is_read,
 				     .origin = c->origin,
 				     .is_insert = c->told && c->told->is_insert,
